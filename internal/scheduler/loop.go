@@ -142,7 +142,9 @@ type tenure struct {
 	// unhandled contains the events that the last owner had not handled, by offset,
 	// until the first decision.
 	unhandled []*kgo.Record
-	gauges    struct{ jobs, unfinished int }
+	// early is how far commands and events are read for that decision.
+	early  shard.Offsets
+	gauges struct{ jobs, unfinished int }
 }
 
 // clock returns the monotonic time for the intake.

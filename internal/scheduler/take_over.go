@@ -169,7 +169,7 @@ func (t *tenure) replay(ctx context.Context) error {
 	handled := t.core.EndReplay(t.written.Events, t.written.Replay)
 	t.unhandled = slices.DeleteFunc(t.unhandled, func(r *kgo.Record) bool { return r.Offset < handled })
 	slices.SortFunc(t.unhandled, func(a, b *kgo.Record) int { return cmp.Compare(a.Offset, b.Offset) })
-	t.intake.Read.Events = max(handled, stable)
+	t.intake.Read.Events, t.early.Events = handled, max(handled, stable)
 	return nil
 }
 
@@ -187,7 +187,8 @@ const maxEarly = 1000
 // loadCommands returns the requests that the last owner has not handled. The first decisions
 // need them: a job that was paused while the shard had no owner must not be caught up.
 func (t *tenure) loadCommands(ctx context.Context) (asked []shard.Input, err error) {
-	next := &t.intake.Read.Commands
+	next := &t.early.Commands
+	*next = t.intake.Read.Commands
 	if *next >= t.ended.Commands {
 		return nil, nil
 	}
@@ -218,10 +219,10 @@ func (t *tenure) loadJobs(ctx context.Context, inputs, asked []shard.Input) erro
 	}
 	t.intake.Read.Jobs = max(t.intake.Read.Jobs, next[t.shard])
 	inputs = append(inputs, shard.JobsLoaded{})
-	inputs = append(inputs, asked...)
 	for _, r := range t.unhandled {
 		inputs = t.appendEvent(inputs, r)
 	}
 	t.unhandled = nil
-	return t.step(ctx, inputs)
+	t.intake.Read.Commands, t.intake.Read.Events = t.early.Commands, t.early.Events
+	return t.step(ctx, append(inputs, asked...))
 }
