@@ -35,9 +35,8 @@ type Node struct {
 	// outlives its worker.
 	Shim []string
 
-	// Farewell is the command line that starts it to say that a worker has died; see
-	// worker.Options.
-	Farewell []string
+	// Farewell has the keeper tell schedulers if a worker dies.
+	Farewell bool
 
 	// MicroVM says how workers run virtual machines; nil: they do not. Its Name,
 	// Keeper and Log are the node's.

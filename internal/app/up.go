@@ -79,7 +79,7 @@ func Up(ctx context.Context, o UpOptions) (err error) {
 	}
 	st.push("broker", func(context.Context) error { return b.Close() })
 	o.Kafka.Brokers = b.Addrs()
-	o.Farewell = nil // the broker dies with the workers
+	o.Farewell = false // the broker dies with the workers
 	o.Kafka.SASL = kafka.SASL{Mechanism: broker.Mechanism, User: broker.User, Password: b.Secret()}
 	o.announce(st, b)
 	o.OnListen(b.Addrs())

@@ -4,10 +4,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
-	"os/signal"
-	"syscall"
+	"os"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -15,51 +13,33 @@ import (
 )
 
 // Farewell is the last beat of a worker that died without one, and where to send it.
-// Another process sends it: see Main.
 type Farewell struct {
 	Kafka kafka.Options
 	Topic string // members, with its prefix
 	Beat  []byte // as topic.EncodeBeat returns it
 }
 
-// Main sends the Farewell that it reads from in, encoded as JSON. The only argument is when
-// the worker died. It returns the exit code.
-func Main(args []string, in io.Reader, stderr io.Writer) int {
-	// A service manager may ask all processes of the dead worker to end.
-	signal.Ignore(syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
-	log := slog.New(slog.NewTextHandler(stderr, nil))
-	if len(args) != 1 {
-		log.Error("the keeper of a dead worker starts this command; there is nothing to run by hand")
-		return 2
-	}
+// Mourn sends a Farewell, which is encoded as JSON. The keeper of the worker calls it when
+// everything that the worker had started is dead.
+func Mourn(farewell []byte, died time.Time) error {
 	var f Farewell
-	err := json.NewDecoder(in).Decode(&f)
-	if err == nil {
-		err = f.send(args[0], log)
+	if err := json.Unmarshal(farewell, &f); err != nil {
+		return fmt.Errorf("reading the farewell: %w", err)
 	}
-	if err != nil {
-		log.Error("a worker died, and schedulers notice it only by its silence", "error", err)
-		return 1
-	}
-	return 0
-}
-
-func (f *Farewell) send(died string, log *slog.Logger) error {
 	beat, err := topic.DecodeBeat(f.Beat)
 	if err != nil {
 		return err
 	}
-	if beat.At, err = time.Parse(time.RFC3339, died); err != nil {
-		return fmt.Errorf("reading when the worker died: %w", err)
-	}
+	beat.At = died.UTC()
+	log := slog.New(slog.NewTextHandler(os.Stderr, nil)).With("worker", beat.ID)
 	b, err := New(Options{Kafka: f.Kafka, Topic: f.Topic, Lanes: beat.Lanes, Log: log})
 	if err != nil {
 		return err
 	}
 	defer b.Close()
 	if !b.Last(beat) {
-		return errors.New("Kafka did not acknowledge the worker's last beat")
+		return errors.New("the worker died, and Kafka did not take its last beat: schedulers notice it by its silence")
 	}
-	log.Info("a worker died, and schedulers were told", "worker", beat.ID, "at", beat.At)
+	log.Info("the worker died, and schedulers were told")
 	return nil
 }

@@ -89,23 +89,19 @@ Flags override BELFRY_* variables, which override belfry.yaml. "belfry up" needs
 
 Exit codes: 0 success, 1 failure, 2 invalid command line, settings or job file, 3 Kafka not reachable, 4 not found, 5 the followed run did not succeed, 6 plan found a difference, 130 interrupted.`
 
-// The hidden subcommands. A worker starts keeperWord as its keeper and shimWord for a command
-// that outlives it; the keeper starts farewellWord if the worker dies. Main checks them first,
-// because they read no settings.
-const keeperWord, shimWord, farewellWord = "keeper", "shim", "farewell"
+// keeperWord is the hidden subcommand that a worker starts as its keeper, and shimWord the
+// one for a command that outlives the worker. Main checks them first, because they read no
+// settings.
+const keeperWord, shimWord = "keeper", "shim"
 
 // Main runs the command line in args, which does not include the program's
 // name. It returns the exit code.
 func Main(args []string, stdout, stderr io.Writer) int {
-	if len(args) > 0 {
-		switch args[0] {
-		case keeperWord:
-			return keeper.Main(args[1:], stderr)
-		case shimWord:
-			return shim.Main(args[1:], stderr)
-		case farewellWord:
-			return beater.Main(args[1:], os.Stdin, stderr)
-		}
+	if len(args) > 0 && args[0] == keeperWord {
+		return keeper.Main(args[1:], stderr, beater.Mourn)
+	}
+	if len(args) > 0 && args[0] == shimWord {
+		return shim.Main(args[1:], stderr)
 	}
 	var g grammar
 	return execute(&g, &g.general, args, stdout, stderr)

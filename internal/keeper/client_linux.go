@@ -48,7 +48,7 @@ type Client struct {
 	life    *life
 	changed chan struct{}
 	cgroups []string
-	will    Will
+	will    []byte
 }
 
 // Start starts a keeper. Before that it kills the processes that an earlier keeper of the
@@ -132,13 +132,14 @@ func (c *Client) Inherit(paths []string) {
 	}
 }
 
-// Bequeath replaces the worker's will. The zero Will revokes it, and so does Close.
-func (c *Client) Bequeath(w Will) {
+// Bequeath replaces the worker's will, which the keeper passes to Mourn. An empty one revokes
+// it, and so does Close. Other processes of this user cannot read it.
+func (c *Client) Bequeath(will []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.will = w
+	c.will = will
 	if c.life != nil {
-		c.life.bequeath(w)
+		c.life.bequeath(will)
 	}
 }
 
@@ -158,7 +159,7 @@ func (c *Client) set(l *life) {
 func (c *Client) Close() error {
 	c.once.Do(func() {
 		close(c.closing)
-		c.Bequeath(Will{})
+		c.Bequeath(nil)
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if c.life != nil {

@@ -39,7 +39,7 @@ type keeper struct {
 	byPid    map[int]*command
 
 	inherited []string // the worker's cgroups
-	will      Will
+	will      []byte
 }
 
 func newKeeper(mark string, l *line) (*keeper, error) {
@@ -112,11 +112,11 @@ func (k *keeper) serve() error {
 				return err
 			}
 		case kindBequeath:
-			m, err := decodeBequeath(r)
-			if err != nil {
+			k.will = []byte(r.text())
+			if err := r.finish(); err != nil {
 				return err
 			}
-			if err := k.take(Will(m)); err != nil {
+			if err := lockMemory(); err != nil {
 				return err
 			}
 		case kindHello, kindStarted, kindEnded:

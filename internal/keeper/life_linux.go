@@ -127,7 +127,7 @@ func (l *life) order(kind kind, id uint64) { _ = l.line.write(orderMessage{kind,
 func (l *life) inherit(paths []string) { _ = l.line.write(inheritMessage(paths).encode()) }
 
 // bequeath tells the keeper the worker's will. If that fails, the keeper is dead.
-func (l *life) bequeath(w Will) { _ = l.line.write(bequeathMessage(w).encode()) }
+func (l *life) bequeath(will []byte) { _ = l.line.write(bequeathMessage(will).encode()) }
 
 // follow takes the keeper's answers until it has died.
 func (l *life) follow() {

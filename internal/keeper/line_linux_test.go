@@ -83,6 +83,6 @@ func TestFramesAreBounded(t *testing.T) {
 // TestMainByHand checks what a user sees who starts a keeper by hand.
 func TestMainByHand(t *testing.T) {
 	var stderr bytes.Buffer
-	require.Equal(t, 2, Main(nil, &stderr))
+	require.Equal(t, 2, Main(nil, &stderr, nil))
 	require.Contains(t, stderr.String(), "started by a worker")
 }

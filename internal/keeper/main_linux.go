@@ -31,7 +31,7 @@ const (
 
 // Main runs a keeper until its worker is gone and no process is left below it. It
 // returns the exit code. The only argument is the keeper's mark, which Client appends.
-func Main(args []string, stderr io.Writer) int {
+func Main(args []string, stderr io.Writer, mourn Mourn) int {
 	if len(args) != 1 {
 		_, _ = fmt.Fprintln(stderr, "belfry: a keeper is started by a worker, for its commands; there is nothing to run by hand")
 		return 2
@@ -41,7 +41,7 @@ func Main(args []string, stderr io.Writer) int {
 	// them: that tells them apart.
 	runtime.LockOSThread()
 	ended := make(chan error)
-	go func(first bool) { ended <- keep(args[0], first) }(unix.Gettid() == unix.Getpid())
+	go func(first bool) { ended <- keep(args[0], first, mourn) }(unix.Gettid() == unix.Getpid())
 	if err := <-ended; err != nil {
 		_, _ = fmt.Fprintln(stderr, "belfry: keeper:", err)
 		return 1
@@ -50,7 +50,7 @@ func Main(args []string, stderr io.Writer) int {
 }
 
 // keep runs the keeper. held says that the main goroutine holds the first thread.
-func keep(mark string, held bool) error {
+func keep(mark string, held bool, mourn Mourn) error {
 	var stat unix.Stat_t
 	if err := unix.Fstat(workerFile, &stat); err != nil || stat.Mode&unix.S_IFMT != unix.S_IFSOCK {
 		return errors.New("descriptor 3 is not the socket of a worker")
@@ -86,8 +86,28 @@ func keep(mark string, held bool) error {
 	if !errors.Is(err, io.EOF) && !errors.Is(err, syscall.ECONNRESET) {
 		return err
 	}
-	if len(k.will.Args) > 0 && orphaned(worker) {
-		return k.will.carryOut(died)
+	if len(k.will) > 0 && orphaned(worker) {
+		return mourn(k.will, died)
+	}
+	return nil
+}
+
+// orphaned waits until the process of the worker has ended, and reports whether it has. The
+// worker's end of the socket closes a moment earlier.
+func orphaned(worker int) bool {
+	for limit := time.Now().Add(killWithin); os.Getppid() == worker; time.Sleep(time.Millisecond) {
+		if time.Now().After(limit) {
+			return false
+		}
+	}
+	return true
+}
+
+// lockMemory keeps other processes of this user from reading the keeper's memory and from
+// tracing it: the worker's will may hold a password.
+func lockMemory() error {
+	if err := unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0); err != nil {
+		return fmt.Errorf("locking the keeper's memory: %w", err)
 	}
 	return nil
 }

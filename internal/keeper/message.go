@@ -44,8 +44,8 @@ type startMessage struct {
 // inheritMessage names the worker's cgroups.
 type inheritMessage []string
 
-// bequeathMessage is the worker's will; without arguments there is none.
-type bequeathMessage Will
+// bequeathMessage is the worker's will; empty if there is none.
+type bequeathMessage []byte
 
 // orderMessage is a worker's order about a running command.
 type orderMessage struct {
@@ -120,14 +120,8 @@ func (m inheritMessage) encode() []byte {
 func (m bequeathMessage) encode() []byte {
 	w := writer{}
 	w.kind(kindBequeath)
-	w.texts(m.Args)
-	w.text(string(m.Input))
+	w.text(string(m))
 	return w.frame()
-}
-
-func decodeBequeath(r *reader) (bequeathMessage, error) {
-	m := bequeathMessage{Args: r.texts(), Input: []byte(r.text())}
-	return m, r.finish()
 }
 
 func (m orderMessage) encode() []byte {

@@ -25,13 +25,13 @@ func (*Client) Command(context.Context, Spec) (*Process, error) { return nil, er
 func (*Client) Inherit([]string) {}
 
 // Bequeath does nothing: nobody would carry the will out.
-func (*Client) Bequeath(Will) {}
+func (*Client) Bequeath([]byte) {}
 
 // Close does nothing.
 func (*Client) Close() error { return nil }
 
 // Main returns the exit code of a failure.
-func Main(_ []string, stderr io.Writer) int {
+func Main(_ []string, stderr io.Writer, _ Mourn) int {
 	_, _ = fmt.Fprintln(stderr, "belfry: a keeper of commands needs Linux")
 	return 1
 }

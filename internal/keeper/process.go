@@ -32,15 +32,9 @@ type Options struct {
 	Log      *slog.Logger          // nil discards the log
 }
 
-// Will is what the keeper does if the worker dies, once nothing is left of all that the
-// keeper has started: it runs this program again.
-type Will struct {
-	// Args begins with the program's own name. The keeper appends the time at which the
-	// worker died, in RFC 3339.
-	Args []string
-	// Input is the standard input, at most 64 KiB. Other processes cannot read it.
-	Input []byte
-}
+// Mourn is what a keeper does if its worker has died and left a will, once nothing is left of
+// all that the keeper has started.
+type Mourn func(will []byte, died time.Time) error
 
 // Spec describes a command to start.
 type Spec struct {

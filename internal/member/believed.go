@@ -52,7 +52,7 @@ func (r Reader) Deaf(lanes int) []int {
 // compute other owners than all the others.
 func (m Member) Believed(r Reader) Member {
 	m.Former = len(m.former) > 0 && !r.unheard(m.former, atLeast(WorkerSilent))
-	if m.Status != StatusGone && m.Status != StatusSilent {
+	if m.Died || m.Status != StatusGone && m.Status != StatusSilent {
 		return m
 	}
 	if m.Role == RoleScheduler {

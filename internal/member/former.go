@@ -38,6 +38,9 @@ func (v *View) succeed(k *known, b *Beat, now time.Duration) {
 // hearFormer takes note of a beat of an earlier life.
 func (k *known) hearFormer(number int, b *Beat, now time.Duration) {
 	k.remember(b)
+	if b.Incarnation == k.departed {
+		return // another lane has brought the last beat already
+	}
 	if b.Leaving {
 		k.departed, k.former = max(k.departed, b.Incarnation), nil
 		return

@@ -10,8 +10,8 @@ import (
 type Status string
 
 // The statuses. A silent worker has missed WorkerSilent beats of a
-// scheduler; a gone member has missed enough that others take its place; a
-// member that said so has left.
+// scheduler; a gone member has missed enough that others take its place, or its
+// keeper said that it died; a member that said so has left.
 const (
 	StatusLive   Status = "live"
 	StatusSilent Status = "silent"
@@ -250,6 +250,8 @@ func (v *View) status(k *known) Status {
 // status returns the status of the sender of b, given its status in each lane.
 func (b *Beat) status(lanes []seen) Status {
 	switch {
+	case b.Died:
+		return StatusGone
 	case b.Leaving:
 		return StatusLeft
 	case b.Role.condemned(lanes, StatusGone):

@@ -170,7 +170,7 @@ func (k *worker) crash() {
 // mourn has the keeper send the worker's last beat, which does not reach every lane.
 func (k *worker) mourn() {
 	b := k.describe()
-	b.Leaving, b.Died, b.Seq = true, true, math.MaxInt64
+	b.Leaving, b.Died, b.Seq, b.Claims = true, true, math.MaxInt64, run.Claims{}
 	for i := range k.w.cfg.Lanes {
 		if k.w.chance(0.7) {
 			k.w.after(k.w.upTo(time.Second), func() {

@@ -353,7 +353,7 @@ func (b *bounds) beat(m *member.Beat) {
 	b.text("id", m.ID, maxWho)
 	b.word("role", string(m.Role))
 	b.count("incarnation", m.Incarnation)
-	b.number("seq", m.Seq, 0, math.MaxInt64) // a scheduler's last beat has the highest number
+	b.number("seq", m.Seq, 0, math.MaxInt64) // a last beat may have the highest number
 	b.instant("at", m.At)
 	b.text("host", m.Host, maxWho)
 	b.text("version", m.Version, maxWho)

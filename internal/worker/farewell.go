@@ -8,21 +8,27 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/beater"
 	"github.com/belfry-cron/belfry/internal/claim"
+	"github.com/belfry-cron/belfry/internal/job"
 	"github.com/belfry-cron/belfry/internal/run"
 	"github.com/belfry-cron/belfry/internal/topic"
 )
 
 // farewell has the keeper tell schedulers if this worker dies, so that its runs need not wait
-// until it counts as silent or gone. Schedulers believe then that nothing runs any more. So
-// there is no farewell while a command runs that the keeper does not end.
+// until it counts as silent or gone. Schedulers conclude that nothing runs any more, and that
+// events say which runs had started. So there is no farewell while that is untrue.
 type farewell struct {
-	mu sync.Mutex
-	// bequeath tells the keeper what to execute if this process dies, and its input. It is nil
-	// if there is no keeper.
-	bequeath func(args []string, input []byte)
-	args     []string
-	input    []byte
-	apart    map[run.Key]bool // runs with such commands
+	mu       sync.Mutex
+	bequeath func([]byte) // tells the keeper; nil if there is none
+	will     []byte
+	// apart holds the runs whose commands the keeper does not end.
+	apart map[run.Key]bool
+	// announced says that only beats announce some starts.
+	announced bool
+}
+
+// apart reports whether the command of r may outlive its worker's keeper.
+func apart(r *run.Run) bool {
+	return r.OnWorkerExit == job.ExitKeep || r.Linger || r.Isolation.Guarded()
 }
 
 // withhold is called before the command of a run starts that the keeper does not end.
@@ -46,19 +52,30 @@ func (f *farewell) settle(k run.Key) {
 	}
 }
 
+// announce is called before each beat. only says that the beat announces starts that are not
+// in events.
+func (f *farewell) announce(only bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.announced != only {
+		f.announced = only
+		f.tell()
+	}
+}
+
 func (f *farewell) tell() {
 	switch {
 	case f.bequeath == nil:
-	case len(f.apart) > 0:
-		f.bequeath(nil, nil)
+	case len(f.apart) > 0 || f.announced:
+		f.bequeath(nil)
 	default:
-		f.bequeath(f.args, f.input)
+		f.bequeath(f.will)
 	}
 }
 
 // bequeath prepares the farewell of this life.
 func (w *worker) bequeath() error {
-	if len(w.o.Farewell) == 0 {
+	if !w.o.Farewell {
 		return nil
 	}
 	beat := w.describe(claim.Beat{Number: math.MaxInt64})
@@ -67,14 +84,14 @@ func (w *worker) bequeath() error {
 	if err != nil {
 		return err
 	}
-	input, err := json.Marshal(beater.Farewell{Kafka: w.o.Kafka, Topic: w.o.Names.Members(), Beat: value})
+	will, err := json.Marshal(beater.Farewell{Kafka: w.o.Kafka, Topic: w.o.Names.Members(), Beat: value})
 	if err != nil {
 		return fmt.Errorf("preparing the farewell: %w", err)
 	}
 	f := &w.farewell
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.args, f.input = w.o.Farewell, input
+	f.will = will
 	f.tell()
 	return nil
 }

@@ -99,7 +99,6 @@ func (w *worker) step(inputs ...claim.Input) {
 		}
 		if settled, ok := in.(claim.Settled); ok {
 			w.kept.settle(settled.Key)
-			w.farewell.settle(settled.Key)
 			w.lookedUp.Delete(settled.Key)
 		}
 	}

@@ -47,6 +47,9 @@ func (w *worker) sendStarting(ev run.Event, r run.Run) {
 func (w *worker) sendLast(ev run.Event, r run.Run) {
 	w.produce(ev, r, func(err error) {
 		if err == nil {
+			if apart(&r) {
+				go w.farewell.settle(r.Key()) // it may wait for the keeper
+			}
 			w.tell(claim.Settled{Key: r.Key()})
 			return
 		}

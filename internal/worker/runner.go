@@ -21,6 +21,9 @@ func (w *worker) execute(ctx context.Context, e claim.Exec, decided time.Duratio
 	r := e.Run
 	secrets, missing := w.lookUp(ctx, &r)
 	command := commandOf(r, secrets)
+	if apart(&r) {
+		w.farewell.withhold(r.Key())
+	}
 	if !claim.MayStart(w.mono(), decided, w.contact.since(), w.hearing.asked(), e.Cleared) {
 		w.metrics.refused.Inc()
 		if len(r.Secrets) > 0 {
@@ -32,9 +35,6 @@ func (w *worker) execute(ctx context.Context, e claim.Exec, decided time.Duratio
 	w.metrics.starts.WithLabelValues(r.Trigger.Label()).Inc()
 	w.metrics.late(time.Since(r.NotBefore).Seconds(), &r)
 	defer w.commands.begin(r.Key(), time.Now())()
-	if e.Keep || r.Linger || r.Isolation.Guarded() {
-		w.farewell.withhold(r.Key())
-	}
 	switch {
 	case ctx.Err() == nil && !w.o.Commands.Room.Fits(&r):
 		w.metrics.neverFit.Inc()

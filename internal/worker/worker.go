@@ -76,9 +76,9 @@ type Options struct {
 	// Shim says how this program becomes a shim. Without it no command outlives this
 	// worker.
 	Shim []string
-	// Farewell says how this program becomes the process that sends this worker's last beat
-	// if it dies. Without it schedulers notice its death by its silence.
-	Farewell []string
+	// Farewell has the keeper send this worker's last beat if it dies. Otherwise schedulers
+	// notice its death by its silence.
+	Farewell bool
 	// MicroVM executes commands in virtual machines. Without it the worker
 	// returns the runs that ask for one.
 	MicroVM  Runner

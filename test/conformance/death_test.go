@@ -93,8 +93,7 @@ func TestRunsOfAKilledWorkerAreRunElsewhere(t *testing.T) {
 	})
 }
 
-// A killed worker leaves as if it had been asked to: its keeper says so. Schedulers need not wait
-// until it is silent.
+// The keeper of a killed worker says that it died. Schedulers need not wait until it is silent.
 func TestAKilledWorkerIsMissedAtOnce(t *testing.T) {
 	conform(t, func(w *world) {
 		w.scheduler("s1")
@@ -103,7 +102,7 @@ func TestAKilledWorkerIsMissedAtOnce(t *testing.T) {
 		doomed.kill()
 		w.await("its last beat", func() bool { return w.member("w1").Status != member.StatusLive })
 		m := w.member("w1")
-		require.Equal(t, member.StatusLeft, m.Status)
+		require.Equal(t, member.StatusGone, m.Status)
 		require.True(t, m.Died)
 	})
 }

@@ -164,11 +164,11 @@ func (e *Executor) warnWithoutCgroup(err error) {
 	})
 }
 
-// Bequeath says what the keeper does if this process dies; see keeper.Will. Without
-// arguments, or a keeper, nothing is done.
-func (e *Executor) Bequeath(args []string, input []byte) {
+// Bequeath tells the keeper, if there is one, what to do if this process dies: see
+// keeper.Client.
+func (e *Executor) Bequeath(will []byte) {
 	if k, ok := e.host.(kept); ok {
-		k.keeper.Bequeath(keeper.Will{Args: args, Input: input})
+		k.keeper.Bequeath(will)
 	}
 }
 

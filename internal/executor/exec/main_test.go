@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"os"
 	osexec "os/exec"
@@ -30,10 +29,7 @@ import (
 // which, and its first argument, that it is a keeper.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == keeperArgv()[1] {
-		os.Exit(keeper.Main(os.Args[2:], os.Stderr))
-	}
-	if len(os.Args) > 1 && os.Args[1] == willArgv("")[1] {
-		beWill()
+		os.Exit(keeper.Main(os.Args[2:], os.Stderr, mourn))
 	}
 	switch os.Getenv("EXEC_TEST_ROLE") {
 	case "worker":
@@ -63,37 +59,26 @@ func beWorker() {
 		o.Keeper, o.Cgroup = keeperArgv(), os.Args[3] == "cgroup"
 	}
 	e := exec.New(o)
-	e.Bequeath(willArgv(os.Getenv("EXEC_TEST_WILL")), []byte("input"))
+	e.Bequeath([]byte(os.Getenv("EXEC_TEST_WILL")))
 	e.Run(context.Background(), executor.Command{Args: shell(os.Args[2])}, func(_ string, p []byte) { fmt.Print(string(p)) })
 	if err := e.Close(); err != nil {
 		fmt.Println(err)
 	}
 }
 
-// willArgv makes the test binary what a keeper starts after its worker's death.
-func willArgv(dir string) []string { return []string{"belfry-test", "will", dir} }
-
-// beWill writes into the file will what it was given, and whether the command lives whose process
-// number is in the file command.
-func beWill() {
-	dir, died := os.Args[2], os.Args[3]
-	input, err := io.ReadAll(os.Stdin)
+// mourn takes a folder for the will of a dead worker. It writes into the file will there when the
+// worker died, and whether the command lives whose process number is in the file command.
+func mourn(dir []byte, died time.Time) error {
+	text, err := os.ReadFile(filepath.Join(string(dir), "command"))
 	if err != nil {
-		panic(err)
-	}
-	text, err := os.ReadFile(filepath.Join(dir, "command"))
-	if err != nil {
-		panic(err)
+		return err
 	}
 	pid, err := strconv.Atoi(strings.TrimSpace(string(text)))
 	if err != nil {
-		panic(err)
+		return err
 	}
 	lives := syscall.Kill(pid, 0) == nil
-	if err := os.WriteFile(filepath.Join(dir, "will"), fmt.Appendf(nil, "%s %s %t", input, died, lives), 0o600); err != nil {
-		panic(err)
-	}
-	os.Exit(0)
+	return os.WriteFile(filepath.Join(string(dir), "will"), fmt.Appendf(nil, "%s %t", died.Format(time.RFC3339Nano), lives), 0o600)
 }
 
 // beFirstThatWaits is the first process of a container, which runs commands that linger:

@@ -34,7 +34,7 @@ import (
 // TestMain lets the test binary be a keeper, and stand in for Firecracker.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == "keeper" {
-		os.Exit(keeper.Main(os.Args[2:], os.Stderr))
+		os.Exit(keeper.Main(os.Args[2:], os.Stderr, nil))
 	}
 	if len(os.Args) > 1 && os.Args[1] == "--no-api" {
 		fmt.Println(beFirecracker())

@@ -26,7 +26,7 @@ func TestMain(m *testing.M) {
 	if len(os.Args) > 1 {
 		switch os.Args[1] {
 		case "keeper":
-			os.Exit(keeper.Main(os.Args[2:], os.Stderr))
+			os.Exit(keeper.Main(os.Args[2:], os.Stderr, nil))
 		case "shim":
 			os.Exit(shim.Main(os.Args[2:], os.Stderr))
 		case "worker":
