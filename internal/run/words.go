@@ -42,7 +42,7 @@ func Words(reason string) string {
 		ReasonQueueFull:       "the job already had its maximum number of unfinished runs",
 		ReasonReplaced:        "a newer due time replaced it",
 		ReasonPaused:          "the job was paused",
-		ReasonMissed:          "no scheduler was running at that time, and the catch-up policy does not cover it",
+		ReasonMissed:          "no scheduler or no worker was running at that time, and the catch-up policy does not cover it",
 		ReasonEdited:          "the job was changed",
 		ReasonDeleted:         "the job was deleted",
 		ReasonCancelled:       "somebody cancelled it",

@@ -149,10 +149,27 @@ func (s *Shard) stage(j *shardJob, a *Active, now time.Time) bool {
 		s.endUnstarted(j, a, a.Waits, now)
 	case j.yields(a):
 		s.yield(j, a, now)
+	case j.passesOver(a, now):
+		s.endUnstarted(j, a, run.ReasonMissed, now)
 	default:
 		s.enqueue(j, a, now)
 	}
 	return true
+}
+
+// passesOver reports whether a waited for a worker so long that it was missed, and a newer due
+// time that has come runs instead of it, as the catch-up policy last says.
+func (j *shardJob) passesOver(a *Active, now time.Time) bool {
+	scheduled := func(a *Active) bool { return a.Attempt == 1 && a.Backfill == "" && !a.Trigger.Asked() }
+	if a.Waits == "" || !scheduled(a) || j.def.CatchUp.Policy != job.CatchUpLast || now.Sub(a.Due) <= grace {
+		return false
+	}
+	for i := len(j.st.Active) - 1; i >= 0; i-- { // the newest are last
+		if b := &j.st.Active[i]; scheduled(b) && b.Due.After(a.Due) && !b.Due.After(now) {
+			return true
+		}
+	}
+	return false
 }
 
 // stageAt returns the time at which stage decides about a, which is on no
