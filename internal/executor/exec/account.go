@@ -5,7 +5,9 @@ import (
 	"os"
 	"os/user"
 	"strconv"
+	"sync"
 	"syscall"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/executor/lookup"
 )
@@ -16,6 +18,31 @@ type account struct {
 	name       string
 	home       string
 	credential *syscall.Credential
+}
+
+// accountFresh is how long an account is used without looking it up again, which reads several
+// files or asks a directory server. So the starts of that time bound the accounts remembered.
+const accountFresh = time.Second
+
+// accounts remembers the accounts that were found lately.
+type accounts struct {
+	mu    sync.Mutex
+	since time.Time
+	known map[string]func() (account, error)
+}
+
+// find is like findAccount. Commands that start together share one look-up.
+func (a *accounts) find(name string) (account, error) {
+	a.mu.Lock()
+	if time.Since(a.since) > accountFresh {
+		a.since, a.known = time.Now(), map[string]func() (account, error){}
+	}
+	if a.known[name] == nil {
+		a.known[name] = sync.OnceValues(func() (account, error) { return findAccount(name) })
+	}
+	find := a.known[name]
+	a.mu.Unlock()
+	return find()
 }
 
 // findAccount returns the account called name, which is a user's name or

@@ -17,12 +17,12 @@ const nobody = "nobody"
 // accountOf returns the account that c runs as.
 func (e *Executor) accountOf(c *executor.Command) (account, error) {
 	if !e.options.DropRoot || os.Geteuid() != 0 {
-		return findAccount(c.User)
+		return e.accounts.find(c.User)
 	}
 	if c.User == "" {
 		c.User = nobody
 	}
-	who, err := findAccount(c.User)
+	who, err := e.accounts.find(c.User)
 	if err == nil && who.credential.Uid == 0 {
 		return account{}, fmt.Errorf("user %q is root, and this worker does not run commands as root: name another user, or start the worker with --allow-root", c.User)
 	}

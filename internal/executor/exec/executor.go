@@ -93,10 +93,11 @@ type Executor struct {
 	lingering direct
 	first     sync.Once
 	// cgroups is nil where commands have process groups only.
-	cgroups *cgroups
-	warned  sync.Once
-	limiter *limiter
-	lax     sync.Once
+	cgroups  *cgroups
+	warned   sync.Once
+	limiter  *limiter
+	lax      sync.Once
+	accounts accounts
 }
 
 // New returns an executor, after it has killed whatever one of the same name

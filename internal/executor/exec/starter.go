@@ -8,12 +8,12 @@ import (
 	"github.com/belfry-cron/belfry/internal/keeper"
 )
 
-// starter starts all processes from one thread of the operating system.
+// starter starts all processes from a few threads of the operating system.
 //
 // On Linux a command asks to be killed when its parent dies. The kernel takes the
-// thread that started the command for that parent, and Go may end threads. So one
-// goroutine starts all commands. It holds its thread until close, and then returns it
-// alive.
+// thread that started the command for that parent, and Go may end threads. So the
+// goroutines that start commands hold their threads until close, and then return them
+// alive. There are several, because each stands still until its child has had a processor.
 type starter struct {
 	requests chan startRequest
 	closed   chan struct{}
@@ -32,7 +32,9 @@ type startReply struct {
 
 func newStarter() *starter {
 	s := &starter{requests: make(chan startRequest), closed: make(chan struct{})}
-	go s.loop()
+	for range runtime.GOMAXPROCS(0) {
+		go s.loop()
+	}
 	return s
 }
 
@@ -54,7 +56,7 @@ func (s *starter) loop() {
 	}
 }
 
-// start calls os.StartProcess on the starter's thread.
+// start calls os.StartProcess on one of the starter's threads.
 func (s *starter) start(spec *keeper.Spec, attr *os.ProcAttr) (*os.Process, error) {
 	r := startRequest{spec, attr, make(chan startReply, 1)}
 	select {
