@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/belfry-cron/belfry/internal/app"
+	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/shard"
 	"github.com/belfry-cron/belfry/internal/tzdata"
 )
@@ -34,6 +35,7 @@ func (r *role) node(s *session, c *connection, process string) (app.Node, error)
 	}
 	o.ClientID = "belfry-" + r.Name
 	registry := prometheus.NewRegistry()
+	o.Addresses = kafka.NewAddresses()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return app.Node{
 		Name: r.Name, Host: hostname(), Version: currentVersion().Belfry, Zones: tzdata.Version(),

@@ -55,6 +55,9 @@ type Options struct {
 	// Dialer replaces the network in tests. TLS is added on top of it.
 	Dialer func(ctx context.Context, network, host string) (net.Conn, error) `json:"-"`
 
+	// Addresses is shared by all clients. If it is nil, each has its own.
+	Addresses *Addresses `json:"-"`
+
 	// Metrics counts for all clients. It may be nil.
 	Metrics *Metrics `json:"-"`
 
@@ -198,7 +201,7 @@ func (o Options) base(transactional bool) ([]kgo.Opt, error) {
 func (o Options) dialer() (func(context.Context, string, string) (net.Conn, error), error) {
 	dial := o.Dialer
 	if dial == nil {
-		dial = connect
+		dial = cmp.Or(o.Addresses, NewAddresses()).connect
 	}
 	if _, err := o.TLS.config(); err != nil {
 		return nil, err
@@ -222,11 +225,11 @@ func (o Options) dialer() (func(context.Context, string, string) (net.Conn, erro
 // connect limits the time for each address, but not for the look-up of the name: if
 // the first name server is down, that takes some seconds. Each error is a dial error,
 // because franz-go only then looks for another coordinator.
-func connect(ctx context.Context, network, addr string) (net.Conn, error) {
+func (a *Addresses) connect(ctx context.Context, network, addr string) (net.Conn, error) {
 	host, port, err := net.SplitHostPort(addr)
 	ips := []string{host}
 	if err == nil && host != "" {
-		ips, err = net.DefaultResolver.LookupHost(ctx, host)
+		ips, err = a.lookUp(ctx, host)
 	}
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
