@@ -27,10 +27,11 @@ func (s *State) advance(q *queue, now Now, out *effects) {
 		return
 	}
 	t := q.slotted(now)
-	s.execute(q, q.slots-t.executing, now, out)
-	s.announceNext(q, q.slots+q.announcedAhead(t)-t.taken, now, out)
-	if looks {
-		s.handOn(q, now, out)
+	t.executing += s.execute(q, q.slots-t.executing, now, out)
+	s.announceNext(q, q.toAnnounce(t), now, out)
+	if looks && !s.stalled { // while events stand still, no shard could hand runs out again
+		s.returnSurplus(q, now, out)
+		s.handOn(q, q.nextInLine(t, now), now, out)
 	}
 }
 
@@ -43,18 +44,19 @@ func (s *State) expire(runs []*held, now Now, out *effects) {
 	}
 }
 
-// execute starts the commands of announced runs, at most free of them.
-func (s *State) execute(q *queue, free int, now Now, out *effects) {
+// execute starts the commands of announced runs, at most free of them, and returns how many.
+func (s *State) execute(q *queue, free int, now Now, out *effects) (started int) {
 	for _, h := range q.taken {
-		if free <= 0 {
-			return
+		if started >= free {
+			break
 		}
 		if h.stage == ready && h.due(now) <= 0 && s.informed(h, now) {
-			free--
+			started++
 			h.stage, h.execAt = running, now.Mono
 			out.add(Exec{Run: h.run, Cleared: s.cleared(h), Keep: s.keeps(&h.run)})
 		}
 	}
+	return started
 }
 
 // announceNext announces the starts of the next runs, at most free of them.
@@ -85,14 +87,20 @@ func (s *State) mayAnnounce(h *held, q *queue, now Now) bool {
 	return !h.unconfirmed && h.due(now) <= s.lead(q) && !h.expired(now) && s.informed(h, now)
 }
 
+// returnSurplus returns the runs that were announced for brief commands which did not end. They
+// would count as started if the worker died, however long they wait.
+func (s *State) returnSurplus(q *queue, now Now, out *effects) {
+	for _, h := range q.taken[min(2*q.slots, len(q.taken)):] {
+		if h.stage == ready && now.Mono-h.sentAt >= surplusWait {
+			s.giveBack(h, run.ReasonNoSlot, out)
+		}
+	}
+}
+
 // handOn returns runs that have waited long enough for a slot, as many as other
 // workers have slots free. That includes runs that were announced for a slot
-// which did not come free. While events stand still, it returns none: no shard
-// could hand them out again.
-func (s *State) handOn(q *queue, now Now, out *effects) {
-	if s.stalled {
-		return
-	}
+// which did not come free. The first keep of them stay.
+func (s *State) handOn(q *queue, keep int, now Now, out *effects) {
 	others := q.freeElsewhere(now)
 	if others == 0 {
 		return
@@ -102,6 +110,10 @@ func (s *State) handOn(q *queue, now Now, out *effects) {
 			return
 		}
 		if (h.stage == waiting && !h.unconfirmed || h.stage == ready) && h.waited(now) >= h.patience() {
+			if keep > 0 && !h.noRoom {
+				keep--
+				continue
+			}
 			others--
 			q.others--
 			reason := run.ReasonNoSlot
@@ -211,18 +223,22 @@ func (s *State) forget(h *held) {
 func (s *State) Wake(now Now) (time.Duration, bool) {
 	w, unexecuted := wake{}, false
 	for _, q := range s.queues() {
-		for _, h := range q.taken {
-			s.wakeFor(q, h, now, &w)
-			unexecuted = unexecuted || h.unexecuted()
-		}
-		unexecuted = unexecuted || len(q.near) > 0
 		if q.overlooked {
 			w.after(max(1, q.lookAt-now.Mono))
-		} else {
-			for _, h := range q.near {
-				s.wakeFor(q, h, now, &w)
-			}
+			continue
 		}
+		waits := len(q.near) > 0
+		for _, h := range q.taken {
+			s.wakeFor(q, h, now, &w)
+			waits = waits || h.unexecuted()
+		}
+		for _, h := range q.near {
+			s.wakeFor(q, h, now, &w)
+		}
+		if waits && q.ranFor < briefRun {
+			w.after(q.endedAt + NoSlotWait - now.Mono) // see nextInLine
+		}
+		unexecuted = unexecuted || waits
 		if len(q.far.runs) > 0 {
 			unexecuted = true
 			w.after(q.far.runs[0].at - nearAhead - now.Mono)

@@ -173,6 +173,8 @@ type queue struct {
 	// ackTook from sending `starting` to its acknowledgement, ranFor from the start
 	// to the end of a command.
 	claimTook, ackTook, ranFor time.Duration
+	// endedAt is when a command ended last.
+	endedAt time.Duration
 
 	// acks decides when to send `starting`.
 	acks acks

@@ -171,10 +171,13 @@ func (s *State) isolates(i job.Isolation) bool {
 
 // duringClaims returns how many commands can end while two claims are made, if
 // they run for as long as lately. The second claim is made when the runs of the
-// first are half used up. No run that is claimed for such a slot waits longer
-// than NoSlotWait for it.
+// first are half used up.
 func (q *queue) duringClaims(t tally) int {
-	return t.pace.possible(max(leastClaims, q.claimTook+min(q.claimTook, NoSlotWait)))
+	claims := max(leastClaims, q.claimTook+min(q.claimTook, NoSlotWait))
+	if q.ranFor < briefRun {
+		claims += 2 * StartAhead // they are announced that early, and claimed before
+	}
+	return t.pace.possible(claims)
 }
 
 // freeElsewhere returns how many slots other workers have free.

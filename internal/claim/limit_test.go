@@ -18,14 +18,14 @@ import (
 func TestPolledRunsSufficeForTwoClaims(t *testing.T) {
 	for _, tt := range []struct {
 		claimTakes, runsFor time.Duration
-		want                int // 10 slots that are free, and those that come free meanwhile
+		want                int // 10 free slots, those that come free meanwhile, and brief runs to announce
 	}{
-		{time.Millisecond, 20 * time.Millisecond, 10 + 100},
-		{60 * time.Millisecond, 20 * time.Millisecond, 10 + 100},
-		{150 * time.Millisecond, 20 * time.Millisecond, 10 + 150},
+		{time.Millisecond, 20 * time.Millisecond, 10 + 100 + 200},
+		{60 * time.Millisecond, 20 * time.Millisecond, 10 + 100 + 200},
+		{150 * time.Millisecond, 20 * time.Millisecond, 10 + 150 + 200},
 		{150 * time.Millisecond, 100 * time.Millisecond, 10 + 30},
 		{150 * time.Millisecond, time.Minute, 10 + 3},
-		{time.Second, 20 * time.Millisecond, 10 + 625},
+		{time.Second, 20 * time.Millisecond, 10 + 625 + 200},
 	} {
 		t.Run(fmt.Sprintf("%s for commands of %s", tt.claimTakes, tt.runsFor), func(t *testing.T) {
 			s := claim.New(claim.Config{Cluster: "cluster-a", Slots: 10})

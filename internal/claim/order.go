@@ -110,7 +110,7 @@ func (q *queue) arrange(now Now) {
 // too long. If more runs wait than there are slots, it does so only every lookEvery:
 // thousands may be due at the same instant, and each of them causes several steps.
 func (q *queue) looks(now Now) bool {
-	q.overlooked = len(q.near) > q.slots && now.Mono < q.lookAt
+	q.overlooked = max(len(q.near), len(q.taken)/2) > q.slots && now.Mono < q.lookAt
 	if !q.overlooked {
 		q.lookAt = now.Mono + lookEvery
 	}

@@ -5,6 +5,17 @@ import "time"
 // leastRun and mostRun bound the time that a command counts as having run.
 const leastRun, mostRun = time.Millisecond, time.Second
 
+const (
+	// briefRun is the time below which commands are brief.
+	briefRun = 100 * time.Millisecond
+	// briefDepth bounds the brief runs that are announced ahead for each slot, and briefMost
+	// those of a queue with fewer slots than that.
+	briefDepth, briefMost = 8, 1000
+	// surplusWait is how long more than one run for each slot may stay announced without a
+	// slot. The commands before them were not brief after all.
+	surplusWait = 2 * time.Second
+)
+
 // pace is how many commands of a queue end in a second: now, as things are, and full,
 // if no slot stayed idle.
 //
@@ -33,10 +44,35 @@ func (p pace) possible(d time.Duration) int { return int(p.full * d.Seconds()) }
 
 // announcedAhead returns how many runs to announce beyond the free slots: as many as can
 // end while `starting` is acknowledged, and at most one for each slot. If the worker dies,
-// they count as started; if their slot does not come free, they go back, which costs more
-// than it saves where Kafka is slow.
+// they count as started.
+//
+// Brief commands need more, or their slots would mostly wait for Kafka: what can end during
+// several acknowledgements.
 func (q *queue) announcedAhead(t slotted) int {
-	return min(q.slots, t.pace.possible(q.ackTook))
+	if q.ranFor >= briefRun {
+		return min(q.slots, t.pace.possible(q.ackTook))
+	}
+	return min(briefDepth*q.slots, max(q.slots, briefMost), t.pace.possible(min(briefDepth*q.ackTook, StartAhead)))
+}
+
+// toAnnounce returns how many more runs to announce. While many wait for their slots, that is
+// none until half of them have one: a request with one event is as much work for Kafka as
+// one with a hundred.
+func (q *queue) toAnnounce(t slotted) int {
+	ahead := q.announcedAhead(t)
+	if ahead > q.slots && t.executing == q.slots && t.taken-t.executing > ahead/2 {
+		return 0
+	}
+	return q.slots + ahead - t.taken
+}
+
+// nextInLine returns how many waiting runs get a slot here sooner than they would reach another
+// worker. That is only known while brief commands keep ending.
+func (q *queue) nextInLine(t slotted, now Now) int {
+	if q.ranFor >= briefRun || now.Mono-q.endedAt >= NoSlotWait {
+		return 0
+	}
+	return t.pace.possible(NoSlotWait)
 }
 
 // average moves a running average towards one more measurement. The first measurement

@@ -44,5 +44,5 @@ func TestShortRunsAreAnnouncedTogether(t *testing.T) {
 		mono += time.Millisecond
 		inputs = append(next, acks[mono]...)
 	}
-	require.Less(t, mono-time.Minute, 10*acknowledged)
+	require.Less(t, mono-time.Minute, 5*acknowledged)
 }

@@ -204,6 +204,7 @@ func (s *State) refused(h *held, out *effects) {
 
 func (s *State) exited(h *held, outcome run.Outcome, now Now, out *effects) {
 	q := s.queue(h.queue)
+	q.endedAt = now.Mono
 	average(&q.ranFor, min(max(now.Mono-h.execAt, leastRun), mostRun))
 	if h.killState != "" && outcome.State == run.StateCancelled {
 		outcome.State, outcome.Reason = h.killState, h.killReason
