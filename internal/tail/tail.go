@@ -28,7 +28,7 @@ const (
 	// restShare is how many times as long as a fold the tail rests after it, and
 	// mostRest the longest rest.
 	restShare = 4
-	mostRest  = 250 * time.Millisecond
+	mostRest  = time.Second
 
 	fetchBytes     = 4 << 20 // per response; each broker has one on its way
 	partitionBytes = 1 << 20 // per partition in a response
