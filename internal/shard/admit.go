@@ -172,6 +172,10 @@ func (j *shardJob) passesOver(a *Active, now time.Time) bool {
 	return false
 }
 
+// leadForSeconds is the lead from which all runs of one second are staged together, whatever
+// their jitter: one transaction instead of four.
+const leadForSeconds = 10 * time.Second
+
 // stageAt returns the time at which stage decides about a, which is on no
 // queue.
 func (s *Shard) stageAt(j *shardJob, a *Active) time.Time {
@@ -184,6 +188,8 @@ func (s *Shard) stageAt(j *shardJob, a *Active) time.Time {
 		return a.NotBefore.Add(longestWait)
 	case j.yields(a):
 		return a.NotBefore
+	case s.cfg.Lead >= leadForSeconds:
+		return a.NotBefore.Truncate(time.Second).Add(-s.cfg.Lead)
 	}
 	return a.NotBefore.Add(-s.cfg.Lead)
 }
