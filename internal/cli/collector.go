@@ -12,11 +12,11 @@ const (
 	// steadyGarbage is how much garbage may come on top of what is in use, in percent.
 	// Most of a million jobs do not change, so it costs little to keep it low.
 	steadyGarbage = 50
-	// loadGarbage is the same while shards are loaded, in bytes. Their jobs run late until
-	// then, and a load leaves some 2 kB of garbage for each job. A share of what is in use
-	// would be too little for the first shard, and hundreds of megabytes for the last.
-	loadGarbage = 80 << 20
-	// tuneEvery is how often loadGarbage is converted into a percentage.
+	// loadGarbage is the least garbage while shards are loaded, in bytes. Their jobs run late
+	// until then, and a load leaves some 2 kB for each job. As long as the heap stays below
+	// loadHeap, there may be twice as much garbage as is in use.
+	loadGarbage, loadHeap = 72 << 20, 400 << 20
+	// tuneEvery is how often that is converted into a percentage.
 	tuneEvery = 100 * time.Millisecond
 	// returnAfter is how long after a load unused memory is returned to the host.
 	returnAfter = 10 * time.Second
@@ -67,7 +67,8 @@ func (c *collector) tune() {
 	time.AfterFunc(tuneEvery, c.tune)
 }
 
-// loadPercent returns loadGarbage in percent of what is in use, from 20 to 400.
+// loadPercent returns the garbage of a load in percent of what is in use, from 20 to 400.
 func loadPercent(live uint64) int {
-	return int(min(max(loadGarbage*100/max(live, 1), 20), 400))
+	garbage := max(loadGarbage, min(2*live, loadHeap-min(live, loadHeap)))
+	return int(min(max(garbage*100/max(live, 1), 20), 400))
 }

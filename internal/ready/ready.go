@@ -25,6 +25,9 @@ const (
 	// be committed.
 	KafkaSilent Code = "kafka_silent"
 
+	// ClockWrong: the scheduler leaves its shards to others, because most clocks differ
+	// from its own.
+	ClockWrong Code = "clock_wrong"
 	// MembersUnread: the scheduler receives no beats, not even its own, so it
 	// does not know who owns which shard.
 	MembersUnread Code = "members_unread"
@@ -59,7 +62,7 @@ const (
 // Codes returns all codes of schedulers, workers and the embedded broker.
 func Codes() []Code {
 	return []Code{
-		Starting, Leaving, KafkaSilent, MembersUnread, ShardNotLoaded, CommitStuck, RunsUnclaimed,
+		Starting, Leaving, KafkaSilent, ClockWrong, MembersUnread, ShardNotLoaded, CommitStuck, RunsUnclaimed,
 		NotInGroup, ClaimsFailing, ClaimStuck, RunsOverdue, BrokerDeaf, DiskFull, DiskErrors,
 	}
 }

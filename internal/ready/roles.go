@@ -10,6 +10,8 @@ type Scheduler struct {
 	// Shards are the shards that the scheduler owns. There may be none if there
 	// are more schedulers than shards.
 	Shards []Shard
+	// ClockOff is how far its clock is ahead of most others, if it owns no shards for that reason.
+	ClockOff time.Duration
 }
 
 // Shard contains the facts about a shard that the scheduler owns.
@@ -28,6 +30,9 @@ type Shard struct {
 
 // Reasons returns why the scheduler is not ready.
 func (s Scheduler) Reasons(now time.Time) []Reason {
+	if s.ClockOff != 0 && s.Leaving.IsZero() {
+		return []Reason{s.because(ClockWrong, s.heard(), "its clock differs by %s from most others", s.ClockOff.Abs().Round(time.Second))}
+	}
 	reasons := s.Role.Reasons(now)
 	if !s.works(now) {
 		return reasons

@@ -18,7 +18,7 @@ func (s *scheduler) newBeater(lanes int) (*beater.Beater, error) {
 		Next: func() (member.Beat, bool) {
 			seq++
 			s.sent.note(seq, time.Since(s.born))
-			return s.self(seq), true
+			return s.self(seq), s.facts.clockOff.Load() == 0
 		},
 		Acked: func(_ int, _ int64, sent time.Time) { s.facts.beaten.Note(sent) },
 		Beats: s.metrics.beats, Late: s.metrics.beatsLate,

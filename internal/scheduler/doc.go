@@ -47,6 +47,7 @@
 // # Bounds
 //
 //	records decoded ahead while loading   6 chunks of 250 for each shard
+//	large shards loaded at once           one for two processors, at least 2
 //	batches of commands held back         16, then the feeder waits
 //	jobs that stay set aside for size     1,000 a shard; beyond it the oldest is tried once more
 //	a transaction                         45 s; 3 s once the loop is stopped

@@ -21,6 +21,10 @@ type batch struct {
 	err    error
 }
 
+// pollPause follows a poll that brought little. Without it, each report of a
+// worker would cost Kafka a fetch.
+const pollPause = 50 * time.Millisecond
+
 // feed follows the shard's partitions of jobs, commands and events from the offsets in
 // read. The client continues to fetch while the loop commits.
 func (t *tenure) feed(ctx context.Context, read shard.Offsets, into chan<- batch) {
@@ -46,6 +50,9 @@ func (t *tenure) feed(ctx context.Context, read shard.Offsets, into chan<- batch
 			default:
 			}
 			jobs <- b.read.Jobs
+		}
+		if t.o.Lead > 0 && len(b.inputs) < loadChunk {
+			time.Sleep(pollPause)
 		}
 	}
 }
@@ -79,7 +86,7 @@ func (t *tenure) convert(fetches kgo.Fetches) (b, asked batch) {
 		case t.o.Names.Jobs():
 			b.read.Jobs = next
 			if !control {
-				b.inputs = append(b.inputs, t.jobInput(r))
+				b.inputs = append(b.inputs, t.jobInput(r, new(topic.Job)))
 			}
 		case t.o.Names.Commands():
 			asked.read.Commands = next
@@ -96,12 +103,13 @@ func (t *tenure) convert(fetches kgo.Fetches) (b, asked batch) {
 	return b, asked
 }
 
-func (t *tenure) jobInput(r *kgo.Record) shard.Input {
+// jobInput decodes a definition into j.
+func (t *tenure) jobInput(r *kgo.Record, j *topic.Job) shard.Input {
 	replayed := r.Offset < t.replayed || t.refused.known(string(r.Key), r.Offset)
 	if len(r.Value) == 0 {
 		return shard.JobChanged{Name: string(r.Key), Replayed: replayed}
 	}
-	j, err := topic.DecodeJob(r.Value)
+	err := topic.DecodeJobInto(r.Value, j)
 	if err == nil {
 		err = topic.CheckJobPlace(kafka.PlaceOf(r), r.Key, j.Job.Name, t.o.Shards)
 	}

@@ -95,6 +95,9 @@ func (l *loop) own(ctx context.Context) (jobs int64, err error) {
 	defer t.close()
 	l.loads.change(1, l.o.Loading)
 	err = t.load(ctx)
+	if t.large {
+		<-l.turns
+	}
 	l.loads.change(-1, l.o.Loading)
 	if err != nil {
 		return t.intake.Read.Jobs, err
@@ -135,6 +138,8 @@ type tenure struct {
 	// the definitions before the offset replayed.
 	written  topic.ShardRecord
 	replayed int64
+	// large says that the load has one of the turns.
+	large bool
 	// ended is where the topics ended when this tenure began.
 	ended shard.Offsets
 	// cut contains the states that had read beyond ended.Events, corrected.
@@ -174,9 +179,10 @@ func (t *tenure) steps(ctx context.Context) error {
 // all decisions.
 func (t *tenure) step(ctx context.Context, inputs []shard.Input) error {
 	for {
-		// Remove the monotonic reading, because due times are times of the wall
-		// clock.
-		now := time.Now().Round(0)
+		now, err := t.wall(ctx)
+		if err != nil {
+			return err
+		}
 		effects := t.core.Step(inputs, now)
 		if err := t.commit(ctx, effects); err != nil {
 			return err

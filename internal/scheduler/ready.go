@@ -13,6 +13,7 @@ import (
 // facts contains the facts about a scheduler that other goroutines read.
 type facts struct {
 	leaving, beaten, heard ready.Moment
+	clockOff               atomic.Int64 // how far the clock is ahead; 0 unless it is outvoted
 	working                atomic.Bool
 	loops                  atomic.Pointer[[]*loop]
 	rooms                  atomic.Pointer[map[string]room] // by cluster
@@ -39,7 +40,7 @@ func (s *scheduler) ready() ready.Scheduler {
 			Name: s.o.Name, Began: s.born, Beaten: s.facts.beaten.Get(),
 			Working: s.facts.working.Load(), Leaving: s.facts.leaving.Get(),
 		},
-		Heard: s.facts.heard.Get(),
+		Heard: s.facts.heard.Get(), ClockOff: time.Duration(s.facts.clockOff.Load()),
 	}
 	if loops := s.facts.loops.Load(); loops != nil {
 		for _, l := range *loops {

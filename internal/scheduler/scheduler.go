@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
+	"runtime"
 	"sync/atomic"
 	"time"
 
@@ -72,7 +73,11 @@ type scheduler struct {
 	// owned contains the loaded shards for the next beat.
 	owned atomic.Pointer[[]int32]
 	loads loads
-	facts facts
+	// turns has an element for each large shard that is being loaded.
+	turns chan struct{}
+	// judged is the drift of the clock that the watcher has accepted last.
+	judged atomic.Int64
+	facts  facts
 }
 
 // Run runs a scheduler until ctx ends. Then it gives up its shards and sends a
@@ -92,7 +97,7 @@ func Run(ctx context.Context, o Options) error {
 	defer plain.Close()
 	s := &scheduler{
 		o: o, born: time.Now(), metrics: newMetrics(o.Registry), plain: plain,
-		queues: newQueues(plain, o),
+		queues: newQueues(plain, o), turns: make(chan struct{}, max(2, runtime.GOMAXPROCS(0)/2)),
 	}
 	s.owned.Store(&[]int32{})
 	s.expose()
@@ -130,6 +135,8 @@ func (s *scheduler) run(ctx context.Context) error {
 		return fmt.Errorf("scheduler %s: %w", s.o.Name, err)
 	}
 	s.incarnation = w.view.Incarnation(s.o.Name, s.born)
+	w.clocks = member.NewClocks(s.o.Host, w.view.Members(), time.Now(), time.Since(s.born))
+	w.judgeClock()
 	beats := make(chan struct{})
 	beating, stopBeating := context.WithCancel(context.WithoutCancel(ctx))
 	go func() {

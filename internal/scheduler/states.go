@@ -15,6 +15,10 @@ import (
 	"github.com/belfry-cron/belfry/internal/topic"
 )
 
+// manyStates is the number of states from which shards take turns in loading. All at once, each
+// would be ready as late as the last, and the collector would go through all of them each time.
+const manyStates = 10_000
+
 // stateRecord is a decoded record of the state topic.
 type stateRecord struct {
 	at    *kgo.Record
@@ -23,18 +27,17 @@ type stateRecord struct {
 	err   error              // why it cannot be read
 }
 
-func (t *tenure) decodeState(r *kgo.Record) stateRecord {
-	rec := stateRecord{at: r}
+func (t *tenure) decodeState(r *kgo.Record, rec *stateRecord) {
+	rec.at = r
 	switch key := string(r.Key); {
 	case key == topic.BarrierKey, key == topic.ShardKey:
 		own, err := topic.DecodeShard(r.Value)
 		rec.shard, rec.err = &own, err
 	case len(r.Value) > 0:
-		if rec.job, rec.err = topic.DecodeState(r.Value); rec.err == nil {
+		if rec.err = topic.DecodeStateInto(r.Value, &rec.job); rec.err == nil {
 			rec.err = topic.CheckJobPlace(kafka.PlaceOf(r), r.Key, rec.job.Job, t.o.Shards)
 		}
 	}
-	return rec
 }
 
 // stateLoad contains the results of reading the shard's states so far.
@@ -57,6 +60,11 @@ func (t *tenure) loadStates(ctx context.Context) ([]shard.Input, error) {
 		return kafka.ReadAll(ctx, t.o.Kafka, t.o.Names.State(), []int32{t.shard}, kafka.ReadCommitted, each)
 	}
 	err := decodeAhead(ctx, read, t.decodeState, func(chunk []stateRecord) error {
+		if load.states >= manyStates && !t.large {
+			if t.large = give(ctx, t.turns, struct{}{}); !t.large {
+				return ctx.Err()
+			}
+		}
 		for i := range chunk {
 			if err := load.take(&chunk[i]); err != nil {
 				return err
@@ -96,14 +104,15 @@ func (l *stateLoad) take(rec *stateRecord) error {
 		l.core.Discard(key)
 	default:
 		l.states++
-		l.core.Discard(key)
-		if rec.err == nil {
-			if rec.job.Read > l.ended.Events {
-				rec.job.Read = l.ended.Events
-				l.cut[key] = rec.job
-			}
-			l.core.Restore(rec.job)
+		if rec.err != nil {
+			l.core.Discard(key)
+			break
 		}
+		if rec.job.Read > l.ended.Events {
+			rec.job.Read = l.ended.Events
+			l.cut[key] = rec.job
+		}
+		l.core.Restore(rec.job)
 	}
 	delete(l.unreadable, key)
 	if rec.err != nil {

@@ -48,7 +48,7 @@ func (t *tenure) load(ctx context.Context) error {
 		return err
 	}
 	t.ended, t.cut = ends, map[string]shard.JobState{}
-	t.core = shard.New(shard.Config{Shard: t.shard, By: t.o.Name, Lead: t.o.Lead}, nil)
+	t.core = shard.New(shard.Config{Shard: t.shard, By: t.o.Name, Lead: offBeat(t.o.Lead)}, nil)
 	unreadable, err := t.loadStates(ctx)
 	if err != nil {
 		return err
@@ -66,6 +66,15 @@ func (t *tenure) load(ctx context.Context) error {
 		return err
 	}
 	return t.loadJobs(ctx, append(t.known(), unreadable...), asked)
+}
+
+// offBeat adds half a second to a lead of whole seconds. Otherwise runs would be staged and
+// claimed at the very instants at which others start and need Kafka and the processors.
+func offBeat(lead time.Duration) time.Duration {
+	if lead == 0 || lead%time.Second != 0 {
+		return lead
+	}
+	return lead + time.Second/2
 }
 
 // ends looks up where the shard's partitions end. After a power cut, that can be
@@ -148,9 +157,9 @@ func (t *tenure) replay(ctx context.Context) error {
 		_, err := kafka.ReadFrom(ctx, t.o.Kafka, t.o.Names.Events(), map[int32]int64{t.shard: t.written.Replay}, kafka.ReadResolved, each)
 		return err
 	}
-	decode := func(r *kgo.Record) replayed {
-		ev, err := t.event(r)
-		return replayed{r, ev, err}
+	decode := func(r *kgo.Record, into *replayed) {
+		into.at = r
+		into.event, into.err = t.event(r)
 	}
 	err = decodeAhead(ctx, read, decode, func(chunk []replayed) error {
 		for _, r := range chunk {
@@ -201,6 +210,25 @@ func (t *tenure) loadCommands(ctx context.Context) (asked []shard.Input, err err
 	return asked, err
 }
 
+// freshTogether is how many definitions that no owner has handled go into one transaction.
+const freshTogether = 2000
+
+// definition is a decoded record of the jobs. Unless it is fresh, input points into record, and
+// is only valid as long as its chunk.
+type definition struct {
+	input  shard.Input
+	fresh  bool
+	record topic.Job
+}
+
+func (t *tenure) decodeJob(r *kgo.Record, d *definition) {
+	into := &d.record
+	if d.fresh = r.Offset >= t.replayed; d.fresh {
+		into = new(topic.Job)
+	}
+	d.input = t.jobInput(r, into)
+}
+
 // loadJobs passes every definition to the core, and then the requests in asked. An earlier
 // owner has handled the definitions before the saved offset.
 func (t *tenure) loadJobs(ctx context.Context, inputs, asked []shard.Input) error {
@@ -209,9 +237,15 @@ func (t *tenure) loadJobs(ctx context.Context, inputs, asked []shard.Input) erro
 		next, err = kafka.ReadFrom(ctx, t.o.Kafka, t.o.Names.Jobs(), map[int32]int64{t.shard: kafka.FromStart}, kafka.ReadCommitted, each)
 		return err
 	}
-	err := decodeAhead(ctx, read, t.jobInput, func(chunk []shard.Input) error {
-		err := t.step(ctx, append(inputs, chunk...))
-		inputs = nil
+	err := decodeAhead(ctx, read, t.decodeJob, func(chunk []definition) error {
+		for i := range chunk {
+			inputs = append(inputs, chunk[i].input)
+		}
+		if len(chunk) > 0 && chunk[0].fresh && len(inputs) < freshTogether {
+			return nil
+		}
+		err := t.step(ctx, inputs)
+		inputs = inputs[:0]
 		return err
 	})
 	if err != nil {

@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strconv"
@@ -49,8 +50,9 @@ type watcher struct {
 	// dropped is the number of names that the view had dropped by then.
 	dropped int64
 	// zones is the last warning about members with other time zone data.
-	zones string
-	skew  skew
+	zones  string
+	skew   skew
+	clocks *member.Clocks
 }
 
 func newWatcher(s *scheduler) *watcher {
@@ -94,6 +96,7 @@ func (w *watcher) hear(r *kgo.Record) bool {
 		w.own[r.Partition] = max(w.own[r.Partition], w.sent.when(b.Seq))
 	}
 	w.view.Hear(r.Partition, b, time.Since(w.born))
+	w.clocks.Hear(&b, time.Since(w.born))
 	w.skew.hear(&b, time.Now())
 	w.tellReplaced(b)
 	return b.Role == member.RoleScheduler
@@ -222,6 +225,9 @@ func poll(ctx context.Context, cl *kgo.Client, into chan<- kgo.Fetches) {
 // to the view, and stops the others.
 func (w *watcher) follow(ctx context.Context) {
 	owners := member.Owners(w.believe(w.view.Schedulers()), w.o.Shards)
+	if w.judgeClock() {
+		clear(owners)
+	}
 	w.owners = owners
 	for p, l := range w.loops {
 		if owners[p] != w.o.Name {
@@ -262,7 +268,7 @@ func (w *watcher) tellOwned() {
 // showView updates the metrics about the members and their clocks.
 func (w *watcher) showView() {
 	w.metrics.members.Set(float64(w.view.Names()))
-	w.metrics.skew.Set(w.skew.survey(w.o.Name).Seconds())
+	w.metrics.skew.Set(cmp.Or(time.Duration(w.facts.clockOff.Load()), w.skew.survey(w.o.Name)).Seconds())
 	w.metrics.membersDropped.Add(float64(w.view.Dropped() - w.dropped))
 	w.dropped = w.view.Dropped()
 }
@@ -285,25 +291,6 @@ func (w *watcher) giveUpAll() {
 	}
 	for _, l := range w.loops {
 		<-l.done
-	}
-}
-
-// clockJump is how far the wall clock may move compared with the monotonic one
-// between two ticks. Beyond it, the clock has jumped.
-const clockJump = 2 * time.Second
-
-// checkClock warns if the wall clock was set. Due times that the clock skips
-// are late or missed. Due times to which it goes back are already decided.
-func (w *watcher) checkClock(now time.Time) {
-	last := w.ticked
-	w.ticked = now
-	if last.IsZero() {
-		return
-	}
-	jump := now.Round(0).Sub(last.Round(0)) - now.Sub(last)
-	if jump.Abs() > clockJump {
-		w.metrics.clockJumps.Inc()
-		w.o.Log.Warn("the clock of this host was set", "by", jump)
 	}
 }
 

@@ -55,23 +55,31 @@ func EncodeJob(j Job) ([]byte, error) {
 // DecodeJob reads a record in the jobs topic and fills in defaults. A version 0
 // job without a cluster belongs to DefaultCluster.
 func DecodeJob(value []byte) (*Job, error) {
-	j := &Job{} // one allocation; schedulers decode a million of these when they start
-	if err := decodeUpTo(GuardedVersion, value, j, &j.V); err != nil {
+	j := &Job{}
+	if err := DecodeJobInto(value, j); err != nil {
 		return nil, err
+	}
+	return j, nil
+}
+
+// DecodeJobInto is DecodeJob for readers of millions. j must be zero.
+func DecodeJobInto(value []byte, j *Job) error {
+	if err := decodeUpTo(GuardedVersion, value, j, &j.V); err != nil {
+		return err
 	}
 	if j.Job.Cluster == "" {
 		j.Job.Cluster = DefaultCluster
 	}
 	if j.Job.Name == "" {
-		return nil, errors.New("job without a name")
+		return errors.New("job without a name")
 	}
 	var b bounds
 	b.jobRecord(j)
 	if err := b.within(value, j); err != nil {
-		return nil, err
+		return err
 	}
 	j.Job = j.Job.WithDefaults()
-	return j, nil
+	return nil
 }
 
 // EncodeRun returns the value of a record in a runs or retries topic.

@@ -1,0 +1,117 @@
+package member
+
+import "time"
+
+const (
+	// ClockTolerance is how far the clock of a scheduler may differ from most others.
+	ClockTolerance = 10 * time.Second
+	// witnessFor is how long after its latest beat a member's clock counts.
+	witnessFor = 3 * time.Second
+	// steadyWithin is how much the delays of two beats may differ if both came promptly.
+	steadyWithin = 250 * time.Millisecond
+	// asideFor is how long a scheduler stays aside after it was last outvoted, unless most
+	// clocks agree with it. Then a wrong clock is better than no scheduler.
+	asideFor = time.Minute
+	// maxWitnesses bounds the members whose clocks are compared.
+	maxWitnesses = 1000
+)
+
+// Clocks tells a scheduler whether its clock is so wrong that it should leave its shards to others.
+// With a clock an hour ahead it would run the due times of that hour at once, which nobody
+// can undo.
+//
+// Each host has one vote. A scheduler is outvoted if most hosts, among them that of another
+// scheduler, are more than ClockTolerance ahead of it, or behind it. So it takes three hosts,
+// and forged beats can only delay runs. Times called now are readings of the monotonic clock.
+type Clocks struct {
+	host      string
+	witnesses map[string]witness // by member
+	until     time.Duration      // the scheduler stays aside
+	off       time.Duration
+}
+
+// witness is the latest beat of a member on another host.
+type witness struct {
+	host      string
+	role      Role
+	life, seq int64
+	at        time.Time
+	heard     time.Duration
+	// steady says that it came as long after the last one as it was sent. Beats that were
+	// held up come in a burst.
+	steady bool
+}
+
+// NewClocks returns the Clocks of a scheduler that has just read the log. If the latest beats
+// outvote it, either they are old or its clock is wrong: it stays aside until new ones can tell.
+func NewClocks(host string, members []Member, wall time.Time, now time.Duration) *Clocks {
+	c := &Clocks{host: host, witnesses: map[string]witness{}}
+	for i := range members {
+		if m := &members[i]; m.Status == StatusLive && c.counts(&m.Beat) {
+			c.witnesses[m.ID] = witness{host: m.Host, role: m.Role, at: m.At, heard: now, steady: true}
+		}
+	}
+	if c.off, _ = c.vote(wall, now); c.off != 0 {
+		c.until = now + witnessFor
+	}
+	clear(c.witnesses)
+	return c
+}
+
+func (c *Clocks) counts(b *Beat) bool {
+	_, known := c.witnesses[b.ID]
+	room := len(c.witnesses) < maxWitnesses/2 || b.Role == RoleScheduler && len(c.witnesses) < maxWitnesses
+	return b.Host != "" && b.Host != c.host && (known || room)
+}
+
+// Hear takes a beat that has just arrived.
+func (c *Clocks) Hear(b *Beat, now time.Duration) {
+	last := c.witnesses[b.ID]
+	waited := now - last.heard
+	if !c.counts(b) || b.Incarnation == last.life && b.Seq <= last.seq || waited <= steadyWithin {
+		return
+	}
+	c.witnesses[b.ID] = witness{
+		host: b.Host, role: b.Role, life: b.Incarnation, seq: b.Seq, at: b.At, heard: now,
+		steady: b.At.Sub(last.at.Add(waited)).Abs() < steadyWithin,
+	}
+}
+
+// Aside returns how far wall is ahead of the other clocks if the scheduler is to own no shards,
+// and otherwise 0.
+func (c *Clocks) Aside(wall time.Time, now time.Duration) time.Duration {
+	switch off, agreed := c.vote(wall, now); {
+	case off != 0:
+		c.off, c.until = off, now+asideFor
+	case agreed || now >= c.until:
+		c.off = 0
+	}
+	return c.off
+}
+
+// vote returns the difference to a scheduler by which wall is outvoted, or whether most clocks
+// agree with it.
+func (c *Clocks) vote(wall time.Time, now time.Duration) (off time.Duration, agreed bool) {
+	const behind, right, ahead = 0, 1, 2
+	sides := [3]map[string]bool{{}, {c.host: true}, {}}
+	var toScheduler [3]time.Duration
+	for id, w := range c.witnesses {
+		if now-w.heard > witnessFor {
+			delete(c.witnesses, id)
+		} else if w.steady {
+			off := wall.Sub(w.at.Add(now - w.heard))
+			side := right + min(max(off/ClockTolerance, -1), 1)
+			sides[side][w.host] = true
+			if w.role == RoleScheduler && off.Abs() > toScheduler[side].Abs() {
+				toScheduler[side] = off
+			}
+		}
+	}
+	half := (len(sides[behind]) + len(sides[right]) + len(sides[ahead])) / 2
+	for _, side := range []int{behind, ahead} {
+		if len(sides[side]) > half {
+			return toScheduler[side], false
+		}
+	}
+	return 0, len(sides[right]) > max(half, 1)
+}
