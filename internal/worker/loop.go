@@ -31,6 +31,8 @@ func (w *worker) loop(ctx context.Context) error {
 			w.take(a)
 		case <-timer.C:
 			w.step(claim.Tick{})
+		case <-w.gathered.due:
+			w.sendGathered()
 		case <-drain:
 			drain = nil
 			if errors.Is(context.Cause(ctx), ErrReplaced) {
@@ -97,6 +99,9 @@ func (w *worker) step(inputs ...claim.Input) {
 		if refused, ok := in.(claim.Refused); ok {
 			w.forgetRunner(refused.Key)
 		}
+		if told, ok := in.(claim.Controlled); ok && told.Control.Type == run.ControlFree {
+			w.clock.Hear(told.Control.At, w.mono())
+		}
 		if settled, ok := in.(claim.Settled); ok {
 			w.kept.settle(settled.Key)
 			w.lookedUp.Delete(settled.Key)
@@ -112,11 +117,12 @@ func (w *worker) perform(e claim.Effect) {
 	switch e := e.(type) {
 	case claim.SendStarting:
 		ev, r, _ := w.author().Report(e, time.Now())
+		w.sendGathered()
 		w.sendStarting(ev, r)
 	case claim.Exec:
 		ctx, cancel := context.WithCancelCause(context.Background())
 		w.running[e.Run.Key()] = cancel
-		decided := w.mono()
+		decided := w.now()
 		// `starting` was in the log before; it is shown now that the command starts.
 		w.o.OnEvent(w.author().Event(run.EventStarting, &e.Run, time.Now()), e.Run)
 		w.runners.Go(func() { w.execute(ctx, e, decided) })
@@ -136,7 +142,7 @@ func (w *worker) perform(e claim.Effect) {
 	case claim.SendFinished, claim.SendReturned, claim.SendDropped:
 		ev, r, _ := w.author().Report(e, time.Now())
 		w.count(ev)
-		w.sendLast(ev, r)
+		w.gather(ev, r)
 	}
 }
 

@@ -42,6 +42,51 @@ func (w *worker) sendStarting(ev run.Event, r run.Run) {
 	})
 }
 
+const (
+	// gatherAfter is how many last events are sent one by one within gatherFor. Further ones
+	// wait for its end, or for a `starting` with which they can share a request.
+	gatherAfter = 8
+	gatherFor   = 50 * time.Millisecond
+)
+
+// gathered holds the last events that wait. It belongs to the loop.
+type gathered struct {
+	reports []report
+	due     <-chan time.Time // nil if none waits
+	// n counts recent events. It is halved with each gatherFor, last at since.
+	n     int
+	since time.Duration
+}
+
+type report struct {
+	event run.Event
+	run   run.Run
+}
+
+// gather sends the last event about a run: at once, or with others if there are many.
+func (w *worker) gather(ev run.Event, r run.Run) {
+	g := &w.gathered
+	if age := w.mono() - g.since; age >= gatherFor {
+		g.since, g.n = g.since+age, g.n>>(age/gatherFor)
+	}
+	if g.n++; g.n <= gatherAfter {
+		w.sendLast(ev, r)
+		return
+	}
+	if g.reports = append(g.reports, report{ev, r}); g.due == nil {
+		g.due = time.After(gatherFor)
+	}
+}
+
+func (w *worker) sendGathered() {
+	g := &w.gathered
+	for i := range g.reports {
+		w.sendLast(g.reports[i].event, g.reports[i].run)
+	}
+	clear(g.reports)
+	g.reports, g.due = g.reports[:0], nil
+}
+
 // sendLast writes the last event about a run, as often as it takes until it is in the
 // log, and then tells the loop.
 func (w *worker) sendLast(ev run.Event, r run.Run) {

@@ -17,14 +17,14 @@ import (
 // execute runs a command and tells the loop how it ended. Right before the start it
 // checks once more that the worker is in touch. No check can cover the microseconds
 // between that and the start.
-func (w *worker) execute(ctx context.Context, e claim.Exec, decided time.Duration) {
+func (w *worker) execute(ctx context.Context, e claim.Exec, decided claim.Now) {
 	r := e.Run
 	secrets, missing := w.lookUp(ctx, &r)
 	command := commandOf(r, secrets)
 	if apart(&r) {
 		w.farewell.withhold(r.Key())
 	}
-	if !claim.MayStart(w.mono(), decided, w.contact.since(), w.hearing.asked(), e.Cleared) {
+	if !claim.MayStart(w.mono(), decided.Mono, w.contact.since(), w.hearing.asked(), e.Cleared) {
 		w.metrics.refused.Inc()
 		if len(r.Secrets) > 0 {
 			w.lookedUp.Store(r.Key(), lookup{secrets, missing})
@@ -33,7 +33,7 @@ func (w *worker) execute(ctx context.Context, e claim.Exec, decided time.Duratio
 		return
 	}
 	w.metrics.starts.WithLabelValues(r.Trigger.Label()).Inc()
-	w.metrics.late(time.Since(r.NotBefore).Seconds(), &r)
+	w.metrics.late(decided.Wall.Add(w.mono()-decided.Mono).Sub(r.NotBefore).Seconds(), &r)
 	defer w.commands.begin(r.Key(), time.Now())()
 	switch {
 	case ctx.Err() == nil && !w.o.Commands.Room.Fits(&r):

@@ -148,16 +148,18 @@ type worker struct {
 	reports, outputs *kgo.Client
 	partitions       partitions
 
-	// state belongs to the loop. Other goroutines send it inputs and calls in asks,
+	// state and clock belong to the loop. Other goroutines send it inputs and calls in asks,
 	// and the loop takes them in order: a call sees every input sent before it.
 	state   *claim.State
+	clock   claim.Clock
 	asks    chan ask
 	stopped chan struct{} // closed when the loop has ended
 
 	// running and starved belong to the loop, too: how to end each command that runs,
 	// and how to wake each claimer that waits until it may poll.
-	running map[run.Key]context.CancelCauseFunc
-	starved map[run.Queue]chan struct{}
+	running  map[run.Key]context.CancelCauseFunc
+	starved  map[run.Queue]chan struct{}
+	gathered gathered
 
 	claimers map[run.Queue]*claimer
 	retire   context.CancelCauseFunc // ends this worker
@@ -362,5 +364,5 @@ func (w *worker) mono() time.Duration { return time.Since(w.born) }
 
 // now reads both clocks.
 func (w *worker) now() claim.Now {
-	return claim.Now{Wall: time.Now().Round(0), Mono: w.mono()}
+	return w.clock.Correct(claim.Now{Wall: time.Now().Round(0), Mono: w.mono()})
 }
