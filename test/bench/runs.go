@@ -25,7 +25,7 @@ const slots = 32
 // warmRounds is the number of rounds that do not count. A new Kafka needs about
 // two minutes of load until its code is compiled, and uses the measured cores
 // for this.
-const warmRounds = 5
+const warmRounds = 12
 
 // runsRatio is the required speed of a worker compared with os/exec.
 const runsRatio = 0.7

@@ -9,12 +9,14 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/run"
 	"github.com/belfry-cron/belfry/internal/sim/check"
+	kafkatest "github.com/belfry-cron/belfry/test/kafka"
 	"github.com/belfry-cron/belfry/test/observe"
 	"github.com/belfry-cron/belfry/test/pagerduty"
 	"github.com/belfry-cron/belfry/test/site"
@@ -26,11 +28,11 @@ const (
 	// cold Kafka takes seconds for a transaction.
 	warmLimit = 90 * time.Second
 	// warmFor is for how many seconds in a row runs must end in time before an arm begins.
-	warmFor = 8
+	warmFor = 5
 	// onTime is how long after its time a run has ended if all is well.
 	onTime = 3 * time.Second
 	// settle bounds the wait for the last runs to end.
-	settle = 5 * time.Minute
+	settle = 2 * time.Minute
 	// nice has members and their commands go before the brokers, which have machines
 	// of their own in life.
 	nice = -10
@@ -59,6 +61,7 @@ type arm struct {
 	verifier  *verify.Verifier  // nil unless a probe counts messages
 	ports     map[string]string // where members show their metrics
 	began     time.Time
+	skew      time.Duration // of the most wrong clock of a member
 
 	mu      sync.Mutex
 	seconds []second
@@ -89,8 +92,13 @@ func (a *arm) stop() {
 
 // live runs an arm and returns its figures.
 func (l *lab) live(ctx context.Context, e *experiment, o options, pair int, attacked bool) (*figures, error) {
-	if err := l.start(ctx, o); err != nil {
+	if err := l.start(ctx, e, o); err != nil {
 		return nil, err
+	}
+	if e.uses("skew") { // the compiler must not run beside the load
+		if _, err := l.skewedBinary(ctx); err != nil {
+			return nil, err
+		}
 	}
 	a, err := l.newArm(e, o, pair, attacked)
 	if err != nil {
@@ -108,7 +116,7 @@ func (l *lab) live(ctx context.Context, e *experiment, o options, pair int, atta
 	if err := a.warmUp(ctx); err != nil {
 		return nil, err
 	}
-	f := &figures{Experiment: e.name, Title: e.Title, Pair: pair, Attacked: attacked, Short: o.short, Rate: o.rate, Kafka: l.kafka.Version(), Load: load()}
+	f := &figures{Experiment: e.name, Title: e.Title, Pair: pair, Attacked: attacked, Short: o.short, Rate: o.rate, Shards: o.shards, Kafka: l.kafka.Version(), Load: load()}
 	if err := a.method(ctx, f); err != nil {
 		return nil, err
 	}
@@ -135,25 +143,25 @@ func group(attacked bool) string {
 
 // begin starts everything and puts the jobs into force.
 func (a *arm) begin(ctx context.Context) error {
-	a.Spaces, a.Others = map[string]int{}, map[string]string{}
+	a.Within, a.Others = map[string][]string{}, map[string]string{}
 	if a.lab.apart == nil {
 		a.Nice = nice
 	}
-	if _, err := a.Run(ctx, "topics", "create"); err != nil {
+	if _, err := a.Run(ctx, "topics", "create", "--shards", strconv.Itoa(a.o.shards)); err != nil {
 		return err
 	}
 	// An earlier arm may have left all partitions to few brokers.
 	if err := a.lab.overseer.Balance(ctx); err != nil {
 		return err
 	}
-	free, err := observe.Free(len(members()) + 2)
+	free, err := observe.Free(len(a.members()) + 2)
 	if err != nil {
 		return err
 	}
-	for i, name := range members() {
+	for i, name := range a.members() {
 		a.ports[name] = free[i]
 		if host := a.lab.hostOf(name); host != nil {
-			a.ports[name], a.Spaces[name] = host.Address+":9391", host.Space
+			a.ports[name], a.Within[name] = host.Address+":9391", a.lab.enter(host, name)
 		}
 		if err := a.start(name); err != nil {
 			return err
@@ -163,8 +171,12 @@ func (a *arm) begin(ctx context.Context) error {
 		return err
 	}
 	if a.e.uses("messages") {
+		name := a.Names.Prefix + "verify"
+		if err := a.lab.overseer.Create(ctx, name, verify.Lanes(), nil); err != nil {
+			return err
+		}
 		a.verifier, err = verify.Start(ctx, verify.Options{
-			Kafka: a.lab.client, Topic: a.Names.Prefix + "verify", Partitions: 6, Rate: offered, Least: enough, Readers: 1,
+			Kafka: a.lab.client, Topic: name, Rate: offered, Least: enough, Readers: 1,
 			Log: slog.New(slog.DiscardHandler),
 		})
 		if err != nil {
@@ -179,13 +191,34 @@ func (a *arm) start(name string) error {
 	if strings.HasPrefix(name, "worker") {
 		args = []string{"worker", "--cluster", a.Cluster, "--slots", "48", "--retry-slots", "8", "--metrics-addr", a.ports[name]}
 	}
+	if name == server {
+		args = []string{"server", "--http", "127.0.0.1:0", "--data", filepath.Join(a.Dir, server), "--metrics-addr", a.ports[name]}
+	}
 	return a.StartMember(name, args...)
+}
+
+// members returns those of this arm.
+func (a *arm) members() []string {
+	if a.e.tagged(server) {
+		return append(members(), server)
+	}
+	return members()
+}
+
+// enter returns the words that start a program on a host with that name.
+func (l *lab) enter(host *kafkatest.Host, name string) []string {
+	own, script := "-u", "hostname "+name
+	if l.names != nil {
+		own += "m"
+		script += fmt.Sprintf("; mount --bind %q /etc/resolv.conf; export BELFRY_BROKERS=%s", l.resolvConf(), strings.Join(l.kafka.Named(), ","))
+	}
+	return []string{"nsenter", fmt.Sprintf("--net=/proc/%d/ns/net", host.Space), "--", "unshare", own, "sh", "-ec", script + `; exec "$@"`, name}
 }
 
 func (a *arm) startWatch(ctx context.Context, prometheus, alertmanager string) error {
 	exporters, _ := a.lab.kafka.Exporters()
 	targets := map[string][]string{"kafka": exporters}
-	for _, name := range members() {
+	for _, name := range a.members() {
 		role, _, _ := strings.Cut(name, "-")
 		targets["belfry-"+role] = append(targets["belfry-"+role], a.ports[name])
 	}
@@ -205,9 +238,6 @@ func (a *arm) startWatch(ctx context.Context, prometheus, alertmanager string) e
 
 // warmUp has the load go on until runs have ended in time for some seconds.
 func (a *arm) warmUp(ctx context.Context) error {
-	if err := site.Wait(ctx, a.o.warm); err != nil {
-		return err
-	}
 	inTime := 0
 	for limit := time.Now().Add(warmLimit); time.Now().Before(limit) && inTime < warmFor; {
 		inTime++
@@ -279,10 +309,11 @@ func (a *arm) end(ctx context.Context, f *figures) (check.Evidence, error) {
 		t := a.verifier.Close(settle)
 		f.Messages = &t
 	}
-	if err := errors.Join(a.Settle(ctx, f.Ended, settle), a.Leave(members())); err != nil {
+	if err := errors.Join(a.Settle(ctx, f.Ended, settle), a.Leave(a.members())); err != nil {
 		return check.Evidence{}, err
 	}
 	e, err := a.Evidence(ctx, f.Began, f.Ended)
+	e.Limits.Skew += a.skew
 	e.Limits.MinStarts = a.o.rate * int(f.Ended.Sub(f.Began)/time.Second) / 2
 	for _, d := range a.deeds {
 		e.Faults = append(e.Faults, check.Fault{Name: d.name, From: d.from, Until: d.until, Landed: d.took})

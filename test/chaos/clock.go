@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -46,6 +47,7 @@ func clock(v *victim, settings []string) action {
 			if err != nil {
 				return err
 			}
+			v.lab.arm.skew = max(v.lab.arm.skew, duration(settings[0]).Abs())
 			script := fmt.Sprintf("#!/bin/sh\nBELFRY_TEST_SKEW=%s exec %s \"$@\"\n", settings[0], bin)
 			return errors.Join(os.WriteFile(program, []byte(script), 0o700), others(program)(ctx))
 		},
@@ -112,4 +114,42 @@ func (l *lab) clockOf(member string) (time.Duration, error) {
 	}
 	err = json.Unmarshal([]byte(lines[len(lines)-1]), &line)
 	return line.Time.Sub(info.ModTime()), err
+}
+
+// brokerClocks returns the variables by which brokers add what a file says to their clocks.
+func (l *lab) brokerClocks() ([]string, error) {
+	found, err := filepath.Glob("/usr/lib/*/faketime/libfaketime.so.1")
+	if err != nil || len(found) == 0 {
+		return nil, errors.New("clocks of brokers need libfaketime (Debian: apt-get install libfaketime)")
+	}
+	return []string{
+		"LD_PRELOAD=" + found[0], "FAKETIME_TIMESTAMP_FILE=" + l.offsetFile(), "FAKETIME_CACHE_DURATION=1",
+		"FAKETIME_DONT_FAKE_MONOTONIC=1", "FAKETIME_FORCE_MONOTONIC_FIX=0", "NO_FAKE_STAT=1",
+	}, l.offsetBrokers(0)
+}
+
+func (l *lab) offsetFile() string { return filepath.Join(l.dir, "clock-offset") }
+
+func (l *lab) offsetBrokers(by time.Duration) error {
+	next := l.offsetFile() + ".new"
+	return errors.Join(os.WriteFile(next, fmt.Appendf(nil, "%+.0f\n", by.Seconds()), 0o644), os.Rename(next, l.offsetFile()))
+}
+
+// setClocks has the clocks of all brokers jump. It took effect if the HTTP server of a broker's
+// metrics tells a wrong time.
+func setClocks(v *victim, settings []string) action {
+	by := duration(settings[0])
+	return action{
+		do:   func(context.Context) error { return v.lab.offsetBrokers(by) },
+		undo: func(context.Context) error { return v.lab.offsetBrokers(0) },
+		took: func(ctx context.Context) bool {
+			exporters, _ := v.lab.kafka.Exporters()
+			header, _, err := get(ctx, exporters[len(exporters)-1], "/-/healthy")
+			if err != nil {
+				return false
+			}
+			told, err := http.ParseTime(header.Get("Date"))
+			return err == nil && time.Until(told).Abs() > by.Abs()/2
+		},
+	}
 }

@@ -111,6 +111,11 @@ func readExperiment(path string) (*experiment, error) {
 	}
 	for _, a := range slices.Concat(e.Hypothesis.Probes, e.Method, e.Rollbacks) {
 		a.check(say)
+		for _, word := range a.words() {
+			if slices.Contains(extras(), word) && !e.tagged(word) {
+				say(a.Provider.Arguments.line, "the lab has no %s: add tags: [%[1]s]", word)
+			}
+		}
 	}
 	if len(problems) > 0 {
 		return nil, fmt.Errorf("%s", strings.Join(problems, "\n"))
@@ -143,9 +148,9 @@ func (a *activity) check(say func(int, string, ...any)) {
 	}
 }
 
-// uses reports whether a probe of the experiment has a name.
-func (e *experiment) uses(probe string) bool {
-	return slices.ContainsFunc(slices.Concat(e.Hypothesis.Probes, e.Method), func(a activity) bool {
-		return a.Type.value == "probe" && a.words()[0] == probe
-	})
+// uses reports whether an action or a probe of the experiment begins with a word.
+func (e *experiment) uses(word string) bool {
+	return slices.ContainsFunc(slices.Concat(e.Hypothesis.Probes, e.Method), func(a activity) bool { return a.words()[0] == word })
 }
+
+func (e *experiment) tagged(tag string) bool { return slices.Contains(e.Tags, tag) }

@@ -21,6 +21,7 @@ type figures struct {
 	Attacked   bool   `json:"attacked"`
 	Short      bool   `json:"short"`
 	Rate       int    `json:"rate"`
+	Shards     int    `json:"shards"`
 	Kafka      string `json:"kafka"`
 	Load       string `json:"load"` // of the machine, when the arm began
 

@@ -39,12 +39,15 @@ func healAll(temp string) error {
 		}
 		text, err := io.ReadAll(diary)
 		fmt.Printf("%s: what was done:\n%s", dir, text)
-		all = append(all, err, healLab(dir), diary.Close())
+		if err = errors.Join(err, healLab(dir), diary.Close()); err == nil {
+			err = os.RemoveAll(dir)
+		}
+		all = append(all, err)
 	}
 	return errors.Join(all...)
 }
 
-// healLab removes what a lab left, once its processes have ended.
+// healLab removes what a lab left outside its folder, once its processes have ended.
 func healLab(dir string) error {
 	arms, err := filepath.Glob(filepath.Join(dir, "*", "journal"))
 	if err != nil {
@@ -64,14 +67,16 @@ func healLab(dir string) error {
 			}
 		}
 	}
-	bounded, err := filepath.Glob(groups + filepath.Base(dir) + "-*")
-	if err != nil {
-		return err
-	}
-	for _, group := range bounded {
-		if err := os.Remove(group); err != nil {
-			return fmt.Errorf("removing a group of processes: %w", err)
+	for _, controller := range []string{"", "cpu", "memory"} {
+		bounded, err := filepath.Glob(filepath.Join(cgroups, controller, filepath.Base(dir)+"-*"))
+		if err != nil {
+			return err
+		}
+		for _, group := range bounded {
+			if err := os.Remove(group); err != nil {
+				return fmt.Errorf("removing a group of processes: %w", err)
+			}
 		}
 	}
-	return os.RemoveAll(dir)
+	return nil
 }

@@ -32,12 +32,15 @@ type lab struct {
 	kafka    *kafkatest.Cluster
 	client   kafka.Options
 	overseer *kafkatest.Overseer
-	apart    error // why there are no hosts; nil if there are
+	apart    error       // why there are no hosts; nil if there are
+	tags     []string    // of the experiments for which it was made
+	names    *nameServer // nil unless they ask for one
 
 	arm    *arm // the one that lives
 	deeds  []*deed
 	diary  *os.File
 	struck bool // whether Kafka may not be whole
+	keep   bool // whether the logs may explain something that went wrong
 }
 
 // deed is an action that was done and has to be undone.
@@ -54,17 +57,18 @@ var errHere = errors.New("it has no network of its own")
 // labs is how the folders of all labs begin.
 const labs = "belfry-chaos-"
 
-// start makes the lab, unless it is there. One with another version of Kafka ends.
-func (l *lab) start(ctx context.Context, o options) error {
+// start makes the lab, unless it is there. One that was made for other tags ends.
+func (l *lab) start(ctx context.Context, e *experiment, o options) error {
 	if l.overseer != nil {
-		if l.kafka.Version() == o.version {
+		// Brokers remember the times of a clock that has jumped.
+		if slices.Equal(l.tags, e.Tags) && !e.tagged(clocksOf) {
 			return nil
 		}
-		if err := l.remove(); err != nil {
+		if err := l.stop(); err != nil {
 			return err
 		}
-		*l = lab{}
 	}
+	l.tags = e.Tags
 	var err error
 	if l.dir, err = os.MkdirTemp("", labs); err != nil {
 		return err
@@ -79,6 +83,10 @@ func (l *lab) start(ctx context.Context, o options) error {
 	if l.bin, err = site.Binary(ctx, l.dir); err != nil {
 		return err
 	}
+	return l.startKafka(ctx, e, o)
+}
+
+func (l *lab) startKafka(ctx context.Context, e *experiment, o options) (err error) {
 	site.Say("starting Kafka %s", o.version)
 	with := kafkatest.Options{
 		Version: o.version, Dir: filepath.Join(l.dir, "kafka"), Watched: true, DefaultTimeouts: true, Apart: true, Spare: 2 * zones,
@@ -86,9 +94,24 @@ func (l *lab) start(ctx context.Context, o options) error {
 	if o.version != kafkatest.ZooKeeper {
 		with.Controllers = zones
 	}
-	if l.kafka, err = kafkatest.Start(ctx, with); errors.Is(err, kafkatest.ErrNotApart) {
+	if e.tagged(dnsOf) {
+		with.Domain = domain
+	}
+	if e.tagged(clocksOf) {
+		with.Env, err = l.brokerClocks()
+	}
+	if err == nil && e.tagged(diskOf) {
+		err = l.disk().make(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	if l.kafka, err = kafkatest.Start(ctx, with); errors.Is(err, kafkatest.ErrNotApart) && !e.tagged(dnsOf) {
 		l.apart, with.Apart = err, false
 		l.kafka, err = kafkatest.Start(ctx, with)
+	}
+	if err == nil && e.tagged(dnsOf) {
+		err = l.startNames()
 	}
 	if err != nil {
 		return err
@@ -98,8 +121,16 @@ func (l *lab) start(ctx context.Context, o options) error {
 	return err
 }
 
-// stop ends all processes. The folder stays.
-func (l *lab) stop() {
+// stop ends all processes and removes the lab, so that it can be started anew. If keep is set,
+// its folder stays.
+func (l *lab) stop() error {
+	if l.dir == "" {
+		return nil
+	}
+	defer func() { *l = lab{} }()
+	if l.names != nil {
+		_ = l.names.conn.Close()
+	}
 	if l.overseer != nil {
 		l.overseer.Close()
 	}
@@ -109,15 +140,11 @@ func (l *lab) stop() {
 	if l.diary != nil {
 		_ = l.diary.Close()
 	}
-}
-
-// remove removes the folder, if all went well.
-func (l *lab) remove() error {
-	if l.dir == "" {
-		return nil
+	if err := healLab(l.dir); err != nil || l.keep {
+		site.Say("logs are kept in %s", l.dir)
+		return err
 	}
-	l.stop()
-	return healLab(l.dir)
+	return os.RemoveAll(l.dir)
 }
 
 // mark is in the name of all that the lab leaves outside its folder.

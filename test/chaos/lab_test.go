@@ -24,10 +24,11 @@ func TestEachAttackTakesEffectAndIsUndone(t *testing.T) {
 	t.Chdir("../..")
 	e, err := readExperiment("test/chaos/experiments/scheduler-killed.yaml")
 	require.NoError(t, err)
+	e.Tags = []string{diskOf}
 	l := &lab{}
-	t.Cleanup(func() { require.NoError(t, l.remove()) })
-	o := options{version: kafkatest.Latest, rate: 1}
-	require.NoError(t, l.start(t.Context(), o))
+	t.Cleanup(func() { require.NoError(t, l.stop()) })
+	o := options{version: kafkatest.Latest, rate: 1, shards: zones}
+	require.NoError(t, l.start(t.Context(), e, o))
 	a, err := l.newArm(e, o, 1, true)
 	require.NoError(t, err)
 	t.Cleanup(a.stop)
@@ -36,6 +37,7 @@ func TestEachAttackTakesEffectAndIsUndone(t *testing.T) {
 	for _, attack := range []string{
 		"kill scheduler-1", "terminate worker-2", "freeze worker-1", "freeze broker-2", "cut scheduler-2", "deafen worker-3", "mute worker-3",
 		"lose 20 broker-1", "slow 64kbit broker-1", "throttle 2 scheduler-3", "kill prometheus", "kill alertmanager",
+		"delay 100ms 50ms worker-1", "burn 2 worker-2", "exhaust worker-3", "fill disk", "damage disk", "cut coordinator",
 		"kill controller-leader", "kill beats-leader", "kill broker-1 broker-2 broker-3", "cut zone-1",
 	} {
 		t.Run(attack, func(t *testing.T) {
@@ -49,7 +51,8 @@ func TestEachAttackTakesEffectAndIsUndone(t *testing.T) {
 			require.Empty(t, l.deeds)
 			for _, d := range deeds {
 				require.True(t, d.took, d.name)
-				if !strings.HasPrefix(d.name, "lose") && !strings.HasPrefix(d.name, "slow") {
+				// The kernel's count of what it has throttled stays.
+				if !strings.HasPrefix(d.name, "throttle") && !strings.HasPrefix(d.name, "burn") {
 					site.Await(t, patience, "the end of "+d.name, func() bool { return !d.action.took(t.Context()) })
 				}
 			}

@@ -35,9 +35,6 @@ func addTicks(f *site.JobFile, name string, n int) {
 	}
 }
 
-// jobsOf is the victim of attacks by load.
-const jobsOf = "jobs"
-
 // surge has so many times as many jobs due each second.
 func surge(v *victim, settings []string) action {
 	const name = tick + "more-"
@@ -70,9 +67,26 @@ func burden(v *victim, name string, add func(f *site.JobFile, rate int, size flo
 			return a.Apply(ctx, name+"jobs.yaml", text)
 		}
 	}
-	size, _ := strconv.ParseFloat(setting, 64)
-	return action{do: apply(size), undo: apply(0), took: func(context.Context) bool {
+	return action{do: apply(number(setting)), undo: apply(0), took: func(context.Context) bool {
 		text, err := os.ReadFile(v.lab.arm.Journal)
 		return err == nil && strings.Contains(string(text), " "+name)
 	}}
+}
+
+// grow gives the queue of runs so many partitions, which cannot be undone. It took effect if
+// runs were put on a new one.
+func grow(v *victim, settings []string) action {
+	a := v.lab.arm
+	queue := a.Names.Runs(a.Cluster)
+	return action{
+		do: func(ctx context.Context) error {
+			_, err := a.Run(ctx, "topics", "resize", queue, "--partitions", settings[0])
+			return err
+		},
+		undo: func(context.Context) error { return nil },
+		took: func(ctx context.Context) bool {
+			ends, err := v.lab.overseer.ListEndOffsets(ctx, queue)
+			return err == nil && ends[queue][int32(number(settings[0]))-1].Offset > 0
+		},
+	}
 }

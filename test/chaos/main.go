@@ -23,12 +23,13 @@ const folder = "test/chaos/experiments"
 
 // options are the settings of the command line.
 type options struct {
-	pairs, rate  int
-	short, busy  bool
-	version, out string
+	pairs, rate, shards int
+	alone               bool
+	short, busy         bool
+	version, out        string
 
 	// The lengths of an arm's parts. No pause of a file is longer than pause.
-	warm, calm, after, pause time.Duration
+	calm, after, pause time.Duration
 }
 
 // errBroken and errInvalid say that an experiment did not go as expected, and that one
@@ -67,21 +68,29 @@ func command(ctx context.Context, args []string) error {
 	f := flag.NewFlagSet("chaos", flag.ContinueOnError)
 	f.IntVar(&o.pairs, "pairs", 1, "how many pairs of arms")
 	f.IntVar(&o.rate, "rate", 40, "jobs due each second, beside some others")
+	f.IntVar(&o.shards, "shards", 8, "number of shards")
+	f.BoolVar(&o.alone, "alone", false, "no control arms: compare with the seconds before the attack, in half the time")
 	f.BoolVar(&o.short, "short", false, "arms of at most 25 s")
 	f.BoolVar(&o.busy, "busy", false, "the machine may be too busy: only fail if a run was lost, doubled or otherwise wrong")
 	f.StringVar(&o.version, "kafka", kafkatest.Latest, "version of Kafka")
 	f.StringVar(&o.out, "out", "bin/chaos", "folder for figures and timelines")
+	record := f.Bool("record", false, "run nothing, and print all figures so far as Markdown")
 	if err := f.Parse(args); err != nil {
 		return err
 	}
-	o.warm, o.calm, o.after, o.pause = 10*time.Second, 10*time.Second, 20*time.Second, time.Minute
+	o.calm, o.after, o.pause = 10*time.Second, 20*time.Second, 2*time.Minute
 	if o.short {
-		o.warm, o.calm, o.after, o.pause = 5*time.Second, 4*time.Second, 6*time.Second, 8*time.Second
+		o.calm, o.after, o.pause = 4*time.Second, 6*time.Second, 8*time.Second
 	}
 	experiments, err := read(f.Args())
 	if err != nil {
 		return err
 	}
+	if *record {
+		return o.record(os.Stdout, experiments)
+	}
+	// Experiments with the same tags share a lab.
+	slices.SortStableFunc(experiments, func(a, b *experiment) int { return slices.Compare(a.Tags, b.Tags) })
 	return o.runAll(ctx, experiments)
 }
 
@@ -116,8 +125,8 @@ func read(names []string) ([]*experiment, error) {
 // Each experiment has its first pair before one has its second.
 func (o *options) runAll(ctx context.Context, experiments []*experiment) error {
 	l := &lab{}
-	defer l.stop()
 	pairs, err := o.runPairs(ctx, l, experiments)
+	err = errors.Join(err, l.stop())
 	worst, judged := check.Pass, check.Pass
 	for _, e := range experiments {
 		if len(pairs[e.name]) == 0 {
@@ -137,9 +146,9 @@ func (o *options) runAll(ctx context.Context, experiments []*experiment) error {
 	case err != nil:
 		return err
 	case worst == check.Pass, o.busy && judged != check.Fail:
-		return l.remove()
+		return nil
 	case worst == check.Fail:
-		return fmt.Errorf("%w (logs are kept in %s)", errBroken, l.dir)
+		return errBroken
 	default:
 		return errInvalid
 	}
@@ -154,17 +163,19 @@ func (o *options) runPairs(ctx context.Context, l *lab, experiments []*experimen
 		for _, e := range experiments {
 			p, err := o.runPair(ctx, l, e, n)
 			if err == nil {
+				seen := p.judge(&e.Hypothesis)
+				site.Say("%s, pair %d: %s %s", e.name, n, seen.Verdict, strings.Join(seen.Why, "; "))
+				l.keep = l.keep || seen.Verdict == check.Fail
 				pairs[e.name] = append(pairs[e.name], p)
 				continue
 			}
-			err = fmt.Errorf("%s, pair %d: %w (logs are kept in %s)", e.name, n, err, l.dir)
+			err = fmt.Errorf("%s, pair %d: %w", e.name, n, err)
 			site.Say("%v", err)
-			errs = append(errs, err)
+			l.keep = true
+			errs = append(errs, err, l.stop())
 			if ctx.Err() != nil {
 				return pairs, errors.Join(errs...)
 			}
-			l.stop()
-			*l = lab{}
 		}
 	}
 	return pairs, errors.Join(errs...)
@@ -173,7 +184,7 @@ func (o *options) runPairs(ctx context.Context, l *lab, experiments []*experimen
 // runPair runs the arms of a pair that were not run before, and both again if they
 // proved nothing. Odd pairs begin with the control arm.
 func (o options) runPair(ctx context.Context, l *lab, e *experiment, n int) (pair, error) {
-	if slices.Contains(e.Tags, keeper) {
+	if e.tagged(keeper) {
 		o.version = kafkatest.ZooKeeper
 	}
 	p, err := o.load(e, n)
@@ -182,7 +193,7 @@ func (o options) runPair(ctx context.Context, l *lab, e *experiment, n int) (pai
 	}
 	for _, attacked := range []bool{n%2 == 0, n%2 != 0} {
 		arm := p.arm(attacked)
-		if *arm != nil {
+		if *arm != nil || o.alone && !attacked {
 			continue
 		}
 		site.Say("%s, pair %d, %s arm", e.name, n, group(attacked))
@@ -193,5 +204,5 @@ func (o options) runPair(ctx context.Context, l *lab, e *experiment, n int) (pai
 			return p, err
 		}
 	}
-	return p, nil
+	return p.orAlone(), nil
 }

@@ -27,6 +27,9 @@ const askLimit = 800 * time.Millisecond
 func (a *arm) observe(ctx context.Context) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
+	if a.verifier != nil {
+		a.verifier.Since() // those of the warm-up
+	}
 	before, from := readHost(), now()
 	for {
 		select {
@@ -36,6 +39,9 @@ func (a *arm) observe(ctx context.Context) {
 		}
 		s := second{At: from}
 		from = now()
+		if a.verifier != nil {
+			s.Messages = int(float64(a.verifier.Since()) / from.Sub(s.At).Seconds())
+		}
 		after := readHost()
 		after.since(before, &s)
 		before = after
@@ -43,15 +49,17 @@ func (a *arm) observe(ctx context.Context) {
 		var both sync.WaitGroup
 		both.Go(func() { a.lookAtKafka(asking, &s) })
 		both.Go(func() { s.Unowned = a.unowned(asking) })
+		if a.e.tagged(server) {
+			if _, _, err := get(asking, a.ports[server], "/readyz"); err == nil {
+				s.Servers = 1
+			}
+		}
 		both.Wait()
 		cancel()
 		if ctx.Err() != nil {
 			return // nobody waited for the answers
 		}
 		a.lookAtDesk(&s)
-		if a.verifier != nil {
-			s.Messages = a.verifier.Since()
-		}
 		for _, pid := range slices.AppendSeq(slices.Collect(maps.Values(a.lab.kafka.Pids())), maps.Keys(a.Site.Names())) {
 			if _, err := os.Stat("/proc/" + strconv.Itoa(pid)); err == nil {
 				s.Processes++
@@ -112,18 +120,27 @@ func (a *arm) unowned(ctx context.Context) int {
 	return max(0, expected-owned)
 }
 
-// shards reads a scheduler's metrics.
-func shards(ctx context.Context, address string) (owned, expected int) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+"/metrics", nil)
+// get asks a process by HTTP. All answers but 200 are errors.
+func get(ctx context.Context, address, path string) (http.Header, []byte, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+path, nil)
 	if err != nil {
-		return 0, 0
+		return nil, nil, err
 	}
 	response, err := new(http.Client).Do(request)
 	if err != nil {
-		return 0, 0
+		return nil, nil, err
 	}
 	defer func() { _ = response.Body.Close() }()
+	if response.StatusCode != http.StatusOK {
+		return nil, nil, fmt.Errorf("%s answers %s", request.URL, response.Status)
+	}
 	text, err := io.ReadAll(response.Body)
+	return response.Header, text, err
+}
+
+// shards reads a scheduler's metrics.
+func shards(ctx context.Context, address string) (owned, expected int) {
+	_, text, err := get(ctx, address, "/metrics")
 	if err != nil {
 		return 0, 0
 	}
@@ -139,6 +156,9 @@ func shards(ctx context.Context, address string) (owned, expected int) {
 // lookAtDesk notes who is called.
 func (a *arm) lookAtDesk(s *second) {
 	for _, i := range a.desk.Incidents() {
+		if isPage(&i) {
+			s.Woken++
+		}
 		if i.Status == pagerduty.Resolved {
 			continue
 		}
@@ -218,9 +238,10 @@ func (s *second) addRuns(starts []site.Start) {
 			late = time.Hour
 		}
 		s.Due++
-		if late <= time.Second {
+		if max(late, one.Early) <= time.Second {
 			s.OnTime++
 		}
+		s.Early = max(s.Early, one.Early.Round(time.Millisecond).Seconds())
 		s.Worst = max(s.Worst, late.Round(time.Millisecond).Seconds())
 	}
 }

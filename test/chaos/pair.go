@@ -9,13 +9,28 @@ import (
 )
 
 // pair is the same load twice.
-type pair struct{ control, attacked *figures }
+type pair struct {
+	control, attacked *figures
+	alone             bool
+}
 
 func (p *pair) arm(attacked bool) **figures {
 	if attacked {
 		return &p.attacked
 	}
 	return &p.control
+}
+
+func (p *pair) whole() bool { return p.control != nil && p.attacked != nil }
+
+// orAlone has the seconds before the attack stand in for a control arm that was not run.
+func (p pair) orAlone() pair {
+	if a := p.attacked; a != nil && p.control == nil {
+		p.alone, p.control = true, &figures{
+			Pair: a.Pair, Verdict: check.Pass, Began: a.Began, Struck: a.Began, Ended: a.Struck.Add(-time.Second), Seconds: a.Seconds,
+		}
+	}
+	return p
 }
 
 // outcome is what a pair says.

@@ -13,10 +13,12 @@ type second struct {
 	At time.Time `json:"at"`
 
 	// Due counts the scheduled runs that were to start in it, OnTime those that did
-	// within a second. Worst is the lateness of the latest, in seconds.
+	// within a second. Worst is the lateness of the latest, in seconds, and Early
+	// how much too soon one started.
 	Due    int     `json:"due"`
 	OnTime int     `json:"on_time"`
 	Worst  float64 `json:"worst_late"`
+	Early  float64 `json:"worst_early"`
 
 	// Messages counts those that Kafka acknowledged to test/verify.
 	Messages int `json:"messages"`
@@ -30,12 +32,16 @@ type second struct {
 	Controller int `json:"controller"` // 1 if one is active
 	// Unowned counts shards without an owner.
 	Unowned int `json:"unowned"`
+	// Servers counts those that are ready.
+	Servers int `json:"servers"`
 
 	// Pages and Tickets are the open incidents, by alert. Silence is how many seconds
 	// ago the watchdog was heard.
 	Pages   []string `json:"pages,omitempty"`
 	Tickets []string `json:"tickets,omitempty"`
 	Silence float64  `json:"watchdog_silent"`
+	// Woken counts the pages so far, also those that are resolved.
+	Woken int `json:"woken"`
 
 	// The machine: its processors in percent, its memory and what was written to its
 	// disks in MB, and the seconds that Kafka took to say who leads.
@@ -60,6 +66,9 @@ func probes() map[string]probe {
 	return map[string]probe{
 		"on-time":     {of: func(s *second) float64 { return 100 * float64(s.OnTime) / float64(max(1, s.Due)) }, worst: least},
 		"lateness":    {of: func(s *second) float64 { return s.Worst }, worst: most},
+		"earliness":   {of: func(s *second) float64 { return s.Early }, worst: most},
+		"servers":     {of: func(s *second) float64 { return float64(s.Servers) }, worst: least},
+		"woken":       {of: func(s *second) float64 { return float64(s.Woken) }, worst: most},
 		"messages":    {of: func(s *second) float64 { return float64(s.Messages) }, worst: least},
 		"leaderless":  {of: func(s *second) float64 { return float64(s.Leaderless) }, worst: most},
 		"controllers": {of: func(s *second) float64 { return float64(s.Controller) }, worst: least},

@@ -26,30 +26,36 @@ func (o *options) file(e *experiment, pair int, attacked bool) string {
 	return filepath.Join(o.out, e.name, fmt.Sprintf("%d-%s.json", pair, group(attacked)))
 }
 
-// load returns the arms of a pair that were run before with the same settings. A pair
-// that proved nothing counts as not run.
-func (o *options) load(e *experiment, n int) (pair, error) {
+// read returns the arms of a pair that were run before.
+func (o *options) read(e *experiment, n int) (pair, error) {
 	var p pair
 	for _, attacked := range []bool{false, true} {
 		text, err := os.ReadFile(o.file(e, n, attacked))
 		if errors.Is(err, os.ErrNotExist) {
 			continue
 		}
-		f := &figures{}
 		if err == nil {
-			err = json.Unmarshal(text, f)
+			err = json.Unmarshal(text, p.arm(attacked))
 		}
 		if err != nil {
 			return p, fmt.Errorf("reading the figures of an earlier arm: %w", err)
 		}
-		if f.Short == o.short && f.Rate == o.rate && f.Kafka == o.version {
-			*p.arm(attacked) = f
-		}
-	}
-	if p.control != nil && p.attacked != nil && p.judge(&e.Hypothesis).Verdict == check.Invalid {
-		return pair{}, nil
 	}
 	return p, nil
+}
+
+// load is like read, but leaves out arms with other settings, and a pair that proved nothing.
+func (o *options) load(e *experiment, n int) (pair, error) {
+	p, err := o.read(e, n)
+	for _, arm := range []**figures{&p.control, &p.attacked} {
+		if f := *arm; f != nil && (f.Short != o.short || f.Rate != o.rate || f.Shards != o.shards || f.Kafka != o.version) {
+			*arm = nil
+		}
+	}
+	if p := p.orAlone(); p.whole() && p.judge(&e.Hypothesis).Verdict == check.Invalid {
+		return pair{}, err
+	}
+	return p, err
 }
 
 func (o *options) save(e *experiment, f *figures) error {

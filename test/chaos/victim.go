@@ -33,10 +33,36 @@ func (v *victim) gone(context.Context) bool {
 	return errors.Is(err, os.ErrNotExist)
 }
 
+// end kills the process unless it has died already.
+func (v *victim) end(ctx context.Context) error {
+	if v.gone(ctx) {
+		return nil
+	}
+	return v.kill()
+}
+
+// The victims that are no processes.
+const (
+	jobsOf   = "jobs"
+	queueOf  = "queue"  // of runs
+	dnsOf    = "dns"    // the name server of members
+	diskOf   = "disk"   // of diskOwner
+	clocksOf = "clocks" // of brokers
+)
+
+func things() []string { return []string{jobsOf, queueOf, dnsOf, diskOf, clocksOf} }
+
+// server is the name of Belfry's server.
+const server = "server"
+
+// extras are the victims that are only there if an experiment has their names as tags.
+func extras() []string { return []string{dnsOf, diskOf, clocksOf, server} }
+
 // The victims that are chosen when they are attacked.
 const (
 	beatsLeader      = "beats-leader"      // the broker that leads the heartbeats
 	controllerLeader = "controller-leader" // the active controller, a broker if there are ZooKeepers
+	coordinator      = "coordinator"       // the broker that coordinates the transactions of the first shard
 	keeperLeader     = "zookeeper-leader"
 )
 
@@ -49,7 +75,7 @@ func kinds() []string { return []string{"broker", "controller", "scheduler", "wo
 
 // victimNames lists all that an attack may name.
 func victimNames() []string {
-	all := []string{beatsLeader, controllerLeader, keeperLeader, "prometheus", "alertmanager", jobsOf}
+	all := append(things(), beatsLeader, controllerLeader, coordinator, keeperLeader, "prometheus", "alertmanager", server)
 	for _, kind := range append(kinds(), keeper, "zone") {
 		for i := range zones {
 			all = append(all, fmt.Sprintf("%s-%d", kind, i+1))
@@ -82,7 +108,14 @@ func (l *lab) victims(ctx context.Context, name string) ([]*victim, error) {
 			return nil, err
 		}
 		return []*victim{l.node(leader)}, nil
-	case name == jobsOf:
+	case name == coordinator:
+		id := l.arm.Names.Prefix + "scheduler.0"
+		found := l.overseer.FindTxnCoordinators(ctx, id)[id]
+		if found.Err != nil {
+			return nil, found.Err
+		}
+		return []*victim{l.node(fmt.Sprintf("broker-%d", found.NodeID))}, nil
+	case slices.Contains(things(), name):
 		return []*victim{{name: name, lab: l}}, nil
 	case kind == "zone":
 		var all []*victim
@@ -99,7 +132,7 @@ func (l *lab) victims(ctx context.Context, name string) ([]*victim, error) {
 			return nil, fmt.Errorf("Kafka %s has no %s", l.kafka.Version(), name)
 		}
 		return []*victim{l.node(name)}, nil
-	case kind == "scheduler" || kind == "worker":
+	case kind == "scheduler" || kind == "worker" || kind == server:
 		return []*victim{l.member(name)}, nil
 	default:
 		return l.watcher(name)
@@ -129,13 +162,26 @@ func (l *lab) member(name string) *victim {
 	}
 }
 
-// hostOf is that of a member: schedulers have the first of the spare ones, workers
-// the others.
+// hostOf returns the host of a scheduler or worker, if it has one of its own.
 func (l *lab) hostOf(member string) *kafkatest.Host {
-	if l.apart != nil {
+	if l.apart != nil || member == server {
 		return nil
 	}
 	return l.kafka.Spare(slices.Index(members(), member))
+}
+
+// beyondZoneOf returns the addresses of the hosts in the other zones.
+func (l *lab) beyondZoneOf(name string) []string {
+	var all []string
+	for i := range zones {
+		if zone := "-" + strconv.Itoa(i+1); !strings.HasSuffix(name, zone) {
+			all = append(all, l.kafka.Host("broker"+zone).Address, l.hostOf("scheduler"+zone).Address, l.hostOf("worker"+zone).Address)
+			if l.kafka.Version() != kafkatest.ZooKeeper {
+				all = append(all, l.kafka.Host("controller"+zone).Address)
+			}
+		}
+	}
+	return all
 }
 
 // watcher is Prometheus or Alertmanager.

@@ -70,6 +70,13 @@ type Options struct {
 
 	// Spare is how many more such namespaces there are, for other programs.
 	Spare int
+
+	// Domain has brokers also listen under names such as broker-1.DOMAIN, which the
+	// caller must resolve. It cannot be combined with ZooKeeper or Users.
+	Domain string
+
+	// Env contains further variables for the processes of brokers.
+	Env []string
 }
 
 // Cluster is a running Kafka cluster. Its methods must not be called
@@ -174,6 +181,15 @@ func (c *Cluster) Brokers() []string {
 	var addresses []string
 	for _, n := range c.brokers() {
 		addresses = append(addresses, n.address())
+	}
+	return addresses
+}
+
+// Named is like Brokers, with names instead of numbers. It requires Options.Domain.
+func (c *Cluster) Named() []string {
+	var addresses []string
+	for _, n := range c.brokers() {
+		addresses = append(addresses, n.named(c.o.Domain))
 	}
 	return addresses
 }
@@ -365,6 +381,9 @@ func (c *Cluster) run(n *node) error {
 	cmd.Dir = n.dir
 	if n.space > 0 {
 		cmd = within(n.space, cmd)
+	}
+	if slices.Contains(c.brokers(), n) {
+		cmd.Env = append(os.Environ(), c.o.Env...)
 	}
 	return c.procs.start(n.name, cmd, filepath.Join(n.dir, "process.log"))
 }

@@ -36,6 +36,11 @@ func (n *node) exporterAddress() string { return n.host + ":" + strconv.Itoa(n.e
 // address returns the address for clients.
 func (n *node) address() string { return n.host + ":" + strconv.Itoa(n.port) }
 
+// named returns the address for clients that use names.
+func (n *node) named(domain string) string {
+	return fmt.Sprintf("%s.%s:%d", n.name, domain, n.peers[1])
+}
+
 // plan chooses addresses and folders, and writes the configuration files. net
 // is nil unless brokers have their own networks.
 func plan(o Options, net *network) ([]*node, error) {
@@ -54,7 +59,7 @@ func plan(o Options, net *network) ([]*node, error) {
 		keepers = append(keepers, &node{name: fmt.Sprintf("controller-%d", i), id: FirstController + i - 1, heap: "256m", class: "kafka.Kafka", peers: make([]int, 1)})
 	}
 	for i := 1; i <= o.Brokers; i++ {
-		nodes = append(nodes, &node{name: fmt.Sprintf("broker-%d", i), id: i, heap: "512m", class: "kafka.Kafka", peers: make([]int, 1)})
+		nodes = append(nodes, &node{name: fmt.Sprintf("broker-%d", i), id: i, heap: "512m", class: "kafka.Kafka", peers: make([]int, 2)})
 	}
 	all := append(keepers, nodes...)
 	for _, n := range all {
@@ -201,12 +206,17 @@ func broker(o Options, id int, brokers, keepers []*node) string {
 		roles, voting = "broker,controller", voters(1, brokers)
 		listeners += fmt.Sprintf(",CONTROLLER://%s:%d", n.host, n.peers[0])
 	}
+	advertised := "PLAINTEXT://" + n.address()
+	if o.Domain != "" {
+		listeners += fmt.Sprintf(",NAMED://%s:%d", n.host, n.peers[1])
+		advertised += ",NAMED://" + n.named(o.Domain)
+	}
 	lines = append(lines,
 		fmt.Sprintf("node.id=%d", id),
 		"process.roles="+roles,
 		"listeners="+listeners,
-		"advertised.listeners=PLAINTEXT://"+n.address(),
-		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
+		"advertised.listeners="+advertised,
+		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,NAMED:PLAINTEXT,CONTROLLER:PLAINTEXT",
 		"controller.listener.names=CONTROLLER",
 		voting,
 	)

@@ -26,9 +26,9 @@ type Site struct {
 	// Others contains programs for some members, by name, such as an earlier
 	// release. All others use Bin.
 	Others map[string]string
-	// Spaces name, by member, a process whose network namespace it joins. Only root
-	// may do that.
-	Spaces map[string]int
+	// Within contains, by member, the words before its command line: programs that set
+	// up its surroundings and then become the member.
+	Within map[string][]string
 	// Nice is the niceness of members and their commands. Values below zero
 	// need root and give them priority over all other processes.
 	Nice int
@@ -82,9 +82,7 @@ func (s *Site) launch(name string, args []string) (*Process, error) {
 	if s.Nice != 0 {
 		args = append([]string{"nice", "-n", strconv.Itoa(s.Nice)}, args...)
 	}
-	if space := s.Spaces[name]; space != 0 {
-		args = append([]string{"nsenter", fmt.Sprintf("--net=/proc/%d/ns/net", space), "--"}, args...)
-	}
+	args = slices.Concat(s.Within[name], args)
 	cmd := exec.Command(args[0], args[1:]...)
 	// Commands write into folders of the current user, which may be root.
 	cmd.Env, cmd.Stdout, cmd.Stderr = append(slices.Clone(s.Env), "BELFRY_ALLOW_ROOT=true"), logs, logs

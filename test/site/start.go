@@ -9,10 +9,12 @@ import (
 )
 
 // Start is the planned start of a scheduled run, and how late its first attempt
-// started. Never reports that none had started when the evidence was collected.
+// started. Early is by how much a wrong clock had it start too soon. Never reports that
+// none had started when the evidence was collected.
 type Start struct {
 	At    time.Time
 	Late  time.Duration
+	Early time.Duration
 	Never bool
 }
 
@@ -35,14 +37,15 @@ func Starts(e *check.Evidence, counts func(job string) bool) []Start {
 		switch {
 		case ev.Type == run.EventFinished && ev.Outcome != nil && !ev.Outcome.StartedAt.IsZero():
 			started(ev.Run, ev.Outcome.StartedAt)
-		case ev.Type == run.EventEnqueued && ev.Attempt == 1 && ev.Trigger == run.TriggerSchedule && all[ev.Run] == nil &&
+		case ev.Type == run.EventEnqueued && ev.Attempt == 1 && !ev.Trigger.Asked() && all[ev.Run] == nil &&
 			(counts == nil || counts(ev.Job)):
 			all[ev.Run] = &Start{At: ev.NotBefore, Never: true}
 		}
 	}
 	for _, l := range e.Lines {
-		if l.Word == check.WordStart {
+		if s := all[l.Run]; s != nil && l.Word == check.WordStart {
 			started(l.Run, l.At)
+			s.Early = max(s.Early, s.At.Sub(l.At))
 		}
 	}
 	starts := make([]Start, 0, len(all))

@@ -43,6 +43,10 @@ type Options struct {
 	Log      *slog.Logger
 }
 
+// Lanes returns the replicas of three partitions of which one goes on whichever of three
+// brokers dies, like the lanes of Belfry's heartbeats.
+func Lanes() [][]int32 { return [][]int32{{1, 2}, {2, 3}, {3, 1}} }
+
 // Verifier writes and reads until it is closed.
 type Verifier struct {
 	o       Options

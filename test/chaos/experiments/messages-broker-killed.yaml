@@ -1,9 +1,8 @@
 title: A broker dies under a thousand messages a second
 description: >-
-  1200 messages a second are offered to six partitions on three brokers, with Belfry's
-  client settings. Each goes to the partition where the fewest wait for an
-  acknowledgement, so that those of the dead broker get no more. The rate stays above
-  1000.
+  1200 messages a second are offered with Belfry's client settings to three partitions,
+  each on another pair of brokers. Each message goes where the fewest wait for an
+  acknowledgement, so all go to the pair that is left. The rate stays above 1000.
 
 steady-state-hypothesis:
   title: Nobody feels anything

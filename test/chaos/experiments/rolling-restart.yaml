@@ -57,6 +57,10 @@ method:
     name: it starts
     provider: {type: process, path: test/chaos/do, arguments: heal}
     pauses: {after: 3}
+  - type: probe
+    name: nobody is woken
+    tolerance: {type: range, target: stdout, range: [0, 0]}
+    provider: {type: process, path: test/chaos/do, arguments: woken}
 
 rollbacks:
   - type: action

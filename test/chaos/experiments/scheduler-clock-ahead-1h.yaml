@@ -1,7 +1,7 @@
 title: The clock of a scheduler is 1 h ahead
 description: >-
-  A scheduler leaves and comes back with a wrong clock.
-  Each due time is decided by the shard's owner, whose clock is wrong. No run is lost, none is doubled, and a ticket names the clock.
+  A scheduler leaves and comes back with a wrong clock. The other hosts outvote it, and it
+  leaves its shards to the other schedulers.
 
 steady-state-hypothesis:
   title: Nobody feels anything
@@ -36,6 +36,14 @@ method:
     name: the clock is wrong
     provider: {type: process, path: test/chaos/do, arguments: skew 1h scheduler-1}
     pauses: {after: 30}
+  - type: probe
+    name: the latest run starts within 2 s of its time
+    tolerance: {type: range, target: stdout, range: [0, 2]}
+    provider: {type: process, path: test/chaos/do, arguments: lateness}
+  - type: probe
+    name: no run starts more than a second too soon
+    tolerance: {type: range, target: stdout, range: [0, 1]}
+    provider: {type: process, path: test/chaos/do, arguments: earliness}
 
 rollbacks:
   - type: action

@@ -43,7 +43,7 @@ method:
   - type: action
     name: nobody decides
     provider: {type: process, path: test/chaos/do, arguments: wait}
-    pauses: {after: 25}
+    pauses: {after: 100}
   - type: probe
     name: somebody is called
     tolerance: {type: range, target: stdout, range: [1, 1]}

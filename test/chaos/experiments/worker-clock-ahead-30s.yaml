@@ -1,7 +1,7 @@
 title: The clock of a worker is 30 s ahead
 description: >-
-  A worker leaves and comes back with a wrong clock.
-  It starts runs by its own clock. No run is lost, none is doubled, and a ticket names the clock.
+  A worker leaves and comes back with a wrong clock. It starts runs by the time of the
+  schedulers.
 
 steady-state-hypothesis:
   title: Nobody feels anything
@@ -36,6 +36,14 @@ method:
     name: the clock is wrong
     provider: {type: process, path: test/chaos/do, arguments: skew 30s worker-1}
     pauses: {after: 30}
+  - type: probe
+    name: the latest run starts within 2 s of its time
+    tolerance: {type: range, target: stdout, range: [0, 2]}
+    provider: {type: process, path: test/chaos/do, arguments: lateness}
+  - type: probe
+    name: no run starts more than a second too soon
+    tolerance: {type: range, target: stdout, range: [0, 1]}
+    provider: {type: process, path: test/chaos/do, arguments: earliness}
 
 rollbacks:
   - type: action

@@ -82,6 +82,7 @@ type topic struct {
 	settings   map[string]string
 	rate       int
 	spread     bool
+	lanes      bool // instead of partitions with three replicas
 	producer   []kgo.Opt
 }
 
@@ -90,6 +91,9 @@ func (c *cluster) write(ctx context.Context, t topic) (*verify.Verifier, error) 
 	var all [][]int32
 	for i := range t.partitions {
 		all = append(all, []int32{int32(i%3 + 1), int32((i+1)%3 + 1), int32((i+2)%3 + 1)})
+	}
+	if t.lanes {
+		all = verify.Lanes()
 	}
 	if err := c.overseer.Create(ctx, t.name, all, t.settings); err != nil {
 		return nil, err

@@ -24,14 +24,19 @@ const (
 )
 
 // partitioner kills a broker under 1,200 messages a second, which go to all partitions
-// in turn, or to where the fewest wait.
+// in turn, or to where the fewest wait: of six with three replicas, or of three lanes.
 func partitioner(ctx context.Context, c *cluster) error {
-	names := []string{"fewest-waiting", "in-turn"}
+	names := []string{"in-turn", "fewest-waiting", "leader-only", "lanes"}
 	all := map[string]*verify.Verifier{}
 	for _, name := range names {
-		v, err := c.write(ctx, topic{
-			name: name, partitions: 6, settings: map[string]string{"min.insync.replicas": "2"}, rate: 1200, spread: name == "in-turn",
-		})
+		t := topic{name: name, partitions: 6, rate: 1200, spread: name == "in-turn", lanes: name == "lanes"}
+		if !t.lanes {
+			t.settings = map[string]string{"min.insync.replicas": "2"}
+		}
+		if name == "leader-only" {
+			t.producer = []kgo.Opt{kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite()}
+		}
+		v, err := c.write(ctx, t)
 		if err != nil {
 			return err
 		}
@@ -70,7 +75,7 @@ func partitioner(ctx context.Context, c *cluster) error {
 	if err := errors.Join(c.Resume(0), c.whole(ctx)); err != nil {
 		return err
 	}
-	fmt.Println("1,200 messages a second offered to 6 partitions; the lowest rate within a second:")
+	fmt.Println("1,200 messages a second offered; the lowest rate within a second:")
 	for _, name := range names {
 		t := all[name].Close(readLimit)
 		fmt.Printf("  %-15s all brokers %d, one killed %d; of %d acknowledged %d lost, %d doubled, %d failed\n",
