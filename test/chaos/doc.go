@@ -1,8 +1,10 @@
 // Command chaos breaks a Belfry on purpose and says who felt it:
 //
 //	go run ./test/chaos [-pairs 5] [-short] broker-killed …
+//	go run ./test/chaos -random 30m -seed 7
+//	go run ./test/chaos -record
 //	go run ./test/chaos heal
-//	go run ./test/chaos probe on-time 99.9 100
+//	go run ./test/chaos do on-time
 //
 // Experiments are the files of experiments/, in the format of the Chaos Toolkit:
 // what is expected stands in them before they are run. An experiment is run in

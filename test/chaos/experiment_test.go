@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -46,6 +47,8 @@ func TestMistakesAreNamedWithFileAndLine(t *testing.T) {
 		"unknown field":       {"pauses: {after: 20}", "pauses: {afterwards: 20}", `unknown field "afterwards"`},
 		"a rollback too few":  {"rollbacks:", "controls:", `unknown field "controls"`},
 		"a setting too few":   {"arguments: kill scheduler-1", "arguments: lose worker-1", "lose needs PERCENT VICTIM…"},
+		"a wrong setting":     {"arguments: kill scheduler-1", "arguments: skew soon worker-1", `bad.yaml:37: skew needs a DURATION, not "soon"`},
+		"a tag too few":       {"arguments: kill scheduler-1", "arguments: fill disk", "bad.yaml:37: the lab has no disk: add tags: [disk]"},
 		"an unknown provider": {"{type: process, path: test/chaos/do, arguments: on-time}", "{type: http, url: x}", `unknown field "url"`},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -56,5 +59,15 @@ func TestMistakesAreNamedWithFileAndLine(t *testing.T) {
 			require.ErrorContains(t, err, c.want)
 			require.ErrorContains(t, err, "bad.yaml")
 		})
+	}
+}
+
+func TestRandomAttacksFollowFromTheSeed(t *testing.T) {
+	draw := func(seed uint64) []activity { return randomExperiment(&experiment{}, 30*time.Minute, seed).Method }
+	require.Equal(t, draw(7), draw(7))
+	require.NotEqual(t, draw(7), draw(8))
+	for _, a := range draw(7) {
+		_, _, _, err := parseAction(a.words())
+		require.NoError(t, err)
 	}
 }

@@ -75,6 +75,8 @@ func command(ctx context.Context, args []string) error {
 	f.StringVar(&o.version, "kafka", kafkatest.Latest, "version of Kafka")
 	f.StringVar(&o.out, "out", "bin/chaos", "folder for figures and timelines")
 	record := f.Bool("record", false, "run nothing, and print all figures so far as Markdown")
+	random := f.Duration("random", 0, "instead of the experiments, attack at random for so long, without a control arm")
+	seed := f.Uint64("seed", 1, "what the random attacks follow from")
 	if err := f.Parse(args); err != nil {
 		return err
 	}
@@ -85,6 +87,9 @@ func command(ctx context.Context, args []string) error {
 	experiments, err := read(f.Args())
 	if err != nil {
 		return err
+	}
+	if *random > 0 {
+		experiments, o.alone = []*experiment{randomExperiment(experiments[0], *random, *seed)}, true
 	}
 	if *record {
 		return o.record(os.Stdout, experiments)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -74,4 +75,24 @@ func TestTheTimeToRecoverIsMeasured(t *testing.T) {
 	})
 	require.Equal(t, check.Pass, o.Verdict, o.Why)
 	require.InDelta(t, 6, o.Recovered, 0.01) // healed after 25 s, well from the 31st on
+}
+
+func TestTheRecordLeavesInvalidPairsOutOfItsFigures(t *testing.T) {
+	e, err := readExperiment("experiments/scheduler-killed.yaml")
+	require.NoError(t, err)
+	o := options{out: t.TempDir()}
+	for n, late := range []float64{2, 0.5, 99} {
+		control, attacked := calmArm(false), calmArm(true)
+		attacked.Seconds[12].Worst, attacked.Attacks[0].Took = late, late < 99
+		attacked.Incidents = []incident{{Alert: "NoScheduler", Page: true, Opened: 10 * late}}
+		for _, f := range []*figures{control, attacked} {
+			f.Pair, f.Dues = n+1, 100
+			require.NoError(t, o.save(e, f))
+		}
+	}
+	var record strings.Builder
+	require.NoError(t, o.record(&record, []*experiment{e}))
+	require.Contains(t, record.String(), "| 2, 0, 1 | 400, 0, 0 | 0.01 s, 2.00 s | 0.0 s | **NoScheduler** 20 s |")
+	require.Contains(t, record.String(), "| scheduler | 2 | 1 | 12.5 s | 0.0 s | 80.0 s |")
+	require.Contains(t, record.String(), "| **NoScheduler** | 2 | 1 |")
 }

@@ -37,6 +37,8 @@ func Starts(e *check.Evidence, counts func(job string) bool) []Start {
 		switch {
 		case ev.Type == run.EventFinished && ev.Outcome != nil && !ev.Outcome.StartedAt.IsZero():
 			started(ev.Run, ev.Outcome.StartedAt)
+		case ev.Type == run.EventEnded && ev.Reason == run.ReasonDeleted:
+			delete(all, ev.Run) // it was not to start after all
 		case ev.Type == run.EventEnqueued && ev.Attempt == 1 && !ev.Trigger.Asked() && all[ev.Run] == nil &&
 			(counts == nil || counts(ev.Job)):
 			all[ev.Run] = &Start{At: ev.NotBefore, Never: true}

@@ -64,7 +64,7 @@ type Verifier struct {
 // Start makes the topic if need be, and begins to write and to read.
 func Start(ctx context.Context, o Options) (*Verifier, error) {
 	v := &Verifier{o: o, tally: newTally()}
-	partitioner := kgo.LeastBackupPartitioner()
+	var partitioner kgo.Partitioner = fewestWaiting{}
 	if o.Spread {
 		partitioner = kgo.RoundRobinPartitioner()
 	}
