@@ -5,7 +5,11 @@ import (
 	"time"
 )
 
-// Overdue returns how many runs are due and have not started although slots are idle,
+// overdueAfter is how late a run may start and still be on time. With a slow Kafka, some run is
+// always a little late.
+const overdueAfter = time.Second
+
+// Overdue returns how many runs are late and have not started although slots are idle,
 // and how long the first of them has waited here.
 func (s *State) Overdue(now Now) (n int, longest time.Duration) {
 	for _, q := range s.queues() {
@@ -13,7 +17,7 @@ func (s *State) Overdue(now Now) (n int, longest time.Duration) {
 			continue
 		}
 		for _, h := range slices.Concat(q.taken, q.near) {
-			if waited := h.waited(now); h.unexecuted() && waited > 0 {
+			if waited := h.waited(now); h.unexecuted() && waited >= overdueAfter {
 				n++
 				longest = max(longest, waited)
 			}

@@ -32,8 +32,9 @@ func TestOverdue(t *testing.T) {
 	s.Step(claim.ControlRead{Asked: mono}, now())
 	c := s.Decide(run.QueueRuns, runs, now())
 	s.Step(claim.Claimed{Queue: c.Queue, Number: c.Number}, now())
-	require.Zero(t, overdue(), "they are due just now")
-	mono += time.Second
+	mono += time.Second / 2
+	require.Zero(t, overdue(), "they may still be on time")
+	mono += time.Second / 2
 	require.Equal(t, 2, overdue(), "the first was announced and is not acknowledged")
 	s.Step(claim.BeatAcked{Sent: mono}, now())
 	s.Step(claim.StartingAcked{Key: keys[0]}, now())

@@ -62,7 +62,7 @@ func (w *worker) expose() {
 			return 0
 		})
 	k.GaugeFunc(metric.Errors, "belfry_worker_overdue_runs",
-		"Held runs that should have started and for which there are free slots, according to the latest beat.",
+		"Held runs that should have started a second ago and for which there are free slots, according to the latest beat.",
 		func() float64 {
 			if o := w.facts.overdue.Load(); o != nil {
 				return float64(o.runs)

@@ -7,8 +7,8 @@ groups:
       # An active controller writes twice a second, which all other nodes read. With
       # ZooKeeper it does not, so all brokers must answer before none counts as active.
       - alert: NoActiveController
-        expr: 'max(delta(kafka_raft_high_watermark[20s])) == 0 or sum(kafka_controller_active_controllers) == 0 and on () min(up{job="kafka"}) == 1'
-        for: 30s
+        expr: 'max(delta(kafka_raft_high_watermark[15s])) == 0 or sum(kafka_controller_active_controllers) == 0 and on () min(up{job="kafka"}) == 1'
+        for: 5s
         labels:
           severity: sev1
           notify: page
@@ -17,11 +17,11 @@ groups:
           summary: 'Kafka has no active controller'
           runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/NoActiveController.md
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
-          detect_within: 1m
+          detect_within: 30s
           caused_by: 'two of three controllers killed'
       - alert: OfflinePartitions
         expr: 'max(kafka_controller_offline_partitions) > 0'
-        for: 15s
+        for: 5s
         labels:
           severity: sev1
           notify: page
@@ -30,11 +30,11 @@ groups:
           summary: '{{ $value }} partitions have no leader'
           runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/OfflinePartitions.md
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
-          detect_within: 45s
+          detect_within: 30s
           caused_by: 'a broker with the only replica killed'
       - alert: UnderMinIsr
         expr: 'sum(kafka_server_under_min_isr_partitions) > 0'
-        for: 15s
+        for: 5s
         labels:
           severity: sev1
           notify: page
@@ -43,7 +43,7 @@ groups:
           summary: '{{ $value }} partitions have fewer replicas in sync than writes need'
           runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/UnderMinIsr.md
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
-          detect_within: 45s
+          detect_within: 30s
           caused_by: 'two of three brokers killed'
       - alert: UnderReplicated
         expr: 'sum(kafka_server_under_replicated_partitions) > 0'

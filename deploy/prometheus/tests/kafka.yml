@@ -11,7 +11,7 @@ tests:
       - expr: 'count(ALERTS{alertstate="firing"})'
         eval_time: 5m
         exp_samples: []
-  - name: NoActiveController fires within 1m
+  - name: NoActiveController fires within 30s
     interval: 5s
     input_series:
       - {series: 'up{job="kafka",instance="b-1"}', values: '1+0x35 0+0x13'}
@@ -23,9 +23,9 @@ tests:
         eval_time: 175s
         exp_samples: []
       - expr: 'count(ALERTS{alertname="NoActiveController",alertstate="firing"})'
-        eval_time: 240s
+        eval_time: 200s
         exp_samples: [{labels: '{}', value: 1}]
-  - name: NoActiveController fires within 1m, with ZooKeeper
+  - name: NoActiveController fires within 30s, with ZooKeeper
     interval: 5s
     input_series:
       - {series: 'up{job="kafka",instance="b-1"}', values: '1+0x48'}
@@ -37,7 +37,7 @@ tests:
         eval_time: 175s
         exp_samples: []
       - expr: 'count(ALERTS{alertname="NoActiveController",alertstate="firing"})'
-        eval_time: 240s
+        eval_time: 200s
         exp_samples: [{labels: '{}', value: 1}]
   - name: NoActiveController while only Prometheus does not reach the active controller
     interval: 5s
@@ -61,7 +61,7 @@ tests:
       - expr: 'count(count_over_time(ALERTS{alertname="NoActiveController",alertstate="firing"}[1h]))'
         eval_time: 180s
         exp_samples: []
-  - name: OfflinePartitions fires within 45s
+  - name: OfflinePartitions fires within 30s
     interval: 5s
     input_series:
       - {series: 'kafka_controller_offline_partitions{instance="b-1"}', values: '0+0x35 4+0x10'}
@@ -71,7 +71,7 @@ tests:
         eval_time: 175s
         exp_samples: []
       - expr: 'count(ALERTS{alertname="OfflinePartitions",alertstate="firing"})'
-        eval_time: 225s
+        eval_time: 190s
         exp_samples: [{labels: '{}', value: 1}]
   - name: OfflinePartitions at a cold start
     interval: 5s
@@ -82,7 +82,7 @@ tests:
       - expr: 'count(count_over_time(ALERTS{alertname="OfflinePartitions",alertstate="firing"}[1h]))'
         eval_time: 180s
         exp_samples: []
-  - name: UnderMinIsr fires within 45s
+  - name: UnderMinIsr fires within 30s
     interval: 5s
     input_series:
       - {series: 'kafka_server_under_min_isr_partitions{instance="b-1"}', values: '0+0x35 9+0x10'}
@@ -92,7 +92,7 @@ tests:
         eval_time: 175s
         exp_samples: []
       - expr: 'count(ALERTS{alertname="UnderMinIsr",alertstate="firing"})'
-        eval_time: 225s
+        eval_time: 190s
         exp_samples: [{labels: '{}', value: 1}]
   - name: UnderMinIsr at a cold start
     interval: 5s
