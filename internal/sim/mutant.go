@@ -31,7 +31,7 @@ type Mutant struct {
 	WithdrawAtOnce, NoReplay, NoCheckpoint    bool
 	ForgetRow, OtherLife, ReuseNumbers        bool
 	JudgeOneLane, JudgeStale, IgnoreAnnounced bool
-	BuryAlive                                 bool
+	BuryAlive, BuryAnnounced                  bool
 
 	// Faults of the cores.
 	ForgetThrough, SkipToNow, ForgetFence, ForgetRequests, ForgetActive bool
@@ -74,6 +74,7 @@ func Mutants() []Mutant {
 		{Name: "judge-stale", What: "what was read of a lane is taken for all there is", JudgeStale: true, Rare: true},
 		{Name: "ignore-announced", What: "a shard does not heed what beats announce", IgnoreAnnounced: true},
 		{Name: "bury-alive", What: "a dead worker's keeper says goodbye while commands go on", BuryAlive: true, Rare: true},
+		{Name: "bury-announced", What: "a dead worker's keeper says goodbye while only beats announce starts", BuryAnnounced: true},
 		{Name: "offsets-ahead", What: "events count as read before they were acted on", OffsetsAhead: true},
 		{Name: "forget-state", What: "now and then the state is not in the decision's transaction", ForgetState: true},
 		{Name: "count-beats-five-times", What: "each beat of a scheduler counts five times", CountBeatsTimes: 4},

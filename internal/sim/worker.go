@@ -41,6 +41,7 @@ type worker struct {
 	left        map[run.Key]*process // commands that go on without a worker
 	wakeAt      time.Duration
 	draining    bool
+	announces   bool // its latest beat announced starts
 }
 
 // missed contains control messages that a deaf worker has not read yet.
@@ -162,7 +163,7 @@ func (k *worker) crash() {
 			p.over = true
 		}
 	}
-	if k.w.cfg.Survivors == 0 && len(k.left) == 0 || k.w.mutant.BuryAlive {
+	if k.w.cfg.Survivors == 0 && len(k.left) == 0 && (!k.announces || k.w.mutant.BuryAnnounced) || k.w.mutant.BuryAlive {
 		k.mourn()
 	}
 }
@@ -238,7 +239,7 @@ func (k *worker) describe() member.Beat {
 		c.comeRound()
 	}
 	said := k.st.Beat(k.now())
-	k.seq = said.Number
+	k.seq, k.announces = said.Number, len(said.Claims.Announced) > 0
 	b := member.Beat{
 		Lanes: k.w.cfg.Lanes, ID: k.name, Role: member.RoleWorker, Incarnation: k.incarnation, Seq: k.seq, Cluster: k.cluster,
 		Claims: k.w.mutant.claims(said.Claims), Unlisted: said.Runs,
