@@ -61,7 +61,7 @@ type arm struct {
 	verifier  *verify.Verifier  // nil unless a probe counts messages
 	ports     map[string]string // where members show their metrics
 	began     time.Time
-	skew      time.Duration // of the most wrong clock of a member
+	skews     map[string]time.Duration // by member, in its second life
 
 	mu      sync.Mutex
 	seconds []second
@@ -143,7 +143,7 @@ func group(attacked bool) string {
 
 // begin starts everything and puts the jobs into force.
 func (a *arm) begin(ctx context.Context) error {
-	a.Within, a.Others = map[string][]string{}, map[string]string{}
+	a.Within, a.Others, a.skews = map[string][]string{}, map[string]string{}, map[string]time.Duration{}
 	if a.lab.apart == nil {
 		a.Nice = nice
 	}
@@ -313,7 +313,7 @@ func (a *arm) end(ctx context.Context, f *figures) (check.Evidence, error) {
 		return check.Evidence{}, err
 	}
 	e, err := a.Evidence(ctx, f.Began, f.Ended)
-	e.Limits.Skew += a.skew
+	a.unskew(e.Events)
 	e.Limits.MinStarts = a.o.rate * int(f.Ended.Sub(f.Began)/time.Second) / 2
 	for _, d := range a.deeds {
 		e.Faults = append(e.Faults, check.Fault{Name: d.name, From: d.from, Until: d.until, Landed: d.took})

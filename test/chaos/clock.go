@@ -9,8 +9,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
+
+	"github.com/belfry-cron/belfry/internal/run"
 )
 
 // skewed is added to Go's package time in the belfry whose clock is wrong. The rest of
@@ -47,7 +50,7 @@ func clock(v *victim, settings []string) action {
 			if err != nil {
 				return err
 			}
-			v.lab.arm.skew = max(v.lab.arm.skew, duration(settings[0]).Abs())
+			v.lab.arm.skews[v.name] = duration(settings[0])
 			script := fmt.Sprintf("#!/bin/sh\nBELFRY_TEST_SKEW=%s exec %s \"$@\"\n", settings[0], bin)
 			return errors.Join(os.WriteFile(program, []byte(script), 0o700), others(program)(ctx))
 		},
@@ -56,6 +59,26 @@ func clock(v *victim, settings []string) action {
 			off, err := v.lab.clockOf(v.name)
 			return err == nil && off.Abs() > 2*time.Second
 		},
+	}
+}
+
+// unskew corrects the times that workers with a wrong clock have reported, so that the judge need
+// not allow for them.
+func (a *arm) unskew(events []run.Event) {
+	lives := map[string][]int64{}
+	for i := range events {
+		ev := &events[i]
+		if !slices.Contains(lives[ev.By], ev.Incarnation) {
+			lives[ev.By] = append(lives[ev.By], ev.Incarnation)
+		}
+		by := a.skews[ev.By]
+		if !strings.HasPrefix(ev.By, "worker") || slices.Index(lives[ev.By], ev.Incarnation) != 1 {
+			continue
+		}
+		ev.At = ev.At.Add(-by)
+		if o := ev.Outcome; o != nil && !o.StartedAt.IsZero() {
+			o.StartedAt, o.EndedAt = o.StartedAt.Add(-by), o.EndedAt.Add(-by)
+		}
 	}
 }
 
