@@ -161,11 +161,11 @@ func (s *Shard) stage(j *shardJob, a *Active, now time.Time) bool {
 // time that has come runs instead of it, as the catch-up policy last says.
 func (j *shardJob) passesOver(a *Active, now time.Time) bool {
 	scheduled := func(a *Active) bool { return a.Attempt == 1 && a.Backfill == "" && !a.Trigger.Asked() }
-	if a.Waits == "" || !scheduled(a) || j.def.CatchUp.Policy != job.CatchUpLast || now.Sub(a.Due) <= grace {
+	if a.Waits == "" || !scheduled(a) || j.def.CatchUp.Policy != job.CatchUpLast || now.Sub(a.NotBefore) <= grace {
 		return false
 	}
 	for i := len(j.st.Active) - 1; i >= 0; i-- { // the newest are last
-		if b := &j.st.Active[i]; scheduled(b) && b.Due.After(a.Due) && !b.Due.After(now) {
+		if b := &j.st.Active[i]; scheduled(b) && b.Cancel == "" && b.Due.After(a.Due) && !b.Due.After(now) {
 			return true
 		}
 	}

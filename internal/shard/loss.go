@@ -101,6 +101,9 @@ func (s *Shard) mayRunStill(a *Active) bool {
 // a, by its clock. known is the result of the last survey.
 func (s *Shard) lastHeard(a *Active, known time.Time) time.Time {
 	if w := s.workers[a.Holder]; w != nil && w.Incarnation == a.Incarnation {
+		if w.Died { // unlike a beat, this does not show that runs which were just due have had a slot
+			return latest(known, w.At.Add(-member.WorkerEvery))
+		}
 		return latest(known, w.At)
 	}
 	return known

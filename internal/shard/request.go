@@ -42,6 +42,9 @@ func (s *Shard) request(r run.Request, now time.Time) {
 		s.recallAll(j, run.ReasonPaused, now)
 	case run.RequestResume:
 		wasPaused := j.paused()
+		if wasPaused && r.At.Before(now) { // the request may have waited for a scheduler
+			s.decidePast(j, r.At, now)
+		}
 		j.st.Paused = false
 		if j.st.Through.Sub(now) > wrongClock {
 			j.st.Through = now.UTC()
