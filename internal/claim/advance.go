@@ -274,6 +274,7 @@ func (s *State) wakeFor(q *queue, h *held, now Now, w *wake) {
 		s.wakeToNudge(q, h, now, w)
 	case ready:
 		w.after(h.due(now))
+		w.after(h.sentAt + surplusWait - now.Mono)
 		w.after(h.patience() - h.waited(now))
 	case claiming, running, ended, settling:
 	}

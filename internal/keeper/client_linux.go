@@ -8,6 +8,8 @@ import (
 	"log/slog"
 	"net/url"
 	"os"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -261,14 +263,17 @@ func launch(o Options) (*life, error) {
 
 // startKeeper runs this program again, whatever became of its file. The
 // session of its own keeps the terminal's signals from it and its commands;
-// its environment is empty, since it reads none.
+// its environment only says which certificates to trust, for the will.
 func startKeeper(argv []string, mark string, socket *os.File) (*os.Process, error) {
 	null, err := os.OpenFile(os.DevNull, os.O_RDWR, 0)
 	if err != nil {
 		return nil, fmt.Errorf("starting a process: %w", err)
 	}
+	env := slices.DeleteFunc(os.Environ(), func(v string) bool {
+		return !strings.HasPrefix(v, "SSL_CERT_FILE=") && !strings.HasPrefix(v, "SSL_CERT_DIR=")
+	})
 	p, err := os.StartProcess("/proc/self/exe", append(append([]string(nil), argv...), mark), &os.ProcAttr{
-		Env:   []string{},
+		Env:   env,
 		Files: []*os.File{null, null, os.Stderr, socket},
 		Sys:   &syscall.SysProcAttr{Setsid: true},
 	})

@@ -20,7 +20,7 @@ const (
 // With a clock an hour ahead it would run the due times of that hour at once, which nobody
 // can undo.
 //
-// Each host has one vote. A scheduler is outvoted if most hosts, among them that of another
+// Each host name has one vote. A scheduler is outvoted if most hosts, among them that of another
 // scheduler, are more than ClockTolerance ahead of it, or behind it. So it takes three hosts,
 // and forged beats can only delay runs. Times called now are readings of the monotonic clock.
 type Clocks struct {
@@ -28,6 +28,10 @@ type Clocks struct {
 	witnesses map[string]witness // by member
 	until     time.Duration      // the scheduler stays aside
 	off       time.Duration
+	// outvoted says that new beats have told off, not only the log. Then the scheduler also stays
+	// aside while no beat at all was heard: the others may be back with Kafka.
+	outvoted bool
+	heard    time.Duration
 }
 
 // witness is the latest beat of a member on another host.
@@ -66,6 +70,10 @@ func (c *Clocks) counts(b *Beat) bool {
 
 // Hear takes a beat that has just arrived.
 func (c *Clocks) Hear(b *Beat, now time.Duration) {
+	if now-c.heard > witnessFor {
+		c.until = max(c.until, now+witnessFor)
+	}
+	c.heard = now
 	last := c.witnesses[b.ID]
 	waited := now - last.heard
 	if !c.counts(b) || b.Incarnation == last.life && b.Seq <= last.seq || waited <= steadyWithin {
@@ -82,8 +90,8 @@ func (c *Clocks) Hear(b *Beat, now time.Duration) {
 func (c *Clocks) Aside(wall time.Time, now time.Duration) time.Duration {
 	switch off, agreed := c.vote(wall, now); {
 	case off != 0:
-		c.off, c.until = off, now+asideFor
-	case agreed || now >= c.until:
+		c.off, c.until, c.outvoted = off, now+asideFor, true
+	case agreed, now >= c.until && (!c.outvoted || now-c.heard <= witnessFor):
 		c.off = 0
 	}
 	return c.off

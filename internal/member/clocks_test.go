@@ -63,7 +63,8 @@ func TestAClockThatJumpsIsOutvotedAtOnceAndUntilItIsRight(t *testing.T) {
 	w := newTown()
 	require.Zero(t, w.pass(3, 0, "s1", "w2"))
 	require.Equal(t, time.Hour, w.Aside(w.wall(time.Hour), w.now))
-	require.Equal(t, time.Hour, w.pass(30, time.Hour), "Kafka stands still")
+	require.Equal(t, time.Hour, w.pass(300, time.Hour), "Kafka stands still")
+	require.Equal(t, time.Hour, w.pass(1, time.Hour, "s1", "w2"), "one beat tells nothing")
 	require.Zero(t, w.pass(2, 0, "s1", "w2"))
 
 	require.NotZero(t, w.pass(1, time.Hour, "s1", "w2"))

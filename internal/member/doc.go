@@ -70,6 +70,11 @@
 // Members of earlier releases say nothing of lanes. They beat in the first lane, and are
 // judged in that alone.
 //
+// # Clocks
+//
+// No status depends on a clock. But a scheduler whose clock most hosts contradict stops its
+// beats, and so is gone until they agree (Clocks).
+//
 // # What holds at all times
 //
 //   - Each scheduler's beats are counted for themselves. Neither the beats of several
@@ -84,6 +89,7 @@
 //	names known            50,000
 //	dead that are shown    1,000, for an hour
 //	schedulers counted     256 a lane
+//	clocks compared        1,000
 //	lanes                  16
 //
 // The package is pure. It must never import a clock, a context, the network, a lock, a

@@ -263,6 +263,9 @@ func (t *tenure) count(ev run.Event) {
 		t.metrics.skipped.WithLabelValues(run.ReasonLabel(ev.Reason)).Add(float64(max(ev.Count, 1)))
 	case run.EventEnded:
 		t.metrics.ended.WithLabelValues(t.metrics.clusters.label(ev.Cluster), ev.State.Label()).Inc()
+		if ev.Reason == run.ReasonMissed { // it had waited for a worker
+			t.metrics.skipped.WithLabelValues(run.ReasonMissed).Inc()
+		}
 	case run.EventRetrying:
 		t.metrics.retries.Inc()
 	case run.EventLost:

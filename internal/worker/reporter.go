@@ -43,13 +43,13 @@ func (w *worker) sendStarting(ev run.Event, r run.Run) {
 }
 
 const (
-	// gatherAfter is how many last events are sent one by one within gatherFor. Further ones
+	// gatherAfter is how many `finished` events are sent one by one within gatherFor. Further ones
 	// wait for its end, or for a `starting` with which they can share a request.
 	gatherAfter = 8
 	gatherFor   = 50 * time.Millisecond
 )
 
-// gathered holds the last events that wait. It belongs to the loop.
+// gathered holds the events that wait. It belongs to the loop.
 type gathered struct {
 	reports []report
 	due     <-chan time.Time // nil if none waits
@@ -69,7 +69,7 @@ func (w *worker) gather(ev run.Event, r run.Run) {
 	if age := w.mono() - g.since; age >= gatherFor {
 		g.since, g.n = g.since+age, g.n>>(age/gatherFor)
 	}
-	if g.n++; g.n <= gatherAfter {
+	if g.n++; g.n <= gatherAfter || ev.Type != run.EventFinished {
 		w.sendLast(ev, r)
 		return
 	}
