@@ -44,7 +44,7 @@ func fill(v *victim, _ []string) action {
 
 // damage has the file system find an error, upon which it is read-only.
 func damage(v *victim, _ []string) action {
-	return spoil(v.lab, `echo chaos >"/sys/fs/ext4/$(basename "$(findmnt -no SOURCE "$dir")")/trigger_fs_error"`,
+	return spoil(v.lab, `sync -f "$dir"; echo chaos >"/sys/fs/ext4/$(basename "$(findmnt -no SOURCE "$dir")")/trigger_fs_error"`,
 		`umount "$dir"; e2fsck -fy "$image" || [ $? = 1 ]; `+mountDisk, syscall.EROFS)
 }
 

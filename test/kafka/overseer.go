@@ -2,6 +2,7 @@ package kafkatest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -83,7 +84,7 @@ func (o *Overseer) Await(ctx context.Context, limit time.Duration, ok func([]kad
 			return time.Now(), nil
 		}
 		if time.Now().After(end) {
-			return time.Time{}, fmt.Errorf("waited %s in vain for Kafka's partitions: %w", limit, err)
+			return time.Time{}, errors.Join(fmt.Errorf("waited %s in vain for Kafka's partitions", limit), err)
 		}
 		select {
 		case <-ctx.Done():

@@ -1,7 +1,7 @@
 title: A broker's disk turns read-only
 description: >-
-  The file system finds an error and takes no more writes, so what was not yet on the disk
-  is lost. The broker ends, and copies the rest from the others after the repair.
+  The file system finds an error and takes no more writes. The broker ends, and copies what
+  it has missed from the others after the repair.
 tags: [disk]
 
 steady-state-hypothesis:
