@@ -15,6 +15,7 @@ includeObjectNames:
   - kafka.server:type=KafkaRequestHandlerPool,name=RequestHandlerAvgIdlePercent
   - kafka.server:type=BrokerTopicMetrics,name=*
   - kafka.server:type=raft-metrics
+  - kafka.server:type=SessionExpireListener,name=SessionState
   - kafka.log:type=LogManager,name=OfflineLogDirectoryCount
   - kafka.network:type=RequestMetrics,name=*,request=Produce,*
   - kafka.network:type=RequestMetrics,name=*,request=Fetch,*
@@ -43,6 +44,16 @@ rules:
     name: kafka_controller_unclean_elections_total
     type: COUNTER
     help: Replicas made leader that were not in sync.
+  - pattern: 'kafka.server<type=SessionExpireListener, name=SessionState><>Value: CONNECTED'
+    name: kafka_server_zookeeper_connected
+    value: 1
+    type: GAUGE
+    help: 1 if the broker is connected to ZooKeeper, else 0.
+  - pattern: kafka.server<type=SessionExpireListener, name=SessionState><>Value
+    name: kafka_server_zookeeper_connected
+    value: 0
+    type: GAUGE
+    help: 1 if the broker is connected to ZooKeeper, else 0.
 
   # Replicas.
   - pattern: kafka.server<type=ReplicaManager, name=UnderReplicatedPartitions><>Value

@@ -64,6 +64,7 @@ func TestExporters(t *testing.T) {
 				require.Contains(t, sums, "kafka_raft_current_epoch")
 				return
 			}
+			require.InDelta(t, 1, sums["kafka_server_zookeeper_connected"], 0)
 			require.Len(t, keepers, 1)
 			for _, addr := range keepers {
 				kept := map[string]float64{}

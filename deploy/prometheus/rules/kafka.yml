@@ -6,10 +6,12 @@ groups:
     rules:
       # An active controller writes twice a second, which all other nodes read. With
       # ZooKeeper it does not, so all brokers must answer before none counts as active.
+      # One that has lost ZooKeeper calls itself active, but can decide nothing.
       # A Kafka that starts has a minute for its first election.
       - alert: NoActiveController
         expr: |-
           (max(delta(kafka_raft_high_watermark[15s])) == 0
+            or max(max_over_time(kafka_server_zookeeper_connected[15s])) == 0
             or sum(kafka_controller_active_controllers) == 0 and on () min(up{job="kafka"}) == 1)
             and on () (max_over_time(kafka_controller_active_controllers[2m]) > 0 or up{job="kafka"} offset 1m == 1)
         for: 5s

@@ -39,6 +39,18 @@ tests:
       - expr: 'count(ALERTS{alertname="NoActiveController",alertstate="firing"})'
         eval_time: 200s
         exp_samples: [{labels: '{}', value: 1}]
+  - name: NoActiveController when ZooKeeper has no majority, and not during its election
+    interval: 5s
+    input_series:
+      - {series: 'kafka_controller_active_controllers{instance="b-1"}', values: '1+0x48'}
+      - {series: 'kafka_server_zookeeper_connected{instance="b-1"}', values: '1+0x19 0 0 0 1+0x12 0+0x12'}
+    promql_expr_test:
+      - expr: 'count(count_over_time(ALERTS{alertname="NoActiveController",alertstate="firing"}[1h]))'
+        eval_time: 175s
+        exp_samples: []
+      - expr: 'count(ALERTS{alertname="NoActiveController",alertstate="firing"})'
+        eval_time: 200s
+        exp_samples: [{labels: '{}', value: 1}]
   - name: NoActiveController while only Prometheus does not reach the active controller
     interval: 5s
     input_series:
