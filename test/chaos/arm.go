@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -290,8 +291,21 @@ func (a *arm) method(ctx context.Context, f *figures) (err error) {
 	if err := site.Wait(ctx, a.o.after); err != nil {
 		return err
 	}
+	for limit := now().Add(2 * a.o.after); a.unwell() && now().Before(limit); {
+		if err := site.Wait(ctx, time.Second); err != nil {
+			return err
+		}
+	}
 	f.Ended = now()
 	return nil
+}
+
+// unwell reports whether runs are behind, or a page was open within the last two seconds.
+func (a *arm) unwell() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.Progress(time.Now().Add(-onTime)).Open > 0 ||
+		slices.ContainsFunc(a.seconds[max(0, len(a.seconds)-2):], func(s second) bool { return len(s.Pages) > 0 })
 }
 
 func (a *arm) act(ctx context.Context, step *activity) error {

@@ -80,7 +80,12 @@ func (i *Installation) Apply(ctx context.Context, file, yaml string) error {
 // Follow folds the ledger as it is written, until ctx ends, so that unfinished
 // runs are known. It calls seen, which may be nil, with each event.
 func (i *Installation) Follow(ctx context.Context, seen func(*run.Event)) {
-	err := kafka.Follow(ctx, i.Kafka, i.Names.Events(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	next := map[int32]int64{}
+	each := func(r *kgo.Record) error {
+		if r.Offset < next[r.Partition] {
+			return nil // it was read before Kafka went away
+		}
+		next[r.Partition] = r.Offset + 1
 		ev, err := topic.DecodeEvent(r.Value)
 		if err != nil {
 			return err
@@ -92,9 +97,13 @@ func (i *Installation) Follow(ctx context.Context, seen func(*run.Event)) {
 			seen(&ev)
 		}
 		return nil
-	})
-	if ctx.Err() == nil {
-		Say("following the ledger ended: %v", err)
+	}
+	for {
+		err := kafka.Follow(ctx, i.Kafka, i.Names.Events(), nil, kafka.ReadCommitted, each)
+		if Wait(ctx, time.Second) != nil {
+			return
+		}
+		Say("following the ledger again after: %v", err)
 	}
 }
 
