@@ -1,7 +1,6 @@
 package beater
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -9,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/member"
 	"github.com/belfry-cron/belfry/internal/topic"
 )
 
@@ -16,20 +16,17 @@ import (
 type Farewell struct {
 	Kafka kafka.Options
 	Topic string // members, with its prefix
-	Beat  []byte // as topic.EncodeBeat returns it
+	Beat  member.Beat
 }
 
-// Mourn sends a Farewell, which is encoded as JSON. The keeper of the worker calls it when
+// Mourn sends a Farewell, as topic.Marshal has encoded it. The keeper of the worker calls it when
 // everything that the worker had started is dead.
 func Mourn(farewell []byte, died time.Time) error {
 	var f Farewell
-	if err := json.Unmarshal(farewell, &f); err != nil {
+	if err := topic.Unmarshal(farewell, &f); err != nil {
 		return fmt.Errorf("reading the farewell: %w", err)
 	}
-	beat, err := topic.DecodeBeat(f.Beat)
-	if err != nil {
-		return err
-	}
+	beat := f.Beat
 	beat.At = died.UTC()
 	log := slog.New(slog.NewTextHandler(os.Stderr, nil)).With("worker", beat.ID)
 	b, err := New(Options{Kafka: f.Kafka, Topic: f.Topic, Lanes: beat.Lanes, Log: log})

@@ -74,7 +74,7 @@ func Mutants() []Mutant {
 		{Name: "judge-stale", What: "what was read of a lane is taken for all there is", JudgeStale: true, Rare: true},
 		{Name: "ignore-announced", What: "a shard does not heed what beats announce", IgnoreAnnounced: true},
 		{Name: "bury-alive", What: "a dead worker's keeper says goodbye while commands go on", BuryAlive: true, Rare: true},
-		{Name: "bury-announced", What: "a dead worker's keeper says goodbye while only beats announce starts", BuryAnnounced: true},
+		{Name: "bury-announced", What: "a dead worker's last beat lacks the starts that only beats have announced", BuryAnnounced: true},
 		{Name: "offsets-ahead", What: "events count as read before they were acted on", OffsetsAhead: true},
 		{Name: "forget-state", What: "now and then the state is not in the decision's transaction", ForgetState: true},
 		{Name: "count-beats-five-times", What: "each beat of a scheduler counts five times", CountBeatsTimes: 4},

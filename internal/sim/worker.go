@@ -41,7 +41,7 @@ type worker struct {
 	left        map[run.Key]*process // commands that go on without a worker
 	wakeAt      time.Duration
 	draining    bool
-	announces   bool // its latest beat announced starts
+	said        run.Claims // in its latest beat
 }
 
 // missed contains control messages that a deaf worker has not read yet.
@@ -163,15 +163,19 @@ func (k *worker) crash() {
 			p.over = true
 		}
 	}
-	if k.w.cfg.Survivors == 0 && len(k.left) == 0 && (!k.announces || k.w.mutant.BuryAnnounced) || k.w.mutant.BuryAlive {
+	if k.w.cfg.Survivors == 0 && len(k.left) == 0 || k.w.mutant.BuryAlive {
 		k.mourn()
 	}
 }
 
 // mourn has the keeper send the worker's last beat, which does not reach every lane.
 func (k *worker) mourn() {
+	var claims run.Claims
+	if !k.w.mutant.BuryAnnounced {
+		claims.Announced = k.said.Announced
+	}
 	b := k.describe()
-	b.Leaving, b.Died, b.Seq, b.Claims = true, true, math.MaxInt64, run.Claims{}
+	b.Leaving, b.Died, b.Seq, b.Claims = true, true, math.MaxInt64, claims
 	for i := range k.w.cfg.Lanes {
 		if k.w.chance(0.7) {
 			k.w.after(k.w.upTo(time.Second), func() {
@@ -239,7 +243,7 @@ func (k *worker) describe() member.Beat {
 		c.comeRound()
 	}
 	said := k.st.Beat(k.now())
-	k.seq, k.announces = said.Number, len(said.Claims.Announced) > 0
+	k.seq, k.said = said.Number, said.Claims
 	b := member.Beat{
 		Lanes: k.w.cfg.Lanes, ID: k.name, Role: member.RoleWorker, Incarnation: k.incarnation, Seq: k.seq, Cluster: k.cluster,
 		Claims: k.w.mutant.claims(said.Claims), Unlisted: said.Runs,

@@ -42,7 +42,7 @@ func (w *worker) self() (member.Beat, bool) {
 	w.metrics.held.Set(float64(said.Runs))
 	w.metrics.ahead.Set(said.Ahead.Seconds())
 	w.showContact()
-	w.farewell.announce(len(said.Claims.Announced) > 0)
+	w.farewell.announce(said.Claims)
 	return w.describe(said), ok
 }
 

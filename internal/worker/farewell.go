@@ -1,9 +1,8 @@
 package worker
 
 import (
-	"encoding/json"
-	"fmt"
 	"math"
+	"slices"
 	"sync"
 
 	"github.com/belfry-cron/belfry/internal/beater"
@@ -14,16 +13,13 @@ import (
 )
 
 // farewell has the keeper tell schedulers if this worker dies, so that its runs need not wait
-// until it counts as silent or gone. Schedulers conclude that nothing runs any more, and that
-// events say which runs had started. So there is no farewell while that is untrue.
+// until it counts as silent or gone. Schedulers conclude that nothing runs any more. So there is
+// no farewell while a command runs that the keeper does not end.
 type farewell struct {
 	mu       sync.Mutex
-	bequeath func([]byte) // tells the keeper; nil if there is none
-	will     []byte
-	// apart holds the runs whose commands the keeper does not end.
-	apart map[run.Key]bool
-	// announced says that only beats announce some starts.
-	announced bool
+	bequeath func([]byte)     // tells the keeper; nil if there is none
+	will     *beater.Farewell // nil if none is wanted
+	apart    map[run.Key]bool // runs with such commands
 }
 
 // apart reports whether the command of r may outlive its worker's keeper.
@@ -52,46 +48,38 @@ func (f *farewell) settle(k run.Key) {
 	}
 }
 
-// announce is called before each beat. only says that the beat announces starts that are not
-// in events.
-func (f *farewell) announce(only bool) {
+// announce is called before each beat. The farewell will be the latest beat, so it must repeat
+// which starts are announced that events may lack.
+func (f *farewell) announce(said run.Claims) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.announced != only {
-		f.announced = only
+	if f.will != nil && !slices.Equal(f.will.Beat.Claims.Announced, said.Announced) {
+		f.will.Beat.Claims = run.Claims{Announced: said.Announced}
 		f.tell()
 	}
 }
 
 func (f *farewell) tell() {
-	switch {
-	case f.bequeath == nil:
-	case len(f.apart) > 0 || f.announced:
-		f.bequeath(nil)
-	default:
-		f.bequeath(f.will)
+	if f.will == nil {
+		return
 	}
+	will, err := topic.Marshal(f.will)
+	if err != nil || len(f.apart) > 0 {
+		will = nil // silence says the same, only later
+	}
+	f.bequeath(will)
 }
 
 // bequeath prepares the farewell of this life.
-func (w *worker) bequeath() error {
-	if !w.o.Farewell {
-		return nil
+func (w *worker) bequeath() {
+	f := &w.farewell
+	if !w.o.Farewell || f.bequeath == nil {
+		return
 	}
 	beat := w.describe(claim.Beat{Number: math.MaxInt64})
-	beat.Leaving, beat.Died = true, true
-	value, err := topic.EncodeBeat(beat)
-	if err != nil {
-		return err
-	}
-	will, err := json.Marshal(beater.Farewell{Kafka: w.o.Kafka, Topic: w.o.Names.Members(), Beat: value})
-	if err != nil {
-		return fmt.Errorf("preparing the farewell: %w", err)
-	}
-	f := &w.farewell
+	beat.Died = true
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.will = will
+	f.will = &beater.Farewell{Kafka: w.o.Kafka, Topic: w.o.Names.Members(), Beat: beat}
 	f.tell()
-	return nil
 }

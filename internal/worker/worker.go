@@ -316,9 +316,7 @@ func (w *worker) live(ctx context.Context, control map[int32]int64) error {
 	defer w.retire(nil)
 	var roles, claimers sync.WaitGroup
 	w.adopt(ctx)
-	if err := w.bequeath(); err != nil {
-		return err
-	}
+	w.bequeath()
 	roles.Go(func() { w.beater.Run(background) })
 	roles.Go(func() { w.followControl(background, control) })
 	roles.Go(func() { w.lookUpControl(background) })
