@@ -678,6 +678,9 @@ linters:
       - linters: [forbidigo]
         text: only cli reads the environment
         path: internal/executor/exec/(account|command)\.go # passes PATH, HOME and LANG to commands
+      - linters: [forbidigo]
+        text: only cli reads the environment
+        path: internal/keeper/client_linux\.go # passes SSL_CERT_FILE and SSL_CERT_DIR to the keeper
       - linters: [depguard]
         text: encoding/json
         path: (^|/)test/|_test\.go$|internal/(broker|image|executor/microvm)/ # these do not read records of Belfry

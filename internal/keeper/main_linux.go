@@ -95,7 +95,7 @@ func keep(mark string, held bool, mourn Mourn) error {
 // orphaned waits until the process of the worker has ended, and reports whether it has. The
 // worker's end of the socket closes a moment earlier.
 func orphaned(worker int) bool {
-	for limit := time.Now().Add(killWithin); os.Getppid() == worker; time.Sleep(time.Millisecond) {
+	for limit := time.Now().Add(killWithin); os.Getppid() == worker; <-time.After(time.Millisecond) {
 		if time.Now().After(limit) {
 			return false
 		}

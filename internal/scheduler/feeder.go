@@ -52,7 +52,10 @@ func (t *tenure) feed(ctx context.Context, read shard.Offsets, into chan<- batch
 			jobs <- b.read.Jobs
 		}
 		if t.o.Lead > 0 && len(b.inputs) < loadChunk {
-			time.Sleep(pollPause)
+			select {
+			case <-ctx.Done():
+			case <-time.After(pollPause):
+			}
 		}
 	}
 }

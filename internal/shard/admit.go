@@ -172,9 +172,9 @@ func (j *shardJob) passesOver(a *Active, now time.Time) bool {
 	return false
 }
 
-// leadForSeconds is the lead from which all runs of one second are staged together, whatever
+// leadForRounding is the lead from which all runs of one second are staged together, whatever
 // their jitter: one transaction instead of four.
-const leadForSeconds = 10 * time.Second
+const leadForRounding = 10 * time.Second
 
 // stageAt returns the time at which stage decides about a, which is on no
 // queue.
@@ -188,7 +188,7 @@ func (s *Shard) stageAt(j *shardJob, a *Active) time.Time {
 		return a.NotBefore.Add(longestWait)
 	case j.yields(a):
 		return a.NotBefore
-	case s.cfg.Lead >= leadForSeconds:
+	case s.cfg.Lead >= leadForRounding:
 		return a.NotBefore.Truncate(time.Second).Add(-s.cfg.Lead)
 	}
 	return a.NotBefore.Add(-s.cfg.Lead)

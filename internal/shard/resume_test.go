@@ -12,8 +12,8 @@ import (
 )
 
 func TestAResumeThatWaitedCatchesUpNothingOfThePause(t *testing.T) {
-	at := func(minutes time.Duration) time.Time { return midnight().Add(minutes * time.Minute) }
-	ask := func(what run.RequestType, minutes time.Duration) shard.Input {
+	at := func(minutes int) time.Time { return midnight().Add(time.Duration(minutes) * time.Minute) }
+	ask := func(what run.RequestType, minutes int) shard.Input {
 		return shard.Requested{Request: run.Request{Type: what, ID: string(what), Job: "a", At: at(minutes)}}
 	}
 	j := job.Default()

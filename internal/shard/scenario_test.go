@@ -594,9 +594,3 @@ func (p *player) clock(s string) time.Time {
 	require.NoError(p.t, err)
 	return midnight().AddDate(0, 0, n).Add(at.Sub(at.Truncate(24 * time.Hour)))
 }
-
-func duration(t *testing.T, s string) time.Duration {
-	d, err := time.ParseDuration(s)
-	require.NoError(t, err)
-	return d
-}

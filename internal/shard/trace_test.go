@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -219,4 +220,10 @@ func (p *player) stamp(t time.Time) string {
 		s = fmt.Sprintf("%dd+%s", days, s)
 	}
 	return s
+}
+
+func duration(t *testing.T, s string) time.Duration {
+	d, err := time.ParseDuration(s)
+	require.NoError(t, err)
+	return d
 }

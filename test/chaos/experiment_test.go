@@ -64,9 +64,10 @@ func TestMistakesAreNamedWithFileAndLine(t *testing.T) {
 
 func TestRandomAttacksFollowFromTheSeed(t *testing.T) {
 	draw := func(seed uint64) []activity { return randomExperiment(&experiment{}, 30*time.Minute, seed).Method }
-	require.Equal(t, draw(7), draw(7))
-	require.NotEqual(t, draw(7), draw(8))
-	for _, a := range draw(7) {
+	first := draw(7)
+	require.Equal(t, first, draw(7))
+	require.NotEqual(t, first, draw(8))
+	for _, a := range first {
 		_, _, _, err := parseAction(a.words())
 		require.NoError(t, err)
 	}

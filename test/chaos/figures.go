@@ -109,7 +109,7 @@ func (f *figures) incident(i *pagerduty.Incident) incident {
 
 func (x *expectation) judge(all []second) {
 	p, err := parseProbe(x.activity.words())
-	stretch := between(all, x.From, x.Until)
+	stretch := between(all, x.From.Add(-time.Second), x.Until) // with the second of the action
 	if err != nil || len(stretch) == 0 {
 		return // it was read before, and the machine was too busy to look
 	}

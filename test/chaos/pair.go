@@ -119,7 +119,7 @@ func (o *outcome) addIncidents(all []incident) {
 
 func worstLate(f *figures) float64 {
 	worst := 0.0
-	for _, s := range between(f.Seconds, f.Struck, f.Ended) {
+	for _, s := range between(f.Seconds, f.Struck.Add(-time.Second), f.Ended) {
 		worst = max(worst, s.Worst)
 	}
 	return worst
