@@ -47,6 +47,9 @@ type figures struct {
 	Seconds []second `json:"seconds"`
 }
 
+// calmUntil returns from when on seconds may show the attack: each is observed after its end.
+func (f *figures) calmUntil() time.Time { return f.Struck.Add(-time.Second - askLimit) }
+
 // attack is what was done, and whether it took effect.
 type attack struct {
 	Name  string    `json:"name"`

@@ -27,7 +27,7 @@ func (p *pair) whole() bool { return p.control != nil && p.attacked != nil }
 func (p pair) orAlone() pair {
 	if a := p.attacked; a != nil && p.control == nil {
 		p.alone, p.control = true, &figures{
-			Pair: a.Pair, Verdict: check.Pass, Began: a.Began, Struck: a.Began, Ended: a.Struck.Add(-time.Second), Seconds: a.Seconds,
+			Pair: a.Pair, Verdict: check.Pass, Began: a.Began, Struck: a.Began, Ended: a.calmUntil(), Seconds: a.Seconds,
 		}
 	}
 	return p
@@ -75,8 +75,7 @@ func (p pair) judge(h *hypothesis) outcome {
 	for _, text := range h.steady(between(p.control.Seconds, p.control.Began, p.control.Ended)) {
 		say(check.Invalid, "control arm: %s", text)
 	}
-	// The last second before the attack may already show it.
-	for _, text := range h.steady(between(p.attacked.Seconds, p.attacked.Began, p.attacked.Struck.Add(-time.Second))) {
+	for _, text := range h.steady(between(p.attacked.Seconds, p.attacked.Began, p.attacked.calmUntil())) {
 		say(check.Invalid, "before the attack: %s", text)
 	}
 	for _, a := range p.attacked.Attacks {
