@@ -137,7 +137,7 @@ EXPERIMENT ?=
 PAIRS ?= 1
 
 .PHONY: chaos
-chaos: ## Break Kafka and Belfry on purpose and see who feels it; EXPERIMENT=broker-killed PAIRS=5 CHAOS=-short (root; apt: iproute2 iptables prometheus prometheus-alertmanager).
+chaos: ## Break Kafka and Belfry on purpose and see who feels it; EXPERIMENT=broker-killed PAIRS=5 CHAOS=-short (root; apt: iproute2 iptables libfaketime prometheus prometheus-alertmanager).
 	$(GO) run ./test/chaos -pairs $(PAIRS) $(CHAOS) $(EXPERIMENT)
 
 .PHONY: test-chaos

@@ -29,7 +29,7 @@ func TestTheChaosToolkitAcceptsAllExperiments(t *testing.T) {
 	files, err := filepath.Glob("experiments/*.yaml")
 	require.NoError(t, err)
 	for _, path := range files {
-		cmd := exec.CommandContext(t.Context(), program, "validate", filepath.Join("test/chaos", path))
+		cmd := exec.CommandContext(t.Context(), program, "--no-log-file", "validate", filepath.Join("test/chaos", path))
 		cmd.Dir = "../.."
 		out, err := cmd.CombinedOutput()
 		require.NoError(t, err, string(out))
