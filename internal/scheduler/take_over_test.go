@@ -70,14 +70,15 @@ func TestAJobPausedWhileNobodySchedules(t *testing.T) {
 		w.apply("ticking")
 		w.receive("ticking", 3)
 		stop()
-		for len(w.runs) > 0 {
-			<-w.runs
-		}
-		w.steer(run.RequestPause, "pause", "ticking")
+		paused := w.steer(run.RequestPause, "pause", "ticking")
 		<-time.After(6 * time.Second) // longer than the lead
 		w.start("two")
 		resumed := w.steer(run.RequestResume, "resume", "ticking")
-		require.WithinRange(t, w.receive("ticking", 1)[0].Due, resumed.Add(-time.Second), resumed.Add(time.Minute))
+		var next run.Run
+		for next.StagedAt.Before(paused) { // by the first scheduler
+			next = w.receive("ticking", 1)[0]
+		}
+		require.WithinRange(w.t, next.Due, resumed.Add(-time.Second), resumed.Add(time.Minute))
 	})
 }
 
