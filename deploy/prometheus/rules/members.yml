@@ -5,7 +5,7 @@ groups:
     rules:
       - alert: NoScheduler
         expr: '(sum(up{job=~"belfry-scheduler|belfry-up"}) or vector(0)) == 0'
-        for: 30s
+        for: 20s
         labels:
           severity: sev1
           notify: page
@@ -14,7 +14,7 @@ groups:
           summary: 'no scheduler answers: nothing becomes due'
           runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/NoScheduler.md
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
-          detect_within: 1m30s
+          detect_within: 30s
           caused_by: 'kill -9 of all schedulers'
       # Shards are also missing from the sum if Prometheus does not reach a scheduler that
       # works. So another one must say that it has not loaded its shards.
@@ -23,7 +23,7 @@ groups:
           sum(belfry_scheduler_shards) < max(belfry_scheduler_shards_expected)
             and on () min(belfry_unready{code="starting",job=~"belfry-scheduler|belfry-up"}) == 0
             and on () max(belfry_unready{code=~"starting|shard_not_loaded",job=~"belfry-scheduler|belfry-up"}) == 1
-        for: 30s
+        for: 15s
         labels:
           severity: sev1
           notify: page
@@ -32,7 +32,7 @@ groups:
           summary: 'only {{ $value }} shards have an owner: the jobs of the others wait'
           runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/ShardsWithoutOwner.md
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
-          detect_within: 1m
+          detect_within: 30s
           caused_by: 'a shard record of a later release in `state`'
       - alert: SchedulersDoNotStart
         expr: 'min(belfry_unready{code="starting",job=~"belfry-scheduler|belfry-up"}) == 1'

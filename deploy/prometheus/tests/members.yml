@@ -11,7 +11,7 @@ tests:
       - expr: 'count(ALERTS{alertstate="firing",alertname!="NoScheduler"})'
         eval_time: 5m
         exp_samples: []
-  - name: NoScheduler fires within 1m30s
+  - name: NoScheduler fires within 30s
     interval: 5s
     input_series:
       - {series: 'up{job="belfry-scheduler",instance="s-1"}', values: '1+0x35 0+0x19'}
@@ -21,7 +21,7 @@ tests:
         eval_time: 175s
         exp_samples: []
       - expr: 'count(ALERTS{alertname="NoScheduler",alertstate="firing"})'
-        eval_time: 270s
+        eval_time: 205s
         exp_samples: [{labels: '{}', value: 1}]
   - name: NoScheduler without series
     interval: 5s
@@ -39,7 +39,7 @@ tests:
       - expr: 'count(count_over_time(ALERTS{alertname="NoScheduler",alertstate="firing"}[1h]))'
         eval_time: 180s
         exp_samples: []
-  - name: ShardsWithoutOwner fires within 1m
+  - name: ShardsWithoutOwner fires within 30s
     interval: 5s
     input_series:
       - {series: 'belfry_scheduler_shards{instance="s-1"}', values: '4+0x35 3+0x13'}
@@ -53,7 +53,7 @@ tests:
         eval_time: 175s
         exp_samples: []
       - expr: 'count(ALERTS{alertname="ShardsWithoutOwner",alertstate="firing"})'
-        eval_time: 240s
+        eval_time: 200s
         exp_samples: [{labels: '{}', value: 1}]
   - name: ShardsWithoutOwner while only Prometheus does not reach a scheduler
     interval: 5s
