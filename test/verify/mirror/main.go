@@ -1,8 +1,9 @@
 // Command mirror tries out a second Kafka for emergencies: what MirrorMaker 2 copies as
-// it is and what not, and what users feel when Belfry moves to the other Kafka and back.
+// it is and what not, and what users feel when a program or Belfry moves to the other Kafka.
 //
 //	go run ./test/verify/mirror same [SETTING=VALUE …]   # of MirrorMaker; a minute
-//	go run ./test/verify/mirror move                     # four minutes
+//	go run ./test/verify/mirror messages                 # two minutes; root
+//	go run ./test/verify/mirror move                     # four minutes; root
 //
 // docs/chaos.md and docs/deploy.md have the answers.
 package main
@@ -14,6 +15,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"syscall"
 
 	kafkatest "github.com/belfry-cron/belfry/test/kafka"
@@ -31,8 +33,8 @@ func main() {
 }
 
 func try(ctx context.Context, args []string) error {
-	if len(args) == 0 || args[0] != "same" && args[0] != "move" {
-		return errors.New("say what to try: same or move")
+	if len(args) == 0 || !slices.Contains([]string{"same", "messages", "move"}, args[0]) {
+		return errors.New("say what to try: same, messages or move")
 	}
 	dir, err := os.MkdirTemp("", "belfry-mirror-")
 	if err != nil {
@@ -41,16 +43,28 @@ func try(ctx context.Context, args []string) error {
 	site.Say("starting two Kafkas in %s", dir)
 	var all []*kafkatest.Cluster
 	for _, name := range []string{"east", "west"} {
-		c, err := kafkatest.Start(ctx, kafkatest.Options{Brokers: 1, Dir: filepath.Join(dir, name)})
+		o := kafkatest.Options{Brokers: 1, Dir: filepath.Join(dir, name)}
+		switch args[0] {
+		case "same":
+			o.Users = []string{user}
+		case "messages":
+			o.Apart = name == "east"
+		case "move":
+			o.Apart, o.Spare = true, 1
+		}
+		c, err := kafkatest.Start(ctx, o)
 		if err != nil {
 			return err
 		}
 		defer c.Stop()
 		all = append(all, c)
 	}
-	if args[0] == "same" {
+	switch args[0] {
+	case "same":
 		err = same(ctx, all[0], all[1], args[1:])
-	} else {
+	case "messages":
+		err = messages(ctx, all[0], all[1])
+	case "move":
 		err = move(ctx, dir, all[0], all[1])
 	}
 	if err != nil {

@@ -30,10 +30,11 @@ const (
 	endLimit = 30 * time.Second
 )
 
-// side is a Belfry on one of the Kafkas.
+// side is a Belfry on one of the Kafkas. Its members are on a host beside the broker.
 type side struct {
 	*site.Installation
 
+	brokers *kafkatest.Cluster
 	name    string
 	journal string
 }
@@ -53,22 +54,25 @@ func move(ctx context.Context, dir string, east, west *kafkatest.Cluster) error 
 			return err
 		}
 		defer i.Stop()
-		s := &side{Installation: i, name: name, journal: journal}
+		within := []string{"nsenter", fmt.Sprintf("--net=/proc/%d/ns/net", c.Spare(0).Space), "--"}
+		i.Within = map[string][]string{"scheduler": within, "worker": within}
+		s := &side{Installation: i, brokers: c, name: name, journal: journal}
 		if err := s.begin(ctx); err != nil {
 			return err
 		}
 		sides = append(sides, s)
 	}
 	slices.SortFunc(sides, func(a, b *side) int { return cmp.Compare(a.name, b.name) })
-	here, there := sides[0], sides[1]
-	if err := errors.Join(here.activate(ctx), site.Wait(ctx, calm)); err != nil {
-		return err
-	}
-	for range 2 {
-		if err := errors.Join(here.deactivate(ctx), site.Wait(ctx, settled), there.activate(ctx), site.Wait(ctx, calm)); err != nil {
+	first, second := sides[0], sides[1]
+	calmly := func(ctx context.Context) error { return site.Wait(ctx, calm) }
+	for _, step := range []func(context.Context) error{
+		first.activate, calmly,
+		first.cut, first.deactivate, second.activate, calmly,
+		first.join, second.deactivate, first.activate, calmly,
+	} {
+		if err := step(ctx); err != nil {
 			return err
 		}
-		here, there = there, here
 	}
 	return tell(journal)
 }
@@ -104,11 +108,30 @@ func (s *side) activate(ctx context.Context) error {
 	return s.Apply(ctx, "jobs.yaml", file.String())
 }
 
-// deactivate marks the Kafka passive. Its schedulers end, and whatever runs them starts
-// them again.
+// cut cuts the Kafka off from us. Its members go on.
+func (s *side) cut(ctx context.Context) error {
+	site.Say("%s is cut off from us, and alive", s.name)
+	if err := s.firewall(ctx, "-A"); err != nil {
+		return err
+	}
+	if _, err := s.Run(ctx, "passive", "on", "--wait", "3s"); err == nil {
+		return fmt.Errorf("%s can be reached although it was cut off", s.name)
+	}
+	return nil
+}
+
+func (s *side) join(ctx context.Context) error { return s.firewall(ctx, "-D") }
+
+func (s *side) firewall(ctx context.Context, do string) error {
+	_, err := s.brokers.Host("broker-1").Run(ctx, "iptables", "-w", do, "INPUT", "-s", s.brokers.Here().Address, "-j", "DROP")
+	return err
+}
+
+// deactivate marks the Kafka passive, by way of its members' host, and waits until nothing runs
+// there. Its schedulers end, and whatever runs them starts them again.
 func (s *side) deactivate(ctx context.Context) error {
 	site.Say("away from %s", s.name)
-	if _, err := s.Run(ctx, "passive", "on"); err != nil {
+	if _, err := s.brokers.Spare(0).Run(ctx, s.Bin, "passive", "on", "--brokers", s.Kafka.Brokers[0], "--prefix", s.Names.Prefix); err != nil {
 		return err
 	}
 	for end := time.Now().Add(endLimit); s.Members["scheduler"].Alive(); {
@@ -119,7 +142,7 @@ func (s *side) deactivate(ctx context.Context) error {
 			return err
 		}
 	}
-	return s.StartMember("scheduler", "scheduler")
+	return errors.Join(s.StartMember("scheduler", "scheduler"), site.Wait(ctx, settled))
 }
 
 // tell prints what became of each due time between the first and the last one.

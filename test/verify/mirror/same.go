@@ -2,8 +2,10 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -17,7 +19,8 @@ import (
 const (
 	copied = "copied" // the topic that is compared
 	group  = "readers"
-	part   = 20 // records of each kind
+	user   = "somebody" // who has rights to both
+	part   = 20         // records of each kind
 	// copyLimit is how long the copy may take.
 	copyLimit = time.Minute
 )
@@ -30,26 +33,36 @@ func settings() map[string]*string {
 	}
 }
 
+// forFailover returns the settings with which MirrorMaker keeps the names of topics and moves groups.
+func forFailover() []string {
+	return []string{
+		"replication.policy.class=org.apache.kafka.connect.mirror.IdentityReplicationPolicy",
+		"sync.group.offsets.enabled=true", "sync.group.offsets.interval.seconds=2", "emit.checkpoints.interval.seconds=2", "refresh.groups.interval.seconds=5",
+	}
+}
+
 // seen is what a reader sees of a topic on one Kafka.
 type seen struct {
 	partitions int
 	records    []*kgo.Record // of partition 0
 	committed  int           // how many a reader of committed records gets
 	settings   map[string]string
+	rights     []string
 	group      int64 // where the group goes on
 }
 
 // same writes records within and outside of transactions, has a group read half of them,
 // and compares what both Kafkas show.
 func same(ctx context.Context, east, west *kafkatest.Cluster, extra []string) error {
-	here, there := kafka.Options{Brokers: east.Brokers()}, kafka.Options{Brokers: west.Brokers()}
+	admin := kafka.SASL{Mechanism: "PLAIN", User: kafkatest.Admin, Password: kafkatest.Admin}
+	here, there := kafka.Options{Brokers: east.Brokers(), SASL: admin}, kafka.Options{Brokers: west.Brokers(), SASL: admin}
 	if err := fill(ctx, here); err != nil {
 		return err
 	}
-	_, err := east.Mirror(ctx, west, append([]string{
-		"replication.policy.class=org.apache.kafka.connect.mirror.IdentityReplicationPolicy", // else topics get new names
-		"sync.group.offsets.enabled=true", "sync.group.offsets.interval.seconds=2", "emit.checkpoints.interval.seconds=2",
-	}, extra...)...)
+	_, err := east.Mirror(ctx, west, slices.Concat(forFailover(), []string{
+		"security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN", "sync.topic.acls.interval.seconds=2",
+		fmt.Sprintf("sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username=%q password=%[1]q;", kafkatest.Admin),
+	}, extra)...)
 	if err != nil {
 		return err
 	}
@@ -80,6 +93,13 @@ func fill(ctx context.Context, o kafka.Options) error {
 	admin := kadm.NewClient(cl)
 	if _, err := admin.CreateTopic(ctx, 2, 1, settings(), copied); err != nil {
 		return err
+	}
+	for _, rights := range []*kadm.ACLBuilder{
+		kadm.NewACLs().Topics(copied).Operations(kadm.OpRead, kadm.OpWrite), kadm.NewACLs().Groups(group).Operations(kadm.OpRead),
+	} {
+		if _, err := admin.CreateACLs(ctx, rights.Allow("User:"+user).ResourcePatternType(kadm.ACLPatternLiteral)); err != nil {
+			return err
+		}
 	}
 	begin := time.Now().Add(-time.Hour)
 	for i, end := range []kgo.TransactionEndTry{kgo.TryCommit, kgo.TryCommit, kgo.TryAbort, kgo.TryCommit} {
@@ -141,11 +161,27 @@ func look(ctx context.Context, o kafka.Options) (seen, error) {
 			s.settings[c.Key] = c.MaybeValue()
 		}
 	}
+	if s.rights, err = rights(ctx, admin); err != nil {
+		return s, err
+	}
 	offsets, err := admin.FetchOffsets(ctx, group)
 	if at, ok := offsets.Lookup(copied, 0); ok {
 		s.group = at.At
 	}
 	return s, err
+}
+
+// rights returns what anybody is allowed, sorted.
+func rights(ctx context.Context, admin *kadm.Client) (all []string, err error) {
+	found, err := admin.DescribeACLs(ctx, kadm.NewACLs().AnyResource().Operations().Allow().AllowHosts().ResourcePatternType(kadm.ACLPatternAny))
+	for _, f := range found {
+		err = errors.Join(err, f.Err)
+		for _, acl := range f.Described {
+			all = append(all, fmt.Sprintf("%s:%s", acl.Type, acl.Operation))
+		}
+	}
+	slices.Sort(all)
+	return all, err
 }
 
 // report prints what is the same.
@@ -171,6 +207,7 @@ func report(east, west *seen) {
 	for name := range settings() {
 		line(name, east.settings[name], west.settings[name])
 	}
+	line("rights", east.rights, west.rights)
 	line("where the group goes on", east.next(), west.next())
 }
 

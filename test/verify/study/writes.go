@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -72,7 +73,7 @@ func partitioner(ctx context.Context, c *cluster) error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(c.Resume(0), c.whole(ctx)); err != nil {
+	if err := c.comeBack(ctx, names[0]); err != nil {
 		return err
 	}
 	fmt.Println("1,200 messages a second offered; the lowest rate within a second:")
@@ -82,6 +83,24 @@ func partitioner(ctx context.Context, c *cluster) error {
 			name, calm[name], dead[name], t.Acknowledged, t.Missing, t.Doubled, t.Failed)
 	}
 	return nil
+}
+
+// comeBack starts the first broker again, and shows what becomes of a topic's leaders and replicas
+// in sync.
+func (c *cluster) comeBack(ctx context.Context, name string) error {
+	begun := time.Now()
+	show := func(when string) error {
+		topics, err := c.overseer.ListTopics(ctx, name)
+		fmt.Printf("%3.0f s, %-28s", time.Since(begun).Seconds(), when+":")
+		for _, p := range topics[name].Partitions.Sorted() {
+			fmt.Printf(" %d %v", p.Leader, p.ISR)
+		}
+		fmt.Println()
+		return err
+	}
+	fmt.Println("the leader of each partition, and its replicas in sync:")
+	return errors.Join(show("broker 1 is started again"), c.Resume(0), c.whole(ctx), show("it has caught up"),
+		c.overseer.Balance(ctx), show("after a preferred election"))
 }
 
 // idempotence freezes each broker for longer than a client waits, and then kills each,
@@ -165,8 +184,14 @@ func replicas(ctx context.Context, c *cluster) error {
 	}
 	fmt.Println("two followers die, the leader goes on alone and dies; the followers are back 20 s before it:")
 	fmt.Println("  min.insync.replicas  acks  unclean election  acknowledged  lost")
-	for _, r := range rows {
-		t := r.v.Close(readLimit)
+	tallies := make([]verify.Tally, len(rows))
+	var all sync.WaitGroup // each reader waits the whole limit for records that are lost
+	for i, r := range rows {
+		all.Go(func() { tallies[i] = r.v.Close(readLimit) })
+	}
+	all.Wait()
+	for i, r := range rows {
+		t := tallies[i]
 		fmt.Printf("  %-19s  %-4s  %-16t  %12d  %d\n", r.least, r.acks, r.unclean, t.Acknowledged, t.Missing)
 	}
 	return nil
