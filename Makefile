@@ -144,6 +144,10 @@ chaos: ## Break Kafka and Belfry on purpose and see who feels it; EXPERIMENT=bro
 test-chaos: ## Test that each attack takes effect and is undone (root).
 	BELFRY_TEST_CHAOS=1 $(GO) test -count=1 -timeout 30m -v -run Attack ./test/chaos/
 
+.PHONY: chaos-containers
+chaos-containers: ## Stop, kill and pause the containers of Kafka and ZooKeeper (20 minutes); first: make images IMAGES="kafka-zookeeper jmx-exporter scheduler worker".
+	BELFRY_TEST_COMPOSE="$(COMPOSE)" BELFRY_TEST_CONTAINERS=$(CURDIR)/bin/containers.md $(GO) test -count=1 -timeout 1h -v -run Containers ./test/compose/
+
 .PHONY: chaos-heal
 chaos-heal: ## Remove what a killed `make chaos` left.
 	$(GO) run ./test/chaos heal
@@ -302,8 +306,8 @@ test-pingpong: ## Test examples/pingpong with 10,000 events and faults on real K
 	BELFRY_TEST_KAFKA=$(firstword $(KAFKAS)) PINGPONG_REQUESTS=10000 $(GO) test -count=1 -timeout 20m -v -run OnKafka ./examples/pingpong/
 
 .PHONY: test-pipeline
-test-pipeline: examples/pipeline/jars ## A day of examples/pipeline on real Kafka, Spark and PostgreSQL, with a worker killed (apt: postgresql); PYTHON_BIN=venv/bin.
-	BELFRY_TEST_PIPELINE=$(abspath $(PYTHON_BIN)) $(GO) test -count=1 -timeout 1h -v ./test/pipeline/
+test-pipeline: examples/pipeline/jars ## A day of examples/pipeline on real Kafka, Spark and PostgreSQL, with a worker killed, PostgreSQL restarted and a slow processor (apt: postgresql); PYTHON_BIN=venv/bin.
+	BELFRY_TEST_PIPELINE=$(abspath $(PYTHON_BIN)) $(GO) test -count=1 -timeout 2h -v ./test/pipeline/
 
 examples/pipeline/jars:
 	mvn -q -B -f examples/pipeline/pom.xml dependency:copy-dependencies -DoutputDirectory=jars

@@ -117,7 +117,7 @@ func (l *lab) live(ctx context.Context, e *experiment, o options, pair int, atta
 	if err := a.warmUp(ctx); err != nil {
 		return nil, err
 	}
-	f := &figures{Experiment: e.name, Title: e.Title, Pair: pair, Attacked: attacked, Short: o.short, Rate: o.rate, Shards: o.shards, Kafka: l.kafka.Version(), Load: load()}
+	f := &figures{Experiment: e.name, Title: e.Title, Pair: pair, Attacked: attacked, Short: o.short, Rate: o.rate, Shards: o.shards, Kafka: o.version, Load: load()}
 	if err := a.method(ctx, f); err != nil {
 		return nil, err
 	}
@@ -131,6 +131,9 @@ func (l *lab) live(ctx context.Context, e *experiment, o options, pair int, atta
 	}
 	f.add(a, &evidence, judged)
 	unfollow()
+	if l.kafka == nil {
+		return f, nil
+	}
 	return f, l.overseer.Forget(ctx, a.Names.Prefix)
 }
 
@@ -148,11 +151,7 @@ func (a *arm) begin(ctx context.Context) error {
 	if a.lab.apart == nil {
 		a.Nice = nice
 	}
-	if _, err := a.Run(ctx, "topics", "create", "--shards", strconv.Itoa(a.o.shards)); err != nil {
-		return err
-	}
-	// An earlier arm may have left all partitions to few brokers.
-	if err := a.lab.overseer.Balance(ctx); err != nil {
+	if err := a.makeTopics(ctx); err != nil {
 		return err
 	}
 	free, err := observe.Free(len(a.members()) + 2)
@@ -187,7 +186,22 @@ func (a *arm) begin(ctx context.Context) error {
 	return a.Apply(ctx, "jobs.yaml", jobs(a.o.rate, a.Journal))
 }
 
+// makeTopics makes the topics, unless `belfry up` does.
+func (a *arm) makeTopics(ctx context.Context) error {
+	if a.e.tagged(up) {
+		return nil
+	}
+	if _, err := a.Run(ctx, "topics", "create", "--shards", strconv.Itoa(a.o.shards)); err != nil {
+		return err
+	}
+	// An earlier arm may have left all partitions to few brokers.
+	return a.lab.overseer.Balance(ctx)
+}
+
 func (a *arm) start(name string) error {
+	if name == up {
+		return a.startUp()
+	}
 	args := []string{"scheduler", "--metrics-addr", a.ports[name]}
 	if strings.HasPrefix(name, "worker") {
 		args = []string{"worker", "--cluster", a.Cluster, "--slots", "48", "--retry-slots", "8", "--metrics-addr", a.ports[name]}
@@ -200,6 +214,9 @@ func (a *arm) start(name string) error {
 
 // members returns those of this arm.
 func (a *arm) members() []string {
+	if a.e.tagged(up) {
+		return []string{up}
+	}
 	if a.e.tagged(server) {
 		return append(members(), server)
 	}
@@ -217,8 +234,10 @@ func (l *lab) enter(host *kafkatest.Host, name string) []string {
 }
 
 func (a *arm) startWatch(ctx context.Context, prometheus, alertmanager string) error {
-	exporters, _ := a.lab.kafka.Exporters()
-	targets := map[string][]string{"kafka": exporters}
+	targets := map[string][]string{}
+	if a.lab.kafka != nil {
+		targets["kafka"], _ = a.lab.kafka.Exporters()
+	}
 	for _, name := range a.members() {
 		role, _, _ := strings.Cut(name, "-")
 		targets["belfry-"+role] = append(targets["belfry-"+role], a.ports[name])
@@ -326,7 +345,7 @@ func (a *arm) end(ctx context.Context, f *figures) (check.Evidence, error) {
 	if err := errors.Join(a.Settle(ctx, f.Ended, settle), a.Leave(a.members())); err != nil {
 		return check.Evidence{}, err
 	}
-	e, err := a.Evidence(ctx, f.Began, f.Ended)
+	e, err := a.evidence(ctx, f)
 	a.unskew(e.Events)
 	e.Limits.MinStarts = a.o.rate * int(f.Ended.Sub(f.Began)/time.Second) / 2
 	for _, d := range a.deeds {

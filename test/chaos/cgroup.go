@@ -7,51 +7,22 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strconv"
-	"strings"
+
+	"github.com/belfry-cron/belfry/test/site"
 )
 
-// cgroups is where the kernel shows its groups of processes.
-const cgroups = "/sys/fs/cgroup"
-
-// cgroup bounds what a victim and its neighbours use together, as a small host does. It stays,
-// without a bound, until the lab ends.
-type cgroup struct {
-	dir     string
-	unified bool // cgroup v2
+// cgroup returns the group of a victim and its neighbours. It stays, without a bound, until the lab
+// ends.
+func (v *victim) cgroup(controller string) site.Cgroup {
+	return site.NewCgroup(controller, fmt.Sprintf("%s-%s-%d", v.lab.mark(), v.name, v.pid()))
 }
 
-func (v *victim) cgroup(controller string) cgroup {
-	name := fmt.Sprintf("%s-%s-%d", v.lab.mark(), v.name, v.pid())
-	if _, err := os.Stat(cgroups + "/cgroup.controllers"); err == nil {
-		return cgroup{filepath.Join(cgroups, name), true}
-	}
-	return cgroup{filepath.Join(cgroups, controller, name), false}
-}
-
-// bound makes the group, and writes its bound into the file of v1 or v2. -1 means none.
-func (g cgroup) bound(v1, v2 string, n int) error {
-	file, value := v1, strconv.Itoa(n)
-	if g.unified {
-		file, value = v2, strings.Replace(value, "-1", "max", 1)
-	}
-	return errors.Join(os.MkdirAll(g.dir, 0o755), os.WriteFile(filepath.Join(g.dir, file), []byte(value), 0o644))
-}
-
-// adopt moves a process and its children into the group.
-func (g cgroup) adopt(pid int) (err error) {
-	for _, pid := range append(children(pid), pid) {
-		err = errors.Join(err, os.WriteFile(g.dir+"/cgroup.procs", []byte(strconv.Itoa(pid)), 0o644))
-	}
-	return err
-}
-
-// start starts a script in the group. The script is killed when the returned pipe is closed,
+// neighbour starts a script in a group. The script is killed when the returned pipe is closed,
 // which also happens if this program dies.
-func (g cgroup) start(script string) (io.Closer, error) {
+func neighbour(g site.Cgroup, script string) (io.Closer, error) {
 	cmd := exec.Command("nice", "-n", strconv.Itoa(nice), "sh", "-c",
-		`echo $$ >"$0/cgroup.procs" || exit; `+script+` & read -r _; kill -9 $!`, g.dir)
+		`echo $$ >"$0/cgroup.procs" || exit; `+script+` & read -r _; kill -9 $!`, g.Dir)
 	life, err := cmd.StdinPipe()
 	if err == nil {
 		err = cmd.Start()
@@ -63,19 +34,15 @@ func (g cgroup) start(script string) (io.Closer, error) {
 	return life, nil
 }
 
-// period is the stretch, in microseconds, of which a throttled process gets a share.
-const period = 100_000
-
 // throttle leaves the victim so many percent of a processor.
 func throttle(v *victim, settings []string) action {
 	g := v.cgroup("cpu")
-	quota := func(n int) error { return g.bound("cpu.cfs_quota_us", "cpu.max", n) }
 	return action{
 		do: func(context.Context) error {
-			return errors.Join(quota(int(number(settings[0])/100*period)), g.adopt(v.pid()))
+			return errors.Join(g.Throttle(number(settings[0])), g.Adopt(v.pid()))
 		},
-		undo: func(context.Context) error { return quota(-1) },
-		took: func(context.Context) bool { return counts(g.dir + "/cpu.stat")["nr_throttled"] > 0 },
+		undo: func(context.Context) error { return g.Throttle(0) },
+		took: func(context.Context) bool { return g.Throttled() },
 	}
 }
 
@@ -89,7 +56,7 @@ func burn(v *victim, settings []string) action {
 				return err
 			}
 			for range int(number(settings[0])) {
-				loop, err := v.cgroup("cpu").start("while :; do :; done")
+				loop, err := neighbour(v.cgroup("cpu"), "while :; do :; done")
 				if err != nil {
 					return err
 				}
@@ -115,10 +82,10 @@ func exhaust(v *victim, _ []string) action {
 	var hog io.Closer
 	return action{
 		do: func(context.Context) error {
-			err := errors.Join(g.bound("memory.limit_in_bytes", "memory.max", memory), g.adopt(v.pid()),
+			err := errors.Join(g.BoundMemory(memory), g.Adopt(v.pid()),
 				os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", v.pid()), []byte("1000"), 0o644))
 			if err == nil {
-				hog, err = g.start("tail /dev/zero")
+				hog, err = neighbour(g, "tail /dev/zero")
 			}
 			return err
 		},
@@ -130,26 +97,4 @@ func exhaust(v *victim, _ []string) action {
 		},
 		took: v.gone,
 	}
-}
-
-// children are the processes that a process has started itself: of a worker, its
-// keeper, which starts the commands.
-func children(pid int) []int {
-	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid))
-	if err != nil {
-		return nil
-	}
-	var all []int
-	for _, thread := range threads {
-		listed, err := os.ReadFile(thread)
-		if err != nil {
-			continue // it has ended
-		}
-		for word := range strings.FieldsSeq(string(listed)) {
-			if child, err := strconv.Atoi(word); err == nil {
-				all = append(all, child)
-			}
-		}
-	}
-	return all
 }

@@ -26,6 +26,9 @@ type nameServer struct {
 	asked  atomic.Int64
 }
 
+// probed is the name that the observer asks for. That is no effect of an attack.
+const probed = "observer." + domain + "."
+
 // startNames starts the lab's name server, and writes a resolv.conf that names it.
 func (l *lab) startNames() error {
 	here := l.kafka.Here().Address
@@ -33,7 +36,7 @@ func (l *lab) startNames() error {
 	if err != nil {
 		return fmt.Errorf("starting the name server: %w", err)
 	}
-	l.names = &nameServer{conn: conn, hosts: map[string]netip.Addr{}}
+	l.names = &nameServer{conn: conn, hosts: map[string]netip.Addr{probed: netip.MustParseAddr(here)}}
 	for i := range zones {
 		name := fmt.Sprintf("broker-%d", i+1)
 		l.names.hosts[name+"."+domain+"."] = netip.MustParseAddr(l.kafka.Host(name).Address)
@@ -56,7 +59,9 @@ func (s *nameServer) serve() {
 		if m.Unpack(packet[:n]) != nil || len(m.Questions) != 1 {
 			continue
 		}
-		s.asked.Add(1)
+		if m.Questions[0].Name.String() != probed {
+			s.asked.Add(1)
+		}
 		if answer, err := s.answer(m.ID, m.Questions[0]).Pack(); err == nil {
 			time.AfterFunc(time.Duration(s.wait.Load()), func() { _, _ = s.conn.WriteTo(answer, from) })
 		}

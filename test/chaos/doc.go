@@ -5,6 +5,7 @@
 //	go run ./test/chaos -record
 //	go run ./test/chaos heal
 //	go run ./test/chaos do on-time
+//	go run ./test/chaos judge 1h
 //
 // Experiments are the files of experiments/, in the format of the Chaos Toolkit:
 // what is expected stands in them before they are run. An experiment is run in

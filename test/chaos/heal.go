@@ -68,7 +68,7 @@ func healLab(dir string) error {
 		}
 	}
 	for _, controller := range []string{"", "cpu", "memory"} {
-		bounded, err := filepath.Glob(filepath.Join(cgroups, controller, filepath.Base(dir)+"-*"))
+		bounded, err := filepath.Glob(filepath.Join(site.Cgroups, controller, filepath.Base(dir)+"-*"))
 		if err != nil {
 			return err
 		}

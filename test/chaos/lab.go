@@ -29,7 +29,7 @@ const zones = 3
 type lab struct {
 	dir      string
 	bin      string
-	kafka    *kafkatest.Cluster
+	kafka    *kafkatest.Cluster // nil in the lab of `belfry up`
 	client   kafka.Options
 	overseer *kafkatest.Overseer
 	apart    error       // why there are no hosts; nil if there are
@@ -59,9 +59,9 @@ const labs = "belfry-chaos-"
 
 // start makes the lab, unless it is there. One that was made for other tags ends.
 func (l *lab) start(ctx context.Context, e *experiment, o options) error {
-	if l.overseer != nil {
-		// Brokers remember the times of a clock that has jumped.
-		if slices.Equal(l.tags, e.Tags) && !e.tagged(clocksOf) {
+	if l.dir != "" {
+		// Brokers remember the times of a clock that has jumped, and `belfry up` keeps its data.
+		if slices.Equal(l.tags, e.Tags) && !e.tagged(clocksOf) && !e.tagged(up) {
 			return nil
 		}
 		if err := l.stop(); err != nil {
@@ -82,6 +82,9 @@ func (l *lab) start(ctx context.Context, e *experiment, o options) error {
 	site.Say("building belfry")
 	if l.bin, err = site.Binary(ctx, l.dir); err != nil {
 		return err
+	}
+	if e.tagged(up) {
+		return l.prepareUp()
 	}
 	return l.startKafka(ctx, e, o)
 }
@@ -147,6 +150,14 @@ func (l *lab) stop() error {
 	return os.RemoveAll(l.dir)
 }
 
+// nodes returns the processes of Kafka, by name.
+func (l *lab) nodes() map[string]int {
+	if l.kafka == nil {
+		return nil
+	}
+	return l.kafka.Pids()
+}
+
 // mark is in the name of all that the lab leaves outside its folder.
 func (l *lab) mark() string { return filepath.Base(l.dir) }
 
@@ -176,7 +187,7 @@ func (l *lab) do(ctx context.Context, words []string) error {
 			}
 			l.deeds = append(l.deeds, d)
 			l.arm.deeds = append(l.arm.deeds, d)
-			l.struck = l.struck || l.kafka.Pids()[v.name] > 0
+			l.struck = l.struck || l.nodes()[v.name] > 0
 			site.Say("  %s", d.name)
 			if err := d.do(ctx); err != nil {
 				return fmt.Errorf("%s: %w", d.name, err)

@@ -60,6 +60,8 @@ func command(ctx context.Context, args []string) error {
 		switch args[0] {
 		case "heal":
 			return healAll(os.TempDir())
+		case "judge":
+			return judgeOutside(ctx, args[1:])
 		case "do":
 			return doOutside(ctx, args[1:])
 		}
@@ -191,6 +193,9 @@ func (o *options) runPairs(ctx context.Context, l *lab, experiments []*experimen
 func (o options) runPair(ctx context.Context, l *lab, e *experiment, n int) (pair, error) {
 	if e.tagged(keeper) {
 		o.version = kafkatest.ZooKeeper
+	}
+	if e.tagged(up) {
+		o.version = embedded
 	}
 	p, err := o.load(e, n)
 	if err != nil {

@@ -5,10 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
-	"os"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -30,7 +27,8 @@ func (a *arm) observe(ctx context.Context) {
 	if a.verifier != nil {
 		a.verifier.Since() // those of the warm-up
 	}
-	before, from := readHost(), now()
+	before, from := a.lab.readHost(), now()
+	alive := a.processes()
 	for {
 		select {
 		case <-ctx.Done():
@@ -42,32 +40,39 @@ func (a *arm) observe(ctx context.Context) {
 		if a.verifier != nil {
 			s.Messages = int(float64(a.verifier.Since()) / from.Sub(s.At).Seconds())
 		}
-		after := readHost()
+		after := a.lab.readHost()
 		after.since(before, &s)
 		before = after
-		asking, cancel := context.WithTimeout(ctx, askLimit)
-		var both sync.WaitGroup
-		both.Go(func() { a.lookAtKafka(asking, &s) })
-		both.Go(func() { s.Unowned = a.unowned(asking) })
-		if a.e.tagged(server) {
-			if _, _, err := get(asking, a.ports[server], "/readyz"); err == nil {
-				s.Servers = 1
-			}
-		}
-		both.Wait()
-		cancel()
+		a.ask(ctx, &s)
 		if ctx.Err() != nil {
 			return // nobody waited for the answers
 		}
 		a.lookAtDesk(&s)
-		for _, pid := range slices.AppendSeq(slices.Collect(maps.Values(a.lab.kafka.Pids())), maps.Keys(a.Site.Names())) {
-			if _, err := os.Stat("/proc/" + strconv.Itoa(pid)); err == nil {
-				s.Processes++
-			}
-		}
+		s.Processes = a.processes()
+		s.Shutdowns, alive = max(0, alive-s.Processes), s.Processes
 		a.mu.Lock()
 		a.seconds = append(a.seconds, s)
 		a.mu.Unlock()
+	}
+}
+
+// ask asks all parts at once.
+func (a *arm) ask(ctx context.Context, s *second) {
+	ctx, cancel := context.WithTimeout(ctx, askLimit)
+	defer cancel()
+	var all sync.WaitGroup
+	defer all.Wait()
+	if a.lab.kafka != nil {
+		all.Go(func() { a.lookAtKafka(ctx, s) })
+	}
+	all.Go(func() { s.Unowned = a.unowned(ctx) })
+	all.Go(func() { s.RoundTrip = a.lab.roundTrip(ctx) })
+	all.Go(func() { s.LookUp = a.lab.lookUp(ctx) })
+	all.Go(func() { s.Clock = a.clocksOff(ctx) })
+	if a.e.tagged(server) {
+		if _, _, err := get(ctx, a.ports[server], "/readyz"); err == nil {
+			s.Servers = 1
+		}
 	}
 }
 
@@ -104,9 +109,12 @@ func (a *arm) unowned(ctx context.Context) int {
 	var mu sync.Mutex
 	var all sync.WaitGroup
 	owned, expected := 0, 0
-	for i := range zones {
+	for _, name := range a.members() {
+		if name != up && !strings.HasPrefix(name, "scheduler") {
+			continue
+		}
 		all.Go(func() {
-			o, e := shards(ctx, a.ports[fmt.Sprintf("scheduler-%d", i+1)])
+			o, e := shards(ctx, a.ports[name])
 			mu.Lock()
 			defer mu.Unlock()
 			owned, expected = owned+o, max(expected, e)
@@ -177,47 +185,6 @@ func (a *arm) lookAtDesk(s *second) {
 
 // isPage reports whether an incident wakes somebody. Tickets are warnings.
 func isPage(i *pagerduty.Incident) bool { return i.Latest.Payload.Severity != "warning" }
-
-// host is what the kernel counts: jiffies of processors, kB paged out, and the memory
-// in use in MB.
-type host struct{ busy, all, written, memory float64 }
-
-func readHost() host {
-	var h host
-	stat, _ := os.ReadFile("/proc/stat") // zeros without it
-	line, _, _ := strings.Cut(string(stat), "\n")
-	for i, word := range strings.Fields(line) {
-		v, err := strconv.ParseFloat(word, 64)
-		if err != nil {
-			continue // the name of the line
-		}
-		h.all += v
-		if i != 4 && i != 5 { // idle, and waiting for disks
-			h.busy += v
-		}
-	}
-	memory := counts("/proc/meminfo")
-	h.memory = (memory["MemTotal:"] - memory["MemAvailable:"]) / 1024
-	h.written = counts("/proc/vmstat")["pgpgout"]
-	return h
-}
-
-// counts reads a file of the kernel that has a name and a number on each line.
-func counts(path string) map[string]float64 {
-	all := map[string]float64{}
-	text, _ := os.ReadFile(path) // none without it
-	for line := range strings.Lines(string(text)) {
-		if f := strings.Fields(line); len(f) > 1 {
-			all[f[0]], _ = strconv.ParseFloat(f[1], 64)
-		}
-	}
-	return all
-}
-
-func (h host) since(before host, s *second) {
-	s.CPU = 100 * (h.busy - before.busy) / max(1, h.all-before.all)
-	s.Memory, s.Written = h.memory, (h.written-before.written)/1024
-}
 
 // addRuns adds how late the runs were that were to start in each second.
 func addRuns(seconds []second, starts []site.Start) {

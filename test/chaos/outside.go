@@ -22,8 +22,20 @@ import (
 // lead, so that runs are seen from the decision on.
 const listen = 45 * time.Second
 
-// doOutside does an activity for the Chaos Toolkit on the installation that
-// BELFRY_BROKERS and BELFRY_PREFIX name. It prints what the probe says.
+// outside returns the installation that BELFRY_BROKERS and BELFRY_PREFIX name.
+func outside() (o kafka.Options, names topic.Names, err error) {
+	if os.Getenv("BELFRY_BROKERS") == "" {
+		return o, names, errors.New("BELFRY_BROKERS must name the installation to look at: host:port,…")
+	}
+	o.Brokers, names.Prefix = strings.Split(os.Getenv("BELFRY_BROKERS"), ","), topic.DefaultPrefix
+	if prefix, ok := os.LookupEnv("BELFRY_PREFIX"); ok {
+		names.Prefix = prefix
+	}
+	return o, names, nil
+}
+
+// doOutside does an activity for the Chaos Toolkit on that installation. It prints what the
+// probe says.
 func doOutside(ctx context.Context, words []string) error {
 	if _, _, _, err := parseAction(words); err == nil {
 		return fmt.Errorf("%s: attacks need the lab, which `make chaos EXPERIMENT=…` starts; here only probes work", strings.Join(words, " "))
@@ -32,9 +44,9 @@ func doOutside(ctx context.Context, words []string) error {
 	if err != nil {
 		return err
 	}
-	o := kafka.Options{Brokers: strings.Split(os.Getenv("BELFRY_BROKERS"), ",")}
-	if os.Getenv("BELFRY_BROKERS") == "" {
-		return errors.New("BELFRY_BROKERS must name the installation to look at: host:port,…")
+	o, names, err := outside()
+	if err != nil {
+		return err
 	}
 	var s second
 	switch words[0] {
@@ -48,11 +60,7 @@ func doOutside(ctx context.Context, words []string) error {
 			return err
 		}
 	case "on-time", "lateness":
-		prefix, ok := os.LookupEnv("BELFRY_PREFIX")
-		if !ok {
-			prefix = "belfry."
-		}
-		starts, err := follow(ctx, o, topic.Names{Prefix: prefix})
+		starts, err := follow(ctx, o, names)
 		if err != nil {
 			return err
 		}

@@ -43,14 +43,24 @@ type second struct {
 	// Woken counts the pages so far, also those that are resolved.
 	Woken int `json:"woken"`
 
-	// The machine: its processors in percent, its memory and what was written to its
-	// disks in MB, and the seconds that Kafka took to say who leads.
+	// The machine: its processors in percent, its memory, its disk and what was written to
+	// it in MB, and the seconds that Kafka took to say who leads.
 	CPU     float64 `json:"cpu"`
 	Memory  float64 `json:"memory"`
+	Disk    float64 `json:"disk"`
 	Written float64 `json:"written"`
 	Answer  float64 `json:"kafka_answered_after"`
-	// Processes counts those of Kafka and of Belfry that live.
+	// Processes counts those of Kafka and of Belfry that live, Shutdowns how many fewer that are.
 	Processes int `json:"processes"`
+	Shutdowns int `json:"shutdowns"`
+
+	// The network: the seconds of a packet between two zones and of a look-up of a name, and the
+	// percentage of the members' packets that were sent again.
+	RoundTrip float64 `json:"round_trip"`
+	LookUp    float64 `json:"look_up"`
+	Resent    float64 `json:"resent"`
+	// Clock is by how many seconds the worst clock of a member was wrong.
+	Clock float64 `json:"clock_off"`
 }
 
 // probe is a figure of one second. A stretch of time is as good as its worst second.

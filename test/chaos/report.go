@@ -135,7 +135,9 @@ func (p pair) charts() []chart.Chart {
 		for _, s := range slices.Concat(between(a.Seconds, a.Began, a.Ended), p.control.Seconds) {
 			top = max(top, of(&s))
 		}
-		charts = append(charts, draw(title, 160, chart.UpTo(top, unit), of))
+		if top > 0 {
+			charts = append(charts, draw(title, 160, chart.UpTo(top, unit), of))
+		}
 	}
 	if a.Messages != nil {
 		small("messages acknowledged", "", func(s *second) float64 { return float64(s.Messages) })
@@ -147,6 +149,11 @@ func (p pair) charts() []chart.Chart {
 	small("processors", " %", func(s *second) float64 { return s.CPU })
 	small("memory in use", " MB", func(s *second) float64 { return s.Memory })
 	small("written to disks", " MB", func(s *second) float64 { return s.Written })
+	small("disk in use", " MB", func(s *second) float64 { return s.Disk })
+	small("round trip between zones", " s", func(s *second) float64 { return s.RoundTrip })
+	small("packets sent again", " %", func(s *second) float64 { return s.Resent })
+	small("look-up of a name", " s", func(s *second) float64 { return s.LookUp })
+	small("worst clock of a member", " s", func(s *second) float64 { return s.Clock })
 	return charts
 }
 

@@ -56,7 +56,7 @@ func things() []string { return []string{jobsOf, queueOf, dnsOf, diskOf, clocksO
 const server = "server"
 
 // extras are the victims that are only there if an experiment has their names as tags.
-func extras() []string { return []string{dnsOf, diskOf, clocksOf, server} }
+func extras() []string { return []string{dnsOf, diskOf, clocksOf, server, up} }
 
 // The victims that are chosen when they are attacked.
 const (
@@ -75,7 +75,7 @@ func kinds() []string { return []string{"broker", "controller", "scheduler", "wo
 
 // victimNames lists all that an attack may name.
 func victimNames() []string {
-	all := append(things(), beatsLeader, controllerLeader, coordinator, keeperLeader, "prometheus", "alertmanager", server)
+	all := append(things(), beatsLeader, controllerLeader, coordinator, keeperLeader, "prometheus", "alertmanager", server, up)
 	for _, kind := range append(kinds(), keeper, "zone") {
 		for i := range zones {
 			all = append(all, fmt.Sprintf("%s-%d", kind, i+1))
@@ -132,7 +132,7 @@ func (l *lab) victims(ctx context.Context, name string) ([]*victim, error) {
 			return nil, fmt.Errorf("Kafka %s has no %s", l.kafka.Version(), name)
 		}
 		return []*victim{l.node(name)}, nil
-	case kind == "scheduler" || kind == "worker" || kind == server:
+	case kind == "scheduler" || kind == "worker" || kind == server || kind == up:
 		return []*victim{l.member(name)}, nil
 	default:
 		return l.watcher(name)

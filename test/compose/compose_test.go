@@ -42,6 +42,8 @@ jobs:
 type project struct {
 	t         *testing.T
 	command   []string
+	dir       string
+	ports     map[string]int // by variable
 	env       []string
 	scheduler string // the one that is killed
 	asked     string // the one that is asked
@@ -49,7 +51,7 @@ type project struct {
 }
 
 func TestNothingIsLost(t *testing.T) {
-	p := newProject(t)
+	p := newProject(t, jobs, "kafka", "scheduler", "worker", "server")
 	began := time.Now()
 	p.compose(5*time.Minute, "up", "-d")
 	p.await(3*time.Minute, "a first run", func() bool { return len(p.dues()) > 0 })
@@ -66,7 +68,7 @@ func TestNothingIsLost(t *testing.T) {
 	p.judge()
 }
 
-func newProject(t *testing.T) *project {
+func newProject(t *testing.T, jobs string, images ...string) *project {
 	text := os.Getenv(composeVariable)
 	if text == "" {
 		t.Skip("make test-compose runs it")
@@ -78,7 +80,7 @@ func newProject(t *testing.T) *project {
 	if out, err := exec.CommandContext(t.Context(), "docker", "version").CombinedOutput(); err != nil {
 		t.Skipf("\nNOTHING WAS TESTED: no Docker engine answers; DOCKER_HOST names one\n%s", out)
 	}
-	for _, image := range []string{"kafka", "scheduler", "worker", "server"} {
+	for _, image := range images {
 		if err := exec.CommandContext(t.Context(), "docker", "image", "inspect", "belfry/"+image+":dev").Run(); err != nil {
 			t.Skipf("\nNOTHING WAS TESTED: there is no image belfry/%s:dev; make images or make images-local builds it", image)
 		}
@@ -86,7 +88,7 @@ func newProject(t *testing.T) *project {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "jobs.yaml")
 	require.NoError(t, os.WriteFile(file, []byte(jobs), 0o644))
-	p := &project{t: t, scheduler: "scheduler-1", asked: "scheduler-2", broker: "kafka-2"}
+	p := &project{t: t, dir: dir, ports: map[string]int{}, scheduler: "scheduler-1", asked: "scheduler-2", broker: "kafka-2"}
 	profile := os.Getenv(profileVariable)
 	switch profile {
 	case "":
@@ -102,12 +104,15 @@ func newProject(t *testing.T) *project {
 	}
 	p.command = append(command, "-p", fmt.Sprintf("belfry-test-%d", os.Getpid()), "-f", "../../deploy/compose/compose.yaml", "--profile", profile)
 	p.env = append(os.Environ(), "TAG=dev", "JOBS="+file)
-	for _, port := range []string{"PORT_KAFKA", "PORT_KAFKA_1", "PORT_KAFKA_2", "PORT_KAFKA_3", "PORT_SERVER"} {
-		p.env = append(p.env, fmt.Sprintf("%s=%d", port, site.FreePort(t)))
+	for _, port := range []string{"PORT_KAFKA", "PORT_KAFKA_1", "PORT_KAFKA_2", "PORT_KAFKA_3", "PORT_SERVER", "PORT_PROMETHEUS"} {
+		p.ports[port] = site.FreePort(t)
+		p.env = append(p.env, fmt.Sprintf("%s=%d", port, p.ports[port]))
 	}
 	t.Cleanup(p.down)
 	return p
 }
+
+func (p *project) address(port string) string { return fmt.Sprint("127.0.0.1:", p.ports[port]) }
 
 // down shows what went wrong, and removes everything.
 func (p *project) down() {
@@ -136,10 +141,11 @@ func (p *project) try(ctx context.Context, limit time.Duration, args ...string) 
 	return out.String(), nil
 }
 
-func (p *project) compose(limit time.Duration, args ...string) {
+func (p *project) compose(limit time.Duration, args ...string) string {
 	p.t.Helper()
 	out, err := p.try(p.t.Context(), limit, args...)
 	require.NoError(p.t, err, "%v: %s", args, out)
+	return out
 }
 
 func (p *project) await(limit time.Duration, what string, done func() bool) {

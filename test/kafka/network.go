@@ -8,10 +8,13 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
 	"syscall"
+
+	"golang.org/x/sys/unix"
 )
 
 // ErrNotApart means that this host cannot give brokers their own networks.
@@ -154,6 +157,26 @@ func (h *Host) Run(ctx context.Context, args ...string) (string, error) {
 		return "", fmt.Errorf("%s: %w\n%s", strings.Join(args, " "), err, out)
 	}
 	return string(out), nil
+}
+
+// Do calls f on the host. Goroutines that f starts are not there.
+func (h *Host) Do(f func()) error {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	var spaces []int
+	for _, process := range []string{strconv.Itoa(h.Space), "thread-self"} {
+		space, err := os.Open("/proc/" + process + "/ns/net")
+		if err != nil {
+			return err
+		}
+		defer func() { _ = space.Close() }()
+		spaces = append(spaces, int(space.Fd()))
+	}
+	if err := unix.Setns(spaces[0], unix.CLONE_NEWNET); err != nil {
+		return err
+	}
+	f()
+	return unix.Setns(spaces[1], unix.CLONE_NEWNET)
 }
 
 // The states of a port of the switch.

@@ -1,9 +1,11 @@
 // Package pipeline runs examples/pipeline with real Kafka, Spark and
-// PostgreSQL. It kills a worker during a backfill and checks that the resulting
-// table is the same as without the kill.
+// PostgreSQL. It causes faults during backfills and checks that the resulting
+// table is the same as without them.
 package pipeline
 
 import (
+	"errors"
+	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
@@ -14,7 +16,12 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/keeper"
+	"github.com/belfry-cron/belfry/internal/run"
+	"github.com/belfry-cron/belfry/internal/topic"
 	kafkatest "github.com/belfry-cron/belfry/test/kafka"
 	"github.com/belfry-cron/belfry/test/site"
 )
@@ -30,7 +37,7 @@ const (
 // begin returns the first hour to load.
 func begin() time.Time { return time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC) }
 
-func TestBackfillSurvivesKilledWorker(t *testing.T) {
+func TestBackfillSurvivesFaults(t *testing.T) {
 	w := newWorld(t)
 	hours := 24
 	if text := os.Getenv(hoursVariable); text != "" {
@@ -41,21 +48,39 @@ func TestBackfillSurvivesKilledWorker(t *testing.T) {
 	end := begin().Add(time.Duration(hours) * time.Hour)
 	w.python("orders.py", begin().Format(time.RFC3339), end.Format(time.RFC3339))
 
-	w.worker("undisturbed")
+	victim := w.worker("first")
 	w.backfill("pipeline/hourly", end, func() {})
 	undisturbed := w.sales()
 	require.Len(t, strings.Split(strings.TrimSpace(undisturbed), "\n"), hours*4, "each hour has four regions")
 
-	w.query("TRUNCATE sales")
-	victim := w.worker("victim")
-	w.backfill("pipeline/hourly", end, func() {
-		site.Await(t, 5*time.Minute, "the first hours", func() bool { return w.query("SELECT count(*) FROM sales") != "0\n" })
-		victim.Kill()
-	})
-	require.Equal(t, undisturbed, w.sales())
+	for _, fault := range []struct {
+		name string
+		do   func()
+	}{
+		{"the worker is killed", func() { victim.Kill(); victim = w.worker("next") }},
+		{"PostgreSQL is restarted", w.restartPostgres},
+		{"the worker has a tenth of a processor", func() { w.throttle(victim) }},
+	} {
+		t.Log(fault.name)
+		w.query("TRUNCATE sales")
+		w.backfill("pipeline/hourly", end, func() {
+			site.Await(t, 5*time.Minute, "Spark", func() bool { return depth(victim.Pid()) >= 3 })
+			fault.do()
+		})
+		require.Equal(t, undisturbed, w.sales(), fault.name)
+	}
 
 	w.backfill("pipeline/check", end, func() {})
 	w.page()
+}
+
+// depth returns how many generations of processes are below one. Those of a worker are its keeper,
+// Python and Spark.
+func depth(pid int) (n int) {
+	for _, child := range keeper.Children(pid) {
+		n = max(n, 1+depth(child))
+	}
+	return n
 }
 
 // world consists of Kafka, PostgreSQL and a Belfry with the jobs of the
@@ -63,10 +88,12 @@ func TestBackfillSurvivesKilledWorker(t *testing.T) {
 type world struct {
 	t        *testing.T
 	site     *site.Site
+	kafka    kafka.Options
 	dir      string
 	example  string
 	bin      string // folder with the programs of Python
 	postgres string // folder with the programs of PostgreSQL
+	data     string // of PostgreSQL
 	port     string
 	env      []string
 }
@@ -83,8 +110,8 @@ func newWorld(t *testing.T) *world {
 	example, err := filepath.Abs("../../examples/pipeline")
 	require.NoError(t, err)
 	w := &world{t: t, dir: t.TempDir(), example: example, bin: bin, postgres: found[len(found)-1], port: strconv.Itoa(site.FreePort(t))}
-	kafka := kafkatest.Run(t, kafkatest.Options{Brokers: 1})
-	brokers := strings.Join(kafka.Brokers(), ",")
+	w.kafka.Brokers = kafkatest.Run(t, kafkatest.Options{Brokers: 1}).Brokers()
+	brokers := strings.Join(w.kafka.Brokers, ",")
 	w.env = append(os.Environ(), "BELFRY_BROKERS="+brokers, "TMPDIR="+w.dir)
 	for name, value := range map[string]string{"PIPELINE_BROKERS": brokers, "PIPELINE_DATABASE": w.database()} {
 		w.env = append(w.env, name+"="+value, "BELFRY_SECRET_"+name+"="+value)
@@ -96,27 +123,73 @@ func newWorld(t *testing.T) *world {
 
 func (w *world) database() string { return "postgresql://postgres@127.0.0.1:" + w.port + "/postgres" }
 
-// startPostgres starts a server with the schema of the example. As root, it
-// switches to another user, because PostgreSQL refuses to run as root.
+// startPostgres starts a server with the schema of the example.
 func (w *world) startPostgres() {
 	data, err := os.MkdirTemp("", "belfry-postgres-")
 	require.NoError(w.t, err)
 	w.t.Cleanup(func() { _ = os.RemoveAll(data) })
-	as := func(name string, args ...string) *exec.Cmd {
-		args = append([]string{filepath.Join(w.postgres, name), "-D", data}, args...)
-		if os.Getuid() == 0 {
-			args = append([]string{"runuser", "-u", "postgres", "--"}, args...)
-		}
-		return exec.Command(args[0], args[1:]...)
-	}
+	w.data = data
 	if os.Getuid() == 0 {
 		w.run(exec.Command("chown", "postgres", data))
 	}
-	w.run(as("initdb", "-U", "postgres", "-A", "trust", "--no-sync"))
-	w.run(as("pg_ctl", "start", "-w", "-l", filepath.Join(data, "log"),
-		"-o", "-p "+w.port+" -c listen_addresses=127.0.0.1 -c unix_socket_directories="+data))
-	w.t.Cleanup(func() { w.run(as("pg_ctl", "stop", "-m", "immediate")) })
+	w.asPostgres("initdb", "-U", "postgres", "-A", "trust", "--no-sync")
+	w.resumePostgres()
+	w.t.Cleanup(w.killPostgres)
 	w.run(exec.Command(filepath.Join(w.postgres, "psql"), w.database(), "-q", "-f", filepath.Join(w.example, "chart/schema.sql")))
+}
+
+// asPostgres runs a program of PostgreSQL, which refuses to run as root.
+func (w *world) asPostgres(name string, args ...string) {
+	args = append([]string{filepath.Join(w.postgres, name), "-D", w.data}, args...)
+	if os.Getuid() == 0 {
+		args = append([]string{"runuser", "-u", "postgres", "--"}, args...)
+	}
+	w.run(exec.Command(args[0], args[1:]...))
+}
+
+func (w *world) resumePostgres() {
+	w.asPostgres("pg_ctl", "start", "-w", "-l", filepath.Join(w.data, "log"),
+		"-o", "-p "+w.port+" -c listen_addresses=127.0.0.1 -c unix_socket_directories="+w.data)
+}
+
+func (w *world) killPostgres() { w.asPostgres("pg_ctl", "stop", "-m", "immediate") }
+
+// restartPostgres keeps PostgreSQL away until an attempt has failed.
+func (w *world) restartPostgres() {
+	before := w.failures()
+	w.killPostgres()
+	defer w.resumePostgres()
+	site.Await(w.t, 5*time.Minute, "a failed attempt", func() bool { return w.failures() > before })
+}
+
+func (w *world) failures() (n int) {
+	events := topic.Names{Prefix: topic.DefaultPrefix}.Events()
+	require.NoError(w.t, site.Read(w.t.Context(), w.kafka)(events, func(r *kgo.Record) error {
+		ev, err := topic.DecodeEvent(r.Value)
+		if ev.Type == run.EventRetrying {
+			n++
+		}
+		return err
+	}))
+	return n
+}
+
+// throttle leaves a worker and its commands a tenth of a processor, for longer than a silent
+// worker takes to be given up.
+func (w *world) throttle(worker *site.Process) {
+	if os.Getuid() != 0 {
+		w.t.Log("SKIPPED: only root can throttle processes")
+		return
+	}
+	g := site.NewCgroup("cpu", fmt.Sprint("belfry-pipeline-", worker.Pid()))
+	w.t.Cleanup(func() {
+		require.NoError(w.t, worker.Leave(time.Minute))
+		require.NoError(w.t, os.Remove(g.Dir))
+	})
+	require.NoError(w.t, errors.Join(g.Throttle(10), g.Adopt(worker.Pid())))
+	site.Until(w.t, time.Now().Add(40*time.Second))
+	require.True(w.t, g.Throttled())
+	require.NoError(w.t, g.Throttle(0))
 }
 
 // startBelfry starts a scheduler with the jobs of the example, adapted to this
