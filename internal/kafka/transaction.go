@@ -46,6 +46,10 @@ const (
 	// is also noticed later.
 	transactionalOverhead = 2 * requestOverhead
 
+	// transactionLinger keeps the first record of a transaction from leaving in a request of its own.
+	// ProduceSync ends it with the last record.
+	transactionLinger = 10 * time.Millisecond
+
 	// The timers of a classic consumer group. Six seconds is the shortest
 	// session that a broker allows by default. Members learn of a rebalance
 	// through a heartbeat. A member that asks a frozen coordinator to join waits
@@ -137,6 +141,7 @@ func transactional(id string) []kgo.Opt {
 		kgo.TransactionalID(id),
 		kgo.TransactionTimeout(transactionTimeout),
 		kgo.RecordDeliveryTimeout(Stall),
+		kgo.ProducerLinger(transactionLinger),
 		kgo.RequestTimeoutOverhead(transactionalOverhead),
 		// The number of retries must allow for a coordinator that is
 		// unavailable during a whole standstill.

@@ -1,7 +1,6 @@
 package scheduler
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -72,29 +71,13 @@ func (t *tenure) transact(ctx context.Context, records []*kgo.Record) error {
 	return nil
 }
 
-// produce sends the records and waits for all acknowledgements, at most until
-// ctx ends. The client may keep a record for longer than that if it may have
-// reached Kafka.
+// produce writes the records. Its error names a record that Kafka will never take.
 func (t *tenure) produce(ctx context.Context, records []*kgo.Record) error {
-	acknowledged := make(chan error, len(records))
-	for _, r := range records {
-		t.cl.Produce(ctx, r, func(r *kgo.Record, err error) {
-			if class := kafka.Classify(err); class == kafka.ClassTooLarge || class == kafka.ClassAuthorization {
-				err = &refusedError{r, err}
-			}
-			acknowledged <- err
-		})
+	r, err := kafka.ProduceInTurns(ctx, t.cl, records)
+	if class := kafka.Classify(err); class == kafka.ClassTooLarge || class == kafka.ClassAuthorization {
+		return &refusedError{r, err}
 	}
-	var failed error
-	for range records {
-		select {
-		case err := <-acknowledged:
-			failed = cmp.Or(failed, err)
-		case <-ctx.Done():
-			return cmp.Or(failed, ctx.Err())
-		}
-	}
-	return failed
+	return err
 }
 
 // records encodes the effects, and the shard's record if it is not nil. It

@@ -68,7 +68,7 @@ func (c *claimer) commit(ctx context.Context, session *kgo.GroupTransactSession,
 	if err := session.Begin(); err != nil {
 		return false, fmt.Errorf("beginning a claim: %w", err)
 	}
-	if err := session.ProduceSync(ctx, records...).FirstErr(); err != nil {
+	if _, err := kafka.ProduceInTurns(ctx, session.Client(), records); err != nil {
 		_, abortErr := session.End(ctx, kgo.TryAbort)
 		return false, fmt.Errorf("writing a claim: %w", errors.Join(err, abortErr))
 	}

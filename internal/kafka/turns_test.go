@@ -1,0 +1,75 @@
+package kafka_test
+
+import (
+	"slices"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/belfry-cron/belfry/internal/kafka"
+)
+
+// requests notes the broker whenever a request to produce is sent or answered.
+type requests struct {
+	mu  sync.Mutex
+	all []string
+}
+
+func (r *requests) OnBrokerWrite(b kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	r.note(b, key)
+}
+
+func (r *requests) OnBrokerRead(b kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	r.note(b, key)
+}
+
+func (r *requests) note(b kgo.BrokerMetadata, key int16) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if key == kmsg.Produce.Int16() {
+		r.all = append(r.all, strconv.Itoa(int(b.NodeID)))
+	}
+}
+
+func (r *requests) take() (all []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	all, r.all = r.all, nil
+	return all
+}
+
+func TestLeadersTakeTurns(t *testing.T) {
+	c, err := kfake.NewCluster(kfake.NumBrokers(3), kfake.SeedTopics(6, "t"))
+	require.NoError(t, err)
+	t.Cleanup(c.Close)
+	for p := range int32(6) {
+		require.NoError(t, c.MoveTopicPartition("t", p, p%3))
+	}
+	o, seen := kafka.Options{Brokers: c.ListenAddrs()}, &requests{}
+	cl, err := o.Transactional("turns", kgo.WithHooks(seen))
+	require.NoError(t, err)
+	t.Cleanup(cl.Close)
+	transact(t, cl, kgo.TryAbort, record("t", 0, "so that the leaders are known"))
+	seen.take()
+
+	var records []*kgo.Record
+	for i := range int32(60) {
+		records = append(records, record("t", i%6, "x"))
+	}
+	require.NoError(t, cl.BeginTransaction())
+	_, err = kafka.ProduceInTurns(limited(t), cl, records)
+	require.NoError(t, err)
+	require.NoError(t, cl.EndTransaction(limited(t), kgo.TryCommit))
+
+	require.Equal(t, []string{"0", "1", "2"}, slices.Compact(seen.take()))
+	require.Len(t, readAll(t, o, "t", kafka.ReadCommitted), len(records))
+	for i, r := range records[6:] {
+		require.Equal(t, records[i].Offset+1, r.Offset)
+	}
+}
