@@ -15,7 +15,7 @@ const (
 	// loadGarbage is the least garbage while shards are loaded, in bytes. Their jobs run late
 	// until then, and a load leaves some 2 kB for each job. As long as the heap stays below
 	// loadHeap, there may be twice as much garbage as is in use.
-	loadGarbage, loadHeap = 72 << 20, 400 << 20
+	loadGarbage, loadHeap = 64 << 20, 384 << 20
 	// tuneEvery is how often that is converted into a percentage.
 	tuneEvery = 100 * time.Millisecond
 	// returnAfter is how long after a load unused memory is returned to the host.
@@ -67,8 +67,8 @@ func (c *collector) tune() {
 	time.AfterFunc(tuneEvery, c.tune)
 }
 
-// loadPercent returns the garbage of a load in percent of what is in use, from 20 to 400.
+// loadPercent returns the garbage of a load in percent of what is in use, from 15 to 400.
 func loadPercent(live uint64) int {
 	garbage := max(loadGarbage, min(2*live, loadHeap-min(live, loadHeap)))
-	return int(min(max(garbage*100/max(live, 1), 20), 400))
+	return int(min(max(garbage*100/max(live, 1), 15), 400))
 }

@@ -2,7 +2,6 @@ package job
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 )
@@ -223,8 +222,11 @@ func (p *parse) add(d *draft) {
 }
 
 func sortedKeys(m map[string]string) []string {
-	if len(m) == 0 {
-		return nil // without allocating: most jobs have no environment
+	// slices.Sorted would allocate four times, for each of a million jobs.
+	keys := make([]string, 0, len(m))
+	for key := range m {
+		keys = append(keys, key)
 	}
-	return slices.Sorted(maps.Keys(m))
+	slices.Sort(keys)
+	return keys
 }

@@ -18,7 +18,8 @@ const (
 
 // decodeAhead decodes records in chunks on all processors. It calls take for
 // the chunks in the order of the log. It uses the memory of a chunk again after
-// that, because collecting garbage is a third of the work of a load.
+// that, because collecting garbage is a third of the work of a load: decode gets
+// what an earlier record has left.
 func decodeAhead[T any](
 	ctx context.Context, read func(ctx context.Context, each func(*kgo.Record) error) error,
 	decode func(*kgo.Record, *T), take func([]T) error,
@@ -57,7 +58,6 @@ func decodeAhead[T any](
 		if err := take(all); err != nil {
 			return err
 		}
-		clear(all)
 		spare <- all // it has room for all chunks that exist
 	}
 	return failed

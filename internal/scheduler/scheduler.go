@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/beater"
@@ -109,6 +110,9 @@ func Run(ctx context.Context, o Options) error {
 }
 
 func (s *scheduler) run(ctx context.Context) error {
+	// A new Kafka makes its topic of transactions when it is first asked for a coordinator. That takes
+	// seconds, in which this scheduler can get to know the other members.
+	go kadm.NewClient(s.plain).FindTxnCoordinators(ctx, s.transactionalID(0))
 	w := newWatcher(s)
 	lanes, err := s.queues.count(ctx, s.o.Names.Members())
 	if errors.Is(err, context.Canceled) {

@@ -28,7 +28,7 @@ type stateRecord struct {
 }
 
 func (t *tenure) decodeState(r *kgo.Record, rec *stateRecord) {
-	rec.at = r
+	*rec = stateRecord{at: r}
 	switch key := string(r.Key); {
 	case key == topic.BarrierKey, key == topic.ShardKey:
 		own, err := topic.DecodeShard(r.Value)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/belfry-cron/belfry/internal/job"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/run"
 	"github.com/belfry-cron/belfry/internal/shard"
@@ -22,8 +23,7 @@ import (
 // takeOver makes this scheduler the only one that can commit for the shard.
 // Requesting a producer ID fences the last owner and ends its open transaction.
 func (l *loop) takeOver(ctx context.Context) (*tenure, error) {
-	id := l.o.Names.Prefix + "scheduler." + strconv.Itoa(int(l.shard))
-	cl, err := l.o.Kafka.Transactional(id, kgo.TransactionTimeout(kafka.ShardTimeout), kgo.KeepControlRecords(),
+	cl, err := l.o.Kafka.Transactional(l.transactionalID(l.shard), kgo.TransactionTimeout(kafka.ShardTimeout), kgo.KeepControlRecords(),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	if err != nil {
 		return nil, err
@@ -34,6 +34,10 @@ func (l *loop) takeOver(ctx context.Context) (*tenure, error) {
 		return nil, fmt.Errorf("fencing the shard's last owner: %w", err)
 	}
 	return &tenure{loop: l, cl: cl, producer: producer, intake: shard.NewIntake(l.o.Lead)}, nil
+}
+
+func (s *scheduler) transactionalID(shard int32) string {
+	return s.o.Names.Prefix + "scheduler." + strconv.Itoa(int(shard))
 }
 
 func (t *tenure) close() { t.cl.Close() }
@@ -154,6 +158,9 @@ func (t *tenure) replay(ctx context.Context) error {
 		return err
 	}
 	read := func(ctx context.Context, each func(*kgo.Record) error) error {
+		if max(stable, t.ended.Events) <= t.written.Replay {
+			return nil // a read would open new connections
+		}
 		_, err := kafka.ReadFrom(ctx, t.o.Kafka, t.o.Names.Events(), map[int32]int64{t.shard: t.written.Replay}, kafka.ReadResolved, each)
 		return err
 	}
@@ -223,6 +230,8 @@ type definition struct {
 
 func (t *tenure) decodeJob(r *kgo.Record, d *definition) {
 	into := &d.record
+	clear(into.Job.Labels) // their maps are a quarter of the garbage
+	*into = topic.Job{Job: job.Job{Labels: into.Job.Labels}}
 	if d.fresh = r.Offset >= t.replayed; d.fresh {
 		into = new(topic.Job)
 	}

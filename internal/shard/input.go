@@ -13,7 +13,7 @@ type Input interface{ input() }
 
 // JobChanged is a record of the jobs topic. A nil Job is a tombstone. Replayed
 // means that an earlier owner has handled the record, so the state already
-// contains the consequences.
+// contains the consequences. The shard keeps neither Job nor its labels beyond the Step.
 type JobChanged struct {
 	Name      string
 	Job       *job.Job

@@ -2,6 +2,7 @@ package shard
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/job"
@@ -202,7 +203,7 @@ func rules(j *job.Job) *job.Job {
 		Notify: j.Notify, ExpectSuccessWithin: j.ExpectSuccessWithin, ExpectedDuration: j.ExpectedDuration, DoneBy: j.DoneBy,
 	}
 	if j.Signature != "" {
-		kept.Signature, kept.Labels = signature.ForRuns(j), j.Labels
+		kept.Signature, kept.Labels = signature.ForRuns(j), maps.Clone(j.Labels)
 	}
 	return kept
 }

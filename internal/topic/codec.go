@@ -49,6 +49,9 @@ type Job struct {
 // EncodeJob returns the value of a record in the jobs topic.
 func EncodeJob(j Job) ([]byte, error) {
 	j.V, j.AppliedBy = versionOf(j.Job.Guarded()), cut(j.AppliedBy, maxWho)
+	if j.Job.RetryBackoff == job.Default().RetryBackoff {
+		j.Job.RetryBackoff = job.Backoff{} // readers fill it in, faster than they would decode it
+	}
 	return encode(j)
 }
 
@@ -62,7 +65,7 @@ func DecodeJob(value []byte) (*Job, error) {
 	return j, nil
 }
 
-// DecodeJobInto is DecodeJob for readers of millions. j must be zero.
+// DecodeJobInto is DecodeJob for readers of millions. j must be zero but for empty maps.
 func DecodeJobInto(value []byte, j *Job) error {
 	if err := decodeUpTo(GuardedVersion, value, j, &j.V); err != nil {
 		return err
