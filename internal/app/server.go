@@ -132,7 +132,7 @@ func (n *opened) startServer(ctx context.Context, o serving) (string, error) {
 		return "", err
 	}
 	n.stack.push("history", func(context.Context) error { return db.Close() })
-	follower := tail.New(tail.Options{Kafka: n.Kafka, Names: n.Names, History: db, Log: n.Log})
+	follower := tail.New(tail.Options{Kafka: n.Kafka, Names: n.Names, History: db, Log: n.Log, Busy: n.rush.goesOn})
 	n.roles.start(ctx, "history", follower.Run)
 	health.observe(func(now time.Time) []ready.Reason {
 		p := follower.Progress()
