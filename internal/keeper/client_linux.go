@@ -252,7 +252,10 @@ func launch(o Options) (*life, error) {
 		own.close()
 		return nil, err
 	}
-	l := &life{mark: mark, line: own, host: p, running: map[uint64]*Process{}, waiting: map[uint64]chan error{}}
+	l := &life{
+		mark: mark, line: own, host: p, asked: make(chan struct{}, maxAsked),
+		running: map[uint64]*Process{}, waiting: map[uint64]chan error{},
+	}
 	if err := l.hello(); err != nil {
 		own.close()
 		_ = p.Kill() // it may be stuck before it sees its end

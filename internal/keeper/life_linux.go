@@ -12,11 +12,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// maxAsked bounds the starts that a keeper has got and not answered. It holds their descriptors,
+// which each fork copies and each exec closes.
+const maxAsked = 4 * maxStarting
+
 // life is the client's view of one keeper process.
 type life struct {
-	mark string
-	line *line
-	host *os.Process
+	mark  string
+	line  *line
+	host  *os.Process
+	asked chan struct{} // holds an element for each of these starts
 
 	mu      sync.Mutex
 	over    bool // it has ended, and sends no more answers
@@ -55,6 +60,8 @@ var errGone = errors.New("the keeper is gone")
 // it answers, p counts as started and lost.
 func (l *life) start(p *Process, s Spec) error {
 	frame, files := s.encode(p.id, l.mark)
+	l.asked <- struct{}{}
+	defer func() { <-l.asked }()
 	answer := make(chan error, 1)
 	if !l.expect(p, answer) {
 		return errGone

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"syscall"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/executor"
@@ -36,7 +37,7 @@ func openPipes(withStdin bool) (*pipes, error) {
 	if withStdin {
 		p.child[0], p.stdin, err = os.Pipe()
 	} else {
-		p.child[0], err = os.Open(os.DevNull)
+		p.child[0], err = openNull()
 	}
 	if err == nil {
 		p.stdout, p.child[1], err = outputPipe()
@@ -50,6 +51,16 @@ func openPipes(withStdin bool) (*pipes, error) {
 		return nil, fmt.Errorf("opening the command's input and output: %w", err)
 	}
 	return p, nil
+}
+
+// openNull opens the input of a command that has none. os.Open would try to register it with Go's
+// poller, in five more system calls.
+func openNull() (*os.File, error) {
+	fd, err := syscall.Open(os.DevNull, syscall.O_RDONLY|syscall.O_CLOEXEC, 0)
+	if err != nil {
+		return nil, &os.PathError{Op: "open", Path: os.DevNull, Err: err}
+	}
+	return os.NewFile(uintptr(fd), os.DevNull), nil
 }
 
 // closeChild closes this process's copies of the command's ends.
