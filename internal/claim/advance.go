@@ -28,6 +28,7 @@ func (s *State) advance(q *queue, now Now, out *effects) {
 	}
 	t := q.slotted(now)
 	t.executing += s.execute(q, q.slots-t.executing, now, out)
+	q.full = t.executing == q.slots
 	s.announceNext(q, q.toAnnounce(t), now, out)
 	if looks && !s.stalled { // while events stand still, no shard could hand runs out again
 		s.returnSurplus(q, now, out)
@@ -224,7 +225,7 @@ func (s *State) Wake(now Now) (time.Duration, bool) {
 	w, unexecuted := wake{}, false
 	for _, q := range s.queues() {
 		if q.overlooked {
-			w.after(max(1, q.lookAt-now.Mono))
+			w.after(max(1, q.nextLook()-now.Mono))
 			continue
 		}
 		waits := len(q.near) > 0

@@ -82,7 +82,7 @@
 //	runs held without a slot   64,000 a queue (Ahead), or 128 MB of records; half of
 //	                           them ahead of their times
 //	runs polled at once        4,000, see limit
-//	announced without a slot   one for each slot; eight for 2 s, if commands are brief
+//	announced without a slot   one for each slot; 16 for 2 s, if commands are brief
 //	slots of a queue           10,000
 //	rows in a beat             8,000; other runs are counted, not listed
 //	recalls and cancels known  100,000 of the last 25 hours

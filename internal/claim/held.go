@@ -156,13 +156,13 @@ type queue struct {
 	taken []*held
 	near  []*held
 	far   far
-	// settled says that taken or near still holds runs whose last event is
+	// settledTaken and settledNear say that these may still hold runs whose last event is
 	// being written.
-	settled bool
+	settledTaken, settledNear bool
 	// lookAt is when a step looks at all of near again. overlooked says that the
-	// latest step did not.
-	lookAt     time.Duration
-	overlooked bool
+	// latest step did not, full that it left no slot idle.
+	lookAt           time.Duration
+	overlooked, full bool
 	// bytes is the length of the records of all runs without a slot.
 	bytes int
 

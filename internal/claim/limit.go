@@ -30,8 +30,12 @@ func (s *State) Limit(name run.Queue, now Now) int {
 	return s.limit(q, now)
 }
 
-// Hungry reports whether Limit is not 0.
-func (s *State) Hungry(name run.Queue, now Now) bool { return s.limit(s.queue(name), now) > 0 }
+// Hungry reports whether Limit is not 0. While many runs wait, it only says so after a step that has
+// looked at all of them.
+func (s *State) Hungry(name run.Queue, now Now) bool {
+	q := s.queue(name)
+	return !q.overlooked && s.limit(q, now) > 0
+}
 
 // limit returns how many runs to poll. As a rule that is
 //

@@ -19,6 +19,9 @@ const (
 	jumpMost = 100 * time.Millisecond
 	// lookEvery is the least time between two looks at many runs that wait.
 	lookEvery = 2 * time.Millisecond
+	// fullLookLater is added to it while brief commands run in all slots: no run could start, and
+	// steps are many.
+	fullLookLater = 18 * time.Millisecond
 )
 
 // far is a heap of runs by when they are due on the monotonic clock. set is the
@@ -88,11 +91,14 @@ func (q *queue) insertNear(h *held) {
 // arrange moves runs that are due soon from far to near, also after a jump of the
 // wall clock, and drops settled runs from near.
 func (q *queue) arrange(now Now) {
-	if q.settled {
-		settled := func(h *held) bool { return h.stage == settling }
-		q.taken, q.near = slices.DeleteFunc(q.taken, settled), slices.DeleteFunc(q.near, settled)
-		q.settled = false
+	settled := func(h *held) bool { return h.stage == settling }
+	if q.settledTaken {
+		q.taken = slices.DeleteFunc(q.taken, settled)
 	}
+	if q.settledNear {
+		q.near = slices.DeleteFunc(q.near, settled)
+	}
+	q.settledTaken, q.settledNear = false, false
 	jumped := now.Wall.Sub(q.far.set.Wall) - (now.Mono - q.far.set.Mono)
 	if len(q.far.runs) > 0 && jumped.Abs() > jumpMost {
 		for _, h := range q.far.runs {
@@ -110,11 +116,18 @@ func (q *queue) arrange(now Now) {
 // too long. If more runs wait than there are slots, it does so only every lookEvery:
 // thousands may be due at the same instant, and each of them causes several steps.
 func (q *queue) looks(now Now) bool {
-	q.overlooked = max(len(q.near), len(q.taken)/2) > q.slots && now.Mono < q.lookAt
+	q.overlooked = max(len(q.near), len(q.taken)/2) > q.slots && now.Mono < q.nextLook()
 	if !q.overlooked {
 		q.lookAt = now.Mono + lookEvery
 	}
 	return !q.overlooked
+}
+
+func (q *queue) nextLook() time.Duration {
+	if q.full && q.ranFor < briefRun {
+		return q.lookAt + fullLookLater
+	}
+	return q.lookAt
 }
 
 // len returns how many runs q holds. It may count some whose last event is
@@ -131,7 +144,7 @@ func (q *queue) leave(h *held) {
 		heap.Remove(&q.far, int(h.place))
 		return
 	}
-	q.settled = true
+	q.settledTaken, q.settledNear = true, q.settledNear || !h.announced
 }
 
 // remove removes h if it is in far, near or taken.

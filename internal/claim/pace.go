@@ -10,7 +10,9 @@ const (
 	briefRun = 100 * time.Millisecond
 	// briefDepth bounds the brief runs that are announced ahead for each slot, and briefMost
 	// those of a queue with fewer slots than that.
-	briefDepth, briefMost = 8, 1000
+	briefDepth, briefMost = 16, 1000
+	// briefAcks is the number of acknowledgements for which they are to last.
+	briefAcks = 8
 	// surplusWait is how long more than one run for each slot may stay announced without a
 	// slot. The commands before them were not brief after all.
 	surplusWait = 2 * time.Second
@@ -52,7 +54,7 @@ func (q *queue) announcedAhead(t slotted) int {
 	if q.ranFor >= briefRun {
 		return min(q.slots, t.pace.possible(q.ackTook))
 	}
-	return min(briefDepth*q.slots, max(q.slots, briefMost), t.pace.possible(min(briefDepth*q.ackTook, StartAhead)))
+	return min(briefDepth*q.slots, max(q.slots, briefMost), t.pace.possible(min(briefAcks*q.ackTook, StartAhead)))
 }
 
 // toAnnounce returns how many more runs to announce. While many wait for their slots, that is
