@@ -16,12 +16,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/keeper"
 	kafkatest "github.com/belfry-cron/belfry/test/kafka"
 )
 
 type options struct {
 	jobs, fires, burst, runs, rounds, shard int
-	short                                   bool
+	short, keeper                           bool
 	profile                                 string
 	kafka                                   *cluster
 }
@@ -75,7 +76,13 @@ func parts() []part {
 	}
 }
 
+// asKeeper is the argument that makes this program the keeper of its worker.
+const asKeeper = "keeper"
+
 func main() {
+	if len(os.Args) > 1 && os.Args[1] == asKeeper {
+		os.Exit(keeper.Main(os.Args[2:], os.Stderr, nil))
+	}
 	o := options{kafka: &cluster{}}
 	only := flag.String("only", "", "the parts to measure, with commas between; all if empty")
 	flag.IntVar(&o.jobs, "jobs", 1_000_000, "the largest number of jobs")
@@ -84,6 +91,7 @@ func main() {
 	flag.IntVar(&o.runs, "runs", 10_000, "runs of /bin/true in each round")
 	flag.IntVar(&o.rounds, "rounds", 2, "rounds of what is compared side by side")
 	flag.IntVar(&o.shard, "shard", 125_000, "jobs of the shard that is taken over")
+	flag.BoolVar(&o.keeper, "keeper", true, "the worker of runs and runs-shared has a keeper, like a real one")
 	short := flag.Bool("short", false, "a tenth of all sizes, a third of all times, one round: to see that it works")
 	flag.StringVar(&o.kafka.version, "kafka", kafkatest.Latest, "version of the Kafka that is started")
 	flag.StringVar(&o.profile, "cpuprofile", "", "file for a profile of this process")

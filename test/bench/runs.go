@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"os/exec"
 	"sync"
 	"sync/atomic"
@@ -50,12 +51,16 @@ func runsOn(ctx context.Context, o options, where func(context.Context) (*site, 
 	}
 	defer fill.Close()
 	t := &tally{}
+	var keeper []string
+	if o.keeper {
+		keeper = []string{os.Args[0], asKeeper}
+	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	ended, ready := make(chan error, 1), make(chan struct{})
 	go func() {
 		ended <- worker.Run(ctx, worker.Options{
-			Name: "worker-1", Cluster: "cluster-a", Queues: []run.Queue{run.QueueRuns}, Slots: slots, Drain: time.Second,
+			Name: "worker-1", Cluster: "cluster-a", Queues: []run.Queue{run.QueueRuns}, Slots: slots, Drain: time.Second, Keeper: keeper,
 			Kafka: s.kafka, Names: s.names, Shards: shards, OnEvent: t.event, Ready: sync.OnceFunc(func() { close(ready) }),
 		})
 	}()
