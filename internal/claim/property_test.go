@@ -475,7 +475,7 @@ func (w *witness) step(in claim.Input) {
 	}
 	ahead := 1
 	if w.exits >= 8 { // it takes that many until commands can count as brief
-		ahead = 8
+		ahead = 16
 	}
 	for queue, slots := range w.slots {
 		if used[queue] > slots {
