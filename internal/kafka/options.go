@@ -198,11 +198,12 @@ func (o Options) base(transactional bool) ([]kgo.Opt, error) {
 
 // dialer returns a dial function that limits the time for the connection and
 // for the TLS handshake, so that an unresponsive broker costs at most a second per address.
-func (o Options) dialer() (func(context.Context, string, string) (net.Conn, error), error) {
+func (o Options) dialer() (dialFunc, error) {
 	dial := o.Dialer
 	if dial == nil {
 		dial = cmp.Or(o.Addresses, NewAddresses()).connect
 	}
+	dial = sparingDeaf(dial)
 	if _, err := o.TLS.config(); err != nil {
 		return nil, err
 	}

@@ -126,7 +126,7 @@ func (w *worker) endOfControl(ctx context.Context) (int64, error) {
 	p.Timestamp = -1 // the end
 	t.Partitions = append(t.Partitions, p)
 	req.Topics = append(req.Topics, t)
-	resp, err := req.RequestWith(ctx, w.reports)
+	resp, err := req.RequestWith(ctx, w.questions)
 	if err != nil {
 		return 0, fmt.Errorf("looking up the end of control: %w", err)
 	}

@@ -60,7 +60,7 @@ func (c *claimer) recall(ctx context.Context) (beginnings, error) {
 	defer cancel()
 	// Committed offsets come first: other workers go on claiming, and so the ends
 	// that are looked up later cannot be below them.
-	admin := kadm.NewClient(c.w.reports)
+	admin := kadm.NewClient(c.w.questions)
 	committed, err := admin.FetchOffsets(ctx, c.group())
 	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
 		return begin, fmt.Errorf("asking what group %s has committed: %w", c.group(), err)

@@ -143,10 +143,10 @@ type worker struct {
 	incarnation int64 // set by prepare
 	metrics     *metrics
 
-	// reports, outputs and each lane have clients of their own, so that none waits
+	// reports, outputs, questions and each lane have clients of their own, so that none waits
 	// behind the records of another.
-	reports, outputs *kgo.Client
-	partitions       partitions
+	reports, outputs, questions *kgo.Client
+	partitions                  partitions
 
 	// state and clock belong to the loop. Other goroutines send it inputs and calls in asks,
 	// and the loop takes them in order: a call sees every input sent before it.
@@ -271,9 +271,10 @@ func newWorker(o Options) (*worker, error) {
 	if len(w.claimers) == 0 {
 		return nil, fmt.Errorf("worker %s has no slots for any of its queues %v", o.Name, o.Queues)
 	}
-	var errs [2]error
+	var errs [3]error
 	w.reports, errs[0] = o.Kafka.Client(kgo.MaxBufferedRecords(maxReports), kgo.ProducerLinger(reportLinger))
 	w.outputs, errs[1] = o.Kafka.Client(outputLimits()...)
+	w.questions, errs[2] = o.Kafka.Client()
 	if err := errors.Join(errs[:]...); err != nil {
 		w.close()
 		return nil, err
@@ -347,7 +348,7 @@ func (w *worker) close() {
 			w.o.Log.Warn("some output was not written", "error", err)
 		}
 	}
-	for _, cl := range []*kgo.Client{w.reports, w.outputs} {
+	for _, cl := range []*kgo.Client{w.reports, w.outputs, w.questions} {
 		if cl != nil {
 			cl.Close()
 		}

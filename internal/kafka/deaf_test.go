@@ -1,0 +1,34 @@
+package kafka
+
+import (
+	"context"
+	"net"
+	"os"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestOneTimeoutStandsForTheDialsBehindIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dial, err := Options{Dialer: func(context.Context, string, string) (net.Conn, error) {
+			<-time.After(dialTimeout)
+			return nil, &net.OpError{Op: "dial", Err: os.ErrDeadlineExceeded}
+		}}.dialer()
+		require.NoError(t, err)
+		tenDials := func(address string) time.Duration {
+			began := time.Now()
+			for range 10 {
+				_, err := dial(t.Context(), "tcp", address)
+				require.ErrorIs(t, err, os.ErrDeadlineExceeded)
+			}
+			return time.Since(began)
+		}
+		require.Equal(t, dialTimeout, tenDials("one:9092"))
+		require.Equal(t, dialTimeout, tenDials("other:9092"), "another broker is tried")
+		<-time.After(deafFor)
+		require.Equal(t, dialTimeout, tenDials("other:9092"), "and the same one soon")
+	})
+}
