@@ -79,7 +79,7 @@
 //
 // # Bounds
 //
-//	runs held without a slot   64,000 a queue (Ahead), or 128 MB of records; half of
+//	runs held without a slot   80,000 a queue (Ahead), or 128 MB of records; half of
 //	                           them ahead of their times
 //	runs polled at once        4,000, see limit
 //	announced without a slot   one for each slot; 16 for 2 s, if commands are brief

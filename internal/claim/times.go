@@ -70,8 +70,8 @@ const (
 	MaxSlots = 10_000
 	// DefaultAhead is the largest number of runs of a queue that are held without a
 	// slot. Half of them may be ahead of their due times, enough for a thousand a
-	// second half a minute ahead. DefaultAheadBytes bounds their records likewise.
-	DefaultAhead      = 64_000
+	// second with the default lead. DefaultAheadBytes bounds their records likewise.
+	DefaultAhead      = 80_000
 	DefaultAheadBytes = 128 << 20
 	// pollMost bounds the runs of one claim.
 	pollMost = 4000

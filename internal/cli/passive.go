@@ -11,7 +11,7 @@ type passiveCmd struct {
 
 func (passiveCmd) Help() string {
 	return "Use this if you have a second Kafka for emergencies. Schedulers on a passive Kafka wait; working ones end within seconds. " +
-		"Runs that workers already have still start, up to one lead (30 s) later. " +
+		"Runs that workers already have still start, up to one lead (35 s) later. " +
 		"Each Kafka has its own mark, and nothing checks that only one of them is active.\n\n" +
 		"Examples:\n\n    belfry passive on\n    belfry passive off"
 }

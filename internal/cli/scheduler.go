@@ -9,7 +9,7 @@ import (
 type schedulerCmd struct {
 	connection `set:"wait=2m"`
 	role
-	leadFlag `set:"lead=30s"`
+	leadFlag `set:"lead=35s"`
 	Jobs     string   `placeholder:"FILE|DIR" predictor:"file" env:"BELFRY_JOBS" help:"Apply the jobs of this file or folder, and apply changes within 3 s."`
 	Clusters []string `placeholder:"NAME" default:"cluster-a,cluster-b" env:"BELFRY_CLUSTERS" help:"Clusters to create topics for, in addition to those in job files."`
 }

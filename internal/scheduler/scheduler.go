@@ -23,8 +23,10 @@ import (
 )
 
 // DefaultLead is the default lead. It is longer than Kafka needs to replace a
-// lost broker: 9 s and an election, or 18 s and an election with ZooKeeper.
-const DefaultLead = 30 * time.Second
+// lost broker: 9 s and an election, or 18 s and an election with ZooKeeper. It is
+// also longer than request.timeout.ms, 30 s: a coordinator waits that long for a frozen
+// broker to which it has just sent a transaction's marker.
+const DefaultLead = 35 * time.Second
 
 // ErrReplaced means that a newer process uses this scheduler's name.
 var ErrReplaced = errors.New("a newer scheduler of the same name has taken over")

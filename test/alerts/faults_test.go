@@ -107,9 +107,9 @@ func faults() []fault {
 		{
 			cause: func(w *world) {
 				w.kill("s-1", "s-2")
-				// Schedulers hand runs out up to 30 s ahead, so only a longer
+				// Schedulers hand runs out up to 35 s ahead, so only a longer
 				// gap misses due times.
-				w.await("a gap longer than the lead", `sum(max_over_time(up{job="belfry-scheduler"}[45s])) == 0`)
+				w.await("a gap longer than the lead", `sum(max_over_time(up{job="belfry-scheduler"}[50s])) == 0`)
 				w.start("s-1")
 				w.start("s-2")
 			},

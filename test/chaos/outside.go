@@ -20,7 +20,7 @@ import (
 
 // listen is how long events are followed for a probe of lateness: longer than the
 // lead, so that runs are seen from the decision on.
-const listen = 45 * time.Second
+const listen = 50 * time.Second
 
 // outside returns the installation that BELFRY_BROKERS and BELFRY_PREFIX name.
 func outside() (o kafka.Options, names topic.Names, err error) {

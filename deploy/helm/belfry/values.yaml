@@ -48,7 +48,7 @@ scheduler:
   replicas: 2
   # How long before its due time a run is handed to a worker. It covers the failure of
   # a broker.
-  lead: 30s
+  lead: 35s
   resources:
     requests: {cpu: 100m, memory: 64Mi}
     limits: {memory: 512Mi}

@@ -1,6 +1,6 @@
 title: A scheduler is killed
 description: >-
-  Its shards have no owner for 3 to 6 s. Their runs were put on queues 30 s ahead, and
+  Its shards have no owner for 3 to 6 s. Their runs were put on queues 35 s ahead, and
   start in time.
 
 steady-state-hypothesis:

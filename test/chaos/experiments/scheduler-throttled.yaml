@@ -1,6 +1,6 @@
 title: A scheduler gets a tenth of a processor
 description: >-
-  It decides 30 s ahead and has time.
+  It decides 35 s ahead and has time.
 
 steady-state-hypothesis:
   title: Nobody feels anything

@@ -1,6 +1,6 @@
 title: All schedulers are killed
 description: >-
-  Runs were put on queues 30 s ahead and go on for that long. Then due times wait, somebody
+  Runs were put on queues 35 s ahead and go on for that long. Then due times wait, somebody
   is called, and the schedulers catch up when they are back.
 
 steady-state-hypothesis:

@@ -25,7 +25,7 @@ const (
 	// settled is how long it takes until the other Kafka cannot run a due time again: the
 	// lead, for which workers go on with the runs that they have, and the time for which a
 	// due time still counts as on time.
-	settled = 45 * time.Second
+	settled = 50 * time.Second
 	// endLimit is how long schedulers may take to see the mark.
 	endLimit = 30 * time.Second
 )
