@@ -37,13 +37,26 @@ const (
 	stage = 35 * time.Second
 )
 
-// withJournal gives the commands of cluster-a a folder of this host.
-const withJournal = `version: "3.8"
+// overrides gives the commands of cluster-a a folder of this host. It also takes the name server
+// away, which Docker would ask for each container that is gone, many times a second.
+const overrides = `version: "3.8"
 services:
-  worker-a: {volumes: ["%[1]s:/journal"]}
-  retry-a: {volumes: ["%[1]s:/journal"]}
-  scheduler-1: {environment: {BELFRY_LOG_FORMAT: json}}
+  worker-a: &worker {dns: 127.0.0.1, volumes: ["%s:/journal"]}
+  retry-a: *worker
+  scheduler-1: {dns: 127.0.0.1, environment: {BELFRY_LOG_FORMAT: json}}
+  scheduler-2: &local {dns: 127.0.0.1}
+  prometheus: *local
 `
+
+func writeOverrides(t *testing.T, dir string) (file string) {
+	text := fmt.Appendf(nil, overrides, dir)
+	for n := 1; n <= 3; n++ {
+		text = fmt.Appendf(text, "  kafka-%d: *local\n  zookeeper-%[1]d: *local\n  exporter-%[1]d: *local\n", n)
+	}
+	file = filepath.Join(dir, "overrides.yaml")
+	require.NoError(t, errors.Join(os.Chmod(dir, 0o777), os.WriteFile(file, text, 0o644)))
+	return file
+}
 
 // yard is a project with ZooKeeper and Prometheus, under load.
 type yard struct {
@@ -104,9 +117,7 @@ func newYard(t *testing.T) *yard {
 	var err error
 	y.Installation, err = site.NewInstallation(y.dir, "", kafka.Options{Brokers: brokers}, topic.DefaultPrefix)
 	require.NoError(t, err)
-	more := filepath.Join(y.dir, "journal.yaml")
-	require.NoError(t, errors.Join(os.Chmod(y.dir, 0o777), os.WriteFile(more, fmt.Appendf(nil, withJournal, y.dir), 0o644)))
-	y.command = append(y.command, "-f", "../../deploy/compose/zookeeper.yaml", "-f", more, "--profile", "observability")
+	y.command = append(y.command, "-f", "../../deploy/compose/zookeeper.yaml", "-f", writeOverrides(t, y.dir), "--profile", "observability")
 	y.compose(5*time.Minute, "up", "-d", "scheduler-1", "scheduler-2", "worker-a", "retry-a", "exporter-1", "exporter-2", "exporter-3", "prometheus")
 	y.overseer, err = kafkatest.NewOverseer(brokers)
 	require.NoError(t, err)

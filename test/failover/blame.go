@@ -146,5 +146,6 @@ func (m warning) text() string {
 		}
 	}
 	text = regexp.MustCompile(`[0-9][0-9.:]*`).ReplaceAllString(text, "N")
+	text, _, _ = strings.Cut(text, "\n")
 	return text[:min(len(text), 200)]
 }

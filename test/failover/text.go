@@ -100,7 +100,7 @@ func (r *report) places(show printer) {
 	show("\nWhat members said meanwhile\n")
 	for _, s := range r.Strikes {
 		for _, said := range s.Felt.Said {
-			show("%s\t%s\t%d\t%.1f to %.1f s\t%s\t\n", s.name(), said.Role, said.Times, said.First, said.Last, said.What)
+			show("%s\t%s\t%d\t%.1f to %.1f s\t  %s\n", s.name(), said.Role, said.Times, said.First, said.Last, said.What)
 		}
 	}
 }
@@ -108,7 +108,7 @@ func (r *report) places(show printer) {
 // rounds shows each strike, and the results of the plain client.
 func (r *report) rounds(show printer) {
 	show("\nEach strike: what the broker had, and Kafka's own part in seconds\n")
-	show("kafka\tstrike\tload\tbeats\tevents\tcontroller\tcoordinates\tgone on\tserved\twhole\twithout: worst\twith: worst\n")
+	show("kafka\tstrike\tload\tbeats\tevents\tcontroller\tcoordinates\tgone on\tserved\twhole\twithout: worst\twith: worst\t\n")
 	for _, s := range r.Strikes {
 		show("%s\t%s\t%s\t%t\t%d\t%t\t%d\t%.1f\t%.1f\t%.1f\t%.3f\t%.3f\t\n", s.Kafka, s.name(), s.Load, s.Held.Beats, s.Held.Events,
 			s.Held.Controller, s.Held.Coordinates, s.Without, s.Served, s.Whole.Sub(s.Undone).Seconds(),
