@@ -38,6 +38,9 @@ func locate(ctx context.Context, cl *kgo.Client, name string) (place, error) {
 		return place{}, err
 	}
 	brokers := metadata.Brokers.NodeIDs()
+	if len(brokers) == 0 { // as with ZooKeeper, until a broker that starts has heard of its controller
+		return place{}, fmt.Errorf("the broker knows of no brokers yet: %w", kerr.BrokerNotAvailable)
+	}
 	type said struct {
 		topic kmsg.MetadataResponseTopic
 		err   error

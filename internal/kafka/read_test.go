@@ -9,7 +9,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/topic"
@@ -148,4 +150,17 @@ func TestFollowSeesWhatComesLater(t *testing.T) {
 		require.ErrorIs(t, err, context.Canceled)
 		require.Equal(t, 5, seen)
 	})
+}
+
+// A broker with ZooKeeper knows no brokers until it has heard of its controller.
+func TestABrokerThatKnowsNobodyIsNoEmptyTopic(t *testing.T) {
+	c, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "t"))
+	require.NoError(t, err)
+	t.Cleanup(c.Close)
+	o := kafka.Options{Brokers: c.ListenAddrs()}
+	writer := client(t, o)
+	require.NoError(t, writer.ProduceSync(limited(t), record("t", 0, "there")).FirstErr())
+	c.ControlKey(kmsg.Metadata.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) { return req.ResponseKind(), nil, true })
+
+	require.Equal(t, []string{"there"}, readAll(t, o, "t", kafka.ReadCommitted))
 }
