@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -32,8 +33,8 @@ const tableVariable = "BELFRY_TEST_CONTAINERS"
 
 const (
 	ticks = 5 // jobs that are due each second
-	// stage is how long each number of containers is away. It exceeds the lead, a broker's session
-	// with ZooKeeper, and the time in which pages must come.
+	// stage is how long each number of containers is away. It exceeds a broker's session with
+	// ZooKeeper, and the time in which pages must come.
 	stage = 35 * time.Second
 )
 
@@ -71,7 +72,7 @@ type yard struct {
 type row struct {
 	check.Fault
 
-	writes, creates      bool
+	writes, alters       bool
 	metrics, alerts, log string
 }
 
@@ -170,8 +171,9 @@ func (y *yard) look(r *row) {
 	var both sync.WaitGroup
 	both.Go(func() { r.writes = cl.ProduceSync(ctx, &kgo.Record{Topic: "probe"}).FirstErr() == nil })
 	both.Go(func() {
-		_, err := kadm.NewClient(cl).CreateTopic(ctx, 1, 1, nil, fmt.Sprint("probe-", len(y.rows)))
-		r.creates = err == nil
+		setting := kadm.AlterConfig{Name: "retention.ms", Value: new(strconv.FormatInt(time.Now().Unix(), 10))}
+		done, err := kadm.NewClient(cl).AlterTopicConfigs(ctx, []kadm.AlterConfig{setting}, "probe")
+		r.alters = err == nil && done[0].Err == nil
 	})
 	r.metrics = strings.Join([]string{
 		y.figure(`sum(kafka_controller_active_controllers)`), y.figure(`sum(kafka_server_under_replicated_partitions)`),
@@ -192,7 +194,10 @@ func (y *yard) warning(member string, since time.Time) (most string) {
 	id := strings.TrimSpace(y.compose(time.Minute, "ps", "-q", member))
 	times := map[string]int{}
 	for line := range strings.Lines(y.docker("logs", "--since", since.Format(time.RFC3339), id)) {
-		var said struct{ Level, Msg string }
+		var said struct {
+			Level string `json:"level"`
+			Msg   string `json:"msg"`
+		}
 		if json.Unmarshal([]byte(line), &said) != nil || said.Level == "INFO" {
 			continue
 		}
@@ -205,8 +210,8 @@ func (y *yard) warning(member string, since time.Time) (most string) {
 
 // sample is a result of Prometheus. Its value is a time and a number in a string.
 type sample struct {
-	Metric map[string]string
-	Value  [2]any
+	Metric map[string]string `json:"metric"`
+	Value  [2]any            `json:"value"`
 }
 
 // query asks Prometheus. There are no samples while it does not answer.
@@ -216,7 +221,11 @@ func (y *yard) query(expr string) []sample {
 		return nil
 	}
 	defer func() { _ = answer.Body.Close() }()
-	var body struct{ Data struct{ Result []sample } }
+	var body struct {
+		Data struct {
+			Result []sample `json:"result"`
+		} `json:"data"`
+	}
 	_ = json.NewDecoder(answer.Body).Decode(&body)
 	return body.Data.Result
 }
@@ -237,7 +246,7 @@ func (y *yard) docker(args ...string) string {
 // table returns the rows as Markdown.
 func (y *yard) table(starts []site.Start) string {
 	var b strings.Builder
-	b.WriteString("| `docker` | lasted | runs on time | at the end: writes, new topics | controllers; partitions under-replicated, " +
+	b.WriteString("| `docker` | lasted | runs on time | at the end: writes, changes of topics | controllers; partitions under-replicated, " +
 		"under min ISR, offline | pages | a scheduler's log |\n|---|--:|--:|---|---|---|---|\n")
 	word := map[bool]string{true: "yes", false: "no"}
 	for _, r := range y.rows {
@@ -248,7 +257,7 @@ func (y *yard) table(starts []site.Start) string {
 			}
 		}
 		fmt.Fprintf(&b, "| %s | %.0f s | %d of %d | %s, %s | %s | %s | %s |\n", r.Name, r.Until.Sub(r.From).Seconds(), onTime, len(due),
-			word[r.writes], word[r.creates], r.metrics, r.alerts, r.log)
+			word[r.writes], word[r.alters], r.metrics, r.alerts, r.log)
 	}
 	return b.String()
 }
