@@ -78,7 +78,7 @@ func judgeLedger(e check.Evidence) (check.Report, error) {
 	}
 	r, err := check.Judge(e)
 	r.Violations = slices.DeleteFunc(r.Violations, func(v check.Violation) bool {
-		return v.Rule != check.RuleLostDue && v.Rule != check.RuleDoubled && v.Rule != check.RuleTwice
+		return v.Rule != check.RuleLostDue && !site.Doubled(v)
 	})
 	return r, err
 }

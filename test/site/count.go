@@ -1,9 +1,18 @@
 package site
 
-import "github.com/belfry-cron/belfry/internal/sim/check"
+import (
+	"strings"
+
+	"github.com/belfry-cron/belfry/internal/sim/check"
+)
 
 // neverEnded is what the judge says of a run that was handed out and then lost.
 const neverEnded = "it never ended"
+
+// Doubled reports whether a violation is a run that was handed out or started once too often.
+func Doubled(v check.Violation) bool {
+	return v.Rule == check.RuleDoubled || v.Rule == check.RuleTwice || strings.HasPrefix(v.Detail, "handed out after it had ended")
+}
 
 // Count sorts the violations of a report: due times, runs and requests that were
 // lost, runs that were doubled, and others.
@@ -12,7 +21,7 @@ func Count(r check.Report) (lost, doubled, others int) {
 		switch {
 		case v.Rule == check.RuleLostDue, v.Rule == check.RuleAcked, v.Detail == neverEnded:
 			lost++
-		case v.Rule == check.RuleDoubled, v.Rule == check.RuleTwice:
+		case Doubled(v):
 			doubled++
 		default:
 			others++

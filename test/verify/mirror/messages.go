@@ -34,7 +34,7 @@ type progress struct {
 }
 
 // messages writes and reads 1,000 messages a second on one Kafka until that is cut off, and then
-// moves to its copy: the reader first, then the writer.
+// moves to its copy.
 func messages(ctx context.Context, east, west *kafkatest.Cluster) error {
 	overseer, err := kafkatest.NewOverseer(east.Brokers())
 	if err != nil {
