@@ -58,18 +58,22 @@ func TestLeadersTakeTurns(t *testing.T) {
 	transact(t, cl, kgo.TryAbort, record("t", 0, "so that the leaders are known"))
 	seen.take()
 
-	var records []*kgo.Record
-	for i := range int32(60) {
-		records = append(records, record("t", i%6, "x"))
-	}
-	require.NoError(t, cl.BeginTransaction())
-	_, err = kafka.ProduceInTurns(limited(t), cl, records)
-	require.NoError(t, err)
-	require.NoError(t, cl.EndTransaction(limited(t), kgo.TryCommit))
+	// Requests that are sent at once may follow each other by chance, but not each time.
+	const rounds, each = 20, 60
+	for range rounds {
+		var records []*kgo.Record
+		for i := range int32(each) {
+			records = append(records, record("t", i%6, "x"))
+		}
+		require.NoError(t, cl.BeginTransaction())
+		_, err = kafka.ProduceInTurns(limited(t), cl, records)
+		require.NoError(t, err)
+		require.NoError(t, cl.EndTransaction(limited(t), kgo.TryCommit))
 
-	require.Equal(t, []string{"0", "1", "2"}, slices.Compact(seen.take()))
-	require.Len(t, readAll(t, o, "t", kafka.ReadCommitted), len(records))
-	for i, r := range records[6:] {
-		require.Equal(t, records[i].Offset+1, r.Offset)
+		require.Equal(t, []string{"0", "1", "2"}, slices.Compact(seen.take()))
+		for i, r := range records[6:] {
+			require.Equal(t, records[i].Offset+1, r.Offset)
+		}
 	}
+	require.Len(t, readAll(t, o, "t", kafka.ReadCommitted), rounds*each)
 }
