@@ -284,7 +284,7 @@ spec:
             - {name: BELFRY_SASL_USER, value: "belfry"}
             - {name: BELFRY_SASL_PASSWORD_FILE, value: /etc/belfry/sasl/password}
             - name: BELFRY_LEAD
-              value: 30s
+              value: 35s
             - name: BELFRY_JOBS
               value: /etc/belfry/jobs
           ports:

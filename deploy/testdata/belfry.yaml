@@ -258,7 +258,7 @@ spec:
             - {name: BELFRY_BROKERS, value: "kafka-service.kafka.svc:9092"}
             - {name: BELFRY_PREFIX, value: "belfry."}
             - name: BELFRY_LEAD
-              value: 30s
+              value: 35s
           ports:
             - {name: metrics, containerPort: 9393}
           startupProbe:
