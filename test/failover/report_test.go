@@ -110,9 +110,10 @@ func TestARunThatNeverEndedIsLostAndOtherViolationsAreNot(t *testing.T) {
 		{Rule: check.RuleFinal, Detail: "it never ended"},
 		{Rule: check.RuleFinal, Detail: "handed out after it had ended as skipped"},
 		{Rule: check.RuleTwice},
+		{Rule: check.RuleFinal, Detail: "held back after it had ended as skipped"},
 	}}))
 	got := r.Judged[0]
-	require.Equal(t, []int{1, 1, 1}, []int{got.Lost, got.Doubled, got.Others})
+	require.Equal(t, []int{1, 2, 1}, []int{got.Lost, got.Doubled, got.Others})
 
 	// The judge still uses these words.
 	judged, err := check.Judge(check.Evidence{Events: told(15, 16, 19.9, 0), Collected: second(900), Until: second(30), From: second(1)})
