@@ -37,6 +37,8 @@ type Node struct {
 
 	// Farewell has the keeper tell schedulers if a worker dies.
 	Farewell bool
+	// heir says that the last process under this name is known to be dead.
+	heir bool
 
 	// MicroVM says how workers run virtual machines; nil: they do not. Its Name,
 	// Keeper and Log are the node's.

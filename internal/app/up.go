@@ -79,7 +79,9 @@ func Up(ctx context.Context, o UpOptions) (err error) {
 	}
 	st.push("broker", func(context.Context) error { return b.Close() })
 	o.Kafka.Brokers = b.Addrs()
-	o.Farewell = false // the broker dies with the workers
+	// The broker dies with the workers, so no keeper could send their farewell. But whoever gets
+	// the lock on the data folder knows that they are dead.
+	o.Farewell, o.heir = false, true
 	o.Kafka.SASL = kafka.SASL{Mechanism: broker.Mechanism, User: broker.User, Password: b.Secret()}
 	o.announce(st, b)
 	o.OnListen(b.Addrs())

@@ -66,6 +66,7 @@
 //
 // None of this is needed if only the worker's process dies. Its keeper kills all commands and
 // then has a last beat sent that says so (Died): nothing of that life runs or will start.
+// With the embedded broker, the next process sends it.
 //
 // Members of earlier releases say nothing of lanes. They beat in the first lane, and are
 // judged in that alone.

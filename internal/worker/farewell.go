@@ -8,6 +8,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/beater"
 	"github.com/belfry-cron/belfry/internal/claim"
 	"github.com/belfry-cron/belfry/internal/job"
+	"github.com/belfry-cron/belfry/internal/member"
 	"github.com/belfry-cron/belfry/internal/run"
 	"github.com/belfry-cron/belfry/internal/topic"
 )
@@ -68,6 +69,18 @@ func (f *farewell) tell() {
 		will = nil // silence says the same, only later
 	}
 	f.bequeath(will)
+}
+
+// mourn sends the farewell of the life before this one. By now this worker has killed or adopted
+// its commands.
+func (w *worker) mourn() {
+	beat := w.former
+	if !w.o.Heir || beat.ID == "" || beat.Leaving {
+		return
+	}
+	beat.Died, beat.Seq, beat.Claims = true, math.MaxInt64, run.Claims{Announced: beat.Claims.Announced}
+	beat.At = beat.At.Add(member.WorkerEvery) // it may have lived until its next beat
+	w.beater.Last(beat)                       // if that fails, silence says the same
 }
 
 // bequeath prepares the farewell of this life.

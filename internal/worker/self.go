@@ -24,6 +24,9 @@ const selfSince, selfLeast, selfMost = time.Minute, 1_000, 50_000
 func (w *worker) readSelf(ctx context.Context) error {
 	lives, err := w.lives(ctx)
 	w.incarnation = lives.Incarnation(w.o.Name, w.born)
+	if former, ok := lives.Find(w.o.Name); ok {
+		w.former = former.Beat
+	}
 	return err
 }
 

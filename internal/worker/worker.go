@@ -79,6 +79,9 @@ type Options struct {
 	// Farewell has the keeper send this worker's last beat if it dies. Otherwise schedulers
 	// notice its death by its silence.
 	Farewell bool
+	// Heir says that the last process under this name ran on this host and is dead. The
+	// worker sends its last beat if that is missing.
+	Heir bool
 	// MicroVM executes commands in virtual machines. Without it the worker
 	// returns the runs that ask for one.
 	MicroVM  Runner
@@ -140,7 +143,8 @@ func (o Options) withDefaults() Options {
 type worker struct {
 	o           Options
 	born        time.Time
-	incarnation int64 // set by prepare
+	incarnation int64       // set by prepare
+	former      member.Beat // likewise: the latest beat of the life before, if there is one
 	metrics     *metrics
 
 	// reports, outputs, questions and each lane have clients of their own, so that none waits
@@ -317,6 +321,7 @@ func (w *worker) live(ctx context.Context, control map[int32]int64) error {
 	defer w.retire(nil)
 	var roles, claimers sync.WaitGroup
 	w.adopt(ctx)
+	w.mourn()
 	w.bequeath()
 	roles.Go(func() { w.beater.Run(background) })
 	roles.Go(func() { w.followControl(background, control) })
