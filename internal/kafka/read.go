@@ -123,7 +123,8 @@ type reading struct {
 	log       *slog.Logger
 	reached   func(partition int32, next int64) // may be nil
 
-	cl *kgo.Client
+	cl     *kgo.Client
+	unpack kgo.Decompressor // keeps its decoders from one answer to the next
 	place
 	next  map[int32]int64 // the next offset to fetch of each partition
 	until map[int32]int64 // the end offsets; partitions that have reached theirs are removed, unless follow is set
@@ -131,7 +132,7 @@ type reading struct {
 }
 
 func read(ctx context.Context, cl *kgo.Client, r reading, each func(*kgo.Record) error) (map[int32]int64, error) {
-	r.cl = cl
+	r.cl, r.unpack = cl, kgo.DefaultDecompressor()
 	r.from = maps.Clone(r.from) // callers may change theirs in each
 	if err := r.begin(ctx); err != nil {
 		return r.from, fmt.Errorf("reading topic %s: %w", r.topic, err)
@@ -315,7 +316,7 @@ func (r *reading) decode(p *kmsg.FetchResponseTopicPartition) (answer, error) {
 		Partition:      p.Partition,
 
 		KeepControlRecords: r.isolation == ReadResolved,
-	}, p, kgo.DefaultDecompressor(), nil)
+	}, p, r.unpack, nil)
 	if errors.Is(fetched.Err, kerr.OffsetOutOfRange) && fetched.LogStartOffset > r.next[p.Partition] {
 		// The retention has deleted records, so continue at the first available
 		// one.
