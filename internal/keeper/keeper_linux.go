@@ -30,6 +30,7 @@ const (
 type keeper struct {
 	mark     string
 	line     *line
+	answers  *answers
 	orphans  *orphans
 	starting chan struct{} // holds an element for each start under way
 
@@ -57,7 +58,7 @@ func newKeeper(mark string, l *line) (*keeper, error) {
 		return nil, fmt.Errorf("closing a process descriptor: %w", err)
 	}
 	k := &keeper{
-		mark: mark, line: l, starting: make(chan struct{}, maxStarting),
+		mark: mark, line: l, answers: newAnswers(l), starting: make(chan struct{}, maxStarting),
 		commands: map[uint64]*command{}, byPid: map[int]*command{},
 	}
 	if k.orphans, err = newOrphans(k.ownerOf); err != nil {
@@ -94,6 +95,7 @@ func (k *keeper) serve() error {
 			if err != nil {
 				return err
 			}
+			k.answers.asked()
 			go k.run(m, files)
 		case kindTerminate, kindKill:
 			c := k.command(r.number())
@@ -134,16 +136,16 @@ func (k *keeper) command(id uint64) *command {
 }
 
 // run starts one command, waits until nothing of its tree is left, and answers the
-// worker. If an answer cannot be written, the worker is dead.
+// worker.
 func (k *keeper) run(m startMessage, files []int) {
 	c, err := k.start(m, files)
 	if err != nil {
-		_ = k.line.write(startedMessage{id: m.id, errno: errnoOf(err)}.encode())
+		k.answers.started(startedMessage{id: m.id, errno: errnoOf(err)}.encode())
 		return
 	}
-	_ = k.line.write(startedMessage{id: m.id, pid: c.pid, at: c.at}.encode())
+	k.answers.started(startedMessage{id: m.id, pid: c.pid, at: c.at}.encode())
 	end := k.attend(c)
-	_ = k.line.write(endedMessage{id: m.id, end: end}.encode())
+	k.answers.ended(endedMessage{id: m.id, end: end}.encode())
 }
 
 // start makes the process of a command, and closes files.

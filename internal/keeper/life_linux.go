@@ -14,7 +14,7 @@ import (
 
 // maxAsked bounds the starts that a keeper has got and not answered. It holds their descriptors,
 // which each fork copies and each exec closes.
-const maxAsked = 4 * maxStarting
+const maxAsked = 8 * maxStarting
 
 // life is the client's view of one keeper process.
 type life struct {
