@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -42,8 +41,8 @@ func newLeaf(path string) (*leaf, error) {
 	l := &leaf{path: path}
 	var errs [3]error
 	l.dir, errs[0] = os.Open(path)
-	l.events, errs[1] = os.Open(filepath.Join(path, "cgroup.events"))
-	l.cpu, errs[2] = os.Open(filepath.Join(path, "cpu.stat"))
+	l.events, errs[1] = openUnpolled(filepath.Join(path, "cgroup.events"), os.O_RDONLY)
+	l.cpu, errs[2] = openUnpolled(filepath.Join(path, "cpu.stat"), os.O_RDONLY)
 	if err := errors.Join(errs[:]...); err != nil {
 		return nil, errors.Join(fmt.Errorf("opening a cgroup: %w", err), l.remove())
 	}
@@ -200,11 +199,12 @@ func (l *leaf) remove() error {
 	return keeper.RemoveCgroup(l.path)
 }
 
-// contents reads a small file of the kernel's from its beginning.
+// contents reads a small file of the kernel's from its beginning. ReadAt would ask a second time,
+// only to hear that the file has ended.
 func contents(f *os.File) ([]byte, error) {
 	buf := make([]byte, 1<<10)
-	n, err := f.ReadAt(buf, 0)
-	if err != nil && !errors.Is(err, io.EOF) {
+	n, err := syscall.Pread(int(f.Fd()), buf, 0)
+	if err != nil {
 		return nil, fmt.Errorf("reading of a cgroup: %w", err)
 	}
 	return buf[:n], nil

@@ -37,7 +37,7 @@ func openPipes(withStdin bool) (*pipes, error) {
 	if withStdin {
 		p.child[0], p.stdin, err = os.Pipe()
 	} else {
-		p.child[0], err = openNull()
+		p.child[0], err = openUnpolled(os.DevNull, os.O_RDONLY)
 	}
 	if err == nil {
 		p.stdout, p.child[1], err = outputPipe()
@@ -53,14 +53,14 @@ func openPipes(withStdin bool) (*pipes, error) {
 	return p, nil
 }
 
-// openNull opens the input of a command that has none. os.Open would try to register it with Go's
-// poller, in five more system calls.
-func openNull() (*os.File, error) {
-	fd, err := syscall.Open(os.DevNull, syscall.O_RDONLY|syscall.O_CLOEXEC, 0)
+// openUnpolled opens a file that never blocks. os.Open would register it with Go's poller, in
+// five more system calls, and each change of a cgroup would then wake this process.
+func openUnpolled(path string, flag int) (*os.File, error) {
+	fd, err := syscall.Open(path, flag|syscall.O_CLOEXEC, 0)
 	if err != nil {
-		return nil, &os.PathError{Op: "open", Path: os.DevNull, Err: err}
+		return nil, &os.PathError{Op: "open", Path: path, Err: err}
 	}
-	return os.NewFile(uintptr(fd), os.DevNull), nil
+	return os.NewFile(uintptr(fd), path), nil
 }
 
 // closeChild closes this process's copies of the command's ends.
