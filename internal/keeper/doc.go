@@ -68,7 +68,7 @@
 //	                              could not be killed
 //
 // The worker makes the pipes and passes the command's ends on. So no output goes through
-// the keeper.
+// the keeper. While starts wait for their turn, answers are held back for up to holdMost.
 //
 // # Bounds
 //
