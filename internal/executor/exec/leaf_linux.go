@@ -41,8 +41,8 @@ func newLeaf(path string) (*leaf, error) {
 	l := &leaf{path: path}
 	var errs [3]error
 	l.dir, errs[0] = os.Open(path)
-	l.events, errs[1] = openUnpolled(filepath.Join(path, "cgroup.events"), os.O_RDONLY)
-	l.cpu, errs[2] = openUnpolled(filepath.Join(path, "cpu.stat"), os.O_RDONLY)
+	l.events, errs[1] = openUnpolled(filepath.Join(path, "cgroup.events"))
+	l.cpu, errs[2] = openUnpolled(filepath.Join(path, "cpu.stat"))
 	if err := errors.Join(errs[:]...); err != nil {
 		return nil, errors.Join(fmt.Errorf("opening a cgroup: %w", err), l.remove())
 	}

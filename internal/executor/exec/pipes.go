@@ -37,7 +37,7 @@ func openPipes(withStdin bool) (*pipes, error) {
 	if withStdin {
 		p.child[0], p.stdin, err = os.Pipe()
 	} else {
-		p.child[0], err = openUnpolled(os.DevNull, os.O_RDONLY)
+		p.child[0], err = openUnpolled(os.DevNull)
 	}
 	if err == nil {
 		p.stdout, p.child[1], err = outputPipe()
@@ -53,10 +53,10 @@ func openPipes(withStdin bool) (*pipes, error) {
 	return p, nil
 }
 
-// openUnpolled opens a file that never blocks. os.Open would register it with Go's poller, in
+// openUnpolled opens a file for reads that never block. os.Open would register it with the poller, in
 // five more system calls, and each change of a cgroup would then wake this process.
-func openUnpolled(path string, flag int) (*os.File, error) {
-	fd, err := syscall.Open(path, flag|syscall.O_CLOEXEC, 0)
+func openUnpolled(path string) (*os.File, error) {
+	fd, err := syscall.Open(path, syscall.O_RDONLY|syscall.O_CLOEXEC, 0)
 	if err != nil {
 		return nil, &os.PathError{Op: "open", Path: path, Err: err}
 	}
