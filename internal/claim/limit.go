@@ -13,6 +13,9 @@ const (
 	// on real brokers; then control is read and the start announced, before its
 	// runs take slots.
 	leastClaims = 200 * time.Millisecond
+	// briefStock is for how much longer claimed brief runs are to last if no other worker has a
+	// slot for them. A claim costs Kafka about the same, whatever its size.
+	briefStock = 1200 * time.Millisecond
 	// freeFresh is how long a report of the cluster's free slots stays valid.
 	freeFresh = 3 * time.Second
 	// toldLag is how far that report may lag behind our own beats.
@@ -62,7 +65,7 @@ func (s *State) limit(q *queue, now Now) int {
 	if t.unconfirmed > 0 {
 		room = min(room, max(0, q.mostUnconfirmed()-t.unconfirmed))
 	}
-	have, spare := t.taken+t.due, q.duringClaims(t)
+	have, spare := t.taken+t.due, q.duringClaims(t, now)
 	if early := s.room(q, t, 2); q.early && early > 0 {
 		return min(early, room)
 	}
@@ -127,7 +130,7 @@ type decision struct {
 func (q *queue) decision(now Now) decision {
 	t := q.tally(now)
 	return decision{
-		queue: q, slots: q.slots + q.duringClaims(t) - t.taken - t.due, others: q.freeElsewhere(now),
+		queue: q, slots: q.slots + q.duringClaims(t, now) - t.taken - t.due, others: q.freeElsewhere(now),
 		doubts: q.mostUnconfirmed() - t.unconfirmed,
 	}
 }
@@ -176,10 +179,13 @@ func (s *State) isolates(i job.Isolation) bool {
 // duringClaims returns how many commands can end while two claims are made, if
 // they run for as long as lately. The second claim is made when the runs of the
 // first are half used up.
-func (q *queue) duringClaims(t tally) int {
+func (q *queue) duringClaims(t tally, now Now) int {
 	claims := max(leastClaims, q.claimTook+min(q.claimTook, NoSlotWait))
 	if q.ranFor < briefRun {
 		claims += 2 * StartAhead // they are announced that early, and claimed before
+		if q.freeElsewhere(now) == 0 {
+			claims += briefStock
+		}
 	}
 	return t.pace.possible(claims)
 }

@@ -14,18 +14,19 @@ import (
 // TestPolledRunsSufficeForTwoClaims checks that the more runs are polled, the
 // longer claims take and the shorter commands run: commands that end while a
 // claim is made leave their slots to its runs. No run may wait longer for a
-// slot than NoSlotWait.
+// slot than NoSlotWait, unless it is brief and no other worker has one.
 func TestPolledRunsSufficeForTwoClaims(t *testing.T) {
 	for _, tt := range []struct {
 		claimTakes, runsFor time.Duration
 		want                int // 10 free slots, those that come free meanwhile, and brief runs to announce
+		stock               int // further brief runs while no other worker has a slot
 	}{
-		{time.Millisecond, 20 * time.Millisecond, 10 + 100 + 200},
-		{60 * time.Millisecond, 20 * time.Millisecond, 10 + 100 + 200},
-		{150 * time.Millisecond, 20 * time.Millisecond, 10 + 150 + 200},
-		{150 * time.Millisecond, 100 * time.Millisecond, 10 + 30},
-		{150 * time.Millisecond, time.Minute, 10 + 3},
-		{time.Second, 20 * time.Millisecond, 10 + 625 + 200},
+		{time.Millisecond, 20 * time.Millisecond, 10 + 100 + 200, 600},
+		{60 * time.Millisecond, 20 * time.Millisecond, 10 + 100 + 200, 600},
+		{150 * time.Millisecond, 20 * time.Millisecond, 10 + 150 + 200, 600},
+		{150 * time.Millisecond, 100 * time.Millisecond, 10 + 30, 0},
+		{150 * time.Millisecond, time.Minute, 10 + 3, 0},
+		{time.Second, 20 * time.Millisecond, 10 + 625 + 200, 600},
 	} {
 		t.Run(fmt.Sprintf("%s for commands of %s", tt.claimTakes, tt.runsFor), func(t *testing.T) {
 			s := claim.New(claim.Config{Cluster: "cluster-a", Slots: 10})
@@ -58,6 +59,8 @@ func TestPolledRunsSufficeForTwoClaims(t *testing.T) {
 					step(claim.Settled{Key: k})
 				}
 			}
+			require.InDelta(t, tt.want+tt.stock, s.Limit(run.QueueRuns, now()), 1)
+			step(claim.Controlled{Control: run.Control{Type: run.ControlFree, Cluster: "cluster-a", FreeSlots: 5}})
 			require.InDelta(t, tt.want, s.Limit(run.QueueRuns, now()), 1)
 		})
 	}

@@ -20,8 +20,8 @@ const (
 	// lookEvery is the least time between two looks at many runs that wait.
 	lookEvery = 2 * time.Millisecond
 	// fullLookLater is added to it while brief commands run in all slots: no run could start, and
-	// steps are many.
-	fullLookLater = 18 * time.Millisecond
+	// steps are many. So is lookEach for each run that waits, up to latestLook in all.
+	fullLookLater, lookEach, latestLook = 18 * time.Millisecond, 50 * time.Microsecond, 100 * time.Millisecond
 )
 
 // far is a heap of runs by when they are due on the monotonic clock. set is the
@@ -125,7 +125,7 @@ func (q *queue) looks(now Now) bool {
 
 func (q *queue) nextLook() time.Duration {
 	if q.full && q.ranFor < briefRun {
-		return q.lookAt + fullLookLater
+		return q.lookAt + min(fullLookLater+lookEach*time.Duration(len(q.near)), latestLook)
 	}
 	return q.lookAt
 }

@@ -58,11 +58,11 @@ func (q *queue) announcedAhead(t slotted) int {
 }
 
 // toAnnounce returns how many more runs to announce. While many wait for their slots, that is
-// none until half of them have one: a request with one event is as much work for Kafka as
-// one with a hundred.
+// none until half of them have one and the rest lasts for only two acknowledgements: a request
+// with one event is as much work for Kafka as one with a hundred.
 func (q *queue) toAnnounce(t slotted) int {
 	ahead := q.announcedAhead(t)
-	if ahead > q.slots && t.executing == q.slots && t.taken-t.executing > ahead/2 {
+	if ahead > q.slots && t.executing == q.slots && t.taken-t.executing > min(ahead/2, t.pace.possible(2*q.ackTook)) {
 		return 0
 	}
 	return q.slots + ahead - t.taken
