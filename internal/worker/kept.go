@@ -79,7 +79,7 @@ func (w *worker) write(ctx context.Context, ev run.Event, shard int32) bool {
 		if err == nil {
 			return true
 		}
-		w.refused(&ev, err)
+		w.refused(ev.Type, ev.Run, err)
 		select {
 		case <-ctx.Done():
 			return false

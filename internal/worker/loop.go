@@ -110,15 +110,14 @@ func (w *worker) step(inputs ...claim.Input) {
 	for _, e := range w.state.Steps(inputs, w.now()) {
 		w.perform(e)
 	}
+	if w.gathered.urgent {
+		w.sendGathered()
+	}
 }
 
 // perform carries out one effect without waiting for its end.
 func (w *worker) perform(e claim.Effect) {
 	switch e := e.(type) {
-	case claim.SendStarting:
-		ev, r, _ := w.author().Report(e, time.Now())
-		w.sendGathered()
-		w.sendStarting(ev, r)
 	case claim.Exec:
 		ctx, cancel := context.WithCancelCause(context.Background())
 		w.running[e.Run.Key()] = cancel
@@ -139,10 +138,10 @@ func (w *worker) perform(e claim.Effect) {
 			cancel(shim.ErrLeft)
 			delete(w.running, e.Key)
 		}
-	case claim.SendFinished, claim.SendReturned, claim.SendDropped:
+	case claim.SendStarting, claim.SendFinished, claim.SendReturned, claim.SendDropped:
 		ev, r, _ := w.author().Report(e, time.Now())
 		w.count(ev)
-		w.gather(ev, r)
+		w.gathered.add(report{ev, r, w.record(ev, r.Shard)}, w.mono())
 	}
 }
 

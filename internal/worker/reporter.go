@@ -31,100 +31,103 @@ func (w *worker) record(ev run.Event, shard int32) *kgo.Record {
 	return &kgo.Record{Topic: w.o.Names.Events(), Partition: shard, Key: []byte(ev.Job), Value: value}
 }
 
-// sendStarting writes a `starting` event and tells the loop whether it is in the log.
-func (w *worker) sendStarting(ev run.Event, r run.Run) {
-	w.produce(ev, r, func(err error) {
-		if err != nil {
-			w.tell(claim.StartingFailed{Key: r.Key()})
-			return
-		}
-		w.tell(claim.StartingAcked{Key: r.Key()})
-	})
-}
-
 const (
 	// gatherAfter is how many `finished` events are sent one by one within gatherFor. Further ones
-	// wait for its end, or for a `starting` with which they can share a request.
+	// wait for its end, or for another event with which they can share a request.
 	gatherAfter = 8
 	gatherFor   = 50 * time.Millisecond
+	// gatherMost is how long they wait from some 1,000 a second on. By then a `starting` has come.
+	gatherMost = claim.StartAhead
 )
 
-// gathered holds the events that wait. It belongs to the loop.
+// gathered holds the events that wait, at least for the end of a step. They are encoded already:
+// encoding hundreds takes longer than the client lingers, and would split their request. It
+// belongs to the loop.
 type gathered struct {
 	reports []report
-	due     <-chan time.Time // nil if none waits
-	// n counts recent events. It is halved with each gatherFor, last at since.
+	urgent  bool             // they are sent at the end of this step
+	due     <-chan time.Time // else then; nil if none waits
+	// n counts recent `finished` events. It is halved with each gatherFor, last at since.
 	n     int
 	since time.Duration
 }
 
 type report struct {
-	event run.Event
-	run   run.Run
+	event  run.Event
+	run    run.Run
+	record *kgo.Record
 }
 
-// gather sends the last event about a run: at once, or with others if there are many.
-func (w *worker) gather(ev run.Event, r run.Run) {
-	g := &w.gathered
-	if age := w.mono() - g.since; age >= gatherFor {
-		g.since, g.n = g.since+age, g.n>>(age/gatherFor)
-	}
-	if g.n++; g.n <= gatherAfter || ev.Type != run.EventFinished {
-		w.sendLast(ev, r)
+// add adds a report at the monotonic time now.
+func (g *gathered) add(r report, now time.Duration) {
+	g.reports = append(g.reports, r)
+	if r.event.Type != run.EventFinished {
+		g.urgent = true
 		return
 	}
-	if g.reports = append(g.reports, report{ev, r}); g.due == nil {
-		g.due = time.After(gatherFor)
+	if age := now - g.since; age >= gatherFor {
+		g.since, g.n = now, g.n>>(age/gatherFor)
+	}
+	if g.n++; g.n <= gatherAfter {
+		g.urgent = true
+	} else if g.due == nil {
+		g.due = time.After(min(gatherFor*time.Duration(1+g.n/(2*gatherAfter)), gatherMost))
 	}
 }
 
 func (w *worker) sendGathered() {
 	g := &w.gathered
 	for i := range g.reports {
-		w.sendLast(g.reports[i].event, g.reports[i].run)
+		if r := g.reports[i]; r.event.Type == run.EventStarting {
+			w.sendStarting(r)
+		} else {
+			w.sendLast(r)
+		}
 	}
 	clear(g.reports)
-	g.reports, g.due = g.reports[:0], nil
+	g.reports, g.urgent, g.due = g.reports[:0], false, nil
+}
+
+// sendStarting writes a `starting` event and tells the loop whether it is in the log.
+func (w *worker) sendStarting(r report) {
+	key := r.run.Key()
+	w.reports.Produce(context.Background(), r.record, func(_ *kgo.Record, err error) {
+		if err != nil {
+			w.refused(run.EventStarting, key.ID, err)
+			w.tell(claim.StartingFailed{Key: key})
+			return
+		}
+		w.tell(claim.StartingAcked{Key: key})
+	})
 }
 
 // sendLast writes the last event about a run, as often as it takes until it is in the
 // log, and then tells the loop.
-func (w *worker) sendLast(ev run.Event, r run.Run) {
-	w.produce(ev, r, func(err error) {
+func (w *worker) sendLast(r report) {
+	w.reports.Produce(context.Background(), r.record, func(_ *kgo.Record, err error) {
 		if err == nil {
-			if apart(&r) {
-				go w.farewell.settle(r.Key()) // it may wait for the keeper
+			w.o.OnEvent(r.event, r.run)
+			if apart(&r.run) {
+				go w.farewell.settle(r.run.Key()) // it may wait for the keeper
 			}
-			w.tell(claim.Settled{Key: r.Key()})
+			w.tell(claim.Settled{Key: r.run.Key()})
 			return
 		}
+		w.refused(r.event.Type, r.run.ID, err)
 		time.AfterFunc(reportRetry, func() {
 			select {
 			case <-w.stopped:
 			default:
-				w.sendLast(ev, r)
+				w.sendLast(report{r.event, r.run, w.record(r.event, r.run.Shard)})
 			}
 		})
 	})
 }
 
-// produce writes one event and then calls done with the error, if any.
-func (w *worker) produce(ev run.Event, r run.Run, done func(error)) {
-	w.reports.Produce(context.Background(), w.record(ev, r.Shard), func(_ *kgo.Record, err error) {
-		switch {
-		case err == nil && ev.Type != run.EventStarting:
-			w.o.OnEvent(ev, r)
-		case err != nil:
-			w.refused(&ev, err)
-		}
-		done(err)
-	})
-}
-
 // refused counts and logs an event that will be sent again.
-func (w *worker) refused(ev *run.Event, err error) {
+func (w *worker) refused(what run.EventType, id run.ID, err error) {
 	w.metrics.errors.WithLabelValues(whatReport, string(kafka.Classify(err))).Inc()
-	w.o.Log.Warn("Kafka did not acknowledge an event; it is sent again", "type", ev.Type, "run", ev.Run, "error", err)
+	w.o.Log.Warn("Kafka did not acknowledge an event; it is sent again", "type", what, "run", id, "error", err)
 }
 
 // deadLetter returns the dead letter for r, which could not be read.
