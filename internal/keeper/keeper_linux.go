@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"os"
-	"os/signal"
 	"sync"
 	"syscall"
 	"time"
@@ -64,13 +63,7 @@ func newKeeper(mark string, l *line) (*keeper, error) {
 	if k.orphans, err = newOrphans(k.ownerOf); err != nil {
 		return nil, err
 	}
-	deaths := make(chan os.Signal, 1) // one says that there may be many
-	signal.Notify(deaths, unix.SIGCHLD)
-	go func() {
-		for range deaths {
-			k.orphans.reap()
-		}
-	}()
+	go k.orphans.watch()
 	return k, nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/signal"
 	"strings"
 	"sync"
 	"syscall"
@@ -156,6 +157,21 @@ func (s *orphans) relate() {
 			if k := kin[number]; k != nil {
 				o.owner, o.over = k.owner, k.over
 			}
+		}
+	}
+}
+
+// watch reaps orphans as they die. The end of every command sends the same signal, so while there
+// are no orphans, watch listens for it only once in lookEvery.
+func (s *orphans) watch() {
+	deaths := make(chan os.Signal, 1) // one says that there may be many
+	for {
+		signal.Notify(deaths, unix.SIGCHLD)
+		s.reap()
+		<-deaths
+		if s.none() {
+			signal.Stop(deaths)
+			<-time.After(lookEvery)
 		}
 	}
 }
