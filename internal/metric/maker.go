@@ -89,6 +89,7 @@ func (m *Maker) Histogram(s Signal, name, help string, buckets []float64) promet
 		Name: name, Help: help, Buckets: buckets,
 		NativeHistogramBucketFactor: nativeFactor, NativeHistogramMaxBucketNumber: nativeBuckets,
 		NativeHistogramMinResetDuration: nativeMinReset,
+		NativeHistogramMaxExemplars:     -1, // those of the classic buckets serve both, and cost less
 	})
 	m.add(h, Desc{Name: name, Help: help, Kind: KindHistogram, Signal: s, buckets: len(buckets) + 3})
 	return h
