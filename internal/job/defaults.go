@@ -48,6 +48,22 @@ func (j Job) WithDefaults() Job {
 	return j
 }
 
+// WithoutDefaults returns j without the policies that WithDefaults would fill in.
+func (j Job) WithoutDefaults() Job {
+	d := Job{Retries: j.Retries}.WithDefaults()
+	leaveOut(&j.Overlap, d.Overlap)
+	leaveOut(&j.CatchUp, d.CatchUp)
+	leaveOut(&j.RetryBackoff, d.RetryBackoff)
+	leaveOut(&j.OnLost, d.OnLost)
+	return j
+}
+
+func leaveOut[T comparable](field *T, usual T) {
+	if *field == usual {
+		*field = *new(T)
+	}
+}
+
 // derive sets the fields whose default depends on other fields.
 func (j *Job) derive() {
 	if j.Isolation == IsolationExec {

@@ -63,8 +63,8 @@ type Job struct {
 	Retries      int     `json:"retries,omitzero"`
 	RetryBackoff Backoff `json:"retry_backoff,omitzero"`
 
-	Overlap Overlap `json:"overlap"`
-	CatchUp CatchUp `json:"catch_up"`
+	Overlap Overlap `json:"overlap,omitzero"`
+	CatchUp CatchUp `json:"catch_up,omitzero"`
 
 	// MaxParallel is how many runs may be in progress at a time before Overlap decides
 	// about further ones. With OverlapAllow and OverlapQueue these wait. Zero means one, and
@@ -83,7 +83,7 @@ type Job struct {
 	// always the same, wherever it is computed.
 	Jitter time.Duration `json:"jitter_ms,omitzero"`
 
-	OnLost OnLost `json:"on_lost"`
+	OnLost OnLost `json:"on_lost,omitzero"`
 
 	// OnAnnounced replaces OnLost for a run that may never have started: its
 	// worker announced the start and was lost before a beat showed that it

@@ -1,6 +1,7 @@
 package topic
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"math"
@@ -49,8 +50,8 @@ type Job struct {
 // EncodeJob returns the value of a record in the jobs topic.
 func EncodeJob(j Job) ([]byte, error) {
 	j.V, j.AppliedBy = versionOf(j.Job.Guarded()), cut(j.AppliedBy, maxWho)
-	if j.Job.RetryBackoff == job.Default().RetryBackoff {
-		j.Job.RetryBackoff = job.Backoff{} // readers fill it in, faster than they would decode it
+	if j.Job.Signature == "" { // a signature is over the fields as they stand in the record
+		j.Job = j.Job.WithoutDefaults() // readers fill them in, faster than they would decode them
 	}
 	return encode(j)
 }
@@ -281,6 +282,14 @@ func Marshal(v any) ([]byte, error) { return encode(v) }
 // Unmarshal reads what Marshal has written.
 func Unmarshal(value []byte, into any) error { return json.Unmarshal(value, into, reading) }
 
+func unmarshalRecord(value []byte, into any) error {
+	// The option for durations slows down every field. Their names end in _ms, unless escaped.
+	if !bytes.Contains(value, []byte(`_ms"`)) && !bytes.Contains(value, []byte(`\u`)) {
+		return json.Unmarshal(value, into)
+	}
+	return Unmarshal(value, into)
+}
+
 // writing and reading are the options for all records. Nothing changes them; they
 // are variables because they remember what they learn about types, which makes
 // them several times as fast. Text that is not UTF-8, such as an error that names
@@ -319,7 +328,7 @@ func decodeUpTo(newest int, value []byte, into any, version *int) error {
 	if len(value) > MaxRecord {
 		return fmt.Errorf("the record is %d bytes long; at most %d are read", len(value), MaxRecord)
 	}
-	if err := json.Unmarshal(value, into, reading); err != nil {
+	if err := unmarshalRecord(value, into); err != nil {
 		return brief(err)
 	}
 	if *version < 0 || *version > newest {

@@ -2,9 +2,10 @@ package topic_test
 
 import (
 	"encoding/json"
+	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -79,13 +80,27 @@ func read(t testing.TB, file string) []byte {
 	return content
 }
 
-// withoutDefaultBackoff removes from a job's record what only earlier releases wrote.
-func withoutDefaultBackoff(file string, value []byte) string {
-	if kindOf(file) != "job" {
-		return string(value)
+// withoutDefaults removes from the record of an unsigned job what only earlier releases wrote.
+func withoutDefaults(t *testing.T, file string) []byte {
+	t.Helper()
+	value := read(t, file)
+	var record map[string]any
+	require.NoError(t, json.Unmarshal(value, &record))
+	fields, _ := record["job"].(map[string]any)
+	if kindOf(file) != "job" || fields["signature"] != nil {
+		return value
 	}
-	const field = `"retry_backoff": { "initial_ms": 10000, "factor": 2, "max_ms": 3600000, "jitter": 0.2 },`
-	return regexp.MustCompile(strings.ReplaceAll(regexp.QuoteMeta(field), " ", `\s*`)).ReplaceAllString(string(value), "")
+	defaults := map[string]any{
+		"overlap": "allow", "on_lost": "fail", "catch_up": map[string]any{"policy": "last", "window_ms": 3.6e6},
+		"retry_backoff": map[string]any{"initial_ms": 1e4, "factor": 2.0, "max_ms": 3.6e6, "jitter": 0.2},
+	}
+	if fields["retries"] != nil {
+		defaults["on_lost"] = "retry"
+	}
+	maps.DeleteFunc(fields, func(name string, is any) bool { return reflect.DeepEqual(is, defaults[name]) })
+	value, err := json.Marshal(record)
+	require.NoError(t, err)
+	return value
 }
 
 // TestRecordsOfThisVersion checks that decoding and encoding changes nothing,
@@ -97,7 +112,7 @@ func TestRecordsOfThisVersion(t *testing.T) {
 			value := read(t, file)
 			written, err := recode(kindOf(file), value)
 			require.NoError(t, err)
-			require.JSONEq(t, withoutDefaultBackoff(file, value), string(written))
+			require.JSONEq(t, string(withoutDefaults(t, file)), string(written))
 			kinds[kindOf(file)] = true
 		})
 	}
@@ -112,7 +127,7 @@ func TestRecordsOfVersion0(t *testing.T) {
 			written, err := recode(kindOf(file), read(t, file))
 			require.NoError(t, err)
 			var was, is map[string]any
-			require.NoError(t, json.Unmarshal(read(t, file), &was))
+			require.NoError(t, json.Unmarshal(withoutDefaults(t, file), &was))
 			require.NoError(t, json.Unmarshal(written, &is))
 			require.EqualValues(t, topic.Version, is["v"])
 			delete(is, "v")
