@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,40 +45,14 @@ func burstShared(ctx context.Context, o options) error {
 }
 
 func bursts(ctx context.Context, o options, where func(context.Context) (*site, error), warm int) error {
-	s, err := where(ctx)
-	if err != nil {
-		return err
-	}
-	defer s.close()
-	to, err := o.kafka.site(ctx)
+	to, err := where(ctx)
 	if err != nil {
 		return err
 	}
 	defer to.close()
-	w := &watch{changed: make(chan struct{}, 1)}
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	go s.pretend(ctx)
-	ended := make(chan error, 1)
-	ready := make(chan struct{})
-	go func() {
-		ended <- scheduler.Run(ctx, scheduler.Options{
-			Name: "scheduler-1", Kafka: s.kafka, Names: s.names, Shards: shards, Lead: lead,
-			OnEvent: w.event, Ready: sync.OnceFunc(func() { close(ready) }),
-		})
-	}()
-	select {
-	case <-ready:
-	case err := <-ended:
-		return err
-	}
 	fmt.Printf("%-7s %14s %14s %8s %14s %8s %6s %7s\n", "round", "Belfry", "plain", "ratio", "after due", "of goal", "lost", "goals")
 	for round := 1 - warm; round <= o.rounds; round++ {
-		b, err := s.burst(ctx, w, o.burst)
-		if err != nil {
-			return err
-		}
-		plain, err := s.replay(ctx, to, b.runs)
+		b, plain, err := burstRound(ctx, o, to)
 		if err != nil {
 			return err
 		}
@@ -86,8 +61,40 @@ func bursts(ctx context.Context, o options, where func(context.Context) (*site, 
 			b.last.Round(time.Millisecond), (b.last+lead).Seconds()/(burstGoal+lead).Seconds(), b.lost,
 			counting(round, belfry/plain >= burstRatio && b.last <= burstGoal && b.lost == 0))
 	}
+	return nil
+}
+
+// burstRound has topics and a scheduler of its own. Nobody claims the runs, so a scheduler that
+// lived on would hand them out again while something else is measured.
+func burstRound(ctx context.Context, o options, to *site) (b bursting, plain float64, err error) {
+	s, err := o.kafka.site(ctx)
+	if err != nil {
+		return b, 0, err
+	}
+	defer s.close()
+	w := &watch{changed: make(chan struct{}, 1)}
+	living, stop := context.WithCancel(ctx)
+	defer stop()
+	go s.pretend(living)
+	ended, ready := make(chan error, 1), make(chan struct{})
+	go func() {
+		ended <- scheduler.Run(living, scheduler.Options{
+			Name: "scheduler-1", Kafka: s.kafka, Names: s.names, Shards: shards, Lead: lead,
+			OnEvent: w.event, Ready: sync.OnceFunc(func() { close(ready) }),
+		})
+	}()
+	select {
+	case <-ready:
+	case err := <-ended:
+		return b, 0, cmp.Or(err, ctx.Err())
+	}
+	b, err = s.burst(ctx, w, o.burst)
 	stop()
-	return <-ended
+	if err := errors.Join(err, <-ended); err != nil {
+		return b, 0, err
+	}
+	plain, err = s.replay(ctx, to, b.runs)
+	return b, plain, err
 }
 
 // pretend sends the heartbeats of a worker with room for every burst, because a
@@ -115,9 +122,7 @@ func (s *site) pretend(ctx context.Context) {
 	}
 }
 
-// watch counts the runs of one due time that a scheduler has committed. It
-// ignores those of earlier bursts, which are handed out again because nobody
-// claims them.
+// watch counts the runs of one due time that a scheduler has committed.
 type watch struct {
 	due      atomic.Int64 // in seconds since 1970
 	enqueued atomic.Int64
@@ -148,7 +153,7 @@ type bursting struct {
 func (s *site) burst(ctx context.Context, w *watch, n int) (bursting, error) {
 	var b bursting
 	// This leaves enough time to read all definitions.
-	due := time.Now().Add(30*time.Second + time.Duration(n)*time.Second/1500).Truncate(time.Second)
+	due := time.Now().Add(15*time.Second + time.Duration(n)*time.Second/7000).Truncate(time.Second)
 	w.due.Store(due.Unix())
 	w.enqueued.Store(0)
 	err := s.apply(ctx, n, func(i int) job.Job {
