@@ -209,3 +209,10 @@ func FuzzDecode(f *testing.F) {
 		}
 	})
 }
+
+// Other writers of JSON may escape any letter of a name.
+func TestADurationUnderAnEscapedName(t *testing.T) {
+	j, err := topic.DecodeJob([]byte(`{"v":1,"job":{"name":"a","command":["true"],"timeout_m\u0073":2000}}`))
+	require.NoError(t, err)
+	require.Equal(t, 2*time.Second, j.Job.Timeout)
+}
