@@ -62,6 +62,8 @@ const (
 	goalBeyond = 250 * time.Millisecond
 	// goalWorker is the same limit if a worker dies together with the broker.
 	goalWorker = 6 * time.Second
+	// goalP99 limits the ratio of the 99th percentiles with and without a fault, where goalBeyond holds.
+	goalP99 = 2
 )
 
 func kindNames() []string {

@@ -97,7 +97,7 @@ func TestTheReportSaysWhetherGoalsAreMetAndNeverFailsByThem(t *testing.T) {
 	r.Judged = []judged{{Kafka: kafkatest.Latest, Kind: "kill", Verdict: string(check.Pass), Dues: 3000}}
 	var text strings.Builder
 	require.NoError(t, r.write(&text, false))
-	require.Regexp(t, `4\.3\.1 +kill +3000 +0 +0 +0 +0\.010 +0\.010 +12\.000 +12\.000 +\+11\.990 +0\.25 +missed`, text.String())
+	require.Regexp(t, `4\.3\.1 +kill +3000 +0 +0 +0 +0\.010 +0\.010 +12\.000 +12\.000 +\+11\.990 +0\.25 +missed, p99 missed`, text.String())
 	require.Equal(t, check.Pass, r.verdict())
 	r.Judged = append(r.Judged, judged{Verdict: string(check.Invalid)}, judged{Verdict: string(check.Fail)})
 	require.Equal(t, check.Fail, r.verdict())

@@ -56,6 +56,9 @@ func (r *report) scheduled(show printer) {
 		if k.goal > 0 {
 			goal, verdict = fmt.Sprintf("%.2f", k.goal.Seconds()), met(beyond <= secondsOf(k.goal))
 		}
+		if k.goal == goalBeyond {
+			verdict += ", p99 " + met(b.P99 <= goalP99*a.P99)
+		}
 		show("%s\t%s\t%d\t%d\t%d\t%d\t%.3f\t%.3f\t%.3f\t%.3f\t%+.3f\t%s\t%s\t\n", g.kafka, g.kind, g.dues, g.lost, g.doubled,
 			g.others, a.P99, a.Worst, b.P99, b.Worst, beyond, goal, verdict)
 	}
