@@ -38,8 +38,8 @@ const (
 	// of their own in life.
 	nice = -10
 	// offered is how many messages are written each second where a probe counts
-	// them, enough those that Kafka must acknowledge.
-	offered, enough = 1200, 800
+	// them, promised those that Kafka must acknowledge. Fewer than enough are an error.
+	offered, promised, enough = 1200, 1000, 800
 )
 
 // members are workers first, the order in which they leave.
@@ -289,8 +289,8 @@ func (a *arm) method(ctx context.Context, f *figures) (err error) {
 	since, whole := f.Struck, true
 	for _, step := range a.e.Method {
 		if step.Type.value == "probe" {
-			// What must come to pass may need the whole pause.
-			if !whole && step.Tolerance.Range[0] > 0 {
+			// Goals need both arms. What must come to pass may need the whole pause.
+			if parseGoal(step.words()) != nil || !whole && step.Tolerance.Range[0] > 0 {
 				continue
 			}
 			f.Expected = append(f.Expected, expectation{What: step.Name, Tolerance: step.Tolerance.String(), From: since, Until: now(), activity: step})

@@ -14,7 +14,8 @@
 // was.
 //
 // An action is a value that knows how to attack, how to undo that, and whether the
-// attack took effect. A probe is a function of what was observed within one second.
+// attack took effect. A probe is a function of what was observed within one second,
+// and a goal one of a whole pair.
 // Attacks need the lab: a Kafka and a Belfry that this command starts, in three zones
 // with a network each. The kernel ends all of it with this command, however that
 // ends; heal removes the folders and the rest.

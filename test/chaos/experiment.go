@@ -107,6 +107,8 @@ func readExperiment(path string) (*experiment, error) {
 	for _, a := range e.Hypothesis.Probes {
 		if a.Type.value != "probe" {
 			say(a.Type.line, "a hypothesis holds probes, not %q", a.Type.value)
+		} else if parseGoal(a.words()) != nil {
+			say(a.Provider.Arguments.line, "%s is about a whole pair: move it to the method", a.words()[0])
 		}
 	}
 	for _, a := range slices.Concat(e.Hypothesis.Probes, e.Method, e.Rollbacks) {
@@ -136,7 +138,9 @@ func (a *activity) check(say func(int, string, ...any)) {
 	case "action":
 		_, _, _, err = parseAction(a.words())
 	case "probe":
-		_, err = parseProbe(a.words())
+		if parseGoal(a.words()) == nil {
+			_, err = parseProbe(a.words())
+		}
 		if t := a.Tolerance; t == nil {
 			say(a.Type.line, "probe %q has no tolerance: add {type: range, target: stdout, range: [least, most]}", a.Name)
 		} else if t.Type.value != "range" || t.Target.value != "stdout" || t.Range[0] > t.Range[1] {

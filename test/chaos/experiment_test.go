@@ -43,6 +43,7 @@ func TestMistakesAreNamedWithFileAndLine(t *testing.T) {
 		"unknown action":      {"arguments: kill scheduler-1", "arguments: tickle scheduler-1", `bad.yaml:37: unknown action "tickle"`},
 		"unknown victim":      {"arguments: kill scheduler-1", "arguments: kill scheduler-9", `bad.yaml:37: unknown victim "scheduler-9"`},
 		"unknown probe":       {"arguments: watchdog", "arguments: cat", `bad.yaml:32: unknown probe "cat"`},
+		"a goal out of place": {"arguments: watchdog", "arguments: extra-lateness", "bad.yaml:32: extra-lateness is about a whole pair"},
 		"no tolerance":        {"      tolerance: {type: range, target: stdout, range: [99.9, 100]}\n", "", "bad.yaml:9: probe \"at least 99.9 % of the runs start within a second\" has no tolerance"},
 		"unknown field":       {"pauses: {after: 20}", "pauses: {afterwards: 20}", `unknown field "afterwards"`},
 		"a rollback too few":  {"rollbacks:", "controls:", `unknown field "controls"`},

@@ -141,7 +141,7 @@ func (o *options) runAll(ctx context.Context, experiments []*experiment) error {
 		}
 		err = errors.Join(err, printTable(os.Stdout, e, pairs[e.name]), o.draw(e, pairs[e.name]))
 		for _, p := range pairs[e.name] {
-			if v := p.judge(&e.Hypothesis).Verdict; v == check.Fail || worst == check.Pass {
+			if v := p.judge(e).Verdict; v == check.Fail || worst == check.Pass {
 				worst = v
 			}
 			if p.control.Verdict == check.Fail || p.attacked.Verdict == check.Fail {
@@ -170,7 +170,7 @@ func (o *options) runPairs(ctx context.Context, l *lab, experiments []*experimen
 		for _, e := range experiments {
 			p, err := o.runPair(ctx, l, e, n)
 			if err == nil {
-				seen := p.judge(&e.Hypothesis)
+				seen := p.judge(e)
 				site.Say("%s, pair %d: %s %s", e.name, n, seen.Verdict, strings.Join(seen.Why, "; "))
 				l.keep = l.keep || seen.Verdict == check.Fail
 				pairs[e.name] = append(pairs[e.name], p)

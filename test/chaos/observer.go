@@ -195,6 +195,11 @@ func addRuns(seconds []second, starts []site.Start) {
 			until = seconds[i+1].At
 		}
 		s.addRuns(site.Between(starts, s.At, until))
+		for _, one := range site.Between(starts, seconds[0].At, s.At) {
+			if one.Never || one.At.Add(one.Late).After(until) {
+				s.Backlog++
+			}
+		}
 	}
 }
 

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/sim/check"
@@ -35,8 +36,9 @@ func (p pair) orAlone() pair {
 
 // outcome is what a pair says.
 type outcome struct {
-	Verdict check.Verdict
-	Why     []string
+	Verdict  check.Verdict
+	Why      []string
+	Expected []expectation
 
 	Lost, Doubled int
 	// Control and Attacked are the worst lateness of scheduled runs between the strike
@@ -46,17 +48,21 @@ type outcome struct {
 	// back, NaN if it was not.
 	Recovered float64
 	// Detected is how many seconds after the strike the first incident was opened,
-	// NaN if there was none. Pages and Tickets name the alerts.
-	Detected       float64
-	Pages, Tickets []string
+	// NaN if there was none. Resolved is how many seconds after the attack was undone the last page
+	// was closed, NaN if there was none or one stayed open.
+	Detected, Resolved float64
+	// Pages and Tickets name the alerts, Unexpected those that the experiment does not name.
+	Pages, Tickets, Unexpected []string
 }
 
 // judge compares the arms. A pair is invalid if the control arm left the steady state,
 // the other arm was not in it before it was attacked, or an attack took no effect.
-func (p pair) judge(h *hypothesis) outcome {
+func (p pair) judge(e *experiment) outcome {
+	h := &e.Hypothesis
 	o := outcome{
 		Verdict: check.Pass, Lost: p.control.Lost + p.attacked.Lost, Doubled: p.control.Doubled + p.attacked.Doubled,
-		Control: worstLate(p.control), Attacked: worstLate(p.attacked), Recovered: math.NaN(), Detected: math.NaN(),
+		Control: worstLate(p.control), Attacked: worstLate(p.attacked), Recovered: math.NaN(), Detected: math.NaN(), Resolved: math.NaN(),
+		Expected: slices.Concat(p.attacked.Expected, p.goals(e)),
 	}
 	say := func(v check.Verdict, format string, args ...any) {
 		o.Why = append(o.Why, fmt.Sprintf(format, args...))
@@ -86,7 +92,7 @@ func (p pair) judge(h *hypothesis) outcome {
 	if o.Verdict == check.Invalid {
 		return o
 	}
-	for _, x := range p.attacked.Expected {
+	for _, x := range o.Expected {
 		if !x.Held {
 			say(check.Fail, "%s: %.3g, expected %s", x.What, x.Worst, x.Tolerance)
 		}
@@ -96,23 +102,27 @@ func (p pair) judge(h *hypothesis) outcome {
 	} else {
 		say(check.Fail, "the steady state was not back when the arm ended: %v", h.steady(between(p.attacked.Seconds, p.attacked.Healed, p.attacked.Ended)))
 	}
-	o.addIncidents(p.attacked.Incidents)
+	o.addIncidents(p.attacked)
+	for _, i := range p.attacked.incidentsBut(e.expectedAlerts()) {
+		o.Unexpected = append(o.Unexpected, i.Alert)
+	}
 	return o
 }
 
-func (o *outcome) addIncidents(all []incident) {
-	for _, i := range all {
-		if i.Opened < 0 {
-			continue
-		}
+func (o *outcome) addIncidents(f *figures) {
+	var closed []float64
+	for _, i := range f.incidentsBut(nil) {
 		if math.IsNaN(o.Detected) {
 			o.Detected = i.Opened
 		}
 		if i.Page {
-			o.Pages = append(o.Pages, i.Alert)
+			o.Pages, closed = append(o.Pages, i.Alert), append(closed, i.Resolved)
 		} else {
 			o.Tickets = append(o.Tickets, i.Alert)
 		}
+	}
+	if len(closed) > 0 && !slices.Contains(closed, 0) {
+		o.Resolved = max(0, slices.Max(closed)-f.Healed.Sub(f.Struck).Seconds())
 	}
 }
 

@@ -29,11 +29,16 @@ func calmArm(attacked bool) *figures {
 
 func judged(t *testing.T, change func(control, attacked *figures)) outcome {
 	t.Helper()
-	e, err := readExperiment("experiments/scheduler-killed.yaml")
+	return judgedAs(t, "scheduler-killed", change)
+}
+
+func judgedAs(t *testing.T, name string, change func(control, attacked *figures)) outcome {
+	t.Helper()
+	e, err := readExperiment("experiments/" + name + ".yaml")
 	require.NoError(t, err)
 	p := pair{control: calmArm(false), attacked: calmArm(true)}
 	change(p.control, p.attacked)
-	return p.judge(&e.Hypothesis)
+	return p.judge(e)
 }
 
 func TestAPairThatNobodyFeltPasses(t *testing.T) {
@@ -92,7 +97,7 @@ func TestTheRecordLeavesInvalidPairsOutOfItsFigures(t *testing.T) {
 	}
 	var record strings.Builder
 	require.NoError(t, o.record(&record, []*experiment{e}))
-	require.Contains(t, record.String(), "| 2, 0, 1 | 400, 0, 0 | 0.01 s, 2.00 s | 0.0 s | **NoScheduler** 20 s |")
+	require.Contains(t, record.String(), "| 0, 2, 1 | 400, 0, 0 | 0.01 s, 2.00 s | 0.0 s | **NoScheduler** 20 s |")
 	require.Contains(t, record.String(), "| scheduler | 2 | 1 | 12.5 s | 0.0 s | 80.0 s |")
-	require.Contains(t, record.String(), "| **NoScheduler** | 2 | 1 |")
+	require.Contains(t, record.String(), "| **NoScheduler** | 2 | 1 | 2 |")
 }

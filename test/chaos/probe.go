@@ -19,6 +19,8 @@ type second struct {
 	OnTime int     `json:"on_time"`
 	Worst  float64 `json:"worst_late"`
 	Early  float64 `json:"worst_early"`
+	// Backlog counts the runs of earlier seconds that had not started at its end.
+	Backlog int `json:"backlog"`
 
 	// Messages counts those that Kafka acknowledged to test/verify.
 	Messages int `json:"messages"`
@@ -88,21 +90,11 @@ func probes() map[string]probe {
 	}
 }
 
-// alertProbe is 1 in a second in which an incident of the alert was open.
-const alertProbe = "alert"
-
 // parseProbe reads the words of a probe.
 func parseProbe(words []string) (probe, error) {
 	all := probes()
-	known := strings.Join(slices.Sorted(maps.Keys(all)), ", ") + " and alert NAME"
-	if len(words) == 2 && words[0] == alertProbe {
-		return probe{worst: most, of: func(s *second) float64 {
-			if slices.Contains(s.Pages, words[1]) || slices.Contains(s.Tickets, words[1]) {
-				return 1
-			}
-			return 0
-		}}, nil
-	}
+	known := strings.Join(slices.Sorted(maps.Keys(all)), ", ") +
+		fmt.Sprintf(", and in the method of a lab %s, %s NAME and %s NAME…", extraLateness, alertAfter, alertsBut)
 	if len(words) != 1 {
 		return probe{}, fmt.Errorf("a probe is one of %s", known)
 	}

@@ -50,7 +50,7 @@ func (o *options) trials(e *experiment) (valid []trial, invalid int, err error) 
 		if p = p.orAlone(); err != nil || !p.whole() {
 			return valid, invalid, err
 		}
-		if seen := p.judge(&e.Hypothesis); seen.Verdict == check.Invalid {
+		if seen := p.judge(e); seen.Verdict == check.Invalid {
 			invalid++
 		} else {
 			valid = append(valid, trial{p, seen, e})
@@ -113,18 +113,19 @@ func services(b *strings.Builder, all []trial) {
 		}
 		by[kind] = append(by[kind], t)
 	}
-	b.WriteString("\n| attacked | pairs | felt | MTTD | MTTR | MTBF |\n|---|--:|--:|--:|--:|--:|\n")
+	b.WriteString("\n| attacked | pairs | felt | MTTD | MTTR | MTBF | pages closed after |\n|---|--:|--:|--:|--:|--:|--:|\n")
 	for _, kind := range slices.Sorted(maps.Keys(by)) {
-		var detected, recovered, between mean
+		var detected, recovered, between, resolved mean
 		for _, t := range by[kind] {
 			detected.add(t.Detected)
 			recovered.add(t.Recovered)
+			resolved.add(t.Resolved)
 			between.sum += t.attacked.Ended.Sub(t.attacked.Began).Seconds()
 			if t.felt() {
 				between.n++
 			}
 		}
-		fmt.Fprintf(b, "| %s | %d | %d | %s | %s | %s |\n", kind, len(by[kind]), between.n, detected, recovered, between)
+		fmt.Fprintf(b, "| %s | %d | %d | %s | %s | %s | %s |\n", kind, len(by[kind]), between.n, detected, recovered, between, resolved)
 	}
 }
 
@@ -149,17 +150,20 @@ func (m mean) String() string {
 
 // alerts adds how often each alert fired, the most frequent first.
 func alerts(b *strings.Builder, all []trial) {
-	fired, unfelt := map[string]int{}, map[string]int{}
+	fired, unfelt, unexpected := map[string]int{}, map[string]int{}, map[string]int{}
 	for _, t := range all {
 		for name := range t.alerts() {
 			fired[name]++
+			if slices.Contains(t.Unexpected, strings.Trim(name, "*")) {
+				unexpected[name]++
+			}
 			if !t.felt() {
 				unfelt[name]++
 			}
 		}
 	}
-	b.WriteString("\n| alert | fired in pairs | of which no run was late |\n|---|--:|--:|\n")
+	b.WriteString("\n| alert | fired in pairs | of which no run was late | unexpected |\n|---|--:|--:|--:|\n")
 	for _, name := range slices.SortedFunc(maps.Keys(fired), func(a, b string) int { return cmp.Or(fired[b]-fired[a], cmp.Compare(a, b)) }) {
-		fmt.Fprintf(b, "| %s | %d | %d |\n", name, fired[name], unfelt[name])
+		fmt.Fprintf(b, "| %s | %d | %d | %d |\n", name, fired[name], unfelt[name], unexpected[name])
 	}
 }

@@ -52,7 +52,7 @@ func (o *options) load(e *experiment, n int) (pair, error) {
 			*arm = nil
 		}
 	}
-	if p := p.orAlone(); p.whole() && p.judge(&e.Hypothesis).Verdict == check.Invalid {
+	if p := p.orAlone(); p.whole() && p.judge(e).Verdict == check.Invalid {
 		return pair{}, err
 	}
 	return p, err
@@ -79,11 +79,15 @@ func (o *options) draw(e *experiment, pairs []pair) error {
 		Number int
 		outcome
 		Attacked *figures
+		Phases   []phase
 		Charts   []template.HTML
 	}
 	var all []shown
 	for _, p := range pairs {
-		one := shown{Number: p.control.Pair, outcome: p.judge(&e.Hypothesis), Attacked: p.attacked}
+		one := shown{Number: p.control.Pair, outcome: p.judge(e), Attacked: p.attacked, Phases: p.attacked.phases()}
+		if !p.alone {
+			one.Phases = append(p.control.phases(), one.Phases...)
+		}
 		for _, c := range p.charts() {
 			svg, err := c.SVG()
 			if err != nil {
@@ -142,6 +146,8 @@ func (p pair) charts() []chart.Chart {
 	if a.Messages != nil {
 		small("messages acknowledged", "", func(s *second) float64 { return float64(s.Messages) })
 	}
+	small("runs due", "", func(s *second) float64 { return float64(s.Due) })
+	small("backlog of runs", "", func(s *second) float64 { return float64(s.Backlog) })
 	small("partitions without all replicas", "", func(s *second) float64 { return float64(s.Short) })
 	small("shards without owner", "", func(s *second) float64 { return float64(s.Unowned) })
 	small("processes", "", func(s *second) float64 { return float64(s.Processes) })
@@ -162,11 +168,14 @@ func printTable(to io.Writer, e *experiment, pairs []pair) error {
 	w := tabwriter.NewWriter(to, 0, 0, 2, ' ', 0)
 	show := func(format string, args ...any) { _, _ = fmt.Fprintf(w, format, args...) } // Flush has the error
 	show("\n%s: %s\n", e.name, e.Title)
-	show("pair\tverdict\tlost\tdoubled\tworst late: control\tattacked\tsteady after\tdetected after\tpages\ttickets\tload\n")
+	show("pair\tverdict\tlost\tdoubled\tworst late: control\tattacked\tsteady after\tdetected\tresolved\tpages\ttickets\tload\n")
 	for _, p := range pairs {
-		o := p.judge(&e.Hypothesis)
-		show("%d\t%s\t%d\t%d\t%.3f s\t%.3f s\t%s\t%s\t%s\t%s\t%s\n", p.control.Pair, o.Verdict, o.Lost, o.Doubled, o.Control, o.Attacked,
-			seconds(o.Recovered), seconds(o.Detected), strings.Join(o.Pages, " "), strings.Join(o.Tickets, " "), p.attacked.Load)
+		o := p.judge(e)
+		show("%d\t%s\t%d\t%d\t%.3f s\t%.3f s\t%s\t%s\t%s\t%s\t%s\t%s\n", p.control.Pair, o.Verdict, o.Lost, o.Doubled, o.Control, o.Attacked,
+			seconds(o.Recovered), seconds(o.Detected), seconds(o.Resolved), strings.Join(o.Pages, " "), strings.Join(o.Tickets, " "), p.attacked.Load)
+		if len(o.Unexpected) > 0 {
+			show("\tunexpected: %s\n", strings.Join(o.Unexpected, " "))
+		}
 		for _, why := range o.Why {
 			show("\t%s\n", why)
 		}

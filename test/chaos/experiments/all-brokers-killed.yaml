@@ -37,9 +37,17 @@ method:
     provider: {type: process, path: test/chaos/do, arguments: kill broker-1 broker-2 broker-3}
     pauses: {after: 50}
   - type: probe
-    name: somebody is called
-    tolerance: {type: range, target: stdout, range: [1, 10]}
-    provider: {type: process, path: test/chaos/do, arguments: pages}
+    name: OfflinePartitions pages within 30 s
+    tolerance: {type: range, target: stdout, range: [0, 30]}
+    provider: {type: process, path: test/chaos/do, arguments: alert OfflinePartitions}
+  - type: probe
+    name: CutOffFromKafka pages within 60 s
+    tolerance: {type: range, target: stdout, range: [0, 60]}
+    provider: {type: process, path: test/chaos/do, arguments: alert CutOffFromKafka}
+  - type: probe
+    name: CommitsStuck pages within 45 s
+    tolerance: {type: range, target: stdout, range: [0, 45]}
+    provider: {type: process, path: test/chaos/do, arguments: alert CommitsStuck}
 
 rollbacks:
   - type: action

@@ -44,6 +44,10 @@ method:
     name: nobody is woken
     tolerance: {type: range, target: stdout, range: [0, 0]}
     provider: {type: process, path: test/chaos/do, arguments: pages}
+  - type: probe
+    name: the latest run is at most 0.25 s later than without the attack
+    tolerance: {type: range, target: stdout, range: [0, 0.25]}
+    provider: {type: process, path: test/chaos/do, arguments: extra-lateness}
 
 rollbacks:
   - type: action

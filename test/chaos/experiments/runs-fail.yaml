@@ -44,6 +44,10 @@ method:
     name: nobody is woken
     tolerance: {type: range, target: stdout, range: [0, 0]}
     provider: {type: process, path: test/chaos/do, arguments: pages}
+  - type: probe
+    name: no alert fires but the ticket for dead letters
+    tolerance: {type: range, target: stdout, range: [0, 0]}
+    provider: {type: process, path: test/chaos/do, arguments: alerts-but DeadLettersGrow}
 
 rollbacks:
   - type: action

@@ -45,8 +45,8 @@ method:
     provider: {type: process, path: test/chaos/do, arguments: wait}
     pauses: {after: 100}
   - type: probe
-    name: somebody is called
-    tolerance: {type: range, target: stdout, range: [1, 1]}
+    name: NoScheduler pages within 30 s
+    tolerance: {type: range, target: stdout, range: [0, 30]}
     provider: {type: process, path: test/chaos/do, arguments: alert NoScheduler}
 
 rollbacks:

@@ -38,9 +38,17 @@ method:
     provider: {type: process, path: test/chaos/do, arguments: kill broker-1 broker-2}
     pauses: {after: 50}
   - type: probe
-    name: somebody is called
-    tolerance: {type: range, target: stdout, range: [1, 10]}
-    provider: {type: process, path: test/chaos/do, arguments: pages}
+    name: UnderMinIsr pages within 30 s
+    tolerance: {type: range, target: stdout, range: [0, 30]}
+    provider: {type: process, path: test/chaos/do, arguments: alert UnderMinIsr}
+  - type: probe
+    name: OfflinePartitions pages within 30 s
+    tolerance: {type: range, target: stdout, range: [0, 30]}
+    provider: {type: process, path: test/chaos/do, arguments: alert OfflinePartitions}
+  - type: probe
+    name: CommitsStuck pages within 45 s
+    tolerance: {type: range, target: stdout, range: [0, 45]}
+    provider: {type: process, path: test/chaos/do, arguments: alert CommitsStuck}
 
 rollbacks:
   - type: action

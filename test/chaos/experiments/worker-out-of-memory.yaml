@@ -44,6 +44,10 @@ method:
     name: nobody is woken
     tolerance: {type: range, target: stdout, range: [0, 0]}
     provider: {type: process, path: test/chaos/do, arguments: woken}
+  - type: probe
+    name: no alert fires but the ticket for lost attempts
+    tolerance: {type: range, target: stdout, range: [0, 0]}
+    provider: {type: process, path: test/chaos/do, arguments: alerts-but RunsLost}
 
 rollbacks:
   - type: action

@@ -49,6 +49,10 @@ method:
     name: at least 99.9 % of the runs start within a second again
     tolerance: {type: range, target: stdout, range: [99.9, 100]}
     provider: {type: process, path: test/chaos/do, arguments: on-time}
+  - type: probe
+    name: no alert fires but the ticket for lost attempts
+    tolerance: {type: range, target: stdout, range: [0, 0]}
+    provider: {type: process, path: test/chaos/do, arguments: alerts-but RunsLost}
 
 rollbacks:
   - type: action

@@ -43,9 +43,9 @@ method:
     tolerance: {type: range, target: stdout, range: [0, 0.5]}
     provider: {type: process, path: test/chaos/do, arguments: lateness}
   - type: probe
-    name: somebody is called
-    tolerance: {type: range, target: stdout, range: [1, 10]}
-    provider: {type: process, path: test/chaos/do, arguments: pages}
+    name: NoActiveController pages within 30 s
+    tolerance: {type: range, target: stdout, range: [0, 30]}
+    provider: {type: process, path: test/chaos/do, arguments: alert NoActiveController}
 
 rollbacks:
   - type: action
