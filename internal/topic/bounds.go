@@ -185,11 +185,11 @@ func (b *bounds) fail(format string, args ...any) {
 
 // within returns the first violated bound. For a long record it also checks
 // that it can be written again.
-func (b *bounds) within(value []byte, record any) error {
+func within[T any](b *bounds, value []byte, record *T) error {
 	if b.err != nil || len(value) <= surelyFits {
 		return b.err
 	}
-	again, err := encode(record)
+	again, err := encode(new(*record)) // a copy, so that short records need not move to the heap
 	if err == nil && len(again) > MaxRecord {
 		err = fmt.Errorf("the record takes %d bytes when it is written again; at most %d are read", len(again), MaxRecord)
 	}

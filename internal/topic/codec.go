@@ -2,6 +2,7 @@ package topic
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -68,7 +69,9 @@ func DecodeJob(value []byte) (*Job, error) {
 
 // DecodeJobInto is DecodeJob for readers of millions. j must be zero but for empty maps.
 func DecodeJobInto(value []byte, j *Job) error {
-	if err := decodeUpTo(GuardedVersion, value, j, &j.V); err != nil {
+	f := form{text: value, reading: true}
+	f.job(j)
+	if err := complete(&f, value, j, &j.V, GuardedVersion); err != nil {
 		return err
 	}
 	if j.Job.Cluster == "" {
@@ -79,7 +82,7 @@ func DecodeJobInto(value []byte, j *Job) error {
 	}
 	var b bounds
 	b.jobRecord(j)
-	if err := b.within(value, j); err != nil {
+	if err := within(&b, value, j); err != nil {
 		return err
 	}
 	j.Job = j.Job.WithDefaults()
@@ -87,17 +90,24 @@ func DecodeJobInto(value []byte, j *Job) error {
 }
 
 // EncodeRun returns the value of a record in a runs or retries topic.
-func EncodeRun(r run.Run) ([]byte, error) {
+func EncodeRun(r run.Run) ([]byte, error) { return AppendRun(make([]byte, 0, usualSize), r) }
+
+// AppendRun appends that value to b.
+func AppendRun(b []byte, r run.Run) ([]byte, error) {
 	r.V = versionOf(r.Guarded())
 	fitRun(&r)
-	return encode(&r)
+	f := form{text: b}
+	f.run(&r)
+	return written(&f, b, &r)
 }
 
 // DecodeRun reads a record from a runs or retries topic of the cluster. Version
 // 0 runs get this cluster.
 func DecodeRun(value []byte, cluster string) (run.Run, error) {
 	var r run.Run
-	if err := decodeUpTo(GuardedVersion, value, &r, &r.V); err != nil {
+	f := form{text: value, reading: true}
+	f.run(&r)
+	if err := complete(&f, value, &r, &r.V, GuardedVersion); err != nil {
 		return run.Run{}, err
 	}
 	if r.Cluster == "" {
@@ -108,23 +118,30 @@ func DecodeRun(value []byte, cluster string) (run.Run, error) {
 	}
 	var b bounds
 	b.run(&r)
-	if err := b.within(value, &r); err != nil {
+	if err := within(&b, value, &r); err != nil {
 		return run.Run{}, err
 	}
 	return r, nil
 }
 
 // EncodeEvent returns the value of a record in the events topic.
-func EncodeEvent(e run.Event) ([]byte, error) {
+func EncodeEvent(e run.Event) ([]byte, error) { return AppendEvent(make([]byte, 0, usualSize), e) }
+
+// AppendEvent appends that value to b.
+func AppendEvent(b []byte, e run.Event) ([]byte, error) {
 	e.V = Version
 	fitEvent(&e)
-	return encode(&e)
+	f := form{text: b}
+	f.event(&e)
+	return written(&f, b, &e)
 }
 
 // DecodeEvent reads a record in the events topic.
 func DecodeEvent(value []byte) (run.Event, error) {
 	var e run.Event
-	if err := decode(value, &e, &e.V); err != nil {
+	f := form{text: value, reading: true}
+	f.event(&e)
+	if err := complete(&f, value, &e, &e.V, Version); err != nil {
 		return run.Event{}, err
 	}
 	if e.Type == "" || e.Job == "" {
@@ -132,7 +149,7 @@ func DecodeEvent(value []byte) (run.Event, error) {
 	}
 	var b bounds
 	b.event(&e)
-	if err := b.within(value, &e); err != nil {
+	if err := within(&b, value, &e); err != nil {
 		return run.Event{}, err
 	}
 	return e, nil
@@ -167,7 +184,7 @@ func DecodeRequest(value []byte) (run.Request, error) {
 	}
 	var b bounds
 	b.request(&r)
-	if err := b.within(value, &r); err != nil {
+	if err := within(&b, value, &r); err != nil {
 		return run.Request{}, err
 	}
 	return r, nil
@@ -191,7 +208,7 @@ func DecodeNotice(value []byte) (run.Notice, error) {
 	}
 	var b bounds
 	b.notice(&n)
-	if err := b.within(value, &n); err != nil {
+	if err := within(&b, value, &n); err != nil {
 		return run.Notice{}, err
 	}
 	return n, nil
@@ -211,7 +228,7 @@ func DecodeControl(value []byte) (run.Control, error) {
 	}
 	var b bounds
 	b.control(&c)
-	if err := b.within(value, &c); err != nil {
+	if err := within(&b, value, &c); err != nil {
 		return run.Control{}, err
 	}
 	return c, nil
@@ -232,7 +249,7 @@ func DecodeDeadLetter(value []byte) (run.DeadLetter, error) {
 	}
 	var b bounds
 	b.deadLetter(&d)
-	if err := b.within(value, &d); err != nil {
+	if err := within(&b, value, &d); err != nil {
 		return run.DeadLetter{}, err
 	}
 	return d, nil
@@ -249,7 +266,7 @@ func DecodeOutput(value []byte) (run.Output, error) {
 	}
 	var b bounds
 	b.output(&o)
-	if err := b.within(value, &o); err != nil {
+	if err := within(&b, value, &o); err != nil {
 		return run.Output{}, err
 	}
 	return o, nil
@@ -269,7 +286,7 @@ func DecodeBeat(value []byte) (member.Beat, error) {
 	}
 	var b bounds
 	b.beat(&m)
-	if err := b.within(value, &m); err != nil {
+	if err := within(&b, value, &m); err != nil {
 		return member.Beat{}, err
 	}
 	return m, nil
@@ -283,11 +300,18 @@ func Marshal(v any) ([]byte, error) { return encode(v) }
 func Unmarshal(value []byte, into any) error { return json.Unmarshal(value, into, reading) }
 
 func unmarshalRecord(value []byte, into any) error {
-	// The option for durations slows down every field. Their names end in _ms, unless escaped.
-	if !bytes.Contains(value, []byte(`_ms"`)) && !bytes.Contains(value, []byte(`\u`)) {
-		return json.Unmarshal(value, into)
+	if err := checkLength(value); err != nil {
+		return err
 	}
-	return Unmarshal(value, into)
+	// The option for durations slows down every field. Their names end in _ms, unless escaped.
+	var options []json.Options
+	if bytes.Contains(value, []byte(`_ms"`)) || bytes.Contains(value, []byte(`\u`)) {
+		options = append(options, reading)
+	}
+	if err := json.Unmarshal(value, into, options...); err != nil {
+		return brief(err)
+	}
+	return nil
 }
 
 // writing and reading are the options for all records. Nothing changes them; they
@@ -314,8 +338,36 @@ func readDuration(dec *jsontext.Decoder, d *time.Duration) error {
 	if math.Abs(ms) > float64(math.MaxInt64/int64(time.Millisecond)) {
 		return fmt.Errorf("%v milliseconds are out of range", ms)
 	}
-	*d = time.Duration(ms * float64(time.Millisecond))
+	*d = milliseconds(ms)
 	return nil
+}
+
+func milliseconds(ms float64) time.Duration { return time.Duration(ms * float64(time.Millisecond)) }
+
+// usualSize is room for most runs and events, in bytes.
+const usualSize = 448
+
+// written returns what f has appended to b. If f gave up, the library appends the record instead.
+// It gets a copy, so that usual records need not move to the heap.
+func written[T any](f *form, b []byte, record *T) ([]byte, error) {
+	if f.done() {
+		return f.text, nil
+	}
+	value, err := encode(new(*record))
+	return append(b, value...), err
+}
+
+// complete checks the record that f has read from value. If f gave up, the library reads it anew.
+func complete[T any](f *form, value []byte, record *T, version *int, newest int) error {
+	if f.done() {
+		return cmp.Or(checkLength(value), checkVersion(*version, newest))
+	}
+	var anew T
+	if err := unmarshalRecord(value, &anew); err != nil {
+		return err
+	}
+	*record = anew
+	return checkVersion(*version, newest)
 }
 
 func encode(v any) ([]byte, error) { return json.Marshal(v, writing) }
@@ -325,14 +377,22 @@ func decode(value []byte, into any, version *int) error {
 }
 
 func decodeUpTo(newest int, value []byte, into any, version *int) error {
+	if err := unmarshalRecord(value, into); err != nil {
+		return err
+	}
+	return checkVersion(*version, newest)
+}
+
+func checkLength(value []byte) error {
 	if len(value) > MaxRecord {
 		return fmt.Errorf("the record is %d bytes long; at most %d are read", len(value), MaxRecord)
 	}
-	if err := unmarshalRecord(value, into); err != nil {
-		return brief(err)
-	}
-	if *version < 0 || *version > newest {
-		return fmt.Errorf("%w %d (this Belfry reads 0 to %d)", ErrVersion, *version, newest)
+	return nil
+}
+
+func checkVersion(version, newest int) error {
+	if version < 0 || version > newest {
+		return fmt.Errorf("%w %d (this Belfry reads 0 to %d)", ErrVersion, version, newest)
 	}
 	return nil
 }

@@ -24,7 +24,7 @@ func DecodeAudit(value []byte) (audit.Record, error) {
 	}
 	var b bounds
 	b.audit(&r)
-	if err := b.within(value, &r); err != nil {
+	if err := within(&b, value, &r); err != nil {
 		return audit.Record{}, err
 	}
 	return r, nil
@@ -47,7 +47,7 @@ func DecodeToken(value []byte) (access.Token, error) {
 	}
 	var b bounds
 	b.token(&t)
-	if err := b.within(value, &t); err != nil {
+	if err := within(&b, value, &t); err != nil {
 		return access.Token{}, err
 	}
 	return t, nil

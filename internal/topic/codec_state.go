@@ -73,7 +73,7 @@ func DecodeShard(value []byte) (ShardRecord, error) {
 	}
 	var b bounds
 	b.shardRecord(&r)
-	if err := b.within(value, &r); err != nil {
+	if err := within(&b, value, &r); err != nil {
 		return ShardRecord{}, err
 	}
 	if r.V < plainVersion {
@@ -92,7 +92,9 @@ func EncodeState(st shard.JobState) ([]byte, error) {
 		st.V = ownVersion
 	}
 	fitState(&st)
-	return encode(&st)
+	f := form{text: make([]byte, 0, usualSize/2)}
+	f.state(&st)
+	return written(&f, nil, &st)
 }
 
 // DecodeState reads a job's state in the state topic.
@@ -106,7 +108,9 @@ func DecodeState(value []byte) (shard.JobState, error) {
 
 // DecodeStateInto is DecodeState for readers of millions. st must be zero.
 func DecodeStateInto(value []byte, st *shard.JobState) error {
-	if err := decodeUpTo(StateVersion, value, st, &st.V); err != nil {
+	f := form{text: value, reading: true}
+	f.state(st)
+	if err := complete(&f, value, st, &st.V, StateVersion); err != nil {
 		return err
 	}
 	if st.Job == "" {
@@ -114,5 +118,5 @@ func DecodeStateInto(value []byte, st *shard.JobState) error {
 	}
 	var b bounds
 	b.state(st)
-	return b.within(value, st)
+	return within(&b, value, st)
 }
