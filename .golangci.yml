@@ -767,6 +767,10 @@ linters:
       - linters: [gosec]
         text: G124
         path: internal/web/flash\.go
+      # UUIDv5 is defined with SHA-1. IDs protect nothing.
+      - linters: [gosec]
+        text: G401|G505
+        path: internal/run/run\.go
       # The browser library represents a tab as a context.
       - linters: [containedctx]
         path: internal/web/browser_test\.go

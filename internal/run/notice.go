@@ -4,8 +4,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/google/uuid"
-
 	"github.com/belfry-cron/belfry/internal/job"
 )
 
@@ -78,5 +76,5 @@ type Notice struct {
 // NoticeID derives an ID from the parts that identify a cause: the job, the
 // occasion, and the run or the instant.
 func NoticeID(parts ...string) string {
-	return uuid.NewSHA1(namespace(), []byte("notice\x00"+strings.Join(parts, "\x00"))).String()
+	return uuid5([]byte(namespace + "notice\x00" + strings.Join(parts, "\x00")))
 }

@@ -1,7 +1,8 @@
 package run
 
 import (
-	"fmt"
+	"crypto/sha1"
+	"strconv"
 	"time"
 
 	"github.com/google/uuid"
@@ -18,18 +19,26 @@ type ID string
 // requested run therefore never has the ID of a scheduled run that is due at
 // the same instant.
 func NewID(jobName string, due time.Time, request string) ID {
-	name := jobName + "\x00" + due.UTC().Format(time.RFC3339Nano)
+	var room [128]byte
+	name := append(append(append(room[:0], namespace...), jobName...), 0)
+	name = due.UTC().AppendFormat(name, time.RFC3339Nano)
 	if request != "" {
-		name += "\x00" + request
+		name = append(append(name, 0), request...)
 	}
-	return ID(uuid.NewSHA1(namespace(), []byte(name)).String())
+	return ID(uuid5(name))
 }
 
-// namespace returns the UUIDv5 namespace of run IDs. Changing it would rename
-// every run.
-func namespace() uuid.UUID {
-	return uuid.MustParse("6f1c1d2e-8a0b-5e7c-9d53-0be1f2b7c0de")
+// uuid5 returns the UUID of a namespace and a name, which text contains one after the other
+// (RFC 9562, 5.5). uuid.NewSHA1 does the same with several allocations.
+func uuid5(text []byte) string {
+	sum := sha1.Sum(text)
+	sum[6], sum[8] = sum[6]&0x0f|0x50, sum[8]&0x3f|0x80 // version and variant
+	return uuid.UUID(sum[:16]).String()
 }
+
+// namespace is the UUIDv5 namespace of run IDs, 6f1c1d2e-8a0b-5e7c-9d53-0be1f2b7c0de. Changing it
+// would rename every run.
+const namespace = "\x6f\x1c\x1d\x2e\x8a\x0b\x5e\x7c\x9d\x53\x0b\xe1\xf2\xb7\xc0\xde"
 
 // Key identifies a handing-out of a run. A run gets a higher fence each time it
 // is put on a queue, and reports about an older fence are ignored.
@@ -39,7 +48,12 @@ type Key struct {
 }
 
 // String returns the key as it is written in beats: "ID:fence".
-func (k Key) String() string { return fmt.Sprintf("%s:%d", k.ID, k.Fence) }
+func (k Key) String() string { return string(k.Append(nil)) }
+
+// Append appends that text to b.
+func (k Key) Append(b []byte) []byte {
+	return strconv.AppendInt(append(append(b, k.ID...), ':'), k.Fence, 10)
+}
 
 // Trigger says why a run exists.
 type Trigger string

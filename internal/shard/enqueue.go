@@ -87,7 +87,7 @@ func jitter(width time.Duration, id run.ID) time.Duration {
 }
 
 // fraction returns a hash of s in [0, 1).
-func fraction(s string) float64 {
+func fraction[T string | []byte](s T) float64 {
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(s))
 	return float64(h.Sum64()>>11) / (1 << 53)

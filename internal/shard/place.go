@@ -101,13 +101,14 @@ func (s *Shard) addRoom(k queueKey, w *worker, slots member.Slots) {
 // the run are chosen only if there are no others. Without any worker place returns AnyPartition.
 func (s *Shard) place(k queueKey, key run.Key, avoid string) int32 {
 	unfit := s.unfit[key.ID]
+	var few [8]*placeable
 	var room []*placeable
 	for _, fits := range []func(*placeable) bool{
 		func(p *placeable) bool { return p.worker != avoid && !s.stuck[p.worker] && !unfit[p.worker] },
 		func(p *placeable) bool { return !unfit[p.worker] },
 		func(*placeable) bool { return true },
 	} {
-		if room = s.roomFor(k, fits); len(room) > 0 {
+		if room = s.roomFor(few[:0], k, fits); len(room) > 0 {
 			break
 		}
 	}
@@ -125,8 +126,8 @@ func (s *Shard) place(k queueKey, key run.Key, avoid string) int32 {
 	return AnyPartition
 }
 
-func (s *Shard) roomFor(k queueKey, fits func(*placeable) bool) []*placeable {
-	room := make([]*placeable, 0, len(s.byQueue[k]))
+// roomFor appends the workers of a queue that fit.
+func (s *Shard) roomFor(room []*placeable, k queueKey, fits func(*placeable) bool) []*placeable {
 	for _, p := range s.byQueue[k] {
 		if fits(p) {
 			room = append(room, p)
@@ -142,7 +143,8 @@ func choose(room []*placeable, weight func(*placeable) int, key run.Key) *placea
 	for _, p := range room {
 		total += weight(p)
 	}
-	at := int(fraction(key.String()) * float64(total))
+	var text [64]byte
+	at := int(fraction(key.Append(text[:0])) * float64(total))
 	for _, p := range room {
 		if at < weight(p) {
 			return p
