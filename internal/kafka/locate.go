@@ -182,13 +182,16 @@ func (at *place) offsets(ctx context.Context, cl *kgo.Client, name string, which
 	return offsets, errors.Join(failures...)
 }
 
-// Ends returns the end offset of each partition of a topic, according to the
+// Ends returns the end offsets of some partitions of a topic (none: all), according to the
 // leader of the latest election. If some leaders do not answer, it returns the
 // others' offsets with an error.
-func Ends(ctx context.Context, cl *kgo.Client, name string) (map[int32]int64, error) {
+func Ends(ctx context.Context, cl *kgo.Client, name string, partitions ...int32) (map[int32]int64, error) {
 	at, err := locate(ctx, cl, name)
 	if err != nil {
 		return nil, fmt.Errorf("finding the end of topic %s: %w", name, err)
+	}
+	if len(partitions) > 0 {
+		at = at.only(fromStart(partitions))
 	}
 	ends, err := at.offsets(ctx, cl, name, latest)
 	if err != nil {

@@ -83,7 +83,13 @@ func ReadFrom(ctx context.Context, o Options, topic string, from map[int32]int64
 		return from, err
 	}
 	defer cl.Close()
-	return read(ctx, cl, reading{topic: topic, from: from, isolation: isolation, log: o.Log}, each)
+	return ReadWith(ctx, cl, o.Log, topic, from, isolation, each)
+}
+
+// ReadWith is like ReadFrom, but uses the connections of a client that does not fetch otherwise
+// meanwhile. log may be nil.
+func ReadWith(ctx context.Context, cl *kgo.Client, log *slog.Logger, topic string, from map[int32]int64, isolation Isolation, each func(*kgo.Record) error) (map[int32]int64, error) {
+	return read(ctx, cl, reading{topic: topic, from: from, isolation: isolation, log: log}, each)
 }
 
 // Follow is like ReadFrom, but continues with new records until ctx ends. It

@@ -57,7 +57,8 @@ type stateLoad struct {
 func (t *tenure) loadStates(ctx context.Context) ([]shard.Input, error) {
 	load := stateLoad{tenure: t, unreadable: map[string]shard.Unreadable{}}
 	read := func(ctx context.Context, each func(*kgo.Record) error) error {
-		return kafka.ReadAll(ctx, t.o.Kafka, t.o.Names.State(), []int32{t.shard}, kafka.ReadCommitted, each)
+		_, err := t.read(ctx, t.o.Names.State(), kafka.FromStart, kafka.ReadCommitted, each)
+		return err
 	}
 	err := decodeAhead(ctx, read, t.decodeState, func(chunk []stateRecord) error {
 		if load.states >= manyStates && !t.large {

@@ -72,6 +72,13 @@ func (t *tenure) load(ctx context.Context) error {
 	return t.loadJobs(ctx, append(t.known(), unreadable...), asked)
 }
 
+// read reads the shard's partition of a topic from an offset to its end, and returns where to
+// continue. The feeder will use the same connections.
+func (t *tenure) read(ctx context.Context, name string, from int64, isolation kafka.Isolation, each func(*kgo.Record) error) (int64, error) {
+	next, err := kafka.ReadWith(ctx, t.cl, t.o.Kafka.Log, name, map[int32]int64{t.shard: from}, isolation, each)
+	return next[t.shard], err
+}
+
 // offBeat adds half a second to a lead of whole seconds. Otherwise runs would be staged and
 // claimed at the very instants at which others start and need Kafka and the processors.
 func offBeat(lead time.Duration) time.Duration {
@@ -91,7 +98,7 @@ func (t *tenure) ends(ctx context.Context) (ends shard.Offsets, err error) {
 		t.o.Names.Jobs(): &ends.Jobs, t.o.Names.Commands(): &ends.Commands, t.o.Names.Events(): &ends.Events,
 	} {
 		asking.Go(func() {
-			all, failed := kafka.Ends(ctx, t.plain, name)
+			all, failed := kafka.Ends(ctx, t.plain, name, t.shard)
 			end, ok := all[t.shard]
 			mu.Lock()
 			defer mu.Unlock()
@@ -159,9 +166,9 @@ func (t *tenure) replay(ctx context.Context) error {
 	}
 	read := func(ctx context.Context, each func(*kgo.Record) error) error {
 		if max(stable, t.ended.Events) <= t.written.Replay {
-			return nil // a read would open new connections
+			return nil
 		}
-		_, err := kafka.ReadFrom(ctx, t.o.Kafka, t.o.Names.Events(), map[int32]int64{t.shard: t.written.Replay}, kafka.ReadResolved, each)
+		_, err := t.read(ctx, t.o.Names.Events(), t.written.Replay, kafka.ReadResolved, each)
 		return err
 	}
 	decode := func(r *kgo.Record, into *replayed) {
@@ -208,7 +215,7 @@ func (t *tenure) loadCommands(ctx context.Context) (asked []shard.Input, err err
 	if *next >= t.ended.Commands {
 		return nil, nil
 	}
-	_, err = kafka.ReadFrom(ctx, t.o.Kafka, t.o.Names.Commands(), map[int32]int64{t.shard: *next}, kafka.ReadCommitted, func(r *kgo.Record) error {
+	_, err = t.read(ctx, t.o.Names.Commands(), *next, kafka.ReadCommitted, func(r *kgo.Record) error {
 		if len(asked) < maxEarly {
 			asked, *next = append(asked, t.commandInput(r)), r.Offset+1
 		}
@@ -241,9 +248,9 @@ func (t *tenure) decodeJob(r *kgo.Record, d *definition) {
 // loadJobs passes every definition to the core, and then the requests in asked. An earlier
 // owner has handled the definitions before the saved offset.
 func (t *tenure) loadJobs(ctx context.Context, inputs, asked []shard.Input) error {
-	var next map[int32]int64
+	var next int64
 	read := func(ctx context.Context, each func(*kgo.Record) error) (err error) {
-		next, err = kafka.ReadFrom(ctx, t.o.Kafka, t.o.Names.Jobs(), map[int32]int64{t.shard: kafka.FromStart}, kafka.ReadCommitted, each)
+		next, err = t.read(ctx, t.o.Names.Jobs(), kafka.FromStart, kafka.ReadCommitted, each)
 		return err
 	}
 	err := decodeAhead(ctx, read, t.decodeJob, func(chunk []definition) error {
@@ -260,7 +267,7 @@ func (t *tenure) loadJobs(ctx context.Context, inputs, asked []shard.Input) erro
 	if err != nil {
 		return err
 	}
-	t.intake.Read.Jobs = max(t.intake.Read.Jobs, next[t.shard])
+	t.intake.Read.Jobs = max(t.intake.Read.Jobs, next)
 	inputs = append(inputs, shard.JobsLoaded{})
 	for _, r := range t.unhandled {
 		inputs = t.appendEvent(inputs, r)
