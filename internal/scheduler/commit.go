@@ -6,22 +6,15 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/run"
 	"github.com/belfry-cron/belfry/internal/shard"
 	"github.com/belfry-cron/belfry/internal/topic"
 )
 
-// lastWait limits the last transaction when the shard moves to another
-// scheduler or this one stops.
-const lastWait = 3 * time.Second
-
 // commit writes the effects in one transaction, with the positions up to which
 // the topics were read. Without effects, it only renews the lease when that is
 // due.
-func (t *tenure) commit(ctx context.Context, effects shard.Effects) error {
+func (t *tenure) commit(ctx context.Context, x *transaction, effects shard.Effects) error {
 	record, news := t.record()
 	if !news && !t.intake.Commits(&effects, t.clock()) {
 		t.tell(effects)
@@ -30,12 +23,11 @@ func (t *tenure) commit(ctx context.Context, effects shard.Effects) error {
 	if !news && !t.intake.Positions(&effects) {
 		record = nil
 	}
-	records, err := t.records(&effects, record)
-	if err != nil {
+	if err := t.encode(x, &effects, record); err != nil {
 		return err
 	}
 	began := time.Now()
-	if err := t.transact(ctx, records); err != nil {
+	if err := t.transact(ctx, x); err != nil {
 		return err
 	}
 	t.intake.Committed()
@@ -44,67 +36,30 @@ func (t *tenure) commit(ctx context.Context, effects shard.Effects) error {
 	}
 	t.metrics.committed.SetToCurrentTime()
 	t.metrics.transactions.Observe(time.Since(began).Seconds())
-	t.metrics.transactionRecords.Observe(float64(len(records)))
+	t.metrics.transactionRecords.Observe(float64(len(x.records)))
 	t.tell(effects)
 	return nil
 }
 
-// transact commits the records in one transaction. After an error, only the log
-// shows whether they were committed, and the client must not be used again.
-func (t *tenure) transact(ctx context.Context, records []*kgo.Record) error {
-	ctx, cancel := kafka.Outlast(ctx, lastWait)
-	defer cancel()
-	t.intake.Begin(t.clock())
-	t.facts.committing.Note(time.Now())
-	defer t.facts.committing.Clear()
-	if err := t.cl.BeginTransaction(); err != nil {
-		return fmt.Errorf("beginning a transaction: %w", err)
-	}
-	// If this client was fenced while producing, ending the transaction can
-	// succeed without committing anything. So check the result of every record.
-	if err := t.produce(ctx, records); err != nil {
-		return fmt.Errorf("producing in a transaction: %w", err)
-	}
-	if err := t.cl.EndTransaction(ctx, kgo.TryCommit); err != nil {
-		return fmt.Errorf("ending a transaction: %w", err)
-	}
-	return nil
-}
-
-// produce writes the records. Its error names a record that Kafka will never take.
-func (t *tenure) produce(ctx context.Context, records []*kgo.Record) error {
-	r, err := kafka.ProduceInTurns(ctx, t.cl, records)
-	if class := kafka.Classify(err); class == kafka.ClassTooLarge || class == kafka.ClassAuthorization {
-		return &refusedError{r, err}
-	}
-	return err
-}
-
-// records encodes the effects, and the shard's record if it is not nil. It
+// encode fills x with the effects, and with the shard's record if it is not nil. It
 // marks runs that cannot be enqueued as refused. The core learns of these after
 // the commit.
-func (t *tenure) records(effects *shard.Effects, record *topic.ShardRecord) ([]*kgo.Record, error) {
-	all := make([]*kgo.Record, 0, effects.Records()+1)
+func (t *tenure) encode(x *transaction, effects *shard.Effects, record *topic.ShardRecord) error {
+	x.reset(effects.Records() + 1)
+	t.encodeRuns(x, effects.Enqueue)
 	var failed error
 	add := func(name string, p int32, job, key string, value []byte, err error) {
 		if err != nil && failed == nil {
 			failed = fmt.Errorf("encoding a record of %s: %w", name, err)
 		}
-		all = append(all, aboutJob(job, &kgo.Record{Topic: name, Partition: p, Key: []byte(key), Value: value}))
+		x.add(name, p, job, key, value)
 	}
 	names := t.o.Names
-	for i := range effects.Enqueue {
-		q := &effects.Enqueue[i]
-		enqueued, refused := t.enqueueRecord(q)
-		if refused != "" {
-			q.Refused = refused
-			continue
-		}
-		all = append(all, enqueued)
-	}
-	for _, ev := range effects.Events {
-		value, err := topic.EncodeEvent(ev)
-		add(names.Events(), t.shard, ev.Job, ev.Job, value, err)
+	events, state := names.Events(), names.State()
+	for i := range effects.Events {
+		ev := &effects.Events[i]
+		text, err := topic.AppendEvent(x.text, *ev)
+		add(events, t.shard, ev.Job, ev.Job, x.keep(text), err)
 	}
 	for _, c := range effects.Control {
 		value, err := topic.EncodeControl(c)
@@ -132,16 +87,46 @@ func (t *tenure) records(effects *shard.Effects, record *topic.ShardRecord) ([]*
 	}
 	for _, st := range effects.States {
 		value, err := topic.EncodeState(st)
-		add(names.State(), t.shard, st.Job, st.Job, value, err)
+		add(state, t.shard, st.Job, st.Job, value, err)
 	}
 	for _, job := range effects.Forget {
-		add(names.State(), t.shard, job, job, nil, nil)
+		add(state, t.shard, job, job, nil, nil)
 	}
 	if record != nil {
 		value, err := topic.EncodeShard(*record)
-		add(names.State(), t.shard, "", topic.ShardKey, value, err)
+		add(state, t.shard, "", topic.ShardKey, value, err)
 	}
-	return all, failed
+	return failed
+}
+
+// encodeRuns adds the records that put runs on their queues. It notes in each other run why
+// that is impossible.
+func (t *tenure) encodeRuns(x *transaction, runs []shard.Enqueue) {
+	var name string
+	var partitions int32
+	for i := range runs {
+		q := &runs[i]
+		if i == 0 || q.Queue != runs[i-1].Queue || q.Run.Cluster != runs[i-1].Run.Cluster {
+			if name = t.o.Names.Runs(q.Run.Cluster); q.Queue == run.QueueRetries {
+				name = t.o.Names.Retries(q.Run.Cluster)
+			}
+			partitions = t.queues.partitions(name, q.Run.Cluster)
+		}
+		if partitions == 0 {
+			q.Refused = run.ReasonNoQueue
+			continue
+		}
+		text, err := topic.AppendRun(x.text, q.Run)
+		if err != nil || len(text)-len(x.text) > topic.MaxRecord {
+			q.Refused = run.ReasonOversized
+			continue
+		}
+		p := q.Partition
+		if p == shard.AnyPartition || p >= partitions {
+			p = topic.Partition(string(q.Run.ID), partitions)
+		}
+		x.add(name, p, q.Run.Job, string(q.Run.ID), x.keep(text))
+	}
 }
 
 // record returns the current record of the shard. news is true if it lists
@@ -161,28 +146,6 @@ func (t *tenure) record() (record *topic.ShardRecord, news bool) {
 	return record, more != t.written.AsideMore || !slices.Equal(record.Aside, t.written.Aside)
 }
 
-// enqueueRecord returns the record that puts a run on its queue, or the reason
-// why that is impossible.
-func (t *tenure) enqueueRecord(q *shard.Enqueue) (*kgo.Record, string) {
-	name := t.o.Names.Runs(q.Run.Cluster)
-	if q.Queue == run.QueueRetries {
-		name = t.o.Names.Retries(q.Run.Cluster)
-	}
-	n := t.queues.partitions(name, q.Run.Cluster)
-	if n == 0 {
-		return nil, run.ReasonNoQueue
-	}
-	value, err := topic.EncodeRun(q.Run)
-	if err != nil || len(value) > topic.MaxRecord {
-		return nil, run.ReasonOversized
-	}
-	p := q.Partition
-	if p == shard.AnyPartition || p >= n {
-		p = topic.Partition(string(q.Run.ID), n)
-	}
-	return aboutJob(q.Run.Job, &kgo.Record{Topic: name, Partition: p, Key: []byte(q.Run.ID), Value: value}), ""
-}
-
 // deadPlace returns the topic, partition and key for a dead letter. It uses the
 // topic of the cluster, or the common one if that does not exist or may not be
 // written.
@@ -199,7 +162,8 @@ func (t *tenure) deadPlace(d shard.Dead) (name string, p int32, key string) {
 // tell counts and logs the committed effects.
 func (t *tenure) tell(effects shard.Effects) {
 	now := time.Now()
-	for _, q := range effects.Enqueue {
+	for i := range effects.Enqueue {
+		q := &effects.Enqueue[i]
 		t.metrics.enqueued.WithLabelValues(t.metrics.clusters.label(q.Run.Cluster), q.Run.Trigger.Label()).Inc()
 		if q.Run.Trigger == run.TriggerSchedule && q.Run.Attempt == 1 {
 			t.metrics.staged.Observe(q.Run.NotBefore.Sub(now).Seconds())
@@ -218,13 +182,14 @@ func (t *tenure) tell(effects shard.Effects) {
 	for _, ev := range effects.Succeeded {
 		t.metrics.ended.WithLabelValues(t.metrics.clusters.label(ev.Cluster), string(run.StateSucceeded)).Inc()
 	}
-	for _, ev := range effects.Events {
+	for i := range effects.Events {
+		ev := &effects.Events[i]
 		if ev.Type == run.EventDeferred && run.HeldBack(ev.Reason) {
 			t.queues.ensure(t.o.Names.Runs(ev.Cluster), ev.Cluster)
 		}
 		t.count(ev)
 		if t.o.OnEvent != nil {
-			t.o.OnEvent(ev)
+			t.o.OnEvent(*ev)
 		}
 	}
 }
@@ -240,7 +205,7 @@ func deadWhat(l run.DeadLetter) string {
 	return "job " + string(l.Key)
 }
 
-func (t *tenure) count(ev run.Event) {
+func (t *tenure) count(ev *run.Event) {
 	switch ev.Type {
 	case run.EventSkipped:
 		t.metrics.skipped.WithLabelValues(run.ReasonLabel(ev.Reason)).Add(float64(max(ev.Count, 1)))
@@ -256,7 +221,7 @@ func (t *tenure) count(ev run.Event) {
 	case run.EventRecalling:
 		t.metrics.recalls.Inc()
 	case run.EventLate:
-		t.metrics.countLate(&ev)
+		t.metrics.countLate(ev)
 	case run.EventEnqueued, run.EventDeferred, run.EventWithdrawn, run.EventDiscarded, run.EventBackfill, run.EventClaimed, run.EventStarting,
 		run.EventFinished, run.EventReturned, run.EventDropped:
 	}

@@ -82,21 +82,22 @@ func (t *tenure) convert(fetches kgo.Fetches) (b, asked batch) {
 	if b.err != nil {
 		return b, asked
 	}
+	jobs, commands, events := t.o.Names.Jobs(), t.o.Names.Commands(), t.o.Names.Events()
 	fetches.EachRecord(func(r *kgo.Record) {
 		next := r.Offset + 1
 		control := r.Attrs.IsControl()
 		switch r.Topic {
-		case t.o.Names.Jobs():
+		case jobs:
 			b.read.Jobs = next
 			if !control {
 				b.inputs = append(b.inputs, t.jobInput(r, new(topic.Job)))
 			}
-		case t.o.Names.Commands():
+		case commands:
 			asked.read.Commands = next
 			if !control {
 				asked.inputs = append(asked.inputs, t.commandInput(r))
 			}
-		case t.o.Names.Events():
+		case events:
 			b.read.Events = next
 			if !control && r.ProducerID != t.producer { // otherwise a shard wrote it
 				b.inputs = t.appendEvent(b.inputs, r)

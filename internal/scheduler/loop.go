@@ -178,13 +178,14 @@ func (t *tenure) steps(ctx context.Context) error {
 // step decides and commits. It repeats this if a transaction has no room for
 // all decisions.
 func (t *tenure) step(ctx context.Context, inputs []shard.Input) error {
+	var x transaction
 	for {
 		now, err := t.wall(ctx)
 		if err != nil {
 			return err
 		}
 		effects := t.core.Step(inputs, now)
-		if err := t.commit(ctx, effects); err != nil {
+		if err := t.commit(ctx, &x, effects); err != nil {
 			return err
 		}
 		t.showGauges()
@@ -193,6 +194,7 @@ func (t *tenure) step(ctx context.Context, inputs []shard.Input) error {
 		if len(inputs) == 0 && (!ok || wake.After(now) || effects.Empty()) {
 			return nil
 		}
+		t.core.Recycle(effects)
 	}
 }
 
@@ -229,8 +231,8 @@ func (t *tenure) gather(ctx context.Context, batches <-chan batch) ([]shard.Inpu
 // refusals returns an input for each run that could not be enqueued.
 func (t *tenure) refusals(effects shard.Effects) []shard.Input {
 	var inputs []shard.Input
-	for _, q := range effects.Enqueue {
-		if q.Refused != "" {
+	for i := range effects.Enqueue {
+		if q := &effects.Enqueue[i]; q.Refused != "" {
 			inputs = append(inputs, shard.Refused{Run: q.Run, Reason: q.Refused})
 		}
 	}

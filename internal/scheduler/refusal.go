@@ -1,7 +1,6 @@
 package scheduler
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -32,6 +31,7 @@ const (
 // topic. Repeating the decision would fail again.
 type refusedError struct {
 	record *kgo.Record
+	job    string // to which the record belongs, or ""
 	err    error
 }
 
@@ -89,7 +89,7 @@ func (l *loop) learn(err error, jobs int64) bool {
 	}
 	switch kafka.Classify(refused.err) {
 	case kafka.ClassTooLarge:
-		job := jobOf(refused.record)
+		job := refused.job
 		if job == "" {
 			return false
 		}
@@ -189,21 +189,3 @@ func (l *loop) reopened(now time.Time) []shard.Input {
 	}
 	return inputs
 }
-
-// aboutJob stores in a record to which job it belongs.
-func aboutJob(job string, r *kgo.Record) *kgo.Record {
-	r.Context = context.WithValue(context.Background(), jobKey{}, job)
-	return r
-}
-
-// jobOf returns the job to which a record belongs, or "". The record's context
-// contains it, because the keys of runs do not.
-func jobOf(r *kgo.Record) string {
-	if job, ok := r.Context.Value(jobKey{}).(string); ok {
-		return job
-	}
-	return ""
-}
-
-// jobKey is the key for the job in a record's context.
-type jobKey struct{}

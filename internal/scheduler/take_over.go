@@ -122,12 +122,12 @@ func (t *tenure) shorten(ctx context.Context, ends shard.Offsets) error {
 	w.Jobs, w.Commands = min(w.Jobs, ends.Jobs), min(w.Commands, ends.Commands)
 	w.Events, w.Replay = min(w.Events, ends.Events), min(w.Replay, ends.Events)
 	w.Shard, w.Owner, w.Incarnation, w.At = t.shard, t.o.Name, t.incarnation, time.Now().UTC()
-	records, err := t.records(&shard.Effects{States: slices.Collect(maps.Values(t.cut))}, w)
-	if err != nil {
+	var x transaction
+	if err := t.encode(&x, &shard.Effects{States: slices.Collect(maps.Values(t.cut))}, w); err != nil {
 		return err
 	}
 	t.cut = nil
-	return t.transact(ctx, records)
+	return t.transact(ctx, &x)
 }
 
 // barrier commits a record after everything that the last owner committed. The
@@ -140,9 +140,9 @@ func (t *tenure) barrier(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return t.transact(ctx, []*kgo.Record{{
-		Topic: t.o.Names.State(), Partition: t.shard, Key: []byte(topic.BarrierKey), Value: value,
-	}})
+	var x transaction
+	x.add(t.o.Names.State(), t.shard, "", topic.BarrierKey, value)
+	return t.transact(ctx, &x)
 }
 
 // forget skips all existing commands and events. The shard's record is lost, so
