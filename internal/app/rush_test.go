@@ -23,3 +23,23 @@ func TestARushLastsAsLongAsLateCommandsStart(t *testing.T) {
 		require.False(t, r.goesOn())
 	})
 }
+
+func TestTheHistoryGivesWayButNotForEver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var r rush
+		waits := func() time.Duration {
+			began := time.Now()
+			r.giveWay()
+			return time.Since(began)
+		}
+		require.Zero(t, waits())
+		r.last.Store(new(time.Now()))
+		require.Equal(t, rushGap, waits())
+		r.last.Store(new(time.Now().Add(time.Hour))) // a rush without end
+		require.Equal(t, mostWay, waits())
+		<-time.After(ownTurn)
+		require.Zero(t, waits())
+		<-time.After(time.Millisecond)
+		require.Equal(t, mostWay, waits())
+	})
+}

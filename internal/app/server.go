@@ -126,13 +126,13 @@ func (n *opened) startServer(ctx context.Context, o serving) (string, error) {
 		return "", fmt.Errorf("making the data folder: %w", err)
 	}
 	db, err := history.Open(ctx, history.Options{
-		Path: filepath.Join(o.data, "history.db"), Names: n.Names, Shards: n.topics.Shards, Log: n.Log,
+		Path: filepath.Join(o.data, "history.db"), Names: n.Names, Shards: n.topics.Shards, Log: n.Log, GiveWay: n.rush.giveWay,
 	})
 	if err != nil {
 		return "", err
 	}
 	n.stack.push("history", func(context.Context) error { return db.Close() })
-	follower := tail.New(tail.Options{Kafka: n.Kafka, Names: n.Names, History: db, Log: n.Log, Busy: n.rush.goesOn})
+	follower := tail.New(tail.Options{Kafka: n.Kafka, Names: n.Names, History: db, Log: n.Log})
 	n.roles.start(ctx, "history", follower.Run)
 	health.observe(func(now time.Time) []ready.Reason {
 		p := follower.Progress()

@@ -29,10 +29,6 @@ const (
 	// mostRest the longest rest.
 	restShare = 4
 	mostRest  = 250 * time.Millisecond
-	// mostYield is how long the tail waits beyond that while the host is busy, and yieldPoll how often
-	// it asks.
-	mostYield = time.Second
-	yieldPoll = 10 * time.Millisecond
 
 	fetchBytes     = 4 << 20 // per response; each broker has one on its way
 	partitionBytes = 1 << 20 // per partition in a response
@@ -44,8 +40,6 @@ type Options struct {
 	Names   topic.Names
 	History *history.DB
 	Log     *slog.Logger // may be nil
-	// Busy, if set, reports whether commands wait for the processors of this host.
-	Busy func() bool
 }
 
 // Tail reads all topics into the history and informs listeners.
@@ -189,24 +183,13 @@ func (t *Tail) rested(records int, began, ended time.Time) time.Time {
 	return ended.Add(min(restShare*ended.Sub(began), mostRest))
 }
 
-// restLeft returns how long to rest before asking again.
-func (t *Tail) restLeft(rested time.Time) time.Duration {
-	left := time.Until(rested)
-	if left <= 0 && left > -mostYield && t.o.Busy != nil && t.o.Busy() {
-		return yieldPoll
-	}
-	return left
-}
-
 // gather returns the records that come until the tail has rested, and then waits at
 // most wait for the first one. While somebody follows output, it looks for output
 // during the rest too.
 func (t *Tail) gather(ctx context.Context, cl *kgo.Client, wait time.Duration, rested time.Time) ([]history.Record, error) {
 	if !t.followed() {
-		for t.restLeft(rested) > 0 {
-			if err := pause(ctx, t.restLeft(rested)); err != nil {
-				return nil, err
-			}
+		if err := pause(ctx, time.Until(rested)); err != nil {
+			return nil, err
 		}
 	}
 	var records []history.Record
@@ -217,7 +200,7 @@ func (t *Tail) gather(ctx context.Context, cl *kgo.Client, wait time.Duration, r
 		}
 		t.hear(fresh)
 		records = append(records, fresh...)
-		if wait = t.restLeft(rested); wait <= 0 || len(records) >= batchRecords {
+		if wait = time.Until(rested); wait <= 0 || len(records) >= batchRecords {
 			return records, nil
 		}
 	}
