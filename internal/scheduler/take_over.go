@@ -52,7 +52,7 @@ func (t *tenure) load(ctx context.Context) error {
 		return err
 	}
 	t.ended, t.cut = ends, map[string]shard.JobState{}
-	t.core = shard.New(shard.Config{Shard: t.shard, By: t.o.Name, Lead: offBeat(t.o.Lead)}, nil)
+	t.core = shard.New(shard.Config{Shard: t.shard, By: t.o.Name, Lead: offBeat(t.o.Lead), Stride: shard.StrideFor(t.o.Lead)}, nil)
 	unreadable, err := t.loadStates(ctx)
 	if err != nil {
 		return err

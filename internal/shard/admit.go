@@ -172,10 +172,6 @@ func (j *shardJob) passesOver(a *Active, now time.Time) bool {
 	return false
 }
 
-// leadForRounding is the lead from which all runs of one second are staged together, whatever
-// their jitter: one transaction instead of four.
-const leadForRounding = 10 * time.Second
-
 // stageAt returns the time at which stage decides about a, which is on no
 // queue.
 func (s *Shard) stageAt(j *shardJob, a *Active) time.Time {
@@ -188,10 +184,8 @@ func (s *Shard) stageAt(j *shardJob, a *Active) time.Time {
 		return a.NotBefore.Add(longestWait)
 	case j.yields(a):
 		return a.NotBefore
-	case s.cfg.Lead >= leadForRounding:
-		return a.NotBefore.Truncate(time.Second).Add(-s.cfg.Lead)
 	}
-	return a.NotBefore.Add(-s.cfg.Lead)
+	return s.cfg.stageFor(a.NotBefore)
 }
 
 // pauses reports whether a must not start because its job is paused. A pause

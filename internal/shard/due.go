@@ -43,7 +43,7 @@ func (s *Shard) decidable(j *shardJob, due time.Time) time.Time {
 	if j.deferred(due) {
 		return due
 	}
-	return due.Add(-s.cfg.Lead)
+	return s.cfg.stageFor(due)
 }
 
 // arm sets the time at which the shard looks at j again. That is when it must
@@ -87,19 +87,25 @@ func (s *Shard) arm(j *shardJob) {
 	s.wakes.set(j, wake)
 }
 
-// advance decides everything about j that is due at now.
-func (s *Shard) advance(j *shardJob, now time.Time) {
+// advance decides everything about j that is due at now. It stops and returns true before it would
+// stage the runs of a second stride, because other jobs may have earlier runs. Workers claim in
+// the order of the queue, and after an outage a late run must not stand behind a lead of others.
+func (s *Shard) advance(j *shardJob, now time.Time) (yields bool) {
 	s.stageWaiting(j, now)
 	s.noteLate(j, now)
 	if j.def == nil {
-		return
+		return false
 	}
 	if s.decideMissed(j, now, now) {
-		return // a Step cannot look at all missed due times
+		return false // a Step cannot look at all missed due times
 	}
+	turn := j.wake.time()
 	for range maxBurst {
 		due, ok := j.next()
 		if !ok || s.decidable(j, due).After(now) {
+			break
+		}
+		if yields = due.After(now) && s.decidable(j, due).After(turn); yields {
 			break
 		}
 		j.st.Through = due
@@ -107,6 +113,7 @@ func (s *Shard) advance(j *shardJob, now time.Time) {
 	}
 	s.advanceBackfills(j, now)
 	s.tellTimed(j, now)
+	return yields
 }
 
 // decide decides a due time: it enqueues, defers or skips the run.

@@ -92,7 +92,8 @@ func newWorld(t *rapid.T) *world {
 		env: map[run.ID]string{}, told: map[string]bool{}, lives: map[string]int64{"w1": 1, "w2": 1}, gone: map[string]bool{},
 		recalled: map[run.ID]int64{}, cancels: map[run.ID]int64{},
 	}
-	w.ledger = newAuditor(t, w.cfg.Lead)
+	w.cfg.Stride = shard.StrideFor(w.cfg.Lead)
+	w.ledger = newAuditor(t, w.cfg.Lead+w.cfg.Stride)
 	for _, name := range jobNames() {
 		w.overlap[name] = rapid.SampledFrom([]job.Overlap{
 			job.OverlapAllow, job.OverlapSkip, job.OverlapQueue, job.OverlapReplace,

@@ -28,7 +28,7 @@ import (
 // was set, or nobody deciding). A scheduled run is named job@due, one that
 // somebody asked for job!request, one of a backfill job~due.
 //
-//	shard [lead=5s]                      a new shard, nothing known
+//	shard [lead=5s] [stride=0s]          a new shard, nothing known
 //	job NAME [field=value …]             a definition; its schedule is the input;
 //	                                     only=, except=NAME:DAYS and
 //	                                     blackout=NAME:WEEKLY, blanks as _;
@@ -115,6 +115,7 @@ func newPlayer(t *testing.T, d *datadriven.TestData) *player {
 	if d.HasArg("lead") {
 		p.cfg.Lead = duration(t, p.arg("lead", ""))
 	}
+	p.cfg.Stride = duration(t, p.arg("stride", "0s"))
 	p.core = shard.New(p.cfg, nil)
 	p.core.Step([]shard.Input{shard.JobsLoaded{}}, p.now)
 	return p

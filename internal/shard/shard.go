@@ -18,7 +18,19 @@ type Config struct {
 	By    string
 	// Lead is how long before their due time runs are staged, at most MaxLead.
 	Lead time.Duration
+	// Stride divides time into spans whose runs are staged together, a lead before the span
+	// begins. With zero, each run is staged for itself. See StrideFor.
+	Stride time.Duration
 }
+
+// StrideFor returns the stride that suits a lead: 5 s for 35 s, none below 7 s. A transaction costs
+// Kafka about the same whatever its size, so one for five seconds takes a fifth of the work.
+func StrideFor(lead time.Duration) time.Duration {
+	return min(lead/7, MaxLead+time.Second-lead).Truncate(time.Second)
+}
+
+// stageFor returns when runs are staged that start at t.
+func (c Config) stageFor(t time.Time) time.Time { return t.Truncate(c.Stride).Add(-c.Lead) }
 
 // MaxLead is the longest lead. If a run was staged more than a minute ago,
 // workers ask the shard about it before they start it. With this limit, runs

@@ -162,7 +162,7 @@ func (t *tenure) load(recs []record, _ int64) {
 		all = append(all, t.w.mutant.state(st, t.s.wall()))
 	}
 	slices.SortFunc(all, func(a, b shard.JobState) int { return strings.Compare(a.Job, b.Job) })
-	t.core = shard.New(shard.Config{Shard: t.shard, By: t.s.name, Lead: t.w.cfg.Lead}, all)
+	t.core = shard.New(shard.Config{Shard: t.shard, By: t.s.name, Lead: t.w.cfg.Lead, Stride: shard.StrideFor(t.w.cfg.Lead)}, all)
 	t.replayed = t.written.read.Jobs
 	t.intake.Resume(t.written.read)
 	t.replay()

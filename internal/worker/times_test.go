@@ -42,7 +42,7 @@ func TestOrderOfTimes(t *testing.T) {
 		{"runs are given back before any is killed", claim.OutOfTouch, claim.LostContact},
 		{"a claim that takes its time is not stuck", claim.InTouch, claim.ClaimStuck},
 		{"a shard has time to answer", 5 * time.Second, claim.ConfirmWait},
-		{"what is staged ahead and claimed late is not old when its time comes", shard.MaxLead + 2*claim.ClaimStuck, claim.ConfirmAfter},
+		{"what is staged ahead and claimed late is not old when its time comes", shard.MaxLead + shard.StrideFor(shard.MaxLead) + 2*claim.ClaimStuck, claim.ConfirmAfter},
 		{"the lead covers a failover of Kafka with ZooKeeper, 18 s and an election", 18*time.Second + 5*time.Second, scheduler.DefaultLead},
 		{"the lead covers a coordinator's wait for a frozen broker, and a claim after it", 30*time.Second + 3*time.Second, scheduler.DefaultLead},
 		{"a run is not old while its worker may still be silent", counted(member.WorkerGone), claim.ConfirmAfter},

@@ -42,7 +42,7 @@ func cold(ctx context.Context, o options) error {
 	defer s.close()
 	h := newHanding()
 	ctx, stop := context.WithCancel(ctx)
-	ended := h.members(ctx, stop, s)
+	ended := h.members(ctx, stop, s, o.lead)
 	err = h.cold(ctx, s, o)
 	stop()
 	for range cap(ended) {

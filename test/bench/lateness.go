@@ -52,7 +52,7 @@ func handed(ctx context.Context, o options) error {
 	defer s.close()
 	h := newHanding()
 	ctx, stop := context.WithCancel(ctx)
-	ended := h.members(ctx, stop, s)
+	ended := h.members(ctx, stop, s, lead)
 	err = h.rounds(ctx, s, o.rounds)
 	stop()
 	for range cap(ended) {
@@ -85,7 +85,7 @@ func newHanding() *handing {
 // members starts two schedulers and two workers and returns their results. It
 // calls stop as soon as one of them ends, because the measurement needs them
 // all.
-func (h *handing) members(ctx context.Context, stop func(), s *site) <-chan error {
+func (h *handing) members(ctx context.Context, stop func(), s *site, lead time.Duration) <-chan error {
 	ended := make(chan error, 4)
 	end := func(err error) {
 		stop()

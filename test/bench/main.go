@@ -17,12 +17,14 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/keeper"
+	"github.com/belfry-cron/belfry/internal/scheduler"
 	kafkatest "github.com/belfry-cron/belfry/test/kafka"
 )
 
 type options struct {
 	jobs, fires, burst, runs, rounds, shard int
 	short, keeper                           bool
+	lead                                    time.Duration
 	profile                                 string
 	kafka                                   *cluster
 }
@@ -92,6 +94,7 @@ func main() {
 	flag.IntVar(&o.rounds, "rounds", 2, "rounds of what is compared side by side")
 	flag.IntVar(&o.shard, "shard", 125_000, "jobs of the shard that is taken over")
 	flag.BoolVar(&o.keeper, "keeper", true, "the worker of runs and runs-shared has a keeper, like a real one")
+	flag.DurationVar(&o.lead, "lead", scheduler.DefaultLead, "the lead of the schedulers in cold")
 	short := flag.Bool("short", false, "a tenth of all sizes, a third of all times, one round: to see that it works")
 	flag.StringVar(&o.kafka.version, "kafka", kafkatest.Latest, "version of the Kafka that is started")
 	flag.StringVar(&o.profile, "cpuprofile", "", "file for a profile of this process")
