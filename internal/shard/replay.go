@@ -7,9 +7,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/run"
 )
 
-// maxStride is the maximum difference between the numbers of two consecutive
+// maxStepGap is the maximum difference between the numbers of two consecutive
 // decisions with events. Steps without events come between them.
-const maxStride = 1 << 40
+const maxStepGap = 1 << 40
 
 // Replay handles the next event of the log during a take-over, from ReplayFrom
 // on. The states come before, and the first Step after. The last owner may have
@@ -26,7 +26,7 @@ func (s *Shard) Replay(r run.Logged) {
 	if r.Event.Step == 0 {
 		return // an earlier release, which wrote all changes to the states
 	}
-	if r.Event.Read > r.Offset || r.Event.Step > s.step+maxStride {
+	if r.Event.Read > r.Offset || r.Event.Step > s.step+maxStepGap {
 		return // no owner can have written it
 	}
 	s.step = max(s.step, r.Event.Step)
