@@ -32,6 +32,9 @@ func (s *Shard) Replay(r run.Logged) {
 	s.step = max(s.step, r.Event.Step)
 	s.read = max(s.read, r.Event.Read)
 	s.playReports(r.Event.Read)
+	if r.Event.Type == run.EventLate {
+		s.noteStray(&r.Event)
+	}
 	if j := s.job(r.Event.Job); j != nil && r.Event.Step > j.st.Step {
 		j.st.replay(&r.Event)
 		s.soil(j)

@@ -2,6 +2,7 @@ package shard
 
 import (
 	"cmp"
+	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/job"
@@ -98,13 +99,7 @@ func (s *Shard) stray(ev run.Event, now time.Time) {
 			c.Type, c.Reason = run.ControlCancel, run.ReasonWorkerLost
 		}
 		s.out.Control = append(s.out.Control, c)
-	case run.EventStarting:
-		if len(s.strayStarts) == maxStrayStarts {
-			clear(s.strayStarts)
-		}
-		s.strayStarts[ev.Key()] = true
-		s.tellStray(ev, now)
-	case run.EventFinished:
+	case run.EventStarting, run.EventFinished:
 		s.tellStray(ev, now)
 	case run.EventReturned, run.EventDropped:
 		if s.strayStarts[ev.Key()] {
@@ -117,11 +112,21 @@ func (s *Shard) stray(ev run.Event, now time.Time) {
 
 // tellStray writes a late event about a report that does not count.
 func (s *Shard) tellStray(ev run.Event, now time.Time) {
-	if ev.Type != run.EventStarting {
-		delete(s.strayStarts, ev.Key())
-	}
 	ev.Type, ev.Reason, ev.Unknown = run.EventLate, string(ev.Type)+" by "+ev.By, nil
+	s.noteStray(&ev)
 	s.event(ev, now)
+}
+
+// noteStray updates strayStarts with a late event.
+func (s *Shard) noteStray(late *run.Event) {
+	if !strings.HasPrefix(late.Reason, string(run.EventStarting)) {
+		delete(s.strayStarts, late.Key())
+		return
+	}
+	if len(s.strayStarts) == maxStrayStarts {
+		clear(s.strayStarts)
+	}
+	s.strayStarts[late.Key()] = true
 }
 
 // answerClaim repeats a recall for the worker that claimed the run, because the

@@ -63,7 +63,7 @@ type Shard struct {
 	// the incarnation that holds it, by the clock of the sender.
 	heard map[run.Key]time.Time
 	// strayStarts contains the starts that were announced too late to count, until
-	// the member reports again.
+	// the member reports again. A new owner learns of those that it replays.
 	strayStarts map[run.Key]bool
 	// busy contains the jobs with unfinished runs, by name. Each has the number
 	// of its runs that are included in unfinished.
