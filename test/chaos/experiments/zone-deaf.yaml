@@ -2,7 +2,8 @@ title: A zone sends and hears nothing
 description: >-
   Packets from a zone arrive and those to it are lost: its scheduler and its worker
   write heartbeats that nobody acknowledges. They must take themselves for cut off, and no
-  command may be in two places.
+  command may be in two places. The last starts that the worker announces arrive, and it never
+  learns of that. Nobody can tell them from commands that run, so they wait until it is gone (30 s).
 
 steady-state-hypothesis:
   title: Nobody feels anything
@@ -38,8 +39,8 @@ method:
     provider: {type: process, path: test/chaos/do, arguments: deafen zone-1}
     pauses: {after: 28}
   - type: probe
-    name: the latest run starts within 15 s of its time
-    tolerance: {type: range, target: stdout, range: [0, 15]}
+    name: the latest run starts within 35 s of its time
+    tolerance: {type: range, target: stdout, range: [0, 35]}
     provider: {type: process, path: test/chaos/do, arguments: lateness}
   - type: action
     name: the others go on
