@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -110,9 +111,10 @@ func TestKill9(t *testing.T) {
 	acked := map[int]bool{}
 	next, repaired := 0, 0
 	for round := range rounds {
-		ended, stop := make(chan int), make(chan struct{})
+		ended, stop, busy := make(chan int), make(chan struct{}), make(chan struct{})
 		ctx := limited(t)
-		go func(from int) { ended <- commitUntil(ctx, stop, o, from, acked) }(next)
+		go func(from int) { ended <- commitUntil(ctx, stop, busy, o, from, acked) }(next)
+		<-busy // on a slow machine, the login alone takes longer than the wait below
 		<-time.After(100*time.Millisecond + rand.N(200*time.Millisecond))
 		c.kill9(t)
 		c = spawn(t, dir, listen)
@@ -156,8 +158,10 @@ func setUp(t *testing.T, o kafka.Options) {
 
 // commitUntil commits transactions with numbers from next on, until one fails
 // or stop is closed. It returns the next number. The outcome of the failed
-// transaction is unknown.
-func commitUntil(ctx context.Context, stop <-chan struct{}, o kafka.Options, next int, acked map[int]bool) int {
+// transaction is unknown. It closes busy after two commits, or when it returns.
+func commitUntil(ctx context.Context, stop <-chan struct{}, busy chan<- struct{}, o kafka.Options, next int, acked map[int]bool) int {
+	first, tell := next, sync.OnceFunc(func() { close(busy) })
+	defer tell()
 	cl, err := o.Transactional("shard")
 	if err != nil {
 		return next
@@ -174,6 +178,9 @@ func commitUntil(ctx context.Context, stop <-chan struct{}, o kafka.Options, nex
 		next++
 		if err != nil {
 			return next
+		}
+		if next == first+2 {
+			tell()
 		}
 	}
 }
