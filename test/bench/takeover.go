@@ -13,6 +13,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/member"
 	"github.com/belfry-cron/belfry/internal/run"
+	"github.com/belfry-cron/belfry/internal/shard"
 	"github.com/belfry-cron/belfry/internal/topic"
 	testsite "github.com/belfry-cron/belfry/test/site"
 )
@@ -67,7 +68,9 @@ func takeoversOn(ctx context.Context, o options, c *cluster) error {
 func (p *place) takeovers(ctx context.Context, o options, s *site, w *witness, where string) error {
 	schedulers := map[string]*testsite.Process{}
 	start := func(name string) (err error) {
-		if schedulers[name], err = p.Start(name, "scheduler", "--clusters", "cluster-a", "--quiet"); err != nil {
+		// The longest lead has a stride of a second. With a longer stride, the new owner might have
+		// nothing to commit for a while.
+		if schedulers[name], err = p.Start(name, "scheduler", "--clusters", "cluster-a", "--quiet", "--lead", shard.MaxLead.String()); err != nil {
 			return err
 		}
 		return w.await(ctx, name+" to beat", func() bool { return w.lives(name) })
