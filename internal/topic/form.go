@@ -13,8 +13,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/job"
 )
 
-// form writes or reads a usual record without reflection, in less than half the time that the JSON
-// library takes. A usual record has only the fields that forms.go lists. Its text has them in
+// form writes or reads a usual record without reflection, and so faster than the JSON library
+// (BenchmarkForms). A usual record has only the fields that forms.go lists. Its text has them in
 // that order, without blanks between them.
 //
 // A form decides nothing. It gives up on any other record, and the library takes over. Tests hold
