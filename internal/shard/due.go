@@ -90,7 +90,7 @@ func (s *Shard) arm(j *shardJob) {
 // advance decides everything about j that is due at now. It stops and returns true before it would
 // stage the runs of a second stride, because other jobs may have earlier runs. Workers claim in
 // the order of the queue, and after an outage a late run must not stand behind a lead of others.
-func (s *Shard) advance(j *shardJob, now time.Time) (yields bool) {
+func (s *Shard) advance(j *shardJob, now time.Time) (more bool) {
 	s.stageWaiting(j, now)
 	s.noteLate(j, now)
 	if j.def == nil {
@@ -105,7 +105,7 @@ func (s *Shard) advance(j *shardJob, now time.Time) (yields bool) {
 		if !ok || s.decidable(j, due).After(now) {
 			break
 		}
-		if yields = due.After(now) && s.decidable(j, due).After(turn); yields {
+		if more = due.After(now) && s.decidable(j, due).After(turn); more {
 			break
 		}
 		j.st.Through = due
@@ -113,7 +113,7 @@ func (s *Shard) advance(j *shardJob, now time.Time) (yields bool) {
 	}
 	s.advanceBackfills(j, now)
 	s.tellTimed(j, now)
-	return yields
+	return more
 }
 
 // decide decides a due time: it enqueues, defers or skips the run.

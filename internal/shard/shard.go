@@ -230,10 +230,10 @@ func (s *Shard) decideDue(now time.Time) {
 	for len(s.wakes) > 0 && s.wakes[0].wake.reached(now) && s.out.Records() < maxEffects {
 		j := s.wakes[0]
 		s.open(j)
-		turn, yields := j.wake, s.advance(j, now)
+		turn, more := j.wake, s.advance(j, now)
 		s.touch(j)
 		s.arm(j)
-		if j.wake.reached(now) && (!yields || j.wake <= turn) {
+		if j.wake.reached(now) && (!more || j.wake <= turn) {
 			unfinished = append(unfinished, j)
 			s.wakes.remove(j)
 		}
