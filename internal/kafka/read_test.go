@@ -164,3 +164,18 @@ func TestABrokerThatKnowsNobodyIsNoEmptyTopic(t *testing.T) {
 
 	require.Equal(t, []string{"there"}, readAll(t, o, "t", kafka.ReadCommitted))
 }
+
+func TestEndsAreThoseOfThePartitionsAskedFor(t *testing.T) {
+	c, err := kfake.NewCluster(kfake.NumBrokers(3), kfake.SeedTopics(3, "t"))
+	require.NoError(t, err)
+	t.Cleanup(c.Close)
+	cl := client(t, kafka.Options{Brokers: c.ListenAddrs()})
+	require.NoError(t, cl.ProduceSync(limited(t), record("t", 0, "a"), record("t", 2, "b"), record("t", 2, "c")).FirstErr())
+
+	all, err := kafka.Ends(limited(t), cl, "t")
+	require.NoError(t, err)
+	require.Equal(t, map[int32]int64{0: 1, 1: 0, 2: 2}, all)
+	one, err := kafka.Ends(limited(t), cl, "t", 2)
+	require.NoError(t, err)
+	require.Equal(t, map[int32]int64{2: 2}, one)
+}
