@@ -78,6 +78,7 @@ func probes() map[string]probe {
 	return map[string]probe{
 		"on-time":     {of: func(s *second) float64 { return 100 * float64(s.OnTime) / float64(max(1, s.Due)) }, worst: least},
 		"lateness":    {of: func(s *second) float64 { return s.Worst }, worst: most},
+		"backlog":     {of: func(s *second) float64 { return float64(s.Backlog) }, worst: most},
 		"earliness":   {of: func(s *second) float64 { return s.Early }, worst: most},
 		"servers":     {of: func(s *second) float64 { return float64(s.Servers) }, worst: least},
 		"woken":       {of: func(s *second) float64 { return float64(s.Woken) }, worst: most},

@@ -35,11 +35,15 @@ method:
   - type: action
     name: the worker freezes
     provider: {type: process, path: test/chaos/do, arguments: freeze worker-1}
-    pauses: {after: 20}
+    pauses: {after: 8}
+  - type: action
+    name: the others have taken over
+    provider: {type: process, path: test/chaos/do, arguments: wait}
+    pauses: {after: 12}
   - type: probe
-    name: the latest run starts within 7 s of its time
-    tolerance: {type: range, target: stdout, range: [0, 7]}
-    provider: {type: process, path: test/chaos/do, arguments: lateness}
+    name: no runs wait but the few whose start it had announced
+    tolerance: {type: range, target: stdout, range: [0, 3]}
+    provider: {type: process, path: test/chaos/do, arguments: backlog}
   - type: probe
     name: nobody is woken
     tolerance: {type: range, target: stdout, range: [0, 0]}
