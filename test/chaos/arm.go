@@ -29,9 +29,12 @@ const (
 	// cold Kafka takes seconds for a transaction.
 	warmLimit = 90 * time.Second
 	// warmFor is for how many seconds in a row runs must end in time before an arm begins.
-	warmFor = 5
-	// onTime is how long after its time a run has ended if all is well.
-	onTime = 3 * time.Second
+	warmFor = 3
+	// wellFor is for how many seconds in a row all must be well before an arm ends. mendLimit is how
+	// long after the repair that is waited for.
+	wellFor, mendLimit = 4, time.Minute
+	// onTime is how long after its time a run has ended if all is well. The longest takes 2 s.
+	onTime = 4 * time.Second
 	// settle bounds the wait for the last runs to end.
 	settle = 2 * time.Minute
 	// nice has members and their commands go before the brokers, which have machines
@@ -66,8 +69,11 @@ type arm struct {
 
 	mu      sync.Mutex
 	seconds []second
+	behind  int // how many seconds there were when runs were last seen behind
 	// How many there were when somebody last answered.
 	partitions, shards int
+	// answered is the last second if Kafka answered in it.
+	answered *second
 }
 
 // newArm makes the folder of an arm in the lab. begin starts it.
@@ -310,7 +316,7 @@ func (a *arm) method(ctx context.Context, f *figures) (err error) {
 	if err := site.Wait(ctx, a.o.after); err != nil {
 		return err
 	}
-	for limit := now().Add(2 * a.o.after); a.unwell() && now().Before(limit); {
+	for limit := f.Healed.Add(mendLimit); a.attacked && a.unwell() && now().Before(limit); {
 		if err := site.Wait(ctx, time.Second); err != nil {
 			return err
 		}
@@ -319,12 +325,17 @@ func (a *arm) method(ctx context.Context, f *figures) (err error) {
 	return nil
 }
 
-// unwell reports whether runs are behind, or a page was open within the last two seconds.
+// unwell reports whether runs are behind, or something was amiss in one of the last seconds.
 func (a *arm) unwell() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.Progress(time.Now().Add(-onTime)).Open > 0 ||
-		slices.ContainsFunc(a.seconds[max(0, len(a.seconds)-2):], func(s second) bool { return len(s.Pages) > 0 })
+	if a.Progress(time.Now().Add(-onTime)).Open > 0 {
+		a.behind = len(a.seconds)
+	}
+	from := max(0, len(a.seconds)-wellFor)
+	return a.behind > from || slices.ContainsFunc(a.seconds[from:], func(s second) bool {
+		return len(s.Pages) > 0 || s.Unowned > 0 || s.Leaderless > 0 || a.lab.kafka != nil && s.Controller == 0
+	})
 }
 
 func (a *arm) act(ctx context.Context, step *activity) error {

@@ -76,12 +76,19 @@ func (a *arm) ask(ctx context.Context, s *second) {
 	}
 }
 
+// lookAtKafka lets an answer stand for one more second if the next comes too late: a busy
+// machine is no Kafka without leaders.
 func (a *arm) lookAtKafka(ctx context.Context, s *second) {
-	begun := time.Now()
+	begun, before := time.Now(), a.answered
 	err := s.lookAtKafka(ctx, a.lab.overseer)
-	s.Answer = time.Since(begun).Seconds()
-	if err != nil {
+	s.Answer, a.answered = time.Since(begun).Seconds(), nil
+	switch late := ctx.Err() != nil; {
+	case late && before != nil:
+		s.Partitions, s.Leaderless, s.Short, s.Controller = before.Partitions, before.Leaderless, before.Short, before.Controller
+	case err != nil:
 		s.Leaderless = a.partitions
+	case !late:
+		a.answered = s
 	}
 	a.partitions = max(a.partitions, s.Partitions)
 }
