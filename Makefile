@@ -132,9 +132,9 @@ soak: ## Load real Kafka for 10 minutes with faults and check all runs; SOAK="-f
 	$(GO) run ./test/soak $(SOAK)
 
 # An experiment of test/chaos/experiments, or several; all if empty. Each is run in
-# pairs of arms, attacked and not.
+# pairs of arms, attacked and not: with PAIRS=0, in as many as it asks for.
 EXPERIMENT ?=
-PAIRS ?= 1
+PAIRS ?= 0
 
 .PHONY: chaos
 chaos: ## Break Kafka and Belfry on purpose and see who feels it; EXPERIMENT=broker-killed PAIRS=5 CHAOS=-short (root; apt: iproute2 iptables libfaketime prometheus prometheus-alertmanager).
@@ -154,7 +154,7 @@ chaos-heal: ## Remove what a killed `make chaos` left.
 
 .PHONY: chaos-short
 chaos-short: ## Three experiments in short form, in under five minutes.
-	$(GO) run ./test/chaos -short -busy broker-killed scheduler-killed worker-killed
+	$(GO) run ./test/chaos -pairs 1 -short -busy broker-killed scheduler-killed worker-killed
 
 # The duration of `hostile`.
 FOR ?= 10m

@@ -25,6 +25,10 @@ type experiment struct {
 	Method      []activity `yaml:"method"`
 	Rollbacks   []activity `yaml:"rollbacks"`
 
+	Configuration struct {
+		Pairs int `yaml:"pairs"`
+	} `yaml:"configuration"`
+
 	name string // of its file
 }
 

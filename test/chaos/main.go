@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -21,6 +22,9 @@ import (
 // folder holds the experiments.
 const folder = "test/chaos/experiments"
 
+// usualPairs is how many pairs an experiment has that asks for no other number.
+const usualPairs = 2
+
 // options are the settings of the command line.
 type options struct {
 	pairs, rate, shards int
@@ -28,7 +32,8 @@ type options struct {
 	short, busy         bool
 	version, out        string
 
-	// The lengths of an arm's parts. No pause of a file is longer than pause.
+	// The lengths of an arm's parts. No pause of a file is longer than pause. An arm goes on
+	// beyond after while it is not steady.
 	calm, after, pause time.Duration
 }
 
@@ -68,7 +73,7 @@ func command(ctx context.Context, args []string) error {
 	}
 	var o options
 	f := flag.NewFlagSet("chaos", flag.ContinueOnError)
-	f.IntVar(&o.pairs, "pairs", 1, "how many pairs of arms")
+	f.IntVar(&o.pairs, "pairs", 0, "how many pairs of arms (default: what each experiment asks for)")
 	f.IntVar(&o.rate, "rate", 40, "jobs due each second, beside some others")
 	f.IntVar(&o.shards, "shards", 8, "number of shards")
 	f.BoolVar(&o.alone, "alone", false, "no control arms: compare with the seconds before the attack, in half the time")
@@ -82,7 +87,7 @@ func command(ctx context.Context, args []string) error {
 	if err := f.Parse(args); err != nil {
 		return err
 	}
-	o.calm, o.after, o.pause = 10*time.Second, 20*time.Second, 2*time.Minute
+	o.calm, o.after, o.pause = 7*time.Second, 10*time.Second, 2*time.Minute
 	if o.short {
 		o.calm, o.after, o.pause = 4*time.Second, 6*time.Second, 8*time.Second
 	}
@@ -96,8 +101,6 @@ func command(ctx context.Context, args []string) error {
 	if *record {
 		return o.record(os.Stdout, experiments)
 	}
-	// Experiments with the same tags share a lab.
-	slices.SortStableFunc(experiments, func(a, b *experiment) int { return slices.Compare(a.Tags, b.Tags) })
 	return o.runAll(ctx, experiments)
 }
 
@@ -128,8 +131,7 @@ func read(names []string) ([]*experiment, error) {
 	return all, errors.Join(problems...)
 }
 
-// runAll runs the arms that have no figures yet, all in one lab, and shows all pairs.
-// Each experiment has its first pair before one has its second.
+// runAll runs the arms that have no figures yet, and shows all pairs.
 func (o *options) runAll(ctx context.Context, experiments []*experiment) error {
 	l := &lab{}
 	pairs, err := o.runPairs(ctx, l, experiments)
@@ -166,26 +168,42 @@ func (o *options) runAll(ctx context.Context, experiments []*experiment) error {
 func (o *options) runPairs(ctx context.Context, l *lab, experiments []*experiment) (map[string][]pair, error) {
 	pairs := map[string][]pair{}
 	var errs []error
-	for n := 1; n <= o.pairs; n++ {
-		for _, e := range experiments {
-			p, err := o.runPair(ctx, l, e, n)
-			if err == nil {
-				seen := p.judge(e)
-				site.Say("%s, pair %d: %s %s", e.name, n, seen.Verdict, strings.Join(seen.Why, "; "))
-				l.keep = l.keep || seen.Verdict == check.Fail
-				pairs[e.name] = append(pairs[e.name], p)
-				continue
-			}
-			err = fmt.Errorf("%s, pair %d: %w", e.name, n, err)
-			site.Say("%v", err)
-			l.keep = true
-			errs = append(errs, err, l.stop())
-			if ctx.Err() != nil {
-				return pairs, errors.Join(errs...)
-			}
+	for _, t := range o.plan(experiments) {
+		p, err := o.runPair(ctx, l, t.e, t.n)
+		if err == nil {
+			seen := p.judge(t.e)
+			site.Say("%s, pair %d: %s %s", t.e.name, t.n, seen.Verdict, strings.Join(seen.Why, "; "))
+			l.keep = l.keep || seen.Verdict == check.Fail
+			pairs[t.e.name] = append(pairs[t.e.name], p)
+			continue
+		}
+		err = fmt.Errorf("%s, pair %d: %w", t.e.name, t.n, err)
+		site.Say("%v", err)
+		l.keep = true
+		errs = append(errs, err, l.stop())
+		if ctx.Err() != nil {
+			break
 		}
 	}
 	return pairs, errors.Join(errs...)
+}
+
+// turn is the nth pair of an experiment.
+type turn struct {
+	e *experiment
+	n int
+}
+
+// plan orders the pairs. Experiments with the same tags follow each other, because they share a lab.
+// Among them, each has its first pair before one has its second.
+func (o *options) plan(experiments []*experiment) (all []turn) {
+	for _, e := range experiments {
+		for n := range cmp.Or(o.pairs, e.Configuration.Pairs, usualPairs) {
+			all = append(all, turn{e, n + 1})
+		}
+	}
+	slices.SortStableFunc(all, func(a, b turn) int { return cmp.Or(slices.Compare(a.e.Tags, b.e.Tags), a.n-b.n) })
+	return all
 }
 
 // runPair runs the arms of a pair that were not run before, and both again if they

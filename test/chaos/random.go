@@ -14,6 +14,7 @@ func randomExperiment(like *experiment, span time.Duration, seed uint64) *experi
 		name: fmt.Sprintf("random-%d", seed), Title: "Faults at random", Description: fmt.Sprintf("Seed %d, for %s.", seed, span),
 		Hypothesis: like.Hypothesis, Rollbacks: like.Rollbacks,
 	}
+	e.Configuration.Pairs = 1
 	add := func(words string, seconds int) {
 		a := activity{Name: words, Type: text{value: "action"}}
 		a.Provider.Arguments.value, a.Pauses.After = words, float64(seconds)

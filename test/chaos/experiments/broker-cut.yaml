@@ -2,6 +2,7 @@ title: A broker is cut off
 description: >-
   All packets from and to the broker that leads the heartbeats are lost. Nobody tells
   its clients.
+configuration: {pairs: 5}
 
 steady-state-hypothesis:
   title: Nobody feels anything

@@ -2,6 +2,7 @@ title: A broker is frozen
 description: >-
   The broker that leads the heartbeats neither answers nor closes a connection. Clients
   must find out by themselves. When it goes on, it still takes itself for a leader.
+configuration: {pairs: 5}
 
 steady-state-hypothesis:
   title: Nobody feels anything

@@ -3,6 +3,7 @@ description: >-
   The broker that leads the heartbeats is killed and stays away. Kafka notices after
   broker.session.timeout.ms (9 s). Until then its partitions take no records. Runs are
   with their workers before they are due, and start in time.
+configuration: {pairs: 5}
 
 steady-state-hypothesis:
   title: Nobody feels anything

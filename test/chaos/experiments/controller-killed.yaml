@@ -1,6 +1,7 @@
 title: The active controller is killed
 description: >-
   The two others elect another within seconds. Partitions keep their leaders meanwhile.
+configuration: {pairs: 5}
 
 steady-state-hypothesis:
   title: Nobody feels anything

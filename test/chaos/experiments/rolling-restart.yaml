@@ -3,6 +3,7 @@ description: >-
   Each broker is asked to stop, as in an upgrade, and is started again. The next one
   follows when all replicas are in sync. A broker hands over its partitions before it
   stops, so that nothing is late and nobody is called.
+configuration: {pairs: 5}
 
 steady-state-hypothesis:
   title: Nobody feels anything

@@ -2,6 +2,7 @@ title: A scheduler is frozen for longer than others wait for it
 description: >-
   Others take over its shards. When it goes on, it still takes itself for their owner; its
   first transaction is refused, and it decides nothing.
+configuration: {pairs: 5}
 
 steady-state-hypothesis:
   title: Nobody feels anything

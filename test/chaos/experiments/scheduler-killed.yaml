@@ -2,6 +2,7 @@ title: A scheduler is killed
 description: >-
   Its shards have no owner for 3 to 6 s. Their runs were put on queues 35 s ahead, and
   start in time.
+configuration: {pairs: 5}
 
 steady-state-hypothesis:
   title: Nobody feels anything

@@ -2,6 +2,7 @@ title: A worker is frozen for longer than others wait for it
 description: >-
   Staged runs go to other workers after 5 s. When it goes on, it returns what it has not
   started, since its last heartbeat is too old.
+configuration: {pairs: 5}
 
 steady-state-hypothesis:
   title: Nobody feels anything

@@ -3,6 +3,7 @@ description: >-
   Its keeper ends the commands and tells the schedulers, which hand the runs out again at once:
   those that had not started, and the others too, since their jobs say on_lost: retry. No
   command is ever in two places.
+configuration: {pairs: 5}
 
 steady-state-hypothesis:
   title: Nobody feels anything

@@ -3,6 +3,7 @@ description: >-
   A broker, a controller, a scheduler and a worker are cut off at once. The others take
   over. Runs that were staged on the lost worker are placed anew after 5 s, and the
   steady state is back 30 s after the cut.
+configuration: {pairs: 5}
 
 steady-state-hypothesis:
   title: Nobody feels anything
