@@ -30,9 +30,8 @@ const (
 	warmLimit = 90 * time.Second
 	// warmFor is for how many seconds in a row runs must end in time before an arm begins.
 	warmFor = 3
-	// wellFor is for how many seconds in a row all must be well before an arm ends. mendLimit is how
-	// long after the repair that is waited for.
-	wellFor, mendLimit = 4, time.Minute
+	// wellFor is for how many seconds in a row all must be well before an attacked arm ends.
+	wellFor = 4
 	// onTime is how long after its time a run has ended if all is well. The longest takes 2 s.
 	onTime = 4 * time.Second
 	// settle bounds the wait for the last runs to end.
@@ -316,7 +315,7 @@ func (a *arm) method(ctx context.Context, f *figures) (err error) {
 	if err := site.Wait(ctx, a.o.after); err != nil {
 		return err
 	}
-	for limit := f.Healed.Add(mendLimit); a.attacked && a.unwell() && now().Before(limit); {
+	for limit := f.Healed.Add(a.o.mend); a.attacked && a.unwell() && now().Before(limit); {
 		if err := site.Wait(ctx, time.Second); err != nil {
 			return err
 		}

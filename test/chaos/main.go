@@ -32,9 +32,9 @@ type options struct {
 	short, busy         bool
 	version, out        string
 
-	// The lengths of an arm's parts. No pause of a file is longer than pause. An arm goes on
-	// beyond after while it is not steady.
-	calm, after, pause time.Duration
+	// The lengths of an arm's parts. No pause of a file is longer than pause. After the repair, an
+	// attacked arm goes on for after, and up to mend while it is not steady.
+	calm, pause, after, mend time.Duration
 }
 
 // errBroken and errInvalid say that an experiment did not go as expected, and that one
@@ -87,9 +87,9 @@ func command(ctx context.Context, args []string) error {
 	if err := f.Parse(args); err != nil {
 		return err
 	}
-	o.calm, o.after, o.pause = 7*time.Second, 10*time.Second, 2*time.Minute
+	o.calm, o.pause, o.after, o.mend = 7*time.Second, 2*time.Minute, 10*time.Second, time.Minute
 	if o.short {
-		o.calm, o.after, o.pause = 4*time.Second, 6*time.Second, 8*time.Second
+		o.calm, o.pause, o.after, o.mend = 4*time.Second, 8*time.Second, 6*time.Second, 13*time.Second
 	}
 	experiments, err := read(f.Args())
 	if err != nil {
