@@ -76,13 +76,19 @@ func (a *arm) ask(ctx context.Context, s *second) {
 	}
 }
 
-// lookAtKafka lets an answer stand for one more second if the next comes too late: a busy
-// machine is no Kafka without leaders.
 func (a *arm) lookAtKafka(ctx context.Context, s *second) {
-	begun, before := time.Now(), a.answered
+	begun := time.Now()
 	err := s.lookAtKafka(ctx, a.lab.overseer)
-	s.Answer, a.answered = time.Since(begun).Seconds(), nil
-	switch late := ctx.Err() != nil; {
+	s.Answer = time.Since(begun).Seconds()
+	a.noteAnswer(s, err, ctx.Err() != nil)
+}
+
+// noteAnswer lets an answer stand for one more second if the next comes too late: a busy
+// machine is no Kafka without leaders.
+func (a *arm) noteAnswer(s *second, err error, late bool) {
+	before := a.answered
+	a.answered = nil
+	switch {
 	case late && before != nil:
 		s.Partitions, s.Leaderless, s.Short, s.Controller = before.Partitions, before.Leaderless, before.Short, before.Controller
 	case err != nil:
