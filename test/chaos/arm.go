@@ -331,9 +331,15 @@ func (a *arm) unwell() bool {
 	if a.Progress(time.Now().Add(-onTime)).Open > 0 {
 		a.behind = len(a.seconds)
 	}
-	from := max(0, len(a.seconds)-wellFor)
-	return a.behind > from || slices.ContainsFunc(a.seconds[from:], func(s second) bool {
-		return len(s.Pages) > 0 || s.Unowned > 0 || s.Leaderless > 0 || a.lab.kafka != nil && s.Controller == 0
+	return amiss(a.seconds, a.behind, a.lab.kafka != nil)
+}
+
+// amiss reports whether one of the last wellFor seconds was not steady. Runs were last
+// behind after that many seconds. The embedded broker has no controllers.
+func amiss(seconds []second, behind int, controllers bool) bool {
+	from := max(0, len(seconds)-wellFor)
+	return behind > from || slices.ContainsFunc(seconds[from:], func(s second) bool {
+		return len(s.Pages) > 0 || s.Unowned > 0 || s.Leaderless > 0 || controllers && s.Controller == 0
 	})
 }
 
