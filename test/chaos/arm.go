@@ -44,7 +44,6 @@ const (
 	offered, promised, enough = 1200, 1000, 800
 )
 
-// members are workers first, the order in which they leave.
 func members() []string {
 	return []string{"worker-1", "worker-2", "worker-3", "scheduler-1", "scheduler-2", "scheduler-3"}
 }

@@ -33,8 +33,6 @@ const (
 	settle = 5 * time.Minute
 )
 
-// members returns the members of a session in the order in which they are
-// stopped, workers first.
 func members() []string {
 	return []string{"worker-1", "worker-2", "worker-3", "scheduler-1", "scheduler-2"}
 }

@@ -132,12 +132,21 @@ func (i *Installation) Settle(ctx context.Context, until time.Time, limit time.D
 	return nil
 }
 
-// Leave asks members to leave, one after the other. Workers go first, so that
-// schedulers still act on their last words.
+// Leave asks members to leave. The workers go first, so that schedulers still act
+// on their last words, and together, because each waits for its commands.
 func (i *Installation) Leave(members []string) error {
-	var errs []error
-	for _, name := range members {
-		errs = append(errs, i.Members[name].Leave(leaveLimit))
+	errs := make([]error, len(members))
+	var workers sync.WaitGroup
+	for n, name := range members {
+		if strings.HasPrefix(name, "worker") {
+			workers.Go(func() { errs[n] = i.Members[name].Leave(leaveLimit) })
+		}
+	}
+	workers.Wait()
+	for n, name := range members {
+		if !strings.HasPrefix(name, "worker") {
+			errs[n] = i.Members[name].Leave(leaveLimit)
+		}
 	}
 	return errors.Join(errs...)
 }

@@ -40,7 +40,6 @@ type world struct {
 	long run.ID // a run that may be cancelled
 }
 
-// members are workers first, the order in which they leave.
 func members() []string {
 	return []string{"worker-1", "worker-2", "worker-3", "scheduler-1", "scheduler-2"}
 }
