@@ -333,8 +333,8 @@ func (a *arm) unwell() bool {
 	return amiss(a.seconds, a.behind, a.lab.kafka != nil)
 }
 
-// amiss reports whether one of the last wellFor seconds was not steady. Runs were last
-// behind after that many seconds. The embedded broker has no controllers.
+// amiss reports whether one of the last wellFor seconds was not steady. behind is how many
+// seconds there were when runs were last behind. controllers is false for the embedded broker.
 func amiss(seconds []second, behind int, controllers bool) bool {
 	from := max(0, len(seconds)-wellFor)
 	return behind > from || slices.ContainsFunc(seconds[from:], func(s second) bool {
