@@ -219,7 +219,10 @@ func TestLeftoversOfAnEarlierLife(t *testing.T) {
 	newExecutor(t, exec.Options{Name: name})
 	require.True(t, alive(away))
 
-	require.NoError(t, syscall.Kill(pid, syscall.SIGSTOP)) // it must not learn of the other's death
+	// The keeper must not learn of the worker's death. Its threads go on until one of them has
+	// taken the signal.
+	require.NoError(t, syscall.Kill(pid, syscall.SIGSTOP))
+	require.Eventually(t, func() bool { return strings.HasPrefix(stateOf(pid), "T") }, patience, time.Millisecond)
 	require.NoError(t, worker.Process.Kill())
 	require.Error(t, worker.Wait())
 	kill(t, pid)
