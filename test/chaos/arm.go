@@ -61,13 +61,14 @@ type arm struct {
 	pagerduty *httptest.Server  // shows desk
 	watch     *observe.Stack    // nil if Prometheus is not installed
 	verifier  *verify.Verifier  // nil unless a probe counts messages
+	exporter  *httptest.Server  // shows the metrics of verifier
 	ports     map[string]string // where members show their metrics
 	began     time.Time
 	skews     map[string]time.Duration // by member, in its second life
 
 	mu      sync.Mutex
 	seconds []second
-	behind  int // how many seconds there were when runs were last seen behind
+	behind  int // how many seconds there were when runs or messages were last seen behind
 	// How many there were when somebody last answered.
 	partitions, shards int
 	// answered is the last second if Kafka answered in it.
@@ -90,6 +91,9 @@ func (l *lab) newArm(e *experiment, o options, pair int, attacked bool) (*arm, e
 func (a *arm) stop() {
 	if a.watch != nil {
 		a.watch.Stop()
+	}
+	if a.exporter != nil {
+		a.exporter.Close()
 	}
 	a.Stop()
 	a.pagerduty.Close()
@@ -171,23 +175,31 @@ func (a *arm) begin(ctx context.Context) error {
 			return err
 		}
 	}
+	if a.e.uses("messages") {
+		if err := a.startVerifier(ctx); err != nil {
+			return err
+		}
+	}
 	if err := a.startWatch(ctx, free[len(free)-2], free[len(free)-1]); err != nil {
 		return err
 	}
-	if a.e.uses("messages") {
-		name := a.Names.Prefix + "verify"
-		if err := a.lab.overseer.Create(ctx, name, verify.Lanes(), nil); err != nil {
-			return err
-		}
-		a.verifier, err = verify.Start(ctx, verify.Options{
-			Kafka: a.lab.client, Topic: name, Rate: offered, Least: enough, Readers: 1,
-			Log: slog.New(slog.DiscardHandler),
-		})
-		if err != nil {
-			return err
-		}
-	}
 	return a.Apply(ctx, "jobs.yaml", jobs(a.o.rate, a.Journal))
+}
+
+func (a *arm) startVerifier(ctx context.Context) (err error) {
+	name := a.Names.Prefix + "verify"
+	if err := a.lab.overseer.Create(ctx, name, verify.Lanes(), nil); err != nil {
+		return err
+	}
+	a.verifier, err = verify.Start(ctx, verify.Options{
+		Kafka: a.lab.client, Topic: name, Rate: offered, Least: enough, Readers: 1,
+		Log: slog.New(slog.DiscardHandler),
+	})
+	if err != nil {
+		return err
+	}
+	a.exporter = httptest.NewServer(a.verifier.Metrics())
+	return nil
 }
 
 // makeTopics makes the topics, unless `belfry up` does.
@@ -241,6 +253,9 @@ func (a *arm) startWatch(ctx context.Context, prometheus, alertmanager string) e
 	targets := map[string][]string{}
 	if a.lab.kafka != nil {
 		targets["kafka"], _ = a.lab.kafka.Exporters()
+	}
+	if a.exporter != nil {
+		targets["verify"] = []string{a.exporter.Listener.Addr().String()}
 	}
 	for _, name := range a.members() {
 		role, _, _ := strings.Cut(name, "-")
@@ -323,11 +338,12 @@ func (a *arm) method(ctx context.Context, f *figures) (err error) {
 	return nil
 }
 
-// unwell reports whether runs are behind, or something was amiss in one of the last seconds.
+// unwell reports whether runs or messages are behind, or something was amiss in one of the last seconds.
 func (a *arm) unwell() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.Progress(time.Now().Add(-onTime)).Open > 0 {
+	slow := a.verifier != nil && a.seconds[len(a.seconds)-1].Messages < promised
+	if slow || a.Progress(time.Now().Add(-onTime)).Open > 0 {
 		a.behind = len(a.seconds)
 	}
 	return amiss(a.seconds, a.behind, a.lab.kafka != nil)

@@ -5,10 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"strconv"
 	"sync"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -180,6 +183,15 @@ func (v *Verifier) Tally() Tally {
 	t := *v.tally
 	t.latest = nil
 	return t
+}
+
+// Metrics shows Prometheus the counter on which the alert VerificationSlow is based.
+func (v *Verifier) Metrics() http.Handler {
+	metrics := prometheus.NewRegistry()
+	metrics.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
+		Name: "belfry_verify_acknowledged_total", Help: "Messages that Kafka acknowledged.",
+	}, func() float64 { return float64(v.Tally().Acknowledged) }))
+	return promhttp.HandlerFor(metrics, promhttp.HandlerOpts{})
 }
 
 // Since returns how many messages were acknowledged since it was called last.
