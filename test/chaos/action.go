@@ -55,6 +55,7 @@ func verbs() map[string]verb {
 		"surge":     {only: jobsOf, settings: []string{aNumber}, attack: surge},
 		"fail":      {only: jobsOf, settings: []string{aPercent}, attack: fail},
 		"grow":      {only: queueOf, settings: []string{aNumber}, attack: grow},
+		"hang":      {only: stateOf, attack: hang},
 		"stall":     {only: dnsOf, settings: []string{aDuration}, attack: stall},
 		"break":     {only: dnsOf, attack: breakNames},
 		"fill":      {only: diskOf, attack: fill},

@@ -45,12 +45,13 @@ func (v *victim) end(ctx context.Context) error {
 const (
 	jobsOf   = "jobs"
 	queueOf  = "queue"  // of runs
+	stateOf  = "state"  // the topic
 	dnsOf    = "dns"    // the name server of members
 	diskOf   = "disk"   // of diskOwner
 	clocksOf = "clocks" // of brokers
 )
 
-func things() []string { return []string{jobsOf, queueOf, dnsOf, diskOf, clocksOf} }
+func things() []string { return []string{jobsOf, queueOf, stateOf, dnsOf, diskOf, clocksOf} }
 
 // server is the name of Belfry's server.
 const server = "server"
