@@ -17,13 +17,14 @@ groups:
           detect_within: 30s
           caused_by: 'kill -9 of all schedulers'
       # Shards are also missing from the sum if Prometheus does not reach a scheduler that
-      # works. So another one must say that it has not loaded its shards.
+      # works. So another one must say that it has not loaded its shards. It says so 7 s
+      # after the last owner's death.
       - alert: ShardsWithoutOwner
         expr: |-
           sum(belfry_scheduler_shards) < max(belfry_scheduler_shards_expected)
             and on () min(belfry_unready{code="starting",job=~"belfry-scheduler|belfry-up"}) == 0
             and on () max(belfry_unready{code=~"starting|shard_not_loaded",job=~"belfry-scheduler|belfry-up"}) == 1
-        for: 15s
+        for: 10s
         labels:
           severity: sev1
           notify: page

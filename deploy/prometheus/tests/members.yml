@@ -55,6 +55,29 @@ tests:
       - expr: 'count(ALERTS{alertname="ShardsWithoutOwner",alertstate="firing"})'
         eval_time: 200s
         exp_samples: [{labels: '{}', value: 1}]
+  # The owner dies at 178 s. Evaluation and Alertmanager may add 6 s to this.
+  - name: ShardsWithoutOwner 22 s after the death of the owner
+    interval: 5s
+    input_series:
+      - {series: 'belfry_scheduler_shards{instance="s-1"}', values: '8+0x35 7+0x14'}
+      - {series: 'belfry_scheduler_shards_expected{instance="s-1"}', values: '8+0x50'}
+      - {series: 'belfry_unready{code="starting",job="belfry-scheduler",instance="s-1"}', values: '0+0x50'}
+      - {series: 'belfry_unready{code="shard_not_loaded",job="belfry-scheduler",instance="s-1"}', values: '0+0x37 1+0x12'}
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="ShardsWithoutOwner",alertstate="firing"})'
+        eval_time: 200s
+        exp_samples: [{labels: '{}', value: 1}]
+  - name: ShardsWithoutOwner while a take-over waits 16 s for the broker of a lost zone
+    interval: 5s
+    input_series:
+      - {series: 'belfry_scheduler_shards{instance="s-1"}', values: '8+0x35 7+0x3 8+0x10'}
+      - {series: 'belfry_scheduler_shards_expected{instance="s-1"}', values: '8+0x50'}
+      - {series: 'belfry_unready{code="starting",job="belfry-scheduler",instance="s-1"}', values: '0+0x50'}
+      - {series: 'belfry_unready{code="shard_not_loaded",job="belfry-scheduler",instance="s-1"}', values: '0+0x37 1 1 0+0x10'}
+    promql_expr_test:
+      - expr: 'count(count_over_time(ALERTS{alertname="ShardsWithoutOwner",alertstate="firing"}[1h]))'
+        eval_time: 250s
+        exp_samples: []
   - name: ShardsWithoutOwner while only Prometheus does not reach a scheduler
     interval: 5s
     input_series:
