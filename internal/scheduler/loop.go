@@ -255,4 +255,4 @@ func (t *tenure) forgetGauges() {
 
 func (t *tenure) label() string { return strconv.Itoa(int(t.shard)) }
 
-var errNotOurs = errors.New("the log does not hold what this scheduler wrote at take-over")
+var errNotOurs = errors.New("the shard's states do not end with this take-over: another scheduler has taken over, or a transaction hangs in that partition")
