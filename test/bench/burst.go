@@ -35,6 +35,9 @@ const (
 	burstWait = 3 * time.Minute
 )
 
+// errTooLate is usual while a cold Kafka warms up on a slow machine.
+var errTooLate = errors.New("invalid: the jobs were not in force in time")
+
 // burst lets one scheduler enqueue many jobs that are due in the same second.
 // Then it writes the same records with plain transactions, for comparison.
 func burst(ctx context.Context, o options) error { return bursts(ctx, o, o.kafka.siteApart, 0) }
@@ -53,6 +56,10 @@ func bursts(ctx context.Context, o options, where func(context.Context) (*site, 
 	fmt.Printf("%-7s %14s %14s %8s %14s %8s %6s %7s\n", "round", "Belfry", "plain", "ratio", "after due", "of goal", "lost", "goals")
 	for round := 1 - warm; round <= o.rounds; round++ {
 		b, plain, err := burstRound(ctx, o, to)
+		if errors.Is(err, errTooLate) && round < 1 {
+			fmt.Printf("%-7s %v\n", roundName(round), err)
+			continue
+		}
 		if err != nil {
 			return err
 		}
@@ -165,7 +172,7 @@ func (s *site) burst(ctx context.Context, w *watch, n int) (bursting, error) {
 		return b, err
 	}
 	if time.Until(due) < lead {
-		return b, errors.New("invalid: the jobs were not in force in time")
+		return b, errTooLate
 	}
 	limit := time.NewTimer(time.Until(due.Add(burstWait)))
 	defer limit.Stop()
