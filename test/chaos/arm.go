@@ -68,7 +68,7 @@ type arm struct {
 
 	mu      sync.Mutex
 	seconds []second
-	behind  int // how many seconds there were when runs or messages were last seen behind
+	behind  int // how many seconds there were when runs were last seen behind
 	// How many there were when somebody last answered.
 	partitions, shards int
 	// answered is the last second if Kafka answered in it.
@@ -338,23 +338,33 @@ func (a *arm) method(ctx context.Context, f *figures) (err error) {
 	return nil
 }
 
-// unwell reports whether runs or messages are behind, or something was amiss in one of the last seconds.
+// unwell reports whether runs are behind, or something was amiss in one of the last seconds.
 func (a *arm) unwell() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	slow := a.verifier != nil && a.seconds[len(a.seconds)-1].Messages < promised
-	if slow || a.Progress(time.Now().Add(-onTime)).Open > 0 {
+	if a.Progress(time.Now().Add(-onTime)).Open > 0 {
 		a.behind = len(a.seconds)
 	}
-	return amiss(a.seconds, a.behind, a.lab.kafka != nil)
+	var need needs
+	if a.lab.kafka != nil {
+		need.controllers = 1
+	}
+	if a.verifier != nil {
+		need.messages = promised
+	}
+	return amiss(a.seconds, a.behind, need)
 }
 
+// needs are the least figures of a steady second. The embedded broker has no controller, and
+// most arms have no messages.
+type needs struct{ controllers, messages int }
+
 // amiss reports whether one of the last wellFor seconds was not steady. behind is how many
-// seconds there were when runs were last behind. controllers is false for the embedded broker.
-func amiss(seconds []second, behind int, controllers bool) bool {
+// seconds there were when runs were last behind.
+func amiss(seconds []second, behind int, need needs) bool {
 	from := max(0, len(seconds)-wellFor)
 	return behind > from || slices.ContainsFunc(seconds[from:], func(s second) bool {
-		return len(s.Pages) > 0 || s.Unowned > 0 || s.Leaderless > 0 || controllers && s.Controller == 0
+		return len(s.Pages) > 0 || s.Unowned > 0 || s.Leaderless > 0 || s.Controller < need.controllers || s.Messages < need.messages
 	})
 }
 

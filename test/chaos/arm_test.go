@@ -8,18 +8,20 @@ import (
 )
 
 func TestAnAttackedArmEndsAfterSomeSteadySeconds(t *testing.T) {
-	steady := slices.Repeat([]second{{Controller: 1, Tickets: []string{"RunsLost"}}}, wellFor)
+	need := needs{controllers: 1, messages: promised}
+	steady := slices.Repeat([]second{{Controller: 1, Messages: promised, Tickets: []string{"RunsLost"}}}, wellFor)
 	for name, bad := range map[string]second{
-		"a page":        {Controller: 1, Pages: []string{"NoScheduler"}},
-		"no owner":      {Controller: 1, Unowned: 1},
-		"no leader":     {Controller: 1, Leaderless: 1},
-		"no controller": {},
+		"a page":        {Controller: 1, Messages: promised, Pages: []string{"NoScheduler"}},
+		"no owner":      {Controller: 1, Messages: promised, Unowned: 1},
+		"no leader":     {Controller: 1, Messages: promised, Leaderless: 1},
+		"no controller": {Messages: promised},
+		"few messages":  {Controller: 1, Messages: promised - 1},
 	} {
 		seconds := append([]second{bad}, steady...)
-		require.True(t, amiss(seconds[:wellFor], 0, true), name)
-		require.False(t, amiss(seconds, 0, true), name)
+		require.True(t, amiss(seconds[:wellFor], 0, need), name)
+		require.False(t, amiss(seconds, 0, need), name)
 	}
-	require.True(t, amiss(steady, 1, true), "runs were behind in the first second")
-	require.False(t, amiss(append(steady, steady[0]), 1, true))
-	require.False(t, amiss(make([]second, wellFor), 0, false), "the embedded broker needs no controller")
+	require.True(t, amiss(steady, 1, need), "runs were behind in the first second")
+	require.False(t, amiss(append(steady, steady[0]), 1, need))
+	require.False(t, amiss(make([]second, wellFor), 0, needs{}), "an arm without controllers and messages")
 }
