@@ -19,6 +19,7 @@ type metrics struct {
 
 	beats, beatsLate            prometheus.Counter
 	shards, jobs, unfinished    prometheus.Gauge
+	standbys                    prometheus.Gauge
 	laneAge                     *prometheus.GaugeVec
 	lag                         *prometheus.GaugeVec
 	enqueued, skipped, ended    *prometheus.CounterVec
@@ -116,6 +117,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 			"Age of the latest own beat that the scheduler has read in a lane of members. While a lane stands still, no worker is declared lost.",
 			metric.AtMost("lane", member.LanesMost)),
 		shards:     k.Gauge(metric.Traffic, "belfry_scheduler_shards", "Shards owned and loaded."),
+		standbys:   k.Gauge(metric.Fact, "belfry_scheduler_standby_shards", "Shards of other schedulers that this one keeps loaded, to take them over quickly."),
 		jobs:       k.Gauge(metric.Traffic, "belfry_scheduler_jobs", "Jobs in the owned shards."),
 		unfinished: k.Gauge(metric.Saturation, "belfry_scheduler_unfinished_runs", "Unfinished runs in the owned shards."),
 		lag: k.Gauges(metric.Saturation, "belfry_scheduler_events_lag_records",

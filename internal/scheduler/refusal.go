@@ -163,8 +163,8 @@ func (s *scheduler) closed() (listed []member.Closed, more int) {
 	return listed, len(names) - len(listed)
 }
 
-// known returns the earlier refusals as inputs for a new tenure.
-func (l *loop) known() []shard.Input {
+// refusedBefore returns the earlier refusals as inputs for a new tenure.
+func (l *loop) refusedBefore() []shard.Input {
 	inputs := make([]shard.Input, 0, len(l.refused.jobs)+len(l.refused.closed))
 	for _, job := range l.refused.jobs {
 		inputs = append(inputs, shard.SetAside{Job: job, Reason: run.ReasonOversized})

@@ -16,56 +16,62 @@ func (s *Shard) changeJob(in JobChanged, now time.Time) {
 		s.removeJob(in, now)
 		return
 	}
-	sched, except, problems := s.compiler.Compile(in.Job)
-	if len(problems) > 0 {
+	d, problems := s.compile(in.Job)
+	switch {
+	case len(problems) > 0:
 		s.refuse(in, problems[0].Message, now)
-		return
-	}
-	j := s.jobs[in.Name]
-	if reason := s.aside[in.Name]; reason != "" {
-		if in.Replayed || reason == run.ReasonUnreadableState {
-			return
-		}
+	case in.Replayed:
+		s.replayJob(in.Name, d, in.Job.Version, now)
+	case s.aside[in.Name] != run.ReasonUnreadableState:
 		delete(s.aside, in.Name) // it has a new definition
+		s.applyJob(in, d, now)
 	}
-	if j != nil {
-		s.open(j)
-	}
-	if _, unsettled := s.unsettled[in.Name]; j != nil && in.Replayed && !s.loaded && !unsettled {
-		// The state contains the version of the definition. Computing it again
-		// would take a third of the time for loading a shard.
-		s.define(j, in.Job, sched, except)
-		if j.watched() != (j.st.Watch != nil) {
-			s.unsettled[in.Name] = "" // an earlier release has no Watch
-		}
-		s.arm(j)
-		return
-	}
-	if j == nil {
-		// A deleted job of the same name also had fences. There was less than
-		// one start per microsecond, so they are below this number.
-		j = s.add(JobState{Job: in.Name, Fence: now.UnixMicro()})
-	}
-	version := in.Job.Version()
-	changed := !in.Replayed && j.st.Version != version
+}
+
+// applyJob handles a valid definition that no owner has handled.
+func (s *Shard) applyJob(in JobChanged, d definition, now time.Time) {
+	j, version := s.jobOrNew(in.Name, now), in.Job.Version()
+	changed := j.st.Version != version
 	if changed {
 		s.write(j)
 		s.leaveOld(j, s.since(in.AppliedAt, now), now)
 		j.st.Version = version
 	}
 	wasPaused := j.def != nil && j.paused()
-	s.define(j, in.Job, sched, except)
-	if !in.Replayed {
-		s.watch(j, wasPaused, now)
-	}
-	switch {
-	case changed:
+	j.define(d)
+	s.watch(j, wasPaused, now)
+	if changed {
 		s.revise(j, now)
 		s.beginDeferred(j, now) // more may run at once now
-	case j.st.Version == "":
-		s.unsettled[in.Name] = version
 	}
 	s.arm(j)
+}
+
+// replayJob handles a valid definition whose consequences are in the state already. It only asks
+// for the version if the state has none, because computing all would take a third of a load.
+func (s *Shard) replayJob(name string, d definition, version func() string, now time.Time) {
+	if s.aside[name] != "" {
+		return
+	}
+	j := s.jobOrNew(name, now)
+	j.define(d)
+	switch {
+	case j.st.Version == "":
+		s.unsettled[name] = version()
+	case j.watched() != (j.st.Watch != nil):
+		s.unsettled[name] = "" // an earlier release has no Watch
+	}
+	s.arm(j)
+}
+
+// jobOrNew is like job, but adds the job if there is none.
+func (s *Shard) jobOrNew(name string, now time.Time) *shardJob {
+	if j := s.job(name); j != nil {
+		return j
+	}
+	// A deleted job of the same name also had fences. There was less than
+	// one start per microsecond, so they are below this number.
+	return s.add(JobState{Job: name, Fence: now.UnixMicro()})
 }
 
 // removeJob handles a tombstone. If it is replayed, the state already contains

@@ -9,7 +9,8 @@
 //	               ▼
 //	Intake ──inputs, when due──▶ Shard.Step ──▶ Effects ──▶ one transaction
 //	                                 ▲
-//	   states, then events beyond them (Restore, Replay) at take-over
+//	   states, then events beyond them (Restore, Replay) at take-over;
+//	   a standby has passed most states and definitions before (Restore, Preload)
 //
 // # The states of a run
 //

@@ -67,7 +67,7 @@ func TestEveryFieldOfAJobIsKept(t *testing.T) {
 				return
 			}
 			j := s.add(JobState{Job: "j"})
-			s.define(j, &other, nil, nil)
+			j.define(s.definitionOf(&other, nil, nil))
 			now := time.Unix(1_795_000_000, 0)
 			s.enqueue(j, &Active{ID: "r", Due: now, NotBefore: now, Attempt: 1}, now)
 			require.Len(t, s.out.Enqueue, 1)

@@ -16,13 +16,7 @@ import (
 // job is packed.
 type shardJob struct {
 	name string
-	// def is the definition without what sets the job apart from others like
-	// it. Its command stands in command, with NUL between the arguments.
-	def     *job.Job
-	command string
-	sched   *schedule.Schedule
-	// except says which due times are not run, nil if all are.
-	except *job.Exclusions
+	definition
 	// st is the state, or nil while only packed holds it. While st is set,
 	// packed is the state as it was when it was last closed.
 	st     *JobState
@@ -38,6 +32,18 @@ type shardJob struct {
 	// unreadable says that the job's definition could not be decoded: it is
 	// not deleted, but nothing can be decided for it.
 	unreadable bool
+}
+
+// definition is a job's definition in the form in which a shard keeps it. It is zero if the job
+// has none.
+type definition struct {
+	// def is the definition without what sets the job apart from others like
+	// it. Its command stands in command, with NUL between the arguments.
+	def     *job.Job
+	command string
+	sched   *schedule.Schedule
+	// except says which due times are not run, nil if all are.
+	except *job.Exclusions
 }
 
 const separator = "\x00" // no argument can hold it
@@ -153,16 +159,24 @@ const (
 	maxMore = 4 << 10
 )
 
-// define sets the definition of j.
-func (s *Shard) define(j *shardJob, def *job.Job, sched *schedule.Schedule, except *job.Exclusions) {
-	j.def, j.command = s.rulesOf(def), strings.Join(def.Command, separator)
-	j.sched, j.except, j.unreadable = sched, except, false
+// compile checks and compiles a definition.
+func (s *Shard) compile(def *job.Job) (definition, []job.Problem) {
+	sched, except, problems := s.compiler.Compile(def)
+	if len(problems) > 0 {
+		return definition{}, problems
+	}
+	return s.definitionOf(def, sched, except), nil
 }
 
-// undefine removes the definition of j.
-func (j *shardJob) undefine() {
-	j.def, j.command, j.sched, j.except, j.unreadable = nil, "", nil, nil, false
+func (s *Shard) definitionOf(def *job.Job, sched *schedule.Schedule, except *job.Exclusions) definition {
+	return definition{s.rulesOf(def), strings.Join(def.Command, separator), sched, except}
 }
+
+// define sets the definition of j.
+func (j *shardJob) define(d definition) { j.definition, j.unreadable = d, false }
+
+// undefine removes the definition of j.
+func (j *shardJob) undefine() { j.define(definition{}) }
 
 // rulesOf returns what enqueueing needs of a definition, without name, schedule
 // and command. Jobs that agree in it share the result.

@@ -43,7 +43,7 @@ func TestRunsOfASignedJobAreAccepted(t *testing.T) {
 	} {
 		s := New(Config{}, nil)
 		e := s.add(JobState{Job: "j"})
-		s.define(e, &c.def, nil, nil)
+		e.define(s.definitionOf(&c.def, nil, nil))
 		s.enqueue(e, &Active{ID: "r", Due: now, NotBefore: now, Attempt: 1, Own: c.own}, now)
 		require.Len(t, s.out.Enqueue, 1, c.name)
 		err := keys.Check(&s.out.Enqueue[0].Run, now)
