@@ -34,13 +34,12 @@ func (s *Shard) enqueue(j *shardJob, a *Active, now time.Time) {
 		s.hold(j, a, reason, now)
 		return
 	}
-	delete(s.placed, a.key())
 	j.st.Fence++
 	r.Fence = j.st.Fence
 	a.Fence, a.Cluster = r.Fence, r.Cluster
-	s.out.Enqueue = append(s.out.Enqueue, Enqueue{
-		Run: r, Queue: queue, Partition: s.place(place, r.Key(), a.Holder),
-	})
+	var partition int32
+	a.Placed, partition = s.place(place, r.Key(), a.Holder)
+	s.out.Enqueue = append(s.out.Enqueue, Enqueue{Run: r, Queue: queue, Partition: partition})
 	a.queued(now)
 	ev := s.eventOn(j, a, run.EventEnqueued)
 	ev.Trigger, ev.NotBefore, ev.Hops = a.Trigger, r.NotBefore, a.Hops

@@ -40,7 +40,7 @@ func (s *Shard) takeFromLost(deaf bool, now time.Time) {
 	unseen, heard := s.unseen, s.heard
 	s.unseen, s.heard = map[run.Key]int{}, map[run.Key]time.Time{}
 	for _, j := range s.held() {
-		for _, id := range unfinished(j.st, (*Active).held) {
+		for _, id := range unfinished(j.st, s.surveyConcerns) {
 			a := j.st.find(id)
 			if a == nil {
 				continue
@@ -126,17 +126,27 @@ func (s *Shard) lives(id string, incarnation int64) bool {
 // held reports whether a worker holds the run.
 func (a *Active) held() bool { return a.State == run.StateClaimed || a.State == run.StateStarted }
 
-// held returns the jobs with runs that a worker holds, by name, except those that are
+// held returns the jobs of which a worker may hold runs, by name, except those that are
 // set aside.
 func (s *Shard) held() []*shardJob {
-	var held []*shardJob
-	for _, b := range s.busy {
-		if s.aside[b.name] == "" && slices.ContainsFunc(b.st.Active, func(a Active) bool { return a.held() }) {
+	held := slices.Clone(s.touched) // the list does not have this Step's claims yet
+	for _, b := range s.busy.list {
+		if b.held {
 			held = append(held, b.shardJob)
 		}
 	}
+	held = slices.DeleteFunc(held, func(j *shardJob) bool { return s.aside[j.name] != "" })
 	slices.SortFunc(held, func(a, b *shardJob) int { return strings.Compare(a.name, b.name) })
-	return held
+	return slices.Compact(held)
+}
+
+// surveyConcerns reports whether the latest survey says anything new about a. Most held runs are
+// staged ahead with a worker that lists them.
+func (s *Shard) surveyConcerns(a *Active) bool {
+	if a.State != run.StateClaimed {
+		return a.State == run.StateStarted
+	}
+	return s.doubt(a) > 0 || s.lostBy(a) != "" || s.workers[a.Holder].announces(a)
 }
 
 // precedes reports whether the survey is older than the claim of a. The first

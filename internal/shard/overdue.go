@@ -1,10 +1,6 @@
 package shard
 
-import (
-	"time"
-
-	"github.com/belfry-cron/belfry/internal/run"
-)
+import "time"
 
 // Overdue is the number of a cluster's runs that should have started and have
 // not, in any state. It also contains the planned start of the first.
@@ -18,18 +14,12 @@ type Overdue struct {
 // run of their job.
 func (s *Shard) Overdue(before time.Time) map[string]Overdue {
 	all := map[string]Overdue{}
-	for _, b := range s.busy {
-		for i := range b.st.Active {
-			a := &b.st.Active[i]
-			if a.State == run.StateStarted || !a.NotBefore.Before(before) {
-				continue
-			}
-			o := all[a.Cluster]
-			if o.Runs++; o.Oldest.IsZero() || a.NotBefore.Before(o.Oldest) {
-				o.Oldest = a.NotBefore
-			}
-			all[a.Cluster] = o
+	for _, a := range s.busy.unstarted(before) {
+		o := all[a.Cluster]
+		if o.Runs++; o.Oldest.IsZero() || a.NotBefore.Before(o.Oldest) {
+			o.Oldest = a.NotBefore
 		}
+		all[a.Cluster] = o
 	}
 	return all
 }

@@ -17,11 +17,11 @@ func TestOverdue(t *testing.T) {
 		return Active{Cluster: cluster, State: state, NotBefore: now.Add(-age)}
 	}
 	s := New(Config{}, nil)
-	s.busy["a"] = busyJob{&shardJob{name: "a", st: &JobState{Active: []Active{
+	s.busy.note(&shardJob{name: "a", st: &JobState{Active: []Active{
 		active("c-1", run.StateQueued, time.Second), active("c-1", run.StateClaimed, time.Minute),
 		active("c-1", run.StateStarted, time.Hour), active("c-2", run.StateWaiting, time.Second),
 		active("c-3", run.StateWaiting, -time.Second),
-	}}}, 5}
+	}}})
 	require.Equal(t, map[string]Overdue{
 		"c-1": {Runs: 2, Oldest: now.Add(-time.Minute)}, "c-2": {Runs: 1, Oldest: now.Add(-time.Second)},
 	}, s.Overdue(now))

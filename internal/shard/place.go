@@ -92,14 +92,14 @@ func (s *Shard) addRoom(k queueKey, w *worker, slots member.Slots) {
 	}
 }
 
-// place picks a partition for the run. It chooses a worker at random, since all
+// place picks a worker and a partition for the run. It chooses at random, since all
 // shards see the same beats and must not all choose the same worker. Workers
 // count by the slots that they have left. If none has any, they count by the
 // slots that their latest beats reported, since a run staged ahead takes none
 // yet; if those are none either, all count alike. The worker to avoid, those
 // that let runs lie on their queue, and above all those that are too small for
 // the run are chosen only if there are no others. Without any worker place returns AnyPartition.
-func (s *Shard) place(k queueKey, key run.Key, avoid string) int32 {
+func (s *Shard) place(k queueKey, key run.Key, avoid string) (worker string, partition int32) {
 	unfit := s.unfit[key.ID]
 	var few [8]*placeable
 	var room []*placeable
@@ -119,11 +119,10 @@ func (s *Shard) place(k queueKey, key run.Key, avoid string) int32 {
 	} {
 		if p := choose(room, weight, key); p != nil {
 			p.left = max(p.left-1, 0)
-			s.placed[key] = p.worker
-			return p.partition(s.step, key)
+			return p.worker, p.partition(s.step, key)
 		}
 	}
-	return AnyPartition
+	return "", AnyPartition
 }
 
 // roomFor appends the workers of a queue that fit.

@@ -65,12 +65,9 @@ type Shard struct {
 	// strayStarts contains the starts that were announced too late to count, until
 	// the member reports again. A new owner learns of those that it replays.
 	strayStarts map[run.Key]bool
-	// busy contains the jobs with unfinished runs, by name. Each has the number
-	// of its runs that are included in unfinished.
-	busy map[string]busyJob
+	busy        busyJobs
 	// backfilling contains the jobs with backfills, by name.
 	backfilling map[string]*shardJob
-	unfinished  int
 	byQueue     map[queueKey][]*placeable
 	// touched contains the jobs whose state this Step writes, and opened those
 	// whose state it has unpacked.
@@ -96,20 +93,13 @@ type Shard struct {
 	loaded bool
 }
 
-// busyJob is a job with unfinished runs, and the number of them that is
-// included in unfinished.
-type busyJob struct {
-	*shardJob
-	runs int
-}
-
 // New returns a shard with the states from the state topic. The definitions
 // follow as JobChanged inputs, and then JobsLoaded.
 func New(cfg Config, states []JobState) *Shard {
 	s := &Shard{
 		cfg: cfg, jobs: make(map[string]*shardJob, len(states)),
 		compiler: job.NewCompiler(), rules: map[ruleKey]*job.Job{}, unsettled: map[string]string{},
-		workers: map[string]*worker{}, busy: map[string]busyJob{}, backfilling: map[string]*shardJob{}, withdrawals: newWithdrawals(),
+		workers: map[string]*worker{}, busy: busyJobs{index: map[*shardJob]int{}}, backfilling: map[string]*shardJob{}, withdrawals: newWithdrawals(),
 		aside: map[string]string{}, closed: map[string]string{}, strayStarts: map[run.Key]bool{}, preloaded: map[string]preloaded{},
 	}
 	for _, st := range states {
@@ -133,9 +123,8 @@ func (s *Shard) Restore(st JobState) {
 
 // Discard removes a state, because its record was deleted.
 func (s *Shard) Discard(name string) {
-	s.unfinished -= s.busy[name].runs
+	s.busy.remove(s.jobs[name])
 	delete(s.jobs, name)
-	delete(s.busy, name)
 	delete(s.backfilling, name)
 	delete(s.recalled, name)
 	delete(s.waiting, name)
@@ -190,9 +179,7 @@ func (s *Shard) Wake() (time.Time, bool) {
 func (s *Shard) Jobs() int { return len(s.jobs) }
 
 // Unfinished returns the number of unfinished runs.
-func (s *Shard) Unfinished() int {
-	return s.unfinished
-}
+func (s *Shard) Unfinished() int { return s.busy.runs }
 
 func (s *Shard) take(in Input, now time.Time) {
 	switch in := in.(type) {
@@ -293,18 +280,15 @@ func (s *Shard) noteBusy(j *shardJob) {
 	if len(j.st.Backfills) > 0 {
 		s.backfilling[j.name] = j
 	}
-	runs := len(j.st.Active)
-	s.unfinished += runs - s.busy[j.name].runs
-	if runs > 0 {
-		s.busy[j.name] = busyJob{j, runs}
-	} else {
-		delete(s.busy, j.name)
-	}
+	s.busy.note(j)
 }
 
 // snapshot copies the parts of st that later Steps change in place.
 func snapshot(st JobState) JobState {
 	st.Active = slices.Clone(st.Active)
+	for i := range st.Active {
+		st.Active[i].Placed = ""
+	}
 	st.Deferred = slices.Clone(st.Deferred)
 	st.Recent = slices.Clone(st.Recent)
 	st.Backfills = slices.Clone(st.Backfills)

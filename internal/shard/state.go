@@ -91,6 +91,9 @@ type Active struct {
 	Staged  time.Time `json:"staged,omitzero"`
 	Waits   string    `json:"waits,omitempty"`
 
+	// Placed is the worker for which this owner has put the run on its queue. It is not written.
+	Placed string `json:"-"`
+
 	// Holder is the worker that claimed the run, Incarnation its process, and
 	// Beat the number of its latest beat at that time. Claim is the number of
 	// the claim, or zero if it has none.

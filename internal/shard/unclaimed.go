@@ -16,16 +16,12 @@ func (s *Shard) Unclaimed(before time.Time) (n int, oldest time.Time) {
 			room[k] = room[k] || w.reported > 0
 		}
 	}
-	for _, b := range s.busy {
-		for i := range b.st.Active {
-			a := &b.st.Active[i]
-			if a.State != run.StateQueued || !a.NotBefore.Before(before) || !room[b.queueOf(a)] {
-				continue
-			}
-			n++
-			if oldest.IsZero() || a.NotBefore.Before(oldest) {
-				oldest = a.NotBefore
-			}
+	for j, a := range s.busy.unstarted(before) {
+		if a.State != run.StateQueued || !room[j.queueOf(a)] {
+			continue
+		}
+		if n++; oldest.IsZero() || a.NotBefore.Before(oldest) {
+			oldest = a.NotBefore
 		}
 	}
 	return n, oldest

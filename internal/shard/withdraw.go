@@ -47,10 +47,8 @@ type withdrawals struct {
 	// asked says since when the recall of a run on a queue is known to be
 	// written.
 	asked map[run.Key]time.Duration
-	// placed says for which worker this owner placed each run on a queue, stuck
-	// which workers left one there.
-	placed map[run.Key]string
-	stuck  map[string]bool
+	// stuck says which workers left a run on its queue.
+	stuck map[string]bool
 	// unfit says which workers had no room for each run, whatever their slots.
 	unfit map[run.ID]map[string]bool
 	// moves counts how often each run was taken off a queue because it lay there.
@@ -66,7 +64,7 @@ type withdrawals struct {
 
 func newWithdrawals() withdrawals {
 	return withdrawals{
-		late: map[run.Key]*shardJob{}, asked: map[run.Key]time.Duration{}, placed: map[run.Key]string{},
+		late: map[run.Key]*shardJob{}, asked: map[run.Key]time.Duration{},
 		stuck: map[string]bool{}, claimed: map[string]time.Time{}, moves: map[run.ID]int{}, unfit: map[run.ID]map[string]bool{}, absent: map[queueKey]int{}, recalled: map[string]*shardJob{}, waiting: map[string]*shardJob{},
 	}
 }
@@ -171,7 +169,7 @@ func (s *Shard) betterOff(a *Active, q queueKey, now time.Time) string {
 	if now.Sub(a.Staged) >= refreshAfter && !a.Staged.IsZero() {
 		return run.ReasonUnclaimed
 	}
-	with := s.placed[a.key()]
+	with := a.Placed
 	patient := now.Before(a.overdueAt().Add(patientFor << min(s.moves[a.ID], maxMoves)))
 	if busy := with == "" || now.Sub(s.claimed[with]) < overdueAfter; busy && patient {
 		return ""
@@ -193,7 +191,7 @@ func (s *Shard) betterOff(a *Active, q queueKey, now time.Time) string {
 
 // settled forgets what was known of a while it was on its queue.
 func (s *Shard) settled(a *Active) {
-	delete(s.placed, a.key())
+	a.Placed = ""
 	delete(s.moves, a.ID)
 }
 
