@@ -22,6 +22,7 @@ func (w *worker) loop(ctx context.Context) error {
 	defer close(w.stopped)
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
+	w.stepped = w.now()
 	drain := ctx.Done()
 	var expired, tooLate <-chan time.Time
 	for !w.state.Done() {
@@ -58,10 +59,11 @@ func (w *worker) loop(ctx context.Context) error {
 	return nil
 }
 
-// sleep sets the timer to when the state asks to be woken.
+// sleep sets the timer to when the state asks to be woken. It asks as of the last step, because
+// the state takes all earlier instants for done, and one may have passed since.
 func (w *worker) sleep(timer *time.Timer) {
-	if in, ok := w.state.Wake(w.now()); ok {
-		timer.Reset(in)
+	if in, ok := w.state.Wake(w.stepped); ok {
+		timer.Reset(in - (w.mono() - w.stepped.Mono))
 		return
 	}
 	timer.Stop()
@@ -107,7 +109,8 @@ func (w *worker) step(inputs ...claim.Input) {
 			w.lookedUp.Delete(settled.Key)
 		}
 	}
-	for _, e := range w.state.Steps(inputs, w.now()) {
+	w.stepped = w.now()
+	for _, e := range w.state.Steps(inputs, w.stepped) {
 		w.perform(e)
 	}
 	if w.gathered.urgent {

@@ -2,6 +2,8 @@ package worker
 
 import (
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -40,6 +42,23 @@ func TestCallsSeeWhatWasToldBefore(t *testing.T) {
 	}
 	close(w.asks)
 	<-ended
+}
+
+// TestAnInstantThatPassesDuringACallIsNotLost lets the time to announce a run pass while the loop
+// does something else than a step.
+func TestAnInstantThatPassesDuringACallIsNotLost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &worker{born: time.Now(), state: claim.New(claim.Config{Slots: 1})}
+		w.step(claim.BeatAcked{}, claim.ControlRead{})
+		r := run.Run{ID: "a", Fence: 1, NotBefore: time.Now().Add(claim.StartAhead + 100*time.Millisecond)}
+		said := w.state.Decide(run.QueueRuns, []claim.Polled{{Run: r}}, w.now())
+		w.step(claim.Claimed{Queue: said.Queue, Number: said.Number})
+		timer := time.NewTimer(101 * time.Millisecond)
+		free := <-timer.C
+		w.sleep(timer)
+		<-timer.C
+		require.Zero(t, time.Since(free))
+	})
 }
 
 func TestTooManySlots(t *testing.T) {

@@ -152,10 +152,11 @@ type worker struct {
 	reports, outputs, questions *kgo.Client
 	partitions                  partitions
 
-	// state and clock belong to the loop. Other goroutines send it inputs and calls in asks,
+	// state, clock and stepped belong to the loop. Other goroutines send it inputs and calls in asks,
 	// and the loop takes them in order: a call sees every input sent before it.
 	state   *claim.State
 	clock   claim.Clock
+	stepped claim.Now // the time of the last step
 	asks    chan ask
 	stopped chan struct{} // closed when the loop has ended
 
