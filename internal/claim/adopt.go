@@ -17,9 +17,10 @@ func (s *State) Adopt(r run.Run, by Author, now Now) run.Event {
 	h := &held{
 		run: r, queue: q.name, stage: running, place: -1,
 		polledAt: now.Mono, claimedAt: now.Mono, wallAt: now.Wall, execAt: now.Mono,
-		announced: true, inLog: true,
+		inLog: true,
 	}
 	s.list(h)
+	s.listing.announce(h)
 	q.taken = append(q.taken, h)
 	ev := by.Event(run.EventClaimed, &r, now.Wall)
 	ev.Adopts, ev.Claim = true, h.number

@@ -73,7 +73,8 @@ func (s *State) announceNext(q *queue, free int, now Now, out *effects) {
 		free--
 		moved = true
 		q.bytes -= h.size
-		h.stage, h.announced, h.sentAt = starting, true, now.Mono
+		h.stage, h.sentAt = starting, now.Mono
+		s.listing.announce(h)
 		q.taken = append(q.taken, h)
 		out.add(SendStarting{Run: h.run})
 	}
@@ -196,6 +197,7 @@ func (s *State) list(h *held) {
 	s.n++
 	h.number, h.next = s.given, s.byRun[h.run.ID]
 	s.byRun[h.run.ID] = h
+	s.listing.add(h)
 }
 
 func (s *State) forget(h *held) {
@@ -204,6 +206,7 @@ func (s *State) forget(h *held) {
 		q.bytes -= h.size
 	}
 	q.remove(h)
+	s.listing.remove(h)
 	s.n--
 	first := s.byRun[h.run.ID]
 	switch {
@@ -220,7 +223,7 @@ func (s *State) forget(h *held) {
 }
 
 // Wake returns how long the shell may wait before it calls Step with a Tick, and
-// false if only another input can change anything.
+// false if only another input can change anything. now must be the time of the last Step.
 func (s *State) Wake(now Now) (time.Duration, bool) {
 	w, unexecuted := wake{}, false
 	for _, q := range s.queues() {

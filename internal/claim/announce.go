@@ -6,9 +6,8 @@ import (
 )
 
 const (
-	// For so many of the latest `starting` events it is remembered how long
-	// their acknowledgement took. The lead is worked out again after each
-	// ackStep of them.
+	// For so many of the latest announcements it is remembered how long their
+	// acknowledgement took. The lead is worked out again after each ackStep of them.
 	ackSamples = 200
 	ackStep    = 10
 	// aheadMargin allows for the work between the acknowledgement and the start.
@@ -17,25 +16,25 @@ const (
 	beatApart = 100 * time.Millisecond
 )
 
-// acks remembers how long the acknowledgement of the latest `starting` events
+// acks remembers how long the acknowledgement of the latest announcements
 // took, and works out how long before its due time a run is to be announced.
 // The later the better: if the worker dies after the announcement, nobody knows
 // whether the run has started.
 type acks struct {
-	took  []time.Duration
-	next  int // index of the oldest in took, once there are ackSamples
-	news  int // samples since ahead was worked out
-	ahead time.Duration
+	took   []time.Duration // oldest first
+	sentAt time.Duration   // of the newest
+	news   int             // samples since ahead was worked out
+	ahead  time.Duration
 }
 
-// add takes one more sample.
-func (a *acks) add(took time.Duration) {
-	if len(a.took) < ackSamples {
-		a.took = append(a.took, took)
-	} else {
-		a.took[a.next] = took
-		a.next = (a.next + 1) % ackSamples
+// add takes the acknowledgement of an event. The events of one step are one sample, the slowest:
+// they share a request, so a thousand of them say no more about the next request than one.
+func (a *acks) add(sentAt, took time.Duration) {
+	if last := len(a.took) - 1; last >= 0 && sentAt == a.sentAt {
+		a.took[last] = max(a.took[last], took)
+		return
 	}
+	a.took, a.sentAt = append(a.took[max(0, len(a.took)+1-ackSamples):], took), sentAt
 	if a.news++; a.news < ackStep {
 		return
 	}
@@ -114,6 +113,8 @@ func (s *State) wakeToNudge(q *queue, h *held, now Now, w *wake) {
 
 // startingAcked notes that the `starting` of h is in the log.
 func (s *State) startingAcked(h *held, now Now, out *effects) {
+	q := s.queue(h.queue)
+	q.acks.add(h.sentAt, now.Mono-h.sentAt)
 	h.inLog, h.retry = true, false
 	if h.stage == ended {
 		s.finish(h, out)
@@ -122,9 +123,7 @@ func (s *State) startingAcked(h *held, now Now, out *effects) {
 		return // a beat has announced it already
 	}
 	h.stage = ready
-	q := s.queue(h.queue)
 	average(&q.ackTook, now.Mono-h.sentAt)
-	q.acks.add(now.Mono - h.sentAt)
 }
 
 // beatAcked notes that a lane has acknowledged a beat. The runs that the beat

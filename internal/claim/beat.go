@@ -54,23 +54,17 @@ func (s *State) Beat(now Now) Beat {
 // claims lists the runs that the worker holds, the started ones first if there is not room
 // for all.
 func (s *State) claims() run.Claims {
-	var numbers [2][]int64
+	var started []int64
 	var announced []*held
-	for _, first := range s.byRun {
-		for h := first; h != nil; h = h.next {
-			started := 0
-			if h.announced {
-				started = 1
-			}
-			numbers[started] = append(numbers[started], h.number)
-			if h.listed > 0 && !h.inLog || s.wantsBeat(h) {
-				announced = append(announced, h)
-			}
+	for number, h := range s.listing.announced {
+		started = append(started, number)
+		if h.listed > 0 && !h.inLog || s.wantsBeat(h) {
+			announced = append(announced, h)
 		}
 	}
 	c := run.Claims{Last: s.given}
-	c.Started, c.Unlisted = list(numbers[1], maxRows, c.Unlisted)
-	c.Held, c.Unlisted = list(numbers[0], maxRows-len(c.Started), c.Unlisted)
+	c.Started, c.Unlisted = list(run.Rows(started), maxRows, c.Unlisted)
+	c.Held, c.Unlisted = list(s.listing.unannounced, maxRows-len(c.Started), c.Unlisted)
 	c.Announced = s.announce(announced)
 	return c
 }
@@ -104,22 +98,17 @@ func earlier(a, b *held) int {
 	return 0
 }
 
-// list returns numbers as rows, at most that many. It adds the count of the
+// list returns a copy of the first rows, at most that many. It adds the count of the
 // numbers that it leaves out to unlisted.
-func list(numbers []int64, most int, unlisted int) ([]run.Row, int) {
-	rows := run.Rows(numbers)
-	for len(rows) > most {
-		last := rows[len(rows)-1]
-		unlisted += int(last[1]-last[0]) + 1
-		rows = rows[:len(rows)-1]
-	}
-	return rows, unlisted
+func list(rows []run.Row, most int, unlisted int) ([]run.Row, int) {
+	most = min(most, len(rows))
+	return append([]run.Row(nil), rows[:most]...), unlisted + run.Count(rows[most:])
 }
 
 // ahead returns the time until the last of the runs in q is due.
 func (q *queue) ahead(now Now) time.Duration {
 	last := time.Duration(0)
-	for _, h := range q.far.runs {
+	if h := q.far.latest(); h != nil {
 		last = max(last, h.at-now.Mono)
 	}
 	for _, h := range q.near {

@@ -173,6 +173,8 @@ type queue struct {
 	// ackTook from sending `starting` to its acknowledgement, ranFor from the start
 	// to the end of a command.
 	claimTook, ackTook, ranFor time.Duration
+	// briefs is the number of brief commands in a row.
+	briefs int
 	// endedAt is when a command ended last.
 	endedAt time.Duration
 
@@ -249,12 +251,7 @@ func (q *queue) slotted(now Now) slotted {
 
 // dueWithin returns how many runs without a slot are due within d.
 func (q *queue) dueWithin(d time.Duration, now Now) int {
-	n := 0
-	for _, h := range q.far.runs {
-		if h.due(now) <= d {
-			n++
-		}
-	}
+	n := q.far.dueWithin(0, d, now)
 	for _, h := range q.near {
 		if (h.stage == waiting || h.stage == claiming) && !h.unconfirmed && h.due(now) <= d {
 			n++

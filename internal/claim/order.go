@@ -29,6 +29,7 @@ const (
 type far struct {
 	runs []*held
 	set  Now
+	last *held // the latest run, unless it is nil or has left
 }
 
 // Len implements heap.Interface.
@@ -48,6 +49,9 @@ func (f *far) Push(x any) {
 	h := x.(*held)
 	h.place = int32(len(f.runs))
 	f.runs = append(f.runs, h)
+	if f.last != nil && h.at > f.last.at {
+		f.last = h
+	}
 }
 
 // Pop implements heap.Interface.
@@ -58,6 +62,29 @@ func (f *far) Pop() any {
 	f.runs = f.runs[:last]
 	h.place = -1
 	return h
+}
+
+// latest returns the run that is due last, or nil.
+func (f *far) latest() *held {
+	if len(f.runs) == 0 {
+		return nil
+	}
+	if f.last == nil || f.last.place < 0 {
+		f.last = slices.MaxFunc(f.runs, func(a, b *held) int { return cmp.Compare(a.at, b.at) })
+	}
+	return f.last
+}
+
+// dueWithin counts the runs from place i down that are due within d.
+func (f *far) dueWithin(i int, d time.Duration, now Now) int {
+	if i >= len(f.runs) || f.runs[i].at-now.Mono > d+jumpMost {
+		return 0
+	}
+	n := f.dueWithin(2*i+1, d, now) + f.dueWithin(2*i+2, d, now)
+	if f.runs[i].due(now) <= d {
+		n++
+	}
+	return n
 }
 
 // dueAt returns when h is due by the monotonic clock.
@@ -105,7 +132,7 @@ func (q *queue) arrange(now Now) {
 			h.at = h.dueAt(now)
 		}
 		heap.Init(&q.far)
-		q.far.set = now
+		q.far.set, q.far.last = now, nil
 	}
 	for len(q.far.runs) > 0 && q.far.runs[0].at <= now.Mono+nearAhead {
 		q.insertNear(heap.Pop(&q.far).(*held))

@@ -11,6 +11,8 @@ const (
 	// briefDepth bounds the brief runs that are announced ahead for each slot, and briefMost
 	// those of a queue with fewer slots than that.
 	briefDepth, briefMost = 16, 1000
+	// briefRounds is how many brief commands of each slot count towards their average time.
+	briefRounds = 8
 	// briefAcks is the number of acknowledgements for which they are to last.
 	briefAcks = 8
 	// surplusWait is how long more than one run for each slot may stay announced without a
@@ -49,12 +51,13 @@ func (p pace) possible(d time.Duration) int { return int(p.full * d.Seconds()) }
 // they count as started.
 //
 // Brief commands need more, or their slots would mostly wait for Kafka: what can end during
-// several acknowledgements.
+// several acknowledgements, or during one if Kafka is slow.
 func (q *queue) announcedAhead(t slotted) int {
 	if q.ranFor >= briefRun {
 		return min(q.slots, t.pace.possible(q.ackTook))
 	}
-	return min(briefDepth*q.slots, max(q.slots, briefMost), t.pace.possible(min(briefAcks*q.ackTook, StartAhead)))
+	during := max(q.ackTook, min(briefAcks*q.ackTook, StartAhead))
+	return min(briefDepth*q.slots, max(q.slots, briefMost), t.pace.possible(during))
 }
 
 // toAnnounce returns how many more runs to announce. While many wait for their slots, that is
@@ -75,6 +78,16 @@ func (q *queue) nextInLine(t slotted, now Now) int {
 		return 0
 	}
 	return t.pace.possible(NoSlotWait)
+}
+
+// ran notes how long a command has run. The longer commands have been brief, the more of them count,
+// up to briefRounds for each slot: those that end together have all waited for the same thing.
+func (q *queue) ran(took time.Duration) {
+	if q.briefs++; took >= briefRun {
+		q.briefs = 0
+	}
+	counting := max(4, min(q.briefs/8, briefRounds*q.slots))
+	q.ranFor += (min(max(took, leastRun), mostRun) - q.ranFor) / time.Duration(counting)
 }
 
 // average moves a running average towards one more measurement. The first measurement

@@ -46,3 +46,40 @@ func TestShortRunsAreAnnouncedTogether(t *testing.T) {
 	}
 	require.Less(t, mono-time.Minute, 5*acknowledged)
 }
+
+// TestALateRoundDoesNotMakeCommandsLong lets the last commands of an instant wait for a busy
+// process. The runs of the next instant must still be announced together.
+func TestALateRoundDoesNotMakeCommandsLong(t *testing.T) {
+	const slots, runs = 64, 1000
+	s := claim.New(claim.Config{Cluster: "cluster-a", Slots: slots})
+	mono := time.Minute
+	now := func() claim.Now { return claim.Now{Wall: start().Add(mono), Mono: mono} }
+	claimed := func(round int) []claim.Input {
+		polled := make([]claim.Polled, runs)
+		for i := range polled {
+			polled[i].Run = run.Run{ID: run.ID(fmt.Sprint(round, "-", i)), Fence: 1, NotBefore: now().Wall}
+		}
+		s.Step(claim.BeatAcked{Sent: mono}, now())
+		c := s.Decide(run.QueueRuns, polled, now())
+		return []claim.Input{claim.ControlRead{Asked: mono}, claim.Claimed{Queue: c.Queue, Number: c.Number}}
+	}
+	for round := range 5 {
+		for inputs, started := claimed(round), 0; len(inputs) > 0; {
+			effects, took := s.Steps(inputs, now()), time.Millisecond
+			inputs = nil
+			for _, e := range effects {
+				switch e := e.(type) {
+				case claim.SendStarting:
+					inputs, took = append(inputs, claim.StartingAcked{Key: e.Run.Key()}), 30*time.Millisecond
+				case claim.Exec:
+					inputs = append(inputs, claim.Exited{Key: e.Run.Key(), Outcome: run.Outcome{State: run.StateSucceeded}})
+					if started++; started == runs {
+						took = 40 * time.Millisecond
+					}
+				}
+			}
+			mono += took
+		}
+	}
+	require.Len(t, s.Steps(claimed(5), now()), runs)
+}

@@ -264,14 +264,18 @@ func (p *player) claimMany(d *datadriven.TestData, like claim.Polled) {
 // acknowledge lets n runs come and go whose `starting` was acknowledged after
 // the given time.
 func (p *player) acknowledge(d *datadriven.TestData) {
-	n := 0
+	n, together := 0, 1
 	d.ScanArgs(p.t, "n", &n)
+	d.MaybeScanArgs(p.t, "together", &together)
 	took := p.scanDuration(d, "took")
+	quiet := func(in claim.Input) { p.state.Step(in, p.now()) }
 	for range n {
-		p.served++
-		r := p.parseRun(fmt.Sprintf("served%d:1 due=%s staged=%s", p.served, p.mono, p.mono))
-		quiet := func(in claim.Input) { p.state.Step(in, p.now()) }
-		c := p.state.Decide(run.QueueRuns, []claim.Polled{{Run: r}}, p.now())
+		polled := make([]claim.Polled, together)
+		for i := range polled {
+			p.served++
+			polled[i].Run = p.parseRun(fmt.Sprintf("served%d:1 due=%s staged=%s", p.served, p.mono, p.mono))
+		}
+		c := p.state.Decide(run.QueueRuns, polled, p.now())
 		quiet(claim.ControlRead{Asked: p.mono})
 		quiet(claim.Claimed{Queue: c.Queue, Number: c.Number})
 		p.mono += took
@@ -279,9 +283,11 @@ func (p *player) acknowledge(d *datadriven.TestData) {
 		for lane := range p.lanes {
 			quiet(claim.BeatAcked{Lane: lane, Sent: p.mono})
 		}
-		quiet(claim.StartingAcked{Key: r.Key()})
-		quiet(claim.Exited{Key: r.Key(), Outcome: run.Outcome{State: run.StateSucceeded}})
-		quiet(claim.Settled{Key: r.Key()})
+		for _, r := range polled {
+			quiet(claim.StartingAcked{Key: r.Run.Key()})
+			quiet(claim.Exited{Key: r.Run.Key(), Outcome: run.Outcome{State: run.StateSucceeded}})
+			quiet(claim.Settled{Key: r.Run.Key()})
+		}
 	}
 }
 

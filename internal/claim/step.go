@@ -48,10 +48,11 @@ type State struct {
 	heavy   queue
 	// byRun holds all runs by ID; a run held under several fences is linked by its
 	// next. given is the number of the latest claim, n the number of runs held.
-	byRun map[run.ID]*held
-	given int64
-	n     int
-	asked memory
+	byRun   map[run.ID]*held
+	given   int64
+	n       int
+	listing listing
+	asked   memory
 
 	// beat is when the latest beat was sent that some lane has acknowledged.
 	// control is when the latest end of control was looked up that was reached.
@@ -87,6 +88,7 @@ func New(cfg Config) *State {
 		retries: queue{name: run.QueueRetries, slots: cfg.RetrySlots, ranFor: mostRun},
 		heavy:   queue{name: QueueHeavy, slots: cfg.HeavySlots, ranFor: mostRun},
 		byRun:   map[run.ID]*held{},
+		listing: listing{announced: map[int64]*held{}},
 		asked:   memory{byRun: map[run.ID]remembered{}},
 		contact: NewContact(cfg.Lanes),
 	}
@@ -129,7 +131,7 @@ func (s *State) apply(in Input, now Now, out *effects) {
 	case StartingFailed:
 		if h := s.find(in.Key); h != nil && h.mayResend() {
 			h.retryAt, h.retry = now.Mono+StartingRetry, true
-			s.queue(h.queue).acks.add(StartAhead)
+			s.queue(h.queue).acks.add(h.sentAt, StartAhead)
 		}
 	case Refused:
 		if h := s.find(in.Key); h != nil && h.stage == running {
@@ -205,7 +207,7 @@ func (s *State) refused(h *held, out *effects) {
 func (s *State) exited(h *held, outcome run.Outcome, now Now, out *effects) {
 	q := s.queue(h.queue)
 	q.endedAt = now.Mono
-	average(&q.ranFor, min(max(now.Mono-h.execAt, leastRun), mostRun))
+	q.ran(now.Mono - h.execAt)
 	if h.killState != "" && outcome.State == run.StateCancelled {
 		outcome.State, outcome.Reason = h.killState, h.killReason
 	}
