@@ -81,7 +81,7 @@
 //
 //	runs held without a slot   80,000 a queue (Ahead), or 128 MB of records; half of
 //	                           them ahead of their times
-//	runs polled at once        8,000, see limit
+//	runs polled at once        16,000, see limit
 //	announced without a slot   one for each slot; 16 for 2 s, if commands are brief
 //	slots of a queue           10,000
 //	rows in a beat             8,000; other runs are counted, not listed

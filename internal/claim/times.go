@@ -74,7 +74,7 @@ const (
 	DefaultAhead      = 80_000
 	DefaultAheadBytes = 128 << 20
 	// pollMost bounds the runs of one claim.
-	pollMost = 8000
+	pollMost = 16_000
 	// maxRows bounds the rows of numbers in a beat.
 	maxRows = 8000
 	// maxAnnounced bounds the starts that a beat announces. Others wait until

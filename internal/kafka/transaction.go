@@ -50,6 +50,10 @@ const (
 	// ProduceSync ends it with the last record.
 	transactionLinger = 10 * time.Millisecond
 
+	// queueFetch is how much is fetched from a partition of a queue at once, in bytes: the usual runs
+	// of a worker's largest claim.
+	queueFetch = 2 << 20
+
 	// The timers of a classic consumer group. Six seconds is the shortest
 	// session that a broker allows by default. Members learn of a rebalance
 	// through a heartbeat. A member that asks a frozen coordinator to join waits
@@ -85,6 +89,7 @@ func (o Options) GroupSession(group, instance, txnID string, topics []string, ex
 		kgo.ConsumerGroup(group),
 		kgo.InstanceID(instance),
 		kgo.ConsumeTopics(topics...),
+		kgo.FetchMaxPartitionBytes(queueFetch),
 		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		kgo.Balancers(kgo.CooperativeStickyBalancer()),

@@ -68,7 +68,7 @@
 //	remembered requests of a job    1,000 of the last day
 //	remembered ends of a job        10, and 90 more while their due times may be
 //	                                decided again
-//	records decided in a Step       about 3,000
+//	records decided in a Step       about 9,000
 //	events that a new owner replays those of a minute, or 50,000 changes
 //	time of a run on a queue        24 hours, then it is handed out anew
 //	wait of a run for a worker      as long as its due time would be caught up, else 7 days

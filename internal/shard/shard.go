@@ -38,8 +38,9 @@ func (c Config) stageFor(t time.Time) time.Time { return t.Truncate(c.Stride).Ad
 const MaxLead = 45 * time.Second
 
 // maxEffects is the approximate maximum number of records of a Step. The next
-// Step decides the rest, so the size of transactions is limited.
-const maxEffects = 3000
+// Step decides the rest, so the size of transactions is limited. Kafka takes about
+// twice as long for the same records in transactions of 3,000.
+const maxEffects = 9000
 
 // Shard is the state of one shard. It is not safe for concurrent use.
 type Shard struct {

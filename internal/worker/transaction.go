@@ -82,6 +82,7 @@ func (c *claimer) commit(ctx context.Context, session *kgo.GroupTransactSession,
 // decode returns the runs of the polled records, those that the worker refuses, and a
 // dead letter for each record that cannot be read.
 func (c *claimer) decode(polled []*kgo.Record) (runs []claim.Polled, unfit []refused, dead []*kgo.Record) {
+	runs = make([]claim.Polled, 0, len(polled))
 	for _, r := range polled {
 		decoded, err := c.readRun(r)
 		if err != nil {
@@ -130,12 +131,12 @@ func (c *claimer) decide(runs []claim.Polled) (said claim.Claim, beat int64, ok 
 
 // announce counts committed events and passes them to OnEvent.
 func (c *claimer) announce(events []run.Event, runs []claim.Polled, unfit []refused) {
-	byKey := make(map[run.Key]run.Run, len(runs)+len(unfit))
-	for _, r := range unfit {
-		byKey[r.run.Key()] = r.run
+	byKey := make(map[run.Key]*run.Run, len(runs)+len(unfit))
+	for i := range unfit {
+		byKey[unfit[i].run.Key()] = &unfit[i].run
 	}
-	for _, r := range runs {
-		byKey[r.Run.Key()] = r.Run
+	for i := range runs {
+		byKey[runs[i].Run.Key()] = &runs[i].Run
 	}
 	for _, ev := range events {
 		c.w.count(ev)
@@ -145,6 +146,6 @@ func (c *claimer) announce(events []run.Event, runs []claim.Polled, unfit []refu
 		if ev.Confirm {
 			c.w.metrics.asked.Inc()
 		}
-		c.w.o.OnEvent(ev, byKey[ev.Key()])
+		c.w.o.OnEvent(ev, *byKey[ev.Key()])
 	}
 }

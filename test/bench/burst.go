@@ -53,7 +53,7 @@ func bursts(ctx context.Context, o options, where func(context.Context) (*site, 
 		return err
 	}
 	defer to.close()
-	fmt.Printf("%-7s %14s %14s %8s %14s %8s %6s %7s\n", "round", "Belfry", "plain", "ratio", "after due", "of goal", "lost", "goals")
+	fmt.Printf("%-7s %14s %14s %8s %14s %8s %14s %8s %6s %7s\n", "round", "Belfry", "plain", "ratio", "as large", "ratio", "after due", "of goal", "lost", "goals")
 	for round := 1 - warm; round <= o.rounds; round++ {
 		b, plain, err := burstRound(ctx, o, to)
 		if errors.Is(err, errTooLate) && round < 1 {
@@ -64,19 +64,20 @@ func bursts(ctx context.Context, o options, where func(context.Context) (*site, 
 			return err
 		}
 		belfry := float64(o.burst) / b.took.Seconds()
-		fmt.Printf("%-7s %12.0f/s %12.0f/s %8.2f %14s %8.2f %6d %7s\n", roundName(round), belfry, plain, belfry/plain,
+		fmt.Printf("%-7s %12.0f/s %12.0f/s %8.2f %12.0f/s %8.2f %14s %8.2f %6d %7s\n", roundName(round), belfry,
+			plain.usual, belfry/plain.usual, plain.large, belfry/plain.large,
 			b.last.Round(time.Millisecond), (b.last+lead).Seconds()/(burstGoal+lead).Seconds(), b.lost,
-			counting(round, belfry/plain >= burstRatio && b.last <= burstGoal && b.lost == 0))
+			counting(round, belfry/plain.usual >= burstRatio && b.last <= burstGoal && b.lost == 0))
 	}
 	return nil
 }
 
 // burstRound has topics and a scheduler of its own. Nobody claims the runs, so a scheduler that
 // lived on would hand them out again while something else is measured.
-func burstRound(ctx context.Context, o options, to *site) (b bursting, plain float64, err error) {
+func burstRound(ctx context.Context, o options, to *site) (b bursting, plain rates, err error) {
 	s, err := o.kafka.site(ctx)
 	if err != nil {
-		return b, 0, err
+		return b, plain, err
 	}
 	defer s.close()
 	w := &watch{changed: make(chan struct{}, 1)}
@@ -93,12 +94,12 @@ func burstRound(ctx context.Context, o options, to *site) (b bursting, plain flo
 	select {
 	case <-ready:
 	case err := <-ended:
-		return b, 0, cmp.Or(err, ctx.Err())
+		return b, plain, cmp.Or(err, ctx.Err())
 	}
 	b, err = s.burst(ctx, w, o.burst)
 	stop()
 	if err := errors.Join(err, <-ended); err != nil {
-		return b, 0, err
+		return b, plain, err
 	}
 	plain, err = s.replay(ctx, to, b.runs)
 	return b, plain, err
@@ -208,14 +209,23 @@ func (s *site) burst(ctx context.Context, w *watch, n int) (bursting, error) {
 	return b, err
 }
 
-// replayBatch is the number of records in a plain transaction. A shard's
-// transactions have at most as many.
-const replayBatch = 3000
+// The numbers of records in plain transactions. The goal was set for usualBatch, which was then
+// the size of a shard's transactions. They now have up to largeBatch.
+const usualBatch, largeBatch = 3000, 9000
 
-// replay writes the records of the runs again into other topics, with plain
-// transactions and one client for each shard. It returns the number of runs per
-// second.
-func (s *site) replay(ctx context.Context, to *site, runs map[run.ID]bool) (float64, error) {
+// rates contains the runs per second of plain transactions of both sizes.
+type rates struct{ usual, large float64 }
+
+// replay writes the records of the runs again into other topics, once for each size.
+func (s *site) replay(ctx context.Context, to *site, runs map[run.ID]bool) (r rates, err error) {
+	if r.usual, err = s.replayIn(ctx, to, runs, usualBatch); err == nil {
+		r.large, err = s.replayIn(ctx, to, runs, largeBatch)
+	}
+	return r, err
+}
+
+// replayIn uses one client for each shard. It returns the number of runs per second.
+func (s *site) replayIn(ctx context.Context, to *site, runs map[run.ID]bool, batch int) (float64, error) {
 	records, err := s.records(ctx, to.names, runs)
 	if err != nil {
 		return 0, err
@@ -236,15 +246,15 @@ func (s *site) replay(ctx context.Context, to *site, runs map[run.ID]bool) (floa
 	errs := make([]error, shards)
 	began := time.Now()
 	for p, cl := range clients {
-		group.Go(func() { errs[p] = transactions(ctx, cl, records[p]) })
+		group.Go(func() { errs[p] = transactions(ctx, cl, records[p], batch) })
 	}
 	group.Wait()
 	return float64(len(runs)) / time.Since(began).Seconds(), errors.Join(errs...)
 }
 
-func transactions(ctx context.Context, cl *kgo.Client, records []*kgo.Record) error {
+func transactions(ctx context.Context, cl *kgo.Client, records []*kgo.Record, batch int) error {
 	for len(records) > 0 {
-		n := min(len(records), replayBatch)
+		n := min(len(records), batch)
 		if err := cl.BeginTransaction(); err != nil {
 			return err
 		}
