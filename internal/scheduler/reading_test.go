@@ -43,3 +43,11 @@ func TestAReadingOnlyContinuesInTheLogThatItBeganIn(t *testing.T) {
 		require.Equal(t, c.want, got, name)
 	}
 }
+
+func TestAStandbyThatWasAwayPassesNothingOn(t *testing.T) {
+	for away, kept := range map[time.Duration]bool{time.Minute: true, standbyFresh + time.Minute: false} {
+		s := &standby{scheduler: &scheduler{}, cancel: func() {}, done: make(chan struct{}), reading: &reading{known: true}, at: time.Now().Add(-away)}
+		close(s.done)
+		require.Equal(t, kept, s.end().known, away)
+	}
+}

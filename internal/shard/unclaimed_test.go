@@ -54,3 +54,17 @@ func TestUnclaimed(t *testing.T) {
 	}}}, due.Add(2*time.Second))
 	require.Zero(t, unclaimed(due.Add(time.Minute)), "it is claimed")
 }
+
+// TestASurveyCoversTheClaimsBeforeIt passes a claim and the death of its worker in one Step.
+func TestASurveyCoversTheClaimsBeforeIt(t *testing.T) {
+	s, j := shard.New(shard.Config{By: "s"}, nil), everySecond(0)
+	s.Step([]shard.Input{shard.JobsLoaded{}, roomy(), shard.JobChanged{Name: j.Name, Job: j}}, midnight())
+	now := midnight().Add(time.Second)
+	r := s.Step(nil, now).Enqueue[0].Run
+	gone := roomy()
+	gone.Workers[0].Status = member.StatusGone
+	claimed := run.Event{Type: run.EventClaimed, Job: r.Job, Run: r.ID, Fence: r.Fence, Attempt: 1, By: "worker-1", Incarnation: 1}
+	events := s.Step([]shard.Input{shard.Reported{Event: claimed}, gone}, now).Events
+	require.NotEmpty(t, events)
+	require.Equal(t, run.EventLost, events[0].Type)
+}
