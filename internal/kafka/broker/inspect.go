@@ -239,10 +239,15 @@ func (in *inspection) checkStateLog(name string, required bool) {
 	in.keep(name, sound)
 }
 
+// metaFile names the version of kfake's files. newMeta is its content in a new folder.
+const (
+	metaFile = "meta.json"
+	newMeta  = `{"version":1,"cluster_id":"kfake"}`
+)
+
 // checkSettings checks the JSON files other than the topics. Belfry stores nothing in
 // them that a start does not write again.
 func (in *inspection) checkSettings(used bool) {
-	const metaFile = "meta.json"
 	var meta struct {
 		Version int `json:"version"`
 	}
@@ -251,7 +256,7 @@ func (in *inspection) checkSettings(used bool) {
 		in.report(metaFile, "is unreadable")
 	}
 	if !ok || in.reported(metaFile) {
-		raw = []byte(`{"version":1,"cluster_id":"kfake"}`)
+		raw = []byte(newMeta)
 	}
 	in.keep(metaFile, raw)
 	for _, name := range []string{"acls.json", "broker_configs.json", "quotas.json", "seq_windows.json"} {

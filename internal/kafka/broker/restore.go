@@ -203,7 +203,7 @@ func writeCoordinator(data string, topics []topicEntry) error {
 		_, _ = rand.Read(topics[i].ID) // never fails
 	}
 	list, err := json.Marshal(topicList{Version: 1, Topics: topics})
-	for name, content := range map[string]string{topicsFile: string(list), "meta.json": `{"version":1,"cluster_id":"kfake"}`, producersFile: "", groupsFile: ""} {
+	for name, content := range map[string]string{topicsFile: string(list), metaFile: newMeta, producersFile: "", groupsFile: ""} {
 		err = errors.Join(err, writePrivate(filepath.Join(data, name), strings.NewReader(content)))
 	}
 	return err
