@@ -67,6 +67,8 @@ linters:
         # arguments, so the simulator and the property tests can cover all of
         # their behaviour.
         pure:
+          list-mode: lax
+          allow: [net/url$, net/netip$] # these only parse
           files:
             - "**/internal/core/**"
             - "**/internal/telemetry/readiness/*.go"
@@ -178,7 +180,9 @@ linters:
         cmd:
           list-mode: lax
           files: ["**/cmd/**/*.go"]
-          allow: [github.com/belfry-cron/belfry/internal/cli$]
+          allow:
+            - github.com/belfry-cron/belfry/internal/cli$
+            - github.com/belfry-cron/belfry/internal/worker/executor/drivers$
           deny: *belfry
 
         # For every file.

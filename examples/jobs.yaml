@@ -9,9 +9,9 @@
 # two. A job without a cluster runs in the first one.
 clusters: [cluster-a, cluster-b]
 
-# Defaults for all jobs in this file. They can contain any field except name, schedule
-# and command. A job can override single parts of env, labels, retry_backoff and
-# catch_up.
+# Defaults for all jobs in this file. They can contain any field except name, schedule,
+# command, http, kafka and kubernetes. A job can override single parts of env, labels,
+# runs_on, params, retry_backoff and catch_up.
 defaults:
   timezone: UTC # the time zone of schedules
   timeout: 5m # time limit of an attempt; durations look like 90s, 1h30m, 7d
@@ -232,6 +232,52 @@ jobs:
     command: id
     isolation: microvm # the default, exec, runs a process on the worker's host
     image: docker.io/library/busybox:1.37
+    paused: true
+
+  # Whoever requests a run may set parameters (belfry run export --param region=us).
+  # The command gets them as variables.
+  - name: export
+    command: echo "$BELFRY_PARAM_ROWS rows of $BELFRY_PARAM_REGION for $BELFRY_PARAM_TICKET"
+    params:
+      region: {type: choice, options: [eu, us], default: eu}
+      rows: {type: integer, default: 100, help: How many rows to export.}
+      ticket: {required: true, default: OPS-1, pattern: "[A-Z]+-[0-9]+"}
+
+  # The next four jobs do something in place of a command. They are paused, because they
+  # need a service, a topic, a container engine and a Kubernetes cluster.
+  - name: billing/close
+    schedule: "0 3 * * *"
+    http:
+      method: POST
+      url: https://billing.example.com/close
+      headers:
+        Content-Type: application/json
+        Authorization: {secret: billing/token}
+      body: '{"all": true}'
+      sign: {secret: billing/hook} # as a Standard Webhook
+    paused: true
+
+  # Each due time gives exactly one message.
+  - name: billing/tick
+    schedule: "* * * * *"
+    kafka: {topic: billing.ticks, key: eu, value: close, headers: {source: cron}}
+    paused: true
+
+  # Without a command, the container runs its image's entry point. The worker's policy
+  # defines the names of volumes and networks.
+  - name: photos/resize
+    schedule: "@hourly"
+    isolation: container
+    image: registry.example.com/resize:1.4
+    volumes: [photos]
+    network: backend
+    runs_on: {disk: ssd} # only on workers with --label disk=ssd
+    paused: true
+
+  # Each run copies the template of a suspended CronJob.
+  - name: db/vacuum
+    schedule: "@daily"
+    kubernetes: {namespace: db, from: cronjob/vacuum, pending_timeout: 10m}
     paused: true
 
   # Long or compute-heavy runs take slots of their own (--heavy-slots), so that the

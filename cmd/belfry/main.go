@@ -6,6 +6,7 @@ import (
 	_ "time/tzdata" // zones for TZ on hosts without any; jobs use internal/core/tzdata
 
 	"github.com/belfry-cron/belfry/internal/cli"
+	"github.com/belfry-cron/belfry/internal/worker/executor/drivers"
 )
 
-func main() { os.Exit(cli.Main(os.Args[1:], os.Stdout, os.Stderr)) }
+func main() { os.Exit(cli.Main(os.Args[1:], os.Stdout, os.Stderr, drivers.All())) }

@@ -8,19 +8,24 @@ import (
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 )
 
-// openers is the table of executors, one line for each kind. Each worker opens that of
-// job.KindExec for itself, since its keeper stands for that worker alone.
+// openers returns the executors that workers share. Each worker opens that of job.KindExec for
+// itself, since its keeper stands for that worker alone.
 func (o *Node) openers() map[job.Kind]executor.Opener {
-	return map[job.Kind]executor.Opener{
-		job.KindMicroVM: o.MicroVM.Open,
+	all := map[job.Kind]executor.Opener{job.KindMicroVM: o.MicroVM.Open}
+	for kind, d := range o.Drivers {
+		all[kind] = d.Open
 	}
+	return all
 }
 
 // openExecutors opens the executors that the workers of this process share.
-func (n *process) openExecutors(ctx context.Context) error {
+func (n *process) openExecutors(ctx context.Context, rules Rules, up bool) error {
 	n.executors = executor.Table{}
+	host := executor.Host{
+		Name: n.Name, Keeper: n.Keeper, Registry: n.Registry, Log: n.Log, Policy: rules.Policy, Up: up, Settings: n.Settings,
+	}
 	for kind, open := range n.openers() {
-		e, err := open(ctx, executor.Host{Name: n.Name, Keeper: n.Keeper, Registry: n.Registry, Log: n.Log})
+		e, err := open(ctx, host)
 		if err != nil {
 			return err
 		}

@@ -1,6 +1,8 @@
 package app
 
 import (
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -13,6 +15,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/telemetry/metric"
 	"github.com/belfry-cron/belfry/internal/telemetry/readiness"
 	"github.com/belfry-cron/belfry/internal/worker"
+	"github.com/belfry-cron/belfry/internal/worker/executor"
 	"github.com/belfry-cron/belfry/internal/worker/executor/microvm"
 	"github.com/belfry-cron/belfry/internal/worker/keeper"
 )
@@ -27,14 +30,14 @@ type Part struct {
 }
 
 // Metrics returns all metrics of Belfry, grouped by part.
-func Metrics() ([]Part, error) {
+func Metrics(drivers executor.Drivers) ([]Part, error) {
 	clients, err := kafka.ClientMetrics()
 	if err != nil {
 		return nil, err
 	}
 	reg := prometheus.NewRegistry()
 	const path = "/metrics"
-	return []Part{
+	parts := []Part{
 		{"scheduler", path, []string{"scheduler", "up"}, scheduler.Metrics()},
 		{"worker", path, []string{"worker", "up"}, append(worker.Metrics(), keeper.Metrics()...)},
 		{"virtual machines", path, []string{"workers with `--microvm`"}, microvm.Metrics()},
@@ -44,7 +47,13 @@ func Metrics() ([]Part, error) {
 		{"jobs", jobMetricsPath, []string{"server", "up"}, newJobMetrics(reg).maker.Descs()},
 		{"Kafka clients", path, []string{"scheduler", "worker", "server", "up"}, clients},
 		{"process", path, []string{"scheduler", "worker", "server", "up"}, (&process{Node: Node{Registry: reg}, health: &health{}}).registerMetrics()},
-	}, nil
+	}
+	for _, kind := range slices.Sorted(maps.Keys(drivers)) {
+		if describe := drivers[kind].Metrics; describe != nil {
+			parts = append(parts, Part{"executor " + string(kind), path, []string{"worker", "up"}, describe()})
+		}
+	}
+	return parts, nil
 }
 
 // registerMetrics registers metrics about the process: its versions, whether it is

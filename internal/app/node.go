@@ -47,6 +47,11 @@ type Node struct {
 	// Keeper and Log are the node's.
 	MicroVM *microvm.Options
 
+	// Drivers are the executors that the program has beside those of commands, and Settings is
+	// what the flags say to them.
+	Drivers  executor.Drivers
+	Settings executor.Settings
+
 	Kafka kafka.Options
 	// Wait is how long to wait for a broker at startup.
 	Wait  time.Duration

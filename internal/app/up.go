@@ -123,7 +123,7 @@ func (o *UpOptions) runActive(ctx context.Context, n *process, b *broker.Broker,
 		return unlessEnded(ctx, err)
 	}
 	n.startScheduler(ctx, SchedulerOptions{Lead: o.Lead, OnEvent: o.OnSchedule})
-	if err := n.openExecutors(ctx); err != nil {
+	if err := n.openExecutors(ctx, o.Commands.Rules, true); err != nil {
 		return unlessEnded(ctx, err)
 	}
 	w := &upWorkers{n: n, o: *o, running: map[string]func(context.Context) error{}, warned: map[string]bool{}}

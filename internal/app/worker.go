@@ -47,7 +47,7 @@ func Worker(ctx context.Context, o WorkerOptions) (err error) {
 	if err != nil {
 		return unlessEnded(ctx, err)
 	}
-	if err := n.openExecutors(ctx); err != nil {
+	if err := n.openExecutors(ctx, o.Commands.Rules, false); err != nil {
 		return unlessEnded(ctx, err)
 	}
 	st.push("worker", n.runWorker(ctx, o))

@@ -18,7 +18,7 @@ import (
 func doctor(t *testing.T, wantCode int, args ...string) string {
 	t.Helper()
 	var out, errs bytes.Buffer
-	require.Equal(t, wantCode, cli.Main(append([]string{"doctor"}, args...), &out, &errs), "%s%s", &out, &errs)
+	require.Equal(t, wantCode, cli.Main(append([]string{"doctor"}, args...), &out, &errs, nil), "%s%s", &out, &errs)
 	require.Regexp(t, `\nsummary: \d+ ok, \d+ wrong; begin with .*\n$`, out.String())
 	require.Contains(t, out.String(), " crashes on this host")
 	return out.String()
@@ -39,7 +39,7 @@ func TestNoCheckOfDoctorStopsTheOthers(t *testing.T) {
 			t.Cleanup(c.Close)
 			brokers := "--brokers=" + strings.Join(c.ListenAddrs(), ",")
 			var out bytes.Buffer
-			require.Zero(t, cli.Main([]string{"topics", "create", "--shards=1", brokers}, &out, &out), &out)
+			require.Zero(t, cli.Main([]string{"topics", "create", "--shards=1", brokers}, &out, &out, nil), &out)
 			fault.Count = -1
 			c.Fault(fault)
 			printed := doctor(t, 1, brokers)

@@ -144,7 +144,7 @@ func TestHostileRecordsControlNoTerminal(t *testing.T) {
 	} {
 		t.Run(strings.ReplaceAll(strings.Join(args, " "), hostile, "HOSTILE"), func(t *testing.T) {
 			var out, problems bytes.Buffer
-			code := cli.Main(args, &out, &problems)
+			code := cli.Main(args, &out, &problems, nil)
 			t.Logf("exit code %d\n%s\n%s", code, out.String(), problems.String())
 			for _, text := range []string{out.String(), problems.String()} {
 				require.NotContains(t, "\n"+text, "\nforged")

@@ -19,6 +19,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/client"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/heartbeat"
+	"github.com/belfry-cron/belfry/internal/worker/executor"
 	"github.com/belfry-cron/belfry/internal/worker/executor/shim"
 	"github.com/belfry-cron/belfry/internal/worker/keeper"
 )
@@ -30,8 +31,9 @@ type general struct {
 	LogFormat string     `enum:"auto,text,json" default:"auto" env:"BELFRY_LOG_FORMAT" help:"Log format: ${enum}; auto means text on a terminal and json otherwise."`
 	Zones     string     `placeholder:"FILE|DIR" predictor:"file" env:"BELFRY_ZONES" help:"Read time zones from a zoneinfo.zip or a folder such as /usr/share/zoneinfo instead of the built-in data. Use the same for all members and commands."`
 
-	shared bool    // whether the settings file is also that of other roles' programs
-	doubts []error // warnings about the settings file, to be logged
+	shared  bool    // whether the settings file is also that of other roles' programs
+	doubts  []error // warnings about the settings file, to be logged
+	drivers executor.Drivers
 }
 
 // grammar defines the whole command line for kong.
@@ -101,15 +103,15 @@ Exit codes: 0 success, 1 failure, 2 invalid command line, settings or job file, 
 const keeperWord, shimWord = "keeper", "shim"
 
 // Main runs the command line in args, which does not include the program's
-// name. It returns the exit code.
-func Main(args []string, stdout, stderr io.Writer) int {
+// name. Workers offer the executors of drivers. It returns the exit code.
+func Main(args []string, stdout, stderr io.Writer, drivers executor.Drivers) int {
 	if len(args) > 0 && args[0] == keeperWord {
 		return keeper.Main(args[1:], stderr, heartbeat.SendLastHeartbeat)
 	}
 	if len(args) > 0 && args[0] == shimWord {
 		return shim.Main(args[1:], stderr)
 	}
-	var g grammar
+	g := grammar{general: general{drivers: drivers}}
 	return execute(&g, &g.general, args, stdout, stderr)
 }
 
@@ -158,7 +160,7 @@ func execute(all any, g *general, args []string, stdout, stderr io.Writer) int {
 	for _, doubt := range g.doubts {
 		s.log.Warn("unsafe setting", "what", doubt)
 	}
-	s.secrets = jobSecrets()
+	s.secrets, s.drivers = jobSecrets(), g.drivers
 	if err := hideSecrets(args); err != nil {
 		s.log.Warn("the commands of this user can read the password", "error", err)
 	}

@@ -39,7 +39,7 @@ func (r *role) node(s *session, c *connection, process string) (app.Node, error)
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return app.Node{
 		Name: r.Name, Host: hostname(), Version: currentVersion().Belfry, Zones: tzdata.Version(),
-		Keeper: []string{"belfry", keeperWord}, Shim: []string{"belfry", shimWord}, ReportDeath: true,
+		Keeper: []string{"belfry", keeperWord}, Shim: []string{"belfry", shimWord}, ReportDeath: true, Drivers: s.drivers,
 		Kafka: o, Wait: c.Wait, Names: c.names(),
 		CreateTopics: r.CreateTopics, Shards: r.Shards,
 		MetricsAddr: r.MetricsAddr, Registry: registry, Log: s.log, Crashed: crashed,

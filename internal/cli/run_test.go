@@ -26,7 +26,7 @@ func TestARunIsAskedForWithoutTheLeaderOfTheEvents(t *testing.T) {
 	t.Setenv("HOME", t.TempDir())
 	belfry := func(args ...string) (int, string) {
 		var said bytes.Buffer
-		return cli.Main(args, &said, &said), said.String()
+		return cli.Main(args, &said, &said, nil), said.String()
 	}
 	jobs := filepath.Join(t.TempDir(), "jobs.yaml")
 	require.NoError(t, os.WriteFile(jobs, []byte("jobs:\n  - name: greet\n    cluster: cluster-a\n    command: echo hello\n"), 0o600))

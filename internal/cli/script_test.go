@@ -24,11 +24,12 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/belfry-cron/belfry/internal/cli"
+	"github.com/belfry-cron/belfry/internal/worker/executor/drivers"
 )
 
 func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){
-		"belfry": func() { os.Exit(cli.Main(os.Args[1:], os.Stdout, os.Stderr)) },
+		"belfry": func() { os.Exit(cli.Main(os.Args[1:], os.Stdout, os.Stderr, drivers.All())) },
 	})
 }
 

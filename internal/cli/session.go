@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/term"
+
+	"github.com/belfry-cron/belfry/internal/worker/executor"
 )
 
 // session contains the outputs of a command and what is known about the
@@ -25,6 +27,7 @@ type session struct {
 	width          int // width of the terminal; 0 if out is not a terminal
 	progress       *progress
 	secrets        map[string]string // variables with secrets of jobs, which hideSecrets removes
+	drivers        executor.Drivers
 }
 
 func newSession(g *general, stdout, stderr io.Writer) *session {

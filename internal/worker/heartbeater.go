@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/belfry-cron/belfry/internal/core/claim"
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/kafka/heartbeat"
@@ -52,7 +53,7 @@ func (w *worker) describe(said claim.Heartbeat) member.Heartbeat {
 	b := member.Heartbeat{
 		ID: w.o.Name, Role: member.RoleWorker, Incarnation: w.incarnation, Seq: said.Number,
 		At: time.Now().UTC(), Host: w.o.Host, Version: w.o.Version, Zones: w.o.Zones, StartedAt: w.startedAt.UTC().Round(0),
-		Lanes: w.heartbeater.Lanes(), Cluster: w.o.Cluster, Claims: said.Claims, Unlisted: said.Runs,
+		Lanes: w.heartbeater.Lanes(), Cluster: w.o.Cluster, Claims: said.Claims, Unlisted: said.Runs, Reads: job.NewestVersion,
 	}
 	b.Offer(slices.Sorted(maps.Keys(w.o.Executors)))
 	if w.o.HeavySlots > 0 {

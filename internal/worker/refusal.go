@@ -3,6 +3,7 @@ package worker
 import (
 	"fmt"
 	"maps"
+	"strings"
 	"sync"
 	"time"
 
@@ -41,6 +42,11 @@ func (u *Rules) why(r *run.Run, now time.Time, taken *perMinute) string {
 		if rule := u.Policy.Refuses(&j); rule != "" {
 			return "the worker's policy says " + rule
 		}
+	}
+	if values, err := r.Params.Resolve(r.ParamValues); err != nil { // no signature covers them
+		return strings.ReplaceAll(err.Error(), "\n", "; ")
+	} else if !maps.Equal(values, r.ParamValues) {
+		return "its parameters lack a default, or are not in their usual form"
 	}
 	if len(u.Trusted) == 0 {
 		return ""

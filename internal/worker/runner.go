@@ -18,7 +18,7 @@ import (
 func (w *worker) execute(ctx context.Context, e claim.Exec, decided claim.Now) {
 	r := e.Run
 	secrets, missing := w.lookUp(ctx, &r)
-	a := executor.Attempt{Action: r.Action, SecretValues: secrets, Identity: executor.Identity{
+	a := executor.Attempt{Action: r.Action, SecretValues: secrets, ParamValues: r.ParamValues, Identity: executor.Identity{
 		Job: r.Job, RunID: string(r.ID), Attempt: r.Attempt, Due: r.Due, Fence: r.Fence, Cluster: r.Cluster,
 	}}
 	if w.mayOutliveKeeper(&r) {
@@ -26,7 +26,7 @@ func (w *worker) execute(ctx context.Context, e claim.Exec, decided claim.Now) {
 	}
 	if !claim.MayStart(w.mono(), decided.Mono, w.acks.since(), w.progress.readAsOf(), e.Cleared) {
 		w.metrics.refused.Inc()
-		if len(r.Secrets) > 0 {
+		if len(r.SecretNames()) > 0 {
 			w.lookedUp.Store(r.Key(), lookup{secrets, missing})
 		}
 		w.send(claim.Refused{Key: r.Key()})
@@ -70,7 +70,7 @@ func (w *worker) lookUp(ctx context.Context, r *run.Run) (map[string]string, err
 			return found.secrets, found.missing
 		}
 	}
-	return w.o.Commands.Secrets.Resolve(context.WithoutCancel(ctx), r.Secrets)
+	return w.o.Commands.Secrets.Resolve(context.WithoutCancel(ctx), r.SecretNames())
 }
 
 // ended tells the loop how a command ended.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/app"
 	"github.com/belfry-cron/belfry/internal/telemetry/metric"
+	"github.com/belfry-cron/belfry/internal/worker/executor/drivers"
 	"github.com/belfry-cron/belfry/test/harness/repo"
 )
 
@@ -26,7 +27,7 @@ func TestPagesAreWritten(t *testing.T) {
 // TestEachRoleShowsTheGoldenSignals checks for metrics of traffic, latency,
 // errors and saturation.
 func TestEachRoleShowsTheGoldenSignals(t *testing.T) {
-	parts, err := app.Metrics()
+	parts, err := app.Metrics(drivers.All())
 	require.NoError(t, err)
 	signals := map[string][]metric.Signal{}
 	for _, p := range parts {

@@ -21,6 +21,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/app"
 	"github.com/belfry-cron/belfry/internal/telemetry/metric"
+	"github.com/belfry-cron/belfry/internal/worker/executor/drivers"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
@@ -115,7 +116,7 @@ func requireLabels(t *testing.T, d metric.Desc, m *dto.Metric) {
 // path of "belfry up" does not expose.
 func nothingMissing(t *testing.T, path string) func(map[string]*dto.MetricFamily) string {
 	t.Helper()
-	parts, err := app.Metrics()
+	parts, err := app.Metrics(drivers.All())
 	require.NoError(t, err)
 	return func(shown map[string]*dto.MetricFamily) string {
 		var names []string

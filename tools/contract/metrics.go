@@ -7,6 +7,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/app"
 	"github.com/belfry-cron/belfry/internal/telemetry/metric"
+	"github.com/belfry-cron/belfry/internal/worker/executor/drivers"
 )
 
 const metricsHead = `# Metrics
@@ -68,7 +69,7 @@ const clientsHead = `These queries return the usual figures of Kafka clients:
 
 // metricsPage returns docs/metrics.md.
 func metricsPage(root string) (string, error) {
-	parts, err := app.Metrics()
+	parts, err := app.Metrics(drivers.All())
 	if err != nil {
 		return "", err
 	}
@@ -115,7 +116,7 @@ func labels(all []metric.Label) string {
 
 // described returns the descriptions of all metrics by name.
 func described() (map[string]metric.Desc, error) {
-	parts, err := app.Metrics()
+	parts, err := app.Metrics(drivers.All())
 	if err != nil {
 		return nil, err
 	}

@@ -2,6 +2,7 @@ package job
 
 import (
 	"cmp"
+	"strings"
 	"time"
 )
 
@@ -20,12 +21,28 @@ type Action struct {
 	Resources  Resources         `json:"resources,omitzero"`
 	Class      Class             `json:"class,omitempty"`
 	Timeout    time.Duration     `json:"timeout_ms,omitzero"`
+
+	// Each of these stands in place of Command. Copies of an action share them, so nothing may
+	// change what they point to.
+	HTTP       *HTTP       `json:"http,omitzero"`
+	Kafka      *Message    `json:"kafka,omitzero"`
+	Kubernetes *Kubernetes `json:"kubernetes,omitzero"`
+
+	Volumes []string          `json:"volumes,omitempty"`
+	Network string            `json:"network,omitempty"`
+	RunsOn  map[string]string `json:"runs_on,omitempty"`
+	Params  Params            `json:"params,omitempty"`
 }
 
 // Fields declares the fields of an action.
 func (a *Action) Fields(yield func(Field) bool) {
 	declare(yield, []Field{
-		{Name: "command", Value: &a.Command, Required: true, PerJob: true, Max: MaxArgs, RecordLimit: MaxArgs, Help: "The program and its arguments. In a job file, a single text runs with `/bin/sh -c`."},
+		{Name: "command", Value: &a.Command, PerJob: true, Max: MaxArgs, RecordLimit: MaxArgs, Help: "The program and its arguments. In a job file, a single text runs with `/bin/sh -c`."},
+		{Name: "http", Value: &a.HTTP, PerJob: true, Help: "An HTTP request, in place of `command`."},
+		{Name: "kafka", Value: &a.Kafka, PerJob: true, Help: "A Kafka message, in place of `command`."},
+		{Name: "kubernetes", Value: &a.Kubernetes, PerJob: true, Help: "A Kubernetes Job, in place of `command`."},
+		{Name: "params", Value: &a.Params, Max: MaxParams, Help: "Parameters by name, which a requested run may set."},
+		{Name: "runs_on", Value: &a.RunsOn, Max: MaxWorkerLabels, Help: "The labels that a worker must have."},
 		{Name: "stdin", Value: &a.Stdin, Help: "The command's standard input."},
 		{Name: "env", Value: &a.Env, Max: MaxEnv, Help: "Environment variables. Names that begin with `BELFRY_` are reserved. In a job file, `{secret: NAME}` as a value names a secret."},
 		{Name: "secrets", Value: &a.Secrets, RecordOnly: true, Help: "The names of secrets by the names of variables. The worker looks the values up when it starts the command."},
@@ -34,60 +51,133 @@ func (a *Action) Fields(yield func(Field) bool) {
 		{Name: "linger", Value: &a.Linger, Help: "Background processes outlive the command."},
 		{
 			Name: "isolation", Value: &a.Isolation, Default: IsolationExec, Implied: true, Page: "isolation.md",
-			Help: "Whether the command is a process of the worker's host, or gets a virtual machine for each run.",
+			Help: "Whether the command is a process of the worker's host, or gets a container or a virtual machine for each run.",
 		},
-		{Name: "image", Value: &a.Image, Max: MaxImage, Unset: "the worker's", Help: "The OCI image that the virtual machine runs."},
+		{Name: "image", Value: &a.Image, Max: MaxImage, Unset: "the worker's", Help: "The OCI image of the container, which needs one, or of the virtual machine."},
+		{Name: "volumes", Value: &a.Volumes, Max: maxVolumes, MaxEntry: MaxLabel, RecordLimit: 1000, Help: "The container's volumes, by their names in the worker's policy."},
+		{Name: "network", Value: &a.Network, Max: MaxLabel, Help: "The container's network, one that the worker's policy lists."},
 		{Name: "resources", Value: &a.Resources, Unset: "the worker's", Page: "limits.md", Help: "The limits of one run."},
 		{
 			Name: "class", Value: &a.Class, Default: ClassNormal, Implied: true, Page: "limits.md#long-jobs-beside-short-ones",
 			Help: "Workers have slots of their own for `heavy` runs.",
 		},
-		{Name: "timeout", Value: &a.Timeout, Unset: "no limit", Help: "How long an attempt may run."},
+		{Name: "timeout", Value: &a.Timeout, Unset: "no limit; `3m` for `http`", Help: "How long an attempt may run."},
 	})
 }
 
 // Kind is the name of an executor.
 type Kind string
 
-// The kinds of commands have the names of their isolations.
+// The kinds of commands have the names of their isolations, the others those of their fields.
 const (
-	KindExec    = Kind(IsolationExec)
-	KindMicroVM = Kind(IsolationMicroVM)
+	KindExec            = Kind(IsolationExec)
+	KindMicroVM         = Kind(IsolationMicroVM)
+	KindContainer       = Kind(IsolationContainer)
+	KindHTTP       Kind = "http"
+	KindKafka      Kind = "kafka"
+	KindKubernetes Kind = "kubernetes"
 )
+
+// IsCall reports whether actions of the kind run nothing on the worker's host. They have no command.
+func (k Kind) IsCall() bool { return k == KindHTTP || k == KindKafka || k == KindKubernetes }
+
+// Transactional reports whether an action of the kind and the report of its end are one Kafka
+// transaction, so that a lost attempt has done nothing.
+func (k Kind) Transactional() bool { return k == KindKafka }
 
 // variant is one of the things that an action can do.
 type variant struct {
-	given bool // whether the action has the variant's field
+	field string
+	given bool // whether the action has the field
 	kind  Kind
 	check func(*checker, *Job) // finds the problems that the declarations of fields do not
 }
 
 // variants lists what an action can do; a valid one does exactly one of these. A new variant is
-// a Group of settings as a field of Action, and a line here.
-func (a *Action) variants() []variant {
-	return []variant{
-		{len(a.Command) > 0, Kind(cmp.Or(a.Isolation, IsolationExec)), (*checker).command},
+// a pointer to a Group of settings as a field of Action, and a line here.
+func (a *Action) variants() [4]variant {
+	return [...]variant{
+		{"http", a.HTTP != nil, KindHTTP, (*checker).http},
+		{"kafka", a.Kafka != nil, KindKafka, (*checker).message},
+		{"kubernetes", a.Kubernetes != nil, KindKubernetes, (*checker).kubernetes},
+		{"command", len(a.Command) > 0, Kind(cmp.Or(a.Isolation, IsolationExec)), (*checker).command},
 	}
 }
 
 // variant returns what a does. An action that does nothing counts as a command that is missing.
-func (a *Action) variant() variant {
-	all := a.variants()
-	for _, v := range all {
+func (a *Action) variant() (v variant) {
+	for _, v = range a.variants() {
 		if v.given {
-			return v
+			break
 		}
 	}
-	return all[0]
+	return v
+}
+
+// action checks that j does one thing, and its settings for that.
+func (c *checker) action(j *Job) {
+	first := j.variant()
+	for _, v := range j.variants() {
+		if v.given && v.field != first.field {
+			c.fail(v.field, "the job also has "+first.field+", and can do only one of them", "remove one, or make two jobs")
+		}
+	}
+	first.check(c, j)
+	c.unused(j)
 }
 
 // Kind returns the name of the executor that a needs.
 func (a *Action) Kind() Kind { return a.variant().kind }
 
 // Empty reports whether a has nothing to do: no command, and nothing in its place.
-func (a *Action) Empty() bool { return !a.variant().given }
+func (a *Action) Empty() bool { return !a.variant().given && a.Isolation != IsolationContainer }
 
-// NeedsVersion2 reports whether a release must not run a unless it knows all of its fields. A release
-// that does not know the kind would run a command on its host, and one that does not know secrets
-// would run it without them.
-func (a *Action) NeedsVersion2() bool { return a.Kind() != KindExec || len(a.Secrets) > 0 }
+// SecretNames returns the names of all secrets that a needs, by variable, by header, or under
+// SignSecret. The caller must not change the map.
+func (a *Action) SecretNames() map[string]string {
+	if a.HTTP != nil {
+		return a.HTTP.secretNames()
+	}
+	return a.Secrets
+}
+
+// Summary returns what a does, for lists and messages. It leaves out the query of a URL, which
+// may hold a token.
+func (a *Action) Summary() string {
+	switch {
+	case a.HTTP != nil:
+		address, _, _ := strings.Cut(a.HTTP.URL, "?")
+		return a.HTTP.RequestMethod() + " " + address
+	case a.Kafka != nil:
+		return "Kafka message to " + a.Kafka.Topic
+	case a.Kubernetes != nil:
+		return "Kubernetes Job from " + a.Kubernetes.From + " in " + a.Kubernetes.Namespace
+	case len(a.Command) == 0 && a.Image != "":
+		return "entry point of " + a.Image
+	case len(a.Command) == 3 && a.Command[0] == "/bin/sh" && a.Command[1] == "-c":
+		return a.Command[2]
+	}
+	return strings.Join(a.Command, " ")
+}
+
+// The versions of the records of jobs and runs. A release refuses records of a later version than
+// it knows, because it would run them without the fields that it does not know.
+const (
+	Version1 = 1
+	Version2 = 2 // virtual machines and secrets
+	Version3 = 3 // calls, containers, runs_on and params
+
+	// NewestVersion is the newest that this release reads.
+	NewestVersion = Version3
+)
+
+// RecordVersion returns the lowest version of a record that can hold a.
+func (a *Action) RecordVersion() int {
+	switch kind := a.Kind(); {
+	case kind.IsCall(), kind == KindContainer, len(a.Volumes)+len(a.Network)+len(a.RunsOn)+len(a.Params) > 0:
+		return Version3
+	case kind != KindExec, len(a.Secrets) > 0:
+		return Version2
+	}
+	return Version1
+}

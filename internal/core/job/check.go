@@ -71,7 +71,9 @@ func (c *checker) check(j *Job) []finding {
 	c.schedule(j)
 	c.calendarsOf(j)
 	c.cluster(j.Cluster)
-	j.variant().check(c, j)
+	c.action(j)
+	c.params(j)
+	c.runsOn(j.RunsOn)
 	c.env(j.Env)
 	c.secrets(j)
 	c.labels(j.Labels)
@@ -188,9 +190,9 @@ func checkClusterName(name string, others []string) (message, hint string) {
 }
 
 func (c *checker) command(j *Job) {
-	if len(j.Command) == 0 {
+	if j.Empty() {
 		c.fail("command", "is missing", `a string for /bin/sh, or a list: ["sleep", "60"]`)
-	} else if strings.TrimSpace(j.Command[0]) == "" {
+	} else if len(j.Command) > 0 && strings.TrimSpace(j.Command[0]) == "" {
 		c.fail("command[0]", "is empty", "the first argument is the program to run")
 	}
 	c.number("command", "arguments", len(j.Command), MaxArgs)
@@ -228,18 +230,21 @@ func (c *checker) env(env map[string]string) {
 func (c *checker) secrets(j *Job) {
 	c.number("env", "variables", len(j.Env)+len(j.Secrets), MaxEnv)
 	for _, variable := range sortedKeys(j.Secrets) {
-		name := j.Secrets[variable]
 		if message, hint := checkVariable(variable, ""); message != "" {
 			c.fail("env."+variable, message, hint)
 		}
 		if _, both := j.Env[variable]; both {
 			c.fail("env."+variable, "has a value and names a secret", "keep one of them")
 		}
-		for part := range strings.SplitSeq(name, "/") {
-			if !legal(part, "._-") || part[0] == '.' || len(name) > MaxName {
-				c.fail("env."+variable+".secret", "is not the name of a secret", "as in database/password: letters, digits and . _ - between slashes")
-				break
-			}
+		c.secretName("env."+variable+".secret", j.Secrets[variable])
+	}
+}
+
+func (c *checker) secretName(field, name string) {
+	for part := range strings.SplitSeq(name, "/") {
+		if !legal(part, "._-") || part[0] == '.' || len(name) > MaxName {
+			c.fail(field, "is not the name of a secret", "as in database/password: letters, digits and . _ - between slashes")
+			return
 		}
 	}
 }
@@ -276,7 +281,7 @@ func (c *checker) labels(labels map[string]string) {
 		switch value := labels[key]; {
 		case !legal(key, "._-/") || len(key) > MaxLabel:
 			c.fail("labels."+key, fmt.Sprintf("%q is not a label", key), fmt.Sprintf("letters, digits and . _ - /, at most %d", MaxLabel))
-		case len(value) > MaxLabelValue || strings.ContainsFunc(value, func(r rune) bool { return r < ' ' || r == 0x7F }):
+		case len(value) > MaxLabelValue || strings.ContainsFunc(value, isControl):
 			c.fail("labels."+key, "has a value that is too long or not one line", fmt.Sprintf("at most %d bytes; put longer text into description", MaxLabelValue))
 		}
 	}
@@ -298,8 +303,8 @@ func (c *checker) declared(g Group, prefix string) {
 		}
 		c.bytes += f.bytes(around)
 		c.value(prefix, &f)
-		for i, part := range f.Groups() {
-			c.declared(part, index(prefix+f.Name, i)+".")
+		for at, part := range f.Groups() {
+			c.declared(part, prefix+f.Name+at+".")
 		}
 	}
 }

@@ -64,7 +64,9 @@ func TestExampleUsesEveryField(t *testing.T) {
 	mark = func(prefix string, n *node) {
 		for _, kv := range n.pairs {
 			used[prefix+kv.key] = true
-			if kv.value.kind == mapping {
+			if prefix == "params." {
+				mark("params.NAME.", kv.value)
+			} else if kv.value.kind == mapping {
 				mark(kv.key+".", kv.value)
 			}
 		}

@@ -17,7 +17,7 @@ type Field struct {
 	Name string
 	// Value points to the field in a job. Its type decides how the field is read and written: a
 	// string, bool, int, float64, time.Duration, time.Time or Size, a list or a map of strings, a
-	// Group or a list of groups. A string that is one of a few words has a type that is an enum.
+	// Group, a pointer to one, a list of groups or Params. A string that is one of a few words has a type that is an enum.
 	Value any
 	// Help says what the field means. Page is where the manual says more, relative to docs/.
 	Help, Page string
@@ -67,7 +67,7 @@ func declare(yield func(Field) bool, fields []Field) {
 }
 
 // FileFields returns the fields that a job can have in a job file. The parts of a group follow
-// it, with names such as catch_up.policy.
+// it, with names such as catch_up.policy and params.NAME.type.
 func FileFields() []Field { return fileFields(new(draft), "") }
 
 func fileFields(g Group, prefix string) (all []Field) {
@@ -75,7 +75,9 @@ func fileFields(g Group, prefix string) (all []Field) {
 		if f.Name = prefix + f.Name; !f.RecordOnly {
 			all = append(all, f)
 		}
-		if part, ok := f.Value.(Group); ok {
+		if part := f.Parts(); part != nil && f.Elem().Kind() == reflect.Map {
+			all = append(all, fileFields(part, f.Name+".NAME.")...)
+		} else if part != nil && f.Elem().Kind() != reflect.Slice {
 			all = append(all, fileFields(part, f.Name+".")...)
 		}
 	}
@@ -138,14 +140,27 @@ func (f *Field) IsZero() bool {
 	return v.IsZero()
 }
 
-// Groups yields the field if it is a group, or its entries if it is a list of groups.
-func (f *Field) Groups() iter.Seq2[int, Group] {
-	return func(yield func(int, Group) bool) {
-		if g, ok := f.Value.(Group); ok {
-			yield(0, g)
-		} else if v := f.Elem(); v.Kind() == reflect.Slice && v.Type().Elem().Kind() == reflect.Struct {
+// Groups yields the groups that the field holds, each with what follows the field's name in its
+// path: nothing, "[0]" or ".name". Those of a map are copies.
+func (f *Field) Groups() iter.Seq2[string, Group] {
+	return func(yield func(string, Group) bool) {
+		switch v := f.Value.(type) {
+		case Group:
+			yield("", v)
+			return
+		case *Params:
+			for _, name := range v.Names() {
+				if !yield("."+name, new((*v)[name])) {
+					return
+				}
+			}
+			return
+		}
+		if v := f.Elem(); v.Kind() == reflect.Pointer && !v.IsNil() {
+			yield("", v.Interface().(Group))
+		} else if v.Kind() == reflect.Slice && v.Type().Elem().Kind() == reflect.Struct {
 			for i := range v.Len() {
-				if !yield(i, v.Index(i).Addr().Interface().(Group)) {
+				if !yield(index("", i), v.Index(i).Addr().Interface().(Group)) {
 					return
 				}
 			}
@@ -156,7 +171,7 @@ func (f *Field) Groups() iter.Seq2[int, Group] {
 // Parts returns an empty group like those that Groups yields, or nil if the field has no parts.
 func (f *Field) Parts() Group {
 	t := f.Elem().Type()
-	if t.Kind() == reflect.Slice {
+	if k := t.Kind(); k == reflect.Slice || k == reflect.Pointer || k == reflect.Map {
 		t = t.Elem()
 	}
 	g, _ := reflect.TypeAssert[Group](reflect.New(t))
@@ -208,6 +223,8 @@ func cloneMaps(g Group) {
 	for f := range g.Fields {
 		switch v := f.Value.(type) {
 		case *map[string]string:
+			*v = maps.Clone(*v)
+		case *Params:
 			*v = maps.Clone(*v)
 		case Group:
 			cloneMaps(v)

@@ -85,6 +85,10 @@ func TestWrittenJobsAreReadBack(t *testing.T) {
 		require.NoError(t, err, j.YAML())
 		require.Empty(t, cmp.Diff([]Job{j}, set.Jobs, cmpopts.EquateEmpty()), j.YAML())
 	})
+	// These need a job without a command or with a container; TestActionsAreReadBack writes them.
+	for _, name := range []string{"http", "kafka", "kubernetes", "volumes", "network"} {
+		written[name] = true
+	}
 	require.Greater(t, len(written), len(keysOf(new(Job), false))-4, "%v", written)
 }
 
@@ -109,6 +113,9 @@ func draw(t *rapid.T, f *Field) {
 	case *time.Duration:
 		*v = time.Duration(rapid.Int64Range(0, MaxDuration.Milliseconds()).Draw(t, f.Name)) * time.Millisecond
 	case *map[string]string:
+		if f.Name == "runs_on" {
+			text = rapid.SampledFrom([]string{"ssd", "true", "1.10"})
+		}
 		*v = rapid.MapOfN(rapid.StringMatching(`[A-Za-z_][a-z0-9./-]?|null|on`), text, 1, 2).Draw(t, f.Name)
 	case *[]Calendar:
 		*v = []Calendar{{Name: f.Name, Days: "2026-05-01 2026-12-24..2027-01-01", Rules: []Rule{
@@ -124,6 +131,10 @@ func draw(t *rapid.T, f *Field) {
 		}
 	case *[]When:
 		*v = rapid.SliceOfNDistinct(rapid.SampledFrom(Whens()), 1, 3, rapid.ID).Draw(t, f.Name)
+	case *Params:
+		name := rapid.SampledFrom([]string{"a", "on", "dry-run"}).Draw(t, f.Name)
+		*v = Params{name: {Default: text.Draw(t, "default"), Help: text.Draw(t, "help")}}
+		return
 	case *[]Notify:
 		*v = make([]Notify, 1)
 	default:

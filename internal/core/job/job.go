@@ -106,13 +106,16 @@ const Home = "~"
 type Isolation string
 
 // IsolationExec runs the command as a process of the host. IsolationMicroVM
-// starts a virtual machine for each run.
+// starts a virtual machine for each run, and IsolationContainer a container.
 const (
-	IsolationExec    Isolation = "exec"
-	IsolationMicroVM Isolation = "microvm"
+	IsolationExec      Isolation = "exec"
+	IsolationMicroVM   Isolation = "microvm"
+	IsolationContainer Isolation = "container"
 )
 
-func (Isolation) words() []string { return wordsOf(IsolationExec, IsolationMicroVM) }
+func (Isolation) words() []string {
+	return wordsOf(IsolationExec, IsolationMicroVM, IsolationContainer)
+}
 
 // Class is a kind of jobs. A worker has slots of their own for the runs of ClassHeavy, so
 // that they never take those of other jobs.

@@ -46,6 +46,28 @@ const (
 	// unit.
 	MaxDuration = 366 * 24 * time.Hour
 
+	// MaxURL and MaxHeaders are what HTTP servers commonly accept.
+	MaxURL     = 8000
+	MaxHeaders = 100
+	// MaxParams limits a job's parameters, and MaxParamBytes the names and values of one run.
+	// MaxWorkerLabels limits a worker's labels and runs_on. Events and heartbeats hold them, and
+	// earlier releases read at most 16 KiB of fields that they do not know.
+	MaxParams       = 50
+	MaxParamBytes   = 8 << 10
+	MaxWorkerLabels = 32
+
+	// maxParamName, maxOptions and maxPattern limit the declaration of a parameter.
+	maxParamName = 63
+	maxOptions   = 200
+	maxPattern   = 512
+	// maxVolumes limits the volumes of a container.
+	maxVolumes = 32
+	// maxTopic, maxNamespace and maxCronJob are the limits of Kafka and Kubernetes. The last
+	// includes FromCronJob.
+	maxTopic     = 249
+	maxNamespace = 63
+	maxCronJob   = 60
+
 	// maxCalendars and maxBlackouts limit how many of them a job uses, and
 	// maxRules how many rules a calendar has, because each due time is checked
 	// against all of them.

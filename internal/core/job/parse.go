@@ -252,7 +252,7 @@ func (p *parse) add(d *draft) {
 	}
 }
 
-func sortedKeys(m map[string]string) []string {
+func sortedKeys[V any](m map[string]V) []string {
 	// slices.Sorted would allocate four times, for each of a million jobs.
 	keys := make([]string, 0, len(m))
 	for key := range m {

@@ -45,6 +45,7 @@ func (r *reader) readJob(d *draft, n *node) bool {
 			return false
 		}
 	}
+	d.job.dropUnused(n)
 	return r.spent <= r.room
 }
 
@@ -96,7 +97,7 @@ func (r *reader) tooLong(d *draft, path string, f *Field, n *node) bool {
 // several parts keep theirs, because a job adds to them.
 func (d *draft) forget(f *Field) {
 	switch f.Value.(type) {
-	case Group, *map[string]string:
+	case Group, *map[string]string, *Params:
 	default:
 		delete(d.broken, f.Name)
 		d.places = slices.DeleteFunc(d.places, func(p fieldSpan) bool { return p.field == f.Name })
@@ -118,7 +119,10 @@ func (r *reader) field(d *draft, f *Field, n *node) {
 	case "command":
 		j.Command = r.command(d, f.Name, n)
 	case "env":
-		r.environment(d, f.Name, n)
+		r.textsAndSecrets(d, f.Name, n, &j.Env, &j.Secrets)
+	case "http":
+		j.HTTP = new(HTTP)
+		r.http(d, f.Name, n, j.HTTP)
 	case "notify":
 		r.notify(d, f.Name, n)
 	case "blackouts":
@@ -153,10 +157,19 @@ func (r *reader) value(d *draft, path string, f *Field, n *node) {
 		r.texts(d, path, n, into)
 	case *[]Calendar:
 		r.calendars(d, path, n, into)
+	case *Params:
+		r.params(d, path, n, into)
 	case Group:
 		r.group(d, path, n, into)
 	default:
-		r.strings(d, path, f, n)
+		if f.Elem().Kind() != reflect.Pointer {
+			r.strings(d, path, f, n)
+			return
+		}
+		g := f.Parts()
+		r.group(d, path, n, g)
+		settle(g, false)
+		f.Elem().Set(reflect.ValueOf(g))
 	}
 }
 
@@ -361,9 +374,9 @@ func (r *reader) texts(d *draft, field string, n *node, into *map[string]string)
 	}
 }
 
-// environment reads variables, whose values are strings or name secrets. They are
+// textsAndSecrets reads a mapping whose values are strings or name secrets. They are
 // added to those of the defaults.
-func (r *reader) environment(d *draft, field string, n *node) {
+func (r *reader) textsAndSecrets(d *draft, field string, n *node, texts, secrets *map[string]string) {
 	if n.kind != mapping {
 		r.fail(d, n.at, field, "expected a mapping, found "+n.found(), "write NAME: value on each line, with a blank after the colon")
 		return
@@ -373,26 +386,30 @@ func (r *reader) environment(d *draft, field string, n *node) {
 	for _, kv := range n.pairs {
 		if kv.value == nil || kv.value.kind != mapping {
 			plain.pairs = append(plain.pairs, kv)
-			delete(d.job.Secrets, kv.key)
+			delete(*secrets, kv.key)
 			continue
 		}
-		delete(d.job.Env, kv.key)
+		delete(*texts, kv.key)
 		path := field + "." + kv.key
 		d.places.set(path, kv.at)
-		if len(kv.value.pairs) != 1 || kv.value.pairs[0].key != "secret" {
-			r.fail(d, kv.value.at, path, "expected a string or a secret, found another mapping", "as in {secret: database/password}; a value that begins with { needs quotes")
-			continue
+		if *secrets == nil {
+			*secrets = map[string]string{}
 		}
-		for _, part := range r.parts(d, path, kv.value, []string{"secret"}) {
-			var name string
-			r.text(d, path+"."+part.key, part.value, &name)
-			if d.job.Secrets == nil {
-				d.job.Secrets = map[string]string{}
-			}
-			d.job.Secrets[kv.key] = name
-		}
+		(*secrets)[kv.key] = r.secret(d, path, kv.value)
 	}
-	r.texts(d, field, &plain, &d.job.Env)
+	r.texts(d, field, &plain, texts)
+}
+
+// secret reads the mapping {secret: NAME} and returns the name.
+func (r *reader) secret(d *draft, path string, n *node) (name string) {
+	if len(n.pairs) != 1 || n.pairs[0].key != "secret" {
+		r.fail(d, n.at, path, "expected a string or a secret, found another mapping", "as in {secret: database/password}; a value that begins with { needs quotes")
+		return ""
+	}
+	for _, part := range r.parts(d, path, n, []string{"secret"}) {
+		r.text(d, path+"."+part.key, part.value, &name)
+	}
+	return name
 }
 
 // parts returns the pairs of a mapping. If known is not empty, it reports

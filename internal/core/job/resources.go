@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -104,11 +105,24 @@ func ParseSize(text string) (Size, error) {
 // isolation checks the fields that depend on the isolation.
 func (c *checker) isolation(j *Job) {
 	switch {
+	case j.Image == "" && j.Isolation == IsolationContainer:
+		c.fail("image", "is missing", "a container needs one, as in registry.example.com/tools:1.4")
 	case j.Image == "":
-	case j.Isolation != IsolationMicroVM:
-		c.fail("image", "is only for a virtual machine", "add isolation: microvm")
+	case j.Isolation != IsolationMicroVM && j.Isolation != IsolationContainer:
+		c.fail("image", "is only for a container or a virtual machine", "add isolation: container or isolation: microvm")
 	case !legal(j.Image, "._-:/@") || len(j.Image) > MaxImage:
 		c.fail("image", "does not name an image", "as in registry.example.com/tools@sha256:…")
+	}
+	const byName = "the worker's policy gives it a name of letters, digits and . _ -"
+	for i, name := range j.Volumes {
+		if !legal(name, "._-") || len(name) > MaxLabel {
+			c.fail(index("volumes", i), "is not the name of a volume", byName)
+		} else if slices.Contains(j.Volumes[:i], name) {
+			c.fail(index("volumes", i), fmt.Sprintf("names %q twice", name), "")
+		}
+	}
+	if j.Network != "" && !legal(j.Network, "._-") {
+		c.fail("network", "is not the name of a network", byName)
 	}
 	if j.Isolation == IsolationMicroVM && j.Linger {
 		c.fail("linger", "nothing outlives a virtual machine", "remove linger, or isolation: microvm")

@@ -43,6 +43,8 @@ func encodedSizes(g Group, prefix string, add func(field string, size int)) {
 			continue
 		case "secrets":
 			path = "env"
+		case "http.secret_headers":
+			path = "http.headers"
 		}
 		switch v := f.Value.(type) {
 		case *string:
@@ -67,8 +69,10 @@ func encodedSizes(g Group, prefix string, add func(field string, size int)) {
 			for i, rule := range *v {
 				add(index(path, i), encodedSize(append(wordsOf(rule.When...), rule.To...)...))
 			}
-		case Group:
-			encodedSizes(v, path+".", add)
+		default:
+			for at, part := range f.Groups() {
+				encodedSizes(part, path+at+".", add)
+			}
 		}
 	}
 }

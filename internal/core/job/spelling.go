@@ -2,6 +2,7 @@ package job
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"time"
 )
@@ -18,6 +19,10 @@ func (r *reader) respell(f *Field, text string) string {
 	case "done_by":
 		if at, ok := parseAny(strings.ToUpper(text), DoneByForm, "15:04:05", "3:04PM", "3:04 PM", "3PM", "3 PM"); ok && at.Second()+at.Nanosecond() == 0 {
 			return at.Format(DoneByForm)
+		}
+	case "from":
+		if kind, name, _ := strings.Cut(text, "/"); name != "" && slices.Contains([]string{"cronjob", "cronjobs", "cronjob.batch", "cj"}, strings.ToLower(kind)) {
+			return FromCronJob + name
 		}
 	case "weekly":
 		return padHours(text)

@@ -52,8 +52,10 @@ func change(t *testing.T, v reflect.Value) {
 		v.Set(reflect.ValueOf([]string{"false"}))
 	case reflect.Map:
 		m := reflect.MakeMap(v.Type())
-		m.SetMapIndex(reflect.ValueOf("key"), reflect.ValueOf("value"))
+		m.SetMapIndex(reflect.ValueOf("key"), reflect.Zero(v.Type().Elem()))
 		v.Set(m)
+	case reflect.Pointer:
+		v.Set(reflect.New(v.Type().Elem()))
 	case reflect.Struct:
 		change(t, v.Field(0))
 	default:

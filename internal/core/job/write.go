@@ -35,11 +35,13 @@ func (j Job) YAMLEntry() string {
 		case f.Name == "command" && len(j.Command) > 0:
 			w.command(j.Command)
 		case f.Name == "env":
-			w.mapping(f.Name, j.Env, j.Secrets)
+			w.mapping(4, f.Name, j.Env, j.Secrets)
+		case f.Name == "http" && j.HTTP != nil:
+			w.http(j.HTTP)
 		case f.Name == "working_dir" && j.WorkingDir == Home:
 			w.line(4, "working_dir: "+Home) // without quotes, as people write it
 		case !f.isDefault():
-			w.field(&f)
+			w.field(4, &f)
 		}
 	}
 	return w.b.String()
@@ -72,19 +74,40 @@ func (w *writer) line(indent int, text string) {
 	w.b.WriteByte('\n')
 }
 
-func (w *writer) field(f *Field) {
+func (w *writer) field(indent int, f *Field) {
 	switch v := f.Value.(type) {
 	case *string:
-		w.text(4, f.Name+":", *v)
+		w.text(indent, f.Name+":", *v)
 	case *map[string]string:
-		w.mapping(f.Name, *v, nil)
+		w.mapping(indent, f.Name, *v, nil)
 	case *[]Blackout, *[]Notify:
-		w.line(4, f.Name+":")
+		w.line(indent, f.Name+":")
 		for _, g := range f.Groups() {
-			w.line(6, "- "+inline(reflect.ValueOf(g).Elem()))
+			w.line(indent+2, "- "+inline(reflect.ValueOf(g).Elem()))
+		}
+	case *Params:
+		w.line(indent, f.Name+":")
+		for at, g := range f.Groups() {
+			w.line(indent+2, scalarOf(at[1:])+": "+inline(reflect.ValueOf(g).Elem()))
 		}
 	default:
-		w.line(4, f.Name+": "+inline(f.Elem()))
+		w.line(indent, f.Name+": "+inline(reflect.Indirect(f.Elem())))
+	}
+}
+
+// http writes a request, one field a line.
+func (w *writer) http(h *HTTP) {
+	w.line(4, "http:")
+	for f := range h.Fields {
+		switch {
+		case f.Name == "headers":
+			w.mapping(6, f.Name, h.Headers, h.SecretHeaders)
+		case f.RecordOnly, f.isDefault() && !f.Required:
+		case f.Name == "sign":
+			w.line(6, "sign: {secret: "+scalarOf(h.Sign)+"}")
+		default:
+			w.field(6, &f)
+		}
 	}
 }
 
@@ -122,15 +145,15 @@ func inline(v reflect.Value) string {
 }
 
 // mapping writes values, and variables that name secrets, one a line.
-func (w *writer) mapping(name string, values, secrets map[string]string) {
+func (w *writer) mapping(indent int, name string, values, secrets map[string]string) {
 	if len(values)+len(secrets) > 0 {
-		w.line(4, name+":")
+		w.line(indent, name+":")
 	}
 	for _, key := range sortedKeys(values) {
-		w.line(6, scalarOf(key)+": "+quote(values[key]))
+		w.line(indent+2, scalarOf(key)+": "+quote(values[key]))
 	}
 	for _, key := range sortedKeys(secrets) {
-		w.line(6, scalarOf(key)+": {secret: "+scalarOf(secrets[key])+"}")
+		w.line(indent+2, scalarOf(key)+": {secret: "+scalarOf(secrets[key])+"}")
 	}
 }
 

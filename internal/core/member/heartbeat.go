@@ -57,6 +57,10 @@ type Heartbeat struct {
 	// Zones is the version of the member's time zone data; empty if it is not told.
 	Zones string `json:"zones,omitempty"`
 
+	// Reads is the newest version of jobs and runs that the member reads. Use CanRead, because
+	// earlier releases do not tell.
+	Reads int `json:"reads,omitzero"`
+
 	// Lanes is the number of lanes in which the member sends heartbeats: the first partitions of the
 	// topic. 0, in heartbeats of earlier releases, means one.
 	Lanes int `json:"lanes,omitzero"`
@@ -84,8 +88,13 @@ type Heartbeat struct {
 	// for releases that know only commands. Offer writes both, and Kinds reads them.
 	Executors  []job.Kind      `json:"executors,omitempty"`
 	Isolations []job.Isolation `json:"isolations,omitempty"`
-	Runs       Slots           `json:"runs,omitzero"`
-	Retries    Slots           `json:"retries,omitzero"`
+	// Labels are what the runs_on of jobs is matched against.
+	Labels map[string]string `json:"labels,omitempty"`
+	// CallExecutors are those of Executors whose runs take the slots in Calls, from both queues.
+	CallExecutors []job.Kind `json:"call_executors,omitempty"`
+	Calls         Slots      `json:"calls,omitzero"`
+	Runs          Slots      `json:"runs,omitzero"`
+	Retries       Slots      `json:"retries,omitzero"`
 	// Heavy is what the worker has for runs of class heavy, from both queues. If it is zero,
 	// these runs take the slots of their queue.
 	Heavy   Slots    `json:"heavy,omitzero"`
@@ -113,6 +122,9 @@ type Slots struct {
 	Free       int     `json:"free"`
 	Partitions []int32 `json:"partitions,omitempty"`
 }
+
+// CanRead reports whether the member reads jobs and runs of a version.
+func (b *Heartbeat) CanRead(version int) bool { return version <= max(b.Reads, job.Version2) }
 
 // Offer sets the kinds of actions that the worker carries out.
 func (b *Heartbeat) Offer(kinds []job.Kind) {

@@ -13,9 +13,9 @@ import (
 )
 
 // Policy is a set of rules. A job must fulfil each of them; a rule that is missing
-// allows everything.
+// allows everything, except that topics, volumes, networks and namespaces must be listed.
 //
-// Users, Commands, Images and the values of Labels are patterns as of path.Match. A
+// Users, Commands, Images, Topics, Namespaces and the values of Labels are patterns as of path.Match. A
 // pattern that ends in /** also matches everything below that folder.
 type Policy struct {
 	// Clusters and Users contain the clusters and users that a job may name. The
@@ -35,6 +35,21 @@ type Policy struct {
 
 	// Labels contains the labels that a job must have.
 	Labels map[string]string `yaml:"labels"`
+
+	// Addresses contains the networks and hosts that HTTP requests may go to. The executor checks
+	// them when it connects.
+	Addresses []string `yaml:"addresses"`
+
+	// Topics contains the topics that messages may go to.
+	Topics []string `yaml:"topics"`
+
+	// Volumes contains what containers may mount, by the names that jobs use. Networks contains
+	// the engine's networks that they may join.
+	Volumes  map[string]Volume `yaml:"volumes"`
+	Networks []string          `yaml:"networks"`
+
+	// Namespaces contains the namespaces in which Kubernetes Jobs may be created.
+	Namespaces []string `yaml:"namespaces"`
 }
 
 var errNoRules = errors.New("the policy has no rules, so it would allow everything")
@@ -50,8 +65,8 @@ func Parse(text []byte) (*Policy, error) {
 		return nil, err
 	}
 	p.Isolation = job.Kind(strings.ToLower(string(p.Isolation)))
-	if !slices.Contains([]job.Kind{"", job.KindExec, job.KindMicroVM}, p.Isolation) {
-		return nil, errors.New("isolation: expected exec or microvm")
+	if !slices.Contains([]job.Kind{"", job.KindExec, job.KindMicroVM, job.KindContainer}, p.Isolation) {
+		return nil, errors.New("isolation: expected exec, microvm or container")
 	}
 	for _, rule := range []struct {
 		name     string
@@ -61,6 +76,8 @@ func Parse(text []byte) (*Policy, error) {
 		{"users", p.Users},
 		{"commands", p.Commands},
 		{"images", p.Images},
+		{"topics", p.Topics},
+		{"namespaces", p.Namespaces},
 		{"labels", labelPatterns(root)},
 	} {
 		for i, pattern := range rule.patterns {
@@ -68,6 +85,9 @@ func Parse(text []byte) (*Policy, error) {
 				return nil, fmt.Errorf("%s: entry %d is not a pattern: %w", rule.name, i+1, err)
 			}
 		}
+	}
+	if err := p.checkVolumes(); err != nil {
+		return nil, err
 	}
 	return p, nil
 }
@@ -97,23 +117,32 @@ func complete(root *yamlfile.Node) error {
 // Refuses returns the name of the first rule that forbids j with an explanation, or
 // "" if all rules allow it.
 func (p *Policy) Refuses(j *job.Job) string {
-	switch {
-	case p.Clusters != nil && !matchesAny(p.Clusters, j.Cluster):
+	if p.Clusters != nil && !matchesAny(p.Clusters, j.Cluster) {
 		return fmt.Sprintf("clusters: %q is not allowed", j.Cluster)
-	case p.Users != nil && !matchesAny(p.Users, j.User):
-		return fmt.Sprintf("users: %q is not allowed", j.User)
-	case p.Commands != nil && !p.starts(j.Command):
-		return fmt.Sprintf("commands: %q is not allowed", program(j.Command))
-	case p.Images != nil && j.Image != "" && !matchesAny(p.Images, j.Image):
-		return fmt.Sprintf("images: %q is not allowed", j.Image)
-	case !slices.Contains([]job.Kind{"", job.KindExec, j.Kind()}, p.Isolation):
-		return "isolation: it must be " + string(p.Isolation)
+	}
+	if why := p.RefusesAction(&j.Action); why != "" {
+		return why
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.Labels)) {
 		value, has := j.Labels[name]
 		if !has || !matches(p.Labels[name], value) {
 			return fmt.Sprintf("labels: %s must be %s", name, p.Labels[name])
 		}
+	}
+	return ""
+}
+
+// refusesCommand is Refuses for the rules about commands.
+func (p *Policy) refusesCommand(a *job.Action) string {
+	switch {
+	case p.Users != nil && !matchesAny(p.Users, a.User):
+		return fmt.Sprintf("users: %q is not allowed", a.User)
+	case p.Commands != nil && !p.starts(a.Command):
+		return fmt.Sprintf("commands: %q is not allowed", program(a.Command))
+	case p.Images != nil && a.Image != "" && !matchesAny(p.Images, a.Image):
+		return fmt.Sprintf("images: %q is not allowed", a.Image)
+	case !slices.Contains([]job.Kind{"", job.KindExec, a.Kind()}, p.Isolation):
+		return "isolation: it must be " + string(p.Isolation)
 	}
 	return ""
 }

@@ -79,7 +79,7 @@ func TestMistakesInThePolicyAreNamed(t *testing.T) {
 		"commands:\n#  - /opt/x":     "commands: has no value, so it would allow everything",
 		"user: [app]":                `[1:1] unknown field "user"`,
 		"users: [app]\nusers: 3":     "[2:1]",
-		"isolation: vm":              `isolation: expected exec or microvm`,
+		"isolation: vm":              `isolation: expected exec, microvm or container`,
 		"commands: ['/a[']":          `commands: entry 1 is not a pattern`,
 		"users: []\n---\nimages: []": "[2:1] a second YAML document",
 	} {

@@ -27,6 +27,8 @@ type Progress struct {
 	To         time.Time `json:"to"`
 	OnlyMissed bool      `json:"only_missed,omitzero"`
 	Parallel   int       `json:"parallel,omitzero"`
+	// Params are the values for the job's parameters in each run.
+	Params map[string]string `json:"params,omitempty"`
 
 	Phase Phase `json:"phase"`
 	// Through is the latest due time that was dispatched or skipped, or zero.

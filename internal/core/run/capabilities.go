@@ -14,6 +14,13 @@ type Capabilities struct {
 	// report the death, upon which shards start the run elsewhere at once.
 	EndsWithWorker bool
 
+	// Call says that an attempt takes a call slot, and nothing of the worker's host.
+	Call bool
+
+	// Adoptable says that an attempt goes on without its worker, and that another worker which
+	// gets the same attempt adopts it.
+	Adoptable bool
+
 	// Reserves returns the processors and the memory of the worker's host that an attempt
 	// with these limits takes. Nil means the limits themselves, or the worker's defaults.
 	Reserves func(limits job.Resources) job.Resources

@@ -1,6 +1,9 @@
 package run
 
-import "time"
+import (
+	"strings"
+	"time"
+)
 
 // EventType says what an event reports.
 type EventType string
@@ -116,12 +119,50 @@ const (
 	// ReasonRefused: the worker may not run it, by its trusted keys or its policy.
 	// A colon and an explanation follow.
 	ReasonRefused = "refused"
+
+	ReasonNoLabel        = "no_label"        // the worker, or every worker of the cluster, lacks a label of runs_on
+	ReasonNoExecutor     = "no_executor"     // no worker of the cluster has the executor for the action
+	ReasonNoPartition    = "no_partition"    // the workers that could run it read no partition of its queue
+	ReasonPermanent      = "permanent"       // the attempt failed, and its Outcome is Permanent
+	ReasonNotSent        = "not_sent"        // Kafka did not take the message
+	ReasonJobDeleted     = "job_deleted"     // the Kubernetes Job was deleted before its result was known
+	ReasonOldWorker      = "old_worker"      // no worker of the cluster reads the version of the run's record
+	ReasonInvalidParams  = "invalid_params"  // the values do not fit the job's parameters
+	ReasonUnknownOutcome = "unknown_outcome" // the executor cannot know whether the action happened
+	ReasonImagePull      = "image_pull"      // the image could not be pulled
+	ReasonPodPending     = "pod_pending"     // the pod stayed pending for longer than pending_timeout
+	ReasonEvicted        = "evicted"         // Kubernetes evicted the pod
+	ReasonEngineLost     = "engine_lost"     // the container engine or the API server went away
+
+	// The reasons for which all unfinished work was cleared.
+	ReasonSalvaged = "salvaged"
+	ReasonRestored = "restored"
+	ReasonMoved    = "moved"
 )
+
+// Detailed returns a reason with a detail for people, such as "no_label: disk=ssd".
+func Detailed(reason, detail string) string { return reason + ": " + detail }
+
+// BareReason returns a reason without its detail.
+func BareReason(reason string) string {
+	bare, _, _ := strings.Cut(reason, ": ")
+	return bare
+}
+
+// HandsOver reports whether a worker that gives up an Adoptable attempt for the reason leaves it
+// running, for another worker to adopt.
+func HandsOver(reason string) bool {
+	return reason == ReasonDraining || reason == ReasonOutOfTouch || reason == ReasonNameTaken
+}
 
 // HeldBack reports whether a deferred event with the reason means that no queue
 // can take the run for now. Other deferred runs wait for an earlier run.
 func HeldBack(reason string) bool {
-	return reason == ReasonNoWorker || reason == ReasonNoIsolation || reason == ReasonNotAuthorized
+	switch BareReason(reason) {
+	case ReasonNoWorker, ReasonNoIsolation, ReasonNotAuthorized, ReasonNoLabel, ReasonNoExecutor, ReasonNoPartition, ReasonOldWorker:
+		return true
+	}
+	return false
 }
 
 // Event is a record in the events topic, keyed by job name. The type determines
@@ -171,6 +212,9 @@ type Event struct {
 	// attempt uses. EnvNames are the variables that the request set.
 	Version  string   `json:"version,omitempty"`
 	EnvNames []string `json:"env_names,omitempty"`
+
+	// Params, on the first event of a run, are the values of its parameters.
+	Params map[string]string `json:"params,omitempty"`
 
 	// Backfill is the ID of the backfill that the event or its run belongs to.
 	// Progress is set on EventBackfill.

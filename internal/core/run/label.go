@@ -22,19 +22,21 @@ func Reasons() []string {
 		ReasonUnconfirmed, ReasonOwnFull, ReasonBackfillsFull, ReasonInvalidRequest, ReasonNoIsolation, ReasonNoRoom, ReasonNeverFits, ReasonOutOfMemory,
 		ReasonFileTooLarge,
 		ReasonDiscarded, ReasonRefused,
+		ReasonNoLabel, ReasonOldWorker, ReasonInvalidParams, ReasonUnknownOutcome, ReasonImagePull, ReasonPodPending, ReasonEvicted,
+		ReasonEngineLost, ReasonNoExecutor, ReasonNoPartition, ReasonPermanent, ReasonNotSent, ReasonJobDeleted,
+		ReasonSalvaged, ReasonRestored, ReasonMoved,
 	}
 }
 
-// ReasonLabel returns the reason as a metric's label: one of Reasons,
-// "calendar" or "blackout" without the name, "refused" without the explanation, or
-// LabelOther.
+// ReasonLabel returns the reason as a metric's label: one of Reasons without its
+// detail, "calendar" or "blackout" without the name, or LabelOther.
 func ReasonLabel(reason string) string {
 	for _, named := range []string{job.ReasonCalendar, job.ReasonBlackout, ReasonRefused + ":"} {
 		if strings.HasPrefix(reason, named) {
 			return strings.TrimSuffix(named, ":")
 		}
 	}
-	return oneOf(reason, Reasons())
+	return oneOf(BareReason(reason), Reasons())
 }
 
 // ReasonLabels returns all values that ReasonLabel can return.

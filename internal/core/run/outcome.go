@@ -8,6 +8,9 @@ import (
 // NoExitCode is the ExitCode of an attempt that has none.
 const NoExitCode = -1
 
+// MaxRetryAfter is the longest RetryAfter that shards honour.
+const MaxRetryAfter = time.Hour
+
 // Outcome is how one attempt ended.
 type Outcome struct {
 	// State is succeeded, failed, timed_out, cancelled or lost.
@@ -30,6 +33,11 @@ type Outcome struct {
 	// Reason says in words why the attempt was cancelled or lost, or for which limit
 	// a process of it was killed.
 	Reason string `json:"reason,omitempty"`
+
+	// Permanent says that another attempt would fail too, so the run ends. RetryAfter is the
+	// least wait before the next attempt.
+	Permanent  bool          `json:"permanent,omitzero"`
+	RetryAfter time.Duration `json:"retry_after_ms,omitzero"`
 
 	StartedAt time.Time     `json:"started_at,omitzero"`
 	EndedAt   time.Time     `json:"ended_at,omitzero"`

@@ -73,6 +73,9 @@ type Request struct {
 	// replaces them: at most MaxOwnEnvNames with MaxOwnEnv bytes.
 	Env map[string]string `json:"env,omitempty"`
 
+	// Params, on a run, a requeue, a replay or a backfill, are values for the job's parameters.
+	Params map[string]string `json:"params,omitempty"`
+
 	// Definition, on a replay, is the job's definition at the time of Run. The
 	// sender takes it from the history. It has at most MaxDefinition bytes.
 	Definition *job.Job `json:"definition,omitempty"`
@@ -134,12 +137,15 @@ type ControlType string
 //   - ControlCancel ends a run, whether it has started or not.
 //   - ControlConfirm says that an old run is still valid and may start.
 //   - ControlFree says how many free slots the workers of a cluster have.
+//   - ControlCalls tells them that calls are on their queues, so that they poll past the
+//     commands for which they have no slot.
 //   - ControlReplaced tells a worker that a newer process uses its name.
 const (
 	ControlRecall   ControlType = "recall"
 	ControlCancel   ControlType = "cancel"
 	ControlConfirm  ControlType = "confirm"
 	ControlFree     ControlType = "free"
+	ControlCalls    ControlType = "calls"
 	ControlReplaced ControlType = "replaced"
 )
 
@@ -160,10 +166,11 @@ type Control struct {
 	// of earlier releases it is only set for ControlFree.
 	Cluster string `json:"cluster,omitempty"`
 
-	// FreeSlots, FreeRetrySlots and FreeHeavySlots are set on ControlFree.
+	// The numbers of free slots are set on ControlFree.
 	FreeSlots      int `json:"free_slots,omitzero"`
 	FreeRetrySlots int `json:"free_retry_slots,omitzero"`
 	FreeHeavySlots int `json:"free_heavy_slots,omitzero"`
+	FreeCallSlots  int `json:"free_call_slots,omitzero"`
 
 	// Member and Incarnation are set on ControlReplaced: all earlier
 	// incarnations of that worker must end. On ControlConfirm, Member is the

@@ -114,6 +114,12 @@ type Run struct {
 	// Hops counts how often the run was returned and placed again.
 	Hops int `json:"hops,omitzero"`
 
+	// Takeovers counts how often this attempt was taken from a worker after its start. If it is
+	// not 0, the worker adopts what it finds. Stop, with Takeovers, is the reason for which the
+	// attempt was cancelled meanwhile: the worker adopts it only to stop it.
+	Takeovers int    `json:"takeovers,omitzero"`
+	Stop      string `json:"stop,omitempty"`
+
 	// Shard is the partition of events for events about this run.
 	Shard int32 `json:"shard"`
 
@@ -122,6 +128,10 @@ type Run struct {
 	job.Action
 	OnLost       job.OnLost     `json:"on_lost"`
 	OnWorkerExit job.WorkerExit `json:"on_worker_exit,omitempty"`
+
+	// ParamValues are the values of Action.Params, with the defaults. No signature covers them, so
+	// the worker checks them again.
+	ParamValues map[string]string `json:"param_values,omitempty"`
 
 	// Signature vouches for the job's definition, and with it for this run's
 	// copies of its fields (package signature). Only the runs of signed jobs have

@@ -11,7 +11,9 @@ import (
 // says first how the last attempt ended, then what followed, and then the Cause.
 func Why(because string, last *Outcome) string {
 	switch {
-	case last == nil || last.State == StateSucceeded || because != "" && because != ReasonAttemptsUsed:
+	case last != nil && because == ReasonUnknownOutcome:
+		return Words(because) + last.causeClause()
+	case last == nil || last.State == StateSucceeded || because != "" && because != ReasonAttemptsUsed && because != ReasonPermanent:
 		return Words(because)
 	case because == "":
 		return Ending(last) + last.causeClause()
@@ -39,7 +41,30 @@ func Ending(o *Outcome) string {
 // Words explains a reason from the ledger. It returns reasons of later releases
 // unchanged.
 func Words(reason string) string {
-	words, ok := map[string]string{
+	bare, detail, detailed := strings.Cut(reason, ": ")
+	words := fixedWords(bare)
+	switch {
+	case detailed && bare == ReasonRefused:
+		return "its worker refused it: " + detail
+	case detailed && HeldBack(bare): // the detail is a whole explanation
+		return detail
+	case detailed && words != "":
+		return words + ": " + detail
+	case words != "":
+		return words
+	}
+	if name, found := strings.CutPrefix(reason, job.ReasonCalendar); found {
+		return "its day is excluded by calendar " + name
+	}
+	if name, found := strings.CutPrefix(reason, job.ReasonBlackout); found {
+		return "it is within blackout " + name
+	}
+	return reason
+}
+
+// fixedWords explains one of Reasons, and returns "" for others.
+func fixedWords(reason string) string {
+	return map[string]string{
 		ReasonOverlap:         "earlier runs of the job had not ended",
 		ReasonQueueFull:       "the job already had its maximum number of unfinished runs",
 		ReasonReplaced:        "a newer due time replaced it",
@@ -54,7 +79,7 @@ func Words(reason string) string {
 		ReasonNeverFits:       "it needs more memory or processors than the workers have that it was offered to",
 		ReasonOutOfMemory:     "it needed more memory than its limit, so the kernel killed it",
 		ReasonFileTooLarge:    "it wrote a larger file than its disk limit allows, so the kernel killed it",
-		ReasonNoIsolation:     "the job needs a virtual machine, which the worker or its whole cluster cannot provide",
+		ReasonNoIsolation:     "the worker or its whole cluster lacks the job's executor; for a virtual machine, start a worker with --microvm",
 		ReasonDraining:        "the worker was shutting down",
 		ReasonOutOfTouch:      "the worker had lost contact with Kafka",
 		ReasonWorkerLost:      "the worker's heartbeats stopped",
@@ -78,18 +103,21 @@ func Words(reason string) string {
 		ReasonInvalidRequest:  "the request was incomplete",
 		ReasonDiscarded:       "the dead run that it was to repeat had been discarded",
 		ReasonRefused:         "its worker may not run it",
+		ReasonNoLabel:         "it needs a worker with the labels of its runs_on",
+		ReasonOldWorker:       "the workers of its cluster are too old for the job and must be upgraded",
+		ReasonInvalidParams:   "its parameters are not valid",
+		ReasonUnknownOutcome:  "it is not known whether the action happened",
+		ReasonImagePull:       "its image could not be pulled",
+		ReasonPodPending:      "its pod stayed pending for too long",
+		ReasonEvicted:         "Kubernetes evicted its pod",
+		ReasonEngineLost:      "the container engine or the Kubernetes API server stopped answering",
+		ReasonNoExecutor:      "no worker of its cluster has the executor for its action",
+		ReasonNoPartition:     "the workers that could run it read no partition of its queue",
+		ReasonPermanent:       "a retry would not help",
+		ReasonNotSent:         "Kafka did not take the message",
+		ReasonJobDeleted:      "somebody deleted the Kubernetes Job before its result was known",
+		ReasonSalvaged:        "it was unfinished when the damaged data folder was salvaged",
+		ReasonRestored:        "it was unfinished in the backup that was restored",
+		ReasonMoved:           "it was unfinished when the installation moved to another Kafka",
 	}[reason]
-	if ok {
-		return words
-	}
-	if name, found := strings.CutPrefix(reason, job.ReasonCalendar); found {
-		return "its day is excluded by calendar " + name
-	}
-	if name, found := strings.CutPrefix(reason, job.ReasonBlackout); found {
-		return "it is within blackout " + name
-	}
-	if why, found := strings.CutPrefix(reason, ReasonRefused+": "); found {
-		return "its worker refused it: " + why
-	}
-	return reason
 }

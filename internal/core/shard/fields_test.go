@@ -34,7 +34,12 @@ func nonzero(t *testing.T, v reflect.Value) {
 		v.SetFloat(7)
 	case reflect.Map:
 		v.Set(reflect.MakeMap(v.Type()))
-		v.SetMapIndex(reflect.ValueOf("KEY"), reflect.ValueOf("value"))
+		value := reflect.New(v.Type().Elem()).Elem()
+		nonzero(t, value)
+		v.SetMapIndex(reflect.ValueOf("KEY"), value)
+	case reflect.Pointer:
+		v.Set(reflect.New(v.Type().Elem()))
+		nonzero(t, v.Elem())
 	case reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
 		nonzero(t, v.Index(0))

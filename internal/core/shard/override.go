@@ -14,6 +14,8 @@ import (
 type Override struct {
 	// Env replaces and adds variables of the definition.
 	Env map[string]string `json:"env,omitempty"`
+	// Params are the values of the definition's parameters.
+	Params map[string]string `json:"params,omitempty"`
 	// Definition is the definition of a replay, without the fields that only
 	// determine when the job runs. Version is the version of the complete
 	// definition.
@@ -27,7 +29,7 @@ func (o *Override) size() int {
 		return 0
 	}
 	const rest = 512
-	n := rest + sizeOf(o.Env)
+	n := rest + sizeOf(o.Env) + sizeOf(o.Params)
 	if d := o.Definition; d != nil {
 		n += job.Bytes(&d.Action) + sizeOf(d.Labels)
 	}
@@ -49,12 +51,33 @@ func (st *JobState) HasOverride() bool {
 		slices.ContainsFunc(st.Deferred, func(d Deferred) bool { return d.Override != nil })
 }
 
-// HasVersion2Override reports whether a run of st has its own definition that a
-// release must not run unless it knows all of its fields.
-func (st *JobState) HasVersion2Override() bool {
-	guarded := func(o *Override) bool { return o != nil && o.Definition != nil && o.Definition.NeedsVersion2() }
-	return slices.ContainsFunc(st.Active, func(a Active) bool { return guarded(a.Override) }) ||
-		slices.ContainsFunc(st.Deferred, func(d Deferred) bool { return guarded(d.Override) })
+// RecordVersion returns the version of jobs and runs that a release must read to carry out what
+// the runs and backfills of st have of their own.
+func (st *JobState) RecordVersion() int {
+	version := job.Version1
+	for i := range st.Active {
+		version = max(version, st.Active[i].Override.recordVersion())
+	}
+	for i := range st.Deferred {
+		version = max(version, st.Deferred[i].Override.recordVersion())
+	}
+	for i := range st.Backfills {
+		if len(st.Backfills[i].Progress.Params) > 0 {
+			version = max(version, job.Version3)
+		}
+	}
+	return version
+}
+
+func (o *Override) recordVersion() int {
+	version := job.Version1
+	if o != nil && o.Definition != nil {
+		version = o.Definition.RecordVersion()
+	}
+	if o != nil && len(o.Params) > 0 {
+		version = max(version, job.Version3)
+	}
+	return version
 }
 
 // overrideFits reports whether st has room for the own settings of another run.

@@ -67,7 +67,14 @@ func fill(t *testing.T, v reflect.Value, n int64) {
 		fill(t, v.Index(0), n)
 	case reflect.Map:
 		v.Set(reflect.MakeMap(v.Type()))
-		v.SetMapIndex(reflect.ValueOf("key"), reflect.ValueOf(string(rune('a'+n))))
+		value := reflect.New(v.Type().Elem()).Elem()
+		fill(t, value, n)
+		v.SetMapIndex(reflect.ValueOf("key"), value)
+	case reflect.Interface:
+		v.Set(reflect.ValueOf(string(rune('a' + n))))
+	case reflect.Pointer:
+		v.Set(reflect.New(v.Type().Elem()))
+		fill(t, v.Elem(), n)
 	case reflect.Struct:
 		if v.Type() == reflect.TypeFor[time.Time]() {
 			v.Set(reflect.ValueOf(noon().Add(time.Duration(n) * time.Hour)))
@@ -125,6 +132,9 @@ func TestASignatureCoversEveryField(t *testing.T) {
 		require.ErrorContains(t, trusting(key(1)).Check(&r, noon()), "another definition", f.Name)
 	}
 	require.Greater(t, copied, 10)
+
+	r.ParamValues = map[string]string{"key": "other"}
+	require.NoError(t, trusting(key(1)).Check(&r, noon()), "operators set the values of parameters")
 }
 
 func TestWhoseSignatureCountsAndUntilWhen(t *testing.T) {

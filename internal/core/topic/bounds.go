@@ -42,6 +42,7 @@ const (
 	maxRecent     = 100
 	maxRequests   = 2_000
 	maxNotify     = 100
+	maxParams     = 1000
 	maxTargets    = job.MaxNotify * job.MaxTargets
 	// MaxListed bounds the lists of jobs set aside in a shard's record and of
 	// closed clusters in a scheduler's heartbeat. Releases that do not know these

@@ -93,6 +93,9 @@ func absurd(typ reflect.Type) []reflect.Value {
 			map[string]any{"a": []any{make([]any, 1000)}})
 	case typ == reflect.TypeFor[map[string]string]():
 		add(map[string]string{"a": strings.Repeat("x", topic.MaxRecord)}, map[string]string{strings.Repeat("x", topic.MaxRecord): "a"})
+	case typ == reflect.TypeFor[job.Params]():
+		long := strings.Repeat("x", topic.MaxRecord)
+		add(job.Params{long: {}}, job.Params{"a": {Default: long}}, job.Params{"a": {Options: []string{long}}})
 	case typ.Kind() == reflect.Int32:
 		add(math.MinInt32, math.MaxInt32)
 	case typ.Kind() == reflect.Int || typ.Kind() == reflect.Int64:

@@ -16,22 +16,12 @@ import (
 )
 
 // Version is the record version that this release writes. It reads versions 0
-// (records without a cluster and a version field) to Version.
+// (records without a cluster and a version field) to Version. Jobs and runs have versions of
+// their own (job.Action.RecordVersion).
 const Version = 1
 
 // DefaultCluster is the cluster of version 0 records, which do not name one.
 const DefaultCluster = "cluster-a"
-
-// Version2 is the version of jobs and runs that a release must not run
-// unless it knows all of their fields (see job.Action.NeedsVersion2).
-const Version2 = 2
-
-func versionOf(guarded bool) int {
-	if guarded {
-		return Version2
-	}
-	return Version
-}
 
 // ErrVersion is wrapped by errors about records of a later version.
 var ErrVersion = errors.New("unknown record version")
@@ -49,7 +39,7 @@ type Job struct {
 
 // EncodeJob returns the value of a record in the jobs topic.
 func EncodeJob(j Job) ([]byte, error) {
-	j.V, j.AppliedBy = versionOf(j.Job.NeedsVersion2()), cut(j.AppliedBy, maxWho)
+	j.V, j.AppliedBy = j.Job.RecordVersion(), cut(j.AppliedBy, maxWho)
 	if j.Job.Signature == "" { // a signature is over the fields as they stand in the record
 		j.Job = j.Job.WithoutDefaults() // readers fill them in, faster than they would decode them
 	}
@@ -60,7 +50,7 @@ func EncodeJob(j Job) ([]byte, error) {
 // job without a cluster belongs to DefaultCluster.
 func DecodeJob(value []byte) (*Job, error) {
 	j := &Job{}
-	if err := decodeUpTo(Version2, value, j, &j.V); err != nil {
+	if err := decodeUpTo(job.NewestVersion, value, j, &j.V); err != nil {
 		return nil, err
 	}
 	if j.Job.Cluster == "" {
@@ -80,7 +70,7 @@ func DecodeJob(value []byte) (*Job, error) {
 
 // EncodeRun returns the value of a record in a runs or retries topic.
 func EncodeRun(r run.Run) ([]byte, error) {
-	r.V = versionOf(r.NeedsVersion2())
+	r.V = r.RecordVersion()
 	fitRun(&r)
 	return encode(&r)
 }
@@ -89,7 +79,7 @@ func EncodeRun(r run.Run) ([]byte, error) {
 // 0 runs get this cluster.
 func DecodeRun(value []byte, cluster string) (run.Run, error) {
 	var r run.Run
-	if err := decodeUpTo(Version2, value, &r, &r.V); err != nil {
+	if err := decodeUpTo(job.NewestVersion, value, &r, &r.V); err != nil {
 		return run.Run{}, err
 	}
 	if r.Cluster == "" {
@@ -98,6 +88,9 @@ func DecodeRun(value []byte, cluster string) (run.Run, error) {
 	// A run of another kind is for its executor to judge, or goes back if the worker has none.
 	if r.ID == "" || r.Job == "" || r.Kind() == job.KindExec && r.Empty() || r.Attempt < 1 {
 		return run.Run{}, errors.New("run without an ID, a job, a command or an attempt")
+	}
+	if job.Kind(r.Isolation).IsCall() { // the executor would get an action without its settings
+		return run.Run{}, fmt.Errorf("run with the isolation %s, which is none", r.Isolation)
 	}
 	var b bounds
 	b.run(&r)
@@ -134,17 +127,20 @@ func DecodeEvent(value []byte) (run.Event, error) {
 // The versions of requests with fields that a release must know before it acts on them.
 const (
 	envVersion        = 2 // a run with an environment of its own
-	definitionVersion = 3 // a guarded definition (see job.Action.NeedsVersion2)
+	definitionVersion = 3 // a definition of job.Version2
 	rerunEnvVersion   = 4 // a requeue or a replay with an environment of its own
+	paramsVersion     = 5 // parameters, or a definition of job.Version3
 )
 
 // EncodeRequest returns the value of a record in the commands topic.
 func EncodeRequest(r run.Request) ([]byte, error) {
 	r.V, r.By = Version, cut(r.By, maxWho)
 	switch {
+	case len(r.Params) > 0, r.Definition != nil && r.Definition.RecordVersion() == job.Version3:
+		r.V = paramsVersion
 	case len(r.Env) > 0 && r.Type != run.RequestRun:
 		r.V = rerunEnvVersion
-	case r.Definition != nil && r.Definition.NeedsVersion2():
+	case r.Definition != nil && r.Definition.RecordVersion() == job.Version2:
 		r.V = definitionVersion
 	case len(r.Env) > 0:
 		r.V = envVersion
@@ -155,7 +151,7 @@ func EncodeRequest(r run.Request) ([]byte, error) {
 // DecodeRequest reads a record in the commands topic.
 func DecodeRequest(value []byte) (run.Request, error) {
 	var r run.Request
-	if err := decodeUpTo(rerunEnvVersion, value, &r, &r.V); err != nil {
+	if err := decodeUpTo(paramsVersion, value, &r, &r.V); err != nil {
 		return run.Request{}, err
 	}
 	if r.Type == "" || r.Job == "" || r.ID == "" {

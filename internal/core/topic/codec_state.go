@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 )
 
@@ -58,9 +59,9 @@ type Aside struct {
 // StateVersion is the version of records in the state topic. Version 1 wrote a
 // job's state with every change, so nothing had to be replayed. Version 3 adds
 // runs with their own environment or definition, and backfills. A state without
-// these is written as version 2. Version 4 adds runs with a guarded definition of
-// their own (see job.Action.NeedsVersion2).
-const StateVersion, ownVersion, plainVersion = 4, 3, 2
+// these is written as version 2. Version 4 adds runs with a definition of their own
+// of job.Version2, and version 5 those of job.Version3 and values of parameters.
+const StateVersion, guardedVersion, ownVersion, plainVersion = 5, 4, 3, 2
 
 // EncodeShard returns the value of the shard record in the state topic.
 func EncodeShard(r ShardRecord) ([]byte, error) { r.V = plainVersion; return encode(r) }
@@ -85,9 +86,11 @@ func DecodeShard(value []byte) (ShardRecord, error) {
 // EncodeState returns the value of a job's state in the state topic.
 func EncodeState(st shard.JobState) ([]byte, error) {
 	st.V = plainVersion
-	switch {
-	case st.HasVersion2Override():
+	switch needs := st.RecordVersion(); {
+	case needs == job.Version3:
 		st.V = StateVersion
+	case needs == job.Version2:
+		st.V = guardedVersion
 	case st.HasOverride() || len(st.Backfills) > 0:
 		st.V = ownVersion
 	}

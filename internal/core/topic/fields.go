@@ -65,6 +65,11 @@ func (b *bounds) value(f *job.Field) {
 		b.factor(key, *value)
 	case *map[string]string:
 		b.variables(key, *value)
+	case *job.Params:
+		b.length(key, len(*value), maxParams)
+		for name := range *value {
+			b.word(key, name)
+		}
 	case *int:
 		if f.Max > maxSmall {
 			b.number(key, int64(*value), 0, int64(f.Max))
@@ -101,6 +106,9 @@ func (b *bounds) run(r *run.Run) {
 	b.count("fence", r.Fence)
 	b.word("trigger", string(r.Trigger))
 	b.small("hops", r.Hops)
+	b.small("takeovers", r.Takeovers)
+	b.text("stop", r.Stop, maxReason)
+	b.params("param_values", r.ParamValues)
 	b.partition("shard", r.Shard)
 	b.declared("", &r.Action)
 	b.number("timeout_ms", int64(r.Timeout), 0, int64(job.MaxDuration))
@@ -137,6 +145,7 @@ func (b *bounds) event(e *run.Event) {
 	for _, name := range e.EnvNames {
 		b.text("env_names", name, run.MaxOwnEnv)
 	}
+	b.params("params", e.Params)
 	b.text("backfill", e.Backfill, maxWho)
 	if e.Progress != nil {
 		b.progress(e.Progress)
@@ -162,6 +171,7 @@ func (b *bounds) outcome(o *run.Outcome) {
 	b.word("outcome.status", o.Status)
 	b.text("outcome.start_failure", o.StartFailure, maxText)
 	b.text("outcome.reason", o.Reason, maxText)
+	b.number("outcome.retry_after_ms", int64(o.RetryAfter), 0, int64(job.MaxDuration))
 	b.instant("outcome.started_at", o.StartedAt)
 	b.instant("outcome.ended_at", o.EndedAt)
 	b.count("outcome.cpu_ms", int64(o.CPUTime))
@@ -181,6 +191,7 @@ func (b *bounds) request(r *run.Request) {
 	b.id("run", string(r.Run))
 	b.instant("due", r.Due)
 	b.ownEnv("env", r.Env)
+	b.params("params", r.Params)
 	if r.Definition != nil {
 		b.definition(r.Definition)
 	}
@@ -194,13 +205,23 @@ func (b *bounds) request(r *run.Request) {
 
 // ownEnv checks the variables that a request sets for one run.
 func (b *bounds) ownEnv(field string, values map[string]string) {
-	b.length(field, len(values), run.MaxOwnEnvNames)
+	b.pairs(field, values, run.MaxOwnEnvNames, run.MaxOwnEnv)
+}
+
+// params checks the values of a run's parameters.
+func (b *bounds) params(field string, values map[string]string) {
+	b.pairs(field, values, job.MaxParams, job.MaxParamBytes)
+}
+
+// pairs checks the number of entries in a map, and the bytes of its keys and values.
+func (b *bounds) pairs(field string, values map[string]string, entries, bytes int) {
+	b.length(field, len(values), entries)
 	n := 0
 	for name, value := range values {
 		n += len(name) + len(value)
 	}
-	if n > run.MaxOwnEnv {
-		b.fail("%s takes %d bytes; at most %d are read", field, n, run.MaxOwnEnv)
+	if n > bytes {
+		b.fail("%s takes %d bytes; at most %d are read", field, n, bytes)
 	}
 }
 
@@ -219,6 +240,7 @@ func (b *bounds) progress(p *run.Progress) {
 	b.instant("progress.from", p.From)
 	b.instant("progress.to", p.To)
 	b.number("progress.parallel", int64(p.Parallel), 0, run.MaxParallel)
+	b.params("progress.params", p.Params)
 	b.word("progress.phase", string(p.Phase))
 	b.instant("progress.through", p.Through)
 	b.count("progress.begun", int64(p.Begun))
@@ -270,6 +292,7 @@ func (b *bounds) control(c *run.Control) {
 	b.count("free_slots", int64(c.FreeSlots))
 	b.count("free_retry_slots", int64(c.FreeRetrySlots))
 	b.count("free_heavy_slots", int64(c.FreeHeavySlots))
+	b.count("free_call_slots", int64(c.FreeCallSlots))
 	b.text("member", c.Member, maxWho)
 	b.count("incarnation", c.Incarnation)
 	b.unknown(c.Unknown)
@@ -320,13 +343,13 @@ func (b *bounds) heartbeat(m *member.Heartbeat) {
 	b.text("version", m.Version, maxWho)
 	b.instant("started_at", m.StartedAt)
 	b.word("zones", m.Zones)
+	b.small("reads", m.Reads)
 	b.small("lanes", m.Lanes)
 	b.partitions("shards", m.Shards)
 	b.text("cluster", m.Cluster, job.MaxCluster)
-	b.length("executors", len(m.Executors), maxExecutors)
-	for _, kind := range m.Executors {
-		b.word("executors", string(kind))
-	}
+	b.kinds("executors", m.Executors)
+	b.kinds("call_executors", m.CallExecutors)
+	b.pairs("labels", m.Labels, job.MaxWorkerLabels, job.MaxWorkerLabels*2*job.MaxLabel)
 	b.length("isolations", len(m.Isolations), maxNotify)
 	for _, i := range m.Isolations {
 		b.word("isolations", string(i))
@@ -334,6 +357,7 @@ func (b *bounds) heartbeat(m *member.Heartbeat) {
 	b.slots("runs", m.Runs)
 	b.slots("retries", m.Retries)
 	b.slots("heavy", m.Heavy)
+	b.slots("calls", m.Calls)
 	b.keys("held", m.Held)
 	b.keys("started", m.Started)
 	b.count("unlisted", int64(m.Unlisted))
@@ -346,6 +370,13 @@ func (b *bounds) heartbeat(m *member.Heartbeat) {
 	b.count("closed_more", int64(m.ClosedMore))
 	b.jobFiles(m.JobFiles)
 	b.unknown(m.Unknown)
+}
+
+func (b *bounds) kinds(field string, kinds []job.Kind) {
+	b.length(field, len(kinds), maxExecutors)
+	for _, kind := range kinds {
+		b.word(field, string(kind))
+	}
 }
 
 func (b *bounds) jobFiles(f *member.JobFiles) {
@@ -524,6 +555,7 @@ func (b *bounds) own(field string, o *shard.Override) {
 		return
 	}
 	b.ownEnv(field+".env", o.Env)
+	b.params(field+".params", o.Params)
 	if o.Definition != nil {
 		b.definition(o.Definition)
 	}

@@ -49,7 +49,7 @@ func TestGeneratedSchemas(t *testing.T) {
 	}
 	definition := func(description string) *object {
 		s := &object{{"type", "object"}, {"description", description}}
-		return s.describe(new(job.Job))
+		return s.describe(new(job.Job)).set("anyOf", anyAction())
 	}
 	edit("job.json", func(root *object) {
 		root.at("properties").set("job", definition("the job; a field left out has its default, as in a jobs file"))
@@ -65,9 +65,21 @@ func TestGeneratedSchemas(t *testing.T) {
 				ofRun.set(f.Key(), schemaOf(&f))
 			}
 		}
+		root.set("anyOf", anyAction())
 		ofRun.at("timeout_ms").set("maximum", job.MaxDuration.Milliseconds())
 	})
 	edit("dead.json", func(root *object) { root.at("properties").at("run_record").set("properties", ofRun) })
+}
+
+// anyAction returns the alternatives of which a job or a run must fulfil one.
+func anyAction() []*object {
+	with := func(key string, condition *object) *object {
+		return &object{{"required", []string{key}}, {"properties", &object{{key, condition}}}}
+	}
+	return []*object{
+		with("command", &object{{"minItems", 1}}), with("isolation", &object{{"const", job.IsolationContainer}}),
+		with("http", &object{}), with("kafka", &object{}), with("kubernetes", &object{}),
+	}
 }
 
 // copiedToRuns reports whether runs have this field of their job, with the same meaning.
@@ -106,7 +118,7 @@ func schemaOf(f *job.Field) *object {
 	case "string":
 		if _, instant := f.Value.(*time.Time); instant {
 			s.set("format", "date-time")
-		} else if f.Name == "from" { // of a rule
+		} else if f.Name == "from" && !f.Required { // of a rule
 			s.set("format", "date")
 		}
 		return s.text(f.Words(), f.Required, int(f.Max))
@@ -123,6 +135,9 @@ func schemaOf(f *job.Field) *object {
 		}
 		return s.setIf(f.Required, "minItems", 1).setIf(f.Max > 0, "maxItems", f.Max).set("items", items)
 	case "object":
+		if f.Parts() != nil && f.Elem().Kind() == reflect.Map {
+			return s.set("additionalProperties", (&object{{"type", "object"}}).describe(f.Parts()))
+		}
 		if f.Parts() != nil {
 			return s.describe(f.Parts())
 		}
@@ -145,7 +160,7 @@ func typeOf(f *job.Field) string {
 	}
 	return map[reflect.Kind]string{
 		reflect.String: "string", reflect.Bool: "boolean", reflect.Int: "integer", reflect.Int64: "integer", reflect.Float64: "number",
-		reflect.Slice: "array", reflect.Map: "object", reflect.Struct: "object",
+		reflect.Slice: "array", reflect.Map: "object", reflect.Struct: "object", reflect.Pointer: "object",
 	}[f.Elem().Kind()]
 }
 

@@ -61,7 +61,7 @@ func ControlKey(c *run.Control) string {
 	switch c.Type {
 	case run.ControlRecall, run.ControlCancel, run.ControlConfirm:
 		return string(c.Run)
-	case run.ControlFree:
+	case run.ControlFree, run.ControlCalls:
 		return c.Cluster
 	case run.ControlReplaced:
 		return "member/" + c.Member

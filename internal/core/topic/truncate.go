@@ -16,6 +16,7 @@ import (
 
 func fitRun(r *run.Run) {
 	r.Due, r.NotBefore = writable(r.Due), writable(r.NotBefore)
+	r.Stop = cut(r.Stop, maxReason)
 	r.StagedAt, r.Deadline = writable(r.StagedAt), writable(r.Deadline)
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -42,4 +43,29 @@ func TestOnlyWhatOthersMustNotLeaveOutIsOfALaterVersion(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, got.V)
 	}
+}
+
+func TestParamsRaiseTheVersion(t *testing.T) {
+	values, call := map[string]string{"a": "1"}, &job.Job{Action: job.Action{HTTP: &job.HTTP{URL: "http://a"}}}
+	for _, st := range []shard.JobState{
+		{Job: "a", Active: []shard.Active{{Override: &shard.Override{Params: values}}}},
+		{Job: "a", Deferred: []shard.Deferred{{Override: &shard.Override{Definition: call}}}},
+		{Job: "a", Backfills: []shard.Backfill{{Progress: run.Progress{Params: values}}}},
+	} {
+		value, err := topic.EncodeState(st)
+		require.NoError(t, err)
+		got, err := topic.DecodeState(value)
+		require.NoError(t, err)
+		require.Equal(t, 5, got.V)
+	}
+	value, err := topic.EncodeRequest(run.Request{Type: run.RequestReplay, ID: "x", Job: "a", Definition: call})
+	require.NoError(t, err)
+	got, err := topic.DecodeRequest(value)
+	require.NoError(t, err)
+	require.Equal(t, 5, got.V)
+}
+
+func TestDecodeRunRefusesCallAsIsolation(t *testing.T) {
+	_, err := topic.DecodeRun([]byte(`{"run":"a","job":"b","attempt":1,"command":["x"],"isolation":"http"}`), "c")
+	require.ErrorContains(t, err, "isolation http")
 }

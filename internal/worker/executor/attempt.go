@@ -1,6 +1,8 @@
 package executor
 
 import (
+	"maps"
+	"slices"
 	"strconv"
 	"time"
 
@@ -12,11 +14,23 @@ type Attempt struct {
 	// Action is the run's, whole.
 	job.Action
 
-	// SecretValues holds the values of Action.Secrets, under the same keys. The worker
+	// SecretValues holds the values of Action.SecretNames, under the same keys. The worker
 	// masks them in the output.
 	SecretValues map[string]string
 
+	// ParamValues holds the checked values of Action.Params, with the defaults.
+	ParamValues map[string]string
+
 	Identity Identity
+}
+
+// Variables returns the entries that Belfry adds to the environment: the identity and BELFRY_PARAM_*.
+func (a *Attempt) Variables() []string {
+	entries := a.Identity.Variables()
+	for _, name := range slices.Sorted(maps.Keys(a.ParamValues)) {
+		entries = append(entries, job.ParamVariable(name)+"="+a.ParamValues[name])
+	}
+	return entries
 }
 
 // Identity names the run and the attempt. A command finds it in BELFRY_JOB,

@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/policy"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -35,7 +36,12 @@ type Host struct {
 	// Name is the same after a restart, and differs between the processes of a host.
 	Name string
 	// Keeper is the command line that makes this program a keeper of commands.
-	Keeper   []string
+	Keeper []string
+	// Policy is the worker's, and nil if it has none. It is read once, at the start.
+	Policy *policy.Policy
+	// Up says that the process is belfry up.
+	Up       bool
+	Settings Settings
 	Registry prometheus.Registerer
 	Log      *slog.Logger
 }

@@ -1,0 +1,149 @@
+package job
+
+import (
+	"cmp"
+	"maps"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+)
+
+// HTTP is a request that a run sends in place of running a command.
+type HTTP struct {
+	Method  Method            `json:"method,omitempty"`
+	URL     string            `json:"url"`
+	Headers map[string]string `json:"headers,omitempty"`
+	// SecretHeaders holds the names of secrets by the names of headers.
+	SecretHeaders map[string]string `json:"secret_headers,omitempty"`
+	Body          string            `json:"body,omitempty"`
+	// Sign is the name of the secret with which the request is signed.
+	Sign string `json:"sign,omitempty"`
+}
+
+// Fields declares the fields of a request.
+func (h *HTTP) Fields(yield func(Field) bool) {
+	declare(yield, []Field{
+		{Name: "method", Value: &h.Method, Unset: "`POST` with a body, else `GET`", Help: "The request's method."},
+		{Name: "url", Value: &h.URL, Required: true, Max: MaxURL, Help: "The address, with `http://` or `https://`."},
+		{Name: "headers", Value: &h.Headers, Max: MaxHeaders, Help: "The request's headers. In a job file, `{secret: NAME}` as a value names a secret."},
+		{Name: "secret_headers", Value: &h.SecretHeaders, Max: MaxHeaders, RecordOnly: true, Help: "The names of secrets by the names of headers."},
+		{Name: "body", Value: &h.Body, Help: "The request's body."},
+		{Name: "sign", Value: &h.Sign, Help: "The secret that signs the request as a Standard Webhook. In a job file, `{secret: NAME}`."},
+	})
+}
+
+// Method is the method of an HTTP request.
+type Method string
+
+func (Method) words() []string {
+	return []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"}
+}
+
+// RequestMethod returns Method, or its default.
+func (h *HTTP) RequestMethod() string {
+	if h.Method == "" && h.Body != "" {
+		return "POST"
+	}
+	return string(cmp.Or(h.Method, "GET"))
+}
+
+// SignSecret is the key of HTTP.Sign among Action.SecretNames. No header can have this name.
+const SignSecret = "(sign)"
+
+func (h *HTTP) secretNames() map[string]string {
+	if h.Sign == "" {
+		return h.SecretHeaders
+	}
+	names := map[string]string{}
+	maps.Copy(names, h.SecretHeaders)
+	names[SignSecret] = h.Sign
+	return names
+}
+
+// http reads a request. The fields that may name secrets have forms of their own.
+func (r *reader) http(d *draft, path string, n *node, h *HTTP) {
+	for _, kv := range r.parts(d, path, n, keysOf(h, false)) {
+		switch at := path + "." + kv.key; {
+		case kv.value == nil: // already reported
+			d.broke(at)
+		case kv.key == "headers":
+			r.textsAndSecrets(d, at, kv.value, &h.Headers, &h.SecretHeaders)
+		case kv.key == "sign" && kv.value.kind != mapping:
+			r.fail(d, kv.value.at, at, "expected a secret, found "+kv.value.found(), "as in {secret: billing/hook}")
+		case kv.key == "sign":
+			if h.Sign = r.secret(d, at, kv.value); h.Sign == "" && !d.broken[at] {
+				r.fail(d, kv.value.at, at, "names no secret", "as in {secret: billing/hook}")
+			}
+		case kv.key == "body" && kv.value.kind != scalar:
+			r.fail(d, kv.value.at, at, "expected a string, found "+kv.value.found(), `JSON needs quotes, as in '{"a": 1}'`)
+		default:
+			f, _ := lookup(h, kv.key)
+			r.value(d, at, &f, kv.value)
+		}
+	}
+}
+
+func (c *checker) http(j *Job) {
+	h := j.HTTP
+	if message, hint := checkURL(h.URL); message != "" {
+		c.fail("http.url", message, hint)
+	}
+	seen := map[string]bool{}
+	for _, name := range slices.Concat(sortedKeys(h.Headers), sortedKeys(h.SecretHeaders)) {
+		field, lower := "http.headers."+name, strings.ToLower(name)
+		switch {
+		case !legal(name, "!#$%&'*+-.^_`|~"):
+			c.fail(field, "is not the name of a header", "letters, digits and -, without blanks or line breaks")
+		case seen[lower]:
+			c.fail(field, "is given twice", "the case of a header's name does not matter")
+		case reservedHeader(lower), h.Sign != "" && slices.Contains([]string{"webhook-id", "webhook-timestamp", "webhook-signature"}, lower):
+			c.fail(field, "is set by Belfry", "remove it")
+		case strings.ContainsFunc(h.Headers[name], func(r rune) bool { return isControl(r) && r != '\t' }):
+			c.fail(field, "has a line break or another control character", "write it on one line")
+		}
+		seen[lower] = true
+		if secret, ok := h.SecretHeaders[name]; ok {
+			c.secretName(field+".secret", secret)
+		}
+	}
+	if h.Sign != "" {
+		c.secretName("http.sign.secret", h.Sign)
+	}
+}
+
+// reservedHeader reports whether a header, in lower case, names the run or frames the request.
+func reservedHeader(name string) bool {
+	return strings.HasPrefix(name, "belfry-") ||
+		slices.Contains([]string{"content-length", "transfer-encoding", "connection", "upgrade", "te", "trailer"}, name)
+}
+
+func isControl(r rune) bool { return r < ' ' || r == 0x7F }
+
+// checkURL returns what is wrong with the address of a request. It quotes nothing, because
+// addresses may hold tokens.
+func checkURL(text string) (message, hint string) {
+	const example = "as in https://billing.internal/close"
+	u, err := url.Parse(text)
+	switch {
+	case text == "":
+		return "is missing", example
+	case strings.ContainsFunc(text, isControl):
+		return "has a line break or another control character", "write it on one line"
+	case strings.ContainsFunc(text, unicode.IsSpace):
+		return "has a blank", "write %20 for it"
+	case err != nil:
+		return "is not a URL", example
+	case u.Scheme != "http" && u.Scheme != "https":
+		return "does not begin with http:// or https://", example
+	case u.User != nil:
+		return "has a user or a password, which everybody who sees the job could read", "use headers: {Authorization: {secret: NAME}}"
+	case u.Hostname() == "":
+		return "has no host", example
+	}
+	if port, err := strconv.ParseUint(cmp.Or(u.Port(), "80"), 10, 16); err != nil || port == 0 {
+		return "has a port that is not between 1 and 65535", ""
+	}
+	return "", ""
+}

@@ -1,0 +1,42 @@
+package job
+
+import "strings"
+
+// Message is a Kafka message that a run sends in place of running a command.
+type Message struct {
+	Topic   string            `json:"topic"`
+	Key     string            `json:"key,omitempty"`
+	Value   string            `json:"value,omitempty"`
+	Headers map[string]string `json:"headers,omitempty"`
+}
+
+// Fields declares the fields of a message.
+func (m *Message) Fields(yield func(Field) bool) {
+	declare(yield, []Field{
+		{Name: "topic", Value: &m.Topic, Required: true, Max: maxTopic, Help: "A topic that the worker's policy lists."},
+		{Name: "key", Value: &m.Key, Help: "The message's key."},
+		{Name: "value", Value: &m.Value, Help: "The message's value."},
+		{Name: "headers", Value: &m.Headers, Max: MaxHeaders, Help: "The message's headers."},
+	})
+}
+
+func (c *checker) message(j *Job) {
+	switch topic := j.Kafka.Topic; {
+	case topic == "":
+		c.fail("kafka.topic", "is missing", "")
+	case !legal(topic, "._-") || topic == "." || topic == "..":
+		c.fail("kafka.topic", "is not the name of a topic", "letters, digits and . _ - only")
+	case strings.HasPrefix(topic, "__"):
+		c.fail("kafka.topic", "names that begin with __ belong to Kafka", "choose another topic")
+	}
+	for _, name := range sortedKeys(j.Kafka.Headers) {
+		switch field := "kafka.headers." + name; {
+		case name == "" || strings.ContainsFunc(name, isControl):
+			c.fail(field, "is not the name of a header", "write it on one line")
+		case strings.HasPrefix(strings.ReplaceAll(strings.ToLower(name), "_", "-"), "belfry-"):
+			c.fail(field, "is set by Belfry", "remove it")
+		case strings.ContainsFunc(j.Kafka.Headers[name], func(r rune) bool { return isControl(r) && r != '\t' }):
+			c.fail(field, "has a line break or another control character", "write it on one line")
+		}
+	}
+}

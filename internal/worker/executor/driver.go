@@ -1,0 +1,20 @@
+package executor
+
+import (
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/telemetry/metric"
+)
+
+// Driver is what the rest of the program needs of an executor's package. Packages cli and app get
+// drivers from main and import no such package, so that the scheduler's program links none.
+type Driver struct {
+	Open Opener
+	// Metrics describes the executor's metrics, for the catalogue. It may be nil.
+	Metrics func() []metric.Desc
+}
+
+// Drivers holds the drivers of a program.
+type Drivers map[job.Kind]Driver
+
+// Settings is what the flags of a worker say to its executors.
+type Settings struct{}
