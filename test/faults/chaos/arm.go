@@ -34,7 +34,7 @@ const (
 	wellFor = 4
 	// onTime is how long after its time a run has ended if all is well. The longest takes 2 s.
 	onTime = 4 * time.Second
-	// settle bounds the wait for the last runs to end.
+	// settle bounds each wait for the last runs to end.
 	settle = 2 * time.Minute
 	// nice has members and their commands go before the brokers, which have machines
 	// of their own in life.
@@ -307,6 +307,10 @@ func (a *arm) method(ctx context.Context, f *figures) (err error) {
 	f.Struck = now()
 	since, whole := f.Struck, true
 	for _, step := range a.e.Method {
+		if step.words()[0] == doctorFinds {
+			f.Expected = append(f.Expected, a.doctor(ctx, step))
+			continue
+		}
 		if step.Type.value == "probe" {
 			// Goals need both arms. What must come to pass may need the whole pause.
 			if parseGoal(step.words()) != nil || !whole && step.Tolerance.Range[0] > 0 {
@@ -383,7 +387,8 @@ func (a *arm) end(ctx context.Context, f *figures) (check.Evidence, error) {
 		t := a.verifier.Close(settle)
 		f.Messages = &t
 	}
-	if err := errors.Join(a.Settle(ctx, f.Ended, settle), a.Leave(a.members())); err != nil {
+	drained := drain(func() int { return a.Progress(f.Ended).Open }, func() error { return a.Settle(ctx, f.Ended, settle) })
+	if err := errors.Join(drained, a.Leave(a.members())); err != nil {
 		return check.Evidence{}, err
 	}
 	e, err := a.evidence(ctx, f)
@@ -393,6 +398,21 @@ func (a *arm) end(ctx context.Context, f *figures) (check.Evidence, error) {
 		e.Faults = append(e.Faults, check.Fault{Name: d.name, From: d.from, Until: d.until, Landed: d.took})
 	}
 	return e, errors.Join(err, a.keep(e.Events))
+}
+
+// drain waits again as long as each wait leaves fewer runs open. The judge counts open runs
+// as lost, and a busy machine may need several waits for its backlog.
+func drain(open func() int, wait func() error) error {
+	for before := open(); ; {
+		if err := wait(); err != nil {
+			return err
+		}
+		after := open()
+		if after == 0 || after >= before {
+			return nil
+		}
+		before = after
+	}
 }
 
 // keep writes the ledger beside the logs: its topic is deleted.

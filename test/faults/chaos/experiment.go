@@ -109,9 +109,12 @@ func readExperiment(path string) (*experiment, error) {
 		say(1, "an experiment needs probes in its steady-state-hypothesis, a method, and rollbacks")
 	}
 	for _, a := range e.Hypothesis.Probes {
-		if a.Type.value != "probe" {
+		switch {
+		case a.Type.value != "probe":
 			say(a.Type.line, "a hypothesis holds probes, not %q", a.Type.value)
-		} else if parseGoal(a.words()) != nil {
+		case isDoctor(a.words()):
+			say(a.Provider.Arguments.line, "%s is asked once: move it to the method", doctorFinds)
+		case parseGoal(a.words()) != nil:
 			say(a.Provider.Arguments.line, "%s is about a whole pair: move it to the method", a.words()[0])
 		}
 	}
@@ -142,7 +145,7 @@ func (a *activity) check(say func(int, string, ...any)) {
 	case "action":
 		_, _, _, err = parseAction(a.words())
 	case "probe":
-		if parseGoal(a.words()) == nil {
+		if parseGoal(a.words()) == nil && !isDoctor(a.words()) {
 			_, err = parseProbe(a.words())
 		}
 		if t := a.Tolerance; t == nil {

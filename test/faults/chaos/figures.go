@@ -67,12 +67,15 @@ type expectation struct {
 	Until     time.Time `json:"until"`
 	Worst     float64   `json:"worst"`
 	Held      bool      `json:"held"`
+	// Untimed says that it must also hold on a machine that is too busy.
+	Untimed bool `json:"untimed,omitempty"`
 
 	activity activity
 }
 
 // incident is a page or a ticket. Its times are in seconds since the attack.
 type incident struct {
+	Number   int     `json:"number"` // the same for alerts that share an incident
 	Alert    string  `json:"alert"`
 	Page     bool    `json:"page"`
 	Opened   float64 `json:"opened_after"`
@@ -96,17 +99,17 @@ func (f *figures) add(a *arm, e *check.Evidence, r check.Report) {
 	for i := range f.Expected {
 		f.Expected[i].judge(f.Seconds)
 	}
-	for _, i := range a.desk.Incidents() {
+	for n, i := range a.desk.Incidents() {
 		if i.Opened.Before(f.Ended) { // then the members leave
-			f.Incidents = append(f.Incidents, f.alertsOf(&i)...)
+			f.Incidents = append(f.Incidents, f.alertsOf(n+1, &i)...)
 		}
 	}
 }
 
 // alertsOf returns an entry for each alert that shared an incident, the earliest first.
-func (f *figures) alertsOf(i *pagerduty.Incident) (all []incident) {
+func (f *figures) alertsOf(number int, i *pagerduty.Incident) (all []incident) {
 	for alert, since := range i.Alerts {
-		one := incident{Alert: alert, Page: isPage(i), Opened: since.Sub(f.Struck).Seconds()}
+		one := incident{Number: number, Alert: alert, Page: isPage(i), Opened: since.Sub(f.Struck).Seconds()}
 		if i.Status == pagerduty.Resolved {
 			one.Resolved = i.Ended.Sub(f.Struck).Seconds()
 		}

@@ -15,6 +15,9 @@ const (
 	alertAfter = "alert"
 	// alertsBut counts the incidents of all alerts but those that follow it.
 	alertsBut = "alerts-but"
+	// incidentCount counts the pages and tickets that were opened during the attack. Alerts that
+	// share an incident count once.
+	incidentCount = "incidents"
 )
 
 // parseGoal returns nil if the words name no goal.
@@ -22,6 +25,8 @@ func parseGoal(words []string) func(pair) float64 {
 	switch {
 	case slices.Equal(words, []string{extraLateness}):
 		return func(p pair) float64 { return max(0, worstLate(p.attacked)-worstLate(p.control)) }
+	case slices.Equal(words, []string{incidentCount}):
+		return func(p pair) float64 { return float64(p.attacked.openedDuringAttack()) }
 	case len(words) == 2 && words[0] == alertAfter:
 		return func(p pair) float64 { return p.attacked.detected(words[1]) }
 	case len(words) > 1 && words[0] == alertsBut:
@@ -57,6 +62,16 @@ func (e *experiment) expectedAlerts() (names []string) {
 // incidentsBut returns the incidents since the strike, without those of some alerts.
 func (f *figures) incidentsBut(alerts []string) []incident {
 	return slices.DeleteFunc(slices.Clone(f.Incidents), func(i incident) bool { return i.Opened < 0 || slices.Contains(alerts, i.Alert) })
+}
+
+func (f *figures) openedDuringAttack() int {
+	numbers := map[int]bool{}
+	for _, i := range f.incidentsBut(nil) {
+		if i.Opened <= f.Healed.Sub(f.Struck).Seconds() {
+			numbers[i.Number] = true
+		}
+	}
+	return len(numbers)
 }
 
 // detected returns infinity if the alert opened no incident.

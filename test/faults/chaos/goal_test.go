@@ -44,3 +44,19 @@ func TestAnAttackIsResolvedWithItsLastPage(t *testing.T) {
 	require.InDelta(t, 9, resolved(24), 0.01) // the attack took 15 s
 	require.True(t, math.IsNaN(resolved(0)))
 }
+
+func TestOneCauseMayOpenOneIncident(t *testing.T) {
+	for other, want := range map[incident]check.Verdict{
+		{Number: 1, Alert: "NoActiveController", Opened: 9}: check.Pass,
+		{Number: 2, Alert: "NoActiveController", Opened: 9}: check.Fail,
+		{Number: 2, Alert: "DueTimesMissed", Opened: 16}:    check.Pass, // the attack took 15 s
+	} {
+		o := judgedAs(t, "two-brokers-killed", func(_, a *figures) {
+			a.Incidents = []incident{other}
+			for _, alert := range []string{"UnderMinIsr", "OfflinePartitions", "CommitsStuck"} {
+				a.Incidents = append(a.Incidents, incident{Number: 1, Alert: alert, Opened: 10})
+			}
+		})
+		require.Equal(t, want, o.Verdict, other)
+	}
+}

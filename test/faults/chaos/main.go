@@ -78,7 +78,7 @@ func command(ctx context.Context, args []string) error {
 	f.IntVar(&o.shards, "shards", 8, "number of shards")
 	f.BoolVar(&o.alone, "alone", false, "no control arms: compare with the seconds before the attack, in half the time")
 	f.BoolVar(&o.short, "short", false, "arms of at most 25 s")
-	f.BoolVar(&o.busy, "busy", false, "the machine may be too busy: only fail if a run was lost, doubled or otherwise wrong")
+	f.BoolVar(&o.busy, "busy", false, "the machine may be too busy: only fail if a run was lost, doubled or otherwise wrong, or doctor missed the attack")
 	f.StringVar(&o.version, "kafka", kafkatest.Latest, "version of Kafka")
 	f.StringVar(&o.out, "out", "bin/chaos", "folder for figures and timelines")
 	record := f.Bool("record", false, "run nothing, and print all figures so far as Markdown")
@@ -146,7 +146,7 @@ func (o *options) runAll(ctx context.Context, experiments []*experiment) error {
 			if v := p.judge(e).Verdict; v == check.Fail || worst == check.Pass {
 				worst = v
 			}
-			if p.control.Verdict == check.Fail || p.attacked.Verdict == check.Fail {
+			if p.control.Verdict == check.Fail || p.attacked.Verdict == check.Fail || p.attacked.missedUntimed() {
 				judged = check.Fail
 			}
 		}

@@ -95,7 +95,7 @@ func probes() map[string]probe {
 func parseProbe(words []string) (probe, error) {
 	all := probes()
 	known := strings.Join(slices.Sorted(maps.Keys(all)), ", ") +
-		fmt.Sprintf(", and in the method of a lab %s, %s NAME and %s NAME…", extraLateness, alertAfter, alertsBut)
+		fmt.Sprintf(", and in the method of a lab %s CHECK, %s, %s, %s NAME and %s NAME…", doctorFinds, extraLateness, incidentCount, alertAfter, alertsBut)
 	if len(words) != 1 {
 		return probe{}, fmt.Errorf("a probe is one of %s", known)
 	}

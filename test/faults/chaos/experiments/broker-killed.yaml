@@ -50,6 +50,10 @@ method:
     name: the latest run is at most 0.25 s later than without the attack
     tolerance: {type: range, target: stdout, range: [0, 0.25]}
     provider: {type: process, path: test/faults/chaos/do, arguments: extra-lateness}
+  - type: probe
+    name: belfry doctor reports the broker, and makes its other checks
+    tolerance: {type: range, target: stdout, range: [1, 1]}
+    provider: {type: process, path: test/faults/chaos/do, arguments: doctor brokers}
 
 rollbacks:
   - type: action

@@ -49,6 +49,10 @@ method:
     name: CommitsStuck pages within 45 s
     tolerance: {type: range, target: stdout, range: [0, 45]}
     provider: {type: process, path: test/faults/chaos/do, arguments: alert CommitsStuck}
+  - type: probe
+    name: the alerts share one incident
+    tolerance: {type: range, target: stdout, range: [0, 1]}
+    provider: {type: process, path: test/faults/chaos/do, arguments: incidents}
 
 rollbacks:
   - type: action
