@@ -313,7 +313,7 @@ oncall: ## Print on-call figures from the alerts that Prometheus has kept; ONCAL
 
 # The images, their tag, and the profiles of deploy/compose: small or full, and
 # with full also observability and grafana. KAFKA=zookeeper starts Kafka 3.9.
-IMAGES  ?= kafka scheduler server worker pingpong
+IMAGES  ?= kafka scheduler server worker pingpong jmx-exporter
 TAG     ?= dev
 PROFILE ?= full
 KAFKA   ?=

@@ -2,6 +2,7 @@ package deploy
 
 import (
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -43,4 +44,30 @@ func TestComposeLimitsLogsAndKeepsCrashRecords(t *testing.T) {
 		}
 	}
 	require.NotEmpty(t, volumes)
+}
+
+// TestMakeImagesBuildsWhatComposeStarts guards against Compose looking for an image of
+// Belfry in a registry. Only the example pipeline needs IMAGES.
+func TestMakeImagesBuildsWhatComposeStarts(t *testing.T) {
+	makefile, err := os.ReadFile(repo.Path(t, "Makefile"))
+	require.NoError(t, err)
+	built := regexp.MustCompile(`(?m)^IMAGES +\?= (.*)$`).FindSubmatch(makefile)
+	require.NotNil(t, built)
+	text, err := os.ReadFile("compose/compose.yaml")
+	require.NoError(t, err)
+	var project struct {
+		Services map[string]struct {
+			Image    string
+			Profiles []string
+		}
+	}
+	require.NoError(t, yaml.UnmarshalWithOptions(text, &project, yaml.AllowDuplicateMapKey()))
+	require.NotEmpty(t, project.Services)
+	for name, s := range project.Services {
+		image, ours := strings.CutPrefix(s.Image, "belfry/")
+		if ours && !slices.Contains(s.Profiles, "pipeline") {
+			target, _, _ := strings.Cut(image, ":")
+			require.Contains(t, strings.Fields(string(built[1])), target, name)
+		}
+	}
 }
