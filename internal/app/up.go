@@ -47,10 +47,11 @@ type UpOptions struct {
 
 	// Clusters are the clusters that get a worker. If it is empty, these are
 	// the clusters in the job files and those with jobs.
-	Clusters                      []string
-	Slots, RetrySlots, HeavySlots int
-	Lead, Drain                   time.Duration
-	Commands                      Commands
+	Clusters                                 []string
+	Slots, RetrySlots, HeavySlots, CallSlots int
+	Labels                                   map[string]string
+	Lead, Drain                              time.Duration
+	Commands                                 Commands
 
 	// HTTP contains the settings of the web interface and the API; with an
 	// empty address there is neither. People who open the URL passed to OnServe
@@ -314,7 +315,8 @@ func (w *upWorkers) ensure(ctx context.Context, clusters []string) error {
 		}
 		wo := WorkerOptions{
 			Cluster: c, Queues: []run.Queue{run.QueueRuns, run.QueueRetries},
-			Slots: w.o.Slots, RetrySlots: w.o.RetrySlots, HeavySlots: w.o.HeavySlots, Drain: w.o.Drain, Commands: w.o.Commands,
+			Slots: w.o.Slots, RetrySlots: w.o.RetrySlots, HeavySlots: w.o.HeavySlots, CallSlots: w.o.CallSlots,
+			Labels: w.o.Labels, Drain: w.o.Drain, Commands: w.o.Commands,
 			OnEvent: func(ev run.Event, r run.Run) {
 				w.n.bursts.observe(&ev, r.NotBefore)
 				if w.o.OnRun != nil {

@@ -24,9 +24,12 @@ type WorkerOptions struct {
 	Cluster string
 
 	// Queues are the queues that the worker reads. Each has its own slots, and runs of
-	// class heavy have HeavySlots.
-	Queues                        []run.Queue
-	Slots, RetrySlots, HeavySlots int
+	// class heavy have HeavySlots, calls CallSlots.
+	Queues                                   []run.Queue
+	Slots, RetrySlots, HeavySlots, CallSlots int
+
+	// Labels are matched by the runs_on of jobs.
+	Labels map[string]string
 
 	// Drain is how long running commands may continue after ctx has ended.
 	Drain time.Duration
@@ -62,8 +65,8 @@ func (n *process) runWorker(ctx context.Context, o WorkerOptions) (stop func(con
 	reg := prometheus.WrapRegistererWith(prometheus.Labels{"cluster": o.Cluster}, n.Registry)
 	health := n.health.begin(o.Name)
 	wo := worker.Options{
-		Name: o.Name, Host: n.Host, Version: n.Version, Zones: n.Zones, Cluster: o.Cluster,
-		Queues: o.Queues, Slots: o.Slots, RetrySlots: o.RetrySlots, HeavySlots: o.HeavySlots, Drain: o.Drain,
+		Name: o.Name, Host: n.Host, Version: n.Version, Zones: n.Zones, Cluster: o.Cluster, Labels: o.Labels,
+		Queues: o.Queues, Slots: o.Slots, RetrySlots: o.RetrySlots, HeavySlots: o.HeavySlots, CallSlots: o.CallSlots, Drain: o.Drain,
 		Kafka: n.Kafka, Names: n.Names, Shards: n.topics.Shards, Keeper: n.Keeper, Shim: n.Shim,
 		ReportDeath: n.ReportDeath, Successor: n.successor, Executors: n.executors, Commands: o.Commands,
 		Registry: reg, Log: n.Log, OnEvent: o.OnEvent,

@@ -171,7 +171,7 @@ func jobFacts(s *admin.JobState, now time.Time) diagnosis.Job {
 		dispatched := a.State == run.StateQueued || a.State == run.StateClaimed
 		return dispatched && now.Sub(a.NotBefore) > overdueAfter
 	})
-	return diagnosis.Job{Name: j.Name, Cluster: j.Cluster, Kind: j.Kind(), Paused: s.Paused, Aside: s.Aside, Late: late}
+	return diagnosis.Job{Name: j.Name, Cluster: j.Cluster, Need: member.NeedOf(&j.Action), Paused: s.Paused, Aside: s.Aside, Late: late}
 }
 
 func (c *doctorCmd) certificate(now time.Time) kafka.Finding {

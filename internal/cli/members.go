@@ -37,10 +37,12 @@ func (c *membersCmd) Run(ctx context.Context, s *session) error {
 	if c.Output == "json" {
 		return s.asJSON(a)
 	}
-	t := newTable("MEMBER…", "ROLE", "STATUS", "CLUSTER…", "SHARDS", "SLOTS", "RETRY SLOTS", "HEAVY SLOTS", "HOLDS", "BEAT", "HOST…", "VERSION…", "ZONES…")
+	t := newTable("MEMBER…", "ROLE", "STATUS", "CLUSTER…", "SHARDS", "SLOTS", "RETRY SLOTS", "HEAVY SLOTS", "HOLDS", "BEAT", "HOST…", "VERSION…", "ZONES…",
+		"CALL SLOTS", "EXECUTORS…", "LABELS…")
 	for _, m := range a.Members {
 		t.add(m.ID, string(m.Role), string(m.Status), orDash(m.Cluster), orDash(numbers(m.Shards)),
-			slots(m.Role, m.Runs), slots(m.Role, m.Retries), slots(m.Role, m.Heavy), holds(&m), span(time.Since(m.At))+" ago", orDash(m.Host), orDash(m.Version), orDash(m.Zones))
+			slots(m.Role, m.Runs), slots(m.Role, m.Retries), slots(m.Role, m.Heavy), holds(&m), span(time.Since(m.At))+" ago", orDash(m.Host), orDash(m.Version), orDash(m.Zones),
+			slots(m.Role, m.Calls), orDash(m.ExecutorList()), orDash(string(member.NewSelector(m.Labels))))
 	}
 	if err := s.table(t, "there are no members; start \"belfry scheduler\" and \"belfry worker\""); err != nil {
 		return err

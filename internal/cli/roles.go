@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -11,6 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/belfry-cron/belfry/internal/app"
+	"github.com/belfry-cron/belfry/internal/core/claim"
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/tzdata"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -101,12 +104,16 @@ func (f *leadFlag) Validate() error {
 	return nil
 }
 
-// slotFlags contains the flags for a worker's slots.
+// slotFlags contains the flags that say how many runs a worker takes, and which.
 type slotFlags struct {
 	Slots      int           `default:"${slots=8}" env:"BELFRY_SLOTS" help:"How many first attempts may run at a time."`
 	RetrySlots int           `default:"${retry_slots=2}" env:"BELFRY_RETRY_SLOTS" help:"How many retries may run at a time, in addition."`
 	HeavySlots int           `default:"${heavy_slots=2}" env:"BELFRY_HEAVY_SLOTS" help:"How many runs of jobs with \"class: heavy\" may run at a time, in addition; with 0 they take the other slots."`
+	CallSlots  int           `default:"${call_slots=2000}" env:"BELFRY_CALL_SLOTS" help:"How many HTTP calls, Kafka messages and Kubernetes Jobs may be under way at a time, in addition; with 0 they take the other slots."`
+	Label      []string      `placeholder:"NAME=VALUE" env:"BELFRY_LABEL" help:"Label for the runs_on of jobs; repeat the flag or use commas for several."`
 	Drain      time.Duration `default:"30s" env:"BELFRY_DRAIN" help:"How long running commands may continue when the worker is stopped."`
+
+	labels map[string]string // set by Validate
 }
 
 // Validate is called by kong.
@@ -117,5 +124,35 @@ func (f *slotFlags) Validate() error {
 	if f.HeavySlots < 0 {
 		return fmt.Errorf("--heavy-slots %d: must not be negative", f.HeavySlots)
 	}
-	return nil
+	if f.CallSlots < 0 || f.CallSlots > claim.MaxSlots {
+		return fmt.Errorf("--call-slots %d: must be between 0 and %d", f.CallSlots, claim.MaxSlots)
+	}
+	var err error
+	f.labels, err = parseLabels(f.Label)
+	return err
+}
+
+// parseLabels reads the values of --label.
+func parseLabels(pairs []string) (map[string]string, error) {
+	labels := map[string]string{}
+	for _, pair := range pairs {
+		if strings.TrimSpace(pair) == "" { // an empty variable, or a comma at its end
+			continue
+		}
+		name, value, ok := strings.Cut(pair, "=")
+		if !ok {
+			return nil, fmt.Errorf("--label %.80q: must be NAME=VALUE, such as disk=ssd", pair)
+		}
+		name, value = strings.TrimSpace(name), strings.TrimSpace(value)
+		if err := job.CheckWorkerLabel(name, value); err != nil {
+			return nil, fmt.Errorf("--label %.80q: %w", pair, err)
+		}
+		if earlier, twice := labels[name]; twice && earlier != value {
+			return nil, fmt.Errorf("--label %s: it is both %q and %q, but a label has one value", name, earlier, value)
+		}
+		if labels[name] = value; len(labels) > job.MaxWorkerLabels {
+			return nil, fmt.Errorf("--label: a worker may have at most %d labels", job.MaxWorkerLabels)
+		}
+	}
+	return labels, nil
 }

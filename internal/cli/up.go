@@ -76,7 +76,8 @@ func (c *upCmd) Run(ctx context.Context, s *session) error {
 	err = app.Up(ctx, app.UpOptions{
 		Node: node,
 		Dir:  c.Dir, MaxSize: int64(c.MaxSize), Listen: c.Listen, Jobs: c.Jobs, Clusters: c.Clusters, SecretFolders: secretFolders(),
-		Slots: c.Slots, RetrySlots: c.RetrySlots, HeavySlots: c.HeavySlots, Lead: c.Lead, Drain: c.Drain, Commands: commands,
+		Slots: c.Slots, RetrySlots: c.RetrySlots, HeavySlots: c.HeavySlots, CallSlots: c.CallSlots,
+		Labels: c.labels, Lead: c.Lead, Drain: c.Drain, Commands: commands,
 		OnListen: func(addrs []string) {
 			s.log.Info("listening", "brokers", strings.Join(addrs, ","), "data", c.Dir)
 		},

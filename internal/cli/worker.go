@@ -21,7 +21,7 @@ type workerCmd struct {
 
 func (workerCmd) Help() string {
 	return "Any number of workers share a cluster's runs. A worker that is stopped returns the runs that it has not started and lets the others finish.\n\n" +
-		"Examples:\n\n    belfry worker --cluster cluster-a --slots 16\n    belfry worker --cluster cluster-a --queue retries --retry-slots 4"
+		"Examples:\n\n    belfry worker --cluster cluster-a --slots 16 --label disk=ssd\n    belfry worker --cluster cluster-a --queue retries --retry-slots 4"
 }
 
 // Validate is called by kong, which does not call it for embedded structs if there
@@ -49,7 +49,8 @@ func (c *workerCmd) Run(ctx context.Context, s *session) error {
 	commands.Privileged, commands.Setuid = c.AllowRoot, c.AllowSudo
 	return app.Worker(ctx, app.WorkerOptions{
 		Node: node, Cluster: c.Cluster, Queues: c.queues(),
-		Slots: c.Slots, RetrySlots: c.RetrySlots, HeavySlots: c.HeavySlots, Drain: c.Drain, Commands: commands,
+		Slots: c.Slots, RetrySlots: c.RetrySlots, HeavySlots: c.HeavySlots, CallSlots: c.CallSlots,
+		Labels: c.labels, Drain: c.Drain, Commands: commands,
 		OnEvent: newLines(s, c.Quiet).ran,
 	})
 }

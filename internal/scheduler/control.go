@@ -17,7 +17,8 @@ import (
 func (w *watcher) broadcastFreeSlots(members []member.Member) {
 	for cluster, room := range member.FreeSlotsByCluster(members) {
 		w.sendControl(run.Control{
-			Type: run.ControlFree, Cluster: cluster, FreeSlots: room.Runs, FreeRetrySlots: room.Retries, FreeHeavySlots: room.Heavy,
+			Type: run.ControlFree, Cluster: cluster,
+			FreeSlots: room.Runs, FreeRetrySlots: room.Retries, FreeHeavySlots: room.Heavy, FreeCallSlots: room.Calls,
 		}, whatFreeSlots)
 	}
 }

@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -31,6 +32,8 @@ func (s *scheduler) registerGaugeFuncs() {
 		func() map[string]float64 {
 			return s.overdue(func(o overdue) float64 { return o.age(time.Now()) })
 		})
+	k.GaugesFunc(metric.Saturation, "belfry_scheduler_waiting_runs",
+		"Runs of the owned shards that wait because no worker can take them.", metric.OneOf("reason", waitingReasons()...), s.waiting)
 	k.GaugesFunc(metric.Saturation, "belfry_scheduler_workers",
 		"Live workers of the clusters that have one, had one in the last hour, or have runs waiting.", cluster,
 		func() map[string]float64 {
@@ -91,6 +94,25 @@ func (s *scheduler) overdue(value func(overdue) float64) map[string]float64 {
 	}
 	for cluster, o := range sums {
 		values[cluster] = value(o)
+	}
+	return values
+}
+
+// waitingReasons returns the reasons for which shards hold runs back.
+func waitingReasons() []string {
+	return slices.DeleteFunc(run.Reasons(), func(reason string) bool { return !run.HeldBack(reason) })
+}
+
+// waiting adds up the runs that the shards hold back, by reason.
+func (s *scheduler) waiting() map[string]float64 {
+	values := map[string]float64{}
+	for _, reason := range waitingReasons() {
+		values[reason] = 0
+		for _, l := range s.ownLoops() {
+			if of := l.status.waiting.Load(); of != nil {
+				values[reason] += float64((*of)[reason])
+			}
+		}
 	}
 	return values
 }

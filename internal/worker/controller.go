@@ -28,7 +28,7 @@ func (w *worker) readControl(ctx context.Context) (map[int32]int64, error) {
 // remember takes a record that was written before the worker started.
 func (w *worker) remember(c run.Control) {
 	switch c.Type {
-	case run.ControlFree, run.ControlConfirm: // out of date
+	case run.ControlFree, run.ControlCalls, run.ControlConfirm: // out of date
 	case run.ControlReplaced:
 		w.raiseIncarnation(c)
 	case run.ControlRecall, run.ControlCancel:

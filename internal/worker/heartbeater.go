@@ -39,9 +39,11 @@ func (w *worker) nextHeartbeat() (member.Heartbeat, bool) {
 		w.heartbeatSeq.Store(said.Number)
 		w.updateOverdue()
 	})
-	w.metrics.slotsFree.WithLabelValues(string(run.QueueRuns)).Set(float64(said.FreeSlots))
-	w.metrics.slotsFree.WithLabelValues(string(run.QueueRetries)).Set(float64(said.FreeRetrySlots))
-	w.metrics.slotsFree.WithLabelValues(string(claim.QueueHeavy)).Set(float64(said.FreeHeavySlots))
+	for q, free := range map[run.Queue]int{
+		run.QueueRuns: said.FreeSlots, run.QueueRetries: said.FreeRetrySlots, claim.QueueHeavy: said.FreeHeavySlots, claim.QueueCalls: said.FreeCallSlots,
+	} {
+		w.metrics.slotsFree.WithLabelValues(string(q)).Set(float64(free))
+	}
 	w.metrics.held.Set(float64(said.Runs))
 	w.metrics.ahead.Set(said.Ahead.Seconds())
 	w.updateLaneMetrics()
@@ -54,11 +56,11 @@ func (w *worker) describe(said claim.Heartbeat) member.Heartbeat {
 		ID: w.o.Name, Role: member.RoleWorker, Incarnation: w.incarnation, Seq: said.Number,
 		At: time.Now().UTC(), Host: w.o.Host, Version: w.o.Version, Zones: w.o.Zones, StartedAt: w.startedAt.UTC().Round(0),
 		Lanes: w.heartbeater.Lanes(), Cluster: w.o.Cluster, Claims: said.Claims, Unlisted: said.Runs, Reads: job.NewestVersion,
+		Labels: w.o.Labels, CallExecutors: w.callKinds,
+		Heavy: member.Slots{Total: w.o.HeavySlots, Free: said.FreeHeavySlots},
+		Calls: member.Slots{Total: w.o.CallSlots, Free: said.FreeCallSlots},
 	}
 	b.Offer(slices.Sorted(maps.Keys(w.o.Executors)))
-	if w.o.HeavySlots > 0 {
-		b.Heavy = member.Slots{Total: w.o.HeavySlots, Free: said.FreeHeavySlots}
-	}
 	if c := w.claimers[run.QueueRuns]; c != nil {
 		b.Runs = member.Slots{Total: w.o.Slots, Free: said.FreeSlots, Partitions: c.claimable(said.ClaimsRuns)}
 	}

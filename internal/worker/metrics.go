@@ -57,7 +57,7 @@ func Metrics() []metric.Desc {
 func newMetrics(reg prometheus.Registerer) *metrics {
 	k := metric.NewFactory(reg)
 	queue := metric.OneOf("queue", run.QueueRuns, run.QueueRetries)
-	slots := metric.OneOf("queue", run.QueueRuns, run.QueueRetries, claim.QueueHeavy)
+	slots := metric.OneOf("queue", run.QueueRuns, run.QueueRetries, claim.QueueHeavy, claim.QueueCalls)
 	m := &metrics{
 		maker: k,
 
@@ -68,7 +68,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 			metric.OneOf("state", run.EndLabels()...)),
 		returns: k.Counters(metric.Errors, "belfry_worker_returns_total", "Runs returned without starting.",
 			metric.OneOf("reason", run.ReasonNoSlot, run.ReasonDraining, run.ReasonOutOfTouch, run.ReasonNameTaken,
-				run.ReasonUnconfirmed, run.ReasonNoIsolation, run.ReasonNoRoom, run.LabelOther)),
+				run.ReasonUnconfirmed, run.ReasonNoIsolation, run.ReasonNoLabel, run.ReasonNoRoom, run.LabelOther)),
 		drops: k.Counters(metric.Errors, "belfry_worker_drops_total", "Runs not started because they were recalled, too late or refused.",
 			metric.OneOf("reason", run.ReasonLabels()...)),
 		errors: k.Counters(metric.Errors, "belfry_worker_errors_total", "Errors of Kafka clients.",

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -51,10 +52,12 @@ type Options struct {
 
 	// Cluster and Queues name the topics that it takes runs from. At most Slots first
 	// attempts and RetrySlots retries run at a time. HeavySlots are for the runs of class
-	// heavy, from all queues; with 0 these take the slots of their queue.
-	Cluster                       string
-	Queues                        []run.Queue
-	Slots, RetrySlots, HeavySlots int
+	// heavy and CallSlots for calls, from all queues; with 0 these take the other slots.
+	Cluster                                  string
+	Queues                                   []run.Queue
+	Slots, RetrySlots, HeavySlots, CallSlots int
+	// Labels are matched by the runs_on of jobs.
+	Labels map[string]string
 
 	// Drain is how long commands may go on running once ctx has ended.
 	Drain time.Duration
@@ -140,6 +143,7 @@ type worker struct {
 	startedAt   time.Time
 	incarnation int64            // set by prepare
 	previous    member.Heartbeat // likewise: the latest heartbeat of the incarnation before, if there is one
+	callKinds   []job.Kind       // likewise: the kinds that take call slots
 	metrics     *metrics
 
 	// reports, outputs, questions and each lane have clients of their own, so that none waits
@@ -228,9 +232,15 @@ func (w *worker) prepare(ctx context.Context) (control map[int32]int64, err erro
 		return nil, err
 	}
 	w.acks.of = claim.NewHeartbeatAcks(lanes)
+	if w.callKinds = w.o.callKinds(); len(w.callKinds) == 0 {
+		w.o.CallSlots = 0
+	}
+	for _, q := range []run.Queue{claim.QueueHeavy, claim.QueueCalls} {
+		w.metrics.slots.WithLabelValues(string(q)).Set(float64(w.o.slots(q)))
+	}
 	w.state = claim.New(claim.Config{
-		Name: w.o.Name, Cluster: w.o.Cluster, Slots: w.o.Slots, RetrySlots: w.o.RetrySlots, HeavySlots: w.o.HeavySlots, Lanes: lanes,
-		Executors: w.o.capabilities(), Room: w.o.Commands.Room,
+		Name: w.o.Name, Cluster: w.o.Cluster, Slots: w.o.Slots, RetrySlots: w.o.RetrySlots, HeavySlots: w.o.HeavySlots, CallSlots: w.o.CallSlots,
+		Lanes: lanes, Labels: w.o.Labels, Executors: w.o.capabilities(), Room: w.o.Commands.Room,
 	})
 	if err := w.loadIncarnation(ctx); err != nil {
 		return nil, err
@@ -239,7 +249,7 @@ func (w *worker) prepare(ctx context.Context) (control map[int32]int64, err erro
 }
 
 func newWorker(o Options) (*worker, error) {
-	for _, q := range append([]run.Queue{claim.QueueHeavy}, o.Queues...) {
+	for _, q := range append([]run.Queue{claim.QueueHeavy, claim.QueueCalls}, o.Queues...) {
 		if slots := o.slots(q); slots > claim.MaxSlots {
 			return nil, fmt.Errorf("worker %s: %d slots for %s are more than one worker can have: give it at most %d, and run several workers",
 				o.Name, slots, q, claim.MaxSlots)
@@ -267,7 +277,6 @@ func newWorker(o Options) (*worker, error) {
 			w.metrics.slots.WithLabelValues(string(q)).Set(float64(slots))
 		}
 	}
-	w.metrics.slots.WithLabelValues(string(claim.QueueHeavy)).Set(float64(o.HeavySlots))
 	if len(w.claimers) == 0 {
 		return nil, fmt.Errorf("worker %s has no slots for any of its queues %v", o.Name, o.Queues)
 	}
@@ -288,6 +297,8 @@ func (o *Options) slots(q run.Queue) int {
 		return o.RetrySlots
 	case claim.QueueHeavy:
 		return o.HeavySlots
+	case claim.QueueCalls:
+		return o.CallSlots
 	case run.QueueRuns:
 	}
 	return o.Slots
@@ -302,6 +313,13 @@ func (o *Options) capabilities() map[job.Kind]run.Capabilities {
 		all[kind] = can
 	}
 	return all
+}
+
+// callKinds returns the kinds whose attempts take call slots.
+func (o *Options) callKinds() []job.Kind {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(o.Executors)), func(kind job.Kind) bool {
+		return o.CallSlots == 0 || !o.Executors[kind].Capabilities().Call
+	})
 }
 
 func queueTopic(o Options, q run.Queue) string {

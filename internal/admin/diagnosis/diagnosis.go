@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -34,7 +33,7 @@ type Facts struct {
 // Job contains the facts about a job.
 type Job struct {
 	Name, Cluster string
-	Kind          job.Kind
+	Need          member.Need
 	Paused        bool
 	// Aside is the reason why the job is set aside, or empty.
 	Aside string
@@ -90,10 +89,10 @@ func (f *Facts) live(role member.Role) []member.Listed {
 }
 
 // workers returns the live workers by cluster.
-func (f *Facts) workers() map[string][]member.Listed {
-	all := map[string][]member.Listed{}
+func (f *Facts) workers() map[string][]*member.Heartbeat {
+	all := map[string][]*member.Heartbeat{}
 	for _, w := range f.live(member.RoleWorker) {
-		all[w.Cluster] = append(all[w.Cluster], w)
+		all[w.Cluster] = append(all[w.Cluster], &w.Heartbeat)
 	}
 	return all
 }
@@ -179,13 +178,14 @@ func (f *Facts) closed() []problem {
 func (f *Facts) unserved() []problem {
 	workers := f.workers()
 	return f.byProblem(func(j *Job) problem {
-		offers := func(w member.Listed) bool { return slices.Contains(w.Kinds(), j.Kind) }
 		switch {
 		case j.Paused:
+			return problem{}
 		case len(workers[j.Cluster]) == 0:
 			return problem{"cluster " + j.Cluster + " has no live worker, so these jobs wait", "belfry worker --cluster " + j.Cluster}
-		case !slices.ContainsFunc(workers[j.Cluster], offers):
-			return problem{fmt.Sprintf("no worker of cluster %s has the executor %s, which these jobs need", j.Cluster, j.Kind), "see docs/isolation.md"}
+		}
+		if m := member.FindMismatch(workers[j.Cluster], run.QueueRuns, j.Need); m != nil {
+			return problem{fmt.Sprintf("no worker of cluster %s %s, which these jobs need", j.Cluster, m.Lack), m.Remedy}
 		}
 		return problem{}
 	})
@@ -195,24 +195,31 @@ func (f *Facts) unserved() []problem {
 // runs queue for them, or the run may need other slots or resources, so those are reported too.
 func (f *Facts) busy() []problem {
 	const remedy = "more workers or slots; see docs/runbooks/NoFreeSlot.md"
-	late := map[string]problem{}
-	for cluster, workers := range f.workers() {
-		var free, heavy, freeHeavy int
-		for i := range workers {
-			w := &workers[i]
+	workers := f.workers()
+	return f.byProblem(func(j *Job) problem {
+		switch {
+		case !j.Late || len(workers[j.Cluster]) == 0:
+			return problem{}
+		case outOfSlots(workers[j.Cluster], j):
+			return problem{"the workers of cluster " + j.Cluster + " have run out of slots, and these jobs are late", remedy}
+		}
+		return problem{"runs of cluster " + j.Cluster + " are overdue, although its workers report free slots", "belfry explain JOB; if workers are busy: " + remedy}
+	})
+}
+
+// outOfSlots reports whether the workers that can take the runs of j lack slots that it may need.
+func outOfSlots(workers []*member.Heartbeat, j *Job) bool {
+	var free, heavy, freeHeavy int
+	for _, w := range workers {
+		switch {
+		case !j.Need.MetBy(w):
+		case w.HasCallSlots(j.Need.Kind):
+			free += w.Calls.Free
+		default:
 			free, heavy, freeHeavy = free+w.Runs.Free, heavy+w.Heavy.Total, freeHeavy+w.Heavy.Free
 		}
-		late[cluster] = problem{"runs of cluster " + cluster + " are overdue, although its workers report free slots", "belfry explain JOB; if workers are busy: " + remedy}
-		if free == 0 || heavy > 0 && freeHeavy == 0 {
-			late[cluster] = problem{"the workers of cluster " + cluster + " have run out of slots, and these jobs are late", remedy}
-		}
 	}
-	return f.byProblem(func(j *Job) problem {
-		if !j.Late {
-			return problem{}
-		}
-		return late[j.Cluster]
-	})
+	return free == 0 || heavy > 0 && freeHeavy == 0
 }
 
 func (f *Facts) aside() []problem {

@@ -21,7 +21,7 @@ func healthy() *Facts {
 	return &Facts{
 		Now: now, WantStandby: true,
 		Members: member.Roster{Members: []member.Listed{live("s-1", member.RoleScheduler), live("s-2", member.RoleScheduler), live("w-1", member.RoleWorker)}},
-		Jobs:    []Job{{Name: "a", Cluster: "prod", Kind: job.KindExec}, {Name: "b", Cluster: "none", Kind: job.KindExec, Paused: true}},
+		Jobs:    []Job{{Name: "a", Cluster: "prod", Need: member.Need{Kind: job.KindExec}}, {Name: "b", Cluster: "none", Need: member.Need{Kind: job.KindExec}, Paused: true}},
 	}
 }
 
@@ -64,7 +64,13 @@ func TestCheckFindsEachProblem(t *testing.T) {
 				f.Jobs = append(f.Jobs, Job{Name: name, Cluster: "other"})
 			}
 		}},
-		{"no worker of cluster prod has the executor microvm, which these jobs need: a", func(f *Facts) { f.Jobs[0].Kind = job.KindMicroVM }},
+		{"no worker of cluster prod has the executor microvm, which these jobs need: a", func(f *Facts) { f.Jobs[0].Need.Kind = job.KindMicroVM }},
+		{"no worker of cluster prod has the label disk=ssd, which these jobs need: a", func(f *Facts) { f.Jobs[0].Need.RunsOn = "disk=ssd" }},
+		{"report free slots: a", func(f *Facts) { // a call does not wait for the slots of commands
+			w := &f.Members.Members[2]
+			w.Runs.Free, w.Calls, w.Executors, w.CallExecutors = 0, member.Slots{Total: 9, Free: 9}, []job.Kind{job.KindHTTP}, []job.Kind{job.KindHTTP}
+			f.Jobs[0].Late, f.Jobs[0].Need.Kind = true, job.KindHTTP
+		}},
 		{"have run out of slots, and these jobs are late: a", func(f *Facts) { f.Jobs[0].Late, f.Members.Members[2].Runs.Free = true, 0 }},
 		{"runs of cluster prod are overdue, although its workers report free slots: a", func(f *Facts) { f.Jobs[0].Late = true }},
 		{"set aside (" + run.Words(run.ReasonUnreadableState) + "): a", func(f *Facts) { f.Jobs[0].Aside = run.ReasonUnreadableState }},

@@ -89,15 +89,16 @@ func (s *State) mayAnnounce(h *held, q *queue, now Now) bool {
 }
 
 // returnWaiting returns runs that have waited long enough for a slot, as many as other
-// workers have slots free.
+// workers have slots free. Runs with runs_on come last: those workers may lack their labels.
 func (s *State) returnWaiting(q *queue, now Now, out *effects) {
-	others := q.freeElsewhere(now)
-	for _, h := range q.near {
-		if others == 0 {
-			return
-		}
-		if h.stage == waiting && !h.unconfirmed && h.waited(now) >= h.patience() {
-			others--
+	for _, labelled := range []bool{false, true} {
+		for _, h := range q.near {
+			if q.freeElsewhere(now) == 0 {
+				return
+			}
+			if h.stage != waiting || h.unconfirmed || (len(h.run.RunsOn) > 0) != labelled || h.waited(now) < h.patience() {
+				continue
+			}
 			q.others--
 			reason := run.ReasonNoSlot
 			if h.noRoom {

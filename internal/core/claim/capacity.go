@@ -40,8 +40,12 @@ type use struct {
 
 // need returns what r counts for.
 func (s *State) need(r *run.Run) use {
-	if reserves := s.cfg.Executors[r.Kind()].Reserves; reserves != nil {
-		reserved := reserves(r.Resources)
+	can := s.cfg.Executors[r.Kind()]
+	if can.Call {
+		return use{}
+	}
+	if can.Reserves != nil {
+		reserved := can.Reserves(r.Resources)
 		return use{reserved.CPU, reserved.Memory}
 	}
 	return use{cmp.Or(r.Resources.CPU, s.cfg.Room.Run.CPU), cmp.Or(r.Resources.Memory, s.cfg.Room.Run.Memory)}
@@ -74,7 +78,7 @@ type admission struct {
 
 func (a *admission) admits(h *held, now Now) bool {
 	need := a.s.need(&h.run)
-	if need == (use{}) && !a.s.underPressure {
+	if need == (use{}) && (!a.s.underPressure || a.s.isCall(&h.run)) {
 		return true
 	}
 	if !a.known {
@@ -94,6 +98,9 @@ func (a *admission) admits(h *held, now Now) bool {
 func (s *State) reserved() use {
 	var sum use
 	for _, q := range s.queues() {
+		if q == &s.calls {
+			continue // they count for nothing, and may be thousands
+		}
 		for _, h := range q.taken {
 			if h.takesSlot() {
 				need := s.need(&h.run)

@@ -75,6 +75,11 @@ func (s *State) controlled(c run.Control, now Now, out *effects) {
 			s.runs.setClusterFree(c.FreeSlots, now)
 			s.retries.setClusterFree(c.FreeRetrySlots, now)
 			s.heavy.setClusterFree(c.FreeHeavySlots, now)
+			s.calls.setClusterFree(c.FreeCallSlots, now)
+		}
+	case run.ControlCalls:
+		if c.Cluster == s.cfg.Cluster {
+			s.callsQueued.note(now.Mono)
 		}
 	case run.ControlConfirm:
 		s.confirmed(c)

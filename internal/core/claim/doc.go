@@ -75,8 +75,8 @@
 //   - Runs take slots from stage starting through running. No run is announced without one:
 //     if the worker dies, every announced run counts as started. The one exception is the
 //     lookahead of a worker that ends hundreds of commands a second (lookahead.go).
-//   - Heavy runs take slots of their own, whichever queue they were polled from. However
-//     many of them wait, others start.
+//   - Heavy runs and calls take slots of their own, whichever queue they were polled from.
+//     However many of them wait, others start. Calls also start however many others wait.
 //
 // # Bounds
 //

@@ -12,12 +12,13 @@ import (
 type Heartbeat struct {
 	// Number counts the heartbeats in the worker's incarnation.
 	Number int64
-	// FreeSlots, FreeRetrySlots and FreeHeavySlots count the slots that stay free for the next
+	// FreeSlots and the three below count the slots of each queue that stay free for the next
 	// second. They leave out those that held runs will take when they come due, unless as many
 	// slots come free meanwhile.
 	FreeSlots      int
 	FreeRetrySlots int
 	FreeHeavySlots int
+	FreeCallSlots  int
 	// ClaimsRuns and ClaimsRetries report whether the worker is able to claim
 	// from the partitions it owns.
 	ClaimsRuns    bool
@@ -38,17 +39,20 @@ func (s *State) Heartbeat(now Now) Heartbeat {
 	for _, q := range s.queues() {
 		q.prune(now)
 		b.Ahead = max(b.Ahead, q.ahead(now))
-		free := 0
-		if !s.draining && !q.lacksRoom() {
-			free = q.freeSoon(now)
-		}
-		q.reported = append(q.reported, report{at: now.Mono, free: free})
 	}
-	b.FreeSlots = s.runs.reported[len(s.runs.reported)-1].free
-	b.FreeRetrySlots = s.retries.reported[len(s.retries.reported)-1].free
-	b.FreeHeavySlots = s.heavy.reported[len(s.heavy.reported)-1].free
+	b.FreeSlots, b.FreeRetrySlots = s.reportFree(&s.runs, now), s.reportFree(&s.retries, now)
+	b.FreeHeavySlots, b.FreeCallSlots = s.reportFree(&s.heavy, now), s.reportFree(&s.calls, now)
 	b.ClaimsRuns, b.ClaimsRetries = s.runs.claims(now), s.retries.claims(now)
 	return b
+}
+
+// reportFree returns the free slots of q for a heartbeat, and remembers them for setClusterFree.
+func (s *State) reportFree(q *queue, now Now) (free int) {
+	if !s.draining && !q.lacksRoom() {
+		free = q.freeSoon(now)
+	}
+	q.reported = append(q.reported, report{at: now.Mono, free: free})
+	return free
 }
 
 // claims lists the runs that the worker holds, the started ones first if there is not room

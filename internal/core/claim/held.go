@@ -139,11 +139,14 @@ func (h *held) takesSlot() bool {
 // event about a run must come after it.
 func (h *held) mayResend() bool { return !h.inLog && (h.takesSlot() || h.stage == ended) }
 
-// QueueHeavy holds the runs of class heavy after they were polled. It exists only within a
-// worker.
-const QueueHeavy run.Queue = "heavy"
+// The dedicated queues exist only within a worker. They hold the runs that have slots of their
+// own, whichever queue these were polled from: those of class heavy, and calls.
+const (
+	QueueHeavy run.Queue = "heavy"
+	QueueCalls run.Queue = "calls"
+)
 
-// queue is one of the two queues, or QueueHeavy: its slots and the runs held from it.
+// queue is one of the two queues, or a dedicated one: its slots and the runs held from it.
 type queue struct {
 	name  run.Queue
 	slots int

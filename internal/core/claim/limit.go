@@ -46,6 +46,8 @@ func (s *State) CanPoll(name run.Queue, now Now) bool {
 //   - If the last poll held only runs that are not due yet, as many are polled
 //     as half of Ahead allows: they take no slot. The other half is for late
 //     runs, which may stand in another partition.
+//   - While shards dispatch calls, as many are polled as Ahead allows. Calls and commands
+//     share partitions, so either may stand behind runs of the other that have no slot.
 func (s *State) limit(q *queue, now Now) int {
 	if s.draining || q.slots == 0 || !s.mayClaim(now) {
 		return 0
@@ -55,6 +57,9 @@ func (s *State) limit(q *queue, now Now) int {
 	room := min(pollMost, s.room(q, t, 1))
 	if t.unconfirmed > 0 {
 		room = min(room, max(0, q.mostUnconfirmed()-t.unconfirmed))
+	}
+	if s.calls.slots > 0 && s.callsQueued.set && now.Mono-s.callsQueued.at <= CallsFresh {
+		return room
 	}
 	have, spare := t.taken+t.due, q.turnover.lastSecond(now)
 	if early := s.room(q, t, 2); q.early && early > 0 {
@@ -71,12 +76,16 @@ func (s *State) limit(q *queue, now Now) int {
 }
 
 // room returns how many more runs of q may be held without a slot if the bounds are
-// divided by part. Any of them may turn out to be heavy, so heavy runs count too.
+// divided by part. Any of them may belong to a dedicated queue, so the runs of those count too.
 func (s *State) room(q *queue, t tally, part int) int {
-	if q.bytes+s.heavy.bytes >= s.cfg.AheadBytes/part {
+	runs, bytes := t.unstarted, q.bytes
+	for _, d := range s.dedicated() {
+		runs, bytes = runs+d.len(), bytes+d.bytes
+	}
+	if bytes >= s.cfg.AheadBytes/part {
 		return 0
 	}
-	return max(0, s.cfg.Ahead/part-t.unstarted-s.heavy.len())
+	return max(0, s.cfg.Ahead/part-runs)
 }
 
 // Decide returns what the transaction that moves past polled runs is to say of each.
@@ -87,13 +96,16 @@ func (s *State) Decide(name run.Queue, polled []Polled, now Now) Claim {
 	s.supersede(q)
 	q.prune(now)
 	c := Claim{Queue: name, Number: q.open.number, Verdicts: make([]Verdict, 0, len(polled))}
-	normal, heavy := q.decision(now), s.heavy.decision(now)
+	decisions := map[*queue]*decision{}
 	silent, known := s.silence(now)
 	q.early = true
 	for i := range polled {
-		p, d := &polled[i], &normal
-		if s.queueFor(&p.Run, name) == &s.heavy {
-			d = &heavy
+		p := &polled[i]
+		target := s.queueFor(&p.Run, name)
+		d := decisions[target]
+		if d == nil {
+			d = target.decision(now)
+			decisions[target] = d
 		}
 		h := &held{
 			run: p.Run, queue: d.queue.name, stage: claiming, polledAt: now.Mono, wallAt: now.Wall, size: p.Size,
@@ -118,9 +130,9 @@ type decision struct {
 	slots, others, doubts int
 }
 
-func (q *queue) decision(now Now) decision {
+func (q *queue) decision(now Now) *decision {
 	t := q.tally(now)
-	return decision{
+	return &decision{
 		queue: q, slots: q.slots + q.turnover.lastSecond(now) - t.taken - t.due, others: q.freeElsewhere(now),
 		doubts: q.mostUnconfirmed() - t.unconfirmed,
 	}
@@ -136,6 +148,9 @@ func (s *State) decide(q *queue, d *decision, p *Polled, h *held, now Now) Verdi
 	}
 	if _, offered := s.cfg.Executors[p.Run.Kind()]; !offered {
 		return Verdict{Event: run.EventReturned, Reason: run.ReasonNoIsolation}
+	}
+	if len(p.Run.RunsOn) > 0 && len(p.Run.MissingLabels(s.cfg.Labels)) > 0 { // placed before a rebalance
+		return Verdict{Event: run.EventReturned, Reason: run.ReasonNoLabel}
 	}
 	if !s.fits(&p.Run) && p.Run.Hops < MaxHops {
 		return Verdict{Event: run.EventReturned, Reason: run.ReasonNoRoom}
@@ -154,7 +169,7 @@ func (s *State) decide(q *queue, d *decision, p *Polled, h *held, now Now) Verdi
 	switch {
 	case d.slots > 0:
 		d.slots--
-	case d.others > 0 && p.Run.Hops < MaxHops:
+	case d.others > 0 && p.Run.Hops < MaxHops && len(p.Run.RunsOn) == 0: // see returnWaiting
 		d.others--
 		d.queue.others--
 		return Verdict{Event: run.EventReturned, Reason: run.ReasonNoSlot}

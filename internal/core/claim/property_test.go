@@ -101,9 +101,11 @@ func newWitness(t *rapid.T) *witness {
 	w.slots[run.QueueRuns] = rapid.IntRange(1, 3).Draw(t, "slots")
 	w.slots[run.QueueRetries] = rapid.IntRange(0, 2).Draw(t, "retry slots")
 	w.slots[claim.QueueHeavy] = rapid.IntRange(0, 2).Draw(t, "heavy slots")
+	w.slots[claim.QueueCalls] = rapid.IntRange(0, 2).Draw(t, "call slots")
 	w.state = claim.New(claim.Config{
 		Name: "w1", Cluster: "cluster-a", Slots: w.slots[run.QueueRuns], RetrySlots: w.slots[run.QueueRetries],
-		HeavySlots: w.slots[claim.QueueHeavy], Ahead: 20, Lanes: len(w.lanes),
+		HeavySlots: w.slots[claim.QueueHeavy], CallSlots: w.slots[claim.QueueCalls], Ahead: 20, Lanes: len(w.lanes),
+		Labels: parseLabels("disk:ssd"), Executors: map[job.Kind]run.Capabilities{job.KindExec: {}, "call": {Call: true}},
 	})
 	for lane := range w.lanes {
 		w.step(claim.HeartbeatAcked{Lane: lane, Sent: w.now.Mono})
@@ -157,14 +159,15 @@ func (w *witness) decide(queue run.Queue, polled []claim.Polled) {
 		switch v.Event {
 		case run.EventClaimed:
 			w.must(r.Fence > w.words[r.ID], "claimed what was asked back", k)
+			w.must(r.RunsOn["disk"] != "hdd", "claimed without its label", k)
 			w.must(v.Confirm == old, "asked for a word about a young run, or not about an old one", k)
 			w.number++
 			w.must(v.Number == w.number, "has not the next number", k)
 			w.all[k] = &watched{run: r, queue: w.slotsOf(&r, queue), polledAt: w.now.Mono, unconfirmed: v.Confirm, number: v.Number}
 			w.claiming[queue] = append(w.claiming[queue], k)
 		case run.EventReturned:
-			w.must(v.Reason == run.ReasonNoSlot && r.Hops < claim.MaxHops || v.Reason == run.ReasonUnconfirmed && old,
-				"handed on too often", k)
+			w.must(v.Reason == run.ReasonNoSlot && r.Hops < claim.MaxHops || v.Reason == run.ReasonUnconfirmed && old ||
+				v.Reason == run.ReasonNoLabel && r.RunsOn["disk"] == "hdd", "handed on too often", k)
 		case run.EventDropped:
 			w.must(r.Fence <= w.words[r.ID], "dropped what nobody asked back", k)
 		default:
@@ -177,6 +180,9 @@ func (w *witness) decide(queue run.Queue, polled []claim.Polled) {
 
 // slotsOf returns the queue whose slots r takes after it was polled from the given one.
 func (w *witness) slotsOf(r *run.Run, polled run.Queue) run.Queue {
+	if r.Isolation == "call" && w.slots[claim.QueueCalls] > 0 {
+		return claim.QueueCalls
+	}
 	if r.Class == job.ClassHeavy && w.slots[claim.QueueHeavy] > 0 {
 		return claim.QueueHeavy
 	}
@@ -195,6 +201,8 @@ func (w *witness) newRun(t *rapid.T) run.Run {
 		OnLost: rapid.SampledFrom([]job.OnLost{job.LostRetry, job.LostFail}).Draw(t, "on lost"),
 		Action: job.Action{Class: rapid.SampledFrom([]job.Class{"", "", job.ClassHeavy}).Draw(t, "class")},
 	}
+	r.Isolation = rapid.SampledFrom([]job.Isolation{"", "", "call"}).Draw(t, "kind")
+	r.RunsOn = rapid.SampledFrom([]map[string]string{nil, nil, nil, {"disk": "ssd"}, {"disk": "hdd"}}).Draw(t, "runs on")
 	if rapid.Bool().Draw(t, "deadline") {
 		r.Deadline = r.NotBefore.Add(time.Second)
 	}
@@ -422,8 +430,11 @@ func (w *witness) control(t *rapid.T) {
 func (w *witness) free(t *rapid.T) {
 	w.step(claim.Controlled{Control: run.Control{
 		Type: run.ControlFree, Cluster: "cluster-a", FreeSlots: rapid.IntRange(0, 5).Draw(t, "free"),
-		FreeHeavySlots: rapid.IntRange(0, 2).Draw(t, "free heavy"),
+		FreeHeavySlots: rapid.IntRange(0, 2).Draw(t, "free heavy"), FreeCallSlots: rapid.IntRange(0, 2).Draw(t, "free calls"),
 	}})
+	if rapid.Bool().Draw(t, "calls") {
+		w.step(claim.Controlled{Control: run.Control{Type: run.ControlCalls, Cluster: "cluster-a"}})
+	}
 }
 
 // finish drains the worker, and checks that everything comes to its end.

@@ -67,11 +67,18 @@ func (p *player) play(d *datadriven.TestData) {
 			Executors: map[job.Kind]run.Capabilities{
 				job.KindExec:    {Detaches: true},
 				job.KindMicroVM: {Reserves: func(r job.Resources) job.Resources { return job.Resources{Memory: r.Machine().Memory} }},
+				"call":          {Call: true},
 			},
 		}
 		d.MaybeScanArgs(p.t, "slots", &c.Slots)
 		d.MaybeScanArgs(p.t, "retry-slots", &c.RetrySlots)
 		d.MaybeScanArgs(p.t, "heavy-slots", &c.HeavySlots)
+		d.MaybeScanArgs(p.t, "call-slots", &c.CallSlots)
+		if d.HasArg("labels") {
+			var text string
+			d.ScanArgs(p.t, "labels", &text)
+			c.Labels = parseLabels(text)
+		}
 		d.MaybeScanArgs(p.t, "ahead", &c.Ahead)
 		d.MaybeScanArgs(p.t, "lanes", &c.Lanes)
 		if d.HasArg("memory") {
@@ -125,6 +132,9 @@ func (p *player) play(d *datadriven.TestData) {
 		if b.FreeHeavySlots > 0 {
 			fmt.Fprintf(&p.trace, "heavy free %d; ", b.FreeHeavySlots)
 		}
+		if b.FreeCallSlots > 0 {
+			fmt.Fprintf(&p.trace, "calls free %d; ", b.FreeCallSlots)
+		}
 		fmt.Fprintf(&p.trace, "free %d, retries %d; held %v; started %v\n",
 			b.FreeSlots, b.FreeRetrySlots, p.named(b.Claims.Held), p.named(b.Claims.Started))
 		p.said = b.Number
@@ -174,12 +184,13 @@ func (p *player) playInput(d *datadriven.TestData) {
 		d.MaybeScanArgs(p.t, "reason", &c.Reason)
 		d.MaybeScanArgs(p.t, "member", &c.Member)
 		p.step(claim.Controlled{Control: c})
-	case "free":
-		c := run.Control{Type: run.ControlFree, Cluster: "cluster-a"}
+	case "free", "calls":
+		c := run.Control{Type: run.ControlType(d.Cmd), Cluster: "cluster-a"}
 		d.MaybeScanArgs(p.t, "cluster", &c.Cluster)
 		d.MaybeScanArgs(p.t, "slots", &c.FreeSlots)
 		d.MaybeScanArgs(p.t, "retry-slots", &c.FreeRetrySlots)
 		d.MaybeScanArgs(p.t, "heavy-slots", &c.FreeHeavySlots)
+		d.MaybeScanArgs(p.t, "call-slots", &c.FreeCallSlots)
 		p.step(claim.Controlled{Control: c})
 	case "pressure":
 		var memory, io int
@@ -375,6 +386,8 @@ func (p *player) parseRun(line string) run.Run {
 			r.Resources.Memory = size(p.t, value)
 		case "class":
 			r.Class = job.Class(value)
+		case "runs_on":
+			r.RunsOn = parseLabels(value)
 		case "exit":
 			r.OnWorkerExit = job.WorkerExit(value)
 		case "on_lost":
@@ -458,6 +471,16 @@ func (p *player) scanDuration(d *datadriven.TestData, name string) time.Duration
 	var s string
 	d.ScanArgs(p.t, name, &s)
 	return duration(p.t, s)
+}
+
+// parseLabels reads "disk:ssd+zone:a".
+func parseLabels(text string) map[string]string {
+	labels := map[string]string{}
+	for pair := range strings.SplitSeq(text, "+") {
+		name, value, _ := strings.Cut(pair, ":")
+		labels[name] = value
+	}
+	return labels
 }
 
 func parseKey(t *testing.T, s string) run.Key {

@@ -22,9 +22,11 @@ type Config struct {
 	// at a time.
 	Slots      int
 	RetrySlots int
-	// HeavySlots are for the runs of class heavy from both queues. With 0 they take the
-	// slots of their queue.
-	HeavySlots int
+	// HeavySlots are for the runs of class heavy from both queues, CallSlots for those whose
+	// executor makes calls. With 0 they take the slots that they would have otherwise.
+	HeavySlots, CallSlots int
+	// Labels are matched by the runs_on of runs.
+	Labels map[string]string
 	// Ahead bounds the runs of each queue that wait for their due times or
 	// for a slot, AheadBytes the length of their records; 0 means DefaultAhead
 	// and DefaultAheadBytes.
@@ -44,6 +46,7 @@ type State struct {
 	runs    queue
 	retries queue
 	heavy   queue
+	calls   queue
 	// byRun holds all runs by ID; a run held under several fences is linked by its
 	// next. given is the number of the latest claim, n the number of runs held.
 	byRun   map[run.ID]*held
@@ -56,6 +59,8 @@ type State struct {
 	// control is when the latest end of control was looked up that was reached.
 	acks               HeartbeatAcks
 	heartbeat, control mark
+	// callsQueued is when a shard last said that it has put calls on a queue.
+	callsQueued mark
 	// took is when a run was claimed last.
 	took     mark
 	draining bool
@@ -88,6 +93,7 @@ func New(cfg Config) *State {
 		runs:    queue{name: run.QueueRuns, slots: cfg.Slots},
 		retries: queue{name: run.QueueRetries, slots: cfg.RetrySlots},
 		heavy:   queue{name: QueueHeavy, slots: cfg.HeavySlots},
+		calls:   queue{name: QueueCalls, slots: cfg.CallSlots},
 		byRun:   map[run.ID]*held{},
 		listing: listing{announced: map[int64]*held{}},
 		recalls: recallLog{byRun: map[run.ID]recall{}},
@@ -222,7 +228,10 @@ func (s *State) finish(h *held, out *effects) {
 	s.settle(h, SendFinished{Run: h.run, Outcome: h.outcome}, out)
 }
 
-func (s *State) queues() [3]*queue { return [3]*queue{&s.runs, &s.retries, &s.heavy} }
+func (s *State) queues() [4]*queue { return [4]*queue{&s.runs, &s.retries, &s.heavy, &s.calls} }
+
+// dedicated returns the queues that are not polled.
+func (s *State) dedicated() [2]*queue { return [2]*queue{&s.heavy, &s.calls} }
 
 func (s *State) queue(name run.Queue) *queue {
 	switch name {
@@ -230,6 +239,8 @@ func (s *State) queue(name run.Queue) *queue {
 		return &s.retries
 	case QueueHeavy:
 		return &s.heavy
+	case QueueCalls:
+		return &s.calls
 	case run.QueueRuns:
 	}
 	return &s.runs
@@ -237,8 +248,14 @@ func (s *State) queue(name run.Queue) *queue {
 
 // queueFor returns the queue whose slots r takes after it was polled from the named one.
 func (s *State) queueFor(r *run.Run, polled run.Queue) *queue {
-	if r.Class == job.ClassHeavy && s.cfg.HeavySlots > 0 {
+	switch {
+	case s.calls.slots > 0 && s.isCall(r):
+		return &s.calls
+	case s.heavy.slots > 0 && r.Class == job.ClassHeavy:
 		return &s.heavy
 	}
 	return s.queue(polled)
 }
+
+// isCall reports whether the executor of r makes calls, which take nothing of the host.
+func (s *State) isCall(r *run.Run) bool { return s.cfg.Executors[r.Kind()].Call }

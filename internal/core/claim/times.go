@@ -59,6 +59,10 @@ const (
 	// LongestNoSlotWait bounds the wait for a slot.
 	LongestNoSlotWait = 8 * time.Second
 
+	// CallsFresh is how long a worker polls without regard to its slots after a shard has said
+	// that it dispatches calls.
+	CallsFresh = 15 * time.Second
+
 	// recheck bounds Wake while runs wait: no timer notices a jump of the wall
 	// clock.
 	recheck = time.Second

@@ -1,7 +1,12 @@
 package member
 
+import "time"
+
+// CallsEvery is how often a shard that dispatches calls tells the workers of their cluster so.
+const CallsEvery = 5 * time.Second
+
 // FreeSlots is how many slots the live workers of a cluster have free.
-type FreeSlots struct{ Runs, Retries, Heavy int }
+type FreeSlots struct{ Runs, Retries, Heavy, Calls int }
 
 // FreeSlotsByCluster returns the room of each cluster that has live workers. It leaves out the slots of
 // workers that own no partition of a queue, since no run can reach them.
@@ -14,14 +19,22 @@ func FreeSlotsByCluster(members []Member) map[string]FreeSlots {
 		r := rooms[m.Cluster]
 		r.Runs += m.Runs.reachable()
 		r.Retries += m.Retries.reachable()
-		if m.Heavy.Total > 0 && len(m.Runs.Partitions) > 0 {
-			r.Heavy += max(m.Heavy.Free, 0)
-		} else {
-			r.Heavy += m.Runs.reachable()
+		r.Heavy += m.Runs.With(m.Heavy).reachable()
+		if m.Calls.Total > 0 { // a worker without them may lack the executors, too
+			r.Calls += m.Runs.With(m.Calls).reachable()
 		}
 		rooms[m.Cluster] = r
 	}
 	return rooms
+}
+
+// With returns the slots that a run takes if it comes through the queue of s and is meant for the
+// dedicated ones: those if the worker has any, otherwise s.
+func (s Slots) With(dedicated Slots) Slots {
+	if dedicated.Total > 0 {
+		s.Total, s.Free = dedicated.Total, dedicated.Free
+	}
+	return s
 }
 
 func (s Slots) reachable() int {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -66,11 +67,33 @@ func (s *Shard) whyHeld(q queueKey) string {
 	if reason := s.closed[q.cluster]; reason != "" {
 		return reason
 	}
-	if !s.snapshotted || len(s.byQueue[q]) > 0 {
+	switch {
+	case !s.snapshotted && q.RunsOn != "":
+		return run.Detailed(run.ReasonNoLabel, "the scheduler has not read the labels of the workers yet")
+	case !s.snapshotted || len(s.workersFor(q)) > 0:
 		return ""
+	case s.unserved[q] == "":
+		s.unserved[q] = s.whyUnserved(q)
 	}
-	if q.kind = anyKind; len(s.byQueue[q]) > 0 {
-		return run.ReasonNoIsolation
+	return s.unserved[q]
+}
+
+// whyUnserved returns the reason why no worker can take the runs of q.
+func (s *Shard) whyUnserved(q queueKey) string {
+	if len(s.byQueue[queueKey{cluster: q.cluster, queue: q.queue}]) == 0 {
+		return run.ReasonNoWorker
 	}
-	return run.ReasonNoWorker
+	if q.KindOnly() {
+		return run.ReasonNoIsolation // earlier releases run these jobs too, and know no other reason
+	}
+	var live []*member.Heartbeat
+	for _, w := range s.workers {
+		if w.Status == member.StatusLive && w.Cluster == q.cluster {
+			live = append(live, &w.Heartbeat)
+		}
+	}
+	if m := member.FindMismatch(live, q.queue, q.Need); m != nil {
+		return m.String()
+	}
+	return run.Detailed(run.ReasonNoPartition, "the partition of the worker that matches has gone to another") // see noteMisdelivery
 }

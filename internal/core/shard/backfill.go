@@ -189,7 +189,7 @@ func (s *Shard) mayDispatch(j *shardJob, b *Backfill) bool {
 		return false
 	}
 	q := queueFor(j.def, run.QueueRuns)
-	return s.whyHeld(q) == "" && slices.ContainsFunc(s.byQueue[q], func(p *placeable) bool { return p.left > 0 })
+	return s.whyHeld(q) == "" && slices.ContainsFunc(s.workersFor(q), func(p *placeable) bool { return p.left > 0 })
 }
 
 // backfillsReady reports whether advanceBackfills has something to do now.

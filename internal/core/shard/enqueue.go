@@ -37,6 +37,7 @@ func (s *Shard) enqueue(j *shardJob, a *Active, now time.Time) {
 	var partition int32
 	a.Placed, partition = s.place(place, r.Key(), a.Holder)
 	s.out.Enqueue = append(s.out.Enqueue, Enqueue{Run: r, Queue: queue, Partition: partition})
+	s.announceCalls(place, now)
 	a.queued(now)
 	ev := s.eventOn(j, a, run.EventEnqueued)
 	ev.Trigger, ev.NotBefore, ev.Hops = a.Trigger, r.NotBefore, a.Hops

@@ -3,19 +3,20 @@ package shard
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// queueKey names one queue of one cluster. With kind and class, it names the slots
-// for such runs on the workers that offer the kind.
+// queueKey names one queue of one cluster. With class and Need, it names the slots
+// for such runs on the workers that meet the need.
 type queueKey struct {
 	cluster string
 	queue   run.Queue
-	kind    job.Kind
 	class   job.Class
+	member.Need
 }
 
 // anyKind is in the key of the slots of all workers, whatever they offer.
@@ -23,14 +24,14 @@ const anyKind job.Kind = ""
 
 // queueFor returns where the runs of a job go.
 func queueFor(def *job.Job, queue run.Queue) queueKey {
-	return queueKey{def.Cluster, queue, def.Kind(), def.Class}
+	return queueKey{def.Cluster, queue, def.Class, member.NeedOf(&def.Action)}
 }
 
 // queueOf returns the queue on which a stands, or would stand.
 func (j *shardJob) queueOf(a *Active) queueKey {
-	q := queueKey{cluster: a.Cluster, queue: queueOf(a.Attempt), kind: job.KindExec}
+	q := queueKey{cluster: a.Cluster, queue: queueOf(a.Attempt), Need: member.Need{Kind: job.KindExec}}
 	if def := j.rulesFor(a); def != nil {
-		q.kind, q.class = def.Kind(), def.Class
+		q.class, q.Need = def.Class, member.NeedOf(&def.Action)
 	}
 	return q
 }
@@ -58,9 +59,19 @@ func (p *placeable) partition(step int64, key run.Key) int32 {
 	return p.chosen
 }
 
+// placement is what the latest membership snapshot says about where runs can go.
+type placement struct {
+	// byQueue holds the workers for each key. Keys that need more than a kind are added by workersFor, and
+	// unserved holds the results of whyUnserved.
+	byQueue  map[queueKey][]*placeable
+	unserved map[queueKey]string
+	// callKinds holds the kinds for which some worker has call slots.
+	callKinds map[job.Kind]bool
+}
+
 // learnRoom learns from the latest heartbeats which workers have free slots.
 func (s *Shard) learnRoom() {
-	s.byQueue = map[queueKey][]*placeable{}
+	s.placement = placement{byQueue: map[queueKey][]*placeable{}, unserved: map[queueKey]string{}, callKinds: map[job.Kind]bool{}}
 	for _, id := range slices.Sorted(maps.Keys(s.workers)) {
 		w := s.workers[id]
 		if w.Status != member.StatusLive {
@@ -72,8 +83,8 @@ func (s *Shard) learnRoom() {
 }
 
 // addRoom adds the slots that w has for a queue. They count for each kind
-// that w offers, but are the same slots. A worker of an earlier release has no separate
-// slots for heavy runs.
+// that w offers, but are the same slots. Heavy runs and calls have dedicated slots,
+// unless the worker reports none.
 func (s *Shard) addRoom(k queueKey, w *worker, slots member.Slots) {
 	if len(slots.Partitions) == 0 {
 		return
@@ -82,17 +93,62 @@ func (s *Shard) addRoom(k queueKey, w *worker, slots member.Slots) {
 		free = max(free, 0)
 		return &placeable{worker: w.ID, partitions: slots.Partitions, reported: free, left: free}
 	}
-	normal := room(slots.Free)
-	heavy := normal
-	if w.Heavy.Total > 0 {
-		heavy = room(w.Heavy.Free)
+	commands := room(slots.Free)
+	dedicated := func(own member.Slots) *placeable {
+		if own.Total > 0 {
+			return room(own.Free)
+		}
+		return commands
 	}
-	for _, k.kind = range append([]job.Kind{anyKind}, w.Kinds()...) {
+	heavyCommands, calls := dedicated(w.Heavy), dedicated(w.Calls)
+	for _, k.Kind = range append([]job.Kind{anyKind}, w.Kinds()...) {
+		normal, heavy := commands, heavyCommands
+		if w.HasCallSlots(k.Kind) {
+			normal, heavy, s.callKinds[k.Kind] = calls, calls, true
+		}
 		k.class = ""
 		s.byQueue[k] = append(s.byQueue[k], normal)
 		k.class = job.ClassHeavy
 		s.byQueue[k] = append(s.byQueue[k], heavy)
 	}
+}
+
+// workersFor returns the workers that can take the runs of k.
+func (s *Shard) workersFor(k queueKey) []*placeable {
+	workers, known := s.byQueue[k]
+	if known || k.KindOnly() || !s.snapshotted {
+		return workers
+	}
+	for _, p := range s.byQueue[queueKey{k.cluster, k.queue, k.class, member.Need{Kind: k.Kind}}] {
+		if k.MetBy(&s.workers[p.worker].Heartbeat) {
+			workers = append(workers, p)
+		}
+	}
+	s.byQueue[k] = workers
+	return workers
+}
+
+// noteMisdelivery takes a report about a run that was on its queue. If the worker returns it for
+// want of a label or an executor, the partition has a new owner. Until the next membership snapshot,
+// such runs are not placed for the previous owner: they would come back as fast as Kafka allows.
+func (s *Shard) noteMisdelivery(j *shardJob, a *Active, ev *run.Event) {
+	if !s.snapshotted || ev.Type != run.EventReturned || ev.Reason != run.ReasonNoLabel && ev.Reason != run.ReasonNoIsolation {
+		return
+	}
+	k := j.queueOf(a)
+	s.byQueue[k] = slices.DeleteFunc(s.workersFor(k), func(p *placeable) bool { return p.worker == a.Placed || p.worker == ev.By })
+}
+
+// announceCalls tells the workers of a cluster that calls were put on its queues, if k is for
+// calls. They then poll past the commands for which they have no slot.
+func (s *Shard) announceCalls(k queueKey, now time.Time) {
+	stale := func(_ string, at time.Time) bool { return now.Sub(at).Abs() >= member.CallsEvery }
+	if !s.callKinds[k.Kind] || !stale(k.cluster, s.callsAnnounced[k.cluster]) {
+		return
+	}
+	maps.DeleteFunc(s.callsAnnounced, stale)
+	s.callsAnnounced[k.cluster] = now
+	s.out.Control = append(s.out.Control, run.Control{Type: run.ControlCalls, At: now.UTC(), Cluster: k.cluster})
 }
 
 // place picks a worker and a partition for the run. It chooses at random, since all
@@ -130,7 +186,7 @@ func (s *Shard) place(k queueKey, key run.Key, avoid string) (worker string, par
 
 // roomFor appends the workers of a queue that fit.
 func (s *Shard) roomFor(room []*placeable, k queueKey, fits func(*placeable) bool) []*placeable {
-	for _, p := range s.byQueue[k] {
+	for _, p := range s.workersFor(k) {
 		if fits(p) {
 			room = append(room, p)
 		}

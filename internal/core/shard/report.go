@@ -45,6 +45,7 @@ func (s *Shard) report(in Reported, now time.Time) {
 	}
 	if a.State == run.StateQueued {
 		s.claimed[ev.By] = now
+		s.noteMisdelivery(j, a, &ev)
 		s.settled(a)
 	}
 	s.touch(j)

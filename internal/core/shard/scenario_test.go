@@ -235,7 +235,7 @@ func (p *player) define() {
 	p.d.MaybeScanArgs(p.t, "max", &j.MaxUnfinished)
 	p.d.MaybeScanArgs(p.t, "parallel", &j.MaxParallel)
 	j.Paused = p.d.HasArg("paused")
-	j.Isolation, j.Class = job.Isolation(p.arg("isolation", "")), job.Class(p.arg("class", ""))
+	p.definePlacement(&j)
 	j.OnlyOn, j.ExceptOn = p.calendar("only"), p.calendar("except")
 	if name, weekly, ok := strings.Cut(p.arg("blackout", ""), ":"); ok {
 		j.Blackouts = []job.Blackout{{Name: name, Weekly: strings.ReplaceAll(weekly, "_", " ")}}
@@ -437,9 +437,6 @@ func (p *player) heartbeatField(m *member.Member, field string) {
 		p.scan(value, &m.Incarnation)
 	case "free":
 		p.scan(value, &m.Runs.Free)
-	case "heavy":
-		p.scan(value, &m.Heavy.Free)
-		m.Heavy.Total = 9
 	case "partitions":
 		for part := range strings.SplitSeq(value, ",") {
 			var n int32
@@ -447,8 +444,6 @@ func (p *player) heartbeatField(m *member.Member, field string) {
 			m.Runs.Partitions = append(m.Runs.Partitions, n)
 			m.Retries.Partitions = append(m.Retries.Partitions, n)
 		}
-	case "isolation":
-		m.Isolations = append(m.Isolations, job.Isolation(value))
 	case "holds":
 		for name := range strings.SplitSeq(value, ",") {
 			r := p.queue[p.runID(name)]
@@ -461,7 +456,7 @@ func (p *player) heartbeatField(m *member.Member, field string) {
 	case "departed":
 		p.scan(value, &m.Departed)
 	default:
-		p.d.Fatalf(p.t, "unknown field of a beat: %s", name)
+		p.placementField(m, name, value)
 	}
 }
 

@@ -71,7 +71,9 @@ type Shard struct {
 	active      activeJobs
 	// backfilling contains the jobs with backfills, by name.
 	backfilling map[string]*shardJob
-	byQueue     map[queueKey][]*placeable
+	placement
+	// callsAnnounced contains when the workers of each cluster were last told of calls.
+	callsAnnounced map[string]time.Time
 	// touched contains the jobs whose state this Step writes, and opened those
 	// whose state it has unpacked.
 	touched, opened []*shardJob
@@ -99,7 +101,7 @@ func New(cfg Config, states []JobState) *Shard {
 		cfg: cfg, jobs: make(map[string]*shardJob, len(states)),
 		compiler: job.NewCompiler(), rules: map[string]*job.Job{}, unsettled: map[string]string{},
 		workers: map[string]*worker{}, active: activeJobs{index: map[*shardJob]int{}}, backfilling: map[string]*shardJob{}, withdrawals: newWithdrawals(),
-		aside: map[string]string{}, closed: map[string]string{}, strayStarts: map[run.Key]bool{},
+		aside: map[string]string{}, closed: map[string]string{}, strayStarts: map[run.Key]bool{}, callsAnnounced: map[string]time.Time{},
 	}
 	for _, st := range states {
 		s.Restore(st)

@@ -35,6 +35,10 @@ func (p *player) print(effects shard.Effects) {
 		p.say("succeeded %s", p.name(ev.Run))
 	}
 	for _, c := range effects.Control {
+		if c.Type == run.ControlCalls {
+			p.say("tell      calls in %s", c.Cluster)
+			continue
+		}
 		whom := ""
 		if c.Member != "" {
 			whom = " to " + c.Member
@@ -123,7 +127,7 @@ func (p *player) printEnqueue(q shard.Enqueue) {
 	if r.Hops > 0 {
 		more = append(more, fmt.Sprintf("hops=%d", r.Hops))
 	}
-	if r.Command[0] != "true" {
+	if len(r.Command) > 0 && r.Command[0] != "true" {
 		more = append(more, "command="+r.Command[0])
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Env)) {

@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -11,13 +12,16 @@ import (
 // them according to its latest heartbeat. oldest is the planned start of the first.
 func (s *Shard) Unclaimed(before time.Time) (n int, oldest time.Time) {
 	room := map[queueKey]bool{}
-	for k, workers := range s.byQueue {
-		for _, w := range workers {
-			room[k] = room[k] || w.reported > 0
+	hasRoom := func(k queueKey) bool {
+		free, known := room[k]
+		if !known {
+			free = slices.ContainsFunc(s.workersFor(k), func(p *placeable) bool { return p.reported > 0 })
+			room[k] = free
 		}
+		return free
 	}
 	for j, a := range s.active.unstarted(before) {
-		if a.State != run.StateQueued || !room[j.queueOf(a)] {
+		if a.State != run.StateQueued || !hasRoom(j.queueOf(a)) {
 			continue
 		}
 		if n++; oldest.IsZero() || a.NotBefore.Before(oldest) {
@@ -25,4 +29,21 @@ func (s *Shard) Unclaimed(before time.Time) (n int, oldest time.Time) {
 		}
 	}
 	return n, oldest
+}
+
+// Waiting returns the number of runs that no queue can take, by the label of their reason.
+func (s *Shard) Waiting() map[string]int {
+	byReason := map[string]int{}
+	for _, j := range s.waiting {
+		for i := range j.st.Active {
+			if a := &j.st.Active[i]; a.State == run.StateWaiting && a.Waits != "" {
+				byReason[a.Waits]++
+			}
+		}
+	}
+	byLabel := map[string]int{}
+	for reason, n := range byReason {
+		byLabel[run.ReasonLabel(reason)] += n
+	}
+	return byLabel
 }

@@ -145,7 +145,7 @@ func (s *Shard) recallLate(now time.Time) {
 			continue
 		}
 		q := j.queueOf(a)
-		if len(s.byQueue[q]) == 0 {
+		if len(s.workersFor(q)) == 0 {
 			s.absent[q] = absent[q] + 1
 		}
 		if reason := s.reasonToMove(a, q, now); reason != "" {
@@ -174,7 +174,7 @@ func (s *Shard) reasonToMove(a *Active, q queueKey, now time.Time) string {
 	if busy := with == "" || now.Sub(s.claimed[with]) < overdueAfter; busy && patient {
 		return ""
 	}
-	for _, p := range s.byQueue[q] {
+	for _, p := range s.workersFor(q) {
 		// After that time the record may be gone from the topic. Then even the
 		// same worker will do.
 		if p.left > 0 && (!patient || p.worker != with && !s.stuck[p.worker]) {
@@ -202,8 +202,12 @@ func dispatchesAgain(reason string) bool {
 }
 
 // hold keeps a run whose time has come off the queues, because its cluster has no
-// live worker or is closed.
+// live worker for it or is closed.
 func (s *Shard) hold(j *shardJob, a *Active, reason string, now time.Time) {
+	// An earlier release that replays an event with such a reason takes it for a new due time.
+	if known := a.Fence > 0 || a.Waits != ""; known && run.BareReason(reason) != reason {
+		s.write(j)
+	}
 	a.wait(reason)
 	a.Cluster = j.rulesFor(a).Cluster
 	ev := s.eventOn(j, a, run.EventDeferred)
@@ -211,12 +215,13 @@ func (s *Shard) hold(j *shardJob, a *Active, reason string, now time.Time) {
 	s.event(ev, now)
 }
 
-// unreachable reports whether a waits for a worker and there is still none.
+// unreachable reports whether a waits for a worker and there is still none, for the same reason.
+// If the reason has changed, the run is staged again and so gets an event with the new one.
 func (s *Shard) unreachable(j *shardJob, a *Active) bool {
 	if a.Waits == "" || j.def == nil {
 		return false
 	}
-	return !s.snapshotted || s.whyHeld(queueFor(j.rulesFor(a), queueOf(a.Attempt))) != ""
+	return !s.snapshotted || s.whyHeld(queueFor(j.rulesFor(a), queueOf(a.Attempt))) == a.Waits
 }
 
 // workerWaitLimit returns how long a may wait for a worker: a first attempt of a due time
@@ -232,7 +237,7 @@ func (j *shardJob) workerWaitLimit(a *Active) time.Duration {
 	return longestWait
 }
 
-// wakeWaiting wakes the jobs with waiting runs that a worker can take now.
+// wakeWaiting wakes the jobs with waiting runs that a worker can take now, or whose reason has changed.
 func (s *Shard) wakeWaiting(now time.Time) {
 	for _, name := range slices.Sorted(maps.Keys(s.waiting)) {
 		j := s.waiting[name]

@@ -30,7 +30,8 @@ type memberRow struct {
 	Cluster           string
 	Runs              meter
 	Retries           meter
-	Heavy             string // if heavy runs are started
+	Heavy, Calls      string // if such runs are started, or the worker has call slots
+	Executors, Labels string
 	Held, Started     int
 }
 
@@ -56,6 +57,11 @@ func (s *Site) members(ctx context.Context, _ *http.Request, rd reader) (frame, 
 		if taken := m.Heavy.Total - m.Heavy.Free; taken > 0 {
 			row.Heavy = fmt.Sprintf("and %d of %d heavy", taken, m.Heavy.Total)
 		}
+		if m.Calls.Total > 0 {
+			row.Calls = fmt.Sprintf("and %d of %d for calls", m.Calls.Total-m.Calls.Free, m.Calls.Total)
+		}
+		row.Executors = strings.ReplaceAll(m.ExecutorList(), ",", ", ")
+		row.Labels = strings.ReplaceAll(string(member.NewSelector(m.Labels)), ",", ", ")
 		b.Workers = append(b.Workers, row)
 	}
 	if len(all.Unowned) > 0 {

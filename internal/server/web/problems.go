@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/server/history"
 )
@@ -64,7 +65,7 @@ func (s *Site) problems(ctx context.Context, rd reader, o *history.Overview, ahe
 		}
 	}
 	for _, j := range ahead.jobs {
-		if j.def.Kind() != job.KindExec {
+		if member.NeedOf(&j.def.Action) != (member.Need{Kind: job.KindExec}) {
 			facts.Jobs = append(facts.Jobs, jobFacts(&j.def, j.paused))
 		}
 	}
@@ -72,7 +73,7 @@ func (s *Site) problems(ctx context.Context, rd reader, o *history.Overview, ahe
 }
 
 func jobFacts(j *job.Job, paused bool) diagnosis.Job {
-	return diagnosis.Job{Name: j.Name, Cluster: j.Cluster, Kind: j.Kind(), Paused: paused}
+	return diagnosis.Job{Name: j.Name, Cluster: j.Cluster, Need: member.NeedOf(&j.Action), Paused: paused}
 }
 
 // kafkaBlockers returns the findings about Kafka, or none if this server does not ask Kafka.

@@ -1,0 +1,33 @@
+package web
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+)
+
+func TestPagesShowWhatWorkersHaveAndLack(t *testing.T) {
+	w := newTown(t, noon())
+	w.alive()
+	full := member.Heartbeat{
+		ID: "worker-c1", Role: member.RoleWorker, Cluster: "cluster-c", Incarnation: 1, Seq: 1, At: w.now, Reads: job.Version3,
+		Executors: []job.Kind{job.KindExec, job.KindHTTP}, Labels: map[string]string{"zone": "a", "disk": "hdd"},
+		Runs: member.Slots{Total: 8}, Calls: member.Slots{Total: 2000, Free: 1999},
+		Unlisted: 12, Claims: run.Claims{Last: 12, Started: []run.Row{{1, 9}}, Held: []run.Row{{10, 12}}},
+	}
+	value, err := topic.EncodeHeartbeat(full)
+	w.add(w.names.Members(), 0, full.ID, value, err, w.now)
+	w.job(job.Job{Name: "fast", Cluster: "cluster-c", Action: job.Action{Command: shell("true"), RunsOn: map[string]string{"disk": "ssd"}}}, w.now, "ci")
+	w.fold()
+	h := as(root(), w.site(Options{}))
+
+	workers := words(get(t, h, "/members").one("[aria-labelledby=h-w]"))
+	require.Contains(t, workers, "and 1 of 2000 for calls")
+	require.Contains(t, workers, " 3 9 exec, http disk=hdd, zone=a", "claimed, running, executors and labels")
+	require.Contains(t, words(get(t, h, "/").one("#problems")), "has the label disk=ssd, which these jobs need: fast")
+}
