@@ -220,7 +220,7 @@ jobs:
   # The job contains only the name of a secret; its value is on the workers. The job is
   # paused, because the worker of `up` has no secrets by default.
   - name: with-secret
-    command: 'curl -fsS -H "Authorization: Bearer $TOKEN" https://api.example.com/refresh'
+    command: 'curl -fsS -H "Authorization: Bearer $TOKEN" https://api.example.com/users | wc -l'
     env:
       TOKEN: {secret: api/token}
     paused: true

@@ -6,28 +6,32 @@ type Code string
 
 // The codes. Users rely on them, so a code never gets a new meaning.
 const (
-	Invalid       Code = "BF000"
-	Seconds       Code = "BF001"
-	Never         Code = "BF002"
-	Rare          Code = "BF003"
-	ClockChange   Code = "BF004"
-	EitherDay     Code = "BF005"
-	QuartzDay     Code = "BF006"
-	UnevenStep    Code = "BF007"
-	Overlapping   Code = "BF008"
-	WideJitter    Code = "BF009"
-	SameSecond    Code = "BF010"
-	LongCatchUp   Code = "BF011"
-	EveryMinute   Code = "BF012"
-	CalendarsLast Code = "BF013"
-	Backgrounds   Code = "BF014"
-	CutAtHash     Code = "BF015"
-	OpenQuote     Code = "BF016"
-	Typography    Code = "BF017"
-	UserColumn    Code = "BF018"
-	BarePercent   Code = "BF019"
-	DockerRun     Code = "BF020"
-	LostTab       Code = "BF021"
+	Invalid           Code = "BF000"
+	Seconds           Code = "BF001"
+	Never             Code = "BF002"
+	Rare              Code = "BF003"
+	ClockChange       Code = "BF004"
+	EitherDay         Code = "BF005"
+	QuartzDay         Code = "BF006"
+	UnevenStep        Code = "BF007"
+	Overlapping       Code = "BF008"
+	WideJitter        Code = "BF009"
+	SameSecond        Code = "BF010"
+	LongCatchUp       Code = "BF011"
+	EveryMinute       Code = "BF012"
+	CalendarsLast     Code = "BF013"
+	Backgrounds       Code = "BF014"
+	CutAtHash         Code = "BF015"
+	OpenQuote         Code = "BF016"
+	Typography        Code = "BF017"
+	UserColumn        Code = "BF018"
+	BarePercent       Code = "BF019"
+	DockerRun         Code = "BF020"
+	LostTab           Code = "BF021"
+	LikeAction        Code = "BF022"
+	LiteralCredential Code = "BF023"
+	PlainSecret       Code = "BF024"
+	NoTimeout         Code = "BF025"
 )
 
 // Severity is how likely a finding is a mistake.
@@ -73,6 +77,10 @@ func Lints() []Lint {
 		{BarePercent, Warning, "a % ends a crontab's command"},
 		{DockerRun, Warning, "a container outlives its run"},
 		{LostTab, Warning, "a tab in a value without quotes is dropped"},
+		{LikeAction, Note, "a command does what an action does"},
+		{LiteralCredential, Warning, "a header holds a credential"},
+		{PlainSecret, Warning, "a secret is sent without TLS"},
+		{NoTimeout, Note, "requests that hang would pile up"},
 	}
 }
 

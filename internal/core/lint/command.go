@@ -21,7 +21,8 @@ func (c *checker) command(s *subject) {
 	switch {
 	case !isShell:
 		sh.words = s.Command
-	case strings.Contains(text, "docker") || strings.ContainsFunc(text, func(r rune) bool { return r == '"' || r == '\'' || r == '`' || r > unicode.MaxASCII }):
+	case slices.ContainsFunc([]string{"docker", "podman", "kubectl", "curl"}, func(name string) bool { return strings.Contains(text, name) }),
+		strings.ContainsFunc(text, func(r rune) bool { return r == '"' || r == '\'' || r == '`' || r > unicode.MaxASCII }):
 		sh = scan(text)
 	}
 	if explained := c.doubts(s, text, sh); sh.open != 0 && !explained {
@@ -30,6 +31,7 @@ func (c *checker) command(s *subject) {
 	}
 	c.typography(s, sh.words, isShell)
 	c.docker(s, sh.words)
+	c.suggestAction(s, sh.words, text)
 	if job.IsCrontab(s.Source) {
 		if user := job.UserColumn(text); user != "" {
 			c.found(s, UserColumn, "command", user+" looks like a user, but is run as the program",
@@ -43,7 +45,8 @@ func (c *checker) command(s *subject) {
 func (c *checker) doubts(s *subject, text string, sh script) (explained bool) {
 	for _, d := range c.set.Doubts(s.Job) {
 		inQuotes := d.Field == "command" && sh.open != 0
-		isText := d.Field == "stdin" || d.Field == "description" || strings.HasPrefix(d.Field, "command") || strings.HasPrefix(d.Field, "env.")
+		isText := slices.Contains([]string{"stdin", "description", "http.body", "kafka.value"}, d.Field) ||
+			strings.HasPrefix(d.Field, "command") || strings.HasPrefix(d.Field, "env.")
 		switch d.Cause {
 		case job.CutAtComment, job.CutAtHash:
 			if inQuotes || isText && d.Cause == job.CutAtHash {
@@ -111,7 +114,7 @@ func (c *checker) docker(s *subject, words []string) {
 		for k, next := range words[i+1:] {
 			if next == "run" || next == "exec" {
 				c.found(s, DockerRun, "command", "a timeout or a cancellation kills only Docker's client: the container runs on, and resources do not limit it",
-					"use isolation: microvm with an image, or limit the time inside the container")
+					"use isolation: container with an image, or limit the time inside the container")
 				return
 			}
 			// The word before an option's value is the option.

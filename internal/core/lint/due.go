@@ -85,12 +85,19 @@ func (s *subject) monthsWithout(year int) []string {
 	return names
 }
 
+// httpTimeout is that of a request whose job sets none.
+const httpTimeout = 3 * time.Minute
+
 // limits finds durations that contradict the gap between due times.
 func (c *checker) limits(s *subject) {
 	if s.gap == 0 {
 		return
 	}
-	if s.AtOnce() == 0 && s.Timeout > s.gap {
+	if s.AtOnce() == 0 && s.HTTP != nil && s.Timeout == 0 && httpTimeout > s.gap {
+		c.found(s, NoTimeout, "schedule", fmt.Sprintf("due every %s, and without a timeout a request waits %s for its answer", plain(s.gap), plain(httpTimeout)),
+			"set a shorter timeout, or overlap: skip")
+	}
+	if s.AtOnce() == 0 && s.Kafka == nil && s.Timeout > s.gap {
 		at := int((s.Timeout + s.gap - 1) / s.gap)
 		// Report it at the schedule, because the timeout is often a default.
 		c.found(s, Overlapping, "schedule", fmt.Sprintf("due every %s, and a run may take %s: up to %d of them at once", plain(s.gap), plain(s.Timeout), at),

@@ -34,6 +34,7 @@ func Check(set job.Set, now time.Time) []Finding {
 	for i := range set.Jobs {
 		c.ignored(&set.Jobs[i])
 		c.command(&subject{Job: &set.Jobs[i]})
+		c.request(&subject{Job: &set.Jobs[i]})
 		s, ok := c.subject(&set.Jobs[i])
 		if !ok {
 			continue

@@ -1,0 +1,81 @@
+package lint
+
+import (
+	"maps"
+	"net/netip"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+)
+
+// The findings of this file quote no value, which may be a secret.
+
+// suggestAction finds commands that only do what an action does. words are those of the command.
+func (c *checker) suggestAction(s *subject, words []string, text string) {
+	for i, word := range words {
+		rest := words[i+1:]
+		switch program := path.Base(word); {
+		case i > 0 && words[i-1] == "echo":
+		case program == "curl" && i == 0 && !strings.ContainsAny(strings.TrimSpace(text), ";|&<>`(\n") && !slices.ContainsFunc(rest, usesFile):
+			c.found(s, LikeAction, "command", "the command only sends an HTTP request", "http: does that without a process, and retries by the status")
+			return
+		case program == "podman" && subcommand(rest, "run"):
+			c.found(s, LikeAction, "command", "the command starts a container, which may outlive a timeout or a cancellation", "use isolation: container with an image")
+			return
+		case program == "kubectl" && subcommand(rest, "create", "job"):
+			c.found(s, LikeAction, "command", "the run ends when the Kubernetes Job is created, whatever becomes of it",
+				"kubernetes: {namespace: NAME, from: cronjob/NAME} follows it to its end")
+			return
+		}
+	}
+}
+
+// usesFile reports whether an argument of curl reads or writes a file, which http cannot do.
+func usesFile(arg string) bool {
+	short := strings.HasPrefix(arg, "-") && !strings.HasPrefix(arg, "--") && !strings.HasPrefix(arg, "-X")
+	return short && strings.ContainsAny(arg, "oOTFK") || strings.HasPrefix(arg, "@") ||
+		slices.Contains([]string{"--output", "--remote-name", "--upload-file", "--form", "--config", "--cert", "--unix-socket"}, arg)
+}
+
+// subcommand reports whether args begin with the names, after any options and their values.
+func subcommand(args []string, names ...string) bool {
+	for i, arg := range args {
+		switch {
+		case arg == names[0] && len(names) == 1:
+			return true
+		case arg == names[0]:
+			names = names[1:]
+		case !strings.HasPrefix(arg, "-") && (i == 0 || !strings.HasPrefix(args[i-1], "-")):
+			return false
+		}
+	}
+	return false
+}
+
+// request examines the HTTP request of a job.
+func (c *checker) request(s *subject) {
+	if s.HTTP == nil {
+		return
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.HTTP.Headers)) {
+		if isCredential(name) && s.HTTP.Headers[name] != "" {
+			c.found(s, LiteralCredential, "http.headers."+name, "this looks like a credential, and is stored in Kafka as it is written",
+				"write {secret: NAME}, and keep the value on the workers")
+		}
+	}
+	if u, err := url.Parse(s.HTTP.URL); err == nil && u.Scheme == "http" && len(s.HTTP.SecretHeaders) > 0 && !isLoopback(u.Hostname()) {
+		c.found(s, PlainSecret, "http.url", "the secrets in the headers cross the network unencrypted", "use https://")
+	}
+}
+
+func isCredential(header string) bool {
+	name := strings.ReplaceAll(strings.ToLower(header), "_", "-")
+	return slices.ContainsFunc([]string{"authorization", "cookie", "token", "secret", "password", "apikey", "api-key", "auth-key"},
+		func(end string) bool { return strings.HasSuffix(name, end) })
+}
+
+func isLoopback(host string) bool {
+	addr, err := netip.ParseAddr(host)
+	return strings.EqualFold(host, "localhost") || err == nil && addr.IsLoopback()
+}
