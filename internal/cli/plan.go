@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,6 +42,7 @@ func (c *planCmd) Validate() error {
 	if c.Count < 0 {
 		return errors.New("-n must not be less than 0")
 	}
+	c.Timezone = cmp.Or(tzdata.Spelling(c.Timezone), c.Timezone)
 	return checkZone(c.Timezone)
 }
 
