@@ -113,7 +113,8 @@ type JobChange struct {
 	Now    string     `json:"schedule,omitempty"`
 	Paused bool       `json:"paused,omitzero"`
 	// RenamedFrom is the job that an added one seems to replace. It is only set with a
-	// Warning, which says how both could run at the same time.
+	// Warning, which says how both could run at the same time. A Warning also names the members
+	// that must be upgraded before the job is applied.
 	RenamedFrom string `json:"renamed_from,omitempty"`
 	Warning     string `json:"warning,omitempty"`
 	plan.Diff

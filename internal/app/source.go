@@ -39,6 +39,9 @@ const (
 	// untilSaid is after how many consecutive changes the source logs that
 	// nothing takes effect.
 	untilSaid = 30
+	// upgradeEvery is after how many looks the source checks again whether older members are
+	// gone. That may take hours, and each check reads all jobs.
+	upgradeEvery = 5
 	// renewEvery is after how many looks the source renews the overrides: a day.
 	renewEvery = int(24 * time.Hour / sourceEvery)
 )
@@ -61,13 +64,13 @@ type source struct {
 	// status is nil while all files are applied.
 	status *atomic.Pointer[member.JobFiles]
 
-	seen    [sha256.Size]byte // the fingerprint at the last look
-	stood   int               // how many looks in a row found it
-	restful bool              // everything is applied, except perhaps removing jobs
-	held    bool              // there are jobs to remove
-	moved   int               // how many looks in a row found a change
-	waiting bool              // whether it was logged that something outside the files is missing
-	renewAt int               // at which value of stood the overrides are renewed
+	seen    [sha256.Size]byte  // the fingerprint at the last look
+	stood   int                // how many looks in a row found it
+	restful bool               // everything is applied, except perhaps removing jobs
+	held    bool               // there are jobs to remove
+	moved   int                // how many looks in a row found a change
+	waiting member.FilesReason // what was logged to be missing outside the files, or ""
+	renewAt int                // at which value of stood the overrides are renewed
 
 	good    map[string]job.File      // the files as last applied, by name; nil before the first time
 	applied map[string]mutate.Origin // their jobs, by name
@@ -136,6 +139,7 @@ func (s *source) poll(ctx context.Context) {
 	case err != nil:
 		s.restful, s.held = true, false
 		s.failed(member.JobFiles{Reason: member.FilesUnreadable}, err)
+	case s.waiting == member.FilesOldMembers && s.stood%upgradeEvery != 0:
 	default:
 		s.update(ctx, &files, settled)
 	}
@@ -147,15 +151,19 @@ func (s *source) update(ctx context.Context, files *Files, settled bool) {
 	if used != nil {
 		// A missing job may have moved into a broken file.
 		if err := s.apply(ctx, set, files.Skipped, settled && len(problems) == 0); err != nil {
-			if ctx.Err() == nil && !s.waiting {
-				s.waiting = true
-				s.failed(member.JobFiles{Reason: member.FilesUnwritten}, err)
+			reason := member.FilesUnwritten
+			if errors.Is(err, mutate.ErrOldMembers) {
+				reason = member.FilesOldMembers
+			}
+			if ctx.Err() == nil && s.waiting != reason {
+				s.waiting = reason
+				s.failed(member.JobFiles{Reason: reason}, err)
 			}
 			return
 		}
 		s.good = used
 	}
-	s.restful, s.waiting = true, false
+	s.restful, s.waiting = true, ""
 	if len(problems) > 0 {
 		s.held = false
 		s.failed(brokenFiles(problems, used != nil), problems)
@@ -171,7 +179,7 @@ func (s *source) note(sum [sha256.Size]byte) {
 		s.stood, s.moved = s.stood+1, 0
 		return
 	}
-	s.seen, s.stood, s.restful, s.held, s.waiting, s.renewAt = sum, 1, false, false, false, untilGone
+	s.seen, s.stood, s.restful, s.held, s.waiting, s.renewAt = sum, 1, false, false, "", untilGone
 	if s.moved++; s.moved == untilSaid {
 		s.failed(member.JobFiles{Reason: member.FilesChanging}, errors.New("the content was different each time"))
 	}

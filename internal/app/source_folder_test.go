@@ -10,12 +10,15 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/mutate"
 	"github.com/belfry-cron/belfry/internal/admin/query"
 	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
 // watched is a watched folder, and a person who edits its jobs.
@@ -196,4 +199,23 @@ func TestUnchangedFileWithoutLineEndDelaysNothing(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(f.dir, "b.yaml"), []byte("jobs: [{name: b, command: one}]\n"), 0o600))
 	looks(t, f.source, untilRead)
 	f.has(map[string]string{"b": "one"}, "")
+}
+
+func TestSourceWaitsForOldMembers(t *testing.T) {
+	f := newFolder(t)
+	send := func(incarnation int64, reads int) {
+		value, err := topic.EncodeHeartbeat(member.Heartbeat{ID: "s", Role: member.RoleScheduler, Incarnation: incarnation, Seq: 1, At: time.Now(), Reads: reads})
+		require.NoError(t, err)
+		require.NoError(t, f.topics.Client.ProduceSync(t.Context(), &kgo.Record{Topic: f.topics.Names.Members(), Key: []byte("s"), Value: value}).FirstErr())
+	}
+	send(1, 0)
+	f.write("a.yaml", "jobs: [{name: a, command: one}]")
+	f.write("a.yaml", "jobs: [{name: a, command: two, runs_on: {disk: ssd}}]")
+	f.has(map[string]string{"a": "one"}, "the old scheduler could not read the job")
+	require.Equal(t, member.FilesOldMembers, f.source.status.Load().Reason)
+
+	send(2, job.NewestVersion)
+	f.write()
+	f.has(map[string]string{"a": "two"}, "the scheduler is upgraded")
+	require.Nil(t, f.source.status.Load())
 }

@@ -157,6 +157,8 @@ func jobFilesProblem(b *member.Heartbeat) problem {
 		why = "the path cannot be read, contains no job file or exceeds a limit"
 	case member.FilesChanging:
 		why, p.remedy = "they keep changing", "stop what rewrites them"
+	case member.FilesOldMembers:
+		why, p.remedy = "a job has fields that older members cannot read", "upgrade the members that the log of "+b.ID+" names"
 	case member.FilesUnwritten:
 		why, p.remedy = "Kafka does not take the jobs or their topics", "see the log of "+b.ID
 	}

@@ -53,8 +53,11 @@ func Keep(job.Job) bool { return false }
 // Apply implements admin.Writer.
 func (s *writer) Apply(ctx context.Context, set admin.JobSet, dryRun bool) ([]admin.Change, error) {
 	_, changes, err := s.changes(ctx, set, dryRun)
-	if err != nil || dryRun {
-		return changes, err
+	if err != nil {
+		return nil, err
+	}
+	if dryRun {
+		return changes, s.refuseUnreadable(ctx, s.inScope(changes))
 	}
 	// Clusters outside the scope are ignored, because job files can name clusters or use
 	// default ones regardless of who applies them.
@@ -67,6 +70,11 @@ func (s *writer) Apply(ctx context.Context, set admin.JobSet, dryRun bool) ([]ad
 		return nil, err
 	}
 	return changes, s.Write(ctx, s.who, changes)
+}
+
+// inScope returns the changes whose results the principal can see.
+func (s *writer) inScope(changes []admin.Change) []admin.Change {
+	return slices.DeleteFunc(slices.Clone(changes), func(c admin.Change) bool { return !s.who.Scope.Covers(c.Job.Cluster, c.Job.Labels) })
 }
 
 // changes returns the jobs that the principal can see, and what a set would change. A dry
@@ -88,7 +96,7 @@ func (s *writer) changes(ctx context.Context, set admin.JobSet, dryRun bool) (ma
 		set.Jobs = slices.Clone(set.Jobs)
 		for i := range set.Jobs {
 			if was, ok := have[set.Jobs[i].Name]; ok {
-				set.Jobs[i].Env, set.Jobs[i].Stdin = was.Job.Env, was.Job.Stdin
+				keepHidden(&set.Jobs[i].Action, &was.Job.Action)
 			}
 		}
 	}
@@ -96,9 +104,26 @@ func (s *writer) changes(ctx context.Context, set admin.JobSet, dryRun bool) (ma
 	return have, Changes(have, set.Jobs, func(j job.Job) bool { return visible(&j) && prune(j) }), nil
 }
 
+// keepHidden gives a the values of was that viewers may not see.
+func keepHidden(a, was *job.Action) {
+	a.Env, a.Stdin = was.Env, was.Stdin
+	if a.HTTP != nil && was.HTTP != nil {
+		a.HTTP = new(*a.HTTP)
+		a.HTTP.Headers, a.HTTP.Body = was.HTTP.Headers, was.HTTP.Body
+		if address, _, _ := strings.Cut(a.HTTP.URL, "?"); strings.HasPrefix(was.HTTP.URL+"?", address+"?") {
+			a.HTTP.URL = was.HTTP.URL // only the query may differ
+		}
+	}
+	if a.Kafka != nil && was.Kafka != nil {
+		a.Kafka = new(*a.Kafka)
+		a.Kafka.Headers, a.Kafka.Value = was.Kafka.Headers, was.Kafka.Value
+	}
+}
+
 // Write makes the changes and returns when Kafka has acknowledged them all. The
 // principal needs the role editor, and a scope that covers each job before and
-// after the change. Otherwise it writes nothing.
+// after the change, and all live members must be able to read the jobs (ErrOldMembers).
+// Otherwise it writes nothing.
 func (s *Mutator) Write(ctx context.Context, who access.Principal, changes []admin.Change) error {
 	records := make([]*kgo.Record, 0, 2*len(changes))
 	at := s.instant()
@@ -112,6 +137,9 @@ func (s *Mutator) Write(ctx context.Context, who access.Principal, changes []adm
 			return err
 		}
 		records = append(records, both...)
+	}
+	if err := s.refuseUnreadable(ctx, changes); err != nil {
+		return err
 	}
 	return s.write(ctx, records...)
 }
@@ -176,16 +204,24 @@ func same(a, b job.Job) bool {
 	return errLeft == nil && errRight == nil && bytes.Equal(left, right)
 }
 
-// differing returns the names of the fields in which two jobs differ.
+// differing returns the names of the fields in which two jobs differ. If both have the same action
+// in place of a command, it names the parts, such as http.url.
 func differing(a, b job.Job) []string {
-	var names []string
-	left, right := reflect.ValueOf(a), reflect.ValueOf(b)
-	for _, f := range reflect.VisibleFields(left.Type()) {
-		if f.Anonymous || reflect.DeepEqual(left.FieldByIndex(f.Index).Interface(), right.FieldByIndex(f.Index).Interface()) {
-			continue
-		}
+	return differingFields("", reflect.ValueOf(a), reflect.ValueOf(b))
+}
+
+func differingFields(prefix string, a, b reflect.Value) (names []string) {
+	for _, f := range reflect.VisibleFields(a.Type()) {
+		left, right := a.FieldByIndex(f.Index), b.FieldByIndex(f.Index)
 		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-		names = append(names, strings.TrimSuffix(name, "_ms"))
+		switch kind := f.Type.Kind(); {
+		case f.Anonymous, reflect.DeepEqual(left.Interface(), right.Interface()):
+		case (kind == reflect.Slice || kind == reflect.Map) && left.Len()+right.Len() == 0: // one is nil
+		case kind == reflect.Pointer && !left.IsNil() && !right.IsNil():
+			names = append(names, differingFields(name+".", left.Elem(), right.Elem())...)
+		default:
+			names = append(names, prefix+strings.TrimSuffix(name, "_ms"))
+		}
 	}
 	return names
 }

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
@@ -27,7 +28,16 @@ func (s *writer) Plan(ctx context.Context, set admin.JobSet, w plan.Window) (adm
 	}
 	maps.DeleteFunc(states.Jobs, func(name string, _ shard.JobState) bool { return have[name].Job.Name == "" })
 	f, err := NewForecast(have, states.Jobs, changes, w, s.maxPlanned)
+	if err != nil {
+		return f, err
+	}
 	warnOfRenames(f.Jobs, have, set.Jobs, changes)
+	why, err := s.unreadable(ctx, s.inScope(changes))
+	for i := range f.Jobs {
+		if p := &f.Jobs[i]; why[p.Job] != "" {
+			p.Warning = strings.TrimSuffix("it "+why[p.Job]+"; "+p.Warning, "; ")
+		}
+	}
 	return f, err
 }
 

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -62,11 +61,10 @@ type rename struct{ from, to *job.Job }
 // findRenames pairs added jobs with old ones, each at most once, and returns the pairs by
 // the new name. It does not compare variables or input, which viewers could then guess.
 func findRenames(added, old []*job.Job) map[string]rename {
-	command := func(j *job.Job) string { return strings.Join(j.Command, "\x00") }
 	renames, taken := map[string]rename{}, map[string]bool{}
 	for _, keyOf := range []func(*job.Job) [2]string{ // the closest likeness first
-		func(j *job.Job) [2]string { return [2]string{command(j), j.Schedule} },
-		func(j *job.Job) [2]string { return [2]string{command(j)} },
+		func(j *job.Job) [2]string { return [2]string{j.Summary(), j.Schedule} },
+		func(j *job.Job) [2]string { return [2]string{j.Summary()} },
 		func(j *job.Job) [2]string { return [2]string{j.Schedule, j.Source} },
 	} {
 		alike := map[[2]string][]*job.Job{}

@@ -34,10 +34,11 @@ type FilesReason string
 
 // The reasons.
 const (
-	FilesBroken     FilesReason = "broken"     // a file is invalid or cannot be read
-	FilesUnreadable FilesReason = "unreadable" // the path is missing, has no job file or exceeds a limit
-	FilesChanging   FilesReason = "changing"   // the content differs at each look
-	FilesUnwritten  FilesReason = "unwritten"  // Kafka does not take the jobs or their topics
+	FilesBroken     FilesReason = "broken"      // a file is invalid or cannot be read
+	FilesUnreadable FilesReason = "unreadable"  // the path is missing, has no job file or exceeds a limit
+	FilesChanging   FilesReason = "changing"    // the content differs at each look
+	FilesUnwritten  FilesReason = "unwritten"   // Kafka does not take the jobs or their topics
+	FilesOldMembers FilesReason = "old_members" // a job has fields that a live member cannot read
 )
 
 // FileError is the position of an error in a job file. Line is 0 if the error is about the
