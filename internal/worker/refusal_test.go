@@ -61,3 +61,16 @@ func TestPolicyAppliesToRuns(t *testing.T) {
 	require.Contains(t, rules.why(&r, now, nil), "commands: ")
 	require.Empty(t, (&Rules{}).why(&r, now, nil), "without rules, everything runs")
 }
+
+func TestWorkerChecksParams(t *testing.T) {
+	r := run.Run{Action: job.Action{Params: job.Params{"rows": {Type: job.ParamInteger, Default: "1"}}}}
+	for want, values := range map[string]map[string]string{
+		"^$":                           {"rows": "2"},
+		"rows: must be a whole number": {"rows": "two"},
+		"other: unknown parameter":     {"rows": "2", "other": "x"},
+		"lack a default":               nil,
+	} {
+		r.ParamValues = values
+		require.Regexp(t, want, new(Rules).why(&r, time.Now(), nil))
+	}
+}
