@@ -33,6 +33,7 @@ func (c *moveCmd) Run(ctx context.Context, s *session) error {
 		return err
 	}
 	defer k.Close()
+	k.Kafka.Brokers = c.Brokers // an interrupted move knows its target by them
 	done, err := app.Move(ctx, c.Dir, &k.Topics)
 	switch {
 	case err != nil:

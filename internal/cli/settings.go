@@ -197,9 +197,11 @@ func (c *connection) dial(ctx context.Context, s *session) (*connected, error) {
 	}
 	o.Log = s.quietLog()
 	s.progress.say("reaching Kafka")
-	if err := kafka.Await(ctx, o, c.Wait, o.Log); err != nil {
+	seed, err := kafka.AwaitSeed(ctx, o, c.Wait, o.Log)
+	if err != nil {
 		return nil, err
 	}
+	o.Brokers = []string{seed}
 	cl, err := o.Client()
 	if err != nil {
 		return nil, err

@@ -21,9 +21,16 @@ const awaitLogInterval = 5 * time.Second
 // fails after limit, or at once if waiting cannot help: if the authentication
 // is refused, a certificate is not trusted, or the options are invalid.
 func Await(ctx context.Context, o Options, limit time.Duration, log *slog.Logger) error {
+	_, err := AwaitSeed(ctx, o, limit, log)
+	return err
+}
+
+// AwaitSeed is like Await, and returns the address in o.Brokers that answered first. A client asks
+// its seeds in turn and soon gives a request up, so a command that asks only once must have no dead seed.
+func AwaitSeed(ctx context.Context, o Options, limit time.Duration, log *slog.Logger) (string, error) {
 	cl, err := o.Client(kgo.RequestRetries(0))
 	if err != nil {
-		return err
+		return "", err
 	}
 	defer cl.Close()
 	brokers := strings.Join(o.Brokers, ", ")
@@ -32,7 +39,7 @@ func Await(ctx context.Context, o Options, limit time.Duration, log *slog.Logger
 	begin, reported := time.Now(), time.Time{}
 	var last error
 	for {
-		err := cl.Ping(bounded)
+		seed, err := pingSeeds(bounded, cl)
 		if bounded.Err() == nil || last == nil {
 			last = err // an error caused by the limit says less than the previous one
 		}
@@ -41,11 +48,11 @@ func Await(ctx context.Context, o Options, limit time.Duration, log *slog.Logger
 			if !reported.IsZero() {
 				log.Info("connected to Kafka", "brokers", brokers, "waited", time.Since(begin).Round(time.Millisecond))
 			}
-			return nil
+			return o.Brokers[seed], nil
 		case ctx.Err() != nil:
-			return fmt.Errorf("waiting for Kafka at %s: %w", brokers, ctx.Err())
-		case Classify(err) == ClassAuthorization, errors.As(err, new(*tls.CertificateVerificationError)):
-			return fmt.Errorf("connecting to Kafka at %s: %w", brokers, o.SASL.explain(err))
+			return "", fmt.Errorf("waiting for Kafka at %s: %w", brokers, ctx.Err())
+		case refused(err):
+			return "", fmt.Errorf("connecting to Kafka at %s: %w", brokers, o.SASL.explain(err))
 		}
 		if time.Since(reported) >= awaitLogInterval {
 			reported = time.Now()
@@ -54,16 +61,50 @@ func Await(ctx context.Context, o Options, limit time.Duration, log *slog.Logger
 		select {
 		case <-bounded.Done():
 			if ctx.Err() != nil {
-				return fmt.Errorf("waiting for Kafka at %s: %w", brokers, ctx.Err())
+				return "", fmt.Errorf("waiting for Kafka at %s: %w", brokers, ctx.Err())
 			}
 			if errors.As(last, new(*CredentialError)) {
-				return fmt.Errorf("connecting to Kafka at %s: %w", brokers, last)
+				return "", fmt.Errorf("connecting to Kafka at %s: %w", brokers, last)
 			}
-			return fmt.Errorf("no Kafka broker answered at %s within %s (is the address right, and Kafka running?): %w",
+			return "", fmt.Errorf("no Kafka broker answered at %s within %s (is the address right, and Kafka running?): %w",
 				brokers, limit, last)
 		case <-time.After(retryBackoff):
 		}
 	}
+}
+
+// pingSeeds asks all seeds at once, so that one that hangs does not hide the others. It returns the
+// index of the first that answers, or else the error of a refusal if there is one.
+func pingSeeds(ctx context.Context, cl *kgo.Client) (seed int, err error) {
+	type answer struct {
+		seed int
+		err  error
+	}
+	seeds := cl.SeedBrokers()
+	answers := make(chan answer, len(seeds))
+	for i, broker := range seeds {
+		go func() {
+			req := kmsg.NewPtrMetadataRequest()
+			req.Topics = []kmsg.MetadataRequestTopic{} // nil would mean all
+			_, err := broker.Request(ctx, req)
+			answers <- answer{i, err}
+		}()
+	}
+	for range seeds {
+		a := <-answers
+		if a.err == nil {
+			return a.seed, nil
+		}
+		if !refused(err) {
+			err = a.err
+		}
+	}
+	return 0, err
+}
+
+// refused reports whether a connection has failed in a way that waiting does not change.
+func refused(err error) bool {
+	return Classify(err) == ClassAuthorization || errors.As(err, new(*tls.CertificateVerificationError))
 }
 
 // feature is a feature that Belfry needs, and the request version that shows

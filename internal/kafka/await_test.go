@@ -49,6 +49,20 @@ func TestAwaitLogsAndTimesOut(t *testing.T) {
 	require.Contains(t, log.String(), "waiting for Kafka")
 }
 
+func TestAwaitPassesOverDeadAndSilentSeeds(t *testing.T) {
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, silent.Close()) })
+	cluster, err := kfake.NewCluster(kfake.NumBrokers(1))
+	require.NoError(t, err)
+	t.Cleanup(cluster.Close)
+	live := cluster.ListenAddrs()[0]
+
+	seed, err := kafka.AwaitSeed(t.Context(), kafka.Options{Brokers: []string{silent.Addr().String(), closedPort(t), live}}, time.Minute, discard())
+	require.NoError(t, err)
+	require.Equal(t, live, seed)
+}
+
 func TestAwaitEndsWithItsContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
