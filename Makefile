@@ -142,6 +142,11 @@ test-microvm: ## Commands in real virtual machines, emulated: no KVM is needed (
 	BELFRY_TEST_MICROVM=$(CURDIR)/bin/microvm BELFRY_TEST_VMM=$(or $(VMM),emulation) \
 	  $(GO) test -count=1 -timeout 20m -v -run 'Probe|Conformance|Real' ./internal/worker/executor/microvm/
 
+.PHONY: test-containers
+test-containers: build ## Runs in containers, on an engine that the tests start; needs root (apt: docker.io busybox-static).
+	$(WITH_BINARY) BELFRY_TEST_CONTAINERS=$(or $(ENGINE),docker) \
+	  $(GO) test -count=1 -p 1 -timeout 20m -v ./internal/worker/executor/container/ ./test/e2e/containers/
+
 .PHONY: test-firecracker
 test-firecracker: ## The same with Firecracker, which must be in PATH, on a host with KVM; VMM=qemu for QEMU there.
 	@test -w /dev/kvm || { echo "/dev/kvm is not there, or not for this user" >&2; exit 1; }
@@ -407,6 +412,10 @@ bench-microvm: ## Compare a run in a virtual machine with a bare boot; VMM=firec
 	  $(GO) test -run '^$$' -bench Run -benchtime 10x -timeout 20m ./internal/worker/executor/microvm/
 	BELFRY_TEST_MICROVM=$(CURDIR)/bin/microvm BELFRY_TEST_VMM=$(or $(VMM),emulation) \
 	  $(GO) test -run '^$$' -bench Cgroups -benchtime 1x -timeout 20m ./internal/worker/executor/microvm/
+
+.PHONY: bench-containers
+bench-containers: ## Compare a run in a container with docker run; needs what test-containers needs.
+	BELFRY_TEST_CONTAINERS=docker $(GO) test -run '^$$' -bench Run -benchtime 30x ./internal/worker/executor/container/
 
 .PHONY: bench-schedule
 bench-schedule: ## Compare the speed of schedules with other Go libraries.

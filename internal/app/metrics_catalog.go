@@ -49,8 +49,12 @@ func Metrics(drivers executor.Drivers) ([]Part, error) {
 		{"process", path, []string{"scheduler", "worker", "server", "up"}, (&process{Node: Node{Registry: reg}, health: &health{}}).registerMetrics()},
 	}
 	for _, kind := range slices.Sorted(maps.Keys(drivers)) {
-		if describe := drivers[kind].Metrics; describe != nil {
-			parts = append(parts, Part{"executor " + string(kind), path, []string{"worker", "up"}, describe()})
+		d, roles := drivers[kind], []string{"worker", "up"}
+		if d.Flag != "" {
+			roles = []string{"workers with `" + d.Flag + "`"}
+		}
+		if d.Metrics != nil {
+			parts = append(parts, Part{"executor " + string(kind), path, roles, d.Metrics()})
 		}
 	}
 	return parts, nil

@@ -18,7 +18,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/client"
 	"github.com/belfry-cron/belfry/internal/kafka"
-	"github.com/belfry-cron/belfry/internal/kafka/heartbeat"
+	"github.com/belfry-cron/belfry/internal/worker"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 	"github.com/belfry-cron/belfry/internal/worker/executor/shim"
 	"github.com/belfry-cron/belfry/internal/worker/keeper"
@@ -106,7 +106,7 @@ const keeperWord, shimWord = "keeper", "shim"
 // name. Workers offer the executors of drivers. It returns the exit code.
 func Main(args []string, stdout, stderr io.Writer, drivers executor.Drivers) int {
 	if len(args) > 0 && args[0] == keeperWord {
-		return keeper.Main(args[1:], stderr, heartbeat.SendLastHeartbeat)
+		return keeper.Main(args[1:], stderr, worker.DeathHandler(drivers))
 	}
 	if len(args) > 0 && args[0] == shimWord {
 		return shim.Main(args[1:], stderr)

@@ -17,6 +17,7 @@ const upWait = 30 * time.Second
 type upCmd struct {
 	leadFlag
 	slotFlags
+	containerFlags
 	machineFlags
 	commandFlags
 	historyFlag
@@ -72,6 +73,9 @@ func (c *upCmd) Run(ctx context.Context, s *session) error {
 		return usageError(err)
 	}
 	commands.Privileged, commands.Setuid = true, true // commands may do what whoever starts `up` may do
+	if node.Settings.Container, err = c.containers(&commands); err != nil {
+		return err
+	}
 	lines := newLines(s, c.Quiet)
 	err = app.Up(ctx, app.UpOptions{
 		Node: node,

@@ -11,6 +11,7 @@ type workerCmd struct {
 	connection `set:"wait=2m"`
 	role
 	slotFlags
+	containerFlags
 	machineFlags
 	commandFlags
 	AllowRoot bool   `env:"BELFRY_ALLOW_ROOT" help:"Run commands as root if the worker runs as root. Otherwise, commands of jobs without a user run as nobody."`
@@ -47,6 +48,9 @@ func (c *workerCmd) Run(ctx context.Context, s *session) error {
 		return usageError(err)
 	}
 	commands.Privileged, commands.Setuid = c.AllowRoot, c.AllowSudo
+	if node.Settings.Container, err = c.containers(&commands); err != nil {
+		return err
+	}
 	return app.Worker(ctx, app.WorkerOptions{
 		Node: node, Cluster: c.Cluster, Queues: c.queues(),
 		Slots: c.Slots, RetrySlots: c.RetrySlots, HeavySlots: c.HeavySlots, CallSlots: c.CallSlots,

@@ -21,6 +21,7 @@ type lastHeartbeat struct {
 	register     func([]byte)             // tells the keeper; nil if there is none
 	message      *heartbeat.LastHeartbeat // nil if none is wanted
 	unsupervised map[run.Key]bool         // runs with such commands
+	cleanups     map[job.Kind][]byte      // what the keeper must do first, and in any case
 }
 
 // mayOutliveKeeper reports whether the command of r may outlive its worker's keeper.
@@ -62,13 +63,14 @@ func (f *lastHeartbeat) announce(said run.Claims) {
 }
 
 func (f *lastHeartbeat) update() {
-	if f.message == nil {
+	if f.message == nil && len(f.cleanups) == 0 {
 		return
 	}
-	encoded, err := topic.Marshal(f.message)
-	if err != nil || len(f.unsupervised) > 0 {
-		encoded = nil // silence says the same, only later
+	m := deathMessage{Cleanups: f.cleanups}
+	if f.message != nil && len(f.unsupervised) == 0 {
+		m.Heartbeat, _ = topic.Marshal(f.message) // without it, silence says the same, only later
 	}
+	encoded, _ := topic.Marshal(m) // it has only bytes
 	f.register(encoded)
 }
 
@@ -84,16 +86,20 @@ func (w *worker) reportPreviousDeath() {
 	w.heartbeater.Last(heartbeat)                       // if that fails, silence says the same
 }
 
-// prepareLastHeartbeat prepares the last heartbeat of this incarnation.
+// prepareLastHeartbeat gives the keeper the death message of this incarnation.
 func (w *worker) prepareLastHeartbeat() {
 	f := &w.lastHeartbeat
-	if !w.o.ReportDeath || f.register == nil {
+	if f.register == nil {
 		return
 	}
-	last := w.describe(claim.Heartbeat{Number: math.MaxInt64})
-	last.Died = true
+	var message *heartbeat.LastHeartbeat
+	if w.o.ReportDeath {
+		last := w.describe(claim.Heartbeat{Number: math.MaxInt64})
+		last.Died = true
+		message = &heartbeat.LastHeartbeat{Kafka: w.o.Kafka, Topic: w.o.Names.Members(), Heartbeat: last}
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.message = &heartbeat.LastHeartbeat{Kafka: w.o.Kafka, Topic: w.o.Names.Members(), Heartbeat: last}
+	f.message, f.cleanups = message, cleanupArguments(w.o.Executors)
 	f.update()
 }

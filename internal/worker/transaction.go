@@ -142,6 +142,7 @@ func (c *claimer) announce(events []run.Event, runs []claim.Polled, unfit []refu
 		c.w.count(ev)
 		if ev.Type == run.EventClaimed {
 			c.w.metrics.claimedAhead.Observe(max(0, time.Until(byKey[ev.Key()].NotBefore)).Seconds())
+			c.w.prepareRun(byKey[ev.Key()])
 		}
 		if ev.Confirm {
 			c.w.metrics.asked.Inc()

@@ -11,10 +11,16 @@ type Driver struct {
 	Open Opener
 	// Metrics describes the executor's metrics, for the catalogue. It may be nil.
 	Metrics func() []metric.Desc
+	// Flag is the flag without which a worker lacks the executor, or "" if every worker has it.
+	Flag string
+	// Cleanup is for the keeper. It is nil unless the executor is External.
+	Cleanup Cleanup
 }
 
 // Drivers holds the drivers of a program.
 type Drivers map[job.Kind]Driver
 
 // Settings is what the flags of a worker say to its executors.
-type Settings struct{}
+type Settings struct {
+	Container ContainerSettings
+}

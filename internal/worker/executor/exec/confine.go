@@ -32,7 +32,7 @@ func (e *Executor) accountOf(c *executor.Attempt) (account, error) {
 // limit prepares the limits of c; nil if it has none. Where a limit cannot be
 // had, it fails if limits are required, and otherwise warns once.
 func (e *Executor) limit(c *executor.Attempt, cgroup *leaf) (*limited, error) {
-	r := withDefaults(c.Resources, e.options.Resources)
+	r := WithDefaults(c.Resources, e.options.Resources)
 	r.Disk = 0 // see limitDisk
 	if r.CPU == 0 && r.Memory == 0 && r.Pids == 0 {
 		return nil, cgroup.limit(nil)
@@ -73,8 +73,8 @@ func (e *Executor) unlimited(err error) error {
 	return nil
 }
 
-// withDefaults returns r with the fields of d where its own are zero.
-func withDefaults(r, d job.Resources) job.Resources {
+// WithDefaults returns r with the fields of d where its own are zero.
+func WithDefaults(r, d job.Resources) job.Resources {
 	return job.Resources{
 		CPU: cmp.Or(r.CPU, d.CPU), Memory: cmp.Or(r.Memory, d.Memory),
 		Pids: cmp.Or(r.Pids, d.Pids), Disk: cmp.Or(r.Disk, d.Disk),

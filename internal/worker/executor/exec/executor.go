@@ -256,8 +256,8 @@ func (e *Executor) start(ctx context.Context, c executor.Attempt, out executor.O
 	}
 	p.pipes = pipes
 	if e.diskLimit(&c) > 0 {
-		p.fileSize = &fileSizeWatch{out: out}
-		out = p.fileSize.output
+		p.fileSize = &FileSizeWatch{Out: out}
+		out = p.fileSize.Output
 	}
 	pipes.copy(c.Stdin, out)
 	return p, nil

@@ -14,10 +14,10 @@ func TestFileSizeWatch(t *testing.T) {
 	for _, stream := range []string{executor.Stdout, executor.Stderr} {
 		for i := range len(text) {
 			passed := ""
-			w := fileSizeWatch{out: func(_ string, p []byte) { passed += string(p) }}
-			w.output(stream, []byte(text[:i]))
-			w.output(stream, []byte(text[i:]))
-			require.Equal(t, stream == executor.Stderr, w.seen, i)
+			w := FileSizeWatch{Out: func(_ string, p []byte) { passed += string(p) }}
+			w.Output(stream, []byte(text[:i]))
+			w.Output(stream, []byte(text[i:]))
+			require.Equal(t, stream == executor.Stderr, w.Seen, i)
 			require.Equal(t, text, passed)
 		}
 	}

@@ -29,7 +29,7 @@ type process struct {
 	giveBack func(*leaf, *limited)
 	linger   bool
 	// fileSize is nil unless the command has a disk limit.
-	fileSize *fileSizeWatch
+	fileSize *FileSizeWatch
 
 	// largest is the largest resident set measured so far, in bytes.
 	largest int64
@@ -143,7 +143,7 @@ func (p *process) killedFor(status syscall.WaitStatus) string {
 	switch {
 	case p.cgroup.outOfMemory(), p.limits.outOfMemory():
 		return run.ReasonOutOfMemory
-	case p.fileSize != nil && (p.fileSize.seen || status.Signal() == syscall.SIGXFSZ):
+	case p.fileSize != nil && (p.fileSize.Seen || status.Signal() == syscall.SIGXFSZ):
 		return run.ReasonFileTooLarge
 	}
 	return ""

@@ -1,0 +1,112 @@
+package container
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"path"
+	"strconv"
+
+	"github.com/containerd/errdefs"
+	"github.com/moby/moby/api/types/container"
+	"github.com/moby/moby/api/types/mount"
+	"github.com/moby/moby/client"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/worker/executor"
+)
+
+// minShares and maxShares are the kernel's bounds of cpu.shares.
+const minShares, maxShares = 2, 1 << 18
+
+// specOf returns the container for a, without its name and working directory. The image sets
+// what a leaves open.
+func (e *Executor) specOf(a *executor.Attempt) (client.ContainerCreateOptions, error) {
+	var spec client.ContainerCreateOptions
+	if why := e.host.Policy.RefusesAction(&a.Action); why != "" {
+		return spec, fmt.Errorf("the worker's --policy must allow it: %s", why)
+	}
+	var account []string
+	if a.User != "" {
+		account = []string{"USER=" + a.User, "LOGNAME=" + a.User}
+	}
+	env, err := a.Environment(account)
+	if err != nil {
+		return spec, err
+	}
+	if _, own := a.Env["HOSTNAME"]; !own {
+		env = append([]string{"HOSTNAME"}, env...) // unsets that of the engine, which other runs lack
+	}
+	id, stdin := &a.Identity, a.Stdin != ""
+	spec.Config = &container.Config{
+		Image: a.Image, User: a.User, Env: env,
+		AttachStdin: stdin, OpenStdin: stdin, StdinOnce: stdin, AttachStdout: true, AttachStderr: true,
+		Labels: map[string]string{
+			labelWorker: e.host.Name, labelInstance: e.instance, labelJob: id.Job, labelRun: id.RunID,
+			labelAttempt: strconv.Itoa(id.Attempt), labelFence: strconv.FormatInt(id.Fence, 10),
+		},
+	}
+	if len(a.Command) > 0 {
+		spec.Config.Entrypoint, spec.Config.Cmd = a.Command[:1], a.Command[1:]
+	}
+	spec.HostConfig = &container.HostConfig{
+		Init:        new(true),                         // as process 1, the command would ignore SIGTERM
+		LogConfig:   container.LogConfig{Type: "none"}, // the engine would store the output with its secrets
+		NetworkMode: container.NetworkMode(cmp.Or(a.Network, "none")),
+		Mounts:      e.mountsOf(a),
+		Resources:   limitsOf(a.Resources),
+	}
+	if !e.o.Setuid {
+		spec.HostConfig.SecurityOpt = []string{"no-new-privileges"}
+	}
+	return spec, nil
+}
+
+// limitsOf returns limits that mean what they mean for a command of the host.
+func limitsOf(r job.Resources) container.Resources {
+	limits := container.Resources{Memory: int64(r.Memory), MemorySwap: int64(r.Memory)} // no swap
+	if r.CPU > 0 {
+		limits.CPUShares = min(max(int64(math.Round(1024*r.CPU)), minShares), maxShares)
+	}
+	if r.Pids > 0 {
+		limits.PidsLimit = new(int64(r.Pids) + 1) // the init counts
+	}
+	if r.Disk > 0 {
+		limits.Ulimits = []*container.Ulimit{{Name: "fsize", Soft: int64(r.Disk), Hard: int64(r.Disk)}}
+	}
+	return limits
+}
+
+// mountsOf returns the volumes of a as the worker's policy defines them.
+func (e *Executor) mountsOf(a *executor.Attempt) []mount.Mount {
+	var mounts []mount.Mount
+	for _, name := range a.Volumes {
+		v := e.host.Policy.Volumes[name]
+		m := mount.Mount{Type: mount.TypeVolume, Source: v.Source, Target: v.Target, ReadOnly: v.ReadOnly}
+		if path.IsAbs(v.Source) {
+			m.Type = mount.TypeBind
+		}
+		mounts = append(mounts, m)
+	}
+	return mounts
+}
+
+// checkVolumes fails if the engine lacks a named volume, for which it would create an empty one.
+func (e *Executor) checkVolumes(ctx context.Context, mounts []mount.Mount) error {
+	ctx, cancel := context.WithTimeout(ctx, callLimit)
+	defer cancel()
+	for _, m := range mounts {
+		if m.Type != mount.TypeVolume {
+			continue
+		}
+		_, err := e.engine.VolumeInspect(ctx, m.Source, client.VolumeInspectOptions{})
+		if errdefs.IsNotFound(err) {
+			return fmt.Errorf("the container engine has no volume %q: create it, or correct the source in the worker's policy", m.Source)
+		}
+		if err != nil {
+			return e.engine.explain("looking for volume "+m.Source, err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,3 @@
+// Package containers tests whole processes of Belfry on a real container engine, while workers
+// are killed and frozen. `make test-containers` runs it.
+package containers
