@@ -107,7 +107,19 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		claimSeconds: k.Histogram(metric.Latency, "belfry_worker_claim_seconds", "Time of claim transactions.",
 			prometheus.ExponentialBuckets(0.008, 2, 11)),
 	}
+	m.drops.Reset()
+	metric.Zero(m.drops, metric.OneOf("reason", usualDrops()...))
 	return m
+}
+
+// usualDrops returns the reasons for drops whose series exist from the start. Most others describe
+// how attempts end, and would cost every worker a series that stays 0.
+func usualDrops() []string {
+	return []string{
+		run.ReasonOverlap, run.ReasonReplaced, run.ReasonPaused, run.ReasonEdited, run.ReasonDeleted, run.ReasonCancelled,
+		run.ReasonStartDeadline, run.ReasonNotHeld, run.ReasonUnclaimed, run.ReasonNoWorker, run.ReasonWorkerLost,
+		run.ReasonInvalidJob, run.ReasonRefused, run.LabelOther,
+	}
 }
 
 // late records how late a run starts, in seconds.
