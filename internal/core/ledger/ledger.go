@@ -142,6 +142,9 @@ func (l *Ledger) run(e *run.Event) *Run {
 	r.Cluster = cmp.Or(e.Cluster, r.Cluster)
 	r.Trigger = cmp.Or(e.Trigger, r.Trigger)
 	r.Original = cmp.Or(e.Original, r.Original)
+	if len(e.Params) > 0 || e.Type == run.EventEnqueued {
+		r.Params = e.Params
+	}
 	if r.Due.IsZero() {
 		r.Due = e.Due
 	}

@@ -34,6 +34,9 @@ type Run struct {
 	EnvNames []string `json:"env_names,omitempty"`
 	Backfill string   `json:"backfill,omitempty"`
 
+	// Params are the values of the job's parameters, including defaults.
+	Params map[string]string `json:"params,omitempty"`
+
 	// Original is the run that a requeue or a replay repeats; events of earlier
 	// releases do not contain it.
 	Original run.ID `json:"original,omitempty"`

@@ -34,11 +34,17 @@ func (s *Shard) requestBackfill(j *shardJob, r run.Request, now time.Time) {
 		Ranges: r.Ranges,
 	}
 	reason := ""
+	params, err := j.def.Params.Resolve(r.Params)
+	b.Progress.Params = params
 	switch {
 	case j.sched == nil || r.From.IsZero() || r.To.Before(r.From) || !inOrder(r):
 		reason = run.ReasonInvalidRequest
 	case len(j.st.Backfills) >= run.MaxBackfills:
 		reason = run.ReasonBackfillsFull
+	case err != nil:
+		reason = invalidParams(err)
+	case len(params) > 0 && !j.st.overrideFits(&Override{Params: params}):
+		reason = run.ReasonOwnFull
 	}
 	if reason != "" {
 		b.Progress.Phase = run.PhaseCancelled
@@ -134,8 +140,14 @@ func backfillIDs(st *JobState) []string {
 	return ids
 }
 
-// backfillDue begins the run for a due time, unless there is one already.
+// backfillDue begins the run for a due time, unless there is one already. It cancels the
+// backfill if the job was edited and no longer accepts its parameters.
 func (s *Shard) backfillDue(j *shardJob, b *Backfill, due, now time.Time) {
+	if _, err := j.def.Params.Carry(b.Progress.Params); err != nil {
+		b.Progress.Phase = run.PhaseCancelled
+		s.reportBackfill(j, b, b.Progress.By, invalidParams(err), now)
+		return
+	}
 	b.Progress.Through = due.UTC()
 	if j.except.Reason(due) != "" || b.Progress.OnlyMissed && j.st.ran(due) {
 		s.write(j) // no event says that it was passed over

@@ -25,6 +25,11 @@ func (s *Shard) enqueue(j *shardJob, a *Active, now time.Time) {
 			return
 		}
 	}
+	var err error
+	if r.ParamValues, err = j.paramsFor(a); err != nil {
+		s.endUnstarted(j, a, invalidParams(err), now)
+		return
+	}
 	queue := queueOf(a.Attempt)
 	place := queueFor(def, queue)
 	if reason := s.whyHeld(place); reason != "" {
@@ -41,7 +46,7 @@ func (s *Shard) enqueue(j *shardJob, a *Active, now time.Time) {
 	a.queued(now)
 	ev := s.eventOn(j, a, run.EventEnqueued)
 	ev.Trigger, ev.NotBefore, ev.Hops = a.Trigger, r.NotBefore, a.Hops
-	ev.Version, ev.EnvNames = j.versionFor(a), envNames
+	ev.Version, ev.EnvNames, ev.Params = j.versionFor(a), envNames, r.ParamValues
 	s.event(ev, now)
 }
 

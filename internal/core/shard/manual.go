@@ -9,14 +9,14 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// requestRun begins a requested run, with the environment in the request.
+// requestRun begins a requested run, with the environment and the parameters in the request.
 func (s *Shard) requestRun(j *shardJob, r run.Request, now time.Time) {
 	var d Deferred
 	d.ID, d.Due, d.Trigger = r.NewRun()
-	s.admitOverride(j, d, r.Env, now)
+	s.admitOverride(j, d, &r, now)
 }
 
-// repeat runs a due time again, with the environment in the request. A requeue uses the
+// repeat runs a due time again, with the environment and the parameters in the request. A requeue uses the
 // current definition; a replay uses the one in the request for everything but the overlap
 // policy. The first event of the new run names the original, from which readers learn
 // what is settled.
@@ -28,18 +28,17 @@ func (s *Shard) repeat(j *shardJob, r run.Request, now time.Time) {
 	case r.Once && j.st.hasSeen(discardOf(r.Run)):
 		s.skipRun(j, d, run.ReasonDiscarded, now)
 	case r.Type == run.RequestRequeue:
-		s.admitOverride(j, d, r.Env, now)
+		s.admitOverride(j, d, &r, now)
 	case !s.replayable(r):
 		s.skipRun(j, d, run.ReasonInvalidRequest, now)
 	default:
 		then := r.Definition.WithDefaults()
 		d.Override = &Override{Definition: rules(&then), Version: r.Definition.Version()}
 		d.Override.Definition.Command = then.Command
-		s.admitOverride(j, d, r.Env, now)
+		s.admitOverride(j, d, &r, now)
 	}
-	written := s.out.Events[before:]
-	if i := slices.IndexFunc(written, func(e run.Event) bool { return e.Run == d.ID }); i >= 0 {
-		written[i].Original, written[i].AskedBy = r.Run, r.By
+	if first := s.firstEvent(d.ID, before); first != nil {
+		first.Original, first.AskedBy = r.Run, r.By
 	}
 }
 
@@ -54,23 +53,40 @@ func (s *Shard) replayable(r run.Request) bool {
 	return len(problems) == 0 && (&Override{Definition: &then}).size() <= run.MaxDefinition
 }
 
-// admitOverride is like admit, for a run that can have its own environment or
+// admitOverride is like admit, for a run that can have its own environment, parameters or
 // definition. The state of the job contains these until the run has ended, so
 // their size is limited.
-func (s *Shard) admitOverride(j *shardJob, d Deferred, env map[string]string, now time.Time) {
-	if len(env) > 0 {
-		if len(job.CheckEnv(env)) > 0 {
-			s.skipRun(j, d, run.ReasonInvalidRequest, now)
-			return
-		}
-		d.Override = cmp.Or(d.Override, &Override{})
-		d.Override.Env = env
-	}
-	if d.Override != nil && !j.st.overrideFits(d.Override) {
-		s.skipRun(j, d, run.ReasonOwnFull, now)
+func (s *Shard) admitOverride(j *shardJob, d Deferred, r *run.Request, now time.Time) {
+	if len(job.CheckEnv(r.Env)) > 0 {
+		s.skipRun(j, d, run.ReasonInvalidRequest, now)
 		return
 	}
-	s.admit(j, d, now)
+	params, err := j.rulesFor(&Active{Override: d.Override}).Params.Resolve(r.Params)
+	if err != nil {
+		s.skipRun(j, d, invalidParams(err), now)
+		return
+	}
+	if len(r.Env)+len(params) > 0 {
+		d.Override = cmp.Or(d.Override, &Override{})
+		d.Override.Env, d.Override.Params = r.Env, params
+	}
+	before := len(s.out.Events)
+	if d.Override != nil && !j.st.overrideFits(d.Override) {
+		s.skipRun(j, d, run.ReasonOwnFull, now)
+	} else {
+		s.admit(j, d, now)
+	}
+	if first := s.firstEvent(d.ID, before); first != nil {
+		first.Params = params // also if the run waits or is skipped
+	}
+}
+
+// firstEvent returns the first event about a run among those of this Step from index from on, or nil.
+func (s *Shard) firstEvent(id run.ID, from int) *run.Event {
+	if i := slices.IndexFunc(s.out.Events[from:], func(e run.Event) bool { return e.Run == id }); i >= 0 {
+		return &s.out.Events[from+i]
+	}
+	return nil
 }
 
 // discard records that a dead run will not run again. The job may have been

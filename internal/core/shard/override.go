@@ -80,7 +80,7 @@ func (o *Override) recordVersion() int {
 	return version
 }
 
-// overrideFits reports whether st has room for the own settings of another run.
+// overrideFits reports whether st has room for the own settings of another run or backfill.
 func (st *JobState) overrideFits(o *Override) bool {
 	n := o.size()
 	for i := range st.Active {
@@ -88,6 +88,9 @@ func (st *JobState) overrideFits(o *Override) bool {
 	}
 	for i := range st.Deferred {
 		n += st.Deferred[i].Override.size()
+	}
+	for i := range st.Backfills {
+		n += sizeOf(st.Backfills[i].Progress.Params)
 	}
 	return n <= run.MaxOverrideBytes
 }
@@ -109,6 +112,23 @@ func (j *shardJob) commandFor(a *Active) []string {
 		return nil
 	}
 	return strings.Split(j.command, separator)
+}
+
+// outlineFor returns as much of the action of a as a dead letter needs to say what the run did.
+// It leaves out what may be large or secret.
+func (j *shardJob) outlineFor(a *Active) job.Action {
+	def := j.rulesFor(a)
+	outline := job.Action{Command: j.commandFor(a), Kubernetes: def.Kubernetes, RunsOn: def.RunsOn}
+	switch {
+	case def.HTTP != nil:
+		address, _, _ := strings.Cut(def.HTTP.URL, "?")
+		outline.HTTP = &job.HTTP{Method: job.Method(def.HTTP.RequestMethod()), URL: address}
+	case def.Kafka != nil:
+		outline.Kafka = &job.Message{Topic: def.Kafka.Topic}
+	case def.Isolation == job.IsolationContainer:
+		outline.Isolation, outline.Image = def.Isolation, def.Image
+	}
+	return outline
 }
 
 func (j *shardJob) versionFor(a *Active) string {

@@ -244,6 +244,7 @@ func (p *player) define() {
 		p.d.ScanArgs(p.t, "retries", &j.Retries)
 	}
 	p.defineNotify(&j)
+	j.Params = p.declaredParams()
 	j = j.WithDefaults()
 	p.change(shard.JobChanged{Name: j.Name, Job: &j, AppliedAt: p.now.Add(-duration(p.t, p.arg("applied", "0s")))})
 }
@@ -295,6 +296,7 @@ func (p *player) request() {
 	if name, value, ok := strings.Cut(p.arg("env", ""), ":"); ok {
 		req.Env = map[string]string{name: value}
 	}
+	req.Params = p.givenParams()
 	switch req.Type {
 	case run.RequestRun:
 		p.names[run.NewID(req.Job, req.At, req.ID)] = req.Job + "!" + req.ID
@@ -328,6 +330,7 @@ func (p *player) replay(req *run.Request) {
 	j.Name, j.Cluster, j.Command = p.arg("of", req.Job), "cluster-a", []string{p.arg("command", "then")}
 	j.Env = map[string]string{"THEN": "1", "BIG": strings.Repeat("x", p.number("big"))}
 	j.RetryBackoff.Jitter, j.Retries = 0, p.number("retries")
+	j.Params = p.declaredParams()
 	j = j.WithDefaults()
 	req.Definition = &j
 }

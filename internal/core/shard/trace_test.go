@@ -135,6 +135,9 @@ func (p *player) printEnqueue(q shard.Enqueue) {
 			more = append(more, name+"="+value)
 		}
 	}
+	for _, name := range slices.Sorted(maps.Keys(r.ParamValues)) {
+		more = append(more, "param "+name+"="+r.ParamValues[name])
+	}
 	p.say("enqueue   %s attempt=%d fence=%d → %s.%s/%s %s", p.name(r.ID), r.Attempt, r.Fence-firstFence(),
 		q.Queue, r.Cluster, to, strings.Join(more, ", "))
 }

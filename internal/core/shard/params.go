@@ -1,0 +1,41 @@
+package shard
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// The values of a job's parameters are fixed when a run or a backfill is requested, defaults
+// included, and stay in the job's state until it ends. Scheduled runs store none: each attempt
+// gets the defaults of the definition that it is dispatched by.
+
+// paramsFor returns the values for the next attempt of a. It fails if the job was edited and no
+// longer accepts the requested ones.
+func (j *shardJob) paramsFor(a *Active) (map[string]string, error) {
+	declared := j.rulesFor(a).Params
+	if len(declared) == 0 {
+		return nil, nil
+	}
+	if a.Backfill != "" && j.st.backfill(a.Backfill) == nil {
+		return nil, errors.New("the values of its backfill were deleted with the job")
+	}
+	return declared.Carry(j.st.requestedParams(a))
+}
+
+// requestedParams returns the values of the request for a or for its backfill.
+func (st *JobState) requestedParams(a *Active) map[string]string {
+	if b := st.backfill(a.Backfill); b != nil {
+		return b.Progress.Params
+	}
+	if a.Override != nil {
+		return a.Override.Params
+	}
+	return nil
+}
+
+// invalidParams returns the reason for an error about parameters.
+func invalidParams(err error) string {
+	return run.Detailed(run.ReasonInvalidParams, strings.ReplaceAll(err.Error(), "\n", "; "))
+}
