@@ -1,7 +1,9 @@
 package audit
 
 import (
+	"cmp"
 	"maps"
+	"strings"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 )
@@ -16,8 +18,8 @@ const (
 )
 
 // Hide returns a job as it was before and after a change, without the values of
-// environment variables and the standard input. The result only shows whether
-// they changed. Either job may be nil.
+// environment variables and headers, the standard input, the query and body of a request, and
+// the value of a message. The result only shows whether they changed. Either job may be nil.
 func Hide(before, after *job.Job) (was, is *job.Job) {
 	if before != nil {
 		was = hide(before, before)
@@ -31,23 +33,47 @@ func Hide(before, after *job.Job) (was, is *job.Job) {
 // hide returns a copy of j without secrets. It marks the ones that differ from
 // was.
 func hide(j, was *job.Job) *job.Job {
-	c := *j
-	word := func(differs bool) string {
-		if was != nil && differs {
-			return hiddenChanged
+	c, m, old := *j, marker{compares: was != nil}, cmp.Or(was, &job.Job{})
+	c.Env, c.Stdin = m.values(j.Env, old.Env), m.text(j.Stdin, old.Stdin) // Secrets stay: they are only names
+	if j.HTTP != nil {
+		h, before := *j.HTTP, cmp.Or(old.HTTP, &job.HTTP{})
+		h.Headers, h.Body = m.values(h.Headers, before.Headers), m.text(h.Body, before.Body)
+		if address, query, ok := strings.Cut(h.URL, "?"); ok {
+			_, oldQuery, _ := strings.Cut(before.URL, "?")
+			h.URL = address + "?" + m.text(query, oldQuery)
 		}
-		return hidden
+		c.HTTP = &h
 	}
-	c.Env = maps.Clone(j.Env) // Secrets stay: they are only names
-	for name, value := range j.Env {
-		old, had := "", false
-		if was != nil {
-			old, had = was.Env[name]
-		}
-		c.Env[name] = word(!had || old != value)
-	}
-	if j.Stdin != "" {
-		c.Stdin = word(was != nil && was.Stdin != j.Stdin)
+	if j.Kafka != nil {
+		k, before := *j.Kafka, cmp.Or(old.Kafka, &job.Message{})
+		k.Headers, k.Value = m.values(k.Headers, before.Headers), m.text(k.Value, before.Value)
+		c.Kafka = &k
 	}
 	return &c
+}
+
+// marker replaces secret values. If it compares, it says which of them differ from the old ones.
+type marker struct{ compares bool }
+
+func (m marker) word(differs bool) string {
+	if m.compares && differs {
+		return hiddenChanged
+	}
+	return hidden
+}
+
+func (m marker) text(text, old string) string {
+	if text == "" {
+		return ""
+	}
+	return m.word(text != old)
+}
+
+func (m marker) values(values, old map[string]string) map[string]string {
+	c := maps.Clone(values)
+	for name, value := range values {
+		before, had := old[name]
+		c[name] = m.word(!had || before != value)
+	}
+	return c
 }
