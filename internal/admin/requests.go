@@ -14,6 +14,8 @@ type Receipt struct {
 	Again   bool   `json:"again" doc:"True if this repeats an earlier request, so that it has no further effect."`
 	// EnvNames never contains values, which may be secret.
 	EnvNames []string `json:"env_names,omitempty" doc:"Names of the variables that the new run has of its own."`
+	// Params are those of a new run or backfill.
+	Params map[string]string `json:"params,omitempty" doc:"Values of the job's parameters, including defaults."`
 	// Due and Cluster are those of a new run. A server leaves them out.
 	Due     time.Time `json:"-"`
 	Cluster string    `json:"-"`
@@ -31,6 +33,8 @@ type RunOptions struct {
 	// Env adds variables to the job's environment or replaces them: at most
 	// run.MaxOwnEnvNames with run.MaxOwnEnv bytes.
 	Env map[string]string
+	// Params are values for the parameters that the job declares.
+	Params map[string]string
 }
 
 // BackfillOptions selects due times of the past to run.
@@ -40,6 +44,8 @@ type BackfillOptions struct {
 	OnlyMissed bool      `json:"only_missed,omitempty" doc:"Omit due times that have already run."`
 	Parallel   int       `json:"parallel,omitempty" minimum:"0" maximum:"20" doc:"Maximum number of unfinished runs of the backfill; 0 means 4."`
 	DryRun     bool      `json:"dry_run,omitempty" doc:"Only return what would run."`
+	// Params are values for the job's parameters, for all runs of the backfill.
+	Params map[string]string `json:"params,omitempty"`
 	// Key is an idempotency key, as in RunOptions.
 	Key string `json:"-"`
 }

@@ -27,6 +27,7 @@ type backfillStartCmd struct {
 	OnlyMissed bool   `name:"only-missed" help:"Leave out due times that have a successful or unfinished run."`
 	Parallel   int    `default:"4" help:"How many of its runs may be unfinished at a time, at most 20."`
 	DryRun     bool   `name:"dry-run" help:"Only show what would run."`
+	paramFlag
 }
 
 func (backfillStartCmd) Help() string {
@@ -62,7 +63,7 @@ func (c *backfillStartCmd) Run(ctx context.Context, s *session) error {
 	if err != nil {
 		return usageError(fmt.Errorf("--to: %w", err))
 	}
-	b := admin.BackfillOptions{From: from.First, To: to.Last, OnlyMissed: c.OnlyMissed, Parallel: c.Parallel, DryRun: c.DryRun}
+	b := admin.BackfillOptions{From: from.First, To: to.Last, OnlyMissed: c.OnlyMissed, Parallel: c.Parallel, DryRun: c.DryRun, Params: c.Param}
 	asked, err := k.Backfill(ctx, c.Job, b)
 	if err != nil {
 		return err

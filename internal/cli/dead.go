@@ -98,7 +98,7 @@ type deadRequeueCmd struct {
 
 func (deadRequeueCmd) Help() string {
 	return "Requeueing creates a new run with the old due time and all attempts. It uses the job's current definition, unless the dead run was a replay. " +
-		"It keeps the variables of \"belfry run --env\"; that needs the role editor, and is refused once Kafka has deleted the request, after 7 days. " +
+		"It keeps the run's parameters. It keeps the variables of \"belfry run --env\"; that needs the role editor, and is refused once Kafka has deleted the request, after 7 days. " +
 		"Each dead run is requeued once, also if several people ask. " +
 		"If the scheduler skips the new run, for example because the job has its maximum of unfinished runs, " +
 		"the letter stays open and the exit code is 1; repeat the command later.\n\n" +
@@ -208,6 +208,9 @@ func (r *deadRequest) inherited() string {
 	}
 	if len(r.EnvNames) > 0 {
 		text += ", with its own " + oneLine(strings.Join(r.EnvNames, ", "))
+	}
+	if len(r.Params) > 0 {
+		text += ", with " + oneLine(admin.PairsText(r.Params))
 	}
 	return text
 }

@@ -91,6 +91,7 @@ func (c *explainCmd) Run(ctx context.Context, s *session) error {
 	if x.Aside != "" {
 		s.note("%s", setAside(c.Job, x.Aside))
 	}
+	noteAction(s, &x)
 	if c.At != "" {
 		return c.explainOne(s, &x, at.In(zone))
 	}
@@ -126,7 +127,18 @@ func (c *explainCmd) explainRun(ctx context.Context, s *session, k admin.Backend
 	if err != nil {
 		return err
 	}
+	noteAction(s, &x)
 	return c.explainOne(s, &x, f.Due.In(zone))
+}
+
+// noteAction says what the job does, unless that is a command on any worker.
+func noteAction(s *session, x *admin.Explained) {
+	if x.Definition == nil {
+		return
+	}
+	if text := admin.ActionText(&x.Definition.Job.Action); text != "" {
+		s.note("the action of %s: %s", x.Job, oneLine(text))
+	}
 }
 
 // worded adds explanations to verdicts, with times in the job's zone.
@@ -223,6 +235,9 @@ func (c *explainCmd) explainOne(s *session, x *admin.Explained, local time.Time)
 		}
 		if v.Entry.Run != nil {
 			s.printf("  run %s (%s) on %s\n", v.Entry.Run.ID, orDash(string(v.Entry.Run.Trigger)), orDash(v.Entry.Run.Cluster))
+			if params := v.Entry.Run.Params; len(params) > 0 {
+				s.printf("  with %s\n", admin.PairsText(params))
+			}
 			for _, turn := range timeline(v.Entry.Run, local.Location()) {
 				s.printf("  %s  %s\n", turn.at.In(local.Location()).Format("2006-01-02 15:04:05.000"), turn.text)
 			}
@@ -255,9 +270,9 @@ func timeline(r *ledger.Run, zone *time.Location) []turn {
 			add(a.StartedAt, "start announced by %s", a.Worker)
 		}
 		if o := a.Outcome; o != nil && o.State == run.StateSucceeded {
-			add(o.EndedAt, "%s, exit %s", o.State, exit(o))
+			add(o.EndedAt, "%s, %s", o.State, exitPhrase(o))
 		} else if o != nil {
-			add(o.EndedAt, "%s, exit %s: %s", o.State, exit(o), run.Why("", o))
+			add(o.EndedAt, "%s, %s: %s", o.State, exitPhrase(o), run.Why("", o))
 		}
 	}
 	for _, n := range r.Notes {

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
@@ -49,16 +50,11 @@ func (c *jobsCmd) Run(ctx context.Context, s *session) error {
 	if c.Output == "json" {
 		return s.asJSON(jobs)
 	}
-	t := newTable("JOB…", "CLUSTER…", "SCHEDULE…", "ZONE…", "NEXT", "NOW", "LAST", "ENDED")
-	for _, j := range jobs {
-		t.add(j.Job.Job.Name, j.Job.Job.Cluster, orDash(j.Job.Job.Schedule), j.Job.Job.Timezone,
-			when(j.Next), doing(&j.JobState, time.Now()), last(&j.JobState), lastAt(&j.JobState))
-	}
 	none := "there are no jobs; \"belfry apply -f FILE\" adds some"
 	if c.Cluster != "" {
 		none = "there are no jobs of cluster " + c.Cluster
 	}
-	if err := s.table(t, none); err != nil {
+	if err := s.table(jobsTable(jobs), none); err != nil {
 		return err
 	}
 	for _, j := range jobs {
@@ -70,6 +66,24 @@ func (c *jobsCmd) Run(ctx context.Context, s *session) error {
 		s.note("%d more jobs are set aside, but their names are not known", found.Unlisted)
 	}
 	return nil
+}
+
+// jobsTable has the column ACTION only if a job does something other than run a command on any worker.
+func jobsTable(jobs []jobAnswer) *table {
+	columns := []string{"JOB…", "CLUSTER…", "SCHEDULE…", "ZONE…", "NEXT", "NOW", "LAST", "ENDED"}
+	if slices.ContainsFunc(jobs, func(j jobAnswer) bool { return admin.ActionText(&j.Job.Job.Action) != "" }) {
+		columns = append(columns, "ACTION…")
+	}
+	t := newTable(columns...)
+	for _, j := range jobs {
+		def := &j.Job.Job
+		row := []string{
+			def.Name, def.Cluster, orDash(def.Schedule), def.Timezone, when(j.Next),
+			doing(&j.JobState, time.Now()), last(&j.JobState), lastAt(&j.JobState), orDash(admin.ActionText(&def.Action)),
+		}
+		t.add(row[:len(columns)]...)
+	}
+	return t
 }
 
 // setAside says that a job is set aside, why, and what to do about it.

@@ -11,16 +11,22 @@ import (
 
 type runCmd struct {
 	backendFlags
-	Job    string            `arg:"" help:"Name of the job."`
-	Env    map[string]string `placeholder:"NAME=VALUE" mapsep:"none" help:"Set an environment variable for this run; can be repeated."`
-	Follow bool              `short:"f" help:"Print the output until the run has ended."`
+	Job string            `arg:"" help:"Name of the job."`
+	Env map[string]string `placeholder:"NAME=VALUE" mapsep:"none" help:"Set an environment variable for this run; can be repeated."`
+	paramFlag
+	Follow bool `short:"f" help:"Print the output until the run has ended."`
 	rawFlag
+}
+
+// paramFlag gives values to the parameters of a job.
+type paramFlag struct {
+	Param map[string]string `placeholder:"NAME=VALUE" mapsep:"none" help:"Set a parameter that the job declares; can be repeated. See docs/parameters.md."`
 }
 
 func (runCmd) Help() string {
 	return "The job's overlap policy, retries and cluster apply as for every run. " +
 		"With --follow, the exit code is 0 if the run succeeds and 5 if it does not.\n\n" +
-		"Examples:\n\n    belfry run backup\n    belfry run backup --follow\n    belfry run backup --env REGION=us --env DRY_RUN=1"
+		"Examples:\n\n    belfry run backup\n    belfry run backup --follow\n    belfry run export --param region=us\n    belfry run backup --env REGION=us --env DRY_RUN=1"
 }
 
 // silence is how long a followed run may print nothing before the user gets a
@@ -39,7 +45,7 @@ func (c *runCmd) Run(ctx context.Context, s *session) error {
 			s.note("%s is signed without these variables: workers that only run signed jobs refuse this run", c.Job)
 		}
 	}
-	began, err := k.Trigger(ctx, c.Job, admin.RunOptions{Env: c.Env})
+	began, err := k.Trigger(ctx, c.Job, admin.RunOptions{Env: c.Env, Params: c.Param})
 	if err != nil {
 		return err
 	}

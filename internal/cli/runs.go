@@ -91,7 +91,7 @@ func fate(r *ledger.Run) string {
 	a, ok := r.Last()
 	switch {
 	case ok && a.Outcome != nil && a.Outcome.StartFailure == "":
-		text += fmt.Sprintf(", exit %s after %s", exit(a.Outcome), attempts(len(r.Attempts)))
+		text += fmt.Sprintf(", %s after %s", exitPhrase(a.Outcome), attempts(len(r.Attempts)))
 	case ok:
 		text += ", after " + attempts(len(r.Attempts))
 	}
@@ -99,6 +99,14 @@ func fate(r *ledger.Run) string {
 		text += " (" + because + ")"
 	}
 	return oneLine(text)
+}
+
+// exitPhrase returns "exit 1", or a status such as "HTTP 503".
+func exitPhrase(o *run.Outcome) string {
+	if o.Status != "" {
+		return exit(o)
+	}
+	return "exit " + exit(o)
 }
 
 func attempts(n int) string {

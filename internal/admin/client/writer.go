@@ -85,8 +85,11 @@ func (c *Client) Resume(ctx context.Context, name string) (admin.Receipt, error)
 // Trigger implements admin.Writer.
 func (c *Client) Trigger(ctx context.Context, name string, o admin.RunOptions) (admin.Receipt, error) {
 	var body any
-	if len(o.Env) > 0 {
-		body = map[string]any{"env": o.Env}
+	if len(o.Env)+len(o.Params) > 0 {
+		body = struct {
+			Env    map[string]string `json:"env,omitempty"`
+			Params map[string]string `json:"params,omitempty"`
+		}{o.Env, o.Params}
 	}
 	return c.postJob(ctx, name, "/run", o.Key, body)
 }

@@ -28,6 +28,9 @@ func (s *writer) Backfill(ctx context.Context, name string, o admin.BackfillOpti
 	}
 	period := admin.NewPeriod(o.From, o.To, zone)
 	r := run.Request{Type: run.RequestBackfill, Job: name, From: o.From.UTC(), To: o.To.UTC(), OnlyMissed: o.OnlyMissed, Parallel: o.Parallel}
+	if r.Params, err = s.resolveParams(ctx, &j, o.Params); err != nil {
+		return admin.BackfillResult{}, err
+	}
 	due, err := s.dueTimes(ctx, &r, period)
 	if err == nil && o.OnlyMissed {
 		due, err = s.onlyMissed(ctx, &r, due)

@@ -31,7 +31,7 @@ func (s *writer) Resume(ctx context.Context, name string) (admin.Receipt, error)
 	return s.send(ctx, draft{action: audit.JobResume, request: run.Request{Type: run.RequestResume, Job: name}})
 }
 
-// Trigger implements admin.Writer. Variables need the role editor.
+// Trigger implements admin.Writer. Variables need the role editor; parameters do not.
 func (s *writer) Trigger(ctx context.Context, name string, o admin.RunOptions) (admin.Receipt, error) {
 	if len(o.Env) > 0 { // PATH and the like can run any command
 		if err := s.who.May(access.Editor); err != nil {
@@ -41,7 +41,7 @@ func (s *writer) Trigger(ctx context.Context, name string, o admin.RunOptions) (
 	if problems := envProblems(o.Env); len(problems) > 0 {
 		return admin.Receipt{}, &admin.InvalidError{Job: name, Problems: problems}
 	}
-	return s.send(ctx, draft{action: audit.JobRun, request: run.Request{Type: run.RequestRun, Job: name, Env: o.Env}, key: o.Key})
+	return s.send(ctx, draft{action: audit.JobRun, request: run.Request{Type: run.RequestRun, Job: name, Env: o.Env, Params: o.Params}, key: o.Key})
 }
 
 // envProblems returns what is wrong with the variables of a requested run.
@@ -84,7 +84,7 @@ type draft struct {
 	request run.Request
 	key     string
 	fields  map[string]any
-	trigger run.Trigger // of the run that the request repeats, if it is known
+	dead    *run.Run // the run that the request repeats, if it comes from a dead letter
 }
 
 // send sends a request to the job's shard, with an audit record.
@@ -93,8 +93,12 @@ func (s *writer) send(ctx context.Context, q draft) (admin.Receipt, error) {
 	if errors.As(err, new(*admin.NoJobError)) && s.mayEndOrphan(ctx, &q.request) {
 		err = nil
 	}
-	if err == nil && (q.request.Type == run.RequestRequeue || q.request.Type == run.RequestReplay) {
-		err = s.prepareRerun(ctx, &q)
+	switch {
+	case err != nil:
+	case q.request.Type == run.RequestRequeue || q.request.Type == run.RequestReplay:
+		err = s.prepareRerun(ctx, &q, &j)
+	case q.request.Type == run.RequestRun:
+		q.request.Params, err = s.resolveParams(ctx, &j, q.request.Params)
 	}
 	if err != nil {
 		return admin.Receipt{}, err
@@ -120,6 +124,9 @@ func (s *writer) send(ctx context.Context, q draft) (admin.Receipt, error) {
 	maps.Copy(fields, q.fields)
 	if len(r.Env) > 0 {
 		fields["env"] = sent.EnvNames
+	}
+	if len(r.Params) > 0 {
+		fields["params"] = r.Params
 	}
 	if note.After, err = auditFields(fields); err != nil {
 		return admin.Receipt{}, err
@@ -156,7 +163,7 @@ func (s *writer) mayEndOrphan(ctx context.Context, r *run.Request) bool {
 
 func receipt(r *run.Request, cluster string, again bool) admin.Receipt {
 	id, due, _ := r.NewRun()
-	return admin.Receipt{Job: r.Job, Request: r.ID, Run: cmp.Or(id, r.Run), Again: again, EnvNames: envNames(r.Env), Due: due, Cluster: cluster}
+	return admin.Receipt{Job: r.Job, Request: r.ID, Run: cmp.Or(id, r.Run), Again: again, EnvNames: envNames(r.Env), Params: r.Params, Due: due, Cluster: cluster}
 }
 
 // keyed returns the ID of a request with an idempotency key. It is the same for

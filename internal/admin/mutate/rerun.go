@@ -31,7 +31,7 @@ func (s *writer) RequeueDead(ctx context.Context, l *admin.DeadLetter) (admin.Re
 		return admin.Receipt{}, &admin.SettledError{Letter: l}
 	}
 	r := l.Run
-	return s.send(ctx, draft{action: audit.RunRequeue, trigger: r.Trigger, request: run.Request{
+	return s.send(ctx, draft{action: audit.RunRequeue, dead: r, request: run.Request{
 		Type: run.RequestRequeue, ID: run.RequeueID(r.ID, l.SkippedRequeues), Once: true, Job: r.Job, Run: r.ID, Due: r.Due,
 	}})
 }
@@ -55,9 +55,10 @@ func (s *writer) Replay(ctx context.Context, r admin.RunRef, then job.Job, key s
 }
 
 // prepareRerun gives a requeue or a replay what the original run had of its own: its
-// variables, and its definition if it was a replay. A requeue of a replay therefore
-// becomes a replay. prepareRerun fails if the principal may not set these.
-func (s *writer) prepareRerun(ctx context.Context, q *draft) error {
+// variables, its parameters, and its definition if it was a replay. A requeue of a replay
+// therefore becomes a replay. prepareRerun fails if the principal may not set these, or if the
+// definition that is to run does not accept the parameters.
+func (s *writer) prepareRerun(ctx context.Context, q *draft, current *job.Job) error {
 	r := &q.request
 	// The old definition may have been outside of the principal's scope.
 	inScope := func() error {
@@ -84,19 +85,25 @@ func (s *writer) prepareRerun(ctx context.Context, q *draft) error {
 	if r.Definition != nil {
 		q.fields = map[string]any{"replayed": string(r.Run), "version": r.Definition.Version()}
 	}
-	return inScope()
+	if err := inScope(); err != nil {
+		return err
+	}
+	return s.carryParams(ctx, r, current, original.Params)
 }
 
-// originalRequest returns the request that created the run which q repeats. It returns a
-// zero request if the run is known to have had nothing of its own that q lacks, and
-// otherwise an *admin.RerunError.
+// originalRequest returns the request that created the run which q repeats. If there is none, it
+// returns one with only the run's parameters if the run is known to have had nothing else of its
+// own that q lacks, and otherwise an *admin.RerunError. Scheduled runs have nothing of their own.
 //
 // Only requests contain the values of variables, and Kafka deletes them sooner than
 // the ledger and the dead letters.
 func (s *Mutator) originalRequest(ctx context.Context, q *draft) (run.Request, error) {
 	r := &q.request
-	if r.Run == run.NewID(r.Job, r.Due, "") || hasNoRequest(q.trigger) {
+	if r.Run == run.NewID(r.Job, r.Due, "") {
 		return run.Request{}, nil
+	}
+	if q.dead != nil && hasNoRequest(q.dead.Trigger) {
+		return run.Request{Params: q.dead.ParamValues}, nil
 	}
 	ref := admin.RunRef{ID: r.Run, Job: r.Job, Due: r.Due}
 	original, found, err := s.topics.RequestOf(ctx, ref)
@@ -110,7 +117,7 @@ func (s *Mutator) originalRequest(ctx context.Context, q *draft) (run.Request, e
 	var reason string
 	switch {
 	case hasNoRequest(was.Trigger):
-		return run.Request{}, nil
+		return run.Request{Params: was.Params}, nil
 	case len(was.EnvNames) > 0:
 		reason = "it had " + ownVariables(was.EnvNames) + ", and Kafka has deleted the request with their values; request a new run with them"
 	case was.EnqueuedAt.IsZero(): // only that event names the variables
@@ -118,7 +125,7 @@ func (s *Mutator) originalRequest(ctx context.Context, q *draft) (run.Request, e
 	case was.Trigger == run.TriggerReplay && r.Definition == nil:
 		reason = "it was a replay, and Kafka has deleted the request with its definition; replay it in the web interface or the API"
 	default:
-		return run.Request{}, nil
+		return run.Request{Params: was.Params}, nil
 	}
 	return run.Request{}, &admin.RerunError{Run: r.Run, Reason: reason}
 }

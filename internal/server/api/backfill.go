@@ -15,10 +15,12 @@ type backfillInput struct {
 	Body backfillInputBody
 }
 
-// backfillInputBody replaces the instants of the options by bounds.
+// backfillInputBody replaces the instants of the options by bounds, and their parameters by typed ones.
 type backfillInputBody struct {
 	From bound `json:"from" doc:"Start of the time range. Days and local times are in the job's time zone."`
 	To   bound `json:"to" doc:"End of the time range, inclusive."`
+
+	Params paramValues `json:"params,omitempty" doc:"Values for the job's parameters, for all runs of the backfill."`
 	admin.BackfillOptions
 }
 
@@ -77,7 +79,7 @@ func (s *server) backfill(ctx context.Context, who access.Principal, in *backfil
 		return nil, err
 	}
 	o := in.Body.BackfillOptions
-	o.From, o.To, o.Key = from, to.Last, in.Key
+	o.From, o.To, o.Key, o.Params = from, to.Last, in.Key, in.Body.Params.texts()
 	result, err := s.Writer(who).Backfill(ctx, in.Job, o)
 	if result.Backfill == "" {
 		return &backfillOutput{http.StatusOK, result}, err

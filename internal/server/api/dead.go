@@ -12,6 +12,8 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/audit"
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -117,6 +119,8 @@ func hideRun(d *run.DeadLetter) {
 	}
 	r := *d.Run
 	r.Env, r.Stdin = nil, ""
+	_, shown := audit.Hide(nil, &job.Job{Action: r.Action})
+	r.Action = shown.Action
 	d.Run = &r
 }
 

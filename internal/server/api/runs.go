@@ -58,7 +58,8 @@ type replayInput struct {
 }
 
 // keepsEnv ends the descriptions of the operations that repeat runs.
-const keepsEnv = "A run keeps the variables of its request. It is refused with 403 without the role editor, and with 409 if Kafka has deleted that request."
+const keepsEnv = "A run keeps the variables of its request. It is refused with 403 without the role editor, and with 409 if Kafka has deleted that request. " +
+	"It also keeps its parameters, and is refused with 409 if the job no longer accepts them."
 
 func (s *server) runs() {
 	const tag = "Runs"

@@ -26,8 +26,8 @@ func correctSchemas(doc *huma.OpenAPI) {
 			s.Required = without(s.Required, "Unknown")
 			s.AdditionalProperties = true
 		}
-		if env, ok := s.Properties["env"]; ok && len(s.Properties) == 1 { // of a requested run
-			env.Nullable = true
+		if s.Properties["env"] != nil && s.Properties["params"] != nil && len(s.Properties) == 2 { // of a requested run
+			optional(s)
 		}
 		if record, ok := s.Properties["record"]; ok { // JSON in JSON, which huma takes for bytes
 			s.Properties["record"] = &huma.Schema{Description: record.Description}

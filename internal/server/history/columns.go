@@ -99,7 +99,7 @@ func rowOf(r *ledger.Run) RunRow {
 	row := RunRow{
 		ID: r.ID, Job: r.Job, Cluster: r.Cluster, Due: r.Due, Trigger: r.Trigger, State: r.State, Reason: r.Reason,
 		NotBefore: r.NotBefore, EndedAt: r.EndedAt, Duration: c.duration, Lateness: c.lateness,
-		Attempts: len(r.Attempts), ExitCode: c.exit, Worker: c.worker,
+		Attempts: len(r.Attempts), ExitCode: c.exit, Worker: c.worker, Params: r.Params,
 	}
 	if a, ok := r.Last(); ok {
 		row.StartedAt = a.StartedAt

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
@@ -117,6 +118,9 @@ func searched(j *job.Job) string {
 		return ""
 	}
 	parts := append([]string{j.Name, j.Description}, j.Command...)
+	if action := admin.ActionText(&j.Action); action != "" {
+		parts = append(parts, action)
+	}
 	return folded(cut(strings.Join(parts, "\n"), maxSearch))
 }
 

@@ -3,6 +3,8 @@ package history
 import (
 	"encoding/binary"
 	"errors"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -111,25 +113,55 @@ func (p *packer) pack(r *ledger.Run) []byte {
 		w.note(&r.Notes[i])
 	}
 	w.number(int64(r.NotesCut))
-	// Earlier releases stop reading here. The original follows, then each status after
-	// the index of its attempt, and each line of stderr after that index plus the number of
-	// attempts.
-	end := len(w.b)
-	w.text(string(r.Original))
-	for i, a := range r.Attempts {
-		if a.Outcome != nil && a.Outcome.Status != "" {
-			w.count(uint64(i))
-			w.text(a.Outcome.Status)
-		}
-		if a.Outcome != nil && a.Outcome.StderrLine != "" {
-			w.count(uint64(len(r.Attempts) + i))
-			w.text(a.Outcome.StderrLine)
-		}
-	}
+	end := len(w.b) // earlier releases stop reading here
+	w.extras(r)
 	if len(w.b) == end+1 { // there is none of these
 		return w.b[:end]
 	}
 	return w.b
+}
+
+// extras writes the original, and then the rare fields of a run, each after a tag. With n
+// attempts, the tag i is the status of attempt i, n+i its line of stderr, and 2n+i what it says
+// about a retry. The tag 3n is a parameter.
+func (w *encoder) extras(r *ledger.Run) {
+	w.text(string(r.Original))
+	n := len(r.Attempts)
+	for i, a := range r.Attempts {
+		o := a.Outcome
+		if o == nil {
+			continue
+		}
+		if o.Status != "" {
+			w.count(uint64(i))
+			w.text(o.Status)
+		}
+		if o.StderrLine != "" {
+			w.count(uint64(n + i))
+			w.text(o.StderrLine)
+		}
+		if o.Permanent || o.RetryAfter != 0 {
+			w.count(uint64(2*n + i))
+			w.flag(o.Permanent)
+			w.number(int64(o.RetryAfter))
+		}
+	}
+	if len(r.Params) == 0 {
+		return
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.Params)) {
+		w.count(uint64(3 * n))
+		w.text(name)
+		w.text(r.Params[name])
+	}
+}
+
+func (w *encoder) flag(set bool) {
+	if set {
+		w.count(1)
+	} else {
+		w.count(0)
+	}
 }
 
 func (w *encoder) attempt(a *ledger.Attempt) {
@@ -269,25 +301,39 @@ func (p *packer) unpack(body []byte, r *ledger.Run) error {
 	for range d.length() {
 		r.Notes = append(r.Notes, d.note())
 	}
-	r.NotesCut, r.Original = int(d.number()), ""
+	r.NotesCut, r.Original, r.Params = int(d.number()), "", nil
 	if len(d.b) > 0 {
-		r.Original = run.ID(d.text())
-	}
-	for len(d.b) > 0 {
-		i, n := d.count(), uint64(len(r.Attempts))
-		switch {
-		case i >= 2*n || r.Attempts[i%n].Outcome == nil:
-			return errPacked
-		case i < n:
-			r.Attempts[i].Outcome.Status = d.text()
-		default:
-			r.Attempts[i-n].Outcome.StderrLine = d.text()
-		}
+		d.extras(r)
 	}
 	if d.bad {
 		return errPacked
 	}
 	return nil
+}
+
+// extras reads what encoder.extras has written.
+func (r *decoder) extras(into *ledger.Run) {
+	into.Original = run.ID(r.text())
+	for len(r.b) > 0 {
+		tag, n := r.count(), uint64(len(into.Attempts))
+		switch {
+		case tag == 3*n:
+			if into.Params == nil {
+				into.Params = map[string]string{}
+			}
+			name := r.text()
+			into.Params[name] = r.text()
+		case tag > 3*n || into.Attempts[tag%n].Outcome == nil:
+			r.fail()
+		case tag < n:
+			into.Attempts[tag].Outcome.Status = r.text()
+		case tag < 2*n:
+			into.Attempts[tag%n].Outcome.StderrLine = r.text()
+		default:
+			o := into.Attempts[tag%n].Outcome
+			o.Permanent, o.RetryAfter = r.count() == 1, time.Duration(r.number())
+		}
+	}
 }
 
 func (r *decoder) attempt() ledger.Attempt {

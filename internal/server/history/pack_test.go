@@ -63,6 +63,29 @@ func TestPackedStderrLine(t *testing.T) {
 	require.Equal(t, "it needed more memory than its limit, so the kernel killed it; no attempts were left; it wrote: Killed", rowOf(&got).Why)
 }
 
+// TestPackedParams checks the same for parameters, also of a run without attempts, and for
+// what an outcome says about a retry.
+func TestPackedParams(t *testing.T) {
+	p := newPacker()
+	for attempts := range 3 {
+		var want ledger.Run
+		for range attempts {
+			want.Attempts = append(want.Attempts, ledger.Attempt{Outcome: &run.Outcome{State: run.StateFailed}})
+		}
+		without := p.pack(&want)
+		want.Params = map[string]string{"region": "us", "note": ""}
+		for i, a := range want.Attempts {
+			a.Outcome.Permanent, a.Outcome.RetryAfter = i == 0, time.Duration(i)*time.Minute
+		}
+		body := p.pack(&want)
+		require.Equal(t, without, body[:len(without)])
+		got := ledger.Run{Params: map[string]string{"stale": "x"}}
+		require.NoError(t, p.unpack(body, &got))
+		require.Equal(t, want, got)
+		require.Equal(t, want.Params, rowOf(&got).Params)
+	}
+}
+
 // TestDamagedBodiesAreErrors truncates bodies and overwrites bytes.
 func TestDamagedBodiesAreErrors(t *testing.T) {
 	p := newPacker()

@@ -54,6 +54,9 @@ type RunRow struct {
 	// attempt was enqueued, or empty if unknown.
 	Version string `json:"version,omitempty"`
 
+	// Params are the values of the job's parameters.
+	Params map[string]string `json:"params,omitempty"`
+
 	Skip *ledger.Skip `json:"skip,omitempty"`
 }
 

@@ -79,7 +79,7 @@ func jobActions() []action {
 const requeueDead = "requeue-dead"
 
 // requeueKeeps ends the notes of the actions that requeue.
-const requeueKeeps = "with the old due time, its own variables, and the job's definition of today unless it was a replay."
+const requeueKeeps = "with the old due time, its parameters and own variables, and the job's definition of today unless it was a replay."
 
 func runActions() []action {
 	return []action{
@@ -106,7 +106,7 @@ func runActions() []action {
 		},
 		{
 			name: "replay", verb: "Replay", done: "Asked for a replay of", noun: "run", role: access.Operator,
-			note: "A new run with the old due time and its own variables, by the definition that it ran by.",
+			note: "A new run with the old due time, its parameters and own variables, by the definition that it ran by.",
 			do: func(ctx context.Context, w admin.Writer, t target, key string) (admin.Receipt, error) {
 				if t.then == nil {
 					return admin.Receipt{}, errors.New("the history no longer has its job definition; requeue it to use the current one")

@@ -32,6 +32,8 @@ type deadRow struct {
 	At      moment
 	Due     moment
 	Why     string
+	Action  string // empty for a plain command
+	Params  string
 	Cause   string // the line of output that says why
 	Place   string // of a record
 	Waits   bool
@@ -93,6 +95,7 @@ func deadRowOf(l *admin.DeadLetter, c clock) deadRow {
 	row := deadRow{Job: l.Job, Cluster: l.Cluster, At: c.moment(l.At), Why: deadWhy(l), Cause: l.Outcome.Cause(), Waits: l.Open()}
 	if l.Run != nil {
 		row.Run, row.Due = l.Run.ID, c.moment(l.Run.Due)
+		row.Action, row.Params = admin.ActionText(&l.Run.Action), admin.PairsText(l.Run.ParamValues)
 	} else {
 		row.Place, row.Waits = recordPosition(l.Topic, l.Partition, l.Offset), false
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"strconv"
 	"strings"
 	"time"
@@ -22,9 +23,11 @@ import (
 // askedFirst is how many due times of a backfill are listed before it begins.
 const askedFirst = 8
 
-// runForm asks for a run with variables of its own.
+// runForm asks for a run with parameters, or with variables of its own.
 type runForm struct {
 	Job     string
+	Params  paramFields
+	Edits   bool   // the reader may set variables
 	Env     string // one variable per line
 	job     job.Job
 	Signed  bool // the job is signed, without these variables
@@ -42,6 +45,7 @@ type backfillForm struct {
 	Parallel         string
 	Problem          string
 	Most             int // the highest value of Parallel
+	Params           paramFields
 
 	// Count is the number of due times that the backfill would run, and First
 	// lists some of them. The second step asks for confirmation of Count.
@@ -52,14 +56,14 @@ type backfillForm struct {
 
 // mayAsk returns an error unless the reader may run the job.
 func (s *Site) mayAsk(ctx context.Context, rd reader, name string) error {
-	_, err := s.runForm(ctx, rd, name, access.Operator)
+	_, err := s.runForm(ctx, rd, name, nil)
 	return err
 }
 
-// runForm returns the form for a run of the job, or an error unless the reader has the
-// role for it.
-func (s *Site) runForm(ctx context.Context, rd reader, name string, role access.Role) (runForm, error) {
-	f := runForm{Job: name}
+// runForm returns the form for a run of the job with the parameters in values, or an error
+// unless the reader may run the job.
+func (s *Site) runForm(ctx context.Context, rd reader, name string, values url.Values) (runForm, error) {
+	f := runForm{Job: name, Edits: rd.Edits()}
 	if s.o.Writer == nil {
 		return f, &missingError{"This server changes nothing."}
 	}
@@ -68,47 +72,53 @@ func (s *Site) runForm(ctx context.Context, rd reader, name string, role access.
 		return f, fmt.Errorf("reading job %.60s: %w", name, err)
 	}
 	f.job = j.Job
-	def := &j.Job
-	f.Signed = def.Signature != ""
-	return f, rd.Who.May(role)
+	f.Signed, f.Params = j.Job.Signature != "", paramFieldsOf(j.Job.Params, values)
+	return f, rd.Who.May(access.Operator)
 }
 
 func (s *Site) askRun(ctx context.Context, r *http.Request, rd reader) (frame, error) {
 	name := r.PathValue("name")
-	f, err := s.runForm(ctx, rd, name, access.Editor)
+	f, err := s.runForm(ctx, rd, name, r.URL.Query())
+	if err == nil && len(f.Params) == 0 {
+		err = rd.Who.May(access.Editor) // the form only has variables
+	}
 	return askPage("ask-run", "Run "+name, f), err
 }
 
 func (s *Site) askBackfill(ctx context.Context, r *http.Request, rd reader) (frame, error) {
 	name := r.PathValue("name")
-	zone, err := s.backfillZone(ctx, rd, name)
+	j, zone, err := s.backfillJob(ctx, rd, name)
 	if err != nil {
 		return frame{}, err
 	}
 	today := rd.clock.now.In(zone)
 	return askPage("ask-backfill", "Backfill "+name, backfillForm{
 		Job: name, Zone: zone.String(), From: addDays(today, -1).Format(time.DateOnly), To: today.Format(time.DateOnly), Missed: true,
-		Parallel: strconv.Itoa(run.DefaultParallel), Most: run.MaxParallel,
+		Parallel: strconv.Itoa(run.DefaultParallel), Most: run.MaxParallel, Params: paramFieldsOf(j.Params, nil),
 	}), nil
 }
 
-// backfillZone returns the job's time zone, or an error unless the reader may backfill it.
-func (s *Site) backfillZone(ctx context.Context, rd reader, name string) (*time.Location, error) {
-	f, err := s.runForm(ctx, rd, name, access.Operator)
+// backfillJob returns the job and its time zone, or an error unless the reader may backfill it.
+func (s *Site) backfillJob(ctx context.Context, rd reader, name string) (*job.Job, *time.Location, error) {
+	f, err := s.runForm(ctx, rd, name, nil)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return admin.ZoneOf(&f.job)
+	zone, err := admin.ZoneOf(&f.job)
+	return &f.job, zone, err
 }
 
 func askPage(page, title string, body any) frame {
 	return frame{Page: page, Title: title, Nav: "/jobs", Body: body}
 }
 
-// runWith runs a job with the variables of a form.
+// runWith runs a job with the parameters and variables of a form.
 func (s *Site) runWith(w http.ResponseWriter, r *http.Request) {
 	rd, name := s.readerOf(r), r.PathValue("name")
-	f, err := s.runForm(r.Context(), rd, name, access.Editor)
+	f, err := s.runForm(r.Context(), rd, name, r.PostForm)
+	if err == nil && len(f.Params) == 0 {
+		err = rd.Who.May(access.Editor) // as in askRun
+	}
 	if err != nil {
 		s.refuse(w, r, err)
 		return
@@ -117,10 +127,10 @@ func (s *Site) runWith(w http.ResponseWriter, r *http.Request) {
 	env, err := variables(f.Env)
 	var asked admin.Receipt
 	if err == nil {
-		asked, err = s.writer(rd).Trigger(r.Context(), name, admin.RunOptions{Env: env})
+		asked, err = s.writer(rd).Trigger(r.Context(), name, admin.RunOptions{Env: env, Params: f.Params.given(r.PostForm)})
 	}
 	if err != nil {
-		f.Problem = problemOf(err)
+		f.Problem = f.Params.explain(err)
 		s.answer(w, r, rd, err, askPage("ask-run", "Run "+name, f))
 		return
 	}
@@ -177,7 +187,7 @@ func (s *Site) answer(w http.ResponseWriter, r *http.Request, rd reader, err err
 // reader has confirmed that number.
 func (s *Site) backfill(w http.ResponseWriter, r *http.Request) {
 	rd, name := s.readerOf(r), r.PathValue("name")
-	zone, err := s.backfillZone(r.Context(), rd, name)
+	j, zone, err := s.backfillJob(r.Context(), rd, name)
 	if err != nil {
 		s.refuse(w, r, err)
 		return
@@ -185,9 +195,10 @@ func (s *Site) backfill(w http.ResponseWriter, r *http.Request) {
 	f := backfillForm{
 		Zone: zone.String(), FromTime: r.PostFormValue("from_time"), ToTime: r.PostFormValue("to_time"),
 		Job: name, From: r.PostFormValue("from"), To: r.PostFormValue("to"), Missed: r.PostFormValue("missed") != "",
-		Parallel: r.PostFormValue("parallel"), Most: run.MaxParallel,
+		Parallel: r.PostFormValue("parallel"), Most: run.MaxParallel, Params: paramFieldsOf(j.Params, r.PostForm),
 	}
 	b, err := f.read(zone, rd.clock.now)
+	b.Params = f.Params.given(r.PostForm)
 	var due admin.BackfillResult
 	if err == nil {
 		due, err = s.writer(rd).Backfill(r.Context(), name, b)
@@ -203,7 +214,7 @@ func (s *Site) backfill(w http.ResponseWriter, r *http.Request) {
 		due, err = s.writer(rd).Backfill(r.Context(), name, b)
 	}
 	if err != nil {
-		f.Problem = problemOf(err)
+		f.Problem = f.Params.explain(err)
 		s.answer(w, r, rd, err, askPage("ask-backfill", "Backfill "+name, f))
 		return
 	}
@@ -258,13 +269,14 @@ type backfillRow struct {
 	Mark     mark
 	Begun    int
 	Words    string
+	Params   string
 	Open     bool // it can be paused or cancelled
 	Paused   bool
 }
 
 func backfillRowOf(p *run.Progress, c clock) backfillRow {
 	row := backfillRow{
-		ID: p.ID, From: c.moment(p.From), To: c.moment(p.To), At: c.moment(p.At), By: p.By, Begun: p.Begun,
+		ID: p.ID, From: c.moment(p.From), To: c.moment(p.To), At: c.moment(p.At), By: p.By, Begun: p.Begun, Params: admin.PairsText(p.Params),
 		Words: fmt.Sprintf("%s begun, %d succeeded", counted(p.Begun, "run"), p.Succeeded),
 	}
 	if p.Failed > 0 {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/server/history"
 )
@@ -34,6 +35,7 @@ type choice struct {
 // jobLine is a job in the list.
 type jobLine struct {
 	Name, Description string
+	Action            string // empty for a plain command
 	Cluster           string
 	Labels            []string
 	Schedule, Words   string
@@ -161,7 +163,7 @@ func jobLineOf(j *history.JobRow, c clock) jobLine {
 	for _, key := range slices.Sorted(maps.Keys(def.Labels)) {
 		l.Labels = append(l.Labels, key+"="+def.Labels[key])
 	}
-	l.Words = inWords(j)
+	l.Words, l.Action = inWords(j), admin.ActionText(&def.Action)
 	if j.FailuresInRow > 1 {
 		l.Note = fmt.Sprintf("%d in a row", j.FailuresInRow)
 	}

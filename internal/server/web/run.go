@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/history"
@@ -36,6 +37,11 @@ type runBody struct {
 	Version  string
 	Env      string // the names of the variables that its request set
 	Replayed bool   // a requeue keeps its definition
+
+	Action    string // empty for a plain command
+	HasStatus bool   // Exit is a status, such as HTTP 503
+	Params    string
+	RunForm   string // the address of the form for a new run, if the job has parameters
 
 	Tries    []try // if there were several
 	Steps    []step
@@ -82,15 +88,19 @@ func (s *Site) run(ctx context.Context, r *http.Request, rd reader) (frame, erro
 	b := runBodyOf(&d, rd.clock)
 	if d.Definition != nil {
 		b.Text = rd.shown(d.Definition.Job.Job).YAML()
+		b.Action = admin.ActionText(&d.Definition.Job.Job.Action)
 	}
 	operates := s.o.Writer != nil && rd.Operates()
 	b.Cancels = operates && !d.Row.State.Final()
 	b.Again = operates
 	b.Requeue = operates && d.Row.State == run.StateDead
 	b.Replay = operates && d.Row.State.Final() && d.Definition != nil
-	if b.Replay && d.Definition.Job.Job.Signature == "" {
-		row, err := s.o.History.JobRow(ctx, d.Row.Job, rd.clock.now)
-		b.Unsigned = err == nil && row.Job.Job.Signature != ""
+	if operates {
+		row, _ := s.o.History.JobRow(ctx, d.Row.Job, rd.clock.now) // zero if the job was deleted
+		b.Unsigned = b.Replay && d.Definition.Job.Job.Signature == "" && row.Job.Job.Signature != ""
+		if len(row.Job.Job.Params) > 0 {
+			b.RunForm = runFormPath(d.Row.Job, d.Run.Params)
+		}
 	}
 	if d.Row.State.Final() || s.o.Ingester == nil {
 		b.Log = renderTail(d.Tail)
@@ -118,7 +128,7 @@ func runBodyOf(d *history.RunDetail, c clock) runBody {
 	b := runBody{
 		ID: row.ID, Job: row.Job, Cluster: row.Cluster, Mark: markOf(row.State), Due: c.moment(row.Due), Started: c.moment(row.StartedAt),
 		Ended: c.moment(row.EndedAt), Trigger: triggerWords(row.Trigger), Worker: row.Worker, Attempts: row.Attempts, Version: row.Version,
-		Env: strings.Join(d.Run.EnvNames, ", "), Replayed: row.Trigger == run.TriggerReplay,
+		Env: strings.Join(d.Run.EnvNames, ", "), Replayed: row.Trigger == run.TriggerReplay, Params: admin.PairsText(d.Run.Params),
 	}
 	last, _ := d.Run.Last()
 	if toneOf(row.State) != good {
@@ -133,7 +143,7 @@ func runBodyOf(d *history.RunDetail, c clock) runBody {
 		b.Late = lateness(late)
 	}
 	if o := last.Outcome; o != nil {
-		b.Exit = o.Exit()
+		b.Exit, b.HasStatus = o.Exit(), o.Status != ""
 		if o.CPUTime > 0 {
 			b.CPU = lasting(o.CPUTime)
 		}
@@ -279,7 +289,11 @@ func attemptSteps(a *ledger.Attempt, several bool, due time.Time, c clock) []ste
 		if o.State != run.StateSucceeded {
 			note = run.Why("", o)
 		}
-		add(o.EndedAt, toneOf(o.State), "command ended", note)
+		word := "command ended"
+		if o.Status != "" {
+			word = "attempt ended"
+		}
+		add(o.EndedAt, toneOf(o.State), word, note)
 	}
 	return all
 }

@@ -138,7 +138,7 @@ func (s *Site) routes() {
 	s.handle("GET /changes", s.reading(s.changes))
 	s.handle("GET /find", s.reading(s.find))
 	s.handle("POST /act", s.posting(access.Operator, s.act))
-	s.handle("POST /ask/run/{name...}", s.posting(access.Editor, s.runWith))
+	s.handle("POST /ask/run/{name...}", s.posting(access.Operator, s.runWith))
 	s.handle("POST /ask/backfill/{name...}", s.posting(access.Operator, s.backfill))
 	s.handle("POST /backfills/{step}/{name...}", s.posting(access.Operator, s.changeBackfill))
 	s.handle("POST /notices/test", s.posting(access.Operator, s.testTarget))

@@ -192,8 +192,13 @@ func (w *town) letter(e *run.Event, o *run.Outcome) {
 		V: topic.Version, At: e.At, By: e.By, Reason: e.Reason, Outcome: o,
 		Run: &run.Run{V: topic.Version, ID: e.Run, Job: e.Job, Cluster: e.Cluster, Due: e.Due, Attempt: e.Attempt, Fence: e.Fence, Action: job.Action{Command: []string{"true"}}},
 	}
+	w.deadLetter(d)
+}
+
+func (w *town) deadLetter(d run.DeadLetter) {
+	w.t.Helper()
 	value, err := topic.EncodeDeadLetter(d)
-	w.add(w.names.DeadOf(e.Cluster), 0, string(e.Run), value, err, e.At)
+	w.add(w.names.DeadOf(d.Run.Cluster), 0, string(d.Run.ID), value, err, d.At)
 }
 
 // skip skips count due times together.

@@ -174,7 +174,7 @@
     const question = $("#asked #confirm");
     if (question && !$("#dialog").open) {
       $("#dialog").showModal();
-      ($("input:not([type=hidden]), textarea", question) || $("button", question)).focus();
+      ($("input:not([type=hidden]), select, textarea", question) || $("button", question)).focus();
     }
   });
   $("#dialog").addEventListener("close", () => $("#asked").replaceChildren());
