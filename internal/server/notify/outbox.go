@@ -56,7 +56,6 @@ type item struct {
 // outbox contains the waiting notices of a target.
 type outbox struct {
 	target  Target
-	hosts   []string
 	origin  origin
 	sender  sender
 	timing  timing
@@ -207,14 +206,14 @@ func (o *outbox) send(ctx context.Context, batch []*item) error {
 		notices[i] = it.notice
 	}
 	if o.target.Kind == KindEmail {
-		return o.sender.sendEmail(ctx, &o.target, o.hosts, o.target.emailOf(notices, o.origin, time.Now()))
+		return o.sender.sendEmail(ctx, &o.target, o.target.emailOf(notices, o.origin, time.Now()))
 	}
 	requests, err := o.target.requests(notices, o.origin, time.Now())
 	if err != nil {
 		return err
 	}
 	for _, r := range requests {
-		if err := o.sender.send(ctx, &o.target, o.hosts, r.header, r.body); err != nil {
+		if err := o.sender.send(ctx, &o.target, r.header, r.body); err != nil {
 			return err
 		}
 	}

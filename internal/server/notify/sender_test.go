@@ -1,26 +1,29 @@
 package notify
 
 import (
+	"net"
 	"net/http"
 	"net/netip"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/belfry-cron/belfry/internal/core/egress"
 )
 
 // TestCheckAddress checks that other addresses must be
 // allowed.
 func TestCheckAddress(t *testing.T) {
-	s := Settings{Allowed: []netip.Prefix{netip.MustParsePrefix("10.1.0.0/16")}}
+	s := newSender(Settings{Allowed: egress.List{Networks: []netip.Prefix{netip.MustParsePrefix("10.1.0.0/16")}}}, time.Second)
 	for _, at := range []string{
 		"127.0.0.1", "127.9.9.9", "::1", "0.0.0.0", "::", "10.0.0.1", "172.16.0.1", "192.168.1.1", "169.254.169.254",
 		"fe80::1", "fd00::1", "100.64.0.1", "224.0.0.1", "255.255.255.255", "64:ff9b::7f00:1", "2002:7f00:1::",
 	} {
-		require.Error(t, s.checkAddress(netip.MustParseAddr(at)), at)
+		require.Error(t, s.rule.Check("", net.JoinHostPort(at, "443")), at)
 	}
 	for _, at := range []string{"10.1.2.3", "93.184.216.34", "2606:2800:220:1:248:1893:25c8:1946"} {
-		require.NoError(t, s.checkAddress(netip.MustParseAddr(at)), at)
+		require.NoError(t, s.rule.Check("", net.JoinHostPort(at, "443")), at)
 	}
 }
 
@@ -33,16 +36,17 @@ func TestSenderRefusesPrivateAddress(t *testing.T) {
 	})
 	guarded := newSender(Settings{}, time.Second)
 	target := inner.target(t, "hook", KindWebhook)
-	err := guarded.send(t.Context(), &target, nil, nil, []byte("{}"))
+	err := guarded.send(t.Context(), &target, nil, []byte("{}"))
 	require.ErrorContains(t, err, "127.0.0.1 is not a public address")
 	require.NotContains(t, err.Error(), "http://", "an address may be secret")
 	target.URL.Host = "localhost:" + target.URL.Port()
-	require.ErrorContains(t, guarded.send(t.Context(), &target, nil, nil, []byte("{}")), "is not a public address")
-	require.NoError(t, guarded.send(t.Context(), &target, []string{"localhost"}, nil, []byte("{}")))
+	require.ErrorContains(t, guarded.send(t.Context(), &target, nil, []byte("{}")), "is not a public address")
+	byName := newSender(Settings{Allowed: egress.List{Hosts: []string{"localhost"}}}, time.Second)
+	require.NoError(t, byName.send(t.Context(), &target, nil, []byte("{}")))
 	require.Len(t, inner.all(), 1)
 
 	target = outer.target(t, "hook", KindWebhook)
-	err = newSender(localSettings(), time.Second).send(t.Context(), &target, nil, nil, []byte("{}"))
+	err = newSender(localSettings(), time.Second).send(t.Context(), &target, nil, []byte("{}"))
 	require.ErrorContains(t, err, "redirects are not followed")
 	require.Len(t, inner.all(), 1)
 }

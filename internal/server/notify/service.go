@@ -60,7 +60,7 @@ func newService(o Options, p timing) *Service {
 	s := &Service{o: o, sender: newSender(o.Settings, p.requestTimeout), outbox: map[string]*outbox{}, metrics: newMetrics(o.Registry, o.Settings.names())}
 	for name, t := range o.Settings.Targets {
 		s.outbox[name] = &outbox{
-			target: t, hosts: o.Settings.AllowedHosts, origin: origin{prefix: o.Names.Prefix, url: o.URL}, sender: s.sender, metrics: s.metrics, timing: p,
+			target: t, origin: origin{prefix: o.Names.Prefix, url: o.URL}, sender: s.sender, metrics: s.metrics, timing: p,
 			wake: make(chan struct{}, 1),
 		}
 	}

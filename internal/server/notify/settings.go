@@ -7,13 +7,13 @@ import (
 	"io"
 	"io/fs"
 	"maps"
-	"net/netip"
 	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"github.com/belfry-cron/belfry/internal/core/egress"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/textfile"
 	"github.com/belfry-cron/belfry/internal/core/yamlfile"
@@ -49,9 +49,8 @@ type Target struct {
 type Settings struct {
 	Targets map[string]Target
 	// Allowed contains addresses that can be reached in addition to public
-	// ones. Hosts in AllowedHosts can have any address.
-	Allowed      []netip.Prefix
-	AllowedHosts []string
+	// ones. Its hosts can have any address.
+	Allowed egress.List
 }
 
 // file is the format of the settings.
@@ -115,33 +114,14 @@ func Load(path string) (Settings, error) {
 		}
 		s.Targets[name] = t
 	}
-	for i, text := range f.Allow {
-		if err := s.allow(text); err != nil {
-			return Settings{}, fmt.Errorf("%s: allow: entry %d %w", path, i+1, err)
-		}
+	if s.Allowed, err = egress.ParseList(f.Allow); err != nil {
+		return Settings{}, fmt.Errorf("%s: allow: %w", path, err)
 	}
 	return s, nil
 }
 
 // names returns the names of the targets, sorted.
 func (s *Settings) names() []string { return slices.Sorted(maps.Keys(s.Targets)) }
-
-// allow adds an address, a network or a host name.
-func (s *Settings) allow(text string) error {
-	if addr, err := netip.ParseAddr(text); err == nil {
-		s.Allowed = append(s.Allowed, netip.PrefixFrom(addr.Unmap(), addr.Unmap().BitLen()))
-		return nil
-	}
-	if p, err := netip.ParsePrefix(text); err == nil {
-		s.Allowed = append(s.Allowed, p.Masked())
-		return nil
-	}
-	if text == "" || strings.ContainsAny(text, "/: \t*") {
-		return errors.New("is not an address, a network such as 10.0.0.0/8 or a host name")
-	}
-	s.AllowedHosts = append(s.AllowedHosts, strings.ToLower(text))
-	return nil
-}
 
 func parseTarget(name string, f fileTarget, folder string) (Target, error) {
 	kind, address, addressFile, secretFile := Kind(strings.ToLower(string(f.Kind))), f.URL, f.URLFile, f.SecretFile

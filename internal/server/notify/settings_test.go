@@ -43,8 +43,8 @@ allow: [127.0.0.1, 10.1.0.0/16, hooks.internal]
 	require.Equal(t, "key", string(s.Targets["pager"].Secret))
 	require.Len(t, s.Targets["hook"].Secret, 32)
 	require.Empty(t, s.Targets["plain"].Secret)
-	require.Equal(t, []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32"), netip.MustParsePrefix("10.1.0.0/16")}, s.Allowed)
-	require.Equal(t, []string{"hooks.internal"}, s.AllowedHosts)
+	require.Equal(t, []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32"), netip.MustParsePrefix("10.1.0.0/16")}, s.Allowed.Networks)
+	require.Equal(t, []string{"hooks.internal"}, s.Allowed.Hosts)
 	service := New(Options{Settings: s})
 	require.Equal(t, Info{"chat", KindSlack, "chat.example.org"}, service.Targets()[0], "nothing secret")
 

@@ -30,10 +30,10 @@ const (
 
 // sendEmail sends a mail in a session of its own. The error is a *sendError. It takes the
 // steps of the session itself, so that an error can name the setting that was refused.
-func (s sender) sendEmail(ctx context.Context, t *Target, allowedHosts []string, m *mail.Msg) error {
+func (s sender) sendEmail(ctx context.Context, t *Target, m *mail.Msg) error {
 	ctx, cancel := context.WithTimeout(ctx, smtpTimeouts*s.timeout)
 	defer cancel()
-	conn, err := s.routeTo(t, allowedHosts).dialer.DialContext(ctx, "tcp", t.URL.Host)
+	conn, err := s.dial(ctx, "tcp", t.URL.Host)
 	if err != nil {
 		return smtpError("connecting to url", err)
 	}

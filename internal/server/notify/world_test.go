@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 
+	"github.com/belfry-cron/belfry/internal/core/egress"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -97,7 +98,7 @@ func (s *receiver) target(t *testing.T, name string, kind Kind) Target {
 
 // localSettings returns settings that allow this host.
 func localSettings(targets ...Target) Settings {
-	s := Settings{Targets: map[string]Target{}, Allowed: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}
+	s := Settings{Targets: map[string]Target{}, Allowed: egress.List{Networks: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}}
 	for _, t := range targets {
 		s.Targets[t.Name] = t
 	}
