@@ -180,12 +180,19 @@ func (s *Shard) retryFailed(j *shardJob, a *Active, outcome *run.Outcome, now ti
 	switch {
 	case j.def == nil:
 		s.giveUp(j, a, outcome, j.undefined(), now)
+	case outcome.Permanent:
+		s.giveUp(j, a, outcome, run.ReasonPermanent, now)
 	case a.Attempt > j.rulesFor(a).Retries:
 		s.giveUp(j, a, outcome, run.ReasonAttemptsUsed, now)
 	default:
-		wait := j.rulesFor(a).BackoffBefore(a.Attempt+1, spread(a.ID, a.Attempt+1))
-		s.retry(j, a, outcome, now.Add(wait), now)
+		s.retry(j, a, outcome, now.Add(j.backoff(a, outcome)), now)
 	}
+}
+
+// backoff returns the wait before the next attempt of a: the job's backoff, or what
+// the outcome asks for if that is longer.
+func (j *shardJob) backoff(a *Active, outcome *run.Outcome) time.Duration {
+	return max(j.rulesFor(a).BackoffBefore(a.Attempt+1, spread(a.ID, a.Attempt+1)), min(outcome.RetryAfter, run.MaxRetryAfter))
 }
 
 // retryLost retries or ends a lost run, according to the job's on_lost.
@@ -202,7 +209,11 @@ func (s *Shard) retryLost(j *shardJob, a *Active, outcome *run.Outcome, now time
 		s.giveUp(j, a, outcome, run.ReasonAttemptsUsed, now)
 		return
 	}
-	s.retry(j, a, outcome, now, now)
+	at := now
+	if outcome.Reason == run.ReasonUnknownOutcome { // the next attempt goes to the same service
+		at = now.Add(j.backoff(a, outcome))
+	}
+	s.retry(j, a, outcome, at, now)
 }
 
 // onLoss returns the policy of def for a started run that was lost for this

@@ -373,10 +373,7 @@ func (p *player) report() {
 	p.d.MaybeScanArgs(p.t, "number", &ev.Claim)
 	ev.Confirm, ev.Adopts = p.d.HasArg("confirm"), p.d.HasArg("adopts")
 	if ev.Type == run.EventFinished && !p.d.HasArg("mute") {
-		ev.Outcome = &run.Outcome{State: run.State(p.arg("state", "succeeded"))}
-		if took := duration(p.t, p.arg("took", "0s")); took > 0 {
-			ev.Outcome.StartedAt, ev.Outcome.EndedAt = p.now.Add(-took), p.now
-		}
+		ev.Outcome = p.outcome()
 	}
 	if st, _ := p.core.State(r.Job); ev.Type != run.EventClaimed && !p.d.HasArg("unclaimed") {
 		queued := slices.ContainsFunc(st.Active, func(a shard.Active) bool {
