@@ -67,6 +67,7 @@ func TestScript(t *testing.T) {
 			"get":       get,
 			"status":    status,
 			"registry":  serveImage,
+			"service":   serveCalls,
 		},
 	})
 }

@@ -20,6 +20,7 @@ type upCmd struct {
 	containerFlags
 	machineFlags
 	commandFlags
+	callFlags
 	historyFlag
 	Jobs        string     `placeholder:"FILE|DIR" predictor:"file" env:"BELFRY_JOBS" help:"Apply the jobs of this file or folder, and apply changes within 2 s."`
 	Dir         string     `default:"belfry-data" placeholder:"DIR" env:"BELFRY_DIR" help:"Data folder of the embedded broker."`
@@ -55,6 +56,9 @@ func (c *upCmd) Run(ctx context.Context, s *session) error {
 		return err
 	}
 	node.HistoryRetention = time.Duration(c.HistoryRetention)
+	if node.Settings.CallRoots, err = c.callRoots(); err != nil {
+		return err
+	}
 	if node.MicroVM, err = c.machines(); err != nil {
 		return err
 	}

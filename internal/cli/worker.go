@@ -14,6 +14,7 @@ type workerCmd struct {
 	containerFlags
 	machineFlags
 	commandFlags
+	callFlags
 	AllowRoot bool   `env:"BELFRY_ALLOW_ROOT" help:"Run commands as root if the worker runs as root. Otherwise, commands of jobs without a user run as nobody."`
 	AllowSudo bool   `env:"BELFRY_ALLOW_SUDO" help:"Let commands gain privileges with sudo and other setuid programs."`
 	Cluster   string `required:"" placeholder:"NAME" env:"BELFRY_CLUSTER" help:"Cluster whose runs the worker executes."`
@@ -38,6 +39,9 @@ func (c *workerCmd) Run(ctx context.Context, s *session) error {
 	defer release()
 	node, err := c.node(s, &c.connection, c.Name)
 	if err != nil {
+		return err
+	}
+	if node.Settings.CallRoots, err = c.callRoots(); err != nil {
 		return err
 	}
 	if node.MicroVM, err = c.machines(); err != nil {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/belfry-cron/belfry/internal/core/egress"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/yamlfile"
 )
@@ -85,6 +86,9 @@ func Parse(text []byte) (*Policy, error) {
 				return nil, fmt.Errorf("%s: entry %d is not a pattern: %w", rule.name, i+1, err)
 			}
 		}
+	}
+	if _, err := egress.ParseList(p.Addresses); err != nil {
+		return nil, fmt.Errorf("addresses: %w", err)
 	}
 	if err := p.checkVolumes(); err != nil {
 		return nil, err

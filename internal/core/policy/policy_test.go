@@ -80,6 +80,7 @@ func TestMistakesInThePolicyAreNamed(t *testing.T) {
 		"user: [app]":                `[1:1] unknown field "user"`,
 		"users: [app]\nusers: 3":     "[2:1]",
 		"isolation: vm":              `isolation: expected exec, microvm or container`,
+		"addresses: ['*.internal']":  `addresses: entry 1 is not an address`,
 		"commands: ['/a[']":          `commands: entry 1 is not a pattern`,
 		"users: []\n---\nimages: []": "[2:1] a second YAML document",
 	} {

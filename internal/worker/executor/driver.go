@@ -1,6 +1,8 @@
 package executor
 
 import (
+	"crypto/x509"
+
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/telemetry/metric"
 )
@@ -23,4 +25,6 @@ type Drivers map[job.Kind]Driver
 // Settings is what the flags of a worker say to its executors.
 type Settings struct {
 	Container ContainerSettings
+	// CallRoots are the certificates that HTTP calls trust. Nil means the system's.
+	CallRoots *x509.CertPool
 }

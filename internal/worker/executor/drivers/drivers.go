@@ -4,11 +4,13 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 	"github.com/belfry-cron/belfry/internal/worker/executor/container"
+	"github.com/belfry-cron/belfry/internal/worker/executor/httpcall"
 )
 
 // All returns the table, one line for each kind.
 func All() executor.Drivers {
 	return executor.Drivers{
 		job.KindContainer: {Open: container.Open, Metrics: container.Metrics, Flag: "--container-socket", Cleanup: container.Cleanup},
+		job.KindHTTP:      {Open: httpcall.Open, Metrics: httpcall.Metrics},
 	}
 }

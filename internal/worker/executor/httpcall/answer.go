@@ -1,0 +1,141 @@
+package httpcall
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/egress"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/worker/executor"
+	"github.com/belfry-cron/belfry/internal/worker/secret"
+)
+
+const (
+	// maxKept is how much of a body becomes output, in bytes.
+	maxKept = 64 << 10
+	// maxDrained is how much more is read and discarded. Many services stop working when
+	// their client hangs up.
+	maxDrained = 16 << 20
+	// maxQuoted is how much of a body the summary of a failure quotes.
+	maxQuoted = 300
+	// readBytes is the size of the buffer that a call holds while it waits for its body.
+	readBytes = 4 << 10
+)
+
+// outcomeOf decides by the status alone. What happens to the body changes nothing.
+func outcomeOf(answer *http.Response, now time.Time) (run.Outcome, result) {
+	code := answer.StatusCode
+	o := run.Outcome{State: run.StateFailed, Status: "HTTP " + strconv.Itoa(code)}
+	switch {
+	case code/100 == 2:
+		o.State = run.StateSucceeded
+		return o, resultSucceeded
+	case code/100 == 5, code == http.StatusRequestTimeout, code == http.StatusTooManyRequests:
+		o.RetryAfter = egress.RetryAfter(answer.Header.Get("Retry-After"), answer.Header.Get("Date"), now, run.MaxRetryAfter)
+		return o, resultRetryable
+	}
+	o.Permanent = true
+	return o, resultPermanent
+}
+
+// output writes the status and the body of an answer to stdout, and notes about the call
+// to stderr. It masks secrets itself, because only it knows where a body was cut.
+type output struct {
+	secrets map[string]string
+	out     executor.Output
+
+	// quoted is the beginning of the masked body.
+	quoted []byte
+	// midLine says that the last line of the body has no end.
+	midLine bool
+}
+
+func newOutput(secrets map[string]string, out executor.Output) *output {
+	all := map[string]string{}
+	maps.Copy(all, secrets)
+	for key, value := range secrets {
+		// A service that refuses "Bearer TOKEN" often quotes only the token.
+		if _, credentials, ok := strings.Cut(value, " "); ok {
+			all[key+" credentials"] = credentials
+		}
+	}
+	return &output{secrets: all, out: out}
+}
+
+// note writes a line to stderr. The last one is the cause that lists and notices show.
+func (o *output) note(text string) {
+	mask := secret.NewMask(o.secrets, o.out)
+	mask.Output(executor.Stderr, []byte(text+"\n"))
+	mask.Close()
+}
+
+// answer writes an answer, and reads it to its end or to the bounds.
+func (o *output) answer(ctx context.Context, answer *http.Response, succeeded bool) {
+	status := strings.TrimSpace(fmt.Sprintf("HTTP %d %s", answer.StatusCode, http.StatusText(answer.StatusCode)))
+	o.out(executor.Stdout, []byte(status+"\n"))
+	var err error
+	encoding := answer.Header.Get("Content-Encoding")
+	plain := encoding == "" || encoding == "identity"
+	if plain {
+		err = o.body(answer.Body)
+	} else {
+		// Nothing is decompressed, so nothing can expand. Secrets in it could not be masked.
+		o.note("the body is left out, because it is encoded with " + encoding)
+	}
+	var drained int64
+	if err == nil {
+		drained, err = io.CopyN(io.Discard, answer.Body, maxDrained)
+	}
+	switch {
+	case err == nil:
+		o.note("the body goes on; the connection was closed after " + strconv.Itoa(maxDrained>>20) + " MiB")
+	case !errors.Is(err, io.EOF):
+		o.note("the body is incomplete: " + cmp.Or(context.Cause(ctx), err).Error())
+	case plain && drained > 0:
+		o.note(fmt.Sprintf("%d bytes of the body are left out", drained))
+	}
+
+	quoted := strings.Join(strings.Fields(strings.ToValidUTF8(string(o.quoted), "")), " ")
+	location := answer.Header.Get("Location")
+	switch {
+	case answer.StatusCode/100 == 3 && location != "":
+		o.note("redirects are not followed; if this is the right address, make it the url: " + location)
+	case !succeeded && quoted != "": // the last line of JSON or HTML says nothing
+		o.note(quoted)
+	}
+}
+
+// body writes the first maxKept bytes of a body. It returns io.EOF if that was all.
+func (o *output) body(body io.Reader) (err error) {
+	mask := secret.NewMask(o.secrets, o.masked)
+	buffer := make([]byte, readBytes)
+	for left := maxKept; left > 0 && err == nil; {
+		var n int
+		n, err = body.Read(buffer[:min(left, len(buffer))])
+		mask.Output(executor.Stdout, buffer[:n])
+		left -= n
+	}
+	// If the body was cut, what the mask holds back may be the first half of a secret.
+	if errors.Is(err, io.EOF) {
+		mask.Close()
+	}
+	if o.midLine {
+		o.out(executor.Stdout, []byte("\n"))
+	}
+	return err
+}
+
+// masked takes the next part of the body from the mask. p is not empty.
+func (o *output) masked(stream string, p []byte) {
+	o.quoted = append(o.quoted, p[:min(len(p), maxQuoted-len(o.quoted))]...)
+	o.midLine = p[len(p)-1] != '\n'
+	o.out(stream, p)
+}

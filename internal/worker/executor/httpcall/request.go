@@ -1,0 +1,81 @@
+package httpcall
+
+import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/go-json-experiment/json/jsontext"
+	"golang.org/x/net/http/httpguts"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/worker/executor"
+)
+
+// newRequest returns the request of a, signed at now. Its errors quote no secret.
+func newRequest(a *executor.Attempt, now time.Time) (*http.Request, error) {
+	call := a.HTTP
+	req, err := http.NewRequest(call.RequestMethod(), call.URL, strings.NewReader(call.Body))
+	if err != nil {
+		return nil, err
+	}
+	req.Header.Set("User-Agent", "belfry")
+	if call.Body != "" {
+		req.Header.Set("Content-Type", contentType(call.Body))
+	}
+	for name, value := range call.Headers {
+		req.Header.Set(name, value)
+	}
+	for name := range call.SecretHeaders {
+		value := a.SecretValues[name]
+		if !httpguts.ValidHeaderFieldValue(value) {
+			return nil, fmt.Errorf("the secret of header %s contains a line break or another control character", name)
+		}
+		req.Header.Set(name, value)
+	}
+	for name, value := range a.Headers() {
+		req.Header.Set(name, value)
+	}
+	if call.Sign != "" {
+		err = sign(req.Header, a.SecretValues[job.SignSecret], a.Identity.RunID, now, call.Body)
+	}
+	return req, err
+}
+
+// contentType returns the type of a body for which the job names none.
+func contentType(body string) string {
+	if jsontext.Value(body).IsValid() {
+		return "application/json"
+	}
+	return "text/plain; charset=utf-8"
+}
+
+// sign sets the headers of the Standard Webhooks specification. secret holds one key, or
+// several separated by white space while keys are rotated. Each key gives a signature.
+func sign(h http.Header, secret, id string, now time.Time, body string) error {
+	errKey := errors.New(`the secret of sign must be whsec_ and a key in base64; make one with: echo "whsec_$(openssl rand -base64 32)"`)
+	timestamp := strconv.FormatInt(now.Unix(), 10)
+	var signatures []string
+	for text := range strings.FieldsSeq(secret) {
+		key, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(text, "whsec_"))
+		if err != nil || len(key) == 0 {
+			return errKey
+		}
+		mac := hmac.New(sha256.New, key)
+		mac.Write([]byte(id + "." + timestamp + "." + body))
+		signatures = append(signatures, "v1,"+base64.StdEncoding.EncodeToString(mac.Sum(nil)))
+	}
+	if len(signatures) == 0 {
+		return errKey
+	}
+	h.Set("Webhook-Id", id)
+	h.Set("Webhook-Timestamp", timestamp)
+	h.Set("Webhook-Signature", strings.Join(signatures, " "))
+	return nil
+}
