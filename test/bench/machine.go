@@ -20,12 +20,17 @@ func machine() string {
 }
 
 // peakResident returns the largest resident set that a process has had, in bytes.
-func peakResident(pid int) (int64, error) {
+func peakResident(pid int) (int64, error) { return memoryOf(pid, "VmHWM:") }
+
+// resident returns the resident set of a process, in bytes.
+func resident(pid int) (int64, error) { return memoryOf(pid, "VmRSS:") }
+
+func memoryOf(pid int, field string) (int64, error) {
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
 		return 0, err
 	}
-	_, rest, _ := strings.Cut(string(status), "VmHWM:")
+	_, rest, _ := strings.Cut(string(status), field)
 	var kib int64
 	_, err = fmt.Sscan(rest, &kib)
 	return kib << 10, err

@@ -49,6 +49,8 @@ func parts() []part {
 		{"up", "first output of `belfry up` in an empty folder", (*bench).firstOutput},
 		{"instant-100", "100 commands due at the same instant of each second, in `belfry up`", instant(100)},
 		{"instant-1000", "1,000 commands due at the same instant of each second, in `belfry up`", instant(1000)},
+		{"calls", "100 HTTP calls due at the same instant of each second, in `belfry up`", (*bench).calls},
+		{"hanging-calls", "memory of a worker with 1,000 HTTP calls that get no answer", (*bench).hangingCalls},
 		{"cost", "what a run adds to the topics of `belfry up`", (*bench).cost},
 		{"startup", "a scheduler that starts with -jobs jobs, on Kafka", (*bench).startup},
 		{"burst", "-burst jobs due in the same second, enqueued by one scheduler, on Kafka", (*bench).bursts},
