@@ -4,8 +4,6 @@ import (
 	"iter"
 	"slices"
 	"time"
-
-	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 // activeJobs contains the jobs with unfinished runs, in no particular order. The shard looks at all
@@ -41,7 +39,7 @@ func (b *activeJobs) note(j *shardJob) {
 	for k := range j.st.Active {
 		a := &j.st.Active[k]
 		sum.held = sum.held || a.held()
-		if at := max(instantOf(a.NotBefore), 1); a.State != run.StateStarted && (sum.first == 0 || at < sum.first) {
+		if at := max(instantOf(a.NotBefore), 1); !a.begun() && (sum.first == 0 || at < sum.first) {
 			sum.first = at
 		}
 	}
@@ -70,7 +68,7 @@ func (b *activeJobs) unstarted(before time.Time) iter.Seq2[*shardJob, *Active] {
 			}
 			for i := range j.st.Active {
 				a := &j.st.Active[i]
-				if a.State != run.StateStarted && a.NotBefore.Before(before) && !yield(j.shardJob, a) {
+				if !a.begun() && a.NotBefore.Before(before) && !yield(j.shardJob, a) {
 					return
 				}
 			}

@@ -161,7 +161,7 @@ func (s *Shard) stage(j *shardJob, a *Active, now time.Time) bool {
 // time that has come runs instead of it, as the catch-up policy last says.
 func (j *shardJob) passesOver(a *Active, now time.Time) bool {
 	scheduled := func(a *Active) bool { return a.Attempt == 1 && a.Backfill == "" && !a.Trigger.Manual() }
-	if a.Waits == "" || !scheduled(a) || j.def.CatchUp.Policy != job.CatchUpLast || now.Sub(a.NotBefore) <= grace {
+	if a.Waits == "" || a.begun() || !scheduled(a) || j.def.CatchUp.Policy != job.CatchUpLast || now.Sub(a.NotBefore) <= grace {
 		return false
 	}
 	for i := len(j.st.Active) - 1; i >= 0; i-- { // the newest are last
@@ -192,7 +192,7 @@ func (s *Shard) stageAt(j *shardJob, a *Active) time.Time {
 // prevents first attempts, but not the retries of a run that has started
 // before.
 func (j *shardJob) pauses(a *Active) bool {
-	return j.def != nil && j.paused() && a.Attempt == 1 && !a.Trigger.Manual()
+	return j.def != nil && j.paused() && a.Attempt == 1 && a.Takeovers == 0 && !a.Trigger.Manual()
 }
 
 // unfinished returns the IDs of the unfinished runs that fit, by due time. The

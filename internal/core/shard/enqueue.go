@@ -10,15 +10,18 @@ import (
 
 // enqueue dispatches the attempt of a under a new fence.
 func (s *Shard) enqueue(j *shardJob, a *Active, now time.Time) {
+	if !s.locate(j, a, now) {
+		return
+	}
 	def := j.rulesFor(a)
 	action, envNames := j.actionFor(a)
 	r := run.Run{
 		ID: a.ID, Job: j.st.Job, Cluster: def.Cluster, Due: a.Due.UTC(),
 		NotBefore: a.NotBefore.UTC(), StagedAt: now.UTC(),
-		Attempt: a.Attempt, Trigger: a.Trigger, Hops: a.Hops, Shard: s.cfg.Shard,
+		Attempt: a.Attempt, Trigger: a.Trigger, Hops: a.Hops, Shard: s.cfg.Shard, Takeovers: a.Takeovers, Stop: a.Stop,
 		Action: action, OnLost: def.OnLost, OnWorkerExit: def.OnWorkerExit, Signature: def.Signature, Labels: def.Labels,
 	}
-	if j.def.StartDeadline > 0 && a.Attempt == 1 && a.Trigger == run.TriggerSchedule {
+	if j.def.StartDeadline > 0 && a.Attempt == 1 && a.Takeovers == 0 && a.Trigger == run.TriggerSchedule {
 		r.Deadline = r.NotBefore.Add(j.def.StartDeadline)
 		if now.After(r.Deadline) {
 			s.end(j, a, run.Event{State: run.StateSkipped, Reason: run.ReasonStartDeadline}, now)

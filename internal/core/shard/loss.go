@@ -190,8 +190,8 @@ func (s *Shard) lostBy(a *Active) string {
 	return ""
 }
 
-// lose takes a from a worker that is gone. If a has not started, the shard
-// places it again. Otherwise the job's on_lost decides.
+// lose takes a from a worker that is gone. If a has not started, or another worker can
+// adopt it, the shard places it again. Otherwise the job's on_lost decides.
 func (s *Shard) lose(j *shardJob, a *Active, reason string, now time.Time) {
 	s.touch(j)
 	if a.State == run.StateStarted && s.onlyAnnounced(a) {
@@ -201,6 +201,7 @@ func (s *Shard) lose(j *shardJob, a *Active, reason string, now time.Time) {
 	ev.Reason, ev.State = reason, a.State
 	s.event(ev, now)
 	switch {
+	case a.State == run.StateStarted && s.handOver(j, a, now):
 	case a.State == run.StateStarted:
 		s.retryLost(j, a, &run.Outcome{State: run.StateLost, ExitCode: -1, Reason: reason}, now)
 	case a.Cancel != "" || a.Recall != "":

@@ -128,7 +128,7 @@ func (j *shardJob) lateAfter(longer time.Duration) (after time.Duration, ok bool
 
 // lateAt returns when a counts as late, if it has not started.
 func (j *shardJob) lateAt(a *Active) (time.Time, bool) {
-	if a.Attempt > 1 || a.Backfill != "" || a.State == run.StateStarted || j.pauses(a) {
+	if a.Attempt > 1 || a.Backfill != "" || a.begun() || j.pauses(a) {
 		return time.Time{}, false
 	}
 	after, ok := j.lateAfter(a.Late)

@@ -30,7 +30,7 @@ func (s *Shard) recallAll(j *shardJob, reason string, now time.Time) {
 func takenBack(a *Active, reason string, now time.Time) bool {
 	scheduled := a.Attempt == 1 && a.Trigger == run.TriggerSchedule
 	switch {
-	case a.State == run.StateStarted || a.Cancel != "":
+	case a.begun() || a.Cancel != "":
 		return false
 	case reason == run.ReasonDeleted:
 		return true
@@ -130,7 +130,7 @@ func (s *Shard) endUnstarted(j *shardJob, a *Active, reason string, now time.Tim
 	case run.ReasonLabel(reason) == run.ReasonRefused:
 		// Another attempt would be refused, too. The worker has written the dead letter.
 		s.end(j, a, run.Event{State: run.StateDead, Reason: reason}, now)
-	case a.Attempt == 1:
+	case a.Attempt == 1 && a.Takeovers == 0:
 		s.end(j, a, run.Event{State: run.StateSkipped, Reason: reason}, now)
 	case reason == run.ReasonDeleted:
 		s.end(j, a, run.Event{State: run.StateCancelled, Reason: reason}, now)

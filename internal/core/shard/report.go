@@ -155,6 +155,7 @@ func (s *Shard) finished(j *shardJob, a *Active, ev run.Event, now time.Time) {
 		outcome = &run.Outcome{State: run.StateFailed, Reason: "reported without an outcome"}
 	}
 	switch {
+	case s.handOverUnfinished(j, a, outcome, now):
 	case outcome.State == run.StateSucceeded:
 		s.out.Succeeded = append(s.out.Succeeded, ev)
 		s.settled(a)
@@ -293,6 +294,9 @@ func (s *Shard) requeueAttempt(j *shardJob, a *Active, now time.Time) {
 
 // dropped decides about a, which its worker will not start.
 func (s *Shard) dropped(j *shardJob, a *Active, reason string, now time.Time) {
+	if a.Takeovers > 0 && a.Cancel != "" && s.handOver(j, a, now) {
+		return
+	}
 	if a.Cancel == "" && dispatchesAgain(a.Recall) {
 		s.requeueAttempt(j, a, now)
 		return

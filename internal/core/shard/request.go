@@ -99,6 +99,9 @@ func (s *Shard) cancelAll(j *shardJob, reason string, meant func(*Active) bool, 
 }
 
 func (s *Shard) cancelActive(j *shardJob, a *Active, reason string, now time.Time) {
+	if s.stopsLater(j, a, reason, now) {
+		return
+	}
 	if a.State == run.StateWaiting {
 		s.end(j, a, run.Event{State: run.StateCancelled, Reason: reason}, now)
 		return

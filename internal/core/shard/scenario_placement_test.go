@@ -28,6 +28,8 @@ func (p *player) placementField(m *member.Member, name, value string) {
 		p.scan(value, &m.Calls.Free)
 		m.Calls.Total, m.Reads = 9, job.Version3
 		m.Executors, m.CallExecutors = []job.Kind{job.KindExec, job.KindHTTP}, []job.Kind{job.KindHTTP}
+	case "executor":
+		m.Executors, m.Reads = []job.Kind{job.KindExec, job.Kind(value)}, job.Version3
 	case "isolation":
 		m.Isolations = append(m.Isolations, job.Isolation(value))
 	case "labels":

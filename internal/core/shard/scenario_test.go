@@ -245,6 +245,7 @@ func (p *player) define() {
 	}
 	p.defineNotify(&j)
 	j.Params = p.declaredParams()
+	p.defineKubernetes(&j)
 	j = j.WithDefaults()
 	p.change(shard.JobChanged{Name: j.Name, Job: &j, AppliedAt: p.now.Add(-duration(p.t, p.arg("applied", "0s")))})
 }

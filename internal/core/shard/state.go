@@ -118,6 +118,12 @@ type Active struct {
 	Late    time.Duration `json:"late_ms,omitzero"`
 	Long    bool          `json:"long,omitzero"`
 
+	// Location is where the attempt goes on without its worker, or "" if it does not. Takeovers
+	// and Stop are as in run.Run. See hand_over.go.
+	Location  string `json:"location,omitempty"`
+	Takeovers int    `json:"takeovers,omitzero"`
+	Stop      string `json:"stop,omitempty"`
+
 	// Backfill is the ID of the run's backfill. Own contains the settings that
 	// replace those of its job.
 	Backfill string    `json:"backfill,omitempty"`
@@ -219,6 +225,7 @@ func (a *Active) markRecalled(reason string, cancel bool) {
 // await lets a wait for its next attempt.
 func (a *Active) await(attempt int, at time.Time) {
 	a.Attempt, a.NotBefore, a.State, a.Hops = attempt, at.UTC(), run.StateWaiting, 0
+	a.Takeovers = 0
 }
 
 // note handles a report that a was claimed or is starting. It reports whether

@@ -127,6 +127,9 @@ func (p *player) printEnqueue(q shard.Enqueue) {
 	if r.Hops > 0 {
 		more = append(more, fmt.Sprintf("hops=%d", r.Hops))
 	}
+	if r.Takeovers > 0 {
+		more = append(more, strings.TrimSuffix(fmt.Sprintf("takeovers=%d stop=%s", r.Takeovers, r.Stop), " stop="))
+	}
 	if len(r.Command) > 0 && r.Command[0] != "true" {
 		more = append(more, "command="+r.Command[0])
 	}

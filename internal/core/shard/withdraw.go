@@ -228,7 +228,7 @@ func (s *Shard) unreachable(j *shardJob, a *Active) bool {
 // as long as it may start or would be caught up, any other run for longestWait.
 func (j *shardJob) workerWaitLimit(a *Active) time.Duration {
 	switch {
-	case a.Attempt > 1:
+	case a.Attempt > 1 || a.Takeovers > 0:
 	case a.Trigger == run.TriggerSchedule && j.def.StartDeadline > 0:
 		return j.def.StartDeadline
 	case a.Trigger == run.TriggerSchedule, a.Trigger == run.TriggerCatchUp:

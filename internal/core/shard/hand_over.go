@@ -1,0 +1,86 @@
+package shard
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// A Kubernetes Job goes on without its worker. So the shard does not ask on_lost when that worker
+// is gone or lets go: it dispatches the same attempt again, and the next worker adopts the Job.
+// Until then the run looks like one that has not started. But nothing that skips such a run
+// applies to it, and only a worker can cancel it. Events do not show the fields for this, so each
+// change writes the state.
+
+// maxTakeovers is how often an attempt is handed over before on_lost decides after all.
+const maxTakeovers = 100
+
+// begun reports whether the attempt of a has started, with its present worker or an earlier one.
+func (a *Active) begun() bool { return a.State == run.StateStarted || a.Takeovers > 0 }
+
+// locationOf returns where other workers can find the attempts of def, or "" if they cannot.
+func locationOf(def *job.Job) string {
+	if def.Kubernetes == nil {
+		return ""
+	}
+	return def.Cluster + "/" + def.Kubernetes.Namespace
+}
+
+// locate notes where the next dispatch of a runs. If an edit would make a worker look for a started
+// attempt in the wrong place, and so start it again, the attempt is lost and locate returns false.
+func (s *Shard) locate(j *shardJob, a *Active, now time.Time) bool {
+	at := locationOf(j.rulesFor(a))
+	if at == a.Location {
+		return true
+	}
+	s.write(j)
+	if a.Takeovers == 0 {
+		a.Location = at
+		return true
+	}
+	a.Cancel = cmp.Or(a.Cancel, a.Stop)
+	s.retryLost(j, a, &run.Outcome{State: run.StateLost, ExitCode: run.NoExitCode, Reason: run.ReasonWorkerLost}, now)
+	return false
+}
+
+// handOver dispatches the started attempt of a again, and returns false if no worker could adopt it.
+// A cancel goes along as Stop, because workers drop a cancelled run without looking at it.
+func (s *Shard) handOver(j *shardJob, a *Active, now time.Time) bool {
+	a.Cancel = cmp.Or(a.Stop, a.Cancel)
+	if a.Location == "" || a.Takeovers >= maxTakeovers || j.def == nil {
+		return false
+	}
+	s.write(j)
+	a.Takeovers++
+	a.Stop, a.Cancel = a.Cancel, ""
+	s.enqueue(j, a, now)
+	return true
+}
+
+// handOverUnfinished is handOver if the worker that reports o has left the attempt running: it let
+// go, or a cancel reached it before its executor had the attempt, so that o has no end.
+func (s *Shard) handOverUnfinished(j *shardJob, a *Active, o *run.Outcome, now time.Time) bool {
+	a.Cancel = cmp.Or(a.Stop, a.Cancel)
+	letGo := o.State == run.StateLost && run.HandsOver(o.Reason)
+	unseen := o.State == run.StateCancelled && a.Takeovers > 0 && o.EndedAt.IsZero()
+	return (letGo || unseen) && s.handOver(j, a, now)
+}
+
+// stopsLater reports whether a cancel of a is left to the worker that adopts it. If a waits for
+// that worker, a second cancel ends the run without it.
+func (s *Shard) stopsLater(j *shardJob, a *Active, reason string, now time.Time) bool {
+	if a.State != run.StateWaiting {
+		return a.Stop != ""
+	}
+	if a.Takeovers == 0 || a.Stop != "" {
+		return false
+	}
+	s.write(j)
+	a.Stop = reason
+	ev := s.eventOn(j, a, run.EventRecalling)
+	ev.Reason, ev.State = reason, run.StateCancelled
+	s.event(ev, now)
+	return true
+}
