@@ -164,6 +164,19 @@ spec:
       app.kubernetes.io/instance: belfry
       app.kubernetes.io/component: worker-a
 ---
+# Source: belfry/templates/workers.yaml
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: belfry-worker-a
+  labels:
+    app.kubernetes.io/name: belfry
+    app.kubernetes.io/instance: belfry
+    app.kubernetes.io/version: "1.2.3"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: belfry-0.1.0
+automountServiceAccountToken: false
+---
 # Source: belfry/templates/scheduler.yaml
 apiVersion: v1
 kind: ConfigMap
@@ -177,6 +190,93 @@ metadata:
     helm.sh/chart: belfry-0.1.0
 data:
   jobs.yaml: 'jobs: []'
+---
+# Source: belfry/templates/workers.yaml
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: belfry-worker-a
+  labels:
+    app.kubernetes.io/name: belfry
+    app.kubernetes.io/instance: belfry
+    app.kubernetes.io/version: "1.2.3"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: belfry-0.1.0
+data:
+  policy.yaml: |
+    namespaces:
+    - db
+    - reports
+---
+# Source: belfry/templates/workers.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: belfry-worker-a-belfry
+  namespace: "db"
+  labels:
+    app.kubernetes.io/name: belfry
+    app.kubernetes.io/instance: belfry
+    app.kubernetes.io/version: "1.2.3"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: belfry-0.1.0
+rules:
+  - {apiGroups: [batch], resources: [cronjobs], verbs: [get]}
+  - {apiGroups: [batch], resources: [jobs], verbs: [create, get, patch, delete]}
+  - {apiGroups: [""], resources: [pods], verbs: [list]}
+  - {apiGroups: [""], resources: [pods/log], verbs: [get]}
+  - {apiGroups: [""], resources: [secrets], verbs: [create]}
+---
+# Source: belfry/templates/workers.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: belfry-worker-a-belfry
+  namespace: "reports"
+  labels:
+    app.kubernetes.io/name: belfry
+    app.kubernetes.io/instance: belfry
+    app.kubernetes.io/version: "1.2.3"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: belfry-0.1.0
+rules:
+  - {apiGroups: [batch], resources: [cronjobs], verbs: [get]}
+  - {apiGroups: [batch], resources: [jobs], verbs: [create, get, patch, delete]}
+  - {apiGroups: [""], resources: [pods], verbs: [list]}
+  - {apiGroups: [""], resources: [pods/log], verbs: [get]}
+  - {apiGroups: [""], resources: [secrets], verbs: [create]}
+---
+# Source: belfry/templates/workers.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: belfry-worker-a-belfry
+  namespace: "db"
+  labels:
+    app.kubernetes.io/name: belfry
+    app.kubernetes.io/instance: belfry
+    app.kubernetes.io/version: "1.2.3"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: belfry-0.1.0
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: belfry-worker-a-belfry}
+subjects:
+  - {kind: ServiceAccount, name: "belfry-worker-a", namespace: "belfry"}
+---
+# Source: belfry/templates/workers.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: belfry-worker-a-belfry
+  namespace: "reports"
+  labels:
+    app.kubernetes.io/name: belfry
+    app.kubernetes.io/instance: belfry
+    app.kubernetes.io/version: "1.2.3"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: belfry-0.1.0
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: belfry-worker-a-belfry}
+subjects:
+  - {kind: ServiceAccount, name: "belfry-worker-a", namespace: "belfry"}
 ---
 # Source: belfry/templates/server.yaml
 apiVersion: v1
@@ -515,8 +615,10 @@ spec:
         app.kubernetes.io/component: worker-a
       annotations:
         checksum/config: e42c8624a2ed3fbcfad90f3f8b1fab88a9d07ed39ccf3f34450bf4958650ad94
+        checksum/policy: bbc05cc84f80f76fe0808333d2932e3ffef3d56516f0762d3cbc9f997a6db1cd
     spec:
-      automountServiceAccountToken: false
+      serviceAccountName: "belfry-worker-a"
+      automountServiceAccountToken: true
       enableServiceLinks: false
       terminationGracePeriodSeconds: 60
       imagePullSecrets:
@@ -571,6 +673,12 @@ spec:
               value: /rules/deploy.key.pub
             - name: BELFRY_SECRETS_DIR
               value: /etc/belfry/secrets
+            - name: BELFRY_LABEL
+              value: disk=ssd,zone=a
+            - name: BELFRY_IN_CLUSTER
+              value: "true"
+            - name: BELFRY_POLICY
+              value: /etc/belfry/policy/policy.yaml
           ports:
             - {name: metrics, containerPort: 9393}
           startupProbe:
@@ -602,6 +710,9 @@ spec:
             - mountPath: /etc/belfry/secrets
               name: secrets
               readOnly: true
+            - mountPath: /etc/belfry/policy
+              name: belfry-policy
+              readOnly: true
       volumes:
         - {name: tmp, emptyDir: {sizeLimit: 1Gi}}
         - {name: kafka-tls, secret: {secretName: kafka-tls, defaultMode: 0440}}
@@ -610,6 +721,9 @@ spec:
           secret:
             defaultMode: 288
             secretName: jobs
+        - configMap:
+            name: belfry-worker-a
+          name: belfry-policy
 ---
 # Source: belfry/templates/workers.yaml
 apiVersion: apps/v1

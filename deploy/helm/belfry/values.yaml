@@ -108,7 +108,10 @@ pools:
     scratch: 1Gi
     # Also: image (built FROM that of the worker, with what the commands need),
     # secrets (the name of a Secret, whose keys jobs name as {secret: KEY}), env (other
-    # settings that `belfry worker --help` lists), volumes and volumeMounts (as in a pod).
+    # settings that `belfry worker --help` lists), volumes and volumeMounts (as in a pod),
+    # labels (which jobs ask for with runs_on, such as {disk: ssd}), and
+    # kubernetesJobs: {namespaces: [db], secrets: false}, with which the pool may create
+    # Jobs there, and Secrets for jobs that have secrets (docs/kubernetes-jobs.md).
     resources:
       requests: {cpu: 250m, memory: 256Mi}
       limits: {memory: 1Gi}
@@ -138,6 +141,8 @@ networkPolicy:
   kafkaPorts: [9092, 9094, 9096]
   # Ports of the OIDC provider and of the targets of notices. For e-mail, add 587 or 465.
   serverPorts: [80, 443]
+  # Ports of the API server, for pools with kubernetesJobs.
+  kubernetesPorts: [443, 6443]
   # Whether the commands of jobs may connect to any address.
   workersReachAll: true
 

@@ -2,8 +2,8 @@
 The Deployment of a role, and its PodDisruptionBudget:
 (dict "root" $ "component" NAME "image" IMAGE "replicas" N "env" LIST "mounts" LIST
 "volumes" LIST "ports" LIST "resources" MAP "grace" SECONDS "scratch" SIZE
-"privileged" BOOL "priority" BOOL "recreate" BOOL "own" IMAGE). An image of its own
-takes the place of the role's.
+"privileged" BOOL "priority" BOOL "recreate" BOOL "own" IMAGE "account" NAME "policy" TEXT).
+An image of its own takes the place of the role's. Only with an account does the pod get a token.
 Liveness asks /healthz, which no state of Kafka changes; readiness asks /readyz.
 */}}
 {{- define "belfry.role" -}}
@@ -36,11 +36,14 @@ spec:
         app.kubernetes.io/component: {{ .component }}
       annotations:
         checksum/config: {{ .root.Values.kafka | toJson | sha256sum }}
+        {{- with .policy }}
+        checksum/policy: {{ sha256sum . }}
+        {{- end }}
     spec:
-      {{- with $root.Values.serviceAccountName }}
+      {{- with .account | default $root.Values.serviceAccountName }}
       serviceAccountName: {{ . | quote }}
       {{- end }}
-      automountServiceAccountToken: false
+      automountServiceAccountToken: {{ not (empty .account) }}
       enableServiceLinks: false
       terminationGracePeriodSeconds: {{ .grace }}
       {{- if and .priority $root.Values.priorityClass.create }}

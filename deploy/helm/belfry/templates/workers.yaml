@@ -15,6 +15,27 @@
 {{- $mounts = append $mounts (dict "name" "secrets" "mountPath" "/etc/belfry/secrets" "readOnly" true) }}
 {{- $volumes = append $volumes (dict "name" "secrets" "secret" (dict "secretName" . "defaultMode" 288)) }}
 {{- end }}
+{{- with $pool.labels }}
+{{- $labels := list }}
+{{- range $label, $value := . }}
+{{- $labels = append $labels (printf "%s=%s" $label $value) }}
+{{- end }}
+{{- $env = append $env (dict "name" "BELFRY_LABEL" "value" (join "," $labels | replace "$" "$$")) }}
+{{- end }}
+{{- $own := printf "%s-worker-%s" (include "belfry.name" $) $name }}
+{{- $account := "" }}
+{{- $policy := "" }}
+{{- with $pool.kubernetesJobs }}
+{{- $account = $.Values.serviceAccountName | default $own }}
+{{- $env = append $env (dict "name" "BELFRY_IN_CLUSTER" "value" "true") }}
+{{- if not (dig "env" "BELFRY_POLICY" "" $pool) }}
+{{- $policy = toYaml (dict "namespaces" .namespaces) }}
+{{- $env = append $env (dict "name" "BELFRY_POLICY" "value" "/etc/belfry/policy/policy.yaml") }}
+{{- $mounts = append $mounts (dict "name" "belfry-policy" "mountPath" "/etc/belfry/policy" "readOnly" true) }}
+{{- $volumes = append $volumes (dict "name" "belfry-policy" "configMap" (dict "name" $own)) }}
+{{- end }}
+{{ include "belfry.kubernetesJobs" (dict "root" $ "pool" $name "name" $own "account" $account "policy" $policy "jobs" .) }}
+{{- end }}
 ---
-{{ include "belfry.role" (dict "root" $ "component" (printf "worker-%s" $name) "image" "worker" "own" $pool.image "replicas" $pool.replicas "env" $env "mounts" $mounts "volumes" $volumes "resources" ($pool.resources | default dict) "scratch" ($pool.scratch | default "1Gi") "grace" $.Values.terminationGraceSeconds "privileged" (eq $pool.isolation "privileged")) }}
+{{ include "belfry.role" (dict "root" $ "component" (printf "worker-%s" $name) "image" "worker" "own" $pool.image "replicas" $pool.replicas "env" $env "mounts" $mounts "volumes" $volumes "resources" ($pool.resources | default dict) "scratch" ($pool.scratch | default "1Gi") "grace" $.Values.terminationGraceSeconds "account" $account "policy" $policy "privileged" (eq $pool.isolation "privileged")) }}
 {{- end }}
