@@ -376,6 +376,11 @@ test-kubernetes: ## Test the charts on that node, or on that of KUBECONFIG, with
 	KUBECONFIG=$${KUBECONFIG:-$(KUBERNETES)/run/kubeconfig} PATH=$(KUBERNETES)/bin:$$PATH BELFRY_TEST_KUBERNETES=1 \
 	  $(GO) test -count=1 -timeout 40m -v ./test/e2e/kubernetes/
 
+.PHONY: test-kubernetes-jobs
+test-kubernetes-jobs: build ## Run jobs as Kubernetes Jobs on that node, with workers killed and frozen; it needs no images.
+	KUBECONFIG=$(KUBERNETES)/run/kubeconfig PATH=$(KUBERNETES)/bin:$$PATH $(WITH_BINARY) BELFRY_TEST_KUBERNETES_JOBS=1 \
+	  $(GO) test -count=1 -parallel 6 -timeout 20m -v ./test/e2e/kubernetes/jobs/
+
 .PHONY: test-pingpong
 test-pingpong: ## Test examples/pingpong with 10,000 events and faults on real Kafka.
 	BELFRY_TEST_KAFKA=$(firstword $(KAFKAS)) PINGPONG_REQUESTS=10000 $(GO) test -count=1 -timeout 20m -v -run OnKafka ./examples/pingpong/

@@ -18,6 +18,7 @@ type upCmd struct {
 	leadFlag
 	slotFlags
 	containerFlags
+	kubernetesFlags
 	machineFlags
 	commandFlags
 	callFlags
@@ -59,6 +60,7 @@ func (c *upCmd) Run(ctx context.Context, s *session) error {
 	if node.Settings.CallRoots, err = c.callRoots(); err != nil {
 		return err
 	}
+	node.Settings.Kubernetes = c.kubernetes()
 	if node.MicroVM, err = c.machines(); err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ type workerCmd struct {
 	role
 	slotFlags
 	containerFlags
+	kubernetesFlags
 	machineFlags
 	commandFlags
 	callFlags
@@ -44,6 +45,7 @@ func (c *workerCmd) Run(ctx context.Context, s *session) error {
 	if node.Settings.CallRoots, err = c.callRoots(); err != nil {
 		return err
 	}
+	node.Settings.Kubernetes = c.kubernetes()
 	if node.MicroVM, err = c.machines(); err != nil {
 		return err
 	}

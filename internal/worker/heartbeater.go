@@ -23,6 +23,7 @@ func (w *worker) newHeartbeater(lanes int) (*heartbeat.Sender, error) {
 		Next: w.nextHeartbeat,
 		Acked: func(lane int, seq int64, at time.Time) {
 			sent := at.Sub(w.startedAt)
+			w.noteSilence()
 			w.acks.acked(lane, seq, sent)
 			w.send(claim.HeartbeatAcked{Lane: lane, Number: seq, Sent: sent})
 		},

@@ -106,6 +106,7 @@ func (w *worker) step(inputs ...claim.Input) {
 		}
 		if settled, ok := in.(claim.Settled); ok {
 			w.shims.settle(settled.Key)
+			w.release(settled.Key)
 			w.lookedUp.Delete(settled.Key)
 		}
 	}

@@ -32,8 +32,10 @@ func (w *worker) execute(ctx context.Context, e claim.Exec, decided claim.Now) {
 		w.send(claim.Refused{Key: r.Key()})
 		return
 	}
-	w.metrics.starts.WithLabelValues(r.Trigger.Label()).Inc()
-	w.metrics.late(decided.Wall.Add(w.mono()-decided.Mono).Sub(r.NotBefore).Seconds(), &r)
+	if r.Takeovers == 0 {
+		w.metrics.starts.WithLabelValues(r.Trigger.Label()).Inc()
+		w.metrics.late(decided.Wall.Add(w.mono()-decided.Mono).Sub(r.NotBefore).Seconds(), &r)
+	}
 	defer w.commands.begin(r.Key(), time.Now())()
 	switch {
 	case ctx.Err() == nil && e.TooLarge:
@@ -45,6 +47,8 @@ func (w *worker) execute(ctx context.Context, e claim.Exec, decided claim.Now) {
 		w.ended(r, executor.NotStarted(missing))
 	case e.Keep && (ctx.Err() == nil || errors.Is(context.Cause(ctx), shim.ErrLeft)):
 		w.startDetached(ctx, r, a)
+	case w.o.Executors[a.Kind()].Capabilities().Adoptable:
+		w.executeAdoptable(ctx, r, a, decided.Mono)
 	default:
 		out := w.newOutput(r)
 		stream := executor.NewStream(executor.Limits{}, out.send)

@@ -177,6 +177,7 @@ type worker struct {
 	commands      commands
 	taken         perMinute
 	shims         shimSessions
+	leases        leases
 	lastHeartbeat lastHeartbeat
 	lookedUp      sync.Map // secrets of runs whose start was refused, by run.Key
 }

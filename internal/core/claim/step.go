@@ -175,11 +175,17 @@ func (s *State) apply(in Input, now Now, out *effects) {
 	}
 }
 
-// drain stops claiming and gives back every run whose command has not started.
+// drain stops claiming and gives back every run whose command has not started. It lets go of
+// the attempts that another worker can adopt.
 func (s *State) drain(reason string, out *effects) {
 	s.draining = true
 	for _, q := range s.queues() {
 		s.returnAll(q, reason, out)
+		for _, h := range q.taken {
+			if s.cfg.Executors[h.run.Kind()].Adoptable {
+				s.kill(h, run.StateLost, reason, out)
+			}
+		}
 	}
 }
 

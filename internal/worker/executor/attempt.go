@@ -22,6 +22,9 @@ type Attempt struct {
 	ParamValues map[string]string
 
 	Identity Identity
+
+	// Lease is set if the executor's attempts are Adoptable.
+	Lease Lease
 }
 
 // Variables returns the entries that Belfry adds to the environment: the identity and BELFRY_PARAM_*.

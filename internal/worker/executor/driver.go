@@ -26,5 +26,6 @@ type Drivers map[job.Kind]Driver
 type Settings struct {
 	Container ContainerSettings
 	// CallRoots are the certificates that HTTP calls trust. Nil means the system's.
-	CallRoots *x509.CertPool
+	CallRoots  *x509.CertPool
+	Kubernetes KubernetesSettings
 }

@@ -5,12 +5,14 @@ import (
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 	"github.com/belfry-cron/belfry/internal/worker/executor/container"
 	"github.com/belfry-cron/belfry/internal/worker/executor/httpcall"
+	"github.com/belfry-cron/belfry/internal/worker/executor/kubernetes"
 )
 
 // All returns the table, one line for each kind.
 func All() executor.Drivers {
 	return executor.Drivers{
-		job.KindContainer: {Open: container.Open, Metrics: container.Metrics, Flag: "--container-socket", Cleanup: container.Cleanup},
-		job.KindHTTP:      {Open: httpcall.Open, Metrics: httpcall.Metrics},
+		job.KindContainer:  {Open: container.Open, Metrics: container.Metrics, Flag: "--container-socket", Cleanup: container.Cleanup},
+		job.KindHTTP:       {Open: httpcall.Open, Metrics: httpcall.Metrics},
+		job.KindKubernetes: {Open: kubernetes.Open, Metrics: kubernetes.Metrics, Flag: "--kubeconfig"},
 	}
 }

@@ -1,0 +1,105 @@
+package kubernetes
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/policy"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/worker/executor"
+)
+
+// defaultPatience outlasts the restart of an API server.
+const defaultPatience = 5 * time.Minute
+
+// Options says which API server an Executor uses.
+type Options struct {
+	// Kubeconfig is a file whose current context is used. "" means the service account of this pod.
+	Kubeconfig string
+	// Patience is how long requests may fail before an attempt is given up; 0 means five minutes.
+	Patience time.Duration
+}
+
+// Executor runs attempts as Kubernetes Jobs.
+type Executor struct {
+	client   *client
+	policy   *policy.Policy
+	patience time.Duration
+	metrics  *metrics
+	log      *slog.Logger
+}
+
+// Open is the executor.Opener. Only its settings make a worker use Kubernetes.
+func Open(ctx context.Context, h executor.Host) (executor.Executor, error) {
+	s := h.Settings.Kubernetes
+	if s.Kubeconfig == "" && !s.InCluster {
+		return nil, nil
+	}
+	if h.Policy == nil || len(h.Policy.Namespaces) == 0 {
+		return nil, errors.New("a worker that runs Kubernetes Jobs needs a --policy that lists their namespaces, as in \"namespaces: [db]\"")
+	}
+	e, err := New(ctx, Options{Kubeconfig: s.Kubeconfig}, h)
+	if err != nil {
+		return nil, err
+	}
+	return e, nil
+}
+
+// New returns an Executor. It fails if the API server does not answer or refuses the credentials.
+func New(ctx context.Context, o Options, h executor.Host) (*Executor, error) {
+	config, err := loadConfig(o.Kubeconfig)
+	if err != nil {
+		return nil, err
+	}
+	c, err := newClient(config)
+	if err == nil {
+		err = c.call(ctx, http.MethodGet, "/apis/batch/v1", nil, nil)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("connecting to Kubernetes at %s: %w", config.Host, err)
+	}
+	return &Executor{client: c, policy: h.Policy, patience: cmp.Or(o.Patience, defaultPatience), metrics: newMetrics(h.Registry), log: h.Log}, nil
+}
+
+// Capabilities says that an attempt takes nothing of the worker's host, and outlives the worker.
+func (*Executor) Capabilities() run.Capabilities {
+	return run.Capabilities{Call: true, Adoptable: true}
+}
+
+// Run creates or adopts the Job of a and follows it to its end. If the cause of ctx is a reason
+// that run.HandsOver, it leaves the Job running and reports state lost.
+func (e *Executor) Run(ctx context.Context, a executor.Attempt, out executor.Output) run.Outcome {
+	if rule := e.policy.RefusesAction(&a.Action); rule != "" {
+		return executor.NotStarted(errors.New("the worker's policy says " + rule))
+	}
+	e.metrics.followed.Inc()
+	defer e.metrics.followed.Dec()
+	s := &session{
+		Executor: e, a: a, name: jobName(a.Identity), logs: newLogs(e.client, a.Kubernetes.Namespace, out),
+		mayExist: a.Lease.Takeover, changedAt: time.Now(),
+	}
+	defer s.logs.close()
+	o := s.run(ctx)
+	if s.job != nil && o.StartFailure == "" {
+		o.StartedAt = cmp.Or(s.createdAt, s.job.Metadata.CreationTimestamp).UTC()
+	}
+	if o.EndedAt.IsZero() {
+		o.EndedAt = time.Now().UTC()
+	}
+	return o
+}
+
+// Release deletes the Job of a, with its pods and its Secret.
+func (e *Executor) Release(ctx context.Context, a executor.Attempt) error {
+	path := batchPath(a.Kubernetes.Namespace, "jobs", jobName(a.Identity))
+	err := e.client.call(ctx, http.MethodDelete, path+"?propagationPolicy=Background", nil, nil)
+	if err != nil && !hasCode(err, http.StatusNotFound) {
+		return fmt.Errorf("deleting Job %s: %w", jobName(a.Identity), err)
+	}
+	return nil
+}

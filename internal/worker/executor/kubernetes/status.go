@@ -1,0 +1,184 @@
+package kubernetes
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/worker/executor"
+)
+
+// The types below hold what is read of Jobs and pods. Their fields have the names of the API.
+
+type metadata struct {
+	Name, UID, ResourceVersion           string
+	CreationTimestamp, DeletionTimestamp time.Time
+	Annotations                          map[string]string
+}
+
+type condition struct {
+	Type, Status, Reason, Message string
+	LastTransitionTime            time.Time
+}
+
+type conditions []condition
+
+// find returns the condition of that type and status, or nil.
+func (cs conditions) find(kind, status string) *condition {
+	if i := slices.IndexFunc(cs, func(c condition) bool { return c.Type == kind && c.Status == status }); i >= 0 {
+		return &cs[i]
+	}
+	return nil
+}
+
+type jobObject struct {
+	Metadata metadata
+	Spec     struct {
+		Template struct {
+			Spec struct{ TerminationGracePeriodSeconds int32 }
+		}
+	}
+	Status struct{ Conditions conditions }
+}
+
+type pod struct {
+	Metadata metadata
+	Status   struct {
+		Phase, Reason, Message                   string
+		Conditions                               conditions
+		InitContainerStatuses, ContainerStatuses []container
+	}
+}
+
+type container struct {
+	Name  string
+	State struct{ Waiting, Running, Terminated *containerState }
+}
+
+type containerState struct {
+	Reason, Message string
+	ExitCode        int
+}
+
+// containers returns the containers of p in the order in which they start.
+func (p *pod) containers() []container {
+	return slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses)
+}
+
+// end returns the condition that says that j has finished, or nil.
+func (j *jobObject) end() *condition {
+	return cmp.Or(j.Status.Conditions.find("Complete", "True"), j.Status.Conditions.find("Failed", "True"))
+}
+
+// stop is why a worker ends a Job: it cannot start, as failure describes, or else it is cancelled.
+type stop struct{ reason, failure string }
+
+// stopped returns why a worker has stopped j; zero if none has.
+func (j *jobObject) stopped() stop {
+	return stop{shorten(j.Metadata.Annotations[annotationStopped]), shorten(j.Metadata.Annotations[annotationFailure])}
+}
+
+func (s stop) outcome() run.Outcome {
+	o := run.Outcome{State: run.StateCancelled, ExitCode: run.NoExitCode, Reason: s.reason, StartFailure: s.failure}
+	if s.failure != "" {
+		o.State = run.StateFailed
+	}
+	return o
+}
+
+// pending returns what keeps a Job from running, or zero. final says that waiting does not help.
+func pending(name string, pods []pod) (why stop, final bool) {
+	if len(pods) == 0 {
+		return stop{run.ReasonPodPending, "Job " + name + " got no pod; the events of its namespace say why"}, false
+	}
+	for i := range pods {
+		p := &pods[i]
+		if p.Status.Phase != "Pending" && p.Status.Phase != "Running" {
+			continue
+		}
+		running := false
+		for _, c := range p.containers() {
+			running = running || c.State.Running != nil
+			w := c.State.Waiting
+			if w == nil || w.Reason == "PodInitializing" {
+				continue
+			}
+			detail := describe("container "+c.Name, w.Reason, w.Message)
+			if strings.Contains(w.Reason, "Image") { // ErrImagePull, ImagePullBackOff, InvalidImageName and others
+				return stop{run.ReasonImagePull, detail}, w.Reason == "InvalidImageName" || w.Reason == "ErrImageNeverPull"
+			}
+			why = cmp.Or(why, stop{run.ReasonPodPending, detail})
+		}
+		if p.Status.Phase == "Pending" && !running {
+			c := cmp.Or(p.Status.Conditions.find("PodScheduled", "False"), &condition{Reason: "Pending"})
+			why = cmp.Or(why, stop{run.ReasonPodPending, describe("pod "+p.Metadata.Name, c.Reason, c.Message)})
+		}
+	}
+	return why, false
+}
+
+func describe(what, reason, message string) string {
+	return shorten(strings.TrimSuffix(fmt.Sprintf("%s: %s: %s", what, reason, message), ": "))
+}
+
+// outcomeOf returns the outcome of the finished Job j, without its times, and a line for its
+// output, or "".
+func outcomeOf(j *jobObject, pods []pod) (o run.Outcome, note string) {
+	end := j.end()
+	switch {
+	case end.Type == "Complete":
+		return run.Outcome{State: run.StateSucceeded}, ""
+	case j.stopped() != stop{}:
+		return j.stopped().outcome(), ""
+	case end.Reason == "DeadlineExceeded":
+		return run.Outcome{State: run.StateTimedOut, ExitCode: run.NoExitCode, Status: end.Reason}, ""
+	}
+	for i := range pods {
+		if p := &pods[i]; p.Status.Phase == "Failed" && p.Metadata.DeletionTimestamp.IsZero() {
+			return failureOf(p)
+		}
+	}
+	return evicted(), "the pod was deleted before it had ended, as happens when a node is drained or lost"
+}
+
+// failureOf is like outcomeOf for a pod that has failed.
+func failureOf(p *pod) (o run.Outcome, note string) {
+	o = run.Outcome{State: run.StateFailed, ExitCode: run.NoExitCode}
+	name, status := "pod "+p.Metadata.Name, &p.Status
+	switch disrupted := status.Conditions.find("DisruptionTarget", "True"); {
+	case status.Reason == "Evicted":
+		return evicted(), describe(name, status.Reason, status.Message)
+	case disrupted != nil:
+		return evicted(), describe(name, disrupted.Reason, disrupted.Message)
+	case status.Reason == "DeadlineExceeded":
+		o.State, o.Status = run.StateTimedOut, status.Reason
+		return o, ""
+	case status.Reason != "": // the kubelet did not admit it
+		o.StartFailure = describe(name, status.Reason, status.Message)
+		return o, ""
+	}
+	// Init containers come last, because sidecars among them are killed when the others have ended.
+	for _, c := range slices.Concat(status.ContainerStatuses, status.InitContainerStatuses) {
+		switch t := c.State.Terminated; {
+		case t == nil || t.ExitCode == 0:
+			continue
+		case t.Reason == "StartError" || t.Reason == "ContainerCannotRun":
+			o.StartFailure = describe("container "+c.Name, t.Reason, t.Message)
+		case t.Reason == "OOMKilled":
+			o.ExitCode = t.ExitCode
+			executor.Ended(&o, run.ReasonOutOfMemory)
+		default:
+			o.ExitCode = t.ExitCode
+		}
+		return o, ""
+	}
+	o.Status = "pod failed"
+	return o, ""
+}
+
+func evicted() run.Outcome {
+	return run.Outcome{State: run.StateFailed, ExitCode: run.NoExitCode, Status: "Evicted", Reason: run.ReasonEvicted}
+}
