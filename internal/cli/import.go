@@ -20,14 +20,15 @@ import (
 )
 
 type importCmd struct {
-	Sources     []string `arg:"" optional:"" name:"source" predictor:"file" help:"Cron tables, folders of them, anacrontabs, folders of scripts, CronJob manifests; - for standard input. Default: all tables and scripts in this host's /etc."`
-	As          string   `enum:"auto,user,system,anacron,kubernetes" default:"auto" help:"Format of the sources: ${enum}. A system table has a column for the user."`
-	UserCrontab bool     `help:"Also read your own crontab (crontab -l)."`
-	User        string   `placeholder:"NAME" help:"User of the jobs, for tables without a column for it."`
-	Timezone    string   `placeholder:"ZONE" help:"Time zone of the tables (default: this host's)."`
-	Cluster     string   `placeholder:"NAME" help:"Cluster of all jobs (default: the first one of the job file)."`
-	Root        string   `default:"/" placeholder:"DIR" predictor:"file" help:"Folder with the files of another host, such as an image or a backup."`
-	Out         string   `short:"o" name:"out" placeholder:"FILE" predictor:"file" help:"Write the job file to FILE instead of standard output."`
+	Sources        []string `arg:"" optional:"" name:"source" predictor:"file" help:"Cron tables, folders of them, anacrontabs, folders of scripts, CronJob manifests; - for standard input. Default: all tables and scripts in this host's /etc."`
+	As             string   `enum:"auto,user,system,anacron,kubernetes" default:"auto" help:"Format of the sources: ${enum}. A system table has a column for the user."`
+	UserCrontab    bool     `help:"Also read your own crontab (crontab -l)."`
+	User           string   `placeholder:"NAME" help:"User of the jobs, for tables without a column for it."`
+	Timezone       string   `placeholder:"ZONE" help:"Time zone of the tables (default: this host's)."`
+	Cluster        string   `placeholder:"NAME" help:"Cluster of all jobs (default: the first one of the job file)."`
+	KubernetesJobs bool     `help:"Let the job of a CronJob run as a Kubernetes Job from the CronJob's template, not as a command on a worker."`
+	Root           string   `default:"/" placeholder:"DIR" predictor:"file" help:"Folder with the files of another host, such as an image or a backup."`
+	Out            string   `short:"o" name:"out" placeholder:"FILE" predictor:"file" help:"Write the job file to FILE instead of standard output."`
 
 	fileCount, byteCount int // what has been read
 }
@@ -35,7 +36,7 @@ type importCmd struct {
 func (importCmd) Help() string {
 	return "Writes a job file with the same due times. Comments in it say what Belfry cannot do. The command does not need Kafka and changes nothing on this host.\n\n" +
 		"Examples:\n\n    belfry import > host.yaml\n    belfry import /etc/crontab /etc/cron.d /etc/cron.daily -o host.yaml\n" +
-		"    crontab -l | belfry import - --user alice\n    kubectl get cronjobs -A -o yaml | belfry import -"
+		"    crontab -l | belfry import - --user alice\n    kubectl get cronjobs -A -o yaml | belfry import - --kubernetes-jobs"
 }
 
 // Validate is called by kong.
@@ -57,7 +58,7 @@ func (c *importCmd) Run(ctx context.Context, s *session) error {
 			s.note("the host's time zone is unknown, so the tables are read in %s; --timezone sets another one", zone)
 		}
 	}
-	table, err := importer.Read(files, importer.Options{Zone: zone, Cluster: c.Cluster})
+	table, err := importer.Read(files, importer.Options{Zone: zone, Cluster: c.Cluster, KubernetesJobs: c.KubernetesJobs})
 	if err != nil {
 		return usageError(err)
 	}

@@ -20,6 +20,7 @@ import (
 //	                    file. The kinds are those of package importer,
 //	                    "user=NAME", and "script-plain" for a script without
 //	                    execute permission
+//	     [kubernetes-jobs]  sets Options.KubernetesJobs
 //
 // The result is the job file without its header. The test checks that it
 // contains the same jobs.
@@ -29,6 +30,7 @@ func TestGolden(t *testing.T) {
 			require.Equal(t, "read", d.Cmd, d.Pos)
 			var o importer.Options
 			d.MaybeScanArgs(t, "zone", &o.Zone)
+			o.KubernetesJobs = d.HasArg("kubernetes-jobs")
 			table, err := importer.Read(files(d.Input), o)
 			if err != nil {
 				return err.Error() + "\n"

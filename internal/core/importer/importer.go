@@ -54,6 +54,10 @@ type Options struct {
 	// Cluster is the cluster of all jobs. If it is empty, the job file does not
 	// name one.
 	Cluster string
+
+	// KubernetesJobs makes the job of a CronJob run the CronJob's own template in
+	// Kubernetes, instead of its command on a worker.
+	KubernetesJobs bool
 }
 
 // Table is the result: jobs, and remarks about lines that could not become

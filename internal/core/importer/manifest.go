@@ -132,7 +132,12 @@ func (r *reader) cronJob(f File, n *yamlfile.Node) {
 	c.leave("spec.jobTemplate", spec.Get("jobTemplate"), "metadata", "spec")
 	c.leave("spec.jobTemplate.spec.template", template.Get("template"), "metadata", "spec")
 	c.attempts(template, pod)
-	c.pod(pod)
+	if r.options.KubernetesJobs {
+		c.reference(n.Get("metadata"), template)
+	} else {
+		c.leave("spec.jobTemplate.spec", template, "backoffLimit", "activeDeadlineSeconds", "template")
+		c.pod(pod)
+	}
 	origin := fmt.Sprintf("CronJob %s, schedule %q", n.Get("metadata", "name").String(), spec.Get("schedule").String())
 	if c.size > job.MaxRecord {
 		r.remark(at(f.Name, n.Line), "Left out: "+origin, fmt.Sprintf("  with $(NAME) replaced, it is longer than %d KiB", job.MaxRecord>>10))
@@ -276,7 +281,26 @@ func (c *cronJob) attempts(template, pod *yamlfile.Node) {
 	if d, ok := c.seconds("activeDeadlineSeconds", pod); ok && d > 0 && (c.job.Timeout == 0 || d < c.job.Timeout) {
 		c.job.Timeout = d
 	}
-	c.leave("spec.jobTemplate.spec", template, "backoffLimit", "activeDeadlineSeconds", "template")
+}
+
+// reference makes the job copy the template of the CronJob itself.
+func (c *cronJob) reference(metadata, template *yamlfile.Node) {
+	namespace := metadata.Get("namespace").String()
+	if namespace == "" {
+		namespace = "default"
+		c.remark("metadata.namespace is missing; default is assumed.")
+	}
+	c.job.Kubernetes = &job.Kubernetes{Namespace: namespace, From: job.FromCronJob + metadata.Get("name").String()}
+	for _, key := range []string{"podFailurePolicy", "backoffLimitPerIndex", "maxFailedIndexes"} {
+		if template.Get(key) != nil {
+			c.remark("%s is not copied: the first pod that fails ends the attempt.", key)
+		}
+	}
+	if c.job.Paused {
+		c.remark("If the CronJob was suspended only to hand it over to Belfry, remove paused.")
+	} else {
+		c.remark("Keep the CronJob, and suspend it before you apply this job.")
+	}
 }
 
 // seconds returns a number of seconds.
