@@ -23,6 +23,7 @@ func (n *process) openExecutors(ctx context.Context, rules Rules, up bool) error
 	n.executors = executor.Table{}
 	host := executor.Host{
 		Name: n.Name, Keeper: n.Keeper, Registry: n.Registry, Log: n.Log, Policy: rules.Policy, Up: up, Settings: n.Settings,
+		Kafka: n.Kafka, Names: n.Names,
 	}
 	for kind, open := range n.openers() {
 		e, err := open(ctx, host)

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -14,6 +15,7 @@ type aclsCmd struct {
 	Role      string `arg:"" enum:"scheduler,worker,server,operator" help:"The role: ${enum}."`
 	Principal string `required:"" placeholder:"User:NAME" help:"The Kafka principal that gets the rights."`
 	Cluster   string `placeholder:"NAME" help:"The worker's cluster."`
+	Policy    string `placeholder:"FILE" predictor:"file" help:"Also let a worker write to the topics that this policy lists."`
 	JobFiles  bool   `help:"Also allow what a scheduler with --jobs needs."`
 	Apply     bool   `help:"Grant the rights instead of printing them."`
 }
@@ -32,6 +34,8 @@ func (c *aclsCmd) Validate() error {
 		return errors.New("--cluster is missing: a worker's rights are for one cluster")
 	case c.Role != "worker" && c.Cluster != "":
 		return errors.New("--cluster is for a worker")
+	case c.Role != "worker" && c.Policy != "":
+		return errors.New("--policy is for a worker")
 	case c.Role != "scheduler" && c.JobFiles:
 		return errors.New("--job-files is for a scheduler")
 	case !strings.Contains(c.Principal, ":"):
@@ -55,6 +59,17 @@ func (c *aclsCmd) rights() []kafka.ACL {
 // Run prints or grants the ACLs.
 func (c *aclsCmd) Run(ctx context.Context, s *session) error {
 	rights := c.rights()
+	if c.Policy != "" {
+		p, err := readPolicy(c.Policy)
+		if err != nil {
+			return err
+		}
+		messages, err := kafka.MessageRights(c.names(), p.Topics)
+		if err != nil {
+			return fmt.Errorf("%s: %w", c.Policy, err)
+		}
+		rights = append(rights, messages...)
+	}
 	if c.Apply {
 		k, err := c.dial(ctx, s)
 		if err != nil {

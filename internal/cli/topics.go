@@ -33,12 +33,16 @@ func (c *topicsFlags) ensureOptions(s *session) kafka.EnsureOptions {
 // warn prints a warning about the topics.
 func (s *session) warn(text string) { s.note("%s", text) }
 
-type topicsCreateCmd struct{ topicsFlags }
+type topicsCreateCmd struct {
+	topicsFlags
+	Topic string `placeholder:"NAME" help:"Instead of Belfry's topics, create this one for the messages of jobs. It keeps them for 7 days."`
+}
 
 func (topicsCreateCmd) Help() string {
 	return "If Kafka refuses a setting that Belfry can do without, it is left out, and a warning says what that costs. " +
 		"Existing topics are checked, but do not change.\n\n" +
-		"Examples:\n\n    belfry topics create\n    belfry topics create --clusters cluster-a,cluster-b,cluster-c --partitions 6"
+		"Examples:\n\n    belfry topics create\n    belfry topics create --clusters cluster-a,cluster-b,cluster-c --partitions 6\n" +
+		"    belfry topics create --topic billing.ticks"
 }
 
 // Run creates topics.
@@ -48,6 +52,9 @@ func (c *topicsCreateCmd) Run(ctx context.Context, s *session) error {
 		return err
 	}
 	defer k.Close()
+	if c.Topic != "" {
+		return c.createForMessages(ctx, s, k.admin)
+	}
 	if err := kafka.CheckFeatures(ctx, k.Client); err != nil {
 		return err
 	}
@@ -69,6 +76,19 @@ func (c *topicsCreateCmd) Run(ctx context.Context, s *session) error {
 		return nil
 	}
 	return err
+}
+
+func (c *topicsCreateCmd) createForMessages(ctx context.Context, s *session, a *kafka.Admin) error {
+	created, err := a.CreateMessageTopic(ctx, c.Topic, c.Partitions, c.Replication)
+	switch {
+	case err != nil:
+		return err
+	case created:
+		s.printf("+ %s\n", c.Topic)
+	default:
+		s.printf("%s already exists\n", c.Topic)
+	}
+	return nil
 }
 
 type topicsPlanCmd struct {

@@ -82,7 +82,7 @@ func findLeaders(ctx context.Context, cl *kgo.Client, name string) (topicLeaders
 }
 
 // topicMetadata returns what a broker knows about a topic.
-func topicMetadata(ctx context.Context, broker *kgo.Broker, name string) (kmsg.MetadataResponseTopic, error) {
+func topicMetadata(ctx context.Context, broker kmsg.Requestor, name string) (kmsg.MetadataResponseTopic, error) {
 	req := kmsg.NewPtrMetadataRequest()
 	t := kmsg.NewMetadataRequestTopic()
 	t.Topic = new(name)

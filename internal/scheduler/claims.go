@@ -1,11 +1,14 @@
 package scheduler
 
 import (
+	"cmp"
 	"context"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -22,22 +25,22 @@ type openClaims struct {
 	ended map[string]int64 // by worker, its incarnation
 }
 
-// endOpenClaims ends the claims that workers had open when they fell silent or died. Kafka
-// aborts them itself only after 15 to 25 s. Until then they hide what other workers report,
-// and the shards concerned do not place the runs of the dead worker again.
+// endOpenClaims ends the transactions, of claims and of messages, that workers had open when they
+// fell silent or died. Kafka aborts them itself only after 15 to 25 s. Until then they hide what other
+// workers report, and the shards concerned do not place the runs of the dead worker again.
 func (w *watcher) endOpenClaims(ctx context.Context, members []member.Member) {
-	silent := map[string]int64{}
+	silent := map[string]member.Heartbeat{}
 	for i := range members {
 		if m := &members[i]; m.Role == member.RoleWorker && (m.Status == member.StatusSilent || m.Died) {
-			silent[m.ID] = m.Incarnation
+			silent[m.ID] = m.Heartbeat
 		}
 	}
 	c := &w.claims
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	maps.DeleteFunc(c.ended, func(id string, incarnation int64) bool { return silent[id] != incarnation })
-	maps.DeleteFunc(silent, func(id string, incarnation int64) bool {
-		return c.ended[id] == incarnation || !responsibleFor(w.o.Name, id, w.owners)
+	maps.DeleteFunc(c.ended, func(id string, incarnation int64) bool { return silent[id].Incarnation != incarnation })
+	maps.DeleteFunc(silent, func(id string, b member.Heartbeat) bool {
+		return c.ended[id] == b.Incarnation || !responsibleFor(w.o.Name, id, w.owners)
 	})
 	if len(silent) > 0 && !c.busy {
 		c.busy = true
@@ -46,13 +49,13 @@ func (w *watcher) endOpenClaims(ctx context.Context, members []member.Member) {
 }
 
 // endClaims tries once for each worker. The next membership snapshot tries the others again.
-func (w *watcher) endClaims(ctx context.Context, silent map[string]int64) {
+func (w *watcher) endClaims(ctx context.Context, silent map[string]member.Heartbeat) {
 	c := &w.claims
-	for id, incarnation := range silent {
-		err := w.endClaimsOf(ctx, id)
+	for id, b := range silent {
+		err := w.endClaimsOf(ctx, &b)
 		c.mu.Lock()
 		if err == nil {
-			c.ended[id] = incarnation
+			c.ended[id] = b.Incarnation
 		}
 		c.mu.Unlock()
 		if err != nil && ctx.Err() == nil {
@@ -65,13 +68,18 @@ func (w *watcher) endClaims(ctx context.Context, silent map[string]int64) {
 	c.busy = false
 }
 
-func (w *watcher) endClaimsOf(ctx context.Context, worker string) error {
+func (w *watcher) endClaimsOf(ctx context.Context, worker *member.Heartbeat) error {
 	ctx, cancel := context.WithTimeout(ctx, endClaimsWait)
 	defer cancel()
-	for _, queue := range []run.Queue{run.QueueRuns, run.QueueRetries} {
-		if err := kafka.AbortOpenTransaction(ctx, w.plain, w.o.Names.Claims(worker, string(queue))); err != nil {
-			return err
-		}
+	ids := []string{w.o.Names.Claims(worker.ID, string(run.QueueRuns)), w.o.Names.Claims(worker.ID, string(run.QueueRetries))}
+	if slices.ContainsFunc(worker.Kinds(), job.Kind.Transactional) {
+		ids = append(ids, kafka.MessageIDs(w.o.Names, worker.ID)...)
 	}
-	return nil
+	errs := make([]error, len(ids))
+	var aborts sync.WaitGroup
+	for i, id := range ids {
+		aborts.Go(func() { errs[i] = kafka.AbortOpenTransaction(ctx, w.plain, id) })
+	}
+	aborts.Wait()
+	return cmp.Or(errs...)
 }

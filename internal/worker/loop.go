@@ -98,6 +98,9 @@ func (w *worker) step(inputs ...claim.Input) {
 		if ended, ok := in.(claim.Exited); ok {
 			w.forgetRunner(ended.Key)
 		}
+		if committed, ok := in.(claim.Committed); ok {
+			w.forgetRunner(committed.Key)
+		}
 		if refused, ok := in.(claim.Refused); ok {
 			w.forgetRunner(refused.Key)
 		}

@@ -49,6 +49,8 @@ func (w *worker) execute(ctx context.Context, e claim.Exec, decided claim.Now) {
 		w.startDetached(ctx, r, a)
 	case w.o.Executors[a.Kind()].Capabilities().Adoptable:
 		w.executeAdoptable(ctx, r, a, decided.Mono)
+	case r.Kind().Transactional():
+		w.commit(ctx, r, a)
 	default:
 		out := w.newOutput(r)
 		stream := executor.NewStream(executor.Limits{}, out.send)

@@ -42,6 +42,9 @@
 // is not in the log yet, the run is in stage ended until it is. ⁵ if on_worker_exit says
 // keep. "leave" lets the command go on without this process and forgets the run.
 //
+// An attempt whose executor commits `finished` itself ends with Committed instead of Exited, and
+// is forgotten (commit.go).
+//
 // The next process of the worker begins with Adopt: the run is in stage running at once.
 //
 // # Announcing a start
@@ -57,7 +60,7 @@
 // # What holds at all times
 //
 //   - A dispatch is known by its run.Key. Each that was claimed ends in exactly one of
-//     SendFinished, SendReturned and SendDropped, or is left to the next process.
+//     SendFinished, SendReturned and SendDropped, or in Committed, or is left to the next process.
 //   - A command starts only after its start was announced.
 //   - It starts only while the worker has a fresh heartbeat: some lane has acknowledged a heartbeat that
 //     is younger than HeartbeatFresh. Package member proves that one lane is enough.

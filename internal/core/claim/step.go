@@ -148,6 +148,8 @@ func (s *State) apply(in Input, now Now, out *effects) {
 		if h := s.find(in.Key); h != nil && h.stage == running {
 			s.exited(h, in.Outcome, now, out)
 		}
+	case Committed:
+		s.handOver(in.Key, now)
 	case Settled:
 		if h := s.find(in.Key); h != nil && h.stage == settling {
 			s.forget(h)

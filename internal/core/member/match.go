@@ -164,6 +164,7 @@ func abridge(pairs []string) string {
 func enable(kind job.Kind) string {
 	flag, optional := map[job.Kind]string{
 		job.KindMicroVM: "--microvm", job.KindContainer: "--container-socket", job.KindKubernetes: "--kubeconfig or --in-cluster",
+		job.KindKafka: "a --policy that lists topics",
 	}[kind]
 	if !optional {
 		return "start one of the current release, which needs no flag for it"

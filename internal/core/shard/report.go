@@ -13,6 +13,10 @@ import (
 // also stops a run that kills its workers.
 const minLostAttempts = 3
 
+// maxResends is the number of attempts of a transactional action that is lost each time. Such an
+// attempt has had no effect, so on_lost does not apply.
+const maxResends = 1000
+
 // maxStrayStarts limits Shard.strayStarts. At the limit, all are forgotten.
 const maxStrayStarts = 1000
 
@@ -200,6 +204,10 @@ func (j *shardJob) backoff(a *Active, outcome *run.Outcome) time.Duration {
 func (s *Shard) retryLost(j *shardJob, a *Active, outcome *run.Outcome, now time.Time) {
 	if a.Cancel != "" {
 		s.end(j, a, run.Event{State: run.StateCancelled, Reason: a.Cancel, Outcome: outcome}, now)
+		return
+	}
+	if j.def != nil && j.rulesFor(a).Kind().Transactional() && a.Attempt < maxResends {
+		s.retry(j, a, outcome, now.Add(outcome.RetryAfter), now)
 		return
 	}
 	if j.def == nil || onLoss(j.rulesFor(a), outcome.Reason) != job.LostRetry {

@@ -7,7 +7,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/member"
 )
 
-// definePlacement reads "isolation=microvm class=heavy runs-on=disk:ssd+zone:a", and "http" for a call.
+// definePlacement reads "isolation=microvm class=heavy runs-on=disk:ssd+zone:a", and "http" or "kafka" for a call.
 func (p *player) definePlacement(j *job.Job) {
 	j.Isolation, j.Class = job.Isolation(p.arg("isolation", "")), job.Class(p.arg("class", ""))
 	if p.d.HasArg("runs-on") {
@@ -15,6 +15,9 @@ func (p *player) definePlacement(j *job.Job) {
 	}
 	if p.d.HasArg("http") {
 		j.Command, j.HTTP = nil, &job.HTTP{URL: "https://example.com/"}
+	}
+	if p.d.HasArg("kafka") {
+		j.Command, j.Kafka = nil, &job.Message{Topic: "ticks"}
 	}
 }
 
@@ -27,7 +30,7 @@ func (p *player) placementField(m *member.Member, name, value string) {
 	case "calls":
 		p.scan(value, &m.Calls.Free)
 		m.Calls.Total, m.Reads = 9, job.Version3
-		m.Executors, m.CallExecutors = []job.Kind{job.KindExec, job.KindHTTP}, []job.Kind{job.KindHTTP}
+		m.Executors, m.CallExecutors = []job.Kind{job.KindExec, job.KindHTTP, job.KindKafka}, []job.Kind{job.KindHTTP, job.KindKafka}
 	case "executor":
 		m.Executors, m.Reads = []job.Kind{job.KindExec, job.Kind(value)}, job.Version3
 	case "isolation":

@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/policy"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
 // Executor carries out the actions of one kind. Its methods may be called from several
@@ -37,6 +38,10 @@ type Host struct {
 	Name string
 	// Keeper is the command line that makes this program a keeper of commands.
 	Keeper []string
+	// Kafka is the process's kafka.Options, and Names its topics. It is untyped so that this
+	// package and the other executors do not import the client.
+	Kafka any
+	Names topic.Names
 	// Policy is the worker's, and nil if it has none. It is read once, at the start.
 	Policy *policy.Policy
 	// Up says that the process is belfry up.

@@ -6,6 +6,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/worker/executor/container"
 	"github.com/belfry-cron/belfry/internal/worker/executor/httpcall"
 	"github.com/belfry-cron/belfry/internal/worker/executor/kubernetes"
+	"github.com/belfry-cron/belfry/internal/worker/executor/message"
 )
 
 // All returns the table, one line for each kind.
@@ -14,5 +15,6 @@ func All() executor.Drivers {
 		job.KindContainer:  {Open: container.Open, Metrics: container.Metrics, Flag: "--container-socket", Cleanup: container.Cleanup},
 		job.KindHTTP:       {Open: httpcall.Open, Metrics: httpcall.Metrics},
 		job.KindKubernetes: {Open: kubernetes.Open, Metrics: kubernetes.Metrics, Flag: "--kubeconfig"},
+		job.KindKafka:      {Open: message.Open, Metrics: message.Metrics},
 	}
 }
