@@ -30,6 +30,13 @@ func Small(seed uint64) Config {
 	return c
 }
 
+// WithMessages returns a world like Small in which three more jobs send Kafka messages.
+func WithMessages(seed uint64) Config {
+	c := Small(seed)
+	c.Messages = 3
+	return c
+}
+
 // Day returns a world of a day with many jobs and a fault every half hour.
 func Day(seed uint64) Config {
 	c := Small(seed)

@@ -18,6 +18,8 @@ type Mutant struct {
 
 	// Rare means that finding the fault needs more seeds than a test can run.
 	Rare bool
+	// Messages means that finding it needs a world with messages.
+	Messages bool
 
 	// Faults of the shells.
 	NoFencing, ReadUncommitted, IgnoreBarrier bool
@@ -32,6 +34,8 @@ type Mutant struct {
 	ForgetRow, OtherIncarnation, ReuseNumbers bool
 	JudgeOneLane, JudgeStale, IgnoreAnnounced bool
 	BuryAlive, BuryAnnounced                  bool
+	CommitUnasked, AskFirst, FinishedApart    bool
+	GiveUpMessage                             bool
 
 	// Faults of the cores.
 	ForgetThrough, SkipToNow, ForgetFence, ForgetRequests, ForgetActive bool
@@ -106,7 +110,21 @@ func Mutants() []Mutant {
 		{Name: "start-early", What: "runs start two seconds before their time", StartEarly: true},
 		{Name: "lose-due", What: "one decision in two hundred is lost", LoseDue: true},
 		{Name: "double-enqueue", What: "one run in two hundred is enqueued twice", DoubleEnqueue: true},
+		{Name: "commit-unasked", What: "a message is committed although its worker was out of touch", CommitUnasked: true, Messages: true},
+		{Name: "ask-first", What: "a worker asks whether it may commit before it writes a message", AskFirst: true, Messages: true},
+		{Name: "finished-apart", What: "finished is not in the transaction of its message", FinishedApart: true, Messages: true},
+		{Name: "give-up-message", What: "a message that was not sent counts as failed, not as lost", GiveUpMessage: true, Messages: true},
 	}
+}
+
+// World returns the world of a seed with the fault planted.
+func (m Mutant) World(seed uint64) Config {
+	c := Small(seed)
+	if m.Messages {
+		c = WithMessages(seed)
+	}
+	c.Mutant = m
+	return c
 }
 
 // heartbeat returns the heartbeats that a reader of the log sees instead of b.

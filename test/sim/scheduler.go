@@ -251,6 +251,10 @@ func (s *scheduler) endOpenClaims(members []member.Member) {
 			txn := s.w.claims(m.ID, queue)
 			s.request(txn.at, func(func(func())) { txn.init(func(int) {}) })
 		}
+		for i := range m.Calls.Total {
+			txn := s.w.messages(m.ID, i)
+			s.request(txn.at, func(func(func())) { txn.init(func(int) {}) })
+		}
 	}
 	s.silent = silent
 }
@@ -277,6 +281,7 @@ func (s *scheduler) publishFreeSlots(members []member.Member) {
 		room := rooms[cluster]
 		s.w.produce(s.node, s.w.control(cluster), record{key: cluster, value: run.Control{
 			Type: run.ControlFree, Cluster: cluster, FreeSlots: room.Runs, FreeRetrySlots: room.Retries, FreeHeavySlots: room.Heavy,
+			FreeCallSlots: room.Calls,
 		}}, func(error) {})
 	}
 }

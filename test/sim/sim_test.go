@@ -56,6 +56,22 @@ func TestSeeds(t *testing.T) {
 	require.LessOrEqual(t, invalid.Load(), int64(seeds/20))
 }
 
+// TestMessageSeeds runs worlds in which jobs send Kafka messages. `go run ./test/sim/run -messages`
+// runs more.
+func TestMessageSeeds(t *testing.T) {
+	t.Parallel()
+	var messages, resent int
+	for seed := uint64(1); seed <= 40; seed++ {
+		r, err := sim.Run(sim.WithMessages(seed))
+		require.NoError(t, err)
+		require.NotEqual(t, check.Fail, r.Report.Verdict, "again with: go run ./test/sim/run -messages -seed %d\n%s", seed, r.Report)
+		messages, resent = messages+r.Report.Messages, resent+r.Report.Resent
+	}
+	t.Logf("%d messages, %d of them by a later attempt", messages, resent)
+	require.Greater(t, messages, 1000)
+	require.Greater(t, resent, 20)
+}
+
 // fail prints the story of a seed that broke a promise.
 func fail(t *testing.T, c sim.Config) {
 	c.Trace = true
@@ -106,9 +122,7 @@ func TestMutantsAreFound(t *testing.T) {
 				t.Skipf("it takes more seeds than this test has time for: go run ./test/sim/run -mutant %s -seeds 10000", m.Name)
 			}
 			for seed := uint64(1); seed <= 1000; seed++ {
-				c := sim.Small(seed)
-				c.Mutant = m
-				r, err := sim.Run(c)
+				r, err := sim.Run(m.World(seed))
 				require.NoError(t, err)
 				if r.Report.Verdict == check.Fail {
 					t.Logf("%s: seed %d: %s", m.What, seed, r.Report.Violations[0].Rule)

@@ -40,10 +40,13 @@ type users struct {
 
 func newUsers(w *world) *users {
 	p := &users{w: w, jobs: map[string]job.Job{}, there: map[string]bool{}, lengths: map[string]time.Duration{}, widest: w.cfg.Clocks}
-	for i := range w.cfg.Jobs {
-		name := fmt.Sprintf("job-%d", i+1)
+	for i := range w.cfg.Jobs + w.cfg.Messages {
+		name, random := fmt.Sprintf("job-%d", i+1), p.randomJob
+		if i >= w.cfg.Jobs {
+			name, random = fmt.Sprintf("message-%d", i+1), p.randomMessageJob
+		}
 		p.names = append(p.names, name)
-		p.jobs[name] = p.randomJob(name)
+		p.jobs[name] = random(name)
 		w.after(w.upTo(3*time.Second), func() { p.apply(name) })
 	}
 	if w.cfg.ChangeEvery > 0 {

@@ -43,6 +43,7 @@ type worker struct {
 	wakeAt      time.Duration
 	draining    bool
 	said        run.Claims // in its latest heartbeat
+	sending     []bool     // which transactional IDs for messages are in use
 }
 
 // missed contains control messages that a deaf worker has not read yet.
@@ -56,6 +57,7 @@ type process struct {
 	r       run.Run
 	started time.Duration
 	over    bool
+	killed  bool
 	bootID  int          // the process of the worker that it belongs to
 	end     *run.Outcome // how it ended while no worker attended it
 }
@@ -69,8 +71,9 @@ func (k *worker) start() {
 	k.hearing, k.heard, k.deaf, k.missed, k.mute = claim.ControlProgress{}, 0, 0, nil, 0
 	k.st = claim.New(claim.Config{
 		Name: k.name, Cluster: k.cluster, Slots: k.slots, RetrySlots: k.retrySlots, HeavySlots: k.heavySlots, Lanes: k.w.cfg.Lanes,
-		Executors: map[job.Kind]run.Capabilities{job.KindExec: {Detaches: true}},
+		Executors: k.executors(), CallSlots: k.callSlots(),
 	})
+	k.sending = make([]bool, k.callSlots())
 	k.running = map[run.Key]*process{}
 	k.w.trace(k.name, "", "", "starts, boot %d", k.bootID)
 	control := k.w.control(k.cluster)
@@ -250,10 +253,14 @@ func (k *worker) describe() member.Heartbeat {
 	k.seq, k.said = said.Number, said.Claims
 	b := member.Heartbeat{
 		Lanes: k.w.cfg.Lanes, ID: k.name, Role: member.RoleWorker, Incarnation: k.incarnation, Seq: k.seq, Cluster: k.cluster,
-		Claims: k.w.mutant.claims(said.Claims), Unlisted: said.Runs,
+		Claims: k.w.mutant.claims(said.Claims), Unlisted: said.Runs, Reads: job.NewestVersion,
 		Runs:    member.Slots{Total: k.slots, Free: said.FreeSlots},
 		Retries: member.Slots{Total: k.retrySlots, Free: said.FreeRetrySlots},
 		Heavy:   member.Slots{Total: k.heavySlots, Free: said.FreeHeavySlots},
+	}
+	if k.callSlots() > 0 {
+		b.Offer([]job.Kind{job.KindExec, job.KindKafka})
+		b.CallExecutors, b.Calls = []job.Kind{job.KindKafka}, member.Slots{Total: k.callSlots(), Free: said.FreeCallSlots}
 	}
 	for _, c := range k.claimers {
 		if able := c.queue == run.QueueRuns && said.ClaimsRuns || c.queue == run.QueueRetries && said.ClaimsRetries; !able {
@@ -324,6 +331,7 @@ func (k *worker) perform(e claim.Effect) {
 		k.after(0, k.heartbeat)
 	case claim.Kill:
 		if p := k.running[e.Key]; p != nil {
+			p.killed = true
 			k.after(k.w.upTo(50*time.Millisecond), func() { k.ended(p, run.Outcome{State: run.StateCancelled, ExitCode: -1}) })
 		}
 	case claim.Leave:
@@ -370,6 +378,10 @@ func (k *worker) execute(p *process, decided time.Duration, cleared bool) {
 		k.w.trace(k.name, p.r.Job, p.r.ID, "refuses to start fence %d", p.r.Fence)
 		delete(k.running, p.r.Key())
 		k.step(claim.Refused{Key: p.r.Key()})
+		return
+	}
+	if p.r.Kind().Transactional() {
+		k.sendMessage(p)
 		return
 	}
 	p.started = k.w.now

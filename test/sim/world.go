@@ -21,6 +21,8 @@ type Config struct {
 	Partitions, Jobs, Clusters     int
 	Slots, RetrySlots, HeavySlots  int
 	Lead                           time.Duration
+	// Messages is how many of the jobs send a Kafka message.
+	Messages int
 	// Start is the beginning of the world. There are faults and changes during
 	// Span, and all of its due times are checked. During Settle, all runs can
 	// end.
@@ -334,6 +336,8 @@ func (w *world) evidence() check.Evidence {
 				e.Runs = append(e.Runs, v)
 			case run.DeadLetter:
 				e.Dead = append(e.Dead, v)
+			case check.Message:
+				e.Messages = append(e.Messages, v)
 			case run.Notice:
 				e.Notices = append(e.Notices, v)
 			}

@@ -108,7 +108,7 @@ func (j *judge) judgeFinal(h *history) {
 		}
 	case run.StateSucceeded:
 		end := h.end(fin.Fence)
-		if end == nil || end.Exit != 0 {
+		if (end == nil || end.Exit != 0) && !j.jobs[h.job].sends() {
 			j.addViolation(RuleLie, h, fin.At, "the ledger says attempt %d fence %d succeeded; no command says so", fin.Attempt, fin.Fence)
 		}
 	case run.StateDead, run.StateCancelled:

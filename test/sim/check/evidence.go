@@ -30,6 +30,8 @@ type Evidence struct {
 	Notices []run.Notice
 	// Lines contains the lines that the commands wrote.
 	Lines []Line
+	// Messages contains the committed messages that jobs sent.
+	Messages []Message
 	// Faults contains the faults that were caused on purpose.
 	Faults []Fault
 

@@ -238,6 +238,9 @@ func (j *judge) retrying(b *jobRecord, h *history, ev *run.Event) {
 	h.retrying = true
 	lost := ev.Outcome.State == run.StateLost
 	granted := func(d *job.Job) bool {
+		if lost && d.Kafka != nil {
+			return true
+		}
 		if lost {
 			return onLoss(d, ev.Outcome.Reason) == job.LostRetry && ev.Attempt < max(d.Retries+1, lostAttempts)
 		}
@@ -249,7 +252,7 @@ func (j *judge) retrying(b *jobRecord, h *history, ev *run.Event) {
 	wait := ev.NotBefore.Sub(ev.At)
 	rightWait := func(d *job.Job) bool {
 		if lost {
-			return wait.Abs() <= time.Millisecond
+			return (wait - ev.Outcome.RetryAfter).Abs() <= time.Millisecond
 		}
 		low, high := backoff(d, ev.Attempt+1)
 		return wait >= low-time.Millisecond && wait <= high+time.Millisecond

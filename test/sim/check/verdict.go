@@ -49,6 +49,7 @@ const (
 	RuleRecall      Rule = "recall ignored"        // started long after it was recalled
 	RuleDead        Rule = "dead letters"          // missing, or too many
 	RuleNotices     Rule = "notices"               // missing, or sent twice
+	RuleMessage     Rule = "one message"           // none or several for a run that sends one
 )
 
 // Violation is a broken promise with its evidence.
@@ -94,6 +95,8 @@ type Report struct {
 	// of started commands, Ended that of the runs that ended, and Skipped that
 	// of the due times that the ledger reports as skipped.
 	Dues, Starts, Ended, Skipped int
+	// Messages is the number of messages, Resent that of those from a later attempt.
+	Messages, Resent int
 }
 
 func (r Report) String() string {
@@ -121,6 +124,7 @@ func Judge(e Evidence) (Report, error) {
 	j.judgeOverlap()
 	j.judgeNotices()
 	j.judgeEnds()
+	j.judgeMessages()
 	j.judgeRecords()
 	j.judgeRequests()
 	return j.report(), nil

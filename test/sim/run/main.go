@@ -25,6 +25,7 @@ func run() int {
 		seeds   = flag.Uint64("seeds", 1000, "how many")
 		seed    = flag.Uint64("seed", 0, "only this one, with its trace")
 		day     = flag.Bool("day", false, "a day of 1,000 jobs instead of a few minutes of a few")
+		message = flag.Bool("messages", false, "with jobs that send Kafka messages")
 		mutant  = flag.String("mutant", "", "with this planted fault; \"list\" lists them")
 		workers = flag.Int("parallel", runtime.NumCPU(), "how many at a time")
 		whole   = flag.Bool("whole", false, "with -seed: the whole trace, whatever it shows")
@@ -38,8 +39,11 @@ func run() int {
 	}
 	config := func(s uint64) sim.Config {
 		c := sim.Small(s)
-		if *day {
+		switch {
+		case *day:
 			c = sim.Day(s)
+		case *message || planted.Messages:
+			c = sim.WithMessages(s)
 		}
 		c.Mutant = planted
 		return c
@@ -57,14 +61,17 @@ func run() int {
 			count.dues.Load(), count.starts.Load(), count.seeds.Load())
 		return 0
 	}
-	fmt.Printf("\nseed %d breaks a promise; again with: go run ./test/sim/run -seed %d%s\n\n", failed, failed, with(*day, *mutant))
+	fmt.Printf("\nseed %d breaks a promise; again with: go run ./test/sim/run -seed %d%s\n\n", failed, failed, with(*day, *message, *mutant))
 	return tell(config(failed), false)
 }
 
-func with(day bool, mutant string) string {
+func with(day, messages bool, mutant string) string {
 	s := ""
 	if day {
 		s += " -day"
+	}
+	if messages {
+		s += " -messages"
 	}
 	if mutant != "" {
 		s += " -mutant " + mutant
