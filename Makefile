@@ -56,7 +56,7 @@ GOTEST := $(GO) test -count=1 -p 6 -parallel 4 -timeout 30m
 VIRTUAL := ./internal/kafka ./internal/worker ./test/sim/virtual
 # What test-long runs; `test` runs everything else. The tests of internal/worker run here
 # in real time, on real sockets and with real commands.
-LONG_WAITING   := ./test/e2e/conformance ./test/e2e/compat ./internal/worker ./test/e2e/worker ./test/e2e/api
+LONG_WAITING   := ./test/e2e/conformance ./test/e2e/compat ./internal/worker ./test/e2e/worker ./test/e2e/api ./test/e2e/actions
 # These tests judge lateness, so they run after the others.
 LONG_TIMED     := ./test/e2e/hostile
 LONG_COMPUTING := ./test/sim
@@ -226,6 +226,10 @@ test-hour: ## Work on real Kafka for an hour without faults; nobody may be paged
 .PHONY: test-acls
 test-acls: ## Test the rights that `belfry acls` grants on real Kafka, the latest and the oldest that Belfry supports.
 	BELFRY_TEST_ACLS=1 $(GO) test -count=1 -v ./test/e2e/acls/
+
+.PHONY: test-actions
+test-actions: build ## Count the messages and calls of 10,000 due times on real Kafka, with members and brokers killed and frozen (3 minutes).
+	$(WITH_BINARY) BELFRY_TEST_ACTIONS=$(firstword $(KAFKAS)) $(GO) test -count=1 -v -run OnRealKafka ./test/e2e/actions/
 
 .PHONY: test-oauth
 test-oauth: ## Test OAUTHBEARER on real Kafka, with tokens that expire under load.

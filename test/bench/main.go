@@ -50,6 +50,7 @@ func parts() []part {
 		{"instant-100", "100 commands due at the same instant of each second, in `belfry up`", instant(100)},
 		{"instant-1000", "1,000 commands due at the same instant of each second, in `belfry up`", instant(1000)},
 		{"calls", "100 HTTP calls due at the same instant of each second, in `belfry up`", (*bench).calls},
+		{"messages", "100 Kafka messages due at the same instant of each second, in `belfry up`", (*bench).messages},
 		{"hanging-calls", "memory of a worker with 1,000 HTTP calls that get no answer", (*bench).hangingCalls},
 		{"cost", "what a run adds to the topics of `belfry up`", (*bench).cost},
 		{"startup", "a scheduler that starts with -jobs jobs, on Kafka", (*bench).startup},

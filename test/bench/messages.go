@@ -1,0 +1,59 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/kafka"
+)
+
+const (
+	messageTopic = "ticks"
+	dueHeader    = "Belfry-Due"
+)
+
+// messages measures when a read_committed consumer gets the messages of jobs. The bare client is
+// an idempotent producer without transactions.
+func (b *bench) messages(ctx context.Context) error { return b.lateness(ctx, openTopic) }
+
+func openTopic(ctx context.Context, in *installation, arrived func(time.Time)) (receiver, error) {
+	_, err := kafka.NewAdmin(in.client, in.names).CreateMessageTopic(ctx, messageTopic, 1, 0)
+	producer, errProducer := in.kafka.Client()
+	if err := errors.Join(err, errProducer); err != nil {
+		return receiver{}, err
+	}
+	ctx, stop := context.WithCancel(ctx)
+	var consumer sync.WaitGroup
+	consumer.Go(func() { // if it fails, too few messages arrive
+		_ = kafka.Follow(ctx, in.kafka, messageTopic, nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+			for _, h := range r.Headers {
+				if h.Key != dueHeader {
+					continue
+				}
+				due, err := time.Parse(time.RFC3339, string(h.Value))
+				if err != nil {
+					return err
+				}
+				arrived(due)
+			}
+			return nil
+		})
+	})
+	return receiver{
+		action: job.Action{Kafka: &job.Message{Topic: messageTopic, Value: "tick"}},
+		bare: func(ctx context.Context, due time.Time) error {
+			headers := []kgo.RecordHeader{{Key: dueHeader, Value: []byte(due.Format(time.RFC3339))}}
+			return producer.ProduceSync(ctx, &kgo.Record{Topic: messageTopic, Value: []byte("tick"), Headers: headers}).FirstErr()
+		},
+		close: func() {
+			stop()
+			consumer.Wait()
+			producer.Close()
+		},
+	}, nil
+}
