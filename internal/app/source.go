@@ -151,14 +151,7 @@ func (s *source) update(ctx context.Context, files *Files, settled bool) {
 	if used != nil {
 		// A missing job may have moved into a broken file.
 		if err := s.apply(ctx, set, files.Skipped, settled && len(problems) == 0); err != nil {
-			reason := member.FilesUnwritten
-			if errors.Is(err, mutate.ErrOldMembers) {
-				reason = member.FilesOldMembers
-			}
-			if ctx.Err() == nil && s.waiting != reason {
-				s.waiting = reason
-				s.failed(member.JobFiles{Reason: reason}, err)
-			}
+			s.notApplied(ctx, err)
 			return
 		}
 		s.good = used
@@ -171,6 +164,18 @@ func (s *source) update(ctx context.Context, files *Files, settled bool) {
 	}
 	s.status.Store(nil)
 	s.metrics.valid.Set(1)
+}
+
+// notApplied reports once why valid files could not be applied.
+func (s *source) notApplied(ctx context.Context, err error) {
+	reason := member.FilesUnwritten
+	if errors.Is(err, mutate.ErrOldMembers) {
+		reason = member.FilesOldMembers
+	}
+	if ctx.Err() == nil && s.waiting != reason {
+		s.waiting = reason
+		s.failed(member.JobFiles{Reason: reason}, err)
+	}
 }
 
 // note counts for how many looks the content has been the same, or has changed.

@@ -10,7 +10,7 @@ import (
 // answer's Date header. If it is valid it replaces now, because the two clocks may differ.
 func RetryAfter(value, date string, now time.Time, limit time.Duration) time.Duration {
 	if seconds, err := strconv.ParseUint(value, 10, 63); err == nil {
-		return min(time.Duration(seconds), limit/time.Second) * time.Second
+		return time.Duration(min(seconds, uint64(limit/time.Second))) * time.Second
 	}
 	at, ok := parseDate(value)
 	if !ok {

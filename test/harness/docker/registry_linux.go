@@ -137,12 +137,12 @@ func rootFS(t testing.TB) []byte {
 		_, err := w.Write(content)
 		require.NoError(t, err)
 	}
-	for _, dir := range strings.Fields("bin/ etc/ home/ home/app/ tmp/") {
+	for dir := range strings.FieldsSeq("bin/ etc/ home/ home/app/ tmp/") {
 		add(tar.Header{Name: dir, Typeflag: tar.TypeDir, Mode: 0o777}, nil)
 	}
 	add(tar.Header{Name: "etc/passwd", Mode: 0o644}, []byte("root:x:0:0::/root:/bin/sh\napp:x:1000:1000::/home/app:/bin/sh\n"))
 	add(tar.Header{Name: "bin/busybox", Mode: 0o755}, busybox)
-	for _, applet := range strings.Fields("sh cat cut echo env grep head id ls sleep sort tail true xargs") {
+	for applet := range strings.FieldsSeq("sh cat cut echo env grep head id ls sleep sort tail true xargs") {
 		add(tar.Header{Name: "bin/" + applet, Typeflag: tar.TypeSymlink, Linkname: "busybox", Mode: 0o777}, nil)
 	}
 	require.NoError(t, w.Close())

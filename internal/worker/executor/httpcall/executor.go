@@ -102,7 +102,7 @@ func (e *Executor) Run(ctx context.Context, a executor.Attempt, out executor.Out
 
 // call sends the request of a and reads the answer.
 func (e *Executor) call(ctx context.Context, a *executor.Attempt, out *output) (run.Outcome, result) {
-	req, err := newRequest(a, time.Now())
+	req, err := newRequest(ctx, a, time.Now())
 	if err != nil {
 		return executor.NotStarted(err), resultNotSent
 	}

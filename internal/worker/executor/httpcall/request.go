@@ -1,6 +1,7 @@
 package httpcall
 
 import (
+	"context"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/base64"
@@ -19,9 +20,9 @@ import (
 )
 
 // newRequest returns the request of a, signed at now. Its errors quote no secret.
-func newRequest(a *executor.Attempt, now time.Time) (*http.Request, error) {
+func newRequest(ctx context.Context, a *executor.Attempt, now time.Time) (*http.Request, error) {
 	call := a.HTTP
-	req, err := http.NewRequest(call.RequestMethod(), call.URL, strings.NewReader(call.Body))
+	req, err := http.NewRequestWithContext(ctx, call.RequestMethod(), call.URL, strings.NewReader(call.Body))
 	if err != nil {
 		return nil, err
 	}

@@ -118,7 +118,7 @@ func (c *client) open(ctx context.Context, method, path string, send any) (io.Re
 	if resp.StatusCode < http.StatusMultipleChoices {
 		return resp.Body, nil
 	}
-	defer resp.Body.Close()
+	defer func() { _ = resp.Body.Close() }()
 	var status apiError
 	_ = decode(resp.Body, &status) // a proxy may answer with anything
 	return nil, &apiError{Code: resp.StatusCode, Message: shorten(cmp.Or(status.Message, "HTTP "+resp.Status))}
@@ -132,7 +132,7 @@ func (c *client) call(ctx context.Context, method, path string, send, receive an
 	if err != nil {
 		return err
 	}
-	defer body.Close()
+	defer func() { _ = body.Close() }()
 	if receive == nil {
 		receive = &struct{}{}
 	}

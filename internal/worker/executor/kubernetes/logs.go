@@ -154,7 +154,7 @@ func (l *logs) read(ctx context.Context, pod, container string, at *logCursor) e
 	if err != nil {
 		return err
 	}
-	defer body.Close()
+	defer func() { _ = body.Close() }()
 	return at.copy(body, func(p []byte) { l.write(executor.Stdout, p) })
 }
 
