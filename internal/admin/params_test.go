@@ -51,8 +51,10 @@ func TestOperatorSetsParams(t *testing.T) {
 		require.Equal(t, want, b.lastRequest().Params)
 
 		as(access.Viewer)
-		_, audit := b.send(http.MethodGet, api.Prefix+"/audit", "")
-		require.Equal(t, 2, strings.Count(audit, `"params":{"days":"1","region":"us"}`), audit)
+		require.Eventually(t, func() bool { // the history reads the audit records in the background
+			_, audit := b.send(http.MethodGet, api.Prefix+"/audit", "")
+			return strings.Count(audit, `"params":{"days":"1","region":"us"}`) == 2
+		}, time.Minute, 10*time.Millisecond)
 	})
 }
 
