@@ -47,7 +47,8 @@ func MessageRights(n topic.Names, patterns []string) ([]ACL, error) {
 		if wildcard := strings.IndexAny(pattern, `*?[\`); wildcard >= 0 {
 			name, prefixed = pattern[:wildcard], true
 		}
-		if Reserved(n, name) || prefixed && (strings.HasPrefix(n.Prefix, name) || strings.HasPrefix(topic.DefaultPrefix, name)) {
+		covers := func(own string) bool { return prefixed && strings.HasPrefix(own, name) }
+		if Reserved(n, name) || covers(n.Prefix) || covers(topic.DefaultPrefix) {
 			return nil, fmt.Errorf("topics: the right to write to %q would include Belfry's own topics; list names, or a longer prefix", pattern)
 		}
 		rights = append(rights, ACL{resourceTopic, name, prefixed, []string{"write"}, "the messages of jobs"})

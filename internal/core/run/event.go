@@ -134,7 +134,7 @@ const (
 	ReasonEvicted        = "evicted"         // Kubernetes evicted the pod
 	ReasonEngineLost     = "engine_lost"     // the container engine or the API server went away
 
-	// The reasons for which all unfinished work was cleared.
+	// ReasonSalvaged and the next two say why all unfinished work was cleared.
 	ReasonSalvaged = "salvaged"
 	ReasonRestored = "restored"
 	ReasonMoved    = "moved"

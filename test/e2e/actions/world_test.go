@@ -129,7 +129,7 @@ func (w *world) awaitEnds(seconds int) {
 			cancel()
 		}
 	})
-	require.Zero(w.t, len(open), "runs have not ended")
+	require.Empty(w.t, open, "runs have not ended")
 }
 
 func (w *world) eachDueTime(seconds int, each func(job string, due time.Time)) {
