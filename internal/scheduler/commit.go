@@ -63,7 +63,7 @@ func (t *term) encode(x *transaction, effects *shard.Effects, record *topic.Shar
 	}
 	for _, c := range effects.Control {
 		value, err := topic.EncodeControl(c)
-		add(names.Control(), topic.ControlPartition(c.Cluster, t.controls), "", string(c.Run), value, err)
+		add(names.Control(), topic.ControlPartition(c.Cluster, t.controls), "", topic.ControlKey(&c), value, err)
 	}
 	for _, d := range effects.Dead {
 		name, p, key := t.deadLetterTarget(d)
