@@ -18,7 +18,7 @@ const (
 	minPoll = 200 * time.Millisecond
 	maxPoll = 5 * time.Second
 	// stopWait is how long after their grace period the pods of a stopped Job may take to end.
-	// Those of a lost node never do.
+	// The pods of a lost node never end.
 	stopWait = 30 * time.Second
 )
 
