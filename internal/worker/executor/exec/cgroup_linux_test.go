@@ -5,8 +5,10 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	osexec "os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -92,7 +94,11 @@ func TestCgroupsAreUsedAgain(t *testing.T) {
 		require.NoError(t, err)
 		return dirs
 	}
-	runShell(t, e, `sleep 1000 &`)
+	// The keeper would kill a child of the command, which might be dead before the cgroup is looked at.
+	stranger := osexec.CommandContext(t.Context(), "sleep", "1000")
+	require.NoError(t, stranger.Start())
+	runShell(t, e, `echo `+strconv.Itoa(stranger.Process.Pid)+` >$own/cgroup.procs`)
+	require.EqualError(t, stranger.Wait(), "signal: killed")
 	require.Empty(t, below())
 	_, filled := runShell(t, e, `
 		mkdir -p $own/inner/most
