@@ -35,6 +35,7 @@ type cluster struct {
 	brokers string
 	prefix  string
 	http    string
+	lead    string
 
 	// serverFlags and workerFlags are added when these roles start.
 	serverFlags, workerFlags []string
@@ -83,7 +84,7 @@ func newStore(t *testing.T) *cluster {
 
 func newCluster(t *testing.T, brokers string) *cluster {
 	t.Helper()
-	c := &cluster{t: t, dir: t.TempDir(), brokers: brokers, prefix: fmt.Sprintf("compat%d.", time.Now().UnixNano())}
+	c := &cluster{t: t, dir: t.TempDir(), brokers: brokers, lead: "2s", prefix: fmt.Sprintf("compat%d.", time.Now().UnixNano())}
 	t.Cleanup(func() {
 		if t.Failed() {
 			c.printLogs()
@@ -144,7 +145,7 @@ func (c *cluster) launch(v version, name string, args ...string) *site.Process {
 
 func (c *cluster) startScheduler(v version, name string) *site.Process {
 	c.t.Helper()
-	return c.launch(v, name, "scheduler", "--lead", "2s")
+	return c.launch(v, name, "scheduler", "--lead", c.lead)
 }
 
 func (c *cluster) startWorker(v version, name string) *site.Process {
@@ -154,7 +155,7 @@ func (c *cluster) startWorker(v version, name string) *site.Process {
 
 // upFlags returns the flags of `belfry up` for the data folder.
 func (c *cluster) upFlags() []string {
-	return []string{"--dir", c.path("data"), "--listen", c.brokers, "--clusters", "cluster-a", "--lead", "2s"}
+	return []string{"--dir", c.path("data"), "--listen", c.brokers, "--clusters", "cluster-a", "--lead", c.lead}
 }
 
 // start starts all roles of a version and waits until its commands work.

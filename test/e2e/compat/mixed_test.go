@@ -10,7 +10,8 @@ import (
 )
 
 // TestRollingUpgrade replaces the members of a release one after the other,
-// while jobs in all shards are due every second.
+// while jobs in all shards are due every second. Schedulers without Rollback are
+// stopped first, as docs/upgrade.md demands.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
 	for _, r := range Releases() {
@@ -18,14 +19,20 @@ func TestRollingUpgrade(t *testing.T) {
 			t.Parallel()
 			old, c := released(t, r), newTopics(t)
 			c.version = old
+			c.lead = "6s" // workers hold runs for more heartbeats than a shard waits for them to be listed
 			jobs := c.applyEverySecond(4)
 			oldScheduler, oldWorker := c.startScheduler(old, "old-scheduler"), c.startWorker(old, "old-worker")
 			c.awaitRunning(jobs...)
 			require.Len(t, c.lastRecords("state", "~shard"), shards, "each shard has jobs")
 
+			owners := []string{"new-scheduler", "old-scheduler"}
+			if !r.Rollback {
+				require.NoError(t, oldScheduler.Leave(patience))
+				owners = owners[:1]
+			}
 			c.version = current()
 			scheduler := c.startScheduler(current(), "new-scheduler")
-			c.awaitOwners("new-scheduler", "old-scheduler")
+			c.awaitOwners(owners...)
 			c.awaitRunning(jobs...)
 			c.startWorker(current(), "new-worker")
 			c.awaitWorkers("new-worker", "old-worker")
@@ -35,12 +42,12 @@ func TestRollingUpgrade(t *testing.T) {
 				c.awaitOwners("old-scheduler")
 				c.awaitRunning(jobs...)
 				c.startScheduler(current(), "new-scheduler")
-				c.awaitOwners("new-scheduler", "old-scheduler")
+				c.awaitOwners(owners...)
+				require.NoError(t, oldScheduler.Leave(patience))
+				c.awaitOwners("new-scheduler")
+				c.awaitWorkers("new-worker", "old-worker")
 			}
 
-			require.NoError(t, oldScheduler.Leave(patience))
-			c.awaitOwners("new-scheduler")
-			c.awaitWorkers("new-worker", "old-worker")
 			require.NoError(t, oldWorker.Leave(patience))
 			c.requireEverySecond(jobs...)
 			c.requireAllReadable()
