@@ -3,6 +3,7 @@ package conformance
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -47,14 +48,22 @@ func TestMoveRunsEachDueTimeOnce(t *testing.T) {
 		last := time.Now().Add(time.Second)
 		w.requireOnce("tick-0", time.Now(), last)
 
-		starts := map[int64]int{}
-		for _, l := range w.journal() {
-			if l.word == "start" {
-				starts[l.due.Unix()]++
-			}
-		}
-		for due := w.journal()[0].due; !due.After(last); due = due.Add(time.Second) {
-			require.Equal(w.t, 1, starts[due.Unix()], "starts of the due time %s", due)
+		// The due times that passed during the move are caught up one by one, beside the later ones.
+		first := w.journal()[0].due
+		w.await("every due time to start", func() bool { return !slices.Contains(w.starts(first, last), 0) })
+		for i, n := range w.starts(first, last) {
+			require.Equal(w.t, 1, n, "starts of the due time %s", first.Add(time.Duration(i)*time.Second))
 		}
 	})
+}
+
+// starts counts the starts in the journal for each second from first to last.
+func (w *world) starts(first, last time.Time) []int {
+	counts := make([]int, last.Sub(first)/time.Second+1)
+	for _, l := range w.journal() {
+		if l.word == "start" && !l.due.Before(first) && !l.due.After(last) {
+			counts[l.due.Sub(first)/time.Second]++
+		}
+	}
+	return counts
 }
