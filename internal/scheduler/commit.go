@@ -6,10 +6,16 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
+
+// signalHeader marks signals, the only records with a header that a shard writes. A shard does not
+// decode the other events that it has written itself.
+const signalHeader = "signal"
 
 // commit writes the effects in one transaction, with the positions up to which
 // the topics were read. Without effects, it only renews the lease when that is
@@ -60,6 +66,12 @@ func (t *term) encode(x *transaction, effects *shard.Effects, record *topic.Shar
 		ev := &effects.Events[i]
 		value, err := topic.EncodeEvent(*ev)
 		add(events, t.shard, ev.Job, ev.Job, value, err)
+	}
+	for i := range effects.Signals {
+		ev := &effects.Signals[i]
+		value, err := topic.EncodeEvent(*ev)
+		add(events, topic.Partition(ev.Job, t.o.Shards), ev.Signal.From, ev.Job, value, err)
+		x.records[len(x.records)-1].Headers = []kgo.RecordHeader{{Key: signalHeader}}
 	}
 	for _, c := range effects.Control {
 		value, err := topic.EncodeControl(c)
@@ -222,7 +234,7 @@ func (t *term) count(ev *run.Event) {
 		t.metrics.recalls.Inc()
 	case run.EventLate:
 		t.metrics.countLate(ev)
-	case run.EventEnqueued, run.EventDeferred, run.EventWithdrawn, run.EventDiscarded, run.EventBackfill, run.EventClaimed, run.EventStarting,
+	case run.EventEnqueued, run.EventDeferred, run.EventWithdrawn, run.EventDiscarded, run.EventMarked, run.EventSignal, run.EventBackfill, run.EventClaimed, run.EventStarting,
 		run.EventFinished, run.EventReturned, run.EventDropped:
 	}
 }

@@ -99,7 +99,7 @@ func (t *term) convert(fetches kgo.Fetches) (b, asked batch) {
 			}
 		case events:
 			b.read.Events = next
-			if !control && r.ProducerID != t.producer { // otherwise a shard wrote it
+			if !control && (r.ProducerID != t.producer || len(r.Headers) > 0) { // see signalHeader
 				b.inputs = t.appendEvent(b.inputs, r)
 			}
 		}
@@ -136,13 +136,13 @@ func (t *term) commandInput(r *kgo.Record) shard.Input {
 	return shard.Requested{Request: req}
 }
 
-// appendEvent appends an event, unless a shard wrote it.
+// appendEvent appends a worker's event or a signal.
 func (t *term) appendEvent(inputs []shard.Input, r *kgo.Record) []shard.Input {
 	ev, err := t.event(r)
 	if err != nil {
 		return append(inputs, t.unreadable(r, err))
 	}
-	if !ev.Type.FromWorker() {
+	if !ev.Type.IsInput() {
 		return inputs
 	}
 	return append(inputs, shard.Reported{Event: ev, Offset: r.Offset})

@@ -42,6 +42,7 @@ func Export(ctx context.Context, k kafka.Options, names topic.Names) ([]shard.Jo
 		}
 	}
 	for _, st := range states {
+		st.Links.Resend() // unread signals stay behind
 		for i := range st.Active {
 			switch a := &st.Active[i]; {
 			case a.State == run.StateClaimed, a.State == run.StateStarted:

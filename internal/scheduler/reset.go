@@ -254,6 +254,7 @@ func (r *shardReset) writeStates(ctx context.Context) error {
 	}
 	for name, st := range r.states {
 		st.Active, st.Deferred, st.Backfills = nil, nil, nil
+		st.Links.Reset(r.Now)
 		st.Through, st.Step, st.Paused = r.Now, r.step, st.Paused || r.Cause == Moved
 		st.Fence = max(st.Fence, r.Now.UnixMicro()) // as for a new job, above all that were given
 		r.states[name] = st

@@ -32,6 +32,7 @@ type Action struct {
 	Network string            `json:"network,omitempty"`
 	RunsOn  map[string]string `json:"runs_on,omitempty"`
 	Params  Params            `json:"params,omitempty"`
+	Outputs []string          `json:"outputs,omitempty"`
 }
 
 // Fields declares the fields of an action.
@@ -42,6 +43,10 @@ func (a *Action) Fields(yield func(Field) bool) {
 		{Name: "kafka", Value: &a.Kafka, PerJob: true, Help: "A Kafka message, in place of `command`."},
 		{Name: "kubernetes", Value: &a.Kubernetes, PerJob: true, Help: "A Kubernetes Job, in place of `command`."},
 		{Name: "params", Value: &a.Params, Max: MaxParams, Help: "Parameters by name, which a requested run may set."},
+		{
+			Name: "outputs", Value: &a.Outputs, PerJob: true, Max: MaxOutputs, MaxEntry: maxOutputName, RecordLimit: 100, Page: "needs.md#outputs",
+			Help: "The names of the values that a run writes to `$BELFRY_OUTPUT` for the jobs that need it.",
+		},
 		{Name: "runs_on", Value: &a.RunsOn, Max: MaxWorkerLabels, Help: "The labels that a worker must have."},
 		{Name: "stdin", Value: &a.Stdin, Help: "The command's standard input."},
 		{Name: "env", Value: &a.Env, Max: MaxEnv, Help: "Environment variables. Names that begin with `BELFRY_` are reserved. In a job file, `{secret: NAME}` as a value names a secret."},
@@ -166,14 +171,17 @@ const (
 	Version1 = 1
 	Version2 = 2 // virtual machines and secrets
 	Version3 = 3 // calls, containers, runs_on and params
+	Version4 = 4 // needs and outputs
 
 	// NewestVersion is the newest that this release reads.
-	NewestVersion = Version3
+	NewestVersion = Version4
 )
 
 // RecordVersion returns the lowest version of a record that can hold a.
 func (a *Action) RecordVersion() int {
 	switch kind := a.Kind(); {
+	case len(a.Outputs) > 0:
+		return Version4
 	case kind.IsCall(), kind == KindContainer, len(a.Volumes)+len(a.Network)+len(a.RunsOn)+len(a.Params) > 0:
 		return Version3
 	case kind != KindExec, len(a.Secrets) > 0:

@@ -78,6 +78,7 @@ func (c *checker) check(j *Job) []finding {
 	c.secrets(j)
 	c.labels(j.Labels)
 	c.notify(j)
+	c.needs(j)
 	c.declared(j, "")
 	c.combinations(j)
 	c.size(j)

@@ -34,6 +34,8 @@ type Job struct {
 	ExpectSuccessWithin time.Duration     `json:"expect_success_within_ms,omitzero"`
 	ExpectedDuration    time.Duration     `json:"expected_duration_ms,omitzero"`
 	DoneBy              string            `json:"done_by,omitempty"`
+	Needs               []Need            `json:"needs,omitempty"`
+	NeedsTimeout        time.Duration     `json:"needs_timeout_ms,omitzero"`
 	Labels              map[string]string `json:"labels,omitempty"`
 	Paused              bool              `json:"paused,omitzero"`
 	Source              string            `json:"source,omitempty"`
@@ -51,6 +53,14 @@ func (j *Job) Fields(yield func(Field) bool) {
 		{Name: "schedule", Value: &j.Schedule, PerJob: true, Unset: "only on request", Page: "schedules.md", Help: "A cron expression that says when the job is due."},
 		{Name: "seconds", Value: &j.Seconds, Help: "The expression begins with a sixth field, for the second."},
 		{Name: "timezone", Value: &j.Timezone, Default: defaultZone, NotEmpty: true, Help: "The IANA time zone of the schedule."},
+		{
+			Name: "needs", Value: &j.Needs, PerJob: true, Max: MaxNeeds, RecordLimit: 100, Page: "needs.md",
+			Help: "The jobs whose results a due time waits for. Without `schedule`, the job has the due times of the first.",
+		},
+		{
+			Name: "needs_timeout", Value: &j.NeedsTimeout, Default: DefaultNeedsTimeout, Implied: true,
+			Help: "How long a due time waits for its needs before it is skipped.",
+		},
 		{Name: "cluster", Value: &j.Cluster, Max: MaxCluster, RecordLimit: MaxCluster, Unset: "the first cluster", Help: "The cluster whose workers run the job."},
 		{Value: &j.Action},
 		{Name: "retries", Value: &j.Retries, Max: MaxRetries, Unset: "`0`", Help: "The number of attempts after the first."},

@@ -75,7 +75,7 @@ func (c *checker) doneBy(j *Job) {
 		c.fail("done_by", fmt.Sprintf("%q is not a time of day", j.DoneBy), `00:00 to 23:59, as in "06:00"`)
 		return
 	}
-	if j.Schedule == "" {
+	if j.Schedule == "" && len(j.Needs) == 0 {
 		c.fail("done_by", "belongs to a job with a schedule", "give the job a schedule, or use expect_success_within")
 	}
 }

@@ -125,6 +125,8 @@ func (r *reader) field(d *draft, f *Field, n *node) {
 		r.http(d, f.Name, n, j.HTTP)
 	case "notify":
 		r.notify(d, f.Name, n)
+	case "needs":
+		r.needs(d, f.Name, n)
 	case "blackouts":
 		r.windows(d, f.Name, n)
 	case "lint_ignore":

@@ -14,7 +14,7 @@ func unusedBy(kind Kind) []string {
 	const ofCommands = "stdin working_dir user linger isolation image volumes network resources class on_worker_exit"
 	switch kind {
 	case KindHTTP, KindKafka:
-		return strings.Fields(ofCommands + " env secrets")
+		return strings.Fields(ofCommands + " env secrets outputs")
 	case KindKubernetes:
 		return strings.Fields(ofCommands)
 	case KindContainer:

@@ -113,6 +113,9 @@ func (w *writer) http(h *HTTP) {
 
 // inline returns a value on one line.
 func inline(v reflect.Value) string {
+	if need, ok := v.Interface().(Need); ok && need == (Need{Job: need.Job}) {
+		return scalarOf(need.Job)
+	}
 	var parts []string
 	switch value := v.Addr().Interface().(type) {
 	case *Calendar:

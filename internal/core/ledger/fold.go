@@ -126,7 +126,7 @@ func (r *Run) report(e *run.Event) {
 		a.State, a.Worker = run.StateQueued, ""
 		r.advance(run.StateQueued)
 		r.note(e)
-	case run.EventEnqueued, run.EventSkipped, run.EventRecalling, run.EventRetrying, run.EventLost, run.EventDeferred, run.EventEnded, run.EventLate, run.EventWithdrawn, run.EventDiscarded, run.EventBackfill, run.EventDropped:
+	case run.EventEnqueued, run.EventSkipped, run.EventRecalling, run.EventRetrying, run.EventLost, run.EventDeferred, run.EventEnded, run.EventLate, run.EventWithdrawn, run.EventDiscarded, run.EventMarked, run.EventSignal, run.EventBackfill, run.EventDropped:
 		fallthrough
 	default: // dropped: the shard will end the run
 		r.note(e)

@@ -30,6 +30,9 @@ type Progress struct {
 	// Params are the values for the job's parameters in each run.
 	Params map[string]string `json:"params,omitempty"`
 
+	Chain       *Chain `json:"chain,omitempty"`
+	IgnoreNeeds bool   `json:"ignore_needs,omitzero"`
+
 	Phase Phase `json:"phase"`
 	// Through is the latest due time that was dispatched or skipped, or zero.
 	Through time.Time `json:"through,omitzero"`

@@ -25,8 +25,8 @@ const (
 	// EventLost: the worker that held the run is gone. If the run had not
 	// started, it is placed again. Otherwise the job's on_lost decides.
 	EventLost EventType = "lost"
-	// EventDeferred: the due time waits for an earlier run of the job, or for a
-	// worker of its cluster.
+	// EventDeferred: the due time waits for an earlier run of the job, for a
+	// worker of its cluster, or for its needs.
 	EventDeferred EventType = "deferred"
 	// EventWithdrawn: the run was taken off its queue, so this dispatch can
 	// no longer start.
@@ -42,6 +42,11 @@ const (
 	// EventBackfill: a backfill began, was paused, resumed or cancelled, or is
 	// complete. Progress says which.
 	EventBackfill EventType = "backfill"
+	// EventMarked: somebody decided that a run that ended without success counts as
+	// a success for the jobs that need it.
+	EventMarked EventType = "marked"
+	// EventSignal carries a Signal to Job from the shard of another job. It is no part of the ledger.
+	EventSignal EventType = "signal"
 )
 
 // Events written by workers.
@@ -69,11 +74,14 @@ func (t EventType) FromWorker() bool {
 	case EventClaimed, EventStarting, EventFinished, EventReturned, EventDropped:
 		return true
 	case EventEnqueued, EventSkipped, EventRecalling, EventRetrying, EventLost, EventEnded,
-		EventLate, EventDeferred, EventWithdrawn, EventDiscarded, EventBackfill:
+		EventLate, EventDeferred, EventWithdrawn, EventDiscarded, EventBackfill, EventMarked, EventSignal:
 		return false
 	}
 	return false
 }
+
+// IsInput reports whether shards act on events of type t. They wrote all others themselves.
+func (t EventType) IsInput() bool { return t.FromWorker() || t == EventSignal }
 
 // Reasons in skipped, recalling, returned, dropped, lost and ended events.
 const (
@@ -230,6 +238,13 @@ type Event struct {
 	// Original, on the first event of a requeue or a replay, is the run that it
 	// repeats. Earlier releases do not set it.
 	Original ID `json:"original,omitempty"`
+
+	// Until, on a deferred event with ReasonNeeds, is the end of needs_timeout. Need, on such an event
+	// after the first, is the news about one need. On a skipped event, it is the need that is the reason.
+	Until time.Time   `json:"until,omitzero"`
+	Need  *NeedStatus `json:"need,omitempty"`
+
+	Signal *Signal `json:"signal,omitempty"`
 
 	// Step and Read are set on events of shards. Step is the number of the
 	// decision. Read is the offset in events up to which the shard had read. A

@@ -25,6 +25,8 @@ func Reasons() []string {
 		ReasonNoLabel, ReasonOldWorker, ReasonInvalidParams, ReasonUnknownOutcome, ReasonImagePull, ReasonPodPending, ReasonEvicted,
 		ReasonEngineLost, ReasonNoExecutor, ReasonNoPartition, ReasonPermanent, ReasonNotSent, ReasonJobDeleted,
 		ReasonSalvaged, ReasonRestored, ReasonMoved,
+		ReasonNeeds, ReasonNeedsTimeout, ReasonNeedsFull, ReasonUpstreamFailed, ReasonUpstreamSkipped, ReasonUpstreamSucceeded,
+		ReasonUpstreamNotDue, ReasonDependantsFull, ReasonInvalidOutputs,
 	}
 }
 

@@ -53,6 +53,11 @@ type Notice struct {
 	Reason  string    `json:"reason,omitempty"`
 	Outcome *Outcome  `json:"outcome,omitempty"`
 
+	// HoldsUp lists the jobs that need a success of the failed run. Failure is the failed run of
+	// another job that this one waits for.
+	HoldsUp []string `json:"holds_up,omitempty"`
+	Failure *Failure `json:"failure,omitempty"`
+
 	// Count is the number of failures or skipped due times in a row. Since is
 	// when the condition began: the first failure, the last success or the
 	// start. Until is when it should have ended, and Expected when it probably

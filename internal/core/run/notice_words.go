@@ -2,6 +2,7 @@ package run
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -19,6 +20,9 @@ func NoticeWords(n *Notice) string {
 // NoticeWordsWith does the same and lets the caller write the times.
 func NoticeWordsWith(n *Notice, clock func(time.Time) string) string {
 	text := occasion(n, clock)
+	if len(n.HoldsUp) > 0 {
+		text += "; it holds up " + JobList(n.HoldsUp)
+	}
 	if n.Held > 0 {
 		text += fmt.Sprintf("; %d more since the last notice", n.Held)
 	}
@@ -46,6 +50,9 @@ func occasion(n *Notice, clock func(time.Time) string) string {
 	case job.WhenLate:
 		return "the run due at " + due + " has not started " + n.Until.Sub(n.Since).String() + " after its time"
 	case job.WhenMissed:
+		if n.Failure != nil {
+			return "the due time " + due + " was missed: it " + n.Failure.Words("waited", clock)
+		}
 		if n.Count > 1 {
 			return fmt.Sprintf("%d due times from %s on were missed: %s", n.Count, due, Words(n.Reason))
 		}
@@ -63,16 +70,48 @@ func occasion(n *Notice, clock func(time.Time) string) string {
 		}
 		return "has not succeeded since " + clock(n.Since) + "; it was expected by " + clock(n.Until)
 	case job.WhenNotDone:
-		text := "will not be done by " + clock(n.Until)
-		if !n.Expected.IsZero() {
-			return text + "; it will probably be done at " + clock(n.Expected)
-		}
-		return text + ": no run is left"
+		return "will not be done by " + clock(n.Until) + whyNotDone(n, clock)
 	}
 	if n.When == WhenTest {
 		return "this is a test: notices reach this target"
 	}
 	return string(n.When)
+}
+
+func whyNotDone(n *Notice, clock func(time.Time) string) (text string) {
+	switch {
+	case n.Failure != nil:
+		return ": it " + n.Failure.Words("waits", clock)
+	case n.Reason == ReasonNeeds:
+		text = ": it waits for the jobs that it needs"
+	case n.Expected.IsZero():
+		return ": no run is left"
+	}
+	if !n.Expected.IsZero() {
+		text += "; it will probably be done at " + clock(n.Expected)
+	}
+	return text
+}
+
+// Words says how f holds up a run, as in "waits for load, which waits for extract, which failed at
+// 02:14". The verb is "waits" or "waited".
+func (f *Failure) Words(verb string, clock func(time.Time) string) (text string) {
+	for _, name := range f.Via {
+		text += verb + " for " + name + ", which "
+	}
+	return text + verb + " for " + f.Job + ", which failed at " + clock(f.At)
+}
+
+// JobList names at most ten jobs, as in "load, report and cleanup", and counts the others.
+func JobList(names []string) string {
+	const most = 10
+	switch n := len(names); {
+	case n > most:
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), n-most)
+	case n > 1:
+		return strings.Join(names[:n-1], ", ") + " and " + names[n-1]
+	}
+	return strings.Join(names, "")
 }
 
 func failures(n int) string {

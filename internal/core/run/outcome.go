@@ -55,6 +55,9 @@ type Outcome struct {
 	OutputCutBytes int64  `json:"output_cut_bytes,omitzero"`
 	Tail           string `json:"tail,omitempty"`
 
+	// Outputs are the values that a successful attempt wrote for the jobs that need it.
+	Outputs map[string]string `json:"outputs,omitempty"`
+
 	// StderrLine is the last line of stderr that is not blank, if the attempt did not
 	// succeed. Tail may end otherwise, because the order of two pipes is a race.
 	// Readers call Cause.

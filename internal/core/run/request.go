@@ -13,7 +13,7 @@ type RequestType string
 // The requests. Resume ends a requested pause, but not a pause in the job's
 // definition. Requeue runs a due time again with the current definition, replay
 // with the definition of that time. Discard decides that a dead run will not
-// run again.
+// run again. Mark succeeded lets a run count as a success for the jobs that need it.
 const (
 	RequestRun            RequestType = "run"
 	RequestPause          RequestType = "pause"
@@ -22,6 +22,7 @@ const (
 	RequestRequeue        RequestType = "requeue"
 	RequestReplay         RequestType = "replay"
 	RequestDiscard        RequestType = "discard"
+	RequestMarkSucceeded  RequestType = "mark_succeeded"
 	RequestBackfill       RequestType = "backfill"
 	RequestBackfillPause  RequestType = "backfill_pause"
 	RequestBackfillResume RequestType = "backfill_resume"
@@ -60,7 +61,7 @@ type Request struct {
 	At  time.Time `json:"at"`
 	By  string    `json:"by,omitempty"`
 
-	// Run is the run to cancel, requeue, replay or discard. Due is its due
+	// Run is the run to cancel, requeue, replay, discard or mark. Due is its due
 	// time, which the new run keeps.
 	Run ID        `json:"run,omitempty"`
 	Due time.Time `json:"due,omitzero"`
@@ -75,6 +76,12 @@ type Request struct {
 
 	// Params, on a run, a requeue, a replay or a backfill, are values for the job's parameters.
 	Params map[string]string `json:"params,omitempty"`
+
+	// Chain, on a run or a backfill, makes it part of a chain. IgnoreNeeds lets the new runs start
+	// without their needs. Outputs, on mark_succeeded, stand for those that Run did not write.
+	Chain       *Chain            `json:"chain,omitempty"`
+	IgnoreNeeds bool              `json:"ignore_needs,omitzero"`
+	Outputs     map[string]string `json:"outputs,omitempty"`
 
 	// Definition, on a replay, is the job's definition at the time of Run. The
 	// sender takes it from the history. It has at most MaxDefinition bytes.
@@ -109,7 +116,7 @@ func (r *Request) NewRun() (ID, time.Time, Trigger) {
 		return NewID(r.Job, r.Due, r.ID), r.Due.UTC(), TriggerRequeue
 	case RequestReplay:
 		return NewID(r.Job, r.Due, r.ID), r.Due.UTC(), TriggerReplay
-	case RequestPause, RequestResume, RequestCancel, RequestDiscard,
+	case RequestPause, RequestResume, RequestCancel, RequestDiscard, RequestMarkSucceeded,
 		RequestBackfill, RequestBackfillPause, RequestBackfillResume, RequestBackfillCancel:
 	}
 	return "", time.Time{}, ""

@@ -133,6 +133,10 @@ type Run struct {
 	// the worker checks them again.
 	ParamValues map[string]string `json:"param_values,omitempty"`
 
+	// Inputs are the outputs of the runs that this one needed, by their variables (job.InputVariable).
+	// No signature covers them.
+	Inputs map[string]string `json:"inputs,omitempty"`
+
 	// Signature vouches for the job's definition, and with it for this run's
 	// copies of its fields (package signature). Only the runs of signed jobs have
 	// it, and only they have Labels: without a signature they would prove nothing.
@@ -141,6 +145,14 @@ type Run struct {
 
 	// Unknown keeps fields of newer releases.
 	Unknown map[string]any `json:",embed"`
+}
+
+// RecordVersion returns the lowest version of a record that can hold r.
+func (r *Run) RecordVersion() int {
+	if len(r.Inputs) > 0 {
+		return job.Version4
+	}
+	return r.Action.RecordVersion()
 }
 
 // Key returns the key of this dispatch.

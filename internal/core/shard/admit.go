@@ -103,6 +103,9 @@ func (s *Shard) begin(j *shardJob, d Deferred, now time.Time) {
 		}
 	case run.TriggerCatchUp:
 	}
+	if d.Override != nil && d.Override.NeedsMet && !d.Trigger.Manual() { // it is not late for having waited
+		a.NotBefore = now.Add(a.NotBefore.Sub(d.Due)).UTC()
+	}
 	j.st.Watch.begun(d.Trigger)
 	if !s.stage(j, j.st.insert(a), now) {
 		s.write(j)

@@ -30,6 +30,7 @@ func (s *Shard) requestBackfill(j *shardJob, r run.Request, now time.Time) {
 		Progress: run.Progress{
 			ID: r.ID, By: r.By, At: now.UTC(), From: r.From.UTC(), To: earliest(r.To, earliest(j.st.Through, now)).UTC(),
 			OnlyMissed: r.OnlyMissed, Parallel: cmp.Or(r.Parallel, run.DefaultParallel), Phase: run.PhaseRunning,
+			Chain: r.Chain, IgnoreNeeds: r.IgnoreNeeds,
 		},
 		Ranges: r.Ranges,
 	}
@@ -37,7 +38,7 @@ func (s *Shard) requestBackfill(j *shardJob, r run.Request, now time.Time) {
 	params, err := j.def.Params.Resolve(r.Params)
 	b.Progress.Params = params
 	switch {
-	case j.sched == nil || r.From.IsZero() || r.To.Before(r.From) || !inOrder(r):
+	case j.sched == nil || r.From.IsZero() || r.To.Before(r.From) || !inOrder(r) || r.Chain != nil && (r.OnlyMissed || len(r.Ranges) > 0):
 		reason = run.ReasonInvalidRequest
 	case len(j.st.Backfills) >= run.MaxBackfills:
 		reason = run.ReasonBackfillsFull
@@ -86,12 +87,14 @@ func (s *Shard) controlBackfill(j *shardJob, r run.Request, now time.Time) {
 	case run.RequestBackfillCancel:
 		phase = run.PhaseCancelled
 	case run.RequestBackfillResume, run.RequestRun, run.RequestPause, run.RequestResume, run.RequestCancel,
-		run.RequestRequeue, run.RequestReplay, run.RequestDiscard, run.RequestBackfill:
+		run.RequestRequeue, run.RequestReplay, run.RequestDiscard, run.RequestMarkSucceeded, run.RequestBackfill:
 	}
 	if b.Progress.Phase == phase {
 		return
 	}
-	b.Progress.Phase = phase
+	if b.Progress.Phase = phase; phase == run.PhaseCancelled {
+		s.skipAllWaiting(j, run.ReasonCancelled, func(w *Waiting) bool { return w.Backfill == r.Backfill }, now)
+	}
 	s.reportBackfill(j, b, r.By, "", now)
 	s.advanceBackfills(j, now)
 }
@@ -153,9 +156,11 @@ func (s *Shard) backfillDue(j *shardJob, b *Backfill, due, now time.Time) {
 		s.write(j) // no event says that it was passed over
 		return
 	}
-	b.Progress.Begun++
-	id := run.NewID(j.st.Job, due, b.Progress.ID)
-	s.begin(j, Deferred{ID: id, Due: due.UTC(), Trigger: run.TriggerBackfill, Backfill: b.Progress.ID}, now)
+	d := Deferred{ID: run.NewID(j.st.Job, due, b.Progress.ID), Due: due.UTC(), Trigger: run.TriggerBackfill, Backfill: b.Progress.ID}
+	if b.Progress.IgnoreNeeds && len(j.def.Needs) > 0 {
+		d.Override = &Override{NeedsMet: true}
+	}
+	s.submit(j, d, now)
 }
 
 // nextOf returns the next due time of b. It leaves out those that calendars and
@@ -179,9 +184,14 @@ func (j *shardJob) nextOf(b *Backfill) (time.Time, bool) {
 	return time.Time{}, false
 }
 
+// unfinishedOf returns how many runs of b have begun and not ended, or wait for their needs.
+func (j *shardJob) unfinishedOf(b *Backfill) int {
+	return b.Progress.Unfinished() + j.st.Links.waitingOf(b.Progress.ID)
+}
+
 // over reports whether b has no due time and no unfinished run left.
 func (b *Backfill) over(j *shardJob) bool {
-	if b.Progress.Unfinished() > 0 {
+	if j.unfinishedOf(b) > 0 {
 		return false
 	}
 	_, more := j.nextOf(b)
@@ -191,10 +201,10 @@ func (b *Backfill) over(j *shardJob) bool {
 // mayDispatch reports whether another run of b may be dispatched. A worker must
 // have a slot for it, and no scheduled run may be waiting.
 func (s *Shard) mayDispatch(j *shardJob, b *Backfill) bool {
-	if b.Progress.Phase != run.PhaseRunning || b.Progress.Unfinished() >= b.Progress.Parallel || len(j.st.Deferred) > 0 {
+	if b.Progress.Phase != run.PhaseRunning || j.unfinishedOf(b) >= b.Progress.Parallel || len(j.st.Deferred) > 0 {
 		return false
 	}
-	if j.full() {
+	if j.full() || j.outrunsDependants(b) {
 		return false
 	}
 	if slices.ContainsFunc(j.st.Active, func(a Active) bool { return a.Waits != "" }) {
@@ -211,7 +221,7 @@ func (s *Shard) backfillsReady(j *shardJob) bool {
 	}
 	for i := range j.st.Backfills {
 		b := &j.st.Backfills[i]
-		if _, more := j.nextOf(b); more && s.mayDispatch(j, b) || !more && b.Progress.Unfinished() == 0 {
+		if _, more := j.nextOf(b); more && s.mayDispatch(j, b) || !more && j.unfinishedOf(b) == 0 {
 			return true
 		}
 	}
@@ -282,7 +292,8 @@ func (st *JobState) ranOne(backfill string, state run.State) {
 func (st *JobState) ran(due time.Time) bool {
 	return slices.ContainsFunc(st.Active, func(a Active) bool { return a.Due.Equal(due) }) ||
 		slices.ContainsFunc(st.Recent, func(r Summary) bool { return r.Due.Equal(due) && r.State == run.StateSucceeded }) ||
-		slices.ContainsFunc(st.Deferred, func(d Deferred) bool { return d.Due.Equal(due) })
+		slices.ContainsFunc(st.Deferred, func(d Deferred) bool { return d.Due.Equal(due) }) ||
+		st.Links.firstWaiting(func(w *Waiting) bool { return w.Due.Equal(due) }) != nil
 }
 
 // others returns the number of unfinished runs that belong to no backfill.

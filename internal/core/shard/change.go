@@ -31,16 +31,19 @@ func (s *Shard) changeJob(in JobChanged, now time.Time) {
 // applyJob handles a valid definition that no owner has handled.
 func (s *Shard) applyJob(in JobChanged, d definition, now time.Time) {
 	j, version := s.jobOrNew(in.Name, now), in.Job.Version()
-	changed := j.st.Version != version
+	changed, since := j.st.Version != version, s.since(in.AppliedAt, now)
 	if changed {
 		s.write(j)
-		s.leaveOld(j, s.since(in.AppliedAt, now), now)
+		s.leaveOld(j, since, now)
 		j.st.Version = version
 	}
 	wasPaused := j.def != nil && j.paused()
 	j.define(d)
+	s.link(j, now)
+	s.inherit(j)
 	s.watch(j, wasPaused, now)
 	if changed {
+		s.publishTiming(j, since, now)
 		s.revise(j, now)
 		s.beginDeferred(j, now) // more may run at once now
 	}
@@ -55,6 +58,7 @@ func (s *Shard) replayJob(in JobChanged, d definition, now time.Time) {
 	}
 	j := s.jobOrNew(in.Name, now)
 	j.define(d)
+	s.inherit(j)
 	switch {
 	case j.st.Version == "":
 		s.unsettled[in.Name] = in.Job.Version()
@@ -82,7 +86,7 @@ func (s *Shard) removeJob(in JobChanged, now time.Time) {
 	case j == nil, s.aside[in.Name] != "":
 	case !in.Replayed:
 		s.deleteJob(j, now)
-	case j.st.Version == "" && len(j.st.Active) == 0 && j.st.Through.IsZero():
+	case j.st.Version == "" && len(j.st.Active) == 0 && j.st.Through.IsZero() && j.st.Links == nil:
 		delete(s.jobs, in.Name)
 		s.wakes.remove(j)
 	default:
@@ -97,6 +101,8 @@ func (s *Shard) finishLoading(now time.Time) {
 	s.loaded = true
 	for name, j := range s.jobs {
 		if j.def == nil {
+			s.unsettled[name] = ""
+		} else if _, listed := s.unsettled[name]; !listed && (j.declaresLinks() || j.st != nil && j.st.Links != nil) {
 			s.unsettled[name] = ""
 		}
 	}
@@ -117,6 +123,12 @@ func (s *Shard) finishLoading(now time.Time) {
 		}
 		if j.watched() != (j.st.Watch != nil) {
 			s.watch(j, false, now)
+		}
+		if j.def != nil {
+			s.link(j, now)
+		}
+		if j.st.Links != nil {
+			s.touch(j) // to answer what has changed during the load
 		}
 		s.scheduleWake(j)
 		s.closeOpened()
@@ -196,9 +208,9 @@ func (s *Shard) skipRest(j *shardJob, until time.Time, reason string, now time.T
 // times would run twice.
 const forgetAfter = 5 * time.Minute
 
-// over reports whether j is deleted and has no unfinished run.
+// over reports whether j is deleted and has no unfinished run and no dependant.
 func (j *shardJob) over() bool {
-	return j.def == nil && !j.unreadable && len(j.st.Active) == 0
+	return j.def == nil && !j.unreadable && len(j.st.Active) == 0 && j.st.Links == nil
 }
 
 // forgetAt returns the time at which the state of such a job is deleted.
@@ -215,6 +227,7 @@ func (s *Shard) deleteJob(j *shardJob, now time.Time) {
 		s.skipRun(j, d, run.ReasonDeleted, now)
 	}
 	j.st.Deferred = nil
+	s.skipAllWaiting(j, run.ReasonDeleted, func(*Waiting) bool { return true }, now)
 	s.cancelBackfills(j, now)
 	if j.st.Through.After(now) {
 		// If the job is created again, its new schedule may have earlier due times.
@@ -222,6 +235,8 @@ func (s *Shard) deleteJob(j *shardJob, now time.Time) {
 	}
 	s.closeIncidents(j, now)
 	j.undefine()
+	s.link(j, now)
+	j.forgetFuture(now)
 	j.st.Version, j.st.Paused, j.st.Watch = "", false, nil
 	s.recallAll(j, run.ReasonDeleted, now)
 	s.scheduleWake(j)

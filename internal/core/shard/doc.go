@@ -45,6 +45,8 @@
 //	⁴ by the job's on_lost, or on_announced
 //	⁵ if it is not due yet
 //
+// A run of a job with needs comes to this diagram only when they are met (links.go).
+//
 // # What holds at all times
 //
 //   - A run ID and a fence name one dispatch.
@@ -55,6 +57,8 @@
 //   - At most max_parallel runs of a job are in progress at a time, wherever they run.
 //     A run keeps its place until its last attempt has ended (admit.go).
 //   - A run staged ahead of its due time does not count as an overlap (ahead.go).
+//   - A run of a job with needs is enqueued only after each upstream job has answered that its
+//     need is met, unless its request ignores them. Until then it is no overlap (waiting.go).
 //   - The written states and the events beyond them say everything that the shard
 //     knows: a new owner decides as the last one would have (replay.go).
 //
@@ -62,6 +66,8 @@
 //
 //	unfinished runs of a job        max_unfinished, 1,000; beyond it queue_full
 //	deferred due times of a job     100; beyond it queue_full
+//	runs that wait for needs        100; beyond it the oldest is skipped, needs_full
+//	dependants of a job             100; beyond it dependants_full
 //	backfills of a job              5, with 20 unfinished runs each; beyond it backfills_full
 //	own environments, definitions   256 KiB for all unfinished runs of a job; beyond it own_full
 //	remembered requests of a job    1,000 of the last day
@@ -73,5 +79,5 @@
 //	wait of a run for a worker      as long as its due time would be caught up, else 7 days
 //
 // The package is pure: it must never import a clock, a context, the network, a lock
-// or a random source; of Belfry only job, schedule, signature, run and member.
+// or a random source; of Belfry only job, schedule, signature, run, member and needs.
 package shard

@@ -29,12 +29,12 @@ func (j *shardJob) next() (time.Time, bool) {
 }
 
 // deferred reports whether the shard can only decide the next due time, due,
-// when it has come. This is so if another run is in its way, which may end
+// when it has come. This is so if the job has needs, if another run is in its way, which may end
 // before, and if the due time will be skipped. An edit can still change the
 // latter, and the ledger must not contain a due time twice. A backfill would never
 // get a turn if the next run were staged as soon as the last has ended.
 func (j *shardJob) deferred(due time.Time) bool {
-	return j.skips(due) != "" || j.st.others() >= j.maxUnfinished() || j.full() || j.def.AtOnce() > 0 && j.st.backfilling()
+	return len(j.def.Needs) > 0 || j.skips(due) != "" || j.st.others() >= j.maxUnfinished() || j.full() || j.def.AtOnce() > 0 && j.st.backfilling()
 }
 
 // decidable returns the time from which the shard may decide the next due time
@@ -66,6 +66,7 @@ func (s *Shard) scheduleWake(j *shardJob) {
 	if due, ok := j.next(); j.def != nil && ok {
 		earlier(s.decidable(j, due))
 	}
+	s.wakeLinks(j, earlier)
 	if at := j.nextNoticeAt(); !at.IsZero() {
 		earlier(at)
 	}
@@ -93,6 +94,7 @@ func (s *Shard) scheduleWake(j *shardJob) {
 func (s *Shard) advance(j *shardJob, now time.Time) (more bool) {
 	s.stageWaiting(j, now)
 	s.noteLate(j, now)
+	s.advanceLinks(j, now)
 	if j.def == nil {
 		return false
 	}
@@ -127,7 +129,7 @@ func (s *Shard) decide(j *shardJob, due time.Time, trigger run.Trigger, now time
 		s.skip(j, span{due, due, 1}, reason, now)
 		return
 	}
-	s.admit(j, Deferred{ID: id, Due: due, Trigger: trigger}, now)
+	s.submit(j, Deferred{ID: id, Due: due, Trigger: trigger}, now)
 }
 
 // skips returns the reason why a due time of j does not run, apart from the

@@ -14,6 +14,8 @@ type Effects struct {
 	Control []run.Control
 	Dead    []Dead
 	Notices []run.Notice
+	// Signals go to the events of the shards of their jobs.
+	Signals []run.Event
 	// States are written under the names of their jobs. Forget contains the
 	// names of jobs whose state is deleted.
 	States []JobState
@@ -48,7 +50,7 @@ type Dead struct {
 
 // Empty reports whether there is nothing to commit.
 func (f *Effects) Empty() bool {
-	return len(f.Enqueue)+len(f.Events)+len(f.Control)+len(f.Dead)+len(f.Notices)+len(f.States)+len(f.Forget) == 0 && !f.Checkpoint
+	return f.Records() == 0 && !f.Checkpoint
 }
 
 // Positioned reports whether the events in the effects say how far the events
@@ -59,7 +61,7 @@ func (f *Effects) Positioned() bool {
 
 // Records returns the number of records for the effects.
 func (f *Effects) Records() int {
-	return len(f.Enqueue) + len(f.Events) + len(f.Control) + len(f.Dead) + len(f.Notices) + len(f.States) + len(f.Forget)
+	return len(f.Enqueue) + len(f.Events) + len(f.Control) + len(f.Dead) + len(f.Notices) + len(f.Signals) + len(f.States) + len(f.Forget)
 }
 
 // event adds an event to the ledger.

@@ -28,8 +28,8 @@ type JobsLoaded struct{}
 // Requested is a record of the commands topic.
 type Requested struct{ Request run.Request }
 
-// Reported is a worker's event with its offset. The shard ignores events that
-// shards wrote.
+// Reported is a worker's event or a signal, with its offset. The shard ignores other
+// events.
 type Reported struct {
 	Event  run.Event
 	Offset int64

@@ -77,10 +77,10 @@ func (s *Shard) open(j *shardJob) {
 }
 
 // idle reports whether the state of j can be packed: no run or backfill is
-// under way, this Step does not change it, and it has no fields of a later
+// under way, it has no links, this Step does not change it, and it has no fields of a later
 // release, which the packed form cannot hold.
 func (j *shardJob) idle() bool {
-	return !j.touched && len(j.st.Active)+len(j.st.Backfills)+len(j.st.Deferred)+len(j.st.Unknown) == 0
+	return !j.touched && j.st.Links == nil && len(j.st.Active)+len(j.st.Backfills)+len(j.st.Deferred)+len(j.st.Unknown) == 0
 }
 
 // close packs the state of j if it rests.
@@ -161,11 +161,13 @@ func (s *Shard) intern(kept *job.Job) *job.Job {
 }
 
 // rules returns a copy of j without the fields that set it apart from jobs like it, and those
-// that only say when it is due.
+// that only say when it is due. A job with needs keeps the latter, because it may inherit its schedule.
 func rules(j *job.Job) *job.Job {
 	kept := *j
 	kept.Name, kept.Description, kept.Source, kept.Command, kept.Labels, kept.Unknown = "", "", "", nil, nil, nil
-	kept.Schedule, kept.Seconds, kept.Timezone, kept.OnlyOn, kept.ExceptOn, kept.Blackouts = "", false, "", nil, nil, nil
+	if len(j.Needs) == 0 {
+		kept.Schedule, kept.Seconds, kept.Timezone, kept.OnlyOn, kept.ExceptOn, kept.Blackouts = "", false, "", nil, nil, nil
+	}
 	if j.Signature != "" {
 		kept.Signature, kept.Labels = signature.ForRuns(j), maps.Clone(j.Labels)
 	}

@@ -13,12 +13,15 @@ import (
 func (s *Shard) requestRun(j *shardJob, r run.Request, now time.Time) {
 	var d Deferred
 	d.ID, d.Due, d.Trigger = r.NewRun()
+	if r.Chain != nil {
+		s.chain(j, d, r.Chain, now)
+	}
 	s.admitOverride(j, d, &r, now)
 }
 
 // repeat runs a due time again, with the environment and the parameters in the request. A requeue uses the
 // current definition; a replay uses the one in the request for everything but the overlap
-// policy. The first event of the new run names the original, from which readers learn
+// policy and the needs. The first event of the new run names the original, from which readers learn
 // what is settled.
 func (s *Shard) repeat(j *shardJob, r run.Request, now time.Time) {
 	var d Deferred
@@ -33,8 +36,9 @@ func (s *Shard) repeat(j *shardJob, r run.Request, now time.Time) {
 		s.skipRun(j, d, run.ReasonInvalidRequest, now)
 	default:
 		then := r.Definition.WithDefaults()
-		d.Override = &Override{Definition: rules(&then), Version: r.Definition.Version()}
-		d.Override.Definition.Command = then.Command
+		own := rules(&then)
+		own.Command, own.Needs, own.OnlyOn, own.ExceptOn, own.Blackouts = then.Command, nil, nil, nil, nil
+		d.Override = &Override{Definition: own, Version: r.Definition.Version()}
 		s.admitOverride(j, d, &r, now)
 	}
 	if first := s.firstEvent(d.ID, before); first != nil {
@@ -53,7 +57,7 @@ func (s *Shard) replayable(r run.Request) bool {
 	return len(problems) == 0 && (&Override{Definition: &then}).size() <= run.MaxDefinition
 }
 
-// admitOverride is like admit, for a run that can have its own environment, parameters or
+// admitOverride is like submit, for a run that can have its own environment, parameters or
 // definition. The state of the job contains these until the run has ended, so
 // their size is limited.
 func (s *Shard) admitOverride(j *shardJob, d Deferred, r *run.Request, now time.Time) {
@@ -66,15 +70,15 @@ func (s *Shard) admitOverride(j *shardJob, d Deferred, r *run.Request, now time.
 		s.skipRun(j, d, invalidParams(err), now)
 		return
 	}
-	if len(r.Env)+len(params) > 0 {
+	if ignores := r.IgnoreNeeds && len(j.def.Needs) > 0; len(r.Env)+len(params) > 0 || ignores {
 		d.Override = cmp.Or(d.Override, &Override{})
-		d.Override.Env, d.Override.Params = r.Env, params
+		d.Override.Env, d.Override.Params, d.Override.NeedsMet = r.Env, params, ignores
 	}
 	before := len(s.out.Events)
 	if d.Override != nil && !j.st.overrideFits(d.Override) {
 		s.skipRun(j, d, run.ReasonOwnFull, now)
 	} else {
-		s.admit(j, d, now)
+		s.submit(j, d, now)
 	}
 	if first := s.firstEvent(d.ID, before); first != nil {
 		first.Params = params // also if the run waits or is skipped

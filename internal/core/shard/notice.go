@@ -26,7 +26,7 @@ func (s *Shard) notifyEnded(j *shardJob, a *Active, ev *run.Event, now time.Time
 	switch ev.State {
 	case run.StateDead:
 		n := noticeOf(a, ev)
-		n.Count = j.st.Watch.Failures
+		n.Count, n.HoldsUp = j.st.Watch.Failures, j.st.Links.heldUpByFailure()
 		s.notify(j, job.WhenFailed, string(a.ID), n, now)
 		s.notifyIf(j, job.WhenFailing, string(a.ID), n, now, func(rule int) bool {
 			return j.st.Watch.Failures == 1 || j.st.Watch.owes(rule, job.WhenFailing)
@@ -52,6 +52,12 @@ func (s *Shard) notifySkipped(j *shardJob, ev *run.Event, now time.Time) {
 		return
 	}
 	n := run.Notice{Run: ev.Run, Due: ev.Due, Trigger: ev.Trigger, State: ev.State, Reason: ev.Reason, Count: max(ev.Count, 1)}
+	if ev.Need != nil {
+		n.Failure = ev.Need.Failure
+	}
+	if n.Failure != nil && n.Failure.Notified {
+		return // one notice for the cause is enough
+	}
 	if when == job.WhenMissed {
 		s.notify(j, when, keyOf(ev.Due), n, now)
 		return

@@ -183,9 +183,11 @@ func (j *shardJob) notDoneAt() (at, by, due time.Time, ok bool) {
 	if !ok {
 		return at, by, due, false
 	}
-	a := j.runFor(due)
+	a, waiting := j.runFor(due), j.waitingFor(due)
 	switch last := by.Add(-j.st.typical()); {
-	case a == nil && !due.After(j.st.Through) && !j.deferredFor(due):
+	case a == nil && waiting != nil && (waiting.Failure != nil || waiting.Expected.At.After(last)):
+		at = due // its needs will not be met in time
+	case a == nil && waiting == nil && !due.After(j.st.Through) && !j.deferredFor(due):
 		at = due // no run for this due time is left
 	case a != nil && a.State == run.StateStarted && !a.Started.After(last):
 		at = by
@@ -201,6 +203,12 @@ func (j *shardJob) notDoneAt() (at, by, due time.Time, ok bool) {
 func (j *shardJob) notDone(by, due, now time.Time) run.Notice {
 	n := run.Notice{Due: due.UTC(), Since: j.st.Watch.Success, Until: by}
 	a := j.runFor(due)
+	if w := j.waitingFor(due); a == nil && w != nil {
+		n.Run, n.Trigger, n.State, n.Reason, n.Failure = w.ID, w.Trigger, run.StateWaiting, run.ReasonNeeds, w.Failure
+		if w.Failure == nil {
+			n.Expected = latest(w.Expected.At, now).Add(j.st.typical()).UTC()
+		}
+	}
 	if a == nil {
 		return n
 	}
@@ -221,6 +229,11 @@ func (j *shardJob) runFor(due time.Time) *Active {
 		}
 	}
 	return nil
+}
+
+// waitingFor is like runFor, for runs that wait for their needs.
+func (j *shardJob) waitingFor(due time.Time) *Waiting {
+	return j.st.Links.firstWaiting(func(w *Waiting) bool { return w.Backfill == "" && !w.Due.Before(due) })
 }
 
 // deferredFor reports whether the due time, or a later one, waits for an

@@ -10,7 +10,7 @@ import (
 )
 
 // Override contains the settings that a run has instead of those of its job, because
-// of its request. It is immutable.
+// of its request or its needs. It is immutable.
 type Override struct {
 	// Env replaces and adds variables of the definition.
 	Env map[string]string `json:"env,omitempty"`
@@ -21,6 +21,10 @@ type Override struct {
 	// definition.
 	Definition *job.Job `json:"definition,omitempty"`
 	Version    string   `json:"version,omitempty"`
+	// NeedsMet says that the run does not wait for the needs of its job any more. Inputs are the
+	// outputs that it has got from them.
+	NeedsMet bool              `json:"needs_met,omitzero"`
+	Inputs   map[string]string `json:"inputs,omitempty"`
 }
 
 // size returns the approximate size of o in the state of a job, in bytes.
@@ -29,7 +33,7 @@ func (o *Override) size() int {
 		return 0
 	}
 	const rest = 512
-	n := rest + sizeOf(o.Env) + sizeOf(o.Params)
+	n := rest + sizeOf(o.Env) + sizeOf(o.Params) + sizeOf(o.Inputs)
 	if d := o.Definition; d != nil {
 		n += job.Bytes(&d.Action) + sizeOf(d.Labels)
 	}
@@ -54,6 +58,9 @@ func (st *JobState) HasOverride() bool {
 // RecordVersion returns the version of jobs and runs that a release must read to carry out what
 // the runs and backfills of st have of their own.
 func (st *JobState) RecordVersion() int {
+	if st.Links != nil {
+		return job.Version4
+	}
 	version := job.Version1
 	for i := range st.Active {
 		version = max(version, st.Active[i].Override.recordVersion())
@@ -77,6 +84,9 @@ func (o *Override) recordVersion() int {
 	if o != nil && len(o.Params) > 0 {
 		version = max(version, job.Version3)
 	}
+	if o != nil && len(o.Inputs) > 0 {
+		version = job.Version4
+	}
 	return version
 }
 
@@ -91,6 +101,9 @@ func (st *JobState) overrideFits(o *Override) bool {
 	}
 	for i := range st.Backfills {
 		n += sizeOf(st.Backfills[i].Progress.Params)
+	}
+	for i := 0; st.Links != nil && i < len(st.Links.Waiting); i++ {
+		n += st.Links.Waiting[i].Override.size()
 	}
 	return n <= run.MaxOverrideBytes
 }

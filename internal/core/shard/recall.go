@@ -93,8 +93,15 @@ func (s *Shard) reconsider(j *shardJob, a *Active, reason string, now time.Time)
 		s.endUnstarted(j, a, reason, now)
 		return
 	}
-	if excluded := j.except.Reason(a.Due); excluded != "" {
-		s.endUnstarted(j, a, excluded, now)
+	if why := j.except.Reason(a.Due); why != "" {
+		s.endUnstarted(j, a, why, now)
+		return
+	}
+	if due := a.Due; j.awaitsNeeds(a.Override) { // it was staged before the job had needs
+		s.endUnstarted(j, a, run.ReasonEdited, now)
+		if !due.After(j.st.Through) {
+			s.decide(j, due, run.TriggerSchedule, now)
+		}
 		return
 	}
 	s.write(j)

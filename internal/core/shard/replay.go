@@ -135,7 +135,7 @@ func (st *JobState) replay(ev *run.Event) {
 				st.dropBackfill(ev.Backfill)
 			}
 		}
-	case run.EventLost, run.EventLate, run.EventWithdrawn, run.EventDiscarded, // their consequences have their own events
+	case run.EventLost, run.EventLate, run.EventWithdrawn, run.EventDiscarded, run.EventMarked, run.EventSignal, // their consequences have their own events
 		run.EventClaimed, run.EventStarting, run.EventFinished, run.EventReturned, run.EventDropped:
 	}
 }

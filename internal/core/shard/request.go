@@ -50,6 +50,8 @@ func (s *Shard) request(r run.Request, now time.Time) {
 		s.watch(j, wasPaused, now)
 	case run.RequestCancel:
 		s.cancel(j, r.Run, now)
+	case run.RequestMarkSucceeded:
+		s.markSucceeded(j, r, now)
 	case run.RequestBackfill:
 		s.requestBackfill(j, r, now)
 	case run.RequestBackfillPause, run.RequestBackfillResume, run.RequestBackfillCancel:
@@ -82,6 +84,7 @@ func (s *Shard) cancel(j *shardJob, id run.ID, now time.Time) {
 		s.cancelActive(j, a, run.ReasonCancelled, now)
 		return
 	}
+	s.skipAllWaiting(j, run.ReasonCancelled, func(w *Waiting) bool { return w.ID == id }, now)
 	i := slices.IndexFunc(j.st.Deferred, func(d Deferred) bool { return d.ID == id })
 	if i >= 0 {
 		s.skipRun(j, j.st.Deferred[i], run.ReasonCancelled, now)

@@ -14,7 +14,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -102,7 +101,11 @@ type player struct {
 	log        []run.Logged
 	read, from int64
 	told       map[string]bool
-	trace      strings.Builder
+	// inFlight contains the signals that are not in the log yet. rounds counts those that follow from each other.
+	inFlight []run.Event
+	holding  bool
+	rounds   int
+	trace    strings.Builder
 }
 
 func midnight() time.Time { return time.Date(2026, 11, 21, 0, 0, 0, 0, time.UTC) }
@@ -147,13 +150,16 @@ func (p *player) play() {
 	case "open":
 		p.step(shard.ClusterClosed{Cluster: p.subject()})
 		p.settle()
-	case "run", "pause", "resume", "cancel", "requeue", "replay", "discard",
+	case "run", "pause", "resume", "cancel", "requeue", "replay", "discard", "mark_succeeded",
 		"backfill", "backfill_pause", "backfill_resume", "backfill_cancel":
 		p.request()
 	case "claim", "start", "finish", "return", "drop":
 		p.report()
 	case "beats":
 		p.heartbeats()
+	case "hold", "release":
+		p.holding = p.d.Cmd == "hold"
+		p.settle()
 	case "takeover":
 		p.takeOver()
 	case "state":
@@ -214,6 +220,7 @@ func (p *player) step(inputs ...shard.Input) {
 		p.queue[q.Run.ID] = q.Run
 	}
 	p.print(effects)
+	p.deliver(effects.Signals)
 }
 
 // define reads "backup overlap=skip retries=2 catch-up=all window=1h" and the
@@ -246,6 +253,7 @@ func (p *player) define() {
 	p.defineNotify(&j)
 	j.Params = p.declaredParams()
 	p.defineKubernetes(&j)
+	p.defineNeeds(&j)
 	j = j.WithDefaults()
 	p.change(shard.JobChanged{Name: j.Name, Job: &j, AppliedAt: p.now.Add(-duration(p.t, p.arg("applied", "0s")))})
 }
@@ -298,6 +306,7 @@ func (p *player) request() {
 		req.Env = map[string]string{name: value}
 	}
 	req.Params = p.givenParams()
+	p.requestNeeds(&req)
 	switch req.Type {
 	case run.RequestRun:
 		p.names[run.NewID(req.Job, req.At, req.ID)] = req.Job + "!" + req.ID
@@ -313,7 +322,7 @@ func (p *player) request() {
 		req.Backfill = p.arg("of", "")
 	case run.RequestRequeue:
 		p.requeue(&req)
-	case run.RequestPause, run.RequestResume:
+	case run.RequestPause, run.RequestResume, run.RequestMarkSucceeded:
 	}
 	defer p.settle()
 	p.step(shard.Requested{Request: req})
@@ -376,6 +385,9 @@ func (p *player) report() {
 	if ev.Type == run.EventFinished && !p.d.HasArg("mute") {
 		ev.Outcome = p.outcome()
 	}
+	if ev.Outcome != nil {
+		ev.Outcome.Outputs = p.outputs()
+	}
 	if st, _ := p.core.State(r.Job); ev.Type != run.EventClaimed && !p.d.HasArg("unclaimed") {
 		queued := slices.ContainsFunc(st.Active, func(a shard.Active) bool {
 			return a.ID == r.ID && a.Fence == ev.Fence && a.State == run.StateQueued
@@ -393,83 +405,6 @@ func (p *player) report() {
 func (p *player) tell(ev run.Event) {
 	p.log = append(p.log, run.Logged{Event: ev, Offset: int64(len(p.log))})
 	p.step(shard.Reported(p.log[len(p.log)-1]))
-}
-
-// heartbeats reads "w1 live seq=9 life=1 free=2 partitions=0,1 holds=a@00:10", and
-// "last=7 numbers=1-3,7-7" of a worker that numbers its claims.
-func (p *player) heartbeats() {
-	var members []member.Member
-	for line := range strings.Lines(p.d.Input) {
-		fields := strings.Fields(line)
-		require.GreaterOrEqual(p.t, len(fields), 2, "a worker has a name and a status")
-		m := member.Member{Status: member.Status(fields[1]), Heartbeat: member.Heartbeat{
-			ID: fields[0], Role: member.RoleWorker, Incarnation: 1, Cluster: "cluster-a",
-		}}
-		for _, f := range fields[2:] {
-			p.heartbeatField(&m, f)
-		}
-		members = append(members, m)
-	}
-	times := 1
-	p.d.MaybeScanArgs(p.t, "times", &times)
-	for range times {
-		p.step(shard.Heartbeats{Workers: members, Asked: p.now.Sub(midnight()), Now: p.now.Sub(midnight())})
-	}
-}
-
-func (p *player) heartbeatField(m *member.Member, field string) {
-	name, value, _ := strings.Cut(field, "=")
-	switch name {
-	case "seq":
-		p.scan(value, &m.Seq)
-	case "unlisted":
-		p.scan(value, &m.Unlisted)
-	case "last":
-		p.scan(value, &m.Claims.Last)
-	case "more":
-		p.scan(value, &m.Claims.Unlisted)
-	case "numbers":
-		m.Claims.Held = p.rows(value)
-	case "announced":
-		m.Claims.Announced = p.rows(value)
-	case "at":
-		m.At = p.clock(value)
-	case "life":
-		p.scan(value, &m.Incarnation)
-	case "free":
-		p.scan(value, &m.Runs.Free)
-	case "partitions":
-		for part := range strings.SplitSeq(value, ",") {
-			var n int32
-			p.scan(part, &n)
-			m.Runs.Partitions = append(m.Runs.Partitions, n)
-			m.Retries.Partitions = append(m.Retries.Partitions, n)
-		}
-	case "holds":
-		for name := range strings.SplitSeq(value, ",") {
-			r := p.queue[p.runID(name)]
-			m.Held = append(m.Held, r.Key().String())
-		}
-	case "behind":
-		p.scan(value, &m.Behind)
-	case "former":
-		m.PreviousActive = true
-	case "departed":
-		p.scan(value, &m.Departed)
-	default:
-		p.placementField(m, name, value)
-	}
-}
-
-func (p *player) rows(value string) []run.Row {
-	var all []run.Row
-	for row := range strings.SplitSeq(value, ",") {
-		var r run.Row
-		_, err := fmt.Sscanf(row, "%d-%d", &r[0], &r[1])
-		require.NoError(p.t, err, row)
-		all = append(all, r)
-	}
-	return all
 }
 
 // takeOver builds the shard again from the topics: all definitions, or only
@@ -516,7 +451,7 @@ func (p *player) takeOver() {
 	}
 	inputs = []shard.Input{shard.JobsLoaded{}}
 	for _, r := range p.log[unread:] {
-		if r.Event.Type.FromWorker() {
+		if r.Event.Type.IsInput() {
 			inputs = append(inputs, shard.Reported(r))
 		}
 	}

@@ -155,6 +155,7 @@ func (s *Shard) Step(inputs []Input, now time.Time) Effects {
 		s.take(in, now)
 	}
 	s.decideDue(now)
+	s.publish(now)
 	s.writeStates(now)
 	s.writeCheckpoint(now)
 	s.closeOpened()
@@ -187,7 +188,11 @@ func (s *Shard) take(in Input, now time.Time) {
 	case Requested:
 		s.request(in.Request, now)
 	case Reported:
-		s.report(in, now)
+		if in.Event.Type == run.EventSignal {
+			s.receive(in, now)
+		} else {
+			s.report(in, now)
+		}
 	case EventsRead:
 		s.read = max(s.read, in.Next)
 	case SetAside:
@@ -285,7 +290,7 @@ func snapshot(st JobState) JobState {
 	st.Deferred = slices.Clone(st.Deferred)
 	st.Recent = slices.Clone(st.Recent)
 	st.Backfills = slices.Clone(st.Backfills)
-	st.Watch = st.Watch.clone()
+	st.Watch, st.Links = st.Watch.clone(), st.Links.clone()
 	st.Requests, st.Seen = slices.Clone(st.Requests), slices.Clone(st.Seen)
 	return st
 }

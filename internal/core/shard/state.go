@@ -50,6 +50,9 @@ type JobState struct {
 	// run.MaxBackfills.
 	Backfills []Backfill `json:"backfills,omitempty"`
 
+	// Links is nil unless the job has needs, outputs or dependants.
+	Links *Links `json:"links,omitzero"`
+
 	// Seen contains the latest requests, so that a request that was sent twice
 	// has an effect once. These are at most maxRequests from the last
 	// requestsFor. Requests contains the IDs that version 1 stored.
@@ -255,7 +258,7 @@ func (a *Active) note(ev *run.Event) bool {
 			a.Started = ev.At.UTC()
 		}
 	case run.EventFinished, run.EventReturned, run.EventDropped, run.EventEnqueued, run.EventSkipped,
-		run.EventRecalling, run.EventRetrying, run.EventLost, run.EventEnded, run.EventLate, run.EventWithdrawn, run.EventDiscarded, run.EventBackfill, run.EventDeferred:
+		run.EventRecalling, run.EventRetrying, run.EventLost, run.EventEnded, run.EventLate, run.EventWithdrawn, run.EventDiscarded, run.EventMarked, run.EventSignal, run.EventBackfill, run.EventDeferred:
 		return false
 	}
 	return true
@@ -282,7 +285,7 @@ func (st *JobState) concerns(ev *run.Event) *Active {
 			return nil
 		}
 	case run.EventStarting, run.EventEnqueued, run.EventSkipped, run.EventRecalling, run.EventRetrying,
-		run.EventLost, run.EventEnded, run.EventLate, run.EventWithdrawn, run.EventDiscarded, run.EventBackfill, run.EventDeferred:
+		run.EventLost, run.EventEnded, run.EventLate, run.EventWithdrawn, run.EventDiscarded, run.EventMarked, run.EventSignal, run.EventBackfill, run.EventDeferred:
 	}
 	return a
 }
@@ -329,7 +332,7 @@ func (st *JobState) remove(id run.ID) {
 
 // knows reports whether the run is unfinished or among the last results.
 func (st *JobState) knows(id run.ID) bool {
-	return st.find(id) != nil ||
+	return st.find(id) != nil || st.Links.waiting(id) != nil ||
 		slices.ContainsFunc(st.Recent, func(r Summary) bool { return r.ID == id }) ||
 		slices.ContainsFunc(st.Deferred, func(d Deferred) bool { return d.ID == id })
 }

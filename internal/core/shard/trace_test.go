@@ -85,6 +85,12 @@ func (p *player) printNotice(n run.Notice) {
 			add("%s=%s", at.name, p.stamp(at.at))
 		}
 	}
+	if len(n.HoldsUp) > 0 {
+		add("holds up %s", strings.Join(n.HoldsUp, ","))
+	}
+	if n.Failure != nil {
+		add("because of %s", p.name(n.Failure.Run))
+	}
 	if n.Held > 0 {
 		add("held=%d", n.Held)
 	}
@@ -141,6 +147,7 @@ func (p *player) printEnqueue(q shard.Enqueue) {
 	for _, name := range slices.Sorted(maps.Keys(r.ParamValues)) {
 		more = append(more, "param "+name+"="+r.ParamValues[name])
 	}
+	more = append(more, describeInputs(&r)...)
 	p.say("enqueue   %s attempt=%d fence=%d → %s.%s/%s %s", p.name(r.ID), r.Attempt, r.Fence-firstFence(),
 		q.Queue, r.Cluster, to, strings.Join(more, ", "))
 }
@@ -170,7 +177,11 @@ func (p *player) printEvent(ev run.Event) {
 	if ev.Reason != "" {
 		more += " (" + ev.Reason + ")"
 	}
+	more += p.describeNeed(ev.Need)
 	what := ev.Job + "@" + p.stamp(ev.Due)
+	if ev.Backfill != "" && p.names[ev.Run] == "" {
+		p.names[ev.Run] = ev.Job + "~" + p.stamp(ev.Due)
+	}
 	if ev.Run != "" && p.names[ev.Run] != "" {
 		what = p.names[ev.Run]
 	} else if ev.Run != "" && ev.Run == run.NewID(ev.Job, ev.Due, "") {

@@ -1,7 +1,6 @@
 package shard
 
 import (
-	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -94,13 +93,13 @@ func (w *Watch) passedOver(ev *run.Event) {
 // whySkipped returns the occasion for a notice about a due time that was
 // skipped for this reason, or "" if the skip was intended.
 func whySkipped(reason string) job.When {
-	switch reason {
+	switch run.BareReason(reason) {
 	case run.ReasonOverlap, run.ReasonQueueFull, run.ReasonReplaced:
 		return job.WhenSkipped
-	case run.ReasonPaused, run.ReasonEdited, run.ReasonDeleted, run.ReasonCancelled:
+	case run.ReasonPaused, run.ReasonEdited, run.ReasonDeleted, run.ReasonCancelled, run.ReasonUpstreamSkipped, run.ReasonUpstreamSucceeded:
 		return ""
 	}
-	if strings.HasPrefix(reason, job.ReasonCalendar) || strings.HasPrefix(reason, job.ReasonBlackout) {
+	if excluded(reason) {
 		return ""
 	}
 	return job.WhenMissed

@@ -130,12 +130,15 @@ const (
 	definitionVersion = 3 // a definition of job.Version2
 	rerunEnvVersion   = 4 // a requeue or a replay with an environment of its own
 	paramsVersion     = 5 // parameters, or a definition of job.Version3
+	needsVersion      = 6 // what concerns needs, or a definition of job.Version4
 )
 
 // EncodeRequest returns the value of a record in the commands topic.
 func EncodeRequest(r run.Request) ([]byte, error) {
 	r.V, r.By = Version, cut(r.By, maxWho)
 	switch {
+	case r.Type == run.RequestMarkSucceeded, r.Chain != nil, r.IgnoreNeeds, r.Definition != nil && r.Definition.RecordVersion() == job.Version4:
+		r.V = needsVersion
 	case len(r.Params) > 0, r.Definition != nil && r.Definition.RecordVersion() == job.Version3:
 		r.V = paramsVersion
 	case len(r.Env) > 0 && r.Type != run.RequestRun:
@@ -151,7 +154,7 @@ func EncodeRequest(r run.Request) ([]byte, error) {
 // DecodeRequest reads a record in the commands topic.
 func DecodeRequest(value []byte) (run.Request, error) {
 	var r run.Request
-	if err := decodeUpTo(paramsVersion, value, &r, &r.V); err != nil {
+	if err := decodeUpTo(needsVersion, value, &r, &r.V); err != nil {
 		return run.Request{}, err
 	}
 	if r.Type == "" || r.Job == "" || r.ID == "" {

@@ -115,6 +115,7 @@ func (b *bounds) run(r *run.Run) {
 	b.word("on_lost", string(r.OnLost))
 	b.word("on_worker_exit", string(r.OnWorkerExit))
 	b.text("signature", r.Signature, job.MaxSignature)
+	b.inputs("inputs", r.Inputs)
 	b.variables("labels", r.Labels)
 	b.unknown(r.Unknown)
 }
@@ -154,6 +155,9 @@ func (b *bounds) event(e *run.Event) {
 	b.text("request", e.Request, maxWho)
 	b.word("request_type", string(e.RequestType))
 	b.id("original", string(e.Original))
+	b.instant("until", e.Until)
+	b.needStatus(e.Need)
+	b.signal(e.Signal)
 	b.count("step", e.Step)
 	b.count("read", e.Read)
 	b.unknown(e.Unknown)
@@ -180,6 +184,7 @@ func (b *bounds) outcome(o *run.Outcome) {
 	b.count("outcome.output_cut_bytes", o.OutputCutBytes)
 	b.text("outcome.tail", o.Tail, maxTail)
 	b.text("outcome.stderr_line", o.StderrLine, maxText)
+	b.outputs("outcome.outputs", o.Outputs)
 }
 
 func (b *bounds) request(r *run.Request) {
@@ -198,6 +203,8 @@ func (b *bounds) request(r *run.Request) {
 	b.instant("from", r.From)
 	b.instant("to", r.To)
 	b.ranges("ranges", r.Ranges)
+	b.chain(r.Chain)
+	b.outputs("outputs", r.Outputs)
 	b.number("parallel", int64(r.Parallel), 0, run.MaxParallel)
 	b.text("backfill", r.Backfill, maxWho)
 	b.unknown(r.Unknown)
@@ -241,6 +248,7 @@ func (b *bounds) progress(p *run.Progress) {
 	b.instant("progress.to", p.To)
 	b.number("progress.parallel", int64(p.Parallel), 0, run.MaxParallel)
 	b.params("progress.params", p.Params)
+	b.chain(p.Chain)
 	b.word("progress.phase", string(p.Phase))
 	b.instant("progress.through", p.Through)
 	b.count("progress.begun", int64(p.Begun))
@@ -271,6 +279,8 @@ func (b *bounds) notice(n *run.Notice) {
 	b.word("state", string(n.State))
 	b.text("reason", n.Reason, maxReason)
 	b.outcome(n.Outcome)
+	b.jobNames("holds_up", n.HoldsUp, job.MaxDependants)
+	b.failure(n.Failure)
 	b.count("count", int64(n.Count))
 	b.instant("since", n.Since)
 	b.instant("until", n.Until)
@@ -468,6 +478,7 @@ func (b *bounds) state(st *shard.JobState) {
 		b.own("deferred.own", d.Override)
 		b.duration("deferred.late_ms", d.Late)
 	}
+	b.links(st.Links)
 	b.length("recent", len(st.Recent), maxRecent)
 	for i := range st.Recent {
 		r := &st.Recent[i]
@@ -562,5 +573,6 @@ func (b *bounds) own(field string, o *shard.Override) {
 	if o.Definition != nil {
 		b.definition(o.Definition)
 	}
+	b.inputs(field+".inputs", o.Inputs)
 	b.word(field+".version", o.Version)
 }

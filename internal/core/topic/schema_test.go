@@ -48,7 +48,7 @@ func TestRecordsFitTheirSchema(t *testing.T) {
 
 func TestSchemasRefuse(t *testing.T) {
 	for name, c := range map[string]struct{ fixture, from, to string }{
-		"a run of a later version": {"run.json", `"v": 1`, `"v": 4`},
+		"a run of a later version": {"run.json", `"v": 1`, `"v": 5`},
 		"a run without a fence":    {"run.json", `"fence"`, `"fences"`},
 		"a run without a command":  {"run-minimal.json", `"true"`, ``},
 		"an unknown overlap":       {"job.json", `"skip"`, `"sometimes"`},
@@ -68,7 +68,7 @@ func TestSchemasRefuse(t *testing.T) {
 }
 
 // TestSchemasNameEveryField checks that the published schemas match the Go
-// types.
+// types. The parts of a signal are not published.
 func TestSchemasNameEveryField(t *testing.T) {
 	for kind, record := range map[string]any{
 		"job": topic.Job{}, "run": run.Run{}, "event": run.Event{}, "command": run.Request{},
@@ -99,7 +99,7 @@ func compare(t *testing.T, where string, typ reflect.Type, s map[string]any) {
 		for field.Kind() == reflect.Pointer {
 			field = field.Elem()
 		}
-		if field.Kind() == reflect.Struct && field != reflect.TypeFor[time.Time]() {
+		if field.Kind() == reflect.Struct && field != reflect.TypeFor[time.Time]() && field != reflect.TypeFor[run.Signal]() {
 			compare(t, where+"."+name, field, properties[name].(map[string]any))
 		}
 	}

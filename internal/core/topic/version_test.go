@@ -23,6 +23,7 @@ func TestOnlyWhatOthersMustNotLeaveOutIsOfALaterVersion(t *testing.T) {
 		"nothing new":              {shard.JobState{Job: "a", Watch: &shard.Watch{}}, 2},
 		"a run with its own":       {shard.JobState{Job: "a", Active: []shard.Active{{ID: "r", Override: own}}}, 3},
 		"a deferred with its own":  {shard.JobState{Job: "a", Deferred: []shard.Deferred{{ID: "r", Override: own}}}, 3},
+		"links":                    {shard.JobState{Job: "a", Links: &shard.Links{}}, 6},
 		"a backfill":               {shard.JobState{Job: "a", Backfills: []shard.Backfill{{}}}, 3},
 		"a run of a backfill gone": {shard.JobState{Job: "a", Active: []shard.Active{{ID: "r", Backfill: "b"}}}, 2},
 	} {

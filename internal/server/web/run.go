@@ -311,7 +311,7 @@ func noteTone(t run.EventType) tone {
 		return bad
 	case run.EventRetrying, run.EventReturned, run.EventDropped, run.EventWithdrawn, run.EventRecalling, run.EventDeferred:
 		return late
-	case run.EventEnqueued, run.EventSkipped, run.EventEnded, run.EventDiscarded, run.EventBackfill, run.EventClaimed, run.EventStarting, run.EventFinished:
+	case run.EventEnqueued, run.EventSkipped, run.EventEnded, run.EventDiscarded, run.EventMarked, run.EventSignal, run.EventBackfill, run.EventClaimed, run.EventStarting, run.EventFinished:
 	}
 	return none
 }

@@ -1,0 +1,142 @@
+package job
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// The limits of needs and outputs.
+const (
+	MaxNeeds      = 20
+	MaxDependants = 100
+	// MaxOutputs bounds the number of a job's outputs, and MaxOutputBytes the file in which
+	// a run writes them.
+	MaxOutputs     = 32
+	MaxOutputBytes = 4 << 10
+	maxOutputName  = 63
+
+	DefaultNeedsTimeout = 24 * time.Hour
+)
+
+// Need is an edge to an upstream job, whose result a due time waits for.
+type Need struct {
+	Job   string `json:"job"`
+	On    On     `json:"on,omitempty"`
+	Match Match  `json:"match,omitempty"`
+}
+
+// Fields declares the fields of a need.
+func (n *Need) Fields(yield func(Field) bool) {
+	declare(yield, []Field{
+		{Name: "job", Value: &n.Job, Required: true, Max: MaxName, RecordLimit: MaxName, Help: "The name of the upstream job."},
+		{Name: "on", Value: &n.On, Default: OnSuccess, Implied: true, Help: "The result that it must have."},
+		{
+			Name: "match", Value: &n.Match, Default: MatchLatest, Implied: true,
+			Help: "Which of its due times count: the latest at or before this job's, or all since this job's previous one.",
+		},
+	})
+}
+
+// On is the result that a need waits for. Empty means OnSuccess.
+type On string
+
+// The results. OnAlways is met by every end, also by a skip.
+const (
+	OnSuccess On = "success"
+	OnFailure On = "failure"
+	OnAlways  On = "always"
+)
+
+func (On) words() []string { return wordsOf(OnSuccess, OnFailure, OnAlways) }
+
+// Result returns the result that n waits for, with the default filled in.
+func (n Need) Result() On { return cmp.Or(n.On, OnSuccess) }
+
+// Match says which due times of the upstream job a need is about. Empty means MatchLatest.
+type Match string
+
+// The matches.
+const (
+	MatchLatest Match = "latest"
+	MatchAll    Match = "all"
+)
+
+func (Match) words() []string { return wordsOf(MatchLatest, MatchAll) }
+
+// Follows returns the job whose due times j has, because it has needs and no schedule, or "".
+func (j *Job) Follows() string {
+	if j.Schedule != "" || len(j.Needs) == 0 {
+		return ""
+	}
+	return j.Needs[0].Job
+}
+
+// RecordVersion returns the lowest version of a record that can hold j.
+func (j *Job) RecordVersion() int {
+	if len(j.Needs) > 0 {
+		return Version4
+	}
+	return j.Action.RecordVersion()
+}
+
+// InputPrefix begins the names of the variables that hold the outputs of upstream jobs.
+const InputPrefix = "BELFRY_NEEDS_"
+
+// InputVariable returns the variable in which dependants find an output of a job.
+func InputVariable(upstream, output string) string {
+	return InputPrefix + strings.Map(func(r rune) rune {
+		if r == '.' || r == '-' || r == '/' {
+			return '_'
+		}
+		return r
+	}, strings.ToUpper(upstream+"_"+output))
+}
+
+// needs reads one need or a list of them. A need is a name, or a mapping.
+func (r *reader) needs(d *draft, field string, n *node) {
+	items := []*node{n}
+	if n.kind == list {
+		items = n.items
+	}
+	d.job.Needs = nil
+	for i, item := range items {
+		d.job.Needs = append(d.job.Needs, Need{})
+		path, need := index(field, i), &d.job.Needs[i]
+		if item == nil || item.kind != scalar {
+			r.entry(d, path, item, need)
+			continue
+		}
+		d.places.set(path, item.at)
+		d.places.set(path+".job", item.at)
+		r.text(d, path+".job", item, &need.Job)
+	}
+}
+
+// needs checks what one job can show of its needs and outputs. Graph checks the rest.
+func (c *checker) needs(j *Job) {
+	for i, need := range j.Needs[:min(len(j.Needs), MaxNeeds)] {
+		field := index("needs", i) + ".job"
+		switch {
+		case need.Job == "":
+			c.fail(field, "is missing", "the name of another job")
+		case !legal(need.Job, "._-/"):
+			c.fail(field, shown(need.Job)+" is not the name of a job", "")
+		case need.Job == j.Name:
+			c.fail(field, "a job cannot need itself", "overlap: queue makes a run wait for the previous one")
+		case slices.ContainsFunc(j.Needs[:i], func(n Need) bool { return n.Job == need.Job }):
+			c.fail(field, fmt.Sprintf("names %q twice", need.Job), "on: always waits for any result")
+		}
+	}
+	for i, name := range j.Outputs[:min(len(j.Outputs), MaxOutputs)] {
+		field := index("outputs", i)
+		switch {
+		case !legal(name, "_") || len(name) > maxOutputName:
+			c.fail(field, shown(name)+" is not the name of an output", fmt.Sprintf("letters, digits and _, at most %d", maxOutputName))
+		case slices.ContainsFunc(j.Outputs[:i], func(other string) bool { return strings.EqualFold(other, name) }):
+			c.fail(field, fmt.Sprintf("names %q twice", name), "upper and lower case give the same variable")
+		}
+	}
+}

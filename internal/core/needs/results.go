@@ -1,0 +1,201 @@
+package needs
+
+import (
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// The bounds of Results. Pending entries do not count, because the job's unfinished runs bound them.
+const (
+	MaxEntries = 200
+	// Outputs are kept for the entries that were recorded last: up to maxOutputs with
+	// maxOutputBytes, and besides for MaxChainOutputs entries of chains.
+	maxOutputs      = 100
+	maxOutputBytes  = 96 << 10
+	MaxChainOutputs = 40
+)
+
+// Entry is the result of a due time, or of consecutive ones with the same result.
+type Entry struct {
+	Due time.Time `json:"due"`
+	// Through is the last of several due times.
+	Through time.Time  `json:"through,omitzero"`
+	Result  run.Result `json:"result"`
+	// Run is the run of the last due time whose end counts, if it is known.
+	Run run.ID `json:"run,omitempty"`
+	// Chain is the ID of the chain that the run belongs to.
+	Chain string `json:"chain,omitempty"`
+	// At is when the entry was recorded. The oldest are forgotten first.
+	At time.Time `json:"at"`
+
+	Reason  string            `json:"reason,omitempty"`
+	Failure *run.Failure      `json:"failure,omitempty"`
+	Outputs map[string]string `json:"outputs,omitempty"`
+}
+
+func (e *Entry) last() time.Time {
+	if e.Through.IsZero() {
+		return e.Due
+	}
+	return e.Through
+}
+
+// Succeeded reports whether the due time succeeded, whether or not its outputs are kept.
+func (e *Entry) Succeeded() bool {
+	return e.Result == run.ResultSucceeded || e.Result == run.ResultExpired
+}
+
+// Results are the results of a job's due times, in their order. An entry holds until the next
+// begins, so the latest due time at or before an instant is found without the schedule, which may
+// have changed since. An unknown entry stands for all due times up to the next entry.
+type Results []Entry
+
+// index returns the position of the last entry that begins at or before t, or -1.
+func (r Results) index(t time.Time) int {
+	i, found := slices.BinarySearchFunc(r, t, func(e Entry, t time.Time) int { return e.Due.Compare(t) })
+	if found {
+		return i
+	}
+	return i - 1
+}
+
+// Find returns the entry that has the result of a due time, or nil.
+func (r Results) Find(due time.Time) *Entry {
+	if i := r.index(due); i >= 0 && !r[i].last().Before(due) {
+		return &r[i]
+	}
+	return nil
+}
+
+// Put records e. If e falls into an entry of several due times, those before and after it keep
+// their result. decided is the job's newest decided due time.
+func (r Results) Put(e Entry, times DueTimes, decided time.Time) Results {
+	i := r.index(e.Due)
+	old := Entry{Result: run.ResultUnknown, At: e.At}
+	if i >= 0 {
+		old = r[i]
+	}
+	if i >= 0 && old.Due.Equal(e.Due) {
+		r[i] = e
+	} else {
+		if i >= 0 && !old.Through.Before(e.Due) {
+			r[i].Through, r[i].Run = latest(old.Due, times.Previous(e.Due)), ""
+		}
+		i++
+		r = slices.Insert(r, i, e)
+	}
+	if old.Result != run.ResultUnknown && !old.last().After(e.last()) {
+		return r
+	}
+	return r.resume(i, old, times, decided)
+}
+
+// Replace is like Put, and also removes the due times that an earlier schedule had between that of
+// e and the next one. A backfill of a chain calls it, since dependants wait until it has covered them.
+func (r Results) Replace(e Entry, times DueTimes, decided time.Time) Results {
+	r = r.Put(e, times, decided)
+	next := times.Next(e.Due)
+	if next.IsZero() || next.After(decided) {
+		next = decided.Add(1)
+	}
+	r = slices.DeleteFunc(r, func(old Entry) bool { return old.Due.After(e.Due) && old.Due.Before(next) })
+	return r.resume(r.index(e.Due), Entry{Result: run.ResultUnknown, At: e.At}, times, decided)
+}
+
+// resume lets rest begin at the due time after entry i, if that is decided and has no entry.
+func (r Results) resume(i int, rest Entry, times DueTimes, decided time.Time) Results {
+	rest.Due = times.Next(r[i].last())
+	if rest.Result != run.ResultUnknown {
+		decided = rest.Through
+	}
+	if rest.Due.IsZero() || rest.Due.After(decided) || i+1 < len(r) && !r[i+1].Due.After(rest.Due) {
+		return r
+	}
+	if !rest.Through.After(rest.Due) {
+		rest.Through = time.Time{}
+	}
+	return slices.Insert(r, i+1, rest)
+}
+
+// Ahead counts the entries of a chain after an instant.
+func (r Results) Ahead(chain string, after time.Time) (n int) {
+	for _, e := range r[r.index(after)+1:] {
+		if e.Chain == chain {
+			n++
+		}
+	}
+	return n
+}
+
+// Compact returns r within its bounds. It joins entries that agree, and forgets the outputs and then
+// the results that were recorded first. Entries after now stay apart, because an edit may remove them.
+func (r Results) Compact(now time.Time) Results {
+	r.expireOutputs()
+	r = r.join(now)
+	for {
+		ended := r.newestFirst(func(e *Entry) bool { return e.Result != run.ResultPending && e.Result != run.ResultUnknown })
+		if len(ended) <= MaxEntries {
+			return r
+		}
+		for _, e := range ended[MaxEntries:] {
+			*e = Entry{Due: e.Due, Result: run.ResultUnknown, At: e.At}
+		}
+		r = r.join(now)
+	}
+}
+
+func (r Results) expireOutputs() {
+	var ofChains, others, bytes int
+	for _, e := range r.newestFirst(func(e *Entry) bool { return len(e.Outputs) > 0 }) {
+		if e.Chain != "" && ofChains < MaxChainOutputs {
+			ofChains++
+			continue
+		}
+		for name, value := range e.Outputs {
+			bytes += len(name) + len(value)
+		}
+		if others++; others > maxOutputs || bytes > maxOutputBytes {
+			e.Result, e.Outputs = run.ResultExpired, nil
+		}
+	}
+}
+
+// newestFirst returns the entries that fit, by the time at which they were recorded.
+func (r Results) newestFirst(fits func(*Entry) bool) (entries []*Entry) {
+	for i := range slices.Backward(r) {
+		if fits(&r[i]) {
+			entries = append(entries, &r[i])
+		}
+	}
+	slices.SortStableFunc(entries, func(a, b *Entry) int { return b.At.Compare(a.At) })
+	return entries
+}
+
+func (r Results) join(now time.Time) Results {
+	joined := r[:0]
+	for _, e := range r {
+		if len(joined) == 0 || e.Due.After(now) || !joinable(&joined[len(joined)-1], &e) {
+			joined = append(joined, e)
+			continue
+		}
+		if first := &joined[len(joined)-1]; e.Result != run.ResultUnknown {
+			first.Through, first.Run, first.At = e.last(), e.Run, latest(first.At, e.At)
+		}
+	}
+	clear(r[len(joined):])
+	return joined
+}
+
+func joinable(a, b *Entry) bool {
+	plain := func(e *Entry) bool { return e.Result != run.ResultPending && e.Failure == nil && len(e.Outputs) == 0 }
+	return plain(a) && plain(b) && a.Result == b.Result && a.Reason == b.Reason && a.Chain == b.Chain
+}
+
+func latest(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}

@@ -1,0 +1,156 @@
+package run
+
+import (
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+)
+
+// Reasons of runs whose job has needs. Those that end a run name the upstream job as their detail.
+const (
+	ReasonNeeds             = "needs"              // it waits for the results of other jobs
+	ReasonNeedsTimeout      = "needs_timeout"      // they did not come within needs_timeout
+	ReasonNeedsFull         = "needs_full"         // too many later due times wait
+	ReasonUpstreamFailed    = "upstream_failed"    // a run up the chain failed, and nobody repaired it in time
+	ReasonUpstreamSkipped   = "upstream_skipped"   // the upstream run was skipped or cancelled
+	ReasonUpstreamSucceeded = "upstream_succeeded" // it needs a failure, and there was none
+	ReasonUpstreamNotDue    = "upstream_not_due"   // the job that it follows excludes the due time
+	ReasonDependantsFull    = "dependants_full"    // the upstream job has its maximum of dependants
+	// ReasonInvalidOutputs is the reason of an attempt whose outputs are too large or malformed.
+	ReasonInvalidOutputs = "invalid_outputs"
+)
+
+// Result is what has become of a due time, as its dependants see it.
+type Result string
+
+// The results.
+const (
+	ResultPending   Result = "pending" // it has not ended
+	ResultSucceeded Result = "succeeded"
+	ResultExpired   Result = "expired" // it succeeded, and its outputs are no longer kept
+	ResultFailed    Result = "failed"  // its run is dead
+	ResultSkipped   Result = "skipped" // or cancelled
+	ResultNotDue    Result = "not_due" // a calendar or a blackout excludes it
+	ResultUnknown   Result = "unknown" // the shard does not remember it
+	ResultNone      Result = "none"    // it is before the first due time that the shard has recorded
+	ResultNoJob     Result = "no_job"  // the job does not exist, or its definition is unreadable
+	ResultRefused   Result = "refused" // the job has its maximum of dependants
+)
+
+// Verdict is what a result means for a need.
+type Verdict string
+
+// The verdicts. Met and never are final.
+const (
+	VerdictWait  Verdict = "wait"
+	VerdictMet   Verdict = "met"
+	VerdictNever Verdict = "never"
+)
+
+// NeedStatus says where one need of a run stands. With match: all, it is about the due time
+// that decides the verdict. Due and Run are zero if they are not known.
+type NeedStatus struct {
+	Job     string    `json:"job"`
+	Due     time.Time `json:"due,omitzero"`
+	Run     ID        `json:"run,omitempty"`
+	Result  Result    `json:"result"`
+	Verdict Verdict   `json:"verdict"`
+	// Reason says why the due time was skipped.
+	Reason string `json:"reason,omitempty"`
+	// Failure is the failed run that holds the need up: that of Job, or one further up the chain.
+	Failure *Failure `json:"failure,omitempty"`
+}
+
+// Failure is a dead run that other runs wait for.
+type Failure struct {
+	Job string    `json:"job"`
+	Run ID        `json:"run"`
+	Due time.Time `json:"due"`
+	At  time.Time `json:"at"`
+	// Via lists the jobs between it and the waiting run, beginning at the waiting run.
+	Via []string `json:"via,omitempty"`
+	// Notified says that its job sends a notice about failures.
+	Notified bool `json:"notified,omitzero"`
+}
+
+// Chain is a request for a job and everything downstream of it. Each of these jobs gets a request
+// of its own, and its runs wait for the results of the same chain instead of older ones.
+type Chain struct {
+	ID string `json:"id"`
+	// Needs and Dependants are the neighbours of the request's job that take part.
+	Needs      []string `json:"needs,omitempty"`
+	Dependants []string `json:"dependants,omitempty"`
+}
+
+// SignalKind says what a signal is for.
+type SignalKind string
+
+// The signals. A dependant sends the first four, and its upstream job the others.
+const (
+	SignalSubscribe   SignalKind = "subscribe"
+	SignalUnsubscribe SignalKind = "unsubscribe"
+	SignalQuery       SignalKind = "query"
+	SignalChainDone   SignalKind = "chain_done"
+	SignalAnswer      SignalKind = "answer"
+	SignalTiming      SignalKind = "timing"
+)
+
+// Signal is a message from one job to another, in an event of type signal. The event's Job is the receiver.
+type Signal struct {
+	Kind SignalKind `json:"kind"`
+	From string     `json:"from"`
+
+	// Need is the edge as the dependant declares it. Follows says that the dependant has the due
+	// times of the upstream job.
+	Need    job.Need `json:"need,omitzero"`
+	Follows bool     `json:"follows,omitzero"`
+
+	Query  *Query  `json:"query,omitempty"`
+	Answer *Answer `json:"answer,omitempty"`
+	// Chain, on chain_done, is the chain of which the sender needs no more results.
+	Chain string `json:"chain,omitempty"`
+
+	// Timing is the sender's schedule from Since on. Since is zero if it has not just changed.
+	Timing *Inherited `json:"timing,omitzero"`
+	Since  time.Time  `json:"since,omitzero"`
+}
+
+// Inherited is a schedule with the followers that have passed it on, which reveal a cycle.
+type Inherited struct {
+	job.Timing
+	Via []string `json:"via,omitempty"`
+}
+
+// Query asks an upstream job about one need of a waiting run. The job answers at once, and again
+// whenever the answer changes, until the verdict is final or Until has passed.
+type Query struct {
+	Run   ID        `json:"run"`
+	Due   time.Time `json:"due"`
+	Until time.Time `json:"until"`
+	// After, with match: all, is the dependant's previous due time.
+	After time.Time `json:"after,omitzero"`
+	// Exact says that Due is a due time of the upstream job, unless that excludes it.
+	Exact bool `json:"exact,omitzero"`
+
+	// Chain asks for the results of that chain: those of its backfill, for due times from From on,
+	// or without From that of its run.
+	Chain string    `json:"chain,omitempty"`
+	From  time.Time `json:"from,omitzero"`
+}
+
+// Answer answers the query of a run.
+type Answer struct {
+	Run     ID                `json:"run"`
+	Status  NeedStatus        `json:"status"`
+	Outputs map[string]string `json:"outputs,omitempty"`
+	// Expected is when the upstream run will probably end.
+	Expected Estimate `json:"expected,omitzero"`
+	// Retry says that there was no room to keep the query, so it must be repeated.
+	Retry bool `json:"retry,omitzero"`
+}
+
+// Estimate is an instant that was computed from the usual durations of a number of jobs.
+type Estimate struct {
+	At   time.Time `json:"at"`
+	Jobs int       `json:"jobs"`
+}
