@@ -243,6 +243,26 @@ jobs:
       rows: {type: integer, default: 100, help: How many rows to export.}
       ticket: {required: true, default: OPS-1, pattern: "[A-Z]+-[0-9]+"}
 
+  # A job without a schedule has the due times of its first need. It starts when that
+  # job has succeeded, and gets its outputs as variables (belfry graph shows the needs).
+  - name: etl/extract
+    schedule: "@hourly"
+    command: echo rows=123 >> "$BELFRY_OUTPUT"
+    outputs: [rows]
+  - name: etl/load
+    needs: [etl/extract]
+    command: echo "loading $BELFRY_NEEDS_ETL_EXTRACT_ROWS rows"
+
+  # The report waits for all loads since the last report. The cleanup runs after a failure.
+  - name: etl/report
+    schedule: "0 6 * * *"
+    needs: [{job: etl/load, match: all}]
+    needs_timeout: 6h
+    command: echo reporting
+  - name: etl/cleanup
+    needs: [{job: etl/load, on: failure}]
+    command: echo cleaning up
+
   # The next four jobs do something in place of a command. They are paused, because they
   # need a service, a topic, a container engine and a Kubernetes cluster.
   - name: billing/close

@@ -11,13 +11,16 @@ import (
 // Compiler compiles many jobs. It loads each zone and parses each expression
 // and calendar only once, even if many jobs use them. It is not safe for
 // concurrent use.
-type Compiler struct{ checker *checker }
+type Compiler struct {
+	checker *checker
+	find    func(name string) *Job // see Among; may be nil
+}
 
 // maxShared limits each cache. Jobs keep references to what they use.
 const maxShared = 10_000
 
 // NewCompiler returns a compiler with empty caches.
-func NewCompiler() *Compiler { return &Compiler{newChecker(nil)} }
+func NewCompiler() *Compiler { return &Compiler{checker: newChecker(nil)} }
 
 // Compile checks j like Job.Validate, and returns its schedule and its
 // exclusions. It replaces the text of j's calendars by a copy shared with other
@@ -57,12 +60,8 @@ func (c *Compiler) Schedule(j *Job) (*schedule.Schedule, error) {
 // nor a blackout excludes. It returns false if there is none, or if the
 // definition is invalid.
 func (c *Compiler) Due(j *Job, after time.Time) (time.Time, bool) {
-	s, err := c.Schedule(j)
+	s, x, err := c.DueTimes(j)
 	if err != nil || s == nil {
-		return time.Time{}, false
-	}
-	x, err := c.checker.calendars.Exclusions(j, s.Location())
-	if err != nil {
 		return time.Time{}, false
 	}
 	due, _, ok := x.Next(s, after)

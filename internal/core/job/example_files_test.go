@@ -27,6 +27,7 @@ func TestExamplesAreGood(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, DefaultClusters(), set.Clusters)
 	require.GreaterOrEqual(t, len(set.Jobs), 12)
+	require.Empty(t, set.CheckNeeds(func(string) bool { return false }))
 
 	// People who try the examples should see results soon, in both clusters,
 	// and need no other user account.

@@ -18,6 +18,9 @@ type Exclusions struct {
 	onlyReason   string
 	windows      []*window
 	reasons      []string // of the windows
+	// above are the exclusions of the job that this one follows, for which aboveReason is given.
+	above       *Exclusions
+	aboveReason string
 }
 
 type namedCalendar struct {
@@ -48,6 +51,9 @@ func (x *Exclusions) Reason(due time.Time) string {
 		if w.left(due) > 0 {
 			return x.reasons[i]
 		}
+	}
+	if x.above.Reason(due) != "" {
+		return x.aboveReason
 	}
 	return ""
 }
@@ -102,6 +108,9 @@ func (x *Exclusions) end(due time.Time) time.Time {
 		if l := w.left(due); l > left {
 			left, zone = l, w.zone
 		}
+	}
+	if left == 0 && x.above != nil {
+		return x.above.end(due)
 	}
 	end := time.Unix(due.Unix()+int64(left), 0)
 	// A change of the clock makes a day or a weekly window longer or shorter. (On 31

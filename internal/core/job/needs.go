@@ -107,6 +107,7 @@ func (r *reader) needs(d *draft, field string, n *node) {
 		path, need := index(field, i), &d.job.Needs[i]
 		if item == nil || item.kind != scalar {
 			r.entry(d, path, item, need)
+			settle(need, false) // a default that is written out does not change the version
 			continue
 		}
 		d.places.set(path, item.at)

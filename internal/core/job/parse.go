@@ -28,9 +28,10 @@ type Set struct {
 	Clusters []string
 	Jobs     []Job
 
-	// marks and doubts are by job. Only ParseAll sets them.
-	marks  map[string]mark
-	doubts map[string][]Doubt
+	// marks and doubts are by job, and invalid has the jobs that are left out. Only ParseAll sets them.
+	marks   map[string]mark
+	doubts  map[string][]Doubt
+	invalid map[string]bool
 }
 
 // Parse reads job files. If there is any problem, it returns an empty set and
@@ -48,7 +49,7 @@ func Parse(files []File) (Set, error) {
 // there are problems, and it remembers positions (see Set.Position).
 func ParseAll(files []File) (Set, Problems) {
 	p := newParse()
-	p.set.marks, p.set.doubts = map[string]mark{}, map[string][]Doubt{}
+	p.set.marks, p.set.doubts, p.set.invalid = map[string]mark{}, map[string][]Doubt{}, map[string]bool{}
 	p.read(files)
 	return p.set, p.found()
 }
@@ -237,6 +238,7 @@ func (p *parse) add(d *draft) {
 	p.named[name] = named{file: d.source.name, at: at}
 	if p.set.marks != nil {
 		if len(wrong)+len(d.broken) > 0 {
+			p.set.invalid[name] = true
 			return // the job is not what its author meant
 		}
 		p.set.marks[name] = mark{file: d.source.name, at: d.at, places: d.places, ignored: d.ignored}

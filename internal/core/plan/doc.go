@@ -8,5 +8,5 @@
 //
 // The package is pure and gets due times from functions that are passed to it.
 // It must never import a clock, a context, the network, a lock, a random source
-// or any package of Belfry other than schedule.
+// or any package of Belfry other than job and schedule.
 package plan
