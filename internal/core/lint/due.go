@@ -18,6 +18,17 @@ func (c *checker) dues(s *subject) {
 	c.calendarEnds(s)
 }
 
+// follower examines the due times that a job has from another, as far as its own fields bear on them.
+func (c *checker) follower(s *subject) {
+	_, reason, _ := s.except.Next(s.schedule, c.now)
+	if reason != "" && !strings.HasPrefix(reason, job.ReasonUpstreamNotDue) {
+		c.never(s)
+	}
+	c.limits(s)
+	c.catchUp(s)
+	c.calendarEnds(s)
+}
+
 // never finds jobs that will never run, because their time has passed or every
 // due time is excluded.
 func (c *checker) never(s *subject) {

@@ -31,12 +31,19 @@ func Check(set job.Set, now time.Time) []Finding {
 		set: set, now: now.UTC().Truncate(time.Second), compiler: job.NewCompiler(),
 		known: map[meaning]*facts{}, ends: map[string]calendarEnd{}, crowds: map[string]crowds{},
 	}
+	if slices.ContainsFunc(set.Jobs, func(j job.Job) bool { return j.Follows() != "" }) {
+		c.compiler = c.compiler.Among(job.GraphOf(set.Jobs).Job)
+	}
 	for i := range set.Jobs {
 		c.ignored(&set.Jobs[i])
 		c.command(&subject{Job: &set.Jobs[i]})
 		c.request(&subject{Job: &set.Jobs[i]})
 		s, ok := c.subject(&set.Jobs[i])
 		if !ok {
+			continue
+		}
+		if s.Follows() != "" { // the expression is judged where it is written
+			c.follower(s)
 			continue
 		}
 		c.join(s)
@@ -61,14 +68,13 @@ func sorted(all []Finding) []Finding {
 
 // checker is the state of a call of Check.
 type checker struct {
-	set       job.Set
-	now       time.Time
-	calendars job.Calendars
-	compiler  *job.Compiler
-	known     map[meaning]*facts
-	crowds    map[string]crowds      // by cluster
-	ends      map[string]calendarEnd // by name
-	findings  []Finding
+	set      job.Set
+	now      time.Time
+	compiler *job.Compiler
+	known    map[meaning]*facts
+	crowds   map[string]crowds      // by cluster
+	ends     map[string]calendarEnd // by name
+	findings []Finding
 }
 
 // calendarEnd is the last day of a calendar, if it has one.
@@ -77,7 +83,7 @@ type calendarEnd struct {
 	ends bool
 }
 
-// subject is a job with a schedule.
+// subject is a job with a schedule, which may be that of a job that it follows.
 type subject struct {
 	*job.Job
 
@@ -128,18 +134,15 @@ const soon = 100
 
 // subject prepares a job. ok is false if it has no schedule.
 func (c *checker) subject(j *job.Job) (*subject, bool) {
-	made, err := c.compiler.Schedule(j)
+	made, except, err := c.compiler.DueTimes(j)
 	if err != nil || made == nil {
 		return nil, false
 	}
-	s := &subject{Job: j, schedule: made}
-	if s.except, err = c.calendars.Exclusions(j, made.Location()); err != nil {
-		return nil, false
-	}
+	s := &subject{Job: j, schedule: made, except: except}
 	if !strings.HasPrefix(strings.TrimLeft(j.Schedule, " \t"), "@") {
 		s.words = split(j.Schedule)
 	}
-	key := meaning{made.String(), j.Timezone}
+	key := meaning{made.String(), made.Location().String()}
 	if s.facts = c.known[key]; s.facts == nil {
 		s.facts = c.study(made)
 		c.known[key] = s.facts
@@ -223,6 +226,9 @@ func (c *checker) found(s *subject, code Code, field, message, hint string) {
 func (c *checker) foundIn(s *subject, code Code, field string, part word, message, hint string) {
 	if s.ignores(c, code) {
 		return
+	}
+	if field == "schedule" && s.Follows() != "" {
+		field = "needs"
 	}
 	l, _ := Describe(code)
 	c.findings = append(c.findings, Finding{
