@@ -23,12 +23,19 @@ type JobStatus struct {
 	Paused bool      `json:"paused,omitzero"`
 	// Aside is the reason why the job is set aside, or empty.
 	Aside string `json:"set_aside,omitempty"`
+	// Inherited is the schedule and zone of a job that has the due times of another, or nil.
+	Inherited *job.Timing `json:"inherited,omitzero"`
 }
 
 // NewJobStatus returns the status at now of a job. paused says that a pause was
-// requested.
+// requested. For a job that follows another, c must come from Among.
 func NewJobStatus(c *job.Compiler, j topic.Job, paused bool, aside string, now time.Time) JobStatus {
 	s := JobStatus{Job: j, Paused: paused || j.Job.Paused, Aside: aside}
+	if j.Job.Follows() != "" {
+		if times, _, _ := c.DueTimes(&j.Job); times != nil { // an invalid job has no due times
+			s.Inherited = new(job.TimingOf(times))
+		}
+	}
 	if !s.Paused && aside == "" {
 		s.Next, _ = c.Due(&j.Job, now)
 	}
@@ -112,6 +119,10 @@ type JobChange struct {
 	Was    string     `json:"schedule_was,omitempty"`
 	Now    string     `json:"schedule,omitempty"`
 	Paused bool       `json:"paused,omitzero"`
+	// Followed and Follows are the job whose due times it has, before and after. A job whose due times
+	// only change with those of that job has no Fields.
+	Followed string `json:"follows_was,omitempty"`
+	Follows  string `json:"follows,omitempty"`
 	// RenamedFrom is the job that an added one seems to replace. It is only set with a
 	// Warning, which says how both could run at the same time. A Warning also names the members
 	// that must be upgraded before the job is applied.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -28,10 +29,11 @@ func (c *Client) Job(ctx context.Context, name string) (topic.Job, error) {
 
 // jobRow is the part of a job in the API that the client reads.
 type jobRow struct {
-	Definition topic.Job `json:"definition"`
-	Next       time.Time `json:"next"`
-	Paused     bool      `json:"paused"`
-	Aside      string    `json:"set_aside"`
+	Definition topic.Job   `json:"definition"`
+	Next       time.Time   `json:"next"`
+	Paused     bool        `json:"paused"`
+	Aside      string      `json:"set_aside"`
+	Inherited  *job.Timing `json:"inherited"`
 }
 
 // Jobs implements admin.Reader.
@@ -43,7 +45,7 @@ func (c *Client) Jobs(ctx context.Context, f admin.JobFilter) ([]admin.JobStatus
 	},
 	) (int, string) {
 		for _, j := range p.Jobs {
-			all = append(all, admin.JobStatus{Job: j.Definition, Next: j.Next, Paused: j.Paused, Aside: j.Aside})
+			all = append(all, admin.JobStatus{Job: j.Definition, Next: j.Next, Paused: j.Paused, Aside: j.Aside, Inherited: j.Inherited})
 		}
 		return len(p.Jobs), p.Next
 	})

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -20,6 +21,9 @@ type Facts struct {
 	Kafka []kafka.Finding
 	// Jobs are the jobs that the caller may see. Those that are fine may be left out.
 	Jobs []Job
+	// Graph has the jobs that the caller may see, or at least those that have needs or are needed. If
+	// it is nil, needs are not checked.
+	Graph *job.Graph
 	// Limited says that the caller has a scope. The findings then name no files, and only the
 	// clusters of Jobs.
 	Limited bool
@@ -65,6 +69,7 @@ func Check(f *Facts) []kafka.Finding {
 		{"a worker for each job", members && jobs, f.unserved()},
 		{"free slots", members && jobs, f.busy()},
 		{"jobs set aside", jobs, f.aside()},
+		{"needs", jobs && f.Graph != nil, f.needs()},
 	} {
 		if !c.known {
 			continue
@@ -243,11 +248,15 @@ func (f *Facts) byProblem(judge func(*Job) problem) []problem {
 	}
 	all := slices.SortedFunc(maps.Keys(jobs), func(a, b problem) int { return strings.Compare(a.what, b.what) })
 	for i, p := range all {
-		names := slices.Compact(slices.Sorted(slices.Values(jobs[p])))
-		all[i].what += ": " + strings.Join(names[:min(len(names), namedJobs)], ", ")
-		if len(names) > namedJobs {
-			all[i].what += " and more"
-		}
+		all[i].what += ": " + firstNames(slices.Compact(slices.Sorted(slices.Values(jobs[p]))))
 	}
 	return all
+}
+
+// firstNames lists the first namedJobs names.
+func firstNames(names []string) string {
+	if len(names) > namedJobs {
+		return strings.Join(names[:namedJobs], ", ") + " and more"
+	}
+	return strings.Join(names, ", ")
 }

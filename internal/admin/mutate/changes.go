@@ -101,7 +101,13 @@ func (s *writer) changes(ctx context.Context, set admin.JobSet, dryRun bool) (ma
 		}
 	}
 	prune := FromPaths(set.Prune...)
-	return have, Changes(have, set.Jobs, func(j job.Job) bool { return visible(&j) && prune(j) }), nil
+	changes := Changes(have, set.Jobs, func(j job.Job) bool { return visible(&j) && prune(j) })
+	for i := 0; i < len(changes) && !dryRun; i++ { // problems of needs would say something about a hidden job
+		if err := mayMake(s.who, &changes[i]); err != nil {
+			return nil, nil, err
+		}
+	}
+	return have, changes, refuseNeeds(have, changes, s.who)
 }
 
 // keepHidden gives a the values of was that viewers may not see.
@@ -123,7 +129,7 @@ func keepHidden(a, was *job.Action) {
 // Write makes the changes and returns when Kafka has acknowledged them all. The
 // principal needs the role editor, and a scope that covers each job before and
 // after the change, and all live members must be able to read the jobs (ErrOldMembers).
-// Otherwise it writes nothing.
+// Otherwise it writes nothing. The caller checks the needs (CheckNeeds).
 func (s *Mutator) Write(ctx context.Context, who access.Principal, changes []admin.Change) error {
 	records := make([]*kgo.Record, 0, 2*len(changes))
 	at := s.instant()

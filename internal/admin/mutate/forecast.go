@@ -48,21 +48,21 @@ func NewForecast(have map[string]topic.Job, states map[string]shard.JobState, ch
 	all := len(changes)
 	changes = slices.DeleteFunc(slices.Clone(changes), func(c admin.Change) bool { return slices.Equal(c.Fields, []string{"source"}) })
 	f := admin.Forecast{From: w.From.UTC(), To: w.To.UTC(), Differs: len(changes) > 0, Resourced: all - len(changes), Jobs: []admin.JobChange{}}
+	graph, compiler := admin.GraphOfRecords(have), job.NewCompiler()
+	before, after := compiler.Among(graph.Job), compiler.Among(graph.After(editOf(changes)).Job)
 	var jobs []plan.Job
-	var calendars job.Calendars
 	changed := map[string]bool{}
 	for _, change := range changes {
 		changed[change.Name] = true
-		before, was := have[change.Name]
 		one := admin.JobChange{Change: change.Kind, Fields: change.Fields, Paused: states[change.Name].Paused || change.Job.Paused}
 		j := plan.Job{Name: change.Name}
-		if was {
-			one.Was = before.Job.Schedule
-			j.Before = currentDue(before.Job, states[change.Name].Paused, &calendars)
+		if was := graph.Job(change.Name); was != nil {
+			one.Was, one.Followed = was.Schedule, was.Follows()
+			j.Before = currentDue(before, was, states[change.Name].Paused)
 		}
 		if change.Kind != admin.Removed {
-			one.Now = change.Job.Schedule
-			due, err := DueOf(change.Job, &calendars)
+			one.Now, one.Follows = change.Job.Schedule, change.Job.Follows()
+			due, err := plan.DueOf(after, &change.Job)
 			if err != nil {
 				return f, err
 			}
@@ -73,10 +73,16 @@ func NewForecast(have map[string]topic.Job, states map[string]shard.JobState, ch
 		f.Jobs = append(f.Jobs, one)
 		jobs = append(jobs, j)
 	}
-	for name, j := range have {
-		if !changed[name] {
-			jobs = append(jobs, plan.Job{Name: name, Same: true, Before: currentDue(j.Job, states[name].Paused, &calendars)})
+	for _, name := range slices.Sorted(maps.Keys(have)) {
+		if changed[name] {
+			continue
 		}
+		def, paused := graph.Job(name), states[name].Paused
+		j := plan.Job{Name: name, Same: def.Follows() == "", Before: currentDue(before, def, paused)}
+		if !j.Same {
+			j.After = currentDue(after, def, paused)
+		}
+		jobs = append(jobs, j)
 	}
 	for i := range jobs {
 		jobs[i].Before, jobs[i].After = atMost(jobs[i].Before, &most), atMost(jobs[i].After, &most)
@@ -85,9 +91,13 @@ func NewForecast(have map[string]topic.Job, states map[string]shard.JobState, ch
 	if most < 0 {
 		return f, &admin.InvalidError{Problems: job.Problems{{Field: "hours", Message: "there are too many due times", Hint: "choose fewer hours or jobs"}}}
 	}
-	for i := range f.Jobs {
-		d := result.Jobs[i]
-		f.Jobs[i].Diff = d
+	for i, d := range result.Jobs {
+		if i < len(changes) {
+			f.Jobs[i].Diff = d
+		} else if d.Differs() {
+			follows := graph.Job(d.Job).Follows()
+			f.Jobs = append(f.Jobs, admin.JobChange{Change: admin.Changed, Followed: follows, Follows: follows, Diff: d})
+		}
 		f.Added += d.Added
 		f.Removed += d.Removed
 		f.Moved += d.Moved
@@ -134,8 +144,8 @@ func DueOf(j job.Job, calendars *job.Calendars) (plan.Due, error) {
 // currentDue returns when a job is due now. If this release cannot read a
 // definition, neither can a scheduler of this release, so the job has no due
 // times.
-func currentDue(j job.Job, paused bool, calendars *job.Calendars) plan.Due {
-	due, err := DueOf(j, calendars)
+func currentDue(c *job.Compiler, j *job.Job, paused bool) plan.Due {
+	due, err := plan.DueOf(c, j)
 	if err != nil || paused || j.Paused {
 		return plan.Due{}
 	}

@@ -177,6 +177,9 @@ func (e *edit) try(ctx context.Context) error {
 	if c.Before != nil && c.Kind != admin.Removed && same(*c.Before, c.Job) {
 		return nil
 	}
+	if err := e.refuseNeeds(ctx, c); err != nil {
+		return err
+	}
 	if err := e.s.refuseUnreadable(ctx, []admin.Change{*c}); err != nil {
 		return err
 	}

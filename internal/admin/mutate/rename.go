@@ -63,7 +63,7 @@ type rename struct{ from, to *job.Job }
 func findRenames(added, old []*job.Job) map[string]rename {
 	renames, taken := map[string]rename{}, map[string]bool{}
 	for _, keyOf := range []func(*job.Job) [2]string{ // the closest likeness first
-		func(j *job.Job) [2]string { return [2]string{j.Summary(), j.Schedule} },
+		func(j *job.Job) [2]string { return [2]string{j.Summary(), admin.ScheduleText(j)} },
 		func(j *job.Job) [2]string { return [2]string{j.Summary()} },
 		func(j *job.Job) [2]string { return [2]string{j.Schedule, j.Source} },
 	} {

@@ -79,7 +79,12 @@ func (t *Topics) JobStates(ctx context.Context, f admin.JobFilter) (admin.JobSta
 		return admin.JobStates{}, err
 	}
 	all := admin.JobStates{Jobs: []admin.JobState{}, Unlisted: states.Unlisted}
-	compiler, now := job.NewCompiler(), t.now()
+	now, compiler := t.now(), job.NewCompiler().Among(func(name string) *job.Job {
+		if j, ok := jobs[name]; ok {
+			return &j.Job
+		}
+		return nil
+	})
 	for _, name := range slices.Sorted(maps.Keys(jobs)) {
 		j, st := jobs[name], states.Jobs[name]
 		if f.Cluster != "" && j.Job.Cluster != f.Cluster {

@@ -76,6 +76,8 @@ type JobRow struct {
 	// Next is the next due time that no calendar or blackout excludes. It is zero
 	// if the job is never due again, is paused or has an invalid definition.
 	Next time.Time `json:"next,omitzero"`
+	// Inherited is the schedule and zone of a job that has the due times of another, or nil.
+	Inherited *job.Timing `json:"inherited,omitzero"`
 }
 
 // JobPage is a page of jobs in the order of their names. Next is empty on the
@@ -102,7 +104,7 @@ func (d *DB) Jobs(ctx context.Context, f admin.JobFilter) ([]admin.JobStatus, er
 		}
 		rows, err := q.jobs(stands, (&JobSearch{Cluster: f.Cluster}).where(now), math.MaxInt, now)
 		for _, r := range rows {
-			all = append(all, admin.JobStatus{Job: r.Job, Next: r.Next, Paused: r.Paused, Aside: r.Aside})
+			all = append(all, admin.JobStatus{Job: r.Job, Next: r.Next, Paused: r.Paused, Aside: r.Aside, Inherited: r.Inherited})
 		}
 		return err
 	})
@@ -203,7 +205,6 @@ const isLate = `(coalesce(s.oldest < ?, 0) OR j.paused = 0 AND j.aside = '' AND 
 func (q *snapshot) jobs(stands summaries, where *conditions, limit int, now time.Time) ([]JobRow, error) {
 	late := micros(now.Add(-LateAfter))
 	args := slices.Concat([]any{late, late}, stands.args, where.args)
-	compiler := job.NewCompiler()
 	var rows []JobRow
 	err := q.each(`SELECT j.digest, j.paused, j.aside, j.applied, coalesce((SELECT by FROM definitions WHERE job = j.id ORDER BY offset DESC LIMIT 1), ''),
 		c.body, s.strip, s.failures, s.running, s.queued, coalesce(s.last_success, 0), coalesce(s.last_end, 0), `+isLate+`
@@ -227,13 +228,38 @@ func (q *snapshot) jobs(stands summaries, where *conditions, limit int, now time
 			}
 			slices.Reverse(r.Strip)
 			def.AppliedAt, def.AppliedBy = instant(applied), r.Job.AppliedBy
-			status := admin.NewJobStatus(compiler, *def, paused != 0, r.Aside, now)
-			r.Job, r.Paused, r.Next = status.Job, status.Paused, status.Next
+			r.Job, r.Paused = *def, paused != 0
 			r.LastSuccess, r.LastEnd = instantOr0(lastSuccess), instantOr0(lastEnd)
 			rows = append(rows, r)
 			return nil
 		})
-	return rows, err
+	if err != nil {
+		return nil, err
+	}
+	return rows, q.addDueTimes(rows, now)
+}
+
+// addDueTimes completes the rows with their admin.JobStatus. A job has the due times of the job that
+// it follows, even if that one is hidden.
+func (q *snapshot) addDueTimes(rows []JobRow, now time.Time) (failed error) {
+	known := map[string]*job.Job{}
+	compiler := job.NewCompiler().Among(func(name string) *job.Job {
+		if _, asked := known[name]; !asked && failed == nil {
+			var body []byte
+			found, err := q.first("SELECT body FROM jobs JOIN contents USING (digest) WHERE name = ?", []any{name}, &body)
+			if known[name], failed = nil, err; found {
+				known[name] = new(job.Job)
+				*known[name], failed = definitionOf(body)
+			}
+		}
+		return known[name]
+	})
+	for i := range rows {
+		r := &rows[i]
+		status := admin.NewJobStatus(compiler, r.Job, r.Paused, r.Aside, now)
+		r.Paused, r.Next, r.Inherited = status.Paused, status.Next, status.Inherited
+	}
+	return failed
 }
 
 // instantOr0 returns a time, or the zero time for 0.

@@ -1,0 +1,41 @@
+package diagnosis
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+)
+
+// namedInCycle is how many jobs of a cycle a finding names, and maxNeedProblems how many findings
+// there are about needs.
+const namedInCycle, maxNeedProblems = 20, 20
+
+// needs finds what each write refuses, but separate edits or other writers can still bring about.
+func (f *Facts) needs() []problem {
+	if f.Graph == nil {
+		return nil
+	}
+	var all []problem
+	for _, cycle := range f.Graph.Cycles() {
+		first := cycle[0]
+		if len(cycle) > namedInCycle {
+			cycle = append(cycle[:namedInCycle-2], "…", first)
+		}
+		all = append(all, problem{"these jobs need each other and never run: " + strings.Join(cycle, " needs "), "remove one of these needs; belfry graph " + first})
+	}
+	for _, name := range f.Graph.Linked() {
+		switch dependants := f.Graph.Dependants(name); {
+		case f.Graph.Job(name) == nil && !f.Limited: // a hidden job would look missing
+			all = append(all, problem{
+				fmt.Sprintf("there is no job %s, which these jobs need: %s", name, firstNames(dependants)), "apply that job, or remove the needs",
+			})
+		case len(dependants) > job.MaxDependants:
+			all = append(all, problem{
+				fmt.Sprintf("%d jobs need %s, and those that came after the first %d do not run", len(dependants), name, job.MaxDependants),
+				"let some of them need a job that needs " + name + "; belfry graph " + name,
+			})
+		}
+	}
+	return all[:min(len(all), maxNeedProblems)]
+}

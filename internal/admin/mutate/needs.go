@@ -1,0 +1,81 @@
+package mutate
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+)
+
+// CheckNeeds returns the problems between jobs that changes of the jobs in have would cause. A job
+// outside of scope cannot be needed and is not named.
+func CheckNeeds(have map[string]topic.Job, changes []admin.Change, scope access.Scope) []job.EditProblem {
+	e := editOf(changes)
+	e.Hidden = func(j *job.Job) bool { return !scope.Covers(j.Cluster, j.Labels) }
+	linked := slices.ContainsFunc(e.Put, (*job.Job).HasInputs)
+	for name := range have {
+		linked = linked || len(have[name].Job.Needs) > 0
+	}
+	if !linked {
+		return nil
+	}
+	return admin.GraphOfRecords(have).Check(e)
+}
+
+func editOf(changes []admin.Change) (e job.Edit) {
+	for i := range changes {
+		if c := &changes[i]; c.Kind == admin.Removed {
+			e.Removed = append(e.Removed, c.Name)
+		} else {
+			e.Put = append(e.Put, &c.Job)
+		}
+	}
+	return e
+}
+
+// refuseNeeds returns the result of CheckNeeds as an *admin.InvalidError, or nil.
+func refuseNeeds(have map[string]topic.Job, changes []admin.Change, who access.Principal) error {
+	if !who.Role.Includes(access.Editor) { // keepHidden has replaced the input that a viewer sent
+		changes = slices.Clone(changes)
+		for i := range changes {
+			changes[i].Job.Stdin = ""
+		}
+	}
+	var problems job.Problems
+	for _, p := range CheckNeeds(have, changes, who.Scope) {
+		problems = append(problems, p.Problem)
+	}
+	if len(problems) == 0 {
+		return nil
+	}
+	return &admin.InvalidError{Problems: problems}
+}
+
+// refuseNeeds checks the change of one job. It reads all jobs only if the change can matter to
+// needs. An edit in another shard at the same time may still close a cycle; diagnosis names it.
+func (e *edit) refuseNeeds(ctx context.Context, c *admin.Change) error {
+	matters := func(field string) bool { return field == "needs" || field == "outputs" || field == "schedule" }
+	if c.Kind == admin.Changed && !slices.ContainsFunc(c.Fields, matters) && !c.Job.HasInputs() ||
+		c.Kind == admin.Added && !c.Job.HasInputs() {
+		return nil
+	}
+	have, err := e.s.topics.Definitions(ctx)
+	if err != nil {
+		return err
+	}
+	var problems job.Problems
+	for _, p := range CheckNeeds(have, []admin.Change{*c}, e.who.Scope) {
+		if own, ok := strings.CutPrefix(p.Field, "jobs."+c.Name+"."); ok && !strings.Contains(own, ".") {
+			p.Field = own
+		}
+		problems = append(problems, p.Problem)
+	}
+	if len(problems) == 0 {
+		return nil
+	}
+	return &admin.InvalidError{Problems: problems}
+}

@@ -1,0 +1,74 @@
+package mutate_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/plan"
+)
+
+func follower(name, upstream string) job.Job {
+	j := backup()
+	j.Name, j.Schedule, j.Needs = name, "", []job.Need{{Job: upstream}}
+	return j.WithDefaults()
+}
+
+func TestWritesCheckNeeds(t *testing.T) {
+	ctx, w := t.Context(), newWorld(t)
+	ann := w.mutator().As(editor("ann"))
+	refused := func(want string) func(any, error) {
+		return func(_ any, err error) {
+			t.Helper()
+			require.ErrorAs(t, err, new(*admin.InvalidError))
+			require.ErrorContains(t, err, want)
+		}
+	}
+	first := backup().WithDefaults()
+	first.Source = "/jobs/a.yaml"
+	_, err := ann.Apply(ctx, admin.JobSet{Jobs: []job.Job{first, follower("verify", "backup")}}, false)
+	require.NoError(t, err)
+	written := len(w.audits())
+
+	refused(`needs[0]: there is no job "bakup" (did you mean backup?)`)(ann.PutJob(ctx, follower("copy", "bakup"), admin.NoVersion))
+	refused("makes a cycle: backup needs verify needs backup")(ann.PutJob(ctx, follower("backup", "verify"), admin.AnyVersion))
+	refused("backup would be deleted, but verify needs it")(nil, ann.DeleteJob(ctx, "backup", admin.AnyVersion))
+	refused("backup would be deleted")(ann.Apply(ctx, admin.JobSet{Prune: []string{"/jobs"}}, false))
+	refused("backup would be deleted")(ann.Plan(ctx, admin.JobSet{Prune: []string{"/jobs"}}, plan.Window{}))
+
+	bob, other := editor("bob"), follower("copy", "backup")
+	bob.Scope.Clusters, other.Cluster = []string{"cluster-b"}, "cluster-b"
+	const hidden = `there is no job "backup"`
+	refused(hidden)(w.mutator().As(bob).PutJob(ctx, other, admin.NoVersion))
+	for _, dryRun := range []bool{true, false} {
+		refused(hidden)(w.mutator().As(bob).Apply(ctx, admin.JobSet{Jobs: []job.Job{other}}, dryRun))
+	}
+	require.Len(t, w.audits(), written)
+
+	require.NoError(t, ann.DeleteJob(ctx, "verify", admin.AnyVersion))
+	require.NoError(t, ann.DeleteJob(ctx, "backup", admin.AnyVersion))
+}
+
+func TestPlanShowsFollowers(t *testing.T) {
+	ann := newWorld(t).mutator().As(editor("ann"))
+	origin := backup().WithDefaults()
+	_, err := ann.Apply(t.Context(), admin.JobSet{Jobs: []job.Job{origin, follower("verify", "backup")}}, false)
+	require.NoError(t, err)
+	from := time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
+	day := plan.Window{From: from, To: from.Add(24 * time.Hour)}
+
+	f, err := ann.Plan(t.Context(), admin.JobSet{Jobs: []job.Job{follower("copy", "verify")}}, day)
+	require.NoError(t, err)
+	require.Len(t, f.Jobs, 1)
+	require.Equal(t, 1, f.Added)
+	require.Equal(t, []int{2, 3}, []int{f.Before[0], f.After[0]})
+
+	origin.Schedule = "0 1 * * *"
+	f, err = ann.Plan(t.Context(), admin.JobSet{Jobs: []job.Job{origin}}, day)
+	require.NoError(t, err)
+	require.Equal(t, 2, f.Moved)
+	require.Equal(t, []string{"verify", "backup"}, []string{f.Jobs[1].Job, f.Jobs[1].Follows})
+}
