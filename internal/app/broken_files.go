@@ -2,9 +2,7 @@ package app
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
-	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -30,7 +28,7 @@ func parseUsable(files *Files, good map[string]job.File) (set job.Set, used map[
 	problems = slices.Clone(files.unreadable)
 	fallBack(used, good, files.unreadable)
 	for range maxFallbacks + 1 {
-		set, err := job.Parse(slices.SortedFunc(maps.Values(used), func(a, b job.File) int { return cmp.Compare(a.Name, b.Name) }))
+		set, err := job.Parse(byName(used))
 		found, _ := errors.AsType[job.Problems](err)
 		problems = append(problems, found...)
 		switch {

@@ -21,6 +21,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/telemetry/metric"
 )
 
@@ -40,7 +41,7 @@ const (
 	// nothing takes effect.
 	untilSaid = 30
 	// upgradeEvery is after how many looks the source checks again whether older members are
-	// gone. That may take hours, and each check reads all jobs.
+	// gone, or whether jobs outside the files allow its needs. That may take hours, and each check reads all jobs.
 	upgradeEvery = 5
 	// renewEvery is after how many looks the source renews the overrides: a day.
 	renewEvery = int(24 * time.Hour / sourceEvery)
@@ -140,6 +141,8 @@ func (s *source) poll(ctx context.Context) {
 		s.restful, s.held = true, false
 		s.failed(member.JobFiles{Reason: member.FilesUnreadable}, err)
 	case s.waiting == member.FilesOldMembers && s.stood%upgradeEvery != 0:
+	case s.waiting == member.FilesBroken && s.stood%upgradeEvery != 0:
+		s.renew(ctx)
 	default:
 		s.update(ctx, &files, settled)
 	}
@@ -150,11 +153,19 @@ func (s *source) update(ctx context.Context, files *Files, settled bool) {
 	set, used, problems := parseUsable(files, s.good)
 	if used != nil {
 		// A missing job may have moved into a broken file.
-		if err := s.apply(ctx, set, files.Skipped, settled && len(problems) == 0); err != nil {
+		refused, err := s.apply(ctx, set, files.Skipped, settled && len(problems) == 0)
+		if err != nil {
 			s.notApplied(ctx, err)
 			return
 		}
 		s.good = used
+		if len(refused) > 0 { // jobs outside the files can put that right, so later looks try again
+			if s.waiting != member.FilesBroken {
+				s.waiting, problems = member.FilesBroken, append(problems, placed(refused, used)...)
+				s.failed(brokenFiles(problems, true), problems)
+			}
+			return
+		}
 	}
 	s.restful, s.waiting = true, ""
 	if len(problems) > 0 {
@@ -232,56 +243,81 @@ func (s *source) failed(status member.JobFiles, err error) {
 }
 
 // apply writes the jobs whose definitions have changed. It removes missing jobs only if remove
-// is set, and never those of a skipped file.
-func (s *source) apply(ctx context.Context, set job.Set, skipped []Skipped, remove bool) error {
+// is set, and never those of a skipped file. It returns the problems between jobs; the files that
+// cause them are left out, and no job is removed then.
+func (s *source) apply(ctx context.Context, set job.Set, skipped []Skipped, remove bool) ([]job.EditProblem, error) {
 	if err := s.prepare(ctx, set.Clusters); err != nil {
-		return err
+		return nil, err
 	}
 	own, err := filepath.Abs(s.path)
 	if err := errors.Join(err, Locate(set.Jobs)); err != nil {
-		return err
+		return nil, err
 	}
 	origins := make(map[string]mutate.Origin, len(set.Jobs))
 	for i := range set.Jobs {
 		origins[set.Jobs[i].Name] = mutate.OriginOf(set.Jobs[i])
 	}
-	changes, err := s.changes(ctx, set.Jobs, origins, func(j job.Job) bool {
-		return mutate.FromPaths(own)(j) && !slices.ContainsFunc(skipped, func(e Skipped) bool { return filepath.Base(e.Name) == filepath.Base(j.Source) })
-	})
-	if err != nil {
-		return err
-	}
-	counts := map[admin.ChangeKind]int{}
-	for _, c := range changes {
-		counts[c.Kind]++
-	}
-	if s.held = counts[admin.Removed] > 0 && !remove; s.held {
-		s.log.Info("jobs are missing from the job files; they will be deleted if they do not come back and no file is broken", "path", s.path,
-			"jobs", counts[admin.Removed], "seconds", int(time.Duration(max(untilGone-s.stood, 0))*sourceEvery/time.Second))
-		waiting := renamed(changes)
-		changes = slices.DeleteFunc(changes, func(c admin.Change) bool { return c.Kind == admin.Removed || waiting[c.Name] })
-		counts[admin.Removed], counts[admin.Added] = 0, counts[admin.Added]-len(waiting)
-		for name := range waiting {
-			delete(origins, name)
-		}
-	}
-	if err := s.mutator().Write(ctx, s.principal(), changes); err != nil {
-		return err
-	}
-	s.applied = origins
-	s.metrics.writes.Add(float64(len(changes)))
-	s.log.Info("job files are in force", "path", s.path, "jobs", len(set.Jobs),
-		"added", counts[admin.Added], "changed", counts[admin.Changed], "removed", counts[admin.Removed])
-	return nil
-}
-
-// changes returns what the files change. It leaves out jobs whose definitions this source has
-// already applied, or that somebody has overridden.
-func (s *source) changes(ctx context.Context, jobs []job.Job, origins map[string]mutate.Origin, prune func(job.Job) bool) ([]admin.Change, error) {
 	have, err := s.topics.Definitions(ctx)
 	if err != nil {
 		return nil, err
 	}
+	wanted, err := s.changes(ctx, have, set.Jobs, origins, func(j job.Job) bool {
+		return mutate.FromPaths(own)(j) && !slices.ContainsFunc(skipped, func(e Skipped) bool { return filepath.Base(e.Name) == filepath.Base(j.Source) })
+	})
+	if err != nil {
+		return nil, err
+	}
+	changes, refused, missing := wanted, checkNeeds(have, wanted), countKinds(wanted)[admin.Removed]
+	if s.held = missing > 0 && !remove && len(refused) == 0; s.held {
+		s.log.Info("jobs are missing from the job files; they will be deleted if they do not come back and no file is broken", "path", s.path,
+			"jobs", missing, "seconds", int(time.Duration(max(untilGone-s.stood, 0))*sourceEvery/time.Second))
+	}
+	if s.held || len(refused) > 0 {
+		waiting := renamed(wanted)
+		changes = slices.DeleteFunc(slices.Clone(wanted), func(c admin.Change) bool { return c.Kind == admin.Removed || waiting[c.Name] })
+		changes = withoutBrokenNeeds(have, changes, refused)
+		s.postpone(origins, wanted, changes)
+	}
+	if err := s.mutator().Write(ctx, s.principal(), changes); err != nil {
+		return nil, err
+	}
+	s.applied = origins
+	s.metrics.writes.Add(float64(len(changes)))
+	if counts := countKinds(changes); len(refused) == 0 || len(changes) > 0 {
+		s.log.Info("job files are in force", "path", s.path, "jobs", len(set.Jobs),
+			"added", counts[admin.Added], "changed", counts[admin.Changed], "removed", counts[admin.Removed])
+	}
+	return refused, nil
+}
+
+func countKinds(changes []admin.Change) map[admin.ChangeKind]int {
+	counts := map[admin.ChangeKind]int{}
+	for i := range changes {
+		counts[changes[i].Kind]++
+	}
+	return counts
+}
+
+// postpone gives the jobs whose changes are wanted but not made the origins that were last applied.
+func (s *source) postpone(origins map[string]mutate.Origin, wanted, made []admin.Change) {
+	for i := range wanted { // made is a part of it, in the same order
+		name := wanted[i].Name
+		if len(made) > 0 && made[0].Name == name {
+			made = made[1:]
+			continue
+		}
+		delete(origins, name)
+		if earlier, ok := s.applied[name]; ok && wanted[i].Kind != admin.Removed {
+			origins[name] = earlier
+		}
+	}
+}
+
+// changes returns what the files change. It leaves out jobs whose definitions this source has
+// already applied, or that somebody has overridden.
+func (s *source) changes(
+	ctx context.Context, have map[string]topic.Job, jobs []job.Job, origins map[string]mutate.Origin, prune func(job.Job) bool,
+) ([]admin.Change, error) {
 	overrides, err := s.mutator().Overrides(ctx)
 	if err != nil {
 		return nil, err

@@ -1,0 +1,54 @@
+package app
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/mutate"
+	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+)
+
+// checkNeeds returns the problems between jobs that the changes would cause. Each has the file of
+// the change that is at fault.
+func checkNeeds(have map[string]topic.Job, changes []admin.Change) []job.EditProblem {
+	problems := mutate.CheckNeeds(have, changes, access.Scope{})
+	for i := range problems {
+		at := slices.IndexFunc(changes, func(c admin.Change) bool { return c.Name == problems[i].Cause })
+		problems[i].File = changes[at].Job.Source
+	}
+	return problems
+}
+
+// withoutBrokenNeeds returns the changes without those of the files that are at fault for problems,
+// and without those that cannot be made before these. changes must not remove a job.
+func withoutBrokenNeeds(have map[string]topic.Job, changes []admin.Change, problems []job.EditProblem) []admin.Change {
+	for range maxFallbacks + 1 {
+		broken := map[string]bool{}
+		for _, p := range problems {
+			broken[p.File] = true
+		}
+		changes = slices.DeleteFunc(slices.Clone(changes), func(c admin.Change) bool { return broken[c.Job.Source] })
+		if problems = checkNeeds(have, changes); len(problems) == 0 {
+			return changes
+		}
+	}
+	return nil
+}
+
+// placed returns the problems with their positions in the files.
+func placed(problems []job.EditProblem, files map[string]job.File) (all job.Problems) {
+	set, _ := job.ParseAll(byName(files)) // they are valid
+	for _, p := range problems {
+		all = append(all, set.Place(p.Problem))
+	}
+	return all
+}
+
+// byName returns files in the order of their names.
+func byName(files map[string]job.File) []job.File {
+	return slices.SortedFunc(maps.Values(files), func(a, b job.File) int { return cmp.Compare(a.Name, b.Name) })
+}
