@@ -33,7 +33,11 @@ func (applyCmd) Help() string {
 
 // Run applies job files.
 func (c *applyCmd) Run(ctx context.Context, s *session) error {
-	set, err := readSet(ctx, s, c.Files)
+	files, err := readFiles(ctx, s, c.Files)
+	if err != nil {
+		return err
+	}
+	set, err := parseSet(files)
 	if err != nil {
 		return err
 	}
@@ -47,7 +51,7 @@ func (c *applyCmd) Run(ctx context.Context, s *session) error {
 	}
 	changes, err := c.apply(ctx, s, set)
 	if err != nil {
-		return err
+		return placeProblems(err, files)
 	}
 	return c.report(s, changes, len(set.Jobs))
 }

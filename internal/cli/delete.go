@@ -18,7 +18,7 @@ type deleteCmd struct {
 
 func (deleteCmd) Help() string {
 	return "A command that has started runs to its end, without retries; \"belfry cancel\" ends it sooner. " +
-		"The job's other runs do not start. Its old runs stay in the ledger. " +
+		"The job's other runs do not start. Its old runs stay in the ledger. A job that others need cannot be deleted. " +
 		"\"belfry apply --prune\" deletes all jobs that are no longer in a file.\n\n" +
 		"Examples:\n\n    belfry delete backup"
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
 	"github.com/belfry-cron/belfry/internal/app"
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
@@ -147,9 +148,12 @@ func (c *doctorCmd) examineWork(ctx context.Context, k *connected) []kafka.Findi
 	wg.Go(func() { states, jobsErr = k.JobStates(ctx, admin.JobFilter{}) })
 	wg.Go(func() { facts.Kafka, kafkaErr = k.admin.Blockers(ctx) })
 	wg.Wait()
+	var definitions []*job.Job
 	for i := range states.Jobs {
 		facts.Jobs = append(facts.Jobs, jobFacts(&states.Jobs[i], facts.Now))
+		definitions = append(definitions, &states.Jobs[i].Job.Job)
 	}
+	facts.Graph = job.NewGraph(slices.Values(definitions))
 	var findings []kafka.Finding
 	if kafkaErr != nil {
 		facts.Kafka = []kafka.Finding{kafka.Unchecked("writing to Kafka", kafkaErr)}

@@ -77,8 +77,12 @@ func jobsTable(jobs []jobAnswer) *table {
 	t := newTable(columns...)
 	for _, j := range jobs {
 		def := &j.Job.Job
+		zone := def.Timezone
+		if j.Inherited != nil {
+			zone = j.Inherited.Timezone
+		}
 		row := []string{
-			def.Name, def.Cluster, orDash(def.Schedule), def.Timezone, when(j.Next),
+			def.Name, def.Cluster, orDash(admin.ScheduleText(def)), zone, when(j.Next),
 			doing(&j.JobState, time.Now()), last(&j.JobState), lastAt(&j.JobState), orDash(admin.ActionText(&def.Action)),
 		}
 		t.add(row[:len(columns)]...)

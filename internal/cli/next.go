@@ -11,6 +11,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/plan"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
@@ -59,9 +60,11 @@ func checkZone(name string) error {
 type upcoming struct {
 	Job      string    `json:"job"`
 	Schedule string    `json:"schedule,omitempty"`
+	Follows  string    `json:"follows,omitempty"`
 	Timezone string    `json:"timezone,omitempty"`
 	Paused   bool      `json:"paused,omitzero"`
 	Due      []dueTime `json:"due"`
+	none     string    // why there is no due time
 }
 
 // dueTime is a due time of a job. Wall clock times are in the job's time zone.
@@ -86,20 +89,20 @@ type clockChange struct {
 
 // Run shows due times.
 func (c *nextCmd) Run(ctx context.Context, s *session) error {
-	jobs, err := c.jobs(ctx, s)
+	jobs, known, err := c.jobs(ctx, s)
 	if err != nil {
 		return err
 	}
 	if c.From.IsZero() {
 		c.From = moment{time.Now()}
 	}
+	compiler := job.NewCompiler().Among(job.GraphOf(known).Job)
 	if c.Calendar != "none" {
-		return c.heat(s, jobs)
+		return c.heat(s, jobs, compiler)
 	}
 	all := make([]upcoming, 0, len(jobs))
-	var calendars job.Calendars
-	for _, j := range jobs {
-		u, err := c.upcoming(j, &calendars)
+	for i := range jobs {
+		u, err := c.upcoming(&jobs[i], compiler)
 		if err != nil {
 			return err
 		}
@@ -125,14 +128,10 @@ func (c *nextCmd) table(all []upcoming) *table {
 			}
 			notes := slices.DeleteFunc([]string{paused, due.note}, func(n string) bool { return n == "" })
 			t.add(u.Job, due.At.Format("Mon 2006-01-02 15:04:05"), due.At.Format("-07:00"), due.UTC.Format(utcLayout(due)),
-				roughly(due.At.Sub(c.From.Time)), gap, u.Schedule, strings.Join(notes, "; "))
+				roughly(due.At.Sub(c.From.Time)), gap, dueText(u.Schedule, u.Follows), strings.Join(notes, "; "))
 		}
 		if len(u.Due) == 0 {
-			note := "never due again"
-			if u.Schedule == "" {
-				note = "runs only on request"
-			}
-			t.add(u.Job, "-", "-", "-", "-", "-", orDash(u.Schedule), note)
+			t.add(u.Job, "-", "-", "-", "-", "-", dueText(u.Schedule, u.Follows), u.none)
 		}
 	}
 	return t
@@ -148,29 +147,38 @@ func utcLayout(d dueTime) string {
 }
 
 // jobs returns the jobs of the file or, if there is no such file, the job with
-// that name or a job with that schedule.
-func (c *nextCmd) jobs(ctx context.Context, s *session) ([]job.Job, error) {
+// that name or a job with that schedule. known also has the jobs that they follow.
+func (c *nextCmd) jobs(ctx context.Context, s *session) (jobs, known []job.Job, err error) {
 	if _, err := os.Stat(c.What); err == nil {
 		set, err := readSet(ctx, s, []string{c.What})
 		if err != nil || len(c.Job) == 0 {
-			return set.Jobs, err
+			return set.Jobs, set.Jobs, err
 		}
-		return c.named(set.Jobs)
+		jobs, err = c.named(set.Jobs)
+		return jobs, set.Jobs, err
 	}
 	if strings.ContainsFunc(c.What, unicode.IsSpace) || strings.HasPrefix(c.What, "@") {
 		j, err := c.scheduled(s)
-		return []job.Job{j}, err
+		return []job.Job{j}, nil, err
 	}
 	if strings.ContainsAny(c.What, "/\\") && !c.mayBeJob() {
-		return nil, usageError(fmt.Errorf("there is no file %s", c.What))
+		return nil, nil, usageError(fmt.Errorf("there is no file %s", c.What))
 	}
 	k, err := c.open(ctx, s)
 	if err != nil {
-		return nil, fmt.Errorf("there is no file %s, and looking for a job with that name failed: %w", c.What, err)
+		return nil, nil, fmt.Errorf("there is no file %s, and looking for a job with that name failed: %w", c.What, err)
 	}
 	defer k.Close()
-	j, err := k.Job(ctx, c.What)
-	return []job.Job{j.Job}, err
+	for name := c.What; name != "" && len(known) <= job.MaxFollowers; {
+		j, err := k.Job(ctx, name)
+		if len(known) > 0 && errors.As(err, new(*admin.NoJobError)) {
+			break
+		} else if err != nil {
+			return nil, nil, err
+		}
+		known, name = append(known, j.Job), j.Job.Follows()
+	}
+	return known[:1], known, nil
 }
 
 // scheduled returns a job whose schedule is the argument, and says in words what it means.
@@ -210,20 +218,29 @@ func (c *nextCmd) named(jobs []job.Job) ([]job.Job, error) {
 	return out, nil
 }
 
-func (c *nextCmd) upcoming(j job.Job, calendars *job.Calendars) (upcoming, error) {
-	u := upcoming{Job: j.Name, Schedule: j.Schedule, Timezone: j.Timezone, Paused: j.Paused, Due: []dueTime{}}
-	f, err := firesOf(j, calendars)
-	if err != nil || f == nil {
-		return u, err
+func (c *nextCmd) upcoming(j *job.Job, compiler *job.Compiler) (upcoming, error) {
+	origin := originOf(j, compiler)
+	u := upcoming{Job: j.Name, Schedule: j.Schedule, Follows: j.Follows(), Timezone: origin.Timezone, Paused: j.Paused, Due: []dueTime{}}
+	times, excluded, err := compiler.DueTimes(j)
+	switch {
+	case err != nil:
+		return u, fmt.Errorf("reading the due times of job %s: %w", j.Name, err)
+	case origin.Follows() != "":
+		u.none = "the job whose due times it has was not found"
+		return u, nil
+	case times == nil:
+		u.none = "runs only on request"
+		return u, nil
 	}
-	zone := f.zone
+	u.none = "never due again"
+	zone := times.Location()
 	if c.Timezone != "" {
 		if zone, err = tzdata.Load(c.Timezone); err != nil {
 			return u, err
 		}
 	}
-	preview := plan.Preview{Next: f.next, Reason: f.reason}
-	if preview.Wall, err = wallOf(j); err != nil {
+	preview := plan.Preview{Next: times.Next, Reason: excluded.Reason}
+	if preview.Wall, err = wallOf(*origin); err != nil {
 		return u, err
 	}
 	for _, found := range preview.List(c.From.Add(-1), c.Count) {
@@ -232,41 +249,12 @@ func (c *nextCmd) upcoming(j job.Job, calendars *job.Calendars) (upcoming, error
 	return u, nil
 }
 
-// fires contains the due times of a job.
-type fires struct {
-	next   plan.Next
-	zone   *time.Location
-	reason func(at time.Time) string // why a due time does not run, or ""; nil if all run
-}
-
-// firesOf compiles a job. It returns nil for a job without a schedule. Jobs
-// compiled with the same calendars share them.
-func firesOf(j job.Job, calendars *job.Calendars) (*fires, error) {
-	compiled, err := j.Compile()
-	if err != nil || compiled == nil {
-		return nil, err
+// originOf returns the job whose schedule and zone j has, which may be j.
+func originOf(j *job.Job, compiler *job.Compiler) *job.Job {
+	if chain := compiler.Followed(j); len(chain) > 0 {
+		return chain[len(chain)-1]
 	}
-	f := &fires{next: compiled.Next, zone: compiled.Location()}
-	excluded, err := calendars.Exclusions(&j, f.zone)
-	if err != nil {
-		return nil, fmt.Errorf("reading the calendars of job %s: %w", j.Name, err)
-	}
-	if excluded != nil {
-		f.reason = excluded.Reason
-	}
-	return f, nil
-}
-
-// due returns the due times in the form that package plan needs.
-func (f *fires) due() plan.Due {
-	if f == nil {
-		return plan.Due{}
-	}
-	d := plan.Due{Next: f.next}
-	if f.reason != nil {
-		d.Skipped = func(at time.Time) bool { return f.reason(at) != "" }
-	}
-	return d
+	return j
 }
 
 // wallOf returns the job's due times on a clock without time changes, or nil if

@@ -28,8 +28,8 @@ type heatDay struct {
 // heat draws the due times of all jobs in the current month or year. It leaves
 // out those that calendars and blackouts exclude. It includes paused jobs,
 // because nobody knows how long they will be paused.
-func (c *nextCmd) heat(s *session, jobs []job.Job) error {
-	zone, err := c.heatZone(jobs)
+func (c *nextCmd) heat(s *session, jobs []job.Job, compiler *job.Compiler) error {
+	zone, err := c.heatZone(jobs, compiler)
 	if err != nil {
 		return err
 	}
@@ -42,13 +42,12 @@ func (c *nextCmd) heat(s *session, jobs []job.Job) error {
 	}
 	answer := heatAnswer{Jobs: []string{}, Timezone: zone.String(), Days: []heatDay{}}
 	var due []plan.Due
-	var calendars job.Calendars
 	for _, j := range jobs {
-		f, err := firesOf(j, &calendars)
+		one, err := plan.DueOf(compiler, &j)
 		if err != nil {
 			return err
 		}
-		due = append(due, f.due())
+		due = append(due, one)
 		answer.Jobs = append(answer.Jobs, j.Name)
 	}
 	h, err := plan.Count(due, first, end, zone, plan.MaxHeat)
@@ -78,16 +77,17 @@ func (c *nextCmd) heat(s *session, jobs []job.Job) error {
 
 // heatZone returns the requested time zone, or the one that all jobs share, or
 // UTC.
-func (c *nextCmd) heatZone(jobs []job.Job) (*time.Location, error) {
+func (c *nextCmd) heatZone(jobs []job.Job, compiler *job.Compiler) (*time.Location, error) {
 	name := c.Timezone
 	if name == "" {
 		name = "UTC"
-		for i, j := range jobs {
-			if i > 0 && j.Timezone != jobs[0].Timezone {
+		for i := range jobs {
+			zone := originOf(&jobs[i], compiler).Timezone
+			if i > 0 && zone != name {
 				name = "UTC"
 				break
 			}
-			name = j.Timezone
+			name = zone
 		}
 	}
 	return tzdata.Load(name)

@@ -48,7 +48,11 @@ func (c *planCmd) Validate() error {
 
 // Run compares the due times.
 func (c *planCmd) Run(ctx context.Context, s *session) error {
-	set, err := readSet(ctx, s, c.Files)
+	files, err := readFiles(ctx, s, c.Files)
+	if err != nil {
+		return err
+	}
+	set, err := parseSet(files)
 	if err != nil {
 		return err
 	}
@@ -64,7 +68,7 @@ func (c *planCmd) Run(ctx context.Context, s *session) error {
 	}
 	a, err := k.Plan(ctx, admin.JobSet{Jobs: set.Jobs, Prune: prune}, c.window())
 	if err != nil {
-		return err
+		return placeProblems(err, files)
 	}
 	if c.Output == "json" {
 		err = s.asJSON(a)
@@ -116,14 +120,14 @@ func (c *planCmd) show(s *session, a admin.Forecast) error {
 
 func (c *planCmd) showJob(s *session, j *admin.JobChange, zone *time.Location) {
 	mark := map[admin.ChangeKind]string{admin.Added: "+", admin.Changed: "~", admin.Removed: "-"}[j.Change]
-	what := ""
+	what, was, now := "", dueText(j.Was, j.Followed), dueText(j.Now, j.Follows)
 	switch {
-	case j.Change == admin.Added:
-		what = orDash(j.Now)
+	case j.Change == admin.Added, was == now && j.Follows != "":
+		what = now
 	case j.Change == admin.Removed:
-		what = orDash(j.Was)
-	case j.Was != j.Now:
-		what = orDash(j.Was) + " → " + orDash(j.Now)
+		what = was
+	case was != now:
+		what = was + " → " + now
 	}
 	s.printf("%s\n", strings.TrimRight(fmt.Sprintf("%s %s  %s", mark, j.Job, oneLine(what)), " "))
 	if fields := slices.DeleteFunc(slices.Clone(j.Fields), func(f string) bool { return f == "schedule" || f == "source" }); len(fields) > 0 {
@@ -149,6 +153,14 @@ func (c *planCmd) showJob(s *session, j *admin.JobChange, zone *time.Location) {
 	if more := len(j.Fires) - len(shown); more > 0 {
 		s.printf("      … and %d more (-n 0 shows all)\n", more)
 	}
+}
+
+// dueText says when a job is due that has a schedule, or follows a job, or neither.
+func dueText(schedule, follows string) string {
+	if follows != "" {
+		return "after " + follows
+	}
+	return orDash(schedule)
 }
 
 // countsOf lists how many due times changed.

@@ -3,8 +3,11 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/client"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/lint"
 )
@@ -26,6 +29,31 @@ func asProblems(err error) (job.Problems, bool) {
 	var problems job.Problems
 	ok := errors.As(err, &problems)
 	return problems, ok
+}
+
+// placeProblems returns an error about the jobs of files with the positions of its problems. It returns
+// err itself if they have none.
+func placeProblems(err error, files []job.File) error {
+	var problems job.Problems
+	if invalid, ok := errors.AsType[*admin.InvalidError](err); ok {
+		problems = slices.Clone(invalid.Problems)
+	} else if refused, ok := errors.AsType[*client.ProblemError](err); ok {
+		for _, e := range refused.Errors {
+			field := strings.TrimPrefix(strings.TrimPrefix(e.Location, "body"), ".")
+			problems = append(problems, job.Problem{Field: field, Message: e.Message})
+		}
+	}
+	if len(problems) == 0 {
+		return err
+	}
+	set, _ := job.ParseAll(files) // they are valid
+	for i := range problems {
+		problems[i] = set.Place(problems[i])
+	}
+	if !slices.ContainsFunc(problems, func(p job.Problem) bool { return p.File != "" }) {
+		return err
+	}
+	return &problemsError{problems}
 }
 
 // findingAnswer is the answer of validate about a problem or a finding. Its

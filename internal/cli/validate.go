@@ -3,7 +3,9 @@ package cli
 import (
 	"context"
 	"fmt"
+	"path"
 	"runtime/debug"
+	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/app"
@@ -12,17 +14,20 @@ import (
 )
 
 type validateCmd struct {
-	Output string    `short:"o" enum:"table,json,sarif" default:"table" env:"BELFRY_OUTPUT" help:"Output format: ${enum}."`
-	Strict bool      `help:"Treat every lint as an error."`
-	At     time.Time `placeholder:"TIME" format:"2006-01-02T15:04:05Z07:00" help:"Check as of this time (RFC 3339) instead of now."`
-	Files  []string  `arg:"" name:"file" predictor:"file" help:"Job files or folders of job files. They are checked together."`
+	Output   string    `short:"o" enum:"table,json,sarif" default:"table" env:"BELFRY_OUTPUT" help:"Output format: ${enum}."`
+	Strict   bool      `help:"Treat every lint as an error."`
+	At       time.Time `placeholder:"TIME" format:"2006-01-02T15:04:05Z07:00" help:"Check as of this time (RFC 3339) instead of now."`
+	External []string  `placeholder:"NAME" help:"Jobs outside of these files that they may need. * stands for any text without a slash."`
+	Files    []string  `arg:"" name:"file" predictor:"file" help:"Job files or folders of job files. They are checked together."`
 }
 
 func (validateCmd) Help() string {
 	return "Reports every error in every file with its line and column. Lints warn about valid jobs that are probably not meant: traps in cron's language, " +
 		"effects of clock changes, limits that contradict each other. docs/lints.md explains each lint by its code. A job can silence one " +
-		"with lint_ignore and a reason. The exit code is 2 if there is an error or, with --strict, any lint. The command does not need Kafka.\n\n" +
-		"Examples:\n\n    belfry validate jobs.yaml\n    belfry validate jobs.d/ --strict -o json\n    belfry validate jobs.yaml -o sarif > belfry.sarif"
+		"with lint_ignore and a reason. The exit code is 2 if there is an error or, with --strict, any lint. The command does not need Kafka, " +
+		"so a need must name a job of the files or of --external; plan and apply also know the installation's jobs.\n\n" +
+		"Examples:\n\n    belfry validate jobs.yaml\n    belfry validate jobs.d/ --strict -o json\n    belfry validate jobs.d/ --external 'etl/*'\n" +
+		"    belfry validate jobs.yaml -o sarif > belfry.sarif"
 }
 
 // heapGrowth is how much the heap may grow before the next garbage collection,
@@ -42,6 +47,7 @@ func (c *validateCmd) Run(ctx context.Context, s *session) error {
 		at = time.Now()
 	}
 	set, problems := job.ParseAll(files)
+	problems = append(problems, c.checkNeeds(&set, problems)...)
 	answers := answersOf(problems, lint.Check(set, at))
 	if err := c.show(s, answers); err != nil {
 		return err
@@ -61,6 +67,34 @@ func (c *validateCmd) Run(ctx context.Context, s *session) error {
 		s.printf("%s in %s: valid%s\n", counted(len(set.Jobs), "job"), counted(jobFiles(files), "file"), lintsSaid(lints))
 	}
 	return nil
+}
+
+// Validate is called by kong.
+func (c *validateCmd) Validate() error {
+	for _, pattern := range c.External {
+		if _, err := path.Match(pattern, ""); err != nil {
+			return fmt.Errorf("--external: %q is neither a name nor a pattern such as etl/*", pattern)
+		}
+	}
+	return nil
+}
+
+// checkNeeds returns the problems between the jobs of a set, which was read with the problems found.
+func (c *validateCmd) checkNeeds(set *job.Set, found job.Problems) job.Problems {
+	// A file that could not be read may have any job.
+	unread := slices.ContainsFunc(found, func(p job.Problem) bool { return p.Field == "" })
+	problems := set.CheckNeeds(func(name string) bool {
+		return unread || slices.ContainsFunc(c.External, func(pattern string) bool {
+			matches, _ := path.Match(pattern, name) // see Validate
+			return matches
+		})
+	})
+	for i := range problems {
+		if problems[i].Hint == "" { // an unknown job that resembles no other
+			problems[i].Hint = "if it is defined elsewhere, name it with --external"
+		}
+	}
+	return problems
 }
 
 func lintsSaid(lints int) string {
@@ -123,6 +157,11 @@ func readSet(ctx context.Context, s *session, paths []string) (job.Set, error) {
 	if err != nil {
 		return job.Set{}, err
 	}
+	return parseSet(files)
+}
+
+// parseSet reads job files into one set of jobs.
+func parseSet(files []job.File) (job.Set, error) {
 	set, err := job.Parse(files)
 	if problems, ok := asProblems(err); ok {
 		return job.Set{}, &problemsError{problems}

@@ -1,0 +1,186 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/job"
+)
+
+type graphCmd struct {
+	backendFlags
+	Output string   `short:"o" enum:"table,text,mermaid,json" default:"table" env:"BELFRY_OUTPUT" help:"Output format: ${enum}; text is the same as table."`
+	Files  []string `short:"f" name:"file" placeholder:"FILE|DIR" predictor:"file" help:"Read the jobs from these files or folders instead of the installation."`
+	Job    string   `arg:"" optional:"" help:"Only this job, the jobs above and below it, and the other needs of those below."`
+}
+
+func (graphCmd) Help() string {
+	return "Lists the jobs that have needs or are needed, each after its needs. Jobs of one step do not wait for each other. " +
+		"-o mermaid prints a flowchart, which GitHub and GitLab draw. With files, the command does not need Kafka.\n\n" +
+		"Examples:\n\n    belfry graph\n    belfry graph load\n    belfry graph -f jobs.d/ -o mermaid"
+}
+
+// graphAnswer is the answer of graph. In a cycle, each job needs the next.
+type graphAnswer struct {
+	Jobs   []graphNode `json:"jobs"`
+	Cycles [][]string  `json:"cycles,omitempty"`
+}
+
+// graphNode is a job of a graph. Missing says that it is only known as a need.
+type graphNode struct {
+	Job      string     `json:"job"`
+	Step     int        `json:"step"`
+	Schedule string     `json:"schedule,omitempty"`
+	Follows  string     `json:"follows,omitempty"`
+	Needs    []job.Need `json:"needs,omitempty"`
+	Outputs  []string   `json:"outputs,omitempty"`
+	Missing  bool       `json:"missing,omitzero"`
+}
+
+// Run shows the graph.
+func (c *graphCmd) Run(ctx context.Context, s *session) error {
+	if _, err := os.Stat(c.Job); err == nil && len(c.Files) == 0 && job.IsFileName(c.Job) {
+		c.Files, c.Job = []string{c.Job}, ""
+	}
+	g, err := c.graph(ctx, s)
+	if err != nil {
+		return err
+	}
+	names := g.Linked()
+	if c.Job != "" {
+		if g.Job(c.Job) == nil && len(g.Dependants(c.Job)) == 0 {
+			return notFound("there is no job %q; \"belfry graph\" without a job shows all that have needs or are needed", c.Job)
+		}
+		names, _ = g.Around(c.Job, math.MaxInt)
+	}
+	a := graphAnswerOf(g, names)
+	switch c.Output {
+	case "json":
+		return s.asJSON(a)
+	case "mermaid":
+		s.progress.stop()
+		_, err = fmt.Fprint(s.out, a.mermaid())
+	default:
+		err = s.table(a.table(g), "no job needs another")
+	}
+	for _, cycle := range a.Cycles {
+		s.note("a cycle: %s", strings.Join(cycle, " needs "))
+	}
+	return err
+}
+
+func (c *graphCmd) graph(ctx context.Context, s *session) (*job.Graph, error) {
+	if len(c.Files) > 0 {
+		set, err := readSet(ctx, s, c.Files)
+		return job.GraphOf(set.Jobs), err
+	}
+	k, err := c.open(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	defer k.Close()
+	s.progress.say("reading the jobs")
+	jobs, err := k.Jobs(ctx, admin.JobFilter{})
+	return admin.GraphOf(jobs), err
+}
+
+// graphAnswerOf returns the named jobs of g, each with all its needs.
+func graphAnswerOf(g *job.Graph, names []string) graphAnswer {
+	a := graphAnswer{Jobs: []graphNode{}}
+	for i, layer := range g.Layers(names) {
+		for _, name := range layer {
+			n := graphNode{Job: name, Step: i + 1, Missing: true}
+			if j := g.Job(name); j != nil {
+				n.Schedule, n.Follows, n.Needs, n.Outputs, n.Missing = j.Schedule, j.Follows(), j.Needs, j.Outputs, false
+			}
+			a.Jobs = append(a.Jobs, n)
+		}
+	}
+	shown := slices.Sorted(slices.Values(names))
+	a.Cycles = slices.DeleteFunc(g.Cycles(), func(cycle []string) bool {
+		_, found := slices.BinarySearch(shown, cycle[0])
+		return !found
+	})
+	return a
+}
+
+func (a graphAnswer) table(g *job.Graph) *table {
+	t := newTable("STEP", "JOB", "SCHEDULE…", "NEEDS")
+	for _, n := range a.Jobs {
+		due := "not found"
+		if !n.Missing {
+			due = orDash(admin.ScheduleText(g.Job(n.Job)))
+		}
+		var needs []string
+		for _, need := range n.Needs {
+			text := need.Job
+			if label := edgeLabel(need); label != "" {
+				text += " (" + label + ")"
+			}
+			needs = append(needs, text)
+		}
+		t.add(fmt.Sprint(n.Step), n.Job, due, orDash(strings.Join(needs, ", ")))
+	}
+	return t
+}
+
+// edgeLabel says how a need differs from the default.
+func edgeLabel(need job.Need) string {
+	var words []string
+	if need.Match == job.MatchAll {
+		words = append(words, "match all")
+	}
+	if on := need.Result(); on != job.OnSuccess {
+		words = append(words, "on "+string(on))
+	}
+	return strings.Join(words, ", ")
+}
+
+// mermaid returns a flowchart. Nodes have numbers, because a name such as "end" would be syntax.
+func (a graphAnswer) mermaid() string {
+	var b strings.Builder
+	b.WriteString("flowchart LR\n")
+	ids := map[string]int{}
+	for i, n := range a.Jobs {
+		ids[n.Job] = i + 1
+		label := mermaidText(n.Job)
+		if n.Missing {
+			label += " (not found)"
+		}
+		fmt.Fprintf(&b, "    n%d[\"%s\"]\n", i+1, label)
+	}
+	for _, n := range a.Jobs {
+		for _, need := range n.Needs {
+			arrow := "-->"
+			if label := edgeLabel(need); label != "" {
+				arrow += "|\"" + mermaidText(label) + "\"|"
+			}
+			if from := ids[need.Job]; from > 0 {
+				fmt.Fprintf(&b, "    n%d %s n%d\n", from, arrow, ids[n.Job])
+			}
+		}
+	}
+	return b.String()
+}
+
+// mermaidText escapes what Mermaid could read as its own syntax, Markdown or HTML. A mark after a
+// letter or digit stays if it cannot begin any of these.
+func mermaidText(text string) string {
+	var b strings.Builder
+	plain := func(i int) bool {
+		return i >= 0 && i < len(text) && (text[i] >= '0' && text[i] <= '9' || text[i]|' ' >= 'a' && text[i]|' ' <= 'z')
+	}
+	for i, r := range text {
+		if plain(i) || r == ' ' || r == ',' || strings.ContainsRune("._-/", r) && plain(i-1) && plain(i+1) {
+			b.WriteRune(r)
+		} else {
+			fmt.Fprintf(&b, "#%d;", r)
+		}
+	}
+	return b.String()
+}
