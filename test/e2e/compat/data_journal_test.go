@@ -77,10 +77,16 @@ func (c *cluster) awaitRunning(jobs ...string) {
 	c.t.Helper()
 	now := time.Now()
 	for _, job := range jobs {
-		c.await(job+" to run with "+c.version.Commit, func() bool {
-			return slices.ContainsFunc(c.journal(job), func(e entry) bool { return e.due.After(now) })
-		})
+		c.awaitDueAfter(job, now)
 	}
+}
+
+// awaitDueAfter waits until a job has run a due time after an instant.
+func (c *cluster) awaitDueAfter(job string, at time.Time) {
+	c.t.Helper()
+	c.await(job+" to run with "+c.version.Commit, func() bool {
+		return slices.ContainsFunc(c.journal(job), func(e entry) bool { return e.due.After(at) })
+	})
 }
 
 // requireNoRepeat fails if a due time of the job has run twice. It returns the
