@@ -26,6 +26,8 @@ const (
 	RunDiscard  Action = "run.discard"
 	TokenMake   Action = "token.create"
 	TokenRevoke Action = "token.revoke"
+
+	RunMarkSucceeded Action = "run.mark_succeeded"
 )
 
 // AccessKey is the key of records about tokens. Job names never begin with a

@@ -8,7 +8,7 @@ import (
 )
 
 // Fold adds the next event of the log. The events of a job must be in log
-// order. Events of different jobs may be mixed in any way.
+// order. Events of different jobs may be mixed in any way. Signals have no effect.
 func (l *Ledger) Fold(e run.Event) {
 	if e.Run == "" {
 		switch {
@@ -49,7 +49,14 @@ func (r *Run) decide(e *run.Event) {
 		r.ended(e)
 	case run.EventSkipped:
 		r.State, r.Reason, r.EndedAt = run.StateSkipped, e.Reason, e.At
+		r.takeNeed(e)
+	case run.EventMarked:
+		r.mark(e)
 	case run.EventDeferred:
+		if e.Reason == run.ReasonNeeds {
+			r.await(e)
+			break
+		}
 		if len(r.Attempts) == 0 || run.HeldBack(e.Reason) || r.takenAway() {
 			r.State, r.Reason, r.EndedAt = run.StateWaiting, e.Reason, time.Time{}
 		}
@@ -60,7 +67,7 @@ func (r *Run) decide(e *run.Event) {
 			r.State, r.EndedAt = e.State, e.At // the log no longer contains its end
 		}
 		r.note(e)
-	case run.EventRecalling, run.EventLate, run.EventWithdrawn, run.EventBackfill, run.EventClaimed, run.EventStarting, run.EventFinished, run.EventReturned, run.EventDropped:
+	case run.EventRecalling, run.EventLate, run.EventWithdrawn, run.EventSignal, run.EventBackfill, run.EventClaimed, run.EventStarting, run.EventFinished, run.EventReturned, run.EventDropped:
 		fallthrough
 	default: // recalling, late_report, and types of later releases
 		r.note(e)

@@ -45,6 +45,14 @@ type Run struct {
 	// again.
 	DiscardedAt time.Time `json:"discarded_at,omitzero"`
 
+	// Needs has the last news about each need of the run, and NeedsUntil is the end of its
+	// needs_timeout. A need whose job is hidden from the reader has no Job.
+	Needs      []run.NeedStatus `json:"needs,omitempty"`
+	NeedsUntil time.Time        `json:"needs_until,omitzero"`
+
+	// Marked is set if somebody marked the run as succeeded.
+	Marked *Mark `json:"marked,omitempty"`
+
 	// Hops counts how often the run was returned and placed again.
 	Hops int `json:"hops,omitzero"`
 
@@ -163,6 +171,7 @@ func (r *Run) clone() Run {
 	c := *r
 	c.Attempts = slices.Clone(r.Attempts)
 	c.Notes = slices.Clone(r.Notes)
+	c.Needs = slices.Clone(r.Needs)
 	return c
 }
 

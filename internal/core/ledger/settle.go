@@ -17,20 +17,21 @@ const (
 	Requeued  Decision = "requeue"
 	Skipped   Decision = "skipped"
 	Discarded Decision = "discard"
+	Marked    Decision = "mark"
 )
 
 // Settlement is a shard's decision about a dead run. It replaces earlier ones with the
 // same Dead and Repeat.
 type Settlement struct {
 	Dead     run.ID
-	Repeat   run.ID // the new run; empty for a discard
+	Repeat   run.ID // the new run; empty for a discard and a mark
 	Decision Decision
 }
 
 // Settles reports whether an event can settle a dead run.
 func Settles(e *run.Event) bool {
 	repeats := e.Trigger == run.TriggerRequeue || e.Trigger == run.TriggerReplay
-	return e.Run != "" && !e.Type.FromWorker() && (repeats || e.Type == run.EventDiscarded)
+	return e.Run != "" && !e.Type.FromWorker() && (repeats || e.Type == run.EventDiscarded || e.Type == run.EventMarked)
 }
 
 // Settlements returns what e, the event folded last, decides about dead runs. The
@@ -41,6 +42,9 @@ func (l *Ledger) Settlements(e *run.Event) []Settlement {
 	}
 	if e.Type == run.EventDiscarded {
 		return []Settlement{{Dead: e.Run, Decision: Discarded}}
+	}
+	if e.Type == run.EventMarked {
+		return []Settlement{{Dead: e.Run, Decision: Marked}}
 	}
 	r, decision := l.runs[e.Run], Requeued
 	if r.State == run.StateSkipped {
@@ -79,6 +83,8 @@ func (l *Ledger) originals(r *Run) []run.ID {
 type Marks struct {
 	Requeued  bool `json:"requeued"`
 	Discarded bool `json:"discarded"`
+	// Marked says that somebody marked it as succeeded.
+	Marked bool `json:"marked,omitzero"`
 	// RequeuedAs is a run that repeats it, if one is known.
 	RequeuedAs run.ID `json:"requeued_as,omitempty"`
 	// SkippedRequeues counts the requests with a run.RequeueID that were skipped.
@@ -90,9 +96,12 @@ func MarksOf(dead *run.Run, settlements []Settlement) Marks {
 	var m Marks
 	repeats := map[run.ID]Decision{}
 	for _, s := range settlements {
-		if s.Decision == Discarded {
+		switch s.Decision {
+		case Discarded:
 			m.Discarded = true
-		} else {
+		case Marked:
+			m.Marked = true
+		case Requeued, Skipped:
 			repeats[s.Repeat] = s.Decision
 		}
 	}
