@@ -34,12 +34,14 @@ func eachWriter(t *testing.T, test func(*testing.T, *backends, func(access.Role)
 // reruns returns the ways to repeat a dead run of the job a.
 func reruns(t *testing.T) map[string]func(admin.Writer, admin.RunRef) (admin.Receipt, error) {
 	return map[string]func(admin.Writer, admin.RunRef) (admin.Receipt, error){
-		"requeue": func(w admin.Writer, r admin.RunRef) (admin.Receipt, error) { return w.Requeue(t.Context(), r, "") },
+		"requeue": func(w admin.Writer, r admin.RunRef) (admin.Receipt, error) {
+			return w.Requeue(t.Context(), r, admin.RerunOptions{})
+		},
 		"replay": func(w admin.Writer, r admin.RunRef) (admin.Receipt, error) {
-			return w.Replay(t.Context(), r, hourly("a", "east"), "")
+			return w.Replay(t.Context(), r, hourly("a", "east"), admin.RerunOptions{})
 		},
 		"requeue once": func(w admin.Writer, r admin.RunRef) (admin.Receipt, error) {
-			return w.RequeueDead(t.Context(), &admin.DeadLetter{DeadLetter: run.DeadLetter{Run: &run.Run{ID: r.ID, Job: r.Job, Due: r.Due}}})
+			return w.RequeueDead(t.Context(), &admin.DeadLetter{DeadLetter: run.DeadLetter{Run: &run.Run{ID: r.ID, Job: r.Job, Due: r.Due}}}, admin.RerunOptions{})
 		},
 	}
 }
@@ -98,12 +100,12 @@ func TestRequeueOfReplayKeepsDefinition(t *testing.T) {
 		then := hourly("a", "east")
 		b.define(then)
 		dead := b.died("a", 9)
-		_, err := as(access.Operator).Replay(t.Context(), dead, then, "")
+		_, err := as(access.Operator).Replay(t.Context(), dead, then, admin.RerunOptions{})
 		require.NoError(t, err)
 		replay, edited := b.lastDies(), then
 		edited.Command = []string{"false"}
 		b.define(edited)
-		_, err = as(access.Operator).Requeue(t.Context(), replay, "")
+		_, err = as(access.Operator).Requeue(t.Context(), replay, admin.RerunOptions{})
 		require.NoError(t, err)
 		q := b.lastRequest()
 		require.NotNil(t, q.Definition)
@@ -120,7 +122,7 @@ func TestRerunOfExpiredRequest(t *testing.T) {
 		backfilled := b.expired("backfill", run.Event{Trigger: run.TriggerBackfill})
 		skipped := admin.RunRef{ID: run.NewID("a", b.now, "skipped"), Job: "a", Due: b.now}
 		b.events(skipped, run.Event{Type: run.EventSkipped, Trigger: run.TriggerManual, State: run.StateSkipped, Reason: run.ReasonOverlap})
-		_, err := as(access.Admin).Requeue(t.Context(), skipped, "")
+		_, err := as(access.Admin).Requeue(t.Context(), skipped, admin.RerunOptions{})
 		require.ErrorContains(t, err, "not known whether it had variables")
 		for name, rerun := range reruns(t) {
 			_, err := rerun(as(access.Admin), withEnv)

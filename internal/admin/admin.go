@@ -95,15 +95,18 @@ type Requester interface {
 	// Requeue runs the due time of an ended run again, however often that was done. The
 	// new run keeps the variables of the old one, and its definition if that was a replay.
 	// If it cannot, Requeue, Replay and RequeueDead return a *RerunError.
-	Requeue(ctx context.Context, r RunRef, key string) (Receipt, error)
+	Requeue(ctx context.Context, r RunRef, o RerunOptions) (Receipt, error)
 	// Replay is like Requeue, with the definition that the run had. A server uses its
 	// own copy of that.
-	Replay(ctx context.Context, r RunRef, then job.Job, key string) (Receipt, error)
+	Replay(ctx context.Context, r RunRef, then job.Job, o RerunOptions) (Receipt, error)
 	// RequeueDead runs a dead run again, once: callers that found its letter open get
-	// the same new run. It returns a *SettledError if the letter is not open.
-	RequeueDead(ctx context.Context, l *DeadLetter) (Receipt, error)
+	// the same new run. It returns a *SettledError if the letter is not open. It needs no key.
+	RequeueDead(ctx context.Context, l *DeadLetter, o RerunOptions) (Receipt, error)
 	// Discard decides that a dead run will not run again. Its job may have been deleted.
 	Discard(ctx context.Context, r RunRef) (Receipt, error)
+	// MarkSucceeded lets a run that has ended without success count as a success for the jobs
+	// that need it. outputs are values for outputs that its job declares.
+	MarkSucceeded(ctx context.Context, r RunRef, outputs map[string]string) (Receipt, error)
 	// Backfill runs due times of the past.
 	Backfill(ctx context.Context, name string, o BackfillOptions) (BackfillResult, error)
 	// ChangeBackfill pauses, resumes or cancels a backfill.

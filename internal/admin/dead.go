@@ -40,7 +40,7 @@ func NewDeadLetter(names topic.Names, at topic.Position, d run.DeadLetter) DeadL
 func (l DeadLetter) cursor() Cursor { return Cursor{l.At.UnixMicro(), l.ID} }
 
 // Open reports whether the letter waits for somebody to requeue or discard it.
-func (l DeadLetter) Open() bool { return !l.Requeued && !l.Discarded && !l.Expired }
+func (l DeadLetter) Open() bool { return !l.Requeued && !l.Discarded && !l.Marked && !l.Expired }
 
 // Ref returns the run of a letter that has one.
 func (l DeadLetter) Ref() RunRef { return RunRef{l.Run.ID, l.Run.Job, l.Run.Due, l.Run.Cluster} }

@@ -45,6 +45,8 @@ func (e *SettledError) Error() string {
 	switch l := e.Letter; {
 	case l.Discarded:
 		return fmt.Sprintf("run %s was discarded", l.Run.ID)
+	case l.Marked:
+		return fmt.Sprintf("run %s was marked as succeeded", l.Run.ID)
 	case l.Requeued:
 		return fmt.Sprintf("run %s was already requeued", l.Run.ID)
 	}

@@ -75,19 +75,19 @@ func TestRerunKeepsParams(t *testing.T) {
 		b.define(withParams("2", "eu", "us"))
 		w := as(access.Operator)
 		for _, r := range []admin.RunRef{requested, expired, backfilled} {
-			_, err = w.Requeue(t.Context(), r, "")
+			_, err = w.Requeue(t.Context(), r, admin.RerunOptions{})
 			require.NoError(t, err)
 			require.Equal(t, want, b.lastRequest().Params)
 		}
-		_, err = w.Requeue(t.Context(), scheduled, "")
+		_, err = w.Requeue(t.Context(), scheduled, admin.RerunOptions{})
 		require.NoError(t, err)
 		require.Equal(t, map[string]string{"region": "eu", "days": "2"}, b.lastRequest().Params)
 
 		b.define(withParams("2", "eu"))
-		_, err = w.Requeue(t.Context(), requested, "")
+		_, err = w.Requeue(t.Context(), requested, admin.RerunOptions{})
 		require.ErrorAs(t, err, new(*admin.RerunError))
 		require.ErrorContains(t, err, "params.region")
-		_, err = b.steer.As(ann()).Replay(t.Context(), requested, then, "")
+		_, err = b.steer.As(ann()).Replay(t.Context(), requested, then, admin.RerunOptions{})
 		require.NoError(t, err)
 		require.Equal(t, want, b.lastRequest().Params)
 	})

@@ -16,6 +16,8 @@ type Receipt struct {
 	EnvNames []string `json:"env_names,omitempty" doc:"Names of the variables that the new run has of its own."`
 	// Params are those of a new run or backfill.
 	Params map[string]string `json:"params,omitempty" doc:"Values of the job's parameters, including defaults."`
+	// Downstream has the requests for the other jobs of a chain.
+	Downstream []Receipt `json:"downstream,omitempty" doc:"The runs of the downstream jobs."`
 	// Due and Cluster are those of a new run. A server leaves them out.
 	Due     time.Time `json:"-"`
 	Cluster string    `json:"-"`
@@ -35,6 +37,24 @@ type RunOptions struct {
 	Env map[string]string
 	// Params are values for the parameters that the job declares.
 	Params map[string]string
+	NeedsOptions
+}
+
+// MaxDownstream is how many downstream jobs a run or a backfill can include.
+const MaxDownstream = 1000
+
+// NeedsOptions say how a requested run or a backfill treats the jobs up and down the chain.
+type NeedsOptions struct {
+	Downstream  bool `json:"downstream,omitempty" doc:"Include all jobs that need this one, directly or not, with the defaults of their parameters. They wait for the new results. The scope must cover them all."`
+	IgnoreNeeds bool `json:"ignore_needs,omitempty" doc:"Do not wait for the jobs that this one needs. Their outputs are not set."`
+}
+
+// RerunOptions are the options of a requeue or a replay.
+type RerunOptions struct {
+	// Key is an idempotency key, as in RunOptions.
+	Key string
+	// IgnoreNeeds lets the new run start without its needs.
+	IgnoreNeeds bool
 }
 
 // BackfillOptions selects due times of the past to run.
@@ -48,6 +68,7 @@ type BackfillOptions struct {
 	Params map[string]string `json:"params,omitempty"`
 	// Key is an idempotency key, as in RunOptions.
 	Key string `json:"-"`
+	NeedsOptions
 }
 
 // MaxFirst is the maximum number of due times in BackfillResult.First.
@@ -60,6 +81,15 @@ type BackfillResult struct {
 	DueTimes int         `json:"due_times" doc:"Number of due times to run."`
 	First    []time.Time `json:"first" doc:"The first 100 of them."`
 	Period   Period      `json:"period,omitzero" doc:"The time range, which includes its end."`
+
+	Downstream []DownstreamBackfill `json:"downstream,omitempty" doc:"The backfills of the downstream jobs that have due times in the range."`
+}
+
+// DownstreamBackfill is the part of a chain's backfill that belongs to a downstream job.
+type DownstreamBackfill struct {
+	Job      string `json:"job"`
+	Backfill string `json:"backfill,omitempty" doc:"ID of its backfill; missing for a dry run."`
+	DueTimes int    `json:"due_times" doc:"Number of its due times to run."`
 }
 
 // BackfillStep is a change to an unfinished backfill.

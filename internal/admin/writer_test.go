@@ -84,8 +84,8 @@ func TestWriterRequests(t *testing.T) {
 		sent(w.Resume(ctx, "a"))
 		sent(w.Trigger(ctx, "a", keyed))
 		sent(w.Cancel(ctx, queued))
-		sent(w.Requeue(ctx, dead, ""))
-		sent(w.Replay(ctx, dead, j, ""))
+		sent(w.Requeue(ctx, dead, admin.RerunOptions{}))
+		sent(w.Replay(ctx, dead, j, admin.RerunOptions{}))
 		sent(w.Discard(ctx, dead))
 		backfill, err := w.Backfill(ctx, "a", admin.BackfillOptions{From: b.ago(180).Add(time.Millisecond), To: b.ago(60)})
 		sent(admin.Receipt{Request: backfill.Backfill}, err)
@@ -106,7 +106,7 @@ func TestWriterRequests(t *testing.T) {
 
 		_, err = w.Pause(ctx, "deleted")
 		require.Equal(t, &admin.NoJobError{Job: "deleted"}, err)
-		_, err = w.Requeue(ctx, orphan, "")
+		_, err = w.Requeue(ctx, orphan, admin.RerunOptions{})
 		require.Equal(t, &admin.NoJobError{Job: "deleted"}, err)
 		sent(w.Discard(ctx, orphan))
 	})
@@ -120,7 +120,7 @@ func TestWriterRequeueDead(t *testing.T) {
 			b.readers()
 			l, err := admin.LetterOf(t.Context(), from, r)
 			require.NoError(t, err)
-			sent, err := w.RequeueDead(t.Context(), &l)
+			sent, err := w.RequeueDead(t.Context(), &l, admin.RerunOptions{})
 			r.ID = sent.Run
 			return r, err
 		}
@@ -187,9 +187,9 @@ func TestRequeueOfSettledLetters(t *testing.T) {
 	b.events(discarded, run.Event{Type: run.EventDiscarded, State: run.StateDead})
 	b.readers()
 
-	_, err = b.client.RequeueDead(t.Context(), &stale.Letters[0])
+	_, err = b.client.RequeueDead(t.Context(), &stale.Letters[0], admin.RerunOptions{})
 	require.ErrorContains(t, err, "was discarded")
-	sent, err := b.client.RequeueDead(t.Context(), &stale.Letters[1])
+	sent, err := b.client.RequeueDead(t.Context(), &stale.Letters[1], admin.RerunOptions{})
 	require.NoError(t, err)
 	require.True(t, sent.Again)
 	require.Equal(t, repeat.ID, sent.Run)

@@ -28,6 +28,7 @@ type backfillStartCmd struct {
 	Parallel   int    `default:"4" help:"How many of its runs may be unfinished at a time, at most 20."`
 	DryRun     bool   `name:"dry-run" help:"Only show what would run."`
 	paramFlag
+	needsFlags
 }
 
 func (backfillStartCmd) Help() string {
@@ -51,7 +52,7 @@ func (c *backfillStartCmd) Run(ctx context.Context, s *session) error {
 	if err != nil {
 		return err
 	}
-	zone, err := admin.ZoneOf(&j.Job)
+	zone, err := admin.JobZone(ctx, k, &j.Job)
 	if err != nil {
 		return err
 	}
@@ -64,6 +65,7 @@ func (c *backfillStartCmd) Run(ctx context.Context, s *session) error {
 		return usageError(fmt.Errorf("--to: %w", err))
 	}
 	b := admin.BackfillOptions{From: from.First, To: to.Last, OnlyMissed: c.OnlyMissed, Parallel: c.Parallel, DryRun: c.DryRun, Params: c.Param}
+	b.NeedsOptions = admin.NeedsOptions(c.needsFlags)
 	asked, err := k.Backfill(ctx, c.Job, b)
 	if err != nil {
 		return err
@@ -79,6 +81,9 @@ func (c *backfillStartCmd) Run(ctx context.Context, s *session) error {
 	if !c.DryRun {
 		s.printf("%s\n", asked.Backfill)
 		s.note("running %d due times of %s %s, %d at a time", asked.DueTimes, c.Job, asked.Period, b.Parallel)
+		for _, d := range asked.Downstream {
+			s.note("and %s of %s, as backfill %s", counted(d.DueTimes, "due time"), d.Job, d.Backfill)
+		}
 		return nil
 	}
 	for _, at := range asked.First[:min(len(asked.First), maxShown)] {
@@ -88,6 +93,9 @@ func (c *backfillStartCmd) Run(ctx context.Context, s *session) error {
 		s.printf("… and %d more\n", more)
 	}
 	s.note("would run %d due times of %s %s", asked.DueTimes, c.Job, asked.Period)
+	for _, d := range asked.Downstream {
+		s.note("and %s of %s", counted(d.DueTimes, "due time"), d.Job)
+	}
 	return nil
 }
 

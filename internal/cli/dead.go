@@ -25,7 +25,7 @@ type deadListCmd struct {
 	Job     string `placeholder:"NAME" help:"Only runs of this job."`
 	Cluster string `placeholder:"NAME" help:"Only dead letters of this cluster."`
 	Since   age    `default:"720h" help:"How far back to look."`
-	All     bool   `help:"Include discarded runs."`
+	All     bool   `help:"Include runs that were discarded or marked as succeeded."`
 }
 
 func (deadListCmd) Help() string {
@@ -48,7 +48,7 @@ func (c *deadListCmd) Run(ctx context.Context, s *session) error {
 	letters := page.Letters
 	slices.Reverse(letters)
 	if !c.All {
-		letters = slices.DeleteFunc(letters, func(d admin.DeadLetter) bool { return d.Discarded })
+		letters = slices.DeleteFunc(letters, func(d admin.DeadLetter) bool { return d.Discarded || d.Marked })
 	}
 	if c.Output == "json" {
 		return s.asJSON(letters)
@@ -77,6 +77,8 @@ func requeued(l *admin.DeadLetter) string {
 	switch {
 	case l.Requeued:
 		return "yes"
+	case l.Marked:
+		return "marked"
 	case l.Expired:
 		return "unknown"
 	}
@@ -94,6 +96,8 @@ type deadRuns struct {
 type deadRequeueCmd struct {
 	deadRuns
 	Again bool `help:"Requeue the run even if it was requeued or discarded before."`
+
+	IgnoreNeeds bool `help:"Do not wait for the jobs that the run's job needs; their outputs are not set."`
 }
 
 func (deadRequeueCmd) Help() string {
@@ -125,11 +129,12 @@ func (c *deadRequeueCmd) Run(ctx context.Context, s *session) error {
 		return err
 	}
 	defer k.Close()
+	o := admin.RerunOptions{IgnoreNeeds: c.IgnoreNeeds}
 	requests, err := c.request(ctx, k, func(l *admin.DeadLetter) (admin.Receipt, error) {
 		if c.Again && !c.All {
-			return k.Requeue(ctx, l.Ref(), "")
+			return k.Requeue(ctx, l.Ref(), o)
 		}
-		return k.RequeueDead(ctx, l)
+		return k.RequeueDead(ctx, l, o)
 	}, func(*ledger.Run) bool { return true })
 	skipped, refused := 0, 0
 	for _, r := range requests {
@@ -142,6 +147,8 @@ func (c *deadRequeueCmd) Run(ctx context.Context, s *session) error {
 		case r.decided.State == run.StateSkipped:
 			skipped++
 			s.printf("%s of %s is not requeued: %s\n", short(r.dead), r.Job, run.Words(r.decided.Reason))
+		case r.decided.AwaitsNeeds():
+			s.printf("%s of %s is requeued as %s%s, which waits for its needs\n", short(r.dead), r.Job, r.Run, r.inherited())
 		default:
 			s.printf("%s of %s is queued again as %s%s\n", short(r.dead), r.Job, r.Run, r.inherited())
 		}

@@ -25,7 +25,9 @@ type explainCmd struct {
 
 func (explainCmd) Help() string {
 	return "For every due time, the ledger contains the run, or the reason why there is none. " +
-		"Due times that are only in the schedule are also listed, with an explanation.\n\n" +
+		"Due times that are only in the schedule are also listed, with an explanation. " +
+		"If a run waits for its needs or was skipped because of one, explain follows the chain to the cause and says what you can do; " +
+		"a list does so for the latest such run.\n\n" +
 		"Examples:\n\n    belfry explain backup\n    belfry explain 3f9a2c41\n    belfry explain backup --at 03:00\n    belfry explain backup --since 168h -o json"
 }
 
@@ -51,6 +53,9 @@ type verdict struct {
 	// their number. Both are zero for a single one.
 	Through time.Time `json:"through,omitzero"`
 	Count   int       `json:"count,omitzero"`
+
+	// Chain is set if explain has followed the needs of the run.
+	Chain *admin.ExplainedChain `json:"chain,omitempty"`
 }
 
 // Run explains due times.
@@ -93,9 +98,18 @@ func (c *explainCmd) Run(ctx context.Context, s *session) error {
 	}
 	noteAction(s, &x)
 	if c.At != "" {
-		return c.explainOne(s, &x, at.In(zone))
+		return c.explainOne(ctx, s, k, &x, at.In(zone))
 	}
-	verdicts := worded(&x, zone)
+	return c.explainAll(ctx, s, k, &x, zone)
+}
+
+// explainAll lists the due times, and follows the chain of the latest run that its needs hold up.
+func (c *explainCmd) explainAll(ctx context.Context, s *session, from admin.Reader, x *admin.Explained, zone *time.Location) error {
+	verdicts := worded(x, zone)
+	held := latestHeld(verdicts)
+	if err := followChain(ctx, from, held, zone); err != nil {
+		return err
+	}
 	if c.Output == "json" {
 		return s.asJSON(verdicts)
 	}
@@ -103,7 +117,12 @@ func (c *explainCmd) Run(ctx context.Context, s *session) error {
 	for _, v := range verdicts {
 		t.add(verdictRow(&v, zone)...)
 	}
-	return s.table(t, fmt.Sprintf("%s had no due time in the last %s", c.Job, c.Since))
+	if err := s.table(t, fmt.Sprintf("%s had no due time in the last %s", c.Job, c.Since)); err != nil || held == nil || held.Chain == nil {
+		return err
+	}
+	s.printf("\n%s, due %s:\n", short(held.Entry.Run.ID), clockIn(zone)(held.Due))
+	printChain(s, held.Chain, zone)
+	return nil
 }
 
 // mayBeRun reports whether text can be the ID of a run or begin one, as lists show it.
@@ -128,7 +147,7 @@ func (c *explainCmd) explainRun(ctx context.Context, s *session, k admin.Backend
 		return err
 	}
 	noteAction(s, &x)
-	return c.explainOne(s, &x, f.Due.In(zone))
+	return c.explainOne(ctx, s, k, &x, f.Due.In(zone))
 }
 
 // noteAction says what the job does, unless that is a command on any worker.
@@ -161,7 +180,13 @@ func words(v *admin.Verdict, x *admin.Explained, zone *time.Location) (became, b
 		return became, run.Words(v.Skip.Reason)
 	case v.Entry.Run != nil:
 		last, _ := v.Entry.Run.Last()
-		if because = run.Why(v.Entry.Run.Reason, last.Outcome); because != "" {
+		because = run.Why(v.Entry.Run.Reason, last.Outcome)
+		switch text := admin.NeedsText(v.Entry.Run, clockIn(zone)); {
+		case v.Entry.Run.Marked != nil:
+			return became, strings.TrimSuffix(text+"; "+because, "; ")
+		case text != "":
+			return became, text
+		case because != "":
 			return became, because
 		}
 		return became, map[run.Trigger]string{
@@ -211,7 +236,7 @@ func verdictRow(v *verdict, zone *time.Location) []string {
 
 // explainOne prints everything about the requested due time. local is in the
 // job's time zone.
-func (c *explainCmd) explainOne(s *session, x *admin.Explained, local time.Time) error {
+func (c *explainCmd) explainOne(ctx context.Context, s *session, from admin.Reader, x *admin.Explained, local time.Time) error {
 	verdicts := worded(x, local.Location())
 	if len(verdicts) == 0 {
 		neighbour := ""
@@ -220,12 +245,19 @@ func (c *explainCmd) explainOne(s *session, x *admin.Explained, local time.Time)
 		}
 		return notFound("%s is not a due time of %s%s", local.Format(time.RFC3339), c.Job, neighbour)
 	}
+	for i := range verdicts {
+		if err := followChain(ctx, from, &verdicts[i], local.Location()); err != nil {
+			return err
+		}
+	}
 	if c.Output == "json" {
 		return s.asJSON(verdicts)
 	}
 	for _, v := range verdicts {
 		s.printf("%s, due %s: %s\n", c.Job, local.Format("Mon 2006-01-02 15:04:05 MST"), v.Verdict)
-		if v.Why != "" {
+		if v.Chain != nil {
+			printChain(s, v.Chain, local.Location())
+		} else if v.Why != "" {
 			s.printf("  %s\n", v.Why)
 		}
 		if v.Skip != nil && v.Skip.Count > 1 {
@@ -238,6 +270,7 @@ func (c *explainCmd) explainOne(s *session, x *admin.Explained, local time.Time)
 			if params := v.Entry.Run.Params; len(params) > 0 {
 				s.printf("  with %s\n", admin.PairsText(params))
 			}
+			printNeeds(s, v.Entry.Run, local.Location())
 			for _, turn := range timeline(v.Entry.Run, local.Location()) {
 				s.printf("  %s  %s\n", turn.at.In(local.Location()).Format("2006-01-02 15:04:05.000"), turn.text)
 			}
@@ -279,6 +312,9 @@ func timeline(r *ledger.Run, zone *time.Location) []turn {
 		text := string(n.Type)
 		if n.Type == run.EventClaimed {
 			text = "taken over"
+		}
+		if n.Type == run.EventMarked {
+			text = "marked as succeeded"
 		}
 		if n.By != "" {
 			text += " by " + n.By

@@ -85,6 +85,8 @@ type operation struct {
 	Backfill backfillCmd `cmd:"" group:"runs" help:"Run due times of the past."`
 	Notices  noticesCmd  `cmd:"" group:"runs" help:"List notices about jobs, or send a test."`
 
+	MarkSucceeded markSucceededCmd `cmd:"" group:"runs" help:"Let a run count as a success for the jobs that need it."`
+
 	Members membersCmd `cmd:"" group:"kafka" help:"List schedulers and workers, and which shards they own."`
 	Topics  topicsCmd  `cmd:"" group:"kafka" help:"Create, list or resize Belfry's topics."`
 	Passive passiveCmd `cmd:"" group:"kafka" help:"Keep schedulers from working on this Kafka while another one is in use."`

@@ -14,6 +14,7 @@ type runCmd struct {
 	Job string            `arg:"" help:"Name of the job."`
 	Env map[string]string `placeholder:"NAME=VALUE" mapsep:"none" help:"Set an environment variable for this run; can be repeated."`
 	paramFlag
+	needsFlags
 	Follow bool `short:"f" help:"Print the output until the run has ended."`
 	rawFlag
 }
@@ -25,8 +26,9 @@ type paramFlag struct {
 
 func (runCmd) Help() string {
 	return "The job's overlap policy, retries and cluster apply as for every run. " +
-		"With --follow, the exit code is 0 if the run succeeds and 5 if it does not.\n\n" +
-		"Examples:\n\n    belfry run backup\n    belfry run backup --follow\n    belfry run export --param region=us\n    belfry run backup --env REGION=us --env DRY_RUN=1"
+		"With --follow, the exit code is 0 if the run succeeds and 5 if it does not. " +
+		"A job with needs waits for their latest due times. With --downstream, --env, --param, --ignore-needs and --follow apply to this job only.\n\n" +
+		"Examples:\n\n    belfry run backup\n    belfry run backup --follow\n    belfry run export --param region=us\n    belfry run extract --downstream\n    belfry run backup --env REGION=us --env DRY_RUN=1"
 }
 
 // silence is how long a followed run may print nothing before the user gets a
@@ -45,9 +47,12 @@ func (c *runCmd) Run(ctx context.Context, s *session) error {
 			s.note("%s is signed without these variables: workers that only run signed jobs refuse this run", c.Job)
 		}
 	}
-	began, err := k.Trigger(ctx, c.Job, admin.RunOptions{Env: c.Env, Params: c.Param})
+	began, err := k.Trigger(ctx, c.Job, admin.RunOptions{Env: c.Env, Params: c.Param, NeedsOptions: admin.NeedsOptions(c.needsFlags)})
 	if err != nil {
 		return err
+	}
+	for _, r := range began.Downstream {
+		s.note("%s follows as %s", r.Job, r.Run)
 	}
 	if !c.Follow {
 		s.printf("%s\n", began.Run)

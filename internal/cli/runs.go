@@ -72,6 +72,9 @@ func runRow(r *ledger.Run) []string {
 	row := []string{short(r.ID), r.Job, when(r.Due), string(r.State), "-", "-", "-", "-", "-", "-"}
 	a, ok := r.Last()
 	row[9] = whyCell(r.Reason, a.Outcome)
+	if text := admin.NeedsText(r, when); text != "" {
+		row[9] = text
+	}
 	if !ok {
 		return row
 	}

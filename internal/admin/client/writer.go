@@ -85,39 +85,58 @@ func (c *Client) Resume(ctx context.Context, name string) (admin.Receipt, error)
 // Trigger implements admin.Writer.
 func (c *Client) Trigger(ctx context.Context, name string, o admin.RunOptions) (admin.Receipt, error) {
 	var body any
-	if len(o.Env)+len(o.Params) > 0 {
+	if len(o.Env)+len(o.Params) > 0 || o.Downstream || o.IgnoreNeeds {
 		body = struct {
 			Env    map[string]string `json:"env,omitempty"`
 			Params map[string]string `json:"params,omitempty"`
-		}{o.Env, o.Params}
+			admin.NeedsOptions
+		}{o.Env, o.Params, o.NeedsOptions}
 	}
 	return c.postJob(ctx, name, "/run", o.Key, body)
 }
 
 // Cancel implements admin.Writer.
 func (c *Client) Cancel(ctx context.Context, r admin.RunRef) (admin.Receipt, error) {
-	return c.postRun(ctx, r, "/cancel", "")
+	return c.postRun(ctx, r, "/cancel", "", nil)
 }
 
 // Requeue implements admin.Writer.
-func (c *Client) Requeue(ctx context.Context, r admin.RunRef, key string) (admin.Receipt, error) {
-	return c.postRun(ctx, r, "/requeue", key)
+func (c *Client) Requeue(ctx context.Context, r admin.RunRef, o admin.RerunOptions) (admin.Receipt, error) {
+	return c.postRun(ctx, r, "/requeue"+rerunQuery(o), o.Key, nil)
 }
 
 // Replay implements admin.Writer.
-func (c *Client) Replay(ctx context.Context, r admin.RunRef, _ job.Job, key string) (admin.Receipt, error) {
-	return c.postRun(ctx, r, "/replay", key)
+func (c *Client) Replay(ctx context.Context, r admin.RunRef, _ job.Job, o admin.RerunOptions) (admin.Receipt, error) {
+	return c.postRun(ctx, r, "/replay"+rerunQuery(o), o.Key, nil)
+}
+
+func rerunQuery(o admin.RerunOptions) string {
+	if o.IgnoreNeeds {
+		return "?ignore_needs=true"
+	}
+	return ""
+}
+
+// MarkSucceeded implements admin.Writer.
+func (c *Client) MarkSucceeded(ctx context.Context, r admin.RunRef, outputs map[string]string) (admin.Receipt, error) {
+	return c.postRun(ctx, r, "/mark-succeeded", "", struct {
+		Outputs map[string]string `json:"outputs,omitempty"`
+	}{outputs})
 }
 
 // RequeueDead implements admin.Writer.
-func (c *Client) RequeueDead(ctx context.Context, l *admin.DeadLetter) (admin.Receipt, error) {
+func (c *Client) RequeueDead(ctx context.Context, l *admin.DeadLetter, o admin.RerunOptions) (admin.Receipt, error) {
 	if !l.Open() {
 		return admin.Receipt{}, &admin.SettledError{Letter: l}
 	}
 	var bulk struct {
 		Asked []admin.Receipt `json:"asked"`
 	}
-	if err := c.do(ctx, http.MethodPost, "/dead/requeue", nil, map[string]any{"runs": []run.ID{l.Run.ID}}, &bulk); err != nil {
+	body := struct {
+		Runs        []run.ID `json:"runs"`
+		IgnoreNeeds bool     `json:"ignore_needs,omitzero"`
+	}{[]run.ID{l.Run.ID}, o.IgnoreNeeds}
+	if err := c.do(ctx, http.MethodPost, "/dead/requeue", nil, body, &bulk); err != nil {
 		return admin.Receipt{}, ifNotRepeated(err, l.Run.ID)
 	}
 	if len(bulk.Asked) == 0 {
@@ -128,7 +147,7 @@ func (c *Client) RequeueDead(ctx context.Context, l *admin.DeadLetter) (admin.Re
 
 // Discard implements admin.Writer.
 func (c *Client) Discard(ctx context.Context, r admin.RunRef) (admin.Receipt, error) {
-	return c.postRun(ctx, r, "/discard", "")
+	return c.postRun(ctx, r, "/discard", "", nil)
 }
 
 // Backfill implements admin.Writer.
@@ -171,9 +190,9 @@ func (c *Client) postJob(ctx context.Context, name, action, key string, body any
 }
 
 // postRun sends a request about a run.
-func (c *Client) postRun(ctx context.Context, r admin.RunRef, action, key string) (admin.Receipt, error) {
+func (c *Client) postRun(ctx context.Context, r admin.RunRef, action, key string, body any) (admin.Receipt, error) {
 	var sent admin.Receipt
-	err := c.do(ctx, http.MethodPost, runPath(r.ID)+action, keyed(key), nil, &sent)
+	err := c.do(ctx, http.MethodPost, runPath(r.ID)+action, keyed(key), body, &sent)
 	if noJob := (&admin.NoJobError{Job: r.Job}); err != nil && strings.HasSuffix(err.Error(), noJob.Error()) {
 		return sent, noJob
 	}

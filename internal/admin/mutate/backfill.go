@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/schedule"
 )
 
 // Backfill implements admin.Writer. The ID of the request is that of the backfill.
@@ -22,29 +23,61 @@ func (s *writer) Backfill(ctx context.Context, name string, o admin.BackfillOpti
 	if err != nil {
 		return admin.BackfillResult{}, err
 	}
-	zone, err := admin.ZoneOf(&j)
+	zone, err := admin.JobZone(ctx, s.topics, &j)
 	if err != nil {
 		return admin.BackfillResult{}, err
 	}
 	period := admin.NewPeriod(o.From, o.To, zone)
-	r := run.Request{Type: run.RequestBackfill, Job: name, From: o.From.UTC(), To: o.To.UTC(), OnlyMissed: o.OnlyMissed, Parallel: o.Parallel}
+	q := draft{action: audit.JobBackfill, key: o.Key, request: run.Request{
+		Type: run.RequestBackfill, Job: name, From: o.From.UTC(), To: o.To.UTC(),
+		OnlyMissed: o.OnlyMissed, Parallel: o.Parallel, IgnoreNeeds: o.IgnoreNeeds,
+	}}
+	r := &q.request
+	if now := s.instant(); o.Downstream && r.To.After(now) { // or each shard would end it by its own clock
+		r.To = now
+	}
 	if r.Params, err = s.resolveParams(ctx, &j, o.Params); err != nil {
 		return admin.BackfillResult{}, err
 	}
-	due, err := s.dueTimes(ctx, &r, period)
+	due, err := s.dueTimes(ctx, r, period)
 	if err == nil && o.OnlyMissed {
-		due, err = s.onlyMissed(ctx, &r, due)
+		due, err = s.onlyMissed(ctx, r, due)
 	}
 	result := admin.BackfillResult{DueTimes: len(due), First: due[:min(len(due), admin.MaxFirst)], Period: period}
+	if err == nil && o.Downstream {
+		result.Downstream, err = s.backfillDownstream(ctx, &q)
+	}
 	if err != nil || o.DryRun || len(due) == 0 {
 		return result, err
 	}
-	sent, err := s.send(ctx, draft{
-		action: audit.JobBackfill, key: o.Key, request: r,
-		fields: map[string]any{"from": r.From, "to": r.To, "only_missed": r.OnlyMissed, "parallel": r.Parallel},
-	})
+	q.fields = map[string]any{"from": r.From, "to": r.To, "only_missed": r.OnlyMissed, "parallel": r.Parallel}
+	sent, err := s.send(ctx, q)
 	result.Backfill, result.Again = sent.Request, sent.Again
+	for i := range sent.Downstream {
+		result.Downstream[i].Backfill = sent.Downstream[i].Request
+	}
 	return result, err
+}
+
+// backfillDownstream adds the downstream jobs that have due times in its period to a backfill, and
+// returns them in the same order. Together they may have query.MaxDueTimes.
+func (s *writer) backfillDownstream(ctx context.Context, q *draft) (parts []admin.DownstreamBackfill, err error) {
+	compiler, budget := job.NewCompiler(), query.MaxDueTimes
+	err = s.addDownstream(ctx, q, func(g *job.Graph, j *job.Job) (bool, error) {
+		times, except, err := compiler.Among(g.Job).DueTimes(j)
+		if err != nil {
+			return false, invalid(j.Name, "schedule", err.Error(), "")
+		}
+		if times == nil {
+			return false, nil
+		}
+		due, err := s.walk(&q.request, times, except, &budget)
+		if len(due) > 0 {
+			parts = append(parts, admin.DownstreamBackfill{Job: j.Name, DueTimes: len(due)})
+		}
+		return len(due) > 0, err
+	})
+	return parts, err
 }
 
 // backfillProblems returns what is wrong with the options, or nil.
@@ -64,6 +97,9 @@ func backfillProblems(o *admin.BackfillOptions) job.Problems {
 	if o.Parallel < 0 || o.Parallel > run.MaxParallel {
 		add("parallel", fmt.Sprintf("is %d", o.Parallel), fmt.Sprintf("1 to %d", run.MaxParallel))
 	}
+	if o.Downstream && o.OnlyMissed {
+		add("only_missed", "cannot be combined with downstream", "backfill the jobs one by one, from the first on")
+	}
 	return ps
 }
 
@@ -79,30 +115,45 @@ func (s *Mutator) dueTimes(ctx context.Context, r *run.Request, period admin.Per
 	if err != nil {
 		return nil, err
 	}
-	times, except, problems := job.NewCompiler().Compile(&j.Job)
-	switch {
-	case len(problems) > 0:
+	g, err := admin.FollowedGraph(ctx, s.topics, &j.Job)
+	if err != nil {
+		return nil, err
+	}
+	compiler := job.NewCompiler().Among(g.Job)
+	if _, _, problems := compiler.Compile(&j.Job); len(problems) > 0 {
 		return nil, &admin.InvalidError{Job: r.Job, Problems: problems}
+	}
+	times, except, err := compiler.DueTimes(&j.Job)
+	switch {
+	case times == nil && j.Job.Follows() != "":
+		return nil, invalid(r.Job, "needs", "the first one gives the job no due times", "run it, or give it a schedule")
+	case err != nil:
+		return nil, err
 	case times == nil:
 		return nil, invalid(r.Job, "schedule", "is missing, and so the job has no due times", "run it, or give it a schedule")
 	}
-	var due []time.Time
-	walked := 0
+	due, err := s.walk(r, times, except, new(query.MaxDueTimes))
+	if err == nil && len(due) == 0 {
+		return nil, invalid(r.Job, "from", "there is no due time to run", fmt.Sprintf("the schedule has none %s that has passed, or calendars exclude them", period))
+	}
+	return due, err
+}
+
+// walk returns the past due times of a schedule in the period of r, except the excluded ones. It takes
+// each that it examines from the budget.
+func (s *Mutator) walk(r *run.Request, times *schedule.Schedule, except *job.Exclusions, budget *int) (due []time.Time, err error) {
 	for at, ok := times.Next(r.From.Add(-time.Nanosecond)); ok && !at.After(r.To) && at.Before(s.now()); at, ok = times.Next(at) {
-		if walked++; walked > query.MaxDueTimes {
+		if *budget--; *budget < 0 {
 			return nil, invalid(r.Job, "to", fmt.Sprintf("there are more than %d due times", query.MaxDueTimes), "choose a shorter period")
 		}
 		if except.Reason(at) == "" {
 			due = append(due, at.UTC())
 		}
 	}
-	if len(due) == 0 {
-		return nil, invalid(r.Job, "from", "there is no due time to run", fmt.Sprintf("the schedule has none %s that has passed, or calendars exclude them", period))
-	}
 	return due, nil
 }
 
-// onlyMissed removes the due times that have a successful or unfinished run, and sets the
+// onlyMissed removes the due times that have a successful, marked or unfinished run, and sets the
 // ranges of r to the others.
 func (s *Mutator) onlyMissed(ctx context.Context, r *run.Request, due []time.Time) ([]time.Time, error) {
 	reaches, err := s.topics.LedgerReaches(ctx, r.Job, r.From)
@@ -118,7 +169,7 @@ func (s *Mutator) onlyMissed(ctx context.Context, r *run.Request, due []time.Tim
 	}
 	ran := map[int64]bool{}
 	for _, v := range x.Verdicts {
-		if v.Run != nil && (v.Run.State == run.StateSucceeded || !v.Run.Ended()) {
+		if v.Run != nil && (v.Run.State == run.StateSucceeded || v.Run.Marked != nil || !v.Run.Ended()) {
 			ran[v.Due.UnixNano()] = true
 		}
 	}

@@ -226,11 +226,11 @@ func TestOnlyWhoMay(t *testing.T) {
 			return err
 		}},
 		"requeue": {access.Operator, func(p access.Principal) error {
-			_, err := s.As(p).Requeue(t.Context(), admin.RunRef{ID: "r", Job: "backup"}, "")
+			_, err := s.As(p).Requeue(t.Context(), admin.RunRef{ID: "r", Job: "backup"}, admin.RerunOptions{})
 			return err
 		}},
 		"replay": {access.Operator, func(p access.Principal) error {
-			_, err := s.As(p).Replay(t.Context(), admin.RunRef{ID: "r", Job: "backup"}, j, "")
+			_, err := s.As(p).Replay(t.Context(), admin.RunRef{ID: "r", Job: "backup"}, j, admin.RerunOptions{})
 			return err
 		}},
 		"discard": {access.Operator, func(p access.Principal) error {
@@ -282,7 +282,7 @@ func TestWhatIsAskedIsNoted(t *testing.T) {
 	ran, err := s.As(ann).Trigger(t.Context(), "backup", admin.RunOptions{Env: map[string]string{"TOKEN": "s3cret"}})
 	require.NoError(t, err)
 	require.Equal(t, run.NewID("backup", w.requests()[0].At, ran.Request), ran.Run)
-	again, err := s.As(ann).Requeue(t.Context(), admin.RunRef{ID: run.NewID("backup", due, ""), Job: "backup", Due: due}, "")
+	again, err := s.As(ann).Requeue(t.Context(), admin.RunRef{ID: run.NewID("backup", due, ""), Job: "backup", Due: due}, admin.RerunOptions{})
 	require.NoError(t, err)
 	require.Equal(t, run.NewID("backup", due, again.Request), again.Run)
 	_, err = s.As(ann).Trigger(t.Context(), "backup", admin.RunOptions{Env: map[string]string{"2X": "y"}})
@@ -488,7 +488,7 @@ func TestDeadRunsOfADeletedJobCanBeDiscarded(t *testing.T) {
 	dead := admin.RunRef{ID: "r", Job: "gone", Due: time.Now()}
 	_, err := s.As(ann).Discard(t.Context(), dead)
 	require.NoError(t, err)
-	_, err = s.As(ann).Requeue(t.Context(), dead, "")
+	_, err = s.As(ann).Requeue(t.Context(), dead, admin.RerunOptions{})
 	require.ErrorAs(t, err, new(*admin.NoJobError))
 
 	limited, viewer := ann, ann

@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 // ErrOldMembers is wrapped, with an *admin.InvalidError, by the error about jobs that live
@@ -55,14 +56,10 @@ func (s *Mutator) unreadable(ctx context.Context, changes []admin.Change) (map[s
 			continue
 		}
 		if roster == nil {
-			read, err := s.topics.Members(ctx, admin.MemberFilter{})
+			read, err := s.liveMembers(ctx)
 			if err != nil {
 				return nil, fmt.Errorf("checking that all members can read job %s: %w", c.Name, err)
 			}
-			// Without a scheduler, a dead member stays silent for ever.
-			read.Members = slices.DeleteFunc(read.Members, func(m member.Listed) bool {
-				return m.Status != member.StatusLive && s.now().Sub(m.At) > member.QuietAfter
-			})
 			roster = &read
 		}
 		if old := oldMembers(roster, c.Job.Cluster, version); old != "" {
@@ -70,6 +67,31 @@ func (s *Mutator) unreadable(ctx context.Context, changes []admin.Change) (map[s
 		}
 	}
 	return why, nil
+}
+
+func (s *Mutator) liveMembers(ctx context.Context) (member.Roster, error) {
+	roster, err := s.topics.Members(ctx, admin.MemberFilter{})
+	// Without a scheduler, a dead member stays silent for ever.
+	roster.Members = slices.DeleteFunc(roster.Members, func(m member.Listed) bool {
+		return m.Status != member.StatusLive && s.now().Sub(m.At) > member.QuietAfter
+	})
+	return roster, err
+}
+
+// refuseOldSchedulers returns an error if r concerns needs and a live scheduler cannot read that.
+// It would make a dead letter of the request.
+func (s *Mutator) refuseOldSchedulers(ctx context.Context, r *run.Request) error {
+	if r.Type != run.RequestMarkSucceeded && r.Chain == nil && !r.IgnoreNeeds {
+		return nil
+	}
+	roster, err := s.liveMembers(ctx)
+	if err != nil {
+		return fmt.Errorf("checking that all schedulers can read the request: %w", err)
+	}
+	if old := oldMembers(&roster, "", job.Version4); old != "" {
+		return oldMembersError{&admin.InvalidError{Problems: job.Problems{{Message: "older schedulers know nothing of needs; first upgrade " + old}}}}
+	}
+	return nil
 }
 
 // oldMembers lists the schedulers, and the workers of a cluster, that cannot read a version.

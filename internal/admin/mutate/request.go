@@ -41,7 +41,15 @@ func (s *writer) Trigger(ctx context.Context, name string, o admin.RunOptions) (
 	if problems := envProblems(o.Env); len(problems) > 0 {
 		return admin.Receipt{}, &admin.InvalidError{Job: name, Problems: problems}
 	}
-	return s.send(ctx, draft{action: audit.JobRun, request: run.Request{Type: run.RequestRun, Job: name, Env: o.Env, Params: o.Params}, key: o.Key})
+	q := draft{action: audit.JobRun, key: o.Key, request: run.Request{
+		Type: run.RequestRun, Job: name, Env: o.Env, Params: o.Params, IgnoreNeeds: o.IgnoreNeeds,
+	}}
+	if o.Downstream {
+		if err := s.addDownstream(ctx, &q, nil); err != nil {
+			return admin.Receipt{}, err
+		}
+	}
+	return s.send(ctx, q)
 }
 
 // envProblems returns what is wrong with the variables of a requested run.
@@ -85,65 +93,118 @@ type draft struct {
 	key     string
 	fields  map[string]any
 	dead    *run.Run // the run that the request repeats, if it comes from a dead letter
+	// downstream has the other jobs of the request's chain.
+	downstream []chained
 }
 
-// send sends a request to the job's shard, with an audit record.
+// send sends a request to the job's shard, with an audit record, and then those of its chain.
 func (s *writer) send(ctx context.Context, q draft) (admin.Receipt, error) {
-	j, err := s.allowed(ctx, q.request.Job)
-	if errors.As(err, new(*admin.NoJobError)) && s.mayEndOrphan(ctx, &q.request) {
+	j, err := s.prepare(ctx, &q)
+	if err != nil {
+		return admin.Receipt{}, err
+	}
+	r, again := q.request, false
+	r.ID, r.At, r.By = cmp.Or(r.ID, uuid.NewString()), s.instant(), s.who.Name
+	if q.key != "" {
+		r.ID = keyed(s.who.Name, &r, q.key)
+		var before run.Request
+		if before, again, err = s.before(ctx, &r); err != nil {
+			return admin.Receipt{}, err
+		}
+		if again {
+			r = before
+		}
+	}
+	if !again {
+		if r.Chain != nil {
+			r.Chain.ID = r.ID
+		}
+		if err := s.writeRequests(ctx, &q, r); err != nil {
+			return admin.Receipt{}, err
+		}
+	}
+	sent := receipt(&r, j.Cluster, again)
+	sent.Downstream, err = s.sendDownstream(ctx, &q, &r, again)
+	return sent, err
+}
+
+// prepare checks that the principal may send a request, and completes it. It returns the definition
+// that a new run has.
+func (s *writer) prepare(ctx context.Context, q *draft) (job.Job, error) {
+	r := &q.request
+	j, err := s.allowed(ctx, r.Job)
+	if errors.As(err, new(*admin.NoJobError)) && s.mayEndOrphan(ctx, r) {
 		err = nil
 	}
 	switch {
 	case err != nil:
-	case q.request.Type == run.RequestRequeue || q.request.Type == run.RequestReplay:
-		err = s.prepareRerun(ctx, &q, &j)
-	case q.request.Type == run.RequestRun:
-		q.request.Params, err = s.resolveParams(ctx, &j, q.request.Params)
+	case r.Type == run.RequestRequeue || r.Type == run.RequestReplay:
+		err = s.prepareRerun(ctx, q, &j)
+	case r.Type == run.RequestRun:
+		r.Params, err = s.resolveParams(ctx, &j, r.Params)
+	case r.Type == run.RequestMarkSucceeded:
+		err = s.checkMark(ctx, r)
 	}
 	if err != nil {
-		return admin.Receipt{}, err
+		return j, err
 	}
-	if q.request.Definition != nil {
-		j = *q.request.Definition // the run goes to its cluster
+	if r.Definition != nil {
+		j = *r.Definition
 	}
-	r := q.request
-	r.ID, r.At, r.By = cmp.Or(r.ID, uuid.NewString()), s.instant(), s.who.Name
-	if q.key != "" {
-		r.ID = keyed(s.who.Name, &r, q.key)
-		if before, again, err := s.before(ctx, &r); again || err != nil {
-			return receipt(&before, j.Cluster, true), err
+	return j, s.refuseOldSchedulers(ctx, r)
+}
+
+// writeRequests writes requests that come from q, each with an audit record.
+func (s *writer) writeRequests(ctx context.Context, q *draft, requests ...run.Request) error {
+	var records []*kgo.Record
+	for i := range requests {
+		r := &requests[i]
+		value, err := topic.EncodeRequest(*r)
+		if err != nil {
+			return fmt.Errorf("encoding the request: %w", err)
 		}
+		note := audit.Record{Action: q.action, Job: r.Job, Run: receipt(r, "", false).Run}
+		if note.After, err = auditFields(q.audited(r)); err != nil {
+			return err
+		}
+		noted, err := s.auditRecord(s.who, r.At, note)
+		if err != nil {
+			return err
+		}
+		records = append(records, noted, &kgo.Record{
+			Topic: s.topics.Names.Commands(), Key: []byte(r.Job), Value: value, Partition: topic.Partition(r.Job, s.topics.Shards),
+		})
 	}
-	sent := receipt(&r, j.Cluster, false)
-	value, err := topic.EncodeRequest(r)
-	if err != nil {
-		return admin.Receipt{}, fmt.Errorf("encoding the request: %w", err)
+	if err := s.write(ctx, records...); err != nil || q.key == "" {
+		return err
 	}
-	note := audit.Record{Action: q.action, Job: r.Job, Run: sent.Run}
+	for _, r := range requests {
+		s.recent.note(r)
+	}
+	return nil
+}
+
+// audited returns what the audit record says about a request. It names no other job, because those
+// who see the record may not see that.
+func (q *draft) audited(r *run.Request) map[string]any {
 	fields := map[string]any{}
 	maps.Copy(fields, q.fields)
 	if len(r.Env) > 0 {
-		fields["env"] = sent.EnvNames
+		fields["env"] = envNames(r.Env)
 	}
 	if len(r.Params) > 0 {
 		fields["params"] = r.Params
 	}
-	if note.After, err = auditFields(fields); err != nil {
-		return admin.Receipt{}, err
+	if len(r.Outputs) > 0 {
+		fields["outputs"] = r.Outputs
 	}
-	noted, err := s.auditRecord(s.who, r.At, note)
-	if err == nil {
-		err = s.write(ctx, noted, &kgo.Record{
-			Topic: s.topics.Names.Commands(), Key: []byte(r.Job), Value: value, Partition: topic.Partition(r.Job, s.topics.Shards),
-		})
+	if r.Chain != nil {
+		fields["chain"] = r.Chain.ID
 	}
-	if err != nil {
-		return admin.Receipt{}, err
+	if r.IgnoreNeeds {
+		fields["ignore_needs"] = true
 	}
-	if q.key != "" {
-		s.recent.note(r)
-	}
-	return sent, nil
+	return fields
 }
 
 // mayEndOrphan reports whether r cancels or discards a run of a deleted job, and the

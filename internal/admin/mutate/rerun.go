@@ -18,26 +18,27 @@ import (
 )
 
 // Requeue implements admin.Writer.
-func (s *writer) Requeue(ctx context.Context, r admin.RunRef, key string) (admin.Receipt, error) {
+func (s *writer) Requeue(ctx context.Context, r admin.RunRef, o admin.RerunOptions) (admin.Receipt, error) {
 	return s.send(ctx, draft{
-		action: audit.RunRequeue, key: key,
-		request: run.Request{Type: run.RequestRequeue, Job: r.Job, Run: r.ID, Due: r.Due},
+		action: audit.RunRequeue, key: o.Key,
+		request: run.Request{Type: run.RequestRequeue, Job: r.Job, Run: r.ID, Due: r.Due, IgnoreNeeds: o.IgnoreNeeds},
 	})
 }
 
 // RequeueDead implements admin.Writer.
-func (s *writer) RequeueDead(ctx context.Context, l *admin.DeadLetter) (admin.Receipt, error) {
+func (s *writer) RequeueDead(ctx context.Context, l *admin.DeadLetter, o admin.RerunOptions) (admin.Receipt, error) {
 	if !l.Open() {
 		return admin.Receipt{}, &admin.SettledError{Letter: l}
 	}
 	r := l.Run
 	return s.send(ctx, draft{action: audit.RunRequeue, dead: r, request: run.Request{
 		Type: run.RequestRequeue, ID: run.RequeueID(r.ID, l.SkippedRequeues), Once: true, Job: r.Job, Run: r.ID, Due: r.Due,
+		IgnoreNeeds: o.IgnoreNeeds,
 	}})
 }
 
 // Replay implements admin.Writer.
-func (s *writer) Replay(ctx context.Context, r admin.RunRef, then job.Job, key string) (admin.Receipt, error) {
+func (s *writer) Replay(ctx context.Context, r admin.RunRef, then job.Job, o admin.RerunOptions) (admin.Receipt, error) {
 	value, err := topic.Marshal(then)
 	if err != nil {
 		return admin.Receipt{}, fmt.Errorf("encoding the old definition: %w", err)
@@ -49,8 +50,8 @@ func (s *writer) Replay(ctx context.Context, r admin.RunRef, then job.Job, key s
 		}}}
 	}
 	return s.send(ctx, draft{
-		action: audit.RunReplay, key: key,
-		request: run.Request{Type: run.RequestReplay, Job: r.Job, Run: r.ID, Due: r.Due, Definition: &then},
+		action: audit.RunReplay, key: o.Key,
+		request: run.Request{Type: run.RequestReplay, Job: r.Job, Run: r.ID, Due: r.Due, Definition: &then, IgnoreNeeds: o.IgnoreNeeds},
 	})
 }
 

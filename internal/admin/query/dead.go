@@ -109,7 +109,8 @@ func (s *settlements) take(r *kgo.Record) error {
 	mentions := func(word string) bool { return bytes.Contains(r.Value, []byte(word)) }
 	// Decoding all events of a month would take several times as long. A discarded event
 	// has the state dead.
-	if begun && !mentions(string(run.StateDead)) && !mentions(string(run.TriggerRequeue)) && !mentions(string(run.TriggerReplay)) {
+	words := []string{string(run.StateDead), string(run.TriggerRequeue), string(run.TriggerReplay), string(run.EventMarked)}
+	if begun && !slices.ContainsFunc(words, mentions) {
 		return nil
 	}
 	if e, err := topic.DecodeEvent(r.Value); err == nil {

@@ -3,10 +3,13 @@ package query
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -34,11 +37,28 @@ func (t *Topics) Definition(ctx context.Context, name string) (Definition, error
 		return d, err
 	}
 	d.Job = &j
-	d.Times, d.Invalid = j.Job.Compile()
+	if j.Job.Follows() == "" {
+		d.Times, d.Invalid = j.Job.Compile()
+	} else if err := t.inherit(ctx, &d); err != nil {
+		return d, err
+	}
 	if d.Times != nil {
 		d.Zone = d.Times.Location()
 	}
 	return d, nil
+}
+
+// inherit gives d the due times of the job that it follows.
+func (t *Topics) inherit(ctx context.Context, d *Definition) error {
+	g, err := admin.FollowedGraph(ctx, t, &d.Job.Job)
+	if err != nil {
+		return err
+	}
+	d.Times, _, d.Invalid = job.NewCompiler().Among(g.Job).DueTimes(&d.Job.Job)
+	if cycles := g.Cycles(); len(cycles) > 0 {
+		d.Invalid = fmt.Errorf("these needs form a cycle: %s", strings.Join(cycles[0], " → "))
+	}
+	return nil
 }
 
 // explanation contains everything that is needed to explain the due times of a

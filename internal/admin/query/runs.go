@@ -121,6 +121,10 @@ func remembered(states map[string]shard.JobState, prefix string) []ledger.Run {
 		for _, d := range st.Deferred {
 			add(ledger.Run{ID: d.ID, Job: name, Due: d.Due, State: run.StateWaiting})
 		}
+		for i := 0; st.Links != nil && i < len(st.Links.Waiting); i++ {
+			w := &st.Links.Waiting[i]
+			add(ledger.Run{ID: w.ID, Job: name, Due: w.Due, State: run.StateWaiting, Reason: run.ReasonNeeds, NeedsUntil: w.Until})
+		}
 		for _, r := range st.Recent {
 			add(ledger.Run{ID: r.ID, Job: name, Due: r.Due, State: r.State, EndedAt: r.EndedAt})
 		}

@@ -88,6 +88,7 @@ func New(o Options) (*Handler, error) {
 	s.backfills()
 	s.plans()
 	s.runs()
+	s.chains()
 	s.logs()
 	s.dead()
 	s.system()

@@ -59,6 +59,9 @@ func (s *server) backfills() {
 		if err != nil {
 			return nil, err
 		}
+		for i := range all {
+			v.ConcealBackfill(&all[i].Progress)
+		}
 		return &backfillsOutput{slices.DeleteFunc(all, func(b admin.Backfill) bool { return !v.Job(b.Job) || !v.At(b.Job, b.At) })}, nil
 	})
 	route(s, operation{

@@ -42,6 +42,8 @@ type bulkInput struct {
 		Since   time.Time `json:"since,omitzero" doc:"Runs given up at this time or later."`
 		DryRun  bool      `json:"dry_run,omitempty" doc:"Only return the number of matching runs."`
 		Expect  int       `json:"expect,omitempty" minimum:"0" doc:"The count from a dry run. If it has changed since, nothing is done."`
+
+		IgnoreNeeds bool `json:"ignore_needs,omitempty" doc:"Let requeued runs start without the jobs that they need."`
 	}
 }
 
@@ -80,7 +82,7 @@ func (s *server) dead() {
 			if l.Requeued {
 				return admin.Receipt{Job: l.Job, Request: run.RequeueID(l.Run.ID, l.SkippedRequeues), Run: l.RequeuedAs, Again: true}, nil
 			}
-			return s.Writer(who).RequeueDead(ctx, l)
+			return s.Writer(who).RequeueDead(ctx, l, admin.RerunOptions{IgnoreNeeds: in.Body.IgnoreNeeds})
 		})
 	})
 	route(s, operation{
@@ -118,7 +120,7 @@ func hideRun(d *run.DeadLetter) {
 		return
 	}
 	r := *d.Run
-	r.Env, r.Stdin = nil, ""
+	r.Env, r.Stdin, r.Inputs = nil, "", nil
 	_, shown := audit.Hide(nil, &job.Job{Action: r.Action})
 	r.Action = shown.Action
 	d.Run = &r

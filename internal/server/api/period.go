@@ -59,5 +59,5 @@ func (s *server) zoneOf(ctx context.Context, name string) (*time.Location, error
 	if err != nil && !errors.As(err, new(*admin.NoJobError)) {
 		return nil, err
 	}
-	return admin.ZoneOf(&j.Job)
+	return admin.JobZone(ctx, s.Kafka, &j.Job)
 }

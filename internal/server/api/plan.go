@@ -14,10 +14,11 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/jsonlimit"
-	"github.com/belfry-cron/belfry/internal/admin/mutate"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/plan"
+	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 // setBody is the body of requests about a set of jobs.
@@ -202,24 +203,33 @@ func (s *server) next(ctx context.Context, who access.Principal, in *nextInput) 
 	}
 	j := row.Body.Job.Job
 	out := &nextOutput{nextBody{Job: j.Name, Schedule: j.Schedule, Timezone: j.Timezone, Paused: row.Body.Paused, Due: []nextDue{}}}
-	compiled, err := j.Compile()
+	g, err := admin.FollowedGraph(ctx, s.Kafka, &j)
 	if err != nil {
-		return nil, huma.Error422UnprocessableEntity("the job's schedule is invalid: " + err.Error())
+		return nil, err
+	}
+	compiled, excluded, err := job.NewCompiler().Among(g.Job).DueTimes(&j)
+	if err != nil && j.Follows() != "" {
+		return nil, huma.Error422UnprocessableEntity("the schedule or the calendars that the job inherits are invalid")
+	}
+	if err != nil {
+		return nil, huma.Error422UnprocessableEntity("the job's schedule or calendars are invalid: " + err.Error())
 	}
 	if compiled == nil {
 		return out, nil
 	}
 	out.Body.Words = compiled.Describe()
 	p := plan.Preview{Next: compiled.Next}
-	excluded, err := new(job.Calendars).Exclusions(&j, compiled.Location())
-	if err != nil {
-		return nil, huma.Error422UnprocessableEntity("the job's calendars are invalid: " + err.Error())
+	if j.Follows() != "" {
+		out.Body.Timezone = compiled.Location().String()
 	}
 	if excluded != nil {
 		p.Reason = excluded.Reason
 	}
 	for _, u := range p.List(from.Add(-1), in.Count) {
 		d := nextDue{At: u.At.In(compiled.Location()), Why: u.Why}
+		if _, named := ledger.NeedIn(d.Why); named && !who.Scope.Whole() {
+			d.Why = run.BareReason(d.Why)
+		}
 		if !u.Since.IsZero() {
 			d.Gap = u.At.Sub(u.Since)
 		}
@@ -243,24 +253,24 @@ type loadBody struct {
 
 // load counts the due times of the next minutes.
 func (s *server) load(ctx context.Context, who access.Principal, in *loadInput) (*loadOutput, error) {
-	have, err := s.Kafka.Jobs(ctx, admin.JobFilter{Cluster: in.Cluster})
+	have, err := s.Kafka.Jobs(ctx, admin.JobFilter{}) // a job can follow one of another cluster
 	if err != nil {
 		return nil, err
 	}
 	w := plan.Window{From: s.Now().Truncate(time.Minute)}
 	w.To = w.From.Add(time.Duration(in.Hours) * time.Hour)
 	byCluster := map[string][]plan.Job{}
-	var calendars job.Calendars
+	compiler := job.NewCompiler().Among(admin.GraphOf(have).Job)
 	for i := range have {
 		st := &have[i]
-		if !who.Scope.Covers(st.Job.Job.Cluster, st.Job.Job.Labels) || st.Paused || st.Aside != "" {
+		c := st.Job.Job.Cluster
+		if in.Cluster != "" && c != in.Cluster || !who.Scope.Covers(c, st.Job.Job.Labels) || st.Paused || st.Aside != "" {
 			continue
 		}
-		due, err := mutate.DueOf(st.Job.Job, &calendars)
+		due, err := plan.DueOf(compiler, &st.Job.Job)
 		if err != nil {
 			continue // invalid definitions are never due
 		}
-		c := st.Job.Job.Cluster
 		byCluster[c] = append(byCluster[c], plan.Job{Name: st.Job.Job.Name, Same: true, Before: due})
 	}
 	out := &loadOutput{loadBody{From: w.From.UTC(), Clusters: map[string][]int{}}}

@@ -27,6 +27,7 @@ func needs() map[string]access.Role {
 		"pause-job": access.Operator, "resume-job": access.Operator, "run-job": access.Operator,
 		"backfill-job": access.Operator, "steer-backfill": access.Operator,
 		"cancel-run": access.Operator, "requeue-run": access.Operator, "replay-run": access.Operator, "discard-run": access.Operator,
+		"mark-run-succeeded": access.Operator, "explain-run": access.Viewer,
 		"test-target":  access.Operator,
 		"requeue-dead": access.Operator, "discard-dead": access.Operator,
 

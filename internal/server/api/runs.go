@@ -55,6 +55,11 @@ type runOutput struct{ Body history.RunDetail }
 type replayInput struct {
 	RunNamed
 	Keyed
+	IgnoreNeeds bool `query:"ignore_needs" doc:"Do not wait for the jobs that the run's job needs. Their outputs are not set."`
+}
+
+func (in *replayInput) options() admin.RerunOptions {
+	return admin.RerunOptions{Key: in.Key, IgnoreNeeds: in.IgnoreNeeds}
 }
 
 // keepsEnv ends the descriptions of the operations that repeat runs.
@@ -103,7 +108,7 @@ func (s *server) runs() {
 		if err != nil {
 			return nil, err
 		}
-		return receiptResponse(s.Writer(who).Requeue(ctx, r, in.Key))
+		return receiptResponse(s.Writer(who).Requeue(ctx, r, in.options()))
 	})
 	route(s, operation{
 		id: "replay-run", method: http.MethodPost, path: "/runs/{run}/replay", tag: tag, role: access.Operator, status: http.StatusAccepted,
@@ -187,5 +192,5 @@ func (s *server) replay(ctx context.Context, who access.Principal, in *replayInp
 	if d.Definition == nil {
 		return nil, huma.Error409Conflict("the definition of " + string(d.Run.ID) + " is no longer known; requeue it to use the current definition of its job")
 	}
-	return receiptResponse(s.Writer(who).Replay(ctx, admin.RefOf(&d.Run), d.Definition.Job.Job, in.Key))
+	return receiptResponse(s.Writer(who).Replay(ctx, admin.RefOf(&d.Run), d.Definition.Job.Job, in.options()))
 }

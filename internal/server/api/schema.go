@@ -26,7 +26,7 @@ func correctSchemas(doc *huma.OpenAPI) {
 			s.Required = without(s.Required, "Unknown")
 			s.AdditionalProperties = true
 		}
-		if s.Properties["env"] != nil && s.Properties["params"] != nil && len(s.Properties) == 2 { // of a requested run
+		if s.Properties["env"] != nil && s.Properties["downstream"] != nil { // of a requested run
 			optional(s)
 		}
 		if record, ok := s.Properties["record"]; ok { // JSON in JSON, which huma takes for bytes

@@ -110,6 +110,9 @@ func (s *server) ledger(ctx context.Context, who access.Principal, in *ledgerInp
 		return nil, err
 	}
 	visible := f.Select(slices.DeleteFunc(all.Runs, func(r ledger.Run) bool { return !v.Run(&r) }))
+	for i := range visible.Runs {
+		v.Conceal(&visible.Runs[i])
+	}
 	if in.Job != "" { // otherwise it counts the runs of all jobs
 		visible.Dropped = all.Dropped
 	}
@@ -152,6 +155,14 @@ func (s *server) explain(ctx context.Context, who access.Principal, in *explainI
 			return nil, &admin.NoJobError{Job: in.Job}
 		}
 		hideValues(who, &d.Job)
+		if v != nil && d.Job.Follows() != "" && x.Invalid != "" { // it may name hidden jobs
+			x.Invalid = "it gets no schedule from the job that it follows"
+		}
+	}
+	for i := range x.Verdicts {
+		if r := x.Verdicts[i].Run; r != nil {
+			v.Conceal(r)
+		}
 	}
 	x.Refused = slices.DeleteFunc(x.Refused, func(r ledger.Refusal) bool { return !v.At(in.Job, r.At) })
 	return &explainOutput{x}, nil

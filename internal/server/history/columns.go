@@ -42,6 +42,9 @@ func columnsOf(r *ledger.Run) columns {
 		if r.NotBefore.IsZero() {
 			c.waits = c.due
 		}
+		if r.AwaitsNeeds() { // it is only late if no shard ends it at its timeout
+			c.waits = micros(r.NeedsUntil)
+		}
 	case run.StateStarted, run.StateSucceeded, run.StateFailed, run.StateTimedOut, run.StateCancelled, run.StateLost,
 		run.StateSkipped, run.StateDead:
 	}
@@ -99,7 +102,14 @@ func rowOf(r *ledger.Run) RunRow {
 	row := RunRow{
 		ID: r.ID, Job: r.Job, Cluster: r.Cluster, Due: r.Due, Trigger: r.Trigger, State: r.State, Reason: r.Reason,
 		NotBefore: r.NotBefore, EndedAt: r.EndedAt, Duration: c.duration, Lateness: c.lateness,
-		Attempts: len(r.Attempts), ExitCode: c.exit, Worker: c.worker, Params: r.Params,
+		Attempts: len(r.Attempts), ExitCode: c.exit, Worker: c.worker, Params: r.Params, Marked: r.Marked != nil,
+	}
+	if r.AwaitsNeeds() {
+		for _, need := range r.Unmet() {
+			if need.Job != "" {
+				row.WaitsFor = append(row.WaitsFor, need.Job)
+			}
+		}
 	}
 	if a, ok := r.Last(); ok {
 		row.StartedAt = a.StartedAt

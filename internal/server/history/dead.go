@@ -87,7 +87,7 @@ func (q *snapshot) mark(l *admin.DeadLetter) error {
 	return err
 }
 
-// Conditions on dead letters d. The run of a settled one was requeued or discarded. An
+// Conditions on dead letters d. The run of a settled one was requeued, discarded or marked. An
 // expired one is not settled, but Kafka had deleted the events of its run before the file
 // read them (batch.horizon).
 const (
@@ -116,7 +116,7 @@ func deadConditions(f *admin.DeadFilter) *conditions {
 // settle stores what an event, which the ledger has folded, decides about dead runs.
 func (f *jobFold) settle(ctx context.Context, e *run.Event) error {
 	r, _ := f.ledger.Run(e.Run)
-	if r.Original == "" && e.Type != run.EventDiscarded {
+	if r.Original == "" && e.Type != run.EventDiscarded && e.Type != run.EventMarked {
 		if err := f.loadDead(ctx, r.Due); err != nil {
 			return err
 		}

@@ -39,7 +39,7 @@ func (d *DB) entries(ctx context.Context, kind Kind, f *admin.EntryFilter) (page
 				if visible, err := q.entryVisible(kind, &e); !visible {
 					return err
 				}
-				entries = append(entries, e)
+				entries = append(entries, q.visibility.concealedEntry(kind, e))
 				return enough(len(entries), f.Rows()+1)
 			})
 	})

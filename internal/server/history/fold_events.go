@@ -20,7 +20,7 @@ func (b *batch) event(r *Record) error {
 	if err == nil {
 		err = b.checkPartition(r, e.Job)
 	}
-	if err != nil {
+	if err != nil || e.Type == run.EventSignal { // signals are between shards
 		return err
 	}
 	j := b.jobs[e.Job]

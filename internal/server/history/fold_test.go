@@ -74,6 +74,15 @@ func TestHistoryIsTheLedger(t *testing.T) {
 	})
 }
 
+func TestSignalsChangeNothing(t *testing.T) {
+	d := open(t, fresh(t, t.TempDir()))
+	value, err := topic.EncodeEvent(run.Event{Type: run.EventSignal, Job: "a", Run: "r", At: noon(), Signal: &run.Signal{Kind: run.SignalUnsubscribe, From: "b"}})
+	require.NoError(t, err)
+	folded, err := d.Fold(t.Context(), []history.Record{{Topic: names().Events(), Partition: topic.Partition("a", shards), At: noon(), Key: []byte("a"), Value: value}})
+	require.NoError(t, err)
+	require.Equal(t, history.Folded{Records: 1}, folded)
+}
+
 func TestFoldYieldsBeforeEachJobOfABatch(t *testing.T) {
 	gave := 0
 	d, err := history.Open(t.Context(), history.Options{Path: fresh(t, t.TempDir()), Shards: 1, Yield: func() { gave++ }})

@@ -334,6 +334,7 @@ func (d *DB) Backfills(ctx context.Context, name string) ([]run.Progress, error)
 					return fmt.Errorf("reading a backfill: %w", err)
 				}
 				if q.visibility.At(name, p.At) {
+					q.visibility.ConcealBackfill(&p)
 					all = append(all, p)
 				}
 				return nil

@@ -123,7 +123,7 @@ func (p *packer) pack(r *ledger.Run) []byte {
 
 // extras writes the original, and then the rare fields of a run, each after a tag. With n
 // attempts, the tag i is the status of attempt i, n+i its line of stderr, and 2n+i what it says
-// about a retry. The tag 3n is a parameter.
+// about a retry. The tag 3n is a parameter, and 3n+1 what concerns needs (pack_needs.go).
 func (w *encoder) extras(r *ledger.Run) {
 	w.text(string(r.Original))
 	n := len(r.Attempts)
@@ -145,6 +145,10 @@ func (w *encoder) extras(r *ledger.Run) {
 			w.flag(o.Permanent)
 			w.number(int64(o.RetryAfter))
 		}
+	}
+	if text := packNeeds(r); text != "" {
+		w.count(uint64(3*n + 1))
+		w.text(text)
 	}
 	if len(r.Params) == 0 {
 		return
@@ -302,6 +306,7 @@ func (p *packer) unpack(body []byte, r *ledger.Run) error {
 		r.Notes = append(r.Notes, d.note())
 	}
 	r.NotesCut, r.Original, r.Params = int(d.number()), "", nil
+	r.Needs, r.NeedsUntil, r.Marked = nil, time.Time{}, nil
 	if len(d.b) > 0 {
 		d.extras(r)
 	}
@@ -323,6 +328,10 @@ func (r *decoder) extras(into *ledger.Run) {
 			}
 			name := r.text()
 			into.Params[name] = r.text()
+		case tag == 3*n+1:
+			if !unpackNeeds(r.text(), into) {
+				r.fail()
+			}
 		case tag > 3*n || into.Attempts[tag%n].Outcome == nil:
 			r.fail()
 		case tag < n:

@@ -86,6 +86,28 @@ func TestPackedParams(t *testing.T) {
 	}
 }
 
+// TestPackedNeeds checks the same for needs, a mark and outputs.
+func TestPackedNeeds(t *testing.T) {
+	p, at, outputs := newPacker(), time.Unix(1e9, 5).UTC(), map[string]string{"rows": "1"}
+	for attempts := range 3 {
+		var want ledger.Run
+		for range attempts {
+			want.Attempts = append(want.Attempts, ledger.Attempt{Outcome: &run.Outcome{}})
+		}
+		without := p.pack(&want)
+		want.Needs = []run.NeedStatus{{Job: "a", Due: at, Result: run.ResultFailed, Failure: &run.Failure{Job: "a", At: at}}}
+		want.NeedsUntil, want.Marked, want.Params = at, &ledger.Mark{At: at, By: "ann", Outputs: outputs}, outputs
+		if attempts > 0 {
+			want.Attempts[attempts-1].Outcome.Outputs = outputs
+		}
+		body := p.pack(&want)
+		require.Equal(t, without, body[:len(without)])
+		var got ledger.Run
+		require.NoError(t, p.unpack(body, &got))
+		require.Equal(t, want, got)
+	}
+}
+
 // TestDamagedBodiesAreErrors truncates bodies and overwrites bytes.
 func TestDamagedBodiesAreErrors(t *testing.T) {
 	p := newPacker()

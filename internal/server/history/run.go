@@ -38,6 +38,7 @@ func (q *snapshot) runs(where *conditions, order string, most int) ([]ledger.Run
 	q.everVisible(where, "j.name")
 	err := q.eachRun(where.String()+" ORDER BY "+order+" LIMIT ?", append(where.args, q.sqlLimit(most)), func(r *ledger.Run) error {
 		if q.visibility.Run(r) {
+			q.visibility.Conceal(r)
 			runs = append(runs, *r)
 		}
 		return enough(len(runs), most)

@@ -57,6 +57,11 @@ type RunRow struct {
 	// Params are the values of the job's parameters.
 	Params map[string]string `json:"params,omitempty"`
 
+	// WaitsFor lists the jobs whose results a waiting run lacks. Marked says that somebody marked
+	// the run as succeeded.
+	WaitsFor []string `json:"waits_for,omitempty"`
+	Marked   bool     `json:"marked,omitzero"`
+
 	Skip *ledger.Skip `json:"skip,omitempty"`
 }
 

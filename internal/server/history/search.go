@@ -288,6 +288,7 @@ func (l *listing) row(f *found) (RunRow, error) {
 	if err := l.d.packer.unpack(f.body, &r); err != nil {
 		return RunRow{}, fmt.Errorf("run %s: %w", r.ID, err)
 	}
+	l.visibility.Conceal(&r)
 	row := rowOf(&r)
 	def, err := l.ranBy(f.job, &r)
 	row.Version = def.digest

@@ -97,7 +97,7 @@ func (q *snapshot) entryVisible(kind Kind, e *admin.Entry) (bool, error) {
 		return q.visibility.At(r.Job, r.At), nil
 	}
 	named := ledger.Run{ID: r.Run, Job: r.Job, Due: r.At, EndedAt: r.At}
-	if r.Action == audit.RunCancel || r.Action == audit.RunDiscard { // the others name a new run
+	if r.Action == audit.RunCancel || r.Action == audit.RunDiscard || r.Action == audit.RunMarkSucceeded { // the others name a new run
 		named.EndedAt = r.At.Add(-aftermath)
 	}
 	return q.runVisible(named)
@@ -172,6 +172,9 @@ func (d *DB) VisibleChange(ctx context.Context, c *Change) (*Change, error) {
 			}
 		case c.Kind == KindJob:
 			visible = v.Job(c.Job)
+		}
+		if visible {
+			c = v.concealedChange(c)
 		}
 		return err
 	})

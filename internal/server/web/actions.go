@@ -94,14 +94,14 @@ func runActions() []action {
 			name: requeueDead, verb: "Requeue", done: "Asked to requeue", noun: "run", role: access.Operator,
 			note: "Each runs once more, " + requeueKeeps + " If the job has no room for it, it stays in this list.",
 			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
-				return w.RequeueDead(ctx, &t.letter)
+				return w.RequeueDead(ctx, &t.letter, admin.RerunOptions{})
 			},
 		},
 		{
 			name: "requeue", verb: "Requeue", done: "Asked to requeue", noun: "run", role: access.Operator,
 			note: "Each becomes a new run, " + requeueKeeps,
 			do: func(ctx context.Context, w admin.Writer, t target, key string) (admin.Receipt, error) {
-				return w.Requeue(ctx, t.find, key)
+				return w.Requeue(ctx, t.find, admin.RerunOptions{Key: key})
 			},
 		},
 		{
@@ -111,7 +111,7 @@ func runActions() []action {
 				if t.then == nil {
 					return admin.Receipt{}, errors.New("the history no longer has its job definition; requeue it to use the current one")
 				}
-				return w.Replay(ctx, t.find, *t.then, key)
+				return w.Replay(ctx, t.find, *t.then, admin.RerunOptions{Key: key})
 			},
 		},
 		{

@@ -1,0 +1,147 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/shard"
+)
+
+// MaxBlockers is how many jobs FollowChain follows.
+const MaxBlockers = shard.MaxVia
+
+// Chain says why a run waits for its needs, or was skipped because of one. Text and Advice put it
+// into words.
+type Chain struct {
+	Job string    `json:"job"`
+	Run run.ID    `json:"run"`
+	Due time.Time `json:"due"`
+	// Until is when a waiting run is skipped.
+	Until    time.Time `json:"until,omitzero" doc:"When the waiting run is skipped."`
+	Blockers []Blocker `json:"blockers" doc:"The first holds up the run, and each further one the one before it. The last is the cause."`
+	Cycle    []string  `json:"cycle,omitempty" doc:"Jobs that need each other, each the next one. The first is also the last."`
+	Cut      bool      `json:"cut,omitzero" doc:"True if the chain is longer than the list."`
+}
+
+// Blocker is the need that holds up a run, its dependant. If several do, it is one that leads to a
+// failure, if there is any.
+type Blocker struct {
+	// Job is empty if the caller may not see it. Result is empty if its shard has not answered.
+	run.NeedStatus
+	// Others are the dependant's other needs that are not met.
+	Others []string `json:"others,omitempty" doc:"The dependant's other needs that are not met."`
+	// Skip is the reason why the dependant was skipped, or empty if it still waits.
+	Skip string `json:"skip,omitempty" doc:"Why the dependant was skipped; missing while it waits."`
+
+	// State, EndedAt and Why describe the upstream run, if it is known.
+	State   run.State `json:"state,omitempty"`
+	EndedAt time.Time `json:"ended_at,omitzero"`
+	Why     string    `json:"why,omitempty"`
+}
+
+// FollowChain follows the needs that hold up r to their cause. The chain has no Blockers unless
+// r.HeldByNeeds. It only contains what the reader shows to the principal.
+func FollowChain(ctx context.Context, from Reader, r *ledger.Run) (Chain, error) {
+	c := Chain{Job: r.Job, Run: r.ID, Due: r.Due, Blockers: []Blocker{}}
+	if r.AwaitsNeeds() {
+		c.Until = r.NeedsUntil
+	}
+	path := []string{r.Job}
+	for r != nil && r.HeldByNeeds() {
+		if c.Cut = len(c.Blockers) == MaxBlockers; c.Cut {
+			break
+		}
+		unmet, err := unmetNeeds(ctx, from, r)
+		if err != nil || len(unmet) == 0 {
+			return c, err
+		}
+		b := blockerOf(r, unmet)
+		if r, err = b.describe(ctx, from); err != nil {
+			return c, err
+		}
+		c.Blockers = append(c.Blockers, b)
+		if i := slices.Index(path, b.Job); i >= 0 {
+			c.Cycle = append(path[i:], b.Job)
+			return c, nil
+		}
+		path = append(path, b.Job)
+	}
+	return c, nil
+}
+
+// unmetNeeds is like r.Unmet. For a waiting run it leaves out the needs that an edit has removed,
+// and adds those without an answer.
+func unmetNeeds(ctx context.Context, from Reader, r *ledger.Run) ([]run.NeedStatus, error) {
+	unmet := r.Unmet()
+	if !r.AwaitsNeeds() {
+		return unmet, nil
+	}
+	j, err := from.Job(ctx, r.Job)
+	if errors.As(err, new(*NoJobError)) {
+		return unmet, nil
+	}
+	unmet = slices.DeleteFunc(unmet, func(s run.NeedStatus) bool {
+		return s.Job != "" && !slices.ContainsFunc(j.Job.Needs, func(n job.Need) bool { return n.Job == s.Job })
+	})
+	answered := func(name string) bool {
+		return slices.ContainsFunc(r.Needs, func(s run.NeedStatus) bool { return s.Job == name || s.Job == "" })
+	}
+	for _, need := range j.Job.Needs {
+		if answered(need.Job) {
+			continue
+		}
+		status := run.NeedStatus{Job: need.Job, Verdict: run.VerdictWait}
+		if _, err := from.Job(ctx, need.Job); errors.As(err, new(*NoJobError)) {
+			status.Job = ""
+		}
+		unmet = append(unmet, status)
+	}
+	return unmet, err
+}
+
+// blockerOf returns the first of the unmet needs of r as a Blocker.
+func blockerOf(r *ledger.Run, unmet []run.NeedStatus) Blocker {
+	b := Blocker{NeedStatus: unmet[0]}
+	if !r.AwaitsNeeds() {
+		b.Skip = run.BareReason(r.Reason)
+		return b
+	}
+	for _, other := range unmet[1:] {
+		if other.Job != "" {
+			b.Others = append(b.Others, other.Job)
+		}
+	}
+	return b
+}
+
+// describe adds what the reader knows about the upstream run, and returns that run or nil.
+func (b *Blocker) describe(ctx context.Context, from Reader) (*ledger.Run, error) {
+	if b.Run == "" {
+		return nil, nil
+	}
+	r, err := FindRun(ctx, from, RunRef{ID: b.Run, Job: b.Job, Due: b.Due})
+	if errors.As(err, new(*NoRunError)) {
+		return nil, nil
+	}
+	last, _ := r.Last()
+	b.State, b.EndedAt, b.Why = r.State, r.EndedAt, last.Outcome.Cause()
+	if b.Why == "" {
+		b.Why = run.Why(r.Reason, last.Outcome)
+	}
+	return &r, err
+}
+
+// FindRun is like from.Run for a run whose job and due time are known. Kafka finds that much faster.
+func FindRun(ctx context.Context, from Reader, ref RunRef) (ledger.Run, error) {
+	if kafka, ok := from.(interface {
+		RunOf(context.Context, RunRef) (ledger.Run, error)
+	}); ok {
+		return kafka.RunOf(ctx, ref)
+	}
+	return from.Run(ctx, string(ref.ID))
+}

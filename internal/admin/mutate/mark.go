@@ -1,0 +1,78 @@
+package mutate
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/audit"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// MarkSucceeded implements admin.Writer.
+func (s *writer) MarkSucceeded(ctx context.Context, r admin.RunRef, outputs map[string]string) (admin.Receipt, error) {
+	return s.send(ctx, draft{
+		action:  audit.RunMarkSucceeded,
+		request: run.Request{Type: run.RequestMarkSucceeded, Job: r.Job, Run: r.ID, Due: r.Due, Outputs: outputs},
+	})
+}
+
+// checkMark returns an *admin.InvalidError unless the run of r has ended without success and its job
+// declares the outputs.
+func (s *Mutator) checkMark(ctx context.Context, r *run.Request) error {
+	was, _, err := s.ranBy(ctx, admin.RunRef{ID: r.Run, Job: r.Job, Due: r.Due})
+	if err != nil {
+		return err
+	}
+	current, err := s.topics.Job(ctx, r.Job)
+	if err != nil {
+		return err
+	}
+	problems := outputProblems(&current.Job, r.Outputs)
+	switch {
+	case !was.Ended():
+		problems = append(problems, job.Problem{
+			Message: fmt.Sprintf("run %s has not ended but is %s", was.ID, was.State), Hint: "wait for its end, or cancel it first",
+		})
+	case was.State == run.StateSucceeded:
+		problems = append(problems, job.Problem{
+			Message: fmt.Sprintf("run %s has already succeeded", was.ID), Hint: "explain a run that waits to see what it lacks",
+		})
+	}
+	if len(problems) > 0 {
+		return &admin.InvalidError{Problems: problems}
+	}
+	return nil
+}
+
+// outputProblems returns why a run of j could not have written these outputs.
+func outputProblems(j *job.Job, outputs map[string]string) (ps job.Problems) {
+	bytes := 0
+	for name, value := range outputs {
+		bytes += len(name + "=" + value)
+	}
+	if len(outputs) > job.MaxOutputs || bytes > job.MaxOutputBytes {
+		return job.Problems{{
+			Field: "outputs", Message: fmt.Sprintf("are %d, of %d bytes", len(outputs), bytes),
+			Hint: fmt.Sprintf("at most %d, of %d bytes", job.MaxOutputs, job.MaxOutputBytes),
+		}}
+	}
+	declared := "it declares none"
+	if len(j.Outputs) > 0 {
+		declared = "it declares " + strings.Join(j.Outputs, ", ")
+	}
+	for _, name := range slices.Sorted(maps.Keys(outputs)) {
+		switch value := outputs[name]; {
+		case !slices.Contains(j.Outputs, name):
+			ps = append(ps, job.Problem{Field: "outputs", Message: fmt.Sprintf("%.63q is no output of %s", name, j.Name), Hint: declared})
+		case !utf8.ValidString(value) || strings.ContainsAny(value, "\x00\r\n"):
+			ps = append(ps, job.Problem{Field: "outputs." + name, Message: "is not one line of UTF-8 text"})
+		}
+	}
+	return ps
+}

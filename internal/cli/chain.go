@@ -1,0 +1,78 @@
+package cli
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// needsFlags are the flags for admin.NeedsOptions.
+type needsFlags struct {
+	Downstream  bool `help:"Include all jobs that need this one, directly or not. They wait for the new results."`
+	IgnoreNeeds bool `help:"Do not wait for the jobs that this one needs; their outputs are not set."`
+}
+
+// clockIn returns a function that writes instants in a zone.
+func clockIn(zone *time.Location) func(time.Time) string {
+	return func(at time.Time) string { return at.In(zone).Format(time.DateTime) }
+}
+
+// latestHeld returns the latest verdict whose run is held up by a failure, or else the latest whose run
+// waits or has waited in vain, or nil. The very latest due time often only waits for a run that goes well.
+func latestHeld(verdicts []verdict) (held *verdict) {
+	for i := range slices.Backward(verdicts) {
+		r := verdicts[i].Entry.Run
+		if r == nil || !r.HeldByNeeds() {
+			continue
+		}
+		if unmet := r.Unmet(); len(unmet) > 0 && unmet[0].Failure != nil {
+			return &verdicts[i]
+		}
+		if held == nil && (r.AwaitsNeeds() || run.BareReason(r.Reason) == run.ReasonNeedsTimeout) {
+			held = &verdicts[i]
+		}
+	}
+	return held
+}
+
+// followChain sets the Chain of v, which may be nil, if needs hold up its run.
+func followChain(ctx context.Context, from admin.Reader, v *verdict, zone *time.Location) error {
+	if v == nil || v.Entry.Run == nil {
+		return nil
+	}
+	c, err := admin.FollowChain(ctx, from, v.Entry.Run)
+	if len(c.Blockers) > 0 {
+		v.Chain = c.Explained(clockIn(zone))
+	}
+	return err
+}
+
+func printChain(s *session, c *admin.ExplainedChain, zone *time.Location) {
+	s.printf("  %s\n", oneLine(c.Sentence))
+	if !c.Until.IsZero() {
+		s.printf("  it waits until %s, and is then skipped\n", clockIn(zone)(c.Until))
+	}
+	for _, step := range c.Steps {
+		s.printf("  %s\n", oneLine(step))
+	}
+}
+
+// printNeeds prints the needs and the outputs of a run.
+func printNeeds(s *session, r *ledger.Run, zone *time.Location) {
+	for _, need := range r.Needs {
+		switch {
+		case need.Job == "":
+		case need.Due.IsZero():
+			s.printf("  needs %s: %s\n", oneLine(need.Job), need.Result)
+		default:
+			s.printf("  needs %s, due %s: %s\n", oneLine(need.Job), clockIn(zone)(need.Due), need.Result)
+		}
+	}
+	if outputs := r.Outputs(); len(outputs) > 0 {
+		s.printf("  outputs %s\n", oneLine(admin.PairsText(outputs)))
+	}
+}

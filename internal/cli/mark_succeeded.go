@@ -1,0 +1,48 @@
+package cli
+
+import (
+	"context"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+)
+
+type markSucceededCmd struct {
+	backendFlags
+	ID     string            `arg:"" name:"run" help:"ID of the run, or its first characters."`
+	Output map[string]string `placeholder:"NAME=VALUE" mapsep:"none" help:"Give a value to an output that the job declares; can be repeated."`
+}
+
+func (markSucceededCmd) Help() string {
+	return "Use it after you have done the work of a failed or skipped run by hand. The runs that wait for its due time start; those that were skipped do not. " +
+		"The run keeps its state, and \"belfry explain\" and the audit log show who marked it. Its dead letter is settled. " +
+		"Outputs without a value are not set in the dependants.\n\n" +
+		"Examples:\n\n    belfry mark-succeeded 3f2a9c1e\n    belfry mark-succeeded 3f2a9c1e --output rows=0"
+}
+
+// Run sends the request and waits for the shard's decision.
+func (c *markSucceededCmd) Run(ctx context.Context, s *session) error {
+	k, err := c.open(ctx, s)
+	if err != nil {
+		return err
+	}
+	defer k.Close()
+	r, err := findRun(ctx, k, c.ID)
+	if err != nil {
+		return err
+	}
+	if _, err := k.MarkSucceeded(ctx, admin.RefOf(&r), c.Output); err != nil {
+		return err
+	}
+	marked := false
+	err = poll(ctx, decisionWait, func() (bool, error) {
+		now, err := admin.FindRun(ctx, k, admin.RefOf(&r))
+		marked = now.Marked != nil && (r.Marked == nil || !now.Marked.At.Equal(r.Marked.At))
+		return marked, err
+	})
+	if marked {
+		s.printf("%s of %s is marked as succeeded\n", short(r.ID), r.Job)
+	} else {
+		s.printf("%s of %s is to be marked as succeeded; %s\n", short(r.ID), r.Job, undecided)
+	}
+	return err
+}

@@ -1,0 +1,65 @@
+package api
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/access"
+)
+
+type chainInput struct {
+	RunNamed
+	Zoned
+}
+
+type chainOutput struct{ Body *admin.ExplainedChain }
+
+type markInput struct {
+	RunNamed
+	Body *markBody
+}
+
+type markBody struct {
+	Outputs map[string]string `json:"outputs,omitempty" doc:"Values for outputs that the job declares, at most 4 KiB. They are not secret."`
+}
+
+// chains adds the operations about runs that other runs need.
+func (s *server) chains() {
+	const tag = "Runs"
+	missing := []int{http.StatusNotFound}
+	route(s, operation{
+		id: "explain-run", method: http.MethodGet, path: "/runs/{run}/chain", tag: tag, role: access.Viewer, errors: missing,
+		summary: "Follow the needs that hold up a run to their cause",
+		about:   "There are no blockers unless the run waits for its needs or was skipped because of one.",
+	}, s.chain)
+	route(s, operation{
+		id: "mark-run-succeeded", method: http.MethodPost, path: "/runs/{run}/mark-succeeded", tag: tag, role: access.Operator, status: http.StatusAccepted,
+		summary: "Let a run count as a success for the jobs that need it", errors: missing,
+		about: "The run must have ended without success. It keeps its state, and its dead letter is settled.",
+	}, func(ctx context.Context, who access.Principal, in *markInput) (*receiptOutput, error) {
+		r, err := s.Reader.Run(ctx, in.Run)
+		if err != nil {
+			return nil, err
+		}
+		var outputs map[string]string
+		if in.Body != nil {
+			outputs = in.Body.Outputs
+		}
+		return receiptResponse(s.Writer(who).MarkSucceeded(ctx, admin.RefOf(&r), outputs))
+	})
+}
+
+func (s *server) chain(ctx context.Context, _ access.Principal, in *chainInput) (*chainOutput, error) {
+	zone, err := in.zone()
+	if err != nil {
+		return nil, err
+	}
+	r, err := s.Reader.Run(ctx, in.Run)
+	if err != nil {
+		return nil, err
+	}
+	c, err := admin.FollowChain(ctx, s.Reader, &r)
+	return &chainOutput{c.Explained(func(at time.Time) string { return at.In(zone).Format(time.DateTime + " MST") })}, err
+}

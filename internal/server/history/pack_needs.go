@@ -1,0 +1,52 @@
+package history
+
+import (
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+)
+
+// packedNeeds is what a body has about needs, marks and outputs. It is JSON, because few runs have it.
+type packedNeeds struct {
+	Needs  []run.NeedStatus `json:"needs,omitempty"`
+	Until  time.Time        `json:"until,omitzero"`
+	Marked *ledger.Mark     `json:"marked,omitempty"`
+	// Outputs are by the index of their attempt.
+	Outputs map[int]map[string]string `json:"outputs,omitempty"`
+}
+
+// packNeeds returns the packedNeeds of a run, or "" if it has none.
+func packNeeds(r *ledger.Run) string {
+	p := packedNeeds{Needs: r.Needs, Until: r.NeedsUntil, Marked: r.Marked}
+	for i := range r.Attempts {
+		if o := r.Attempts[i].Outcome; o != nil && len(o.Outputs) > 0 {
+			if p.Outputs == nil {
+				p.Outputs = map[int]map[string]string{}
+			}
+			p.Outputs[i] = o.Outputs
+		}
+	}
+	if len(p.Needs)+len(p.Outputs) == 0 && p.Until.IsZero() && p.Marked == nil {
+		return ""
+	}
+	text, _ := topic.Marshal(p) // never fails for what was read from JSON
+	return string(text)
+}
+
+// unpackNeeds adds packedNeeds to a run that has its attempts, and reports whether they are sound.
+func unpackNeeds(text string, into *ledger.Run) bool {
+	var p packedNeeds
+	if topic.Unmarshal([]byte(text), &p) != nil {
+		return false
+	}
+	into.Needs, into.NeedsUntil, into.Marked = p.Needs, p.Until, p.Marked
+	for i, outputs := range p.Outputs {
+		if i < 0 || i >= len(into.Attempts) || into.Attempts[i].Outcome == nil {
+			return false
+		}
+		into.Attempts[i].Outcome.Outputs = outputs
+	}
+	return true
+}
