@@ -2,7 +2,6 @@ package mutate
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -120,25 +119,6 @@ func atMost(due plan.Due, left *int) plan.Due {
 		return next(after)
 	}
 	return due
-}
-
-// DueOf returns when a job is due and which due times are skipped. A job
-// without a schedule is never due. Jobs compiled with the same calendars share
-// them.
-func DueOf(j job.Job, calendars *job.Calendars) (plan.Due, error) {
-	compiled, err := j.Compile()
-	if err != nil || compiled == nil {
-		return plan.Due{}, err
-	}
-	due := plan.Due{Next: compiled.Next}
-	excluded, err := calendars.Exclusions(&j, compiled.Location())
-	if err != nil {
-		return plan.Due{}, fmt.Errorf("reading the calendars of job %s: %w", j.Name, err)
-	}
-	if excluded != nil {
-		due.Skipped = func(at time.Time) bool { return excluded.Reason(at) != "" }
-	}
-	return due, nil
 }
 
 // currentDue returns when a job is due now. If this release cannot read a
