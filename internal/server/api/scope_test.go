@@ -81,7 +81,8 @@ func variants(now time.Time) map[string][]string {
 		"GET /dead": lists, "GET /audit": lists, "GET /notices": lists, "GET /api/v1/backfills": lists[:2],
 		"GET /api/v1/stats": {"job={job}", "cluster=cluster-a"}, "GET /api/v1/calendar": {"job={job}", "cluster=cluster-a"},
 		"GET /calendar": {"", day, "job={job}", day + "&job={job}"}, "GET /find": {"q={job}", "q={run}"}, "GET /changes": {"job={job}", "run={run}"},
-		"GET /api/v1/ledger": {since, since + "&job={job}"}, "GET /api/v1/jobs/{job}/explain": {period},
+		"GET /graph/{name...}": {"", "due=" + now.Add(-3*time.Hour).Format(time.RFC3339)},
+		"GET /api/v1/ledger":   {since, since + "&job={job}"}, "GET /api/v1/jobs/{job}/explain": {period},
 
 		"PUT /api/v1/jobs/{job}":            {definition},
 		"POST /api/v1/jobs/{job}/backfills": {bodies()["backfill-job"]},

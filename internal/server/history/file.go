@@ -28,6 +28,7 @@ type file struct {
 	w     *writer
 
 	visibilities visibilityCache
+	links        linkCache
 }
 
 func openFile(ctx context.Context, o Options) (*file, error) {

@@ -215,10 +215,11 @@ func (c *visibilityCache) get(q *snapshot, scope access.Scope) (*Visibility, err
 	if scope.Whole() {
 		return nil, nil
 	}
-	v := &Visibility{scope: scope, jobs: map[string]*timeline{}}
-	if _, err := q.first("SELECT coalesce(sum(next), 0) FROM offsets WHERE topic = ?", []any{q.d.o.Names.Jobs()}, &v.folded); err != nil {
+	folded, err := q.foldedJobs()
+	if err != nil {
 		return nil, err
 	}
+	v := &Visibility{scope: scope, folded: folded, jobs: map[string]*timeline{}}
 	key := fmt.Sprintf("%q", scope)
 	c.mu.Lock()
 	defer c.mu.Unlock()

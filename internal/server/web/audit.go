@@ -86,6 +86,8 @@ func did(r *audit.Record) string {
 		return "replayed"
 	case audit.RunDiscard:
 		return "discarded"
+	case audit.RunMarkSucceeded:
+		return "marked as succeeded"
 	case audit.TokenMake:
 		return "made a token"
 	case audit.TokenRevoke:

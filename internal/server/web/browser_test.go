@@ -429,6 +429,10 @@ func TestScreenshots(t *testing.T) {
 	} {
 		t.Run(s.name, func(t *testing.T) { picture(b.open(t, live.url, s.look), s.path, folder+"/"+s.name+".png") })
 	}
+	t.Run("graph", func(t *testing.T) {
+		l, _ := livePipeline(t)
+		picture(b.open(t, l.url, look{"light", 1280, 1080}), "/graph/load", folder+"/graph.png")
+	})
 }
 
 // picture takes a picture of a page.

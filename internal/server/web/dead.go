@@ -37,7 +37,7 @@ type deadRow struct {
 	Cause   string // the line of output that says why
 	Place   string // of a record
 	Waits   bool
-	Fate    string // "requeued" or "discarded"
+	Fate    string // such as "requeued" or "discarded"
 }
 
 // unreadableRow is a record that could not be read.
@@ -104,6 +104,8 @@ func deadRowOf(l *admin.DeadLetter, c clock) deadRow {
 		row.Fate = "requeued"
 	case l.Discarded:
 		row.Fate = "discarded"
+	case l.Marked:
+		row.Fate = "marked as succeeded"
 	}
 	return row
 }

@@ -6,7 +6,8 @@
 // Each page has a function that reads its data (from history, Kafka or the
 // forecast) and a template that renders it; frame.go adds the frame around it.
 // Times are shown in the reader's zone, which the browser sends in a cookie
-// (reader.go). Charts are SVG, computed in chart.go, strip.go and heat.go.
+// (reader.go). Charts are SVG, computed in chart.go, strip.go, heat.go and
+// graph_drawing.go.
 //
 // The pages work without JavaScript: filters are forms, and changes that need
 // confirmation lead to a page that asks for it (act.go, forms.go). The script adds
@@ -25,7 +26,7 @@
 // scope, so pages do not check that.
 //
 // A page of a list has pageRows rows, a form changes at most maxTargets jobs or
-// runs, and a forecast covers maxForecastJobs jobs.
+// runs, a forecast covers maxForecastJobs jobs, and a graph shows graphJobs.
 //
 // The package must never import the packages of schedulers and workers, app or the
 // command line.

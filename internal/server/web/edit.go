@@ -131,7 +131,7 @@ func (s *Site) edit(ctx context.Context, r *http.Request, rd reader) (frame, err
 			b.Text = def.YAML()
 		}
 	}
-	b.Preview = s.previewOf(b.Text, have, rd.clock)
+	b.Preview = s.previewOf(ctx, b.Text, have, rd.clock)
 	return b.frame(), s.checkName(ctx, rd, name, &b.Preview)
 }
 
@@ -163,7 +163,7 @@ func jobOf(text string) (job.Job, job.Problems) {
 }
 
 // previewOf explains a text and compares it with the current job.
-func (s *Site) previewOf(text string, have *history.JobRow, c clock) previewBody {
+func (s *Site) previewOf(ctx context.Context, text string, have *history.JobRow, c clock) previewBody {
 	set, problems := parseText(text)
 	var p previewBody
 	for _, one := range problems {
@@ -188,18 +188,29 @@ func (s *Site) previewOf(text string, have *history.JobRow, c clock) previewBody
 	}
 	j := set.Jobs[0]
 	p.Name, p.Zone = j.Name, j.Timezone
-	if compiled, err := j.Compile(); err == nil {
-		p.Words = "only when asked to"
-		if compiled != nil {
-			p.Words = compiled.Describe()
+	compiler := s.compilerFor(ctx, &j)
+	if compiled, _, err := compiler.DueTimes(&j); err == nil {
+		if p.Words = scheduleWords(&j, compiled); compiled != nil && j.Follows() != "" {
+			p.Zone = compiled.Location().String()
 		}
 	}
-	p.Upcoming = upcoming(j, c)
+	p.Upcoming = upcoming(compiler, &j, c)
 	if have != nil && !p.Broken {
 		p.Diff = changedOnly(diffLines(have.Job.Job.YAML(), j.YAML()))
-		p.Plan = planOf(have, j, c)
+		p.Plan = planOf(have, s.compilerFor(ctx, &have.Job.Job), j, compiler, c)
 	}
 	return p
+}
+
+// compilerFor returns a compiler that knows the jobs that j follows, as far as the reader may see
+// them: the editor's text can name any job.
+func (s *Site) compilerFor(ctx context.Context, j *job.Job) *job.Compiler {
+	g, err := admin.FollowedGraph(ctx, s.o.Reader, j)
+	if err != nil {
+		s.log.Warn("the preview lacks inherited due times", "job", j.Name, "error", err)
+		return job.NewCompiler()
+	}
+	return job.NewCompiler().Among(g.Job)
 }
 
 // checkName adds a finding if the text of the job name gives it another name, or if that of a
@@ -246,13 +257,12 @@ func changedOnly(all []diffLine) []diffLine {
 const listedFires = 10
 
 // planOf compares the due times of the next hours before and after an edit.
-func planOf(have *history.JobRow, j job.Job, c clock) *planned {
-	var calendars job.Calendars
+func planOf(have *history.JobRow, old *job.Compiler, j job.Job, edited *job.Compiler, c clock) *planned {
 	var excluding sync.Mutex
 	row := *have
-	before := dueOf(&row, &calendars, &excluding)
+	before := dueOf(&row, old, &excluding)
 	row.Job.Job = j
-	after := dueOf(&row, &calendars, &excluding)
+	after := dueOf(&row, edited, &excluding)
 	if after.paused = have.Paused && !have.Job.Job.Paused || j.Paused; after.paused {
 		after.due = plan.Due{}
 	}
@@ -284,7 +294,7 @@ func (s *Site) preview(w http.ResponseWriter, r *http.Request) {
 		s.refuse(w, r, err)
 		return
 	}
-	p := s.previewOf(unixLines(v.Get("text")), have, rd.clock)
+	p := s.previewOf(r.Context(), unixLines(v.Get("text")), have, rd.clock)
 	if err := s.checkName(r.Context(), rd, v.Get("job"), &p); err != nil {
 		s.refuse(w, r, err)
 		return
@@ -322,7 +332,7 @@ func (s *Site) save(w http.ResponseWriter, r *http.Request) {
 	}
 	have, err := s.currentJob(r.Context(), rd, name)
 	if err == nil {
-		b.Preview = s.previewOf(b.Text, have, rd.clock)
+		b.Preview = s.previewOf(r.Context(), b.Text, have, rd.clock)
 		err = s.checkName(r.Context(), rd, name, &b.Preview)
 	}
 	if err != nil {

@@ -28,7 +28,7 @@ const (
 type dueJob struct {
 	def    job.Job
 	paused bool
-	due    plan.Due // zero for a job without a schedule, or with one that is invalid
+	due    plan.Due // zero for a job without due times, or with an invalid schedule
 	// reason returns why a due time is not run. It is nil if the job has no
 	// calendars or blackouts. Several pages may call it at a time.
 	reason func(time.Time) string
@@ -113,14 +113,18 @@ func (s *Site) forecast(ctx context.Context) (*forecast, error) {
 func (s *Site) newForecast(ctx context.Context, now time.Time) (*forecast, error) {
 	f := &forecast{at: now}
 	filter := history.JobSearch{Limit: 500}
-	var calendars job.Calendars
+	links, err := s.links(ctx)
+	if err != nil {
+		return nil, err
+	}
+	compiler := links.Compiler()
 	for {
 		page, err := s.o.History.SearchJobs(ctx, filter, now)
 		if err != nil {
 			return nil, fmt.Errorf("reading the jobs: %w", err)
 		}
 		for i := range page.Jobs {
-			f.jobs = append(f.jobs, dueOf(&page.Jobs[i], &calendars, &f.excluding))
+			f.jobs = append(f.jobs, dueOf(&page.Jobs[i], compiler, &f.excluding))
 		}
 		if page.Next == "" {
 			break
@@ -136,16 +140,16 @@ func (s *Site) newForecast(ctx context.Context, now time.Time) (*forecast, error
 }
 
 // dueOf compiles a job. One that does not compile is never due. Jobs that share
-// calendars need the same lock.
-func dueOf(row *history.JobRow, calendars *job.Calendars, excluding *sync.Mutex) *dueJob {
+// a compiler need the same lock.
+func dueOf(row *history.JobRow, compiler *job.Compiler, excluding *sync.Mutex) *dueJob {
 	d := &dueJob{def: row.Job.Job, paused: row.Paused || row.Aside != "" || row.Job.Job.Paused, zone: time.UTC}
-	compiled, err := d.def.Compile()
+	compiled, excluded, err := compiler.DueTimes(&d.def)
 	if err != nil || compiled == nil {
 		return d
 	}
 	d.zone = compiled.Location()
 	d.due.Next = compiled.Next
-	if excluded, err := calendars.Exclusions(&d.def, d.zone); err == nil && excluded != nil {
+	if excluded != nil {
 		d.reason = func(at time.Time) string {
 			excluding.Lock()
 			defer excluding.Unlock()

@@ -23,10 +23,11 @@ import (
 // askedFirst is how many due times of a backfill are listed before it begins.
 const askedFirst = 8
 
-// runForm asks for a run with parameters, or with variables of its own.
+// runForm asks for a run with parameters, with variables of its own, or with its dependants.
 type runForm struct {
 	Job     string
 	Params  paramFields
+	Needs   needsFields
 	Edits   bool   // the reader may set variables
 	Env     string // one variable per line
 	job     job.Job
@@ -46,12 +47,15 @@ type backfillForm struct {
 	Problem          string
 	Most             int // the highest value of Parallel
 	Params           paramFields
+	Needs            needsFields
 
 	// Count is the number of due times that the backfill would run, and First
-	// lists some of them. The second step asks for confirmation of Count.
-	Count  int
-	Period string
-	First  []moment
+	// lists some of them. The second step asks for confirmation of Total, which
+	// includes those of Downstream.
+	Count, Total int
+	Downstream   []admin.DownstreamBackfill
+	Period       string
+	First        []moment
 }
 
 // mayAsk returns an error unless the reader may run the job.
@@ -71,7 +75,11 @@ func (s *Site) runForm(ctx context.Context, rd reader, name string, values url.V
 	if err != nil {
 		return f, fmt.Errorf("reading job %.60s: %w", name, err)
 	}
-	f.job = j.Job
+	links, err := s.links(ctx)
+	if err != nil {
+		return f, err
+	}
+	f.job, f.Needs = j.Job, needsFieldsOf(links.Graph, &j.Job, values)
 	f.Signed, f.Params = j.Job.Signature != "", paramFieldsOf(j.Job.Params, values)
 	return f, rd.Who.May(access.Operator)
 }
@@ -79,7 +87,7 @@ func (s *Site) runForm(ctx context.Context, rd reader, name string, values url.V
 func (s *Site) askRun(ctx context.Context, r *http.Request, rd reader) (frame, error) {
 	name := r.PathValue("name")
 	f, err := s.runForm(ctx, rd, name, r.URL.Query())
-	if err == nil && len(f.Params) == 0 {
+	if err == nil && len(f.Params) == 0 && !f.Needs.Any() {
 		err = rd.Who.May(access.Editor) // the form only has variables
 	}
 	return askPage("ask-run", "Run "+name, f), err
@@ -87,25 +95,26 @@ func (s *Site) askRun(ctx context.Context, r *http.Request, rd reader) (frame, e
 
 func (s *Site) askBackfill(ctx context.Context, r *http.Request, rd reader) (frame, error) {
 	name := r.PathValue("name")
-	j, zone, err := s.backfillJob(ctx, rd, name)
+	asked, zone, err := s.backfillJob(ctx, rd, name, nil)
 	if err != nil {
 		return frame{}, err
 	}
 	today := rd.clock.now.In(zone)
 	return askPage("ask-backfill", "Backfill "+name, backfillForm{
 		Job: name, Zone: zone.String(), From: addDays(today, -1).Format(time.DateOnly), To: today.Format(time.DateOnly), Missed: true,
-		Parallel: strconv.Itoa(run.DefaultParallel), Most: run.MaxParallel, Params: paramFieldsOf(j.Params, nil),
+		Parallel: strconv.Itoa(run.DefaultParallel), Most: run.MaxParallel, Params: asked.Params, Needs: asked.Needs,
 	}), nil
 }
 
-// backfillJob returns the job and its time zone, or an error unless the reader may backfill it.
-func (s *Site) backfillJob(ctx context.Context, rd reader, name string) (*job.Job, *time.Location, error) {
-	f, err := s.runForm(ctx, rd, name, nil)
+// backfillJob returns the fields that a backfill shares with a run, and the job's time zone, or an
+// error unless the reader may backfill it.
+func (s *Site) backfillJob(ctx context.Context, rd reader, name string, values url.Values) (runForm, *time.Location, error) {
+	f, err := s.runForm(ctx, rd, name, values)
 	if err != nil {
-		return nil, nil, err
+		return f, nil, err
 	}
-	zone, err := admin.ZoneOf(&f.job)
-	return &f.job, zone, err
+	zone, err := admin.JobZone(ctx, s.o.Reader, &f.job)
+	return f, zone, err
 }
 
 func askPage(page, title string, body any) frame {
@@ -116,7 +125,7 @@ func askPage(page, title string, body any) frame {
 func (s *Site) runWith(w http.ResponseWriter, r *http.Request) {
 	rd, name := s.readerOf(r), r.PathValue("name")
 	f, err := s.runForm(r.Context(), rd, name, r.PostForm)
-	if err == nil && len(f.Params) == 0 {
+	if err == nil && len(f.Params) == 0 && !f.Needs.Any() {
 		err = rd.Who.May(access.Editor) // as in askRun
 	}
 	if err != nil {
@@ -127,15 +136,22 @@ func (s *Site) runWith(w http.ResponseWriter, r *http.Request) {
 	env, err := variables(f.Env)
 	var asked admin.Receipt
 	if err == nil {
-		asked, err = s.writer(rd).Trigger(r.Context(), name, admin.RunOptions{Env: env, Params: f.Params.given(r.PostForm)})
+		asked, err = s.writer(rd).Trigger(r.Context(), name, admin.RunOptions{Env: env, Params: f.Params.given(r.PostForm), NeedsOptions: f.Needs.NeedsOptions})
 	}
 	if err != nil {
 		f.Problem = f.Params.explain(err)
 		s.answer(w, r, rd, err, askPage("ask-run", "Run "+name, f))
 		return
 	}
-	setFlash(w, flash{good, "Asked for a run of " + name + "."})
+	setFlash(w, flash{good, "Asked for a run of " + name + andDownstream(len(asked.Downstream)) + "."})
 	goTo(w, r, "/runs/"+string(asked.Run))
+}
+
+func andDownstream(jobs int) string {
+	if jobs == 0 {
+		return ""
+	}
+	return ", and of " + counted(jobs, "job") + " downstream"
 }
 
 // writer returns the reader's writer, whose changes are marked as coming from the pages.
@@ -187,7 +203,7 @@ func (s *Site) answer(w http.ResponseWriter, r *http.Request, rd reader, err err
 // reader has confirmed that number.
 func (s *Site) backfill(w http.ResponseWriter, r *http.Request) {
 	rd, name := s.readerOf(r), r.PathValue("name")
-	j, zone, err := s.backfillJob(r.Context(), rd, name)
+	asked, zone, err := s.backfillJob(r.Context(), rd, name, r.PostForm)
 	if err != nil {
 		s.refuse(w, r, err)
 		return
@@ -195,7 +211,7 @@ func (s *Site) backfill(w http.ResponseWriter, r *http.Request) {
 	f := backfillForm{
 		Zone: zone.String(), FromTime: r.PostFormValue("from_time"), ToTime: r.PostFormValue("to_time"),
 		Job: name, From: r.PostFormValue("from"), To: r.PostFormValue("to"), Missed: r.PostFormValue("missed") != "",
-		Parallel: r.PostFormValue("parallel"), Most: run.MaxParallel, Params: paramFieldsOf(j.Params, r.PostForm),
+		Parallel: r.PostFormValue("parallel"), Most: run.MaxParallel, Params: asked.Params, Needs: asked.Needs,
 	}
 	b, err := f.read(zone, rd.clock.now)
 	b.Params = f.Params.given(r.PostForm)
@@ -208,7 +224,11 @@ func (s *Site) backfill(w http.ResponseWriter, r *http.Request) {
 		s.show(w, r, rd, http.StatusOK, askPage("ask-backfill", "Backfill "+name, f))
 		return
 	}
-	agreed := r.PostFormValue("confirm") == strconv.Itoa(due.DueTimes)
+	f.Total = due.DueTimes
+	for _, d := range due.Downstream {
+		f.Total += d.DueTimes
+	}
+	agreed := r.PostFormValue("confirm") == strconv.Itoa(f.Total)
 	if err == nil && agreed {
 		b.DryRun = false
 		due, err = s.writer(rd).Backfill(r.Context(), name, b)
@@ -219,14 +239,14 @@ func (s *Site) backfill(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if !agreed {
-		f.Count, f.Period = due.DueTimes, due.Period.String()
+		f.Count, f.Period, f.Downstream = due.DueTimes, due.Period.String(), due.Downstream
 		for _, at := range due.First[:min(askedFirst, len(due.First))] {
 			f.First = append(f.First, rd.clock.moment(at))
 		}
 		s.show(w, r, rd, http.StatusOK, askPage("ask-backfill", "Backfill "+name, f))
 		return
 	}
-	setFlash(w, flash{good, fmt.Sprintf("Asked for %s of %s %s.", counted(due.DueTimes, "run"), name, due.Period)})
+	setFlash(w, flash{good, fmt.Sprintf("Asked for %s of %s %s%s.", counted(due.DueTimes, "run"), name, due.Period, andDownstream(len(due.Downstream)))})
 	goTo(w, r, jobPath(name))
 }
 
@@ -234,10 +254,13 @@ func (s *Site) backfill(w http.ResponseWriter, r *http.Request) {
 func (f *backfillForm) read(zone *time.Location, now time.Time) (admin.BackfillOptions, error) {
 	from, fromErr := admin.ParseBound(strings.TrimSpace(f.From+" "+f.FromTime), zone, now)
 	to, toErr := admin.ParseBound(strings.TrimSpace(f.To+" "+f.ToTime), zone, now)
-	b := admin.BackfillOptions{From: from.First, To: to.Last, OnlyMissed: f.Missed, DryRun: true}
+	b := admin.BackfillOptions{From: from.First, To: to.Last, OnlyMissed: f.Missed, DryRun: true, NeedsOptions: f.Needs.NeedsOptions}
 	err := cmp.Or(fromErr, toErr)
 	if err != nil {
 		return b, &badRequestError{err.Error() + "."}
+	}
+	if b.Downstream && b.OnlyMissed {
+		return b, &badRequestError{"With downstream, all due times run again. Untick “only due times that did not succeed”, or “downstream”."}
 	}
 	if b.Parallel, err = strconv.Atoi(f.Parallel); err != nil {
 		return b, &badRequestError{fmt.Sprintf("How many run at a time is a number; %q is not one.", f.Parallel)}

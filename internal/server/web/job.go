@@ -54,6 +54,7 @@ type jobBody struct {
 	DiffOf   string
 	Text     string // the definition as a job file
 
+	Links     neighbours
 	Rules     []ruleRow
 	Notices   []noticeRow
 	Backfills []backfillRow
@@ -103,8 +104,12 @@ func (s *Site) job(ctx context.Context, r *http.Request, rd reader) (frame, erro
 	if err := s.past(ctx, rd, name, &b); err != nil {
 		return frame{}, err
 	}
+	links, err := s.links(ctx)
+	if err != nil {
+		return frame{}, err
+	}
 	if b.Current {
-		b.Upcoming = upcoming(*def, rd.clock)
+		b.Upcoming, b.Links = upcoming(links.Compiler(), def, rd.clock), neighboursOf(links.Graph, def, rd)
 	}
 	b.Rules = ruleRows(def.Notify)
 	if b.Notices, err = s.noticeRows(ctx, rd, name, 3*jobNotices); err != nil {
@@ -194,14 +199,16 @@ func successRate(runs []history.RunRow) (rate, of string) {
 }
 
 // upcoming lists the next due times of a job.
-func upcoming(j job.Job, c clock) []dueRow {
-	compiled, err := j.Compile()
+func upcoming(compiler *job.Compiler, j *job.Job, c clock) []dueRow {
+	compiled, excluded, err := compiler.DueTimes(j)
 	if err != nil || compiled == nil {
 		return nil
 	}
-	preview := plan.Preview{Next: compiled.Next, Wall: wallOf(j)}
-	var calendars job.Calendars
-	if excluded, err := calendars.Exclusions(&j, compiled.Location()); err == nil && excluded != nil {
+	if above := compiler.Followed(j); len(above) > 0 {
+		j = above[len(above)-1]
+	}
+	preview := plan.Preview{Next: compiled.Next, Wall: wallOf(*j)}
+	if excluded != nil {
 		preview.Reason = excluded.Reason
 	}
 	var rows []dueRow

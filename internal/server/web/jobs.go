@@ -11,6 +11,8 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/schedule"
 	"github.com/belfry-cron/belfry/internal/server/history"
 )
 
@@ -40,6 +42,7 @@ type jobLine struct {
 	Labels            []string
 	Schedule, Words   string
 	Zone              string
+	Needs             string // empty for a follower with one need, which Words names
 	Mark              mark
 	Note              string // more about the mark
 	Strip             strip
@@ -164,6 +167,16 @@ func jobLineOf(j *history.JobRow, c clock) jobLine {
 		l.Labels = append(l.Labels, key+"="+def.Labels[key])
 	}
 	l.Words, l.Action = inWords(j), admin.ActionText(&def.Action)
+	if j.Inherited != nil {
+		l.Schedule, l.Zone = j.Inherited.Schedule, j.Inherited.Timezone
+	}
+	var needs []string
+	for _, need := range def.Needs {
+		needs = append(needs, need.Job)
+	}
+	if len(needs) > 1 || def.Follows() == "" {
+		l.Needs = run.JobList(needs)
+	}
 	if j.FailuresInRow > 1 {
 		l.Note = fmt.Sprintf("%d in a row", j.FailuresInRow)
 	}
@@ -173,9 +186,22 @@ func jobLineOf(j *history.JobRow, c clock) jobLine {
 // inWords describes a job's schedule in words.
 func inWords(j *history.JobRow) string {
 	compiled, err := j.Job.Job.Compile()
-	switch {
-	case err != nil:
+	if j.Inherited != nil {
+		compiled, _, err = job.NewCompiler().Inherit(&j.Job.Job, *j.Inherited)
+	}
+	if err != nil {
 		return "not valid"
+	}
+	return scheduleWords(&j.Job.Job, compiled)
+}
+
+// scheduleWords describes the schedule that a job has or inherits, which may be nil.
+func scheduleWords(j *job.Job, compiled *schedule.Schedule) string {
+	switch {
+	case j.Follows() != "" && compiled != nil:
+		return admin.ScheduleText(j) + ", " + compiled.Describe()
+	case j.Follows() != "":
+		return admin.ScheduleText(j)
 	case compiled == nil:
 		return "only when asked to"
 	}

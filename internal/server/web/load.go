@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin"
 )
 
 const (
@@ -184,7 +186,7 @@ func busiest(m *minutes, from time.Time, c clock) []collision {
 // only does so for minute 0 and for steps: other minutes were probably chosen on
 // purpose.
 func suggest(j *dueJob) suggestion {
-	sg := suggestion{Job: j.def.Name, Schedule: j.def.Schedule, Href: jobPath(j.def.Name)}
+	sg := suggestion{Job: j.def.Name, Schedule: admin.ScheduleText(&j.def), Href: jobPath(j.def.Name)}
 	fields := strings.Fields(j.def.Schedule)
 	if j.def.Seconds || len(fields) != 5 || j.def.Jitter > 0 {
 		return sg

@@ -34,7 +34,11 @@ type blockers struct {
 // problems returns what keeps the reader's jobs from running or changing.
 func (s *Site) problems(ctx context.Context, rd reader, o *history.Overview, ahead *forecast) ([]kafka.Finding, error) {
 	facts := diagnosis.Facts{Now: rd.clock.now, Limited: !rd.Who.Scope.Whole(), Kafka: s.kafkaBlockers(ctx)}
-	var err error
+	links, err := s.links(ctx)
+	if err != nil {
+		return nil, err
+	}
+	facts.Graph = links.Graph
 	if facts.Members, err = s.o.Reader.Members(ctx, admin.MemberFilter{}); err != nil {
 		return nil, fmt.Errorf("reading the members: %w", err)
 	}

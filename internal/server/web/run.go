@@ -43,6 +43,12 @@ type runBody struct {
 	Params    string
 	RunForm   string // the address of the form for a new run, if the job has parameters
 
+	Chain   chainNote
+	Graph   string // its address, if the job has needs or dependants
+	Outputs string
+	Marked  *markedRow
+	Marks   bool // it can be marked as succeeded
+
 	Tries    []try // if there were several
 	Steps    []step
 	StepsCut int
@@ -58,6 +64,12 @@ type runBody struct {
 	Requeue  bool
 	Replay   bool
 	Unsigned bool // the job is signed, and the definition of a replay is not
+}
+
+// markedRow says who marked a run as succeeded.
+type markedRow struct {
+	At moment
+	By string
 }
 
 // try is an attempt, drawn on the time from the due time to the end.
@@ -78,6 +90,7 @@ type step struct {
 	Tone   tone
 	Word   string
 	Note   string
+	Href   string // of the upstream run that it is about
 }
 
 func (s *Site) run(ctx context.Context, r *http.Request, rd reader) (frame, error) {
@@ -95,6 +108,9 @@ func (s *Site) run(ctx context.Context, r *http.Request, rd reader) (frame, erro
 	b.Again = operates
 	b.Requeue = operates && d.Row.State == run.StateDead
 	b.Replay = operates && d.Row.State.Final() && d.Definition != nil
+	if err := s.addNeeds(ctx, rd, &d.Run, &b); err != nil {
+		return frame{}, err
+	}
 	if operates {
 		row, _ := s.o.History.JobRow(ctx, d.Row.Job, rd.clock.now) // zero if the job was deleted
 		b.Unsigned = b.Replay && d.Definition.Job.Job.Signature == "" && row.Job.Job.Signature != ""
@@ -112,6 +128,29 @@ func (s *Site) run(ctx context.Context, r *http.Request, rd reader) (frame, erro
 		b.LogCut = size(d.Tail.Before)
 	}
 	return frame{Page: "run", Title: d.Row.Job + " " + rd.clock.short(d.Row.Due), Nav: "/runs", Live: "run=" + string(d.Row.ID), Body: b}, nil
+}
+
+// addNeeds adds what the page says about the jobs up and down the chain, and the timeline.
+func (s *Site) addNeeds(ctx context.Context, rd reader, r *ledger.Run, b *runBody) error {
+	links, err := s.links(ctx)
+	if err != nil {
+		return err
+	}
+	needed := len(links.Graph.Dependants(r.Job)) > 0
+	if links.Graph.Job(r.Job) != nil && (needed || len(links.Graph.Needs(r.Job)) > 0) {
+		b.Graph = graphPath(r.Job, r.Due)
+	}
+	mayBeNeeded := needed || !rd.Who.Scope.Whole() // by hidden jobs
+	b.Marks = b.Again && mayBeNeeded && r.Ended() && r.State != run.StateSucceeded && r.Marked == nil
+	if b.Outputs = admin.PairsText(r.Outputs()); r.Marked != nil {
+		b.Marked = &markedRow{rd.clock.moment(r.Marked.At), r.Marked.By}
+	}
+	if b.Chain, err = s.chainOf(ctx, r, rd.clock); err != nil {
+		return err
+	}
+	needs, err := s.needSteps(ctx, r, rd.clock)
+	b.Steps, b.StepsCut = steps(r, needs, rd.clock), r.NotesCut
+	return err
 }
 
 // detail returns a run.
@@ -155,7 +194,6 @@ func runBodyOf(d *history.RunDetail, c clock) runBody {
 	if len(d.Run.Attempts) > 1 {
 		b.Tries = tries(&d.Run, c)
 	}
-	b.Steps, b.StepsCut = steps(&d.Run, c), d.Run.NotesCut
 	return b
 }
 
@@ -203,15 +241,15 @@ func tries(r *ledger.Run, c clock) []try {
 	return all
 }
 
-// steps returns the timeline of a run.
-func steps(r *ledger.Run, c clock) []step {
-	all := []step{{At: c.moment(r.Due), Tone: none, Word: "due", Note: triggerNote(r.Trigger)}}
+// steps returns the timeline of a run, which includes the steps of its needs.
+func steps(r *ledger.Run, needs []step, c clock) []step {
+	all := append([]step{{At: c.moment(r.Due), Tone: none, Word: "due", Note: triggerNote(r.Trigger)}}, needs...)
 	for i := range r.Attempts {
 		all = append(all, attemptSteps(&r.Attempts[i], len(r.Attempts) > 1, r.Due, c)...)
 	}
 	for _, n := range r.Notes {
-		if n.Type == run.EventRetrying && n.Attempt < len(r.Attempts) {
-			continue // the next attempt says so
+		if n.Type == run.EventRetrying && n.Attempt < len(r.Attempts) || beginsWait(n) {
+			continue // the next attempt or needs say so
 		}
 		all = append(all, step{At: c.moment(n.At), Tone: noteTone(n.Type), Word: noteWord(n.Type), Note: noteText(n)})
 	}
@@ -311,7 +349,9 @@ func noteTone(t run.EventType) tone {
 		return bad
 	case run.EventRetrying, run.EventReturned, run.EventDropped, run.EventWithdrawn, run.EventRecalling, run.EventDeferred:
 		return late
-	case run.EventEnqueued, run.EventSkipped, run.EventEnded, run.EventDiscarded, run.EventMarked, run.EventSignal, run.EventBackfill, run.EventClaimed, run.EventStarting, run.EventFinished:
+	case run.EventMarked:
+		return good
+	case run.EventEnqueued, run.EventSkipped, run.EventEnded, run.EventDiscarded, run.EventSignal, run.EventBackfill, run.EventClaimed, run.EventStarting, run.EventFinished:
 	}
 	return none
 }
@@ -338,7 +378,9 @@ func noteWord(t run.EventType) string {
 		return "discarded"
 	case run.EventClaimed:
 		return "taken over by the worker's next process"
-	case run.EventEnqueued, run.EventSkipped, run.EventEnded, run.EventBackfill, run.EventStarting, run.EventFinished:
+	case run.EventMarked:
+		return "marked as succeeded"
+	case run.EventEnqueued, run.EventSkipped, run.EventEnded, run.EventSignal, run.EventBackfill, run.EventStarting, run.EventFinished:
 	}
 	return string(t)
 }

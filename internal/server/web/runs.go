@@ -59,6 +59,12 @@ func runRowOf(r *history.RunRow, c clock) runRow {
 	if toneOf(r.State) != good {
 		row.Why = cmp.Or(r.Why, run.Words(r.Reason))
 	}
+	if len(r.WaitsFor) > 0 {
+		row.Why = "waits for " + run.JobList(r.WaitsFor)
+	}
+	if r.Marked {
+		row.Why = strings.TrimSuffix("marked as succeeded; "+row.Why, "; ")
+	}
 	return row
 }
 

@@ -113,23 +113,25 @@ func (s *Site) routes() {
 	s.handle("GET /favicon.ico", s.assets.icon)
 	s.handle("GET "+auth.LoginPath, s.login)
 	for path, page := range map[string]page{
-		"/{$}":            s.overview,
-		"/jobs":           s.jobs,
-		"/jobs/{name...}": s.job,
-		"/runs":           s.runs,
-		"/runs/{id}":      s.run,
-		"/dead":           s.dead,
-		"/members":        s.members,
-		"/calendar":       s.calendar,
-		"/load":           s.load,
-		"/kafka":          s.kafka,
-		"/audit":          s.audit,
-		"/notices":        s.notices,
-		"/edit":           s.edit,
-		"/edit/{name...}": s.edit,
+		"/{$}":             s.overview,
+		"/jobs":            s.jobs,
+		"/jobs/{name...}":  s.job,
+		"/graph/{name...}": s.graph,
+		"/runs":            s.runs,
+		"/runs/{id}":       s.run,
+		"/dead":            s.dead,
+		"/members":         s.members,
+		"/calendar":        s.calendar,
+		"/load":            s.load,
+		"/kafka":           s.kafka,
+		"/audit":           s.audit,
+		"/notices":         s.notices,
+		"/edit":            s.edit,
+		"/edit/{name...}":  s.edit,
 
 		"/ask/run/{name...}":      s.askRun,
 		"/ask/backfill/{name...}": s.askBackfill,
+		"/ask/mark/{id}":          s.askMark,
 	} {
 		s.handle("GET "+path, s.read(page))
 	}
@@ -140,6 +142,7 @@ func (s *Site) routes() {
 	s.handle("POST /act", s.posting(access.Operator, s.act))
 	s.handle("POST /ask/run/{name...}", s.posting(access.Operator, s.runWith))
 	s.handle("POST /ask/backfill/{name...}", s.posting(access.Operator, s.backfill))
+	s.handle("POST /ask/mark/{id}", s.posting(access.Operator, s.markSucceeded))
 	s.handle("POST /backfills/{step}/{name...}", s.posting(access.Operator, s.changeBackfill))
 	s.handle("POST /notices/test", s.posting(access.Operator, s.testTarget))
 	s.handle("POST /edit/preview", s.posting(access.Editor, s.preview))

@@ -219,7 +219,7 @@ func (w *town) alive() {
 	for range 4 {
 		w.heartbeats++
 		for _, b := range heartbeats {
-			b.V, b.Incarnation, b.Seq = topic.Version, 1, w.heartbeats
+			b.V, b.Reads, b.Incarnation, b.Seq = topic.Version, job.NewestVersion, 1, w.heartbeats
 			b.At, b.StartedAt = w.now.Add(time.Duration(w.heartbeats-4)*500*time.Millisecond), w.now.Add(-26*time.Hour)
 			b.Host, b.Version, b.Zones = "host-"+b.ID[len(b.ID)-1:], "v0.9.0", "2026c"
 			value, err := topic.EncodeHeartbeat(b)

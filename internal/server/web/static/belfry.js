@@ -359,10 +359,12 @@
     openFeed();
   });
 
-  // On a narrow window a map of hours begins with the present.
+  // On a narrow window a map of hours begins with the present, and a graph with its job in the middle.
   for (const box of $$(".scroll")) {
     const now = $(".now", box) || $$("rect", box).at(-1);
-    if (now && box.scrollWidth > box.clientWidth) box.scrollLeft += now.getBoundingClientRect().right - box.getBoundingClientRect().right + 24;
+    if (!now || box.scrollWidth <= box.clientWidth) continue;
+    const at = now.getBoundingClientRect(), margin = now.matches(".node") ? (box.clientWidth - at.width) / 2 : 24;
+    box.scrollLeft += at.right - box.getBoundingClientRect().right + margin;
   }
 
   function settle() { ticked(); tick(); listen(); openLog(); again(); showLive(); }
