@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"strings"
 	"syscall"
 
@@ -141,6 +142,9 @@ func execute(all any, g *general, args []string, stdout, stderr io.Writer) int {
 	if os.Getenv("COMP_LINE") != "" {
 		kongcompletion.Register(k, kongcompletion.WithPredictor("file", complete.PredictFiles("*")))
 		return exitOK
+	}
+	if filepath.IsAbs(os.Getenv(executor.OutputVariable)) { // a job with outputs calls belfry; its file is no format
+		_ = os.Unsetenv(executor.OutputVariable) // fails only for an invalid name
 	}
 	args = cloned(args)
 	if len(args) == 0 {

@@ -48,6 +48,11 @@ func (u *Rules) why(r *run.Run, now time.Time, taken *perMinute) string {
 	} else if !maps.Equal(values, r.ParamValues) {
 		return "its parameters lack a default, or are not in their usual form"
 	}
+	for name := range r.Inputs { // nor these
+		if !strings.HasPrefix(name, job.InputPrefix) {
+			return "the name of one of its inputs does not begin with " + job.InputPrefix
+		}
+	}
 	if len(u.Trusted) == 0 {
 		return ""
 	}

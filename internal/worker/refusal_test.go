@@ -74,3 +74,10 @@ func TestWorkerChecksParams(t *testing.T) {
 		require.Regexp(t, want, new(Rules).why(&r, time.Now(), nil))
 	}
 }
+
+func TestWorkerChecksInputs(t *testing.T) {
+	r := run.Run{Inputs: map[string]string{job.InputVariable("dump", "url"): "x"}}
+	require.Empty(t, new(Rules).why(&r, time.Now(), nil))
+	r.Inputs["PATH"] = "/tmp"
+	require.Contains(t, new(Rules).why(&r, time.Now(), nil), "does not begin with BELFRY_NEEDS_")
+}

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -21,19 +22,38 @@ type Attempt struct {
 	// ParamValues holds the checked values of Action.Params, with the defaults.
 	ParamValues map[string]string
 
+	// Inputs holds the outputs of the runs that this one needed, by their variables.
+	Inputs map[string]string
+
+	// OutputFile is the value of $BELFRY_OUTPUT. The executor sets it if the job declares outputs.
+	OutputFile string
+
 	Identity Identity
 
 	// Lease is set if the executor's attempts are Adoptable.
 	Lease Lease
 }
 
-// Variables returns the entries that Belfry adds to the environment: the identity and BELFRY_PARAM_*.
+// Variables returns the entries that Belfry adds to the environment: the identity, BELFRY_PARAM_*,
+// BELFRY_NEEDS_* and BELFRY_OUTPUT.
 func (a *Attempt) Variables() []string {
 	entries := a.Identity.Variables()
 	for _, name := range slices.Sorted(maps.Keys(a.ParamValues)) {
 		entries = append(entries, job.ParamVariable(name)+"="+a.ParamValues[name])
 	}
+	for _, name := range a.inputNames() {
+		entries = append(entries, name+"="+a.Inputs[name])
+	}
+	if a.OutputFile != "" {
+		entries = append(entries, OutputVariable+"="+a.OutputFile)
+	}
 	return entries
+}
+
+// inputNames returns the sorted names of the inputs that may reach the action. No signature covers
+// inputs, so one that is called PATH must not.
+func (a *Attempt) inputNames() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(a.Inputs)), func(name string) bool { return !strings.HasPrefix(name, job.InputPrefix) })
 }
 
 // Identity names the run and the attempt. A command finds it in BELFRY_JOB,

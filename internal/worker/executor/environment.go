@@ -12,7 +12,7 @@ import (
 const ownPrefix = "BELFRY_"
 
 // Environment returns what the command sees: base, the job's own variables, its secrets,
-// and the variables of its identity and parameters. Of entries with the same name the last counts.
+// and Belfry's Variables. Of entries with the same name the last counts.
 func (a *Attempt) Environment(base []string) ([]string, error) {
 	var env []string
 	for _, entry := range base {
@@ -29,7 +29,10 @@ func (a *Attempt) Environment(base []string) ([]string, error) {
 			}
 		}
 	}
-	env = append(env, a.Variables()...)
+	for _, entry := range a.Variables() {
+		name, _, _ := strings.Cut(entry, "=")
+		env = set(env, name, entry)
+	}
 	for _, entry := range env {
 		if strings.ContainsRune(entry, 0) {
 			name, _, _ := strings.Cut(entry, "=")

@@ -3,11 +3,14 @@ package executor
 import (
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
 )
 
 // Headers returns the headers with which a request or a message names its run and attempt, and
-// carries the parameters, encoded like a URL's query.
+// carries the parameters and the inputs, encoded like a URL's query.
 func (a *Attempt) Headers() map[string]string {
 	id := a.Identity
 	h := map[string]string{
@@ -24,6 +27,13 @@ func (a *Attempt) Headers() map[string]string {
 			params.Set(name, value)
 		}
 		h["Belfry-Params"] = params.Encode()
+	}
+	if names := a.inputNames(); len(names) > 0 {
+		inputs := url.Values{}
+		for _, name := range names {
+			inputs.Set(strings.ToLower(strings.TrimPrefix(name, job.InputPrefix)), a.Inputs[name])
+		}
+		h["Belfry-Needs"] = inputs.Encode()
 	}
 	return h
 }

@@ -47,10 +47,10 @@ type Client struct {
 	mu sync.Mutex
 	// current is the present keeper, nil while there is none. changed is closed when current
 	// changes.
-	current *instance
-	changed chan struct{}
-	cgroups []string
-	onDeath []byte
+	current   *instance
+	changed   chan struct{}
+	inherited inheritMessage
+	onDeath   []byte
 }
 
 // Start starts a keeper. Before that it kills the processes that an earlier keeper of the
@@ -123,14 +123,14 @@ func (c *Client) await(ctx context.Context, gone *instance) (*instance, error) {
 	}
 }
 
-// Inherit names the cgroups of this worker. The keeper removes them if the worker is killed.
-// The worker must hold a lock (flock) on each of them.
-func (c *Client) Inherit(paths []string) {
+// Inherit names what the keeper removes if this worker is killed: its cgroups, on each of which
+// it must hold a lock (flock), and all folders whose paths begin with folderPrefix.
+func (c *Client) Inherit(cgroups []string, folderPrefix string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.cgroups = paths
+	c.inherited = inheritMessage{cgroups, folderPrefix}
 	if c.current != nil {
-		c.current.inherit(paths)
+		c.current.inherit(c.inherited)
 	}
 }
 
@@ -150,7 +150,7 @@ func (c *Client) set(l *instance) {
 	defer c.mu.Unlock()
 	c.current = l
 	if l != nil {
-		l.inherit(c.cgroups)
+		l.inherit(c.inherited)
 		l.setDeathMessage(c.onDeath)
 	}
 	close(c.changed)

@@ -39,7 +39,8 @@
 //
 // If the worker dies, by whatever signal, its end of the socket closes. The keeper kills
 // every process below it at once, and removes the worker's cgroups. When nothing is left,
-// it delivers the worker's death message, if there is one, and ends.
+// it delivers the worker's death message, if there is one, removes its temporary folders,
+// and ends.
 //
 // If the keeper dies, the kernel kills the processes that it had started: they asked
 // for that with PR_SET_PDEATHSIG, which a setuid program undoes. The Client kills the
@@ -58,7 +59,7 @@
 //
 //	worker -> keeper   start      a number for the command, what to execute,
 //	                              its three files and perhaps its cgroup
-//	                   inherit    the worker's cgroups
+//	                   inherit    the worker's cgroups and temporary folders
 //	                   on-death   the worker's death message
 //	                   terminate  ask the tree of that number to end
 //	                   kill       kill that tree

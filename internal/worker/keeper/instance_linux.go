@@ -130,8 +130,8 @@ func (l *instance) forget(id uint64) bool {
 // order sends the keeper an order about a command. If that fails, the keeper is dead.
 func (l *instance) order(kind kind, id uint64) { _ = l.conn.write(orderMessage{kind, id}.encode()) }
 
-// inherit tells the keeper which cgroups the worker has. If that fails, the keeper is dead.
-func (l *instance) inherit(paths []string) { _ = l.conn.write(inheritMessage(paths).encode()) }
+// inherit tells the keeper what to remove after the worker. If that fails, the keeper is dead.
+func (l *instance) inherit(m inheritMessage) { _ = l.conn.write(m.encode()) }
 
 // setDeathMessage tells the keeper the worker's death message. If that fails, the keeper is dead.
 func (l *instance) setDeathMessage(message []byte) { _ = l.conn.write(deathMessage(message).encode()) }

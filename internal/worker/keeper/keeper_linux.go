@@ -38,7 +38,7 @@ type keeper struct {
 	commands map[uint64]*command
 	byPid    map[int]*command
 
-	inherited []string // the worker's cgroups
+	inherited inheritMessage
 	onDeath   []byte
 }
 
@@ -102,7 +102,7 @@ func (k *keeper) serve() error {
 				go k.kill(c)
 			}
 		case kindInherit:
-			k.inherited = r.texts()
+			k.inherited = inheritMessage{r.texts(), r.text()}
 			if err := r.finish(); err != nil {
 				return err
 			}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"runtime"
 	"runtime/debug"
 	"strings"
@@ -80,9 +81,10 @@ func keep(mark string, held bool, onDeath DeathHandler) error {
 	err = k.serve()
 	died := time.Now()
 	k.endAll()
-	for _, path := range k.inherited {
+	for _, path := range k.inherited.cgroups {
 		removeUnlocked(path)
 	}
+	defer removeWithPrefix(k.inherited.folderPrefix) // the death message is more urgent
 	if !errors.Is(err, io.EOF) && !errors.Is(err, syscall.ECONNRESET) {
 		return err
 	}
@@ -90,6 +92,17 @@ func keep(mark string, held bool, onDeath DeathHandler) error {
 		return onDeath(k.onDeath, died)
 	}
 	return nil
+}
+
+// removeWithPrefix removes the folders whose paths begin with prefix, unless that is empty.
+func removeWithPrefix(prefix string) {
+	if prefix == "" {
+		return
+	}
+	paths, _ := filepath.Glob(prefix + "*")
+	for _, path := range paths {
+		_ = os.RemoveAll(path) // the next worker tries again
+	}
 }
 
 // orphaned waits until the process of the worker has ended, and reports whether it has. The

@@ -41,8 +41,11 @@ type startMessage struct {
 	sealed     bool
 }
 
-// inheritMessage names the worker's cgroups.
-type inheritMessage []string
+// inheritMessage holds the arguments of Inherit.
+type inheritMessage struct {
+	cgroups      []string
+	folderPrefix string
+}
 
 // deathMessage is the worker's death message; empty if there is none.
 type deathMessage []byte
@@ -113,7 +116,8 @@ func decodeStart(r *reader) (startMessage, error) {
 func (m inheritMessage) encode() []byte {
 	w := writer{}
 	w.kind(kindInherit)
-	w.texts(m)
+	w.texts(m.cgroups)
+	w.text(m.folderPrefix)
 	return w.frame()
 }
 

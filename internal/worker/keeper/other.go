@@ -21,8 +21,8 @@ func Start(Options) (*Client, error) {
 // Command returns an error.
 func (*Client) Command(context.Context, Spec) (*Process, error) { return nil, errors.ErrUnsupported }
 
-// Inherit does nothing: there are no cgroups.
-func (*Client) Inherit([]string) {}
+// Inherit does nothing: there is no keeper.
+func (*Client) Inherit([]string, string) {}
 
 // SetDeathMessage does nothing: nobody would deliver the message.
 func (*Client) SetDeathMessage([]byte) {}

@@ -10,7 +10,8 @@ import (
 
 const (
 	// leastMasked is the length of the shortest value, or line of a value, that is
-	// masked. Shorter ones occur everywhere by chance.
+	// masked. Shorter ones occur everywhere by chance. The mask must not be longer, or masked
+	// outputs could exceed their limit.
 	leastMasked = 4
 	mask        = "***"
 )
@@ -38,6 +39,20 @@ func NewMask(values map[string]string, out executor.Output) *Mask {
 	}
 	slices.SortFunc(m.values, func(a, b []byte) int { return len(b) - len(a) })
 	return m
+}
+
+// MaskOutputs masks secret values in the outputs of an attempt, in place. No output grows.
+func MaskOutputs(values, outputs map[string]string) {
+	if len(outputs) == 0 {
+		return
+	}
+	var masked strings.Builder
+	m := NewMask(values, func(_ string, p []byte) { masked.Write(p) })
+	for name, value := range outputs {
+		masked.Reset()
+		m.pass(executor.Stdout, []byte(value), true)
+		outputs[name] = strings.ToValidUTF8(masked.String(), "") // a binary secret may match half a character
+	}
 }
 
 // forms returns how a value may appear in output: whole, with other line ends, with its

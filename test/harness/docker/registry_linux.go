@@ -142,7 +142,7 @@ func rootFS(t testing.TB) []byte {
 	}
 	add(tar.Header{Name: "etc/passwd", Mode: 0o644}, []byte("root:x:0:0::/root:/bin/sh\napp:x:1000:1000::/home/app:/bin/sh\n"))
 	add(tar.Header{Name: "bin/busybox", Mode: 0o755}, busybox)
-	for applet := range strings.FieldsSeq("sh cat cut echo env grep head id ls sleep sort tail true xargs") {
+	for applet := range strings.FieldsSeq("sh cat cut echo env grep head id ln ls mkfifo mv printf rm sleep sort tail true xargs") {
 		add(tar.Header{Name: "bin/" + applet, Typeflag: tar.TypeSymlink, Linkname: "busybox", Mode: 0o777}, nil)
 	}
 	require.NoError(t, w.Close())

@@ -186,6 +186,9 @@ func (e *Executor) Run(ctx context.Context, a executor.Attempt, out executor.Out
 func (e *Executor) try(ctx context.Context, a *executor.Attempt, out executor.Output) (run.Outcome, error) {
 	begin := time.Now()
 	a.Resources = exec.WithDefaults(a.Resources, e.o.Resources)
+	if len(a.Outputs) > 0 {
+		a.OutputFile = executor.IsolatedOutputFile
+	}
 	spec, err := e.specOf(a)
 	if err != nil {
 		return run.Outcome{}, err
@@ -205,7 +208,16 @@ func (e *Executor) try(ctx context.Context, a *executor.Attempt, out executor.Ou
 		return run.Outcome{}, err
 	}
 	defer e.remove(name)
-	return e.runContainer(ctx, name, a, out, begin)
+	if a.OutputFile != "" {
+		if err := e.createOutputFile(ctx, name); err != nil {
+			return run.Outcome{}, err
+		}
+	}
+	o, err := e.runContainer(ctx, name, a, out, begin)
+	if a.ExpectsOutputs(&o) {
+		o = e.withOutputs(ctx, name, a, o)
+	}
+	return o, err
 }
 
 // create creates a container, and returns the name that the caller must pass to remove. The

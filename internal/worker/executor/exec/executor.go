@@ -103,14 +103,17 @@ type Executor struct {
 	limiter  *limiter
 	lax      sync.Once
 	accounts accounts
+	// outputPrefix begins the paths of the folders for output files.
+	outputPrefix string
 }
 
 // New returns an executor, after it has killed whatever one of the same name
 // left running, as far as its keeper and cgroups tell. If commands cannot have
 // a keeper or cgroups it logs why.
 func New(options Options) *Executor {
-	e := &Executor{options: options.withDefaults()}
+	e := &Executor{options: options.withDefaults(), outputPrefix: newOutputPrefix()}
 	e.host = e.openHost()
+	sweepOutputFolders()
 	if e.options.Cgroup {
 		var err error
 		if e.cgroups, err = openCgroups(e.options.Name, e.host); err != nil {
@@ -119,7 +122,7 @@ func New(options Options) *Executor {
 	}
 	e.limiter = openLimiter(e.options.Name, e.cgroups)
 	if k, ok := e.host.(keeperHost); ok {
-		k.keeper.Inherit(e.limiter.directories(e.cgroups))
+		k.keeper.Inherit(e.limiter.directories(e.cgroups), e.outputPrefix)
 	}
 	return e
 }
@@ -213,23 +216,39 @@ func (e *Executor) Run(ctx context.Context, c executor.Attempt, out executor.Out
 	if ctx.Err() != nil {
 		return executor.Cancelled(ctx)
 	}
-	p, err := e.start(ctx, c, out)
-	if err != nil {
-		return executor.NotStarted(err)
-	}
-	end, why := p.attend(ctx, c.Timeout)
-	return p.settle(end, why)
-}
-
-// start starts c. The error is for the user: it becomes the StartFailure.
-func (e *Executor) start(ctx context.Context, c executor.Attempt, out executor.Output) (*process, error) {
 	if c.Kind() != job.KindExec {
-		return nil, fmt.Errorf("this worker runs commands as processes of its host, and the job asks for isolation %s", c.Kind())
+		return executor.NotStarted(fmt.Errorf("this worker runs commands as processes of its host, and the job asks for isolation %s", c.Kind()))
 	}
 	who, err := e.accountOf(&c)
 	if err != nil {
-		return nil, err
+		return executor.NotStarted(err)
 	}
+	var folder *outputFolder
+	if len(c.Outputs) > 0 {
+		if folder, err = newOutputFolder(e.outputPrefix, who.credential); err != nil {
+			return executor.NotStarted(fmt.Errorf("creating $BELFRY_OUTPUT in the worker's TMPDIR: %w", err))
+		}
+		defer func() {
+			if err := folder.remove(); err != nil {
+				e.options.Log.Warn("the folder of a run's outputs is left behind", "error", err)
+			}
+		}()
+		c.OutputFile = folder.path()
+	}
+	p, err := e.start(ctx, c, who, out)
+	if err != nil {
+		return executor.NotStarted(err)
+	}
+	o := p.settle(p.attend(ctx, c.Timeout))
+	if c.ExpectsOutputs(&o) {
+		file, err := folder.read()
+		c.SetOutputs(&o, file, err)
+	}
+	return o
+}
+
+// start starts c. The error is for the user: it becomes the StartFailure.
+func (e *Executor) start(ctx context.Context, c executor.Attempt, who account, out executor.Output) (*process, error) {
 	env, err := environment(&c, who)
 	if err != nil {
 		return nil, err

@@ -61,7 +61,8 @@ func beWorker() {
 	}
 	e := exec.New(o)
 	e.SetDeathMessage([]byte(os.Getenv("EXEC_TEST_WILL")))
-	e.Run(context.Background(), executor.Attempt{Action: job.Action{Command: shell(os.Args[2])}}, func(_ string, p []byte) { fmt.Print(string(p)) })
+	action := job.Action{Command: shell(os.Args[2]), Outputs: strings.Fields(os.Getenv("EXEC_TEST_OUTPUTS"))}
+	e.Run(context.Background(), executor.Attempt{Action: action}, func(_ string, p []byte) { fmt.Print(string(p)) })
 	if err := e.Close(); err != nil {
 		fmt.Println(err)
 	}

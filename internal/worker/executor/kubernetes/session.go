@@ -243,6 +243,10 @@ func (s *session) whyStop(ctx context.Context, cancelled string, pods []pod) (st
 // finish returns the outcome of the finished Job, after the rest of its logs.
 func (s *session) finish(pods []pod) *run.Outcome {
 	outcome, note := outcomeOf(s.job, pods)
+	if s.a.ExpectsOutputs(&outcome) {
+		file, err := outputFileOf(pods)
+		s.a.SetOutputs(&outcome, file, err)
+	}
 	outcome.EndedAt = time.Now().UTC()
 	if s.createdAt.IsZero() { // it may have finished long ago
 		outcome.EndedAt = s.job.end().LastTransitionTime.UTC()

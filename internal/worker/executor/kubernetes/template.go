@@ -41,6 +41,9 @@ func jobName(id executor.Identity) string {
 // newJob turns the template of c into the Job of a. The Job has no owner, because the CronJob's
 // controller would delete it by its history limits.
 func newJob(c *cronJob, a *executor.Attempt) (object, error) {
+	if len(a.Outputs) > 0 {
+		a.OutputFile = outputFile
+	}
 	env, err := variables(a)
 	if err != nil {
 		return nil, err
@@ -71,6 +74,9 @@ func newJob(c *cronJob, a *executor.Attempt) (object, error) {
 		for _, c := range containers {
 			if c, ok := c.(object); ok {
 				c["env"] = mergeEnv(env, c["env"])
+				if a.OutputFile != "" {
+					c["terminationMessagePath"], c["terminationMessagePolicy"] = a.OutputFile, "File"
+				}
 			}
 		}
 	}

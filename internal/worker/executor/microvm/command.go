@@ -29,6 +29,10 @@ func inside(c *executor.Attempt, i *image.Config) (wire.Command, error) {
 	if w.Dir == "" && c.User == "" {
 		w.Dir = i.Dir
 	}
+	if len(c.Outputs) > 0 {
+		c.OutputFile = executor.IsolatedOutputFile
+		w.OutputFile, w.OutputLimit = c.OutputFile, executor.OutputReadLimit
+	}
 	var err error
 	w.Env, err = c.Environment(slices.Concat([]string{"LANG=C.UTF-8", defaultPath}, i.Env))
 	return w, err
@@ -40,8 +44,8 @@ type ending struct {
 	reason string
 }
 
-// run lets the guest run a command and returns how it ended.
-func (m *machine) run(ctx context.Context, c wire.Command, timeout, grace time.Duration) run.Outcome {
+// run lets the guest run c, the command of a, and returns how it ended.
+func (m *machine) run(ctx context.Context, a *executor.Attempt, c wire.Command, grace time.Duration) run.Outcome {
 	begun := time.Now()
 	lost, refused := m.start(c)
 	if refused != nil {
@@ -51,7 +55,7 @@ func (m *machine) run(ctx context.Context, c wire.Command, timeout, grace time.D
 	var end wire.End
 	var why ending
 	if lost == nil {
-		end, why, lost = m.attend(ctx, begun, timeout, grace)
+		end, why, lost = m.attend(ctx, begun, a.Timeout, grace)
 	}
 	if lost != nil {
 		o.State, o.Reason = run.StateLost, run.ReasonMachineLost
@@ -68,6 +72,13 @@ func (m *machine) run(ctx context.Context, c wire.Command, timeout, grace time.D
 			killedFor = run.ReasonOutOfMemory
 		}
 		executor.Ended(&o, killedFor)
+	}
+	if a.ExpectsOutputs(&o) {
+		var err error
+		if end.OutputNotRegular {
+			err = executor.ErrOutputNotRegular
+		}
+		a.SetOutputs(&o, end.OutputFile, err)
 	}
 	o.CPUTime, o.PeakMemoryBytes = end.CPU, end.PeakBytes
 	return o

@@ -9,8 +9,8 @@
 //
 // The guest dials the worker: on a virtio port (QEMU) or by vsock
 // (Firecracker), both of which end in a unix socket that the worker listens on.
-// Package wire defines the protocol. The worker takes only the command's output
-// and its end from a guest.
+// Package wire defines the protocol. The worker takes only the command's output,
+// its end and its output file from a guest.
 //
 // Run returns the same outcomes as that of package exec. In addition, a machine
 // may fail to boot, which is a start failure, or die, after which the run is lost.

@@ -199,7 +199,7 @@ func (e *Executor) Probe(ctx context.Context) (Times, error) {
 	}
 	defer m.end()
 	t := Times{Boot: time.Since(begin)}
-	o := m.run(ctx, wire.Command{Args: []string{"/init"}, Now: time.Now()}, time.Minute, e.o.KillGrace)
+	o := m.run(ctx, &executor.Attempt{Action: job.Action{Timeout: time.Minute}}, wire.Command{Args: []string{"/init"}, Now: time.Now()}, e.o.KillGrace)
 	t.Run = time.Since(begin)
 	if o.State != run.StateSucceeded {
 		return t, fmt.Errorf("the virtual machine booted and could not run a command: %s", run.Ending(&o))
@@ -246,7 +246,7 @@ func (e *Executor) try(ctx context.Context, c executor.Attempt, out executor.Out
 		return unlessCancelled(ctx, err)
 	}
 	defer m.end()
-	return m.run(ctx, command, c.Timeout, e.o.KillGrace)
+	return m.run(ctx, &c, command, e.o.KillGrace)
 }
 
 // hardware returns a machine for a run with such resources.

@@ -109,7 +109,7 @@ func busyboxImage(t testing.TB, busybox string, files map[string]string) v1.Imag
 	}
 	add(tar.Header{Name: "tmp/", Typeflag: tar.TypeDir, Mode: 0o1777}, "")
 	add(tar.Header{Name: "bin/busybox", Typeflag: tar.TypeReg, Mode: 0o755}, string(program))
-	for tool := range strings.FieldsSeq("sh cat head echo sleep id pwd true kill env cut grep sort xargs dd tail wc") {
+	for tool := range strings.FieldsSeq("sh cat head echo sleep id pwd true kill env cut grep sort xargs dd tail wc printf mv rm ln mkfifo") {
 		add(tar.Header{Name: "bin/" + tool, Typeflag: tar.TypeSymlink, Linkname: "busybox"}, "")
 	}
 	add(tar.Header{Name: "etc/passwd", Typeflag: tar.TypeReg, Mode: 0o644}, "root:x:0:0::/root:/bin/sh\nnobody:x:65534:65534::/:/bin/sh\n")

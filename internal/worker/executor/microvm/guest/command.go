@@ -43,6 +43,11 @@ func start(c *wire.Command) (*process, error) {
 	if err := furnish(c.ScratchBytes); err != nil {
 		return nil, fmt.Errorf("preparing the virtual machine: %w", err)
 	}
+	if c.OutputFile != "" {
+		if err := createOutputFile(c.OutputFile); err != nil {
+			return nil, fmt.Errorf("creating $BELFRY_OUTPUT: %w", err)
+		}
+	}
 	who, err := findAccount(c.User, c.Group)
 	if err != nil {
 		return nil, err

@@ -71,7 +71,11 @@ func work() error {
 		return err
 	}
 	go p.obey(conn)
-	end, err := json.Marshal(p.attend(conn))
+	ended := p.attend(conn)
+	if c.OutputFile != "" {
+		readOutputFile(&c, &ended)
+	}
+	end, err := json.Marshal(ended)
 	if err != nil {
 		return err
 	}

@@ -23,6 +23,10 @@ type Command struct {
 	ScratchBytes int64 `json:"scratch_bytes,omitempty"`
 	// Pids bounds the processes and threads of the command; 0: nothing does.
 	Pids int `json:"pids,omitempty"`
+	// OutputFile, unless it is empty, is created for the command. Its first OutputLimit bytes
+	// come back in End.
+	OutputFile  string `json:"output_file,omitempty"`
+	OutputLimit int64  `json:"output_limit,omitempty"`
 	// Now sets the guest's clock.
 	Now time.Time `json:"now"`
 }
@@ -40,4 +44,7 @@ type End struct {
 	// resident set of one of them.
 	CPU       time.Duration `json:"cpu_ns,omitempty"`
 	PeakBytes int64         `json:"peak_bytes,omitempty"`
+	// OutputFile is the content of the command's. OutputNotRegular says that something else is in its place.
+	OutputFile       []byte `json:"output_file,omitempty"`
+	OutputNotRegular bool   `json:"output_not_regular,omitempty"`
 }

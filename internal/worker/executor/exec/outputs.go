@@ -1,0 +1,132 @@
+package exec
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/belfry-cron/belfry/internal/worker/executor"
+)
+
+// Each command with outputs has a temporary folder of its own. It is removed
+//
+//   - by Run, when the command has ended;
+//   - by the keeper, if the worker has died;
+//   - by the next executor on the host, if the keeper has died too.
+const (
+	outputFolderPrefix = "belfry-outputs-"
+	outputFileName     = "outputs"
+)
+
+// outputFolder holds the output file of a command. Both belong to the command's user.
+type outputFolder struct {
+	// dir is locked, which keeps sweepOutputFolders and systemd-tmpfiles away.
+	dir *os.File
+	uid int
+}
+
+// newOutputPrefix returns how the paths of one executor's folders begin.
+func newOutputPrefix() string {
+	return filepath.Join(os.TempDir(), outputFolderPrefix+rand.Text()[:12]+"-")
+}
+
+// newOutputFolder makes a folder with an empty file for a user; nil means that of this process.
+func newOutputFolder(prefix string, user *syscall.Credential) (*outputFolder, error) {
+	for {
+		path, err := os.MkdirTemp(filepath.Split(prefix))
+		if err != nil {
+			return nil, err
+		}
+		f := &outputFolder{uid: os.Geteuid()}
+		if f.dir, err = lockFolder(path, unix.LOCK_EX); err == nil {
+			if err = f.createFile(user); err == nil {
+				return f, nil
+			}
+			_ = f.dir.Close()
+		}
+		_ = os.RemoveAll(path)
+		if !errors.Is(err, fs.ErrNotExist) { // else a sweep came before the lock
+			return nil, err
+		}
+	}
+}
+
+func lockFolder(path string, how int) (*os.File, error) {
+	dir, err := os.OpenFile(path, os.O_RDONLY|unix.O_DIRECTORY|unix.O_NOFOLLOW, 0)
+	if err != nil {
+		return nil, err
+	}
+	if err := unix.Flock(int(dir.Fd()), how); err != nil {
+		return nil, errors.Join(err, dir.Close())
+	}
+	return dir, nil
+}
+
+func (f *outputFolder) createFile(user *syscall.Credential) error {
+	file, err := f.open(unix.O_CREAT | unix.O_EXCL)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = file.Close() }() // nothing was written
+	if user == nil {
+		return nil
+	}
+	f.uid = int(user.Uid)
+	return errors.Join(file.Chown(f.uid, int(user.Gid)), f.dir.Chown(f.uid, int(user.Gid)))
+}
+
+func (f *outputFolder) path() string { return filepath.Join(f.dir.Name(), outputFileName) }
+
+// open opens the file for reading. The command may have replaced it or its folder, and this process
+// may be root. So it follows no link, and does not wait for the writer of a FIFO.
+func (f *outputFolder) open(flags int) (*os.File, error) {
+	fd, err := unix.Openat(int(f.dir.Fd()), outputFileName, flags|unix.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK|unix.O_NOCTTY|unix.O_CLOEXEC, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	return os.NewFile(uintptr(fd), f.path()), nil
+}
+
+// read returns the arguments for SetOutputs.
+func (f *outputFolder) read() ([]byte, error) {
+	file, err := f.open(0)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, nil
+	case errors.Is(err, unix.ELOOP), errors.Is(err, unix.ENXIO): // a link, a socket
+		return nil, executor.ErrOutputNotRegular
+	case err != nil:
+		return nil, fmt.Errorf("$BELFRY_OUTPUT cannot be opened: %w", err)
+	}
+	defer func() { _ = file.Close() }() // only read from
+	var stat unix.Stat_t
+	switch err := unix.Fstat(int(file.Fd()), &stat); {
+	case err != nil:
+		return nil, fmt.Errorf("$BELFRY_OUTPUT cannot be read: %w", err)
+	case stat.Mode&unix.S_IFMT != unix.S_IFREG:
+		return nil, executor.ErrOutputNotRegular
+	case f.uid != 0 && int(stat.Uid) != f.uid: // a hard link to a file that the command may be unable to read
+		return nil, errors.New("$BELFRY_OUTPUT was replaced by a file of another user: write to the file itself")
+	}
+	return executor.ReadOutputFile(file)
+}
+
+func (f *outputFolder) remove() error {
+	return errors.Join(os.RemoveAll(f.dir.Name()), f.dir.Close())
+}
+
+// sweepOutputFolders removes the folders of executors that have died, as far as this user may.
+func sweepOutputFolders() {
+	paths, _ := filepath.Glob(filepath.Join(os.TempDir(), outputFolderPrefix+"*"))
+	for _, path := range paths {
+		if dir, err := lockFolder(path, unix.LOCK_EX|unix.LOCK_NB); err == nil {
+			_ = (&outputFolder{dir: dir}).remove()
+		}
+	}
+}

@@ -1,0 +1,97 @@
+package executor
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/textfile"
+)
+
+const (
+	// OutputVariable names the file to which a command writes its outputs.
+	OutputVariable = "BELFRY_OUTPUT"
+	// IsolatedOutputFile is that file in a container or a virtual machine. Its folder is the
+	// command's too, because tools such as sed -i replace a file.
+	IsolatedOutputFile = "/.belfry/outputs"
+	// OutputReadLimit is how many bytes of it an executor reads. The last one shows that it is too large.
+	OutputReadLimit = job.MaxOutputBytes + 1
+
+	// maxQuotedName bounds an undeclared name in a reason, in bytes.
+	maxQuotedName = 64
+)
+
+// ErrOutputNotRegular says that a command has put something else in the place of its output file.
+var ErrOutputNotRegular = errors.New("$BELFRY_OUTPUT was replaced by a link, a pipe or a folder: write to the file itself")
+
+// ReadOutputFile reads r up to OutputReadLimit.
+func ReadOutputFile(r io.Reader) ([]byte, error) {
+	return io.ReadAll(io.LimitReader(r, OutputReadLimit))
+}
+
+// ExpectsOutputs reports whether a's job declares outputs and o is a success. The executor must
+// then call SetOutputs.
+func (a *Attempt) ExpectsOutputs(o *run.Outcome) bool {
+	return len(a.Outputs) > 0 && o.State == run.StateSucceeded
+}
+
+// SetOutputs puts the outputs in file into o, or fails o if they are not valid. A file that was
+// removed counts as empty. err says for users why the file could not be read.
+func (a *Attempt) SetOutputs(o *run.Outcome, file []byte, err error) {
+	if err == nil {
+		o.Outputs, err = a.parseOutputs(file)
+	}
+	if err != nil {
+		o.State, o.Reason = run.StateFailed, run.Detailed(run.ReasonInvalidOutputs, err.Error())
+	}
+}
+
+// parseOutputs reads lines of name=value. A value is the rest of its line, and the last one of a
+// name counts. Errors quote no value.
+func (a *Attempt) parseOutputs(file []byte) (map[string]string, error) {
+	text := string(textfile.Decode(file))
+	if max(len(file), len(text)) > job.MaxOutputBytes { // UTF-16 may grow
+		return nil, fmt.Errorf("$BELFRY_OUTPUT is larger than %d KiB: store the data elsewhere and write its address", job.MaxOutputBytes>>10)
+	}
+	outputs := map[string]string{}
+	for i, line := range strings.Split(text, "\n") {
+		if line = strings.TrimLeft(line, " \t"); strings.TrimSpace(line) == "" {
+			continue
+		}
+		name, value, err := a.parseOutputLine(line)
+		if err != nil {
+			return nil, fmt.Errorf("line %d of $BELFRY_OUTPUT %w", i+1, err)
+		}
+		outputs[name] = value
+	}
+	for _, name := range a.Outputs {
+		if _, set := outputs[name]; !set {
+			return nil, fmt.Errorf("$BELFRY_OUTPUT has no line for %[1]s: append %[1]s=VALUE with >>, or remove it from the job's outputs", name)
+		}
+	}
+	return outputs, nil
+}
+
+func (a *Attempt) parseOutputLine(line string) (name, value string, err error) {
+	name, value, found := strings.Cut(line, "=")
+	switch {
+	case strings.ContainsRune(line, 0):
+		return "", "", errors.New("has a NUL byte, which no variable can hold: write UTF-8, and encode binary data")
+	case !utf8.ValidString(line):
+		return "", "", errors.New("is not valid UTF-8: write UTF-8, and encode binary data")
+	case !found || name == "" || strings.ContainsAny(name, " \t"):
+		return "", "", errors.New("is not name=value: write each output on one line, without a blank before the =")
+	case !slices.Contains(a.Outputs, name):
+		what := "a name"
+		if len(a.SecretValues) == 0 && len(name) <= maxQuotedName { // it could be a part of a secret, which no mask finds
+			what = fmt.Sprintf("%q", name)
+		}
+		return "", "", fmt.Errorf("sets %s, but the job's outputs are %s: correct the name, or add it to them", what, strings.Join(a.Outputs, ", "))
+	}
+	return name, value, nil
+}
