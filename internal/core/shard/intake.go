@@ -7,6 +7,9 @@ const (
 	// stages runs ahead. On a real Kafka, a transaction with three records
 	// costs as much as one with three thousand.
 	commitEvery = 250 * time.Millisecond
+	// urgentEvery takes its place while a run may be waiting for an input. Runs with needs
+	// are not staged ahead, and each edge takes two transactions.
+	urgentEvery = 10 * time.Millisecond
 	// leadForBatching is the minimum lead for which commitEvery makes no run
 	// late.
 	leadForBatching = time.Second
@@ -43,6 +46,8 @@ type Intake struct {
 	ahead       Offsets // positions after the collected inputs
 	snapshot    *Heartbeats
 	snapshotEnd int64
+	// plain is how many of the first inputs are known not to be urgent.
+	plain int
 }
 
 // NewIntake returns the intake of an owner with this lead.
@@ -87,6 +92,12 @@ func (in *Intake) Lag() int64 {
 // another input.
 func (in *Intake) Wait(s *Shard, wall time.Time, now time.Duration) (time.Duration, bool) {
 	rest := max(in.begun+in.every-now, 0)
+	for in.plain < len(in.inputs) && !s.urgent(in.inputs[in.plain]) {
+		in.plain++
+	}
+	if in.plain < len(in.inputs) {
+		return min(rest, max(in.begun+urgentEvery-now, 0)), true
+	}
 	if len(in.inputs) > 0 || in.snapshot != nil && in.Lag() == 0 {
 		return rest, true
 	}
@@ -101,7 +112,7 @@ func (in *Intake) Wait(s *Shard, wall time.Time, now time.Duration) (time.Durati
 func (in *Intake) Next(now time.Duration) []Input {
 	in.Read = in.Read.beyond(in.ahead)
 	inputs := append(in.inputs, EventsRead{Next: in.Read.Events})
-	in.inputs = nil
+	in.inputs, in.plain = nil, 0
 	if in.snapshot != nil && in.Lag() == 0 {
 		in.snapshot.Now = now
 		inputs = append(inputs, *in.snapshot)

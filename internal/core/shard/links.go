@@ -65,6 +65,19 @@ func (l *Links) clone() *Links {
 	return &c
 }
 
+// dropDuplicates keeps the first of the waiting runs with the same ID, which only a damaged record has.
+func (l *Links) dropDuplicates() {
+	if l == nil {
+		return
+	}
+	seen := map[run.ID]bool{}
+	l.Waiting = slices.DeleteFunc(l.Waiting, func(w Waiting) bool {
+		duplicate := seen[w.ID]
+		seen[w.ID] = true
+		return duplicate
+	})
+}
+
 // Resend makes the next owner repeat all subscriptions and queries, because signals may be lost.
 func (l *Links) Resend() {
 	if l != nil && len(l.Needs) > 0 {
@@ -136,6 +149,21 @@ func (s *Shard) receive(in Reported, now time.Time) {
 	case run.SignalTiming:
 		s.retime(j, sig, now)
 	}
+}
+
+// urgent reports whether an input may release a run: a query, an answer that meets a need, or the
+// end of an attempt of a job that others are waiting for.
+func (s *Shard) urgent(in Input) bool {
+	r, ok := in.(Reported)
+	if sig := r.Event.Signal; sig != nil {
+		return sig.Query != nil || sig.Answer != nil && sig.Answer.Status.Verdict == run.VerdictMet
+	}
+	if !ok || r.Event.Type != run.EventFinished {
+		return false
+	}
+	j := s.jobs[r.Event.Job]
+	return j != nil && j.st != nil && j.st.Links != nil &&
+		slices.ContainsFunc(j.st.Links.Dependants, func(d Dependant) bool { return len(d.Queries) > 0 })
 }
 
 // declaresLinks reports whether the definition of j has needs or outputs.

@@ -126,10 +126,11 @@ func (j *shardJob) entryFor(ev *run.Event, state run.State) needs.Entry {
 	return e
 }
 
-// declaredOutputs returns those of a run's outputs that its job declares.
+// declaredOutputs returns those of a run's outputs that its job declares. A deleted job keeps
+// all of them, because it may be created again.
 func (j *shardJob) declaredOutputs(all map[string]string) (outputs map[string]string) {
 	for name, value := range all {
-		if j.def != nil && slices.Contains(j.def.Outputs, name) {
+		if j.def == nil || slices.Contains(j.def.Outputs, name) {
 			if outputs == nil {
 				outputs = map[string]string{}
 			}
@@ -164,6 +165,7 @@ func (s *Shard) record(j *shardJob, ev *run.Event, now time.Time) {
 	entry.At = now.UTC()
 	pending := l.entryOf(ev.Run, ev.Due)
 	switch {
+	case ev.Reason == run.ReasonEdited && l.waiting(ev.Run) != nil: // it begins again, with needs
 	case pending != nil && ev.Reason == run.ReasonEdited && !ev.Trigger.Manual() && !j.schedules(ev.Due):
 		l.Results = slices.DeleteFunc(l.Results, func(e needs.Entry) bool { return e.Run == ev.Run })
 	case pending != nil:

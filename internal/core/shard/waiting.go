@@ -44,6 +44,9 @@ const (
 
 // submit takes a new run: it lets it wait if its job has needs, and admits it otherwise.
 func (s *Shard) submit(j *shardJob, d Deferred, now time.Time) {
+	if j.declaresLinks() {
+		s.link(j, now) // during a load, the state may not fit the definition yet
+	}
 	if j.st.Links != nil {
 		s.write(j)
 		j.track(&d, now)
@@ -196,6 +199,9 @@ func (s *Shard) noteFailure(j *shardJob, w *Waiting, status *run.NeedStatus, now
 	failure := status.Failure
 	if failure != nil && (failure.Job == j.name || slices.Contains(failure.Via, j.name) || len(failure.Via) >= MaxVia) {
 		failure = nil // it has come round a cycle
+	}
+	if failure != nil && nearest(failure) != status.Job {
+		failure = nil // it is from a damaged record, and two needs would replace it in turn for ever
 	}
 	switch {
 	case w.Failure != nil && nearest(w.Failure) != status.Job:
