@@ -24,6 +24,11 @@
 // decide when a shard steps, which steps need a transaction, and which runs a worker
 // claims and starts.
 //
+// # Graphs
+//
+// In the worlds of WithGraph, jobs need each other, and users repair runs and request chains
+// (graph.go). A shard writes its signals to the events of other shards in its own transaction.
+//
 // # Planted faults
 //
 // A Mutant changes the inputs or effects of a core, as if the core or its shell had a

@@ -45,6 +45,11 @@ type Mutant struct {
 	HeavyAnywhere, IgnoreParallel                                       bool
 	NoBackoff, NoDeadline, StartEarly, LoseDue, DoubleEnqueue           bool
 
+	// Faults that need a world with a graph.
+	Graph                                             bool
+	LoseResult, LoseSignals, CountTwice, ReleaseTwice bool
+	WrongDue, WrongOutputs, MatchLatest               bool
+
 	w *world
 	// incarnations contains the latest claims of each worker's current and previous
 	// incarnation.
@@ -308,6 +313,7 @@ func (m *Mutant) snapshotTime(at time.Duration) time.Duration {
 
 // effects changes the effects that the shell gets.
 func (m *Mutant) effects(t *term, f *shard.Effects) {
+	m.signals(f)
 	if m.IgnoreFence || m.TakeReturnedTwice {
 		for _, q := range f.Enqueue {
 			if t.fences == nil {

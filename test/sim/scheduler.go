@@ -33,6 +33,9 @@ type scheduler struct {
 	silent       map[string]int64 // incarnations of the workers that were silent in the last membership snapshot
 	snapshotting bool
 	stopping     bool
+
+	lastSchedulers []member.Member
+	lastOwners     []string
 }
 
 func (s *scheduler) start() {
@@ -174,7 +177,7 @@ func (s *scheduler) follow() {
 	if s.stopping {
 		return
 	}
-	owners := member.Owners(s.believed(s.view.Schedulers()), s.w.cfg.Shards)
+	owners := s.owners(s.believed(s.view.Schedulers()))
 	for _, p := range s.owned() {
 		if owners[p] != s.name {
 			s.w.trace(s.name, "", "", "gives up shard %d to %s", p, owners[p])
@@ -188,6 +191,14 @@ func (s *scheduler) follow() {
 			s.loops[p].takeOver()
 		}
 	}
+}
+
+// owners is member.Owners with a cache. Computing them for each heartbeat is a quarter of a world's work.
+func (s *scheduler) owners(schedulers []member.Member) []string {
+	if !slices.EqualFunc(schedulers, s.lastSchedulers, func(a, b member.Member) bool { return a.ID == b.ID && a.Status == b.Status }) || s.lastOwners == nil {
+		s.lastSchedulers, s.lastOwners = schedulers, member.Owners(schedulers, s.w.cfg.Shards)
+	}
+	return s.lastOwners
 }
 
 // snapshot looks up the end of the events after the view has been read.

@@ -159,7 +159,7 @@ func (t *term) load(recs []record, _ int64) {
 		// Records from a real log are copies that belong to the core.
 		st.Active, st.Deferred = slices.Clone(st.Active), slices.Clone(st.Deferred)
 		st.Recent, st.Requests = slices.Clone(st.Recent), slices.Clone(st.Requests)
-		all = append(all, t.w.mutant.state(st, t.s.wall()))
+		all = append(all, t.w.mutant.state(t.w.reread(st), t.s.wall()))
 	}
 	slices.SortFunc(all, func(a, b shard.JobState) int { return strings.Compare(a.Job, b.Job) })
 	t.core = shard.New(shard.Config{Shard: t.shard, By: t.s.name, Lead: t.w.cfg.Lead, BatchWindow: shard.BatchWindowFor(t.w.cfg.Lead)}, all)
@@ -190,7 +190,7 @@ func (t *term) replay() {
 	})
 	handled := t.w.mutant.replayed(t, t.core.EndReplay(t.written.read.Events, t.written.replay))
 	p.between(handled, p.stable(), true, func(r *record) {
-		if in := t.input(r); in != nil {
+		if in := t.input(r); in != nil && !(t.w.mutant.LoseSignals && r.value.(run.Event).Signal != nil) {
 			t.unhandled = append(t.unhandled, in)
 		}
 	})
@@ -226,7 +226,7 @@ func (t *term) input(r *record) shard.Input {
 	case run.Request:
 		return shard.Requested{Request: v}
 	case run.Event:
-		if !v.Type.FromWorker() {
+		if !v.Type.IsInput() {
 			return nil
 		}
 		return shard.Reported{Event: v, Offset: r.offset}
@@ -319,6 +319,7 @@ func (t *term) batches(f shard.Effects) []batchOf {
 			t.w.trace(t.s.name, ev.Job, ev.Run, "decides %s attempt %d fence %d %s %s", ev.Type, ev.Attempt, ev.Fence, ev.State, ev.Reason)
 		}
 	}
+	t.addSignals(f.Signals, add)
 	for _, c := range f.Control {
 		add(t.w.control(c.Cluster), record{key: string(c.Run), value: c})
 	}

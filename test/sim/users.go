@@ -49,6 +49,9 @@ func newUsers(w *world) *users {
 		p.jobs[name] = random(name)
 		w.after(w.upTo(3*time.Second), func() { p.apply(name) })
 	}
+	if w.cfg.Graph {
+		p.drawGraph()
+	}
 	if w.cfg.ChangeEvery > 0 {
 		w.after(10*time.Second, p.change)
 	}
@@ -134,7 +137,7 @@ func (p *users) apply(name string) {
 	p.there[name] = true
 	now := p.w.real(p.w.now)
 	p.write(name, &j, record{key: name, value: definition{job: j, at: now}})
-	p.w.trace("users", name, "", "apply %q overlap %s retries %d on_lost %s paused %v", j.Schedule, j.Overlap, j.Retries, j.OnLost, j.Paused)
+	p.w.trace("users", name, "", "apply %q overlap %s retries %d on_lost %s paused %v needs %v", j.Schedule, j.Overlap, j.Retries, j.OnLost, j.Paused, j.Needs)
 }
 
 func (p *users) write(name string, j *job.Job, r record) {

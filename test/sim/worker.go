@@ -397,9 +397,9 @@ func (k *worker) execute(p *process, decided time.Duration, cleared bool) {
 			return
 		}
 		k.line(check.WordEnd, &p.r, exit)
-		outcome := run.Outcome{State: run.StateSucceeded, ExitCode: exit}
+		outcome := run.Outcome{State: run.StateSucceeded, ExitCode: exit, Outputs: outputsOf(&p.r)}
 		if exit != 0 {
-			outcome.State = run.StateFailed
+			outcome.State, outcome.Outputs = run.StateFailed, nil
 		}
 		k.exit(p, outcome)
 	})

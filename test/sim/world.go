@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"fmt"
 	"hash/fnv"
 	"math/rand/v2"
@@ -38,6 +39,8 @@ type Config struct {
 	// Clocks is the maximum difference between clocks, and the maximum jump of
 	// a clock.
 	Clocks time.Duration
+	// Graph lets jobs need each other.
+	Graph  bool
 	Mutant Mutant
 	// Trace keeps the trace for the story of violations. Whole shows all of it.
 	Trace, Whole bool
@@ -77,6 +80,7 @@ type world struct {
 	actedJobs map[int32]shard.Offsets
 	entries   []traceLine
 	steps     uint64
+	err       error // a record that the real codec refuses
 }
 
 // Result is the result of a world.
@@ -107,7 +111,7 @@ func Run(cfg Config) (Result, error) {
 	w.now = end
 	evidence := w.evidence()
 	report, err := check.Judge(evidence)
-	if err != nil {
+	if err = errors.Join(err, w.err); err != nil {
 		return Result{}, fmt.Errorf("seed %d: %w", cfg.Seed, err)
 	}
 	r := Result{Config: cfg, Report: report, Steps: w.steps, Faults: len(w.faults) - 1, Adopted: w.adopted, Hash: hashOf(evidence, w.steps)}
@@ -331,7 +335,9 @@ func (w *world) evidence() check.Evidence {
 		p.between(0, p.high, true, func(r *record) {
 			switch v := r.value.(type) {
 			case run.Event:
-				log = append(log, run.Logged{Event: v, Offset: r.offset})
+				if v.Type != run.EventSignal {
+					log = append(log, run.Logged{Event: v, Offset: r.offset})
+				}
 			case run.Run:
 				e.Runs = append(e.Runs, v)
 			case run.DeadLetter:

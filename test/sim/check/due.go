@@ -12,6 +12,10 @@ func (j *judge) judgeDues() {
 	for _, name := range j.names {
 		b := j.jobs[name]
 		for i, t := range b.defs {
+			if t.follows() != "" {
+				j.judgeInherited(name, t)
+				continue
+			}
 			for _, due := range t.dues {
 				if !j.mustDecide(b, i, due) {
 					continue
@@ -42,8 +46,8 @@ func (j *judge) mustDecide(b *jobRecord, i int, due time.Time) bool {
 	}
 	// During a change, either definition may have decided. The due time must be
 	// in the ledger if both contain it.
-	return i > 0 && due.After(t.at.Add(skew)) && b.defs[i-1].def != nil && b.defs[i-1].hasDueTime(due) &&
-		due.After(b.defs[i-1].acted.Add(skew))
+	return i > 0 && due.After(t.at.Add(skew)) && b.defs[i-1].def != nil && b.defs[i-1].follows() == "" &&
+		b.defs[i-1].hasDueTime(due) && due.After(b.defs[i-1].acted.Add(skew))
 }
 
 func (b *jobRecord) spanned(due time.Time) bool {

@@ -23,7 +23,7 @@ func (j *judge) judgeEnds() {
 		}
 	}
 	for _, h := range j.order {
-		begun := h.attempt > 0 || h.deferred
+		begun := h.attempt > 0 || h.deferred || h.wait != nil
 		if begun && h.final == nil && !h.lastTime().After(j.e.Until) {
 			j.addViolation(RuleFinal, h, h.lastTime(), "it never ended")
 		}
@@ -153,7 +153,7 @@ func (j *judge) judgeRequests() {
 		switch r.Type {
 		case run.RequestRun:
 			id := run.NewID(r.Job, r.At, r.ID)
-			if h := j.runs[id]; h == nil || h.attempt == 0 && !h.deferred && h.final == nil {
+			if h := j.runs[id]; h == nil || h.attempt == 0 && !h.deferred && h.wait == nil && h.final == nil {
 				j.addViolation(RuleAcked, &history{id: id, job: r.Job, due: r.At}, r.At, "somebody asked for this run, and nothing came of it")
 			}
 		case run.RequestCancel:
@@ -170,7 +170,7 @@ func (j *judge) judgeRequests() {
 			if !j.backfills[r.ID] {
 				j.addViolation(RuleAcked, &history{job: r.Job, due: r.At}, r.At, "somebody asked for a backfill, and nothing came of it")
 			}
-		case run.RequestPause, run.RequestResume, run.RequestRequeue, run.RequestReplay, run.RequestDiscard,
+		case run.RequestPause, run.RequestResume, run.RequestRequeue, run.RequestReplay, run.RequestDiscard, run.RequestMarkSucceeded,
 			run.RequestBackfillPause, run.RequestBackfillResume, run.RequestBackfillCancel:
 		}
 	}

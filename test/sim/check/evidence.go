@@ -18,8 +18,8 @@ type Evidence struct {
 	Jobs []Definition
 	// Requests contains the acknowledged records of the commands topic.
 	Requests []Request
-	// Events contains the committed records of the events topic. The events of
-	// a job are in order.
+	// Events contains the committed records of the events topic, without signals.
+	// The events of a job are in order.
 	Events []run.Event
 	// Runs contains the committed records of all runs and retries topics.
 	Runs []run.Run
@@ -87,6 +87,8 @@ type Fault struct {
 type Limits struct {
 	// MinStarts is the minimum number of starts for a valid result.
 	MinStarts int
+	// MinNeeds is the minimum number of needs of dispatched runs for a valid result.
+	MinNeeds int
 	// Skew is the maximum difference between any two clocks.
 	Skew time.Duration
 	// Late is how late a first attempt may start without a fault. Zero disables

@@ -37,6 +37,8 @@ type judge struct {
 	untaken map[run.Key]int
 	// backfills contains the IDs of the backfills in the ledger.
 	backfills map[string]bool
+	// waits contains those of all runs of jobs with needs.
+	waits []*wait
 }
 
 // jobRecord contains everything about a job.
@@ -49,6 +51,11 @@ type jobRecord struct {
 	spans  []run.Event
 	pauses []Request
 	edits  int
+
+	// firstDue is the first scheduled due time in the ledger.
+	firstDue time.Time
+	ends     []ending
+	dueTimes map[bool][]*dueTime // see judge.dueTimes
 }
 
 // atOnce returns how many runs of the job may be in progress at a time by any of its
@@ -96,6 +103,7 @@ type history struct {
 	retrying bool
 	deferred bool
 	final    *run.Event
+	wait     *wait // until it has ended, if its job has needs
 
 	// born contains the fences with which the run began again after its job had
 	// been deleted. deadBefore is the number of times it died before that.
@@ -147,6 +155,9 @@ func (h *history) evidenceText() []string {
 		if ev.Reason != "" {
 			text += " (" + ev.Reason + ")"
 		}
+		if ev.Need != nil {
+			text += fmt.Sprintf(" %s is %s", ev.Need.Job, ev.Need.Result)
+		}
 		if ev.Outcome != nil {
 			text += fmt.Sprintf(" outcome %s exit %d", ev.Outcome.State, ev.Outcome.ExitCode)
 		}
@@ -170,7 +181,7 @@ func newJudge(e Evidence) *judge {
 func (j *judge) jobRecord(name string) *jobRecord {
 	b := j.jobs[name]
 	if b == nil {
-		b = &jobRecord{open: map[run.ID]bool{}, waits: map[run.ID]bool{}, named: map[int64]run.ID{}}
+		b = &jobRecord{open: map[run.ID]bool{}, waits: map[run.ID]bool{}, named: map[int64]run.ID{}, dueTimes: map[bool][]*dueTime{}}
 		j.jobs[name] = b
 		j.names = append(j.names, name)
 	}
@@ -207,6 +218,7 @@ func (j *judge) readJobs() error {
 		}
 		t.dues = dues
 	}
+	j.inherit()
 	for _, r := range j.e.Requests {
 		if r.Type == run.RequestPause {
 			b := j.jobRecord(r.Job)

@@ -53,22 +53,15 @@ func (j *judge) event(b *jobRecord, h *history, ev *run.Event) {
 	if j.reverted(b, h, ev) {
 		h.reopen()
 	}
+	j.trackWait(b, h, ev)
 	current := ev.Fence == h.fence
 	switch ev.Type {
 	case run.EventEnqueued:
 		j.enqueued(b, h, ev)
 	case run.EventDeferred:
-		if run.HeldBack(ev.Reason) {
-			j.held(b, h, ev)
-			break
-		}
-		if h.attempt > 0 || h.final != nil || h.deferred {
-			j.addViolation(RuleDoubled, h, ev.At, "deferred after it was decided")
-		}
-		h.deferred, h.trigger = true, ev.Trigger
-		j.recordDueTime(b, h, ev)
-		j.explain(b, h, ev)
-		b.waits[h.id] = true
+		j.deferred(b, h, ev)
+	case run.EventMarked:
+		b.ends = append(b.ends, ending{h, ev})
 	case run.EventSkipped:
 		if h.attempt > 0 {
 			j.addViolation(RuleDoubled, h, ev.At, "skipped though it was dispatched")
@@ -107,7 +100,25 @@ func (j *judge) event(b *jobRecord, h *history, ev *run.Event) {
 			})
 			j.counts.Ended++
 		}
-	case run.EventRecalling, run.EventClaimed, run.EventStarting, run.EventLate, run.EventDiscarded, run.EventMarked, run.EventSignal, run.EventBackfill:
+	case run.EventRecalling, run.EventClaimed, run.EventStarting, run.EventLate, run.EventDiscarded, run.EventSignal, run.EventBackfill:
+	}
+}
+
+// deferred handles an event that says that a run waits: for a worker, for its needs or for an earlier run.
+func (j *judge) deferred(b *jobRecord, h *history, ev *run.Event) {
+	switch {
+	case run.HeldBack(ev.Reason):
+		j.held(b, h, ev)
+	case ev.Reason == run.ReasonNeeds:
+		j.awaiting(b, h, ev)
+	default:
+		if h.attempt > 0 || h.final != nil || h.deferred {
+			j.addViolation(RuleDoubled, h, ev.At, "deferred after it was decided")
+		}
+		h.deferred, h.trigger = true, ev.Trigger
+		j.recordDueTime(b, h, ev)
+		j.explain(b, h, ev)
+		b.waits[h.id] = true
 	}
 }
 
@@ -181,7 +192,9 @@ func (j *judge) reverted(b *jobRecord, h *history, ev *run.Event) bool {
 	}
 	skew := j.e.Limits.Skew
 	return slices.ContainsFunc(b.defs, func(t *definitionSpan) bool {
-		return t.def != nil && t.hasDueTime(h.due) && !t.acted.Before(h.final.At.Add(-skew)) && !t.at.After(ev.At.Add(skew))
+		// A run that was staged before its job had needs ends, and then waits for them.
+		again := t.def != nil && (len(t.def.Needs) > 0 || !t.acted.Before(h.final.At.Add(-skew)))
+		return again && t.hasDueTime(h.due) && !t.at.After(ev.At.Add(skew))
 	})
 }
 
@@ -213,7 +226,7 @@ func (j *judge) recordDueTime(b *jobRecord, h *history, ev *run.Event) {
 	if id, ok := b.named[at]; ok && id != h.id {
 		j.addViolation(RuleDoubled, h, ev.At, "the due time is that of run %s too", id)
 	}
-	b.named[at] = h.id
+	b.named[at], b.firstDue = h.id, cmp.Or(b.firstDue, ev.Due)
 }
 
 // handleFinal handles a final state.
@@ -224,7 +237,7 @@ func (j *judge) handleFinal(b *jobRecord, h *history, ev *run.Event) {
 		}
 		h.begin(h.fence + 1)
 	}
-	h.final = ev
+	h.final, h.wait, b.ends = ev, nil, append(b.ends, ending{h, ev})
 	delete(b.open, h.id)
 	delete(b.waits, h.id)
 }
@@ -288,6 +301,9 @@ func (j *judge) explain(b *jobRecord, h *history, ev *run.Event) {
 }
 
 func (j *judge) whyImpossible(b *jobRecord, h *history, ev *run.Event, due time.Time) string {
+	if byNeeds(ev.Reason) && h.wait != nil {
+		return "" // judgeNeeds knows, when it has the whole ledger
+	}
 	skew := j.e.Limits.Skew
 	has := func(of func(*job.Job) bool) bool { return j.anyDefinition(b, ev.At, of) }
 	switch ev.Reason {
@@ -327,7 +343,7 @@ func (j *judge) whyImpossible(b *jobRecord, h *history, ev *run.Event, due time.
 		}
 	case run.ReasonCancelled:
 		for _, r := range j.e.Requests {
-			if r.Type == run.RequestCancel && r.Run == h.id {
+			if r.Type == run.RequestCancel && r.Run == h.id || r.Type == run.RequestBackfillCancel && r.Backfill == ev.Backfill {
 				return ""
 			}
 		}

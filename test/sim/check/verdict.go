@@ -35,6 +35,9 @@ const (
 	RuleZombie      Rule = "zombie start"          // started after it was taken away
 	RuleEarly       Rule = "started early"         // before its planned start
 	RuleLate        Rule = "started late"          // without a reason
+	RuleNeeds       Rule = "before its needs"      // dispatched though one was not met
+	RuleInputs      Rule = "wrong outputs"         // not those of the result that met the need
+	RuleStuck       Rule = "waits in vain"         // though its needs were decided
 	RuleDeadline    Rule = "start deadline"        // started after its deadline
 	RuleTimeout     Rule = "timeout"               // ran longer, or was ended too early
 	RuleOverlap     Rule = "overlap"               // two runs at the same time
@@ -90,6 +93,8 @@ type Report struct {
 	Violations []Violation
 	// Why lists the reasons why the evidence is invalid.
 	Why []string
+	// Needs is the number of needs of dispatched runs that were checked.
+	Needs int
 
 	// Dues is the number of due times that were checked. Starts is the number
 	// of started commands, Ended that of the runs that ended, and Skipped that
@@ -120,6 +125,7 @@ func Judge(e Evidence) (Report, error) {
 	}
 	j.readLedger()
 	j.judgeDues()
+	j.judgeNeeds()
 	j.judgeStarts()
 	j.judgeOverlap()
 	j.judgeNotices()
@@ -136,6 +142,9 @@ func (j *judge) report() Report {
 	slices.SortStableFunc(r.Violations, func(a, b Violation) int { return a.At.Compare(b.At) })
 	if r.Starts < j.e.Limits.MinStarts {
 		r.Why = append(r.Why, fmt.Sprintf("%d starts are too few to judge by; %d are needed", r.Starts, j.e.Limits.MinStarts))
+	}
+	if r.Needs < j.e.Limits.MinNeeds {
+		r.Why = append(r.Why, fmt.Sprintf("%d met needs are too few to judge by; %d are needed", r.Needs, j.e.Limits.MinNeeds))
 	}
 	if r.Starts > 0 && r.Dues == 0 {
 		r.Why = append(r.Why, "no due time is known: the definitions are missing, or no shard says that it took them")

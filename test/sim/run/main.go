@@ -30,6 +30,7 @@ func run() int {
 		workers = flag.Int("parallel", runtime.NumCPU(), "how many at a time")
 		whole   = flag.Bool("whole", false, "with -seed: the whole trace, whatever it shows")
 		all     = flag.Bool("all", false, "go on after a failure")
+		graph   = flag.Bool("graph", false, "with jobs that need each other")
 	)
 	flag.Parse()
 	debug.SetGCPercent(400) // the log of a day is large and is needed until the end
@@ -44,6 +45,9 @@ func run() int {
 			c = sim.Day(s)
 		case *message || planted.Messages:
 			c = sim.WithMessages(s)
+		}
+		if *graph || planted.Graph {
+			c = sim.WithGraph(s)
 		}
 		c.Mutant = planted
 		return c
@@ -80,7 +84,7 @@ func with(day, messages bool, mutant string) string {
 }
 
 func find(name string) (sim.Mutant, bool) {
-	for _, m := range sim.Mutants() {
+	for _, m := range append(sim.Mutants(), sim.GraphMutants()...) {
 		if m.Name == name {
 			return m, true
 		}
@@ -179,6 +183,9 @@ func tell(c sim.Config, whole bool) int {
 	c.Mutant = sim.Mutant{Name: c.Mutant.Name}
 	fmt.Printf("seed %d: %s: %d due times, %d starts, %d ended, %d violations, %d steps, %s\n", c.Seed, r.Report.Verdict,
 		r.Report.Dues, r.Report.Starts, r.Report.Ended, len(r.Report.Violations), r.Steps, time.Since(began).Round(time.Millisecond))
+	if c.Graph {
+		fmt.Printf("with -graph: %d needs of dispatched runs\n", r.Report.Needs)
+	}
 	if whole {
 		fmt.Printf("%d schedulers, %d workers, %d shards, %d jobs, lead %s, a fault every %s, a change every %s, clocks %s\n",
 			c.Schedulers, c.Workers, c.Shards, c.Jobs, c.Lead, c.FaultEvery, c.ChangeEvery, c.Clocks)

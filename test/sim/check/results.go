@@ -1,0 +1,196 @@
+package check
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// dueTime is a due time of an upstream job, with everything that the ledger says about it.
+type dueTime struct {
+	at time.Time
+	// doubtful means that a dependant may pass it over: it may have been no due time when it asked.
+	doubtful bool
+	results  []result
+}
+
+// result is an end of a run, or a skip.
+type result struct {
+	// state is succeeded, dead or skipped.
+	state run.State
+	at    time.Time
+	// exited is when the command wrote its last line, if that is known.
+	exited  time.Time
+	outputs map[string]string
+	// repeats means that the run was asked for, and chain that it was as part of this chain.
+	repeats bool
+	chain   string
+}
+
+// meets reports whether a need takes the result.
+func (r *result) meets(need job.Need) bool {
+	switch need.On {
+	case job.OnAlways:
+		return true
+	case job.OnFailure:
+		return r.state == run.StateDead
+	case job.OnSuccess:
+	}
+	return r.state == run.StateSucceeded
+}
+
+func (d *dueTime) has(fits func(*result) bool) bool {
+	return slices.ContainsFunc(d.results, func(r result) bool { return fits(&r) })
+}
+
+// chainOf returns the chain that the run of an event was requested in, or nil.
+func (j *judge) chainOf(ev *run.Event) *run.Chain {
+	for i := range j.e.Requests {
+		r := &j.e.Requests[i]
+		if r.Chain != nil && r.Job == ev.Job && (r.ID == ev.Backfill || r.Type == run.RequestRun && r.At.Equal(ev.Due)) {
+			return r.Chain
+		}
+	}
+	return nil
+}
+
+// dueTimes returns the due times of a job in the ledger, in order. Those of runs that
+// were requested for now are among them only if manual is set.
+func (j *judge) dueTimes(b *jobRecord, manual bool) []*dueTime {
+	if all, ok := b.dueTimes[manual]; ok {
+		return all
+	}
+	byTime := map[int64]*dueTime{}
+	at := func(due time.Time) *dueTime {
+		if byTime[due.UnixNano()] == nil {
+			byTime[due.UnixNano()] = &dueTime{at: due, doubtful: true}
+		}
+		return byTime[due.UnixNano()]
+	}
+	for due := range b.named {
+		at(time.Unix(0, due).UTC()).doubtful = j.timing(b, time.Unix(0, due)) == nil
+	}
+	for _, span := range b.spans {
+		for _, t := range b.defs {
+			for _, due := range t.dues {
+				if root := j.timing(b, due); !due.Before(span.Due) && !due.After(span.Through) && (root == nil || root.hasDueTime(due)) {
+					d := at(due)
+					d.doubtful, d.results = root == nil, append(d.results, result{state: run.StateSkipped, at: span.At})
+				}
+			}
+		}
+	}
+	for _, end := range b.ends {
+		if !manual && end.ev.Due.Nanosecond() != 0 {
+			continue
+		}
+		d := at(end.ev.Due)
+		d.doubtful = d.doubtful || slices.Contains([]string{run.ReasonEdited, run.ReasonUpstreamNotDue}, run.BareReason(end.ev.Reason))
+		if r, counts := j.resultOf(end.h, end.ev); counts {
+			d.results = append(d.results, r)
+		}
+	}
+	all := slices.SortedFunc(maps.Values(byTime), func(a, b *dueTime) int { return a.at.Compare(b.at) })
+	b.dueTimes[manual] = all
+	return all
+}
+
+// resultOf returns the result in a final or marked event. It does not count if a repetition was skipped.
+func (j *judge) resultOf(h *history, ev *run.Event) (r result, counts bool) {
+	r = result{state: ev.State, at: ev.At, repeats: h.trigger.Manual() || ev.Type == run.EventMarked}
+	if chain := j.chainOf(h.events[0]); chain != nil {
+		r.chain = chain.ID
+	}
+	if ev.State == run.StateCancelled {
+		r.state = run.StateSkipped
+	}
+	if r.state == run.StateSucceeded && ev.Outcome != nil {
+		r.outputs = ev.Outcome.Outputs
+	}
+	if end := h.end(ev.Fence); end != nil && r.state == run.StateSucceeded {
+		r.exited = end.At
+	}
+	return r, r.state != run.StateSkipped || !r.repeats || r.chain != ""
+}
+
+// window contains the due times of an upstream job that a need may be about.
+type window struct {
+	// latest contains those that may be the latest at or before the dependant's due time.
+	latest []*dueTime
+	// earlier, with match: all, contains the others that may be after its previous due time.
+	// required contains all that certainly count.
+	earlier, required []*dueTime
+	// sure means that there is no doubt about any of this, and that the upstream job knows their results.
+	sure bool
+	// chain is set if only the results of that chain count.
+	chain string
+}
+
+func (j *judge) window(w *wait, need job.Need) (win window) {
+	b, up, due := j.jobs[w.h.job], j.jobs[need.Job], w.first.Due
+	if up == nil {
+		return win
+	}
+	if c := j.chainOf(w.first); c != nil && slices.Contains(c.Needs, need.Job) {
+		win.chain = c.ID
+	}
+	manual := win.chain != "" && w.first.Backfill == ""
+	previous, known := j.previous(b, w)
+	win.sure = win.chain == "" && !j.wasDeleted(up) && (known || need.Match != job.MatchAll)
+	found := false // a due time that is not doubtful
+	for _, d := range slices.Backward(j.dueTimes(up, manual)) {
+		switch {
+		case d.at.After(due), manual && !d.at.Equal(due):
+			continue
+		case !found:
+			win.latest = append(win.latest, d)
+		case need.Match == job.MatchAll && d.at.After(previous):
+			win.earlier = append(win.earlier, d)
+		default:
+			continue
+		}
+		found = found || !d.doubtful && !j.replaced(up, d)
+		counts := !d.doubtful && !j.replaced(up, d) && j.recorded(b, up, d.at)
+		if counts && known && need.Match == job.MatchAll && d.at.After(previous) {
+			win.required = append(win.required, d)
+		}
+		win.sure = win.sure && counts && j.timing(up, d.at) == j.timing(up, due) && !j.inChain(up, d)
+	}
+	win.sure = win.sure && found && j.timing(up, w.until(j)) == j.timing(up, due)
+	return win
+}
+
+// inChain reports whether the backfill of a chain may have taken the place of the due time's run.
+func (j *judge) inChain(up *jobRecord, d *dueTime) bool {
+	return slices.ContainsFunc(j.e.Requests, func(r Request) bool {
+		return r.Chain != nil && r.Type == run.RequestBackfill && j.jobs[r.Job] == up && !d.at.Before(r.From)
+	})
+}
+
+// replaced reports whether such a backfill may have removed a due time of an earlier schedule.
+func (j *judge) replaced(up *jobRecord, d *dueTime) bool { return up.edits > 0 && j.inChain(up, d) }
+
+// previous returns the due time of a job before that of a waiting run. It is zero if there is none
+// in the evidence, or if it is not known.
+func (j *judge) previous(b *jobRecord, w *wait) (previous time.Time, known bool) {
+	root := j.timing(b, w.first.At)
+	if root == nil || root != j.timing(b, w.until(j)) || j.certain(b, w.first.At) != j.certain(b, w.until(j)) {
+		return previous, false
+	}
+	if i, _ := slices.BinarySearchFunc(root.dues, w.first.Due, time.Time.Compare); i > 0 {
+		previous = root.dues[i-1]
+	}
+	return previous, w.first.Due.After(j.e.From)
+}
+
+// recorded reports whether an upstream job certainly kept the result of a due time. One without
+// needs and outputs only does from when it has learnt of a dependant.
+func (j *judge) recorded(dependant, up *jobRecord, due time.Time) bool {
+	plain := slices.ContainsFunc(up.defs, func(t *definitionSpan) bool {
+		return t.def == nil || len(t.def.Needs)+len(t.def.Outputs) == 0
+	})
+	return !plain || len(dependant.defs) == 1 && j.calmBetween(dependant.defs[0].acted, due.Add(-ahead))
+}
