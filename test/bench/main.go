@@ -52,6 +52,8 @@ func parts() []part {
 		{"calls", "100 HTTP calls due at the same instant of each second, in `belfry up`", (*bench).calls},
 		{"messages", "100 Kafka messages due at the same instant of each second, in `belfry up`", (*bench).messages},
 		{"hanging-calls", "memory of a worker with 1,000 HTTP calls that get no answer", (*bench).hangingCalls},
+		{"needs", "from the end of a run to the start of the one that needs it, in `belfry up`", (*bench).needsInUp},
+		{"needs-kafka", "the same on Kafka, with one scheduler and one worker", (*bench).needsOnKafka},
 		{"cost", "what a run adds to the topics of `belfry up`", (*bench).cost},
 		{"startup", "a scheduler that starts with -jobs jobs, on Kafka", (*bench).startup},
 		{"burst", "-burst jobs due in the same second, enqueued by one scheduler, on Kafka", (*bench).bursts},

@@ -1,0 +1,118 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/test/harness/site"
+)
+
+const (
+	// pairs is the number of upstream jobs, each with one dependant. They are due each second, and
+	// jitter spreads their ends over it.
+	pairs     = 10
+	needsSpan = 21 * time.Second
+	// The goals for the median, in milliseconds.
+	needsGoalInUp, needsGoalOnKafka = 100, 500
+)
+
+func upstreamName(i int) string  { return fmt.Sprintf("upstream-%d", i) }
+func dependantName(i int) string { return fmt.Sprintf("dependant-%d", i) }
+
+// pairJob returns the upstream jobs first, and then their dependants.
+func pairJob(i int) job.Job {
+	j := everySecond(i)
+	j.Overlap = job.OverlapAllow
+	if i < pairs {
+		j.Name, j.Jitter = upstreamName(i), time.Second
+		return j
+	}
+	j.Name, j.Schedule, j.Seconds, j.Needs = dependantName(i-pairs), "", false, []job.Need{{Job: upstreamName(i - pairs)}}
+	return j
+}
+
+func (b *bench) needsInUp(ctx context.Context) error {
+	return b.needs(ctx, needsGoalInUp, func(bin string) (*installation, error) {
+		in, _, err := b.up(ctx, bin)
+		return in, err
+	})
+}
+
+func (b *bench) needsOnKafka(ctx context.Context) error {
+	return b.needs(ctx, needsGoalOnKafka, func(bin string) (*installation, error) {
+		in, err := b.onKafka(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if err = in.startMembers(ctx, bin); err != nil {
+			in.close()
+		}
+		return in, err
+	})
+}
+
+// startMembers starts a scheduler and a worker, and waits until they are ready.
+func (in *installation) startMembers(ctx context.Context, bin string) error {
+	if _, err := in.startScheduler(ctx, bin); err != nil {
+		return err
+	}
+	metrics, err := freeAddress()
+	if err != nil {
+		return err
+	}
+	p, err := in.Start("worker-1", "worker", "--cluster", "cluster-a", "--slots", fmt.Sprint(instantSlots), "--metrics-addr", metrics)
+	if err != nil {
+		return err
+	}
+	return awaitReady(ctx, p, metrics)
+}
+
+// needs measures the time from the end of a command to the start of the one that needs it.
+func (b *bench) needs(ctx context.Context, goal float64, start func(bin string) (*installation, error)) error {
+	metrics := []metric{{name: "p50 ms", limit: goal}, {name: "p99 ms"}, {name: "worst ms"}}
+	_, err := b.withoutBaseline().compare(metrics, func(bin string) ([]float64, error) {
+		in, err := start(bin)
+		if err != nil {
+			return nil, err
+		}
+		defer in.close()
+		return b.needsRound(ctx, in)
+	})
+	return err
+}
+
+func (b *bench) needsRound(ctx context.Context, in *installation) ([]float64, error) {
+	if err := in.apply(ctx, 2*pairs, pairJob); err != nil {
+		return nil, err
+	}
+	// Ignore the first due times, while the jobs subscribe and the brokers are cold.
+	from := time.Now().Add(b.span(needsSpan)/2 + 2*time.Second).Truncate(time.Second)
+	to := from.Add(b.span(needsSpan))
+	if err := site.Wait(ctx, time.Until(to)+instantRest); err != nil {
+		return nil, err
+	}
+	want := 2 * pairs * int(to.Sub(from)/time.Second)
+	finished, err := in.finished(ctx, want, from, to)
+	if err != nil {
+		return nil, err
+	}
+	if len(finished) != want {
+		return nil, fmt.Errorf("%d runs succeeded for %d due times", len(finished), want)
+	}
+	var gaps []time.Duration
+	for due := from; due.Before(to); due = due.Add(time.Second) {
+		for i := range pairs {
+			first, second := finished[run.NewID(upstreamName(i), due, "")], finished[run.NewID(dependantName(i), due, "")]
+			gaps = append(gaps, second.Outcome.StartedAt.Sub(first.Outcome.EndedAt))
+		}
+	}
+	slices.Sort(gaps)
+	if gaps[0] < 0 {
+		return nil, fmt.Errorf("a command started %s before the end of the one that it needs", -gaps[0])
+	}
+	return []float64{milliseconds(gaps[len(gaps)/2]), milliseconds(gaps[len(gaps)*99/100]), milliseconds(gaps[len(gaps)-1])}, nil
+}
