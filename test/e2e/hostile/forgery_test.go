@@ -22,7 +22,7 @@ const stranger = "stranger"
 func (w *world) base() ([]byte, string) {
 	w.t.Helper()
 	victim, now, n := fmt.Sprintf("victim-%d", w.dice.Uint32()), time.Now().UTC(), w.names
-	made := w.dice.IntN(8)
+	made := w.dice.IntN(10)
 	switch made {
 	case 0:
 		return encoded(w, topic.EncodeJob, topic.Job{AppliedAt: now, AppliedBy: stranger, Job: victimJob(victim)}), n.Jobs()
@@ -44,6 +44,10 @@ func (w *world) base() ([]byte, string) {
 		return encoded(w, topic.EncodeControl, run.Control{
 			Type: run.ControlCancel, At: now, Reason: "because", Run: run.NewID(victim, now, ""), Fence: 1, Cluster: home,
 		}), n.Control()
+	case 8:
+		return encoded(w, topic.EncodeEvent, w.forgedSignal(victim)), n.Events()
+	case 9:
+		return encoded(w, topic.EncodeState, shard.JobState{Job: victim, Through: now, Fence: 3, Links: forgedLinks(victim, now)}), n.State()
 	}
 	r := run.Run{
 		ID: run.NewID(victim, now, ""), Job: victim, Cluster: home, Due: now, NotBefore: now, StagedAt: now, Deadline: now.Add(time.Minute),
@@ -82,6 +86,30 @@ func (w *world) forged(victim string) run.Event {
 		Type: types[w.dice.IntN(len(types))], Job: victim, Run: run.NewID(victim, now, ""), Cluster: home, Due: now, Attempt: 1, Fence: 1,
 		At: now, By: stranger, Incarnation: 1, Heartbeat: 1, Trigger: run.TriggerSchedule, NotBefore: now, Hops: 1, Reason: "r",
 		Outcome: &run.Outcome{State: run.StateFailed, ExitCode: 1, StartedAt: now, EndedAt: now, Reason: "r", Tail: "t", CPUTime: time.Second},
+	}
+}
+
+// forgedSignal returns a signal from a job that does not exist, with the parts of all kinds.
+func (w *world) forgedSignal(victim string) run.Event {
+	now := time.Now().UTC()
+	id := run.NewID(victim, now, "")
+	kinds := []run.SignalKind{run.SignalSubscribe, run.SignalUnsubscribe, run.SignalQuery, run.SignalChainDone, run.SignalAnswer, run.SignalTiming}
+	return run.Event{Type: run.EventSignal, Job: victim, At: now, By: stranger, Signal: &run.Signal{
+		Kind: kinds[w.dice.IntN(len(kinds))], From: stranger, Need: job.Need{Job: victim}, Follows: true, Chain: "c", Since: now,
+		Query:  &run.Query{Run: id, Due: now, Until: now.Add(time.Hour), After: now},
+		Answer: &run.Answer{Run: id, Status: run.NeedStatus{Job: stranger, Result: run.ResultSucceeded, Verdict: run.VerdictMet}},
+		Timing: &run.Inherited{Timing: job.Timing{Schedule: "* * * * * *", Timezone: "UTC"}},
+	}}
+}
+
+// forgedLinks returns the links of a job that waits for the stranger, and that the stranger needs.
+func forgedLinks(victim string, now time.Time) *shard.Links {
+	id := run.NewID(victim, now, "")
+	query := shard.OpenQuery{Query: run.Query{Run: id, Due: now, Until: now.Add(time.Hour)}}
+	return &shard.Links{
+		Needs: []job.Need{{Job: stranger}}, Follows: true, RetryAt: now,
+		Waiting:    []shard.Waiting{{ID: id, Due: now, Until: now, Trigger: run.TriggerSchedule, Unmet: []shard.Unmet{{Job: stranger}}}},
+		Dependants: []shard.Dependant{{Job: stranger, Need: job.Need{Job: victim}, Queries: []shard.OpenQuery{query}}},
 	}
 }
 

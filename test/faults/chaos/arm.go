@@ -183,7 +183,7 @@ func (a *arm) begin(ctx context.Context) error {
 	if err := a.startWatch(ctx, free[len(free)-2], free[len(free)-1]); err != nil {
 		return err
 	}
-	return a.Apply(ctx, "jobs.yaml", jobs(a.o.rate, a.Journal))
+	return a.Apply(ctx, "jobs.yaml", jobs(a.o.rate, a.Journal, a.e.tagged(diamond)))
 }
 
 func (a *arm) startVerifier(ctx context.Context) (err error) {
@@ -394,6 +394,9 @@ func (a *arm) end(ctx context.Context, f *figures) (check.Evidence, error) {
 	e, err := a.evidence(ctx, f)
 	a.unskew(e.Events)
 	e.Limits.MinStarts = a.o.rate * int(f.Ended.Sub(f.Began)/time.Second) / 2
+	if a.e.tagged(diamond) {
+		e.Limits.MinNeeds = diamonds * int(f.Ended.Sub(f.Began)/time.Second) // half of them
+	}
 	for _, d := range a.deeds {
 		e.Faults = append(e.Faults, check.Fault{Name: d.name, From: d.from, Until: d.until, Landed: d.took})
 	}

@@ -41,6 +41,7 @@ type figures struct {
 	Violations []string      `json:"violations,omitempty"`
 	Dues       int           `json:"due_times"`
 	Starts     int           `json:"starts"`
+	Needs      int           `json:"needs,omitempty"` // of dispatched runs
 	Lost       int           `json:"lost"`
 	Doubled    int           `json:"doubled"`
 	Others     int           `json:"other_violations"`
@@ -84,7 +85,7 @@ type incident struct {
 
 // add takes the figures of an arm that has ended.
 func (f *figures) add(a *arm, e *check.Evidence, r check.Report) {
-	f.Verdict, f.Why, f.Dues, f.Starts = r.Verdict, r.Why, r.Dues, r.Starts
+	f.Verdict, f.Why, f.Dues, f.Starts, f.Needs = r.Verdict, r.Why, r.Dues, r.Starts, r.Needs
 	f.Lost, f.Doubled, f.Others = site.Count(r)
 	for _, v := range r.Violations[:min(20, len(r.Violations))] {
 		f.Violations = append(f.Violations, v.String())

@@ -18,8 +18,11 @@ const tick = "tick-"
 
 // jobs are due each second, spread over it by jitter, but for some that fail once and
 // some that must not overlap.
-func jobs(rate int, journal string) string {
+func jobs(rate int, journal string, withDiamonds bool) string {
 	f := site.NewJobFile(journal)
+	if withDiamonds {
+		addDiamonds(f)
+	}
 	addTicks(f, tick, rate)
 	for i := range 4 {
 		f.Add(fmt.Sprintf("flaky-%d", i), fmt.Sprintf("%d-59/4 * * * * *", i), "[ $BELFRY_ATTEMPT -gt 1 ] || { note end 1; exit 1; }", 0,
@@ -27,6 +30,28 @@ func jobs(rate int, journal string) string {
 		f.Add(fmt.Sprintf("long-%d", i), fmt.Sprintf("%d-59/4 * * * * *", i), "sleep 2", 0, "overlap: skip"+always)
 	}
 	return f.String()
+}
+
+// diamond is the tag of experiments whose load also has jobs that need each other.
+const diamond = "diamond"
+
+// diamonds is how many there are. Each has four needs, and is due every other second.
+const diamonds = 3
+
+// addDiamonds adds jobs of which two need the first, and the last needs both. They hand their due
+// time on as an output, and one side only succeeds at its second attempt.
+func addDiamonds(f *site.JobFile) {
+	const (
+		write  = `echo "due=$BELFRY_DUE" >>"$BELFRY_OUTPUT"`
+		fields = "outputs: [due], overlap: allow, retries: 3, retry_backoff: {initial: 1s, factor: 1, jitter: 0}" + always
+	)
+	for i := range diamonds {
+		name := func(corner string) string { return fmt.Sprintf("diamond-%d-%s", i, corner) }
+		f.Add(name("top"), "*/2 * * * * *", write, 0, fields)
+		f.Add(name("left"), "", write, 0, fmt.Sprintf("needs: [%s], %s", name("top"), fields))
+		f.Add(name("right"), "", "[ $BELFRY_ATTEMPT -gt 1 ] || { note end 1; exit 1; }; "+write, 0, fmt.Sprintf("needs: [%s], %s", name("top"), fields))
+		f.Add(name("bottom"), "", write, 0, fmt.Sprintf("needs: [%s, %s], %s", name("left"), name("right"), fields))
+	}
 }
 
 func addTicks(f *site.JobFile, name string, n int) {

@@ -42,7 +42,9 @@ func Collect(read Reader, names topic.Names, clusters []string) (check.Evidence,
 	logs := map[int32][]run.Logged{}
 	c.each(names.Events(), func(r *kgo.Record) error {
 		ev, err := topic.DecodeEvent(r.Value)
-		logs[r.Partition] = append(logs[r.Partition], run.Logged{Event: ev, Offset: r.Offset})
+		if ev.Type != run.EventSignal {
+			logs[r.Partition] = append(logs[r.Partition], run.Logged{Event: ev, Offset: r.Offset})
+		}
 		return err
 	})
 	for _, p := range slices.Sorted(maps.Keys(logs)) {

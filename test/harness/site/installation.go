@@ -87,7 +87,7 @@ func (i *Installation) Follow(ctx context.Context, seen func(*run.Event)) {
 		}
 		next[r.Partition] = r.Offset + 1
 		ev, err := topic.DecodeEvent(r.Value)
-		if err != nil {
+		if err != nil || ev.Type == run.EventSignal {
 			return err
 		}
 		i.ledgerMu.Lock()

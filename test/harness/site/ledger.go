@@ -25,7 +25,9 @@ func (l *Ledger) Observe(ev *run.Event) {
 		if _, ok := l.open[ev.Run]; !ok {
 			l.open[ev.Run] = plannedStart(ev)
 		}
-		l.Dispatched++
+		if ev.Reason != run.ReasonNeeds { // such an event is repeated with each news
+			l.Dispatched++
+		}
 	case run.EventStarting:
 		l.Started++
 	case run.EventFinished:
