@@ -1,6 +1,9 @@
 package job
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // nearest returns the element of words that is most similar to word, or "" if
 // more than a third of the letters differ.
@@ -42,11 +45,20 @@ func distance(a, b string) int {
 	return last[len(b)]
 }
 
+// minStem is how many letters two words must begin with to have the same stem.
+const minStem = 4
+
 // didYouMean returns a hint for an unknown word: the most similar of words, or
-// else all of them.
+// those with its stem, or else all of them.
 func didYouMean(word string, words []string) string {
 	if w := nearest(word, words); w != "" {
 		return "did you mean " + w + "?"
+	}
+	if len(word) > minStem {
+		stem := word[:len(word)-1]
+		if like := slices.DeleteFunc(slices.Clone(words), func(w string) bool { return !strings.HasPrefix(w, stem) }); len(like) > 0 {
+			return "did you mean " + strings.Join(like, " or ") + "?"
+		}
 	}
 	return "expected one of " + strings.Join(words, ", ")
 }
