@@ -39,15 +39,15 @@ type Action struct {
 func (a *Action) Fields(yield func(Field) bool) {
 	declare(yield, []Field{
 		{Name: "command", Value: &a.Command, PerJob: true, Max: MaxArgs, RecordLimit: MaxArgs, Help: "The program and its arguments. In a job file, a single text runs with `/bin/sh -c`."},
-		{Name: "http", Value: &a.HTTP, PerJob: true, Help: "An HTTP request, in place of `command`."},
-		{Name: "kafka", Value: &a.Kafka, PerJob: true, Help: "A Kafka message, in place of `command`."},
-		{Name: "kubernetes", Value: &a.Kubernetes, PerJob: true, Help: "A Kubernetes Job, in place of `command`."},
-		{Name: "params", Value: &a.Params, Max: MaxParams, Help: "Parameters by name, which a requested run may set."},
+		{Name: "http", Value: &a.HTTP, PerJob: true, Page: "http.md", Help: "An HTTP request, in place of `command`."},
+		{Name: "kafka", Value: &a.Kafka, PerJob: true, Page: "kafka-messages.md", Help: "A Kafka message, in place of `command`."},
+		{Name: "kubernetes", Value: &a.Kubernetes, PerJob: true, Page: "kubernetes-jobs.md", Help: "A Kubernetes Job, in place of `command`."},
+		{Name: "params", Value: &a.Params, Max: MaxParams, Page: "parameters.md", Help: "Parameters by name, which a requested run may set."},
 		{
 			Name: "outputs", Value: &a.Outputs, PerJob: true, Max: MaxOutputs, MaxEntry: maxOutputName, RecordLimit: 100, Page: "needs.md#outputs",
 			Help: "The names of the values that a run writes to `$BELFRY_OUTPUT` for the jobs that need it.",
 		},
-		{Name: "runs_on", Value: &a.RunsOn, Max: MaxWorkerLabels, Help: "The labels that a worker must have."},
+		{Name: "runs_on", Value: &a.RunsOn, Max: MaxWorkerLabels, Page: "limits.md#which-worker-takes-a-job", Help: "The labels that a worker must have."},
 		{Name: "stdin", Value: &a.Stdin, Help: "The command's standard input."},
 		{Name: "env", Value: &a.Env, Max: MaxEnv, Help: "Environment variables. Names that begin with `BELFRY_` are reserved. In a job file, `{secret: NAME}` as a value names a secret."},
 		{Name: "secrets", Value: &a.Secrets, RecordOnly: true, Help: "The names of secrets by the names of variables. The worker looks the values up when it starts the command."},
@@ -66,7 +66,7 @@ func (a *Action) Fields(yield func(Field) bool) {
 			Name: "class", Value: &a.Class, Default: ClassNormal, Implied: true, Page: "limits.md#long-jobs-beside-short-ones",
 			Help: "Workers have slots of their own for `heavy` runs.",
 		},
-		{Name: "timeout", Value: &a.Timeout, Unset: "no limit; `3m` for `http`", Help: "How long an attempt may run."},
+		{Name: "timeout", Value: &a.Timeout, Unset: "no limit; `" + FormatDuration(DefaultHTTPTimeout) + "` for `http`", Help: "How long an attempt may run."},
 	})
 }
 

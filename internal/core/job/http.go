@@ -7,8 +7,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 )
+
+// DefaultHTTPTimeout bounds the request of a job without a timeout.
+const DefaultHTTPTimeout = 3 * time.Minute
 
 // HTTP is a request that a run sends in place of running a command.
 type HTTP struct {

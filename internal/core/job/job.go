@@ -58,7 +58,7 @@ func (j *Job) Fields(yield func(Field) bool) {
 			Help: "The jobs whose results a due time waits for. Without `schedule`, the job has the due times of the first.",
 		},
 		{
-			Name: "needs_timeout", Value: &j.NeedsTimeout, Default: DefaultNeedsTimeout, Implied: true,
+			Name: "needs_timeout", Value: &j.NeedsTimeout, Default: DefaultNeedsTimeout, Implied: true, Page: "needs.md#which-due-time-counts",
 			Help: "How long a due time waits for its needs before it is skipped.",
 		},
 		{Name: "cluster", Value: &j.Cluster, Max: MaxCluster, RecordLimit: MaxCluster, Unset: "the first cluster", Help: "The cluster whose workers run the job."},

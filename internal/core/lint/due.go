@@ -96,16 +96,13 @@ func (s *subject) monthsWithout(year int) []string {
 	return names
 }
 
-// httpTimeout is that of a request whose job sets none.
-const httpTimeout = 3 * time.Minute
-
 // limits finds durations that contradict the gap between due times.
 func (c *checker) limits(s *subject) {
 	if s.gap == 0 {
 		return
 	}
-	if s.AtOnce() == 0 && s.HTTP != nil && s.Timeout == 0 && httpTimeout > s.gap {
-		c.found(s, NoTimeout, "schedule", fmt.Sprintf("due every %s, and without a timeout a request waits %s for its answer", plain(s.gap), plain(httpTimeout)),
+	if s.AtOnce() == 0 && s.HTTP != nil && s.Timeout == 0 && job.DefaultHTTPTimeout > s.gap {
+		c.found(s, NoTimeout, "schedule", fmt.Sprintf("due every %s, and without a timeout a request waits %s for its answer", plain(s.gap), plain(job.DefaultHTTPTimeout)),
 			"set a shorter timeout, or overlap: skip")
 	}
 	if s.AtOnce() == 0 && s.Kafka == nil && s.Timeout > s.gap {

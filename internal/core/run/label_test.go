@@ -4,6 +4,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -14,8 +15,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// constants returns the values of the constants in a file whose names begin
-// with prefix.
+// constants returns the literal values of the constants in a file whose names
+// begin with prefix.
 func constants(t *testing.T, file, prefix string) []string {
 	t.Helper()
 	parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, 0)
@@ -26,9 +27,11 @@ func constants(t *testing.T, file, prefix string) []string {
 		if !ok || !strings.HasPrefix(spec.Names[0].Name, prefix) {
 			return true
 		}
-		value, err := strconv.Unquote(spec.Values[0].(*ast.BasicLit).Value)
-		require.NoError(t, err)
-		values = append(values, value)
+		if literal, ok := spec.Values[0].(*ast.BasicLit); ok {
+			value, err := strconv.Unquote(literal.Value)
+			require.NoError(t, err)
+			values = append(values, value)
+		}
 		return true
 	})
 	require.Greater(t, len(values), 3)
@@ -38,7 +41,7 @@ func constants(t *testing.T, file, prefix string) []string {
 // TestLabelsAreOfAFixedSet checks that each known value is its own label, and
 // that other values do not create new ones.
 func TestLabelsAreOfAFixedSet(t *testing.T) {
-	reasons := constants(t, "event.go", "Reason")
+	reasons := slices.Concat(constants(t, "event.go", "Reason"), constants(t, "needs.go", "Reason"), []string{job.ReasonUpstreamNotDue})
 	require.ElementsMatch(t, reasons, run.Reasons())
 	for _, reason := range reasons {
 		require.Equal(t, reason, run.ReasonLabel(reason))

@@ -14,8 +14,9 @@ const (
 	ReasonUpstreamFailed    = "upstream_failed"    // a run up the chain failed, and nobody repaired it in time
 	ReasonUpstreamSkipped   = "upstream_skipped"   // the upstream run was skipped or cancelled
 	ReasonUpstreamSucceeded = "upstream_succeeded" // it needs a failure, and there was none
-	ReasonUpstreamNotDue    = "upstream_not_due"   // the job that it follows excludes the due time
 	ReasonDependantsFull    = "dependants_full"    // the upstream job has its maximum of dependants
+	// ReasonUpstreamNotDue says that the job that it follows excludes the due time.
+	ReasonUpstreamNotDue = job.ReasonUpstreamNotDue
 	// ReasonInvalidOutputs is the reason of an attempt whose outputs are too large or malformed.
 	ReasonInvalidOutputs = "invalid_outputs"
 )

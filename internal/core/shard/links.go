@@ -44,7 +44,7 @@ const (
 	// retryEvery is how often a job repeats signals that the receiver could not keep.
 	retryEvery = time.Minute
 	// MaxVia bounds how many jobs pass a timing, a failure or an estimate on.
-	MaxVia = 50
+	MaxVia = job.MaxFollowers
 )
 
 // clone copies the parts that later Steps change in place.

@@ -3,5 +3,5 @@
 // is a package below this one, and unless it is a Committer passes the suite in
 // test/harness/executors. CONTRIBUTING.md says how to add one.
 //
-// The package must never import Kafka, the worker, or an executor.
+// The package must never connect to Kafka, or import the worker or an executor.
 package executor

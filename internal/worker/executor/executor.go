@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/policy"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka"
 )
 
 // Executor carries out the actions of one kind. Its methods may be called from several
@@ -38,9 +39,8 @@ type Host struct {
 	Name string
 	// Keeper is the command line that makes this program a keeper of commands.
 	Keeper []string
-	// Kafka is the process's kafka.Options, and Names its topics. It is untyped so that this
-	// package and the other executors do not import the client.
-	Kafka any
+	// Kafka says how the process connects, and Names are its topics.
+	Kafka kafka.Options
 	Names topic.Names
 	// Policy is the worker's, and nil if it has none. It is read once, at the start.
 	Policy *policy.Policy

@@ -18,14 +18,13 @@ import (
 	"golang.org/x/net/idna"
 
 	"github.com/belfry-cron/belfry/internal/core/egress"
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/policy"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 )
 
 const (
-	// defaultTimeout bounds an attempt of a job without a timeout.
-	defaultTimeout = 3 * time.Minute
 	// connectTimeout bounds the look-up, the connection and the TLS handshake together.
 	connectTimeout = 30 * time.Second
 	// maxHeaderBytes bounds the headers of an answer.
@@ -85,7 +84,7 @@ func (e *Executor) Run(ctx context.Context, a executor.Attempt, out executor.Out
 		return executor.Cancelled(ctx)
 	}
 	started := time.Now()
-	ctx, cancel := context.WithTimeoutCause(ctx, cmp.Or(a.Timeout, defaultTimeout), errTimeout)
+	ctx, cancel := context.WithTimeoutCause(ctx, cmp.Or(a.Timeout, job.DefaultHTTPTimeout), errTimeout)
 	defer cancel()
 	e.metrics.inFlight.Inc()
 	defer e.metrics.inFlight.Dec()

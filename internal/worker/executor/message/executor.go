@@ -51,7 +51,7 @@ func Open(_ context.Context, h executor.Host) (executor.Executor, error) {
 	if h.Policy == nil && !h.Up || h.Policy != nil && len(h.Policy.Topics) == 0 {
 		return nil, nil
 	}
-	k, names := h.Kafka.(kafka.Options), h.Names
+	k, names := h.Kafka, h.Names
 	k.ClientID = h.Name
 	metadata, err := k.Client()
 	if err != nil {

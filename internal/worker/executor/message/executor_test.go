@@ -110,7 +110,7 @@ func (w *world) awaitWaiting(n int) {
 }
 
 func (w *world) records(name string) (all []*kgo.Record) {
-	require.NoError(w.t, kafka.ReadAll(w.t.Context(), w.host.Kafka.(kafka.Options), name, nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	require.NoError(w.t, kafka.ReadAll(w.t.Context(), w.host.Kafka, name, nil, kafka.ReadCommitted, func(r *kgo.Record) error {
 		all = append(all, r)
 		return nil
 	}))
@@ -220,7 +220,7 @@ func TestBadMessagesDoNotFailTheirBatch(t *testing.T) {
 func TestRefusedTopics(t *testing.T) {
 	w := newWorld(t)
 	w.refuse("other", kerr.TopicAuthorizationFailed)
-	for name, why := range map[string]string{"missing": "does not exist", "other": "may not write", events: "belongs to Belfry"} {
+	for name, why := range map[string]string{"missing": "does not exist", "other": "lacks the right WRITE", events: "belongs to Belfry"} {
 		e := w.send(attempt(name, "a"))
 		require.Equal(t, []any{run.StateFailed, false, name == events}, []any{e.State, e.submitted, e.Permanent}, name)
 		require.Contains(t, e.StartFailure, why)

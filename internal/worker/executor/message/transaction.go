@@ -124,7 +124,7 @@ func failure(name string, err error, messages int) result {
 	invalid := kafka.Classify(err) == kafka.ClassTooLarge || errors.Is(err, kerr.InvalidRecord) || errors.Is(err, kerr.InvalidTopicException)
 	switch {
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
-		return result{status: statusRefused, err: fmt.Errorf("the worker may not write to topic %s; \"belfry acls worker --policy\" prints the rights that it needs", name)}
+		return result{status: statusRefused, err: fmt.Errorf("the worker lacks the right WRITE on topic %s; \"belfry acls worker --policy FILE --apply\" grants it", name)}
 	case invalid && messages > 1: // Kafka refuses whole batches
 		return result{again: true, alone: true}
 	case invalid:
