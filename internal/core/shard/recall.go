@@ -106,7 +106,9 @@ func (s *Shard) reconsider(j *shardJob, a *Active, reason string, now time.Time)
 	}
 	s.write(j)
 	a.wait("")
-	a.NotBefore = a.Due.Add(jitter(j.def.Jitter, a.ID))
+	if a.Override == nil || !a.Override.NeedsMet { // otherwise it counts from when the needs were met
+		a.NotBefore = a.Due.Add(jitter(j.def.Jitter, a.ID))
+	}
 	a.Yields = a.Yields || reason == run.ReasonOverlap || len(j.st.Deferred) > 0 && a.Due.After(now)
 	s.beginDeferred(j, now)
 	s.stageWaiting(j, now)

@@ -81,15 +81,20 @@ func (s *Shard) await(j *shardJob, d Deferred, now time.Time) {
 	if d.Backfill == "" && l.waitingOf("") >= MaxWaiting {
 		s.skipWaiting(j, l.Waiting[slices.IndexFunc(l.Waiting, counts)].ID, run.ReasonNeedsFull, nil, now)
 	}
-	timeout := cmp.Or(j.def.NeedsTimeout, job.DefaultNeedsTimeout)
-	if slices.ContainsFunc(l.Needs, func(n job.Need) bool { return n.On == job.OnAlways }) {
-		timeout += alwaysSlack
-	}
-	w := Waiting{ID: d.ID, Due: d.Due.UTC(), Trigger: d.Trigger, Backfill: d.Backfill, Override: d.Override, Until: now.Add(timeout).UTC()}
+	until := l.until(now, cmp.Or(j.def.NeedsTimeout, job.DefaultNeedsTimeout))
+	w := Waiting{ID: d.ID, Due: d.Due.UTC(), Trigger: d.Trigger, Backfill: d.Backfill, Override: d.Override, Until: until}
 	w.revise(nil, l.Needs)
 	l.Waiting = append(l.Waiting, w)
 	s.event(j.eventOnWaiting(&w, nil), now)
 	s.query(j, &w, now)
+}
+
+// until returns when a run that begins to wait now with this timeout is skipped.
+func (l *Links) until(now time.Time, timeout time.Duration) time.Time {
+	if slices.ContainsFunc(l.Needs, func(n job.Need) bool { return n.On == job.OnAlways }) {
+		timeout += alwaysSlack
+	}
+	return now.Add(timeout).UTC()
 }
 
 // revise changes the needs that w waits for. Those that are the same in both lists stay as they are.
@@ -256,6 +261,11 @@ func (s *Shard) advanceWaiting(j *shardJob, now time.Time) {
 				s.release(j, &w, now)
 			}
 		case now.Before(w.Until):
+		case now.Sub(w.Until) > grace: // nobody was deciding, so the needs may be met without an answer
+			s.write(j)
+			extended := j.st.Links.waiting(w.ID)
+			extended.Until = j.st.Links.until(now, retryEvery)
+			s.query(j, extended, now)
 		case w.Failure != nil:
 			status := &run.NeedStatus{Job: nearest(w.Failure), Result: run.ResultFailed, Verdict: run.VerdictNever, Failure: w.Failure}
 			if len(w.Failure.Via) > 0 {
