@@ -54,6 +54,20 @@ func (b *backends) chain(ref admin.RunRef) *admin.ExplainedChain {
 	})
 }
 
+func TestFollowerIsDueWithItsNeed(t *testing.T) {
+	b := newBackends(t)
+	extract := hourly("extract", "east")
+	extract.Schedule, extract.Timezone = "30 3 * * *", "Asia/Kathmandu"
+	for _, j := range []job.Job{extract, follower("load", "extract"), follower("report", "load")} {
+		b.define(j)
+	}
+	jobs := answer(b, func(from admin.Reader) ([]admin.JobStatus, error) { return from.Jobs(t.Context(), admin.JobFilter{}) })
+	require.Len(t, jobs, 3)
+	for _, j := range jobs {
+		require.Equal(t, "21:45", j.Next.UTC().Format("15:04"), j.Job.Job.Name)
+	}
+}
+
 func TestChainLeadsToTheFailure(t *testing.T) {
 	b := newBackends(t)
 	for _, j := range []job.Job{hourly("extract", "east"), hourly("audit", "east"), follower("load", "extract"), follower("report", "audit", "load")} {
