@@ -178,6 +178,18 @@ func TestKilledWorker(t *testing.T) {
 	w.await("the next start to remove it", func() bool { return w.containersOf(name) == 0 })
 }
 
+func TestOutputsReachADependant(t *testing.T) {
+	w := newCluster(t)
+	w.worker("outputs")
+	require.NoError(t, w.Apply(t.Context(), "jobs.yaml", w.jobs(
+		`name: dump, outputs: [url], user: "65534", command: "echo 'url=s3://é?a=$(id) b' >>$BELFRY_OUTPUT"`,
+		`name: load, needs: [dump], command: 'echo "$BELFRY_NEEDS_DUMP_URL"'`)))
+	w.run("run", "dump", "--downstream")
+	w.event("the output in the dependant", func(ev *run.Event) bool {
+		return ev.Job == "load" && ev.Outcome != nil && ev.Outcome.Tail == "s3://é?a=$(id) b\n"
+	})
+}
+
 func TestFrozenWorker(t *testing.T) {
 	w := newCluster(t)
 	frozen := w.worker("frozen")

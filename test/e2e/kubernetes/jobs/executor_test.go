@@ -107,6 +107,18 @@ func TestSuccessAndFailure(t *testing.T) {
 	w.awaitNothingLeft()
 }
 
+// TestInvalidOutputs includes a file of which the kubelet keeps only the end, which is valid.
+func TestInvalidOutputs(t *testing.T) {
+	w := newWorld(t, false)
+	w.cronJob("silent", template{script: "true"})
+	w.cronJob("large", template{script: "yes rows=12 | head -n 1000 >$BELFRY_OUTPUT"})
+	declare := func(a *executor.Attempt) { a.Outputs = []string{"rows"} }
+	silent, large := w.begin("silent", declare), w.begin("large", declare)
+	silent.end(run.StateFailed, run.Detailed(run.ReasonInvalidOutputs, "$BELFRY_OUTPUT has no line for rows: append rows=VALUE with >>, or remove it from the job's outputs"))
+	large.end(run.StateFailed, run.Detailed(run.ReasonInvalidOutputs,
+		"$BELFRY_OUTPUT of container main has 4096 bytes or more, where Kubernetes cuts it: store the data elsewhere and write its address"))
+}
+
 func TestWhatCannotStart(t *testing.T) {
 	w := newWorld(t, false)
 	w.cronJob("active", template{})

@@ -17,7 +17,7 @@ import (
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
-// installation is a scheduler and workers, with one run whose pod waits until it is released.
+// installation is schedulers and workers that use a world.
 type installation struct {
 	*site.Installation
 
@@ -29,29 +29,48 @@ type installation struct {
 	events []run.Event
 }
 
-// newInstallation returns when worker-1 has started the run.
-func newInstallation(t *testing.T) *installation {
-	w := newWorld(t, false)
-	w.cronJob("waits", template{script: untilReleased})
-	broker, err := kfake.NewCluster(kfake.NumBrokers(1))
-	require.NoError(t, err)
-	t.Cleanup(broker.Close)
+// install returns an installation without topics and members, whose policy is the chart's.
+func (w *world) install(brokers []string) *installation {
+	t := w.t
 	bin, err := site.Binary(t.Context(), t.TempDir())
 	require.NoError(t, err)
 	i := &installation{w: w}
-	i.Installation, err = site.NewInstallation(t.TempDir(), bin, kafka.Options{Brokers: broker.ListenAddrs()}, w.namespace+".")
+	i.Installation, err = site.NewInstallation(t.TempDir(), bin, kafka.Options{Brokers: brokers}, w.namespace+".")
 	require.NoError(t, err)
 	t.Cleanup(i.stop)
 	w.write("policy.yaml", w.kubectl("get", "configmap/belfry-worker-a", "-o", `jsonpath={.data.policy\.yaml}`))
+	return i
+}
+
+// start starts a broker, a scheduler and worker-1, and applies jobs.
+func (w *world) start(jobs ...string) *installation {
+	t := w.t
+	broker, err := kfake.NewCluster(kfake.NumBrokers(1))
+	require.NoError(t, err)
+	t.Cleanup(broker.Close)
+	i := w.install(broker.ListenAddrs())
 	i.belfry("topics", "create", "--shards", "1")
 	require.NoError(t, i.StartMember("scheduler", "scheduler"))
 	i.startWorker("worker-1")
-	require.NoError(t, i.Apply(t.Context(), "jobs.yaml", "jobs: [{name: waits, kubernetes: {namespace: "+w.namespace+", from: cronjob/waits}}]"))
+	require.NoError(t, i.Apply(t.Context(), "jobs.yaml", "jobs: [{"+strings.Join(jobs, "}, {")+"}]"))
 	go i.Follow(t.Context(), func(ev *run.Event) {
 		i.mu.Lock()
 		defer i.mu.Unlock()
 		i.events = append(i.events, *ev)
 	})
+	return i
+}
+
+// action returns the field of a job that runs a CronJob.
+func (w *world) action(cronJob string) string {
+	return "kubernetes: {namespace: " + w.namespace + ", from: cronjob/" + cronJob + "}"
+}
+
+// newInstallation returns when worker-1 has started a run whose pod waits until it is released.
+func newInstallation(t *testing.T) *installation {
+	w := newWorld(t, false)
+	w.cronJob("waits", template{script: untilReleased})
+	i := w.start("name: waits, " + w.action("waits"))
 	i.belfry("run", "waits")
 	w.awaitStart()
 	i.run, i.uid = string(i.await(run.EventStarting, "worker-1").Run), i.jobs()
@@ -76,8 +95,11 @@ func (i *installation) belfry(args ...string) string {
 }
 
 func (i *installation) startWorker(name string) {
-	require.NoError(i.w.t, i.StartMember(name, "worker", "--cluster", i.Cluster,
-		"--kubeconfig", i.w.kubeconfig, "--policy", filepath.Join(i.w.shared, "policy.yaml")))
+	require.NoError(i.w.t, i.StartMember(name, append([]string{"worker", "--cluster", i.Cluster}, i.workerArgs()...)...))
+}
+
+func (i *installation) workerArgs() []string {
+	return []string{"--kubeconfig", i.w.kubeconfig, "--policy", filepath.Join(i.w.shared, "policy.yaml")}
 }
 
 // jobs returns the UIDs of all Jobs.
@@ -122,6 +144,22 @@ func TestWorkerDeletesTheJob(t *testing.T) {
 	i.requireOneJob(run.StateSucceeded)
 	i.w.awaitNothingLeft()
 	site.Await(t, patience, "the output", func() bool { return i.belfry("logs", i.run) == "first\nsecond\n" })
+}
+
+func TestOutputsReachADependant(t *testing.T) {
+	w := newWorld(t, false)
+	w.cronJob("dump", template{
+		script:    `echo rows=1 >>$BELFRY_OUTPUT; echo 'url=s3://é?a=$$(BELFRY_JOB) b' >>$BELFRY_OUTPUT`, // the kubelet halves $$
+		container: "securityContext: {runAsUser: 65534, readOnlyRootFilesystem: true},",
+	})
+	w.cronJob("load", template{script: "printenv BELFRY_NEEDS_DUMP_ROWS BELFRY_NEEDS_DUMP_URL"})
+	i := w.start("name: dump, outputs: [rows, url], "+w.action("dump"), "name: load, needs: [dump], "+w.action("load"))
+	i.belfry("run", "dump", "--downstream")
+	outcome := func(job string) *run.Outcome {
+		return i.find("the end of "+job, func(ev run.Event) bool { return ev.Job == job && ev.Type == run.EventFinished }).Outcome
+	}
+	require.Equal(t, map[string]string{"rows": "1", "url": "s3://é?a=$(BELFRY_JOB) b"}, outcome("dump").Outputs, "%+v", outcome("dump"))
+	require.Equal(t, "1\ns3://é?a=$(BELFRY_JOB) b\n", outcome("load").Tail)
 }
 
 func TestAdoption(t *testing.T) {
@@ -180,7 +218,7 @@ func TestInCluster(t *testing.T) {
 	require.NoError(t, err)
 	w.command("", "cp", bin, filepath.Join(w.shared, "belfry"))
 	w.write("policy.yaml", "namespaces: ["+w.namespace+"]")
-	w.write("jobs.yaml", "jobs: [{name: waits, schedule: '@every 5s', overlap: skip, kubernetes: {namespace: "+w.namespace+", from: cronjob/waits}}]")
+	w.write("jobs.yaml", "jobs: [{name: waits, schedule: '@every 5s', overlap: skip, "+w.action("waits")+"}]")
 	w.create(fmt.Sprintf("---\n{apiVersion: v1, kind: Pod, metadata: {name: up}, spec: %s}", w.spec(template{
 		pod:    "serviceAccountName: belfry-worker-a, automountServiceAccountToken: true,",
 		script: "cd /shared; BELFRY_IN_CLUSTER=true exec ./belfry up --dir /tmp/data --http '' --clusters cluster-a --jobs jobs.yaml --policy policy.yaml >up.log 2>&1",
