@@ -74,14 +74,14 @@ func TestLeastRights(t *testing.T) {
 	}
 	bin, err := site.Binary(t.Context(), t.TempDir())
 	require.NoError(t, err)
-	for _, version := range []string{kafkatest.Latest, kafkatest.Oldest} {
+	for _, version := range []string{kafkatest.Latest, kafkatest.ZooKeeper, kafkatest.Oldest} {
 		t.Run(version, func(t *testing.T) { leastRights(t, bin, version) })
 	}
 }
 
 func leastRights(t *testing.T, bin, version string) {
 	dir := t.TempDir()
-	users := []string{"scheduler", "worker", "server", "operator", "nobody"}
+	users := []string{"scheduler", "worker", "sender", "server", "operator", "nobody"}
 	w := &world{t: t, dir: dir, bin: bin, kafka: kafkatest.Run(t, kafkatest.Options{Version: version, Brokers: 1, Users: users})}
 	file := filepath.Join(dir, "jobs.yaml")
 	require.NoError(t, os.WriteFile(file, []byte(jobs), 0o600))
@@ -111,6 +111,9 @@ func leastRights(t *testing.T, bin, version string) {
 	for _, args := range [][]string{{"jobs"}, {"members"}, {"topics", "list"}, {"pause", "tick"}, {"resume", "tick"}, {"run", "tick"}, {"dead"}} {
 		_, err := operator.Run(t.Context(), args...)
 		require.NoError(t, err, args)
+	}
+	if version != kafkatest.Oldest {
+		w.messages()
 	}
 	w.serve()
 	_, err = operator.Run(t.Context(), "delete", "edited")
