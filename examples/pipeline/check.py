@@ -6,7 +6,7 @@ import sys
 import psycopg
 from confluent_kafka import Consumer, TopicPartition
 
-from settings import BROKERS, DATABASE, HOUR, TOPIC, due_hour, milliseconds
+from settings import BROKERS, DATABASE, HOUR, TOPIC, count_of, due_hour, milliseconds
 
 
 def in_kafka(hour):
@@ -42,4 +42,7 @@ if __name__ == "__main__":
     kafka, database = in_kafka(hour), in_database(hour)
     if kafka != database:
         sys.exit(f"{hour}: Kafka has {kafka[0]} orders of {kafka[1]} cents, PostgreSQL {database[0]} of {database[1]}")
-    print(f"{hour}: {kafka[0]} orders of {kafka[1]} cents in both")
+    stored = count_of("hourly")
+    if stored not in (None, database[0]):
+        sys.exit(f"{hour}: Spark has stored {stored} orders, PostgreSQL has {database[0]}")
+    print(f"{hour}: {kafka[0]} orders of {kafka[1]} cents in both; stored: {stored}")

@@ -11,7 +11,7 @@ import sys
 import psycopg
 from pyspark.sql import SparkSession, functions as F
 
-from settings import BROKERS, DATABASE, HOUR, TOPIC, due_hour, fence, milliseconds
+from settings import BROKERS, DATABASE, HOUR, TOPIC, count_of, due_hour, fence, milliseconds, write_count
 
 JARS = os.environ.get("PIPELINE_JARS", os.path.join(os.path.dirname(os.path.abspath(__file__)), "jars"))
 
@@ -68,9 +68,13 @@ def main():
     hour = due_hour()
     rows = sums(spark, hour)
     spark.stop()
+    count, written = sum(row[1] for row in rows), count_of("orders")
+    if written is not None and count < written:
+        sys.exit(f"{hour}: Spark has read {count} of {written} orders; nothing was changed")
     if not store(hour, rows, fence()):
         sys.exit(f"{hour}: a later attempt has stored this hour; nothing was changed")
-    print(f"{hour}: {sum(row[1] for row in rows)} orders in {len(rows)} regions")
+    write_count(count)
+    print(f"{hour}: {count} orders in {len(rows)} regions; written: {written}")
 
 
 if __name__ == "__main__":

@@ -13,15 +13,17 @@ defaults:
 jobs:
   - name: pipeline/orders
     description: Writes the made-up orders of the last hour to Kafka.
-    schedule: "2 * * * *"
+    schedule: "0 * * * *"
     command: [python3, orders.py]
+    outputs: [count]
     catch_up: {policy: all, window: 7d}
     retries: 3
 
   - name: pipeline/hourly
     description: Adds up the orders of the last hour by region, with Spark.
-    schedule: "5 * * * *"
+    needs: [pipeline/orders] # without a schedule, it has the due times of this job
     command: [python3, hourly.py]
+    outputs: [count]
     catch_up: {policy: all, window: 7d}
     on_lost: retry # an hour may be computed twice, but hourly.py stores it once
     retries: 3
@@ -39,7 +41,7 @@ jobs:
 
   - name: pipeline/check
     description: Fails if the sums in PostgreSQL are not those of the orders.
-    schedule: "20 * * * *"
+    needs: [pipeline/hourly]
     command: [python3, check.py]
+    catch_up: {policy: all, window: 7d}
     retries: 2
-    retry_backoff: {initial: 5m}

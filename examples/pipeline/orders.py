@@ -12,7 +12,7 @@ from datetime import datetime
 from confluent_kafka import KafkaError, KafkaException, Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from settings import BROKERS, HOUR, TOPIC, due_hour, milliseconds
+from settings import BROKERS, HOUR, TOPIC, due_hour, milliseconds, write_count
 
 REGIONS = ["north", "east", "south", "west"]
 
@@ -58,6 +58,7 @@ def main():
     left = producer.flush(60)
     if left or errors:
         sys.exit(f"{left + len(errors)} of {written} orders were not written to {BROKERS}: {errors[0] if errors else 'no answer'}")
+    write_count(written)
     print(f"{written} orders from {first} to {end}")
 
 

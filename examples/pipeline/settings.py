@@ -21,5 +21,18 @@ def fence():
     return int(os.environ["BELFRY_FENCE"])
 
 
+def write_count(count: int) -> None:
+    """Hands the number of orders to the jobs that need this one."""
+    if path := os.environ.get("BELFRY_OUTPUT"):
+        with open(path, "a") as file:
+            print(f"count={count}", file=file)
+
+
+def count_of(job: str) -> int | None:
+    """The number of orders that pipeline/JOB reported for this due time; None with --ignore-needs."""
+    text = os.environ.get(f"BELFRY_NEEDS_PIPELINE_{job.upper()}_COUNT")
+    return int(text) if text else None
+
+
 def milliseconds(instant):
     return int(instant.astimezone(timezone.utc).timestamp() * 1000)

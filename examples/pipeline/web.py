@@ -33,7 +33,7 @@ PAGE = """<!doctype html>
 </svg>
 <p>The highest bar is {{ '%.2f' % top }}.</p>
 {% else %}
-<p>No hour has been loaded yet. <code>belfry run pipeline/hourly</code> loads the last one.</p>
+<p>No hour has been loaded yet. <code>belfry run pipeline/orders --downstream</code> loads the last one.</p>
 {% endif %}
 </html>"""
 

@@ -4,12 +4,14 @@
 package pipeline
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -18,6 +20,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -35,6 +38,13 @@ const (
 	hoursVariable  = "PIPELINE_HOURS"
 )
 
+// firstHour is the beginning of the table: the sums of the orders that orders.py makes up.
+const firstHour = `2026-03-01 00:00:00|east|53|504259
+2026-03-01 00:00:00|north|57|584361
+2026-03-01 00:00:00|south|50|466347
+2026-03-01 00:00:00|west|56|593431
+`
+
 // begin returns the first hour to load.
 func begin() time.Time { return time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC) }
 
@@ -47,12 +57,12 @@ func TestBackfillSurvivesFaults(t *testing.T) {
 		require.NoError(t, err)
 	}
 	end := begin().Add(time.Duration(hours) * time.Hour)
-	w.python("orders.py", begin().Format(time.RFC3339), end.Format(time.RFC3339))
 
 	victim := w.worker("first")
-	w.backfill("pipeline/hourly", end, func() {})
+	w.backfill(end, func() {})
 	undisturbed := w.sales()
 	require.Len(t, strings.Split(strings.TrimSpace(undisturbed), "\n"), hours*4, "each hour has four regions")
+	require.Equal(t, firstHour, undisturbed[:len(firstHour)])
 
 	for _, fault := range []struct {
 		name string
@@ -64,14 +74,12 @@ func TestBackfillSurvivesFaults(t *testing.T) {
 	} {
 		t.Log(fault.name)
 		w.query("TRUNCATE sales")
-		w.backfill("pipeline/hourly", end, func() {
+		w.backfill(end, func() {
 			site.Await(t, 5*time.Minute, "Spark", func() bool { return depth(victim.Pid()) >= 3 })
 			fault.do()
 		})
 		require.Equal(t, undisturbed, w.sales(), fault.name)
 	}
-
-	w.backfill("pipeline/check", end, func() {})
 	w.page()
 }
 
@@ -204,14 +212,14 @@ func (w *world) startBelfry() {
 	jobs := strings.NewReplacer(
 		"/opt/pipeline", w.example,
 		"PIPELINE_BROKERS: {", "PATH: "+w.bin+":"+os.Getenv("PATH")+"\n    PIPELINE_BROKERS: {",
-		"catch_up: {policy: all, window: 7d}", "paused: true", // only requested runs
+		`schedule: "0 * * * *"`, `schedule: "0 * * * *"`+"\n    paused: true", // only requested runs
 	).Replace(string(text))
 	file := filepath.Join(w.dir, "jobs.yaml")
 	require.NoError(w.t, os.WriteFile(file, []byte(jobs), 0o644))
 	w.belfry("topics", "create", "--clusters", "spark")
 	_, err = w.site.Start("scheduler", "scheduler", "--jobs", file)
 	require.NoError(w.t, err)
-	site.Await(w.t, time.Minute, "the jobs", func() bool { return strings.Contains(w.belfry("jobs"), "pipeline/hourly") })
+	site.Await(w.t, time.Minute, "the jobs", func() bool { return strings.Contains(w.belfry("jobs"), "pipeline/check") })
 }
 
 func (w *world) worker(name string) *site.Process {
@@ -220,16 +228,47 @@ func (w *world) worker(name string) *site.Process {
 	return p
 }
 
-// backfill runs a job for all hours up to end. It calls meanwhile while the
+// backfill runs the chain for all hours up to end. It calls meanwhile while the
 // backfill is running.
-func (w *world) backfill(name string, end time.Time, meanwhile func()) {
+func (w *world) backfill(end time.Time, meanwhile func()) {
 	w.t.Helper()
-	w.belfry("backfill", "start", name, "--from", begin().Add(time.Hour).Format(time.RFC3339), "--to", end.Add(time.Hour-time.Second).Format(time.RFC3339))
-	site.Await(w.t, time.Minute, "word of the backfill", func() bool { return w.belfry("backfill", "list", "-o", "json") != "[]\n" })
+	asked := time.Now()
+	w.belfry("backfill", "pipeline/orders", "--downstream", "--from", begin().Add(time.Hour).Format(time.RFC3339), "--to", end.Format(time.RFC3339))
+	site.Await(w.t, time.Minute, "word of the backfill", func() bool { return strings.Contains(w.belfry("backfill", "list"), "pipeline/check") })
 	meanwhile()
-	site.Await(w.t, 20*time.Minute, "the backfill of "+name, func() bool { return w.belfry("backfill", "list", "-o", "json") == "[]\n" })
+	site.Await(w.t, 20*time.Minute, "the end of the backfill", func() bool {
+		site.Until(w.t, time.Now().Add(time.Second)) // leaves the processor to Spark
+		return w.belfry("backfill", "list", "-o", "json") == "[]\n"
+	})
 	require.Equal(w.t, "[]\n", w.belfry("dead", "list", "-o", "json"))
-	w.t.Log("\n" + w.belfry("runs", "--job", name))
+	w.t.Log("\n" + w.belfry("runs", "--job", "pipeline/hourly"))
+
+	orders, hourly, check := w.backfilled("pipeline/orders", asked), w.backfilled("pipeline/hourly", asked), w.backfilled("pipeline/check", asked)
+	require.Len(w.t, orders, int(end.Sub(begin())/time.Hour))
+	w.requireAfter(orders, hourly)
+	w.requireAfter(hourly, check)
+	require.Contains(w.t, w.belfry("logs", string(hourly[0].ID)), "216 orders in 4 regions; written: 216")
+	require.Contains(w.t, w.belfry("logs", string(check[0].ID)), "in both; stored: 216")
+}
+
+// backfilled returns the runs of a job's backfills that have ended since an instant, by due time.
+func (w *world) backfilled(name string, since time.Time) (runs []ledger.Run) {
+	require.NoError(w.t, json.Unmarshal([]byte(w.belfry("runs", "--job", name, "-n", "0", "-o", "json")), &runs))
+	runs = slices.DeleteFunc(runs, func(r ledger.Run) bool { return r.Backfill == "" || r.EndedAt.Before(since) })
+	slices.SortFunc(runs, func(a, b ledger.Run) int { return a.Due.Compare(b.Due) })
+	return runs
+}
+
+// requireAfter checks that each due time was dispatched once, after its upstream run had succeeded.
+func (w *world) requireAfter(upstream, downstream []ledger.Run) {
+	w.t.Helper()
+	require.Len(w.t, downstream, len(upstream))
+	for i, down := range downstream {
+		up := upstream[i]
+		require.Equal(w.t, up.Due, down.Due)
+		require.Equal(w.t, []run.State{run.StateSucceeded, run.StateSucceeded}, []run.State{up.State, down.State})
+		require.False(w.t, down.Attempts[0].EnqueuedAt.Before(up.EndedAt), "%s of %s did not wait for %s", down.Due, down.Job, up.Job)
+	}
 }
 
 // page checks the chart on the web page.
@@ -249,19 +288,12 @@ func (w *world) page() {
 }
 
 func (w *world) sales() string {
-	return w.query("SELECT hour, region, orders, cents FROM sales ORDER BY hour, region")
+	return w.query("SELECT hour AT TIME ZONE 'UTC', region, orders, cents FROM sales ORDER BY hour, region")
 }
 
 func (w *world) query(text string) string {
 	w.t.Helper()
 	return w.run(exec.Command(filepath.Join(w.postgres, "psql"), w.database(), "-qAt", "-c", text))
-}
-
-func (w *world) python(args ...string) {
-	w.t.Helper()
-	cmd := exec.Command(filepath.Join(w.bin, "python3"), args...)
-	cmd.Dir, cmd.Env = w.example, w.env
-	w.t.Log(w.run(cmd))
 }
 
 func (w *world) belfry(args ...string) string {
