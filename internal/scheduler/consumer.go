@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -21,9 +22,14 @@ type batch struct {
 	err    error
 }
 
-// pollPause follows a poll that brought little. Without it, each report of a
-// worker would cost Kafka a fetch.
-const pollPause = 50 * time.Millisecond
+const (
+	// pollPause follows a poll that brought little. Without it, each report of a
+	// worker would cost Kafka a fetch.
+	pollPause = 50 * time.Millisecond
+	// signalPause replaces it for signalsFresh after a signal. A run that waits for its needs
+	// starts after two more polls, and is not staged ahead.
+	signalPause, signalsFresh = 10 * time.Millisecond, time.Second
+)
 
 // consume follows the shard's partitions of jobs, commands and events from the offsets in
 // read. The client continues to fetch while the loop commits.
@@ -39,8 +45,12 @@ func (t *term) consume(ctx context.Context, read shard.Offsets, into chan<- batc
 	})
 	commands, jobs := make(chan batch, maxCommandBatches), make(chan int64, 1)
 	go t.delayCommands(ctx, read.Jobs, commands, jobs, into)
+	var signalled time.Time
 	for ctx.Err() == nil {
 		b, asked := t.convert(t.cl.PollFetches(ctx))
+		if slices.ContainsFunc(b.inputs, isSignal) {
+			signalled = time.Now()
+		}
 		if !sendOrCancel(ctx, into, b) || asked.read.Commands > 0 && !sendOrCancel(ctx, commands, asked) {
 			return
 		}
@@ -52,12 +62,21 @@ func (t *term) consume(ctx context.Context, read shard.Offsets, into chan<- batc
 			jobs <- b.read.Jobs
 		}
 		if t.o.Lead > 0 && len(b.inputs) < loadChunk {
+			pause := pollPause
+			if time.Since(signalled) < signalsFresh {
+				pause = signalPause
+			}
 			select {
 			case <-ctx.Done():
-			case <-time.After(pollPause):
+			case <-time.After(pause):
 			}
 		}
 	}
+}
+
+func isSignal(in shard.Input) bool {
+	r, ok := in.(shard.Reported)
+	return ok && r.Event.Signal != nil
 }
 
 // sendOrCancel sends a value unless ctx ends first.
