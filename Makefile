@@ -194,7 +194,7 @@ test-chaos: ## Test that each attack takes effect and is undone (root).
 	BELFRY_TEST_CHAOS=1 $(GO) test -count=1 -timeout 30m -v -run Attack ./test/faults/chaos/
 
 .PHONY: chaos-containers
-chaos-containers: ## Stop, kill and pause the containers of Kafka and ZooKeeper (20 minutes); first: make images IMAGES="kafka-zookeeper jmx-exporter scheduler worker".
+chaos-containers: ## Stop, kill and pause the containers of Kafka and ZooKeeper (20 minutes); first: make images IMAGES="kafka-zookeeper scheduler worker".
 	BELFRY_TEST_COMPOSE="$(COMPOSE)" BELFRY_TEST_CONTAINERS=$(CURDIR)/bin/containers.md $(GO) test -count=1 -timeout 1h -v -run Containers ./test/e2e/compose/
 
 .PHONY: chaos-heal
@@ -322,7 +322,7 @@ oncall: ## Print on-call figures from the alerts that Prometheus has kept; ONCAL
 
 # The images, their tag, and the profiles of deploy/compose: small or full, and
 # with full also observability and grafana. KAFKA=zookeeper starts Kafka 3.9.
-IMAGES  ?= kafka scheduler server worker pingpong jmx-exporter
+IMAGES  ?= kafka scheduler server worker pingpong
 TAG     ?= dev
 PROFILE ?= full
 KAFKA   ?=

@@ -8,7 +8,7 @@
 #
 # You can add these profiles to full:
 #
-#   observability  Prometheus, Alertmanager, and an exporter for each broker
+#   observability  Prometheus and Alertmanager
 #   grafana        the dashboards
 #   pipeline       a worker with Spark, PostgreSQL and a page, for examples/pipeline
 #
@@ -50,7 +50,7 @@ x-kafka-settings: &kafka-settings
   KAFKA_AUTO_CREATE_TOPICS_ENABLE: "false"
   KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS: 0
   KAFKA_HEAP: 384m
-  JMX_PORT: 9999
+  METRICS_PORT: 9404
 
 # Each role also has a volume at /tmp/belfry-65532, because its crash records must outlast
 # a restart, which empties /tmp.
@@ -237,22 +237,6 @@ services:
       - ../../examples/pipeline/chart/schema.sql:/docker-entrypoint-initdb.d/schema.sql:ro
       - postgres:/var/lib/postgresql/data
 
-  # An exporter for each broker reads the metrics from outside, so the broker needs no
-  # agent.
-  exporter-1: &exporter
-    image: belfry/jmx-exporter:${TAG:-dev}
-    restart: unless-stopped
-    logging: *logging
-    read_only: true
-    tmpfs: [/tmp]
-    profiles: [observability]
-    environment: {BROKER: "kafka-1:9999"}
-  exporter-2:
-    <<: *exporter
-    environment: {BROKER: "kafka-2:9999"}
-  exporter-3:
-    <<: *exporter
-    environment: {BROKER: "kafka-3:9999"}
   prometheus:
     image: ${PROMETHEUS_IMAGE:-prom/prometheus:v3.5.0}
     restart: unless-stopped

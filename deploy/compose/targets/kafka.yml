@@ -1,4 +1,3 @@
-# Alerts name the broker instead of its exporter.
-- {targets: ['exporter-1:9404'], labels: {instance: kafka-1}}
-- {targets: ['exporter-2:9404'], labels: {instance: kafka-2}}
-- {targets: ['exporter-3:9404'], labels: {instance: kafka-3}}
+- {targets: ['kafka-1:9404'], labels: {instance: kafka-1}}
+- {targets: ['kafka-2:9404'], labels: {instance: kafka-2}}
+- {targets: ['kafka-3:9404'], labels: {instance: kafka-3}}

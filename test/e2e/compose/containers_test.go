@@ -53,7 +53,7 @@ services:
 func writeOverrides(t *testing.T, dir string) (file string) {
 	text := fmt.Appendf(nil, overrides, dir)
 	for n := 1; n <= 3; n++ {
-		text = fmt.Appendf(text, "  kafka-%d: *local\n  zookeeper-%[1]d: *local\n  exporter-%[1]d: *local\n", n)
+		text = fmt.Appendf(text, "  kafka-%d: *local\n  zookeeper-%[1]d: *local\n", n)
 	}
 	file = filepath.Join(dir, "overrides.yaml")
 	require.NoError(t, errors.Join(os.Chmod(dir, 0o777), os.WriteFile(file, text, 0o644)))
@@ -114,13 +114,13 @@ func newYard(t *testing.T) *yard {
 	for i := range ticks {
 		jobs.Add(fmt.Sprint("tick-", i), "* * * * * *", "", 0, "on_lost: retry, catch_up: {policy: all, window: 1h}")
 	}
-	y := &yard{project: newProject(t, jobs.String(), "kafka-zookeeper", "jmx-exporter", "scheduler", "worker")}
+	y := &yard{project: newProject(t, jobs.String(), "kafka-zookeeper", "scheduler", "worker")}
 	brokers := []string{y.address("PORT_KAFKA_1"), y.address("PORT_KAFKA_2"), y.address("PORT_KAFKA_3")}
 	var err error
 	y.Installation, err = site.NewInstallation(y.dir, "", kafka.Options{Brokers: brokers}, topic.DefaultPrefix)
 	require.NoError(t, err)
 	y.command = append(y.command, "-f", repo.Path(t, "deploy/compose/zookeeper.yaml"), "-f", writeOverrides(t, y.dir), "--profile", "observability")
-	y.compose(5*time.Minute, "up", "-d", "scheduler-1", "scheduler-2", "worker-a", "retry-a", "exporter-1", "exporter-2", "exporter-3", "prometheus")
+	y.compose(5*time.Minute, "up", "-d", "scheduler-1", "scheduler-2", "worker-a", "retry-a", "prometheus")
 	y.overseer, err = kafkatest.NewOverseer(brokers)
 	require.NoError(t, err)
 	t.Cleanup(y.overseer.Close)
