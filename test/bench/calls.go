@@ -28,7 +28,7 @@ const (
 
 // calls measures the lateness of HTTP calls. The bare client reuses its connections.
 func (b *bench) calls(ctx context.Context) error {
-	return b.lateness(ctx, func(_ context.Context, _ *installation, arrived func(time.Time)) (receiver, error) {
+	return b.lateness(ctx, b.inUp, func(_ context.Context, _ *installation, arrived func(time.Time)) (receiver, error) {
 		service := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 			if due, err := time.Parse(time.RFC3339, r.Header.Get("Belfry-Due")); err == nil {
 				arrived(due)

@@ -150,6 +150,30 @@ func (b *bench) up(ctx context.Context, bin string, args ...string) (*installati
 	return in, p, nil
 }
 
+// starter starts the processes of a round. The caller must close the installation.
+type starter func(ctx context.Context, bin string) (*installation, error)
+
+// inUp is the starter of `belfry up`.
+func (b *bench) inUp(ctx context.Context, bin string) (*installation, error) {
+	in, _, err := b.up(ctx, bin)
+	return in, err
+}
+
+// membersOnKafka returns the starter of a scheduler and a worker with further variables.
+func (b *bench) membersOnKafka(env ...string) starter {
+	return func(ctx context.Context, bin string) (*installation, error) {
+		in, err := b.onKafka(ctx)
+		if err != nil {
+			return nil, err
+		}
+		in.Env = append(in.Env, env...)
+		if err = in.startMembers(ctx, bin); err != nil {
+			in.close()
+		}
+		return in, err
+	}
+}
+
 // data returns the data folder of `belfry up`.
 func (in *installation) data() string { return filepath.Join(in.Dir, "data") }
 

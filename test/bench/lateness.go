@@ -33,11 +33,11 @@ type receiver struct {
 type openReceiver func(ctx context.Context, in *installation, arrived func(due time.Time)) (receiver, error)
 
 // lateness measures how long after its due time an action arrives, first from a bare client
-// and then from `belfry up`.
-func (b *bench) lateness(ctx context.Context, open openReceiver) error {
+// and then from Belfry.
+func (b *bench) lateness(ctx context.Context, start starter, open openReceiver) error {
 	_, err := b.withoutBaseline().compare([]metric{
 		{name: "bare p50 ms"}, {name: "bare p99 ms"}, {name: "p50 ms"}, {name: "p99 ms"}, {name: "p99 - bare ms", limit: latenessGoal},
-	}, func(bin string) ([]float64, error) { return b.latenessRound(ctx, bin, open) })
+	}, func(bin string) ([]float64, error) { return b.latenessRound(ctx, bin, start, open) })
 	return err
 }
 
@@ -48,8 +48,8 @@ func (b *bench) withoutBaseline() *bench {
 	return &alone
 }
 
-func (b *bench) latenessRound(ctx context.Context, bin string, open openReceiver) ([]float64, error) {
-	in, _, err := b.up(ctx, bin)
+func (b *bench) latenessRound(ctx context.Context, bin string, start starter, open openReceiver) ([]float64, error) {
+	in, err := start(ctx, bin)
 	if err != nil {
 		return nil, err
 	}

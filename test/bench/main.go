@@ -51,6 +51,7 @@ func parts() []part {
 		{"instant-1000", "1,000 commands due at the same instant of each second, in `belfry up`", instant(1000)},
 		{"calls", "100 HTTP calls due at the same instant of each second, in `belfry up`", (*bench).calls},
 		{"messages", "100 Kafka messages due at the same instant of each second, in `belfry up`", (*bench).messages},
+		{"messages-kafka", "the same on Kafka, with one scheduler and one worker", (*bench).messagesOnKafka},
 		{"hanging-calls", "memory of a worker with 1,000 HTTP calls that get no answer", (*bench).hangingCalls},
 		{"needs", "from the end of a run to the start of the one that needs it, in `belfry up`", (*bench).needsInUp},
 		{"needs-kafka", "the same on Kafka, with one scheduler and one worker", (*bench).needsOnKafka},

@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"errors"
+	"os"
+	"path/filepath"
 	"sync"
 	"time"
 
@@ -13,13 +15,22 @@ import (
 )
 
 const (
-	messageTopic = "ticks"
+	messageTopic = "bench-ticks"
 	dueHeader    = "Belfry-Due"
 )
 
 // messages measures when a read_committed consumer gets the messages of jobs. The bare client is
 // an idempotent producer without transactions.
-func (b *bench) messages(ctx context.Context) error { return b.lateness(ctx, openTopic) }
+func (b *bench) messages(ctx context.Context) error { return b.lateness(ctx, b.inUp, openTopic) }
+
+// messagesOnKafka does so with a scheduler that has the lead of `belfry up`.
+func (b *bench) messagesOnKafka(ctx context.Context) error {
+	policy := filepath.Join(b.dir, "messages-policy.yaml")
+	if err := os.WriteFile(policy, []byte("topics: ["+messageTopic+"]\n"), 0o600); err != nil {
+		return err
+	}
+	return b.lateness(ctx, b.membersOnKafka("BELFRY_POLICY="+policy, "BELFRY_LEAD="+lead.String()), openTopic)
+}
 
 func openTopic(ctx context.Context, in *installation, arrived func(time.Time)) (receiver, error) {
 	_, err := kafka.NewAdmin(in.client, in.names).CreateMessageTopic(ctx, messageTopic, 1, 0)

@@ -35,24 +35,10 @@ func pairJob(i int) job.Job {
 	return j
 }
 
-func (b *bench) needsInUp(ctx context.Context) error {
-	return b.needs(ctx, needsGoalInUp, func(bin string) (*installation, error) {
-		in, _, err := b.up(ctx, bin)
-		return in, err
-	})
-}
+func (b *bench) needsInUp(ctx context.Context) error { return b.needs(ctx, needsGoalInUp, b.inUp) }
 
 func (b *bench) needsOnKafka(ctx context.Context) error {
-	return b.needs(ctx, needsGoalOnKafka, func(bin string) (*installation, error) {
-		in, err := b.onKafka(ctx)
-		if err != nil {
-			return nil, err
-		}
-		if err = in.startMembers(ctx, bin); err != nil {
-			in.close()
-		}
-		return in, err
-	})
+	return b.needs(ctx, needsGoalOnKafka, b.membersOnKafka())
 }
 
 // startMembers starts a scheduler and a worker, and waits until they are ready.
@@ -72,10 +58,10 @@ func (in *installation) startMembers(ctx context.Context, bin string) error {
 }
 
 // needs measures the time from the end of a command to the start of the one that needs it.
-func (b *bench) needs(ctx context.Context, goal float64, start func(bin string) (*installation, error)) error {
+func (b *bench) needs(ctx context.Context, goal float64, start starter) error {
 	metrics := []metric{{name: "p50 ms", limit: goal}, {name: "p99 ms"}, {name: "worst ms"}}
 	_, err := b.withoutBaseline().compare(metrics, func(bin string) ([]float64, error) {
-		in, err := start(bin)
+		in, err := start(ctx, bin)
 		if err != nil {
 			return nil, err
 		}
