@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strconv"
 	"sync"
 	"time"
 
@@ -15,8 +16,10 @@ import (
 )
 
 const (
-	messageTopic = "bench-ticks"
-	dueHeader    = "Belfry-Due"
+	// messageTopics starts the names of the topics. Each installation has its own, because the
+	// consumer reads from the start.
+	messageTopics = "bench-ticks-"
+	dueHeader     = "Belfry-Due"
 )
 
 // messages measures when a read_committed consumer gets the messages of jobs. The bare client is
@@ -26,13 +29,14 @@ func (b *bench) messages(ctx context.Context) error { return b.lateness(ctx, b.i
 // messagesOnKafka does so with a scheduler that has the lead of `belfry up`.
 func (b *bench) messagesOnKafka(ctx context.Context) error {
 	policy := filepath.Join(b.dir, "messages-policy.yaml")
-	if err := os.WriteFile(policy, []byte("topics: ["+messageTopic+"]\n"), 0o600); err != nil {
+	if err := os.WriteFile(policy, []byte("topics: ['"+messageTopics+"*']\n"), 0o600); err != nil {
 		return err
 	}
 	return b.lateness(ctx, b.membersOnKafka("BELFRY_POLICY="+policy, "BELFRY_LEAD="+lead.String()), openTopic)
 }
 
 func openTopic(ctx context.Context, in *installation, arrived func(time.Time)) (receiver, error) {
+	messageTopic := messageTopics + strconv.FormatInt(time.Now().UnixNano(), 10)
 	_, err := kafka.NewAdmin(in.client, in.names).CreateMessageTopic(ctx, messageTopic, 1, 0)
 	producer, errProducer := in.kafka.Client()
 	if err := errors.Join(err, errProducer); err != nil {
