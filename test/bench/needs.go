@@ -12,9 +12,6 @@ import (
 )
 
 const (
-	// pairs is the number of upstream jobs, each with one dependant. They are due each second, and
-	// jitter spreads their ends over it.
-	pairs     = 10
 	needsSpan = 21 * time.Second
 	// The goals for the median, in milliseconds.
 	needsGoalInUp, needsGoalOnKafka = 100, 500
@@ -23,8 +20,9 @@ const (
 func upstreamName(i int) string  { return fmt.Sprintf("upstream-%d", i) }
 func dependantName(i int) string { return fmt.Sprintf("dependant-%d", i) }
 
-// pairJob returns the upstream jobs first, and then their dependants.
-func pairJob(i int) job.Job {
+// pairJob returns the upstream jobs first, and then one dependant for each. They are due each
+// second, and jitter spreads their ends over it.
+func pairJob(i, pairs int) job.Job {
 	j := everySecond(i)
 	j.Overlap = job.OverlapAllow
 	if i < pairs {
@@ -60,19 +58,25 @@ func (in *installation) startMembers(ctx context.Context, bin string) error {
 // needs measures the time from the end of a command to the start of the one that needs it.
 func (b *bench) needs(ctx context.Context, goal float64, start starter) error {
 	metrics := []metric{{name: "p50 ms", limit: goal}, {name: "p99 ms"}, {name: "worst ms"}}
-	_, err := b.withoutBaseline().compare(metrics, func(bin string) ([]float64, error) {
-		in, err := start(ctx, bin)
+	for _, pairs := range []int{1, 10} {
+		b.printf("edges a second: %d\n", pairs)
+		_, err := b.withoutBaseline().compare(metrics, func(bin string) ([]float64, error) {
+			in, err := start(ctx, bin)
+			if err != nil {
+				return nil, err
+			}
+			defer in.close()
+			return b.needsRound(ctx, in, pairs)
+		})
 		if err != nil {
-			return nil, err
+			return err
 		}
-		defer in.close()
-		return b.needsRound(ctx, in)
-	})
-	return err
+	}
+	return nil
 }
 
-func (b *bench) needsRound(ctx context.Context, in *installation) ([]float64, error) {
-	if err := in.apply(ctx, 2*pairs, pairJob); err != nil {
+func (b *bench) needsRound(ctx context.Context, in *installation, pairs int) ([]float64, error) {
+	if err := in.apply(ctx, 2*pairs, func(i int) job.Job { return pairJob(i, pairs) }); err != nil {
 		return nil, err
 	}
 	// Ignore the first due times, while the jobs subscribe and the brokers are cold.
