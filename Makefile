@@ -143,7 +143,7 @@ test-microvm: ## Commands in real virtual machines, emulated: no KVM is needed (
 	  $(GO) test -count=1 -timeout 20m -v -run 'Probe|Conformance|Real' ./internal/worker/executor/microvm/
 
 .PHONY: test-containers
-test-containers: build ## Runs in containers, on an engine that the tests start; needs root (apt: docker.io busybox-static).
+test-containers: build ## Runs in containers, on an engine that the tests start; needs root and Java (apt: docker.io busybox-static).
 	$(WITH_BINARY) BELFRY_TEST_CONTAINERS=$(or $(ENGINE),docker) \
 	  $(GO) test -count=1 -p 1 -timeout 20m -v ./internal/worker/executor/container/ ./test/e2e/containers/
 
@@ -224,8 +224,8 @@ test-hour: ## Work on real Kafka for an hour without faults; nobody may be paged
 	BELFRY_TEST_ALERTS=1 $(GO) test -count=1 -timeout 2h -v -run QuietHour ./test/e2e/alerts/
 
 .PHONY: test-acls
-test-acls: ## Test the rights that `belfry acls` grants on real Kafka, the latest and the oldest that Belfry supports.
-	BELFRY_TEST_ACLS=1 $(GO) test -count=1 -v ./test/e2e/acls/
+test-acls: ## Test the rights that `belfry acls` grants on real Kafka, from the oldest version that Belfry supports to the latest.
+	BELFRY_TEST_ACLS=1 $(GO) test -count=1 -timeout 20m -v ./test/e2e/acls/
 
 .PHONY: test-actions
 test-actions: build ## Count the messages and calls of 10,000 due times on real Kafka, with members and brokers killed and frozen (3 minutes).
@@ -381,7 +381,7 @@ test-kubernetes: ## Test the charts on that node, or on that of KUBECONFIG, with
 	  $(GO) test -count=1 -timeout 40m -v ./test/e2e/kubernetes/
 
 .PHONY: test-kubernetes-jobs
-test-kubernetes-jobs: build ## Run jobs as Kubernetes Jobs on that node, with workers killed and frozen; it needs no images.
+test-kubernetes-jobs: build ## Run jobs as Kubernetes Jobs on that node, with workers killed and frozen; it needs Java and no images.
 	KUBECONFIG=$(KUBERNETES)/run/kubeconfig PATH=$(KUBERNETES)/bin:$$PATH $(WITH_BINARY) BELFRY_TEST_KUBERNETES_JOBS=1 \
 	  $(GO) test -count=1 -parallel 6 -timeout 20m -v ./test/e2e/kubernetes/jobs/
 
