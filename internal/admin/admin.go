@@ -84,8 +84,8 @@ type JobWriter interface {
 // sent; the ledger says what the shard decided. A key makes a request safe to repeat:
 // the same one from the same principal has no further effect for 24 hours.
 type Requester interface {
-	// Pause makes a job skip its due times.
-	Pause(ctx context.Context, name string) (Receipt, error)
+	// Pause makes a job skip its due times. The reason, which may be empty, goes into the audit record.
+	Pause(ctx context.Context, name, reason string) (Receipt, error)
 	// Resume ends a requested pause.
 	Resume(ctx context.Context, name string) (Receipt, error)
 	// Trigger runs a job now.

@@ -64,6 +64,8 @@ const (
 type Verdict struct {
 	ledger.Entry
 	Fate Fate `json:"fate"`
+	// Wait is set if the run has not started.
+	Wait *Wait `json:"wait,omitempty"`
 
 	// Through is the last of consecutive due times without events, and Count
 	// their number. Both are zero for a single one.

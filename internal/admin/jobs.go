@@ -1,10 +1,12 @@
 package admin
 
 import (
+	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/plan"
+	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
@@ -21,6 +23,8 @@ type JobStatus struct {
 	// the job is paused, set aside, invalid or never due again.
 	Next   time.Time `json:"next,omitzero"`
 	Paused bool      `json:"paused,omitzero"`
+	// Pause is nil unless the job is paused.
+	Pause *Pause `json:"pause,omitempty"`
 	// Aside is the reason why the job is set aside, or empty.
 	Aside string `json:"set_aside,omitempty"`
 	// Inherited is the schedule and zone of a job that has the due times of another, or nil.
@@ -47,6 +51,21 @@ type JobState struct {
 	JobStatus
 	Active []shard.Active `json:"active,omitempty"`
 	Last   *shard.Summary `json:"last,omitempty"`
+	// Wait is that of its earliest run whose phase is waiting, or nil.
+	Wait *Wait `json:"wait,omitempty"`
+}
+
+// Phase returns the phase of the job's most advanced unfinished run, or "" if it has none.
+func (j *JobState) Phase(now time.Time) Phase {
+	switch {
+	case slices.ContainsFunc(j.Active, func(a shard.Active) bool { return a.State == run.StateStarted }):
+		return PhaseRunning
+	case j.Wait != nil || slices.ContainsFunc(j.Active, func(a shard.Active) bool { return !a.NotBefore.After(now) }):
+		return PhaseWaiting
+	case len(j.Active) > 0:
+		return PhaseScheduled
+	}
+	return ""
 }
 
 // JobStates contains jobs by name. Unlisted counts jobs that are set aside but do not

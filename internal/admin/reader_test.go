@@ -142,10 +142,11 @@ func TestStateWords(t *testing.T) {
 	ids := runsInEachState(b)
 	groups := map[string][]run.State{
 		"running":    {run.StateStarted},
+		"unstarted":  {run.StateQueued, run.StateClaimed, run.StateWaiting},
 		"unfinished": {run.StateQueued, run.StateClaimed, run.StateStarted, run.StateWaiting},
 		"failed":     {run.StateFailed, run.StateTimedOut, run.StateLost, run.StateDead},
 	}
-	require.Len(t, admin.StateWords(), len(ids)+2)
+	require.Len(t, admin.StateWords(), len(ids)+3)
 	for _, word := range admin.StateWords() {
 		states, err := admin.ParseStates(word)
 		require.NoError(t, err)

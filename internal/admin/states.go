@@ -11,7 +11,7 @@ import (
 // StateWords returns the words by which commands, the API and the pages select runs.
 func StateWords() []string {
 	return []string{
-		"unfinished", "queued", "claimed", "started", "running", "waiting",
+		"unfinished", "unstarted", "queued", "claimed", "started", "running", "waiting",
 		"succeeded", "cancelled", "skipped", "failed", "dead", "timed_out", "lost",
 	}
 }
@@ -22,6 +22,8 @@ func statesOf(word string) []run.State {
 	switch word {
 	case "unfinished":
 		return []run.State{run.StateQueued, run.StateClaimed, run.StateStarted, run.StateWaiting}
+	case "unstarted":
+		return []run.State{run.StateQueued, run.StateClaimed, run.StateWaiting}
 	case "running":
 		return []run.State{run.StateStarted}
 	case "failed":

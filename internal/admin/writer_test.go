@@ -80,7 +80,7 @@ func TestWriterRequests(t *testing.T) {
 			receipts = append(receipts, r)
 		}
 		keyed := admin.RunOptions{Key: "k", Env: map[string]string{"A": "b"}}
-		sent(w.Pause(ctx, "a"))
+		sent(w.Pause(ctx, "a", ""))
 		sent(w.Resume(ctx, "a"))
 		sent(w.Trigger(ctx, "a", keyed))
 		sent(w.Cancel(ctx, queued))
@@ -104,7 +104,7 @@ func TestWriterRequests(t *testing.T) {
 		}
 		require.Equal(t, []run.RequestType{"pause", "resume", "run", "cancel", "requeue", "replay", "discard", "backfill", "backfill_pause"}, types)
 
-		_, err = w.Pause(ctx, "deleted")
+		_, err = w.Pause(ctx, "deleted", "")
 		require.Equal(t, &admin.NoJobError{Job: "deleted"}, err)
 		_, err = w.Requeue(ctx, orphan, admin.RerunOptions{})
 		require.Equal(t, &admin.NoJobError{Job: "deleted"}, err)

@@ -21,7 +21,7 @@ func (c *pauseCmd) Run(ctx context.Context, s *session) error {
 		return err
 	}
 	defer k.Close()
-	if _, err := k.Pause(ctx, c.Job); err != nil {
+	if _, err := k.Pause(ctx, c.Job, ""); err != nil {
 		return err
 	}
 	s.printf("%s is paused; \"belfry resume %s\" resumes it\n", c.Job, c.Job)

@@ -29,11 +29,12 @@ func (c *Client) Job(ctx context.Context, name string) (topic.Job, error) {
 
 // jobRow is the part of a job in the API that the client reads.
 type jobRow struct {
-	Definition topic.Job   `json:"definition"`
-	Next       time.Time   `json:"next"`
-	Paused     bool        `json:"paused"`
-	Aside      string      `json:"set_aside"`
-	Inherited  *job.Timing `json:"inherited"`
+	Definition topic.Job    `json:"definition"`
+	Next       time.Time    `json:"next"`
+	Paused     bool         `json:"paused"`
+	Pause      *admin.Pause `json:"pause"`
+	Aside      string       `json:"set_aside"`
+	Inherited  *job.Timing  `json:"inherited"`
 }
 
 // Jobs implements admin.Reader.
@@ -45,7 +46,7 @@ func (c *Client) Jobs(ctx context.Context, f admin.JobFilter) ([]admin.JobStatus
 	},
 	) (int, string) {
 		for _, j := range p.Jobs {
-			all = append(all, admin.JobStatus{Job: j.Definition, Next: j.Next, Paused: j.Paused, Aside: j.Aside, Inherited: j.Inherited})
+			all = append(all, admin.JobStatus{Job: j.Definition, Next: j.Next, Paused: j.Paused, Pause: j.Pause, Aside: j.Aside, Inherited: j.Inherited})
 		}
 		return len(p.Jobs), p.Next
 	})

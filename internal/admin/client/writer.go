@@ -73,8 +73,12 @@ func (c *Client) Plan(ctx context.Context, s admin.JobSet, w plan.Window) (admin
 }
 
 // Pause implements admin.Writer.
-func (c *Client) Pause(ctx context.Context, name string) (admin.Receipt, error) {
-	return c.postJob(ctx, name, "/pause", "", nil)
+func (c *Client) Pause(ctx context.Context, name, reason string) (admin.Receipt, error) {
+	var body any
+	if reason != "" {
+		body = map[string]string{"reason": reason}
+	}
+	return c.postJob(ctx, name, "/pause", "", body)
 }
 
 // Resume implements admin.Writer.

@@ -215,7 +215,7 @@ func TestOnlyWhoMay(t *testing.T) {
 		"apply": {access.Editor, func(p access.Principal) error {
 			return s.Write(t.Context(), p, mutate.Changes(map[string]topic.Job{"backup": {Job: j}}, []job.Job{stolen}, mutate.Keep))
 		}},
-		"pause":  {access.Operator, func(p access.Principal) error { _, err := s.As(p).Pause(t.Context(), "backup"); return err }},
+		"pause":  {access.Operator, func(p access.Principal) error { _, err := s.As(p).Pause(t.Context(), "backup", ""); return err }},
 		"resume": {access.Operator, func(p access.Principal) error { _, err := s.As(p).Resume(t.Context(), "backup"); return err }},
 		"run": {access.Operator, func(p access.Principal) error {
 			_, err := s.As(p).Trigger(t.Context(), "backup", admin.RunOptions{})
@@ -289,7 +289,7 @@ func TestWhatIsAskedIsNoted(t *testing.T) {
 	require.ErrorContains(t, err, "env.2X")
 	_, err = s.As(ann).Trigger(t.Context(), "backup", admin.RunOptions{Env: map[string]string{"X": strings.Repeat("y", run.MaxOwnEnv)}})
 	require.ErrorContains(t, err, "at most")
-	_, err = s.As(ann).Pause(t.Context(), "nothing")
+	_, err = s.As(ann).Pause(t.Context(), "nothing", "")
 	require.ErrorAs(t, err, new(*admin.NoJobError))
 
 	all := w.audits()

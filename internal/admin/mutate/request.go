@@ -22,8 +22,15 @@ import (
 )
 
 // Pause implements admin.Writer.
-func (s *writer) Pause(ctx context.Context, name string) (admin.Receipt, error) {
-	return s.send(ctx, draft{action: audit.JobPause, request: run.Request{Type: run.RequestPause, Job: name}})
+func (s *writer) Pause(ctx context.Context, name, reason string) (admin.Receipt, error) {
+	q := draft{action: audit.JobPause, request: run.Request{Type: run.RequestPause, Job: name}}
+	if reason = strings.ToValidUTF8(strings.TrimSpace(reason), "\uFFFD"); len(reason) > admin.MaxPauseReason {
+		return admin.Receipt{}, invalid(name, "reason", fmt.Sprintf("has %d bytes", len(reason)), fmt.Sprintf("at most %d", admin.MaxPauseReason))
+	}
+	if reason != "" {
+		q.fields = map[string]any{"reason": reason}
+	}
+	return s.send(ctx, q)
 }
 
 // Resume implements admin.Writer.

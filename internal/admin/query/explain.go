@@ -100,7 +100,7 @@ func (t *Topics) Explain(ctx context.Context, name string, s admin.Span) (admin.
 	}
 	e := explanation{def: def, now: t.now(), through: states.Jobs[name].Through, ledger: l, aside: x.Aside, hidden: s.Hidden}
 	x.Verdicts = e.verdicts(s.From, s.To, s.Limit)
-	return x, nil
+	return x, t.addVerdictWaits(ctx, x.Verdicts)
 }
 
 func eventless(v *admin.Verdict) bool { return v.Run == nil && v.Skip == nil }

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -60,7 +61,7 @@ func (t *Topics) Job(ctx context.Context, name string) (topic.Job, error) {
 
 // Jobs implements admin.Reader.
 func (t *Topics) Jobs(ctx context.Context, f admin.JobFilter) ([]admin.JobStatus, error) {
-	states, err := t.JobStates(ctx, f)
+	states, err := t.jobStates(ctx, f, false)
 	all := make([]admin.JobStatus, len(states.Jobs))
 	for i := range all {
 		all[i] = states.Jobs[i].JobStatus
@@ -70,6 +71,11 @@ func (t *Topics) Jobs(ctx context.Context, f admin.JobFilter) ([]admin.JobStatus
 
 // JobStates implements admin.Inspector.
 func (t *Topics) JobStates(ctx context.Context, f admin.JobFilter) (admin.JobStates, error) {
+	return t.jobStates(ctx, f, true)
+}
+
+// jobStates leaves out the waits unless they are wanted, because they can take a read of the members.
+func (t *Topics) jobStates(ctx context.Context, f admin.JobFilter, waits bool) (admin.JobStates, error) {
 	jobs, err := t.Definitions(ctx)
 	if err != nil {
 		return admin.JobStates{}, err
@@ -79,12 +85,13 @@ func (t *Topics) JobStates(ctx context.Context, f admin.JobFilter) (admin.JobSta
 		return admin.JobStates{}, err
 	}
 	all := admin.JobStates{Jobs: []admin.JobState{}, Unlisted: states.Unlisted}
-	now, compiler := t.now(), job.NewCompiler().Among(func(name string) *job.Job {
+	definition := func(name string) *job.Job {
 		if j, ok := jobs[name]; ok {
 			return &j.Job
 		}
 		return nil
-	})
+	}
+	now, compiler := t.now(), job.NewCompiler().Among(definition)
 	for _, name := range slices.Sorted(maps.Keys(jobs)) {
 		j, st := jobs[name], states.Jobs[name]
 		if f.Cluster != "" && j.Job.Cluster != f.Cluster {
@@ -96,5 +103,8 @@ func (t *Topics) JobStates(ctx context.Context, f admin.JobFilter) (admin.JobSta
 		}
 		all.Jobs = append(all.Jobs, s)
 	}
-	return all, nil
+	if waits {
+		err = t.addWaits(ctx, all.Jobs, states.Jobs, definition)
+	}
+	return all, cmp.Or(err, t.addPauses(ctx, all.Jobs))
 }

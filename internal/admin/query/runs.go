@@ -115,15 +115,9 @@ func remembered(states map[string]shard.JobState, prefix string) []ledger.Run {
 		}
 	}
 	for name, st := range states {
-		for _, a := range st.Active {
-			add(ledger.Run{ID: a.ID, Job: name, Due: a.Due, State: a.State, Cluster: a.Cluster})
-		}
-		for _, d := range st.Deferred {
-			add(ledger.Run{ID: d.ID, Job: name, Due: d.Due, State: run.StateWaiting})
-		}
-		for i := 0; st.Links != nil && i < len(st.Links.Waiting); i++ {
-			w := &st.Links.Waiting[i]
-			add(ledger.Run{ID: w.ID, Job: name, Due: w.Due, State: run.StateWaiting, Reason: run.ReasonNeeds, NeedsUntil: w.Until})
+		for _, r := range unfinished(name, &st) {
+			r.Attempts, r.Needs = nil, nil // the state has too little of them
+			add(r)
 		}
 		for _, r := range st.Recent {
 			add(ledger.Run{ID: r.ID, Job: name, Due: r.Due, State: r.State, EndedAt: r.EndedAt})

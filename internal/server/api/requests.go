@@ -20,6 +20,15 @@ func receiptResponse(a admin.Receipt, err error) (*receiptOutput, error) {
 	return &receiptOutput{a}, err
 }
 
+type pauseInput struct {
+	Named
+	Body *pauseBody
+}
+
+type pauseBody struct {
+	Reason string `json:"reason,omitempty" doc:"Why, in at most 500 bytes. It is shown with the job and kept in the audit log." example:"the disk is being replaced"`
+}
+
 type runInput struct {
 	Named
 	Keyed
@@ -37,8 +46,12 @@ func (s *server) requests() {
 	route(s, operation{
 		id: "pause-job", method: http.MethodPost, path: "/jobs/{job}/pause", tag: tag, role: access.Operator, status: http.StatusAccepted, noHistory: true,
 		summary: "Pause a job: skip its due times until it is resumed", errors: missing,
-	}, func(ctx context.Context, who access.Principal, in *Named) (*receiptOutput, error) {
-		return receiptResponse(s.Writer(who).Pause(ctx, in.Job))
+	}, func(ctx context.Context, who access.Principal, in *pauseInput) (*receiptOutput, error) {
+		reason := ""
+		if in.Body != nil {
+			reason = in.Body.Reason
+		}
+		return receiptResponse(s.Writer(who).Pause(ctx, in.Job, reason))
 	})
 	route(s, operation{
 		id: "resume-job", method: http.MethodPost, path: "/jobs/{job}/resume", tag: tag, role: access.Operator, status: http.StatusAccepted, noHistory: true,

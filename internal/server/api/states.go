@@ -74,6 +74,10 @@ func (s *server) listStates(ctx context.Context, who access.Principal, in *state
 		j := &all.Jobs[i]
 		hideValues(who, &j.Job.Job)
 		hideRuns(v, j)
+		if v != nil && (j.Wait != nil || j.Pause != nil) { // Kafka's may name what is hidden
+			row, _ := s.History.JobRow(ctx, j.Job.Job.Name, s.Now()) // zero if the job has just been deleted
+			j.Wait, j.Pause = row.Wait, row.Pause
+		}
 		for k := range j.Active {
 			if !who.Role.Includes(access.Editor) {
 				j.Active[k].Override = nil // it has the values of variables
@@ -162,6 +166,10 @@ func (s *server) explain(ctx context.Context, who access.Principal, in *explainI
 	for i := range x.Verdicts {
 		if r := x.Verdicts[i].Run; r != nil {
 			v.Conceal(r)
+			if v != nil && x.Verdicts[i].Wait != nil { // as in listStates
+				d, _ := s.History.RunDetail(ctx, string(r.ID)) // zero if the run is too new
+				x.Verdicts[i].Wait = d.Row.Wait
+			}
 		}
 	}
 	x.Refused = slices.DeleteFunc(x.Refused, func(r ledger.Refusal) bool { return !v.At(in.Job, r.At) })

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"fmt"
@@ -60,6 +61,11 @@ type JobRow struct {
 	Paused  bool      `json:"paused,omitzero"`
 	Aside   string    `json:"set_aside,omitempty"` // the reason
 
+	// Pause is nil unless the job is paused. Wait is that of its earliest run whose phase is
+	// waiting, or nil.
+	Pause *admin.Pause `json:"pause,omitempty"`
+	Wait  *admin.Wait  `json:"wait,omitempty"`
+
 	// Strip contains the last 30 runs by due time, oldest first.
 	Strip []StripRun `json:"strip"`
 
@@ -104,7 +110,7 @@ func (d *DB) Jobs(ctx context.Context, f admin.JobFilter) ([]admin.JobStatus, er
 		}
 		rows, err := q.jobs(stands, (&JobSearch{Cluster: f.Cluster}).where(now), math.MaxInt, now)
 		for _, r := range rows {
-			all = append(all, admin.JobStatus{Job: r.Job, Next: r.Next, Paused: r.Paused, Aside: r.Aside, Inherited: r.Inherited})
+			all = append(all, admin.JobStatus{Job: r.Job, Next: r.Next, Paused: r.Paused, Pause: r.Pause, Aside: r.Aside, Inherited: r.Inherited})
 		}
 		return err
 	})
@@ -139,7 +145,7 @@ func (d *DB) SearchJobs(ctx context.Context, f JobSearch, now time.Time) (JobPag
 			page.Next = cursor(rows[limit-1].Job.Job.Name)
 		}
 		page.Jobs = append(page.Jobs, rows...)
-		return err
+		return cmp.Or(err, q.addWaits(page.Jobs, now))
 	})
 	return page, err
 }
@@ -162,8 +168,9 @@ func (d *DB) JobRow(ctx context.Context, name string, now time.Time) (JobRow, er
 		case len(rows) == 0:
 			return &admin.NoJobError{Job: name}
 		}
+		err = q.addWaits(rows, now)
 		row = rows[0]
-		return nil
+		return err
 	})
 	return row, err
 }
@@ -236,7 +243,7 @@ func (q *snapshot) jobs(stands summaries, where *conditions, limit int, now time
 	if err != nil {
 		return nil, err
 	}
-	return rows, q.addDueTimes(rows, now)
+	return rows, cmp.Or(q.addDueTimes(rows, now), q.addPauses(rows))
 }
 
 // addDueTimes completes the rows with their admin.JobStatus. A job has the due times of the job that
@@ -245,12 +252,7 @@ func (q *snapshot) addDueTimes(rows []JobRow, now time.Time) (failed error) {
 	known := map[string]*job.Job{}
 	compiler := job.NewCompiler().Among(func(name string) *job.Job {
 		if _, asked := known[name]; !asked && failed == nil {
-			var body []byte
-			found, err := q.first("SELECT body FROM jobs JOIN contents USING (digest) WHERE name = ?", []any{name}, &body)
-			if known[name], failed = nil, err; found {
-				known[name] = new(job.Job)
-				*known[name], failed = definitionOf(body)
-			}
+			known[name], failed = q.currentDefinition(name)
 		}
 		return known[name]
 	})

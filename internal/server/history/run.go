@@ -77,6 +77,10 @@ func (d *DB) RunDetail(ctx context.Context, prefix string) (RunDetail, error) {
 		}
 		about := detailsOf(q)
 		detail.Run, detail.Row = r, rowOf(&r)
+		var failed error
+		if detail.Row.Wait = q.situation(d.now(), &failed).WaitOf(&r); failed != nil {
+			return failed
+		}
 		def, err := about.ranBy(jobID, &r)
 		if err != nil {
 			return err

@@ -62,6 +62,9 @@ type RunRow struct {
 	WaitsFor []string `json:"waits_for,omitempty"`
 	Marked   bool     `json:"marked,omitzero"`
 
+	// Wait says what the run waits for, unless it has started. Rows in changes do not have it.
+	Wait *admin.Wait `json:"wait,omitempty"`
+
 	Skip *ledger.Skip `json:"skip,omitempty"`
 }
 

@@ -31,8 +31,10 @@ func (d *DB) SearchRuns(ctx context.Context, f RunSearch) (RunPage, error) {
 		return page, err
 	}
 	err = d.view(ctx, func(q *snapshot) error {
-		l := &listing{details: detailsOf(q), f: &f, limit: limited(f.Limit), after: after}
-		return l.page(&page)
+		var failed error
+		l := &listing{details: detailsOf(q), f: &f, limit: limited(f.Limit), after: after, waits: q.situation(d.now(), &failed)}
+		err := l.page(&page)
+		return cmp.Or(err, failed)
 	})
 	return page, err
 }
@@ -72,6 +74,7 @@ type listing struct {
 	f     *RunSearch
 	limit int
 	after runCursor
+	waits *admin.Situation
 }
 
 // found is a row of a list.
@@ -291,7 +294,7 @@ func (l *listing) row(f *found) (RunRow, error) {
 	l.visibility.Conceal(&r)
 	row := rowOf(&r)
 	def, err := l.ranBy(f.job, &r)
-	row.Version = def.digest
+	row.Version, row.Wait = def.digest, l.waits.WaitOf(&r)
 	return row, err
 }
 

@@ -25,6 +25,7 @@ type action struct {
 // target is a job or one of its runs.
 type target struct {
 	job    string
+	reason string // of a pause
 	find   admin.RunRef
 	letter admin.DeadLetter // only for requeueDead
 	then   *job.Job         // the definition that a run ran by, if it is known
@@ -47,7 +48,7 @@ func jobActions() []action {
 			name: "pause", verb: "Pause", done: "Paused", noun: "job", role: access.Operator,
 			note: "Due times of a paused job are skipped. Its page lists them with that reason.",
 			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
-				return w.Pause(ctx, t.job)
+				return w.Pause(ctx, t.job, t.reason)
 			},
 		},
 		{

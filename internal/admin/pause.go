@@ -1,0 +1,65 @@
+package admin
+
+import (
+	"strings"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/audit"
+	"github.com/belfry-cron/belfry/internal/core/terminal"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+)
+
+// MaxPauseReason is the maximum length of the reason for a pause, in bytes.
+const MaxPauseReason = 500
+
+// Pause says who paused a job, when and why. It is zero if the audit log no longer has that.
+type Pause struct {
+	By           string    `json:"by,omitempty" doc:"Missing if the audit log no longer has the pause."`
+	At           time.Time `json:"at,omitzero"`
+	Reason       string    `json:"reason,omitempty"`
+	InDefinition bool      `json:"in_definition,omitzero" doc:"True if the definition has paused: true. by and at then say who applied it."`
+}
+
+// PauseOf returns the Pause of a paused job. last is the job's latest audit record for which
+// PausesOrResumes is true, or zero.
+func PauseOf(j *topic.Job, last *audit.Record) *Pause {
+	if j.Job.Paused {
+		return &Pause{By: j.AppliedBy, At: j.AppliedAt.UTC().Truncate(time.Microsecond), InDefinition: true}
+	}
+	if last.Action != audit.JobPause {
+		return &Pause{}
+	}
+	var after struct {
+		Reason string `json:"reason"`
+	}
+	_ = topic.Unmarshal(last.After, &after) // a pause without a reason has no fields
+	reason := after.Reason[:min(len(after.Reason), MaxPauseReason)]
+	return &Pause{By: last.By, At: last.At.UTC(), Reason: strings.ToValidUTF8(reason, "")}
+}
+
+// PausesOrResumes reports whether an audit record is about a requested pause or its end.
+func PausesOrResumes(r *audit.Record) bool {
+	return r.Action == audit.JobPause || r.Action == audit.JobResume
+}
+
+// Text returns p as one line, such as "paused by ann at 09:30: the disk is replaced", or "" if p is
+// nil. clock writes the time.
+func (p *Pause) Text(clock func(time.Time) string) string {
+	if p == nil {
+		return ""
+	}
+	text := "paused"
+	if p.InDefinition {
+		text = "paused in its definition, applied"
+	} else if p.At.IsZero() {
+		return "paused; the audit log does not say by whom"
+	}
+	if p.By != "" {
+		text += " by " + p.By
+	}
+	text += " at " + clock(p.At)
+	if p.Reason != "" {
+		text += ": " + p.Reason
+	}
+	return strings.Join(strings.Fields(terminal.Plain(text)), " ")
+}

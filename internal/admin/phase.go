@@ -1,0 +1,49 @@
+package admin
+
+import (
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// Phase is the everyday word for the state of a run. Lists and headings show it. The
+// exact state, such as claimed or dead, is for details, JSON and pipes.
+type Phase string
+
+// The phases. A run that has not started is scheduled until its start time, and then waiting.
+const (
+	PhaseScheduled Phase = "scheduled"
+	PhaseWaiting   Phase = "waiting"
+	PhaseRunning   Phase = "running"
+	PhaseSucceeded Phase = "succeeded"
+	PhaseFailed    Phase = "failed"
+	PhaseSkipped   Phase = "skipped"
+	PhaseCancelled Phase = "cancelled"
+)
+
+// PhaseOf returns the phase at now of a run in a state. notBefore is its start time. Both times only
+// matter for a run that has not started, which is waiting if they are zero.
+func PhaseOf(state run.State, notBefore, now time.Time) Phase {
+	switch state {
+	case run.StateQueued, run.StateClaimed:
+		if notBefore.After(now) {
+			return PhaseScheduled
+		}
+		return PhaseWaiting
+	case run.StateWaiting:
+		return PhaseWaiting
+	case run.StateStarted:
+		return PhaseRunning
+	case run.StateFailed, run.StateTimedOut, run.StateLost, run.StateDead:
+		return PhaseFailed
+	case run.StateSucceeded, run.StateSkipped, run.StateCancelled:
+	}
+	return Phase(state)
+}
+
+// RunPhase returns the phase of r at now.
+func RunPhase(r *ledger.Run, now time.Time) Phase { return PhaseOf(r.State, r.NotBefore, now) }
+
+// StateWord returns the phase of a state, for a run that has ended or for a count of runs.
+func StateWord(state run.State) string { return string(PhaseOf(state, time.Time{}, time.Time{})) }

@@ -1,0 +1,114 @@
+package query
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/audit"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/shard"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka"
+)
+
+// addWaits sets the Wait of the jobs from their states. definition returns nil for an unknown job.
+func (t *Topics) addWaits(ctx context.Context, jobs []admin.JobState, states map[string]shard.JobState, definition func(string) *job.Job) (failed error) {
+	s := admin.ReadSituation(ctx, t, t.now(), &failed)
+	s.Job, s.Running = definition, sync.OnceValue(func() (running []ledger.Run) {
+		for name, st := range states {
+			running = append(running, slices.DeleteFunc(unfinished(name, &st), func(r ledger.Run) bool { return r.State != run.StateStarted })...)
+		}
+		slices.SortFunc(running, admin.OldestFirst)
+		return running
+	})
+	for i := range jobs {
+		name := jobs[i].Job.Job.Name
+		st := states[name]
+		jobs[i].Wait = s.OldestWait(unfinished(name, &st))
+	}
+	return failed
+}
+
+// unfinished returns what the state of a job says about its unfinished runs. Each has at most its
+// next or current attempt.
+func unfinished(name string, st *shard.JobState) []ledger.Run {
+	var runs []ledger.Run
+	for _, a := range st.Active {
+		r := ledger.Run{
+			ID: a.ID, Job: name, Due: a.Due, State: a.State, Cluster: a.Cluster, NotBefore: a.NotBefore, Reason: a.Waits,
+			Attempts: []ledger.Attempt{{Number: a.Attempt, State: a.State, Worker: a.Holder}},
+		}
+		if a.Yields && a.State == run.StateWaiting {
+			r.Reason = cmp.Or(a.Waits, run.ReasonOverlap)
+		}
+		runs = append(runs, r)
+	}
+	for _, d := range st.Deferred {
+		runs = append(runs, ledger.Run{ID: d.ID, Job: name, Due: d.Due, State: run.StateWaiting, Reason: run.ReasonOverlap})
+	}
+	for i := 0; st.Links != nil && i < len(st.Links.Waiting); i++ {
+		w := &st.Links.Waiting[i]
+		r := ledger.Run{ID: w.ID, Job: name, Due: w.Due, State: run.StateWaiting, Reason: run.ReasonNeeds, NeedsUntil: w.Until}
+		for _, need := range w.Unmet {
+			r.Needs = append(r.Needs, run.NeedStatus{Job: need.Job, Verdict: run.VerdictWait, Failure: w.Failure})
+		}
+		runs = append(runs, r)
+	}
+	return runs
+}
+
+// addVerdictWaits sets the Wait of the verdicts whose run has not started.
+func (t *Topics) addVerdictWaits(ctx context.Context, verdicts []admin.Verdict) (failed error) {
+	s := admin.ReadSituation(ctx, t, t.now(), &failed)
+	for i := range verdicts {
+		if r := verdicts[i].Run; r != nil {
+			verdicts[i].Wait = s.WaitOf(r)
+		}
+	}
+	return failed
+}
+
+// pauses returns the latest audit record about a pause or its end for each job. It returns
+// none if the audit log is missing or may not be read.
+func (t *Topics) pauses(ctx context.Context) (map[string]audit.Record, error) {
+	latest := map[string]audit.Record{}
+	err := t.readAll(ctx, t.Names.Audit(), nil, func(r *kgo.Record) error {
+		if !bytes.Contains(r.Value, []byte(audit.JobPause)) && !bytes.Contains(r.Value, []byte(audit.JobResume)) { // much faster than decoding
+			return nil
+		}
+		if a, err := topic.DecodeAudit(r.Value); err == nil && admin.PausesOrResumes(&a) && !a.At.Before(latest[a.Job].At) {
+			latest[a.Job] = a
+		}
+		return nil
+	})
+	if err != nil && !kafka.Denied(err) && kafka.Classify(err) != kafka.ClassTopicGone {
+		return nil, fmt.Errorf("reading who paused the jobs: %w", err)
+	}
+	return latest, nil
+}
+
+// addPauses sets the Pause of the paused jobs.
+func (t *Topics) addPauses(ctx context.Context, jobs []admin.JobState) error {
+	read := sync.OnceValues(func() (map[string]audit.Record, error) { return t.pauses(ctx) })
+	for i := range jobs {
+		j := &jobs[i]
+		if !j.Paused {
+			continue
+		}
+		latest, err := read()
+		if err != nil {
+			return err
+		}
+		j.Pause = admin.PauseOf(&j.Job, new(latest[j.Job.Job.Name]))
+	}
+	return nil
+}

@@ -1,0 +1,332 @@
+package admin
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// WaitKind is what a run waits for.
+type WaitKind string
+
+// The kinds of waits.
+const (
+	WaitTime       WaitKind = "time" // its due time, or its jitter
+	WaitBackoff    WaitKind = "backoff"
+	WaitNeeds      WaitKind = "needs"
+	WaitEarlierRun WaitKind = "earlier_run"
+	WaitWorker     WaitKind = "worker"
+	WaitLabel      WaitKind = "label"
+	WaitSlot       WaitKind = "slot"
+	WaitResources  WaitKind = "resources"
+	WaitScheduler  WaitKind = "scheduler"
+)
+
+// Wait says what a run that has not started waits for.
+type Wait struct {
+	For WaitKind `json:"for" doc:"time, backoff, needs, earlier_run, worker, label, slot, resources or scheduler."`
+	// Text contains no time of day, so that it suits every time zone.
+	Text  string    `json:"text" doc:"The same in words, with the cause."`
+	Until time.Time `json:"until,omitzero" doc:"When the wait ends, if that is known."`
+}
+
+// String returns the Text, or "" if w is nil.
+func (w *Wait) String() string {
+	if w == nil {
+		return ""
+	}
+	return w.Text
+}
+
+func waitingFor(kind WaitKind, what string) *Wait {
+	return &Wait{For: kind, Text: "waiting for " + what}
+}
+
+// Situation is what explains the waits of runs besides their own events. Its functions are only
+// called for runs whose start time has passed. They may be called often, so they should cache.
+type Situation struct {
+	Now time.Time
+	// Members returns the schedulers and workers.
+	Members func() []member.Listed
+	// Running returns the started runs that the reader may see, in the order of OldestFirst.
+	Running func() []ledger.Run
+	// Job returns the definition of a job, or nil.
+	Job func(name string) *job.Job
+}
+
+const (
+	// startGrace is how long after its start time a run still counts as about to start.
+	startGrace = 5 * time.Second
+	// namedInWait is how many jobs or workers a Wait names.
+	namedInWait = 3
+)
+
+// WaitOf returns what r waits for. It returns nil if, and only if, r is running or has ended,
+// or its attempt has.
+func (s *Situation) WaitOf(r *ledger.Run) *Wait {
+	if phase := RunPhase(r, s.Now); phase != PhaseScheduled && phase != PhaseWaiting {
+		return nil
+	}
+	if w := heldBack(r); w != nil {
+		return w
+	}
+	if r.NotBefore.After(s.Now) || r.State == run.StateWaiting && s.Now.Sub(r.NotBefore) < startGrace {
+		return untilStart(r)
+	}
+	back := lastSetback(r)
+	switch last, _ := r.Last(); {
+	case (r.State == run.StateWaiting || back != nil) && len(s.live(member.RoleScheduler, "")) == 0:
+		return waitingFor(WaitScheduler, "a scheduler: none is live")
+	case r.State == run.StateWaiting:
+		return waitingFor(WaitScheduler, "its scheduler to dispatch it")
+	case r.State == run.StateClaimed:
+		return s.onWorker(r, last.Worker)
+	}
+	return s.onQueue(r, back)
+}
+
+// OldestWait returns the wait of the earliest of a job's runs whose phase is waiting, or nil.
+func (s *Situation) OldestWait(runs []ledger.Run) *Wait {
+	for _, r := range slices.SortedFunc(slices.Values(runs), OldestFirst) {
+		if RunPhase(&r, s.Now) != PhaseWaiting {
+			continue
+		}
+		if w := s.WaitOf(&r); w.For != WaitTime {
+			return w
+		}
+	}
+	return nil
+}
+
+// OldestFirst orders runs by their due time, and then by their job.
+func OldestFirst(a, b ledger.Run) int { return cmp.Or(a.Due.Compare(b.Due), cmp.Compare(a.Job, b.Job)) }
+
+// heldBack returns the wait of a run that its shard keeps off the queues, or nil.
+func heldBack(r *ledger.Run) *Wait {
+	reason := r.Reason
+	if r.State != run.StateWaiting {
+		back := lastSetback(r)
+		if back == nil || back.Reason != run.ReasonOverlap { // recalled in favour of a requested run
+			return nil
+		}
+		reason = back.Reason
+	}
+	switch bare := run.BareReason(reason); {
+	case r.AwaitsNeeds():
+		return waitingFor(WaitNeeds, neededText(r.Unmet()))
+	case bare == run.ReasonOverlap:
+		return waitingFor(WaitEarlierRun, "an earlier run of the job to end")
+	case bare == run.ReasonReplaced:
+		return waitingFor(WaitEarlierRun, "the earlier run that it replaces to stop")
+	case run.HeldBack(bare):
+		return noWorker(reason)
+	}
+	return nil
+}
+
+// noWorker returns the wait of a run that no worker can take for a reason.
+func noWorker(reason string) *Wait {
+	if run.BareReason(reason) == run.ReasonNoLabel {
+		return waitingFor(WaitLabel, "a worker: "+run.Words(reason))
+	}
+	return waitingFor(WaitWorker, "a worker: "+run.Words(reason))
+}
+
+func neededText(unmet []run.NeedStatus) string {
+	if len(unmet) == 0 {
+		return "the jobs that it needs"
+	}
+	if f := unmet[0].Failure; f != nil {
+		return strings.Join(append(slices.Clone(f.Via), f.Job), ", which waits for ") + ", which failed"
+	}
+	var names []string
+	for i := range unmet {
+		names = append(names, cmp.Or(unmet[i].Job, hiddenJob))
+	}
+	return run.JobList(names) + ", which it needs"
+}
+
+// lastSetback returns the latest note that took the current dispatch of r back, or nil.
+func lastSetback(r *ledger.Run) *ledger.Note {
+	last, _ := r.Last()
+	for i, n := range slices.Backward(r.Notes) {
+		if n.At.After(last.EnqueuedAt) && n.Reason != "" && slices.Contains([]run.EventType{
+			run.EventReturned, run.EventDropped, run.EventRecalling, run.EventWithdrawn, run.EventLost,
+		}, n.Type) {
+			return &r.Notes[i]
+		}
+	}
+	return nil
+}
+
+// untilStart returns the wait of a run whose start time has not come.
+func untilStart(r *ledger.Run) *Wait {
+	w := waitingFor(WaitTime, "its due time")
+	last, _ := r.Last()
+	next := last.Number
+	if last.State.Final() {
+		next++
+	}
+	switch {
+	case next > 1:
+		w = waitingFor(WaitBackoff, fmt.Sprintf("the backoff before attempt %d", next))
+		for _, a := range r.Attempts {
+			if a.Number == next-1 && a.Outcome != nil {
+				w.Text += ": " + run.Why("", a.Outcome)
+			}
+		}
+	case r.NotBefore.After(r.Due):
+		w = waitingFor(WaitTime, "its start time, which jitter puts after its due time")
+	}
+	w.Until = r.NotBefore
+	return w
+}
+
+// live returns the live members of a role, of all clusters if cluster is "".
+func (s *Situation) live(role member.Role, cluster string) []*member.Heartbeat {
+	var live []*member.Heartbeat
+	all := s.Members()
+	for i := range all {
+		if m := &all[i]; m.Role == role && m.Status == member.StatusLive && (cluster == "" || m.Cluster == cluster) {
+			live = append(live, &m.Heartbeat)
+		}
+	}
+	return live
+}
+
+// onWorker returns the wait of a due run that a worker has claimed.
+func (s *Situation) onWorker(r *ledger.Run, id string) *Wait {
+	workers := slices.DeleteFunc(s.live(member.RoleWorker, ""), func(w *member.Heartbeat) bool { return w.ID != id })
+	if len(workers) == 0 {
+		return waitingFor(WaitWorker, "another worker: "+id+" holds it, but does not answer")
+	}
+	if w := s.noSlot(r, workers); w != nil {
+		return w
+	}
+	if s.Now.Sub(r.NotBefore) < startGrace {
+		return waitingFor(WaitWorker, id+" to start it")
+	}
+	return waitingFor(WaitResources, id+" to start it: it has a free slot, but may be short of memory or processors")
+}
+
+// onQueue returns the wait of a due run that no worker holds. back may be nil.
+func (s *Situation) onQueue(r *ledger.Run, back *ledger.Note) *Wait {
+	workers := s.live(member.RoleWorker, r.Cluster)
+	if len(workers) == 0 {
+		return noWorker(run.ReasonNoWorker)
+	}
+	if j := s.Job(r.Job); j != nil {
+		need := member.NeedOf(&j.Action)
+		if m := member.FindMismatch(workers, queueOf(r), need); m != nil {
+			return noWorker(m.String())
+		}
+		workers = slices.DeleteFunc(workers, func(w *member.Heartbeat) bool { return !need.MetBy(w) })
+	}
+	if w := s.noSlot(r, workers); w != nil {
+		return w
+	}
+	switch {
+	case back == nil:
+		return waitingFor(WaitWorker, "a worker of "+r.Cluster+" to take it")
+	case back.Reason == run.ReasonNoRoom:
+		return waitingFor(WaitResources, "a worker with enough free memory and processors")
+	}
+	return waitingFor(WaitWorker, "another worker: "+run.Words(back.Reason))
+}
+
+func queueOf(r *ledger.Run) run.Queue {
+	if last, _ := r.Last(); last.Number > 1 {
+		return run.QueueRetries
+	}
+	return run.QueueRuns
+}
+
+// poolOf returns the slots of a worker that r takes, and their name.
+func (s *Situation) poolOf(r *ledger.Run, w *member.Heartbeat) (member.Slots, string) {
+	switch j := s.Job(r.Job); {
+	case j != nil && w.HasCallSlots(j.Kind()):
+		return w.Calls, "call slot"
+	case j != nil && j.Class == job.ClassHeavy && w.Heavy.Total > 0:
+		return w.Heavy, "heavy slot"
+	case queueOf(r) == run.QueueRetries:
+		return w.Retries, "retry slot"
+	}
+	return w.Runs, "slot"
+}
+
+// noSlot returns the wait of r if none of the workers has a slot for it, and otherwise nil.
+func (s *Situation) noSlot(r *ledger.Run, workers []*member.Heartbeat) *Wait {
+	var ids []string
+	total, pool := 0, ""
+	for _, w := range workers {
+		slots, name := s.poolOf(r, w)
+		if slots.Free > 0 {
+			return nil
+		}
+		ids, total, pool = append(ids, w.ID), total+slots.Total, name
+	}
+	owners := run.JobList(ids)
+	if len(ids) > namedInWait {
+		owners = fmt.Sprintf("the %d workers of %s", len(ids), r.Cluster)
+	}
+	switch total {
+	case 0:
+		return waitingFor(WaitSlot, fmt.Sprintf("a %s: there is none on %s", pool, owners))
+	case 1:
+		return waitingFor(WaitSlot, fmt.Sprintf("a %s: the only one of %s is busy%s", pool, owners, s.busyWith(workers, pool)))
+	}
+	return waitingFor(WaitSlot, fmt.Sprintf("a %s: all %d of %s are busy%s", pool, total, owners, s.busyWith(workers, pool)))
+}
+
+// busyWith names the jobs that run in a pool of the workers, as " with a, b, c and others". It returns
+// "" if the reader may see none.
+func (s *Situation) busyWith(workers []*member.Heartbeat, pool string) string {
+	var names []string
+	running := s.Running()
+	for i := range running {
+		r := &running[i]
+		last, _ := r.Last()
+		at := slices.IndexFunc(workers, func(w *member.Heartbeat) bool { return w.ID == last.Worker })
+		if at < 0 || slices.Contains(names, r.Job) {
+			continue
+		}
+		if _, name := s.poolOf(r, workers[at]); name != pool {
+			continue
+		}
+		if len(names) == namedInWait {
+			names = append(names, "others")
+			break
+		}
+		names = append(names, r.Job)
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return " with " + run.JobList(names)
+}
+
+// Full reports whether a member is a live worker whose slots are all busy.
+func Full(m *member.Listed) bool {
+	return m.Status == member.StatusLive && m.Runs.Total > 0 && m.Runs.Free <= 0
+}
+
+// Load says how busy the slots of a worker are: "full", "3 of 8 busy" or "idle". It returns ""
+// for a member without slots.
+func Load(w *member.Heartbeat) string {
+	switch slots := w.Runs; {
+	case slots.Total == 0:
+		return ""
+	case slots.Free <= 0:
+		return "full"
+	case slots.Free < slots.Total:
+		return fmt.Sprintf("%d of %d busy", slots.Total-slots.Free, slots.Total)
+	}
+	return "idle"
+}

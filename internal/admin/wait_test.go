@@ -1,0 +1,227 @@
+package admin_test
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/shard"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+)
+
+// worker returns a worker of cluster east with eight slots.
+func worker(id string, free int) member.Listed {
+	return member.Listed{Status: member.StatusLive, Heartbeat: member.Heartbeat{
+		ID: id, Role: member.RoleWorker, Cluster: "east", Incarnation: 1, Seq: 1, Reads: job.NewestVersion,
+		Executors: []job.Kind{job.KindExec, job.KindHTTP}, CallExecutors: []job.Kind{job.KindHTTP},
+		Runs: member.Slots{Total: 8, Free: free}, Retries: member.Slots{Total: 2}, Heavy: member.Slots{Total: 1}, Calls: member.Slots{Total: 50},
+	}}
+}
+
+// waitCase is a run that is due at noon, and what it waits for three minutes later.
+type waitCase struct {
+	job     string
+	events  []run.Event
+	members []member.Listed
+	kind    admin.WaitKind
+	text    string
+}
+
+func waitNoon() time.Time { return time.Date(2026, 11, 25, 12, 0, 0, 0, time.UTC) }
+
+// waitsInShards are the cases in which the run's events say everything, or it needs a scheduler.
+func waitsInShards() []waitCase {
+	later, scheduler := waitNoon().Add(time.Hour), member.Listed{Status: member.StatusLive, Heartbeat: member.Heartbeat{Role: member.RoleScheduler}}
+	deferred := func(reason string) []run.Event { return []run.Event{{Type: run.EventDeferred, Reason: reason}} }
+	needs := func(s run.NeedStatus) []run.Event {
+		return append(deferred(run.ReasonNeeds), run.Event{Type: run.EventDeferred, Reason: run.ReasonNeeds, Need: &s})
+	}
+	retrying := func(at time.Time, more ...run.Event) []run.Event {
+		failed := &run.Outcome{State: run.StateFailed, ExitCode: 3}
+		return append([]run.Event{{Type: run.EventEnqueued}, {Type: run.EventFinished, Outcome: failed}, {Type: run.EventRetrying, NotBefore: at}}, more...)
+	}
+	const backoff = "the backoff before attempt 2: its command ended with exit code 3"
+	return []waitCase{
+		{"a", []run.Event{{Type: run.EventEnqueued, Due: later}}, nil, admin.WaitTime, "its due time"},
+		{"a", []run.Event{{Type: run.EventEnqueued, NotBefore: later}, {Type: run.EventClaimed}}, nil, admin.WaitTime, "its start time, which jitter puts after its due time"},
+		{"a", retrying(later), nil, admin.WaitBackoff, backoff},
+		{"a", retrying(later, run.Event{Type: run.EventEnqueued, Attempt: 2}), nil, admin.WaitBackoff, backoff},
+		{"a", retrying(waitNoon()), nil, admin.WaitScheduler, "a scheduler: none is live"},
+		{"a", retrying(waitNoon()), []member.Listed{scheduler}, admin.WaitScheduler, "its scheduler to dispatch it"},
+		{"a", []run.Event{{Type: run.EventEnqueued}, {Type: run.EventReturned, Reason: run.ReasonDraining}}, nil, admin.WaitScheduler, "a scheduler: none is live"},
+		{"a", deferred(run.ReasonOverlap), nil, admin.WaitEarlierRun, "an earlier run of the job to end"},
+		{"a", []run.Event{{Type: run.EventEnqueued}, {Type: run.EventRecalling, Reason: run.ReasonOverlap}}, nil, admin.WaitEarlierRun, "an earlier run of the job to end"},
+		{"a", deferred(run.ReasonReplaced), nil, admin.WaitEarlierRun, "the earlier run that it replaces to stop"},
+		{"a", deferred(run.ReasonNeeds), nil, admin.WaitNeeds, "the jobs that it needs"},
+		{"a", needs(run.NeedStatus{Job: "load"}), nil, admin.WaitNeeds, "load, which it needs"},
+		{"a", needs(run.NeedStatus{Job: "load", Failure: &run.Failure{Job: "extract", Via: []string{"load"}}}), nil, admin.WaitNeeds, "load, which waits for extract, which failed"},
+		{"a", deferred(run.ReasonNoWorker), nil, admin.WaitWorker, "a worker: its cluster has no live worker"},
+		{"a", deferred(run.Detailed(run.ReasonNoLabel, "no worker has the label disk=ssd")), nil, admin.WaitLabel, "a worker: no worker has the label disk=ssd"},
+		{"a", deferred(run.ReasonNoExecutor), nil, admin.WaitWorker, "a worker: " + run.Words(run.ReasonNoExecutor)},
+		{"a", deferred(run.ReasonNoIsolation), nil, admin.WaitWorker, "a worker: " + run.Words(run.ReasonNoIsolation)},
+		{"a", deferred(run.ReasonNoPartition), nil, admin.WaitWorker, "a worker: " + run.Words(run.ReasonNoPartition)},
+		{"a", deferred(run.ReasonOldWorker), nil, admin.WaitWorker, "a worker: " + run.Words(run.ReasonOldWorker)},
+		{"a", deferred(run.ReasonNotAuthorized), nil, admin.WaitWorker, "a worker: " + run.Words(run.ReasonNotAuthorized)},
+	}
+}
+
+// waitsOnWorkers are the cases of overdue runs on a queue or a worker.
+func waitsOnWorkers() []waitCase {
+	queued, claimed := []run.Event{{Type: run.EventEnqueued}}, []run.Event{{Type: run.EventEnqueued}, {Type: run.EventClaimed, By: "w1"}}
+	with := func(workers ...member.Listed) []member.Listed {
+		return append(workers, member.Listed{Status: member.StatusLive, Heartbeat: member.Heartbeat{Role: member.RoleScheduler}})
+	}
+	back := func(t run.EventType, reason string) []run.Event {
+		return append(slices.Clone(claimed), run.Event{Type: t, Reason: reason})
+	}
+	full, free, silent := with(worker("w1", 0)), with(worker("w1", 1)), with(worker("w1", 1))
+	silent[0].Status = member.StatusSilent
+	justDue := []run.Event{{Type: run.EventEnqueued, Due: waitNoon().Add(3 * time.Minute)}, claimed[1]}
+	return []waitCase{
+		{"a", claimed, with(worker("w1", 0), worker("w2", 8)), admin.WaitSlot, "a slot: all 8 of w1 are busy with b, c, d and others"},
+		{"heavy", claimed, free, admin.WaitSlot, "a heavy slot: the only one of w1 is busy with heavy"},
+		{"call", claimed, free, admin.WaitSlot, "a call slot: all 50 of w1 are busy with call"},
+		{"a", []run.Event{{Type: run.EventEnqueued, Attempt: 2}}, free, admin.WaitSlot, "a retry slot: all 2 of w1 are busy"},
+		{"a", queued, with(worker("w2", 0), worker("w3", 0)), admin.WaitSlot, "a slot: all 16 of w2 and w3 are busy"},
+		{"a", queued, with(worker("w2", 0), worker("w3", 0), worker("w4", 0), worker("w5", 0)), admin.WaitSlot, "a slot: all 32 of the 4 workers of east are busy"},
+		{"deleted", back(run.EventReturned, run.ReasonNoSlot), full, admin.WaitSlot, "a slot: all 8 of w1 are busy with b, c, d and others"},
+		{"a", justDue, free, admin.WaitWorker, "w1 to start it"},
+		{"a", claimed, free, admin.WaitResources, "w1 to start it: it has a free slot, but may be short of memory or processors"},
+		{"a", claimed, silent, admin.WaitWorker, "another worker: w1 holds it, but does not answer"},
+		{"a", queued, silent, admin.WaitWorker, "a worker: its cluster has no live worker"},
+		{"a", queued, free, admin.WaitWorker, "a worker of east to take it"},
+		{"ssd", queued, free, admin.WaitLabel, "a worker: no worker has the label disk=ssd; start one with --label"},
+		{"a", back(run.EventReturned, run.ReasonNoRoom), free, admin.WaitResources, "a worker with enough free memory and processors"},
+		{"a", back(run.EventLost, run.ReasonWorkerLost), free, admin.WaitWorker, "another worker: the worker's heartbeats stopped"},
+	}
+}
+
+func TestWaitOfEveryUnstartedRun(t *testing.T) {
+	jobs := map[string]*job.Job{
+		"a": {}, "heavy": {Action: job.Action{Class: job.ClassHeavy}}, "call": {Action: job.Action{HTTP: &job.HTTP{}}},
+		"ssd": {Action: job.Action{RunsOn: map[string]string{"disk": "ssd"}}},
+	}
+	var running []ledger.Run
+	for _, name := range []string{"call", "heavy", "b", "b", "c", "d", "e"} {
+		running = append(running, ledger.Run{Job: name, Attempts: []ledger.Attempt{{Number: 1, Worker: "w1"}}})
+	}
+	s := admin.Situation{Now: waitNoon().Add(3 * time.Minute), Running: func() []ledger.Run { return running }, Job: func(name string) *job.Job { return jobs[name] }}
+	for i, c := range append(waitsInShards(), waitsOnWorkers()...) {
+		l := ledger.New(ledger.Options{})
+		for k, e := range c.events {
+			e.Job, e.Run, e.Cluster, e.Attempt, e.At = c.job, "r", "east", max(e.Attempt, 1), waitNoon().Add(time.Duration(k))
+			if e.Due.IsZero() {
+				e.Due = waitNoon()
+			}
+			l.Fold(e)
+		}
+		r, _ := l.Run("r")
+		s.Members = func() []member.Listed { return c.members }
+		w := s.WaitOf(&r)
+		require.Equal(t, "waiting for "+c.text, w.String(), "case %d", i)
+		require.Equal(t, c.kind, w.For, c.text)
+		require.Equal(t, c.kind == admin.WaitTime || c.kind == admin.WaitBackoff, w.Until.After(s.Now), c.text)
+	}
+	states, err := admin.ParseStates(admin.StateWords()...)
+	require.NoError(t, err)
+	for _, state := range states {
+		require.Equal(t, !state.Final() && state != run.StateStarted, s.WaitOf(&ledger.Run{State: state}) != nil, state)
+	}
+}
+
+func TestPhaseOf(t *testing.T) {
+	states, err := admin.ParseStates(admin.StateWords()...)
+	require.NoError(t, err)
+	got := map[admin.Phase][]run.State{}
+	for _, state := range states {
+		phase := admin.PhaseOf(state, waitNoon(), waitNoon())
+		got[phase] = append(got[phase], state)
+	}
+	require.Equal(t, map[admin.Phase][]run.State{
+		"waiting": {"claimed", "queued", "waiting"}, "running": {"started"}, "failed": {"dead", "failed", "lost", "timed_out"},
+		"succeeded": {"succeeded"}, "skipped": {"skipped"}, "cancelled": {"cancelled"},
+	}, got)
+	require.Equal(t, admin.PhaseScheduled, admin.PhaseOf(run.StateClaimed, waitNoon().Add(time.Second), waitNoon()))
+}
+
+// TestWaitInEveryBackend checks that all backends and routes word a wait alike, and that they do
+// not name a hidden job.
+func TestWaitInEveryBackend(t *testing.T) {
+	b := newBackends(t)
+	late, hog := b.scheduled("late", 3), b.scheduled("hog", 9)
+	for _, r := range []admin.RunRef{late, hog} {
+		j := hourly(r.Job, "east")
+		j.Labels = map[string]string{"team": r.Job}
+		b.define(j)
+		b.events(r, run.Event{Type: run.EventEnqueued, Trigger: run.TriggerSchedule}, run.Event{Type: run.EventClaimed, By: "w1"})
+		a := shard.Active{ID: r.ID, Due: r.Due, NotBefore: r.Due, Trigger: run.TriggerSchedule, Attempt: 1, Fence: 1, State: run.StateClaimed, Cluster: "east", Holder: "w1"}
+		if r == hog {
+			b.events(r, run.Event{Type: run.EventStarting, By: "w1"})
+			a.State = run.StateStarted
+		}
+		value, err := topic.EncodeState(shard.JobState{Job: r.Job, Fence: 1, Active: []shard.Active{a}})
+		b.put(b.kafka.Names.State(), r.Job, value, err)
+	}
+	full := worker("w1", 0).Heartbeat
+	full.At = b.now
+	value, err := topic.EncodeHeartbeat(full)
+	b.put(b.kafka.Names.Members(), full.ID, value, err)
+
+	const text = "waiting for a slot: all 8 of w1 are busy"
+	waits := answer(b, func(r admin.Reader) (admin.Waits, error) {
+		list, err := r.Runs(t.Context(), admin.RunFilter{})
+		require.NoError(t, err)
+		return admin.FindWaits(t.Context(), r, list.Runs, b.now)
+	})
+	require.Equal(t, admin.Waits{late.ID: {For: admin.WaitSlot, Text: text + " with hog"}}, waits)
+
+	scoped := access.Principal{Name: "bob", Role: access.Viewer, Via: access.API, Scope: access.Scope{Labels: map[string]string{"team": "late"}}}
+	period := "?from=" + b.ago(10).Format(time.RFC3339) + "&to=" + b.now.Format(time.RFC3339)
+	for want, who := range map[string]access.Principal{text + " with hog": ann(), text: scoped} {
+		b.who.Store(&who)
+		for _, path := range []string{"/runs", "/runs/" + string(late.ID), "/jobs", "/jobs/late", "/states", "/jobs/late/explain" + period} {
+			status, body := b.send(http.MethodGet, "/api/v1"+path, "")
+			require.Equal(t, http.StatusOK, status, body)
+			require.Contains(t, body, `"`+want+`"`, path)
+		}
+	}
+}
+
+func TestPauseSaysWhoWhenAndWhy(t *testing.T) {
+	b := newBackends(t)
+	stopped := hourly("d-stopped", "east")
+	stopped.Paused = true
+	b.define(stopped)
+	for _, name := range []string{"a-reason", "b-plain", "c-forgotten"} {
+		b.define(hourly(name, "east"))
+		value, err := topic.EncodeState(shard.JobState{Job: name, Paused: true})
+		b.put(b.kafka.Names.State(), name, value, err)
+	}
+	b.readers()
+	for name, reason := range map[string]string{"a-reason": " new \x1b[31mdisk\nuntil Monday ", "b-plain": ""} {
+		_, err := b.client.Pause(t.Context(), name, reason)
+		require.NoError(t, err)
+	}
+	_, err := b.client.Pause(t.Context(), "b-plain", strings.Repeat("x", admin.MaxPauseReason+1))
+	require.ErrorContains(t, err, "at most 500")
+	b.ends[b.kafka.Names.Audit()] = map[int32]int64{0: 2}
+
+	var texts []string
+	for _, j := range answer(b, func(r admin.Reader) ([]admin.JobStatus, error) { return r.Jobs(t.Context(), admin.JobFilter{}) }) {
+		texts = append(texts, j.Pause.Text(func(at time.Time) string { return min(at.Sub(b.now), 0).String() }))
+	}
+	require.Equal(t, []string{
+		"paused by ann at 0s: new disk until Monday", "paused by ann at 0s",
+		"paused; the audit log does not say by whom", "paused in its definition, applied by ann at -8h20m0s",
+	}, texts)
+}
