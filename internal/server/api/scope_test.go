@@ -81,6 +81,7 @@ func variants(now time.Time) map[string][]string {
 		"GET /dead": lists, "GET /audit": lists, "GET /notices": lists, "GET /api/v1/backfills": lists[:2],
 		"GET /api/v1/stats": {"job={job}", "cluster=cluster-a"}, "GET /api/v1/calendar": {"job={job}", "cluster=cluster-a"},
 		"GET /calendar": {"", day, "job={job}", day + "&job={job}"}, "GET /find": {"q={job}", "q={run}"}, "GET /changes": {"job={job}", "run={run}"},
+		"GET /runs/{id}/lines": {"", "text=e&stderr=1"},
 		"GET /graph/{name...}": {"", "due=" + now.Add(-3*time.Hour).Format(time.RFC3339)},
 		"GET /api/v1/ledger":   {since, since + "&job={job}"}, "GET /api/v1/jobs/{job}/explain": {period},
 
@@ -90,7 +91,7 @@ func variants(now time.Time) map[string][]string {
 		"POST /api/v1/apply":                {`{"jobs":[` + definition + `],"dry_run":true}`},
 		"POST /api/v1/dead/requeue":         {`{"runs":["{run}"]}`, `{"reason":"a","dry_run":true}`},
 		"POST /api/v1/dead/discard":         {`{"runs":["{run}"]}`, `{"reason":"a","dry_run":true}`},
-		"POST /act":                         {"action=pause&job={job}", "action=delete&confirm=1&job={job}", "action=requeue&run={run}", "action=discard&letters=1", "action=pause&all=1"},
+		"POST /act":                         {"action=pause&job={job}", "action=delete&confirm=1&job={job}", "action=requeue&run={run}", "action=rerun-downstream&run={run}", "action=discard&letters=1", "action=pause&all=1"},
 		"POST /edit/preview":                {"job={job}&" + text},
 		"POST /edit/{name...}":              {"seen=0123456789abcdef&" + text},
 	}

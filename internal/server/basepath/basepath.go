@@ -154,7 +154,7 @@ func (w *response) rewriteHTML(out io.Writer, page io.Reader) {
 // text, which can begin with a slash too. A test of package web finds one that is missing.
 func isAddress(attribute string) bool {
 	switch attribute {
-	case "href", "src", "action", "formaction", "hx-get", "hx-post", "data-href", "data-open", "data-live", "data-follow":
+	case "href", "src", "action", "formaction", "hx-get", "hx-post", "data-href", "data-open", "data-live", "data-follow", "data-lines":
 		return true
 	}
 	return false

@@ -30,6 +30,7 @@ type form struct {
 	targets []target
 	confirm int    // the number that the reader confirmed; -1 if not asked yet
 	seen    string // the version that was seen, or the key of the form
+	reason  string // of a pause
 	next    string // where to go on
 }
 
@@ -45,11 +46,13 @@ type confirmBody struct {
 	Field             string // of the targets
 	Values            []string
 	Seen, Next        string
+	Reason            string // of a pause
 }
 
 // act runs the action of a form. An action on several targets, or one that cannot
 // be undone, first asks for confirmation and names the number of targets. If the
-// number changes before the reader confirms, act asks again.
+// number changes before the reader confirms, act asks again. A form with the field ask
+// is always confirmed.
 func (s *Site) act(w http.ResponseWriter, r *http.Request) {
 	rd := s.readerOf(r)
 	f, err := s.form(r, rd)
@@ -61,14 +64,15 @@ func (s *Site) act(w http.ResponseWriter, r *http.Request) {
 		s.refuse(w, r, err)
 		return
 	}
-	if f.confirm != len(f.targets) && (f.confirm >= 0 || f.action.asks || len(f.targets) > 1) {
+	if f.confirm != len(f.targets) && (f.confirm >= 0 || f.action.asks || len(f.targets) > 1 || r.PostForm.Has("ask")) {
 		s.show(w, r, rd, http.StatusOK, frame{Page: "confirm", Title: f.action.verb, Body: confirmOf(&f)})
 		return
 	}
 	at, failures := s.do(r.Context(), rd, &f)
 	setFlash(w, outcomeOf(&f, failures))
 	if slices.Contains([]string{"run", "replay", "requeue", requeueDead}, f.action.name) && len(f.targets) == 1 && at != "" {
-		f.next = "/runs/" + string(at)
+		goToRun(w, r, at, f.targets[0].job)
+		return
 	}
 	goTo(w, r, f.next)
 }
@@ -93,7 +97,7 @@ func goTo(w http.ResponseWriter, r *http.Request, next string) {
 // form reads the posted fields and looks up the jobs or runs that they name.
 func (s *Site) form(r *http.Request, rd reader) (form, error) {
 	v := r.PostForm
-	f := form{confirm: -1, seen: v.Get("seen"), next: localPath(v.Get("next"))}
+	f := form{confirm: -1, seen: v.Get("seen"), reason: v.Get("reason"), next: localPath(v.Get("next"))}
 	i := slices.IndexFunc(actions(), func(a action) bool { return a.name == v.Get("action") })
 	if s.o.Writer == nil {
 		return f, &missingError{"This server changes nothing."}
@@ -122,7 +126,7 @@ func (s *Site) form(r *http.Request, rd reader) (form, error) {
 		f.targets, err = s.runTargets(r.Context(), v["run"])
 	}
 	if err == nil && len(f.targets) == 0 {
-		err = &badRequestError{"Nothing was selected: tick a box first."}
+		err = &badRequestError{"Nothing is selected. Select at least one row."}
 	}
 	if err == nil && len(f.targets) > maxTargets {
 		err = &badRequestError{fmt.Sprintf("%d are too many at once: at most %d.", len(f.targets), maxTargets)}
@@ -239,7 +243,7 @@ func confirmOf(f *form) confirmBody {
 	b := confirmBody{
 		Title: fmt.Sprintf("%s %s?", f.action.verb, counted(n, f.action.noun)), Verb: fmt.Sprintf("%s %s", f.action.verb, counted(n, f.action.noun)),
 		Note: f.action.note, Danger: f.action.danger, Count: n, Changed: f.confirm >= 0, Action: f.action.name,
-		Field: f.action.noun, Seen: f.seen, Next: f.next, More: max(0, n-namedTargets),
+		Field: f.action.noun, Seen: f.seen, Reason: f.reason, Next: f.next, More: max(0, n-namedTargets),
 	}
 	if n == 1 {
 		b.Title = fmt.Sprintf("%s %s?", f.action.verb, f.targets[0].Name())
@@ -266,6 +270,7 @@ func (s *Site) do(ctx context.Context, rd reader, f *form) (run.ID, []error) {
 	var made run.ID
 	for _, t := range f.targets {
 		seen := f.seen
+		t.reason = f.reason
 		if f.action.name == "delete" && seen == "" {
 			seen = admin.AnyVersion
 		}

@@ -75,7 +75,7 @@ func TestWhoAgreesAgreesToANumber(t *testing.T) {
 
 	two.Set("confirm", "1")
 	again := post(t, h, "/act", two)
-	require.Contains(t, words(again.one("#confirm")), "There are 2 now")
+	require.Contains(t, words(again.one("#confirm")), "The number has changed to 2.")
 	require.Empty(t, l.requests(t))
 
 	two.Set("confirm", "2")

@@ -106,6 +106,15 @@ func runActions() []action {
 			},
 		},
 		{
+			name: rerunDownstream, verb: "Run again", done: "Asked to run again, with the jobs downstream:", noun: "run", role: access.Operator,
+			note: "Each due time runs again, and so does that of every job downstream.",
+			do: func(ctx context.Context, w admin.Writer, t target, key string) (admin.Receipt, error) {
+				o := admin.BackfillOptions{From: t.find.Due, To: t.find.Due, Key: key, NeedsOptions: admin.NeedsOptions{Downstream: true}}
+				_, err := w.Backfill(ctx, t.job, o)
+				return admin.Receipt{}, err
+			},
+		},
+		{
 			name: "replay", verb: "Replay", done: "Asked for a replay of", noun: "run", role: access.Operator,
 			note: "A new run with the old due time, its parameters and own variables, by the definition that it ran by.",
 			do: func(ctx context.Context, w admin.Writer, t target, key string) (admin.Receipt, error) {

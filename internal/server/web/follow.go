@@ -50,7 +50,7 @@ func (s *Site) follow(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if before := live.Before(); before > 0 {
-		f.pending = append(f.pending, said("the first "+size(before)+" are not shown: download all of it"))
+		f.pending = append(f.pending, earlierLine(before))
 	}
 	// The run may have ended before we began to listen, so ask again.
 	if again, err := s.o.History.RunDetail(r.Context(), string(d.Row.ID)); err == nil && again.Row.State.Final() {

@@ -144,7 +144,7 @@ func (s *Site) runWith(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	setFlash(w, flash{good, "Asked for a run of " + name + andDownstream(len(asked.Downstream)) + "."})
-	goTo(w, r, "/runs/"+string(asked.Run))
+	goToRun(w, r, asked.Run, name)
 }
 
 func andDownstream(jobs int) string {

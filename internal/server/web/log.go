@@ -12,9 +12,12 @@ import (
 
 // logLine is a line of a log. HTML comes from package terminal.
 type logLine struct {
-	Class string // "e" of stderr, "c" of the rest of a line, "note-line" of messages from Belfry
+	Class string // "e" of stderr, "c" of the rest of a line, noteLine of messages from Belfry
 	HTML  template.HTML
 }
+
+// noteLine is the class of the lines that the command did not write.
+const noteLine = "note-line"
 
 // logRenderer turns chunks of output into lines.
 type logRenderer struct {
@@ -90,7 +93,14 @@ func linesOf(stream string, lines []terminal.Line) []logLine {
 }
 
 func said(text string) logLine {
-	return logLine{Class: "note-line", HTML: template.HTML(template.HTMLEscapeString(text))}
+	return logLine{Class: noteLine, HTML: template.HTML(template.HTMLEscapeString(text))}
+}
+
+// earlierLine stands for the bytes of a log before the tail that the history keeps.
+func earlierLine(bytes int64) logLine {
+	line := said("the first " + size(bytes) + " are not shown ")
+	line.HTML += `<button type="button" data-before="">Load earlier lines</button>`
+	return line
 }
 
 // renderTail renders the output that history keeps of a run.

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -33,6 +34,15 @@ type memberRow struct {
 	Heavy, Calls      string // if such runs are started, or the worker has call slots
 	Executors, Labels string
 	Held, Started     int
+	Full              bool
+}
+
+// rank puts full workers first.
+func (r *memberRow) rank() int {
+	if r.Full {
+		return 1
+	}
+	return 0
 }
 
 func (s *Site) members(ctx context.Context, _ *http.Request, rd reader) (frame, error) {
@@ -52,6 +62,7 @@ func (s *Site) members(ctx context.Context, _ *http.Request, rd reader) (frame, 
 			continue
 		}
 		row.Cluster, row.Held, row.Started = m.Cluster, m.Staged()+m.Claims.Unlisted, m.Running()
+		row.Full = admin.Full(m)
 		row.Runs = meterOf(m.Runs.Total-m.Runs.Free, m.Runs.Total, fmt.Sprintf("%d of %s taken", m.Runs.Total-m.Runs.Free, counted(m.Runs.Total, "slot")))
 		row.Retries = meterOf(m.Retries.Total-m.Retries.Free, m.Retries.Total, fmt.Sprintf("%d of %s for retries taken", m.Retries.Total-m.Retries.Free, counted(m.Retries.Total, "slot")))
 		if taken := m.Heavy.Total - m.Heavy.Free; taken > 0 {
@@ -64,11 +75,12 @@ func (s *Site) members(ctx context.Context, _ *http.Request, rd reader) (frame, 
 		row.Labels = strings.ReplaceAll(string(member.NewSelector(m.Labels)), ",", ", ")
 		b.Workers = append(b.Workers, row)
 	}
+	slices.SortStableFunc(b.Workers, func(x, y memberRow) int { return cmp.Compare(y.rank(), x.rank()) })
 	if len(all.Unowned) > 0 {
-		b.Warnings = append(b.Warnings, fmt.Sprintf("No living scheduler owns shard %s: nothing is decided for the jobs there. Start a scheduler.", ranges(all.Unowned)))
+		b.Warnings = append(b.Warnings, fmt.Sprintf("Some jobs do not run, because no live scheduler owns their shards (%s). Start a scheduler.", ranges(all.Unowned)))
 	}
 	for _, c := range all.Closed {
-		b.Warnings = append(b.Warnings, fmt.Sprintf("Runs of %s wait, says %s: %s.", c.Cluster, c.By, run.Words(c.Reason)))
+		b.Warnings = append(b.Warnings, fmt.Sprintf("Runs of %s are waiting: %s (reported by %s).", c.Cluster, run.Words(c.Reason), c.By))
 	}
 	if len(all.Zones) > 1 {
 		b.Warnings = append(b.Warnings, "Members read time zone data of different releases ("+strings.Join(all.Zones, ", ")+"): jobs may be due at other times after a take-over. Bring all to one release.")

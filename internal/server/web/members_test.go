@@ -28,6 +28,8 @@ func TestPagesShowWhatWorkersHaveAndLack(t *testing.T) {
 
 	workers := words(get(t, h, "/members").one("[aria-labelledby=h-w]"))
 	require.Contains(t, workers, "and 1 of 2000 for calls")
-	require.Contains(t, workers, " 3 9 exec, http disk=hdd, zone=a", "claimed, running, executors and labels")
+	require.Contains(t, workers, " 9 3 exec, http disk=hdd, zone=a", "running, not started, executors and labels")
+	require.Regexp(t, "^Workers .* Version worker-c1 live full cluster-c 8 of 8 busy ", workers, "a full worker comes first")
+	require.Len(t, get(t, h, "/members").all("[data-full]"), 1)
 	require.Contains(t, words(get(t, h, "/").one("#problems")), "has the label disk=ssd, which these jobs need: fast")
 }

@@ -100,6 +100,7 @@ type chainNote struct {
 	Until  moment
 	Advice []string
 	Cause  admin.Blocker
+	Rerun  *rerun // may be nil
 }
 
 func (s *Site) chainOf(ctx context.Context, r *ledger.Run, c clock) (chainNote, error) {
@@ -110,7 +111,7 @@ func (s *Site) chainOf(ctx context.Context, r *ledger.Run, c clock) (chainNote, 
 	if len(chain.Blockers) == 0 {
 		return chainNote{}, nil
 	}
-	return chainNote{Text: chain.Text(c.short), Until: c.moment(chain.Until), Advice: chain.Advice(), Cause: chain.Blockers[len(chain.Blockers)-1]}, nil
+	return chainNote{Text: chain.Text(c.short), Until: c.moment(chain.Until), Advice: chain.Advice(), Cause: chain.Blockers[len(chain.Blockers)-1], Rerun: rerunOfChain(&chain)}, nil
 }
 
 // needSteps returns the steps of a run that waited for its needs: the start of the wait, and the

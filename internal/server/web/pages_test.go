@@ -169,7 +169,7 @@ func TestRun(t *testing.T) {
 	require.Equal(t, http.StatusOK, p.status)
 	require.Contains(t, words(p.one(".note")), "exit code 7; no attempts were left")
 	way := words(p.one(".steps"))
-	for _, step := range []string{"due", "staged", "claimed", "by worker-a1", "started", "attempt 1", "attempt 2, to start 41 s after the due time", "command ended", "dead"} {
+	for _, step := range []string{"due", "scheduled", "assigned", "to worker-a1", "started", "attempt 1", "attempt 2, to start 41 s after the due time", "command ended", "failed"} {
 		require.Contains(t, way, step)
 	}
 	log := p.one("#log")

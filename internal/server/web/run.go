@@ -36,7 +36,12 @@ type runBody struct {
 	Attempts int
 	Version  string
 	Env      string // the names of the variables that its request set
-	Replayed bool   // a requeue keeps its definition
+
+	Requested bool   // the history does not have the run yet
+	Wait      string // what it waits for, as a sentence
+	Until     moment // the end of the wait, if it is known
+	Busy      bool   // the members page says more about the wait
+	Running   bool
 
 	Action    string // empty for a plain command
 	HasStatus bool   // Exit is a status, such as HTTP 503
@@ -55,13 +60,12 @@ type runBody struct {
 
 	Log       []logLine
 	Follows   bool // more may come
-	LogCut    string
 	LogWanted bool // there is output, or there may be
 
 	Text     string // of the definition it ran by
 	Cancels  bool
 	Again    bool
-	Requeue  bool
+	Rerun    *rerun // nil unless it failed, or a failed run holds it up
 	Replay   bool
 	Unsigned bool // the job is signed, and the definition of a replay is not
 }
@@ -96,7 +100,7 @@ type step struct {
 func (s *Site) run(ctx context.Context, r *http.Request, rd reader) (frame, error) {
 	d, err := s.detail(ctx, r.PathValue("id"))
 	if err != nil {
-		return frame{}, err
+		return s.requestedRun(ctx, r, err)
 	}
 	b := runBodyOf(&d, rd.clock)
 	if d.Definition != nil {
@@ -106,7 +110,6 @@ func (s *Site) run(ctx context.Context, r *http.Request, rd reader) (frame, erro
 	operates := s.o.Writer != nil && rd.Operates()
 	b.Cancels = operates && !d.Row.State.Final()
 	b.Again = operates
-	b.Requeue = operates && d.Row.State == run.StateDead
 	b.Replay = operates && d.Row.State.Final() && d.Definition != nil
 	if err := s.addNeeds(ctx, rd, &d.Run, &b); err != nil {
 		return frame{}, err
@@ -125,7 +128,7 @@ func (s *Site) run(ctx context.Context, r *http.Request, rd reader) (frame, erro
 	}
 	b.LogWanted = b.Follows || len(b.Log) > 0
 	if d.Tail.Before > 0 {
-		b.LogCut = size(d.Tail.Before)
+		b.Log = slices.Insert(b.Log, 0, earlierLine(d.Tail.Before))
 	}
 	return frame{Page: "run", Title: d.Row.Job + " " + rd.clock.short(d.Row.Due), Nav: "/runs", Live: "run=" + string(d.Row.ID), Body: b}, nil
 }
@@ -148,6 +151,13 @@ func (s *Site) addNeeds(ctx context.Context, rd reader, r *ledger.Run, b *runBod
 	if b.Chain, err = s.chainOf(ctx, r, rd.clock); err != nil {
 		return err
 	}
+	if b.Again && r.State == run.StateDead {
+		if b.Rerun, err = s.rerunOfFailed(ctx, r, links.Graph.Dependants(r.Job)); err != nil {
+			return err
+		}
+	} else if b.Again {
+		b.Rerun = b.Chain.Rerun
+	}
 	needs, err := s.needSteps(ctx, r, rd.clock)
 	b.Steps, b.StepsCut = steps(r, needs, rd.clock), r.NotesCut
 	return err
@@ -165,21 +175,31 @@ func (s *Site) detail(ctx context.Context, id string) (history.RunDetail, error)
 func runBodyOf(d *history.RunDetail, c clock) runBody {
 	row := &d.Row
 	b := runBody{
-		ID: row.ID, Job: row.Job, Cluster: row.Cluster, Mark: markOf(row.State), Due: c.moment(row.Due), Started: c.moment(row.StartedAt),
+		ID: row.ID, Job: row.Job, Cluster: row.Cluster, Mark: mark{toneOf(row.State), string(admin.RunPhase(&d.Run, c.now))}, Due: c.moment(row.Due), Started: c.moment(row.StartedAt),
 		Ended: c.moment(row.EndedAt), Trigger: triggerWords(row.Trigger), Worker: row.Worker, Attempts: row.Attempts, Version: row.Version,
-		Env: strings.Join(d.Run.EnvNames, ", "), Replayed: row.Trigger == run.TriggerReplay, Params: admin.PairsText(d.Run.Params),
+		Env: strings.Join(d.Run.EnvNames, ", "), Params: admin.PairsText(d.Run.Params),
 	}
 	last, _ := d.Run.Last()
 	if toneOf(row.State) != good {
 		b.Why = run.Why(d.Run.Reason, last.Outcome)
 	}
-	if row.Duration > 0 {
-		b.Took = lasting(row.Duration)
-	} else if row.State == run.StateStarted {
-		b.Took = "for " + lasting(max(0, c.now.Sub(row.StartedAt)))
+	if w := row.Wait; w != nil {
+		b.Wait, b.Until = capital(w.Text)+".", c.moment(w.Until)
+		b.Busy = w.Until.IsZero() && w.For != admin.WaitNeeds && w.For != admin.WaitEarlierRun
 	}
-	if late, ok := last.Lateness(); ok {
-		b.Late = lateness(late)
+	if b.Running = row.State == run.StateStarted; b.Running {
+		b.Took = lasting(max(0, c.now.Sub(row.StartedAt)))
+	} else if row.Duration > 0 {
+		b.Took = lasting(row.Duration)
+	}
+	var written int64
+	for _, a := range d.Run.Attempts {
+		if late, ok := a.Lateness(); ok && b.Late == "" {
+			b.Late = lateness(late)
+		}
+		if a.Outcome != nil {
+			written += a.Outcome.OutputBytes
+		}
 	}
 	if o := last.Outcome; o != nil {
 		b.Exit, b.HasStatus = o.Exit(), o.Status != ""
@@ -189,7 +209,7 @@ func runBodyOf(d *history.RunDetail, c clock) runBody {
 		if o.PeakMemoryBytes > 0 {
 			b.Memory = size(o.PeakMemoryBytes)
 		}
-		b.Output = size(o.OutputBytes)
+		b.Output = size(written)
 	}
 	if len(d.Run.Attempts) > 1 {
 		b.Tries = tries(&d.Run, c)
@@ -255,7 +275,7 @@ func steps(r *ledger.Run, needs []step, c clock) []step {
 	}
 	if r.Ended() {
 		last, _ := r.Last()
-		all = append(all, step{At: c.moment(r.EndedAt), Tone: toneOf(r.State), Word: markOf(r.State).Word, Note: run.Why(r.Reason, last.Outcome.WithoutOutput())})
+		all = append(all, step{At: c.moment(r.EndedAt), Tone: toneOf(r.State), Word: admin.StateWord(r.State), Note: run.Why(r.Reason, last.Outcome.WithoutOutput())})
 	}
 	slices.SortStableFunc(all, func(a, b step) int { return cmp.Or(a.At.At.Compare(b.At.At)) })
 	for i := range all {
@@ -280,13 +300,13 @@ func triggerNote(t run.Trigger) string {
 	case run.TriggerSchedule:
 		return "by its schedule"
 	case run.TriggerCatchUp:
-		return "caught up: it passed while no scheduler was deciding"
+		return "caught up later, because no scheduler was running"
 	case run.TriggerManual:
 		return "somebody requested it"
 	case run.TriggerRequeue:
 		return "somebody requeued it"
 	case run.TriggerReplay:
-		return "somebody asked for it again, by the definition of then"
+		return "somebody replayed it with its original definition"
 	case run.TriggerBackfill:
 		return "a backfill requested it"
 	}
@@ -312,8 +332,8 @@ func attemptSteps(a *ledger.Attempt, several bool, due time.Time, c clock) []ste
 		}
 		all = append(all, step{At: c.moment(at), Tone: t, Word: word, Note: note})
 	}
-	add(a.EnqueuedAt, wait, "staged", staged(a.NotBefore, due))
-	add(a.ClaimedAt, wait, "claimed", "by "+a.Worker)
+	add(a.EnqueuedAt, wait, "scheduled", delay(a.NotBefore, due))
+	add(a.ClaimedAt, wait, "assigned", "to "+a.Worker)
 	start := ""
 	if late, ok := a.Lateness(); ok {
 		start = lateness(late)
@@ -336,7 +356,7 @@ func attemptSteps(a *ledger.Attempt, several bool, due time.Time, c clock) []ste
 	return all
 }
 
-func staged(notBefore, due time.Time) string {
+func delay(notBefore, due time.Time) string {
 	if wait := notBefore.Sub(due); wait >= time.Millisecond && !notBefore.IsZero() {
 		return "to start " + lasting(wait) + " after the due time"
 	}
@@ -359,19 +379,19 @@ func noteTone(t run.EventType) tone {
 func noteWord(t run.EventType) string {
 	switch t {
 	case run.EventRecalling:
-		return "asked back"
+		return "recalled"
 	case run.EventRetrying:
-		return "will be tried again"
+		return "will be retried"
 	case run.EventLost:
 		return "lost"
 	case run.EventDeferred:
-		return "held back"
+		return "waiting"
 	case run.EventWithdrawn:
 		return "taken off its queue"
 	case run.EventLate:
 		return "reported too late"
 	case run.EventReturned:
-		return "given back"
+		return "returned by the worker"
 	case run.EventDropped:
 		return "dropped"
 	case run.EventDiscarded:
@@ -391,7 +411,7 @@ func noteText(n ledger.Note) string {
 		if text != "" {
 			text += "; "
 		}
-		text += "said by " + n.By
+		text += "reported by " + n.By
 	}
 	return text
 }

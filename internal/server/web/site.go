@@ -136,6 +136,7 @@ func (s *Site) routes() {
 		s.handle("GET "+path, s.read(page))
 	}
 	s.handle("GET /runs/{id}/log", s.reading(s.download))
+	s.handle("GET /runs/{id}/lines", s.reading(s.logLines))
 	s.handle("GET /runs/{id}/follow", s.reading(s.follow))
 	s.handle("GET /changes", s.reading(s.changes))
 	s.handle("GET /find", s.reading(s.find))

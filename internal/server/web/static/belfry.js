@@ -132,8 +132,8 @@
   function again() {
     if ($("[data-again]") && tries++ < 20) setTimeout(refresh, 500);
   }
-  // What is behind catches up, and nothing else may happen meanwhile.
-  setInterval(() => { if ($("[data-behind]")) changed(); }, 2000);
+  // What is behind catches up, and what a run waits for changes, without an event for this page.
+  setInterval(() => { if ($("[data-behind], [data-poll]")) changed(); }, 2000);
 
   // Rows: j, k, Enter, x. Ticks: how many, and all.
   let here = -1;
@@ -271,36 +271,45 @@
     if (keys[e.key] && keys[e.key]() !== false) e.preventDefault();
   });
 
-  // The log of a run: follow, search.
+  // The log of a run: follow, search, load earlier lines. A whole log is searched
+  // here. Of a longer one the page has only a part, so the server searches it.
   let log = null, feed = null, openFeed = () => {};
   function openLog() {
     if ($("#log") === log) return;
     feed?.close();
     log = $("#log");
     if (!log) return;
-    const button = $("#log-follow");
-    let follows = button !== null;
-    const toEnd = () => { if (follows) log.scrollTop = log.scrollHeight; };
+    const button = $("#log-follow"), end = $("#log-end");
+    const text = $("#log-text"), only = $("#log-only"), stderr = $("#log-stderr"), told = $("#log-found");
+    let follows = button !== null, count = 0;
+    let paged = false; // the lines come from the server's pages, not from the feed
+    const toEnd = () => { log.scrollTop = log.scrollHeight; };
+    const filters = () => text.value !== "" || stderr.checked;
+    const tell = (n) => { told.textContent = filters() ? `${n.toLocaleString("en")} ${n === 1 ? "line" : "lines"}` : ""; };
+    function follow(on) {
+      follows = on;
+      button?.setAttribute("aria-pressed", String(on));
+      $("#log-follow .live-dot")?.classList.toggle("on", on);
+    }
     button?.addEventListener("click", () => {
-      follows = !follows;
-      button.setAttribute("aria-pressed", String(follows));
-      $(".live-dot", button).classList.toggle("on", follows);
-      toEnd();
+      follow(!follows);
+      if (follows && paged) showEnd(); else if (follows) toEnd();
     });
     // Whoever scrolls up wants to read: the log stays where it is.
-    log.addEventListener("scroll", () => { if (follows && button && log.scrollHeight - log.scrollTop - log.clientHeight > 40) button.click(); }, { passive: true });
-    const text = $("#log-text"), only = $("#log-only"), told = $("#log-found");
-    let count = 0;
+    log.addEventListener("scroll", () => { if (follows && log.scrollHeight - log.scrollTop - log.clientHeight > 40) follow(false); }, { passive: true });
     function search(lines) {
       const wanted = text.value.toLowerCase();
       for (const line of lines) {
+        if ($("[data-before]", line)) continue;
         $$("mark", line).forEach((m) => m.replaceWith(...m.childNodes));
         line.normalize();
-        const hit = wanted && line.textContent.toLowerCase().includes(wanted);
-        line.hidden = Boolean(wanted) && only.checked && !hit;
-        if (hit) { count++; paint(line, wanted); }
+        const streamed = !stderr.checked || line.classList.contains("e");
+        const hit = streamed && line.textContent.toLowerCase().includes(wanted);
+        line.classList.toggle("out", !streamed || only.checked && !hit);
+        if (hit) count++;
+        if (hit && wanted) paint(line, wanted);
       }
-      told.textContent = wanted ? `${count} ${count === 1 ? "line" : "lines"}` : "";
+      if (!paged) tell(count);
     }
     function paint(line, wanted) {
       const walker = document.createTreeWalker(line, NodeFilter.SHOW_TEXT), nodes = [];
@@ -316,9 +325,77 @@
         }
       }
     }
-    const all = () => { count = 0; search($$(":scope > div", log)); $("mark", log)?.scrollIntoView({ block: "nearest" }); };
-    text.addEventListener("input", all);
-    only.addEventListener("change", all);
+    // load shows the lines before a position, or the last ones, and reports whether it did.
+    let latest = null;
+    async function load(before, prepend) {
+      latest?.abort();
+      const { signal } = latest = new AbortController();
+      const query = new URLSearchParams({ before, text: text.value, stderr: stderr.checked ? "1" : "" });
+      try {
+        told.textContent = "Loading…";
+        const answer = await fetch(`${log.dataset.lines}?${query}`, { signal });
+        if (!answer.ok || !answer.headers.has("Belfry-Matches")) throw new Error(answer.statusText);
+        const page = document.createElement("template");
+        page.innerHTML = await answer.text();
+        feed?.close();
+        paged = true;
+        follow(false);
+        if (filters()) { search(page.content.children); for (const line of page.content.children) if (line.dataset.pos) line.tabIndex = 0; }
+        const below = log.scrollHeight - log.scrollTop;
+        if (prepend) { log.firstElementChild.replaceWith(page.content); log.scrollTop = log.scrollHeight - below; }
+        else { log.replaceChildren(page.content); toEnd(); end.hidden = answer.headers.get("Belfry-Later") !== "true"; }
+        log.toggleAttribute("data-found", filters());
+        only.parentElement.hidden = true; // the server sends only matches
+        only.checked = false;
+        tell(Number(answer.headers.get("Belfry-Matches")));
+        return true;
+      } catch {
+        if (!signal.aborted) told.textContent = "The log could not be loaded.";
+        return false;
+      }
+    }
+    const unfilter = () => { text.value = ""; stderr.checked = false; };
+    function showEnd() {
+      unfilter();
+      if (!log.dataset.follow || log.dataset.ended) return load("");
+      latest?.abort();
+      paged = false;
+      end.hidden = true;
+      log.removeAttribute("data-found");
+      tell(0);
+      follow(true);
+      openFeed();
+    }
+    end.addEventListener("click", showEnd);
+    async function choose(e) {
+      const earlier = e.target.closest("[data-before]"), line = e.target.closest("[data-found] > [data-pos]");
+      if (earlier) {
+        const { before } = earlier.dataset;
+        if (await load(before, before !== "") && before === "" && button) log.scrollTop = 0;
+        log.focus({ preventScroll: true });
+      } else if (line && String(getSelection()) === "") { // a match, among the lines around it
+        unfilter();
+        if (!await load(Number(line.dataset.pos) + 50)) return;
+        const same = $(`[data-pos="${line.dataset.pos}"]`, log);
+        same?.classList.add("chosen");
+        same?.scrollIntoView({ block: "center" });
+        log.focus({ preventScroll: true });
+      }
+    }
+    log.addEventListener("click", choose);
+    log.addEventListener("keydown", (e) => { if (e.key === "Enter" && e.target.dataset.pos) choose(e); });
+    let typing = 0;
+    function filter() {
+      clearTimeout(typing);
+      if (paged || $("[data-before]", log)) { typing = setTimeout(() => filters() ? load("") : showEnd(), 250); return; }
+      count = 0;
+      search([...log.children]);
+      const first = $("mark", log);
+      if (first) first.scrollIntoView({ block: "nearest" }); else toEnd();
+    }
+    text.addEventListener("input", filter);
+    only.addEventListener("change", filter);
+    stderr.addEventListener("change", filter);
     text.addEventListener("keydown", (e) => {
       if (e.key !== "Enter") return;
       const marks = $$("mark", log), at = marks.findIndex((m) => m.dataset.at);
@@ -328,7 +405,7 @@
     });
     const mostLines = 20000; // of a log that goes on for days
     openFeed = () => {
-      if (document.hidden || !log.dataset.follow || log.dataset.ended || feed && feed.readyState !== 2) return;
+      if (document.hidden || paged || !log?.dataset.follow || log.dataset.ended || feed && feed.readyState !== 2) return;
       feed = new EventSource(log.dataset.follow);
       const opened = feed;
       let back = 0;
@@ -337,13 +414,18 @@
       feed.addEventListener("lines", (e) => {
         const had = log.childElementCount;
         log.insertAdjacentHTML("beforeend", e.data);
-        if (text.value) search([...log.children].slice(had));
-        while (log.childElementCount > mostLines) log.firstElementChild.remove();
-        if (back) { log.scrollTop = back; back = 0; } else toEnd();
+        if (filters()) search([...log.children].slice(had));
+        if (log.childElementCount > mostLines) {
+          while (log.childElementCount >= mostLines) log.firstElementChild.remove();
+          log.insertAdjacentHTML("afterbegin", '<div class="note-line"><span><button type="button" data-before="">Load earlier lines</button></span></div>');
+        }
+        if (back) { log.scrollTop = back; back = 0; } else if (follows) toEnd();
       });
       feed.addEventListener("end", () => { feed.close(); button.hidden = true; log.dataset.ended = "1"; });
     };
     openFeed();
+    toEnd();
+    if (!button && $("[data-before]", log) && log.childElementCount > 1) load(""); // for the numbers of its lines
   }
 
   // A tab that nobody looks at holds no stream: over HTTP/1.1 a browser opens
