@@ -26,6 +26,15 @@ func ActionText(a *job.Action) string {
 	return text
 }
 
+// SearchText returns the text by which a search finds a job, in lower case.
+func SearchText(j *job.Job) string {
+	parts := append([]string{j.Name, j.Description}, j.Command...)
+	if action := ActionText(&j.Action); action != "" {
+		parts = append(parts, action)
+	}
+	return strings.ToLower(strings.Join(parts, "\n"))
+}
+
 // PairsText returns parameters or labels as "a=1, b=2", sorted by name. It quotes values that are
 // empty or would blur where they end.
 func PairsText(values map[string]string) string {

@@ -2,10 +2,14 @@ package admin
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/schedule"
 	"github.com/belfry-cron/belfry/internal/core/tzdata"
 )
 
@@ -22,26 +26,141 @@ type Bound struct {
 	Before time.Time
 }
 
-// ParseBound reads an RFC 3339 instant, or else a date, a date with a time, or a time of
-// the day of now, in zone.
+// ErrUnknownZone is the cause of the error about a time that ends with an unknown zone.
+var ErrUnknownZone = errors.New("write UTC, an offset such as +01:00, or a name such as Europe/Berlin")
+
+// maxBound is the maximum length of a bound, in bytes.
+const maxBound = 100
+
+// ParseBound reads a time, in any case:
+//
+//	2026-03-29T03:00:00Z
+//	now, 2h ago, in 3 days
+//	2026-03-29, Mar 29, today, yesterday, tomorrow
+//	such a day with a time, or a time of today: yesterday 03:00, 03:00:30
+//
+// Days and times are in zone, unless they end with their own: 03:00 UTC, 03:00 +01:00,
+// 03:00 Europe/Berlin. So it reads the times that tables print.
 func ParseBound(text string, zone *time.Location, now time.Time) (Bound, error) {
-	if at, err := time.Parse(time.RFC3339, text); err == nil {
+	wrong := fmt.Errorf("%.60q is not a time: write 2026-03-29, \"2026-03-29 03:00\", 2026-03-29T03:00:00Z, 03:00, now, yesterday or \"2h ago\"", text)
+	if len(text) > maxBound {
+		return Bound{}, wrong
+	}
+	words := strings.Fields(text)
+	if at, ok := parseInstant(strings.Join(words, " "), now); ok {
 		return Bound{at, at, at}, nil
 	}
-	if day, err := time.Parse(time.DateOnly, text); err == nil {
+	if b, ok := parseWall(words, zone, now); ok {
+		return b, nil
+	}
+	if len(words) < 2 {
+		return Bound{}, wrong
+	}
+	words, name := words[:len(words)-1], words[len(words)-1]
+	near, ok := parseWall(words, zone, now)
+	if !ok || name[0] >= '0' && name[0] <= '9' {
+		return Bound{}, wrong
+	}
+	if zone = namedZone(name, zone, near.First); zone == nil {
+		return Bound{}, fmt.Errorf("%.60q is not a time, because the zone %q is unknown: %w", text, name, ErrUnknownZone)
+	}
+	b, _ := parseWall(words, zone, now) // the words are valid in every zone
+	return b, nil
+}
+
+// parseInstant reads the forms that need no zone.
+func parseInstant(text string, now time.Time) (time.Time, bool) {
+	if at, err := time.Parse(time.RFC3339, strings.ToUpper(text)); err == nil {
+		return at, true
+	}
+	now = now.Truncate(time.Millisecond) // as in records
+	lower := strings.ToLower(text)
+	switch {
+	case len(lower) != len(text): // it is not ASCII, and cannot be cut by bytes
+	case strings.HasSuffix(lower, " ago"):
+		d, ok := schedule.SpeltDuration(text[:len(text)-len(" ago")])
+		return now.Add(-d), ok
+	case strings.HasPrefix(lower, "in "):
+		d, ok := schedule.SpeltDuration(text[len("in "):])
+		return now.Add(d), ok
+	}
+	return now, lower == "now"
+}
+
+// parseWall reads a day, a time of today, or both.
+func parseWall(words []string, zone *time.Location, now time.Time) (Bound, bool) {
+	if len(words) == 1 && strings.Contains(words[0], ":") {
+		words = strings.Split(strings.ToUpper(words[0]), "T")
+	}
+	if len(words) == 0 {
+		return Bound{}, false
+	}
+	today := now.In(zone)
+	if day, ok := parseDay(strings.Join(words, " "), today); ok {
 		y, m, d := day.Date()
 		next := StartOfDay(y, m, d+1, zone)
-		return Bound{StartOfDay(y, m, d, zone), next.Add(-time.Millisecond), next}, nil
+		return Bound{StartOfDay(y, m, d, zone), next.Add(-time.Millisecond), next}, true
 	}
-	for _, dated := range []string{text, now.In(zone).Format(time.DateOnly) + " " + text} {
-		for _, layout := range []string{time.DateTime, "2006-01-02 15:04", "2006-01-02T15:04:05", "2006-01-02T15:04"} {
-			if wall, err := time.Parse(layout, dated); err == nil {
-				first, last := instantsOf(wall, zone)
-				return Bound{first, last, first}, nil
+	day, dayOK := parseDay(cmp.Or(strings.Join(words[:len(words)-1], " "), "today"), today)
+	clock, clockOK := parseClock(words[len(words)-1])
+	first, last := instantsOf(day.Add(clock), zone)
+	return Bound{first, last, first}, dayOK && clockOK
+}
+
+// parseDay returns the midnight in UTC of a date. A date without a year is the nearest to today.
+func parseDay(text string, today time.Time) (time.Time, bool) {
+	y, m, d := today.Date()
+	if i := slices.Index([]string{"yesterday", "today", "tomorrow"}, strings.ToLower(text)); i >= 0 {
+		return time.Date(y, m, d+i-1, 0, 0, 0, 0, time.UTC), true
+	}
+	if day, err := time.Parse(time.DateOnly, text); err == nil {
+		return day, true
+	}
+	var nearest time.Time
+	for year := y - 1; year <= y+1; year++ {
+		day, err := time.Parse("2006 Jan 2", fmt.Sprint(year, " ", text))
+		if err == nil && (nearest.IsZero() || day.Sub(today).Abs() < nearest.Sub(today).Abs()) {
+			nearest = day
+		}
+	}
+	return nearest, !nearest.IsZero()
+}
+
+// parseClock returns the time since midnight that a clock shows.
+func parseClock(text string) (time.Duration, bool) {
+	for _, layout := range []string{time.TimeOnly, "15:04"} {
+		if at, err := time.Parse(layout, text); err == nil {
+			return at.Sub(time.Date(0, 1, 1, 0, 0, 0, 0, time.UTC)), true
+		}
+	}
+	return 0, false
+}
+
+// namedZone returns the zone that an offset or a name stands for, or nil. Abbreviations are not
+// unique, so it knows only those that usual or this host's zone has within a day of near.
+func namedZone(name string, usual *time.Location, near time.Time) *time.Location {
+	for _, layout := range []string{"Z07:00", "-0700", "-07"} {
+		if at, err := time.Parse(layout, name); err == nil {
+			_, offset := at.Zone()
+			return time.FixedZone(name, offset)
+		}
+	}
+	for _, zone := range []*time.Location{time.UTC, usual, time.Local} {
+		for _, days := range []int{-1, 1} {
+			if short, offset := near.AddDate(0, 0, days).In(zone).Zone(); strings.EqualFold(short, name) {
+				return time.FixedZone(short, offset)
 			}
 		}
 	}
-	return Bound{}, fmt.Errorf("%.60q is not a time: write 2026-03-29, \"2026-03-29 03:00\", 2026-03-29T03:00:00Z or 03:00", text)
+	zone, _ := tzdata.Load(cmp.Or(tzdata.Spelling(name), name)) // nil after an error
+	return zone
+}
+
+// IsClock reports whether a bound is a time without a day.
+func IsClock(text string) bool {
+	first, _, _ := strings.Cut(strings.TrimSpace(text), " ")
+	_, ok := parseClock(first)
+	return ok
 }
 
 // ZoneOf returns the time zone of a job, in which the bounds of its due times are read.

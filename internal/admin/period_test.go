@@ -1,12 +1,14 @@
 package admin_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/plan"
 	"github.com/belfry-cron/belfry/internal/core/tzdata"
 )
 
@@ -28,6 +30,18 @@ func TestParseBound(t *testing.T) {
 		"a time that repeats":    {"Europe/Berlin", "2025-10-26 02:30", "10-26 00:30:00", "10-26 01:30:00", "10-26 00:30:00"},
 		"a time of today":        {"Europe/Berlin", "03:00", "07-02 01:00:00", "07-02 01:00:00", "07-02 01:00:00"},
 		"an instant":             {"Asia/Tokyo", "2026-01-02T00:00:00+01:00", "01-01 23:00:00", "01-01 23:00:00", "01-01 23:00:00"},
+		"now":                    {"Asia/Tokyo", "now", "07-01 23:30:00", "07-01 23:30:00", "07-01 23:30:00"},
+		"ago":                    {"Asia/Tokyo", "2h ago", "07-01 21:30:00", "07-01 21:30:00", "07-01 21:30:00"},
+		"ago, spelt out":         {"UTC", " 1 day  2 Hours Ago", "06-30 21:30:00", "06-30 21:30:00", "06-30 21:30:00"},
+		"ahead":                  {"UTC", "in 45m", "07-02 00:15:00", "07-02 00:15:00", "07-02 00:15:00"},
+		"yesterday in the zone":  {"Europe/Berlin", "Yesterday", "06-30 22:00:00", "07-01 21:59:59.999", "07-01 22:00:00"},
+		"tomorrow with a time":   {"UTC", "tomorrow 3:00", "07-02 03:00:00", "07-02 03:00:00", "07-02 03:00:00"},
+		"a zone by name":         {"UTC", "03:00 Asia/Tokyo", "07-01 18:00:00", "07-01 18:00:00", "07-01 18:00:00"},
+		"an offset":              {"UTC", "2026-01-02 03:00:00 +0545", "01-01 21:15:00", "01-01 21:15:00", "01-01 21:15:00"},
+		"UTC":                    {"Asia/Tokyo", "today 03:00 UTC", "07-01 03:00:00", "07-01 03:00:00", "07-01 03:00:00"},
+		"as a table prints it":   {"Europe/Berlin", "Jul 02 03:00 CEST", "07-02 01:00:00", "07-02 01:00:00", "07-02 01:00:00"},
+		"the first of two":       {"Europe/Berlin", "2025-10-26 02:30:00 CEST", "10-26 00:30:00", "10-26 00:30:00", "10-26 00:30:00"},
+		"the second of two":      {"Europe/Berlin", "2025-10-26 02:30:00 CET", "10-26 01:30:00", "10-26 01:30:00", "10-26 01:30:00"},
 	} {
 		zone, err := tzdata.Load(c.zone)
 		require.NoError(t, err)
@@ -36,8 +50,40 @@ func TestParseBound(t *testing.T) {
 		utc := func(at time.Time) string { return at.UTC().Format("01-02 15:04:05.999") }
 		require.Equal(t, []string{c.first, c.last, c.before}, []string{utc(b.First), utc(b.Last), utc(b.Before)}, name)
 	}
-	for _, text := range []string{"", "2026-02-30", "01.02.2026", "2026-11", "24:00"} {
+	for _, text := range []string{"", "2026-02-30", "01.02.2026", "2026-11", "24:00", "2h", "ago", "2M ago", "-2h ago", "in", "today 25:00", "03:00 Mars", "Feb 30"} {
 		_, err := admin.ParseBound(text, time.UTC, now)
 		require.ErrorContains(t, err, "is not a time", text)
 	}
+}
+
+func TestDateWithoutYearIsTheNearest(t *testing.T) {
+	for text, want := range map[string]string{"Jan 02": "2027-01-02", "Dec 30": "2026-12-30", "aug 1": "2026-08-01"} {
+		b, err := admin.ParseBound(text, time.UTC, time.Date(2026, 12, 27, 0, 0, 0, 0, time.UTC))
+		require.NoError(t, err)
+		require.Equal(t, want, b.First.Format(time.DateOnly))
+	}
+}
+
+func TestDueIn(t *testing.T) {
+	hour := func(n int) time.Time { return time.Date(2026, 7, 1, n, 0, 0, 0, time.UTC) }
+	hourly := func(excluded ...int) plan.Due {
+		return plan.Due{
+			Next:    func(after time.Time) (time.Time, bool) { return after.Truncate(time.Hour).Add(time.Hour), true },
+			Skipped: func(at time.Time) bool { return slices.Contains(excluded, at.Hour()) },
+		}
+	}
+	w := plan.Window{From: hour(2), To: hour(6)}
+	require.Equal(t, admin.DueTimes{First: hour(2), Last: hour(5), Count: 4}, admin.DueIn(hourly(), w, 4))
+	require.Equal(t, admin.DueTimes{First: hour(2), Last: hour(4), Count: 3, More: true}, admin.DueIn(hourly(), w, 3))
+	require.Equal(t, admin.DueTimes{First: hour(3), Last: hour(4), Count: 2, Excluded: 2}, admin.DueIn(hourly(2, 5), w, 9))
+	require.Equal(t, admin.DueTimes{First: hour(2), Last: hour(5), Excluded: 4}, admin.DueIn(hourly(2, 3, 4, 5), w, 9))
+	require.Zero(t, admin.DueIn(plan.Due{}, w, 9))
+}
+
+func TestParseLabels(t *testing.T) {
+	labels, err := admin.ParseLabels("team=web, tier=1", " ", "note=")
+	require.NoError(t, err)
+	require.Equal(t, map[string]string{"team": "web", "tier": "1", "note": ""}, labels)
+	_, err = admin.ParseLabels("team=web,tier")
+	require.EqualError(t, err, `a label is written key=value; "tier" is not`)
 }

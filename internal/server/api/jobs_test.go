@@ -88,7 +88,7 @@ func TestWhatIsWrongIsNamed(t *testing.T) {
 		{"GET", "/jobs?label=x", "", 422, []string{"query.label"}},
 		{"GET", "/jobs?after=zzz", "", 422, []string{"query.after"}},
 		{"GET", "/runs?state=failed&state=odd", "", 422, []string{"query.state[1]"}},
-		{"GET", "/runs?from=yesterday", "", 422, []string{"query.from"}},
+		{"GET", "/runs?from=someday", "", 422, []string{"query.from"}},
 		{"GET", "/runs?nonsense=1", "", 422, []string{"query.nonsense"}},
 		{"GET", "/jobs/absent", "", 404, nil},
 		{"GET", "/runs/00000000", "", 404, nil},

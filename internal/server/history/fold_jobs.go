@@ -117,11 +117,7 @@ func searched(j *job.Job) string {
 	if j.Name == "" {
 		return ""
 	}
-	parts := append([]string{j.Name, j.Description}, j.Command...)
-	if action := admin.ActionText(&j.Action); action != "" {
-		parts = append(parts, action)
-	}
-	return folded(cut(strings.Join(parts, "\n"), maxSearch))
+	return cut(admin.SearchText(j), maxSearch)
 }
 
 // folded returns text for searches that ignore case.

@@ -58,10 +58,10 @@ func TestABackfillIsAskedBack(t *testing.T) {
 	require.Equal(t, http.StatusSeeOther, step.status)
 	require.Equal(t, run.RequestBackfillCancel, l.requests(t)[1].Type)
 
-	form.Set("to", "yesterday")
+	form.Set("to", "someday")
 	wrong := post(t, h, "/ask/backfill/crm/sync", form)
 	require.Equal(t, http.StatusUnprocessableEntity, wrong.status)
-	require.Contains(t, words(wrong.one("[role=alert]")), `"yesterday" is not a time`)
+	require.Contains(t, words(wrong.one("[role=alert]")), `"someday" is not a time`)
 }
 
 // TestWhoMayAsk: the forms are for operators of the job alone.

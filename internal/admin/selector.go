@@ -1,0 +1,67 @@
+package admin
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+)
+
+// Selector selects jobs by their names and labels. The zero value selects all.
+type Selector struct {
+	// Names are names or patterns (see MatchName), of which a job must match one.
+	Names []string
+	// Labels are those that a job must all have.
+	Labels map[string]string
+}
+
+// Match reports whether s selects j.
+func (s Selector) Match(j *job.Job) bool {
+	for key, want := range s.Labels {
+		if value, ok := j.Labels[key]; !ok || value != want {
+			return false
+		}
+	}
+	return len(s.Names) == 0 || slices.ContainsFunc(s.Names, func(pattern string) bool { return MatchName(pattern, j.Name) })
+}
+
+// String describes s for a message, such as `"etl/*" with the label team=data`.
+func (s Selector) String() string {
+	var parts []string
+	for _, name := range s.Names {
+		parts = append(parts, fmt.Sprintf("%q", name))
+	}
+	names := strings.Join(parts, " or ")
+	switch {
+	case len(s.Labels) == 0:
+		return names
+	case names == "":
+		return "the label " + PairsText(s.Labels)
+	}
+	return names + " with the label " + PairsText(s.Labels)
+}
+
+// IsPattern reports whether text is a pattern. Names of jobs never contain its characters.
+func IsPattern(text string) bool { return strings.ContainsAny(text, "*?[") }
+
+// CheckPatterns returns an error about the first of the texts that is a malformed pattern.
+func CheckPatterns(texts ...string) error {
+	for _, text := range texts {
+		if _, err := path.Match(text, ""); err != nil && IsPattern(text) {
+			return fmt.Errorf("%q is neither a name nor a pattern such as 'etl/*'", text)
+		}
+	}
+	return nil
+}
+
+// MatchName reports whether the name of a job matches a pattern, or equals it. Patterns are those
+// of path.Match, except that * and ? also match a slash: "*" means all jobs, and "etl/*" a whole folder.
+func MatchName(pattern, name string) bool {
+	if !IsPattern(pattern) {
+		return pattern == name
+	}
+	ok, _ := path.Match(strings.ReplaceAll(pattern, "/", "\x00"), strings.ReplaceAll(name, "/", "\x00")) // a malformed one matches nothing
+	return ok
+}
