@@ -22,8 +22,8 @@ type backfillStartCmd struct {
 	backendFlags
 	answer
 	Job        string `arg:"" help:"Name of the job."`
-	From       string `required:"" placeholder:"TIME" help:"The first day or instant: 2026-11-01 or \"2026-11-01 06:00\" in the job's time zone, or 2026-11-01T06:00:00Z."`
-	To         string `required:"" placeholder:"TIME" help:"The last day or instant, which is included."`
+	From       string `required:"" placeholder:"TIME" help:"The first day or instant: 2026-11-01, \"2026-11-01 06:00\" or yesterday in the job's time zone, \"6h ago\", or 2026-11-01T06:00:00Z."`
+	To         string `required:"" placeholder:"TIME" help:"The last day or instant, which is included, or now."`
 	OnlyMissed bool   `name:"only-missed" help:"Leave out due times that have a successful or unfinished run."`
 	Parallel   int    `default:"4" help:"How many of its runs may be unfinished at a time, at most 20."`
 	DryRun     bool   `name:"dry-run" help:"Only show what would run."`
@@ -87,7 +87,7 @@ func (c *backfillStartCmd) Run(ctx context.Context, s *session) error {
 		return nil
 	}
 	for _, at := range asked.First[:min(len(asked.First), maxShown)] {
-		s.printf("%s\n", at.In(zone).Format("2006-01-02 15:04:05 MST"))
+		s.printf("%s\n", whenIn(at, zone))
 	}
 	if more := asked.DueTimes - maxShown; more > 0 {
 		s.printf("… and %d more\n", more)
@@ -124,14 +124,14 @@ func (c *backfillListCmd) Run(ctx context.Context, s *session) error {
 	if c.Output == "json" {
 		return s.asJSON(all)
 	}
-	t := newTable("BACKFILL", "JOB…", "FROM", "TO", "AT A TIME", "PHASE", "THROUGH", "BEGUN", "SUCCEEDED", "FAILED", "OTHER", "ASKED BY…")
+	t := newTable("BACKFILL", "JOB", "FROM", "TO", "AT A TIME", "PHASE", "THROUGH", "BEGUN", "SUCCEEDED", "FAILED", "OTHER", "ASKED BY")
+	t.minor("ASKED BY", "AT A TIME", "OTHER", "THROUGH", "FROM", "TO", "BEGUN", "SUCCEEDED", "FAILED")
+	t.rename("AT A TIME", "PARALLEL")
+	t.rename("PHASE", "STATE")
+	t.rename("BEGUN", "STARTED")
+	t.rename("ASKED BY", "BY")
 	for _, b := range all {
-		through := "-"
-		if !b.Through.IsZero() {
-			through = when(b.Through)
-		}
-		t.add(b.ID, b.Job, when(b.From), when(b.To), fmt.Sprint(b.Parallel), string(b.Phase), through,
-			fmt.Sprint(b.Begun), fmt.Sprint(b.Succeeded), fmt.Sprint(b.Failed), fmt.Sprint(b.Other), b.By)
+		t.add(b.ID, b.Job, b.From, b.To, b.Parallel, b.Phase, b.Through, b.Begun, b.Succeeded, b.Failed, b.Other, b.By)
 	}
 	return s.table(t, "there are no backfills")
 }

@@ -18,7 +18,7 @@ type needsFlags struct {
 
 // clockIn returns a function that writes instants in a zone.
 func clockIn(zone *time.Location) func(time.Time) string {
-	return func(at time.Time) string { return at.In(zone).Format(time.DateTime) }
+	return func(at time.Time) string { return whenIn(at, zone) }
 }
 
 // latestHeld returns the latest verdict whose run is held up by a failure, or else the latest whose run

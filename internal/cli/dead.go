@@ -24,7 +24,7 @@ type deadListCmd struct {
 	answer
 	Job     string `placeholder:"NAME" help:"Only runs of this job."`
 	Cluster string `placeholder:"NAME" help:"Only dead letters of this cluster."`
-	Since   age    `default:"720h" help:"How far back to look."`
+	Since   age    `default:"720h" help:"How far back to look: a duration, or a local time such as yesterday."`
 	All     bool   `help:"Include runs that were discarded or marked as succeeded."`
 }
 
@@ -45,6 +45,9 @@ func (c *deadListCmd) Run(ctx context.Context, s *session) error {
 	if err != nil {
 		return err
 	}
+	if page.Next != "" {
+		defer s.cutNote(len(page.Letters), "dead letters", "--job and --cluster select fewer")
+	}
 	letters := page.Letters
 	slices.Reverse(letters)
 	if !c.All {
@@ -53,12 +56,14 @@ func (c *deadListCmd) Run(ctx context.Context, s *session) error {
 	if c.Output == "json" {
 		return s.asJSON(letters)
 	}
-	t := newTable("RUN", "JOB…", "DUE", "GIVEN UP", "ATTEMPTS", "EXIT", "REQUEUED", "WHY…")
+	t := newTable("RUN", "JOB", "DUE", "GIVEN UP", "ATTEMPTS", "EXIT", "REQUEUED", "WHY…")
+	t.minor("EXIT", "ATTEMPTS", "GIVEN UP", "REQUEUED")
+	t.rename("GIVEN UP", "FAILED AT")
 	for _, d := range letters {
 		if r := d.DeadLetter.Run; r != nil {
-			t.add(short(r.ID), r.Job, when(r.Due), when(d.At), fmt.Sprint(r.Attempt), exit(d.Outcome), requeued(&d), whyCell(d.Reason, d.Outcome))
+			t.add(runCell(r.ID), r.Job, r.Due, d.At, r.Attempt, exit(d.Outcome), requeued(&d), whyCell(d.Reason, d.Outcome))
 		} else {
-			t.add("-", "-", "-", when(d.At), "-", "-", "-",
+			t.add("-", "-", "-", d.At, "-", "-", "-",
 				fmt.Sprintf("%s (record %d of %s/%d%s)", d.Reason, d.Offset, d.Topic, d.Partition, kept(d.DeadLetter)))
 		}
 	}

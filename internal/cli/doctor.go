@@ -50,7 +50,7 @@ func (doctorCmd) Help() string {
 	return "Checks brokers and their disks, topics and their settings, members, shards, watched job files, a worker for each job, overdue runs, clocks, queues, the certificate and crashes " +
 		"on this host, and says how to fix each problem. With --server it also asks servers whether they are ready. On the host " +
 		"of a worker, give it the worker's --limits and --microvm: it then tries whether commands can be limited, and boots a virtual machine. " +
-		"The exit code is 1 if it finds any problem or cannot make a check, and 3 if no broker answers.\n\n" +
+		"A terminal shows only the problems; -o wide lists every check. The exit code is 1 if it finds any problem or cannot make a check, and 3 if no broker answers.\n\n" +
 		"Examples:\n\n    belfry doctor\n    belfry doctor -o json\n    belfry doctor --server http://127.0.0.1:8080 --limits required\n    belfry doctor --microvm firecracker --microvm-kernel /boot/vmlinuz-6.1.0-58-cloud-amd64"
 }
 
@@ -88,6 +88,10 @@ func (c *doctorCmd) print(s *session, findings []kafka.Finding) error {
 	if c.Output == "json" {
 		return s.asJSON(findings)
 	}
+	if s.outTTY && s.output != "wide" {
+		printProblems(s, findings)
+		return nil
+	}
 	for _, f := range findings {
 		if f.Problem == "" {
 			s.printf("ok     %s\n", f.Check)
@@ -97,6 +101,25 @@ func (c *doctorCmd) print(s *session, findings []kafka.Finding) error {
 	}
 	s.printf("\n%s\n", summary(findings))
 	return nil
+}
+
+// printProblems prints only what a person must act on. The command's error counts the problems.
+func printProblems(s *session, findings []kafka.Finding) {
+	paragraph := func(text string) {
+		for _, line := range wrap(oneLine(text), s.width-gap) {
+			s.printf("  %s\n", line)
+		}
+	}
+	wrong := wrongChecks(findings)
+	for _, f := range wrong {
+		s.printf("Problem: %s\n", f.Check)
+		paragraph(f.Problem)
+		paragraph("To fix it: " + f.Remedy)
+		s.printf("\n")
+	}
+	if len(wrong) == 0 {
+		s.printf("No problems in %s; -o wide lists them.\n", counted(len(findings), "check"))
+	}
 }
 
 func wrongChecks(findings []kafka.Finding) (wrong []kafka.Finding) {

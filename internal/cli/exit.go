@@ -117,5 +117,8 @@ func ambiguous(e *admin.AmbiguousError) error {
 	for _, r := range e.Runs {
 		lines = append(lines, fmt.Sprintf("  %s  %s, due %s", oneLine(string(r.ID)), oneLine(r.Job), when(r.Due)))
 	}
+	if len(lines) == admin.MaxMatches {
+		lines = append(lines, fmt.Sprintf("  (only the first %d are listed)", len(lines)))
+	}
 	return notFound("%v; type more characters of one of them:\n%s", e, strings.Join(lines, "\n"))
 }

@@ -18,8 +18,8 @@ type explainCmd struct {
 	backendFlags
 	answer
 	Job   string `arg:"" name:"job-or-run" help:"Name of the job, or ID of one of its runs."`
-	At    string `placeholder:"TIME" help:"Explain this due time in detail: RFC 3339, or a date and time, or a time of today, in the job's time zone."`
-	Since age    `default:"24h" help:"How far back to look."`
+	At    string `placeholder:"TIME" help:"Explain this due time in detail: 03:00, \"yesterday 03:00\" or \"2026-03-29 03:00\" in the job's time zone, or RFC 3339."`
+	Since age    `default:"24h" help:"How far back to look: a duration, or a local time such as yesterday."`
 	Limit int    `short:"n" default:"50" help:"Show at most this many due times, the latest ones; 0 shows all."`
 }
 
@@ -33,8 +33,8 @@ func (explainCmd) Help() string {
 
 // Validate is called by kong.
 func (c *explainCmd) Validate() error {
-	if c.Since <= 0 || c.Limit < 0 {
-		return errors.New("--since must be more than 0, and --limit not less")
+	if c.Limit < 0 {
+		return errors.New("--limit must not be less than 0")
 	}
 	return nil
 }
@@ -66,7 +66,8 @@ func (c *explainCmd) Run(ctx context.Context, s *session) error {
 	}
 	defer k.Close()
 	now := time.Now()
-	span := admin.Span{From: c.Since.before(now), To: now.Add(time.Duration(c.Since) / 24), Limit: c.Limit}
+	since := c.Since.before(now)
+	span := admin.Span{From: since, To: now.Add(now.Sub(since) / 24), Limit: oneMore(c.Limit)}
 	x, err := k.Explain(ctx, c.Job, span)
 	if _, none := errors.AsType[*admin.NoJobError](err); none && mayBeRun(c.Job) {
 		return c.explainRun(ctx, s, k)
@@ -80,9 +81,11 @@ func (c *explainCmd) Run(ctx context.Context, s *session) error {
 	}
 	at := time.Time{}
 	if c.At != "" {
-		if at, err = parseTime(c.At, zone, now); err != nil {
+		bound, err := admin.ParseBound(c.At, zone, now)
+		if err != nil {
 			return usageError(fmt.Errorf("--at: %w", err))
 		}
+		at = bound.First
 		if x, err = k.Explain(ctx, c.Job, admin.Span{From: at, To: at}); err != nil {
 			return err
 		}
@@ -105,6 +108,10 @@ func (c *explainCmd) Run(ctx context.Context, s *session) error {
 
 // explainAll lists the due times, and follows the chain of the latest run that its needs hold up.
 func (c *explainCmd) explainAll(ctx context.Context, s *session, from admin.Reader, x *admin.Explained, zone *time.Location) error {
+	if over := len(x.Verdicts) - c.Limit; c.Limit > 0 && over > 0 {
+		x.Verdicts = x.Verdicts[over:]
+		defer s.cutNote(c.Limit, "due times", "-n 0 shows all")
+	}
 	verdicts := worded(x, zone)
 	held := latestHeld(verdicts)
 	if err := followChain(ctx, from, held, zone); err != nil {
@@ -113,11 +120,15 @@ func (c *explainCmd) explainAll(ctx context.Context, s *session, from admin.Read
 	if c.Output == "json" {
 		return s.asJSON(verdicts)
 	}
-	t := newTable("DUE ("+zone.String()+")", "BECAME", "RUN", "ATTEMPTS", "LATE", "EXIT", "WHY…")
+	due := "DUE (" + zone.String() + ")"
+	t := newTable(due, "BECAME", "RUN", "ATTEMPTS", "LATE", "EXIT", "WHY…")
+	t.minor("EXIT", "ATTEMPTS", "LATE")
+	t.rename(due, "DUE")
+	t.rename("BECAME", "STATE")
 	for _, v := range verdicts {
 		t.add(verdictRow(&v, zone)...)
 	}
-	if err := s.table(t, fmt.Sprintf("%s had no due time in the last %s", c.Job, c.Since)); err != nil || held == nil || held.Chain == nil {
+	if err := s.table(t, fmt.Sprintf("%s had no due time %s", c.Job, c.Since.phrase())); err != nil || held == nil || held.Chain == nil {
 		return err
 	}
 	s.printf("\n%s, due %s:\n", short(held.Entry.Run.ID), clockIn(zone)(held.Due))
@@ -199,7 +210,7 @@ func words(v *admin.Verdict, x *admin.Explained, zone *time.Location) (became, b
 	case admin.Pending:
 		return became, "not due yet"
 	case admin.Superseded:
-		return "unrecorded", "before " + x.Definition.AppliedAt.In(zone).Format("2006-01-02 15:04:05 MST") + ", when the current definition was applied"
+		return "unrecorded", "before " + whenIn(x.Definition.AppliedAt, zone) + ", when the current definition was applied"
 	case admin.Forgotten:
 		return "unrecorded", "decided, but its events have been deleted"
 	case admin.Undecided:
@@ -211,20 +222,21 @@ func words(v *admin.Verdict, x *admin.Explained, zone *time.Location) (became, b
 	return became, ""
 }
 
-func verdictRow(v *verdict, zone *time.Location) []string {
-	row := []string{v.Due.In(zone).Format(time.DateTime), v.Verdict, "-", "-", "-", "-", orDash(v.Why)}
+func verdictRow(v *verdict, zone *time.Location) []any {
+	due, why := wording{v.Due.In(zone).Format(time.DateTime), inZone{v.Due, zone}}, orDash(v.Why)
+	row := []any{due, v.Verdict, "-", "-", "-", "-", why}
 	through, count := v.Through, v.Count
 	if v.Skip != nil {
 		through, count = v.Skip.Through, v.Skip.Count
 	}
 	if through.After(v.Due) {
-		row[0] += " to " + through.In(zone).Format(time.DateTime)
-		row[6] += fmt.Sprintf(" (%d due times)", count)
+		row[0] = wording{fmt.Sprint(due.piped, " to ", through.In(zone).Format(time.DateTime)), due.shown}
+		row[6] = wording{fmt.Sprintf("%s (%d due times)", why, count), fmt.Sprintf("%s (%d due times, up to %s)", why, count, whenIn(through, zone))}
 	}
 	if v.Entry.Run == nil {
 		return row
 	}
-	row[2] = short(v.Entry.Run.ID)
+	row[1], row[2] = wording{v.Verdict, admin.RunPhase(v.Entry.Run, time.Now())}, runCell(v.Entry.Run.ID)
 	if a, ok := v.Entry.Run.Last(); ok {
 		row[3], row[5] = fmt.Sprint(a.Number), exit(a.Outcome)
 		if late, ok := a.Lateness(); ok {
@@ -262,8 +274,7 @@ func (c *explainCmd) explainOne(ctx context.Context, s *session, from admin.Read
 		}
 		if v.Skip != nil && v.Skip.Count > 1 {
 			s.printf("  with %d due times from %s to %s, at %s by %s\n", v.Skip.Count,
-				v.Skip.Due.In(local.Location()).Format(time.DateTime), v.Skip.Through.In(local.Location()).Format(time.DateTime),
-				v.Skip.At.In(local.Location()).Format(time.DateTime), v.Skip.By)
+				whenIn(v.Skip.Due, local.Location()), whenIn(v.Skip.Through, local.Location()), whenIn(v.Skip.At, local.Location()), v.Skip.By)
 		}
 		if v.Entry.Run != nil {
 			s.printf("  run %s (%s) on %s\n", v.Entry.Run.ID, orDash(string(v.Entry.Run.Trigger)), orDash(v.Entry.Run.Cluster))
@@ -271,8 +282,12 @@ func (c *explainCmd) explainOne(ctx context.Context, s *session, from admin.Read
 				s.printf("  with %s\n", admin.PairsText(params))
 			}
 			printNeeds(s, v.Entry.Run, local.Location())
+			layout := "2006-01-02 15:04:05.000"
+			if s.outTTY {
+				layout += " MST"
+			}
 			for _, turn := range timeline(v.Entry.Run, local.Location()) {
-				s.printf("  %s  %s\n", turn.at.In(local.Location()).Format("2006-01-02 15:04:05.000"), turn.text)
+				s.printf("  %s  %s\n", turn.at.In(local.Location()).Format(layout), turn.text)
 			}
 		}
 	}
@@ -330,19 +345,4 @@ func timeline(r *ledger.Run, zone *time.Location) []turn {
 	add(r.EndedAt, "ended: %s", r.State)
 	slices.SortStableFunc(turns, func(a, b turn) int { return a.at.Compare(b.at) })
 	return turns
-}
-
-// moment is a flag whose value is an instant.
-type moment struct{ time.Time }
-
-// UnmarshalText parses an instant. Without a time zone, it is in UTC.
-func (m *moment) UnmarshalText(text []byte) (err error) {
-	m.Time, err = parseTime(string(text), time.UTC, time.Now())
-	return err
-}
-
-// parseTime parses an instant. zone applies if the text does not contain one.
-func parseTime(text string, zone *time.Location, now time.Time) (time.Time, error) {
-	bound, err := admin.ParseBound(text, zone, now)
-	return bound.First, err
 }

@@ -14,7 +14,7 @@ import (
 
 type graphCmd struct {
 	backendFlags
-	Output string   `short:"o" enum:"table,text,mermaid,json" default:"table" env:"BELFRY_OUTPUT" help:"Output format: ${enum}; text is the same as table."`
+	Output string   `short:"o" enum:"table,wide,text,mermaid,json" default:"table" env:"BELFRY_OUTPUT" help:"Output format: ${enum}; text is the same as table."`
 	Files  []string `short:"f" name:"file" placeholder:"FILE|DIR" predictor:"file" help:"Read the jobs from these files or folders instead of the installation."`
 	Job    string   `arg:"" optional:"" help:"Only this job, the jobs above and below it, and the other needs of those below."`
 }
@@ -110,7 +110,7 @@ func graphAnswerOf(g *job.Graph, names []string) graphAnswer {
 }
 
 func (a graphAnswer) table(g *job.Graph) *table {
-	t := newTable("STEP", "JOB", "SCHEDULE…", "NEEDS")
+	t := newTable("STEP", "JOB", "SCHEDULE…", "NEEDS…")
 	for _, n := range a.Jobs {
 		due := "not found"
 		if !n.Missing {

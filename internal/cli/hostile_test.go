@@ -30,24 +30,25 @@ const hostile = "e\x1b[31mv\u009b31mi\x7fl\u202e\u2066\u200e\u200f\u061c\u2028\u
 // forbidden contains the characters of hostile that must never be printed.
 const forbidden = "\x1b\u009b\x7f\u202e\u2066\u200e\u200f\u061c\u2028\u2029\u0085\r"
 
-// plant writes records of every kind in which every text is hostile.
-func plant(t *testing.T) (o kafka.Options, due time.Time) {
+// plantedShards is the number of shards of plantedKafka.
+const plantedShards = 2
+
+// putRecord returns a function that writes the result of an encoder to a partition.
+type putRecord func(name string, partition int32, key string) func(value []byte, err error)
+
+// plantedKafka starts a broker with Belfry's topics and no members, for records that a test writes itself.
+func plantedKafka(t *testing.T) (kafka.Options, putRecord) {
 	t.Helper()
 	broker, err := kfake.NewCluster(kfake.NumBrokers(1))
 	require.NoError(t, err)
 	t.Cleanup(broker.Close)
-	o = kafka.Options{Brokers: broker.ListenAddrs()}
+	o := kafka.Options{Brokers: broker.ListenAddrs()}
 	cl, err := o.Client()
 	require.NoError(t, err)
 	t.Cleanup(cl.Close)
-	names := topic.Names{Prefix: topic.DefaultPrefix}
-	const shards = 2
-	_, err = kafka.NewAdmin(cl, names).EnsureTopics(t.Context(), []string{"cluster-a"}, shards, kafka.EnsureOptions{})
+	_, err = kafka.NewAdmin(cl, topic.Names{Prefix: topic.DefaultPrefix}).EnsureTopics(t.Context(), []string{"cluster-a"}, plantedShards, kafka.EnsureOptions{})
 	require.NoError(t, err)
-	home := topic.Partition(hostile, shards)
-	now := time.Now().UTC().Truncate(time.Second)
-	due = now.Add(-time.Minute)
-	put := func(name string, partition int32, key string) func(value []byte, err error) {
+	return o, func(name string, partition int32, key string) func(value []byte, err error) {
 		return func(value []byte, err error) {
 			t.Helper()
 			require.NoError(t, err)
@@ -55,6 +56,16 @@ func plant(t *testing.T) (o kafka.Options, due time.Time) {
 			require.NoError(t, cl.ProduceSync(t.Context(), r).FirstErr())
 		}
 	}
+}
+
+// plant writes records of every kind in which every text is hostile.
+func plant(t *testing.T) (o kafka.Options, due time.Time) {
+	t.Helper()
+	o, put := plantedKafka(t)
+	names := topic.Names{Prefix: topic.DefaultPrefix}
+	home := topic.Partition(hostile, plantedShards)
+	now := time.Now().UTC().Truncate(time.Second)
+	due = now.Add(-time.Minute)
 	put(names.Jobs(), home, hostile)(topic.EncodeJob(topic.Job{AppliedAt: now, AppliedBy: hostile, Job: job.Job{
 		Name: hostile, Schedule: hostile, Timezone: hostile, Cluster: hostile, Action: job.Action{Command: []string{hostile}}, Source: hostile,
 	}}))

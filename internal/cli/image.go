@@ -98,13 +98,14 @@ func (a *answer) show(s *session, images []image.Image, none string) error {
 		return s.asJSON(images)
 	}
 	t := newTable("IMAGE…", "DIGEST", "SIZE", "USED")
+	t.minor("SIZE")
 	for _, i := range images {
-		used := when(i.Used)
+		var used any = i.Used
 		if i.InUse {
 			used = "now"
 		}
 		size := fmt.Sprintf("%.1f MiB", float64(i.Bytes)/float64(job.MiB))
-		t.add(orDash(strings.Join(i.Names, ", ")), i.Digest[:len("sha256:")+12], size, used)
+		t.add(orDash(strings.Join(i.Names, ", ")), abbreviated{i.Digest[:len("sha256:")+12], i.Digest}, size, used)
 	}
 	return s.table(t, none)
 }

@@ -1,23 +1,45 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/shard"
+	"github.com/belfry-cron/belfry/internal/core/tzdata"
 )
 
 type jobsCmd struct {
 	backendFlags
 	answer
-	Cluster string `placeholder:"NAME" help:"Only jobs of this cluster."`
+	Names   []string `arg:"" optional:"" name:"job" help:"Only these jobs: names, or patterns such as 'etl/*'."`
+	Cluster string   `placeholder:"NAME" help:"Only jobs of this cluster."`
+	labelFlag
+	Text string `placeholder:"TEXT" help:"Only jobs with this text in their name, description or command."`
 }
 
 func (jobsCmd) Help() string {
-	return "Examples:\n\n    belfry jobs\n    belfry jobs --cluster cluster-b -o json"
+	return "On a terminal, NEXT is in the job's time zone.\n\n" +
+		"Examples:\n\n    belfry jobs\n    belfry jobs 'reports/*' --label team=data -o wide\n    belfry jobs --cluster cluster-b -o json"
+}
+
+// labelFlag is shared by the lists that can be filtered by the labels of jobs.
+type labelFlag struct {
+	Label []string `short:"l" placeholder:"KEY=VALUE" help:"Only jobs with all these labels."`
+}
+
+// selector returns the selector of the labels and of names or patterns.
+func (f *labelFlag) selector(names ...string) (admin.Selector, error) {
+	labels, err := admin.ParseLabels(f.Label...)
+	if err = cmp.Or(err, admin.CheckPatterns(names...)); err != nil {
+		return admin.Selector{}, usageError(err)
+	}
+	return admin.Selector{Names: names, Labels: labels}, nil
 }
 
 // jobAnswer is the answer of jobs about one job.
@@ -29,6 +51,10 @@ type jobAnswer struct {
 
 // Run lists jobs.
 func (c *jobsCmd) Run(ctx context.Context, s *session) error {
+	selector, err := c.selector(c.Names...)
+	if err != nil {
+		return err
+	}
 	k, err := c.open(ctx, s)
 	if err != nil {
 		return err
@@ -41,6 +67,9 @@ func (c *jobsCmd) Run(ctx context.Context, s *session) error {
 	}
 	jobs := make([]jobAnswer, 0, len(found.Jobs))
 	for _, j := range found.Jobs {
+		if !selector.Match(&j.Job.Job) || !c.matches(&j) {
+			continue
+		}
 		a := jobAnswer{JobState: j}
 		if j.Aside != "" {
 			a.AsideWhy = run.Words(j.Aside)
@@ -51,10 +80,12 @@ func (c *jobsCmd) Run(ctx context.Context, s *session) error {
 		return s.asJSON(jobs)
 	}
 	none := "there are no jobs; \"belfry apply -f FILE\" adds some"
-	if c.Cluster != "" {
+	if len(found.Jobs) > 0 {
+		none = "no job matches, of " + counted(len(found.Jobs), "job")
+	} else if c.Cluster != "" {
 		none = "there are no jobs of cluster " + c.Cluster
 	}
-	if err := s.table(jobsTable(jobs), none); err != nil {
+	if err := s.table(jobsTable(jobs, time.Now()), none); err != nil {
 		return err
 	}
 	for _, j := range jobs {
@@ -68,24 +99,40 @@ func (c *jobsCmd) Run(ctx context.Context, s *session) error {
 	return nil
 }
 
-// jobsTable has the column ACTION only if a job does something other than run a command on any worker.
-func jobsTable(jobs []jobAnswer) *table {
-	columns := []string{"JOB…", "CLUSTER…", "SCHEDULE…", "ZONE…", "NEXT", "NOW", "LAST", "ENDED"}
-	if slices.ContainsFunc(jobs, func(j jobAnswer) bool { return admin.ActionText(&j.Job.Job.Action) != "" }) {
-		columns = append(columns, "ACTION…")
+// matches applies the filters that a selector does not have.
+func (c *jobsCmd) matches(j *admin.JobState) bool {
+	return c.Text == "" || strings.Contains(admin.SearchText(&j.Job.Job), strings.ToLower(strings.TrimSpace(c.Text)))
+}
+
+// jobsTable gives a pipe the column ACTION only if a job does something other than run a command on any worker.
+func jobsTable(jobs []jobAnswer, now time.Time) *table {
+	t := newTable("JOB", "CLUSTER", "SCHEDULE…", "ZONE", "NEXT", "NOW", "LAST", "ENDED", "ACTION…", "LABELS…")
+	t.minor("ACTION", "ZONE", "CLUSTER", "ENDED", "SCHEDULE")
+	t.wideOnly("LABELS")
+	t.extra("LABELS")
+	if !slices.ContainsFunc(jobs, func(j jobAnswer) bool { return admin.ActionText(&j.Job.Job.Action) != "" }) {
+		t.extra("ACTION")
 	}
-	t := newTable(columns...)
-	for _, j := range jobs {
-		def := &j.Job.Job
-		zone := def.Timezone
+	t.rename("NOW", "STATE")
+	t.rename("LAST", "LAST RUN")
+	zones := map[string]*time.Location{}
+	for i := range jobs {
+		j := &jobs[i].JobState
+		def, zone := &j.Job.Job, j.Job.Job.Timezone
 		if j.Inherited != nil {
 			zone = j.Inherited.Timezone
 		}
-		row := []string{
-			def.Name, def.Cluster, orDash(admin.ScheduleText(def)), zone, when(j.Next),
-			doing(&j.JobState, time.Now()), last(&j.JobState), lastAt(&j.JobState), orDash(admin.ActionText(&def.Action)),
+		if zones[zone] == nil {
+			loaded, _ := tzdata.Load(zone) // a server may know a zone that this program does not
+			zones[zone] = cmp.Or(loaded, time.UTC)
 		}
-		t.add(row[:len(columns)]...)
+		next := wording{j.Next, inZone{j.Next, zones[zone]}}
+		var last, ended any = "-", "-"
+		if j.Last != nil {
+			last, ended = stateCell(j.Last.State), wording{j.Last.EndedAt, inZone{j.Last.EndedAt, zones[zone]}}
+		}
+		t.add(def.Name, def.Cluster, orDash(admin.ScheduleText(def)), zone, next, doing(j, now), last, ended,
+			orDash(admin.ActionText(&def.Action)), orDash(admin.PairsText(def.Labels)))
 	}
 	return t
 }
@@ -100,35 +147,21 @@ func setAside(job, why string) string {
 }
 
 // doing says what the job is doing now.
-func doing(j *admin.JobState, now time.Time) string {
-	for _, r := range j.Active {
-		if r.State == run.StateStarted {
-			return "running"
-		}
-	}
+func doing(j *admin.JobState, now time.Time) any {
 	switch {
+	case slices.ContainsFunc(j.Active, func(a shard.Active) bool { return a.State == run.StateStarted }):
+		return "running"
 	case j.Aside != "":
-		return "set aside"
+		return wording{"set aside", "suspended"}
 	case j.Paused:
 		return "paused"
 	case len(j.Active) == 0:
 		return "-"
-	case j.Active[0].State != run.StateWaiting && j.Active[0].NotBefore.After(now):
-		return "staged"
 	}
-	return string(j.Active[0].State)
-}
-
-func last(j *admin.JobState) string {
-	if j.Last == nil {
-		return "-"
+	a := &j.Active[0]
+	cell := wording{a.State, admin.PhaseOf(a.State, a.NotBefore, now)}
+	if cell.shown == admin.PhaseScheduled {
+		cell.piped = "staged"
 	}
-	return string(j.Last.State)
-}
-
-func lastAt(j *admin.JobState) string {
-	if j.Last == nil {
-		return "-"
-	}
-	return when(j.Last.EndedAt)
+	return cell
 }

@@ -58,7 +58,7 @@ func (l *lines) scheduled(e run.Event) {
 			n.why = fmt.Sprintf("%s: all due times up to %s", run.Words(e.Reason), when(e.Through))
 		}
 	case run.EventRetrying:
-		n.what, n.why = "retrying", "next attempt at "+e.NotBefore.Local().Format(time.TimeOnly)
+		n.what, n.why = "retrying", "next attempt at "+e.NotBefore.Local().Format("15:04:05 MST")
 	case run.EventLost:
 		n.what = "lost"
 	case run.EventEnded:
@@ -119,8 +119,12 @@ func (l *lines) write(n line) {
 	n.job = oneLine(n.job)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.width = min(max(l.width, len([]rune(n.job))), 32)
-	text := fmt.Sprintf("%s  %s  %s  %s", n.at.Local().Format(clockLayout), pad(n.what, 9), pad(cut(n.job, l.width), l.width), pad(short(n.run), 8))
+	l.width = min(max(l.width, textWidth(n.job)), 32)
+	clock := clockLayout
+	if l.s.outTTY {
+		clock += " MST"
+	}
+	text := fmt.Sprintf("%s  %s  %s  %s", n.at.Local().Format(clock), pad(n.what, 9), pad(n.job, l.width), pad(short(n.run), 8))
 	if n.attempt > 0 {
 		text += fmt.Sprintf("  #%d", n.attempt)
 	}

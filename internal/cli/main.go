@@ -161,6 +161,7 @@ func execute(all any, g *general, args []string, stdout, stderr io.Writer) int {
 	defer stop()
 	s := newSession(g, stdout, stderr)
 	defer s.progress.stop()
+	s.output = outputOf(parsed)
 	if err := useZones(g.Zones); err != nil {
 		return complain(s.err, usageError(err))
 	}

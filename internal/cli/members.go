@@ -37,8 +37,12 @@ func (c *membersCmd) Run(ctx context.Context, s *session) error {
 	if c.Output == "json" {
 		return s.asJSON(a)
 	}
-	t := newTable("MEMBER…", "ROLE", "STATUS", "CLUSTER…", "SHARDS", "SLOTS", "RETRY SLOTS", "HEAVY SLOTS", "HOLDS", "BEAT", "HOST…", "VERSION…", "ZONES…",
+	t := newTable("MEMBER", "ROLE", "STATUS", "CLUSTER", "SHARDS", "SLOTS", "RETRY SLOTS", "HEAVY SLOTS", "HOLDS", "BEAT", "HOST", "VERSION", "ZONES",
 		"CALL SLOTS", "EXECUTORS…", "LABELS…")
+	t.minor("HOST", "LABELS", "CALL SLOTS", "HOLDS", "CLUSTER")
+	t.wideOnly("SHARDS", "RETRY SLOTS", "HEAVY SLOTS", "BEAT", "VERSION", "ZONES", "EXECUTORS")
+	t.rename("BEAT", "HEARTBEAT")
+	t.rename("HOLDS", "RUNS")
 	for _, m := range a.Members {
 		t.add(m.ID, string(m.Role), string(m.Status), orDash(m.Cluster), orDash(numbers(m.Shards)),
 			slots(m.Role, m.Runs), slots(m.Role, m.Retries), slots(m.Role, m.Heavy), holds(&m), span(time.Since(m.At))+" ago", orDash(m.Host), orDash(m.Version), orDash(m.Zones),

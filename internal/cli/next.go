@@ -21,18 +21,24 @@ import (
 type nextCmd struct {
 	backendFlags
 	answer
-	What     string   `arg:"" name:"what" predictor:"file" help:"A job file, a folder of job files, the name of a job, or a schedule in quotes."`
+	What     string   `arg:"" optional:"" name:"what" predictor:"file" help:"A job file, a folder of job files, the name of a job, a pattern such as 'etl/*', or a schedule in quotes (default: all jobs)."`
 	Count    int      `short:"n" default:"10" help:"Number of due times to show per job."`
 	Job      []string `placeholder:"NAME" help:"Only these jobs of the file."`
 	Timezone string   `placeholder:"ZONE" help:"Show times in this time zone instead of each job's own."`
-	From     moment   `placeholder:"TIME" help:"Begin at this time instead of now (in UTC if it has no offset)."`
-	Calendar string   `enum:"none,month,year" default:"none" help:"Draw the number of due times per hour of a month or per day of a year: ${enum}."`
+	Between  string   `placeholder:"FROM-TO" help:"List the jobs that are due in this period, such as 02:00-03:00 or \"tomorrow 02:00..03:00\"; in --timezone or the local zone."`
+	From     timeFlag `placeholder:"TIME" help:"Begin at this time instead of now (in UTC if it names no zone)."`
+	To       timeFlag `placeholder:"TIME" help:"List the jobs that are due before this time (in UTC if it names no zone)."`
+	labelFlag
+	Calendar string `enum:"none,month,year" default:"none" help:"Draw the number of due times per hour of a month or per day of a year: ${enum}."`
+
+	from time.Time
 }
 
 func (nextCmd) Help() string {
 	return "Shows each due time in the job's time zone and in UTC, the time since the previous one, and the effects of clock changes: " +
 		"due times that are skipped, moved or repeated. With a file or a schedule, the command does not need Kafka.\n\n" +
-		"Examples:\n\n    belfry next \"0 9 * * mon-fri\" --timezone Europe/Berlin\n    belfry next jobs.yaml\n    belfry next backup -n 3 --timezone Europe/Berlin\n" +
+		"For a period, it shows one line for each job that is due in it, the earliest first. Without any argument, the period is the next hour.\n\n" +
+		"Examples:\n\n    belfry next --between 02:00-03:00\n    belfry next \"0 9 * * mon-fri\" --timezone Europe/Berlin\n    belfry next jobs.yaml\n    belfry next backup -n 3 --timezone Europe/Berlin\n" +
 		"    belfry next jobs.yaml --from 2026-03-29T00:00:00Z\n    belfry next jobs.yaml --job backup --calendar year"
 }
 
@@ -40,6 +46,12 @@ func (nextCmd) Help() string {
 func (c *nextCmd) Validate() error {
 	if c.Count < 1 || c.Count > 10_000 {
 		return errors.New("-n must be from 1 to 10000")
+	}
+	switch {
+	case c.Between != "" && c.From.text+c.To.text != "":
+		return errors.New("use --between or --from and --to, not both")
+	case c.Calendar != "none" && c.Between+c.To.text != "":
+		return errors.New("--calendar draws a whole month or year; choose it with --from")
 	}
 	c.Timezone = cmp.Or(tzdata.Spelling(c.Timezone), c.Timezone)
 	return checkZone(c.Timezone)
@@ -54,6 +66,14 @@ func checkZone(name string) error {
 		return fmt.Errorf("--timezone: there is no time zone %q; use an IANA name such as Europe/Berlin", name)
 	}
 	return nil
+}
+
+// zoneOr returns the zone that --timezone names, or else the other one.
+func zoneOr(name string, other *time.Location) (*time.Location, error) {
+	if name == "" {
+		return other, nil
+	}
+	return tzdata.Load(name)
 }
 
 // upcoming is the answer of next about one job.
@@ -89,16 +109,21 @@ type clockChange struct {
 
 // Run shows due times.
 func (c *nextCmd) Run(ctx context.Context, s *session) error {
-	jobs, known, err := c.jobs(ctx, s)
+	w, err := c.window(time.Now())
 	if err != nil {
 		return err
 	}
-	if c.From.IsZero() {
-		c.From = moment{time.Now()}
+	c.from = w.From
+	jobs, known, err := c.selected(ctx, s)
+	if err != nil {
+		return err
 	}
 	compiler := job.NewCompiler().Among(job.GraphOf(known).Job)
 	if c.Calendar != "none" {
 		return c.heat(s, jobs, compiler)
+	}
+	if !w.To.IsZero() {
+		return c.period(s, jobs, compiler, w)
 	}
 	all := make([]upcoming, 0, len(jobs))
 	for i := range jobs {
@@ -115,7 +140,9 @@ func (c *nextCmd) Run(ctx context.Context, s *session) error {
 }
 
 func (c *nextCmd) table(all []upcoming) *table {
-	t := newTable("JOB…", "DUE", "OFFSET", "UTC", "IN", "GAP", "SCHEDULE…", "NOTE…")
+	t := newTable("JOB", "DUE", "OFFSET", "UTC", "IN", "GAP", "SCHEDULE…", "NOTE…")
+	t.minor("GAP", "SCHEDULE", "UTC", "IN")
+	t.wideOnly("OFFSET")
 	for _, u := range all {
 		paused := ""
 		if u.Paused {
@@ -127,8 +154,9 @@ func (c *nextCmd) table(all []upcoming) *table {
 				gap = roughly(due.Gap)
 			}
 			notes := slices.DeleteFunc([]string{paused, due.note}, func(n string) bool { return n == "" })
-			t.add(u.Job, due.At.Format("Mon 2006-01-02 15:04:05"), due.At.Format("-07:00"), due.UTC.Format(utcLayout(due)),
-				roughly(due.At.Sub(c.From.Time)), gap, dueText(u.Schedule, u.Follows), strings.Join(notes, "; "))
+			const layout = "Mon 2006-01-02 15:04:05"
+			t.add(u.Job, wording{due.At.Format(layout), due.At.Format(layout + " MST")}, due.At.Format("-07:00"), due.UTC.Format(utcLayout(due)),
+				roughly(due.At.Sub(c.from)), gap, dueText(u.Schedule, u.Follows), strings.Join(notes, "; "))
 		}
 		if len(u.Due) == 0 {
 			t.add(u.Job, "-", "-", "-", "-", "-", dueText(u.Schedule, u.Follows), u.none)
@@ -157,7 +185,10 @@ func (c *nextCmd) jobs(ctx context.Context, s *session) (jobs, known []job.Job, 
 		jobs, err = c.named(set.Jobs)
 		return jobs, set.Jobs, err
 	}
-	if strings.ContainsFunc(c.What, unicode.IsSpace) || strings.HasPrefix(c.What, "@") {
+	if c.ofSeveral() {
+		return c.installed(ctx, s)
+	}
+	if c.isSchedule() {
 		j, err := c.scheduled(s)
 		return []job.Job{j}, nil, err
 	}
@@ -179,6 +210,10 @@ func (c *nextCmd) jobs(ctx context.Context, s *session) (jobs, known []job.Job, 
 		known, name = append(known, j.Job), j.Job.Follows()
 	}
 	return known[:1], known, nil
+}
+
+func (c *nextCmd) isSchedule() bool {
+	return strings.ContainsFunc(c.What, unicode.IsSpace) || strings.HasPrefix(c.What, "@")
 }
 
 // scheduled returns a job whose schedule is the argument, and says in words what it means.
@@ -233,17 +268,15 @@ func (c *nextCmd) upcoming(j *job.Job, compiler *job.Compiler) (upcoming, error)
 		return u, nil
 	}
 	u.none = "never due again"
-	zone := times.Location()
-	if c.Timezone != "" {
-		if zone, err = tzdata.Load(c.Timezone); err != nil {
-			return u, err
-		}
+	zone, err := zoneOr(c.Timezone, times.Location())
+	if err != nil {
+		return u, err
 	}
 	preview := plan.Preview{Next: times.Next, Reason: excluded.Reason}
 	if preview.Wall, err = wallOf(*origin); err != nil {
 		return u, err
 	}
-	for _, found := range preview.List(c.From.Add(-1), c.Count) {
+	for _, found := range preview.List(c.from.Add(-1), c.Count) {
 		u.Due = append(u.Due, dueOf(found, zone))
 	}
 	return u, nil

@@ -33,7 +33,7 @@ func (c *nextCmd) heat(s *session, jobs []job.Job, compiler *job.Compiler) error
 	if err != nil {
 		return err
 	}
-	from := c.From.In(zone)
+	from := c.from.In(zone)
 	first := time.Date(from.Year(), 1, 1, 0, 0, 0, 0, time.UTC)
 	end := first.AddDate(1, 0, 0)
 	if c.Calendar == "month" {

@@ -21,7 +21,7 @@ type noticesListCmd struct {
 	backendFlags
 	answer
 	Job   string `arg:"" optional:"" help:"Only notices about this job."`
-	Since age    `default:"24h" help:"How far back to look."`
+	Since age    `default:"24h" help:"How far back to look: a duration, or a local time such as yesterday."`
 }
 
 func (noticesListCmd) Help() string {
@@ -41,12 +41,20 @@ func (c *noticesListCmd) Run(ctx context.Context, s *session) error {
 		return err
 	}
 	all := admin.JoinNotices(page.Entries)
+	if page.Next != "" {
+		defer s.cutNote(len(all), "notices", "name a job to see its older ones")
+	}
 	if c.Output == "json" {
 		return s.asJSON(all)
 	}
-	t := newTable("AT", "JOB…", "WHEN", "TO", "WHAT…")
+	t := newTable("AT", "JOB", "WHEN", "TO…", "WHAT…")
+	t.minor("WHEN")
+	t.rename("AT", "TIME")
+	t.rename("WHEN", "EVENT")
+	t.rename("TO", "TARGETS")
+	t.rename("WHAT", "MESSAGE")
 	for i := range all {
-		t.add(when(all[i].At), all[i].Job, string(all[i].When), whom(&all[i]), all[i].Text)
+		t.add(all[i].At, all[i].Job, string(all[i].When), whom(&all[i]), all[i].Text)
 	}
 	return s.table(t, "there are no notices")
 }

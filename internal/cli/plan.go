@@ -18,12 +18,12 @@ import (
 type planCmd struct {
 	backendFlags
 	answer
-	Files    []string  `short:"f" name:"file" required:"" placeholder:"FILE|DIR" predictor:"file" help:"Job files, or folders of them."`
-	Prune    bool      `help:"Compare as if the files were applied with --prune."`
-	Hours    int       `default:"24" help:"Number of hours to compare."`
-	Count    int       `short:"n" default:"10" help:"Number of due times to show per job; 0 shows all."`
-	From     time.Time `placeholder:"TIME" format:"2006-01-02T15:04:05Z07:00" help:"Begin at this time (RFC 3339) instead of now."`
-	Timezone string    `placeholder:"ZONE" help:"Show times in this time zone instead of the local one."`
+	Files    []string `short:"f" name:"file" required:"" placeholder:"FILE|DIR" predictor:"file" help:"Job files, or folders of them."`
+	Prune    bool     `help:"Compare as if the files were applied with --prune."`
+	Hours    int      `default:"24" help:"Number of hours to compare."`
+	Count    int      `short:"n" default:"10" help:"Number of due times to show per job; 0 shows all."`
+	From     timeFlag `placeholder:"TIME" help:"Begin at this time instead of now, such as tomorrow; in --timezone or the local zone."`
+	Timezone string   `placeholder:"ZONE" help:"Show times in this time zone instead of the local one."`
 }
 
 func (planCmd) Help() string {
@@ -48,6 +48,14 @@ func (c *planCmd) Validate() error {
 
 // Run compares the due times.
 func (c *planCmd) Run(ctx context.Context, s *session) error {
+	zone, err := zoneOr(c.Timezone, time.Local)
+	if err != nil {
+		return err
+	}
+	window, err := c.window(zone)
+	if err != nil {
+		return err
+	}
 	files, err := readFiles(ctx, s, c.Files)
 	if err != nil {
 		return err
@@ -66,14 +74,14 @@ func (c *planCmd) Run(ctx context.Context, s *session) error {
 	if err := errors.Join(err, app.Locate(set.Jobs)); err != nil {
 		return err
 	}
-	a, err := k.Plan(ctx, admin.JobSet{Jobs: set.Jobs, Prune: prune}, c.window())
+	a, err := k.Plan(ctx, admin.JobSet{Jobs: set.Jobs, Prune: prune}, window)
 	if err != nil {
 		return placeProblems(err, files)
 	}
 	if c.Output == "json" {
 		err = s.asJSON(a)
 	} else {
-		err = c.show(s, a)
+		err = c.show(s, a, zone)
 	}
 	if err == nil && a.Differs {
 		return &exitError{exitDiffers, errors.New("")}
@@ -82,23 +90,13 @@ func (c *planCmd) Run(ctx context.Context, s *session) error {
 }
 
 // window returns the period to compare.
-func (c *planCmd) window() plan.Window {
-	from := c.From
-	if from.IsZero() {
-		from = time.Now()
-	}
+func (c *planCmd) window(zone *time.Location) (plan.Window, error) {
+	from, err := c.From.orNow(zone)
 	from = from.Truncate(time.Second)
-	return plan.Window{From: from, To: from.Add(time.Duration(c.Hours) * time.Hour)}
+	return plan.Window{From: from, To: from.Add(time.Duration(c.Hours) * time.Hour)}, err
 }
 
-func (c *planCmd) show(s *session, a admin.Forecast) error {
-	zone := time.Local
-	if c.Timezone != "" {
-		var err error
-		if zone, err = tzdata.Load(c.Timezone); err != nil {
-			return err
-		}
-	}
+func (c *planCmd) show(s *session, a admin.Forecast, zone *time.Location) error {
 	for i := range a.Jobs {
 		c.showJob(s, &a.Jobs[i], zone)
 	}

@@ -45,7 +45,7 @@ func (c *policyCheckCmd) Run(ctx context.Context, s *session) error {
 	if c.Output == "json" {
 		err = s.asJSON(refused)
 	} else {
-		t := newTable("JOB…", "REFUSED BY…")
+		t := newTable("JOB", "REFUSED BY…")
 		for _, r := range refused {
 			t.add(r.Job, r.Why)
 		}

@@ -1,9 +1,10 @@
 package cli
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
@@ -14,78 +15,64 @@ import (
 type runsCmd struct {
 	backendFlags
 	answer
-	Job   string   `placeholder:"NAME" help:"Only runs of this job (faster)."`
-	State []string `placeholder:"STATE" help:"Only runs in these states: ${states}."`
-	Limit int      `short:"n" default:"20" help:"Show at most this many runs, the latest ones; 0 shows all."`
-	Since age      `default:"24h" help:"How far back to look. With --job or --state running, runs that are still running are shown however old they are."`
+	runFilters
+	Limit int `short:"n" default:"20" help:"Show at most this many runs, the latest ones; 0 shows all."`
 }
 
 func (runsCmd) Help() string {
-	return "Examples:\n\n    belfry runs\n    belfry runs --job backup --state dead,skipped --since 168h\n    belfry runs -o json"
-}
-
-// Validate is called by kong.
-func (c *runsCmd) Validate() error {
-	if _, err := admin.ParseStates(c.State...); err != nil {
-		return fmt.Errorf("--state: %w", err)
-	}
-	return nil
+	return "Examples:\n\n    belfry runs\n    belfry runs backup --state failed,skipped --since 7d\n" +
+		"    belfry runs --label team=data --from \"yesterday 02:00\" --to 03:00\n    belfry runs --worker worker-b -o json"
 }
 
 // Run lists runs.
 func (c *runsCmd) Run(ctx context.Context, s *session) error {
+	now := time.Now()
+	search, err := c.search(now)
+	if err != nil {
+		return err
+	}
 	k, err := c.open(ctx, s)
 	if err != nil {
 		return err
 	}
 	defer k.Close()
-	var gone error
-	if c.Job != "" {
-		if _, gone = k.Job(ctx, c.Job); gone != nil && !errors.As(gone, new(*admin.NoJobError)) {
-			return gone
-		}
-	}
-	states, _ := admin.ParseStates(c.State...) // Validate has checked them
-	found, err := k.Runs(ctx, admin.RunFilter{Job: c.Job, States: states, Since: c.Since.before(time.Now()), Limit: c.Limit})
-	switch {
-	case err != nil:
+	runs, err := search.find(ctx, s, k, oneMore(c.Limit))
+	if err != nil {
 		return err
-	case gone != nil && !found.Known:
-		return gone
-	case gone != nil:
-		s.note("job %s no longer exists; these are its old runs", c.Job)
 	}
-	if found.Dropped > 0 {
-		s.note("the %d oldest runs are left out; use --job or --since to see them", found.Dropped)
+	if c.Limit > 0 && len(runs) > c.Limit {
+		runs = runs[:c.Limit]
+		defer s.cutNote(c.Limit, "runs", "-n 0 shows all")
 	}
 	if c.Output == "json" {
-		return s.asJSON(found.Runs)
+		return s.asJSON(runs)
 	}
-	t := newTable("RUN", "JOB…", "DUE", "STATE", "ATTEMPT", "WORKER…", "LATE", "TOOK", "EXIT", "WHY…")
-	for _, r := range found.Runs {
-		t.add(runRow(&r)...)
+	if s.outTTY && slices.Contains(c.State, string(run.StateWaiting)) {
+		defer s.note("--state unstarted also shows the runs that wait for a slot")
 	}
-	return s.table(t, fmt.Sprintf("there are no such runs in the last %s", c.Since))
+	return s.table(runsTable(runs, now), "there are no such runs "+search.period)
 }
 
-func runRow(r *ledger.Run) []string {
-	row := []string{short(r.ID), r.Job, when(r.Due), string(r.State), "-", "-", "-", "-", "-", "-"}
-	a, ok := r.Last()
-	row[9] = whyCell(r.Reason, a.Outcome)
-	if text := admin.NeedsText(r, when); text != "" {
-		row[9] = text
+func runsTable(runs []ledger.Run, now time.Time) *table {
+	t := newTable("RUN", "JOB", "DUE", "STATE", "ATTEMPT", "WORKER", "LATE", "TOOK", "EXIT", "WHY…")
+	t.minor("EXIT", "ATTEMPT", "LATE", "WORKER", "TOOK")
+	for i := range runs {
+		r := &runs[i]
+		a, tried := r.Last()
+		attempt, late, took := "-", "-", "-"
+		if tried {
+			attempt = fmt.Sprint(a.Number)
+		}
+		if d, ok := a.Lateness(); ok {
+			late = span(d)
+		}
+		if o := a.Outcome; o != nil && !o.StartedAt.IsZero() {
+			took = span(o.EndedAt.Sub(o.StartedAt))
+		}
+		why := cmp.Or(admin.NeedsText(r, when), whyCell(r.Reason, a.Outcome))
+		t.add(runCell(r.ID), r.Job, r.Due, wording{r.State, admin.RunPhase(r, now)}, attempt, orDash(a.Worker), late, took, exit(a.Outcome), why)
 	}
-	if !ok {
-		return row
-	}
-	row[4], row[5], row[8] = fmt.Sprint(a.Number), orDash(a.Worker), exit(a.Outcome)
-	if late, ok := a.Lateness(); ok {
-		row[6] = span(late)
-	}
-	if a.Outcome != nil && !a.Outcome.StartedAt.IsZero() {
-		row[7] = span(a.Outcome.EndedAt.Sub(a.Outcome.StartedAt))
-	}
-	return row
+	return t
 }
 
 // fate says in a few words how a run ended.

@@ -16,7 +16,7 @@ import (
 
 // historyFlag is shared by the commands that keep a history.
 type historyFlag struct {
-	HistoryRetention age `default:"90d" placeholder:"AGE" env:"BELFRY_HISTORY_RETENTION" help:"How long the history keeps runs, dead letters, notices and the audit log (default: ${default})."`
+	HistoryRetention retention `default:"90d" placeholder:"AGE" env:"BELFRY_HISTORY_RETENTION" help:"How long the history keeps runs, dead letters, notices and the audit log (default: ${default})."`
 }
 
 type serverCmd struct {

@@ -24,7 +24,8 @@ type session struct {
 	level          slog.Level
 	json           bool // whether the log is in JSON
 	outTTY, errTTY bool
-	width          int // width of the terminal; 0 if out is not a terminal
+	width          int    // width of the terminal; 0 if out is not a terminal
+	output         string // the value of --output, if the command has it
 	progress       *progress
 	secrets        map[string]string // variables with secrets of jobs, which hideSecrets removes
 	drivers        executor.Drivers

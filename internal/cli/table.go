@@ -3,19 +3,21 @@ package cli
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
-	"unicode/utf8"
 
+	"github.com/alecthomas/kong"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
 // answer contains the flag --output, for commands that print an answer.
 type answer struct {
-	Output string `short:"o" enum:"table,json" default:"table" env:"BELFRY_OUTPUT" help:"Output format: ${enum}."`
+	Output string `short:"o" enum:"table,wide,json" default:"table" env:"BELFRY_OUTPUT" help:"Output format: ${enum}; wide leaves out nothing."`
 }
 
 // asJSON prints v as Belfry's JSON, in which durations are whole milliseconds.
@@ -33,136 +35,86 @@ func (s *session) asJSON(v any) error {
 	return err
 }
 
-// table is an answer in columns. soft marks the columns that are cut first.
-type table struct {
-	head []string
-	soft []bool
-	rows [][]string
+// outputOf returns the value of --output, or "" if the command has no such flag.
+func outputOf(parsed *kong.Context) string {
+	for _, f := range parsed.Flags() {
+		if f.Name == "output" {
+			return f.Target.String()
+		}
+	}
+	return ""
 }
 
-// newTable returns a table with the given headings. A heading that ends in …
-// marks a soft column: names and prose, which are still useful when cut.
+// table is an answer in columns. Nothing in it is ever cut: a terminal that is too narrow gets fewer
+// columns and wrapped prose (see fit). Scripts read what goes into a pipe, so those columns,
+// words and times do not change between releases.
+type table struct {
+	columns []column
+	minors  []string // headings, the least important first
+	rows    [][]any
+}
+
+// column describes a column of a table.
+type column struct {
+	head  string // in a pipe
+	title string // on a terminal and with -o wide
+
+	prose, wideOnly, extra bool
+}
+
+// newTable returns a table with the given headings. A heading that ends in … marks prose,
+// which can be wrapped.
 func newTable(head ...string) *table {
 	t := &table{}
 	for _, h := range head {
-		name, soft := strings.CutSuffix(h, "…")
-		t.head, t.soft = append(t.head, name), append(t.soft, soft)
+		name, prose := strings.CutSuffix(h, "…")
+		t.columns = append(t.columns, column{head: name, title: name, prose: prose})
 	}
 	return t
 }
 
-func (t *table) add(cells ...string) {
-	row := make([]string, 0, len(cells))
-	for _, cell := range cells {
-		row = append(row, oneLine(cell))
-	}
-	t.rows = append(t.rows, row)
+// minor names the columns that a narrow terminal can do without, the least important first.
+func (t *table) minor(heads ...string) { t.minors = append(t.minors, heads...) }
+
+// wideOnly names the columns that a terminal shows only with -o wide.
+func (t *table) wideOnly(heads ...string) { t.change(heads, func(c *column) { c.wideOnly = true }) }
+
+// extra names the columns that a pipe gets only with -o wide.
+func (t *table) extra(heads ...string) { t.change(heads, func(c *column) { c.extra = true }) }
+
+// rename gives a column another heading for people.
+func (t *table) rename(head, title string) {
+	t.change([]string{head}, func(c *column) { c.title = title })
 }
 
-// gap separates columns.
-const gap = "  "
-
-// write prints the table with aligned columns. If the terminal is too narrow,
-// it shortens times and cuts the widest other cells with …; a width of 0 cuts
-// nothing.
-func (t *table) write(w io.Writer, width int) error {
-	widths := t.widths()
-	if width > 0 {
-		room := width - len(gap)*(len(widths)-1)
-		if fit(widths, t.soft, room) > room {
-			times := t.shortenTimes()
-			widths = t.widths()
-			fit(widths, t.soft, room)
-			if fit(widths, not(times), room) > room {
-				fit(widths, nil, room)
-			}
+func (t *table) change(heads []string, f func(*column)) {
+	for i := range t.columns {
+		if slices.Contains(heads, t.columns[i].head) {
+			f(&t.columns[i])
 		}
 	}
-	var b strings.Builder
-	for _, row := range append([][]string{t.head}, t.rows...) {
-		var line strings.Builder
-		for i, cell := range row {
-			if i > 0 {
-				line.WriteString(gap)
-			}
-			line.WriteString(pad(cut(cell, widths[i]), widths[i]))
-		}
-		b.WriteString(strings.TrimRight(line.String(), " ") + "\n")
-	}
-	_, err := io.WriteString(w, b.String())
-	return err
 }
 
-func (t *table) widths() []int {
-	widths := make([]int, len(t.head))
-	for _, row := range append([][]string{t.head}, t.rows...) {
-		for i, cell := range row {
-			widths[i] = max(widths[i], utf8.RuneCountInString(cell))
-		}
-	}
-	return widths
+// add adds a row. A cell is a time.Time, which is shown in the local zone, an inZone, a wording, an
+// abbreviated ID, or anything else that fmt can print.
+func (t *table) add(cells ...any) { t.rows = append(t.rows, cells) }
+
+// inZone is a cell with a time in a certain zone.
+type inZone struct {
+	at   time.Time
+	zone *time.Location
 }
 
-// shortenTimes leaves out the year and the seconds of times, and says which
-// columns contain any. A time of another year becomes a date.
-func (t *table) shortenTimes() []bool {
-	times := make([]bool, len(t.head))
-	year := time.Now().Year()
-	for _, row := range t.rows {
-		for i, cell := range row {
-			at, err := time.Parse(time.DateTime, cell)
-			if err != nil {
-				continue
-			}
-			times[i] = true
-			if row[i] = at.Format("01-02 15:04"); at.Year() != year {
-				row[i] = at.Format(time.DateOnly)
-			}
-		}
-	}
-	return times
-}
+// wording is a cell that differs between a pipe and what is shown to people.
+type wording struct{ piped, shown any }
 
-func not(all []bool) []bool {
-	others := make([]bool, len(all))
-	for i := range all {
-		others[i] = !all[i]
-	}
-	return others
-}
+// abbreviated is a cell with an ID of which commands accept the beginning. -o wide shows all of it.
+type abbreviated struct{ short, whole string }
 
-// fit shortens the widest soft columns (nil: all columns) until everything fits
-// into room, and returns the width of all columns. No column gets narrower than eight characters.
-func fit(widths []int, soft []bool, room int) (total int) {
-	for _, w := range widths {
-		total += w
-	}
-	for total > room {
-		widest := -1
-		for i, w := range widths {
-			if w > 8 && (soft == nil || soft[i]) && (widest < 0 || w > widths[widest]) {
-				widest = i
-			}
-		}
-		if widest < 0 {
-			break
-		}
-		widths[widest]--
-		total--
-	}
-	return total
-}
+func runCell(id run.ID) abbreviated { return abbreviated{short(id), string(id)} }
 
-func cut(text string, width int) string {
-	if utf8.RuneCountInString(text) <= width {
-		return text
-	}
-	return string([]rune(text)[:width-1]) + "…"
-}
-
-func pad(text string, width int) string {
-	return text + strings.Repeat(" ", max(0, width-utf8.RuneCountInString(text)))
-}
+// stateCell returns the exact state for a pipe, and its everyday word for people.
+func stateCell(state run.State) wording { return wording{string(state), admin.StateWord(state)} }
 
 // table prints t, or the text nothing if t has no rows.
 func (s *session) table(t *table, nothing string) error {
@@ -171,15 +123,54 @@ func (s *session) table(t *table, nothing string) error {
 		_, err := fmt.Fprintln(s.err, nothing)
 		return err
 	}
-	return t.write(s.out, s.width)
+	var l layout
+	switch {
+	case s.output == "wide":
+		l = t.wide()
+	case s.outTTY:
+		l = t.fit(s.width, time.Now())
+	default:
+		l = t.piped()
+	}
+	if _, err := io.WriteString(s.out, l.String()); err != nil {
+		return err
+	}
+	if l.hidden > 0 {
+		_, err := fmt.Fprintf(s.err, "(-o wide shows %s)\n", counted(l.hidden, "more column"))
+		return err
+	}
+	return nil
 }
 
-// when formats an instant for people: local time, to the second.
-func when(at time.Time) string {
+// oneMore returns the limit to ask a backend for, so that its answer shows whether a list is cut.
+func oneMore(limit int) int {
+	if limit <= 0 || limit >= admin.MaxRows {
+		return limit
+	}
+	return limit + 1
+}
+
+// cutNote says that a list has only its latest rows, and how to see the others. A program that
+// asks for JSON is not told, because it may read both outputs as one.
+func (s *session) cutNote(shown int, rows, advice string) {
+	if s.output == "json" && !s.errTTY {
+		return
+	}
+	s.note("there are more %s than the latest %d; %s", rows, shown, advice)
+}
+
+// zonedLayout is the layout of a whole time for people.
+const zonedLayout = "2006-01-02 15:04:05 MST"
+
+// when formats an instant for a sentence, in the local zone.
+func when(at time.Time) string { return whenIn(at, time.Local) }
+
+// whenIn formats an instant for a sentence: to the second, with its zone.
+func whenIn(at time.Time, zone *time.Location) string {
 	if at.IsZero() {
 		return "-"
 	}
-	return at.Local().Format("2006-01-02 15:04:05")
+	return at.In(zone).Format(zonedLayout)
 }
 
 // span formats a duration for people, with about three digits.
@@ -213,8 +204,8 @@ func orDash(text string) string {
 	return text
 }
 
-// whyCell explains a run in a table. A narrow terminal cuts the cell, so the cause comes
-// first if the rest only repeats the exit code.
+// whyCell explains a run in a table. The cause comes first if the rest only repeats the
+// exit code.
 func whyCell(reason string, o *run.Outcome) string {
 	if cause := o.Cause(); cause != "" && o.State == run.StateFailed && o.Reason == "" {
 		return cause + " (" + run.Why(reason, o.WithoutOutput()) + ")"

@@ -1,58 +1,102 @@
 package cli
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
-	"unicode/utf8"
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-func TestTable(t *testing.T) {
-	table := newTable("JOB", "WHY")
-	table.add("backup", "an earlier run had\nnot ended")
-	table.add("ö", "-")
-	var b strings.Builder
-	require.NoError(t, table.write(&b, 0))
-	require.Equal(t, "JOB     WHY\nbackup  an earlier run had not ended\nö       -\n", b.String())
-
-	b.Reset()
-	require.NoError(t, table.write(&b, 24))
-	require.Equal(t, "JOB     WHY\nbackup  an earlier run …\nö       -\n", b.String())
+// sample is a table with every kind of column, whose times are near its now.
+func sample() (t *table, now time.Time) {
+	zone := time.FixedZone("CET", 3600)
+	now = time.Date(2026, 1, 2, 2, 0, 0, 0, time.UTC)
+	t = newTable("JOB", "DUE", "BECAME", "HOST", "NEW", "WORKER", "WHY…")
+	t.minor("NEW", "WORKER")
+	t.wideOnly("HOST")
+	t.extra("NEW")
+	t.rename("BECAME", "STATE")
+	t.add("backup", inZone{now, zone}, stateCell(run.StateDead), "h1", 1, "worker-a", "an earlier run of the same job had\nnot ended when it was due")
+	t.add("日本", time.Time{}, "-", "h2", 2, "-", "-")
+	return t, now
 }
 
-// TestTimesStayReadable checks that a narrow table shows the day and the time of
-// day, because half a date is useless.
-func TestTimesStayReadable(t *testing.T) {
-	now := time.Now().Format(time.DateTime)
-	table := newTable("DUE", "WHY…", "STATE")
-	table.add(now, "the job was paused", "succeeded")
-	table.add("2020-11-21 12:14:05", "-", "succeeded")
-	var b strings.Builder
-	require.NoError(t, table.write(&b, 44))
-	require.Equal(t, "DUE                  WHY           STATE\n"+now+"  the job was…  succeeded\n2020-11-21 12:14:05  -             succeeded\n", b.String())
-	b.Reset()
-	require.NoError(t, table.write(&b, 31))
-	require.Equal(t, "DUE          WHY       STATE\n"+now[5:16]+"  the job…  succeed…\n2020-11-21   -         succeed…\n", b.String())
+func TestTableForPipes(t *testing.T) {
+	table, _ := sample()
+	require.Equal(t, `JOB     DUE                  BECAME  HOST  WORKER    WHY  (times in CET)
+backup  2026-01-02 03:00:00  dead    h1    worker-a  an earlier run of the same job had not ended when it was due
+日本    -                    -       h2    -         -
+`, new(table.piped()).String())
+	require.Equal(t, `JOB     DUE                      STATE   HOST  NEW  WORKER    WHY
+backup  2026-01-02 03:00:00 CET  failed  h1    1    worker-a  an earlier run of the same job had not ended when it was due
+日本    -                        -       h2    2    -         -
+`, new(table.wide()).String())
 }
 
-// TestTableFits checks that no line is wider than the terminal, unless even the
-// narrowest columns do not fit.
-func TestTableFits(t *testing.T) {
+func TestTableForTerminals(t *testing.T) {
+	table, now := sample()
+	for width, want := range map[int]string{
+		80: `JOB     DUE               STATE   WORKER    WHY
+backup  Jan 02 03:00 CET  failed  worker-a  an earlier run of the same job had
+                                            not ended when it was due
+日本    -                 -       -         -
+`,
+		40: `JOB     DUE               STATE   NEW
+backup  Jan 02 03:00 CET  failed  1
+  why:  an earlier run of the same job
+        had not ended when it was due
+日本    -                 -       2
+`,
+	} {
+		l := table.fit(width, now)
+		require.Equal(t, want, l.String())
+		require.Equal(t, 1, l.hidden)
+	}
+	require.Contains(t, new(table.fit(80, now.AddDate(1, 0, 0))).String(), "2026-01-02 03:00 CET")
+}
+
+func TestRareRemarkGoesBelowItsRow(t *testing.T) {
+	table := newTable("RUN", "WORKER", "WHY…")
+	table.minor("WORKER")
+	table.add(runCell("1a2b3c4d-1"), "worker-frankfurt-1", "-")
+	table.add(runCell("2b3c4d5e-2"), "worker-frankfurt-2", "waiting for a slot: all 8 are busy")
+	table.add(runCell("3c4d5e6f-3"), "worker-frankfurt-1", "-")
+	require.Equal(t, `RUN       WORKER
+1a2b3c4d  worker-frankfurt-1
+2b3c4d5e  worker-frankfurt-2
+  why:  waiting for a slot: all 8 are busy
+3c4d5e6f  worker-frankfurt-1
+`, new(table.fit(50, time.Time{})).String())
+	require.Contains(t, new(table.wide()).String(), "1a2b3c4d-1")
+}
+
+// TestTableCutsNothing checks that a terminal gets every name, time and word of the columns that are
+// not minor, and that no line is too wide unless a single name is.
+func TestTableCutsNothing(t *testing.T) {
+	now := time.Date(2026, 1, 2, 2, 0, 0, 0, time.UTC)
 	rapid.Check(t, func(t *rapid.T) {
-		columns := rapid.IntRange(1, 6).Draw(t, "columns")
-		cell := rapid.SliceOfN(rapid.StringN(0, 60, -1), columns, columns)
-		table := newTable(cell.Draw(t, "head")...)
-		for range rapid.IntRange(0, 5).Draw(t, "rows") {
-			table.add(cell.Draw(t, "row")...)
+		name := rapid.StringMatching(`[a-z/語]{1,70}`)
+		table := newTable("ID", "JOB", "MINOR", "DUE", "LABELS…", "WORKER", "WHY…")
+		table.minor("MINOR")
+		var whole []string
+		for range rapid.IntRange(1, 4).Draw(t, "rows") {
+			names, words := rapid.SliceOfN(name, 4, 4).Draw(t, "names"), rapid.SliceOfN(name, 2, 8).Draw(t, "words")
+			at := now.Add(time.Duration(rapid.IntRange(0, 3600).Draw(t, "seconds")) * time.Second)
+			table.add(names[1], names[2], names[0], inZone{at, time.UTC}, words[0], names[3], strings.Join(words[1:], " "))
+			whole = slices.Concat(whole, names[1:], words, []string{strings.TrimSuffix(at.Format(time.TimeOnly), ":00")})
 		}
-		width := rapid.IntRange(10*columns, 200).Draw(t, "width")
-		var b strings.Builder
-		require.NoError(t, table.write(&b, width))
-		for line := range strings.Lines(b.String()) {
-			require.LessOrEqual(t, utf8.RuneCountInString(strings.TrimSuffix(line, "\n")), width)
+		width := rapid.IntRange(40, 200).Draw(t, "width")
+		text := new(table.fit(width, now)).String()
+		for _, part := range whole {
+			require.Contains(t, text, part)
+		}
+		for line := range strings.SplitSeq(text, "\n") {
+			require.True(t, textWidth(line) <= width || !strings.Contains(line, " "), line)
 		}
 	})
 }
@@ -65,23 +109,32 @@ func TestNumbers(t *testing.T) {
 	}
 }
 
-func TestParseTime(t *testing.T) {
-	berlin, err := time.LoadLocation("Europe/Berlin")
-	require.NoError(t, err)
-	now := time.Date(2026, 7, 1, 23, 30, 0, 0, time.UTC) // 2 July in Berlin
-	for text, want := range map[string]string{
-		"2026-03-29T03:00:00Z": "2026-03-29T03:00:00Z",
-		"2026-03-29 03:00":     "2026-03-29T01:00:00Z",
-		"2026-01-02T03:04:05":  "2026-01-02T02:04:05Z",
-		"03:00":                "2026-07-02T01:00:00Z",
-		"03:00:30":             "2026-07-02T01:00:30Z",
+func TestWindowOfNext(t *testing.T) {
+	now := time.Date(2026, 3, 28, 11, 30, 0, 0, time.UTC) // Berlin's clock goes forward in the next night
+	for want, c := range map[string]nextCmd{
+		"03-28 11:30 03-28 12:30": {},
+		"03-30 00:00 03-30 01:00": {Between: "2026-03-30 02:00..03:00"},
+		"03-30 00:20 03-30 01:00": {Between: "2026-03-30 02:20-03:00"},
+		"03-30 00:10 03-30 01:00": {Between: "02:10-03:00"},
+		"03-28 08:00 03-29 07:00": {Between: "09:00-09:00"},
+		"03-29 01:00 03-29 02:00": {Between: "03:00-04:00"},
+		"03-28 11:00 03-28 12:00": {Between: "12:00 – 13:00"},
+		"03-28 22:00 03-29 00:00": {Between: "23:00-01:00"},
+		"03-27 22:00 03-28 12:00": {Between: "23:00-13:00"},
+		"03-28 23:00 03-29 22:00": {Between: "tomorrow..tomorrow"},
+		"03-28 02:00 03-28 03:00": {From: timeFlag{"02:00"}, To: timeFlag{"03:00"}},
+		"03-28 11:30 03-29 03:00": {To: timeFlag{"03:00"}},
 	} {
-		at, err := parseTime(text, berlin, now)
-		require.NoError(t, err, text)
-		require.Equal(t, want, at.UTC().Format(time.RFC3339), text)
+		c.Timezone = "Europe/Berlin"
+		w, err := c.window(now)
+		require.NoError(t, err, want)
+		require.Equal(t, want, w.From.UTC().Format("01-02 15:04 ")+w.To.UTC().Format("01-02 15:04"))
 	}
-	_, err = parseTime("yesterday", berlin, now)
-	require.ErrorContains(t, err, `"yesterday" is not a time`)
+	for between, says := range map[string]string{"02:00": "needs two times", "2026-03-29": "needs two times", "2-3": "is not a time", "now..2h ago": "ends before it begins"} {
+		_, err := (&nextCmd{Between: between}).window(now)
+		require.ErrorContains(t, err, says)
+		require.Equal(t, exitUsage, exitCode(err))
+	}
 }
 
 func TestSpanAndRoughly(t *testing.T) {

@@ -128,13 +128,17 @@ func (c *tokenListCmd) Run(ctx context.Context, s *session) error {
 	if c.Output == "json" {
 		return s.asJSON(all)
 	}
-	t := newTable("TOKEN", "NAME…", "ROLE", "LIMITS…", "MADE", "BY…", "ENDS")
+	t := newTable("TOKEN", "NAME", "ROLE", "LIMITS…", "MADE", "BY", "ENDS")
+	t.minor("BY", "MADE")
+	t.rename("LIMITS", "SCOPE")
+	t.rename("MADE", "CREATED")
+	t.rename("ENDS", "EXPIRES")
 	for _, k := range all {
-		ends := "never"
+		var ends any = "never"
 		if !k.EndsAt.IsZero() {
-			ends = when(k.EndsAt)
+			ends = k.EndsAt
 		}
-		t.add(k.ID, k.Name, string(k.Role), orDash(strings.TrimSpace(limits(k.Scope))), when(k.MadeAt), orDash(k.MadeBy), ends)
+		t.add(k.ID, k.Name, string(k.Role), orDash(strings.TrimSpace(limits(k.Scope))), k.MadeAt, orDash(k.MadeBy), ends)
 	}
 	return s.table(t, "there are no tokens; \"belfry token create NAME --role ROLE\" creates one")
 }

@@ -165,7 +165,8 @@ func (c *topicsListCmd) Run(ctx context.Context, s *session) error {
 	}
 	var misplaced admin.Topic
 	answers := []topicAnswer{}
-	table := newTable("TOPIC…", "PARTITIONS", "REPLICAS", "RECORDS", "WAITING")
+	table := newTable("TOPIC", "PARTITIONS", "REPLICAS", "RECORDS", "WAITING")
+	table.minor("RECORDS", "REPLICAS")
 	for _, t := range topics {
 		a := topicAnswer{
 			Name: t.Name, Cluster: t.Cluster, Partitions: t.Partitions,

@@ -14,11 +14,11 @@ import (
 )
 
 type validateCmd struct {
-	Output   string    `short:"o" enum:"table,json,sarif" default:"table" env:"BELFRY_OUTPUT" help:"Output format: ${enum}."`
-	Strict   bool      `help:"Treat every lint as an error."`
-	At       time.Time `placeholder:"TIME" format:"2006-01-02T15:04:05Z07:00" help:"Check as of this time (RFC 3339) instead of now."`
-	External []string  `placeholder:"NAME" help:"Jobs outside of these files that they may need. * stands for any text without a slash."`
-	Files    []string  `arg:"" name:"file" predictor:"file" help:"Job files or folders of job files. They are checked together."`
+	Output   string   `short:"o" enum:"table,wide,json,sarif" default:"table" env:"BELFRY_OUTPUT" help:"Output format: ${enum}."`
+	Strict   bool     `help:"Treat every lint as an error."`
+	At       timeFlag `placeholder:"TIME" help:"Check as of this local time instead of now, such as 2026-03-29."`
+	External []string `placeholder:"NAME" help:"Jobs outside of these files that they may need. * stands for any text without a slash."`
+	Files    []string `arg:"" name:"file" predictor:"file" help:"Job files or folders of job files. They are checked together."`
 }
 
 func (validateCmd) Help() string {
@@ -42,9 +42,9 @@ func (c *validateCmd) Run(ctx context.Context, s *session) error {
 	if err != nil {
 		return err
 	}
-	at := c.At
-	if at.IsZero() {
-		at = time.Now()
+	at, err := c.At.orNow(time.Local)
+	if err != nil {
+		return err
 	}
 	set, problems := job.ParseAll(files)
 	problems = append(problems, c.checkNeeds(&set, problems)...)
@@ -63,7 +63,7 @@ func (c *validateCmd) Run(ctx context.Context, s *session) error {
 	if errs > 0 || c.Strict && lints > 0 {
 		return usageError(fmt.Errorf("%s, %s in the job files", counted(errs, "error"), counted(lints, "lint")))
 	}
-	if c.Output == "table" {
+	if c.Output == "table" || c.Output == "wide" {
 		s.printf("%s in %s: valid%s\n", counted(len(set.Jobs), "job"), counted(jobFiles(files), "file"), lintsSaid(lints))
 	}
 	return nil

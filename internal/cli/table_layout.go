@@ -1,0 +1,335 @@
+package cli
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"golang.org/x/text/width"
+)
+
+// Widths are counted in the cells of a terminal.
+const (
+	// gap separates columns.
+	gap = 2
+	// minProse is the width to which prose is wrapped at least, and minLastProse that for the last
+	// column, which has whole sentences.
+	minProse, minLastProse = 20, 36
+	// minName is the width below which a column of names does not shrink.
+	minName = 12
+	// withoutYear is how near to now a time must be to be clear without its year.
+	withoutYear = 150 * 24 * time.Hour
+)
+
+// layout is a table as text, with the width of each column.
+type layout struct {
+	columns []*textColumn
+	// below is the last column if it has no room beside the others. Its cells follow their rows.
+	below  *textColumn
+	width  int    // of a line; 0 if it is unlimited
+	hidden int    // columns for which there is no room
+	remark string // follows the headings
+}
+
+// textColumn is a column as text.
+type textColumn struct {
+	column
+	cells   []string    // the heading, then a cell for each row
+	times   []time.Time // the time of each cell, in its zone, or zero
+	natural int         // the width of the widest cell
+	width   int
+}
+
+// form is what a table is written for.
+type form int
+
+const (
+	forPipe form = iota
+	forTerminal
+	forWide
+)
+
+// text returns the columns of a form.
+func (t *table) text(f form) []*textColumn {
+	var all []*textColumn
+	for i, c := range t.columns {
+		if f == forPipe && c.extra || f == forTerminal && c.wideOnly {
+			continue
+		}
+		text := &textColumn{column: c}
+		text.add(wording{c.head, c.title}, f)
+		for _, row := range t.rows {
+			text.add(row[i], f)
+		}
+		if f == forPipe {
+			text.format(time.DateTime)
+		} else {
+			text.format(zonedLayout)
+		}
+		all = append(all, text)
+	}
+	return all
+}
+
+func (c *textColumn) add(cell any, f form) {
+	text, at := "-", time.Time{}
+	switch v := cell.(type) {
+	case wording:
+		if cell = v.shown; f == forPipe {
+			cell = v.piped
+		}
+		c.add(cell, f)
+		return
+	case abbreviated:
+		if text = v.short; f == forWide {
+			text = oneLine(v.whole)
+		}
+	case time.Time:
+		at = v.Local()
+	case inZone:
+		at = v.at.In(v.zone)
+	default:
+		text = oneLine(fmt.Sprint(v))
+	}
+	c.cells, c.times = append(c.cells, text), append(c.times, at)
+}
+
+// format writes the times with a layout, and measures the column.
+func (c *textColumn) format(layout string) {
+	c.natural = 0
+	for i, at := range c.times {
+		if !at.IsZero() {
+			c.cells[i] = at.Format(layout)
+		}
+		c.natural = max(c.natural, textWidth(c.cells[i]))
+	}
+	c.width = c.natural
+}
+
+// shorten leaves out of the times what all of them can do without: the year, and seconds of 00.
+func (c *textColumn) shorten(now time.Time) {
+	day, clock := "Jan 02", " 15:04"
+	for _, at := range c.times {
+		if !at.IsZero() && at.Sub(now).Abs() > withoutYear {
+			day = time.DateOnly
+		}
+		if !at.IsZero() && at.Second() != 0 {
+			clock = " 15:04:05"
+		}
+	}
+	c.format(day + clock + " MST")
+}
+
+func (c *textColumn) hasTimes() bool {
+	return slices.ContainsFunc(c.times, func(at time.Time) bool { return !at.IsZero() })
+}
+
+// filled returns the number of rows whose cell is not blank.
+func (c *textColumn) filled() int { return len(slices.DeleteFunc(slices.Clone(c.cells[1:]), blank)) }
+
+func blank(cell string) bool { return cell == "" || cell == "-" }
+
+// piped returns the layout for a script. Its times have no zone, so a remark names it.
+func (t *table) piped() layout {
+	l := layout{columns: t.text(forPipe)}
+	var zones []string
+	for _, c := range l.columns {
+		for _, at := range c.times {
+			if zone, _ := at.Zone(); !at.IsZero() && !slices.Contains(zones, zone) {
+				zones = append(zones, zone)
+			}
+		}
+	}
+	if len(zones) > 0 {
+		l.remark = "(times in " + strings.Join(zones, " and ") + ")"
+	}
+	return l
+}
+
+// wide returns the layout with all columns, and one line for each row.
+func (t *table) wide() layout { return layout{columns: t.text(forWide)} }
+
+// fit returns the layout for a terminal. If the table is too wide, it shortens the times without
+// loss, wraps prose, and keeps as many minor columns as have room.
+func (t *table) fit(width int, now time.Time) layout {
+	minor := func(c *textColumn) bool { return slices.Contains(t.minors, c.head) }
+	all := slices.DeleteFunc(t.text(forTerminal), func(c *textColumn) bool { return c.filled() == 0 && (c.prose || minor(c)) })
+	l := layout{columns: all, width: width}
+	if l.spare() >= 0 {
+		return l
+	}
+	for _, c := range all {
+		c.shorten(now)
+		if c.prose {
+			c.width = min(c.natural, minProse)
+		} else if !c.hasTimes() {
+			c.width = min(c.natural, width/2) // one long name must not push out all minor columns
+		}
+	}
+	l.columns = slices.DeleteFunc(slices.Clone(all), minor)
+	if last := all[len(all)-1]; last.prose && !minor(last) && len(l.columns) > 1 {
+		last.width = min(last.natural, minLastProse)
+		// A remark about a few rows must not cost all rows their minor columns.
+		rare, whole := 2*last.filled() < len(t.rows), layout{columns: all, width: width}
+		if l.spare() < 0 || rare && whole.spare() < 0 {
+			l.columns, l.below = l.columns[:len(l.columns)-1], last
+		}
+	}
+	l.shrink()
+	for _, head := range slices.Backward(t.minors) {
+		i := slices.IndexFunc(all, func(c *textColumn) bool { return c.head == head })
+		if i >= 0 && l.spare() >= gap+all[i].width {
+			l.columns = append(l.columns, all[i])
+		} else if i >= 0 {
+			l.hidden++
+		}
+	}
+	slices.SortFunc(l.columns, func(a, b *textColumn) int { return slices.Index(all, a) - slices.Index(all, b) })
+	for _, c := range slices.Backward(l.columns) {
+		c.width += max(0, min(l.spare(), c.natural-c.width))
+	}
+	return l
+}
+
+// spare returns the width that the columns leave free, which is negative if they are too wide.
+func (l *layout) spare() int {
+	spare := l.width + gap
+	for _, c := range l.columns {
+		spare -= c.width + gap
+	}
+	return spare
+}
+
+// shrink narrows the widest columns until all fit. A cell that is wider than its column ends its line.
+func (l *layout) shrink() {
+	for l.spare() < 0 {
+		var widest *textColumn
+		for _, c := range l.columns {
+			if c.width > minName && !c.hasTimes() && (widest == nil || c.width > widest.width) {
+				widest = c
+			}
+		}
+		if widest == nil {
+			return
+		}
+		widest.width--
+	}
+}
+
+// String returns the lines of the table.
+func (l *layout) String() string {
+	if len(l.columns) == 0 {
+		return ""
+	}
+	w := lineWriter{width: l.width}
+	if w.width == 0 {
+		w.width = math.MaxInt32
+	}
+	for row := range l.columns[0].cells {
+		l.writeRow(&w, row)
+		if l.below == nil || row == 0 || blank(l.below.cells[row]) {
+			continue
+		}
+		label := "  " + strings.ToLower(l.below.title) + ":"
+		w.put(label, 0)
+		for _, line := range wrap(l.below.cells[row], l.width-len(label)-gap) {
+			w.put(line, len(label)+gap)
+			w.endLine()
+		}
+		w.endLine()
+	}
+	return w.b.String()
+}
+
+func (l *layout) writeRow(w *lineWriter, row int) {
+	parts, height := make([][]string, len(l.columns)), 1
+	for i, c := range l.columns {
+		if parts[i] = c.cells[row : row+1]; c.prose {
+			parts[i] = wrap(c.cells[row], c.width)
+		}
+		height = max(height, len(parts[i]))
+	}
+	for line := range height {
+		at := 0
+		for i, c := range l.columns {
+			if line < len(parts[i]) {
+				w.put(parts[i][line], at)
+			}
+			at += c.width + gap
+		}
+		if row == 0 && l.remark != "" {
+			w.put(l.remark, w.used+gap)
+		}
+		w.endLine()
+	}
+}
+
+// lineWriter places texts on lines of a limited width.
+type lineWriter struct {
+	b           strings.Builder
+	width, used int
+}
+
+// put writes text at a position, or further left if it would leave the line. It begins a
+// new line if that place is taken.
+func (w *lineWriter) put(text string, at int) {
+	if text = strings.TrimRight(text, " "); text == "" {
+		return
+	}
+	n := textWidth(text)
+	at = max(0, min(at, w.width-n))
+	if at < w.used+gap {
+		w.endLine()
+	}
+	w.b.WriteString(strings.Repeat(" ", at-w.used) + text)
+	w.used = at + n
+}
+
+// endLine ends the line, unless it is empty.
+func (w *lineWriter) endLine() {
+	if w.used > 0 {
+		w.b.WriteByte('\n')
+	}
+	w.used = 0
+}
+
+// wrap breaks text at blanks into lines of at most that width. A longer word stays whole.
+func wrap(text string, width int) []string {
+	if textWidth(text) <= width {
+		return []string{text}
+	}
+	var lines []string
+	used := 0
+	for word := range strings.FieldsSeq(text) {
+		n := textWidth(word)
+		if used += 1 + n; len(lines) == 0 || used > width {
+			lines, used = append(lines, word), n
+			continue
+		}
+		lines[len(lines)-1] += " " + word
+	}
+	return lines
+}
+
+// textWidth returns the width of text on a terminal.
+func textWidth(text string) (n int) {
+	for _, r := range text {
+		if r <= unicode.MaxASCII {
+			n++
+			continue
+		}
+		if kind := width.LookupRune(r).Kind(); kind == width.EastAsianWide || kind == width.EastAsianFullwidth {
+			n += 2
+		} else if !unicode.Is(unicode.Mn, r) {
+			n++
+		}
+	}
+	return n
+}
+
+func pad(text string, width int) string {
+	return text + strings.Repeat(" ", max(0, width-textWidth(text)))
+}
