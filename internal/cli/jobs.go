@@ -10,7 +10,6 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/tzdata"
 )
 
@@ -106,10 +105,10 @@ func (c *jobsCmd) matches(j *admin.JobState) bool {
 
 // jobsTable gives a pipe the column ACTION only if a job does something other than run a command on any worker.
 func jobsTable(jobs []jobAnswer, now time.Time) *table {
-	t := newTable("JOB", "CLUSTER", "SCHEDULE…", "ZONE", "NEXT", "NOW", "LAST", "ENDED", "ACTION…", "LABELS…")
+	t := newTable("JOB", "CLUSTER", "SCHEDULE…", "ZONE", "NEXT", "NOW", "LAST", "ENDED", "ACTION…", "LABELS…", "WHY…")
 	t.minor("ACTION", "ZONE", "CLUSTER", "ENDED", "SCHEDULE")
 	t.wideOnly("LABELS")
-	t.extra("LABELS")
+	t.extra("LABELS", "WHY")
 	if !slices.ContainsFunc(jobs, func(j jobAnswer) bool { return admin.ActionText(&j.Job.Job.Action) != "" }) {
 		t.extra("ACTION")
 	}
@@ -132,7 +131,7 @@ func jobsTable(jobs []jobAnswer, now time.Time) *table {
 			last, ended = stateCell(j.Last.State), wording{j.Last.EndedAt, inZone{j.Last.EndedAt, zones[zone]}}
 		}
 		t.add(def.Name, def.Cluster, orDash(admin.ScheduleText(def)), zone, next, doing(j, now), last, ended,
-			orDash(admin.ActionText(&def.Action)), orDash(admin.PairsText(def.Labels)))
+			orDash(admin.ActionText(&def.Action)), orDash(admin.PairsText(def.Labels)), orDash(cmp.Or(j.Pause.Text(clockIn(zones[zone])), j.Wait.String())))
 	}
 	return t
 }
@@ -148,20 +147,18 @@ func setAside(job, why string) string {
 
 // doing says what the job is doing now.
 func doing(j *admin.JobState, now time.Time) any {
+	phase := j.Phase(now)
 	switch {
-	case slices.ContainsFunc(j.Active, func(a shard.Active) bool { return a.State == run.StateStarted }):
+	case phase == admin.PhaseRunning:
 		return "running"
 	case j.Aside != "":
 		return wording{"set aside", "suspended"}
 	case j.Paused:
 		return "paused"
 	case len(j.Active) == 0:
-		return "-"
+		return wording{"-", orDash(string(phase))}
+	case j.Active[0].State != run.StateWaiting && j.Active[0].NotBefore.After(now):
+		return wording{"staged", phase}
 	}
-	a := &j.Active[0]
-	cell := wording{a.State, admin.PhaseOf(a.State, a.NotBefore, now)}
-	if cell.shown == admin.PhaseScheduled {
-		cell.piped = "staged"
-	}
-	return cell
+	return wording{j.Active[0].State, phase}
 }

@@ -42,7 +42,7 @@ func plantLists(t *testing.T) (broker string, day time.Time) {
 		j := job.Default()
 		j.Name, j.Schedule, j.Timezone, j.Cluster, j.Labels = c.name, c.schedule, c.zone, "cluster-a", map[string]string{"team": c.team}
 		j.Command, j.Paused = []string{"/opt/" + c.team + "/Tool"}, c.name == "cleanup"
-		put(names.Jobs(), home, c.name)(topic.EncodeJob(topic.Job{AppliedAt: now, Job: j.WithDefaults()}))
+		put(names.Jobs(), home, c.name)(topic.EncodeJob(topic.Job{AppliedAt: day, AppliedBy: "ann", Job: j.WithDefaults()}))
 
 		outcome, state, end := &c.outcome, c.outcome.State, due.Add(42*time.Second)
 		outcome.StartedAt, outcome.EndedAt = due.Add(12*time.Millisecond), end
@@ -81,9 +81,10 @@ func plantLists(t *testing.T) (broker string, day time.Time) {
 		}
 		put(names.State(), home, c.name)(topic.EncodeState(st))
 	}
+	heard := now.Add(time.Hour) // so that the workers do not fall silent during a slow test
 	for id, free := range map[string]int{"worker-frankfurt-1": 8, "worker-frankfurt-2": 0} {
 		put(names.Members(), 0, id)(topic.EncodeHeartbeat(member.Heartbeat{
-			ID: id, Role: member.RoleWorker, Incarnation: 1, Seq: 1, At: now, StartedAt: now, Host: id + ".example.org", Version: "v1.2.3",
+			ID: id, Role: member.RoleWorker, Incarnation: 1, Seq: 1, At: heard, StartedAt: now, Host: id + ".example.org", Version: "v1.2.3",
 			Cluster: "cluster-a", Runs: member.Slots{Total: 8, Free: free}, Labels: map[string]string{"zone": "eu"},
 		}))
 	}

@@ -44,16 +44,20 @@ func (c *runsCmd) Run(ctx context.Context, s *session) error {
 		runs = runs[:c.Limit]
 		defer s.cutNote(c.Limit, "runs", "-n 0 shows all")
 	}
+	waits, err := admin.FindWaits(ctx, k, runs, now)
+	if err != nil {
+		return err
+	}
 	if c.Output == "json" {
-		return s.asJSON(runs)
+		return s.asJSON(waits.With(runs))
 	}
 	if s.outTTY && slices.Contains(c.State, string(run.StateWaiting)) {
 		defer s.note("--state unstarted also shows the runs that wait for a slot")
 	}
-	return s.table(runsTable(runs, now), "there are no such runs "+search.period)
+	return s.table(runsTable(runs, waits, now), "there are no such runs "+search.period)
 }
 
-func runsTable(runs []ledger.Run, now time.Time) *table {
+func runsTable(runs []ledger.Run, waits admin.Waits, now time.Time) *table {
 	t := newTable("RUN", "JOB", "DUE", "STATE", "ATTEMPT", "WORKER", "LATE", "TOOK", "EXIT", "WHY…")
 	t.minor("EXIT", "ATTEMPT", "LATE", "WORKER", "TOOK")
 	for i := range runs {
@@ -69,7 +73,7 @@ func runsTable(runs []ledger.Run, now time.Time) *table {
 		if o := a.Outcome; o != nil && !o.StartedAt.IsZero() {
 			took = span(o.EndedAt.Sub(o.StartedAt))
 		}
-		why := cmp.Or(admin.NeedsText(r, when), whyCell(r.Reason, a.Outcome))
+		why := cmp.Or(admin.NeedsText(r, when), waits[r.ID].String(), whyCell(r.Reason, a.Outcome))
 		t.add(runCell(r.ID), r.Job, r.Due, wording{r.State, admin.RunPhase(r, now)}, attempt, orDash(a.Worker), late, took, exit(a.Outcome), why)
 	}
 	return t
