@@ -81,7 +81,7 @@ func TestREADMECommands(t *testing.T) {
 	require.Greater(t, ran, 3)
 }
 
-// terminal runs command lines in a temporary folder that has the examples. Its
+// terminal runs command lines in a temporary folder. Its
 // environment replaces the default ports by free ones.
 type terminal struct {
 	dir string
@@ -91,9 +91,6 @@ type terminal struct {
 func newTerminal(t *testing.T) terminal {
 	t.Helper()
 	dir := t.TempDir()
-	examples, err := filepath.Abs("../examples")
-	require.NoError(t, err)
-	require.NoError(t, os.Symlink(examples, filepath.Join(dir, "examples")))
 	address := func() string { return fmt.Sprintf("127.0.0.1:%d", site.FreePort(t)) }
 	broker := address()
 	return terminal{dir: dir, env: []string{

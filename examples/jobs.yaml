@@ -1,3 +1,4 @@
+# yaml-language-server: $schema=../docs/schema/job-file.json
 # Jobs for trying Belfry:
 #
 #   belfry up --jobs examples/jobs.yaml
@@ -81,10 +82,9 @@ jobs:
     command: sleep 90 >/dev/null 2>&1 & echo "sleeping as process $!"
     linger: true
 
-  # This job always fails. After the first attempt and two retries, its run becomes a
-  # dead letter (belfry dead list).
+  # This job always fails (belfry run always-fails). After the first attempt and two
+  # retries, its run becomes a dead letter (belfry dead list).
   - name: always-fails
-    schedule: "@every 1m"
     command: echo "attempt $BELFRY_ATTEMPT of a lost cause" >&2; exit 3
     retries: 2 # attempts after the first
     retry_backoff:
@@ -93,37 +93,39 @@ jobs:
       max: 30s # maximum wait
       jitter: 0.1 # random change of the wait, ± 10 %
 
-  # This job fails two times out of three, so one of its retries usually succeeds.
+  # This job fails at its first attempt and succeeds at the second.
   - name: flaky
     schedule: "*/15 * * * * *"
     seconds: true
     cluster: cluster-b
     command: |
-      [ $(( ($$ + $(date +%S | sed 's/^0//')) % 3 )) -eq 0 ] || { echo "not this time" >&2; exit 1; }
+      [ "$BELFRY_ATTEMPT" -gt 1 ] || { echo "not this time" >&2; exit 1; }
       echo "succeeded at attempt $BELFRY_ATTEMPT"
-    retries: 8
+    retries: 3
     retry_backoff: {initial: 1s, factor: 1, max: 1s, jitter: 0.5}
 
-  # A run of this job takes as long as the time between two due times. With skip, a due
+  # A run of this job takes longer than the time to its next due time. With skip, a due
   # time is skipped while the last run is unfinished. With allow, the default, it starts
   # anyway. With queue, it starts afterwards. With replace, it stops the last run.
   - name: long
-    schedule: "* * * * *"
-    command: [sleep, "60"]
+    schedule: "0,2 * * * * *"
+    seconds: true
+    command: [sleep, "3"]
     overlap: skip
 
   # A new run replaces an unfinished one.
   - name: refresh
-    schedule: "*/10 * * * * *"
+    schedule: "10,12 * * * * *"
     seconds: true
     cluster: cluster-b
-    command: echo refreshing; sleep 15; echo never reached
+    command: echo refreshing; sleep 3; echo refreshed
     overlap: replace
 
   # At most two runs at a time, on all workers together. Further ones wait for their turn.
   - name: thumbnails
-    schedule: "* * * * *"
-    command: sleep 90
+    schedule: "20-22 * * * * *"
+    seconds: true
+    command: sleep 3
     max_parallel: 2
 
   # These are the due times that passed while no scheduler was running. Belfry can run
@@ -166,12 +168,13 @@ jobs:
     schedule: "45 8 * * mon-fri"
     timezone: Europe/Berlin
     cluster: cluster-b
-    command: echo "Guten Morgen"; uptime
+    command: echo "Guten Morgen"; uname -s
     except_on: holidays
 
   # Tells people when the job fails and recovers, when it has not succeeded for more
   # than a day, and when it will not be done by six. chat and pager are targets in the
-  # settings of the servers (see docs/notices.md).
+  # settings of the servers (see docs/notices.md). The job is paused until you have set
+  # them up, because a notice without a target becomes a dead letter.
   - name: reports/nightly
     schedule: "0 3 * * *"
     timezone: Europe/Berlin
@@ -189,6 +192,7 @@ jobs:
         in_a_row: 5
       - when: [no_success, not_done]
         to: [chat, pager]
+    paused: true
 
   # Runs on working days, except on holidays and while the books are closed.
   - name: reports/ledger
@@ -210,7 +214,7 @@ jobs:
   # processes cannot start more. cpu is its share when processors are busy.
   - name: modest
     schedule: "@hourly"
-    command: du -sh /tmp
+    command: seq 100000 | sort -n | tail -n 1
     resources:
       cpu: 0.5
       memory: 256Mi
@@ -304,7 +308,7 @@ jobs:
   # other jobs never wait for them.
   - name: rebuild-index
     schedule: "@daily"
-    command: sleep 60
+    command: sleep 3
     class: heavy
 
   # This job is paused until you resume it (belfry resume as-nobody). Running as another

@@ -43,8 +43,7 @@ func (o *UpOptions) runPassive(ctx context.Context, n *process, b *broker.Broker
 			return err
 		}
 	}
-	n.started()
-	return n.roles.wait(ctx)
+	return o.wait(ctx, n)
 }
 
 // failWhenPassive fails when this Kafka is marked passive.

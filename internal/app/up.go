@@ -68,6 +68,8 @@ type UpOptions struct {
 	OnListen   func(addrs []string)
 	OnSchedule func(run.Event)
 	OnRun      func(run.Event, run.Run)
+	// OnReady, if set, is called when all roles have started, after OnListen and OnServe.
+	OnReady func()
 }
 
 // embeddedFetchWait spares an idle Up most of its empty fetches. A fetch still returns with the
@@ -143,7 +145,15 @@ func (o *UpOptions) runActive(ctx context.Context, n *process, b *broker.Broker,
 		}
 	}
 	o.startCleaner(ctx, n, b)
+	return o.wait(ctx, n)
+}
+
+// wait reports that the roles have started, and returns when ctx ends or one of them fails.
+func (o *UpOptions) wait(ctx context.Context, n *process) error {
 	n.started()
+	if o.OnReady != nil {
+		o.OnReady()
+	}
 	return n.roles.wait(ctx)
 }
 

@@ -27,6 +27,9 @@ type configPath string
 // BeforeResolve reads the settings file before kong resolves the flags, because
 // the file contains values for them.
 func (g *general) BeforeResolve(ctx *kong.Context) error {
+	if command := ctx.Selected(); command != nil && command.Name == helpWord { // also with broken settings
+		return nil
+	}
 	path := ""
 	for _, flag := range ctx.Flags() {
 		if flag.Name == "config" {

@@ -27,10 +27,12 @@ import (
 
 // general contains the flags that all commands share.
 type general struct {
-	Config    configPath `placeholder:"FILE" env:"BELFRY_CONFIG" predictor:"file" help:"Read settings from FILE (belfry.yaml in the current folder if there is one)."`
-	LogLevel  string     `enum:"debug,info,warn,error" default:"info" env:"BELFRY_LOG_LEVEL" help:"Minimum level of log messages: ${enum}."`
-	LogFormat string     `enum:"auto,text,json" default:"auto" env:"BELFRY_LOG_FORMAT" help:"Log format: ${enum}; auto means text on a terminal and json otherwise."`
-	Zones     string     `placeholder:"FILE|DIR" predictor:"file" env:"BELFRY_ZONES" help:"Read time zones from a zoneinfo.zip or a folder such as /usr/share/zoneinfo instead of the built-in data. Use the same for all members and commands."`
+	Config    configPath `group:"common" placeholder:"FILE" env:"BELFRY_CONFIG" predictor:"file" help:"Read settings from FILE (belfry.yaml in the current folder if there is one)."`
+	LogLevel  string     `group:"common" enum:"debug,info,warn,error" default:"info" env:"BELFRY_LOG_LEVEL" help:"Minimum level of log messages: ${enum}."`
+	LogFormat string     `group:"common" enum:"auto,text,json" default:"auto" env:"BELFRY_LOG_FORMAT" help:"Log format: ${enum}; auto means text on a terminal and json otherwise."`
+	Zones     string     `group:"common" placeholder:"FILE|DIR" predictor:"file" env:"BELFRY_ZONES" help:"Read time zones from a zoneinfo.zip or a folder such as /usr/share/zoneinfo instead of the built-in data. Use the same for all members and commands."`
+
+	HelpAll helpAllFlag `group:"common" help:"Show the help with all flags."`
 
 	shared  bool    // whether the settings file is also that of other roles' programs
 	doubts  []error // warnings about the settings file, to be logged
@@ -46,6 +48,7 @@ type grammar struct {
 	Worker    workerCmd    `cmd:"" group:"roles" help:"Run a worker of one cluster."`
 	Server    serverCmd    `cmd:"" group:"roles" help:"Run a server with the web interface and the API."`
 
+	Init     initCmd     `cmd:"" group:"jobs" help:"Write a small job file to start from."`
 	Apply    applyCmd    `cmd:"" group:"jobs" help:"Add, change and delete jobs as job files say."`
 	Validate validateCmd `cmd:"" group:"jobs" help:"Check job files."`
 	Next     nextCmd     `cmd:"" group:"jobs" help:"Show the next due times of jobs."`
@@ -92,7 +95,8 @@ type operation struct {
 	Topics  topicsCmd  `cmd:"" group:"kafka" help:"Create, list or resize Belfry's topics."`
 	Passive passiveCmd `cmd:"" group:"kafka" help:"Keep schedulers from working on this Kafka while another one is in use."`
 	Health  healthCmd  `cmd:"" group:"kafka" help:"Check whether a role on this host is ready."`
-	Version versionCmd `cmd:"" group:"kafka" help:"Show the version."`
+	Version versionCmd `cmd:"" group:"kafka" help:"Show the version; --version does the same."`
+	Help    helpCmd    `cmd:"" group:"kafka" help:"Show the help of a command."`
 }
 
 const description = `Belfry is a distributed cron on Apache Kafka.
@@ -150,6 +154,9 @@ func execute(all any, g *general, args []string, stdout, stderr io.Writer) int {
 	if len(args) == 0 {
 		args = []string{"--help"}
 	}
+	if args[0] == "--version" { // not a flag of the grammar, where it would be one of every command
+		args[0] = "version"
+	}
 	parsed, err := k.Parse(args)
 	if exited >= 0 { // after --help
 		return exited
@@ -199,12 +206,14 @@ func parser(all any, stdout, stderr io.Writer, exit func(int)) (*kong.Kong, erro
 		kong.Description(description),
 		kong.Writers(stdout, stderr),
 		kong.Exit(exit),
-		kong.ConfigureHelp(kong.HelpOptions{NoExpandSubcommands: true, WrapUpperBound: 100}),
+		kong.ConfigureHelp(helpOptions()),
+		kong.Help(printHelp),
 		kong.ExplicitGroups([]kong.Group{
 			{Key: "roles", Title: "Run Belfry:"},
 			{Key: "jobs", Title: "Jobs:"},
 			{Key: "runs", Title: "Runs:"},
 			{Key: "kafka", Title: "The system:"},
+			{Key: "common", Title: "Common flags:"},
 			{Key: "server", Title: "A server instead of Kafka:"},
 			{Key: "connection", Title: "Kafka:"},
 		}),

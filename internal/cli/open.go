@@ -1,6 +1,9 @@
 package cli
 
 import (
+	"errors"
+	"io/fs"
+
 	"github.com/belfry-cron/belfry/internal/app"
 )
 
@@ -16,6 +19,9 @@ func (openCmd) Help() string {
 // Run prints a URL.
 func (c *openCmd) Run(s *session) error {
 	url, err := app.OpenUp(c.Dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return notFound("no \"belfry up\" with a web interface runs on the data folder %s; start one, or name its folder with --dir", c.Dir)
+	}
 	if err != nil {
 		return &exitError{exitNotFound, err}
 	}

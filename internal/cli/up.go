@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"log/slog"
 	"strings"
 	"syscall"
 	"time"
@@ -15,14 +17,6 @@ import (
 const upWait = 30 * time.Second
 
 type upCmd struct {
-	leadFlag
-	slotFlags
-	containerFlags
-	kubernetesFlags
-	machineFlags
-	commandFlags
-	callFlags
-	historyFlag
 	Jobs        string     `placeholder:"FILE|DIR" predictor:"file" env:"BELFRY_JOBS" help:"Apply the jobs of this file or folder, and apply changes within 2 s."`
 	Dir         string     `default:"belfry-data" placeholder:"DIR" env:"BELFRY_DIR" help:"Data folder of the embedded broker."`
 	MaxSize     folderSize `placeholder:"SIZE" env:"BELFRY_MAX_SIZE" help:"Size of the data folder above which the oldest output and events are deleted early. The folder remembers it (at first 4Gi, or twice its size)."`
@@ -31,8 +25,17 @@ type upCmd struct {
 	Prefix      string     `default:"belfry." env:"BELFRY_PREFIX" help:"Prefix of all topic names."`
 	MetricsAddr string     `placeholder:"HOST:PORT" env:"BELFRY_METRICS_ADDR" help:"Serve /metrics, /healthz and /readyz at this address."`
 	HTTP        string     `name:"http" default:"${http}" placeholder:"HOST:PORT" env:"BELFRY_HTTP" help:"Address of the web interface and the API; \"\" turns them off. If the default port is in use, Belfry chooses another one."`
+	Quiet       bool       `short:"q" env:"BELFRY_QUIET" help:"Do not log each run."`
+	Verbose     bool       `short:"v" env:"BELFRY_VERBOSE" help:"Show the log and each run on a terminal too."`
 	targets
-	Quiet bool `short:"q" env:"BELFRY_QUIET" help:"Do not log each run."`
+	historyFlag
+	leadFlag
+	slotFlags
+	commandFlags
+	callFlags
+	containerFlags
+	kubernetesFlags
+	machineFlags
 }
 
 // Validate is called by kong, which does not call it for embedded structs if
@@ -42,14 +45,19 @@ func (c *upCmd) Validate() error {
 }
 
 func (upCmd) Help() string {
-	return "The log contains the URL of the web interface. The first Ctrl-C lets running commands finish within --drain; the second one stops at once. The next start continues where this one stopped.\n\n" +
-		"Examples:\n\n    belfry up --jobs examples/jobs.yaml\n    belfry jobs          # in a second terminal\n    belfry explain backup"
+	return "On a terminal it prints the URL of the web interface, and then only warnings; elsewhere it logs everything. The first Ctrl-C lets running commands finish within --drain; the second one stops at once. The next start continues where this one stopped.\n\n" +
+		"Examples:\n\n    belfry init\n    belfry up --jobs jobs.yaml\n    belfry jobs          # in a second terminal"
 }
 
 // Run runs everything in this process until it is interrupted.
 func (c *upCmd) Run(ctx context.Context, s *session) error {
 	if err := checkJobsPath(c.Jobs); err != nil {
 		return err
+	}
+	calm := c.calm(s)
+	if calm {
+		s.log = newLogger(s.err, max(s.level, slog.LevelWarn), false)
+		defer c.noteStop(ctx, s)()
 	}
 	r := role{Name: "up", CreateTopics: true, MetricsAddr: c.MetricsAddr}
 	node, err := r.node(s, &connection{Brokers: []string{c.Listen}, Prefix: c.Prefix, Wait: upWait}, "up-"+c.Listen)
@@ -82,21 +90,34 @@ func (c *upCmd) Run(ctx context.Context, s *session) error {
 	if node.Settings.Container, err = c.containers(&commands); err != nil {
 		return err
 	}
-	lines := newLines(s, c.Quiet)
+	lines := newLines(s, c.Quiet || calm)
+	var brokers, pages string
 	err = app.Up(ctx, app.UpOptions{
 		Node: node,
 		Dir:  c.Dir, MaxSize: int64(c.MaxSize), Listen: c.Listen, Jobs: c.Jobs, Clusters: c.Clusters, SecretFolders: secretFolders(),
 		Slots: c.Slots, RetrySlots: c.RetrySlots, HeavySlots: c.HeavySlots, CallSlots: c.CallSlots,
 		Labels: c.labels, Lead: c.Lead, Drain: c.Drain, Commands: commands,
 		OnListen: func(addrs []string) {
-			s.log.Info("listening", "brokers", strings.Join(addrs, ","), "data", c.Dir)
+			brokers = strings.Join(addrs, ",")
+			s.log.Info("listening", "brokers", brokers, "data", c.Dir)
 		},
 		OnSchedule: lines.scheduled, OnRun: lines.ran,
 		HTTP: http, Who: localPrincipal(), Notices: notices,
 		OnServe: func(url string) {
+			pages = url
 			s.log.Info("open this URL for the web interface; it works once, and \"belfry open\" prints another", "pages", url)
 		},
+		OnReady: func() {
+			if calm {
+				_, _ = io.WriteString(s.out, c.banner(brokers, pages)) // the jobs run even if nobody reads it
+			}
+		},
 	})
+	return explainUp(err)
+}
+
+// explainUp adds advice to the errors that are particular to up.
+func explainUp(err error) error {
 	if errors.Is(err, syscall.EADDRINUSE) {
 		return &exitError{exitFailed, fmt.Errorf("%w\n  Is another \"belfry up\" running? Choose another address with --listen, "+
 			"and set BELFRY_BROKERS to it for the other commands.", err)}

@@ -8,6 +8,8 @@ import (
 )
 
 type workerCmd struct {
+	Cluster    string `required:"" placeholder:"NAME" env:"BELFRY_CLUSTER" help:"Cluster whose runs the worker executes."`
+	Queue      string `enum:"runs,retries,both" default:"both" env:"BELFRY_QUEUE" help:"Which runs to execute: runs (first attempts), retries or both."`
 	connection `set:"wait=2m"`
 	role
 	slotFlags
@@ -16,10 +18,8 @@ type workerCmd struct {
 	machineFlags
 	commandFlags
 	callFlags
-	AllowRoot bool   `env:"BELFRY_ALLOW_ROOT" help:"Run commands as root if the worker runs as root. Otherwise, commands of jobs without a user run as nobody."`
-	AllowSudo bool   `env:"BELFRY_ALLOW_SUDO" help:"Let commands gain privileges with sudo and other setuid programs."`
-	Cluster   string `required:"" placeholder:"NAME" env:"BELFRY_CLUSTER" help:"Cluster whose runs the worker executes."`
-	Queue     string `enum:"runs,retries,both" default:"both" env:"BELFRY_QUEUE" help:"Which runs to execute: first attempts, retries, or ${enum}."`
+	AllowRoot bool `env:"BELFRY_ALLOW_ROOT" help:"Run commands as root if the worker runs as root. Otherwise, commands of jobs without a user run as nobody."`
+	AllowSudo bool `env:"BELFRY_ALLOW_SUDO" help:"Let commands gain privileges with sudo and other setuid programs."`
 }
 
 func (workerCmd) Help() string {

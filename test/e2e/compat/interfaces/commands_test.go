@@ -17,6 +17,8 @@ type helpReader struct {
 	tags   map[string]string // see flagTags
 	types  map[string]string // by helpEntry.key
 	leaves []string
+	// helpFlag lists all flags: --help-all, or --help in releases without it.
+	helpFlag string
 }
 
 // helpEntry is a flag or an argument in the output of --help.
@@ -26,6 +28,9 @@ func (e helpEntry) key() string { return e.name + e.value + e.help }
 
 func commandFacts(b *sandbox) kinds {
 	h := &helpReader{sandbox: b, facts: facts{}, tags: flagTags(readFile(b.t, b.binary)), types: map[string]string{}}
+	if h.helpFlag = "--help-all"; h.help("belfry").code != 0 {
+		h.helpFlag = "--help"
+	}
 	h.visit("belfry")
 
 	// The error about an unknown setting lists all keys. A key without a
@@ -49,7 +54,7 @@ func commandFacts(b *sandbox) kinds {
 }
 
 func (h *helpReader) help(command string, flags ...string) result {
-	return h.run(slices.Concat(strings.Fields(command)[1:], flags, []string{"--help"})...)
+	return h.run(slices.Concat(strings.Fields(command)[1:], flags, []string{h.helpFlag})...)
 }
 
 // visit adds a command and its subcommands.

@@ -1,0 +1,37 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+)
+
+// calm reports whether up prints a banner and warnings instead of its log. It does so on a
+// terminal, unless a flag asks for more.
+func (c *upCmd) calm(s *session) bool {
+	return s.outTTY && s.errTTY && !s.json && s.level >= slog.LevelInfo && !c.Verbose
+}
+
+// banner returns what a calm up prints when it has started. The URL of the web interface, if
+// there is one, comes last and alone, so that it is easy to copy.
+func (c *upCmd) banner(brokers, url string) string {
+	var b strings.Builder
+	b.WriteString("Belfry is running. Ctrl-C stops it; --verbose shows the log and each run.\n\n")
+	fmt.Fprintf(&b, "  Jobs    %s\n", oneLine(cmp.Or(c.Jobs, `no --jobs file; "belfry init" writes one`)))
+	fmt.Fprintf(&b, "  Data    %s\n", oneLine(cmp.Or(c.Dir, "in memory")))
+	fmt.Fprintf(&b, "  Broker  %s\n", brokers)
+	if url != "" {
+		fmt.Fprintf(&b, "\nOpen the web interface (the URL works once; \"belfry open\" prints another):\n%s\n", url)
+	}
+	return b.String()
+}
+
+// noteStop tells a person who has pressed Ctrl-C what up waits for. The caller must call the
+// returned function when up has ended.
+func (c *upCmd) noteStop(ctx context.Context, s *session) (stop func() bool) {
+	return context.AfterFunc(ctx, func() {
+		s.printf("\nStopping. Running commands get up to %s; Ctrl-C again stops at once.\n", c.Drain)
+	})
+}

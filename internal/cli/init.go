@@ -1,0 +1,56 @@
+package cli
+
+import (
+	_ "embed"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/belfry-cron/belfry/internal/core/jobschema"
+)
+
+//go:embed init.yaml
+var firstJobs string
+
+// firstJobsFile is the name of the file that init writes if it gets none.
+const firstJobsFile = "jobs.yaml"
+
+type initCmd struct {
+	File string `arg:"" optional:"" default:"." predictor:"file" help:"The file to write, or a folder for jobs.yaml (default: the current one)."`
+}
+
+func (initCmd) Help() string {
+	return "The file names its JSON Schema, so editors with YAML support complete and check it. An existing file is never overwritten.\n\n" +
+		"Examples:\n\n    belfry init\n    belfry up --jobs jobs.yaml"
+}
+
+// Run writes the file.
+func (c *initCmd) Run(s *session) error {
+	path := c.File
+	if info, err := os.Stat(path); err == nil && info.IsDir() || strings.HasSuffix(path, "/") {
+		path = filepath.Join(path, firstJobsFile)
+	}
+	switch {
+	case !slices.Contains([]string{".yaml", ".yml"}, strings.ToLower(filepath.Ext(path))):
+		return usageError(fmt.Errorf("%q is no folder, and the name of a job file ends in .yaml", path))
+	case filepath.Base(path) == defaultConfig:
+		return usageError(fmt.Errorf("%s is the name of the settings file; choose another, such as %s", defaultConfig, firstJobsFile))
+	}
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
+	if errors.Is(err, fs.ErrExist) {
+		return fmt.Errorf("%s exists and was not changed; name another file, as in \"belfry init more.yaml\"", path)
+	}
+	if err != nil {
+		return fmt.Errorf("writing the job file: %w", err)
+	}
+	_, err = f.WriteString("# yaml-language-server: $schema=" + jobschema.URL + "\n" + firstJobs)
+	if err := errors.Join(err, f.Close()); err != nil {
+		return fmt.Errorf("writing the job file: %w", errors.Join(err, os.Remove(path)))
+	}
+	s.printf("Wrote %s. To run its jobs:\n\n    belfry up --jobs %s\n", path, path)
+	return nil
+}
