@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,8 +25,7 @@ type explainCmd struct {
 }
 
 func (explainCmd) Help() string {
-	return "For every due time, the ledger contains the run, or the reason why there is none. " +
-		"Due times that are only in the schedule are also listed, with an explanation. " +
+	return "Lists each due time with its run, or with the reason why there is none. A run that has not started says what it waits for. " +
 		"If a run waits for its needs or was skipped because of one, explain follows the chain to the cause and says what you can do; " +
 		"a list does so for the latest such run.\n\n" +
 		"Examples:\n\n    belfry explain backup\n    belfry explain 3f9a2c41\n    belfry explain backup --at 03:00\n    belfry explain backup --since 168h -o json"
@@ -48,6 +48,8 @@ type verdict struct {
 	// no events, because they were deleted or another definition was current).
 	Verdict string `json:"verdict"`
 	Why     string `json:"why,omitempty"`
+	// Wait is set if the run has not started.
+	Wait *admin.Wait `json:"wait,omitempty"`
 
 	// Through is the last of consecutive due times without events, and Count
 	// their number. Both are zero for a single one.
@@ -56,6 +58,15 @@ type verdict struct {
 
 	// Chain is set if explain has followed the needs of the run.
 	Chain *admin.ExplainedChain `json:"chain,omitempty"`
+}
+
+// state returns the exact verdict for a pipe, and its everyday word for people.
+func (v *verdict) state(now time.Time) wording {
+	if v.Entry.Run != nil {
+		return wording{v.Verdict, admin.RunPhase(v.Entry.Run, now)}
+	}
+	plain := map[string]string{"pending": "scheduled", "undecided": "waiting", "unrecorded": "unknown"}
+	return wording{v.Verdict, cmp.Or(plain[v.Verdict], v.Verdict)}
 }
 
 // Run explains due times.
@@ -100,6 +111,9 @@ func (c *explainCmd) Run(ctx context.Context, s *session) error {
 		s.note("%s", setAside(c.Job, x.Aside))
 	}
 	noteAction(s, &x)
+	if err := notePause(ctx, s, k, &x, zone); err != nil {
+		return err
+	}
 	if c.At != "" {
 		return c.explainOne(ctx, s, k, &x, at.In(zone))
 	}
@@ -171,12 +185,28 @@ func noteAction(s *session, x *admin.Explained) {
 	}
 }
 
+// notePause says who paused the job, if that made it skip one of the due times and it is still paused.
+func notePause(ctx context.Context, s *session, from admin.Reader, x *admin.Explained, zone *time.Location) error {
+	if x.Definition == nil || !slices.ContainsFunc(x.Verdicts, func(v admin.Verdict) bool {
+		return v.Skip != nil && v.Skip.Reason == run.ReasonPaused || v.Entry.Run != nil && v.Entry.Run.Reason == run.ReasonPaused
+	}) {
+		return nil
+	}
+	jobs, err := from.Jobs(ctx, admin.JobFilter{Cluster: x.Definition.Job.Cluster})
+	for i := range jobs {
+		if j := &jobs[i]; j.Job.Job.Name == x.Job && j.Pause != nil {
+			s.note("%s is %s", x.Job, j.Pause.Text(func(at time.Time) string { return whenIn(at, zone) }))
+		}
+	}
+	return err
+}
+
 // worded adds explanations to verdicts, with times in the job's zone.
 func worded(x *admin.Explained, zone *time.Location) []verdict {
 	verdicts := make([]verdict, 0, len(x.Verdicts))
 	for i := range x.Verdicts {
 		v := &x.Verdicts[i]
-		w := verdict{Entry: v.Entry, Through: v.Through, Count: v.Count}
+		w := verdict{Entry: v.Entry, Wait: v.Wait, Through: v.Through, Count: v.Count}
 		w.Verdict, w.Why = words(v, x, zone)
 		verdicts = append(verdicts, w)
 	}
@@ -197,6 +227,8 @@ func words(v *admin.Verdict, x *admin.Explained, zone *time.Location) (became, b
 			return became, strings.TrimSuffix(text+"; "+because, "; ")
 		case text != "":
 			return became, text
+		case v.Wait != nil:
+			return became, v.Wait.Text
 		case because != "":
 			return became, because
 		}
@@ -224,7 +256,7 @@ func words(v *admin.Verdict, x *admin.Explained, zone *time.Location) (became, b
 
 func verdictRow(v *verdict, zone *time.Location) []any {
 	due, why := wording{v.Due.In(zone).Format(time.DateTime), inZone{v.Due, zone}}, orDash(v.Why)
-	row := []any{due, v.Verdict, "-", "-", "-", "-", why}
+	row := []any{due, v.state(time.Now()), "-", "-", "-", "-", why}
 	through, count := v.Through, v.Count
 	if v.Skip != nil {
 		through, count = v.Skip.Through, v.Skip.Count
@@ -236,7 +268,7 @@ func verdictRow(v *verdict, zone *time.Location) []any {
 	if v.Entry.Run == nil {
 		return row
 	}
-	row[1], row[2] = wording{v.Verdict, admin.RunPhase(v.Entry.Run, time.Now())}, runCell(v.Entry.Run.ID)
+	row[2] = runCell(v.Entry.Run.ID)
 	if a, ok := v.Entry.Run.Last(); ok {
 		row[3], row[5] = fmt.Sprint(a.Number), exit(a.Outcome)
 		if late, ok := a.Lateness(); ok {
@@ -266,7 +298,11 @@ func (c *explainCmd) explainOne(ctx context.Context, s *session, from admin.Read
 		return s.asJSON(verdicts)
 	}
 	for _, v := range verdicts {
-		s.printf("%s, due %s: %s\n", c.Job, local.Format("Mon 2006-01-02 15:04:05 MST"), v.Verdict)
+		state := v.Verdict
+		if s.outTTY {
+			state = fmt.Sprint(v.state(time.Now()).shown)
+		}
+		s.printf("%s, due %s: %s\n", c.Job, local.Format("Mon 2006-01-02 15:04:05 MST"), state)
 		if v.Chain != nil {
 			printChain(s, v.Chain, local.Location())
 		} else if v.Why != "" {

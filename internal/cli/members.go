@@ -18,7 +18,7 @@ type membersCmd struct {
 }
 
 func (membersCmd) Help() string {
-	return "The list is computed from the members' heartbeats, as the schedulers do it. " +
+	return "Lists the schedulers and workers, and says which workers are full. " +
 		"With -o json, \"held\" and \"started\" list the runs of each worker as ID:fence.\n\n" +
 		"Examples:\n\n    belfry members\n    belfry members --all -o json"
 }
@@ -45,11 +45,16 @@ func (c *membersCmd) Run(ctx context.Context, s *session) error {
 	t.rename("HOLDS", "RUNS")
 	for _, m := range a.Members {
 		t.add(m.ID, string(m.Role), string(m.Status), orDash(m.Cluster), orDash(numbers(m.Shards)),
-			slots(m.Role, m.Runs), slots(m.Role, m.Retries), slots(m.Role, m.Heavy), holds(&m), span(time.Since(m.At))+" ago", orDash(m.Host), orDash(m.Version), orDash(m.Zones),
+			wording{slots(m.Role, m.Runs), orDash(admin.Load(&m.Heartbeat))}, slots(m.Role, m.Retries), slots(m.Role, m.Heavy), holds(&m), span(time.Since(m.At))+" ago", orDash(m.Host), orDash(m.Version), orDash(m.Zones),
 			slots(m.Role, m.Calls), orDash(m.ExecutorList()), orDash(string(member.NewSelector(m.Labels))))
 	}
 	if err := s.table(t, "there are no members; start \"belfry scheduler\" and \"belfry worker\""); err != nil {
 		return err
+	}
+	for i := range a.Members {
+		if m := &a.Members[i]; admin.Full(m) {
+			s.note("%[1]s is full; \"belfry runs --worker %[1]s --state running\" lists its runs", m.ID)
+		}
 	}
 	for _, c := range a.Closed {
 		s.note("%s cannot dispatch runs of %s, so they wait: %s", c.By, c.Cluster, c.Why)
@@ -70,11 +75,12 @@ func slots(r member.Role, s member.Slots) string {
 	return fmt.Sprintf("%d of %d free", s.Free, s.Total)
 }
 
-func holds(m *member.Listed) string {
+func holds(m *member.Listed) any {
 	if m.Role != member.RoleWorker {
 		return "-"
 	}
-	return fmt.Sprintf("%d running, %d staged", m.Running(), m.Staged())
+	counts := fmt.Sprintf("%d running, %d", m.Running(), m.Staged())
+	return wording{counts + " staged", counts + " not started"}
 }
 
 // numbers formats 0,1,2,3,7 as 0-3,7.
