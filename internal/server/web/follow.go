@@ -49,8 +49,8 @@ func (s *Site) follow(w http.ResponseWriter, r *http.Request) {
 	if f.stream.send("reset", "", "1") != nil {
 		return
 	}
-	if before := live.Before(); before > 0 {
-		f.pending = append(f.pending, earlierLine(before))
+	if live.Before() > 0 {
+		f.pending = append(f.pending, earlierLine())
 	}
 	// The run may have ended before we began to listen, so ask again.
 	if again, err := s.o.History.RunDetail(r.Context(), string(d.Row.ID)); err == nil && again.Row.State.Final() {

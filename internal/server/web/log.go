@@ -96,11 +96,9 @@ func said(text string) logLine {
 	return logLine{Class: noteLine, HTML: template.HTML(template.HTMLEscapeString(text))}
 }
 
-// earlierLine stands for the bytes of a log before the tail that the history keeps.
-func earlierLine(bytes int64) logLine {
-	line := said("the first " + size(bytes) + " are not shown ")
-	line.HTML += `<button type="button" data-before="">Load earlier lines</button>`
-	return line
+// earlierLine stands for the part of a log that a page leaves out.
+func earlierLine() logLine {
+	return logLine{Class: noteLine, HTML: `<button type="button" data-before="">Load earlier lines</button>`}
 }
 
 // renderTail renders the output that history keeps of a run.

@@ -127,8 +127,8 @@ func (s *Site) run(ctx context.Context, r *http.Request, rd reader) (frame, erro
 		b.Follows = true
 	}
 	b.LogWanted = b.Follows || len(b.Log) > 0
-	if d.Tail.Before > 0 {
-		b.Log = slices.Insert(b.Log, 0, earlierLine(d.Tail.Before))
+	if over := max(0, len(b.Log)-logPageLines); over > 0 || d.Tail.Before > 0 {
+		b.Log = slices.Insert(b.Log[over:], 0, earlierLine())
 	}
 	return frame{Page: "run", Title: d.Row.Job + " " + rd.clock.short(d.Row.Due), Nav: "/runs", Live: "run=" + string(d.Row.ID), Body: b}, nil
 }

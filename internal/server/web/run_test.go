@@ -168,6 +168,9 @@ func TestLogPageWithoutKafka(t *testing.T) {
 	id := w.run(j, w.now.Add(-time.Minute), longLog())
 	w.fold()
 	h, path := as(root(), w.site(Options{})), "/runs/"+string(id)+"/lines"
+	shown := slices.Collect(get(t, h, "/runs/"+string(id)).one("#log").ChildNodes())
+	require.Len(t, shown, 1+logPageLines)
+	require.Equal(t, []string{"Load earlier lines", "no space left"}, []string{words(shown[0]), words(shown[logPageLines])})
 	require.Contains(t, get(t, h, path).text, "no space left")
 	require.Contains(t, get(t, h, path+"?before=2").text, "are no longer kept")
 }

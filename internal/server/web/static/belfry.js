@@ -421,7 +421,12 @@
         }
         if (back) { log.scrollTop = back; back = 0; } else if (follows) toEnd();
       });
-      feed.addEventListener("end", () => { feed.close(); button.hidden = true; log.dataset.ended = "1"; });
+      feed.addEventListener("end", () => {
+        feed.close();
+        button.hidden = true;
+        log.dataset.ended = "1";
+        if (follows && $("[data-before]", log)) load(""); // for the numbers of its lines
+      });
     };
     openFeed();
     toEnd();
