@@ -8,6 +8,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"net/url"
 	"reflect"
 	"slices"
 	"strings"
@@ -122,7 +123,7 @@ func config(version string) huma.Config {
 			OpenAPI: "3.1.0",
 			Info: &huma.Info{
 				Title: "Belfry", Version: version,
-				Description: "Manage the jobs of a Belfry installation. Durations are in milliseconds, times in RFC 3339 format.",
+				Description: introduction,
 				License:     &huma.License{Name: "Apache 2.0", Identifier: "Apache-2.0"},
 			},
 			Components: &huma.Components{
@@ -279,11 +280,31 @@ func (s *server) known() http.Handler {
 		}
 		if len(allowed) > 0 {
 			w.Header().Set("Allow", strings.Join(allowed, ", "))
-			write(w, huma.NewError(http.StatusMethodNotAllowed, fmt.Sprintf("%s only supports %s", s.BasePath+r.URL.Path, strings.Join(allowed, ", "))))
+			write(w, huma.NewError(http.StatusMethodNotAllowed, fmt.Sprintf("%s only supports %s", s.BasePath+r.URL.Path, strings.Join(allowed, ", "))+s.slashHint(r)))
 			return
 		}
-		write(w, huma.NewError(http.StatusNotFound, "there is no resource at "+s.BasePath+r.URL.Path+"; "+s.BasePath+Prefix+"/ lists all operations"))
+		hint := cmp.Or(s.slashHint(r), "; "+s.BasePath+Prefix+"/ lists all operations")
+		write(w, huma.NewError(http.StatusNotFound, "there is no resource at "+s.BasePath+r.URL.Path+hint))
 	})
+}
+
+// slashHint returns the end of a message with the path that a request probably means, if it has a
+// job's name with plain slashes. The server does not follow that guess, because /jobs/a/next can be
+// the job a/next or the next due times of a.
+func (s *server) slashHint(r *http.Request) string {
+	const jobs, mostAfterName = Prefix + "/jobs/", 3 // segments, as in backfills/ID/pause
+	rest, ok := strings.CutPrefix(r.URL.Path, jobs)
+	if !ok || strings.HasSuffix(rest, "/") {
+		return ""
+	}
+	segments := strings.Split(rest, "/")
+	for n := max(2, len(segments)-mostAfterName); n <= len(segments); n++ {
+		meant := strings.Join(slices.Concat([]string{jobs + strings.Join(segments[:n], "%2F")}, segments[n:]), "/")
+		if _, pattern := s.mux.Handler(&http.Request{Method: r.Method, URL: &url.URL{Path: r.URL.Path, RawPath: meant}}); pattern != "" {
+			return "; write each / in a job's name as %2F: " + s.BasePath + meant
+		}
+	}
+	return ""
 }
 
 // write sends a problem document.

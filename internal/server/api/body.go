@@ -51,11 +51,17 @@ func readBody(w http.ResponseWriter, r *http.Request, set bool) error {
 	}
 	rc := http.NewResponseController(w)
 	_ = rc.SetReadDeadline(time.Now().Add(wait)) // some writers, such as those of tests, have no deadlines
-	chunks, err := jsonlimit.Read(r.Body, limits)
+	read := jsonlimit.Read
+	if set && isJobFile(r) {
+		read = readJobFile
+	}
+	chunks, err := read(r.Body, limits)
 	if exceeded, ok := errors.AsType[*jsonlimit.Error](err); ok {
 		return exceeds("the body", exceeded)
 	}
 	switch {
+	case errors.As(err, new(huma.StatusError)):
+		return err
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return huma.NewError(http.StatusRequestTimeout, "the body did not arrive within "+wait.String())
 	case err != nil:
@@ -80,7 +86,7 @@ func exceeds(what string, e *jsonlimit.Error) error {
 // holdSetSlot waits until the server has memory for the set of jobs in a request. All sets of a
 // principal use the same slot, so that it cannot take those of all others.
 func (s *server) holdSetSlot(r *http.Request) (release func(), err error) {
-	if r.ContentLength >= 0 && r.ContentLength <= maxBody {
+	if r.ContentLength >= 0 && r.ContentLength <= maxBody && !isJobFile(r) { // aliases make a short file large
 		return func() {}, nil
 	}
 	slot := s.sets[crc32.ChecksumIEEE([]byte(access.Of(r.Context()).Name))%setSlots]

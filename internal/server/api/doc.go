@@ -1,6 +1,6 @@
 // Package api implements the HTTP API under /api/v1. It uses JSON. An OpenAPI
-// 3.1 document (openapi.json) and a page for people (page.go) are generated
-// from its types.
+// 3.1 document (openapi.json) is generated from its types, with examples from
+// examples.go. An embedded Swagger UI shows it (page.go).
 //
 // Lists and details come from the run history, which is slightly behind Kafka; see
 // /progress. The operations in states.go read from Kafka. Both answer through the

@@ -27,7 +27,7 @@ type Page struct {
 
 // Named is the name of a job in a path.
 type Named struct {
-	Job string `path:"job" minLength:"1" maxLength:"200" doc:"Name of the job." example:"backup"`
+	Job string `path:"job" minLength:"1" maxLength:"200" doc:"Name of the job. In a URL, each / in it is written as %2F." example:"reports/nightly"`
 }
 
 // maxLabels is the maximum number of labels in a filter.
@@ -77,7 +77,7 @@ type definitionsOutput struct {
 type putInput struct {
 	Named
 	IfMatch     string `header:"If-Match" maxLength:"100" doc:"The ETag of the job to change, or * for any version."`
-	IfNoneMatch string `header:"If-None-Match" maxLength:"100" doc:"* means: only if the job does not exist yet."`
+	IfNoneMatch string `header:"If-None-Match" maxLength:"100" doc:"Send * to create a job only if it does not exist yet."`
 	RawBody     []byte `contentType:"application/json"`
 }
 
@@ -118,7 +118,7 @@ func (s *server) jobs() {
 	put := operation{
 		id: "put-job", method: http.MethodPut, path: "/jobs/{job}", tag: tag, role: access.Editor, raw: true, noHistory: true,
 		summary: "Create or replace a job", errors: []int{http.StatusBadRequest, http.StatusPreconditionFailed, http.StatusPreconditionRequired, http.StatusRequestEntityTooLarge},
-		about: "The body is a definition, as in definition.job of GET; missing fields have their defaults. " +
+		about: "The body is a definition, as in definition.job of GET; missing fields have their defaults, and the name is that of the path. " +
 			"If-Match replaces the given version, and If-None-Match: * creates a new job. " +
 			"A change ends the signature of a signed job, unless the body has a new one.",
 	}
@@ -172,7 +172,7 @@ func (s *server) putJob(ctx context.Context, who access.Principal, in *putInput)
 	if err != nil {
 		return nil, err
 	}
-	j, err := definition(in.RawBody)
+	j, err := definition(withName(in.RawBody, in.Job))
 	if err != nil {
 		return nil, err
 	}
@@ -223,6 +223,17 @@ func precondition(match, none string) (string, error) {
 	return version, nil
 }
 
+// withName adds the name to a JSON object without one. It returns any other body as it is.
+func withName(body []byte, name string) []byte {
+	var fields map[string]jsontext.Value
+	if json.Unmarshal(body, &fields) != nil || fields == nil || fields["name"] != nil {
+		return body
+	}
+	fields["name"], _ = json.Marshal(name) // invalid UTF-8 leaves the name missing
+	named, _ := json.Marshal(fields)       // the values were read as JSON
+	return named
+}
+
 // definition decodes a job from a body.
 func definition(body []byte) (job.Job, error) {
 	if !jsontext.Value(body).IsValid() {
@@ -239,9 +250,19 @@ func definition(body []byte) (job.Job, error) {
 		return job.Job{}, huma.Error422UnprocessableEntity("the body is not a valid job", &huma.ErrorDetail{Message: err.Error(), Location: "body"})
 	}
 	for _, unknown := range slices.Sorted(maps.Keys(decoded.Job.Unknown)) {
-		return job.Job{}, field("body."+unknown, "is not a field of a job", "")
+		return job.Job{}, field("body."+unknown, "is not a field of a job"+keyHint(unknown), "")
 	}
 	return decoded.Job, nil
+}
+
+// keyHint returns the end of a message with a field's name in JSON, if job files have another.
+func keyHint(name string) string {
+	for f := range new(job.Job).Fields {
+		if f.Name == name && f.Key() != name {
+			return "; in JSON it is the number " + f.Key()
+		}
+	}
+	return ""
 }
 
 // parseTime parses an optional time of a query.

@@ -80,7 +80,7 @@ func TestWhatIsWrongIsNamed(t *testing.T) {
 		{"PUT", "/jobs/a", `{"name":"a","cluster":"cluster-a","command":[],"schedule":"61 * * * *","retries":-1}`, 422, []string{"body.command", "body.schedule", "body.retries"}},
 		{"PUT", "/jobs/a", `{"name":"a","command":["true"],"shedule":"@daily"}`, 422, []string{"body.shedule"}},
 		{"PUT", "/jobs/a", `{"name":"b","command":["true"]}`, 422, []string{"body.name"}},
-		{"PUT", "/jobs/a", `{"command":["true"]}`, 422, []string{"body.name"}},
+		{"PUT", "/jobs/a", `{"name":"","command":["true"]}`, 422, []string{"body.name"}},
 		{"PUT", "/jobs/a", `{`, 400, nil},
 		{"PUT", "/jobs/a", `[]`, 422, []string{"body"}},
 		{"PUT", "/jobs/a", `{"name":"a","command":["` + strings.Repeat("x", 1<<20) + `"]}`, 413, nil},
@@ -300,6 +300,7 @@ func TestTheDocumentIsWhole(t *testing.T) {
 	page := w.ask(as(access.Viewer), "GET", "/api/v1/", "")
 	require.Equal(t, http.StatusOK, page.status)
 	require.Contains(t, page.header.Get("Content-Security-Policy"), "default-src 'none'")
-	require.NotContains(t, page.body, "<script")
+	require.NotContains(t, page.header.Get("Content-Security-Policy"), "unsafe")
+	require.NotContains(t, page.body, "//")
 	require.Contains(t, page.body, "/jobs/{job}/backfills")
 }

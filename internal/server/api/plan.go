@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
+	"github.com/danielgtaylor/huma/v2/adapters/humago"
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
@@ -44,12 +45,23 @@ const (
 )
 
 // setInput passes the body on as readBody has left it. As a field, huma would copy it.
-type setInput struct{ body io.Reader }
+type setInput struct {
+	body io.Reader
+	file bool // it is a job file
+}
 
 // Resolve implements huma.Resolver.
 func (in *setInput) Resolve(ctx huma.Context) []error {
-	in.body = ctx.BodyReader()
+	r, _ := humago.Unwrap(ctx)
+	in.body, in.file = ctx.BodyReader(), isJobFile(r)
 	return nil
+}
+
+func (in *setInput) decode() (setBody, error) {
+	if in.file {
+		return setOfFile(in.body)
+	}
+	return set(in.body)
 }
 
 type forecastOutput struct{ Body admin.Forecast }
@@ -86,7 +98,7 @@ func set(body io.Reader) (setBody, error) {
 	var b setBody
 	dec := jsontext.NewDecoder(body)
 	if dec.PeekKind() != '{' {
-		return b, huma.Error400BadRequest("the body is not a JSON object")
+		return b, huma.Error400BadRequest("the body is not a JSON object; a job file needs Content-Type: application/yaml")
 	}
 	err := json.UnmarshalDecode(dec, &b, json.RejectUnknownMembers(true), json.WithUnmarshalers(json.UnmarshalFromFunc(readJob)))
 	if invalid, ok := errors.AsType[huma.StatusError](err); ok {
@@ -139,7 +151,7 @@ func of(name string, problems job.Problems) job.Problems {
 }
 
 func (s *server) plan(ctx context.Context, who access.Principal, in *setInput) (*forecastOutput, error) {
-	b, err := set(in.body)
+	b, err := in.decode()
 	if err != nil {
 		return nil, err
 	}
@@ -157,7 +169,7 @@ func (s *server) plan(ctx context.Context, who access.Principal, in *setInput) (
 }
 
 func (s *server) apply(ctx context.Context, who access.Principal, in *setInput) (*changesOutput, error) {
-	b, err := set(in.body)
+	b, err := in.decode()
 	if err != nil {
 		return nil, err
 	}

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"maps"
 	"reflect"
 	"slices"
 	"strconv"
@@ -43,8 +42,10 @@ func correctSchemas(doc *huma.OpenAPI) {
 		}
 		if path.Post != nil && (path.Post.OperationID == "plan-jobs" || path.Post.OperationID == "apply-jobs") {
 			path.Post.RequestBody = bodyOf(setSchema(definition))
+			path.Post.RequestBody.Description = "With `Content-Type: application/yaml`, the body is a job file."
 		}
 	}
+	annotate(doc)
 }
 
 // describeStates lists the words for states in the parameters of InStates.
@@ -84,7 +85,8 @@ func others(path *huma.PathItem) {
 		}
 		switch op.OperationID {
 		case "put-job":
-			op.Responses["201"] = op.Responses["200"]
+			created := *op.Responses["200"]
+			created.Description, op.Responses["201"] = "Created", &created
 		case "requeue-dead", "discard-dead", "backfill-job":
 			op.Responses["200"] = op.Responses["202"]
 		}
@@ -163,6 +165,3 @@ func exitCode(text string) (*int, error) {
 	}
 	return &code, nil
 }
-
-// sortedPaths returns the paths of the document in alphabetical order.
-func sortedPaths(doc *huma.OpenAPI) []string { return slices.Sorted(maps.Keys(doc.Paths)) }

@@ -246,7 +246,7 @@ func (g *Authenticator) principal(r *http.Request, from remote) (access.Principa
 	}
 	p, ok := g.sessions.principal(r, g.o.Now())
 	if !ok {
-		return access.Principal{}, &httpError{http.StatusUnauthorized, "you are not logged in"}
+		return access.Principal{}, &httpError{http.StatusUnauthorized, "you are not logged in; programs send a token from \"belfry token create\" as Authorization: Bearer TOKEN"}
 	}
 	return p, nil
 }

@@ -37,6 +37,9 @@ type problem struct {
 //go:embed refused.html
 var refusedPage string
 
+// apiPage is the only path of the API that is meant for people.
+const apiPage = APIPrefix + "v1/"
+
 // writeError sends the response to a refused request: a page to browsers, and otherwise
 // a problem document. It redirects people without a session to the login page.
 func writeError(w http.ResponseWriter, r *http.Request, err error) {
@@ -44,7 +47,8 @@ func writeError(w http.ResponseWriter, r *http.Request, err error) {
 	if known := new(httpError); errors.As(err, &known) {
 		status, why = known.status, known.message
 	}
-	api := strings.HasPrefix(r.URL.Path, APIPrefix)
+	browser := strings.Contains(r.Header.Get("Accept"), "text/html")
+	api := strings.HasPrefix(r.URL.Path, APIPrefix) && !(browser && r.URL.Path == apiPage)
 	if status == http.StatusUnauthorized && !api && r.URL.Path != LoginPath {
 		to := LoginPath
 		if r.Method == http.MethodGet {
@@ -63,7 +67,7 @@ func writeError(w http.ResponseWriter, r *http.Request, err error) {
 	}
 	doc := problem{Type: "about:blank", Title: http.StatusText(status), Status: status, Detail: why}
 	w.Header().Set("Cache-Control", "no-store")
-	if !api && strings.Contains(r.Header.Get("Accept"), "text/html") {
+	if !api && browser {
 		doc.writePage(w)
 		return
 	}

@@ -1,0 +1,51 @@
+package api
+
+import (
+	"errors"
+	"io"
+	"mime"
+	"net"
+	"net/http"
+	"slices"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/belfry-cron/belfry/internal/admin/jsonlimit"
+	"github.com/belfry-cron/belfry/internal/core/job"
+)
+
+// isJobFile reports whether the body of a request is YAML.
+func isJobFile(r *http.Request) bool {
+	kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")) // an invalid type is not YAML
+	return slices.Contains([]string{"application/yaml", "application/x-yaml", "text/yaml"}, kind)
+}
+
+// readJobFile is jsonlimit.Read for a job file, which may be as long as one job of a set. The
+// parser has its own limits.
+func readJobFile(r io.Reader, l jsonlimit.Limits) (net.Buffers, error) {
+	data, err := io.ReadAll(io.LimitReader(r, int64(l.ItemBytes)+1))
+	if len(data) > l.ItemBytes {
+		return nil, huma.NewError(http.StatusRequestEntityTooLarge, "the job file is longer than 1 MiB; send it with belfry apply --server")
+	}
+	return net.Buffers{data}, err
+}
+
+// setOfFile reads a job file as a set. Its jobs have no source, so no prune removes them.
+func setOfFile(body io.Reader) (setBody, error) {
+	data, err := io.ReadAll(body) // readBody has left it in memory
+	if err != nil {
+		return setBody{}, err
+	}
+	parsed, err := job.Parse([]job.File{{Name: "body.yaml", Data: data}})
+	if problems, ok := errors.AsType[job.Problems](err); ok {
+		var details []error
+		for _, p := range problems {
+			details = append(details, &huma.ErrorDetail{Message: p.String(), Location: "body"})
+		}
+		return setBody{}, huma.Error422UnprocessableEntity("the job file is not valid", details...)
+	}
+	for i := range parsed.Jobs {
+		parsed.Jobs[i].Source = ""
+	}
+	return setBody{Jobs: parsed.Jobs}, err
+}
