@@ -92,6 +92,8 @@ func variants(now time.Time) map[string][]string {
 		"POST /api/v1/dead/requeue":         {`{"runs":["{run}"]}`, `{"reason":"a","dry_run":true}`},
 		"POST /api/v1/dead/discard":         {`{"runs":["{run}"]}`, `{"reason":"a","dry_run":true}`},
 		"POST /act":                         {"action=pause&job={job}", "action=delete&confirm=1&job={job}", "action=requeue&run={run}", "action=rerun-downstream&run={run}", "action=discard&letters=1", "action=pause&all=1"},
+		"GET /edit":                         {"", "copy={job}", "copy={job}&version=0123456789abcdef"},
+		"GET /edit/{name...}":               {"", "version=0123456789abcdef"},
 		"POST /edit/preview":                {"job={job}&" + text},
 		"POST /edit/{name...}":              {"seen=0123456789abcdef&" + text},
 	}

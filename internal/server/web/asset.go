@@ -11,16 +11,19 @@ import (
 	"net/http"
 	"path"
 	"strings"
+	"sync"
 )
 
 //go:embed static/belfry.css static/belfry.js static/htmx.min.js static/icon.svg static/terminal.css
+//go:embed static/codemirror.min.js static/editor.js
 var static embed.FS
 
 // asset is a static file. Its address contains its hash, so browsers may cache it
 // forever.
 type asset struct {
-	hash, kind   string
-	data, zipped []byte
+	hash, kind string
+	data       []byte
+	zipped     func() []byte // compresses at the first request, not while the server starts
 }
 
 // assets holds the static files by name.
@@ -40,7 +43,7 @@ func newAssets() (assets, error) {
 		sum := sha256.Sum256(data)
 		all[f.Name()] = asset{
 			hash: hex.EncodeToString(sum[:6]), kind: mime.TypeByExtension(path.Ext(f.Name())),
-			data: data, zipped: zipped(data, gzip.BestCompression),
+			data: data, zipped: sync.OnceValue(func() []byte { return zipped(data, gzip.BestCompression) }),
 		}
 	}
 	return all, nil
@@ -67,7 +70,7 @@ func (a assets) serve(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", "public, max-age=31536000, immutable")
 	}
 	w.Header().Set("Content-Type", one.kind)
-	send(w, r, one.data, one.zipped)
+	send(w, r, one.data, one.zipped())
 }
 
 func (a assets) icon(w http.ResponseWriter, r *http.Request) {

@@ -337,8 +337,7 @@ func TestAnEditThatIsTooLate(t *testing.T) {
 	p := b.open(t, live.url, looks()[0])
 	p.to("/edit/etl/partners")
 	require.Contains(t, value[string](p, `document.querySelector("#preview").innerText`), "every 20 minutes")
-	p.do(chromedp.SetValue("#text", strings.Replace(value[string](p, `document.querySelector("#text").value`), "*/20 * * * *", "15 4 * * mon-fri", 1), chromedp.ByQuery),
-		chromedp.SendKeys("#text", " ", chromedp.ByQuery))
+	p.write(strings.Replace(value[string](p, `document.querySelector("#text").value`), "*/20 * * * *", "15 4 * * mon-fri", 1))
 	p.until(`document.querySelector("#preview").innerText.includes("at 04:15 on Monday to Friday")`)
 	require.Contains(t, value[string](p, `document.querySelector("#preview").innerText`), "removed")
 

@@ -1,7 +1,7 @@
 // Package web serves the pages: what people see of Belfry in a browser, and the
 // forms that change it. The server renders the pages with html/template. The folder
-// static holds one style sheet, one script and htmx. All files are embedded in the
-// binary.
+// static holds one style sheet, one script and htmx, and for the editor CodeMirror and
+// editor.js. All files are embedded in the binary.
 //
 // Each page has a function that reads its data (from history, Kafka or the
 // forecast) and a template that renders it; frame.go adds the frame around it.

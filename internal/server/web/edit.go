@@ -9,19 +9,17 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"sync"
 	"time"
+
+	"github.com/go-json-experiment/json"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/lint"
-	"github.com/belfry-cron/belfry/internal/core/plan"
+	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/server/history"
 )
-
-// planHours is the number of hours for which due times are compared.
-const planHours = 24
 
 // editBody is the editor of one job.
 type editBody struct {
@@ -35,6 +33,10 @@ type editBody struct {
 	Foreign  string // why the definition cannot be edited here
 	Signed   bool   // a change ends the job's signature
 	File     string // where the job comes from
+	CopyOf   string // the job that a new one is a copy of
+	Restores string // the earlier version that the text is
+
+	targets []string // of notices, for completion
 }
 
 // Action returns where the form is sent. /edit/preview is the live preview, so the job of that
@@ -63,48 +65,15 @@ type conflict struct {
 	Lines []diffLine // from the version that the reader opened to the current one
 }
 
-// previewBody explains the text in the editor.
-type previewBody struct {
-	Name     string
-	Words    string
-	Zone     string
-	Upcoming []dueRow
-	Findings []finding
-	Broken   bool // it cannot be saved as it is
-	Diff     []diffLine
-	Plan     *planned
-}
-
-// finding is an error or a likely mistake.
-type finding struct {
-	Tone    tone
-	Code    string
-	Line    int
-	Field   string
-	Message string
-	Hint    string
-}
-
-// planned counts how the due times of the next hours change.
-type planned struct {
-	Added, Removed, Moved, Kept int
-	Fires                       []plannedFire
-	More                        int
-}
-
-// plannedFire is a due time that changes.
-type plannedFire struct {
-	Class string
-	Words string
-}
-
 // fileName is the file name that the parser and the lints see.
 const fileName = "job.yaml"
 
-func newJobText() string {
-	return "jobs:\n  - name: my/job\n    schedule: \"0 3 * * *\"\n    timezone: UTC\n    command: echo hello\n"
+func newJobText(zone *time.Location) string {
+	return "jobs:\n  - name: my/job\n    schedule: \"0 3 * * *\"\n    timezone: " + zone.String() + "\n    command: echo hello\n"
 }
 
+// edit opens the editor: empty, with a job, with a copy of one (?copy=NAME), or with an earlier
+// version (?version=V).
 func (s *Site) edit(ctx context.Context, r *http.Request, rd reader) (frame, error) {
 	if s.o.Writer == nil {
 		return frame{}, &missingError{"This server changes nothing."}
@@ -112,27 +81,96 @@ func (s *Site) edit(ctx context.Context, r *http.Request, rd reader) (frame, err
 	if err := rd.Who.May(access.Editor); err != nil {
 		return frame{}, err
 	}
-	name := r.PathValue("name")
-	b := editBody{Name: name, Text: newJobText(), Back: "/jobs", Seen: admin.NoVersion}
-	var have *history.JobRow
-	if name != "" {
-		row, err := s.o.History.JobRow(ctx, name, rd.clock.now)
-		if err != nil {
-			return frame{}, fmt.Errorf("reading job %s: %w", name, err)
-		}
-		def := row.Job.Job
-		b.Back, b.Seen, b.File, have = jobPath(name), row.Version, def.Source, &row
-		b.Text, b.Signed = def.YAML(), def.Signature != ""
-		if !writable(def) {
-			b.Foreign = "It holds something that the editor cannot write. Change it with belfry apply."
-		}
-		if schedule := r.URL.Query().Get("schedule"); schedule != "" && b.Foreign == "" {
-			def.Schedule = schedule
-			b.Text = def.YAML()
-		}
+	name, v := r.PathValue("name"), r.URL.Query()
+	b := s.newEditBody(newJobText(rd.clock.zone))
+	if name == "" {
+		b.CopyOf = v.Get("copy")
 	}
-	b.Preview = s.previewOf(ctx, b.Text, have, rd.clock)
-	return b.frame(), s.checkName(ctx, rd, name, &b.Preview)
+	var have *history.JobRow
+	if from := cmp.Or(name, b.CopyOf); from != "" {
+		def, current, err := s.definitionToEdit(ctx, rd, from, v.Get("version"))
+		if err != nil {
+			return frame{}, err
+		}
+		if !writable(def) {
+			b.Foreign = "This job has a setting that the editor cannot write. Change it with belfry apply."
+		}
+		if b.Back, b.Restores = jobPath(from), v.Get("version"); b.CopyOf != "" {
+			def.Name += "-copy"
+		} else if have = current; have != nil { // a deleted job is restored as a new one
+			b.Name, b.Seen = name, have.Version
+			b.warnOf(&have.Job.Job)
+		}
+		def.Schedule = cmp.Or(v.Get("schedule"), def.Schedule)
+		b.Text, b.Signed = def.YAML(), b.Signed || def.Signature != ""
+	}
+	b.Preview = s.previewOf(ctx, b.Text, have, rd)
+	return b.frame(), s.checkName(ctx, rd, b.Name, &b.Preview)
+}
+
+// newEditBody returns the editor of a new job.
+func (s *Site) newEditBody(text string) editBody {
+	return editBody{Text: text, Back: "/jobs", Seen: admin.NoVersion, targets: s.targetNames()}
+}
+
+// warnOf notes what an edit of the job puts at risk.
+func (b *editBody) warnOf(current *job.Job) {
+	b.File, b.Signed = current.Source, current.Signature != ""
+}
+
+// definitionToEdit returns a version of a job, or the current one for "". It also returns the
+// current job, which is nil if it was deleted.
+func (s *Site) definitionToEdit(ctx context.Context, rd reader, name, version string) (job.Job, *history.JobRow, error) {
+	current, err := s.currentJob(ctx, rd, name)
+	switch {
+	case err != nil:
+		return job.Job{}, nil, err
+	case version == "" && current == nil:
+		return job.Job{}, nil, &admin.NoJobError{Job: name}
+	case version == "":
+		return current.Job.Job, current, nil
+	}
+	all, err := s.o.History.Definitions(ctx, name)
+	if err != nil {
+		return job.Job{}, nil, fmt.Errorf("reading the versions of %s: %w", name, err)
+	}
+	at := slices.IndexFunc(all, func(d history.Definition) bool { return d.Version == version })
+	if at < 0 {
+		return job.Job{}, nil, &missingError{"The history has no version " + version + " of job " + name + "."}
+	}
+	return all[at].Job.Job, current, nil
+}
+
+// fileEdit is an edit in the browser of a job that comes from a file.
+type fileEdit struct {
+	By string
+	At moment
+}
+
+// searchedAudit is the number of a job's latest audit entries in which fileEditOf looks.
+const searchedAudit = 100
+
+// fileEditOf returns the edit that made the current definition of a job from a file, or nil if
+// there was none. The job's page warns that the file will overwrite it.
+func (s *Site) fileEditOf(ctx context.Context, rd reader, current *topic.Job) (*fileEdit, error) {
+	if current.Job.Source == "" {
+		return nil, nil
+	}
+	page, err := s.o.Reader.Audit(ctx, admin.EntryFilter{Job: current.Job.Name, Since: current.AppliedAt, Page: admin.Page{Limit: searchedAudit}})
+	if err != nil {
+		return nil, fmt.Errorf("reading who changed %s: %w", current.Job.Name, err)
+	}
+	for _, e := range page.Entries { // newest first
+		var r audit.Record
+		if json.Unmarshal(e.Record, &r) != nil || r.Action != audit.JobPut {
+			continue
+		}
+		if r.Via == access.Web {
+			return &fileEdit{By: r.By, At: rd.clock.moment(r.At)}, nil
+		}
+		break
+	}
+	return nil, nil
 }
 
 // writable reports whether a job file can express the job completely.
@@ -162,146 +200,6 @@ func jobOf(text string) (job.Job, job.Problems) {
 	return set.Jobs[0], nil
 }
 
-// previewOf explains a text and compares it with the current job.
-func (s *Site) previewOf(ctx context.Context, text string, have *history.JobRow, c clock) previewBody {
-	set, problems := parseText(text)
-	var p previewBody
-	for _, one := range problems {
-		p.Findings = append(p.Findings, finding{Tone: bad, Line: one.Line, Field: one.Field, Message: one.Message, Hint: one.Hint})
-	}
-	for _, one := range lint.Check(set, c.now) {
-		if one.Code == lint.Invalid {
-			continue
-		}
-		t := late
-		if one.Severity == lint.Note {
-			t = none
-		}
-		p.Findings = append(p.Findings, finding{Tone: t, Code: string(one.Code), Line: one.Line, Field: one.Field, Message: one.Message, Hint: one.Hint})
-	}
-	if len(problems) == 0 && len(set.Jobs) != 1 {
-		p.Findings = append(p.Findings, finding{Tone: bad, Message: fmt.Sprintf("There are %s in the text: the editor saves one.", counted(len(set.Jobs), "job"))})
-	}
-	p.Broken = len(problems) > 0 || len(set.Jobs) != 1
-	if len(set.Jobs) == 0 {
-		return p
-	}
-	j := set.Jobs[0]
-	p.Name, p.Zone = j.Name, j.Timezone
-	compiler := s.compilerFor(ctx, &j)
-	if compiled, _, err := compiler.DueTimes(&j); err == nil {
-		if p.Words = scheduleWords(&j, compiled); compiled != nil && j.Follows() != "" {
-			p.Zone = compiled.Location().String()
-		}
-	}
-	p.Upcoming = upcoming(compiler, &j, c)
-	if have != nil && !p.Broken {
-		p.Diff = changedOnly(diffLines(have.Job.Job.YAML(), j.YAML()))
-		p.Plan = planOf(have, s.compilerFor(ctx, &have.Job.Job), j, compiler, c)
-	}
-	return p
-}
-
-// compilerFor returns a compiler that knows the jobs that j follows, as far as the reader may see
-// them: the editor's text can name any job.
-func (s *Site) compilerFor(ctx context.Context, j *job.Job) *job.Compiler {
-	g, err := admin.FollowedGraph(ctx, s.o.Reader, j)
-	if err != nil {
-		s.log.Warn("the preview lacks inherited due times", "job", j.Name, "error", err)
-		return job.NewCompiler()
-	}
-	return job.NewCompiler().Among(g.Job)
-}
-
-// checkName adds a finding if the text of the job name gives it another name, or if that of a
-// new job ("") has the name of a job that the reader may see.
-func (s *Site) checkName(ctx context.Context, rd reader, name string, p *previewBody) error {
-	switch {
-	case p.Name == "" || p.Name == name:
-	case name != "":
-		p.refuseName(renamedText(p.Name))
-	default:
-		other, err := s.currentJob(ctx, rd, p.Name)
-		if other == nil {
-			return err
-		}
-		p.refuseName(takenText(p.Name))
-	}
-	return nil
-}
-
-func (p *previewBody) refuseName(message string) {
-	p.Broken, p.Diff, p.Plan = true, nil, nil
-	if found := (finding{Tone: bad, Field: "name", Message: message}); !slices.Contains(p.Findings, found) {
-		p.Findings = slices.Insert(p.Findings, 0, found)
-	}
-}
-
-func takenText(name string) string {
-	return "a job named " + name + " already exists. Choose another name, or edit that job."
-}
-
-func renamedText(name string) string {
-	return "the text names job " + name + ". A job keeps its name; for another one make a new job."
-}
-
-// changedOnly returns nil if no line differs.
-func changedOnly(all []diffLine) []diffLine {
-	if slices.ContainsFunc(all, func(l diffLine) bool { return l.Class != "" }) {
-		return all
-	}
-	return nil
-}
-
-// listedFires is the number of changed due times that are listed.
-const listedFires = 10
-
-// planOf compares the due times of the next hours before and after an edit.
-func planOf(have *history.JobRow, old *job.Compiler, j job.Job, edited *job.Compiler, c clock) *planned {
-	var excluding sync.Mutex
-	row := *have
-	before := dueOf(&row, old, &excluding)
-	row.Job.Job = j
-	after := dueOf(&row, edited, &excluding)
-	if after.paused = have.Paused && !have.Job.Job.Paused || j.Paused; after.paused {
-		after.due = plan.Due{}
-	}
-	if before.paused {
-		before.due = plan.Due{}
-	}
-	from := c.now.Truncate(time.Second)
-	result := plan.Compare([]plan.Job{{Name: j.Name, Before: before.due, After: after.due}}, plan.Window{From: from, To: from.Add(planHours * time.Hour)})
-	d := result.Jobs[0]
-	p := &planned{Added: d.Added, Removed: d.Removed, Moved: d.Moved, Kept: d.Kept, More: max(0, len(d.Fires)-listedFires)}
-	for _, f := range d.Fires[:min(listedFires, len(d.Fires))] {
-		switch f.Kind {
-		case plan.Added:
-			p.Fires = append(p.Fires, plannedFire{"add", c.short(f.Now)})
-		case plan.Removed:
-			p.Fires = append(p.Fires, plannedFire{"del", c.short(f.Was)})
-		case plan.Moved:
-			p.Fires = append(p.Fires, plannedFire{"", c.short(f.Was) + " → " + c.short(f.Now)})
-		}
-	}
-	return p
-}
-
-// preview answers the editor while the reader types.
-func (s *Site) preview(w http.ResponseWriter, r *http.Request) {
-	rd, v := s.readerOf(r), r.PostForm
-	have, err := s.currentJob(r.Context(), rd, v.Get("job"))
-	if err != nil {
-		s.refuse(w, r, err)
-		return
-	}
-	p := s.previewOf(r.Context(), unixLines(v.Get("text")), have, rd.clock)
-	if err := s.checkName(r.Context(), rd, v.Get("job"), &p); err != nil {
-		s.refuse(w, r, err)
-		return
-	}
-	s.show(w, r, rd, http.StatusOK, frame{Page: "preview", Body: p})
-}
-
 // currentJob returns the job with that name, or nil if there is none that the
 // reader may see.
 func (s *Site) currentJob(ctx context.Context, rd reader, name string) (*history.JobRow, error) {
@@ -326,13 +224,16 @@ func (s *Site) save(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	name := cmp.Or(r.PathValue("name"), v.Get("job"))
-	b := editBody{Name: name, Text: unixLines(v.Get("text")), Seen: admin.NoVersion, Back: "/jobs"}
+	b := s.newEditBody(unixLines(v.Get("text")))
 	if name != "" { // a new job never replaces one, whatever the form says
-		b.Back, b.Seen = jobPath(name), v.Get("seen")
+		b.Name, b.Back, b.Seen = name, jobPath(name), v.Get("seen")
 	}
 	have, err := s.currentJob(r.Context(), rd, name)
+	if have != nil {
+		b.warnOf(&have.Job.Job)
+	}
 	if err == nil {
-		b.Preview = s.previewOf(r.Context(), b.Text, have, rd.clock)
+		b.Preview = s.previewOf(r.Context(), b.Text, have, rd)
 		err = s.checkName(r.Context(), rd, name, &b.Preview)
 	}
 	if err != nil {

@@ -2,6 +2,7 @@ package web
 
 import (
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"strings"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 )
 
@@ -151,4 +153,96 @@ func TestEditorKeepsFieldsOfLaterReleases(t *testing.T) {
 
 	require.NoError(t, l.steer.As(root()).DeleteJob(t.Context(), "preview", admin.AnyVersion))
 	require.Contains(t, words(submit(t, h, page, strings.Clone).one("#conflict")), "Somebody deleted this job")
+}
+
+func TestCopyIsANewJob(t *testing.T) {
+	l, w, h := newEditor(t)
+	original := w.job(job.Job{Name: "a/b", Schedule: "@daily", Cluster: "cluster-a", Source: "/etc/jobs.yaml", Action: job.Action{Command: shell("true")}}, w.now, "ci")
+	w.fold()
+	page := get(t, h, attr(get(t, h, "/jobs/a/b").one("#copy-link"), "href"))
+	require.Empty(t, page.all("#file"), "no file overwrites the copy")
+	require.Equal(t, http.StatusSeeOther, submit(t, h, page, strings.Clone).status)
+	original.Name, original.Source = "a/b-copy", ""
+	require.Equal(t, original.Digest(), l.current(t, "a/b-copy").Digest())
+	require.Equal(t, http.StatusNotFound, get(t, h, "/edit?copy=nowhere").status)
+}
+
+func TestRestoreVersion(t *testing.T) {
+	l, w, h := newEditor(t)
+	first := w.job(job.Job{Name: "a", Schedule: "@daily", Cluster: "cluster-a", Action: job.Action{Command: shell("first")}}, w.now, "ci")
+	second := first
+	second.Command = shell("second")
+	_, err := l.steer.As(root()).PutJob(t.Context(), w.job(second, w.now, "ci"), admin.NoVersion)
+	require.NoError(t, err)
+	w.fold()
+	restore := func(links int) fetched {
+		page := get(t, h, "/jobs/a")
+		found := page.all("[data-restore]")
+		require.Len(t, found, links, words(page.root))
+		return get(t, h, attr(found[0], "href"))
+	}
+	page := restore(1)
+	require.Contains(t, words(page.one(".diff")), "removed: command: second added: command: first")
+	require.Equal(t, http.StatusSeeOther, submit(t, h, page, strings.Clone).status)
+	require.Equal(t, first.Digest(), l.current(t, "a").Digest())
+	require.Equal(t, http.StatusNotFound, get(t, h, "/edit/a?version=0123").status)
+
+	require.NoError(t, l.steer.As(root()).DeleteJob(t.Context(), "a", admin.AnyVersion))
+	w.remove("a", w.now)
+	w.fold()
+	require.Equal(t, http.StatusSeeOther, submit(t, h, restore(2), strings.Clone).status, "a deleted job comes back")
+	require.Equal(t, second.Digest(), l.current(t, "a").Digest())
+}
+
+func TestPagesSayThatTheFileOverwritesAnEdit(t *testing.T) {
+	t.Parallel()
+	l := newLive(t)
+	h := as(access.Principal{Name: "ann", Role: access.Editor, Via: access.Web}, l.site)
+	j := job.Job{Name: "a", Cluster: "cluster-a", Source: "/etc/jobs.yaml", Action: job.Action{Command: shell("true")}}.WithDefaults()
+	apply := func() {
+		_, err := l.steer.As(access.Principal{Name: "up", Role: access.Admin, Via: access.File}).Apply(t.Context(), admin.JobSet{Jobs: []job.Job{j}}, false)
+		require.NoError(t, err)
+	}
+	await := func(notes int) {
+		require.Eventually(t, func() bool {
+			page := get(t, h, "/jobs/a")
+			return page.status == http.StatusOK && len(page.all("#edited")) == notes
+		}, 30*time.Second, 20*time.Millisecond)
+	}
+	apply()
+	await(0)
+	page := get(t, h, "/edit/a")
+	require.Contains(t, words(submit(t, h, page, typed("jobs: [")).one("#file")), "/etc/jobs.yaml", "also after a refused save")
+	require.Equal(t, http.StatusSeeOther, submit(t, h, page, func(text string) string { return text + "    retries: 2\n" }).status)
+	await(1)
+	require.Regexp(t, "ann edited .*/etc/jobs.yaml will overwrite", words(get(t, h, "/jobs/a").one("#edited")))
+	apply()
+	await(0)
+}
+
+func TestPreviewOfATextWithProblems(t *testing.T) {
+	h := as(root(), newTown(t, noon()).site(Options{}))
+	const head = "jobs:\n  - name: a\n    schedule: 15 4 * * *\n    command: x\n    "
+	for _, c := range []struct {
+		line, problem string
+		due           bool
+	}{
+		{"retry: 2", "did you mean retries", true},
+		{"retry: 2\n    on", "not YAML", true},
+		{"retries: many", "line 5 retries", true},
+		{"notify: {when: failed, to: nobody}", "this server has no target named nobody", true},
+		{"timezone: Berlin", "Europe/Berlin", false},
+		{"timzone: Europe/Berlin", "did you mean timezone", false},
+	} {
+		page := post(t, h, "/edit/preview", url.Values{"text": {head + c.line}})
+		require.Contains(t, words(page.one("#findings")), c.problem)
+		require.Equal(t, c.due, strings.Contains(page.text, "at 04:15"), c.line)
+	}
+}
+
+func TestNewJobHasTheZoneOfTheBrowser(t *testing.T) {
+	h := as(root(), newTown(t, noon()).site(Options{Writer: func(access.Principal) admin.Writer { return nil }}))
+	r := httptest.NewRequest(http.MethodGet, "/edit", nil)
+	r.AddCookie(&http.Cookie{Name: zoneCookie, Value: "America/New_York"})
+	require.Contains(t, words(ask(t, h, r).one("#text")), "timezone: America/New_York")
 }

@@ -53,6 +53,7 @@ type jobBody struct {
 	Diff     []diffLine
 	DiffOf   string
 	Text     string // the definition as a job file
+	Edited   *fileEdit
 
 	Links     neighbours
 	Rules     []ruleRow
@@ -126,12 +127,15 @@ func (s *Site) job(ctx context.Context, r *http.Request, rd reader) (frame, erro
 	for i := range backfills[:min(jobBackfills, len(backfills))] {
 		b.Backfills = append(b.Backfills, backfillRowOf(&backfills[i], rd.clock))
 	}
+	if b.Edited, err = s.fileEditOf(ctx, rd, &row.Job); err != nil {
+		return frame{}, err
+	}
 	b.Versions = versionRows(definitions, rd.clock)
 	b.Text, b.Diff, b.DiffOf = def.YAML(), nil, r.URL.Query().Get("version")
 	if b.DiffOf != "" {
 		b.Diff = diffOf(definitions, b.DiffOf)
 	}
-	f := frame{Page: "job", Title: name, Nav: "/jobs", Live: "job=" + name, Body: b}
+	f := frame{Page: "job", Title: name, Nav: "/jobs", Live: "job=" + name, Body: &b} // the template calls methods of *job.Job
 	if !b.Current && !rd.Who.Scope.Whole() {
 		f.Live = "" // limited readers hear nothing of deleted jobs
 	}
