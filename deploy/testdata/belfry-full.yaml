@@ -926,6 +926,7 @@ spec:
         - -euc
         - |
           cat >/tmp/test.yaml <<'JOB'
+          clusters: [cluster-a]
           jobs:
             - name: helm-test/fires
               cluster: cluster-a

@@ -667,6 +667,7 @@ spec:
         - -euc
         - |
           cat >/tmp/test.yaml <<'JOB'
+          clusters: [cluster-a]
           jobs:
             - name: helm-test/fires
               cluster: cluster-a

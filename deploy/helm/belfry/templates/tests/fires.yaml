@@ -36,6 +36,7 @@ spec:
         - -euc
         - |
           cat >/tmp/test.yaml <<'JOB'
+          clusters: [{{ $pool.cluster }}]
           jobs:
             - name: helm-test/fires
               cluster: {{ $pool.cluster }}
