@@ -4,7 +4,7 @@
 #                       schedulers has no other role (cmd/belfry-scheduler)
 #   worker              Debian's shell and tools for the commands of jobs; Belfry's keeper
 #                       cleans up their processes, so no other init is needed
-#   worker-spark        a worker with Spark, for examples/pipeline
+#   worker-spark        a worker with Spark, and Spark's own pods, for examples/pipeline
 #   pipeline-web        the page of that example
 #   postgres            Debian's PostgreSQL, where the official image cannot be had
 #   pingpong            the example service
@@ -176,7 +176,7 @@ FROM ${SPARK_BASE} AS worker-spark
 LABEL org.opencontainers.image.title="Belfry worker with Spark"
 COPY --from=python-packages /out/spark /usr/local/lib/python3.11/dist-packages
 COPY --from=kafka-jars /out/pipeline /opt/pipeline/jars
-COPY examples/pipeline/*.py examples/pipeline/regions.csv /opt/pipeline/
+COPY examples/pipeline/*.py examples/pipeline/regions.csv examples/pipeline/spark-executor /opt/pipeline/
 
 FROM ${PYTHON_IMAGE} AS pipeline-web
 LABEL org.opencontainers.image.title="The page of the example pipeline"

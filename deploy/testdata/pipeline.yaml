@@ -14,9 +14,20 @@ spec:
         - podSelector:
             matchLabels: {app.kubernetes.io/name: pipeline-web, app.kubernetes.io/part-of: pipeline}
         - podSelector:
+            matchLabels: {app.kubernetes.io/name: pipeline-hourly, app.kubernetes.io/part-of: pipeline}
+        - podSelector:
             matchLabels: {app.kubernetes.io/name: belfry, app.kubernetes.io/component: worker-spark}
       ports:
         - {port: 5432}
+---
+# Source: pipeline/templates/spark.yaml
+# The driver creates the pods of its executors.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: pipeline-hourly
+  labels: {app.kubernetes.io/name: pipeline-hourly, app.kubernetes.io/part-of: pipeline}
+automountServiceAccountToken: false
 ---
 # Source: pipeline/templates/pipeline.yaml
 # What the jobs need to know. The pool of workers names this Secret.
@@ -56,6 +67,65 @@ data:
       hour  timestamptz PRIMARY KEY,
       fence bigint      NOT NULL
     );
+---
+# Source: pipeline/templates/spark.yaml
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: pipeline-spark
+  labels: {app.kubernetes.io/name: pipeline-hourly, app.kubernetes.io/part-of: pipeline}
+data:
+  spark-defaults.conf: |
+    spark.authenticate true
+    spark.kubernetes.namespace pipeline
+    spark.kubernetes.container.image ghcr.io/belfry-cron/worker-spark:dev
+    spark.kubernetes.container.image.pullPolicy IfNotPresent
+    spark.kubernetes.executor.podTemplateFile /etc/spark/executor.yaml
+    # With these, the driver needs no rights but those for pods.
+    spark.kubernetes.executor.disableConfigMap true
+    spark.kubernetes.driver.service.deleteOnTermination false
+    spark.kubernetes.driver.ownPersistentVolumeClaim false
+    spark.kubernetes.driver.reusePersistentVolumeClaim false
+    spark.driver.memory 512m
+    spark.executor.instances 2
+    spark.executor.memory 512m
+    spark.kubernetes.executor.request.cores 200m
+  # Spark adds the image, the resources and the variables.
+  executor.yaml: |
+    apiVersion: v1
+    kind: Pod
+    metadata:
+      labels: {app.kubernetes.io/name: pipeline-executor, app.kubernetes.io/part-of: pipeline}
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext: {runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532, seccompProfile: {type: RuntimeDefault}}
+      containers:
+        - name: executor
+          command: [/opt/pipeline/spark-executor]
+          workingDir: /tmp
+          securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
+          volumeMounts: [{name: tmp, mountPath: /tmp}]
+      volumes: [{name: tmp, emptyDir: {}}]
+---
+# Source: pipeline/templates/spark.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: pipeline-hourly
+  labels: {app.kubernetes.io/name: pipeline-hourly, app.kubernetes.io/part-of: pipeline}
+rules:
+  - {apiGroups: [""], resources: [pods], verbs: [create, get, list, watch, patch, delete, deletecollection]}
+---
+# Source: pipeline/templates/spark.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: pipeline-hourly
+  labels: {app.kubernetes.io/name: pipeline-hourly, app.kubernetes.io/part-of: pipeline}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: pipeline-hourly}
+subjects:
+  - {kind: ServiceAccount, name: pipeline-hourly, namespace: "pipeline"}
 ---
 # Source: pipeline/templates/pipeline.yaml
 apiVersion: v1
@@ -171,3 +241,53 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: {requests: {storage: 5Gi}}
+---
+# Source: pipeline/templates/spark.yaml
+# Kubernetes never starts it. Belfry copies the template for each attempt of pipeline/hourly,
+# and adds the job's variables.
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: pipeline-hourly
+  labels: {app.kubernetes.io/name: pipeline-hourly, app.kubernetes.io/part-of: pipeline}
+spec:
+  suspend: true
+  schedule: "@hourly"
+  jobTemplate:
+    spec:
+      template:
+        metadata:
+          labels: {app.kubernetes.io/name: pipeline-hourly, app.kubernetes.io/part-of: pipeline}
+        spec:
+          restartPolicy: Never
+          serviceAccountName: pipeline-hourly
+          automountServiceAccountToken: true
+          enableServiceLinks: false
+          securityContext: {runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532, seccompProfile: {type: RuntimeDefault}}
+          containers:
+            - name: driver
+              image: ghcr.io/belfry-cron/worker-spark:dev
+              imagePullPolicy: IfNotPresent
+              command: [python3, /opt/pipeline/hourly.py]
+              workingDir: /tmp
+              securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
+              env:
+                - {name: PIPELINE_SPARK, value: "k8s://https://kubernetes.default.svc"}
+                - {name: SPARK_CONF_DIR, value: /etc/spark}
+                - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+                - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+                # The pod with this name owns the executors, so they are deleted with it.
+                - name: PYSPARK_SUBMIT_ARGS
+                  value: --conf spark.kubernetes.driver.pod.name=$(POD_NAME) --conf spark.driver.host=$(POD_IP) pyspark-shell
+              resources:
+                limits:
+                  memory: 1536Mi
+                requests:
+                  cpu: 200m
+                  memory: 768Mi
+              volumeMounts:
+                - {name: spark, mountPath: /etc/spark, readOnly: true}
+                - {name: tmp, mountPath: /tmp}
+          volumes:
+            - {name: spark, configMap: {name: pipeline-spark}}
+            - {name: tmp, emptyDir: {}}

@@ -9,6 +9,7 @@ pools:
     scratch: 1Gi
     image: ghcr.io/belfry-cron/worker-spark:dev
     secrets: pipeline # of chart/
+    kubernetesJobs: {namespaces: [belfry], secrets: true} # for the Spark step
     resources:
       requests: {cpu: 250m, memory: 1Gi}
       limits: {memory: 2Gi}

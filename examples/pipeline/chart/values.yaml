@@ -13,6 +13,19 @@ postgres:
     requests: {cpu: 100m, memory: 128Mi}
     limits: {memory: 512Mi}
 
+# The pods of the job pipeline/hourly, which exist only while it runs.
+spark:
+  # Properties of Spark. An executor's pod requests its memory and at least 384 MiB more.
+  conf:
+    spark.driver.memory: 512m
+    spark.executor.instances: 2
+    spark.executor.memory: 512m
+    spark.kubernetes.executor.request.cores: 200m
+  # Those of the driver's pod.
+  resources:
+    requests: {cpu: 200m, memory: 768Mi}
+    limits: {memory: 1536Mi}
+
 web:
   replicas: 1
   resources:
@@ -20,7 +33,7 @@ web:
     limits: {memory: 256Mi}
 
 image:
-  # REGISTRY/pipeline-web:TAG
+  # REGISTRY/pipeline-web:TAG and REGISTRY/worker-spark:TAG
   registry: ghcr.io/belfry-cron
   tag: ""
   pullPolicy: IfNotPresent

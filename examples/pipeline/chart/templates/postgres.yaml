@@ -87,6 +87,8 @@ spec:
         - podSelector:
             matchLabels: {{ include "pipeline.labels" "pipeline-web" }}
         - podSelector:
+            matchLabels: {{ include "pipeline.labels" "pipeline-hourly" }}
+        - podSelector:
             matchLabels: {app.kubernetes.io/name: belfry, app.kubernetes.io/component: worker-spark}
       ports:
         - {port: 5432}
