@@ -130,6 +130,23 @@ func (c *textColumn) hasTimes() bool {
 // filled returns the number of rows whose cell is not blank.
 func (c *textColumn) filled() int { return len(slices.DeleteFunc(slices.Clone(c.cells[1:]), blank)) }
 
+// usualWidth returns the width of the column without the cells that are wider than long, if those
+// are few. They get a line of their own, so that they do not push out the minor columns of all rows.
+func (c *textColumn) usualWidth(long int) int {
+	usual, others := 0, 0
+	for _, cell := range c.cells {
+		if n := textWidth(cell); n <= long {
+			usual = max(usual, n)
+		} else {
+			others++
+		}
+	}
+	if 2*others >= len(c.cells)-1 {
+		return c.natural
+	}
+	return usual
+}
+
 func blank(cell string) bool { return cell == "" || cell == "-" }
 
 // piped returns the layout for a script. Its times have no zone, so a remark names it.
@@ -166,7 +183,7 @@ func (t *table) fit(width int, now time.Time) layout {
 		if c.prose {
 			c.width = min(c.natural, minProse)
 		} else if !c.hasTimes() {
-			c.width = min(c.natural, width/2) // one long name must not push out all minor columns
+			c.width = c.usualWidth(width / 2)
 		}
 	}
 	l.columns = slices.DeleteFunc(slices.Clone(all), minor)
@@ -189,7 +206,9 @@ func (t *table) fit(width int, now time.Time) layout {
 	}
 	slices.SortFunc(l.columns, func(a, b *textColumn) int { return slices.Index(all, a) - slices.Index(all, b) })
 	for _, c := range slices.Backward(l.columns) {
-		c.width += max(0, min(l.spare(), c.natural-c.width))
+		if more := c.natural - c.width; c.prose || more <= l.spare() {
+			c.width += max(0, min(l.spare(), more))
+		}
 	}
 	return l
 }

@@ -75,6 +75,20 @@ func TestRareRemarkGoesBelowItsRow(t *testing.T) {
 	require.Contains(t, new(table.wide()).String(), "1a2b3c4d-1")
 }
 
+func TestRareLongNameGetsALineOfItsOwn(t *testing.T) {
+	table := newTable("JOB", "CLUSTER", "STATE")
+	table.minor("CLUSTER")
+	for _, name := range []string{"backup", "finance/reports/quarterly-europe", "cleanup"} {
+		table.add(name, "cluster-frankfurt", "paused")
+	}
+	require.Equal(t, `JOB      CLUSTER            STATE
+backup   cluster-frankfurt  paused
+finance/reports/quarterly-europe
+         cluster-frankfurt  paused
+cleanup  cluster-frankfurt  paused
+`, new(table.fit(44, time.Time{})).String())
+}
+
 // TestTableCutsNothing checks that a terminal gets every name, time and word of the columns that are
 // not minor, and that no line is too wide unless a single name is.
 func TestTableCutsNothing(t *testing.T) {
