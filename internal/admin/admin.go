@@ -38,6 +38,10 @@ type Inspector interface {
 	Reader
 	// JobStates returns jobs with what their schedulers know about them.
 	JobStates(ctx context.Context, f JobFilter) (JobStates, error)
+	// JobStatus is like Jobs for one job, and reads less. It returns a *NoJobError.
+	JobStatus(ctx context.Context, name string) (JobStatus, error)
+	// Status says in one sentence how the jobs are, and which need attention.
+	Status(ctx context.Context) (Status, error)
 	// Explain says what happened to the due times of a job. It returns a *NoJobError
 	// if the job has neither a definition nor events.
 	Explain(ctx context.Context, name string, s Span) (Explained, error)

@@ -152,18 +152,18 @@ func (n *process) startServer(ctx context.Context, o serving) (string, error) {
 	}
 	n.stack.push("address", func(context.Context) error { _ = listener.Close(); return nil }) // the HTTP server closes it first
 	notices := n.deliver(ctx, o.notices, withHostName(url))
-	programs, err := api.New(api.Options{
-		Reader: db, Kafka: n.topics, Client: n.topics.Client, Writer: mutator.As, History: db, Ingester: ingester,
-		Shards: n.topics.Shards, Notices: notices, Version: n.Version, Log: n.Log, BasePath: o.basePath(),
-	})
-	if err != nil {
-		return "", err
-	}
 	authn, err := n.authenticator(ctx, o, listener)
 	if err != nil {
 		return "", err
 	}
 	pages, err := web.New(web.Options{Reader: db, History: db, Ingester: ingester, Topics: n.topics, Writer: mutator.As, Notices: notices, Auth: authn, Log: n.Log})
+	if err != nil {
+		return "", err
+	}
+	programs, err := api.New(api.Options{
+		Reader: db, Kafka: n.topics, Client: n.topics.Client, Writer: mutator.As, History: db, Ingester: ingester, Status: pages.Status,
+		Shards: n.topics.Shards, Notices: notices, Version: n.Version, Log: n.Log, BasePath: o.basePath(),
+	})
 	if err != nil {
 		return "", err
 	}

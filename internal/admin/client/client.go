@@ -41,6 +41,10 @@ const (
 	// length of each list in it.
 	maxProblem = 1 << 20
 	maxDetails = 10_000
+	// maxTries is how often a request is sent that the rate limit refuses, and maxRetryAfter the
+	// longest wait between two tries.
+	maxTries      = 5
+	maxRetryAfter = 2 * time.Second
 )
 
 // Options are the settings of a Client.
@@ -113,7 +117,9 @@ type ProblemError struct {
 		Value    jsontext.Value `json:"value"`
 	} `json:"errors"`
 
-	etag string // the header of the response
+	// These are from the header of the response.
+	etag       string
+	retryAfter time.Duration
 }
 
 // Error implements error.
@@ -150,12 +156,7 @@ func (c *Client) get(ctx context.Context, path string, query url.Values, into an
 // do sends a request with optional headers and body, and decodes the response unless
 // into is nil.
 func (c *Client) do(ctx context.Context, method, path string, header http.Header, body, into any) error {
-	r, err := c.request(ctx, method, path, body)
-	if err != nil {
-		return err
-	}
-	maps.Copy(r.Header, header)
-	answer, err := c.send(r)
+	answer, err := c.sendPatiently(ctx, method, path, header, body)
 	if err != nil {
 		return err
 	}
@@ -174,6 +175,28 @@ func (c *Client) do(ctx context.Context, method, path string, header http.Header
 		return fmt.Errorf("reading the response of %s: %w", c.o.URL, err)
 	}
 	return nil
+}
+
+// sendPatiently sends a request, and repeats it while the server's rate limit asks for a short wait.
+// Commands about many jobs reach that limit. The server has not acted on such a request.
+func (c *Client) sendPatiently(ctx context.Context, method, path string, header http.Header, body any) (*http.Response, error) {
+	for try := 1; ; try++ {
+		r, err := c.request(ctx, method, path, body)
+		if err != nil {
+			return nil, err
+		}
+		maps.Copy(r.Header, header)
+		answer, err := c.send(r)
+		p, ok := errors.AsType[*ProblemError](err)
+		if !ok || p.Status != http.StatusTooManyRequests || p.retryAfter <= 0 || p.retryAfter > maxRetryAfter || try == maxTries {
+			return answer, err
+		}
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-time.After(p.retryAfter):
+		}
+	}
 }
 
 func (c *Client) request(ctx context.Context, method, path string, body any) (*http.Request, error) {
@@ -214,6 +237,7 @@ func (c *Client) send(r *http.Request) (*http.Response, error) {
 	defer func() { _ = answer.Body.Close() }() // as above
 	chunks, _ := jsonlimit.Read(answer.Body, jsonlimit.Limits{Bytes: maxProblem, ItemBytes: maxProblem, Items: maxDetails, Values: maxValues})
 	p := &ProblemError{etag: answer.Header.Get("ETag")}
+	p.retryAfter, _ = time.ParseDuration(answer.Header.Get("Retry-After") + "s") // zero if there is none
 	if err := topic.Unmarshal(bytes.Join(chunks, nil), p); err != nil || p.Status == 0 {
 		p = &ProblemError{Status: answer.StatusCode, Title: answer.Status, Detail: c.o.URL + " responded with " + answer.Status + notBelfry}
 	}

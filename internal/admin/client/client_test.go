@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -55,5 +56,21 @@ func TestEndlessListsAreRefused(t *testing.T) {
 		})
 		_, err := c.Jobs(t.Context(), admin.JobFilter{})
 		require.ErrorContains(t, err, "does not end")
+	}
+}
+
+func TestRateLimitIsWaitedFor(t *testing.T) {
+	for retryAfter, want := range map[string]int32{"0.001": maxTries, "60": 1, "": 1} {
+		var tries atomic.Int32
+		_, err := serve(t, func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Retry-After", retryAfter)
+			if body, _ := io.ReadAll(r.Body); strings.Contains(string(body), "eu") {
+				tries.Add(1)
+			}
+			w.WriteHeader(http.StatusTooManyRequests)
+			_, _ = io.WriteString(w, `{"status":429,"detail":"too many requests"}`)
+		}).Trigger(t.Context(), "a", admin.RunOptions{Params: map[string]string{"region": "eu"}})
+		require.ErrorContains(t, err, "too many requests")
+		require.Equal(t, want, tries.Load(), retryAfter)
 	}
 }

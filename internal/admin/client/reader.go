@@ -37,6 +37,10 @@ type jobRow struct {
 	Inherited  *job.Timing  `json:"inherited"`
 }
 
+func (j *jobRow) status() admin.JobStatus {
+	return admin.JobStatus{Job: j.Definition, Next: j.Next, Paused: j.Paused, Pause: j.Pause, Aside: j.Aside, Inherited: j.Inherited}
+}
+
 // Jobs implements admin.Reader.
 func (c *Client) Jobs(ctx context.Context, f admin.JobFilter) ([]admin.JobStatus, error) {
 	all := []admin.JobStatus{}
@@ -46,7 +50,7 @@ func (c *Client) Jobs(ctx context.Context, f admin.JobFilter) ([]admin.JobStatus
 	},
 	) (int, string) {
 		for _, j := range p.Jobs {
-			all = append(all, admin.JobStatus{Job: j.Definition, Next: j.Next, Paused: j.Paused, Pause: j.Pause, Aside: j.Aside, Inherited: j.Inherited})
+			all = append(all, j.status())
 		}
 		return len(p.Jobs), p.Next
 	})

@@ -45,6 +45,11 @@ type Job struct {
 	Late bool
 }
 
+// JobOf returns the facts that follow from a definition.
+func JobOf(j *job.Job, paused bool) Job {
+	return Job{Name: j.Name, Cluster: j.Cluster, Need: member.NeedOf(&j.Action), Paused: paused}
+}
+
 // schedulerSilent is the age of its last heartbeat at which a scheduler counts as missing. The
 // roster would call the last scheduler live for a minute, since no other one counts the time.
 const schedulerSilent = 15 * time.Second

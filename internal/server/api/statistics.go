@@ -44,6 +44,8 @@ type calendarOutput struct {
 
 type overviewOutput struct{ Body history.Overview }
 
+type statusOutput struct{ Body admin.Status }
+
 func (s *server) statistics() {
 	const tag = "Figures"
 	route(s, operation{
@@ -52,6 +54,16 @@ func (s *server) statistics() {
 	}, func(ctx context.Context, _ access.Principal, _ *nothing) (*overviewOutput, error) {
 		o, err := s.History.Overview(ctx, s.Now())
 		return &overviewOutput{o}, err
+	})
+	route(s, operation{
+		id: "get-status", method: http.MethodGet, path: "/status", tag: tag, role: access.Viewer,
+		summary: "Get the overview's sentence, with the problems and jobs behind it",
+	}, func(ctx context.Context, _ access.Principal, _ *nothing) (*statusOutput, error) {
+		if s.Status == nil {
+			return nil, huma.Error503ServiceUnavailable("this server has no overview")
+		}
+		status, err := s.Status(ctx)
+		return &statusOutput{status}, err
 	})
 	route(s, operation{
 		id: "stats", method: http.MethodGet, path: "/stats", tag: tag, role: access.Viewer, errors: []int{http.StatusNotFound},

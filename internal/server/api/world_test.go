@@ -74,12 +74,12 @@ func newWorldAt(t *testing.T, now func() time.Time) *world {
 		_, err := brokers.EnsureTopics(ctx, clusters, 0, kafka.EnsureOptions{})
 		return err
 	}})
+	w.pages, err = web.New(web.Options{Reader: db, History: db, Ingester: follower, Topics: w.topics, Writer: mutator.As, Now: now})
+	require.NoError(t, err)
 	w.api, err = api.New(api.Options{
 		Reader: db, Kafka: w.topics, Client: w.topics.Client, History: db, Ingester: follower, Shards: w.topics.Shards, Version: "test", Log: log,
-		Writer: mutator.As, Now: now,
+		Writer: mutator.As, Status: w.pages.Status, Now: now,
 	})
-	require.NoError(t, err)
-	w.pages, err = web.New(web.Options{Reader: db, History: db, Ingester: follower, Topics: w.topics, Writer: mutator.As, Now: now})
 	require.NoError(t, err)
 	mux := http.NewServeMux()
 	mux.Handle(api.Prefix+"/", w.api)

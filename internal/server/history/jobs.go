@@ -32,7 +32,7 @@ const (
 )
 
 // LateAfter is how late a run must be for its job to count as late.
-const LateAfter = time.Minute
+const LateAfter = admin.LateAfter
 
 // JobSearch selects jobs by more than an admin.JobFilter can. Zero fields match everything.
 type JobSearch struct {

@@ -53,47 +53,11 @@ func auditRowOf(e *admin.Entry, c clock) auditRow {
 		return row
 	}
 	row.By, row.Role, row.Via, row.From = r.By, string(r.Role), string(r.Via), r.From
-	row.Did, row.Job, row.Run = did(&r), r.Job, string(r.Run)
+	row.Did, row.Job, row.Run = admin.AuditWords(&r), r.Job, string(r.Run)
 	if len(r.Before)+len(r.After) > 0 {
 		row.Lines = changedLines(diffLines(indented(r.Before), indented(r.After)))
 	}
 	return row
-}
-
-// did describes the action of a record in words.
-func did(r *audit.Record) string {
-	switch r.Action {
-	case audit.JobPut:
-		if len(r.Before) == 0 {
-			return "added"
-		}
-		return "edited"
-	case audit.JobDelete:
-		return "deleted"
-	case audit.JobPause:
-		return "paused"
-	case audit.JobResume:
-		return "resumed"
-	case audit.JobRun:
-		return "asked for a run"
-	case audit.JobBackfill:
-		return "backfill"
-	case audit.RunCancel:
-		return "cancelled"
-	case audit.RunRequeue:
-		return "requeued"
-	case audit.RunReplay:
-		return "replayed"
-	case audit.RunDiscard:
-		return "discarded"
-	case audit.RunMarkSucceeded:
-		return "marked as succeeded"
-	case audit.TokenMake:
-		return "made a token"
-	case audit.TokenRevoke:
-		return "revoked a token"
-	}
-	return string(r.Action)
 }
 
 // indented writes JSON with one member a line.

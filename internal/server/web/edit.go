@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -92,7 +91,7 @@ func (s *Site) edit(ctx context.Context, r *http.Request, rd reader) (frame, err
 		if err != nil {
 			return frame{}, err
 		}
-		if !writable(def) {
+		if !admin.Writable(def) {
 			b.Foreign = "This job has a setting that the editor cannot write. Change it with belfry apply."
 		}
 		if b.Back, b.Restores = jobPath(from), v.Get("version"); b.CopyOf != "" {
@@ -173,31 +172,9 @@ func (s *Site) fileEditOf(ctx context.Context, rd reader, current *topic.Job) (*
 	return nil, nil
 }
 
-// writable reports whether a job file can express the job completely.
-func writable(def job.Job) bool {
-	back, problems := jobOf(def.YAML())
-	if len(problems) > 0 {
-		return false
-	}
-	back.Source, back.Signature, back.Unknown, def.Unknown = def.Source, def.Signature, nil, nil
-	return reflect.DeepEqual(back, def) || back.Digest() == def.Digest()
-}
-
 // parseText reads the text of the editor.
 func parseText(text string) (job.Set, job.Problems) {
 	return job.ParseAll([]job.File{{Name: fileName, Data: []byte(text), Exact: true}})
-}
-
-// jobOf reads the one job of a text.
-func jobOf(text string) (job.Job, job.Problems) {
-	set, problems := parseText(text)
-	if len(problems) == 0 && len(set.Jobs) != 1 {
-		problems = job.Problems{{File: fileName, Message: fmt.Sprintf("there are %s in the text", counted(len(set.Jobs), "job")), Hint: "the editor saves one: use belfry apply for more"}}
-	}
-	if len(problems) > 0 {
-		return job.Job{}, problems
-	}
-	return set.Jobs[0], nil
 }
 
 // currentJob returns the job with that name, or nil if there is none that the
@@ -240,7 +217,7 @@ func (s *Site) save(w http.ResponseWriter, r *http.Request) {
 		s.refuse(w, r, err)
 		return
 	}
-	j, problems := jobOf(b.Text)
+	j, problems := admin.ReadJob(fileName, []byte(b.Text))
 	switch {
 	case len(problems) > 0:
 		b.Problem = "It is not saved: something in it is wrong."

@@ -19,10 +19,6 @@ import (
 // and one more for each target that is done with it.
 const noticeRecords = 500
 
-// recentNotices is the number of records in which the overview looks for jobs that do
-// not succeed in time.
-const recentNotices = 100
-
 // noticesBody lists notices and the targets that they go to.
 type noticesBody struct {
 	Job     string
@@ -94,12 +90,12 @@ func noticeRowOf(n *run.Notice, settled map[string]run.Notice, c clock) noticeRo
 // unmet reports whether the notice says that the job does not succeed in time, and
 // it has not succeeded since.
 func (n *noticeRow) unmet(j *history.JobRow) bool {
-	return (n.When == job.WhenNotDone || n.When == job.WhenNoSuccess) && !j.Paused && j.LastSuccess.Before(n.At.At)
+	return !j.Paused && admin.Unmet(n.When, n.At.At, j.LastSuccess)
 }
 
 // unmet returns the jobs whose latest notices say that they do not succeed in time.
 func (s *Site) unmet(ctx context.Context, rd reader) ([]problemJob, error) {
-	rows, err := s.noticeRows(ctx, rd, "", recentNotices)
+	rows, err := s.noticeRows(ctx, rd, "", admin.RecentNotices)
 	if err != nil {
 		return nil, err
 	}

@@ -115,10 +115,7 @@ func (s *Site) overview(ctx context.Context, _ *http.Request, rd reader) (frame,
 	if b.Problems, err = s.problems(ctx, rd, &b.Overview, ahead); err != nil {
 		return frame{}, err
 	}
-	b.Tone, b.Sentence = health(b.Overview, len(b.Unmet), b.Slots)
-	if len(b.Problems) > 0 && b.Tone != bad {
-		b.Tone, b.Sentence = bad, "Something keeps jobs from running or changing."
-	}
+	b.Tone, b.Sentence = b.summary()
 	return frame{Page: "overview", Title: "Overview", Nav: "/", Live: "all=1", Body: b}, nil
 }
 
@@ -190,59 +187,6 @@ func (s *Site) running(ctx context.Context, rd reader) ([]runLine, error) {
 		lines = append(lines, runLine{ID: r.ID, Job: r.Job, Worker: r.Worker, Started: rd.clock.moment(r.StartedAt)})
 	}
 	return lines, nil
-}
-
-// health summarises the state of all jobs in one sentence.
-func health(o history.Overview, unmet int, slots []slotRow) (tone, string) {
-	if o.Jobs == 0 {
-		return none, "There are no jobs yet."
-	}
-	var worse, warn []string
-	if o.Failing > 0 {
-		worse = append(worse, fmt.Sprintf("%d of %s %s failing", o.Failing, counted(o.Jobs, "job"), isOrAre(o.Failing)))
-	}
-	if o.Aside > 0 {
-		worse = append(worse, fmt.Sprintf("%d %s set aside", o.Aside, isOrAre(o.Aside)))
-	}
-	for _, s := range slots {
-		if s.Workers == 0 {
-			worse = append(worse, s.Cluster+" has no worker")
-		}
-	}
-	if o.Late > 0 {
-		warn = append(warn, fmt.Sprintf("%d %s late", o.Late, isOrAre(o.Late)))
-	}
-	if unmet > 0 {
-		warn = append(warn, fmt.Sprintf("%d will not succeed in time", unmet))
-	}
-	if o.Dead > 0 {
-		warn = append(warn, fmt.Sprintf("%s from the last day %s waiting", counted(o.Dead, "dead letter"), isOrAre(o.Dead)))
-	}
-	switch {
-	case len(worse) > 0:
-		return bad, sentence(append(worse, warn...))
-	case len(warn) > 0:
-		return late, sentence(append([]string{"none of " + counted(o.Jobs, "job") + " is failing"}, warn...))
-	case o.Jobs == 1:
-		return good, "The job is fine: it is neither failing nor late."
-	}
-	return good, fmt.Sprintf("All %s are fine: none is failing or late.", counted(o.Jobs, "job"))
-}
-
-func isOrAre(n int) string {
-	if n == 1 {
-		return "is"
-	}
-	return "are"
-}
-
-// sentence joins clauses, and begins with a capital.
-func sentence(clauses []string) string {
-	text := strings.Join(clauses, ", ")
-	if i := len(clauses) - 1; i > 0 {
-		text = strings.Join(clauses[:i], ", ") + " and " + clauses[i]
-	}
-	return capital(text) + "."
 }
 
 // capital returns a text that begins with a capital.

@@ -63,21 +63,17 @@ func (s *Site) problems(ctx context.Context, rd reader, o *history.Overview, ahe
 		}
 		for i := range page.Jobs {
 			row := &page.Jobs[i]
-			j := jobFacts(&row.Job.Job, row.Paused)
+			j := diagnosis.JobOf(&row.Job.Job, row.Paused)
 			j.Aside, j.Late = row.Aside, row.Late && row.Queued > 0
 			facts.Jobs = append(facts.Jobs, j)
 		}
 	}
 	for _, j := range ahead.jobs {
 		if member.NeedOf(&j.def.Action) != (member.Need{Kind: job.KindExec}) {
-			facts.Jobs = append(facts.Jobs, jobFacts(&j.def, j.paused))
+			facts.Jobs = append(facts.Jobs, diagnosis.JobOf(&j.def, j.paused))
 		}
 	}
 	return slices.DeleteFunc(diagnosis.Check(&facts), func(f kafka.Finding) bool { return f.Problem == "" }), nil
-}
-
-func jobFacts(j *job.Job, paused bool) diagnosis.Job {
-	return diagnosis.Job{Name: j.Name, Cluster: j.Cluster, Need: member.NeedOf(&j.Action), Paused: paused}
 }
 
 // kafkaBlockers returns the findings about Kafka, or none if this server does not ask Kafka.

@@ -160,14 +160,14 @@ func TestWhatTheEditorShowsMeansTheJob(t *testing.T) {
 			t.Skip("not a job")
 		}
 		all++
-		back, problems := jobOf(j.YAML())
+		back, problems := admin.ReadJob(fileName, []byte(j.YAML()))
 		back.Source = j.Source
 		if len(problems) > 0 || back.Digest() != j.Digest() {
-			require.False(t, writable(j), "%v\n%s", problems, j.YAML())
+			require.False(t, admin.Writable(j), "%v\n%s", problems, j.YAML())
 			return
 		}
 		could++
-		require.True(t, writable(j))
+		require.True(t, admin.Writable(j))
 	})
 	require.Greater(t, could, all/2, "%d of %d", could, all)
 }
@@ -190,7 +190,7 @@ jobs:
       - {name: sundays, weekly: "sun 02:00..04:00", timezone: Europe/Berlin}
 `)}})
 	require.NoError(t, err)
-	require.True(t, writable(set.Jobs[0]), set.Jobs[0].YAML())
+	require.True(t, admin.Writable(set.Jobs[0]), set.Jobs[0].YAML())
 }
 
 // TestSuggestionsAreSchedules: what is suggested is an expression, of the same
@@ -236,26 +236,6 @@ func TestChartsStayInTheirFrame(t *testing.T) {
 			require.True(t, b.X >= 0 && b.X+b.W <= c.Width && b.Y >= 0 && b.Y < c.Height && b.H > 0, "%+v in %d×%d", b, c.Width, c.Height)
 		}
 	})
-}
-
-func TestHealthInOneSentence(t *testing.T) {
-	for _, c := range []struct {
-		o     history.Overview
-		unmet int
-		slots []slotRow
-		tone  tone
-		want  string
-	}{
-		{history.Overview{}, 0, nil, none, "There are no jobs yet."},
-		{history.Overview{Jobs: 1}, 0, nil, good, "The job is fine: it is neither failing nor late."},
-		{history.Overview{Jobs: 7}, 0, nil, good, "All 7 jobs are fine: none is failing or late."},
-		{history.Overview{Jobs: 7, Late: 1, Dead: 2}, 1, nil, late, "None of 7 jobs is failing, 1 is late, 1 will not succeed in time and 2 dead letters from the last day are waiting."},
-		{history.Overview{Jobs: 7, Failing: 1, Aside: 1}, 0, []slotRow{{Slots: history.Slots{Cluster: "b"}}}, bad, "1 of 7 jobs is failing, 1 is set aside and b has no worker."},
-	} {
-		tone, text := health(c.o, c.unmet, c.slots)
-		require.Equal(t, c.want, text)
-		require.Equal(t, c.tone, tone)
-	}
 }
 
 func TestRanges(t *testing.T) {

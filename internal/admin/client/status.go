@@ -1,0 +1,22 @@
+package client
+
+import (
+	"context"
+	"errors"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+)
+
+// Status implements admin.Inspector.
+func (c *Client) Status(ctx context.Context) (admin.Status, error) {
+	var s admin.Status
+	err := c.get(ctx, "/status", nil, &s)
+	return s, ifMissing(err, errors.New("the server is too old to tell its status; upgrade it, or leave out --server"))
+}
+
+// JobStatus implements admin.Inspector.
+func (c *Client) JobStatus(ctx context.Context, name string) (admin.JobStatus, error) {
+	var row jobRow
+	err := c.get(ctx, jobPath(name), nil, &row)
+	return row.status(), ifMissing(err, &admin.NoJobError{Job: name})
+}

@@ -1,0 +1,82 @@
+package admin_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/shard"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+)
+
+func TestSummary(t *testing.T) {
+	for _, c := range []struct {
+		counts  admin.Counts
+		blocked bool
+		level   admin.Level
+		want    string
+	}{
+		{admin.Counts{}, false, admin.LevelEmpty, "There are no jobs yet."},
+		{admin.Counts{Jobs: 1}, false, admin.LevelOK, "The job is fine: it is neither failing nor late."},
+		{admin.Counts{Jobs: 7}, false, admin.LevelOK, "All 7 jobs are fine: none is failing or late."},
+		{
+			admin.Counts{Jobs: 7, Late: 1, Unmet: 1, Dead: 2},
+			false, admin.LevelWarning,
+			"None of 7 jobs is failing, 1 is late, 1 will not succeed in time and 2 dead letters from the last day are waiting.",
+		},
+		{admin.Counts{Jobs: 7, Failing: 1, Aside: 1, Unserved: []string{"b"}}, true, admin.LevelError, "1 of 7 jobs is failing, 1 is suspended and b has no worker."},
+		{admin.Counts{Jobs: 7, Late: 1}, true, admin.LevelError, "Something keeps jobs from running or changing."},
+	} {
+		level, text := c.counts.Summary(c.blocked)
+		require.Equal(t, c.want, text)
+		require.Equal(t, c.level, level)
+	}
+}
+
+func TestJudge(t *testing.T) {
+	now := time.Date(2026, 3, 1, 12, 30, 0, 0, time.UTC)
+	ago := func(minutes int) time.Time { return now.Add(-time.Duration(minutes) * time.Minute) }
+	result := func(state run.State, due int) shard.Summary {
+		return shard.Summary{State: state, Due: ago(due), EndedAt: now}
+	}
+	active := func(state run.State, since int) []shard.Active {
+		return []shard.Active{{State: state, NotBefore: ago(since)}}
+	}
+	for name, c := range map[string]struct {
+		st                   shard.JobState
+		paused, failed, late bool
+	}{
+		"skipped after a failure":  {st: shard.JobState{Recent: []shard.Summary{result(run.StateDead, 90), result(run.StateSkipped, 30)}}, failed: true},
+		"an old failure, requeued": {st: shard.JobState{Recent: []shard.Summary{result(run.StateDead, 30), result(run.StateSucceeded, 90)}}},
+		"an old due time fails":    {st: shard.JobState{Recent: []shard.Summary{result(run.StateSucceeded, 30), result(run.StateDead, 90)}}},
+		"overdue":                  {st: shard.JobState{Active: active(run.StateClaimed, 2)}, late: true},
+		"just due":                 {st: shard.JobState{Active: active(run.StateQueued, 0)}},
+		"running for long":         {st: shard.JobState{Active: active(run.StateStarted, 20)}},
+		"behind an earlier run":    {st: shard.JobState{Deferred: []shard.Deferred{{Due: ago(30)}}}, late: true},
+		"waiting for needs":        {st: shard.JobState{Links: &shard.Links{Waiting: []shard.Waiting{{Due: ago(30), Until: ago(-30)}}}}},
+		"undecided":                {st: shard.JobState{Through: ago(90)}, late: true},
+		"undecided, but paused":    {st: shard.JobState{Through: ago(90)}, paused: true},
+	} {
+		if c.st.Through.IsZero() {
+			c.st.Through = ago(30)
+		}
+		compiler := job.NewCompiler()
+		j := admin.JobState{JobStatus: admin.NewJobStatus(compiler, topic.Job{AppliedAt: ago(600), Job: hourly("a", "east")}, c.paused, "", now)}
+		j.Judge(compiler, &c.st, now)
+		require.Equal(t, []bool{c.failed, c.late}, []bool{j.Failing(), j.Late}, name)
+	}
+}
+
+func TestSelector(t *testing.T) {
+	j := &job.Job{Name: "etl/eu/load", Labels: map[string]string{"team": "data"}}
+	for pattern, want := range map[string]bool{"etl/eu/load": true, "*": true, "etl/*": true, "*/load": true, "etl/[de]?/*": true, "etl": false, "eu/*": false, "[": false} {
+		require.Equal(t, want, admin.Selector{Names: []string{pattern}}.Match(j), pattern)
+	}
+	require.True(t, admin.Selector{Labels: map[string]string{"team": "data"}}.Match(j))
+	require.False(t, admin.Selector{Names: []string{"*"}, Labels: map[string]string{"tier": ""}}.Match(j))
+	require.Error(t, admin.CheckPatterns("a", "etl/["))
+}
