@@ -15,6 +15,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/query"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/textfile"
+	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 )
 
@@ -42,7 +43,9 @@ func (c *backendFlags) openWith(ctx context.Context, s *session, connect func(co
 			return nil, err
 		}
 		stalled := func(cause string) { s.note("waiting up to %s for Kafka: %s", kafka.MaxStall, cause) }
-		return kafkaBackend{&k.Topics, mutate.New(mutate.Options{Topics: &k.Topics, OnStall: stalled}).As(localPrincipal())}, nil
+		b := &kafkaBackend{Topics: &k.Topics, listed: map[string]topic.Job{}}
+		b.Writer = mutate.New(mutate.Options{Topics: b.Topics, Job: b.listedJob, OnStall: stalled}).As(localPrincipal())
+		return b, nil
 	}
 	o := client.Options{URL: c.Server, Token: c.Token, CAFile: c.ServerCA, Wait: c.Wait, Agent: "belfry/" + currentVersion().Belfry}
 	if c.TokenFile != "" {
@@ -64,6 +67,24 @@ func (c *backendFlags) openWith(ctx context.Context, s *session, connect func(co
 type kafkaBackend struct {
 	*query.Topics
 	admin.Writer
+	listed map[string]topic.Job
+}
+
+// Jobs implements admin.Reader. It remembers the definitions, so that requests about many of the jobs
+// do not each read their shard again.
+func (b *kafkaBackend) Jobs(ctx context.Context, f admin.JobFilter) ([]admin.JobStatus, error) {
+	jobs, err := b.Topics.Jobs(ctx, f)
+	for i := range jobs {
+		b.listed[jobs[i].Job.Job.Name] = jobs[i].Job
+	}
+	return jobs, err
+}
+
+func (b *kafkaBackend) listedJob(ctx context.Context, name string) (topic.Job, error) {
+	if j, ok := b.listed[name]; ok {
+		return j, nil
+	}
+	return b.Job(ctx, name)
 }
 
 // pollEvery is the pause between looks for something that was just requested.

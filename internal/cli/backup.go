@@ -23,6 +23,7 @@ func (backupCmd) Help() string {
 
 // Run writes the backup.
 func (c *backupCmd) Run(ctx context.Context, s *session) error {
+	s.progress.say("writing " + c.File)
 	done, err := app.Backup(ctx, c.Dir, c.Listen, c.File)
 	switch {
 	case err != nil:

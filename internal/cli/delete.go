@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -14,6 +15,7 @@ import (
 type deleteCmd struct {
 	backendFlags
 	Job string `arg:"" help:"Name of the job."`
+	Yes bool   `short:"y" help:"Do not ask. Only a command that is typed at a prompt asks, never one in a script."`
 }
 
 func (deleteCmd) Help() string {
@@ -33,6 +35,11 @@ func (c *deleteCmd) Run(ctx context.Context, s *session) error {
 	j, err := k.Job(ctx, c.Job)
 	if err != nil {
 		return err
+	}
+	if !c.Yes && s.typedAtPrompt() {
+		if ok, err := s.confirm(ctx, "Delete job "+c.Job+"?", false); !ok {
+			return cmp.Or(err, errors.New("nothing was deleted"))
+		}
 	}
 	if err := k.DeleteJob(ctx, c.Job, admin.AnyVersion); err != nil {
 		return err

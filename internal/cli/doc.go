@@ -13,6 +13,8 @@
 //	4    the named thing does not exist, or the name is ambiguous
 //	5    the run that was followed did not succeed
 //	6    plan found differences between the files and the current jobs
+//	7    status found a job that is failing or cannot run
+//	8    status only found late jobs or open dead letters
 //	130  interrupted before the answer was complete
 //
 // The package makes no decisions about jobs or runs. Only main may import it.

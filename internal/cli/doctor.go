@@ -198,7 +198,9 @@ func jobFacts(s *admin.JobState, now time.Time) diagnosis.Job {
 		dispatched := a.State == run.StateQueued || a.State == run.StateClaimed
 		return dispatched && now.Sub(a.NotBefore) > overdueAfter
 	})
-	return diagnosis.Job{Name: j.Name, Cluster: j.Cluster, Need: member.NeedOf(&j.Action), Paused: s.Paused, Aside: s.Aside, Late: late}
+	facts := diagnosis.JobOf(j, s.Paused)
+	facts.Aside, facts.Late = s.Aside, late
+	return facts
 }
 
 func (c *doctorCmd) certificate(now time.Time) kafka.Finding {

@@ -24,6 +24,8 @@ const (
 	exitNotFound    = 4
 	exitRunFailed   = 5
 	exitDiffers     = 6
+	exitUnhealthy   = 7
+	exitWarning     = 8
 	exitInterrupted = 130
 )
 

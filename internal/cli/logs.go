@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -12,7 +14,8 @@ import (
 type logsCmd struct {
 	backendFlags
 	answer
-	ID      string `arg:"" name:"run" help:"ID of the run, or its first characters."`
+	ID      string `arg:"" name:"job-or-run" help:"Name of a job, for its last run; or ID of a run, or its first characters."`
+	Failed  bool   `help:"Take the job's last run that failed."`
 	Follow  bool   `short:"f" help:"Follow the output until the run has ended."`
 	Attempt int    `placeholder:"N" help:"Show only this attempt."`
 	rawFlag
@@ -22,7 +25,7 @@ func (logsCmd) Help() string {
 	return "Prints the command's standard output to standard output, and its standard error " +
 		"to standard error. If Belfry only kept the beginning and the end, a line says how much is missing. " +
 		"With -o json, each line is a part of the output. On a terminal, control characters are printed as \\uXXXX; --raw prints them unchanged.\n\n" +
-		"Examples:\n\n    belfry logs 3f2a9c1e\n    belfry logs 3f2a9c1e -f"
+		"Examples:\n\n    belfry logs backup\n    belfry logs backup --failed\n    belfry logs 3f2a9c1e -f"
 }
 
 // Run prints the output of a run.
@@ -32,7 +35,7 @@ func (c *logsCmd) Run(ctx context.Context, s *session) error {
 		return err
 	}
 	defer k.Close()
-	r, err := findRun(ctx, k, c.ID)
+	r, err := c.find(ctx, s, k)
 	if err != nil {
 		return err
 	}
@@ -52,6 +55,72 @@ func (c *logsCmd) Run(ctx context.Context, s *session) error {
 		return c.noOutput(&r)
 	}
 	return nil
+}
+
+// find returns the run that the argument means. Eight or more characters of an ID mean a run
+// first, and anything else a job.
+func (c *logsCmd) find(ctx context.Context, s *session, from admin.Reader) (ledger.Run, error) {
+	byID := func() (ledger.Run, error) { return findRun(ctx, from, c.ID) }
+	byJob := func() (ledger.Run, error) { return c.lastOfJob(ctx, s, from) }
+	first, second := byJob, byID
+	switch {
+	case c.Failed:
+		return byJob()
+	case mayBeRun(c.ID):
+		first, second = byID, byJob
+	}
+	r, err := first()
+	if !isMissing(err) {
+		return r, err
+	}
+	if r, err := second(); !isMissing(err) {
+		return r, err
+	}
+	return r, err
+}
+
+func isMissing(err error) bool {
+	return errors.As(err, new(*admin.NoRunError)) || errors.As(err, new(*admin.NoJobError))
+}
+
+// lastOfJob returns the run of the job that started last. With --follow, one that is due but has not
+// started comes before one that has ended.
+func (c *logsCmd) lastOfJob(ctx context.Context, s *session, from admin.Reader) (ledger.Run, error) {
+	now := time.Now()
+	wanted := func(r *ledger.Run) bool {
+		phase := admin.RunPhase(r, now)
+		if c.Failed {
+			return phase == admin.PhaseFailed
+		}
+		return !startOf(r).IsZero() || phase == admin.PhaseFailed || c.Follow && phase == admin.PhaseWaiting
+	}
+	_, gone := from.Job(ctx, c.ID)
+	if gone != nil && !errors.As(gone, new(*admin.NoJobError)) {
+		return ledger.Run{}, gone
+	}
+	runs, err := recentRuns(ctx, from, c.ID, wanted)
+	runs = slices.DeleteFunc(runs, func(r ledger.Run) bool { return !wanted(&r) })
+	switch {
+	case len(runs) == 0 && gone != nil:
+		return ledger.Run{}, gone
+	case err != nil:
+		return ledger.Run{}, err
+	case len(runs) == 0 && c.Failed:
+		return ledger.Run{}, notFound("no run of %s has failed, as far as the ledger reaches", c.ID)
+	case len(runs) == 0:
+		return ledger.Run{}, notFound("no run of %[1]s has started, as far as the ledger reaches; \"belfry show %[1]s\" says when one will", c.ID)
+	}
+	r := slices.MaxFunc(runs, func(a, b ledger.Run) int {
+		if c.Follow && a.Ended() != b.Ended() {
+			return b.EndedAt.Compare(a.EndedAt) // the unfinished one has no end
+		}
+		if c.Follow && !a.Ended() && startOf(&a).IsZero() && startOf(&b).IsZero() {
+			return b.Due.Compare(a.Due) // the earliest starts first
+		}
+		return byStart(a, b)
+	})
+	s.note("run %s of %s, due %s: %s", short(r.ID), r.Job, when(r.Due), admin.RunPhase(&r, now))
+	return r, nil
 }
 
 // noOutput returns an error that explains why there is no output, or nil if the

@@ -75,15 +75,20 @@ type grammar struct {
 // operation contains the commands that only need a connection: they show and change
 // what is in Kafka.
 type operation struct {
+	Status statusCmd `cmd:"" group:"jobs" help:"Say whether all jobs are well, also by the exit code."`
 	Jobs   jobsCmd   `cmd:"" group:"jobs" help:"List the jobs."`
-	Pause  pauseCmd  `cmd:"" group:"jobs" help:"Pause a job."`
-	Resume resumeCmd `cmd:"" group:"jobs" help:"Resume a paused job."`
+	Show   showCmd   `cmd:"" group:"jobs" help:"Show a job, and why it fails, waits or is paused."`
+	Edit   editCmd   `cmd:"" group:"jobs" help:"Change a job in your editor."`
+	Export exportCmd `cmd:"" group:"jobs" help:"Print jobs as a job file."`
+	Pause  pauseCmd  `cmd:"" group:"jobs" help:"Pause jobs."`
+	Resume resumeCmd `cmd:"" group:"jobs" help:"Resume paused jobs."`
 	Delete deleteCmd `cmd:"" group:"jobs" help:"Delete a job."`
+	Audit  auditCmd  `cmd:"" group:"jobs" help:"List who changed what."`
 
-	Run      runCmd      `cmd:"" group:"runs" help:"Run a job now."`
+	Run      runCmd      `cmd:"" group:"runs" help:"Run jobs now."`
 	Cancel   cancelCmd   `cmd:"" group:"runs" help:"Cancel a run, whether it has started or not."`
 	Runs     runsCmd     `cmd:"" group:"runs" help:"List runs and how they ended."`
-	Logs     logsCmd     `cmd:"" group:"runs" help:"Print the output of a run."`
+	Logs     logsCmd     `cmd:"" group:"runs" help:"Print the output of a run, or of a job's last run."`
 	Explain  explainCmd  `cmd:"" group:"runs" help:"Show what happened to each due time of a job, and why."`
 	Dead     deadCmd     `cmd:"" group:"runs" help:"List, requeue or discard dead runs."`
 	Backfill backfillCmd `cmd:"" group:"runs" help:"Run due times of the past."`
@@ -103,7 +108,7 @@ const description = `Belfry is a distributed cron on Apache Kafka.
 
 Flags override BELFRY_* variables, which override belfry.yaml. "belfry up" needs no Kafka, and all other commands use its broker by default.
 
-Exit codes: 0 success, 1 failure, 2 invalid command line, settings or job file, 3 Kafka not reachable, 4 not found, 5 the followed run did not succeed, 6 plan found a difference, 130 interrupted.`
+Exit codes: 0 success, 1 failure, 2 invalid command line, settings or job file, 3 Kafka not reachable, 4 not found, 5 the followed run did not succeed, 6 plan found a difference, 7 and 8 status found errors or warnings, 130 interrupted.`
 
 // keeperWord is the hidden subcommand that a worker starts as its keeper, and shimWord the
 // one for a command that outlives the worker. Main checks them first, because they read no

@@ -34,6 +34,7 @@ func (c *moveCmd) Run(ctx context.Context, s *session) error {
 	}
 	defer k.Close()
 	k.Kafka.Brokers = c.Brokers // an interrupted move knows its target by them
+	s.progress.say("moving " + c.Dir)
 	done, err := app.Move(ctx, c.Dir, &k.Topics)
 	switch {
 	case err != nil:

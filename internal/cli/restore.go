@@ -22,6 +22,7 @@ func (restoreCmd) Help() string {
 
 // Run restores the backup and prints what was decided.
 func (c *restoreCmd) Run(ctx context.Context, s *session) error {
+	s.progress.say("restoring " + c.File)
 	done, err := app.Restore(ctx, c.File, c.Dir, c.Replace)
 	switch {
 	case err != nil:

@@ -2,35 +2,35 @@ package cli
 
 import (
 	"context"
+	"fmt"
+
+	"github.com/belfry-cron/belfry/internal/admin"
 )
 
-type resumeCmd struct {
-	backendFlags
-	Job string `arg:"" help:"Name of the job."`
-}
+type resumeCmd struct{ jobTargets }
 
 func (resumeCmd) Help() string {
-	return "If the job is paused in its definition, change the job file instead.\n\nExamples:\n\n    belfry resume backup"
+	return "If a job is paused in its definition, change the job file instead. " + bulkHelp + "\n\n" +
+		"Examples:\n\n    belfry resume backup\n    belfry resume 'reports/*'\n    belfry resume --label team=data"
 }
 
-// Run sends the request.
+// Run sends the requests.
 func (c *resumeCmd) Run(ctx context.Context, s *session) error {
-	k, err := c.open(ctx, s)
-	if err != nil {
-		return err
-	}
-	defer k.Close()
-	j, err := k.Job(ctx, c.Job)
-	if err != nil {
-		return err
-	}
-	if _, err := k.Resume(ctx, c.Job); err != nil {
-		return err
-	}
-	if j.Job.Paused {
-		s.printf("%s stays paused, because it is paused in its definition (%s)\n", c.Job, orDash(j.Job.Source))
-		return nil
-	}
-	s.printf("%s is resumed\n", c.Job)
-	return nil
+	return c.act(ctx, s, "resume", func(k admin.Backend, j *admin.JobStatus) (_ jobResult, err error) {
+		if c.single() {
+			if *j, err = k.JobStatus(ctx, c.Jobs[0]); err != nil {
+				return jobResult{}, err
+			}
+		}
+		// The request is sent whatever the state says, because a pause may be on its way.
+		def := &j.Job.Job
+		_, err = k.Resume(ctx, def.Name)
+		switch {
+		case def.Paused:
+			return jobResult{Result: "unchanged", text: fmt.Sprintf("%s stays paused, because it is paused in its definition (%s)", def.Name, orDash(def.Source))}, err
+		case !j.Paused:
+			return jobResult{Result: "unchanged", text: def.Name + " was not paused"}, err
+		}
+		return jobResult{Result: "resumed", text: def.Name + " is resumed"}, err
+	})
 }

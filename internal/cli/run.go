@@ -3,19 +3,20 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 type runCmd struct {
-	backendFlags
-	Job string            `arg:"" help:"Name of the job."`
+	jobTargets
 	Env map[string]string `placeholder:"NAME=VALUE" mapsep:"none" help:"Set an environment variable for this run; can be repeated."`
 	paramFlag
 	needsFlags
-	Follow bool `short:"f" help:"Print the output until the run has ended."`
+	Follow bool `short:"f" help:"Print the output until the run has ended; for one job only."`
 	rawFlag
 }
 
@@ -27,43 +28,73 @@ type paramFlag struct {
 func (runCmd) Help() string {
 	return "The job's overlap policy, retries and cluster apply as for every run. " +
 		"With --follow, the exit code is 0 if the run succeeds and 5 if it does not. " +
-		"A job with needs waits for their latest due times. With --downstream, --env, --param, --ignore-needs and --follow apply to this job only.\n\n" +
-		"Examples:\n\n    belfry run backup\n    belfry run backup --follow\n    belfry run export --param region=us\n    belfry run extract --downstream\n    belfry run backup --env REGION=us --env DRY_RUN=1"
+		"A job with needs waits for their latest due times. With --downstream, --env, --param, --ignore-needs and --follow apply to the selected jobs only. " +
+		"The command prints the ID of each run, followed by its job unless you name just one. " + bulkHelp + "\n\n" +
+		"Examples:\n\n    belfry run backup\n    belfry run backup --follow\n    belfry run export --param region=us\n    belfry run extract --downstream\n    belfry run backup --env REGION=us --env DRY_RUN=1\n    belfry run 'reports/*' -o json"
 }
 
 // silence is how long a followed run may print nothing before the user gets a
 // hint. It may wait for a worker.
 const silence = 5 * time.Second
 
-// Run requests a run and, with --follow, follows it until it ends.
+// Run requests the runs and, with --follow, follows the only one until it ends.
 func (c *runCmd) Run(ctx context.Context, s *session) error {
 	k, err := c.open(ctx, s)
 	if err != nil {
 		return err
 	}
 	defer k.Close()
-	if len(c.Env) > 0 {
-		if j, err := k.Job(ctx, c.Job); err == nil && j.Job.Signature != "" {
-			s.note("%s is signed without these variables: workers that only run signed jobs refuse this run", c.Job)
+	c.Yes = c.Yes || c.Follow // there is no need to ask about many jobs, which are refused
+	jobs, err := c.choose(ctx, s, k, "run")
+	switch {
+	case err != nil:
+		return err
+	case c.Follow && len(jobs) > 1:
+		return usageError(fmt.Errorf("--follow is for one job, but %d are selected", len(jobs)))
+	case c.Follow && !c.DryRun:
+		return c.follow(ctx, s, k, &jobs[0].Job.Job)
+	}
+	return c.each(s, "run", jobs, func(j *admin.JobStatus) (jobResult, error) {
+		began, err := c.trigger(ctx, s, k, &j.Job.Job)
+		r := jobResult{Result: "requested", Run: began.Run, Downstream: began.Downstream, text: string(began.Run)}
+		if !c.single() {
+			r.text += "  " + j.Job.Job.Name
+		}
+		return r, err
+	})
+}
+
+func (c *runCmd) trigger(ctx context.Context, s *session, k admin.Backend, j *job.Job) (admin.Receipt, error) {
+	if len(c.Env) > 0 && c.single() {
+		if found, err := k.Job(ctx, j.Name); err == nil {
+			j = &found.Job
 		}
 	}
-	began, err := k.Trigger(ctx, c.Job, admin.RunOptions{Env: c.Env, Params: c.Param, NeedsOptions: admin.NeedsOptions(c.needsFlags)})
+	if len(c.Env) > 0 && j.Signature != "" {
+		s.note("%s is signed without these variables: workers that only run signed jobs refuse this run", j.Name)
+	}
+	began, err := k.Trigger(ctx, j.Name, admin.RunOptions{Env: c.Env, Params: c.Param, NeedsOptions: admin.NeedsOptions(c.needsFlags)})
 	if err != nil {
-		return err
+		return admin.Receipt{}, err
 	}
 	for _, r := range began.Downstream {
 		s.note("%s follows as %s", r.Job, r.Run)
 	}
-	if !c.Follow {
-		s.printf("%s\n", began.Run)
-		return nil
+	return began, nil
+}
+
+// follow requests a run and prints its output.
+func (c *runCmd) follow(ctx context.Context, s *session, k admin.Backend, j *job.Job) error {
+	began, err := c.trigger(ctx, s, k, j)
+	if err != nil {
+		return err
 	}
 	s.progress.stop()
 	hint := time.AfterFunc(silence, func() {
-		s.note("no output yet; \"belfry explain %s\" shows what happens to the run", c.Job)
+		s.note("no output yet; \"belfry explain %s\" shows what happens to the run", j.Name)
 	})
 	defer hint.Stop()
-	out := &outputPrinter{s: s, raw: c.Raw}
+	out := &outputPrinter{s: s, json: c.Output == "json", raw: c.Raw}
 	end, err := k.Follow(ctx, began.Ref(), 0, func(o run.Output) error {
 		hint.Stop()
 		return out.show(o)

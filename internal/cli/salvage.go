@@ -21,6 +21,7 @@ func (salvageCmd) Help() string {
 
 // Run salvages the folder and prints what is lost.
 func (c *salvageCmd) Run(ctx context.Context, s *session) error {
+	s.progress.say("checking " + c.Dir)
 	done, err := app.Salvage(ctx, c.Dir)
 	switch {
 	case err != nil:

@@ -5,8 +5,6 @@ import (
 	"io"
 	"log/slog"
 	"os"
-	"sync"
-	"time"
 
 	"golang.org/x/term"
 
@@ -88,81 +86,4 @@ func (s *session) verbatim(raw bool) (out, err io.Writer) {
 func (s *session) note(format string, args ...any) {
 	s.progress.stop()
 	_, _ = fmt.Fprintf(s.err, "belfry: "+format+"\n", flat(args)...)
-}
-
-// progress shows on a terminal what a command is doing if it takes longer than
-// a second.
-type progress struct {
-	w io.Writer
-
-	mu      sync.Mutex
-	doing   string
-	records int
-	since   time.Time
-	done    chan struct{}
-	shown   bool
-}
-
-func newProgress(w io.Writer, tty bool) *progress {
-	p := &progress{w: w, since: time.Now(), done: make(chan struct{})}
-	if tty {
-		go p.draw()
-	}
-	return p
-}
-
-// say sets what the command is doing.
-func (p *progress) say(doing string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.doing, p.records = oneLine(doing), 0
-}
-
-// count counts a record that was read.
-func (p *progress) count() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.records++
-}
-
-func (p *progress) draw() {
-	tick := time.NewTicker(200 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		select {
-		case <-p.done:
-			return
-		case <-tick.C:
-			p.line()
-		}
-	}
-}
-
-func (p *progress) line() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	select {
-	case <-p.done:
-		return
-	default:
-	}
-	if waited := time.Since(p.since); p.doing != "" && waited > time.Second {
-		p.shown = true
-		_, _ = fmt.Fprintf(p.w, "\r\x1b[K%s … %d records, %.0f s", p.doing, p.records, waited.Seconds())
-	}
-}
-
-// stop erases the line and ends the display. It may be called several times.
-func (p *progress) stop() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	select {
-	case <-p.done:
-		return
-	default:
-		close(p.done)
-	}
-	if p.shown {
-		_, _ = fmt.Fprint(p.w, "\r\x1b[K")
-	}
 }

@@ -1,0 +1,362 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// deadRuns selects dead runs by their IDs or their jobs.
+type deadRuns struct {
+	backendFlags
+	Runs []string `arg:"" optional:"" name:"run-or-job" help:"IDs of runs or their first characters; or names of jobs or patterns, for all their open dead letters."`
+	All  bool     `help:"With --job: the same as naming the job."`
+	Job  string   `placeholder:"NAME" help:"The job of --all."`
+	bulkFlags
+}
+
+// Validate is called by kong.
+func (c *deadRuns) Validate() error {
+	switch {
+	case len(c.Runs)+len(c.Label) == 0 && !c.All:
+		return errors.New("name a run, a job or a pattern such as '*', or use --label")
+	case len(c.Runs) > 0 && (c.All || c.Job != ""):
+		return errors.New("name runs and jobs or use --all --job NAME, not both")
+	case c.All && c.Job == "":
+		return errors.New("--all needs --job NAME; the pattern '*' means all jobs")
+	}
+	return c.check(append([]string{c.Job}, c.Runs...))
+}
+
+type deadRequeueCmd struct {
+	deadRuns
+	Again bool `help:"Requeue runs that you name by ID even if they were requeued or discarded before."`
+
+	IgnoreNeeds bool `help:"Do not wait for the jobs that the run's job needs; their outputs are not set."`
+}
+
+func (deadRequeueCmd) Help() string {
+	return "Requeueing creates a new run with the old due time and all attempts. It uses the job's current definition, unless the dead run was a replay. " +
+		"It keeps the run's parameters. It keeps the variables of \"belfry run --env\"; that needs the role editor, and is refused once Kafka has deleted the request, after 7 days. " +
+		"Each dead run is requeued once, also if several people ask. " +
+		"If the scheduler skips the new run, for example because the job has its maximum of unfinished runs, " +
+		"the letter stays open and the exit code is 1; repeat the command later. " + bulkHelp + "\n\n" +
+		"Examples:\n\n    belfry dead requeue 3f2a9c1e\n    belfry dead requeue backup\n    belfry dead requeue --label team=data --dry-run"
+}
+
+// Run requeues dead runs and prints what their shards decided.
+func (c *deadRequeueCmd) Run(ctx context.Context, s *session) error {
+	k, err := c.open(ctx, s)
+	if err != nil {
+		return err
+	}
+	defer k.Close()
+	requests, err := c.choose(ctx, s, k, "requeue")
+	if err != nil {
+		return err
+	}
+	for _, r := range requests {
+		if !c.Again && !r.letter.Open() {
+			return &admin.SettledError{Letter: r.letter}
+		}
+	}
+	if c.DryRun {
+		return c.list(s, "requeue", requests)
+	}
+	o := admin.RerunOptions{IgnoreNeeds: c.IgnoreNeeds}
+	requests, err = sendAll(ctx, s, k, requests, func(r *deadRequest) (admin.Receipt, error) {
+		if c.Again && r.named {
+			return k.Requeue(ctx, r.letter.Ref(), o)
+		}
+		return k.RequeueDead(ctx, r.letter, o)
+	}, func(*ledger.Run) bool { return true })
+	count := map[string]int{}
+	err = cmp.Or(err, c.print(s, requests, func(r *deadRequest) (result, text string) {
+		result, text = r.requeueResult()
+		count[result]++
+		return result, text
+	}))
+	if err != nil || count["skipped"]+count["refused"] == 0 {
+		return err
+	}
+	advice := ", and you can repeat the command"
+	if count["skipped"] == 0 {
+		advice = " until they are discarded"
+	}
+	return fmt.Errorf("%d of %s not requeued; \"belfry dead list\" still shows them%s", count["skipped"]+count["refused"], counted(len(requests), "dead run"), advice)
+}
+
+// requeueResult returns what became of a requeue, as a word and as the end of a sentence.
+func (r *deadRequest) requeueResult() (result, text string) {
+	switch {
+	case r.refused != "":
+		return "refused", "is not requeued: " + r.refused
+	case r.decided == nil:
+		return "requested", fmt.Sprintf("is requested as %s%s; %s", r.Run, r.inherited(), undecided)
+	case r.decided.State == run.StateSkipped:
+		return "skipped", "is not requeued: " + run.Words(r.decided.Reason)
+	case r.decided.AwaitsNeeds():
+		return "requeued", fmt.Sprintf("is requeued as %s%s, which waits for its needs", r.Run, r.inherited())
+	}
+	return "requeued", fmt.Sprintf("is queued again as %s%s", r.Run, r.inherited())
+}
+
+type deadDiscardCmd struct{ deadRuns }
+
+func (deadDiscardCmd) Help() string {
+	return "The run stays in the ledger, marked as discarded, but \"belfry dead list\" no longer shows it. " + bulkHelp + "\n\n" +
+		"Examples:\n\n    belfry dead discard 3f2a9c1e\n    belfry dead discard backup\n    belfry dead discard 'reports/*'"
+}
+
+// Run discards dead runs.
+func (c *deadDiscardCmd) Run(ctx context.Context, s *session) error {
+	k, err := c.open(ctx, s)
+	if err != nil {
+		return err
+	}
+	defer k.Close()
+	requests, err := c.choose(ctx, s, k, "discard")
+	if err != nil {
+		return err
+	}
+	if c.DryRun {
+		return c.list(s, "discard", requests)
+	}
+	requests, err = sendAll(ctx, s, k, requests,
+		func(r *deadRequest) (admin.Receipt, error) { return k.Discard(ctx, r.letter.Ref()) },
+		func(r *ledger.Run) bool { return !r.DiscardedAt.IsZero() })
+	if slices.ContainsFunc(requests, func(r deadRequest) bool { return r.refused != "" }) {
+		err = cmp.Or(err, errors.New("some dead runs are not discarded"))
+	}
+	return cmp.Or(err, c.print(s, requests, func(r *deadRequest) (result, text string) {
+		switch {
+		case r.refused != "":
+			return "refused", "is not discarded: " + r.refused
+		case r.decided == nil:
+			return "requested", "is to be discarded; " + undecided
+		}
+		return "discarded", "is discarded"
+	}))
+}
+
+const (
+	// decisionWait is how long to wait for a shard's decision. It covers a take-over.
+	decisionWait = 10 * time.Second
+	// undecided is printed about a request when that time is up.
+	undecided = "no scheduler has decided yet"
+	// clockMargin is how far a scheduler's clock may be behind that of this host.
+	clockMargin = time.Minute
+)
+
+// deadRequest is a request about a dead run.
+type deadRequest struct {
+	admin.Receipt
+	letter  *admin.DeadLetter
+	named   bool        // whether the user gave its ID
+	decided *ledger.Run // the run of the receipt, once its shard has decided
+	refused string      // why no request was sent
+}
+
+// inherited says what the new run keeps of the dead one, or returns "".
+func (r *deadRequest) inherited() string {
+	text := ""
+	if r.decided != nil && r.decided.Trigger == run.TriggerReplay {
+		text = ", with the definition that it replayed"
+	}
+	if len(r.EnvNames) > 0 {
+		text += ", with its own " + oneLine(strings.Join(r.EnvNames, ", "))
+	}
+	if len(r.Params) > 0 {
+		text += ", with " + oneLine(admin.PairsText(r.Params))
+	}
+	return text
+}
+
+// deadResult is what a command has done with a dead run.
+type deadResult struct {
+	Run run.ID `json:"run"`
+	Job string `json:"job"`
+	// Result is requeued, discarded, skipped, refused, requested if no scheduler has decided yet, or
+	// selected for a dry run.
+	Result string `json:"result"`
+	NewRun run.ID `json:"new_run,omitempty"`
+	Text   string `json:"text"`
+}
+
+// print prints the results that describe gives.
+func (c *deadRuns) print(s *session, requests []deadRequest, describe func(*deadRequest) (result, text string)) error {
+	s.progress.stop()
+	results := make([]deadResult, len(requests))
+	for i := range requests {
+		r, dead := &results[i], requests[i].letter
+		r.Run, r.Job = dead.Run.ID, dead.Job
+		if requests[i].Run != r.Run {
+			r.NewRun = requests[i].Run
+		}
+		r.Result, r.Text = describe(&requests[i])
+		if r.Text = fmt.Sprintf("%s of %s %s", short(r.Run), r.Job, r.Text); c.Output != "json" {
+			s.printf("%s\n", r.Text)
+		}
+	}
+	if c.Output == "json" && len(results) > 0 {
+		return s.asJSON(results)
+	}
+	return nil
+}
+
+// list prints the runs of a dry run.
+func (c *deadRuns) list(s *session, verb string, requests []deadRequest) error {
+	defer s.note("would %s %s", verb, counted(len(requests), "dead run"))
+	return c.print(s, requests, func(r *deadRequest) (result, text string) { return "selected", "was due " + when(r.letter.Run.Due) })
+}
+
+// sendAll sends the requests, and waits until the runs of their receipts are decided. After an
+// error it returns the requests that were sent.
+func sendAll(ctx context.Context, s *session, from admin.Reader, requests []deadRequest,
+	send func(*deadRequest) (admin.Receipt, error), decided func(*ledger.Run) bool,
+) (_ []deadRequest, err error) {
+	filter := admin.RunFilter{Job: requests[0].letter.Job, Since: time.Now().Add(-clockMargin)}
+	if slices.ContainsFunc(requests, func(r deadRequest) bool { return r.letter.Job != filter.Job }) {
+		filter.Job = ""
+	}
+	open := map[run.ID]*deadRequest{}
+	for i := range requests {
+		r := &requests[i]
+		s.progress.step("sending requests", i, len(requests))
+		r.Receipt, err = send(r)
+		switch refused, ok := errors.AsType[*admin.RerunError](err); {
+		case ok:
+			r.refused = refused.Reason
+		case filter.Job == "" && errors.As(err, new(*admin.NoJobError)):
+			r.refused = "its job has been deleted"
+		case err != nil:
+			return requests[:i], err
+		default:
+			open[r.Run] = r
+		}
+	}
+	sent := len(open)
+	return requests, poll(ctx, decisionWait, func() (bool, error) {
+		s.progress.step("waiting for the scheduler", sent-len(open), sent)
+		list, err := from.Runs(ctx, filter)
+		for i := range list.Runs {
+			if one := &list.Runs[i]; open[one.ID] != nil && decided(one) {
+				open[one.ID].decided = one
+				delete(open, one.ID)
+			}
+		}
+		return len(open) == 0, err
+	})
+}
+
+// choose returns a request for each selected run, oldest first, once the user has approved of them.
+// There is at least one.
+func (c *deadRuns) choose(ctx context.Context, s *session, from admin.Reader, verb string) ([]deadRequest, error) {
+	all, err := c.candidates(ctx, s, from)
+	if err != nil {
+		return nil, err
+	}
+	args, chosen, asks := c.Runs, map[run.ID]bool{}, false
+	if len(args) == 0 {
+		args = []string{cmp.Or(c.Job, "*")}
+	}
+	for _, arg := range args {
+		named, err := c.runNamed(ctx, from, all, arg)
+		if err != nil {
+			return nil, err
+		}
+		found := false
+		for i := range all {
+			r := &all[i]
+			if id := r.letter.Run.ID; id == named || named == "" && r.letter.Open() && admin.MatchName(arg, r.letter.Job) {
+				chosen[id], r.named, found = true, r.named || id == named, true
+			}
+		}
+		if !found {
+			return nil, c.noneOpen(arg)
+		}
+		asks = asks || named == "" && (!c.All || admin.IsPattern(arg)) // --all --job NAME confirms itself
+	}
+	all = slices.DeleteFunc(all, func(r deadRequest) bool { return !chosen[r.letter.Run.ID] })
+	var jobs []string
+	for i := 0; asks && i < len(all); i++ {
+		jobs = append(jobs, all[i].letter.Job)
+	}
+	return all, c.approve(ctx, s, verb, "dead run", jobs)
+}
+
+// candidates returns a request for each dead run of the jobs with the labels, oldest first.
+func (c *deadRuns) candidates(ctx context.Context, s *session, from admin.Reader) ([]deadRequest, error) {
+	labelled := map[string]bool{}
+	if len(c.Label) > 0 {
+		sel, _ := c.selector() // Validate has checked it
+		jobs, err := selectJobs(ctx, s, from, sel)
+		if err != nil {
+			return nil, err
+		}
+		for i := range jobs {
+			labelled[jobs[i].Job.Job.Name] = true
+		}
+	}
+	f := admin.DeadFilter{Waiting: !slices.ContainsFunc(c.Runs, func(arg string) bool { return !admin.IsPattern(arg) })}
+	if !admin.IsPattern(c.Job) {
+		f.Job = c.Job
+	}
+	page, err := from.DeadLetters(ctx, f)
+	if page.Next != "" {
+		s.cutNote(len(page.Letters), "dead letters", "repeat the command for older ones")
+	}
+	var all []deadRequest
+	seen := map[run.ID]bool{}
+	for i := range slices.Backward(page.Letters) {
+		if l := &page.Letters[i]; l.Run != nil && !seen[l.Run.ID] && (len(c.Label) == 0 || labelled[l.Job]) {
+			seen[l.Run.ID], all = true, append(all, deadRequest{letter: l})
+		}
+	}
+	return all, err
+}
+
+// runNamed returns the run that an argument names, or "" if it means jobs. As in logs, eight or more
+// characters of an ID mean a run first, and anything else a job.
+func (c *deadRuns) runNamed(ctx context.Context, from admin.Reader, all []deadRequest, arg string) (run.ID, error) {
+	if len(c.Runs) == 0 || admin.IsPattern(arg) {
+		return "", nil
+	}
+	runs := make([]ledger.Run, len(all))
+	for i := range all {
+		l := all[i].letter
+		runs[i] = ledger.Run{ID: l.Run.ID, Job: l.Job, Due: l.Run.Due}
+	}
+	only, err := admin.OnlyRun(arg, runs)
+	none := errors.As(err, new(*admin.NoRunError))
+	if !none && mayBeRun(arg) {
+		return only.ID, err
+	}
+	if slices.ContainsFunc(runs, func(r ledger.Run) bool { return r.Job == arg }) {
+		return "", nil
+	}
+	if _, missing := from.Job(ctx, arg); missing == nil {
+		return "", nil
+	}
+	if none {
+		return "", notFound("there is no dead run %q, and no job of that name; \"belfry dead list\" shows the dead runs", arg)
+	}
+	return only.ID, err
+}
+
+func (c *deadRuns) noneOpen(arg string) error {
+	sel, _ := c.selector(arg) // Validate has checked it
+	whose := fmt.Sprintf("job %q has", arg)
+	if admin.IsPattern(arg) || len(sel.Labels) > 0 {
+		whose = fmt.Sprintf("the jobs that match %s have", sel)
+	}
+	return notFound("%s no dead runs that were neither requeued nor discarded, so nothing was done; \"belfry dead list\" shows those of all jobs", whose)
+}

@@ -1,0 +1,207 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+type showCmd struct {
+	backendFlags
+	answer
+	Job   string `arg:"" help:"Name of the job."`
+	Limit int    `short:"n" default:"5" help:"Show this many of its runs, the latest ones."`
+}
+
+func (showCmd) Help() string {
+	return "Says when the job runs, why its last run failed, what a run waits for and who paused it. " +
+		"The definition and the latest runs follow.\n\n" +
+		"Examples:\n\n    belfry show backup\n    belfry show backup -o json"
+}
+
+// showAnswer is the answer of show.
+type showAnswer struct {
+	admin.JobStatus
+	Version string `json:"version"`
+	// Failure is the last run that has a result, if it failed. Waiting is the oldest one that is
+	// due and has not started.
+	Failure *ledger.Run        `json:"failure,omitempty"`
+	Waiting *admin.WaitingRun  `json:"waiting,omitempty"`
+	Running int                `json:"running"`
+	Runs    []admin.WaitingRun `json:"runs"`
+}
+
+// Run describes a job.
+func (c *showCmd) Run(ctx context.Context, s *session) error {
+	k, err := c.open(ctx, s)
+	if err != nil {
+		return err
+	}
+	defer k.Close()
+	j, err := k.JobStatus(ctx, c.Job)
+	if err != nil {
+		return err
+	}
+	runs, err := recentRuns(ctx, k, c.Job, hasResult)
+	if err != nil {
+		return err
+	}
+	now := time.Now()
+	a, shown := showAnswer{JobStatus: j, Version: j.Job.Job.Version()}, runs[:min(len(runs), max(c.Limit, 0))]
+	var waiting []ledger.Run
+	for i := range runs { // newest first
+		r := &runs[i]
+		if phase := admin.RunPhase(r, now); phase == admin.PhaseRunning {
+			a.Running++
+		} else if phase == admin.PhaseWaiting {
+			waiting = runs[i : i+1]
+		}
+		if hasResult(r) && (a.Failure == nil || r.EndedAt.After(a.Failure.EndedAt)) {
+			a.Failure = r
+		}
+	}
+	if a.Failure != nil && a.Failure.State == run.StateSucceeded {
+		a.Failure = nil
+	}
+	waits, err := admin.FindWaits(ctx, k, slices.Concat(shown, waiting), now)
+	if err != nil {
+		return err
+	}
+	if a.Runs = waits.With(shown); len(waiting) > 0 {
+		a.Waiting = &waits.With(waiting)[0]
+	}
+	if c.Output == "json" {
+		return s.asJSON(a)
+	}
+	return a.print(s, now)
+}
+
+// hasResult reports whether r has succeeded or has failed for good.
+func hasResult(r *ledger.Run) bool { return r.State == run.StateSucceeded || r.State == run.StateDead }
+
+// recentRuns returns the runs of a job, newest due time first: those of the last day if one of them is
+// wanted, and otherwise all that the ledger has.
+func recentRuns(ctx context.Context, from admin.Reader, name string, wanted func(*ledger.Run) bool) ([]ledger.Run, error) {
+	list, err := from.Runs(ctx, admin.RunFilter{Job: name, Since: time.Now().Add(-24 * time.Hour)})
+	if err == nil && !slices.ContainsFunc(list.Runs, func(r ledger.Run) bool { return wanted(&r) }) {
+		list, err = from.Runs(ctx, admin.RunFilter{Job: name})
+	}
+	return list.Runs, err
+}
+
+// startOf returns when the latest attempt of r that has started did so, or the zero time.
+func startOf(r *ledger.Run) time.Time {
+	for i := range slices.Backward(r.Attempts) {
+		if at := r.Attempts[i].StartedAt; !at.IsZero() {
+			return at
+		}
+	}
+	return time.Time{}
+}
+
+// byStart orders runs by their start. One that failed without a start counts by its end.
+func byStart(a, b ledger.Run) int {
+	return cmp.Or(startOf(&a), a.EndedAt).Compare(cmp.Or(startOf(&b), b.EndedAt))
+}
+
+func (a *showAnswer) print(s *session, now time.Time) error {
+	def := &a.Job.Job
+	s.printf("%s: %s\n", def.Name, a.condition())
+	for _, f := range a.facts() {
+		if f[1] != "" {
+			s.printf("  %-12s %s\n", f[0], f[1])
+		}
+	}
+	s.printf("\nDefinition\n")
+	if _, err := fmt.Fprint(s.out, def.YAMLEntry()); err != nil || len(a.Runs) == 0 {
+		return err
+	}
+	s.printf("\n")
+	t := newTable("RUN", "DUE", "STATE", "TOOK", "WHY…")
+	t.minor("TOOK")
+	for i := range a.Runs {
+		r := &a.Runs[i].Run
+		last, _ := r.Last()
+		took := "-"
+		if o := last.Outcome; o != nil && !o.StartedAt.IsZero() {
+			took = span(o.EndedAt.Sub(o.StartedAt))
+		}
+		t.add(runCell(r.ID), r.Due, string(admin.RunPhase(r, now)), took, cmp.Or(a.Runs[i].Wait.String(), whyCell(r.Reason, last.Outcome)))
+	}
+	return s.table(t, "")
+}
+
+// condition says in a few words how the job is.
+func (a *showAnswer) condition() string {
+	var words []string
+	for _, c := range []struct {
+		word string
+		is   bool
+	}{{"suspended", a.Aside != ""}, {"paused", a.Paused}, {"failing", a.Failure != nil}, {"running", a.Running > 0}, {"waiting", a.Waiting != nil}} {
+		if c.is {
+			words = append(words, c.word)
+		}
+	}
+	return cmp.Or(strings.Join(words, ", "), "ok")
+}
+
+// facts returns headings with their texts, which may be empty.
+func (a *showAnswer) facts() [][2]string {
+	def := &a.Job.Job
+	var facts [][2]string
+	add := func(heading, format string, args ...any) {
+		facts = append(facts, [2]string{heading, fmt.Sprintf(format, args...)})
+	}
+	if a.Aside != "" {
+		add("Suspended", "%s", run.Words(a.Aside))
+	}
+	if a.Pause != nil {
+		add("Paused", "%s", strings.TrimPrefix(a.Pause.Text(when), "paused "))
+	}
+	if r := a.Failure; r != nil {
+		last, _ := r.Last()
+		add("Failed", "%s", whyCell(r.Reason, last.Outcome))
+		add("", "run %s, ended %s", short(r.ID), when(r.EndedAt))
+		add("", "\"belfry logs %s\" shows its output", short(r.ID))
+	}
+	if w := a.Waiting; w != nil {
+		add("Not started", "%s", cmp.Or(w.Wait.String(), "waiting"))
+		add("", "run %s, due %s", short(w.Run.ID), when(w.Run.Due))
+	}
+	schedule, zone := a.schedule()
+	add("Schedule", "%s", schedule)
+	if !a.Next.IsZero() {
+		add("Next", "%s", whenIn(a.Next, zone))
+	}
+	add("Changed", "%s by %s", when(a.AppliedAt), orDash(a.AppliedBy))
+	add("File", "%s", def.Source)
+	return facts
+}
+
+// schedule says in words when the job is due, and returns the zone of its due times.
+func (a *showAnswer) schedule() (string, *time.Location) {
+	def, c := &a.Job.Job, job.NewCompiler()
+	times, err := c.Schedule(def)
+	prefix := ""
+	if def.Follows() != "" {
+		prefix = admin.ScheduleText(def) + ", "
+	}
+	if a.Inherited != nil {
+		times, _, err = c.Inherit(def, *a.Inherited)
+	}
+	switch {
+	case err != nil:
+		return "invalid: " + err.Error(), time.Local
+	case times == nil:
+		return cmp.Or(admin.ScheduleText(def), "only on request"), time.Local
+	}
+	return prefix + times.Describe() + ", " + times.Location().String(), times.Location()
+}

@@ -1,0 +1,151 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+)
+
+type statusCmd struct {
+	backendFlags
+	answer
+	Watch    bool          `short:"w" help:"Keep watching. A terminal is redrawn; a pipe gets each change."`
+	Interval time.Duration `default:"5s" help:"How long --watch waits between two looks."`
+}
+
+func (statusCmd) Help() string {
+	return "Prints the sentence of the overview page, what keeps jobs from running, and the first jobs that fail or are late. " +
+		"The exit code is 7 if a job is failing or cannot run, 8 if jobs are only late or dead letters wait, and otherwise 0.\n\n" +
+		"Examples:\n\n    belfry status\n    belfry status --watch\n    belfry status -o json"
+}
+
+// Validate is called by kong.
+func (c *statusCmd) Validate() error {
+	if c.Interval < minInterval {
+		return fmt.Errorf("--interval must be at least %s", minInterval)
+	}
+	return nil
+}
+
+// minInterval protects Kafka and the server, because each look reads all jobs.
+const minInterval = 200 * time.Millisecond
+
+// Run prints the status.
+func (c *statusCmd) Run(ctx context.Context, s *session) error {
+	k, err := c.open(ctx, s)
+	if err != nil {
+		return err
+	}
+	defer k.Close()
+	status, err := k.Status(ctx)
+	switch {
+	case err != nil:
+		return err
+	case c.Watch:
+		return c.watch(ctx, s, k, status)
+	case c.Output == "json":
+		err = s.asJSON(status)
+	default:
+		err = printStatus(s, &status)
+	}
+	if err != nil {
+		return err
+	}
+	switch status.Level {
+	case admin.LevelOK, admin.LevelEmpty:
+		return nil
+	case admin.LevelWarning:
+		return &exitError{exitWarning, errors.New("")}
+	case admin.LevelError:
+	}
+	return &exitError{exitUnhealthy, errors.New("")}
+}
+
+// watch prints the status until ctx ends. It outlasts errors, because it is used when things go wrong.
+func (c *statusCmd) watch(ctx context.Context, s *session, from admin.Inspector, status admin.Status) (err error) {
+	redraws := s.outTTY && c.Output != "json"
+	for last := ""; ; {
+		if seen := fingerprint(&status); redraws || seen != last {
+			if last, err = seen, c.frame(s, &status, redraws); err != nil {
+				return err
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(c.Interval):
+		}
+		if status, err = from.Status(ctx); ctx.Err() != nil {
+			return ctx.Err()
+		} else if err != nil {
+			status = admin.Status{Level: admin.LevelError, Sentence: "The status is unknown: " + explain(err).Error()}
+		}
+	}
+}
+
+// fingerprint differs between statuses unless only runs have begun or ended.
+func fingerprint(status *admin.Status) string {
+	text := fmt.Sprint(status.Sentence, status.Problems, status.Counts.Paused)
+	for _, j := range status.Jobs {
+		text += fmt.Sprintln(j.Job, j.Condition)
+	}
+	return text
+}
+
+// frame prints one status of --watch. In JSON that is one line.
+func (c *statusCmd) frame(s *session, status *admin.Status, redraws bool) error {
+	s.progress.stop()
+	if c.Output == "json" {
+		line, err := topic.Marshal(struct {
+			At time.Time `json:"at"`
+			admin.Status
+		}{time.Now().UTC(), *status})
+		if err == nil {
+			_, err = fmt.Fprintf(s.out, "%s\n", line)
+		}
+		return err
+	}
+	if redraws {
+		_, _ = fmt.Fprint(s.rawOut, "\x1b[H\x1b[2J")
+		s.printf("%s, every %s; Ctrl-C ends\n\n", when(time.Now()), c.Interval)
+		return printStatus(s, status)
+	}
+	s.printf("%s  ", when(time.Now()))
+	return printStatus(s, status)
+}
+
+func printStatus(s *session, status *admin.Status) error {
+	s.printf("%s\n", status.Sentence)
+	if n := &status.Counts; n.Jobs > 0 {
+		s.printf("%s in progress, %s paused.\n", counted(n.Running, "run"), counted(n.Paused, "job"))
+	}
+	for _, p := range status.Problems {
+		s.printf("\nProblem: %s\n     do: %s\n", p.Problem, p.Remedy)
+	}
+	if len(status.Jobs) == 0 {
+		return nil
+	}
+	t := newTable("JOB", "STATE", "WHY…")
+	jobs := slices.SortedStableFunc(slices.Values(status.Jobs), func(a, b admin.JobTrouble) int { return cmp.Compare(a.Condition, b.Condition) })
+	for _, j := range jobs {
+		t.add(j.Job, strings.ReplaceAll(string(j.Condition), "_", " "), j.Why)
+	}
+	s.printf("\n")
+	if err := s.table(t, ""); err != nil {
+		return err
+	}
+	if more := status.Counts.Failing - admin.MaxTroubled; more > 0 {
+		s.printf("… and %d more that are failing: belfry jobs --health failing\n", more)
+	}
+	if more := status.Counts.Late - admin.MaxTroubled; more > 0 {
+		s.printf("… and %d more that are late: belfry jobs --health late\n", more)
+	}
+	return nil
+}
