@@ -23,5 +23,15 @@
       },
     },
   });
-  SwaggerUIBundle({ spec, dom_id: "#viewer", plugins: [layout], layout: "Page", syntaxHighlight: false, validatorUrl: null });
+  // Its parts lack some labels, repeat a landmark, and have boxes that keys cannot scroll.
+  const viewer = document.querySelector("#viewer");
+  new MutationObserver(() => {
+    for (const field of viewer.querySelectorAll("[data-param-name] :is(input, select, textarea), .body-param__text")) {
+      field.ariaLabel = field.closest("[data-param-name]")?.dataset.paramName ?? "Request body";
+    }
+    for (const table of viewer.querySelectorAll("table[role=region]")) table.removeAttribute("role");
+    for (const box of viewer.querySelectorAll("pre.microlight")) box.tabIndex = 0;
+  }).observe(viewer, { childList: true, subtree: true });
+
+  SwaggerUIBundle({ spec, domNode: viewer, plugins: [layout], layout: "Page", syntaxHighlight: false, validatorUrl: null });
 })();
