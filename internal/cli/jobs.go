@@ -19,12 +19,13 @@ type jobsCmd struct {
 	Names   []string `arg:"" optional:"" name:"job" help:"Only these jobs: names, or patterns such as 'etl/*'."`
 	Cluster string   `placeholder:"NAME" help:"Only jobs of this cluster."`
 	labelFlag
-	Text string `placeholder:"TEXT" help:"Only jobs with this text in their name, description or command."`
+	Text   string   `placeholder:"TEXT" help:"Only jobs with this text in their name, description or command."`
+	Health []string `enum:"failing,late,running,paused,suspended,aside,ok" placeholder:"WORD" help:"Only jobs that are any of these: ${enum}. Suspended and aside are the same; ok is not failing, late, paused or suspended."`
 }
 
 func (jobsCmd) Help() string {
 	return "On a terminal, NEXT is in the job's time zone.\n\n" +
-		"Examples:\n\n    belfry jobs\n    belfry jobs 'reports/*' --label team=data -o wide\n    belfry jobs --cluster cluster-b -o json"
+		"Examples:\n\n    belfry jobs\n    belfry jobs --health failing,late\n    belfry jobs 'reports/*' --label team=data -o wide\n    belfry jobs --cluster cluster-b -o json"
 }
 
 // labelFlag is shared by the lists that can be filtered by the labels of jobs.
@@ -100,6 +101,13 @@ func (c *jobsCmd) Run(ctx context.Context, s *session) error {
 
 // matches applies the filters that a selector does not have.
 func (c *jobsCmd) matches(j *admin.JobState) bool {
+	is := map[string]bool{
+		"failing": j.Failing(), "late": j.Late, "running": j.Phase(time.Now()) == admin.PhaseRunning, "paused": j.Paused,
+		"suspended": j.Aside != "", "aside": j.Aside != "", "ok": !j.Failing() && !j.Late && !j.Paused && j.Aside == "",
+	}
+	if len(c.Health) > 0 && !slices.ContainsFunc(c.Health, func(word string) bool { return is[word] }) {
+		return false
+	}
 	return c.Text == "" || strings.Contains(admin.SearchText(&j.Job.Job), strings.ToLower(strings.TrimSpace(c.Text)))
 }
 
