@@ -27,6 +27,17 @@ build: ## Build bin/belfry.
 	$(GO) build -o bin/belfry ./cmd/belfry
 	@bin/belfry version
 
+# The platforms of `cross`.
+PLATFORMS ?= darwin/arm64 linux/arm64
+
+# Without optimisation and debugging information, the compiler finds the same errors sooner.
+.PHONY: cross
+cross: ## Check that belfry compiles for macOS and arm64; PLATFORMS="darwin/arm64 linux/arm64".
+	for platform in $(PLATFORMS); do \
+	  CGO_ENABLED=0 GOOS=$${platform%/*} GOARCH=$${platform#*/} \
+	    $(GO) build -gcflags='all=-N -l -dwarf=false' -ldflags='-s -w' -o /dev/null ./cmd/belfry; \
+	done
+
 # The init of virtual machines, which the program carries; the source is the
 # folder of that name.
 GUEST ?= internal/worker/executor/microvm/guest
@@ -399,6 +410,10 @@ examples/pipeline/jars:
 .PHONY: test-ship
 test-ship: ## Check the files in deploy/: charts, scripts, units, workflows, Terraform.
 	$(GO) test -count=1 -v ./deploy/...
+
+.PHONY: test-release
+test-release: ## Build the archive, the deb and the rpm, install them and `go install` in temporary folders, and run a job; needs goreleaser (apt: rpm man-db zsh fish).
+	BELFRY_TEST_RELEASE=1 $(GO) test -count=1 -timeout 30m -v ./test/e2e/release/
 
 ##@ Measure
 

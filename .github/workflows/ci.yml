@@ -29,7 +29,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        what: [lint, test, test-long, race-short, tidy-check, fuzz]
+        what: [lint, test, test-long, race-short, tidy-check, fuzz, cross]
     steps:
       - name: check out, with the history from which test/e2e/compat builds the releases
         run: |
@@ -58,6 +58,20 @@ jobs:
         env: {KAFKAS: "${{ matrix.version }}"}
       - run: make test-pingpong
         if: matrix.version == '4.3.1'
+
+  release:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - name: check out
+        run: |
+          git init -q .
+          git -c "http.extraheader=AUTHORIZATION: basic $(printf 'x-access-token:%s' "$TOKEN" | base64 -w0)" fetch -q --depth 1 "$REPOSITORY" "$REF"
+          git checkout -q FETCH_HEAD
+      - run: sudo apt-get update -q && sudo apt-get install -qy rpm man-db zsh fish
+      - run: GOBIN="$PWD/bin" go install github.com/goreleaser/goreleaser/v2@v2.16.0
+      - name: archive, deb, rpm and go install; as root, for the rpm
+        run: sudo env "PATH=$PWD/bin:$PATH" "SUDO_UID=$UID" GOTOOLCHAIN=auto make test-release
 
   ship:
     runs-on: ubuntu-24.04

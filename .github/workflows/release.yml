@@ -1,5 +1,5 @@
 # A tag such as v1.2.3 publishes images for amd64 and arm64 with SBOM and provenance on
-# GHCR, archives with the release, and charts as OCI artifacts.
+# GHCR, archives and packages with the release, and charts as OCI artifacts.
 name: release
 
 on:

@@ -17,5 +17,5 @@
 //	8    status only found late jobs or open dead letters
 //	130  interrupted before the answer was complete
 //
-// The package makes no decisions about jobs or runs. Only main may import it.
+// The package makes no decisions about jobs or runs. Only programs (package main) may import it.
 package cli

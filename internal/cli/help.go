@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"io"
 	"strings"
 
 	"github.com/alecthomas/kong"
@@ -97,4 +98,14 @@ func abridged(names []string) string {
 // and those of the connection.
 func SharedFlag(flag *kong.Flag) bool {
 	return flag.Group != nil && (flag.Group.Key == "common" || flag.Group.Key == "connection" || flag.Group.Key == "server")
+}
+
+// Model returns the commands and flags with their help, from which tools/manpages writes the
+// manual pages.
+func Model() (*kong.Application, error) {
+	k, err := parser(new(grammar), io.Discard, io.Discard, func(int) {})
+	if err != nil {
+		return nil, err
+	}
+	return k.Model, nil
 }
