@@ -102,7 +102,7 @@ func explain(err error) error {
 	case errors.As(err, &job) && !job.Since.IsZero():
 		return notFound("there is no job %q, and there has been none since %s", job.Job, when(job.Since))
 	case errors.As(err, &job):
-		return notFound("there is no job %q; \"belfry jobs\" lists those in force", job.Job)
+		return notFound("there is no job %q; \"belfry jobs\" lists them", job.Job)
 	case errors.As(err, &noRun):
 		return notFound("there is no run %q; \"belfry runs\" lists them", noRun.Prefix)
 	case errors.As(err, &several):

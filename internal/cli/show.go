@@ -112,12 +112,20 @@ func byStart(a, b ledger.Run) int {
 	return cmp.Or(startOf(&a), a.EndedAt).Compare(cmp.Or(startOf(&b), b.EndedAt))
 }
 
+// headingWidth is the width of the column with the headings of facts.
+const headingWidth = 12
+
 func (a *showAnswer) print(s *session, now time.Time) error {
 	def := &a.Job.Job
 	s.printf("%s: %s\n", def.Name, a.condition())
 	for _, f := range a.facts() {
-		if f[1] != "" {
-			s.printf("  %-12s %s\n", f[0], f[1])
+		heading, lines := f[0], []string{f[1]}
+		if s.outTTY {
+			lines = wrap(oneLine(f[1]), s.width-headingWidth-3)
+		}
+		for i := 0; f[1] != "" && i < len(lines); i++ {
+			s.printf("  %-*s %s\n", headingWidth, heading, lines[i])
+			heading = ""
 		}
 	}
 	s.printf("\nDefinition\n")
