@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
@@ -64,7 +65,7 @@ func (c *logsCmd) find(ctx context.Context, s *session, from admin.Reader) (ledg
 	byJob := func() (ledger.Run, error) { return c.lastOfJob(ctx, s, from) }
 	first, second := byJob, byID
 	switch {
-	case c.Failed:
+	case c.Failed, strings.Trim(strings.ToLower(c.ID), "0123456789abcdef-") != "": // a server refuses such an ID
 		return byJob()
 	case mayBeRun(c.ID):
 		first, second = byID, byJob
