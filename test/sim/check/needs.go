@@ -100,11 +100,19 @@ func byNeeds(reason string) bool {
 	}, run.BareReason(reason))
 }
 
-// definitionsDuring returns the definitions that may have applied while a run waited.
+// definitionsDuring returns the definitions that may have applied while a run waited. One that waits
+// for its jitter is not in the ledger yet.
 func (j *judge) definitionsDuring(w *wait) (defs []*job.Job) {
 	skew := j.e.Limits.Skew
 	for _, t := range j.jobs[w.h.job].defs {
-		if t.def != nil && !w.until(j).Add(skew).Before(t.at) && (t.until.IsZero() || !w.first.At.Add(-skew).After(t.untilActed)) {
+		if t.def == nil || w.until(j).Add(skew).Before(t.at) {
+			continue
+		}
+		decided := w.first.At.Add(-skew)
+		if w.first.Reason != run.ReasonNeeds {
+			decided = decided.Add(-t.def.Jitter)
+		}
+		if t.until.IsZero() || !decided.After(t.untilActed) {
 			defs = append(defs, t.def)
 		}
 	}

@@ -50,7 +50,7 @@ func (d *dueTime) has(fits func(*result) bool) bool {
 func (j *judge) chainOf(ev *run.Event) *run.Chain {
 	for i := range j.e.Requests {
 		r := &j.e.Requests[i]
-		if r.Chain != nil && r.Job == ev.Job && (r.ID == ev.Backfill || r.Type == run.RequestRun && r.At.Equal(ev.Due)) {
+		if r.Chain != nil && r.Job == ev.Job && (r.ID == ev.Backfill || r.Type == run.RequestRun && r.At.Equal(ev.Due) && ev.Run != run.NewID(ev.Job, ev.Due, "")) {
 			return r.Chain
 		}
 	}
@@ -84,7 +84,7 @@ func (j *judge) dueTimes(b *jobRecord, manual bool) []*dueTime {
 		}
 	}
 	for _, end := range b.ends {
-		if !manual && end.ev.Due.Nanosecond() != 0 {
+		if !manual && (end.ev.Due.Nanosecond() != 0 || end.h.trigger == run.TriggerManual) {
 			continue
 		}
 		d := at(end.ev.Due)
