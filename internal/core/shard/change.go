@@ -37,8 +37,11 @@ func (s *Shard) applyJob(in JobChanged, d definition, now time.Time) {
 		s.leaveOld(j, since, now)
 		j.st.Version = version
 	}
-	wasPaused := j.def != nil && j.paused()
+	wasPaused, old := j.def != nil && j.paused(), j.sched
 	j.define(d)
+	if changed {
+		j.noteRescheduled(old, since)
+	}
 	s.link(j, now)
 	s.inherit(j)
 	s.watch(j, wasPaused, now)
@@ -234,7 +237,9 @@ func (s *Shard) deleteJob(j *shardJob, now time.Time) {
 		j.st.Through = s.reopen(j, now, now)
 	}
 	s.closeIncidents(j, now)
+	old := j.sched
 	j.undefine()
+	j.noteRescheduled(old, now)
 	s.link(j, now)
 	j.forgetFuture(now)
 	j.st.Version, j.st.Paused, j.st.Watch = "", false, nil

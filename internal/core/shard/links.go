@@ -266,8 +266,10 @@ func (s *Shard) retime(j *shardJob, sig *run.Signal, now time.Time) {
 	}
 	since := earliest(latest(sig.Since, j.st.Through), now)
 	s.leaveOld(j, since, now)
+	old := j.sched
 	l.Timing = timing
 	s.inherit(j)
+	j.noteRescheduled(old, since)
 	s.revise(j, now)
 	s.publishTiming(j, since, now)
 }

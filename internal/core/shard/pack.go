@@ -27,6 +27,9 @@ func pack(st *JobState) packedState {
 	p.int(st.Fence)
 	p.int(st.Step)
 	p.int(st.Read)
+	if p.bool(!st.Rescheduled.IsZero()); !st.Rescheduled.IsZero() {
+		p.time(st.Rescheduled)
+	}
 	p.int(int64(len(st.Recent)))
 	for _, r := range st.Recent {
 		p.id(r.ID)
@@ -54,6 +57,9 @@ func (packed packedState) unpack(name string) *JobState {
 	u := unpacker{b: []byte(packed)}
 	st := &JobState{V: int(u.int()), Job: name, Version: u.hex(), Through: u.time(), Paused: u.bool(), Fence: u.int()}
 	st.Step, st.Read = u.int(), u.int()
+	if u.bool() {
+		st.Rescheduled = u.time()
+	}
 	if n := u.int(); n > 0 {
 		st.Recent = make([]Summary, n, max(n+1, 4))
 		for i := range st.Recent {

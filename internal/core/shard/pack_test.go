@@ -54,6 +54,9 @@ func drawState(t *rapid.T) JobState {
 		Version: rapid.SampledFrom([]string{"", "0123456789ab", "0123456789AB", "abc", "other"}).Draw(t, "version"),
 		Paused:  rapid.Bool().Draw(t, "paused"), Fence: rapid.Int64().Draw(t, "fence"),
 	}
+	if rapid.Bool().Draw(t, "edited") {
+		st.Rescheduled = at.Draw(t, "rescheduled")
+	}
 	for range rapid.IntRange(0, maxRecent).Draw(t, "recent") {
 		st.Recent = append(st.Recent, Summary{
 			ID: id.Draw(t, "id"), Due: at.Draw(t, "due"), State: state.Draw(t, "state"),

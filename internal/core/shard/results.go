@@ -8,6 +8,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/schedule"
 )
 
 // The result of a due time is that of its scheduled run, or of the run of a chain that has taken its
@@ -77,12 +78,20 @@ func (j *shardJob) putResult(e needs.Entry) {
 	j.st.Links.Results = j.st.Links.Results.Put(e, j.dueTimes(), j.st.Through)
 }
 
+// noteRescheduled records that the schedule of j has replaced old at an instant, if they differ.
+func (j *shardJob) noteRescheduled(old *schedule.Schedule, at time.Time) {
+	if len(j.st.Recent)+len(j.st.Active)+len(j.st.Deferred) > 0 && job.TimingOf(old) != job.TimingOf(j.sched) {
+		j.st.Rescheduled = at.UTC()
+	}
+}
+
 // seedResults records what the state of j still says about its due times. A due time that it lacks
-// remains unknown.
+// remains unknown. Runs of an earlier schedule are left out: a later due time of that schedule may
+// have been skipped, and their result would be taken for its.
 func (j *shardJob) seedResults(now time.Time) {
 	var entries []needs.Entry
 	add := func(id run.ID, due time.Time, state run.State, at time.Time) {
-		if id == run.NewID(j.name, due, "") || state == run.StateSucceeded && j.schedules(due) {
+		if due.After(j.st.Rescheduled) && (id == run.NewID(j.name, due, "") || state == run.StateSucceeded && j.schedules(due)) {
 			entries = append(entries, j.entryFor(&run.Event{Run: id, Due: due, At: at}, state))
 		}
 	}

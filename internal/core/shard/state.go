@@ -26,6 +26,10 @@ type JobState struct {
 	// well.
 	Through time.Time `json:"through,omitzero"`
 
+	// Rescheduled is when the job last lost a schedule under which it had runs, by an edit or its
+	// deletion. Which due times it had before that is not known.
+	Rescheduled time.Time `json:"rescheduled,omitzero"`
+
 	// Paused means that a request has paused the job.
 	Paused bool `json:"paused,omitzero"`
 

@@ -464,6 +464,7 @@ func (b *bounds) state(st *shard.JobState) {
 	b.text("job", st.Job, job.MaxName)
 	b.word("version", st.Version)
 	b.instant("through", st.Through)
+	b.instant("rescheduled", st.Rescheduled)
 	b.number("fence", st.Fence, 0, maxCount/2)
 	b.length("active", len(st.Active), maxActive)
 	for i := range st.Active {
