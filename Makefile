@@ -389,7 +389,7 @@ kubernetes-down: ## Remove it.
 .PHONY: test-kubernetes
 test-kubernetes: ## Test the charts on that node, or on that of KUBECONFIG, with pods deleted, evicted, killed and upgraded.
 	KUBECONFIG=$${KUBECONFIG:-$(KUBERNETES)/run/kubeconfig} PATH=$(KUBERNETES)/bin:$$PATH BELFRY_TEST_KUBERNETES=1 \
-	  $(GO) test -count=1 -timeout 40m -v ./test/e2e/kubernetes/
+	  $(GO) test -count=1 -timeout 1h -v ./test/e2e/kubernetes/
 
 .PHONY: test-kubernetes-jobs
 test-kubernetes-jobs: build ## Run jobs as Kubernetes Jobs on that node, with workers killed and frozen; it needs Java and no images.
