@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/go-json-experiment/json"
@@ -36,7 +37,9 @@ const LateAfter = admin.LateAfter
 
 // JobSearch selects jobs by more than an admin.JobFilter can. Zero fields match everything.
 type JobSearch struct {
-	Text    string // a substring of the name, description or command; ignores case
+	Text    string   // a substring of the name, description or command; ignores case
+	Folder  string   // the start of the name, which ends in a slash
+	Names   []string // any of them
 	Cluster string
 	Labels  map[string]string // all must match
 	Health  Health
@@ -181,6 +184,12 @@ func (f *JobSearch) where(now time.Time) *conditions {
 	where.and("j.digest IS NOT NULL")
 	if f.Text != "" {
 		where.and("instr(j.search, ?) > 0", folded(f.Text))
+	}
+	if f.Folder != "" {
+		where.and("j.name >= ? AND j.name < ?", f.Folder, strings.TrimSuffix(f.Folder, "/")+"0") // 0 follows the slash
+	}
+	if len(f.Names) > 0 {
+		where.and("j.name IN (SELECT value FROM json_each(?))", jsonText(f.Names))
 	}
 	where.equal("j.cluster", f.Cluster)
 	for name, value := range f.Labels {

@@ -11,6 +11,7 @@ import (
 // RunSearch selects runs by more than an admin.RunFilter can. Zero fields match everything.
 type RunSearch struct {
 	Job, Cluster string
+	JobPart      string            // a substring of the job's name; ignores the case of ASCII letters
 	Worker       string            // of the last attempt
 	Labels       map[string]string // all must match the current labels of the job
 	States       []run.State

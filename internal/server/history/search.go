@@ -259,6 +259,9 @@ func (l *listing) scan(way *indexScan) ([]found, runCursor, error) {
 
 // more adds the conditions that do not bound the search.
 func (f *RunSearch) more(where *conditions) {
+	if f.JobPart != "" {
+		where.and("+r.job IN (SELECT id FROM jobs WHERE instr(lower(name), lower(?)) > 0)", f.JobPart)
+	}
 	where.equal("r.cluster", f.Cluster)
 	where.equal("r.worker", f.Worker)
 	where.equal("r.trigger", string(f.Trigger))

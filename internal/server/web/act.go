@@ -100,7 +100,7 @@ func (s *Site) form(r *http.Request, rd reader) (form, error) {
 	f := form{confirm: -1, seen: v.Get("seen"), reason: v.Get("reason"), next: localPath(v.Get("next"))}
 	i := slices.IndexFunc(actions(), func(a action) bool { return a.name == v.Get("action") })
 	if s.o.Writer == nil {
-		return f, &missingError{"This server changes nothing."}
+		return f, &missingError{"This server is read-only."}
 	}
 	if i < 0 {
 		return f, &badRequestError{fmt.Sprintf("There is no action %q.", v.Get("action"))}
@@ -112,7 +112,7 @@ func (s *Site) form(r *http.Request, rd reader) (form, error) {
 	if text := v.Get("confirm"); text != "" {
 		n, err := strconv.Atoi(text)
 		if err != nil || n < 0 {
-			return f, &badRequestError{"The number that was agreed to cannot be read."}
+			return f, &badRequestError{"The confirmed count is not a number."}
 		}
 		f.confirm = n
 	}
@@ -129,12 +129,12 @@ func (s *Site) form(r *http.Request, rd reader) (form, error) {
 		err = &badRequestError{"Nothing is selected. Select at least one row."}
 	}
 	if err == nil && len(f.targets) > maxTargets {
-		err = &badRequestError{fmt.Sprintf("%d are too many at once: at most %d.", len(f.targets), maxTargets)}
+		err = &badRequestError{fmt.Sprintf("%d are selected, but at most %d can be changed at once.", len(f.targets), maxTargets)}
 	}
 	return f, err
 }
 
-// jobTargets returns the jobs that were ticked, or all jobs that match the filter.
+// jobTargets returns the jobs that were selected, or all jobs that match the filter.
 func (s *Site) jobTargets(ctx context.Context, rd reader, v url.Values) ([]target, error) {
 	var targets []target
 	if v.Get("all") == "" {
@@ -166,7 +166,7 @@ func (s *Site) jobTargets(ctx context.Context, rd reader, v url.Values) ([]targe
 func (s *Site) runTargets(ctx context.Context, ids []string) ([]target, error) {
 	targets := make([]target, 0, len(ids))
 	if len(ids) > maxTargets {
-		return nil, &badRequestError{fmt.Sprintf("%d are too many at once: at most %d.", len(ids), maxTargets)}
+		return nil, &badRequestError{fmt.Sprintf("%d are selected, but at most %d can be changed at once.", len(ids), maxTargets)}
 	}
 	for _, id := range ids {
 		one, err := s.runTarget(ctx, id)

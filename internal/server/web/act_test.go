@@ -68,7 +68,7 @@ func TestWhoAgreesAgreesToANumber(t *testing.T) {
 	two := url.Values{"action": {"pause"}, "job": {"crm/sync", "dwh/vacuum"}, "next": {"/jobs?health=ok"}}
 	asked := post(t, h, "/act", two)
 	require.Equal(t, http.StatusOK, asked.status)
-	require.Contains(t, words(asked.one("#confirm")), "Pause 2 jobs? Due times of a paused job are skipped")
+	require.Contains(t, words(asked.one("#confirm")), "Pause 2 jobs? A paused job skips its runs")
 	require.Contains(t, words(asked.one("#confirm")), "crm/sync dwh/vacuum")
 	require.Equal(t, "2", attr(asked.one("input[name=confirm]"), "value"))
 	require.Empty(t, l.requests(t))

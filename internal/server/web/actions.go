@@ -46,20 +46,20 @@ func jobActions() []action {
 	return []action{
 		{
 			name: "pause", verb: "Pause", done: "Paused", noun: "job", role: access.Operator,
-			note: "Due times of a paused job are skipped. Its page lists them with that reason.",
+			note: "A paused job skips its runs until it is resumed.",
 			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
 				return w.Pause(ctx, t.job, t.reason)
 			},
 		},
 		{
 			name: "resume", verb: "Resume", done: "Resumed", noun: "job", role: access.Operator,
-			note: "Due times that were skipped during the pause stay skipped.",
+			note: "Runs that were skipped during the pause are not made up for.",
 			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
 				return w.Resume(ctx, t.job)
 			},
 		},
 		{
-			name: "run", verb: "Run", done: "Asked for a run of", noun: "job", role: access.Operator,
+			name: "run", verb: "Run", done: "Requested a run of", noun: "job", role: access.Operator,
 			note: "Each job runs once, now, in addition to its schedule.",
 			do: func(ctx context.Context, w admin.Writer, t target, key string) (admin.Receipt, error) {
 				return w.Trigger(ctx, t.job, admin.RunOptions{Key: key})
@@ -80,33 +80,33 @@ func jobActions() []action {
 const requeueDead = "requeue-dead"
 
 // requeueKeeps ends the notes of the actions that requeue.
-const requeueKeeps = "with the old due time, its parameters and own variables, and the job's definition of today unless it was a replay."
+const requeueKeeps = "with the same due time, parameters and variables. It uses the job's current definition, unless it was a replay."
 
 func runActions() []action {
 	return []action{
 		{
-			name: "cancel", verb: "Cancel", done: "Asked to cancel", noun: "run", role: access.Operator, danger: true, asks: true,
-			note: "A command that is under way is ended.",
+			name: "cancel", verb: "Cancel", done: "Cancelling", noun: "run", role: access.Operator, danger: true, asks: true,
+			note: "If its command is running, it is stopped.",
 			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
 				return w.Cancel(ctx, t.find)
 			},
 		},
 		{
-			name: requeueDead, verb: "Requeue", done: "Asked to requeue", noun: "run", role: access.Operator,
+			name: requeueDead, verb: "Requeue", done: "Requeueing", noun: "run", role: access.Operator,
 			note: "Each runs once more, " + requeueKeeps + " If the job has no room for it, it stays in this list.",
 			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
 				return w.RequeueDead(ctx, &t.letter, admin.RerunOptions{})
 			},
 		},
 		{
-			name: "requeue", verb: "Requeue", done: "Asked to requeue", noun: "run", role: access.Operator,
+			name: "requeue", verb: "Requeue", done: "Requeueing", noun: "run", role: access.Operator,
 			note: "Each becomes a new run, " + requeueKeeps,
 			do: func(ctx context.Context, w admin.Writer, t target, key string) (admin.Receipt, error) {
 				return w.Requeue(ctx, t.find, admin.RerunOptions{Key: key})
 			},
 		},
 		{
-			name: rerunDownstream, verb: "Run again", done: "Asked to run again, with the jobs downstream:", noun: "run", role: access.Operator,
+			name: rerunDownstream, verb: "Run again", done: "Running again, with the jobs downstream:", noun: "run", role: access.Operator,
 			note: "Each due time runs again, and so does that of every job downstream.",
 			do: func(ctx context.Context, w admin.Writer, t target, key string) (admin.Receipt, error) {
 				o := admin.BackfillOptions{From: t.find.Due, To: t.find.Due, Key: key, NeedsOptions: admin.NeedsOptions{Downstream: true}}
@@ -115,8 +115,8 @@ func runActions() []action {
 			},
 		},
 		{
-			name: "replay", verb: "Replay", done: "Asked for a replay of", noun: "run", role: access.Operator,
-			note: "A new run with the old due time, its parameters and own variables, by the definition that it ran by.",
+			name: "replay", verb: "Replay", done: "Replaying", noun: "run", role: access.Operator,
+			note: "Each becomes a new run, with the same due time, parameters, variables and definition.",
 			do: func(ctx context.Context, w admin.Writer, t target, key string) (admin.Receipt, error) {
 				if t.then == nil {
 					return admin.Receipt{}, errors.New("the history no longer has its job definition; requeue it to use the current one")

@@ -2,55 +2,128 @@ package web
 
 import (
 	"cmp"
-	"slices"
+	"net/http"
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/plan"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-const (
-	// agendaTimes is how often a job in the agenda may be due on that day.
-	agendaTimes = 6
-	// agendaRows is the highest number of rows.
-	agendaRows = 200
-)
-
-// agendaRow is a due time of a day.
-type agendaRow struct {
-	At   moment
-	Hour string // on the reader's clock
-	Job  string
-	Href string // the job's runs of that day, or the job if it is still to come
-	Past bool
-	Why  string // why it is not run, if calendars or blackouts leave it out
+// agenda lists the jobs that are due in a period by the current schedules, as belfry next does.
+type agenda struct {
+	List listing
+	Rows []agendaRow
+	Jobs int // on all pages
+	Runs int
 }
 
-// agenda returns the due times of a day by the current schedules, and the
-// number of jobs that are due more often than agendaTimes, which it leaves out.
-func (f *forecast) agenda(rd reader, name, cluster string, day time.Time) (rows []agendaRow, often int) {
-	end := addDays(day, 1)
-	for _, j := range f.of(name, cluster) {
-		var due []agendaRow
-		for at, ok := j.due.Next(day.Add(-1)); ok && at.Before(end) && len(due) <= agendaTimes; at, ok = j.due.Next(at) {
-			row := agendaRow{At: rd.clock.moment(at), Hour: at.In(rd.clock.zone).Format("15:04"), Job: j.def.Name, Href: jobPath(j.def.Name), Past: at.Before(rd.clock.now)}
-			if row.Past {
-				date := day.Format(time.DateOnly)
-				row.Href = runQuery{Job: j.def.Name, From: date, To: date}.address()
-			}
-			if j.reason != nil {
-				row.Why = run.Words(j.reason(at))
-			}
-			due = append(due, row)
+// agendaRow is a job in an agenda.
+type agendaRow struct {
+	Job         string
+	First, Last moment
+	Count       int
+	More        bool   // there are more due times than Count
+	Skipped     int    // by calendars and blackouts
+	Why         string // if all are skipped
+	Past        string // the address of its runs, if the first due time has passed
+}
+
+// dueJobs is a group with its due times in a period.
+type dueJobs struct {
+	*dueGroup
+	admin.DueTimes
+}
+
+// dueIn returns the groups that have due times in a window, even if these are skipped.
+func dueIn(groups []dueGroup, w plan.Window) (due []dueJobs) {
+	var c counter
+	for i := range groups {
+		times := admin.DueIn(groups[i].due, w, c.allowed())
+		c.counted += times.Count + times.Excluded
+		if times.Count+times.Excluded > 0 {
+			due = append(due, dueJobs{&groups[i], times})
 		}
-		if len(due) > agendaTimes {
-			often++
-			continue
-		}
-		rows = append(rows, due...)
 	}
-	slices.SortFunc(rows, func(a, b agendaRow) int {
-		return cmp.Or(a.At.At.Compare(b.At.At), strings.Compare(a.Job, b.Job))
+	return due
+}
+
+// agendaOf returns the page of an agenda that the request asks for.
+func agendaOf(r *http.Request, groups []dueGroup, w plan.Window, c clock) (agenda, error) {
+	type entry struct {
+		name string
+		due  *dueJobs
+	}
+	a := agenda{List: listingOf(r, "time")}
+	var entries []entry
+	due := dueIn(groups, w)
+	for i := range due {
+		for _, j := range due[i].jobs {
+			entries = append(entries, entry{j.Name, &due[i]})
+		}
+		a.Runs += due[i].Count * len(due[i].jobs)
+	}
+	a.Jobs = len(entries)
+	byName := func(x, y entry) int { return strings.Compare(x.name, y.name) }
+	entries, err := sortPage(&a.List, entries, orders[entry]{
+		"job":  byName,
+		"time": thenBy(func(x, y entry) int { return x.due.First.Compare(y.due.First) }, byName),
+		"runs": thenBy(func(x, y entry) int { return cmp.Compare(x.due.Count, y.due.Count) }, byName),
 	})
-	return rows[:min(agendaRows, len(rows))], often
+	for _, e := range entries {
+		a.Rows = append(a.Rows, e.due.row(e.name, w, c))
+	}
+	return a, err
+}
+
+func (d *dueJobs) row(name string, w plan.Window, c clock) agendaRow {
+	row := agendaRow{Job: name, First: c.timeOfDay(d.First), Count: d.Count, More: d.More, Skipped: d.Excluded}
+	if d.Count > 1 && !d.More {
+		row.Last = c.timeOfDay(d.Last)
+	}
+	if d.Count == 0 {
+		row.Why = run.Words(d.reason(d.First))
+	}
+	if d.First.Before(c.now) {
+		row.Past = runsIn(name, "", w, c)
+	}
+	return row
+}
+
+// runsIn returns the address of the runs that were due in a window.
+func runsIn(name, cluster string, w plan.Window, c clock) string {
+	return runQuery{Job: name, Cluster: cluster, From: w.From.In(c.zone).Format(time.RFC3339), To: w.To.In(c.zone).Format(time.RFC3339)}.address()
+}
+
+// hourBody is the calendar's page of an hour.
+type hourBody struct {
+	calendarHead
+
+	Chart  columns
+	Agenda agenda
+	Past   string // the address of its runs, if it has begun
+}
+
+// hour shows the jobs that are due in the hour that starts at "hour=2026-11-23T02:00:00+01:00".
+func hour(r *http.Request, rd reader, head *calendarHead, ahead *forecast) (frame, error) {
+	bound, err := boundOf(r.URL.Query().Get("hour"), rd.clock)
+	if err != nil {
+		return frame{}, err
+	}
+	from := bound.First.In(rd.clock.zone)
+	w, groups := plan.Window{From: from, To: from.Add(time.Hour)}, ahead.of(head.Job, head.Cluster)
+	b := hourBody{calendarHead: *head}
+	b.Title = from.Format("Monday 2 January 2006, 15:04–") + w.To.Format("15:04 ") + zoneName(from)
+	b.Key, b.Value = "hour", from.Format(time.RFC3339)
+	b.Before, b.Next = b.hourAt(from.Add(-time.Hour)), b.hourAt(w.To)
+	b.Month, b.Day = b.at("month", from.Format(monthLayout)), b.at("day", from.Format(time.DateOnly))
+	if from.Before(rd.clock.now) {
+		b.Past = runsIn(b.Job, b.Cluster, w, rd.clock)
+	}
+	var cut bool
+	b.Chart, cut = hourChart(groups, from, rd.clock)
+	b.Cut = cut || ahead.Cut
+	b.Agenda, err = agendaOf(r, groups, w, rd.clock)
+	return frame{Page: "hour", Title: "Calendar", Nav: "/calendar", Body: b}, err
 }

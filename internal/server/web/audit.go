@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
@@ -16,7 +17,8 @@ import (
 type auditBody struct {
 	Job, By string
 	Rows    []auditRow
-	Next    string
+	List    listing
+	People  picker
 }
 
 // auditRow is one change.
@@ -30,19 +32,32 @@ type auditRow struct {
 
 func (s *Site) audit(ctx context.Context, r *http.Request, rd reader) (frame, error) {
 	v := r.URL.Query()
-	page, err := s.o.Reader.Audit(ctx, admin.EntryFilter{Job: v.Get("job"), By: v.Get("by"), Page: admin.Page{After: v.Get("after"), Limit: pageRows}})
+	b := auditBody{Job: v.Get("job"), By: v.Get("by"), List: listingOf(r, "-time")}
+	f := admin.EntryFilter{Job: b.Job, By: b.By, Page: admin.Page{After: v.Get("after"), Limit: pageRows}}
+	if b.List.reordered() {
+		f.Limit = sortedRows
+	}
+	page, err := s.o.Reader.Audit(ctx, f)
 	if err != nil {
 		return frame{}, fmt.Errorf("reading the audit: %w", err)
 	}
-	b := auditBody{Job: v.Get("job"), By: v.Get("by")}
+	var people []string
 	for i := range page.Entries {
-		b.Rows = append(b.Rows, auditRowOf(&page.Entries[i], rd.clock))
+		b.Rows, people = append(b.Rows, auditRowOf(&page.Entries[i], rd.clock)), append(people, page.Entries[i].By)
 	}
-	if page.Next != "" {
-		v.Set("after", page.Next)
-		b.Next = "/audit?" + v.Encode()
+	b.People = pickerOf("Who", "by", b.By, people)
+	if b.List.reordered() {
+		b.List.onlyLatest(len(b.Rows), "change", page.Next)
+		b.Rows, err = sortPage(&b.List, b.Rows, orders[auditRow]{
+			"time": func(x, y auditRow) int { return x.At.At.Compare(y.At.At) },
+			"who":  func(x, y auditRow) int { return strings.Compare(x.By, y.By) },
+			"what": func(x, y auditRow) int { return strings.Compare(x.Did, y.Did) },
+			"job":  func(x, y auditRow) int { return strings.Compare(x.Job, y.Job) },
+		})
+	} else {
+		b.List.continues(page.Next)
 	}
-	return frame{Page: "audit", Title: "Audit", Nav: "/audit", Live: "kind=audit", Body: b}, nil
+	return frame{Page: "audit", Title: "Audit log", Nav: "/audit", Live: "kind=audit", Body: b}, err
 }
 
 func auditRowOf(e *admin.Entry, c clock) auditRow {

@@ -78,7 +78,7 @@ func (l look) String() string { return fmt.Sprintf("%s-%d", l.theme, l.width) }
 func (b *browser) open(t testing.TB, base string, l look) *tab {
 	t.Helper()
 	ctx, closeTab := chromedp.NewContext(b.ctx)
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
+	ctx, cancel := context.WithTimeout(ctx, 15*time.Minute)
 	p := &tab{t: t, ctx: ctx, base: base}
 	chromedp.ListenTarget(ctx, p.hear)
 	t.Cleanup(func() {
@@ -239,9 +239,11 @@ func TestEveryScreenInABrowser(t *testing.T) {
 				p.to(path)
 				for _, violation := range p.axe() {
 					found[violation] = append(found[violation], path)
+					t.Log(path, violation)
 				}
 				if width := value[int](p, "document.documentElement.scrollWidth"); width > int(l.width) {
 					found["wider than the window"] = append(found["wider than the window"], path)
+					t.Log(path, "is wider than the window")
 				}
 				p.forgive("the server responded with a status of 404")
 			}
@@ -276,7 +278,7 @@ func TestKeys(t *testing.T) {
 	p.key("j")
 	require.Equal(t, 1, value[int](p, `[...document.querySelectorAll("tbody tr")].findIndex((r) => r.classList.contains("here"))`))
 	p.key("x")
-	require.Equal(t, "1 ticked", value[string](p, `document.querySelector("[data-count]").textContent`))
+	require.Equal(t, "1 selected", value[string](p, `document.querySelector("[data-count]").textContent`))
 	p.key("x")
 	p.key("Enter")
 	p.until(`location.pathname === "/jobs/backup/postgres"`)
@@ -311,7 +313,7 @@ func TestManyAreAskedBack(t *testing.T) {
 	p.until(`document.querySelector("button[value=pause]").disabled`)
 	p.click(`input[value="backup/postgres"]`)
 	p.click(`input[value="crm/sync"]`)
-	require.Equal(t, "2 ticked", value[string](p, `document.querySelector("[data-count]").textContent`))
+	require.Equal(t, "2 selected", value[string](p, `document.querySelector("[data-count]").textContent`))
 	p.click("button[value=pause]")
 	p.until(`document.querySelector("#dialog").open`)
 	require.Contains(t, value[string](p, `document.querySelector("#dialog").innerText`), "Pause 2 jobs?")
@@ -343,7 +345,7 @@ func TestAnEditThatIsTooLate(t *testing.T) {
 
 	live.putByAnother(t, "etl/partners")
 	p.click("form.card button.primary")
-	p.until(`document.querySelector("#conflict")`)
+	p.waitFor("#conflict")
 	p.forgive("409")
 	require.Contains(t, value[string](p, `document.querySelector("#conflict").innerText`), "Somebody else changed this job meanwhile")
 	require.Contains(t, value[string](p, `document.querySelector("#text").value`), "15 4 * * mon-fri", "what was typed is not lost")
@@ -406,6 +408,8 @@ func TestScreenshots(t *testing.T) {
 	}
 	b := newBrowser(t)
 	live := newLive(t)
+	live.full = "worker-b1"
+	live.remove(script, live.now)
 	shots := screens(live.town)
 	for _, s := range []struct {
 		name, path string
@@ -420,13 +424,18 @@ func TestScreenshots(t *testing.T) {
 		{"run", shots[12], look{"dark", 1280, 760}},
 		{"calendar", "/calendar", look{"light", 1280, 900}},
 		{"day", "/calendar?day=" + live.now.Format(time.DateOnly), look{"light", 1280, 860}},
+		{"hour", "/calendar?hour=" + live.now.AddDate(0, 0, 1).Format(time.DateOnly) + "T02:00:00Z", look{"light", 1280, 760}},
 		{"notices", "/notices", look{"light", 1280, 400}},
 		{"load", "/load", look{"light", 1280, 640}},
 		{"editor", "/edit/etl/partners?schedule=30+2+*+*+*", look{"light", 1280, 860}},
 		{"dead-letters", "/dead", look{"light", 1280, 500}},
 		{"members", "/members", look{"dark", 1280, 480}},
 	} {
-		t.Run(s.name, func(t *testing.T) { picture(b.open(t, live.url, s.look), s.path, folder+"/"+s.name+".png") })
+		t.Run(s.name, func(t *testing.T) {
+			p := b.open(t, live.url, s.look)
+			live.heartbeat(t)
+			picture(p, s.path, folder+"/"+s.name+".png")
+		})
 	}
 	t.Run("graph", func(t *testing.T) {
 		l, _ := livePipeline(t)

@@ -6,8 +6,6 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"sort"
-	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
@@ -16,30 +14,38 @@ import (
 )
 
 const (
-	// maxCounted is the number of due times that a calendar counts at most.
-	maxCounted = 1_000_000
+	// monthLayout is how addresses write a month.
+	monthLayout = "2006-01"
 	// dayCell is the time that one cell of a day's calendar covers.
 	dayCell = 5 * time.Minute
 	// monthCellWidth and dayCellWidth are the widths of cells.
 	monthCellWidth, dayCellWidth = 38, 42
 )
 
-// calendarBody shows what ran and what will run in a month or on a day.
-type calendarBody struct {
+// calendarHead is what the pages of a month, a day and an hour have in common.
+type calendarHead struct {
 	Job, Cluster string
+	Clusters     picker
+	Key, Value   string // of the period in the address
 	Title        string
 	Before, Next string // the addresses of the neighbours
 	Today        string
-	Month        string // of a day: the address of its month
-	Map          heat
-	Cut          bool // there were more due times than maxCounted
-	Changes      []string
-	Excluded     int // due times to come that calendars and blackouts leave out
-	Ran, Failed  int
-	Skipped      int
-	Coming       int
-	Agenda       []agendaRow // of a day
-	Often        int         // jobs that are due too often for the agenda
+	Month, Day   string // the addresses of the periods that contain this one
+	Cut          bool   // not all due times were counted
+}
+
+// calendarBody shows what ran and what will run in a month or on a day.
+type calendarBody struct {
+	calendarHead
+
+	Map         heat
+	Quiet       string // the day before which the month has no runs, if those days are left out
+	Changes     []string
+	Excluded    int // due times to come that calendars and blackouts skip
+	Ran, Failed int
+	Skipped     int
+	Coming      int
+	Agenda      agenda // of a day
 }
 
 // calendarRow is a row of the map.
@@ -50,7 +56,7 @@ type calendarRow struct {
 
 func (s *Site) calendar(ctx context.Context, r *http.Request, rd reader) (frame, error) {
 	v := r.URL.Query()
-	b := calendarBody{Job: v.Get("job"), Cluster: v.Get("cluster")}
+	b := calendarBody{calendarHead: calendarHead{Job: v.Get("job"), Cluster: v.Get("cluster")}}
 	if !rd.Who.Scope.Whole() && b.Cluster == "" && len(rd.Who.Scope.Clusters) > 0 {
 		b.Cluster = rd.Who.Scope.Clusters[0]
 	}
@@ -61,6 +67,14 @@ func (s *Site) calendar(ctx context.Context, r *http.Request, rd reader) (frame,
 	} else if b.Cluster != "" && !rd.coversCluster(b.Cluster) {
 		return frame{}, &missingError{fmt.Sprintf("There is no cluster %q that you may see.", b.Cluster)}
 	}
+	ahead, err := s.forecast(ctx)
+	if err != nil {
+		return frame{}, err
+	}
+	b.Clusters, b.Today = ahead.clusterPicker(b.Cluster), b.at("day", rd.clock.now.In(rd.clock.zone).Format(time.DateOnly))
+	if v.Get("hour") != "" {
+		return hour(r, rd, &b.calendarHead, ahead)
+	}
 	span, err := spanOf(v, rd.clock)
 	if err != nil {
 		return frame{}, err
@@ -70,17 +84,33 @@ func (s *Site) calendar(ctx context.Context, r *http.Request, rd reader) (frame,
 	if err != nil {
 		return frame{}, fmt.Errorf("reading the calendar: %w", err)
 	}
-	ahead, err := s.forecast(ctx)
-	if err != nil {
-		return frame{}, err
+	if !span.day {
+		rows = b.trimQuiet(rows, rd.clock)
 	}
-	coming := ahead.count(rd, b.Job, b.Cluster, rows, span.cell())
-	b.Cut = coming.cut || ahead.cutJobs
+	groups := ahead.of(b.Job, b.Cluster)
+	coming := countComing(groups, rows, span.cell(), rd.clock.now)
+	b.Cut = coming.cut || ahead.Cut
 	b.draw(rows, span, coming, rd.clock)
 	if span.day {
-		b.Agenda, b.Often = ahead.agenda(rd, b.Job, b.Cluster, span.from)
+		b.Agenda, err = agendaOf(r, groups, plan.Window{From: span.from, To: addDays(span.from, 1)}, rd.clock)
 	}
-	return frame{Page: "calendar", Title: "Calendar", Nav: "/calendar", Body: b}, nil
+	return frame{Page: "calendar", Title: "Calendar", Nav: "/calendar", Body: b}, err
+}
+
+// trimQuiet leaves out the first days of the current month if nothing ran on them, so that a new
+// installation shows today at the top.
+func (b *calendarBody) trimQuiet(days []calendarRow, c clock) []calendarRow {
+	if c.now.In(c.zone).Format(monthLayout) != b.Value {
+		return days
+	}
+	first := slices.IndexFunc(days, func(day calendarRow) bool {
+		return slices.ContainsFunc(day.Cells, func(h history.Hour) bool { return h.Ran+h.Skipped > 0 || h.At.Add(time.Hour).After(c.now) })
+	})
+	if first <= 0 {
+		return days
+	}
+	b.Quiet = days[first].Cells[0].At.In(c.zone).Format("2 January")
+	return days[first:]
 }
 
 // mayRead returns an error if the reader has a scope and the job is hidden or does not exist.
@@ -114,9 +144,9 @@ func spanOf(v url.Values, c clock) (span, error) {
 	now := c.now.In(c.zone)
 	first := admin.StartOfDay(now.Year(), now.Month(), 1, c.zone)
 	if text := v.Get("month"); text != "" {
-		month, err := time.Parse("2006-01", text)
+		month, err := time.Parse(monthLayout, text)
 		if err != nil || month.Year() < 2000 || month.Year() > 2200 {
-			return span{}, &badRequestError{fmt.Sprintf("A month is written 2026-12; %q is not one.", text)}
+			return span{}, &badRequestError{fmt.Sprintf("Write the month as 2026-12, not as %.60q.", text)}
 		}
 		first = admin.StartOfDay(month.Year(), month.Month(), 1, c.zone)
 	}
@@ -128,29 +158,24 @@ func addDays(at time.Time, n int) time.Time {
 	return admin.StartOfDay(at.Year(), at.Month(), at.Day()+n, at.Location())
 }
 
-// at returns the address of another month or day with the same filter.
-func (b *calendarBody) at(key, value string) string {
-	v := url.Values{}
-	for name, text := range map[string]string{"job": b.Job, "cluster": b.Cluster, key: value} {
-		if text != "" {
-			v.Set(name, text)
-		}
-	}
-	return strings.TrimSuffix("/calendar?"+v.Encode(), "?")
+// at returns the address of another period with the same filter.
+func (b *calendarHead) at(key, value string) string {
+	return address("/calendar", url.Values{"job": {b.Job}, "cluster": {b.Cluster}, key: {value}})
 }
+
+// hourAt returns the address of the hour that begins at an instant.
+func (b *calendarHead) hourAt(from time.Time) string { return b.at("hour", from.Format(time.RFC3339)) }
 
 // neighbours sets the title and the addresses of the months or days beside it.
 func (b *calendarBody) neighbours(s span) {
-	const month = "2006-01"
-	b.Today = b.at("month", "")
 	if s.day {
-		b.Title = s.from.Format("Monday 2 January 2006")
+		b.Title, b.Key, b.Value = s.from.Format("Monday 2 January 2006"), "day", s.from.Format(time.DateOnly)
 		b.Before, b.Next = b.at("day", addDays(s.from, -1).Format(time.DateOnly)), b.at("day", addDays(s.from, 1).Format(time.DateOnly))
-		b.Month = b.at("month", s.from.Format(month))
+		b.Month = b.at("month", s.from.Format(monthLayout))
 		return
 	}
-	b.Title = s.from.Format("January 2006")
-	b.Before, b.Next = b.at("month", s.from.AddDate(0, -1, 0).Format(month)), b.at("month", s.from.AddDate(0, 1, 0).Format(month))
+	b.Title, b.Key, b.Value = s.from.Format("January 2006"), "month", s.from.Format(monthLayout)
+	b.Before, b.Next = b.at("month", s.from.AddDate(0, -1, 0).Format(monthLayout)), b.at("month", s.from.AddDate(0, 1, 0).Format(monthLayout))
 }
 
 // calendarRows reads what ran. A month has one row per day, a day one per hour.
@@ -170,7 +195,7 @@ func (s *Site) calendarRows(ctx context.Context, b *calendarBody, sp span, zone 
 	end := addDays(sp.from, 1)
 	buckets, err := s.o.History.Stats(ctx, b.Job, b.Cluster, sp.from, end, int(end.Sub(sp.from)/dayCell))
 	for chunk := range slices.Chunk(buckets, int(time.Hour/dayCell)) {
-		row := calendarRow{Label: chunk[0].From.In(zone).Format("15:04")}
+		row := calendarRow{Label: chunk[0].From.In(zone).Format("15:04"), Href: b.hourAt(chunk[0].From.In(zone))}
 		for i := range chunk {
 			c := &chunk[i]
 			row.Cells = append(row.Cells, history.Hour{At: c.From, Ran: c.Succeeded + c.Failed + c.Other, Failed: c.Failed, Skipped: c.Skipped})
@@ -186,54 +211,39 @@ type coming struct {
 	cut           bool
 }
 
-// count counts the due times in the cells that are not over.
-func (f *forecast) count(rd reader, name, cluster string, rows []calendarRow, cell time.Duration) coming {
+// countComing counts the due times after now in the cells of the rows.
+func countComing(groups []dueGroup, rows []calendarRow, cell time.Duration, now time.Time) coming {
 	c := coming{due: map[int64]int{}, excluded: map[int64]int{}}
-	var starts []time.Time
+	var starts []int64
 	for _, row := range rows {
 		for _, h := range row.Cells {
-			starts = append(starts, h.At)
+			starts = append(starts, h.At.Unix())
 		}
 	}
 	if len(starts) == 0 {
 		return c
 	}
-	end := starts[len(starts)-1].Add(cell)
-	from := rd.clock.now
-	if from.Before(starts[0]) {
-		from = starts[0].Add(-1)
+	w := plan.Window{From: time.Unix(max(starts[0], now.Unix()+1), 0), To: time.Unix(starts[len(starts)-1], 0).Add(cell)}
+	due, excluded := make([]int, len(starts)), make([]int, len(starts))
+	var limit counter
+	for k := range groups {
+		i, jobs := 0, len(groups[k].jobs)
+		limit.each(&groups[k], w, func(at time.Time, skipped bool) {
+			for second := at.Unix(); i+1 < len(starts) && starts[i+1] <= second; {
+				i++
+			}
+			if skipped {
+				excluded[i] += jobs
+			} else {
+				due[i] += jobs
+			}
+		})
 	}
-	looked := 0
-	for _, j := range f.of(name, cluster) {
-		for at, ok := j.due.Next(from); ok && at.Before(end); at, ok = j.due.Next(at) {
-			if looked++; looked > maxCounted {
-				c.cut = true
-				return c
-			}
-			i := sort.Search(len(starts), func(i int) bool { return starts[i].After(at) }) - 1
-			if i < 0 {
-				continue
-			}
-			if j.due.Skipped != nil && j.due.Skipped(at) {
-				c.excluded[starts[i].Unix()]++
-				continue
-			}
-			c.due[starts[i].Unix()]++
-		}
+	for i, start := range starts {
+		c.due[start], c.excluded[start] = due[i], excluded[i]
 	}
+	c.cut = limit.cut
 	return c
-}
-
-// of returns the scheduled jobs. An empty name or cluster
-// matches all.
-func (f *forecast) of(name, cluster string) []*dueJob {
-	var jobs []*dueJob
-	for _, j := range f.jobs {
-		if !j.paused && j.due.Next != nil && (name == "" || j.def.Name == name) && (cluster == "" || j.def.Cluster == cluster) {
-			jobs = append(jobs, j)
-		}
-	}
-	return jobs
 }
 
 // draw draws the rows as a heat map.
@@ -266,11 +276,15 @@ func (b *calendarBody) draw(rows []calendarRow, s span, coming coming, c clock) 
 	for i, row := range rows {
 		b.Map.row(i, row.Label, row.Href)
 		for k, h := range row.Cells {
-			b.cell(i, k, h, row.Href, s.cell(), highest, most, coming, c)
+			href := row.Href
+			if !s.day {
+				href = b.hourAt(h.At.In(c.zone))
+			}
+			b.cell(i, k, h, href, s.cell(), highest, most, coming, c)
 		}
 	}
 	b.clockChanges(rows, s, c)
-	b.Map.Label = fmt.Sprintf("%s: %s ran, %d failed, %d skipped; %s to come.", b.Title, grouped(b.Ran), b.Failed, b.Skipped, grouped(b.Coming))
+	b.Map.Label = fmt.Sprintf("%s: %s ran, %d failed, %d skipped; %s scheduled.", b.Title, grouped(b.Ran), b.Failed, b.Skipped, grouped(b.Coming))
 }
 
 // cell draws one cell. It shows past runs if the cell has begun, and due times
@@ -282,10 +296,10 @@ func (b *calendarBody) cell(row, column int, h history.Hour, href string, length
 	if h.At.After(c.now) {
 		at := h.At.In(c.zone)
 		class = fmt.Sprintf("p%d", level(due, most))
-		title = fmt.Sprintf("%s–%s: %s to come", at.Format("Mon 2 Jan 15:04"), at.Add(length).Format("15:04"), grouped(due))
+		title = fmt.Sprintf("%s–%s: %s scheduled", at.Format("Mon 2 Jan 15:04"), at.Add(length).Format("15:04"), grouped(due))
 	}
 	if excluded > 0 {
-		title += fmt.Sprintf(", %d left out by calendars or blackouts", excluded)
+		title += fmt.Sprintf(", %d skipped by calendars or blackouts", excluded)
 	}
 	b.Map.cell(row, column, class, title, href)
 	if excluded > 0 {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/plan"
 	"github.com/belfry-cron/belfry/internal/server/history"
 )
 
@@ -16,7 +17,8 @@ type columns struct {
 	Marks         []bar // dashed lines: X, Y, W, H are the ends
 	Width, Height int
 	Label         string   // in words
-	Max           string   // the value at the top
+	Unit          string   // of the vertical axis
+	Scale         []string // the values at its top, middle and bottom
 	Ticks         []string // evenly spaced below it
 }
 
@@ -33,13 +35,9 @@ type column struct {
 	Href  string
 }
 
-// columnsOf draws columns of 8 units with a gap of 2, and height units high.
-func columnsOf(cols []column, height int, label string) columns {
+// columnsOf draws columns of 8 units with a gap of 2, and height units high at the value top.
+func columnsOf(cols []column, top float64, height int, label string) columns {
 	c := columns{Width: max(1, len(cols)*10-2), Height: height, Label: label}
-	highest := 1.0
-	for _, col := range cols {
-		highest = max(highest, sum(col.Parts))
-	}
 	for i, col := range cols {
 		y := float64(height)
 		total := sum(col.Parts)
@@ -47,7 +45,7 @@ func columnsOf(cols []column, height int, label string) columns {
 			if p.N <= 0 {
 				continue
 			}
-			h := max(2, p.N/highest*float64(height))
+			h := max(2, p.N/top*float64(height))
 			y = max(0, y-h)
 			c.Bars = append(c.Bars, bar{X: i * 10, Y: int(math.Round(y)), W: 8, H: int(math.Ceil(h)), Class: p.Class, Title: col.Title, Href: col.Href})
 		}
@@ -56,6 +54,45 @@ func columnsOf(cols []column, height int, label string) columns {
 		}
 	}
 	return c
+}
+
+// runsChart draws the runs of each minute from an instant on, until length has passed.
+func runsChart(cols []column, from time.Time, length time.Duration, c clock, label string) columns {
+	top := roundTop(highestOf(cols))
+	chart := columnsOf(cols, top, 80, label)
+	chart.Unit, chart.Scale = "runs per minute", []string{grouped(int(top)), grouped(int(top / 2)), "0"}
+	for i := range time.Duration(5) {
+		chart.Ticks = append(chart.Ticks, from.Add(i*length/4).In(c.zone).Format("15:04"))
+	}
+	return chart
+}
+
+// roundTop returns the top of an axis that reaches n and whose half is a round number too.
+func roundTop(n float64) float64 {
+	for power := 1.0; ; power *= 10 {
+		for _, step := range []float64{2, 4, 6, 8, 10} {
+			if step*power >= n {
+				return step * power
+			}
+		}
+	}
+}
+
+// durationTop returns the top of an axis that reaches d.
+func durationTop(d time.Duration) time.Duration {
+	for _, unit := range []struct{ length, upTo time.Duration }{{time.Millisecond, time.Second}, {time.Second, time.Minute}, {time.Minute, time.Hour}} {
+		if d <= unit.upTo {
+			return time.Duration(roundTop(float64(d)/float64(unit.length))) * unit.length
+		}
+	}
+	return time.Duration(roundTop(d.Hours())) * time.Hour
+}
+
+func highestOf(cols []column) (highest float64) {
+	for _, col := range cols {
+		highest = max(highest, sum(col.Parts))
+	}
+	return highest
 }
 
 func sum(parts []part) float64 {
@@ -78,31 +115,29 @@ func firesChart(fires []history.Fires, c clock) columns {
 		cols = append(cols, column{Title: title, Parts: []part{{"bad", float64(f.Failed)}, {"good", float64(f.Runs - f.Failed)}}})
 		highest, total, failures = max(highest, f.Runs), total+f.Runs, failures+f.Failed
 	}
-	chart := columnsOf(cols, 80, fmt.Sprintf("Runs due in each minute of the last hour: %s in all, %d failed, at most %d in a minute.", grouped(total), failures, highest))
-	chart.Max = counted(highest, "run") + " a minute"
-	chart.Ticks = []string{"1 h ago", "45 min", "30 min", "15 min", "now"}
-	return chart
+	return runsChart(cols, c.now.Add(-time.Hour), time.Hour, c,
+		fmt.Sprintf("Runs due in each minute of the last hour: %s in all, %d failed, at most %d in a minute.", grouped(total), failures, highest))
 }
 
-// hourChart draws how many runs will be due in each minute of the next hour.
-func hourChart(fires []fire, now time.Time, c clock) columns {
+// hourChart draws how many runs are due in each minute of the hour that begins at from. It reports
+// whether there were too many to count.
+func hourChart(groups []dueGroup, from time.Time, c clock) (columns, bool) {
 	var counts [60]int
-	first := now.Truncate(time.Minute)
-	for _, f := range fires {
-		if i := int(f.At.Sub(first) / time.Minute); i >= 0 && i < 60 {
-			counts[i]++
-		}
+	var limit counter
+	first := from.Truncate(time.Minute)
+	for i := range groups {
+		limit.each(&groups[i], plan.Window{From: from, To: first.Add(time.Hour)}, func(at time.Time, skipped bool) {
+			if !skipped {
+				counts[at.Sub(first)/time.Minute] += len(groups[i].jobs)
+			}
+		})
 	}
 	cols := make([]column, 0, len(counts))
-	highest := 0
 	for i, n := range counts {
 		cols = append(cols, column{Title: c.short(first.Add(time.Duration(i)*time.Minute)) + ": " + counted(n, "run"), Parts: []part{{"busy", float64(n)}}})
-		highest = max(highest, n)
 	}
-	chart := columnsOf(cols, 40, fmt.Sprintf("Runs due in each minute of the next hour: %s in all, at most %d in a minute.", grouped(len(fires)), highest))
-	chart.Max = "at most " + counted(highest, "run") + " a minute"
-	chart.Ticks = []string{"now", "in 15 min", "30 min", "45 min", "1 h"}
-	return chart
+	label := fmt.Sprintf("Runs due in each minute of the hour from %s: at most %d in a minute.", c.short(first), slices.Max(counts[:]))
+	return runsChart(cols, first, time.Hour, c, label), limit.cut
 }
 
 // chartLeast is the smallest number of columns in a chart of runs. Without it, a
@@ -122,7 +157,7 @@ func durationChart(runs []history.RunRow, c clock) columns {
 		if took == 0 && !r.State.Final() && !r.StartedAt.IsZero() {
 			took = max(0, c.now.Sub(r.StartedAt))
 		}
-		title := c.short(r.Due) + " " + markOf(r.State).Word
+		title := c.short(r.Due) + " " + markAt(r.State, r.NotBefore, c.now).Word
 		if took > 0 {
 			title += ", took " + lasting(took)
 		}
@@ -133,20 +168,16 @@ func durationChart(runs []history.RunRow, c clock) columns {
 		if class == string(none) {
 			class = "skip"
 		}
-		cols = append(cols, column{Title: title, Href: "/runs/" + shortID(r.ID), Parts: []part{{class, took.Seconds() + 0.0001}}})
+		cols = append(cols, column{Title: title, Href: "/runs/" + shortID(r.ID), Parts: []part{{class, took.Seconds() + 1e-9}}})
 	}
-	longest := 0.0
-	for _, col := range cols {
-		longest = max(longest, sum(col.Parts))
-	}
-	scale(cols, longest)
+	top := durationTop(time.Duration(highestOf(cols) * float64(time.Second)).Truncate(time.Microsecond))
 	missing := max(0, chartLeast-len(cols))
 	cols = append(make([]column, missing), cols...)
-	chart := columnsOf(cols, 120, durationLabel(ended))
-	chart.Max = lasting(time.Duration(longest * float64(time.Second)))
-	if len(ended) >= 5 && longest > 0 {
+	chart := columnsOf(cols, top.Seconds(), 120, durationLabel(ended))
+	chart.Unit, chart.Scale = "last "+counted(len(runs), "run"), []string{lasting(top), lasting(top / 2), "0"}
+	if len(ended) >= 5 {
 		slices.Sort(ended)
-		y := 120 - int(120*ended[len(ended)/2].Seconds()/longest)
+		y := 120 - int(120*ended[len(ended)/2].Seconds()/top.Seconds())
 		chart.Marks = []bar{{X: 0, W: chart.Width, Y: y, H: y}}
 	}
 	if len(runs) > 0 {
@@ -158,25 +189,12 @@ func durationChart(runs []history.RunRow, c clock) columns {
 	return chart
 }
 
-// scale scales the highest column to 100. columnsOf takes 1 as the least height
-// of the scale.
-func scale(cols []column, highest float64) {
-	if highest <= 0 {
-		return
-	}
-	for i := range cols {
-		for k := range cols[i].Parts {
-			cols[i].Parts[k].N *= 100 / highest
-		}
-	}
-}
-
 func durationLabel(ended []time.Duration) string {
 	if len(ended) == 0 {
-		return "How long the last runs took: none has ended."
+		return "Duration of the last runs: none has ended."
 	}
 	slices.Sort(ended)
-	return fmt.Sprintf("How long the last %s took: half of them up to %s, the longest %s.",
+	return fmt.Sprintf("Duration of the last %s: median %s, longest %s.",
 		counted(len(ended), "run"), lasting(ended[len(ended)/2]), lasting(ended[len(ended)-1]))
 }
 

@@ -25,6 +25,21 @@ type moment struct {
 // Zero reports whether there is no instant.
 func (m moment) Zero() bool { return m.At.IsZero() }
 
+// Exact is like Short, but always has seconds, so that times in a column line up.
+func (m moment) Exact() string {
+	if m.At.Second() == 0 {
+		return m.Short + ":00"
+	}
+	return m.Short
+}
+
+// timeOfDay returns a moment whose Short has no date, for pages about one day.
+func (c clock) timeOfDay(at time.Time) moment {
+	m := c.moment(at)
+	m.Short = clock{now: at, zone: c.zone}.short(at)
+	return m
+}
+
 func (c clock) moment(at time.Time) moment {
 	if at.IsZero() {
 		return moment{}

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/admin"
@@ -16,10 +16,12 @@ import (
 type deadBody struct {
 	Job, Cluster, Reason string
 	All                  bool // also those that were requeued or discarded
+	List                 listing
 	Rows                 []deadRow
 	Total                int
-	Next                 string
+	More                 bool // there are more than Total
 	Choices              []choice
+	Clusters, Reasons    picker
 	Unreadable           history.UnreadablePage
 	Latest               []unreadableRow
 }
@@ -47,34 +49,15 @@ type unreadableRow struct {
 }
 
 func (s *Site) dead(ctx context.Context, r *http.Request, rd reader) (frame, error) {
-	v := r.URL.Query()
-	f := deadFilterOf(v)
-	page, err := s.o.Reader.DeadLetters(ctx, f)
+	f := deadFilterOf(r.URL.Query())
+	b := deadBody{Job: f.Job, Cluster: f.Cluster, Reason: f.Reason, All: !f.Waiting, List: listingOf(r, "-failed")}
+	b.Choices = b.List.choices("all", option{"", "open"}, option{"1", "all"})
+	err := s.listDead(ctx, rd, &b, f)
+	if err == nil {
+		err = s.addDeadFilters(ctx, &b)
+	}
 	if err != nil {
-		return frame{}, fmt.Errorf("reading the dead letters: %w", err)
-	}
-	b := deadBody{Job: f.Job, Cluster: v.Get("cluster"), Reason: f.Reason, All: !f.Waiting, Total: page.Total}
-	for i := range page.Letters {
-		b.Rows = append(b.Rows, deadRowOf(&page.Letters[i], rd.clock))
-	}
-	if page.Next != "" {
-		v.Set("after", page.Next)
-		b.Next = "/dead?" + v.Encode()
-	}
-	for _, all := range []bool{false, true} {
-		one := url.Values{}
-		for _, key := range []string{"job", "cluster", "reason"} {
-			if v.Get(key) != "" {
-				one.Set(key, v.Get(key))
-			}
-		}
-		c := choice{Word: "waiting", On: all == b.All}
-		if all {
-			one.Set("all", "1")
-			c.Word = "all"
-		}
-		c.Href = strings.TrimSuffix("/dead?"+one.Encode(), "?")
-		b.Choices = append(b.Choices, c)
+		return frame{}, err
 	}
 	if rd.Who.Scope.Whole() {
 		if b.Unreadable, err = s.o.History.Unreadable(ctx); err != nil {
@@ -85,6 +68,54 @@ func (s *Site) dead(ctx context.Context, r *http.Request, rd reader) (frame, err
 		}
 	}
 	return frame{Page: "dead", Title: "Dead letters", Nav: "/dead", Live: "kind=dead", Body: b}, nil
+}
+
+func (s *Site) listDead(ctx context.Context, rd reader, b *deadBody, f admin.DeadFilter) error {
+	if b.List.reordered() {
+		f.Limit = sortedRows
+	}
+	page, err := s.o.Reader.DeadLetters(ctx, f)
+	if err != nil {
+		return fmt.Errorf("reading the dead letters: %w", err)
+	}
+	b.Total, b.More = page.Total, page.Total >= admin.MaxTotal
+	for i := range page.Letters {
+		b.Rows = append(b.Rows, deadRowOf(&page.Letters[i], rd.clock))
+	}
+	if !b.List.reordered() {
+		b.List.continues(page.Next)
+		return nil
+	}
+	b.List.onlyLatest(len(b.Rows), "dead letter", page.Next)
+	b.Rows, err = sortPage(&b.List, b.Rows, orders[deadRow]{
+		"job":    func(x, y deadRow) int { return strings.Compare(x.Job, y.Job) },
+		"failed": func(x, y deadRow) int { return x.At.At.Compare(y.At.At) },
+		"due":    func(x, y deadRow) int { return x.Due.At.Compare(y.Due.At) },
+		"reason": func(x, y deadRow) int { return strings.Compare(x.Why, y.Why) },
+	})
+	return err
+}
+
+// addDeadFilters offers the clusters and reasons of the latest letters.
+func (s *Site) addDeadFilters(ctx context.Context, b *deadBody) error {
+	page, err := s.o.Reader.DeadLetters(ctx, admin.DeadFilter{Waiting: !b.All, Page: admin.Page{Limit: sortedRows}})
+	if err != nil {
+		return fmt.Errorf("reading the dead letters: %w", err)
+	}
+	ahead, err := s.forecast(ctx)
+	if err != nil {
+		return err
+	}
+	clusters, reasons := slices.Clone(ahead.clusters), []string{}
+	for i := range page.Letters {
+		reason, _, _ := strings.Cut(page.Letters[i].Reason, ": ")
+		clusters, reasons = append(clusters, page.Letters[i].Cluster), append(reasons, reason)
+	}
+	b.Clusters, b.Reasons = pickerOf("Cluster", "cluster", b.Cluster, clusters), pickerOf("Reason", "reason", b.Reason, reasons)
+	for i, o := range b.Reasons.Options {
+		b.Reasons.Options[i].Word = run.Words(o.Value)
+	}
+	return nil
 }
 
 func recordPosition(topic string, partition int32, offset int64) string {

@@ -25,6 +25,9 @@
 // that the reader may not use. The history leaves out what is outside the reader's
 // scope, so pages do not check that.
 //
+// Lists share their sorting and paging (listing.go) and their filters (filter.go). Pages about
+// the future compute due times once for each group of jobs that share them (forecast.go).
+//
 // A page of a list has pageRows rows, a form changes at most maxTargets jobs or
 // runs, a forecast covers maxForecastJobs jobs, and a graph shows graphJobs.
 //

@@ -75,7 +75,7 @@ func newJobText(zone *time.Location) string {
 // version (?version=V).
 func (s *Site) edit(ctx context.Context, r *http.Request, rd reader) (frame, error) {
 	if s.o.Writer == nil {
-		return frame{}, &missingError{"This server changes nothing."}
+		return frame{}, &missingError{"This server is read-only."}
 	}
 	if err := rd.Who.May(access.Editor); err != nil {
 		return frame{}, err
@@ -197,7 +197,7 @@ func unixLines(text string) string { return strings.ReplaceAll(text, "\r\n", "\n
 func (s *Site) save(w http.ResponseWriter, r *http.Request) {
 	rd, v := s.readerOf(r), r.PostForm
 	if s.o.Writer == nil {
-		s.refuse(w, r, &missingError{"This server changes nothing."})
+		s.refuse(w, r, &missingError{"This server is read-only."})
 		return
 	}
 	name := cmp.Or(r.PathValue("name"), v.Get("job"))

@@ -8,7 +8,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
@@ -212,19 +211,15 @@ const listedFires = 10
 
 // planOf compares the due times of the next hours before and after an edit.
 func planOf(have *history.JobRow, old *job.Compiler, j job.Job, edited *job.Compiler, c clock) *planned {
-	var excluding sync.Mutex
-	row := *have
-	before := dueOf(&row, old, &excluding)
-	row.Job.Job = j
-	after := dueOf(&row, edited, &excluding)
-	if after.paused = have.Paused && !have.Job.Job.Paused || j.Paused; after.paused {
-		after.due = plan.Due{}
+	var before, after plan.Due // a job that does not compile is never due
+	if !have.Paused && have.Aside == "" {
+		before, _ = plan.DueOf(old, &have.Job.Job)
 	}
-	if before.paused {
-		before.due = plan.Due{}
+	if requested := have.Paused && !have.Job.Job.Paused; !requested && !j.Paused {
+		after, _ = plan.DueOf(edited, &j)
 	}
 	from := c.now.Truncate(time.Second)
-	result := plan.Compare([]plan.Job{{Name: j.Name, Before: before.due, After: after.due}}, plan.Window{From: from, To: from.Add(planHours * time.Hour)})
+	result := plan.Compare([]plan.Job{{Name: j.Name, Before: before, After: after}}, plan.Window{From: from, To: from.Add(planHours * time.Hour)})
 	d := result.Jobs[0]
 	p := &planned{Added: d.Added, Removed: d.Removed, Moved: d.Moved, Kept: d.Kept, More: max(0, len(d.Fires)-listedFires)}
 	for _, f := range d.Fires[:min(listedFires, len(d.Fires))] {

@@ -2,6 +2,7 @@ package web
 
 import (
 	"net/http"
+	"net/url"
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/server/history"
@@ -9,8 +10,10 @@ import (
 
 // findBody holds the matches for the palette.
 type findBody struct {
-	Jobs []string
-	Run  string // the address of a run whose ID begins as was typed
+	Jobs  []string
+	Total int
+	All   string // the address of all matching jobs, if there are more
+	Run   string // the address of a run whose ID begins as was typed
 }
 
 // find answers the palette with matching jobs, and with a run if the text is the
@@ -23,7 +26,10 @@ func (s *Site) find(w http.ResponseWriter, r *http.Request) {
 		s.refuse(w, r, err)
 		return
 	}
-	b := findBody{}
+	b := findBody{Total: page.Total}
+	if page.Next != "" {
+		b.All = address("/jobs", url.Values{"text": {text}})
+	}
 	for i := range page.Jobs {
 		b.Jobs = append(b.Jobs, page.Jobs[i].Job.Job.Name)
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -11,58 +12,57 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/plan"
+	"github.com/belfry-cron/belfry/internal/core/schedule"
 	"github.com/belfry-cron/belfry/internal/server/history"
 )
 
 const (
 	// maxForecastJobs is the number of jobs whose due times are computed.
 	maxForecastJobs = 20_000
-	// forecastSpan is how far ahead due times are listed, and maxFires how many.
-	forecastSpan = 2 * time.Hour
-	maxFires     = 50_000
-	// forecastFor is how long a forecast is reused at least.
-	forecastFor = 15 * time.Second
+	// maxCounted is the number of due times that a page computes. Those of a group count once.
+	maxCounted = 1_000_000
+	// leastCounted is how many due times of each group are computed beyond maxCounted, so that no
+	// job is missing from a list.
+	leastCounted = 50
+	// maxForecasts is the number of forecasts for readers with a scope that are kept.
+	maxForecasts = 16
 )
 
-// dueJob is a current job and when it is due.
-type dueJob struct {
-	def    job.Job
-	paused bool
-	due    plan.Due // zero for a job without due times, or with an invalid schedule
-	// reason returns why a due time is not run. It is nil if the job has no
-	// calendars or blackouts. Several pages may call it at a time.
-	reason func(time.Time) string
-	zone   *time.Location
-}
-
-// fire is a due time to come.
-type fire struct {
-	At  time.Time
-	Job *dueJob
-}
-
-// forecast holds the due times to come, computed at one moment.
+// forecast has the current jobs, grouped by their due times, and the values that filters offer.
 type forecast struct {
-	at    time.Time
-	jobs  []*dueJob
-	fires []fire // of the next forecastSpan, in order
+	*history.Catalog
 
-	// cutJobs and cutFires say that there were more than are looked at.
-	cutJobs, cutFires bool
+	groups   []dueGroup // without stopped jobs
+	clusters []string
+	labels   []labelCount // most frequent first
 
 	// excluding is held while calendars are asked, since these keep results.
 	excluding sync.Mutex
+}
+
+// dueGroup is the jobs that have the same due times. Thousands of jobs have few schedules, so pages
+// compute due times for groups.
+type dueGroup struct {
+	jobs []*job.Job // by name
+	due  plan.Due
+	// reason returns why a due time is skipped. It is nil without calendars and blackouts.
+	reason func(time.Time) string
+	// next returns the first due time after an instant that is not skipped, or zero.
+	next func(after time.Time) time.Time
+}
+
+// labelCount is a label, as key=value, and the number of jobs that have it.
+type labelCount struct {
+	Label string
+	Jobs  int
 }
 
 // outlook keeps the latest forecast.
 type outlook struct {
 	mu     sync.Mutex
 	latest *forecast
-	took   time.Duration
+	until  time.Time // it is reused until then, even if jobs change
 }
-
-// maxForecasts is the number of forecasts for readers with a scope that are kept.
-const maxForecasts = 16
 
 // forecastCache has the outlook of readers without a scope, and one for each Visibility, which
 // is replaced when a job changes.
@@ -87,8 +87,8 @@ func (c *forecastCache) of(v *history.Visibility) *outlook {
 	return c.scoped[v]
 }
 
-// forecast returns the current forecast of the jobs that the reader may see. The longer one
-// takes to compute, the longer it is reused.
+// forecast returns the forecast of the jobs that the reader may see. It spends at most a tenth of
+// the time on keeping that current.
 func (s *Site) forecast(ctx context.Context) (*forecast, error) {
 	v, err := s.o.History.Visibility(ctx)
 	if err != nil {
@@ -97,100 +97,130 @@ func (s *Site) forecast(ctx context.Context) (*forecast, error) {
 	o := s.forecasts.of(v)
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	now := s.now()
-	if o.latest != nil && now.Sub(o.latest.at) < max(forecastFor, 20*o.took) && !now.Before(o.latest.at) {
+	began := time.Now()
+	if began.Before(o.until) {
 		return o.latest, nil
 	}
-	began := time.Now()
-	f, err := s.newForecast(ctx, now)
-	if err != nil {
-		return nil, err
+	var known *history.Catalog
+	if o.latest != nil {
+		known = o.latest.Catalog
 	}
-	o.latest, o.took = f, time.Since(began)
-	return f, nil
-}
-
-func (s *Site) newForecast(ctx context.Context, now time.Time) (*forecast, error) {
-	f := &forecast{at: now}
-	filter := history.JobSearch{Limit: 500}
-	links, err := s.links(ctx)
+	catalog, err := s.o.History.Catalog(ctx, known, maxForecastJobs)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("reading the jobs: %w", err)
 	}
-	compiler := links.Compiler()
-	for {
-		page, err := s.o.History.SearchJobs(ctx, filter, now)
+	if catalog != known {
+		links, err := s.links(ctx)
 		if err != nil {
-			return nil, fmt.Errorf("reading the jobs: %w", err)
+			return nil, err
 		}
-		for i := range page.Jobs {
-			f.jobs = append(f.jobs, dueOf(&page.Jobs[i], compiler, &f.excluding))
-		}
-		if page.Next == "" {
-			break
-		}
-		if len(f.jobs) >= maxForecastJobs {
-			f.cutJobs = true
-			break
-		}
-		filter.After = page.Next
+		o.latest = newForecast(catalog, links.Compiler())
 	}
-	f.list(now)
-	return f, nil
+	o.until = began.Add(10 * time.Since(began))
+	return o.latest, nil
 }
 
-// dueOf compiles a job. One that does not compile is never due. Jobs that share
-// a compiler need the same lock.
-func dueOf(row *history.JobRow, compiler *job.Compiler, excluding *sync.Mutex) *dueJob {
-	d := &dueJob{def: row.Job.Job, paused: row.Paused || row.Aside != "" || row.Job.Job.Paused, zone: time.UTC}
-	compiled, excluded, err := compiler.DueTimes(&d.def)
-	if err != nil || compiled == nil {
-		return d
+func newForecast(catalog *history.Catalog, compiler *job.Compiler) *forecast {
+	type timing struct {
+		times      schedule.Schedule
+		exclusions string
 	}
-	d.zone = compiled.Location()
-	d.due.Next = compiled.Next
-	if excluded != nil {
-		d.reason = func(at time.Time) string {
-			excluding.Lock()
-			defer excluding.Unlock()
-			return excluded.Reason(at)
+	f := &forecast{Catalog: catalog}
+	place, clusters, labels := map[timing]int{}, map[string]bool{}, map[string]int{}
+	for _, one := range catalog.Jobs {
+		j := one.Job
+		clusters[j.Cluster] = true
+		for key, value := range j.Labels {
+			labels[key+"="+value]++
 		}
-		d.due.Skipped = func(at time.Time) bool { return d.reason(at) != "" }
-	}
-	return d
-}
-
-// list computes the due times of the next forecastSpan.
-func (f *forecast) list(now time.Time) {
-	for _, j := range f.jobs {
-		if j.paused || j.due.Next == nil {
+		times, excluded, err := compiler.DueTimes(j)
+		if one.Stopped || err != nil || times == nil {
 			continue
 		}
-		if f.cutFires {
-			break
+		key := timing{times: *times}
+		if excluded != nil {
+			key.exclusions = fmt.Sprint(j.OnlyOn, j.ExceptOn, j.Blackouts, j.Follows())
 		}
-		for at, ok := j.due.Next(now); ok && at.Before(now.Add(forecastSpan)); at, ok = j.due.Next(at) {
-			if j.due.Skipped != nil && j.due.Skipped(at) {
-				continue
-			}
-			if f.fires = append(f.fires, fire{at, j}); len(f.fires) >= maxFires {
-				f.cutFires = true
-				break
-			}
+		i, ok := place[key]
+		if !ok {
+			i, place[key] = len(f.groups), len(f.groups)
+			f.groups = append(f.groups, f.newGroup(times, excluded))
 		}
+		f.groups[i].jobs = append(f.groups[i].jobs, j)
 	}
-	slices.SortStableFunc(f.fires, func(a, b fire) int {
-		return cmp.Or(a.At.Compare(b.At), strings.Compare(a.Job.def.Name, b.Job.def.Name))
-	})
+	f.clusters = slices.Sorted(maps.Keys(clusters))
+	for label, jobs := range labels {
+		f.labels = append(f.labels, labelCount{label, jobs})
+	}
+	slices.SortFunc(f.labels, func(a, b labelCount) int { return cmp.Or(b.Jobs-a.Jobs, strings.Compare(a.Label, b.Label)) })
+	return f
 }
 
-// soon returns the due times after now and up to span later.
-func (f *forecast) soon(rd reader, span time.Duration) []fire {
-	var fires []fire
-	for _, one := range f.fires {
-		if one.At.After(rd.clock.now) && !one.At.After(rd.clock.now.Add(span)) {
-			fires = append(fires, one)
+func (f *forecast) newGroup(times *schedule.Schedule, excluded *job.Exclusions) dueGroup {
+	g := dueGroup{due: plan.Due{Next: times.Next}}
+	g.next = func(after time.Time) time.Time {
+		f.excluding.Lock()
+		defer f.excluding.Unlock()
+		due, _, _ := excluded.Next(times, after)
+		return due
+	}
+	if excluded != nil {
+		g.reason = func(at time.Time) string {
+			f.excluding.Lock()
+			defer f.excluding.Unlock()
+			return excluded.Reason(at)
+		}
+		g.due.Skipped = func(at time.Time) bool { return g.reason(at) != "" }
+	}
+	return g
+}
+
+// of returns the groups, reduced to a job or a cluster. An empty name or cluster matches all.
+func (f *forecast) of(name, cluster string) []dueGroup {
+	if name+cluster == "" {
+		return f.groups
+	}
+	var groups []dueGroup
+	for _, g := range f.groups {
+		all := g.jobs
+		g.jobs = nil
+		for _, j := range all {
+			if (name == "" || j.Name == name) && (cluster == "" || j.Cluster == cluster) {
+				g.jobs = append(g.jobs, j)
+			}
+		}
+		if len(g.jobs) > 0 {
+			groups = append(groups, g)
 		}
 	}
-	return fires
+	return groups
+}
+
+// commonLabels returns the most frequent labels, in alphabetical order.
+func (f *forecast) commonLabels(most int) []labelCount {
+	labels := slices.Clone(f.labels[:min(most, len(f.labels))])
+	slices.SortFunc(labels, func(a, b labelCount) int { return strings.Compare(a.Label, b.Label) })
+	return labels
+}
+
+// counter holds one page to maxCounted.
+type counter struct {
+	counted int
+	cut     bool // some due times were not counted
+}
+
+// allowed returns how many due times of the next group may be computed.
+func (c *counter) allowed() int { return max(leastCounted, maxCounted-c.counted) }
+
+// each calls visit for the due times of a group in a window, in order.
+func (c *counter) each(g *dueGroup, w plan.Window, visit func(at time.Time, skipped bool)) {
+	left := c.allowed()
+	for at, ok := g.due.Next(w.From.Add(-1)); ok && at.Before(w.To); at, ok = g.due.Next(at) {
+		if left--; left < 0 {
+			c.cut = true
+			return
+		}
+		c.counted++
+		visit(at, g.due.Skipped != nil && g.due.Skipped(at))
+	}
 }

@@ -69,7 +69,7 @@ func (s *Site) mayAsk(ctx context.Context, rd reader, name string) error {
 func (s *Site) runForm(ctx context.Context, rd reader, name string, values url.Values) (runForm, error) {
 	f := runForm{Job: name, Edits: rd.Edits()}
 	if s.o.Writer == nil {
-		return f, &missingError{"This server changes nothing."}
+		return f, &missingError{"This server is read-only."}
 	}
 	j, err := s.o.Reader.Job(ctx, name)
 	if err != nil {
@@ -101,7 +101,7 @@ func (s *Site) askBackfill(ctx context.Context, r *http.Request, rd reader) (fra
 	}
 	today := rd.clock.now.In(zone)
 	return askPage("ask-backfill", "Backfill "+name, backfillForm{
-		Job: name, Zone: zone.String(), From: addDays(today, -1).Format(time.DateOnly), To: today.Format(time.DateOnly), Missed: true,
+		Job: name, Zone: zone.String(), From: addDays(today, -1).Format(time.DateOnly), To: today.Format(time.DateOnly),
 		Parallel: strconv.Itoa(run.DefaultParallel), Most: run.MaxParallel, Params: asked.Params, Needs: asked.Needs,
 	}), nil
 }
@@ -143,7 +143,7 @@ func (s *Site) runWith(w http.ResponseWriter, r *http.Request) {
 		s.answer(w, r, rd, err, askPage("ask-run", "Run "+name, f))
 		return
 	}
-	setFlash(w, flash{good, "Asked for a run of " + name + andDownstream(len(asked.Downstream)) + "."})
+	setFlash(w, flash{good, "Requested a run of " + name + andDownstream(len(asked.Downstream)) + "."})
 	goToRun(w, r, asked.Run, name)
 }
 
@@ -246,7 +246,7 @@ func (s *Site) backfill(w http.ResponseWriter, r *http.Request) {
 		s.show(w, r, rd, http.StatusOK, askPage("ask-backfill", "Backfill "+name, f))
 		return
 	}
-	setFlash(w, flash{good, fmt.Sprintf("Asked for %s of %s %s%s.", counted(due.DueTimes, "run"), name, due.Period, andDownstream(len(due.Downstream)))})
+	setFlash(w, flash{good, fmt.Sprintf("Requested %s of %s %s%s.", counted(due.DueTimes, "run"), name, due.Period, andDownstream(len(due.Downstream)))})
 	goTo(w, r, jobPath(name))
 }
 
@@ -260,10 +260,10 @@ func (f *backfillForm) read(zone *time.Location, now time.Time) (admin.BackfillO
 		return b, &badRequestError{err.Error() + "."}
 	}
 	if b.Downstream && b.OnlyMissed {
-		return b, &badRequestError{"With downstream, all due times run again. Untick “only due times that did not succeed”, or “downstream”."}
+		return b, &badRequestError{"With downstream, all due times run again. Clear “only due times that did not succeed”, or “downstream”."}
 	}
 	if b.Parallel, err = strconv.Atoi(f.Parallel); err != nil {
-		return b, &badRequestError{fmt.Sprintf("How many run at a time is a number; %q is not one.", f.Parallel)}
+		return b, &badRequestError{fmt.Sprintf("The number of parallel runs must be a number, not %q.", f.Parallel)}
 	}
 	return b, nil
 }
@@ -279,7 +279,7 @@ func (s *Site) changeBackfill(w http.ResponseWriter, r *http.Request) {
 		s.refuse(w, r, err)
 		return
 	}
-	setFlash(w, flash{good, "Asked to " + r.PathValue("step") + " the backfill."})
+	setFlash(w, flash{good, "Sent the request to " + r.PathValue("step") + " the backfill."})
 	goTo(w, r, jobPath(name))
 }
 
@@ -300,7 +300,7 @@ type backfillRow struct {
 func backfillRowOf(p *run.Progress, c clock) backfillRow {
 	row := backfillRow{
 		ID: p.ID, From: c.moment(p.From), To: c.moment(p.To), At: c.moment(p.At), By: p.By, Begun: p.Begun, Params: admin.PairsText(p.Params),
-		Words: fmt.Sprintf("%s begun, %d succeeded", counted(p.Begun, "run"), p.Succeeded),
+		Words: fmt.Sprintf("%s started, %d succeeded", counted(p.Begun, "run"), p.Succeeded),
 	}
 	if p.Failed > 0 {
 		row.Words += fmt.Sprintf(", %d failed", p.Failed)

@@ -182,9 +182,9 @@ func (s *Site) refuse(w http.ResponseWriter, r *http.Request, err error) {
 		t.Title, t.Runs = "Which run?", ambiguous.Runs
 	case errors.As(err, &noRun):
 		t.Title, t.Again = "No such run yet", true
-		t.Hint = "A run that was just asked for appears here within a moment; one that is older than the history is no longer known."
+		t.Hint = "A new run appears here within a moment. Old runs are removed from the history."
 	case status == http.StatusNotFound:
-		t.Hint = "It may have been removed. The audit tells who changed what."
+		t.Hint = "It may have been deleted. The audit log shows who changed what."
 	case status == http.StatusForbidden:
 		t.Title = "Not allowed"
 		t.Hint = "Ask an admin for a token with a wider role or scope."
@@ -196,7 +196,7 @@ func (s *Site) refuse(w http.ResponseWriter, r *http.Request, err error) {
 			return // the client is gone
 		}
 		s.log.Error("a page failed", "path", r.URL.Path, "error", err)
-		t.Title = "This page could not be read"
+		t.Title = "Something went wrong"
 		t.Hint = "The server's log has details. Jobs are not affected."
 	}
 	s.show(w, r, s.readerOf(r), status, frame{Page: "trouble", Title: t.Title, Body: t})

@@ -38,8 +38,7 @@ type jobBody struct {
 	Current  bool // false for a removed job, of which only the past is known
 	Operates bool
 	Edits    bool
-	Paused   bool
-	InFile   bool // it is paused by its definition: only an edit resumes it
+	Pause    string // who paused it, when and why
 	Aside    string
 	Unmet    string // why it does not succeed in time
 	Success  string // the rate over the chart
@@ -59,6 +58,7 @@ type jobBody struct {
 	Rules     []ruleRow
 	Notices   []noticeRow
 	Backfills []backfillRow
+	Older     int // backfills that are not listed
 }
 
 // dueRow is a due time to come.
@@ -98,7 +98,9 @@ func (s *Site) job(ctx context.Context, r *http.Request, rd reader) (frame, erro
 	b.Row, b.Line, b.Command = row, jobLineOf(&row, rd.clock), commandLine(def.Command)
 	b.Operates = b.Current && s.o.Writer != nil && rd.Operates()
 	b.Edits = s.o.Writer != nil && rd.Edits()
-	b.Paused, b.InFile = row.Paused, def.Paused
+	if row.Pause != nil {
+		b.Pause = row.Pause.Text(rd.clock.short)
+	}
 	if row.Aside != "" {
 		b.Aside = run.Words(row.Aside)
 	}
@@ -113,7 +115,7 @@ func (s *Site) job(ctx context.Context, r *http.Request, rd reader) (frame, erro
 		b.Upcoming, b.Links = upcoming(links.Compiler(), def, rd.clock), neighboursOf(links.Graph, def, rd)
 	}
 	b.Rules = ruleRows(def.Notify)
-	if b.Notices, err = s.noticeRows(ctx, rd, name, 3*jobNotices); err != nil {
+	if b.Notices, _, err = s.noticeRows(ctx, rd, name, 3*jobNotices); err != nil {
 		return frame{}, err
 	}
 	b.Notices = b.Notices[:min(jobNotices, len(b.Notices))]
@@ -130,7 +132,7 @@ func (s *Site) job(ctx context.Context, r *http.Request, rd reader) (frame, erro
 	if b.Edited, err = s.fileEditOf(ctx, rd, &row.Job); err != nil {
 		return frame{}, err
 	}
-	b.Versions = versionRows(definitions, rd.clock)
+	b.Older, b.Versions = len(backfills)-len(b.Backfills), versionRows(definitions, rd.clock)
 	b.Text, b.Diff, b.DiffOf = def.YAML(), nil, r.URL.Query().Get("version")
 	if b.DiffOf != "" {
 		b.Diff = diffOf(definitions, b.DiffOf)
@@ -158,9 +160,7 @@ func (s *Site) past(ctx context.Context, rd reader, name string, b *jobBody) err
 	if err != nil {
 		return fmt.Errorf("reading the runs of %s: %w", name, err)
 	}
-	for i := range listed.Runs {
-		b.Runs = append(b.Runs, runRowOf(&listed.Runs[i], rd.clock))
-	}
+	b.Runs = s.runRows(listed.Runs, rd)
 	if listed.Next != "" {
 		b.MoreRuns = runQuery{Job: name}.address()
 	}
@@ -254,7 +254,7 @@ func wallOf(j job.Job) plan.Next {
 func dueNote(u plan.Upcoming) string {
 	var notes []string
 	if u.Skipped > 0 {
-		notes = append(notes, fmt.Sprintf("%d before it not run: %s", u.Skipped, run.Words(u.Why)))
+		notes = append(notes, fmt.Sprintf("%d skipped before it: %s", u.Skipped, run.Words(u.Why)))
 	}
 	for _, change := range u.Changes {
 		word := "back"
@@ -272,11 +272,11 @@ func dueNote(u plan.Upcoming) string {
 	switch {
 	case u.Repeat == 0:
 	case !u.Both:
-		notes = append(notes, "this time comes twice: due once")
+		notes = append(notes, "this time occurs twice; the job runs once")
 	case u.Repeat == 1:
-		notes = append(notes, "this time comes twice: the first")
+		notes = append(notes, "this time occurs twice; this is the first")
 	default:
-		notes = append(notes, "this time comes twice: the second")
+		notes = append(notes, "this time occurs twice; this is the second")
 	}
 	return strings.Join(notes, "; ")
 }

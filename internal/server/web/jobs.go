@@ -18,20 +18,18 @@ import (
 
 // jobsBody is the list of jobs.
 type jobsBody struct {
-	Filter  jobQuery
-	Total   int
-	Rows    []jobLine
-	Next    string // the address of the next page
-	First   string // of the first, if this is another
-	Healths []choice
-	Hidden  map[string]string // the filter, for a change of all that it names
-	Any     bool              // there are jobs, even if none matches the filter
-}
-
-// choice is a link of a row of filters.
-type choice struct {
-	Word, Href string
-	On         bool
+	Filter           jobQuery
+	List             listing
+	Total            int
+	Folders          []folderLine
+	Rows             []jobLine
+	Folded           bool
+	Crumbs           []choice // the folders above the current one
+	Healths, Views   []choice
+	Clusters, Labels picker
+	Hidden           map[string]string // the filter without its folder, for a change of all that match
+	Group            bool              // the filter names a folder or labels, whose jobs one form can change
+	Any              bool              // there are jobs, even if none matches the filter
 }
 
 // jobLine is a job in the list.
@@ -45,39 +43,30 @@ type jobLine struct {
 	Needs             string // empty for a follower with one need, which Words names
 	Mark              mark
 	Note              string // more about the mark
+	Wait              string // what an overdue run waits for
 	Strip             strip
 	Next, LastSuccess moment
 	Paused            bool
+	InFile            bool // only an edit resumes it
+	Asks              bool // a run needs a form for its parameters
 }
 
 // jobQuery is a filter of jobs as it appears in the address.
 type jobQuery struct {
-	Text, Cluster, Label, Health, After string
+	Text, Folder, Cluster, Label, Health, After string
 }
 
 func jobQueryOf(v url.Values) jobQuery {
-	return jobQuery{
-		Text: v.Get("text"), Cluster: v.Get("cluster"), Label: v.Get("label"), Health: v.Get("health"), After: v.Get("after"),
+	q := jobQuery{Text: v.Get("text"), Folder: v.Get("folder"), Cluster: v.Get("cluster"), Label: v.Get("label"), Health: v.Get("health"), After: v.Get("after")}
+	if q.Folder != "" && !strings.HasSuffix(q.Folder, "/") {
+		q.Folder += "/"
 	}
-}
-
-// address returns the address of the list with that filter.
-func (q jobQuery) address() string {
-	v := url.Values{}
-	for key, value := range map[string]string{"text": q.Text, "cluster": q.Cluster, "label": q.Label, "health": q.Health, "after": q.After} {
-		if value != "" {
-			v.Set(key, value)
-		}
-	}
-	if len(v) == 0 {
-		return "/jobs"
-	}
-	return "/jobs?" + v.Encode()
+	return q
 }
 
 // filter converts the query for history.
 func (q jobQuery) filter() (history.JobSearch, error) {
-	f := history.JobSearch{Text: strings.TrimSpace(q.Text), Cluster: q.Cluster, Health: history.Health(q.Health), After: q.After, Limit: pageRows}
+	f := history.JobSearch{Text: strings.TrimSpace(q.Text), Folder: q.Folder, Cluster: q.Cluster, Health: history.Health(q.Health), After: q.After, Limit: pageRows}
 	if f.Health != "" && !slices.Contains(healths(), f.Health) {
 		return f, &badRequestError{fmt.Sprintf("There is no health %q: there are failing, late, running, paused, aside and ok.", q.Health)}
 	}
@@ -92,18 +81,9 @@ func healths() []history.Health {
 
 // labelsOf reads "team=web, tier=1".
 func labelsOf(text string) (map[string]string, error) {
-	if strings.TrimSpace(text) == "" {
-		return nil, nil
-	}
-	labels := map[string]string{}
-	for one := range strings.SplitSeq(text, ",") {
-		key, value, ok := strings.Cut(strings.TrimSpace(one), "=")
-		if !ok || key == "" {
-			return nil, &badRequestError{fmt.Sprintf("A label is written key=value; %q is not.", strings.TrimSpace(one))}
-		}
-		if labels[key] = value; len(labels) > job.MaxLabels {
-			return nil, &badRequestError{fmt.Sprintf("A filter can have at most %d labels.", job.MaxLabels)}
-		}
+	labels, err := admin.ParseLabels(text)
+	if err != nil {
+		return nil, &badRequestError{capital(err.Error()) + "."}
 	}
 	return labels, nil
 }
@@ -127,34 +107,47 @@ func (s *Site) jobs(ctx context.Context, r *http.Request, rd reader) (frame, err
 	if err != nil {
 		return frame{}, err
 	}
-	b := jobsBody{Hidden: map[string]string{"text": q.Text, "cluster": q.Cluster, "label": q.Label, "health": q.Health}, Filter: q, Total: page.Total, Any: q != jobQuery{} || len(page.Jobs) > 0}
+	ahead, err := s.forecast(ctx)
+	if err != nil {
+		return frame{}, err
+	}
+	b := jobsBodyOf(r, &q, page.Total, ahead)
+	switch arranged := b.Folded || b.List.reordered(); {
+	case arranged && page.Total <= maxSortedJobs:
+		if page.Jobs, err = s.arrangeJobs(ctx, rd, &b, filter, ahead); err != nil {
+			return frame{}, err
+		}
+	case arranged:
+		b.List.Cut = fmt.Sprintf("This list is in the order of names. To sort it or see its folders, filter it to at most %s.", counted(maxSortedJobs, "job"))
+		b.List.order = b.List.standard
+		fallthrough
+	default:
+		b.List.continues(page.Next)
+	}
 	for i := range page.Jobs {
 		b.Rows = append(b.Rows, jobLineOf(&page.Jobs[i], rd.clock))
 	}
-	if page.Next != "" {
-		next := q
-		next.After = page.Next
-		b.Next = next.address()
-	}
-	if q.After != "" {
-		first := q
-		first.After = ""
-		b.First = first.address()
-	}
-	for _, h := range append([]history.Health{""}, healths()...) {
-		one := q
-		one.Health, one.After = string(h), ""
-		word := string(h)
-		switch h {
-		case "":
-			word = "all"
-		case history.HealthAside:
-			word = "set aside"
-		case history.HealthFailing, history.HealthLate, history.HealthRunning, history.HealthPaused, history.HealthOK:
-		}
-		b.Healths = append(b.Healths, choice{Word: word, Href: one.address(), On: q.Health == string(h)})
-	}
 	return frame{Page: "jobs", Title: "Jobs", Nav: "/jobs", Live: "all=1", Body: b}, nil
+}
+
+// jobsBodyOf returns the list without its rows. Unless the reader chooses, it is folded if it is
+// longer than a page and neither searched nor sorted.
+func jobsBodyOf(r *http.Request, q *jobQuery, total int, ahead *forecast) jobsBody {
+	l := listingOf(r, "name")
+	view := l.query.Get("view")
+	folded := view == "folders" || view == "" && total > pageRows && q.Text+q.Health+q.After+l.Order() == ""
+	if folded {
+		l.order = l.standard
+	}
+	return jobsBody{
+		Filter: *q, List: l, Total: total, Folded: folded, Crumbs: folderCrumbs(&l, q.Folder), Any: *q != jobQuery{},
+		Clusters: ahead.clusterPicker(q.Cluster), Labels: ahead.labelPicker(q.Label),
+		Hidden: map[string]string{"text": q.Text, "cluster": q.Cluster, "label": q.Label, "health": q.Health},
+		Group:  q.Folder+q.Label != "" && total > 1 && total <= maxTargets,
+		Healths: l.choices("health", option{"", "all"}, option{Value: "failing"}, option{Value: "late"}, option{Value: "running"},
+			option{Value: "paused"}, option{"aside", "suspended"}, option{Value: "ok"}),
+		Views: []choice{{"folders", l.with("view", "folders", "sort", ""), folded}, {"list", l.with("view", "list"), !folded}},
+	}
 }
 
 func jobLineOf(j *history.JobRow, c clock) jobLine {
@@ -162,6 +155,7 @@ func jobLineOf(j *history.JobRow, c clock) jobLine {
 	l := jobLine{
 		Name: def.Name, Description: def.Description, Cluster: def.Cluster, Schedule: def.Schedule, Zone: def.Timezone,
 		Mark: healthOf(j), Strip: stripOf(j.Strip, c), Next: c.moment(j.Next), LastSuccess: c.moment(j.LastSuccess), Paused: j.Paused,
+		InFile: def.Paused, Asks: len(def.Params) > 0, Wait: j.Wait.String(),
 	}
 	for _, key := range slices.Sorted(maps.Keys(def.Labels)) {
 		l.Labels = append(l.Labels, key+"="+def.Labels[key])
@@ -190,7 +184,7 @@ func inWords(j *history.JobRow) string {
 		compiled, _, err = job.NewCompiler().Inherit(&j.Job.Job, *j.Inherited)
 	}
 	if err != nil {
-		return "not valid"
+		return "invalid schedule"
 	}
 	return scheduleWords(&j.Job.Job, compiled)
 }
@@ -203,7 +197,7 @@ func scheduleWords(j *job.Job, compiled *schedule.Schedule) string {
 	case j.Follows() != "":
 		return admin.ScheduleText(j)
 	case compiled == nil:
-		return "only when asked to"
+		return "manual only"
 	}
 	return compiled.Describe()
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http/httptest"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/query"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -92,6 +94,18 @@ func (l *liveTown) produce(t testing.TB) {
 	}
 	l.records = nil
 	require.NoError(t, l.client.ProduceSync(t.Context(), records...).FirstErr())
+}
+
+// heartbeat sends new heartbeats of all members, and waits until the history has them.
+func (l *liveTown) heartbeat(t testing.TB) {
+	t.Helper()
+	l.now = time.Now().UTC()
+	l.alive()
+	l.produce(t)
+	require.Eventually(t, func() bool {
+		roster, err := l.site.o.Reader.Members(t.Context(), admin.MemberFilter{})
+		return err == nil && len(roster.Members) > 0 && !slices.ContainsFunc(roster.Members, func(m member.Listed) bool { return m.Seq < l.heartbeats })
+	}, time.Minute, 20*time.Millisecond)
 }
 
 // requests are what people asked for.

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/plan"
 )
 
 const (
@@ -18,8 +20,6 @@ const (
 	// that one column stands for.
 	loadHours = 24
 	loadStep  = 15 * time.Minute
-	// maxLoad is the number of due times that are counted at most.
-	maxLoad = 2_000_000
 	// collisions is the number of busy minutes that are listed, and suggestedJobs
 	// the number of jobs in each.
 	collisions    = 5
@@ -51,6 +51,7 @@ type collision struct {
 	Count int // of all runs due in it
 	Jobs  []suggestion
 	More  int
+	Href  string // of the jobs that are due in the hour from then
 }
 
 // suggestion is a job with a schedule that would move it to another minute.
@@ -61,11 +62,11 @@ type suggestion struct {
 	Href     string // the editor with it, or the job
 }
 
-// minutes counts due times by minute, and keeps which jobs are due there.
+// minutes counts due times by minute, and keeps which groups are due there.
 type minutes struct {
-	count [loadHours * 60]int
-	jobs  [loadHours * 60][]*dueJob
-	often map[*dueJob]int // in how many minutes a job is due
+	count  [loadHours * 60]int
+	groups [loadHours * 60][]*dueGroup
+	often  map[*dueGroup]int // in how many minutes a group is due
 }
 
 func (s *Site) load(ctx context.Context, _ *http.Request, rd reader) (frame, error) {
@@ -82,42 +83,35 @@ func (s *Site) load(ctx context.Context, _ *http.Request, rd reader) (frame, err
 		slots[one.Cluster] = one.Total
 	}
 	from := rd.clock.now.Truncate(time.Minute).Add(time.Minute)
-	clusters, cut := ahead.minutes(from)
-	b := loadBody{Cut: cut}
-	for name, m := range clusters {
-		b.Clusters = append(b.Clusters, loadOf(name, m, from, slots[name], rd))
+	var b loadBody
+	var limit counter
+	for _, name := range ahead.clusters {
+		if groups := ahead.of("", name); len(groups) > 0 {
+			b.Clusters = append(b.Clusters, loadOf(name, minutesOf(groups, from, &limit), from, slots[name], rd))
+		}
 	}
-	slices.SortFunc(b.Clusters, func(x, y clusterLoad) int { return cmp.Or(strings.Compare(x.Name, y.Name)) })
+	b.Cut = limit.cut || ahead.Cut
 	return frame{Page: "load", Title: "Load", Nav: "/load", Body: b}, nil
 }
 
-// minutes counts what is due in each minute from from on, by cluster.
-func (f *forecast) minutes(from time.Time) (clusters map[string]*minutes, cut bool) {
-	clusters = map[string]*minutes{}
-	end := from.Add(loadHours * time.Hour)
-	looked := 0
-	for _, j := range f.of("", "") {
-		m := clusters[j.def.Cluster]
-		if m == nil {
-			m = &minutes{often: map[*dueJob]int{}}
-			clusters[j.def.Cluster] = m
-		}
-		for at, ok := j.due.Next(from.Add(-1)); ok && at.Before(end); at, ok = j.due.Next(at) {
-			if looked++; looked > maxLoad {
-				return clusters, true
-			}
-			if j.due.Skipped != nil && j.due.Skipped(at) {
-				continue
+// minutesOf counts what is due in each minute from from on.
+func minutesOf(groups []dueGroup, from time.Time, limit *counter) *minutes {
+	m := &minutes{often: map[*dueGroup]int{}}
+	for k := range groups {
+		g, last, often := &groups[k], -1, 0
+		limit.each(g, plan.Window{From: from, To: from.Add(loadHours * time.Hour)}, func(at time.Time, skipped bool) {
+			if skipped {
+				return
 			}
 			i := int(at.Sub(from) / time.Minute)
-			m.count[i]++
-			if n := len(m.jobs[i]); n == 0 || m.jobs[i][n-1] != j {
-				m.jobs[i] = append(m.jobs[i], j)
-				m.often[j]++
+			if m.count[i] += len(g.jobs); i != last {
+				m.groups[i], last = append(m.groups[i], g), i
+				often++
 			}
-		}
+		})
+		m.often[g] = often
 	}
-	return clusters, f.cutJobs
+	return m
 }
 
 func loadOf(name string, m *minutes, from time.Time, slots int, rd reader) clusterLoad {
@@ -137,45 +131,48 @@ func loadOf(name string, m *minutes, from time.Time, slots int, rd reader) clust
 		title := fmt.Sprintf("%s: %s in its busiest minute", rd.clock.short(from.Add(time.Duration(at)*time.Minute)), counted(busiest, "run"))
 		cols = append(cols, column{Parts: []part{{"busy", float64(busiest)}}, Title: title})
 	}
-	l.Chart = columnsOf(cols, 80, fmt.Sprintf("Runs due in %s in the next %d hours: %s in all, at most %d in a minute.", name, loadHours, grouped(l.Total), highest))
-	l.Chart.Max = "at most " + counted(highest, "run") + " a minute"
-	l.Chart.Ticks = []string{"now", "in 6 h", "12 h", "18 h", "24 h"}
-	l.Busy = busiest(m, from, rd.clock)
-	for _, n := range m.often {
+	l.Chart = runsChart(cols, from, loadHours*time.Hour, rd.clock,
+		fmt.Sprintf("Runs due in %s in the next %d hours: %s in all, at most %d in a minute.", name, loadHours, grouped(l.Total), highest))
+	l.Busy = busiest(name, m, from, rd.clock)
+	for g, n := range m.often {
 		if n >= steadyMinutes {
-			l.Steady++
+			l.Steady += len(g.jobs)
 		}
 	}
 	return l
 }
 
-// busiest returns the minutes in which the most jobs meet, without steady jobs.
-func busiest(m *minutes, from time.Time, c clock) []collision {
+// busiest returns the minutes in which the most jobs of a cluster are due, without steady jobs.
+func busiest(cluster string, m *minutes, from time.Time, c clock) []collision {
 	var order []int
-	for i, jobs := range m.jobs {
-		m.jobs[i] = slices.DeleteFunc(jobs, func(j *dueJob) bool { return m.often[j] >= steadyMinutes })
-		if len(m.jobs[i]) > 1 {
+	var jobs [len(m.groups)]int
+	for i := range m.groups {
+		m.groups[i] = slices.DeleteFunc(m.groups[i], func(g *dueGroup) bool { return m.often[g] >= steadyMinutes })
+		for _, g := range m.groups[i] {
+			jobs[i] += len(g.jobs)
+		}
+		if jobs[i] > 1 {
 			order = append(order, i)
 		}
 	}
-	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(len(m.jobs[b]), len(m.jobs[a])) })
+	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(jobs[b], jobs[a]) })
 	var out []collision
-	seen := map[string]bool{} // the same jobs meet again every hour
+	var listed []int // the same jobs are due together again every hour
 	for _, i := range order {
-		var names []string
-		for _, j := range m.jobs[i] {
-			names = append(names, j.def.Name)
-		}
-		key := strings.Join(names, "\x00")
-		if seen[key] {
+		if slices.ContainsFunc(listed, func(k int) bool { return slices.Equal(m.groups[k], m.groups[i]) }) {
 			continue
 		}
-		seen[key] = true
-		one := collision{At: c.moment(from.Add(time.Duration(i) * time.Minute)), Count: m.count[i], More: max(0, len(m.jobs[i])-suggestedJobs)}
-		for _, j := range m.jobs[i][:min(suggestedJobs, len(m.jobs[i]))] {
+		at := from.Add(time.Duration(i) * time.Minute)
+		one := collision{At: c.moment(at), Count: m.count[i], More: max(0, jobs[i]-suggestedJobs), Href: (&calendarHead{Cluster: cluster}).hourAt(at.In(c.zone))}
+		var first []*job.Job
+		for _, g := range m.groups[i] {
+			first = append(first, g.jobs[:min(suggestedJobs, len(g.jobs))]...)
+		}
+		slices.SortFunc(first, func(a, b *job.Job) int { return strings.Compare(a.Name, b.Name) })
+		for _, j := range first[:min(suggestedJobs, len(first))] {
 			one.Jobs = append(one.Jobs, suggest(j))
 		}
-		if out = append(out, one); len(out) == collisions {
+		if out, listed = append(out, one), append(listed, i); len(out) == collisions {
 			break
 		}
 	}
@@ -185,10 +182,10 @@ func busiest(m *minutes, from time.Time, c clock) []collision {
 // suggest proposes H in place of the minute, so that the job's name chooses it. It
 // only does so for minute 0 and for steps: other minutes were probably chosen on
 // purpose.
-func suggest(j *dueJob) suggestion {
-	sg := suggestion{Job: j.def.Name, Schedule: admin.ScheduleText(&j.def), Href: jobPath(j.def.Name)}
-	fields := strings.Fields(j.def.Schedule)
-	if j.def.Seconds || len(fields) != 5 || j.def.Jitter > 0 {
+func suggest(j *job.Job) suggestion {
+	sg := suggestion{Job: j.Name, Schedule: admin.ScheduleText(j), Href: jobPath(j.Name)}
+	fields := strings.Fields(j.Schedule)
+	if j.Seconds || len(fields) != 5 || j.Jitter > 0 {
 		return sg
 	}
 	switch minute := fields[0]; {
@@ -200,6 +197,6 @@ func suggest(j *dueJob) suggestion {
 		return sg
 	}
 	sg.Instead = strings.Join(fields, " ")
-	sg.Href = "/edit/" + (&url.URL{Path: j.def.Name}).EscapedPath() + "?schedule=" + url.QueryEscape(sg.Instead)
+	sg.Href = "/edit/" + (&url.URL{Path: j.Name}).EscapedPath() + "?schedule=" + url.QueryEscape(sg.Instead)
 	return sg
 }

@@ -67,6 +67,6 @@ func (s *Site) markSucceeded(w http.ResponseWriter, r *http.Request) {
 		s.answer(w, r, rd, err, f.frame())
 		return
 	}
-	setFlash(w, flash{good, fmt.Sprintf("Asked to mark %s %s as succeeded.", f.Run.Job, shortID(f.Run.ID))})
+	setFlash(w, flash{good, fmt.Sprintf("Marking %s %s as succeeded.", f.Run.Job, shortID(f.Run.ID))})
 	goTo(w, r, "/runs/"+string(f.Run.ID))
 }

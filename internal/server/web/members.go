@@ -85,7 +85,7 @@ func (s *Site) members(ctx context.Context, _ *http.Request, rd reader) (frame, 
 	if len(all.Zones) > 1 {
 		b.Warnings = append(b.Warnings, "Members read time zone data of different releases ("+strings.Join(all.Zones, ", ")+"): jobs may be due at other times after a take-over. Bring all to one release.")
 	}
-	return frame{Page: "members", Title: "Members", Nav: "/members", Live: "kind=member", Body: b}, nil
+	return frame{Page: "members", Title: "Workers and schedulers", Nav: "/members", Live: "kind=member", Body: b}, nil
 }
 
 func memberMark(s member.Status) mark {

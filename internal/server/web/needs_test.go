@@ -115,7 +115,7 @@ func TestGraphShowsTheDueTimesThatCount(t *testing.T) {
 	h := w.handler(root())
 	p := get(t, h, "/graph/load")
 	for name, want := range map[string]string{
-		"extract": "dead due 12:00", "rates": "succeeded due 11:30", "load": "waiting due 12:00", "publish": "waiting due 12:00",
+		"extract": "failed due 12:00", "rates": "succeeded due 11:30", "load": "waiting due 12:00", "publish": "waiting due 12:00",
 		"report": "not due yet due 26 Nov 06:00", "cleanup": "no run recorded due 12:00",
 	} {
 		require.Equal(t, want+" "+name, words(p.one("#node-"+name)))
@@ -225,11 +225,11 @@ func TestFollowersHaveDueTimesOnEveryPage(t *testing.T) {
 	require.Equal(t, "Needs waits at most 24 h extract same due times rates", words(p.one("[aria-labelledby=h-needs]")))
 	require.Equal(t, "Needed by cleanup on: failure same due times publish same due times report match: all", words(p.one("[aria-labelledby=h-dependants]")))
 	require.Contains(t, words(p.one("[aria-labelledby=h-up]")), "13:00 in 57 min")
-	require.Contains(t, words(p.one("[aria-labelledby=h-runs]")), "waits for extract")
+	require.Contains(t, words(p.one("[aria-labelledby=h-runs]")), "waiting for extract, which it needs")
 	require.Contains(t, words(get(t, h, "/jobs/extract").one("[aria-labelledby=h-outputs]")), "rows $BELFRY_NEEDS_EXTRACT_ROWS")
 	require.Contains(t, words(get(t, h, "/jobs").one("#job-publish")), "after load, "+strings.TrimPrefix(words(get(t, h, "/jobs/extract").one(".two")), "Schedule "))
 	require.Contains(t, words(get(t, h, "/").one("[aria-labelledby=h-hour]")), "publish")
-	require.Contains(t, get(t, h, "/calendar?day=2026-11-26&job=publish").text, "24 to come")
+	require.Contains(t, get(t, h, "/calendar?day=2026-11-26&job=publish").text, "24 scheduled")
 	require.Contains(t, get(t, h, "/load").text, "after load")
 }
 
@@ -240,7 +240,7 @@ func TestRunShowsItsNeeds(t *testing.T) {
 	require.Contains(t, words(chain), "publish waits for load, which waits for extract, which failed at 12:00:20: connection refused")
 	require.Contains(t, words(chain), "not met by 26 Nov 12:00")
 	require.Equal(t, []string{w.runPath("extract", 0)}, hrefs(chain))
-	require.Equal(t, "±0 due 12:00 by its schedule ±0 waits for its needs 12:00 ±0 needs rates 12:00 met: its due time 11:30 succeeded "+
+	require.Equal(t, "±0 due 12:00:00 by its schedule ±0 waits for its needs 12:00:00 ±0 needs rates 12:00:00 met: its due time 11:30 succeeded "+
 		"+20 s needs extract 12:00:20 not met: its due time 12:00 failed", words(get(t, h, w.runPath("load", 0)).one(".steps")))
 
 	w.event(run.Event{
@@ -301,7 +301,7 @@ func TestNeedsForms(t *testing.T) {
 
 	day := l.now.AddDate(0, 0, -2).Format(time.DateOnly)
 	form["from"], form["to"], form["parallel"], form["missed"] = []string{day}, []string{day}, []string{"1"}, []string{"1"}
-	require.Contains(t, words(post(t, h, "/ask/backfill/load", form).one("[role=alert]")), "Untick")
+	require.Contains(t, words(post(t, h, "/ask/backfill/load", form).one("[role=alert]")), "Clear")
 	form.Del("missed")
 	p, form = post(t, h, "/ask/backfill/load", form), url.Values{}
 	require.Equal(t, "cleanup: 24 due times publish: 24 due times report: 1 due time", words(p.one("#downstream")))

@@ -17,11 +17,12 @@ import (
 
 // noticeRecords is the number of records that the page reads. Each notice has one,
 // and one more for each target that is done with it.
-const noticeRecords = 500
+const noticeRecords = 2000
 
 // noticesBody lists notices and the targets that they go to.
 type noticesBody struct {
 	Job     string
+	List    listing
 	Rows    []noticeRow
 	Targets []notify.Info
 	Tests   bool // the reader may send tests
@@ -46,9 +47,18 @@ type delivery struct {
 }
 
 func (s *Site) notices(ctx context.Context, r *http.Request, rd reader) (frame, error) {
-	b := noticesBody{Job: r.URL.Query().Get("job")}
-	var err error
-	if b.Rows, err = s.noticeRows(ctx, rd, b.Job, noticeRecords); err != nil {
+	b := noticesBody{Job: r.URL.Query().Get("job"), List: listingOf(r, "-time")}
+	rows, more, err := s.noticeRows(ctx, rd, b.Job, noticeRecords)
+	if err != nil {
+		return frame{}, err
+	}
+	if more {
+		b.List.Cut = fmt.Sprintf("Only the latest %s are listed. Filter by job, or run belfry notices, to see older ones.", counted(len(rows), "notice"))
+	}
+	if b.Rows, err = sortPage(&b.List, rows, orders[noticeRow]{
+		"time": func(x, y noticeRow) int { return x.At.At.Compare(y.At.At) },
+		"job":  func(x, y noticeRow) int { return strings.Compare(x.Job, y.Job) },
+	}); err != nil {
 		return frame{}, err
 	}
 	if s.o.Notices != nil {
@@ -58,23 +68,22 @@ func (s *Site) notices(ctx context.Context, r *http.Request, rd reader) (frame, 
 }
 
 // noticeRows returns the latest notices of a job, or of all jobs if name is empty,
-// newest first. It looks at the given number of records.
-func (s *Site) noticeRows(ctx context.Context, rd reader, name string, records int) ([]noticeRow, error) {
+// newest first. It looks at the given number of records, and reports whether there are more.
+func (s *Site) noticeRows(ctx context.Context, rd reader, name string, records int) (rows []noticeRow, more bool, err error) {
 	page, err := s.o.Reader.Notices(ctx, admin.EntryFilter{Job: name, Page: admin.Page{Limit: records}})
 	if err != nil {
-		return nil, fmt.Errorf("reading the notices: %w", err)
+		return nil, false, fmt.Errorf("reading the notices: %w", err)
 	}
-	var rows []noticeRow
 	for _, n := range slices.Backward(admin.JoinNotices(page.Entries)) {
 		rows = append(rows, noticeRowOf(&n.Notice, n.Settled, rd.clock))
 	}
-	return rows, nil
+	return rows, page.Next != "", nil
 }
 
 func noticeRowOf(n *run.Notice, settled map[string]run.Notice, c clock) noticeRow {
 	row := noticeRow{At: c.moment(n.At), Job: n.Job, When: n.When, Run: n.Run, Mark: whenMark(n.When), Text: run.NoticeWordsWith(n, c.short)}
 	for _, target := range slices.Sorted(slices.Values(n.To)) {
-		one := delivery{Target: target, Mark: mark{wait, "on its way"}}
+		one := delivery{Target: target, Mark: mark{wait, "sending"}}
 		switch became := settled[target]; became.Type {
 		case run.NoticeDelivered:
 			one.Mark = mark{good, "delivered"}
@@ -95,7 +104,7 @@ func (n *noticeRow) unmet(j *history.JobRow) bool {
 
 // unmet returns the jobs whose latest notices say that they do not succeed in time.
 func (s *Site) unmet(ctx context.Context, rd reader) ([]problemJob, error) {
-	rows, err := s.noticeRows(ctx, rd, "", admin.RecentNotices)
+	rows, _, err := s.noticeRows(ctx, rd, "", admin.RecentNotices)
 	if err != nil {
 		return nil, err
 	}
@@ -141,7 +150,7 @@ func (s *Site) testTarget(w http.ResponseWriter, r *http.Request) {
 		s.refuse(w, r, &missingError{"This server delivers no notices: it was started without --notices."})
 		return
 	}
-	f := flash{good, name + " took the test."}
+	f := flash{good, "Sent a test to " + name + "."}
 	if err := s.o.Notices.Test(r.Context(), name); err != nil {
 		f = flash{bad, "The test failed: " + err.Error() + "."}
 	}

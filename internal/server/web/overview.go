@@ -5,11 +5,13 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/plan"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/server/history"
@@ -17,21 +19,23 @@ import (
 
 // overviewBody is what the first page shows.
 type overviewBody struct {
-	Tone     tone
-	Sentence string
-	Overview history.Overview
-	Problems []kafka.Finding // what keeps jobs from running or changing
-	Fires    columns
-	Hour     columns
-	Total    int  // due in the next hour
-	Cut      bool // there are more
-	Soon     []soonRow
-	More     int // jobs that are due in the next hour and not among Soon
-	Failing  []problemJob
-	Late     []problemJob
-	Unmet    []problemJob // jobs that do not succeed in time
-	Running  []runLine
-	Slots    []slotRow
+	Tone       tone
+	Sentence   string
+	Overview   history.Overview
+	Problems   []kafka.Finding // what keeps jobs from running or changing
+	Fires      columns
+	Hour       columns
+	Total      int  // due in the next hour
+	Cut        bool // there are more
+	Soon       []soonRow
+	Due        int // the number of jobs that are due in the next hour
+	Labels     []choice
+	MoreLabels int
+	Failing    []problemJob
+	Late       []problemJob
+	Unmet      []problemJob // jobs that do not succeed in time
+	Running    []runLine
+	Slots      []slotRow
 }
 
 // soonRow is a job that is due soon.
@@ -41,25 +45,24 @@ type soonRow struct {
 	Times int
 }
 
-// soonRows returns the jobs that are due least often, ordered by their next due
-// time, and the number of other jobs. Otherwise a job that runs every few seconds
-// would hide one that runs once a day.
-func soonRows(fires []fire, c clock) (rows []soonRow, more int) {
-	place := map[string]int{}
-	for _, f := range fires {
-		i, ok := place[f.Job.def.Name]
-		if !ok {
-			i = len(rows)
-			place[f.Job.def.Name] = i
-			rows = append(rows, soonRow{Name: f.Job.def.Name, Due: c.moment(f.At)})
+// addForecast adds the next hour and the labels. It lists the jobs that are due least often, or a
+// job that runs every few seconds would hide one that runs once a day.
+func (b *overviewBody) addForecast(ahead *forecast, c clock) {
+	b.Hour, b.Cut = hourChart(ahead.groups, c.now, c)
+	b.Cut = b.Cut || ahead.Cut
+	due := dueIn(ahead.groups, plan.Window{From: c.now, To: c.now.Add(time.Hour)})
+	slices.SortStableFunc(due, func(x, y dueJobs) int { return cmp.Or(x.Count-y.Count, x.First.Compare(y.First)) })
+	for _, d := range due {
+		b.Due, b.Total = b.Due+len(d.jobs), b.Total+d.Count*len(d.jobs)
+		for i := 0; d.Count > 0 && i < len(d.jobs) && len(b.Soon) < overviewRows; i++ {
+			b.Soon = append(b.Soon, soonRow{Name: d.jobs[i].Name, Due: c.moment(d.First), Times: d.Count})
 		}
-		rows[i].Times++
 	}
-	slices.SortStableFunc(rows, func(a, b soonRow) int { return cmp.Compare(a.Times, b.Times) })
-	more = max(0, len(rows)-overviewRows)
-	rows = rows[:len(rows)-more]
-	slices.SortStableFunc(rows, func(a, b soonRow) int { return a.Due.At.Compare(b.Due.At) })
-	return rows, more
+	slices.SortStableFunc(b.Soon, func(x, y soonRow) int { return x.Due.At.Compare(y.Due.At) })
+	for _, l := range ahead.commonLabels(overviewLabels) {
+		b.Labels = append(b.Labels, choice{Word: l.Label, Href: address("/jobs", url.Values{"label": {l.Label}})})
+	}
+	b.MoreLabels = len(ahead.labels) - len(b.Labels)
 }
 
 // problemJob is a failing or late job.
@@ -67,6 +70,7 @@ type problemJob struct {
 	Name  string
 	Since moment
 	Why   string
+	Runs  string   // the address of its runs that have not started
 	Last  *deadRow // the last run of a failing job that was given up
 	Strip strip
 }
@@ -77,7 +81,8 @@ type slotRow struct {
 	Meter meter
 }
 
-const overviewRows = 8
+// overviewRows is the number of rows in each list of the overview, and overviewLabels that of its labels.
+const overviewRows, overviewLabels = 8, 40
 
 func (s *Site) overview(ctx context.Context, _ *http.Request, rd reader) (frame, error) {
 	now := rd.clock.now
@@ -102,14 +107,11 @@ func (s *Site) overview(ctx context.Context, _ *http.Request, rd reader) (frame,
 	if err != nil {
 		return frame{}, err
 	}
-	fires := ahead.soon(rd, time.Hour)
-	b.Hour, b.Total = hourChart(fires, now, rd.clock), len(fires)
-	b.Cut = ahead.cutFires || ahead.cutJobs
-	b.Soon, b.More = soonRows(fires, rd.clock)
+	b.addForecast(ahead, rd.clock)
 	for _, slots := range o.Slots {
 		if rd.coversCluster(slots.Cluster) {
 			used := slots.Total - slots.Free
-			b.Slots = append(b.Slots, slotRow{slots, meterOf(used, slots.Total, fmt.Sprintf("%d of %s of %s taken", used, counted(slots.Total, "slot"), slots.Cluster))})
+			b.Slots = append(b.Slots, slotRow{slots, meterOf(used, slots.Total, fmt.Sprintf("%d of %s of %s busy", used, counted(slots.Total, "slot"), slots.Cluster))})
 		}
 	}
 	if b.Problems, err = s.problems(ctx, rd, &b.Overview, ahead); err != nil {
@@ -141,7 +143,7 @@ func (s *Site) problemJobs(ctx context.Context, rd reader, h history.Health) ([]
 				t.Last = &last
 			}
 		case history.HealthLate:
-			t.Why = lateWhy(j)
+			t.Why, t.Runs = lateWhy(j), runQuery{Job: t.Name, State: "unstarted"}.address()
 		case history.HealthRunning, history.HealthPaused, history.HealthAside, history.HealthOK:
 		}
 		rows = append(rows, t)
@@ -161,10 +163,13 @@ func failingWhy(j *history.JobRow) string {
 }
 
 func lateWhy(j *history.JobRow) string {
+	if j.Wait != nil {
+		return j.Wait.Text
+	}
 	if j.Queued > 0 {
 		return counted(j.Queued, "run") + " should have started"
 	}
-	return "a due time is not decided"
+	return "no scheduler has created its run yet"
 }
 
 // runLine is a run in a short list.

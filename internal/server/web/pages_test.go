@@ -27,7 +27,7 @@ func screens(w *town) []string {
 	return []string{
 		"/", "/jobs", "/jobs?health=failing", "/jobs?text=nothing+like+that", "/jobs/etl/partners", "/jobs/crm/sync", "/jobs/old/export", "/jobs/%3Cscript%3Ealert(1)%3C/script%3E",
 		"/runs", "/runs?state=failed", "/runs?state=skipped", "/runs/" + string(late), "/runs/" + string(dead), "/runs/" + string(evil), "/dead", "/dead?all=1", "/members",
-		"/calendar", "/calendar?month=2026-10", "/calendar?day=2026-11-23&job=crm/sync", "/load", "/kafka", "/audit", "/notices", "/ask/run/crm/sync", "/ask/backfill/crm/sync", "/graph/crm/sync", "/ask/mark/" + string(dead), "/nowhere", "/jobs/nowhere", "/runs/ffffffff", "/login",
+		"/jobs?view=folders", "/runs?sort=-took&page=2", "/calendar?hour=2026-11-25T12:00:00Z", "/calendar", "/calendar?month=2026-10", "/calendar?day=2026-11-23&job=crm/sync", "/load", "/kafka", "/audit", "/notices", "/ask/run/crm/sync", "/ask/backfill/crm/sync", "/graph/crm/sync", "/ask/mark/" + string(dead), "/nowhere", "/jobs/nowhere", "/runs/ffffffff", "/login",
 	}
 }
 
@@ -83,13 +83,13 @@ func TestOverview(t *testing.T) {
 	require.Contains(t, health, "1 is late")
 	require.Contains(t, words(p.one("[aria-labelledby=h-fail]")), "etl/partners 4 failures in a row; last success")
 	require.Contains(t, words(p.one("[aria-labelledby=h-fail]")), "connection refused", "the end of what the last run wrote")
-	require.Contains(t, words(p.one("[aria-labelledby=h-late]")), "ml/train 1 run should have started")
+	require.Contains(t, words(p.one("[aria-labelledby=h-late]")), "ml/train waiting for a worker of cluster-b to take it")
 	require.Contains(t, words(p.one("[aria-labelledby=h-unmet]")), "billing/invoices will not be done by")
-	require.Contains(t, words(get(t, as(root(), w.site(Options{})), "/jobs/billing/invoices").one(".note")), "It will not be done by")
+	require.Contains(t, words(get(t, as(root(), w.site(Options{})), "/jobs/billing/invoices").one(".note")), "This job will not be done by")
 	require.Contains(t, words(p.one("[aria-labelledby=h-running]")), "billing/invoices on worker-b1")
-	require.Contains(t, words(p.one("[aria-labelledby=h-slots]")), "cluster-a 2 workers 18 of 32 taken")
+	require.Contains(t, words(p.one("[aria-labelledby=h-slots]")), "cluster-a 2 workers 18 of 32 busy")
 	soon := words(p.one("[aria-labelledby=h-hour]"))
-	require.Contains(t, soon, "infra/certs/renew in 27 min 8 more jobs", "a job that is due once is not hidden by those that are due often")
+	require.Contains(t, soon, "infra/certs/renew in 27 min All 16 jobs due in the next hour", "a job that is due once is not hidden by those that are due often")
 	require.Len(t, p.all("svg.bars"), 2)
 }
 
@@ -119,8 +119,8 @@ func TestEmptyPagesSayWhatToDo(t *testing.T) {
 	w := newTown(t, noon())
 	h := as(root(), w.site(Options{}))
 	for path, want := range map[string]string{
-		"/": "belfry apply", "/jobs": "belfry apply", "/runs": "Show all runs", "/dead": "No dead letter waits", "/members": "belfry worker",
-		"/load": "Nothing will be due", "/kafka": "This server does not ask Kafka", "/audit": "Nobody has changed anything", "/notices": "Nobody was told anything",
+		"/": "belfry apply", "/jobs": "belfry apply", "/runs": "Show all runs", "/dead": "No open dead letters", "/members": "belfry worker",
+		"/load": "Nothing is scheduled", "/kafka": "No connection to Kafka", "/audit": "No changes yet", "/notices": "No notices yet",
 	} {
 		p := get(t, h, path)
 		require.Equal(t, http.StatusOK, p.status)
@@ -156,7 +156,7 @@ func TestJob(t *testing.T) {
 
 	gone := get(t, h, "/jobs/old/export")
 	require.Equal(t, http.StatusOK, gone.status)
-	require.Contains(t, words(gone.one(".head")), "removed")
+	require.Contains(t, words(gone.one(".head")), "deleted")
 	require.Contains(t, words(gone.one("[aria-labelledby=h-runs]")), "succeeded")
 	require.Equal(t, http.StatusNotFound, get(t, h, "/jobs/never").status)
 }
@@ -221,8 +221,8 @@ func TestTheRestOfTheScreens(t *testing.T) {
 	require.Len(t, day.all("svg.heat"), 1)
 	require.Len(t, day.all("rect.now"), 1)
 	agenda := words(day.one("[aria-labelledby=h-agenda]"))
-	require.Contains(t, agenda, "05:15 billing/invoices")
-	require.Contains(t, agenda, "due more than six times a day")
+	require.Contains(t, agenda, "05:15 billing/invoices 4 runs until 23:15")
+	require.Contains(t, agenda, "00:00 backup/postgres 144 runs until 23:50")
 	notices := words(get(t, h, "/notices").one("[aria-labelledby=h-told]"))
 	require.Contains(t, notices, "etl/partners failing")
 	require.Contains(t, notices, "chat delivered")
@@ -277,7 +277,9 @@ func TestWhoMaySeeWhat(t *testing.T) {
 
 // TestTheFirstPageIsSmall: with all that it brings, compressed as it is sent.
 func TestTheFirstPageIsSmall(t *testing.T) {
-	w := village(t, noon())
+	w := unfolded(t, noon())
+	w.city(330) // fills every list of the overview that grows with the jobs
+	w.fold()
 	h := as(root(), w.site(Options{}))
 	total := 0
 	paths := []string{"/"}

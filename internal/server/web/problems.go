@@ -68,9 +68,9 @@ func (s *Site) problems(ctx context.Context, rd reader, o *history.Overview, ahe
 			facts.Jobs = append(facts.Jobs, j)
 		}
 	}
-	for _, j := range ahead.jobs {
-		if member.NeedOf(&j.def.Action) != (member.Need{Kind: job.KindExec}) {
-			facts.Jobs = append(facts.Jobs, diagnosis.JobOf(&j.def, j.paused))
+	for _, j := range ahead.Jobs {
+		if member.NeedOf(&j.Job.Action) != (member.Need{Kind: job.KindExec}) {
+			facts.Jobs = append(facts.Jobs, diagnosis.JobOf(j.Job, j.Stopped))
 		}
 	}
 	return slices.DeleteFunc(diagnosis.Check(&facts), func(f kafka.Finding) bool { return f.Problem == "" }), nil

@@ -199,14 +199,14 @@ func TestSuggestionsAreSchedules(t *testing.T) {
 	for was, want := range map[string]string{
 		"0 * * * *": "H * * * *", "0 3 * * 1-5": "H 3 * * 1-5", "*/5 * * * *": "H/5 * * * *", "30 2 * * *": "", "@daily": "", "H 3 * * *": "",
 	} {
-		got := suggest(&dueJob{def: job.Job{Name: "a", Schedule: was}}).Instead
+		got := suggest(&job.Job{Name: "a", Schedule: was}).Instead
 		require.Equal(t, want, got, was)
 		if got != "" {
 			_, err := schedule.Parse(got, schedule.Options{Key: "a"})
 			require.NoError(t, err)
 		}
 	}
-	require.Empty(t, suggest(&dueJob{def: job.Job{Name: "a", Schedule: "0 * * * *", Jitter: time.Minute}}).Instead)
+	require.Empty(t, suggest(&job.Job{Name: "a", Schedule: "0 * * * *", Jitter: time.Minute}).Instead)
 }
 
 func TestStripsShowFailuresAboveAll(t *testing.T) {
@@ -219,7 +219,7 @@ func TestStripsShowFailuresAboveAll(t *testing.T) {
 	s := stripOf(runs, clock{now: now, zone: time.UTC})
 	require.Equal(t, "last 3 runs: 1 succeeded, 1 failed, 1 cancelled or skipped", s.Label)
 	require.Len(t, s.Bars, 3)
-	require.Equal(t, bar{X: 28 * 6, Y: 0, W: stripBar, H: stripHeight, Class: "bad", Title: "09:00 dead, took 1 ms, 3 s late", Href: "/runs/22222222-2222"}, s.Bars[1])
+	require.Equal(t, bar{X: 28 * 6, Y: 0, W: stripBar, H: stripHeight, Class: "bad", Title: "09:00 failed, took 1 ms, 3 s late", Href: "/runs/22222222-2222"}, s.Bars[1])
 	require.Less(t, s.Bars[0].H, stripHeight)
 	require.Equal(t, stripWidth, s.Bars[2].X+s.Bars[2].W+1)
 	require.Equal(t, "no runs yet", stripOf(nil, clock{now: now, zone: time.UTC}).Label)
@@ -231,7 +231,7 @@ func TestChartsStayInTheirFrame(t *testing.T) {
 		cols := rapid.SliceOfN(rapid.Custom(func(t *rapid.T) column {
 			return column{Parts: []part{{"bad", float64(rapid.IntRange(0, 9).Draw(t, "bad"))}, {"good", float64(rapid.IntRange(0, 100_000).Draw(t, "good"))}}}
 		}), 0, 80).Draw(t, "columns")
-		c := columnsOf(cols, 80, "")
+		c := columnsOf(cols, roundTop(highestOf(cols)), 80, "")
 		for _, b := range c.Bars {
 			require.True(t, b.X >= 0 && b.X+b.W <= c.Width && b.Y >= 0 && b.Y < c.Height && b.H > 0, "%+v in %d×%d", b, c.Width, c.Height)
 		}
@@ -268,7 +268,7 @@ func TestFilters(t *testing.T) {
 	f, err := q.filter()
 	require.NoError(t, err)
 	require.Equal(t, map[string]string{"team": "web"}, f.Labels)
-	require.Equal(t, "/jobs?cluster=x&health=late&label=team%3Dweb&text=a+b%26c", q.address())
+	require.Equal(t, "/runs?job=a+b%26c&label=team%3Dweb", runQuery{Job: q.Text, Label: q.Label}.address())
 	for _, wrong := range []jobQuery{{Health: "ill"}, {Label: "team"}, {Label: "=x"}} {
 		_, err := wrong.filter()
 		require.Equal(t, 400, statusOf(err), fmt.Sprint(wrong))

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/history"
 )
@@ -31,11 +32,16 @@ type runRow struct {
 	Exit     string
 	Worker   string
 	Cluster  string
+
+	// The actions in the row's menu.
+	Cancels, Requeues, Replays bool
+
+	took, late time.Duration // for sorting
 }
 
 func runRowOf(r *history.RunRow, c clock) runRow {
 	row := runRow{
-		ID: r.ID, Job: r.Job, Due: c.moment(r.Due), Mark: markOf(r.State), Worker: r.Worker, Cluster: r.Cluster,
+		ID: r.ID, Job: r.Job, Due: c.moment(r.Due), Mark: markAt(r.State, r.NotBefore, c.now), Worker: r.Worker, Cluster: r.Cluster,
 		Attempts: r.Attempts, Trigger: triggerWords(r.Trigger),
 	}
 	if s := r.Skip; s != nil {
@@ -46,12 +52,16 @@ func runRowOf(r *history.RunRow, c clock) runRow {
 		return row
 	}
 	if r.Duration > 0 {
-		row.Took = lasting(r.Duration)
+		row.took, row.Took = r.Duration, lasting(r.Duration)
 	} else if r.State == run.StateStarted && !r.StartedAt.IsZero() {
-		row.Took = "for " + lasting(max(0, c.now.Sub(r.StartedAt)))
+		row.took = max(0, c.now.Sub(r.StartedAt))
+		row.Took = lasting(row.took) + " so far"
 	}
-	if r.Lateness >= time.Second {
-		row.Late = lasting(r.Lateness)
+	if row.late = r.Lateness; toneOf(r.State) == wait {
+		row.late = c.now.Sub(cmp.Or(r.NotBefore, r.Due))
+	}
+	if row.late >= time.Second {
+		row.Late = lasting(row.late)
 	}
 	if row.Exit = r.Status; r.ExitCode != nil && *r.ExitCode != 0 {
 		row.Exit = strconv.Itoa(*r.ExitCode)
@@ -59,8 +69,8 @@ func runRowOf(r *history.RunRow, c clock) runRow {
 	if toneOf(r.State) != good {
 		row.Why = cmp.Or(r.Why, run.Words(r.Reason))
 	}
-	if len(r.WaitsFor) > 0 {
-		row.Why = "waits for " + run.JobList(r.WaitsFor)
+	if r.Wait != nil && r.Wait.For != admin.WaitTime {
+		row.Why = r.Wait.Text
 	}
 	if r.Marked {
 		row.Why = strings.TrimSuffix("marked as succeeded; "+row.Why, "; ")
@@ -68,20 +78,33 @@ func runRowOf(r *history.RunRow, c clock) runRow {
 	return row
 }
 
+// runRows returns the rows of a list, with the actions that the reader may use.
+func (s *Site) runRows(runs []history.RunRow, rd reader) (rows []runRow) {
+	for i := range runs {
+		r := &runs[i]
+		row := runRowOf(r, rd.clock)
+		if s.o.Writer != nil && rd.Operates() && r.ID != "" {
+			row.Cancels, row.Requeues, row.Replays = !r.State.Final(), r.State == run.StateDead, r.State.Final() && r.Version != ""
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
 func triggerWords(t run.Trigger) string {
 	switch t {
 	case run.TriggerSchedule:
 		return ""
 	case run.TriggerCatchUp:
-		return "caught up"
+		return "catch-up"
 	case run.TriggerManual:
-		return "asked for"
+		return "manual"
 	case run.TriggerRequeue:
 		return "requeued"
 	case run.TriggerReplay:
 		return "replayed"
 	case run.TriggerBackfill:
-		return "backfilled"
+		return "backfill"
 	}
 	return string(t)
 }
@@ -100,19 +123,10 @@ func runQueryOf(v url.Values) runQuery {
 
 // address returns the address of the list with that filter.
 func (q runQuery) address() string {
-	v := url.Values{}
-	for key, value := range map[string]string{
-		"job": q.Job, "cluster": q.Cluster, "worker": q.Worker, "label": q.Label, "state": q.State, "exit": q.Exit,
-		"trigger": q.Trigger, "text": q.Text, "from": q.From, "to": q.To, "after": q.After,
-	} {
-		if value != "" {
-			v.Set(key, value)
-		}
-	}
-	if len(v) == 0 {
-		return "/runs"
-	}
-	return "/runs?" + v.Encode()
+	return address("/runs", url.Values{
+		"job": {q.Job}, "cluster": {q.Cluster}, "worker": {q.Worker}, "label": {q.Label}, "state": {q.State}, "exit": {q.Exit},
+		"trigger": {q.Trigger}, "text": {q.Text}, "from": {q.From}, "to": {q.To}, "after": {q.After},
+	})
 }
 
 // filter converts the query for history. Days are in the reader's zone.
@@ -131,7 +145,7 @@ func (q runQuery) filter(c clock) (history.RunSearch, error) {
 	if q.Exit != "" {
 		code, err := strconv.Atoi(q.Exit)
 		if err != nil {
-			return f, &badRequestError{fmt.Sprintf("An exit code is a number; %q is none.", q.Exit)}
+			return f, &badRequestError{fmt.Sprintf("The exit code must be a number, not %q.", q.Exit)}
 		}
 		f.ExitCode = &code
 	}
@@ -165,54 +179,102 @@ func (s *Site) runPage(ctx context.Context, f history.RunSearch) (history.RunPag
 // runsBody is the list of runs.
 type runsBody struct {
 	Filter runQuery
+	List   listing
 	Period string // the instants of the filter, if it has any
 	Rows   []runRow
-	Next   string
-	First  string
 	Until  moment // how far back runs were searched, if the search stopped early
 	States []choice
 	Wide   bool // one of the filters under "More filters" is in use
+
+	Clusters, Workers, Labels picker
 }
 
 func (s *Site) runs(ctx context.Context, r *http.Request, rd reader) (frame, error) {
 	q := runQueryOf(r.URL.Query())
+	b := runsBody{Filter: q, List: listingOf(r, "-due"), Wide: q.Worker+q.Label+q.Exit+q.Trigger+q.From+q.To+q.Cluster != ""}
 	filter, err := q.filter(rd.clock)
-	if err != nil {
-		return frame{}, err
+	if err == nil {
+		err = s.matchJob(ctx, &filter)
 	}
-	page, err := s.runPage(ctx, filter)
-	if err != nil {
-		return frame{}, err
+	if err == nil {
+		err = s.listRuns(ctx, rd, &b, filter)
 	}
-	b := runsBody{Filter: q, Until: rd.clock.moment(page.Until), Wide: q.Worker+q.Label+q.Exit+q.Trigger+q.From+q.To+q.Cluster != ""}
+	if err == nil {
+		err = s.addRunFilters(ctx, &b)
+	}
 	if q.From+q.To != "" {
 		b.Period = admin.NewPeriod(filter.From, filter.To, rd.clock.zone).String()
 	}
-	for i := range page.Runs {
-		b.Rows = append(b.Rows, runRowOf(&page.Runs[i], rd.clock))
-	}
-	if page.Next != "" {
-		next := q
-		next.After = page.Next
-		b.Next = next.address()
-	}
-	if q.After != "" {
-		first := q
-		first.After = ""
-		b.First = first.address()
-	}
-	for _, word := range []string{"", "running", "unfinished", "failed", "succeeded", "skipped", "cancelled"} {
-		one := q
-		one.State, one.After = word, ""
-		c := choice{Word: word, Href: one.address(), On: q.State == word}
-		if word == "" {
-			c.Word = "all"
-		}
-		b.States = append(b.States, c)
-	}
 	f := frame{Page: "runs", Title: "Runs", Nav: "/runs", Body: b}
-	if q.After == "" {
+	if q.After == "" && !b.List.reordered() {
 		f.Live = "all=1"
 	}
-	return f, nil
+	return f, err
+}
+
+// matchJob makes the filter's job a part of a name, unless the reader knows a job with that name.
+func (s *Site) matchJob(ctx context.Context, f *history.RunSearch) error {
+	if f.Job == "" {
+		return nil
+	}
+	known, err := s.o.History.Definitions(ctx, f.Job)
+	if err != nil {
+		return fmt.Errorf("reading the definitions of %.60s: %w", f.Job, err)
+	}
+	if len(known) == 0 {
+		f.Job, f.JobPart = "", strings.TrimSpace(f.Job)
+	}
+	return nil
+}
+
+func (s *Site) listRuns(ctx context.Context, rd reader, b *runsBody, f history.RunSearch) error {
+	if b.List.reordered() {
+		f.Limit = sortedRows
+	}
+	page, err := s.runPage(ctx, f)
+	if err != nil {
+		return err
+	}
+	b.Rows = s.runRows(page.Runs, rd)
+	if !b.List.reordered() {
+		b.Until = rd.clock.moment(page.Until)
+		b.List.continues(page.Next)
+		return nil
+	}
+	b.List.onlyLatest(len(b.Rows), "run", page.Next)
+	b.Rows, err = sortPage(&b.List, b.Rows, orders[runRow]{
+		"job":    func(x, y runRow) int { return strings.Compare(x.Job, y.Job) },
+		"due":    func(x, y runRow) int { return x.Due.At.Compare(y.Due.At) },
+		"state":  func(x, y runRow) int { return strings.Compare(x.Mark.Word, y.Mark.Word) },
+		"took":   func(x, y runRow) int { return cmp.Compare(x.took, y.took) },
+		"late":   func(x, y runRow) int { return cmp.Compare(x.late, y.late) },
+		"worker": func(x, y runRow) int { return strings.Compare(x.Worker, y.Worker) },
+	})
+	return err
+}
+
+// addRunFilters adds the values that the filters offer.
+func (s *Site) addRunFilters(ctx context.Context, b *runsBody) error {
+	ahead, err := s.forecast(ctx)
+	if err != nil {
+		return err
+	}
+	roster, err := s.o.Reader.Members(ctx, admin.MemberFilter{All: true})
+	if err != nil {
+		return fmt.Errorf("reading the members: %w", err)
+	}
+	var workers []string
+	for i := range roster.Members {
+		if m := &roster.Members[i]; m.Role == member.RoleWorker {
+			workers = append(workers, m.ID)
+		}
+	}
+	for i := range b.Rows {
+		workers = append(workers, b.Rows[i].Worker)
+	}
+	b.Clusters, b.Labels = ahead.clusterPicker(b.Filter.Cluster), ahead.labelPicker(b.Filter.Label)
+	b.Workers = pickerOf("Worker", "worker", b.Filter.Worker, workers)
+	b.States = b.List.choices("state", option{"", "all"}, option{"unstarted", "not started"}, option{Value: "running"},
+		option{Value: "failed"}, option{Value: "succeeded"}, option{Value: "skipped"}, option{Value: "cancelled"})
+	return nil
 }

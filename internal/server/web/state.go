@@ -1,8 +1,9 @@
 package web
 
 import (
-	"strings"
+	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/history"
 )
@@ -41,19 +42,19 @@ func toneOf(s run.State) tone {
 	return none
 }
 
-// markOf returns the mark of a state. Pages call a started run "running".
-func markOf(s run.State) mark {
-	if s == run.StateStarted {
-		return mark{busy, "running"}
-	}
-	return mark{toneOf(s), strings.ReplaceAll(string(s), "_", " ")}
+// markOf returns the mark of a state. A run that has not started is waiting.
+func markOf(s run.State) mark { return mark{toneOf(s), admin.StateWord(s)} }
+
+// markAt is like markOf, but a run is scheduled until its start time.
+func markAt(s run.State, notBefore, now time.Time) mark {
+	return mark{toneOf(s), string(admin.PhaseOf(s, notBefore, now))}
 }
 
 // healthOf returns the most urgent state of a job.
 func healthOf(j *history.JobRow) mark {
 	switch {
 	case j.Aside != "":
-		return mark{bad, "set aside"}
+		return mark{bad, "suspended"}
 	case j.FailuresInRow > 0:
 		return mark{bad, "failing"}
 	case j.Late:
@@ -63,7 +64,7 @@ func healthOf(j *history.JobRow) mark {
 	case j.Running > 0:
 		return mark{busy, "running"}
 	case j.LastSuccess.IsZero():
-		return mark{none, "no run yet"}
+		return mark{none, "no runs yet"}
 	}
 	return mark{good, "ok"}
 }

@@ -74,7 +74,7 @@ func stripOf(runs []history.StripRun, c clock) strip {
 }
 
 func stripTitle(r history.StripRun, c clock) string {
-	title := c.short(r.Due) + " " + markOf(r.State).Word
+	title := c.short(r.Due) + " " + markAt(r.State, r.Due, c.now).Word
 	if r.Duration > 0 {
 		title += ", took " + lasting(r.Duration)
 	}
@@ -96,7 +96,7 @@ func stripLabel(runs []history.StripRun) string {
 	for _, p := range []struct {
 		t    tone
 		word string
-	}{{good, "succeeded"}, {bad, "failed"}, {busy, "running"}, {wait, "waiting"}, {none, "cancelled or skipped"}} {
+	}{{good, "succeeded"}, {bad, "failed"}, {busy, "running"}, {wait, "not started"}, {none, "cancelled or skipped"}} {
 		if n := counts[p.t]; n > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", n, p.word))
 		}

@@ -37,6 +37,7 @@ type town struct {
 	offsets    map[string]int64
 	fence      int64
 	heartbeats int64
+	full       string // the worker without a free slot
 }
 
 func newTown(t testing.TB, now time.Time) *town {
@@ -216,11 +217,17 @@ func (w *town) alive() {
 		{ID: "worker-a2", Role: member.RoleWorker, Cluster: "cluster-a", Runs: member.Slots{Total: 16, Free: 11}, Retries: member.Slots{Total: 4, Free: 3}},
 		{ID: "worker-b1", Role: member.RoleWorker, Cluster: "cluster-b", Runs: member.Slots{Total: 8, Free: 6}, Retries: member.Slots{Total: 2, Free: 2}},
 	}
-	for range 4 {
+	for i := range 4 {
 		w.heartbeats++
 		for _, b := range heartbeats {
 			b.V, b.Reads, b.Incarnation, b.Seq = topic.Version, job.NewestVersion, 1, w.heartbeats
-			b.At, b.StartedAt = w.now.Add(time.Duration(w.heartbeats-4)*500*time.Millisecond), w.now.Add(-26*time.Hour)
+			b.At, b.StartedAt = w.now.Add(time.Duration(i-3)*500*time.Millisecond), w.now.Add(-26*time.Hour)
+			if b.ID == w.full {
+				b.Runs.Free = 0
+			}
+			if busy := int64(b.Runs.Total - b.Runs.Free + b.Retries.Total - b.Retries.Free); busy > 0 {
+				b.Claims = run.Claims{Last: busy, Started: []run.Row{{1, busy}}}
+			}
 			b.Host, b.Version, b.Zones = "host-"+b.ID[len(b.ID)-1:], "v0.9.0", "2026c"
 			value, err := topic.EncodeHeartbeat(b)
 			w.add(w.names.Members(), 0, b.ID, value, err, b.At)

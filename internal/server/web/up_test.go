@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/test/harness/site"
@@ -39,17 +40,19 @@ jobs:
 	require.NotContains(t, value[string](p, `document.querySelector("#log").innerText`), "line 10", "it is shown while it runs")
 	p.until(`document.querySelector("#log").innerText.includes("line 10") && document.querySelector(".head .state").innerText === "succeeded"`)
 	require.Empty(t, p.axe())
-	p.forgive("status of 404") // the run was asked for before anybody knew of it
 
 	p.to("/jobs/talk")
 	p.click("button[value=pause]")
-	p.until(`document.querySelector("button[value=resume]")`)
+	p.until(`document.querySelector("#dialog").open`)
+	p.do(chromedp.SendKeys("#dialog [name=reason]", "a new disk", chromedp.ByQuery))
+	p.click("#dialog button.primary")
+	require.Regexp(t, `^This job is paused by \S+ at [\d:]+: a new disk\.`, p.text("#paused"))
 	p.click("button[value=resume]")
 	p.until(`document.querySelector("button[value=pause]")`)
 
 	p.to("/audit")
 	text := value[string](p, `document.querySelector("main").innerText`)
-	for _, action := range []string{"asked for a run", "paused", "resumed"} {
+	for _, action := range []string{"started a run", "paused", "resumed"} {
 		require.Contains(t, text, action)
 	}
 	p.to("/kafka")

@@ -135,7 +135,7 @@
   // What is behind catches up, and what a run waits for changes, without an event for this page.
   setInterval(() => { if ($("[data-behind], [data-poll]")) changed(); }, 2000);
 
-  // Rows: j, k, Enter, x. Ticks: how many, and all.
+  // Rows: j, k, Enter, x. Selection: how many, and all.
   let here = -1;
   const rows = () => $$("#main tbody tr, #main .list > li").filter((r) => $("a", r) && r.offsetParent);
   function walk(step) {
@@ -147,14 +147,14 @@
     ($("[data-row]", all[here]) || $("a", all[here])).focus({ preventScroll: true });
     all[here].scrollIntoView({ block: "nearest" });
   }
-  function ticked() {
+  function countSelected() {
     for (const form of $$("form.acts")) {
       const count = $("[data-count]", form);
       if (!count) continue;
       const boxes = $$(`input[name="${count.dataset.count}"]`, form);
       const n = boxes.filter((b) => b.checked).length;
       const every = $("[data-every]", form)?.checked;
-      count.textContent = every ? "all ticked" : n ? `${n} ticked` : "none ticked";
+      count.textContent = every ? "all selected" : `${n} selected`;
       $$("[data-needs]", form).forEach((b) => { b.disabled = !n && !every; });
       const all = $("[data-all]", form);
       all.checked = n > 0 && n === boxes.length;
@@ -165,8 +165,22 @@
     if (e.target.matches("[data-all]")) {
       $$("tbody input[type=checkbox]", e.target.form).forEach((b) => { b.checked = e.target.checked; });
     }
-    if (e.target.closest("form.acts")) ticked();
+    if (e.target.closest("form.acts")) countSelected();
+    if (e.target.matches("form.filters select")) e.target.form.requestSubmit();
   });
+
+  // A filter by job suggests the names that contain what was typed.
+  async function suggestJobs(e) {
+    const field = e.target, text = field.value;
+    if (!field.matches?.('[list="values-job"]')) return;
+    try {
+      const answer = await fetch(base + "/find?q=" + encodeURIComponent(text), { headers: { Accept: "text/html" } });
+      const found = new DOMParser().parseFromString(await answer.text(), "text/html");
+      if (field.value === text) field.list.replaceChildren(...$$("[data-job]", found).map((li) => new Option(li.dataset.job)));
+    } catch { /* the filter works without suggestions */ }
+  }
+  addEventListener("focusin", suggestJobs);
+  addEventListener("input", suggestJobs);
 
   // What is asked back appears in a dialog. What needs no question is done, and
   // the answer says where to go (HX-Redirect).
@@ -190,7 +204,7 @@
     const bar = e.target.closest("[data-href]");
     if (bar && !bar.closest("#palette")) { location.assign(bar.dataset.href); return; }
     const row = e.target.closest("tr[data-open]");
-    if (row && !e.target.closest("a, button, input, label, summary, code") && String(getSelection()) === "") location.assign(row.dataset.open);
+    if (row && !e.target.closest("a, button, input, label, .menu, summary, code") && String(getSelection()) === "") location.assign(row.dataset.open);
     if (e.target.closest("#live")) pause();
     if (e.target.closest("#theme")) turnTheme();
     if (e.target.closest("#open-keys")) $("#keys").showModal();
@@ -199,7 +213,7 @@
   });
 
   // The palette.
-  const places = [["Overview", "/"], ["Jobs", "/jobs"], ["Failing jobs", "/jobs?health=failing"], ["Late jobs", "/jobs?health=late"], ["Paused jobs", "/jobs?health=paused"], ["Runs", "/runs"], ["Running now", "/runs?state=running"], ["Failed runs", "/runs?state=failed"], ["Dead letters", "/dead"], ["Notices", "/notices"], ["Calendar", "/calendar"], ["Load", "/load"], ["Members", "/members"], ["Kafka", "/kafka"], ["Audit", "/audit"]];
+  const places = [["Overview", "/"], ["Jobs", "/jobs"], ["Failing jobs", "/jobs?health=failing"], ["Late jobs", "/jobs?health=late"], ["Paused jobs", "/jobs?health=paused"], ["Runs", "/runs"], ["Running now", "/runs?state=running"], ["Failed runs", "/runs?state=failed"], ["Dead letters", "/dead"], ["Notices", "/notices"], ["Calendar", "/calendar"], ["Load", "/load"], ["Workers and schedulers", "/members"], ["Kafka", "/kafka"], ["Audit log", "/audit"]];
   let asked = 0;
   function openPalette() {
     if ($("dialog[open]")) return;
@@ -454,7 +468,18 @@
     box.scrollLeft += at.right - box.getBoundingClientRect().right + margin;
   }
 
-  function settle() { ticked(); tick(); listen(); openLog(); again(); showLive(); }
+  // On a phone the tabs and the rows of filters scroll sideways: the current one is in the middle.
+  for (const current of $$(".side [aria-current], .pill-rows .pills:first-child [aria-current]")) {
+    const row = current.closest("ul, .pill-rows"), at = current.getBoundingClientRect();
+    row.scrollLeft += at.left + at.width / 2 - row.clientWidth / 2;
+  }
+
+  // The navigation is not part of what live updates replace.
+  function countDead() {
+    if ($("#dead-count")) $("#dead-count").textContent = main().dataset.dead ?? "";
+  }
+
+  function settle() { countDead(); countSelected(); tick(); listen(); openLog(); again(); showLive(); }
   document.addEventListener("htmx:after:swap", () => {
     here = rows().findIndex((r) => r.contains(document.activeElement));
     rows()[here]?.classList.add("here");

@@ -1,0 +1,109 @@
+package history
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+)
+
+// Catalog has the definitions of the current jobs that a principal sees, by name. It never changes.
+type Catalog struct {
+	Jobs []CatalogJob
+	Cut  bool // there are more jobs
+
+	folded  int64  // see snapshot.foldedJobs
+	stopped string // the IDs of the jobs that are paused or set aside
+}
+
+// CatalogJob is a job in a Catalog.
+type CatalogJob struct {
+	Job     *job.Job
+	Stopped bool // it is paused or set aside
+	digest  string
+}
+
+// Catalog returns the first most jobs. known is nil or an earlier result for the same scope. It
+// is returned itself if no job has changed. Otherwise only new definitions are decoded, which is
+// what takes most of the time.
+func (d *DB) Catalog(ctx context.Context, known *Catalog, most int) (*Catalog, error) {
+	c := &Catalog{}
+	err := d.view(ctx, func(q *snapshot) (err error) {
+		if c.folded, err = q.foldedJobs(); err != nil {
+			return err
+		}
+		if _, err := q.first("SELECT coalesce(group_concat(id), '') FROM jobs WHERE paused <> 0 OR aside <> ''", nil, &c.stopped); err != nil {
+			return err
+		}
+		if known != nil && known.folded == c.folded && known.stopped == c.stopped {
+			c = known
+			return nil
+		}
+		return c.read(q, known, most)
+	})
+	return c, err
+}
+
+func (c *Catalog) read(q *snapshot, known *Catalog, most int) error {
+	decoded := map[string]*job.Job{}
+	if known != nil {
+		for _, j := range known.Jobs {
+			decoded[j.digest] = j.Job
+		}
+	}
+	return q.each("SELECT name, digest, paused <> 0 OR aside <> '' FROM jobs WHERE digest IS NOT NULL ORDER BY name", nil, func(scan func(...any) error) error {
+		var name string
+		var j CatalogJob
+		if err := scan(&name, &j.digest, &j.Stopped); err != nil || !q.visibility.Job(name) {
+			return err
+		}
+		if c.Cut = len(c.Jobs) == most; c.Cut {
+			return errEnough
+		}
+		if j.Job = decoded[j.digest]; j.Job == nil {
+			var body []byte
+			if _, err := q.first("SELECT body FROM contents WHERE digest = ?", []any{j.digest}, &body); err != nil {
+				return err
+			}
+			def, err := definitionOf(body)
+			if err != nil {
+				return err
+			}
+			j.Job = &def
+		}
+		c.Jobs = append(c.Jobs, j)
+		return nil
+	})
+}
+
+// JobBrief is the part of a JobRow by which lists sort and group jobs.
+type JobBrief struct {
+	Name                string
+	FailuresInRow       int
+	Late, Paused, Aside bool
+	LastSuccess         time.Time
+}
+
+// JobBriefs returns the first most matching jobs by name. It ignores f.After and f.Limit.
+func (d *DB) JobBriefs(ctx context.Context, f JobSearch, now time.Time, most int) ([]JobBrief, error) {
+	var all []JobBrief
+	where, late := f.where(now), micros(now.Add(-LateAfter))
+	err := d.view(ctx, func(q *snapshot) error {
+		stands, err := q.summariesOf("")
+		if err != nil {
+			return err
+		}
+		return q.each(`SELECT j.name, s.failures, `+isLate+`, j.paused <> 0, j.aside <> '', coalesce(s.last_success, 0)
+			FROM jobs j JOIN `+stands.table+` s ON s.job = j.id WHERE `+where.String()+" ORDER BY j.name LIMIT ?",
+			slices.Concat([]any{late, late}, stands.args, where.args, []any{most}), func(scan func(...any) error) error {
+				var b JobBrief
+				var success int64
+				err := scan(&b.Name, &b.FailuresInRow, &b.Late, &b.Paused, &b.Aside, &success)
+				b.LastSuccess = instantOr0(success)
+				all = append(all, b)
+				return err
+			})
+	})
+	return all, err
+}

@@ -1,0 +1,181 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/server/history"
+)
+
+// maxSortedJobs is the number of jobs that the list sorts or groups by folder.
+const maxSortedJobs = 20_000
+
+// folderLine is the jobs whose names begin with a folder.
+type folderLine struct {
+	Name, Href string // Name ends in a slash
+	Jobs       int
+	Paused     int
+	Marks      []mark // how many of them need attention
+	Acts       bool   // one form can change all of them
+}
+
+// jobEntry is a row of the list of jobs: a job, or all those of a folder.
+type jobEntry struct {
+	folder string
+	jobs   []history.JobBrief
+}
+
+// fold groups jobs, which are sorted by name, by the folders within one. Folders come first. A
+// folder with a single job is not folded.
+func fold(jobs []history.JobBrief, within string) []jobEntry {
+	var folders, rest []jobEntry
+	for len(jobs) > 0 {
+		name, _, nested := strings.Cut(strings.TrimPrefix(jobs[0].Name, within), "/")
+		folder, n := within+name+"/", 1
+		for nested && n < len(jobs) && strings.HasPrefix(jobs[n].Name, folder) {
+			n++
+		}
+		if n > 1 {
+			folders = append(folders, jobEntry{folder, jobs[:n]})
+		} else {
+			rest = append(rest, jobEntry{jobs: jobs[:1]})
+		}
+		jobs = jobs[n:]
+	}
+	return append(folders, rest...)
+}
+
+func (e *jobEntry) line(l *listing) folderLine {
+	line := folderLine{Name: e.folder, Href: l.with("folder", e.folder), Jobs: len(e.jobs), Acts: len(e.jobs) <= maxTargets}
+	var aside, failing, overdue int
+	for i := range e.jobs {
+		j := &e.jobs[i]
+		aside, failing, overdue, line.Paused = aside+oneIf(j.Aside), failing+oneIf(j.FailuresInRow > 0), overdue+oneIf(j.Late), line.Paused+oneIf(j.Paused)
+	}
+	add := func(n int, t tone, word string) {
+		if n > 0 {
+			line.Marks = append(line.Marks, mark{t, grouped(n) + " " + word})
+		}
+	}
+	add(aside, bad, "suspended")
+	add(failing, bad, "failing")
+	add(overdue, late, "late")
+	add(line.Paused, none, "paused")
+	if len(line.Marks) == 0 {
+		line.Marks = []mark{{good, "ok"}}
+	}
+	return line
+}
+
+func oneIf(is bool) int {
+	if is {
+		return 1
+	}
+	return 0
+}
+
+// folderCrumbs returns links to the list of all jobs and to the folders above one.
+func folderCrumbs(l *listing, folder string) (crumbs []choice) {
+	above, word := "", "Jobs"
+	for name := range strings.SplitAfterSeq(folder, "/") {
+		if name != "" {
+			crumbs = append(crumbs, choice{Word: word, Href: l.with("folder", above)})
+			above, word = above+name, strings.TrimSuffix(name, "/")
+		}
+	}
+	return crumbs
+}
+
+// arrangeJobs returns the jobs on the page of a list that is folded or not in the order of names,
+// and adds the page's folders to b.
+func (s *Site) arrangeJobs(ctx context.Context, rd reader, b *jobsBody, f history.JobSearch, ahead *forecast) ([]history.JobRow, error) {
+	briefs, err := s.o.History.JobBriefs(ctx, f, rd.clock.now, maxSortedJobs)
+	if err != nil {
+		return nil, fmt.Errorf("reading the jobs: %w", err)
+	}
+	var names []string
+	if b.Folded {
+		names, err = b.foldedPage(briefs, f.Folder)
+	} else {
+		names, err = b.sortedPage(briefs, ahead, rd.clock.now)
+	}
+	if err != nil || len(names) == 0 {
+		return nil, err
+	}
+	page, err := s.jobPage(ctx, rd, history.JobSearch{Names: names, Limit: pageRows})
+	slices.SortFunc(page.Jobs, func(x, y history.JobRow) int {
+		return slices.Index(names, x.Job.Job.Name) - slices.Index(names, y.Job.Job.Name)
+	})
+	return page.Jobs, err
+}
+
+func (b *jobsBody) foldedPage(briefs []history.JobBrief, within string) (names []string, err error) {
+	entries, err := pageOf(&b.List, fold(briefs, within))
+	for _, e := range entries {
+		if e.folder != "" {
+			b.Folders = append(b.Folders, e.line(&b.List))
+		} else {
+			names = append(names, e.jobs[0].Name)
+		}
+	}
+	return names, err
+}
+
+func (b *jobsBody) sortedPage(briefs []history.JobBrief, ahead *forecast, now time.Time) (names []string, err error) {
+	type entry struct {
+		*history.JobBrief
+
+		next int64
+	}
+	next := map[string]int64{}
+	if strings.TrimPrefix(b.List.order, "-") == "next" {
+		next = ahead.nextDue(now)
+		if ahead.Cut {
+			b.List.Cut = fmt.Sprintf("Only the first %s by name are sorted by their next due time.", counted(maxForecastJobs, "job"))
+		}
+	}
+	entries := make([]entry, len(briefs))
+	for i := range briefs {
+		entries[i] = entry{&briefs[i], cmp.Or(next[briefs[i].Name], 1<<62)} // never comes last
+	}
+	entries, err = sortPage(&b.List, entries, orders[entry]{
+		"name":    func(x, y entry) int { return strings.Compare(x.Name, y.Name) },
+		"health":  func(x, y entry) int { return urgency(y.JobBrief) - urgency(x.JobBrief) },
+		"success": func(x, y entry) int { return x.LastSuccess.Compare(y.LastSuccess) },
+		"next":    func(x, y entry) int { return cmp.Compare(x.next, y.next) },
+	})
+	for _, e := range entries {
+		names = append(names, e.Name)
+	}
+	return names, err
+}
+
+// urgency ranks jobs in the order of healthOf.
+func urgency(j *history.JobBrief) int {
+	switch {
+	case j.Aside:
+		return 3 + stripRuns
+	case j.FailuresInRow > 0:
+		return 2 + j.FailuresInRow
+	case j.Late:
+		return 2
+	}
+	return oneIf(j.Paused)
+}
+
+// nextDue returns the next due times in Unix seconds, by the names of the jobs that have one.
+func (f *forecast) nextDue(now time.Time) map[string]int64 {
+	next := make(map[string]int64, len(f.Jobs))
+	for _, g := range f.groups {
+		if due := g.next(now); !due.IsZero() {
+			for _, j := range g.jobs {
+				next[j.Name] = due.Unix()
+			}
+		}
+	}
+	return next
+}
