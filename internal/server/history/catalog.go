@@ -94,12 +94,14 @@ func (d *DB) JobBriefs(ctx context.Context, f JobSearch, now time.Time, most int
 		if err != nil {
 			return err
 		}
-		return q.each(`SELECT j.name, s.failures, `+isLate+`, j.paused <> 0, j.aside <> '', coalesce(s.last_success, 0)
+		// Most of the time goes into reading columns, so four share one.
+		return q.each(`SELECT j.name, s.failures * 8 + `+isLate+` * 4 + (j.paused <> 0) * 2 + (j.aside <> ''), coalesce(s.last_success, 0)
 			FROM jobs j JOIN `+stands.table+` s ON s.job = j.id WHERE `+where.String()+" ORDER BY j.name LIMIT ?",
 			slices.Concat([]any{late, late}, stands.args, where.args, []any{most}), func(scan func(...any) error) error {
 				var b JobBrief
-				var success int64
-				err := scan(&b.Name, &b.FailuresInRow, &b.Late, &b.Paused, &b.Aside, &success)
+				var health, success int64
+				err := scan(&b.Name, &health, &success)
+				b.FailuresInRow, b.Late, b.Paused, b.Aside = int(health/8), health&4 != 0, health&2 != 0, health&1 != 0
 				b.LastSuccess = instantOr0(success)
 				all = append(all, b)
 				return err
