@@ -46,16 +46,6 @@ func (s Selector) String() string {
 // IsPattern reports whether text is a pattern. Names of jobs never contain its characters.
 func IsPattern(text string) bool { return strings.ContainsAny(text, "*?[") }
 
-// CheckPatterns returns an error about the first of the texts that is a malformed pattern.
-func CheckPatterns(texts ...string) error {
-	for _, text := range texts {
-		if _, err := path.Match(text, ""); err != nil && IsPattern(text) {
-			return fmt.Errorf("%q is neither a name nor a pattern such as 'etl/*'", text)
-		}
-	}
-	return nil
-}
-
 // MatchName reports whether the name of a job matches a pattern, or equals it. Patterns are those
 // of path.Match, except that * and ? also match a slash: "*" means all jobs, and "etl/*" a whole folder.
 func MatchName(pattern, name string) bool {

@@ -78,5 +78,4 @@ func TestSelector(t *testing.T) {
 	}
 	require.True(t, admin.Selector{Labels: map[string]string{"team": "data"}}.Match(j))
 	require.False(t, admin.Selector{Names: []string{"*"}, Labels: map[string]string{"tier": ""}}.Match(j))
-	require.Error(t, admin.CheckPatterns("a", "etl/["))
 }

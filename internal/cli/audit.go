@@ -36,7 +36,7 @@ func (c *auditCmd) Validate() error {
 	if c.Limit < 0 {
 		return errors.New("--limit must not be negative")
 	}
-	return admin.CheckPatterns(c.Job)
+	return nil
 }
 
 // Run lists changes.

@@ -36,7 +36,7 @@ type labelFlag struct {
 // selector returns the selector of the labels and of names or patterns.
 func (f *labelFlag) selector(names ...string) (admin.Selector, error) {
 	labels, err := admin.ParseLabels(f.Label...)
-	if err = cmp.Or(err, admin.CheckPatterns(names...)); err != nil {
+	if err != nil {
 		return admin.Selector{}, usageError(err)
 	}
 	return admin.Selector{Names: names, Labels: labels}, nil

@@ -21,8 +21,11 @@ func (pauseCmd) Help() string {
 func (c *pauseCmd) Run(ctx context.Context, s *session) error {
 	return c.act(ctx, s, "pause", func(k admin.Backend, j *admin.JobStatus) (jobResult, error) {
 		// The request is sent whatever the state says, because a resume may be on its way.
-		name := j.Job.Job.Name
-		_, err := k.Pause(ctx, name, c.Reason)
+		name, reason := j.Job.Job.Name, c.Reason
+		if reason == "" && j.Pause != nil {
+			reason = j.Pause.Reason
+		}
+		_, err := k.Pause(ctx, name, reason)
 		switch {
 		case c.single():
 			return jobResult{Result: "paused", text: fmt.Sprintf("%[1]s is paused; \"belfry resume %[1]s\" resumes it", name)}, err
