@@ -421,18 +421,19 @@ linters:
       # A query lives as long as the call that runs it.
       - linters: [containedctx]
         path: internal/server/history/snapshot\.go
-      # The answers of /healthz and /readyz are plain text and JSON, not HTML.
+      # The answers of /healthz and /readyz are plain text and JSON, not HTML, and
+      # html/template has escaped the pages.
       - linters: [gosec]
         text: G705
-        path: internal/app/metrics\.go
-      # Package terminal escapes logs, and package chart what it draws. The cookie
-      # for flash messages contains nothing secret.
+        path: internal/app/metrics\.go|internal/server/web/frame\.go
+      # Package terminal escapes logs, and package chart what it draws. The cookies
+      # for flash messages and requested runs contain nothing secret.
       - linters: [gosec]
         text: G203
         path: internal/server/web/log\.go|test/harness/chart/chart\.go
       - linters: [gosec]
         text: G124
-        path: internal/server/web/flash\.go
+        path: internal/server/web/(flash|requested)\.go
       # UUIDv5 is defined with SHA-1. IDs protect nothing.
       - linters: [gosec]
         text: G401|G505

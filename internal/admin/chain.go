@@ -139,7 +139,7 @@ func (b *Blocker) describe(ctx context.Context, from Reader) (*ledger.Run, error
 // FindRun is like from.Run for a run whose job and due time are known. Kafka finds that much faster.
 func FindRun(ctx context.Context, from Reader, ref RunRef) (ledger.Run, error) {
 	if kafka, ok := from.(interface {
-		RunOf(context.Context, RunRef) (ledger.Run, error)
+		RunOf(ctx context.Context, ref RunRef) (ledger.Run, error)
 	}); ok {
 		return kafka.RunOf(ctx, ref)
 	}

@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -138,8 +139,8 @@ func (c *Chain) Advice() []string {
 		return advice
 	}
 	// A repair releases waiting runs only. Skipped ones must run again, the most upstream one first.
-	for i := len(c.Blockers) - 1; i >= 0; i-- {
-		if c.Blockers[i].Skip == "" {
+	for i, blocker := range slices.Backward(c.Blockers) {
+		if blocker.Skip == "" {
 			continue
 		}
 		name, due := c.Job, c.Due

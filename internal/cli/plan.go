@@ -81,7 +81,7 @@ func (c *planCmd) Run(ctx context.Context, s *session) error {
 	if c.Output == "json" {
 		err = s.asJSON(a)
 	} else {
-		err = c.show(s, a, zone)
+		c.show(s, a, zone)
 	}
 	if err == nil && a.Differs {
 		return &exitError{exitDiffers, errors.New("")}
@@ -96,7 +96,7 @@ func (c *planCmd) window(zone *time.Location) (plan.Window, error) {
 	return plan.Window{From: from, To: from.Add(time.Duration(c.Hours) * time.Hour)}, err
 }
 
-func (c *planCmd) show(s *session, a admin.Forecast, zone *time.Location) error {
+func (c *planCmd) show(s *session, a admin.Forecast, zone *time.Location) {
 	for i := range a.Jobs {
 		c.showJob(s, &a.Jobs[i], zone)
 	}
@@ -109,11 +109,10 @@ func (c *planCmd) show(s *session, a admin.Forecast, zone *time.Location) error 
 	}
 	if !a.Differs {
 		s.printf("\nnothing would change\n")
-		return nil
+		return
 	}
 	s.printf("\n%s would change: %s added, %d removed, %d moved\n",
 		counted(len(a.Jobs), "job"), counted(a.Added, "due time"), a.Removed, a.Moved)
-	return nil
 }
 
 func (c *planCmd) showJob(s *session, j *admin.JobChange, zone *time.Location) {

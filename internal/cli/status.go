@@ -92,11 +92,12 @@ func (c *statusCmd) watch(ctx context.Context, s *session, from admin.Inspector,
 
 // fingerprint differs between statuses unless only runs have begun or ended.
 func fingerprint(status *admin.Status) string {
-	text := fmt.Sprint(status.Sentence, status.Problems, status.Counts.Paused)
+	var text strings.Builder
+	fmt.Fprint(&text, status.Sentence, status.Problems, status.Counts.Paused)
 	for _, j := range status.Jobs {
-		text += fmt.Sprintln(j.Job, j.Condition)
+		fmt.Fprintln(&text, j.Job, j.Condition)
 	}
-	return text
+	return text.String()
 }
 
 // frame prints one status of --watch. In JSON that is one line.

@@ -25,7 +25,7 @@ func (s *writer) MarkSucceeded(ctx context.Context, r admin.RunRef, outputs map[
 // checkMark returns an *admin.InvalidError unless the run of r has ended without success and its job
 // declares the outputs.
 func (s *Mutator) checkMark(ctx context.Context, r *run.Request) error {
-	was, _, err := s.ranBy(ctx, admin.RunRef{ID: r.Run, Job: r.Job, Due: r.Due})
+	was, err := s.findRun(ctx, admin.RunRef{ID: r.Run, Job: r.Job, Due: r.Due})
 	if err != nil {
 		return err
 	}

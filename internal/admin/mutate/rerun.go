@@ -111,7 +111,7 @@ func (s *Mutator) originalRequest(ctx context.Context, q *draft) (run.Request, e
 	if found || err != nil {
 		return original, err
 	}
-	was, _, err := s.ranBy(ctx, ref)
+	was, err := s.findRun(ctx, ref)
 	if err != nil && !errors.As(err, new(*admin.NoRunError)) {
 		return run.Request{}, err
 	}
@@ -136,15 +136,14 @@ func hasNoRequest(t run.Trigger) bool {
 	return t == run.TriggerSchedule || t == run.TriggerCatchUp || t == run.TriggerBackfill
 }
 
-// ranBy returns a run and, if the history has it, the definition that it ran by.
-func (s *Mutator) ranBy(ctx context.Context, ref admin.RunRef) (ledger.Run, *job.Job, error) {
+// findRun returns a run from the history, or else from Kafka.
+func (s *Mutator) findRun(ctx context.Context, ref admin.RunRef) (ledger.Run, error) {
 	if s.history != nil {
-		if r, then, err := s.history(ctx, ref.ID); !errors.As(err, new(*admin.NoRunError)) {
-			return r, then, err
+		if r, _, err := s.history(ctx, ref.ID); !errors.As(err, new(*admin.NoRunError)) {
+			return r, err
 		}
 	}
-	r, err := s.topics.RunOf(ctx, ref)
-	return r, nil, err
+	return s.topics.RunOf(ctx, ref)
 }
 
 // envNames returns the sorted names of variables. Audit records, receipts and errors

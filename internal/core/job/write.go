@@ -113,7 +113,7 @@ func (w *writer) http(h *HTTP) {
 
 // inline returns a value on one line.
 func inline(v reflect.Value) string {
-	if need, ok := v.Interface().(Need); ok && need == (Need{Job: need.Job}) {
+	if need, ok := reflect.TypeAssert[Need](v); ok && need == (Need{Job: need.Job}) {
 		return scalarOf(need.Job)
 	}
 	var parts []string

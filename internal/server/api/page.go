@@ -75,18 +75,19 @@ func (f *file) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.Set("Cache-Control", "no-cache")
 	h.Set("Content-Security-Policy", policy)
 	h.Set("Vary", "Accept-Encoding")
-	h.Set("Etag", f.etag)
+	h.Set("ETag", f.etag)
 	if r.Header.Get("If-None-Match") == f.etag {
 		w.WriteHeader(http.StatusNotModified)
 		return
 	}
-	var body io.Reader = bytes.NewReader(f.data)
+	body := f.data
 	if f.zipped && strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") {
 		h.Set("Content-Encoding", "gzip")
 	} else if f.zipped {
-		body, _ = gzip.NewReader(body) // a test reads each embedded file
+		unzipped, _ := gzip.NewReader(bytes.NewReader(f.data)) // a test reads each embedded file
+		body, _ = io.ReadAll(unzipped)
 	}
-	_, _ = io.Copy(w, body) // the client may have disconnected
+	_, _ = w.Write(body) // the client may have disconnected
 }
 
 // shownPage renders the page. It lists the operations for readers without JavaScript.

@@ -23,7 +23,7 @@ func TestSwaggerUIIsUnchanged(t *testing.T) {
 		for _, header := range []string{"Accept: */*", "Accept-Encoding: identity"} { // Go's client asks for gzip by itself
 			got := w.ask(as(access.Viewer), "GET", "/api/v1/"+name, "", header)
 			require.Equal(t, sum, fmt.Sprintf("%x", sha256.Sum256([]byte(got.body))), name)
-			require.Equal(t, http.StatusNotModified, w.ask(as(access.Viewer), "GET", "/api/v1/"+name, "", "If-None-Match: "+got.header.Get("Etag")).status)
+			require.Equal(t, http.StatusNotModified, w.ask(as(access.Viewer), "GET", "/api/v1/"+name, "", "If-None-Match: "+got.header.Get("ETag")).status)
 		}
 	}
 }
@@ -35,10 +35,12 @@ func TestExampleBodiesAreAccepted(t *testing.T) {
 	var doc struct {
 		Paths map[string]map[string]struct {
 			RequestBody struct {
-				Required bool
-				Content  map[string]struct{ Example json.RawMessage }
-			}
-		}
+				Required bool `json:"required"`
+				Content  map[string]struct {
+					Example json.RawMessage `json:"example"`
+				} `json:"content"`
+			} `json:"requestBody"`
+		} `json:"paths"`
 	}
 	document, err := w.api.Document()
 	require.NoError(t, err)
@@ -87,7 +89,7 @@ func TestPutTakesTheNameFromThePath(t *testing.T) {
 	}
 	made := put(`{"cluster":"cluster-a","command":["true"]}`)
 	require.Equal(t, http.StatusCreated, made.status, made.body)
-	require.Equal(t, made.header.Get("Etag"), put(`{"name":"a/b","cluster":"cluster-a","command":["true"]}`).header.Get("Etag"))
+	require.Equal(t, made.header.Get("ETag"), put(`{"name":"a/b","cluster":"cluster-a","command":["true"]}`).header.Get("ETag"))
 	detail, _ := w.problem(put(`{"command":["true"],"timeout":"1m"}`), http.StatusUnprocessableEntity)
 	require.Contains(t, detail, "timeout_ms")
 }

@@ -31,7 +31,7 @@ func TestOneContainerPerAttempt(t *testing.T) {
 			select {
 			case m := <-events.Messages:
 				created.Add(m.Actor.Attributes["belfry.run"] + "-" + m.Actor.Attributes["belfry.attempt"])
-			case <-events.Err:
+			case <-t.Context().Done():
 				return
 			}
 		}

@@ -192,7 +192,7 @@ func (p *pipeline) stop(group site.Cgroup) {
 }
 
 func (p *pipeline) sales() string {
-	return p.kubectl("exec", "pipeline-postgres-0", "--", "psql", "-U", "pipeline", "-qAt", "-c", "SELECT * FROM sales ORDER BY hour, region")
+	return p.kubectl("exec", "pipeline-postgres-0", "--", "psql", "-U", "pipeline", "-qAt", "-c", "SELECT hour, region, orders, cents FROM sales ORDER BY hour, region")
 }
 
 // await asks less often than site.Await, because each question starts programs.
