@@ -61,8 +61,8 @@ func runsChart(cols []column, from time.Time, length time.Duration, c clock, lab
 	top := roundTop(highestOf(cols))
 	chart := columnsOf(cols, top, 80, label)
 	chart.Unit, chart.Scale = "runs per minute", []string{grouped(int(top)), grouped(int(top / 2)), "0"}
-	for i := range time.Duration(5) {
-		chart.Ticks = append(chart.Ticks, from.Add(i*length/4).In(c.zone).Format("15:04"))
+	for i := range 5 {
+		chart.Ticks = append(chart.Ticks, from.Add(time.Duration(i)*length/4).In(c.zone).Format("15:04"))
 	}
 	return chart
 }

@@ -139,7 +139,7 @@ func TestListsInABrowser(t *testing.T) {
 
 	p.to("/runs")
 	p.click("input[name=job]")
-	for _, key := range strings.Split("partn", "") {
+	for key := range strings.SplitSeq("partn", "") {
 		p.key(key)
 	}
 	p.until(`[...document.querySelector("#values-job").options].map((o) => o.value).join() === "etl/partners"`)
