@@ -11,6 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -63,7 +65,7 @@ func BenchmarkPages(b *testing.B) {
 		w.run(j, w.now.Add(-2*time.Minute-time.Duration(i)*time.Second), how)
 	}
 	w.fold()
-	site := w.site(Options{})
+	site := w.site(Options{Writer: func(access.Principal) admin.Writer { return nil }})
 	measure := func(name, path string, prepare func()) {
 		b.Run(strings.ReplaceAll(name, "/", "_"), func(b *testing.B) {
 			r := httptest.NewRequest(http.MethodGet, path, nil)
