@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/app"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/lint"
@@ -17,7 +18,7 @@ type validateCmd struct {
 	Output   string   `short:"o" enum:"table,wide,json,sarif" default:"table" env:"BELFRY_OUTPUT" help:"Output format: ${enum}."`
 	Strict   bool     `help:"Treat every lint as an error."`
 	At       timeFlag `placeholder:"TIME" help:"Check as of this local time instead of now, such as 2026-03-29."`
-	External []string `placeholder:"NAME" help:"Jobs outside of these files that they may need. * stands for any text without a slash."`
+	External []string `placeholder:"NAME" help:"Jobs outside of these files that they may need. * stands for any text."`
 	Files    []string `arg:"" name:"file" predictor:"file" help:"Job files or folders of job files. They are checked together."`
 }
 
@@ -84,10 +85,7 @@ func (c *validateCmd) checkNeeds(set *job.Set, found job.Problems) job.Problems 
 	// A file that could not be read may have any job.
 	unread := slices.ContainsFunc(found, func(p job.Problem) bool { return p.Field == "" })
 	problems := set.CheckNeeds(func(name string) bool {
-		return unread || slices.ContainsFunc(c.External, func(pattern string) bool {
-			matches, _ := path.Match(pattern, name) // see Validate
-			return matches
-		})
+		return unread || slices.ContainsFunc(c.External, func(pattern string) bool { return admin.MatchName(pattern, name) })
 	})
 	for i := range problems {
 		if problems[i].Hint == "" { // an unknown job that resembles no other
