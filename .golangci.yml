@@ -176,6 +176,7 @@ linters:
             - github.com/belfry-cron/belfry/internal/worker
             - github.com/belfry-cron/belfry/internal/server
             - github.com/belfry-cron/belfry/internal/app
+            - github.com/belfry-cron/belfry/internal/cli
           deny: *belfry
         cmd:
           list-mode: lax

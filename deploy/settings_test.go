@@ -18,6 +18,7 @@ import (
 func TestEverySettingExists(t *testing.T) {
 	sources, err := filepath.Glob(repo.Path(t, "internal/cli/*.go"))
 	require.NoError(t, err)
+	sources = append(sources, repo.Path(t, "internal/cli/settings/connection.go"))
 	known := map[string]bool{}
 	tag := regexp.MustCompile(`env:"(BELFRY_[A-Z_]+)"`)
 	for _, source := range sources {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/plan"
 )
 
@@ -53,7 +54,7 @@ func (a age) phrase() string {
 	if a.at.IsZero() {
 		return "in the last " + a.text
 	}
-	return "since " + when(a.at)
+	return "since " + render.When(a.at)
 }
 
 // retention is a flag whose value is a duration, which may be in days.

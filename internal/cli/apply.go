@@ -33,7 +33,7 @@ func (applyCmd) Help() string {
 
 // Run applies job files.
 func (c *applyCmd) Run(ctx context.Context, s *session) error {
-	s.progress.say("reading the job files")
+	s.progress.Say("reading the job files")
 	files, err := readFiles(ctx, s, c.Files)
 	if err != nil {
 		return err
@@ -70,7 +70,7 @@ func (c *applyCmd) apply(ctx context.Context, s *session, set job.Set) ([]admin.
 		return nil, err
 	}
 	defer k.Close()
-	s.progress.say("applying " + counted(len(set.Jobs), "job"))
+	s.progress.Say("applying " + counted(len(set.Jobs), "job"))
 	changes, err := k.Apply(ctx, admin.JobSet{Jobs: set.Jobs, Prune: prune, Clusters: set.Clusters}, c.DryRun)
 	if err != nil || c.DryRun {
 		return changes, err

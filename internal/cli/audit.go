@@ -12,6 +12,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
@@ -70,24 +71,24 @@ func (c *auditCmd) Run(ctx context.Context, s *session) error {
 	return err
 }
 
-func auditTable(entries []admin.Entry) *table {
-	t := newTable("AT", "BY", "VIA", "JOB", "WHAT…")
-	t.minor("VIA")
+func auditTable(entries []admin.Entry) *render.Table {
+	t := render.NewTable("AT", "BY", "VIA", "JOB", "WHAT…")
+	t.Minor("VIA")
 	for i := range entries {
 		e := &entries[i]
 		var r audit.Record
 		if err := topic.Unmarshal(e.Record, &r); err != nil {
-			t.add(e.At, orDash(e.By), "-", orDash(e.Job), "the record cannot be read")
+			t.Add(e.At, render.OrDash(e.By), "-", render.OrDash(e.Job), "the record cannot be read")
 			continue
 		}
 		what := admin.AuditWords(&r)
 		if r.Run != "" {
-			what += " " + short(r.Run)
+			what += " " + render.Short(r.Run)
 		}
 		if details := auditDetails(&r); details != "" {
 			what += ": " + details
 		}
-		t.add(e.At, orDash(r.By), orDash(string(r.Via)), orDash(r.Job), what)
+		t.Add(e.At, render.OrDash(r.By), render.OrDash(string(r.Via)), render.OrDash(r.Job), what)
 	}
 	return t
 }

@@ -59,7 +59,7 @@ func (c *backendFlags) openWith(ctx context.Context, s *session, connect func(co
 	if err != nil {
 		return nil, usageError(err)
 	}
-	s.progress.say("asking " + c.Server)
+	s.progress.Say("asking " + c.Server)
 	return server, nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/cli/render"
 )
 
 type backfillCmd struct {
@@ -87,7 +88,7 @@ func (c *backfillStartCmd) Run(ctx context.Context, s *session) error {
 		return nil
 	}
 	for _, at := range asked.First[:min(len(asked.First), maxShown)] {
-		s.printf("%s\n", whenIn(at, zone))
+		s.printf("%s\n", render.WhenIn(at, zone))
 	}
 	if more := asked.DueTimes - maxShown; more > 0 {
 		s.printf("… and %d more\n", more)
@@ -124,14 +125,14 @@ func (c *backfillListCmd) Run(ctx context.Context, s *session) error {
 	if c.Output == "json" {
 		return s.asJSON(all)
 	}
-	t := newTable("BACKFILL", "JOB", "FROM", "TO", "AT A TIME", "PHASE", "THROUGH", "BEGUN", "SUCCEEDED", "FAILED", "OTHER", "ASKED BY")
-	t.minor("ASKED BY", "AT A TIME", "OTHER", "THROUGH", "FROM", "TO", "BEGUN", "SUCCEEDED", "FAILED")
-	t.rename("AT A TIME", "PARALLEL")
-	t.rename("PHASE", "STATE")
-	t.rename("BEGUN", "STARTED")
-	t.rename("ASKED BY", "BY")
+	t := render.NewTable("BACKFILL", "JOB", "FROM", "TO", "AT A TIME", "PHASE", "THROUGH", "BEGUN", "SUCCEEDED", "FAILED", "OTHER", "ASKED BY")
+	t.Minor("ASKED BY", "AT A TIME", "OTHER", "THROUGH", "FROM", "TO", "BEGUN", "SUCCEEDED", "FAILED")
+	t.Rename("AT A TIME", "PARALLEL")
+	t.Rename("PHASE", "STATE")
+	t.Rename("BEGUN", "STARTED")
+	t.Rename("ASKED BY", "BY")
 	for _, b := range all {
-		t.add(b.ID, b.Job, b.From, b.To, b.Parallel, b.Phase, b.Through, b.Begun, b.Succeeded, b.Failed, b.Other, b.By)
+		t.Add(b.ID, b.Job, b.From, b.To, b.Parallel, b.Phase, b.Through, b.Begun, b.Succeeded, b.Failed, b.Other, b.By)
 	}
 	return s.table(t, "there are no backfills")
 }

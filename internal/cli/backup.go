@@ -6,6 +6,7 @@ import (
 	"io/fs"
 
 	"github.com/belfry-cron/belfry/internal/app"
+	"github.com/belfry-cron/belfry/internal/cli/render"
 )
 
 type backupCmd struct {
@@ -23,7 +24,7 @@ func (backupCmd) Help() string {
 
 // Run writes the backup.
 func (c *backupCmd) Run(ctx context.Context, s *session) error {
-	s.progress.say("writing " + c.File)
+	s.progress.Say("writing " + c.File)
 	done, err := app.Backup(ctx, c.Dir, c.Listen, c.File)
 	switch {
 	case err != nil:
@@ -31,7 +32,7 @@ func (c *backupCmd) Run(ctx context.Context, s *session) error {
 	case c.Output == "json":
 		return s.asJSON(done)
 	}
-	s.printf("%s has the data of %s as of %s (%d bytes). Keep it secret.\n", done.File, c.Dir, when(done.At), done.Bytes)
+	s.printf("%s has the data of %s as of %s (%d bytes). Keep it secret.\n", done.File, c.Dir, render.When(done.At), done.Bytes)
 	return nil
 }
 

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+
+	"github.com/belfry-cron/belfry/internal/cli/render"
 )
 
 // calm reports whether up prints a banner and warnings instead of its log. It does so on a
@@ -19,8 +21,8 @@ func (c *upCmd) calm(s *session) bool {
 func (c *upCmd) banner(brokers, url string) string {
 	var b strings.Builder
 	b.WriteString("Belfry is running. Ctrl-C stops it; --verbose shows the log and each run.\n\n")
-	fmt.Fprintf(&b, "  Jobs    %s\n", oneLine(cmp.Or(c.Jobs, `no --jobs file; "belfry init" writes one`)))
-	fmt.Fprintf(&b, "  Data    %s\n", oneLine(cmp.Or(c.Dir, "in memory")))
+	fmt.Fprintf(&b, "  Jobs    %s\n", render.OneLine(cmp.Or(c.Jobs, `no --jobs file; "belfry init" writes one`)))
+	fmt.Fprintf(&b, "  Data    %s\n", render.OneLine(cmp.Or(c.Dir, "in memory")))
 	fmt.Fprintf(&b, "  Broker  %s\n", brokers)
 	if url != "" {
 		fmt.Fprintf(&b, "\nOpen the web interface (the URL works once; \"belfry open\" prints another):\n%s\n", url)

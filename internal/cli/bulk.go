@@ -44,7 +44,7 @@ func (f *bulkFlags) check(names []string) error {
 // selectJobs returns the jobs that sel selects, in the order of their names. It fails if one of the
 // names or patterns selects none.
 func selectJobs(ctx context.Context, s *session, from admin.Reader, sel admin.Selector) ([]admin.JobStatus, error) {
-	s.progress.say("reading the jobs")
+	s.progress.Say("reading the jobs")
 	jobs, err := from.Jobs(ctx, admin.JobFilter{})
 	if err != nil {
 		return nil, err
@@ -152,7 +152,7 @@ func (c *jobTargets) each(s *session, verb string, jobs []admin.JobStatus, act f
 		name := jobs[i].Job.Job.Name
 		r, err := jobResult{Result: "selected", text: name}, error(nil)
 		if !c.DryRun {
-			s.progress.step("sending requests", i, len(jobs))
+			s.progress.Step("sending requests", i, len(jobs))
 			r, err = act(&jobs[i])
 		}
 		if code := exitCode(explain(err)); err != nil && (len(jobs) == 1 || code != exitUsage && code != exitNotFound) {

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/cli/render"
 )
 
 type cancelCmd struct {
@@ -29,12 +30,12 @@ func (c *cancelCmd) Run(ctx context.Context, s *session) error {
 		return err
 	}
 	if f.Ended() {
-		s.printf("%s of %s has already ended: %s\n", short(f.ID), f.Job, f.State)
+		s.printf("%s of %s has already ended: %s\n", render.Short(f.ID), f.Job, f.State)
 		return nil
 	}
 	if _, err := k.Cancel(ctx, admin.RefOf(&f)); err != nil {
 		return err
 	}
-	s.printf("%s of %s is being cancelled\n", short(f.ID), f.Job)
+	s.printf("%s of %s is being cancelled\n", render.Short(f.ID), f.Job)
 	return nil
 }

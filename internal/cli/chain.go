@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -18,7 +19,7 @@ type needsFlags struct {
 
 // clockIn returns a function that writes instants in a zone.
 func clockIn(zone *time.Location) func(time.Time) string {
-	return func(at time.Time) string { return whenIn(at, zone) }
+	return func(at time.Time) string { return render.WhenIn(at, zone) }
 }
 
 // latestHeld returns the latest verdict whose run is held up by a failure, or else the latest whose run
@@ -52,12 +53,12 @@ func followChain(ctx context.Context, from admin.Reader, v *verdict, zone *time.
 }
 
 func printChain(s *session, c *admin.ExplainedChain, zone *time.Location) {
-	s.printf("  %s\n", oneLine(c.Sentence))
+	s.printf("  %s\n", render.OneLine(c.Sentence))
 	if !c.Until.IsZero() {
 		s.printf("  it waits until %s, and is then skipped\n", clockIn(zone)(c.Until))
 	}
 	for _, step := range c.Steps {
-		s.printf("  %s\n", oneLine(step))
+		s.printf("  %s\n", render.OneLine(step))
 	}
 }
 
@@ -67,12 +68,12 @@ func printNeeds(s *session, r *ledger.Run, zone *time.Location) {
 		switch {
 		case need.Job == "":
 		case need.Due.IsZero():
-			s.printf("  needs %s: %s\n", oneLine(need.Job), need.Result)
+			s.printf("  needs %s: %s\n", render.OneLine(need.Job), need.Result)
 		default:
-			s.printf("  needs %s, due %s: %s\n", oneLine(need.Job), clockIn(zone)(need.Due), need.Result)
+			s.printf("  needs %s, due %s: %s\n", render.OneLine(need.Job), clockIn(zone)(need.Due), need.Result)
 		}
 	}
 	if outputs := r.Outputs(); len(outputs) > 0 {
-		s.printf("  outputs %s\n", oneLine(admin.PairsText(outputs)))
+		s.printf("  outputs %s\n", render.OneLine(admin.PairsText(outputs)))
 	}
 }

@@ -10,6 +10,8 @@ import (
 
 	"golang.org/x/sys/unix"
 	"golang.org/x/term"
+
+	"github.com/belfry-cron/belfry/internal/cli/render"
 )
 
 // canAsk reports whether a question can be shown and answered.
@@ -26,12 +28,12 @@ func (s *session) typedAtPrompt() bool {
 // confirm asks a question on the terminal. usual is the meaning of an empty line; the end of the
 // input means no.
 func (s *session) confirm(ctx context.Context, question string, usual bool) (bool, error) {
-	s.progress.stop()
+	s.progress.Stop()
 	choices := "[y/N]"
 	if usual {
 		choices = "[Y/n]"
 	}
-	_, _ = fmt.Fprintf(s.err, "%s %s ", oneLine(question), choices)
+	_, _ = fmt.Fprintf(s.err, "%s %s ", render.OneLine(question), choices)
 	lines := make(chan string, 1)
 	go func() { // a read cannot be cancelled, but the process ends soon after ctx
 		const longest = 4096

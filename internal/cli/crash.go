@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/cli/render"
+	"github.com/belfry-cron/belfry/internal/cli/settings"
 	"github.com/belfry-cron/belfry/internal/telemetry/crash"
 )
 
@@ -31,7 +33,7 @@ func makeHostFolder() error {
 	if !info.IsDir() {
 		return fmt.Errorf("%s is not a folder", dir)
 	}
-	if why := distrust(info); why != "" {
+	if why := settings.Distrust(info); why != "" {
 		return fmt.Errorf("%s %s; remove it", dir, why)
 	}
 	return nil
@@ -52,7 +54,7 @@ func watchCrashes(s *session, name string) time.Time {
 		s.log.Info("no crash records are kept", "error", err)
 		return time.Time{}
 	}
-	s.log = slog.New(slog.NewMultiHandler(s.log.Handler(), newLogger(trail, slog.LevelInfo, true).Handler()))
+	s.log = slog.New(slog.NewMultiHandler(s.log.Handler(), render.NewLogger(trail, slog.LevelInfo, true).Handler()))
 	if last == nil {
 		return time.Time{}
 	}

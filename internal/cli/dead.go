@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -53,14 +54,14 @@ func (c *deadListCmd) Run(ctx context.Context, s *session) error {
 	if c.Output == "json" {
 		return s.asJSON(letters)
 	}
-	t := newTable("RUN", "JOB", "DUE", "GIVEN UP", "ATTEMPTS", "EXIT", "REQUEUED", "WHY…")
-	t.minor("EXIT", "ATTEMPTS", "GIVEN UP", "REQUEUED")
-	t.rename("GIVEN UP", "FAILED AT")
+	t := render.NewTable("RUN", "JOB", "DUE", "GIVEN UP", "ATTEMPTS", "EXIT", "REQUEUED", "WHY…")
+	t.Minor("EXIT", "ATTEMPTS", "GIVEN UP", "REQUEUED")
+	t.Rename("GIVEN UP", "FAILED AT")
 	for _, d := range letters {
 		if r := d.DeadLetter.Run; r != nil {
-			t.add(runCell(r.ID), r.Job, r.Due, d.At, r.Attempt, exit(d.Outcome), requeued(&d), whyCell(d.Reason, d.Outcome))
+			t.Add(render.RunCell(r.ID), r.Job, r.Due, d.At, r.Attempt, render.Exit(d.Outcome), requeued(&d), render.WhyCell(d.Reason, d.Outcome))
 		} else {
-			t.add("-", "-", "-", d.At, "-", "-", "-",
+			t.Add("-", "-", "-", d.At, "-", "-", "-",
 				fmt.Sprintf("%s (record %d of %s/%d%s)", d.Reason, d.Offset, d.Topic, d.Partition, kept(d.DeadLetter)))
 		}
 	}

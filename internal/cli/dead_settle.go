@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -172,10 +173,10 @@ func (r *deadRequest) inherited() string {
 		text = ", with the definition that it replayed"
 	}
 	if len(r.EnvNames) > 0 {
-		text += ", with its own " + oneLine(strings.Join(r.EnvNames, ", "))
+		text += ", with its own " + render.OneLine(strings.Join(r.EnvNames, ", "))
 	}
 	if len(r.Params) > 0 {
-		text += ", with " + oneLine(admin.PairsText(r.Params))
+		text += ", with " + render.OneLine(admin.PairsText(r.Params))
 	}
 	return text
 }
@@ -193,7 +194,7 @@ type deadResult struct {
 
 // print prints the results that describe gives.
 func (c *deadRuns) print(s *session, requests []deadRequest, describe func(*deadRequest) (result, text string)) error {
-	s.progress.stop()
+	s.progress.Stop()
 	results := make([]deadResult, len(requests))
 	for i := range requests {
 		r, dead := &results[i], requests[i].letter
@@ -202,7 +203,7 @@ func (c *deadRuns) print(s *session, requests []deadRequest, describe func(*dead
 			r.NewRun = requests[i].Run
 		}
 		r.Result, r.Text = describe(&requests[i])
-		if r.Text = fmt.Sprintf("%s of %s %s", short(r.Run), r.Job, r.Text); c.Output != "json" {
+		if r.Text = fmt.Sprintf("%s of %s %s", render.Short(r.Run), r.Job, r.Text); c.Output != "json" {
 			s.printf("%s\n", r.Text)
 		}
 	}
@@ -215,7 +216,9 @@ func (c *deadRuns) print(s *session, requests []deadRequest, describe func(*dead
 // list prints the runs of a dry run.
 func (c *deadRuns) list(s *session, verb string, requests []deadRequest) error {
 	defer s.note("would %s %s", verb, counted(len(requests), "dead run"))
-	return c.print(s, requests, func(r *deadRequest) (result, text string) { return "selected", "was due " + when(r.letter.Run.Due) })
+	return c.print(s, requests, func(r *deadRequest) (result, text string) {
+		return "selected", "was due " + render.When(r.letter.Run.Due)
+	})
 }
 
 // sendAll sends the requests, and waits until the runs of their receipts are decided. After an
@@ -230,7 +233,7 @@ func sendAll(ctx context.Context, s *session, from admin.Reader, requests []dead
 	open := map[run.ID]*deadRequest{}
 	for i := range requests {
 		r := &requests[i]
-		s.progress.step("sending requests", i, len(requests))
+		s.progress.Step("sending requests", i, len(requests))
 		r.Receipt, err = send(r)
 		switch refused, ok := errors.AsType[*admin.RerunError](err); {
 		case ok:
@@ -245,7 +248,7 @@ func sendAll(ctx context.Context, s *session, from admin.Reader, requests []dead
 	}
 	sent := len(open)
 	return requests, poll(ctx, decisionWait, func() (bool, error) {
-		s.progress.step("waiting for the scheduler", sent-len(open), sent)
+		s.progress.Step("waiting for the scheduler", sent-len(open), sent)
 		list, err := from.Runs(ctx, filter)
 		for i := range list.Runs {
 			if one := &list.Runs[i]; open[one.ID] != nil && decided(one) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -70,7 +71,7 @@ func noteRunning(ctx context.Context, s *session, from admin.Reader, jobs ...str
 	}
 	for i := range list.Runs {
 		if r := &list.Runs[i]; slices.Contains(jobs, r.Job) {
-			s.note("%[1]s of %[2]s is still running; \"belfry cancel %[1]s\" ends it", short(r.ID), r.Job)
+			s.note("%[1]s of %[2]s is still running; \"belfry cancel %[1]s\" ends it", render.Short(r.ID), r.Job)
 		}
 	}
 }

@@ -1,6 +1,6 @@
 // Package cli implements the command line. It has one file per subcommand with
-// its flags and its Run method, and contains the shared settings and the
-// formatting of output. Only this package reads flags, the environment,
+// its flags and its Run method. Package render formats the output, and package
+// settings reads belfry.yaml. Only these packages read flags, the environment,
 // belfry.yaml and signals.
 //
 // Flags override BELFRY_* variables, which override belfry.yaml, which

@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
 	"github.com/belfry-cron/belfry/internal/app"
+	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -106,7 +107,7 @@ func (c *doctorCmd) print(s *session, findings []kafka.Finding) error {
 // printProblems prints only what a person must act on. The command's error counts the problems.
 func printProblems(s *session, findings []kafka.Finding) {
 	paragraph := func(text string) {
-		for _, line := range wrap(oneLine(text), s.width-gap) {
+		for _, line := range render.Wrap(render.OneLine(text), s.width-render.Gap) {
 			s.printf("  %s\n", line)
 		}
 	}

@@ -104,7 +104,7 @@ func runEditor(ctx context.Context, s *session, path string) error {
 		return usageError(errors.New("there is no terminal for vi; set EDITOR, or use \"belfry export\" and \"belfry apply\""))
 	}
 	editor = cmp.Or(editor, "vi")
-	s.progress.stop()
+	s.progress.Stop()
 	// Ctrl-C is for the editor, which must not be killed with unsaved text.
 	cmd := exec.CommandContext(context.WithoutCancel(ctx), "/bin/sh", "-c", editor+` "$@"`, "belfry", path)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, s.rawErr, s.rawErr // the standard output is for the answer

@@ -10,6 +10,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/client"
+	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -100,7 +101,7 @@ func explain(err error) error {
 	case errors.As(err, &invalid):
 		return usageError(invalid)
 	case errors.As(err, &job) && !job.Since.IsZero():
-		return notFound("there is no job %q, and there has been none since %s", job.Job, when(job.Since))
+		return notFound("there is no job %q, and there has been none since %s", job.Job, render.When(job.Since))
 	case errors.As(err, &job):
 		return notFound("there is no job %q; \"belfry jobs\" lists them", job.Job)
 	case errors.As(err, &noRun):
@@ -117,7 +118,7 @@ func explain(err error) error {
 func ambiguous(e *admin.AmbiguousError) error {
 	var lines []string
 	for _, r := range e.Runs {
-		lines = append(lines, fmt.Sprintf("  %s  %s, due %s", oneLine(string(r.ID)), oneLine(r.Job), when(r.Due)))
+		lines = append(lines, fmt.Sprintf("  %s  %s, due %s", render.OneLine(string(r.ID)), render.OneLine(r.Job), render.When(r.Due)))
 	}
 	if len(lines) == admin.MaxMatches {
 		lines = append(lines, fmt.Sprintf("  (only the first %d are listed)", len(lines)))

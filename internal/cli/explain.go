@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/tzdata"
@@ -61,12 +62,12 @@ type verdict struct {
 }
 
 // state returns the exact verdict for a pipe, and its everyday word for people.
-func (v *verdict) state(now time.Time) wording {
+func (v *verdict) state(now time.Time) render.Wording {
 	if v.Entry.Run != nil {
-		return wording{v.Verdict, admin.RunPhase(v.Entry.Run, now)}
+		return render.Wording{Piped: v.Verdict, Shown: admin.RunPhase(v.Entry.Run, now)}
 	}
 	plain := map[string]string{"pending": "scheduled", "undecided": "waiting", "unrecorded": "unknown"}
-	return wording{v.Verdict, cmp.Or(plain[v.Verdict], v.Verdict)}
+	return render.Wording{Piped: v.Verdict, Shown: cmp.Or(plain[v.Verdict], v.Verdict)}
 }
 
 // Run explains due times.
@@ -105,7 +106,7 @@ func (c *explainCmd) Run(ctx context.Context, s *session) error {
 		s.note("the job's definition is invalid, so its due times are unknown: %s", x.Invalid)
 	}
 	for _, r := range x.Refused {
-		s.note("request %s (%s, by %s at %s) was refused: %s", r.Request, r.Type, orDash(r.AskedBy), when(r.At), run.Words(r.Reason))
+		s.note("request %s (%s, by %s at %s) was refused: %s", r.Request, r.Type, render.OrDash(r.AskedBy), render.When(r.At), run.Words(r.Reason))
 	}
 	if x.Aside != "" {
 		s.note("%s", setAside(c.Job, x.Aside))
@@ -135,24 +136,24 @@ func (c *explainCmd) explainAll(ctx context.Context, s *session, from admin.Read
 		return s.asJSON(verdicts)
 	}
 	due := "DUE (" + zone.String() + ")"
-	t := newTable(due, "BECAME", "RUN", "ATTEMPTS", "LATE", "EXIT", "WHY…")
-	t.minor("EXIT", "ATTEMPTS", "LATE")
-	t.rename(due, "DUE")
-	t.rename("BECAME", "STATE")
+	t := render.NewTable(due, "BECAME", "RUN", "ATTEMPTS", "LATE", "EXIT", "WHY…")
+	t.Minor("EXIT", "ATTEMPTS", "LATE")
+	t.Rename(due, "DUE")
+	t.Rename("BECAME", "STATE")
 	for _, v := range verdicts {
-		t.add(verdictRow(&v, zone)...)
+		t.Add(verdictRow(&v, zone)...)
 	}
 	if err := s.table(t, fmt.Sprintf("%s had no due time %s", c.Job, c.Since.phrase())); err != nil || held == nil || held.Chain == nil {
 		return err
 	}
-	s.printf("\n%s, due %s:\n", short(held.Entry.Run.ID), clockIn(zone)(held.Due))
+	s.printf("\n%s, due %s:\n", render.Short(held.Entry.Run.ID), clockIn(zone)(held.Due))
 	printChain(s, held.Chain, zone)
 	return nil
 }
 
 // mayBeRun reports whether text can be the ID of a run or begin one, as lists show it.
 func mayBeRun(text string) bool {
-	return len(text) >= shortLength && strings.Trim(text, "0123456789abcdef-") == ""
+	return len(text) >= render.ShortLength && strings.Trim(text, "0123456789abcdef-") == ""
 }
 
 // explainRun explains the due time of the run whose ID is the argument.
@@ -181,7 +182,7 @@ func noteAction(s *session, x *admin.Explained) {
 		return
 	}
 	if text := admin.ActionText(&x.Definition.Job.Action); text != "" {
-		s.note("the action of %s: %s", x.Job, oneLine(text))
+		s.note("the action of %s: %s", x.Job, render.OneLine(text))
 	}
 }
 
@@ -195,7 +196,7 @@ func notePause(ctx context.Context, s *session, from admin.Reader, x *admin.Expl
 	jobs, err := from.Jobs(ctx, admin.JobFilter{Cluster: x.Definition.Job.Cluster})
 	for i := range jobs {
 		if j := &jobs[i]; j.Job.Job.Name == x.Job && j.Pause != nil {
-			s.note("%s is %s", x.Job, j.Pause.Text(func(at time.Time) string { return whenIn(at, zone) }))
+			s.note("%s is %s", x.Job, j.Pause.Text(func(at time.Time) string { return render.WhenIn(at, zone) }))
 		}
 	}
 	return err
@@ -242,7 +243,7 @@ func words(v *admin.Verdict, x *admin.Explained, zone *time.Location) (became, b
 	case admin.Pending:
 		return became, "not due yet"
 	case admin.Superseded:
-		return "unrecorded", "before " + whenIn(x.Definition.AppliedAt, zone) + ", when the current definition was applied"
+		return "unrecorded", "before " + render.WhenIn(x.Definition.AppliedAt, zone) + ", when the current definition was applied"
 	case admin.Forgotten:
 		return "unrecorded", "decided, but its events have been deleted"
 	case admin.Undecided:
@@ -255,24 +256,24 @@ func words(v *admin.Verdict, x *admin.Explained, zone *time.Location) (became, b
 }
 
 func verdictRow(v *verdict, zone *time.Location) []any {
-	due, why := wording{v.Due.In(zone).Format(time.DateTime), inZone{v.Due, zone}}, orDash(v.Why)
+	due, why := render.Wording{Piped: v.Due.In(zone).Format(time.DateTime), Shown: render.InZone{At: v.Due, Zone: zone}}, render.OrDash(v.Why)
 	row := []any{due, v.state(time.Now()), "-", "-", "-", "-", why}
 	through, count := v.Through, v.Count
 	if v.Skip != nil {
 		through, count = v.Skip.Through, v.Skip.Count
 	}
 	if through.After(v.Due) {
-		row[0] = wording{fmt.Sprint(due.piped, " to ", through.In(zone).Format(time.DateTime)), due.shown}
-		row[6] = wording{fmt.Sprintf("%s (%d due times)", why, count), fmt.Sprintf("%s (%d due times, up to %s)", why, count, whenIn(through, zone))}
+		row[0] = render.Wording{Piped: fmt.Sprint(due.Piped, " to ", through.In(zone).Format(time.DateTime)), Shown: due.Shown}
+		row[6] = render.Wording{Piped: fmt.Sprintf("%s (%d due times)", why, count), Shown: fmt.Sprintf("%s (%d due times, up to %s)", why, count, render.WhenIn(through, zone))}
 	}
 	if v.Entry.Run == nil {
 		return row
 	}
-	row[2] = runCell(v.Entry.Run.ID)
+	row[2] = render.RunCell(v.Entry.Run.ID)
 	if a, ok := v.Entry.Run.Last(); ok {
-		row[3], row[5] = fmt.Sprint(a.Number), exit(a.Outcome)
+		row[3], row[5] = fmt.Sprint(a.Number), render.Exit(a.Outcome)
 		if late, ok := a.Lateness(); ok {
-			row[4] = span(late)
+			row[4] = render.Span(late)
 		}
 	}
 	return row
@@ -300,7 +301,7 @@ func (c *explainCmd) explainOne(ctx context.Context, s *session, from admin.Read
 	for _, v := range verdicts {
 		state := v.Verdict
 		if s.outTTY {
-			state = fmt.Sprint(v.state(time.Now()).shown)
+			state = fmt.Sprint(v.state(time.Now()).Shown)
 		}
 		s.printf("%s, due %s: %s\n", c.Job, local.Format("Mon 2006-01-02 15:04:05 MST"), state)
 		if v.Chain != nil {
@@ -310,10 +311,10 @@ func (c *explainCmd) explainOne(ctx context.Context, s *session, from admin.Read
 		}
 		if v.Skip != nil && v.Skip.Count > 1 {
 			s.printf("  with %d due times from %s to %s, at %s by %s\n", v.Skip.Count,
-				whenIn(v.Skip.Due, local.Location()), whenIn(v.Skip.Through, local.Location()), whenIn(v.Skip.At, local.Location()), v.Skip.By)
+				render.WhenIn(v.Skip.Due, local.Location()), render.WhenIn(v.Skip.Through, local.Location()), render.WhenIn(v.Skip.At, local.Location()), v.Skip.By)
 		}
 		if v.Entry.Run != nil {
-			s.printf("  run %s (%s) on %s\n", v.Entry.Run.ID, orDash(string(v.Entry.Run.Trigger)), orDash(v.Entry.Run.Cluster))
+			s.printf("  run %s (%s) on %s\n", v.Entry.Run.ID, render.OrDash(string(v.Entry.Run.Trigger)), render.OrDash(v.Entry.Run.Cluster))
 			if params := v.Entry.Run.Params; len(params) > 0 {
 				s.printf("  with %s\n", admin.PairsText(params))
 			}
@@ -349,7 +350,7 @@ func timeline(r *ledger.Run, zone *time.Location) []turn {
 		add(a.EnqueuedAt, "attempt %d put on a queue of %s, to start at %s", a.Number, r.Cluster, a.NotBefore.In(zone).Format("15:04:05.000 MST"))
 		add(a.ClaimedAt, "claimed by %s", a.Worker)
 		if late, began := a.Lateness(); began {
-			add(a.StartedAt, "started by %s, %s late", a.Worker, span(late))
+			add(a.StartedAt, "started by %s, %s late", a.Worker, render.Span(late))
 		} else {
 			add(a.StartedAt, "start announced by %s", a.Worker)
 		}

@@ -62,7 +62,7 @@ func (c *exportCmd) Run(ctx context.Context, s *session) error {
 	if len(jobs) == 0 && c.Cluster != "" {
 		return notFound("cluster %s has no such jobs", c.Cluster)
 	}
-	s.progress.say("writing the job file")
+	s.progress.Say("writing the job file")
 	return c.write(s, jobs)
 }
 
@@ -86,7 +86,7 @@ func (c *exportCmd) write(s *session, jobs []job.Job) error {
 			return fmt.Errorf("the jobs do not fit into one file; export them in parts: %w", err)
 		}
 	}
-	s.progress.stop()
+	s.progress.Stop()
 	if _, err := s.out.Write(text); err != nil {
 		return fmt.Errorf("writing the job file: %w", err)
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/job"
 )
 
@@ -63,7 +64,7 @@ func (c *graphCmd) Run(ctx context.Context, s *session) error {
 	case "json":
 		return s.asJSON(a)
 	case "mermaid":
-		s.progress.stop()
+		s.progress.Stop()
 		_, err = fmt.Fprint(s.out, a.mermaid())
 	default:
 		err = s.table(a.table(g), "no job needs another")
@@ -84,7 +85,7 @@ func (c *graphCmd) graph(ctx context.Context, s *session) (*job.Graph, error) {
 		return nil, err
 	}
 	defer k.Close()
-	s.progress.say("reading the jobs")
+	s.progress.Say("reading the jobs")
 	jobs, err := k.Jobs(ctx, admin.JobFilter{})
 	return admin.GraphOf(jobs), err
 }
@@ -109,12 +110,12 @@ func graphAnswerOf(g *job.Graph, names []string) graphAnswer {
 	return a
 }
 
-func (a graphAnswer) table(g *job.Graph) *table {
-	t := newTable("STEP", "JOB", "SCHEDULE…", "NEEDS…")
+func (a graphAnswer) table(g *job.Graph) *render.Table {
+	t := render.NewTable("STEP", "JOB", "SCHEDULE…", "NEEDS…")
 	for _, n := range a.Jobs {
 		due := "not found"
 		if !n.Missing {
-			due = orDash(admin.ScheduleText(g.Job(n.Job)))
+			due = render.OrDash(admin.ScheduleText(g.Job(n.Job)))
 		}
 		var needs []string
 		for _, need := range n.Needs {
@@ -124,7 +125,7 @@ func (a graphAnswer) table(g *job.Graph) *table {
 			}
 			needs = append(needs, text)
 		}
-		t.add(fmt.Sprint(n.Step), n.Job, due, orDash(strings.Join(needs, ", ")))
+		t.Add(fmt.Sprint(n.Step), n.Job, due, render.OrDash(strings.Join(needs, ", ")))
 	}
 	return t
 }

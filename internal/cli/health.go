@@ -11,6 +11,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
+	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/telemetry/readiness"
 )
 
@@ -96,6 +97,6 @@ func (s *session) showHealth(a readiness.Answer, live bool) {
 		s.printf("ready\n")
 	}
 	for _, r := range a.Reasons {
-		s.printf("%s  %s: %s\n", r.Code, oneLine(r.Of), oneLine(r.Detail))
+		s.printf("%s  %s: %s\n", r.Code, render.OneLine(r.Of), render.OneLine(r.Detail))
 	}
 }

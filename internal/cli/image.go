@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/worker/image"
 )
@@ -36,7 +37,7 @@ func (c *imagePullCmd) Run(ctx context.Context, s *session) error {
 	}
 	var pulled []image.Image
 	for _, name := range c.Images {
-		s.progress.say("pulling " + name)
+		s.progress.Say("pulling " + name)
 		i, err := images.Pull(ctx, name)
 		if err != nil {
 			return &exitError{exitFailed, err}
@@ -97,15 +98,15 @@ func (a *answer) show(s *session, images []image.Image, none string) error {
 	if a.Output == "json" {
 		return s.asJSON(images)
 	}
-	t := newTable("IMAGE…", "DIGEST", "SIZE", "USED")
-	t.minor("SIZE")
+	t := render.NewTable("IMAGE…", "DIGEST", "SIZE", "USED")
+	t.Minor("SIZE")
 	for _, i := range images {
 		var used any = i.Used
 		if i.InUse {
 			used = "now"
 		}
 		size := fmt.Sprintf("%.1f MiB", float64(i.Bytes)/float64(job.MiB))
-		t.add(orDash(strings.Join(i.Names, ", ")), abbreviated{i.Digest[:len("sha256:")+12], i.Digest}, size, used)
+		t.Add(render.OrDash(strings.Join(i.Names, ", ")), render.Abbreviate(i.Digest[:len("sha256:")+12], i.Digest), size, used)
 	}
 	return s.table(t, none)
 }

@@ -81,7 +81,7 @@ func (c *importCmd) Run(ctx context.Context, s *session) error {
 // write prints the job file, or writes it to --out, which must not exist yet.
 func (c *importCmd) write(s *session, text []byte) error {
 	if c.Out == "" {
-		s.progress.stop()
+		s.progress.Stop()
 		out, _ := s.verbatim(false)
 		_, err := out.Write(text)
 		return err

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/belfry-cron/belfry/internal/cli/settings"
 	"github.com/belfry-cron/belfry/internal/core/jobschema"
 )
 
@@ -37,8 +38,8 @@ func (c *initCmd) Run(s *session) error {
 	switch {
 	case !slices.Contains([]string{".yaml", ".yml"}, strings.ToLower(filepath.Ext(path))):
 		return usageError(fmt.Errorf("%q is no folder, and the name of a job file ends in .yaml", path))
-	case filepath.Base(path) == defaultConfig:
-		return usageError(fmt.Errorf("%s is the name of the settings file; choose another, such as %s", defaultConfig, firstJobsFile))
+	case filepath.Base(path) == settings.DefaultFile:
+		return usageError(fmt.Errorf("%s is the name of the settings file; choose another, such as %s", settings.DefaultFile, firstJobsFile))
 	}
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
 	if errors.Is(err, fs.ErrExist) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/tzdata"
 )
@@ -60,7 +61,7 @@ func (c *jobsCmd) Run(ctx context.Context, s *session) error {
 		return err
 	}
 	defer k.Close()
-	s.progress.say("reading the jobs")
+	s.progress.Say("reading the jobs")
 	found, err := k.JobStates(ctx, admin.JobFilter{Cluster: c.Cluster})
 	if err != nil {
 		return err
@@ -112,16 +113,16 @@ func (c *jobsCmd) matches(j *admin.JobState) bool {
 }
 
 // jobsTable gives a pipe the column ACTION only if a job does something other than run a command on any worker.
-func jobsTable(jobs []jobAnswer, now time.Time) *table {
-	t := newTable("JOB", "CLUSTER", "SCHEDULE…", "ZONE", "NEXT", "NOW", "LAST", "ENDED", "ACTION…", "LABELS…", "WHY…")
-	t.minor("ACTION", "ZONE", "CLUSTER", "ENDED", "SCHEDULE")
-	t.wideOnly("LABELS")
-	t.extra("LABELS", "WHY")
+func jobsTable(jobs []jobAnswer, now time.Time) *render.Table {
+	t := render.NewTable("JOB", "CLUSTER", "SCHEDULE…", "ZONE", "NEXT", "NOW", "LAST", "ENDED", "ACTION…", "LABELS…", "WHY…")
+	t.Minor("ACTION", "ZONE", "CLUSTER", "ENDED", "SCHEDULE")
+	t.WideOnly("LABELS")
+	t.Extra("LABELS", "WHY")
 	if !slices.ContainsFunc(jobs, func(j jobAnswer) bool { return admin.ActionText(&j.Job.Job.Action) != "" }) {
-		t.extra("ACTION")
+		t.Extra("ACTION")
 	}
-	t.rename("NOW", "STATE")
-	t.rename("LAST", "LAST RUN")
+	t.Rename("NOW", "STATE")
+	t.Rename("LAST", "LAST RUN")
 	zones := map[string]*time.Location{}
 	for i := range jobs {
 		j := &jobs[i].JobState
@@ -133,13 +134,13 @@ func jobsTable(jobs []jobAnswer, now time.Time) *table {
 			loaded, _ := tzdata.Load(zone) // a server may know a zone that this program does not
 			zones[zone] = cmp.Or(loaded, time.UTC)
 		}
-		next := wording{j.Next, inZone{j.Next, zones[zone]}}
+		next := render.Wording{Piped: j.Next, Shown: render.InZone{At: j.Next, Zone: zones[zone]}}
 		var last, ended any = "-", "-"
 		if j.Last != nil {
-			last, ended = stateCell(j.Last.State), wording{j.Last.EndedAt, inZone{j.Last.EndedAt, zones[zone]}}
+			last, ended = render.StateCell(j.Last.State), render.Wording{Piped: j.Last.EndedAt, Shown: render.InZone{At: j.Last.EndedAt, Zone: zones[zone]}}
 		}
-		t.add(def.Name, def.Cluster, orDash(admin.ScheduleText(def)), zone, next, doing(j, now), last, ended,
-			orDash(admin.ActionText(&def.Action)), orDash(admin.PairsText(def.Labels)), orDash(cmp.Or(j.Pause.Text(clockIn(zones[zone])), j.Wait.String())))
+		t.Add(def.Name, def.Cluster, render.OrDash(admin.ScheduleText(def)), zone, next, doing(j, now), last, ended,
+			render.OrDash(admin.ActionText(&def.Action)), render.OrDash(admin.PairsText(def.Labels)), render.OrDash(cmp.Or(j.Pause.Text(clockIn(zones[zone])), j.Wait.String())))
 	}
 	return t
 }
@@ -160,13 +161,13 @@ func doing(j *admin.JobState, now time.Time) any {
 	case phase == admin.PhaseRunning:
 		return "running"
 	case j.Aside != "":
-		return wording{"set aside", "suspended"}
+		return render.Wording{Piped: "set aside", Shown: "suspended"}
 	case j.Paused:
 		return "paused"
 	case len(j.Active) == 0:
-		return wording{"-", orDash(string(phase))}
+		return render.Wording{Piped: "-", Shown: render.OrDash(string(phase))}
 	case j.Active[0].State != run.StateWaiting && j.Active[0].NotBefore.After(now):
-		return wording{"staged", phase}
+		return render.Wording{Piped: "staged", Shown: phase}
 	}
-	return wording{j.Active[0].State, phase}
+	return render.Wording{Piped: j.Active[0].State, Shown: phase}
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -23,7 +24,7 @@ type lines struct {
 func newLines(s *session, quiet bool) *lines {
 	l := &lines{s: s, quiet: quiet, width: 12}
 	if s.json {
-		l.json = newLogger(s.out, slog.LevelInfo, true)
+		l.json = render.NewLogger(s.out, slog.LevelInfo, true)
 	}
 	return l
 }
@@ -53,9 +54,9 @@ func (l *lines) scheduled(e run.Event) {
 		n.what = "skipped"
 		switch {
 		case e.Count > 1:
-			n.why = fmt.Sprintf("%s: %d due times up to %s", run.Words(e.Reason), e.Count, when(e.Through))
+			n.why = fmt.Sprintf("%s: %d due times up to %s", run.Words(e.Reason), e.Count, render.When(e.Through))
 		case !e.Through.IsZero():
-			n.why = fmt.Sprintf("%s: all due times up to %s", run.Words(e.Reason), when(e.Through))
+			n.why = fmt.Sprintf("%s: all due times up to %s", run.Words(e.Reason), render.When(e.Through))
 		}
 	case run.EventRetrying:
 		n.what, n.why = "retrying", "next attempt at "+e.NotBefore.Local().Format("15:04:05 MST")
@@ -94,7 +95,7 @@ func (l *lines) ran(e run.Event, r run.Run) {
 		}
 		if !o.StartedAt.IsZero() {
 			n.late, n.timed = o.StartedAt.Sub(r.NotBefore), true
-			n.took, n.exit = o.EndedAt.Sub(o.StartedAt), exit(o)
+			n.took, n.exit = o.EndedAt.Sub(o.StartedAt), render.Exit(o)
 		}
 	case run.EventReturned:
 		n.what = "returned"
@@ -116,29 +117,29 @@ func (l *lines) write(n line) {
 		l.writeJSON(n)
 		return
 	}
-	n.job = oneLine(n.job)
+	n.job = render.OneLine(n.job)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.width = min(max(l.width, textWidth(n.job)), 32)
-	clock := clockLayout
+	l.width = min(max(l.width, render.TextWidth(n.job)), 32)
+	clock := render.ClockLayout
 	if l.s.outTTY {
 		clock += " MST"
 	}
-	text := fmt.Sprintf("%s  %s  %s  %s", n.at.Local().Format(clock), pad(n.what, 9), pad(n.job, l.width), pad(short(n.run), 8))
+	text := fmt.Sprintf("%s  %s  %s  %s", n.at.Local().Format(clock), render.Pad(n.what, 9), render.Pad(n.job, l.width), render.Pad(render.Short(n.run), 8))
 	if n.attempt > 0 {
 		text += fmt.Sprintf("  #%d", n.attempt)
 	}
 	text += "  " + n.member
 	if n.timed {
-		text += "  late " + span(n.late)
+		text += "  late " + render.Span(n.late)
 	}
 	if n.exit != "" {
-		text += fmt.Sprintf("  exit %s  took %s", n.exit, span(n.took))
+		text += fmt.Sprintf("  exit %s  took %s", n.exit, render.Span(n.took))
 	}
 	if n.why != "" {
 		text += "  (" + run.Words(n.why) + ")"
 	}
-	_, _ = fmt.Fprintln(l.s.out, oneLine(text)) // ignored: the runs must continue if nobody reads the output
+	_, _ = fmt.Fprintln(l.s.out, render.OneLine(text)) // ignored: the runs must continue if nobody reads the output
 }
 
 func (l *lines) writeJSON(n line) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 )
 
@@ -42,7 +43,7 @@ func (c *logsCmd) Run(ctx context.Context, s *session) error {
 	}
 	f := admin.RefOf(&r)
 	if f.Cluster == "" {
-		return fmt.Errorf("%s of %s never started, so it has no output", short(f.ID), oneLine(f.Job))
+		return fmt.Errorf("%s of %s never started, so it has no output", render.Short(f.ID), render.OneLine(f.Job))
 	}
 	p := &outputPrinter{s: s, json: c.Output == "json", raw: c.Raw}
 	if c.Follow && !r.Ended() {
@@ -120,7 +121,7 @@ func (c *logsCmd) lastOfJob(ctx context.Context, s *session, from admin.Reader) 
 		}
 		return byStart(a, b)
 	})
-	s.note("run %s of %s, due %s: %s", short(r.ID), r.Job, when(r.Due), admin.RunPhase(&r, now))
+	s.note("run %s of %s, due %s: %s", render.Short(r.ID), r.Job, render.When(r.Due), admin.RunPhase(&r, now))
 	return r, nil
 }
 
@@ -130,13 +131,13 @@ func (c *logsCmd) noOutput(r *ledger.Run) error {
 	last, started := r.Last()
 	switch {
 	case c.Attempt > len(r.Attempts):
-		return notFound("%s has had %d attempts", short(r.ID), len(r.Attempts))
+		return notFound("%s has had %d attempts", render.Short(r.ID), len(r.Attempts))
 	case !started || last.StartedAt.IsZero():
-		return fmt.Errorf("%s has not started (it is %s); -f waits for it", short(r.ID), oneLine(string(r.State)))
+		return fmt.Errorf("%s has not started (it is %s); -f waits for it", render.Short(r.ID), render.OneLine(string(r.State)))
 	case last.Outcome == nil:
-		return fmt.Errorf("%s has written nothing yet; -f waits for it", short(r.ID))
+		return fmt.Errorf("%s has written nothing yet; -f waits for it", render.Short(r.ID))
 	case last.Outcome.OutputBytes == 0:
 		return nil // it wrote nothing
 	}
-	return errors.New("the output of " + short(r.ID) + " has been deleted, or has not arrived yet")
+	return errors.New("the output of " + render.Short(r.ID) + " has been deleted, or has not arrived yet")
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/worker/executor/microvm"
@@ -44,14 +45,14 @@ func (c *doctorCmd) tryMachine(ctx context.Context, s *session, findings []kafka
 	if o == nil || err != nil {
 		return findings, err
 	}
-	s.progress.say("booting a virtual machine")
+	s.progress.Say("booting a virtual machine")
 	o.Name, o.Keeper, o.Log = fmt.Sprintf("doctor-%d", os.Getpid()), []string{"belfry", keeperWord}, s.quietLog()
 	f := kafka.Finding{Check: "virtual machines"}
 	machines, err := microvm.New(*o)
 	if err == nil {
 		var t microvm.Times
 		t, err = machines.Probe(ctx)
-		f.Check += fmt.Sprintf(" (by %s: ready after %s, a command had run after %s)", o.VMM, span(t.Boot), span(t.Run))
+		f.Check += fmt.Sprintf(" (by %s: ready after %s, a command had run after %s)", o.VMM, render.Span(t.Boot), render.Span(t.Run))
 		err = errors.Join(err, machines.Close())
 	}
 	if err != nil {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/client"
+	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/worker"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
@@ -167,12 +168,12 @@ func execute(all any, g *general, args []string, stdout, stderr io.Writer) int {
 		return exited
 	}
 	if err != nil {
-		return complain(&screen{w: stderr}, usageError(err))
+		return complain(render.NewScreen(stderr), usageError(err))
 	}
 	ctx, stop := interruptible()
 	defer stop()
 	s := newSession(g, stdout, stderr)
-	defer s.progress.stop()
+	defer s.progress.Stop()
 	s.output = outputOf(parsed)
 	if err := useZones(g.Zones); err != nil {
 		return complain(s.err, usageError(err))
@@ -186,7 +187,7 @@ func execute(all any, g *general, args []string, stdout, stderr io.Writer) int {
 	}
 	parsed.BindTo(ctx, (*context.Context)(nil))
 	err = parsed.Run(s)
-	s.progress.stop()
+	s.progress.Stop()
 	if exited >= 0 { // after completion
 		return exited
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/cli/render"
 )
 
 type markSucceededCmd struct {
@@ -40,9 +41,9 @@ func (c *markSucceededCmd) Run(ctx context.Context, s *session) error {
 		return marked, err
 	})
 	if marked {
-		s.printf("%s of %s is marked as succeeded\n", short(r.ID), r.Job)
+		s.printf("%s of %s is marked as succeeded\n", render.Short(r.ID), r.Job)
 	} else {
-		s.printf("%s of %s is to be marked as succeeded; %s\n", short(r.ID), r.Job, undecided)
+		s.printf("%s of %s is to be marked as succeeded; %s\n", render.Short(r.ID), r.Job, undecided)
 	}
 	return err
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/member"
 )
 
@@ -37,16 +38,16 @@ func (c *membersCmd) Run(ctx context.Context, s *session) error {
 	if c.Output == "json" {
 		return s.asJSON(a)
 	}
-	t := newTable("MEMBER", "ROLE", "STATUS", "CLUSTER", "SHARDS", "SLOTS", "RETRY SLOTS", "HEAVY SLOTS", "HOLDS", "BEAT", "HOST", "VERSION", "ZONES",
+	t := render.NewTable("MEMBER", "ROLE", "STATUS", "CLUSTER", "SHARDS", "SLOTS", "RETRY SLOTS", "HEAVY SLOTS", "HOLDS", "BEAT", "HOST", "VERSION", "ZONES",
 		"CALL SLOTS", "EXECUTORS…", "LABELS…")
-	t.minor("HOST", "LABELS", "CALL SLOTS", "HOLDS", "CLUSTER")
-	t.wideOnly("SHARDS", "RETRY SLOTS", "HEAVY SLOTS", "BEAT", "VERSION", "ZONES", "EXECUTORS")
-	t.rename("BEAT", "HEARTBEAT")
-	t.rename("HOLDS", "RUNS")
+	t.Minor("HOST", "LABELS", "CALL SLOTS", "HOLDS", "CLUSTER")
+	t.WideOnly("SHARDS", "RETRY SLOTS", "HEAVY SLOTS", "BEAT", "VERSION", "ZONES", "EXECUTORS")
+	t.Rename("BEAT", "HEARTBEAT")
+	t.Rename("HOLDS", "RUNS")
 	for _, m := range a.Members {
-		t.add(m.ID, string(m.Role), string(m.Status), orDash(m.Cluster), orDash(numbers(m.Shards)),
-			wording{slots(m.Role, m.Runs), orDash(admin.Load(&m.Heartbeat))}, slots(m.Role, m.Retries), slots(m.Role, m.Heavy), holds(&m), span(time.Since(m.At))+" ago", orDash(m.Host), orDash(m.Version), orDash(m.Zones),
-			slots(m.Role, m.Calls), orDash(m.ExecutorList()), orDash(string(member.NewSelector(m.Labels))))
+		t.Add(m.ID, string(m.Role), string(m.Status), render.OrDash(m.Cluster), render.OrDash(numbers(m.Shards)),
+			render.Wording{Piped: slots(m.Role, m.Runs), Shown: render.OrDash(admin.Load(&m.Heartbeat))}, slots(m.Role, m.Retries), slots(m.Role, m.Heavy), holds(&m), render.Span(time.Since(m.At))+" ago", render.OrDash(m.Host), render.OrDash(m.Version), render.OrDash(m.Zones),
+			slots(m.Role, m.Calls), render.OrDash(m.ExecutorList()), render.OrDash(string(member.NewSelector(m.Labels))))
 	}
 	if err := s.table(t, "there are no members; start \"belfry scheduler\" and \"belfry worker\""); err != nil {
 		return err
@@ -80,7 +81,7 @@ func holds(m *member.Listed) any {
 		return "-"
 	}
 	counts := fmt.Sprintf("%d running, %d", m.Running(), m.Staged())
-	return wording{counts + " staged", counts + " not started"}
+	return render.Wording{Piped: counts + " staged", Shown: counts + " not started"}
 }
 
 // numbers formats 0,1,2,3,7 as 0-3,7.

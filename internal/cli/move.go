@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/app"
+	"github.com/belfry-cron/belfry/internal/cli/render"
 )
 
 type moveCmd struct {
@@ -34,7 +35,7 @@ func (c *moveCmd) Run(ctx context.Context, s *session) error {
 	}
 	defer k.Close()
 	k.Kafka.Brokers = c.Brokers // an interrupted move knows its target by them
-	s.progress.say("moving " + c.Dir)
+	s.progress.Say("moving " + c.Dir)
 	done, err := app.Move(ctx, c.Dir, &k.Topics)
 	switch {
 	case err != nil:
@@ -45,7 +46,7 @@ func (c *moveCmd) Run(ctx context.Context, s *session) error {
 		s.printf("The move is complete; an earlier call had written the jobs.\n")
 	default:
 		s.printf("Moved jobs: %d. Tokens: %d. Unfinished runs, with those that are due soon: %d.\n", done.Jobs, done.Tokens, done.Runs)
-		s.printf("The new Kafka is active. It needs a scheduler, and workers for: %s\n", orDash(strings.Join(done.Clusters, ", ")))
+		s.printf("The new Kafka is active. It needs a scheduler, and workers for: %s\n", render.OrDash(strings.Join(done.Clusters, ", ")))
 	}
 	s.printf("%s is passive: \"belfry up\" shows its history, but runs nothing.\n", c.Dir)
 	return nil

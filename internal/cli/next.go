@@ -12,6 +12,7 @@ import (
 	"unicode"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/plan"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
@@ -139,10 +140,10 @@ func (c *nextCmd) Run(ctx context.Context, s *session) error {
 	return s.table(c.table(all), "no jobs")
 }
 
-func (c *nextCmd) table(all []upcoming) *table {
-	t := newTable("JOB", "DUE", "OFFSET", "UTC", "IN", "GAP", "SCHEDULE…", "NOTE…")
-	t.minor("GAP", "SCHEDULE", "UTC", "IN")
-	t.wideOnly("OFFSET")
+func (c *nextCmd) table(all []upcoming) *render.Table {
+	t := render.NewTable("JOB", "DUE", "OFFSET", "UTC", "IN", "GAP", "SCHEDULE…", "NOTE…")
+	t.Minor("GAP", "SCHEDULE", "UTC", "IN")
+	t.WideOnly("OFFSET")
 	for _, u := range all {
 		paused := ""
 		if u.Paused {
@@ -155,11 +156,11 @@ func (c *nextCmd) table(all []upcoming) *table {
 			}
 			notes := slices.DeleteFunc([]string{paused, due.note}, func(n string) bool { return n == "" })
 			const layout = "Mon 2006-01-02 15:04:05"
-			t.add(u.Job, wording{due.At.Format(layout), due.At.Format(layout + " MST")}, due.At.Format("-07:00"), due.UTC.Format(utcLayout(due)),
+			t.Add(u.Job, render.Wording{Piped: due.At.Format(layout), Shown: due.At.Format(layout + " MST")}, due.At.Format("-07:00"), due.UTC.Format(utcLayout(due)),
 				roughly(due.At.Sub(c.from)), gap, dueText(u.Schedule, u.Follows), strings.Join(notes, "; "))
 		}
 		if len(u.Due) == 0 {
-			t.add(u.Job, "-", "-", "-", "-", "-", dueText(u.Schedule, u.Follows), u.none)
+			t.Add(u.Job, "-", "-", "-", "-", "-", dueText(u.Schedule, u.Follows), u.none)
 		}
 	}
 	return t

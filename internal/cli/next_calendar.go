@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/plan"
 	"github.com/belfry-cron/belfry/internal/core/tzdata"
@@ -70,7 +71,7 @@ func (c *nextCmd) heat(s *session, jobs []job.Job, compiler *job.Compiler) error
 	p.changes(first, end, zone)
 	// The drawing contains colour codes, so it must bypass the screen. All
 	// other text in it is already printable.
-	s.progress.stop()
+	s.progress.Stop()
 	_, err = io.WriteString(s.rawOut, p.b.String())
 	return err
 }
@@ -104,7 +105,7 @@ type heatPainter struct {
 func (p *heatPainter) title(a heatAnswer, first time.Time, span string) {
 	what := counted(len(a.Jobs), "job")
 	if len(a.Jobs) == 1 {
-		what = oneLine(a.Jobs[0])
+		what = render.OneLine(a.Jobs[0])
 	}
 	layout := "2006"
 	if span == "month" {
@@ -116,15 +117,15 @@ func (p *heatPainter) title(a heatAnswer, first time.Time, span string) {
 // month draws a line per day and a cell per hour.
 func (p *heatPainter) month(h plan.Heat) {
 	_, p.max = h.Max()
-	p.b.WriteString(pad("", 8))
+	p.b.WriteString(render.Pad("", 8))
 	for hour := range 24 {
 		if hour%3 == 0 {
-			p.b.WriteString(pad(fmt.Sprintf("%02d", hour), 6))
+			p.b.WriteString(render.Pad(fmt.Sprintf("%02d", hour), 6))
 		}
 	}
 	p.b.WriteString("  due times\n")
 	for _, d := range h.Days {
-		p.b.WriteString(pad(d.Date.Format("Mon _2"), 8))
+		p.b.WriteString(render.Pad(d.Date.Format("Mon _2"), 8))
 		for _, n := range d.Hours {
 			p.cell(n)
 		}
@@ -136,14 +137,14 @@ func (p *heatPainter) month(h plan.Heat) {
 // year draws a line per month and a cell per day.
 func (p *heatPainter) year(h plan.Heat) {
 	p.max, _ = h.Max()
-	p.b.WriteString(pad("", 8) + pad("1", 8))
+	p.b.WriteString(render.Pad("", 8) + render.Pad("1", 8))
 	for dom := 5; dom < 30; dom += 5 {
-		p.b.WriteString(pad(fmt.Sprint(dom), 10))
+		p.b.WriteString(render.Pad(fmt.Sprint(dom), 10))
 	}
-	p.b.WriteString(pad("30", 4) + "  due times\n")
+	p.b.WriteString(render.Pad("30", 4) + "  due times\n")
 	for i := 0; i < len(h.Days); {
 		month, total, dom := h.Days[i].Date.Month(), 0, 0
-		p.b.WriteString(pad(h.Days[i].Date.Format("Jan"), 8))
+		p.b.WriteString(render.Pad(h.Days[i].Date.Format("Jan"), 8))
 		for ; i < len(h.Days) && h.Days[i].Date.Month() == month; i++ {
 			p.cell(h.Days[i].Total)
 			total += h.Days[i].Total
@@ -180,7 +181,7 @@ func (p *heatPainter) shade(level int) {
 }
 
 func (p *heatPainter) legend(unit string) {
-	fmt.Fprintf(&p.b, "\n%s", pad("", 8))
+	fmt.Fprintf(&p.b, "\n%s", render.Pad("", 8))
 	for level := range shades() {
 		low, high := -1, -1
 		for n := 0; n <= p.max; n++ {
@@ -212,6 +213,6 @@ func (p *heatPainter) legend(unit string) {
 // changes lists the clock changes.
 func (p *heatPainter) changes(first, end time.Time, zone *time.Location) {
 	for _, change := range plan.Changes(first.In(zone), end.In(zone)) {
-		fmt.Fprintf(&p.b, "%s%s %s\n", pad("", 8), change.Before().Format("Mon 2 Jan:"), changeNote(change, change.Before()))
+		fmt.Fprintf(&p.b, "%s%s %s\n", render.Pad("", 8), change.Before().Format("Mon 2 Jan:"), changeNote(change, change.Before()))
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/plan"
 )
@@ -104,7 +105,7 @@ func (c *nextCmd) installed(ctx context.Context, s *session) (jobs, all []job.Jo
 		return nil, nil, err
 	}
 	defer k.Close()
-	s.progress.say("reading the jobs")
+	s.progress.Say("reading the jobs")
 	found, err := k.Jobs(ctx, admin.JobFilter{})
 	if err != nil {
 		return nil, nil, err
@@ -158,7 +159,7 @@ func (c *nextCmd) period(s *session, jobs []job.Job, compiler *job.Compiler, w p
 	if c.Output == "json" {
 		return s.asJSON(a)
 	}
-	period := fmt.Sprintf("from %s to %s", whenIn(w.From, zone), whenIn(w.To, zone))
+	period := fmt.Sprintf("from %s to %s", render.WhenIn(w.From, zone), render.WhenIn(w.To, zone))
 	if err := s.table(a.table(zone), "no job is due "+period); err != nil {
 		return err
 	}
@@ -174,9 +175,9 @@ func (c *nextCmd) period(s *session, jobs []job.Job, compiler *job.Compiler, w p
 	return nil
 }
 
-func (a *periodAnswer) table(zone *time.Location) *table {
-	t := newTable("JOB", "FIRST", "RUNS", "LAST", "SCHEDULE…", "ZONE", "NOTE…")
-	t.minor("ZONE", "LAST", "SCHEDULE")
+func (a *periodAnswer) table(zone *time.Location) *render.Table {
+	t := render.NewTable("JOB", "FIRST", "RUNS", "LAST", "SCHEDULE…", "ZONE", "NOTE…")
+	t.Minor("ZONE", "LAST", "SCHEDULE")
 	for _, j := range a.Jobs {
 		count := fmt.Sprint(j.Count)
 		if j.More {
@@ -189,7 +190,7 @@ func (a *periodAnswer) table(zone *time.Location) *table {
 		if j.Excluded > 0 {
 			notes = append(notes, fmt.Sprintf("%d skipped by calendars or blackouts", j.Excluded))
 		}
-		t.add(j.Job, inZone{j.First, zone}, count, inZone{j.Last, zone}, dueText(j.Schedule, j.Follows), j.Timezone, strings.Join(notes, "; "))
+		t.Add(j.Job, render.InZone{At: j.First, Zone: zone}, count, render.InZone{At: j.Last, Zone: zone}, dueText(j.Schedule, j.Follows), j.Timezone, strings.Join(notes, "; "))
 	}
 	return t
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/notify"
 )
@@ -47,14 +48,14 @@ func (c *noticesListCmd) Run(ctx context.Context, s *session) error {
 	if c.Output == "json" {
 		return s.asJSON(all)
 	}
-	t := newTable("AT", "JOB", "WHEN", "TO…", "WHAT…")
-	t.minor("WHEN")
-	t.rename("AT", "TIME")
-	t.rename("WHEN", "EVENT")
-	t.rename("TO", "TARGETS")
-	t.rename("WHAT", "MESSAGE")
+	t := render.NewTable("AT", "JOB", "WHEN", "TO…", "WHAT…")
+	t.Minor("WHEN")
+	t.Rename("AT", "TIME")
+	t.Rename("WHEN", "EVENT")
+	t.Rename("TO", "TARGETS")
+	t.Rename("WHAT", "MESSAGE")
 	for i := range all {
-		t.add(all[i].At, all[i].Job, string(all[i].When), whom(&all[i]), all[i].Text)
+		t.Add(all[i].At, all[i].Job, string(all[i].When), whom(&all[i]), all[i].Text)
 	}
 	return s.table(t, "there are no notices")
 }

@@ -32,7 +32,7 @@ func (p *outputPrinter) show(o run.Output) error {
 }
 
 func (p *outputPrinter) print(o *run.Output) error {
-	p.s.progress.stop()
+	p.s.progress.Stop()
 	if p.json {
 		line, err := topic.Marshal(o)
 		if err != nil {

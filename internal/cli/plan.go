@@ -11,6 +11,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/app"
+	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/plan"
 	"github.com/belfry-cron/belfry/internal/core/tzdata"
 )
@@ -69,7 +70,7 @@ func (c *planCmd) Run(ctx context.Context, s *session) error {
 		return err
 	}
 	defer k.Close()
-	s.progress.say("reading the jobs")
+	s.progress.Say("reading the jobs")
 	prune, err := pruned(c.Prune, c.Files)
 	if err := errors.Join(err, app.Locate(set.Jobs)); err != nil {
 		return err
@@ -126,12 +127,12 @@ func (c *planCmd) showJob(s *session, j *admin.JobChange, zone *time.Location) {
 	case was != now:
 		what = was + " → " + now
 	}
-	s.printf("%s\n", strings.TrimRight(fmt.Sprintf("%s %s  %s", mark, j.Job, oneLine(what)), " "))
+	s.printf("%s\n", strings.TrimRight(fmt.Sprintf("%s %s  %s", mark, j.Job, render.OneLine(what)), " "))
 	if fields := slices.DeleteFunc(slices.Clone(j.Fields), func(f string) bool { return f == "schedule" || f == "source" }); len(fields) > 0 {
 		s.printf("    changed: %s\n", strings.Join(fields, ", "))
 	}
 	if j.Warning != "" {
-		s.printf("    warning: %s\n", oneLine(j.Warning))
+		s.printf("    warning: %s\n", render.OneLine(j.Warning))
 	}
 	if j.Paused {
 		s.printf("    paused\n")
@@ -157,7 +158,7 @@ func dueText(schedule, follows string) string {
 	if follows != "" {
 		return "after " + follows
 	}
-	return orDash(schedule)
+	return render.OrDash(schedule)
 }
 
 // countsOf lists how many due times changed.

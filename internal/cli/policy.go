@@ -3,6 +3,8 @@ package cli
 import (
 	"context"
 	"fmt"
+
+	"github.com/belfry-cron/belfry/internal/cli/render"
 )
 
 type policyCmd struct {
@@ -45,9 +47,9 @@ func (c *policyCheckCmd) Run(ctx context.Context, s *session) error {
 	if c.Output == "json" {
 		err = s.asJSON(refused)
 	} else {
-		t := newTable("JOB", "REFUSED BY…")
+		t := render.NewTable("JOB", "REFUSED BY…")
 		for _, r := range refused {
-			t.add(r.Job, r.Why)
+			t.Add(r.Job, r.Why)
 		}
 		err = s.table(t, counted(len(set.Jobs), "job")+" allowed")
 	}

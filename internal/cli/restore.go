@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/belfry-cron/belfry/internal/app"
+	"github.com/belfry-cron/belfry/internal/cli/render"
 )
 
 type restoreCmd struct {
@@ -22,7 +23,7 @@ func (restoreCmd) Help() string {
 
 // Run restores the backup and prints what was decided.
 func (c *restoreCmd) Run(ctx context.Context, s *session) error {
-	s.progress.say("restoring " + c.File)
+	s.progress.Say("restoring " + c.File)
 	done, err := app.Restore(ctx, c.File, c.Dir, c.Replace)
 	switch {
 	case err != nil:
@@ -30,10 +31,10 @@ func (c *restoreCmd) Run(ctx context.Context, s *session) error {
 	case c.Output == "json":
 		return s.asJSON(done)
 	}
-	s.printf("%s has the data as of %s. Later changes are undone: check edits, deletions, pauses and revoked tokens.\n", c.Dir, when(done.At))
+	s.printf("%s has the data as of %s. Later changes are undone: check edits, deletions, pauses and revoked tokens.\n", c.Dir, render.When(done.At))
 	s.listCancelled(done.Cancelled)
 	s.printf("Dropped requests: %d. Cancelled backfills: %d.\n", done.Requests, done.Backfills)
-	s.printf("The due times from then to %s may have run, so they are not caught up; \"belfry backfill\" runs those that you miss.\n", when(done.ResetAt))
+	s.printf("The due times from then to %s may have run, so they are not caught up; \"belfry backfill\" runs those that you miss.\n", render.When(done.ResetAt))
 	if done.Copy != "" {
 		s.printf("The replaced data is kept in %s; delete it when you no longer need it.\n", done.Copy)
 	}

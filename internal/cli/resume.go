@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/cli/render"
 )
 
 type resumeCmd struct{ jobTargets }
@@ -27,7 +28,7 @@ func (c *resumeCmd) Run(ctx context.Context, s *session) error {
 		_, err = k.Resume(ctx, def.Name)
 		switch {
 		case def.Paused:
-			return jobResult{Result: "unchanged", text: fmt.Sprintf("%s stays paused, because it is paused in its definition (%s)", def.Name, orDash(def.Source))}, err
+			return jobResult{Result: "unchanged", text: fmt.Sprintf("%s stays paused, because it is paused in its definition (%s)", def.Name, render.OrDash(def.Source))}, err
 		case !j.Paused:
 			return jobResult{Result: "unchanged", text: def.Name + " was not paused"}, err
 		}

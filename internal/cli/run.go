@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -89,7 +90,7 @@ func (c *runCmd) follow(ctx context.Context, s *session, k admin.Backend, j *job
 	if err != nil {
 		return err
 	}
-	s.progress.stop()
+	s.progress.Stop()
 	hint := time.AfterFunc(silence, func() {
 		s.note("no output yet; \"belfry explain %s\" shows what happens to the run", j.Name)
 	})
@@ -100,7 +101,7 @@ func (c *runCmd) follow(ctx context.Context, s *session, k admin.Backend, j *job
 		return out.show(o)
 	})
 	if ctx.Err() != nil {
-		s.note("the run goes on; \"belfry logs -f %[1]s\" follows it, \"belfry cancel %[1]s\" ends it", short(began.Run))
+		s.note("the run goes on; \"belfry logs -f %[1]s\" follows it, \"belfry cancel %[1]s\" ends it", render.Short(began.Run))
 	}
 	if err != nil {
 		return err

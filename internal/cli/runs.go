@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -57,9 +58,9 @@ func (c *runsCmd) Run(ctx context.Context, s *session) error {
 	return s.table(runsTable(runs, waits, now), "there are no such runs "+search.period)
 }
 
-func runsTable(runs []ledger.Run, waits admin.Waits, now time.Time) *table {
-	t := newTable("RUN", "JOB", "DUE", "STATE", "ATTEMPT", "WORKER", "LATE", "TOOK", "EXIT", "WHY…")
-	t.minor("EXIT", "ATTEMPT", "LATE", "WORKER", "TOOK")
+func runsTable(runs []ledger.Run, waits admin.Waits, now time.Time) *render.Table {
+	t := render.NewTable("RUN", "JOB", "DUE", "STATE", "ATTEMPT", "WORKER", "LATE", "TOOK", "EXIT", "WHY…")
+	t.Minor("EXIT", "ATTEMPT", "LATE", "WORKER", "TOOK")
 	for i := range runs {
 		r := &runs[i]
 		a, tried := r.Last()
@@ -68,20 +69,20 @@ func runsTable(runs []ledger.Run, waits admin.Waits, now time.Time) *table {
 			attempt = fmt.Sprint(a.Number)
 		}
 		if d, ok := a.Lateness(); ok {
-			late = span(d)
+			late = render.Span(d)
 		}
 		if o := a.Outcome; o != nil && !o.StartedAt.IsZero() {
-			took = span(o.EndedAt.Sub(o.StartedAt))
+			took = render.Span(o.EndedAt.Sub(o.StartedAt))
 		}
-		why := cmp.Or(admin.NeedsText(r, when), waits[r.ID].String(), whyCell(r.Reason, a.Outcome))
-		t.add(runCell(r.ID), r.Job, r.Due, wording{r.State, admin.RunPhase(r, now)}, attempt, orDash(a.Worker), late, took, exit(a.Outcome), why)
+		why := cmp.Or(admin.NeedsText(r, render.When), waits[r.ID].String(), render.WhyCell(r.Reason, a.Outcome))
+		t.Add(render.RunCell(r.ID), r.Job, r.Due, render.Wording{Piped: r.State, Shown: admin.RunPhase(r, now)}, attempt, render.OrDash(a.Worker), late, took, render.Exit(a.Outcome), why)
 	}
 	return t
 }
 
 // fate says in a few words how a run ended.
 func fate(r *ledger.Run) string {
-	text := fmt.Sprintf("%s of %s ended: %s", short(r.ID), r.Job, r.State)
+	text := fmt.Sprintf("%s of %s ended: %s", render.Short(r.ID), r.Job, r.State)
 	a, ok := r.Last()
 	switch {
 	case ok && a.Outcome != nil && a.Outcome.StartFailure == "":
@@ -92,15 +93,15 @@ func fate(r *ledger.Run) string {
 	if because := run.Why(r.Reason, a.Outcome); because != "" {
 		text += " (" + because + ")"
 	}
-	return oneLine(text)
+	return render.OneLine(text)
 }
 
 // exitPhrase returns "exit 1", or a status such as "HTTP 503".
 func exitPhrase(o *run.Outcome) string {
 	if o.Status != "" {
-		return exit(o)
+		return render.Exit(o)
 	}
-	return "exit " + exit(o)
+	return "exit " + render.Exit(o)
 }
 
 func attempts(n int) string {

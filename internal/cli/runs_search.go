@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/plan"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -70,7 +71,7 @@ func (f *runFilters) search(now time.Time) (*runSearch, error) {
 	}
 	from := cmp.Or(q.due.From, f.Since.before(earlier(q.due.To, now)))
 	q.filter.Since = earlier(from, now).Add(-clockMargin) // runs are dispatched before they are due
-	q.period = fmt.Sprintf("due from %s to %s", when(from), when(cmp.Or(q.due.To, now)))
+	q.period = fmt.Sprintf("due from %s to %s", render.When(from), render.When(cmp.Or(q.due.To, now)))
 	return q, nil
 }
 
@@ -169,7 +170,7 @@ func withOutput(ctx context.Context, s *session, k admin.Inspector, runs []ledge
 	runs = slices.DeleteFunc(runs, func(r ledger.Run) bool {
 		return !slices.ContainsFunc(r.Attempts, func(a ledger.Attempt) bool { return !a.StartedAt.IsZero() })
 	})
-	s.progress.say("searching the output")
+	s.progress.Say("searching the output")
 	found := []ledger.Run{}
 	for i := 0; i < len(runs) && (limit <= 0 || len(found) < limit); i++ {
 		if i == maxOutputsSearched {

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/belfry-cron/belfry/internal/app"
+	"github.com/belfry-cron/belfry/internal/cli/render"
 )
 
 type salvageCmd struct {
@@ -21,7 +22,7 @@ func (salvageCmd) Help() string {
 
 // Run salvages the folder and prints what is lost.
 func (c *salvageCmd) Run(ctx context.Context, s *session) error {
-	s.progress.say("checking " + c.Dir)
+	s.progress.Say("checking " + c.Dir)
 	done, err := app.Salvage(ctx, c.Dir)
 	switch {
 	case err != nil:
@@ -42,7 +43,7 @@ func (c *salvageCmd) Run(ctx context.Context, s *session) error {
 	s.list("Revoked tokens, whose revocation may be lost; create new ones", done.RevokedTokens)
 	if !done.ResetAt.IsZero() {
 		s.printf("Dropped requests: %d. Cancelled backfills: %d. A pause may be lost too; check \"belfry jobs\".\n", done.Requests, done.Backfills)
-		s.printf("No due time up to %s runs any more; \"belfry backfill\" runs those that you miss.\n", when(done.ResetAt))
+		s.printf("No due time up to %s runs any more; \"belfry backfill\" runs those that you miss.\n", render.When(done.ResetAt))
 	}
 	s.printf("The damaged data is kept in %s; delete it when you no longer need it.\n\"belfry up\" can start again.\n", done.Copy)
 	return nil
@@ -61,7 +62,7 @@ func (s *session) list(title string, items []string) {
 func (s *session) listCancelled(runs []app.CancelledRun) {
 	var lines []string
 	for _, r := range runs {
-		lines = append(lines, string(r.Run)+"  "+r.Job+", due "+when(r.Due))
+		lines = append(lines, string(r.Run)+"  "+r.Job+", due "+render.When(r.Due))
 	}
 	s.list("Cancelled runs, which have no end in the log and may have run", lines)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -20,7 +21,7 @@ import (
 // ends and tabs.
 func requireHarmless(t require.TestingT, text string) {
 	require.True(t, utf8.ValidString(text), "%q", text)
-	at := strings.IndexFunc(text, func(r rune) bool { return isControl(r) && r != '\n' && r != '\t' })
+	at := strings.IndexFunc(text, func(r rune) bool { return render.IsControl(r) && r != '\n' && r != '\t' })
 	require.Negative(t, at, "%q", text)
 }
 
@@ -31,7 +32,7 @@ func TestAScreenShowsNothingThatIsObeyed(t *testing.T) {
 		data := rapid.SliceOf(rapid.OneOf(
 			rapid.SampledFrom([]byte("ab\x1b[\r\n\t\x7f\x9b\xc2\x85\xe2\x80\xae\xff")), rapid.Byte())).Draw(t, "data")
 		var whole, cut bytes.Buffer
-		one, many := &screen{w: &whole}, &screen{w: &cut}
+		one, many := render.NewScreen(&whole), render.NewScreen(&cut)
 		_, err := one.Write(data)
 		require.NoError(t, err)
 		for rest := data; len(rest) > 0; {
@@ -57,7 +58,7 @@ func TestOneLine(t *testing.T) {
 		"cut \xe2\x80":                 "cut \ufffd\ufffd",
 		"kept \ufffd":                  "kept \ufffd",
 	} {
-		require.Equal(t, want, oneLine(text), "%q", text)
+		require.Equal(t, want, render.OneLine(text), "%q", text)
 	}
 }
 
@@ -65,7 +66,7 @@ func TestOneLine(t *testing.T) {
 // of JSON.
 func TestJSONSaysTheSameOnAScreen(t *testing.T) {
 	var out bytes.Buffer
-	s := &session{out: &screen{w: &out}, progress: newProgress(&out, false)}
+	s := &session{out: render.NewScreen(&out), progress: render.NewProgress(&out, false)}
 	text := "a\u202eb\u009b\x1b\x7f\u2028\r\n"
 	require.NoError(t, s.asJSON(map[string]string{"text": text}))
 	requireHarmless(t, out.String())
@@ -80,13 +81,13 @@ func TestWhatRolesWriteIsHarmless(t *testing.T) {
 	const hostile = "a\x1b[31m\u202e\u009b\nforged"
 	for _, asJSON := range []bool{false, true} {
 		var out bytes.Buffer
-		s := &session{out: &screen{w: &out}, json: asJSON}
+		s := &session{out: render.NewScreen(&out), json: asJSON}
 		l := newLines(s, false)
 		l.scheduled(run.Event{Type: run.EventSkipped, Job: hostile, Run: hostile, By: hostile, Reason: hostile, At: time.Now()})
 		l.ran(run.Event{Type: run.EventFinished, Job: hostile, Run: hostile, By: hostile, Outcome: &run.Outcome{
 			State: hostile, Signal: hostile, Reason: hostile,
 		}}, run.Run{})
-		log := newLogger(s.out, slog.LevelInfo, asJSON)
+		log := render.NewLogger(s.out, slog.LevelInfo, asJSON)
 		log.Warn("message", "job", hostile, "error", errors.New(hostile))
 		requireHarmless(t, out.String())
 		require.Equal(t, 3, strings.Count(out.String(), "\n"), out.String())
@@ -109,8 +110,8 @@ func TestOutputOfRunsOnATerminal(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var out, problems bytes.Buffer
 			s := &session{
-				out: &screen{w: &out}, err: &screen{w: &problems}, rawOut: &out, rawErr: &problems,
-				outTTY: c.tty, errTTY: c.tty, progress: newProgress(&problems, false),
+				out: render.NewScreen(&out), err: render.NewScreen(&problems), rawOut: &out, rawErr: &problems,
+				outTTY: c.tty, errTTY: c.tty, progress: render.NewProgress(&problems, false),
 			}
 			p := &outputPrinter{s: s, raw: c.raw}
 			for _, stream := range []string{"stdout", "stderr"} {

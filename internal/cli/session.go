@@ -4,10 +4,8 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"os"
 
-	"golang.org/x/term"
-
+	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 )
 
@@ -24,21 +22,21 @@ type session struct {
 	outTTY, errTTY bool
 	width          int    // width of the terminal; 0 if out is not a terminal
 	output         string // the value of --output, if the command has it
-	progress       *progress
+	progress       *render.Progress
 	secrets        map[string]string // variables with secrets of jobs, which hideSecrets removes
 	drivers        executor.Drivers
 }
 
 func newSession(g *general, stdout, stderr io.Writer) *session {
-	s := &session{out: &screen{w: stdout}, err: &screen{w: stderr}, rawOut: stdout, rawErr: stderr}
-	s.outTTY, s.width = terminal(stdout)
-	s.errTTY, _ = terminal(stderr)
+	s := &session{out: render.NewScreen(stdout), err: render.NewScreen(stderr), rawOut: stdout, rawErr: stderr}
+	s.outTTY, s.width = render.Terminal(stdout)
+	s.errTTY, _ = render.Terminal(stderr)
 	s.json = g.LogFormat == "json" || g.LogFormat == "auto" && !s.errTTY
 	if err := s.level.UnmarshalText([]byte(g.LogLevel)); err != nil {
 		s.level = slog.LevelInfo
 	}
-	s.log = newLogger(s.err, s.level, s.json)
-	s.progress = newProgress(stderr, s.errTTY)
+	s.log = render.NewLogger(s.err, s.level, s.json)
+	s.progress = render.NewProgress(stderr, s.errTTY)
 	return s
 }
 
@@ -51,22 +49,9 @@ func (s *session) quietLog() *slog.Logger {
 	return slog.New(slog.DiscardHandler)
 }
 
-// terminal reports whether w is a terminal, and returns its width.
-func terminal(w io.Writer) (bool, int) {
-	f, ok := w.(*os.File)
-	if !ok || !term.IsTerminal(int(f.Fd())) {
-		return false, 0
-	}
-	width, _, err := term.GetSize(int(f.Fd()))
-	if err != nil || width < 40 {
-		width = 80
-	}
-	return true, width
-}
-
 func (s *session) printf(format string, args ...any) {
-	s.progress.stop()
-	_, _ = fmt.Fprintf(s.out, format, flat(args)...)
+	s.progress.Stop()
+	_, _ = fmt.Fprintf(s.out, format, render.Flat(args)...)
 }
 
 // verbatim returns the writers for a run's output. Files and pipes get it
@@ -84,6 +69,6 @@ func (s *session) verbatim(raw bool) (out, err io.Writer) {
 
 // note prints a message to standard error.
 func (s *session) note(format string, args ...any) {
-	s.progress.stop()
-	_, _ = fmt.Fprintf(s.err, "belfry: "+format+"\n", flat(args)...)
+	s.progress.Stop()
+	_, _ = fmt.Fprintf(s.err, "belfry: "+format+"\n", render.Flat(args)...)
 }

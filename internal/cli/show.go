@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -121,7 +122,7 @@ func (a *showAnswer) print(s *session, now time.Time) error {
 	for _, f := range a.facts() {
 		heading, lines := f[0], []string{f[1]}
 		if s.outTTY {
-			lines = wrap(oneLine(f[1]), s.width-headingWidth-3)
+			lines = render.Wrap(render.OneLine(f[1]), s.width-headingWidth-3)
 		}
 		for i := 0; f[1] != "" && i < len(lines); i++ {
 			s.printf("  %-*s %s\n", headingWidth, heading, lines[i])
@@ -133,16 +134,16 @@ func (a *showAnswer) print(s *session, now time.Time) error {
 		return err
 	}
 	s.printf("\n")
-	t := newTable("RUN", "DUE", "STATE", "TOOK", "WHY…")
-	t.minor("TOOK")
+	t := render.NewTable("RUN", "DUE", "STATE", "TOOK", "WHY…")
+	t.Minor("TOOK")
 	for i := range a.Runs {
 		r := &a.Runs[i].Run
 		last, _ := r.Last()
 		took := "-"
 		if o := last.Outcome; o != nil && !o.StartedAt.IsZero() {
-			took = span(o.EndedAt.Sub(o.StartedAt))
+			took = render.Span(o.EndedAt.Sub(o.StartedAt))
 		}
-		t.add(runCell(r.ID), r.Due, string(admin.RunPhase(r, now)), took, cmp.Or(a.Runs[i].Wait.String(), whyCell(r.Reason, last.Outcome)))
+		t.Add(render.RunCell(r.ID), r.Due, string(admin.RunPhase(r, now)), took, cmp.Or(a.Runs[i].Wait.String(), render.WhyCell(r.Reason, last.Outcome)))
 	}
 	return s.table(t, "")
 }
@@ -172,24 +173,24 @@ func (a *showAnswer) facts() [][2]string {
 		add("Suspended", "%s", run.Words(a.Aside))
 	}
 	if a.Pause != nil {
-		add("Paused", "%s", strings.TrimPrefix(a.Pause.Text(when), "paused "))
+		add("Paused", "%s", strings.TrimPrefix(a.Pause.Text(render.When), "paused "))
 	}
 	if r := a.Failure; r != nil {
 		last, _ := r.Last()
-		add("Failed", "%s", whyCell(r.Reason, last.Outcome))
-		add("", "run %s, ended %s", short(r.ID), when(r.EndedAt))
-		add("", "\"belfry logs %s\" shows its output", short(r.ID))
+		add("Failed", "%s", render.WhyCell(r.Reason, last.Outcome))
+		add("", "run %s, ended %s", render.Short(r.ID), render.When(r.EndedAt))
+		add("", "\"belfry logs %s\" shows its output", render.Short(r.ID))
 	}
 	if w := a.Waiting; w != nil {
 		add("Not started", "%s", cmp.Or(w.Wait.String(), "waiting"))
-		add("", "run %s, due %s", short(w.Run.ID), when(w.Run.Due))
+		add("", "run %s, due %s", render.Short(w.Run.ID), render.When(w.Run.Due))
 	}
 	schedule, zone := a.schedule()
 	add("Schedule", "%s", schedule)
 	if !a.Next.IsZero() {
-		add("Next", "%s", whenIn(a.Next, zone))
+		add("Next", "%s", render.WhenIn(a.Next, zone))
 	}
-	add("Changed", "%s by %s", when(a.AppliedAt), orDash(a.AppliedBy))
+	add("Changed", "%s by %s", render.When(a.AppliedAt), render.OrDash(a.AppliedBy))
 	add("File", "%s", def.Source)
 	return facts
 }

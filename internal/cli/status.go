@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -102,7 +103,7 @@ func fingerprint(status *admin.Status) string {
 
 // frame prints one status of --watch. In JSON that is one line.
 func (c *statusCmd) frame(s *session, status *admin.Status, redraws bool) error {
-	s.progress.stop()
+	s.progress.Stop()
 	if c.Output == "json" {
 		line, err := topic.Marshal(struct {
 			At time.Time `json:"at"`
@@ -115,10 +116,10 @@ func (c *statusCmd) frame(s *session, status *admin.Status, redraws bool) error 
 	}
 	if redraws {
 		_, _ = fmt.Fprint(s.rawOut, "\x1b[H\x1b[2J")
-		s.printf("%s, every %s; Ctrl-C ends\n\n", when(time.Now()), c.Interval)
+		s.printf("%s, every %s; Ctrl-C ends\n\n", render.When(time.Now()), c.Interval)
 		return printStatus(s, status)
 	}
-	s.printf("%s  ", when(time.Now()))
+	s.printf("%s  ", render.When(time.Now()))
 	return printStatus(s, status)
 }
 
@@ -133,10 +134,10 @@ func printStatus(s *session, status *admin.Status) error {
 	if len(status.Jobs) == 0 {
 		return nil
 	}
-	t := newTable("JOB", "STATE", "WHY…")
+	t := render.NewTable("JOB", "STATE", "WHY…")
 	jobs := slices.SortedStableFunc(slices.Values(status.Jobs), func(a, b admin.JobTrouble) int { return cmp.Compare(a.Condition, b.Condition) })
 	for _, j := range jobs {
-		t.add(j.Job, strings.ReplaceAll(string(j.Condition), "_", " "), j.Why)
+		t.Add(j.Job, strings.ReplaceAll(string(j.Condition), "_", " "), j.Why)
 	}
 	s.printf("\n")
 	if err := s.table(t, ""); err != nil {

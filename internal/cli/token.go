@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/access"
 )
 
@@ -83,7 +84,7 @@ func until(at time.Time) string {
 	if at.IsZero() {
 		return "without an end"
 	}
-	return "until " + when(at)
+	return "until " + render.When(at)
 }
 
 // limits describes a scope.
@@ -128,17 +129,17 @@ func (c *tokenListCmd) Run(ctx context.Context, s *session) error {
 	if c.Output == "json" {
 		return s.asJSON(all)
 	}
-	t := newTable("TOKEN", "NAME", "ROLE", "LIMITS…", "MADE", "BY", "ENDS")
-	t.minor("BY", "MADE")
-	t.rename("LIMITS", "SCOPE")
-	t.rename("MADE", "CREATED")
-	t.rename("ENDS", "EXPIRES")
+	t := render.NewTable("TOKEN", "NAME", "ROLE", "LIMITS…", "MADE", "BY", "ENDS")
+	t.Minor("BY", "MADE")
+	t.Rename("LIMITS", "SCOPE")
+	t.Rename("MADE", "CREATED")
+	t.Rename("ENDS", "EXPIRES")
 	for _, k := range all {
 		var ends any = "never"
 		if !k.EndsAt.IsZero() {
 			ends = k.EndsAt
 		}
-		t.add(k.ID, k.Name, string(k.Role), orDash(strings.TrimSpace(limits(k.Scope))), k.MadeAt, orDash(k.MadeBy), ends)
+		t.Add(k.ID, k.Name, string(k.Role), render.OrDash(strings.TrimSpace(limits(k.Scope))), k.MadeAt, render.OrDash(k.MadeBy), ends)
 	}
 	return s.table(t, "there are no tokens; \"belfry token create NAME --role ROLE\" creates one")
 }

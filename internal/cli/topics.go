@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/kafka"
 )
 
@@ -158,15 +159,15 @@ func (c *topicsListCmd) Run(ctx context.Context, s *session) error {
 		return err
 	}
 	defer k.Close()
-	s.progress.say("asking for the topics")
+	s.progress.Say("asking for the topics")
 	topics, err := k.ListTopics(ctx)
 	if err != nil {
 		return err
 	}
 	var misplaced admin.Topic
 	answers := []topicAnswer{}
-	table := newTable("TOPIC", "PARTITIONS", "REPLICAS", "RECORDS", "WAITING")
-	table.minor("RECORDS", "REPLICAS")
+	table := render.NewTable("TOPIC", "PARTITIONS", "REPLICAS", "RECORDS", "WAITING")
+	table.Minor("RECORDS", "REPLICAS")
 	for _, t := range topics {
 		a := topicAnswer{
 			Name: t.Name, Cluster: t.Cluster, Partitions: t.Partitions,
@@ -181,7 +182,7 @@ func (c *topicsListCmd) Run(ctx context.Context, s *session) error {
 			waiting = fmt.Sprint(t.Waiting)
 		}
 		answers = append(answers, a)
-		table.add(t.Name, fmt.Sprint(t.Partitions), fmt.Sprint(t.Replication), "≤ "+fmt.Sprint(t.Offsets), waiting)
+		table.Add(t.Name, fmt.Sprint(t.Partitions), fmt.Sprint(t.Replication), "≤ "+fmt.Sprint(t.Offsets), waiting)
 	}
 	if c.Output == "json" {
 		return s.asJSON(answers)

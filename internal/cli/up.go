@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/app"
+	"github.com/belfry-cron/belfry/internal/cli/render"
+	"github.com/belfry-cron/belfry/internal/cli/settings"
 )
 
 // upWait is how long the embedded broker may take to start.
@@ -56,11 +58,11 @@ func (c *upCmd) Run(ctx context.Context, s *session) error {
 	}
 	calm := c.calm(s)
 	if calm {
-		s.log = newLogger(s.err, max(s.level, slog.LevelWarn), false)
+		s.log = render.NewLogger(s.err, max(s.level, slog.LevelWarn), false)
 		defer c.noteStop(ctx, s)()
 	}
 	r := role{Name: "up", CreateTopics: true, MetricsAddr: c.MetricsAddr}
-	node, err := r.node(s, &connection{Brokers: []string{c.Listen}, Prefix: c.Prefix, Wait: upWait}, "up-"+c.Listen)
+	node, err := r.node(s, &connection{settings.Connection{Brokers: []string{c.Listen}, Prefix: c.Prefix, Wait: upWait}}, "up-"+c.Listen)
 	if err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-package cli
+package settings
 
 import (
 	"errors"
@@ -41,7 +41,7 @@ func readSettings(path string, named bool) (data []byte, doubts []error, err err
 	if info.IsDir() {
 		return nil, nil, fmt.Errorf("%s is a folder, not a settings file", path)
 	}
-	if why := distrust(info); why != "" {
+	if why := Distrust(info); why != "" {
 		if !named {
 			return nil, nil, distrusted(path, "it", why)
 		}
@@ -82,12 +82,12 @@ func trustedPlace(path string) error {
 }
 
 func distrusted(path, what, why string) error {
-	return usageError(fmt.Errorf("the settings file %s in the current folder is not safe: %s %s. "+
-		"If you trust it, use --config ./%s (or BELFRY_CONFIG); otherwise use another folder", path, what, why, path))
+	return fmt.Errorf("the settings file %s in the current folder is not safe: %s %s. "+
+		"If you trust it, use --config ./%s (or BELFRY_CONFIG); otherwise use another folder", path, what, why, path)
 }
 
-// distrust returns why others than the user and root control a file, or "".
-func distrust(info fs.FileInfo) string {
+// Distrust returns why others than the user and root control a file, or "".
+func Distrust(info fs.FileInfo) string {
 	if why := strange(info); why != "" {
 		return why
 	}

@@ -1,4 +1,4 @@
-package cli
+package settings
 
 import (
 	"os"
@@ -65,7 +65,6 @@ func TestSettingsOfOthersAreNotBelieved(t *testing.T) {
 			}
 			require.ErrorContains(t, err, c.want)
 			require.ErrorContains(t, err, "use --config ./belfry.yaml")
-			require.Equal(t, exitUsage, exitCode(err))
 
 			_, _, err = readSettings("belfry.yaml", true)
 			require.NoError(t, err, "who names it trusts it")

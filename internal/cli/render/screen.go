@@ -1,12 +1,15 @@
-package cli
+package render
 
 import (
 	"fmt"
 	"io"
+	"os"
 	"reflect"
 	"strings"
 	"sync"
 	"unicode/utf8"
+
+	"golang.org/x/term"
 )
 
 // Others choose the names, reasons and other texts in Kafka's records, and
@@ -14,10 +17,10 @@ import (
 // program prints passes through a screen, and no command can forget to escape
 // it.
 
-// isControl reports whether a terminal interprets r instead of printing it:
+// IsControl reports whether a terminal interprets r instead of printing it:
 // control characters, characters that change the direction of text, and unusual
 // line breaks.
-func isControl(r rune) bool {
+func IsControl(r rune) bool {
 	switch {
 	case r < ' ', r >= 0x7f && r <= 0x9f,
 		r == 0x061c, r == 0x200e, r == 0x200f, r == 0x2028, r == 0x2029,
@@ -27,9 +30,9 @@ func isControl(r rune) bool {
 	return false
 }
 
-// oneLine returns text for a cell or a part of a line. It replaces line breaks
+// OneLine returns text for a cell or a part of a line. It replaces line breaks
 // and tabs by blanks and escapes control characters.
-func oneLine(text string) string {
+func OneLine(text string) string {
 	return printable(strings.Map(func(r rune) rune {
 		switch r {
 		case '\n', '\r', '\t', '\v', '\f':
@@ -48,7 +51,7 @@ func printable(text string) string {
 	}
 	var b strings.Builder
 	for _, r := range text {
-		if isControl(r) && r != '\n' && r != '\t' {
+		if IsControl(r) && r != '\n' && r != '\t' {
 			fmt.Fprintf(&b, `\u%04x`, r)
 			continue
 		}
@@ -60,7 +63,7 @@ func printable(text string) string {
 // shown reports whether text is already printable, as most text is.
 func shown(text string) bool {
 	for i, r := range text {
-		if isControl(r) && r != '\n' && r != '\t' {
+		if IsControl(r) && r != '\n' && r != '\t' {
 			return false
 		}
 		if r == utf8.RuneError && !strings.HasPrefix(text[i:], string(utf8.RuneError)) {
@@ -78,6 +81,9 @@ type screen struct {
 	mu   sync.Mutex
 	rest []byte
 }
+
+// NewScreen returns a writer that escapes control characters before they reach w.
+func NewScreen(w io.Writer) io.Writer { return &screen{w: w} }
 
 // Write implements io.Writer.
 func (s *screen) Write(p []byte) (int, error) {
@@ -111,15 +117,28 @@ func cutOff(text string) int {
 	return 0
 }
 
-// flat removes line breaks from the string arguments of a format, so that only
+// Flat removes line breaks from the string arguments of a format, so that only
 // the format itself contains any.
-func flat(args []any) []any {
+func Flat(args []any) []any {
 	all := make([]any, 0, len(args))
 	for _, arg := range args {
 		if v := reflect.ValueOf(arg); v.Kind() == reflect.String {
-			arg = oneLine(v.String())
+			arg = OneLine(v.String())
 		}
 		all = append(all, arg)
 	}
 	return all
+}
+
+// Terminal reports whether w is a terminal, and returns its width.
+func Terminal(w io.Writer) (bool, int) {
+	f, ok := w.(*os.File)
+	if !ok || !term.IsTerminal(int(f.Fd())) {
+		return false, 0
+	}
+	width, _, err := term.GetSize(int(f.Fd()))
+	if err != nil || width < 40 {
+		width = 80
+	}
+	return true, width
 }

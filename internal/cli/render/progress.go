@@ -1,4 +1,4 @@
-package cli
+package render
 
 import (
 	"fmt"
@@ -14,9 +14,9 @@ const (
 	progressEvery = 200 * time.Millisecond
 )
 
-// progress shows on a terminal what a command is doing if it takes longer than
+// Progress shows on a terminal what a command is doing if it takes longer than
 // a second.
-type progress struct {
+type Progress struct {
 	w     io.Writer
 	tty   bool
 	width int
@@ -30,9 +30,10 @@ type progress struct {
 	shown       bool
 }
 
-func newProgress(w io.Writer, tty bool) *progress {
-	p := &progress{w: w, tty: tty, since: time.Now()}
-	_, p.width = terminal(w)
+// NewProgress returns a display that draws on w if that is a terminal.
+func NewProgress(w io.Writer, tty bool) *Progress {
+	p := &Progress{w: w, tty: tty, since: time.Now()}
+	_, p.width = Terminal(w)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.start()
@@ -40,23 +41,23 @@ func newProgress(w io.Writer, tty bool) *progress {
 }
 
 // start needs the lock.
-func (p *progress) start() {
+func (p *Progress) start() {
 	if p.tty && p.timer == nil {
 		p.timer = time.AfterFunc(progressEvery, p.draw)
 	}
 }
 
-// say sets what the command is doing, unless it is in the middle of counted steps.
-func (p *progress) say(doing string) {
+// Say sets what the command is doing, unless it is in the middle of counted steps.
+func (p *Progress) Say(doing string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.total == 0 {
-		p.doing, p.records = oneLine(doing), 0
+		p.doing, p.records = OneLine(doing), 0
 	}
 }
 
-// step says how far the command is. Unlike say, it starts the display again after stop.
-func (p *progress) step(doing string, done, total int) {
+// Step says how far the command is. Unlike Say, it starts the display again after Stop.
+func (p *Progress) Step(doing string, done, total int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if done == 0 && p.timer == nil {
@@ -66,14 +67,14 @@ func (p *progress) step(doing string, done, total int) {
 	p.start()
 }
 
-// count counts a record that was read.
-func (p *progress) count() {
+// Count counts a record that was read.
+func (p *Progress) Count() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.records++
 }
 
-func (p *progress) draw() {
+func (p *Progress) draw() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.timer == nil {
@@ -87,7 +88,7 @@ func (p *progress) draw() {
 }
 
 // text returns the line. It fits the terminal, because a wrapped line could not be erased.
-func (p *progress) text(waited time.Duration) string {
+func (p *Progress) text(waited time.Duration) string {
 	amount := ""
 	if p.total > 0 {
 		amount = fmt.Sprintf("%d of %d, ", p.done, p.total)
@@ -98,8 +99,8 @@ func (p *progress) text(waited time.Duration) string {
 	return fmt.Sprintf("%.*s%s", max(p.width-len(tail), 10), p.doing, tail)
 }
 
-// stop erases the line and stops the display. It may be called several times.
-func (p *progress) stop() {
+// Stop erases the line and stops the display. It may be called several times.
+func (p *Progress) Stop() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.timer != nil {

@@ -1,4 +1,4 @@
-package cli
+package render
 
 import (
 	"context"
@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// newLogger returns a logger that writes JSON or, for people, text.
-func newLogger(w io.Writer, level slog.Level, asJSON bool) *slog.Logger {
+// NewLogger returns a logger that writes JSON or, for people, text.
+func NewLogger(w io.Writer, level slog.Level, asJSON bool) *slog.Logger {
 	if asJSON {
 		return slog.New(slog.NewJSONHandler(w, &slog.HandlerOptions{Level: level, ReplaceAttr: spelledDurations}))
 	}
@@ -38,8 +38,8 @@ type lineHandler struct {
 	group string
 }
 
-// clockLayout is the format of the time in log lines.
-const clockLayout = "15:04:05.000"
+// ClockLayout is the format of the time in log lines.
+const ClockLayout = "15:04:05.000"
 
 // Enabled implements slog.Handler.
 func (h *lineHandler) Enabled(_ context.Context, level slog.Level) bool { return level >= h.level }
@@ -47,7 +47,7 @@ func (h *lineHandler) Enabled(_ context.Context, level slog.Level) bool { return
 // Handle implements slog.Handler.
 func (h *lineHandler) Handle(_ context.Context, r slog.Record) error {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s  %-5s %s", r.Time.Format(clockLayout), r.Level, r.Message)
+	fmt.Fprintf(&b, "%s  %-5s %s", r.Time.Format(ClockLayout), r.Level, r.Message)
 	for _, a := range h.attrs {
 		writeAttr(&b, "", a)
 	}

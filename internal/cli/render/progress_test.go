@@ -1,4 +1,4 @@
-package cli
+package render
 
 import (
 	"strings"
@@ -26,7 +26,7 @@ func (l *lastLine) Write(p []byte) (int, error) {
 func TestProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		line := &lastLine{}
-		p := newProgress(line, true)
+		p := NewProgress(line, true)
 		p.width = 40
 		after := func(d time.Duration) string {
 			<-time.After(d)
@@ -35,20 +35,20 @@ func TestProgress(t *testing.T) {
 			defer line.mu.Unlock()
 			return line.text
 		}
-		p.say("asking https://belfry.example.org/a/long/path")
+		p.Say("asking https://belfry.example.org/a/long/path")
 		require.Empty(t, after(time.Second), "quick work shows nothing")
 		require.Equal(t, "asking https://belfry.example.or … 2 s", after(time.Second))
-		p.stop()
-		p.say("reading")
+		p.Stop()
+		p.Say("reading")
 		require.Empty(t, after(2*time.Second), "it must not draw over an answer")
 
-		p.step("sending requests", 0, 300)
+		p.Step("sending requests", 0, 300)
 		require.Empty(t, after(time.Second))
-		p.stop()
-		p.step("sending requests", 120, 300)
-		p.say("reading")
+		p.Stop()
+		p.Step("sending requests", 120, 300)
+		p.Say("reading")
 		require.Equal(t, "sending requests … 120 of 300, 2 s", after(time.Second))
-		p.stop()
+		p.Stop()
 		require.Empty(t, after(time.Second))
 	})
 }

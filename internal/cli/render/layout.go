@@ -1,4 +1,4 @@
-package cli
+package render
 
 import (
 	"fmt"
@@ -13,8 +13,8 @@ import (
 
 // Widths are counted in the cells of a terminal.
 const (
-	// gap separates columns.
-	gap = 2
+	// Gap separates columns.
+	Gap = 2
 	// minProse is the width to which prose is wrapped at least, and minLastProse that for the last
 	// column, which has whole sentences.
 	minProse, minLastProse = 20, 36
@@ -24,13 +24,13 @@ const (
 	withoutYear = 150 * 24 * time.Hour
 )
 
-// layout is a table as text, with the width of each column.
-type layout struct {
+// Layout is a table as text, with the width of each column.
+type Layout struct {
 	columns []*textColumn
 	// below is the last column if it has no room beside the others. Its cells follow their rows.
 	below  *textColumn
 	width  int    // of a line; 0 if it is unlimited
-	hidden int    // columns for which there is no room
+	Hidden int    // columns for which there is no room
 	remark string // follows the headings
 }
 
@@ -53,14 +53,14 @@ const (
 )
 
 // text returns the columns of a form.
-func (t *table) text(f form) []*textColumn {
+func (t *Table) text(f form) []*textColumn {
 	var all []*textColumn
 	for i, c := range t.columns {
 		if f == forPipe && c.extra || f == forTerminal && c.wideOnly {
 			continue
 		}
 		text := &textColumn{column: c}
-		text.add(wording{c.head, c.title}, f)
+		text.add(Wording{c.head, c.title}, f)
 		for _, row := range t.rows {
 			text.add(row[i], f)
 		}
@@ -77,34 +77,34 @@ func (t *table) text(f form) []*textColumn {
 func (c *textColumn) add(cell any, f form) {
 	text, at := "-", time.Time{}
 	switch v := cell.(type) {
-	case wording:
-		if cell = v.shown; f == forPipe {
-			cell = v.piped
+	case Wording:
+		if cell = v.Shown; f == forPipe {
+			cell = v.Piped
 		}
 		c.add(cell, f)
 		return
 	case abbreviated:
 		if text = v.short; f == forWide {
-			text = oneLine(v.whole)
+			text = OneLine(v.whole)
 		}
 	case time.Time:
 		at = v.Local()
-	case inZone:
-		at = v.at.In(v.zone)
+	case InZone:
+		at = v.At.In(v.Zone)
 	default:
-		text = oneLine(fmt.Sprint(v))
+		text = OneLine(fmt.Sprint(v))
 	}
 	c.cells, c.times = append(c.cells, text), append(c.times, at)
 }
 
 // format writes the times with a layout, and measures the column.
-func (c *textColumn) format(layout string) {
+func (c *textColumn) format(pattern string) {
 	c.natural = 0
 	for i, at := range c.times {
 		if !at.IsZero() {
-			c.cells[i] = at.Format(layout)
+			c.cells[i] = at.Format(pattern)
 		}
-		c.natural = max(c.natural, textWidth(c.cells[i]))
+		c.natural = max(c.natural, TextWidth(c.cells[i]))
 	}
 	c.width = c.natural
 }
@@ -135,7 +135,7 @@ func (c *textColumn) filled() int { return len(slices.DeleteFunc(slices.Clone(c.
 func (c *textColumn) usualWidth(long int) int {
 	usual, others := 0, 0
 	for _, cell := range c.cells {
-		if n := textWidth(cell); n <= long {
+		if n := TextWidth(cell); n <= long {
 			usual = max(usual, n)
 		} else {
 			others++
@@ -149,9 +149,9 @@ func (c *textColumn) usualWidth(long int) int {
 
 func blank(cell string) bool { return cell == "" || cell == "-" }
 
-// piped returns the layout for a script. Its times have no zone, so a remark names it.
-func (t *table) piped() layout {
-	l := layout{columns: t.text(forPipe)}
+// Piped returns the layout for a script. Its times have no zone, so a remark names it.
+func (t *Table) Piped() Layout {
+	l := Layout{columns: t.text(forPipe)}
 	var zones []string
 	for _, c := range l.columns {
 		for _, at := range c.times {
@@ -166,15 +166,15 @@ func (t *table) piped() layout {
 	return l
 }
 
-// wide returns the layout with all columns, and one line for each row.
-func (t *table) wide() layout { return layout{columns: t.text(forWide)} }
+// Wide returns the layout with all columns, and one line for each row.
+func (t *Table) Wide() Layout { return Layout{columns: t.text(forWide)} }
 
-// fit returns the layout for a terminal. If the table is too wide, it shortens the times without
+// Fit returns the layout for a terminal. If the table is too wide, it shortens the times without
 // loss, wraps prose, and keeps as many minor columns as have room.
-func (t *table) fit(width int, now time.Time) layout {
+func (t *Table) Fit(width int, now time.Time) Layout {
 	minor := func(c *textColumn) bool { return slices.Contains(t.minors, c.head) }
 	all := slices.DeleteFunc(t.text(forTerminal), func(c *textColumn) bool { return c.filled() == 0 && (c.prose || minor(c)) })
-	l := layout{columns: all, width: width}
+	l := Layout{columns: all, width: width}
 	if l.spare() >= 0 {
 		return l
 	}
@@ -190,7 +190,7 @@ func (t *table) fit(width int, now time.Time) layout {
 	if last := all[len(all)-1]; last.prose && !minor(last) && len(l.columns) > 1 {
 		last.width = min(last.natural, minLastProse)
 		// A remark about a few rows must not cost all rows their minor columns.
-		rare, whole := 2*last.filled() < len(t.rows), layout{columns: all, width: width}
+		rare, whole := 2*last.filled() < len(t.rows), Layout{columns: all, width: width}
 		if l.spare() < 0 || rare && whole.spare() < 0 {
 			l.columns, l.below = l.columns[:len(l.columns)-1], last
 		}
@@ -198,10 +198,10 @@ func (t *table) fit(width int, now time.Time) layout {
 	l.shrink()
 	for _, head := range slices.Backward(t.minors) {
 		i := slices.IndexFunc(all, func(c *textColumn) bool { return c.head == head })
-		if i >= 0 && l.spare() >= gap+all[i].width {
+		if i >= 0 && l.spare() >= Gap+all[i].width {
 			l.columns = append(l.columns, all[i])
 		} else if i >= 0 {
-			l.hidden++
+			l.Hidden++
 		}
 	}
 	slices.SortFunc(l.columns, func(a, b *textColumn) int { return slices.Index(all, a) - slices.Index(all, b) })
@@ -214,16 +214,16 @@ func (t *table) fit(width int, now time.Time) layout {
 }
 
 // spare returns the width that the columns leave free, which is negative if they are too wide.
-func (l *layout) spare() int {
-	spare := l.width + gap
+func (l *Layout) spare() int {
+	spare := l.width + Gap
 	for _, c := range l.columns {
-		spare -= c.width + gap
+		spare -= c.width + Gap
 	}
 	return spare
 }
 
 // shrink narrows the widest columns until all fit. A cell that is wider than its column ends its line.
-func (l *layout) shrink() {
+func (l *Layout) shrink() {
 	for l.spare() < 0 {
 		var widest *textColumn
 		for _, c := range l.columns {
@@ -239,7 +239,7 @@ func (l *layout) shrink() {
 }
 
 // String returns the lines of the table.
-func (l *layout) String() string {
+func (l *Layout) String() string {
 	if len(l.columns) == 0 {
 		return ""
 	}
@@ -254,8 +254,8 @@ func (l *layout) String() string {
 		}
 		label := "  " + strings.ToLower(l.below.title) + ":"
 		w.put(label, 0)
-		for _, line := range wrap(l.below.cells[row], l.width-len(label)-gap) {
-			w.put(line, len(label)+gap)
+		for _, line := range Wrap(l.below.cells[row], l.width-len(label)-Gap) {
+			w.put(line, len(label)+Gap)
 			w.endLine()
 		}
 		w.endLine()
@@ -263,11 +263,11 @@ func (l *layout) String() string {
 	return w.b.String()
 }
 
-func (l *layout) writeRow(w *lineWriter, row int) {
+func (l *Layout) writeRow(w *lineWriter, row int) {
 	parts, height := make([][]string, len(l.columns)), 1
 	for i, c := range l.columns {
 		if parts[i] = c.cells[row : row+1]; c.prose {
-			parts[i] = wrap(c.cells[row], c.width)
+			parts[i] = Wrap(c.cells[row], c.width)
 		}
 		height = max(height, len(parts[i]))
 	}
@@ -277,10 +277,10 @@ func (l *layout) writeRow(w *lineWriter, row int) {
 			if line < len(parts[i]) {
 				w.put(parts[i][line], at)
 			}
-			at += c.width + gap
+			at += c.width + Gap
 		}
 		if row == 0 && l.remark != "" {
-			w.put(l.remark, w.used+gap)
+			w.put(l.remark, w.used+Gap)
 		}
 		w.endLine()
 	}
@@ -298,9 +298,9 @@ func (w *lineWriter) put(text string, at int) {
 	if text = strings.TrimRight(text, " "); text == "" {
 		return
 	}
-	n := textWidth(text)
+	n := TextWidth(text)
 	at = max(0, min(at, w.width-n))
-	if at < w.used+gap {
+	if at < w.used+Gap {
 		w.endLine()
 	}
 	w.b.WriteString(strings.Repeat(" ", at-w.used) + text)
@@ -315,15 +315,15 @@ func (w *lineWriter) endLine() {
 	w.used = 0
 }
 
-// wrap breaks text at blanks into lines of at most that width. A longer word stays whole.
-func wrap(text string, width int) []string {
-	if textWidth(text) <= width {
+// Wrap breaks text at blanks into lines of at most that width. A longer word stays whole.
+func Wrap(text string, width int) []string {
+	if TextWidth(text) <= width {
 		return []string{text}
 	}
 	var lines []string
 	used := 0
 	for word := range strings.FieldsSeq(text) {
-		n := textWidth(word)
+		n := TextWidth(word)
 		if used += 1 + n; len(lines) == 0 || used > width {
 			lines, used = append(lines, word), n
 			continue
@@ -333,8 +333,8 @@ func wrap(text string, width int) []string {
 	return lines
 }
 
-// textWidth returns the width of text on a terminal.
-func textWidth(text string) (n int) {
+// TextWidth returns the width of text on a terminal.
+func TextWidth(text string) (n int) {
 	for _, r := range text {
 		if r <= unicode.MaxASCII {
 			n++
@@ -349,6 +349,7 @@ func textWidth(text string) (n int) {
 	return n
 }
 
-func pad(text string, width int) string {
-	return text + strings.Repeat(" ", max(0, width-textWidth(text)))
+// Pad appends blanks to text until it has that width.
+func Pad(text string, width int) string {
+	return text + strings.Repeat(" ", max(0, width-TextWidth(text)))
 }

@@ -1,29 +1,19 @@
-package cli
+package settings
 
 import (
-	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin/query"
 	"github.com/belfry-cron/belfry/internal/app"
-	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 )
 
-// defaultListen is the address of up's broker, and the default broker of all
-// other commands.
-const defaultListen = "127.0.0.1:9392"
-
-// defaultHTTP is the address of the web interface and the API.
-const defaultHTTP = "127.0.0.1:8080"
-
-// connection contains the settings for connecting to Kafka.
-type connection struct {
+// Connection contains the settings for connecting to Kafka.
+type Connection struct {
 	Brokers []string      `group:"connection" placeholder:"HOST:PORT" default:"${brokers}" env:"BELFRY_BROKERS" help:"Kafka brokers to connect to first (default: the one of \"belfry up\")."`
 	Prefix  string        `group:"connection" default:"belfry." env:"BELFRY_PREFIX" help:"Prefix of all topic names."`
 	Wait    time.Duration `group:"connection" default:"${wait=5s}" env:"BELFRY_WAIT" help:"How long to wait for a broker to answer."`
@@ -55,11 +45,12 @@ type connection struct {
 	OAuthExtensions       []string `group:"connection" name:"oauth-extensions" placeholder:"NAME=VALUE" env:"BELFRY_OAUTH_EXTENSIONS" help:"SASL extensions to send with the token."`
 }
 
-// options returns the client options, and logs warnings about unsafe settings.
-func (c *connection) options(s *session) (kafka.Options, error) {
+// Options returns the client options, and logs warnings about unsafe settings. Without credentials
+// in the settings, it looks for those of an embedded broker in secretFolders.
+func (c *Connection) Options(secretFolders []string, log *slog.Logger) (kafka.Options, error) {
 	secure, err := c.secure()
 	if err != nil {
-		return kafka.Options{}, usageError(err)
+		return kafka.Options{}, err
 	}
 	o := kafka.Options{
 		Brokers:  c.Brokers,
@@ -68,23 +59,23 @@ func (c *connection) options(s *session) (kafka.Options, error) {
 			Enabled: secure, CAFile: c.TLSCA, CertFile: c.TLSCert, KeyFile: c.TLSKey,
 			ServerName: c.TLSServerName, Insecure: c.TLSInsecure,
 		},
-		SASL: c.sasl(), Credentials: new(kafka.CredentialCache),
+		SASL: c.sasl(secretFolders), Credentials: new(kafka.CredentialCache),
 		ConnectTimeout: c.ConnectTimeout, RequestTimeout: c.RequestTimeout,
-		Log: s.log,
+		Log: log,
 	}
 	o.Environment = o.SASL.Environment(os.Environ())
 	if err := o.Check(); err != nil {
-		return kafka.Options{}, usageError(err)
+		return kafka.Options{}, err
 	}
 	for _, doubt := range c.doubts(o) {
-		s.log.Warn("unsafe setting", "what", doubt)
+		log.Warn("unsafe setting", "what", doubt)
 	}
 	return o, nil
 }
 
 // secure reports whether to use TLS. It does if tls is set, or any setting that
 // only makes sense with TLS.
-func (c *connection) secure() (bool, error) {
+func (c *Connection) secure() (bool, error) {
 	implied := ""
 	for _, given := range []struct {
 		name string
@@ -111,7 +102,7 @@ func (c *connection) secure() (bool, error) {
 }
 
 // doubts returns warnings about settings that work but are unsafe.
-func (c *connection) doubts(o kafka.Options) []string {
+func (c *Connection) doubts(o kafka.Options) []string {
 	var doubts []string
 	if c.TLSInsecure {
 		doubts = append(doubts, "tls_insecure: any certificate is accepted, so an attacker on the network can read and change everything")
@@ -137,7 +128,7 @@ func (c *connection) doubts(o kafka.Options) []string {
 
 // sasl returns the credentials from the settings, or else those of the embedded
 // broker at the address.
-func (c *connection) sasl() kafka.SASL {
+func (c *Connection) sasl(secretFolders []string) kafka.SASL {
 	set := kafka.SASL{
 		Mechanism: c.SASLMechanism, User: c.SASLUser,
 		Password: c.SASLPassword, PasswordFile: c.SASLPasswordFile, Plaintext: c.SASLPlaintext,
@@ -149,69 +140,7 @@ func (c *connection) sasl() kafka.SASL {
 		},
 	}
 	if set == (kafka.SASL{}) && len(c.Brokers) == 1 {
-		return app.EmbeddedSASL(secretFolders(), c.Brokers[0])
+		return app.EmbeddedSASL(secretFolders, c.Brokers[0])
 	}
 	return set
-}
-
-// secretFolders returns where up stores its broker's secret for other commands:
-// in the user's settings folder, or else in a temporary one.
-func secretFolders() []string {
-	var all []string
-	if dir, err := os.UserConfigDir(); err == nil {
-		all = append(all, filepath.Join(dir, "belfry", "brokers"))
-	}
-	return append(all, filepath.Join(hostFolder(), "brokers"))
-}
-
-func (c *connection) names() topic.Names { return topic.Names{Prefix: c.Prefix} }
-
-// connected is a connection to Kafka for commands that print an answer.
-type connected struct {
-	query.Topics
-	admin *kafka.Admin
-}
-
-// connect connects to Kafka and checks that the topics exist.
-func (c *connection) connect(ctx context.Context, s *session) (*connected, error) {
-	k, err := c.dial(ctx, s)
-	if err != nil {
-		return nil, err
-	}
-	k.Shards, err = k.admin.Shards(ctx)
-	if err != nil {
-		k.Close()
-		if errors.Is(err, kafka.ErrNoTopics) {
-			return nil, &exitError{exitNotFound, err}
-		}
-		return nil, fmt.Errorf("looking for the topics: %w", err)
-	}
-	return k, nil
-}
-
-// dial connects to Kafka without checking the topics.
-func (c *connection) dial(ctx context.Context, s *session) (*connected, error) {
-	o, err := c.options(s)
-	if err != nil {
-		return nil, err
-	}
-	o.Log = s.quietLog()
-	s.progress.say("reaching Kafka")
-	seed, err := kafka.AwaitSeed(ctx, o, c.Wait, o.Log)
-	if err != nil {
-		return nil, err
-	}
-	o.Brokers = []string{seed}
-	cl, err := o.Client()
-	if err != nil {
-		return nil, err
-	}
-	return &connected{
-		Topics: query.Topics{
-			Kafka: o, Client: cl, Names: c.names(),
-			OnTopic:  func(name string) { s.progress.say("reading " + name) },
-			OnRecord: s.progress.count,
-		},
-		admin: kafka.NewAdmin(cl, c.names()),
-	}, nil
 }
