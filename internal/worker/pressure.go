@@ -13,30 +13,43 @@ import (
 // pressureEvery is how often the worker looks at the pressure of its host.
 const pressureEvery = 2 * time.Second
 
-// followPressure tells the loop how short the host is of memory and disks, if the
-// kernel measures that, and changes alone.
+// followPressure tells the loop whenever the host's memory pressure changes, and logs when that
+// begins and ceases to hold runs back.
 func (w *worker) followPressure(ctx context.Context) {
+	if w.o.MemoryPressure == nil {
+		return
+	}
 	tick := time.NewTicker(pressureEvery)
 	defer tick.Stop()
-	var last claim.Pressure
+	var last float64
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
 		}
-		now := claim.Pressure{Memory: stalled("/proc/pressure/memory"), IO: stalled("/proc/pressure/io")}
-		if now != last {
-			last = now
-			w.send(now)
+		if percent := w.o.MemoryPressure(); percent != last {
+			last = percent
+			w.inLoop(func() { w.notePressure(percent) })
 		}
 	}
 }
 
-// stalled returns the percentage of the last 10 s in which all of the host's
-// processes waited for a resource, or 0 if the kernel does not tell.
-func stalled(file string) float64 {
-	text, err := os.ReadFile(file)
+func (w *worker) notePressure(percent float64) {
+	was := w.state.UnderPressure()
+	w.step(claim.Pressure{Memory: percent})
+	switch is := w.state.UnderPressure(); {
+	case is && !was:
+		w.o.Log.Warn("the host is short of memory: commands start late or on other workers", "stalled_percent", percent, "at_most", claim.LongestHold)
+	case was && !is:
+		w.o.Log.Info("the host has enough memory again")
+	}
+}
+
+// HostMemoryPressure returns the percentage of the last 10 s in which all of the host's
+// processes waited for memory, or 0 if the kernel does not tell.
+func HostMemoryPressure() float64 {
+	text, err := os.ReadFile("/proc/pressure/memory")
 	if err != nil {
 		return 0
 	}

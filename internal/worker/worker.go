@@ -81,6 +81,8 @@ type Options struct {
 	// worker sends its last heartbeat if that is missing.
 	Successor bool
 	Commands  Commands
+	// MemoryPressure is HostMemoryPressure, or nil if no pressure is to hold commands back.
+	MemoryPressure func() float64
 
 	Registry prometheus.Registerer // nil exposes no metrics
 	Log      *slog.Logger          // nil discards the log

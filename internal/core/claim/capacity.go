@@ -15,12 +15,10 @@ const (
 	// there is.
 	roomWait = 10 * time.Second
 
-	// Above these percentages of the time in which nothing runs because all wait
-	// for memory, or for disks, no run starts. Below half of both, runs start again.
-	// Pressure on processors does not count: a single command that is held to its
-	// share causes it.
+	// Above this percentage of the time in which all processes wait for memory, no
+	// command starts. Below half of it, they start again. Pressure on processors and
+	// disks does not count: one command can cause it for hours, and it kills nothing.
 	memoryPressed = 5
-	ioPressed     = 30
 )
 
 // Capacity is what a worker has for all commands that run at the same time. A zero CPU
@@ -118,8 +116,11 @@ func (s *State) notePressure(p Pressure) {
 	if s.underPressure {
 		part = 0.5
 	}
-	s.underPressure = p.Memory > memoryPressed*part || p.IO > ioPressed*part
+	s.underPressure = p.Memory > memoryPressed*part
 }
+
+// UnderPressure reports whether the host is so short of memory that commands are held back.
+func (s *State) UnderPressure() bool { return s.underPressure }
 
 // lacksRoom reports whether a run of q waits for room: then its free slots are of
 // no use to others.

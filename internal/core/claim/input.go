@@ -60,9 +60,9 @@ type (
 	// the monotonic clock, was passed on as Controlled.
 	ControlRead struct{ Asked time.Duration }
 
-	// Pressure contains the percentages of the last 10 s in which all processes of the
-	// host waited for memory, or for disks.
-	Pressure struct{ Memory, IO float64 }
+	// Pressure contains the percentage of the last 10 s in which all processes of the
+	// host waited for memory.
+	Pressure struct{ Memory float64 }
 
 	// Drain asks the worker to claim nothing more and to give back every run that
 	// has not started.

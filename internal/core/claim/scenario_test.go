@@ -196,7 +196,7 @@ func (p *player) playInput(d *datadriven.TestData) {
 		var memory, io int
 		d.MaybeScanArgs(p.t, "memory", &memory)
 		d.MaybeScanArgs(p.t, "io", &io)
-		p.step(claim.Pressure{Memory: float64(memory), IO: float64(io)})
+		p.step(claim.Pressure{Memory: float64(memory)})
 	case "adopt":
 		r := p.parseRun(d.Input)
 		ev := p.state.Adopt(r, claim.Author{Name: "w1", Incarnation: 2}, p.now())

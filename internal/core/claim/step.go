@@ -66,7 +66,7 @@ type State struct {
 	draining bool
 	// leaving says that commands may go on without this process, left that some do.
 	leaving, left bool
-	// underPressure says that the host is short of memory or disks, so that no run
+	// underPressure says that the host is short of memory, so that no run
 	// starts.
 	underPressure bool
 
