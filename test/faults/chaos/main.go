@@ -53,7 +53,7 @@ func main() {
 		return
 	case errors.Is(err, errInvalid):
 		fmt.Fprintln(os.Stderr, "chaos:", err)
-		os.Exit(2)
+		os.Exit(3) // a panic gives 2
 	default:
 		fmt.Fprintln(os.Stderr, "chaos:", err)
 		os.Exit(1)
@@ -78,7 +78,7 @@ func command(ctx context.Context, args []string) error {
 	f.IntVar(&o.shards, "shards", 8, "number of shards")
 	f.BoolVar(&o.alone, "alone", false, "no control arms: compare with the seconds before the attack, in half the time")
 	f.BoolVar(&o.short, "short", false, "arms of at most 25 s")
-	f.BoolVar(&o.busy, "busy", false, "the machine may be too busy: only fail if a run was lost, doubled or otherwise wrong, or doctor missed the attack")
+	f.BoolVar(&o.busy, "busy", false, "the machine may be too busy: judge everything except times and the steady state")
 	f.StringVar(&o.version, "kafka", kafkatest.Latest, "version of Kafka")
 	f.StringVar(&o.out, "out", "bin/chaos", "folder for figures and timelines")
 	record := f.Bool("record", false, "run nothing, and print all figures so far as Markdown")
@@ -136,25 +136,26 @@ func (o *options) runAll(ctx context.Context, experiments []*experiment) error {
 	l := &lab{}
 	pairs, err := o.runPairs(ctx, l, experiments)
 	err = errors.Join(err, l.stop())
-	worst, judged := check.Pass, check.Pass
+	worst := check.Pass
 	for _, e := range experiments {
 		if len(pairs[e.name]) == 0 {
 			continue
 		}
 		err = errors.Join(err, printTable(os.Stdout, e, pairs[e.name]), o.draw(e, pairs[e.name]))
 		for _, p := range pairs[e.name] {
-			if v := p.judge(e).Verdict; v == check.Fail || worst == check.Pass {
-				worst = v
+			v := p.judge(e).Verdict
+			if o.busy {
+				v = p.judgeUntimed()
 			}
-			if p.control.Verdict == check.Fail || p.attacked.Verdict == check.Fail || p.attacked.missedUntimed() {
-				judged = check.Fail
+			if v == check.Fail || worst == check.Pass {
+				worst = v
 			}
 		}
 	}
 	switch {
 	case err != nil:
 		return err
-	case worst == check.Pass, o.busy && judged != check.Fail:
+	case worst == check.Pass:
 		return nil
 	case worst == check.Fail:
 		return errBroken

@@ -109,6 +109,21 @@ func (p pair) judge(e *experiment) outcome {
 	return o
 }
 
+// judgeUntimed returns the verdict on what a busy machine does not excuse: nothing may be lost or
+// doubled, there must have been load, and each attack must have taken effect.
+func (p pair) judgeUntimed() check.Verdict {
+	verdict := check.Pass
+	for _, f := range []*figures{p.control, p.attacked} {
+		if m := f.Messages; f.Verdict == check.Fail || m != nil && m.Missing+m.Doubled > 0 || f.Attacked && f.missedUntimed() {
+			return check.Fail
+		}
+		if f.Verdict != check.Pass || slices.ContainsFunc(f.Attacks, func(a attack) bool { return !a.Took }) {
+			verdict = check.Invalid
+		}
+	}
+	return verdict
+}
+
 func (o *outcome) addIncidents(f *figures) {
 	var closed []float64
 	for _, i := range f.incidentsBut(nil) {

@@ -72,6 +72,23 @@ func TestWhatWasNotExpectedFails(t *testing.T) {
 	}
 }
 
+func TestABusyMachineOnlyExcusesLateness(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(control, attacked *figures)
+		want   check.Verdict
+	}{
+		"late runs":       {func(c, _ *figures) { c.Seconds[30].OnTime = 9 }, check.Pass},
+		"no effect":       {func(_, a *figures) { a.Attacks[0].Took = false }, check.Invalid},
+		"too little load": {func(c, _ *figures) { c.Verdict = check.Invalid }, check.Invalid},
+		"a lost run":      {func(c, a *figures) { c.Verdict, a.Verdict = check.Invalid, check.Fail }, check.Fail},
+		"a blind doctor":  {func(_, a *figures) { a.Expected = []expectation{{Untimed: true}} }, check.Fail},
+	} {
+		p := pair{control: calmArm(false), attacked: calmArm(true)}
+		c.change(p.control, p.attacked)
+		require.Equal(t, c.want, p.judgeUntimed(), name)
+	}
+}
+
 func TestTheTimeToRecoverIsMeasured(t *testing.T) {
 	o := judged(t, func(_, a *figures) {
 		for i := 12; i < 31; i++ {

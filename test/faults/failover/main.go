@@ -10,7 +10,7 @@
 // doubled. A plain client writes to the same Kafka, to show how much of a delay
 // is Kafka's.
 //
-// The exit code is 1 if a promise was broken, and 2 if there were too few runs
+// The exit code is 1 if a promise was broken, and 3 if there were too few runs
 // for a result. Late runs do not count as an error. At the end and after an
 // interruption, all started processes are stopped.
 package main
@@ -62,7 +62,7 @@ func main() {
 	case err != nil || verdict == check.Fail:
 		os.Exit(1)
 	case verdict == check.Invalid:
-		os.Exit(2)
+		os.Exit(3) // a panic gives 2
 	}
 }
 

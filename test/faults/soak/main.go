@@ -6,7 +6,7 @@
 //
 // In the end, test/sim/check compares the lines that the commands wrote
 // with the records in the topics. The exit code is 0 if the test passed, 1 if
-// it failed, and 2 if the result is invalid. Soak writes a report with the
+// it failed, and 3 if the result is invalid. Soak writes a report with the
 // lateness and the faults as an HTML file, as JSON and to standard output.
 //
 // It always stops all processes that it started. After a failure, it keeps the
@@ -61,7 +61,7 @@ func main() {
 	switch {
 	case err == nil && verdict == check.Pass:
 	case err == nil && verdict == check.Invalid:
-		os.Exit(2)
+		os.Exit(3) // a panic and an unknown flag give 2
 	default:
 		os.Exit(1)
 	}
