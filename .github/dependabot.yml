@@ -5,6 +5,8 @@ updates:
     directories: [/, /test/bench/schedule]
     schedule: {interval: weekly}
     groups: {go: {patterns: ["*"]}}
+    # The embedded broker sets kfake's unexported fields. CONTRIBUTING.md says how to update it.
+    ignore: [{dependency-name: github.com/twmb/franz-go/pkg/kfake}]
   - package-ecosystem: github-actions
     directory: /
     schedule: {interval: weekly}
