@@ -20,12 +20,16 @@ var firstJobs string
 // firstJobsFile is the name of the file that init writes if it gets none.
 const firstJobsFile = "jobs.yaml"
 
+// schemaFile is where init writes the JSON Schema, relative to the job file. Its folder is hidden,
+// so that Belfry passes over it in silence when it reads the folder of the job file.
+const schemaFile = ".belfry/job-file.json"
+
 type initCmd struct {
 	File string `arg:"" optional:"" default:"." predictor:"file" help:"The file to write, or a folder for jobs.yaml (default: the current one)."`
 }
 
 func (initCmd) Help() string {
-	return "The file names its JSON Schema, so editors with YAML support complete and check it. An existing file is never overwritten.\n\n" +
+	return "It also writes a JSON Schema, " + schemaFile + ", with which editors complete and check the file. An existing file is never overwritten.\n\n" +
 		"Examples:\n\n    belfry init\n    belfry up --jobs jobs.yaml"
 }
 
@@ -41,17 +45,33 @@ func (c *initCmd) Run(s *session) error {
 	case filepath.Base(path) == settings.DefaultFile:
 		return usageError(fmt.Errorf("%s is the name of the settings file; choose another, such as %s", settings.DefaultFile, firstJobsFile))
 	}
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
+	err := createFile(path, []byte("# yaml-language-server: $schema=./"+schemaFile+"\n"+firstJobs))
 	if errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("%s exists and was not changed; name another file, as in \"belfry init more.yaml\"", path)
 	}
 	if err != nil {
 		return fmt.Errorf("writing the job file: %w", err)
 	}
-	_, err = f.WriteString("# yaml-language-server: $schema=" + jobschema.URL + "\n" + firstJobs)
-	if err := errors.Join(err, f.Close()); err != nil {
-		return fmt.Errorf("writing the job file: %w", errors.Join(err, os.Remove(path)))
+	schema := filepath.Join(filepath.Dir(path), schemaFile)
+	if err = os.MkdirAll(filepath.Dir(schema), 0o777); err == nil {
+		err = createFile(schema, jobschema.File())
+	}
+	if err != nil && !errors.Is(err, fs.ErrExist) {
+		s.note("editors will not find the file's schema: %v", err)
 	}
 	s.printf("Wrote %s. To run its jobs:\n\n    belfry up --jobs %s\n", path, path)
+	return nil
+}
+
+// createFile writes a file that must not exist, not even as a link. It leaves no partial file.
+func createFile(path string, data []byte) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(data)
+	if err := errors.Join(err, f.Close()); err != nil {
+		return errors.Join(err, os.Remove(path))
+	}
 	return nil
 }

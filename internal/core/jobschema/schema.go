@@ -11,7 +11,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 )
 
-// URL is where the schema is published. The files of `belfry init` name it.
+// URL identifies the schema. Nothing fetches it.
 const URL = "https://raw.githubusercontent.com/belfry-cron/belfry/main/docs/schema/job-file.json"
 
 // schema is a JSON Schema of draft 7, the latest that all editors support.
