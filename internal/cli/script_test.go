@@ -57,6 +57,7 @@ func TestScript(t *testing.T) {
 			}
 			env.Setenv("SERVER", server)
 			env.Setenv("TZ", "UTC")
+			env.Setenv("GOGC", "400")                              // a fifth of a short command is garbage collection
 			env.Setenv("HOME", filepath.Join(env.WorkDir, "home")) // up stores its secret there
 			return nil
 		},
@@ -176,13 +177,14 @@ func until(ts *testscript.TestScript, pattern string, ask func() (string, error)
 	want, err := regexp.Compile("(?m)" + pattern)
 	ts.Check(err)
 	limit := time.After(awaitLimit)
-	for {
+	// Each question starts a process, which takes time from the one that is waited for.
+	for pause := 100 * time.Millisecond; ; pause = min(2*pause, 400*time.Millisecond) {
 		answer, err := ask()
 		if err == nil && want.MatchString(answer) {
 			return
 		}
 		select {
-		case <-time.After(100 * time.Millisecond):
+		case <-time.After(pause):
 		case <-limit:
 			ts.Fatalf("no match for %s within %s; the last answer (%v) was:\n%s", want, awaitLimit, err, answer)
 		}

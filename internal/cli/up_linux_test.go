@@ -69,7 +69,7 @@ func TestUpOnTerminal(t *testing.T) {
 	require.Contains(t, rest, "Stopping. Running commands get up to 30s")
 	require.NotRegexp(t, `INFO|started|succeeded`, shown+rest)
 
-	shown, interrupt = up("?code=", "--verbose")
+	shown, interrupt = up("?code=", "--verbose", "--drain", "100ms")
 	require.Contains(t, shown, "INFO  listening")
 	out, err := belfry("dead", "list", "-o", "json").Output()
 	require.NoError(t, err)

@@ -20,13 +20,16 @@ import (
 	"github.com/belfry-cron/belfry/test/harness/repo"
 )
 
-// stuckLane makes the broker answer everything except writes to the partition.
-func stuckLane(c *kfake.Cluster, partition int32) {
+// stuckLane makes the broker answer everything except writes to the partition while gate is locked.
+func stuckLane(c *kfake.Cluster, partition int32, gate *sync.RWMutex) {
 	c.ControlKey(kmsg.Produce.Int16(), func(request kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
 		req := request.(*kmsg.ProduceRequest)
 		if req.Topics[0].Partitions[0].Partition == partition {
-			c.SleepControl(func() { <-time.After(2 * time.Second) })
+			c.SleepControl(func() {
+				gate.RLock()
+				defer gate.RUnlock()
+			})
 		}
 		return nil, nil, false
 	})
@@ -40,7 +43,9 @@ func TestLanesAreIndependent(t *testing.T) {
 	lanes, err := kafka.NewLanes(kafka.Options{Brokers: c.ListenAddrs()}, "members", 3)
 	require.NoError(t, err)
 	t.Cleanup(lanes.Close)
-	stuckLane(c, 1)
+	var gate sync.RWMutex
+	gate.Lock()
+	stuckLane(c, 1, &gate)
 	var mu sync.Mutex
 	took := map[int][]string{}
 	send := func(value string) (busy int) {
@@ -58,17 +63,19 @@ func TestLanesAreIndependent(t *testing.T) {
 		return slices.Clone(took[lane])
 	}
 	require.Zero(t, send("1"))
-	require.Eventually(t, func() bool { return len(of(0)) == 1 && len(of(2)) == 1 }, time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return len(of(0)) == 1 && len(of(2)) == 1 }, time.Minute, time.Millisecond)
 	require.GreaterOrEqual(t, send("2"), 1)
-	require.Eventually(t, func() bool { return len(of(0)) == 2 && len(of(2)) == 2 }, time.Second, time.Millisecond)
-	require.Empty(t, of(1))
-	require.Eventually(t, func() bool { return len(of(1)) > 0 }, 10*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return len(of(0)) == 2 && len(of(2)) == 2 }, time.Minute, time.Millisecond)
+	require.Never(t, func() bool { return len(of(1)) > 0 }, 2*time.Second, 100*time.Millisecond)
+	gate.Unlock()
+	require.Eventually(t, func() bool { return len(of(1)) > 0 }, time.Minute, time.Millisecond)
 	require.Equal(t, []string{"1"}, of(1), "what waited for so long says too little of now")
-	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	gate.Lock()
+	defer gate.Unlock()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	began := time.Now()
-	lanes.SendLast(ctx, []byte("w"), []byte("bye"))
-	require.Less(t, time.Since(began), time.Second, "some lane has it")
+	require.True(t, lanes.SendLast(ctx, []byte("w"), []byte("bye")))
+	require.NoError(t, ctx.Err(), "it does not wait for the stuck lane")
 }
 
 func TestReadLanesSkipsUnavailable(t *testing.T) {

@@ -44,7 +44,7 @@ func labels(m *dto.Metric) []string {
 
 func eventually(t *testing.T, why string, is func() bool) {
 	t.Helper()
-	require.Eventually(t, is, 30*time.Second, time.Millisecond, why)
+	require.Eventually(t, is, 2*time.Minute, time.Millisecond, why)
 }
 
 func TestBadFrameEndsItsConnectionOnly(t *testing.T) {

@@ -41,7 +41,7 @@ func TestLastHeartbeatLogsIn(t *testing.T) {
 			// The variables that keep the SDK on this host stay.
 			kafkaauth.Unsetenv(t, "AWS_CONTAINER_CREDENTIALS_FULL_URI")
 			kafkaauth.Unsetenv(t, "AWS_REGION")
-			site.Await(t, 20*time.Second, "the last heartbeat", func() bool { return SendLastHeartbeat(message, time.Now()) == nil })
+			site.Await(t, 2*time.Minute, "the last heartbeat", func() bool { return SendLastHeartbeat(message, time.Now()) == nil })
 			require.Positive(t, broker.Logins.Load())
 		})
 	}

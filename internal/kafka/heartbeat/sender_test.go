@@ -42,9 +42,9 @@ func TestEachLaneGetsTheHeartbeats(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan struct{})
 	go func() { defer close(ended); b.Run(ctx) }()
-	require.Eventually(t, func() bool { return acked.Load() == lanes }, 10*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return acked.Load() == lanes }, 2*time.Minute, time.Millisecond)
 	b.Soon()
-	require.Eventually(t, func() bool { return acked.Load() == 2*lanes }, 10*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return acked.Load() == 2*lanes }, 2*time.Minute, time.Millisecond)
 	stop()
 	<-ended
 	b.Last(numbered(3))
@@ -68,5 +68,5 @@ func TestEachLaneGetsTheHeartbeats(t *testing.T) {
 		})
 		slices.SortStableFunc(read, func(a, b got) int { return cmp.Compare(a.lane, b.lane) })
 		return err == nil && slices.Equal(want, read)
-	}, 10*time.Second, 50*time.Millisecond)
+	}, 2*time.Minute, 50*time.Millisecond)
 }

@@ -30,7 +30,7 @@ func (w *world) put(name, cluster, labels string) {
 // until waits until the run history satisfies a condition.
 func (w *world) until(come func() bool) {
 	w.t.Helper()
-	require.Eventually(w.t, come, 30*time.Second, 20*time.Millisecond)
+	require.Eventually(w.t, come, 2*time.Minute, 20*time.Millisecond)
 }
 
 func TestAJobIsChangedByWhoSawIt(t *testing.T) {
@@ -242,7 +242,7 @@ func (w *world) follow(path, after string) *reader { return w.followAs(as(access
 
 func (w *world) followAs(principal access.Principal, path, after string) *reader {
 	w.t.Helper()
-	ctx, cancel := context.WithTimeout(w.t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(w.t.Context(), 2*time.Minute)
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, w.server.URL+path, nil)
 	require.NoError(w.t, err)
 	who, err := json.Marshal(principal)

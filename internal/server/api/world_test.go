@@ -110,7 +110,7 @@ type answer struct {
 // ask sends a request with headers of the form "Name: value".
 func (w *world) ask(who access.Principal, method, path, body string, headers ...string) answer {
 	w.t.Helper()
-	ctx, cancel := context.WithTimeout(w.t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(w.t.Context(), 2*time.Minute)
 	defer cancel()
 	r, err := http.NewRequestWithContext(ctx, method, w.server.URL+path, strings.NewReader(body))
 	require.NoError(w.t, err)

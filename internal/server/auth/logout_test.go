@@ -64,7 +64,7 @@ func TestLogoutReachesOtherServersAndRestarts(t *testing.T) {
 		require.True(t, there.accepts(cookie))
 		here.logOut(cookie)
 		require.False(t, here.accepts(cookie))
-		require.Eventually(t, func() bool { return !there.accepts(cookie) }, 30*time.Second, 50*time.Millisecond)
+		require.Eventually(t, func() bool { return !there.accepts(cookie) }, 2*time.Minute, 50*time.Millisecond)
 		require.False(t, start().accepts(cookie), "not even in the first request")
 	}
 	require.True(t, there.accepts(kept))

@@ -81,7 +81,7 @@ func (w *world) records(name string, n int, fits func(value []byte) bool) [][]by
 			return nil
 		}))
 		return len(found) >= n
-	}, 30*time.Second, 50*time.Millisecond, "%s has %d", name, len(found))
+	}, 2*time.Minute, 50*time.Millisecond, "%s has %d", name, len(found))
 	return found
 }
 

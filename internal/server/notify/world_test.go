@@ -64,7 +64,7 @@ func (s *receiver) wait(t *testing.T, n int) []received {
 	for range n {
 		select {
 		case <-s.news:
-		case <-time.After(20 * time.Second):
+		case <-time.After(2 * time.Minute):
 			require.Failf(t, "the target was not told", "%d times, of %d", len(s.all()), n)
 		}
 	}
@@ -148,7 +148,7 @@ func next(t *testing.T, settled chan error) error {
 	select {
 	case err := <-settled:
 		return err
-	case <-time.After(20 * time.Second):
+	case <-time.After(2 * time.Minute):
 		require.Fail(t, "nothing was settled")
 		return nil
 	}

@@ -40,7 +40,7 @@ func newBrowser(t testing.TB) *browser {
 		}
 	}
 	if path == "" {
-		t.Skip("SKIPPED: there is no chromium here (apt-get install chromium): NO PAGE WAS LOOKED AT IN A BROWSER")
+		t.Fatal("BELFRY_TEST_WEB asks for a browser, but there is none (apt-get install chromium)")
 	}
 	options := append(chromedp.DefaultExecAllocatorOptions[:],
 		chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.Flag("disable-quic", true),

@@ -21,7 +21,7 @@ import (
 func newEditor(t *testing.T) (*liveTown, *town, http.Handler) {
 	t.Helper()
 	t.Parallel()
-	l, w := newLive(t), newTown(t, time.Now().UTC())
+	l, w := liveOf(t, newTown(t, time.Now().UTC())), newTown(t, time.Now().UTC())
 	return l, w, as(root(), w.site(Options{Writer: l.steer.As}))
 }
 
@@ -124,6 +124,8 @@ func TestEditorKeepsTypedValues(t *testing.T) {
 func TestNewJobNeverReplacesAnother(t *testing.T) {
 	l, w, h := newEditor(t)
 	const text, taken = "jobs: [{name: crm/sync, command: other}]", "a job named crm/sync already exists"
+	l.job(job.Job{Name: "crm/sync", Cluster: "cluster-a", Action: job.Action{Command: shell("true")}}, l.now, "ci")
+	l.produce(t)
 	before := l.current(t, "crm/sync")
 	page := get(t, h, "/edit")
 	for range 2 { // the history does not know the job yet
@@ -207,7 +209,7 @@ func TestPagesSayThatTheFileOverwritesAnEdit(t *testing.T) {
 		require.Eventually(t, func() bool {
 			page := get(t, h, "/jobs/a")
 			return page.status == http.StatusOK && len(page.all("#edited")) == notes
-		}, 30*time.Second, 20*time.Millisecond)
+		}, patience, 20*time.Millisecond)
 	}
 	apply()
 	await(0)

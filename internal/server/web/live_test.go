@@ -43,12 +43,21 @@ type liveTown struct {
 	fenceOf int64
 }
 
+// patience ends a wait for something that never comes. A busy machine must not reach it.
+const patience = 3 * time.Minute
+
 func newLive(t testing.TB) *liveTown {
+	t.Helper()
+	return liveOf(t, unfolded(t, time.Now().UTC()))
+}
+
+// liveOf writes the records of w to a broker, and waits until the pages have read them.
+func liveOf(t testing.TB, w *town) *liveTown {
 	t.Helper()
 	broker, err := kfake.NewCluster(kfake.NumBrokers(1))
 	require.NoError(t, err)
 	t.Cleanup(broker.Close)
-	l := &liveTown{town: unfolded(t, time.Now().UTC())}
+	l := &liveTown{town: w}
 	l.topics = &query.Topics{Kafka: kafka.Options{Brokers: broker.ListenAddrs()}, Names: l.names, Shards: townShards}
 	l.topics.Client, err = l.topics.Kafka.Client()
 	require.NoError(t, err)
@@ -73,7 +82,7 @@ func newLive(t testing.TB) *liveTown {
 		require.ErrorIs(t, <-ended, context.Canceled)
 		require.NoError(t, db.Close())
 	})
-	require.Eventually(t, func() bool { return follower.Progress().Ready }, 30*time.Second, 20*time.Millisecond)
+	require.Eventually(t, func() bool { return follower.Progress().Ready }, patience, 20*time.Millisecond)
 	site, err := New(Options{Reader: db, History: db, Ingester: follower, Writer: l.steer.As, Topics: l.topics})
 	require.NoError(t, err)
 	server := httptest.NewServer(as(root(), site))

@@ -265,7 +265,7 @@ func livePipeline(t *testing.T) (*liveTown, pipeline) {
 		p := get(t, h, "/graph/load")
 		return len(p.all(".edge")) == 6 && len(p.all(".edge.wait")) == 2 && len(p.all("#node-rates.good")) == 1 && len(get(t, h, "/graph/ping").all(".node")) == 4 &&
 			len(get(t, h, w.runPath("extract", 0)).all("#mark-link")) == 1
-	}, 30*time.Second, 100*time.Millisecond)
+	}, patience, 100*time.Millisecond)
 	return l, w
 }
 

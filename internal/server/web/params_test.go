@@ -30,7 +30,7 @@ func liveWithParams(t *testing.T) *liveTown {
 	l := newLive(t)
 	l.job(exportJob(), l.now, "ci")
 	l.produce(t)
-	require.Eventually(t, func() bool { return get(t, as(root(), l.site), "/jobs/export").status == http.StatusOK }, 30*time.Second, 20*time.Millisecond)
+	require.Eventually(t, func() bool { return get(t, as(root(), l.site), "/jobs/export").status == http.StatusOK }, patience, 20*time.Millisecond)
 	return l
 }
 

@@ -78,7 +78,7 @@ func TestRunAgainFromTheFailedJob(t *testing.T) {
 	l, w := livePipeline(t)
 	h, failed := as(root(), l.site), run.NewID("extract", w.last, "")
 	press := func(path, action string) {
-		require.Eventually(t, func() bool { return len(get(t, h, path).all("#rerun[value="+action+"]")) == 1 }, 30*time.Second, 50*time.Millisecond, path)
+		require.Eventually(t, func() bool { return len(get(t, h, path).all("#rerun[value="+action+"]")) == 1 }, patience, 50*time.Millisecond, path)
 		button, form := get(t, h, path).one("#rerun"), url.Values{"action": {action}}
 		require.Equal(t, "Run again from extract", words(button))
 		for field := range button.Parent.ChildNodes() {
@@ -127,7 +127,7 @@ func (l *liveTown) failsLoudly(t testing.TB) string {
 	t.Helper()
 	path := "/runs/" + string(l.run(l.current(t, "crm/sync"), l.now.Add(-7*time.Second), longLog()))
 	l.produce(t)
-	require.Eventually(t, func() bool { return strings.Contains(get(t, as(root(), l.site), path).text, "no space left") }, 30*time.Second, 50*time.Millisecond)
+	require.Eventually(t, func() bool { return strings.Contains(get(t, as(root(), l.site), path).text, "no space left") }, patience, 50*time.Millisecond)
 	return path
 }
 

@@ -20,12 +20,13 @@ import (
 // in, a job is run, its output arrives while it runs, it is paused and resumed.
 func TestUpInABrowser(t *testing.T) {
 	b := newBrowser(t)
+	seen := filepath.Join(t.TempDir(), "seen")
 	once := startUp(t, `
 jobs:
   - name: talk
-    description: Says something now and then.
-    command: for i in 1 2 3 4 5 6 7 8 9 10; do echo "line $i"; sleep 0.3; done
-    timeout: 1m
+    description: Says something, and more when that was seen.
+    command: echo "first line"; until [ -e '`+seen+`' ]; do sleep 0.1; done; echo "last line"
+    timeout: 5m
 `)
 	p := b.open(t, "", looks()[0]) // closed before the server is, which it would complain of
 	p.to(once)
@@ -36,9 +37,10 @@ jobs:
 	p.to("/jobs/talk")
 	p.click("button[value=run]")
 	p.until(`location.pathname.startsWith("/runs/")`)
-	p.until(`document.querySelector("#log")?.innerText.includes("line 3")`)
-	require.NotContains(t, value[string](p, `document.querySelector("#log").innerText`), "line 10", "it is shown while it runs")
-	p.until(`document.querySelector("#log").innerText.includes("line 10") && document.querySelector(".head .state").innerText === "succeeded"`)
+	p.until(`document.querySelector("#log")?.innerText.includes("first line")`)
+	require.NotContains(t, value[string](p, `document.querySelector("#log").innerText`), "last line", "it is shown while it runs")
+	require.NoError(t, os.WriteFile(seen, nil, 0o644))
+	p.until(`document.querySelector("#log").innerText.includes("last line") && document.querySelector(".head .state").innerText === "succeeded"`)
 	require.Empty(t, p.axe())
 
 	p.to("/jobs/talk")

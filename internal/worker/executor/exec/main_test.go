@@ -155,7 +155,7 @@ func beHog() {
 func shell(script string) []string { return []string{"/bin/sh", "-c", script} }
 
 // patience bounds every wait for another process.
-const patience = 20 * time.Second
+const patience = 2 * time.Minute
 
 // inEachWay runs a test with and without a keeper, each with process groups
 // only and with cgroups, where the host lets this user have them. follows says

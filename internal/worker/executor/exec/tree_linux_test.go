@@ -126,13 +126,14 @@ func TestWorkerKilled(t *testing.T) {
 
 func TestProcessorTime(t *testing.T) {
 	inEachWay(t, exec.Options{}, func(t *testing.T, e *exec.Executor, follows bool) {
-		o, _ := runScript(t, e, "i=0; while [ $i -lt 100000 ]; do i=$((i+1)); done")
+		o, _ := runScript(t, e, "i=0; while [ $i -lt 20000 ]; do i=$((i+1)); done")
 		require.Positive(t, o.CPUTime)
 		require.Less(t, o.CPUTime, time.Minute)
 
-		// Nobody waits for the one who works here: only a cgroup counts it.
+		// Nobody waits for the one who works here: only a cgroup counts it. It works for ten
+		// clock ticks of processor time, which are 100 ms on any machine.
 		file := filepath.Join(t.TempDir(), "done")
-		o, _ = runScript(t, e, `(i=0; while [ $i -lt 300000 ]; do i=$((i+1)); done; echo >`+file+`; sleep 1000) &
+		o, _ = runScript(t, e, `(until read -r stat </proc/self/stat; set -- $stat; [ $((${14} + ${15})) -ge 10 ]; do :; done; echo >`+file+`; sleep 1000) &
 			until [ -s `+file+` ]; do sleep 0.01; done`)
 		if follows {
 			require.Greater(t, o.CPUTime, 30*time.Millisecond)
