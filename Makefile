@@ -1,4 +1,4 @@
-# `make` lists all targets.
+# `make` lists the everyday targets, and `make help-all` all of them.
 
 SHELL := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
@@ -22,10 +22,16 @@ export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS 2>/dev/null))
 
 ##@ Build
 
+# With less garbage collection, the compiler needs less time.
 .PHONY: build
 build: ## Build bin/belfry.
-	$(GO) build -o bin/belfry ./cmd/belfry
+	GOGC=400 $(GO) build -o bin/belfry ./cmd/belfry
 	@bin/belfry version
+
+.PHONY: demo
+demo: build ## Run three example jobs and print the URL of the web interface.
+	@test -e jobs.yaml || bin/belfry init >/dev/null
+	bin/belfry up --jobs jobs.yaml
 
 # The platforms of `cross`.
 PLATFORMS ?= darwin/arm64 linux/arm64
@@ -58,44 +64,75 @@ clean: ## Remove binaries and data, but keep the downloaded jars.
 
 # Tests that start belfry use the binary of `build`.
 WITH_BINARY := BELFRY_TEST_BINARY=$(CURDIR)/bin/belfry
-# Most tests wait more than they compute, so more of them run at a time than there are
-# cores. Results are not cached, because go does not see that the binary has changed.
-GOTEST := $(GO) test -count=1 -p 6 -parallel 4 -timeout 30m
+# Many tests wait for processes, so more of them run at a time than there are cores.
+# go vet would analyse all dependencies again; `lint` runs its checks.
+CACHED := $(GO) test -vet=off -p 4 -parallel 4 -timeout 30m
+GOTEST := $(CACHED) -count=1
+# go repeats a test if its code has changed, or a file or variable that it has read, or the
+# binary. It does not see what other programs read, and these tests hand them the tree.
+UNCACHED := ./cmd/belfry-scheduler ./deploy ./docs ./tools/contract
 
 # The packages with tests in virtual time. The tag synctests makes the Kafka client and
 # the fake broker support testing/synctest.
 VIRTUAL := ./internal/kafka ./internal/worker ./test/sim/virtual
 # What test-long runs; `test` runs everything else. The tests of internal/worker run here
 # in real time, on real sockets and with real commands.
-LONG_WAITING   := ./test/e2e/conformance ./test/e2e/compat ./internal/worker ./test/e2e/worker ./test/e2e/api ./test/e2e/actions
+LONG_WAITING   := ./test/e2e/conformance ./test/e2e/compat ./test/e2e/compat/interfaces ./internal/worker ./test/e2e/worker ./test/e2e/api ./test/e2e/actions
 # These tests judge lateness, so they run after the others.
 LONG_TIMED     := ./test/e2e/hostile
 LONG_COMPUTING := ./test/sim
 LONG_VIRTUAL   := ^TestHours
-QUICK = $(filter-out $(patsubst .%,$(shell $(GO) list -m)%,$(LONG_WAITING) $(LONG_TIMED) $(LONG_COMPUTING) $(VIRTUAL)),$(shell $(GO) list -e ./...))
+# Single tests of quick packages, and where they are. The first compiles with other flags, and
+# the others check thousands of generated inputs.
+LONG_TESTS     := ^Test(GuestIsUpToDate|ItemsAreAsTheWholeFile|MutatedFiles|TwoHistoriesAgree)$$
+LONG_TESTS_IN  := ./internal/worker/executor/microvm ./internal/core/job ./internal/server/history
+QUICK = $(filter-out $(patsubst .%,$(shell $(GO) list -m)%,$(LONG_WAITING) $(LONG_TIMED) $(LONG_COMPUTING) $(VIRTUAL) $(UNCACHED)),$(shell $(GO) list -e ./...))
 
-.PHONY: test quick-real quick-virtual
+.PHONY: test quick-real quick-uncached quick-virtual
 test: build ## Run the quick tests; they only need Go.
-	@$(MAKE) --no-print-directory -k quick-real quick-virtual
+	@$(MAKE) --no-print-directory -k -j2 quick-real quick-uncached quick-virtual
 quick-real:
-	@$(WITH_BINARY) $(GOTEST) $(QUICK)
+	@$(WITH_BINARY) $(CACHED) -skip '$(LONG_TESTS)' $(QUICK)
+quick-uncached:
+	@$(WITH_BINARY) $(GOTEST) -p 2 $(UNCACHED)
 quick-virtual:
-	$(GOTEST) -tags synctests -skip '$(LONG_VIRTUAL)' $(VIRTUAL)
+	@$(CACHED) -p 2 -tags synctests -skip '$(LONG_VIRTUAL)' $(VIRTUAL)
 
 # Tests that only compute get the time that the others leave.
 .PHONY: test-long long-waiting long-simulated long-virtual
 test-long: build ## Run the slow tests: simulations, whole processes, upgrades; they need Go and the git history.
 	@$(MAKE) --no-print-directory -k -j3 long-waiting long-simulated long-virtual
 long-waiting:
-	$(WITH_BINARY) $(GOTEST) $(LONG_WAITING)
+	$(WITH_BINARY) $(GOTEST) -p 6 $(LONG_WAITING)
 	$(WITH_BINARY) $(GOTEST) $(LONG_TIMED)
 long-simulated:
 	nice $(GOTEST) $(LONG_COMPUTING)
+	nice $(GOTEST) -run '$(LONG_TESTS)' $(LONG_TESTS_IN)
 long-virtual:
 	nice $(GOTEST) -tags synctests -run '$(LONG_VIRTUAL)' ./test/sim/virtual
 
+# The suites of test-all, in groups that need the same programs. `make help-all` names those.
+ALL_go         := lint tidy-check test test-long cross fuzz race-short sim
+ALL_kafka      := test-kafka test-worker test-pingpong test-actions test-acls test-oauth test-services test-exporters
+ALL_faults     := test-clusters test-chaos chaos-short hostile
+ALL_monitoring := test-alerts test-hour test-dashboards
+ALL_programs   := test-web test-api test-pipeline test-cron test-mail test-release
+ALL_machines   := test-microvm test-systemd
+ALL_containers := test-ship test-containers images test-compose
+ALL_kubernetes := images-test kubernetes test-kubernetes test-kubernetes-jobs kubernetes-down
+PARTS ?= go kafka faults monitoring programs machines containers kubernetes
+
+.PHONY: test-all
+test-all: ## Run every suite (hours, as root); PARTS="go kafka faults monitoring programs machines containers kubernetes".
+	@failed=; \
+	for suite in $(foreach part,$(PARTS),$(or $(ALL_$(part)),$(error PARTS: there is no part "$(part)"))); do \
+	  echo "=== make $$suite"; \
+	  $(MAKE) --no-print-directory $$suite || failed="$$failed $$suite"; \
+	done; \
+	test -z "$$failed" || { echo "=== failed:$$failed" >&2; exit 1; }
+
 .PHONY: race
-race: build ## Run the tests of both with the race detector (slow; needs cgo).
+race: build ## Run the quick and the slow tests with the race detector (slow; needs cgo).
 	$(WITH_BINARY) $(GO) test -count=1 -race -timeout 1h ./...
 	$(GO) test -count=1 -race -timeout 1h -tags synctests $(VIRTUAL)
 
@@ -107,7 +144,7 @@ RACED := ./internal/app ./internal/kafka/broker ./internal/kafka ./internal/work
 race-short: ## Run the tests of concurrent packages with the race detector (needs cgo).
 	CGO_ENABLED=1 $(GOTEST) -race $(RACED)
 
-# CI calls this while other tests wait.
+# Only compiles what race-short runs.
 .PHONY: race-build
 race-build:
 	CGO_ENABLED=1 $(GO) list -race -test -export $(RACED) >/dev/null
@@ -143,6 +180,10 @@ virtual-day: ## Run real schedulers and workers with faults for a day of virtual
 .PHONY: test-kafka
 test-kafka: build ## Run tests on real Kafka; KAFKAS="4.3.1 3.9.2", or BELFRY_TEST_BROKERS.
 	@$(WITH_BINARY) tools/test-kafka "$(KAFKAS)" $(ON_KAFKA)
+
+.PHONY: test-kafka-latest
+test-kafka-latest: ## The same on the latest Kafka only.
+	@$(MAKE) --no-print-directory test-kafka KAFKAS=$(firstword $(KAFKAS))
 
 # The worker for test-worker; Belfry's own if empty.
 CMD ?=
@@ -214,7 +255,8 @@ chaos-heal: ## Remove what a killed `make chaos` left.
 
 .PHONY: chaos-short
 chaos-short: build ## Three experiments in short form, in under five minutes.
-	$(WITH_BINARY) $(GO) run ./test/faults/chaos -pairs 1 -short -busy broker-killed scheduler-killed worker-killed
+	rm -rf bin/chaos-short # chaos would reuse the figures of an earlier build
+	$(WITH_BINARY) $(GO) run ./test/faults/chaos -out bin/chaos-short -pairs 1 -short -busy broker-killed scheduler-killed worker-killed
 
 # The duration of `hostile`.
 FOR ?= 10m
@@ -270,6 +312,10 @@ test-cron: ## Compare schedules with Debian's cron (root; apt: cron libfaketime 
 test-web: ## Test the web interface in a headless browser (apt: chromium).
 	BELFRY_TEST_WEB=1 $(GO) test -count=1 -timeout 30m -v -run 'InABrowser|Keys|Asked|TooLate|Live|Up' ./internal/server/web/ | grep -vE '^(=== |\s+[a-z_]+_test.go.*INFO)'
 
+.PHONY: test-web-short
+test-web-short: build ## Log in, run a job and pause it in a headless browser (apt: chromium).
+	$(WITH_BINARY) BELFRY_TEST_WEB=1 $(GOTEST) -v -run '^TestUpInABrowser$$' ./internal/server/web/
+
 .PHONY: test-mail
 test-mail: ## Test e-mail on a real Exim that only queues it (apt: exim4-daemon-light; run as root).
 	BELFRY_TEST_EXIM=/usr/sbin/exim4 $(GO) test -count=1 -v -run Exim ./internal/server/notify/
@@ -289,7 +335,7 @@ lint: bin/golangci-lint-$(GOLANGCI) ## Run golangci-lint, and check the GitHub w
 # Built from source, so that the checksums of the module proxy protect it. This
 # takes a few minutes.
 bin/golangci-lint-$(GOLANGCI):
-	GOBIN="$(CURDIR)/bin" $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI)
+	GOGC=400 GOBIN="$(CURDIR)/bin" $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI)
 	mv bin/golangci-lint $@
 
 .PHONY: fmt
@@ -347,6 +393,10 @@ images: ## Build the Docker images; IMAGES="scheduler worker" TAG=dev.
 	  DOCKER_BUILDKIT=1 docker build -f deploy/docker/Dockerfile --target $$target -t belfry/$$target:$(TAG) \
 	    --build-arg REVISION=$$(git rev-parse HEAD) --build-arg VERSION=$(TAG) .; \
 	done
+
+.PHONY: images-test
+images-test: ## Build the images that test-kubernetes needs, as images-local does.
+	@$(MAKE) --no-print-directory images-local IMAGES="$(IMAGES) worker-spark pipeline-web postgres"
 
 .PHONY: images-local
 images-local: ## Build them without an image registry (root; apt: docker.io debootstrap).
@@ -462,8 +512,16 @@ bench-longrun: ## Print memory and disk of the embedded broker over ten million 
 bench-live: ## How soon a browser shows a line, and the memory of a server with 1,000 listeners; needs chromium and a Kafka (Java, Maven).
 	$(GO) run ./test/bench/live
 
-.PHONY: help
+EVERYDAY := demo build test lint fmt test-long test-kafka test-web test-all bench clean help-all
+
+##@ Help
+
+.PHONY: help help-all
 help:
+	@for target in $(EVERYDAY); do \
+	  printf '  make %-11s %s\n' $$target "$$(sed -n "s/^$$target:.*## //p" $(firstword $(MAKEFILE_LIST)))"; \
+	done
+help-all: ## List all targets.
 	@awk 'BEGIN { FS = ":.*## " } \
 	  /^##@ / { printf "\n%s\n", substr($$0, 5) } \
 	  /^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))

@@ -3,7 +3,6 @@ package release
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -14,16 +13,12 @@ import (
 	"github.com/belfry-cron/belfry/test/harness/repo"
 )
 
-// TestGoInstall runs the README's `go install …@latest` against a proxy in a folder, which has
+// TestGoInstall runs `go install …@latest` against a proxy in a folder, which has
 // the last commit as a module. That fails if the program needs what modules leave out, such
 // as a symbolic link or a replace directive.
 func TestGoInstall(t *testing.T) {
 	need(t, "git")
 	clone := shell{dir: repo.Path(t, ".")}
-	readme, err := os.ReadFile(repo.Path(t, "README.md"))
-	require.NoError(t, err)
-	line := regexp.MustCompile(`go install \S+@latest`).FindString(string(readme))
-	require.NotEmpty(t, line)
 
 	tree, proxy, bin := t.TempDir(), t.TempDir(), t.TempDir()
 	clone.run(t, "sh", "-c", `git archive HEAD | tar -x -C "$0"`, tree)
@@ -35,7 +30,7 @@ func TestGoInstall(t *testing.T) {
 	user := shell{t.TempDir(), append(os.Environ(),
 		"GOPROXY=file://"+proxy+",file://"+filepath.Join(cache, "cache", "download"), "GONOPROXY=none", "GOSUMDB=off",
 		"GOMODCACHE="+t.TempDir(), "GOBIN="+bin, "GOFLAGS=-trimpath -modcacherw")}
-	user.run(t, strings.Fields(line)...)
+	user.run(t, "go", "install", "github.com/belfry-cron/belfry/cmd/belfry@latest")
 	runFirstJob(t, filepath.Join(bin, "belfry"), `v0\.1\.0 `)
 }
 

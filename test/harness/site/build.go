@@ -15,6 +15,10 @@ const BinaryVariable = "BELFRY_TEST_BINARY"
 // Binary builds belfry from this tree into dir.
 func Binary(ctx context.Context, dir string) (string, error) {
 	if path := os.Getenv(BinaryVariable); path != "" {
+		// This also tells go test, which caches results, that the test depends on the file.
+		if _, err := exec.LookPath(path); err != nil {
+			return "", fmt.Errorf("%s: %w", BinaryVariable, err)
+		}
 		return path, nil
 	}
 	path := filepath.Join(dir, "belfry")
