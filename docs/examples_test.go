@@ -52,8 +52,8 @@ func TestJobFilesAreValid(t *testing.T) {
 	require.Greater(t, checked, 5)
 }
 
-// TestREADMECommands runs the README's commands in their order, with the binary
-// that its first command installs. Only make is a dry run, because it runs this test.
+// TestREADMECommands runs the README's commands in their order, in a folder that has
+// bin/belfry as a clone has after a build. `make test` is a dry run, because it runs this test.
 func TestREADMECommands(t *testing.T) {
 	t.Parallel()
 	term := newTerminal(t)
@@ -66,10 +66,14 @@ func TestREADMECommands(t *testing.T) {
 			switch {
 			case strings.HasPrefix(line, "go "):
 				term.inClone(t, line)
+			case strings.HasPrefix(line, "make demo"):
+				recipe := strings.Split(strings.TrimSpace(term.inClone(t, "make -s -n -o build demo")), "\n")
+				for _, step := range recipe[:len(recipe)-1] {
+					require.NoError(t, term.command(t.Context(), "sh -c '"+step+"'").Run(), step)
+				}
+				term.up(t, recipe[len(recipe)-1])
 			case strings.HasPrefix(line, "make "):
 				term.inClone(t, "make -n "+strings.TrimPrefix(line, "make "))
-			case strings.HasPrefix(line, "belfry up "):
-				term.up(t, line)
 			default:
 				out, err := term.command(t.Context(), line).CombinedOutput()
 				require.NoError(t, err, "%s%s", line, out)
@@ -91,6 +95,10 @@ type terminal struct {
 func newTerminal(t *testing.T) terminal {
 	t.Helper()
 	dir := t.TempDir()
+	bin, err := site.Binary(t.Context(), t.TempDir())
+	require.NoError(t, err)
+	require.NoError(t, os.Mkdir(filepath.Join(dir, "bin"), 0o700))
+	require.NoError(t, os.Symlink(bin, filepath.Join(dir, "bin", "belfry")))
 	address := func() string { return fmt.Sprintf("127.0.0.1:%d", site.FreePort(t)) }
 	broker := address()
 	return terminal{dir: dir, env: []string{
@@ -107,12 +115,13 @@ func (term terminal) command(ctx context.Context, line string) *exec.Cmd {
 }
 
 // inClone runs a line in the source tree, with the user's environment for Go.
-func (term terminal) inClone(t *testing.T, line string) {
+func (term terminal) inClone(t *testing.T, line string) string {
 	t.Helper()
 	cmd := term.command(t.Context(), line)
-	cmd.Dir, cmd.Env = "..", slices.Concat(os.Environ(), []string{"GOBIN=" + term.dir})
+	cmd.Dir, cmd.Env = "..", slices.Concat(os.Environ(), []string{"GOBIN=" + term.dir, "MAKEFLAGS="})
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s%s", line, out)
+	return string(out)
 }
 
 // up starts a line in the background and waits until it is ready and has its jobs.
@@ -127,10 +136,10 @@ func (term terminal) up(t *testing.T, line string) {
 		require.ErrorIs(t, cmd.Wait(), context.Canceled, "up must exit with 0 after Ctrl-C")
 	})
 	site.Await(t, 2*time.Minute, "up to be ready", func() bool {
-		return term.command(t.Context(), "belfry health").Run() == nil
+		return term.command(t.Context(), "bin/belfry health").Run() == nil
 	})
 	site.Await(t, time.Minute, "the jobs", func() bool {
-		out, err := term.command(t.Context(), "belfry jobs -o json").Output()
+		out, err := term.command(t.Context(), "bin/belfry jobs -o json").Output()
 		return err == nil && strings.Contains(string(out), `"name"`)
 	})
 }
