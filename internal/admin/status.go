@@ -27,7 +27,7 @@ type Status struct {
 	Sentence string `json:"sentence"`
 	Counts   Counts `json:"counts"`
 
-	Problems []Problem    `json:"problems" doc:"What keeps jobs from running or changing."`
+	Problems []Problem    `json:"problems" doc:"What keeps jobs from running or changing, and workers from getting runs."`
 	Jobs     []JobTrouble `json:"jobs" doc:"The first 8 jobs of each condition."`
 }
 
@@ -73,7 +73,8 @@ type JobTrouble struct {
 	Why       string    `json:"why"`
 }
 
-// Summary returns the level and one sentence about all jobs. blocked says that there are Problems.
+// Summary returns the level and one sentence about all jobs. blocked says that a problem keeps jobs
+// from running or changing.
 func (c *Counts) Summary(blocked bool) (Level, string) {
 	worse, warn := c.clauses()
 	switch {

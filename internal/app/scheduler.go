@@ -19,6 +19,8 @@ type SchedulerOptions struct {
 	Jobs     string
 	Clusters []string
 	Lead     time.Duration
+	// MaxQueuePartitions is the size up to which queues grow with their workers.
+	MaxQueuePartitions int
 
 	// OnEvent is called with every event that the scheduler commits. It must
 	// not block.
@@ -50,7 +52,7 @@ func (n *process) startScheduler(ctx context.Context, o SchedulerOptions) {
 	so := scheduler.Options{
 		Name: n.Name, Host: n.Host, Version: n.Version, Zones: n.Zones,
 		Kafka: n.Kafka, Names: n.Names, Shards: n.topics.Shards,
-		CreateTopics: n.CreateTopics, Lead: o.Lead,
+		CreateTopics: n.CreateTopics, MaxQueuePartitions: o.MaxQueuePartitions, Lead: o.Lead,
 		Registry: n.Registry, Log: n.Log, OnEvent: o.OnEvent, JobFiles: n.jobFiles.Load,
 		Observe: func(state func() readiness.Scheduler) {
 			health.observe(func(now time.Time) []readiness.Reason { return state().Reasons(now) })

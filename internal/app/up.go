@@ -50,6 +50,7 @@ type UpOptions struct {
 	Clusters                                 []string
 	Slots, RetrySlots, HeavySlots, CallSlots int
 	Labels                                   map[string]string
+	MaxQueuePartitions                       int
 	Lead, Drain                              time.Duration
 	Commands                                 Commands
 
@@ -125,7 +126,7 @@ func (o *UpOptions) runActive(ctx context.Context, n *process, b *broker.Broker,
 	if err != nil {
 		return unlessEnded(ctx, err)
 	}
-	n.startScheduler(ctx, SchedulerOptions{Lead: o.Lead, OnEvent: o.OnSchedule})
+	n.startScheduler(ctx, SchedulerOptions{Lead: o.Lead, MaxQueuePartitions: o.MaxQueuePartitions, OnEvent: o.OnSchedule})
 	if err := n.openExecutors(ctx, o.Commands.Rules, true); err != nil {
 		return unlessEnded(ctx, err)
 	}

@@ -212,40 +212,6 @@ func some(names []string) string {
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:named-1], ", "), len(names)-named+1)
 }
 
-// Resize increases the number of partitions to n. The topic may be a queue, a
-// dead or an output topic, or members, which gets more lanes. name may omit the
-// prefix. Other topics cannot be resized, and no topic can shrink.
-func (a *Admin) Resize(ctx context.Context, name string, n int32) error {
-	if !strings.HasPrefix(name, a.names.Prefix) {
-		name = a.names.Prefix + name
-	}
-	if name == a.names.Members() {
-		return needs(a.addLanes(ctx, n), "AlterConfigs and Alter on the topic, and Alter and Describe on the cluster")
-	}
-	if _, ok := a.names.Cluster(name); !ok {
-		return fmt.Errorf("topic %s cannot be resized: only %s and the topics of a cluster can, such as %s", name, a.names.Members(), a.names.Runs("cluster-a"))
-	}
-	details, err := a.topics(ctx, name)
-	if err != nil {
-		return err
-	}
-	d, ok := details[name]
-	if !ok {
-		return fmt.Errorf("topic %s does not exist", name)
-	}
-	if has := int32(len(d.Partitions)); has >= n {
-		return fmt.Errorf("topic %s already has %d partitions, and their number cannot decrease", name, has)
-	}
-	resp, err := a.adm.UpdatePartitions(ctx, int(n), name)
-	if err == nil {
-		err = resp.Error()
-	}
-	if err != nil {
-		return needs(fmt.Errorf("resizing topic %s to %d partitions: %w", name, n, err), "Alter on it")
-	}
-	return a.awaitLeaders(ctx, map[string]int{name: int(n)})
-}
-
 // brokers lists the brokers. Unlike kadm.ListBrokers, it does not request all
 // topics, which may be thousands in a shared Kafka.
 func (a *Admin) brokers(ctx context.Context) (kadm.BrokerDetails, error) {

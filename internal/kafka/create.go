@@ -18,7 +18,7 @@ import (
 // EnsureOptions contains settings for new topics. Zero values mean the defaults
 // of topic.Settings.
 type EnsureOptions struct {
-	QueuePartitions int32 // of runs.<cluster> and retries.<cluster>
+	QueuePartitions int32 // of runs.<cluster> and retries.<cluster>, which then do not grow by themselves
 	// Replication and PlaceLanes are the arguments of topic.Setting.WithReplication.
 	Replication int16
 	PlaceLanes  bool
@@ -103,6 +103,7 @@ func (a *Admin) EnsureTopics(ctx context.Context, clusters []string, shards int3
 	if err != nil {
 		return created, err
 	}
+	a.markManual(ctx, f.missing, o)
 	partitions := make(map[string]int, len(f.missing))
 	for _, s := range f.missing {
 		partitions[s.Name] = 1

@@ -38,6 +38,7 @@ type queues struct {
 	admin *kafka.Admin
 	// fetching contains a token while a goroutine asks Kafka.
 	fetching chan struct{}
+	growth   growth
 
 	mu sync.Mutex
 	// counts contains the number of partitions by topic, or 0 for a missing
@@ -52,6 +53,7 @@ func newQueues(cl *kgo.Client, o Options) *queues {
 	return &queues{
 		o: o, adm: kadm.NewClient(cl), admin: kafka.NewAdmin(cl, o.Names),
 		fetching: make(chan struct{}, 1), counts: map[string]int32{}, lastUsed: map[string]time.Time{},
+		growth: growth{attempts: map[queueTarget]growAttempt{}},
 	}
 }
 
@@ -162,7 +164,11 @@ func (q *queues) inBackground(do func()) {
 
 // fetchCounts reads the numbers again. Without an answer, the old ones remain.
 func (q *queues) fetchCounts(ctx context.Context) {
-	topics, err := q.adm.ListTopics(ctx, q.names()...)
+	names := q.names()
+	if len(names) == 0 {
+		return // Kafka would list all topics
+	}
+	topics, err := q.adm.ListTopics(ctx, names...)
 	if err != nil {
 		q.o.Log.Warn("listing the topics of the clusters in use failed", "error", err)
 		return

@@ -42,6 +42,8 @@ type Options struct {
 
 	// CreateTopics allows the scheduler to create the queues of a new cluster.
 	CreateTopics bool
+	// MaxQueuePartitions is the size up to which queues grow with their workers, if CreateTopics is set.
+	MaxQueuePartitions int
 
 	// Lead is how long before their due time runs are staged. Zero stages them
 	// when they are due.

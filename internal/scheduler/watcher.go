@@ -201,6 +201,7 @@ func (w *watcher) watch(ctx context.Context, next map[int32]int64) error {
 			members := w.believed()
 			w.publishCapacity(members)
 			w.endOpenClaims(ctx, members)
+			w.growQueues(ctx, members)
 			select {
 			case requests <- snapshot{members: members, deaf: len(w.stalled) > 0}:
 			default: // the last membership snapshot is not complete yet

@@ -346,6 +346,7 @@ func (w *worker) serve(ctx context.Context, control map[int32]int64) error {
 	roles.Go(func() { w.heartbeater.Run(background) })
 	roles.Go(func() { w.followControl(background, control) })
 	roles.Go(func() { w.lookUpControl(background) })
+	roles.Go(func() { w.warnUnassigned(background) })
 	roles.Go(func() { w.followPressure(background) })
 	roles.Go(func() { w.partitions.follow(background, w.reports) })
 	for _, c := range w.claimers {

@@ -39,6 +39,8 @@ type Job struct {
 	Name, Cluster string
 	Need          member.Need
 	Paused        bool
+	// Retries says that a run can have a second attempt.
+	Retries bool
 	// Aside is the reason why the job is set aside, or empty.
 	Aside string
 	// Late says that a dispatched run is overdue.
@@ -47,7 +49,10 @@ type Job struct {
 
 // JobOf returns the facts that follow from a definition.
 func JobOf(j *job.Job, paused bool) Job {
-	return Job{Name: j.Name, Cluster: j.Cluster, Need: member.NeedOf(&j.Action), Paused: paused}
+	return Job{
+		Name: j.Name, Cluster: j.Cluster, Need: member.NeedOf(&j.Action), Paused: paused,
+		Retries: j.Retries > 0 || j.OnLost == job.LostRetry,
+	}
 }
 
 // schedulerSilent is the age of its last heartbeat at which a scheduler counts as missing. The
@@ -71,6 +76,7 @@ func Check(f *Facts) []kafka.Finding {
 		{"shards", members, f.shards()},
 		{"job files", members, f.jobFiles()},
 		{"clusters", members, f.closed()},
+		{partitionsCheck, members, f.partitions()},
 		{"a worker for each job", members && jobs, f.unserved()},
 		{"free slots", members && jobs, f.busy()},
 		{"jobs set aside", jobs, f.aside()},
@@ -176,11 +182,16 @@ func jobFilesProblem(b *member.Heartbeat) problem {
 	return p
 }
 
+// sees reports whether findings may name a cluster.
+func (f *Facts) sees(cluster string) bool {
+	return !f.Limited || slices.ContainsFunc(f.Jobs, func(j Job) bool { return j.Cluster == cluster })
+}
+
 func (f *Facts) closed() []problem {
 	var all []problem
 	for _, c := range f.Members.Closed {
 		p := problem{fmt.Sprintf("runs of %s wait: %s", c.Cluster, c.Why), "belfry acls scheduler"}
-		if !slices.Contains(all, p) && (!f.Limited || slices.ContainsFunc(f.Jobs, func(j Job) bool { return j.Cluster == c.Cluster })) {
+		if !slices.Contains(all, p) && f.sees(c.Cluster) {
 			all = append(all, p)
 		}
 	}
@@ -196,7 +207,7 @@ func (f *Facts) unserved() []problem {
 		case len(workers[j.Cluster]) == 0:
 			return problem{"cluster " + j.Cluster + " has no live worker, so these jobs wait", "belfry worker --cluster " + j.Cluster}
 		}
-		if m := member.FindMismatch(workers[j.Cluster], run.QueueRuns, j.Need); m != nil {
+		if m := mismatch(workers[j.Cluster], j); m != nil {
 			return problem{fmt.Sprintf("no worker of cluster %s %s, which these jobs need", j.Cluster, m.Lack), m.Remedy}
 		}
 		return problem{}

@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -101,5 +102,32 @@ func TestCheckLeavesOutWhatItCannotKnow(t *testing.T) {
 	require.Equal(t, []kafka.Finding{{Check: "jobs set aside"}}, Check(&Facts{MembersUnknown: true}))
 	f := healthy()
 	f.JobsUnknown = true
-	require.Equal(t, []kafka.Finding{{Check: "schedulers and workers"}, {Check: "shards"}, {Check: "job files"}, {Check: "clusters"}}, Check(f))
+	require.Equal(t, []kafka.Finding{{Check: "schedulers and workers"}, {Check: "shards"}, {Check: "job files"}, {Check: "clusters"}, {Check: partitionsCheck}}, Check(f))
+}
+
+func TestCheckGivesOneCommandForBothQueues(t *testing.T) {
+	f := healthy()
+	owning := func(partitions ...int32) member.Slots { return member.Slots{Total: 1, Partitions: partitions} }
+	f.Members.Members = append(f.Members.Members, f.Members.Members[2])
+	web, db := &f.Members.Members[2], &f.Members.Members[3]
+	web.Runs, web.Retries = owning(0), owning(0)
+	db.ID, db.Labels, db.Runs, db.Retries, db.StartedAt = "db", map[string]string{"role": "db"}, owning(1), owning(), f.Now
+	f.Jobs[0].Need.RunsOn = "role=db"
+	require.Empty(t, problems(t, f), "the queue may still grow")
+
+	const command = "belfry topics resize runs.prod retries.prod --partitions 2"
+	db.StartedAt = f.Now.Add(-time.Minute)
+	require.Contains(t, Check(f), kafka.Finding{
+		Check: partitionsCheck, Problem: "cluster prod has more workers than partitions of retries, so these workers get none: db", Remedy: command,
+	})
+	require.False(t, slices.ContainsFunc(Check(f), Blocks), "no job needs that partition")
+
+	f.Jobs[0].Retries = true
+	require.Contains(t, Check(f), kafka.Finding{
+		Check: "a worker for each job", Remedy: command,
+		Problem: "no worker of cluster prod that matches owns a partition of the queue retries, which these jobs need: a",
+	})
+
+	f.Jobs, web.Retries = nil, owning(0, 1)
+	require.Empty(t, problems(t, f), "there are enough, and the group is rebalancing")
 }

@@ -60,7 +60,7 @@ func (t *Topics) Status(ctx context.Context) (admin.Status, error) {
 	if err := errors.Join(t.addUnmet(ctx, &s, states.Jobs), t.addProblems(ctx, &s, states.Jobs)); err != nil {
 		return admin.Status{}, err
 	}
-	s.Level, s.Sentence = s.Counts.Summary(len(s.Problems) > 0)
+	s.Level, s.Sentence = s.Counts.Summary(slices.ContainsFunc(s.Problems, func(p admin.Problem) bool { return diagnosis.Blocks(kafka.Finding(p)) }))
 	return s, nil
 }
 

@@ -115,12 +115,7 @@ func FindMismatch(workers []*Heartbeat, queue run.Queue, need Need) *Mismatch {
 		}
 		return &Mismatch{run.ReasonNoLabel, lack, "start one with --label"}
 	}
-	reachable := func(w *Heartbeat) bool {
-		if queue == run.QueueRetries {
-			return len(w.Retries.Partitions) > 0
-		}
-		return len(w.Runs.Partitions) > 0
-	}
+	reachable := func(w *Heartbeat) bool { return len(w.SlotsOf(queue).Partitions) > 0 }
 	// While no worker owns a partition, the group is still forming.
 	if !slices.ContainsFunc(matching, reachable) && slices.ContainsFunc(workers, reachable) {
 		return &Mismatch{

@@ -3,8 +3,10 @@ package web
 import (
 	"context"
 	"net/http"
+	"slices"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
 )
 
 // Status returns what the overview shows to the principal of ctx, with times in UTC. The API
@@ -17,7 +19,7 @@ func (s *Site) Status(ctx context.Context) (admin.Status, error) {
 	}
 	b := f.Body.(overviewBody)
 	status := admin.Status{Counts: b.counts(), Problems: []admin.Problem{}, Jobs: []admin.JobTrouble{}}
-	status.Level, status.Sentence = status.Counts.Summary(len(b.Problems) > 0)
+	status.Level, status.Sentence = status.Counts.Summary(slices.ContainsFunc(b.Problems, diagnosis.Blocks))
 	for _, p := range b.Problems {
 		status.Problems = append(status.Problems, admin.Problem(p))
 	}
@@ -53,6 +55,6 @@ func (b *overviewBody) counts() admin.Counts {
 // summary returns the sentence and its colour.
 func (b *overviewBody) summary() (tone, string) {
 	counts := b.counts()
-	level, sentence := counts.Summary(len(b.Problems) > 0)
+	level, sentence := counts.Summary(slices.ContainsFunc(b.Problems, diagnosis.Blocks))
 	return map[admin.Level]tone{admin.LevelEmpty: none, admin.LevelOK: good, admin.LevelWarning: late, admin.LevelError: bad}[level], sentence
 }

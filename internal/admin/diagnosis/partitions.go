@@ -1,0 +1,84 @@
+package diagnosis
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka"
+)
+
+const (
+	partitionsCheck = "a partition for each worker"
+	// assignedWithin is how long a new worker may be without partitions: its queues must grow, and
+	// its groups must notice that.
+	assignedWithin = 20 * time.Second
+)
+
+// Blocks reports whether a finding keeps jobs from running or changing. A worker without a partition
+// does not: it is a spare, and the jobs that need just that worker have a finding of their own.
+func Blocks(f kafka.Finding) bool { return f.Problem != "" && f.Check != partitionsCheck }
+
+// partitions finds the clusters that have more workers than partitions.
+func (f *Facts) partitions() []problem {
+	var all []problem
+	clusters := f.workers()
+	for _, cluster := range slices.Sorted(maps.Keys(clusters)) {
+		var queues, names []string
+		for _, queue := range []run.Queue{run.QueueRuns, run.QueueRetries} {
+			if spares := f.spares(clusters[cluster], queue); len(spares) > 0 {
+				queues, names = append(queues, string(queue)), append(names, spares...)
+			}
+		}
+		if len(names) == 0 || !f.sees(cluster) {
+			continue
+		}
+		slices.Sort(names)
+		all = append(all, problem{
+			fmt.Sprintf("cluster %s has more workers than partitions of %s, so these workers get none: %s",
+				cluster, strings.Join(queues, " and "), firstNames(slices.Compact(names))),
+			topic.ResizeCommand(cluster, member.PartitionsNeeded(clusters[cluster])),
+		})
+	}
+	return all
+}
+
+// spares returns the workers for which a queue has no partition left.
+func (f *Facts) spares(workers []*member.Heartbeat, queue run.Queue) (names []string) {
+	n, unassigned := member.Consumers(workers, queue)
+	// In a settled group with spares, the others own the first partitions, one each.
+	owners := n - len(unassigned)
+	if owners == 0 || slices.ContainsFunc(workers, func(w *member.Heartbeat) bool {
+		return slices.ContainsFunc(w.SlotsOf(queue).Partitions, func(p int32) bool { return int(p) >= owners })
+	}) {
+		return nil
+	}
+	for _, w := range unassigned {
+		if w.At.Sub(w.StartedAt) >= assignedWithin {
+			names = append(names, w.ID)
+		}
+	}
+	return names
+}
+
+// mismatch returns why none of a cluster's workers takes the first attempts or the retries of j, or nil.
+func mismatch(workers []*member.Heartbeat, j *Job) *member.Mismatch {
+	queue := run.QueueRuns
+	m := member.FindMismatch(workers, queue, j.Need)
+	if m == nil && j.Retries {
+		queue = run.QueueRetries
+		m = member.FindMismatch(workers, queue, j.Need)
+	}
+	if m != nil && m.Reason == run.ReasonNoPartition {
+		m.Remedy = "start one with --queue both, and with slots for " + string(queue)
+		if _, unassigned := member.Consumers(workers, queue); slices.ContainsFunc(unassigned, j.Need.MetBy) {
+			m.Remedy = topic.ResizeCommand(j.Cluster, member.PartitionsNeeded(workers))
+		}
+	}
+	return m
+}
