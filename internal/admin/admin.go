@@ -88,7 +88,8 @@ type JobWriter interface {
 // sent; the ledger says what the shard decided. A key makes a request safe to repeat:
 // the same one from the same principal has no further effect for 24 hours.
 type Requester interface {
-	// Pause makes a job skip its due times. The reason, which may be empty, goes into the audit record.
+	// Pause makes a job skip its due times, also those that wait to start.
+	// The reason, which may be empty, goes into the audit record.
 	Pause(ctx context.Context, name, reason string) (Receipt, error)
 	// Resume ends a requested pause.
 	Resume(ctx context.Context, name string) (Receipt, error)
@@ -96,6 +97,8 @@ type Requester interface {
 	Trigger(ctx context.Context, name string, o RunOptions) (Receipt, error)
 	// Cancel ends a run, whether it has started or not. Its job may have been deleted.
 	Cancel(ctx context.Context, r RunRef) (Receipt, error)
+	// CancelBacklog cancels the runs of a job that wait for an attempt, except those of backfills.
+	CancelBacklog(ctx context.Context, name string) (Receipt, error)
 	// Requeue runs the due time of an ended run again, however often that was done. The
 	// new run keeps the variables of the old one, and its definition if that was a replay.
 	// If it cannot, Requeue, Replay and RequeueDead return a *RerunError.

@@ -18,6 +18,8 @@ type Receipt struct {
 	Params map[string]string `json:"params,omitempty" doc:"Values of the job's parameters, including defaults."`
 	// Downstream has the requests for the other jobs of a chain.
 	Downstream []Receipt `json:"downstream,omitempty" doc:"The runs of the downstream jobs."`
+	// Stopped is counted before the request is sent, so it can be off by the runs of that moment.
+	Stopped int `json:"stopped,omitzero" doc:"For a pause or the cancellation of a job's backlog, the number of waiting runs that it stops."`
 	// Due and Cluster are those of a new run. A server leaves them out.
 	Due     time.Time `json:"-"`
 	Cluster string    `json:"-"`

@@ -104,6 +104,11 @@ func (c *Client) Cancel(ctx context.Context, r admin.RunRef) (admin.Receipt, err
 	return c.postRun(ctx, r, "/cancel", "", nil)
 }
 
+// CancelBacklog implements admin.Writer.
+func (c *Client) CancelBacklog(ctx context.Context, name string) (admin.Receipt, error) {
+	return c.postJob(ctx, name, "/cancel", "", nil)
+}
+
 // Requeue implements admin.Writer.
 func (c *Client) Requeue(ctx context.Context, r admin.RunRef, o admin.RerunOptions) (admin.Receipt, error) {
 	return c.postRun(ctx, r, "/requeue"+rerunQuery(o), o.Key, nil)

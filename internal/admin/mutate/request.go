@@ -110,7 +110,10 @@ func (s *writer) send(ctx context.Context, q draft) (admin.Receipt, error) {
 	if err != nil {
 		return admin.Receipt{}, err
 	}
-	r, again := q.request, false
+	r, again, stopped := q.request, false, 0
+	if r.Type == run.RequestPause {
+		stopped = s.countPausable(ctx, r.Job)
+	}
 	r.ID, r.At, r.By = cmp.Or(r.ID, uuid.NewString()), s.instant(), s.who.Name
 	if q.key != "" {
 		r.ID = keyed(s.who.Name, &r, q.key)
@@ -131,6 +134,7 @@ func (s *writer) send(ctx context.Context, q draft) (admin.Receipt, error) {
 		}
 	}
 	sent := receipt(&r, j.Cluster, again)
+	sent.Stopped = stopped
 	sent.Downstream, err = s.sendDownstream(ctx, &q, &r, again)
 	return sent, err
 }

@@ -47,6 +47,9 @@ func (s *Shard) applyJob(in JobChanged, d definition, now time.Time) {
 	s.watch(j, wasPaused, now)
 	if changed {
 		s.publishTiming(j, since, now)
+		if j.def.Paused {
+			s.stopScheduled(j, now)
+		}
 		s.revise(j, now)
 		s.beginDeferred(j, now) // more may run at once now
 	}

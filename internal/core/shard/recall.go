@@ -17,7 +17,7 @@ func (s *Shard) recallAll(j *shardJob, reason string, now time.Time) {
 		switch {
 		case a.State != run.StateWaiting:
 			s.recall(j, a, reason, now)
-		case reason == run.ReasonDeleted:
+		case reason == run.ReasonDeleted, reason == run.ReasonPaused && !a.NotBefore.After(now):
 			s.endUnstarted(j, a, reason, now)
 		default: // on no queue: the shard looks at it again when its time comes
 		}
@@ -25,19 +25,19 @@ func (s *Shard) recallAll(j *shardJob, reason string, now time.Time) {
 }
 
 // takenBack reports whether a change of the job affects a. An edit recalls runs
-// that are not due yet, a pause those that would not start yet, and a deletion
-// all that have not started.
+// that are not due yet, a pause the scheduled runs that have not started, and a
+// deletion all that have not started.
 func takenBack(a *Active, reason string, now time.Time) bool {
-	scheduled := a.Attempt == 1 && a.Trigger == run.TriggerSchedule
 	switch {
 	case a.begun() || a.Cancel != "":
 		return false
 	case reason == run.ReasonDeleted:
 		return true
 	case reason == run.ReasonPaused:
-		return scheduled && a.NotBefore.After(now)
+		// After any other recall, the shard looks at the pause before it dispatches the run again.
+		return a.Attempt == 1 && !a.Trigger.Manual() && (a.Recall == "" || dispatchesAgain(a.Recall))
 	}
-	return scheduled && a.Due.After(now)
+	return a.Attempt == 1 && a.Trigger == run.TriggerSchedule && a.Due.After(now)
 }
 
 // recall takes a back from its queue or its worker.

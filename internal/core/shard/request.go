@@ -37,7 +37,7 @@ func (s *Shard) request(r run.Request, now time.Time) {
 		s.repeat(j, r, now)
 	case run.RequestPause:
 		j.st.Paused = true
-		s.recallAll(j, run.ReasonPaused, now)
+		s.stopScheduled(j, now)
 	case run.RequestResume:
 		wasPaused := j.paused()
 		if wasPaused && r.At.Before(now) { // the request may have waited for a scheduler

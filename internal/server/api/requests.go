@@ -46,6 +46,7 @@ func (s *server) requests() {
 	route(s, operation{
 		id: "pause-job", method: http.MethodPost, path: "/jobs/{job}/pause", tag: tag, role: access.Operator, status: http.StatusAccepted, noHistory: true,
 		summary: "Pause a job: skip its due times until it is resumed", errors: missing,
+		about: "Scheduled runs that wait to start are skipped too. Started runs, their retries, requested runs and backfills go on.",
 	}, func(ctx context.Context, who access.Principal, in *pauseInput) (*receiptOutput, error) {
 		reason := ""
 		if in.Body != nil {
@@ -58,6 +59,13 @@ func (s *server) requests() {
 		summary: "Resume a paused job", errors: missing,
 	}, func(ctx context.Context, who access.Principal, in *Named) (*receiptOutput, error) {
 		return receiptResponse(s.Writer(who).Resume(ctx, in.Job))
+	})
+	route(s, operation{
+		id: "cancel-backlog", method: http.MethodPost, path: "/jobs/{job}/cancel", tag: tag, role: access.Operator, status: http.StatusAccepted, noHistory: true,
+		summary: "Cancel the waiting runs of a job", errors: missing,
+		about: "This includes requested runs and retries. Running commands, backfills and later due times go on.",
+	}, func(ctx context.Context, who access.Principal, in *Named) (*receiptOutput, error) {
+		return receiptResponse(s.Writer(who).CancelBacklog(ctx, in.Job))
 	})
 	route(s, operation{
 		id: "run-job", method: http.MethodPost, path: "/jobs/{job}/run", tag: tag, role: access.Operator, status: http.StatusAccepted, noHistory: true,

@@ -24,7 +24,7 @@ func needs() map[string]access.Role {
 		"list-audit": access.Viewer, "list-notices": access.Viewer, "list-targets": access.Viewer, "follow-events": access.Viewer,
 		"list-states": access.Viewer, "list-ledger": access.Viewer, "list-backfills": access.Viewer,
 
-		"pause-job": access.Operator, "resume-job": access.Operator, "run-job": access.Operator,
+		"pause-job": access.Operator, "resume-job": access.Operator, "run-job": access.Operator, "cancel-backlog": access.Operator,
 		"backfill-job": access.Operator, "steer-backfill": access.Operator,
 		"cancel-run": access.Operator, "requeue-run": access.Operator, "replay-run": access.Operator, "discard-run": access.Operator,
 		"mark-run-succeeded": access.Operator, "explain-run": access.Viewer,

@@ -32,6 +32,7 @@ type form struct {
 	seen    string // the version that was seen, or the key of the form
 	reason  string // of a pause
 	next    string // where to go on
+	stopped int    // the waiting runs that the action has stopped
 }
 
 // confirmBody is the page that asks for confirmation.
@@ -65,7 +66,7 @@ func (s *Site) act(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if f.confirm != len(f.targets) && (f.confirm >= 0 || f.action.asks || len(f.targets) > 1 || r.PostForm.Has("ask")) {
-		s.show(w, r, rd, http.StatusOK, frame{Page: "confirm", Title: f.action.verb, Body: confirmOf(&f)})
+		s.show(w, r, rd, http.StatusOK, frame{Page: "confirm", Title: f.action.label(), Body: confirmOf(&f)})
 		return
 	}
 	at, failures := s.do(r.Context(), rd, &f)
@@ -247,7 +248,7 @@ func confirmOf(f *form) confirmBody {
 	}
 	if n == 1 {
 		b.Title = fmt.Sprintf("%s %s?", f.action.verb, f.targets[0].Name())
-		b.Verb = f.action.verb
+		b.Verb = f.action.label()
 	}
 	for i, t := range f.targets {
 		if i < namedTargets {
@@ -285,7 +286,7 @@ func (s *Site) do(ctx context.Context, rd reader, f *form) (run.ID, []error) {
 		if err != nil {
 			failures = append(failures, fmt.Errorf("%s: %w", t.Name(), err))
 		}
-		made = sent.Run
+		made, f.stopped = sent.Run, f.stopped+sent.Stopped
 	}
 	return made, failures
 }
@@ -297,10 +298,13 @@ func outcomeOf(f *form, failures []error) flash {
 	if n == 1 {
 		what = f.targets[0].Name()
 	}
+	if f.stopped > 0 {
+		what += ", which stops " + counted(f.stopped, "waiting run")
+	}
 	if len(failures) == 0 {
 		return flash{good, f.action.done + " " + what + "."}
 	}
-	text := fmt.Sprintf("%s failed: ", f.action.verb)
+	text := fmt.Sprintf("%s failed: ", f.action.label())
 	if n > 1 {
 		text = fmt.Sprintf("%s %s; %d failed: ", f.action.done, what, len(failures))
 	}

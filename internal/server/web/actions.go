@@ -3,6 +3,7 @@ package web
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/access"
@@ -21,6 +22,9 @@ type action struct {
 	note   string // what the reader should know before confirming
 	do     func(ctx context.Context, w admin.Writer, t target, seen string) (admin.Receipt, error)
 }
+
+// label returns the verb for places where no name follows it.
+func (a *action) label() string { return strings.TrimSuffix(a.verb, " of") }
 
 // target is a job or one of its runs.
 type target struct {
@@ -46,7 +50,7 @@ func jobActions() []action {
 	return []action{
 		{
 			name: "pause", verb: "Pause", done: "Paused", noun: "job", role: access.Operator,
-			note: "A paused job skips its runs until it is resumed.",
+			note: "A paused job skips its runs until it is resumed. Scheduled runs that wait to start are skipped too.",
 			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
 				return w.Pause(ctx, t.job, t.reason)
 			},
@@ -63,6 +67,13 @@ func jobActions() []action {
 			note: "Each job runs once, now, in addition to its schedule.",
 			do: func(ctx context.Context, w admin.Writer, t target, key string) (admin.Receipt, error) {
 				return w.Trigger(ctx, t.job, admin.RunOptions{Key: key})
+			},
+		},
+		{
+			name: "cancel-backlog", verb: "Cancel the waiting runs of", done: "Cancelled the backlog of", noun: "job", role: access.Operator, danger: true, asks: true,
+			note: "This includes requested runs and retries. Running commands, backfills and later due times go on.",
+			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
+				return w.CancelBacklog(ctx, t.job)
 			},
 		},
 		{

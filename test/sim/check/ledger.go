@@ -304,17 +304,12 @@ func (j *judge) whyImpossible(b *jobRecord, h *history, ev *run.Event, due time.
 	if byNeeds(ev.Reason) && h.wait != nil {
 		return "" // judgeNeeds knows, when it has the whole ledger
 	}
-	skew := j.e.Limits.Skew
 	has := func(of func(*job.Job) bool) bool { return j.anyDefinition(b, ev.At, of) }
 	switch ev.Reason {
 	case run.ReasonOverlap, run.ReasonReplaced, run.ReasonQueueFull:
 		return j.noOverlap(b, h, ev)
 	case run.ReasonPaused:
-		asked := false
-		for _, p := range b.pauses {
-			asked = asked || !p.At.After(ev.At.Add(skew))
-		}
-		if !asked && !has(func(d *job.Job) bool { return d.Paused }) {
+		if !j.wasPaused(b, h, ev.At) {
 			return "the job was not paused"
 		}
 	case run.ReasonMissed:
@@ -357,6 +352,23 @@ func (j *judge) whyImpossible(b *jobRecord, h *history, ev *run.Event, due time.
 		return "that is no reason"
 	}
 	return ""
+}
+
+// wasPaused reports whether the job can have been paused when the run was skipped, or when it was
+// recalled for a pause: its worker may answer after the pause has ended.
+func (j *judge) wasPaused(b *jobRecord, h *history, skipped time.Time) bool {
+	paused := func(d *job.Job) bool { return d.Paused }
+	for _, p := range b.pauses {
+		if !p.At.After(skipped.Add(j.e.Limits.Skew)) {
+			return true
+		}
+	}
+	for _, ev := range h.events {
+		if ev.Type == run.EventRecalling && ev.Reason == run.ReasonPaused && ev.Fence == h.fence && j.anyDefinition(b, ev.At, paused) {
+			return true
+		}
+	}
+	return j.anyDefinition(b, skipped, paused)
 }
 
 // noOverlap returns why no earlier run of the job can have been in the way, or

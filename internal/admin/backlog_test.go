@@ -1,0 +1,76 @@
+package admin_test
+
+import (
+	"net/http"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/shard"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+)
+
+// pileUp gives the job greedy a run in each place. The ID of a run says what it is.
+func (b *backends) pileUp() {
+	b.t.Helper()
+	b.define(hourly("greedy", "east"))
+	active := func(id run.ID, state run.State, trigger run.Trigger, attempt, minutesAgo int) shard.Active {
+		return shard.Active{ID: id, State: state, Trigger: trigger, Attempt: attempt, Cluster: "east", Due: b.ago(minutesAgo), NotBefore: b.ago(minutesAgo)}
+	}
+	value, err := topic.EncodeState(shard.JobState{
+		Job:      "greedy",
+		Deferred: []shard.Deferred{{ID: "deferred", Due: b.ago(1), Trigger: run.TriggerSchedule}},
+		Active: []shard.Active{
+			active("ahead", run.StateClaimed, run.TriggerSchedule, 1, -30),
+			active("backfill", run.StateQueued, run.TriggerBackfill, 1, 5),
+			active("backoff", run.StateWaiting, run.TriggerSchedule, 2, -30),
+			active("caught-up", run.StateQueued, run.TriggerCatchUp, 1, 5),
+			active("claimed", run.StateClaimed, run.TriggerSchedule, 1, 4),
+			active("requested", run.StateQueued, run.TriggerManual, 1, 3),
+			active("started", run.StateStarted, run.TriggerSchedule, 1, 6),
+		},
+	})
+	b.put(b.kafka.Names.State(), "greedy", value, err)
+	for _, minutesAgo := range []int{4, -30} { // the claimed ones, for the history
+		r := b.scheduled("greedy", minutesAgo)
+		b.events(r, run.Event{Type: run.EventEnqueued, At: b.ago(5), NotBefore: r.Due}, run.Event{Type: run.EventClaimed, At: b.ago(5), By: "w1"})
+	}
+	b.readers()
+}
+
+func TestBacklogIsCancelledAndPaused(t *testing.T) {
+	eachBackend(t, func(t *testing.T, b *backends, _ admin.Inspector, w admin.Writer) {
+		b.pileUp()
+		sent, err := w.CancelBacklog(t.Context(), "greedy")
+		require.NoError(t, err)
+		var cancelled []run.ID
+		for _, r := range b.requests("greedy") {
+			require.Equal(t, run.RequestCancel, r.Type)
+			cancelled = append(cancelled, r.Run)
+		}
+		require.ElementsMatch(t, []run.ID{"deferred", "backoff", "caught-up", "claimed", "requested"}, cancelled)
+		require.Equal(t, run.ID("deferred"), cancelled[0], "the end of another run would dispatch it")
+		require.Equal(t, 5, sent.Stopped)
+
+		sent, err = w.Pause(t.Context(), "greedy", "")
+		require.NoError(t, err)
+		require.Equal(t, 3, sent.Stopped, "deferred, caught-up and claimed")
+
+		_, err = w.CancelBacklog(t.Context(), "absent")
+		require.ErrorAs(t, err, new(*admin.NoJobError))
+	})
+}
+
+func TestBacklogIsCancelledOnThePage(t *testing.T) {
+	b := newBackends(t)
+	b.pileUp()
+	_, page := b.send(http.MethodGet, "/jobs/greedy", "")
+	require.Contains(t, page, `value="cancel-backlog"`)
+	_, page = b.send(http.MethodPost, "/act", "action=cancel-backlog&job=greedy")
+	require.Contains(t, page, "Cancel the waiting runs of greedy?")
+	require.Empty(t, b.requests("greedy"))
+	b.send(http.MethodPost, "/act", "action=cancel-backlog&job=greedy&confirm=1")
+	require.Len(t, b.requests("greedy"), 5)
+}

@@ -1,0 +1,62 @@
+package mutate
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/audit"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/shard"
+)
+
+// countWait is how long counting the runs may delay a pause.
+const countWait = 3 * time.Second
+
+func (s *Mutator) backlog(ctx context.Context, name string) ([]shard.Unstarted, error) {
+	states, err := s.topics.States(ctx, name)
+	st := states.Jobs[name]
+	return st.Backlog(s.now()), err
+}
+
+// countPausable returns how many waiting runs a pause stops, or 0 if it cannot tell.
+func (s *Mutator) countPausable(ctx context.Context, name string) (n int) {
+	ctx, cancel := context.WithTimeout(ctx, countWait)
+	defer cancel()
+	backlog, _ := s.backlog(ctx, name) // the pause matters more than the number
+	for _, r := range backlog {
+		if r.Pausable {
+			n++
+		}
+	}
+	return n
+}
+
+// CancelBacklog implements admin.Writer. It sends an ordinary request for each run, so schedulers
+// of all releases understand it, and the audit log names each run.
+func (s *writer) CancelBacklog(ctx context.Context, name string) (admin.Receipt, error) {
+	if _, err := s.allowed(ctx, name); err != nil {
+		return admin.Receipt{}, err
+	}
+	backlog, err := s.backlog(ctx, name)
+	if err != nil {
+		return admin.Receipt{}, err
+	}
+	sent := admin.Receipt{Job: name, Request: uuid.NewString(), Stopped: len(backlog)}
+	if len(backlog) == 0 {
+		return sent, nil
+	}
+	requests := make([]run.Request, len(backlog))
+	for i, r := range backlog {
+		requests[i] = run.Request{
+			Type: run.RequestCancel, ID: fmt.Sprintf("%s-%d", sent.Request, i), Job: name, Run: r.ID, At: s.instant(), By: s.who.Name,
+		}
+	}
+	if err := s.writeRequests(ctx, &draft{action: audit.RunCancel}, requests...); err != nil {
+		return admin.Receipt{}, err
+	}
+	return sent, nil
+}
