@@ -144,7 +144,7 @@ type Topic struct {
 	Replication int16  `json:"replication"`
 	Offsets     int64  `json:"offsets" doc:"Number of offsets, including transaction markers and compacted records."`
 	Group       string `json:"group,omitempty" doc:"For queues, the consumer group of the workers."`
-	Waiting     int64  `json:"waiting,omitzero" doc:"For queues, the number of runs that have not been claimed."`
+	Waiting     int64  `json:"waiting,omitzero" doc:"For queues, the number of runs that have not been claimed, or that are due and wait on a worker."`
 	Wrong       string `json:"wrong,omitempty" doc:"What is wrong with the placement of its partitions."`
 	Do          string `json:"do,omitempty" doc:"How to correct that."`
 }

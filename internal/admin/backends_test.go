@@ -89,7 +89,9 @@ func (b *backends) serve() {
 	go func() { _ = follower.Run(t.Context()); close(done) }()
 	t.Cleanup(func() { <-done })
 
-	routes, err := api.New(api.Options{Reader: b.history, Kafka: k, Client: k.Client, Writer: b.served.As, History: b.history, Ingester: follower, Shards: k.Shards, Now: now, Log: log})
+	served := *k
+	served.Claimed = b.history.ClaimedRuns
+	routes, err := api.New(api.Options{Reader: b.history, Kafka: &served, Client: k.Client, Writer: b.served.As, History: b.history, Ingester: follower, Shards: k.Shards, Now: now, Log: log})
 	require.NoError(t, err)
 	pages, err := web.New(web.Options{Reader: b.history, History: b.history, Writer: b.served.As, Now: now})
 	require.NoError(t, err)

@@ -74,3 +74,19 @@ func TestBacklogIsCancelledOnThePage(t *testing.T) {
 	b.send(http.MethodPost, "/act", "action=cancel-backlog&job=greedy&confirm=1")
 	require.Len(t, b.requests("greedy"), 5)
 }
+
+func TestBacklogOfAQueueIncludesClaimedRuns(t *testing.T) {
+	eachBackend(t, func(t *testing.T, b *backends, from admin.Inspector, _ admin.Writer) {
+		b.pileUp()
+		b.put(b.kafka.Names.Runs("east"), "unclaimed", []byte("{}"), nil)
+		topics, err := from.ListTopics(t.Context())
+		require.NoError(t, err)
+		waiting := map[string]int64{}
+		for _, one := range topics {
+			if one.Waiting > 0 {
+				waiting[one.Name] = one.Waiting
+			}
+		}
+		require.Equal(t, map[string]int64{"belfry.runs.east": 2}, waiting)
+	})
+}

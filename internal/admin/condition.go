@@ -52,3 +52,13 @@ func (j *JobState) undecided(c *job.Compiler, st *shard.JobState, limit time.Tim
 	next, ok := c.Due(&j.Job.Job, slices.MaxFunc([]time.Time{st.Through, j.AppliedAt}, time.Time.Compare))
 	return ok && next.Add(j.Job.Job.Jitter).Before(limit)
 }
+
+// Running returns the number of runs that have started and not ended.
+func (j *JobState) Running() (n int) {
+	for i := range j.Active {
+		if j.Active[i].State == run.StateStarted {
+			n++
+		}
+	}
+	return n
+}

@@ -285,26 +285,28 @@ func (s *Situation) noSlot(r *ledger.Run, workers []*member.Heartbeat) *Wait {
 	return waitingFor(WaitSlot, fmt.Sprintf("a %s: all %d of %s are busy%s", pool, total, owners, s.busyWith(workers, pool)))
 }
 
-// busyWith names the jobs that run in a pool of the workers, as " with a, b, c and others". It returns
-// "" if the reader may see none.
+// busyWith names the jobs that run in a pool of the workers, as " with a, b, c and others", those
+// with the most runs first. It returns "" if the reader may see none.
 func (s *Situation) busyWith(workers []*member.Heartbeat, pool string) string {
 	var names []string
-	running := s.Running()
+	running, counts := s.Running(), map[string]int{}
 	for i := range running {
 		r := &running[i]
 		last, _ := r.Last()
 		at := slices.IndexFunc(workers, func(w *member.Heartbeat) bool { return w.ID == last.Worker })
-		if at < 0 || slices.Contains(names, r.Job) {
+		if at < 0 {
 			continue
 		}
 		if _, name := s.poolOf(r, workers[at]); name != pool {
 			continue
 		}
-		if len(names) == namedInWait {
-			names = append(names, "others")
-			break
+		if counts[r.Job]++; counts[r.Job] == 1 {
+			names = append(names, r.Job)
 		}
-		names = append(names, r.Job)
+	}
+	slices.SortStableFunc(names, func(a, b string) int { return counts[b] - counts[a] })
+	if len(names) > namedInWait {
+		names = append(names[:namedInWait], "others")
 	}
 	if len(names) == 0 {
 		return ""

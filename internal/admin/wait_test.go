@@ -112,7 +112,7 @@ func TestWaitOfEveryUnstartedRun(t *testing.T) {
 		"ssd": {Action: job.Action{RunsOn: map[string]string{"disk": "ssd"}}},
 	}
 	var running []ledger.Run
-	for _, name := range []string{"call", "heavy", "b", "b", "c", "d", "e"} {
+	for _, name := range []string{"call", "heavy", "c", "d", "e", "b", "b"} {
 		running = append(running, ledger.Run{Job: name, Attempts: []ledger.Attempt{{Number: 1, Worker: "w1"}}})
 	}
 	s := admin.Situation{Now: waitNoon().Add(3 * time.Minute), Running: func() []ledger.Run { return running }, Job: func(name string) *job.Job { return jobs[name] }}

@@ -47,6 +47,7 @@ func (s *scheduler) registerGaugeFuncs() {
 		func() map[string]float64 {
 			return s.capacityGauge(func(r capacity) float64 { return float64(r.freeRetries) })
 		})
+	s.registerBusiest()
 }
 
 // unix returns a time for Prometheus, or 0 for the zero time.

@@ -24,6 +24,7 @@ type loopStatus struct {
 	unloaded, committing readiness.AtomicTime
 	unclaimed            atomic.Pointer[unclaimed]
 	overdue              atomic.Pointer[map[string]shard.Overdue] // by cluster
+	busiest              atomic.Pointer[map[string]shard.Busiest] // by cluster
 	waiting              atomic.Pointer[map[string]int]           // by the label of the reason
 	closed               atomic.Pointer[[]string]                 // clusters
 }
@@ -80,6 +81,7 @@ func (t *term) publishUnclaimed(now time.Time) {
 	t.status.unclaimed.Store(&unclaimed{runs, oldest})
 	late := t.core.Overdue(now)
 	t.status.overdue.Store(&late)
+	t.status.busiest.Store(new(t.core.Busiest()))
 	waiting := t.core.Waiting()
 	t.status.waiting.Store(&waiting)
 }

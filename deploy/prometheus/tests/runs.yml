@@ -17,6 +17,20 @@ tests:
       - {series: 'belfry_scheduler_slots_free{cluster="cluster-a",instance="s-1"}', values: '3+0x35 0+0x19'}
       - {series: 'belfry_scheduler_workers{cluster="cluster-a",instance="s-1"}', values: '2+0x35 2+0x19'}
       - {series: 'belfry_scheduler_overdue_runs{cluster="cluster-a",instance="s-1"}', values: '0+0x35 7+0x19'}
+      - {series: 'belfry_scheduler_busiest_job_slots{cluster="cluster-a",name="backup",instance="s-1"}', values: '_x36 1+0x19'}
+      - {series: 'belfry_scheduler_busiest_job_slots{cluster="cluster-a",name="greedy",instance="s-2"}', values: '_x36 15+0x19'}
+      - {series: 'belfry_scheduler_busiest_job_slots{cluster="cluster-b",name="other",instance="s-2"}', values: '_x36 99+0x19'}
+    alert_rule_test:
+      - alertname: NoFreeSlot
+        eval_time: 270s
+        exp_alerts:
+          - exp_labels: {cluster: cluster-a, severity: sev2, notify: page, component: worker}
+            exp_annotations:
+              summary: all slots of cluster-a are taken and runs wait; greedy takes 15 of them
+              runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/NoFreeSlot.md
+              dashboard_url: /d/belfry-schedulers
+              detect_within: 1m30s
+              caused_by: commands that do not end fill all slots
     promql_expr_test:
       - expr: 'count(count_over_time(ALERTS{alertname="NoFreeSlot",alertstate="firing"}[1h]))'
         eval_time: 175s

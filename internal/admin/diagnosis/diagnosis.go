@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -45,13 +46,16 @@ type Job struct {
 	Aside string
 	// Late says that a dispatched run is overdue.
 	Late bool
+	// Running is the number of its started runs, and Heavy says that its class is heavy.
+	Running int
+	Heavy   bool
 }
 
 // JobOf returns the facts that follow from a definition.
 func JobOf(j *job.Job, paused bool) Job {
 	return Job{
 		Name: j.Name, Cluster: j.Cluster, Need: member.NeedOf(&j.Action), Paused: paused,
-		Retries: j.Retries > 0 || j.OnLost == job.LostRetry,
+		Retries: j.Retries > 0 || j.OnLost == job.LostRetry, Heavy: j.Class == job.ClassHeavy,
 	}
 }
 
@@ -219,14 +223,30 @@ func (f *Facts) unserved() []problem {
 func (f *Facts) busy() []problem {
 	const remedy = "more workers or slots; see docs/runbooks/NoFreeSlot.md"
 	workers := f.workers()
+	running := slices.DeleteFunc(slices.Clone(f.Jobs), func(j Job) bool { return j.Running == 0 })
+	slices.SortFunc(running, func(a, b Job) int { return cmp.Or(b.Running-a.Running, strings.Compare(a.Name, b.Name)) })
 	return f.byProblem(func(j *Job) problem {
 		switch {
 		case !j.Late || len(workers[j.Cluster]) == 0:
 			return problem{}
 		case outOfSlots(workers[j.Cluster], j):
-			return problem{"the workers of cluster " + j.Cluster + " have run out of slots, and these jobs are late", remedy}
+			p := problem{"the workers of cluster " + j.Cluster + " have run out of slots", remedy}
+			if i := slices.IndexFunc(running, func(other Job) bool { return shareSlots(workers[j.Cluster], j, &other) }); i >= 0 {
+				p.what += fmt.Sprintf(" (%s takes the most: %d)", running[i].Name, running[i].Running)
+				p.remedy = fmt.Sprintf("belfry pause %[1]s, belfry cancel --job %[1]s, or %s", running[i].Name, remedy)
+			}
+			p.what += ", and these jobs are late"
+			return p
 		}
 		return problem{"runs of cluster " + j.Cluster + " are overdue, although its workers report free slots", "belfry explain JOB; if workers are busy: " + remedy}
+	})
+}
+
+// shareSlots reports whether one of the workers of a's cluster runs both jobs in the same slots.
+func shareSlots(workers []*member.Heartbeat, a, b *Job) bool {
+	return a.Cluster == b.Cluster && slices.ContainsFunc(workers, func(w *member.Heartbeat) bool {
+		return a.Need.MetBy(w) && b.Need.MetBy(w) &&
+			w.HasCallSlots(a.Need.Kind) == w.HasCallSlots(b.Need.Kind) && (a.Heavy == b.Heavy || w.Heavy.Total == 0)
 	})
 }
 

@@ -73,6 +73,11 @@ func TestCheckFindsEachProblem(t *testing.T) {
 			f.Jobs[0].Late, f.Jobs[0].Need.Kind = true, job.KindHTTP
 		}},
 		{"have run out of slots, and these jobs are late: a", func(f *Facts) { f.Jobs[0].Late, f.Members.Members[2].Runs.Free = true, 0 }},
+		{"have run out of slots (greedy takes the most: 7), and these jobs are late: a", func(f *Facts) {
+			w, need := &f.Members.Members[2], f.Jobs[0].Need
+			w.Runs.Free, w.Heavy.Total, f.Jobs[0].Late, f.Jobs[0].Running, f.Jobs[1].Running = 0, 9, true, 1, 20
+			f.Jobs = append(f.Jobs, Job{Name: "greedy", Cluster: "prod", Need: need, Running: 7}, Job{Name: "heavy", Cluster: "prod", Need: need, Running: 9, Heavy: true})
+		}},
 		{"runs of cluster prod are overdue, although its workers report free slots: a", func(f *Facts) { f.Jobs[0].Late = true }},
 		{"set aside (" + run.Words(run.ReasonUnreadableState) + "): a", func(f *Facts) { f.Jobs[0].Aside = run.ReasonUnreadableState }},
 		{

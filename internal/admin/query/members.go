@@ -47,3 +47,20 @@ func (t *Topics) holdings(ctx context.Context) ([]member.Holding, error) {
 	}
 	return all, nil
 }
+
+// claimedRuns returns the runs that workers have claimed and not started.
+func (t *Topics) claimedRuns(ctx context.Context) ([]admin.ClaimedRun, error) {
+	if t.Claimed != nil {
+		return t.Claimed(ctx)
+	}
+	states, err := t.States(ctx, "")
+	var all []admin.ClaimedRun
+	for _, st := range states.Jobs {
+		for _, a := range st.Active {
+			if a.State == run.StateClaimed {
+				all = append(all, admin.ClaimedRun{Cluster: a.Cluster, Attempt: a.Attempt, NotBefore: a.NotBefore})
+			}
+		}
+	}
+	return all, err
+}

@@ -73,11 +73,7 @@ func count(s *admin.Status, j *admin.JobState, letters []admin.DeadLetter) {
 	if j.Aside != "" {
 		c.Aside++
 	}
-	for i := range j.Active {
-		if j.Active[i].State == run.StateStarted {
-			c.Running++
-		}
-	}
+	c.Running += j.Running()
 	if j.Failing() {
 		if c.Failing++; c.Failing <= admin.MaxTroubled {
 			trouble := admin.JobTrouble{Job: name, Condition: admin.ConditionFailing, Why: "its last run failed"}
@@ -131,6 +127,7 @@ func (t *Topics) addProblems(ctx context.Context, s *admin.Status, jobs []admin.
 	for i := range jobs {
 		j := &jobs[i]
 		one := diagnosis.JobOf(&j.Job.Job, j.Paused)
+		one.Running = j.Running()
 		one.Aside, one.Late = j.Aside, j.Late && slices.ContainsFunc(j.Active, func(a shard.Active) bool { return a.State != run.StateStarted })
 		facts.Jobs, definitions[i] = append(facts.Jobs, one), &j.Job.Job
 		if !j.Paused && !served[one.Cluster] && !slices.Contains(s.Counts.Unserved, one.Cluster) {

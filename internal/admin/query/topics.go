@@ -27,6 +27,10 @@ type Topics struct {
 	// Now returns the time. The default is time.Now.
 	Now func() time.Time
 
+	// Claimed, if set, returns the claimed runs. A server asks its history, which is faster
+	// than reading the states of all jobs.
+	Claimed func(context.Context) ([]admin.ClaimedRun, error)
+
 	// OnTopic is called when Belfry starts to read a topic, and OnRecord for
 	// each record. Both may be nil. They are not called while following.
 	OnTopic  func(name string)
@@ -142,12 +146,21 @@ func (t *Topics) ListTopics(ctx context.Context) ([]admin.Topic, error) {
 	if err != nil {
 		return nil, err
 	}
+	var claimed []admin.ClaimedRun
+	now := t.now() // runs that come due during the read are no backlog
+	if slices.ContainsFunc(listed, func(l kafka.Topic) bool { return l.Name == t.Names.State() }) {
+		// A user who may read only the queues still gets their lag.
+		if claimed, err = t.claimedRuns(ctx); err != nil && !kafka.Denied(err) {
+			return nil, err
+		}
+	}
+	backlog := admin.ClaimedBacklog(t.Names, claimed, now)
 	lanes, err := brokers.Lanes(ctx)
 	all := []admin.Topic{}
 	for _, l := range listed {
 		one := admin.Topic{
 			Name: l.Name, Cluster: l.Cluster, Partitions: l.Partitions, Replication: l.Replication,
-			Offsets: l.Offsets, Group: l.Group, Waiting: l.Waiting,
+			Offsets: l.Offsets, Group: l.Group, Waiting: l.Waiting + backlog[l.Name],
 		}
 		if l.Name == t.Names.Members() {
 			one.Wrong, one.Do = lanes.Problem, lanes.Remedy

@@ -26,3 +26,14 @@ func TestOverdue(t *testing.T) {
 		"c-1": {Runs: 2, Oldest: now.Add(-time.Minute)}, "c-2": {Runs: 1, Oldest: now.Add(-time.Second)},
 	}, s.Overdue(now))
 }
+
+func TestBusiest(t *testing.T) {
+	started := Active{Cluster: "c-1", State: run.StateStarted, Attempt: 1}
+	claimed, retry, elsewhere := started, started, started
+	claimed.State, retry.Attempt, elsewhere.Cluster = run.StateClaimed, 2, "c-2"
+	s := New(Config{}, nil)
+	for name, runs := range map[string][]Active{"a": {started, claimed, retry, elsewhere}, "b": {started, started}, "c": {started, started}} {
+		s.active.note(&shardJob{name: name, st: &JobState{Active: runs}})
+	}
+	require.Equal(t, map[string]Busiest{"c-1": {"b", 2}, "c-2": {"a", 1}}, s.Busiest())
+}

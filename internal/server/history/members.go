@@ -158,3 +158,19 @@ func (d *DB) Holdings(ctx context.Context) ([]member.Holding, error) {
 	})
 	return all, err
 }
+
+// ClaimedRuns returns the runs that workers have claimed and not started.
+func (d *DB) ClaimedRuns(ctx context.Context) ([]admin.ClaimedRun, error) {
+	var all []admin.ClaimedRun
+	err := d.view(ctx, func(q *snapshot) error {
+		where := &conditions{}
+		where.and("r.state = ? AND r.state <> 5", stateColumn(run.StateClaimed)) // as in Holdings
+		runs, err := q.runs(where, "r.state", math.MaxInt)
+		for _, r := range runs {
+			last, _ := r.Last()
+			all = append(all, admin.ClaimedRun{Cluster: r.Cluster, Attempt: last.Number, NotBefore: r.NotBefore})
+		}
+		return err
+	})
+	return all, err
+}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/admin"
 )
 
 // kafkaBody shows the brokers and topics.
@@ -37,7 +37,7 @@ type topicRow struct {
 	Partitions  int
 	Replication int
 	Records     string
-	Lag         string   // records that its consumers have not taken yet
+	Lag         string   // the backlog of a queue
 	Short       []string // partitions whose replicas are not all in sync
 	Offline     []int32
 }
@@ -65,8 +65,7 @@ func (s *Site) kafka(ctx context.Context, _ *http.Request, _ reader) (frame, err
 }
 
 func (s *Site) readKafka(ctx context.Context, b *kafkaBody) error {
-	admin := kadm.NewClient(s.o.Topics.Client)
-	meta, err := admin.Metadata(ctx)
+	meta, err := kadm.NewClient(s.o.Topics.Client).Metadata(ctx)
 	if err != nil {
 		return fmt.Errorf("asking Kafka: %w", err)
 	}
@@ -77,7 +76,7 @@ func (s *Site) readKafka(ctx context.Context, b *kafkaBody) error {
 		}
 		b.Brokers = append(b.Brokers, row)
 	}
-	listed, err := kafka.NewAdmin(s.o.Topics.Client, s.o.Topics.Names).ListTopics(ctx)
+	listed, err := s.o.Topics.ListTopics(ctx)
 	if err != nil {
 		return fmt.Errorf("listing the topics: %w", err)
 	}
@@ -89,7 +88,7 @@ func (s *Site) readKafka(ctx context.Context, b *kafkaBody) error {
 	return nil
 }
 
-func topicRowOf(t *kafka.Topic, d kadm.TopicDetail) topicRow {
+func topicRowOf(t *admin.Topic, d kadm.TopicDetail) topicRow {
 	row := topicRow{Name: t.Name, Partitions: int(t.Partitions), Replication: int(t.Replication), Records: grouped(int(t.Offsets))}
 	if t.Group != "" {
 		row.Lag = grouped(int(t.Waiting))

@@ -48,7 +48,7 @@ func (s *Site) problems(ctx context.Context, rd reader, o *history.Overview, ahe
 		searches = append(searches, history.JobSearch{Health: history.HealthAside})
 	}
 	if o.Late > 0 {
-		searches = append(searches, history.JobSearch{Health: history.HealthLate})
+		searches = append(searches, history.JobSearch{Health: history.HealthLate}, history.JobSearch{Health: history.HealthRunning})
 	}
 	for _, slots := range o.Slots {
 		if slots.Workers == 0 {
@@ -64,7 +64,7 @@ func (s *Site) problems(ctx context.Context, rd reader, o *history.Overview, ahe
 		for i := range page.Jobs {
 			row := &page.Jobs[i]
 			j := diagnosis.JobOf(&row.Job.Job, row.Paused)
-			j.Aside, j.Late = row.Aside, row.Late && row.Queued > 0
+			j.Running, j.Aside, j.Late = row.Running, row.Aside, row.Late && row.Queued > 0
 			facts.Jobs = append(facts.Jobs, j)
 		}
 	}
