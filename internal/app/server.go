@@ -156,12 +156,14 @@ func (n *process) startServer(ctx context.Context, o serving) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	pages, err := web.New(web.Options{Reader: db, History: db, Ingester: ingester, Topics: n.topics, Writer: mutator.As, Notices: notices, Auth: authn, Log: n.Log})
+	topics := *n.topics
+	topics.Claimed = db.ClaimedRuns
+	pages, err := web.New(web.Options{Reader: db, History: db, Ingester: ingester, Topics: &topics, Writer: mutator.As, Notices: notices, Auth: authn, Log: n.Log})
 	if err != nil {
 		return "", err
 	}
 	programs, err := api.New(api.Options{
-		Reader: db, Kafka: n.topics, Client: n.topics.Client, Writer: mutator.As, History: db, Ingester: ingester, Status: pages.Status,
+		Reader: db, Kafka: &topics, Client: n.topics.Client, Writer: mutator.As, History: db, Ingester: ingester, Status: pages.Status,
 		Shards: n.topics.Shards, Notices: notices, Version: n.Version, Log: n.Log, BasePath: o.basePath(),
 	})
 	if err != nil {

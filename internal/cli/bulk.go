@@ -98,6 +98,7 @@ type jobResult struct {
 	Result     string          `json:"result"`
 	Run        run.ID          `json:"run,omitempty"`
 	Downstream []admin.Receipt `json:"downstream,omitempty"`
+	Stopped    int             `json:"stopped,omitzero"` // waiting runs
 	Error      string          `json:"error,omitempty"`
 
 	text string // the line for people
@@ -165,6 +166,9 @@ func (c *jobTargets) each(s *session, verb string, jobs []admin.JobStatus, act f
 			s.note("%s: %s", name, r.Error)
 		} else if c.Output != "json" {
 			s.printf("%s\n", r.text)
+			if r.Stopped > 0 {
+				s.note("%s of %s will not start", counted(r.Stopped, "waiting run"), name)
+			}
 		}
 		results = append(results, r)
 	}

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/cli/render"
@@ -9,13 +10,24 @@ import (
 
 type cancelCmd struct {
 	backendFlags
-	ID string `arg:"" name:"run" help:"ID of the run, or its first characters."`
+	ID  string `arg:"" optional:"" name:"run" help:"ID of the run, or its first characters."`
+	Job string `placeholder:"NAME" help:"Instead of one run, cancel all waiting runs of this job."`
 }
 
 func (cancelCmd) Help() string {
 	return "If the run has started, its command gets SIGTERM, and SIGKILL after 10 s. If it has not, it will not start. " +
 		"This also works after its job was deleted.\n\n" +
-		"Examples:\n\n    belfry cancel 3f2a9c1e"
+		"--job ends a backlog: it cancels the job's runs that are waiting to start, including requested runs and retries. " +
+		"Running commands, backfills and later due times go on.\n\n" +
+		"Examples:\n\n    belfry cancel 3f2a9c1e\n    belfry cancel --job import"
+}
+
+// Validate is called by kong.
+func (c *cancelCmd) Validate() error {
+	if (c.ID != "") == (c.Job != "") {
+		return errors.New("name either a run, or a job with --job")
+	}
+	return nil
 }
 
 // Run sends the request.
@@ -25,6 +37,9 @@ func (c *cancelCmd) Run(ctx context.Context, s *session) error {
 		return err
 	}
 	defer k.Close()
+	if c.Job != "" {
+		return c.cancelBacklog(ctx, s, k)
+	}
 	f, err := findRun(ctx, k, c.ID)
 	if err != nil {
 		return err
@@ -37,5 +52,18 @@ func (c *cancelCmd) Run(ctx context.Context, s *session) error {
 		return err
 	}
 	s.printf("%s of %s is being cancelled\n", render.Short(f.ID), f.Job)
+	return nil
+}
+
+func (c *cancelCmd) cancelBacklog(ctx context.Context, s *session, to admin.Requester) error {
+	sent, err := to.CancelBacklog(ctx, c.Job)
+	switch {
+	case err != nil:
+		return err
+	case sent.Stopped == 0:
+		s.printf("%s has no waiting runs to cancel\n", c.Job)
+	default:
+		s.printf("cancelling %s of %s\n", counted(sent.Stopped, "waiting run"), c.Job)
+	}
 	return nil
 }

@@ -143,7 +143,7 @@ func (c *doctorCmd) examine(ctx context.Context, k *connected) []kafka.Finding {
 	var waiting kafka.Finding
 	var wg sync.WaitGroup
 	wg.Go(func() { brokers = k.admin.Inspect(ctx, c.Clusters) })
-	wg.Go(func() { waiting = queues(k.admin.ListTopics(ctx)) })
+	wg.Go(func() { waiting = queues(k.ListTopics(ctx)) })
 	wg.Go(func() { work = c.examineWork(ctx, k) })
 	wg.Wait()
 	if c.embedded() {
@@ -200,7 +200,7 @@ func jobFacts(s *admin.JobState, now time.Time) diagnosis.Job {
 		return dispatched && now.Sub(a.NotBefore) > overdueAfter
 	})
 	facts := diagnosis.JobOf(j, s.Paused)
-	facts.Aside, facts.Late = s.Aside, late
+	facts.Aside, facts.Late, facts.Running = s.Aside, late, s.Running()
 	return facts
 }
 
@@ -260,7 +260,7 @@ func crashes(now time.Time) kafka.Finding {
 	return f
 }
 
-func queues(topics []kafka.Topic, err error) kafka.Finding {
+func queues(topics []admin.Topic, err error) kafka.Finding {
 	f := kafka.Finding{Check: "queues"}
 	if err != nil {
 		return kafka.Unchecked(f.Check, err)

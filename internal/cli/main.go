@@ -87,7 +87,7 @@ type operation struct {
 	Audit  auditCmd  `cmd:"" group:"jobs" help:"List who changed what."`
 
 	Run      runCmd      `cmd:"" group:"runs" help:"Run jobs now."`
-	Cancel   cancelCmd   `cmd:"" group:"runs" help:"Cancel a run, whether it has started or not."`
+	Cancel   cancelCmd   `cmd:"" group:"runs" help:"Cancel a run, or all waiting runs of a job."`
 	Runs     runsCmd     `cmd:"" group:"runs" help:"List runs and how they ended."`
 	Logs     logsCmd     `cmd:"" group:"runs" help:"Print the output of a run, or of a job's last run."`
 	Explain  explainCmd  `cmd:"" group:"runs" help:"Show what happened to each due time of a job, and why."`

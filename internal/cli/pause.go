@@ -13,7 +13,8 @@ type pauseCmd struct {
 }
 
 func (pauseCmd) Help() string {
-	return "The due times of a paused job are skipped. Runs that have started continue. " + bulkHelp + "\n\n" +
+	return "The due times of a paused job are skipped, including those that are waiting to start. " +
+		"Started runs, their retries, requested runs and backfills continue. " + bulkHelp + "\n\n" +
 		"Examples:\n\n    belfry pause backup --reason 'disk swap'\n    belfry pause 'reports/*' --dry-run\n    belfry pause --label team=data"
 }
 
@@ -25,13 +26,14 @@ func (c *pauseCmd) Run(ctx context.Context, s *session) error {
 		if reason == "" && j.Pause != nil {
 			reason = j.Pause.Reason
 		}
-		_, err := k.Pause(ctx, name, reason)
+		sent, err := k.Pause(ctx, name, reason)
+		r := jobResult{Result: "paused", Stopped: sent.Stopped, text: name + " is paused"}
 		switch {
 		case c.single():
-			return jobResult{Result: "paused", text: fmt.Sprintf("%[1]s is paused; \"belfry resume %[1]s\" resumes it", name)}, err
+			r.text += fmt.Sprintf("; \"belfry resume %s\" resumes it", name)
 		case j.Paused:
-			return jobResult{Result: "unchanged", text: name + " was already paused"}, err
+			r.Result, r.text = "unchanged", name+" was already paused"
 		}
-		return jobResult{Result: "paused", text: name + " is paused"}, err
+		return r, err
 	})
 }

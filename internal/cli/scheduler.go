@@ -12,10 +12,16 @@ import (
 // change: with Go's default of 100, a million of them take more than 800 MB.
 const schedulerGCPercent = 75
 
+// growthFlag is shared by the commands that run a scheduler.
+type growthFlag struct {
+	MaxQueuePartitions uint16 `default:"64" env:"BELFRY_MAX_QUEUE_PARTITIONS" help:"Let the queues of a cluster grow with its workers up to this many partitions; 0 turns that off. A size that was set by hand stays."`
+}
+
 type schedulerCmd struct {
 	connection `set:"wait=2m"`
 	role
 	leadFlag `set:"lead=35s"`
+	growthFlag
 	Jobs     string   `placeholder:"FILE|DIR" predictor:"file" env:"BELFRY_JOBS" help:"Apply the jobs of this file or folder, and apply changes within 3 s."`
 	Clusters []string `placeholder:"NAME" default:"cluster-a,cluster-b" env:"BELFRY_CLUSTERS" help:"Clusters to create topics for, in addition to those in job files."`
 }
@@ -43,7 +49,7 @@ func (c *schedulerCmd) Run(ctx context.Context, s *session) error {
 		debug.SetGCPercent(schedulerGCPercent)
 	}
 	return app.Scheduler(ctx, app.SchedulerOptions{
-		Node: node, Jobs: c.Jobs, Clusters: c.Clusters, Lead: c.Lead,
+		Node: node, Jobs: c.Jobs, Clusters: c.Clusters, Lead: c.Lead, MaxQueuePartitions: int(c.MaxQueuePartitions),
 		OnEvent: newLines(s, c.Quiet).scheduled,
 	})
 }

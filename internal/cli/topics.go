@@ -22,7 +22,7 @@ type topicsFlags struct {
 	connection
 	Clusters    []string `placeholder:"NAME" default:"cluster-a,cluster-b" env:"BELFRY_CLUSTERS" help:"Clusters to create topics for."`
 	Shards      int32    `placeholder:"N" env:"BELFRY_SHARDS" help:"Number of shards; it cannot change later (default 8)."`
-	Partitions  int32    `placeholder:"N" help:"Partitions of each queue; more can be added at any time (default 3)."`
+	Partitions  int32    `placeholder:"N" help:"Partitions of each queue, which then does not grow with its workers (default 3)."`
 	Replication int16    `placeholder:"N" help:"Number of replicas (default: 3 with three or more brokers, and 2 for members)."`
 	PlaceLanes  bool     `env:"BELFRY_PLACE_LANES" help:"With --replication: members keeps two replicas that Belfry places, so that runs start while a broker dies."`
 }
@@ -135,7 +135,7 @@ type topicsListCmd struct {
 }
 
 func (topicsListCmd) Help() string {
-	return "WAITING is the number of runs that no worker has claimed yet.\n\nExamples:\n\n    belfry topics list"
+	return "WAITING is the number of runs that no worker has claimed yet, or that are due and wait on a worker.\n\nExamples:\n\n    belfry topics list"
 }
 
 // topicAnswer is the answer of topics list about one topic.
@@ -197,16 +197,18 @@ func (c *topicsListCmd) Run(ctx context.Context, s *session) error {
 
 type topicsResizeCmd struct {
 	connection
-	Topic      string `arg:"" help:"Topic, with or without the prefix, such as runs.cluster-a."`
-	Partitions int32  `required:"" placeholder:"N" help:"New number of partitions; it cannot decrease."`
+	Topics     []string `arg:"" name:"topic" help:"Topics, with or without the prefix, such as runs.cluster-a."`
+	Partitions int32    `required:"" placeholder:"N" help:"New number of partitions; it cannot decrease."`
 }
 
 func (topicsResizeCmd) Help() string {
-	return "You can do this while runs are in progress. The number of shards cannot change, because a job must keep its shard.\n\n" +
+	return "Each worker needs a partition of both queues of its cluster. A queue that you resize no longer grows by itself. " +
+		"Of several topics, those that are large enough stay as they are.\n\n" +
+		"You can do this while runs are in progress. The number of shards cannot change, because a job must keep its shard.\n\n" +
 		"Lanes are the partitions of the topic members. With three lanes, workers can still start runs while one of three " +
 		"brokers is down. Older installations have one lane. To add more, upgrade all schedulers and workers, resize, and restart " +
 		"first the schedulers and then the workers.\n\n" +
-		"Examples:\n\n    belfry topics resize runs.cluster-a --partitions 6\n    belfry topics resize members --partitions 3"
+		"Examples:\n\n    belfry topics resize runs.cluster-a retries.cluster-a --partitions 6\n    belfry topics resize members --partitions 3"
 }
 
 // Validate is called by kong.
@@ -217,16 +219,26 @@ func (c *topicsResizeCmd) Validate() error {
 	return nil
 }
 
-// Run resizes a topic.
+// Run resizes topics. It fails if all of them are large enough.
 func (c *topicsResizeCmd) Run(ctx context.Context, s *session) error {
 	k, err := c.dial(ctx, s)
 	if err != nil {
 		return err
 	}
 	defer k.Close()
-	if err := k.admin.Resize(ctx, c.Topic, c.Partitions); err != nil {
-		return err
+	var unchanged []error
+	for _, name := range c.Topics {
+		switch err := k.admin.Resize(ctx, name, c.Partitions); {
+		case errors.Is(err, kafka.ErrLargeEnough):
+			unchanged = append(unchanged, err)
+		case err != nil:
+			return err
+		default:
+			s.printf("%s now has %d partitions\n", name, c.Partitions)
+		}
 	}
-	s.printf("%s now has %d partitions\n", c.Topic, c.Partitions)
+	if len(unchanged) == len(c.Topics) {
+		return errors.Join(unchanged...)
+	}
 	return nil
 }

@@ -32,6 +32,7 @@ type upCmd struct {
 	targets
 	historyFlag
 	leadFlag
+	growthFlag
 	slotFlags
 	commandFlags
 	callFlags
@@ -98,7 +99,7 @@ func (c *upCmd) Run(ctx context.Context, s *session) error {
 		Node: node,
 		Dir:  c.Dir, MaxSize: int64(c.MaxSize), Listen: c.Listen, Jobs: c.Jobs, Clusters: c.Clusters, SecretFolders: secretFolders(),
 		Slots: c.Slots, RetrySlots: c.RetrySlots, HeavySlots: c.HeavySlots, CallSlots: c.CallSlots,
-		Labels: c.labels, Lead: c.Lead, Drain: c.Drain, Commands: commands,
+		Labels: c.labels, Lead: c.Lead, Drain: c.Drain, Commands: commands, MaxQueuePartitions: int(c.MaxQueuePartitions),
 		OnListen: func(addrs []string) {
 			brokers = strings.Join(addrs, ",")
 			s.log.Info("listening", "brokers", brokers, "data", c.Dir)

@@ -72,9 +72,11 @@ func plain(summary string) string {
 		if !ok || !closed {
 			return b.String()
 		}
-		words := strings.Fields(inside)
-		name := strings.TrimPrefix(strings.TrimPrefix(words[0], "$labels."), "$")
-		b.WriteString("*" + name + "*")
+		// Variables and fields begin with one of these marks; range and end print nothing.
+		word := strings.Fields(inside)[0]
+		if i := strings.LastIndexAny(word, "$."); i >= 0 {
+			b.WriteString("*" + strings.ToLower(word[i+1:]) + "*")
+		}
 		summary = after
 	}
 }

@@ -22,7 +22,7 @@ const metricsHead = `# Metrics
 
 - Counters start at zero for every label value that is known in advance.
 - The only names chosen by users that appear in labels are those of clusters, and only of the first
-  100 clusters.
+  100 clusters. Schedulers also name the busiest job of a cluster that has no free slot.
 - Histograms are classic and native at the same time. Alerts and dashboards use the classic ones.
   [prometheus.yml](../deploy/prometheus/prometheus.yml) explains how to store both.
 - If a run starts a second late or more, its ID is an exemplar (OpenMetrics).

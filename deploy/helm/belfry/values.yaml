@@ -39,7 +39,8 @@ serviceAccountName: ""
 topics:
   create: true
   shards: 8
-  # Partitions of each queue. Use at least as many as a pool has workers.
+  # Partitions of each queue. Use at least as many as all pools of a cluster have workers.
+  # These queues do not grow by themselves; "belfry status" says when to resize them.
   partitions: 12
   replication: 3
 

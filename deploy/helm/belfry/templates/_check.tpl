@@ -19,7 +19,7 @@
 {{- end }}
 {{- range $name, $pool := .Values.pools }}
 {{- if gt (int $pool.replicas) (int $.Values.topics.partitions) }}
-{{- fail (printf "pools.%s.replicas is %d and topics.partitions is %d: a worker without a partition runs nothing. Lower the replicas, or raise topics.partitions (belfry topics resize for topics that exist)." $name (int $pool.replicas) (int $.Values.topics.partitions)) }}
+{{- fail (printf "pools.%s.replicas is %d and topics.partitions is %d: a worker without a partition runs nothing. Lower the replicas, or raise topics.partitions (for topics that exist: belfry topics resize runs.CLUSTER retries.CLUSTER --partitions N)." $name (int $pool.replicas) (int $.Values.topics.partitions)) }}
 {{- end }}
 {{- end }}
 {{- if and (gt (int .Values.server.replicas) 1) (not .Values.server.sessionSecret) }}
