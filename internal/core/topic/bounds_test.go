@@ -104,6 +104,8 @@ func absurd(typ reflect.Type) []reflect.Value {
 		add(math.Inf(1), math.Inf(-1), math.NaN(), 1e300)
 	case typ.Kind() == reflect.String:
 		add(strings.Repeat("x", 600_000))
+	case typ.Kind() == reflect.Slice && typ.Elem().Kind() == reflect.Struct: // checking a million takes seconds
+		all = append(all, reflect.MakeSlice(typ, 50_001, 50_001))
 	case typ.Kind() == reflect.Slice:
 		all = append(all, reflect.MakeSlice(typ, topic.MaxRecord+1, topic.MaxRecord+1))
 	case typ.Kind() != reflect.Bool:
