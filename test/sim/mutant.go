@@ -16,8 +16,8 @@ import (
 type Mutant struct {
 	Name, What string
 
-	// Rare means that finding the fault needs more seeds than a test can run.
-	Rare bool
+	// Trap, if set, causes the faults that reveal this one.
+	Trap Trap
 	// Messages means that finding it needs a world with messages.
 	Messages bool
 
@@ -54,6 +54,9 @@ type Mutant struct {
 	// incarnations contains the latest claims of each worker's current and previous
 	// incarnation.
 	incarnations map[string]*[2]incarnationClaims
+	// rests is until when the trap rests, and paused whether it keeps a worker from claiming.
+	rests  time.Duration
+	paused bool
 }
 
 // incarnationClaims contains the claims in the latest heartbeat of an incarnation.
@@ -80,17 +83,17 @@ func Mutants() []Mutant {
 		{Name: "other-life", What: "a shard reads the rows of a worker's earlier incarnation", OtherIncarnation: true},
 		{Name: "reuse-numbers", What: "the number of a claim comes back after eight others", ReuseNumbers: true},
 		{Name: "judge-one-lane", What: "a worker is silent that is so in the first lane", JudgeOneLane: true},
-		{Name: "judge-stale", What: "what was read of a lane is taken for all there is", JudgeStale: true, Rare: true},
+		{Name: "judge-stale", What: "what was read of a lane is taken for all there is", JudgeStale: true, Trap: hideWorker},
 		{Name: "ignore-announced", What: "a shard does not heed what beats announce", IgnoreAnnounced: true},
-		{Name: "bury-alive", What: "a dead worker's keeper says goodbye while commands go on", BuryAlive: true, Rare: true},
+		{Name: "bury-alive", What: "a dead worker's keeper says goodbye while commands go on", BuryAlive: true, Trap: killBusyWorker},
 		{Name: "bury-announced", What: "a dead worker's last beat lacks the starts that only beats have announced", BuryAnnounced: true},
 		{Name: "offsets-ahead", What: "events count as read before they were acted on", OffsetsAhead: true},
 		{Name: "forget-state", What: "now and then the state is not in the decision's transaction", ForgetState: true},
 		{Name: "count-beats-five-times", What: "each beat of a scheduler counts five times", CountHeartbeatsTimes: 4},
-		{Name: "ignore-holder", What: "a claim does not say after which beat it was made", IgnoreHolder: true, Rare: true},
+		{Name: "ignore-holder", What: "a claim does not say after which beat it was made", IgnoreHolder: true, Trap: claimAfterSilence},
 		{Name: "control-unread", What: "a worker counts control as read up to now though it is not", ControlUnread: true},
 		{Name: "old-is-new", What: "old runs start without their shard's word", OldIsNew: true},
-		{Name: "withdraw-at-once", What: "a run is withdrawn while a worker may still start it", WithdrawAtOnce: true, Rare: true},
+		{Name: "withdraw-at-once", What: "a run is withdrawn while a worker may still start it", WithdrawAtOnce: true, Trap: claimAfterRecall},
 		{Name: "no-replay", What: "a new owner goes by the written states alone", NoReplay: true},
 		{Name: "no-checkpoint", What: "a checkpoint says it wrote the states, and does not", NoCheckpoint: true},
 		{Name: "forget-through", What: "a take-over decides the last two minutes again", ForgetThrough: true},
@@ -127,6 +130,9 @@ func (m Mutant) World(seed uint64) Config {
 	c := Small(seed)
 	if m.Messages {
 		c = WithMessages(seed)
+	}
+	if m.Trap != nil {
+		c = withTrap(seed)
 	}
 	c.Mutant = m
 	return c
@@ -313,6 +319,7 @@ func (m *Mutant) snapshotTime(at time.Duration) time.Duration {
 
 // effects changes the effects that the shell gets.
 func (m *Mutant) effects(t *term, f *shard.Effects) {
+	m.spring(f)
 	m.signals(f)
 	if m.IgnoreFence || m.TakeReturnedTwice {
 		for _, q := range f.Enqueue {

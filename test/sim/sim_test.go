@@ -1,6 +1,7 @@
 package sim_test
 
 import (
+	"errors"
 	"runtime"
 	"slices"
 	"sync"
@@ -118,15 +119,20 @@ func TestMutantsAreFound(t *testing.T) {
 	for _, m := range sim.Mutants() {
 		t.Run(m.Name, func(t *testing.T) {
 			t.Parallel()
-			if m.Rare {
-				t.Skipf("it takes more seeds than this test has time for: go run ./test/sim/run -mutant %s -seeds 10000", m.Name)
-			}
 			for seed := uint64(1); seed <= 1000; seed++ {
 				r, err := sim.Run(m.World(seed))
+				if errors.Is(err, sim.ErrLostAlive) {
+					r.Report, err = check.Report{Verdict: check.Fail, Violations: []check.Violation{{Rule: check.RuleZombie}}}, nil
+				}
 				require.NoError(t, err)
 				if r.Report.Verdict == check.Fail {
 					t.Logf("%s: seed %d: %s", m.What, seed, r.Report.Violations[0].Rule)
 					found <- seed
+					if m.Trap != nil {
+						r, err = sim.Run(sim.Mutant{Trap: m.Trap}.World(seed))
+						require.NoError(t, err)
+						require.Equal(t, check.Pass, r.Report.Verdict, "the trap alone must break nothing: %s", r.Report)
+					}
 					return
 				}
 			}
