@@ -27,6 +27,9 @@ func pack(st *JobState) packedState {
 	p.int(st.Fence)
 	p.int(st.Step)
 	p.int(st.Read)
+	if p.bool(!st.Floor.IsZero()); !st.Floor.IsZero() {
+		p.time(st.Floor)
+	}
 	if p.bool(!st.Rescheduled.IsZero()); !st.Rescheduled.IsZero() {
 		p.time(st.Rescheduled)
 	}
@@ -57,6 +60,9 @@ func (packed packedState) unpack(name string) *JobState {
 	u := unpacker{b: []byte(packed)}
 	st := &JobState{V: int(u.int()), Job: name, Version: u.hex(), Through: u.time(), Paused: u.bool(), Fence: u.int()}
 	st.Step, st.Read = u.int(), u.int()
+	if u.bool() {
+		st.Floor = u.time()
+	}
 	if u.bool() {
 		st.Rescheduled = u.time()
 	}

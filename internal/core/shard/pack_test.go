@@ -55,6 +55,7 @@ func drawState(t *rapid.T) JobState {
 		Paused:  rapid.Bool().Draw(t, "paused"), Fence: rapid.Int64().Draw(t, "fence"),
 	}
 	if rapid.Bool().Draw(t, "edited") {
+		st.Floor = at.Draw(t, "floor")
 		st.Rescheduled = at.Draw(t, "rescheduled")
 	}
 	for range rapid.IntRange(0, maxRecent).Draw(t, "recent") {

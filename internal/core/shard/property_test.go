@@ -2,6 +2,7 @@ package shard_test
 
 import (
 	"maps"
+	"reflect"
 	"slices"
 	"testing"
 	"time"
@@ -256,8 +257,15 @@ func (w *world) decide() shard.Effects {
 	}
 	inputs = append(inputs, shard.EventsRead{Next: int64(len(w.log))})
 	effects, twin := w.core.Step(inputs, w.now), w.twin.Step(inputs, w.now)
-	require.Empty(w.t, cmp.Diff(effects, twin, cmpopts.EquateEmpty()), "two shards decide differently")
+	w.requireEqual(effects, twin, "two shards decide differently")
 	return effects
+}
+
+// requireEqual tries reflect first, because cmp would take most of the test's time.
+func (w *world) requireEqual(effects, twin shard.Effects, message string) {
+	if !reflect.DeepEqual(effects, twin) {
+		require.Empty(w.t, cmp.Diff(effects, twin, cmpopts.EquateEmpty()), message)
+	}
 }
 
 // step decides and commits.
@@ -409,7 +417,7 @@ func (w *world) rebuild() {
 	changes := w.jobs[w.followed:]
 	inputs = append(inputs, shard.JobsLoaded{})
 	effects, twin := w.core.Step(inputs, w.now), w.twin.Step(inputs, w.now)
-	require.Empty(w.t, cmp.Diff(effects, twin, cmpopts.EquateEmpty()), "two new owners decide differently")
+	w.requireEqual(effects, twin, "two new owners decide differently")
 	inbox := w.inbox
 	w.commit(changes, effects, false)
 	w.inbox = inbox

@@ -60,15 +60,19 @@ func (s *Shard) reopen(j *shardJob, since, now time.Time) time.Time {
 	case !decided.After(now):
 		return decided
 	case decided.Sub(now) > s.cfg.Lead+s.cfg.BatchWindow:
+		j.st.Floor = decided
 		return decided // the clock was set back, so future due times have already been decided
 	case j.sched == nil:
-		return now.UTC() // earlier due times are not known any more
+		return latest(now.UTC(), j.st.Floor) // earlier due times are not known any more
 	}
-	through := since
-	for due, ok := j.sched.Next(since); ok && !due.After(decided); due, ok = j.sched.Next(due) {
-		if !due.After(now) || !j.st.knows(run.NewID(j.st.Job, due, "")) { // cancelled, and forgotten since
+	through := latest(since, j.st.Floor)
+	for due, ok := j.sched.Next(through); ok && !due.After(decided); due, ok = j.sched.Next(due) {
+		if !due.After(now) || !j.st.remembers(run.NewID(j.st.Job, due, "")) { // cancelled, or decided before the clock was set back
 			through = due
 		}
+	}
+	if through.After(now) {
+		j.st.Floor = through
 	}
 	return through
 }

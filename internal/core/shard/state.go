@@ -26,6 +26,10 @@ type JobState struct {
 	// well.
 	Through time.Time `json:"through,omitzero"`
 
+	// Floor is the time before which no edit moves Through. An edit sets it if future due times must
+	// stay decided, because the next edit will not know the schedule that had them.
+	Floor time.Time `json:"floor,omitzero"`
+
 	// Rescheduled is when the job last lost a schedule under which it had runs, by an edit or its
 	// deletion. Which due times it had before that is not known.
 	Rescheduled time.Time `json:"rescheduled,omitzero"`
@@ -334,11 +338,14 @@ func (st *JobState) remove(id run.ID) {
 	}
 }
 
-// knows reports whether the run is unfinished or among the last results.
+// knows reports whether the run waits, is unfinished, or is among the last results.
 func (st *JobState) knows(id run.ID) bool {
-	return st.find(id) != nil || st.Links.waiting(id) != nil ||
-		slices.ContainsFunc(st.Recent, func(r Summary) bool { return r.ID == id }) ||
-		slices.ContainsFunc(st.Deferred, func(d Deferred) bool { return d.ID == id })
+	return st.remembers(id) || st.Links.waiting(id) != nil || slices.ContainsFunc(st.Deferred, func(d Deferred) bool { return d.ID == id })
+}
+
+// remembers reports whether the run is among the last results, or will be when it ends.
+func (st *JobState) remembers(id run.ID) bool {
+	return st.find(id) != nil || slices.ContainsFunc(st.Recent, func(r Summary) bool { return r.ID == id })
 }
 
 // remember adds the result of a run to Recent, before the run is removed from
