@@ -207,6 +207,9 @@ func (s *Situation) onWorker(r *ledger.Run, id string) *Wait {
 	if len(workers) == 0 {
 		return waitingFor(WaitWorker, "another worker: "+id+" holds it, but does not answer")
 	}
+	if j := s.Job(r.Job); workers[0].MemoryPressure && (j == nil || !workers[0].HasCallSlots(j.Kind())) {
+		return waitingFor(WaitResources, id+" to start it: its host is short of memory")
+	}
 	if w := s.noSlot(r, workers); w != nil {
 		return w
 	}

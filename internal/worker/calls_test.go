@@ -32,7 +32,6 @@ func TestCallsPassCommandsOnTheQueue(t *testing.T) {
 		call := newRun("call", 0)
 		call.Action = ring("friend")
 		w.stage(call)
-		w.control(run.Control{Type: run.ControlCalls, Cluster: call.Cluster})
 		require.Equal(t, run.StateSucceeded, w.awaitEvent(run.EventFinished, call).Outcome.State)
 		require.Len(t, host.started, 1)
 		w.await("a heartbeat with call slots", func(_ []run.Event, heartbeats []member.Heartbeat) bool {

@@ -40,10 +40,10 @@ func (w *worker) nextHeartbeat() (member.Heartbeat, bool) {
 		w.heartbeatSeq.Store(said.Number)
 		w.updateOverdue()
 	})
-	for q, free := range map[run.Queue]int{
-		run.QueueRuns: said.FreeSlots, run.QueueRetries: said.FreeRetrySlots, claim.QueueHeavy: said.FreeHeavySlots, claim.QueueCalls: said.FreeCallSlots,
+	for q, slots := range map[run.Queue]member.Slots{
+		run.QueueRuns: said.Slots, run.QueueRetries: said.RetrySlots, claim.QueueHeavy: said.HeavySlots, claim.QueueCalls: said.CallSlots,
 	} {
-		w.metrics.slotsFree.WithLabelValues(string(q)).Set(float64(free))
+		w.metrics.slotsFree.WithLabelValues(string(q)).Set(float64(slots.Free))
 	}
 	w.metrics.held.Set(float64(said.Runs))
 	w.metrics.ahead.Set(said.Ahead.Seconds())
@@ -58,15 +58,16 @@ func (w *worker) describe(said claim.Heartbeat) member.Heartbeat {
 		At: time.Now().UTC(), Host: w.o.Host, Version: w.o.Version, Zones: w.o.Zones, StartedAt: w.startedAt.UTC().Round(0),
 		Lanes: w.heartbeater.Lanes(), Cluster: w.o.Cluster, Claims: said.Claims, Unlisted: said.Runs, Reads: job.NewestVersion,
 		Labels: w.o.Labels, CallExecutors: w.callKinds,
-		Heavy: member.Slots{Total: w.o.HeavySlots, Free: said.FreeHeavySlots},
-		Calls: member.Slots{Total: w.o.CallSlots, Free: said.FreeCallSlots},
+		Heavy: said.HeavySlots, Calls: said.CallSlots, MemoryPressure: said.UnderPressure,
 	}
 	b.Offer(slices.Sorted(maps.Keys(w.o.Executors)))
 	if c := w.claimers[run.QueueRuns]; c != nil {
-		b.Runs = member.Slots{Total: w.o.Slots, Free: said.FreeSlots, Partitions: c.claimable(said.ClaimsRuns)}
+		b.Runs = said.Slots
+		b.Runs.Partitions = c.claimable(said.ClaimsRuns)
 	}
 	if c := w.claimers[run.QueueRetries]; c != nil {
-		b.Retries = member.Slots{Total: w.o.RetrySlots, Free: said.FreeRetrySlots, Partitions: c.claimable(said.ClaimsRetries)}
+		b.Retries = said.RetrySlots
+		b.Retries.Partitions = c.claimable(said.ClaimsRetries)
 	}
 	return b
 }

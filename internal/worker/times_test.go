@@ -41,7 +41,7 @@ func TestOrderOfTimes(t *testing.T) {
 		},
 		{"runs are given back before any is killed", claim.HeartbeatStale, claim.HeartbeatLost},
 		{"a claim that takes its time is not stuck", claim.HeartbeatFresh, claim.ClaimStuck},
-		{"a call is polled although its shard has announced calls long before", member.CallsEvery + claim.ClaimStuck, claim.CallsFresh},
+
 		{"a shard has time to answer", 5 * time.Second, claim.ConfirmWait},
 		{"what is staged ahead and claimed late is not old when its time comes", shard.MaxLead + shard.BatchWindowFor(shard.MaxLead) + 2*claim.ClaimStuck, claim.ConfirmAfter},
 		{"the lead covers a failover of Kafka with ZooKeeper, 18 s and an election", 18*time.Second + 5*time.Second, scheduler.DefaultLead},

@@ -557,7 +557,7 @@ func TestARunThatFitsNowhere(t *testing.T) {
 		r.Resources.Memory = 2 * job.GiB
 		w.stage(r)
 		require.Equal(t, run.ReasonNoRoom, w.awaitEvent(run.EventReturned, r).Reason)
-		r.Fence, r.Hops = r.Fence+1, claim.MaxHops
+		r.Fence, r.Hops = r.Fence+1, run.MaxHops
 		w.stage(r)
 		o := w.awaitEvent(run.EventFinished, r).Outcome
 		stop()

@@ -184,7 +184,7 @@ func (c *claimer) poll(limit int) ([]claim.Polled, []offsetCommit) {
 				next = min(next, r.offset)
 				return
 			}
-			polled := claim.Polled{Run: r.value.(run.Run), Doubted: c.memory.Doubts(p.q.p.id, r.offset)}
+			polled := claim.Polled{Run: c.k.w.mutant.Load.polled(r.value.(run.Run)), Doubted: c.memory.Doubts(p.q.p.id, r.offset)}
 			runs = append(runs, c.k.w.mutant.polled(polled, c.k.wall()))
 		})
 		p.next = next
@@ -202,6 +202,9 @@ func (c *claimer) claim() {
 		// The next input asks again. Only the passing of time needs a timer.
 		k.after(100*time.Millisecond, c.wake)
 		return
+	}
+	if k.w.mutant.Load.ClaimFew {
+		limit = min(limit, k.slots)
 	}
 	runs, offsets := c.poll(limit)
 	if len(runs) == 0 {

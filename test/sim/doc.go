@@ -29,6 +29,11 @@
 // In the worlds of WithGraph, jobs need each other, and users repair runs and request chains
 // (graph.go). A shard writes its signals to the events of other shards in its own transaction.
 //
+// # Overload
+//
+// The worlds of WithOverload have too few slots, slow commits and an outage (overload.go). The judge
+// then also looks at which run got each slot, and at how soon the backlog was gone.
+//
 // # Planted faults
 //
 // A Mutant changes the inputs or effects of a core, as if the core or its shell had a

@@ -50,6 +50,8 @@ type Mutant struct {
 	LoseResult, LoseSignals, CountTwice, ReleaseTwice bool
 	WrongDue, WrongOutputs, MatchLatest               bool
 
+	Load OverloadFault
+
 	w *world
 	// incarnations contains the latest claims of each worker's current and previous
 	// incarnation.

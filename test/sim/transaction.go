@@ -143,7 +143,12 @@ func (t *transactional) begin(epoch int) {
 // replicas of the coordinator's partition have the decision. The markers follow
 // later.
 func (t *transactional) end(epoch int, commit bool, answer func(error)) {
-	t.at.append(nil, false, func() { t.ended(epoch, commit, answer) })
+	decide := func() { t.at.append(nil, false, func() { t.ended(epoch, commit, answer) }) }
+	if o := t.w.cfg.Overload; o != nil {
+		t.w.after(o.Commit, decide)
+		return
+	}
+	decide()
 }
 
 func (t *transactional) ended(epoch int, commit bool, answer func(error)) {

@@ -22,6 +22,7 @@ const (
 type worker struct {
 	*node
 	cluster     string
+	labels      map[string]string
 	slots       int
 	retrySlots  int
 	heavySlots  int
@@ -71,7 +72,7 @@ func (k *worker) start() {
 	k.hearing, k.heard, k.deaf, k.missed, k.mute = claim.ControlProgress{}, 0, 0, nil, 0
 	k.st = claim.New(claim.Config{
 		Name: k.name, Cluster: k.cluster, Slots: k.slots, RetrySlots: k.retrySlots, HeavySlots: k.heavySlots, Lanes: k.w.cfg.Lanes,
-		Executors: k.executors(), CallSlots: k.callSlots(),
+		Executors: k.executors(), CallSlots: k.callSlots(), Labels: k.labels,
 	})
 	k.sending = make([]bool, k.callSlots())
 	k.running = map[run.Key]*process{}
@@ -249,18 +250,16 @@ func (k *worker) describe() member.Heartbeat {
 	for _, c := range k.claimers {
 		c.checkLimit()
 	}
-	said := k.st.Heartbeat(k.now())
+	said := k.w.mutant.Load.heartbeat(k.st.Heartbeat(k.now()))
 	k.seq, k.said = said.Number, said.Claims
 	b := member.Heartbeat{
 		Lanes: k.w.cfg.Lanes, ID: k.name, Role: member.RoleWorker, Incarnation: k.incarnation, Seq: k.seq, Cluster: k.cluster,
 		Claims: k.w.mutant.claims(said.Claims), Unlisted: said.Runs, Reads: job.NewestVersion,
-		Runs:    member.Slots{Total: k.slots, Free: said.FreeSlots},
-		Retries: member.Slots{Total: k.retrySlots, Free: said.FreeRetrySlots},
-		Heavy:   member.Slots{Total: k.heavySlots, Free: said.FreeHeavySlots},
+		Runs: said.Slots, Retries: said.RetrySlots, Heavy: said.HeavySlots, Labels: k.labels,
 	}
 	if k.callSlots() > 0 {
 		b.Offer([]job.Kind{job.KindExec, job.KindKafka})
-		b.CallExecutors, b.Calls = []job.Kind{job.KindKafka}, member.Slots{Total: k.callSlots(), Free: said.FreeCallSlots}
+		b.CallExecutors, b.Calls = []job.Kind{job.KindKafka}, said.CallSlots
 	}
 	for _, c := range k.claimers {
 		if able := c.queue == run.QueueRuns && said.ClaimsRuns || c.queue == run.QueueRetries && said.ClaimsRetries; !able {

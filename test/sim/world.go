@@ -40,8 +40,10 @@ type Config struct {
 	// a clock.
 	Clocks time.Duration
 	// Graph lets jobs need each other.
-	Graph  bool
-	Mutant Mutant
+	Graph bool
+	// Overload, if set, replaces random jobs and faults by its own.
+	Overload *Overload
+	Mutant   Mutant
 	// Trace keeps the trace for the story of violations. Whole shows all of it.
 	Trace, Whole bool
 }
@@ -177,7 +179,11 @@ func (w *world) begin() {
 		w.after(w.upTo(2*time.Second), s.start)
 	}
 	for _, k := range w.workers {
-		w.after(w.upTo(2*time.Second), k.start)
+		w.after(w.joinTime(k)+w.upTo(2*time.Second), k.start)
+	}
+	if o := w.cfg.Overload; o != nil {
+		w.beginOverload(o)
+		return
 	}
 	w.recordFault("start", 0)
 	if w.cfg.FaultEvery > 0 {
@@ -318,6 +324,9 @@ func (w *world) evidence() check.Evidence {
 	if w.cfg.Lead >= 4*time.Second {
 		e.Limits.Recall = 2500 * time.Millisecond
 	}
+	if o := w.cfg.Overload; o != nil {
+		e.Load, e.Limits.Late = w.load(o), 0
+	}
 	for _, d := range w.written {
 		if d.Acted.IsZero() {
 			d.Acted = e.Collected
@@ -362,6 +371,9 @@ func (w *world) behaviour(r *run.Run) (time.Duration, int) {
 	length := 50*time.Millisecond + time.Duration(dice.Int64N(int64(time.Second)))
 	if most := w.users.lengths[r.Job]; most > time.Second {
 		length = most/4 + time.Duration(dice.Int64N(int64(most)))
+	}
+	if r.Job == blockerJob {
+		length = blockerTakes
 	}
 	exit := 0
 	if dice.Float64() < 0.2 {

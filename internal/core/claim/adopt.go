@@ -21,6 +21,7 @@ func (s *State) Adopt(r run.Run, by Author, now Now) run.Event {
 	s.list(h)
 	s.listing.announce(h)
 	q.taken = append(q.taken, h)
+	q.fair.addRunning(h)
 	ev := by.Event(run.EventClaimed, &r, now.Wall)
 	ev.Adopts, ev.Claim = true, h.number
 	return ev

@@ -14,8 +14,9 @@ func (s *State) advance(q *queue, now Now, out *effects) {
 	s.expire(q.taken, now, out)
 	looks := q.scans(now)
 	if looks {
-		s.expire(q.near, now, out)
-		s.giveUpUnconfirmed(q, now, out)
+		pending := q.pending()
+		s.expire(pending, now, out)
+		s.giveUpUnconfirmed(pending, now, out)
 	}
 	for _, h := range q.taken {
 		if h.retry && now.Mono >= h.retryAt && h.mayResend() && (h.stage == ended || s.heartbeatFresh(now)) {
@@ -29,6 +30,9 @@ func (s *State) advance(q *queue, now Now, out *effects) {
 	t := q.slotted()
 	s.execute(q, q.slots-t.executing, now, out)
 	free := q.lookahead(now).toAnnounce(q.slots - t.taken)
+	if looks || free > 0 {
+		q.promote(s.lead(q), now)
+	}
 	q.full = s.announceNext(q, free, now, out) >= free
 	if looks && !s.stalled { // while events stand still, no shard could dispatch runs again
 		s.returnSlotless(q, now, out)
@@ -60,26 +64,18 @@ func (s *State) execute(q *queue, free int, now Now, out *effects) {
 }
 
 // announceNext announces the starts of the next runs, at most free of them, and returns how many.
-func (s *State) announceNext(q *queue, free int, now Now, out *effects) (announced int) {
+func (s *State) announceNext(q *queue, free int, now Now, out *effects) int {
 	room := admission{s: s}
-	for _, h := range q.near {
-		if announced >= free {
-			break
-		}
-		if h.stage != waiting || !s.mayAnnounce(h, q, now) || !room.admits(h, now) {
-			continue
-		}
-		announced++
+	granted := q.fair.grant(free, now, func(h *held) bool { return s.mayAnnounce(h, q, now) && room.admits(h, now) })
+	for _, h := range granted {
 		q.bytes -= h.size
 		h.stage, h.sentAt = starting, now.Mono
 		s.listing.announce(h)
 		q.taken = append(q.taken, h)
+		q.turnover.granted(q.slots, now)
 		out.add(SendStarting{Run: h.run})
 	}
-	if announced > 0 {
-		q.near = slices.DeleteFunc(q.near, func(h *held) bool { return h.stage == starting })
-	}
-	return announced
+	return len(granted)
 }
 
 // mayAnnounce reports whether it is time to announce the start of h, and no recall
@@ -88,24 +84,38 @@ func (s *State) mayAnnounce(h *held, q *queue, now Now) bool {
 	return !h.unconfirmed && h.due(now) <= s.lead(q) && !h.expired(now) && s.informed(h, now)
 }
 
-// returnWaiting returns runs that have waited long enough for a slot, as many as other
-// workers have slots free. Runs with runs_on come last: those workers may lack their labels.
+// returnWaiting returns runs that have waited long enough, as many as other workers have slots free.
+// This is the quick way for a few runs. Backlogs are moved by the shards, which know the labels and
+// the load of each worker. A run with runs_on comes last and goes back only once: the workers with
+// free slots may lack its labels.
 func (s *State) returnWaiting(q *queue, now Now, out *effects) {
-	for _, labelled := range []bool{false, true} {
-		for _, h := range q.near {
-			if q.freeElsewhere(now) == 0 {
-				return
+	free := q.freeElsewhere(now)
+	if free == 0 {
+		return
+	}
+	var plain, labelled []*held
+	for _, share := range q.fair.turns {
+		for _, h := range share.waiting {
+			if len(share.waiting) > free || h.unconfirmed || h.run.Hops >= maxReturns || h.waited(now) < h.patience() {
+				break
 			}
-			if h.stage != waiting || h.unconfirmed || (len(h.run.RunsOn) > 0) != labelled || h.waited(now) < h.patience() {
-				continue
+			if len(h.run.RunsOn) == 0 {
+				plain = append(plain, h)
+			} else if len(share.waiting) == 1 && h.run.Hops == 0 {
+				labelled = append(labelled, h)
 			}
-			q.others--
-			reason := run.ReasonNoSlot
-			if h.noRoom {
-				reason = run.ReasonNoRoom
-			}
-			s.returnRun(h, reason, out)
 		}
+	}
+	slices.SortFunc(plain, compareDue)
+	slices.SortFunc(labelled, compareDue)
+	runs := slices.Concat(plain, labelled)
+	for _, h := range runs[:min(free, len(runs))] {
+		q.others--
+		reason := run.ReasonNoSlot
+		if h.noRoom {
+			reason = run.ReasonNoRoom
+		}
+		s.returnRun(h, reason, out)
 	}
 }
 
@@ -217,10 +227,10 @@ func (s *State) Wake(now Now) (time.Duration, bool) {
 			w.after(max(1, q.nextScan()-now.Mono))
 			continue
 		}
-		for _, h := range q.near {
+		for _, h := range q.pending() {
 			s.wakeFor(q, h, now, &w)
+			unexecuted = true
 		}
-		unexecuted = unexecuted || len(q.near) > 0
 		if len(q.far.runs) > 0 {
 			unexecuted = true
 			w.after(q.far.runs[0].at - nearAhead - now.Mono)

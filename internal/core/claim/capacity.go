@@ -2,6 +2,7 @@ package claim
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -59,14 +60,14 @@ func (s *State) fits(r *run.Run) bool { return s.cfg.Room.has(s.need(r)) }
 // admit decides whether a due run that has a slot may start. It has to fit
 // beside what is taken, and pressure holds it back for a time. A run that never
 // fits is let through: the worker fails it with a reason.
-func (r *Capacity) admit(taken, need use, pressed bool, waited time.Duration) bool {
-	if pressed && waited < LongestHold {
+func (r *Capacity) admit(taken, need use, pressed bool, late time.Duration) bool {
+	if pressed && late < LongestHold {
 		return false
 	}
 	return r.has(use{taken.cpu + need.cpu, taken.memory + need.memory}) || !r.has(need)
 }
 
-// admission applies the policy to the runs of one step, the oldest first.
+// admission applies the policy to the runs of one step, in the order of their turns.
 type admission struct {
 	s     *State
 	taken use
@@ -82,9 +83,9 @@ func (a *admission) admits(h *held, now Now) bool {
 	if !a.known {
 		a.taken, a.known = a.s.reserved(), true
 	}
-	h.noRoom = a.full || !a.s.cfg.Room.admit(a.taken, need, a.s.underPressure, h.waited(now))
+	h.noRoom = a.full || !a.s.cfg.Room.admit(a.taken, need, a.s.underPressure, -h.due(now))
 	if h.noRoom {
-		a.full = a.full || h.waited(now) > roomWait
+		a.full = a.full || -h.due(now) > roomWait
 		return false
 	}
 	a.taken.cpu += need.cpu
@@ -125,10 +126,5 @@ func (s *State) UnderPressure() bool { return s.underPressure }
 // lacksRoom reports whether a run of q waits for room: then its free slots are of
 // no use to others.
 func (q *queue) lacksRoom() bool {
-	for _, h := range q.near {
-		if h.stage == waiting && h.noRoom {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(q.fair.turns, func(s *share) bool { return s.waiting[0].noRoom })
 }

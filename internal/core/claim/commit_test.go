@@ -60,5 +60,5 @@ func TestMessageWaitsForItsStartingAndEndsWithoutReport(t *testing.T) {
 	require.Empty(t, p.state.Step(claim.Committed{Key: r.Key()}, p.now()))
 	b = p.state.Heartbeat(p.now())
 	require.Zero(t, b.Runs)
-	require.Equal(t, 1, b.FreeSlots)
+	require.Equal(t, 1, b.Slots.Free)
 }

@@ -29,20 +29,29 @@ func (p *Polled) aged(now Now) bool {
 	return false
 }
 
-// mostUnconfirmed bounds the runs of a queue that wait for confirmation, so that a
-// group that has lost its offsets does not flood shards with claims.
+// mostUnconfirmed is how many runs may wait for confirmation before polling pauses. Further runs
+// that may have been claimed before go back, so that a group that has lost its offsets does not
+// flood shards with claims.
 func (q *queue) mostUnconfirmed() int { return max(2*q.slots, leastUnconfirmed) }
 
 // confirmed notes that a shard has confirmed a run.
 func (s *State) confirmed(c run.Control) {
 	if h := s.find(run.Key{ID: c.Run, Fence: c.Fence}); h != nil {
+		s.queue(h.queue).confirm(h)
+	}
+}
+
+// confirm ends the wait of h for a confirmation, if it waits.
+func (q *queue) confirm(h *held) {
+	if h.unconfirmed {
 		h.unconfirmed = false
+		q.unconfirmed--
 	}
 }
 
 // giveUpUnconfirmed returns the runs that no shard has confirmed in time.
-func (s *State) giveUpUnconfirmed(q *queue, now Now, out *effects) {
-	for _, h := range q.near {
+func (s *State) giveUpUnconfirmed(runs []*held, now Now, out *effects) {
+	for _, h := range runs {
 		if h.stage == waiting && h.unconfirmed && now.Mono-h.claimedAt >= ConfirmWait {
 			s.returnRun(h, run.ReasonUnconfirmed, out)
 		}

@@ -77,10 +77,7 @@ func (s *State) controlled(c run.Control, now Now, out *effects) {
 			s.heavy.setClusterFree(c.FreeHeavySlots, now)
 			s.calls.setClusterFree(c.FreeCallSlots, now)
 		}
-	case run.ControlCalls:
-		if c.Cluster == s.cfg.Cluster {
-			s.callsQueued.note(now.Mono)
-		}
+	case run.ControlCalls: // for workers that poll only as many runs as they have slots
 	case run.ControlConfirm:
 		s.confirmed(c)
 	case run.ControlRecall:

@@ -78,23 +78,23 @@
 //   - Runs take slots from stage starting through running. No run is announced without one:
 //     if the worker dies, every announced run counts as started. The one exception is the
 //     lookahead of a worker that ends hundreds of commands a second (lookahead.go).
+//   - The worker claims all runs of its partitions, and shares its slots between their jobs (fair.go).
 //   - Heavy runs and calls take slots of their own, whichever queue they were polled from.
-//     However many of them wait, others start. Calls also start however many others wait.
+//     However many of them wait, others start, and the other way round.
 //
 // # Bounds
 //
-//	runs held without a slot   80,000 a queue (Ahead), or 128 MB of records; half of
-//	                           them ahead of their times
-//	runs polled at once        16,000, see limit
+//	runs held without a slot   80,000 a queue (Ahead), or 128 MB of records
+//	runs polled at once        16,000
 //	announced without a slot   none; from 200 commands a second on, 4 a slot for 2 s
 //	slots of a queue           10,000
 //	rows in a heartbeat             8,000; other runs are counted, not listed
 //	recalls and cancels known  100,000 of the last 25 hours
-//	a run's wait for a slot    250 ms if other workers have a free slot; from the
-//	                           sixth worker on twice as long each time, up to 8 s
+//	a run's wait for a slot    250 ms if other workers have a free slot, on three
+//	                           workers; after that its shard moves it
 //	the wait for a shard that  20 s, then the run goes back
 //	is to confirm a run
 //
 // The package is pure. It must never import a clock, a context, the network, a lock, a
-// log or a random source, and of Belfry only job and run.
+// log or a random source, and of Belfry only job, run and member.
 package claim

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -12,13 +13,12 @@ import (
 type Heartbeat struct {
 	// Number counts the heartbeats in the worker's incarnation.
 	Number int64
-	// FreeSlots and the three below count the slots of each queue that stay free for the next
-	// second. They leave out those that held runs will take when they come due, unless as many
-	// slots come free meanwhile.
-	FreeSlots      int
-	FreeRetrySlots int
-	FreeHeavySlots int
-	FreeCallSlots  int
+	// Slots and the three beside it describe the slots of each queue, without partitions. A slot
+	// is free if it stays so for the next second. That leaves out those that held runs will take
+	// when they come due, unless as many slots come free meanwhile.
+	Slots, RetrySlots, HeavySlots, CallSlots member.Slots
+	// UnderPressure says that commands are held back because the host is short of memory.
+	UnderPressure bool
 	// ClaimsRuns and ClaimsRetries report whether the worker is able to claim
 	// from the partitions it owns.
 	ClaimsRuns    bool
@@ -35,24 +35,28 @@ type Heartbeat struct {
 func (s *State) Heartbeat(now Now) Heartbeat {
 	s.heartbeats++
 	s.noticeStall(now)
-	b := Heartbeat{Number: s.heartbeats, Claims: s.claims(), Runs: s.n}
+	b := Heartbeat{Number: s.heartbeats, Claims: s.claims(), Runs: s.n, UnderPressure: s.underPressure}
 	for _, q := range s.queues() {
 		q.prune(now)
 		b.Ahead = max(b.Ahead, q.ahead(now))
 	}
-	b.FreeSlots, b.FreeRetrySlots = s.reportFree(&s.runs, now), s.reportFree(&s.retries, now)
-	b.FreeHeavySlots, b.FreeCallSlots = s.reportFree(&s.heavy, now), s.reportFree(&s.calls, now)
+	b.Slots, b.RetrySlots = s.reportSlots(&s.runs, now), s.reportSlots(&s.retries, now)
+	b.HeavySlots, b.CallSlots = s.reportSlots(&s.heavy, now), s.reportSlots(&s.calls, now)
 	b.ClaimsRuns, b.ClaimsRetries = s.runs.claims(now), s.retries.claims(now)
 	return b
 }
 
-// reportFree returns the free slots of q for a heartbeat, and remembers them for setClusterFree.
-func (s *State) reportFree(q *queue, now Now) (free int) {
+// reportSlots returns the slots of q for a heartbeat, and remembers the free ones for setClusterFree.
+func (s *State) reportSlots(q *queue, now Now) member.Slots {
+	slots := member.Slots{Total: q.slots}
 	if !s.draining && !q.lacksRoom() {
-		free = q.freeSoon(now)
+		slots.Free = q.freeSoon(now)
 	}
-	q.reported = append(q.reported, report{at: now.Mono, free: free})
-	return free
+	if slots.Free == 0 && q.slots > 0 {
+		slots.LastStart, slots.Turnover = q.turnover.ages(q.slots, now)
+	}
+	q.reported = append(q.reported, report{at: now.Mono, free: slots.Free})
+	return slots
 }
 
 // claims lists the runs that the worker holds, the started ones first if there is not room
@@ -125,6 +129,6 @@ func (q *queue) ahead(now Now) time.Duration {
 
 // freeSoon returns how many slots stay free for the next second.
 func (q *queue) freeSoon(now Now) int {
-	t := q.tally(now)
-	return max(0, q.slots-t.taken-max(t.due, q.dueWithin(time.Second, now)-q.turnover.lastSecond(now)))
+	wanted := max(q.dueWithin(StartAhead, now), q.dueWithin(time.Second, now)-q.turnover.lastSecond(now))
+	return max(0, q.slots-q.slotted().taken-wanted)
 }

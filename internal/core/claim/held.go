@@ -31,9 +31,11 @@ type held struct {
 	size   int
 	// next is the same run under another fence.
 	next *held
+	// share is set while the run waits in the fair queue or has a slot.
+	share *share
 
 	// at is when the run is due by the monotonic clock if the wall clock is right.
-	// place is its index in far; -1 if it is in near.
+	// heapIndex is its index in far, or -1.
 	at        time.Duration
 	heapIndex int32
 
@@ -90,23 +92,14 @@ func longestHold(r *run.Run) time.Duration {
 	return max(0, r.NotBefore.Sub(r.StagedAt))
 }
 
-// inWindow reports whether the run is about to take a slot.
-func (h *held) inWindow(now Now) bool { return h.due(now) <= StartAhead }
-
 // waited returns how long the run has been both claimed and due.
 func (h *held) waited(now Now) time.Duration {
 	return min(-h.due(now), now.Mono-h.claimedAt)
 }
 
-// patience returns how long the run waits for a slot before it is returned:
-// NoSlotWait, doubled with each hop from MaxHops on.
-func (h *held) patience() time.Duration {
-	patience := NoSlotWait
-	for hops := MaxHops; hops <= h.run.Hops && patience < LongestNoSlotWait; hops++ {
-		patience *= 2
-	}
-	return patience
-}
+// patience returns how long the run waits for a slot before it is returned. With a slow Kafka that
+// is as long as the way to another worker, which takes about three times as long as a claim.
+func (h *held) patience() time.Duration { return max(NoSlotWait, 3*(h.claimedAt-h.polledAt)) }
 
 // untilDeadline returns how long the run may still start, and false if it has no
 // deadline. The deadline has passed only if the wall clock says so and would also
@@ -152,26 +145,27 @@ type queue struct {
 	slots int
 
 	// taken holds the runs that were announced, in that order: those with a slot, and
-	// those that have ended before their `starting` was in the log. near holds the
-	// others that are due soon, late or unconfirmed, by due time. far holds those
-	// that are due later. A run whose last event is being written is in none of them.
+	// those that have ended before their `starting` was in the log. fair holds the claimed
+	// runs that are due and wait for a slot. near holds the others that are due soon or
+	// unconfirmed, by due time. far holds those that are due later. A run whose last event
+	// is being written is in none of them.
 	taken []*held
+	fair  fairQueue
 	near  []*held
 	far   far
 	// settledTaken and settledNear say that these may still hold runs whose last event is
 	// being written.
 	settledTaken, settledNear bool
-	// scanAt is when a step looks at all of near again. overlooked says that the
+	// scanAt is when a step looks at all of fair and near again. scanSkipped says that the
 	// latest step did not, full that it left no slot free.
 	scanAt            time.Duration
 	scanSkipped, full bool
 	// bytes is the length of the records of all runs without a slot.
 	bytes int
 
-	// early says that no run of the last poll was due.
-	early bool
+	// unconfirmed counts the runs that wait for their shard's confirmation.
+	unconfirmed int
 
-	// turnover decides how many runs to claim beyond the free slots.
 	turnover turnover
 
 	// acks decides when to send `starting`.
@@ -203,30 +197,6 @@ type slotted struct {
 	taken, executing int
 }
 
-// tally counts the runs of a queue.
-type tally struct {
-	slotted
-	// unstarted counts the runs without a slot, unconfirmed those of them that wait
-	// for confirmation, due those that wait only for a slot.
-	unstarted, unconfirmed, due int
-}
-
-func (q *queue) tally(now Now) tally {
-	t := tally{slotted: q.slotted(), unstarted: len(q.far.runs)}
-	for _, h := range q.near {
-		if h.stage == settling {
-			continue
-		}
-		t.unstarted++
-		if h.unconfirmed {
-			t.unconfirmed++
-		} else if h.stage == waiting && h.inWindow(now) {
-			t.due++
-		}
-	}
-	return t
-}
-
 func (q *queue) slotted() slotted {
 	var t slotted
 	for _, h := range q.taken {
@@ -243,7 +213,7 @@ func (q *queue) slotted() slotted {
 
 // dueWithin returns how many runs without a slot are due within d.
 func (q *queue) dueWithin(d time.Duration, now Now) int {
-	n := q.far.dueWithin(0, d, now)
+	n := q.fair.waiting + q.far.dueWithin(0, d, now)
 	for _, h := range q.near {
 		if (h.stage == waiting || h.stage == claiming) && !h.unconfirmed && h.due(now) <= d {
 			n++

@@ -19,7 +19,7 @@ func BenchmarkInstant(b *testing.B) {
 		polled := make([]claim.Polled, together)
 		for i := range polled {
 			polled[i] = claim.Polled{Size: 450, Run: run.Run{
-				ID: run.ID(fmt.Sprintf("66a0ad2f-e4e6-596f-%04d-%012d", i, second)), Job: "report", Cluster: "cluster-a",
+				ID: run.ID(fmt.Sprintf("66a0ad2f-e4e6-596f-%04d-%012d", i, second)), Job: fmt.Sprint("report-", i), Cluster: "cluster-a",
 				Fence: 1, Attempt: 1, Due: due, NotBefore: due, StagedAt: w.now.Wall,
 			}}
 		}

@@ -12,8 +12,6 @@ const (
 	freeFresh = 3 * time.Second
 	// freeLag is how far that report may lag behind our own heartbeats.
 	freeLag = 2500 * time.Millisecond
-	// returnMost bounds the runs that one transaction hands on.
-	returnMost = 100
 )
 
 // Limit returns how many runs to poll from a queue now; 0 means none until
@@ -25,67 +23,25 @@ func (s *State) Limit(name run.Queue, now Now) int {
 	return s.limit(q, now)
 }
 
-// CanPoll reports whether Limit is not 0. While many runs wait, it only says so after a step that has
-// looked at all of them.
-func (s *State) CanPoll(name run.Queue, now Now) bool {
-	q := s.queue(name)
-	return !q.scanSkipped && s.limit(q, now) > 0
-}
+// CanPoll reports whether Limit is not 0.
+func (s *State) CanPoll(name run.Queue, now Now) bool { return s.limit(s.queue(name), now) > 0 }
 
-// limit returns how many runs to poll. As a rule that is
-//
-//	slots + spare - have
-//
-// where have counts the runs that take a slot or wait only for one, and spare
-// is the number of commands that have ended in the last second.
-//
-//   - While no slot is idle, spare is at least the number of slots, and nothing
-//     is polled before half of it is missing, so that claims are few.
-//   - Before that, as many runs are polled as other workers have slots free, in
-//     order to return them.
-//   - If the last poll held only runs that are not due yet, as many are polled
-//     as half of Ahead allows: they take no slot. The other half is for late
-//     runs, which may stand in another partition.
-//   - While shards dispatch calls, as many are polled as Ahead allows. Calls and commands
-//     share partitions, so either may stand behind runs of the other that have no slot.
+// limit returns how many runs to poll: as many as may be held, whether slots are free or not.
+// A queue is in the order of dispatch, so the run that deserves the next slot may be its last.
 func (s *State) limit(q *queue, now Now) int {
 	if s.draining || q.slots == 0 || !s.mayClaim(now) {
 		return 0
 	}
-	q.prune(now)
-	t := q.tally(now)
-	room := min(pollMost, s.room(q, t, 1))
-	if t.unconfirmed > 0 {
-		room = min(room, max(0, q.mostUnconfirmed()-t.unconfirmed))
+	q.arrange(now)
+	// Any polled run may belong to a dedicated queue, so the runs of those count too.
+	var runs, bytes, unconfirmed int
+	for _, part := range [...]*queue{q, &s.heavy, &s.calls} {
+		runs, bytes, unconfirmed = runs+part.slotless(), bytes+part.bytes, unconfirmed+part.unconfirmed
 	}
-	if s.calls.slots > 0 && s.callsQueued.set && now.Mono-s.callsQueued.at <= CallsFresh {
-		return room
-	}
-	have, spare := t.taken+t.due, q.turnover.lastSecond(now)
-	if early := s.room(q, t, 2); q.early && early > 0 {
-		return min(early, room)
-	}
-	if have < q.slots {
-		return min(q.slots+spare-have, room)
-	}
-	spare = max(spare, q.slots)
-	if missing := q.slots + spare - have; missing > 0 && missing >= spare/2 {
-		return min(missing, room)
-	}
-	return min(q.freeElsewhere(now), returnMost, room)
-}
-
-// room returns how many more runs of q may be held without a slot if the bounds are
-// divided by part. Any of them may belong to a dedicated queue, so the runs of those count too.
-func (s *State) room(q *queue, t tally, part int) int {
-	runs, bytes := t.unstarted, q.bytes
-	for _, d := range s.dedicated() {
-		runs, bytes = runs+d.len(), bytes+d.bytes
-	}
-	if bytes >= s.cfg.AheadBytes/part {
+	if bytes >= s.cfg.AheadBytes || unconfirmed >= q.mostUnconfirmed() {
 		return 0
 	}
-	return max(0, s.cfg.Ahead/part-runs)
+	return min(pollMost, max(0, s.cfg.Ahead-runs))
 }
 
 // Decide returns what the transaction that moves past polled runs is to say of each.
@@ -96,22 +52,15 @@ func (s *State) Decide(name run.Queue, polled []Polled, now Now) Claim {
 	s.supersede(q)
 	q.prune(now)
 	c := Claim{Queue: name, Number: q.open.number, Verdicts: make([]Verdict, 0, len(polled))}
-	decisions := map[*queue]*decision{}
 	silent, known := s.silence(now)
-	q.early = true
 	for i := range polled {
 		p := &polled[i]
 		target := s.queueFor(&p.Run, name)
-		d := decisions[target]
-		if d == nil {
-			d = target.decision(now)
-			decisions[target] = d
-		}
 		h := &held{
-			run: p.Run, queue: d.queue.name, stage: claiming, polledAt: now.Mono, wallAt: now.Wall, size: p.Size,
+			run: p.Run, queue: target.name, stage: claiming, polledAt: now.Mono, wallAt: now.Wall, size: p.Size,
 			hold: longestHold(&p.Run), stale: known && silent > HeartbeatStale,
 		}
-		verdict := s.decide(q, d, p, h, now)
+		verdict := s.decide(target, p, now)
 		c.Verdicts = append(c.Verdicts, verdict)
 		if verdict.Event == run.EventClaimed {
 			h.unconfirmed = verdict.Confirm
@@ -123,23 +72,7 @@ func (s *State) Decide(name run.Queue, polled []Polled, now Now) Claim {
 	return c
 }
 
-// decision holds what is left in queue for the next run of a poll: our slots, those of
-// others, and how many runs may still wait for confirmation.
-type decision struct {
-	queue                 *queue
-	slots, others, doubts int
-}
-
-func (q *queue) decision(now Now) *decision {
-	t := q.tally(now)
-	return &decision{
-		queue: q, slots: q.slots + q.turnover.lastSecond(now) - t.taken - t.due, others: q.freeElsewhere(now),
-		doubts: q.mostUnconfirmed() - t.unconfirmed,
-	}
-}
-
-func (s *State) decide(q *queue, d *decision, p *Polled, h *held, now Now) Verdict {
-	claimed := Verdict{Event: run.EventClaimed}
+func (s *State) decide(q *queue, p *Polled, now Now) Verdict {
 	if s.find(p.Run.Key()) != nil {
 		return Verdict{}
 	}
@@ -152,29 +85,13 @@ func (s *State) decide(q *queue, d *decision, p *Polled, h *held, now Now) Verdi
 	if len(p.Run.RunsOn) > 0 && len(p.Run.MissingLabels(s.cfg.Labels)) > 0 { // placed before a rebalance
 		return Verdict{Event: run.EventReturned, Reason: run.ReasonNoLabel}
 	}
-	if !s.fits(&p.Run) && p.Run.Hops < MaxHops {
+	if !s.fits(&p.Run) && p.Run.Hops < run.MaxHops {
 		return Verdict{Event: run.EventReturned, Reason: run.ReasonNoRoom}
 	}
-	if p.Doubted || p.aged(now) || s.recalls.forgets(now) {
-		if d.doubts--; d.doubts < 0 {
-			return Verdict{Event: run.EventReturned, Reason: run.ReasonUnconfirmed}
-		}
-		claimed.Confirm = true
-		return claimed
+	if p.Doubted && q.unconfirmed >= q.mostUnconfirmed() {
+		return Verdict{Event: run.EventReturned, Reason: run.ReasonUnconfirmed}
 	}
-	if !h.inWindow(now) {
-		return claimed
-	}
-	q.early = false
-	switch {
-	case d.slots > 0:
-		d.slots--
-	case d.others > 0 && p.Run.Hops < MaxHops && len(p.Run.RunsOn) == 0: // see returnWaiting
-		d.others--
-		d.queue.others--
-		return Verdict{Event: run.EventReturned, Reason: run.ReasonNoSlot}
-	}
-	return claimed
+	return Verdict{Event: run.EventClaimed, Confirm: p.Doubted || p.aged(now) || s.recalls.forgets(now)}
 }
 
 // freeElsewhere returns how many slots other workers have free.

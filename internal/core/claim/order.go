@@ -22,6 +22,8 @@ const (
 	// fullScanDelay is added to it while all slots are taken and more than manyWaiting runs wait:
 	// none of them could be announced, and each end of a command is a step.
 	fullScanDelay, manyWaiting = 50 * time.Millisecond, 100
+	// scanDelayPerRun is added too, so that a backlog of any size takes the same share of a core.
+	scanDelayPerRun = 10 * time.Microsecond
 )
 
 // far is a heap of runs by when they are due on the monotonic clock. set is the
@@ -100,6 +102,9 @@ func (h *held) dueAt(now Now) time.Duration {
 func (q *queue) insert(h *held, now Now) {
 	q.bytes += h.size
 	h.heapIndex = -1
+	if h.unconfirmed {
+		q.unconfirmed++
+	}
 	if h.at = h.dueAt(now); h.unconfirmed || h.at <= now.Mono+nearAhead {
 		q.insertNear(h)
 		return
@@ -139,11 +144,22 @@ func (q *queue) arrange(now Now) {
 	}
 }
 
-// scans reports whether a step is to look at all of near for runs that have waited for
+// promote moves the claimed runs that are due within lead from near to fair.
+func (q *queue) promote(lead time.Duration, now Now) {
+	q.near = slices.DeleteFunc(q.near, func(h *held) bool {
+		if h.stage != waiting || h.due(now) > lead {
+			return false
+		}
+		q.fair.add(h)
+		return true
+	})
+}
+
+// scans reports whether a step is to look at all pending runs for those that have waited for
 // too long. If more runs wait than there are slots, it does so only every scanEvery:
 // thousands may be due at the same instant, and each of them causes several steps.
 func (q *queue) scans(now Now) bool {
-	q.scanSkipped = len(q.near) > q.slots && now.Mono < q.nextScan()
+	q.scanSkipped = q.fair.waiting+len(q.near) > q.slots && now.Mono < q.nextScan()
 	if !q.scanSkipped {
 		q.scanAt = now.Mono + scanEvery
 	}
@@ -151,22 +167,33 @@ func (q *queue) scans(now Now) bool {
 }
 
 func (q *queue) nextScan() time.Duration {
-	if q.full && len(q.near) > manyWaiting {
-		return q.scanAt + fullScanDelay
+	if n := q.fair.waiting + len(q.near); q.full && n > manyWaiting {
+		return q.scanAt + fullScanDelay + time.Duration(n)*scanDelayPerRun
 	}
 	return q.scanAt
 }
 
-// len returns how many runs q holds. It may count some whose last event is
+// slotless returns how many runs of q have no slot. It may count some whose last event is
 // being written.
-func (q *queue) len() int { return len(q.taken) + len(q.near) + len(q.far.runs) }
+func (q *queue) slotless() int { return q.fair.waiting + len(q.near) + len(q.far.runs) }
+
+// pending returns the runs in fair and near. Those of one job are in order.
+func (q *queue) pending() []*held {
+	runs := make([]*held, 0, q.fair.waiting+len(q.near))
+	for _, s := range q.fair.turns {
+		runs = append(runs, s.waiting...)
+	}
+	return append(runs, q.near...)
+}
 
 // all returns the runs whose last event was not sent yet.
-func (q *queue) all() []*held { return slices.Concat(q.taken, q.near, q.far.runs) }
+func (q *queue) all() []*held { return slices.Concat(q.taken, q.pending(), q.far.runs) }
 
 // leave removes h, whose last event is being written. It stays in taken or near until
 // the next arrange.
 func (q *queue) leave(h *held) {
+	q.confirm(h)
+	q.fair.remove(h)
 	if h.heapIndex >= 0 {
 		heap.Remove(&q.far, int(h.heapIndex))
 		return
@@ -174,8 +201,10 @@ func (q *queue) leave(h *held) {
 	q.settledTaken, q.settledNear = true, q.settledNear || !h.announced
 }
 
-// remove removes h if it is in far, near or taken.
+// remove removes h from wherever it is.
 func (q *queue) remove(h *held) {
+	q.confirm(h)
+	q.fair.remove(h)
 	if h.heapIndex >= 0 {
 		heap.Remove(&q.far, int(h.heapIndex))
 	} else if at, ok := slices.BinarySearchFunc(q.near, h, compareDue); ok && q.near[at] == h {
@@ -186,7 +215,7 @@ func (q *queue) remove(h *held) {
 }
 
 func compareDue(a, b *held) int {
-	return cmp.Or(a.run.NotBefore.Compare(b.run.NotBefore),
+	return cmp.Or(a.run.NotBefore.Compare(b.run.NotBefore), a.run.Due.Compare(b.run.Due),
 		strings.Compare(string(a.run.ID), string(b.run.ID)),
 		cmp.Compare(a.run.Fence, b.run.Fence))
 }

@@ -16,7 +16,7 @@ func (s *State) Overdue(now Now) (n int, longest time.Duration) {
 		if q.slotted().executing >= q.slots {
 			continue
 		}
-		for _, h := range slices.Concat(q.taken, q.near) {
+		for _, h := range slices.Concat(q.taken, q.pending()) {
 			if waited := h.waited(now); h.unexecuted() && waited >= overdueAfter {
 				n++
 				longest = max(longest, waited)

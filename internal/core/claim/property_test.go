@@ -166,8 +166,8 @@ func (w *witness) decide(queue run.Queue, polled []claim.Polled) {
 			w.all[k] = &watched{run: r, queue: w.slotsOf(&r, queue), polledAt: w.now.Mono, unconfirmed: v.Confirm, number: v.Number}
 			w.claiming[queue] = append(w.claiming[queue], k)
 		case run.EventReturned:
-			w.must(v.Reason == run.ReasonNoSlot && r.Hops < claim.MaxHops || v.Reason == run.ReasonUnconfirmed && old ||
-				v.Reason == run.ReasonNoLabel && r.RunsOn["disk"] == "hdd", "handed on too often", k)
+			w.must(v.Reason == run.ReasonUnconfirmed && polled[i].Doubted ||
+				v.Reason == run.ReasonNoLabel && r.RunsOn["disk"] == "hdd", "returned instead of claimed", k)
 		case run.EventDropped:
 			w.must(r.Fence <= w.words[r.ID], "dropped what nobody asked back", k)
 		default:
@@ -197,10 +197,11 @@ func (w *witness) newRun(t *rapid.T) run.Run {
 	r := run.Run{
 		ID: run.ID(fmt.Sprintf("r%d", w.next)), Fence: int64(rapid.IntRange(1, 3).Draw(t, "fence")),
 		NotBefore: w.now.Wall.Add(lead), StagedAt: w.now.Wall,
-		Hops:   rapid.IntRange(0, claim.MaxHops).Draw(t, "hops"),
+		Hops:   rapid.IntRange(0, run.MaxHops).Draw(t, "hops"),
 		OnLost: rapid.SampledFrom([]job.OnLost{job.LostRetry, job.LostFail}).Draw(t, "on lost"),
 		Action: job.Action{Class: rapid.SampledFrom([]job.Class{"", "", job.ClassHeavy}).Draw(t, "class")},
 	}
+	r.Job = rapid.SampledFrom([]string{"a", "b", "c"}).Draw(t, "job")
 	r.Isolation = rapid.SampledFrom([]job.Isolation{"", "", "call"}).Draw(t, "kind")
 	r.RunsOn = rapid.SampledFrom([]map[string]string{nil, nil, nil, {"disk": "ssd"}, {"disk": "hdd"}}).Draw(t, "runs on")
 	if rapid.Bool().Draw(t, "deadline") {
@@ -432,9 +433,6 @@ func (w *witness) free(t *rapid.T) {
 		Type: run.ControlFree, Cluster: "cluster-a", FreeSlots: rapid.IntRange(0, 5).Draw(t, "free"),
 		FreeHeavySlots: rapid.IntRange(0, 2).Draw(t, "free heavy"), FreeCallSlots: rapid.IntRange(0, 2).Draw(t, "free calls"),
 	}})
-	if rapid.Bool().Draw(t, "calls") {
-		w.step(claim.Controlled{Control: run.Control{Type: run.ControlCalls, Cluster: "cluster-a"}})
-	}
 }
 
 // finish drains the worker, and checks that everything comes to its end.

@@ -129,14 +129,14 @@ func (p *player) play(d *datadriven.TestData) {
 		p.acknowledge(d)
 	case "says":
 		b := p.state.Heartbeat(p.now())
-		if b.FreeHeavySlots > 0 {
-			fmt.Fprintf(&p.trace, "heavy free %d; ", b.FreeHeavySlots)
+		if b.HeavySlots.Free > 0 {
+			fmt.Fprintf(&p.trace, "heavy free %d; ", b.HeavySlots.Free)
 		}
-		if b.FreeCallSlots > 0 {
-			fmt.Fprintf(&p.trace, "calls free %d; ", b.FreeCallSlots)
+		if b.CallSlots.Free > 0 {
+			fmt.Fprintf(&p.trace, "calls free %d; ", b.CallSlots.Free)
 		}
 		fmt.Fprintf(&p.trace, "free %d, retries %d; held %v; started %v\n",
-			b.FreeSlots, b.FreeRetrySlots, p.named(b.Claims.Held), p.named(b.Claims.Started))
+			b.Slots.Free, b.RetrySlots.Free, p.named(b.Claims.Held), p.named(b.Claims.Started))
 		p.said = b.Number
 		if len(b.Claims.Announced) > 0 {
 			fmt.Fprintf(&p.trace, "announced %v\n", p.named(b.Claims.Announced))
@@ -184,7 +184,7 @@ func (p *player) playInput(d *datadriven.TestData) {
 		d.MaybeScanArgs(p.t, "reason", &c.Reason)
 		d.MaybeScanArgs(p.t, "member", &c.Member)
 		p.step(claim.Controlled{Control: c})
-	case "free", "calls":
+	case "free":
 		c := run.Control{Type: run.ControlType(d.Cmd), Cluster: "cluster-a"}
 		d.MaybeScanArgs(p.t, "cluster", &c.Cluster)
 		d.MaybeScanArgs(p.t, "slots", &c.FreeSlots)
@@ -384,6 +384,10 @@ func (p *player) parseRun(line string) run.Run {
 			r.Isolation = job.Isolation(value)
 		case "memory":
 			r.Resources.Memory = size(p.t, value)
+		case "job":
+			r.Job = value
+		case "trigger":
+			r.Trigger = run.Trigger(value)
 		case "class":
 			r.Class = job.Class(value)
 		case "runs_on":

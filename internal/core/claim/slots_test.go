@@ -74,19 +74,22 @@ func TestLookaheadGoesBack(t *testing.T) {
 	}
 }
 
-// TestLimitFollowsTurnover checks that a worker claims as many runs beyond its slots as have ended in
-// the last second.
-func TestLimitFollowsTurnover(t *testing.T) {
-	const slots, runs = 4, 30
-	d := drive(slots)
-	for range runs {
-		keys, _ := d.claim(0)
-		d.after(time.Millisecond, claim.StartingAcked{Key: keys[0]})
-		d.after(time.Millisecond, claim.Exited{Key: keys[0], Outcome: run.Outcome{State: run.StateSucceeded}})
+// TestOldBacklogKeepsItsOrder polls more old runs than may have been claimed before. None may go
+// back, because it would return behind newer ones.
+func TestOldBacklogKeepsItsOrder(t *testing.T) {
+	d := drive(1)
+	d.after(0)
+	polled := make([]claim.Polled, 500)
+	for i := range polled {
+		polled[i].Run = run.Run{ID: run.ID(fmt.Sprint(i)), Fence: 1, StagedAt: d.now().Wall.Add(-time.Hour)}
 	}
-	require.Equal(t, slots+runs, d.Limit(run.QueueRuns, d.now()))
-	d.after(time.Second)
-	require.Equal(t, slots, d.Limit(run.QueueRuns, d.now()))
+	c := d.Decide(run.QueueRuns, polled, d.now())
+	require.Equal(t, len(polled), c.Claims())
+	require.Zero(t, d.Limit(run.QueueRuns, d.now()), "polling pauses until they are confirmed")
+	for i := range polled {
+		d.after(0, claim.Controlled{Control: run.Control{Type: run.ControlConfirm, Run: polled[i].Run.ID, Fence: 1}})
+	}
+	require.NotZero(t, d.Limit(run.QueueRuns, d.now()))
 }
 
 // driven is a worker that hears of every heartbeat and of control at once.
@@ -127,7 +130,7 @@ func TestAHeartbeatSaysWhatIsAhead(t *testing.T) {
 	d.claim(soon, soon, soon, 5*time.Second)
 	b := d.Heartbeat(d.now())
 	require.Equal(t, 5*time.Second, b.Ahead)
-	require.Equal(t, 97, b.FreeSlots)
+	require.Equal(t, 97, b.Slots.Free)
 	last, _ := d.claim(9 * time.Second)
 	require.Equal(t, 9*time.Second, d.Heartbeat(d.now()).Ahead)
 	d.after(0, claim.Controlled{Control: run.Control{Type: run.ControlRecall, Cluster: "cluster-a", Run: last[0].ID, Fence: 1, At: d.now().Wall}})

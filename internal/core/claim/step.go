@@ -59,8 +59,6 @@ type State struct {
 	// control is when the latest end of control was looked up that was reached.
 	acks               HeartbeatAcks
 	heartbeat, control mark
-	// callsQueued is when a shard last said that it has put calls on a queue.
-	callsQueued mark
 	// took is when a run was claimed last.
 	took     mark
 	draining bool
@@ -220,7 +218,9 @@ func (s *State) refused(h *held, out *effects) {
 }
 
 func (s *State) exited(h *held, outcome run.Outcome, now Now, out *effects) {
-	s.queue(h.queue).turnover.add(now)
+	q := s.queue(h.queue)
+	q.turnover.add(now)
+	q.fair.remove(h)
 	if h.killState != "" && outcome.State == run.StateCancelled {
 		outcome.State, outcome.Reason = h.killState, h.killReason
 	}
@@ -237,9 +237,6 @@ func (s *State) finish(h *held, out *effects) {
 }
 
 func (s *State) queues() [4]*queue { return [4]*queue{&s.runs, &s.retries, &s.heavy, &s.calls} }
-
-// dedicated returns the queues that are not polled.
-func (s *State) dedicated() [2]*queue { return [2]*queue{&s.heavy, &s.calls} }
 
 func (s *State) queue(name run.Queue) *queue {
 	switch name {

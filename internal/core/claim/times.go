@@ -51,17 +51,9 @@ const (
 	// NoSlotWait is how long a due run waits for a slot here while another worker
 	// has a free one. Then it is returned.
 	NoSlotWait = 250 * time.Millisecond
-	// MaxHops is how often a run may be returned for want of a slot before its wait
-	// grows. The wait doubles with each further return, up to LongestNoSlotWait: a
-	// run neither circles between workers whose news of free slots is late, nor
-	// stays with a full worker for ever.
-	MaxHops = 5
-	// LongestNoSlotWait bounds the wait for a slot.
-	LongestNoSlotWait = 8 * time.Second
-
-	// CallsFresh is how long a worker polls without regard to its slots after a shard has said
-	// that it dispatches calls.
-	CallsFresh = 15 * time.Second
+	// maxReturns is how often workers return a run for want of a slot, so that it does not
+	// circle between those whose news of free slots is late.
+	maxReturns = 3
 
 	// recheck bounds Wake while runs wait: no timer notices a jump of the wall
 	// clock.
@@ -73,8 +65,8 @@ const (
 	// MaxSlots bounds the slots of a queue: a heartbeat lists the runs in them.
 	MaxSlots = 10_000
 	// DefaultAhead is the largest number of runs of a queue that are held without a
-	// slot. Half of them may be ahead of their due times, enough for a thousand a
-	// second with the default lead. DefaultAheadBytes bounds their records likewise.
+	// slot: twice what a thousand a second need with the default lead. Further runs stay on
+	// the queue. DefaultAheadBytes bounds their records likewise.
 	DefaultAhead      = 80_000
 	DefaultAheadBytes = 128 << 20
 	// pollMost bounds the runs of one claim.

@@ -2,14 +2,16 @@ package claim
 
 import "time"
 
-// turnover counts the commands of a queue that have ended in the last second. The worker expects
-// as many slots to come free in the next, and claims runs for them.
+// turnover measures how fast the slots of a queue change hands.
 type turnover struct {
-	// slices holds the counts of the latest tenths of a second, each at its number modulo ten.
+	// slices holds how many commands have ended in the latest tenths of a second, each at its
+	// number modulo ten.
 	slices [10]struct {
 		from  time.Duration
 		ended int
 	}
+	// grants holds when the latest runs got their slots, oldest first: one more than there are slots.
+	grants []time.Duration
 }
 
 const turnoverSlice = time.Second / 10
@@ -31,4 +33,22 @@ func (t *turnover) lastSecond(now Now) (n int) {
 		}
 	}
 	return n
+}
+
+// granted notes that a run has got one of so many slots.
+func (t *turnover) granted(slots int, now Now) {
+	t.grants = append(t.grants[max(0, len(t.grants)-slots):], now.Mono)
+}
+
+// ages returns the fields LastStart and Turnover of member.Slots.
+func (t *turnover) ages(slots int, now Now) (lastStart, turnover int64) {
+	age := func(at time.Duration) int64 { return max(1, (now.Mono - at).Milliseconds()) }
+	switch n := len(t.grants); {
+	case n == 0:
+		return age(0), 0
+	case n <= slots:
+		return age(t.grants[n-1]), 0
+	default:
+		return age(t.grants[n-1]), age(t.grants[0])
+	}
 }

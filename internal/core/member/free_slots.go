@@ -32,7 +32,8 @@ func FreeSlotsByCluster(members []Member) map[string]FreeSlots {
 // dedicated ones: those if the worker has any, otherwise s.
 func (s Slots) With(dedicated Slots) Slots {
 	if dedicated.Total > 0 {
-		s.Total, s.Free = dedicated.Total, dedicated.Free
+		dedicated.Partitions = s.Partitions
+		return dedicated
 	}
 	return s
 }

@@ -100,6 +100,8 @@ type Heartbeat struct {
 	Heavy   Slots    `json:"heavy,omitzero"`
 	Held    []string `json:"held,omitempty"`
 	Started []string `json:"started,omitempty"`
+	// MemoryPressure says that the worker holds commands back because its host is short of memory.
+	MemoryPressure bool `json:"memory_pressure,omitzero"`
 	// Unlisted is the number of runs that the worker holds beside those listed by key. If it is
 	// not 0, no reader may conclude that the worker does not hold a run.
 	Unlisted int `json:"unlisted,omitzero"`
@@ -121,6 +123,11 @@ type Slots struct {
 	Total      int     `json:"total"`
 	Free       int     `json:"free"`
 	Partitions []int32 `json:"partitions,omitempty"`
+	// A worker without a free slot tells how fast its slots change hands, in milliseconds. LastStart is
+	// how long ago it gave out a slot. Turnover is the time in which it gave out its latest Total+1.
+	// Zero means that it is not known.
+	LastStart int64 `json:"last_start_ms,omitzero"`
+	Turnover  int64 `json:"turnover_ms,omitzero"`
 }
 
 // CanRead reports whether the member reads jobs and runs of a version.

@@ -111,7 +111,7 @@ const (
 	ReasonOversized     = "oversized"      // the record exceeds Kafka's limit
 	ReasonNoQueue       = "no_queue"       // the cluster has no topics
 	ReasonNoWorker      = "no_worker"      // the cluster has no live worker
-	ReasonUnclaimed     = "unclaimed"      // no worker claimed it in time
+	ReasonUnclaimed     = "unclaimed"      // its worker did not claim or start it in time
 	ReasonAnnounced     = "announced"      // the worker was lost just before or after the start
 	ReasonNotAuthorized = "not_authorized" // Belfry may not write to the cluster's topics
 	// ReasonUnreadableState: the job's state is damaged or was written by a

@@ -89,6 +89,10 @@ const (
 	QueueRetries Queue = "retries"
 )
 
+// MaxHops is the number of hops from which a worker fails a run that is too large for it,
+// instead of returning it.
+const MaxHops = 5
+
 // Run is a record in runs.<cluster> or retries.<cluster>: one dispatch of
 // one attempt, with everything that a worker needs.
 type Run struct {

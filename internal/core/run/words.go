@@ -89,7 +89,7 @@ func fixedWords(reason string) string {
 		ReasonNoQueue:           "its cluster has no topics, and creating them failed",
 		ReasonOversized:         "its record is larger than Kafka accepts",
 		ReasonNoWorker:          "its cluster has no live worker",
-		ReasonUnclaimed:         "no worker claimed it in time",
+		ReasonUnclaimed:         "its worker did not get to it in time",
 		ReasonUnconfirmed:       "the scheduler did not confirm in time that the run is still valid",
 		ReasonAnnounced:         "the worker was lost around the start, so it is not known whether the run began",
 		ReasonNotAuthorized:     "Belfry may not write to the topics of its cluster",

@@ -21,7 +21,7 @@
 //	 │     └──────────── retrying: failed, timed out, lost ◀────────────┘
 //	 └─▶ deferred (overlap: queue, replace; max_parallel) ──▶ as due, when an earlier run has ended
 //
-// The table says what each input does to a run in each state. "Anew" means: handed
+// The table says what each input does to a run in each state. "Again" means: handed
 // out again, with a new fence. A dash means: nothing changes. A worker's report changes
 // nothing, either, if it is about an older dispatch or if another member holds the
 // run; the shard then answers with a recall or notes it as late.
@@ -36,7 +36,7 @@
 //	cancelled    cancelled    asked back       asked back  asked to end
 //	edited ⁵     reconsidered asked back       asked back  -
 //	deleted      cancelled    asked back       asked back  -
-//	late         -            asked back       -           -
+//	late         -            asked back       asked back  -
 //	withdrawn    -            again, or ended ³ -           -
 //
 //	¹ succeeded, cancelled, waiting for a retry, or dead

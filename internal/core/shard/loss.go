@@ -24,13 +24,14 @@ func (s *Shard) observe(in Heartbeats, now time.Time) {
 			s.workers[m.ID] = &worker{Member: m}
 		}
 	}
-	maps.DeleteFunc(s.claimed, func(id string, _ time.Time) bool { return s.workers[id] == nil })
+	maps.DeleteFunc(s.claimed, func(id string, _ lastClaim) bool { return s.workers[id] == nil })
 	maps.DeleteFunc(s.stuck, func(id string, _ bool) bool { return s.workers[id] == nil })
 	s.learnRoom()
 	s.wakeWaiting(now)
 	s.wakeBackfills(now)
 	s.withdraw(in, now)
 	s.takeFromLost(in.Deaf, now)
+	s.rebalance(now)
 }
 
 // takeFromLost takes runs from workers that do not hold them any more. If deaf

@@ -36,14 +36,12 @@ func (j *shardJob) queueOf(a *Active) queueKey {
 	return q
 }
 
-// placeable is the room of a live worker: the free slots that its latest heartbeat
-// reported, how many of them are left after what was placed since, and the
-// partitions through which runs reach it.
+// placeable is the room of a live worker: the slots that its latest heartbeat reported,
+// and how many of the free ones are left after what was placed since.
 type placeable struct {
-	worker     string
-	partitions []int32
-	reported   int
-	left       int
+	worker string
+	member.Slots
+	left int
 	// step is the latest Step that placed runs here, chosen the partition that
 	// it uses.
 	step   int64
@@ -54,7 +52,7 @@ type placeable struct {
 // the same for all of them: each partition in a transaction costs a marker and a wait.
 func (p *placeable) partition(step int64, key run.Key) int32 {
 	if p.step != step {
-		p.step, p.chosen = step, pick(p.partitions, key)
+		p.step, p.chosen = step, pick(p.Partitions, key)
 	}
 	return p.chosen
 }
@@ -89,14 +87,14 @@ func (s *Shard) addRoom(k queueKey, w *worker, slots member.Slots) {
 	if len(slots.Partitions) == 0 {
 		return
 	}
-	room := func(free int) *placeable {
-		free = max(free, 0)
-		return &placeable{worker: w.ID, partitions: slots.Partitions, reported: free, left: free}
+	room := func(of member.Slots) *placeable {
+		of.Free = max(of.Free, 0)
+		return &placeable{worker: w.ID, Slots: of, left: of.Free}
 	}
-	commands := room(slots.Free)
+	commands := room(slots)
 	dedicated := func(own member.Slots) *placeable {
 		if own.Total > 0 {
-			return room(own.Free)
+			return room(slots.With(own))
 		}
 		return commands
 	}
@@ -140,7 +138,7 @@ func (s *Shard) noteMisdelivery(j *shardJob, a *Active, ev *run.Event) {
 }
 
 // announceCalls tells the workers of a cluster that calls were put on its queues, if k is for
-// calls. They then poll past the commands for which they have no slot.
+// calls. Workers that poll only as many runs as they have slots then poll past the commands.
 func (s *Shard) announceCalls(k queueKey, now time.Time) {
 	stale := func(_ string, at time.Time) bool { return now.Sub(at).Abs() >= member.CallsEvery }
 	if !s.callKinds[k.Kind] || !stale(k.cluster, s.callsAnnounced[k.cluster]) {
@@ -155,10 +153,17 @@ func (s *Shard) announceCalls(k queueKey, now time.Time) {
 // shards see the same heartbeats and must not all choose the same worker. Workers
 // count by the slots that they have left. If none has any, they count by the
 // slots that their latest heartbeats reported, since a run staged ahead takes none
-// yet; if those are none either, all count alike. The worker to avoid, those
+// yet; if those are none either, by all their slots. The worker to avoid, those
 // that let runs lie on their queue, and above all those that are too small for
 // the run are chosen only if there are no others. Without any worker place returns AnyPartition.
 func (s *Shard) place(k queueKey, key run.Key, avoid string) (worker string, partition int32) {
+	if m := s.moved[key.ID]; m.to != "" { // rebalance has chosen
+		s.moved[key.ID] = move{count: m.count}
+		if p := named(s.workersFor(k), m.to); p != nil {
+			p.left = max(p.left-1, 0)
+			return p.worker, p.partition(s.step, key)
+		}
+	}
 	unfit := s.unfit[key.ID]
 	var few [8]*placeable
 	var room []*placeable
@@ -173,8 +178,8 @@ func (s *Shard) place(k queueKey, key run.Key, avoid string) (worker string, par
 	}
 	for _, weight := range []func(*placeable) int{
 		func(p *placeable) int { return p.left },
-		func(p *placeable) int { return p.reported },
-		func(*placeable) int { return 1 },
+		func(p *placeable) int { return p.Free },
+		func(p *placeable) int { return max(p.Total, 1) },
 	} {
 		if p := choose(room, weight, key); p != nil {
 			p.left = max(p.left-1, 0)

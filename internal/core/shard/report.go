@@ -2,6 +2,7 @@ package shard
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"time"
 
@@ -48,7 +49,7 @@ func (s *Shard) report(in Reported, now time.Time) {
 		return
 	}
 	if a.State == run.StateQueued {
-		s.claimed[ev.By] = now
+		s.claimed[ev.By] = lastClaim{now, a.Staged}
 		s.noteMisdelivery(j, a, &ev)
 		s.settled(a)
 	}
@@ -58,7 +59,8 @@ func (s *Shard) report(in Reported, now time.Time) {
 	case run.EventClaimed:
 		delete(s.stuck, ev.By)
 		s.answerClaim(a, &ev, now)
-	case run.EventStarting: // note has handled it
+	case run.EventStarting:
+		s.noteStart(j, a)
 	case run.EventFinished:
 		s.finished(j, a, ev, now)
 	case run.EventReturned:
@@ -281,6 +283,10 @@ func (s *Shard) returned(j *shardJob, a *Active, ev run.Event, now time.Time) {
 	if ev.Reason == run.ReasonNoSlot || ev.Reason == run.ReasonNoRoom {
 		a.Hops++
 		a.Holder = ev.By // may be new, if the worker claimed and returned the run in one transaction
+	}
+	// The run is too large only if it is so for every worker.
+	if unfit := s.unfit[a.ID]; unfit != nil && slices.ContainsFunc(s.workersFor(j.queueOf(a)), func(p *placeable) bool { return !unfit[p.worker] }) {
+		a.Hops = min(a.Hops, run.MaxHops-1)
 	}
 	s.requeueAttempt(j, a, now)
 }

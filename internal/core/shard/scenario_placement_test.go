@@ -24,6 +24,12 @@ func (p *player) definePlacement(j *job.Job) {
 // placementField reads "heavy=1", "calls=1", "isolation=microvm" or "labels=disk:ssd+zone:a" of a heartbeat.
 func (p *player) placementField(m *member.Member, name, value string) {
 	switch name {
+	case "slots":
+		p.scan(value, &m.Runs.Total)
+	case "last-start":
+		p.scan(value, &m.Runs.LastStart)
+	case "turnover":
+		p.scan(value, &m.Runs.Turnover)
 	case "heavy":
 		p.scan(value, &m.Heavy.Free)
 		m.Heavy.Total = 9

@@ -59,6 +59,7 @@ type Shard struct {
 	// contains the reason for each closed cluster.
 	aside, closed map[string]string
 	withdrawals
+	rebalancing
 	// unseen contains, for each held run, the number of consecutive membership snapshots
 	// that were older than its claim or did not contain its holder.
 	unseen map[run.Key]int

@@ -15,7 +15,7 @@ func (s *Shard) Unclaimed(before time.Time) (n int, oldest time.Time) {
 	hasRoom := func(k queueKey) bool {
 		free, known := room[k]
 		if !known {
-			free = slices.ContainsFunc(s.workersFor(k), func(p *placeable) bool { return p.reported > 0 })
+			free = slices.ContainsFunc(s.workersFor(k), func(p *placeable) bool { return p.Free > 0 })
 			room[k] = free
 		}
 		return free

@@ -53,8 +53,8 @@ type withdrawals struct {
 	unfit map[run.ID]map[string]bool
 	// moves counts how often each run was taken off a queue because it lay there.
 	moves map[run.ID]int
-	// claimed says when each worker last claimed a run.
-	claimed map[string]time.Time
+	// claimed has the latest claim of each worker.
+	claimed map[string]lastClaim
 	// absent counts the membership snapshots in a row without a worker for a queue.
 	absent map[queueKey]int
 	// recalled holds the jobs with runs that were asked back from a queue,
@@ -62,10 +62,13 @@ type withdrawals struct {
 	recalled, waiting map[string]*shardJob
 }
 
+// lastClaim says when a worker claimed a run, and when that run was put on its queue.
+type lastClaim struct{ at, staged time.Time }
+
 func newWithdrawals() withdrawals {
 	return withdrawals{
 		late: map[run.Key]*shardJob{}, asked: map[run.Key]time.Duration{},
-		stuck: map[string]bool{}, claimed: map[string]time.Time{}, moves: map[run.ID]int{}, unfit: map[run.ID]map[string]bool{}, absent: map[queueKey]int{}, recalled: map[string]*shardJob{}, waiting: map[string]*shardJob{},
+		stuck: map[string]bool{}, claimed: map[string]lastClaim{}, moves: map[run.ID]int{}, unfit: map[run.ID]map[string]bool{}, absent: map[queueKey]int{}, recalled: map[string]*shardJob{}, waiting: map[string]*shardJob{},
 	}
 }
 
@@ -171,10 +174,13 @@ func (s *Shard) reasonToMove(a *Active, q queueKey, now time.Time) string {
 	}
 	with := a.Placed
 	patient := now.Before(a.overdueAt().Add(patientFor << min(s.moves[a.ID], maxMoves)))
-	if busy := with == "" || now.Sub(s.claimed[with]) < overdueAfter; busy && patient {
+	if busy := with == "" || now.Sub(s.claimed[with].at) < overdueAfter; busy && patient {
 		return ""
 	}
 	for _, p := range s.workersFor(q) {
+		if c := s.claimed[p.worker]; (with == "" || with == p.worker) && now.Sub(c.at) < patientFor && !c.staged.After(a.Staged) {
+			continue // it is working towards the run, which would go to the end of the same queue
+		}
 		// After that time the record may be gone from the topic. Then even the
 		// same worker will do.
 		if p.left > 0 && (!patient || p.worker != with && !s.stuck[p.worker]) {

@@ -407,6 +407,8 @@ func (b *bounds) jobFiles(f *member.JobFiles) {
 func (b *bounds) slots(field string, s member.Slots) {
 	b.count(field, int64(s.Total))
 	b.count(field, int64(s.Free))
+	b.count(field, s.LastStart)
+	b.count(field, s.Turnover)
 	b.partitions(field, s.Partitions)
 }
 
@@ -464,6 +466,7 @@ func (b *bounds) state(st *shard.JobState) {
 	b.text("job", st.Job, job.MaxName)
 	b.word("version", st.Version)
 	b.instant("through", st.Through)
+	b.instant("floor", st.Floor)
 	b.instant("rescheduled", st.Rescheduled)
 	b.number("fence", st.Fence, 0, maxCount/2)
 	b.length("active", len(st.Active), maxActive)

@@ -34,6 +34,8 @@ type Evidence struct {
 	Messages []Message
 	// Faults contains the faults that were caused on purpose.
 	Faults []Fault
+	// Load, if set, has the rules for overload judged.
+	Load *Load
 
 	Limits Limits
 }

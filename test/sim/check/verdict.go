@@ -53,6 +53,10 @@ const (
 	RuleDead        Rule = "dead letters"          // missing, or too many
 	RuleNotices     Rule = "notices"               // missing, or sent twice
 	RuleMessage     Rule = "one message"           // none or several for a run that sends one
+	RuleIdleSlot    Rule = "idle slot"             // free while a run that fits it was due
+	RuleOrder       Rule = "lost its place"        // later due times of the job started first
+	RuleFairShare   Rule = "fair share"            // a slot went to the wrong job
+	RuleRecovery    Rule = "slow recovery"         // runs were late long after an overload
 )
 
 // Violation is a broken promise with its evidence.
@@ -102,6 +106,9 @@ type Report struct {
 	Dues, Starts, Ended, Skipped int
 	// Messages is the number of messages, Resent that of those from a later attempt.
 	Messages, Resent int
+	// Backlog is how long the spare capacity needed for the backlog of a Load, and Recovery how
+	// long runs were still late.
+	Backlog, Recovery time.Duration
 }
 
 func (r Report) String() string {
@@ -128,6 +135,7 @@ func Judge(e Evidence) (Report, error) {
 	j.judgeNeeds()
 	j.judgeStarts()
 	j.judgeOverlap()
+	j.judgeLoad()
 	j.judgeNotices()
 	j.judgeEnds()
 	j.judgeMessages()
@@ -145,6 +153,9 @@ func (j *judge) report() Report {
 	}
 	if r.Needs < j.e.Limits.MinNeeds {
 		r.Why = append(r.Why, fmt.Sprintf("%d met needs are too few to judge by; %d are needed", r.Needs, j.e.Limits.MinNeeds))
+	}
+	if j.e.Load != nil && r.Backlog <= j.e.Load.Dispatch {
+		r.Why = append(r.Why, "the overload left no backlog")
 	}
 	if r.Starts > 0 && r.Dues == 0 {
 		r.Why = append(r.Why, "no due time is known: the definitions are missing, or no shard says that it took them")

@@ -8,6 +8,7 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -31,6 +32,7 @@ func run() int {
 		whole   = flag.Bool("whole", false, "with -seed: the whole trace, whatever it shows")
 		all     = flag.Bool("all", false, "go on after a failure")
 		graph   = flag.Bool("graph", false, "with jobs that need each other")
+		load    = flag.Bool("overload", false, "with too few slots, slow commits and an outage")
 	)
 	flag.Parse()
 	debug.SetGCPercent(400) // the log of a day is large and is needed until the end
@@ -41,6 +43,8 @@ func run() int {
 	config := func(s uint64) sim.Config {
 		c := sim.Small(s)
 		switch {
+		case *load || planted.Load.Breaks != "":
+			c = sim.WithOverload(s)
 		case *day:
 			c = sim.Day(s)
 		case *message || planted.Messages:
@@ -65,26 +69,22 @@ func run() int {
 			count.dues.Load(), count.starts.Load(), count.seeds.Load())
 		return 0
 	}
-	fmt.Printf("\nseed %d breaks a promise; again with: go run ./test/sim/run -seed %d%s\n\n", failed, failed, with(*day, *message, *mutant))
+	fmt.Printf("\nseed %d breaks a promise; again with: go run ./test/sim/run -seed %d%s\n\n", failed, failed, worldFlags())
 	return tell(config(failed), false)
 }
 
-func with(day, messages bool, mutant string) string {
-	s := ""
-	if day {
-		s += " -day"
-	}
-	if messages {
-		s += " -messages"
-	}
-	if mutant != "" {
-		s += " -mutant " + mutant
-	}
+// worldFlags returns the given flags that choose the kind of world.
+func worldFlags() (s string) {
+	flag.Visit(func(f *flag.Flag) {
+		if slices.Contains([]string{"day", "messages", "graph", "overload", "mutant"}, f.Name) {
+			s += fmt.Sprintf(" -%s=%s", f.Name, f.Value)
+		}
+	})
 	return s
 }
 
 func find(name string) (sim.Mutant, bool) {
-	for _, m := range append(sim.Mutants(), sim.GraphMutants()...) {
+	for _, m := range slices.Concat(sim.Mutants(), sim.GraphMutants(), sim.OverloadMutants()) {
 		if m.Name == name {
 			return m, true
 		}
@@ -185,6 +185,9 @@ func tell(c sim.Config, whole bool) int {
 		r.Report.Dues, r.Report.Starts, r.Report.Ended, len(r.Report.Violations), r.Steps, time.Since(began).Round(time.Millisecond))
 	if c.Graph {
 		fmt.Printf("with -graph: %d needs of dispatched runs\n", r.Report.Needs)
+	}
+	if c.Overload != nil {
+		fmt.Printf("with -overload: %+v; the backlog needed %s, and runs were late for %s\n", *c.Overload, r.Report.Backlog, r.Report.Recovery)
 	}
 	if whole {
 		fmt.Printf("%d schedulers, %d workers, %d shards, %d jobs, lead %s, a fault every %s, a change every %s, clocks %s\n",

@@ -1,0 +1,169 @@
+package claim
+
+import (
+	"cmp"
+	"container/heap"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// fairQueue holds the due runs that wait for a slot, and decides which is next. A free slot goes
+//
+//  1. to first runs before retries and backfills,
+//  2. then to the job with the fewest running runs,
+//  3. then to the job that has waited longest: since its oldest run was due, or since it last
+//     got a slot. Otherwise as many backlogs as there are slots would shut out all other jobs.
+//
+// The runs of one job take their slots in the order of their times.
+type fairQueue struct {
+	// shares has an entry while a job has a waiting or a running run. turns is a heap of those
+	// with a waiting run.
+	shares map[shareKey]*share
+	turns  turns
+	// waiting counts the waiting runs.
+	waiting int
+}
+
+// shareKey keeps a job's retries and backfills apart from its first runs.
+type shareKey struct {
+	job     string
+	repeats bool
+}
+
+// share is the part that one job has in a fairQueue.
+type share struct {
+	shareKey
+	waiting  []*held // ordered by compareDue
+	running  int
+	servedAt time.Time
+	index    int // in turns, -1 if it is not there
+}
+
+func (f *fairQueue) shareOf(h *held) *share {
+	key := shareKey{h.run.Job, h.run.Attempt > 1 || h.run.Trigger == run.TriggerBackfill}
+	if f.shares == nil {
+		f.shares = map[shareKey]*share{}
+	}
+	if f.shares[key] == nil {
+		f.shares[key] = &share{shareKey: key, index: -1}
+	}
+	return f.shares[key]
+}
+
+// add lets h wait for a slot.
+func (f *fairQueue) add(h *held) {
+	s := f.shareOf(h)
+	i, _ := slices.BinarySearchFunc(s.waiting, h, compareDue)
+	h.share, s.waiting = s, slices.Insert(s.waiting, i, h)
+	f.waiting++
+	f.update(s)
+}
+
+// addRunning counts a run that has a slot already.
+func (f *fairQueue) addRunning(h *held) {
+	h.share = f.shareOf(h)
+	h.share.running++
+	f.update(h.share)
+}
+
+// remove ends the wait of h, or frees its slot. It ignores a run that it does not hold.
+func (f *fairQueue) remove(h *held) {
+	s := h.share
+	if s == nil {
+		return
+	}
+	if i, waits := slices.BinarySearchFunc(s.waiting, h, compareDue); waits {
+		s.waiting = slices.Delete(s.waiting, i, i+1)
+		f.waiting--
+	} else {
+		s.running--
+	}
+	h.share = nil
+	f.update(s)
+}
+
+// grant gives out at most free slots and returns the runs that got one. It passes over
+// the jobs whose oldest run mayStart refuses.
+func (f *fairQueue) grant(free int, now Now, mayStart func(*held) bool) (granted []*held) {
+	var passed []*share
+	for len(granted) < free && len(f.turns) > 0 {
+		s := f.turns[0]
+		if !mayStart(s.waiting[0]) {
+			passed = append(passed, heap.Pop(&f.turns).(*share))
+			continue
+		}
+		granted = append(granted, s.waiting[0])
+		s.waiting, s.servedAt = slices.Delete(s.waiting, 0, 1), now.Wall
+		s.running++
+		f.waiting--
+		f.update(s)
+	}
+	for _, s := range passed {
+		heap.Push(&f.turns, s)
+	}
+	return granted
+}
+
+// update moves s to its place after a change.
+func (f *fairQueue) update(s *share) {
+	switch waits := len(s.waiting) > 0; {
+	case waits && s.index < 0:
+		heap.Push(&f.turns, s)
+	case waits:
+		heap.Fix(&f.turns, s.index)
+	case s.index >= 0:
+		heap.Remove(&f.turns, s.index)
+	}
+	if len(s.waiting) == 0 && s.running == 0 {
+		delete(f.shares, s.shareKey)
+	}
+}
+
+// waitingSince returns since when the job has waited for a slot.
+func (s *share) waitingSince() time.Time {
+	if due := s.waiting[0].run.NotBefore; due.After(s.servedAt) {
+		return due
+	}
+	return s.servedAt
+}
+
+// turns is a heap of jobs, the next to get a slot first.
+type turns []*share
+
+// Len implements heap.Interface.
+func (t *turns) Len() int { return len(*t) }
+
+// Less implements heap.Interface.
+func (t *turns) Less(i, j int) bool {
+	a, b := (*t)[i], (*t)[j]
+	if a.repeats != b.repeats {
+		return b.repeats
+	}
+	if c := cmp.Or(cmp.Compare(a.running, b.running), a.waitingSince().Compare(b.waitingSince())); c != 0 {
+		return c < 0
+	}
+	return compareDue(a.waiting[0], b.waiting[0]) < 0
+}
+
+// Swap implements heap.Interface.
+func (t *turns) Swap(i, j int) {
+	all := *t
+	all[i], all[j] = all[j], all[i]
+	all[i].index, all[j].index = i, j
+}
+
+// Push implements heap.Interface.
+func (t *turns) Push(x any) {
+	x.(*share).index = len(*t)
+	*t = append(*t, x.(*share))
+}
+
+// Pop implements heap.Interface.
+func (t *turns) Pop() any {
+	last := len(*t) - 1
+	s := (*t)[last]
+	s.index, *t = -1, slices.Delete(*t, last, last+1)
+	return s
+}

@@ -1,0 +1,276 @@
+package check
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// Load describes one cluster with too few slots, whose workers do not die.
+type Load struct {
+	Workers []Worker
+	// Claim is the longest time that a claim takes. Dispatch is the longest from a free slot to
+	// the start of a run that another worker held: a heartbeat, a recall, a dispatch and a claim.
+	Claim, Dispatch time.Duration
+	// Overtake is how long other workers may pass over a run that waits on a full one.
+	Overtake time.Duration
+	// Ended is when the cause of the overload ended.
+	Ended time.Time
+}
+
+// Worker is a worker of a Load, which has partitions from Joined on.
+type Worker struct {
+	Name                          string
+	Labels                        map[string]string
+	Slots, RetrySlots, HeavySlots int
+	Joined                        time.Time
+}
+
+// pool is a kind of slots.
+type pool int
+
+const (
+	poolRuns pool = iota
+	poolRetries
+	poolHeavy
+)
+
+func (w *Worker) slots(p pool) int { return [...]int{w.Slots, w.RetrySlots, w.HeavySlots}[p] }
+
+// attempt is a started attempt. It could have started from ready on, and had a slot of worker
+// from start to end.
+type attempt struct {
+	h                                     *history
+	action                                *job.Action
+	worker                                string
+	repeats                               bool // a retry, or a run of a backfill
+	notBefore, ready, claimed, start, end time.Time
+}
+
+func (a *attempt) fits(w *Worker) bool { return len(a.action.MissingLabels(w.Labels)) == 0 }
+
+func (a *attempt) sameShare(b *attempt) bool { return a.h.job == b.h.job && a.repeats == b.repeats }
+
+// sameStep is how far apart the events of one decision of a worker may be.
+const sameStep = 20 * time.Millisecond
+
+// judgeLoad judges the four rules for overload.
+func (j *judge) judgeLoad() {
+	if j.e.Load == nil {
+		return
+	}
+	pools := j.attempts()
+	for p, all := range pools {
+		for i := range j.e.Load.Workers {
+			w := &j.e.Load.Workers[i]
+			own := slices.DeleteFunc(slices.Clone(all), func(a *attempt) bool { return a.worker != w.Name })
+			j.judgeIdle(w, w.slots(pool(p)), own, all)
+			j.judgeShares(own)
+			j.judgePassedOver(w, w.slots(pool(p)), own, all)
+		}
+		j.judgeOrder(all)
+	}
+	j.judgeRecovery(pools[poolRuns])
+}
+
+// attempts returns the started attempts of each pool, by start.
+func (j *judge) attempts() (pools [3][]*attempt) {
+	for _, h := range j.order {
+		var first *run.Event
+		for _, ev := range h.events {
+			if ev.Type != run.EventEnqueued {
+				continue
+			}
+			if first == nil || first.Attempt != ev.Attempt {
+				first = ev
+			}
+			claimed, start, end := h.first(run.EventClaimed, ev.Fence), h.first(run.EventStarting, ev.Fence), h.first(run.EventFinished, ev.Fence)
+			if claimed == nil || start == nil || end == nil {
+				continue
+			}
+			p := pool(min(ev.Attempt-1, int(poolRetries)))
+			if j.jobs[h.job].heavy() {
+				p = poolHeavy
+			}
+			pools[p] = append(pools[p], &attempt{
+				h: h, action: &j.jobs[h.job].defs[0].def.Action, worker: start.By, repeats: ev.Attempt > 1 || ev.Backfill != "",
+				notBefore: first.NotBefore, ready: later(first.NotBefore, first.At), claimed: claimed.At, start: start.At, end: end.At,
+			})
+		}
+	}
+	for _, all := range pools {
+		slices.SortStableFunc(all, func(a, b *attempt) int { return a.start.Compare(b.start) })
+	}
+	return pools
+}
+
+// calmFor returns the longest time without a fault between two instants.
+func (j *judge) calmFor(from, until time.Time) time.Duration {
+	for _, f := range j.e.Faults {
+		if from.Before(until) && f.From.Before(until) && f.Until.After(from) {
+			return max(j.calmFor(from, f.From), j.calmFor(f.Until, until))
+		}
+	}
+	return until.Sub(from)
+}
+
+// judgeIdle requires that no slot of w stays free while a run that fits it is due.
+func (j *judge) judgeIdle(w *Worker, slots int, own, all []*attempt) {
+	judgeGap := func(from, until time.Time) {
+		if until.Sub(from) <= j.e.Load.Dispatch {
+			return
+		}
+		for _, a := range all {
+			since := later(from, a.ready)
+			idle := j.calmFor(since, since.Add(min(until.Sub(since), a.start.Sub(since))))
+			if idle > j.e.Load.Dispatch && a.fits(w) {
+				j.addViolation(RuleIdleSlot, a.h, since, "waited for %s while %s had a free slot", idle, w.Name)
+				return
+			}
+		}
+	}
+	var ends []time.Time
+	freeFrom := w.Joined
+	for _, a := range own {
+		ends = append(slices.DeleteFunc(ends, func(end time.Time) bool { return !end.After(a.start) }), a.end)
+		if len(ends) >= slots {
+			judgeGap(freeFrom, a.start)
+			freeFrom = later(w.Joined, slices.MinFunc(ends, time.Time.Compare))
+		}
+	}
+	judgeGap(freeFrom, j.e.Collected)
+}
+
+// waitedFor reports whether a was due and claimed when its worker gave a slot to winner.
+func (j *judge) waitedFor(a, winner *attempt) bool {
+	return a.worker == winner.worker && a.start.Sub(winner.start) > sameStep && a.notBefore.Before(winner.start) &&
+		winner.start.Sub(a.claimed) > j.e.Load.Claim && j.faultFree(winner.start.Add(-j.e.Load.Claim), winner.start)
+}
+
+// judgeOrder requires that a job's runs start in order on each worker. A worker that has only
+// later runs starts those, but must not keep doing so while much earlier ones wait elsewhere.
+func (j *judge) judgeOrder(all []*attempt) {
+	limit := j.e.Load.Overtake
+	for i, a := range all {
+		var from, until time.Time // of the latest series of starts that overtake a
+		for _, b := range slices.Backward(all[:i]) {
+			ahead := b.notBefore.Sub(a.notBefore)
+			if b.start.Before(a.ready) {
+				break
+			}
+			if ahead <= 0 || !a.sameShare(b) {
+				continue
+			}
+			if ahead > limit && !a.repeats {
+				if from.Sub(b.start).Abs() > limit/2 {
+					until = b.start
+				}
+				from = b.start
+			}
+			if j.waitedFor(a, b) || j.calmFor(from, until) > limit {
+				j.addViolation(RuleOrder, a.h, b.start, "started %s after the run that was due %s later", a.start.Sub(b.start), ahead)
+				break
+			}
+		}
+	}
+}
+
+// standing is a job's claim to a slot. The lowest is the best.
+type standing struct {
+	running int
+	since   time.Time
+}
+
+// standingOf returns that of the job of a at an instant. Starts and ends within margin of it count against
+// the job, or for it if margin is negative.
+func standingOf(a *attempt, own []*attempt, at time.Time, margin time.Duration) standing {
+	s := standing{since: a.notBefore}
+	for _, b := range own {
+		if b.start.After(at.Add(margin)) {
+			break
+		}
+		if !a.sameShare(b) {
+			continue
+		}
+		if b.end.After(at.Add(-margin)) {
+			s.running++
+		}
+		if margin > 0 { // a worker forgets a job of which it holds nothing
+			s.since = later(s.since, b.start)
+		}
+	}
+	s.since = s.since.Add(margin)
+	return s
+}
+
+// judgeShares requires that a worker gives each slot to a first run if one waits, then to the job
+// with the fewest running runs, then by time.
+func (j *judge) judgeShares(own []*attempt) {
+	for i, winner := range own {
+		won := standingOf(winner, own, winner.start, -sameStep)
+		var rivals []*attempt
+		for _, a := range own[i+1:] {
+			if !j.waitedFor(a, winner) || a.sameShare(winner) || a.repeats && !winner.repeats || slices.ContainsFunc(rivals, a.sameShare) {
+				continue
+			}
+			rivals = append(rivals, a)
+			lost := standingOf(a, own, winner.start, sameStep)
+			if a.repeats != winner.repeats || cmp.Or(cmp.Compare(lost.running, won.running), lost.since.Compare(won.since)) < 0 {
+				j.addViolation(RuleFairShare, a.h, winner.start, "its job had %d runs on %s, but the slot went to %s with %d",
+					lost.running, a.worker, winner.h.job, won.running)
+			}
+		}
+	}
+}
+
+// judgePassedOver requires that a job is not left without any slot while w keeps giving its slots
+// to one other job.
+func (j *judge) judgePassedOver(w *Worker, slots int, own, all []*attempt) {
+	lastEnd := map[string]time.Time{}
+	for _, a := range all {
+		since := later(a.ready, lastEnd[a.h.job])
+		lastEnd[a.h.job] = later(lastEnd[a.h.job], a.end)
+		if a.repeats || !a.fits(w) || j.calmFor(since, a.start) <= j.e.Load.Overtake {
+			continue
+		}
+		starts := map[string]int{}
+		for _, b := range own {
+			if b.start.Before(since) || j.calmFor(b.start, a.start) <= j.e.Load.Overtake {
+				continue
+			}
+			if starts[b.h.job]++; starts[b.h.job] > slots {
+				j.addViolation(RuleFairShare, a.h, since, "its job had no slot for %s, while %s kept starting %s", a.start.Sub(since), w.Name, b.h.job)
+				break
+			}
+		}
+	}
+}
+
+// judgeRecovery requires that the last late run starts within 1.5 times what the spare capacity
+// needs for the backlog.
+func (j *judge) judgeRecovery(all []*attempt) {
+	load, slots := j.e.Load, 0
+	for i := range load.Workers {
+		slots += load.Workers[i].Slots
+	}
+	var needed time.Duration
+	for _, a := range slices.SortedFunc(slices.Values(all), func(a, b *attempt) int { return a.notBefore.Compare(b.notBefore) }) {
+		if a.notBefore.Sub(load.Ended) > needed {
+			break
+		}
+		needed += max(0, a.end.Sub(later(a.start, load.Ended))) / time.Duration(slots)
+	}
+	j.counts.Backlog = needed
+	for _, a := range slices.Backward(all) {
+		if a.start.Sub(a.notBefore) <= load.Dispatch {
+			continue
+		}
+		if j.counts.Recovery = a.start.Sub(load.Ended); j.counts.Recovery > needed*3/2 {
+			j.addViolation(RuleRecovery, a.h, a.start, "was still late %s after the overload, whose backlog needed %s", j.counts.Recovery, needed)
+		}
+		return
+	}
+}

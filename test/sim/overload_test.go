@@ -1,0 +1,43 @@
+package sim_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/belfry-cron/belfry/test/sim"
+	"github.com/belfry-cron/belfry/test/sim/check"
+)
+
+func TestOverloadSeeds(t *testing.T) {
+	t.Parallel()
+	worst := 0.0
+	for seed := uint64(1); seed <= 12; seed++ {
+		r, err := sim.Run(sim.WithOverload(seed))
+		require.NoError(t, err)
+		require.Equal(t, check.Pass, r.Report.Verdict, "again with: go run ./test/sim/run -overload -seed %d\n%s", seed, r.Report)
+		worst = max(worst, float64(r.Report.Recovery)/float64(r.Report.Backlog))
+	}
+	t.Logf("figure: an overload ended in at most %.2f times what its backlog needed", worst)
+}
+
+func TestOverloadMutantsAreFound(t *testing.T) {
+	t.Parallel()
+	for _, m := range sim.OverloadMutants() {
+		t.Run(m.Name, func(t *testing.T) {
+			t.Parallel()
+			for seed := uint64(1); seed <= 100; seed++ {
+				c := sim.WithOverload(seed)
+				c.Mutant = m
+				r, err := sim.Run(c)
+				require.NoError(t, err)
+				if slices.ContainsFunc(r.Report.Violations, func(v check.Violation) bool { return v.Rule == m.Load.Breaks }) {
+					t.Logf("%s: seed %d", m.What, seed)
+					return
+				}
+			}
+			require.Fail(t, "not found in 100 seeds", m.What)
+		})
+	}
+}
