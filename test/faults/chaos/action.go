@@ -53,6 +53,7 @@ func verbs() map[string]verb {
 		"burn":      {settings: []string{aNumber}, attack: burn},
 		"exhaust":   {attack: exhaust},
 		"surge":     {only: jobsOf, settings: []string{aNumber}, attack: surge},
+		"flood":     {only: jobsOf, settings: []string{aNumber}, attack: flood},
 		"fail":      {only: jobsOf, settings: []string{aPercent}, attack: fail},
 		"grow":      {only: queueOf, settings: []string{aNumber}, attack: grow},
 		"hang":      {only: stateOf, attack: hang},

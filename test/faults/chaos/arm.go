@@ -44,9 +44,9 @@ const (
 	offered, promised, enough = 1200, 1000, 800
 )
 
-func members() []string {
-	return []string{"worker-1", "worker-2", "worker-3", "scheduler-1", "scheduler-2", "scheduler-3"}
-}
+func workers() []string { return []string{"worker-1", "worker-2", "worker-3"} }
+
+func members() []string { return append(workers(), "scheduler-1", "scheduler-2", "scheduler-3") }
 
 // arm is one life of a Belfry in the lab, attacked or not, with what watches it.
 type arm struct {
@@ -101,6 +101,9 @@ func (a *arm) stop() {
 
 // live runs an arm and returns its figures.
 func (l *lab) live(ctx context.Context, e *experiment, o options, pair int, attacked bool) (*figures, error) {
+	if e.tagged(overload) {
+		o.rate, o.mend = overloadRate, 2*o.pause+o.mend
+	}
 	if err := l.start(ctx, e, o); err != nil {
 		return nil, err
 	}
@@ -136,6 +139,9 @@ func (l *lab) live(ctx context.Context, e *experiment, o options, pair int, atta
 	judged, err := check.Judge(evidence)
 	if err != nil {
 		return nil, err
+	}
+	if evidence.Load != nil {
+		site.Logf("the backlog needed %s, and runs were late for %s", judged.Backlog.Round(time.Second), judged.Recovery.Round(time.Second))
 	}
 	f.add(a, &evidence, judged)
 	unfollow()
@@ -220,7 +226,11 @@ func (a *arm) start(name string) error {
 	}
 	args := []string{"scheduler", "--metrics-addr", a.ports[name]}
 	if strings.HasPrefix(name, "worker") {
-		args = []string{"worker", "--cluster", a.Cluster, "--slots", "48", "--retry-slots", "8", "--metrics-addr", a.ports[name]}
+		slots, retrySlots := 48, 8
+		if a.e.tagged(overload) {
+			slots, retrySlots = overloadSlots, overloadRetrySlots
+		}
+		args = []string{"worker", "--cluster", a.Cluster, "--slots", strconv.Itoa(slots), "--retry-slots", strconv.Itoa(retrySlots), "--metrics-addr", a.ports[name]}
 	}
 	if name == server {
 		args = []string{"server", "--http", "127.0.0.1:0", "--data", filepath.Join(a.Dir, server), "--metrics-addr", a.ports[name]}
@@ -399,6 +409,9 @@ func (a *arm) end(ctx context.Context, f *figures) (check.Evidence, error) {
 	}
 	for _, d := range a.deeds {
 		e.Faults = append(e.Faults, check.Fault{Name: d.name, From: d.from, Until: d.until, Landed: d.took})
+	}
+	if a.e.tagged(overload) && a.attacked {
+		a.addLoad(&e, f.Began)
 	}
 	return e, errors.Join(err, a.keep(e.Events))
 }

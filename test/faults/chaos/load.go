@@ -92,10 +92,15 @@ func burden(v *victim, name string, add func(f *site.JobFile, rate int, size flo
 			return a.Apply(ctx, name+"jobs.yaml", text)
 		}
 	}
-	return action{do: apply(number(setting)), undo: apply(0), took: func(context.Context) bool {
-		text, err := os.ReadFile(v.lab.arm.Journal)
+	return action{do: apply(number(setting)), undo: apply(0), took: v.lab.arm.hasStarted(name)}
+}
+
+// hasStarted returns a function that reports whether a job has started whose name begins so.
+func (a *arm) hasStarted(name string) func(context.Context) bool {
+	return func(context.Context) bool {
+		text, err := os.ReadFile(a.Journal)
 		return err == nil && strings.Contains(string(text), " "+name)
-	}}
+	}
 }
 
 // grow gives the queue of runs so many partitions, which cannot be undone. It took effect if
