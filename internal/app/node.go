@@ -98,7 +98,7 @@ type process struct {
 // creates missing topics of the clusters if allowed. It pushes what it opens
 // onto the stack.
 func (o Node) open(ctx context.Context, st *stack, clusters []string) (*process, error) {
-	o.Kafka.Metrics = kafka.NewMetrics(o.Registry)
+	o.Kafka.Metrics, o.Kafka.DialLimiter = kafka.NewMetrics(o.Registry), new(kafka.DialLimiter)
 	n := &process{Node: o, stack: st, roles: newRoles(st), health: &health{}}
 	n.registerMetrics()
 	n.startup = n.health.begin(o.Name)

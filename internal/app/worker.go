@@ -50,6 +50,7 @@ func Worker(ctx context.Context, o WorkerOptions) (err error) {
 	if err != nil {
 		return unlessEnded(ctx, err)
 	}
+	n.client.Close() // a worker has clients of its own
 	if err := n.openExecutors(ctx, o.Commands.Rules, false); err != nil {
 		return unlessEnded(ctx, err)
 	}

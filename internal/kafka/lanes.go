@@ -145,7 +145,7 @@ const laneReadTimeout = 20 * time.Second
 
 // ReadLanes calls each for the records in the window, lane by lane. It returns
 // the end offsets of the lanes that it could read. If it could read none, it
-// returns an error.
+// returns an error. It fetches with cl, as ReadWith does.
 func ReadLanes(ctx context.Context, cl *kgo.Client, o Options, topic string, n int, w Window, each func(*kgo.Record) error) (map[int32]int64, error) {
 	from, err := WindowOffsets(ctx, cl, topic, w)
 	if err != nil {
@@ -158,7 +158,7 @@ func ReadLanes(ctx context.Context, cl *kgo.Client, o Options, topic string, n i
 		if !led {
 			continue
 		}
-		end, err := readLane(ctx, o, topic, map[int32]int64{lane: at}, each)
+		end, err := readLane(ctx, cl, o, topic, map[int32]int64{lane: at}, each)
 		if err != nil {
 			failures = append(failures, err)
 			continue
@@ -171,8 +171,8 @@ func ReadLanes(ctx context.Context, cl *kgo.Client, o Options, topic string, n i
 	return next, nil
 }
 
-func readLane(ctx context.Context, o Options, topic string, from map[int32]int64, each func(*kgo.Record) error) (map[int32]int64, error) {
+func readLane(ctx context.Context, cl *kgo.Client, o Options, topic string, from map[int32]int64, each func(*kgo.Record) error) (map[int32]int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, laneReadTimeout)
 	defer cancel()
-	return ReadFrom(ctx, o, topic, from, ReadUncommitted, each)
+	return ReadWith(ctx, cl, o.Log, topic, from, ReadUncommitted, each)
 }

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -198,6 +199,23 @@ func EndOffsets(ctx context.Context, cl *kgo.Client, name string, partitions ...
 		return ends, fmt.Errorf("finding the end of topic %s: %w", name, err)
 	}
 	return ends, nil
+}
+
+// HighWatermark returns the end of a partition. It costs less than EndOffsets, because it asks only
+// one broker who the leader is.
+func HighWatermark(ctx context.Context, cl *kgo.Client, name string, partition int32) (int64, error) {
+	t, err := topicMetadata(ctx, anyBroker{cl}, name)
+	if err != nil {
+		return 0, fmt.Errorf("finding the leader of %s/%d: %w", name, partition, err)
+	}
+	at := topicLeaders{leaders: map[int32]leader{}}
+	at.merge(t)
+	at = at.only(map[int32]int64{partition: FromStart})
+	ends, err := at.offsets(ctx, cl, name, latest)
+	if end, ok := ends[partition]; ok {
+		return end, nil
+	}
+	return 0, fmt.Errorf("finding the end of %s/%d: %w", name, partition, cmp.Or[error](err, kerr.UnknownTopicOrPartition))
 }
 
 // LastStableOffset returns the offset of a partition before which all transactions have ended.

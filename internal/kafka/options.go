@@ -82,6 +82,13 @@ type Options struct {
 	// DNSCache is shared by all clients. If it is nil, each has its own.
 	DNSCache *DNSCache `json:"-"`
 
+	// DialLimiter is shared by all clients. If it is nil, each has its own.
+	DialLimiter *DialLimiter `json:"-"`
+
+	// MetadataClient looks for new partitions and leaders on behalf of all clients, which
+	// saves each of them a connection to every broker. If it is nil, each looks for itself.
+	MetadataClient *kgo.Client `json:"-"`
+
 	// Metrics counts for all clients. It may be nil.
 	Metrics *Metrics `json:"-"`
 
@@ -171,10 +178,12 @@ func (o Options) client(transactional bool, extra ...kgo.Opt) (*kgo.Client, erro
 	if err != nil {
 		return nil, err
 	}
-	cl, err := kgo.NewClient(append(base, extra...)...)
+	watch := &metadataWatch{via: o.MetadataClient}
+	cl, err := kgo.NewClient(slices.Concat(base, watch.options(), extra)...)
 	if err != nil {
 		return nil, fmt.Errorf("setting up the Kafka client: %w", err)
 	}
+	go watch.run(cl)
 	return cl, nil
 }
 
@@ -231,7 +240,7 @@ func (o Options) dialer() (dialFunc, error) {
 			return names.connect(ctx, network, addr, o.connectTimeout())
 		}
 	}
-	dial = withDialBackoff(dial)
+	dial = cmp.Or(o.DialLimiter, new(DialLimiter)).wrap(withDialBackoff(dial), o.connectTimeout())
 	if _, err := o.TLS.config(); err != nil {
 		return nil, err
 	}

@@ -96,13 +96,7 @@ func ReadWith(ctx context.Context, cl *kgo.Client, log *slog.Logger, topic strin
 // Follow is like ReadFrom, but continues with new records until ctx ends. It
 // then returns the error of ctx.
 func Follow(ctx context.Context, o Options, topic string, from map[int32]int64, isolation Isolation, each func(*kgo.Record) error) error {
-	cl, err := o.Client()
-	if err != nil {
-		return err
-	}
-	defer cl.Close()
-	_, err = read(ctx, cl, reader{topic: topic, from: from, isolation: isolation, follow: true, wait: o.FetchWait, log: o.Log}, each)
-	return err
+	return FollowTo(ctx, o, topic, from, isolation, each, nil)
 }
 
 // FollowTo is like Follow, but also calls reached after each answer with the
@@ -114,7 +108,12 @@ func FollowTo(ctx context.Context, o Options, topic string, from map[int32]int64
 		return err
 	}
 	defer cl.Close()
-	_, err = read(ctx, cl, reader{topic: topic, from: from, isolation: isolation, follow: true, wait: o.FetchWait, log: o.Log, reached: reached}, each)
+	return FollowWith(ctx, cl, o, topic, from, isolation, each, reached)
+}
+
+// FollowWith is like FollowTo, but uses the connections of a client that does not fetch otherwise.
+func FollowWith(ctx context.Context, cl *kgo.Client, o Options, topic string, from map[int32]int64, isolation Isolation, each func(*kgo.Record) error, reached func(partition int32, next int64)) error {
+	_, err := read(ctx, cl, reader{topic: topic, from: from, isolation: isolation, follow: true, wait: o.FetchWait, log: o.Log, reached: reached}, each)
 	return err
 }
 

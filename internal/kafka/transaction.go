@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -83,7 +84,8 @@ func (o Options) GroupSession(group, instance, txnID string, topics []string, ex
 	if err != nil {
 		return nil, err
 	}
-	opts := append(base, o.transactional(txnID)...)
+	watch := &metadataWatch{via: o.MetadataClient}
+	opts := slices.Concat(base, watch.options(), o.transactional(txnID))
 	opts = append(opts,
 		kgo.ConsumerGroup(group),
 		kgo.InstanceID(instance),
@@ -100,6 +102,7 @@ func (o Options) GroupSession(group, instance, txnID string, topics []string, ex
 	if err != nil {
 		return nil, fmt.Errorf("joining consumer group %s: %w", group, err)
 	}
+	go watch.run(session.Client())
 	return session, nil
 }
 

@@ -3,14 +3,12 @@ package worker
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/belfry-cron/belfry/internal/core/claim"
 	"github.com/belfry-cron/belfry/internal/core/member"
@@ -62,7 +60,7 @@ func (w *worker) followControl(ctx context.Context, from map[int32]int64) {
 	}
 	reached(partition, from[partition])
 	for {
-		err := kafka.FollowTo(ctx, w.o.Kafka, w.o.Names.Control(), from, kafka.ReadCommitted, func(r *kgo.Record) error {
+		err := kafka.FollowWith(ctx, w.queries, w.o.Kafka, w.o.Names.Control(), from, kafka.ReadCommitted, func(r *kgo.Record) error {
 			from[r.Partition] = r.Offset + 1
 			w.takeControl(r)
 			return nil
@@ -117,22 +115,5 @@ func (w *worker) lookUpControl(ctx context.Context) {
 func (w *worker) endOfControl(ctx context.Context) (int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, member.ControlFresh)
 	defer cancel()
-	req := kmsg.NewPtrListOffsetsRequest()
-	req.IsolationLevel = int8(kafka.ReadUncommitted)
-	t := kmsg.NewListOffsetsRequestTopic()
-	t.Topic = w.o.Names.Control()
-	p := kmsg.NewListOffsetsRequestTopicPartition()
-	p.Partition = w.partitions.ofControl(w.o.Cluster)
-	p.Timestamp = -1 // the end
-	t.Partitions = append(t.Partitions, p)
-	req.Topics = append(req.Topics, t)
-	resp, err := req.RequestWith(ctx, w.queries)
-	if err != nil {
-		return 0, fmt.Errorf("looking up the end of control: %w", err)
-	}
-	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return 0, errors.New("looking up the end of control: Kafka's answer lacks the partition")
-	}
-	answer := resp.Topics[0].Partitions[0]
-	return answer.Offset, kerr.ErrorForCode(answer.ErrorCode)
+	return kafka.HighWatermark(ctx, w.queries, w.o.Names.Control(), w.partitions.ofControl(w.o.Cluster))
 }

@@ -16,7 +16,7 @@ import (
 // about each run for a day, which bounds the work.
 func (w *worker) readControl(ctx context.Context) (map[int32]int64, error) {
 	from := map[int32]int64{w.partitions.ofControl(w.o.Cluster): kafka.FromStart}
-	return kafka.ReadFrom(ctx, w.o.Kafka, w.o.Names.Control(), from, kafka.ReadCommitted, func(r *kgo.Record) error {
+	return kafka.ReadWith(ctx, w.queries, w.o.Kafka.Log, w.o.Names.Control(), from, kafka.ReadCommitted, func(r *kgo.Record) error {
 		// The workers that ran when an unreadable record was written have kept it.
 		if c, err := w.control(r); len(r.Value) > 0 && err == nil && w.concerns(c) {
 			w.remember(c)

@@ -35,7 +35,7 @@ func (w *worker) loadIncarnation(ctx context.Context) error {
 func (w *worker) readIncarnations(ctx context.Context) (*member.View, error) {
 	v := &member.View{}
 	window := kafka.Window{Since: time.Now().Add(-incarnationsSince), MinRecords: incarnationsLeast, MaxRecords: incarnationsMost}
-	_, err := kafka.ReadLanes(ctx, w.reports, w.o.Kafka, w.o.Names.Members(), w.heartbeater.Lanes(), window, func(r *kgo.Record) error {
+	_, err := kafka.ReadLanes(ctx, w.queries, w.o.Kafka, w.o.Names.Members(), w.heartbeater.Lanes(), window, func(r *kgo.Record) error {
 		if string(r.Key) != w.o.Name {
 			return nil
 		}

@@ -148,8 +148,8 @@ type worker struct {
 	callKinds   []job.Kind       // likewise: the kinds that take call slots
 	metrics     *metrics
 
-	// reports, outputs, questions and each lane have clients of their own, so that none waits
-	// behind the records of another.
+	// reports, outputs and each lane have clients of their own, so that none waits behind the
+	// records of another. queries does all reading but that of the queues.
 	reports, outputs, queries *kgo.Client
 	partitions                partitions
 
@@ -227,7 +227,7 @@ func Run(ctx context.Context, o Options) error {
 // prepare reads from Kafka what the worker must know before it claims a run, and returns
 // the offset from which to follow the control topic.
 func (w *worker) prepare(ctx context.Context) (control map[int32]int64, err error) {
-	if err := w.partitions.learn(ctx, w.reports); err != nil {
+	if err := w.partitions.learn(ctx, w.queries); err != nil {
 		return nil, err
 	}
 	lanes := min(int(w.partitions.membersN.Load()), member.LanesMost)
@@ -284,9 +284,10 @@ func newWorker(o Options) (*worker, error) {
 		return nil, fmt.Errorf("worker %s has no slots for any of its queues %v", o.Name, o.Queues)
 	}
 	var errs [3]error
-	w.reports, errs[0] = o.Kafka.Client(kgo.MaxBufferedRecords(maxReports), kgo.ProducerLinger(reportLinger))
-	w.outputs, errs[1] = o.Kafka.Client(outputLimits()...)
-	w.queries, errs[2] = o.Kafka.Client()
+	w.queries, errs[0] = o.Kafka.Client()
+	w.o.Kafka.MetadataClient = w.queries
+	w.reports, errs[1] = w.o.Kafka.Client(kgo.MaxBufferedRecords(maxReports), kgo.ProducerLinger(reportLinger))
+	w.outputs, errs[2] = w.o.Kafka.Client(outputLimits()...)
 	if err := errors.Join(errs[:]...); err != nil {
 		w.close()
 		return nil, err
@@ -348,7 +349,7 @@ func (w *worker) serve(ctx context.Context, control map[int32]int64) error {
 	roles.Go(func() { w.lookUpControl(background) })
 	roles.Go(func() { w.warnUnassigned(background) })
 	roles.Go(func() { w.followPressure(background) })
-	roles.Go(func() { w.partitions.follow(background, w.reports) })
+	roles.Go(func() { w.partitions.follow(background, w.queries) })
 	for _, c := range w.claimers {
 		claimers.Go(func() { c.run(ctx) })
 	}
