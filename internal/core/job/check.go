@@ -49,6 +49,7 @@ type checker struct {
 	zones     map[string]zoned
 	schedules map[expression]*schedule.Schedule
 	calendars Calendars
+	table     *FieldTable // nil until the second job
 	findings  []finding
 	bytes     int // an upper bound of the job's texts, before they are escaped
 }
@@ -79,9 +80,12 @@ func (c *checker) check(j *Job) []finding {
 	c.labels(j.Labels)
 	c.notify(j)
 	c.needs(j)
-	c.declared(j, "")
+	c.declared(c.table.Of(j), "")
 	c.combinations(j)
 	c.size(j)
+	if c.table == nil {
+		c.table = new(FieldTable)
+	}
 	return c.findings
 }
 

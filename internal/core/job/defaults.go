@@ -21,16 +21,16 @@ func Default() Job {
 // cluster. Jobs from Parse are already complete; jobs from records that other
 // programs wrote may not be.
 func (j Job) WithDefaults() Job {
-	j.SetDefaults()
+	j.SetDefaults(nil)
 	return j
 }
 
-// SetDefaults is WithDefaults in place, which saves a copy on the heap.
-func (j *Job) SetDefaults() {
+// SetDefaults is WithDefaults in place, which saves a copy on the heap. t may be nil.
+func (j *Job) SetDefaults(t *FieldTable) {
 	if j.CatchUp.Policy == "" {
 		j.CatchUp = CatchUp{}
 	}
-	j.settle(true)
+	j.settle(t, true)
 }
 
 // WithoutDefaults returns j without the policies that WithDefaults would fill in.
@@ -51,10 +51,12 @@ func leaveOut[T comparable](field *T, usual T) {
 
 // settle brings j into the form that its version is computed from. fill says whether empty fields
 // get their defaults; in a draft they have them already, and what is empty was written so.
-func (j *Job) settle(fill bool) {
-	settle(j, fill)
+func (j *Job) settle(t *FieldTable, fill bool) {
 	if j.OnLost == "" {
 		j.OnLost = j.defaultOnLost().(OnLost)
+	}
+	if settle(t.Of(j), fill); t != nil {
+		*j = t.job
 	}
 	if j.CatchUp.Policy == CatchUpNone {
 		j.CatchUp.Window = 0

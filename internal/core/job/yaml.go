@@ -326,7 +326,7 @@ func (d *draft) checkDefaults(c *checker) []Problem {
 	j := d.job
 	j.Name, j.Command, j.Schedule = "defaults", []string{"true"}, "@daily" // each job sets its own
 	j.dropUnused(nil)
-	j.settle(false)
+	j.settle(nil, false)
 	findings := slices.DeleteFunc(c.check(&j), func(f finding) bool {
 		return d.where(f.field) == d.at || strings.HasSuffix(f.field, ".required") // a job may have no schedule
 	})

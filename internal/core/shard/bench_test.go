@@ -31,6 +31,7 @@ func BenchmarkLoad(b *testing.B) {
 		states[i], err = topic.EncodeState(shard.JobState{Job: j.Name, Version: j.Version(), Through: midnight(), Fence: 1})
 		require.NoError(b, err)
 	}
+	var table job.FieldTable
 	b.ReportAllocs()
 	for b.Loop() {
 		core := shard.New(shard.Config{Shard: 3, By: "s1"}, nil)
@@ -40,7 +41,7 @@ func BenchmarkLoad(b *testing.B) {
 			core.Restore(st)
 		}
 		for _, value := range definitions {
-			j, err := topic.DecodeJob(value)
+			j, err := topic.DecodeJobWith(&table, value)
 			require.NoError(b, err)
 			core.Step([]shard.Input{shard.JobChanged{Name: j.Job.Name, Job: &j.Job, Replayed: true}}, midnight())
 		}

@@ -63,7 +63,10 @@ const (
 
 // bounds checks the fields of a record and keeps the first error. Errors name a
 // field by its JSON name.
-type bounds struct{ err error }
+type bounds struct {
+	err   error
+	table *job.FieldTable // may be nil
+}
 
 func (b *bounds) text(field, value string, most int) {
 	if len(value) > most {

@@ -48,7 +48,10 @@ func EncodeJob(j Job) ([]byte, error) {
 
 // DecodeJob reads a record in the jobs topic and fills in defaults. A version 0
 // job without a cluster belongs to DefaultCluster.
-func DecodeJob(value []byte) (*Job, error) {
+func DecodeJob(value []byte) (*Job, error) { return DecodeJobWith(nil, value) }
+
+// DecodeJobWith is like DecodeJob, but faster if many records are read with the same table.
+func DecodeJobWith(table *job.FieldTable, value []byte) (*Job, error) {
 	j := &Job{}
 	if err := decodeUpTo(job.NewestVersion, value, j, &j.V); err != nil {
 		return nil, err
@@ -59,12 +62,12 @@ func DecodeJob(value []byte) (*Job, error) {
 	if j.Job.Name == "" {
 		return nil, errors.New("job without a name")
 	}
-	var b bounds
+	b := bounds{table: table}
 	b.jobRecord(j)
 	if err := within(&b, value, j); err != nil {
 		return nil, err
 	}
-	j.Job.SetDefaults()
+	j.Job.SetDefaults(table)
 	return j, nil
 }
 

@@ -25,7 +25,7 @@ func (b *bounds) jobRecord(j *Job) {
 }
 
 func (b *bounds) definition(j *job.Job) {
-	b.declared("job.", j)
+	b.declared("job.", b.table.Of(j))
 	b.unknown(j.Unknown)
 }
 
