@@ -18,11 +18,10 @@ import (
 const signalHeader = "signal"
 
 // commit writes the effects in one transaction, with the positions up to which
-// the topics were read. Without effects, it only renews the lease when that is
-// due.
+// the topics were read, unless the intake carries them into a later one.
 func (t *term) commit(ctx context.Context, effects shard.Effects) error {
 	record, news := t.record()
-	if !news && !t.intake.Commits(&effects, t.clock()) {
+	if !t.intake.Commits(&effects, news, t.clock()) {
 		t.recordEffects(effects)
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -132,7 +133,9 @@ func (t *term) jobInput(r *kgo.Record) shard.Input {
 	if len(r.Value) == 0 {
 		return shard.JobChanged{Name: string(r.Key), Replayed: replayed}
 	}
-	j, err := topic.DecodeJob(r.Value)
+	table := t.fieldTables.Get().(*job.FieldTable)
+	defer t.fieldTables.Put(table)
+	j, err := topic.DecodeJobWith(table, r.Value)
 	if err == nil {
 		err = topic.CheckJobPartition(kafka.PlaceOf(r), r.Key, j.Job.Name, t.o.Shards)
 	}

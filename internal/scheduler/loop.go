@@ -148,6 +148,7 @@ func (t *term) steps(ctx context.Context) error {
 	defer consumer.Wait() // it reads what the loop changes after this term
 	defer stop()
 	defer t.resetGauges()
+	defer t.turns.leave(t)
 	for {
 		inputs, err := t.gather(ctx, batches)
 		if err != nil || ctx.Err() != nil {
@@ -156,6 +157,7 @@ func (t *term) steps(ctx context.Context) error {
 		if err := t.step(ctx, append(inputs, t.reopened(time.Now())...)); err != nil {
 			return err
 		}
+		t.turns.leave(t)
 	}
 }
 
@@ -188,6 +190,12 @@ func (t *term) gather(ctx context.Context, batches <-chan batch) ([]shard.Input,
 		if !ok {
 			wait = maxStepInterval
 		}
+		var moved <-chan struct{}
+		if t.intake.Urgent(t.core) {
+			var turn time.Duration
+			turn, moved = t.turns.wait(t)
+			wait = max(wait, turn)
+		}
 		snapshots := t.snapshots
 		if !t.intake.Listens() {
 			snapshots = nil
@@ -204,6 +212,7 @@ func (t *term) gather(ctx context.Context, batches <-chan batch) ([]shard.Input,
 			t.intake.TakeSnapshot(sv.heartbeats, sv.end)
 			t.metrics.lag.WithLabelValues(t.label()).Set(float64(t.intake.Lag()))
 			t.publishUnclaimed(time.Now())
+		case <-moved:
 		case <-time.After(min(wait, maxStepInterval)):
 			return t.intake.Next(t.clock()), nil
 		}

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"math"
 	"runtime"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -79,6 +80,9 @@ type scheduler struct {
 	owned atomic.Pointer[[]int32]
 	// loadSlots has an element for each large shard that is being loaded.
 	loadSlots chan struct{}
+	turns     turns
+	// fieldTables has a *job.FieldTable for each goroutine that decodes definitions.
+	fieldTables sync.Pool
 	// acceptedDrift is the drift of the clock that the watcher has accepted last.
 	acceptedDrift atomic.Int64
 	status        status
@@ -113,10 +117,12 @@ func newScheduler(o Options) (*scheduler, error) {
 	if err != nil {
 		return nil, fmt.Errorf("scheduler %s: %w", o.Name, err)
 	}
+	o.Kafka.MetadataClient = plain
 	s := &scheduler{
 		o: o, born: time.Now(), metrics: newMetrics(o.Registry), plain: plain,
 		queues: newQueues(plain, o), loadSlots: make(chan struct{}, max(2, runtime.GOMAXPROCS(0)/2)),
 	}
+	s.fieldTables.New = func() any { return new(job.FieldTable) }
 	s.owned.Store(&[]int32{})
 	return s, nil
 }

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -92,7 +93,9 @@ type term struct {
 	busy   bool
 	closed bool
 	wakeAt time.Duration
-	fences map[run.ID]int64 // the latest fence of each run; only mutants use it
+	// askedAt is when the shard asked for its turn, or zero.
+	askedAt time.Duration
+	fences  map[run.ID]int64 // the latest fence of each run; only mutants use it
 }
 
 // shardRecord contains how far the topics were read, and from where a new owner
@@ -107,6 +110,7 @@ func (t *term) close() {
 	for _, r := range t.readers {
 		r.close()
 	}
+	t.askedAt = 0
 }
 
 // read reads a topic of the shard from an offset to its current end. It waits
@@ -237,12 +241,47 @@ func (t *term) input(r *record) shard.Input {
 	return shard.JobChanged{Name: r.key, Replayed: r.offset < t.replayed}
 }
 
+// untilStep returns the time until the next step, including the wait for the shard's turn.
+func (t *term) untilStep() (time.Duration, bool) {
+	wait, ok := t.intake.Wait(t.core, t.s.wall(), t.w.now)
+	if !t.intake.Urgent(t.core) {
+		return wait, ok
+	}
+	t.askedAt = cmp.Or(t.askedAt, t.w.now)
+	var ahead []time.Duration
+	for _, other := range t.queued() {
+		if other == t {
+			break
+		}
+		ahead = append(ahead, other.askedAt)
+	}
+	return max(wait, shard.TurnWait(ahead, t.w.now)), true
+}
+
+// queued returns the scheduler's shards that have asked for their turns, in that order.
+func (t *term) queued() (all []*term) {
+	for _, l := range t.s.loops {
+		if l != nil && l.term != nil && l.term.askedAt > 0 {
+			all = append(all, l.term)
+		}
+	}
+	slices.SortFunc(all, func(a, b *term) int { return cmp.Or(cmp.Compare(a.askedAt, b.askedAt), cmp.Compare(a.shard, b.shard)) })
+	return all
+}
+
+func (t *term) endTurn() {
+	t.askedAt = 0
+	for _, other := range t.queued() {
+		other.scheduleStep()
+	}
+}
+
 // scheduleStep makes sure that the loop steps when the intake wants it.
 func (t *term) scheduleStep() {
 	if t.busy || t.closed {
 		return
 	}
-	wait, ok := t.intake.Wait(t.core, t.s.wall(), t.w.now)
+	wait, ok := t.untilStep()
 	at := t.w.now + max(wait, time.Microsecond)
 	if !ok || t.wakeAt > t.w.now && t.wakeAt <= at {
 		return
@@ -253,11 +292,11 @@ func (t *term) scheduleStep() {
 			return
 		}
 		t.wakeAt = 0
-		if wait, ok := t.intake.Wait(t.core, t.s.wall(), t.w.now); !ok || wait > 0 {
+		if wait, ok := t.untilStep(); !ok || wait > 0 {
 			t.scheduleStep()
 			return
 		}
-		t.step(t.intake.Next(t.w.now), func() {})
+		t.step(t.intake.Next(t.w.now), t.endTurn)
 	})
 }
 
@@ -266,9 +305,10 @@ func (t *term) step(inputs []shard.Input, then func()) {
 	now := t.s.wall()
 	effects := t.core.Step(t.w.mutant.inputs(t, inputs), now)
 	t.w.mutant.effects(t, &effects)
+	decided := !effects.Empty()
 	finish := func() {
 		wake, ok := t.core.Wake()
-		if ok && !wake.After(now) && !effects.Empty() {
+		if ok && !wake.After(now) && decided {
 			t.step(nil, then)
 			return
 		}
@@ -277,7 +317,7 @@ func (t *term) step(inputs []shard.Input, then func()) {
 		t.scheduleStep()
 	}
 	t.busy = true
-	if !t.intake.Commits(&effects, t.w.now) {
+	if !t.intake.Commits(&effects, false, t.w.now) {
 		finish()
 		return
 	}

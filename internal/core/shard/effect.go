@@ -26,6 +26,8 @@ type Effects struct {
 	// Checkpoint means that ReplayFrom has moved, so that a new owner replays
 	// fewer events.
 	Checkpoint bool
+	// merged means that these are the effects of several Steps.
+	merged bool
 }
 
 // Enqueue puts a run on a queue of its cluster. Partition is the partition that
@@ -56,7 +58,7 @@ func (f *Effects) Empty() bool {
 // Positioned reports whether the events in the effects say how far the events
 // topic was read. Otherwise the shard's record must say it.
 func (f *Effects) Positioned() bool {
-	return len(f.Events) > 0 && len(f.Control)+len(f.Dead)+len(f.Notices) == 0 && !f.Checkpoint
+	return len(f.Events) > 0 && len(f.Control)+len(f.Dead)+len(f.Notices) == 0 && !f.Checkpoint && !f.merged
 }
 
 // Records returns the number of records for the effects.

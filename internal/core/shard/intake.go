@@ -7,8 +7,8 @@ const (
 	// stages runs ahead. On a real Kafka, a transaction with three records
 	// costs as much as one with three thousand.
 	commitEvery = 250 * time.Millisecond
-	// urgentEvery takes its place while a run may be waiting for an input. Runs with needs
-	// are not staged ahead, and each edge takes two transactions.
+	// urgentEvery takes its place while a run may be waiting for an input. Requested runs
+	// and runs with needs are not staged ahead.
 	urgentEvery = 10 * time.Millisecond
 	// leadForBatching is the minimum lead for which commitEvery makes no run
 	// late.
@@ -48,6 +48,9 @@ type Intake struct {
 	snapshotEnd int64
 	// plain is how many of the first inputs are known not to be urgent.
 	plain int
+	// carried contains the effects that wait for the next transaction, at most until carriedUntil.
+	carried      Effects
+	carriedUntil time.Duration
 }
 
 // NewIntake returns the intake of an owner with this lead.
@@ -92,20 +95,29 @@ func (in *Intake) Lag() int64 {
 // another input.
 func (in *Intake) Wait(s *Shard, wall time.Time, now time.Duration) (time.Duration, bool) {
 	rest := max(in.begun+in.every-now, 0)
-	for in.plain < len(in.inputs) && !s.urgent(in.inputs[in.plain]) {
-		in.plain++
-	}
-	if in.plain < len(in.inputs) {
+	if in.Urgent(s) {
 		return min(rest, max(in.begun+urgentEvery-now, 0)), true
 	}
 	if len(in.inputs) > 0 || in.snapshot != nil && in.Lag() == 0 {
 		return rest, true
 	}
 	wake, ok := s.Wake()
-	if !ok {
-		return 0, false
+	wait := wake.Sub(wall)
+	if left := in.carriedUntil - now; !in.carried.Empty() && (!ok || left < wait) {
+		wait, ok = left, true
 	}
-	return max(wake.Sub(wall), rest), true
+	return max(wait, rest), ok
+}
+
+// Urgent reports whether a run may be waiting for one of the collected inputs. The next Step then
+// comes sooner, but must wait for its turn (TurnWait).
+func (in *Intake) Urgent(s *Shard) bool {
+	for ; in.plain < len(in.inputs); in.plain++ {
+		if _, requested := in.inputs[in.plain].(Requested); requested || s.urgent(in.inputs[in.plain]) {
+			return true
+		}
+	}
+	return false
 }
 
 // Next returns the collected inputs for one Step.
@@ -121,16 +133,15 @@ func (in *Intake) Next(now time.Duration) []Input {
 	return inputs
 }
 
-// Commits reports whether a Step with these effects needs a transaction.
-// Without effects, it only needs one to renew the lease.
-func (in *Intake) Commits(f *Effects, now time.Duration) bool {
-	return !f.Empty() || now-in.begun >= leaseEvery
-}
-
 // Positions reports whether the transaction must contain the shard's record,
 // because the effects do not say how far the topics were read.
 func (in *Intake) Positions(f *Effects) bool {
-	return !f.Positioned() || in.Read.Jobs != in.committed.Jobs || in.Read.Commands != in.committed.Commands
+	return !f.Positioned() || in.readChanges()
+}
+
+// readChanges reports whether definitions or requests were read since the last transaction.
+func (in *Intake) readChanges() bool {
+	return in.Read.Jobs != in.committed.Jobs || in.Read.Commands != in.committed.Commands
 }
 
 // Begin records the beginning of a transaction.
