@@ -33,7 +33,7 @@ const (
 // includes the broker, the keeper and the command; "up" is without the last two.
 func instant(n int) func(*bench, context.Context) error {
 	return func(b *bench, ctx context.Context) error {
-		_, err := b.compare([]metric{
+		medians, err := b.compare([]metric{
 			{name: "p50 ms"},
 			{name: "p99 ms", relative: true},
 			{name: "worst ms"},
@@ -41,6 +41,14 @@ func instant(n int) func(*bench, context.Context) error {
 			{name: "CPU µs/run", relative: true},
 			{name: "up µs/run"},
 		}, func(bin string) ([]float64, error) { return b.instantRound(ctx, bin, n) })
+		if err != nil || n != 100 {
+			return err
+		}
+		alone, err := b.spawnP99(ctx, n)
+		if err == nil {
+			b.printf("os/exec alone: p99 %.2f ms\n", alone)
+			b.printVerdict("p99 ms, current / os/exec", medians[1]/alone, goalOverSpawn)
+		}
 		return err
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -30,6 +31,7 @@ type bench struct {
 	parts               []part
 	rounds, jobs, burst int
 	short               bool
+	edges               []int
 	// current and baseline are the paths of the binaries. baseline may be empty.
 	current, baseline string
 	// dir is a temporary folder for everything that the run writes.
@@ -55,6 +57,8 @@ func parts() []part {
 		{"hanging-calls", "memory of a worker with 1,000 HTTP calls that get no answer", (*bench).hangingCalls},
 		{"needs", "from the end of a run to the start of the one that needs it, in `belfry up`", (*bench).needsInUp},
 		{"needs-kafka", "the same on Kafka, with one scheduler and one worker", (*bench).needsOnKafka},
+		{"connections", "open connections of a scheduler and of each of two workers, on Kafka", (*bench).connections},
+		{"quota", "first run of a scheduler and two workers on brokers that accept four connections a second", (*bench).quota},
 		{"cost", "what a run adds to the topics of `belfry up`", (*bench).cost},
 		{"startup", "a scheduler that starts with -jobs jobs, on Kafka", (*bench).startup},
 		{"burst", "-burst jobs due in the same second, enqueued by one scheduler, on Kafka", (*bench).bursts},
@@ -86,6 +90,14 @@ func parse(args []string) (*bench, error) {
 	f.IntVar(&b.rounds, "rounds", 3, "rounds for each binary")
 	f.IntVar(&b.jobs, "jobs", goalJobs, "jobs of startup")
 	f.IntVar(&b.burst, "burst", goalBurst, "jobs of burst")
+	f.Func("edges", "a `number` of edges a second for the parts on needs, instead of those with goals; may be repeated", func(text string) error {
+		n, err := strconv.Atoi(text)
+		if err != nil || n < 1 {
+			return errors.New("it must be a number of at least 1")
+		}
+		b.edges = append(b.edges, n)
+		return nil
+	})
 	f.BoolVar(&b.short, "short", false, "a tenth of the jobs, a third of the times and one round, to see that it works")
 	f.StringVar(&b.kafka.version, "kafka", kafkatest.Latest, "version of the Kafka that is started")
 	if err := f.Parse(args); err != nil {

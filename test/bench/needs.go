@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -11,11 +12,7 @@ import (
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
-const (
-	needsSpan = 21 * time.Second
-	// The goals for the median, in milliseconds.
-	needsGoalInUp, needsGoalOnKafka = 100, 500
-)
+const needsSpan = 21 * time.Second
 
 func upstreamName(i int) string  { return fmt.Sprintf("upstream-%d", i) }
 func dependantName(i int) string { return fmt.Sprintf("dependant-%d", i) }
@@ -33,10 +30,12 @@ func pairJob(i, pairs int) job.Job {
 	return j
 }
 
-func (b *bench) needsInUp(ctx context.Context) error { return b.needs(ctx, needsGoalInUp, b.inUp) }
+func (b *bench) needsInUp(ctx context.Context) error {
+	return b.needs(ctx, map[int]float64{1: 100, 10: 100}, b.inUp)
+}
 
 func (b *bench) needsOnKafka(ctx context.Context) error {
-	return b.needs(ctx, needsGoalOnKafka, b.membersOnKafka())
+	return b.needs(ctx, map[int]float64{1: 300, 10: 300, 100: 1500}, b.membersOnKafka())
 }
 
 // startMembers starts a scheduler and a worker, and waits until they are ready.
@@ -56,11 +55,16 @@ func (in *installation) startMembers(ctx context.Context, bin string) error {
 }
 
 // needs measures the time from the end of a command to the start of the one that needs it.
-func (b *bench) needs(ctx context.Context, goal float64, start starter) error {
-	metrics := []metric{{name: "p50 ms", limit: goal}, {name: "p99 ms"}, {name: "worst ms"}}
-	for _, pairs := range []int{1, 10} {
+// goals has the goal for the median in milliseconds, by edges a second.
+func (b *bench) needs(ctx context.Context, goals map[int]float64, start starter) error {
+	rates := slices.Sorted(maps.Keys(goals))
+	if len(b.edges) > 0 {
+		rates = b.edges
+	}
+	for _, pairs := range rates {
 		b.printf("edges a second: %d\n", pairs)
-		_, err := b.withoutBaseline().compare(metrics, func(bin string) ([]float64, error) {
+		metrics := []metric{{name: "p50 ms", limit: goals[pairs]}, {name: "p99 ms"}, {name: "worst ms"}}
+		_, err := b.compare(metrics, func(bin string) ([]float64, error) {
 			in, err := start(ctx, bin)
 			if err != nil {
 				return nil, err
