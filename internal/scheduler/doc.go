@@ -1,12 +1,12 @@
 // Package scheduler runs one scheduler process: it reads from Kafka what the
 // core of each shard (package shard) must know, and commits what the core
-// decides, one transaction a step. It meets workers only in the topics and must
+// decides in transactions. It meets workers only in the topics and must
 // never import another shell.
 //
 //	members ──▶ watcher ──who owns what──▶ loop of a shard ──▶ term
 //	   ▲           └──membership snapshots of workers─────────────────────▶  │  ▲
 //	   │                                                        │  │
-//	 beater                       one transaction a step ◀──────┘  └── consumer ◀── jobs, commands, events
+//	 beater                                 transactions ◀──────┘  └── consumer ◀── jobs, commands, events
 //
 // # Goroutines
 //
@@ -50,6 +50,8 @@
 //	large shards loaded at once           one for two processors, at least 2
 //	batches of commands held back         16, then the consumer waits
 //	jobs that stay set aside for size     1,000 a shard; beyond it the oldest is tried once more
+//	shards in an urgent step              2; others wait for at most 1 s
+//	effects carried, uncommitted          1,000 records a shard, for 1 s
 //	a transaction                         45 s; 3 s once the loop is stopped
 //	heartbeats read at the start               those of 5 minutes, 10,000 to 200,000
 package scheduler

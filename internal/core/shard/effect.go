@@ -7,7 +7,7 @@ import (
 )
 
 // Effects are the decisions of a Step. The shell commits them in one
-// transaction.
+// transaction, which may be that of a later Step (Intake.Commits).
 type Effects struct {
 	Enqueue []Enqueue
 	Events  []run.Event
