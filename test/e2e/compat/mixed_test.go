@@ -55,6 +55,38 @@ func TestRollingUpgrade(t *testing.T) {
 	}
 }
 
+// TestReleasedWorkersOnGrownQueues runs a worker of each release beside a new one. They are more than
+// a queue has partitions at first. The latest release then takes over the grown queues.
+func TestReleasedWorkersOnGrownQueues(t *testing.T) {
+	t.Parallel()
+	c := newTopics(t)
+	c.version = current()
+	jobs := c.applyEverySecond(4)
+	scheduler := c.startScheduler(current(), "new-scheduler")
+	workers := []string{"new-worker"}
+	var latest version
+	for _, r := range Releases() {
+		latest, workers = released(t, r), append(workers, r.Commit)
+		c.startWorker(latest, r.Commit)
+	}
+	c.startWorker(current(), workers[0])
+	type slots struct{ Partitions []int }
+	type member struct{ Runs, Retries slots }
+	c.await("each worker to own partitions", func() bool {
+		owners := slices.DeleteFunc(query[struct{ Members []member }](c, "members").Members, func(m member) bool {
+			return len(m.Runs.Partitions) == 0 || len(m.Retries.Partitions) == 0
+		})
+		return len(owners) == len(workers)
+	})
+	c.awaitWorkers(workers...)
+
+	require.NoError(t, scheduler.Leave(patience))
+	c.startScheduler(latest, "old-scheduler")
+	c.awaitDueAfter(jobs[0], time.Now().Add(stagedAhead))
+	c.requireEverySecond(jobs...)
+	c.requireAllReadable()
+}
+
 // applyEverySecond creates n everySecond jobs, with their topics, and returns their names.
 func (c *cluster) applyEverySecond(n int) (names []string) {
 	c.t.Helper()

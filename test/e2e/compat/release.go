@@ -26,6 +26,8 @@ type Release struct {
 	Server bool
 	// Rollback says that it may be started on what later releases have written.
 	Rollback bool
+	// Needs says that it has needs, and with them outputs, parameters, messages and backups.
+	Needs bool
 }
 
 // Releases returns all releases, oldest first. Add each new one here.
@@ -33,6 +35,7 @@ func Releases() []Release {
 	return []Release{
 		{Commit: "5e224d9"},
 		{Commit: "b836665", Server: true, Rollback: true},
+		{Commit: "f42e4ee", Server: true, Rollback: true, Needs: true},
 	}
 }
 

@@ -62,6 +62,7 @@ func scenarioFacts(b *sandbox) kinds {
 	s.addShapes("webhook: ", webhook())
 	s.endpoints()
 	s.interrupt()
+	s.chain()
 	s.jobFiles()
 	s.kinds["exit-codes"].add("up, ended by SIGTERM", strconv.Itoa(stop()))
 	return s.kinds
