@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -32,7 +33,10 @@ jobs:
 	p.to(once)
 	p.until(`location.pathname === "/"`)
 	p.base = value[string](p, "location.origin")
-	p.until(`document.querySelector(".health").innerText.includes("The job is fine")`)
+	site.Await(t, patience, "up to have its job, its shards and its workers", func() bool {
+		p.to("/")
+		return strings.Contains(p.text(".health"), "The job is fine")
+	})
 
 	p.to("/jobs/talk")
 	p.click("button[value=run]")
@@ -48,12 +52,17 @@ jobs:
 	p.until(`document.querySelector("#dialog").open`)
 	p.do(chromedp.SendKeys("#dialog [name=reason]", "a new disk", chromedp.ByQuery))
 	p.click("#dialog button.primary")
+	p.until(`document.querySelector("#paused")?.innerText.includes("a new disk")`)
 	require.Regexp(t, `^This job is paused by \S+ at [\d:]+: a new disk\.`, p.text("#paused"))
 	p.click("button[value=resume]")
 	p.until(`document.querySelector("button[value=pause]")`)
 
-	p.to("/audit")
-	text := value[string](p, `document.querySelector("main").innerText`)
+	var text string
+	site.Await(t, patience, "the last change in the audit log", func() bool {
+		p.to("/audit")
+		text = value[string](p, `document.querySelector("main").innerText`)
+		return strings.Contains(text, "resumed")
+	})
 	for _, action := range []string{"started a run", "paused", "resumed"} {
 		require.Contains(t, text, action)
 	}
