@@ -12,19 +12,25 @@ type FieldTable struct {
 
 type tableRow struct {
 	Field
-	elem      reflect.Value
-	defaulted bool
+	elem reflect.Value
+	// usual is what WithDefaults gives the field, or invalid if that is zero.
+	usual reflect.Value
 }
 
-// Of returns the fields of j for reading, until the next use of t. It may leave out those that are
-// empty and stay so.
+// Of returns the fields of j for reading, until the next use of t. It may leave out those that
+// have the same value as in an empty job with its defaults.
 func (t *FieldTable) Of(j *Job) Group {
 	if t == nil {
 		return j
 	}
 	if t.rows == nil {
+		t.job.SetDefaults(nil)
 		for f := range t.job.Fields {
-			t.rows = append(t.rows, tableRow{f, f.Elem(), f.defaulted()})
+			r := tableRow{Field: f, elem: f.Elem()}
+			if !r.elem.IsZero() {
+				r.usual = reflect.ValueOf(r.elem.Interface()) // a copy
+			}
+			t.rows = append(t.rows, r)
 		}
 	}
 	t.job = *j
@@ -34,20 +40,15 @@ func (t *FieldTable) Of(j *Job) Group {
 // Fields implements Group.
 func (t *FieldTable) Fields(yield func(Field) bool) {
 	for i := range t.rows {
-		if r := &t.rows[i]; (r.defaulted || !r.elem.IsZero()) && !yield(r.Field) {
+		if r := &t.rows[i]; !r.isUsual() && !yield(r.Field) {
 			return
 		}
 	}
 }
 
-// defaulted reports whether f, or a part of it, gets a value if it is empty.
-func (f *Field) defaulted() bool {
-	if g, ok := f.Value.(Group); ok {
-		for part := range g.Fields {
-			if part.defaulted() {
-				return true
-			}
-		}
+func (r *tableRow) isUsual() bool {
+	if r.usual.IsValid() {
+		return r.elem.Equal(r.usual)
 	}
-	return f.Default != nil && !f.Implied
+	return r.elem.IsZero()
 }

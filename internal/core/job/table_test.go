@@ -21,5 +21,6 @@ func TestATableChangesNoResult(t *testing.T) {
 		want := j.WithDefaults()
 		j.SetDefaults(&table)
 		require.Equal(t, want, j)
+		require.Equal(t, j.Validate(), shared.problems(&j))
 	}
 }
