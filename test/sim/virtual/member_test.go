@@ -13,6 +13,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/scheduler"
 	"github.com/belfry-cron/belfry/internal/worker"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
@@ -32,7 +33,7 @@ func (w *world) start(name string) *member {
 	ctx, stop := context.WithCancel(context.Background())
 	m := &member{name: name, host: newHost(&w.network), stop: stop, done: make(chan error, 1)}
 	k := w.kafka
-	k.Dialer = m.host.dial
+	k.Dialer, k.DialLimiter = m.host.dial, new(kafka.DialLimiter)
 	w.members[name] = m
 	if strings.HasPrefix(name, "scheduler") {
 		go func() {
