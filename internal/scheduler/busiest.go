@@ -7,7 +7,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/telemetry/metric"
 )
 
-// busiestCollector names the job that fills the slots of a cluster. It has a series only while no
+// busiestCollector names the job that fills the slots of a cluster. It does so only while no
 // slot is free, because each new name costs Prometheus a series.
 type busiestCollector struct {
 	s    *scheduler
@@ -17,7 +17,7 @@ type busiestCollector struct {
 func (s *scheduler) registerBusiest() {
 	d := metric.Desc{
 		Name: "belfry_scheduler_busiest_job_slots", Kind: metric.KindGauge, Signal: metric.Saturation,
-		Help:   "Slots for first attempts of the job that takes the most, among the owned shards. It is only there while the cluster has no free slot.",
+		Help:   "Slots for first attempts of the job that takes the most, among the owned shards. While the cluster has a free slot, it is 0 and the name is empty.",
 		Labels: []metric.Label{metric.AtMost("cluster", maxClusters+1), metric.AtMost("name", 1)},
 	}
 	s.metrics.maker.Register(&busiestCollector{s, prometheus.NewDesc(d.Name, d.Help, []string{"cluster", "name"}, nil)}, d)
@@ -29,6 +29,9 @@ func (c *busiestCollector) Describe(out chan<- *prometheus.Desc) { out <- c.desc
 // Collect implements prometheus.Collector.
 func (c *busiestCollector) Collect(out chan<- prometheus.Metric) {
 	all, rooms := map[string]shard.Busiest{}, c.s.latestCapacity()
+	for cluster := range rooms {
+		all[c.s.metrics.clusters.label(cluster)] = shard.Busiest{}
+	}
 	for _, l := range c.s.ownLoops() {
 		of := l.status.busiest.Load()
 		if of == nil {

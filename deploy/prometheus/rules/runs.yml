@@ -33,7 +33,7 @@ groups:
           notify: page
           component: worker
         annotations:
-          summary: 'all slots of {{ $labels.cluster }} are taken and runs wait{{ range printf "topk(1, belfry_scheduler_busiest_job_slots{cluster=%q})" $labels.cluster | query }}; {{ .Labels.name }} takes {{ .Value }} of them{{ end }}'
+          summary: 'all slots of {{ $labels.cluster }} are taken and runs wait{{ range printf "topk(1, belfry_scheduler_busiest_job_slots{cluster=%q} > 0)" $labels.cluster | query }}; {{ .Labels.name }} takes {{ .Value }} of them{{ end }}'
           runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/NoFreeSlot.md
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 1m30s
