@@ -336,7 +336,11 @@ func (a *auditor) start(r run.Run) {
 
 // bounded requires that a state stays small.
 func (a *auditor) bounded(st shard.JobState) {
-	require.LessOrEqual(a.t, len(st.Recent), 10)
+	results := 10
+	if a.life[st.Job] > 0 || len(a.defs[st.Job]) > 1 {
+		results += 90 // of staged runs whose due times the change has opened again
+	}
+	require.LessOrEqual(a.t, len(st.Recent), results)
 	require.LessOrEqual(a.t, len(st.Requests), 16)
 	require.LessOrEqual(a.t, len(st.Deferred), 100)
 	seen := map[run.ID]bool{}

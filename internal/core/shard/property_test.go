@@ -284,6 +284,7 @@ func (w *world) commit(changes []shard.JobChanged, effects shard.Effects, loaded
 	for _, ev := range effects.Events {
 		w.log = append(w.log, run.Logged{Event: ev, Offset: int64(len(w.log))})
 	}
+	w.ledger.follow(changes, w.now, loaded)
 	for _, st := range effects.States {
 		w.ledger.bounded(st)
 		w.states[st.Job] = st
@@ -291,7 +292,6 @@ func (w *world) commit(changes []shard.JobChanged, effects shard.Effects, loaded
 	for _, name := range effects.Forget {
 		delete(w.states, name)
 	}
-	w.ledger.follow(changes, w.now, loaded)
 	for _, ev := range effects.Events {
 		w.ledger.event(ev)
 	}
@@ -459,7 +459,9 @@ func requireSame(t require.TestingT, last, next *shard.Shard, name string) {
 	was, before := last.State(name)
 	is, after := next.State(name)
 	require.Equal(t, before, after, name)
-	require.Empty(t, cmp.Diff(was, is, cmpopts.EquateEmpty(), cmpopts.IgnoreFields(shard.JobState{}, "Step", "Read")), name)
+	if is.Step, is.Read = was.Step, was.Read; !reflect.DeepEqual(was, is) {
+		require.Empty(t, cmp.Diff(was, is, cmpopts.EquateEmpty()), name)
+	}
 }
 
 func clone(st shard.JobState) shard.JobState {
