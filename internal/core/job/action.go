@@ -172,9 +172,10 @@ const (
 	Version2 = 2 // virtual machines and secrets
 	Version3 = 3 // calls, containers, runs_on and params
 	Version4 = 4 // needs and outputs
+	Version5 = 5 // depends_on_past, and on: any_failure
 
 	// NewestVersion is the newest that this release reads.
-	NewestVersion = Version4
+	NewestVersion = Version5
 )
 
 // RecordVersion returns the lowest version of a record that can hold a.

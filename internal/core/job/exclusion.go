@@ -58,6 +58,18 @@ func (x *Exclusions) Reason(due time.Time) string {
 	return ""
 }
 
+// Blackout returns the reason of a blackout that contains an instant, or "". It lasts at least until end.
+func (x *Exclusions) Blackout(at time.Time) (reason string, end time.Time) {
+	if x == nil {
+		return "", end
+	}
+	windows := Exclusions{zone: x.zone, windows: x.windows, reasons: x.reasons}
+	if reason = windows.Reason(at); reason != "" {
+		end = windows.end(at)
+	}
+	return reason, end
+}
+
 // ofDay returns the reason if a calendar excludes the date of a due time, or "".
 func (x *Exclusions) ofDay(due time.Time) string {
 	if len(x.only)+len(x.except) == 0 {

@@ -288,14 +288,18 @@ func nearestInput(variable string, variables []string) string {
 }
 
 // input is a use of a variable that begins with InputPrefix.
-type input struct{ field, variable string }
+type input struct {
+	field, variable string
+	// optional says that the shell is told what to do without it, as in ${NAME:-default}.
+	optional bool
+}
 
 // maxInputs limits how many different ones of a job are checked.
 const maxInputs = MaxNeeds * MaxOutputs
 
 // inputs returns the variables of outputs that the command and stdin name after $ or ${. It leaves
 // out a name that the shell has yet to complete.
-func (j *Job) inputs() (all []input) {
+func (a *Action) inputs() (all []input) {
 	scan := func(field, text string) {
 		for len(all) < maxInputs {
 			before, rest, found := strings.Cut(text, InputPrefix)
@@ -303,18 +307,29 @@ func (j *Job) inputs() (all []input) {
 				return
 			}
 			text = strings.TrimLeftFunc(rest, func(r rune) bool { return legal(string(r), "_") })
-			in := input{field, InputPrefix + rest[:len(rest)-len(text)]}
+			in := input{field: field, variable: InputPrefix + rest[:len(rest)-len(text)]}
+			in.optional = strings.HasSuffix(before, "${") && strings.IndexAny(strings.TrimPrefix(text, ":"), "-+=?") == 0
 			expanded := strings.HasSuffix(before, "$") || strings.HasSuffix(before, "${")
 			if expanded && !strings.HasSuffix(in.variable, "_") && len(in.variable) < 2*MaxName && !slices.Contains(all, in) {
 				all = append(all, in)
 			}
 		}
 	}
-	for _, arg := range j.Command {
+	for _, arg := range a.Command {
 		scan("command", arg)
 	}
-	scan("stdin", j.Stdin)
+	scan("stdin", a.Stdin)
 	return all
+}
+
+// MissingInput returns a variable of an output that the action uses and inputs lacks, or "".
+func (a *Action) MissingInput(inputs map[string]string) string {
+	for _, in := range a.inputs() {
+		if _, given := inputs[in.variable]; !given && !in.optional {
+			return in.variable
+		}
+	}
+	return ""
 }
 
 // CheckNeeds returns the problems between the jobs of a set from ParseAll, with their positions.

@@ -36,6 +36,7 @@ type Job struct {
 	DoneBy              string            `json:"done_by,omitempty"`
 	Needs               []Need            `json:"needs,omitempty"`
 	NeedsTimeout        time.Duration     `json:"needs_timeout_ms,omitzero"`
+	DependsOnPast       bool              `json:"depends_on_past,omitzero"`
 	Labels              map[string]string `json:"labels,omitempty"`
 	Paused              bool              `json:"paused,omitzero"`
 	Source              string            `json:"source,omitempty"`
@@ -60,6 +61,10 @@ func (j *Job) Fields(yield func(Field) bool) {
 		{
 			Name: "needs_timeout", Value: &j.NeedsTimeout, Default: DefaultNeedsTimeout, Implied: true, Page: "needs.md#which-due-time-counts",
 			Help: "How long a due time waits for its needs before it is skipped.",
+		},
+		{
+			Name: "depends_on_past", Value: &j.DependsOnPast, Unset: "`false`", Page: "needs.md#order",
+			Help: "A due time waits until the previous one has succeeded.",
 		},
 		{Name: "cluster", Value: &j.Cluster, Max: MaxCluster, RecordLimit: MaxCluster, Unset: "the first cluster", Help: "The cluster whose workers run the job."},
 		{Value: &j.Action},

@@ -43,14 +43,16 @@ func (n *Need) Fields(yield func(Field) bool) {
 // On is the result that a need waits for. Empty means OnSuccess.
 type On string
 
-// The results. OnAlways is met by every end, also by a skip.
+// The results. OnAlways is met by every end, also by a skip. Of several needs with
+// OnAnyFailure, one is enough. For both, a failure further up that holds the job up counts as its own.
 const (
-	OnSuccess On = "success"
-	OnFailure On = "failure"
-	OnAlways  On = "always"
+	OnSuccess    On = "success"
+	OnFailure    On = "failure"
+	OnAlways     On = "always"
+	OnAnyFailure On = "any_failure"
 )
 
-func (On) words() []string { return wordsOf(OnSuccess, OnFailure, OnAlways) }
+func (On) words() []string { return wordsOf(OnSuccess, OnFailure, OnAlways, OnAnyFailure) }
 
 // Result returns the result that n waits for, with the default filled in.
 func (n Need) Result() On { return cmp.Or(n.On, OnSuccess) }
@@ -74,8 +76,14 @@ func (j *Job) Follows() string {
 	return j.Needs[0].Job
 }
 
+// Waits reports whether the runs of j wait for results: those of other jobs, or its own previous one.
+func (j *Job) Waits() bool { return len(j.Needs) > 0 || j.DependsOnPast }
+
 // RecordVersion returns the lowest version of a record that can hold j.
 func (j *Job) RecordVersion() int {
+	if j.DependsOnPast || slices.ContainsFunc(j.Needs, func(n Need) bool { return n.On == OnAnyFailure }) {
+		return Version5
+	}
 	if len(j.Needs) > 0 {
 		return Version4
 	}
@@ -126,7 +134,7 @@ func (c *checker) needs(j *Job) {
 		case !legal(need.Job, "._-/"):
 			c.fail(field, shown(need.Job)+" is not the name of a job", "")
 		case need.Job == j.Name:
-			c.fail(field, "a job cannot need itself", "overlap: queue makes a run wait for the previous one")
+			c.fail(field, "a job cannot need itself", "depends_on_past: true makes a due time wait until the previous one has succeeded")
 		case slices.ContainsFunc(j.Needs[:i], func(n Need) bool { return n.Job == need.Job }):
 			c.fail(field, fmt.Sprintf("names %q twice", need.Job), "on: always waits for any result")
 		}

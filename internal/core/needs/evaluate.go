@@ -1,6 +1,7 @@
 package needs
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -14,27 +15,88 @@ func (r Results) Evaluate(need job.Need, q *run.Query, times DueTimes) (Entry, r
 	if reason := times.Except.Reason(q.Due); q.Exact && reason != "" {
 		return Entry{Due: q.Due, Result: run.ResultNotDue, Reason: reason}, run.VerdictNever
 	}
+	if q.Previous {
+		return r.previous(q)
+	}
 	window := r.window(need.Match, q, times)
-	if q.Chain != "" {
-		if first := times.Next(q.From.Add(-1)); !first.IsZero() && !first.After(q.Due) && !window.covered(q, first) {
-			return Entry{Result: run.ResultPending}, run.VerdictWait
+	if len(window) > 0 && q.Exact && !q.Known {
+		switch newest := window[len(window)-1]; {
+		case newest.Result == run.ResultNotDue && !newest.last().Before(q.Due):
+			return newest, run.VerdictNever
+		case newest.Result != run.ResultUnknown && newest.last().Before(q.Due):
+			return Entry{Due: q.Due, Result: run.ResultNotDue}, run.VerdictNever
 		}
 	}
-	if len(window) == 0 {
-		return Entry{Result: run.ResultNone}, run.VerdictWait
-	}
-	newest := window[len(window)-1]
-	if q.Exact && newest.Result != run.ResultUnknown && (newest.Result == run.ResultNotDue || newest.last().Before(q.Due)) {
-		return Entry{Due: q.Due, Result: run.ResultNotDue}, run.VerdictNever
-	}
 	window = slices.DeleteFunc(slices.Clone(window), func(e Entry) bool { return e.Result == run.ResultNotDue })
-	switch {
-	case len(window) == 0:
-		return Entry{Result: run.ResultNone}, run.VerdictWait
-	case need.Match == job.MatchAll:
-		return window.all(need.Result())
+	if len(window) == 0 {
+		window = Results{{Result: run.ResultNone}}
 	}
-	return window[0], Verdict(need.Result(), window[0].Result)
+	on := need.Result()
+	if need.Match != job.MatchAll && on == job.OnSuccess && window[0].superseded() {
+		window[0] = r.standIn(window[0], q, times)
+	}
+	for i := range window {
+		window[i].Result = window[i].countsAs(on, q)
+	}
+	if need.Match == job.MatchAll {
+		return window.all(on)
+	}
+	return window[0], Verdict(on, window[0].Result)
+}
+
+// countsAs returns the result that e has for a query.
+func (e *Entry) countsAs(on job.On, q *run.Query) run.Result {
+	heldUp := e.Failure != nil && e.Hold.Depth > 0
+	switch {
+	case q.Known && (e.Result == run.ResultUnknown || e.Result == run.ResultNone || e.Result == run.ResultExpired):
+		return run.ResultSucceeded
+	case on == job.OnAlways && heldUp && !e.Hold.Busy,
+		on == job.OnAnyFailure && (heldUp || e.Failure != nil && e.Result == run.ResultSkipped):
+		return run.ResultFailed
+	}
+	return e.Result
+}
+
+// previous answers the query of a job about its own previous due time. Its first one has none.
+func (r Results) previous(q *run.Query) (Entry, run.Verdict) {
+	i := r.counting(q.Due.Add(-1))
+	if i >= len(r) || !r[i].Due.Before(q.Due) || r[i].Result == run.ResultNotDue {
+		return Entry{Result: run.ResultNone}, run.VerdictMet
+	}
+	e := r[i]
+	if e.Result, e.Outputs = e.countsAs(job.OnSuccess, q), nil; e.Succeeded() {
+		return e, run.VerdictMet
+	}
+	return e, run.VerdictWait
+}
+
+// superseded reports whether the job has left the work of e to its next due time: nobody decided
+// against it, but the job could not get to it.
+func (e *Entry) superseded() bool {
+	return e.Result == run.ResultSkipped && slices.Contains([]string{
+		run.ReasonMissed, run.ReasonOverlap, run.ReasonReplaced, run.ReasonQueueFull, run.ReasonStartDeadline, run.ReasonNoWorker, run.ReasonNoLabel,
+	}, cmp.Or(e.Cause, e.Reason))
+}
+
+// standIn returns the entry of the due time that does the work of a superseded one. It returns
+// skipped itself if there is none up to q.StandIn.
+func (r Results) standIn(skipped Entry, q *run.Query, times DueTimes) Entry {
+	next := Entry{Due: times.Next(latest(r[len(r)-1].last(), q.Due)), Result: run.ResultPending}
+	if i := r.firstStandIn(r.index(q.Due) + 1); i < len(r) {
+		next = r[i]
+	}
+	if next.Due.IsZero() || next.Due.After(q.StandIn) {
+		return skipped
+	}
+	return next
+}
+
+// firstStandIn returns the position of the first entry from i on that is due and not superseded.
+func (r Results) firstStandIn(i int) int {
+	for i < len(r) && (r[i].Result == run.ResultNotDue || r[i].superseded()) {
+		i++
+	}
+	return i
 }
 
 // window returns the entries that a query is about. They begin with one that is due, if there is any.
@@ -43,10 +105,7 @@ func (r Results) window(match job.Match, q *run.Query, times DueTimes) Results {
 	if end == 0 {
 		return nil
 	}
-	begin := end - 1
-	for begin > 0 && r[begin].Result == run.ResultNotDue {
-		begin--
-	}
+	begin := r.counting(q.Due)
 	if match == job.MatchAll && !q.After.IsZero() {
 		first := times.Next(q.After)
 		for begin > 0 && r.reaches(begin-1, q.After, first) {
@@ -65,14 +124,6 @@ func (r Results) reaches(i int, after, first time.Time) bool {
 	return r[i].last().After(after)
 }
 
-// covered reports whether the backfill of the query's chain has reached every due time of the window
-// from first on.
-func (r Results) covered(q *run.Query, first time.Time) bool {
-	return len(r) > 0 && !r[len(r)-1].last().Before(first) && !slices.ContainsFunc(r, func(e Entry) bool {
-		return !e.last().Before(first) && e.Chain != q.Chain && e.Result != run.ResultNotDue
-	})
-}
-
 // all returns the verdict on a window with match: all.
 func (r Results) all(on job.On) (Entry, run.Verdict) {
 	newest := r[len(r)-1]
@@ -82,7 +133,9 @@ func (r Results) all(on job.On) (Entry, run.Verdict) {
 	waits := func(e Entry) bool {
 		return e.Result == run.ResultPending || e.Result == run.ResultUnknown || on == job.OnSuccess && e.Result == run.ResultSkipped
 	}
-	for _, fits := range []func(Entry) bool{func(e Entry) bool { return waits(e) && e.Failure != nil }, waits} {
+	failed := func(e Entry) bool { return waits(e) && e.Failure != nil }
+	blocked := func(e Entry) bool { return waits(e) && (e.Result != run.ResultPending || e.Hold.Depth > 0) }
+	for _, fits := range []func(Entry) bool{failed, blocked, waits} {
 		if i := slices.IndexFunc(r, fits); i >= 0 {
 			return r[i], run.VerdictWait
 		}
@@ -96,7 +149,7 @@ func Verdict(on job.On, result run.Result) run.Verdict {
 	switch on {
 	case job.OnSuccess:
 		met, never = []run.Result{run.ResultSucceeded}, []run.Result{run.ResultSkipped}
-	case job.OnFailure:
+	case job.OnFailure, job.OnAnyFailure:
 		met, never = []run.Result{run.ResultFailed}, []run.Result{run.ResultSucceeded, run.ResultExpired, run.ResultSkipped}
 	case job.OnAlways:
 		met = []run.Result{run.ResultSucceeded, run.ResultExpired, run.ResultFailed, run.ResultSkipped}
@@ -112,8 +165,8 @@ func Verdict(on job.On, result run.Result) run.Verdict {
 
 // Status returns what a dependant that is due at an instant is told of e.
 func (e *Entry) Status(upstream string, due time.Time, verdict run.Verdict) run.NeedStatus {
-	status := run.NeedStatus{Job: upstream, Result: e.Result, Verdict: verdict, Reason: e.Reason}
-	if e.Result != run.ResultUnknown && !e.last().After(due) {
+	status := run.NeedStatus{Job: upstream, Result: e.Result, Verdict: verdict, Reason: e.Reason, Cause: e.Cause}
+	if e.Result != run.ResultUnknown && (!e.last().After(due) || e.Through.IsZero()) {
 		status.Due, status.Run = e.last(), e.Run
 	}
 	if verdict != run.VerdictMet {

@@ -7,16 +7,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// The bounds of Results. Pending entries do not count, because the job's unfinished runs bound them.
-const (
-	MaxEntries = 200
-	// Outputs are kept for the entries that were recorded last: up to maxOutputs with
-	// maxOutputBytes, and besides for MaxChainOutputs entries of chains.
-	maxOutputs      = 100
-	maxOutputBytes  = 96 << 10
-	MaxChainOutputs = 40
-)
-
 // Entry is the result of a due time, or of consecutive ones with the same result.
 type Entry struct {
 	Due time.Time `json:"due"`
@@ -30,6 +20,9 @@ type Entry struct {
 	// At is when the entry was recorded. The oldest are forgotten first.
 	At time.Time `json:"at"`
 
+	// Reason, Cause and Failure are as in run.NeedStatus. Hold is that of a pending run.
+	Cause   string            `json:"cause,omitempty"`
+	Hold    run.Hold          `json:"hold,omitzero"`
 	Reason  string            `json:"reason,omitempty"`
 	Failure *run.Failure      `json:"failure,omitempty"`
 	Outputs map[string]string `json:"outputs,omitempty"`
@@ -59,6 +52,16 @@ func (r Results) index(t time.Time) int {
 		return i
 	}
 	return i - 1
+}
+
+// counting returns the position of the last entry that begins at or before t and is due. If there is
+// none, it returns that of the first entry.
+func (r Results) counting(t time.Time) int {
+	i := max(r.index(t), 0)
+	for i > 0 && r[i].Result == run.ResultNotDue {
+		i--
+	}
+	return i
 }
 
 // Find returns the entry that has the result of a due time, or nil.
@@ -129,50 +132,7 @@ func (r Results) Ahead(chain string, after time.Time) (n int) {
 	return n
 }
 
-// Compact returns r within its bounds. It joins entries that agree, and forgets the outputs and then
-// the results that were recorded first. Entries after now stay apart, because an edit may remove them.
-func (r Results) Compact(now time.Time) Results {
-	r.expireOutputs()
-	r = r.join(now)
-	for {
-		ended := r.newestFirst(func(e *Entry) bool { return e.Result != run.ResultPending && e.Result != run.ResultUnknown })
-		if len(ended) <= MaxEntries {
-			return r
-		}
-		for _, e := range ended[MaxEntries:] {
-			*e = Entry{Due: e.Due, Result: run.ResultUnknown, At: e.At}
-		}
-		r = r.join(now)
-	}
-}
-
-func (r Results) expireOutputs() {
-	var ofChains, others, bytes int
-	for _, e := range r.newestFirst(func(e *Entry) bool { return len(e.Outputs) > 0 }) {
-		if e.Chain != "" && ofChains < MaxChainOutputs {
-			ofChains++
-			continue
-		}
-		for name, value := range e.Outputs {
-			bytes += len(name) + len(value)
-		}
-		if others++; others > maxOutputs || bytes > maxOutputBytes {
-			e.Result, e.Outputs = run.ResultExpired, nil
-		}
-	}
-}
-
-// newestFirst returns the entries that fit, by the time at which they were recorded.
-func (r Results) newestFirst(fits func(*Entry) bool) (entries []*Entry) {
-	for i := range slices.Backward(r) {
-		if fits(&r[i]) {
-			entries = append(entries, &r[i])
-		}
-	}
-	slices.SortStableFunc(entries, func(a, b *Entry) int { return b.At.Compare(a.At) })
-	return entries
-}
-
+// join joins entries that agree. Those after now stay apart, because an edit may remove them.
 func (r Results) join(now time.Time) Results {
 	joined := r[:0]
 	for _, e := range r {
@@ -190,7 +150,7 @@ func (r Results) join(now time.Time) Results {
 
 func joinable(a, b *Entry) bool {
 	plain := func(e *Entry) bool { return e.Result != run.ResultPending && e.Failure == nil && len(e.Outputs) == 0 }
-	return plain(a) && plain(b) && a.Result == b.Result && a.Reason == b.Reason && a.Chain == b.Chain
+	return plain(a) && plain(b) && a.Result == b.Result && a.Reason == b.Reason && a.Cause == b.Cause && a.Chain == b.Chain
 }
 
 func latest(a, b time.Time) time.Time {

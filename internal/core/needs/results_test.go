@@ -23,6 +23,12 @@ func dueTimes(t require.TestingT, expr string) needs.DueTimes {
 	return needs.DueTimes{Schedule: s}
 }
 
+func compact(r needs.Results, now time.Time) needs.Results {
+	u := needs.Upstream{Results: r}
+	u.Compact(needs.DefaultLimits(), now)
+	return u.Results
+}
+
 func TestPreviousIsTheInverseOfNext(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		times := dueTimes(t, rapid.SampledFrom([]string{"* * * * * *", "0,1 0 * * * *", "0 6 * * *", "0 0 29 2 *", "@every 7m"}).Draw(t, "schedule"))
@@ -71,7 +77,7 @@ func TestResultsAgreeWithAMapOfDueTimes(t *testing.T) {
 			} else {
 				results = results.Put(entry, times, hour(hours))
 			}
-			results = results.Compact(hour(hours))
+			results = compact(results, hour(hours))
 		}
 		for _, on := range []job.On{job.OnSuccess, job.OnFailure, job.OnAlways} {
 			last := rapid.IntRange(0, hours).Draw(t, "last")
@@ -90,7 +96,7 @@ func TestCompactForgetsWhatWasRecordedFirst(t *testing.T) {
 	times := dueTimes(t, "0 * * * *")
 	var results needs.Results
 	record := func(h, at int, result run.Result, outputs map[string]string) {
-		results = results.Put(needs.Entry{Due: hour(h), At: hour(at), Result: result, Outputs: outputs}, times, hour(at)).Compact(hour(at))
+		results = compact(results.Put(needs.Entry{Due: hour(h), At: hour(at), Result: result, Outputs: outputs}, times, hour(at)), hour(at))
 	}
 	for h := range hours {
 		if h%2 == 0 {
@@ -100,7 +106,7 @@ func TestCompactForgetsWhatWasRecordedFirst(t *testing.T) {
 		}
 	}
 	record(10, hours, run.ResultSucceeded, map[string]string{"rows": "again"})
-	require.LessOrEqual(t, len(results), needs.MaxEntries+2)
+	require.LessOrEqual(t, len(results), needs.DefaultLimits().Results+2)
 
 	evaluate := func(h int) (needs.Entry, run.Verdict) {
 		return results.Evaluate(job.Need{}, &run.Query{Due: hour(h)}, times)
@@ -122,7 +128,7 @@ func TestASuccessWithoutItsOutputsDoesNotMeetANeed(t *testing.T) {
 	var results needs.Results
 	for h := range 100 {
 		entry := needs.Entry{Due: hour(h), At: hour(h), Result: run.ResultSucceeded, Outputs: map[string]string{"x": strings.Repeat("x", 4000)}}
-		results = results.Put(entry, times, hour(h)).Compact(hour(h))
+		results = compact(results.Put(entry, times, hour(h)), hour(h))
 	}
 	entry, verdict := results.Evaluate(job.Need{}, &run.Query{Due: hour(5)}, times)
 	require.Equal(t, run.ResultExpired, entry.Result)

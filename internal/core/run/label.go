@@ -25,7 +25,7 @@ func Reasons() []string {
 		ReasonNoLabel, ReasonOldWorker, ReasonInvalidParams, ReasonUnknownOutcome, ReasonImagePull, ReasonPodPending, ReasonEvicted,
 		ReasonEngineLost, ReasonNoExecutor, ReasonNoPartition, ReasonPermanent, ReasonNotSent, ReasonJobDeleted,
 		ReasonSalvaged, ReasonRestored, ReasonMoved,
-		ReasonNeeds, ReasonNeedsTimeout, ReasonNeedsFull, ReasonUpstreamFailed, ReasonUpstreamSkipped, ReasonUpstreamSucceeded,
+		ReasonMissingOutput, ReasonChainStopped, ReasonNeeds, ReasonNeedsTimeout, ReasonNeedsFull, ReasonUpstreamFailed, ReasonUpstreamSkipped, ReasonUpstreamSucceeded,
 		ReasonUpstreamNotDue, ReasonDependantsFull, ReasonInvalidOutputs,
 	}
 }

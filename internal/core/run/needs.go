@@ -10,11 +10,16 @@ import (
 const (
 	ReasonNeeds             = "needs"              // it waits for the results of other jobs
 	ReasonNeedsTimeout      = "needs_timeout"      // they did not come within needs_timeout
-	ReasonNeedsFull         = "needs_full"         // too many later due times wait
+	ReasonNeedsFull         = "needs_full"         // too many runs of the job wait
 	ReasonUpstreamFailed    = "upstream_failed"    // a run up the chain failed, and nobody repaired it in time
 	ReasonUpstreamSkipped   = "upstream_skipped"   // the upstream run was skipped or cancelled
 	ReasonUpstreamSucceeded = "upstream_succeeded" // it needs a failure, and there was none
 	ReasonDependantsFull    = "dependants_full"    // the upstream job has its maximum of dependants
+	// ReasonMissingOutput says that the command uses an output that its upstream run did not write. The
+	// detail is the variable.
+	ReasonMissingOutput = "missing_output"
+	// ReasonChainStopped, in a NeedStatus, says that the upstream job's part of the chain was cancelled or refused.
+	ReasonChainStopped = "chain_stopped"
 	// ReasonUpstreamNotDue says that the job that it follows excludes the due time.
 	ReasonUpstreamNotDue = job.ReasonUpstreamNotDue
 	// ReasonInvalidOutputs is the reason of an attempt whose outputs are too large or malformed.
@@ -56,10 +61,50 @@ type NeedStatus struct {
 	Run     ID        `json:"run,omitempty"`
 	Result  Result    `json:"result"`
 	Verdict Verdict   `json:"verdict"`
-	// Reason says why the due time was skipped.
+	// Reason says why the due time was skipped. If that is upstream_skipped, Cause is the reason of the
+	// first skip up the chain.
 	Reason string `json:"reason,omitempty"`
+	Cause  string `json:"cause,omitempty"`
+	// Blocked says that the need is not met unless somebody acts. With VerdictNever, it says that
+	// the run is lost and not skipped by design.
+	Blocked bool `json:"blocked,omitzero"`
 	// Failure is the failed run that holds the need up: that of Job, or one further up the chain.
 	Failure *Failure `json:"failure,omitempty"`
+}
+
+// LostToNeeds reports whether a due time that was skipped for this reason should have run, had its
+// needs been in order. need is the status that the skip names, or nil.
+func LostToNeeds(reason string, need *NeedStatus) bool {
+	switch BareReason(reason) {
+	case ReasonNeedsTimeout, ReasonNeedsFull, ReasonUpstreamFailed, ReasonDependantsFull, ReasonMissingOutput:
+		return true
+	case ReasonUpstreamSkipped:
+		return need != nil && need.Blocked
+	}
+	return false
+}
+
+// Known says that, according to the ledger, a need has succeeded for the due times of a request
+// from From to To, and with which outputs. It counts where the upstream job no longer remembers.
+type Known struct {
+	Job string `json:"job"`
+	Range
+	Outputs map[string]string `json:"outputs,omitempty"`
+}
+
+// MaxKnownBytes bounds the Known of a request, as KnownBytes counts them.
+const MaxKnownBytes = 128 << 10
+
+// KnownBytes returns about how much room they take in a record.
+func KnownBytes(all []Known) (n int) {
+	const perEntry, perOutput = 80, 6
+	for i := range all {
+		n += perEntry + len(all[i].Job)
+		for name, value := range all[i].Outputs {
+			n += perOutput + len(name) + len(value)
+		}
+	}
+	return n
 }
 
 // Failure is a dead run that other runs wait for.
@@ -70,8 +115,9 @@ type Failure struct {
 	At  time.Time `json:"at"`
 	// Via lists the jobs between it and the waiting run, beginning at the waiting run.
 	Via []string `json:"via,omitempty"`
-	// Notified says that its job sends a notice about failures.
-	Notified bool `json:"notified,omitzero"`
+	// Notified says that its job sends a notice about failures, and Told to which targets.
+	Notified bool     `json:"notified,omitzero"`
+	Told     []string `json:"told,omitempty"`
 }
 
 // Chain is a request for a job and everything downstream of it. Each of these jobs gets a request
@@ -106,6 +152,10 @@ type Signal struct {
 	Need    job.Need `json:"need,omitzero"`
 	Follows bool     `json:"follows,omitzero"`
 
+	// Wants, on a subscription or a query, says what the sender's schedule will yet ask about: the results
+	// from From on, and the outputs from To on.
+	Wants Range `json:"wants,omitzero"`
+
 	Query  *Query  `json:"query,omitempty"`
 	Answer *Answer `json:"answer,omitempty"`
 	// Chain, on chain_done, is the chain of which the sender needs no more results.
@@ -132,11 +182,21 @@ type Query struct {
 	After time.Time `json:"after,omitzero"`
 	// Exact says that Due is a due time of the upstream job, unless that excludes it.
 	Exact bool `json:"exact,omitzero"`
+	// Previous asks a job about its own due time before Due.
+	Previous bool `json:"previous,omitzero"`
+	// StandIn is the latest due time that may stand in for one that the upstream job has missed.
+	StandIn time.Time `json:"stand_in,omitzero"`
+	// Known says that the due times which the upstream job does not remember have succeeded, and that
+	// the sender has the outputs.
+	Known bool `json:"known,omitzero"`
 
-	// Chain asks for the results of that chain: those of its backfill, for due times from From on,
-	// or without From that of its run.
+	// Chain asks for the results of that chain: those of its backfill, which begins at From and was
+	// requested at At, or without From that of its run. Ahead says that the sender's backfill has yet to
+	// ask about earlier due times.
 	Chain string    `json:"chain,omitempty"`
 	From  time.Time `json:"from,omitzero"`
+	At    time.Time `json:"at,omitzero"`
+	Ahead bool      `json:"ahead,omitzero"`
 }
 
 // Answer answers the query of a run.
@@ -146,8 +206,23 @@ type Answer struct {
 	Outputs map[string]string `json:"outputs,omitempty"`
 	// Expected is when the upstream run will probably end.
 	Expected Estimate `json:"expected,omitzero"`
+	Hold     Hold     `json:"hold,omitzero"`
+	// Through is the last due time that was skipped together with the one in question.
+	Through time.Time `json:"through,omitzero"`
+	// Chain is the chain whose run has met the need. Asked is the Chain of the query; release 0.3
+	// does not tell it.
+	Chain string  `json:"chain,omitempty"`
+	Asked *string `json:"asked,omitzero"`
 	// Retry says that there was no room to keep the query, so it must be repeated.
 	Retry bool `json:"retry,omitzero"`
+}
+
+// Hold says how a run is blocked. It is zero if the run is not.
+type Hold struct {
+	// Depth is how many jobs up the chain the obstacle is. Its bound ends the talk in a cycle of jobs.
+	Depth int `json:"depth,omitzero"`
+	// Busy says that other runs up the chain are still under way.
+	Busy bool `json:"busy,omitzero"`
 }
 
 // Estimate is an instant that was computed from the usual durations of a number of jobs.

@@ -48,6 +48,9 @@ func occasion(n *Notice, clock func(time.Time) string) string {
 		}
 		return text
 	case job.WhenLate:
+		if n.Failure != nil {
+			return "the run due at " + due + " " + n.Failure.Words("waits", clock)
+		}
 		return "the run due at " + due + " has not started " + n.Until.Sub(n.Since).String() + " after its time"
 	case job.WhenMissed:
 		if n.Failure != nil {

@@ -77,11 +77,15 @@ type Request struct {
 	// Params, on a run, a requeue, a replay or a backfill, are values for the job's parameters.
 	Params map[string]string `json:"params,omitempty"`
 
-	// Chain, on a run or a backfill, makes it part of a chain. IgnoreNeeds lets the new runs start
+	// Chain makes a run or a backfill part of a chain. A requeue or a replay repeats that of a requested run.
+	// IgnoreNeeds lets the new runs start
 	// without their needs. Outputs, on mark_succeeded, stand for those that Run did not write.
 	Chain       *Chain            `json:"chain,omitempty"`
 	IgnoreNeeds bool              `json:"ignore_needs,omitzero"`
 	Outputs     map[string]string `json:"outputs,omitempty"`
+
+	// Known, on a request for new runs, is what the ledger says of their needs: at most MaxKnownBytes.
+	Known []Known `json:"known,omitempty"`
 
 	// Definition, on a replay, is the job's definition at the time of Run. The
 	// sender takes it from the history. It has at most MaxDefinition bytes.
@@ -215,3 +219,6 @@ type DeadLetter struct {
 
 	Unknown map[string]any `json:",embed"`
 }
+
+// Contains reports whether an instant is in the period.
+func (r Range) Contains(at time.Time) bool { return !at.Before(r.From) && !at.After(r.To) }

@@ -120,6 +120,8 @@ func fixedWords(reason string) string {
 		ReasonRestored:          "it was unfinished in the backup that was restored",
 		ReasonMoved:             "it was unfinished when the installation moved to another Kafka",
 		ReasonNeeds:             "it needs the results of other jobs",
+		ReasonMissingOutput:     "its command uses an output that was not written",
+		ReasonChainStopped:      "its part of the chain was cancelled or refused",
 		ReasonNeedsTimeout:      "needs_timeout passed without the result of a job that it needs",
 		ReasonNeedsFull:         "too many later due times of the job were waiting for their needs",
 		ReasonUpstreamFailed:    "a failed run held up a job that it needs",

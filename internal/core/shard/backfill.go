@@ -14,10 +14,13 @@ import (
 // time, so a year of hourly runs needs no more room than a day. Scheduled runs
 // have priority.
 
-// Backfill is an unfinished backfill. Its Ranges are immutable.
+// Backfill is an unfinished backfill. Its slices are immutable.
 type Backfill struct {
 	Progress run.Progress `json:"progress"`
 	Ranges   []run.Range  `json:"ranges"`
+	// Known is that of the request. Adopted contains the due times that had a run when it came.
+	Known   []run.Known `json:"known,omitempty"`
+	Adopted []run.Range `json:"adopted,omitempty"`
 }
 
 // maxPassed is the maximum number of due times that are passed over at a time.
@@ -32,23 +35,24 @@ func (s *Shard) requestBackfill(j *shardJob, r run.Request, now time.Time) {
 			OnlyMissed: r.OnlyMissed, Parallel: cmp.Or(r.Parallel, run.DefaultParallel), Phase: run.PhaseRunning,
 			Chain: r.Chain, IgnoreNeeds: r.IgnoreNeeds,
 		},
-		Ranges: r.Ranges,
+		Ranges: r.Ranges, Known: r.Known,
 	}
 	reason := ""
 	params, err := j.def.Params.Resolve(r.Params)
 	b.Progress.Params = params
 	switch {
-	case j.sched == nil || r.From.IsZero() || r.To.Before(r.From) || !inOrder(r) || r.Chain != nil && (r.OnlyMissed || len(r.Ranges) > 0):
+	case j.sched == nil || r.From.IsZero() || r.To.Before(r.From) || !inOrder(r):
 		reason = run.ReasonInvalidRequest
 	case len(j.st.Backfills) >= run.MaxBackfills:
 		reason = run.ReasonBackfillsFull
 	case err != nil:
 		reason = invalidParams(err)
-	case len(params) > 0 && !j.st.overrideFits(&Override{Params: params}):
+	case len(params)+len(r.Known) > 0 && j.st.ownBytes()+(&Override{Params: params}).size()+run.KnownBytes(r.Known) > run.MaxOverrideBytes:
 		reason = run.ReasonOwnFull
 	}
 	if reason != "" {
 		b.Progress.Phase = run.PhaseCancelled
+		s.chainBackfill(j, &b, time.Unix(1, 0), now)
 		s.reportBackfill(j, &b, r.By, reason, now)
 		return
 	}
@@ -56,7 +60,9 @@ func (s *Shard) requestBackfill(j *shardJob, r run.Request, now time.Time) {
 		b.Ranges = []run.Range{{From: b.Progress.From, To: b.Progress.To}}
 	}
 	j.st.Backfills = append(j.st.Backfills, b)
+	s.chainBackfill(j, &b, time.Time{}, now)
 	s.reportBackfill(j, &b, r.By, "", now)
+	s.adoptAll(j, j.st.backfill(r.ID), now)
 	s.advanceBackfills(j, now)
 }
 
@@ -92,11 +98,23 @@ func (s *Shard) controlBackfill(j *shardJob, r run.Request, now time.Time) {
 	if b.Progress.Phase == phase {
 		return
 	}
-	if b.Progress.Phase = phase; phase == run.PhaseCancelled {
-		s.skipAllWaiting(j, run.ReasonCancelled, func(w *Waiting) bool { return w.Backfill == r.Backfill }, now)
+	if phase == run.PhaseCancelled {
+		s.cancelBackfill(j, b, r.By, "", now)
+	} else {
+		b.Progress.Phase = phase
+		s.reportBackfill(j, b, r.By, "", now)
 	}
-	s.reportBackfill(j, b, r.By, "", now)
 	s.advanceBackfills(j, now)
+}
+
+// cancelBackfill lets b begin no further runs.
+func (s *Shard) cancelBackfill(j *shardJob, b *Backfill, by, reason string, now time.Time) {
+	if due, more := j.nextOf(b); more {
+		s.chainBackfill(j, b, due, now)
+	}
+	b.Progress.Phase = run.PhaseCancelled
+	s.disown(j, b, now)
+	s.reportBackfill(j, b, by, reason, now)
 }
 
 // reportBackfill writes the progress of b to the ledger.
@@ -109,6 +127,9 @@ func (s *Shard) reportBackfill(j *shardJob, b *Backfill, by, reason string, now 
 		ev.Cluster = j.def.Cluster
 	}
 	s.event(ev, now)
+	if progress.Phase == run.PhaseDone || progress.Phase == run.PhaseCancelled {
+		s.chainDone(j, b, now)
+	}
 }
 
 // advanceBackfills dispatches runs of j's backfills, and ends the backfills that
@@ -122,6 +143,9 @@ func (s *Shard) advanceBackfills(j *shardJob, now time.Time) {
 				break
 			}
 			s.backfillDue(j, b, due, now)
+			if _, more := j.nextOf(b); !more {
+				s.chainDone(j, b, now)
+			}
 		}
 		b := j.st.backfill(id)
 		if !b.over(j) {
@@ -147,17 +171,24 @@ func backfillIDs(st *JobState) []string {
 // backfill if the job was edited and no longer accepts its parameters.
 func (s *Shard) backfillDue(j *shardJob, b *Backfill, due, now time.Time) {
 	if _, err := j.def.Params.Carry(b.Progress.Params); err != nil {
-		b.Progress.Phase = run.PhaseCancelled
-		s.reportBackfill(j, b, b.Progress.By, invalidParams(err), now)
+		s.cancelBackfill(j, b, b.Progress.By, invalidParams(err), now)
 		return
 	}
 	b.Progress.Through = due.UTC()
-	if j.except.Reason(due) != "" || b.Progress.OnlyMissed && j.st.ran(due) {
+	if w := j.st.Links.firstWaiting(func(w *Waiting) bool { return w.Due.Equal(due) && (w.Backfill == b.Progress.ID || j.adopts(b, w)) }); w != nil {
+		if s.write(j); w.Backfill == b.Progress.ID || b.adopted(due) {
+			s.query(j, w, now) // tells the upstream jobs how far b has come
+		} else {
+			s.adopt(j, b, w, now)
+		}
+		return
+	}
+	if j.except.Reason(due) != "" || b.adopted(due) || b.Progress.OnlyMissed && j.st.ran(due) {
 		s.write(j) // no event says that it was passed over
 		return
 	}
-	d := Deferred{ID: run.NewID(j.st.Job, due, b.Progress.ID), Due: due.UTC(), Trigger: run.TriggerBackfill, Backfill: b.Progress.ID}
-	if b.Progress.IgnoreNeeds && len(j.def.Needs) > 0 {
+	d := Deferred{ID: run.NewID(j.st.Job, due, b.Progress.ID), Due: due.UTC(), Trigger: run.TriggerBackfill, Backfill: b.Progress.ID, Known: b.Known}
+	if b.Progress.IgnoreNeeds && j.def.Waits() {
 		d.Override = &Override{NeedsMet: true}
 	}
 	s.submit(j, d, now)
@@ -186,7 +217,7 @@ func (j *shardJob) nextOf(b *Backfill) (time.Time, bool) {
 
 // unfinishedOf returns how many runs of b have begun and not ended, or wait for their needs.
 func (j *shardJob) unfinishedOf(b *Backfill) int {
-	return b.Progress.Unfinished() + j.st.Links.waitingOf(b.Progress.ID)
+	return b.Progress.Unfinished() + j.st.Links.countWaiting(func(w *Waiting) bool { return w.Backfill == b.Progress.ID })
 }
 
 // over reports whether b has no due time and no unfinished run left.
@@ -201,10 +232,10 @@ func (b *Backfill) over(j *shardJob) bool {
 // mayDispatch reports whether another run of b may be dispatched. A worker must
 // have a slot for it, and no scheduled run may be waiting.
 func (s *Shard) mayDispatch(j *shardJob, b *Backfill) bool {
-	if b.Progress.Phase != run.PhaseRunning || j.unfinishedOf(b) >= b.Progress.Parallel || len(j.st.Deferred) > 0 {
+	if b.Progress.Phase != run.PhaseRunning || b.Progress.Unfinished() >= b.Progress.Parallel || len(j.st.Deferred) > 0 {
 		return false
 	}
-	if j.full() || j.outrunsDependants(b) {
+	if j.full() || s.heldByNeeds(j, b) {
 		return false
 	}
 	if slices.ContainsFunc(j.st.Active, func(a Active) bool { return a.Waits != "" }) {
@@ -243,9 +274,7 @@ func (s *Shard) wakeBackfills(now time.Time) {
 // cancelBackfills ends all backfills of j, whose job was deleted.
 func (s *Shard) cancelBackfills(j *shardJob, now time.Time) {
 	for i := range j.st.Backfills {
-		b := &j.st.Backfills[i]
-		b.Progress.Phase = run.PhaseCancelled
-		s.reportBackfill(j, b, "", run.ReasonDeleted, now)
+		s.cancelBackfill(j, &j.st.Backfills[i], "", run.ReasonDeleted, now)
 	}
 	j.st.Backfills = nil
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -34,7 +35,9 @@ func (s *Shard) applyJob(in JobChanged, d definition, now time.Time) {
 	changed, since := j.st.Version != version, s.since(in.AppliedAt, now)
 	if changed {
 		s.write(j)
-		s.leaveOld(j, since, now)
+		if !j.staysBehind(d, since) {
+			s.leaveOld(j, since, now)
+		}
 		j.st.Version = version
 	}
 	wasPaused, old := j.def != nil && j.paused(), j.sched
@@ -52,8 +55,17 @@ func (s *Shard) applyJob(in JobChanged, d definition, now time.Time) {
 		}
 		s.revise(j, now)
 		s.beginDeferred(j, now) // more may run at once now
+		s.advanceLinks(j, now)
 	}
 	s.scheduleWake(j)
+}
+
+// staysBehind reports whether the new definition d takes over the undecided due times of j. They may be
+// more than can wait for their needs at once.
+func (j *shardJob) staysBehind(d definition, since time.Time) bool {
+	due, ok := j.next()
+	return ok && due.Before(since) && j.def.Waits() && d.def.Waits() && !j.paused() && j.def.Follows() == d.def.Follows() &&
+		(j.follows() || job.TimingOf(j.sched) == job.TimingOf(d.sched))
 }
 
 // replayJob handles a valid definition whose consequences are in the state already. It computes
@@ -171,7 +183,7 @@ func (s *Shard) leaveOld(j *shardJob, since, now time.Time) {
 // decidePast decides the due times of j up to until with the old definition. It
 // skips those that do not fit into one transaction.
 func (s *Shard) decidePast(j *shardJob, until, now time.Time) {
-	for s.decideMissed(j, until, now) {
+	for s.decideMissed(j, until, maxBurst, now) {
 		if s.out.Records() >= maxEffects {
 			s.skipRest(j, until, run.ReasonEdited, now)
 			return
@@ -244,7 +256,9 @@ func (s *Shard) deleteJob(j *shardJob, now time.Time) {
 	j.undefine()
 	j.noteRescheduled(old, now)
 	s.link(j, now)
-	j.forgetFuture(now)
+	if l := j.st.Links; l != nil {
+		l.ForgetFuture(now)
+	}
 	j.st.Version, j.st.Paused, j.st.Watch = "", false, nil
 	s.recallAll(j, run.ReasonDeleted, now)
 	s.scheduleWake(j)

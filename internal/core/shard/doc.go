@@ -66,7 +66,8 @@
 //
 //	unfinished runs of a job        max_unfinished, 1,000; beyond it queue_full
 //	deferred due times of a job     100; beyond it queue_full
-//	runs that wait for needs        100; beyond it the oldest is skipped, needs_full
+//	runs that wait for needs        100; beyond it the oldest blocked one is skipped, needs_full,
+//	                                or else due times are decided later
 //	dependants of a job             100; beyond it dependants_full
 //	backfills of a job              5, with 20 unfinished runs each; beyond it backfills_full
 //	own environments, definitions   256 KiB for all unfinished runs of a job; beyond it own_full

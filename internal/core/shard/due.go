@@ -34,7 +34,8 @@ func (j *shardJob) next() (time.Time, bool) {
 // latter, and the ledger must not contain a due time twice. A backfill would never
 // get a turn if the next run were staged as soon as the last has ended.
 func (j *shardJob) deferred(due time.Time) bool {
-	return len(j.def.Needs) > 0 || j.skips(due) != "" || j.st.others() >= j.maxUnfinished() || j.full() || j.def.AtOnce() > 0 && j.st.backfilling()
+	return j.def.Waits() || j.st.Links != nil && len(j.st.Links.Waiting) > 0 ||
+		j.skips(due) != "" || j.st.others() >= j.maxUnfinished() || j.full() || j.def.AtOnce() > 0 && j.st.backfilling()
 }
 
 // decidable returns the time from which the shard may decide the next due time
@@ -63,7 +64,7 @@ func (s *Shard) scheduleWake(j *shardJob) {
 	if j.over() {
 		earlier(j.forgetAt())
 	}
-	if due, ok := j.next(); j.def != nil && ok {
+	if due, ok := j.next(); j.def != nil && ok && s.waitingRoom(j) > 0 {
 		earlier(s.decidable(j, due))
 	}
 	s.wakeLinks(j, earlier)
@@ -98,13 +99,17 @@ func (s *Shard) advance(j *shardJob, now time.Time) (more bool) {
 	if j.def == nil {
 		return false
 	}
-	if s.decideMissed(j, now, now) {
+	if room := s.waitingRoom(j); room > 0 && s.decideMissed(j, now, min(room, maxBurst), now) {
 		return false // a Step cannot look at all missed due times
 	}
 	turn := j.wake.time()
 	for range maxBurst {
 		due, ok := j.next()
+		if s.waitingRoom(j) <= 0 {
+			break
+		}
 		if !ok || s.decidable(j, due).After(now) {
+			s.caughtUpWithWaiting(j)
 			break
 		}
 		if more = due.After(now) && s.decidable(j, due).After(turn); more {
@@ -118,27 +123,44 @@ func (s *Shard) advance(j *shardJob, now time.Time) (more bool) {
 	return more
 }
 
+// caughtUpWithWaiting notes that no due time of j is left undecided for want of room.
+func (s *Shard) caughtUpWithWaiting(j *shardJob) {
+	if l := j.st.Links; l != nil && l.Behind {
+		l.Behind = false
+		s.write(j)
+	}
+}
+
 // decide decides a due time: it enqueues, defers or skips the run.
 func (s *Shard) decide(j *shardJob, due time.Time, trigger run.Trigger, now time.Time) {
+	s.decideAs(j, due, trigger, j.skips(due), now)
+}
+
+// decideAs is like decide. It skips the due time if there is a reason.
+func (s *Shard) decideAs(j *shardJob, due time.Time, trigger run.Trigger, reason string, now time.Time) {
 	id := run.NewID(j.st.Job, due, "")
 	if j.st.knows(id) {
 		s.write(j)
 		return // it was staged before an edit; the answer to its recall decides
 	}
-	if reason := j.skips(due); reason != "" {
+	if reason != "" && !j.asksFirst(reason) {
 		s.skip(j, span{due, due, 1}, reason, now)
 		return
 	}
 	s.submit(j, Deferred{ID: id, Due: due, Trigger: trigger}, now)
+	if reason != "" {
+		s.skipConfirmed(j, j.st.Links.waiting(id), reason, nil, now)
+	}
 }
 
 // skips returns the reason why a due time of j does not run, apart from the
 // overlap policy, or "".
 func (j *shardJob) skips(due time.Time) string {
-	if j.paused() {
-		return run.ReasonPaused
+	// Dependants must see that an excluded due time does not count, paused or not.
+	if reason := j.except.Reason(due); !j.paused() || reason != "" && j.st.Links != nil {
+		return reason
 	}
-	return j.except.Reason(due)
+	return run.ReasonPaused
 }
 
 // span is a series of consecutive due times of a job.
@@ -172,11 +194,14 @@ func (s *Shard) skip(j *shardJob, sp span, reason string, now time.Time) {
 	}
 	s.event(ev, now)
 	s.notifyPassedOver(j, &ev, now)
+	if reason == run.ReasonPaused {
+		s.subscribe(j, now)
+	}
 }
 
 // decideMissed decides the due times up to until that are older than the grace,
-// according to the catch-up policy. It reports whether there are more.
-func (s *Shard) decideMissed(j *shardJob, until, now time.Time) (more bool) {
+// according to the catch-up policy, until burst of them have become runs. It reports whether there are more.
+func (s *Shard) decideMissed(j *shardJob, until time.Time, burst int, now time.Time) (more bool) {
 	var missed []time.Time
 	newer := false
 	for due, ok := j.next(); ok && !due.After(until); due, ok = j.sched.Next(due) {
@@ -192,11 +217,11 @@ func (s *Shard) decideMissed(j *shardJob, until, now time.Time) (more bool) {
 	}
 	first := s.caughtUp(j, missed, newer, now)
 	runs := 0
-	for i := first; i < len(missed); i++ {
-		if j.skips(missed[i]) == "" {
+	for i, due := range missed {
+		if _, single := j.whyMissed(due, i >= first); single {
 			runs++
 		}
-		if runs > maxBurst {
+		if runs > burst {
 			missed, more = missed[:i], true
 			break
 		}
@@ -228,17 +253,14 @@ func (s *Shard) settleMissed(j *shardJob, missed []time.Time, first int, now tim
 	var row span
 	why := ""
 	for i, due := range missed {
-		reason := j.skips(due)
-		if reason == "" && i < first {
-			reason = run.ReasonMissed
-		}
-		if reason != why {
+		reason, single := j.whyMissed(due, i >= first)
+		if reason != why || single {
 			s.skip(j, row, why, now)
 			row, why = span{}, reason
 		}
 		switch {
-		case reason == "":
-			s.decide(j, due, run.TriggerCatchUp, now)
+		case single:
+			s.decideAs(j, due, run.TriggerCatchUp, reason, now)
 		case j.st.knows(run.NewID(j.st.Job, due, "")):
 			s.write(j)
 		default:
@@ -248,6 +270,22 @@ func (s *Shard) settleMissed(j *shardJob, missed []time.Time, first int, now tim
 	s.skip(j, row, why, now)
 }
 
+// whyMissed returns why a missed due time is skipped, or "". single says that it becomes a run, if
+// only to ask whether it counts.
+func (j *shardJob) whyMissed(due time.Time, caughtUp bool) (reason string, single bool) {
+	reason = j.skips(due)
+	if j.inherits() && !excluded(reason) && !due.After(j.st.Links.Passed.Through) {
+		if passed := j.st.Links.Passed.Reason; reason == "" || excluded(passed) {
+			reason = passed
+		}
+		return reason, false
+	}
+	if reason == "" && !caughtUp {
+		reason = run.ReasonMissed
+	}
+	return reason, reason == "" || j.asksFirst(reason)
+}
+
 // caughtUp returns the index of the first missed due time to run, according to
 // the catch-up policy. newer means that a later due time runs anyway.
 func (s *Shard) caughtUp(j *shardJob, missed []time.Time, newer bool, now time.Time) int {
@@ -255,15 +293,22 @@ func (s *Shard) caughtUp(j *shardJob, missed []time.Time, newer bool, now time.T
 	if j.paused() {
 		return none
 	}
-	switch j.def.CatchUp.Policy {
+	policy := j.def.CatchUp
+	switch {
+	case j.follows() && policy.Policy != job.CatchUpNone:
+		return 0 // the job that it follows decides
+	case j.st.Links != nil && j.st.Links.Behind:
+		policy = job.CatchUp{Policy: job.CatchUpAll, Window: max(policy.Window, j.needsTimeout())}
+	}
+	switch policy.Policy {
 	case job.CatchUpAll:
 		for i, due := range missed {
-			if now.Sub(due) <= j.def.CatchUp.Window {
+			if now.Sub(due) <= policy.Window {
 				return i
 			}
 		}
 	case job.CatchUpLast:
-		for i := none - 1; i >= 0 && !newer && now.Sub(missed[i]) <= j.def.CatchUp.Window; i-- {
+		for i := none - 1; i >= 0 && !newer && now.Sub(missed[i]) <= policy.Window; i-- {
 			if j.except.Reason(missed[i]) == "" {
 				return i
 			}

@@ -66,10 +66,11 @@ func (f *Effects) Records() int {
 	return len(f.Enqueue) + len(f.Events) + len(f.Control) + len(f.Dead) + len(f.Notices) + len(f.Signals) + len(f.States) + len(f.Forget)
 }
 
-// event adds an event to the ledger.
+// event adds an event to the ledger, and to the results that dependants see.
 func (s *Shard) event(e run.Event, now time.Time) {
 	e.At = now.UTC()
 	e.By = s.cfg.By
 	e.Step, e.Read = s.step, s.read
 	s.out.Events = append(s.out.Events, e)
+	s.record(&e, now)
 }

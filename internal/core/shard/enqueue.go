@@ -24,6 +24,12 @@ func (s *Shard) enqueue(j *shardJob, a *Active, now time.Time) {
 	if a.Override != nil {
 		r.Inputs = a.Override.Inputs
 	}
+	if len(j.def.Needs) > 0 && a.Takeovers == 0 {
+		if variable := action.MissingInput(r.Inputs); variable != "" {
+			s.endUnstarted(j, a, run.Detailed(run.ReasonMissingOutput, variable), now)
+			return
+		}
+	}
 	if j.def.StartDeadline > 0 && a.Attempt == 1 && a.Takeovers == 0 && a.Trigger == run.TriggerSchedule {
 		r.Deadline = r.NotBefore.Add(j.def.StartDeadline)
 		if now.After(r.Deadline) {

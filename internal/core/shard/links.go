@@ -20,7 +20,8 @@ import (
 //	runs, or is skipped
 //
 // Replay knows nothing of this: a Step that changes Links writes the job's whole state.
-// waiting.go has the dependant's side, and dependants.go and results.go the other.
+// The dependant's side is in waiting.go, queries.go, release.go and follower.go. dependants.go and
+// results.go connect the other side, a needs.Upstream. A job with depends_on_past is its own dependant.
 
 // Links is the state of a job that has needs, outputs or dependants.
 type Links struct {
@@ -29,15 +30,17 @@ type Links struct {
 	Needs   []job.Need     `json:"needs,omitempty"`
 	Follows bool           `json:"follows,omitzero"`
 	Timing  *run.Inherited `json:"timing,omitzero"`
-	// Waiting contains the runs whose needs are not met, oldest first.
+	// Waiting contains the runs that wait for their needs or for their turn, by due time.
 	Waiting []Waiting `json:"waiting,omitempty"`
 	// RetryAt is when the job repeats its subscriptions and queries, or zero.
 	RetryAt time.Time `json:"retry_at,omitzero"`
 
-	Dependants []Dependant   `json:"dependants,omitempty"`
-	Results    needs.Results `json:"results,omitempty"`
-	// Chained contains the last runs that were requested as part of a chain. They are no due times.
-	Chained []ChainedRun `json:"chained,omitempty"`
+	// Behind says that due times were left undecided because Waiting was full. They are not missed.
+	Behind bool `json:"behind,omitzero"`
+	// Passed says how far the job that this one follows is known to have skipped its due times.
+	Passed Passed `json:"passed,omitzero"`
+
+	needs.Upstream
 }
 
 const (
@@ -53,23 +56,20 @@ func (l *Links) clone() *Links {
 		return nil
 	}
 	c := *l
-	c.Waiting, c.Dependants = slices.Clone(l.Waiting), slices.Clone(l.Dependants)
-	c.Results, c.Chained = slices.Clone(l.Results), slices.Clone(l.Chained)
+	c.Waiting, c.Upstream = slices.Clone(l.Waiting), l.Clone()
 	for i := range c.Waiting {
 		c.Waiting[i].Unmet = slices.Clone(c.Waiting[i].Unmet)
-	}
-	for i := range c.Dependants {
-		d := &c.Dependants[i]
-		d.Queries, d.Chains = slices.Clone(d.Queries), slices.Clone(d.Chains)
 	}
 	return &c
 }
 
-// dropDuplicates keeps the first of the waiting runs with the same ID, which only a damaged record has.
-func (l *Links) dropDuplicates() {
+// normalize sorts the waiting runs, which release 0.3 did not. It keeps the first of those with the same
+// ID, which only a damaged record has.
+func (l *Links) normalize() {
 	if l == nil {
 		return
 	}
+	slices.SortStableFunc(l.Waiting, func(a, b Waiting) int { return a.Due.Compare(b.Due) })
 	seen := map[run.ID]bool{}
 	l.Waiting = slices.DeleteFunc(l.Waiting, func(w Waiting) bool {
 		duplicate := seen[w.ID]
@@ -91,20 +91,8 @@ func (l *Links) Reset(now time.Time) {
 	if l == nil {
 		return
 	}
-	l.Waiting, l.Chained = nil, nil
-	l.Results = slices.DeleteFunc(l.Results, func(e needs.Entry) bool { return !e.Due.Before(now) })
-	for i := range l.Results {
-		if e := &l.Results[i]; e.Result == run.ResultPending {
-			*e = needs.Entry{Due: e.Due, Result: run.ResultUnknown, At: now}
-		}
-	}
-	if len(l.Results) > 0 { // later due times may have been decided and lost
-		last := l.Results[len(l.Results)-1]
-		l.Results = append(l.Results, needs.Entry{Due: latest(last.Due, last.Through).Add(time.Second), Result: run.ResultUnknown, At: now})
-	}
-	for i := range l.Dependants {
-		l.Dependants[i].Queries, l.Dependants[i].Chains = nil, nil
-	}
+	l.Waiting, l.Behind = nil, false
+	l.Upstream.Reset(now)
 	l.Resend()
 }
 
@@ -136,14 +124,12 @@ func (s *Shard) receive(in Reported, now time.Time) {
 	}
 	s.write(j)
 	switch sig.Kind {
-	case run.SignalSubscribe:
+	case run.SignalSubscribe, run.SignalQuery:
 		s.subscribed(j, sig, now)
 	case run.SignalUnsubscribe:
-		j.st.Links.Dependants = slices.DeleteFunc(j.st.Links.Dependants, func(d Dependant) bool { return d.Job == sig.From })
-	case run.SignalQuery:
-		s.queried(j, sig, now)
+		j.st.Links.Unsubscribe(sig.From)
 	case run.SignalChainDone:
-		j.st.Links.dependant(sig.From).reach(sig.Chain, now)
+		j.st.Links.Dependant(sig.From).Reach(sig.Chain, now)
 	case run.SignalAnswer:
 		s.answered(j, sig, now)
 	case run.SignalTiming:
@@ -162,13 +148,12 @@ func (s *Shard) urgent(in Input) bool {
 		return false
 	}
 	j := s.jobs[r.Event.Job]
-	return j != nil && j.st != nil && j.st.Links != nil &&
-		slices.ContainsFunc(j.st.Links.Dependants, func(d Dependant) bool { return len(d.Queries) > 0 })
+	return j != nil && j.st != nil && j.st.Links != nil && j.st.Links.asked()
 }
 
 // declaresLinks reports whether the definition of j has needs or outputs.
 func (j *shardJob) declaresLinks() bool {
-	return j.def != nil && len(j.def.Needs)+len(j.def.Outputs) > 0
+	return j.def != nil && (j.def.Waits() || len(j.def.Outputs) > 0)
 }
 
 // openLinks gives j its Links if it has none, with the results that its state still has.
@@ -192,7 +177,9 @@ func (s *Shard) link(j *shardJob, now time.Time) {
 	}
 	var wanted []job.Need
 	if j.def != nil {
-		wanted = j.def.Needs
+		if wanted = j.def.Needs; j.def.DependsOnPast {
+			wanted = append(slices.Clone(wanted), job.Need{Job: j.name})
+		}
 	}
 	if slices.Equal(l.Needs, wanted) && l.Follows == j.follows() {
 		return
@@ -204,12 +191,12 @@ func (s *Shard) link(j *shardJob, now time.Time) {
 		}
 	}
 	if !j.inherits() {
-		l.Timing = nil
+		l.Timing, l.Passed = nil, Passed{}
 	}
 	old := l.Needs
 	l.Needs, l.Follows = wanted, j.follows()
 	for i := range l.Waiting {
-		l.Waiting[i].revise(old, wanted)
+		j.revise(&l.Waiting[i], old)
 	}
 	s.resend(j, now)
 }
@@ -218,83 +205,13 @@ func (s *Shard) link(j *shardJob, now time.Time) {
 func (s *Shard) resend(j *shardJob, now time.Time) {
 	l := j.st.Links
 	s.write(j)
-	for _, need := range l.Needs {
-		s.signal(j, need.Job, l.about(need, run.SignalSubscribe), now)
-	}
+	s.subscribe(j, now)
 	for i := range l.Waiting {
 		s.query(j, &l.Waiting[i], now)
 	}
 	if l.RetryAt = (time.Time{}); l.Follows && l.Timing == nil {
 		l.RetryAt = now.Add(retryEvery).UTC()
 	}
-}
-
-// about returns a signal about a need.
-func (l *Links) about(need job.Need, kind run.SignalKind) run.Signal {
-	return run.Signal{Kind: kind, Need: need, Follows: l.Follows && need == l.Needs[0]}
-}
-
-// follows reports whether j has the due times of its first need.
-func (j *shardJob) follows() bool { return j.def != nil && j.def.Follows() != "" }
-
-// inherits reports whether the state of j has the timing of the job that its definition follows.
-func (j *shardJob) inherits() bool {
-	l := j.st.Links
-	return j.follows() && l != nil && l.Follows && l.Timing != nil && l.Needs[0].Job == j.def.Needs[0].Job
-}
-
-// inherit gives j the due times of the job that it follows. It has none if this release cannot
-// read that schedule.
-func (s *Shard) inherit(j *shardJob) {
-	if j.inherits() {
-		j.sched, j.except, _ = s.compiler.Inherit(j.def, j.st.Links.Timing.Timing)
-	}
-}
-
-// retime handles the timing of the job that j follows like an edit of its own schedule.
-func (s *Shard) retime(j *shardJob, sig *run.Signal, now time.Time) {
-	l := j.st.Links
-	if sig.Timing == nil || !j.follows() || !l.Follows || l.Needs[0].Job != sig.From {
-		return
-	}
-	timing := sig.Timing
-	if slices.Contains(timing.Via, j.name) || len(timing.Via) >= MaxVia {
-		timing = &run.Inherited{} // a cycle of jobs without a schedule
-	}
-	if l.Timing != nil && l.Timing.Timing == timing.Timing && slices.Equal(l.Timing.Via, timing.Via) {
-		return
-	}
-	since := earliest(latest(sig.Since, j.st.Through), now)
-	s.leaveOld(j, since, now)
-	old := j.sched
-	l.Timing = timing
-	s.inherit(j)
-	j.noteRescheduled(old, since)
-	s.revise(j, now)
-	s.publishTiming(j, since, now)
-}
-
-// publishTiming tells the jobs that follow j which schedule it has since an instant.
-func (s *Shard) publishTiming(j *shardJob, since, now time.Time) {
-	if j.st.Links == nil {
-		return
-	}
-	for i := range j.st.Links.Dependants {
-		s.sendTiming(j, &j.st.Links.Dependants[i], since, now)
-	}
-}
-
-// sendTiming sends the schedule of j to a dependant that follows it. The followers of a deleted job
-// keep their due times, so that the ledger says why they do not run.
-func (s *Shard) sendTiming(j *shardJob, to *Dependant, since, now time.Time) {
-	if !to.Follows || j.def == nil || j.follows() && !j.inherits() {
-		return
-	}
-	timing := &run.Inherited{Timing: job.TimingOf(j.sched)}
-	if j.follows() && j.sched != nil {
-		timing.Via = append(slices.Clone(j.st.Links.Timing.Via), j.name)
-	}
-	s.signal(j, to.Job, run.Signal{Kind: run.SignalTiming, Timing: timing, Since: since.UTC()}, now)
 }
 
 // advanceLinks decides what is due for the waiting runs of j.
@@ -321,8 +238,8 @@ func (s *Shard) wakeLinks(j *shardJob, earlier func(time.Time)) {
 	for i := range l.Waiting {
 		if w := &l.Waiting[i]; len(w.Unmet) > 0 {
 			earlier(w.Until)
-		} else if j.mayRelease(w) {
-			earlier(time.Unix(0, 1)) // immediately
+		} else if w.Met.IsZero() || j.hasTurn(w) {
+			earlier(latest(w.NotBefore, time.Unix(0, 1)))
 		}
 	}
 	for i := range l.Dependants {
@@ -334,33 +251,18 @@ func (s *Shard) wakeLinks(j *shardJob, earlier func(time.Time)) {
 	}
 }
 
-// publish ends a Step. It records the results of the jobs with links that the Step has changed,
-// and sends the answers that follow from them.
+// publish ends a Step. It sends the answers of the jobs with links that the Step has changed.
 func (s *Shard) publish(now time.Time) {
-	var linked []*shardJob
 	for _, j := range s.touched {
-		if j.st.Links != nil && s.aside[j.name] == "" {
-			linked = append(linked, j)
-		}
-	}
-	if len(linked) == 0 {
-		return
-	}
-	// A run cannot begin and succeed in one Step, so the successes are older than the events.
-	for _, events := range [][]run.Event{s.out.Succeeded, s.out.Events} {
-		for i := range events {
-			if j := s.jobs[events[i].Job]; j != nil && j.touched && j.st.Links != nil && s.aside[j.name] == "" {
-				s.record(j, &events[i], now)
-			}
-		}
-	}
-	for _, j := range linked {
 		l := j.st.Links
+		if l == nil || s.aside[j.name] != "" {
+			continue
+		}
 		if s.loaded {
 			s.answerQueries(j, now)
 		}
 		if j.whole {
-			l.Results = l.Results.Compact(now)
+			l.Compact(s.cfg.Limits, now)
 		}
 		if s.loaded && !j.declaresLinks() && !j.unreadable && len(l.Waiting)+len(l.Dependants) == 0 {
 			j.st.Links = nil

@@ -13,10 +13,9 @@ import (
 func (s *Shard) requestRun(j *shardJob, r run.Request, now time.Time) {
 	var d Deferred
 	d.ID, d.Due, d.Trigger = r.NewRun()
-	if r.Chain != nil {
-		s.chain(j, d, r.Chain, now)
+	if r.Chain == nil || s.chainRun(j, d, r.Chain, now) {
+		s.admitOverride(j, d, &r, now)
 	}
-	s.admitOverride(j, d, &r, now)
 }
 
 // repeat runs a due time again, with the environment and the parameters in the request. A requeue uses the
@@ -30,6 +29,9 @@ func (s *Shard) repeat(j *shardJob, r run.Request, now time.Time) {
 	switch {
 	case r.Once && j.st.hasSeen(discardOf(r.Run)):
 		s.skipRun(j, d, run.ReasonDiscarded, now)
+	case r.Type == run.RequestRequeue && j.st.Links.firstWaiting(func(w *Waiting) bool { return w.Due.Equal(d.Due) }) != nil:
+		s.skipRun(j, d, run.ReasonOverlap, now) // the due time has its next run already
+	case r.Chain != nil && (j.st.Links == nil || j.st.Links.ChainedAt(d.Due) == nil) && !s.chainRun(j, d, r.Chain, now):
 	case r.Type == run.RequestRequeue:
 		s.admitOverride(j, d, &r, now)
 	case !s.replayable(r):
@@ -38,6 +40,7 @@ func (s *Shard) repeat(j *shardJob, r run.Request, now time.Time) {
 		then := r.Definition.WithDefaults()
 		own := rules(&then)
 		own.Command, own.Needs, own.OnlyOn, own.ExceptOn, own.Blackouts = then.Command, nil, nil, nil, nil
+		own.DependsOnPast = false
 		d.Override = &Override{Definition: own, Version: r.Definition.Version()}
 		s.admitOverride(j, d, &r, now)
 	}
@@ -70,7 +73,7 @@ func (s *Shard) admitOverride(j *shardJob, d Deferred, r *run.Request, now time.
 		s.skipRun(j, d, invalidParams(err), now)
 		return
 	}
-	if ignores := r.IgnoreNeeds && len(j.def.Needs) > 0; len(r.Env)+len(params) > 0 || ignores {
+	if ignores := r.IgnoreNeeds && j.def.Waits(); len(r.Env)+len(params) > 0 || ignores {
 		d.Override = cmp.Or(d.Override, &Override{})
 		d.Override.Env, d.Override.Params, d.Override.NeedsMet = r.Env, params, ignores
 	}
@@ -78,6 +81,7 @@ func (s *Shard) admitOverride(j *shardJob, d Deferred, r *run.Request, now time.
 	if d.Override != nil && !j.st.overrideFits(d.Override) {
 		s.skipRun(j, d, run.ReasonOwnFull, now)
 	} else {
+		d.Known = r.Known
 		s.submit(j, d, now)
 	}
 	if first := s.firstEvent(d.ID, before); first != nil {

@@ -75,18 +75,19 @@ func (f forger) signal() run.Event {
 }
 
 func (f forger) links() *shard.Links {
-	l := &shard.Links{Needs: someOf(f, f.need), Timing: f.timing(), RetryAt: f.instant(), Results: someOf(f, f.entry)}
+	l := &shard.Links{Needs: someOf(f, f.need), Timing: f.timing(), RetryAt: f.instant()}
+	l.Results = someOf(f, f.entry)
 	l.Follows = len(l.Needs) > 0 && f.IntN(2) == 0
-	l.Chained = someOf(f, func() shard.ChainedRun { return shard.ChainedRun{Entry: f.entry(), Needs: someOf(f, f.name)} })
+	l.Chained = someOf(f, func() needs.ChainedRun { return needs.ChainedRun{Entry: f.entry(), Needs: someOf(f, f.name)} })
 	l.Waiting = someOf(f, func() shard.Waiting {
 		return shard.Waiting{
 			ID: f.id(), Due: f.instant(), Trigger: oneOf(f, run.TriggerSchedule, run.TriggerManual, run.TriggerBackfill), Backfill: oneOf(f, "", "", "gone"),
 			Until: f.instant(), Failure: f.failure(), Unmet: someOf(f, func() shard.Unmet { return shard.Unmet{Job: f.name()} }),
 		}
 	})
-	l.Dependants = someOf(f, func() shard.Dependant {
-		return shard.Dependant{Job: f.name(), Need: f.need(), Follows: f.IntN(2) == 0, Queries: someOf(f, func() shard.OpenQuery {
-			return shard.OpenQuery{Query: f.query(), Early: f.IntN(2) == 0}
+	l.Dependants = someOf(f, func() needs.Dependant {
+		return needs.Dependant{Job: f.name(), Need: f.need(), Follows: f.IntN(2) == 0, Queries: someOf(f, func() needs.OpenQuery {
+			return needs.OpenQuery{Query: f.query(), Early: f.IntN(2) == 0}
 		})}
 	})
 	return oneOf(f, nil, l, l, l)

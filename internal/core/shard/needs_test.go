@@ -39,6 +39,7 @@ func (p *player) defineNeeds(j *job.Job) {
 		}
 		j.Needs = append(j.Needs, need)
 	}
+	j.DependsOnPast = p.d.HasArg("past")
 	j.NeedsTimeout, j.Outputs = duration(p.t, p.arg("needs-timeout", "0s")), p.list("outputs")
 }
 

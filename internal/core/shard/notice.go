@@ -16,7 +16,7 @@ import (
 
 // notifyEnded writes the notices about a run that ended dead or skipped.
 func (s *Shard) notifyEnded(j *shardJob, a *Active, ev *run.Event, now time.Time) {
-	if a.Backfill != "" {
+	if a.Trigger == run.TriggerBackfill {
 		return
 	}
 	j.st.Watch.passedOver(ev)
@@ -26,7 +26,7 @@ func (s *Shard) notifyEnded(j *shardJob, a *Active, ev *run.Event, now time.Time
 	switch ev.State {
 	case run.StateDead:
 		n := noticeOf(a, ev)
-		n.Count, n.HoldsUp = j.st.Watch.Failures, j.st.Links.heldUpByFailure()
+		n.Count, n.HoldsUp = j.st.Watch.Failures, j.heldUpByFailure()
 		s.notify(j, job.WhenFailed, string(a.ID), n, now)
 		s.notifyIf(j, job.WhenFailing, string(a.ID), n, now, func(rule int) bool {
 			return j.st.Watch.Failures == 1 || j.st.Watch.owes(rule, job.WhenFailing)
@@ -36,6 +36,19 @@ func (s *Shard) notifyEnded(j *shardJob, a *Active, ev *run.Event, now time.Time
 	case run.StateQueued, run.StateClaimed, run.StateStarted, run.StateWaiting, run.StateFailed, run.StateTimedOut,
 		run.StateCancelled, run.StateLost, run.StateSucceeded:
 	}
+}
+
+// MaxTold bounds run.Failure.Told. Further targets also get the notices of dependants.
+const MaxTold = 10
+
+// toldOfFailure returns the targets that learn of the failure of a run of j.
+func (j *shardJob) toldOfFailure(trigger run.Trigger) (targets []string) {
+	for i := 0; j.watched() && trigger != run.TriggerBackfill && i < len(j.def.Notify); i++ {
+		if rule := &j.def.Notify[i]; slices.Contains(rule.When, job.WhenFailed) || slices.Contains(rule.When, job.WhenFailing) {
+			targets = join(targets, rule.To)
+		}
+	}
+	return targets[:min(len(targets), MaxTold)]
 }
 
 // notifyPassedOver writes the notices about due times that did not become a run.
@@ -48,15 +61,18 @@ func (s *Shard) notifyPassedOver(j *shardJob, ev *run.Event, now time.Time) {
 
 func (s *Shard) notifySkipped(j *shardJob, ev *run.Event, now time.Time) {
 	when := whySkipped(ev.Reason)
+	if bare := run.BareReason(ev.Reason); bare == run.ReasonUpstreamSkipped || bare == run.ReasonNeedsFull {
+		// One pause or outage upstream loses many due times. The first one tells.
+		if when = job.WhenMissed; !run.LostToNeeds(ev.Reason, ev.Need) || j.st.Watch.incident(when) != nil {
+			return
+		}
+	}
 	if when == "" || ev.Trigger.Manual() {
 		return
 	}
 	n := run.Notice{Run: ev.Run, Due: ev.Due, Trigger: ev.Trigger, State: ev.State, Reason: ev.Reason, Count: max(ev.Count, 1)}
 	if ev.Need != nil {
 		n.Failure = ev.Need.Failure
-	}
-	if n.Failure != nil && n.Failure.Notified {
-		return // one notice for the cause is enough
 	}
 	if when == job.WhenMissed {
 		s.notify(j, when, keyOf(ev.Due), n, now)
@@ -75,7 +91,7 @@ func keyOf(at time.Time) string { return at.UTC().Format(time.RFC3339Nano) }
 
 // notifyRecovered writes the notice about a success that ended open incidents.
 func (s *Shard) notifyRecovered(j *shardJob, a *Active, was *Watch, ev *run.Event, now time.Time) {
-	if was == nil || len(was.Open) == 0 || !j.watched() || a.Backfill != "" {
+	if was == nil || len(was.Open) == 0 || !j.watched() || a.Trigger == run.TriggerBackfill {
 		return
 	}
 	n := noticeOf(a, ev)
@@ -144,6 +160,9 @@ func (s *Shard) notifyIf(j *shardJob, when job.When, key string, n run.Notice, n
 			n.To, n.Held = join(n.To, rule.To), max(n.Held, held)
 		}
 		s.write(j)
+	}
+	if n.Failure != nil && when != job.WhenNotDone { // one notice for the cause is enough
+		n.To = slices.DeleteFunc(n.To, func(target string) bool { return slices.Contains(n.Failure.Told, target) })
 	}
 	if len(n.To) == 0 {
 		return

@@ -34,6 +34,9 @@ func (j *shardJob) nextNoticeAt() time.Time {
 		sooner(j.lateAt(a))
 		sooner(j.longAt(a))
 	}
+	for _, a := range j.st.Links.heldUp {
+		sooner(j.lateAt(a))
+	}
 	sooner(j.noSuccessAt())
 	if at, _, _, ok := j.notDoneAt(); ok {
 		sooner(at, ok)
@@ -50,13 +53,13 @@ func (s *Shard) notifyTimed(j *shardJob, now time.Time) {
 	for i := range j.st.Deferred {
 		if d := &j.st.Deferred[i]; !d.Trigger.Manual() {
 			a := d.waiting()
-			s.notifyLate(j, a, now)
+			s.notifyLate(j, a, nil, now)
 			d.Late = a.Late
 		}
 	}
 	for i := range j.st.Active {
 		a := &j.st.Active[i]
-		s.notifyLate(j, a, now)
+		s.notifyLate(j, a, nil, now)
 		if reached(j.longAt(a)) {
 			a.Long = true
 			s.write(j)
@@ -65,6 +68,10 @@ func (s *Shard) notifyTimed(j *shardJob, now time.Time) {
 			n.Since, n.Until = a.Started.UTC(), a.Started.Add(limit).UTC()
 			s.notify(j, job.WhenLong, string(a.ID)+" "+strconv.FormatInt(a.Fence, 10), n, now)
 		}
+	}
+	for w, a := range j.st.Links.heldUp {
+		s.notifyLate(j, a, w.Failure, now)
+		w.Late = a.Late
 	}
 	if at, ok := j.noSuccessAt(); reached(at, ok) {
 		j.st.Watch.NoSuccess = at.UTC()
@@ -79,13 +86,13 @@ func (s *Shard) notifyTimed(j *shardJob, now time.Time) {
 	}
 }
 
-// notifyLate writes the notices for which a is late.
-func (s *Shard) notifyLate(j *shardJob, a *Active, now time.Time) {
+// notifyLate writes the notices for which a is late. failure is what holds it up, or nil.
+func (s *Shard) notifyLate(j *shardJob, a *Active, failure *run.Failure, now time.Time) {
 	for at, ok := j.lateAt(a); ok && !now.Before(at); at, ok = j.lateAt(a) {
 		after, _ := j.lateAfter(a.Late)
 		a.Late = after
 		n := noticeOf(a, &run.Event{State: a.State, Reason: a.Waits})
-		n.Since = a.time().UTC()
+		n.Since, n.Failure = a.time().UTC(), failure
 		n.Until = n.Since.Add(after)
 		s.notifyIf(j, job.WhenLate, string(a.ID)+" "+after.String(), n, now, func(rule int) bool {
 			return cmp.Or(j.def.Notify[rule].LateAfter, job.DefaultLateAfter) == after
@@ -98,6 +105,24 @@ func (d *Deferred) waiting() *Active {
 	return &Active{
 		ID: d.ID, Due: d.Due, NotBefore: d.Due, Trigger: d.Trigger, Attempt: 1,
 		State: run.StateWaiting, Waits: run.ReasonOverlap, Late: d.Late,
+	}
+}
+
+// heldUp yields the waiting due times that can be late, each also as a run. One that is blocked counts
+// from its due time, and one that waits for its turn from when its needs were met. l may be nil.
+func (l *Links) heldUp(yield func(*Waiting, *Active) bool) {
+	for i := 0; l != nil && i < len(l.Waiting); i++ {
+		w := &l.Waiting[i]
+		if w.Trigger.Manual() || w.Met.IsZero() && !w.Blocked() {
+			continue
+		}
+		a := (&Deferred{ID: w.ID, Due: w.Due, Trigger: w.Trigger, Late: w.Late}).waiting()
+		if a.NotBefore = latest(w.Due, w.Met); w.Blocked() {
+			a.Waits = run.ReasonNeeds
+		}
+		if !yield(w, a) {
+			return
+		}
 	}
 }
 
@@ -128,7 +153,7 @@ func (j *shardJob) lateAfter(longer time.Duration) (after time.Duration, ok bool
 
 // lateAt returns when a counts as late, if it has not started.
 func (j *shardJob) lateAt(a *Active) (time.Time, bool) {
-	if a.Attempt > 1 || a.Backfill != "" || a.begun() || j.pauses(a) {
+	if a.Attempt > 1 || a.Trigger == run.TriggerBackfill || a.begun() || j.pauses(a) {
 		return time.Time{}, false
 	}
 	after, ok := j.lateAfter(a.Late)
@@ -146,7 +171,7 @@ func (a *Active) time() time.Time {
 
 // longAt returns when a counts as unusually long.
 func (j *shardJob) longAt(a *Active) (time.Time, bool) {
-	if a.State != run.StateStarted || a.Long || a.Backfill != "" || a.Started.IsZero() || !j.notifiesOn(job.WhenLong) {
+	if a.State != run.StateStarted || a.Long || a.Trigger == run.TriggerBackfill || a.Started.IsZero() || !j.notifiesOn(job.WhenLong) {
 		return time.Time{}, false
 	}
 	limit, ok := j.longest()
@@ -224,7 +249,7 @@ func (j *shardJob) notDone(by, due, now time.Time) run.Notice {
 // runFor returns the unfinished run whose success would count for the due time.
 func (j *shardJob) runFor(due time.Time) *Active {
 	for i := range j.st.Active {
-		if a := &j.st.Active[i]; a.Backfill == "" && !a.Due.Before(due) {
+		if a := &j.st.Active[i]; a.Trigger != run.TriggerBackfill && !a.Due.Before(due) {
 			return a
 		}
 	}
@@ -233,7 +258,7 @@ func (j *shardJob) runFor(due time.Time) *Active {
 
 // waitingFor is like runFor, for runs that wait for their needs.
 func (j *shardJob) waitingFor(due time.Time) *Waiting {
-	return j.st.Links.firstWaiting(func(w *Waiting) bool { return w.Backfill == "" && !w.Due.Before(due) })
+	return j.st.Links.firstWaiting(func(w *Waiting) bool { return !w.backfills() && !w.Due.Before(due) })
 }
 
 // deferredFor reports whether the due time, or a later one, waits for an

@@ -92,7 +92,11 @@ func (o *Override) recordVersion() int {
 
 // overrideFits reports whether st has room for the own settings of another run or backfill.
 func (st *JobState) overrideFits(o *Override) bool {
-	n := o.size()
+	return st.ownBytes()+o.size() <= run.MaxOverrideBytes
+}
+
+// ownBytes returns what the own settings of all runs and backfills take.
+func (st *JobState) ownBytes() (n int) {
 	for i := range st.Active {
 		n += st.Active[i].Override.size()
 	}
@@ -100,12 +104,12 @@ func (st *JobState) overrideFits(o *Override) bool {
 		n += st.Deferred[i].Override.size()
 	}
 	for i := range st.Backfills {
-		n += sizeOf(st.Backfills[i].Progress.Params)
+		n += sizeOf(st.Backfills[i].Progress.Params) + run.KnownBytes(st.Backfills[i].Known)
 	}
 	for i := 0; st.Links != nil && i < len(st.Links.Waiting); i++ {
 		n += st.Links.Waiting[i].Override.size()
 	}
-	return n <= run.MaxOverrideBytes
+	return n
 }
 
 // rulesFor returns the definition for a, without the command. It is that of the

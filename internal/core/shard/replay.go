@@ -121,7 +121,7 @@ func (st *JobState) replay(ev *run.Event) {
 				st.advanceThrough(ev)
 			}
 		}
-		if ev.Backfill == "" {
+		if ev.Trigger != run.TriggerBackfill {
 			st.Watch.passedOver(ev)
 		}
 		st.remember(Summary{

@@ -164,6 +164,8 @@ func (s *Shard) finished(j *shardJob, a *Active, ev run.Event, now time.Time) {
 	case s.handOverUnfinished(j, a, outcome, now):
 	case outcome.State == run.StateSucceeded:
 		s.out.Succeeded = append(s.out.Succeeded, ev)
+		ev.Due, ev.Trigger, ev.Backfill = a.Due, a.Trigger, a.Backfill // workers need not repeat them
+		s.record(&ev, now)
 		s.settled(a)
 		delete(s.unfit, a.ID)
 		was, succeeded := j.st.Watch.clone(), *a

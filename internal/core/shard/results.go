@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -13,55 +14,8 @@ import (
 
 // The result of a due time is that of its scheduled run, or of the run of a chain that has taken its
 // place. Other runs for the due time (a requeue, a replay, a backfill) and mark-succeeded can only
-// repair it: their success counts, and their failure if it had no success.
-
-// ChainedRun is a run that was requested as part of a chain.
-type ChainedRun struct {
-	Entry needs.Entry `json:"entry"`
-	// Needs are the upstream jobs that take part in the chain.
-	Needs []string `json:"needs,omitempty"`
-}
-
-// MaxChained bounds the chained runs that a job remembers.
-const MaxChained = 10
-
-// chain remembers that a requested run is part of a chain.
-func (s *Shard) chain(j *shardJob, d Deferred, c *run.Chain, now time.Time) {
-	s.openLinks(j, now)
-	l := j.st.Links
-	entry := needs.Entry{Due: d.Due, Result: run.ResultPending, Run: d.ID, Chain: c.ID, At: now.UTC()}
-	l.Chained = append(l.Chained[max(0, len(l.Chained)-MaxChained+1):], ChainedRun{entry, c.Needs})
-}
-
-// chained returns the chained run that was requested at an instant, or nil.
-func (l *Links) chained(due time.Time) *ChainedRun {
-	for i := range slices.Backward(l.Chained) {
-		if l.Chained[i].Entry.Due.Equal(due) {
-			return &l.Chained[i]
-		}
-	}
-	return nil
-}
-
-// entryOf returns the pending entry of a run, or nil if its end does not count by itself.
-func (l *Links) entryOf(id run.ID, due time.Time) *needs.Entry {
-	for i := range l.Chained {
-		if e := &l.Chained[i].Entry; e.Run == id && e.Result == run.ResultPending {
-			return e
-		}
-	}
-	if e := l.Results.Find(due); e != nil && e.Run == id && e.Result == run.ResultPending {
-		return e
-	}
-	return nil
-}
-
-// holdUp records which failure a pending run waits for, or with nil that there is none.
-func (l *Links) holdUp(id run.ID, due time.Time, failure *run.Failure) {
-	if e := l.entryOf(id, due); e != nil {
-		e.Failure = failure
-	}
-}
+// repair it: their success counts, and their failure if it had no success. A backfill of one job with
+// other parameters than the defaults does something else than the due time, and does not count.
 
 // track records that the result of a due time is pending, if d is the run that decides it.
 func (j *shardJob) track(d *Deferred, now time.Time) {
@@ -69,9 +23,23 @@ func (j *shardJob) track(d *Deferred, now time.Time) {
 	if b := j.st.backfill(d.Backfill); b != nil && b.Progress.Chain != nil {
 		entry.Chain = b.Progress.Chain.ID
 		l.Results = l.Results.Replace(entry, j.dueTimes(), j.st.Through)
-	} else if !d.Trigger.Manual() {
+	} else if !d.Trigger.Manual() || b != nil && j.def.DependsOnPast && j.counts(b) { // the next one waits for it
 		j.putResult(entry)
 	}
+}
+
+// counts reports whether the runs of b, which may be nil, give the results of their due times.
+func (j *shardJob) counts(b *Backfill) bool {
+	if b == nil || b.Progress.Chain != nil || j.def == nil {
+		return true
+	}
+	defaults, _ := j.def.Params.Resolve(nil)
+	for name, value := range b.Progress.Params {
+		if usual, declared := defaults[name]; declared && usual != value {
+			return false
+		}
+	}
+	return true
 }
 
 func (j *shardJob) putResult(e needs.Entry) {
@@ -115,20 +83,21 @@ func (j *shardJob) seedResults(now time.Time) {
 // entryFor returns the entry for a run in a state, with what ev says about it.
 func (j *shardJob) entryFor(ev *run.Event, state run.State) needs.Entry {
 	e := needs.Entry{Due: ev.Due.UTC(), Through: ev.Through.UTC(), Result: run.ResultPending, Run: ev.Run, At: ev.At.UTC()}
+	if ev.Outcome != nil {
+		e.Outputs = j.declaredOutputs(ev.Outcome.Outputs)
+	}
 	switch state {
 	case run.StateSucceeded:
-		if e.Result = run.ResultSucceeded; ev.Outcome != nil {
-			e.Outputs = j.declaredOutputs(ev.Outcome.Outputs)
-		}
+		e.Result = run.ResultSucceeded
 	case run.StateDead, run.StateFailed, run.StateTimedOut, run.StateLost:
-		notified := j.watched() && ev.Backfill == "" && (j.notifiesOn(job.WhenFailed) || j.notifiesOn(job.WhenFailing))
-		e.Result, e.Failure = run.ResultFailed, &run.Failure{Job: j.name, Run: ev.Run, Due: e.Due, At: e.At, Notified: notified}
+		told := j.toldOfFailure(ev.Trigger)
+		e.Result, e.Failure = run.ResultFailed, &run.Failure{Job: j.name, Run: ev.Run, Due: e.Due, At: e.At, Notified: len(told) > 0, Told: told}
 	case run.StateSkipped, run.StateCancelled:
 		if e.Result, e.Reason = run.ResultSkipped, run.BareReason(ev.Reason); excluded(ev.Reason) {
 			e.Result, e.Reason = run.ResultNotDue, ""
 		}
 		if ev.Need != nil {
-			e.Failure = passedOn(ev.Need.Failure, j.name)
+			e.Cause, e.Failure = cmp.Or(ev.Need.Cause, ev.Need.Reason), passedOn(ev.Need.Failure, j.name)
 		}
 	case run.StateQueued, run.StateClaimed, run.StateStarted, run.StateWaiting:
 	}
@@ -155,14 +124,13 @@ func excluded(reason string) bool {
 		run.BareReason(reason) == run.ReasonUpstreamNotDue
 }
 
-// record updates the results of j with an event of this Step, or with a report of success.
-func (s *Shard) record(j *shardJob, ev *run.Event, now time.Time) {
-	s.write(j)
-	if p := ev.Progress; p != nil && p.Chain != nil && (p.Phase == run.PhaseDone || p.Phase == run.PhaseCancelled) {
-		for _, upstream := range p.Chain.Needs {
-			s.signal(j, upstream, run.Signal{Kind: run.SignalChainDone, Chain: p.Chain.ID}, now)
-		}
+// record updates the results of a job with links if ev ends a run or a due time.
+func (s *Shard) record(ev *run.Event, now time.Time) {
+	j := s.jobs[ev.Job]
+	if j == nil || j.st == nil || j.st.Links == nil || s.aside[j.name] != "" {
+		return
 	}
+	s.write(j)
 	state, ended := ev.Final()
 	if ev.Type == run.EventSkipped || ev.Type == run.EventMarked {
 		state, ended = ev.State, true
@@ -172,9 +140,7 @@ func (s *Shard) record(j *shardJob, ev *run.Event, now time.Time) {
 	}
 	l, entry := j.st.Links, j.entryFor(ev, state)
 	entry.At = now.UTC()
-	pending := l.entryOf(ev.Run, ev.Due)
-	switch {
-	case ev.Reason == run.ReasonEdited && l.waiting(ev.Run) != nil: // it begins again, with needs
+	switch pending := l.Pending(ev.Run, ev.Due); {
 	case pending != nil && ev.Reason == run.ReasonEdited && !ev.Trigger.Manual() && !j.schedules(ev.Due):
 		l.Results = slices.DeleteFunc(l.Results, func(e needs.Entry) bool { return e.Run == ev.Run })
 	case pending != nil:
@@ -184,35 +150,9 @@ func (s *Shard) record(j *shardJob, ev *run.Event, now time.Time) {
 		j.putResult(needs.Entry{Due: entry.Due, Result: run.ResultUnknown, At: entry.At})
 	case ev.Type == run.EventSkipped && ev.Trigger == "":
 		j.putResult(entry) // due times that never became a run
+	case ev.Trigger == run.TriggerManual || !j.counts(j.st.backfill(ev.Backfill)):
 	case entry.Result == run.ResultSucceeded, entry.Result == run.ResultFailed:
-		j.repair(entry)
-	}
-}
-
-// repair records the end of a run that repeats a due time.
-func (j *shardJob) repair(entry needs.Entry) {
-	overrules := func(old *needs.Entry) bool {
-		entry.Chain = old.Chain
-		return entry.Succeeded() || !old.Succeeded() && old.Result != run.ResultPending
-	}
-	if c := j.st.Links.chained(entry.Due); c != nil {
-		if overrules(&c.Entry) {
-			c.Entry = entry
-		}
-		return
-	}
-	old := j.st.Links.Results.Find(entry.Due)
-	isDue := old != nil && old.Due.Equal(entry.Due) || j.schedules(entry.Due) && !entry.Due.After(j.st.Through)
-	if isDue && (old == nil || overrules(old)) {
-		j.putResult(entry)
-	}
-}
-
-// forgetFuture makes the results of a deleted job unknown from now on.
-func (j *shardJob) forgetFuture(now time.Time) {
-	if l := j.st.Links; l != nil {
-		l.Results = slices.DeleteFunc(l.Results, func(e needs.Entry) bool { return e.Due.After(now) })
-		l.Results = append(l.Results, needs.Entry{Due: now.Add(1).UTC(), Result: run.ResultUnknown, At: now.UTC()})
+		l.Repair(entry, j.dueTimes(), j.st.Through)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -21,6 +22,8 @@ type Config struct {
 	// BatchWindow divides time into spans whose runs are staged together, a lead before the span
 	// begins. With zero, each run is staged for itself. See BatchWindowFor.
 	BatchWindow time.Duration
+	// Limits are needs.DefaultLimits if they are zero.
+	Limits needs.Limits
 }
 
 // BatchWindowFor returns the batch window that suits a lead: 5 s for 35 s, none below 7 s. A transaction costs
@@ -98,6 +101,7 @@ type Shard struct {
 // New returns a shard with the states from the state topic. The definitions
 // follow as JobChanged inputs, and then JobsLoaded.
 func New(cfg Config, states []JobState) *Shard {
+	cfg.Limits = cmp.Or(cfg.Limits, needs.DefaultLimits())
 	s := &Shard{
 		cfg: cfg, jobs: make(map[string]*shardJob, len(states)),
 		compiler: job.NewCompiler(), rules: map[string]*job.Job{}, unsettled: map[string]string{},
@@ -115,7 +119,7 @@ func New(cfg Config, states []JobState) *Shard {
 func (s *Shard) Restore(st JobState) {
 	s.Discard(st.Job)
 	slices.SortFunc(st.Active, func(a, b Active) int { return cmp.Compare(a.ID, b.ID) }) // version 1 did not sort them
-	st.Links.dropDuplicates()
+	st.Links.normalize()
 	s.step, s.read = max(s.step, st.Step), max(s.read, st.Read)
 	if st.Version == "" {
 		s.unsettled[st.Job] = ""

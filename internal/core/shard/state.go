@@ -150,6 +150,8 @@ type Deferred struct {
 	// because runs of a backfill are not deferred.
 	Override *Override `json:"own,omitempty"`
 	Backfill string    `json:"-"`
+	// Known is that of its request, until it begins to wait for its needs.
+	Known []run.Known `json:"-"`
 	// Late is as in Active.
 	Late time.Duration `json:"late_ms,omitzero"`
 }
@@ -356,7 +358,7 @@ func (st *JobState) remember(sum Summary, reason string) {
 	if a != nil {
 		st.ranOne(a.Backfill, sum.State)
 	}
-	if st.Watch != nil && (a == nil || a.Backfill == "") {
+	if st.Watch != nil && (a == nil || a.Trigger != run.TriggerBackfill) {
 		st.Watch.ended(sum)
 	}
 	if sum.State == run.StateSkipped && reason == run.ReasonEdited {

@@ -140,7 +140,7 @@ const (
 func EncodeRequest(r run.Request) ([]byte, error) {
 	r.V, r.By = Version, cut(r.By, maxWho)
 	switch {
-	case r.Type == run.RequestMarkSucceeded, r.Chain != nil, r.IgnoreNeeds, r.Definition != nil && r.Definition.RecordVersion() == job.Version4:
+	case r.Type == run.RequestMarkSucceeded, r.Chain != nil, r.IgnoreNeeds, r.Definition != nil && r.Definition.RecordVersion() >= job.Version4:
 		r.V = needsVersion
 	case len(r.Params) > 0, r.Definition != nil && r.Definition.RecordVersion() == job.Version3:
 		r.V = paramsVersion

@@ -204,6 +204,7 @@ func (b *bounds) request(r *run.Request) {
 	b.instant("to", r.To)
 	b.ranges("ranges", r.Ranges)
 	b.chain(r.Chain)
+	b.known(r.Known)
 	b.outputs("outputs", r.Outputs)
 	b.number("parallel", int64(r.Parallel), 0, run.MaxParallel)
 	b.text("backfill", r.Backfill, maxWho)
@@ -498,6 +499,8 @@ func (b *bounds) state(st *shard.JobState) {
 	for i := range st.Backfills {
 		b.progress(&st.Backfills[i].Progress)
 		b.ranges("backfills.ranges", st.Backfills[i].Ranges)
+		b.known(st.Backfills[i].Known)
+		b.adopted(st.Backfills[i].Adopted)
 	}
 	b.length("seen", len(st.Seen), maxRequests)
 	for i := range st.Seen {

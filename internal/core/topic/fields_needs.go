@@ -50,6 +50,7 @@ func (b *bounds) needStatus(s *run.NeedStatus) {
 	b.word("need.result", string(s.Result))
 	b.word("need.verdict", string(s.Verdict))
 	b.text("need.reason", s.Reason, maxReason)
+	b.text("need.cause", s.Cause, maxReason)
 	b.failure(s.Failure)
 }
 
@@ -62,6 +63,31 @@ func (b *bounds) failure(f *run.Failure) {
 	b.instant("failure.due", f.Due)
 	b.instant("failure.at", f.At)
 	b.jobNames("failure.via", f.Via, 2*shard.MaxVia)
+	b.jobNames("failure.told", f.Told, shard.MaxTold)
+}
+
+func (b *bounds) period(field string, r run.Range) {
+	b.instant(field, r.From)
+	b.instant(field, r.To)
+}
+
+func (b *bounds) known(all []run.Known) {
+	if n := run.KnownBytes(all); n > run.MaxKnownBytes {
+		b.fail("known takes %d bytes; at most %d are read", n, run.MaxKnownBytes)
+		return
+	}
+	for _, k := range all {
+		b.text("known.job", k.Job, job.MaxName)
+		b.period("known", k.Range)
+		b.outputs("known.outputs", k.Outputs)
+	}
+}
+
+func (b *bounds) adopted(all []run.Range) {
+	b.length("adopted", len(all), shard.MaxAdopted)
+	for _, r := range all {
+		b.period("adopted", r)
+	}
 }
 
 func (b *bounds) chain(c *run.Chain) {
@@ -83,6 +109,7 @@ func (b *bounds) signal(s *run.Signal) {
 	b.text("signal.chain", s.Chain, maxWho)
 	b.inherited(s.Timing)
 	b.instant("signal.since", s.Since)
+	b.period("signal.wants", s.Wants)
 	if s.Query != nil {
 		b.query(s.Query)
 	}
@@ -91,6 +118,12 @@ func (b *bounds) signal(s *run.Signal) {
 		b.needStatus(&a.Status)
 		b.outputs("answer.outputs", a.Outputs)
 		b.estimate(a.Expected)
+		b.small("answer.hold", a.Hold.Depth)
+		b.instant("answer.through", a.Through)
+		b.text("answer.chain", a.Chain, maxWho)
+		if a.Asked != nil {
+			b.text("answer.asked", *a.Asked, maxWho)
+		}
 	}
 }
 
@@ -110,6 +143,8 @@ func (b *bounds) query(q *run.Query) {
 	b.instant("query.after", q.After)
 	b.text("query.chain", q.Chain, maxWho)
 	b.instant("query.from", q.From)
+	b.instant("query.at", q.At)
+	b.instant("query.stand_in", q.StandIn)
 }
 
 func (b *bounds) estimate(e run.Estimate) {
@@ -121,7 +156,9 @@ func (b *bounds) links(l *shard.Links) {
 	if l == nil {
 		return
 	}
-	b.length("links.needs", len(l.Needs), job.MaxNeeds)
+	limits := needs.DefaultLimits()
+	maxWaiting := 2*limits.Waiting + run.MaxBackfills*run.MaxParallel
+	b.length("links.needs", len(l.Needs), job.MaxNeeds+1)
 	for i := range l.Needs {
 		b.declared("links.needs.", &l.Needs[i])
 	}
@@ -130,7 +167,7 @@ func (b *bounds) links(l *shard.Links) {
 	}
 	b.inherited(l.Timing)
 	b.instant("links.retry_at", l.RetryAt)
-	b.length("links.waiting", len(l.Waiting), shard.MaxWaiting+run.MaxBackfills*run.MaxParallel)
+	b.length("links.waiting", len(l.Waiting), maxWaiting)
 	for i := range l.Waiting {
 		b.waiting(&l.Waiting[i])
 	}
@@ -138,15 +175,24 @@ func (b *bounds) links(l *shard.Links) {
 	for i := range l.Dependants {
 		b.dependant(&l.Dependants[i])
 	}
-	b.length("links.results", len(l.Results), 2*(needs.MaxEntries+maxActive+2*shard.MaxWaiting))
+	b.length("links.results", len(l.Results), needs.MaxEnded+2*(maxActive+maxWaiting))
 	for i := range l.Results {
 		b.entry(&l.Results[i])
 	}
-	b.length("links.chained", len(l.Chained), shard.MaxChained)
+	b.length("links.chained", len(l.Chained), limits.Chains+2*limits.EndedChains)
 	for i := range l.Chained {
 		b.entry(&l.Chained[i].Entry)
 		b.jobNames("chained.needs", l.Chained[i].Needs, job.MaxNeeds)
+		b.small("chained.owed", l.Chained[i].Owed)
 	}
+	b.length("links.chains", len(l.Chains), needs.MaxChains)
+	for _, c := range l.Chains {
+		b.text("chains.id", c.ID, maxWho)
+		b.instant("chains.at", c.At)
+		b.instant("chains.stopped", c.Stopped)
+	}
+	b.instant("passed.through", l.Passed.Through)
+	b.text("passed.reason", l.Passed.Reason, maxReason)
 }
 
 func (b *bounds) waiting(w *shard.Waiting) {
@@ -156,19 +202,27 @@ func (b *bounds) waiting(w *shard.Waiting) {
 	b.text("waiting.backfill", w.Backfill, maxWho)
 	b.own("waiting.own", w.Override)
 	b.instant("waiting.until", w.Until)
-	b.length("waiting.unmet", len(w.Unmet), job.MaxNeeds)
+	b.length("waiting.unmet", len(w.Unmet), job.MaxNeeds+1)
 	for _, u := range w.Unmet {
 		b.text("unmet.job", u.Job, job.MaxName)
 		b.word("unmet.status", u.Status)
+		b.small("unmet.hold", u.Hold.Depth)
+		b.text("unmet.chain", u.Chain, maxWho)
 	}
+	b.text("waiting.skip", w.Skip, maxReason)
+	b.needStatus(w.SkipNeed)
+	b.instant("waiting.met", w.Met)
+	b.instant("waiting.not_before", w.NotBefore)
+	b.duration("waiting.late_ms", w.Late)
 	b.failure(w.Failure)
 	b.estimate(w.Expected)
 }
 
-func (b *bounds) dependant(d *shard.Dependant) {
+func (b *bounds) dependant(d *needs.Dependant) {
+	b.period("dependant.wants", d.Wants)
 	b.text("dependant.job", d.Job, job.MaxName)
 	b.declared("dependant.need.", &d.Need)
-	b.length("dependant.queries", len(d.Queries), shard.MaxQueries)
+	b.length("dependant.queries", len(d.Queries), needs.DefaultLimits().Queries)
 	for i := range d.Queries {
 		b.query(&d.Queries[i].Query)
 		b.word("query.answer", d.Queries[i].Answer)
@@ -188,6 +242,8 @@ func (b *bounds) entry(e *needs.Entry) {
 	b.text("result.chain", e.Chain, maxWho)
 	b.instant("result.at", e.At)
 	b.text("result.reason", e.Reason, maxReason)
+	b.text("result.cause", e.Cause, maxReason)
+	b.small("result.hold", e.Hold.Depth)
 	b.failure(e.Failure)
 	b.outputs("result.outputs", e.Outputs)
 }

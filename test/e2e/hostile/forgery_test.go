@@ -9,6 +9,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -105,11 +106,11 @@ func (w *world) forgedSignal(victim string) run.Event {
 // forgedLinks returns the links of a job that waits for the stranger, and that the stranger needs.
 func forgedLinks(victim string, now time.Time) *shard.Links {
 	id := run.NewID(victim, now, "")
-	query := shard.OpenQuery{Query: run.Query{Run: id, Due: now, Until: now.Add(time.Hour)}}
+	query := needs.OpenQuery{Query: run.Query{Run: id, Due: now, Until: now.Add(time.Hour)}}
 	return &shard.Links{
 		Needs: []job.Need{{Job: stranger}}, Follows: true, RetryAt: now,
-		Waiting:    []shard.Waiting{{ID: id, Due: now, Until: now, Trigger: run.TriggerSchedule, Unmet: []shard.Unmet{{Job: stranger}}}},
-		Dependants: []shard.Dependant{{Job: stranger, Need: job.Need{Job: victim}, Queries: []shard.OpenQuery{query}}},
+		Waiting:  []shard.Waiting{{ID: id, Due: now, Until: now, Trigger: run.TriggerSchedule, Unmet: []shard.Unmet{{Job: stranger}}}},
+		Upstream: needs.Upstream{Dependants: []needs.Dependant{{Job: stranger, Need: job.Need{Job: victim}, Queries: []needs.OpenQuery{query}}}},
 	}
 }
 

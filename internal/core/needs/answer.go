@@ -1,0 +1,178 @@
+package needs
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/base64"
+	"slices"
+	"time"
+
+	"github.com/go-json-experiment/json"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// Job is what answers depend on besides the results.
+type Job struct {
+	Name    string
+	Times   DueTimes
+	Outputs []string
+	// Unable is the result of all due times while the job has no definition or no timing, or "".
+	Unable run.Result
+	// Undecided is the first due time of which the job does not know yet whether it counts, or zero.
+	Undecided time.Time
+	// Next has the due time that the backfill of each chain begins next.
+	Next map[string]time.Time
+	// Repairs reports whether a due time of the period is being run again.
+	Repairs func(run.Range) bool
+	// ExpectedEnd returns when a run will probably end, or zero.
+	ExpectedEnd func(run.ID) run.Estimate
+}
+
+// Answer sends the answers that have changed, and forgets the queries that need no more. It reports
+// whether u has changed.
+func (u *Upstream) Answer(j *Job, limits Limits, now time.Time, send func(*Dependant, *run.Answer)) (changed bool) {
+	open := 0
+	for i := range u.Dependants {
+		d := &u.Dependants[i]
+		kept := d.Queries[:0]
+		for _, q := range d.Queries {
+			before := q
+			q.Early = now.Before(q.Due)
+			keep := now.Before(q.Until) && u.answer(j, d, &q, open < limits.Queries, send)
+			if keep {
+				kept, open = append(kept, q), open+1
+			}
+			changed = changed || !keep || q != before
+		}
+		d.Queries = kept
+	}
+	return changed
+}
+
+// answer sends the answer to q if it has changed, and reports whether q stays open.
+func (u *Upstream) answer(j *Job, d *Dependant, q *OpenQuery, room bool, send func(*Dependant, *run.Answer)) bool {
+	entry, verdict, known := u.evaluate(j, d.Need, q)
+	if !known && room {
+		return true
+	}
+	a := j.answerWith(entry, verdict, d.Need.Result(), &q.Query)
+	waits := a.Status.Verdict == run.VerdictWait
+	if a.Retry = waits && !room; a.Retry {
+		d.want(&q.Query)
+	}
+	if c := u.findChained(func(e *Entry) bool { return e.Chain == q.Chain }); c != nil && !waits {
+		c.Owed = max(c.Owed-1, 0)
+	}
+	if sum := Digest(a); sum != q.Answer {
+		q.Answer = sum
+		send(d, a)
+	}
+	return waits && room
+}
+
+// evaluate returns the entry that decides a query, and the verdict. known is false for the moment
+// in which the job has yet to decide its own due times up to that of the query.
+func (u *Upstream) evaluate(j *Job, need job.Need, q *OpenQuery) (entry Entry, verdict run.Verdict, known bool) {
+	if j.Unable == run.ResultNoJob {
+		return Entry{Result: j.Unable}, run.VerdictWait, true
+	}
+	if q.Chain != "" {
+		if entry, verdict, decided := u.evaluateChain(j, need.Result(), &q.Query); decided {
+			return entry, verdict, true
+		}
+	}
+	switch {
+	case j.Unable != "":
+		return Entry{Result: j.Unable}, run.VerdictWait, true
+	case !q.Previous && (q.Early || !j.Undecided.IsZero() && !j.Undecided.After(q.Due)):
+		return Entry{Result: run.ResultPending}, run.VerdictWait, false
+	}
+	entry, verdict = u.Results.Evaluate(need, &q.Query, j.Times)
+	return entry, verdict, true
+}
+
+// evaluateChain answers a query that names a chain, unless the results of due times do.
+func (u *Upstream) evaluateChain(j *Job, on job.On, q *run.Query) (entry Entry, verdict run.Verdict, decided bool) {
+	chain, requested := u.chain(q)
+	next, running := j.Next[q.Chain]
+	switch c := u.findChained(func(e *Entry) bool { return e.Chain == q.Chain }); {
+	case c != nil:
+		entry = c.Entry
+	case !chain.Stopped.IsZero() && !chain.Stopped.After(q.Due):
+		return Entry{Result: run.ResultSkipped, Reason: run.ReasonChainStopped}, run.VerdictNever, true
+	case q.From.IsZero() && (requested || q.Known):
+		entry.Result = run.ResultUnknown
+	case !requested && !running, running && !next.After(q.Due):
+		entry.Result = run.ResultPending
+	default:
+		return entry, verdict, false
+	}
+	entry.Result = entry.countsAs(on, q)
+	return entry, Verdict(on, entry.Result), true
+}
+
+// answerWith returns the answer to a query that e decides.
+func (j *Job) answerWith(e Entry, verdict run.Verdict, on job.On, q *run.Query) *run.Answer {
+	lacks := func(name string) bool { _, ok := e.Outputs[name]; return !ok }
+	if verdict == run.VerdictMet && on == job.OnSuccess && !q.Previous && slices.ContainsFunc(j.Outputs, lacks) {
+		if e.Outputs = nil; !q.Known {
+			e.Result, verdict = run.ResultExpired, run.VerdictWait
+		}
+	}
+	a := &run.Answer{Run: q.Run, Asked: new(q.Chain), Status: e.Status(j.Name, q.Due, verdict)}
+	if on != job.OnSuccess {
+		a.Status.Failure = nil // it is no obstacle for this need
+	}
+	if verdict == run.VerdictWait {
+		a.Hold = j.holdBy(&e, q)
+		a.Status.Blocked = a.Hold.Depth > 0
+		if expected := j.ExpectedEnd(e.Run); e.Result == run.ResultPending && expected.At.Sub(q.Due) >= time.Minute {
+			a.Expected = expected
+		}
+		return a
+	}
+	if verdict == run.VerdictMet || on == job.OnAnyFailure {
+		a.Outputs, a.Chain = e.Outputs, e.Chain
+	}
+	if q.Exact && (e.Result == run.ResultSkipped || e.Result == run.ResultNotDue) {
+		a.Through = e.Through
+	}
+	a.Status.Blocked = on == job.OnSuccess && e.Result == run.ResultSkipped && !e.skippedByDesign(q.Exact)
+	return a
+}
+
+// holdBy returns how a run is blocked that waits for e.
+func (j *Job) holdBy(e *Entry, q *run.Query) run.Hold {
+	period := run.Range{From: e.Due, To: e.last()}
+	if e.Result == run.ResultUnknown || e.Result == run.ResultNone {
+		period.To = q.Due
+	}
+	if q.Previous && !period.To.Before(q.Due) {
+		period.To = q.Due.Add(-1)
+	}
+	switch {
+	case e.Result != run.ResultPending && !j.Repairs(period):
+		return run.Hold{Depth: 1}
+	case q.Previous:
+		return e.Hold
+	case e.Hold.Depth > 0 && e.Hold.Depth < job.MaxFollowers:
+		return run.Hold{Depth: e.Hold.Depth + 1, Busy: e.Hold.Busy}
+	}
+	return run.Hold{}
+}
+
+// skippedByDesign reports whether the job files themselves say that nothing follows from e. A job that
+// has the due times of another also leaves out those that the other's overlap policy does.
+func (e *Entry) skippedByDesign(follower bool) bool {
+	cause := cmp.Or(e.Cause, e.Reason)
+	return cause == run.ReasonUpstreamSucceeded || follower && (cause == run.ReasonOverlap || cause == run.ReasonReplaced)
+}
+
+// Digest returns a short hash of a part of a record.
+func Digest(v any) string {
+	text, _ := json.Marshal(v, job.Canonical()) // an instant beyond the year 9999 only makes it less exact
+	sum := sha256.Sum256(text)
+	return base64.RawURLEncoding.EncodeToString(sum[:8])
+}

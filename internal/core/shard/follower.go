@@ -1,0 +1,109 @@
+package shard
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/needs"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// A follower is a job without a schedule, which has the due times of its first need. It inherits only
+// the schedule. For the calendars and the catch-up policy of that job, it asks about each due time.
+
+// follows reports whether j has the due times of its first need.
+func (j *shardJob) follows() bool { return j.def != nil && j.def.Follows() != "" }
+
+// inherits reports whether the state of j has the timing of the job that its definition follows.
+func (j *shardJob) inherits() bool {
+	l := j.st.Links
+	return j.follows() && l != nil && l.Follows && l.Timing != nil && l.Needs[0].Job == j.def.Needs[0].Job
+}
+
+// inherit gives j the due times of the job that it follows. It has none if this release cannot
+// read that schedule.
+func (s *Shard) inherit(j *shardJob) {
+	if j.inherits() {
+		j.sched, j.except, _ = s.compiler.Inherit(j.def, j.st.Links.Timing.Timing)
+	}
+}
+
+// retime handles the timing of the job that j follows like an edit of its own schedule.
+func (s *Shard) retime(j *shardJob, sig *run.Signal, now time.Time) {
+	l := j.st.Links
+	if sig.Timing == nil || !j.follows() || !l.Follows || l.Needs[0].Job != sig.From {
+		return
+	}
+	timing := sig.Timing
+	if slices.Contains(timing.Via, j.name) || len(timing.Via) >= MaxVia {
+		timing = &run.Inherited{} // a cycle of jobs without a schedule
+	}
+	if l.Timing != nil && l.Timing.Timing == timing.Timing && slices.Equal(l.Timing.Via, timing.Via) {
+		return
+	}
+	since := earliest(latest(sig.Since, j.st.Through), now)
+	s.leaveOld(j, since, now)
+	old := j.sched
+	l.Timing = timing
+	s.inherit(j)
+	j.noteRescheduled(old, since)
+	s.revise(j, now)
+	s.publishTiming(j, since, now)
+	s.subscribe(j, now)
+}
+
+// publishTiming tells the jobs that follow j which schedule it has since an instant.
+func (s *Shard) publishTiming(j *shardJob, since, now time.Time) {
+	if j.st.Links == nil {
+		return
+	}
+	for i := range j.st.Links.Dependants {
+		s.sendTiming(j, &j.st.Links.Dependants[i], since, now)
+	}
+}
+
+// sendTiming sends the schedule of j to a dependant that follows it. The followers of a deleted job
+// keep their due times, so that the ledger says why they do not run.
+func (s *Shard) sendTiming(j *shardJob, to *needs.Dependant, since, now time.Time) {
+	if !to.Follows || j.def == nil || j.follows() && !j.inherits() {
+		return
+	}
+	timing := &run.Inherited{Timing: job.TimingOf(j.sched)}
+	if j.follows() && j.sched != nil {
+		timing.Via = append(slices.Clone(j.st.Links.Timing.Via), j.name)
+	}
+	s.signal(j, to.Job, run.Signal{Kind: run.SignalTiming, Timing: timing, Since: since.UTC()}, now)
+}
+
+// Passed is a series of due times that a follower skips without asking about each.
+type Passed struct {
+	Through time.Time `json:"through"`
+	Reason  string    `json:"reason"`
+}
+
+// notePassed takes the answer for which a follower skips a due time, and the reason for that.
+func (l *Links) notePassed(a *run.Answer, reason string) {
+	if cmp.Or(a.Status.Cause, a.Status.Reason) == run.ReasonMissed {
+		reason = run.ReasonMissed
+	}
+	if a.Through.After(l.Passed.Through) {
+		l.Passed = Passed{a.Through, reason}
+	}
+}
+
+// unconfirmed reports whether w is a due time of a follower that may yet turn out not to count.
+func (l *Links) unconfirmed(w *Waiting) bool {
+	if !l.Follows || w.Trigger.Manual() || w.Backfill != "" {
+		return false
+	}
+	i := w.unmet(l.Needs[0].Job)
+	return i >= 0 && w.Unmet[i].Status == ""
+}
+
+// asksFirst reports whether j must ask if a due time counts before it skips it for a reason. That
+// matters to its dependants.
+func (j *shardJob) asksFirst(reason string) bool {
+	return j.inherits() && len(j.st.Links.Dependants) > 0 && !excluded(reason)
+}

@@ -1,0 +1,240 @@
+package shard
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/needs"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// roomRetry is how soon a job asks again for outputs for which its state had no room.
+const roomRetry = 5 * time.Second
+
+// subscribe sends the subscriptions of j. They also say which results it no longer wants.
+func (s *Shard) subscribe(j *shardJob, now time.Time) {
+	for i := 0; j.st.Links != nil && i < len(j.st.Links.Needs); i++ {
+		need := j.st.Links.Needs[i]
+		s.signal(j, need.Job, j.about(need, run.SignalSubscribe, nil), now)
+	}
+}
+
+// about returns a signal about a need. asking is the run whose query it will have, or nil.
+func (j *shardJob) about(need job.Need, kind run.SignalKind, asking *Waiting) run.Signal {
+	l := j.st.Links
+	next := j.dueTimes().Next(j.st.Through)
+	// Other runs may have to repeat their queries.
+	if w := l.firstWaiting(func(w *Waiting) bool {
+		return w != asking && w.unmet(need.Job) >= 0 && (!l.RetryAt.IsZero() || !w.backfills() && !w.Blocked())
+	}); w != nil {
+		next = w.Due
+	}
+	wants := run.Range{From: next, To: next}
+	if need.Match == job.MatchAll && !next.IsZero() {
+		wants.From = cmp.Or(j.dueTimes().Previous(next), next)
+	}
+	return run.Signal{Kind: kind, Need: need, Follows: l.Follows && need == l.Needs[0], Wants: wants}
+}
+
+// query asks the upstream jobs about the unmet needs of w.
+func (s *Shard) query(j *shardJob, w *Waiting, now time.Time) {
+	for _, need := range j.st.Links.Needs {
+		i := w.unmet(need.Job)
+		if i < 0 {
+			continue
+		}
+		sig := j.about(need, run.SignalQuery, w)
+		q := &run.Query{Run: w.ID, Due: w.Due, Until: w.Until, Previous: need.Job == j.name, Known: w.Unmet[i].Known}
+		q.Exact = sig.Follows && w.Trigger != run.TriggerManual && j.schedules(w.Due)
+		if need.Match == job.MatchAll {
+			q.After = j.dueTimes().Previous(w.Due)
+		} else if !q.Exact {
+			q.StandIn = j.latestStandIn(w, now)
+		}
+		j.nameChain(q, w, &w.Unmet[i])
+		sig.Query = q
+		s.signal(j, need.Job, sig, now)
+	}
+}
+
+// latestStandIn returns up to when a due time of a need may stand in for one that was missed: half way
+// to the next due time of j. A run that is late also takes any that has come by now, as it would see
+// that one's work without the need. A backfill does not, because it is about its own day.
+func (j *shardJob) latestStandIn(w *Waiting, now time.Time) time.Time {
+	limit := w.Until
+	if next := j.dueTimes().Next(w.Due); !next.IsZero() {
+		limit = w.Due.Add(next.Sub(w.Due) / 2)
+	}
+	if w.backfills() {
+		return limit
+	}
+	return latest(limit, now.UTC())
+}
+
+// answered handles an answer. It ignores one to a run or a need that waits no more.
+func (s *Shard) answered(j *shardJob, sig *run.Signal, now time.Time) {
+	l, a := j.st.Links, sig.Answer
+	if a == nil || j.def == nil || sig.Need.Job != sig.From || !slices.Contains(l.Needs, sig.Need) {
+		return
+	}
+	w := l.waiting(a.Run)
+	if w == nil || w.unmet(sig.From) < 0 {
+		return
+	}
+	var current run.Query
+	if j.nameChain(&current, w, &w.Unmet[w.unmet(sig.From)]); a.Asked != nil && *a.Asked != current.Chain {
+		return // a chain has adopted the run since, and has asked again
+	}
+	if a.Status.Reason == run.ReasonChainStopped && w.Trigger != run.TriggerManual {
+		s.chainStopped(j, w, sig.From, now)
+		return
+	}
+	inherited := j.def.Follows() == sig.From && !w.Trigger.Manual()
+	switch reason := j.whySkip(w, sig, inherited); {
+	case inherited && w.Skip != "" && !excluded(reason):
+		if reason != "" {
+			l.notePassed(a, reason)
+		}
+		s.skipWaiting(j, w.ID, w.Skip, w.SkipNeed, now)
+	case reason == "":
+		s.takeAnswer(j, w, sig, now)
+	case inherited:
+		l.notePassed(a, reason)
+		s.skipWaiting(j, w.ID, reason, &a.Status, now)
+	default:
+		s.skipConfirmed(j, w, reason, &a.Status, now)
+	}
+	s.advanceWaiting(j, now)
+}
+
+// whySkip returns why w can never start after an answer, or "". inherited says that the schedule of the
+// sender has made w due.
+func (j *shardJob) whySkip(w *Waiting, sig *run.Signal, inherited bool) string {
+	status, reason := &sig.Answer.Status, run.ReasonUpstreamSkipped
+	otherMayFail := func(n job.Need) bool { return n.On == job.OnAnyFailure && n != sig.Need && w.unmet(n.Job) >= 0 }
+	switch {
+	case status.Result == run.ResultNotDue, inherited && status.Result == run.ResultNone: // or created a moment later
+		reason = run.ReasonUpstreamNotDue
+	case inherited && w.Trigger == run.TriggerCatchUp && status.Result == run.ResultSkipped && sig.Need.On == job.OnAlways &&
+		cmp.Or(status.Cause, status.Reason) == run.ReasonMissed && j.def.CatchUp.Policy != job.CatchUpAll:
+		// Both jobs have missed it, so there is nothing to clean up.
+	case status.Verdict != run.VerdictNever:
+		return ""
+	case status.Result == run.ResultRefused:
+		reason = run.ReasonDependantsFull
+	case sig.Need.On == job.OnAnyFailure && slices.ContainsFunc(j.st.Links.Needs, otherMayFail):
+		return ""
+	case status.Failure != nil:
+		reason = run.ReasonUpstreamFailed
+	case status.Result == run.ResultSucceeded, status.Result == run.ResultExpired:
+		reason = run.ReasonUpstreamSucceeded
+	}
+	return run.Detailed(reason, sig.From)
+}
+
+// takeAnswer notes an answer after which w can still start.
+func (s *Shard) takeAnswer(j *shardJob, w *Waiting, sig *run.Signal, now time.Time) {
+	l, a, u := j.st.Links, sig.Answer, &w.Unmet[w.unmet(sig.From)]
+	if !j.takeOutputs(w, sig.From, a.Outputs) {
+		if len(j.st.Active) == 0 {
+			s.skipWaiting(j, w.ID, run.ReasonOwnFull, nil, now)
+		} else { // their ends make room
+			l.RetryAt = now.Add(roomRetry).UTC()
+		}
+		return
+	}
+	if status := needs.Digest(a.Status); u.Status != status {
+		u.Status = status
+		s.event(j.eventOnWaiting(w, &a.Status), now)
+	}
+	if u.Hold = a.Hold; a.Retry && l.RetryAt.IsZero() {
+		l.RetryAt = now.Add(retryEvery).UTC()
+	}
+	if a.Expected.At.After(w.Expected.At) && a.Expected.Jobs < MaxVia {
+		w.Expected = a.Expected
+	}
+	met := a.Status.Verdict == run.VerdictMet
+	for _, need := range l.Needs {
+		final := need == sig.Need && (met || a.Status.Verdict == run.VerdictNever)
+		if i := w.unmet(need.Job); i >= 0 && (final || met && need.On == job.OnAnyFailure && sig.Need.On == job.OnAnyFailure) {
+			w.Unmet = slices.Delete(w.Unmet, i, i+1)
+		}
+	}
+	if e := l.Pending(w.ID, w.Due); e != nil && met && e.Chain == "" {
+		e.Chain = a.Chain
+	}
+	s.noteFailure(j, w, &a.Status, now)
+	j.passOnHold(w)
+	if w.backfills() && w.Blocked() && w.Failure != nil && l.parked() > s.cfg.Limits.Waiting {
+		s.skipFailed(j, w, now) // so that the backfill goes on
+	}
+}
+
+// noteFailure keeps the failed run that holds w up. When
+// that one is repaired, it asks the other needs again, because they may have a failure as well.
+func (s *Shard) noteFailure(j *shardJob, w *Waiting, status *run.NeedStatus, now time.Time) {
+	failure := status.Failure
+	if failure != nil && status.Job != j.name && (failure.Job == j.name || slices.Contains(failure.Via, j.name) || len(failure.Via) >= MaxVia) {
+		failure = nil // it has come round a cycle
+	}
+	if failure != nil && nearest(failure) != status.Job {
+		failure = nil // it is from a damaged record, and two needs would replace it in turn for ever
+	}
+	switch {
+	case w.Failure != nil && nearest(w.Failure) != status.Job:
+		return
+	case w.Failure != nil && failure == nil:
+		s.query(j, w, now)
+	}
+	w.Failure = failure
+}
+
+// nearest returns the need through which a failure has come.
+func nearest(f *run.Failure) string {
+	if len(f.Via) > 0 {
+		return f.Via[0]
+	}
+	return f.Job
+}
+
+// passedOn returns a failure as the dependants of a job that it holds up see it.
+func passedOn(f *run.Failure, by string) *run.Failure {
+	if f == nil || nearest(f) == by {
+		return f
+	}
+	further := *f
+	further.Via = slices.Concat([]string{by}, f.Via)
+	return &further
+}
+
+// takeKnown gives w what its request knows of its needs. The outputs in an answer replace those.
+func (j *shardJob) takeKnown(w *Waiting, known []run.Known) {
+	for _, k := range known {
+		if i := w.unmet(k.Job); i >= 0 && k.Contains(w.Due) {
+			w.Unmet[i].Known = j.takeOutputs(w, k.Job, k.Outputs)
+		}
+	}
+}
+
+// takeOutputs adds the outputs of an upstream run to the variables of w, and reports whether the
+// state had room for them.
+func (j *shardJob) takeOutputs(w *Waiting, upstream string, outputs map[string]string) bool {
+	if len(outputs) == 0 {
+		return true
+	}
+	before, own := w.Override, *cmp.Or(w.Override, &Override{})
+	inputs := map[string]string{}
+	maps.Copy(inputs, own.Inputs)
+	for _, name := range slices.Sorted(maps.Keys(outputs)) {
+		inputs[job.InputVariable(upstream, name)] = outputs[name]
+	}
+	own.Inputs, w.Override = inputs, nil
+	fits := j.st.overrideFits(&own)
+	if w.Override = before; fits {
+		w.Override = &own
+	}
+	return fits
+}
