@@ -304,6 +304,13 @@ jobs:
     kubernetes: {namespace: db, from: cronjob/vacuum, pending_timeout: 10m}
     paused: true
 
+  # A day waits until the day before has succeeded.
+  - name: balance
+    schedule: "@daily"
+    depends_on_past: true
+    catch_up: {policy: all}
+    command: echo "balance of $BELFRY_DUE"
+
   # Long or compute-heavy runs take slots of their own (--heavy-slots), so that the
   # other jobs never wait for them.
   - name: rebuild-index

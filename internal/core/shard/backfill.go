@@ -187,11 +187,11 @@ func (s *Shard) backfillDue(j *shardJob, b *Backfill, due, now time.Time) {
 		s.write(j) // no event says that it was passed over
 		return
 	}
-	d := Deferred{ID: run.NewID(j.st.Job, due, b.Progress.ID), Due: due.UTC(), Trigger: run.TriggerBackfill, Backfill: b.Progress.ID, Known: b.Known}
+	d := Deferred{ID: run.NewID(j.st.Job, due, b.Progress.ID), Due: due.UTC(), Trigger: run.TriggerBackfill, Backfill: b.Progress.ID}
 	if b.Progress.IgnoreNeeds && j.def.Waits() {
 		d.Override = &Override{NeedsMet: true}
 	}
-	s.submit(j, d, now)
+	s.submit(j, d, b.Known, now)
 }
 
 // nextOf returns the next due time of b. It leaves out those that calendars and

@@ -147,7 +147,7 @@ func (s *Shard) decideAs(j *shardJob, due time.Time, trigger run.Trigger, reason
 		s.skip(j, span{due, due, 1}, reason, now)
 		return
 	}
-	s.submit(j, Deferred{ID: id, Due: due, Trigger: trigger}, now)
+	s.submit(j, Deferred{ID: id, Due: due, Trigger: trigger}, nil, now)
 	if reason != "" {
 		s.skipConfirmed(j, j.st.Links.waiting(id), reason, nil, now)
 	}

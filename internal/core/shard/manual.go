@@ -81,8 +81,7 @@ func (s *Shard) admitOverride(j *shardJob, d Deferred, r *run.Request, now time.
 	if d.Override != nil && !j.st.overrideFits(d.Override) {
 		s.skipRun(j, d, run.ReasonOwnFull, now)
 	} else {
-		d.Known = r.Known
-		s.submit(j, d, now)
+		s.submit(j, d, r.Known, now)
 	}
 	if first := s.firstEvent(d.ID, before); first != nil {
 		first.Params = params // also if the run waits or is skipped

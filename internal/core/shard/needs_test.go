@@ -16,9 +16,10 @@ import (
 
 // Scenarios about needs have these further arguments and commands:
 //
-//	job NAME needs=JOB[:ON][:all]+… needs-timeout= outputs=NAME+…
+//	shard limits=N
+//	job NAME [past] needs=JOB[:ON][:all]+… needs-timeout= outputs=NAME+…
 //	finish RUN output=NAME:VALUE
-//	run|backfill JOB chain=ID [after=JOB+…] [before=JOB+…] [ignore-needs]
+//	run|backfill JOB chain=ID [after=JOB+…] [before=JOB+…] [ignore-needs] [known=JOB output=NAME:VALUE]
 //	mark_succeeded RUN [output=NAME:VALUE]
 //	hold | release        signals stay in the log unread, or are read again
 
@@ -53,6 +54,9 @@ func (p *player) outputs() map[string]string {
 // requestNeeds completes a request with what concerns needs.
 func (p *player) requestNeeds(req *run.Request) {
 	req.IgnoreNeeds = p.d.HasArg("ignore-needs")
+	for _, upstream := range p.list("known") {
+		req.Known = append(req.Known, run.Known{Job: upstream, Range: run.Range{From: midnight(), To: p.now}, Outputs: p.outputs()})
+	}
 	if id := p.arg("chain", ""); id != "" {
 		req.Chain = &run.Chain{ID: id, Needs: p.list("after"), Dependants: p.list("before")}
 	}
@@ -96,6 +100,9 @@ func (p *player) describeNeed(s *run.NeedStatus) string {
 		text += "@" + p.stamp(s.Due)
 	}
 	text += fmt.Sprintf(" is %s: %s", s.Result, s.Verdict)
+	if s.Blocked {
+		text += ", blocked"
+	}
 	if f := s.Failure; f != nil && f.Job != s.Job {
 		text += fmt.Sprintf(", because %s failed, via %s", p.name(f.Run), strings.Join(f.Via, ", "))
 	}

@@ -264,7 +264,7 @@ func (w *world) decide() shard.Effects {
 // requireEqual tries reflect first, because cmp would take most of the test's time.
 func (w *world) requireEqual(effects, twin shard.Effects, message string) {
 	if !reflect.DeepEqual(effects, twin) {
-		require.Empty(w.t, cmp.Diff(effects, twin, cmpopts.EquateEmpty()), message)
+		require.Empty(w.t, cmp.Diff(effects, twin, cmpopts.EquateEmpty(), cmp.AllowUnexported(shard.Effects{})), message)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -119,6 +120,10 @@ func newPlayer(t *testing.T, d *datadriven.TestData) *player {
 		p.cfg.Lead = duration(t, p.arg("lead", ""))
 	}
 	p.cfg.BatchWindow = duration(t, p.arg("stride", "0s"))
+	if d.HasArg("limits") {
+		n := p.number("limits")
+		p.cfg.Limits = needs.Limits{Waiting: n, Queries: 10 * n, Chains: n, Results: n, Outputs: n, EndedChains: n}
+	}
 	p.core = shard.New(p.cfg, nil)
 	p.core.Step([]shard.Input{shard.JobsLoaded{}}, p.now)
 	return p

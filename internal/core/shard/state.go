@@ -150,8 +150,6 @@ type Deferred struct {
 	// because runs of a backfill are not deferred.
 	Override *Override `json:"own,omitempty"`
 	Backfill string    `json:"-"`
-	// Known is that of its request, until it begins to wait for its needs.
-	Known []run.Known `json:"-"`
 	// Late is as in Active.
 	Late time.Duration `json:"late_ms,omitzero"`
 }

@@ -66,7 +66,7 @@ func (w *Waiting) hold() (all run.Hold) {
 }
 
 // submit takes a new run: it lets it wait if its job has needs, and admits it otherwise.
-func (s *Shard) submit(j *shardJob, d Deferred, now time.Time) {
+func (s *Shard) submit(j *shardJob, d Deferred, known []run.Known, now time.Time) {
 	if j.declaresLinks() {
 		s.link(j, now) // during a load, the state may not fit the definition yet
 	}
@@ -75,9 +75,8 @@ func (s *Shard) submit(j *shardJob, d Deferred, now time.Time) {
 		j.track(&d, now)
 	}
 	if j.awaitsNeeds(d.Override) {
-		s.await(j, d, now)
+		s.await(j, d, known, now)
 	} else {
-		d.Known = nil
 		s.proceed(j, d, now)
 	}
 }
@@ -111,7 +110,7 @@ func (w *Waiting) backfills() bool { return w.Trigger == run.TriggerBackfill }
 
 // await lets d wait for its needs. At the limit a request is refused. A due time takes the place of
 // the oldest blocked run, so that runs that are stuck never keep it from running.
-func (s *Shard) await(j *shardJob, d Deferred, now time.Time) {
+func (s *Shard) await(j *shardJob, d Deferred, known []run.Known, now time.Time) {
 	l := j.st.Links
 	counts := func(w *Waiting) bool { return !w.backfills() }
 	if d.Backfill == "" && l.countWaiting(counts) >= s.cfg.Limits.Waiting {
@@ -128,7 +127,7 @@ func (s *Shard) await(j *shardJob, d Deferred, now time.Time) {
 	})
 	w := &l.Waiting[at]
 	j.revise(w, nil)
-	j.takeKnown(w, d.Known)
+	j.takeKnown(w, known)
 	l.Behind = l.Behind || s.waitingRoom(j) <= 0
 	s.event(j.eventOnWaiting(w, nil), now)
 	s.query(j, w, now)
