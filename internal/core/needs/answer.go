@@ -44,6 +44,9 @@ func (u *Upstream) Answer(j *Job, limits Limits, now time.Time, send func(*Depen
 			if keep {
 				kept, open = append(kept, q), open+1
 			}
+			if !now.Before(q.Until) {
+				d.want(&q.Query) // after an outage, the dependant asks again
+			}
 			changed = changed || !keep || q != before
 		}
 		d.Queries = kept
@@ -101,7 +104,7 @@ func (u *Upstream) evaluateChain(j *Job, on job.On, q *run.Query) (entry Entry, 
 	case c != nil:
 		entry = c.Entry
 	case !chain.Stopped.IsZero() && !chain.Stopped.After(q.Due):
-		return Entry{Result: run.ResultSkipped, Reason: run.ReasonChainStopped}, run.VerdictNever, true
+		entry = Entry{Result: run.ResultSkipped, Reason: run.ReasonChainStopped}
 	case q.From.IsZero() && (requested || q.Known):
 		entry.Result = run.ResultUnknown
 	case !requested && !running, running && !next.After(q.Due):
@@ -109,19 +112,22 @@ func (u *Upstream) evaluateChain(j *Job, on job.On, q *run.Query) (entry Entry, 
 	default:
 		return entry, verdict, false
 	}
-	entry.Result = entry.countsAs(on, q)
+	entry = entry.seenBy(on, q)
 	return entry, Verdict(on, entry.Result), true
 }
 
 // answerWith returns the answer to a query that e decides.
 func (j *Job) answerWith(e Entry, verdict run.Verdict, on job.On, q *run.Query) *run.Answer {
+	a := &run.Answer{Run: q.Run, Asked: new(q.Chain)}
 	lacks := func(name string) bool { _, ok := e.Outputs[name]; return !ok }
 	if verdict == run.VerdictMet && on == job.OnSuccess && !q.Previous && slices.ContainsFunc(j.Outputs, lacks) {
-		if e.Outputs = nil; !q.Known {
+		if e.Outputs = nil; q.Known {
+			a.Lacks = j.Outputs
+		} else {
 			e.Result, verdict = run.ResultExpired, run.VerdictWait
 		}
 	}
-	a := &run.Answer{Run: q.Run, Asked: new(q.Chain), Status: e.Status(j.Name, q.Due, verdict)}
+	a.Status = e.Status(j.Name, q.Due, verdict)
 	if on != job.OnSuccess {
 		a.Status.Failure = nil // it is no obstacle for this need
 	}

@@ -36,7 +36,7 @@ func (r Results) Evaluate(need job.Need, q *run.Query, times DueTimes) (Entry, r
 		window[0] = r.standIn(window[0], q, times)
 	}
 	for i := range window {
-		window[i].Result = window[i].countsAs(on, q)
+		window[i] = window[i].seenBy(on, q)
 	}
 	if need.Match == job.MatchAll {
 		return window.all(on)
@@ -44,17 +44,18 @@ func (r Results) Evaluate(need job.Need, q *run.Query, times DueTimes) (Entry, r
 	return window[0], Verdict(on, window[0].Result)
 }
 
-// countsAs returns the result that e has for a query.
-func (e *Entry) countsAs(on job.On, q *run.Query) run.Result {
-	heldUp := e.Failure != nil && e.Hold.Depth > 0
+// seenBy returns e as it counts for a query.
+func (e *Entry) seenBy(on job.On, q *run.Query) Entry {
+	seen, heldUp := *e, e.Failure != nil && e.Hold.Depth > 0
 	switch {
-	case q.Known && (e.Result == run.ResultUnknown || e.Result == run.ResultNone || e.Result == run.ResultExpired):
-		return run.ResultSucceeded
+	case q.Known && (e.Result == run.ResultUnknown || e.Result == run.ResultNone || e.Result == run.ResultExpired),
+		q.Known && e.Result == run.ResultFailed && e.Chain == "": // a repetition of a forgotten success
+		seen = Entry{Result: run.ResultSucceeded}
 	case on == job.OnAlways && heldUp && !e.Hold.Busy,
 		on == job.OnAnyFailure && (heldUp || e.Failure != nil && e.Result == run.ResultSkipped):
-		return run.ResultFailed
+		seen.Result = run.ResultFailed
 	}
-	return e.Result
+	return seen
 }
 
 // previous answers the query of a job about its own previous due time. Its first one has none.
@@ -63,8 +64,8 @@ func (r Results) previous(q *run.Query) (Entry, run.Verdict) {
 	if i >= len(r) || !r[i].Due.Before(q.Due) || r[i].Result == run.ResultNotDue {
 		return Entry{Result: run.ResultNone}, run.VerdictMet
 	}
-	e := r[i]
-	if e.Result, e.Outputs = e.countsAs(job.OnSuccess, q), nil; e.Succeeded() {
+	e := r[i].seenBy(job.OnSuccess, q)
+	if e.Outputs = nil; e.Succeeded() {
 		return e, run.VerdictMet
 	}
 	return e, run.VerdictWait

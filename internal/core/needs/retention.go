@@ -112,9 +112,8 @@ func (u *Upstream) demands(now time.Time) []demand {
 
 // want keeps what a query is about, although the query itself is not kept.
 func (d *Dependant) want(q *run.Query) {
-	if from := cmp.Or(q.After, q.Due); d.Wants.From.IsZero() || from.Before(d.Wants.From) {
-		d.Wants = run.Range{From: from, To: q.Due}
-	}
+	earliest := func(a, b time.Time) time.Time { return slices.MinFunc([]time.Time{cmp.Or(a, b), b}, time.Time.Compare) }
+	d.Wants = run.Range{From: earliest(d.Wants.From, cmp.Or(q.After, q.Due)), To: earliest(d.Wants.To, q.Due)}
 }
 
 // fit returns r within maxBytes. It gives up outputs first, then failures, for which dependants

@@ -213,6 +213,8 @@ type Answer struct {
 	// does not tell it.
 	Chain string  `json:"chain,omitempty"`
 	Asked *string `json:"asked,omitzero"`
+	// Lacks, for a query with Known, names the outputs that the sender must have itself.
+	Lacks []string `json:"lacks,omitempty"`
 	// Retry says that there was no room to keep the query, so it must be repeated.
 	Retry bool `json:"retry,omitzero"`
 }

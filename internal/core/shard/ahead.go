@@ -44,12 +44,25 @@ func (s *Shard) takeBackAhead(j *shardJob, d Deferred, now time.Time) {
 		return a.Recall == "" && a.Cancel == "" && a.ahead(d.instant(now))
 	}) {
 		if a := j.st.find(id); a.State == run.StateWaiting {
-			a.Yields = true
+			s.markYielding(j, a, a.unseen(), now)
 		} else {
 			s.recall(j, a, run.ReasonOverlap, now)
 		}
 	}
 	s.beginDeferred(j, now)
+}
+
+// unseen reports whether the ledger has no event about a, because it has only waited for its jitter.
+func (a *Active) unseen() bool { return a.Fence == 0 && a.Waits == "" && !a.Yields }
+
+// markYielding lets a yield. That may last beyond its time, so an unseen run enters the ledger.
+func (s *Shard) markYielding(j *shardJob, a *Active, unseen bool, now time.Time) {
+	s.write(j)
+	if a.Yields = true; unseen {
+		s.event(run.Event{
+			Type: run.EventDeferred, Job: j.name, Run: a.ID, Cluster: a.Cluster, Due: a.Due.UTC(), Trigger: a.Trigger, Reason: run.ReasonOverlap,
+		}, now)
+	}
 }
 
 // clearFor reports whether d can begin: there is room beside the unfinished runs, apart from

@@ -41,7 +41,7 @@ func (s *Shard) requestBackfill(j *shardJob, r run.Request, now time.Time) {
 	params, err := j.def.Params.Resolve(r.Params)
 	b.Progress.Params = params
 	switch {
-	case j.sched == nil || r.From.IsZero() || r.To.Before(r.From) || !inOrder(r):
+	case j.sched == nil && !j.awaitsTiming() || r.From.IsZero() || r.To.Before(r.From) || !inOrder(r):
 		reason = run.ReasonInvalidRequest
 	case len(j.st.Backfills) >= run.MaxBackfills:
 		reason = run.ReasonBackfillsFull
@@ -222,7 +222,7 @@ func (j *shardJob) unfinishedOf(b *Backfill) int {
 
 // over reports whether b has no due time and no unfinished run left.
 func (b *Backfill) over(j *shardJob) bool {
-	if j.unfinishedOf(b) > 0 {
+	if j.unfinishedOf(b) > 0 || j.awaitsTiming() && b.Progress.Phase != run.PhaseCancelled {
 		return false
 	}
 	_, more := j.nextOf(b)
@@ -232,6 +232,9 @@ func (b *Backfill) over(j *shardJob) bool {
 // mayDispatch reports whether another run of b may be dispatched. A worker must
 // have a slot for it, and no scheduled run may be waiting.
 func (s *Shard) mayDispatch(j *shardJob, b *Backfill) bool {
+	if due, _ := j.nextOf(b); b.adopted(due) {
+		return true // it has its run already
+	}
 	if b.Progress.Phase != run.PhaseRunning || b.Progress.Unfinished() >= b.Progress.Parallel || len(j.st.Deferred) > 0 {
 		return false
 	}
@@ -252,7 +255,7 @@ func (s *Shard) backfillsReady(j *shardJob) bool {
 	}
 	for i := range j.st.Backfills {
 		b := &j.st.Backfills[i]
-		if _, more := j.nextOf(b); more && s.mayDispatch(j, b) || !more && j.unfinishedOf(b) == 0 {
+		if _, more := j.nextOf(b); more && s.mayDispatch(j, b) || !more && b.over(j) {
 			return true
 		}
 	}

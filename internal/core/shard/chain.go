@@ -164,9 +164,6 @@ func (s *Shard) heldByNeeds(j *shardJob, b *Backfill) bool {
 	waiting := l.countWaiting(func(w *Waiting) bool {
 		return w.Backfill == p.ID && !w.Due.After(p.Through) && (!parks || !w.Blocked())
 	})
-	if due, _ := j.nextOf(b); b.adopted(due) {
-		return false
-	}
 	return p.Unfinished()+waiting >= p.Parallel || l.countWaiting((*Waiting).backfills) >= s.cfg.Limits.Waiting+run.MaxBackfills*run.MaxParallel ||
 		p.Chain != nil && len(j.def.Outputs) > 0 && l.Outruns(p.Chain, p.Through)
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -42,11 +41,11 @@ func (s *Shard) applyJob(in JobChanged, d definition, now time.Time) {
 	}
 	wasPaused, old := j.def != nil && j.paused(), j.sched
 	j.define(d)
+	s.inherit(j)
 	if changed {
 		j.noteRescheduled(old, since)
 	}
 	s.link(j, now)
-	s.inherit(j)
 	s.watch(j, wasPaused, now)
 	if changed {
 		s.publishTiming(j, since, now)
@@ -58,14 +57,6 @@ func (s *Shard) applyJob(in JobChanged, d definition, now time.Time) {
 		s.advanceLinks(j, now)
 	}
 	s.scheduleWake(j)
-}
-
-// staysBehind reports whether the new definition d takes over the undecided due times of j. They may be
-// more than can wait for their needs at once.
-func (j *shardJob) staysBehind(d definition, since time.Time) bool {
-	due, ok := j.next()
-	return ok && due.Before(since) && j.def.Waits() && d.def.Waits() && !j.paused() && j.def.Follows() == d.def.Follows() &&
-		(j.follows() || job.TimingOf(j.sched) == job.TimingOf(d.sched))
 }
 
 // replayJob handles a valid definition whose consequences are in the state already. It computes
@@ -177,7 +168,7 @@ func (s *Shard) leaveOld(j *shardJob, since, now time.Time) {
 		s.skipRest(j, since, run.ReasonEdited, now)
 	}
 	s.recallAll(j, run.ReasonEdited, now)
-	j.st.Through = s.reopen(j, since, now)
+	s.reopen(j, since, now)
 }
 
 // decidePast decides the due times of j up to until with the old definition. It
@@ -249,7 +240,7 @@ func (s *Shard) deleteJob(j *shardJob, now time.Time) {
 	s.cancelBackfills(j, now)
 	if j.st.Through.After(now) {
 		// If the job is created again, its new schedule may have earlier due times.
-		j.st.Through = s.reopen(j, now, now)
+		s.reopen(j, now, now)
 	}
 	s.closeIncidents(j, now)
 	old := j.sched

@@ -51,7 +51,7 @@ func (j *shardJob) asUpstream() *needs.Job {
 		u.Unable = run.ResultNoJob
 		return u
 	}
-	if u.Outputs = j.def.Outputs; j.follows() && !j.inherits() {
+	if u.Outputs = j.def.Outputs; j.awaitsTiming() {
 		u.Unable = run.ResultUnknown
 	}
 	if w := j.st.Links.firstWaiting(j.st.Links.unconfirmed); w != nil {
@@ -73,9 +73,12 @@ func (j *shardJob) asUpstream() *needs.Job {
 
 // repairs reports whether a due time of the period has a run that is under way.
 func (j *shardJob) repairs(period run.Range) bool {
-	return j.count(func(a *Active) bool { return period.Contains(a.Due) }) > 0 ||
-		slices.ContainsFunc(j.st.Deferred, func(d Deferred) bool { return period.Contains(d.Due) }) ||
-		j.st.Links.firstWaiting(func(w *Waiting) bool { return period.Contains(w.Due) && len(w.Unmet) == 0 }) != nil
+	within := func(trigger run.Trigger, due time.Time) bool {
+		return trigger != run.TriggerManual && period.Contains(due)
+	}
+	return j.count(func(a *Active) bool { return within(a.Trigger, a.Due) }) > 0 ||
+		slices.ContainsFunc(j.st.Deferred, func(d Deferred) bool { return within(d.Trigger, d.Due) }) ||
+		j.st.Links.firstWaiting(func(w *Waiting) bool { return within(w.Trigger, w.Due) && len(w.Unmet) == 0 }) != nil
 }
 
 // expectedEnd returns when a run of j will probably end, in whole minutes, or zero.

@@ -66,6 +66,10 @@ func (s *Shard) scheduleWake(j *shardJob) {
 	}
 	if due, ok := j.next(); j.def != nil && ok && s.waitingRoom(j) > 0 {
 		earlier(s.decidable(j, due))
+	} else if j.def != nil && ok {
+		if due, ok = j.nextPostponed(); ok {
+			earlier(due)
+		}
 	}
 	s.wakeLinks(j, earlier)
 	if at := j.nextNoticeAt(); !at.IsZero() {
@@ -105,11 +109,7 @@ func (s *Shard) advance(j *shardJob, now time.Time) (more bool) {
 	turn := j.wake.time()
 	for range maxBurst {
 		due, ok := j.next()
-		if s.waitingRoom(j) <= 0 {
-			break
-		}
-		if !ok || s.decidable(j, due).After(now) {
-			s.caughtUpWithWaiting(j)
+		if !ok || s.decidable(j, due).After(now) || s.waitingRoom(j) <= 0 {
 			break
 		}
 		if more = due.After(now) && s.decidable(j, due).After(turn); more {
@@ -118,17 +118,10 @@ func (s *Shard) advance(j *shardJob, now time.Time) (more bool) {
 		j.st.Through = due
 		s.decide(j, due, run.TriggerSchedule, now)
 	}
+	s.postpone(j, now)
 	s.advanceBackfills(j, now)
 	s.notifyTimed(j, now)
 	return more
-}
-
-// caughtUpWithWaiting notes that no due time of j is left undecided for want of room.
-func (s *Shard) caughtUpWithWaiting(j *shardJob) {
-	if l := j.st.Links; l != nil && l.Behind {
-		l.Behind = false
-		s.write(j)
-	}
 }
 
 // decide decides a due time: it enqueues, defers or skips the run.
@@ -218,7 +211,7 @@ func (s *Shard) decideMissed(j *shardJob, until time.Time, burst int, now time.T
 	first := s.caughtUp(j, missed, newer, now)
 	runs := 0
 	for i, due := range missed {
-		if _, single := j.whyMissed(due, i >= first); single {
+		if _, single := j.whyMissed(due, i >= first || j.postponed(due, now)); single {
 			runs++
 		}
 		if runs > burst {
@@ -253,7 +246,7 @@ func (s *Shard) settleMissed(j *shardJob, missed []time.Time, first int, now tim
 	var row span
 	why := ""
 	for i, due := range missed {
-		reason, single := j.whyMissed(due, i >= first)
+		reason, single := j.whyMissed(due, i >= first || j.postponed(due, now))
 		if reason != why || single {
 			s.skip(j, row, why, now)
 			row, why = span{}, reason
@@ -294,11 +287,8 @@ func (s *Shard) caughtUp(j *shardJob, missed []time.Time, newer bool, now time.T
 		return none
 	}
 	policy := j.def.CatchUp
-	switch {
-	case j.follows() && policy.Policy != job.CatchUpNone:
+	if j.follows() && policy.Policy != job.CatchUpNone {
 		return 0 // the job that it follows decides
-	case j.st.Links != nil && j.st.Links.Behind:
-		policy = job.CatchUp{Policy: job.CatchUpAll, Window: max(policy.Window, j.needsTimeout())}
 	}
 	switch policy.Policy {
 	case job.CatchUpAll:

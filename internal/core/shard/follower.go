@@ -22,6 +22,9 @@ func (j *shardJob) inherits() bool {
 	return j.follows() && l != nil && l.Follows && l.Timing != nil && l.Needs[0].Job == j.def.Needs[0].Job
 }
 
+// awaitsTiming reports whether j does not know its due times yet, because the job that it follows has not told.
+func (j *shardJob) awaitsTiming() bool { return j.follows() && !j.inherits() }
+
 // inherit gives j the due times of the job that it follows. It has none if this release cannot
 // read that schedule.
 func (s *Shard) inherit(j *shardJob) {
@@ -67,7 +70,7 @@ func (s *Shard) publishTiming(j *shardJob, since, now time.Time) {
 // sendTiming sends the schedule of j to a dependant that follows it. The followers of a deleted job
 // keep their due times, so that the ledger says why they do not run.
 func (s *Shard) sendTiming(j *shardJob, to *needs.Dependant, since, now time.Time) {
-	if !to.Follows || j.def == nil || j.follows() && !j.inherits() {
+	if !to.Follows || j.def == nil || j.awaitsTiming() {
 		return
 	}
 	timing := &run.Inherited{Timing: job.TimingOf(j.sched)}
@@ -106,4 +109,17 @@ func (l *Links) unconfirmed(w *Waiting) bool {
 // matters to its dependants.
 func (j *shardJob) asksFirst(reason string) bool {
 	return j.inherits() && len(j.st.Links.Dependants) > 0 && !excluded(reason)
+}
+
+// previousDue returns the last due time of j before an instant, or zero. It leaves out those that the job
+// that j follows is known to have excluded.
+func (j *shardJob) previousDue(before time.Time) time.Time {
+	for {
+		due := j.dueTimes().Previous(before)
+		e := j.st.Links.Results.Find(due)
+		if e == nil || e.Result != run.ResultNotDue || due.IsZero() {
+			return due
+		}
+		before = earliest(e.Due, due)
+	}
 }

@@ -35,8 +35,7 @@ type Links struct {
 	// RetryAt is when the job repeats its subscriptions and queries, or zero.
 	RetryAt time.Time `json:"retry_at,omitzero"`
 
-	// Behind says that due times were left undecided because Waiting was full. They are not missed.
-	Behind bool `json:"behind,omitzero"`
+	Postponed Postponed `json:"postponed,omitzero"`
 	// Passed says how far the job that this one follows is known to have skipped its due times.
 	Passed Passed `json:"passed,omitzero"`
 
@@ -91,7 +90,7 @@ func (l *Links) Reset(now time.Time) {
 	if l == nil {
 		return
 	}
-	l.Waiting, l.Behind = nil, false
+	l.Waiting, l.Postponed = nil, Postponed{}
 	l.Upstream.Reset(now)
 	l.Resend()
 }

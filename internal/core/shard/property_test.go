@@ -132,6 +132,9 @@ func (w *world) define(t *rapid.T) {
 		}
 		j.ExpectSuccessWithin = rapid.SampledFrom([]time.Duration{0, time.Minute, time.Hour}).Draw(t, "expect")
 		j.DoneBy = rapid.SampledFrom([]string{"", "00:05", "01:00"}).Draw(t, "done by")
+		if j.Schedule == "" {
+			j.DoneBy = "" // the definition would be refused
+		}
 	}
 	j = j.WithDefaults()
 	w.change(shard.JobChanged{Name: j.Name, Job: &j, AppliedAt: w.now}, t)
@@ -317,6 +320,9 @@ func (w *world) commit(changes []shard.JobChanged, effects shard.Effects, loaded
 		w.requireBackfills(name)
 	}
 	w.requireNotices(effects)
+	if w.ledger.setBack && slices.ContainsFunc(changes, func(c shard.JobChanged) bool { return c.Name == "a" && c.Job == nil }) {
+		clear(w.told) // and it can be made again before the same done_by
+	}
 }
 
 // requireNotices requires exactly one notice for each cause, including each run

@@ -34,7 +34,7 @@ func (j *shardJob) about(need job.Need, kind run.SignalKind, asking *Waiting) ru
 	}
 	wants := run.Range{From: next, To: next}
 	if need.Match == job.MatchAll && !next.IsZero() {
-		wants.From = cmp.Or(j.dueTimes().Previous(next), next)
+		wants.From = cmp.Or(j.previousDue(next), next)
 	}
 	return run.Signal{Kind: kind, Need: need, Follows: l.Follows && need == l.Needs[0], Wants: wants}
 }
@@ -50,9 +50,9 @@ func (s *Shard) query(j *shardJob, w *Waiting, now time.Time) {
 		q := &run.Query{Run: w.ID, Due: w.Due, Until: w.Until, Previous: need.Job == j.name, Known: w.Unmet[i].Known}
 		q.Exact = sig.Follows && w.Trigger != run.TriggerManual && j.schedules(w.Due)
 		if need.Match == job.MatchAll {
-			q.After = j.dueTimes().Previous(w.Due)
+			q.After = j.previousDue(w.Due)
 		} else if !q.Exact {
-			q.StandIn = j.latestStandIn(w, now)
+			q.StandIn = j.latestStandIn(w)
 		}
 		j.nameChain(q, w, &w.Unmet[i])
 		sig.Query = q
@@ -61,9 +61,9 @@ func (s *Shard) query(j *shardJob, w *Waiting, now time.Time) {
 }
 
 // latestStandIn returns up to when a due time of a need may stand in for one that was missed: half way
-// to the next due time of j. A run that is late also takes any that has come by now, as it would see
+// to the next due time of j. A run that is late also takes any that had come before it, as it would see
 // that one's work without the need. A backfill does not, because it is about its own day.
-func (j *shardJob) latestStandIn(w *Waiting, now time.Time) time.Time {
+func (j *shardJob) latestStandIn(w *Waiting) time.Time {
 	limit := w.Until
 	if next := j.dueTimes().Next(w.Due); !next.IsZero() {
 		limit = w.Due.Add(next.Sub(w.Due) / 2)
@@ -71,7 +71,7 @@ func (j *shardJob) latestStandIn(w *Waiting, now time.Time) time.Time {
 	if w.backfills() {
 		return limit
 	}
-	return latest(limit, now.UTC())
+	return latest(limit, w.Since)
 }
 
 // answered handles an answer. It ignores one to a run or a need that waits no more.
@@ -138,6 +138,15 @@ func (j *shardJob) whySkip(w *Waiting, sig *run.Signal, inherited bool) string {
 // takeAnswer notes an answer after which w can still start.
 func (s *Shard) takeAnswer(j *shardJob, w *Waiting, sig *run.Signal, now time.Time) {
 	l, a, u := j.st.Links, sig.Answer, &w.Unmet[w.unmet(sig.From)]
+	lacks := func(name string) bool {
+		_, has := cmp.Or(w.Override, &Override{}).Inputs[job.InputVariable(sig.From, name)]
+		return !has
+	}
+	if slices.ContainsFunc(a.Lacks, lacks) { // it was declared after the request
+		u.Known = false
+		s.query(j, w, now)
+		return
+	}
 	if !j.takeOutputs(w, sig.From, a.Outputs) {
 		if len(j.st.Active) == 0 {
 			s.skipWaiting(j, w.ID, run.ReasonOwnFull, nil, now)

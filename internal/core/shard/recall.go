@@ -51,16 +51,22 @@ func (s *Shard) recall(j *shardJob, a *Active, reason string, now time.Time) {
 	s.event(ev, now)
 }
 
-// reopen returns the newest due time that remains decided after a change. The new
+// reopen moves Through after a change of j.
+func (s *Shard) reopen(j *shardJob, since, now time.Time) {
+	if j.st.Through = s.stillDecided(j, since, now); j.sched != nil {
+		j.st.Floor = j.st.Through
+	}
+}
+
+// stillDecided returns the newest due time that remains decided after a change. The new
 // definition applies from since on, so what the old one decided ahead is open again: the
 // new one may name due times in between. A run that the shard knows does not run twice.
-func (s *Shard) reopen(j *shardJob, since, now time.Time) time.Time {
+func (s *Shard) stillDecided(j *shardJob, since, now time.Time) time.Time {
 	decided := latest(j.st.Through, since)
 	switch {
 	case !decided.After(now):
 		return decided
 	case decided.Sub(now) > s.cfg.Lead+s.cfg.BatchWindow:
-		j.st.Floor = decided
 		return decided // the clock was set back, so future due times have already been decided
 	case j.sched == nil:
 		return latest(now.UTC(), j.st.Floor) // earlier due times are not known any more
@@ -70,9 +76,6 @@ func (s *Shard) reopen(j *shardJob, since, now time.Time) time.Time {
 		if !due.After(now) || !j.st.remembers(run.NewID(j.st.Job, due, "")) { // cancelled, or decided before the clock was set back
 			through = due
 		}
-	}
-	if through.After(now) {
-		j.st.Floor = through
 	}
 	return through
 }
@@ -109,11 +112,14 @@ func (s *Shard) reconsider(j *shardJob, a *Active, reason string, now time.Time)
 		return
 	}
 	s.write(j)
+	unseen := a.unseen()
 	a.wait("")
 	if a.Override == nil || !a.Override.NeedsMet { // otherwise it counts from when the needs were met
 		a.NotBefore = a.Due.Add(jitter(j.def.Jitter, a.ID))
 	}
-	a.Yields = a.Yields || reason == run.ReasonOverlap || len(j.st.Deferred) > 0 && a.Due.After(now)
+	if reason == run.ReasonOverlap || len(j.st.Deferred) > 0 && a.Due.After(now) {
+		s.markYielding(j, a, unseen, now)
+	}
 	s.beginDeferred(j, now)
 	s.stageWaiting(j, now)
 }

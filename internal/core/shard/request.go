@@ -45,7 +45,7 @@ func (s *Shard) request(r run.Request, now time.Time) {
 		}
 		j.st.Paused = false
 		if j.st.Through.Sub(now) > wrongClock {
-			j.st.Through = now.UTC()
+			j.st.Through, j.st.Floor = now.UTC(), time.Time{}
 		}
 		s.watch(j, wasPaused, now)
 	case run.RequestCancel:

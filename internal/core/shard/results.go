@@ -24,6 +24,9 @@ func (j *shardJob) track(d *Deferred, now time.Time) {
 		entry.Chain = b.Progress.Chain.ID
 		l.Results = l.Results.Replace(entry, j.dueTimes(), j.st.Through)
 	} else if !d.Trigger.Manual() || b != nil && j.def.DependsOnPast && j.counts(b) { // the next one waits for it
+		if j.def.DependsOnPast {
+			entry.Chain = d.Backfill
+		}
 		j.putResult(entry)
 	}
 }

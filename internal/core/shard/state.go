@@ -26,8 +26,8 @@ type JobState struct {
 	// well.
 	Through time.Time `json:"through,omitzero"`
 
-	// Floor is the time before which no edit moves Through. An edit sets it if future due times must
-	// stay decided, because the next edit will not know the schedule that had them.
+	// Floor is where the last change of the job left Through. No later change moves Through before it,
+	// even if the clock is set back, because it does not know the due times of the schedule before.
 	Floor time.Time `json:"floor,omitzero"`
 
 	// Rescheduled is when the job last lost a schedule under which it had runs, by an edit or its

@@ -18,7 +18,8 @@ type Waiting struct {
 	Backfill string      `json:"backfill,omitempty"`
 	Override *Override   `json:"own,omitempty"`
 
-	// Until is when it is skipped, unless Unmet is empty by then.
+	// Since is when it began to wait. Until is when it is skipped, unless Unmet is empty by then.
+	Since time.Time `json:"since,omitzero"`
 	Until time.Time `json:"until"`
 	Unmet []Unmet   `json:"unmet,omitempty"`
 	// Failure is a failed run that holds it up. Expected is when its needs will probably be met.
@@ -96,15 +97,6 @@ func (j *shardJob) awaitsNeeds(o *Override) bool {
 	return j.def != nil && j.def.Waits() && (o == nil || !o.NeedsMet)
 }
 
-// waitingRoom returns how many more due times of j may begin to wait. Further ones stay undecided
-// until there is room. Blocked runs do not count, because they give way.
-func (s *Shard) waitingRoom(j *shardJob) int {
-	if !j.awaitsNeeds(nil) {
-		return maxBurst
-	}
-	return s.cfg.Limits.Waiting - j.st.Links.countWaiting(func(w *Waiting) bool { return !w.backfills() && !w.Blocked() })
-}
-
 // backfills reports whether a backfill has made w, rather than adopted it.
 func (w *Waiting) backfills() bool { return w.Trigger == run.TriggerBackfill }
 
@@ -114,7 +106,7 @@ func (s *Shard) await(j *shardJob, d Deferred, known []run.Known, now time.Time)
 	l := j.st.Links
 	counts := func(w *Waiting) bool { return !w.backfills() }
 	if d.Backfill == "" && l.countWaiting(counts) >= s.cfg.Limits.Waiting {
-		if d.Trigger == run.TriggerManual {
+		if d.Trigger.Manual() {
 			s.skipRun(j, d, run.ReasonNeedsFull, now)
 			return
 		}
@@ -123,12 +115,12 @@ func (s *Shard) await(j *shardJob, d Deferred, known []run.Known, now time.Time)
 	}
 	at := l.countWaiting(func(w *Waiting) bool { return !w.Due.After(d.Due) })
 	l.Waiting = slices.Insert(l.Waiting, at, Waiting{
-		ID: d.ID, Due: d.Due.UTC(), Trigger: d.Trigger, Backfill: d.Backfill, Override: d.Override, Until: l.until(now, j.needsTimeout()),
+		ID: d.ID, Due: d.Due.UTC(), Trigger: d.Trigger, Backfill: d.Backfill, Override: d.Override,
+		Since: now.UTC(), Until: l.until(now, j.needsTimeout()),
 	})
 	w := &l.Waiting[at]
 	j.revise(w, nil)
 	j.takeKnown(w, known)
-	l.Behind = l.Behind || s.waitingRoom(j) <= 0
 	s.event(j.eventOnWaiting(w, nil), now)
 	s.query(j, w, now)
 }
@@ -190,7 +182,9 @@ func (s *Shard) expire(j *shardJob, w *Waiting, now time.Time) {
 	switch {
 	case now.Sub(w.Until) > grace: // nobody was deciding, so the needs may be met without an answer
 		s.write(j)
-		w.Until = j.st.Links.until(now, retryEvery)
+		if w.Until = j.st.Links.until(now, retryEvery); !w.Blocked() { // and its needs are catching up
+			w.Until = latest(w.Until, j.st.Links.until(now, j.needsTimeout()))
+		}
 		s.query(j, w, now)
 	case w.Skip != "":
 		s.skipWaiting(j, w.ID, w.Skip, w.SkipNeed, now)

@@ -119,6 +119,7 @@ func (b *bounds) signal(s *run.Signal) {
 		b.outputs("answer.outputs", a.Outputs)
 		b.estimate(a.Expected)
 		b.small("answer.hold", a.Hold.Depth)
+		b.jobNames("answer.lacks", a.Lacks, job.MaxOutputs)
 		b.instant("answer.through", a.Through)
 		b.text("answer.chain", a.Chain, maxWho)
 		if a.Asked != nil {
@@ -191,6 +192,8 @@ func (b *bounds) links(l *shard.Links) {
 		b.instant("chains.at", c.At)
 		b.instant("chains.stopped", c.Stopped)
 	}
+	b.ranges("postponed.ranges", l.Postponed.Ranges)
+	b.instant("postponed.until", l.Postponed.Until)
 	b.instant("passed.through", l.Passed.Through)
 	b.text("passed.reason", l.Passed.Reason, maxReason)
 }
@@ -211,6 +214,7 @@ func (b *bounds) waiting(w *shard.Waiting) {
 	}
 	b.text("waiting.skip", w.Skip, maxReason)
 	b.needStatus(w.SkipNeed)
+	b.instant("waiting.since", w.Since)
 	b.instant("waiting.met", w.Met)
 	b.instant("waiting.not_before", w.NotBefore)
 	b.duration("waiting.late_ms", w.Late)

@@ -60,6 +60,9 @@ func (j *judge) awaiting(b *jobRecord, h *history, ev *run.Event) {
 	switch {
 	case h.wait == nil:
 		j.addViolation(RuleExplanation, h, ev.At, "%q, but the job has none", ev.Reason)
+	case h.final == nil && h.wait.enqueued == nil && ev.Need != nil && h.wait.end != nil:
+		h.wait.end, h.deferred = nil, false // it waited for its turn, and a chain or an edit gave it a need again
+		delete(b.waits, h.id)
 	case h.final != nil || h.wait.end != nil || (ev.Need == nil) != (h.wait.first == ev):
 		j.addViolation(RuleDoubled, h, ev.At, "waits for its needs after it was decided")
 	}

@@ -1,0 +1,71 @@
+package shard
+
+import (
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// Postponed contains the due times that stay undecided because too many runs of the job wait. Unlike
+// those of an outage, they are not missed: they run if there is room within needs_timeout.
+type Postponed struct {
+	// Ranges is immutable. Until is how far the shard has looked.
+	Ranges []run.Range `json:"ranges,omitempty"`
+	Until  time.Time   `json:"until"`
+}
+
+// waitingRoom returns how many more due times of j may begin to wait. Further ones stay undecided
+// until there is room. Blocked runs do not count, because they give way.
+func (s *Shard) waitingRoom(j *shardJob) int {
+	if !j.awaitsNeeds(nil) {
+		return maxBurst
+	}
+	return s.cfg.Limits.Waiting - j.st.Links.countWaiting(func(w *Waiting) bool { return !w.backfills() && !w.Blocked() })
+}
+
+// nextPostponed returns the first due time of j that is neither decided nor looked at.
+func (j *shardJob) nextPostponed() (time.Time, bool) {
+	return j.sched.Next(latest(j.st.Through, j.st.Links.Postponed.Until))
+}
+
+// postpone notes the undecided due times of j that have just come, and forgets those that are decided.
+func (s *Shard) postpone(j *shardJob, now time.Time) {
+	if j.st.Links == nil || j.sched == nil {
+		return
+	}
+	p := &j.st.Links.Postponed
+	if due, ok := j.next(); !ok || due.After(now) {
+		if !p.Until.IsZero() {
+			*p = Postponed{}
+			s.write(j)
+		}
+		return
+	}
+	due, ok := j.nextPostponed()
+	if !ok || due.After(now) {
+		return
+	}
+	s.write(j)
+	ranges := slices.DeleteFunc(slices.Clone(p.Ranges), func(r run.Range) bool { return !r.To.After(j.st.Through) })
+	if n := len(ranges); n == 0 || now.Sub(due) > grace && n < run.MaxRanges {
+		ranges = append(ranges, run.Range{From: now.Add(-grace).UTC()})
+	}
+	ranges[len(ranges)-1].To = now.UTC()
+	*p = Postponed{ranges, now.UTC()}
+}
+
+// postponed reports whether a due time was postponed and may still run.
+func (j *shardJob) postponed(due, now time.Time) bool {
+	return j.st.Links != nil && now.Sub(due) <= j.needsTimeout() &&
+		slices.ContainsFunc(j.st.Links.Postponed.Ranges, func(r run.Range) bool { return r.Contains(due) })
+}
+
+// staysBehind reports whether the new definition d takes over the undecided due times of j. They may be
+// more than can wait for their needs at once.
+func (j *shardJob) staysBehind(d definition, since time.Time) bool {
+	due, ok := j.next()
+	return ok && due.Before(since) && j.def.Waits() && d.def.Waits() && !j.paused() && j.def.Follows() == d.def.Follows() &&
+		(j.follows() || job.TimingOf(j.sched) == job.TimingOf(d.sched))
+}

@@ -1,0 +1,209 @@
+package model
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// judge holds a decision of the shards against the model, and applies it to the model.
+func (w *world) judge(ev *run.Event, inputs map[string]string) {
+	j := w.jobs[ev.Job]
+	if !slices.Contains([]run.EventType{run.EventDeferred, run.EventEnqueued, run.EventSkipped, run.EventEnded}, ev.Type) {
+		return
+	}
+	if !ev.Through.IsZero() {
+		for day := ev.Due.Day(); day <= ev.Through.Day(); day++ {
+			if j.results[day] != nil {
+				w.judge(&run.Event{Type: ev.Type, State: ev.State, Job: ev.Job, Due: dayAt(day), Reason: ev.Reason}, nil)
+			}
+		}
+		return
+	}
+	if j.results[w.dueOf(ev.Due)] == nil {
+		w.must(ev.Type != run.EventEnqueued, nil, "a due time that does not count runs")
+		w.uncounted[ev.Run] = j
+		if ev.Type == run.EventSkipped {
+			delete(w.uncounted, ev.Run)
+		}
+		return
+	}
+	switch r := w.runOf(j, ev); {
+	case ev.Type == run.EventEnqueued:
+		w.judgeStart(r, ev, inputs)
+	case ev.Type == run.EventDeferred && ev.Need != nil:
+		w.judgeStatus(r, *ev.Need)
+	case ev.Type == run.EventDeferred:
+		r.queued = ev.Reason != run.ReasonNeeds && (ev.Reason == run.ReasonReplaced || !j.def.Waits() || j.def.Overlap == job.OverlapReplace && r.backfill == "")
+	case ev.State == run.StateDead:
+		r.end(result{state: run.ResultFailed, output: ev.Outcome.Outputs[output]})
+	default:
+		w.judgeSkip(r, ev)
+	}
+}
+
+// runOf returns the run of an event. A new one must be owed: a due time has one run, and one for each repetition.
+func (w *world) runOf(j *modelJob, ev *run.Event) *modelRun {
+	if i := slices.IndexFunc(j.runs, func(r *modelRun) bool { return r.id == ev.Run }); i >= 0 {
+		return j.runs[i]
+	}
+	r := j.owed[w.dueOf(ev.Due)]
+	w.must(r != nil, nil, "a due time gets a run too many")
+	delete(j.owed, r.due)
+	r.id, r.since, r.today, j.runs = ev.Run, w.now, w.today, append(j.runs, r)
+	r.takeResult()
+	return r
+}
+
+// takeResult lets r decide the result of its due time, if it does.
+func (r *modelRun) takeResult() {
+	if r.decides() {
+		r.job.results[r.due] = &result{state: run.ResultPending, by: r}
+	}
+}
+
+// noteAnswer notes what a need means when its answer is sent. More may happen before that is read.
+func (w *world) noteAnswer(ev *run.Event) {
+	for _, r := range w.jobs[ev.Job].runs {
+		if a := ev.Signal.Answer; a != nil && a.Run == r.id && a.Status.Verdict != run.VerdictWait {
+			verdict, res := w.verdict(r, ev.Signal.Need)
+			if w.forgotten(r, &a.Status) && ev.Signal.Need.Result() != job.OnSuccess {
+				verdict = run.VerdictMet // by the failure that is left
+			}
+			r.final[ev.Signal.From] = finalAnswer{verdict, *res}
+		}
+	}
+}
+
+func (w *world) judgeStatus(r *modelRun, status run.NeedStatus) {
+	if r.told[status.Job] = status; status.Verdict == run.VerdictWait {
+		return
+	}
+	n, res := w.judgeVerdict(r, &status)
+	for _, other := range r.needs() {
+		if status.Verdict == run.VerdictMet && n.On == job.OnAnyFailure && other.On == n.On {
+			r.inputs[other.Job] = ""
+		}
+	}
+	r.inputs[n.Job] = res.output
+	w.checked++
+}
+
+func (w *world) judgeVerdict(r *modelRun, status *run.NeedStatus) (job.Need, *result) {
+	i := slices.IndexFunc(r.needs(), func(n job.Need) bool { return n.Job == status.Job })
+	w.must(i >= 0, r, "it does not wait for %s", status.Job)
+	n := r.needs()[i]
+	verdict, res := r.final[n.Job].verdict, new(r.final[n.Job].result)
+	w.must(verdict == status.Verdict, r, "%v is %s, but in the model %s by %+v", n, status.Verdict, verdict, res)
+	return n, res
+}
+
+func (w *world) judgeStart(r *modelRun, ev *run.Event, inputs map[string]string) {
+	j := r.job
+	w.must(len(r.needs()) == 0, r, "it starts before %v", r.needs())
+	w.must(!j.paused || r.trigger.Manual(), r, "it starts while its job is paused")
+	w.must(!j.full(), r, "it overlaps")
+	w.must(!r.behind() || r.queued || !j.def.Waits(), r, "it starts before an earlier due time")
+	w.must(!r.missed, r, "it starts against its catch-up policy")
+	for _, n := range j.def.Needs {
+		got, want := inputs[job.InputVariable(n.Job, output)], r.inputs[n.Job]
+		// A handler may start without an output that its command does not use.
+		w.must(got == want || n.Result() != job.OnSuccess && (r.mayForget[n.Job] || n.Match == job.MatchAll), r, "it gets %q of %s instead of %q", got, n.Job, want)
+	}
+	r.running, r.fence = true, ev.Fence
+	w.report(r, run.EventStarting, nil)
+}
+
+func (w *world) judgeSkip(r *modelRun, ev *run.Event) {
+	j, res := r.job, result{state: run.ResultSkipped, cause: run.BareReason(ev.Reason)}
+	if ev.Need != nil {
+		res.cause, res.afterFailure = cmp.Or(ev.Need.Cause, ev.Need.Reason, res.cause), ev.Need.Failure != nil
+	}
+	never := slices.ContainsFunc(r.needs(), func(n job.Need) bool { v, _ := w.verdict(r, n); return v == run.VerdictNever })
+	timedOut := w.now.Sub(r.since) >= j.def.NeedsTimeout && len(r.needs()) > 0
+	followed := j.every == 0 && r.due > 0 && w.jobs[j.def.Follows()].results[r.due].state == run.ResultSkipped && r.trigger == run.TriggerCatchUp
+	inWay := func(o *modelRun) bool {
+		return o != r && len(o.needs()) == 0 && (o.since.Before(dayAt(r.due)) || r.due < 0 || !j.def.Waits())
+	}
+	newer := func(o *modelRun) bool { return o.due > r.due || o.trigger.Manual() || r.trigger.Manual() }
+	w.must(map[string]bool{
+		run.ReasonPaused:            j.paused && !r.trigger.Manual(),
+		run.ReasonMissed:            r.missed || followed || r.postponed && (r.trigger == run.TriggerCatchUp || w.now.Sub(dayAt(r.due)) > j.def.NeedsTimeout) || j.every == 0 && never,
+		run.ReasonCancelled:         w.cancelled[r.backfill] || w.cancelled[string(r.id)],
+		run.ReasonOverlap:           j.def.Overlap == job.OverlapSkip && slices.ContainsFunc(j.runs, inWay),
+		run.ReasonReplaced:          j.def.Overlap == job.OverlapReplace && (slices.ContainsFunc(j.runs, newer) || len(j.owed) > 0),
+		run.ReasonUpstreamSkipped:   never || followed,
+		run.ReasonUpstreamSucceeded: never,
+		run.ReasonUpstreamFailed:    never || timedOut || w.waiting(j) > w.limit && r.blocked(),
+		run.ReasonNeedsTimeout:      timedOut,
+		run.ReasonNeedsFull:         w.waiting(j) >= w.limit && r.blocked() || r.trigger.Manual() && r.since.Equal(w.now),
+	}[run.BareReason(ev.Reason)], r, "it is skipped as %s without cause", ev.Reason)
+	r.end(res)
+}
+
+// waiting counts the runs of a job that have not begun.
+func (w *world) waiting(j *modelJob) (n int) {
+	for _, r := range j.runs {
+		if !r.running {
+			n++
+		}
+	}
+	for _, of := range w.uncounted {
+		if of == j {
+			n++
+		}
+	}
+	return n
+}
+
+// lags reports whether a job has left due times undecided. At its limit it may.
+func (w *world) lags(j *modelJob) bool {
+	return w.waiting(j) >= w.limit || j.every == 0 && w.lags(w.jobs[j.def.Follows()])
+}
+
+// judgeRest requires that the shards have left nothing undone.
+func (w *world) judgeRest() {
+	for _, name := range slices.Sorted(maps.Keys(w.jobs)) {
+		j := w.jobs[name]
+		for _, r := range j.owed {
+			r.postponed = true
+			w.must(w.waiting(j) >= w.limit || r.backfill != "" && j.full(), r, "it is owed and has no run")
+		}
+		for _, r := range j.runs {
+			w.must(r.running || len(r.needs()) > 0 || j.full() || r.behind() || r.backfill != "" && len(j.owed) > 0, r, "it could start")
+			w.must(len(r.needs()) == 0 || min(w.now.Sub(r.since), w.now.Sub(w.resumed)) < j.def.NeedsTimeout+time.Hour, r, "it waits beyond its timeout")
+			for _, n := range r.needs() {
+				w.judgeWait(r, n)
+			}
+		}
+	}
+}
+
+// judgeWait requires that a need is still open, and is called blocked if and only if it is.
+func (w *world) judgeWait(r *modelRun, n job.Need) {
+	up, told := w.jobs[n.Job], r.told[n.Job]
+	// A backfill passes over due times that do not count only when its job has room.
+	unreached := r.inChain[n.Job] != "" && up.full() && told.Result == run.ResultPending && told.Due.IsZero()
+	if unreached || w.forgotten(r, &told) || w.lags(up) || r.job.every == 0 && w.lags(w.jobs[r.job.def.Follows()]) {
+		return
+	}
+	verdict, res := w.verdict(r, n)
+	w.must(verdict == run.VerdictWait, r, "it waits for %v (%+v), which in the model is %s", n, told, verdict)
+	if n.Match == job.MatchAll {
+		return // any of its due times may be the one that is named
+	}
+	blocked := res.state != run.ResultPending || res.by != nil && res.by.blocked()
+	repairs := func(o *modelRun) bool { return len(o.needs()) == 0 && up.results[o.due] == res && res.by == nil }
+	w.must(told.Blocked == (blocked && !slices.ContainsFunc(up.runs, repairs)), r, "%v is told as %+v, but is %+v", n, told, res)
+}
+
+// forgotten reports whether a status comes from a result that the shards have forgotten, and may have.
+// Of a forgotten success, they may only know that a repetition failed.
+func (w *world) forgotten(r *modelRun, s *run.NeedStatus) bool {
+	res := w.jobs[s.Job].results[w.dueOf(s.Due)]
+	return r.mayForget[s.Job] && (s.Result == run.ResultUnknown || s.Result == run.ResultExpired || s.Result == run.ResultFailed && res != nil && res.failedAgain)
+}

@@ -1,0 +1,253 @@
+package model
+
+import (
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// Due times are the days of one month, from 1. A chain of requested runs has a negative number instead.
+const lastDay = 31
+
+// modelJob is a job, with all that has happened to it.
+type modelJob struct {
+	def      job.Job
+	every    int // days; 0 for a job that has the due times of its first need
+	holidays []int
+	paused   bool
+	// results has an entry for each due time that has come and counts.
+	results map[int]*result
+	// owed has the due times that are to get a run and have none yet.
+	owed map[int]*modelRun
+	runs []*modelRun // unfinished
+}
+
+type result struct {
+	state  run.Result // pending, succeeded, failed or skipped
+	output string
+	by     *modelRun
+	// cause is the first reason of a skip up the chain, and afterFailure says that it was a failure.
+	cause        string
+	afterFailure bool
+	// failedAgain says that a repetition of the success has failed.
+	failedAgain bool
+}
+
+type modelRun struct {
+	id       run.ID
+	job      *modelJob
+	due      int
+	today    int // when it began to wait
+	trigger  run.Trigger
+	backfill string
+	// chain is the chain that it is part of, and inChain has that of each need.
+	chain   string
+	inChain map[string]string
+	// final has what each need meant when its last answer was sent.
+	final map[string]finalAnswer
+	// missed says that the job's catch-up policy leaves it out, and postponed that it found no room at first.
+	missed, postponed bool
+	// inputs has the output of each need that is decided.
+	inputs map[string]string
+	// told has the latest status of each need, by the shards. mayForget has the needs whose results they
+	// may have forgotten: the run was not foreseen, and its request did not bring them.
+	told            map[string]run.NeedStatus
+	mayForget       map[string]bool
+	since           time.Time
+	fence           int64
+	running, queued bool
+}
+
+type finalAnswer struct {
+	verdict run.Verdict
+	result
+}
+
+type model struct {
+	jobs  map[string]*modelJob
+	today int
+}
+
+// scheduled reports whether a job's own or inherited schedule has a day that its own calendar leaves.
+func (m *model) scheduled(j *modelJob, day int) bool {
+	origin := j
+	for origin.every == 0 {
+		origin = m.jobs[origin.def.Follows()]
+	}
+	return (day-1)%origin.every == 0 && !slices.Contains(j.holidays, day)
+}
+
+// counts reports whether a day is a due time of a job.
+func (m *model) counts(j *modelJob, day int) bool {
+	return m.scheduled(j, day) && (j.every > 0 || m.counts(m.jobs[j.def.Follows()], day))
+}
+
+// nextDay returns the scheduled day after or, with step -1, before a day.
+func (m *model) nextDay(j *modelJob, day, step int) int {
+	for day += step; day > 0 && !m.scheduled(j, day); day += step {
+		continue
+	}
+	return day
+}
+
+// needs returns those of a run that are not decided.
+func (r *modelRun) needs() []job.Need {
+	all := slices.Clone(r.job.def.Needs)
+	if r.job.def.DependsOnPast && r.due > 0 {
+		all = append(all, job.Need{Job: r.job.def.Name})
+	}
+	return slices.DeleteFunc(all, func(n job.Need) bool { _, decided := r.inputs[n.Job]; return decided || r.running || r.queued })
+}
+
+// window returns the due times that a need is about, the newest first.
+func (m *model) window(r *modelRun, n job.Need) (days []int) {
+	last, first := r.due, m.nextDay(r.job, r.due, -1)+1
+	switch {
+	case r.due < 0 && r.inChain[n.Job] != "":
+		return []int{r.due}
+	case r.due < 0:
+		last, first = r.today, m.nextDay(r.job, r.today+1, -1)+1
+	case n.Job == r.job.def.Name:
+		last--
+	}
+	for day := last; day > 0; day-- {
+		if m.jobs[n.Job].results[day] != nil && (days == nil || n.Match == job.MatchAll && day >= first) {
+			days = append(days, day)
+		}
+	}
+	return days
+}
+
+// verdict says what a need means for a run now, and which result decides.
+func (m *model) verdict(r *modelRun, n job.Need) (run.Verdict, *result) {
+	up, days := m.jobs[n.Job], m.window(r, n)
+	for day, owed := range up.owed {
+		if day <= r.due && owed.chain != "" && owed.chain == r.inChain[n.Job] {
+			return run.VerdictWait, &result{state: run.ResultPending} // the chain has not come that far
+		}
+	}
+	switch {
+	case len(days) == 0 && up == r.job:
+		return run.VerdictMet, &result{}
+	case len(days) == 0:
+		return run.VerdictWait, &result{state: run.ResultNone}
+	case n.Result() == job.OnSuccess:
+		return m.onSuccess(r, n, days)
+	}
+	var open *result
+	for _, day := range slices.Backward(days) {
+		res := up.results[day]
+		failed := res.state == run.ResultFailed || n.On == job.OnAnyFailure && (res.afterFailure || m.heldByFailure(res))
+		if failed && n.On != job.OnAlways {
+			return run.VerdictMet, res
+		}
+		if res.state == run.ResultPending && (n.On != job.OnAlways || !m.heldByFailure(res) || m.busy(res.by)) {
+			open = res
+		}
+	}
+	switch {
+	case open != nil:
+		return run.VerdictWait, open
+	case n.On == job.OnAlways:
+		return run.VerdictMet, up.results[days[0]]
+	}
+	return run.VerdictNever, up.results[days[0]]
+}
+
+func (m *model) onSuccess(r *modelRun, n job.Need, days []int) (run.Verdict, *result) {
+	up := m.jobs[n.Job]
+	newest, single := up.results[days[0]], n.Match != job.MatchAll && up != r.job || days[0] < 0
+	if single && superseded(newest) && days[0] > 0 && (r.job.def.Follows() != n.Job || r.due < 0) {
+		newest = m.standIn(r, up, days[0])
+	}
+	for _, day := range days[1:] {
+		if up.results[day].state != run.ResultSucceeded {
+			return run.VerdictWait, up.results[day]
+		}
+	}
+	switch {
+	case newest.state == run.ResultSkipped && single:
+		return run.VerdictNever, newest
+	case newest.state != run.ResultSucceeded, len(up.def.Outputs) > 0 && newest.output == "" && up != r.job:
+		return run.VerdictWait, newest
+	}
+	return run.VerdictMet, newest
+}
+
+func superseded(res *result) bool {
+	return res.state == run.ResultSkipped && slices.Contains([]string{run.ReasonMissed, run.ReasonOverlap, run.ReasonReplaced}, res.cause)
+}
+
+// standIn returns the result of the next due time that does the work of a superseded one, if that is soon enough.
+func (m *model) standIn(r *modelRun, up *modelJob, skipped int) *result {
+	due := r.due
+	if due < 0 {
+		due = r.today
+	}
+	latest := (due + m.nextDay(r.job, due, 1)) / 2
+	if r.trigger != run.TriggerBackfill {
+		latest = max(latest, r.today)
+	}
+	for day := skipped + 1; day <= latest; day++ {
+		if res := up.results[day]; res != nil && !superseded(res) {
+			return res
+		} else if day > m.today && m.scheduled(up, day) {
+			return &result{state: run.ResultPending}
+		}
+	}
+	return up.results[skipped]
+}
+
+// blocked reports whether a run does not start unless somebody acts. judgeWait checks that the
+// shards say so of the right needs.
+func (r *modelRun) blocked() bool {
+	return slices.ContainsFunc(r.needs(), func(n job.Need) bool { return r.told[n.Job].Blocked })
+}
+
+// heldByFailure reports whether a result is pending because a run further up has failed.
+func (m *model) heldByFailure(res *result) bool {
+	return res.state == run.ResultPending && res.by != nil && res.by.blocked() &&
+		slices.ContainsFunc(res.by.needs(), func(n job.Need) bool { return res.by.told[n.Job].Failure != nil })
+}
+
+// busy reports whether something that a run waits for is still under way.
+func (m *model) busy(r *modelRun) bool {
+	return slices.ContainsFunc(r.needs(), func(n job.Need) bool {
+		status := r.told[n.Job]
+		return !status.Blocked || slices.ContainsFunc(m.jobs[n.Job].runs, func(o *modelRun) bool { return o.id == status.Run && m.busy(o) })
+	})
+}
+
+// full reports whether a job's overlap policy leaves no room for another run.
+func (j *modelJob) full() bool {
+	return j.def.Overlap != job.OverlapAllow && slices.ContainsFunc(j.runs, func(r *modelRun) bool { return r.running })
+}
+
+// behind reports whether overlap: queue makes a run wait for an earlier due time.
+func (r *modelRun) behind() bool {
+	return r.job.def.Overlap == job.OverlapQueue && slices.ContainsFunc(r.job.runs, func(o *modelRun) bool {
+		return o.backfill == r.backfill && !o.blocked() && !o.running && (0 < o.due && o.due < r.due || r.due < o.due && o.due < 0)
+	})
+}
+
+// decides reports whether a repetition replaces the result of its due time, whatever its end: if it is
+// part of a chain, or if the next due time waits for it.
+func (r *modelRun) decides() bool {
+	return r.chain != "" || r.backfill != "" && r.job.def.DependsOnPast
+}
+
+// end records the end of a run. One that only repeats a due time cannot undo a success.
+func (r *modelRun) end(res result) {
+	r.job.runs = slices.DeleteFunc(r.job.runs, func(o *modelRun) bool { return o == r })
+	switch old := r.job.results[r.due]; {
+	case old == nil:
+	case old.by == r,
+		res.state == run.ResultSucceeded && (old.by == nil || !old.by.decides()),
+		res.state == run.ResultFailed && (old.state == run.ResultSkipped || old.state == run.ResultFailed):
+		*old = res
+	case res.state == run.ResultFailed:
+		old.failedAgain = true
+	}
+}
