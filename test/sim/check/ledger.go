@@ -112,7 +112,7 @@ func (j *judge) deferred(b *jobRecord, h *history, ev *run.Event) {
 	case ev.Reason == run.ReasonNeeds:
 		j.awaiting(b, h, ev)
 	default:
-		if h.attempt > 0 || h.final != nil || h.deferred {
+		if h.attempt > 0 || h.final != nil || h.deferred && h.wait == nil { // a run with needs may wait for its turn again
 			j.addViolation(RuleDoubled, h, ev.At, "deferred after it was decided")
 		}
 		h.deferred, h.trigger = true, ev.Trigger
@@ -320,7 +320,7 @@ func (j *judge) whyImpossible(b *jobRecord, h *history, ev *run.Event, due time.
 			return d.CatchUp.Policy == job.CatchUpAll && ev.At.Sub(due) <= d.CatchUp.Window
 		}
 		defs := j.possible(b, ev.At)
-		if len(defs) == 1 && caught(defs[0]) {
+		if len(defs) == 1 && caught(defs[0]) && defs[0].Follows() == "" {
 			return "the job catches up all of its last " + defs[0].CatchUp.Window.String()
 		}
 	case run.ReasonStartDeadline:
@@ -379,7 +379,16 @@ func (j *judge) noOverlap(b *jobRecord, h *history, ev *run.Event) string {
 	if ev.Reason == run.ReasonQueueFull && has(full) {
 		return ""
 	}
-	if !has(func(d *job.Job) bool { return d.AtOnce() > 0 }) {
+	exclusive := has(func(d *job.Job) bool { return d.AtOnce() > 0 })
+	inWay := func(w *wait) bool { // of a run with needs, also one that has not begun
+		o := w.h
+		return o != h && o.job == h.job && o.final == nil &&
+			(exclusive || ev.Backfill != "" && ev.Type == run.EventDeferred || ev.Trigger == run.TriggerRequeue && o.due.Equal(ev.Due))
+	}
+	if slices.ContainsFunc(j.waits, inWay) {
+		return ""
+	}
+	if !exclusive {
 		return "the job's runs may overlap"
 	}
 	jittered := has(func(d *job.Job) bool { return d.Jitter > 0 }) // not in the ledger before it is staged

@@ -28,7 +28,7 @@ func (w *wait) until(j *judge) time.Time {
 	return w.end.At
 }
 
-// ending is a final or marked event of a run.
+// ending is a final or marked event of a run, or one that says that a failure blocks it.
 type ending struct {
 	h  *history
 	ev *run.Event
@@ -65,6 +65,9 @@ func (j *judge) awaiting(b *jobRecord, h *history, ev *run.Event) {
 		delete(b.waits, h.id)
 	case h.final != nil || h.wait.end != nil || (ev.Need == nil) != (h.wait.first == ev):
 		j.addViolation(RuleDoubled, h, ev.At, "waits for its needs after it was decided")
+	}
+	if ev.Need != nil && ev.Need.Failure != nil {
+		b.ends = append(b.ends, ending{h, ev})
 	}
 	h.trigger = ev.Trigger
 	j.recordDueTime(b, h, ev)
@@ -262,7 +265,7 @@ func (j *judge) whyNotSkipped(w *wait, needs []job.Need, all bool) string {
 	case run.ReasonNeedsTimeout:
 		return unless(timedOut, "its time was not up")
 	case run.ReasonUpstreamSkipped:
-		return unless(needs[i].On != job.OnAlways && was(run.StateSkipped), "it was not skipped"+win.text())
+		return unless((needs[i].On != job.OnAlways || ev.Trigger == run.TriggerCatchUp) && was(run.StateSkipped), "it was not skipped"+win.text())
 	case run.ReasonUpstreamSucceeded:
 		return unless(needs[i].On == job.OnFailure && was(run.StateSucceeded), "no success was in the way"+win.text())
 	case run.ReasonUpstreamNotDue:

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -19,9 +20,11 @@ type dueTime struct {
 
 // result is an end of a run, or a skip.
 type result struct {
-	// state is succeeded, dead or skipped.
+	// state is succeeded, dead or skipped, or waiting if a failure further up has blocked the run.
 	state run.State
-	at    time.Time
+	// superseded means that it was skipped for a reason for which the next due time stands in.
+	superseded bool
+	at         time.Time
 	// exited is when the command wrote its last line, if that is known.
 	exited  time.Time
 	outputs map[string]string
@@ -35,7 +38,7 @@ func (r *result) meets(need job.Need) bool {
 	switch need.On {
 	case job.OnAlways:
 		return true
-	case job.OnFailure:
+	case job.OnFailure, job.OnAnyFailure:
 		return r.state == run.StateDead
 	case job.OnSuccess:
 	}
@@ -78,7 +81,7 @@ func (j *judge) dueTimes(b *jobRecord, manual bool) []*dueTime {
 			for _, due := range t.dues {
 				if root := j.timing(b, due); !due.Before(span.Due) && !due.After(span.Through) && (root == nil || root.hasDueTime(due)) {
 					d := at(due)
-					d.doubtful, d.results = root == nil, append(d.results, result{state: run.StateSkipped, at: span.At})
+					d.doubtful, d.results = root == nil, append(d.results, result{state: run.StateSkipped, at: span.At, superseded: superseded(&span)})
 				}
 			}
 		}
@@ -98,11 +101,44 @@ func (j *judge) dueTimes(b *jobRecord, manual bool) []*dueTime {
 	return all
 }
 
+// superseded reports whether a skip, or the first skip up the chain, was no decision against the due time.
+func superseded(ev *run.Event) bool {
+	reason := run.BareReason(ev.Reason)
+	if ev.Need != nil {
+		reason = cmp.Or(ev.Need.Cause, ev.Need.Reason)
+	}
+	return slices.Contains([]string{
+		run.ReasonMissed, run.ReasonOverlap, run.ReasonReplaced, run.ReasonQueueFull, run.ReasonStartDeadline, run.ReasonNoWorker,
+	}, reason)
+}
+
+// addStandIns adds the later due times that may stand in for the latest one.
+func (j *judge) addStandIns(win *window, up *jobRecord, due time.Time) {
+	isSuperseded := func(r *result) bool { return r.superseded }
+	if !anyHas(win.latest, isSuperseded) {
+		return
+	}
+	win.sure = false
+	for _, d := range j.dueTimes(up, false) {
+		if d.at.After(due) {
+			if win.latest = append(win.latest, d); !d.doubtful && !j.replaced(up, d) && !d.has(isSuperseded) {
+				return
+			}
+		}
+	}
+}
+
 // resultOf returns the result in a final or marked event. It does not count if a repetition was skipped.
 func (j *judge) resultOf(h *history, ev *run.Event) (r result, counts bool) {
-	r = result{state: ev.State, at: ev.At, repeats: h.trigger.Manual() || ev.Type == run.EventMarked}
-	if chain := j.chainOf(h.events[0]); chain != nil {
-		r.chain = chain.ID
+	r = result{state: ev.State, superseded: superseded(ev), at: ev.At, repeats: h.trigger.Manual() || ev.Type == run.EventMarked}
+	for _, earlier := range h.events { // a chain may have adopted the run
+		if chain := j.chainOf(earlier); chain != nil {
+			r.chain = chain.ID
+		}
+	}
+	if ev.Type == run.EventDeferred {
+		r.state, r.repeats = run.StateWaiting, true
+		return r, j.died(ev.Need.Failure)
 	}
 	if ev.State == run.StateCancelled {
 		r.state = run.StateSkipped
@@ -160,6 +196,9 @@ func (j *judge) window(w *wait, need job.Need) (win window) {
 		win.sure = win.sure && counts && j.timing(up, d.at) == j.timing(up, due) && !j.inChain(up, d)
 	}
 	win.sure = win.sure && found && j.timing(up, w.until(j)) == j.timing(up, due)
+	if need.Result() == job.OnSuccess && need.Match != job.MatchAll && !manual {
+		j.addStandIns(&win, up, due)
+	}
 	return win
 }
 
