@@ -11,7 +11,7 @@ import (
 
 // fairQueue holds the due runs that wait for a slot, and decides which is next. A free slot goes
 //
-//  1. to first runs before retries and backfills,
+//  1. to any other run before one of a backfill,
 //  2. then to the job with the fewest running runs,
 //  3. then to the job that has waited longest: since its oldest run was due, or since it last
 //     got a slot. Otherwise as many backlogs as there are slots would shut out all other jobs.
@@ -26,10 +26,10 @@ type fairQueue struct {
 	waiting int
 }
 
-// shareKey keeps a job's retries and backfills apart from its first runs.
+// shareKey keeps a job's backfills apart from its other runs.
 type shareKey struct {
-	job     string
-	repeats bool
+	job      string
+	backfill bool
 }
 
 // share is the part that one job has in a fairQueue.
@@ -42,7 +42,7 @@ type share struct {
 }
 
 func (f *fairQueue) shareOf(h *held) *share {
-	key := shareKey{h.run.Job, h.run.Attempt > 1 || h.run.Trigger == run.TriggerBackfill}
+	key := shareKey{h.run.Job, h.run.Trigger == run.TriggerBackfill}
 	if f.shares == nil {
 		f.shares = map[shareKey]*share{}
 	}
@@ -138,8 +138,8 @@ func (t *turns) Len() int { return len(*t) }
 // Less implements heap.Interface.
 func (t *turns) Less(i, j int) bool {
 	a, b := (*t)[i], (*t)[j]
-	if a.repeats != b.repeats {
-		return b.repeats
+	if a.backfill != b.backfill {
+		return b.backfill
 	}
 	if c := cmp.Or(cmp.Compare(a.running, b.running), a.waitingSince().Compare(b.waitingSince())); c != 0 {
 		return c < 0

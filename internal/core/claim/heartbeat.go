@@ -49,7 +49,9 @@ func (s *State) Heartbeat(now Now) Heartbeat {
 // reportSlots returns the slots of q for a heartbeat, and remembers the free ones for setClusterFree.
 func (s *State) reportSlots(q *queue, now Now) member.Slots {
 	slots := member.Slots{Total: q.slots}
-	if !s.draining && !q.lacksRoom() {
+	if q.lacksRoom() {
+		slots.Unused = max(0, q.slots-q.slotted().taken)
+	} else if !s.draining {
 		slots.Free = q.freeSoon(now)
 	}
 	if slots.Free == 0 && q.slots > 0 {

@@ -386,6 +386,8 @@ func (p *player) parseRun(line string) run.Run {
 			r.Resources.Memory = size(p.t, value)
 		case "job":
 			r.Job = value
+		case "retry":
+			r.Attempt = 2
 		case "trigger":
 			r.Trigger = run.Trigger(value)
 		case "class":

@@ -123,6 +123,8 @@ type Slots struct {
 	Total      int     `json:"total"`
 	Free       int     `json:"free"`
 	Partitions []int32 `json:"partitions,omitempty"`
+	// Unused counts the slots that are not free only because the next run lacks memory or processors.
+	Unused int `json:"unused,omitzero"`
 	// A worker without a free slot tells how fast its slots change hands, in milliseconds. LastStart is
 	// how long ago it gave out a slot. Turnover is the time in which it gave out its latest Total+1.
 	// Zero means that it is not known.

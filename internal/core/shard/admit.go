@@ -164,7 +164,7 @@ func (s *Shard) stage(j *shardJob, a *Active, now time.Time) bool {
 // time that has come runs instead of it, as the catch-up policy last says.
 func (j *shardJob) passesOver(a *Active, now time.Time) bool {
 	scheduled := func(a *Active) bool { return a.Attempt == 1 && a.Backfill == "" && !a.Trigger.Manual() }
-	if a.Waits == "" || a.begun() || j.follows() || !scheduled(a) || j.def.CatchUp.Policy != job.CatchUpLast || now.Sub(a.NotBefore) <= grace {
+	if a.Waits == "" || a.begun() || j.follows() || !a.Stranded.IsZero() || !scheduled(a) || j.def.CatchUp.Policy != job.CatchUpLast || now.Sub(a.NotBefore) <= grace {
 		return false
 	}
 	for i := len(j.st.Active) - 1; i >= 0; i-- { // the newest are last

@@ -35,6 +35,8 @@ type auditor struct {
 	recent  map[string][]run.ID
 
 	succeeded map[fateKey]bool
+	// jittered has the runs that wait for their jitter, of which the ledger says nothing yet.
+	jittered map[run.ID]bool
 
 	fences map[string]int64
 	forgot map[string]bool
@@ -64,7 +66,7 @@ type startKey struct {
 
 func newAuditor(t *rapid.T, lead time.Duration) *auditor {
 	return &auditor{
-		t: t, lead: lead, defs: map[string][]*term{}, life: map[string]int{},
+		t: t, lead: lead, jittered: map[run.ID]bool{}, defs: map[string][]*term{}, life: map[string]int{},
 		named: map[string]map[time.Time]bool{}, unknown: map[string][][2]time.Time{},
 		fates: map[fateKey]*fate{}, handed: map[run.Key]int{}, recent: map[string][]run.ID{}, succeeded: map[fateKey]bool{}, fences: map[string]int64{}, forgot: map[string]bool{}, starts: map[startKey]int{},
 	}
@@ -118,6 +120,7 @@ func (a *auditor) event(ev run.Event) {
 	if ev.Reason == run.ReasonUnknownJob {
 		return // nobody is there to remember the request
 	}
+	delete(a.jittered, ev.Run)
 	k := fateKey{a.lifeOf(ev), ev.Run}
 	f := a.fates[k]
 	if f == nil {
@@ -130,6 +133,9 @@ func (a *auditor) event(ev run.Event) {
 			require.Zero(a.t, f.skipped+f.ended, "%s waits after it was decided: %+v", ev.Due, f)
 			f.enqueued++
 			break
+		}
+		if a.setBack { // a run that has begun is then ahead of its time again, and may give way
+			f.deferred = 0
 		}
 		require.Zero(a.t, f.deferred+f.enqueued+f.skipped+f.ended, "%s deferred after it was decided: %+v", ev.Due, f)
 		f.deferred++
@@ -176,7 +182,7 @@ func (a *auditor) ended(ev *run.Event) {
 // decided reports whether a due time needs no event in this life of its job. It
 // has one already, or the shard remembers its run from an earlier life.
 func (a *auditor) decided(name string, life int, id run.ID) bool {
-	if f := a.fates[fateKey{life, id}]; f != nil && *f != (fate{}) || slices.Contains(a.recent[name], id) {
+	if f := a.fates[fateKey{life, id}]; f != nil && *f != (fate{}) || slices.Contains(a.recent[name], id) || a.jittered[id] {
 		return true
 	}
 	for l := range life {
@@ -346,6 +352,6 @@ func (a *auditor) bounded(st shard.JobState) {
 	seen := map[run.ID]bool{}
 	for _, active := range st.Active {
 		require.False(a.t, seen[active.ID], "%s is there twice", active.ID)
-		seen[active.ID] = true
+		seen[active.ID], a.jittered[active.ID] = true, active.Fence == 0
 	}
 }

@@ -102,6 +102,10 @@ type Active struct {
 	Staged  time.Time `json:"staged,omitzero"`
 	Waits   string    `json:"waits,omitempty"`
 
+	// Stranded is when the run lost its last worker while it waited for a slot, or zero. Such a run
+	// was not missed, whatever the catch-up policy says.
+	Stranded time.Time `json:"stranded,omitzero"`
+
 	// Placed is the worker for which this owner has put the run on its queue. It is not written.
 	Placed string `json:"-"`
 

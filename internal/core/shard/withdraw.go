@@ -34,6 +34,8 @@ const (
 	// refreshAfter dispatches a run again before its record leaves the topic,
 	// which keeps it for seven days.
 	refreshAfter = 24 * time.Hour
+	// restartTakes is how long a backlog waits for a worker at the least.
+	restartTakes = 5 * time.Minute
 	// longestWait is how long a run waits for a worker if no policy says so.
 	longestWait = 7 * 24 * time.Hour
 )
@@ -214,6 +216,11 @@ func (s *Shard) hold(j *shardJob, a *Active, reason string, now time.Time) {
 	if known := a.Fence > 0 || a.Waits != ""; known && run.BareReason(reason) != reason {
 		s.write(j)
 	}
+	// A worker that stops may get back what it has returned, before the shard knows that it has gone.
+	if a.State == run.StateClaimed && a.NotBefore.Before(now) || a.State == run.StateQueued && a.Staged.Sub(a.NotBefore) > moveAfter {
+		a.Stranded = now.UTC()
+		s.write(j)
+	}
 	a.wait(reason)
 	a.Cluster = j.rulesFor(a).Cluster
 	ev := s.eventOn(j, a, run.EventDeferred)
@@ -237,6 +244,8 @@ func (j *shardJob) workerWaitLimit(a *Active) time.Duration {
 	case a.Attempt > 1 || a.Takeovers > 0:
 	case a.Trigger == run.TriggerSchedule && j.def.StartDeadline > 0:
 		return j.def.StartDeadline
+	case !a.Trigger.Manual() && !a.Stranded.IsZero():
+		return a.Stranded.Sub(a.NotBefore) + max(j.maxLateness(), restartTakes)
 	case a.Trigger == run.TriggerSchedule, a.Trigger == run.TriggerCatchUp:
 		return j.maxLateness()
 	}

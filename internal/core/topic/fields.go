@@ -408,6 +408,7 @@ func (b *bounds) jobFiles(f *member.JobFiles) {
 func (b *bounds) slots(field string, s member.Slots) {
 	b.count(field, int64(s.Total))
 	b.count(field, int64(s.Free))
+	b.count(field, int64(s.Unused))
 	b.count(field, s.LastStart)
 	b.count(field, s.Turnover)
 	b.partitions(field, s.Partitions)
@@ -527,6 +528,7 @@ func (b *bounds) active(a *shard.Active) {
 	b.word("active.state", string(a.State))
 	b.text("active.cluster", a.Cluster, job.MaxCluster)
 	b.instant("active.staged", a.Staged)
+	b.instant("active.stranded", a.Stranded)
 	b.text("active.waits", a.Waits, maxReason)
 	b.text("active.holder", a.Holder, maxWho)
 	b.count("active.incarnation", a.Incarnation)

@@ -313,7 +313,7 @@ func (j *judge) whyImpossible(b *jobRecord, h *history, ev *run.Event, due time.
 			return "the job was not paused"
 		}
 	case run.ReasonMissed:
-		if ev.At.Sub(due) <= grace {
+		if later(ev.At, h.events[0].At).Sub(due) <= grace { // a follower decides first, and then asks
 			return "it was decided in time"
 		}
 		caught := func(d *job.Job) bool {

@@ -46,13 +46,13 @@ type attempt struct {
 	h                                     *history
 	action                                *job.Action
 	worker                                string
-	repeats                               bool // a retry, or a run of a backfill
+	backfill                              bool
 	notBefore, ready, claimed, start, end time.Time
 }
 
 func (a *attempt) fits(w *Worker) bool { return len(a.action.MissingLabels(w.Labels)) == 0 }
 
-func (a *attempt) sameShare(b *attempt) bool { return a.h.job == b.h.job && a.repeats == b.repeats }
+func (a *attempt) sameShare(b *attempt) bool { return a.h.job == b.h.job && a.backfill == b.backfill }
 
 // sameStep is how far apart the events of one decision of a worker may be.
 const sameStep = 20 * time.Millisecond
@@ -96,7 +96,7 @@ func (j *judge) attempts() (pools [3][]*attempt) {
 				p = poolHeavy
 			}
 			pools[p] = append(pools[p], &attempt{
-				h: h, action: &j.jobs[h.job].defs[0].def.Action, worker: start.By, repeats: ev.Attempt > 1 || ev.Backfill != "",
+				h: h, action: &j.jobs[h.job].defs[0].def.Action, worker: start.By, backfill: ev.Backfill != "",
 				notBefore: first.NotBefore, ready: later(first.NotBefore, first.At), claimed: claimed.At, start: start.At, end: end.At,
 			})
 		}
@@ -164,7 +164,7 @@ func (j *judge) judgeOrder(all []*attempt) {
 			if ahead <= 0 || !a.sameShare(b) {
 				continue
 			}
-			if ahead > limit && !a.repeats {
+			if ahead > limit && !a.backfill {
 				if from.Sub(b.start).Abs() > limit/2 {
 					until = b.start
 				}
@@ -206,19 +206,19 @@ func standingOf(a *attempt, own []*attempt, at time.Time, margin time.Duration) 
 	return s
 }
 
-// judgeShares requires that a worker gives each slot to a first run if one waits, then to the job
+// judgeShares requires that a worker gives each slot to a backfill last, then to the job
 // with the fewest running runs, then by time.
 func (j *judge) judgeShares(own []*attempt) {
 	for i, winner := range own {
 		won := standingOf(winner, own, winner.start, -sameStep)
 		var rivals []*attempt
 		for _, a := range own[i+1:] {
-			if !j.waitedFor(a, winner) || a.sameShare(winner) || a.repeats && !winner.repeats || slices.ContainsFunc(rivals, a.sameShare) {
+			if !j.waitedFor(a, winner) || a.sameShare(winner) || a.backfill && !winner.backfill || slices.ContainsFunc(rivals, a.sameShare) {
 				continue
 			}
 			rivals = append(rivals, a)
 			lost := standingOf(a, own, winner.start, sameStep)
-			if a.repeats != winner.repeats || cmp.Or(cmp.Compare(lost.running, won.running), lost.since.Compare(won.since)) < 0 {
+			if a.backfill != winner.backfill || cmp.Or(cmp.Compare(lost.running, won.running), lost.since.Compare(won.since)) < 0 {
 				j.addViolation(RuleFairShare, a.h, winner.start, "its job had %d runs on %s, but the slot went to %s with %d",
 					lost.running, a.worker, winner.h.job, won.running)
 			}
@@ -233,7 +233,7 @@ func (j *judge) judgePassedOver(w *Worker, slots int, own, all []*attempt) {
 	for _, a := range all {
 		since := later(a.ready, lastEnd[a.h.job])
 		lastEnd[a.h.job] = later(lastEnd[a.h.job], a.end)
-		if a.repeats || !a.fits(w) || j.calmFor(since, a.start) <= j.e.Load.Overtake {
+		if a.backfill || !a.fits(w) || j.calmFor(since, a.start) <= j.e.Load.Overtake {
 			continue
 		}
 		starts := map[string]int{}
