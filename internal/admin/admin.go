@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/chain"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/member"
@@ -48,6 +49,8 @@ type Inspector interface {
 	// Backfills returns the unfinished backfills of a job, or of all jobs (""), by job
 	// and age.
 	Backfills(ctx context.Context, name string) ([]Backfill, error)
+	// Chain returns the status of the chain whose ID begins with prefix, or a *NoChainError.
+	Chain(ctx context.Context, prefix string) (chain.Status, error)
 	// Output calls each with the output of a run so far. Attempt 0 means all attempts.
 	Output(ctx context.Context, r RunRef, attempt int, each func(run.Output) error) error
 	// Follow is like Output, but continues until the run has ended, and returns it.
@@ -116,8 +119,12 @@ type Requester interface {
 	MarkSucceeded(ctx context.Context, r RunRef, outputs map[string]string) (Receipt, error)
 	// Backfill runs due times of the past.
 	Backfill(ctx context.Context, name string, o BackfillOptions) (BackfillResult, error)
-	// ChangeBackfill pauses, resumes or cancels a backfill.
+	// ChangeBackfill pauses, resumes or cancels a backfill, and its whole chain if that has the same ID.
 	ChangeBackfill(ctx context.Context, name, id string, step BackfillStep) (Receipt, error)
+	// StartChain runs, backfills or repairs jobs together. If one part is refused, none is sent.
+	StartChain(ctx context.Context, o ChainOptions) (ChainPlan, error)
+	// ChangeChain is like ChangeBackfill for all steps of a chain. It returns the status before the change.
+	ChangeChain(ctx context.Context, prefix string, step BackfillStep) (chain.Status, error)
 }
 
 // Backend is all that a command needs: Kafka, or a server.

@@ -144,6 +144,7 @@ func TestMarkSucceeded(t *testing.T) {
 		require.ErrorContains(t, mark(access.Operator, good, nil), "has already succeeded")
 		require.ErrorContains(t, mark(access.Operator, dead, map[string]string{"row": "1"}), "it declares rows")
 		require.ErrorContains(t, mark(access.Operator, dead, map[string]string{"rows": "1\n2"}), "one line")
+		require.ErrorContains(t, mark(access.Operator, dead, nil), "the run has not written rows")
 		require.Empty(t, b.requests("a"))
 		require.NoError(t, mark(access.Operator, dead, rows))
 		q := b.lastRequest()
@@ -237,9 +238,6 @@ func TestBackfillDownstream(t *testing.T) {
 		require.Contains(t, b.json(preview.Period), "Asia/Tokyo")
 
 		o.DryRun, o.Downstream, o.OnlyMissed = false, true, true
-		_, err = w.Backfill(t.Context(), "a", o)
-		require.ErrorContains(t, err, "cannot be combined with downstream")
-		o.OnlyMissed = false
 		result, err := w.Backfill(t.Context(), "a", o)
 		require.NoError(t, err)
 		first := b.lastRequest()

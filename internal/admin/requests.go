@@ -18,6 +18,8 @@ type Receipt struct {
 	Params map[string]string `json:"params,omitempty" doc:"Values of the job's parameters, including defaults."`
 	// Downstream has the requests for the other jobs of a chain.
 	Downstream []Receipt `json:"downstream,omitempty" doc:"The runs of the downstream jobs."`
+	Chain      string    `json:"chain,omitempty" doc:"ID of the chain of a run with its downstream jobs."`
+	Warnings   []string  `json:"warnings,omitempty" doc:"Which jobs are left out, and which runs are left waiting."`
 	// Stopped is counted before the request is sent, so it can be off by the runs of that moment.
 	Stopped int `json:"stopped,omitzero" doc:"For a pause or the cancellation of a job's backlog, the number of waiting runs that it stops."`
 	// Due and Cluster are those of a new run. A server leaves them out.
@@ -47,7 +49,7 @@ const MaxDownstream = 1000
 
 // NeedsOptions say how a requested run or a backfill treats the jobs up and down the chain.
 type NeedsOptions struct {
-	Downstream  bool `json:"downstream,omitempty" doc:"Include all jobs that need this one, directly or not, with the defaults of their parameters. They wait for the new results. The scope must cover them all."`
+	Downstream  bool `json:"downstream,omitempty" doc:"Include all jobs that need this one, directly or not, except paused ones. They get the parameters that they declare, and wait for the new results. The scope must cover them all."`
 	IgnoreNeeds bool `json:"ignore_needs,omitempty" doc:"Do not wait for the jobs that this one needs. Their outputs are not set."`
 }
 
@@ -64,7 +66,7 @@ type BackfillOptions struct {
 	From       time.Time `json:"from" doc:"Start of the time range."`
 	To         time.Time `json:"to" doc:"End of the time range, inclusive."`
 	OnlyMissed bool      `json:"only_missed,omitempty" doc:"Omit due times that have already run."`
-	Parallel   int       `json:"parallel,omitempty" minimum:"0" maximum:"20" doc:"Maximum number of unfinished runs of the backfill; 0 means 4."`
+	Parallel   int       `json:"parallel,omitempty" minimum:"0" maximum:"20" doc:"Maximum number of unfinished runs of the backfill; 0 means 4, or 1 for a repair."`
 	DryRun     bool      `json:"dry_run,omitempty" doc:"Only return what would run."`
 	// Params are values for the job's parameters, for all runs of the backfill.
 	Params map[string]string `json:"params,omitempty"`
@@ -78,20 +80,22 @@ const MaxFirst = 100
 
 // BackfillResult says what a backfill runs. It has no ID if nothing was requested.
 type BackfillResult struct {
-	Backfill string      `json:"backfill,omitempty" doc:"ID of the backfill; missing for a dry run."`
+	Backfill string      `json:"backfill,omitempty" doc:"ID of the backfill and of its chain; missing for a dry run."`
 	Again    bool        `json:"again,omitempty" doc:"True if this repeats an earlier request with the same key, which has no further effect."`
 	DueTimes int         `json:"due_times" doc:"Number of due times to run."`
 	First    []time.Time `json:"first" doc:"The first 100 of them."`
 	Period   Period      `json:"period,omitzero" doc:"The time range, which includes its end."`
 
-	Downstream []DownstreamBackfill `json:"downstream,omitempty" doc:"The backfills of the downstream jobs that have due times in the range."`
+	Downstream []DownstreamBackfill `json:"downstream,omitempty" doc:"The backfills of the downstream jobs whose due times need these."`
+	Warnings   []string             `json:"warnings,omitempty" doc:"What is left out, and what would wait in vain."`
 }
 
 // DownstreamBackfill is the part of a chain's backfill that belongs to a downstream job.
 type DownstreamBackfill struct {
-	Job      string `json:"job"`
-	Backfill string `json:"backfill,omitempty" doc:"ID of its backfill; missing for a dry run."`
-	DueTimes int    `json:"due_times" doc:"Number of its due times to run."`
+	Job      string      `json:"job"`
+	Backfill string      `json:"backfill,omitempty" doc:"ID of its backfill; missing for a dry run."`
+	DueTimes int         `json:"due_times" doc:"Number of its due times to run."`
+	First    []time.Time `json:"first,omitempty" doc:"The first 100 of them."`
 }
 
 // BackfillStep is a change to an unfinished backfill.
@@ -108,4 +112,7 @@ const (
 type Backfill struct {
 	Job string `json:"job"`
 	run.Progress
+	Total     int      `json:"total,omitzero" doc:"Number of its runs, including those that have yet to begin."`
+	Blocked   int      `json:"blocked,omitzero" doc:"Number of its runs that wait until somebody acts."`
+	BlockedBy []string `json:"blocked_by,omitempty" doc:"The jobs that those wait for."`
 }

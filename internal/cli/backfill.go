@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -9,6 +10,8 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/cli/render"
+	"github.com/belfry-cron/belfry/internal/core/chain"
+	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 type backfillCmd struct {
@@ -19,15 +22,27 @@ type backfillCmd struct {
 	Cancel backfillCancelCmd `cmd:"" help:"Cancel a backfill."`
 }
 
+func (backfillCmd) Help() string {
+	return "The word start can be left out. \"belfry help backfill start\" says more about its flags:\n\n" +
+		"    --from TIME, --to TIME   the period; both ends are included\n" +
+		"    --only-missed            leave out what has succeeded or is under way\n" +
+		"    --downstream             also run the due times of other jobs that need these\n" +
+		"    --ignore-needs           do not wait for other jobs\n" +
+		"    --param NAME=VALUE       set a parameter\n" +
+		"    --parallel N             unfinished runs of each job (4)\n" +
+		"    --dry-run, --follow      only show what would run; wait for the result\n\n" + backfillStartCmd{}.Help()
+}
+
 type backfillStartCmd struct {
 	backendFlags
 	answer
-	Job        string `arg:"" help:"Name of the job."`
-	From       string `required:"" placeholder:"TIME" help:"The first day or instant: 2026-11-01, \"2026-11-01 06:00\" or yesterday in the job's time zone, \"6h ago\", or 2026-11-01T06:00:00Z."`
-	To         string `required:"" placeholder:"TIME" help:"The last day or instant, which is included, or now."`
-	OnlyMissed bool   `name:"only-missed" help:"Leave out due times that have a successful or unfinished run."`
-	Parallel   int    `default:"4" help:"How many of its runs may be unfinished at a time, at most 20."`
-	DryRun     bool   `name:"dry-run" help:"Only show what would run."`
+	Jobs       []string `arg:"" name:"job" help:"Names of the jobs. Times are read in the zone of the first."`
+	From       string   `required:"" placeholder:"TIME" help:"The first day or instant: 2026-11-01, \"2026-11-01 06:00\" or yesterday in the job's time zone, \"6h ago\", or 2026-11-01T06:00:00Z."`
+	To         string   `required:"" placeholder:"TIME" help:"The last day or instant, which is included, or now."`
+	OnlyMissed bool     `name:"only-missed" help:"Leave out due times that have a successful or unfinished run."`
+	Parallel   int      `default:"4" help:"How many of its runs may be unfinished at a time, at most 20."`
+	DryRun     bool     `name:"dry-run" help:"Only show what would run."`
+	Follow     bool     `short:"f" help:"Show each run as it ends; the exit code is 5 unless all succeed."`
 	paramFlag
 	needsFlags
 }
@@ -36,7 +51,8 @@ func (backfillStartCmd) Help() string {
 	return "Runs the due times of a past period, except those that calendars and blackouts exclude. " +
 		"New due times have priority. See docs/backfill.md.\n\n" +
 		"Examples:\n\n    belfry backfill reports/hourly --from 2026-01-01 --to 2026-01-31 --dry-run\n" +
-		"    belfry backfill start reports/hourly --from 2026-01-01 --to 2026-01-31 --only-missed --parallel 8"
+		"    belfry backfill start reports/hourly --from 2026-01-01 --to 2026-01-31 --only-missed --parallel 8\n" +
+		"    belfry backfill orders customers --from yesterday --to now --downstream --follow"
 }
 
 // maxShown limits how many due times of a backfill are printed.
@@ -49,11 +65,7 @@ func (c *backfillStartCmd) Run(ctx context.Context, s *session) error {
 		return err
 	}
 	defer k.Close()
-	j, err := k.Job(ctx, c.Job)
-	if err != nil {
-		return err
-	}
-	zone, err := admin.JobZone(ctx, k, &j.Job)
+	zone, err := zoneOfJob(ctx, k, c.Jobs[0])
 	if err != nil {
 		return err
 	}
@@ -67,37 +79,62 @@ func (c *backfillStartCmd) Run(ctx context.Context, s *session) error {
 	}
 	b := admin.BackfillOptions{From: from.First, To: to.Last, OnlyMissed: c.OnlyMissed, Parallel: c.Parallel, DryRun: c.DryRun, Params: c.Param}
 	b.NeedsOptions = admin.NeedsOptions(c.needsFlags)
-	asked, err := k.Backfill(ctx, c.Job, b)
+	asked, err := c.request(ctx, k, &b)
 	if err != nil {
 		return err
 	}
 	asked.Period = admin.NewPeriod(b.From, b.To, zone) // servers of earlier releases leave it out
 	if c.Output == "json" {
-		return s.asJSON(asked)
+		err = s.asJSON(asked)
+	} else {
+		c.print(s, &asked, zone)
 	}
-	if asked.DueTimes == 0 {
+	if s.noteAll(asked.Warnings); err != nil || !c.Follow || asked.Backfill == "" {
+		return err
+	}
+	return watchChain(ctx, k, asked.Backfill, outputPrinter{s: s})
+}
+
+func (c *backfillStartCmd) request(ctx context.Context, to admin.Requester, o *admin.BackfillOptions) (admin.BackfillResult, error) {
+	if len(c.Jobs) == 1 { // which servers of earlier releases can do
+		return to.Backfill(ctx, c.Jobs[0], *o)
+	}
+	plan, err := to.StartChain(ctx, admin.ChainOptions{Kind: chain.Backfill, Jobs: c.Jobs, BackfillOptions: *o})
+	return plan.BackfillOf(c.Jobs[0]), err
+}
+
+func (c *backfillStartCmd) print(s *session, asked *admin.BackfillResult, zone *time.Location) {
+	switch nothing := asked.DueTimes+len(asked.Downstream) == 0; {
+	case nothing && len(asked.Warnings) > 0:
+		s.note("there is nothing to run %s", asked.Period)
+	case nothing:
 		s.note("no due time is missing %s", asked.Period)
-		return nil
-	}
-	if !c.DryRun {
+	case c.DryRun:
+		for _, line := range firstDueTimes(asked.First, asked.DueTimes, zone) {
+			s.printf("%s\n", line)
+		}
+		s.note("would run %s of %s %s", counted(asked.DueTimes, "due time"), c.Jobs[0], asked.Period)
+		for _, d := range asked.Downstream {
+			s.note("and %s of %s: %s", counted(d.DueTimes, "due time"), d.Job, strings.Join(firstDueTimes(d.First, d.DueTimes, zone), ", "))
+		}
+	default:
 		s.printf("%s\n", asked.Backfill)
-		s.note("running %d due times of %s %s, %d at a time", asked.DueTimes, c.Job, asked.Period, b.Parallel)
+		s.note("running %s of %s %s, %d at a time", counted(asked.DueTimes, "due time"), c.Jobs[0], asked.Period, c.Parallel)
 		for _, d := range asked.Downstream {
 			s.note("and %s of %s, as backfill %s", counted(d.DueTimes, "due time"), d.Job, d.Backfill)
 		}
-		return nil
+		s.note(`"belfry chain %.8s" shows its progress`, asked.Backfill)
 	}
-	for _, at := range asked.First[:min(len(asked.First), maxShown)] {
-		s.printf("%s\n", render.WhenIn(at, zone))
+}
+
+func firstDueTimes(first []time.Time, all int, zone *time.Location) (lines []string) {
+	for _, at := range first[:min(len(first), maxShown)] {
+		lines = append(lines, render.WhenIn(at, zone))
 	}
-	if more := asked.DueTimes - maxShown; more > 0 {
-		s.printf("… and %d more\n", more)
+	if all > len(lines) {
+		lines = append(lines, fmt.Sprintf("… and %d more", all-len(lines)))
 	}
-	s.note("would run %d due times of %s %s", asked.DueTimes, c.Job, asked.Period)
-	for _, d := range asked.Downstream {
-		s.note("and %s of %s", counted(d.DueTimes, "due time"), d.Job)
-	}
-	return nil
+	return lines
 }
 
 type backfillListCmd struct {
@@ -125,23 +162,31 @@ func (c *backfillListCmd) Run(ctx context.Context, s *session) error {
 	if c.Output == "json" {
 		return s.asJSON(all)
 	}
-	t := render.NewTable("BACKFILL", "JOB", "FROM", "TO", "AT A TIME", "PHASE", "THROUGH", "BEGUN", "SUCCEEDED", "FAILED", "OTHER", "ASKED BY")
-	t.Minor("ASKED BY", "AT A TIME", "OTHER", "THROUGH", "FROM", "TO", "BEGUN", "SUCCEEDED", "FAILED")
+	t := render.NewTable("BACKFILL", "JOB", "FROM", "TO", "AT A TIME", "PHASE", "THROUGH", "BEGUN", "SUCCEEDED", "FAILED", "OTHER", "ASKED BY", "DONE", "CHAIN")
+	t.Extra("DONE", "CHAIN")
+	t.Minor("ASKED BY", "AT A TIME", "OTHER", "THROUGH", "FROM", "TO", "BEGUN", "SUCCEEDED", "FAILED", "CHAIN")
 	t.Rename("AT A TIME", "PARALLEL")
 	t.Rename("PHASE", "STATE")
 	t.Rename("BEGUN", "STARTED")
 	t.Rename("ASKED BY", "BY")
+	var blocked []string
 	for _, b := range all {
-		t.Add(b.ID, b.Job, b.From, b.To, b.Parallel, b.Phase, b.Through, b.Begun, b.Succeeded, b.Failed, b.Other, b.By)
+		id, done := cmp.Or(b.Chain, &run.Chain{ID: b.ID}).ID, fmt.Sprintf("%d of %d", b.Begun-b.Unfinished(), b.Total)
+		t.Add(b.ID, b.Job, b.From, b.To, b.Parallel, b.Phase, b.Through, b.Begun, b.Succeeded, b.Failed, b.Other, b.By, done, render.Abbreviate(fmt.Sprintf("%.8s", id), id))
+		if b.Blocked > 0 {
+			blocked = append(blocked, fmt.Sprintf(`%s has done %s, and has %s blocked by %s; "belfry explain %[1]s" says why, and "belfry cancel %.8[5]s" ends the chain`,
+				b.Job, done, counted(b.Blocked, "run"), cmp.Or(strings.Join(b.BlockedBy, ", "), "another job"), id))
+		}
 	}
+	defer s.noteAll(blocked)
 	return s.table(t, "there are no backfills")
 }
 
 // backfillStep contains what pause, resume and cancel have in common.
 type backfillStep struct {
 	backendFlags
-	Job string `arg:"" help:"Name of the job."`
-	ID  string `arg:"" name:"backfill" help:"ID of the backfill, or its first characters."`
+	Job string `arg:"" name:"job-or-chain" help:"Name of the job; or by itself the ID of a chain, for all its steps."`
+	ID  string `arg:"" optional:"" name:"backfill" help:"ID of the backfill, or its first characters."`
 }
 
 func (c *backfillStep) do(ctx context.Context, s *session, step admin.BackfillStep, said string) error {
@@ -150,17 +195,32 @@ func (c *backfillStep) do(ctx context.Context, s *session, step admin.BackfillSt
 		return err
 	}
 	defer k.Close()
-	if _, err := k.Job(ctx, c.Job); err != nil {
+	_, err = k.Job(ctx, c.Job)
+	switch {
+	case c.ID == "" && err == nil:
+		return usageError(fmt.Errorf("name the backfill too; \"belfry backfill list %s\" shows them", c.Job))
+	case c.ID == "":
+		return changeChain(ctx, s, k, c.Job, step, said)
+	case err != nil:
 		return err
 	}
 	id, err := findBackfill(ctx, k, c.Job, c.ID)
 	if err != nil {
+		// The job's own part may have ended, or have another ID than its chain.
+		status, _ := k.Chain(ctx, c.ID)
+		if status.Done() < status.Total && slices.ContainsFunc(status.Steps, func(part chain.Step) bool { return part.Job == c.Job }) {
+			return changeChain(ctx, s, k, status.ID, step, said)
+		}
 		return err
 	}
-	if _, err := k.ChangeBackfill(ctx, c.Job, id, step); err != nil {
+	sent, err := k.ChangeBackfill(ctx, c.Job, id, step)
+	if err != nil {
 		return err
 	}
 	s.printf("backfill %s of %s %s\n", id, c.Job, said)
+	for i := range sent.Downstream {
+		s.note("that includes %s, which is part of its chain", sent.Downstream[i].Job)
+	}
 	return nil
 }
 

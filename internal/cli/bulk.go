@@ -98,6 +98,8 @@ type jobResult struct {
 	Result     string          `json:"result"`
 	Run        run.ID          `json:"run,omitempty"`
 	Downstream []admin.Receipt `json:"downstream,omitempty"`
+	Chain      string          `json:"chain,omitempty"`
+	Warnings   []string        `json:"warnings,omitempty"`
 	Stopped    int             `json:"stopped,omitzero"` // waiting runs
 	Error      string          `json:"error,omitempty"`
 

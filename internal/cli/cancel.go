@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/cli/render"
@@ -10,13 +11,13 @@ import (
 
 type cancelCmd struct {
 	backendFlags
-	ID  string `arg:"" optional:"" name:"run" help:"ID of the run, or its first characters."`
+	ID  string `arg:"" optional:"" name:"run" help:"ID of the run or of a chain, or its first characters."`
 	Job string `placeholder:"NAME" help:"Instead of one run, cancel all waiting runs of this job."`
 }
 
 func (cancelCmd) Help() string {
 	return "If the run has started, its command gets SIGTERM, and SIGKILL after 10 s. If it has not, it will not start. " +
-		"This also works after its job was deleted.\n\n" +
+		"This also works after its job was deleted. The ID of a chain, a backfill or a repair ends all its steps.\n\n" +
 		"--job ends a backlog: it cancels the job's runs that are waiting to start, including requested runs and retries. " +
 		"Running commands, backfills and later due times go on.\n\n" +
 		"Examples:\n\n    belfry cancel 3f2a9c1e\n    belfry cancel --job import"
@@ -40,7 +41,13 @@ func (c *cancelCmd) Run(ctx context.Context, s *session) error {
 	if c.Job != "" {
 		return c.cancelBacklog(ctx, s, k)
 	}
-	f, err := findRun(ctx, k, c.ID)
+	f, err := k.Run(ctx, c.ID)
+	if errors.As(err, new(*admin.NoRunError)) || strings.HasPrefix(c.ID, "key-") { // as with an idempotency key
+		if err := changeChain(ctx, s, k, c.ID, admin.ChainStop, "is being cancelled"); !errors.As(err, new(*admin.NoChainError)) {
+			return err
+		}
+		f, err = findRun(ctx, k, c.ID)
+	}
 	if err != nil {
 		return err
 	}

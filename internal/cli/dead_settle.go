@@ -190,6 +190,8 @@ type deadResult struct {
 	Result string `json:"result"`
 	NewRun run.ID `json:"new_run,omitempty"`
 	Text   string `json:"text"`
+
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // print prints the results that describe gives.
@@ -198,7 +200,7 @@ func (c *deadRuns) print(s *session, requests []deadRequest, describe func(*dead
 	results := make([]deadResult, len(requests))
 	for i := range requests {
 		r, dead := &results[i], requests[i].letter
-		r.Run, r.Job = dead.Run.ID, dead.Job
+		r.Run, r.Job, r.Warnings = dead.Run.ID, dead.Job, requests[i].Warnings
 		if requests[i].Run != r.Run {
 			r.NewRun = requests[i].Run
 		}
@@ -206,6 +208,7 @@ func (c *deadRuns) print(s *session, requests []deadRequest, describe func(*dead
 		if r.Text = fmt.Sprintf("%s of %s %s", render.Short(r.Run), r.Job, r.Text); c.Output != "json" {
 			s.printf("%s\n", r.Text)
 		}
+		s.noteAll(r.Warnings)
 	}
 	if c.Output == "json" && len(results) > 0 {
 		return s.asJSON(results)

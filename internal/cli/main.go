@@ -87,12 +87,14 @@ type operation struct {
 	Audit  auditCmd  `cmd:"" group:"jobs" help:"List who changed what."`
 
 	Run      runCmd      `cmd:"" group:"runs" help:"Run jobs now."`
-	Cancel   cancelCmd   `cmd:"" group:"runs" help:"Cancel a run, or all waiting runs of a job."`
+	Cancel   cancelCmd   `cmd:"" group:"runs" help:"Cancel a run, a chain, or all waiting runs of a job."`
 	Runs     runsCmd     `cmd:"" group:"runs" help:"List runs and how they ended."`
 	Logs     logsCmd     `cmd:"" group:"runs" help:"Print the output of a run, or of a job's last run."`
 	Explain  explainCmd  `cmd:"" group:"runs" help:"Show what happened to each due time of a job, and why."`
 	Dead     deadCmd     `cmd:"" group:"runs" help:"List, requeue or discard dead runs."`
 	Backfill backfillCmd `cmd:"" group:"runs" help:"Run due times of the past."`
+	Repair   repairCmd   `cmd:"" group:"runs" help:"Run what failed or was lost in a job and downstream of it."`
+	Chain    chainCmd    `cmd:"" group:"runs" help:"Show or follow the steps of a chain, a backfill or a repair."`
 	Notices  noticesCmd  `cmd:"" group:"runs" help:"List notices about jobs, or send a test."`
 
 	MarkSucceeded markSucceededCmd `cmd:"" group:"runs" help:"Let a run count as a success for the jobs that need it."`

@@ -16,7 +16,7 @@ type markSucceededCmd struct {
 func (markSucceededCmd) Help() string {
 	return "Use it after you have done the work of a failed or skipped run by hand. The runs that wait for its due time start; those that were skipped do not. " +
 		"The run keeps its state, and \"belfry explain\" and the audit log show who marked it. Its dead letter is settled. " +
-		"Outputs without a value are not set in the dependants.\n\n" +
+		"The dependants get the outputs that the run has written; each other declared output needs --output.\n\n" +
 		"Examples:\n\n    belfry mark-succeeded 3f2a9c1e\n    belfry mark-succeeded 3f2a9c1e --output rows=0"
 }
 
@@ -31,9 +31,11 @@ func (c *markSucceededCmd) Run(ctx context.Context, s *session) error {
 	if err != nil {
 		return err
 	}
-	if _, err := k.MarkSucceeded(ctx, admin.RefOf(&r), c.Output); err != nil {
+	sent, err := k.MarkSucceeded(ctx, admin.RefOf(&r), c.Output)
+	if err != nil {
 		return err
 	}
+	defer s.noteAll(sent.Warnings)
 	marked := false
 	err = poll(ctx, decisionWait, func() (bool, error) {
 		now, err := admin.FindRun(ctx, k, admin.RefOf(&r))

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/cli/render"
+	"github.com/belfry-cron/belfry/internal/core/chain"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -17,7 +19,7 @@ type runCmd struct {
 	Env map[string]string `placeholder:"NAME=VALUE" mapsep:"none" help:"Set an environment variable for this run; can be repeated."`
 	paramFlag
 	needsFlags
-	Follow bool `short:"f" help:"Print the output until the run has ended; for one job only."`
+	Follow bool `short:"f" help:"Print the output until the run has ended; for one job, or for all steps with --downstream."`
 	rawFlag
 }
 
@@ -29,9 +31,10 @@ type paramFlag struct {
 func (runCmd) Help() string {
 	return "The job's overlap policy, retries and cluster apply as for every run. " +
 		"With --follow, the exit code is 0 if the run succeeds and 5 if it does not. " +
-		"A job with needs waits for their latest due times. With --downstream, --env, --param, --ignore-needs and --follow apply to the selected jobs only. " +
+		"A job with needs waits for their latest due times. With --downstream, the selected jobs and all that need them are one chain (docs/chains.md): --follow ends with its result, " +
+		"--param goes to each job that declares it, and --env and --ignore-needs apply to the selected jobs only. " +
 		"The command prints the ID of each run, followed by its job unless you name just one. " + bulkHelp + "\n\n" +
-		"Examples:\n\n    belfry run backup\n    belfry run backup --follow\n    belfry run export --param region=us\n    belfry run extract --downstream\n    belfry run backup --env REGION=us --env DRY_RUN=1\n    belfry run 'reports/*' -o json"
+		"Examples:\n\n    belfry run backup\n    belfry run backup --follow\n    belfry run export --param region=us\n    belfry run orders customers --downstream --follow\n    belfry run backup --env REGION=us --env DRY_RUN=1\n    belfry run 'reports/*' -o json"
 }
 
 // silence is how long a followed run may print nothing before the user gets a
@@ -45,11 +48,13 @@ func (c *runCmd) Run(ctx context.Context, s *session) error {
 		return err
 	}
 	defer k.Close()
-	c.Yes = c.Yes || c.Follow // there is no need to ask about many jobs, which are refused
+	c.Yes = c.Yes || c.Follow && !c.Downstream // there is no need to ask about many jobs, which are refused
 	jobs, err := c.choose(ctx, s, k, "run")
 	switch {
 	case err != nil:
 		return err
+	case c.Downstream && (len(jobs) > 1 || c.DryRun || c.Follow): // servers of earlier releases can do the rest
+		return c.runChain(ctx, s, k, jobs)
 	case c.Follow && len(jobs) > 1:
 		return usageError(fmt.Errorf("--follow is for one job, but %d are selected", len(jobs)))
 	case c.Follow && !c.DryRun:
@@ -57,15 +62,70 @@ func (c *runCmd) Run(ctx context.Context, s *session) error {
 	}
 	return c.each(s, "run", jobs, func(j *admin.JobStatus) (jobResult, error) {
 		began, err := c.trigger(ctx, s, k, &j.Job.Job)
-		r := jobResult{Result: "requested", Run: began.Run, Downstream: began.Downstream, text: string(began.Run)}
-		if !c.single() {
-			r.text += "  " + j.Job.Job.Name
-		}
-		return r, err
+		return c.result(&began), err
 	})
 }
 
-func (c *runCmd) trigger(ctx context.Context, s *session, k admin.Backend, j *job.Job) (admin.Receipt, error) {
+func (c *runCmd) result(began *admin.Receipt) jobResult {
+	r := jobResult{Result: "requested", Run: began.Run, Downstream: began.Downstream, Chain: began.Chain, Warnings: began.Warnings, text: string(began.Run)}
+	if !c.single() {
+		r.text += "  " + began.Job
+	}
+	return r
+}
+
+// runChain runs jobs and those downstream of them as one chain.
+func (c *runCmd) runChain(ctx context.Context, s *session, k admin.Backend, jobs []admin.JobStatus) error {
+	o := admin.ChainOptions{Kind: chain.Run, Env: c.Env}
+	o.Params, o.DryRun, o.NeedsOptions = c.Param, c.DryRun, admin.NeedsOptions(c.needsFlags)
+	for i := range jobs {
+		o.Jobs = append(o.Jobs, jobs[i].Job.Job.Name)
+		c.noteSigned(ctx, s, k, &jobs[i].Job.Job)
+	}
+	plan, err := k.StartChain(ctx, o)
+	if err != nil {
+		return err
+	}
+	if c.DryRun {
+		return c.listChain(s, &plan)
+	}
+	for i := range plan.Parts {
+		if part := &plan.Parts[i]; !slices.Contains(o.Jobs, part.Job) {
+			s.note("%s follows as %s", part.Job, part.Run)
+		}
+	}
+	noteChain(s, plan.Chain, plan.Warnings)
+	if c.Follow {
+		return watchChain(ctx, k, plan.Chain, outputPrinter{s: s, json: c.Output == "json", raw: c.Raw})
+	}
+	return c.each(s, "run", jobs, func(j *admin.JobStatus) (jobResult, error) { return c.result(new(plan.ReceiptOf(j.Job.Job.Name))), nil })
+}
+
+// noteChain prints the warnings of a request, and the ID of its chain if it has one.
+func noteChain(s *session, id string, warnings []string) {
+	if s.noteAll(warnings); id != "" {
+		s.noteAll([]string{fmt.Sprintf(`this is chain %s; "belfry chain %.8[1]s" shows its progress`, id)})
+	}
+}
+
+// listChain prints the jobs of a dry run, in the order in which they would run.
+func (c *runCmd) listChain(s *session, plan *admin.ChainPlan) error {
+	defer s.note("would run %s", counted(len(plan.Parts), "job"))
+	defer s.noteAll(plan.Warnings)
+	results := make([]jobResult, len(plan.Parts))
+	for i := range results {
+		if results[i] = (jobResult{Job: plan.Parts[i].Job, Result: "selected"}); c.Output != "json" {
+			s.printf("%s\n", results[i].Job)
+		}
+	}
+	if c.Output != "json" || len(results) == 0 {
+		return nil
+	}
+	results[0].Warnings = plan.Warnings
+	return s.asJSON(results)
+}
+
+func (c *runCmd) noteSigned(ctx context.Context, s *session, k admin.Reader, j *job.Job) {
 	if len(c.Env) > 0 && c.single() {
 		if found, err := k.Job(ctx, j.Name); err == nil {
 			j = &found.Job
@@ -74,14 +134,16 @@ func (c *runCmd) trigger(ctx context.Context, s *session, k admin.Backend, j *jo
 	if len(c.Env) > 0 && j.Signature != "" {
 		s.note("%s is signed without these variables: workers that only run signed jobs refuse this run", j.Name)
 	}
+}
+
+func (c *runCmd) trigger(ctx context.Context, s *session, k admin.Backend, j *job.Job) (admin.Receipt, error) {
+	c.noteSigned(ctx, s, k, j)
 	began, err := k.Trigger(ctx, j.Name, admin.RunOptions{Env: c.Env, Params: c.Param, NeedsOptions: admin.NeedsOptions(c.needsFlags)})
-	if err != nil {
-		return admin.Receipt{}, err
-	}
 	for _, r := range began.Downstream {
 		s.note("%s follows as %s", r.Job, r.Run)
 	}
-	return began, nil
+	noteChain(s, began.Chain, began.Warnings)
+	return began, err
 }
 
 // follow requests a run and prints its output.

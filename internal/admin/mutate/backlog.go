@@ -49,13 +49,13 @@ func (s *writer) CancelBacklog(ctx context.Context, name string) (admin.Receipt,
 	if len(backlog) == 0 {
 		return sent, nil
 	}
-	requests := make([]run.Request, len(backlog))
+	requests := make([]draft, len(backlog))
 	for i, r := range backlog {
-		requests[i] = run.Request{
+		requests[i] = draft{action: audit.RunCancel, request: run.Request{
 			Type: run.RequestCancel, ID: fmt.Sprintf("%s-%d", sent.Request, i), Job: name, Run: r.ID, At: s.instant(), By: s.who.Name,
-		}
+		}}
 	}
-	if err := s.writeRequests(ctx, &draft{action: audit.RunCancel}, requests...); err != nil {
+	if err := s.writeRequests(ctx, requests...); err != nil {
 		return admin.Receipt{}, err
 	}
 	return sent, nil

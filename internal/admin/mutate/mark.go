@@ -23,7 +23,7 @@ func (s *writer) MarkSucceeded(ctx context.Context, r admin.RunRef, outputs map[
 }
 
 // checkMark returns an *admin.InvalidError unless the run of r has ended without success and its job
-// declares the outputs.
+// declares the outputs. It adds those that the run has written, and none may be missing then.
 func (s *Mutator) checkMark(ctx context.Context, r *run.Request) error {
 	was, err := s.findRun(ctx, admin.RunRef{ID: r.Run, Job: r.Job, Due: r.Due})
 	if err != nil {
@@ -33,6 +33,7 @@ func (s *Mutator) checkMark(ctx context.Context, r *run.Request) error {
 	if err != nil {
 		return err
 	}
+	missing := completeOutputs(r, &current.Job, was.Outputs())
 	problems := outputProblems(&current.Job, r.Outputs)
 	switch {
 	case !was.Ended():
@@ -43,11 +44,30 @@ func (s *Mutator) checkMark(ctx context.Context, r *run.Request) error {
 		problems = append(problems, job.Problem{
 			Message: fmt.Sprintf("run %s has already succeeded", was.ID), Hint: "explain a run that waits to see what it lacks",
 		})
+	case len(missing) > 0:
+		problems = append(problems, job.Problem{
+			Field: "outputs", Message: "the run has not written " + strings.Join(missing, ", "), Hint: "give each a value, as with --output " + missing[0] + "=VALUE",
+		})
 	}
 	if len(problems) > 0 {
 		return &admin.InvalidError{Problems: problems}
 	}
 	return nil
+}
+
+// completeOutputs adds the written outputs for which r has no value, and returns the declared ones that still lack one.
+func completeOutputs(r *run.Request, j *job.Job, written map[string]string) (missing []string) {
+	all := map[string]string{}
+	for _, name := range j.Outputs {
+		if value, ok := written[name]; ok {
+			all[name] = value
+		} else if _, given := r.Outputs[name]; !given {
+			missing = append(missing, name)
+		}
+	}
+	maps.Copy(all, r.Outputs)
+	r.Outputs = all
+	return missing
 }
 
 // outputProblems returns why a run of j could not have written these outputs.

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -31,6 +32,8 @@ type Mutator struct {
 	recent     *recent
 	maxPlanned int
 	onStall    func(cause string)
+
+	unneeded atomic.Pointer[unneeded]
 
 	mu      sync.Mutex
 	editing map[int32]chan struct{} // by shard; contains a token while one of its jobs is edited

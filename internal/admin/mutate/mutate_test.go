@@ -416,18 +416,6 @@ func TestNoChangeWithoutAudit(t *testing.T) {
 	require.NotContains(t, jobs, "fresh")
 }
 
-func TestMissedDueTimesAreRanges(t *testing.T) {
-	at := func(minute int) time.Time { return time.Date(2026, 11, 29, 0, minute, 0, 0, time.UTC) }
-	var due []time.Time
-	for m := range 10 {
-		due = append(due, at(m))
-	}
-	ran := map[time.Time]bool{at(0): true, at(4): true, at(5): true, at(9): true}
-	ranges, missed := mutate.Missed(due, func(d time.Time) bool { return ran[d] })
-	require.Equal(t, 6, missed)
-	require.Equal(t, []run.Range{{From: at(1), To: at(3)}, {From: at(6), To: at(8)}}, ranges)
-}
-
 func TestBackfillsThatAreNotValid(t *testing.T) {
 	w := newWorld(t)
 	s, j := w.mutator(), backup()

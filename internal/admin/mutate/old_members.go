@@ -88,8 +88,12 @@ func (s *Mutator) refuseOldSchedulers(ctx context.Context, r *run.Request) error
 	if err != nil {
 		return fmt.Errorf("checking that all schedulers can read the request: %w", err)
 	}
-	if old := oldMembers(&roster, "", job.Version4); old != "" {
-		return oldMembersError{&admin.InvalidError{Problems: job.Problems{{Message: "older schedulers know nothing of needs; first upgrade " + old}}}}
+	version, lacks := job.Version4, "know nothing of needs"
+	if r.Repair != "" || r.Chain != nil && r.OnlyMissed {
+		version, lacks = job.Version5, "cannot repair a chain"
+	}
+	if old := oldMembers(&roster, "", version); old != "" {
+		return oldMembersError{&admin.InvalidError{Problems: job.Problems{{Message: "older schedulers " + lacks + "; first upgrade " + old}}}}
 	}
 	return nil
 }

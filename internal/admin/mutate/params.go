@@ -2,7 +2,6 @@ package mutate
 
 import (
 	"context"
-	"errors"
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/admin"
@@ -21,17 +20,14 @@ func (s *Mutator) declaredParams(ctx context.Context, j *job.Job, values map[str
 }
 
 // resolveParams checks the values that somebody gave for the parameters of j, and adds the
-// defaults. An *admin.InvalidError does not name the job, because the job itself is valid.
+// defaults.
 func (s *Mutator) resolveParams(ctx context.Context, j *job.Job, given map[string]string) (map[string]string, error) {
 	declared, err := s.declaredParams(ctx, j, given)
 	if err != nil {
 		return nil, err
 	}
 	values, err := declared.Resolve(given)
-	if problems, ok := errors.AsType[job.Problems](err); ok {
-		return nil, &admin.InvalidError{Problems: problems}
-	}
-	return values, err
+	return values, asInvalid(err)
 }
 
 // carryParams gives a requeue or a replay the values of the run that it repeats. It returns an

@@ -14,8 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/admin/query"
 	"github.com/belfry-cron/belfry/internal/core/audit"
+	"github.com/belfry-cron/belfry/internal/core/chain"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -40,23 +41,18 @@ func (s *writer) Resume(ctx context.Context, name string) (admin.Receipt, error)
 
 // Trigger implements admin.Writer. Variables need the role editor; parameters do not.
 func (s *writer) Trigger(ctx context.Context, name string, o admin.RunOptions) (admin.Receipt, error) {
-	if len(o.Env) > 0 { // PATH and the like can run any command
-		if err := s.who.May(access.Editor); err != nil {
-			return admin.Receipt{}, err
-		}
-	}
-	if problems := envProblems(o.Env); len(problems) > 0 {
-		return admin.Receipt{}, &admin.InvalidError{Job: name, Problems: problems}
-	}
-	q := draft{action: audit.JobRun, key: o.Key, request: run.Request{
-		Type: run.RequestRun, Job: name, Env: o.Env, Params: o.Params, IgnoreNeeds: o.IgnoreNeeds,
-	}}
+	c := admin.ChainOptions{Kind: chain.Run, Jobs: []string{name}, Env: o.Env}
+	c.Params, c.Key, c.NeedsOptions = o.Params, o.Key, o.NeedsOptions
 	if o.Downstream {
-		if err := s.addDownstream(ctx, &q, nil); err != nil {
-			return admin.Receipt{}, err
-		}
+		plan, err := s.StartChain(ctx, c)
+		return plan.ReceiptOf(name), err
 	}
-	return s.send(ctx, q)
+	if err := s.checkChain(&c); err != nil {
+		return admin.Receipt{}, err
+	}
+	return s.send(ctx, draft{action: audit.JobRun, key: o.Key, request: run.Request{
+		Type: run.RequestRun, Job: name, Env: o.Env, Params: o.Params, IgnoreNeeds: o.IgnoreNeeds,
+	}})
 }
 
 // envProblems returns what is wrong with the variables of a requested run.
@@ -100,43 +96,80 @@ type draft struct {
 	key     string
 	fields  map[string]any
 	dead    *run.Run // the run that the request repeats, if it comes from a dead letter
-	// downstream has the other jobs of the request's chain.
-	downstream []chained
+	again   bool     // the request was sent before
 }
 
-// send sends a request to the job's shard, with an audit record, and then those of its chain.
+// send sends a request to the job's shard, with an audit record.
 func (s *writer) send(ctx context.Context, q draft) (admin.Receipt, error) {
 	j, err := s.prepare(ctx, &q)
 	if err != nil {
 		return admin.Receipt{}, err
 	}
-	r, again, stopped := q.request, false, 0
+	r, stopped := &q.request, 0
 	if r.Type == run.RequestPause {
 		stopped = s.countPausable(ctx, r.Job)
 	}
 	r.ID, r.At, r.By = cmp.Or(r.ID, uuid.NewString()), s.instant(), s.who.Name
 	if q.key != "" {
-		r.ID = keyed(s.who.Name, &r, q.key)
-		var before run.Request
-		if before, again, err = s.before(ctx, &r); err != nil {
-			return admin.Receipt{}, err
-		}
-		if again {
-			r = before
-		}
+		r.ID = keyed(s.who.Name, r, q.key)
 	}
-	if !again {
-		if r.Chain != nil {
-			r.Chain.ID = r.ID
-		}
-		if err := s.writeRequests(ctx, &q, r); err != nil {
-			return admin.Receipt{}, err
-		}
+	if err := s.findEarlier(ctx, &q); err != nil {
+		return admin.Receipt{}, err
 	}
-	sent := receipt(&r, j.Cluster, again)
-	sent.Stopped = stopped
-	sent.Downstream, err = s.sendDownstream(ctx, &q, &r, again)
-	return sent, err
+	sent := receipt(r, j.Cluster, q.again)
+	if q.again {
+		return sent, nil
+	}
+	warnings, err := s.addKnown(ctx, r, &j)
+	if err == nil {
+		err = s.writeRequests(ctx, q)
+	}
+	if err != nil {
+		return admin.Receipt{}, err
+	}
+	sent.Stopped, sent.Warnings = stopped, append(warnings, s.stranded(ctx, r)...)
+	return sent, nil
+}
+
+// findEarlier replaces the request of q by an earlier one with the same key, if there is one.
+func (s *Mutator) findEarlier(ctx context.Context, q *draft) error {
+	if q.key == "" {
+		return nil
+	}
+	before, again, err := s.before(ctx, &q.request)
+	if again {
+		q.request, q.again = before, true
+	}
+	return err
+}
+
+// addKnown tells a request for a new run of j what the ledger knows of its needs, and returns warnings
+// about those that will not be met. It refuses a run for which there is no room to wait.
+func (s *writer) addKnown(ctx context.Context, r *run.Request, j *job.Job) ([]string, error) {
+	id, due, _ := r.NewRun()
+	if id == "" || !j.Waits() || r.IgnoreNeeds {
+		return nil, refusalOf(r, chain.CheckIgnoreNeeds(j, r))
+	}
+	f, err := s.facts(ctx)
+	if err != nil {
+		return nil, err
+	}
+	spec := chain.Spec{Kind: chain.Backfill, Jobs: []string{r.Job}, From: due, To: due}
+	if err := s.topics.ReadFacts(ctx, f, spec.Reads(f)); errors.Is(err, query.ErrTooManyRuns) {
+		return []string{"only the results that the schedulers remember count, because " + query.ErrTooManyRuns.Error()}, nil
+	} else if err != nil {
+		return nil, err
+	}
+	warnings := chain.Single(f, r, due)
+	return warnings, refusalOf(r, f.CheckLimits(*r))
+}
+
+// refusalOf returns the error for the job.Problems of a request, which may be nil.
+func refusalOf(r *run.Request, problems error) error {
+	if problems != nil && r.Run != "" {
+		return &admin.RerunError{Run: r.Run, Reason: problems.Error()}
+	}
+	return asInvalid(problems)
 }
 
 // prepare checks that the principal may send a request, and completes it. It returns the definition
@@ -165,11 +198,11 @@ func (s *writer) prepare(ctx context.Context, q *draft) (job.Job, error) {
 	return j, s.refuseOldSchedulers(ctx, r)
 }
 
-// writeRequests writes requests that come from q, each with an audit record.
-func (s *writer) writeRequests(ctx context.Context, q *draft, requests ...run.Request) error {
+// writeRequests writes requests, each with an audit record.
+func (s *writer) writeRequests(ctx context.Context, drafts ...draft) error {
 	var records []*kgo.Record
-	for i := range requests {
-		r := &requests[i]
+	for i := range drafts {
+		q, r := &drafts[i], &drafts[i].request
 		value, err := topic.EncodeRequest(*r)
 		if err != nil {
 			return fmt.Errorf("encoding the request: %w", err)
@@ -186,11 +219,13 @@ func (s *writer) writeRequests(ctx context.Context, q *draft, requests ...run.Re
 			Topic: s.topics.Names.Commands(), Key: []byte(r.Job), Value: value, Partition: topic.Partition(r.Job, s.topics.Shards),
 		})
 	}
-	if err := s.write(ctx, records...); err != nil || q.key == "" {
+	if err := s.write(ctx, records...); err != nil {
 		return err
 	}
-	for _, r := range requests {
-		s.recent.note(r)
+	for i := range drafts {
+		if drafts[i].key != "" {
+			s.recent.note(drafts[i].request)
+		}
 	}
 	return nil
 }
@@ -211,6 +246,9 @@ func (q *draft) audited(r *run.Request) map[string]any {
 	}
 	if r.Chain != nil {
 		fields["chain"] = r.Chain.ID
+	}
+	if r.Repair != "" {
+		fields["repair"] = r.Repair
 	}
 	if r.IgnoreNeeds {
 		fields["ignore_needs"] = true

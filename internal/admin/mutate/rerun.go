@@ -56,7 +56,8 @@ func (s *writer) Replay(ctx context.Context, r admin.RunRef, then job.Job, o adm
 }
 
 // prepareRerun gives a requeue or a replay what the original run had of its own: its
-// variables, its parameters, and its definition if it was a replay. A requeue of a replay
+// variables, its parameters, its chain, whether it ignored its needs, and its definition
+// if it was a replay. A requeue of a replay
 // therefore becomes a replay. prepareRerun fails if the principal may not set these, or if the
 // definition that is to run does not accept the parameters.
 func (s *writer) prepareRerun(ctx context.Context, q *draft, current *job.Job) error {
@@ -71,10 +72,11 @@ func (s *writer) prepareRerun(ctx context.Context, q *draft, current *job.Job) e
 	if err := inScope(); err != nil {
 		return err
 	}
-	original, err := s.originalRequest(ctx, q)
+	original, err := s.originalRequest(ctx, q, current)
 	if err != nil {
 		return err
 	}
+	r.Chain, r.IgnoreNeeds = original.Chain, r.IgnoreNeeds || original.IgnoreNeeds
 	if r.Env = original.Env; len(r.Env) > 0 {
 		if err := s.who.May(access.Editor); err != nil { // as in Trigger
 			return &admin.RerunError{Run: r.Run, Denied: true, Reason: fmt.Sprintf("it had %s, and %v", ownVariables(envNames(r.Env)), err)}
@@ -98,12 +100,12 @@ func (s *writer) prepareRerun(ctx context.Context, q *draft, current *job.Job) e
 //
 // Only requests contain the values of variables, and Kafka deletes them sooner than
 // the ledger and the dead letters.
-func (s *Mutator) originalRequest(ctx context.Context, q *draft) (run.Request, error) {
+func (s *Mutator) originalRequest(ctx context.Context, q *draft, current *job.Job) (run.Request, error) {
 	r := &q.request
 	if r.Run == run.NewID(r.Job, r.Due, "") {
 		return run.Request{}, nil
 	}
-	if q.dead != nil && hasNoRequest(q.dead.Trigger) {
+	if q.dead != nil && hasNoRequest(q.dead.Trigger) && !current.Waits() {
 		return run.Request{Params: q.dead.ParamValues}, nil
 	}
 	ref := admin.RunRef{ID: r.Run, Job: r.Job, Due: r.Due}
@@ -117,6 +119,11 @@ func (s *Mutator) originalRequest(ctx context.Context, q *draft) (run.Request, e
 	}
 	var reason string
 	switch {
+	case was.Backfill != "" && current.Waits():
+		backfill, _, err := s.topics.Request(ctx, r.Job, was.Backfill, r.Due)
+		return run.Request{Params: was.Params, IgnoreNeeds: backfill.IgnoreNeeds}, err
+	case q.dead != nil && hasNoRequest(q.dead.Trigger):
+		return run.Request{Params: q.dead.ParamValues}, nil
 	case hasNoRequest(was.Trigger):
 		return run.Request{Params: was.Params}, nil
 	case len(was.EnvNames) > 0:

@@ -109,7 +109,7 @@ func (s *settlements) take(r *kgo.Record) error {
 	mentions := func(word string) bool { return bytes.Contains(r.Value, []byte(word)) }
 	// Decoding all events of a month would take several times as long. A discarded event
 	// has the state dead.
-	words := []string{string(run.StateDead), string(run.TriggerRequeue), string(run.TriggerReplay), string(run.EventMarked)}
+	words := []string{string(run.StateDead), string(run.TriggerRequeue), string(run.TriggerReplay), string(run.EventMarked), `"repairs"`}
 	if begun && !slices.ContainsFunc(words, mentions) {
 		return nil
 	}

@@ -24,10 +24,13 @@ type States struct {
 // States returns the state of a job, or of all jobs (""). It starts from the
 // states that schedulers wrote and applies the events since then.
 func (t *Topics) States(ctx context.Context, jobName string) (States, error) {
+	return t.statesOf(ctx, t.shardOf(jobName), func(name string) bool { return jobName == "" || name == jobName })
+}
+
+func (t *Topics) statesOf(ctx context.Context, partitions []int32, wanted func(string) bool) (States, error) {
 	shards, from := map[int32]*shard.Shard{}, map[int32]int64{}
 	aside, unlisted := map[int32][]topic.Aside{}, map[int32]int{}
-	wanted := func(name string) bool { return jobName == "" || name == jobName }
-	err := t.readAll(ctx, t.Names.State(), t.shardOf(jobName), func(r *kgo.Record) error {
+	err := t.readAll(ctx, t.Names.State(), partitions, func(r *kgo.Record) error {
 		core := shards[r.Partition]
 		if core == nil {
 			core = shard.New(shard.Config{Shard: r.Partition}, nil)

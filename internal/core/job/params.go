@@ -223,3 +223,14 @@ func (c *checker) param(field string, p *Param) {
 		}
 	}
 }
+
+// AreDefaults reports whether no value differs from the default of its parameter.
+func (ps Params) AreDefaults(values map[string]string) bool {
+	defaults, _ := ps.Resolve(nil)
+	for name, value := range values {
+		if usual, declared := defaults[name]; declared && usual != value {
+			return false
+		}
+	}
+	return true
+}

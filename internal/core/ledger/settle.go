@@ -30,7 +30,7 @@ type Settlement struct {
 
 // Settles reports whether an event can settle a dead run.
 func Settles(e *run.Event) bool {
-	repeats := e.Trigger == run.TriggerRequeue || e.Trigger == run.TriggerReplay
+	repeats := e.Trigger == run.TriggerRequeue || e.Trigger == run.TriggerReplay || e.Repairs
 	return e.Run != "" && !e.Type.FromWorker() && (repeats || e.Type == run.EventDiscarded || e.Type == run.EventMarked)
 }
 
@@ -57,7 +57,7 @@ func (l *Ledger) Settlements(e *run.Event) []Settlement {
 	return all
 }
 
-// originals returns the runs that r repeats. Events of earlier releases only have the
+// originals returns the runs that r repeats. Repairs and events of earlier releases only have the
 // due time. They count for every run of it that had died before, so that none runs
 // twice, or for the scheduled run if the ledger knows of none.
 func (l *Ledger) originals(r *Run) []run.ID {

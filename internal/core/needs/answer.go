@@ -101,6 +101,8 @@ func (u *Upstream) evaluateChain(j *Job, on job.On, q *run.Query) (entry Entry, 
 	chain, requested := u.chain(q)
 	next, running := j.Next[q.Chain]
 	switch c := u.findChained(func(e *Entry) bool { return e.Chain == q.Chain }); {
+	case c != nil && q.Repeat && on == job.OnSuccess && c.Entry.Result == run.ResultSkipped:
+		return c.Entry, run.VerdictWait, true
 	case c != nil:
 		entry = c.Entry
 	case !chain.Stopped.IsZero() && !chain.Stopped.After(q.Due):

@@ -74,9 +74,14 @@ func (r Results) previous(q *run.Query) (Entry, run.Verdict) {
 // superseded reports whether the job has left the work of e to its next due time: nobody decided
 // against it, but the job could not get to it.
 func (e *Entry) superseded() bool {
-	return e.Result == run.ResultSkipped && slices.Contains([]string{
+	return e.Result == run.ResultSkipped && Superseded(cmp.Or(e.Cause, e.Reason))
+}
+
+// Superseded reports whether a later due time may stand in for one that was skipped for this reason.
+func Superseded(reason string) bool {
+	return slices.Contains([]string{
 		run.ReasonMissed, run.ReasonOverlap, run.ReasonReplaced, run.ReasonQueueFull, run.ReasonStartDeadline, run.ReasonNoWorker, run.ReasonNoLabel,
-	}, cmp.Or(e.Cause, e.Reason))
+	}, reason)
 }
 
 // standIn returns the entry of the due time that does the work of a superseded one. It returns

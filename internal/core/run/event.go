@@ -239,6 +239,9 @@ type Event struct {
 	// repeats. Earlier releases do not set it.
 	Original ID `json:"original,omitempty"`
 
+	// Repairs, on enqueued, says that the run of a backfill repeats the dead runs of its due time.
+	Repairs bool `json:"repairs,omitzero"`
+
 	// Until, on a deferred event with ReasonNeeds, is the end of needs_timeout. Need, on such an event
 	// after the first, is the news about one need. On a skipped event, it is the need that is the reason.
 	Until time.Time   `json:"until,omitzero"`

@@ -197,6 +197,8 @@ type Query struct {
 	From  time.Time `json:"from,omitzero"`
 	At    time.Time `json:"at,omitzero"`
 	Ahead bool      `json:"ahead,omitzero"`
+	// Repeat says that the sender repeats a run of the chain, so it waits for a skipped one to be repeated too.
+	Repeat bool `json:"repeat,omitzero"`
 }
 
 // Answer answers the query of a run.

@@ -84,6 +84,9 @@ type Request struct {
 	IgnoreNeeds bool              `json:"ignore_needs,omitzero"`
 	Outputs     map[string]string `json:"outputs,omitempty"`
 
+	// Repair is the ID of the repair that a backfill or a requeue is part of. Shards ignore it.
+	Repair string `json:"repair,omitempty"`
+
 	// Known, on a request for new runs, is what the ledger says of their needs: at most MaxKnownBytes.
 	Known []Known `json:"known,omitempty"`
 

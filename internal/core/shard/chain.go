@@ -65,7 +65,7 @@ func (j *shardJob) nameChain(q *run.Query, w *Waiting, u *Unmet) {
 	} else if u.Chain != "" {
 		q.Chain, q.From, q.Ahead = u.Chain, w.Due, true
 	} else if c := cmp.Or(l.ChainedRun(w.ID), l.ChainedAt(w.Due)); c != nil && w.Trigger.Manual() && !w.backfills() && slices.Contains(c.Needs, u.Job) {
-		q.Chain, q.At = c.Entry.Chain, w.Due
+		q.Chain, q.At, q.Repeat = c.Entry.Chain, w.Due, w.Trigger != run.TriggerManual
 	}
 }
 

@@ -59,6 +59,9 @@ func (s *Shard) enqueue(j *shardJob, a *Active, now time.Time) {
 	ev := s.eventOn(j, a, run.EventEnqueued)
 	ev.Trigger, ev.NotBefore, ev.Hops = a.Trigger, r.NotBefore, a.Hops
 	ev.Version, ev.EnvNames, ev.Params = j.versionFor(a), envNames, r.ParamValues
+	if b := j.st.backfill(a.Backfill); b != nil {
+		ev.Repairs = b.Progress.OnlyMissed && b.Progress.Chain != nil && a.Trigger == run.TriggerBackfill
+	}
 	s.event(ev, now)
 }
 

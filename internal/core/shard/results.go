@@ -33,16 +33,7 @@ func (j *shardJob) track(d *Deferred, now time.Time) {
 
 // counts reports whether the runs of b, which may be nil, give the results of their due times.
 func (j *shardJob) counts(b *Backfill) bool {
-	if b == nil || b.Progress.Chain != nil || j.def == nil {
-		return true
-	}
-	defaults, _ := j.def.Params.Resolve(nil)
-	for name, value := range b.Progress.Params {
-		if usual, declared := defaults[name]; declared && usual != value {
-			return false
-		}
-	}
-	return true
+	return b == nil || b.Progress.Chain != nil || j.def == nil || j.def.Params.AreDefaults(b.Progress.Params)
 }
 
 func (j *shardJob) putResult(e needs.Entry) {

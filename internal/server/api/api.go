@@ -93,6 +93,7 @@ func New(o Options) (*Handler, error) {
 	s.plans()
 	s.runs()
 	s.chains()
+	s.chainRequests()
 	s.logs()
 	s.dead()
 	s.system()

@@ -61,6 +61,7 @@ func (s *server) backfills() {
 		}
 		for i := range all {
 			v.ConcealBackfill(&all[i].Progress)
+			all[i].BlockedBy = slices.DeleteFunc(all[i].BlockedBy, func(name string) bool { return !v.Job(name) })
 		}
 		return &backfillsOutput{slices.DeleteFunc(all, func(b admin.Backfill) bool { return !v.Job(b.Job) || !v.At(b.Job, b.At) })}, nil
 	})

@@ -16,7 +16,7 @@ const introduction = "Manage the jobs of a Belfry installation. Durations are in
 // annotate adds what the document needs for people: the order of the tags, examples, and the
 // meaning of a job's fields.
 func annotate(doc *huma.OpenAPI) {
-	for _, tag := range []string{"Jobs", "Runs", "Dead letters", "Backfill", "Notices", "Audit", "Events", "Figures", "System", "Access"} {
+	for _, tag := range []string{"Jobs", "Runs", "Dead letters", "Backfill", "Chains", "Notices", "Audit", "Events", "Figures", "System", "Access"} {
 		doc.Tags = append(doc.Tags, &huma.Tag{Name: tag})
 	}
 	doc.Tags = append(doc.Tags, &huma.Tag{Name: "From Kafka", Description: "Up to date, but slower than the history"})
@@ -82,6 +82,7 @@ func exampleBodies() map[string]object {
 		"apply-jobs":   {"jobs": jobs, "dry_run": true},
 		"run-job":      {"env": object{"MODE": "full"}},
 		"backfill-job": {"from": "2026-01-01", "to": "2026-01-07", "dry_run": true},
+		"start-chain":  {"kind": "repair", "jobs": []string{"reports/nightly"}, "dry_run": true},
 		"requeue-dead": {"job": "reports/nightly", "dry_run": true},
 		"discard-dead": {"job": "reports/nightly", "dry_run": true},
 		"create-token": {"name": "dashboard", "role": "viewer", "scope": object{"labels": object{"team": "data"}}},

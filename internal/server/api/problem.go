@@ -40,7 +40,7 @@ func (s *server) problem(err error) error {
 		return unprocessable(invalid.Problems)
 	case errors.As(err, &unsure):
 		return huma.Error503ServiceUnavailable(unsure.Error())
-	case errors.As(err, new(*admin.NoJobError)), errors.As(err, new(*admin.NoRunError)), errors.As(err, new(*access.NoTokenError)):
+	case errors.As(err, new(*admin.NoJobError)), errors.As(err, new(*admin.NoRunError)), errors.As(err, new(*access.NoTokenError)), errors.As(err, new(*admin.NoChainError)):
 		return huma.Error404NotFound(err.Error())
 	case errors.As(err, &several):
 		var details []error

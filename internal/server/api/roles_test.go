@@ -26,6 +26,7 @@ func needs() map[string]access.Role {
 
 		"pause-job": access.Operator, "resume-job": access.Operator, "run-job": access.Operator, "cancel-backlog": access.Operator,
 		"backfill-job": access.Operator, "steer-backfill": access.Operator,
+		"start-chain": access.Operator, "change-chain": access.Operator, "get-chain": access.Viewer,
 		"cancel-run": access.Operator, "requeue-run": access.Operator, "replay-run": access.Operator, "discard-run": access.Operator,
 		"mark-run-succeeded": access.Operator, "explain-run": access.Viewer,
 		"test-target":  access.Operator,
@@ -42,6 +43,7 @@ func needs() map[string]access.Role {
 func bodies() map[string]string {
 	return map[string]string{
 		"backfill-job": `{"from":"2026-11-01T00:00:00Z","to":"2026-11-02T00:00:00Z","dry_run":true}`,
+		"start-chain":  `{"kind":"repair","jobs":["absent"]}`,
 		"requeue-dead": `{"job":"absent","dry_run":true}`,
 		"discard-dead": `{"job":"absent","dry_run":true}`,
 		"create-token": `{"name":"t","role":"viewer"}`,
@@ -62,7 +64,7 @@ func TestEachRoleOnEachRoute(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, json.Unmarshal(document, &doc))
 	wanted, seen := needs(), map[string]bool{}
-	fill := strings.NewReplacer("{job}", "absent", "{run}", "00000000", "{token}", "absent", "{target}", "absent", "{backfill}", "b", "{step}", "pause")
+	fill := strings.NewReplacer("{job}", "absent", "{run}", "00000000", "{token}", "absent", "{target}", "absent", "{backfill}", "b", "{chain}", "backfill", "{step}", "pause")
 	for path, methods := range doc.Paths {
 		for method, op := range methods {
 			id, _ := op["operationId"].(string)

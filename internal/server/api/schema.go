@@ -87,7 +87,7 @@ func others(path *huma.PathItem) {
 		case "put-job":
 			created := *op.Responses["200"]
 			created.Description, op.Responses["201"] = "Created", &created
-		case "requeue-dead", "discard-dead", "backfill-job":
+		case "requeue-dead", "discard-dead", "backfill-job", "start-chain":
 			op.Responses["200"] = op.Responses["202"]
 		}
 	}

@@ -210,7 +210,7 @@ func (p *past) write(c scopeCase, withHidden bool) []run.ID {
 // leftBehind writes a skip, a backfill and the state of a hidden job.
 func (p *past) leftBehind(j job.Job) {
 	at := p.ago(230)
-	progress := run.Progress{ID: "b", By: secret, At: at, From: at, To: at, Phase: run.PhasePaused}
+	progress := run.Progress{ID: "backfill", By: secret, At: at, From: at, To: at, Phase: run.PhasePaused}
 	p.event(run.Event{Type: run.EventSkipped, Job: j.Name, Cluster: j.Cluster, At: at, Due: at, Through: at.Add(time.Second), Count: 2, Reason: strings.ToLower(secret)})
 	p.event(run.Event{Type: run.EventBackfill, Job: j.Name, At: at, Progress: &progress})
 	value, err := topic.EncodeState(shard.JobState{

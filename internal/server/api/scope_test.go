@@ -87,6 +87,7 @@ func variants(now time.Time) map[string][]string {
 
 		"PUT /api/v1/jobs/{job}":            {definition},
 		"POST /api/v1/jobs/{job}/backfills": {bodies()["backfill-job"]},
+		"POST /api/v1/chains":               {`{"kind":"repair","jobs":["{job}"],"dry_run":true}`},
 		"POST /api/v1/plan":                 {`{"jobs":[` + definition + `],"prune":["a.yaml"],"hours":1}`},
 		"POST /api/v1/apply":                {`{"jobs":[` + definition + `],"dry_run":true}`},
 		"POST /api/v1/dead/requeue":         {`{"runs":["{run}"]}`, `{"reason":"a","dry_run":true}`},
@@ -101,7 +102,7 @@ func variants(now time.Time) map[string][]string {
 
 // probes returns the requests for all routes. Changes only name what is hidden.
 func (w *world) probes(now time.Time, hidden []run.ID) []probe {
-	fill := strings.NewReplacer("{name...}", "{job}", "{id}", "{run}", "{$}", "", "{backfill}", "b", "{step}", "pause",
+	fill := strings.NewReplacer("{name...}", "{job}", "{id}", "{run}", "{$}", "", "{backfill}", "b", "{chain}", "backfill", "{step}", "pause",
 		"{token}", "t", "{target}", "t", "{hash}/{name}", "h/n")
 	listed := variants(now)
 	var all []probe

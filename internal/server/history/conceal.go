@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/chain"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -31,6 +32,19 @@ func (v *Visibility) ConcealBackfill(p *run.Progress) {
 	if c := p.Chain; c != nil {
 		p.Chain = &run.Chain{ID: c.ID, Needs: v.visibleJobs(c.Needs), Dependants: v.visibleJobs(c.Dependants)}
 	}
+}
+
+// ConcealChain reports whether all steps of a chain are visible, and removes the hidden jobs that they wait for.
+func (v *Visibility) ConcealChain(s *chain.Status) bool {
+	s.Steps = slices.Clone(s.Steps)
+	for i := range s.Steps {
+		step := &s.Steps[i]
+		if v.hides(step.Job) || !v.At(step.Job, s.At) {
+			return false
+		}
+		step.BlockedBy, step.Reason = v.visibleJobs(step.BlockedBy), v.concealedReason(step.Reason)
+	}
+	return true
 }
 
 func (v *Visibility) hides(name string) bool { return !v.Job(name) }

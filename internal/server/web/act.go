@@ -33,6 +33,8 @@ type form struct {
 	reason  string // of a pause
 	next    string // where to go on
 	stopped int    // the waiting runs that the action has stopped
+
+	warnings []string
 }
 
 // confirmBody is the page that asks for confirmation.
@@ -70,7 +72,7 @@ func (s *Site) act(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	at, failures := s.do(r.Context(), rd, &f)
-	setFlash(w, outcomeOf(&f, failures))
+	setFlash(w, withWarnings(outcomeOf(&f, failures), f.warnings))
 	if slices.Contains([]string{"run", "replay", "requeue", requeueDead}, f.action.name) && len(f.targets) == 1 && at != "" {
 		goToRun(w, r, at, f.targets[0].job)
 		return
@@ -286,7 +288,7 @@ func (s *Site) do(ctx context.Context, rd reader, f *form) (run.ID, []error) {
 		if err != nil {
 			failures = append(failures, fmt.Errorf("%s: %w", t.Name(), err))
 		}
-		made, f.stopped = sent.Run, f.stopped+sent.Stopped
+		made, f.stopped, f.warnings = sent.Run, f.stopped+sent.Stopped, append(f.warnings, sent.Warnings...)
 	}
 	return made, failures
 }

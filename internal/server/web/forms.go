@@ -54,6 +54,7 @@ type backfillForm struct {
 	// includes those of Downstream.
 	Count, Total int
 	Downstream   []admin.DownstreamBackfill
+	Warnings     []string
 	Period       string
 	First        []moment
 }
@@ -143,7 +144,11 @@ func (s *Site) runWith(w http.ResponseWriter, r *http.Request) {
 		s.answer(w, r, rd, err, askPage("ask-run", "Run "+name, f))
 		return
 	}
-	setFlash(w, flash{good, "Requested a run of " + name + andDownstream(len(asked.Downstream)) + "."})
+	setFlash(w, withWarnings(flash{good, "Requested a run of " + name + andDownstream(len(asked.Downstream)) + "."}, asked.Warnings))
+	if len(asked.Downstream) > 0 {
+		goTo(w, r, chainPath(asked.Chain))
+		return
+	}
 	goToRun(w, r, asked.Run, name)
 }
 
@@ -219,8 +224,10 @@ func (s *Site) backfill(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		due, err = s.writer(rd).Backfill(r.Context(), name, b)
 	}
-	if err == nil && due.DueTimes == 0 {
-		f.Problem = fmt.Sprintf("All due times %s have run.", due.Period)
+	if f.Warnings = due.Warnings; err == nil && due.DueTimes+len(due.Downstream) == 0 {
+		if f.Problem = fmt.Sprintf("All due times %s have run.", due.Period); len(f.Warnings) > 0 {
+			f.Problem = "There is nothing to run."
+		}
 		s.show(w, r, rd, http.StatusOK, askPage("ask-backfill", "Backfill "+name, f))
 		return
 	}
@@ -247,6 +254,10 @@ func (s *Site) backfill(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	setFlash(w, flash{good, fmt.Sprintf("Requested %s of %s %s%s.", counted(due.DueTimes, "run"), name, due.Period, andDownstream(len(due.Downstream)))})
+	if len(due.Downstream) > 0 {
+		goTo(w, r, chainPath(due.Backfill))
+		return
+	}
 	goTo(w, r, jobPath(name))
 }
 
@@ -258,9 +269,6 @@ func (f *backfillForm) read(zone *time.Location, now time.Time) (admin.BackfillO
 	err := cmp.Or(fromErr, toErr)
 	if err != nil {
 		return b, &badRequestError{err.Error() + "."}
-	}
-	if b.Downstream && b.OnlyMissed {
-		return b, &badRequestError{"With downstream, all due times run again. Clear “only due times that did not succeed”, or “downstream”."}
 	}
 	if b.Parallel, err = strconv.Atoi(f.Parallel); err != nil {
 		return b, &badRequestError{fmt.Sprintf("The number of parallel runs must be a number, not %q.", f.Parallel)}
@@ -286,6 +294,7 @@ func (s *Site) changeBackfill(w http.ResponseWriter, r *http.Request) {
 // backfillRow is how a backfill stands.
 type backfillRow struct {
 	ID       string
+	Chain    *run.Chain
 	From, To moment
 	At       moment
 	By       string
@@ -299,7 +308,7 @@ type backfillRow struct {
 
 func backfillRowOf(p *run.Progress, c clock) backfillRow {
 	row := backfillRow{
-		ID: p.ID, From: c.moment(p.From), To: c.moment(p.To), At: c.moment(p.At), By: p.By, Begun: p.Begun, Params: admin.PairsText(p.Params),
+		ID: p.ID, Chain: p.Chain, From: c.moment(p.From), To: c.moment(p.To), At: c.moment(p.At), By: p.By, Begun: p.Begun, Params: admin.PairsText(p.Params),
 		Words: fmt.Sprintf("%s started, %d succeeded", counted(p.Begun, "run"), p.Succeeded),
 	}
 	if p.Failed > 0 {

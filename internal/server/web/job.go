@@ -38,6 +38,7 @@ type jobBody struct {
 	Current  bool // false for a removed job, of which only the past is known
 	Operates bool
 	Edits    bool
+	Repairs  bool   // its first button is Repair
 	Pause    string // who paused it, when and why
 	Aside    string
 	Unmet    string // why it does not succeed in time
@@ -113,6 +114,9 @@ func (s *Site) job(ctx context.Context, r *http.Request, rd reader) (frame, erro
 	}
 	if b.Current {
 		b.Upcoming, b.Links = upcoming(links.Compiler(), def, rd.clock), neighboursOf(links.Graph, def, rd)
+	}
+	if b.Repairs, err = s.offersRepair(ctx, &b); err != nil {
+		return frame{}, err
 	}
 	b.Rules = ruleRows(def.Notify)
 	if b.Notices, _, err = s.noticeRows(ctx, rd, name, 3*jobNotices); err != nil {

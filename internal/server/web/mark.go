@@ -48,7 +48,7 @@ func (s *Site) askMark(ctx context.Context, r *http.Request, rd reader) (frame, 
 	return f.frame(), err
 }
 
-// markSucceeded marks a run as succeeded. Outputs whose fields are empty are not set.
+// markSucceeded marks a run as succeeded. Outputs whose fields are empty keep what the run has written.
 func (s *Site) markSucceeded(w http.ResponseWriter, r *http.Request) {
 	rd := s.readerOf(r)
 	f, err := s.markForm(r.Context(), rd, r.PathValue("id"), r.PostForm)
@@ -62,11 +62,12 @@ func (s *Site) markSucceeded(w http.ResponseWriter, r *http.Request) {
 			outputs[name] = r.PostForm.Get(field)
 		}
 	}
-	if _, err := s.writer(rd).MarkSucceeded(r.Context(), f.Run, outputs); err != nil {
+	sent, err := s.writer(rd).MarkSucceeded(r.Context(), f.Run, outputs)
+	if err != nil {
 		f.Problem = problemOf(err)
 		s.answer(w, r, rd, err, f.frame())
 		return
 	}
-	setFlash(w, flash{good, fmt.Sprintf("Marking %s %s as succeeded.", f.Run.Job, shortID(f.Run.ID))})
+	setFlash(w, withWarnings(flash{good, fmt.Sprintf("Marking %s %s as succeeded.", f.Run.Job, shortID(f.Run.ID))}, sent.Warnings))
 	goTo(w, r, "/runs/"+string(f.Run.ID))
 }

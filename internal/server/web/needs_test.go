@@ -301,8 +301,6 @@ func TestNeedsForms(t *testing.T) {
 
 	day := l.now.AddDate(0, 0, -2).Format(time.DateOnly)
 	form["from"], form["to"], form["parallel"], form["missed"] = []string{day}, []string{day}, []string{"1"}, []string{"1"}
-	require.Contains(t, words(post(t, h, "/ask/backfill/load", form).one("[role=alert]")), "Clear")
-	form.Del("missed")
 	p, form = post(t, h, "/ask/backfill/load", form), url.Values{}
 	require.Equal(t, "cleanup: 24 due times publish: 24 due times report: 1 due time", words(p.one("#downstream")))
 	for _, n := range p.all("input") {

@@ -119,6 +119,7 @@ func (s *Site) routes() {
 		"/graph/{name...}": s.graph,
 		"/runs":            s.runs,
 		"/runs/{id}":       s.run,
+		"/chains/{chain}":  s.chainPage,
 		"/dead":            s.dead,
 		"/members":         s.members,
 		"/calendar":        s.calendar,
@@ -131,6 +132,7 @@ func (s *Site) routes() {
 
 		"/ask/run/{name...}":      s.askRun,
 		"/ask/backfill/{name...}": s.askBackfill,
+		"/ask/repair/{name...}":   s.askRepair,
 		"/ask/mark/{id}":          s.askMark,
 	} {
 		s.handle("GET "+path, s.read(page))
@@ -145,6 +147,8 @@ func (s *Site) routes() {
 	s.handle("POST /ask/backfill/{name...}", s.posting(access.Operator, s.backfill))
 	s.handle("POST /ask/mark/{id}", s.posting(access.Operator, s.markSucceeded))
 	s.handle("POST /backfills/{step}/{name...}", s.posting(access.Operator, s.changeBackfill))
+	s.handle("POST /ask/repair/{name...}", s.posting(access.Operator, s.repair))
+	s.handle("POST /chains/{chain}/{step}", s.posting(access.Operator, s.changeChain))
 	s.handle("POST /notices/test", s.posting(access.Operator, s.testTarget))
 	s.handle("POST /edit/preview", s.posting(access.Editor, s.preview))
 	s.handle("POST /edit/{name...}", s.posting(access.Editor, s.save))
@@ -240,7 +244,8 @@ func (e *badRequestError) Error() string { return e.what }
 // statusOf returns the HTTP status for an error.
 func statusOf(err error) int {
 	switch {
-	case errors.As(err, new(*missingError)), errors.As(err, new(*admin.NoJobError)), errors.As(err, new(*admin.NoRunError)), errors.As(err, new(*admin.AmbiguousError)):
+	case errors.As(err, new(*missingError)), errors.As(err, new(*admin.NoJobError)), errors.As(err, new(*admin.NoRunError)), errors.As(err, new(*admin.AmbiguousError)),
+		errors.As(err, new(*admin.NoChainError)):
 		return http.StatusNotFound
 	case errors.As(err, new(*badRequestError)), errors.As(err, new(*admin.CursorError)):
 		return http.StatusBadRequest
@@ -248,7 +253,7 @@ func statusOf(err error) int {
 		return http.StatusUnprocessableEntity
 	case errors.As(err, new(*access.DeniedError)):
 		return http.StatusForbidden
-	case errors.As(err, new(*admin.VersionError)):
+	case errors.As(err, new(*admin.VersionError)), errors.As(err, new(*admin.RerunError)):
 		return http.StatusConflict
 	case errors.As(err, new(*auth.TooManyStreamsError)):
 		return http.StatusTooManyRequests

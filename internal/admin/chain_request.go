@@ -1,0 +1,82 @@
+package admin
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/chain"
+)
+
+// ChainOptions ask for a run, a backfill or a repair of jobs that belong together.
+type ChainOptions struct {
+	Kind chain.Kind `json:"kind" enum:"run,backfill,repair" doc:"A repair runs what failed or was lost in these jobs and downstream of them."`
+	Jobs []string   `json:"jobs" minItems:"1" maxItems:"1000" doc:"The first jobs."`
+	// Env is as in RunOptions. From is the earliest due time of a repair, or zero.
+	Env map[string]string `json:"env,omitempty" doc:"For a run, environment variables of the first jobs. They need the role editor."`
+	BackfillOptions
+}
+
+// ChainPlan says what a chain runs. It has no ID if nothing was requested.
+type ChainPlan struct {
+	Chain    string      `json:"chain,omitempty" doc:"ID of the chain; missing for a dry run, and if there is nothing to run."`
+	Again    bool        `json:"again,omitzero" doc:"True if this repeats an earlier request, so that it has no further effect."`
+	Parts    []ChainPart `json:"parts" doc:"Each part comes after those that it needs."`
+	Warnings []string    `json:"warnings,omitempty" doc:"What is left out, and what would wait in vain."`
+	Period   Period      `json:"period,omitzero" doc:"The time range of a backfill, which includes its end."`
+}
+
+// ChainPart is what one job runs in a chain.
+type ChainPart struct {
+	Receipt
+	Needs    []string    `json:"needs,omitempty" doc:"The jobs of the chain that it waits for."`
+	DueTimes int         `json:"due_times" doc:"Number of its runs."`
+	First    []time.Time `json:"first" doc:"The first 100 of their due times."`
+	Zone     string      `json:"timezone"`
+}
+
+// Total returns the number of runs.
+func (p *ChainPlan) Total() (n int) {
+	for i := range p.Parts {
+		n += p.Parts[i].DueTimes
+	}
+	return n
+}
+
+// ReceiptOf returns the receipt of one first job, with those downstream of it.
+func (p *ChainPlan) ReceiptOf(name string) (r Receipt) {
+	reached := map[string]bool{name: true}
+	for i := range p.Parts {
+		if part := &p.Parts[i]; part.Job == name {
+			r = part.Receipt
+		} else if slices.ContainsFunc(part.Needs, func(need string) bool { return reached[need] }) {
+			reached[part.Job], r.Downstream = true, append(r.Downstream, part.Receipt)
+		}
+	}
+	r.Chain, r.Warnings = p.Chain, p.Warnings
+	return r
+}
+
+// BackfillOf returns a backfill as that of one first job. All others count as downstream.
+func (p *ChainPlan) BackfillOf(name string) BackfillResult {
+	r := BackfillResult{Backfill: p.Chain, Again: p.Again, Period: p.Period, Warnings: p.Warnings}
+	for i := range p.Parts {
+		if part := &p.Parts[i]; part.Job == name {
+			r.DueTimes, r.First = part.DueTimes, part.First
+		} else {
+			r.Downstream = append(r.Downstream, DownstreamBackfill{part.Job, part.Request, part.DueTimes, part.First})
+		}
+	}
+	return r
+}
+
+// ChainStop, as a step of ChangeChain, is like BackfillCancel and also stops the runs that were dispatched.
+const ChainStop BackfillStep = "stop"
+
+// NoChainError says that not exactly one chain has an ID with the prefix.
+type NoChainError struct{ Prefix string }
+
+// Error implements error.
+func (e *NoChainError) Error() string {
+	return fmt.Sprintf("there is no chain %.60q, or there are several", e.Prefix)
+}

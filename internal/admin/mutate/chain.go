@@ -1,0 +1,275 @@
+package mutate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/google/uuid"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/audit"
+	"github.com/belfry-cron/belfry/internal/core/chain"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// StartChain implements admin.Writer.
+func (s *writer) StartChain(ctx context.Context, o admin.ChainOptions) (admin.ChainPlan, error) {
+	if err := s.checkChain(&o); err != nil {
+		return admin.ChainPlan{}, err
+	}
+	f, plan, err := s.planChain(ctx, &o)
+	if err != nil {
+		return admin.ChainPlan{}, err
+	}
+	result := admin.ChainPlan{Warnings: plan.Warnings}
+	if o.Kind == chain.Backfill {
+		result.Period = admin.NewPeriod(o.From, o.To, f.Zone(o.Jobs[0]))
+	}
+	id := s.chainID(&o, &plan)
+	drafts, err := s.draftChain(ctx, f, &o, &plan, id)
+	if err != nil {
+		return admin.ChainPlan{}, err
+	}
+	for i := range drafts {
+		r, due := &drafts[i].request, plan.Parts[i].Due
+		part := admin.ChainPart{
+			Receipt: receipt(r, f.Graph.Job(r.Job).Cluster, drafts[i].again), Needs: cmp.Or(r.Chain, &run.Chain{}).Needs,
+			DueTimes: len(due), First: due[:min(len(due), admin.MaxFirst)], Zone: f.Zone(r.Job).String(),
+		}
+		if o.DryRun {
+			part.Request, part.Run = "", ""
+		} else {
+			result.Chain, result.Again = id, result.Again || part.Again
+		}
+		result.Parts = append(result.Parts, part)
+	}
+	drafts = slices.DeleteFunc(drafts, func(q draft) bool { return q.again || q.request.Type == "" })
+	if err := s.checkLimits(ctx, f, drafts); err != nil || o.DryRun {
+		return result, err
+	}
+	slices.Reverse(drafts) // so that waiting runs are adopted before their needs can release them
+	if err = s.writeRequests(ctx, drafts...); err != nil && len(drafts) > 1 {
+		err = fmt.Errorf("chain %s may be requested in part; cancel it before you try again: %w", id, err)
+	}
+	for i := range drafts {
+		if r := &drafts[i].request; err == nil && o.Kind == chain.Run && slices.Contains(o.Jobs, r.Job) {
+			result.Warnings = append(result.Warnings, s.stranded(ctx, r)...)
+		}
+	}
+	return result, err
+}
+
+// checkChain returns what is wrong with the options, whatever the jobs are.
+func (s *writer) checkChain(o *admin.ChainOptions) error {
+	role := access.Operator
+	if len(o.Env) > 0 { // PATH and the like can run any command
+		role = access.Editor
+	}
+	if err := s.who.May(role); err != nil {
+		return err
+	}
+	if len(o.Jobs) == 0 {
+		return invalid("", "jobs", "is empty", "name the first jobs of the chain")
+	}
+	ps := envProblems(o.Env)
+	add := func(wrong bool, field, message, hint string) {
+		if wrong {
+			ps = append(ps, job.Problem{Field: field, Message: message, Hint: hint})
+		}
+	}
+	only := func(set bool, field string, kinds ...chain.Kind) {
+		add(set && !slices.Contains(kinds, o.Kind), field, fmt.Sprintf("does not apply to the kind %.20q", o.Kind), "")
+	}
+	only(true, "jobs", chain.Run, chain.Backfill, chain.Repair)
+	only(len(o.Env) > 0, "env", chain.Run)
+	only(len(o.Params) > 0, "params", chain.Run, chain.Backfill)
+	only(o.IgnoreNeeds, "ignore_needs", chain.Run, chain.Backfill)
+	only(o.OnlyMissed, "only_missed", chain.Backfill, chain.Repair)
+	only(!o.From.IsZero(), "from", chain.Backfill, chain.Repair)
+	only(!o.To.IsZero(), "to", chain.Backfill)
+	if o.Kind == chain.Backfill {
+		add(o.From.IsZero(), "from", "is missing", "the first instant, as 2026-11-01T00:00:00Z")
+		add(o.To.IsZero(), "to", "is missing", "the last instant, as 2026-11-30T00:00:00Z")
+		add(!o.To.IsZero() && o.To.Before(o.From), "to", "is before from", "swap them")
+	}
+	add(o.Parallel < 0 || o.Parallel > run.MaxParallel, "parallel", fmt.Sprintf("is %d", o.Parallel), fmt.Sprintf("1 to %d", run.MaxParallel))
+	if len(ps) > 0 {
+		return &admin.InvalidError{Problems: ps}
+	}
+	return nil
+}
+
+// facts returns the definitions, as the principal may see them.
+func (s *writer) facts(ctx context.Context) (*chain.Facts, error) {
+	f, err := s.topics.Facts(ctx, s.instant())
+	f.Hidden = func(j *job.Job) bool { return !s.who.Scope.Covers(j.Cluster, j.Labels) }
+	return f, err
+}
+
+func (s *writer) planChain(ctx context.Context, o *admin.ChainOptions) (f *chain.Facts, plan chain.Plan, err error) {
+	if f, err = s.facts(ctx); err != nil {
+		return nil, plan, err
+	}
+	spec := chain.Spec{
+		Kind: o.Kind, Jobs: o.Jobs, From: o.From, To: o.To, Downstream: o.Downstream, OnlyMissed: o.OnlyMissed,
+		Parallel: o.Parallel, Params: o.Params, Env: o.Env, IgnoreNeeds: o.IgnoreNeeds,
+	}
+	if spec.To.After(f.Now) && !spec.From.After(f.Now) { // or each shard would end it by its own clock
+		spec.To = f.Now
+	}
+	if err := s.checkMembers(ctx, f, &spec); err != nil {
+		return nil, plan, err
+	}
+	if err = s.topics.ReadFacts(ctx, f, spec.Reads(f)); errors.Is(err, query.ErrTooManyRuns) {
+		return nil, plan, invalid("", "from", query.ErrTooManyRuns.Error(), "choose a later time")
+	} else if err != nil {
+		return nil, plan, err
+	}
+	plan, err = chain.Make(f, spec)
+	return f, plan, asInvalid(err)
+}
+
+// checkMembers returns an error unless the principal may operate all jobs of a chain, and the ledger
+// says what it has missed.
+func (s *writer) checkMembers(ctx context.Context, f *chain.Facts, spec *chain.Spec) error {
+	for _, name := range spec.Jobs {
+		if j := f.Graph.Job(name); j == nil || f.Hidden(j) {
+			return &admin.NoJobError{Job: name}
+		}
+	}
+	members := spec.Members(f.Graph)
+	if spec.Kind != chain.Repair && slices.ContainsFunc(members, func(name string) bool { return f.Hidden(f.Graph.Job(name)) }) {
+		// The error must not name it.
+		return fmt.Errorf("a downstream job is outside of the scope: %w", &access.DeniedError{Principal: s.who, Needed: access.Operator, Limited: true})
+	}
+	if n := len(members) - 1; n > admin.MaxDownstream {
+		return invalid("", "downstream", fmt.Sprintf("has %d jobs", n), fmt.Sprintf("at most %d: begin further down the chain", admin.MaxDownstream))
+	}
+	for i := 0; spec.Kind == chain.Backfill && spec.OnlyMissed && i < len(members); i++ {
+		if reaches, err := s.topics.LedgerReaches(ctx, members[i], spec.From); err != nil || !reaches {
+			return cmp.Or(err, invalid("", "from", "is before the beginning of the ledger, so it is not known what has run", "choose a later time, or run all due times"))
+		}
+	}
+	return nil
+}
+
+// chainID is the same for two repairs that have found the same to do, and shards carry out each ID once.
+func (s *writer) chainID(o *admin.ChainOptions, plan *chain.Plan) string {
+	switch {
+	case o.Key != "":
+		return keyed(s.who.Name, &run.Request{Job: strings.Join(o.Jobs, " "), Type: run.RequestType(o.Kind)}, o.Key)
+	case o.Kind == chain.Repair:
+		return uuid.NewSHA1(uuid.Nil, []byte(plan.Basis)).String()
+	}
+	return uuid.NewString()
+}
+
+// draftChain completes the request of each part. Their IDs follow from that of the chain. So if a request with a key
+// is repeated after a write that failed half way, the missing parts can be sent.
+func (s *writer) draftChain(ctx context.Context, f *chain.Facts, o *admin.ChainOptions, plan *chain.Plan, id string) ([]draft, error) {
+	drafts, at := make([]draft, len(plan.Parts)), f.Now
+	for i := range drafts {
+		q, r := &drafts[i], &drafts[i].request
+		*q = draft{action: audit.JobRun, key: o.Key, request: plan.Parts[i].Request}
+		if r.Type == "" {
+			continue
+		}
+		r.ID, r.At, r.By = cmp.Or(r.ID, uuid.NewSHA1(uuid.Nil, []byte(id+"\x00"+r.Job)).String()), f.Now, s.who.Name
+		if o.Kind == chain.Repair {
+			r.Repair = id
+		} else if r.Job == o.Jobs[0] {
+			r.ID = id
+		}
+		if r.Chain != nil {
+			r.Chain.ID = id
+		}
+		if r.Type == run.RequestBackfill {
+			q.action, q.fields = audit.JobBackfill, map[string]any{"from": r.From, "to": r.To, "only_missed": r.OnlyMissed, "parallel": r.Parallel}
+		}
+		if r.Type == run.RequestRequeue {
+			q.action = audit.RunRequeue
+			if err := s.prepareRerun(ctx, q, f.Graph.Job(r.Job)); err != nil {
+				return nil, err
+			}
+		}
+		if err := s.findEarlier(ctx, q); err != nil {
+			return nil, err
+		}
+		if q.again {
+			at = r.At
+		}
+	}
+	for i := range drafts {
+		drafts[i].request.At = at
+	}
+	return drafts, nil
+}
+
+// checkLimits returns an error if a scheduler would refuse one of the requests.
+func (s *writer) checkLimits(ctx context.Context, f *chain.Facts, drafts []draft) error {
+	byJob := map[string][]run.Request{}
+	for i := range drafts {
+		r := &drafts[i].request
+		byJob[r.Job] = append(byJob[r.Job], *r)
+		if err := f.CheckLimits(byJob[r.Job]...); err != nil {
+			return asInvalid(err)
+		}
+	}
+	if len(drafts) == 0 {
+		return nil
+	}
+	return s.refuseOldSchedulers(ctx, &drafts[0].request)
+}
+
+// ChangeChain implements admin.Writer.
+func (s *writer) ChangeChain(ctx context.Context, prefix string, step admin.BackfillStep) (chain.Status, error) {
+	if err := s.who.May(access.Operator); err != nil {
+		return chain.Status{}, err
+	}
+	status, err := s.topics.Chain(ctx, prefix)
+	if err != nil {
+		return chain.Status{}, err
+	}
+	stops := step == admin.ChainStop
+	if stops {
+		step = admin.BackfillCancel
+	}
+	var drafts []draft
+	for _, part := range slices.Backward(status.Steps) { // or a cancelled need would release a job with on: always
+		if _, err := s.allowed(ctx, part.Job); errors.As(err, new(*admin.NoJobError)) {
+			if !s.who.Scope.Whole() {
+				return chain.Status{}, &admin.NoChainError{Prefix: prefix}
+			}
+		} else if err != nil {
+			return chain.Status{}, err
+		}
+		q, err := backfillStep(part.Job, part.Backfill, step)
+		if err != nil {
+			return chain.Status{}, err
+		}
+		if part.Backfill != "" && (part.State.Unfinished() || part.State == chain.Paused || part.Done() < part.Total) {
+			drafts = append(drafts, q)
+		}
+		for _, r := range part.Latest {
+			// A cancelled backfill ends the waiting runs that it has made, and lets those that it has adopted wait on.
+			if step == admin.BackfillCancel && r.State.Unfinished() && (part.Backfill == "" || stops && r.State == chain.Running) {
+				drafts = append(drafts, draft{action: audit.RunCancel, request: run.Request{Type: run.RequestCancel, Job: part.Job, Run: r.ID}})
+			}
+		}
+	}
+	if status.Kind == chain.Run && step != admin.BackfillCancel {
+		return chain.Status{}, invalid("", "step", "a chain of requested runs can only be cancelled", "")
+	}
+	for i := range drafts {
+		r := &drafts[i].request
+		r.ID, r.At, r.By = uuid.NewString(), s.instant(), s.who.Name
+	}
+	return status, s.writeRequests(ctx, drafts...)
+}

@@ -1,0 +1,178 @@
+package query
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/chain"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+)
+
+// maxChainRuns limits how many runs are read for a chain.
+const maxChainRuns = 250_000
+
+// ErrTooManyRuns says that the ledger has more runs in a period than a chain can take into account.
+var ErrTooManyRuns = fmt.Errorf("these jobs have more than %d runs in the period", maxChainRuns)
+
+// Facts returns facts that only have the definitions.
+func (t *Topics) Facts(ctx context.Context, now time.Time) (*chain.Facts, error) {
+	all, err := t.Definitions(ctx)
+	return chain.NewFacts(admin.GraphOfRecords(all), now), err
+}
+
+// ReadFacts adds the states, the events and the requests of some jobs to f.
+func (t *Topics) ReadFacts(ctx context.Context, f *chain.Facts, reads chain.Reads) error {
+	since := f.Now
+	for _, period := range reads {
+		if period.From.Before(since) {
+			since = period.From
+		}
+	}
+	if err := t.readResults(ctx, f, reads, since); err != nil {
+		return err
+	}
+	return t.eachRequest(ctx, t.shardsOf(reads), since.Add(-beforeDue), func(r *kgo.Record) bool {
+		_, wanted := reads[string(r.Key)]
+		return wanted
+	}, func(q *run.Request) { f.Requests[q.Job] = append(f.Requests[q.Job], *q) })
+}
+
+func (t *Topics) shardsOf(reads chain.Reads) (shards []int32) {
+	for name := range reads {
+		shards = append(shards, topic.Partition(name, t.Shards))
+	}
+	slices.Sort(shards)
+	return slices.Compact(shards)
+}
+
+// readResults adds the states of some jobs to f, and their events since an instant.
+func (t *Topics) readResults(ctx context.Context, f *chain.Facts, reads chain.Reads, since time.Time) error {
+	wanted := func(name string) bool { _, ok := reads[name]; return ok }
+	states, err := t.statesOf(ctx, t.shardsOf(reads), wanted)
+	if err != nil {
+		return err
+	}
+	f.States = states.Jobs
+	runs := map[run.ID]bool{}
+	err = t.readSince(ctx, t.Names.Events(), t.shardsOf(reads), since.Add(-beforeDue), func(r *kgo.Record) error {
+		if e, err := topic.DecodeEvent(r.Value); err == nil && wanted(e.Job) && (e.Run == "" || runs[e.Run] || reads[e.Job].Contains(e.Due)) {
+			runs[e.Run] = true
+			f.Fold(e)
+		}
+		if len(runs) > maxChainRuns {
+			return ErrTooManyRuns
+		}
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("reading the ledger: %w", err)
+	}
+	return nil
+}
+
+// eachRequest calls each with the requests in the records that fit, once for each ID of a job.
+func (t *Topics) eachRequest(ctx context.Context, shards []int32, since time.Time, fits func(*kgo.Record) bool, each func(*run.Request)) error {
+	seen := map[[2]string]bool{}
+	err := t.readSince(ctx, t.Names.Commands(), shards, since, func(r *kgo.Record) error {
+		if !fits(r) {
+			return nil
+		}
+		if q, err := topic.DecodeRequest(r.Value); err == nil && !seen[[2]string{q.Job, q.ID}] {
+			seen[[2]string{q.Job, q.ID}] = true
+			each(&q)
+		}
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("reading the requests: %w", err)
+	}
+	return nil
+}
+
+// minChainPrefix is the length from which the beginning of an ID can name a chain.
+const minChainPrefix = 4
+
+// Chain implements admin.Inspector.
+func (t *Topics) Chain(ctx context.Context, prefix string) (chain.Status, error) {
+	id, requests, err := t.ChainRequests(ctx, prefix)
+	if err != nil {
+		return chain.Status{}, err
+	}
+	f, err := t.Facts(ctx, t.now())
+	if err != nil {
+		return chain.Status{}, err
+	}
+	reads, since := chain.Reads{}, f.Now
+	for _, q := range requests {
+		f.Requests[q.Job] = append(f.Requests[q.Job], q)
+		if _, due, _ := q.NewRun(); due.IsZero() {
+			reads.Add(q.Job, q.From, q.To)
+		} else {
+			reads.Add(q.Job, due, due)
+		}
+		if q.At.Before(since) {
+			since = q.At
+		}
+	}
+	if err := t.readResults(ctx, f, reads, since); err != nil {
+		return chain.Status{}, err
+	}
+	return chain.StatusOf(f, id), nil
+}
+
+// ChainRequests returns the ID of the chain that begins with prefix and its requests, or an
+// *admin.NoChainError. Those of a repair include the chains that it continues.
+func (t *Topics) ChainRequests(ctx context.Context, prefix string) (id string, requests []run.Request, err error) {
+	if len(prefix) < minChainPrefix {
+		return "", nil, &admin.NoChainError{Prefix: prefix}
+	}
+	prefixes, found := []string{strings.ToLower(prefix)}, map[string]bool{}
+	mentions := func(r *kgo.Record) bool {
+		return slices.ContainsFunc(prefixes, func(p string) bool { return bytes.Contains(r.Value, []byte(p)) })
+	}
+	take := func(q *run.Request) {
+		for _, own := range []string{q.Repair, chain.IDOf(q)} {
+			if slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(own, p) }) {
+				id, found[own], requests = cmp.Or(id, own), true, append(requests, *q)
+				return
+			}
+		}
+	}
+	if err = t.eachRequest(ctx, nil, time.Time{}, mentions, take); err == nil && len(found) == 0 {
+		err = t.eachUnfinishedBackfill(ctx, take)
+	}
+	if err != nil || len(found) != 1 {
+		return "", nil, cmp.Or[error](err, &admin.NoChainError{Prefix: prefix})
+	}
+	for i := range requests {
+		if c := requests[i].Chain; c != nil && !found[c.ID] {
+			found[c.ID], prefixes = true, append(prefixes, c.ID)
+		}
+	}
+	if len(prefixes) > 1 {
+		requests = nil
+		err = t.eachRequest(ctx, nil, time.Time{}, mentions, take)
+	}
+	return id, requests, err
+}
+
+// eachUnfinishedBackfill rebuilds their requests, which a long backfill outlasts in Kafka.
+func (t *Topics) eachUnfinishedBackfill(ctx context.Context, each func(*run.Request)) error {
+	states, err := t.States(ctx, "")
+	for name, st := range states.Jobs {
+		for _, b := range st.Backfills {
+			p := &b.Progress
+			each(&run.Request{Type: run.RequestBackfill, ID: p.ID, Job: name, At: p.At, By: p.By, From: p.From, To: p.To, Ranges: b.Ranges, Chain: p.Chain})
+		}
+	}
+	return err
+}

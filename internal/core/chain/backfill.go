@@ -1,0 +1,73 @@
+package chain
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// backfillDue returns the due times of a job that a backfill covers: those in the period if it is a
+// first job, and those that need a covered one.
+func (p *planner) backfillDue(r *run.Request) ([]time.Time, error) {
+	name, covered := r.Job, dueSet{}
+	if p.first(name) {
+		due, err := p.inPeriod(p.Graph.Job(name))
+		if err != nil {
+			return nil, err
+		}
+		covered = setOf(due)
+	}
+	reached := false
+	for _, need := range p.Graph.Needs(name) {
+		above := p.covered[need.Job].sorted()
+		if len(above) == 0 || !p.Downstream {
+			continue
+		}
+		reached = true
+		for _, due := range p.between(name, above[0], p.lastToNeed(name, need.Job, above[len(above)-1])) {
+			if slices.ContainsFunc(p.window(name, due, need, p.covered[need.Job]), p.covered[need.Job].has) {
+				covered[due] = true
+			}
+		}
+	}
+	if p.covered[name] = covered; reached && len(covered) == 0 {
+		p.warn("%s is left out, because none of its past due times needs one of these", name)
+	}
+	if !p.OnlyMissed {
+		return covered.sorted(), nil
+	}
+	ranAlike := dueSet{}
+	for _, other := range p.resultsOf(name).others {
+		if stateOf(other).in(Succeeded, Running, Waiting, Blocked) && maps.Equal(p.Backfills[other.Backfill].Progress.Params, r.Params) {
+			ranAlike[other.Due.UTC()] = true
+		}
+	}
+	return slices.DeleteFunc(covered.sorted(), func(due time.Time) bool {
+		state := p.resultOf(name, due).state
+		return ranAlike[due] || state.in(Succeeded, Running) ||
+			state.in(Waiting, Blocked) && !r.IgnoreNeeds && !p.releases(name, due) || state == NotNeeded && !p.first(name) && !p.needsPlanned(name, due)
+	}), nil
+}
+
+// inPeriod returns the due times of a first job. It is an error if there is none.
+func (p *planner) inPeriod(j *job.Job) ([]time.Time, error) {
+	if _, _, problems := p.compiler.Compile(j); len(problems) > 0 {
+		return nil, job.Problems(problems)
+	}
+	const hint = "run it, or give it a schedule"
+	due := p.between(j.Name, p.From, p.To)
+	switch {
+	case len(due) > 0:
+		return due, nil
+	case p.dueTimes(j.Name).Schedule != nil:
+		return nil, problem("from", "there is no due time to run",
+			fmt.Sprintf("the schedule of %s has none from %s to %s that has passed, or calendars exclude them", j.Name, p.clock(j.Name, p.From), p.clock(j.Name, p.To)))
+	case j.Follows() != "":
+		return nil, problem("needs", "the first one gives "+j.Name+" no due times", hint)
+	}
+	return nil, problem("schedule", "is missing, and so "+j.Name+" has no due times", hint)
+}

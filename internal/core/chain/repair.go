@@ -1,0 +1,257 @@
+package chain
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// repairer finds the due times of a repair.
+type repairer struct {
+	*planner
+	members []string
+	wanted  map[string]dueSet
+}
+
+// repair plans the due times of the first jobs and of those downstream that failed or were lost,
+// and the failed or skipped ones that these need.
+func (p *planner) repair() error {
+	r := repairer{p, p.Members(p.Graph), map[string]dueSet{}}
+	above := upstream(p.Graph, p.Jobs)
+	all := slices.DeleteFunc(ordered(p.Graph, slices.Concat(r.members, above)), p.hidden)
+	for _, name := range all {
+		r.wanted[name] = dueSet{}
+	}
+	if slices.ContainsFunc(r.members, p.hidden) {
+		p.warn("the downstream jobs outside of your scope are left out")
+	}
+	for _, name := range r.members {
+		for _, due := range p.troubled(name, p.From) {
+			if r.isCause(name, due) {
+				r.want(name, due, slices.Contains(above, name))
+			}
+		}
+	}
+	for _, name := range all {
+		var others []time.Time
+		for _, due := range p.troubled(name, p.From) {
+			switch state := p.resultOf(name, due).state; {
+			case state != Failed && p.needsPlanned(name, due):
+				r.wanted[name][due] = true
+			case state == Lost && !r.wanted[name][due] && slices.Contains(r.members, name) && !p.first(name) && !p.isHandler(name):
+				others = append(others, due)
+			}
+		}
+		if len(others) > 0 {
+			p.warn(`%s was lost for another reason and is left out; "belfry repair %s" runs that`, p.describe(name, others), name)
+		}
+		if err := r.addParts(name); err != nil {
+			return err
+		}
+	}
+	r.warnOfRequested()
+	p.Basis = p.basis()
+	return nil
+}
+
+// troubled returns the due times of a job since an instant that failed, are blocked or were lost, in order.
+func (f *Facts) troubled(name string, since time.Time) []time.Time {
+	rs := f.resultsOf(name)
+	all := setOf(slices.Collect(maps.Keys(rs.byDue)))
+	for _, span := range rs.spans {
+		if run.BareReason(span.Reason) == run.ReasonUpstreamSkipped {
+			maps.Copy(all, setOf(f.between(name, latest(span.Due, since), span.Through)))
+		}
+	}
+	return slices.DeleteFunc(all.sorted(), func(due time.Time) bool {
+		return due.Before(since) || !f.resultOf(name, due).state.in(Failed, Blocked, Lost) || f.standsAlone(name, due)
+	})
+}
+
+// standsAlone reports whether the run at an instant was requested outside of a chain, so that it is no due time.
+func (f *Facts) standsAlone(name string, due time.Time) bool {
+	r := f.resultsOf(name).byDue[due].run
+	if r == nil || !r.Trigger.Manual() || r.Trigger == run.TriggerBackfill || f.requestedAt(name, due) != nil {
+		return false
+	}
+	_, scheduled := f.Ledger.Run(run.NewID(name, due, ""))
+	return !scheduled && !f.isDue(name, due)
+}
+
+// isCause reports whether a troubled due time is a reason for the repair. What somebody has discarded
+// is not, nor what a downstream job has lost to that, to a skip of the job that it follows, or to another job.
+func (r *repairer) isCause(name string, due time.Time) bool {
+	was := r.resultOf(name, due)
+	need := obstacle(was.run)
+	switch {
+	case was.state == Failed:
+		return was.run.DiscardedAt.IsZero()
+	case r.first(name):
+		return true
+	case was.run == nil:
+		return false
+	case need.Failure != nil:
+		failed, _ := r.Ledger.Run(need.Failure.Run)
+		return slices.Contains(r.members, need.Failure.Job) && (was.state == Blocked || failed.DiscardedAt.IsZero())
+	case run.BareReason(was.run.Reason) == run.ReasonUpstreamSkipped && r.Graph.Job(name).Follows() == need.Job:
+		return r.resultOf(need.Job, due).state == Succeeded
+	}
+	return need.Job == "" || slices.Contains(r.members, need.Job)
+}
+
+// want adds a due time and the unsuccessful ones that it needs. Only if goesUp are those also of
+// other jobs than the members.
+func (r *repairer) want(name string, due time.Time, goesUp bool) {
+	if r.wanted[name] == nil || r.wanted[name][due] || due.Before(r.From) {
+		return
+	}
+	r.wanted[name][due] = true
+	for _, need := range r.needsOf(name) {
+		if need.Result() != job.OnSuccess || !goesUp && !slices.Contains(r.members, need.Job) {
+			continue
+		}
+		for _, at := range r.window(name, due, need, nil) {
+			if r.resultOf(need.Job, at).state.in(Failed, Blocked, Lost, Skipped, Cancelled) {
+				r.want(need.Job, at, goesUp || r.first(need.Job))
+			}
+		}
+	}
+}
+
+func handlesFailure(n job.Need) bool { return n.On == job.OnFailure || n.On == job.OnAnyFailure }
+
+func (f *Facts) isHandler(name string) bool {
+	return slices.ContainsFunc(f.Graph.Needs(name), handlesFailure)
+}
+
+// worthRepair reports whether a due time would run because of the repair. A failure handler does not, once
+// its failure is repaired.
+func (p *planner) worthRepair(name string, due time.Time) bool {
+	if p.resultOf(name, due).state == Blocked && !p.releases(name, due) {
+		return false
+	}
+	return !p.isHandler(name) || slices.ContainsFunc(p.Graph.Needs(name), func(need job.Need) bool {
+		return handlesFailure(need) && slices.ContainsFunc(p.window(name, due, need, nil), func(at time.Time) bool {
+			state := p.resultOf(need.Job, at).state
+			return !p.planned[need.Job][at] && (state == Failed || need.On == job.OnAnyFailure && state.in(Blocked, Lost))
+		})
+	})
+}
+
+// addParts adds a backfill for the wanted due times of a job, and a requeue for each that its schedule
+// does not have. A backfill has one set of parameters: those that its first due time had.
+func (r *repairer) addParts(name string) error {
+	if len(r.wanted[name]) > 0 && r.paused(name) && !r.first(name) {
+		r.warnPaused(name)
+		return nil
+	}
+	backfill := run.Request{Type: run.RequestBackfill, Job: name}
+	var due, later []time.Time
+	for _, at := range r.wanted[name].sorted() {
+		was := r.resultOf(name, at)
+		params, err := r.Graph.Job(name).Params.Carry(r.ownParams(was.run))
+		switch {
+		case !r.isDue(name, at) || r.requestedAt(name, at) != nil:
+			r.addRequeue(was)
+		case err != nil:
+			return problem("params", r.describe(name, []time.Time{at})+" had parameters that no longer fit the job", "backfill or discard it")
+		case len(due) == 0 || maps.Equal(params, backfill.Params):
+			due, backfill.Params = append(due, at), params
+		default:
+			later = append(later, at)
+		}
+	}
+	if len(later) > 0 {
+		r.warn("%s had other parameters and is left out; repeat the repair for that", r.describe(name, later))
+	}
+	if due = r.checkNeeds(&backfill, due); len(due) == 0 {
+		return nil
+	}
+	return r.add(backfill, due)
+}
+
+// ownParams returns the parameters that somebody has asked for in r, which may be nil.
+func (f *Facts) ownParams(r *ledger.Run) map[string]string {
+	switch {
+	case r == nil:
+	case f.Backfills[r.Backfill].Progress != nil:
+		return f.Backfills[r.Backfill].Progress.Params
+	case r.Trigger.Manual():
+		return r.Params
+	}
+	return nil
+}
+
+func (r *repairer) addRequeue(was result) {
+	if was.run == nil {
+		return
+	}
+	q := run.Request{Job: was.run.Job, Run: was.run.ID, Due: was.run.Due.UTC()}
+	if original := r.requestedAt(q.Job, q.Due); original != nil {
+		q.IgnoreNeeds = original.IgnoreNeeds
+	} else if r.dueTimes(q.Job).Except.Reason(q.Due) != "" {
+		return
+	}
+	for n, taken := 0, was.run.Ended(); taken; n++ { // the ID that a requeue of its dead letter has
+		q.Type, q.ID = run.RequestRequeue, run.RequeueID(q.Run, n)
+		_, taken = r.Ledger.Run(run.NewID(q.Job, q.Due, q.ID))
+	}
+	if due := r.checkNeeds(&q, []time.Time{q.Due}); len(due) > 0 && (q.Type != "" || r.needsPlanned(q.Job, q.Due)) {
+		r.Parts = append(r.Parts, Part{q, due})
+	}
+}
+
+// warnOfRequested names the latest run of each first job if that failed and is no due time.
+func (r *repairer) warnOfRequested() {
+	for _, name := range r.Jobs {
+		byDue := r.resultsOf(name).byDue
+		due := slices.MaxFunc(append(slices.Collect(maps.Keys(byDue)), time.Time{}), time.Time.Compare)
+		if was := byDue[due]; was.state == Failed && was.run.DiscardedAt.IsZero() && r.standsAlone(name, due) {
+			r.warn(`the failed run %.8[1]s of %[2]s was requested by itself and is no due time; "belfry dead requeue %.8[1]s" runs it again`, was.run.ID, name)
+		}
+	}
+}
+
+// basis includes the earlier backfills, so that a repair can follow a cancelled one.
+func (p *planner) basis() string {
+	sum := sha256.New()
+	for i := range p.Parts {
+		name := p.Parts[i].Request.Job
+		for _, due := range p.Parts[i].Due {
+			_, _ = fmt.Fprintln(sum, name, due.UnixMilli(), p.Parts[i].Request.ID)
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(p.Backfills)) {
+		if len(p.planned[p.Backfills[id].Job]) > 0 {
+			_, _ = fmt.Fprintln(sum, id)
+		}
+	}
+	return string(sum.Sum(nil))
+}
+
+// Stranded says which runs wait for, or were lost to, the failures of a job in a period. Unless waiting
+// is set, it only names the lost ones. f must have what a repair reads.
+func Stranded(f *Facts, name string, period run.Range, waiting bool) (warnings []string) {
+	for _, below := range slices.DeleteFunc(f.Graph.Downstream(name), f.hidden) {
+		due := map[State][]time.Time{}
+		for _, at := range f.troubled(below, time.Time{}) {
+			r := f.resultOf(below, at)
+			if failure := obstacle(r.run).Failure; failure != nil && failure.Job == name && period.Contains(failure.Due) {
+				due[r.state] = append(due[r.state], at)
+			}
+		}
+		if len(due[Blocked]) > 0 && waiting {
+			warnings = append(warnings, fmt.Sprintf(`%s still waits for a failed run of %s; "belfry repair %[2]s" runs that again and releases it`, f.describe(below, due[Blocked]), name))
+		}
+		if len(due[Lost]) > 0 {
+			warnings = append(warnings, fmt.Sprintf(`%s was lost to a failure of %s and does not run; "belfry repair %s" runs it`, f.describe(below, due[Lost]), name, below))
+		}
+	}
+	return warnings
+}

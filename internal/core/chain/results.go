@@ -1,0 +1,198 @@
+package chain
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/needs"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/shard"
+)
+
+// State is how a run, a due time or a chain stands.
+type State string
+
+// The states. A blocked run waits until somebody acts, and a lost one was skipped because of a need.
+// One that is not needed was skipped by design, such as a failure handler after a success.
+const (
+	unknown   State = ""
+	Waiting   State = "waiting"
+	Running   State = "running"
+	Paused    State = "paused"
+	Blocked   State = "blocked"
+	Succeeded State = "succeeded"
+	Failed    State = "failed"
+	Lost      State = "lost"
+	Skipped   State = "skipped"
+	NotNeeded State = "not_needed"
+	Cancelled State = "cancelled"
+)
+
+func (s State) in(states ...State) bool { return slices.Contains(states, s) }
+
+// obstacle returns the need that holds r up or for which it was skipped, or a zero value.
+func obstacle(r *ledger.Run) (need run.NeedStatus) {
+	if r == nil {
+		return need
+	}
+	unmet := r.Unmet()
+	if i := slices.IndexFunc(unmet, func(n run.NeedStatus) bool { return r.Ended() || n.Blocked || n.Failure != nil }); i >= 0 {
+		return unmet[i]
+	}
+	return need
+}
+
+func stateOf(r *ledger.Run) State {
+	need, reason := obstacle(r), run.BareReason(r.Reason)
+	switch {
+	case r.State == run.StateSucceeded || r.Marked != nil:
+		return Succeeded
+	case r.AwaitsNeeds() && need.Job != "":
+		return Blocked
+	case !r.Ended() && len(r.Attempts) == 0:
+		return Waiting
+	case !r.Ended():
+		return Running
+	case r.State == run.StateCancelled || reason == run.ReasonCancelled:
+		return Cancelled
+	case r.State != run.StateSkipped:
+		return Failed
+	case run.LostToNeeds(r.Reason, &need):
+		return Lost
+	case reason == run.ReasonUpstreamSucceeded, reason == run.ReasonUpstreamNotDue,
+		reason == run.ReasonUpstreamSkipped && cmp.Or(need.Cause, need.Reason) == run.ReasonUpstreamSucceeded:
+		return NotNeeded
+	}
+	return Skipped
+}
+
+// result is what has become of a due time. run is the run that decides it, if there is one.
+type result struct {
+	state      State
+	run        *ledger.Run
+	outputs    map[string]string
+	superseded bool // a later due time may stand in for it
+}
+
+// results are those of one job.
+type results struct {
+	byDue map[time.Time]result
+	spans []*ledger.Skip
+	first time.Time // the earliest due time of these
+	// coming are the due times that backfills and requeues have yet to begin.
+	coming []run.Range
+	// others are the runs that decide no due time.
+	others []*ledger.Run
+}
+
+func (f *Facts) resultsOf(name string) *results {
+	if rs := f.results[name]; rs != nil {
+		return rs
+	}
+	rs := &results{byDue: map[time.Time]result{}, first: f.Now, coming: f.coming(name)}
+	f.results[name] = rs
+	for _, e := range f.Ledger.Entries(name, time.Time{}, f.Now) { // those of one due time are in the order of the log
+		if e.Run == nil || e.Run.Trigger != run.TriggerManual {
+			rs.first = earliest(rs.first, e.Due)
+		}
+		if e.Skip != nil {
+			rs.spans = append(rs.spans, e.Skip)
+			continue
+		}
+		p := f.Backfills[e.Run.Backfill].Progress
+		if p != nil && !f.counts(name, p.Chain, p.Params) {
+			rs.others = append(rs.others, e.Run)
+			continue
+		}
+		need := obstacle(e.Run)
+		next := result{stateOf(e.Run), e.Run, e.Run.Outputs(), needs.Superseded(cmp.Or(need.Cause, need.Reason, run.BareReason(e.Run.Reason)))}
+		if next.superseded = next.superseded && e.Run.Ended(); overrules(next, rs.byDue[e.Due.UTC()], p != nil && p.Chain != nil) {
+			rs.byDue[e.Due.UTC()] = next
+		}
+	}
+	return rs
+}
+
+// overrules reports whether a later run decides its due time. As in the shard, only the run of a chain
+// takes a success back.
+func overrules(next, old result, chained bool) bool {
+	switch {
+	case old.state == unknown, next.state == Succeeded:
+		return true
+	case old.state == Succeeded:
+		return chained && (old.run.Marked == nil || old.run.Marked.At.Before(next.run.UpdatedAt()))
+	}
+	return old.run.Ended() && !next.state.in(Skipped, Cancelled)
+}
+
+// counts reports whether the runs of a backfill give the results of their due times.
+func (f *Facts) counts(name string, c *run.Chain, params map[string]string) bool {
+	j := f.Graph.Job(name)
+	return c != nil || j == nil || j.Params.AreDefaults(params)
+}
+
+func (f *Facts) coming(name string) (all []run.Range) {
+	for _, b := range f.States[name].Backfills {
+		if p := &b.Progress; p.Phase == run.PhaseRunning && f.counts(name, p.Chain, p.Params) {
+			all = append(all, remaining(&b)...)
+		}
+	}
+	for _, r := range f.pending(name) {
+		switch {
+		case r.Type == run.RequestRequeue:
+			all = append(all, run.Range{From: r.Due, To: r.Due})
+		case r.Type == run.RequestBackfill && f.counts(name, r.Chain, r.Params):
+			all = append(all, rangesOf(&r)...)
+		}
+	}
+	return all
+}
+
+func remaining(b *shard.Backfill) (all []run.Range) {
+	for _, r := range b.Ranges {
+		all = append(all, run.Range{From: latest(r.From, b.Progress.Through.Add(1)), To: earliest(r.To, b.Progress.To)})
+	}
+	return all
+}
+
+func rangesOf(r *run.Request) []run.Range {
+	if len(r.Ranges) > 0 {
+		return r.Ranges
+	}
+	return []run.Range{{From: r.From, To: r.To}}
+}
+
+func within(ranges []run.Range, at time.Time) bool {
+	return slices.ContainsFunc(ranges, func(r run.Range) bool { return r.Contains(at) })
+}
+
+// resultOf returns the result of a due time according to the ledger, or else to the job's state.
+func (f *Facts) resultOf(name string, due time.Time) result {
+	rs, st := f.resultsOf(name), f.States[name]
+	r, known := rs.byDue[due]
+	switch {
+	case r.state != Succeeded && within(rs.coming, due):
+		return result{state: Running}
+	case known:
+		return r
+	}
+	for _, span := range rs.spans {
+		if reason := run.BareReason(span.Reason); !due.Before(span.Due) && !due.After(span.Through) {
+			if reason == run.ReasonUpstreamSkipped {
+				return result{state: Lost, superseded: true}
+			}
+			return result{state: Skipped, superseded: needs.Superseded(reason)}
+		}
+	}
+	if st.Links != nil {
+		if e := st.Links.Results.Find(due); e != nil {
+			states := map[run.Result]State{
+				run.ResultSucceeded: Succeeded, run.ResultExpired: Succeeded, run.ResultFailed: Failed, run.ResultSkipped: Skipped, run.ResultPending: Running,
+			}
+			return result{state: states[e.Result], outputs: e.Outputs}
+		}
+	}
+	return result{}
+}

@@ -1,0 +1,97 @@
+package api
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/chain"
+)
+
+type startChainInput struct {
+	Keyed
+	Body startChainBody
+}
+
+// startChainBody is like backfillInputBody.
+type startChainBody struct {
+	From bound `json:"from,omitempty" doc:"Start of a backfill, or the earliest due time of a repair. Days and local times are in the time zone of the first job."`
+	To   bound `json:"to,omitempty" doc:"End of a backfill, inclusive."`
+
+	Params paramValues `json:"params,omitempty" doc:"Values for parameters. Each goes to all jobs that declare it."`
+	admin.ChainOptions
+}
+
+type startChainOutput struct {
+	Status int
+	Body   admin.ChainPlan
+}
+
+// ChainNamed is the path of a chain.
+type ChainNamed struct {
+	Chain string `path:"chain" minLength:"1" maxLength:"256" doc:"ID of the chain, or at least four of its first characters."`
+}
+
+type chainStepInput struct {
+	ChainNamed
+	Step string `path:"step" enum:"pause,resume,cancel,stop" doc:"The action. After cancel, the dispatched runs of a backfill go on; stop ends them too."`
+}
+
+type chainStatusOutput struct{ Body chain.Status }
+
+func (s *server) chainRequests() {
+	const tag = "Chains"
+	missing := []int{http.StatusNotFound}
+	route(s, operation{
+		id: "start-chain", method: http.MethodPost, path: "/chains", tag: tag, role: access.Operator, status: http.StatusAccepted,
+		summary: "Run, backfill or repair jobs as one chain", errors: []int{http.StatusNotFound, http.StatusConflict},
+		about: "The status is 200 for a dry run, and if there is nothing to run.",
+	}, s.startChain)
+	route(s, operation{
+		id: "get-chain", method: http.MethodGet, path: "/chains/{chain}", tag: tag, role: access.Viewer, errors: missing,
+		summary: "Show how far a chain has come", about: "Each request reads from Kafka. The scope must cover all jobs of the chain.",
+	}, func(ctx context.Context, _ access.Principal, in *ChainNamed) (*chainStatusOutput, error) {
+		status, err := s.Kafka.Chain(ctx, in.Chain)
+		return s.visibleChain(ctx, in.Chain, &status, err)
+	})
+	route(s, operation{
+		id: "change-chain", method: http.MethodPost, path: "/chains/{chain}/{step}", tag: tag, role: access.Operator, status: http.StatusAccepted,
+		summary: "Pause, resume or cancel all steps of a chain", errors: missing, about: "The response shows the chain as it was before.",
+	}, func(ctx context.Context, who access.Principal, in *chainStepInput) (*chainStatusOutput, error) {
+		status, err := s.Writer(who).ChangeChain(ctx, in.Chain, admin.BackfillStep(in.Step))
+		return s.visibleChain(ctx, in.Chain, &status, err)
+	})
+}
+
+func (s *server) visibleChain(ctx context.Context, prefix string, status *chain.Status, err error) (*chainStatusOutput, error) {
+	if err != nil {
+		return nil, err
+	}
+	v, err := s.visibility(ctx)
+	if err == nil && !v.ConcealChain(status) {
+		return nil, &admin.NoChainError{Prefix: prefix}
+	}
+	return &chainStatusOutput{*status}, err
+}
+
+func (s *server) startChain(ctx context.Context, who access.Principal, in *startChainInput) (*startChainOutput, error) {
+	o := in.Body.ChainOptions
+	if len(o.Jobs) == 0 {
+		return nil, field("body.jobs", "must name a job", "")
+	}
+	zone, err := s.zoneOf(ctx, o.Jobs[0])
+	if err != nil {
+		return nil, err
+	}
+	from, to, err := s.bounds("body", in.Body.From, in.Body.To, zone)
+	if err != nil {
+		return nil, err
+	}
+	o.From, o.To, o.Key, o.Params = from, to.Last, in.Key, in.Body.Params.texts()
+	plan, err := s.Writer(who).StartChain(ctx, o)
+	if plan.Chain == "" {
+		return &startChainOutput{http.StatusOK, plan}, err
+	}
+	return &startChainOutput{http.StatusAccepted, plan}, err
+}
