@@ -20,6 +20,8 @@ type Reader interface {
 	Job(ctx context.Context, name string) (topic.Job, error)
 	// Jobs returns jobs in the order of their names.
 	Jobs(ctx context.Context, f JobFilter) ([]JobStatus, error)
+	// Status says in one sentence how the jobs are, and which need attention.
+	Status(ctx context.Context) (Status, error)
 	// Run returns the run whose ID begins with prefix, ignoring case.
 	Run(ctx context.Context, prefix string) (ledger.Run, error)
 	// Runs returns runs, newest due time first.
@@ -39,10 +41,8 @@ type Inspector interface {
 	Reader
 	// JobStates returns jobs with what their schedulers know about them.
 	JobStates(ctx context.Context, f JobFilter) (JobStates, error)
-	// JobStatus is like Jobs for one job, and reads less. It returns a *NoJobError.
-	JobStatus(ctx context.Context, name string) (JobStatus, error)
-	// Status says in one sentence how the jobs are, and which need attention.
-	Status(ctx context.Context) (Status, error)
+	// JobStatus is like JobStates for one job, without its runs. It returns a *NoJobError.
+	JobStatus(ctx context.Context, name string) (JobState, error)
 	// Explain says what happened to the due times of a job. It returns a *NoJobError
 	// if the job has neither a definition nor events.
 	Explain(ctx context.Context, name string, s Span) (Explained, error)
@@ -112,7 +112,8 @@ type Requester interface {
 	// RequeueDead runs a dead run again, once: callers that found its letter open get
 	// the same new run. It returns a *SettledError if the letter is not open. It needs no key.
 	RequeueDead(ctx context.Context, l *DeadLetter, o RerunOptions) (Receipt, error)
-	// Discard decides that a dead run will not run again. Its job may have been deleted.
+	// Discard decides that a dead run will not run again. Its job may have been deleted. Given the run of a
+	// due time that was lost by a need, it dismisses that due time and the lost ones before it.
 	Discard(ctx context.Context, r RunRef) (Receipt, error)
 	// MarkSucceeded lets a run that has ended without success count as a success for the jobs
 	// that need it. outputs are values for outputs that its job declares.

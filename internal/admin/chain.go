@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -26,6 +27,16 @@ type Chain struct {
 	Blockers []Blocker `json:"blockers" doc:"The first holds up the run, and each further one the one before it. The last is the cause."`
 	Cycle    []string  `json:"cycle,omitempty" doc:"Jobs that need each other, each the next one. The first is also the last."`
 	Cut      bool      `json:"cut,omitzero" doc:"True if the chain is longer than the list."`
+	// Repeat is another run for the due time of a skipped one.
+	Repeat *Repeat `json:"repeat,omitzero"`
+
+	facts adviceFacts
+}
+
+// Repeat is a run that has repaired a due time, or is about to.
+type Repeat struct {
+	Run       run.ID `json:"run"`
+	Succeeded bool   `json:"succeeded" doc:"True if it has succeeded or is marked so, and false while it is unfinished."`
 }
 
 // Blocker is the need that holds up a run, its dependant. If several do, it is one that leads to a
@@ -42,6 +53,8 @@ type Blocker struct {
 	State   run.State `json:"state,omitempty"`
 	EndedAt time.Time `json:"ended_at,omitzero"`
 	Why     string    `json:"why,omitempty"`
+	// Repeat is only set for the cause.
+	Repeat *Repeat `json:"repeat,omitzero"`
 }
 
 // FollowChain follows the needs that hold up r to their cause. The chain has no Blockers unless
@@ -51,6 +64,15 @@ func FollowChain(ctx context.Context, from Reader, r *ledger.Run) (Chain, error)
 	if r.AwaitsNeeds() {
 		c.Until = r.NeedsUntil
 	}
+	cause, err := c.follow(ctx, from, r)
+	if err == nil && len(c.Blockers) > 0 && len(c.Cycle) == 0 {
+		err = c.gather(ctx, from, r, cause)
+	}
+	return c, err
+}
+
+// follow adds the blockers of r, and returns the run of the last one, or nil.
+func (c *Chain) follow(ctx context.Context, from Reader, r *ledger.Run) (*ledger.Run, error) {
 	path := []string{r.Job}
 	for r != nil && r.HeldByNeeds() {
 		if c.Cut = len(c.Blockers) == MaxBlockers; c.Cut {
@@ -58,26 +80,44 @@ func FollowChain(ctx context.Context, from Reader, r *ledger.Run) (Chain, error)
 		}
 		unmet, err := unmetNeeds(ctx, from, r)
 		if err != nil || len(unmet) == 0 {
-			return c, err
+			return r, err
 		}
 		b := blockerOf(r, unmet)
+		past := b.Job == r.Job                                  // depends_on_past, which is no cycle
+		if f := b.Failure; past && f != nil && f.Job == b.Job { // however many due times wait in between
+			b.Run, b.Due, b.Result = f.Run, f.Due, run.ResultFailed
+		}
 		if r, err = b.describe(ctx, from); err != nil {
-			return c, err
+			return nil, err
 		}
 		c.Blockers = append(c.Blockers, b)
+		if past {
+			continue
+		}
 		if i := slices.Index(path, b.Job); i >= 0 {
 			c.Cycle = append(path[i:], b.Job)
-			return c, nil
+			break
 		}
 		path = append(path, b.Job)
 	}
-	return c, nil
+	return r, nil
+}
+
+// dependant returns the job and the due time that blocker i holds up.
+func (c *Chain) dependant(i int) (string, time.Time) {
+	if i == 0 {
+		return c.Job, c.Due
+	}
+	return c.Blockers[i-1].Job, c.Blockers[i-1].Due
 }
 
 // unmetNeeds is like r.Unmet. For a waiting run it leaves out the needs that an edit has removed,
 // and adds those without an answer.
 func unmetNeeds(ctx context.Context, from Reader, r *ledger.Run) ([]run.NeedStatus, error) {
 	unmet := r.Unmet()
+	if variable, ok := strings.CutPrefix(r.Reason, run.ReasonMissingOutput+": "); ok { // that need was met
+		return slices.DeleteFunc(slices.Clone(r.Needs), func(s run.NeedStatus) bool { return !strings.HasPrefix(variable, job.InputVariable(s.Job, "")) }), nil
+	}
 	if !r.AwaitsNeeds() {
 		return unmet, nil
 	}
@@ -85,13 +125,14 @@ func unmetNeeds(ctx context.Context, from Reader, r *ledger.Run) ([]run.NeedStat
 	if errors.As(err, new(*NoJobError)) {
 		return unmet, nil
 	}
+	wanted := stillWanted(&j.Job, r)
 	unmet = slices.DeleteFunc(unmet, func(s run.NeedStatus) bool {
-		return s.Job != "" && !slices.ContainsFunc(j.Job.Needs, func(n job.Need) bool { return n.Job == s.Job })
+		return s.Job != "" && (s.Job != r.Job || !j.Job.DependsOnPast) && !slices.ContainsFunc(wanted, func(n job.Need) bool { return n.Job == s.Job })
 	})
 	answered := func(name string) bool {
 		return slices.ContainsFunc(r.Needs, func(s run.NeedStatus) bool { return s.Job == name || s.Job == "" })
 	}
-	for _, need := range j.Job.Needs {
+	for _, need := range wanted {
 		if answered(need.Job) {
 			continue
 		}
@@ -102,6 +143,14 @@ func unmetNeeds(ctx context.Context, from Reader, r *ledger.Run) ([]run.NeedStat
 		unmet = append(unmet, status)
 	}
 	return unmet, err
+}
+
+// stillWanted returns the needs of j, without those with on: any_failure if r has met one of them.
+func stillWanted(j *job.Job, r *ledger.Run) []job.Need {
+	oneFailed := slices.ContainsFunc(j.Needs, func(n job.Need) bool {
+		return n.On == job.OnAnyFailure && slices.ContainsFunc(r.Needs, func(s run.NeedStatus) bool { return s.Job == n.Job && s.Verdict == run.VerdictMet })
+	})
+	return slices.DeleteFunc(slices.Clone(j.Needs), func(n job.Need) bool { return oneFailed && n.On == job.OnAnyFailure })
 }
 
 // blockerOf returns the first of the unmet needs of r as a Blocker.

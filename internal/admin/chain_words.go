@@ -14,6 +14,17 @@ import (
 // hiddenJob stands for the name of a job that is hidden or, for a principal with a scope, missing.
 const hiddenJob = "a job that is missing or outside of your scope"
 
+// ownPast stands for the need that a job with depends_on_past has on itself.
+const ownPast = "its previous due time"
+
+// needName returns what sentences call a need of a job.
+func needName(of, need string) string {
+	if need == of {
+		return ownPast
+	}
+	return cmp.Or(need, hiddenJob)
+}
+
 // ExplainedChain is a chain with its words, as commands and the API return it.
 type ExplainedChain struct {
 	Chain
@@ -34,9 +45,10 @@ func (c *Chain) Text(clock func(time.Time) string) string {
 	}
 	var steps []string
 	for i := range c.Blockers {
-		steps = append(steps, c.Blockers[i].step())
+		name, due := c.dependant(i)
+		steps = append(steps, c.Blockers[i].step(name, due, clock))
 	}
-	text, last := c.Job+" "+strings.Join(steps, ", which "), &c.Blockers[len(c.Blockers)-1]
+	text, last := c.Job+" "+strings.Join(slices.Compact(steps), ", which "), &c.Blockers[len(c.Blockers)-1]
 	switch {
 	case len(c.Cycle) > 0:
 		return text + ": these needs form a cycle, " + strings.Join(c.Cycle, " → ")
@@ -45,13 +57,38 @@ func (c *Chain) Text(clock func(time.Time) string) string {
 	case last.Job == "":
 		return text
 	}
-	return text + ", which " + last.cause(clock)
+	if last.Result == run.ResultExpired && len(c.facts.lacking) > 0 {
+		return text + ", which succeeded without the output " + run.JobList(c.facts.lacking)
+	}
+	return text + ", which " + last.cause(clock) + last.Repeat.words("; it")
+}
+
+// words says what r, which may be nil, has done for the due time that subject names.
+func (r *Repeat) words(subject string) string {
+	switch {
+	case r == nil:
+		return ""
+	case r.Succeeded:
+		return fmt.Sprintf("%s counts as succeeded by run %.8s", subject, r.Run)
+	}
+	return fmt.Sprintf("%s is being run again as %.8s", subject, r.Run)
 }
 
 // step says how b holds up its dependant.
-func (b *Blocker) step() string {
+func (b *Blocker) step(dependant string, due time.Time, clock func(time.Time) string) string {
 	name := cmp.Or(b.Job, hiddenJob)
+	if b.Job == dependant {
+		name = "an earlier due time of its own"
+	} else if b.Due.After(due) && !due.IsZero() {
+		name += " (its run of " + clock(b.Due) + " stands in for one that it missed)"
+	}
+	var others []string
+	for _, other := range b.Others {
+		others = append(others, needName(dependant, other))
+	}
 	switch {
+	case b.Skip == run.ReasonMissingOutput:
+		return "was skipped because its command uses a missing output of " + name
 	case b.Skip == run.ReasonNeedsTimeout:
 		return "was skipped at its needs_timeout, waiting for " + name
 	case b.Skip == run.ReasonNeedsFull:
@@ -61,7 +98,7 @@ func (b *Blocker) step() string {
 	case b.Skip != "":
 		return "was skipped because of " + name
 	case len(b.Others) > 0:
-		return "waits (besides " + run.JobList(b.Others) + ") for " + name
+		return "waits (besides " + run.JobList(others) + ") for " + name
 	}
 	return "waits for " + name
 }
@@ -82,6 +119,9 @@ func (b *Blocker) cause(clock func(time.Time) string) string {
 	case run.ResultPending:
 		return b.progress(clock)
 	case run.ResultSkipped:
+		if b.Due.IsZero() {
+			return "was skipped" + because(run.Words(b.Reason))
+		}
 		return "was skipped at " + clock(b.Due) + because(cmp.Or(b.Why, run.Words(b.Reason)))
 	case run.ResultSucceeded:
 		return "succeeded"
@@ -122,69 +162,6 @@ func (b *Blocker) progress(clock func(time.Time) string) string {
 	return "is " + string(b.State)
 }
 
-// Advice returns what a user can do about the chain, as sentences with commands.
-func (c *Chain) Advice() []string {
-	if len(c.Blockers) == 0 {
-		return nil
-	}
-	if len(c.Cycle) > 0 {
-		return []string{"remove one of these needs from its job; until then, their runs end at needs_timeout"}
-	}
-	last := &c.Blockers[len(c.Blockers)-1]
-	if c.Cut || last.Job == "" || last.Skip == run.ReasonUpstreamSucceeded {
-		return nil
-	}
-	advice := last.repairs()
-	if last.Result == run.ResultNotDue || last.Result == run.ResultPending && last.Skip == "" {
-		return advice
-	}
-	// A repair releases waiting runs only. Skipped ones must run again, the most upstream one first.
-	for i, blocker := range slices.Backward(c.Blockers) {
-		if blocker.Skip == "" {
-			continue
-		}
-		name, due := c.Job, c.Due
-		if i > 0 {
-			name, due = c.Blockers[i-1].Job, c.Blockers[i-1].Due
-		}
-		return append(advice, "a skipped run does not continue: "+backfillAdvice(name, due)+", and with --downstream those of its dependants")
-	}
-	return advice
-}
-
-// repairs returns the ways to give the due time that b is about a success.
-func (b *Blocker) repairs() []string {
-	backfill := backfillAdvice(b.Job, b.Due)
-	mark := fmt.Sprintf("\"belfry mark-succeeded %.8s\" lets the chain continue without it", b.Run)
-	switch b.Result {
-	case run.ResultFailed:
-		if b.Run != "" {
-			return []string{fmt.Sprintf("\"belfry dead requeue %.8s\" runs %s again, and the chain continues after its success", b.Run, b.Job), mark}
-		}
-		return []string{backfill}
-	case run.ResultSkipped:
-		if b.Run != "" {
-			return []string{backfill, mark}
-		}
-		return []string{backfill}
-	case run.ResultExpired, run.ResultUnknown, run.ResultNone:
-		return []string{backfill, "--ignore-needs requests a run that does not wait"}
-	case run.ResultNoJob:
-		return []string{"create " + b.Job + ", or remove the need"}
-	case run.ResultRefused:
-		return []string{"let some dependants of " + b.Job + " need a job in between"}
-	case run.ResultPending, run.ResultSucceeded, run.ResultNotDue:
-	}
-	return nil
-}
-
-func backfillAdvice(name string, due time.Time) string {
-	if due.IsZero() {
-		return fmt.Sprintf("\"belfry backfill %s\" runs its due time", name)
-	}
-	return fmt.Sprintf("\"belfry backfill %s --from %s --to %[2]s\" runs its due time", name, due.UTC().Format(time.RFC3339Nano))
-}
-
 // NeedsText says in a few words, for lists, what a waiting run waits for or who marked it as
 // succeeded. It returns "" for other runs.
 func NeedsText(r *ledger.Run, clock func(time.Time) string) string {
@@ -194,12 +171,12 @@ func NeedsText(r *ledger.Run, clock func(time.Time) string) string {
 		return strings.TrimSuffix("marked as succeeded by "+r.Marked.By, " by ")
 	case !r.AwaitsNeeds() || len(unmet) == 0:
 		return ""
-	case unmet[0].Failure != nil:
+	case unmet[0].Failure != nil && unmet[0].Job != r.Job:
 		return unmet[0].Failure.Words("waits", clock)
 	}
 	var names []string
 	for i := range unmet {
-		names = append(names, cmp.Or(unmet[i].Job, hiddenJob))
+		names = append(names, needName(r.Job, unmet[i].Job))
 	}
 	return "waits for " + run.JobList(names)
 }

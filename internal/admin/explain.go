@@ -18,8 +18,10 @@ type Explained struct {
 	Zone       string     `json:"timezone"`
 	Invalid    string     `json:"invalid,omitempty"`
 	// Aside is the reason why the job is set aside, or empty.
-	Aside    string    `json:"set_aside,omitempty"`
-	Verdicts []Verdict `json:"verdicts"`
+	Aside string `json:"set_aside,omitempty"`
+	// Postponed says that due times stay undecided because too many runs wait for their needs.
+	Postponed bool      `json:"postponed,omitzero"`
+	Verdicts  []Verdict `json:"verdicts"`
 	// Period is the span, in the job's zone.
 	Period Period `json:"period,omitzero" doc:"The time range, which includes its end."`
 	// Next is the first due time after the span, or zero.

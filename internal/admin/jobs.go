@@ -29,6 +29,8 @@ type JobStatus struct {
 	Aside string `json:"set_aside,omitempty"`
 	// Inherited is the schedule and zone of a job that has the due times of another, or nil.
 	Inherited *job.Timing `json:"inherited,omitzero"`
+	// Blocked is nil unless needs block a run of the job or have lost it a due time.
+	Blocked *shard.Blocked `json:"blocked,omitzero"`
 }
 
 // NewJobStatus returns the status at now of a job. paused says that a pause was

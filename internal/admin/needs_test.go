@@ -83,8 +83,8 @@ func TestChainLeadsToTheFailure(t *testing.T) {
 	c := b.chain(report)
 	require.Equal(t, "report waits (besides audit) for load, which waits for extract, which failed at 9m0s: no", c.Sentence)
 	require.Equal(t, b.ago(-60), c.Until)
-	require.Len(t, c.Steps, 2)
-	require.Contains(t, c.Steps[0], "belfry dead requeue "+string(extract.ID[:8]))
+	require.Len(t, c.Steps, 3)
+	require.Contains(t, c.Steps[1], "belfry dead requeue "+string(extract.ID[:8]))
 	require.Empty(t, b.chain(extract).Blockers)
 	_, body := b.send(http.MethodGet, api.Prefix+"/runs/"+string(load.ID)+"/chain?timezone=UTC", "")
 	require.Contains(t, body, `"text":"load waits for extract, which failed at `+extract.Due.Format(time.DateTime)+` UTC: no"`)
@@ -100,7 +100,9 @@ func TestChainLeadsToTheFailure(t *testing.T) {
 	skip(report, run.NeedStatus{Job: "load", Result: run.ResultPending, Verdict: run.VerdictNever, Failure: &passed})
 	c = b.chain(report)
 	require.Equal(t, "report was skipped because of load, which was skipped because of extract, which failed at 9m0s: no", c.Sentence)
-	require.Contains(t, c.Steps[len(c.Steps)-1], "belfry backfill load --from "+load.Due.Format(time.RFC3339))
+	require.Len(t, c.Steps, 2, "a requeue would not continue the chain")
+	require.Contains(t, c.Steps[0], "belfry repair extract --since "+load.Due.Format(time.RFC3339))
+	require.Contains(t, c.Steps[1], "belfry dismiss report")
 }
 
 func TestChainNamesCyclesAndIsBounded(t *testing.T) {

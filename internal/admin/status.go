@@ -38,6 +38,7 @@ const MaxTroubled = 8
 type Counts struct {
 	Jobs    int `json:"jobs"`
 	Failing int `json:"failing" doc:"Jobs whose last run failed."`
+	Blocked int `json:"blocked" doc:"Jobs with a run that is blocked, or a due time that was lost, by a need."`
 	Late    int `json:"late" doc:"Jobs with a run that is more than a minute overdue."`
 	Unmet   int `json:"not_in_time" doc:"Jobs that miss done_by or expect_success_within, up to 8."`
 	Paused  int `json:"paused"`
@@ -61,6 +62,7 @@ type Condition string
 // The conditions.
 const (
 	ConditionFailing Condition = "failing"
+	ConditionBlocked Condition = "blocked"
 	ConditionLate    Condition = "late"
 	ConditionUnmet   Condition = "not_in_time"
 )
@@ -68,19 +70,19 @@ const (
 // JobTrouble is a job that needs attention.
 type JobTrouble struct {
 	Job       string    `json:"job"`
-	Condition Condition `json:"condition" enum:"failing,late,not_in_time"`
-	Run       run.ID    `json:"run,omitempty" doc:"The last run that failed."`
+	Condition Condition `json:"condition" enum:"failing,late,not_in_time,blocked"`
+	Run       run.ID    `json:"run,omitempty" doc:"The last run that failed, or one that is blocked or lost."`
 	Why       string    `json:"why"`
 }
 
-// Summary returns the level and one sentence about all jobs. blocked says that a problem keeps jobs
+// Summary returns the level and one sentence about all jobs. stopped says that a problem keeps jobs
 // from running or changing.
-func (c *Counts) Summary(blocked bool) (Level, string) {
+func (c *Counts) Summary(stopped bool) (Level, string) {
 	worse, warn := c.clauses()
 	switch {
 	case c.Jobs > 0 && len(worse) > 0:
 		return LevelError, sentence(append(worse, warn...))
-	case blocked:
+	case stopped:
 		return LevelError, "Something keeps jobs from running or changing."
 	case c.Jobs == 0:
 		return LevelEmpty, "There are no jobs yet."
@@ -96,6 +98,9 @@ func (c *Counts) Summary(blocked bool) (Level, string) {
 func (c *Counts) clauses() (worse, warn []string) {
 	if c.Failing > 0 {
 		worse = append(worse, fmt.Sprintf("%d of %s %s failing", c.Failing, counted(c.Jobs, "job"), isOrAre(c.Failing)))
+	}
+	if c.Blocked > 0 {
+		worse = append(worse, fmt.Sprintf("%s %s blocked", counted(c.Blocked, "job"), isOrAre(c.Blocked)))
 	}
 	if c.Aside > 0 {
 		worse = append(worse, fmt.Sprintf("%d %s suspended", c.Aside, isOrAre(c.Aside)))

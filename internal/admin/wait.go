@@ -21,6 +21,7 @@ const (
 	WaitTime       WaitKind = "time" // its due time, or its jitter
 	WaitBackoff    WaitKind = "backoff"
 	WaitNeeds      WaitKind = "needs"
+	WaitBlackout   WaitKind = "blackout"
 	WaitEarlierRun WaitKind = "earlier_run"
 	WaitWorker     WaitKind = "worker"
 	WaitLabel      WaitKind = "label"
@@ -31,7 +32,7 @@ const (
 
 // Wait says what a run that has not started waits for.
 type Wait struct {
-	For WaitKind `json:"for" doc:"time, backoff, needs, earlier_run, worker, label, slot, resources or scheduler."`
+	For WaitKind `json:"for" doc:"time, backoff, needs, blackout, earlier_run, worker, label, slot, resources or scheduler."`
 	// Text contains no time of day, so that it suits every time zone.
 	Text  string    `json:"text" doc:"The same in words, with the cause."`
 	Until time.Time `json:"until,omitzero" doc:"When the wait ends, if that is known."`
@@ -43,6 +44,11 @@ func (w *Wait) String() string {
 		return ""
 	}
 	return w.Text
+}
+
+// ForWorker reports whether the run waits for a worker or for room on one. w may be nil.
+func (w *Wait) ForWorker() bool {
+	return w != nil && slices.Contains([]WaitKind{WaitWorker, WaitLabel, WaitSlot, WaitResources}, w.For)
 }
 
 func waitingFor(kind WaitKind, what string) *Wait {
@@ -120,7 +126,9 @@ func heldBack(r *ledger.Run) *Wait {
 	}
 	switch bare := run.BareReason(reason); {
 	case r.AwaitsNeeds():
-		return waitingFor(WaitNeeds, neededText(r.Unmet()))
+		return waitingFor(WaitNeeds, neededText(r.Job, r.Unmet()))
+	case strings.HasPrefix(reason, job.ReasonBlackout):
+		return &Wait{For: WaitBlackout, Text: "waiting for the end of a blackout", Until: r.NotBefore}
 	case bare == run.ReasonOverlap:
 		return waitingFor(WaitEarlierRun, "an earlier run of the job to end")
 	case bare == run.ReasonReplaced:
@@ -139,16 +147,19 @@ func noWorker(reason string) *Wait {
 	return waitingFor(WaitWorker, "a worker: "+run.Words(reason))
 }
 
-func neededText(unmet []run.NeedStatus) string {
+func neededText(name string, unmet []run.NeedStatus) string {
 	if len(unmet) == 0 {
 		return "the jobs that it needs"
+	}
+	if unmet[0].Job == name {
+		return ownPast + " to succeed"
 	}
 	if f := unmet[0].Failure; f != nil {
 		return strings.Join(append(slices.Clone(f.Via), f.Job), ", which waits for ") + ", which failed"
 	}
 	var names []string
 	for i := range unmet {
-		names = append(names, cmp.Or(unmet[i].Job, hiddenJob))
+		names = append(names, needName(name, unmet[i].Job))
 	}
 	return run.JobList(names) + ", which it needs"
 }

@@ -30,7 +30,8 @@ type jobMetrics struct {
 
 	lastSuccess, nextDue, successWithin, failures *prometheus.GaugeVec
 	late, paused, running, runningFor, queued     *prometheus.GaugeVec
-	leftOut                                       prometheus.Gauge
+	blocked                                       *prometheus.GaugeVec
+	leftOut, allBlocked                           prometheus.Gauge
 }
 
 func newJobMetrics(reg prometheus.Registerer) *jobMetrics {
@@ -44,11 +45,13 @@ func newJobMetrics(reg prometheus.Registerer) *jobMetrics {
 		nextDue:       gauges(metric.Traffic, "belfry_job_next_due_timestamp_seconds", "When the job is due next; 0 if never, or while it is paused."),
 		successWithin: gauges(metric.Fact, "belfry_job_success_within_seconds", "The job's expect_success_within; 0 if it has none."),
 		failures:      gauges(metric.Errors, "belfry_job_failures_in_row", "Runs that failed since the last success, of the last 30."),
+		blocked:       gauges(metric.Errors, "belfry_job_blocked", "1 if a due time of the job is blocked or lost by a need, else 0. Only for jobs with needs or depends_on_past."),
 		late:          gauges(metric.Latency, "belfry_job_late", "1 if a run of the job should have started and has not, else 0."),
 		paused:        gauges(metric.Fact, "belfry_job_paused", "1 if the job is paused, else 0."),
 		running:       gauges(metric.Saturation, "belfry_job_running_runs", "Runs of the job that have started and not ended."),
 		runningFor:    gauges(metric.Latency, "belfry_job_running_seconds", "Age of the oldest running run among the job's last 30 runs, or 0."),
 		queued:        gauges(metric.Saturation, "belfry_job_queued_runs", "Runs of the job that are neither started nor ended."),
+		allBlocked:    k.Gauge(metric.Errors, "belfry_jobs_blocked", "Selected jobs with a due time that is blocked or lost by a need, including those that are not shown."),
 		leftOut:       k.Gauge(metric.Errors, "belfry_jobs_left_out", "Selected jobs that are not shown, because there are more than 5,000."),
 	}
 }
@@ -61,8 +64,12 @@ func (m *jobMetrics) set(r *history.JobRow, now time.Time) {
 	set(m.nextDue, unix(r.Next))
 	set(m.successWithin, r.Job.Job.ExpectSuccessWithin.Seconds())
 	set(m.failures, float64(r.FailuresInRow))
-	set(m.late, oneIf(r.Late))
-	set(m.paused, oneIf(r.Paused))
+	health := r.Health()
+	if r.Job.Job.Waits() { // a tenth series for every job would exceed the sample_limit of 50,000
+		set(m.blocked, oneIf(health.Blocked))
+	}
+	set(m.late, oneIf(health.Late))
+	set(m.paused, oneIf(health.Paused))
 	set(m.running, float64(r.Running))
 	set(m.runningFor, runningFor(r.Strip, now).Seconds())
 	set(m.queued, float64(r.Queued))
@@ -133,6 +140,7 @@ func (m *jobMetrics) find(ctx context.Context, db *history.DB, patterns []string
 				return shown[name] || name != prefix && !(open && strings.HasPrefix(name, prefix))
 			})
 			for i := range rows {
+				m.allBlocked.Add(oneIf(rows[i].Health().Blocked))
 				if len(shown) == maxShownJobs {
 					m.leftOut.Inc()
 					continue

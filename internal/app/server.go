@@ -129,7 +129,7 @@ func (n *process) startServer(ctx context.Context, o serving) (string, error) {
 	}
 	db, err := history.Open(ctx, history.Options{
 		Path: filepath.Join(o.data, "history.db"), Names: n.Names, Shards: n.topics.Shards, Log: n.Log, Yield: n.bursts.yield,
-		KeepFor: n.HistoryRetention,
+		KeepFor: n.HistoryRetention, KafkaProblems: n.topics.KafkaProblems(n.Log),
 	})
 	if err != nil {
 		return "", err
@@ -163,7 +163,7 @@ func (n *process) startServer(ctx context.Context, o serving) (string, error) {
 		return "", err
 	}
 	programs, err := api.New(api.Options{
-		Reader: db, Kafka: &topics, Client: n.topics.Client, Writer: mutator.As, History: db, Ingester: ingester, Status: pages.Status,
+		Reader: db, Kafka: &topics, Client: n.topics.Client, Writer: mutator.As, History: db, Ingester: ingester,
 		Shards: n.topics.Shards, Notices: notices, Version: n.Version, Log: n.Log, BasePath: o.basePath(),
 	})
 	if err != nil {

@@ -22,18 +22,18 @@ func clockIn(zone *time.Location) func(time.Time) string {
 	return func(at time.Time) string { return render.WhenIn(at, zone) }
 }
 
-// latestHeld returns the latest verdict whose run is held up by a failure, or else the latest whose run
-// waits or has waited in vain, or nil. The very latest due time often only waits for a run that goes well.
+// latestHeld returns the latest verdict whose run is blocked, or is lost and not repaired, or else the latest
+// whose run waits for its needs, or nil. The very latest due time often only waits for a run that goes well.
 func latestHeld(verdicts []verdict) (held *verdict) {
-	for i := range slices.Backward(verdicts) {
-		r := verdicts[i].Entry.Run
-		if r == nil || !r.HeldByNeeds() {
-			continue
-		}
-		if unmet := r.Unmet(); len(unmet) > 0 && unmet[0].Failure != nil {
+	repaired := map[int64]bool{}
+	for i := range slices.Backward(verdicts) { // a repair comes after the run that it repeats
+		switch r := verdicts[i].Entry.Run; {
+		case r == nil:
+		case r.State == run.StateSucceeded || r.Marked != nil:
+			repaired[r.Due.UnixNano()] = true
+		case r.Blocked() || r.LostToNeeds() && !repaired[r.Due.UnixNano()]:
 			return &verdicts[i]
-		}
-		if held == nil && (r.AwaitsNeeds() || run.BareReason(r.Reason) == run.ReasonNeedsTimeout) {
+		case held == nil && r.AwaitsNeeds():
 			held = &verdicts[i]
 		}
 	}

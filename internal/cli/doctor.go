@@ -200,7 +200,7 @@ func jobFacts(s *admin.JobState, now time.Time) diagnosis.Job {
 		return dispatched && now.Sub(a.NotBefore) > overdueAfter
 	})
 	facts := diagnosis.JobOf(j, s.Paused)
-	facts.Aside, facts.Late, facts.Running = s.Aside, late, s.Running()
+	facts.Aside, facts.Late, facts.Running, facts.Blocked = s.Aside, late, s.Running(), s.Health().Blocked
 	return facts
 }
 

@@ -123,6 +123,9 @@ func (c *explainCmd) Run(ctx context.Context, s *session) error {
 
 // explainAll lists the due times, and follows the chain of the latest run that its needs hold up.
 func (c *explainCmd) explainAll(ctx context.Context, s *session, from admin.Reader, x *admin.Explained, zone *time.Location) error {
+	if len(x.Verdicts) > 0 && x.Verdicts[0].Fate == admin.Superseded && c.Output != "json" { // the job did not have these due times
+		x.Verdicts = x.Verdicts[1:]
+	}
 	if over := len(x.Verdicts) - c.Limit; c.Limit > 0 && over > 0 {
 		x.Verdicts = x.Verdicts[over:]
 		defer s.cutNote(c.Limit, "due times", "-n 0 shows all")
@@ -234,9 +237,10 @@ func words(v *admin.Verdict, x *admin.Explained, zone *time.Location) (became, b
 			return became, because
 		}
 		return became, map[run.Trigger]string{
-			run.TriggerCatchUp: "caught up later, because no scheduler was running at that time",
-			run.TriggerManual:  "somebody requested it",
-			run.TriggerRequeue: "somebody requeued it",
+			run.TriggerCatchUp:  "caught up later, because no scheduler was running at that time",
+			run.TriggerManual:   "somebody requested it",
+			run.TriggerRequeue:  "somebody requeued it",
+			run.TriggerBackfill: "part of a backfill or a repair",
 		}[v.Entry.Run.Trigger]
 	}
 	switch v.Fate {
@@ -247,6 +251,9 @@ func words(v *admin.Verdict, x *admin.Explained, zone *time.Location) (became, b
 	case admin.Forgotten:
 		return "unrecorded", "decided, but its events have been deleted"
 	case admin.Undecided:
+		if x.Postponed {
+			return became, "postponed until fewer of the job's runs wait"
+		}
 		return became, "no scheduler has decided it yet; \"belfry members\" shows the live ones"
 	case admin.SetAside:
 		return "undecided", setAside(x.Job, x.Aside)
@@ -317,6 +324,9 @@ func (c *explainCmd) explainOne(ctx context.Context, s *session, from admin.Read
 			s.printf("  run %s (%s) on %s\n", v.Entry.Run.ID, render.OrDash(string(v.Entry.Run.Trigger)), render.OrDash(v.Entry.Run.Cluster))
 			if params := v.Entry.Run.Params; len(params) > 0 {
 				s.printf("  with %s\n", admin.PairsText(params))
+			}
+			if r := v.Entry.Run; r.Backfill != "" && r.Trigger != run.TriggerBackfill {
+				s.printf("  adopted by backfill %s while it waited\n", r.Backfill)
 			}
 			printNeeds(s, v.Entry.Run, local.Location())
 			layout := "2006-01-02 15:04:05.000"

@@ -21,7 +21,7 @@ type jobsCmd struct {
 	Cluster string   `placeholder:"NAME" help:"Only jobs of this cluster."`
 	labelFlag
 	Text   string   `placeholder:"TEXT" help:"Only jobs with this text in their name, description or command."`
-	Health []string `enum:"failing,late,running,paused,suspended,aside,ok" placeholder:"WORD" help:"Only jobs that are any of these: ${enum}. Suspended and aside are the same; ok is not failing, late, paused or suspended."`
+	Health []string `enum:"failing,late,running,paused,suspended,aside,ok,blocked" placeholder:"WORD" help:"Only jobs that are any of these: ${enum}. Suspended and aside are the same; ok is not failing, blocked, late, paused or suspended."`
 }
 
 func (jobsCmd) Help() string {
@@ -102,11 +102,7 @@ func (c *jobsCmd) Run(ctx context.Context, s *session) error {
 
 // matches applies the filters that a selector does not have.
 func (c *jobsCmd) matches(j *admin.JobState) bool {
-	is := map[string]bool{
-		"failing": j.Failing(), "late": j.Late, "running": j.Phase(time.Now()) == admin.PhaseRunning, "paused": j.Paused,
-		"suspended": j.Aside != "", "aside": j.Aside != "", "ok": !j.Failing() && !j.Late && !j.Paused && j.Aside == "",
-	}
-	if len(c.Health) > 0 && !slices.ContainsFunc(c.Health, func(word string) bool { return is[word] }) {
+	if len(c.Health) > 0 && !slices.ContainsFunc(c.Health, j.Health().Is) {
 		return false
 	}
 	return c.Text == "" || strings.Contains(admin.SearchText(&j.Job.Job), strings.ToLower(strings.TrimSpace(c.Text)))
@@ -140,7 +136,7 @@ func jobsTable(jobs []jobAnswer, now time.Time) *render.Table {
 			last, ended = render.StateCell(j.Last.State), render.Wording{Piped: j.Last.EndedAt, Shown: render.InZone{At: j.Last.EndedAt, Zone: zones[zone]}}
 		}
 		t.Add(def.Name, def.Cluster, render.OrDash(admin.ScheduleText(def)), zone, next, doing(j, now), last, ended,
-			render.OrDash(admin.ActionText(&def.Action)), render.OrDash(admin.PairsText(def.Labels)), render.OrDash(cmp.Or(j.Pause.Text(clockIn(zones[zone])), j.Wait.String())))
+			render.OrDash(admin.ActionText(&def.Action)), render.OrDash(admin.PairsText(def.Labels)), render.OrDash(cmp.Or(j.Pause.Text(clockIn(zones[zone])), admin.BlockedText(j.Blocked), j.Wait.String())))
 	}
 	return t
 }
@@ -164,6 +160,8 @@ func doing(j *admin.JobState, now time.Time) any {
 		return render.Wording{Piped: "set aside", Shown: "suspended"}
 	case j.Paused:
 		return "paused"
+	case j.Blocked != nil:
+		return "blocked"
 	case len(j.Active) == 0:
 		return render.Wording{Piped: "-", Shown: render.OrDash(string(phase))}
 	case j.Active[0].State != run.StateWaiting && j.Active[0].NotBefore.After(now):

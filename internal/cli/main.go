@@ -98,6 +98,7 @@ type operation struct {
 	Notices  noticesCmd  `cmd:"" group:"runs" help:"List notices about jobs, or send a test."`
 
 	MarkSucceeded markSucceededCmd `cmd:"" group:"runs" help:"Let a run count as a success for the jobs that need it."`
+	Dismiss       dismissCmd       `cmd:"" group:"runs" help:"Give up the due times that jobs lost by a need."`
 
 	Members membersCmd `cmd:"" group:"kafka" help:"List schedulers and workers, and which shards they own."`
 	Topics  topicsCmd  `cmd:"" group:"kafka" help:"Create, list or resize Belfry's topics."`

@@ -19,7 +19,8 @@ func (resumeCmd) Help() string {
 func (c *resumeCmd) Run(ctx context.Context, s *session) error {
 	return c.act(ctx, s, "resume", func(k admin.Backend, j *admin.JobStatus) (_ jobResult, err error) {
 		if c.single() {
-			if *j, err = k.JobStatus(ctx, c.Jobs[0]); err != nil {
+			found, err := k.JobStatus(ctx, c.Jobs[0])
+			if *j = found.JobStatus; err != nil {
 				return jobResult{}, err
 			}
 		}

@@ -64,6 +64,7 @@ func TestScript(t *testing.T) {
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){
 			"await":     await,
 			"until-not": untilNot,
+			"obey":      obey,
 			"capture":   capture,
 			"get":       get,
 			"status":    status,
@@ -128,6 +129,18 @@ func capture(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("no match for %s in:\n%s", args[split+1], ts.ReadFile("stdout"))
 	}
 	ts.Setenv(args[0], found[1])
+}
+
+// obey waits until explain advises a command, and runs that as it is printed:
+//
+//	obey COMMAND ARG-OF-EXPLAIN...
+func obey(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) < 2 {
+		ts.Fatalf("usage: obey COMMAND ARG-OF-EXPLAIN...")
+	}
+	advice := `"belfry (` + args[0] + ` [^"]*)"`
+	await(ts, false, slices.Concat([]string{"belfry", "explain"}, args[1:], []string{"--", advice}))
+	ts.Check(ts.Exec("belfry", strings.Fields(regexp.MustCompile(advice).FindStringSubmatch(ts.ReadFile("stdout"))[1])...))
 }
 
 // get requests a URL until it succeeds and the answer matches:

@@ -32,12 +32,14 @@ func (showCmd) Help() string {
 type showAnswer struct {
 	admin.JobStatus
 	Version string `json:"version"`
-	// Failure is the last run that has a result, if it failed. Waiting is the oldest one that is
+	// Failure is the last run that failed, if the job is failing. Waiting is the oldest one that is
 	// due and has not started.
 	Failure *ledger.Run        `json:"failure,omitempty"`
 	Waiting *admin.WaitingRun  `json:"waiting,omitempty"`
 	Running int                `json:"running"`
 	Runs    []admin.WaitingRun `json:"runs"`
+
+	health admin.Health
 }
 
 // Run describes a job.
@@ -56,7 +58,7 @@ func (c *showCmd) Run(ctx context.Context, s *session) error {
 		return err
 	}
 	now := time.Now()
-	a, shown := showAnswer{JobStatus: j, Version: j.Job.Job.Version()}, runs[:min(len(runs), max(c.Limit, 0))]
+	a, shown := showAnswer{JobStatus: j.JobStatus, health: j.Health(), Version: j.Job.Job.Version()}, runs[:min(len(runs), max(c.Limit, 0))]
 	var waiting []ledger.Run
 	for i := range runs { // newest first
 		r := &runs[i]
@@ -65,12 +67,9 @@ func (c *showCmd) Run(ctx context.Context, s *session) error {
 		} else if phase == admin.PhaseWaiting {
 			waiting = runs[i : i+1]
 		}
-		if hasResult(r) && (a.Failure == nil || r.EndedAt.After(a.Failure.EndedAt)) {
+		if a.health.Failing && r.State == run.StateDead && (a.Failure == nil || r.EndedAt.After(a.Failure.EndedAt)) {
 			a.Failure = r
 		}
-	}
-	if a.Failure != nil && a.Failure.State == run.StateSucceeded {
-		a.Failure = nil
 	}
 	waits, err := admin.FindWaits(ctx, k, slices.Concat(shown, waiting), now)
 	if err != nil {
@@ -154,7 +153,15 @@ func (a *showAnswer) condition() string {
 	for _, c := range []struct {
 		word string
 		is   bool
-	}{{"suspended", a.Aside != ""}, {"paused", a.Paused}, {"failing", a.Failure != nil}, {"running", a.Running > 0}, {"waiting", a.Waiting != nil}} {
+	}{
+		{"suspended", a.health.Suspended},
+		{"paused", a.health.Paused},
+		{"failing", a.health.Failing},
+		{"blocked", a.health.Blocked},
+		{"late", a.health.Late},
+		{"running", a.Running > 0},
+		{"waiting", a.Waiting != nil},
+	} {
 		if c.is {
 			words = append(words, c.word)
 		}
@@ -180,6 +187,10 @@ func (a *showAnswer) facts() [][2]string {
 		add("Failed", "%s", render.WhyCell(r.Reason, last.Outcome))
 		add("", "run %s, ended %s", render.Short(r.ID), render.When(r.EndedAt))
 		add("", "\"belfry logs %s\" shows its output", render.Short(r.ID))
+	}
+	if b := a.Blocked; b != nil {
+		add("Blocked", "%s", admin.BlockedText(b))
+		add("", "\"belfry explain %s\" says why, and what to do", cmp.Or(fmt.Sprintf("%.8s", b.Run), def.Name))
 	}
 	if w := a.Waiting; w != nil {
 		add("Not started", "%s", cmp.Or(w.Wait.String(), "waiting"))

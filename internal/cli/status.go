@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,8 +21,8 @@ type statusCmd struct {
 }
 
 func (statusCmd) Help() string {
-	return "Prints the sentence of the overview page, what keeps jobs from running, and the first jobs that fail or are late. " +
-		"The exit code is 7 if a job is failing or cannot run, 8 if jobs are only late or dead letters wait, and otherwise 0.\n\n" +
+	return "Prints the sentence of the overview page, what keeps jobs from running, and the first jobs that are failing, blocked or late. " +
+		"The exit code is 7 if a job is failing, is blocked by a need or cannot run, 8 if jobs are only late or dead letters wait, and otherwise 0.\n\n" +
 		"Examples:\n\n    belfry status\n    belfry status --watch\n    belfry status -o json"
 }
 
@@ -135,8 +134,7 @@ func printStatus(s *session, status *admin.Status) error {
 		return nil
 	}
 	t := render.NewTable("JOB", "STATE", "WHY…")
-	jobs := slices.SortedStableFunc(slices.Values(status.Jobs), func(a, b admin.JobTrouble) int { return cmp.Compare(a.Condition, b.Condition) })
-	for _, j := range jobs {
+	for _, j := range status.Jobs {
 		t.Add(j.Job, strings.ReplaceAll(string(j.Condition), "_", " "), j.Why)
 	}
 	s.printf("\n")
@@ -146,8 +144,14 @@ func printStatus(s *session, status *admin.Status) error {
 	if more := status.Counts.Failing - admin.MaxTroubled; more > 0 {
 		s.printf("… and %d more that are failing: belfry jobs --health failing\n", more)
 	}
+	if more := status.Counts.Blocked - admin.MaxTroubled; more > 0 {
+		s.printf("… and %d more that are blocked: belfry jobs --health blocked\n", more)
+	}
 	if more := status.Counts.Late - admin.MaxTroubled; more > 0 {
 		s.printf("… and %d more that are late: belfry jobs --health late\n", more)
+	}
+	if i := slices.IndexFunc(status.Jobs, func(j admin.JobTrouble) bool { return j.Condition == admin.ConditionBlocked && j.Run != "" }); i >= 0 {
+		s.note("\"belfry explain %s\" says what blocks %s, and what to do", render.Short(status.Jobs[i].Run), status.Jobs[i].Job)
 	}
 	return nil
 }

@@ -33,6 +33,7 @@ const jobs = `jobs:
     cluster: cluster-a
     schedule: "@every 1s"
     command: ["true"]
+    depends_on_past: true
 `
 
 // TestProcessesShowWhatThePageSays checks that a running process exposes each

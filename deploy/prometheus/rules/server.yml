@@ -44,3 +44,16 @@ groups:
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
           detect_within: 1m
           caused_by: 'a target that answers 400'
+      - alert: JobsBlocked
+        expr: 'max(belfry_jobs_blocked) > 0'
+        for: 5m
+        labels:
+          severity: sev3
+          notify: ticket
+          component: server
+        annotations:
+          summary: '{{ $value | humanize }} jobs have due times that are blocked or lost by a need'
+          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/JobsBlocked.md
+          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-job'
+          detect_within: 7m
+          caused_by: 'a failed run that another job needs'

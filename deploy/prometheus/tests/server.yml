@@ -82,3 +82,22 @@ tests:
       - expr: 'count(count_over_time(ALERTS{alertname="NoticesGivenUp",alertstate="firing"}[1h]))'
         eval_time: 180s
         exp_samples: []
+  - name: JobsBlocked fires within 7m
+    interval: 5s
+    input_series:
+      - {series: 'belfry_jobs_blocked{instance="server-1"}', values: '0+0x35 1+0x85'}
+    promql_expr_test:
+      - expr: 'count(count_over_time(ALERTS{alertname="JobsBlocked",alertstate="firing"}[1h]))'
+        eval_time: 175s
+        exp_samples: []
+      - expr: 'count(ALERTS{alertname="JobsBlocked",alertstate="firing"})'
+        eval_time: 600s
+        exp_samples: [{labels: '{}', value: 1}]
+  - name: JobsBlocked at a cold start
+    interval: 5s
+    input_series:
+      - {series: 'belfry_jobs_blocked{instance="server-1"}', values: '_x4 0+0x35'}
+    promql_expr_test:
+      - expr: 'count(count_over_time(ALERTS{alertname="JobsBlocked",alertstate="firing"}[1h]))'
+        eval_time: 180s
+        exp_samples: []

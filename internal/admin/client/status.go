@@ -7,7 +7,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 )
 
-// Status implements admin.Inspector.
+// Status implements admin.Reader.
 func (c *Client) Status(ctx context.Context) (admin.Status, error) {
 	var s admin.Status
 	err := c.get(ctx, "/status", nil, &s)
@@ -15,8 +15,8 @@ func (c *Client) Status(ctx context.Context) (admin.Status, error) {
 }
 
 // JobStatus implements admin.Inspector.
-func (c *Client) JobStatus(ctx context.Context, name string) (admin.JobStatus, error) {
+func (c *Client) JobStatus(ctx context.Context, name string) (admin.JobState, error) {
 	var row jobRow
 	err := c.get(ctx, jobPath(name), nil, &row)
-	return row.status(), ifMissing(err, &admin.NoJobError{Job: name})
+	return admin.JobState{JobStatus: row.status(), Failed: new(row.Failures > 0), Late: row.Late}, ifMissing(err, &admin.NoJobError{Job: name})
 }

@@ -46,6 +46,8 @@ type Job struct {
 	Aside string
 	// Late says that a dispatched run is overdue.
 	Late bool
+	// Blocked says that needs block a run or have lost a due time. A status lists such jobs itself, and leaves it unset.
+	Blocked bool
 	// Running is the number of its started runs, and Heavy says that its class is heavy.
 	Running int
 	Heavy   bool
@@ -84,7 +86,7 @@ func Check(f *Facts) []kafka.Finding {
 		{"a worker for each job", members && jobs, f.unserved()},
 		{"free slots", members && jobs, f.busy()},
 		{"jobs set aside", jobs, f.aside()},
-		{"needs", jobs && f.Graph != nil, f.needs()},
+		{"needs", jobs && f.Graph != nil, append(f.needs(), f.blocked()...)},
 	} {
 		if !c.known {
 			continue

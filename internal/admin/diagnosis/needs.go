@@ -39,3 +39,12 @@ func (f *Facts) needs() []problem {
 	}
 	return all[:min(len(all), maxNeedProblems)]
 }
+
+func (f *Facts) blocked() []problem {
+	return f.byProblem(func(j *Job) problem {
+		if !j.Blocked {
+			return problem{}
+		}
+		return problem{"these jobs have due times that are blocked or lost by a need", "belfry explain JOB; see docs/runbooks/JobsBlocked.md"}
+	})
+}

@@ -88,6 +88,7 @@ func (t *Topics) Explain(ctx context.Context, name string, s admin.Span) (admin.
 		return admin.Explained{}, err
 	}
 	x := admin.Explained{Job: name, Definition: def.Job, Zone: def.Zone.String(), Aside: states.Jobs[name].Aside, Refused: l.Refusals(name)}
+	x.Postponed = states.Jobs[name].Links != nil && len(states.Jobs[name].Links.Postponed.Ranges) > 0
 	x.Period = admin.NewPeriod(s.From, s.To, def.Zone)
 	if def.Job == nil && len(l.Runs())+len(l.Skips())+len(x.Refused) == 0 {
 		return admin.Explained{}, &admin.NoJobError{Job: name, Since: s.From}

@@ -115,7 +115,7 @@ func remembered(states map[string]shard.JobState, prefix string) []ledger.Run {
 		}
 	}
 	for name, st := range states {
-		for _, r := range unfinished(name, &st) {
+		for _, r := range admin.Unfinished(&st) {
 			r.Attempts, r.Needs = nil, nil // the state has too little of them
 			add(r)
 		}

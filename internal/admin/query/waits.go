@@ -2,7 +2,6 @@ package query
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -24,8 +23,8 @@ import (
 func (t *Topics) addWaits(ctx context.Context, jobs []admin.JobState, states map[string]shard.JobState, definition func(string) *job.Job) (failed error) {
 	s := admin.ReadSituation(ctx, t, t.now(), &failed)
 	s.Job, s.Running = definition, sync.OnceValue(func() (running []ledger.Run) {
-		for name, st := range states {
-			running = append(running, slices.DeleteFunc(unfinished(name, &st), func(r ledger.Run) bool { return r.State != run.StateStarted })...)
+		for _, st := range states {
+			running = append(running, slices.DeleteFunc(admin.Unfinished(&st), func(r ledger.Run) bool { return r.State != run.StateStarted })...)
 		}
 		slices.SortFunc(running, admin.OldestFirst)
 		return running
@@ -33,37 +32,9 @@ func (t *Topics) addWaits(ctx context.Context, jobs []admin.JobState, states map
 	for i := range jobs {
 		name := jobs[i].Job.Job.Name
 		st := states[name]
-		jobs[i].Wait = s.OldestWait(unfinished(name, &st))
+		jobs[i].Wait = s.OldestWait(admin.Unfinished(&st))
 	}
 	return failed
-}
-
-// unfinished returns what the state of a job says about its unfinished runs. Each has at most its
-// next or current attempt.
-func unfinished(name string, st *shard.JobState) []ledger.Run {
-	var runs []ledger.Run
-	for _, a := range st.Active {
-		r := ledger.Run{
-			ID: a.ID, Job: name, Due: a.Due, State: a.State, Cluster: a.Cluster, NotBefore: a.NotBefore, Reason: a.Waits,
-			Attempts: []ledger.Attempt{{Number: a.Attempt, State: a.State, Worker: a.Holder}},
-		}
-		if a.Yields && a.State == run.StateWaiting {
-			r.Reason = cmp.Or(a.Waits, run.ReasonOverlap)
-		}
-		runs = append(runs, r)
-	}
-	for _, d := range st.Deferred {
-		runs = append(runs, ledger.Run{ID: d.ID, Job: name, Due: d.Due, State: run.StateWaiting, Reason: run.ReasonOverlap})
-	}
-	for i := 0; st.Links != nil && i < len(st.Links.Waiting); i++ {
-		w := &st.Links.Waiting[i]
-		r := ledger.Run{ID: w.ID, Job: name, Due: w.Due, State: run.StateWaiting, Reason: run.ReasonNeeds, NeedsUntil: w.Until}
-		for _, need := range w.Unmet {
-			r.Needs = append(r.Needs, run.NeedStatus{Job: need.Job, Verdict: run.VerdictWait, Failure: w.Failure})
-		}
-		runs = append(runs, r)
-	}
-	return runs
 }
 
 // addVerdictWaits sets the Wait of the verdicts whose run has not started.

@@ -60,6 +60,9 @@ func (r *Run) decide(e *run.Event) {
 		if len(r.Attempts) == 0 || run.HeldBack(e.Reason) || r.takenAway() {
 			r.State, r.Reason, r.EndedAt = run.StateWaiting, e.Reason, time.Time{}
 		}
+		if r.AwaitsTurn() {
+			r.NotBefore = e.NotBefore // the end of a blackout, or zero
+		}
 		r.note(e)
 	case run.EventDiscarded:
 		r.DiscardedAt = e.At

@@ -141,6 +141,9 @@ func (l *Ledger) run(e *run.Event) *Run {
 	}
 	r.Cluster = cmp.Or(e.Cluster, r.Cluster)
 	r.Trigger = cmp.Or(e.Trigger, r.Trigger)
+	if !r.NeedsUntil.IsZero() { // a backfill may have adopted it
+		r.Backfill = cmp.Or(e.Backfill, r.Backfill)
+	}
 	r.Original = cmp.Or(e.Original, r.Original)
 	if len(e.Params) > 0 || e.Type == run.EventEnqueued {
 		r.Params = e.Params

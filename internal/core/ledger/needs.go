@@ -24,10 +24,31 @@ const maxNeeds = 2 * job.MaxNeeds
 // AwaitsNeeds reports whether r waits for the results of other jobs.
 func (r *Run) AwaitsNeeds() bool { return r.State == run.StateWaiting && r.Reason == run.ReasonNeeds }
 
+// AwaitsTurn reports whether the needs of r are met, and it waits for other runs or the end of a blackout.
+func (r *Run) AwaitsTurn() bool {
+	return r.State == run.StateWaiting && !r.NeedsUntil.IsZero() && (r.Reason == run.ReasonOverlap || strings.HasPrefix(r.Reason, job.ReasonBlackout))
+}
+
+// Blocked reports whether r waits for a need that is not met unless somebody acts.
+func (r *Run) Blocked() bool {
+	return r.AwaitsNeeds() && slices.ContainsFunc(r.Needs, func(s run.NeedStatus) bool { return s.Blocked })
+}
+
+// LostToNeeds reports whether r was skipped, and should have run had its needs been in order.
+func (r *Run) LostToNeeds() bool {
+	if r.State != run.StateSkipped {
+		return false
+	}
+	if unmet := r.Unmet(); len(unmet) > 0 {
+		return run.LostToNeeds(r.Reason, &unmet[0])
+	}
+	return run.LostToNeeds(r.Reason, nil)
+}
+
 // HeldByNeeds reports whether r waits for its needs, or was skipped because one was not met.
 func (r *Run) HeldByNeeds() bool {
 	_, about := NeedIn(r.Reason)
-	return r.AwaitsNeeds() || r.State == run.StateSkipped && (about || r.Reason == run.ReasonNeedsFull)
+	return r.AwaitsNeeds() || r.State == run.StateSkipped && (about || run.LostToNeeds(r.Reason, nil))
 }
 
 // NeedIn reports whether a run with this reason was skipped because of one need, and returns its job.
@@ -41,15 +62,17 @@ func NeedIn(reason string) (upstream string, ok bool) {
 }
 
 // Unmet returns the needs of r that are not met. The first is the one that r was skipped for, or
-// else one that leads to a failure, if there is any.
+// else one that leads to a failure, or else one that blocks it, if there is any.
 func (r *Run) Unmet() []run.NeedStatus {
-	unmet := slices.DeleteFunc(slices.Clone(r.Needs), func(s run.NeedStatus) bool { return s.Verdict == run.VerdictMet })
+	unmet := slices.DeleteFunc(slices.Clone(r.Needs), func(s run.NeedStatus) bool {
+		return s.Verdict == run.VerdictMet || s.Verdict == run.VerdictNever && s.Failure == nil && r.AwaitsNeeds() // on: any_failure waits for the others
+	})
 	named, skipped := NeedIn(r.Reason)
 	if skipped && !slices.ContainsFunc(unmet, func(s run.NeedStatus) bool { return s.Job == named }) {
 		unmet = append(unmet, run.NeedStatus{Job: named, Verdict: run.VerdictWait}) // it never answered
 	}
 	rank := func(s run.NeedStatus) int {
-		return slices.Index([]bool{skipped && s.Job == named, s.Failure != nil, true}, true)
+		return slices.Index([]bool{skipped && s.Job == named, s.Failure != nil, s.Blocked, true}, true)
 	}
 	slices.SortStableFunc(unmet, func(a, b run.NeedStatus) int { return cmp.Compare(rank(a), rank(b)) })
 	return unmet
@@ -69,7 +92,9 @@ func (r *Run) Outputs() map[string]string {
 // await applies a deferred event with the reason needs. Only the first one of a run is a note.
 func (r *Run) await(e *run.Event) {
 	if e.Need == nil {
-		r.Needs = nil // an edit can make a run due again
+		if r.Ended() { // an edit can make a run due again; an adopted one keeps its news
+			r.Needs = nil
+		}
 		r.note(e)
 	}
 	if len(r.Attempts) == 0 || e.Need == nil && r.takenAway() {

@@ -38,6 +38,8 @@ type Links struct {
 	Postponed Postponed `json:"postponed,omitzero"`
 	// Passed says how far the job that this one follows is known to have skipped its due times.
 	Passed Passed `json:"passed,omitzero"`
+	// Lost is sorted by due time. It is replaced and never changed in place.
+	Lost []Lost `json:"lost,omitempty"`
 
 	needs.Upstream
 }

@@ -125,6 +125,7 @@ func (s *Shard) record(ev *run.Event, now time.Time) {
 		return
 	}
 	s.write(j)
+	j.recordLost(ev)
 	state, ended := ev.Final()
 	if ev.Type == run.EventSkipped || ev.Type == run.EventMarked {
 		state, ended = ev.State, true

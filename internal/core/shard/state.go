@@ -47,7 +47,7 @@ type JobState struct {
 	Deferred []Deferred `json:"deferred,omitempty"`
 
 	// Recent contains the results of the last runs, newest last: maxRecent, and up
-	// to maxReopened more.
+	// to maxReopened more. The decisive ones stay, however old they are.
 	Recent []Summary `json:"recent,omitempty"`
 
 	// Watch contains the data for deciding about notices. It is nil if the job
@@ -368,8 +368,9 @@ func (st *JobState) remember(sum Summary, reason string) {
 	}
 	st.Recent = append(st.Recent, sum)
 	over := len(st.Recent) - maxRecent
+	newest, last := st.decisive()
 	st.Recent = slices.DeleteFunc(st.Recent, func(r Summary) bool {
-		if over <= 0 || over <= maxReopened && r.Due.After(st.Through) {
+		if over <= 0 || r.ID == newest || r.ID == last || over <= maxReopened && r.Due.After(st.Through) {
 			return false
 		}
 		over--

@@ -194,6 +194,13 @@ func (b *bounds) links(l *shard.Links) {
 	}
 	b.ranges("postponed.ranges", l.Postponed.Ranges)
 	b.instant("postponed.until", l.Postponed.Until)
+	b.length("links.lost", len(l.Lost), maxWaiting)
+	for _, lost := range l.Lost {
+		b.id("lost.run", string(lost.Run))
+		b.instant("lost.due", lost.Due)
+		b.instant("lost.from", lost.From)
+		b.small("lost.earlier", lost.Earlier)
+	}
 	b.instant("passed.through", l.Passed.Through)
 	b.text("passed.reason", l.Passed.Reason, maxReason)
 }

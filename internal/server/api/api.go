@@ -45,9 +45,6 @@ type Options struct {
 	History  *history.DB
 	Ingester *ingest.Ingester
 
-	// Status returns what the overview page shows to the principal of ctx. It may be nil.
-	Status func(ctx context.Context) (admin.Status, error)
-
 	Shards  int32            // the number of shards
 	Notices *notify.Service  // nil if this server sends no notices
 	Version string           // the version of Belfry

@@ -118,13 +118,19 @@ func (s *server) runs() {
 	route(s, operation{
 		id: "discard-run", method: http.MethodPost, path: "/runs/{run}/discard", tag: tag, role: access.Operator, status: http.StatusAccepted,
 		summary: "Discard a dead run", errors: []int{http.StatusNotFound, http.StatusConflict},
-	}, func(ctx context.Context, who access.Principal, in *RunNamed) (*receiptOutput, error) {
-		l, err := s.deadRun(ctx, in.Run)
-		if err != nil {
-			return nil, err
-		}
+		about: "Given the run of a due time that was lost by a need, it dismisses that due time and the lost ones before it.",
+	}, s.discardRun)
+}
+
+func (s *server) discardRun(ctx context.Context, who access.Principal, in *RunNamed) (*receiptOutput, error) {
+	l, err := s.deadRun(ctx, in.Run)
+	if err == nil {
 		return receiptResponse(s.Writer(who).Discard(ctx, l.Ref()))
-	})
+	}
+	if d, unknown := s.ended(ctx, in.Run); unknown == nil && d.Run.LostToNeeds() {
+		return receiptResponse(s.Writer(who).Discard(ctx, admin.RefOf(&d.Run)))
+	}
+	return nil, err
 }
 
 func (s *server) listRuns(ctx context.Context, _ access.Principal, in *runsInput) (*runsOutput, error) {

@@ -59,10 +59,7 @@ func (s *server) statistics() {
 		id: "get-status", method: http.MethodGet, path: "/status", tag: tag, role: access.Viewer,
 		summary: "Get the overview's sentence, with the problems and jobs behind it",
 	}, func(ctx context.Context, _ access.Principal, _ *nothing) (*statusOutput, error) {
-		if s.Status == nil {
-			return nil, huma.Error503ServiceUnavailable("this server has no overview")
-		}
-		status, err := s.Status(ctx)
+		status, err := s.Reader.Status(ctx)
 		return &statusOutput{status}, err
 	})
 	route(s, operation{

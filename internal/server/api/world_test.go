@@ -78,7 +78,7 @@ func newWorldAt(t *testing.T, now func() time.Time) *world {
 	require.NoError(t, err)
 	w.api, err = api.New(api.Options{
 		Reader: db, Kafka: w.topics, Client: w.topics.Client, History: db, Ingester: follower, Shards: w.topics.Shards, Version: "test", Log: log,
-		Writer: mutator.As, Status: w.pages.Status, Now: now,
+		Writer: mutator.As, Now: now,
 	})
 	require.NoError(t, err)
 	mux := http.NewServeMux()

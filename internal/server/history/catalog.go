@@ -8,11 +8,15 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 )
 
+// CatalogJobs is how many jobs the status and the pages take into their Catalog.
+const CatalogJobs = 20_000
+
 // Catalog has the definitions of the current jobs that a principal sees, by name. It never changes.
 type Catalog struct {
 	Jobs []CatalogJob
 	Cut  bool // there are more jobs
 
+	most    int
 	folded  int64  // see snapshot.foldedJobs
 	stopped string // the IDs of the jobs that are paused or set aside
 }
@@ -28,7 +32,7 @@ type CatalogJob struct {
 // is returned itself if no job has changed. Otherwise only new definitions are decoded, which is
 // what takes most of the time.
 func (d *DB) Catalog(ctx context.Context, known *Catalog, most int) (*Catalog, error) {
-	c := &Catalog{}
+	c := &Catalog{most: most}
 	err := d.view(ctx, func(q *snapshot) (err error) {
 		if c.folded, err = q.foldedJobs(); err != nil {
 			return err
@@ -36,11 +40,17 @@ func (d *DB) Catalog(ctx context.Context, known *Catalog, most int) (*Catalog, e
 		if _, err := q.first("SELECT coalesce(group_concat(id), '') FROM jobs WHERE paused <> 0 OR aside <> ''", nil, &c.stopped); err != nil {
 			return err
 		}
+		if last := d.file.catalog.Load(); q.visibility == nil && last != nil && last.most == most {
+			known = last // the status and the pages share it
+		}
 		if known != nil && known.folded == c.folded && known.stopped == c.stopped {
 			c = known
 			return nil
 		}
-		return c.read(q, known, most)
+		if err = c.read(q, known, most); err == nil && q.visibility == nil {
+			d.file.catalog.Store(c)
+		}
+		return err
 	})
 	return c, err
 }
@@ -79,10 +89,10 @@ func (c *Catalog) read(q *snapshot, known *Catalog, most int) error {
 
 // JobBrief is the part of a JobRow by which lists sort and group jobs.
 type JobBrief struct {
-	Name                string
-	FailuresInRow       int
-	Late, Paused, Aside bool
-	LastSuccess         time.Time
+	Name                         string
+	FailuresInRow                int
+	Blocked, Late, Paused, Aside bool
+	LastSuccess                  time.Time
 }
 
 // JobBriefs returns the first most matching jobs by name. It ignores f.After and f.Limit.
@@ -94,15 +104,15 @@ func (d *DB) JobBriefs(ctx context.Context, f JobSearch, now time.Time, most int
 		if err != nil {
 			return err
 		}
-		// Most of the time goes into reading columns, so four share one.
-		return q.each(`SELECT j.name, s.failures * 8 + `+isLate+` * 4 + (j.paused <> 0) * 2 + (j.aside <> ''), coalesce(s.last_success, 0)
+		// Most of the time goes into reading columns, so five share one.
+		return q.each(`SELECT j.name, s.failures * 16 + `+isBlocked+` * 8 + `+isLate+` * 4 + (j.paused <> 0) * 2 + (j.aside <> ''), coalesce(s.last_success, 0)
 			FROM jobs j JOIN `+stands.table+` s ON s.job = j.id WHERE `+where.String()+" ORDER BY j.name LIMIT ?",
 			slices.Concat([]any{late, late}, stands.args, where.args, []any{most}), func(scan func(...any) error) error {
 				var b JobBrief
 				var health, success int64
 				err := scan(&b.Name, &health, &success)
-				b.FailuresInRow, b.Late, b.Paused, b.Aside = int(health/8), health&4 != 0, health&2 != 0, health&1 != 0
-				b.LastSuccess = instantOr0(success)
+				b.FailuresInRow, b.Late, b.Paused, b.Aside = int(health/16), health&4 != 0, health&2 != 0, health&1 != 0
+				b.Blocked, b.LastSuccess = health&8 != 0, instantOr0(success)
 				all = append(all, b)
 				return err
 			})

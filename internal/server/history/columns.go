@@ -3,6 +3,7 @@ package history
 import (
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -38,13 +39,7 @@ func columnsOf(r *ledger.Run) columns {
 	}
 	switch r.State {
 	case run.StateQueued, run.StateClaimed, run.StateWaiting:
-		c.waiting, c.waits = true, micros(r.NotBefore)
-		if r.NotBefore.IsZero() {
-			c.waits = c.due
-		}
-		if r.AwaitsNeeds() { // it is only late if no shard ends it at its timeout
-			c.waits = micros(r.NeedsUntil)
-		}
+		c.waiting, c.waits = true, micros(admin.StartBy(r))
 	case run.StateStarted, run.StateSucceeded, run.StateFailed, run.StateTimedOut, run.StateCancelled, run.StateLost,
 		run.StateSkipped, run.StateDead:
 	}

@@ -13,7 +13,8 @@ import (
 // The records of a visible job can name the jobs up and down its chain. This file removes the hidden
 // ones from them. It never changes slices or pointers in place, because listeners share changes.
 
-// Conceal removes what a visible run says about hidden jobs. Of such a need only the verdict remains.
+// Conceal removes what a visible run says about hidden jobs. Of such a need only the verdict remains,
+// and whether it blocks.
 func (v *Visibility) Conceal(r *ledger.Run) {
 	if v == nil {
 		return
@@ -22,8 +23,9 @@ func (v *Visibility) Conceal(r *ledger.Run) {
 	for i := range r.Needs {
 		need := &r.Needs[i]
 		if need.Failure = v.concealedFailure(need.Failure); v.hides(need.Job) {
-			*need = run.NeedStatus{Result: run.ResultUnknown, Verdict: need.Verdict}
+			*need = run.NeedStatus{Result: run.ResultUnknown, Verdict: need.Verdict, Blocked: need.Blocked}
 		}
+		need.Cause = "" // it does not say which job it is about
 	}
 }
 
@@ -66,7 +68,9 @@ func (v *Visibility) concealedFailure(f *run.Failure) *run.Failure {
 	if f == nil || v.hides(f.Job) || !v.At(f.Job, f.At) || slices.ContainsFunc(f.Via, v.hides) {
 		return nil
 	}
-	return f
+	shown := *f
+	shown.Told = nil // only shards need the targets
+	return &shown
 }
 
 func (v *Visibility) concealedEntry(kind Kind, e admin.Entry) admin.Entry {

@@ -16,6 +16,7 @@ import (
 	"modernc.org/sqlite"
 	sqlite3 "modernc.org/sqlite/lib"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -40,6 +41,8 @@ type Options struct {
 	// Now returns the time for the answers of admin.Reader. Default: time.Now.
 	Now func() time.Time
 	Log *slog.Logger // nil discards messages
+	// KafkaProblems, if set, tells Status what keeps Kafka from taking records.
+	KafkaProblems func(context.Context) []admin.Problem
 	// Yield, if set, is called before the events of each job are folded. It may wait while the
 	// processors have more urgent work. Queries go on meanwhile.
 	Yield func()

@@ -26,6 +26,7 @@
 //	jobs, labels, definitions, contents
 //	              names, current definitions, and all that were ever applied
 //	stands        the state of each job, derived from its runs: strip and counts
+//	blocked       what needs keep from running, copied from the states of jobs
 //	minutes, quarters, hours
 //	              counts per cluster and minute, and per job and quarter of an hour;
 //	              histograms per cluster and hour

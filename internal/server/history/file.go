@@ -13,6 +13,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"modernc.org/sqlite"
 )
@@ -29,6 +30,7 @@ type file struct {
 
 	visibilities visibilityCache
 	links        linkCache
+	catalog      atomic.Pointer[Catalog] // the latest one without a scope
 }
 
 func openFile(ctx context.Context, o Options) (*file, error) {
@@ -176,6 +178,9 @@ func migrate(ctx context.Context, conn *sql.Conn) error {
 			_, undone := conn.ExecContext(ctx, "ROLLBACK")
 			return errors.Join(fmt.Errorf("applying the migration %s: %w", name, err), undone)
 		}
+	}
+	if _, err := conn.ExecContext(ctx, blockedTable); err != nil {
+		return fmt.Errorf("creating the table of blocked jobs: %w", err)
 	}
 	return nil
 }

@@ -139,6 +139,9 @@ func (f *jobFold) store(ctx context.Context, t *touched) error {
 		}
 	}
 	f.summary.change(t.before, &c)
+	if r.Marked != nil {
+		f.summary.marked = nil
+	}
 	if t.before != nil {
 		f.counts.run(f.job, t.before, -1)
 	}

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
+	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -173,6 +175,7 @@ type stateRecord struct {
 	paused     bool
 	unreadable bool      // schedulers set the job aside
 	through    time.Time // the newest decided due time
+	blocked    *shard.Blocked
 }
 
 // state handles a record of the state topic.
@@ -209,7 +212,7 @@ func (b *batch) jobState(r *Record, name string) error {
 		return err
 	}
 	s, err := topic.DecodeState(r.Value)
-	b.states = append(b.states, logged[stateRecord]{stateRecord{paused: s.Paused, unreadable: err != nil, through: s.Through}, r})
+	b.states = append(b.states, logged[stateRecord]{stateRecord{paused: s.Paused, unreadable: err != nil, through: s.Through, blocked: s.Links.Blocked()}, r})
 	return err
 }
 
@@ -235,12 +238,12 @@ func (b *batch) writeStates(ctx context.Context) error {
 		if n, err := changed.RowsAffected(); err == nil && n > 0 {
 			b.publish(Change{Kind: KindJob, Job: string(s.at.Key)}, s.at)
 		}
-		if err := b.w.decided(ctx, id, s.value.through); err != nil {
+		if err := cmp.Or(b.w.decided(ctx, id, s.value.through), b.storeBlocked(ctx, s.value.blocked, s.at)); err != nil {
 			return err
 		}
 	}
-	for shard, s := range b.shards {
-		if err := b.setAside(ctx, shard, &s); err != nil {
+	for partition, s := range b.shards {
+		if err := b.setAside(ctx, partition, &s); err != nil {
 			return fmt.Errorf("storing the jobs set aside: %w", err)
 		}
 	}
@@ -263,12 +266,12 @@ func (w *writer) decided(ctx context.Context, id int64, through time.Time) error
 }
 
 // setAside writes which jobs of a shard are set aside, if this changed.
-func (b *batch) setAside(ctx context.Context, shard int32, s *logged[topic.ShardRecord]) error {
+func (b *batch) setAside(ctx context.Context, partition int32, s *logged[topic.ShardRecord]) error {
 	list := fmt.Sprint(s.value.Aside)
-	if known, ok := b.w.aside[shard]; ok && known == list {
+	if known, ok := b.w.aside[partition]; ok && known == list {
 		return nil
 	}
-	if err := b.w.exec(ctx, "UPDATE jobs SET aside = '', aside_by = NULL WHERE aside_by = ?", shard); err != nil {
+	if err := b.w.exec(ctx, "UPDATE jobs SET aside = '', aside_by = NULL WHERE aside_by = ?", partition); err != nil {
 		return err
 	}
 	for _, a := range s.value.Aside {
@@ -276,12 +279,12 @@ func (b *batch) setAside(ctx context.Context, shard int32, s *logged[topic.Shard
 		if err != nil {
 			return err
 		}
-		if err := b.w.exec(ctx, "UPDATE jobs SET aside = ?, aside_by = ? WHERE id = ?", a.Reason, shard, id); err != nil {
+		if err := b.w.exec(ctx, "UPDATE jobs SET aside = ?, aside_by = ? WHERE id = ?", a.Reason, partition, id); err != nil {
 			return err
 		}
 		b.publish(Change{Kind: KindJob, Job: a.Job}, s.at)
 	}
-	b.w.aside[shard] = list
+	b.w.aside[partition] = list
 	return nil
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -25,11 +26,12 @@ type Health string
 // excludes the others.
 const (
 	HealthFailing Health = "failing" // its last finished run failed
+	HealthBlocked Health = "blocked" // needs block a run or have lost it a due time
 	HealthLate    Health = "late"    // a run has not started, or a due time is undecided, LateAfter its time
 	HealthRunning Health = "running" // a run is in progress
 	HealthPaused  Health = "paused"
 	HealthAside   Health = "aside" // it is set aside and does not run
-	HealthOK      Health = "ok"    // not failing, late, paused or set aside
+	HealthOK      Health = "ok"    // not failing, blocked, late, paused or set aside
 )
 
 // LateAfter is how late a run must be for its job to count as late.
@@ -80,6 +82,8 @@ type JobRow struct {
 	Running       int `json:"running,omitzero"` // runs that have started
 	Queued        int `json:"queued,omitzero"`  // unfinished runs that have not started
 
+	// Blocked is as in admin.JobStatus.
+	Blocked *shard.Blocked `json:"blocked,omitzero"`
 	// Late reports whether the job is late; see HealthLate.
 	Late bool `json:"late,omitzero"`
 	// Next is the next due time that no calendar or blackout excludes. It is zero
@@ -87,6 +91,21 @@ type JobRow struct {
 	Next time.Time `json:"next,omitzero"`
 	// Inherited is the schedule and zone of a job that has the due times of another, or nil.
 	Inherited *job.Timing `json:"inherited,omitzero"`
+}
+
+// state returns the row without its runs.
+func (r *JobRow) state() admin.JobState {
+	return admin.JobState{
+		JobStatus: admin.JobStatus{Job: r.Job, Next: r.Next, Paused: r.Paused, Pause: r.Pause, Aside: r.Aside, Inherited: r.Inherited, Blocked: r.Blocked},
+		Wait:      r.Wait, Failed: new(r.FailuresInRow > 0), Late: r.Late, LastSuccess: r.LastSuccess,
+	}
+}
+
+// Health returns the conditions of the job.
+func (r *JobRow) Health() admin.Health {
+	h := new(r.state()).Health()
+	h.Running = r.Running > 0
+	return h
 }
 
 // JobPage is a page of jobs in the order of their names. Next is empty on the
@@ -113,7 +132,7 @@ func (d *DB) Jobs(ctx context.Context, f admin.JobFilter) ([]admin.JobStatus, er
 		}
 		rows, err := q.jobs(stands, (&JobSearch{Cluster: f.Cluster}).where(now), math.MaxInt, now)
 		for _, r := range rows {
-			all = append(all, admin.JobStatus{Job: r.Job, Next: r.Next, Paused: r.Paused, Pause: r.Pause, Aside: r.Aside, Inherited: r.Inherited})
+			all = append(all, r.state().JobStatus)
 		}
 		return err
 	})
@@ -199,6 +218,8 @@ func (f *JobSearch) where(now time.Time) *conditions {
 	switch f.Health {
 	case HealthFailing:
 		where.and("s.failures > 0")
+	case HealthBlocked:
+		where.and(isBlocked)
 	case HealthLate:
 		where.and(isLate, late, late)
 	case HealthRunning:
@@ -208,7 +229,7 @@ func (f *JobSearch) where(now time.Time) *conditions {
 	case HealthAside:
 		where.and("j.aside <> ''")
 	case HealthOK:
-		where.and("s.failures = 0 AND j.paused = 0 AND j.aside = '' AND NOT "+isLate, late, late)
+		where.and("s.failures = 0 AND j.paused = 0 AND j.aside = '' AND NOT "+isBlocked+" AND NOT "+isLate, late, late)
 	}
 	return where
 }
@@ -223,16 +244,17 @@ func (q *snapshot) jobs(stands summaries, where *conditions, limit int, now time
 	args := slices.Concat([]any{late, late}, stands.args, where.args)
 	var rows []JobRow
 	err := q.each(`SELECT j.digest, j.paused, j.aside, j.applied, coalesce((SELECT by FROM definitions WHERE job = j.id ORDER BY offset DESC LIMIT 1), ''),
-		c.body, s.strip, s.failures, s.running, s.queued, coalesce(s.last_success, 0), coalesce(s.last_end, 0), `+isLate+`
+		c.body, s.strip, s.failures, s.running, s.queued, coalesce(s.last_success, 0), coalesce(s.last_end, 0), `+isLate+`,
+		(SELECT body FROM blocked WHERE name = j.name)
 		FROM jobs j JOIN `+stands.table+` s ON s.job = j.id JOIN contents c ON c.digest = j.digest
 		WHERE `+where.String()+" ORDER BY j.name LIMIT ?", append(args, limit),
 		func(scan func(...any) error) error {
 			var r JobRow
 			var applied, lastSuccess, lastEnd int64
 			var paused int
-			var body, strip []byte
+			var body, strip, blocked []byte
 			if err := scan(&r.Version, &paused, &r.Aside, &applied, &r.Job.AppliedBy, &body, &strip, &r.FailuresInRow,
-				&r.Running, &r.Queued, &lastSuccess, &lastEnd, &r.Late); err != nil {
+				&r.Running, &r.Queued, &lastSuccess, &lastEnd, &r.Late, &blocked); err != nil {
 				return err
 			}
 			def, err := topic.DecodeJob(body)
@@ -246,8 +268,9 @@ func (q *snapshot) jobs(stands summaries, where *conditions, limit int, now time
 			def.AppliedAt, def.AppliedBy = instant(applied), r.Job.AppliedBy
 			r.Job, r.Paused = *def, paused != 0
 			r.LastSuccess, r.LastEnd = instantOr0(lastSuccess), instantOr0(lastEnd)
+			err = q.readBlocked(&r, blocked)
 			rows = append(rows, r)
-			return nil
+			return err
 		})
 	if err != nil {
 		return nil, err

@@ -15,7 +15,8 @@ type Overview struct {
 	Jobs    int `json:"jobs"` // all jobs
 	Running int `json:"running"`
 	Queued  int `json:"queued"`
-	Failing int `json:"failing"` // jobs, as are Late, Paused and Aside
+	Failing int `json:"failing"` // jobs, as are Blocked, Late, Paused and Aside
+	Blocked int `json:"blocked"`
 	Late    int `json:"late"`
 	Paused  int `json:"paused"`
 	Aside   int `json:"set_aside"`
@@ -30,11 +31,12 @@ type Overview struct {
 	Slots []Slots `json:"slots"`
 }
 
-// Fires is the number of runs due in a minute, and how many of them failed.
+// Fires is the number of runs due in a minute, and how many of them failed and succeeded.
 type Fires struct {
-	At     time.Time `json:"at"`
-	Runs   int       `json:"runs"`
-	Failed int       `json:"failed"`
+	At        time.Time `json:"at"`
+	Runs      int       `json:"runs"`
+	Failed    int       `json:"failed"`
+	Succeeded int       `json:"succeeded"`
 }
 
 // Slots is the number of slots on a cluster's living workers.
@@ -63,8 +65,9 @@ func (d *DB) Overview(ctx context.Context, now time.Time) (Overview, error) {
 		}
 		jobs := "FROM jobs j JOIN " + stands.table + " s ON s.job = j.id WHERE j.digest IS NOT NULL"
 		if _, err := q.first(`SELECT count(*), coalesce(sum(s.running), 0), coalesce(sum(s.queued), 0), coalesce(sum(s.failures > 0), 0),
-			coalesce(sum(`+isLate+`), 0), coalesce(sum(j.paused <> 0), 0), coalesce(sum(j.aside <> ''), 0) `+jobs, append([]any{late, late}, stands.args...),
-			&o.Jobs, &o.Running, &o.Queued, &o.Failing, &o.Late, &o.Paused, &o.Aside); err != nil {
+			coalesce(sum(`+isLate+`), 0), coalesce(sum(j.paused <> 0), 0), coalesce(sum(j.aside <> ''), 0), coalesce(sum(`+isBlocked+`), 0) `+jobs,
+			append([]any{late, late}, stands.args...),
+			&o.Jobs, &o.Running, &o.Queued, &o.Failing, &o.Late, &o.Paused, &o.Aside, &o.Blocked); err != nil {
 			return err
 		}
 		if err := q.each("SELECT DISTINCT j.cluster "+jobs+" AND j.paused = 0", stands.args, func(scan func(...any) error) error {
@@ -86,6 +89,7 @@ func (d *DB) Overview(ctx context.Context, now time.Time) (Overview, error) {
 		add := func(i int64, t tally) {
 			o.Fires[i].Runs += int(t[classSucceeded] + t[classFailed] + t[classOther])
 			o.Fires[i].Failed += int(t[classFailed])
+			o.Fires[i].Succeeded += int(t[classSucceeded])
 		}
 		if q.visibility != nil {
 			return q.results("", "", minute, minute.Add(time.Hour), func(r *result) { add(int64(r.due.Sub(minute)/time.Minute), r.tally) })

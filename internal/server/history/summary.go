@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -30,30 +32,44 @@ type summary struct {
 	overdue              int64 // 0 means never
 	stale                staleness
 	waitsMayHaveChanged  bool
+	// marked has the ends of the runs that are marked as succeeded. It is nil until the job seems to fail.
+	marked map[run.ID]int64
 }
 
 // staleness says which values must be read from the rows again, because they
 // cannot be derived from the change.
 type staleness struct{ strip, lastSuccess, lastEnd bool }
 
-// failures returns the number of failures since the last success. The strip is in
-// the order of due times, and a requeued run has the due time of the dead one. So if
-// the run that ended last succeeded, there are none.
+// failures returns admin.FailuresInRow of the strip.
 func (s *summary) failures() int {
-	if s.lastSuccess != 0 && s.lastSuccess == s.lastEnd {
-		return 0
+	lastSucceeded := s.lastSuccess != 0 && s.lastSuccess == s.lastEnd
+	for _, ended := range s.marked {
+		lastSucceeded = lastSucceeded || ended == s.lastEnd
 	}
-	n := 0
-	for i := range s.strip {
-		switch classOf(s.strip[i].State) {
-		case classFailed:
-			n++
-		case classSucceeded:
-			return n
-		case classOther, classSkipped:
+	results := make([]admin.RunResult, 0, stripRuns)
+	for _, r := range s.strip {
+		if _, marked := s.marked[r.ID]; marked {
+			r.State = run.StateSucceeded
 		}
+		results = append(results, admin.RunResult{Due: r.Due, State: r.State})
 	}
-	return n
+	return admin.FailuresInRow(results, lastSucceeded)
+}
+
+// loadMarks reads the marks of a job if they can matter and are not known.
+func (w *writer) loadMarks(ctx context.Context, jobID int64, s *summary) error {
+	if s.marked != nil || s.failures() == 0 {
+		return nil
+	}
+	s.marked = map[run.ID]int64{}
+	return w.each(ctx, `SELECT r.run, coalesce(r.ended, 0) FROM runs r CROSS JOIN settled m ON m.run = r.run AND m.how = ?
+		WHERE r.job = ? AND r.begun = 1 AND +r.state <> 5`, []any{string(ledger.Marked), jobID}, func(scan func(...any) error) error {
+		var id any
+		var ended int64
+		err := scan(&id, &ended)
+		s.marked[keyFrom(id).id()] = ended
+		return err
+	})
 }
 
 // change handles a changed run. before is nil for a new run, and after for a
@@ -239,7 +255,7 @@ func (w *writer) refresh(ctx context.Context, jobID int64, s *summary) error {
 		return err
 	}
 	s.overdue = plan.overdue(s.newest)
-	return nil
+	return w.loadMarks(ctx, jobID, s)
 }
 
 // stripOf reads the strip from the rows.

@@ -237,13 +237,16 @@ func (q *snapshot) summariesOf(name string) (summaries, error) {
 // visibleSummary computes the summary of a job from the visible runs of its strip and, if there are
 // any, its unfinished ones. all has the last success and the last end of all its runs.
 func (q *snapshot) visibleSummary(id int64, name string, all *summary, unfinished bool) (*summary, error) {
-	s, hidden := &summary{}, false
+	s, hidden := &summary{marked: map[run.ID]int64{}}, false
 	err := q.eachRun("r.job = ? AND r.begun = 1 ORDER BY r.due DESC, r.run DESC LIMIT ?", []any{id, stripRuns}, func(r *ledger.Run) error {
 		if !q.visibility.Run(r) {
 			hidden = true
 			return nil
 		}
 		c := columnsOf(r)
+		if r.Marked != nil {
+			s.marked[r.ID] = c.ended
+		}
 		s.strip, s.lastSuccess, s.lastEnd = append(s.strip, c.strip()), max(s.lastSuccess, success(&c)), max(s.lastEnd, end(&c))
 		return nil
 	})

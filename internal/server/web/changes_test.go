@@ -10,22 +10,16 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
 // TestChangesBeforeAPageListens checks that a page is told about a change that came
 // after the page was made and before it opened its stream.
 func TestChangesBeforeAPageListens(t *testing.T) {
 	live := newLive(t)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	ask := func(path string) *bufio.Scanner {
-		r, err := http.NewRequestWithContext(ctx, http.MethodGet, live.url+path, nil)
-		require.NoError(t, err)
-		answer, err := new(http.Client).Do(r)
-		require.NoError(t, err)
-		t.Cleanup(func() { _ = answer.Body.Close() }) // a stream ends with the test
-		return bufio.NewScanner(answer.Body)
-	}
+	ask := live.asker(t)
 	turn := ""
 	for page := ask("/jobs"); turn == "" && page.Scan(); {
 		if found := regexp.MustCompile(`data-turn="(\d+)"`).FindStringSubmatch(page.Text()); found != nil {
@@ -42,5 +36,36 @@ func TestChangesBeforeAPageListens(t *testing.T) {
 		if strings.HasPrefix(stream.Text(), "event: changed") {
 			return
 		}
+	}
+}
+
+// asker returns a function that requests a page or a stream. All end after a minute.
+func (l *liveTown) asker(t *testing.T) func(path string) *bufio.Scanner {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	t.Cleanup(cancel)
+	return func(path string) *bufio.Scanner {
+		r, err := http.NewRequestWithContext(ctx, http.MethodGet, l.url+path, nil)
+		require.NoError(t, err)
+		answer, err := new(http.Client).Do(r)
+		require.NoError(t, err)
+		t.Cleanup(func() { _ = answer.Body.Close() }) // a stream ends with the test
+		return bufio.NewScanner(answer.Body)
+	}
+}
+
+func TestOverviewIsToldOfANewMember(t *testing.T) {
+	live := newLive(t)
+	ask, path := live.asker(t), ""
+	for page := ask("/"); path == "" && page.Scan(); {
+		if found := regexp.MustCompile(`data-live="([^"]+)"`).FindStringSubmatch(page.Text()); found != nil {
+			path = strings.ReplaceAll(found[1], "&amp;", "&")
+		}
+	}
+	value, err := topic.EncodeHeartbeat(member.Heartbeat{ID: "new", Role: member.RoleWorker, Cluster: "cluster-a", Incarnation: 1, Seq: 1, At: time.Now()})
+	live.add(live.names.Members(), 0, "new", value, err, time.Now())
+	live.produce(t)
+	for stream := ask(path); !strings.HasPrefix(stream.Text(), "event: changed"); {
+		require.True(t, stream.Scan(), "nothing was told")
 	}
 }

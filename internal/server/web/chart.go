@@ -112,7 +112,11 @@ func firesChart(fires []history.Fires, c clock) columns {
 		if f.Failed > 0 {
 			title += fmt.Sprintf(", %d failed", f.Failed)
 		}
-		cols = append(cols, column{Title: title, Parts: []part{{"bad", float64(f.Failed)}, {"good", float64(f.Runs - f.Failed)}}})
+		other := f.Runs - f.Failed - f.Succeeded
+		if other > 0 {
+			title += fmt.Sprintf(", %d unfinished or cancelled", other)
+		}
+		cols = append(cols, column{Title: title, Parts: []part{{"bad", float64(f.Failed)}, {"good", float64(f.Succeeded)}, {"none", float64(other)}}})
 		highest, total, failures = max(highest, f.Runs), total+f.Runs, failures+f.Failed
 	}
 	return runsChart(cols, c.now.Add(-time.Hour), time.Hour, c,

@@ -51,9 +51,10 @@ func fold(jobs []history.JobBrief, within string) []jobEntry {
 
 func (e *jobEntry) line(l *listing) folderLine {
 	line := folderLine{Name: e.folder, Href: l.with("folder", e.folder), Jobs: len(e.jobs), Acts: len(e.jobs) <= maxTargets}
-	var aside, failing, overdue int
+	var aside, failing, blocked, overdue int
 	for i := range e.jobs {
 		j := &e.jobs[i]
+		blocked += oneIf(j.Blocked)
 		aside, failing, overdue, line.Paused = aside+oneIf(j.Aside), failing+oneIf(j.FailuresInRow > 0), overdue+oneIf(j.Late), line.Paused+oneIf(j.Paused)
 	}
 	add := func(n int, t tone, word string) {
@@ -63,6 +64,7 @@ func (e *jobEntry) line(l *listing) folderLine {
 	}
 	add(aside, bad, "suspended")
 	add(failing, bad, "failing")
+	add(blocked, bad, "blocked")
 	add(overdue, late, "late")
 	add(line.Paused, none, "paused")
 	if len(line.Marks) == 0 {
@@ -158,9 +160,11 @@ func (b *jobsBody) sortedPage(briefs []history.JobBrief, ahead *forecast, now ti
 func urgency(j *history.JobBrief) int {
 	switch {
 	case j.Aside:
-		return 3 + stripRuns
+		return 4 + stripRuns
 	case j.FailuresInRow > 0:
-		return 2 + j.FailuresInRow
+		return 3 + j.FailuresInRow
+	case j.Blocked:
+		return 3
 	case j.Late:
 		return 2
 	}

@@ -18,7 +18,7 @@ import (
 
 const (
 	// maxForecastJobs is the number of jobs whose due times are computed.
-	maxForecastJobs = 20_000
+	maxForecastJobs = history.CatalogJobs
 	// maxCounted is the number of due times that a page computes. Those of a group count once.
 	maxCounted = 1_000_000
 	// leastCounted is how many due times of each group are computed beyond maxCounted, so that no

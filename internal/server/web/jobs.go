@@ -47,8 +47,9 @@ type jobLine struct {
 	Strip             strip
 	Next, LastSuccess moment
 	Paused            bool
-	InFile            bool // only an edit resumes it
-	Asks              bool // a run needs a form for its parameters
+	InFile            bool   // only an edit resumes it
+	Asks              bool   // a run needs a form for its parameters
+	Blocked           string // what its needs keep from running
 }
 
 // jobQuery is a filter of jobs as it appears in the address.
@@ -68,7 +69,7 @@ func jobQueryOf(v url.Values) jobQuery {
 func (q jobQuery) filter() (history.JobSearch, error) {
 	f := history.JobSearch{Text: strings.TrimSpace(q.Text), Folder: q.Folder, Cluster: q.Cluster, Health: history.Health(q.Health), After: q.After, Limit: pageRows}
 	if f.Health != "" && !slices.Contains(healths(), f.Health) {
-		return f, &badRequestError{fmt.Sprintf("There is no health %q: there are failing, late, running, paused, aside and ok.", q.Health)}
+		return f, &badRequestError{fmt.Sprintf("There is no health %q: there are failing, blocked, late, running, paused, aside and ok.", q.Health)}
 	}
 	labels, err := labelsOf(q.Label)
 	f.Labels = labels
@@ -76,7 +77,7 @@ func (q jobQuery) filter() (history.JobSearch, error) {
 }
 
 func healths() []history.Health {
-	return []history.Health{history.HealthFailing, history.HealthLate, history.HealthRunning, history.HealthPaused, history.HealthAside, history.HealthOK}
+	return []history.Health{history.HealthFailing, history.HealthBlocked, history.HealthLate, history.HealthRunning, history.HealthPaused, history.HealthAside, history.HealthOK}
 }
 
 // labelsOf reads "team=web, tier=1".
@@ -144,7 +145,7 @@ func jobsBodyOf(r *http.Request, q *jobQuery, total int, ahead *forecast) jobsBo
 		Clusters: ahead.clusterPicker(q.Cluster), Labels: ahead.labelPicker(q.Label),
 		Hidden: map[string]string{"text": q.Text, "cluster": q.Cluster, "label": q.Label, "health": q.Health},
 		Group:  q.Folder+q.Label != "" && total > 1 && total <= maxTargets,
-		Healths: l.choices("health", option{"", "all"}, option{Value: "failing"}, option{Value: "late"}, option{Value: "running"},
+		Healths: l.choices("health", option{"", "all"}, option{Value: "failing"}, option{Value: "blocked"}, option{Value: "late"}, option{Value: "running"},
 			option{Value: "paused"}, option{"aside", "suspended"}, option{Value: "ok"}),
 		Views: []choice{{"folders", l.with("view", "folders", "sort", ""), folded}, {"list", l.with("view", "list"), !folded}},
 	}
@@ -155,7 +156,7 @@ func jobLineOf(j *history.JobRow, c clock) jobLine {
 	l := jobLine{
 		Name: def.Name, Description: def.Description, Cluster: def.Cluster, Schedule: def.Schedule, Zone: def.Timezone,
 		Mark: healthOf(j), Strip: stripOf(j.Strip, c), Next: c.moment(j.Next), LastSuccess: c.moment(j.LastSuccess), Paused: j.Paused,
-		InFile: def.Paused, Asks: len(def.Params) > 0, Wait: j.Wait.String(),
+		InFile: def.Paused, Asks: len(def.Params) > 0, Wait: j.Wait.String(), Blocked: admin.BlockedText(j.Blocked),
 	}
 	for _, key := range slices.Sorted(maps.Keys(def.Labels)) {
 		l.Labels = append(l.Labels, key+"="+def.Labels[key])

@@ -3,11 +3,15 @@ package web
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"hash/crc32"
 	"net/http"
 	"net/url"
 	"strconv"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/auth"
 	"github.com/belfry-cron/belfry/internal/server/history"
@@ -71,6 +75,11 @@ func (s *Site) sendChanges(r *http.Request, st *stream, l *ingest.Listener) {
 	screen := l.Screen(s.client())
 	pause := time.NewTicker(streamPause)
 	defer pause.Stop()
+	var look <-chan time.Time
+	members := r.URL.Query().Get("members")
+	if members != "" {
+		look = time.Tick(refreshEvery)
+	}
 	for {
 		select {
 		case <-r.Context().Done():
@@ -82,6 +91,10 @@ func (s *Site) sendChanges(r *http.Request, st *stream, l *ingest.Listener) {
 			}
 			if due == nil && (c != nil || e.Resync) {
 				due = time.After(max(settle, refreshEvery-time.Since(last)))
+			}
+		case <-look:
+			if now := s.membersDigest(r.Context()); now != members && due == nil {
+				members, due = now, time.After(settle)
 			}
 		case <-due:
 			due, last = nil, time.Now()
@@ -105,4 +118,17 @@ func changesFilter(v url.Values) ingest.Filter {
 	case history.KindRun, history.KindJob, history.KindOutput:
 	}
 	return f
+}
+
+// membersDigest changes when a member comes, goes or has other shards or problems. The overview passes it
+// to its stream: it cannot follow heartbeats, which are too many, and a member that dies sends none.
+func (s *Site) membersDigest(ctx context.Context) string {
+	roster, _ := s.o.Reader.Members(ctx, admin.MemberFilter{}) // after an error, the digest differs too
+	text := fmt.Append(nil, roster.Unowned, len(roster.Closed))
+	for i := range roster.Members {
+		m := &roster.Members[i]
+		text = fmt.Appendln(text, m.ID, m.Status, m.Runs.Total)
+	}
+	text = fmt.Append(text, diagnosis.Check(&diagnosis.Facts{Now: s.now(), Members: roster, JobsUnknown: true, Limited: true}))
+	return strconv.FormatUint(uint64(crc32.ChecksumIEEE(text)), 16)
 }

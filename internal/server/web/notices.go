@@ -2,11 +2,11 @@ package web
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -102,32 +102,19 @@ func (n *noticeRow) unmet(j *history.JobRow) bool {
 	return !j.Paused && admin.Unmet(n.When, n.At.At, j.LastSuccess)
 }
 
-// unmet returns the jobs whose latest notices say that they do not succeed in time.
-func (s *Site) unmet(ctx context.Context, rd reader) ([]problemJob, error) {
-	rows, _, err := s.noticeRows(ctx, rd, "", admin.RecentNotices)
-	if err != nil {
+// unmet returns the jobs of a status that do not succeed in time, with their notices in the reader's zone.
+func (s *Site) unmet(ctx context.Context, rd reader, troubles []admin.JobTrouble) ([]problemJob, error) {
+	jobs, err := s.problemJobs(ctx, rd, troubles, admin.ConditionUnmet)
+	if len(jobs) == 0 {
 		return nil, err
 	}
-	var jobs []problemJob
-	seen := map[string]bool{}
-	for i := range rows {
-		n := &rows[i]
-		if seen[n.Job] || n.When != job.WhenNotDone && n.When != job.WhenNoSuccess {
-			continue
-		}
-		seen[n.Job] = true
-		j, err := s.o.History.JobRow(ctx, n.Job, rd.clock.now)
-		if errors.As(err, new(*admin.NoJobError)) {
-			continue
-		}
-		if err != nil {
-			return nil, fmt.Errorf("reading job %s: %w", n.Job, err)
-		}
-		if n.unmet(&j) && len(jobs) < overviewRows {
-			jobs = append(jobs, problemJob{Name: n.Job, Why: n.Text, Strip: stripOf(j.Strip, rd.clock)})
+	rows, _, err := s.noticeRows(ctx, rd, "", admin.RecentNotices)
+	for i := range jobs {
+		if at := slices.IndexFunc(rows, func(n noticeRow) bool { return n.Job == jobs[i].Name && admin.Unmet(n.When, n.At.At, time.Time{}) }); at >= 0 {
+			jobs[i].Why = rows[at].Text
 		}
 	}
-	return jobs, nil
+	return jobs, err
 }
 
 // whenMark returns the mark for the occasion of a notice.

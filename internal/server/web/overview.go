@@ -3,6 +3,7 @@ package web
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -13,7 +14,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/plan"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/server/history"
 )
 
@@ -22,7 +22,7 @@ type overviewBody struct {
 	Tone       tone
 	Sentence   string
 	Overview   history.Overview
-	Problems   []kafka.Finding // what keeps jobs from running or changing
+	Problems   []admin.Problem // what keeps jobs from running or changing
 	Fires      columns
 	Hour       columns
 	Total      int  // due in the next hour
@@ -32,6 +32,7 @@ type overviewBody struct {
 	Labels     []choice
 	MoreLabels int
 	Failing    []problemJob
+	Blocked    []problemJob
 	Late       []problemJob
 	Unmet      []problemJob // jobs that do not succeed in time
 	Running    []runLine
@@ -65,12 +66,12 @@ func (b *overviewBody) addForecast(ahead *forecast, c clock) {
 	b.MoreLabels = len(ahead.labels) - len(b.Labels)
 }
 
-// problemJob is a failing or late job.
+// problemJob is a job that needs attention.
 type problemJob struct {
 	Name  string
 	Since moment
 	Why   string
-	Runs  string   // the address of its runs that have not started
+	Runs  string   // the address of the runs in question
 	Last  *deadRow // the last run of a failing job that was given up
 	Strip strip
 }
@@ -85,19 +86,13 @@ type slotRow struct {
 const overviewRows, overviewLabels = 8, 40
 
 func (s *Site) overview(ctx context.Context, _ *http.Request, rd reader) (frame, error) {
-	now := rd.clock.now
+	now, members := rd.clock.now, s.membersDigest(ctx)
 	o, err := s.o.History.Overview(ctx, now)
 	if err != nil {
 		return frame{}, fmt.Errorf("reading the overview: %w", err)
 	}
 	b := overviewBody{Overview: o, Fires: firesChart(o.Fires, rd.clock)}
-	if b.Failing, err = s.problemJobs(ctx, rd, history.HealthFailing); err != nil {
-		return frame{}, err
-	}
-	if b.Late, err = s.problemJobs(ctx, rd, history.HealthLate); err != nil {
-		return frame{}, err
-	}
-	if b.Unmet, err = s.unmet(ctx, rd); err != nil {
+	if err := s.addStatus(ctx, rd, &b); err != nil {
 		return frame{}, err
 	}
 	if b.Running, err = s.running(ctx, rd); err != nil {
@@ -114,37 +109,48 @@ func (s *Site) overview(ctx context.Context, _ *http.Request, rd reader) (frame,
 			b.Slots = append(b.Slots, slotRow{slots, meterOf(used, slots.Total, fmt.Sprintf("%d of %s of %s busy", used, counted(slots.Total, "slot"), slots.Cluster))})
 		}
 	}
-	if b.Problems, err = s.problems(ctx, rd, &b.Overview, ahead); err != nil {
-		return frame{}, err
-	}
-	b.Tone, b.Sentence = b.summary()
-	return frame{Page: "overview", Title: "Overview", Nav: "/", Live: "all=1", Body: b}, nil
+	return frame{Page: "overview", Title: "Overview", Nav: "/", Live: "all=1&members=" + members, Body: b}, nil
 }
 
-// problemJobs returns the first jobs with that health.
-func (s *Site) problemJobs(ctx context.Context, rd reader, h history.Health) ([]problemJob, error) {
-	page, err := s.jobPage(ctx, rd, history.JobSearch{Health: h, Limit: overviewRows})
+// addStatus adds what `belfry status` says.
+func (s *Site) addStatus(ctx context.Context, rd reader, b *overviewBody) error {
+	status, err := s.o.History.StatusOf(ctx, &b.Overview, rd.clock.now)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	var rows []problemJob
-	for i := range page.Jobs {
-		j := &page.Jobs[i]
-		t := problemJob{Name: j.Job.Job.Name, Strip: stripOf(j.Strip, rd.clock)}
-		switch h {
-		case history.HealthFailing:
-			t.Since, t.Why = rd.clock.moment(j.LastSuccess), failingWhy(j)
+	b.Tone = map[admin.Level]tone{admin.LevelEmpty: none, admin.LevelOK: good, admin.LevelWarning: late, admin.LevelError: bad}[status.Level]
+	b.Sentence, b.Problems = status.Sentence, status.Problems
+	var errs [4]error
+	b.Failing, errs[0] = s.problemJobs(ctx, rd, status.Jobs, admin.ConditionFailing)
+	b.Blocked, errs[1] = s.problemJobs(ctx, rd, status.Jobs, admin.ConditionBlocked)
+	b.Late, errs[2] = s.problemJobs(ctx, rd, status.Jobs, admin.ConditionLate)
+	b.Unmet, errs[3] = s.unmet(ctx, rd, status.Jobs)
+	return cmp.Or(errs[:]...)
+}
+
+// problemJobs returns the rows for the jobs of a status that are in a condition.
+func (s *Site) problemJobs(ctx context.Context, rd reader, troubles []admin.JobTrouble, c admin.Condition) (rows []problemJob, err error) {
+	for _, trouble := range troubles {
+		if trouble.Condition != c {
+			continue
+		}
+		j, err := s.o.History.JobRow(ctx, trouble.Job, rd.clock.now)
+		if err != nil && !errors.As(err, new(*admin.NoJobError)) {
+			return nil, fmt.Errorf("reading job %s: %w", trouble.Job, err)
+		}
+		t := problemJob{Name: trouble.Job, Why: trouble.Why, Strip: stripOf(j.Strip, rd.clock), Runs: runQuery{Job: trouble.Job, State: "unstarted"}.address()}
+		if trouble.Run != "" {
+			t.Runs = "/runs/" + string(trouble.Run)
+		}
+		if c == admin.ConditionFailing {
+			t.Since, t.Why = rd.clock.moment(j.LastSuccess), failingWhy(&j)
 			letters, err := s.o.Reader.DeadLetters(ctx, admin.DeadFilter{Job: t.Name, Page: admin.Page{Limit: 1}})
 			if err != nil {
 				return nil, fmt.Errorf("reading why %s fails: %w", t.Name, err)
 			}
 			if len(letters.Letters) > 0 {
-				last := deadRowOf(&letters.Letters[0], rd.clock)
-				t.Last = &last
+				t.Last = new(deadRowOf(&letters.Letters[0], rd.clock))
 			}
-		case history.HealthLate:
-			t.Why, t.Runs = lateWhy(j), runQuery{Job: t.Name, State: "unstarted"}.address()
-		case history.HealthRunning, history.HealthPaused, history.HealthAside, history.HealthOK:
 		}
 		rows = append(rows, t)
 	}
@@ -160,16 +166,6 @@ func failingWhy(j *history.JobRow) string {
 		return fmt.Sprintf("%d failures in a row", n)
 	}
 	return "its last run failed"
-}
-
-func lateWhy(j *history.JobRow) string {
-	if j.Wait != nil {
-		return j.Wait.Text
-	}
-	if j.Queued > 0 {
-		return counted(j.Queued, "run") + " should have started"
-	}
-	return "no scheduler has created its run yet"
 }
 
 // runLine is a run in a short list.

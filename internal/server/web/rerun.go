@@ -54,7 +54,7 @@ func rerunOfChain(c *admin.Chain) *rerun {
 	}
 	cause := &c.Blockers[len(c.Blockers)-1]
 	skipped := slices.ContainsFunc(c.Blockers, func(b admin.Blocker) bool { return b.Skip != "" })
-	if cause.Result != run.ResultFailed || cause.State != run.StateDead || skipped && !cause.Due.Equal(c.Due) {
+	if cause.Result != run.ResultFailed || cause.State != run.StateDead || cause.Repeat != nil || c.Repeat != nil || skipped && !cause.Due.Equal(c.Due) {
 		return nil
 	}
 	return rerunFrom(cause.Job, cause.Run, skipped)

@@ -62,7 +62,6 @@ type Site struct {
 
 	patterns  []string
 	forecasts forecastCache
-	blockers  blockers
 }
 
 // New returns the pages. An error means that the embedded files are broken.

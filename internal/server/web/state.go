@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
@@ -50,21 +51,11 @@ func markAt(s run.State, notBefore, now time.Time) mark {
 	return mark{toneOf(s), string(admin.PhaseOf(s, notBefore, now))}
 }
 
-// healthOf returns the most urgent state of a job.
+// healthOf returns the most urgent condition of a job.
 func healthOf(j *history.JobRow) mark {
-	switch {
-	case j.Aside != "":
-		return mark{bad, "suspended"}
-	case j.FailuresInRow > 0:
-		return mark{bad, "failing"}
-	case j.Late:
-		return mark{late, "late"}
-	case j.Paused:
-		return mark{none, "paused"}
-	case j.Running > 0:
-		return mark{busy, "running"}
-	case j.LastSuccess.IsZero():
+	word := j.Health().Words()[0]
+	if word == "ok" && j.LastSuccess.IsZero() && j.LastEnd.IsZero() {
 		return mark{none, "no runs yet"}
 	}
-	return mark{good, "ok"}
+	return mark{cmp.Or(map[string]tone{"late": late, "paused": none, "running": busy, "ok": good}[word], bad), word}
 }

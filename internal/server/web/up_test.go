@@ -33,10 +33,7 @@ jobs:
 	p.to(once)
 	p.until(`location.pathname === "/"`)
 	p.base = value[string](p, "location.origin")
-	site.Await(t, patience, "up to have its job, its shards and its workers", func() bool {
-		p.to("/")
-		return strings.Contains(p.text(".health"), "The job is fine")
-	})
+	p.until(`document.querySelector(".health")?.innerText.includes("The job is fine")`) // without a reload
 
 	p.to("/jobs/talk")
 	p.click("button[value=run]")

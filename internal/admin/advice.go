@@ -1,0 +1,228 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/needs"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// adviceFacts are what Advice must know besides the chain, so that its commands are not refused.
+type adviceFacts struct {
+	// requested says that the held run is no due time, and lost that it was lost by a need.
+	requested, lost bool
+	// The rest is about the cause. period has its due times that are in the way; it is zero if its job has none.
+	period run.Range
+	// sources are the jobs whose due times it has, from the one with the schedule to its own.
+	sources []string
+	// outputs are those that its job declares, and lacking those that its success does not have.
+	outputs, lacking []string
+	// settled says that its dead letter is not open, and manual that it was requested.
+	settled, manual bool
+}
+
+// gather reads the facts for Advice, and the repeats. cause is the run of the last blocker, or nil.
+func (c *Chain) gather(ctx context.Context, from Reader, held, cause *ledger.Run) (err error) {
+	f, last := &c.facts, &c.Blockers[len(c.Blockers)-1]
+	f.requested = held.Trigger == run.TriggerManual
+	if held.Ended() {
+		if c.Repeat, _, err = repeatOf(ctx, from, c.Job, c.Due); err != nil {
+			return err
+		}
+		f.lost = held.LostToNeeds() && !f.requested && held.DiscardedAt.IsZero()
+	}
+	if last.Job == "" || last.Result == run.ResultPending && !c.skipped() && last.Failure == nil {
+		return nil
+	}
+	jobs, err := from.Jobs(ctx, JobFilter{})
+	if err != nil {
+		return err
+	}
+	c.gatherDefinitions(jobs)
+	if cause != nil {
+		f.settled, f.manual = !cause.DiscardedAt.IsZero(), cause.Trigger == run.TriggerManual
+	}
+	due := cmp.Or(last.Due, f.period.To)
+	if due.IsZero() || last.Result == run.ResultPending || last.Result == run.ResultSucceeded {
+		return nil
+	}
+	var outputs map[string]string
+	if last.Repeat, outputs, err = repeatOf(ctx, from, last.Job, due); last.Repeat != nil && last.Repeat.Succeeded {
+		f.lacking = slices.DeleteFunc(slices.Clone(f.outputs), func(name string) bool { _, ok := outputs[name]; return ok })
+	}
+	return err
+}
+
+// gatherDefinitions sets the facts that follow from the jobs, which are sorted by name.
+func (c *Chain) gatherDefinitions(jobs []JobStatus) {
+	find := func(name string) *JobStatus {
+		if i, ok := slices.BinarySearchFunc(jobs, name, func(j JobStatus, name string) int { return cmp.Compare(j.Job.Job.Name, name) }); ok {
+			return &jobs[i]
+		}
+		return &JobStatus{}
+	}
+	f, last := &c.facts, &c.Blockers[len(c.Blockers)-1]
+	cause := find(last.Job)
+	f.outputs = cause.Job.Job.Outputs
+	for j := &cause.Job.Job; j.Name != "" && !slices.Contains(f.sources, j.Name); j = &find(j.Follows()).Job.Job {
+		f.sources = slices.Insert(f.sources, 0, j.Name)
+	}
+	times := cause.dueTimes()
+	if times.Schedule == nil {
+		return
+	}
+	name, due := c.dependant(len(c.Blockers) - 1)
+	if name == last.Job || !times.Next(due.Add(-1)).Equal(due) {
+		due = times.Previous(due)
+	}
+	f.period = run.Range{From: cmp.Or(last.Due, due), To: cmp.Or(last.Due, due)}
+	for i := range c.Blockers {
+		name, due := c.dependant(i)
+		all := slices.ContainsFunc(find(name).Job.Job.Needs, func(n job.Need) bool { return n.Job == c.Blockers[i].Job && n.Match == job.MatchAll })
+		if previous := find(name).dueTimes().Previous(due); all && !previous.IsZero() {
+			if first := times.Next(previous); !first.IsZero() && first.Before(f.period.From) {
+				f.period.From = first
+			}
+		}
+	}
+}
+
+// dueTimes returns those of the job. An invalid job has none.
+func (j *JobStatus) dueTimes() (times needs.DueTimes) {
+	if j.Inherited != nil {
+		times.Schedule, times.Except, _ = job.NewCompiler().Inherit(&j.Job.Job, *j.Inherited)
+	} else if j.Job.Job.Schedule != "" {
+		times.Schedule, times.Except, _ = job.NewCompiler().DueTimes(&j.Job.Job)
+	}
+	return times
+}
+
+// repeatOf returns an unfinished run for a due time, or else its latest success with the outputs, or nil.
+func repeatOf(ctx context.Context, from Reader, name string, due time.Time) (found *Repeat, outputs map[string]string, err error) {
+	list, err := from.Runs(ctx, RunFilter{Job: name, Since: due})
+	var ended time.Time
+	for i := range list.Runs {
+		switch r := &list.Runs[i]; {
+		case !r.Due.Equal(due):
+		case !r.Ended():
+			return &Repeat{Run: r.ID}, nil, err
+		case (r.State == run.StateSucceeded || r.Marked != nil) && r.EndedAt.After(ended):
+			found, outputs, ended = &Repeat{Run: r.ID, Succeeded: true}, r.Outputs(), r.EndedAt
+		}
+	}
+	if errors.As(err, new(*NoJobError)) {
+		err = nil
+	}
+	return found, outputs, err
+}
+
+// skipped reports whether a run of the chain no longer waits, so that releasing it is not enough.
+func (c *Chain) skipped() bool {
+	return slices.ContainsFunc(c.Blockers, func(b Blocker) bool { return b.Skip != "" })
+}
+
+// Advice returns what a user can do about the chain, as sentences with commands. They are
+// alternatives, unless they begin with "then".
+func (c *Chain) Advice() []string {
+	switch {
+	case len(c.Blockers) == 0:
+		return nil
+	case len(c.Cycle) > 0:
+		return []string{"remove one of these needs from its job; until then, their runs end at needs_timeout"}
+	case c.Repeat != nil:
+		return []string{c.Repeat.words("there is nothing to do: this due time")}
+	}
+	advice := c.remedies(&c.Blockers[len(c.Blockers)-1])
+	if c.facts.lost {
+		advice = append(advice, fmt.Sprintf(`"belfry dismiss %s" gives up its lost due times`, c.Job))
+	} else if first := &c.Blockers[0]; first.Skip == "" && first.Blocked {
+		advice = append(advice, fmt.Sprintf(`"belfry cancel %.8s" gives up the run that waits`, c.Run))
+	}
+	return advice
+}
+
+// remedies returns the ways to make the held run start. b is the cause.
+func (c *Chain) remedies(b *Blocker) []string {
+	f := &c.facts
+	switch {
+	case c.Cut:
+		return []string{fmt.Sprintf(`"belfry explain %.8s" follows the chain further`, b.Run)}
+	case b.Job == "", b.Result == run.ResultNotDue, b.Skip == run.ReasonUpstreamSucceeded, c.Blockers[0].Skip != "" && !f.lost && !f.requested:
+		return nil
+	case b.Skip == run.ReasonMissingOutput:
+		return []string{"let " + b.Job + " write its outputs before it can fail, or write ${NAME:-} where the command can do without the value"}
+	case b.Result == run.ResultNoJob:
+		return []string{"create " + b.Job + ", or remove the need"}
+	case b.Result == run.ResultRefused:
+		return []string{"let some dependants of " + b.Job + " need a job in between"}
+	case !c.skipped() && (b.Result == run.ResultPending || b.Result == "" || b.Repeat != nil && !b.Repeat.Succeeded):
+		return nil // it is under way
+	case !c.skipped() && b.Result == run.ResultFailed && b.Run != "":
+		return c.releases(b)
+	case f.period.To.IsZero() || f.manual || f.requested && c.skipped():
+		return []string{fmt.Sprintf(`"belfry run %s --downstream" runs it together with the jobs that need it`, b.Job)}
+	}
+	return c.reruns(b)
+}
+
+// releases returns the remedies for a failed run for which all others still wait.
+func (c *Chain) releases(b *Blocker) (advice []string) {
+	f, again, outputs := &c.facts, "", ""
+	if !f.manual && !f.period.To.IsZero() {
+		advice = c.repair(b)
+	}
+	if f.settled {
+		again = " --again"
+	}
+	if len(f.outputs) > 0 {
+		outputs = " --output " + strings.Join(f.outputs, "=VALUE --output ") + "=VALUE"
+	}
+	return append(advice,
+		fmt.Sprintf(`"belfry dead requeue %.8s%s" runs %s again, and the chain continues after its success`, b.Run, again, b.Job),
+		fmt.Sprintf(`"belfry mark-succeeded %.8s%s" lets the chain continue without it`, b.Run, outputs))
+}
+
+// reruns returns the remedies that run due times. A repair leaves out those that have succeeded or
+// are not known.
+func (c *Chain) reruns(b *Blocker) (advice []string) {
+	f := &c.facts
+	backfill := func(jobs []string, from time.Time, flags, does string) string {
+		return fmt.Sprintf(`"belfry backfill %s --from %s --to %s%s" %s`, strings.Join(jobs, " "), argument(from), argument(f.period.To), flags, does)
+	}
+	switch {
+	case len(f.lacking) > 0, b.Result == run.ResultExpired && b.Repeat == nil:
+		advice = []string{backfill([]string{b.Job}, f.period.To, "", "runs it again, for its outputs")}
+	case b.Repeat != nil:
+		return c.repair(b)
+	case b.Result == run.ResultUnknown, b.Result == run.ResultNone:
+		advice = []string{backfill(f.sources, f.period.From, " --only-missed", "runs its due time")}
+	default:
+		return c.repair(b)
+	}
+	if c.skipped() {
+		advice = append(advice, "then "+c.repair(b)[0])
+	}
+	return advice
+}
+
+// repair names the job that failed. Otherwise it names the one that is held up, because a repair only runs
+// a skipped or discarded due time for the sake of a dependant.
+func (c *Chain) repair(b *Blocker) []string {
+	name := b.Job
+	if b.Result != run.ResultFailed || c.facts.settled {
+		name, _ = c.dependant(len(c.Blockers) - 1)
+	}
+	since := slices.MinFunc([]time.Time{c.facts.period.From, c.Due}, time.Time.Compare) // a stand-in is due later
+	return []string{fmt.Sprintf(`"belfry repair %s --since %s" runs what failed or was lost, in the order of the needs`, name, argument(since))}
+}
+
+// argument returns an instant as commands read it in every time zone.
+func argument(at time.Time) string { return at.UTC().Format(time.RFC3339Nano) }

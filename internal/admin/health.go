@@ -1,0 +1,180 @@
+package admin
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/shard"
+)
+
+// LateAfter is how late a run must be for its job to count as late.
+const LateAfter = time.Minute
+
+// Health says in which conditions a job is. Commands, the API, pages and metrics all get it from the
+// same rules: FailuresInRow, shard.Links.Blocked and StartBy.
+type Health struct{ Suspended, Failing, Blocked, Late, Paused, Running bool }
+
+// Words returns the conditions, the most urgent first. The last is "ok" if there is none but "running".
+func (h Health) Words() (words []string) {
+	for _, c := range []struct {
+		word string
+		is   bool
+	}{
+		{"suspended", h.Suspended},
+		{"failing", h.Failing},
+		{"blocked", h.Blocked},
+		{"late", h.Late},
+		{"paused", h.Paused},
+		{"running", h.Running},
+		{"ok", h == Health{Running: h.Running}},
+	} {
+		if c.is {
+			words = append(words, c.word)
+		}
+	}
+	return words
+}
+
+// Is reports whether a word of a filter applies. "aside" is the same as "suspended".
+func (h Health) Is(word string) bool {
+	return slices.Contains(h.Words(), word) || word == "aside" && h.Suspended
+}
+
+// Health returns the conditions of the job.
+func (j *JobState) Health() Health {
+	return Health{Suspended: j.Aside != "", Failing: j.Failing(), Blocked: j.Blocked != nil, Late: j.Late, Paused: j.Paused, Running: j.Running() > 0}
+}
+
+// RunResult is the state of a run. One that is marked as succeeded has that state.
+type RunResult struct {
+	Due   time.Time
+	State run.State
+}
+
+// FailuresInRow returns how many runs have failed for due times after the newest one that has succeeded.
+// A job is failing if there are any, so a failed backfill of old days does not count. There are none if,
+// of the runs that succeeded or failed, the one that ended last has succeeded.
+func FailuresInRow(results []RunResult, lastSucceeded bool) (n int) {
+	if lastSucceeded {
+		return 0
+	}
+	var success time.Time
+	for _, r := range results {
+		if r.State == run.StateSucceeded && r.Due.After(success) {
+			success = r.Due
+		}
+	}
+	for _, r := range results {
+		if failed(r.State) && (success.IsZero() || r.Due.After(success)) {
+			n++
+		}
+	}
+	return n
+}
+
+// StartBy returns when a run that has not started should do so. Its job is late from LateAfter later.
+// One that waits for its needs, or for its turn in a backfill, has until its needs_timeout.
+func StartBy(r *ledger.Run) time.Time {
+	if r.AwaitsNeeds() || r.AwaitsTurn() && r.Backfill != "" {
+		return r.NeedsUntil
+	}
+	return cmp.Or(r.NotBefore, r.Due)
+}
+
+// BlockedText says what b counts, or returns "" if it is nil.
+func BlockedText(b *shard.Blocked) string {
+	switch {
+	case b == nil:
+		return ""
+	case b.Lost == 0:
+		return fmt.Sprintf("%s %s blocked by a need", counted(b.Waiting, "run"), isOrAre(b.Waiting))
+	case b.Waiting == 0:
+		return fmt.Sprintf("%s %s lost by a need", counted(b.Lost, "due time"), isOrAre(b.Lost))
+	}
+	return fmt.Sprintf("%s %s blocked and %s lost by a need", counted(b.Waiting, "run"), isOrAre(b.Waiting), counted(b.Lost, "due time"))
+}
+
+// Failing reports whether the job's last run failed.
+func (j *JobState) Failing() bool {
+	if j.Failed == nil { // from a server of an earlier release
+		return j.Last != nil && failed(j.Last.State)
+	}
+	return *j.Failed
+}
+
+func failed(s run.State) bool { return StateWord(s) == string(PhaseFailed) }
+
+// Judge sets Failed, Blocked, Late and LastSuccess from the job's state in its shard. c is the compiler
+// of NewJobStatus.
+func (j *JobState) Judge(c *job.Compiler, st *shard.JobState, now time.Time) {
+	results, lastSucceeded := make([]RunResult, 0, len(st.Recent)), false
+	if st.Watch != nil {
+		j.LastSuccess = st.Watch.Success
+	}
+	for _, r := range st.Recent {
+		results = append(results, RunResult{r.Due, r.State})
+		if r.State == run.StateSucceeded {
+			j.LastSuccess, lastSucceeded = slices.MaxFunc([]time.Time{j.LastSuccess, r.EndedAt}, time.Time.Compare), true
+		} else if failed(r.State) {
+			lastSucceeded = false
+		}
+	}
+	j.Failed, j.Blocked = new(FailuresInRow(results, lastSucceeded) > 0), st.Links.Blocked()
+	limit := now.Add(-LateAfter)
+	j.Late = slices.ContainsFunc(Unfinished(st), func(r ledger.Run) bool { return r.State != run.StateStarted && StartBy(&r).Before(limit) }) ||
+		!j.Next.IsZero() && j.Job.Job.Follows() == "" && j.undecided(c, st, limit)
+}
+
+// Unfinished returns what the state of a job says about its unfinished runs. Each has at most its
+// next or current attempt.
+func Unfinished(st *shard.JobState) []ledger.Run {
+	var runs []ledger.Run
+	for _, a := range st.Active {
+		r := ledger.Run{
+			ID: a.ID, Job: st.Job, Due: a.Due, State: a.State, Cluster: a.Cluster, NotBefore: a.NotBefore, Reason: a.Waits,
+			Attempts: []ledger.Attempt{{Number: a.Attempt, State: a.State, Worker: a.Holder}},
+		}
+		if a.Yields && a.State == run.StateWaiting {
+			r.Reason = cmp.Or(a.Waits, run.ReasonOverlap)
+		}
+		runs = append(runs, r)
+	}
+	for _, d := range st.Deferred {
+		runs = append(runs, ledger.Run{ID: d.ID, Job: st.Job, Due: d.Due, State: run.StateWaiting, Reason: run.ReasonOverlap})
+	}
+	for i := 0; st.Links != nil && i < len(st.Links.Waiting); i++ {
+		w := &st.Links.Waiting[i]
+		r := ledger.Run{ID: w.ID, Job: st.Job, Due: w.Due, State: run.StateWaiting, Reason: run.ReasonNeeds, NeedsUntil: w.Until, Backfill: w.Backfill}
+		if !w.Met.IsZero() {
+			if r.Reason, r.NotBefore = run.ReasonOverlap, w.NotBefore; !w.NotBefore.IsZero() {
+				r.Reason = job.ReasonBlackout
+			}
+		}
+		for _, need := range w.Unmet {
+			r.Needs = append(r.Needs, run.NeedStatus{Job: need.Job, Verdict: run.VerdictWait, Failure: w.Failure, Blocked: need.Hold.Depth > 0})
+		}
+		runs = append(runs, r)
+	}
+	return runs
+}
+
+// undecided reports whether no scheduler has decided a due time before limit.
+func (j *JobState) undecided(c *job.Compiler, st *shard.JobState, limit time.Time) bool {
+	next, ok := c.Due(&j.Job.Job, slices.MaxFunc([]time.Time{st.Through, j.AppliedAt}, time.Time.Compare))
+	return ok && next.Add(j.Job.Job.Jitter).Before(limit)
+}
+
+// Running returns the number of runs that have started and not ended.
+func (j *JobState) Running() (n int) {
+	for i := range j.Active {
+		if j.Active[i].State == run.StateStarted {
+			n++
+		}
+	}
+	return n
+}

@@ -1,0 +1,110 @@
+package history
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
+	"github.com/belfry-cron/belfry/internal/admin/status"
+	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/member"
+)
+
+// diagnosedJobs is how many jobs of each search are diagnosed.
+const diagnosedJobs = 100
+
+// Status implements admin.Reader.
+func (d *DB) Status(ctx context.Context) (admin.Status, error) {
+	now := d.now()
+	o, err := d.Overview(ctx, now)
+	if err != nil {
+		return admin.Status{}, err
+	}
+	return d.StatusOf(ctx, &o, now)
+}
+
+// StatusOf is like Status for a caller that has the Overview.
+func (d *DB) StatusOf(ctx context.Context, o *Overview, now time.Time) (admin.Status, error) {
+	scope := access.Of(ctx).Scope
+	v := status.Survey{
+		Counts: admin.Counts{Jobs: o.Jobs, Failing: o.Failing, Blocked: o.Blocked, Late: o.Late, Paused: o.Paused, Aside: o.Aside, Running: o.Running, Dead: o.Dead},
+		Facts:  diagnosis.Facts{Now: now, Limited: !scope.Whole()},
+		Job: func(name string) (admin.JobState, error) {
+			row, err := d.JobRow(ctx, name, now)
+			return row.state(), err
+		},
+	}
+	for _, slots := range o.Slots {
+		if slots.Workers == 0 {
+			v.Counts.Unserved = append(v.Counts.Unserved, slots.Cluster)
+		}
+	}
+	if d.o.KafkaProblems != nil {
+		v.Kafka = d.o.KafkaProblems(ctx)
+	}
+	links, linksErr := d.Links(ctx)
+	members, membersErr := d.Members(ctx, admin.MemberFilter{})
+	v.Facts.Graph, v.Facts.Members = links.Graph, members
+	if err := cmp.Or(linksErr, membersErr, d.surveyTroubled(ctx, &v), d.surveyDemanding(ctx, &v)); err != nil {
+		return admin.Status{}, fmt.Errorf("reading the status: %w", err)
+	}
+	return status.Of(ctx, d, &v)
+}
+
+// surveyTroubled adds the jobs that may need attention. Reading all would be too slow, so the counts
+// say where to look.
+func (d *DB) surveyTroubled(ctx context.Context, v *status.Survey) error {
+	var searches []JobSearch
+	look := func(count int, h Health, limit int) {
+		if count > 0 {
+			searches = append(searches, JobSearch{Health: h, Limit: limit})
+		}
+	}
+	c := &v.Counts
+	look(c.Failing, HealthFailing, admin.MaxTroubled)
+	look(c.Blocked, HealthBlocked, admin.MaxTroubled)
+	look(c.Aside, HealthAside, diagnosedJobs)
+	look(c.Late, HealthLate, diagnosedJobs)
+	look(c.Late, HealthRunning, diagnosedJobs) // they may have the slots
+	for _, cluster := range c.Unserved {
+		searches = append(searches, JobSearch{Cluster: cluster, Limit: diagnosedJobs})
+	}
+	rows := map[string]*JobRow{}
+	for _, search := range searches {
+		page, err := d.SearchJobs(ctx, search, v.Facts.Now)
+		if err != nil {
+			return err
+		}
+		for i := range page.Jobs {
+			rows[page.Jobs[i].Job.Job.Name] = &page.Jobs[i]
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(rows)) {
+		row := rows[name]
+		j := diagnosis.JobOf(&row.Job.Job, row.Paused)
+		j.Running, j.Aside, j.Late = row.Running, row.Aside, row.Late && row.Wait.ForWorker()
+		v.Jobs, v.Facts.Jobs = append(v.Jobs, row.state()), append(v.Facts.Jobs, j)
+	}
+	return nil
+}
+
+// surveyDemanding adds the jobs that not every worker can run.
+func (d *DB) surveyDemanding(ctx context.Context, v *status.Survey) error {
+	visible, err := d.Visibility(ctx)
+	if err != nil {
+		return err
+	}
+	all, err := d.Catalog(access.With(ctx, access.Principal{}), nil, CatalogJobs) // only the one without a scope is kept
+	for _, j := range all.Jobs {
+		if member.NeedOf(&j.Job.Action) != (member.Need{Kind: job.KindExec}) && visible.Job(j.Job.Name) {
+			v.Facts.Jobs = append(v.Facts.Jobs, diagnosis.JobOf(j.Job, j.Stopped))
+		}
+	}
+	return err
+}
