@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -19,12 +20,23 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
+// partsArrive is how long a repair waits for the other parts of one that was just sent. They are in
+// several partitions, so it may have read only some. If they take longer, the shards pass over what is under way.
+const partsArrive = time.Second
+
 // StartChain implements admin.Writer.
 func (s *writer) StartChain(ctx context.Context, o admin.ChainOptions) (admin.ChainPlan, error) {
 	if err := s.checkChain(&o); err != nil {
 		return admin.ChainPlan{}, err
 	}
 	f, plan, err := s.planChain(ctx, &o)
+	if err == nil && o.Kind == chain.Repair && !o.DryRun && len(plan.Parts) > 0 && f.RepairedSince(f.Now.Add(-time.Minute)) {
+		select {
+		case <-ctx.Done():
+		case <-time.After(partsArrive):
+		}
+		f, plan, err = s.planChain(ctx, &o)
+	}
 	if err != nil {
 		return admin.ChainPlan{}, err
 	}
@@ -110,6 +122,9 @@ func (s *writer) checkChain(o *admin.ChainOptions) error {
 func (s *writer) facts(ctx context.Context) (*chain.Facts, error) {
 	f, err := s.topics.Facts(ctx, s.instant())
 	f.Hidden = func(j *job.Job) bool { return !s.who.Scope.Covers(j.Cluster, j.Labels) }
+	if !s.who.Scope.Whole() && s.history != nil { // a job may have been outside of the scope when it ran
+		f.HiddenRun = func(id run.ID) bool { _, _, err := s.history(ctx, id); return err != nil }
+	}
 	return f, err
 }
 

@@ -23,8 +23,9 @@ type Facts struct {
 	Backfills map[string]run.Event
 	// Requests has the requests about each job, in order.
 	Requests map[string][]run.Request
-	// Hidden selects the jobs that must be neither named nor run. It may be nil.
-	Hidden func(*job.Job) bool
+	// Hidden selects the jobs that must be neither named nor run, and HiddenRun such runs. Both may be nil.
+	Hidden    func(*job.Job) bool
+	HiddenRun func(run.ID) bool
 
 	compiler *job.Compiler
 	times    map[string]needs.DueTimes
@@ -66,6 +67,16 @@ func (f *Facts) pending(name string) []run.Request {
 		i--
 	}
 	return all[i:]
+}
+
+// RepairedSince reports whether a repair of one of the jobs was requested after an instant.
+func (f *Facts) RepairedSince(at time.Time) bool {
+	for _, all := range f.Requests {
+		if slices.ContainsFunc(all, func(r run.Request) bool { return r.Repair != "" && r.At.After(at) }) {
+			return true
+		}
+	}
+	return false
 }
 
 // requestedAt returns the latest request for a run of a chain that is due at an instant, or nil.

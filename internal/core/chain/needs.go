@@ -36,12 +36,17 @@ func (p *planner) outlookOf(name string, due time.Time, need job.Need) (o outloo
 	if p.Kind == Run && len(planned) > 0 {
 		return o
 	}
+	own := p.resultOf(name, due)
+	met := func(s run.NeedStatus) bool { return s.Job == need.Job && s.Verdict == run.VerdictMet }
+	if own.state.in(Waiting, Blocked) && len(planned) == 0 && slices.ContainsFunc(own.run.Needs, met) {
+		return o // the waiting run keeps what it has
+	}
 	window := p.window(name, due, need, planned)
 	if len(window) == 0 && need.Job != name {
 		return outlook{why: noDueTimes}
 	}
 	// A scheduled run does without the due times from before its need existed, and so does its repair.
-	lenient := p.Kind == Run || p.resultOf(name, due).state.in(Waiting, Blocked, Lost, Failed)
+	lenient := p.Kind == Run || own.state.in(Waiting, Blocked, Lost, Failed)
 	unknowns, settled, decided := 0, true, p.States[need.Job].Through
 	for i, at := range window {
 		r, newest, why := p.resultOf(need.Job, at), i == len(window)-1, ""

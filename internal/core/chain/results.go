@@ -101,6 +101,9 @@ func (f *Facts) resultsOf(name string) *results {
 			rs.spans = append(rs.spans, e.Skip)
 			continue
 		}
+		if f.HiddenRun != nil && !stateOf(e.Run).in(Succeeded, Running, Waiting, NotNeeded) && f.HiddenRun(e.Run.ID) {
+			continue
+		}
 		p := f.Backfills[e.Run.Backfill].Progress
 		if p != nil && !f.counts(name, p.Chain, p.Params) {
 			rs.others = append(rs.others, e.Run)
@@ -135,7 +138,9 @@ func (f *Facts) counts(name string, c *run.Chain, params map[string]string) bool
 
 func (f *Facts) coming(name string) (all []run.Range) {
 	for _, b := range f.States[name].Backfills {
-		if p := &b.Progress; p.Phase == run.PhaseRunning && f.counts(name, p.Chain, p.Params) {
+		p := &b.Progress
+		repairPaused := p.Phase == run.PhasePaused && p.OnlyMissed && p.Chain != nil
+		if (p.Phase == run.PhaseRunning || repairPaused) && f.counts(name, p.Chain, p.Params) {
 			all = append(all, remaining(&b)...)
 		}
 	}

@@ -52,27 +52,30 @@ func (s *server) chainRequests() {
 		id: "get-chain", method: http.MethodGet, path: "/chains/{chain}", tag: tag, role: access.Viewer, errors: missing,
 		summary: "Show how far a chain has come", about: "Each request reads from Kafka. The scope must cover all jobs of the chain.",
 	}, func(ctx context.Context, _ access.Principal, in *ChainNamed) (*chainStatusOutput, error) {
-		status, err := s.Kafka.Chain(ctx, in.Chain)
-		return s.visibleChain(ctx, in.Chain, &status, err)
+		return s.visibleChain(ctx, in.Chain)
 	})
 	route(s, operation{
 		id: "change-chain", method: http.MethodPost, path: "/chains/{chain}/{step}", tag: tag, role: access.Operator, status: http.StatusAccepted,
 		summary: "Pause, resume or cancel all steps of a chain", errors: missing, about: "The response shows the chain as it was before.",
 	}, func(ctx context.Context, who access.Principal, in *chainStepInput) (*chainStatusOutput, error) {
-		status, err := s.Writer(who).ChangeChain(ctx, in.Chain, admin.BackfillStep(in.Step))
-		return s.visibleChain(ctx, in.Chain, &status, err)
+		before, err := s.visibleChain(ctx, in.Chain)
+		if err == nil {
+			_, err = s.Writer(who).ChangeChain(ctx, before.Body.ID, admin.BackfillStep(in.Step))
+		}
+		return before, err
 	})
 }
 
-func (s *server) visibleChain(ctx context.Context, prefix string, status *chain.Status, err error) (*chainStatusOutput, error) {
+func (s *server) visibleChain(ctx context.Context, prefix string) (*chainStatusOutput, error) {
+	status, err := s.Kafka.Chain(ctx, prefix)
 	if err != nil {
 		return nil, err
 	}
 	v, err := s.visibility(ctx)
-	if err == nil && !v.ConcealChain(status) {
+	if err == nil && !v.ConcealChain(&status) {
 		return nil, &admin.NoChainError{Prefix: prefix}
 	}
-	return &chainStatusOutput{*status}, err
+	return &chainStatusOutput{status}, err
 }
 
 func (s *server) startChain(ctx context.Context, who access.Principal, in *startChainInput) (*startChainOutput, error) {

@@ -1,7 +1,6 @@
 package web
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -54,18 +53,25 @@ func chainMark(state chain.State) mark {
 
 func chainPath(id string) string { return "/chains/" + url.PathEscape(id) }
 
-func (s *Site) chainPage(ctx context.Context, r *http.Request, rd reader) (frame, error) {
-	id := r.PathValue("chain")
+func (s *Site) visibleChain(ctx context.Context, id string) (chain.Status, error) {
 	if s.o.Topics == nil {
-		return frame{}, &admin.NoChainError{Prefix: id}
+		return chain.Status{}, &admin.NoChainError{Prefix: id}
 	}
 	status, err := s.o.Topics.Chain(ctx, id)
 	if err != nil {
-		return frame{}, err
+		return status, err
 	}
 	v, err := s.o.History.Visibility(ctx)
-	if err != nil || !v.ConcealChain(&status) {
-		return frame{}, cmp.Or[error](err, &admin.NoChainError{Prefix: id})
+	if err == nil && !v.ConcealChain(&status) {
+		err = &admin.NoChainError{Prefix: id}
+	}
+	return status, err
+}
+
+func (s *Site) chainPage(ctx context.Context, r *http.Request, rd reader) (frame, error) {
+	status, err := s.visibleChain(ctx, r.PathValue("chain"))
+	if err != nil {
+		return frame{}, err
 	}
 	b := chainBody{Status: &status, Mark: chainMark(status.State), At: rd.clock.moment(status.At), Operates: s.o.Writer != nil && rd.Operates()}
 	b.Open = status.Done() < status.Total
@@ -92,7 +98,10 @@ func (s *Site) changeChain(w http.ResponseWriter, r *http.Request) {
 		s.refuse(w, r, &missingError{"This server is read-only."})
 		return
 	}
-	status, err := s.writer(s.readerOf(r)).ChangeChain(r.Context(), r.PathValue("chain"), admin.BackfillStep(r.PathValue("step")))
+	status, err := s.visibleChain(r.Context(), r.PathValue("chain"))
+	if err == nil {
+		_, err = s.writer(s.readerOf(r)).ChangeChain(r.Context(), status.ID, admin.BackfillStep(r.PathValue("step")))
+	}
 	if err != nil {
 		s.refuse(w, r, err)
 		return
@@ -109,7 +118,7 @@ func (s *Site) offersRepair(ctx context.Context, b *jobBody) (bool, error) {
 		return false, nil
 	}
 	dead, err := s.o.Reader.DeadLetters(ctx, admin.DeadFilter{Job: def.Name, Waiting: true, Page: admin.Page{Limit: 1}})
-	return b.Row.FailuresInRow > 0 || len(dead.Letters) > 0, err
+	return b.Row.FailuresInRow > 0 || b.Row.Blocked != nil || len(dead.Letters) > 0, err
 }
 
 // repairForm shows what a repair would run.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -302,14 +303,35 @@ func TestNeedsForms(t *testing.T) {
 	day := l.now.AddDate(0, 0, -2).Format(time.DateOnly)
 	form["from"], form["to"], form["parallel"], form["missed"] = []string{day}, []string{day}, []string{"1"}, []string{"1"}
 	p, form = post(t, h, "/ask/backfill/load", form), url.Values{}
-	require.Equal(t, "cleanup: 24 due times publish: 24 due times report: 1 due time", words(p.one("#downstream")))
+	require.Equal(t, "cleanup: 24 due times publish: 24 due times", words(p.one("#downstream")))
+	require.Regexp(t, `report \(2 due times .*\) is left out, because it needs load \(24 due times`, words(p.one("#confirm")))
 	for _, n := range p.all("input") {
 		form.Add(attr(n, "name"), attr(n, "value"))
 	}
-	require.Equal(t, "73", form.Get("confirm"))
+	require.Equal(t, "72", form.Get("confirm"))
 	require.Equal(t, http.StatusSeeOther, post(t, h, "/ask/backfill/load", form).status)
 	require.True(t, requestsOf("load")[1].IgnoreNeeds)
-	require.Equal(t, run.RequestBackfill, requestsOf("report")[1].Type)
+	require.Equal(t, run.RequestBackfill, requestsOf("publish")[1].Type)
+}
+
+func TestRepairLeadsToThePageOfItsChain(t *testing.T) {
+	l, _ := livePipeline(t)
+	h, viewer := as(access.Principal{Name: "bob", Role: access.Operator}, l.site), as(access.Principal{Name: "eve", Role: access.Viewer}, l.site)
+	path := attr(get(t, h, "/jobs/extract").one("#repair-link"), "href")
+	require.Empty(t, get(t, h, "/jobs/rates").all("#repair-link"))
+	require.Equal(t, http.StatusForbidden, get(t, viewer, path).status)
+	p := post(t, h, path, url.Values{"confirm": {"99"}})
+	require.Regexp(t, `^extract.*load.*publish`, words(p.one("#parts")))
+	require.Empty(t, l.requests(t))
+
+	page := post(t, h, path, url.Values{"confirm": {attr(p.one("[name=confirm]"), "value")}}).header.Get("Location")
+	p = get(t, h, page)
+	require.Regexp(t, `^extract.*load.*publish`, words(p.one("#steps")))
+	require.Contains(t, words(p.one("#progress")), "0 of ")
+	parts := len(l.requests(t))
+	require.Equal(t, http.StatusForbidden, post(t, viewer, page+"/stop", nil).status)
+	require.Equal(t, page, post(t, h, page+"/stop", nil).header.Get("Location"))
+	require.Len(t, slices.DeleteFunc(l.requests(t), func(r run.Request) bool { return r.Type != run.RequestBackfillCancel }), parts)
 }
 
 func TestEditorKnowsNeeds(t *testing.T) {
