@@ -48,6 +48,11 @@ func (p *planner) repair() error {
 				others = append(others, due)
 			}
 		}
+		for due, was := range p.resultsOf(name).byDue { // their events need not say yet that they are blocked
+			if was.run.AwaitsNeeds() && p.resultOf(name, due).state == Waiting && !p.standsAlone(name, due) && p.needsPlanned(name, due) {
+				r.wanted[name][due] = true
+			}
+		}
 		if len(others) > 0 {
 			p.warn(`%s was lost for another reason and is left out; "belfry repair %s" runs that`, p.describe(name, others), name)
 		}

@@ -59,7 +59,7 @@ func stateOf(r *ledger.Run) State {
 		return Cancelled
 	case r.State != run.StateSkipped:
 		return Failed
-	case run.LostToNeeds(r.Reason, &need):
+	case run.LostToNeeds(r.Reason, &need), reason == run.ReasonUpstreamSkipped && need.Failure != nil: // as release 0.3 says it
 		return Lost
 	case reason == run.ReasonUpstreamSucceeded, reason == run.ReasonUpstreamNotDue,
 		reason == run.ReasonUpstreamSkipped && cmp.Or(need.Cause, need.Reason) == run.ReasonUpstreamSucceeded:
