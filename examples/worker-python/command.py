@@ -7,6 +7,7 @@ import signal
 import subprocess
 import threading
 import time
+from datetime import datetime, timedelta, timezone
 
 KILL_GRACE = 10.0  # time between asking a command to end and killing it
 WAIT_DELAY = 2.0  # time for processes that keep the output of an ended command open
@@ -35,6 +36,10 @@ def environment(r, account, tree):
     env |= {name: value for name, value in r["env"].items() if not name.startswith("BELFRY_")}
     if not r.get("linger"):
         env[MARK] = tree
+    if r.get("due"):
+        zone = timezone(timedelta(milliseconds=r.get("due_offset_ms", 0)))
+        local = datetime.fromisoformat(r["due"]).astimezone(zone).isoformat().replace("+00:00", "Z")
+        env |= {"BELFRY_DUE_LOCAL": local, "BELFRY_DUE_DATE": local[:10]}
     return env | {
         "BELFRY_JOB": r["job"], "BELFRY_RUN_ID": r["run"], "BELFRY_ATTEMPT": str(r["attempt"]),
         "BELFRY_DUE": r.get("due", ""), "BELFRY_FENCE": str(r["fence"]), "BELFRY_CLUSTER": r["cluster"],

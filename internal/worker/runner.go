@@ -19,7 +19,7 @@ func (w *worker) execute(ctx context.Context, e claim.Exec, decided claim.Now) {
 	r := e.Run
 	secrets, missing := w.lookUp(ctx, &r)
 	a := executor.Attempt{Action: r.Action, SecretValues: secrets, ParamValues: r.ParamValues, Inputs: r.Inputs, Identity: executor.Identity{
-		Job: r.Job, RunID: string(r.ID), Attempt: r.Attempt, Due: r.Due, Fence: r.Fence, Cluster: r.Cluster,
+		Job: r.Job, RunID: string(r.ID), Attempt: r.Attempt, Due: r.Due, DueOffset: r.DueOffset, Fence: r.Fence, Cluster: r.Cluster,
 	}}
 	if w.mayOutliveKeeper(&r) {
 		w.lastHeartbeat.withhold(r.Key())
@@ -90,7 +90,7 @@ func (w *worker) ended(r run.Run, outcome run.Outcome) {
 	w.send(claim.Exited{Key: r.Key(), Outcome: outcome})
 }
 
-// run gives a to its executor, and masks its secrets in the output and the outputs. Package
+// run gives a to its executor, and masks its secrets in the output. Package
 // claim has returned the runs for which this worker has no executor.
 func (w *worker) run(ctx context.Context, a executor.Attempt, out executor.Output) run.Outcome {
 	if len(a.SecretValues) > 0 {
@@ -98,7 +98,5 @@ func (w *worker) run(ctx context.Context, a executor.Attempt, out executor.Outpu
 		defer mask.Close()
 		out = mask.Output
 	}
-	outcome := w.o.Executors[a.Kind()].Run(ctx, a, out)
-	secret.MaskOutputs(a.SecretValues, outcome.Outputs)
-	return outcome
+	return w.o.Executors[a.Kind()].Run(ctx, a, out)
 }

@@ -56,6 +56,9 @@ func (c *Compiler) Schedule(j *Job) (*schedule.Schedule, error) {
 	return c.checker.compile(j, z.location)
 }
 
+// Location returns the time zone of that name, or UTC if there is none.
+func (c *Compiler) Location(name string) *time.Location { return c.checker.zone(name).location }
+
 // Due returns the job's first due time after an instant that neither a calendar
 // nor a blackout excludes. It returns false if there is none, or if the
 // definition is invalid.

@@ -9,7 +9,7 @@ import (
 )
 
 // Timing is a schedule as a job passes it on to the jobs that follow it (see Job.Follows).
-// It is zero for a job that only runs on request.
+// A job that only runs on request has no Schedule.
 type Timing struct {
 	// Schedule is in canonical form, so it does not depend on the job's name.
 	Schedule string `json:"schedule,omitempty"`
@@ -25,7 +25,7 @@ func TimingOf(s *schedule.Schedule) Timing {
 }
 
 // Inherit returns the schedule of a timing, and the exclusions that the calendars and blackouts
-// of j give in its zone. Both are nil if the timing is zero.
+// of j give in its zone. Both are nil if the timing has no schedule.
 func (c *Compiler) Inherit(j *Job, t Timing) (*schedule.Schedule, *Exclusions, error) {
 	if t.Schedule == "" {
 		return nil, nil, nil

@@ -55,7 +55,7 @@ type Outcome struct {
 	OutputCutBytes int64  `json:"output_cut_bytes,omitzero"`
 	Tail           string `json:"tail,omitempty"`
 
-	// Outputs are the values that a successful attempt wrote for the jobs that need it.
+	// Outputs are the values that the attempt wrote for the jobs that need it. A failure may lack some.
 	Outputs map[string]string `json:"outputs,omitempty"`
 
 	// StderrLine is the last line of stderr that is not blank, if the attempt did not

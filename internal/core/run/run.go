@@ -102,6 +102,9 @@ type Run struct {
 	Cluster string    `json:"cluster"`
 	Due     time.Time `json:"due"`
 
+	// DueOffset is how far the job's zone is ahead of UTC at Due. With it, a worker needs no zone data.
+	DueOffset time.Duration `json:"due_offset_ms,omitzero"`
+
 	// NotBefore is when the run should start: the due time plus jitter, or the
 	// end of a backoff. StagedAt is when the scheduler enqueued the run, by its
 	// clock. A worker never holds the run for longer than NotBefore-StagedAt.

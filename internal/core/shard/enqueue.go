@@ -16,7 +16,7 @@ func (s *Shard) enqueue(j *shardJob, a *Active, now time.Time) {
 	def := j.rulesFor(a)
 	action, envNames := j.actionFor(a)
 	r := run.Run{
-		ID: a.ID, Job: j.st.Job, Cluster: def.Cluster, Due: a.Due.UTC(),
+		ID: a.ID, Job: j.st.Job, Cluster: def.Cluster, Due: a.Due.UTC(), DueOffset: s.dueOffset(j, a),
 		NotBefore: a.NotBefore.UTC(), StagedAt: now.UTC(),
 		Attempt: a.Attempt, Trigger: a.Trigger, Hops: a.Hops, Shard: s.cfg.Shard, Takeovers: a.Takeovers, Stop: a.Stop,
 		Action: action, OnLost: def.OnLost, OnWorkerExit: def.OnWorkerExit, Signature: def.Signature, Labels: def.Labels,
@@ -63,6 +63,17 @@ func (s *Shard) enqueue(j *shardJob, a *Active, now time.Time) {
 		ev.Repairs = b.Progress.OnlyMissed && b.Progress.Chain != nil && a.Trigger == run.TriggerBackfill
 	}
 	s.event(ev, now)
+}
+
+// dueOffset returns how far the zone of a is ahead of UTC at its due time. A replay has the zone of
+// its own definition, unless that was inherited.
+func (s *Shard) dueOffset(j *shardJob, a *Active) time.Duration {
+	zone := j.zone()
+	if def := j.rulesFor(a); def != j.def && def.Timezone != "" {
+		zone = def.Timezone
+	}
+	_, seconds := a.Due.In(s.compiler.Location(zone)).Zone()
+	return time.Duration(seconds) * time.Second
 }
 
 // eventOn returns an event of type t on a.

@@ -25,6 +25,17 @@ func (j *shardJob) inherits() bool {
 // awaitsTiming reports whether j does not know its due times yet, because the job that it follows has not told.
 func (j *shardJob) awaitsTiming() bool { return j.follows() && !j.inherits() }
 
+// zone returns the name of the time zone of j, which may be inherited. Empty means UTC.
+func (j *shardJob) zone() string {
+	switch {
+	case j.sched != nil:
+		return j.sched.Location().String()
+	case j.inherits():
+		return j.st.Links.Timing.Timezone
+	}
+	return j.def.Timezone
+}
+
 // inherit gives j the due times of the job that it follows. It has none if this release cannot
 // read that schedule.
 func (s *Shard) inherit(j *shardJob) {
@@ -74,7 +85,10 @@ func (s *Shard) sendTiming(j *shardJob, to *needs.Dependant, since, now time.Tim
 		return
 	}
 	timing := &run.Inherited{Timing: job.TimingOf(j.sched)}
-	if j.follows() && j.sched != nil {
+	if zone := j.zone(); zone != time.UTC.String() {
+		timing.Timezone = zone // also without a schedule
+	}
+	if j.follows() && timing.Timing != (job.Timing{}) {
 		timing.Via = append(slices.Clone(j.st.Links.Timing.Via), j.name)
 	}
 	s.signal(j, to.Job, run.Signal{Kind: run.SignalTiming, Timing: timing, Since: since.UTC()}, now)

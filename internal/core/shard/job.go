@@ -168,6 +168,9 @@ func rules(j *job.Job) *job.Job {
 	if len(j.Needs) == 0 {
 		kept.Schedule, kept.Seconds, kept.Timezone, kept.OnlyOn, kept.ExceptOn, kept.Blackouts = "", false, "", nil, nil, nil
 	}
+	if j.Schedule == "" { // no compiled schedule holds its zone
+		kept.Timezone = j.Timezone
+	}
 	if j.Signature != "" {
 		kept.Signature, kept.Labels = signature.ForRuns(j), maps.Clone(j.Labels)
 	}

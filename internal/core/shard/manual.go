@@ -40,7 +40,10 @@ func (s *Shard) repeat(j *shardJob, r run.Request, now time.Time) {
 		then := r.Definition.WithDefaults()
 		own := rules(&then)
 		own.Command, own.Needs, own.OnlyOn, own.ExceptOn, own.Blackouts = then.Command, nil, nil, nil, nil
-		own.DependsOnPast = false
+		own.DependsOnPast, own.Timezone = false, ""
+		if then.Follows() == "" {
+			own.Timezone = then.Timezone
+		}
 		d.Override = &Override{Definition: own, Version: r.Definition.Version()}
 		s.admitOverride(j, d, &r, now)
 	}

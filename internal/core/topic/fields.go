@@ -99,6 +99,7 @@ func (b *bounds) run(r *run.Run) {
 	b.text("job", r.Job, job.MaxName)
 	b.text("cluster", r.Cluster, job.MaxCluster)
 	b.instant("due", r.Due)
+	b.number("due_offset_ms", int64(r.DueOffset), int64(-24*time.Hour), int64(24*time.Hour))
 	b.instant("not_before", r.NotBefore)
 	b.instant("staged_at", r.StagedAt)
 	b.instant("deadline", r.Deadline)

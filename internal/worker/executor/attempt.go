@@ -57,8 +57,8 @@ func (a *Attempt) inputNames() []string {
 }
 
 // Identity names the run and the attempt. A command finds it in BELFRY_JOB,
-// BELFRY_RUN_ID, BELFRY_ATTEMPT, BELFRY_DUE (RFC 3339, UTC), BELFRY_FENCE and
-// BELFRY_CLUSTER.
+// BELFRY_RUN_ID, BELFRY_ATTEMPT, BELFRY_DUE (RFC 3339, UTC), BELFRY_DUE_LOCAL,
+// BELFRY_DUE_DATE, BELFRY_FENCE and BELFRY_CLUSTER.
 type Identity struct {
 	Job     string
 	RunID   string
@@ -66,15 +66,21 @@ type Identity struct {
 	Due     time.Time
 	Fence   int64
 	Cluster string
+
+	// DueOffset is as in run.Run.
+	DueOffset time.Duration
 }
 
 // Variables returns the identity's entries for the environment.
 func (i Identity) Variables() []string {
+	local := i.Due.In(time.FixedZone("", int(i.DueOffset/time.Second)))
 	return []string{
 		"BELFRY_JOB=" + i.Job,
 		"BELFRY_RUN_ID=" + i.RunID,
 		"BELFRY_ATTEMPT=" + strconv.Itoa(i.Attempt),
 		"BELFRY_DUE=" + i.Due.UTC().Format(time.RFC3339Nano),
+		"BELFRY_DUE_LOCAL=" + local.Format(time.RFC3339Nano),
+		"BELFRY_DUE_DATE=" + local.Format(time.DateOnly),
 		"BELFRY_FENCE=" + strconv.FormatInt(i.Fence, 10),
 		"BELFRY_CLUSTER=" + i.Cluster,
 	}

@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -34,64 +35,83 @@ func ReadOutputFile(r io.Reader) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(r, OutputReadLimit))
 }
 
-// ExpectsOutputs reports whether a's job declares outputs and o is a success. The executor must
-// then call SetOutputs.
+// ExpectsOutputs reports whether a's job declares outputs, and its command has succeeded, failed
+// or timed out. The executor must then call SetOutputs.
 func (a *Attempt) ExpectsOutputs(o *run.Outcome) bool {
-	return len(a.Outputs) > 0 && o.State == run.StateSucceeded
+	return len(a.Outputs) > 0 && o.StartFailure == "" &&
+		(o.State == run.StateSucceeded || o.State == run.StateFailed || o.State == run.StateTimedOut)
 }
 
-// SetOutputs puts the outputs in file into o, or fails o if they are not valid. A file that was
-// removed counts as empty. err says for users why the file could not be read.
+// SetOutputs puts the valid outputs in file into o. A success fails unless all are there and valid;
+// a failure keeps its cause. A file that was removed counts as empty. err says for users why the
+// file could not be read.
 func (a *Attempt) SetOutputs(o *run.Outcome, file []byte, err error) {
 	if err == nil {
-		o.Outputs, err = a.parseOutputs(file)
+		o.Outputs, err = a.parseOutputs(file, Killed(o))
 	}
-	if err != nil {
+	if err != nil && o.State == run.StateSucceeded {
 		o.State, o.Reason = run.StateFailed, run.Detailed(run.ReasonInvalidOutputs, err.Error())
 	}
 }
 
-// parseOutputs reads lines of name=value. A value is the rest of its line, and the last one of a
-// name counts. Errors quote no value.
-func (a *Attempt) parseOutputs(file []byte) (map[string]string, error) {
+// Killed reports whether a command may have been stopped in the middle of a write.
+func Killed(o *run.Outcome) bool {
+	const signalBase = 128 // shells and container engines add the number of the signal to it
+	return o.State != run.StateSucceeded && (o.State == run.StateTimedOut || o.Signal != "" || o.Reason != "" || o.ExitCode > signalBase)
+}
+
+// parseOutputs reads lines of name=value, and returns the valid outputs and the first error, which
+// quotes no value. A value is the rest of its line, and the last one of a name counts. After a kill,
+// a line without its end is not valid.
+func (a *Attempt) parseOutputs(file []byte, killed bool) (outputs map[string]string, first error) {
 	text := string(textfile.Decode(file))
 	if max(len(file), len(text)) > job.MaxOutputBytes { // UTF-16 may grow
 		return nil, fmt.Errorf("$BELFRY_OUTPUT is larger than %d KiB: store the data elsewhere and write its address", job.MaxOutputBytes>>10)
 	}
-	outputs := map[string]string{}
-	for i, line := range strings.Split(text, "\n") {
+	outputs = map[string]string{}
+	lines := strings.Split(text, "\n")
+	for i, line := range lines {
 		if line = strings.TrimLeft(line, " \t"); strings.TrimSpace(line) == "" {
 			continue
 		}
-		name, value, err := a.parseOutputLine(line)
-		if err != nil {
-			return nil, fmt.Errorf("line %d of $BELFRY_OUTPUT %w", i+1, err)
+		name, value, _ := strings.Cut(line, "=")
+		delete(outputs, name) // an earlier value must not stand in for one that is not valid
+		if err := a.checkOutputLine(line); err != nil {
+			first = cmp.Or(first, fmt.Errorf("line %d of $BELFRY_OUTPUT %w", i+1, err))
+		} else if !killed || i < len(lines)-1 {
+			outputs[name] = value
 		}
-		outputs[name] = value
 	}
 	for _, name := range a.Outputs {
-		if _, set := outputs[name]; !set {
-			return nil, fmt.Errorf("$BELFRY_OUTPUT has no line for %[1]s: append %[1]s=VALUE with >>, or remove it from the job's outputs", name)
+		if value, set := outputs[name]; !set {
+			first = cmp.Or(first, fmt.Errorf("$BELFRY_OUTPUT has no line for %[1]s: append %[1]s=VALUE with >>, or remove it from the job's outputs", name))
+		} else if key := a.secretIn(value); key != "" {
+			delete(outputs, name)
+			first = cmp.Or(first, fmt.Errorf("output %s contains the secret %s ($%s): leave it out, and give the secret to the jobs that use it",
+				name, a.Secrets[key], key))
 		}
 	}
-	return outputs, nil
+	if len(outputs) == 0 {
+		return nil, first
+	}
+	return outputs, first
 }
 
-func (a *Attempt) parseOutputLine(line string) (name, value string, err error) {
-	name, value, found := strings.Cut(line, "=")
+func (a *Attempt) checkOutputLine(line string) error {
+	name, _, found := strings.Cut(line, "=")
 	switch {
 	case strings.ContainsRune(line, 0):
-		return "", "", errors.New("has a NUL byte, which no variable can hold: write UTF-8, and encode binary data")
+		return errors.New("has a NUL byte, which no variable can hold: write UTF-8, and encode binary data")
 	case !utf8.ValidString(line):
-		return "", "", errors.New("is not valid UTF-8: write UTF-8, and encode binary data")
+		return errors.New("is not valid UTF-8: write UTF-8, and encode binary data")
 	case !found || name == "" || strings.ContainsAny(name, " \t"):
-		return "", "", errors.New("is not name=value: write each output on one line, without a blank before the =")
+		return errors.New("is not name=value: write each output on one line, without a blank before the =")
 	case !slices.Contains(a.Outputs, name):
 		what := "a name"
 		if len(a.SecretValues) == 0 && len(name) <= maxQuotedName { // it could be a part of a secret, which no mask finds
 			what = fmt.Sprintf("%q", name)
 		}
-		return "", "", fmt.Errorf("sets %s, but the job's outputs are %s: correct the name, or add it to them", what, strings.Join(a.Outputs, ", "))
+		return fmt.Errorf("sets %s, but the job's outputs are %s: correct the name, or add it to them", what, strings.Join(a.Outputs, ", "))
 	}
-	return name, value, nil
+	return nil
 }

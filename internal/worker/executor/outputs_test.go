@@ -41,6 +41,10 @@ func TestOutputsAsPeopleWriteThem(t *testing.T) {
 }
 
 func TestInvalidOutputs(t *testing.T) {
+	valid := map[string]map[string]string{
+		"rows=hush": {"rows": "hush"}, "rows=1\r\n\r\nhush": {"rows": "1"},
+		"url=1\nrows=hush\x00": {"url": "1"}, "url=1\nrows=hush\xE9": {"url": "1"}, "url=1\nRows=hush": {"url": "1"},
+	}
 	for file, want := range map[string]string{
 		"":                     "$BELFRY_OUTPUT has no line for rows: append rows=VALUE",
 		"rows=hush":            "$BELFRY_OUTPUT has no line for url",
@@ -59,7 +63,7 @@ func TestInvalidOutputs(t *testing.T) {
 		require.Equal(t, run.StateFailed, o.State, want)
 		require.Contains(t, o.Reason, "invalid_outputs: "+want)
 		require.NotContains(t, o.Reason, "hush")
-		require.Nil(t, o.Outputs)
+		require.Equal(t, valid[file], o.Outputs, want)
 	}
 }
 
@@ -72,4 +76,13 @@ func TestInputsKeepToTheirPrefix(t *testing.T) {
 	a := executor.Attempt{Inputs: map[string]string{"BELFRY_NEEDS_DB_DUMP_URL": "a&b=c\u00e9", "LD_PRELOAD": "x", "BELFRY_JOB": "x"}}
 	require.Equal(t, append(a.Identity.Variables(), "BELFRY_NEEDS_DB_DUMP_URL=a&b=c\u00e9"), a.Variables())
 	require.Equal(t, "db_dump_url=a%26b%3Dc%C3%A9", a.Headers()["Belfry-Needs"])
+}
+
+func TestOutputsWithFormsOfASecret(t *testing.T) {
+	secrets := map[string]string{"A": "hush", "B": "first line\nsecond line\n", "C": "\xA9abc"}
+	for value, key := range map[string]string{"db://app:hush@host": "$A", "second line": "$B", "\u00e9abc": "$C"} {
+		o := outcomeWith("rows=hus\nurl="+value, secrets)
+		require.Contains(t, o.Reason, key)
+		require.Equal(t, map[string]string{"rows": "hus"}, o.Outputs)
+	}
 }

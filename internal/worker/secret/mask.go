@@ -3,18 +3,11 @@ package secret
 import (
 	"bytes"
 	"slices"
-	"strings"
 
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 )
 
-const (
-	// leastMasked is the length of the shortest value, or line of a value, that is
-	// masked. Shorter ones occur everywhere by chance. The mask must not be longer, or masked
-	// outputs could exceed their limit.
-	leastMasked = 4
-	mask        = "***"
-)
+const mask = "***"
 
 // Mask passes a command's output on with *** in place of secret values. It
 // recognises the forms of a value, but not one that the command has encoded.
@@ -30,8 +23,8 @@ func NewMask(values map[string]string, out executor.Output) *Mask {
 	m := &Mask{out: out}
 	seen := map[string]bool{}
 	for _, value := range values {
-		for _, form := range forms(value) {
-			if len(form) >= leastMasked && !seen[form] {
+		for _, form := range executor.SecretForms(value) {
+			if !seen[form] {
 				seen[form] = true
 				m.values = append(m.values, []byte(form))
 			}
@@ -39,32 +32,6 @@ func NewMask(values map[string]string, out executor.Output) *Mask {
 	}
 	slices.SortFunc(m.values, func(a, b []byte) int { return len(b) - len(a) })
 	return m
-}
-
-// MaskOutputs masks secret values in the outputs of an attempt, in place. No output grows.
-func MaskOutputs(values, outputs map[string]string) {
-	if len(outputs) == 0 {
-		return
-	}
-	var masked strings.Builder
-	m := NewMask(values, func(_ string, p []byte) { masked.Write(p) })
-	for name, value := range outputs {
-		masked.Reset()
-		m.pass(executor.Stdout, []byte(value), true)
-		outputs[name] = strings.ToValidUTF8(masked.String(), "") // a binary secret may match half a character
-	}
-}
-
-// forms returns how a value may appear in output: whole, with other line ends, with its
-// words joined as by an unquoted $VALUE, and line by line without the blanks around them.
-func forms(value string) []string {
-	joined := func(text string) string { return strings.Join(strings.Fields(text), " ") }
-	lines := strings.FieldsFunc(value, func(r rune) bool { return r == '\r' || r == '\n' })
-	all := []string{value, strings.Join(lines, "\n"), strings.Join(lines, "\r\n"), strings.ReplaceAll(value, "\n", " "), joined(value)}
-	for _, line := range lines {
-		all = append(all, strings.TrimSpace(line), joined(line))
-	}
-	return all
 }
 
 // Output is an executor.Output. It masks what the command writes to a stream.

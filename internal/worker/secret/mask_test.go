@@ -67,9 +67,3 @@ func TestMaskLinesOfValue(t *testing.T) {
 		require.Equal(t, c.want, out.String(), name)
 	}
 }
-
-func TestMaskOutputs(t *testing.T) {
-	outputs := map[string]string{"url": "db://app:hush@host", "start": "hus", "end": "h", "line": "second line", "half": "\u00e9abc"}
-	secret.MaskOutputs(map[string]string{"A": "hush", "B": "first line\nsecond line\n", "C": "\xA9abc"}, outputs)
-	require.Equal(t, map[string]string{"url": "db://app:***@host", "start": "hus", "end": "h", "line": "***", "half": "***"}, outputs)
-}

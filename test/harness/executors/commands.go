@@ -35,6 +35,7 @@ func TestCommands(t *testing.T, e executor.Executor, base executor.Attempt, user
 		{"user and folder", s.userAndFolder},
 		{"outputs", s.outputs},
 		{"outputs of a failure", s.outputsOfAFailure},
+		{"secret in an output", s.secretInAnOutput},
 		{"invalid outputs", s.invalidOutputs},
 		{"leftovers", s.leftovers},
 		{"timeout heard", s.timeoutHeard},
@@ -109,13 +110,14 @@ func (s *commands) output(t *testing.T) {
 // the run. From the worker's own variables, it only gets those that every
 // command has.
 func (s *commands) environment(t *testing.T) {
-	c := s.shell(`echo "$COLOUR $TOKEN $BELFRY_JOB $BELFRY_ATTEMPT $BELFRY_DUE ${BELFRY_OUTPUT-unset}"; env | cut -d= -f1 | grep -v ^BELFRY_ | sort | xargs`)
+	c := s.shell(`echo "$COLOUR $TOKEN $BELFRY_JOB $BELFRY_ATTEMPT $BELFRY_DUE $BELFRY_DUE_LOCAL $BELFRY_DUE_DATE ${BELFRY_OUTPUT-unset}"; ` +
+		`env | cut -d= -f1 | grep -v ^BELFRY_ | sort | xargs`)
 	c.Env = map[string]string{"COLOUR": "blue", "BELFRY_JOB": "forged"}
 	c.SecretValues = map[string]string{"TOKEN": "hush"}
-	c.Identity = executor.Identity{Job: "tidy", Attempt: 2, Due: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)}
+	c.Identity = executor.Identity{Job: "tidy", Attempt: 2, Due: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC), DueOffset: -5 * time.Hour}
 	_, w := s.run(t.Context(), t, c)
 	first, names, _ := strings.Cut(w.stdout.String(), "\n")
-	require.Equal(t, "blue hush tidy 2 2026-01-02T03:04:05Z unset", first)
+	require.Equal(t, "blue hush tidy 2 2026-01-02T03:04:05Z 2026-01-01T22:04:05-05:00 2026-01-01 unset", first)
 	require.Subset(t, strings.Fields("COLOUR HOME LANG OLDPWD PATH PWD SHLVL TOKEN _"), strings.Fields(names))
 }
 

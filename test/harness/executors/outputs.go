@@ -27,12 +27,37 @@ func (s *commands) outputs(t *testing.T) {
 	require.Equal(t, map[string]string{"rows": "2", "url": "s3://é?a=$(id) b"}, o.Outputs)
 }
 
-// outputsOfAFailure checks that a failure keeps its cause and has no outputs.
+// outputsOfAFailure checks that a failure keeps its cause, and the outputs that are whole and declared.
 func (s *commands) outputsOfAFailure(t *testing.T) {
-	o, _ := s.run(t.Context(), t, s.withOutputs(`echo rows=1 >$f; exit 3`))
+	want := map[string]string{"rows": "1"}
+	o, _ := s.run(t.Context(), t, s.withOutputs(`printf 'nonsense\nother=2\nrows=1' >$f; exit 3`))
 	require.Equal(t, 3, o.ExitCode)
 	require.Empty(t, o.Reason)
-	require.Nil(t, o.Outputs)
+	require.Equal(t, want, o.Outputs)
+
+	const cutOff = `printf 'url=old\nrows=1\nurl=s3:/' >$f; `
+	o, _ = s.run(t.Context(), t, s.withOutputs(cutOff+`kill -KILL $$`))
+	require.Equal(t, run.StateFailed, o.State)
+	require.Equal(t, want, o.Outputs)
+
+	c := s.withOutputs(cutOff + `exec sleep 600`)
+	c.Timeout = Grace
+	o, _ = s.run(t.Context(), t, c)
+	require.Equal(t, run.StateTimedOut, o.State)
+	require.Equal(t, want, o.Outputs)
+}
+
+// secretInAnOutput checks that such an output is never passed on, and fails a success by name.
+func (s *commands) secretInAnOutput(t *testing.T) {
+	for exit, reason := range map[string]string{"0": "^invalid_outputs: output url contains the secret db/token ", "1": "^$"} {
+		c := s.withOutputs(`echo rows=1 >$f; echo url=db://$TOKEN@host >>$f; exit ` + exit)
+		c.Secrets, c.SecretValues = map[string]string{"TOKEN": "db/token"}, map[string]string{"TOKEN": "hush"}
+		o, _ := s.run(t.Context(), t, c)
+		require.Equal(t, run.StateFailed, o.State)
+		require.Regexp(t, reason, o.Reason)
+		require.NotContains(t, o.Reason, "hush")
+		require.Equal(t, map[string]string{"rows": "1"}, o.Outputs)
+	}
 }
 
 // invalidOutputs checks that whatever a command makes of its output file fails the attempt with a reason.

@@ -36,7 +36,7 @@ func (e *Executor) createOutputFile(ctx context.Context, name string) error {
 	return nil
 }
 
-// withOutputs returns the outcome of a container that has succeeded, with its outputs. It goes on
+// withOutputs returns the outcome of a container that has ended, with its outputs. It goes on
 // if ctx ends, because the command has done its work.
 func (e *Executor) withOutputs(ctx context.Context, name string, a *executor.Attempt, o run.Outcome) run.Outcome {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), killLimit)
@@ -44,6 +44,7 @@ func (e *Executor) withOutputs(ctx context.Context, name string, a *executor.Att
 	file, err := e.readOutputFile(ctx, name)
 	switch {
 	case err == nil, errors.Is(err, executor.ErrOutputNotRegular):
+	case o.State != run.StateSucceeded: // the failure is known, so the attempt is not lost
 	case errdefs.IsNotFound(err):
 		err = nil
 	case unanswered(err), errors.Is(err, io.ErrUnexpectedEOF):

@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/worker/executor"
 )
 
 // The outputs of a Job are the termination messages of its containers.
@@ -17,15 +20,16 @@ const (
 	maxPodMessages      = 12 << 10
 )
 
-// outputFileOf returns the arguments for SetOutputs: the messages of the pods that have succeeded,
-// by the names of the pods and with those of init containers first.
-func outputFileOf(pods []pod) ([]byte, error) {
-	pods = slices.DeleteFunc(slices.Clone(pods), func(p pod) bool { return p.Status.Phase != "Succeeded" })
+// outputFileOf returns the arguments for SetOutputs: the messages of the pods, by their names and with
+// those of init containers first. If the Job has succeeded, only pods that have succeeded count.
+func outputFileOf(pods []pod, o *run.Outcome) ([]byte, error) {
+	pods = slices.DeleteFunc(slices.Clone(pods), func(p pod) bool { return o.State == run.StateSucceeded && p.Status.Phase != "Succeeded" })
 	if len(pods) == 0 {
 		return nil, errors.New("the pod was deleted before its outputs were read: run it again")
 	}
 	slices.SortFunc(pods, func(a, b pod) int { return strings.Compare(a.Metadata.Name, b.Metadata.Name) })
 	var file []byte
+	unfinished := "" // a line that a kill has cut off; SetOutputs expects it last
 	for i := range pods {
 		containers := pods[i].containers()
 		for _, c := range containers {
@@ -37,11 +41,18 @@ func outputFileOf(pods []pod) ([]byte, error) {
 				return nil, fmt.Errorf("$BELFRY_OUTPUT of container %s has %d bytes or more, where Kubernetes cuts it: "+
 					"store the data elsewhere and write its address", c.Name, cut)
 			}
-			file = append(file, t.Message...)
-			if !strings.HasSuffix(t.Message, "\n") {
+			whole := t.Message
+			if t.ExitCode != 0 && executor.Killed(&run.Outcome{State: o.State, ExitCode: t.ExitCode}) {
+				whole = whole[:strings.LastIndexByte(whole, '\n')+1]
+				if executor.Killed(o) && whole != t.Message {
+					unfinished = t.Message[len(whole):]
+				}
+			}
+			file = append(file, whole...)
+			if !strings.HasSuffix(whole, "\n") {
 				file = append(file, '\n')
 			}
 		}
 	}
-	return file, nil
+	return append(file, unfinished...), nil
 }

@@ -50,3 +50,25 @@ func TestOutputsOfAJob(t *testing.T) {
 		require.Contains(t, o.Reason, want)
 	}
 }
+
+func TestOutputsOfAFailedJob(t *testing.T) {
+	for _, c := range []struct {
+		reason string
+		code   int
+		want   map[string]string
+	}{
+		{"BackoffLimitExceeded", 1, map[string]string{"rows": "1", "url": "b"}},
+		{"BackoffLimitExceeded", 137, map[string]string{"rows": "1"}},
+		{"DeadlineExceeded", 1, map[string]string{"rows": "1"}},
+	} {
+		s := &session{a: attemptOf("vacuum"), logs: newLogs(nil, "db", nil)}
+		s.a.Outputs = []string{"rows", "url"}
+		s.job = parse[jobObject](t, fmt.Sprintf(`{"status": {"conditions": [{"type": "Failed", "status": "True", "reason": %q}]}}`, c.reason))
+		pods := *parse[[]pod](t, fmt.Sprintf(`[{"status": {"phase": "Failed", "containerStatuses": [
+			{"state": {"terminated": {"exitCode": %d, "message": "url=a\nrows=1\nurl=b"}}}]}}]`, c.code))
+		if c.reason == "DeadlineExceeded" {
+			s.lastPods, pods = pods, nil
+		}
+		require.Equal(t, c.want, s.finish(pods).Outputs, c)
+	}
+}

@@ -37,6 +37,9 @@ type session struct {
 
 	// changedAt sets the pace of polling. The other times are zero unless the state that they name lasts.
 	changedAt, failingSince, pendingSince, stoppingSince time.Time
+
+	// lastPods keeps the outputs of the pods that Kubernetes deletes at a timeout.
+	lastPods []pod
 }
 
 // run polls until the attempt has an outcome. When ctx ends, the Job is stopped or left to another
@@ -196,6 +199,9 @@ func (s *session) poll(ctx context.Context, cancelled string) (*run.Outcome, err
 		return nil, err
 	}
 	s.logs.update(ctx, pods.Items)
+	if len(pods.Items) > 0 {
+		s.lastPods = pods.Items
+	}
 	if j.end() != nil {
 		return s.finish(pods.Items), nil
 	}
@@ -244,7 +250,10 @@ func (s *session) whyStop(ctx context.Context, cancelled string, pods []pod) (st
 func (s *session) finish(pods []pod) *run.Outcome {
 	outcome, note := outcomeOf(s.job, pods)
 	if s.a.ExpectsOutputs(&outcome) {
-		file, err := outputFileOf(pods)
+		if len(pods) == 0 {
+			pods = s.lastPods
+		}
+		file, err := outputFileOf(pods, &outcome)
 		s.a.SetOutputs(&outcome, file, err)
 	}
 	outcome.EndedAt = time.Now().UTC()

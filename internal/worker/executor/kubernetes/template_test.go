@@ -51,6 +51,7 @@ func TestNewJob(t *testing.T) {
 				{"name": "TOKEN", "valueFrom": {"secretKeyRef": {"name": "belfry-r1-2", "key": "TOKEN"}}},
 				{"name": "BELFRY_JOB", "value": "db/vacuum"}, {"name": "BELFRY_RUN_ID", "value": "r1"},
 				{"name": "BELFRY_ATTEMPT", "value": "2"}, {"name": "BELFRY_DUE", "value": "2026-01-02T03:00:00Z"},
+				{"name": "BELFRY_DUE_LOCAL", "value": "2026-01-02T03:00:00Z"}, {"name": "BELFRY_DUE_DATE", "value": "2026-01-02"},
 				{"name": "BELFRY_FENCE", "value": "7"}, {"name": "BELFRY_CLUSTER", "value": "a"},
 				{"name": "BELFRY_PARAM_REGION", "value": "$$(TOKEN)"},
 				{"name": "OUT", "value": "/out/$(BELFRY_RUN_ID)"}]}]}}}}`, string(got))

@@ -249,8 +249,7 @@ func (s *shim) execute(ctx context.Context, log *slog.Logger) {
 	mask := secret.NewMask(s.spec.Attempt.SecretValues, stream.Output)
 	end := e.Run(ctx, s.spec.Attempt, mask.Output)
 	mask.Close()
-	secret.MaskOutputs(s.spec.Attempt.SecretValues, end.Outputs) // a later worker lacks the secrets
-	if end.Reason == run.ReasonWorkerLost {                      // nobody cancelled it
+	if end.Reason == run.ReasonWorkerLost { // nobody cancelled it
 		end.State = run.StateLost
 	}
 	stream.Close(&end)
