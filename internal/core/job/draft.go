@@ -13,7 +13,9 @@ type draft struct {
 	source *source
 	at     span
 	places fieldSpans
-	broken map[string]bool // by field; nil if empty
+	// defaults are those of places that the job has from the defaults of its file.
+	defaults fieldSpans
+	broken   map[string]bool // by field; nil if empty
 	// ignored contains the lints that the job silences, with their reasons.
 	ignored map[string]string
 	doubts  []Doubt
@@ -30,6 +32,7 @@ func (d *draft) Fields(yield func(Field) bool) {
 // child returns a copy of d for a job that begins at at.
 func (d *draft) child(at span) *draft {
 	c := &draft{job: d.job, source: d.source, at: at, places: slices.Clone(d.places), broken: maps.Clone(d.broken), ignored: d.ignored, doubts: slices.Clone(d.doubts)}
+	c.defaults = d.places
 	cloneMaps(c)
 	return c
 }

@@ -322,6 +322,14 @@ func (a *Action) inputs() (all []input) {
 	return all
 }
 
+// RequiredOutputs returns the outputs of an upstream job without which the action does not start.
+func (a *Action) RequiredOutputs(upstream *Job) []string {
+	inputs := a.inputs()
+	return slices.DeleteFunc(slices.Clone(upstream.Outputs), func(name string) bool {
+		return !slices.ContainsFunc(inputs, func(in input) bool { return !in.optional && in.variable == InputVariable(upstream.Name, name) })
+	})
+}
+
 // MissingInput returns a variable of an output that the action uses and inputs lacks, or "".
 func (a *Action) MissingInput(inputs map[string]string) string {
 	for _, in := range a.inputs() {

@@ -8,10 +8,10 @@ import (
 // mark is the position of a job in its file, and the lints that the job
 // silences.
 type mark struct {
-	file    string
-	at      span
-	places  fieldSpans
-	ignored map[string]string
+	file             string
+	at               span
+	places, defaults fieldSpans
+	ignored          map[string]string
 }
 
 // Doubt is a field whose text the file's format has changed, perhaps against the
@@ -60,6 +60,13 @@ func (s *Set) Position(j *Job, field string, offset, length int) Position {
 		p.EndColumn = at.column + at.length
 	}
 	return p
+}
+
+// Written reports whether a field is written in the job itself, not in the defaults.
+func (s *Set) Written(j *Job, field string) bool {
+	at, ok := s.marks[j.Name].places.of(field)
+	shared, _ := s.marks[j.Name].defaults.of(field)
+	return ok && at != shared
 }
 
 // Ignored returns the codes of the lints that the job silences, with their

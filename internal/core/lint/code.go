@@ -32,6 +32,13 @@ const (
 	LiteralCredential Code = "BF023"
 	PlainSecret       Code = "BF024"
 	NoTimeout         Code = "BF025"
+	StaleInput        Code = "BF026"
+	AllMustFail       Code = "BF027"
+	LastStepOnly      Code = "BF028"
+	Inherited         Code = "BF029"
+	OutageBlocks      Code = "BF030"
+	NoPast            Code = "BF031"
+	HandlerOutput     Code = "BF032"
 )
 
 // Severity is how likely a finding is a mistake.
@@ -81,6 +88,13 @@ func Lints() []Lint {
 		{LiteralCredential, Warning, "a header holds a credential"},
 		{PlainSecret, Warning, "a secret is sent without TLS"},
 		{NoTimeout, Note, "requests that hang would pile up"},
+		{StaleInput, Warning, "a job is due shortly before a job that it needs"},
+		{AllMustFail, Warning, "a handler waits for failures that exclude each other"},
+		{LastStepOnly, Note, "a handler misses the failures of earlier steps"},
+		{Inherited, Note, "a field is overruled by the first need"},
+		{OutageBlocks, Note, "one outage would block the job"},
+		{NoPast, Warning, "depends_on_past has no due times to order"},
+		{HandlerOutput, Note, "a handler uses an output that may be missing"},
 	}
 }
 

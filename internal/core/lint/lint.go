@@ -31,17 +31,20 @@ func Check(set job.Set, now time.Time) []Finding {
 		set: set, now: now.UTC().Truncate(time.Second), compiler: job.NewCompiler(),
 		known: map[meaning]*facts{}, ends: map[string]calendarEnd{}, crowds: map[string]crowds{},
 	}
-	if slices.ContainsFunc(set.Jobs, func(j job.Job) bool { return j.Follows() != "" }) {
-		c.compiler = c.compiler.Among(job.GraphOf(set.Jobs).Job)
+	if slices.ContainsFunc(set.Jobs, func(j job.Job) bool { return j.Waits() }) {
+		c.graph, c.stale = job.GraphOf(set.Jobs), map[[2]dueTimes]staleness{}
+		c.compiler = c.compiler.Among(c.graph.Job)
 	}
 	for i := range set.Jobs {
 		c.ignored(&set.Jobs[i])
 		c.command(&subject{Job: &set.Jobs[i]})
 		c.request(&subject{Job: &set.Jobs[i]})
+		c.needs(&subject{Job: &set.Jobs[i]})
 		s, ok := c.subject(&set.Jobs[i])
 		if !ok {
 			continue
 		}
+		c.staleInputs(s)
 		if s.Follows() != "" { // the expression is judged where it is written
 			c.follower(s)
 			continue
@@ -72,8 +75,10 @@ type checker struct {
 	now      time.Time
 	compiler *job.Compiler
 	known    map[meaning]*facts
-	crowds   map[string]crowds      // by cluster
-	ends     map[string]calendarEnd // by name
+	crowds   map[string]crowds         // by cluster
+	ends     map[string]calendarEnd    // by name
+	graph    *job.Graph                // nil if no job waits
+	stale    map[[2]dueTimes]staleness // by job and need
 	findings []Finding
 }
 
