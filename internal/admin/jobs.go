@@ -115,7 +115,9 @@ type Change struct {
 	Kind   ChangeKind `json:"kind"`
 	Name   string     `json:"job"`
 	Fields []string   `json:"fields,omitempty"`
-	Job    job.Job    `json:"-"`
+	// Warning says which runs the change leaves waiting or loses.
+	Warning string  `json:"warning,omitempty"`
+	Job     job.Job `json:"-"`
 	// Before is the definition that the change replaces or removes, or nil.
 	Before *job.Job `json:"-"`
 }
@@ -150,7 +152,7 @@ type JobChange struct {
 	Follows  string `json:"follows,omitempty"`
 	// RenamedFrom is the job that an added one seems to replace. It is only set with a
 	// Warning, which says how both could run at the same time. A Warning also names the members
-	// that must be upgraded before the job is applied.
+	// that must be upgraded before the job is applied, and the runs that are left waiting or lost.
 	RenamedFrom string `json:"renamed_from,omitempty"`
 	Warning     string `json:"warning,omitempty"`
 	plan.Diff

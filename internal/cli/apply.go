@@ -137,6 +137,9 @@ func (c *applyCmd) report(s *session, changes []admin.Change, jobs int) error {
 		case admin.Removed:
 			s.printf("- %s\n", change.Name)
 		}
+		if change.Warning != "" {
+			s.note("warning: %s: %s", change.Name, change.Warning)
+		}
 	}
 	c.warnUnsigned(s, changes)
 	if c.DryRun {

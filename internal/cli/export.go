@@ -57,6 +57,9 @@ func (c *exportCmd) Run(ctx context.Context, s *session) error {
 		if c.Server != "" && admin.HasHiddenValues(j) {
 			return hiddenValues(j.Name)
 		}
+		if found[i].Paused && !j.Paused {
+			s.note("%s was paused by a command, which the file does not say; add paused: true to keep it paused elsewhere", j.Name)
+		}
 		jobs = append(jobs, *j)
 	}
 	if len(jobs) == 0 && c.Cluster != "" {

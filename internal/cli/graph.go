@@ -34,13 +34,14 @@ type graphAnswer struct {
 
 // graphNode is a job of a graph. Missing says that it is only known as a need.
 type graphNode struct {
-	Job      string     `json:"job"`
-	Step     int        `json:"step"`
-	Schedule string     `json:"schedule,omitempty"`
-	Follows  string     `json:"follows,omitempty"`
-	Needs    []job.Need `json:"needs,omitempty"`
-	Outputs  []string   `json:"outputs,omitempty"`
-	Missing  bool       `json:"missing,omitzero"`
+	Job           string     `json:"job"`
+	Step          int        `json:"step"`
+	Schedule      string     `json:"schedule,omitempty"`
+	Follows       string     `json:"follows,omitempty"`
+	Needs         []job.Need `json:"needs,omitempty"`
+	Outputs       []string   `json:"outputs,omitempty"`
+	DependsOnPast bool       `json:"depends_on_past,omitzero"`
+	Missing       bool       `json:"missing,omitzero"`
 }
 
 // Run shows the graph.
@@ -98,6 +99,7 @@ func graphAnswerOf(g *job.Graph, names []string) graphAnswer {
 			n := graphNode{Job: name, Step: i + 1, Missing: true}
 			if j := g.Job(name); j != nil {
 				n.Schedule, n.Follows, n.Needs, n.Outputs, n.Missing = j.Schedule, j.Follows(), j.Needs, j.Outputs, false
+				n.DependsOnPast = j.DependsOnPast
 			}
 			a.Jobs = append(a.Jobs, n)
 		}
@@ -125,10 +127,16 @@ func (a graphAnswer) table(g *job.Graph) *render.Table {
 			}
 			needs = append(needs, text)
 		}
+		if n.DependsOnPast {
+			needs = append(needs, n.Job+" ("+pastLabel+")")
+		}
 		t.Add(fmt.Sprint(n.Step), n.Job, due, render.OrDash(strings.Join(needs, ", ")))
 	}
 	return t
 }
+
+// pastLabel marks the edge from a job with depends_on_past to itself.
+const pastLabel = "previous due time"
 
 // edgeLabel says how a need differs from the default.
 func edgeLabel(need job.Need) string {
@@ -156,6 +164,9 @@ func (a graphAnswer) mermaid() string {
 		fmt.Fprintf(&b, "    n%d[\"%s\"]\n", i+1, label)
 	}
 	for _, n := range a.Jobs {
+		if n.DependsOnPast {
+			fmt.Fprintf(&b, "    n%[1]d -->|%[2]q| n%[1]d\n", ids[n.Job], pastLabel)
+		}
 		for _, need := range n.Needs {
 			arrow := "-->"
 			if label := edgeLabel(need); label != "" {

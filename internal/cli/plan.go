@@ -29,7 +29,8 @@ type planCmd struct {
 
 func (planCmd) Help() string {
 	return "Shows how applying the files would change the due times: + for an added one, - for a removed one, ~ for a moved one, " +
-		"and the number per minute before and after. It warns if a renamed job could run beside its old self. The command changes nothing. " +
+		"and the number per minute before and after. It warns if a renamed job could run beside its old self, " +
+		"and of runs that would be left waiting or lost. The command changes nothing. " +
 		"The exit code is 0 if nothing would change, and 6 otherwise.\n\n" +
 		"Examples:\n\n    belfry plan -f jobs.yaml\n    belfry plan -f jobs.d/ --prune --hours 168 -o json"
 }

@@ -52,10 +52,11 @@ func Keep(job.Job) bool { return false }
 
 // Apply implements admin.Writer.
 func (s *writer) Apply(ctx context.Context, set admin.JobSet, dryRun bool) ([]admin.Change, error) {
-	_, changes, err := s.changes(ctx, set, dryRun)
+	have, changes, err := s.changes(ctx, set, dryRun)
 	if err != nil {
 		return nil, err
 	}
+	s.warnOfStranded(ctx, have, changes)
 	if dryRun {
 		return changes, s.refuseUnreadable(ctx, s.inScope(changes))
 	}

@@ -32,7 +32,11 @@ func (s *writer) Plan(ctx context.Context, set admin.JobSet, w plan.Window) (adm
 	}
 	warnOfRenames(f.Jobs, have, set.Jobs, changes)
 	why, err := s.unreadable(ctx, s.inScope(changes))
+	stranded := strandedRuns(have, states.Jobs, changes, s.now())
 	for i := range f.Jobs {
+		if p := &f.Jobs[i]; stranded[p.Job] != "" {
+			p.Warning = strings.TrimPrefix(p.Warning+"; "+stranded[p.Job], "; ")
+		}
 		if p := &f.Jobs[i]; why[p.Job] != "" {
 			p.Warning = strings.TrimSuffix("it "+why[p.Job]+"; "+p.Warning, "; ")
 		}

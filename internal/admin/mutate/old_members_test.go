@@ -93,3 +93,17 @@ func TestPlanNamesChangedParts(t *testing.T) {
 	}
 	require.Equal(t, "guess", next.HTTP.Body, "the caller's job is not changed")
 }
+
+func TestOldMembersBlockVersion5(t *testing.T) {
+	w := newWorld(t)
+	w.heartbeat(member.Heartbeat{ID: "s", Role: member.RoleScheduler, Incarnation: 1, Seq: 1, At: time.Now(), Reads: job.Version4})
+	apply := func(j job.Job) error {
+		_, err := w.mutator().As(editor("ann")).Apply(t.Context(), admin.JobSet{Jobs: []job.Job{backup().WithDefaults(), j}}, false)
+		return err
+	}
+	past, handler := follower("past", "backup"), follower("handler", "backup")
+	require.NoError(t, apply(past))
+	past.DependsOnPast, handler.Needs[0].On = true, job.OnAnyFailure
+	require.ErrorIs(t, apply(past), mutate.ErrOldMembers)
+	require.ErrorIs(t, apply(handler), mutate.ErrOldMembers)
+}

@@ -44,6 +44,9 @@ func neighboursOf(g *job.Graph, j *job.Job, rd reader) neighbours {
 		}
 		n.Needs = append(n.Needs, one)
 	}
+	if j.DependsOnPast {
+		n.Needs = append(n.Needs, neighbour{Job: j.Name, Label: "previous due time"})
+	}
 	dependants := g.Dependants(j.Name)
 	n.More = max(0, len(dependants)-job.MaxDependants)
 	for _, name := range dependants[:len(dependants)-n.More] {
