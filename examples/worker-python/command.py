@@ -38,7 +38,7 @@ def environment(r, account, tree):
         env[MARK] = tree
     if r.get("due"):
         zone = timezone(timedelta(milliseconds=r.get("due_offset_ms", 0)))
-        local = datetime.fromisoformat(r["due"]).astimezone(zone).isoformat().replace("+00:00", "Z")
+        local = datetime.fromisoformat(r["due"].replace("Z", "+00:00")).astimezone(zone).isoformat().replace("+00:00", "Z")
         env |= {"BELFRY_DUE_LOCAL": local, "BELFRY_DUE_DATE": local[:10]}
     return env | {
         "BELFRY_JOB": r["job"], "BELFRY_RUN_ID": r["run"], "BELFRY_ATTEMPT": str(r["attempt"]),

@@ -41,7 +41,7 @@ func (s *Shard) repeat(j *shardJob, r run.Request, now time.Time) {
 		own := rules(&then)
 		own.Command, own.Needs, own.OnlyOn, own.ExceptOn, own.Blackouts = then.Command, nil, nil, nil, nil
 		own.DependsOnPast, own.Timezone = false, ""
-		if then.Follows() == "" {
+		if then.Follows() == "" && j.def != nil && then.Timezone != j.zone() {
 			own.Timezone = then.Timezone
 		}
 		d.Override = &Override{Definition: own, Version: r.Definition.Version()}

@@ -40,6 +40,7 @@ func (p *player) defineNeeds(j *job.Job) {
 		}
 		j.Needs = append(j.Needs, need)
 	}
+	j.Timezone = p.arg("zone", j.Timezone)
 	j.DependsOnPast = p.d.HasArg("past")
 	j.NeedsTimeout, j.Outputs = duration(p.t, p.arg("needs-timeout", "0s")), p.list("outputs")
 }
@@ -110,6 +111,9 @@ func (p *player) describeNeed(s *run.NeedStatus) string {
 }
 
 func describeInputs(r *run.Run) (more []string) {
+	if r.DueOffset != 0 {
+		more = append(more, "offset="+r.DueOffset.String())
+	}
 	for _, name := range slices.Sorted(maps.Keys(r.Inputs)) {
 		more = append(more, name+"="+r.Inputs[name])
 	}

@@ -18,7 +18,8 @@ import (
 )
 
 // TestRecordsOfTheReleaseKeepTheirBytes compares versions, signatures and records with those
-// that release b836665 made of the same jobs. Only the order of a run's keys is free.
+// that release b836665 made of the same jobs. Only the order of a run's keys is free, and
+// runs have gained due_offset_ms, which that release ignores.
 func TestRecordsOfTheReleaseKeepTheirBytes(t *testing.T) {
 	set, err := job.Parse([]job.File{{Name: "jobs.yaml", Data: read(t, "testdata/released/jobs.yaml")}})
 	require.NoError(t, err)
@@ -58,6 +59,8 @@ func recordsOf(t *testing.T, j job.Job, now time.Time) string {
 			shard.JobChanged{Name: j.Name, Job: &stored.Job, AppliedAt: now}, shard.JobsLoaded{}, shard.Requested{Request: r},
 		}, now)
 		require.Len(t, effects.Enqueue, 1)
+		require.Equal(t, map[string]time.Duration{"Europe/Berlin": time.Hour}[j.Timezone], effects.Enqueue[0].Run.DueOffset)
+		effects.Enqueue[0].Run.DueOffset = 0
 		value, err = topic.EncodeRun(effects.Enqueue[0].Run)
 		add("run", value, err)
 		require.Len(t, effects.States, 1)
