@@ -106,6 +106,9 @@ func (b *Blocker) step(dependant string, due time.Time, clock func(time.Time) st
 // cause says what has become of the due time that b is about.
 func (b *Blocker) cause(clock func(time.Time) string) string {
 	because := func(why string) string { return strings.TrimSuffix(": "+why, ": ") }
+	if b.Skip == run.ReasonUpstreamSkipped && b.Result != run.ResultSkipped { // such a skip does not tell the last answer
+		return "was skipped, or " + run.Words(run.ReasonChainStopped)
+	}
 	switch b.Result {
 	case run.ResultFailed:
 		at := b.EndedAt

@@ -237,10 +237,9 @@ func words(v *admin.Verdict, x *admin.Explained, zone *time.Location) (became, b
 			return became, because
 		}
 		return became, map[run.Trigger]string{
-			run.TriggerCatchUp:  "caught up later, because no scheduler was running at that time",
-			run.TriggerManual:   "somebody requested it",
-			run.TriggerRequeue:  "somebody requeued it",
-			run.TriggerBackfill: "part of a backfill or a repair",
+			run.TriggerCatchUp: "caught up later, because no scheduler was running at that time",
+			run.TriggerManual:  "somebody requested it",
+			run.TriggerRequeue: "somebody requeued it",
 		}[v.Entry.Run.Trigger]
 	}
 	switch v.Fate {
