@@ -209,6 +209,7 @@ func (b *bounds) request(r *run.Request) {
 	b.outputs("outputs", r.Outputs)
 	b.number("parallel", int64(r.Parallel), 0, run.MaxParallel)
 	b.text("backfill", r.Backfill, maxWho)
+	b.text("repair", r.Repair, maxWho)
 	b.unknown(r.Unknown)
 }
 
