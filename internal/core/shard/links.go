@@ -64,9 +64,9 @@ func (l *Links) clone() *Links {
 	return &c
 }
 
-// normalize sorts the waiting runs, which release 0.3 did not. It keeps the first of those with the same
+// sortWaiting sorts the waiting runs, which release 0.3 did not. It keeps the first of those with the same
 // ID, which only a damaged record has.
-func (l *Links) normalize() {
+func (l *Links) sortWaiting() {
 	if l == nil {
 		return
 	}

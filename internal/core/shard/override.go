@@ -58,10 +58,13 @@ func (st *JobState) HasOverride() bool {
 // RecordVersion returns the version of jobs and runs that a release must read to carry out what
 // the runs and backfills of st have of their own.
 func (st *JobState) RecordVersion() int {
-	if st.Links != nil {
-		return job.Version4
-	}
 	version := job.Version1
+	if st.Links != nil {
+		version = job.Version4
+		if slices.ContainsFunc(st.Links.Needs, func(n job.Need) bool { return n.Job == st.Job || n.On == job.OnAnyFailure }) {
+			version = job.Version5
+		}
+	}
 	for i := range st.Active {
 		version = max(version, st.Active[i].Override.recordVersion())
 	}
@@ -85,7 +88,7 @@ func (o *Override) recordVersion() int {
 		version = max(version, job.Version3)
 	}
 	if o != nil && len(o.Inputs) > 0 {
-		version = job.Version4
+		version = max(version, job.Version4)
 	}
 	return version
 }

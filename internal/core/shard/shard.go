@@ -119,7 +119,7 @@ func New(cfg Config, states []JobState) *Shard {
 func (s *Shard) Restore(st JobState) {
 	s.Discard(st.Job)
 	slices.SortFunc(st.Active, func(a, b Active) int { return cmp.Compare(a.ID, b.ID) }) // version 1 did not sort them
-	st.Links.normalize()
+	st.Links.sortWaiting()
 	s.step, s.read = max(s.step, st.Step), max(s.read, st.Read)
 	if st.Version == "" {
 		s.unsettled[st.Job] = ""

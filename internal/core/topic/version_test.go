@@ -24,6 +24,8 @@ func TestOnlyWhatOthersMustNotLeaveOutIsOfALaterVersion(t *testing.T) {
 		"a run with its own":       {shard.JobState{Job: "a", Active: []shard.Active{{ID: "r", Override: own}}}, 3},
 		"a deferred with its own":  {shard.JobState{Job: "a", Deferred: []shard.Deferred{{ID: "r", Override: own}}}, 3},
 		"links":                    {shard.JobState{Job: "a", Links: &shard.Links{}}, 6},
+		"a need on its own past":   {shard.JobState{Job: "a", Links: &shard.Links{Needs: []job.Need{{Job: "a"}}}}, 7},
+		"a need on any failure":    {shard.JobState{Job: "a", Links: &shard.Links{Needs: []job.Need{{Job: "b", On: job.OnAnyFailure}}}}, 7},
 		"a backfill":               {shard.JobState{Job: "a", Backfills: []shard.Backfill{{}}}, 3},
 		"a run of a backfill gone": {shard.JobState{Job: "a", Active: []shard.Active{{ID: "r", Backfill: "b"}}}, 2},
 	} {
