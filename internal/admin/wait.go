@@ -278,13 +278,16 @@ func (s *Situation) poolOf(r *ledger.Run, w *member.Heartbeat) (member.Slots, st
 // noSlot returns the wait of r if none of the workers has a slot for it, and otherwise nil.
 func (s *Situation) noSlot(r *ledger.Run, workers []*member.Heartbeat) *Wait {
 	var ids []string
-	total, pool := 0, ""
+	total, unused, pool := 0, 0, ""
 	for _, w := range workers {
 		slots, name := s.poolOf(r, w)
 		if slots.Free > 0 {
 			return nil
 		}
-		ids, total, pool = append(ids, w.ID), total+slots.Total, name
+		ids, total, unused, pool = append(ids, w.ID), total+slots.Total, unused+slots.Unused, name
+	}
+	if unused > 0 {
+		return waitingFor(WaitResources, "a worker with enough free memory and processors")
 	}
 	owners := run.JobList(ids)
 	if len(ids) > namedInWait {

@@ -86,9 +86,12 @@ func waitsOnWorkers() []waitCase {
 	}
 	full, free, silent := with(worker("w1", 0)), with(worker("w1", 1)), with(worker("w1", 1))
 	silent[0].Status = member.StatusSilent
+	noRoom := with(worker("w1", 0))
+	noRoom[0].Runs.Unused = 3
 	justDue := []run.Event{{Type: run.EventEnqueued, Due: waitNoon().Add(3 * time.Minute)}, claimed[1]}
 	return []waitCase{
 		{"a", claimed, with(worker("w1", 0), worker("w2", 8)), admin.WaitSlot, "a slot: all 8 of w1 are busy with b, c, d and others"},
+		{"a", claimed, noRoom, admin.WaitResources, "a worker with enough free memory and processors"},
 		{"heavy", claimed, free, admin.WaitSlot, "a heavy slot: the only one of w1 is busy with heavy"},
 		{"call", claimed, free, admin.WaitSlot, "a call slot: all 50 of w1 are busy with call"},
 		{"a", []run.Event{{Type: run.EventEnqueued, Attempt: 2}}, free, admin.WaitSlot, "a retry slot: all 2 of w1 are busy"},

@@ -231,6 +231,11 @@ func (f *Facts) busy() []problem {
 		switch {
 		case !j.Late || len(workers[j.Cluster]) == 0:
 			return problem{}
+		case slices.ContainsFunc(workers[j.Cluster], func(w *member.Heartbeat) bool { return j.Need.MetBy(w) && w.Runs.Unused+w.Heavy.Unused > 0 }):
+			return problem{
+				"the workers of cluster " + j.Cluster + " have slots but no memory or processors left, and these jobs are late",
+				"more workers, a higher --cpus or --memory, or smaller resources in the jobs",
+			}
 		case outOfSlots(workers[j.Cluster], j):
 			p := problem{"the workers of cluster " + j.Cluster + " have run out of slots", remedy}
 			if i := slices.IndexFunc(running, func(other Job) bool { return shareSlots(workers[j.Cluster], j, &other) }); i >= 0 {

@@ -78,6 +78,10 @@ func TestCheckFindsEachProblem(t *testing.T) {
 			w.Runs.Free, w.Heavy.Total, f.Jobs[0].Late, f.Jobs[0].Running, f.Jobs[1].Running = 0, 9, true, 1, 20
 			f.Jobs = append(f.Jobs, Job{Name: "greedy", Cluster: "prod", Need: need, Running: 7}, Job{Name: "heavy", Cluster: "prod", Need: need, Running: 9, Heavy: true})
 		}},
+		{"have slots but no memory or processors left, and these jobs are late: a", func(f *Facts) {
+			w := &f.Members.Members[2]
+			f.Jobs[0].Late, w.Runs.Free, w.Runs.Unused = true, 0, 3
+		}},
 		{"runs of cluster prod are overdue, although its workers report free slots: a", func(f *Facts) { f.Jobs[0].Late = true }},
 		{"set aside (" + run.Words(run.ReasonUnreadableState) + "): a", func(f *Facts) { f.Jobs[0].Aside = run.ReasonUnreadableState }},
 		{

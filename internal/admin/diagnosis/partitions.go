@@ -76,8 +76,12 @@ func mismatch(workers []*member.Heartbeat, j *Job) *member.Mismatch {
 	}
 	if m != nil && m.Reason == run.ReasonNoPartition {
 		m.Remedy = "start one with --queue both, and with slots for " + string(queue)
-		if _, unassigned := member.Consumers(workers, queue); slices.ContainsFunc(unassigned, j.Need.MetBy) {
+		_, unassigned := member.Consumers(workers, queue)
+		if i := slices.IndexFunc(unassigned, j.Need.MetBy); i >= 0 {
 			m.Remedy = topic.ResizeCommand(j.Cluster, member.PartitionsNeeded(workers))
+			if w := unassigned[i]; !w.StartedAt.IsZero() && w.At.Sub(w.StartedAt) < assignedWithin {
+				m.Remedy = w.ID + " has just started; if this lasts, " + m.Remedy
+			}
 		}
 	}
 	return m
