@@ -372,7 +372,7 @@ linters:
 
       # The names are passed in; `promtool check metrics` checks them.
       - linters: [promlinter]
-        path: internal/telemetry/metric/factory\.go
+        path: internal/(telemetry/metric/factory|scheduler/busiest)\.go
 
       # Grafana only provisions dashboards from files in version 1 of the format.
       - linters: [staticcheck]

@@ -20,6 +20,7 @@ func TestThePageNamesExistingTests(t *testing.T) {
 	goTest := regexp.MustCompile(`go test .*?(?:-run '?([\w|]+)\S* )?(\./\S+)$`)
 	for _, r := range rows {
 		if target, ok := strings.CutPrefix(r.command, "make "); ok {
+			target, _, _ = strings.Cut(target, " ") // variables may follow
 			require.Contains(t, read(t, "Makefile"), "\n"+target+":", r.promise)
 			continue
 		}

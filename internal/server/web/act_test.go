@@ -28,7 +28,9 @@ func deadRun(w *town) string {
 // TestWhichRoleMayDoWhat: what a role may not do it has no button for, and is
 // refused all the same.
 func TestWhichRoleMayDoWhat(t *testing.T) {
-	l := newLive(t)
+	w := unfolded(t, time.Now().UTC())
+	w.run(job.Job{Name: "etl/partners", Cluster: "cluster-a"}, w.now.Add(-time.Millisecond), way{state: run.StateQueued}) // a backlog to cancel
+	l := liveOf(t, w)
 	dead := deadRun(l.town)
 	for _, role := range access.Roles() {
 		h := as(access.Principal{Name: "x", Role: role}, l.site)

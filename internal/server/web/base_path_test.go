@@ -153,6 +153,9 @@ func (c *crawler) read(address, page string) {
 func TestPagesStayUnderPath(t *testing.T) {
 	l := newLive(t)
 	running := l.start(t, "shop/stock")
+	h := as(root(), l.site)
+	confirm := attr(post(t, h, "/ask/repair/etl/partners", nil).one("[name=confirm]"), "value")
+	repair := post(t, h, "/ask/repair/etl/partners", url.Values{"confirm": {confirm}}).header.Get("Location")
 	for name, strip := range map[string]bool{"passed on": false, "removed": true} {
 		t.Run(name, func(t *testing.T) {
 			pages := l.site
@@ -178,7 +181,7 @@ func TestPagesStayUnderPath(t *testing.T) {
 			redirects("/jobs", http.MethodPost, "/act", pause, htmx)
 			pause.Add("job", "dwh/vacuum")
 			c.visit(http.MethodPost, mountedAt+"/act", pause, nil) // the question
-			for _, path := range append(screens(l.town), "/find?q=crm", "/favicon.ico", "/runs/"+string(running)) {
+			for _, path := range append(screens(l.town), "/find?q=crm", "/favicon.ico", "/runs/"+string(running), repair) {
 				c.visit(http.MethodGet, mountedAt+path, nil, nil)
 			}
 			for ; len(c.queue) > 0; c.queue = c.queue[1:] {

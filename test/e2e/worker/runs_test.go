@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -90,8 +92,10 @@ func TestRunsStartOnTimeAndNeverBefore(t *testing.T) {
 func TestOutcomes(t *testing.T) {
 	w := newWorld(t, 5*time.Second)
 	w.worker("w")
+	// A busy worker notes a start late, so the sleep only begins when the other runs have ended.
+	gate := filepath.Join(w.dir, "gate")
 	w.apply(`
-  - {name: succeeds, command: 'sleep 0.3'}
+  - {name: succeeds, command: 'until test -e ` + gate + `; do sleep 0.1; done; sleep 0.3'}
   - {name: fails, command: 'echo no such table >&2; exit 3'}
   - {name: killed, command: 'kill -9 $$'}
   - {name: hangs, command: 'sleep 300', timeout: 1s}
@@ -100,13 +104,16 @@ func TestOutcomes(t *testing.T) {
 `)
 	end := map[string]written{}
 	asked := map[string]run.ID{}
-	for _, job := range []string{"succeeds", "fails", "killed", "hangs", "missing", "nowhere"} {
+	succeeds := w.ask("succeeds")
+	w.awaitEvent(succeeds, run.EventStarting)
+	for _, job := range []string{"fails", "killed", "hangs", "missing", "nowhere"} {
 		asked[job] = w.ask(job)
 	}
 	for job, id := range asked {
 		end[job] = w.awaitEvent(id, run.EventFinished)
-		require.NotNil(t, end[job].Outcome, job)
 	}
+	require.NoError(t, os.WriteFile(gate, nil, 0o600))
+	end["succeeds"] = w.awaitEvent(succeeds, run.EventFinished)
 	for job, want := range map[string]run.Outcome{
 		"succeeds": {State: run.StateSucceeded},
 		"fails":    {State: run.StateFailed, ExitCode: 3, Tail: "no such table\n", OutputBytes: 14},
@@ -115,6 +122,7 @@ func TestOutcomes(t *testing.T) {
 		"missing":  {State: run.StateFailed, ExitCode: -1},
 		"nowhere":  {State: run.StateFailed, ExitCode: -1},
 	} {
+		require.NotNil(t, end[job].Outcome, job)
 		got := *end[job].Outcome
 		if strings.HasPrefix(job, "missing") || job == "nowhere" {
 			require.NotEmpty(t, got.StartFailure, job)

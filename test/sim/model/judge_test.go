@@ -204,6 +204,9 @@ func (w *world) judgeWait(r *modelRun, n job.Need) {
 // forgotten reports whether a status comes from a result that the shards have forgotten, and may have.
 // Of a forgotten success, they may only know that a repetition failed.
 func (w *world) forgotten(r *modelRun, s *run.NeedStatus) bool {
+	if !r.mayForget[s.Job] {
+		return false
+	}
 	res := w.jobs[s.Job].results[w.dueOf(s.Due)]
-	return r.mayForget[s.Job] && (s.Result == run.ResultUnknown || s.Result == run.ResultExpired || s.Result == run.ResultFailed && res != nil && res.failedAgain)
+	return s.Result == run.ResultUnknown || s.Result == run.ResultExpired || s.Result == run.ResultFailed && res != nil && res.failedAgain
 }
