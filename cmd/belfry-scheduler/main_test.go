@@ -26,6 +26,9 @@ func TestLinksNoDrivers(t *testing.T) {
 	linked := list(t, "-deps", ".")
 	require.Contains(t, linked, module+"/internal/scheduler")
 	for _, pkg := range append(list(t, "-f", `{{join .Imports " "}}`, executors+"drivers"), executors+"drivers") {
+		if pkg == executors+"exec" || pkg == executors+"microvm" {
+			continue // doctor tries them
+		}
 		require.False(t, strings.HasPrefix(pkg, executors) && slices.Contains(linked, pkg), "only cmd/belfry may reach %s", pkg)
 	}
 	for _, pkg := range linked {

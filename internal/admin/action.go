@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -13,17 +14,10 @@ import (
 // "POST https://billing.internal/close, on workers with zone=eu". It returns "" for a command
 // without a container or runs_on. Viewers may see the text: it has no headers and no body.
 func ActionText(a *job.Action) string {
-	if a.Kind() != job.KindContainer && !a.Kind().IsCall() && len(a.RunsOn) == 0 {
-		return ""
+	if len(a.RunsOn) == 0 {
+		return a.Detail()
 	}
-	text := a.Summary()
-	if a.Kind() == job.KindContainer && len(a.Command) > 0 {
-		text += " in a container of " + a.Image
-	}
-	if len(a.RunsOn) > 0 {
-		text += ", on workers with " + PairsText(a.RunsOn)
-	}
-	return text
+	return cmp.Or(a.Detail(), a.Summary()) + ", on workers with " + PairsText(a.RunsOn)
 }
 
 // SearchText returns the text by which a search finds a job, in lower case.

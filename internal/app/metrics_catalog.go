@@ -16,7 +16,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/telemetry/readiness"
 	"github.com/belfry-cron/belfry/internal/worker"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
-	"github.com/belfry-cron/belfry/internal/worker/executor/microvm"
 	"github.com/belfry-cron/belfry/internal/worker/keeper"
 )
 
@@ -40,7 +39,6 @@ func Metrics(drivers executor.Drivers) ([]Part, error) {
 	parts := []Part{
 		{"scheduler", path, []string{"scheduler", "up"}, scheduler.Metrics()},
 		{"worker", path, []string{"worker", "up"}, append(worker.Metrics(), keeper.Metrics()...)},
-		{"virtual machines", path, []string{"workers with `--microvm`"}, microvm.Metrics()},
 		{"job files", path, []string{"scheduler", "up"}, newSourceMetrics(reg).maker.Descs()},
 		{"embedded broker", path, []string{"up"}, broker.Metrics()},
 		{"server", path, []string{"server", "up"}, append(newServerMetrics(reg, func() ingest.Progress { return ingest.Progress{} }).maker.Descs(), notify.Metrics()...)},

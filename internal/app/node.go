@@ -17,7 +17,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
-	"github.com/belfry-cron/belfry/internal/worker/executor/microvm"
 )
 
 // stopMargin is how long stopping may take in addition to a worker's drain
@@ -43,11 +42,7 @@ type Node struct {
 	// successor says that the last process under this name is known to be dead.
 	successor bool
 
-	// MicroVM says how workers run virtual machines; nil: they do not. Its Name,
-	// Keeper and Log are the node's.
-	MicroVM *microvm.Options
-
-	// Drivers are the executors that the program has beside those of commands, and Settings is
+	// Drivers are the executors that the program has, and Settings is
 	// what the flags say to them.
 	Drivers  executor.Drivers
 	Settings executor.Settings

@@ -69,7 +69,7 @@ func (n *process) runWorker(ctx context.Context, o WorkerOptions) (stop func(con
 		Name: o.Name, Host: n.Host, Version: n.Version, Zones: n.Zones, Cluster: o.Cluster, Labels: o.Labels,
 		Queues: o.Queues, Slots: o.Slots, RetrySlots: o.RetrySlots, HeavySlots: o.HeavySlots, CallSlots: o.CallSlots, Drain: o.Drain,
 		Kafka: n.Kafka, Names: n.Names, Shards: n.topics.Shards, Keeper: n.Keeper, Shim: n.Shim,
-		ReportDeath: n.ReportDeath, Successor: n.successor, Executors: n.executors, Commands: o.Commands,
+		ReportDeath: n.ReportDeath, Successor: n.successor, Executors: n.executors, Drivers: n.Drivers, Commands: o.Commands,
 		Registry: reg, Log: n.Log, OnEvent: o.OnEvent, MemoryPressure: worker.HostMemoryPressure,
 		Observe: func(state func() readiness.Worker) {
 			health.observe(func(now time.Time) []readiness.Reason { return state().Reasons(now) })

@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/worker/executor"
 	"github.com/belfry-cron/belfry/internal/worker/executor/microvm"
 	"github.com/belfry-cron/belfry/internal/worker/image"
 )
@@ -24,7 +25,7 @@ type machineFlags struct {
 }
 
 // machines returns how to run virtual machines; nil: not at all.
-func (f *machineFlags) machines() (*microvm.Options, error) {
+func (f *machineFlags) machines() (*executor.MicroVMSettings, error) {
 	if f.MicroVM == "" {
 		return nil, nil
 	}
@@ -35,7 +36,7 @@ func (f *machineFlags) machines() (*microvm.Options, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &microvm.Options{VMM: microvm.VMM(f.MicroVM), Jailer: f.MicroVMJailer, Kernel: f.MicroVMKernel, Images: images, Image: f.MicroVMImage}, nil
+	return &executor.MicroVMSettings{VMM: f.MicroVM, Jailer: f.MicroVMJailer, Kernel: f.MicroVMKernel, Images: images, Image: f.MicroVMImage}, nil
 }
 
 // tryMachine boots a virtual machine, if there are to be any, and adds what it
@@ -46,9 +47,10 @@ func (c *doctorCmd) tryMachine(ctx context.Context, s *session, findings []kafka
 		return findings, err
 	}
 	s.progress.Say("booting a virtual machine")
-	o.Name, o.Keeper, o.Log = fmt.Sprintf("doctor-%d", os.Getpid()), []string{"belfry", keeperWord}, s.quietLog()
+	host := executor.Host{Name: fmt.Sprintf("doctor-%d", os.Getpid()), Keeper: []string{"belfry", keeperWord}, Log: s.quietLog()}
+	host.Settings.MicroVM = o
 	f := kafka.Finding{Check: "virtual machines"}
-	machines, err := microvm.New(*o)
+	machines, err := microvm.New(microvm.OptionsOf(host))
 	if err == nil {
 		var t microvm.Times
 		t, err = machines.Probe(ctx)

@@ -72,7 +72,7 @@ func (c *upCmd) Run(ctx context.Context, s *session) error {
 		return err
 	}
 	node.Settings.Kubernetes = c.kubernetes()
-	if node.MicroVM, err = c.machines(); err != nil {
+	if node.Settings.MicroVM, err = c.machines(); err != nil {
 		return err
 	}
 	http := app.HTTPOptions{Addr: c.HTTP, AnyPort: c.HTTP == defaultHTTP}

@@ -46,7 +46,7 @@ func (c *workerCmd) Run(ctx context.Context, s *session) error {
 		return err
 	}
 	node.Settings.Kubernetes = c.kubernetes()
-	if node.MicroVM, err = c.machines(); err != nil {
+	if node.Settings.MicroVM, err = c.machines(); err != nil {
 		return err
 	}
 	commands, err := c.commands(s)

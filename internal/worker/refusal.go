@@ -43,15 +43,8 @@ func (u *Rules) why(r *run.Run, now time.Time, taken *perMinute) string {
 			return "the worker's policy says " + rule
 		}
 	}
-	if values, err := r.Params.Resolve(r.ParamValues); err != nil { // no signature covers them
+	if err := r.Check(r.Params); err != nil {
 		return strings.ReplaceAll(err.Error(), "\n", "; ")
-	} else if !maps.Equal(values, r.ParamValues) {
-		return "its parameters lack a default, or are not in their usual form"
-	}
-	for name := range r.Inputs { // nor these
-		if !strings.HasPrefix(name, job.InputPrefix) {
-			return "the name of one of its inputs does not begin with " + job.InputPrefix
-		}
 	}
 	if len(u.Trusted) == 0 {
 		return ""
@@ -117,7 +110,7 @@ func (w *worker) refusal(r *refused) (run.Event, *kgo.Record) {
 	ev := w.author().Event(run.EventDropped, &r.run, now)
 	ev.Reason = run.ReasonRefused + ": " + r.why
 	kept := r.run
-	kept.Stdin, kept.Env = "", nil // the record is where the letter says
+	kept.Action = kept.WithoutSensitive() // the record is where the letter says
 	letter := run.DeadLetter{
 		At: now.UTC(), By: w.o.Name, Reason: ev.Reason, Run: &kept,
 		Topic: r.record.Topic, Partition: r.record.Partition, Offset: r.record.Offset,

@@ -76,7 +76,7 @@ func TestWorkerChecksParams(t *testing.T) {
 }
 
 func TestWorkerChecksInputs(t *testing.T) {
-	r := run.Run{Inputs: map[string]string{job.InputVariable("dump", "url"): "x"}}
+	r := run.Run{Values: run.Values{Inputs: map[string]string{job.InputVariable("dump", "url"): "x"}}}
 	require.Empty(t, new(Rules).why(&r, time.Now(), nil))
 	r.Inputs["PATH"] = "/tmp"
 	require.Contains(t, new(Rules).why(&r, time.Now(), nil), "does not begin with BELFRY_NEEDS_")

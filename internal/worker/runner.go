@@ -18,7 +18,7 @@ import (
 func (w *worker) execute(ctx context.Context, e claim.Exec, decided claim.Now) {
 	r := e.Run
 	secrets, missing := w.lookUp(ctx, &r)
-	a := executor.Attempt{Action: r.Action, SecretValues: secrets, ParamValues: r.ParamValues, Inputs: r.Inputs, Identity: executor.Identity{
+	a := executor.Attempt{Action: r.Action, SecretValues: secrets, Values: r.Values, Identity: executor.Identity{
 		Job: r.Job, RunID: string(r.ID), Attempt: r.Attempt, Due: r.Due, DueOffset: r.DueOffset, Fence: r.Fence, Cluster: r.Cluster,
 	}}
 	if w.mayOutliveKeeper(&r) {

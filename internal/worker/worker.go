@@ -23,7 +23,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka/heartbeat"
 	"github.com/belfry-cron/belfry/internal/telemetry/readiness"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
-	"github.com/belfry-cron/belfry/internal/worker/executor/exec"
 	"github.com/belfry-cron/belfry/internal/worker/secret"
 )
 
@@ -66,11 +65,12 @@ type Options struct {
 	Names  topic.Names
 	Shards int32 // partitions of the events topic
 
-	// Executors carry out the runs. The worker returns a run of any other kind. Without an
-	// entry for job.KindExec it adds an exec.Executor with cgroups and, if Keeper says how
-	// this program becomes one, a keeper.
+	// Executors carry out the runs. The worker returns a run of any other kind. It adds the
+	// executors of those Drivers that are PerWorker.
 	Executors executor.Table
-	Keeper    []string
+	Drivers   executor.Drivers
+	// Keeper says how this program becomes a keeper.
+	Keeper []string
 	// Shim says how this program becomes a shim. Without it no command outlives this
 	// worker.
 	Shim []string
@@ -198,22 +198,15 @@ func Run(ctx context.Context, o Options) error {
 		w.o.Observe(w.ready)
 	}
 	defer context.AfterFunc(ctx, func() { w.readiness.leaving.Set(time.Now()) })()
-	if w.o.Executors[job.KindExec] == nil {
-		c := w.o.Commands
-		e := exec.New(exec.Options{
-			Name: w.o.Name, Keeper: w.o.Keeper, Cgroup: true, Registry: w.o.Registry, Log: w.o.Log,
-			Resources: c.Room.Run, RequireLimits: c.RequireLimits, DropRoot: !c.Privileged, Sealed: !c.Setuid,
-		})
-		defer func() {
-			if err := e.Close(); err != nil {
-				w.o.Log.Warn("closing the executor", "error", err)
-			}
-		}()
-		if err := e.Limits(); err != nil && c.RequireLimits {
-			return fmt.Errorf("worker %s must limit commands, and this host does not let it: %w", w.o.Name, err)
-		}
-		w.o.Executors[job.KindExec], w.lastHeartbeat.register = e, e.SetDeathMessage
+	own, err := w.openExecutors(ctx)
+	if err != nil {
+		return err
 	}
+	defer func() {
+		if err := own.Close(); err != nil {
+			w.o.Log.Warn("closing the executor", "error", err)
+		}
+	}()
 	control, err := w.prepare(ctx)
 	switch {
 	case ctx.Err() != nil:
@@ -222,6 +215,20 @@ func Run(ctx context.Context, o Options) error {
 		return fmt.Errorf("starting worker %s: %w", w.o.Name, err)
 	}
 	return w.serve(ctx, control)
+}
+
+// openExecutors adds and returns the executors that the worker does not share.
+func (w *worker) openExecutors(ctx context.Context) (executor.Table, error) {
+	c, host := &w.o.Commands, executor.Host{Name: w.o.Name, Keeper: w.o.Keeper, Registry: w.o.Registry, Log: w.o.Log}
+	host.Settings.Exec = executor.ExecSettings{Resources: c.Room.Run, RequireLimits: c.RequireLimits, DropRoot: !c.Privileged, Sealed: !c.Setuid}
+	own, err := w.o.Drivers.Open(ctx, true, host)
+	for kind, e := range own {
+		w.o.Executors[kind] = e
+		if reporter, ok := e.(executor.DeathReporter); ok {
+			w.lastHeartbeat.register = reporter.SetDeathMessage
+		}
+	}
+	return own, err
 }
 
 // prepare reads from Kafka what the worker must know before it claims a run, and returns

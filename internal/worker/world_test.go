@@ -21,6 +21,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/worker"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
+	"github.com/belfry-cron/belfry/internal/worker/executor/exec"
 )
 
 const (
@@ -214,6 +215,9 @@ func (w *world) begin(e executor.Executor, change func(*worker.Options)) (stop f
 		Name: "w1", Cluster: cluster, Queues: []run.Queue{run.QueueRuns, run.QueueRetries},
 		Slots: 1, RetrySlots: 1, Kafka: w.kafka, Names: w.names, Shards: shards, Executors: executor.Table{job.KindExec: e},
 		Ready: func() { close(ready) },
+	}
+	if e == nil {
+		o.Drivers = executor.Drivers{job.KindExec: {Open: exec.Open, PerWorker: true}}
 	}
 	if change != nil {
 		change(&o)

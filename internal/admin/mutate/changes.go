@@ -113,18 +113,13 @@ func (s *writer) changes(ctx context.Context, set admin.JobSet, dryRun bool) (ma
 
 // keepHidden gives a the values of was that viewers may not see.
 func keepHidden(a, was *job.Action) {
-	a.Env, a.Stdin = was.Env, was.Stdin
-	if a.HTTP != nil && was.HTTP != nil {
-		a.HTTP = new(*a.HTTP)
-		a.HTTP.Headers, a.HTTP.Body = was.HTTP.Headers, was.HTTP.Body
-		if address, _, _ := strings.Cut(a.HTTP.URL, "?"); strings.HasPrefix(was.HTTP.URL+"?", address+"?") {
-			a.HTTP.URL = was.HTTP.URL // only the query may differ
+	stored := was.Sensitive()
+	*a = a.MapSensitive(func(path string, sent job.SensitivePart) job.SensitivePart {
+		if part, ok := stored[path]; ok {
+			return part
 		}
-	}
-	if a.Kafka != nil && was.Kafka != nil {
-		a.Kafka = new(*a.Kafka)
-		a.Kafka.Headers, a.Kafka.Value = was.Kafka.Headers, was.Kafka.Value
-	}
+		return sent
+	})
 }
 
 // Write makes the changes and returns when Kafka has acknowledged them all. The

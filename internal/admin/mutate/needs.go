@@ -39,10 +39,10 @@ func editOf(changes []admin.Change) (e job.Edit) {
 
 // refuseNeeds returns the result of CheckNeeds as an *admin.InvalidError, or nil.
 func refuseNeeds(have map[string]topic.Job, changes []admin.Change, who access.Principal) error {
-	if !who.Role.Includes(access.Editor) { // keepHidden has replaced the input that a viewer sent
+	if !who.Role.Includes(access.Editor) { // keepHidden has replaced the values that a viewer sent
 		changes = slices.Clone(changes)
 		for i := range changes {
-			changes[i].Job.Stdin = ""
+			changes[i].Job.Action = changes[i].Job.WithoutSensitive()
 		}
 	}
 	var problems job.Problems

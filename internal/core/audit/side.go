@@ -3,7 +3,6 @@ package audit
 import (
 	"cmp"
 	"maps"
-	"strings"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 )
@@ -17,9 +16,8 @@ const (
 	hiddenChanged = "(hidden, changed)"
 )
 
-// Hide returns a job as it was before and after a change, without the values of
-// environment variables and headers, the standard input, the query and body of a request, and
-// the value of a message. The result only shows whether they changed. Either job may be nil.
+// Hide returns a job as it was before and after a change, without what its fields declare as
+// sensitive. The result only shows whether they changed. Either job may be nil.
 func Hide(before, after *job.Job) (was, is *job.Job) {
 	if before != nil {
 		was = hide(before, before)
@@ -33,22 +31,10 @@ func Hide(before, after *job.Job) (was, is *job.Job) {
 // hide returns a copy of j without secrets. It marks the ones that differ from
 // was.
 func hide(j, was *job.Job) *job.Job {
-	c, m, old := *j, marker{compares: was != nil}, cmp.Or(was, &job.Job{})
-	c.Env, c.Stdin = m.values(j.Env, old.Env), m.text(j.Stdin, old.Stdin) // Secrets stay: they are only names
-	if j.HTTP != nil {
-		h, before := *j.HTTP, cmp.Or(old.HTTP, &job.HTTP{})
-		h.Headers, h.Body = m.values(h.Headers, before.Headers), m.text(h.Body, before.Body)
-		if address, query, ok := strings.Cut(h.URL, "?"); ok {
-			_, oldQuery, _ := strings.Cut(before.URL, "?")
-			h.URL = address + "?" + m.text(query, oldQuery)
-		}
-		c.HTTP = &h
-	}
-	if j.Kafka != nil {
-		k, before := *j.Kafka, cmp.Or(old.Kafka, &job.Message{})
-		k.Headers, k.Value = m.values(k.Headers, before.Headers), m.text(k.Value, before.Value)
-		c.Kafka = &k
-	}
+	c, m, old := *j, marker{compares: was != nil}, cmp.Or(was, j).Sensitive()
+	c.Action = j.MapSensitive(func(path string, part job.SensitivePart) job.SensitivePart {
+		return job.SensitivePart{Text: m.text(part.Text, old[path].Text), Values: m.values(part.Values, old[path].Values)}
+	})
 	return &c
 }
 

@@ -48,8 +48,8 @@ func (a *Action) Fields(yield func(Field) bool) {
 			Help: "The names of the values that a run writes to `$BELFRY_OUTPUT` for the jobs that need it.",
 		},
 		{Name: "runs_on", Value: &a.RunsOn, Max: MaxWorkerLabels, Page: "limits.md#which-worker-takes-a-job", Help: "The labels that a worker must have."},
-		{Name: "stdin", Value: &a.Stdin, Help: "The command's standard input."},
-		{Name: "env", Value: &a.Env, Max: MaxEnv, Help: "Environment variables. Names that begin with `BELFRY_` are reserved. In a job file, `{secret: NAME}` as a value names a secret."},
+		{Name: "stdin", Value: &a.Stdin, Sensitive: SensitiveValue, Help: "The command's standard input."},
+		{Name: "env", Value: &a.Env, Sensitive: SensitiveValue, Max: MaxEnv, Help: "Environment variables. Names that begin with `BELFRY_` are reserved. In a job file, `{secret: NAME}` as a value names a secret."},
 		{Name: "secrets", Value: &a.Secrets, RecordOnly: true, Help: "The names of secrets by the names of variables. The worker looks the values up when it starts the command."},
 		{Name: "working_dir", Value: &a.WorkingDir, Unset: "the home of `user`, or else the worker's folder", Help: "An absolute path, or `~` for the user's home."},
 		{Name: "user", Value: &a.User, Unset: "the worker's; `nobody` if that is root", Help: "The user who runs the command."},
@@ -69,26 +69,6 @@ func (a *Action) Fields(yield func(Field) bool) {
 		{Name: "timeout", Value: &a.Timeout, Unset: "no limit; `" + FormatDuration(DefaultHTTPTimeout) + "` for `http`", Help: "How long an attempt may run."},
 	})
 }
-
-// Kind is the name of an executor.
-type Kind string
-
-// The kinds of commands have the names of their isolations, the others those of their fields.
-const (
-	KindExec            = Kind(IsolationExec)
-	KindMicroVM         = Kind(IsolationMicroVM)
-	KindContainer       = Kind(IsolationContainer)
-	KindHTTP       Kind = "http"
-	KindKafka      Kind = "kafka"
-	KindKubernetes Kind = "kubernetes"
-)
-
-// IsCall reports whether actions of the kind run nothing on the worker's host. They have no command.
-func (k Kind) IsCall() bool { return k == KindHTTP || k == KindKafka || k == KindKubernetes }
-
-// Transactional reports whether an action of the kind and the report of its end are one Kafka
-// transaction, so that a lost attempt has done nothing.
-func (k Kind) Transactional() bool { return k == KindKafka }
 
 // variant is one of the things that an action can do.
 type variant struct {
@@ -165,6 +145,31 @@ func (a *Action) Summary() string {
 	return strings.Join(a.Command, " ")
 }
 
+// Detail returns the Summary of a call or a container, with the container's image. It returns "" for other commands.
+func (a *Action) Detail() string {
+	switch kind := a.Kind(); {
+	case kind == KindContainer && len(a.Command) > 0:
+		return a.Summary() + " in a container of " + a.Image
+	case kind == KindContainer, kind.IsCall():
+		return a.Summary()
+	}
+	return ""
+}
+
+// Outline returns as much of a as Detail and Summary need, and its runs_on. It leaves out what is sensitive or may be large.
+func (a *Action) Outline() Action {
+	outline := Action{Command: a.Command, Kubernetes: a.Kubernetes, RunsOn: a.RunsOn}
+	switch {
+	case a.HTTP != nil:
+		outline.HTTP = &HTTP{Method: Method(a.HTTP.RequestMethod()), URL: a.HTTP.URL}
+	case a.Kafka != nil:
+		outline.Kafka = &Message{Topic: a.Kafka.Topic}
+	case a.Isolation == IsolationContainer:
+		outline.Isolation, outline.Image = a.Isolation, a.Image
+	}
+	return outline.WithoutSensitive()
+}
+
 // The versions of the records of jobs and runs. A release refuses records of a later version than
 // it knows, because it would run them without the fields that it does not know.
 const (
@@ -180,13 +185,14 @@ const (
 
 // RecordVersion returns the lowest version of a record that can hold a.
 func (a *Action) RecordVersion() int {
-	switch kind := a.Kind(); {
+	version := Version1
+	switch {
 	case len(a.Outputs) > 0:
-		return Version4
-	case kind.IsCall(), kind == KindContainer, len(a.Volumes)+len(a.Network)+len(a.RunsOn)+len(a.Params) > 0:
-		return Version3
-	case kind != KindExec, len(a.Secrets) > 0:
-		return Version2
+		version = Version4
+	case len(a.Volumes)+len(a.Network)+len(a.RunsOn)+len(a.Params) > 0:
+		version = Version3
+	case len(a.Secrets) > 0:
+		version = Version2
 	}
-	return Version1
+	return max(version, a.Kind().Properties().version)
 }

@@ -39,6 +39,9 @@ type Field struct {
 	// the limit that package topic has for the type.
 	RecordLimit int
 
+	// Sensitive says what of a field of an Action may hold a secret.
+	Sensitive Sensitivity
+
 	Required   bool // each record has it
 	NotEmpty   bool // a job file may not give zero, which would mean the default
 	PerJob     bool // it cannot be among the defaults of a file

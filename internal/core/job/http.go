@@ -30,10 +30,10 @@ type HTTP struct {
 func (h *HTTP) Fields(yield func(Field) bool) {
 	declare(yield, []Field{
 		{Name: "method", Value: &h.Method, Unset: "`POST` with a body, else `GET`", Help: "The request's method."},
-		{Name: "url", Value: &h.URL, Required: true, Max: MaxURL, Help: "The address, with `http://` or `https://`."},
-		{Name: "headers", Value: &h.Headers, Max: MaxHeaders, Help: "The request's headers. In a job file, `{secret: NAME}` as a value names a secret."},
+		{Name: "url", Value: &h.URL, Sensitive: SensitiveQuery, Required: true, Max: MaxURL, Help: "The address, with `http://` or `https://`."},
+		{Name: "headers", Value: &h.Headers, Sensitive: SensitiveValue, Max: MaxHeaders, Help: "The request's headers. In a job file, `{secret: NAME}` as a value names a secret."},
 		{Name: "secret_headers", Value: &h.SecretHeaders, Max: MaxHeaders, RecordOnly: true, Help: "The names of secrets by the names of headers."},
-		{Name: "body", Value: &h.Body, Help: "The request's body."},
+		{Name: "body", Value: &h.Body, Sensitive: SensitiveValue, Help: "The request's body."},
 		{Name: "sign", Value: &h.Sign, Help: "The secret that signs the request as a Standard Webhook. In a job file, `{secret: NAME}`."},
 	})
 }

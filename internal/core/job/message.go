@@ -15,8 +15,8 @@ func (m *Message) Fields(yield func(Field) bool) {
 	declare(yield, []Field{
 		{Name: "topic", Value: &m.Topic, Required: true, Max: maxTopic, Help: "A topic that the worker's policy lists."},
 		{Name: "key", Value: &m.Key, Help: "The message's key."},
-		{Name: "value", Value: &m.Value, Help: "The message's value."},
-		{Name: "headers", Value: &m.Headers, Max: MaxHeaders, Help: "The message's headers."},
+		{Name: "value", Value: &m.Value, Sensitive: SensitiveValue, Help: "The message's value."},
+		{Name: "headers", Value: &m.Headers, Sensitive: SensitiveValue, Max: MaxHeaders, Help: "The message's headers."},
 	})
 }
 

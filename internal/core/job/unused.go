@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"iter"
 	"slices"
 	"strings"
@@ -9,28 +10,13 @@ import (
 // A field may mean nothing to a job's action, as stdin does to an HTTP request. A job that sets
 // such a field is refused. If only the defaults of its file set it, the job does without.
 
-// unusedBy returns the fields that mean nothing to actions of a kind.
-func unusedBy(kind Kind) []string {
-	const ofCommands = "stdin working_dir user linger isolation image volumes network resources class on_worker_exit"
-	switch kind {
-	case KindHTTP, KindKafka:
-		return strings.Fields(ofCommands + " env secrets outputs")
-	case KindKubernetes:
-		return strings.Fields(ofCommands)
-	case KindContainer:
-		return []string{"linger", "on_worker_exit"}
-	case KindExec, KindMicroVM:
-	}
-	return []string{"volumes", "network"}
-}
-
 // unused yields the fields of j that are set and mean nothing to its action.
 func (j *Job) unused() iter.Seq[Field] {
 	return func(yield func(Field) bool) {
 		if j.RecordVersion() < Version3 { // nearly all jobs, and none has such a field
 			return
 		}
-		names := unusedBy(j.Kind())
+		names := strings.Fields(j.Kind().Properties().unused)
 		for f := range j.Fields {
 			if slices.Contains(names, f.Name) && !f.IsZero() && !yield(f) {
 				return
@@ -71,17 +57,7 @@ func (c *checker) unused(j *Job) {
 		if f.Name == "secrets" && len(j.Env) > 0 {
 			continue // env has been reported
 		}
-		message, hint := "means nothing with "+string(j.Kind()), "remove it"
-		switch j.Kind() {
-		case KindExec, KindMicroVM:
-			message, hint = "is only for a container", "add isolation: container"
-		case KindContainer:
-			message = "nothing of a container outlives its run or its worker"
-		case KindKubernetes:
-			hint = "remove it; the CronJob's template describes the pod"
-		case KindHTTP, KindKafka:
-			hint = "remove it; it is for commands"
-		}
-		c.fail(fileKey(f.Name), message, hint)
+		kind := j.Kind().Properties()
+		c.fail(fileKey(f.Name), cmp.Or(kind.unusedWhy, "means nothing with "+string(j.Kind())), kind.unusedHint)
 	}
 }

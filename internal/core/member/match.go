@@ -157,11 +157,8 @@ func abridge(pairs []string) string {
 
 // enable says how to get a worker with the executor.
 func enable(kind job.Kind) string {
-	flag, optional := map[job.Kind]string{
-		job.KindMicroVM: "--microvm", job.KindContainer: "--container-socket", job.KindKubernetes: "--kubeconfig or --in-cluster",
-		job.KindKafka: "a --policy that lists topics",
-	}[kind]
-	if !optional {
+	flag := kind.Properties().WorkerNeeds
+	if flag == "" {
 		return "start one of the current release, which needs no flag for it"
 	}
 	return "start one with " + flag

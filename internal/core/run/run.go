@@ -136,13 +136,7 @@ type Run struct {
 	OnLost       job.OnLost     `json:"on_lost"`
 	OnWorkerExit job.WorkerExit `json:"on_worker_exit,omitempty"`
 
-	// ParamValues are the values of Action.Params, with the defaults. No signature covers them, so
-	// the worker checks them again.
-	ParamValues map[string]string `json:"param_values,omitempty"`
-
-	// Inputs are the outputs of the runs that this one needed, by their variables (job.InputVariable).
-	// No signature covers them.
-	Inputs map[string]string `json:"inputs,omitempty"`
+	Values
 
 	// Signature vouches for the job's definition, and with it for this run's
 	// copies of its fields (package signature). Only the runs of signed jobs have

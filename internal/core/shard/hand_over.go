@@ -22,10 +22,10 @@ func (a *Active) begun() bool { return a.State == run.StateStarted || a.Takeover
 
 // locationOf returns where other workers can find the attempts of def, or "" if they cannot.
 func locationOf(def *job.Job) string {
-	if def.Kubernetes == nil {
-		return ""
+	if location := def.Kind().Properties().Location; location != nil {
+		return def.Cluster + "/" + location(&def.Action)
 	}
-	return def.Cluster + "/" + def.Kubernetes.Namespace
+	return ""
 }
 
 // locate notes where the next dispatch of a runs. If an edit would make a worker look for a started

@@ -134,23 +134,6 @@ func (j *shardJob) commandFor(a *Active) []string {
 	return strings.Split(j.command, separator)
 }
 
-// outlineFor returns as much of the action of a as a dead letter needs to say what the run did.
-// It leaves out what may be large or secret.
-func (j *shardJob) outlineFor(a *Active) job.Action {
-	def := j.rulesFor(a)
-	outline := job.Action{Command: j.commandFor(a), Kubernetes: def.Kubernetes, RunsOn: def.RunsOn}
-	switch {
-	case def.HTTP != nil:
-		address, _, _ := strings.Cut(def.HTTP.URL, "?")
-		outline.HTTP = &job.HTTP{Method: job.Method(def.HTTP.RequestMethod()), URL: address}
-	case def.Kafka != nil:
-		outline.Kafka = &job.Message{Topic: def.Kafka.Topic}
-	case def.Isolation == job.IsolationContainer:
-		outline.Isolation, outline.Image = def.Isolation, def.Image
-	}
-	return outline
-}
-
 func (j *shardJob) versionFor(a *Active) string {
 	if a.Override != nil && a.Override.Version != "" {
 		return a.Override.Version

@@ -253,11 +253,12 @@ func (s *Shard) giveUp(j *shardJob, a *Active, outcome *run.Outcome, reason stri
 		At: now.UTC(), By: s.cfg.By, Reason: reason, Outcome: outcome,
 		Run: &run.Run{
 			ID: a.ID, Job: j.st.Job, Cluster: a.Cluster, Due: a.Due.UTC(), NotBefore: a.NotBefore.UTC(),
-			Attempt: a.Attempt, Fence: a.Fence, Trigger: a.Trigger, Shard: s.cfg.Shard, ParamValues: j.st.requestedParams(a),
+			Attempt: a.Attempt, Fence: a.Fence, Trigger: a.Trigger, Shard: s.cfg.Shard, Values: run.Values{ParamValues: j.st.requestedParams(a)},
 		},
 	}
 	if j.def != nil {
-		letter.Run.Action = j.outlineFor(a)
+		action, _ := j.actionFor(a)
+		letter.Run.Action = action.Outline()
 	}
 	s.out.Dead = append(s.out.Dead, Dead{Cluster: a.Cluster, Letter: letter})
 	s.end(j, a, run.Event{State: run.StateDead, Reason: reason, Outcome: outcome}, now)

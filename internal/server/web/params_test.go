@@ -129,7 +129,7 @@ func TestPagesShowAnHTTPJob(t *testing.T) {
 	e.Type, e.State, e.Reason, e.Outcome, e.Params = run.EventEnded, run.StateDead, run.ReasonPermanent, outcome, nil
 	w.event(e)
 	w.deadLetter(run.DeadLetter{At: due, Reason: e.Reason, Outcome: outcome, Run: &run.Run{
-		ID: e.Run, Job: j.Name, Cluster: j.Cluster, Due: due, Attempt: 1, Action: action, ParamValues: params,
+		ID: e.Run, Job: j.Name, Cluster: j.Cluster, Due: due, Attempt: 1, Action: action, Values: run.Values{ParamValues: params},
 	}})
 	w.fold()
 	h := as(access.Principal{Name: "bob", Role: access.Viewer}, w.site(Options{}))

@@ -1,13 +1,11 @@
 package executor
 
 import (
-	"maps"
-	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 // Attempt is what an executor gets: one attempt of a run.
@@ -19,11 +17,7 @@ type Attempt struct {
 	// masks them in the output.
 	SecretValues map[string]string
 
-	// ParamValues holds the checked values of Action.Params, with the defaults.
-	ParamValues map[string]string
-
-	// Inputs holds the outputs of the runs that this one needed, by their variables.
-	Inputs map[string]string
+	run.Values
 
 	// OutputFile is the value of $BELFRY_OUTPUT. The executor sets it if the job declares outputs.
 	OutputFile string
@@ -37,23 +31,11 @@ type Attempt struct {
 // Variables returns the entries that Belfry adds to the environment: the identity, BELFRY_PARAM_*,
 // BELFRY_NEEDS_* and BELFRY_OUTPUT.
 func (a *Attempt) Variables() []string {
-	entries := a.Identity.Variables()
-	for _, name := range slices.Sorted(maps.Keys(a.ParamValues)) {
-		entries = append(entries, job.ParamVariable(name)+"="+a.ParamValues[name])
-	}
-	for _, name := range a.inputNames() {
-		entries = append(entries, name+"="+a.Inputs[name])
-	}
+	entries := append(a.Identity.Variables(), a.Values.Variables()...)
 	if a.OutputFile != "" {
 		entries = append(entries, OutputVariable+"="+a.OutputFile)
 	}
 	return entries
-}
-
-// inputNames returns the sorted names of the inputs that may reach the action. No signature covers
-// inputs, so one that is called PATH must not.
-func (a *Attempt) inputNames() []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(a.Inputs)), func(name string) bool { return !strings.HasPrefix(name, job.InputPrefix) })
 }
 
 // Identity names the run and the attempt. A command finds it in BELFRY_JOB,

@@ -1,16 +1,22 @@
 package executor
 
 import (
+	"context"
 	"crypto/x509"
+	"errors"
+	"io"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/telemetry/metric"
+	"github.com/belfry-cron/belfry/internal/worker/image"
 )
 
 // Driver is what the rest of the program needs of an executor's package. Packages cli and app get
-// drivers from main and import no such package, so that the scheduler's program links none.
+// drivers from main so that the scheduler's program does not link their libraries.
 type Driver struct {
 	Open Opener
+	// PerWorker says that each worker of a process opens an executor of its own.
+	PerWorker bool
 	// Metrics describes the executor's metrics, for the catalogue. It may be nil.
 	Metrics func() []metric.Desc
 	// Flag is the flag without which a worker lacks the executor, or "" if every worker has it.
@@ -22,10 +28,59 @@ type Driver struct {
 // Drivers holds the drivers of a program.
 type Drivers map[job.Kind]Driver
 
+// Open opens the executors that a worker has for itself, or those that workers share.
+func (all Drivers) Open(ctx context.Context, perWorker bool, h Host) (Table, error) {
+	opened := Table{}
+	for kind, d := range all {
+		if d.PerWorker != perWorker {
+			continue
+		}
+		e, err := d.Open(ctx, h)
+		if err != nil {
+			return nil, errors.Join(err, opened.Close())
+		}
+		if e != nil {
+			opened[kind] = e
+		}
+	}
+	return opened, nil
+}
+
+// Close closes the executors that are an io.Closer.
+func (t Table) Close() (err error) {
+	for _, e := range t {
+		if closer, ok := e.(io.Closer); ok {
+			err = errors.Join(err, closer.Close())
+		}
+	}
+	return err
+}
+
 // Settings is what the flags of a worker say to its executors.
 type Settings struct {
+	Exec ExecSettings
+	// MicroVM is nil for a worker without virtual machines.
+	MicroVM   *MicroVMSettings
 	Container ContainerSettings
 	// CallRoots are the certificates that HTTP calls trust. Nil means the system's.
 	CallRoots  *x509.CertPool
 	Kubernetes KubernetesSettings
+}
+
+// ExecSettings are the fields of exec.Options that a worker's flags set.
+type ExecSettings struct {
+	Resources                       job.Resources
+	RequireLimits, DropRoot, Sealed bool
+}
+
+// MicroVMSettings are the fields of microvm.Options that a worker's flags set.
+type MicroVMSettings struct {
+	VMM, Jailer, Kernel, Image string
+	Images                     *image.Cache
+}
+
+// DeathReporter is an executor whose keeper can tell the schedulers that the worker has died.
+type DeathReporter interface {
+	// SetDeathMessage replaces what the keeper is to send then.
+	SetDeathMessage(message []byte)
 }

@@ -73,7 +73,7 @@ func TestUndeclaredOutputMayBeASecret(t *testing.T) {
 }
 
 func TestInputsKeepToTheirPrefix(t *testing.T) {
-	a := executor.Attempt{Inputs: map[string]string{"BELFRY_NEEDS_DB_DUMP_URL": "a&b=c\u00e9", "LD_PRELOAD": "x", "BELFRY_JOB": "x"}}
+	a := executor.Attempt{Values: run.Values{Inputs: map[string]string{"BELFRY_NEEDS_DB_DUMP_URL": "a&b=c\u00e9", "LD_PRELOAD": "x", "BELFRY_JOB": "x"}}}
 	require.Equal(t, append(a.Identity.Variables(), "BELFRY_NEEDS_DB_DUMP_URL=a&b=c\u00e9"), a.Variables())
 	require.Equal(t, "db_dump_url=a%26b%3Dc%C3%A9", a.Headers()["Belfry-Needs"])
 }

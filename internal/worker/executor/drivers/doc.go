@@ -1,3 +1,3 @@
-// Package drivers is the table of the executors that bring libraries of their own. Only
+// Package drivers is the table of all executors. Only
 // cmd/belfry and tests import it, so that cmd/belfry-scheduler stays small.
 package drivers

@@ -126,7 +126,7 @@ func TestRequest(t *testing.T) {
 			SecretHeaders: map[string]string{"Authorization": "billing/token"},
 		}},
 		SecretValues: map[string]string{"Authorization": "Bearer hush", job.SignSecret: oldKey + "\n" + newKey},
-		ParamValues:  map[string]string{"region": "eu\r\nX-Forged: 1&a=ü", "dry_run": "true"},
+		Values:       run.Values{ParamValues: map[string]string{"region": "eu\r\nX-Forged: 1&a=ü", "dry_run": "true"}},
 		Identity: executor.Identity{
 			Job: "invoices", RunID: "run-1", Attempt: 2, Fence: 7, Cluster: "cluster-a", Due: time.Date(2026, 1, 2, 3, 0, 0, 0, time.UTC),
 		},

@@ -133,15 +133,22 @@ func New(o Options) (*Executor, error) {
 	return e, nil
 }
 
-// Open is the executor.Opener of virtual machines; a nil o offers none. It boots one, because a
+// OptionsOf returns the options for a host whose settings have virtual machines.
+func OptionsOf(h executor.Host) Options {
+	s := h.Settings.MicroVM
+	return Options{
+		Name: h.Name, Keeper: h.Keeper, Registry: h.Registry, Log: h.Log,
+		VMM: VMM(s.VMM), Jailer: s.Jailer, Kernel: s.Kernel, Images: s.Images, Image: s.Image,
+	}
+}
+
+// Open is the executor.Opener of virtual machines. It boots one, because a
 // worker that was told to have them must not begin without.
-func (o *Options) Open(ctx context.Context, h executor.Host) (executor.Executor, error) {
-	if o == nil {
+func Open(ctx context.Context, h executor.Host) (executor.Executor, error) {
+	if h.Settings.MicroVM == nil {
 		return nil, nil
 	}
-	options := *o
-	options.Name, options.Keeper, options.Registry, options.Log = h.Name, h.Keeper, h.Registry, h.Log
-	e, err := New(options)
+	e, err := New(OptionsOf(h))
 	if err != nil {
 		return nil, err
 	}
@@ -149,7 +156,7 @@ func (o *Options) Open(ctx context.Context, h executor.Host) (executor.Executor,
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("trying a virtual machine: %w", err), e.Close())
 	}
-	e.o.Log.Info("virtual machines boot", "by", o.VMM, "seconds", times.Boot.Seconds())
+	e.o.Log.Info("virtual machines boot", "by", e.o.VMM, "seconds", times.Boot.Seconds())
 	return e, nil
 }
 

@@ -1,0 +1,22 @@
+package exec
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/belfry-cron/belfry/internal/worker/executor"
+)
+
+// Open is the executor.Opener of commands on the host.
+func Open(_ context.Context, h executor.Host) (executor.Executor, error) {
+	s := h.Settings.Exec
+	e := New(Options{
+		Name: h.Name, Keeper: h.Keeper, Cgroup: true, Registry: h.Registry, Log: h.Log,
+		Resources: s.Resources, RequireLimits: s.RequireLimits, DropRoot: s.DropRoot, Sealed: s.Sealed,
+	})
+	if err := e.Limits(); err != nil && s.RequireLimits {
+		return nil, errors.Join(fmt.Errorf("worker %s must limit commands, and this host does not let it: %w", h.Name, err), e.Close())
+	}
+	return e, nil
+}
