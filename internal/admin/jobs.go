@@ -97,6 +97,8 @@ type Put struct {
 	Created bool   `json:"created"`
 	// Fields contains the names of the changed fields, as in job files.
 	Fields []string `json:"fields"`
+	// Warning is set if the time of an @at has passed.
+	Warning string `json:"warning,omitempty"`
 }
 
 // ChangeKind is the kind of a change.

@@ -34,7 +34,7 @@ const maxBound = 100
 
 // ParseBound reads a time, in any case:
 //
-//	2026-03-29T03:00:00Z
+//	2026-03-29T03:00:00Z, and the other forms of schedule.SpeltInstant
 //	now, 2h ago, in 3 days
 //	2026-03-29, Mar 29, today, yesterday, tomorrow
 //	such a day with a time, or a time of today: yesterday 03:00, 03:00:30
@@ -70,7 +70,7 @@ func ParseBound(text string, zone *time.Location, now time.Time) (Bound, error) 
 
 // parseInstant reads the forms that need no zone.
 func parseInstant(text string, now time.Time) (time.Time, bool) {
-	if at, err := time.Parse(time.RFC3339, strings.ToUpper(text)); err == nil {
+	if at, ok := schedule.SpeltInstant(text); ok {
 		return at, true
 	}
 	now = now.Truncate(time.Millisecond) // as in records

@@ -161,11 +161,11 @@ func (n *process) checkSettings(ctx context.Context, clusters []string) {
 
 func (n *process) warnSetting(text string) { n.Log.Warn("topic setting", "what", text) }
 
-// watch starts a source for the job files at path. It calls prepare with the
+// watch starts a source for the job files at paths. It calls prepare with the
 // clusters in the files before it writes their jobs.
-func (n *process) watch(ctx context.Context, path string, prepare func(context.Context, []string) error) {
+func (n *process) watch(ctx context.Context, paths []string, prepare func(context.Context, []string) error) {
 	s := &source{
-		path: path, by: n.Name, topics: n.topics, prepare: prepare,
+		paths: paths, by: n.Name, topics: n.topics, prepare: prepare,
 		log: n.Log, metrics: newSourceMetrics(n.Registry), status: &n.jobFiles,
 	}
 	n.roles.start(ctx, "job files", s.run)

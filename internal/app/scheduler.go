@@ -14,9 +14,8 @@ import (
 type SchedulerOptions struct {
 	Node
 
-	// Jobs is a job file or a folder of job files whose jobs are kept current,
-	// or empty.
-	Jobs     string
+	// Jobs are the job files and folders whose jobs are kept current.
+	Jobs     []string
 	Clusters []string
 	Lead     time.Duration
 	// MaxQueuePartitions is the size up to which queues grow with their workers.
@@ -40,7 +39,7 @@ func Scheduler(ctx context.Context, o SchedulerOptions) (err error) {
 	}
 	n.roles.start(ctx, "mark of this Kafka", n.failWhenPassive)
 	n.startScheduler(ctx, o)
-	if o.Jobs != "" {
+	if len(o.Jobs) > 0 {
 		n.watch(ctx, o.Jobs, n.ensure)
 	}
 	n.started()

@@ -47,7 +47,7 @@ const (
 	renewEvery = int(24 * time.Hour / sourceEvery)
 )
 
-// source applies the jobs of a file or folder. It writes a job when its
+// source applies the jobs of files and folders. It writes a job when its
 // definition in the files changes, and removes missing ones. An edit or a
 // deletion (mutate.Override) lasts until then. It only acts on content that has
 // stopped changing. parseUsable says what happens while a file is broken.
@@ -55,8 +55,8 @@ const (
 // Two sources with the same content do not conflict: each one acts only when
 // its own files change, and writes only jobs that differ from the topic.
 type source struct {
-	path string
-	by   string
+	paths []string
+	by    string
 	// prepare creates the topics of the clusters.
 	topics  *query.Topics
 	prepare func(ctx context.Context, clusters []string) error
@@ -98,6 +98,17 @@ func newSourceMetrics(reg prometheus.Registerer) *sourceMetrics {
 	}
 }
 
+// name returns the paths for the log.
+func (s *source) name() string { return strings.Join(s.paths, ", ") }
+
+func (s *source) absolute() (all []string, err error) {
+	all = make([]string, len(s.paths))
+	for i := 0; i < len(all) && err == nil; i++ {
+		all[i], err = filepath.Abs(s.paths[i])
+	}
+	return all, err
+}
+
 // principal returns the principal for the audit log.
 func (s *source) principal() access.Principal {
 	return access.Principal{Name: s.by, Role: access.Admin, Via: access.File}
@@ -120,7 +131,7 @@ func (s *source) run(ctx context.Context) error {
 // poll reads the files and applies them if they have stopped changing. If that
 // fails for a reason outside the files, the next look tries again.
 func (s *source) poll(ctx context.Context) {
-	files, err := scanFiles(ctx, s.path)
+	files, err := scanFiles(ctx, s.paths...)
 	if ctx.Err() != nil {
 		return
 	}
@@ -135,7 +146,7 @@ func (s *source) poll(ctx context.Context) {
 		s.renew(ctx)
 	case !settled && slices.ContainsFunc(files.Read, s.mayBeIncomplete):
 		if s.stood == untilRead {
-			s.log.Info("a job file ends in the middle of a line; waiting for the rest", "path", s.path)
+			s.log.Info("a job file ends in the middle of a line; waiting for the rest", "path", s.name())
 		}
 	case err != nil:
 		s.restful, s.held = true, false
@@ -221,8 +232,8 @@ func (s *source) logSkipped(files *Files) {
 		}
 	}
 	if files.MoreSkipped > 0 {
-		if skipped[s.path] = true; !s.skipped[s.path] {
-			s.log.Warn("more entries of the jobs folder are skipped", "path", s.path, "entries", files.MoreSkipped)
+		if skipped[s.name()] = true; !s.skipped[s.name()] {
+			s.log.Warn("more entries of the jobs folder are skipped", "path", s.name(), "entries", files.MoreSkipped)
 		}
 	}
 	s.skipped = skipped
@@ -230,16 +241,15 @@ func (s *source) logSkipped(files *Files) {
 
 // failed reports that files are not applied: in the log with the error, and in heartbeats without.
 func (s *source) failed(status member.JobFiles, err error) {
-	status.Path = s.path
-	if abs, err := filepath.Abs(s.path); err == nil {
-		status.Path = abs
+	status.Path = shortPath(s.name())
+	if all, err := s.absolute(); err == nil {
+		status.Path = shortPath(strings.Join(all, ", "))
 	}
-	status.Path = shortPath(status.Path)
 	s.status.Store(&status)
 	s.metrics.errors.Inc()
 	s.metrics.valid.Set(0)
 	s.log.Error("job files were not applied; their jobs stay as they are",
-		"why", status.Reason, "others_applied", status.Partial, "path", s.path, "error", err)
+		"why", status.Reason, "others_applied", status.Partial, "path", s.name(), "error", err)
 }
 
 // apply writes the jobs whose definitions have changed. It removes missing jobs only if remove
@@ -249,7 +259,7 @@ func (s *source) apply(ctx context.Context, set job.Set, skipped []Skipped, remo
 	if err := s.prepare(ctx, set.Clusters); err != nil {
 		return nil, err
 	}
-	own, err := filepath.Abs(s.path)
+	own, err := s.absolute()
 	if err := errors.Join(err, Locate(set.Jobs)); err != nil {
 		return nil, err
 	}
@@ -262,14 +272,14 @@ func (s *source) apply(ctx context.Context, set job.Set, skipped []Skipped, remo
 		return nil, err
 	}
 	wanted, err := s.changes(ctx, have, set.Jobs, origins, func(j job.Job) bool {
-		return mutate.FromPaths(own)(j) && !slices.ContainsFunc(skipped, func(e Skipped) bool { return filepath.Base(e.Name) == filepath.Base(j.Source) })
+		return mutate.FromPaths(own...)(j) && !slices.ContainsFunc(skipped, func(e Skipped) bool { return filepath.Base(e.Name) == filepath.Base(j.Source) })
 	})
 	if err != nil {
 		return nil, err
 	}
 	changes, refused, missing := wanted, checkNeeds(have, wanted), countKinds(wanted)[admin.Removed]
 	if s.held = missing > 0 && !remove && len(refused) == 0; s.held {
-		s.log.Info("jobs are missing from the job files; they will be deleted if they do not come back and no file is broken", "path", s.path,
+		s.log.Info("jobs are missing from the job files; they will be deleted if they do not come back and no file is broken", "path", s.name(),
 			"jobs", missing, "seconds", int(time.Duration(max(untilGone-s.stood, 0))*sourceEvery/time.Second))
 	}
 	if s.held || len(refused) > 0 {
@@ -283,8 +293,13 @@ func (s *source) apply(ctx context.Context, set job.Set, skipped []Skipped, remo
 	}
 	s.applied = origins
 	s.metrics.writes.Add(float64(len(changes)))
+	for i := range changes {
+		if warning := mutate.PassedAt(&changes[i], time.Now()); warning != "" {
+			s.log.Warn("a job is due in the past", "job", changes[i].Name, "what", warning)
+		}
+	}
 	if counts := countKinds(changes); len(refused) == 0 || len(changes) > 0 {
-		s.log.Info("job files are in force", "path", s.path, "jobs", len(set.Jobs),
+		s.log.Info("job files are in force", "path", s.name(), "jobs", len(set.Jobs),
 			"added", counts[admin.Added], "changed", counts[admin.Changed], "removed", counts[admin.Removed])
 	}
 	return refused, nil
@@ -342,9 +357,9 @@ func (s *source) renew(ctx context.Context) {
 	if s.stood < s.renewAt || s.applied == nil {
 		return
 	}
-	own, err := filepath.Abs(s.path)
+	own, err := s.absolute()
 	if s.status.Load() != nil {
-		own = "" // a job that is missing from the files may be in a broken one
+		own = nil // a job that is missing from the files may be in a broken one
 	}
 	if err == nil {
 		err = s.mutator().RenewOverrides(ctx, own, s.applied)

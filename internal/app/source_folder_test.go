@@ -140,7 +140,7 @@ func TestTombstoneOfAnOverrideIsRenewed(t *testing.T) {
 	f.delete("a")
 	renew := func(days int) int {
 		later := mutate.New(mutate.Options{Topics: f.topics, Now: func() time.Time { return time.Now().AddDate(0, 0, days) }})
-		require.NoError(t, later.RenewOverrides(t.Context(), f.dir, f.source.applied))
+		require.NoError(t, later.RenewOverrides(t.Context(), []string{f.dir}, f.source.applied))
 		return records(t, f.topics)
 	}
 	require.Equal(t, []int{2, 3, 3}, []int{renew(1), renew(3), renew(4)})

@@ -53,13 +53,13 @@ func newStore(t *testing.T) *query.Topics {
 	return s
 }
 
-// newSource returns a source for path, and the clusters that it passes to
+// newSource returns a source for paths, and the clusters that it passes to
 // prepare.
-func newSource(t *testing.T, s *query.Topics, path string) (src *source, clusters *[]string) {
+func newSource(t *testing.T, s *query.Topics, paths ...string) (src *source, clusters *[]string) {
 	t.Helper()
 	clusters = new([]string)
 	return &source{
-		path: path, by: "test", topics: s, log: slog.New(slog.DiscardHandler),
+		paths: paths, by: "test", topics: s, log: slog.New(slog.DiscardHandler),
 		metrics: newSourceMetrics(prometheus.NewRegistry()), status: new(atomic.Pointer[member.JobFiles]),
 		prepare: func(_ context.Context, names []string) error {
 			*clusters = names
@@ -266,7 +266,7 @@ func TestAFileOfAFolderThatIsAway(t *testing.T) {
 func TestAFileThatNeverStandsStill(t *testing.T) {
 	src, _ := newSource(t, nil, filepath.Join(t.TempDir(), "jobs.yaml"))
 	for i := range 2 * untilSaid {
-		require.NoError(t, os.WriteFile(src.path, fmt.Appendf(nil, "jobs: [{name: j%d, command: x}]\n", i), 0o600))
+		require.NoError(t, os.WriteFile(src.paths[0], fmt.Appendf(nil, "jobs: [{name: j%d, command: x}]\n", i), 0o600))
 		looks(t, src, 1)
 	}
 	require.Equal(t, 1, reading(t, src.metrics.errors))
@@ -287,4 +287,17 @@ func TestAPipeAmongTheJobFiles(t *testing.T) {
 	require.NoError(t, os.Remove(filepath.Join(dir, "b.yaml")))
 	looks(t, src, untilRead)
 	require.Equal(t, 1, reading(t, src.metrics.valid))
+}
+
+func TestSeveralPathsAreOneSet(t *testing.T) {
+	s := newStore(t)
+	first, second := filepath.Join(t.TempDir(), "jobs.yaml"), filepath.Join(t.TempDir(), "jobs.yaml")
+	require.NoError(t, os.WriteFile(first, []byte("jobs: [{name: a, needs: [b], command: x}]\n"), 0o600))
+	require.NoError(t, os.WriteFile(second, []byte("jobs: [{name: b, command: x}, {name: c, command: x}]\n"), 0o600))
+	src, _ := newSource(t, s, first, second)
+	looks(t, src, untilRead)
+	require.Len(t, current(t, s), 3)
+	require.NoError(t, os.WriteFile(second, []byte("jobs: [{name: b, command: x}]\n"), 0o600))
+	looks(t, src, untilGone)
+	require.Len(t, current(t, s), 2)
 }

@@ -41,9 +41,8 @@ type UpOptions struct {
 	// broker's secret. Up uses the first one that is writable.
 	SecretFolders []string
 
-	// Jobs is a job file or a folder of job files whose jobs are kept current,
-	// or empty.
-	Jobs string
+	// Jobs are the job files and folders whose jobs are kept current.
+	Jobs []string
 
 	// Clusters are the clusters that get a worker. If it is empty, these are
 	// the clusters in the job files and those with jobs.
@@ -137,7 +136,7 @@ func (o *UpOptions) runActive(ctx context.Context, n *process, b *broker.Broker,
 	}
 	w.warnExcluded(used...)
 	n.roles.start(ctx, "clusters of new jobs", func(ctx context.Context) error { return w.follow(ctx, after) })
-	if o.Jobs != "" {
+	if len(o.Jobs) > 0 {
 		n.watch(ctx, o.Jobs, w.ensure)
 	}
 	if o.HTTP.Addr != "" {
@@ -257,8 +256,8 @@ func (o *UpOptions) firstClusters(ctx context.Context) []string {
 	if len(o.Clusters) > 0 {
 		return o.Clusters
 	}
-	if o.Jobs != "" {
-		if files, err := ReadFiles(ctx, o.Jobs); err == nil {
+	if len(o.Jobs) > 0 {
+		if files, err := ReadFiles(ctx, o.Jobs...); err == nil {
 			if set, err := job.Parse(files.Read); err == nil {
 				return set.Clusters
 			}

@@ -63,7 +63,10 @@ func (s *session) table(t *render.Table, nothing string) error {
 		return err
 	}
 	if l.Hidden > 0 {
-		_, err := fmt.Fprintf(s.err, "(-o wide shows %s)\n", counted(l.Hidden, "more column"))
+		l.Remark = "(-o wide shows " + counted(l.Hidden, "more column") + ")"
+	}
+	if l.Remark != "" {
+		_, err := fmt.Fprintln(s.err, l.Remark)
 		return err
 	}
 	return nil

@@ -21,7 +21,7 @@ func (c *upCmd) calm(s *session) bool {
 func (c *upCmd) banner(brokers, url string) string {
 	var b strings.Builder
 	b.WriteString("Belfry is running. Ctrl-C stops it; --verbose shows the log and each run.\n\n")
-	fmt.Fprintf(&b, "  Jobs    %s\n", render.OneLine(cmp.Or(c.Jobs, `no --jobs file; "belfry init" writes one`)))
+	fmt.Fprintf(&b, "  Jobs    %s\n", render.OneLine(cmp.Or(strings.Join(c.Jobs, ", "), `no --jobs file; "belfry init" writes one`)))
 	fmt.Fprintf(&b, "  Data    %s\n", render.OneLine(cmp.Or(c.Dir, "in memory")))
 	fmt.Fprintf(&b, "  Broker  %s\n", brokers)
 	if url != "" {

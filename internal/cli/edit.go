@@ -156,6 +156,9 @@ func (c *editCmd) report(s *session, was *job.Job, put admin.Put) error {
 	if len(put.Fields) > 0 && was.Source != "" {
 		s.note("%s came from %s: change it there too, or the edit is lost when its entry changes or with \"belfry apply\"", c.Job, was.Source)
 	}
+	if put.Warning != "" {
+		s.note("warning: %s", put.Warning)
+	}
 	if slices.Contains(put.Fields, "signature") {
 		s.note("the signature was for the old definition: workers that only run signed jobs refuse %s until you apply it with --sign", c.Job)
 	}

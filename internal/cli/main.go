@@ -184,6 +184,9 @@ func execute(all any, g *general, args []string, stdout, stderr io.Writer) int {
 	for _, doubt := range g.doubts {
 		s.log.Warn("unsafe setting", "what", doubt)
 	}
+	for _, name := range repeatedFlags(parsed) {
+		s.log.Warn("a flag that takes one value is repeated, and only the last counts", "flag", "--"+name)
+	}
 	s.secrets, s.drivers = jobSecrets(), g.drivers
 	if err := hideSecrets(args); err != nil {
 		s.log.Warn("the commands of this user can read the password", "error", err)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -79,15 +80,23 @@ func (r *role) claimName(base string) (release func(), err error) {
 	return nil, fmt.Errorf("choosing a name: %d members already run on this host; set one with --name", most)
 }
 
-// checkJobsPath returns an error if the file or folder of --jobs does not
-// exist.
-func checkJobsPath(path string) error {
-	if path == "" {
-		return nil
+// jobPaths are the values of --jobs.
+type jobPaths []string
+
+// check makes sure that the paths exist. It splits the list of a settings file, which arrives as lines, and
+// removes empty and repeated paths.
+func (p *jobPaths) check() error {
+	var paths []string
+	for path := range strings.SplitSeq(strings.Join(*p, "\n"), "\n") {
+		if path == "" || slices.Contains(paths, path) {
+			continue
+		}
+		if _, err := os.Stat(path); err != nil {
+			return usageError(fmt.Errorf("--jobs: %w", err))
+		}
+		paths = append(paths, path)
 	}
-	if _, err := os.Stat(path); err != nil {
-		return usageError(fmt.Errorf("--jobs: %w", err))
-	}
+	*p = paths
 	return nil
 }
 

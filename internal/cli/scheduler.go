@@ -22,7 +22,7 @@ type schedulerCmd struct {
 	role
 	leadFlag `set:"lead=35s"`
 	growthFlag
-	Jobs     string   `placeholder:"FILE|DIR" predictor:"file" env:"BELFRY_JOBS" help:"Apply the jobs of this file or folder, and apply changes within 3 s."`
+	Jobs     jobPaths `sep:"none" placeholder:"FILE|DIR" predictor:"file" env:"BELFRY_JOBS" help:"Apply the jobs of this file or folder, and apply changes within 3 s; can be repeated."`
 	Clusters []string `placeholder:"NAME" default:"cluster-a,cluster-b" env:"BELFRY_CLUSTERS" help:"Clusters to create topics for, in addition to those in job files."`
 }
 
@@ -33,7 +33,7 @@ func (schedulerCmd) Help() string {
 
 // Run runs a scheduler until it is interrupted.
 func (c *schedulerCmd) Run(ctx context.Context, s *session) error {
-	if err := checkJobsPath(c.Jobs); err != nil {
+	if err := c.Jobs.check(); err != nil {
 		return err
 	}
 	release, err := c.claimName("scheduler-" + hostname())

@@ -19,7 +19,7 @@ import (
 const upWait = 30 * time.Second
 
 type upCmd struct {
-	Jobs        string     `placeholder:"FILE|DIR" predictor:"file" env:"BELFRY_JOBS" help:"Apply the jobs of this file or folder, and apply changes within 2 s."`
+	Jobs        jobPaths   `sep:"none" placeholder:"FILE|DIR" predictor:"file" env:"BELFRY_JOBS" help:"Apply the jobs of this file or folder, and apply changes within 2 s; can be repeated."`
 	Dir         string     `default:"belfry-data" placeholder:"DIR" env:"BELFRY_DIR" help:"Data folder of the embedded broker."`
 	MaxSize     folderSize `placeholder:"SIZE" env:"BELFRY_MAX_SIZE" help:"Size of the data folder above which the oldest output and events are deleted early. The folder remembers it (at first 4Gi, or twice its size)."`
 	Listen      string     `default:"${brokers}" env:"BELFRY_LISTEN" help:"Address of the embedded broker."`
@@ -54,7 +54,7 @@ func (upCmd) Help() string {
 
 // Run runs everything in this process until it is interrupted.
 func (c *upCmd) Run(ctx context.Context, s *session) error {
-	if err := checkJobsPath(c.Jobs); err != nil {
+	if err := c.Jobs.check(); err != nil {
 		return err
 	}
 	calm := c.calm(s)

@@ -57,6 +57,7 @@ func (s *writer) Apply(ctx context.Context, set admin.JobSet, dryRun bool) ([]ad
 		return nil, err
 	}
 	s.warnOfStranded(ctx, have, changes)
+	warnOfPassedAt(changes, s.now())
 	if dryRun {
 		return changes, s.refuseUnreadable(ctx, s.inScope(changes))
 	}

@@ -3,6 +3,7 @@ package mutate
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -106,17 +107,17 @@ func (e *edit) overridden(ctx context.Context, have *topic.Job) (Origin, error) 
 }
 
 // RenewOverrides brings the overrides up to date with files, which contains all jobs of the
-// watched path by name. An override ends when the files lose its job or take its edit over, and
+// watched paths by name. An override ends when the files lose its job or take its edit over, and
 // it follows its job into another file. No definition changes, so there is no audit record. The
 // job file source calls RenewOverrides after each change of the files, and daily.
-func (s *Mutator) RenewOverrides(ctx context.Context, path string, files map[string]Origin) error {
+func (s *Mutator) RenewOverrides(ctx context.Context, paths []string, files map[string]Origin) error {
 	all, err := s.Overrides(ctx)
 	if err != nil {
 		return err
 	}
 	var records []*kgo.Record
 	for name, o := range all {
-		next, ok := o.renewed(files[name], path, s.now())
+		next, ok := o.renewed(files[name], paths, s.now())
 		if !ok {
 			continue
 		}
@@ -138,11 +139,11 @@ func (s *Mutator) RenewOverrides(ctx context.Context, path string, files map[str
 }
 
 // renewed returns the origin with which the override must be written again, if it must. file is
-// the job's origin in the files at path, or zero.
-func (o Override) renewed(file Origin, path string, now time.Time) (Origin, bool) {
+// the job's origin in the files at paths, or zero.
+func (o Override) renewed(file Origin, paths []string, now time.Time) (Origin, bool) {
 	switch {
 	case file == Origin{}:
-		return Origin{}, cameFrom(o.File, path)
+		return Origin{}, slices.ContainsFunc(paths, func(path string) bool { return cameFrom(o.File, path) })
 	case file.Digest == o.Digest:
 		return file, file.File != o.File || o.job == nil && now.Sub(o.at) > renewAfter
 	}

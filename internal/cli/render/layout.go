@@ -31,7 +31,7 @@ type Layout struct {
 	below  *textColumn
 	width  int    // of a line; 0 if it is unlimited
 	Hidden int    // columns for which there is no room
-	remark string // follows the headings
+	Remark string // for people, so it goes to stderr
 }
 
 // textColumn is a column as text.
@@ -161,7 +161,7 @@ func (t *Table) Piped() Layout {
 		}
 	}
 	if len(zones) > 0 {
-		l.remark = "(times in " + strings.Join(zones, " and ") + ")"
+		l.Remark = "(times in " + strings.Join(zones, " and ") + ")"
 	}
 	return l
 }
@@ -278,9 +278,6 @@ func (l *Layout) writeRow(w *lineWriter, row int) {
 				w.put(parts[i][line], at)
 			}
 			at += c.width + Gap
-		}
-		if row == 0 && l.remark != "" {
-			w.put(l.remark, w.used+Gap)
 		}
 		w.endLine()
 	}

@@ -28,10 +28,11 @@ func sample() (t *Table, now time.Time) {
 
 func TestTableForPipes(t *testing.T) {
 	table, _ := sample()
-	require.Equal(t, `JOB     DUE                  BECAME  HOST  WORKER    WHY  (times in CET)
+	require.Equal(t, `JOB     DUE                  BECAME  HOST  WORKER    WHY
 backup  2026-01-02 03:00:00  dead    h1    worker-a  an earlier run of the same job had not ended when it was due
 日本    -                    -       h2    -         -
 `, new(table.Piped()).String())
+	require.Equal(t, "(times in CET)", table.Piped().Remark)
 	require.Equal(t, `JOB     DUE                      STATE   HOST  NEW  WORKER    WHY
 backup  2026-01-02 03:00:00 CET  failed  h1    1    worker-a  an earlier run of the same job had not ended when it was due
 日本    -                        -       h2    2    -         -

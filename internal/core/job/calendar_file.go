@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/schedule"
 	"github.com/belfry-cron/belfry/internal/core/textfile"
 )
 
@@ -478,8 +479,7 @@ func (r *reader) instant(d *draft, field string, n *node, into *time.Time) {
 	if !r.scalar(d, field, n, form) {
 		return
 	}
-	at, ok := parseAny(strings.ToUpper(n.text), time.RFC3339, "2006-1-2 15:04:05Z07:00", "2006-1-2T15:04Z07:00", "2006-1-2 15:04Z07:00",
-		"2006-1-2 15:04:05 Z07:00", "2006-1-2 15:04 Z07:00", "2006-1-2T15:04:05Z0700", "2006-1-2 15:04:05 Z0700")
+	at, ok := schedule.SpeltInstant(n.text)
 	if !ok || at.Nanosecond() != 0 || at.Unix() <= 0 {
 		r.fail(d, n.at, field, "expected "+form+", found "+shown(n.text), "")
 		return

@@ -31,7 +31,7 @@ func Normalise(expr string) string {
 			}
 		}
 	}
-	return expr
+	return normaliseAt(expr)
 }
 
 // isPastedBlank reports whether r is a blank of typography, or has no width.

@@ -34,6 +34,7 @@ func (s *Shard) applyJob(in JobChanged, d definition, now time.Time) {
 	changed, since := j.st.Version != version, s.since(in.AppliedAt, now)
 	if changed {
 		s.write(j)
+		since = s.includeAt(j, d, since, now)
 		if !j.staysBehind(d, since) {
 			s.leaveOld(j, since, now)
 		}
@@ -154,6 +155,24 @@ func (s *Shard) since(applied, now time.Time) time.Time {
 		return now.UTC()
 	}
 	return applied.UTC()
+}
+
+// PastAtWindow is how long ago the time of a new @at may be and still count. Within it, the shard
+// knows whether a deleted job of the same name has had that due time.
+const PastAtWindow = forgetAfter - time.Minute
+
+// includeAt moves since before the time of an @at that has just passed, if nothing of j is decided or
+// due from that time on.
+func (s *Shard) includeAt(j *shardJob, d definition, since, now time.Time) time.Time {
+	at, once := d.sched.Once()
+	if !once || at.After(since) || since.Sub(at) > PastAtWindow {
+		return since
+	}
+	before := at.Add(-time.Millisecond)
+	if due, ok := j.next(); ok && !due.After(since) || s.stillDecided(j, before, now).After(before) {
+		return since
+	}
+	return before
 }
 
 // leaveOld decides the remaining due times of the old definition. The new one

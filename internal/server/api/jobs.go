@@ -15,6 +15,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/schedule"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/server/history"
 )
@@ -92,7 +93,8 @@ type putBody struct {
 	Version string `json:"version"`
 	Created bool   `json:"created"`
 	// Fields are the fields that changed.
-	Fields []string `json:"fields" doc:"The fields that changed."`
+	Fields  []string `json:"fields" doc:"The fields that changed."`
+	Warning string   `json:"warning,omitempty" doc:"Set if the time of an @at has passed."`
 }
 
 type deleteInput struct {
@@ -183,7 +185,7 @@ func (s *server) putJob(ctx context.Context, who access.Principal, in *putInput)
 	if err != nil {
 		return nil, err
 	}
-	out := &putOutput{Status: http.StatusOK, Etag: quoted(put.Version), Body: putBody{Job: j.Name, Version: put.Version, Created: put.Created, Fields: put.Fields}}
+	out := &putOutput{Status: http.StatusOK, Etag: quoted(put.Version), Body: putBody{Job: j.Name, Version: put.Version, Created: put.Created, Fields: put.Fields, Warning: put.Warning}}
 	if put.Created {
 		out.Status = http.StatusCreated
 	}
@@ -252,6 +254,7 @@ func definition(body []byte) (job.Job, error) {
 	for _, unknown := range slices.Sorted(maps.Keys(decoded.Job.Unknown)) {
 		return job.Job{}, field("body."+unknown, "is not a field of a job"+keyHint(unknown), "")
 	}
+	decoded.Job.Schedule = schedule.Normalise(decoded.Job.Schedule)
 	return decoded.Job, nil
 }
 
@@ -270,8 +273,8 @@ func parseTime(text, where string) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
 	}
-	at, err := time.Parse(time.RFC3339, text)
-	if err != nil {
+	at, ok := schedule.SpeltInstant(text)
+	if !ok {
 		return time.Time{}, field(where, "must be a time such as 2026-11-29T03:00:00Z", text)
 	}
 	return at, nil
