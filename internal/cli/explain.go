@@ -118,7 +118,10 @@ func (c *explainCmd) Run(ctx context.Context, s *session) error {
 	if c.At != "" {
 		return c.explainOne(ctx, s, k, &x, at.In(zone))
 	}
-	return c.explainAll(ctx, s, k, &x, zone)
+	if err := c.explainAll(ctx, s, k, &x, zone); err != nil {
+		return err
+	}
+	return noteEarlierBlocked(ctx, s, k, &x, since)
 }
 
 // explainAll lists the due times, and follows the chain of the latest run that its needs hold up.
@@ -187,6 +190,20 @@ func noteAction(s *session, x *admin.Explained) {
 	if text := admin.ActionText(&x.Definition.Job.Action); text != "" {
 		s.note("the action of %s: %s", x.Job, render.OneLine(text))
 	}
+}
+
+// noteEarlierBlocked points to blocked or lost due times before the period that was listed.
+func noteEarlierBlocked(ctx context.Context, s *session, from admin.Reader, x *admin.Explained, since time.Time) error {
+	if x.Definition == nil || !x.Definition.Job.Waits() {
+		return nil
+	}
+	jobs, err := from.Jobs(ctx, admin.JobFilter{Cluster: x.Definition.Job.Cluster})
+	for i := range jobs {
+		if b := jobs[i].Blocked; jobs[i].Job.Job.Name == x.Job && b != nil && b.Since.Before(since) {
+			s.note(`earlier due times are blocked or lost; "belfry explain %s" says why`, render.Short(b.Run))
+		}
+	}
+	return err
 }
 
 // notePause says who paused the job, if that made it skip one of the due times and it is still paused.

@@ -139,7 +139,11 @@ func (t *Topics) ChainRequests(ctx context.Context, prefix string) (id string, r
 	mentions := func(r *kgo.Record) bool {
 		return slices.ContainsFunc(prefixes, func(p string) bool { return bytes.Contains(r.Value, []byte(p)) })
 	}
+	var ofStep string // the chain of the backfill with that ID
 	take := func(q *run.Request) {
+		if q.Chain != nil && strings.HasPrefix(q.ID, prefixes[0]) {
+			ofStep = q.Chain.ID
+		}
 		for _, own := range []string{q.Repair, chain.IDOf(q)} {
 			if slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(own, p) }) {
 				id, found[own], requests = cmp.Or(id, own), true, append(requests, *q)
@@ -149,6 +153,9 @@ func (t *Topics) ChainRequests(ctx context.Context, prefix string) (id string, r
 	}
 	if err = t.eachRequest(ctx, nil, time.Time{}, mentions, take); err == nil && len(found) == 0 {
 		err = t.eachUnfinishedBackfill(ctx, take)
+	}
+	if err == nil && len(found) == 0 && ofStep != "" {
+		return t.ChainRequests(ctx, ofStep)
 	}
 	if err != nil || len(found) != 1 {
 		return "", nil, cmp.Or[error](err, &admin.NoChainError{Prefix: prefix})

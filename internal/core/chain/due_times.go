@@ -99,31 +99,34 @@ func (f *Facts) needsOf(name string) []job.Need {
 
 // window returns the due times of a need that a run of a job waits for, in order. planned are
 // those of the need that will run.
-func (f *Facts) window(name string, due time.Time, need job.Need, planned dueSet) []time.Time {
-	if r := f.requestedAt(name, due); r != nil && slices.Contains(r.Chain.Needs, need.Job) {
+func (p *planner) window(name string, due time.Time, need job.Need, planned dueSet) []time.Time {
+	if r := p.requestedAt(name, due); r != nil && slices.Contains(r.Chain.Needs, need.Job) {
 		return []time.Time{due}
 	}
 	if need.Job == name {
-		if !f.isDue(name, due) {
+		if !p.isDue(name, due) {
 			return nil
 		}
 		due = due.Add(-1)
 	}
 	if need.Match == job.MatchAll {
-		if previous := f.dueTimes(name).Previous(due); !previous.IsZero() {
-			if all := f.between(need.Job, previous.Add(1), due); len(all) > 0 {
+		if previous := p.dueTimes(name).Previous(due); !previous.IsZero() {
+			if all := p.allDue(need.Job, previous.Add(1), due, planned); len(all) > 0 {
 				return all
 			}
 		}
 	}
-	at := f.dueAtOrBefore(need.Job, due)
+	at := p.dueAtOrBefore(need.Job, due)
+	if follows := p.Graph.Job(name).Follows() == need.Job; !follows || !at.Equal(due) {
+		at = p.latestDue(need.Job, at, due, planned)
+	}
 	if at.IsZero() {
 		return nil
 	}
-	takesStandIn := need.Match != job.MatchAll && need.Result() == job.OnSuccess && need.Job != name && f.Graph.Job(name).Follows() != need.Job
-	if takesStandIn && !planned[at] && f.resultOf(need.Job, at).superseded {
-		for _, later := range f.between(need.Job, due.Add(1), due.Add(f.dueTimes(name).Next(due).Sub(due)/2)) {
-			if planned[later] || !f.resultOf(need.Job, later).superseded {
+	takesStandIn := need.Match != job.MatchAll && need.Result() == job.OnSuccess && need.Job != name && p.Graph.Job(name).Follows() != need.Job
+	if takesStandIn && !planned[at] && p.resultOf(need.Job, at).superseded {
+		for _, later := range p.between(need.Job, due.Add(1), due.Add(p.dueTimes(name).Next(due).Sub(due)/2)) {
+			if planned[later] || !p.resultOf(need.Job, later).superseded {
 				return []time.Time{later}
 			}
 		}

@@ -92,6 +92,7 @@ func Make(f *Facts, s Spec) (Plan, error) {
 	}
 	if err == nil {
 		err = p.link()
+		p.warnOfBlackouts()
 	}
 	return p.Plan, err
 }
@@ -241,6 +242,20 @@ func (p *planner) link() error {
 		chains[r.Job] = r.Chain
 	}
 	return nil
+}
+
+// warnOfBlackouts names the jobs of a chain that are in a blackout now.
+func (p *planner) warnOfBlackouts() {
+	for i := range p.Parts {
+		r := &p.Parts[i].Request
+		switch reason, until := p.dueTimes(r.Job).Except.Blackout(p.Now); {
+		case reason == "" || r.Chain == nil:
+		case r.OnlyMissed && p.Graph.Job(r.Job).Waits() && !r.IgnoreNeeds:
+			p.warn("%s waits for the end of its blackout at %s", r.Job, p.clock(r.Job, until))
+		default:
+			p.warn("%s is in a blackout until %s, which does not hold back a requested run", r.Job, p.clock(r.Job, until))
+		}
+	}
 }
 
 // CheckLimits returns job.Problems if the shard would refuse the last of these requests about one job.

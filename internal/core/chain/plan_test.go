@@ -198,3 +198,32 @@ func TestLimitsCountUnreadRequests(t *testing.T) {
 	p.Requests["load"] = []run.Request{{Type: run.RequestBackfill, ID: "unread", At: p.Now}}
 	require.ErrorContains(t, p.CheckLimits(r), "load would have more than 5 unfinished backfills")
 }
+
+// The schedule of rates has 00:00 and 04:00. An earlier one had 02:00 instead of 04:00.
+func TestRepairAfterAnEditOfTheSchedule(t *testing.T) {
+	p := newPast(t)
+	p.States = map[string]shard.JobState{"rates": {Rescheduled: hour(6)}}
+	p.ended("rates", run.StateSucceeded, 0)
+	p.ended("rates", run.StateDead, 2)
+	need := &run.NeedStatus{Job: "rates", Blocked: true, Failure: &run.Failure{Job: "rates", Run: run.NewID("rates", hour(2), ""), Due: hour(2)}}
+	for _, h := range []int{2, 5} {
+		p.event("price", h, run.Event{Type: run.EventSkipped, Reason: run.Detailed(run.ReasonUpstreamFailed, need.Job), Need: need})
+	}
+	runs, warnings := p.planned(t, repair("rates"))
+	require.Equal(t, "rates 2 price 2 5", runs)
+	require.Empty(t, warnings)
+	plan, err := chain.Make(p.Facts, repair("rates"))
+	require.NoError(t, err)
+	require.Empty(t, plan.Parts[1].Request.Known, "the success of 00:00 is not what they need")
+}
+
+func TestRepairNamesATeardownThatHasRun(t *testing.T) {
+	p := newPast(t)
+	p.Graph.Job("alarm").Needs[0].On = job.OnAlways
+	p.ended("load", run.StateDead, 2)
+	p.ended("extract", run.StateSucceeded, 2)
+	p.ended("alarm", run.StateSucceeded, 1, 2)
+	runs, warnings := p.planned(t, repair("load"))
+	require.Equal(t, "load 2", runs)
+	require.Contains(t, warnings, "the teardown alarm (due 2026-11-01 02:00:00 UTC) has run")
+}

@@ -61,6 +61,7 @@ func (p *planner) repair() error {
 		}
 	}
 	r.warnOfRequested()
+	r.warnOfTheRest()
 	p.Basis = p.basis()
 	return nil
 }
@@ -219,6 +220,29 @@ func (r *repairer) warnOfRequested() {
 		due := slices.MaxFunc(append(slices.Collect(maps.Keys(byDue)), time.Time{}), time.Time.Compare)
 		if was := byDue[due]; was.state == Failed && was.run.DiscardedAt.IsZero() && r.standsAlone(name, due) {
 			r.warn(`the failed run %.8[1]s of %[2]s was requested by itself and is no due time; "belfry dead requeue %.8[1]s" runs it again`, was.run.ID, name)
+		}
+	}
+}
+
+// warnOfTheRest names what somebody may expect of the repair in vain: earlier due times, paused
+// jobs, and teardowns that have succeeded.
+func (r *repairer) warnOfTheRest() {
+	for _, name := range slices.DeleteFunc(slices.Clone(r.members), r.hidden) {
+		if b := r.States[name].Links.Blocked(); b != nil && b.Since.Before(r.From) {
+			r.warn(`%s has earlier due times that stay blocked or lost; "belfry repair %[1]s" includes them`, name)
+		}
+		if r.paused(name) && !r.first(name) && len(r.wanted[name]) == 0 && len(r.Parts) > 0 {
+			r.warnPaused(name)
+		}
+		if !slices.ContainsFunc(r.Graph.Needs(name), func(n job.Need) bool { return n.On == job.OnAlways }) {
+			continue
+		}
+		done := slices.DeleteFunc(slices.SortedFunc(maps.Keys(r.resultsOf(name).byDue), time.Time.Compare), func(due time.Time) bool {
+			return r.resultOf(name, due).state != Succeeded || !r.needsPlanned(name, due)
+		})
+		if len(done) > 0 {
+			r.warn(`the teardown %s has run and does not run again; after the repair, "belfry backfill %s --from %[3]s --to %[3]s" repeats it`,
+				r.describe(name, done), name, done[len(done)-1].Format(time.RFC3339))
 		}
 	}
 }

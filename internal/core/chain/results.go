@@ -81,6 +81,8 @@ type results struct {
 	byDue map[time.Time]result
 	spans []*ledger.Skip
 	first time.Time // the earliest due time of these
+	// recorded are the due times of its scheduled runs, in order.
+	recorded []time.Time
 	// coming are the due times that backfills and requeues have yet to begin.
 	coming []run.Range
 	// others are the runs that decide no due time.
@@ -100,6 +102,9 @@ func (f *Facts) resultsOf(name string) *results {
 		if e.Skip != nil {
 			rs.spans = append(rs.spans, e.Skip)
 			continue
+		}
+		if f.wasDue(e.Run) {
+			rs.recorded = append(rs.recorded, e.Due.UTC())
 		}
 		if f.HiddenRun != nil && !stateOf(e.Run).in(Succeeded, Running, Waiting, NotNeeded) && f.HiddenRun(e.Run.ID) {
 			continue

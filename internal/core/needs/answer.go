@@ -93,6 +93,10 @@ func (u *Upstream) evaluate(j *Job, need job.Need, q *OpenQuery) (entry Entry, v
 		return Entry{Result: run.ResultPending}, run.VerdictWait, false
 	}
 	entry, verdict = u.Results.Evaluate(need, &q.Query, j.Times)
+	lostEarlier := entry.Result == run.ResultSkipped && entry.Failure != nil && (q.Chain == "" || entry.Chain != q.Chain)
+	if q.Repeat && lostEarlier && need.Result() == job.OnSuccess {
+		verdict = run.VerdictWait // the request that repeats it may arrive later
+	}
 	return entry, verdict, true
 }
 

@@ -197,7 +197,7 @@ type Query struct {
 	From  time.Time `json:"from,omitzero"`
 	At    time.Time `json:"at,omitzero"`
 	Ahead bool      `json:"ahead,omitzero"`
-	// Repeat says that the sender repeats a run of the chain, so it waits for a skipped one to be repeated too.
+	// Repeat says that the sender is a requeue or a repair, so it waits for a lost run to be repeated too.
 	Repeat bool `json:"repeat,omitzero"`
 }
 

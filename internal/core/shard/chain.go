@@ -49,6 +49,11 @@ func (s *Shard) chainDone(j *shardJob, b *Backfill, now time.Time) {
 	}
 }
 
+// repairs reports whether b, which may be nil, is part of a chain that only makes up for what has not succeeded.
+func (b *Backfill) repairs() bool {
+	return b != nil && b.Progress.Chain != nil && b.Progress.OnlyMissed
+}
+
 // chainWith returns the chain in which b, which may be nil, needs an upstream job, or "".
 func (b *Backfill) chainWith(upstream string) string {
 	if b == nil || b.Progress.Chain == nil || !slices.Contains(b.Progress.Chain.Needs, upstream) {
@@ -60,6 +65,7 @@ func (b *Backfill) chainWith(upstream string) string {
 // nameChain lets q ask for the result of the chain in which w has that need, if there is one.
 func (j *shardJob) nameChain(q *run.Query, w *Waiting, u *Unmet) {
 	l, b := j.st.Links, j.st.backfill(w.Backfill)
+	q.Repeat = w.Trigger == run.TriggerRequeue || b.repairs()
 	if q.Chain = b.chainWith(u.Job); q.Chain != "" {
 		q.From, q.At, q.Ahead = b.Progress.From, b.Progress.At, w.Due.After(b.Progress.Through)
 	} else if u.Chain != "" {

@@ -108,7 +108,7 @@ func (s *Shard) removeJob(in JobChanged, now time.Time) {
 // decides. A job that has a state but no definition was deleted, and compaction
 // has removed its tombstone.
 func (s *Shard) finishLoading(now time.Time) {
-	s.loaded = true
+	s.loaded, s.loadedAt = true, now
 	for name, j := range s.jobs {
 		if j.def == nil {
 			s.unsettled[name] = ""

@@ -112,7 +112,7 @@ func (l *Links) notePassed(a *run.Answer, reason string) {
 
 // unconfirmed reports whether w is a due time of a follower that may yet turn out not to count.
 func (l *Links) unconfirmed(w *Waiting) bool {
-	if !l.Follows || w.Trigger.Manual() || w.Backfill != "" {
+	if !l.Follows || w.Confirmed || w.Trigger.Manual() || w.Backfill != "" {
 		return false
 	}
 	i := w.unmet(l.Needs[0].Job)

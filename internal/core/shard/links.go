@@ -193,6 +193,9 @@ func (s *Shard) link(j *shardJob, now time.Time) {
 	}
 	if !j.inherits() {
 		l.Timing, l.Passed = nil, Passed{}
+		for i := range l.Waiting {
+			l.Waiting[i].Confirmed = j.follows() && !l.unconfirmed(&l.Waiting[i])
+		}
 	}
 	old := l.Needs
 	l.Needs, l.Follows = wanted, j.follows()

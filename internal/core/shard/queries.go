@@ -48,7 +48,7 @@ func (s *Shard) query(j *shardJob, w *Waiting, now time.Time) {
 		}
 		sig := j.about(need, run.SignalQuery, w)
 		q := &run.Query{Run: w.ID, Due: w.Due, Until: w.Until, Previous: need.Job == j.name, Known: w.Unmet[i].Known}
-		q.Exact = sig.Follows && w.Trigger != run.TriggerManual && j.schedules(w.Due)
+		q.Exact = sig.Follows && !w.Confirmed && w.Trigger != run.TriggerManual && j.schedules(w.Due)
 		if need.Match == job.MatchAll {
 			q.After = j.previousDue(w.Due)
 		} else if !q.Exact {
@@ -92,7 +92,7 @@ func (s *Shard) answered(j *shardJob, sig *run.Signal, now time.Time) {
 		s.chainStopped(j, w, sig.From, now)
 		return
 	}
-	inherited := j.def.Follows() == sig.From && !w.Trigger.Manual()
+	inherited := j.def.Follows() == sig.From && !w.Trigger.Manual() && !w.Confirmed
 	switch reason := j.whySkip(w, sig, inherited); {
 	case inherited && w.Skip != "" && !excluded(reason):
 		if reason != "" {

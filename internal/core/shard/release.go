@@ -39,7 +39,7 @@ func (s *Shard) release(j *shardJob, w *Waiting, now time.Time) {
 	}
 	var held string
 	var until time.Time
-	if !w.Trigger.Manual() {
+	if !w.Trigger.Manual() || j.st.backfill(w.Backfill).repairs() {
 		held, until = j.except.Blackout(now)
 	}
 	if held == "" && !j.hasTurn(w) {

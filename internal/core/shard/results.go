@@ -21,8 +21,11 @@ import (
 func (j *shardJob) track(d *Deferred, now time.Time) {
 	l, entry := j.st.Links, needs.Entry{Due: d.Due.UTC(), Result: run.ResultPending, Run: d.ID, At: now.UTC()}
 	if b := j.st.backfill(d.Backfill); b != nil && b.Progress.Chain != nil {
-		entry.Chain = b.Progress.Chain.ID
-		l.Results = l.Results.Replace(entry, j.dueTimes(), j.st.Through)
+		if entry.Chain = b.Progress.Chain.ID; b.repairs() {
+			j.putResult(entry) // the due times of an earlier schedule may be repaired too
+		} else {
+			l.Results = l.Results.Replace(entry, j.dueTimes(), j.st.Through)
+		}
 	} else if !d.Trigger.Manual() || b != nil && j.def.DependsOnPast && j.counts(b) { // the next one waits for it
 		if j.def.DependsOnPast {
 			entry.Chain = d.Backfill

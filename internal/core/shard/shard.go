@@ -95,7 +95,8 @@ type Shard struct {
 	unsettled map[string]string
 	// loaded means that all definitions were read. The shard makes no decisions
 	// before, and treats later definitions as changes.
-	loaded bool
+	loaded   bool
+	loadedAt time.Time
 }
 
 // New returns a shard with the states from the state topic. The definitions

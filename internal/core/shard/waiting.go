@@ -33,6 +33,8 @@ type Waiting struct {
 	// Met is when its needs were met. NotBefore is the end of a blackout that holds it back.
 	Met       time.Time `json:"met,omitzero"`
 	NotBefore time.Time `json:"not_before,omitzero"`
+	// Confirmed says that it was due before its job began to follow another, so it counts whatever that one says.
+	Confirmed bool `json:"confirmed,omitzero"`
 	// Late is as in Active.
 	Late time.Duration `json:"late_ms,omitzero"`
 }
@@ -180,7 +182,7 @@ func (j *shardJob) eventOnWaiting(w *Waiting, news *run.NeedStatus) run.Event {
 // expire skips w, whose time is up.
 func (s *Shard) expire(j *shardJob, w *Waiting, now time.Time) {
 	switch {
-	case now.Sub(w.Until) > grace: // nobody was deciding, so the needs may be met without an answer
+	case now.Sub(w.Until) > grace, w.Until.Before(s.loadedAt): // nobody was deciding, so the needs may be met without an answer
 		s.write(j)
 		if w.Until = j.st.Links.until(now, retryEvery); !w.Blocked() { // and its needs are catching up
 			w.Until = latest(w.Until, j.st.Links.until(now, j.needsTimeout()))

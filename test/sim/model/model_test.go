@@ -168,7 +168,7 @@ func (m *model) onSuccess(r *modelRun, n job.Need, days []int) (run.Verdict, *re
 		}
 	}
 	switch {
-	case newest.state == run.ResultSkipped && single:
+	case newest.state == run.ResultSkipped && single && (r.trigger != run.TriggerRequeue || !newest.afterFailure):
 		return run.VerdictNever, newest
 	case newest.state != run.ResultSucceeded, len(up.def.Outputs) > 0 && newest.output == "" && up != r.job:
 		return run.VerdictWait, newest
