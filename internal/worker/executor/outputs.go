@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/redact"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/textfile"
 )
@@ -114,4 +116,14 @@ func (a *Attempt) checkOutputLine(line string) error {
 		return fmt.Errorf("sets %s, but the job's outputs are %s: correct the name, or add it to them", what, strings.Join(a.Outputs, ", "))
 	}
 	return nil
+}
+
+// secretIn returns the first key of SecretValues whose value is in text, or "".
+func (a *Attempt) secretIn(text string) string {
+	for _, key := range slices.Sorted(maps.Keys(a.SecretValues)) {
+		if redact.New(a.SecretValues[key]).In(text) {
+			return key
+		}
+	}
+	return ""
 }

@@ -56,6 +56,13 @@ func TestMaskLinesOfValue(t *testing.T) {
 		"unquoted with CRLF":   {"al\r\n123", "al\r 123\n", "***\n"},
 		"an indented line":     {"db:\n    hunter2 \n", "[hunter2]", "[***]"},
 		"blanks around a word": {" hunter2 ", "[hunter2]", "[***]"},
+		"JSON of PHP":          {"ab/cd+e=", `"ab\/cd+e="`, `"***"`},
+		"JSON of .NET":         {"+ab/cd", `"\u002Bab/cd"`, `"***"`},
+		"JSON of Python":       {"grün🔑", `"gr\u00fcn\ud83d\udd11"`, `"***"`},
+		"a query":              {"ab/ cü=", "?t=ab%2f+c%C3%BC%3D&", "?t=***&"},
+		"a URL in JSON":        {"ab/cd+e", `ab\/cd%2Be`, "***"},
+		"escapes in the value": {`a\n%41`, `a\n%41 a\\n%41 a%5Cn%2541`, "*** *** ***"},
+		"broken escapes":       {"ab/cd", `ab%2 ab\u00 ab\ud83d 5%`, `ab%2 ab\u00 ab\ud83d 5%`},
 		"not a secret":         {"{\n    \n  hunter2\n}", "{    }\n", "{    }\n"},
 	} {
 		var out strings.Builder

@@ -1,0 +1,3 @@
+// Package redact finds the values of secrets in text, also where JSON or a URL has escaped
+// some of their characters. It imports no other package of Belfry.
+package redact

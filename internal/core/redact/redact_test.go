@@ -1,0 +1,27 @@
+package redact_test
+
+import (
+	"net/url"
+	"testing"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+	"github.com/stretchr/testify/require"
+	"pgregory.net/rapid"
+
+	"github.com/belfry-cron/belfry/internal/core/redact"
+)
+
+func TestWhatEncodersWriteIsMasked(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		value := "k" + rapid.StringOfN(rapid.SampledFrom([]rune("a25u/+=%\\\"<& \tü🔑")), 2, 20, -1).Draw(t, "value") + "y"
+		s := redact.New(value)
+		for _, text := range []string{value, url.QueryEscape(value), url.PathEscape(value)} {
+			require.Equal(t, "[***]", s.Mask("["+text+"]"))
+			quoted, err := json.Marshal(text, jsontext.EscapeForHTML(true))
+			require.NoError(t, err)
+			require.Equal(t, `"***"`, s.Mask(string(quoted)))
+			require.False(t, s.In(text[:len(text)-1]) && !s.In(value[:len(value)-1]))
+		}
+	})
+}
