@@ -123,6 +123,12 @@ func reservedHeader(name string) bool {
 		slices.Contains([]string{"content-length", "transfer-encoding", "connection", "upgrade", "te", "trailer"}, name)
 }
 
+// IsHostHeader reports whether value is a host with an optional port.
+func IsHostHeader(value string) bool {
+	u, err := url.Parse("//" + value)
+	return err == nil && u.Host == value && u.Hostname() != "" && !strings.ContainsAny(value, `"<>`)
+}
+
 func isControl(r rune) bool { return r < ' ' || r == 0x7F }
 
 // checkURL returns what is wrong with the address of a request. It quotes nothing, because

@@ -218,7 +218,7 @@ func (s *Shard) retryLost(j *shardJob, a *Active, outcome *run.Outcome, now time
 		s.giveUp(j, a, outcome, cmp.Or(outcome.Reason, run.ReasonWorkerLost), now)
 		return
 	}
-	if a.Attempt >= max(j.rulesFor(a).Retries+1, minLostAttempts) {
+	if a.Attempt >= attemptsAfterLoss(j.rulesFor(a), outcome.Reason) {
 		s.giveUp(j, a, outcome, run.ReasonAttemptsUsed, now)
 		return
 	}
@@ -227,6 +227,15 @@ func (s *Shard) retryLost(j *shardJob, a *Active, outcome *run.Outcome, now time
 		at = now.Add(j.backoff(a, outcome))
 	}
 	s.retry(j, a, outcome, at, now)
+}
+
+// attemptsAfterLoss returns how many attempts a run with on_lost: retry gets if the last was lost
+// for this reason. A service that does not answer gets no more requests than retries says.
+func attemptsAfterLoss(def *job.Job, reason string) int {
+	if reason == run.ReasonUnknownOutcome && def.Retries > 0 {
+		return def.Retries + 1
+	}
+	return max(def.Retries+1, minLostAttempts)
 }
 
 // onLoss returns the policy of def for a started run that was lost for this

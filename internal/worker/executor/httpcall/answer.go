@@ -30,16 +30,27 @@ const (
 	readBytes = 4 << 10
 )
 
-// outcomeOf decides by the status alone. What happens to the body changes nothing.
+// gatewayTimeout reports whether a proxy has given up waiting for the service, which may
+// still be working.
+func gatewayTimeout(code int) bool {
+	const ofCloudflare = 524
+	return code == http.StatusGatewayTimeout || code == ofCloudflare
+}
+
+// outcomeOf decides by the status and Retry-After. What happens to the body changes nothing.
 func outcomeOf(answer *http.Response, now time.Time) (run.Outcome, result) {
-	code := answer.StatusCode
+	code, wait := answer.StatusCode, answer.Header.Get("Retry-After")
 	o := run.Outcome{State: run.StateFailed, Status: "HTTP " + strconv.Itoa(code)}
-	switch {
-	case code/100 == 2:
+	if code/100 == 2 {
 		o.State = run.StateSucceeded
 		return o, resultSucceeded
-	case code/100 == 5, code == http.StatusRequestTimeout, code == http.StatusTooManyRequests:
-		o.RetryAfter = egress.RetryAfter(answer.Header.Get("Retry-After"), answer.Header.Get("Date"), now, run.MaxRetryAfter)
+	}
+	o.RetryAfter = egress.RetryAfter(wait, answer.Header.Get("Date"), now, run.MaxRetryAfter)
+	switch {
+	case gatewayTimeout(code):
+		o.State, o.Reason = run.StateLost, run.ReasonUnknownOutcome
+		return o, resultUnknown
+	case wait != "", code/100 == 5, code == http.StatusRequestTimeout, code == http.StatusTooEarly, code == http.StatusTooManyRequests:
 		return o, resultRetryable
 	}
 	o.Permanent = true
@@ -105,7 +116,12 @@ func (o *output) answer(ctx context.Context, answer *http.Response, succeeded bo
 
 	quoted := strings.Join(strings.Fields(strings.ToValidUTF8(string(o.quoted), "")), " ")
 	location := answer.Header.Get("Location")
+	if i := strings.IndexAny(location, "?#"); i >= 0 { // the rest may hold tokens, also the service's own
+		location = location[:i+1] + "…"
+	}
 	switch {
+	case gatewayTimeout(answer.StatusCode):
+		o.note(status + ": a gateway stopped waiting, and the service may go on with the request")
 	case answer.StatusCode/100 == 3 && location != "":
 		o.note("redirects are not followed; if this is the right address, make it the url: " + location)
 	case !succeeded && quoted != "": // the last line of JSON or HTML says nothing

@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptrace"
+	"net/url"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -139,6 +140,13 @@ func (e *Executor) connect(ctx context.Context, req *http.Request) (*http.Client
 	if err != nil {
 		return nil, err
 	}
+	if req.Header.Get("Host") != "" && e.rule.Strict {
+		site, err := idna.Punycode.ToASCII(strings.ToLower((&url.URL{Host: req.Host}).Hostname()))
+		if err != nil {
+			return nil, err
+		}
+		ctx = context.WithValue(ctx, hostHeaderKey{}, site)
+	}
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	conn, err := e.transport.NewClientConn(ctx, req.URL.Scheme, net.JoinHostPort(host, req.URL.Port()))
@@ -148,11 +156,22 @@ func (e *Executor) connect(ctx context.Context, req *http.Request) (*http.Client
 	return conn, err
 }
 
+// hostHeaderKey is the context key of the name in a job's Host header. A policy that allows one
+// site of a shared proxy by its name does not allow the others.
+type hostHeaderKey struct{}
+
 // dial checks each address right before it connects, because the address of a name can
 // change.
 func (e *Executor) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	host, _, _ := net.SplitHostPort(address) // the dialer reports the error
-	d := net.Dialer{Control: func(_, resolved string, _ syscall.RawConn) error { return e.rule.Check(host, resolved) }}
+	d := net.Dialer{Control: func(_, resolved string, _ syscall.RawConn) error {
+		if site, ok := ctx.Value(hostHeaderKey{}).(string); ok {
+			if err := e.rule.Check(site, resolved); err != nil {
+				return fmt.Errorf("with the job's Host header: %w", err)
+			}
+		}
+		return e.rule.Check(host, resolved)
+	}}
 	return d.DialContext(ctx, network, address)
 }
 

@@ -152,6 +152,48 @@ func TestRequest(t *testing.T) {
 	}
 }
 
+func TestTargetIsSentAsASCII(t *testing.T) {
+	s := serve(t, func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, r.RequestURI) })
+	for written, want := range map[string]string{
+		"/städte?q=München":           "/st%C3%A4dte?q=M%C3%BCnchen",
+		"/a%2Fb/ü":                    "/a%2Fb/%C3%BC",
+		`/?q={"a":1}`:                 "/?q=%7B%22a%22:1%7D",
+		"//a/../b?z=%c3%bc+1&a[]=;&z": "//a/../b?z=%c3%bc+1&a[]=;&z",
+	} {
+		require.Equal(t, "HTTP 200 OK\n"+want+"\n", do(t.Context(), local(t), get(s.URL+written)).stdout)
+	}
+}
+
+func TestSpecialHeadersAreSent(t *testing.T) {
+	requests := make(chan *http.Request, 1)
+	a := get(serve(t, func(_ http.ResponseWriter, r *http.Request) { requests <- r }).URL)
+	a.HTTP.Body, a.HTTP.Headers = "{}", map[string]string{
+		"host": "shop.example.org:8080", "user-agent": "cron", "Accept-Encoding": "br", "Expect": "100-continue",
+		"content-type": "text/csv", "Keep-Alive": "timeout=5", "Proxy-Authorization": "a", "Cookie": "a=b",
+	}
+	require.Equal(t, run.StateSucceeded, do(t.Context(), local(t), a).State)
+	r := <-requests
+	r.Header.Set("Host", r.Host)
+	for name, value := range a.HTTP.Headers {
+		require.Equal(t, []string{value}, r.Header.Values(name), name)
+	}
+}
+
+func TestHostHeaderIsChecked(t *testing.T) {
+	s := serve(t, answers(200, ""))
+	call := func(host, allowed string) ended {
+		a := get(strings.Replace(s.URL, "127.0.0.1", "localhost", 1))
+		a.HTTP.Headers = map[string]string{"Host": host}
+		return do(t.Context(), open(t, executor.Host{Policy: &policy.Policy{Addresses: []string{allowed}}}), a)
+	}
+	for _, host := range []string{"", "https://shop.example.org", "a b", "a/b"} {
+		require.Contains(t, call(host, "127.0.0.1").StartFailure, "Host must be a host", host)
+	}
+	require.Contains(t, call("shop.example.org", "localhost").StartFailure, "with the job's Host header")
+	require.Zero(t, s.requests.Load())
+	require.Equal(t, run.StateSucceeded, call("shop.example.org", "127.0.0.1").State)
+}
+
 func TestBadSecretIsNotSent(t *testing.T) {
 	s := serve(t, answers(200, ""))
 	a := get(s.URL)
@@ -176,13 +218,20 @@ func TestStatusDecides(t *testing.T) {
 	for code, want := range map[int]run.Outcome{
 		200: {State: run.StateSucceeded}, 204: {State: run.StateSucceeded},
 		408: retried, 429: retried, 500: retried, 503: retried,
+		403: retried, 409: retried,
+		504: {State: run.StateLost, Reason: run.ReasonUnknownOutcome, RetryAfter: 2 * time.Minute},
+		425: {State: run.StateFailed}, 502: {State: run.StateFailed},
 		304: permanent, 400: permanent, 401: permanent, 404: permanent, 600: permanent,
 	} {
-		r := do(t.Context(), e, get(serve(t, answers(code, "", "Retry-After", "120")).URL))
+		var header []string
+		if want.RetryAfter > 0 || code == http.StatusOK {
+			header = []string{"Retry-After", "120"}
+		}
+		r := do(t.Context(), e, get(serve(t, answers(code, "", header...)).URL))
 		want.Status, want.ExitCode, want.StartedAt, want.EndedAt = fmt.Sprint("HTTP ", code), run.NoExitCode, r.StartedAt, r.EndedAt
 		require.Equal(t, want, r.Outcome)
 	}
-	for result, want := range map[string]int{"succeeded": 2, "retryable": 4, "permanent": 5, "unknown": 0} {
+	for result, want := range map[string]int{"succeeded": 2, "retryable": 8, "permanent": 5, "unknown": 1} {
 		require.Equal(t, want, int(testutil.ToFloat64(e.metrics.calls.WithLabelValues(result))), result)
 	}
 	require.Zero(t, testutil.ToFloat64(e.metrics.inFlight))
@@ -195,9 +244,9 @@ func TestStatusDecides(t *testing.T) {
 
 func TestRedirectIsNotFollowed(t *testing.T) {
 	inner := serve(t, answers(200, ""))
-	r := do(t.Context(), local(t), get(serve(t, answers(307, "moved", "Location", inner.URL)).URL))
+	r := do(t.Context(), local(t), get(serve(t, answers(307, "moved", "Location", inner.URL+"?next=hush")).URL))
 	require.True(t, r.Permanent)
-	require.Regexp(t, "^redirects are not followed.*"+inner.URL, run.LastLine(r.stderr))
+	require.Regexp(t, "^redirects are not followed.*"+inner.URL+`\?…$`, run.LastLine(r.stderr))
 	require.Zero(t, inner.requests.Load())
 }
 

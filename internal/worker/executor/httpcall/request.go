@@ -26,6 +26,8 @@ func newRequest(ctx context.Context, a *executor.Attempt, now time.Time) (*http.
 	if err != nil {
 		return nil, err
 	}
+	// net/url sends a query as it is. It encodes a path with such characters anew, which turns %2F into /.
+	req.URL.RawPath, req.URL.RawQuery = escape(req.URL.RawPath), escape(req.URL.RawQuery)
 	req.Header.Set("User-Agent", "belfry")
 	if call.Body != "" {
 		req.Header.Set("Content-Type", contentType(call.Body))
@@ -43,10 +45,28 @@ func newRequest(ctx context.Context, a *executor.Attempt, now time.Time) (*http.
 	for name, value := range a.Headers() {
 		req.Header.Set(name, value)
 	}
+	if host, ok := req.Header["Host"]; ok { // net/http ignores the header, and drops an invalid Host
+		if req.Host = strings.TrimSpace(host[0]); !job.IsHostHeader(req.Host) {
+			return nil, errors.New("the header Host must be a host with an optional port, such as shop.example.org")
+		}
+	}
 	if call.Sign != "" {
 		err = sign(req.Header, a.SecretValues[job.SignSecret], a.Identity.RunID, now, call.Body)
 	}
 	return req, err
+}
+
+// escape percent-encodes the bytes that no URL may contain (RFC 3986). Existing escapes stay.
+func escape(text string) string {
+	var b strings.Builder
+	for _, c := range []byte(text) {
+		if c > '~' || strings.IndexByte("\"<>\\^`{|}", c) >= 0 {
+			fmt.Fprintf(&b, "%%%02X", c)
+		} else {
+			b.WriteByte(c)
+		}
+	}
+	return b.String()
 }
 
 // contentType returns the type of a body for which the job names none.
