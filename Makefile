@@ -113,7 +113,7 @@ long-virtual:
 
 # The suites of test-all, in groups that need the same programs. `make help-all` names those.
 ALL_go         := lint tidy-check test test-long cross fuzz race-short sim
-ALL_kafka      := test-kafka test-worker test-pingpong test-actions test-acls test-oauth test-services test-exporters
+ALL_kafka      := test-kafka test-worker test-pingpong test-actions test-clients test-acls test-oauth test-services test-exporters
 ALL_faults     := test-clusters test-chaos chaos-short hostile
 ALL_monitoring := test-alerts test-hour test-dashboards
 ALL_programs   := test-web test-api test-pipeline test-cron test-mail test-release
@@ -283,6 +283,13 @@ test-acls: ## Test the rights that `belfry acls` grants on real Kafka, from the 
 .PHONY: test-actions
 test-actions: build ## Count the messages and calls of 10,000 due times on real Kafka, with members and brokers killed and frozen (3 minutes).
 	$(WITH_BINARY) BELFRY_TEST_ACTIONS=$(firstword $(KAFKAS)) $(GO) test -count=1 -v -run OnRealKafka ./test/e2e/actions/
+
+.PHONY: test-clients
+test-clients: build ## Read jobs' messages from `belfry up` with librdkafka, kafka-python and KafkaJS (apt: kcat python3-venv npm).
+	python3 -m venv bin/clients
+	bin/clients/bin/pip install --quiet kafka-python==3.0.13
+	npm install --silent --ignore-scripts --prefix bin/clients kafkajs@2.2.4
+	$(WITH_BINARY) BELFRY_TEST_CLIENTS=$(CURDIR)/bin/clients $(GOTEST) -v ./test/e2e/clients/
 
 .PHONY: test-oauth
 test-oauth: ## Test OAUTHBEARER on real Kafka, with tokens that expire under load.

@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -29,6 +30,8 @@ type OAuth struct {
 	Scopes                         string // separated by spaces
 	Audience                       string
 	CAFile                         string // of TokenURL
+	// RefreshTokenFile selects the refresh token grant, with which a client acts for a user.
+	RefreshTokenFile string `json:",omitempty"`
 
 	TokenFile string
 
@@ -110,9 +113,24 @@ func isToken(text string) bool {
 	return text != "" && strings.Trim(text, allowed) == ""
 }
 
-// fetch asks the identity provider for a token. It reads the files each time, because
-// they may have been renewed.
+// Token returns a new token for another service than Kafka, and when it expires if the provider
+// says so. It connects with dial, and without a proxy. Its errors quote no secret.
+func (a OAuth) Token(ctx context.Context, dial func(ctx context.Context, network, address string) (net.Conn, error)) (string, time.Time, error) {
+	if a.TokenFile != "" {
+		token, err := a.readToken()
+		return token, time.Time{}, err
+	}
+	c, err := a.fetchWith(ctx, &http.Transport{DialContext: dial})
+	return c.token, c.expires, err
+}
+
 func (a OAuth) fetch(ctx context.Context) (credential, error) {
+	return a.fetchWith(ctx, &http.Transport{Proxy: http.ProxyFromEnvironment})
+}
+
+// fetchWith asks the identity provider for a token. It reads the files each time, because
+// they may have been renewed.
+func (a OAuth) fetchWith(ctx context.Context, transport *http.Transport) (credential, error) {
 	secret, err := readSecret(a.ClientSecret, a.ClientSecretFile, "oauth_client_secret_file")
 	if err != nil {
 		return credential{}, err
@@ -121,14 +139,22 @@ func (a OAuth) fetch(ctx context.Context) (credential, error) {
 	if err != nil {
 		return credential{}, &CredentialError{text: "oauth_ca: " + err.Error()}
 	}
+	transport.TLSClientConfig, transport.DisableKeepAlives = trust, true
 	client := &http.Client{
-		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: trust, DisableKeepAlives: true},
+		Transport: transport,
 		// A redirect would take the secret to another place.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	grant := clientcredentials.Config{TokenURL: a.TokenURL, ClientID: a.ClientID, ClientSecret: secret, Scopes: strings.Fields(a.Scopes)}
 	if a.Audience != "" {
 		grant.EndpointParams = url.Values{"audience": {a.Audience}}
+	}
+	if a.RefreshTokenFile != "" {
+		refresh, err := readSecret("", a.RefreshTokenFile, "oauth_refresh_token_file")
+		if err != nil {
+			return credential{}, err
+		}
+		grant.EndpointParams = url.Values{"grant_type": {"refresh_token"}, "refresh_token": {strings.TrimSpace(refresh)}}
 	}
 	token, err := grant.Token(context.WithValue(ctx, oauth2.HTTPClient, client))
 	if err != nil || !isToken(token.AccessToken) {
@@ -160,7 +186,10 @@ func (a OAuth) fetchError(err error) error {
 	got, do := fmt.Sprint("status ", status), "it must be the provider's token endpoint"
 	client := "check oauth_client_id and " + setting + "; the secret may have expired"
 	known := map[string]string{
-		"invalid_client": client, "invalid_grant": client, "access_denied": client,
+		"invalid_client": client, "invalid_grant": client,
+		"access_denied":          "check oauth_audience and oauth_scopes, and that oauth_client_id is granted them",
+		"invalid_resource":       "check oauth_scopes and oauth_audience; the provider does not know what they name",
+		"invalid_target":         "check oauth_audience and oauth_scopes",
 		"unauthorized_client":    client + ", or the client may not use the client credentials grant",
 		"unsupported_grant_type": "allow the client credentials grant for oauth_client_id",
 		"invalid_scope":          "check oauth_scopes",
@@ -169,10 +198,19 @@ func (a OAuth) fetchError(err error) error {
 	switch {
 	case unavailableStatus(status):
 		do = "the identity provider is unavailable; try again later"
+	case answer.ErrorCode == "invalid_grant" && a.RefreshTokenFile != "":
+		got, do = answer.ErrorCode, "the token in oauth_refresh_token_file has expired or was revoked"
+	case answer.ErrorCode == "access_denied" && status == http.StatusUnauthorized: // Auth0 says this of a wrong secret
+		got, do = answer.ErrorCode, client
 	case known != "":
 		got, do = answer.ErrorCode, known
-	case status == http.StatusBadRequest || status == http.StatusUnauthorized || status == http.StatusForbidden:
+	case status == http.StatusUnauthorized:
 		do = client
+	case status == http.StatusBadRequest || status == http.StatusForbidden:
+		do = "check oauth_scopes, oauth_audience, oauth_client_id and " + setting + "; the provider's log has the reason"
+	}
+	if code := regexp.MustCompile(`^AADSTS[0-9]{5,8}\b`).FindString(answer.ErrorDescription); code != "" { // of Microsoft Entra
+		got += " (" + code + ")"
 	}
 	return &CredentialError{text: "oauth_token_url answers with " + got + ": " + do, unavailable: unavailableStatus(status)}
 }

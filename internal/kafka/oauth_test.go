@@ -173,3 +173,25 @@ func TestOAuthRejectsInvalidSettings(t *testing.T) {
 		require.NotContains(t, err.Error(), "huntertwo")
 	}
 }
+
+func TestOnlyARefusedClientBlamesTheSecret(t *testing.T) {
+	for _, c := range []struct {
+		status     int
+		body, says string
+	}{
+		{400, `{"error":"invalid_resource","error_description":"AADSTS500011: hush"}`, "invalid_resource (AADSTS500011): check oauth_scopes"},
+		{403, `{"error":"access_denied"}`, "access_denied: check oauth_audience"},
+		{401, `{"error":"access_denied"}`, "the secret may have expired"},
+		{400, `{"error":"hush"}`, "status 400: check oauth_scopes"},
+	} {
+		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			w.WriteHeader(c.status)
+			_, _ = w.Write([]byte(c.body))
+		}))
+		_, _, err := kafka.OAuth{TokenURL: s.URL, ClientID: "a", ClientSecret: "hush"}.Token(t.Context(), nil)
+		s.Close()
+		require.ErrorContains(t, err, c.says)
+		require.NotContains(t, err.Error(), "hush")
+	}
+}

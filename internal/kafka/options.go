@@ -65,6 +65,10 @@ type Options struct {
 	ConnectTimeout time.Duration `json:"connect_timeout_ms"`
 	RequestTimeout time.Duration `json:"request_timeout_ms"`
 
+	// Compression is the codec of the records that clients write: none, gzip, snappy, lz4 or
+	// zstd. It is snappy if empty.
+	Compression string `json:",omitempty"`
+
 	// Environment has the variables with which the libraries find credentials, as
 	// NAME=value. A process that gets these options but not the environment sets them.
 	Environment []string
@@ -117,6 +121,9 @@ func (o Options) Check() error {
 			return fmt.Errorf("%s must be between %s and %s", t.name, minTimeout, maxTimeout)
 		}
 	}
+	if _, known := o.codec(); !known {
+		return errors.New("compression must be none, gzip, snappy, lz4 or zstd")
+	}
 	if err := o.SASL.check(); err != nil {
 		return err
 	}
@@ -126,6 +133,14 @@ func (o Options) Check() error {
 		}
 	}
 	return nil
+}
+
+func (o Options) codec() (codec kgo.CompressionCodec, known bool) {
+	codec, known = map[string]kgo.CompressionCodec{
+		"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),
+		"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
+	}[strings.ToLower(cmp.Or(o.Compression, "snappy"))]
+	return codec, known
 }
 
 func (o Options) connectTimeout() time.Duration {
@@ -203,6 +218,7 @@ func (o Options) base(transactional bool) ([]kgo.Opt, error) {
 	if id == "" {
 		id = "belfry"
 	}
+	codec, _ := o.codec() // Check has refused others
 	opts := []kgo.Opt{
 		kgo.SeedBrokers(o.Brokers...),
 		kgo.ClientID(id),
@@ -216,6 +232,7 @@ func (o Options) base(transactional bool) ([]kgo.Opt, error) {
 		kgo.RequiredAcks(kgo.AllISRAcks()),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProducerLinger(0),
+		kgo.ProducerBatchCompression(codec),
 		kgo.DisableClientMetrics(),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.FetchMaxWait(cmp.Or(o.FetchWait, 500*time.Millisecond)),

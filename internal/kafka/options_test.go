@@ -79,3 +79,27 @@ func TestConnectTimeoutLimitsTheHandshake(t *testing.T) {
 		require.Equal(t, 30*time.Second, time.Since(begin))
 	})
 }
+
+func TestCompression(t *testing.T) {
+	broker, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "t"))
+	require.NoError(t, err)
+	defer broker.Close()
+	for name, want := range map[string]kgo.CompressionCodecType{"": kgo.CodecSnappy, "none": kgo.CodecNone, "GZIP": kgo.CodecGzip, "lz4": kgo.CodecLz4, "zstd": kgo.CodecZstd} {
+		cl, err := Options{Brokers: broker.ListenAddrs(), Compression: name}.Client(kgo.ConsumeTopics("t"))
+		require.NoError(t, err)
+		sent, err := cl.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: make([]byte, 1000)}).First()
+		require.NoError(t, err)
+		var read []*kgo.Record
+		for int64(len(read)) <= sent.Offset {
+			read = append(read, cl.PollFetches(t.Context()).Records()...)
+		}
+		cl.Close()
+		require.EqualValues(t, want, read[sent.Offset].Attrs.CompressionType(), name)
+	}
+	require.ErrorContains(t, Options{Compression: "zip"}.Check(), "compression must be none, gzip")
+}
+
+func TestACLsAreNotAdvisedForIAM(t *testing.T) {
+	require.ErrorContains(t, SASL{Mechanism: mechanismIAM}.WriteDenied("ticks"), "kafka-cluster:WriteData on topic ticks")
+	require.ErrorContains(t, SASL{}.WriteDenied("ticks"), "belfry acls")
+}

@@ -31,6 +31,8 @@ kafka:
   # Such as 30s. The defaults are 1s and 1.5s.
   connectTimeout: ""
   requestTimeout: ""
+  # The codec of Belfry's own records: none, gzip, snappy (the default), lz4 or zstd.
+  compression: ""
 
 # An existing ServiceAccount for all pods. With AWS_MSK_IAM, it is the one with the role.
 serviceAccountName: ""

@@ -173,6 +173,21 @@ func TestCleanerForgetsAbortedTransactions(t *testing.T) {
 	require.Equal(t, []string{"2:b=1"}, contents(t, b, "state"))
 }
 
+func TestMessagesOfJobsArePackedWithGzip(t *testing.T) {
+	t.Parallel()
+	b, cl := startIdle(t)
+	for name, want := range map[string]kgo.CompressionCodecType{"billing.ticks": kgo.CodecGzip, "belfry.events": kgo.CodecZstd} {
+		create(t, cl, name, 1, map[string]string{"segment.bytes": "1"})
+		for range 3 {
+			require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: name, Value: []byte("close")}).FirstErr())
+		}
+		cleanNow(t, b, Positions{})
+		first, err := os.ReadFile(filepath.Join(b.data(), partitionName(name, 0), "0.dat"))
+		require.NoError(t, err)
+		require.EqualValues(t, want, batch(first).attributes()&attrCodec, name)
+	}
+}
+
 func TestCleanerLeavesSegmentsInUse(t *testing.T) {
 	t.Parallel()
 	b, cl := startIdle(t)

@@ -144,48 +144,46 @@ func (c *conn) noteRequest(h header) error {
 
 // Write sends an answer. The broker writes each answer with a single call.
 func (c *conn) Write(p []byte) (int, error) {
+	answer := p
 	if !c.authenticated.Load() {
-		c.noteResponse(p)
+		if h := c.noteResponse(p); h != nil {
+			answer = h.amend(p)
+		}
 	}
 	if err := c.SetWriteDeadline(time.Now().Add(c.front.limits.frame)); err != nil {
 		return 0, err
 	}
-	n, err := c.Conn.Write(p)
+	_, err := c.Conn.Write(answer)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		return n, c.front.refuse(refusedSlow, c, fmt.Errorf("the client did not accept an answer within %s", c.front.limits.frame))
+		return 0, c.front.refuse(refusedSlow, c, fmt.Errorf("the client did not accept an answer within %s", c.front.limits.frame))
 	}
-	return n, err
+	if err != nil {
+		return 0, err
+	}
+	return len(p), nil
 }
 
 // noteResponse examines an answer before authentication. The client is authenticated
-// when the broker has accepted both steps of SCRAM.
-func (c *conn) noteResponse(p []byte) {
+// when the broker has accepted both steps of SCRAM. It returns the request, or nil.
+func (c *conn) noteResponse(p []byte) *header {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	h := c.asked
 	c.asked = nil
 	if h == nil || kmsg.Key(h.key) != kmsg.SASLAuthenticate {
-		return
+		return h
 	}
 	resp := kmsg.NewPtrSASLAuthenticateResponse()
 	resp.Version = h.version
 	if err := resp.ReadFrom(p[min(len(p), h.answerSize()):]); err != nil || resp.ErrorCode != 0 {
-		return
+		return h
 	}
 	if c.steps++; c.steps == scramSteps {
 		c.front.admit()
 		c.authenticated.Store(true)
 		_ = c.SetReadDeadline(time.Now().Add(c.front.limits.idle)) // ignored: a closed connection is not read again
 	}
-}
-
-// answerSize returns the size of the header of the answer to h: the length, the
-// correlation ID and no tags.
-func (h header) answerSize() int {
-	if h.flexible {
-		return 9
-	}
-	return 8
+	return h
 }
 
 // Close closes the connection. If the authentication failed, the broker closes
@@ -209,11 +207,7 @@ func (c *conn) Close() error {
 func (c *conn) deny(h header) {
 	resp := kmsg.NewPtrSASLAuthenticateResponse()
 	resp.Version, resp.ErrorCode, resp.ErrorMessage = h.version, kerr.SaslAuthenticationFailed.Code, &c.front.login
-	p := make([]byte, h.answerSize())
-	binary.BigEndian.PutUint32(p[4:], uint32(h.correlation))
-	p = resp.AppendTo(p)
-	binary.BigEndian.PutUint32(p, uint32(len(p)-4))
 	_ = c.SetWriteDeadline(time.Now().Add(time.Second))
-	_, _ = c.Conn.Write(p) // ignored: the connection is closed next
+	_, _ = c.Conn.Write(h.answer(resp)) // ignored: the connection is closed next
 	_ = c.front.refuse(refusedSecret, c, errors.New("the user, the secret or the mechanism is wrong"))
 }

@@ -229,3 +229,14 @@ func TestAcceptingGoesOnAfterErrors(t *testing.T) {
 	t.Cleanup(func() { require.NoError(t, accepted.Close()) })
 	require.True(t, f.accepting.Load())
 }
+
+func TestLoginIsOfferedAsByKafka(t *testing.T) {
+	t.Parallel()
+	c := dial(t, start(t, Options{}))
+	for _, version := range []int16{0, 3} {
+		resp := c.ask(&kmsg.ApiVersionsRequest{Version: version, ClientSoftwareName: "test", ClientSoftwareVersion: "1"})
+		require.Contains(t, resp.(*kmsg.ApiVersionsResponse).ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: kmsg.SASLHandshake.Int16(), MaxVersion: 1})
+	}
+	resp := c.ask(&kmsg.SASLHandshakeRequest{Version: 1, Mechanism: Mechanism})
+	require.Equal(t, []string{Mechanism}, resp.(*kmsg.SASLHandshakeResponse).SupportedMechanisms)
+}

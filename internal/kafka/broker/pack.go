@@ -3,9 +3,12 @@ package broker
 import (
 	"bytes"
 	"math"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
 // packedBatchBytes is the size of the records, before compression, at which a packed batch
@@ -59,7 +62,16 @@ func (k *packer) cover(end int64) {
 	}
 }
 
-// packed reports whether a packer may have written the batch.
-func (b batch) packed() bool {
-	return b.pid() < 0 && (b.control() || kgo.CompressionCodecType(b.attributes()&attrCodec) == kgo.CodecZstd)
+// packed reports whether a packer with that codec may have written the batch.
+func (b batch) packed(codec kgo.CompressionCodecType) bool {
+	return b.pid() < 0 && (b.control() || kgo.CompressionCodecType(b.attributes()&attrCodec) == codec)
+}
+
+// packedWith returns the codec of a topic's packed batches. Topics that may hold the messages
+// of jobs get gzip, the only one that all clients read as they are installed.
+func (t *topicEntry) packedWith() (kgo.CompressionCodec, kgo.CompressionCodecType) {
+	if strings.HasPrefix(t.Name, topic.DefaultPrefix) {
+		return kgo.ZstdCompression(), kgo.CodecZstd
+	}
+	return kgo.GzipCompression(), kgo.CodecGzip
 }

@@ -55,7 +55,7 @@ func nextRewrite(t *topicEntry, p *partition, within bounds) (*rewrite, error) {
 			return nil, err
 		}
 		if dirty < 0 {
-			if packed, err := p.packed(p.segments[i-1]); err != nil {
+			if packed, err := p.packed(t, p.segments[i-1]); err != nil {
 				return nil, err
 			} else if !packed {
 				dirty = i - 1
@@ -91,14 +91,15 @@ func sum(all []int64) (n int64) {
 }
 
 // packed reports whether a segment begins with a packed batch and has no transactions.
-func (p *partition) packed(base int64) (bool, error) {
+func (p *partition) packed(t *topicEntry, base int64) (bool, error) {
 	f, err := os.Open(p.path(base, ".dat"))
 	if err != nil {
 		return false, err
 	}
 	defer func() { _ = f.Close() }()
+	_, codec := t.packedWith()
 	first := make(batch, batchHeader)
-	if _, err := io.ReadFull(f, first); err != nil || !first.packed() {
+	if _, err := io.ReadFull(f, first); err != nil || !first.packed(codec) {
 		return false, err
 	}
 	idx, err := os.ReadFile(p.path(base, ".idx"))
@@ -115,7 +116,8 @@ var errOpen = errors.New("a transaction is open")
 
 // build computes the content.
 func (r *rewrite) build(now time.Time) error {
-	compressor, err := kgo.DefaultCompressor(kgo.ZstdCompression())
+	codec, _ := r.topic.packedWith()
+	compressor, err := kgo.DefaultCompressor(codec)
 	if err != nil {
 		return err
 	}

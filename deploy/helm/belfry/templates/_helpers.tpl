@@ -49,6 +49,9 @@ app.kubernetes.io/component: {{ .component }}
 {{- with .Values.kafka.connectTimeout }}
 - {name: BELFRY_CONNECT_TIMEOUT, value: {{ . | quote }}}
 {{- end }}
+{{- with .Values.kafka.compression }}
+- {name: BELFRY_COMPRESSION, value: {{ . | quote }}}
+{{- end }}
 {{- with .Values.kafka.requestTimeout }}
 - {name: BELFRY_REQUEST_TIMEOUT, value: {{ . | quote }}}
 {{- end }}

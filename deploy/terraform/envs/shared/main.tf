@@ -34,6 +34,12 @@ variable "public_access_cidrs" {
   default     = []
 }
 
+variable "message_topics" {
+  description = "With IAM, the topics that jobs may send messages to, such as billing.*."
+  type        = list(string)
+  default     = []
+}
+
 variable "kafka_auth" {
   description = "How Belfry logs in to Kafka: scram or iam."
   type        = string
@@ -80,7 +86,7 @@ module "msk" {
   client_cidr   = module.network.cidr
   instance_type = local.broker_type
   log_group     = module.observability.log_groups["kafka"]
-  iam_pods      = var.kafka_auth == "iam" ? { eks_cluster = module.eks.name } : null
+  iam_pods      = var.kafka_auth == "iam" ? { eks_cluster = module.eks.name, message_topics = var.message_topics } : null
 }
 
 module "eks" {

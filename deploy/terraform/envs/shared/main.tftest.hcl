@@ -75,7 +75,12 @@ run "access_is_passed_on" {
 
 run "iam_replaces_the_password" {
   variables {
-    kafka_auth = "iam"
+    kafka_auth     = "iam"
+    message_topics = ["billing.*"]
+  }
+  assert {
+    condition     = strcontains(module.msk.iam_policy, "123456789012:topic/made-up/1/billing.*")
+    error_message = "the role may send messages to message_topics"
   }
   assert {
     condition     = yamldecode(output.values).kafka.brokers == "b-1:9098" && yamldecode(output.values).kafka.sasl == { mechanism = "AWS_MSK_IAM" }

@@ -6,6 +6,7 @@ variable "iam_pods" {
     namespace       = optional(string, "belfry")
     service_account = optional(string, "belfry")
     prefix          = optional(string, "belfry.") # of topics, groups and transactional IDs
+    message_topics  = optional(list(string), [])  # that jobs send messages to
   })
   default = null
 }
@@ -49,6 +50,11 @@ resource "aws_iam_role_policy" "pods" {
         Effect   = "Allow"
         Action   = formatlist("kafka-cluster:%s", actions)
         Resource = "${replace(aws_msk_cluster.this.arn, ":cluster/", ":${kind}/")}/${var.iam_pods.prefix}*"
+      }],
+      [for topic in var.iam_pods.message_topics : {
+        Effect   = "Allow"
+        Action   = ["kafka-cluster:DescribeTopic", "kafka-cluster:WriteData"]
+        Resource = "${replace(aws_msk_cluster.this.arn, ":cluster/", ":topic/")}/${topic}"
       }],
     )
   })

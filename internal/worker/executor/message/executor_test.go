@@ -153,6 +153,7 @@ func TestMessageHasKeyValueAndHeaders(t *testing.T) {
 	w.requireCommitted("")
 	r := w.records("ticks")[0]
 	require.Equal(t, "eu", string(r.Key))
+	require.Zero(t, r.Attrs.CompressionType(), "every client reads it")
 	require.NotNil(t, r.Value, "an empty value is no tombstone")
 	headers := map[string]string{}
 	for _, h := range r.Headers {

@@ -99,7 +99,8 @@ func (l *pool) maintain(ctx context.Context, id string) {
 func (l *pool) open(ctx context.Context, id string) (*producer, error) {
 	p := &producer{discarded: make(chan func(), 1)}
 	var err error
-	if p.Client, err = l.kafka.Transactional(id, kgo.WithHooks(p)); err != nil {
+	// Consumers that lack a codec stop at the first batch that has it.
+	if p.Client, err = l.kafka.Transactional(id, kgo.WithHooks(p), kgo.ProducerBatchCompression(kgo.NoCompression())); err != nil {
 		return nil, err
 	}
 	if _, _, err := p.ProducerID(ctx); err != nil {

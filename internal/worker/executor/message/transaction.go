@@ -37,7 +37,7 @@ func (e *Executor) send(q *queue, batch []*message) {
 		finish(batch, notSent(err))
 		return
 	}
-	if !write(ctx, p, batch) || !confirm(batch) {
+	if !e.write(ctx, p, batch) || !confirm(batch) {
 		e.discard(q, p)
 		return
 	}
@@ -78,7 +78,7 @@ func (e *Executor) address(name string, batch []*message) []*message {
 		finish(batch, result{status: statusRefused, err: err})
 		return nil
 	case err != nil:
-		finish(batch, failure(name, err, 1))
+		finish(batch, e.failure(name, err, 1))
 		return nil
 	}
 	return slices.DeleteFunc(batch, func(m *message) bool {
@@ -93,7 +93,7 @@ func (e *Executor) address(name string, batch []*message) []*message {
 
 // write begins a transaction and writes the messages, and then their `finished` events. If it
 // returns false, all messages have their results.
-func write(ctx context.Context, p *producer, batch []*message) bool {
+func (e *Executor) write(ctx context.Context, p *producer, batch []*message) bool {
 	records := make([]*kgo.Record, len(batch))
 	for i, m := range batch {
 		records[i] = m.record
@@ -103,7 +103,7 @@ func write(ctx context.Context, p *producer, batch []*message) bool {
 		_, err = kafka.ProduceByLeader(ctx, p.Client, records)
 	}
 	if err != nil {
-		r := failure(batch[0].record.Topic, err, len(batch))
+		r := e.failure(batch[0].record.Topic, err, len(batch))
 		// A producer that was fenced while it was idle learns it here.
 		r.again = r.again || kafka.Classify(err) == kafka.ClassFenced
 		finish(batch, r)
@@ -120,11 +120,11 @@ func write(ctx context.Context, p *producer, batch []*message) bool {
 }
 
 // failure returns the result of that many messages for which a topic has answered with err.
-func failure(name string, err error, messages int) result {
+func (e *Executor) failure(name string, err error, messages int) result {
 	invalid := kafka.Classify(err) == kafka.ClassTooLarge || errors.Is(err, kerr.InvalidRecord) || errors.Is(err, kerr.InvalidTopicException)
 	switch {
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
-		return result{status: statusRefused, err: fmt.Errorf("the worker lacks the right WRITE on topic %s; \"belfry acls worker --policy FILE --apply\" grants it", name)}
+		return result{status: statusRefused, err: e.pool.kafka.SASL.WriteDenied(name)}
 	case invalid && messages > 1: // Kafka refuses whole batches
 		return result{again: true, alone: true}
 	case invalid:
