@@ -22,6 +22,7 @@
 //
 //	waiting notices of a target          500; then the oldest is given up
 //	waiting recoveries of a target       2,000 more; then the oldest is given up
+//	mails with deferred recipients       100 of a target; then new ones are not tried again
 //	notices held while catching up       10,000; then the oldest is dispatched
 //	results that wait for Kafka          2,000; then reading pauses
 //	notices in a message                 20, or one if each is an incident

@@ -7,6 +7,8 @@ import (
 	"net"
 	netmail "net/mail"
 	"net/url"
+	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,8 +21,8 @@ import (
 const (
 	// maxRecipients is the number of recipients that every mail server must accept.
 	maxRecipients = 100
-	// maxSubject is the maximum length of a subject, in characters.
-	maxSubject = 200
+	// maxSubjectJob is the maximum length of a job's name in a subject, in characters.
+	maxSubjectJob = 160
 )
 
 // emailSettings are the settings that only a target of KindEmail has.
@@ -32,11 +34,15 @@ type emailSettings struct {
 	roots *x509.CertPool
 	// plain turns STARTTLS off.
 	plain bool
+	// helo is the name in the greeting, or empty for the default.
+	helo string
+	// tokens is nil unless the login is by XOAUTH2.
+	tokens *tokenSource
 }
 
 // parseEmailTarget returns a target of KindEmail, whose URL always has a port.
 func parseEmailTarget(name string, f fileTarget, folder string) (Target, error) {
-	t := Target{Name: name, Kind: KindEmail, email: emailSettings{user: f.User, plain: f.Plain}}
+	t := Target{Name: name, Kind: KindEmail, email: emailSettings{user: f.User, plain: f.Plain, helo: f.Helo}}
 	address, err := addressOf(f.URL, folder, f.URLFile)
 	if err != nil {
 		return t, err
@@ -47,7 +53,9 @@ func parseEmailTarget(name string, f fileTarget, folder string) (Target, error) 
 		return t, errors.New("url must be smtp://HOST[:PORT] for STARTTLS, or smtps://HOST[:PORT] for TLS")
 	case t.URL.User != nil:
 		return t, errors.New("url must not contain a user name or password; use user and secret_file")
-	case (f.User == "") != (f.SecretFile == ""):
+	case !regexp.MustCompile(`^([A-Za-z0-9._-]{0,255}|\[[A-Za-z0-9.:]{2,50}\])$`).MatchString(f.Helo):
+		return t, errors.New("helo must be a host's name, such as cron.example.org, or an address in brackets")
+	case (f.User == "") != (f.SecretFile == "") && !f.hasOAuth():
 		return t, errors.New("user and secret_file, the file with the password, belong together")
 	case f.Plain && (t.URL.Scheme == "smtps" || f.User != "" || f.CAFile != ""):
 		return t, errors.New("plain turns encryption off, so it cannot be used with smtps://, user or ca_file")
@@ -74,7 +82,9 @@ func parseEmailTarget(name string, f fileTarget, folder string) (Target, error) 
 			return t, errors.New("ca_file contains no PEM certificate")
 		}
 	}
-	if f.SecretFile != "" {
+	if f.hasOAuth() {
+		t.email.tokens, err = parseOAuth(&f, folder)
+	} else if f.SecretFile != "" {
 		t.Secret, err = readSecret("secret_file", folder, f.SecretFile, true)
 	}
 	return t, err
@@ -108,7 +118,8 @@ func (t *Target) emailOf(notices []run.Notice, from origin, now time.Time) *mail
 	for i := range notices {
 		ids = append(ids, notices[i].ID)
 	}
-	subject := fmt.Sprintf("[Belfry] %s: %s", notices[0].Job, strings.ReplaceAll(string(notices[0].When), "_", " "))
+	named := worst(notices)
+	subject := fmt.Sprintf("[Belfry] %s: %s", truncate(named.Job, maxSubjectJob), strings.ReplaceAll(string(named.When), "_", " "))
 	if len(notices) > 1 {
 		subject += fmt.Sprintf(", and %d more", len(notices)-1)
 	}
@@ -116,12 +127,20 @@ func (t *Target) emailOf(notices []run.Notice, from origin, now time.Time) *mail
 	m := mail.NewMsg(mail.WithNoDefaultUserAgent())
 	m.FromMailAddress(t.email.from)
 	m.ToMailAddress(t.email.to...)
-	m.Subject(truncate(oneLine(terminal.Plain(subject)), maxSubject))
+	m.Subject(oneLine(terminal.Plain(subject)))
 	m.SetDateWithValue(now)
 	m.SetMessageIDWithValue(run.NoticeID(ids...) + sender[strings.LastIndexByte(sender, '@'):])
 	m.SetGenHeader("Auto-Submitted", "auto-generated") // RFC 3834: no out-of-office replies
 	m.SetBodyString(mail.TypeTextPlain, emailText(notices, from))
 	return m
+}
+
+// worst returns the first of the notices with the highest severity.
+func worst(notices []run.Notice) run.Notice {
+	rank := func(n *run.Notice) int {
+		return slices.Index([]string{"info", "warning", "error", "critical"}, severity(n.When))
+	}
+	return slices.MaxFunc(notices, func(a, b run.Notice) int { return rank(&a) - rank(&b) })
 }
 
 // emailText returns the body of a mail. Output is indented, which sets it apart from

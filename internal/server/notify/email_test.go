@@ -21,15 +21,17 @@ import (
 	"github.com/emersion/go-smtp"
 	"github.com/stretchr/testify/require"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 const mailPassword = "correct horse"
 
 // mailServer is an SMTP server on loopback that keeps what it accepts. It rejects addresses
-// and texts that contain "rejected", and defers "greylisted" once.
+// and texts that contain "rejected", and defers "greylisted" once and "full" always.
 type mailServer struct {
 	implicit, noTLS bool
+	helo            string // required in the greeting; "" for any
 	mechanism       string // required for a login; "" for none
 
 	addr string
@@ -97,6 +99,9 @@ func (s *mailSession) Auth(mechanism string) (sasl.Server, error) {
 		}
 		return nil
 	}
+	if mechanism == "XOAUTH2" {
+		return xoauth2Server{s}, nil
+	}
 	if mechanism == sasl.Login {
 		return &loginServer{check: check}, nil
 	}
@@ -139,6 +144,12 @@ func (s *mailSession) Mail(from string, _ *smtp.MailOptions) error {
 func (s *mailSession) Rcpt(to string, _ *smtp.RcptOptions) error {
 	s.server.mu.Lock()
 	defer s.server.mu.Unlock()
+	if s.server.helo != "" && s.conn.Hostname() != s.server.helo {
+		return &smtp.SMTPError{Code: 504, Message: "Helo command rejected"}
+	}
+	if strings.Contains(to, "full") {
+		return &smtp.SMTPError{Code: 452, Message: "over quota"}
+	}
 	if strings.Contains(to, "greylisted") && !s.server.deferred {
 		s.server.deferred = true
 		return &smtp.SMTPError{Code: 451, Message: "later"}
@@ -182,7 +193,7 @@ func mailSettings(t *testing.T, addr, ca, fields, allow string) Settings {
 	t.Helper()
 	s, err := Load(writeSettings(t, map[string]string{
 		"targets.yaml": fmt.Sprintf("targets:\n  mail: {kind: email, %s}\nallow: [%s]\n", strings.ReplaceAll(fields, "ADDR", addr), allow),
-		"ca":           ca, "password": "\ufeff" + mailPassword + "\r\n", "wrong": "wrong horse",
+		"ca":           ca, "password": "\ufeff" + mailPassword + "\r\n", "wrong": "wrong horse", "token": "good-token\n",
 	}))
 	require.NoError(t, err)
 	return s
@@ -198,6 +209,7 @@ func deliverMail(t *testing.T, m *mailServer, fields string, notices ...run.Noti
 		batch = append(batch, &item{notice: n, queuedAt: time.Now(), done: func(_ int, err error) { results[i] = err }})
 	}
 	require.True(t, o.deliver(t.Context(), batch))
+	o.retries.Wait()
 	return results
 }
 
@@ -219,6 +231,8 @@ func TestEmailIsDelivered(t *testing.T) {
 		"STARTTLS":   {&mailServer{mechanism: sasl.Plain}, starttls + withLogin},
 		"TLS":        {&mailServer{implicit: true, mechanism: sasl.Plain}, `url: "smtps://ADDR", ca_file: ca, ` + withLogin},
 		"AUTH LOGIN": {&mailServer{mechanism: sasl.Login}, starttls + withLogin},
+		"helo":       {&mailServer{helo: "cron.example.org"}, starttls + "helo: cron.example.org, "},
+		"token file": {&mailServer{mechanism: "XOAUTH2"}, starttls + "user: belfry, oauth_token_file: token, "},
 		"no login":   {&mailServer{}, starttls},
 		"plain":      {&mailServer{noTLS: true}, `url: "smtp://ADDR", plain: true, `},
 	} {
@@ -260,6 +274,9 @@ func TestRefusedEmailNamesSetting(t *testing.T) {
 	}{
 		"wrong password":    {&mailServer{mechanism: sasl.Plain}, starttls + "user: belfry, secret_file: wrong, " + addresses, "code 535; check user and secret_file"},
 		"no login":          {&mailServer{mechanism: sasl.Plain}, starttls + addresses, "needs user and secret_file: 530"},
+		"reason":            {&mailServer{mechanism: sasl.Login}, starttls + "user: belfry, secret_file: wrong, " + addresses, "not the password: ***"},
+		"greeting":          {&mailServer{helo: "cron.example.org"}, starttls + addresses, "set helo to this host's full name: 504"},
+		"only XOAUTH2":      {&mailServer{mechanism: "XOAUTH2"}, starttls + withLogin + addresses, "use oauth_token_url"},
 		"no AUTH":           {&mailServer{}, starttls + withLogin + addresses, "remove user and secret_file"},
 		"no STARTTLS":       {&mailServer{noTLS: true}, starttls + withLogin + addresses, "offers no STARTTLS"},
 		"unknown CA":        {&mailServer{}, `url: "smtp://ADDR", ` + addresses, "check ca_file"},
@@ -303,9 +320,40 @@ func TestOtherRecipientsGetEmailOnce(t *testing.T) {
 		require.ErrorContains(t, err, "refused rejected@example.org, but the others have the mail")
 	}
 	got := m.all()
-	require.Len(t, got, 1)
-	require.Equal(t, []string{"ops@example.org", "greylisted@example.org"}, got[0].to)
+	require.Len(t, got, 2)
+	require.Equal(t, []string{"ops@example.org"}, got[0].to)
+	require.Equal(t, []string{"greylisted@example.org"}, got[1].to)
 	require.Contains(t, got[0].text, "failing, and 1 more")
+}
+
+func TestFullMailboxDelaysNobodyElse(t *testing.T) {
+	m, p := new(mailServer).start(t), fastTiming()
+	p.initialBackoff = time.Hour
+	o := newService(Options{Settings: mailSettings(t, m.addr, m.ca, starttls+"from: a@example.org, to: [full@example.org, ops@example.org]", "127.0.0.1")}, p).outbox["mail"]
+	t.Cleanup(o.retries.Wait)
+	var results []error
+	for range maxDeferred + 1 {
+		it := &item{notice: failing("n"), queuedAt: time.Now(), done: func(_ int, err error) { results = append(results, err) }}
+		require.True(t, o.deliver(t.Context(), []*item{it}))
+	}
+	require.Len(t, m.all(), maxDeferred+1)
+	require.Len(t, results, 1)
+	require.ErrorIs(t, results[0], errTooMany)
+	require.ErrorContains(t, results[0], "full@example.org for now, but the others have the mail: 452")
+}
+
+func TestSubjectNamesWorstNotice(t *testing.T) {
+	m := new(mailServer).start(t)
+	deliverMail(t, m, starttls+addresses, run.Notice{Job: "a", When: job.WhenRecovered}, run.Notice{Job: "b", When: job.WhenLate},
+		failing("n"), run.Notice{Job: "c", When: job.WhenFailed})
+	header, _ := readMail(t, m.all()[0].text)
+	require.Equal(t, "[Belfry] reports/nightly: failing, and 3 more", header.Get("Subject"))
+}
+
+func TestDefaultHelo(t *testing.T) {
+	require.Equal(t, "a.example.org", defaultHelo("a.example.org", &net.TCPAddr{IP: net.IPv6loopback}))
+	require.Equal(t, "[IPv6:::1]", defaultHelo("a", &net.TCPAddr{IP: net.IPv6loopback}))
+	require.Equal(t, "[192.0.2.1]", defaultHelo("a", &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1)}))
 }
 
 func TestRejectedTextCostsOnlyItsNotice(t *testing.T) {
@@ -326,6 +374,9 @@ func TestEmailSettings(t *testing.T) {
 		`kind: email, url: "e.org:587"`:                             "url must be smtp://HOST",
 		`kind: email, url: "smtp://me:secret@e.org"`:                "use user and secret_file",
 		`kind: slack, url: "https://e.org", to: a@e.org`:            "only for the kind email",
+		server + "helo: a b":                                        "helo must be",
+		server + addresses + ", oauth_token_file: password":         "needs user",
+		server + addresses + ", user: me, oauth_client_id: a":       "XOAUTH2 needs",
 		server + "user: me":                                         "belong together",
 		server + withLogin + "plain: true":                          "plain turns encryption off",
 		server + "to: a@e.org":                                      "from must be one address",

@@ -1,8 +1,11 @@
 package notify
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"net/mail"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -19,6 +22,8 @@ const (
 	// a limit of their own, because incidents stay open without them.
 	maxWaiting    = 500
 	maxRecoveries = 2000
+	// maxDeferred is the maximum number of a target's mails that wait for some of their recipients.
+	maxDeferred = 100
 	// maxRetryAfter is the maximum delay that a target can ask for.
 	maxRetryAfter = 15 * time.Minute
 )
@@ -45,6 +50,10 @@ type item struct {
 	notice   run.Notice
 	queuedAt time.Time
 	attempts int
+	// deferred is nil until some recipients have the mail, and then holds those that are tried again.
+	// rejected names those that were refused for good in the meantime.
+	deferred []*mail.Address
+	rejected error
 	// revoked is set when another server becomes responsible for the notice. It is
 	// nil if this never happens.
 	revoked *atomic.Bool
@@ -64,6 +73,10 @@ type outbox struct {
 	mu      sync.Mutex
 	waiting []*item
 	wake    chan struct{}
+
+	// retries has a goroutine for each mail with deferred recipients, and deferred counts them.
+	retries  sync.WaitGroup
+	deferred atomic.Int32
 }
 
 var errTooMany = errors.New("too many notices are waiting for the target")
@@ -116,6 +129,7 @@ func withoutRevoked(items []*item) []*item {
 
 // run sends messages until ctx ends.
 func (o *outbox) run(ctx context.Context) {
+	defer o.retries.Wait()
 	for {
 		select {
 		case <-ctx.Done():
@@ -150,22 +164,62 @@ func (o *outbox) deliver(ctx context.Context, batch []*item) bool {
 			it.attempts++
 		}
 		why, _ := errors.AsType[*sendError](err)
-		if err == nil || why == nil || why.permanent || why.partial {
-			if err != nil && len(batch) > 1 && (why == nil || !why.partial) {
-				return o.deliverEach(ctx, batch)
+		switch refused := err != nil && (why == nil || why.permanent); {
+		case why != nil && len(why.deferred) > 0:
+			if o.deferRecipients(ctx, batch, why) {
+				return true
 			}
+		case refused && len(batch) > 1:
+			return o.deliverEach(ctx, batch)
+		case refused || err == nil || why.partial:
 			finish(batch, err)
 			return true
 		}
 		o.metrics.failed.WithLabelValues(o.target.Name).Inc()
 		if batch = o.dropExpired(batch, err); len(batch) == 0 {
-			return true
+			return sleep(ctx, why.retryAfter) // it also applies to the next message
 		}
 		if !sleep(ctx, max(wait, why.retryAfter)) {
 			return false
 		}
 		wait = min(2*wait, o.timing.maxBackoff)
 	}
+}
+
+// deferRecipients notes who still lacks a mail. The first time, it takes the batch over and returns
+// true: it goes on in the background, so that one full mailbox does not hold up the next mails.
+func (o *outbox) deferRecipients(ctx context.Context, batch []*item, why *sendError) bool {
+	first := batch[0].deferred == nil
+	for _, it := range batch {
+		it.deferred = why.deferred
+		if why.rejected != nil {
+			it.rejected = both(it.rejected, why.rejected)
+		}
+	}
+	if !first {
+		return false
+	}
+	o.metrics.failed.WithLabelValues(o.target.Name).Inc()
+	if o.deferred.Load() >= maxDeferred {
+		finish(batch, both(why, errTooMany))
+		return true
+	}
+	o.deferred.Add(1)
+	o.retries.Go(func() {
+		defer o.deferred.Add(-1)
+		if sleep(ctx, o.timing.initialBackoff) {
+			o.deliver(ctx, batch)
+		}
+	})
+	return true
+}
+
+// both is like errors.Join, on one line.
+func both(a, b error) error {
+	if a == nil || b == nil {
+		return cmp.Or(a, b)
+	}
+	return fmt.Errorf("%w; %w", a, b)
 }
 
 // deliverEach delivers each notice of a refused message alone, because the target
@@ -195,7 +249,7 @@ func (o *outbox) dropExpired(batch []*item, err error) []*item {
 
 func finish(batch []*item, err error) {
 	for _, it := range batch {
-		it.done(it.attempts, err)
+		it.done(it.attempts, both(it.rejected, err))
 	}
 }
 
@@ -206,18 +260,21 @@ func (o *outbox) send(ctx context.Context, batch []*item) error {
 		notices[i] = it.notice
 	}
 	if o.target.Kind == KindEmail {
-		return o.sender.sendEmail(ctx, &o.target, o.target.emailOf(notices, o.origin, time.Now()))
+		return o.sender.sendEmail(ctx, &o.target, o.target.emailOf(notices, o.origin, time.Now()), batch[0].deferred)
 	}
 	requests, err := o.target.requests(notices, o.origin, time.Now())
 	if err != nil {
 		return err
 	}
+	var refused error // an incident that cannot be closed must not keep the others open
 	for _, r := range requests {
-		if err := o.sender.send(ctx, &o.target, r.header, r.body); err != nil {
+		err := o.sender.send(ctx, &o.target, r.header, r.body)
+		if why, ok := errors.AsType[*sendError](err); ok && !why.permanent {
 			return err
 		}
+		refused = cmp.Or(refused, err)
 	}
-	return nil
+	return refused
 }
 
 // sleep waits. It returns false if ctx ended before.

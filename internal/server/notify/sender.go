@@ -9,16 +9,19 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"net/mail"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/egress"
+	"github.com/belfry-cron/belfry/internal/core/redact"
 )
 
 // maxResponse is the maximum size of a response that is read, and maxQuoted of
 // the part quoted in an error, in bytes.
-const maxResponse, maxQuoted = 16 << 10, 200
+const maxResponse, maxQuoted = 16 << 10, 300
 
 // sender sends messages to targets whose address is allowed.
 type sender struct {
@@ -64,8 +67,11 @@ type sendError struct {
 	// never accept this message.
 	retryAfter time.Duration
 	permanent  bool
-	// partial means that some recipients have the message, so it must not be sent again.
-	partial bool
+	// partial means that some recipients have the message, so it may only be sent again to
+	// those in deferred. If there are any, rejected names those that will never get it, or is nil.
+	partial  bool
+	deferred []*mail.Address
+	rejected *sendError
 }
 
 func (t *sendError) Error() string { return t.message }
@@ -85,7 +91,18 @@ func (s sender) send(ctx context.Context, t *Target, header http.Header, body []
 	}
 	defer func() { _ = response.Body.Close() }()
 	text, _ := io.ReadAll(io.LimitReader(response.Body, maxResponse))
-	return checkResponse(response, text)
+	return checkResponse(response, []byte(t.secrets().Mask(string(text))))
+}
+
+// secrets returns what a target's answer must not pass on. The addresses of chats hold tokens.
+func (t *Target) secrets() *redact.Secrets {
+	const shortestToken = 16
+	parts := strings.Split(t.URL.Path, "/")
+	for _, values := range t.URL.Query() {
+		parts = append(parts, values...)
+	}
+	parts = slices.DeleteFunc(parts, func(part string) bool { return len(part) < shortestToken })
+	return redact.New(append(parts, string(t.Secret), t.URL.RawQuery)...)
 }
 
 // redactURL removes the address from an error, because it can be secret.
@@ -112,6 +129,7 @@ func checkResponse(response *http.Response, text []byte) error {
 	switch {
 	case code >= 300 && code < 400:
 		message += "; redirects are not followed, so configure the final URL"
+	case response.Header.Get("Retry-After") != "":
 	case code == http.StatusBadRequest, code == http.StatusRequestEntityTooLarge, code == http.StatusUnprocessableEntity:
 		return &sendError{message: message, permanent: true}
 	}

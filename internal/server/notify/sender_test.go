@@ -3,13 +3,17 @@ package notify
 import (
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"net/netip"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/egress"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 // TestCheckAddress checks that other addresses must be
@@ -49,4 +53,37 @@ func TestSenderRefusesPrivateAddress(t *testing.T) {
 	err = newSender(localSettings(), time.Second).send(t.Context(), &target, nil, []byte("{}"))
 	require.ErrorContains(t, err, "redirects are not followed")
 	require.Len(t, inner.all(), 1)
+}
+
+// outboxFor returns the outbox of a PagerDuty target that h serves.
+func outboxFor(t *testing.T, h http.HandlerFunc) *outbox {
+	t.Helper()
+	server := httptest.NewServer(h)
+	t.Cleanup(server.Close)
+	s, err := Load(writeSettings(t, map[string]string{
+		"targets.yaml": `{allow: [127.0.0.1], targets: {a: {kind: pagerduty, secret_file: key, url: "` + server.URL + `/hooks/hush0123456789abcdef"}}}`,
+		"key":          "hush/key",
+	}))
+	require.NoError(t, err)
+	return newService(Options{Settings: s}, fastTiming()).outbox["a"]
+}
+
+func TestRefusalWithRetryAfterPasses(t *testing.T) {
+	o := outboxFor(t, func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Retry-After", "7")
+		http.Error(w, r.URL.Path+` hush\/key`, http.StatusBadRequest)
+	})
+	require.Equal(t, &sendError{message: "answered 400 Bad Request: /hooks/*** ***", retryAfter: 7 * time.Second},
+		o.send(t.Context(), []*item{{notice: failing("n")}}))
+}
+
+func TestRefusedIncidentDoesNotKeepOthersOpen(t *testing.T) {
+	var requests atomic.Int32
+	o := outboxFor(t, func(w http.ResponseWriter, _ *http.Request) {
+		if requests.Add(1) == 1 {
+			w.WriteHeader(http.StatusBadRequest)
+		}
+	})
+	require.ErrorContains(t, o.send(t.Context(), []*item{{notice: run.Notice{When: job.WhenRecovered, Closes: []string{"a", "b"}}}}), "400")
+	require.EqualValues(t, 2, requests.Load())
 }

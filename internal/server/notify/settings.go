@@ -72,6 +72,16 @@ type fileTarget struct {
 	User   string `yaml:"user"`
 	CAFile string `yaml:"ca_file"`
 	Plain  bool   `yaml:"plain"`
+	Helo   string `yaml:"helo"`
+
+	// These are for a login to a mail server with XOAUTH2.
+	TokenURL         string   `yaml:"oauth_token_url"`
+	ClientID         string   `yaml:"oauth_client_id"`
+	ClientSecretFile string   `yaml:"oauth_client_secret_file"`
+	RefreshTokenFile string   `yaml:"oauth_refresh_token_file"`
+	Scopes           []string `yaml:"oauth_scopes"`
+	OAuthCA          string   `yaml:"oauth_ca"`
+	TokenFile        string   `yaml:"oauth_token_file"`
 }
 
 // maxFile is the maximum size of a settings file and maxSecret that of a file
@@ -140,8 +150,8 @@ func parseTarget(name string, f fileTarget, folder string) (Target, error) {
 	default:
 		return t, errors.New("kind must be webhook, slack, pagerduty or email")
 	}
-	if f.From != "" || f.To != nil || f.User != "" || f.CAFile != "" || f.Plain {
-		return t, errors.New("from, to, user, ca_file and plain are only for the kind email")
+	if f.From != "" || f.To != nil || f.User != "" || f.CAFile != "" || f.Plain || f.Helo != "" || f.hasOAuth() {
+		return t, errors.New("from, to, user, ca_file, plain, helo and oauth_… are only for the kind email")
 	}
 	address, err := addressOf(address, folder, addressFile)
 	if err != nil {
@@ -186,9 +196,7 @@ func readSecret(field, folder, name string, isText bool) ([]byte, error) {
 
 // readNamed reads the file that a setting names, without surrounding white space.
 func readNamed(field, folder, name string, most int64, isText bool) ([]byte, error) {
-	if !filepath.IsAbs(name) {
-		name = filepath.Join(folder, name)
-	}
+	name = pathIn(folder, name)
 	text, err := readFile(name, most)
 	if failed, ok := errors.AsType[*fs.PathError](err); ok {
 		return nil, fmt.Errorf("%s must be the path of a file, relative to %s: %w", field, folder, failed.Err)
@@ -204,6 +212,14 @@ func readNamed(field, folder, name string, most int64, isText bool) ([]byte, err
 		return nil, fmt.Errorf("%s is empty", name)
 	}
 	return text, nil
+}
+
+// pathIn returns the path of a file that the settings in folder name.
+func pathIn(folder, name string) string {
+	if filepath.IsAbs(name) {
+		return name
+	}
+	return filepath.Join(folder, name)
 }
 
 func readFile(path string, most int64) ([]byte, error) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -11,12 +12,14 @@ import (
 	netmail "net/mail"
 	"net/textproto"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/wneessen/go-mail"
 	"github.com/wneessen/go-mail/smtp"
 
+	"github.com/belfry-cron/belfry/internal/core/redact"
 	"github.com/belfry-cron/belfry/internal/core/terminal"
 )
 
@@ -29,10 +32,17 @@ const (
 )
 
 // sendEmail sends a mail in a session of its own. The error is a *sendError. It takes the
-// steps of the session itself, so that an error can name the setting that was refused.
-func (s sender) sendEmail(ctx context.Context, t *Target, m *mail.Msg) error {
+// steps of the session itself, so that an error can name the setting that was refused. If
+// some recipients have the mail already, deferred holds those that are left.
+func (s sender) sendEmail(ctx context.Context, t *Target, m *mail.Msg, deferred []*netmail.Address) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, smtpTimeouts*s.timeout)
 	defer cancel()
+	secret := string(t.Secret)
+	if t.email.tokens != nil {
+		if secret, err = t.email.tokens.token(ctx, s); err != nil {
+			return &sendError{message: err.Error()}
+		}
+	}
 	conn, err := s.dial(ctx, "tcp", t.URL.Host)
 	if err != nil {
 		return smtpError("connecting to url", err)
@@ -44,11 +54,11 @@ func (s sender) sendEmail(ctx context.Context, t *Target, m *mail.Msg) error {
 		return err
 	}
 	if t.email.user != "" {
-		if err := t.login(c); err != nil {
+		if err := t.login(c, secret); err != nil {
 			return err
 		}
 	}
-	err = t.submit(c, m)
+	err = t.submit(c, m, deferred)
 	_ = c.Quit() // the server has already decided
 	return err
 }
@@ -70,12 +80,13 @@ func (t *Target) greet(conn net.Conn) (*smtp.Client, error) {
 		conn = tls.Client(conn, config)
 	}
 	c, err := smtp.NewClient(conn, t.URL.Hostname())
-	if err == nil {
-		host, _ := os.Hostname()
-		err = c.Hello(cmp.Or(host, "localhost"))
-	}
 	if err != nil {
 		return nil, smtpError("no greeting at url (smtps:// is for port 465, smtp:// for 587 and 25)", err)
+	}
+	host, _ := os.Hostname() // without a name, the address serves
+	name := cmp.Or(t.email.helo, defaultHelo(host, conn.LocalAddr()))
+	if err := c.Hello(name); err != nil {
+		return nil, smtpError("the server did not accept the greeting as "+name+"; check helo", err)
 	}
 	if implicit || t.email.plain {
 		return c, nil
@@ -89,60 +100,120 @@ func (t *Target) greet(conn net.Conn) (*smtp.Client, error) {
 	return c, nil
 }
 
-// login authenticates. Its errors have only the code of a reply, whose text may repeat
-// the password.
-func (t *Target) login(c *smtp.Client) error {
+// defaultHelo returns the host's name if that is a full one, and else its address (RFC 5321, section 4.1.4).
+func defaultHelo(host string, local net.Addr) string {
+	tcp, ok := local.(*net.TCPAddr)
+	switch {
+	case strings.Contains(host, ".") || !ok:
+		return host
+	case tcp.IP.To4() == nil:
+		return "[IPv6:" + tcp.IP.String() + "]"
+	}
+	return "[" + tcp.IP.String() + "]"
+}
+
+// login authenticates with a password or a token.
+func (t *Target) login(c *smtp.Client, secret string) error {
 	_, offered := c.Extension("AUTH")
+	mechanisms, user := strings.Fields(strings.ToUpper(offered)), t.email.user
 	var auth smtp.Auth
-	switch mechanisms := strings.Fields(strings.ToUpper(offered)); {
+	sent, advice := secret, "check user and secret_file"
+	switch offersOAuth := slices.Contains(mechanisms, "XOAUTH2"); {
+	case t.email.tokens != nil && !offersOAuth:
+		return &sendError{message: "the server offers no AUTH XOAUTH2; use secret_file in place of oauth_…, or check the port in url"}
+	case t.email.tokens != nil:
+		auth, sent = smtp.XOAuth2Auth(user, secret), "user="+user+"\x01auth=Bearer "+secret+"\x01\x01"
+		advice = "check user, the token's scopes, and that the client may send as this user"
 	case slices.Contains(mechanisms, "PLAIN"):
-		auth = smtp.PlainAuth("", t.email.user, string(t.Secret), t.URL.Hostname(), false)
+		auth, sent = smtp.PlainAuth("", user, secret, t.URL.Hostname(), false), "\x00"+user+"\x00"+secret
 	case slices.Contains(mechanisms, "LOGIN"):
-		auth = smtp.LoginAuth(t.email.user, string(t.Secret), t.URL.Hostname(), false)
+		auth = smtp.LoginAuth(user, secret, t.URL.Hostname(), false)
+	case offersOAuth:
+		return &sendError{message: "the server takes no passwords but XOAUTH2; use oauth_token_url in place of secret_file"}
 	default:
 		return &sendError{message: "the server offers neither AUTH PLAIN nor AUTH LOGIN; remove user and secret_file, or check the port in url"}
 	}
 	err := c.Auth(auth)
-	if reply, ok := errors.AsType[*textproto.Error](err); ok {
-		return &sendError{message: fmt.Sprintf("the server refused the login with code %d; check user and secret_file", reply.Code)}
-	}
-	if err != nil {
+	reply, refused := errors.AsType[*textproto.Error](err)
+	switch {
+	case err == nil:
+		return nil
+	case !refused:
 		return &sendError{message: "the server at url did not complete the login"}
+	case !isRejection(err):
+		advice = "it asks to try again later"
+	case t.email.tokens != nil:
+		t.email.tokens.cached.Store(nil)
+	case slices.Contains(mechanisms, "XOAUTH2"):
+		advice += ", or use oauth_token_url if it takes no passwords"
 	}
-	return nil
+	// A server may repeat what it got.
+	reason := redact.New(secret, base64.RawStdEncoding.EncodeToString([]byte(sent))).Mask(reply.Msg)
+	if len(secret) < redact.MinLength {
+		reason = strings.ReplaceAll(reason, secret, "***")
+	}
+	return &sendError{message: fmt.Sprintf("the server refused the login with code %d; %s: %s", reply.Code, advice, terminal.Plain(quote(reason)))}
 }
 
-// submit hands the mail over for all recipients that the server does not reject for good.
-// Only a rejected text is permanent: other refusals end when the settings are corrected.
-func (t *Target) submit(c *smtp.Client, m *mail.Msg) error {
-	c.SkipSMTPUTF8(true) // headers are encoded, and relays bounce such mail if the next hop lacks the extension
-	if err := c.Mail(envelope(t.email.from)); err != nil {
-		return smtpError("the server refused the sender; check from, and whether it needs user and secret_file", err)
+// refusals are the recipients that a server has refused in the same way, with its last reply.
+type refusals struct {
+	to   []*netmail.Address
+	last error
+}
+
+// describe returns an error whose text is format with the addresses, or nil if there are none.
+func (r refusals) describe(format string) *sendError {
+	if len(r.to) == 0 {
+		return nil
 	}
-	var rejected []string
-	var last error
-	for _, to := range t.email.to {
+	var all []string
+	for _, to := range r.to {
+		all = append(all, to.Address)
+	}
+	return smtpError(fmt.Sprintf(format, truncate(strings.Join(all, ", "), maxQuoted)), r.last)
+}
+
+// submit hands the mail over for all recipients that the server accepts now. only is nil for all of
+// them. Only a rejected text is permanent: other refusals end when the settings are corrected.
+func (t *Target) submit(c *smtp.Client, m *mail.Msg, only []*netmail.Address) error {
+	c.SkipSMTPUTF8(true) // headers are encoded, and relays bounce such mail if the next hop lacks the extension
+	if err := c.Mail(envelope(t.email.from)); isRejection(err) {
+		return smtpError("the server refused the sender; check from, and whether it needs user and secret_file", err)
+	} else if err != nil {
+		return smtpError("the server takes no mail for now", err)
+	}
+	recipients := only
+	if only == nil {
+		recipients = t.email.to
+	}
+	var rejected, deferred refusals
+	for _, to := range recipients {
 		if err := c.Rcpt(envelope(to)); isRejection(err) {
-			rejected, last = append(rejected, to.Address), err
+			rejected = refusals{append(rejected.to, to), err}
 		} else if err != nil {
-			return smtpError("the server did not accept "+to.Address+" in to for now", err)
+			deferred = refusals{append(deferred.to, to), err}
 		}
 	}
-	refused := "the server refused " + truncate(strings.Join(rejected, ", "), maxQuoted)
-	if len(rejected) == len(t.email.to) {
-		return smtpError(refused+"; check to, and whether it needs user and secret_file", last)
+	if len(rejected.to)+len(deferred.to) < len(recipients) {
+		if err := writeData(c, m); err != nil {
+			e := smtpError("the server did not accept the mail; check from, and the server's filters", err)
+			e.permanent = isRejection(err)
+			return e
+		}
+	} else if only == nil {
+		return cmp.Or(deferred.describe("the server did not accept %s for now"),
+			rejected.describe("the server refused %s; check to, and whether it needs user and secret_file"))
 	}
-	if err := writeData(c, m); err != nil {
-		e := smtpError("the server did not accept the mail; check from, and the server's filters", err)
-		e.permanent = isRejection(err)
-		return e
+	final := rejected.describe("the server refused %s, but the others have the mail; check to")
+	e := cmp.Or(deferred.describe("the server did not accept %s for now, but the others have the mail"), final)
+	if e == nil {
+		return nil
 	}
-	if last != nil {
-		e := smtpError(refused+", but the others have the mail; check to", last)
-		e.partial = true
-		return e
+	e.partial, e.deferred = true, deferred.to
+	if e != final {
+		e.rejected = final
 	}
-	return nil
+	return e
 }
 
 func writeData(c *smtp.Client, m *mail.Msg) error {
@@ -171,6 +242,13 @@ func smtpError(what string, err error) *sendError {
 		what = "the server's certificate is not trusted; check ca_file and the host in url"
 	}
 	why := err.Error()
+	if reply, ok := errors.AsType[*textproto.Error](err); ok {
+		why = fmt.Sprint(reply.Code, " ", reply.Msg)
+		// Many servers refuse a greeting only when they have seen a recipient.
+		if step, _, _ := strings.Cut(what, ";"); regexp.MustCompile(`(?i)\b(helo|ehlo)\b`).MatchString(why) {
+			what = step + "; set helo to this host's full name"
+		}
+	}
 	if errors.Is(err, net.ErrClosed) { // by sendEmail
 		why = "timeout"
 	}

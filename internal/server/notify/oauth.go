@@ -1,0 +1,76 @@
+package notify
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/url"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/kafka"
+)
+
+// tokenSource gets the tokens for XOAUTH2. Its settings are those of a login to Kafka.
+type tokenSource struct {
+	settings kafka.OAuth
+	cached   atomic.Pointer[cachedToken]
+}
+
+type cachedToken struct {
+	text    string
+	renewAt time.Time
+}
+
+func (f *fileTarget) oauth() kafka.OAuth {
+	return kafka.OAuth{
+		TokenURL: f.TokenURL, ClientID: f.ClientID, ClientSecretFile: f.ClientSecretFile, RefreshTokenFile: f.RefreshTokenFile,
+		Scopes: strings.Join(f.Scopes, " "), CAFile: f.OAuthCA, TokenFile: f.TokenFile,
+	}
+}
+
+func (f *fileTarget) hasOAuth() bool { return f.oauth() != kafka.OAuth{} }
+
+// parseOAuth returns the source of a target's tokens.
+func parseOAuth(f *fileTarget, folder string) (*tokenSource, error) {
+	a := f.oauth()
+	u, err := url.Parse(a.TokenURL)
+	switch {
+	case f.User == "" || f.SecretFile != "":
+		return nil, errors.New("a login with oauth_… needs user, the address of the mailbox, and no secret_file")
+	case a == kafka.OAuth{TokenFile: a.TokenFile}:
+	case a.TokenFile != "":
+		return nil, errors.New("oauth_token_file replaces the identity provider: remove it, or all other oauth_… settings")
+	case a.TokenURL == "" || a.ClientID == "" || a.ClientSecretFile == "":
+		return nil, errors.New("XOAUTH2 needs oauth_token_url, oauth_client_id and oauth_client_secret_file, or else oauth_token_file")
+	case err != nil || u.Host == "" || u.User != nil || u.Scheme != "https" && (u.Scheme != "http" || !net.ParseIP(u.Hostname()).IsLoopback()):
+		return nil, errors.New("oauth_token_url must begin with https://, and contain no user or password")
+	}
+	for _, file := range []struct {
+		field string
+		name  *string
+	}{{"oauth_client_secret_file", &a.ClientSecretFile}, {"oauth_refresh_token_file", &a.RefreshTokenFile}, {"oauth_ca", &a.CAFile}, {"oauth_token_file", &a.TokenFile}} {
+		if *file.name == "" {
+			continue
+		}
+		if _, err := readNamed(file.field, folder, *file.name, maxFile, true); err != nil {
+			return nil, err
+		}
+		*file.name = pathIn(folder, *file.name)
+	}
+	return &tokenSource{settings: a}, nil
+}
+
+// token returns a token that has at least half of its lifetime left. If that is not known, it gets a new one.
+func (t *tokenSource) token(ctx context.Context, s sender) (string, error) {
+	now := time.Now().Round(0) // the monotonic clock stands still while the host is suspended
+	if c := t.cached.Load(); c != nil && now.Before(c.renewAt) {
+		return c.text, nil
+	}
+	text, expires, err := t.settings.Token(ctx, s.dial)
+	if err == nil && !expires.IsZero() {
+		t.cached.Store(&cachedToken{text, now.Add(expires.Sub(now) / 2)})
+	}
+	return text, err
+}
