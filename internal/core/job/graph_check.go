@@ -268,23 +268,12 @@ func (c *graphChecker) inputFlaws(j *Job) (all []flaw) {
 			field: in.field, involved: c.upstream(j.Name), message: "no need declares an output for $" + in.variable,
 			hint: "the variable is " + InputPrefix + "JOB_OUTPUT: list the job in needs, and the output in that job's outputs",
 		}
-		if near := nearestInput(in.variable, sortedKeys(givers)); near != "" {
+		if near := NearestVariable(InputPrefix, in.variable, sortedKeys(givers)); near != "" {
 			f.hint = "did you mean $" + near + "? If not, add it to the outputs of that job"
 		}
 		all = append(all, f)
 	}
 	return all
-}
-
-// nearestInput is like nearest, but does not count the prefix as a likeness.
-func nearestInput(variable string, variables []string) string {
-	for i := range variables {
-		variables[i] = strings.TrimPrefix(variables[i], InputPrefix)
-	}
-	if near := nearest(strings.TrimPrefix(variable, InputPrefix), variables); near != "" {
-		return InputPrefix + near
-	}
-	return ""
 }
 
 // input is a use of a variable that begins with InputPrefix.

@@ -7,6 +7,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
 )
 
 // The findings of this file quote no value, which may be a secret.
@@ -58,7 +60,13 @@ func (c *checker) request(s *subject) {
 	if s.HTTP == nil {
 		return
 	}
+	if strings.Contains(s.HTTP.URL, "#") {
+		c.found(s, NotSent, "http.url", "the # and all that follows it are not sent", "write %23 for it, or remove that part")
+	}
 	for _, name := range slices.Sorted(maps.Keys(s.HTTP.Headers)) {
+		if strings.EqualFold(name, "host") && !job.IsHostHeader(strings.TrimSpace(s.HTTP.Headers[name])) {
+			c.found(s, NotSent, "http.headers."+name, "is not a host, so each run fails", "as in shop.example.org or shop.example.org:8080")
+		}
 		if isCredential(name) && s.HTTP.Headers[name] != "" {
 			c.found(s, LiteralCredential, "http.headers."+name, "this looks like a credential, and is stored in Kafka as it is written",
 				"write {secret: NAME}, and keep the value on the workers")

@@ -39,6 +39,9 @@ const (
 	OutageBlocks      Code = "BF030"
 	NoPast            Code = "BF031"
 	HandlerOutput     Code = "BF032"
+	Unexpanded        Code = "BF033"
+	UnknownVariable   Code = "BF034"
+	NotSent           Code = "BF035"
 )
 
 // Severity is how likely a finding is a mistake.
@@ -95,6 +98,9 @@ func Lints() []Lint {
 		{OutageBlocks, Note, "one outage would block the job"},
 		{NoPast, Warning, "depends_on_past has no due times to order"},
 		{HandlerOutput, Note, "a handler uses an output that may be missing"},
+		{Unexpanded, Warning, "nothing expands a variable"},
+		{UnknownVariable, Warning, "Belfry does not set a variable"},
+		{NotSent, Warning, "a part of a request cannot be sent"},
 	}
 }
 

@@ -39,6 +39,7 @@ func Check(set job.Set, now time.Time) []Finding {
 		c.ignored(&set.Jobs[i])
 		c.command(&subject{Job: &set.Jobs[i]})
 		c.request(&subject{Job: &set.Jobs[i]})
+		c.variables(&subject{Job: &set.Jobs[i]})
 		c.needs(&subject{Job: &set.Jobs[i]})
 		s, ok := c.subject(&set.Jobs[i])
 		if !ok {

@@ -17,8 +17,9 @@ func shellText(command []string) (text string, ok bool) {
 
 // script is a shell's text as far as lints need it.
 type script struct {
-	words []string // without their parts in quotes, which become _
-	open  byte     // the quote that is not closed at the end, or 0
+	words   []string // without their parts in quotes, which become _
+	open    byte     // the quote that is not closed at the end, or 0
+	literal []byte   // the parts in single quotes, with blanks between them
 }
 
 // scan splits a shell's text into words. It stops at a here-document, whose lines
@@ -41,8 +42,9 @@ func scan(text string) script {
 		case c == '\\' && in != '\'':
 			i++
 		case c == in && c != '(' && c != '$', c == ')' && in == '(', c == '\'' && in == '$':
-			nested = nested[:len(nested)-1]
+			nested, sh.literal = nested[:len(nested)-1], append(sh.literal, ' ')
 		case in == '\'' || in == '$':
+			sh.literal = append(sh.literal, c)
 		case c == '`', c == '(' && (in != '"' || text[i-1] == '$'):
 			endWord()
 			nested = append(nested, c)

@@ -1,0 +1,36 @@
+package job
+
+import "strings"
+
+// VariablePrefix is how the names of the variables begin that Belfry sets.
+const VariablePrefix = "BELFRY_"
+
+// OwnVariables returns the names of the variables that Belfry gives to a command, apart from the
+// outputs of other jobs.
+func (a *Action) OwnVariables() []string {
+	names := []string{
+		"BELFRY_JOB", "BELFRY_RUN_ID", "BELFRY_ATTEMPT", "BELFRY_DUE", "BELFRY_DUE_LOCAL", "BELFRY_DUE_DATE", "BELFRY_FENCE", "BELFRY_CLUSTER",
+	}
+	for _, name := range a.Params.Names() {
+		names = append(names, ParamVariable(name))
+	}
+	if len(a.Outputs) > 0 {
+		names = append(names, "BELFRY_OUTPUT")
+	}
+	return names
+}
+
+// NearestVariable returns the one of variables that a misspelt one may mean, or "". Only those with
+// the prefix count, and the prefix is no likeness.
+func NearestVariable(prefix, variable string, variables []string) string {
+	var ends []string
+	for _, v := range variables {
+		if end, ok := strings.CutPrefix(v, prefix); ok {
+			ends = append(ends, end)
+		}
+	}
+	if near := nearest(strings.TrimPrefix(variable, prefix), ends); near != "" {
+		return prefix + near
+	}
+	return ""
+}

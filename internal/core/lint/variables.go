@@ -1,0 +1,121 @@
+package lint
+
+import (
+	"cmp"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+)
+
+// maxReferences limits how many different variables of one text are examined.
+const maxReferences = 100
+
+// references returns the variables with Belfry's prefix that text names as $NAME, ${NAME} or $(NAME).
+func references(text string) (names []string) {
+	for len(names) < maxReferences {
+		before, rest, found := strings.Cut(text, job.VariablePrefix)
+		if !found {
+			break
+		}
+		text = strings.TrimLeft(rest, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_")
+		name := job.VariablePrefix + rest[:len(rest)-len(text)]
+		if strings.HasSuffix(strings.TrimRight(before, "{("), "$") && len(name) < 2*job.MaxName && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// variables finds Belfry's variables where they stay text, and those that it does not set.
+func (c *checker) variables(s *subject) {
+	const inHeaders = "the receiver finds the run's values in headers such as Belfry-Due and Belfry-Params"
+	if h := s.HTTP; h != nil {
+		c.unexpanded(s, "http.url", h.URL, inHeaders)
+		c.unexpanded(s, "http.body", h.Body, inHeaders)
+		c.unexpandedValues(s, "http.headers.", h.Headers, inHeaders)
+	}
+	if m := s.Kafka; m != nil {
+		c.unexpanded(s, "kafka.key", m.Key, inHeaders)
+		c.unexpanded(s, "kafka.value", m.Value, inHeaders)
+		c.unexpandedValues(s, "kafka.headers.", m.Headers, inHeaders)
+	}
+	c.unexpandedValues(s, "env.", s.Env, "use the variable in the command")
+	c.unexpanded(s, "working_dir", s.WorkingDir, "use cd in the command")
+	c.unexpanded(s, "image", s.Image, "write a job for each image")
+	for name, p := range s.Params {
+		c.unexpanded(s, "params."+name+".default", string(p.Default), "let the command use it when the parameter is empty")
+	}
+	if mentions := func(text string) bool { return strings.Contains(text, job.VariablePrefix) }; mentions(s.Stdin) || slices.ContainsFunc(s.Command, mentions) {
+		c.commandVariables(s)
+	}
+}
+
+// commandVariables is variables for a command and its input.
+func (c *checker) commandVariables(s *subject) {
+	whole, sh := strings.Join(s.Command, " "), script{words: s.Command}
+	text, isShell := shellText(s.Command)
+	if isShell {
+		sh = scan(text)
+	}
+	c.unknownVariables(s, "command", whole)
+	if slices.ContainsFunc(sh.words, expands) {
+		c.unknownVariables(s, "stdin", s.Stdin)
+		return
+	}
+	c.unexpanded(s, "stdin", s.Stdin, "pipe the text in from the command")
+	if isShell {
+		c.unexpanded(s, "command", string(sh.literal), "a shell expands it in double quotes, but not in single ones")
+		c.unexpanded(s, "command", strings.Join(s.Command[3:], " "), "use it in the shell's text, not in its arguments")
+	} else {
+		c.unexpanded(s, "command", whole, "a list runs without a shell; write the command as one text")
+	}
+}
+
+// expands reports whether a word is a program that may expand variables in its arguments or its input.
+func expands(word string) bool {
+	return slices.Contains([]string{
+		"sh", "bash", "dash", "ash", "ksh", "zsh", "fish", "csh", "tcsh", "eval", "trap", "envsubst", "su", "runuser", "flock", "parallel", "make",
+	}, path.Base(word))
+}
+
+func (c *checker) unexpanded(s *subject, field, text, hint string) {
+	if names := references(text); len(names) > 0 {
+		c.found(s, Unexpanded, field, "nothing expands $"+names[0]+" here, so it is passed on as text", hint)
+	}
+}
+
+func (c *checker) unexpandedValues(s *subject, prefix string, values map[string]string, hint string) {
+	for name, value := range values {
+		c.unexpanded(s, prefix+name, value, hint)
+	}
+}
+
+// unknownVariables finds undeclared parameters, and near misses of other variables. A name that is
+// like none may come from a file that the command reads. The checks of needs cover outputs.
+func (c *checker) unknownVariables(s *subject, field, text string) {
+	known, params := s.OwnVariables(), job.ParamVariable("")
+	for _, name := range references(text) {
+		if slices.Contains(known, name) || name == params || strings.HasPrefix(name, job.InputPrefix) || strings.Contains(text, name+"=") {
+			continue
+		}
+		near, hint := "", ""
+		if strings.HasPrefix(name, params) {
+			near, hint = job.NearestVariable(params, name, known), "declare it in params"
+		} else {
+			near = cmp.Or(job.NearestVariable(job.VariablePrefix, name, known), job.NearestVariable(params, name[len(job.VariablePrefix):], known))
+		}
+		for _, k := range known {
+			if near == "" && strings.HasPrefix(name, k+"_") {
+				hint = "write ${" + k + "} if the name ends there"
+			}
+		}
+		if near != "" {
+			hint = "did you mean $" + near + "?"
+		}
+		if hint != "" {
+			c.found(s, UnknownVariable, field, "Belfry does not set $"+name+", so it is empty", hint)
+		}
+	}
+}
