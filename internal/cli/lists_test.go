@@ -2,6 +2,7 @@ package cli_test
 
 import (
 	"bytes"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -136,6 +137,6 @@ func TestListFilters(t *testing.T) {
 		}
 		require.Equal(t, c.rows, strings.Join(rows[min(1, len(rows)):], " "), line)
 		require.Contains(t, errs.String(), c.says, line)
-		require.Equal(t, c.says == "", errs.Len() == 0, "%s: %s", line, &errs)
+		require.Equal(t, c.says == "", regexp.MustCompile(`^(\(times in .*\)\n)?$`).Match(errs.Bytes()), "%s: %s", line, &errs)
 	}
 }

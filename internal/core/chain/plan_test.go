@@ -227,3 +227,14 @@ func TestRepairNamesATeardownThatHasRun(t *testing.T) {
 	require.Equal(t, "load 2", runs)
 	require.Contains(t, warnings, "the teardown alarm (due 2026-11-01 02:00:00 UTC) has run")
 }
+
+func TestStatusHasARunThatWasReleasedBeforeItsRequestArrived(t *testing.T) {
+	p := newPast(t)
+	p.Requests["load"] = []run.Request{{
+		Type: run.RequestBackfill, ID: "b", Job: "load", At: hour(2), From: hour(2), To: hour(2), Chain: &run.Chain{ID: "c", Needs: []string{"extract"}},
+	}}
+	p.Backfills["b"] = run.Event{Progress: &run.Progress{Phase: run.PhaseDone}}
+	p.event("load", 2, run.Event{Type: run.EventEnqueued, Attempt: 1, Trigger: run.TriggerSchedule})
+	p.ended("load", run.StateDead, 2)
+	require.Equal(t, "1 of 1 done: 1 failed", chain.StatusOf(p.Facts, "c").Progress())
+}

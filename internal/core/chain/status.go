@@ -206,6 +206,7 @@ func (f *Facts) addBackfill(step *Step, q *run.Request, runs map[time.Time]*ledg
 		switch r, old := e.Run, runs[e.Due.UTC()]; {
 		case r == nil:
 		case r.Backfill == q.ID, r.ID == run.NewID(q.Job, r.Due, q.ID), // another backfill may have adopted it
+			old == nil && releasedBy(q, r),
 			old != nil && stateOf(old).in(Failed, Lost) && stateOf(r) != Skipped: // it was repaired since
 			runs[e.Due.UTC()] = r
 		}
@@ -231,6 +232,12 @@ func (f *Facts) addBackfill(step *Step, q *run.Request, runs map[time.Time]*ledg
 		step.add(rest, len(slices.DeleteFunc(f.between(q.Job, r.From, earliest(r.To, q.At)), func(at time.Time) bool { return runs[at] != nil })))
 	}
 	return phase
+}
+
+// releasedBy reports whether the chain of q has released a scheduled run before q arrived to adopt it.
+func releasedBy(q *run.Request, r *ledger.Run) bool {
+	return q.Chain != nil && len(q.Chain.Needs) > 0 && !r.Trigger.Manual() && within(rangesOf(q), r.Due) &&
+		len(r.Attempts) > 0 && !r.Attempts[0].EnqueuedAt.Before(q.At)
 }
 
 // Outstanding returns how many runs an unfinished backfill has in all, how many of them are blocked, and

@@ -104,7 +104,7 @@ func (s *Shard) adoptAll(j *shardJob, b *Backfill, now time.Time) {
 			s.adopt(j, b, w, now)
 		}
 	}
-	if c := b.Progress.Chain; c != nil && len(c.Needs) == 1 { // the request came even later than the result
+	if c := b.Progress.Chain; c != nil && (len(c.Needs) == 1 || b.repairs()) { // the request came even later than the result
 		for i := range l.Results {
 			if e := &l.Results[i]; e.Chain == c.ID && l.waiting(e.Run) == nil && len(b.Adopted) < MaxAdopted {
 				b.Adopted = append(b.Adopted, run.Range{From: e.Due, To: latest(e.Due, e.Through)})

@@ -35,6 +35,10 @@ method:
     name: a broker dies
     provider: {type: process, path: test/faults/chaos/do, arguments: kill beats-leader}
     pauses: {after: 80}
+  - type: probe
+    name: no alert fires but those for late runs, full slots, failed runs and the broker
+    tolerance: {type: range, target: stdout, range: [0, 0]}
+    provider: {type: process, path: test/faults/chaos/do, arguments: alerts-but RunsLateFast OldestRunWaits NoFreeSlot DeadLettersGrow BrokerDown}
 
 rollbacks:
   - type: action
