@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -68,6 +69,8 @@ type Verdict struct {
 	Fate Fate `json:"fate"`
 	// Wait is set if the run has not started.
 	Wait *Wait `json:"wait,omitempty"`
+	// Gap is set if a restore, a salvage or a move has left no events of that time.
+	Gap *run.Gap `json:"gap,omitempty"`
 
 	// Through is the last of consecutive due times without events, and Count
 	// their number. Both are zero for a single one.

@@ -143,6 +143,11 @@ type Restored struct {
 	ResetAt time.Time `json:"reset_at"`
 	// Copy is the folder with the data that was replaced.
 	Copy string `json:"copy,omitempty"`
+	// Topics are the users' own, and Groups the consumer groups that have offsets in them.
+	Topics []string `json:"own_topics,omitempty"`
+	Groups []string `json:"own_groups,omitempty"`
+	// MaxSize is the limit of the folder in bytes, or 0 if it has none yet.
+	MaxSize int64 `json:"max_bytes,omitzero"`
 	scheduler.ResetReport
 }
 
@@ -161,6 +166,7 @@ func Restore(ctx context.Context, file, dir string, replace bool) (done Restored
 	}
 	defer func() { _ = f.Close() }()
 	done.Copy, err = broker.Restore(ctx, f, broker.RestoreOptions{Dir: dir, Replace: replace, Settle: done.settle})
+	done.MaxSize = broker.MaxSizeOf(dir)
 	if errors.Is(err, broker.ErrBadBackup) {
 		err = fmt.Errorf("%s: %w\nNo data in %s was changed; use another backup", file, err, dir)
 	}
@@ -189,12 +195,13 @@ func (r *Restored) settle(ctx context.Context, b *broker.Broker, at time.Time) e
 		if err := scheduler.Reset(ctx, scheduler.ResetOptions{Kafka: o, Names: names, Cause: scheduler.Restored, Now: r.ResetAt}, &r.ResetReport); err != nil {
 			return err
 		}
-		// A backup has no offsets of groups, and its notices were delivered after it at the latest.
+		// The notices of a backup were delivered after it at the latest.
 		if notices, ok := ends.Offsets()[names.Notices()]; ok {
 			if err := admin.CommitAllOffsets(ctx, names.NoticesGroup(), kadm.Offsets{names.Notices(): notices}); err != nil {
 				return fmt.Errorf("skipping the notices: %w", err)
 			}
 		}
 	}
-	return nil
+	r.Topics, r.Groups, err = foreign(ctx, cl, all...)
+	return err
 }

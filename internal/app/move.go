@@ -20,6 +20,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/query"
 	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -40,7 +41,11 @@ type moveRecord struct {
 	To      string `json:"to"`       // the brokers and the prefix, for people
 	TopicID string `json:"topic_id"` // of the jobs topic there
 	Mark    string `json:"mark"`     // see scheduler.ImportOptions
-	Done    bool   `json:"done"`
+	Done    bool   `json:"done"`     // the jobs run there
+	// OutputLeft says that the output of runs has yet to be copied.
+	OutputLeft bool `json:"output_left,omitzero"`
+	// AwaySince is when the jobs left. It is zero once they are back.
+	AwaySince time.Time `json:"away_since,omitzero"`
 }
 
 // readMove returns the record of a data folder, or nil if no move has begun.
@@ -75,7 +80,7 @@ func (m *moveRecord) write(dir string) error {
 
 // Moved says what the new Kafka has got.
 type Moved struct {
-	// Earlier means that an earlier call had written it. The other fields are then zero.
+	// Earlier means that an earlier call had written it. Of the other fields, only LeftBehind is then set.
 	Earlier bool `json:"earlier"`
 	Jobs    int  `json:"jobs"`
 	Tokens  int  `json:"tokens"`
@@ -83,13 +88,16 @@ type Moved struct {
 	Runs int `json:"unfinished_runs"`
 	// Clusters need workers.
 	Clusters []string `json:"clusters"`
+	// DeadLetters is the number of open ones, at most admin.MaxTotal.
+	DeadLetters int        `json:"open_dead_letters"`
+	LeftBehind  LeftBehind `json:"left_behind"`
 }
 
-// Move moves the jobs of a stopped Up, with their states and the tokens, to the Kafka of to,
+// Move moves the jobs of a stopped Up, with their states, their past and the tokens, to the Kafka of to,
 // whose Shards it sets. After an error or an interruption it can be repeated.
 //
-// Jobs never run in both places: both are marked passive, one transaction writes everything,
-// the jobs in the folder are paused, and only then the new Kafka becomes active.
+// Jobs never run in both places: both are marked passive, the ledger is copied, one transaction writes
+// the jobs, those in the folder are paused, and only then the new Kafka becomes active.
 func Move(ctx context.Context, dir string, to *query.Topics) (done Moved, err error) {
 	if err := broker.CheckFolder(dir); err != nil {
 		return done, err
@@ -120,6 +128,11 @@ func Move(ctx context.Context, dir string, to *query.Topics) (done Moved, err er
 		// Without the cause's type, also an interruption is explained.
 		err = fmt.Errorf("%s\nThe move is not complete, and the jobs may run nowhere; run this command again", err.Error())
 	}
+	if err == nil && m.record.OutputLeft {
+		if err = m.copyOutput(ctx); err != nil {
+			err = fmt.Errorf("%s\nThe jobs run on the new Kafka, but some of their old logs are missing there; run this command again", err.Error())
+		}
+	}
 	return m.done, err
 }
 
@@ -127,14 +140,18 @@ func Move(ctx context.Context, dir string, to *query.Topics) (done Moved, err er
 type move struct {
 	dir      string
 	from, to *query.Topics
-	record   *moveRecord // nil if there is none yet
-	begun    bool        // the folder is passive because of an incomplete move
+	record   *moveRecord        // nil if there is none yet
+	begun    bool               // the folder is passive because of an incomplete move
+	gaps     map[int32]run.Gaps // by the shard on the new Kafka
 	done     Moved
 }
 
 func adminOf(t *query.Topics) *kafka.Admin { return kafka.NewAdmin(t.Client, t.Names) }
 
 func (m *move) run(ctx context.Context) (err error) {
+	if err := m.survey(ctx); err != nil {
+		return err
+	}
 	if m.record != nil {
 		if m.done.Earlier, err = m.resume(ctx); err != nil || m.record.Done {
 			return err
@@ -188,12 +205,13 @@ func (m *move) resume(ctx context.Context) (written bool, err error) {
 }
 
 func (m *move) importOptions() scheduler.ImportOptions {
-	return scheduler.ImportOptions{Kafka: m.to.Kafka, Names: m.to.Names, Shards: m.to.Shards, Mark: m.record.Mark}
+	return scheduler.ImportOptions{Kafka: m.to.Kafka, Names: m.to.Names, Shards: m.to.Shards, Mark: m.record.Mark, Gaps: m.gaps}
 }
 
 // copy writes the jobs to the new Kafka. It marks the folder only after all checks, so that a
 // refused move leaves an Up that can be started again.
 func (m *move) copy(ctx context.Context) error {
+	began := time.Now().UTC()
 	states, err := scheduler.Export(ctx, m.from.Kafka, m.from.Names)
 	if errors.Is(err, scheduler.ErrHeld) {
 		return fmt.Errorf("%w\nStart \"belfry up\", wait until the run has ended, and stop it with Ctrl-C or SIGTERM", err)
@@ -205,7 +223,11 @@ func (m *move) copy(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := m.prepare(ctx); err != nil {
+	used, err := m.usedClusters(ctx)
+	if err != nil {
+		return err
+	}
+	if err := m.prepare(ctx, slices.Concat(used, m.done.Clusters)); err != nil {
 		return err
 	}
 	for _, r := range records {
@@ -216,6 +238,7 @@ func (m *move) copy(ctx context.Context) error {
 	if m.record == nil {
 		m.record = &moveRecord{To: strings.Join(m.to.Kafka.Brokers, ",") + " (" + m.to.Names.Prefix + "*)", Mark: rand.Text()}
 	}
+	m.record.OutputLeft, m.record.AwaySince = true, began
 	if m.record.TopicID, err = m.topicID(ctx); err != nil {
 		return err
 	}
@@ -224,6 +247,9 @@ func (m *move) copy(ctx context.Context) error {
 	}
 	m.begun = true
 	if err := adminOf(m.from).SetPassive(ctx, true); err != nil {
+		return err
+	}
+	if err := m.copyLedger(ctx, used); err != nil {
 		return err
 	}
 	return scheduler.Import(ctx, m.importOptions(), records, states)
@@ -240,7 +266,7 @@ func (m *move) records(ctx context.Context, states []shard.JobState) ([]*kgo.Rec
 		}
 	}
 	for _, st := range states {
-		m.done.Runs += len(st.Active) + len(st.Deferred)
+		m.done.Runs += len(admin.Unfinished(&st))
 	}
 	for _, r := range tokens {
 		if !strings.HasPrefix(string(r.Key), "~") { // otherwise it ends a session
@@ -265,9 +291,9 @@ func (m *move) latest(ctx context.Context, from, to string) ([]*kgo.Record, erro
 
 // prepare makes the topics of the new Kafka, and returns when it is passive and has neither
 // jobs nor working schedulers. It marks no Kafka that has jobs.
-func (m *move) prepare(ctx context.Context) (err error) {
+func (m *move) prepare(ctx context.Context, clusters []string) (err error) {
 	to := adminOf(m.to)
-	if _, err := to.EnsureTopics(ctx, m.done.Clusters, 0, kafka.EnsureOptions{}); err != nil {
+	if _, err := to.EnsureTopics(ctx, clusters, 0, kafka.EnsureOptions{}); err != nil {
 		return fmt.Errorf("making the topics: %w", err)
 	}
 	if m.to.Shards, err = to.Shards(ctx); err != nil {

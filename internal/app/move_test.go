@@ -2,10 +2,12 @@ package app
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -146,4 +148,57 @@ func TestRefusedMoveMarksNothing(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestMoveCopiesALongLedgerOnce interrupts the second transaction of a ledger whose beginning has expired.
+func TestMoveCopiesALongLedgerOnce(t *testing.T) {
+	t.Parallel()
+	dir, begin := t.TempDir(), time.Now().Add(-48*time.Hour).Truncate(time.Second).UTC()
+	var want, got []string
+	line := func(r *kgo.Record) string { return fmt.Sprint(r.Timestamp.Unix(), string(r.Value)) }
+	inFolder(t, dir, func(from *query.Topics) {
+		name := from.Names.Events()
+		var records []*kgo.Record
+		for i := range 25_000 {
+			records = append(records, &kgo.Record{Topic: name, Key: []byte("asked"), Value: fmt.Append(nil, i), Timestamp: begin.Add(time.Duration(i) * time.Second)})
+			want = append(want, line(records[i]))
+		}
+		require.NoError(t, from.Client.ProduceSync(t.Context(), records[0]).FirstErr())
+		require.NoError(t, from.Client.ProduceSync(t.Context(), records[1:]...).FirstErr())
+		_, err := kadm.NewClient(from.Client).DeleteRecords(t.Context(), kadm.Offsets{name: {0: {Topic: name, At: 1}}})
+		require.NoError(t, err)
+		putJob(t, from)
+	})
+	c, to := newKafka(t)
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	commits := 0
+	c.ControlKey(kmsg.EndTxn.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+		if commits++; commits == 1 {
+			return nil, nil, false
+		}
+		interrupt()
+		return nil, kerr.NetworkException, true
+	})
+	_, err := Move(ctx, dir, to)
+	require.ErrorContains(t, err, "run this command again")
+	_, err = Move(t.Context(), dir, to)
+	require.NoError(t, err)
+	require.NoError(t, kafka.ReadAll(t.Context(), to.Kafka, to.Names.Events(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+		got = append(got, line(r))
+		return nil
+	}))
+	require.Equal(t, len(want)-1, len(got))
+	require.Equal(t, want[1:], got)
+	states, err := to.States(t.Context(), "")
+	require.NoError(t, err)
+	require.Equal(t, run.Gaps{{To: begin.Add(time.Second), Reason: run.GapExpired}}, states.Gaps[0])
+
+	away := time.Now()
+	inFolder(t, dir, func(from *query.Topics) {
+		require.NoError(t, noteReturn(t.Context(), dir, from.Kafka, from.Names))
+		states, err := from.States(t.Context(), "")
+		require.NoError(t, err)
+		require.Equal(t, run.ReasonMoved, states.Gaps[0].At(away).Reason)
+	})
 }

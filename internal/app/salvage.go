@@ -2,7 +2,9 @@ package app
 
 import (
 	"context"
+	"errors"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -28,6 +30,8 @@ type Salvaged struct {
 	scheduler.ResetReport
 	// RevokedTokens are the IDs of the tokens whose revocation may have been lost.
 	RevokedTokens []string `json:"revoked_tokens"`
+	// LostOffsets are the users' own topics whose consumer groups may have lost their offsets.
+	LostOffsets []string `json:"lost_offsets,omitempty"`
 }
 
 // CancelledRun is a run that a salvage or a restore has ended.
@@ -106,9 +110,17 @@ func (s *Salvaged) settle(ctx context.Context, b *broker.Broker, damage []broker
 			return err
 		}
 		reset, lostJobs, lostTokens := false, map[int32]bool{}, int64(0)
+		lostEvents := map[int32]int64{}
 		for _, d := range damage {
 			reset = reset || d.Coordinator || decidesRuns(names, d.Topic)
 			switch {
+			case d.Topic == names.Events():
+				if _, ok := lostEvents[d.Partition]; !ok {
+					lostEvents[d.Partition] = math.MaxInt64 // its end may be missing
+				}
+				if d.Lost > 0 {
+					lostEvents[d.Partition] = min(lostEvents[d.Partition], d.From)
+				}
 			case d.Lost > 0 && d.Topic == names.Jobs():
 				lostJobs[d.Partition] = true
 			case d.Lost > 0 && d.Topic == names.Access():
@@ -117,7 +129,7 @@ func (s *Salvaged) settle(ctx context.Context, b *broker.Broker, damage []broker
 		}
 		if reset {
 			s.ResetAt = now
-			if err := scheduler.Reset(ctx, scheduler.ResetOptions{Kafka: o, Names: names, Cause: scheduler.Salvaged, Now: now, LostJobs: lostJobs}, &s.ResetReport); err != nil {
+			if err := scheduler.Reset(ctx, scheduler.ResetOptions{Kafka: o, Names: names, Cause: scheduler.Salvaged, Now: now, LostJobs: lostJobs, LostEvents: lostEvents}, &s.ResetReport); err != nil {
 				return err
 			}
 		}
@@ -125,7 +137,25 @@ func (s *Salvaged) settle(ctx context.Context, b *broker.Broker, damage []broker
 			return err
 		}
 	}
-	return nil
+	if slices.ContainsFunc(damage, func(d broker.Damage) bool { return d.Coordinator }) {
+		s.LostOffsets, _, err = foreign(ctx, cl, all...)
+	}
+	return err
+}
+
+// foreign returns the topics that belong to none of the installations, and the groups with offsets in them.
+func foreign(ctx context.Context, cl *kgo.Client, own ...topic.Names) (topics, groups []string, err error) {
+	listed, errTopics := kadm.NewClient(cl).ListTopics(ctx)
+	topics = slices.DeleteFunc(listed.Names(), func(name string) bool {
+		return slices.ContainsFunc(own, func(n topic.Names) bool { return n.Owns(name) })
+	})
+	offsets, errGroups := broker.GroupOffsets(ctx, cl)
+	for _, o := range offsets {
+		if slices.Contains(topics, o.Topic) {
+			groups = append(groups, o.Group)
+		}
+	}
+	return topics, slices.Compact(groups), errors.Join(errTopics, errGroups)
 }
 
 // decidesRuns reports whether the records of a topic have a say in what runs.

@@ -17,7 +17,7 @@ type backupCmd struct {
 }
 
 func (backupCmd) Help() string {
-	return "Run it as the user of \"belfry up\". The file contains the jobs, tokens and runs as of one instant, the history and the broker's secret. " +
+	return "Run it as the user of \"belfry up\". The file contains the jobs, tokens and runs as of one instant, your own topics with the offsets of their consumers, the history and the broker's secret. " +
 		"It is not encrypted, and only its owner can read it.\n\n" +
 		"Examples:\n\n    belfry backup --dir /var/lib/belfry /backups/belfry.tar.zst"
 }

@@ -265,7 +265,7 @@ func words(v *admin.Verdict, x *admin.Explained, zone *time.Location) (became, b
 	case admin.Superseded:
 		return "unrecorded", "before " + render.WhenIn(x.Definition.AppliedAt, zone) + ", when the current definition was applied"
 	case admin.Forgotten:
-		return "unrecorded", "decided, but its events have been deleted"
+		return "unrecorded", whyForgotten(v.Gap)
 	case admin.Undecided:
 		if x.Postponed {
 			return became, "postponed until fewer of the job's runs wait"
@@ -276,6 +276,16 @@ func words(v *admin.Verdict, x *admin.Explained, zone *time.Location) (became, b
 	case admin.Skipped:
 	}
 	return became, ""
+}
+
+func whyForgotten(gap *run.Gap) string {
+	switch {
+	case gap == nil || gap.Reason == run.GapExpired:
+		return "decided, but its events have been deleted"
+	case gap.NothingRan:
+		return "not caught up, because " + gap.Words()
+	}
+	return "it may have run; that is not known, because " + gap.Words()
 }
 
 func verdictRow(v *verdict, zone *time.Location) []any {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/app"
 	"github.com/belfry-cron/belfry/internal/cli/render"
+	"github.com/belfry-cron/belfry/internal/core/job"
 )
 
 type restoreCmd struct {
@@ -35,6 +36,15 @@ func (c *restoreCmd) Run(ctx context.Context, s *session) error {
 	s.listCancelled(done.Cancelled)
 	s.printf("Dropped requests: %d. Cancelled backfills: %d.\n", done.Requests, done.Backfills)
 	s.printf("The due times from then to %s may have run, so they are not caught up; \"belfry backfill\" runs those that you miss.\n", render.When(done.ResetAt))
+	s.list("Consumer groups, which go on from their offsets in the backup", done.Groups)
+	if len(done.Groups) == 0 {
+		s.list("Topics for which the backup has no offsets of consumer groups; auto.offset.reset decides where those go on", done.Topics)
+	}
+	if done.MaxSize > 0 {
+		s.printf("Its --max-size is %s.\n", job.Size(done.MaxSize))
+	} else {
+		s.printf("The backup has no --max-size; if you had set one, pass it to \"belfry up\" again.\n")
+	}
 	if done.Copy != "" {
 		s.printf("The replaced data is kept in %s; delete it when you no longer need it.\n", done.Copy)
 	}

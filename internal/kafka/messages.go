@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -31,10 +30,7 @@ func MessageIDs(n topic.Names, worker string) []string {
 // Reserved reports whether no job may send to a topic, because it belongs to the installation n or
 // to one with the default prefix.
 func Reserved(n topic.Names, name string) bool {
-	_, ofCluster := n.Cluster(name)
-	own := append(n.Sharded(), n.Members(), n.Control(), n.Audit(), n.Access(), n.Notices(), n.Dead(), n.Passive())
-	return ofCluster || slices.Contains(own, name) ||
-		strings.HasPrefix(name, topic.DefaultPrefix) || n.Prefix != "" && strings.HasPrefix(name, n.Prefix)
+	return n.Owns(name) || strings.HasPrefix(name, topic.DefaultPrefix) || n.Prefix != "" && strings.HasPrefix(name, n.Prefix)
 }
 
 // MessageRights returns what a worker needs beside WorkerRights to send messages to the topics of its

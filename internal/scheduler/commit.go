@@ -147,7 +147,7 @@ func (t *term) record() (record *topic.ShardRecord, news bool) {
 	read := t.intake.Read
 	record = &topic.ShardRecord{
 		Shard: t.shard, Owner: t.o.Name, Incarnation: t.incarnation, At: time.Now().UTC(),
-		Jobs: read.Jobs, Commands: read.Commands, Events: read.Events, Replay: t.core.ReplayFrom(),
+		Jobs: read.Jobs, Commands: read.Commands, Events: read.Events, Replay: t.core.ReplayFrom(), Gaps: t.written.Gaps,
 	}
 	jobs, more := t.core.Aside(topic.MaxListed)
 	for _, a := range jobs {

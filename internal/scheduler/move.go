@@ -85,6 +85,8 @@ type ImportOptions struct {
 	Shards int32
 	// Mark identifies the export. Imported looks for it.
 	Mark string
+	// Gaps are those of the ledger, by the shard on this Kafka.
+	Gaps map[int32]run.Gaps
 }
 
 // markKey returns the key of the tombstone in the state topic that shows that an import was
@@ -141,10 +143,18 @@ func Import(ctx context.Context, o ImportOptions, records []*kgo.Record, states 
 	if err := cl.ProduceSync(ctx, append(slices.Clone(records), mark)...).FirstErr(); err != nil {
 		return fmt.Errorf("writing the jobs and tokens: %w", err)
 	}
+	if err := o.WriteStates(ctx, cl, states); err != nil {
+		return err
+	}
+	return cl.EndTransaction(ctx, kgo.TryCommit)
+}
+
+// WriteStates writes states, and records by which all shards have handled what their topics contain.
+func (o *ImportOptions) WriteStates(ctx context.Context, cl *kgo.Client, states []shard.JobState) error {
 	for number := range o.Shards {
 		r := shardReset{
 			ResetOptions: ResetOptions{Names: o.Names, Cause: Moved, Now: time.Now().UTC()},
-			cl:           cl, shard: number, states: map[string]shard.JobState{},
+			cl:           cl, shard: number, states: map[string]shard.JobState{}, record: topic.ShardRecord{Gaps: o.Gaps[number]},
 		}
 		for _, st := range states {
 			if topic.Partition(st.Job, o.Shards) == number {
@@ -155,5 +165,5 @@ func Import(ctx context.Context, o ImportOptions, records []*kgo.Record, states 
 			return fmt.Errorf("writing the states of shard %d: %w", number, err)
 		}
 	}
-	return cl.EndTransaction(ctx, kgo.TryCommit)
+	return nil
 }

@@ -42,6 +42,8 @@ type ResetOptions struct {
 	Now time.Time
 	// LostJobs contains the shards whose partition of jobs has lost records.
 	LostJobs map[int32]bool
+	// LostEvents has, for each shard whose partition of events is damaged, the first offset that may be lost.
+	LostEvents map[int32]int64
 }
 
 // ResetReport says what Reset has given up.
@@ -106,6 +108,7 @@ type shardReset struct {
 	states      map[string]shard.JobState
 	definitions map[string][]byte // the values of their records; nil for a tombstone
 	step        int64             // the highest number of a decision
+	sound       time.Time         // when the last event before any lost one was written
 }
 
 func (r *shardReset) read(ctx context.Context, name string, each func(*kgo.Record) error) error {
@@ -171,6 +174,9 @@ func (r *shardReset) unfinished(ctx context.Context) ([]run.Event, error) {
 	err := r.read(ctx, r.Names.Events(), func(rec *kgo.Record) error {
 		ev, _ := topic.DecodeEvent(rec.Value) // an unreadable one is zero, and matches no case
 		r.step = max(r.step, ev.Step)
+		if rec.Offset < r.LostEvents[r.shard] {
+			r.sound = rec.Timestamp.UTC()
+		}
 		switch _, final := ev.Final(); {
 		case final, ev.Type == run.EventSkipped:
 			delete(open, string(ev.Run))
@@ -252,6 +258,9 @@ func (r *shardReset) writeStates(ctx context.Context) error {
 	if err := r.cl.ProduceSync(ctx, r.reconcile()...).FirstErr(); err != nil {
 		return err
 	}
+	if r.Cause != Moved { // that gap has no end yet; see AddGap
+		r.record.Gaps = r.record.Gaps.With(r.gap())
+	}
 	for name, st := range r.states {
 		st.Active, st.Deferred, st.Backfills = nil, nil, nil
 		st.Links.Reset(r.Now)
@@ -268,7 +277,7 @@ func (r *shardReset) writeAtEnds(ctx context.Context) error {
 	commands, errCommands := r.end(ctx, r.Names.Commands())
 	events, errEvents := r.end(ctx, r.Names.Events())
 	value, err := topic.EncodeShard(topic.ShardRecord{
-		Shard: r.shard, Jobs: jobs, Commands: commands, Events: events, Replay: events, Owner: r.Cause.by(), At: r.Now,
+		Shard: r.shard, Jobs: jobs, Commands: commands, Events: events, Replay: events, Owner: r.Cause.by(), At: r.Now, Gaps: r.record.Gaps,
 	})
 	if err := errors.Join(errJobs, errCommands, errEvents, err); err != nil {
 		return err

@@ -61,7 +61,10 @@ func (t *Topics) readResults(ctx context.Context, f *chain.Facts, reads chain.Re
 	if err != nil {
 		return err
 	}
-	f.States = states.Jobs
+	f.States, f.Gaps = states.Jobs, map[string]run.Gaps{}
+	for name := range reads {
+		f.Gaps[name] = states.Gaps[topic.Partition(name, t.Shards)]
+	}
 	runs := map[run.ID]bool{}
 	err = t.readSince(ctx, t.Names.Events(), t.shardsOf(reads), since.Add(-beforeDue), func(r *kgo.Record) error {
 		if e, err := topic.DecodeEvent(r.Value); err == nil && wanted(e.Job) && (e.Run == "" || runs[e.Run] || reads[e.Job].Contains(e.Due)) {

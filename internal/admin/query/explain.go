@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
@@ -68,6 +69,7 @@ type explanation struct {
 	now     time.Time
 	through time.Time // all due times up to this one were decided
 	ledger  *ledger.Ledger
+	gaps    run.Gaps
 	// aside is the reason why the job is set aside, or empty.
 	aside  string
 	hidden func(ledger.Entry) bool // may be nil
@@ -100,6 +102,7 @@ func (t *Topics) Explain(ctx context.Context, name string, s admin.Span) (admin.
 		x.Next, _ = def.Times.Next(s.To)
 	}
 	e := explanation{def: def, now: t.now(), through: states.Jobs[name].Through, ledger: l, aside: x.Aside, hidden: s.Hidden}
+	e.gaps = states.Gaps[topic.Partition(name, t.Shards)]
 	x.Verdicts = e.verdicts(s.From, s.To, s.Limit)
 	return x, t.addVerdictWaits(ctx, x.Verdicts)
 }
@@ -132,7 +135,7 @@ func (e *explanation) verdicts(from, to time.Time, limit int) []admin.Verdict {
 			return !due.Before(s.Due) && !due.After(s.Through)
 		})
 		if !covered && !known[due.UnixNano()] {
-			verdicts = append(verdicts, admin.Verdict{Entry: ledger.Entry{Due: due}, Fate: e.unrecorded(due)})
+			verdicts = append(verdicts, admin.Verdict{Entry: ledger.Entry{Due: due}, Fate: e.unrecorded(due), Gap: e.gaps.At(due)})
 		}
 	}
 	slices.SortStableFunc(verdicts, func(a, b admin.Verdict) int { return a.Due.Compare(b.Due) })
@@ -149,7 +152,7 @@ func joined(verdicts []admin.Verdict) []admin.Verdict {
 	var all []admin.Verdict
 	for _, v := range verdicts {
 		last := len(all) - 1
-		if last >= 0 && eventless(&v) && eventless(&all[last]) && all[last].Fate == v.Fate {
+		if last >= 0 && eventless(&v) && eventless(&all[last]) && all[last].Fate == v.Fate && all[last].Gap == v.Gap {
 			all[last].Through, all[last].Count = v.Due, max(all[last].Count, 1)+1
 			continue
 		}

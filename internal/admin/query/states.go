@@ -19,6 +19,8 @@ import (
 type States struct {
 	Jobs     map[string]shard.JobState
 	Unlisted int
+	// Gaps are those of the ledger, by shard.
+	Gaps map[int32]run.Gaps
 }
 
 // States returns the state of a job, or of all jobs (""). It starts from the
@@ -29,6 +31,7 @@ func (t *Topics) States(ctx context.Context, jobName string) (States, error) {
 
 func (t *Topics) statesOf(ctx context.Context, partitions []int32, wanted func(string) bool) (States, error) {
 	shards, from := map[int32]*shard.Shard{}, map[int32]int64{}
+	states := States{Jobs: map[string]shard.JobState{}, Gaps: map[int32]run.Gaps{}}
 	aside, unlisted := map[int32][]topic.Aside{}, map[int32]int{}
 	err := t.readAll(ctx, t.Names.State(), partitions, func(r *kgo.Record) error {
 		core := shards[r.Partition]
@@ -40,7 +43,7 @@ func (t *Topics) statesOf(ctx context.Context, partitions []int32, wanted func(s
 		case key == topic.ShardKey:
 			if rec, err := topic.DecodeShard(r.Value); err == nil {
 				from[r.Partition], aside[r.Partition] = rec.Replay, rec.Aside
-				unlisted[r.Partition] = rec.AsideMore
+				unlisted[r.Partition], states.Gaps[r.Partition] = rec.AsideMore, rec.Gaps
 			}
 		case topic.IsJobKey(key) && wanted(key):
 			restore(core, key, r.Value)
@@ -53,7 +56,6 @@ func (t *Topics) statesOf(ctx context.Context, partitions []int32, wanted func(s
 	if err := t.replay(ctx, shards, from, wanted); err != nil {
 		return States{}, err
 	}
-	states := States{Jobs: map[string]shard.JobState{}}
 	for _, core := range shards {
 		core.States(func(st shard.JobState) { states.Jobs[st.Job] = st })
 	}

@@ -46,11 +46,11 @@ func (p *planner) backfillDue(r *run.Request) ([]time.Time, error) {
 			ranAlike[other.Due.UTC()] = true
 		}
 	}
-	return slices.DeleteFunc(covered.sorted(), func(due time.Time) bool {
+	return p.withoutUnknown(name, slices.DeleteFunc(covered.sorted(), func(due time.Time) bool {
 		state := p.resultOf(name, due).state
 		return ranAlike[due] || state.in(Succeeded, Running) ||
 			state.in(Waiting, Blocked) && !r.IgnoreNeeds && !p.releases(name, due) || state == NotNeeded && !p.first(name) && !p.needsPlanned(name, due)
-	}), nil
+	})), nil
 }
 
 // inPeriod returns the due times of a first job. It is an error if there is none.

@@ -19,6 +19,8 @@ type Facts struct {
 	Graph  *job.Graph
 	States map[string]shard.JobState
 	Ledger *ledger.Ledger
+	// Gaps are those of the ledger, by job.
+	Gaps map[string]run.Gaps
 	// Backfills has the latest event of each backfill, by its ID.
 	Backfills map[string]run.Event
 	// Requests has the requests about each job, in order.

@@ -199,7 +199,7 @@ func (p *planner) warnOf(name string, s *shortfall) {
 				names = append(names, above.Name)
 			}
 		}
-		if slices.Reverse(names); s.why != noOutput {
+		if slices.Reverse(names); s.why != noOutput && p.mayHaveRun(s.need, unmet[0]) == "" {
 			flags = " --only-missed"
 		}
 		if s.leftOut {

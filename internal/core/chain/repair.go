@@ -159,7 +159,7 @@ func (r *repairer) addParts(name string) error {
 	}
 	backfill := run.Request{Type: run.RequestBackfill, Job: name}
 	var due, later []time.Time
-	for _, at := range r.wanted[name].sorted() {
+	for _, at := range r.withoutUnknown(name, r.wanted[name].sorted()) {
 		was := r.resultOf(name, at)
 		params, err := r.Graph.Job(name).Params.Carry(r.ownParams(was.run))
 		switch {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 )
 
@@ -42,6 +43,9 @@ type ShardRecord struct {
 	// the first MaxListed by name. AsideMore counts the others.
 	Aside     []Aside `json:"aside,omitempty"`
 	AsideMore int     `json:"aside_more,omitzero"`
+
+	// Gaps are the periods of which a restore, a salvage or a move has left no events.
+	Gaps run.Gaps `json:"gaps,omitempty"`
 
 	Owner       string    `json:"owner"`
 	Incarnation int64     `json:"incarnation"`

@@ -458,6 +458,12 @@ func (b *bounds) shardRecord(r *ShardRecord) {
 		b.word("aside.reason", a.Reason)
 	}
 	b.count("aside_more", int64(r.AsideMore))
+	b.length("gaps", len(r.Gaps), run.MaxGaps)
+	for _, g := range r.Gaps {
+		b.instant("gaps.from", g.From)
+		b.instant("gaps.to", g.To)
+		b.word("gaps.reason", g.Reason)
+	}
 	b.text("owner", r.Owner, maxWho)
 	b.count("incarnation", r.Incarnation)
 	b.instant("at", r.At)

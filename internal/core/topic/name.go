@@ -1,6 +1,7 @@
 package topic
 
 import (
+	"slices"
 	"strings"
 )
 
@@ -75,4 +76,11 @@ func (n Names) Cluster(topic string) (string, bool) {
 		}
 	}
 	return "", false
+}
+
+// Owns reports whether a topic is one of these.
+func (n Names) Owns(topic string) bool {
+	_, ofCluster := n.Cluster(topic)
+	own := append(n.Sharded(), n.Members(), n.Control(), n.Audit(), n.Access(), n.Notices(), n.Dead(), n.Passive(), n.QueueSizes())
+	return ofCluster || slices.Contains(own, topic)
 }

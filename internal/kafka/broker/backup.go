@@ -40,6 +40,9 @@ type backupHeader struct {
 	Format int          `json:"format"` // of the data folder
 	At     time.Time    `json:"at"`
 	Topics []topicEntry `json:"topics"`
+	// Backups of release 0.3 lack these two, and that release ignores them.
+	Offsets []GroupOffset `json:"offsets,omitempty"`
+	MaxSize int64         `json:"max_bytes,omitempty"`
 }
 
 // CheckFolder returns an error that wraps fs.ErrNotExist unless a broker has used dir.
@@ -62,6 +65,13 @@ func Backup(ctx context.Context, cl *kgo.Client, dir, history string, to io.Writ
 	if err != nil {
 		return at, err
 	}
+	offsets, err := GroupOffsets(ctx, cl) // before the ends, so that none is beyond them
+	if err != nil {
+		return at, err
+	}
+	offsets = slices.DeleteFunc(offsets, func(o GroupOffset) bool {
+		return !slices.ContainsFunc(topics, func(t topicEntry) bool { return t.Name == o.Topic && o.Partition < t.Partitions })
+	})
 	admin := kadm.NewClient(cl)
 	starts, err := admin.ListStartOffsets(ctx)
 	if err != nil {
@@ -76,9 +86,12 @@ func Backup(ctx context.Context, cl *kgo.Client, dir, history string, to io.Writ
 		return at, err
 	}
 	w := &backupWriter{cl: cl, archive: tar.NewWriter(compressor), at: time.Now().UTC(), starts: starts, ends: ends}
-	header, err := json.Marshal(backupHeader{Format: format, At: w.at, Topics: topics})
+	header, err := json.Marshal(backupHeader{Format: format, At: w.at, Topics: topics, Offsets: offsets, MaxSize: MaxSizeOf(dir)})
 	if err != nil {
 		return at, err
+	}
+	if len(header) > maxBackupHeader {
+		return at, fmt.Errorf("the list of topics and offsets has %d bytes, and at most %d can be restored; delete unused consumer groups", len(header), maxBackupHeader)
 	}
 	if err := errors.Join(w.add(backupHeaderFile, header), w.addFile(secretFile, SecretIn(dir))); err != nil {
 		return at, err

@@ -214,3 +214,18 @@ func TestRestoreKeepsReplacedData(t *testing.T) {
 		require.NoError(t, b.Close())
 	}
 }
+
+func TestBackupKeepsGroupsAndMaxSize(t *testing.T) {
+	b := start(t, Options{Dir: t.TempDir()})
+	cl := client(t, b)
+	create(t, cl, "ticks", 1, nil)
+	produce(t, cl, "ticks", "a=1", "b=2")
+	require.NoError(t, kadm.NewClient(cl).CommitAllOffsets(limited(t), "billing", kadm.Offsets{"ticks": {0: {Topic: "ticks", At: 1, Metadata: "mine"}}}))
+	require.NoError(t, writeEntry(filepath.Join(b.o.Dir, maxSizeFile), 200<<20))
+
+	again := restored(t, backupOf(t, b, ""))
+	offsets, err := GroupOffsets(limited(t), client(t, again))
+	require.NoError(t, err)
+	require.Equal(t, []GroupOffset{{Group: "billing", Topic: "ticks", Offset: 1, Metadata: "mine"}}, offsets)
+	require.EqualValues(t, 200<<20, MaxSizeOf(again.o.Dir))
+}

@@ -17,13 +17,18 @@ const defaultMaxSize = 4 << 30
 // maxSizeFile contains the limit of a data folder, as one entry in the format of a state log.
 const maxSizeFile = "max-size"
 
+// MaxSizeOf returns the stored limit of a data folder in bytes, or 0.
+func MaxSizeOf(dir string) (stored int64) {
+	if raw, err := os.ReadFile(filepath.Join(dir, maxSizeFile)); err == nil {
+		readEntry(raw, &stored) // a damaged file counts as none
+	}
+	return stored
+}
+
 // limit returns the limit of the folder, and stores it. A folder without one gets at least twice
 // its size, so that neither an upgrade nor a forgotten flag deletes records.
 func (c *cleaner) limit(size int64) (int64, error) {
-	path, stored := filepath.Join(c.b.o.Dir, maxSizeFile), int64(0)
-	if raw, err := os.ReadFile(path); err == nil {
-		readEntry(raw, &stored) // a damaged file counts as none
-	}
+	path, stored := filepath.Join(c.b.o.Dir, maxSizeFile), MaxSizeOf(c.b.o.Dir)
 	limit := cmp.Or(c.MaxSize, stored, max(defaultMaxSize, 2*size))
 	if limit == stored {
 		return limit, nil

@@ -59,7 +59,10 @@ func Restore(ctx context.Context, backup io.Reader, o RestoreOptions) (kept stri
 	if err := errors.Join(l.sign(), os.RemoveAll(work)); err != nil {
 		return "", err
 	}
-	at, err := unpack(ctx, backup, work)
+	header, err := unpack(ctx, backup, work)
+	if err == nil && header.MaxSize > 0 {
+		err = writeEntry(filepath.Join(work, maxSizeFile), header.MaxSize)
+	}
 	if err != nil {
 		return "", err
 	}
@@ -70,7 +73,10 @@ func Restore(ctx context.Context, backup io.Reader, o RestoreOptions) (kept stri
 	if err != nil {
 		return "", err
 	}
-	if err := errors.Join(o.Settle(ctx, b, at), b.Close()); err != nil {
+	if err = b.commitOffsets(ctx, header.Offsets); err == nil {
+		err = o.Settle(ctx, b, header.At)
+	}
+	if err := errors.Join(err, b.Close()); err != nil {
 		return "", err
 	}
 	return install(work, o.Dir)
@@ -126,15 +132,14 @@ func (r *backupReader) Read(p []byte) (int, error) {
 }
 
 // unpack writes the files of a backup into the folder work, as a crash would leave them.
-// It returns the instant of the backup.
-func unpack(ctx context.Context, backup io.Reader, work string) (at time.Time, err error) {
+func unpack(ctx context.Context, backup io.Reader, work string) (*backupHeader, error) {
 	r, err := openBackup(backup)
 	if err != nil {
-		return at, err
+		return nil, err
 	}
 	defer r.frame.Close()
 	if r.header.Format > format {
-		return at, fmt.Errorf("the backup has format %d, and this release reads up to %d; restore it with the release that wrote it", r.header.Format, format)
+		return nil, fmt.Errorf("the backup has format %d, and this release reads up to %d; restore it with the release that wrote it", r.header.Format, format)
 	}
 	for ctx.Err() == nil {
 		file, err := r.archive.Next()
@@ -142,24 +147,24 @@ func unpack(ctx context.Context, backup io.Reader, work string) (at time.Time, e
 			break
 		}
 		if err != nil {
-			return at, badBackup(err)
+			return nil, badBackup(err)
 		}
 		name, err := filepath.Localize(file.Name)
 		if err != nil || !r.header.allows(file) {
-			return at, badBackup(fmt.Errorf("it contains %.100q", file.Name))
+			return nil, badBackup(fmt.Errorf("it contains %.100q", file.Name))
 		}
 		if err := writePrivate(filepath.Join(work, name), r); err != nil {
-			return at, err
+			return nil, err
 		}
 	}
 	if ctx.Err() != nil {
-		return at, ctx.Err()
+		return nil, ctx.Err()
 	}
 	// The checksum follows the end of the archive.
 	if _, err := io.ReadFull(r.frame, make([]byte, 1)); !errors.Is(err, io.EOF) {
-		return at, badBackup(errors.Join(errors.New("it does not end properly"), err))
+		return nil, badBackup(errors.Join(errors.New("it does not end properly"), err))
 	}
-	return r.header.At, writeCoordinator(dataIn(work), r.header.Topics)
+	return &r.header, writeCoordinator(dataIn(work), r.header.Topics)
 }
 
 // allows reports whether Backup can have written a file.
@@ -236,6 +241,7 @@ func install(work, dir string) (kept string, err error) {
 		err = errors.Join(recoverSalvage(dir), stampFormat(dir))
 	}
 	move(history, work, dir)
+	move(maxSizeFile, work, dir)
 	move(secretFile, dir, kept)
 	move(secretFile, work, dir)
 	return kept, errors.Join(err, syncPath(dir))

@@ -1,0 +1,68 @@
+package chain
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// endsUnknown reports whether work that was cancelled for a reason may have gone on without a record.
+func endsUnknown(reason string) bool {
+	return reason == run.ReasonRestored || reason == run.ReasonSalvaged || reason == run.ReasonMoved
+}
+
+// mayHaveRun returns why it is not known whether a due time has run, or "".
+func (f *Facts) mayHaveRun(name string, due time.Time) string {
+	was, gap := f.resultOf(name, due), f.Gaps[name].At(due)
+	switch {
+	case was.state == Cancelled && endsUnknown(was.run.Reason):
+		return (&run.Gap{Reason: was.run.Reason}).Words()
+	case gap == nil || gap.NothingRan:
+	case was.state == unknown, gap.Reason == run.ReasonMoved && was.state.in(Skipped, Lost): // the job was only paused here
+		return gap.Words()
+	}
+	for _, e := range f.Backfills {
+		if b := e.Progress; e.Job == name && endsUnknown(e.Reason) && !due.Before(b.From) && due.After(b.Through) && !due.After(b.To) &&
+			(was.run == nil || was.run.UpdatedAt().Before(b.At)) && f.lostAt(name, e.At) {
+			return (&run.Gap{Reason: e.Reason}).Words()
+		}
+	}
+	return ""
+}
+
+// lostAt reports whether a reset at an instant may have followed a loss of events.
+func (f *Facts) lostAt(name string, at time.Time) bool {
+	gap := f.Gaps[name].At(at)
+	return gap == nil || !gap.NothingRan
+}
+
+// withoutUnknown leaves out the due times that may have run, and warns of them. It also warns of
+// failures from before a gap, which stay: otherwise none of them could ever be repaired.
+func (p *planner) withoutUnknown(name string, due []time.Time) (kept []time.Time) {
+	var left, earlier []time.Time
+	var why, whyEarlier string
+	for _, at := range due {
+		if because := p.mayHaveRun(name, at); because != "" {
+			left, why = append(left, at), cmp.Or(why, because)
+			continue
+		}
+		kept = append(kept, at)
+		was := p.resultOf(name, at)
+		after := func(g run.Gap) bool {
+			return was.state == Failed && was.run != nil && !g.NothingRan && g.Reason != run.GapExpired && g.To.After(was.run.UpdatedAt())
+		}
+		if i := slices.IndexFunc(p.Gaps[name], after); i >= 0 {
+			earlier, whyEarlier = append(earlier, at), p.Gaps[name][i].Words()
+		}
+	}
+	if len(left) > 0 {
+		p.warn(`%s is left out: it is not known what has run, because %s; "belfry backfill %s --from %s --to %s" runs that whole period`,
+			p.describe(name, left), why, name, left[0].Format(time.RFC3339), left[len(left)-1].Format(time.RFC3339))
+	}
+	if len(earlier) > 0 {
+		p.warn("%s failed before %s; if somebody has repeated it in between, there is no record of that", p.describe(name, earlier), whyEarlier)
+	}
+	return kept
+}
