@@ -7,6 +7,7 @@ SHELL := /bin/bash
 GO       ?= go
 GOLANGCI := v2.15.0
 ACTIONLINT := v1.7.12
+GREMLINS := v0.6.0
 # The Kafka versions for test-kafka: the latest, and the last with ZooKeeper.
 # Each needs a POM in test/harness/kafka/.
 KAFKAS   ?= 4.3.1 3.9.2
@@ -157,6 +158,14 @@ fuzz: ## Give each fuzz target INPUTS (20000) inputs.
 	    $(GO) test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(INPUTS)x -fuzzminimizetime 100x "./$$(dirname "$$file")" </dev/null; \
 	  done; \
 	done
+
+# The files for `mutation`.
+FILES ?= $(addprefix internal/core/,claim/fair.go needs/evaluate.go shard/release.go shard/admit.go)
+
+.PHONY: mutation
+mutation: ## List the changes to deciding code that no test notices (half an hour); FILES=internal/core/shard/due.go.
+	GOBIN="$(CURDIR)/bin" $(GO) install github.com/go-gremlins/gremlins/cmd/gremlins@$(GREMLINS)
+	tools/mutation-test bin/gremlins $(FILES)
 
 # The number of simulations for `sim`.
 SEEDS ?= 1000
