@@ -98,6 +98,11 @@ func (p *users) repair() {
 	if w.chance(0.3) {
 		r.Type, r.Outputs = run.RequestMarkSucceeded, map[string]string{output: fmt.Sprintf("marked by r%d", p.asked+1)}
 	}
+	for _, q := range w.asked { // as the command does, a requeue names the chain of its run
+		if r.Type == run.RequestRequeue && q.Type == run.RequestRun && q.Job == r.Job && q.At.Equal(r.Due) {
+			r.Chain = q.Chain
+		}
+	}
 	p.request(r)
 }
 

@@ -195,11 +195,18 @@ func (j *judge) window(w *wait, need job.Need) (win window) {
 		}
 		win.sure = win.sure && counts && j.timing(up, d.at) == j.timing(up, due) && !j.inChain(up, d)
 	}
-	win.sure = win.sure && found && j.timing(up, w.until(j)) == j.timing(up, due)
+	win.sure = win.sure && found && j.timing(up, w.until(j)) == j.timing(up, due) && !j.awaitsJitter(up, win.latest[0].at, due)
 	if need.Result() == job.OnSuccess && need.Match != job.MatchAll && !manual {
 		j.addStandIns(&win, up, due)
 	}
 	return win
+}
+
+// awaitsJitter reports whether a job with jitter has a due time in a period that the ledger lacks. Its run
+// may have been waiting for its start time when the evidence ended.
+func (j *judge) awaitsJitter(up *jobRecord, after, through time.Time) bool {
+	root := j.timing(up, through)
+	return root != nil && root.def.Jitter > 0 && slices.ContainsFunc(root.dues, func(at time.Time) bool { return at.After(after) && !at.After(through) })
 }
 
 // inChain reports whether the backfill of a chain may have taken the place of the due time's run.
