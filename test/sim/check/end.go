@@ -24,7 +24,7 @@ func (j *judge) judgeEnds() {
 	}
 	for _, h := range j.order {
 		begun := h.attempt > 0 || h.deferred || h.wait != nil
-		if begun && h.final == nil && !h.lastTime().After(j.e.Until) {
+		if begun && h.final == nil && !h.lastTime().After(j.e.Until) && !j.yieldsToSchedule(h) {
 			j.addViolation(RuleFinal, h, h.lastTime(), "it never ended")
 		}
 		j.judgeReports(h)
@@ -174,4 +174,12 @@ func (j *judge) judgeRequests() {
 			run.RequestBackfillPause, run.RequestBackfillResume, run.RequestBackfillCancel:
 		}
 	}
+}
+
+// yieldsToSchedule reports whether h is a run of a backfill that waits for its turn, while a run of its
+// job was in the way until the evidence ended.
+func (j *judge) yieldsToSchedule(h *history) bool {
+	last := h.events[len(h.events)-1]
+	return last.Type == run.EventDeferred && last.Reason == run.ReasonOverlap && last.Backfill != "" &&
+		slices.ContainsFunc(j.order, func(o *history) bool { return o.job == h.job && o.attempt > 0 && o.final == nil })
 }

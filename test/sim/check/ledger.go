@@ -342,7 +342,7 @@ func (j *judge) whyImpossible(b *jobRecord, h *history, ev *run.Event, due time.
 				return ""
 			}
 		}
-		return "nobody cancelled it"
+		return unless(j.lostAJob(j.chainOf(ev)), "nobody cancelled it")
 	case run.ReasonNoWorker, run.ReasonNoIsolation:
 		if !h.deferred {
 			return "it did not wait for a worker"

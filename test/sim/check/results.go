@@ -60,6 +60,13 @@ func (j *judge) chainOf(ev *run.Event) *run.Chain {
 	return nil
 }
 
+// lostAJob reports whether somebody has deleted a job of a chain, which cancels the steps after it. c may be nil.
+func (j *judge) lostAJob(c *run.Chain) bool {
+	return c != nil && slices.ContainsFunc(j.e.Requests, func(r Request) bool {
+		return r.Chain != nil && r.Chain.ID == c.ID && j.jobs[r.Job] != nil && j.wasDeleted(j.jobs[r.Job])
+	})
+}
+
 // dueTimes returns the due times of a job in the ledger, in order. Those of runs that
 // were requested for now are among them only if manual is set.
 func (j *judge) dueTimes(b *jobRecord, manual bool) []*dueTime {
