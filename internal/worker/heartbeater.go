@@ -1,8 +1,6 @@
 package worker
 
 import (
-	"maps"
-	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -36,6 +34,7 @@ func (w *worker) newHeartbeater(lanes int) (*heartbeat.Sender, error) {
 func (w *worker) nextHeartbeat() (member.Heartbeat, bool) {
 	var said claim.Heartbeat
 	ok := w.inLoop(func() {
+		w.checkHealth()
 		said = w.state.Heartbeat(w.now())
 		w.heartbeatSeq.Store(said.Number)
 		w.updateOverdue()
@@ -60,7 +59,7 @@ func (w *worker) describe(said claim.Heartbeat) member.Heartbeat {
 		Labels: w.o.Labels, CallExecutors: w.callKinds,
 		Heavy: said.HeavySlots, Calls: said.CallSlots, MemoryPressure: said.UnderPressure,
 	}
-	b.Offer(slices.Sorted(maps.Keys(w.o.Executors)))
+	w.offer(&b)
 	if c := w.claimers[run.QueueRuns]; c != nil {
 		b.Runs = said.Slots
 		b.Runs.Partitions = c.claimable(said.ClaimsRuns)

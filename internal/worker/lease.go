@@ -54,6 +54,9 @@ func (w *worker) executeAdoptable(ctx context.Context, r run.Run, a executor.Att
 		out.send(chunk)
 	})
 	outcome := w.run(ctx, a, stream.Output)
+	if w.returnUnavailable(&r, &outcome) {
+		return
+	}
 	goesOn = outcome.State == run.StateLost && run.HandsOver(outcome.Reason)
 	stream.Close(&outcome)
 	outcome.OutputCutBytes += out.cutBytes

@@ -21,7 +21,7 @@ type metrics struct {
 	neverFit                           prometheus.Counter
 	heartbeats, heartbeatsLate         prometheus.Counter
 	lanesUsable                        prometheus.Gauge
-	laneAge                            *prometheus.GaugeVec
+	laneAge, healthy                   *prometheus.GaugeVec
 	deadLetters, outputCut             prometheus.Counter
 	slots, slotsFree, partitions       *prometheus.GaugeVec
 	held, ahead, claimed               prometheus.Gauge
@@ -39,6 +39,9 @@ const (
 	whatPoll       = "poll"
 	whatOutput     = "output"
 )
+
+// maxHealthReporters bounds the executors of a worker that report their health.
+const maxHealthReporters = 6
 
 // ofControl is the label of control records that cannot be read.
 const ofControl = "control"
@@ -68,7 +71,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 			metric.OneOf("state", run.EndLabels()...)),
 		returns: k.Counters(metric.Errors, "belfry_worker_returns_total", "Runs returned without starting.",
 			metric.OneOf("reason", run.ReasonNoSlot, run.ReasonDraining, run.ReasonOutOfTouch, run.ReasonNameTaken,
-				run.ReasonUnconfirmed, run.ReasonNoIsolation, run.ReasonNoLabel, run.ReasonNoRoom, run.LabelOther)),
+				run.ReasonUnconfirmed, run.ReasonNoIsolation, run.ReasonNoLabel, run.ReasonNoRoom, run.ReasonUnhealthy, run.LabelOther)),
 		drops: k.Counters(metric.Errors, "belfry_worker_drops_total", "Runs not started because they were recalled, too late or refused.",
 			metric.OneOf("reason", run.ReasonLabels()...)),
 		errors: k.Counters(metric.Errors, "belfry_worker_errors_total", "Errors of Kafka clients.",
@@ -89,6 +92,8 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 			"Lanes with an acknowledged heartbeat that is recent enough to start runs. One lane is enough."),
 		laneAge: k.Gauges(metric.Saturation, "belfry_worker_lane_seconds",
 			"Age of the latest heartbeat that a lane of members has acknowledged.", metric.AtMost("lane", member.LanesMost)),
+		healthy: k.Gauges(metric.Errors, "belfry_worker_executor_healthy",
+			"1 if an executor that checks its health takes runs, else 0.", metric.AtMost("executor", maxHealthReporters)),
 		slots:      k.Gauges(metric.Saturation, "belfry_worker_slots", "Commands that can run at the same time.", slots),
 		slotsFree:  k.Gauges(metric.Saturation, "belfry_worker_slots_free", "Free slots according to the latest heartbeat.", slots),
 		partitions: k.Gauges(metric.Saturation, "belfry_worker_partitions", "Partitions owned.", queue),

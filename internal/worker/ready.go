@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -11,9 +12,10 @@ import (
 
 // readyState holds the state that ready returns, for any goroutine to read.
 type readyState struct {
-	leaving readiness.AtomicTime
-	working atomic.Bool
-	overdue atomic.Pointer[overdue]
+	leaving   readiness.AtomicTime
+	working   atomic.Bool
+	overdue   atomic.Pointer[overdue]
+	unhealthy atomic.Pointer[unhealthyExecutors]
 }
 
 // overdue says, as of the latest heartbeat, how many runs are due and do not start although
@@ -37,6 +39,7 @@ func (w *worker) ready() readiness.Worker {
 	if o := w.readiness.overdue.Load(); o != nil {
 		state.Overdue, state.Oldest = o.runs, o.oldest
 	}
+	state.Unhealthy = slices.Collect(maps.Values(w.unhealthy()))
 	for q, c := range w.claimers {
 		state.Queues = append(state.Queues, readiness.Queue{
 			Name: string(q), Outside: c.readiness.outside.Get(), Failing: c.readiness.failing.Get(), Claiming: c.readiness.claiming.Get(),

@@ -55,6 +55,9 @@ func (w *worker) execute(ctx context.Context, e claim.Exec, decided claim.Now) {
 		out := w.newOutput(r)
 		stream := executor.NewStream(executor.Limits{}, out.send)
 		outcome := w.run(ctx, a, stream.Output)
+		if w.returnUnavailable(&r, &outcome) {
+			return
+		}
 		stream.Close(&outcome)
 		outcome.OutputCutBytes += out.cutBytes
 		w.ended(r, outcome)

@@ -95,6 +95,19 @@ groups:
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 1m
           caused_by: '`events` cannot be written to'
+      - alert: ExecutorUnhealthy
+        expr: 'min by (cluster, instance, executor) (belfry_worker_executor_healthy) == 0'
+        for: 1m
+        labels:
+          severity: sev3
+          notify: ticket
+          component: worker
+        annotations:
+          summary: 'worker {{ $labels.instance }} takes no runs for its executor {{ $labels.executor }}'
+          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/ExecutorUnhealthy.md
+          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
+          detect_within: 1m30s
+          caused_by: 'the container engine stopped'
       - alert: WorkerOverloaded
         expr: 'sum by (cluster, instance) (rate(belfry_worker_returns_total{reason="no_slot"}[5m])) > 0.5'
         for: 5m
@@ -122,7 +135,7 @@ groups:
           detect_within: 2m
           caused_by: 'kill -9 of one of several members'
       - alert: MemberUnready
-        expr: 'max by (job, instance, code) (belfry_unready{code!~"starting|leaving|kafka_silent|disk_full|disk_errors|broker_deaf"}) == 1'
+        expr: 'max by (job, instance, code) (belfry_unready{code!~"starting|leaving|kafka_silent|disk_full|disk_errors|broker_deaf|executor_unhealthy"}) == 1'
         for: 1m
         labels:
           severity: sev3

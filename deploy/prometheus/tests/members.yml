@@ -565,3 +565,30 @@ tests:
       - expr: 'count(count_over_time(ALERTS{alertname="MemberCrashed",alertstate="firing"}[1h]))'
         eval_time: 180s
         exp_samples: []
+  - name: ExecutorUnhealthy fires within 1m30s
+    interval: 5s
+    input_series:
+      - {series: 'belfry_worker_executor_healthy{cluster="a",instance="w-1",executor="container"}', values: '1+0x35 0+0x30'}
+    promql_expr_test:
+      - expr: 'count(count_over_time(ALERTS{alertname="ExecutorUnhealthy",alertstate="firing"}[1h]))'
+        eval_time: 175s
+        exp_samples: []
+      - expr: 'count(ALERTS{alertname="ExecutorUnhealthy",alertstate="firing"})'
+        eval_time: 265s
+        exp_samples: [{labels: '{}', value: 1}]
+  - name: ExecutorUnhealthy at a cold start
+    interval: 5s
+    input_series:
+      - {series: 'belfry_worker_executor_healthy{cluster="a",instance="w-1",executor="container"}', values: '_x10 1+0x30'}
+    promql_expr_test:
+      - expr: 'count(count_over_time(ALERTS{alertname="ExecutorUnhealthy",alertstate="firing"}[1h]))'
+        eval_time: 175s
+        exp_samples: []
+  - name: ExecutorUnhealthy at a restart of the engine
+    interval: 5s
+    input_series:
+      - {series: 'belfry_worker_executor_healthy{cluster="a",instance="w-1",executor="container"}', values: '1+0x10 0+0x8 1+0x20'}
+    promql_expr_test:
+      - expr: 'count(count_over_time(ALERTS{alertname="ExecutorUnhealthy",alertstate="firing"}[1h]))'
+        eval_time: 175s
+        exp_samples: []

@@ -83,6 +83,7 @@ func Check(f *Facts) []kafka.Finding {
 		{"job files", members, f.jobFiles()},
 		{"clusters", members, f.closed()},
 		{partitionsCheck, members, f.partitions()},
+		{executorsCheck, members, f.executors()},
 		{"a worker for each job", members && jobs, f.unserved()},
 		{"free slots", members && jobs, f.busy()},
 		{"jobs set aside", jobs, f.aside()},

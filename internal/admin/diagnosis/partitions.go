@@ -21,8 +21,10 @@ const (
 )
 
 // Blocks reports whether a finding keeps jobs from running or changing. A worker without a partition
-// does not: it is a spare, and the jobs that need just that worker have a finding of their own.
-func Blocks(f kafka.Finding) bool { return f.Problem != "" && f.Check != partitionsCheck }
+// or with an unhealthy executor does not: the jobs that need just that worker have a finding of their own.
+func Blocks(f kafka.Finding) bool {
+	return f.Problem != "" && f.Check != partitionsCheck && f.Check != executorsCheck
+}
 
 // partitions finds the clusters that have more workers than partitions.
 func (f *Facts) partitions() []problem {

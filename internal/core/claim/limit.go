@@ -82,6 +82,9 @@ func (s *State) decide(q *queue, p *Polled, now Now) Verdict {
 	if _, offered := s.cfg.Executors[p.Run.Kind()]; !offered {
 		return Verdict{Event: run.EventReturned, Reason: run.ReasonNoIsolation}
 	}
+	if s.isUnhealthy(&p.Run) {
+		return Verdict{Event: run.EventReturned, Reason: run.ReasonUnhealthy}
+	}
 	if len(p.Run.RunsOn) > 0 && len(p.Run.MissingLabels(s.cfg.Labels)) > 0 { // placed before a rebalance
 		return Verdict{Event: run.EventReturned, Reason: run.ReasonNoLabel}
 	}

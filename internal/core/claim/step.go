@@ -67,6 +67,8 @@ type State struct {
 	// underPressure says that the host is short of memory, so that no run
 	// starts.
 	underPressure bool
+	// unhealthy are the kinds whose runs go back to their shards.
+	unhealthy []job.Kind
 
 	// heartbeats counts the heartbeats. nudged is when the state last asked for a heartbeat to
 	// announce starts. stalled says that Kafka does not acknowledge events.
@@ -158,6 +160,10 @@ func (s *State) apply(in Input, now Now, out *effects) {
 		s.heartbeatAcked(in)
 	case ControlRead:
 		s.control.note(in.Asked)
+	case Health:
+		s.noteHealth(in, out)
+	case Unavailable:
+		s.unavailable(in.Key, out)
 	case Pressure:
 		s.notePressure(in)
 	case Drain:

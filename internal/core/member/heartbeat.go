@@ -88,6 +88,8 @@ type Heartbeat struct {
 	// for releases that know only commands. Offer writes both, and Kinds reads them.
 	Executors  []job.Kind      `json:"executors,omitempty"`
 	Isolations []job.Isolation `json:"isolations,omitempty"`
+	// Unhealthy says by kind what is wrong with the executors that the worker does not offer at present.
+	Unhealthy map[string]string `json:"unhealthy,omitempty"`
 	// Labels are what the runs_on of jobs is matched against.
 	Labels map[string]string `json:"labels,omitempty"`
 	// CallExecutors are those of Executors whose runs take the slots in Calls, from both queues.
@@ -111,6 +113,9 @@ type Heartbeat struct {
 
 	Unknown map[string]any `json:",embed"`
 }
+
+// MaxHealthText bounds a value of Heartbeat.Unhealthy, in bytes.
+const MaxHealthText = 400
 
 // Closed is a cluster whose runs wait, and the reason.
 type Closed struct {

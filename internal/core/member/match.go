@@ -65,6 +65,11 @@ func (n Need) MetBy(w *Heartbeat) bool {
 	return w.CanRead(n.Version) && slices.Contains(w.Kinds(), n.Kind) && n.RunsOn.Matches(w.Labels)
 }
 
+// UnhealthyOn reports whether the worker could take the runs if its executor were healthy.
+func (n Need) UnhealthyOn(w *Heartbeat) bool {
+	return w.Unhealthy[string(n.Kind)] != "" && w.CanRead(n.Version) && n.RunsOn.Matches(w.Labels)
+}
+
 // HasCallSlots reports whether the worker runs attempts of that kind in its call slots.
 func (b *Heartbeat) HasCallSlots(kind job.Kind) bool {
 	return b.Calls.Total > 0 && slices.Contains(b.CallExecutors, kind)
@@ -95,6 +100,11 @@ func (m *Mismatch) String() string {
 	return run.Detailed(m.Reason, "no worker "+m.Lack+"; "+m.Remedy)
 }
 
+// NoHealthyExecutor returns the mismatch of runs that wait for an executor to recover.
+func NoHealthyExecutor(kind job.Kind) *Mismatch {
+	return &Mismatch{run.ReasonNoExecutor, "has a healthy executor " + string(kind), "repair the executor that belfry status names"}
+}
+
 // FindMismatch returns why none of the workers can take runs with that need from a
 // queue, or nil. workers are the live ones of a cluster. Shards and the diagnosis both call it.
 func FindMismatch(workers []*Heartbeat, queue run.Queue, need Need) *Mismatch {
@@ -105,6 +115,9 @@ func FindMismatch(workers []*Heartbeat, queue run.Queue, need Need) *Mismatch {
 		return slices.DeleteFunc(slices.Clone(workers), func(w *Heartbeat) bool { return !n.MetBy(w) })
 	}
 	offering, matching := meeting(Need{Kind: need.Kind, Version: need.Version}), meeting(need)
+	if len(matching) == 0 && slices.ContainsFunc(workers, need.UnhealthyOn) {
+		return NoHealthyExecutor(need.Kind)
+	}
 	if len(offering) == 0 {
 		return &Mismatch{run.ReasonNoExecutor, "has the executor " + string(need.Kind), enable(need.Kind)}
 	}

@@ -142,6 +142,9 @@ const (
 	ReasonEvicted        = "evicted"         // Kubernetes evicted the pod
 	ReasonEngineLost     = "engine_lost"     // the container engine or the API server went away
 
+	ReasonUnhealthy   = "executor_unhealthy" // the worker's executor for the action does not work at present
+	ReasonInterrupted = "interrupted"        // the platform, or somebody using it, stopped the attempt
+
 	// ReasonSalvaged and the next two say why all unfinished work was cleared.
 	ReasonSalvaged = "salvaged"
 	ReasonRestored = "restored"

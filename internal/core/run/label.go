@@ -24,7 +24,7 @@ func Reasons() []string {
 		ReasonDiscarded, ReasonRefused,
 		ReasonNoLabel, ReasonOldWorker, ReasonInvalidParams, ReasonUnknownOutcome, ReasonImagePull, ReasonPodPending, ReasonEvicted,
 		ReasonEngineLost, ReasonNoExecutor, ReasonNoPartition, ReasonPermanent, ReasonNotSent, ReasonJobDeleted,
-		ReasonSalvaged, ReasonRestored, ReasonMoved,
+		ReasonUnhealthy, ReasonInterrupted, ReasonSalvaged, ReasonRestored, ReasonMoved,
 		ReasonMissingOutput, ReasonChainStopped, ReasonNeeds, ReasonNeedsTimeout, ReasonNeedsFull, ReasonUpstreamFailed, ReasonUpstreamSkipped, ReasonUpstreamSucceeded,
 		ReasonUpstreamNotDue, ReasonDependantsFull, ReasonInvalidOutputs,
 	}

@@ -111,6 +111,8 @@ func fixedWords(reason string) string {
 		ReasonPodPending:        "its pod stayed pending for too long",
 		ReasonEvicted:           "Kubernetes evicted its pod",
 		ReasonEngineLost:        "the container engine or the Kubernetes API server stopped answering",
+		ReasonUnhealthy:         "the worker's executor for its action was unhealthy",
+		ReasonInterrupted:       "something other than Belfry stopped it before its end",
 		ReasonNoExecutor:        "no worker of its cluster has the executor for its action",
 		ReasonNoPartition:       "the workers that could run it read no partition of its queue",
 		ReasonPermanent:         "a retry would not help",

@@ -83,14 +83,14 @@ func (s *Shard) whyUnserved(q queueKey) string {
 	if len(s.byQueue[queueKey{cluster: q.cluster, queue: q.queue}]) == 0 {
 		return run.ReasonNoWorker
 	}
-	if q.KindOnly() {
-		return run.ReasonNoIsolation // earlier releases run these jobs too, and know no other reason
-	}
 	var live []*member.Heartbeat
 	for _, w := range s.workers {
 		if w.Status == member.StatusLive && w.Cluster == q.cluster {
 			live = append(live, &w.Heartbeat)
 		}
+	}
+	if q.KindOnly() && !slices.ContainsFunc(live, q.UnhealthyOn) {
+		return run.ReasonNoIsolation // earlier releases run these jobs too, and know no other reason
 	}
 	if m := member.FindMismatch(live, q.queue, q.Need); m != nil {
 		return m.String()

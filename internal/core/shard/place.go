@@ -130,11 +130,14 @@ func (s *Shard) workersFor(k queueKey) []*placeable {
 // want of a label or an executor, the partition has a new owner. Until the next membership snapshot,
 // such runs are not placed for the previous owner: they would come back as fast as Kafka allows.
 func (s *Shard) noteMisdelivery(j *shardJob, a *Active, ev *run.Event) {
-	if !s.snapshotted || ev.Type != run.EventReturned || ev.Reason != run.ReasonNoLabel && ev.Reason != run.ReasonNoIsolation {
+	if !s.snapshotted || ev.Type != run.EventReturned || !slices.Contains([]string{run.ReasonNoLabel, run.ReasonNoIsolation, run.ReasonUnhealthy}, ev.Reason) {
 		return
 	}
 	k := j.queueOf(a)
 	s.byQueue[k] = slices.DeleteFunc(s.workersFor(k), func(p *placeable) bool { return p.worker == a.Placed || p.worker == ev.By })
+	if ev.Reason == run.ReasonUnhealthy {
+		s.unserved[k] = member.NoHealthyExecutor(k.Kind).String()
+	}
 }
 
 // announceCalls tells the workers of a cluster that calls were put on its queues, if k is for

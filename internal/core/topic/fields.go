@@ -361,6 +361,7 @@ func (b *bounds) heartbeat(m *member.Heartbeat) {
 	b.partitions("shards", m.Shards)
 	b.text("cluster", m.Cluster, job.MaxCluster)
 	b.kinds("executors", m.Executors)
+	b.pairs("unhealthy", m.Unhealthy, maxExecutors, maxExecutors*member.MaxHealthText)
 	b.kinds("call_executors", m.CallExecutors)
 	b.pairs("labels", m.Labels, job.MaxWorkerLabels, job.MaxWorkerLabels*2*job.MaxLabel)
 	b.length("isolations", len(m.Isolations), maxNotify)

@@ -49,6 +49,8 @@ const (
 	// RunsOverdue: the worker holds runs that are past their time and do not
 	// start, although slots are free.
 	RunsOverdue Code = "runs_overdue"
+	// ExecutorUnhealthy: the worker takes no runs of one kind, because their executor does not work.
+	ExecutorUnhealthy Code = "executor_unhealthy"
 
 	// BrokerNotAccepting: the embedded broker accepts no connections.
 	BrokerNotAccepting Code = "broker_deaf"
@@ -63,7 +65,7 @@ const (
 func Codes() []Code {
 	return []Code{
 		Starting, Leaving, KafkaSilent, ClockWrong, MembersUnread, ShardNotLoaded, CommitStuck, RunsUnclaimed,
-		NotInGroup, ClaimsFailing, ClaimStuck, RunsOverdue, BrokerNotAccepting, DiskFull, DiskErrors,
+		NotInGroup, ClaimsFailing, ClaimStuck, RunsOverdue, ExecutorUnhealthy, BrokerNotAccepting, DiskFull, DiskErrors,
 	}
 }
 

@@ -60,12 +60,19 @@ func (s Scheduler) Reasons(now time.Time) []Reason {
 // Worker contains the facts about a worker.
 type Worker struct {
 	Role
-	Queues []Queue
+	Queues    []Queue
+	Unhealthy []Executor
 	// Overdue counts the runs that the worker holds, that are past their time
 	// and do not start although slots are free. Oldest is since when the first
 	// of them waits.
 	Overdue int
 	Oldest  time.Time
+}
+
+// Executor contains the facts about an executor that does not work.
+type Executor struct {
+	Kind, Problem string
+	Since         time.Time
 }
 
 // Queue contains the facts about a queue that the worker reads. A worker
@@ -97,6 +104,9 @@ func (w Worker) Reasons(now time.Time) []Reason {
 			reasons = append(reasons, w.reason(ClaimStuck, q.Claiming,
 				"a claim from queue %s has been running for %s", q.Name, elapsed(q.Claiming, now)))
 		}
+	}
+	for _, e := range w.Unhealthy {
+		reasons = append(reasons, w.reason(ExecutorUnhealthy, e.Since, "its executor %s takes no runs: %s", e.Kind, e.Problem))
 	}
 	if w.Overdue > 0 && overdue(w.Oldest, now) {
 		reasons = append(reasons, w.reason(RunsOverdue, w.Oldest,

@@ -1,0 +1,34 @@
+package diagnosis
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/belfry-cron/belfry/internal/core/member"
+)
+
+const executorsCheck = "executors"
+
+// executors finds the unhealthy executors. It reports each kind once, with the error of its first worker.
+func (f *Facts) executors() []problem {
+	workers, first := map[string][]string{}, map[string]string{}
+	for _, w := range f.live(member.RoleWorker) {
+		for kind, text := range w.Unhealthy {
+			if !f.sees(w.Cluster) {
+				break
+			}
+			if workers[kind] = append(workers[kind], w.ID); first[kind] == "" && !f.Limited {
+				first[kind] = ": " + text
+			}
+		}
+	}
+	var all []problem
+	for _, kind := range slices.Sorted(maps.Keys(workers)) {
+		all = append(all, problem{
+			fmt.Sprintf("the executor %s is unhealthy and takes no runs on %s%s", kind, firstNames(workers[kind]), first[kind]),
+			"see docs/runbooks/ExecutorUnhealthy.md",
+		})
+	}
+	return all
+}
