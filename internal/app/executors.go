@@ -1,17 +1,45 @@
 package app
 
 import (
+	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"path/filepath"
+
+	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 )
 
-// openExecutors opens the executors that the workers of this process share.
-func (n *process) openExecutors(ctx context.Context, rules Rules, up bool) (err error) {
+// openExecutors opens the executors that the workers of this process share. up is nil unless it is belfry up.
+func (n *process) openExecutors(ctx context.Context, rules Rules, up *UpOptions) error {
+	installation, err := n.installation(ctx)
+	if err != nil {
+		return err
+	}
+	dir := ""
+	if up != nil && up.Dir != "" {
+		if dir, err = filepath.Abs(up.Dir); err != nil {
+			return err
+		}
+	}
 	n.executors, err = n.Drivers.Open(ctx, false, executor.Host{
-		Name: n.Name, Keeper: n.Keeper, Registry: n.Registry, Log: n.Log, Policy: rules.Policy, Up: up, Settings: n.Settings,
-		Kafka: n.Kafka, Names: n.Names,
+		Name: n.Name, Keeper: n.Keeper, Registry: n.Registry, Log: n.Log, Policy: rules.Policy, Up: up != nil, Settings: n.Settings,
+		Kafka: n.Kafka, Names: n.Names, Installation: installation, DataDir: dir,
 	})
 	n.stack.push("executors", func(context.Context) error { return n.executors.Close() })
 	return err
+}
+
+// installation returns executor.Host.Installation. Kafka gives each new topic a random ID.
+func (n *process) installation(ctx context.Context) (string, error) {
+	name := n.Names.Members()
+	topics, err := kadm.NewClient(n.client).ListTopics(ctx, name)
+	if err := cmp.Or(err, topics[name].Err); err != nil {
+		return "", fmt.Errorf("looking up topic %s: %w", name, err)
+	}
+	sum := sha256.Sum256([]byte(name + topics[name].ID.String()))
+	return hex.EncodeToString(sum[:4]), nil
 }

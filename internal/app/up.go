@@ -129,7 +129,7 @@ func (o *UpOptions) runActive(ctx context.Context, n *process, b *broker.Broker,
 		return unlessEnded(ctx, err)
 	}
 	n.startScheduler(ctx, SchedulerOptions{Lead: o.Lead, MaxQueuePartitions: o.MaxQueuePartitions, OnEvent: o.OnSchedule})
-	if err := n.openExecutors(ctx, o.Commands.Rules, true); err != nil {
+	if err := n.openExecutors(ctx, o.Commands.Rules, o); err != nil {
 		return unlessEnded(ctx, err)
 	}
 	w := &upWorkers{n: n, o: *o, running: map[string]func(context.Context) error{}, warned: map[string]bool{}}

@@ -50,8 +50,9 @@ func Worker(ctx context.Context, o WorkerOptions) (err error) {
 	if err != nil {
 		return unlessEnded(ctx, err)
 	}
+	err = n.openExecutors(ctx, o.Commands.Rules, nil)
 	n.client.Close() // a worker has clients of its own
-	if err := n.openExecutors(ctx, o.Commands.Rules, false); err != nil {
+	if err != nil {
 		return unlessEnded(ctx, err)
 	}
 	st.push("worker", n.runWorker(ctx, o))

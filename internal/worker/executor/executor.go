@@ -37,6 +37,10 @@ type Opener func(ctx context.Context, h Host) (Executor, error)
 type Host struct {
 	// Name is the same after a restart, and differs between the processes of a host.
 	Name string
+	// Installation is eight hexadecimal digits that all processes of an installation share.
+	Installation string
+	// DataDir is the absolute data folder of belfry up. It tells copies of an installation apart.
+	DataDir string
 	// Keeper is the command line that makes this program a keeper of commands.
 	Keeper []string
 	// Kafka says how the process connects, and Names are its topics.

@@ -114,7 +114,7 @@ func (e *Engine) command() *exec.Cmd {
 	return cmd
 }
 
-// Restart starts the engine after Kill, and waits until it answers.
+// Restart starts the engine after Kill or Stop, and waits until it answers.
 func (e *Engine) Restart() {
 	log, err := os.OpenFile(filepath.Join(e.dir, "log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	require.NoError(e.t, err)
@@ -131,6 +131,9 @@ func (e *Engine) Restart() {
 
 // Kill kills the engine with SIGKILL. Its containers go on.
 func (e *Engine) Kill() { e.end(syscall.SIGKILL) }
+
+// Stop shuts the engine down in order, as a service manager does. It stops its containers first.
+func (e *Engine) Stop() { e.end(syscall.SIGTERM) }
 
 func (e *Engine) end(signal syscall.Signal) {
 	_ = e.process.Process.Signal(signal)

@@ -39,6 +39,7 @@ func TestCommands(t *testing.T, e executor.Executor, base executor.Attempt, user
 		{"invalid outputs", s.invalidOutputs},
 		{"leftovers", s.leftovers},
 		{"timeout heard", s.timeoutHeard},
+		{"clean exit after a timeout", s.cleanExitAfterTimeout},
 		{"cancel ignored", s.cancelIgnored},
 	})
 }

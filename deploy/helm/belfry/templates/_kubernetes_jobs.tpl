@@ -40,7 +40,7 @@ metadata:
 rules:
   - {apiGroups: [batch], resources: [cronjobs], verbs: [get]}
   - {apiGroups: [batch], resources: [jobs], verbs: [create, get, patch, delete]}
-  - {apiGroups: [""], resources: [pods], verbs: [list]}
+  - {apiGroups: [""], resources: [pods, events], verbs: [list]}
   - {apiGroups: [""], resources: [pods/log], verbs: [get]}
   {{- if $.jobs.secrets }}
   - {apiGroups: [""], resources: [secrets], verbs: [create]}

@@ -31,7 +31,7 @@ const (
 
 // runContainer starts a container that was created for a, and waits for its end. It returns an
 // error if the command has not run.
-func (e *Executor) runContainer(ctx context.Context, name string, a *executor.Attempt, out executor.Output, begin time.Time) (run.Outcome, error) {
+func (e *Executor) runContainer(ctx context.Context, name, stopSignal string, a *executor.Attempt, out executor.Output, begin time.Time) (run.Outcome, error) {
 	fileSize := &exec.FileSizeWatch{Out: out}
 	if a.Resources.Disk > 0 {
 		out = fileSize.Output
@@ -44,7 +44,9 @@ func (e *Executor) runContainer(ctx context.Context, name string, a *executor.At
 	if ctx.Err() != nil {
 		return run.Outcome{}, context.Cause(ctx)
 	}
-	if err := e.start(ctx, name); unanswered(err) {
+	watch := e.watchEvents(ctx, name)
+	defer watch.cancel()
+	if err := e.start(ctx, name); unanswered(err) || err != nil && e.probe(ctx) != nil {
 		return e.lost(run.Outcome{}, a, err), nil // it may have started
 	} else if err != nil {
 		return run.Outcome{}, e.startFailure(a, err)
@@ -62,13 +64,22 @@ func (e *Executor) runContainer(ctx context.Context, name string, a *executor.At
 	o.EndedAt = time.Now().UTC()
 	streams.drain()
 	if err := initFailure(a, code, string(streams.firstStderr)); err != nil && o.State == "" {
-		return run.Outcome{}, err
+		return executor.NotStarted(err), nil
 	}
 	setExit(&o, code)
 	if o.State != "" {
 		return o, nil
 	}
+	watch.wait()
+	stopped := watch.stopped(stopSignal)
+	if stopped || !watch.complete {
+		if err := e.probe(ctx); err != nil {
+			return e.lost(o, a, err), nil
+		}
+	}
 	switch last := e.state(context.WithoutCancel(ctx), name); {
+	case stopped:
+		o.State, o.Reason, o.ExitCode = run.StateLost, run.ReasonInterrupted, run.NoExitCode
 	case last != nil && last.OOMKilled:
 		executor.Ended(&o, run.ReasonOutOfMemory)
 	case a.Resources.Disk > 0 && (fileSize.Seen || o.Signal == "SIGXFSZ"):
@@ -99,6 +110,7 @@ func (e *Executor) startFailure(a *executor.Attempt, err error) error {
 // lost returns the outcome of an attempt whose end the engine did not report.
 func (e *Executor) lost(o run.Outcome, a *executor.Attempt, err error) run.Outcome {
 	e.host.Log.Error("the container engine went away during a run", "run", a.Identity.RunID, "error", err)
+	e.setHealth(e.engine.explain("following a container", err))
 	o.ExitCode, o.EndedAt = run.NoExitCode, time.Now().UTC()
 	if o.State != run.StateCancelled { // such a run must not be retried
 		o.State, o.Reason = run.StateLost, run.ReasonEngineLost

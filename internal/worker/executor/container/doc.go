@@ -11,7 +11,7 @@
 //   - by Run, when the attempt has ended;
 //   - by the executor's sweep, if the engine was away at that time;
 //   - by the keeper, which calls Cleanup, if the worker has died;
-//   - by the next executor of the same name, if the keeper has died too.
+//   - by the next executor of the same name and installation, if the keeper has died too.
 //
 // The package must never import Kafka or the worker, and the scheduler's program must never
 // import the package.

@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/containerd/errdefs"
+	"github.com/moby/moby/api/types/container"
 	"github.com/moby/moby/client"
 )
 
@@ -26,12 +26,14 @@ const (
 // The labels of a container. That of the worker is the same after a restart, that of the
 // instance is not.
 const (
-	labelWorker   = "belfry.worker"
-	labelInstance = "belfry.instance"
-	labelJob      = "belfry.job"
-	labelRun      = "belfry.run"
-	labelAttempt  = "belfry.attempt"
-	labelFence    = "belfry.fence"
+	labelWorker       = "belfry.worker"
+	labelInstance     = "belfry.instance"
+	labelInstallation = "belfry.installation"
+	labelDataDir      = "belfry.dir"
+	labelJob          = "belfry.job"
+	labelRun          = "belfry.run"
+	labelAttempt      = "belfry.attempt"
+	labelFence        = "belfry.fence"
 )
 
 // engine is a client of Docker or Podman.
@@ -52,6 +54,22 @@ func newEngine(socket string) (engine, error) {
 // unanswered reports whether a request failed without an answer, so that its effect is unknown.
 func unanswered(err error) bool {
 	return client.IsErrConnectionFailed(err) || errors.Is(err, context.DeadlineExceeded)
+}
+
+// ping returns an error unless the engine answers on a new connection. One that shuts down still
+// answers on those that are open.
+func (e engine) ping(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), removeLimit)
+	defer cancel()
+	fresh, err := newEngine(e.socket)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = fresh.Close() }()
+	if _, err := fresh.Ping(ctx, client.PingOptions{}); err != nil {
+		return fmt.Errorf("the container engine at %s does not answer: %w", e.socket, err)
+	}
+	return nil
 }
 
 // explain words the error of a request for users.
@@ -79,8 +97,8 @@ func (e engine) remove(ctx context.Context, name string) error {
 }
 
 // sweep removes the containers that have a label with a value, and returns how many it found.
-// It spares those for whose name inUse returns true; inUse may be nil.
-func (e engine) sweep(ctx context.Context, label, value string, inUse func(name string) bool) (int, error) {
+// It leaves those for which spare returns true; spare may be nil.
+func (e engine) sweep(ctx context.Context, label, value string, spare func(*container.Summary) bool) (int, error) {
 	list, err := e.ContainerList(ctx, client.ContainerListOptions{All: true, Filters: client.Filters{}.Add("label", label+"="+value)})
 	if err != nil {
 		return 0, e.explain("listing containers", err)
@@ -89,7 +107,7 @@ func (e engine) sweep(ctx context.Context, label, value string, inUse func(name 
 	var removals sync.WaitGroup
 	slots := make(chan struct{}, maxRemovals)
 	for i, c := range list.Items {
-		if inUse != nil && slices.ContainsFunc(c.Names, func(name string) bool { return inUse(strings.TrimPrefix(name, "/")) }) {
+		if spare != nil && spare(&c) {
 			continue
 		}
 		found++

@@ -7,11 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/google/go-containerregistry/pkg/authn"
+	"github.com/moby/moby/api/types/container"
 	"github.com/moby/moby/client"
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -41,6 +43,8 @@ type Options struct {
 
 // Executor runs commands in containers. Its methods may be called from several goroutines.
 type Executor struct {
+	executor.HealthState
+
 	o        Options
 	host     executor.Host
 	instance string // tells its containers from those of other processes of the same name
@@ -72,7 +76,7 @@ func Open(ctx context.Context, h executor.Host) (executor.Executor, error) {
 }
 
 // New returns an executor, after it has removed the containers of earlier executors with the
-// host's name. It fails if the engine does not answer.
+// host's name and installation. It fails if the engine does not answer.
 func New(ctx context.Context, o Options, h executor.Host) (*Executor, error) {
 	o.KillGrace = cmp.Or(o.KillGrace, exec.DefaultKillGrace)
 	if o.Keychain == nil {
@@ -144,17 +148,51 @@ func (e *Executor) keepSweeping(ctx context.Context) {
 	}
 }
 
-// sweep removes the containers with a label that no Run uses.
-func (e *Executor) sweep(ctx context.Context, label, value string) error {
-	found, err := e.engine.sweep(ctx, label, value, func(name string) bool {
-		_, used := e.inUse.Load(name)
-		return used
-	})
+func (e *Executor) setHealth(err error) {
+	e.SetHealth(err)
 	if err != nil {
 		e.metrics.up.Set(0)
-		return err
+		return
 	}
 	e.metrics.up.Set(1)
+}
+
+// probe makes the executor unhealthy if the engine is away. Only a sweep makes it healthy again.
+func (e *Executor) probe(ctx context.Context) error {
+	err := e.engine.ping(ctx)
+	if err != nil {
+		e.setHealth(err)
+	}
+	return err
+}
+
+// spares reports whether a Run uses c, or c belongs to another installation.
+func (e *Executor) spares(c *container.Summary) bool {
+	installation, labelled := c.Labels[labelInstallation]
+	if !labelled { // of release 0.3, in which every belfry up has the same name
+		return e.host.Up
+	}
+	return installation != e.host.Installation || c.Labels[labelDataDir] != e.host.DataDir ||
+		slices.ContainsFunc(c.Names, func(name string) bool {
+			_, used := e.inUse.Load(strings.TrimPrefix(name, "/"))
+			return used
+		})
+}
+
+// sweep removes the containers with a label that are not spared, and sets the executor's health.
+func (e *Executor) sweep(ctx context.Context, label, value string) error {
+	if err := e.probe(ctx); err != nil {
+		return err
+	}
+	found, err := e.engine.sweep(ctx, label, value, e.spares)
+	if found == 0 {
+		e.setHealth(err)
+	} else { // one container that cannot be removed must not stop all runs
+		e.setHealth(nil)
+	}
+	if err != nil {
+		return err
+	}
 	if found > 0 {
 		e.metrics.swept.Add(float64(found))
 		e.host.Log.Warn("removed containers that were left behind", "containers", found)
@@ -168,12 +206,21 @@ func (e *Executor) Run(ctx context.Context, a executor.Attempt, out executor.Out
 	if ctx.Err() != nil {
 		return executor.Cancelled(ctx)
 	}
+	if err := e.Health(); err != nil {
+		return executor.Unavailable(err)
+	}
 	o, err := e.try(ctx, &a, out)
 	switch {
 	case err == nil:
 		return o
 	case ctx.Err() != nil:
 		return executor.Cancelled(ctx)
+	case client.IsErrConnectionFailed(err):
+		e.setHealth(err)
+		return executor.Unavailable(err)
+	}
+	if err := e.probe(ctx); err != nil {
+		return executor.Unavailable(err)
 	}
 	o = executor.NotStarted(err)
 	if errors.Is(err, errPull) {
@@ -200,6 +247,9 @@ func (e *Executor) try(ctx context.Context, a *executor.Attempt, out executor.Ou
 	if err != nil {
 		return run.Outcome{}, err
 	}
+	if hasOwnInit(a, image) {
+		spec.HostConfig.Init = new(false)
+	}
 	if spec.Config.WorkingDir, err = e.workingDir(ctx, a, image, spec); err != nil {
 		return run.Outcome{}, err
 	}
@@ -213,7 +263,7 @@ func (e *Executor) try(ctx context.Context, a *executor.Attempt, out executor.Ou
 			return run.Outcome{}, err
 		}
 	}
-	o, err := e.runContainer(ctx, name, a, out, begin)
+	o, err := e.runContainer(ctx, name, image.stopSignal, a, out, begin)
 	if a.ExpectsOutputs(&o) {
 		o = e.withOutputs(ctx, name, a, o)
 	}
@@ -260,6 +310,8 @@ func (e *Executor) remove(name string) {
 	ctx, cancel := context.WithTimeout(context.Background(), removeLimit)
 	defer cancel()
 	if err := e.engine.remove(ctx, name); err != nil {
+		e.inUse.Delete(name)
+		e.setHealth(err) // until a sweep has had its turn, so that the next attempt does not run beside it
 		e.host.Log.Warn("a container is left until the engine answers", "error", err)
 	}
 }

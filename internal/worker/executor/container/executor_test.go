@@ -6,12 +6,14 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"os"
 	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
 
 	"github.com/google/go-containerregistry/pkg/authn"
+	"github.com/moby/moby/api/types/mount"
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -59,6 +61,12 @@ func newFakeEngine(t *testing.T, o Options, answers map[string]http.HandlerFunc)
 		case strings.HasSuffix(r.URL.Path, "/containers/json"):
 			say("[]")(w, r)
 			return
+		case strings.HasSuffix(request, " _ping"), request == "GET events":
+			w.Header().Set("Api-Version", "1.41")
+			if answer := answers[request]; answer != nil {
+				answer(w, r)
+			}
+			return
 		case r.Method == http.MethodDelete:
 			request = r.Method
 		}
@@ -79,7 +87,7 @@ func newFakeEngine(t *testing.T, o Options, answers map[string]http.HandlerFunc)
 	return f
 }
 
-// taken returns the requests since the last call, without those of sweeps.
+// taken returns the requests since the last call, without those of sweeps, pings and events.
 func (f *fakeEngine) taken() []string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -116,6 +124,35 @@ func TestUnansweredStart(t *testing.T) {
 	require.Equal(t, run.StateLost, o.State, o)
 	require.Equal(t, run.ReasonEngineLost, o.Reason)
 	require.Equal(t, []string{"GET json", "POST create", "POST attach", "POST start", "DELETE"}, f.taken(), "nothing is repeated")
+}
+
+func TestSignalsOfTheEngine(t *testing.T) {
+	for signal, want := range map[string]run.State{"15": run.StateLost, "9": run.StateLost, "28": run.StateLost, "1": run.StateSucceeded} {
+		f := newFakeEngine(t, Options{}, map[string]http.HandlerFunc{
+			"POST attach": hangUp("HTTP/1.1 101 UPGRADED\r\n\r\n"), "GET json": say(`{"Config": {"StopSignal": "SIGWINCH"}}`),
+			"GET events": say(`{"Action": "kill", "Actor": {"Attributes": {"signal": "` + signal + `"}}} {"Action": "die"}`),
+		})
+		o, _ := runOnce(t, f.Executor, attempt("registry.test/a:1"))
+		require.Equal(t, want, o.State, "exit code 0 after signal %s: %+v", signal, o)
+	}
+}
+
+func TestPodmanCreatesNoFolder(t *testing.T) {
+	if _, err := os.Stat("/run/.containerenv"); err == nil {
+		t.Skip("SKIPPED: a worker in a container of Podman does not check folders")
+	}
+	f := newFakeEngine(t, Options{}, map[string]http.HandlerFunc{"GET version": say(`{"Components": [{"Name": "Podman Engine"}]}`)})
+	dir := t.TempDir()
+	require.NoError(t, f.checkVolumes(t.Context(), []mount.Mount{{Type: mount.TypeBind, Source: dir}}))
+	require.ErrorContains(t, f.checkVolumes(t.Context(), []mount.Mount{{Type: mount.TypeBind, Source: dir + "/typo"}}), "/typo does not exist")
+}
+
+func TestImageWithItsOwnInit(t *testing.T) {
+	a, s6 := attempt("registry.test/a:1"), image{entryPoint: []string{"/init"}}
+	require.True(t, hasOwnInit(&a, s6))
+	require.False(t, hasOwnInit(&a, image{}))
+	a.Command = []string{"backup"}
+	require.False(t, hasOwnInit(&a, s6))
 }
 
 func TestRequiredLimits(t *testing.T) {

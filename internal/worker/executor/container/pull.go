@@ -27,7 +27,10 @@ const (
 var errPull = errors.New("pulling image")
 
 // image is what an attempt must know about its image.
-type image struct{ id, user string }
+type image struct {
+	id, user, stopSignal string
+	entryPoint           []string
+}
 
 // pull is a look-up of an image in the engine, followed by a pull if it is missing. The runs
 // that need the image meanwhile share it, and it goes on if they are cancelled.
@@ -93,7 +96,7 @@ func (e *Executor) inspectImage(ctx context.Context, ref string) (image, error) 
 	if err != nil || found.Config == nil {
 		return image{id: found.ID}, err
 	}
-	return image{id: found.ID, user: found.Config.User}, nil
+	return image{id: found.ID, user: found.Config.User, stopSignal: found.Config.StopSignal, entryPoint: found.Config.Entrypoint}, nil
 }
 
 // pull has the engine pull an image.

@@ -158,13 +158,40 @@ func TestRealEngineGoesAway(t *testing.T) {
 	require.Equal(t, run.ReasonEngineLost, o.Reason)
 	o, _ = runOnce(t, w.Executor, w.shell("true"))
 	require.Contains(t, o.StartFailure, "the container engine at "+w.docker.Socket+" does not answer")
-	require.Empty(t, o.Reason)
+	require.Equal(t, run.ReasonUnhealthy, o.Reason)
 	site.Await(t, docker.Patience, "the metric", func() bool { return testutil.ToFloat64(w.metrics.up) == 0 })
 
 	w.docker.Restart()
-	site.Await(t, docker.Patience, "the sweep", func() bool { return len(w.docker.Containers()) == 0 })
+	site.Await(t, docker.Patience, "the recovery", func() bool { return w.Health() == nil })
+	require.Empty(t, w.docker.Containers(), "the next attempt must not run beside the last")
 	o, _ = runOnce(t, w.Executor, w.shell("true"))
 	require.Equal(t, run.StateSucceeded, o.State, o)
+}
+
+func TestRealInterruptions(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, nil)
+	if os.Getenv(docker.Variable) == "podman" {
+		t.Skip("SKIPPED: this test needs the events of Docker")
+	}
+	a := w.shell(executors.ExitsCleanlyOnSignal)
+	executors.TestInterruption(t, w.Executor, a, run.ReasonInterrupted, func() {
+		_, err := w.docker.Client.ContainerStop(t.Context(), w.docker.Containers()[0].ID, client.ContainerStopOptions{})
+		require.NoError(t, err)
+	})
+	executors.TestInterruption(t, w.Executor, a, run.ReasonInterrupted, func() {
+		_, err := w.docker.Client.ContainerRemove(t.Context(), w.docker.Containers()[0].ID, client.ContainerRemoveOptions{Force: true})
+		require.NoError(t, err)
+	})
+	executors.TestInterruption(t, w.Executor, a, run.ReasonEngineLost, w.docker.Stop)
+	w.docker.Restart()
+	site.Await(t, docker.Patience, "the recovery", func() bool { return w.Health() == nil })
+}
+
+func TestRealOutage(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, nil)
+	executors.TestOutage(t, w.Executor, w.shell("echo done"), w.docker.Stop, w.docker.Restart)
 }
 
 func TestRealSweepsSpareOthers(t *testing.T) {
@@ -172,6 +199,9 @@ func TestRealSweepsSpareOthers(t *testing.T) {
 	w := newWorld(t, nil)
 	ended := w.hang(t)
 	other := open(t, Options{ContainerSettings: at(w.docker.Socket)}, executor.Host{Name: "w2"})
+	for _, namesake := range []executor.Host{{Name: "w1", Installation: "other"}, {Name: "w1", DataDir: "/copy"}} {
+		open(t, Options{ContainerSettings: at(w.docker.Socket)}, namesake)
+	}
 	require.NoError(t, Cleanup(t.Context(), other.CleanupArgument()))
 	require.NoError(t, w.sweep(t.Context(), labelInstance, w.instance))
 	containers := w.docker.Containers()

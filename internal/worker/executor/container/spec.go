@@ -3,10 +3,14 @@ package container
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"math"
+	"os"
 	"path"
 	"strconv"
+	"strings"
 
 	"github.com/containerd/errdefs"
 	"github.com/moby/moby/api/types/container"
@@ -44,6 +48,7 @@ func (e *Executor) specOf(a *executor.Attempt) (client.ContainerCreateOptions, e
 		AttachStdin: stdin, OpenStdin: stdin, StdinOnce: stdin, AttachStdout: true, AttachStderr: true,
 		Labels: map[string]string{
 			labelWorker: e.host.Name, labelInstance: e.instance, labelJob: id.Job, labelRun: id.RunID,
+			labelInstallation: e.host.Installation, labelDataDir: e.host.DataDir,
 			labelAttempt: strconv.Itoa(id.Attempt), labelFence: strconv.FormatInt(id.Fence, 10),
 		},
 	}
@@ -61,6 +66,16 @@ func (e *Executor) specOf(a *executor.Attempt) (client.ContainerCreateOptions, e
 		spec.HostConfig.SecurityOpt = []string{"no-new-privileges"}
 	}
 	return spec, nil
+}
+
+// hasOwnInit reports whether the container starts with /init, as images with s6-overlay do. That
+// program refuses to run unless it is process 1.
+func hasOwnInit(a *executor.Attempt, i image) bool {
+	command := a.Command
+	if len(command) == 0 {
+		command = i.entryPoint
+	}
+	return len(command) > 0 && command[0] == "/init"
 }
 
 // limitsOf returns limits that mean what they mean for a command of the host.
@@ -92,12 +107,15 @@ func (e *Executor) mountsOf(a *executor.Attempt) []mount.Mount {
 	return mounts
 }
 
-// checkVolumes fails if the engine lacks a named volume, for which it would create an empty one.
+// checkVolumes fails if a named volume or a folder is missing, for which the engine would create an empty one.
 func (e *Executor) checkVolumes(ctx context.Context, mounts []mount.Mount) error {
 	ctx, cancel := context.WithTimeout(ctx, callLimit)
 	defer cancel()
 	for _, m := range mounts {
 		if m.Type != mount.TypeVolume {
+			if e.wouldCreate(ctx, m.Source) {
+				return fmt.Errorf("folder %s does not exist: create it, or correct the source in the worker's policy", m.Source)
+			}
 			continue
 		}
 		_, err := e.engine.VolumeInspect(ctx, m.Source, client.VolumeInspectOptions{})
@@ -109,4 +127,18 @@ func (e *Executor) checkVolumes(ctx context.Context, mounts []mount.Mount) error
 		}
 	}
 	return nil
+}
+
+// wouldCreate reports whether a folder is missing and the engine is Podman. Docker refuses such a mount
+// itself. A worker in a container does not see the engine's folders, so it cannot tell.
+func (e *Executor) wouldCreate(ctx context.Context, folder string) bool {
+	missing := func(path string) bool {
+		_, err := os.Stat(path)
+		return errors.Is(err, fs.ErrNotExist)
+	}
+	if !missing(folder) || !missing("/run/.containerenv") {
+		return false
+	}
+	version, err := e.engine.ServerVersion(ctx, client.ServerVersionOptions{})
+	return err == nil && len(version.Components) > 0 && strings.HasPrefix(version.Components[0].Name, "Podman")
 }

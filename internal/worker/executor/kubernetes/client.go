@@ -9,12 +9,15 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/go-json-experiment/json"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
+	"k8s.io/client-go/util/flowcontrol"
 )
 
 const (
@@ -24,12 +27,20 @@ const (
 	// messages, in bytes.
 	maxAnswer  = 16 << 20
 	maxMessage = 1000
+	// readRate and readBurst bound the reads of all attempts together, per second and at once.
+	readRate  = 100
+	readBurst = 200
+	// maxRetryAfter bounds the pause that an answer can ask for.
+	maxRetryAfter = time.Minute
 )
 
 // client sends requests to an API server.
 type client struct {
-	http *http.Client
-	base string
+	http  *http.Client
+	base  string
+	reads flowcontrol.RateLimiter
+	// throttled is the latest answer that asked for a pause.
+	throttled atomic.Pointer[apiError]
 }
 
 // loadConfig reads a kubeconfig, or with "" the service account of this pod. Unlike kubectl, it
@@ -69,13 +80,14 @@ func newClient(config *rest.Config) (*client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &client{http: h, base: strings.TrimSuffix(base.String(), "/")}, nil
+	return &client{http: h, base: strings.TrimSuffix(base.String(), "/"), reads: flowcontrol.NewTokenBucketRateLimiter(readRate, readBurst)}, nil
 }
 
 // apiError is an answer of the API server other than a success.
 type apiError struct {
 	Code    int
 	Message string
+	retryAt time.Time
 }
 
 func (e *apiError) Error() string { return e.Message }
@@ -93,8 +105,42 @@ func refused(err error) bool {
 		e.Code != http.StatusRequestTimeout && e.Code != http.StatusConflict && e.Code != http.StatusTooManyRequests
 }
 
-// open sends a request and returns the body of a successful answer. send may be nil.
+// pause returns how much longer the API server wants no requests.
+func (c *client) pause() time.Duration {
+	if e := c.throttled.Load(); e != nil {
+		return time.Until(e.retryAt)
+	}
+	return 0
+}
+
+// retryAfter returns the pause that an answer asks for, or 0.
+func retryAfter(resp *http.Response) (pause time.Duration) {
+	text := resp.Header.Get("Retry-After")
+	if seconds, err := strconv.ParseInt(text, 10, 32); err == nil {
+		pause = time.Duration(seconds) * time.Second
+	} else if at, err := http.ParseTime(text); err == nil {
+		pause = time.Until(at)
+	}
+	if resp.StatusCode == http.StatusTooManyRequests {
+		pause = max(pause, time.Second)
+	}
+	return min(pause, maxRetryAfter)
+}
+
+// get reads an object when it is its turn. Writes do not wait, because the lease was checked just before them.
+func (c *client) get(ctx context.Context, path string, receive any) error {
+	if err := c.reads.Wait(ctx); err != nil {
+		return err
+	}
+	return c.call(ctx, http.MethodGet, path, nil, receive)
+}
+
+// open sends a request and returns the body of a successful answer. send may be nil. During a pause it
+// sends nothing, and repeats the answer that asked for it.
 func (c *client) open(ctx context.Context, method, path string, send any) (io.ReadCloser, error) {
+	if c.pause() > 0 {
+		return nil, c.throttled.Load()
+	}
 	var body []byte
 	if send != nil {
 		var err error
@@ -121,7 +167,12 @@ func (c *client) open(ctx context.Context, method, path string, send any) (io.Re
 	defer func() { _ = resp.Body.Close() }()
 	var status apiError
 	_ = decode(resp.Body, &status) // a proxy may answer with anything
-	return nil, &apiError{Code: resp.StatusCode, Message: shorten(cmp.Or(status.Message, "HTTP "+resp.Status))}
+	answer := &apiError{Code: resp.StatusCode, Message: shorten(cmp.Or(status.Message, "HTTP "+resp.Status))}
+	if pause := retryAfter(resp); pause > max(0, c.pause()) && !refused(answer) && answer.Code != http.StatusConflict {
+		answer.retryAt = time.Now().Add(pause)
+		c.throttled.Store(answer)
+	}
+	return nil, answer
 }
 
 // call sends a request and decodes the answer into receive, which may be nil.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/policy"
@@ -16,6 +17,9 @@ import (
 
 // defaultPatience outlasts the restart of an API server.
 const defaultPatience = 5 * time.Minute
+
+// probeEvery is how often an executor asks whether the API server is there.
+const probeEvery = 5 * time.Second
 
 // Options says which API server an Executor uses.
 type Options struct {
@@ -27,11 +31,15 @@ type Options struct {
 
 // Executor runs attempts as Kubernetes Jobs.
 type Executor struct {
-	client   *client
-	policy   *policy.Policy
-	patience time.Duration
-	metrics  *metrics
-	log      *slog.Logger
+	executor.HealthState
+
+	installation       string
+	stopProbing        func()
+	client             *client
+	policy             *policy.Policy
+	patience, stopWait time.Duration
+	metrics            *metrics
+	log                *slog.Logger
 }
 
 // Open is the executor.Opener. Only its settings make a worker use Kubernetes.
@@ -57,13 +65,45 @@ func New(ctx context.Context, o Options, h executor.Host) (*Executor, error) {
 		return nil, err
 	}
 	c, err := newClient(config)
-	if err == nil {
-		err = c.call(ctx, http.MethodGet, "/apis/batch/v1", nil, nil)
-	}
 	if err != nil {
 		return nil, fmt.Errorf("connecting to Kubernetes at %s: %w", config.Host, err)
 	}
-	return &Executor{client: c, policy: h.Policy, patience: cmp.Or(o.Patience, defaultPatience), metrics: newMetrics(h.Registry), log: h.Log}, nil
+	e := &Executor{
+		installation: h.Installation, client: c, policy: h.Policy, patience: cmp.Or(o.Patience, defaultPatience),
+		stopWait: defaultStopWait, metrics: newMetrics(h.Registry), log: h.Log,
+	}
+	if err := e.probe(ctx); err != nil {
+		return nil, err
+	}
+	ctx, e.stopProbing = context.WithCancel(context.WithoutCancel(ctx))
+	go e.keepProbing(ctx)
+	return e, nil
+}
+
+// Close ends the checks of the executor's health.
+func (e *Executor) Close() error {
+	e.stopProbing()
+	return nil
+}
+
+func (e *Executor) keepProbing(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(probeEvery):
+			_ = e.probe(ctx) // the worker reads Health
+		}
+	}
+}
+
+// probe sets and returns the executor's health. An API server that is only busy counts as healthy.
+func (e *Executor) probe(ctx context.Context) (health error) {
+	if err := e.client.call(ctx, http.MethodGet, "/apis/batch/v1", nil, nil); err != nil && !hasCode(err, http.StatusTooManyRequests) {
+		health = fmt.Errorf("connecting to Kubernetes at %s: %w", e.client.base, err)
+	}
+	e.SetHealth(health)
+	return health
 }
 
 // Capabilities says that an attempt takes nothing of the worker's host, and outlives the worker.
@@ -81,7 +121,7 @@ func (e *Executor) Run(ctx context.Context, a executor.Attempt, out executor.Out
 	defer e.metrics.followed.Dec()
 	s := &session{
 		Executor: e, a: a, name: jobName(a.Identity), logs: newLogs(e.client, a.Kubernetes.Namespace, out),
-		mayExist: a.Lease.Takeover, changedAt: time.Now(),
+		mayExist: a.Lease.Takeover, changedAt: time.Now(), beganAt: time.Now(),
 	}
 	defer s.logs.close()
 	o := s.run(ctx)
@@ -96,10 +136,36 @@ func (e *Executor) Run(ctx context.Context, a executor.Attempt, out executor.Out
 
 // Release deletes the Job of a, with its pods and its Secret.
 func (e *Executor) Release(ctx context.Context, a executor.Attempt) error {
-	path := batchPath(a.Kubernetes.Namespace, "jobs", jobName(a.Identity))
-	err := e.client.call(ctx, http.MethodDelete, path+"?propagationPolicy=Background", nil, nil)
+	select {
+	case <-time.After(min(e.client.pause(), requestTimeout)):
+	case <-ctx.Done():
+	}
+	j, name, err := e.findJob(ctx, &a)
+	if j != nil {
+		options := object{"propagationPolicy": "Background", "preconditions": object{"uid": j.Metadata.UID}}
+		err = e.client.call(ctx, http.MethodDelete, batchPath(a.Kubernetes.Namespace, "jobs", name), options, nil)
+	}
 	if err != nil && !hasCode(err, http.StatusNotFound) {
 		return fmt.Errorf("deleting Job %s: %w", jobName(a.Identity), err)
 	}
 	return nil
+}
+
+// findJob returns the Job of a and its name. If there is none, it returns the name to create it under.
+// Installations with a job of the same name have the same run IDs, so that of jobName may be taken.
+func (e *Executor) findJob(ctx context.Context, a *executor.Attempt) (j *jobObject, name string, err error) {
+	free := ""
+	for _, name := range slices.Compact([]string{jobName(a.Identity), qualifiedName(a.Identity, e.installation)}) {
+		j = &jobObject{}
+		err := e.client.get(ctx, batchPath(a.Kubernetes.Namespace, "jobs", name), j)
+		switch owner := j.Metadata.Labels[labelInstallation]; {
+		case hasCode(err, http.StatusNotFound):
+			free = cmp.Or(free, name)
+		case err != nil:
+			return nil, "", err
+		case owner == e.installation, owner == "" && a.Lease.Takeover: // release 0.3 sets no such label
+			return j, name, nil
+		}
+	}
+	return nil, free, nil
 }

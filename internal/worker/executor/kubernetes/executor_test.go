@@ -121,7 +121,7 @@ func TestRun(t *testing.T) {
 		"the API server goes away": {
 			want: "lost engine_lost", writes: "POST", before: func(s *apiServer, _ *http.Request) bool { return s.job == "" },
 		},
-		"the API server is away": {
+		"only requests for Jobs fail": {
 			want: "failed requests to Kubernetes failed for 100ms", before: func(*apiServer, *http.Request) bool { return false },
 		},
 	} {
@@ -132,6 +132,7 @@ func TestRun(t *testing.T) {
 			defer server.Close()
 			e, err := New(t.Context(), Options{Kubeconfig: kubeconfigFor(t, server.URL), Patience: 100 * time.Millisecond}, hostWith(""))
 			require.NoError(t, err)
+			defer func() { _ = e.Close() }()
 			ctx, cancel := context.WithCancelCause(t.Context())
 			defer cancel(nil)
 			if c.cancel != "" {

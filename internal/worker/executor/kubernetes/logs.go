@@ -2,6 +2,7 @@ package kubernetes
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -20,6 +21,8 @@ const (
 	reconnectAfter = time.Second
 	// lastLogsWait is how long the logs may take after the Job has finished.
 	lastLogsWait = 30 * time.Second
+	// orderWait is how long a log waits for that of the init container before it.
+	orderWait = 10 * time.Second
 )
 
 // logs follows the logs of all containers of a Job. Kubernetes mixes a container's two streams, so
@@ -30,48 +33,88 @@ type logs struct {
 	// ended gets a value when a log ends, which is the first sign that the Job may have finished.
 	ended chan struct{}
 
-	// terminated has a function for each pod and container that is followed. It says that the
-	// container writes no more.
-	terminated map[[2]string]func()
-	streams    chan struct{}
-	followers  sync.WaitGroup
-	closed     chan struct{}
+	followed  map[source]*follower
+	closing   sync.Once
+	streams   chan struct{}
+	followers sync.WaitGroup
+	closed    chan struct{}
 
 	mu  sync.Mutex
 	out executor.Output
+	// writer wrote last. mixed says that another container wrote before it.
+	writer source
+	mixed  bool
+}
+
+// source names a log.
+type source struct{ pod, container string }
+
+// follower reads one log.
+type follower struct {
+	source
+
+	sidecar bool
+	// terminate says that the container writes no more. done is closed when its log is read.
+	terminate func()
+	done      chan struct{}
+	// last is the latest line that is not blank, or a part of it.
+	last []byte
 }
 
 func newLogs(c *client, namespace string, out executor.Output) *logs {
 	return &logs{
-		client: c, namespace: namespace, out: out, terminated: map[[2]string]func(){},
+		client: c, namespace: namespace, out: out, followed: map[source]*follower{},
 		ended: make(chan struct{}, 1), streams: make(chan struct{}, maxStreams), closed: make(chan struct{}),
 	}
 }
 
-func (l *logs) write(stream string, p []byte) {
+// write passes on a part of a log, and says on stderr when the container changes.
+func (l *logs) write(f *follower, p []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.out(stream, p)
+	if l.writer != f.source && l.writer != (source{}) {
+		name := f.container
+		if f.pod != l.writer.pod {
+			name += " of pod " + f.pod
+		}
+		l.mixed = true
+		l.out(executor.Stderr, []byte("belfry: container "+name+":\n"))
+	}
+	if l.writer = f.source; len(bytes.TrimSpace(p)) > 0 {
+		f.last = append(f.last[:0], p[:min(len(p), maxMessage)]...)
+	}
+	l.out(executor.Stdout, p)
 }
 
 // note adds a line of Belfry's own to the output.
-func (l *logs) note(text string) { l.write(executor.Stderr, []byte("belfry: "+text+"\n")) }
+func (l *logs) note(text string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.out(executor.Stderr, []byte("belfry: "+text+"\n"))
+}
 
 // update begins to follow the containers that have started.
 func (l *logs) update(ctx context.Context, pods []pod) {
 	for i := range pods {
-		for _, c := range pods[i].containers() {
-			if c.State.Running == nil && c.State.Terminated == nil {
+		p := &pods[i]
+		var lastInit *follower
+		for n, c := range p.containers() {
+			if c.State.Running == nil && c.State.Terminated == nil && c.RestartCount == 0 {
 				continue
 			}
-			key := [2]string{pods[i].Metadata.Name, c.Name}
-			if l.terminated[key] == nil {
-				terminated := make(chan struct{})
-				l.terminated[key] = sync.OnceFunc(func() { close(terminated) })
-				l.followers.Go(func() { l.follow(ctx, key[0], key[1], terminated) })
+			key := source{p.Metadata.Name, c.Name}
+			f := l.followed[key]
+			if f == nil {
+				terminated, before := make(chan struct{}), lastInit
+				f = &follower{source: key, sidecar: p.isSidecar(c.Name), terminate: sync.OnceFunc(func() { close(terminated) }), done: make(chan struct{})}
+				l.followed[key] = f
+				l.followers.Go(func() { l.follow(ctx, f, before, terminated) })
 			}
-			if c.State.Terminated != nil {
-				l.terminated[key]()
+			if !p.active() || c.State.Terminated != nil && !f.sidecar {
+				f.terminate()
+			}
+			if n < len(p.Status.InitContainerStatuses) && !f.sidecar {
+				lastInit = f
 			}
 		}
 	}
@@ -79,8 +122,8 @@ func (l *logs) update(ctx context.Context, pods []pod) {
 
 // drain waits until the logs of a finished Job are complete, at most lastLogsWait.
 func (l *logs) drain() {
-	for _, terminated := range l.terminated {
-		terminated()
+	for _, f := range l.followed {
+		f.terminate()
 	}
 	done := make(chan struct{})
 	go func() {
@@ -94,15 +137,16 @@ func (l *logs) drain() {
 	}
 }
 
-// close ends all followers. There is no output after it.
+// close ends all followers. It may be called again.
 func (l *logs) close() {
-	close(l.closed)
+	l.closing.Do(func() { close(l.closed) })
 	l.followers.Wait()
 }
 
 // follow copies the log of a container. A stream also ends without an error when the kubelet or the
 // API server restarts, so only one that began after the container's end is the last.
-func (l *logs) follow(ctx context.Context, pod, container string, terminated <-chan struct{}) {
+func (l *logs) follow(ctx context.Context, f, before *follower, terminated <-chan struct{}) {
+	defer close(f.done)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go func() {
@@ -112,17 +156,26 @@ func (l *logs) follow(ctx context.Context, pod, container string, terminated <-c
 		case <-ctx.Done():
 		}
 	}()
+	if before != nil {
+		select {
+		case <-before.done:
+		case <-time.After(orderWait):
+		}
+	}
 	var at logCursor
 	for {
 		last := terminated == nil
-		err := l.read(ctx, pod, container, &at)
+		if f.sidecar {
+			_ = l.read(ctx, f, "previous", &at) // fails unless it was restarted
+		}
+		err := l.read(ctx, f, "follow", &at)
 		switch {
 		case err == nil && last, hasCode(err, http.StatusNotFound):
 			return
 		case last && (refused(err) || errors.Is(err, errNoLog)):
-			l.note("the log of container " + container + " may be incomplete: " + err.Error())
+			l.note("the log of container " + f.container + " may be incomplete: " + err.Error())
 			return
-		case err == nil:
+		case err == nil && !f.sidecar:
 			select {
 			case l.ended <- struct{}{}:
 			default:
@@ -138,24 +191,27 @@ func (l *logs) follow(ctx context.Context, pod, container string, terminated <-c
 	}
 }
 
-// read copies one stream of a log, from the cursor on.
-func (l *logs) read(ctx context.Context, pod, container string, at *logCursor) error {
+// read copies one stream of a log, from the cursor on. mode is follow, or previous for the log before a restart.
+func (l *logs) read(ctx context.Context, f *follower, mode string, at *logCursor) error {
 	select {
 	case l.streams <- struct{}{}:
 		defer func() { <-l.streams }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	query := url.Values{"container": {container}, "follow": {"true"}, "timestamps": {"true"}}
+	if err := l.client.reads.Wait(ctx); err != nil {
+		return err
+	}
+	query := url.Values{"container": {f.container}, mode: {"true"}, "timestamps": {"true"}}
 	if !at.newest.IsZero() {
 		query.Set("sinceTime", at.newest.Add(-time.Second).UTC().Format(time.RFC3339))
 	}
-	body, err := l.client.open(ctx, http.MethodGet, corePath(l.namespace, "pods", pod, "log")+"?"+query.Encode(), nil)
+	body, err := l.client.open(ctx, http.MethodGet, corePath(l.namespace, "pods", f.pod, "log")+"?"+query.Encode(), nil)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = body.Close() }()
-	return at.copy(body, func(p []byte) { l.write(executor.Stdout, p) })
+	return at.copy(body, func(p []byte) { l.write(f, p) })
 }
 
 // errNoLog is returned for a line without a timestamp, which is the kubelet's way to say so.

@@ -14,7 +14,7 @@ func TestNewJobWithOutputs(t *testing.T) {
 	a := attemptOf("vacuum")
 	a.Outputs, a.Inputs = []string{"rows"}, map[string]string{"BELFRY_NEEDS_DUMP_URL": "$(TOKEN)"}
 	j, err := newJob(parse[cronJob](t, `{"spec": {"jobTemplate": {"spec": {"template": {"spec": {
-		"containers": [{"name": "main", "terminationMessagePolicy": "FallbackToLogsOnError"}]}}}}}}`), &a)
+		"containers": [{"name": "main", "terminationMessagePolicy": "FallbackToLogsOnError"}]}}}}}}`), &a, "belfry-r1-2", "i1")
 	require.NoError(t, err)
 	c, _ := child(j, "spec", "template", "spec")["containers"].([]any)[0].(object)
 	require.Equal(t, "File", c["terminationMessagePolicy"])
@@ -69,6 +69,6 @@ func TestOutputsOfAFailedJob(t *testing.T) {
 		if c.reason == "DeadlineExceeded" {
 			s.lastPods, pods = pods, nil
 		}
-		require.Equal(t, c.want, s.finish(pods).Outputs, c)
+		require.Equal(t, c.want, s.finish(t.Context(), pods, "").Outputs, c)
 	}
 }

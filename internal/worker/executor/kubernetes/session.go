@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -17,9 +18,9 @@ const (
 	// A Job is polled after a tenth of the time since it was found or a log ended, within these bounds.
 	minPoll = 200 * time.Millisecond
 	maxPoll = 5 * time.Second
-	// stopWait is how long after their grace period the pods of a stopped Job may take to end.
+	// defaultStopWait is how long after their grace period the pods of a stopped Job may take to end.
 	// The pods of a lost node never end.
-	stopWait = 30 * time.Second
+	defaultStopWait = 30 * time.Second
 )
 
 // session is one worker's part in an attempt.
@@ -34,12 +35,19 @@ type session struct {
 	job       *jobObject
 	createdAt time.Time // zero if it was adopted
 	hasSecret bool
+	// posted says that this worker may have created the Job. deleted says that somebody has deleted it.
+	posted, deleted bool
 
 	// changedAt sets the pace of polling. The other times are zero unless the state that they name lasts.
 	changedAt, failingSince, pendingSince, stoppingSince time.Time
 
 	// lastPods keeps the outputs of the pods that Kubernetes deletes at a timeout.
 	lastPods []pod
+	// beganAt is when this worker got the attempt. waiting is what last kept a pod from running, or "".
+	beganAt time.Time
+	waiting string
+	// interrupted says that a pod was deleted at work, started that one has begun its work.
+	interrupted, started bool
 }
 
 // run polls until the attempt has an outcome. When ctx ends, the Job is stopped or left to another
@@ -62,6 +70,11 @@ func (s *session) run(ctx context.Context) run.Outcome {
 			step = s.open
 		}
 		outcome, err := step(requests, cancelled)
+		if err != nil && s.job == nil && !s.posted {
+			if err := s.probe(requests); err != nil {
+				return executor.Unavailable(err)
+			}
+		}
 		if outcome == nil {
 			outcome = s.noteError(err)
 		}
@@ -73,7 +86,7 @@ func (s *session) run(ctx context.Context) run.Outcome {
 			interrupted, s.changedAt = nil, time.Now()
 		case <-s.logs.ended:
 			s.changedAt = time.Now()
-		case <-time.After(min(max(time.Since(s.changedAt)/10, minPoll), maxPoll)):
+		case <-time.After(min(max(time.Since(s.changedAt)/10, minPoll, s.client.pause()), maxPoll)):
 		}
 	}
 }
@@ -113,14 +126,7 @@ func (s *session) noteError(err error) *run.Outcome {
 func (s *session) open(ctx context.Context, cancelled string) (*run.Outcome, error) {
 	k := s.a.Kubernetes
 	if s.mayExist {
-		found := &jobObject{}
-		err := s.client.call(ctx, http.MethodGet, batchPath(k.Namespace, "jobs", s.name), nil, found)
-		if err == nil {
-			s.job = found
-			s.metrics.adopted.Inc()
-			s.logs.note("adopted Job " + s.name + "; its log follows from the start")
-		}
-		if !hasCode(err, http.StatusNotFound) {
+		if err := s.adopt(ctx); err != nil || s.job != nil {
 			return nil, err
 		}
 	}
@@ -131,11 +137,11 @@ func (s *session) open(ctx context.Context, cancelled string) (*run.Outcome, err
 		return lost(run.ReasonJobDeleted), nil
 	}
 	var from cronJob
-	err := s.client.call(ctx, http.MethodGet, batchPath(k.Namespace, "cronjobs", k.CronJob()), nil, &from)
+	err := s.client.get(ctx, batchPath(k.Namespace, "cronjobs", k.CronJob()), &from)
 	switch {
 	case hasCode(err, http.StatusNotFound):
 		return notStarted(fmt.Errorf("there is no %s in namespace %s", k.From, k.Namespace)), nil
-	case refused(err):
+	case refused(err) && !hasCode(err, http.StatusUnauthorized):
 		return notStarted(err), nil
 	case err != nil:
 		return nil, err
@@ -147,15 +153,42 @@ func (s *session) open(ctx context.Context, cancelled string) (*run.Outcome, err
 	return s.create(ctx, &from)
 }
 
+// adopt sets s.job if the attempt has a Job, or if the pods of a deleted one still run.
+func (s *session) adopt(ctx context.Context) error {
+	found, name, err := s.findJob(ctx, &s.a)
+	if err != nil {
+		return err
+	}
+	if s.job, s.name = found, cmp.Or(name, s.name); found != nil {
+		s.metrics.adopted.Inc()
+		s.logs.note("adopted Job " + s.name + "; its log follows from the start")
+		return nil
+	}
+	gone := &jobObject{}
+	gone.Spec.Selector.MatchLabels = map[string]string{"job-name": s.name, labelInstallation: s.installation}
+	pods, err := s.podsOf(ctx, gone)
+	if slices.ContainsFunc(pods, func(p pod) bool { return p.deleted() }) {
+		s.job, s.deleted = gone, true
+	}
+	return err
+}
+
+func (s *session) podsOf(ctx context.Context, j *jobObject) ([]pod, error) {
+	var pods struct{ Items []pod }
+	query := url.Values{"labelSelector": {j.podSelector()}}
+	err := s.client.get(ctx, corePath(s.a.Kubernetes.Namespace, "pods")+"?"+query.Encode(), &pods)
+	return pods.Items, err
+}
+
 func (s *session) create(ctx context.Context, from *cronJob) (*run.Outcome, error) {
-	j, err := newJob(from, &s.a)
+	j, err := newJob(from, &s.a, s.name, s.installation)
 	if err != nil {
 		return notStarted(err), nil
 	}
 	if s.expired() {
 		return lost(run.ReasonOutOfTouch), nil
 	}
-	s.mayExist = true
+	s.mayExist, s.posted = true, true
 	created, at := &jobObject{}, time.Now()
 	err = s.client.call(ctx, http.MethodPost, batchPath(s.a.Kubernetes.Namespace, "jobs"), j, created)
 	if refused(err) {
@@ -185,34 +218,25 @@ func (s *session) createSecret(ctx context.Context) error {
 // poll reads the Job and its pods, and stops the Job if it must end.
 func (s *session) poll(ctx context.Context, cancelled string) (*run.Outcome, error) {
 	namespace, j := s.a.Kubernetes.Namespace, &jobObject{}
-	err := s.client.call(ctx, http.MethodGet, batchPath(namespace, "jobs", s.name), nil, j)
-	if hasCode(err, http.StatusNotFound) || err == nil && j.Metadata.UID != s.job.Metadata.UID {
-		return lost(run.ReasonJobDeleted), nil
+	switch err := s.client.get(ctx, batchPath(namespace, "jobs", s.name), j); {
+	case hasCode(err, http.StatusNotFound), err == nil && j.Metadata.UID != s.job.Metadata.UID:
+		s.deleted = true
+	case err != nil:
+		return nil, err
+	case !j.Metadata.DeletionTimestamp.IsZero() && (s.deleted || j.end() == nil || j.end().Type != "Complete"):
+		s.deleted = true // its conditions now only tell of the pods' deletion
+	default:
+		s.job = j
 	}
+	pods, err := s.podsOf(ctx, s.job)
 	if err != nil {
 		return nil, err
 	}
-	s.job = j
-	var pods struct{ Items []pod }
-	query := url.Values{"labelSelector": {"batch.kubernetes.io/controller-uid=" + j.Metadata.UID}}
-	if err := s.client.call(ctx, http.MethodGet, corePath(namespace, "pods")+"?"+query.Encode(), nil, &pods); err != nil {
-		return nil, err
+	s.observe(ctx, pods)
+	if s.deleted || s.job.end() != nil || s.job.stopped() != (stop{}) || s.overdue() {
+		return s.awaitPods(ctx, cancelled, pods), nil
 	}
-	s.logs.update(ctx, pods.Items)
-	if len(pods.Items) > 0 {
-		s.lastPods = pods.Items
-	}
-	if j.end() != nil {
-		return s.finish(pods.Items), nil
-	}
-	if j.stopped() != (stop{}) {
-		s.stoppingSince = cmp.Or(s.stoppingSince, time.Now())
-		if time.Since(s.stoppingSince) > time.Duration(j.Spec.Template.Spec.TerminationGracePeriodSeconds)*time.Second+stopWait {
-			return new(j.stopped().outcome()), nil
-		}
-		return nil, nil
-	}
-	why, err := s.whyStop(ctx, cancelled, pods.Items)
+	why, err := s.whyStop(ctx, cancelled, pods)
 	if why == (stop{}) || s.expired() {
 		return nil, err
 	}
@@ -235,6 +259,10 @@ func (s *session) whyStop(ctx context.Context, cancelled string, pods []pod) (st
 		return stop{}, err
 	}
 	why, final := pending(s.name, pods)
+	// Pods that are gone or going no longer say what they waited for.
+	if len(s.lastPods) == 0 || slices.ContainsFunc(pods, func(p pod) bool { return !p.deleted() && p.active() }) {
+		s.waiting = why.failure
+	}
 	if why == (stop{}) {
 		s.pendingSince = time.Time{}
 		return why, nil
@@ -243,26 +271,16 @@ func (s *session) whyStop(ctx context.Context, cancelled string, pods []pod) (st
 	if !final && time.Since(s.pendingSince) < cmp.Or(s.a.Kubernetes.PendingTimeout, job.DefaultPendingTimeout) {
 		return stop{}, nil
 	}
+	why.failure = s.withEvent(ctx, why.failure)
 	return why, nil
 }
 
-// finish returns the outcome of the finished Job, after the rest of its logs.
-func (s *session) finish(pods []pod) *run.Outcome {
-	outcome, note := outcomeOf(s.job, pods)
-	if s.a.ExpectsOutputs(&outcome) {
-		if len(pods) == 0 {
-			pods = s.lastPods
-		}
-		file, err := outputFileOf(pods, &outcome)
-		s.a.SetOutputs(&outcome, file, err)
+// observe follows the logs of the pods, and keeps what will be needed when they are gone.
+func (s *session) observe(ctx context.Context, pods []pod) {
+	s.logs.update(ctx, pods)
+	for i := range pods {
+		s.lastPods = pods
+		s.interrupted = s.interrupted || pods[i].interrupted()
+		s.started = s.started || pods[i].started()
 	}
-	outcome.EndedAt = time.Now().UTC()
-	if s.createdAt.IsZero() { // it may have finished long ago
-		outcome.EndedAt = s.job.end().LastTransitionTime.UTC()
-	}
-	s.logs.drain()
-	if note != "" {
-		s.logs.note(note)
-	}
-	return &outcome
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 )
@@ -16,7 +17,8 @@ import (
 type metadata struct {
 	Name, UID, ResourceVersion           string
 	CreationTimestamp, DeletionTimestamp time.Time
-	Annotations                          map[string]string
+	DeletionGracePeriodSeconds           int32
+	Labels, Annotations                  map[string]string
 }
 
 type condition struct {
@@ -37,6 +39,7 @@ func (cs conditions) find(kind, status string) *condition {
 type jobObject struct {
 	Metadata metadata
 	Spec     struct {
+		Selector struct{ MatchLabels map[string]string }
 		Template struct {
 			Spec struct{ TerminationGracePeriodSeconds int32 }
 		}
@@ -46,6 +49,7 @@ type jobObject struct {
 
 type pod struct {
 	Metadata metadata
+	Spec     struct{ InitContainers []containerSpec }
 	Status   struct {
 		Phase, Reason, Message                   string
 		Conditions                               conditions
@@ -53,14 +57,18 @@ type pod struct {
 	}
 }
 
+type containerSpec struct{ Name, RestartPolicy string }
+
 type container struct {
-	Name  string
-	State struct{ Waiting, Running, Terminated *containerState }
+	RestartCount int
+	Name         string
+	State        struct{ Waiting, Running, Terminated *containerState }
 }
 
 type containerState struct {
-	Reason, Message string
-	ExitCode        int
+	Reason, Message       string
+	ExitCode              int
+	StartedAt, FinishedAt time.Time
 }
 
 // containers returns the containers of p in the order in which they start.
@@ -68,9 +76,63 @@ func (p *pod) containers() []container {
 	return slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses)
 }
 
-// end returns the condition that says that j has finished, or nil.
+// isSidecar reports whether the kubelet restarts a container of p until the others have ended.
+func (p *pod) isSidecar(name string) bool {
+	return slices.Contains(p.Spec.InitContainers, containerSpec{name, "Always"})
+}
+
+// active reports whether containers of p may run.
+func (p *pod) active() bool { return p.Status.Phase != "Succeeded" && p.Status.Phase != "Failed" }
+
+func (p *pod) deleted() bool { return !p.Metadata.DeletionTimestamp.IsZero() }
+
+// interrupted reports whether p was deleted before its containers had ended.
+func (p *pod) interrupted() bool {
+	asked := p.Metadata.DeletionTimestamp.Add(-time.Duration(p.Metadata.DeletionGracePeriodSeconds) * time.Second)
+	return p.deleted() && slices.ContainsFunc(p.Status.ContainerStatuses, func(c container) bool {
+		return c.State.Terminated == nil || c.State.Terminated.FinishedAt.After(asked)
+	})
+}
+
+// started reports whether a container of p other than its init containers has started.
+func (p *pod) started() bool {
+	return slices.ContainsFunc(p.Status.ContainerStatuses, func(c container) bool {
+		return c.State.Running != nil || c.State.Terminated != nil && !c.State.Terminated.StartedAt.IsZero()
+	})
+}
+
+// culprit returns the container that made p fail, or nil. Sidecars come last, because they are killed
+// when the others have ended.
+func (p *pod) culprit() (sidecar *container) {
+	for _, c := range slices.Concat(p.Status.ContainerStatuses, p.Status.InitContainerStatuses) {
+		if c.State.Terminated == nil || c.State.Terminated.ExitCode == 0 {
+			continue
+		}
+		if !p.isSidecar(c.Name) {
+			return &c
+		}
+		sidecar = cmp.Or(sidecar, &c)
+	}
+	return sidecar
+}
+
+// podSelector returns the label selector for the pods of j, whose label has another name before Kubernetes 1.27.
+func (j *jobObject) podSelector() string {
+	if len(j.Spec.Selector.MatchLabels) == 0 {
+		return "batch.kubernetes.io/controller-uid=" + j.Metadata.UID
+	}
+	return string(member.NewSelector(j.Spec.Selector.MatchLabels))
+}
+
+// end returns the condition that decides the result of j, or nil. Its pods may still run. From
+// Kubernetes 1.31 on, the first two conditions wait for them, which on a lost node is for ever.
 func (j *jobObject) end() *condition {
-	return cmp.Or(j.Status.Conditions.find("Complete", "True"), j.Status.Conditions.find("Failed", "True"))
+	for _, kind := range []string{"Complete", "Failed", "SuccessCriteriaMet", "FailureTarget"} {
+		if c := j.Status.Conditions.find(kind, "True"); c != nil {
+			return c
+		}
+	}
+	return nil
 }
 
 // stop is why a worker ends a Job: it cannot start, as failure describes, or else it is cancelled.
@@ -92,7 +154,7 @@ func (s stop) outcome() run.Outcome {
 // pending returns what keeps a Job from running, or zero. final says that waiting does not help.
 func pending(name string, pods []pod) (why stop, final bool) {
 	if len(pods) == 0 {
-		return stop{run.ReasonPodPending, "Job " + name + " got no pod; the events of its namespace say why"}, false
+		return stop{run.ReasonPodPending, "Job " + name + " got no pod"}, false
 	}
 	for i := range pods {
 		p := &pods[i]
@@ -103,7 +165,7 @@ func pending(name string, pods []pod) (why stop, final bool) {
 		for _, c := range p.containers() {
 			running = running || c.State.Running != nil
 			w := c.State.Waiting
-			if w == nil || w.Reason == "PodInitializing" {
+			if w == nil || w.Reason == "PodInitializing" || c.RestartCount > 0 && p.started() {
 				continue
 			}
 			detail := describe("container "+c.Name, w.Reason, w.Message)
@@ -129,7 +191,7 @@ func describe(what, reason, message string) string {
 func outcomeOf(j *jobObject, pods []pod) (o run.Outcome, note string) {
 	end := j.end()
 	switch {
-	case end.Type == "Complete":
+	case end.Type == "Complete", end.Type == "SuccessCriteriaMet":
 		return run.Outcome{State: run.StateSucceeded}, ""
 	case j.stopped() != stop{}:
 		return j.stopped().outcome(), ""
@@ -137,19 +199,24 @@ func outcomeOf(j *jobObject, pods []pod) (o run.Outcome, note string) {
 		return run.Outcome{State: run.StateTimedOut, ExitCode: run.NoExitCode, Status: end.Reason}, ""
 	}
 	for i := range pods {
-		if p := &pods[i]; p.Status.Phase == "Failed" && p.Metadata.DeletionTimestamp.IsZero() {
+		if p := &pods[i]; p.Status.Phase == "Failed" && !p.deleted() {
 			return failureOf(p)
 		}
 	}
-	return evicted(), "the pod was deleted before it had ended, as happens when a node is drained or lost"
+	return evicted(), podDeleted
 }
+
+const podDeleted = "the pod was deleted before it had ended, as happens when a node is drained or lost"
 
 // failureOf is like outcomeOf for a pod that has failed.
 func failureOf(p *pod) (o run.Outcome, note string) {
 	o = run.Outcome{State: run.StateFailed, ExitCode: run.NoExitCode}
 	name, status := "pod "+p.Metadata.Name, &p.Status
 	switch disrupted := status.Conditions.find("DisruptionTarget", "True"); {
-	case status.Reason == "Evicted":
+	case status.Reason == "Evicted" && disrupted == nil && strings.Contains(status.Message, " limit"): // its own, of storage
+		o.Status, o.Reason = status.Reason, run.ReasonEvicted
+		return o, describe(name, status.Reason, status.Message)
+	case status.Reason == "Evicted", status.Reason == "Terminated": // the latter by the node's shutdown
 		return evicted(), describe(name, status.Reason, status.Message)
 	case disrupted != nil:
 		return evicted(), describe(name, disrupted.Reason, disrupted.Message)
@@ -160,11 +227,10 @@ func failureOf(p *pod) (o run.Outcome, note string) {
 		o.StartFailure = describe(name, status.Reason, status.Message)
 		return o, ""
 	}
-	// Init containers come last, because sidecars among them are killed when the others have ended.
-	for _, c := range slices.Concat(status.ContainerStatuses, status.InitContainerStatuses) {
+	if c := p.culprit(); c != nil {
 		switch t := c.State.Terminated; {
-		case t == nil || t.ExitCode == 0:
-			continue
+		case t.Reason == "ContainerStatusUnknown", t.Reason == "Unknown": // the node or its runtime has restarted
+			return *lost(run.ReasonInterrupted), describe("container "+c.Name, t.Reason, t.Message)
 		case t.Reason == "StartError" || t.Reason == "ContainerCannotRun":
 			o.StartFailure = describe("container "+c.Name, t.Reason, t.Message)
 		case t.Reason == "OOMKilled":
@@ -180,5 +246,5 @@ func failureOf(p *pod) (o run.Outcome, note string) {
 }
 
 func evicted() run.Outcome {
-	return run.Outcome{State: run.StateFailed, ExitCode: run.NoExitCode, Status: "Evicted", Reason: run.ReasonEvicted}
+	return run.Outcome{State: run.StateLost, ExitCode: run.NoExitCode, Status: "Evicted", Reason: run.ReasonEvicted}
 }

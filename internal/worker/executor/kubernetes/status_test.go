@@ -34,6 +34,11 @@ func TestOutcomeOf(t *testing.T) {
 			run.Outcome{State: run.StateFailed, ExitCode: -1, StartFailure: "pod p: OutOfcpu"},
 		},
 		"evicted by the kubelet": {failed, `[{"status": {"phase": "Failed", "reason": "Evicted"}}]`, evicted()},
+		"over its own limit": {
+			failed, `[{"status": {"phase": "Failed", "reason": "Evicted", "message": "usage exceeds the total limit of containers 1Mi"}}]`,
+			run.Outcome{State: run.StateFailed, ExitCode: -1, Status: "Evicted", Reason: "evicted"},
+		},
+		"node restarted": {failed, ended(`{"exitCode": 255, "reason": "Unknown"}`), run.Outcome{State: run.StateLost, ExitCode: -1, Reason: "interrupted"}},
 		"node shut down": {
 			failed, `[{"status": {"phase": "Failed", "reason": "Terminated", "conditions": [{"type": "DisruptionTarget", "status": "True"}]}}]`, evicted(),
 		},
@@ -65,7 +70,7 @@ func TestPending(t *testing.T) {
 		want  stop
 		final bool
 	}{
-		"no pod": {pods: `[]`, want: stop{"pod_pending", "Job j got no pod; the events of its namespace say why"}},
+		"no pod": {pods: `[]`, want: stop{"pod_pending", "Job j got no pod"}},
 		"no node": {
 			pods: `[{"metadata": {"name": "p"}, "status": {"phase": "Pending",
 				"conditions": [{"type": "PodScheduled", "status": "False", "reason": "Unschedulable", "message": "0/1 nodes"}]}}]`,

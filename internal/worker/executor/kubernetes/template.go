@@ -12,10 +12,11 @@ import (
 // ttl is how long Kubernetes keeps a finished Job that no worker deletes.
 const ttl = 24 * time.Hour
 
-// The label and the annotations of a Job. The label is also on its pods.
+// The labels and the annotations of a Job. The labels are also on its pods.
 const (
-	labelRun      = "belfry/run"
-	annotationJob = "belfry/job"
+	labelRun          = "belfry/run"
+	labelInstallation = "belfry/installation"
+	annotationJob     = "belfry/job"
 	// annotationStopped is the reason for which a worker stopped the Job. If that is a failure,
 	// annotationFailure describes it.
 	annotationStopped = "belfry/stopped"
@@ -33,32 +34,48 @@ type cronJob struct {
 	}
 }
 
-// jobName returns the name of the Job of an attempt, which is also that of its Secret.
+// jobName returns the name of the Job of an attempt, unless another installation has taken it.
 func jobName(id executor.Identity) string {
 	return "belfry-" + id.RunID + "-" + strconv.Itoa(id.Attempt)
 }
 
+// qualifiedName returns a name that no other installation uses. It is that of the attempt's Secret.
+func qualifiedName(id executor.Identity, installation string) string {
+	return strings.TrimSuffix(jobName(id)+"-"+installation, "-")
+}
+
+// protectFromPruning keeps Argo CD and Flux from deleting a Job that has their labels and is not in Git.
+func protectFromPruning(annotations object) {
+	delete(annotations, "argocd.argoproj.io/tracking-id")
+	annotations["argocd.argoproj.io/sync-options"] = "Prune=false"
+	annotations["argocd.argoproj.io/compare-options"] = "IgnoreExtraneous"
+	annotations["kustomize.toolkit.fluxcd.io/prune"] = "disabled"
+}
+
 // newJob turns the template of c into the Job of a. The Job has no owner, because the CronJob's
 // controller would delete it by its history limits.
-func newJob(c *cronJob, a *executor.Attempt) (object, error) {
+func newJob(c *cronJob, a *executor.Attempt, name, installation string) (object, error) {
 	if len(a.Outputs) > 0 {
 		a.OutputFile = outputFile
 	}
-	env, err := variables(a)
+	env, err := variables(a, qualifiedName(a.Identity, installation))
 	if err != nil {
 		return nil, err
 	}
 	j := object{"apiVersion": "batch/v1", "kind": "Job", "spec": c.Spec.JobTemplate["spec"]}
 	from, _ := c.Spec.JobTemplate["metadata"].(object)
-	j["metadata"] = object{"name": jobName(a.Identity), "labels": from["labels"], "annotations": from["annotations"]}
-	child(j, "metadata", "labels")[labelRun] = a.Identity.RunID
+	j["metadata"] = object{"name": name, "labels": from["labels"], "annotations": from["annotations"]}
 	child(j, "metadata", "annotations")[annotationJob] = a.Identity.Job
-	child(j, "spec", "template", "metadata", "labels")[labelRun] = a.Identity.RunID
+	protectFromPruning(child(j, "metadata", "annotations"))
+	for _, labels := range []object{child(j, "metadata", "labels"), child(j, "spec", "template", "metadata", "labels")} {
+		labels[labelRun], labels[labelInstallation] = a.Identity.RunID, installation
+	}
 
-	// The shard decides about retries, so nothing may start a pod or a container again.
+	// The shard decides about retries, so nothing may start a pod or a container again. Without
+	// podReplacementPolicy, a pod that is deleted counts as failed whatever its exit code.
 	spec, pod := child(j, "spec"), child(j, "spec", "template", "spec")
 	spec["backoffLimit"], pod["restartPolicy"] = 0, "Never"
-	for _, name := range []string{"podFailurePolicy", "backoffLimitPerIndex", "maxFailedIndexes", "suspend"} {
+	for _, name := range []string{"podFailurePolicy", "podReplacementPolicy", "backoffLimitPerIndex", "maxFailedIndexes", "suspend"} {
 		delete(spec, name)
 	}
 	spec["ttlSecondsAfterFinished"] = int64(ttl / time.Second)
@@ -98,7 +115,7 @@ func child(o object, path ...string) object {
 
 // variables returns the entries that a adds to the env of each container. Secrets are references
 // to the attempt's Secret. In other values $ is doubled, or the kubelet would replace $(NAME).
-func variables(a *executor.Attempt) ([]any, error) {
+func variables(a *executor.Attempt, secretName string) ([]any, error) {
 	entries, err := a.Environment(nil)
 	if err != nil {
 		return nil, err
@@ -107,7 +124,7 @@ func variables(a *executor.Attempt) ([]any, error) {
 	for _, entry := range entries {
 		name, value, _ := strings.Cut(entry, "=")
 		if _, secret := a.SecretValues[name]; secret {
-			env = append(env, object{"name": name, "valueFrom": object{"secretKeyRef": object{"name": jobName(a.Identity), "key": name}}})
+			env = append(env, object{"name": name, "valueFrom": object{"secretKeyRef": object{"name": secretName, "key": name}}})
 			continue
 		}
 		env = append(env, object{"name": name, "value": strings.ReplaceAll(value, "$", "$$")})
@@ -139,7 +156,7 @@ func newSecret(a *executor.Attempt, owner *jobObject) object {
 		data[name] = []byte(value)
 	}
 	return object{"apiVersion": "v1", "kind": "Secret", "immutable": true, "data": data, "metadata": object{
-		"name":            owner.Metadata.Name,
+		"name":            qualifiedName(a.Identity, owner.Metadata.Labels[labelInstallation]),
 		"ownerReferences": []object{{"apiVersion": "batch/v1", "kind": "Job", "name": owner.Metadata.Name, "uid": owner.Metadata.UID}},
 	}}
 }

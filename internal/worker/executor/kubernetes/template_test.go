@@ -38,17 +38,18 @@ func TestNewJob(t *testing.T) {
 	a.Timeout = 1500 * time.Millisecond
 	a.Env, a.SecretValues = map[string]string{"MODE": "$(TOKEN) $$"}, map[string]string{"TOKEN": "hush"}
 	a.ParamValues = map[string]string{"region": "$(TOKEN)"}
-	j, err := newJob(from, &a)
+	j, err := newJob(from, &a, "belfry-r1-2", "i1")
 	require.NoError(t, err)
 	got, err := json.Marshal(j)
 	require.NoError(t, err)
 	require.JSONEq(t, `{"apiVersion": "batch/v1", "kind": "Job",
-		"metadata": {"name": "belfry-r1-2", "labels": {"team": "db", "belfry/run": "r1"}, "annotations": {"belfry/job": "db/vacuum"}},
+		"metadata": {"name": "belfry-r1-2", "labels": {"team": "db", "belfry/run": "r1", "belfry/installation": "i1"}, "annotations": {"belfry/job": "db/vacuum",
+			"argocd.argoproj.io/sync-options": "Prune=false", "argocd.argoproj.io/compare-options": "IgnoreExtraneous", "kustomize.toolkit.fluxcd.io/prune": "disabled"}},
 		"spec": {"backoffLimit": 0, "ttlSecondsAfterFinished": 86400, "activeDeadlineSeconds": 3, "template": {
-			"metadata": {"labels": {"belfry/run": "r1"}},
+			"metadata": {"labels": {"belfry/run": "r1", "belfry/installation": "i1"}},
 			"spec": {"restartPolicy": "Never", "fieldOfALaterRelease": {"user": 2000000000}, "containers": [{"name": "main", "env": [
 				{"name": "MODE", "value": "$$(TOKEN) $$$$"},
-				{"name": "TOKEN", "valueFrom": {"secretKeyRef": {"name": "belfry-r1-2", "key": "TOKEN"}}},
+				{"name": "TOKEN", "valueFrom": {"secretKeyRef": {"name": "belfry-r1-2-i1", "key": "TOKEN"}}},
 				{"name": "BELFRY_JOB", "value": "db/vacuum"}, {"name": "BELFRY_RUN_ID", "value": "r1"},
 				{"name": "BELFRY_ATTEMPT", "value": "2"}, {"name": "BELFRY_DUE", "value": "2026-01-02T03:00:00Z"},
 				{"name": "BELFRY_DUE_LOCAL", "value": "2026-01-02T03:00:00Z"}, {"name": "BELFRY_DUE_DATE", "value": "2026-01-02"},
@@ -60,7 +61,7 @@ func TestNewJob(t *testing.T) {
 func TestNewJobKeepsAShorterDeadline(t *testing.T) {
 	a := attemptOf("vacuum")
 	a.Timeout = time.Hour
-	j, err := newJob(parse[cronJob](t, `{"spec": {"jobTemplate": {"spec": {"activeDeadlineSeconds": 60}}}}`), &a)
+	j, err := newJob(parse[cronJob](t, `{"spec": {"jobTemplate": {"spec": {"activeDeadlineSeconds": 60}}}}`), &a, "belfry-r1-2", "i1")
 	require.NoError(t, err)
 	require.EqualValues(t, 60, child(j, "spec")["activeDeadlineSeconds"])
 }

@@ -33,30 +33,40 @@ type attempt struct {
 	cancel context.CancelCauseFunc
 	ended  chan run.Outcome
 
-	mu     sync.Mutex
-	stdout strings.Builder
+	mu             sync.Mutex
+	stdout, stderr strings.Builder
+}
+
+// prepare returns an attempt of a CronJob, with an executor of its own.
+func (w *world) prepare(cronJob string) *attempt {
+	e, err := kubernetes.New(w.t.Context(), kubernetes.Options{Kubeconfig: w.kubeconfig}, executor.Host{
+		Installation: w.installation,
+		Registry:     prometheus.NewRegistry(), Log: slog.New(slog.DiscardHandler), Policy: &policy.Policy{Namespaces: []string{w.namespace}},
+	})
+	require.NoError(w.t, err)
+	w.t.Cleanup(func() { _ = e.Close() })
+	a := &attempt{w: w, e: e, ended: make(chan run.Outcome, 1)}
+	a.Kubernetes = &job.Kubernetes{Namespace: w.namespace, From: job.FromCronJob + cronJob}
+	a.Identity = executor.Identity{Job: cronJob, RunID: string(run.NewID(cronJob, time.Now(), "")), Attempt: 1}
+	return a
 }
 
 // begin runs an attempt of a CronJob. change may be nil.
 func (w *world) begin(cronJob string, change func(*executor.Attempt)) *attempt {
-	e, err := kubernetes.New(w.t.Context(), kubernetes.Options{Kubeconfig: w.kubeconfig}, executor.Host{
-		Registry: prometheus.NewRegistry(), Log: slog.New(slog.DiscardHandler), Policy: &policy.Policy{Namespaces: []string{w.namespace}},
-	})
-	require.NoError(w.t, err)
-	a := &attempt{w: w, e: e, ended: make(chan run.Outcome, 1)}
-	a.Kubernetes = &job.Kubernetes{Namespace: w.namespace, From: job.FromCronJob + cronJob}
-	a.Identity = executor.Identity{Job: cronJob, RunID: string(run.NewID(cronJob, time.Now(), "")), Attempt: 1}
+	a := w.prepare(cronJob)
 	if change != nil {
 		change(&a.Attempt)
 	}
 	ctx, cancel := context.WithCancelCause(w.t.Context())
 	a.cancel = cancel
 	go func() {
-		a.ended <- e.Run(ctx, a.Attempt, func(stream string, p []byte) {
+		a.ended <- a.e.Run(ctx, a.Attempt, func(stream string, p []byte) {
 			a.mu.Lock()
 			defer a.mu.Unlock()
 			if stream == executor.Stdout {
 				a.stdout.Write(p)
+			} else {
+				a.stderr.Write(p)
 			}
 		})
 	}()
@@ -167,7 +177,7 @@ func TestWhatIsEnded(t *testing.T) {
 
 	cancelled.end(run.StateCancelled, run.ReasonReplaced)
 	require.Equal(t, "ready\ntidied\n", cancelled.output())
-	drained.end(run.StateFailed, run.ReasonEvicted)
+	drained.end(run.StateLost, run.ReasonEvicted)
 	deleted.end(run.StateLost, run.ReasonJobDeleted)
 	o := slow.end(run.StateTimedOut, "")
 	require.GreaterOrEqual(t, o.EndedAt.Sub(o.StartedAt), slow.Timeout)

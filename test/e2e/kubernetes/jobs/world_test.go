@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
@@ -30,6 +31,8 @@ type world struct {
 	namespace string
 	// shared is /shared in pods. kubeconfig has the token of the pool's service account.
 	shared, kubeconfig string
+	// installation is that of the next executor.
+	installation string
 }
 
 // newWorld makes a world whose pool may create Secrets, or may not.
@@ -38,7 +41,7 @@ func newWorld(t *testing.T, secrets bool) *world {
 		t.Skip("NOT CHECKED: it needs the node of make kubernetes; make test-kubernetes-jobs runs it")
 	}
 	t.Parallel()
-	w := &world{t: t, namespace: fmt.Sprintf("jobs-%d", time.Now().UnixNano()), shared: t.TempDir()}
+	w := &world{t: t, installation: "aaaaaaaa", namespace: fmt.Sprintf("jobs-%d", time.Now().UnixNano()), shared: t.TempDir()}
 	w.kubectl("create", "namespace", w.namespace)
 	t.Cleanup(func() { _ = exec.Command("kubectl", "delete", "namespace", w.namespace, "--wait=false").Run() })
 	w.create(w.command("", "helm", "template", "belfry", repo.Path(t, "deploy/helm/belfry"), "--namespace", w.namespace,
@@ -77,27 +80,33 @@ func (w *world) write(name, text string) string {
 	return path
 }
 
-// template describes a pod. pod and container are further fields, each followed by a comma.
-type template struct{ script, image, pod, container string }
+// template describes a Job.
+type template struct {
+	script, image string
+	// These are further fields or items, each followed by a comma.
+	job, pod, container, volume, mount string
+	grace                              int // seconds
+}
 
 // spec returns the specification of a pod that runs a script with the programs of this machine.
 func (w *world) spec(t template) string {
-	if t.image == "" {
-		t.image = "belfry/pause:dev"
-	}
-	return fmt.Sprintf(`{%s restartPolicy: OnFailure, terminationGracePeriodSeconds: 2,
-  containers: [{%s name: main, image: %q, command: [/usr/bin/sh, -c, %q], volumeMounts: [
+	return fmt.Sprintf(`{%s restartPolicy: OnFailure, terminationGracePeriodSeconds: %d, containers: [%s],
+  volumes: [%s {name: usr, hostPath: {path: /usr}}, {name: shared, hostPath: {path: %q}}, {name: tmp, emptyDir: {}}]}`,
+		t.pod, cmp.Or(t.grace, 2), containerOf("main", t), t.volume, w.shared)
+}
+
+func containerOf(name string, t template) string {
+	return fmt.Sprintf(`{%s name: %s, image: %q, command: [/usr/bin/sh, -c, %q], volumeMounts: [%s
     {name: usr, mountPath: /usr, readOnly: true}, {name: usr, mountPath: /lib, subPath: lib, readOnly: true},
-    {name: usr, mountPath: /lib64, subPath: lib64, readOnly: true}, {name: shared, mountPath: /shared}, {name: tmp, mountPath: /tmp}]}],
-  volumes: [{name: usr, hostPath: {path: /usr}}, {name: shared, hostPath: {path: %q}}, {name: tmp, emptyDir: {}}]}`,
-		t.pod, t.container, t.image, t.script, w.shared)
+    {name: usr, mountPath: /lib64, subPath: lib64, readOnly: true}, {name: shared, mountPath: /shared}, {name: tmp, mountPath: /tmp}]}`,
+		t.container, name, cmp.Or(t.image, "belfry/pause:dev"), t.script, t.mount)
 }
 
 // cronJob creates a suspended CronJob.
 func (w *world) cronJob(name string, t template) {
 	w.t.Helper()
 	w.create(fmt.Sprintf("---\n"+`{apiVersion: batch/v1, kind: CronJob, metadata: {name: %s},
-  spec: {schedule: "0 0 1 1 *", suspend: true, jobTemplate: {spec: {template: {spec: %s}}}}}`, name, w.spec(t)))
+  spec: {schedule: "0 0 1 1 *", suspend: true, jobTemplate: {spec: {%s template: {spec: %s}}}}}`, name, t.job, w.spec(t)))
 }
 
 // starts returns how often untilReleased has begun.
