@@ -131,11 +131,12 @@ func (r *reader) cronJob(f File, n *yamlfile.Node) {
 	pod := template.Get("template", "spec")
 	c.leave("spec.jobTemplate", spec.Get("jobTemplate"), "metadata", "spec")
 	c.leave("spec.jobTemplate.spec.template", template.Get("template"), "metadata", "spec")
+	c.job.Retries = c.retries(template, r.options.KubernetesJobs)
 	c.attempts(template, pod)
 	if r.options.KubernetesJobs {
 		c.reference(n.Get("metadata"), template)
 	} else {
-		c.leave("spec.jobTemplate.spec", template, "backoffLimit", "activeDeadlineSeconds", "template")
+		c.leave("spec.jobTemplate.spec", template, "backoffLimit", "backoffLimitPerIndex", "activeDeadlineSeconds", "template")
 		c.pod(pod)
 	}
 	origin := fmt.Sprintf("CronJob %s, schedule %q", n.Get("metadata", "name").String(), spec.Get("schedule").String())
@@ -249,25 +250,46 @@ func integer(text string) (n int64, ok bool) {
 	return int64(f), err == nil && f == math.Trunc(f) && math.Abs(f) < 1<<62
 }
 
-// attempts converts the retries and time limits.
-func (c *cronJob) attempts(template, pod *yamlfile.Node) {
+// retries returns the retries of a Job. It has none if one would repeat work that Kubernetes does
+// not repeat. wholeJob says that an attempt runs all pods of the Job.
+func (c *cronJob) retries(template *yamlfile.Node, wholeJob bool) int {
 	const kubernetesDefault = 6
-	c.job.Retries = kubernetesDefault
-	c.job.RetryBackoff.Max = 6 * time.Minute // the value of Kubernetes
-	if limit := template.Get("backoffLimit").String(); limit != "" {
-		n, ok := integer(limit)
-		if !ok || n < 0 {
-			c.remark("backoffLimit: %s is not a number.", limit)
-			n = kubernetesDefault
-		}
-		if n > job.MaxRetries {
-			c.remark("backoffLimit: %d is more than the %d retries a job may have.", n, job.MaxRetries)
-			n = job.MaxRetries
-		}
-		c.job.Retries = int(n)
-	} else {
-		c.remark("backoffLimit is missing; %d is Kubernetes' default.", kubernetesDefault)
+	key := "backoffLimit"
+	if template.Get("backoffLimitPerIndex").String() != "" && template.Get(key).String() != "0" {
+		key = "backoffLimitPerIndex"
 	}
+	limit := template.Get(key).String()
+	n, ok := integer(limit)
+	completions, _ := integer(template.Get("completions").String())
+	switch {
+	case wholeJob && completions > 1:
+		c.remark("completions: %d: no retries are set, because a retry would repeat the pods that have succeeded.", completions)
+		return 0
+	case ok && n == 0:
+	case slices.ContainsFunc(template.Get("podFailurePolicy", "rules").List(), forbidsRepeat):
+		c.remark("podFailurePolicy forbids a repeat after some failures, so no retries are set: they would follow every failure.")
+		return 0
+	case limit == "":
+		c.remark("backoffLimit is missing; %d is Kubernetes' default.", kubernetesDefault)
+		return kubernetesDefault
+	case !ok || n < 0:
+		c.remark("%s: %s is not a number.", key, limit)
+		return kubernetesDefault
+	case n > job.MaxRetries:
+		c.remark("%s: %d is more than the %d retries a job may have.", key, n, job.MaxRetries)
+		return job.MaxRetries
+	}
+	return int(n)
+}
+
+func forbidsRepeat(rule *yamlfile.Node) bool {
+	action := rule.Get("action").String()
+	return action == "FailJob" || action == "FailIndex"
+}
+
+// attempts converts the backoff and the time limits.
+func (c *cronJob) attempts(template, pod *yamlfile.Node) {
+	c.job.RetryBackoff.Max = 6 * time.Minute // the value of Kubernetes
 	if c.job.Retries == 0 {
 		c.job.RetryBackoff = job.Default().RetryBackoff
 	}
