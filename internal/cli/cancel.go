@@ -3,10 +3,14 @@ package cli
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/cli/render"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 type cancelCmd struct {
@@ -59,7 +63,30 @@ func (c *cancelCmd) Run(ctx context.Context, s *session) error {
 		return err
 	}
 	s.printf("%s of %s is being cancelled\n", render.Short(f.ID), f.Job)
+	if j, err := k.Job(ctx, f.Job); err == nil { // the job may have been deleted
+		if note := cancelNote(&f, &j.Job.Action); note != "" {
+			s.note("%s", note)
+		}
+	}
 	return nil
+}
+
+// cancelNote says what a cancel does if the attempt of r goes on without its worker, and otherwise returns "".
+func cancelNote(r *ledger.Run, a *job.Action) string {
+	stop := a.Kind().Properties().StopCommand
+	last, _ := r.Last()
+	again := slices.ContainsFunc(r.Notes, func(n ledger.Note) bool { return n.Type == run.EventRecalling && n.Reason == run.ReasonCancelled })
+	switch {
+	case stop == nil:
+	case r.State == run.StateStarted && again:
+		return "it ends when its worker has stopped it; if that worker is gone, the next one does"
+	case r.State != run.StateWaiting || last.State != run.StateLost || !run.HeldBack(r.Reason):
+	case again:
+		return "the run ends now, but no worker has stopped its work; do that with: " + stop(a, string(r.ID))
+	case last.Outcome == nil || run.HandsOver(last.Outcome.Reason):
+		return "it goes on until a worker of " + r.Cluster + " is there to stop it; a second cancel ends the run without stopping its work"
+	}
+	return ""
 }
 
 func (c *cancelCmd) cancelBacklog(ctx context.Context, s *session, to admin.Requester) error {

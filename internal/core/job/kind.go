@@ -26,6 +26,8 @@ type Properties struct {
 	// Location is set if attempts go on without their worker and another one can adopt them. It returns
 	// where that worker finds them.
 	Location func(*Action) string
+	// StopCommand is set with Location. It returns the command that ends such an attempt without a worker.
+	StopCommand func(a *Action, runID string) string
 	// DefaultTimeout applies to a job without a timeout. Zero means no limit.
 	DefaultTimeout time.Duration
 	// WorkerNeeds is what a worker must be started with to offer the kind, or "" if each one does.
@@ -62,6 +64,9 @@ func (k Kind) Properties() Properties {
 	case KindKubernetes:
 		return Properties{
 			Call: true, Location: func(a *Action) string { return a.Kubernetes.Namespace }, WorkerNeeds: "--kubeconfig or --in-cluster",
+			StopCommand: func(a *Action, runID string) string {
+				return "kubectl delete job --namespace " + a.Kubernetes.Namespace + " --selector belfry/run=" + runID
+			},
 			version: Version3, unused: ofCommands, unusedHint: "remove it; the CronJob's template describes the pod",
 		}
 	}

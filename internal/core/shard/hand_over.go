@@ -74,8 +74,11 @@ func (s *Shard) stopsLater(j *shardJob, a *Active, reason string, now time.Time)
 	if a.State != run.StateWaiting {
 		return a.Stop != ""
 	}
-	if a.Takeovers == 0 || a.Stop != "" {
+	if a.Takeovers == 0 {
 		return false
+	}
+	if a.Stop != "" {
+		return reason == run.ReasonReplaced // or the newer run would start beside it
 	}
 	s.write(j)
 	a.Stop = reason
@@ -83,4 +86,16 @@ func (s *Shard) stopsLater(j *shardJob, a *Active, reason string, now time.Time)
 	ev.Reason, ev.State = reason, run.StateCancelled
 	s.event(ev, now)
 	return true
+}
+
+// cancelReason returns the reason with which a waiting run ends. It says so if its attempt may go on.
+func (j *shardJob) cancelReason(a *Active, reason string) string {
+	if a.Takeovers == 0 || j.def == nil || reason != run.ReasonCancelled {
+		return reason
+	}
+	def := j.rulesFor(a)
+	if stop := def.Kind().Properties().StopCommand; stop != nil {
+		return run.Detailed(reason, "no worker has stopped it, so it may still run; end it with "+stop(&def.Action, string(a.ID)))
+	}
+	return reason
 }

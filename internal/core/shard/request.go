@@ -106,7 +106,7 @@ func (s *Shard) cancelActive(j *shardJob, a *Active, reason string, now time.Tim
 		return
 	}
 	if a.State == run.StateWaiting {
-		s.end(j, a, run.Event{State: run.StateCancelled, Reason: reason}, now)
+		s.end(j, a, run.Event{State: run.StateCancelled, Reason: j.cancelReason(a, reason)}, now)
 		return
 	}
 	a.markRecalled(reason, true)
