@@ -55,7 +55,8 @@ func (a *Admin) Inspect(ctx context.Context, clusters []string) []Finding {
 		}
 	})
 	topics, details := a.checkTopics(ctx, clusters)
-	brokers := a.checkBrokers(ctx, details)
+	brokers, down := a.checkBrokers(ctx, details)
+	blameBrokers(topics, details, down)
 	wg.Wait()
 	return append([]Finding{brokers, disks, features}, topics...)
 }
@@ -179,10 +180,10 @@ func acceptLanes(f Finding, d kadm.TopicDetail) Finding {
 
 // checkBrokers asks each broker. Kafka lists a dead one until its session has ended; after
 // that, only the replicas of the topics show that it is missing.
-func (a *Admin) checkBrokers(ctx context.Context, topics kadm.TopicDetails) Finding {
+func (a *Admin) checkBrokers(ctx context.Context, topics kadm.TopicDetails) (f Finding, down []int32) {
 	brokers, err := a.brokers(ctx)
 	if err != nil {
-		return Unchecked("brokers", err)
+		return Unchecked("brokers", err), nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
@@ -193,7 +194,6 @@ func (a *Admin) checkBrokers(ctx context.Context, topics kadm.TopicDetails) Find
 		wg.Go(func() { _, silent[i] = topicMetadata(ctx, a.cl.Broker(int(id)), a.names.Jobs()) })
 	}
 	wg.Wait()
-	var down []int32
 	for i, err := range silent {
 		if err != nil && !errors.As(err, new(*kerr.Error)) {
 			down = append(down, listed[i])
@@ -202,14 +202,33 @@ func (a *Admin) checkBrokers(ctx context.Context, topics kadm.TopicDetails) Find
 	topics.EachPartition(func(p kadm.PartitionDetail) {
 		down = append(down, slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return slices.Contains(listed, id) })...)
 	})
-	return judgeBrokers(len(listed), slices.Compact(slices.Sorted(slices.Values(down))))
+	down = slices.Compact(slices.Sorted(slices.Values(down)))
+	return judgeBrokers(len(listed), down), down
+}
+
+const (
+	replicasCheck   = "replicas of "
+	outOfSyncRemedy = "start the others, or find out why they are slow"
+)
+
+// blameBrokers turns the findings about replicas into remarks if only those on brokers that are down
+// are out of sync. Those brokers have a finding of their own.
+func blameBrokers(findings []Finding, topics kadm.TopicDetails, down []int32) {
+	lags := func(p kadm.PartitionDetail) bool {
+		return slices.ContainsFunc(p.Replicas, func(id int32) bool { return !slices.Contains(p.ISR, id) && !slices.Contains(down, id) })
+	}
+	for i, f := range findings {
+		if f.Remedy == outOfSyncRemedy && !slices.ContainsFunc(topics[strings.TrimPrefix(f.Check, replicasCheck)].Partitions.Sorted(), lags) {
+			findings[i] = Finding{Check: f.Check + " (on the brokers that are up)"}
+		}
+	}
 }
 
 func judgeBrokers(listed int, down []int32) Finding {
 	f := Finding{Check: fmt.Sprintf("brokers: %d", listed)}
 	switch {
 	case len(down) > 0:
-		f.Problem, f.Remedy = "these are down or unreachable: "+joinIDs(down), "start them; see docs/runbooks/BrokerDown.md"
+		f.Problem, f.Remedy = "the brokers with these IDs are down or unreachable: "+joinIDs(down), "start them; see docs/runbooks/BrokerDown.md"
 	case listed < 3:
 		f.Problem, f.Remedy = "if one fails, Belfry stops or loses data", "run three or more, each on a separate host"
 	}
@@ -251,7 +270,7 @@ func (f *Finding) checkDisk(d kadm.DescribedLogDir) {
 
 // checkReplicas checks the partitions of a topic.
 func checkReplicas(s topic.Setting, d kadm.TopicDetail) Finding {
-	f := Finding{Check: "replicas of " + s.Name}
+	f := Finding{Check: replicasCheck + s.Name}
 	for _, p := range d.Partitions.Sorted() {
 		switch {
 		case p.Leader < 0:
@@ -264,7 +283,7 @@ func checkReplicas(s topic.Setting, d kadm.TopicDetail) Finding {
 			return f
 		case len(p.ISR) < len(p.Replicas):
 			f.Problem = fmt.Sprintf("only the replicas %[2]s of partition %[1]d are in sync, not all of %[3]s", p.Partition, joinIDs(p.ISR), joinIDs(p.Replicas))
-			f.Remedy = "start the others, or find out why they are slow"
+			f.Remedy = outOfSyncRemedy
 		}
 	}
 	return f

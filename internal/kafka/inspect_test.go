@@ -45,10 +45,22 @@ func TestCheckConfig(t *testing.T) {
 	require.Equal(t, "min.insync.replicas is 2, not 1", a.checkConfig(members, 2, have).Problem, "a service has overruled the setting")
 }
 
+func TestADeadBrokerIsOneProblem(t *testing.T) {
+	for want, p := range map[string]kadm.PartitionDetail{
+		"^$": {Leader: 1, ISR: []int32{1, 2}}, "in sync": {Leader: 1, ISR: []int32{1}}, "no leader": {Leader: -1, ISR: []int32{3}},
+	} {
+		p.Replicas = []int32{1, 2, 3}
+		d := kadm.TopicDetail{Partitions: kadm.PartitionDetails{0: p}}
+		findings := []Finding{checkReplicas(topic.Setting{Name: "events"}, d)}
+		blameBrokers(findings, kadm.TopicDetails{"events": d}, []int32{3})
+		require.Regexp(t, want, findings[0].Problem)
+	}
+}
+
 func TestJudgeBrokers(t *testing.T) {
 	require.NotEmpty(t, judgeBrokers(2, nil).Problem)
 	require.Empty(t, judgeBrokers(3, nil).Problem)
-	require.Equal(t, "these are down or unreachable: 4", judgeBrokers(3, []int32{4}).Problem)
+	require.Equal(t, "the brokers with these IDs are down or unreachable: 4", judgeBrokers(3, []int32{4}).Problem)
 }
 
 // TestCheckLanesOnOneBroker checks that lanes which share a broker are reported, with
