@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # deploy-pingpong.sh installs or upgrades the service of examples/pingpong.
+# deploy-microservice is another name for it.
 #
 #   -k ADDRESS     of Kafka, HOST or HOST:PORT: kafka-service.kafka.svc:9092
 #   -n NAMESPACE   pingpong

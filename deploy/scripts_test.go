@@ -21,6 +21,7 @@ func TestScriptArguments(t *testing.T) {
 	}{
 		{[]string{"deploy-pingpong.sh", "-k", "10.0.0.7"}, "kafka=10.0.0.7:9092 ", 0},
 		{[]string{"deploy-pingpong.sh", "-k", "a, b:1"}, `kafka=a:9092\\\,b:1 `, 0},
+		{[]string{"deploy-microservice", "-k", "10.0.0.7"}, "kafka=10.0.0.7:9092 ", 0},
 		{[]string{"deploy-belfry.sh", "-k", "10.0.0.7"}, "kafka.brokers=10.0.0.7:9092", 0},
 		{[]string{"deploy-pingpong.sh", "-k", ""}, "write HOST or HOST:PORT", 2},
 		{[]string{"deploy-pingpong.sh", "-k", "a,,b"}, "write HOST or HOST:PORT", 2},

@@ -17,7 +17,6 @@
 #
 # Ports are only published on the loopback interface. Jobs come from the file in JOBS
 # (examples/jobs.yaml).
-version: "3.8"
 
 x-logging: &logging
   driver: json-file
@@ -59,7 +58,7 @@ x-role: &role
   logging: *logging
   read_only: true
   cap_drop: [ALL]
-  security_opt: [no-new-privileges:true]
+  security_opt: ["no-new-privileges:${NO_NEW_PRIVILEGES:-true}"]
   tmpfs: [/tmp]
   profiles: [full]
   depends_on: &topics
@@ -114,6 +113,11 @@ services:
     <<: *role
     image: belfry/scheduler:${TAG:-dev}
     hostname: scheduler-1
+    # Schedulers apply the jobs, whose first due times would be missed without workers.
+    depends_on:
+      <<: *topics
+      worker-a: {condition: service_healthy}
+      worker-b: {condition: service_healthy}
     environment: &scheduler-settings
       <<: *brokers
       BELFRY_NAME: scheduler-1
@@ -132,6 +136,7 @@ services:
     image: belfry/worker:${TAG:-dev}
     hostname: worker-a
     volumes: [worker-a-crashes:/tmp/belfry-65532]
+    healthcheck: {start_period: 5m} # a slow first start must not keep the schedulers from starting
     stop_grace_period: 60s # longer than BELFRY_DRAIN
     environment: {<<: *brokers, BELFRY_NAME: worker-a, BELFRY_CLUSTER: cluster-a, BELFRY_QUEUE: runs, BELFRY_DRAIN: 30s}
   retry-a:

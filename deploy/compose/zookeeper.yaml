@@ -1,6 +1,5 @@
 # Changes compose.yaml: the three brokers run Kafka 3.9 with three ZooKeepers (make up
 # KAFKA=zookeeper). An empty variable removes a setting.
-version: "3.8"
 
 x-kafka: &kafka
   image: belfry/kafka-zookeeper:${TAG:-dev}

@@ -223,7 +223,7 @@ metadata:
 rules:
   - {apiGroups: [batch], resources: [cronjobs], verbs: [get]}
   - {apiGroups: [batch], resources: [jobs], verbs: [create, get, patch, delete]}
-  - {apiGroups: [""], resources: [pods], verbs: [list]}
+  - {apiGroups: [""], resources: [pods, events], verbs: [list]}
   - {apiGroups: [""], resources: [pods/log], verbs: [get]}
   - {apiGroups: [""], resources: [secrets], verbs: [create]}
 ---
@@ -242,7 +242,7 @@ metadata:
 rules:
   - {apiGroups: [batch], resources: [cronjobs], verbs: [get]}
   - {apiGroups: [batch], resources: [jobs], verbs: [create, get, patch, delete]}
-  - {apiGroups: [""], resources: [pods], verbs: [list]}
+  - {apiGroups: [""], resources: [pods, events], verbs: [list]}
   - {apiGroups: [""], resources: [pods/log], verbs: [get]}
   - {apiGroups: [""], resources: [secrets], verbs: [create]}
 ---
@@ -331,7 +331,7 @@ spec:
         helm.sh/chart: belfry-0.1.0
         app.kubernetes.io/component: scheduler
       annotations:
-        checksum/config: e42c8624a2ed3fbcfad90f3f8b1fab88a9d07ed39ccf3f34450bf4958650ad94
+        checksum/config: 992cbbf794d8542a0492cc9f9f49be55b73c2e39a9dbd328dc0de8486e572e72
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -460,7 +460,7 @@ spec:
         helm.sh/chart: belfry-0.1.0
         app.kubernetes.io/component: server
       annotations:
-        checksum/config: e42c8624a2ed3fbcfad90f3f8b1fab88a9d07ed39ccf3f34450bf4958650ad94
+        checksum/config: 992cbbf794d8542a0492cc9f9f49be55b73c2e39a9dbd328dc0de8486e572e72
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -614,7 +614,7 @@ spec:
         helm.sh/chart: belfry-0.1.0
         app.kubernetes.io/component: worker-a
       annotations:
-        checksum/config: e42c8624a2ed3fbcfad90f3f8b1fab88a9d07ed39ccf3f34450bf4958650ad94
+        checksum/config: 992cbbf794d8542a0492cc9f9f49be55b73c2e39a9dbd328dc0de8486e572e72
         checksum/policy: bbc05cc84f80f76fe0808333d2932e3ffef3d56516f0762d3cbc9f997a6db1cd
     spec:
       serviceAccountName: "belfry-worker-a"
@@ -759,7 +759,7 @@ spec:
         helm.sh/chart: belfry-0.1.0
         app.kubernetes.io/component: worker-retry-a
       annotations:
-        checksum/config: e42c8624a2ed3fbcfad90f3f8b1fab88a9d07ed39ccf3f34450bf4958650ad94
+        checksum/config: 992cbbf794d8542a0492cc9f9f49be55b73c2e39a9dbd328dc0de8486e572e72
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false

@@ -214,7 +214,7 @@ spec:
         helm.sh/chart: belfry-0.1.0
         app.kubernetes.io/component: scheduler
       annotations:
-        checksum/config: ac21f928b9b1beafe1bd6a3c8b942360226a316046061f2ab69acc733457564a
+        checksum/config: 50933a02cf54f78bf4c3634ad34fcd85411cbdf0ac425dc8c866e8deefdb1cc5
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -321,7 +321,7 @@ spec:
         helm.sh/chart: belfry-0.1.0
         app.kubernetes.io/component: server
       annotations:
-        checksum/config: ac21f928b9b1beafe1bd6a3c8b942360226a316046061f2ab69acc733457564a
+        checksum/config: 50933a02cf54f78bf4c3634ad34fcd85411cbdf0ac425dc8c866e8deefdb1cc5
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -442,7 +442,7 @@ spec:
         helm.sh/chart: belfry-0.1.0
         app.kubernetes.io/component: worker-a
       annotations:
-        checksum/config: ac21f928b9b1beafe1bd6a3c8b942360226a316046061f2ab69acc733457564a
+        checksum/config: 50933a02cf54f78bf4c3634ad34fcd85411cbdf0ac425dc8c866e8deefdb1cc5
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -555,7 +555,7 @@ spec:
         helm.sh/chart: belfry-0.1.0
         app.kubernetes.io/component: worker-retry-a
       annotations:
-        checksum/config: ac21f928b9b1beafe1bd6a3c8b942360226a316046061f2ab69acc733457564a
+        checksum/config: 50933a02cf54f78bf4c3634ad34fcd85411cbdf0ac425dc8c866e8deefdb1cc5
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false

@@ -5,5 +5,4 @@ datasources:
     type: prometheus
     access: proxy
     url: $PROMETHEUS_URL # a variable in Grafana's environment, such as http://localhost:9090
-    isDefault: true
     jsonData: {timeInterval: 5s}
