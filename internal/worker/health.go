@@ -29,11 +29,11 @@ func (w *worker) unhealthy() unhealthyExecutors {
 func (w *worker) checkHealth() {
 	before, now, changed := w.unhealthy(), unhealthyExecutors{}, false
 	for kind, e := range w.o.Executors {
-		reporter, ok := e.(executor.HealthReporter)
-		if !ok {
-			continue
+		var err error
+		if reporter, ok := e.(executor.HealthReporter); ok {
+			err = reporter.Health()
 		}
-		err, healthy := reporter.Health(), 1.0
+		healthy := 1.0
 		state, was := before[kind]
 		switch {
 		case err != nil && !was:

@@ -40,8 +40,8 @@ const (
 	whatOutput     = "output"
 )
 
-// maxHealthReporters bounds the executors of a worker that report their health.
-const maxHealthReporters = 6
+// maxExecutors bounds the executors of a worker.
+const maxExecutors = 6
 
 // ofControl is the label of control records that cannot be read.
 const ofControl = "control"
@@ -93,7 +93,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		laneAge: k.Gauges(metric.Saturation, "belfry_worker_lane_seconds",
 			"Age of the latest heartbeat that a lane of members has acknowledged.", metric.AtMost("lane", member.LanesMost)),
 		healthy: k.Gauges(metric.Errors, "belfry_worker_executor_healthy",
-			"1 if an executor that checks its health takes runs, else 0.", metric.AtMost("executor", maxHealthReporters)),
+			"1 if an executor takes runs, else 0.", metric.AtMost("executor", maxExecutors)),
 		slots:      k.Gauges(metric.Saturation, "belfry_worker_slots", "Commands that can run at the same time.", slots),
 		slotsFree:  k.Gauges(metric.Saturation, "belfry_worker_slots_free", "Free slots according to the latest heartbeat.", slots),
 		partitions: k.Gauges(metric.Saturation, "belfry_worker_partitions", "Partitions owned.", queue),

@@ -111,7 +111,7 @@ func TestCheckLeavesOutWhatItCannotKnow(t *testing.T) {
 	require.Equal(t, []kafka.Finding{{Check: "jobs set aside"}}, Check(&Facts{MembersUnknown: true}))
 	f := healthy()
 	f.JobsUnknown = true
-	require.Equal(t, []kafka.Finding{{Check: "schedulers and workers"}, {Check: "shards"}, {Check: "job files"}, {Check: "clusters"}, {Check: partitionsCheck}}, Check(f))
+	require.Equal(t, []kafka.Finding{{Check: "schedulers and workers"}, {Check: "shards"}, {Check: "job files"}, {Check: "clusters"}, {Check: partitionsCheck}, {Check: executorsCheck}}, Check(f))
 }
 
 func TestCheckGivesOneCommandForBothQueues(t *testing.T) {

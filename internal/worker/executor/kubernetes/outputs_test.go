@@ -32,8 +32,8 @@ func TestOutputsOfAJob(t *testing.T) {
 		s := &session{a: attemptOf("vacuum"), logs: newLogs(nil, "db", nil)}
 		s.a.Outputs = []string{"rows", "url"}
 		s.job = parse[jobObject](t, `{"status": {"conditions": [{"type": "Complete", "status": "True"}]}}`)
-		return s.finish(*parse[[]pod](t, fmt.Sprintf(`[{"status": {"phase": %q, "initContainerStatuses": [%s], "containerStatuses": [%s]}}]`,
-			phase, statuses[0], strings.Join(statuses[1:], ","))))
+		return s.finish(t.Context(), *parse[[]pod](t, fmt.Sprintf(`[{"status": {"phase": %q, "initContainerStatuses": [%s], "containerStatuses": [%s]}}]`,
+			phase, statuses[0], strings.Join(statuses[1:], ","))), "")
 	}
 	o := finish("Succeeded", "rows=1\nurl=a", "rows=2\r\n", "")
 	require.Equal(t, run.StateSucceeded, o.State, o)
