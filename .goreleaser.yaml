@@ -37,6 +37,7 @@ nfpms:
     scripts:
       postinstall: deploy/package/postinstall
       preremove: deploy/package/preremove
+      postremove: deploy/package/postremove
     # The modes are given, because those of a clone depend on its umask.
     contents:
       - {src: deploy/systemd/*, dst: /usr/lib/systemd/system/, file_info: &readable {mode: 0644}}

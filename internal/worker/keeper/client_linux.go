@@ -285,3 +285,14 @@ func startKeeper(argv []string, mark string, socket *os.File) (*os.Process, erro
 	}
 	return p, nil
 }
+
+// Signalled returns when the keeper last got SIGTERM, or zero. It has a session of its own, so the
+// sender means all processes, as when a host or a unit shuts down.
+func (c *Client) Signalled() time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.current == nil || c.current.signalled.Load() == nil {
+		return time.Time{}
+	}
+	return *c.current.signalled.Load()
+}

@@ -67,6 +67,7 @@
 //	                   started    process number and time, or an errno
 //	                   ended      wait status, usage, and how many processes
 //	                              could not be killed
+//	                   signalled  the keeper has got SIGTERM
 //
 // The worker makes the pipes and passes the command's ends on. So no output goes through
 // the keeper. While starts wait for their turn, answers are held back for up to holdMost.

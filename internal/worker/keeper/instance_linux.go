@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -22,6 +23,8 @@ type instance struct {
 	conn    *connection
 	host    *os.Process
 	pending chan struct{} // holds an element for each of these starts
+	// signalled is when the keeper last got SIGTERM.
+	signalled atomic.Pointer[time.Time]
 
 	mu      sync.Mutex
 	over    bool // it has ended, and sends no more answers
@@ -157,6 +160,8 @@ func (l *instance) follow() {
 				return
 			}
 			l.ended(m)
+		case kindSignalled:
+			l.signalled.Store(new(time.Now()))
 		case kindStart, kindTerminate, kindKill, kindHello, kindInherit, kindOnDeath:
 			return
 		default:

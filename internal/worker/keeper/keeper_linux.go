@@ -114,7 +114,7 @@ func (k *keeper) serve() error {
 			if err := lockMemory(); err != nil {
 				return err
 			}
-		case kindHello, kindStarted, kindEnded:
+		case kindHello, kindStarted, kindEnded, kindSignalled:
 			return errGarbled
 		default:
 			return errGarbled

@@ -78,6 +78,9 @@ func keep(mark string, held bool, onDeath DeathHandler) error {
 	if err := l.write(helloMessage{}.encode()); err != nil {
 		return err
 	}
+	terms := make(chan os.Signal, 1)
+	signal.Notify(terms, unix.SIGTERM)
+	go reportSignals(l, terms)
 	err = k.serve()
 	died := time.Now()
 	k.endAll()
@@ -92,6 +95,13 @@ func keep(mark string, held bool, onDeath DeathHandler) error {
 		return onDeath(k.onDeath, died)
 	}
 	return nil
+}
+
+// reportSignals tells the worker of each signal, unless that is dead.
+func reportSignals(l *connection, signals <-chan os.Signal) {
+	for range signals {
+		_ = l.write(orderMessage{kind: kindSignalled}.encode())
+	}
 }
 
 // removeWithPrefix removes the folders whose paths begin with prefix, unless that is empty.

@@ -19,6 +19,7 @@ const (
 	kindEnded
 	kindInherit
 	kindOnDeath
+	kindSignalled
 )
 
 // errGarbled says that a frame is malformed. Both sides are the same program, so only

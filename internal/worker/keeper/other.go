@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"time"
 )
 
 // Client exists only on Linux; see Start.
@@ -26,6 +27,9 @@ func (*Client) Inherit([]string, string) {}
 
 // SetDeathMessage does nothing: nobody would deliver the message.
 func (*Client) SetDeathMessage([]byte) {}
+
+// Signalled returns zero.
+func (*Client) Signalled() time.Time { return time.Time{} }
 
 // Close does nothing.
 func (*Client) Close() error { return nil }

@@ -36,7 +36,8 @@ jobs:
   - {name: greedy, resources: {memory: 32Mi}, command: "tail /dev/zero"}
   - {name: forks, resources: {pids: 3}, command: "sleep 9 & sleep 9 & sleep 9 & sleep 9 & wait"}
   - {name: writes, resources: {disk: 1Mi}, command: "sleep 1; exec head -c 2M /dev/zero >/tmp/large"}
-  - {name: host, command: "head -c 1 /dev/nvme0n2 && touch /var/cache/belfry-worker/image"}
+  - {name: host, command: "head -c 1 /dev/nvme0n2 && touch /var/cache/belfry-worker/image && cat /lib/modules/test"}
+  - {name: polite, on_lost: fail, command: "trap 'exit 0' TERM; sleep 9999 & touch /tmp/polite; wait"}
 `
 
 // TestUnits installs the release as docs/deploy.md says, upgrades it, and restarts and stops it.
@@ -55,7 +56,8 @@ func TestUnits(t *testing.T) {
 	defer broker.Close()
 	t.Setenv("BELFRY_CONFIG", "/etc/belfry/belfry.yaml")
 	sh(t, `useradd --system belfry && useradd --system belfry-worker
-		mkdir -p /etc/belfry/jobs
+		mkdir -p /etc/belfry/jobs /lib/modules; touch /lib/modules/test
+		echo node.example.org >/proc/sys/kernel/hostname
 		printf 'brokers: [%s]\nlimits: required\n' "$1" >/etc/belfry/belfry.yaml
 		echo "$2" >/etc/belfry/jobs/jobs.yaml
 		mkfifo -m 666 /tmp/orders; chmod o+r /dev/nvme0n2`, broker.ListenAddrs()[0], jobs)
@@ -70,6 +72,7 @@ func TestUnits(t *testing.T) {
 		{"restart", func(t *testing.T) { keepsAcross(t, "systemctl restart "+units) }},
 		{"kill", func(t *testing.T) { keepsAcross(t, "kill -KILL "+property(t, worker, "MainPID")) }},
 		{"stop", stop},
+		{"signal to all", signalToAll},
 	} {
 		if !t.Run(step.name, step.run) {
 			t.Log(sh(t, "journalctl --no-pager --no-hostname -n 40 -u 'belfry*' | cut -c1-300; systemd-cgls --no-pager -l"))
@@ -106,6 +109,7 @@ func upgrade(t *testing.T) {
 		require.Equal(t, "/usr/bin/belfry", sh(t, "readlink /proc/$1/exe", property(t, unit, "MainPID")), "the old one is deleted")
 		require.Equal(t, "0", property(t, unit, "NRestarts"), unit)
 	}
+	require.NotRegexp(t, `(scheduler|server|worker)-node\.`, sh(t, "belfry members"), "the names have no domain")
 	sh(t, "echo echo went on >/tmp/orders")
 	require.Regexp(t, `(?s)went on.*succeeded`, end())
 	requireLingering(t)
@@ -153,6 +157,15 @@ func stop(t *testing.T) {
 	requireLingering(t)
 	require.Contains(t, start(t, "greedy")(), outOfMemory)
 	t.Log(sh(t, "systemd-analyze security --no-pager | grep belfry; journalctl -o cat | grep -E '\"(WARN|ERROR)\"' | cut -c1-300 | tail -n 20"))
+}
+
+// signalToAll checks that a command that exits with 0 on the SIGTERM of a shutdown has not succeeded.
+func signalToAll(t *testing.T) {
+	end := start(t, "polite")
+	site.Await(t, patience, "the command", func() bool { _, err := os.Stat("/tmp/polite"); return err == nil })
+	sh(t, "systemctl kill "+worker)
+	require.NotContains(t, end(), "succeeded")
+	require.Contains(t, sh(t, "belfry runs --job polite -o json"), `"interrupted"`)
 }
 
 // install installs the binary and the units in a folder of the payload.

@@ -31,6 +31,7 @@ func TestCommands(t *testing.T, e executor.Executor, base executor.Attempt, user
 		{"exit codes and signals", s.exits},
 		{"refusals", s.refusals},
 		{"output", s.output},
+		{"streams by name", s.streamsByName},
 		{"environment", s.environment},
 		{"user and folder", s.userAndFolder},
 		{"outputs", s.outputs},

@@ -61,6 +61,12 @@ func TestRealConformance(t *testing.T) {
 	executors.TestCommands(t, w.Executor, attempt(w.image), "app")
 }
 
+func TestRealMemoryConformance(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, nil)
+	executors.TestMemory(t, w.Executor, attempt(w.image))
+}
+
 func TestRealImages(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, nil)

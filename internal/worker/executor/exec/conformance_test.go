@@ -21,3 +21,11 @@ func TestConformance(t *testing.T) {
 	}
 	executors.TestCommands(t, newExecutor(t, exec.Options{KillGrace: executors.Grace}), executor.Attempt{}, me.Username)
 }
+
+func TestMemoryConformance(t *testing.T) {
+	e := newExecutor(t, exec.Options{Cgroup: true})
+	if err := e.Limits(); err != nil {
+		t.Skip("SKIPPED, this host allows no limits: ", err)
+	}
+	executors.TestMemory(t, e, executor.Attempt{})
+}

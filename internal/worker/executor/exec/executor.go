@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"sync"
 	"time"
 
@@ -51,6 +52,10 @@ type Options struct {
 	// limits again. A shim sends one when a worker takes over, because the systemd unit turns
 	// the cgroup controllers off between two workers.
 	Restore <-chan struct{}
+
+	// MayBeStopping, unless it is nil, says whether the host may be shutting down. The end of
+	// a command then waits a moment for the keeper's word on that.
+	MayBeStopping func() bool
 
 	// DropRoot: an executor that runs as root runs commands without a user as
 	// nobody, and refuses those that ask for root.
@@ -240,6 +245,9 @@ func (e *Executor) Run(ctx context.Context, c executor.Attempt, out executor.Out
 		return executor.NotStarted(err)
 	}
 	o := p.settle(p.attend(ctx, c.Timeout))
+	if e.interrupted(&o) {
+		o.State, o.Reason = run.StateLost, "interrupted"
+	}
 	if c.ExpectsOutputs(&o) {
 		file, err := folder.read()
 		c.SetOutputs(&o, file, err)
@@ -264,6 +272,9 @@ func (e *Executor) start(ctx context.Context, c executor.Attempt, who account, o
 	pipes, err := openPipes(c.Stdin != "")
 	if err != nil {
 		return nil, err
+	}
+	if os.Geteuid() == 0 {
+		pipes.share()
 	}
 	p, err := e.fork(ctx, &c, keeper.Spec{
 		File: file, Args: c.Command, Env: env, Dir: dir, Credential: who.credential, Files: pipes.child, Sealed: e.options.Sealed,

@@ -15,6 +15,9 @@ func Open(_ context.Context, h executor.Host) (executor.Executor, error) {
 		Name: h.Name, Keeper: h.Keeper, Cgroup: true, Registry: h.Registry, Log: h.Log,
 		Resources: s.Resources, RequireLimits: s.RequireLimits, DropRoot: s.DropRoot, Sealed: s.Sealed,
 	})
+	if len(h.Keeper) > 0 {
+		e.options.MayBeStopping = watchSIGTERM() // systemd signals the main process first
+	}
 	if err := e.Limits(); err != nil && s.RequireLimits {
 		return nil, errors.Join(fmt.Errorf("worker %s must limit commands, and this host does not let it: %w", h.Name, err), e.Close())
 	}

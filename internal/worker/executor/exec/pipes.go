@@ -63,6 +63,16 @@ func openUnpolled(path string) (*os.File, error) {
 	return os.NewFile(uintptr(fd), path), nil
 }
 
+// share lets a command open /dev/stdout and the like as any user. Linux checks the mode of the pipe
+// for that, but only those who may trace a process can reach its pipes. Other systems need no mode, and refuse it.
+func (p *pipes) share() {
+	for i, f := range p.child {
+		if i > 0 || p.stdin != nil {
+			_ = f.Chmod(0o666)
+		}
+	}
+}
+
 // closeChild closes this process's copies of the command's ends.
 func (p *pipes) closeChild() { closeAll(p.child[0], p.child[1], p.child[2]) }
 

@@ -21,7 +21,7 @@ const defaultPath = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbi
 func inside(c *executor.Attempt, i *image.Config) (wire.Command, error) {
 	w := wire.Command{
 		Args: c.Command, Stdin: c.Stdin, Dir: c.WorkingDir, User: c.User,
-		Image: true, ScratchBytes: int64(c.Resources.Disk), Pids: c.Resources.Pids,
+		Image: true, ScratchBytes: int64(c.Resources.Disk), Pids: c.Resources.Pids, MemoryBytes: int64(c.Resources.Memory),
 	}
 	if w.User == "" {
 		w.User, w.Group, _ = strings.Cut(i.User, ":")

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -32,6 +33,8 @@ const (
 	startLimit = 30 * time.Second
 	orderLimit = 10 * time.Second
 	killLimit  = 5 * time.Second
+	// silenceLimit is the default of Options.Silence.
+	silenceLimit = 30 * time.Second
 )
 
 // Options are an executor's settings.
@@ -64,6 +67,9 @@ type Options struct {
 	// means exec.DefaultKillGrace.
 	KillGrace time.Duration
 
+	// Silence is how long a guest may send no heartbeat before its run is lost; 0 means 30 s.
+	Silence time.Duration
+
 	Registry prometheus.Registerer // nil exposes no metrics
 	Log      *slog.Logger          // nil discards it
 }
@@ -82,6 +88,8 @@ type Executor struct {
 	boots             chan struct{}
 	kernel, initramfs string   // files
 	held              *os.File // dir, locked
+	// missing names the modules that were not found, for the end of an error.
+	missing string
 }
 
 // New returns an executor. Before that, it kills the machines of an earlier
@@ -113,7 +121,13 @@ func New(o Options) (*Executor, error) {
 	if err != nil {
 		return nil, err
 	}
-	files, err := initramfs(o.Kernel)
+	modulesDir := modulesOf(o.Kernel)
+	modules, err := findModules(modulesDir)
+	if err != nil {
+		return nil, err
+	}
+	e.missing = missingModules(modulesDir, modules)
+	files, err := initramfs(modules)
 	if err != nil {
 		return nil, err
 	}
@@ -253,7 +267,11 @@ func (e *Executor) try(ctx context.Context, c executor.Attempt, out executor.Out
 		return unlessCancelled(ctx, err)
 	}
 	defer m.end()
-	return m.run(ctx, &c, command, e.o.KillGrace)
+	o := m.run(ctx, &c, command, e.o.KillGrace)
+	if strings.HasPrefix(o.StartFailure, wire.Unprepared) {
+		o.StartFailure += e.missing // the disk and the overlay have drivers that no probe needs
+	}
+	return o
 }
 
 // hardware returns a machine for a run with such resources.

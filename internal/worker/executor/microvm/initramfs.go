@@ -2,6 +2,7 @@ package microvm
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	_ "embed" // the guest's init
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -29,7 +31,7 @@ func moduleNames() []string {
 
 // initramfs returns the files that a guest begins with, as the archive that the
 // kernel unpacks: our init, and those modules that the kernel has not built in.
-func initramfs(kernel string) ([]byte, error) {
+func initramfs(modules map[string]string) ([]byte, error) {
 	packed, err := gzip.NewReader(bytes.NewReader(guestInit))
 	if err != nil {
 		return nil, fmt.Errorf("unpacking the guest's init: %w", err)
@@ -37,10 +39,6 @@ func initramfs(kernel string) ([]byte, error) {
 	init, err := io.ReadAll(packed)
 	if err != nil {
 		return nil, fmt.Errorf("unpacking the guest's init: %w", err)
-	}
-	modules, err := findModules(modulesOf(kernel))
-	if err != nil {
-		return nil, err
 	}
 	var a archive
 	a.add("init", 0o100755, init)
@@ -60,15 +58,42 @@ func initramfs(kernel string) ([]byte, error) {
 	return a.end(), nil
 }
 
-// modulesOf returns where a distribution keeps the modules of its kernel: for
-// /boot/vmlinuz-6.1.0 that is /lib/modules/6.1.0. Other kernels are taken to
-// have all built in.
-func modulesOf(kernel string) string {
-	name, version, _ := strings.Cut(filepath.Base(kernel), "-")
-	if name != "vmlinuz" && name != "vmlinux" || version == "" {
+// modulesOf returns the folder with the modules of a kernel, by its path or by the target of
+// its link. If neither has one, it returns where that should be, or "".
+func modulesOf(kernel string) (sought string) {
+	kernel, _ = filepath.Abs(kernel) // it has been read, so neither call fails
+	target, _ := filepath.EvalSymlinks(kernel)
+	for _, dir := range []string{usualModules(target), usualModules(kernel)} {
+		if resolved, err := filepath.EvalSymlinks(dir); dir != "" && err == nil {
+			return resolved
+		}
+		sought = cmp.Or(sought, dir)
+	}
+	return sought
+}
+
+// usualModules returns where a distribution keeps the modules of its kernel. For /boot/vmlinuz-6.1.0 and
+// for /lib/modules/6.1.0/vmlinuz, that is /lib/modules/6.1.0. Other kernels are taken to have all built in.
+func usualModules(kernel string) string {
+	above := filepath.Dir(filepath.Dir(kernel))
+	switch name, version, _ := strings.Cut(filepath.Base(kernel), "-"); {
+	case filepath.Base(above) == "modules":
+		return filepath.Dir(kernel)
+	case name != "vmlinuz" && name != "vmlinux" || version == "":
+		return ""
+	default:
+		return filepath.Join(above, "lib", "modules", version)
+	}
+}
+
+// missingModules returns the end of an error that names the modules that were not found in dir, or "".
+func missingModules(dir string, found map[string]string) string {
+	missing := slices.DeleteFunc(moduleNames(), func(name string) bool { return found[name] != "" })
+	if len(missing) == 0 {
 		return ""
 	}
-	return filepath.Join(filepath.Dir(filepath.Dir(kernel)), "lib", "modules", version)
+	return fmt.Sprintf("; unless they are built into the kernel, these modules must be in %s: %s",
+		cmp.Or(dir, "../lib/modules/VERSION, for a kernel named vmlinuz-VERSION"), strings.Join(missing, ", "))
 }
 
 // findModules returns the files in dir of the modules that a guest may need, by

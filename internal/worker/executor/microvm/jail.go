@@ -8,6 +8,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
+
+	"golang.org/x/sys/unix"
 )
 
 // useJailer has the machines run by Firecracker's jailer. It moves their folders to the
@@ -79,4 +81,11 @@ func jailUser(dir string) int {
 	h := fnv.New32a()
 	_, _ = h.Write([]byte(dir))
 	return 1<<30 | int(h.Sum32()>>2)
+}
+
+// mountedNodev reports whether the file system of dir forbids device files.
+func mountedNodev(dir string) bool {
+	const nodev = 4 // ST_NODEV, which package unix only has on Linux
+	var fs unix.Statfs_t
+	return unix.Statfs(dir, &fs) == nil && fs.Flags&nodev != 0
 }

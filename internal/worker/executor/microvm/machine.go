@@ -2,6 +2,7 @@ package microvm
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -32,6 +33,8 @@ type machine struct {
 	// closed after the last frame.
 	messages chan guestMessage
 	out      executor.Output
+	// silence is how long a guest with a command may send nothing.
+	silence time.Duration
 }
 
 // guestMessage is a frame of the guest, or the error after which no more come.
@@ -47,7 +50,7 @@ func (e *Executor) boot(ctx context.Context, h hardware, out executor.Output) (*
 	if err != nil {
 		return nil, fmt.Errorf("making a folder for a virtual machine: %w", err)
 	}
-	m := &machine{dir: dir, out: out, ended: make(chan struct{}), messages: make(chan guestMessage, 1)}
+	m := &machine{dir: dir, out: out, silence: cmp.Or(e.o.Silence, silenceLimit), ended: make(chan struct{}), messages: make(chan guestMessage, 1)}
 	root, args, err := e.layOut(dir, h)
 	if err != nil {
 		_ = os.RemoveAll(dir)
@@ -73,8 +76,12 @@ func (e *Executor) boot(ctx context.Context, h hardware, out executor.Output) (*
 		if ctx.Err() == nil {
 			e.metrics.bootErrors.Inc()
 		}
-		m.end()
-		return nil, err
+		m.end() // only then is the console complete
+		if e.o.Jailer != "" && mountedNodev(e.dir) {
+			err = fmt.Errorf("%w; the jailer's /dev/kvm cannot work in %s, which is mounted with nodev, so choose another --image-dir", err, e.o.Images.Dir())
+		}
+		// Not wrapped: an EOF would be taken for one of Kafka's.
+		return nil, errors.New("the virtual machine did not boot: " + m.console.explain(err, e.missing))
 	}
 	e.metrics.boots.Observe(time.Since(begin).Seconds())
 	return m, nil
@@ -135,8 +142,7 @@ func (m *machine) await(ctx context.Context, listener net.Listener, limit time.D
 			err = context.Cause(ctx)
 		}
 	}
-	// Not wrapped: an EOF would be taken for one of Kafka's.
-	return errors.New("the virtual machine did not boot: " + err.Error() + m.console.words())
+	return err
 }
 
 // listen reads frames until the connection ends or the guest breaks the protocol.
@@ -144,7 +150,10 @@ func (m *machine) listen() {
 	defer close(m.messages)
 	streams := map[wire.Kind]string{wire.Stdout: executor.Stdout, wire.Stderr: executor.Stderr}
 	var dialog wire.Dialog
-	for {
+	for started := false; ; {
+		if started { // a guest that halts or hangs leaves its connection open
+			_ = m.conn.SetReadDeadline(time.Now().Add(m.silence))
+		}
 		frame, err := m.guest.Read()
 		if err == nil {
 			err = dialog.Take(frame.Kind)
@@ -157,7 +166,9 @@ func (m *machine) listen() {
 			m.out(stream, frame.Payload)
 			continue
 		}
-		m.messages <- guestMessage{kind: frame.Kind, payload: bytes.Clone(frame.Payload)}
+		if started = started || frame.Kind == wire.Started; frame.Kind != wire.Alive {
+			m.messages <- guestMessage{kind: frame.Kind, payload: bytes.Clone(frame.Payload)}
+		}
 	}
 }
 
@@ -212,8 +223,8 @@ type console struct {
 	last []byte
 }
 
-// consoleBytes is the number of bytes that a console keeps.
-const consoleBytes = 1 << 10
+// A console keeps consoleBytes, because Firecracker logs there too. An error quotes quotedBytes.
+const consoleBytes, quotedBytes = 16 << 10, 1 << 10
 
 func (c *console) write(_ string, p []byte) {
 	c.mu.Lock()
@@ -224,13 +235,18 @@ func (c *console) write(_ string, p []byte) {
 	}
 }
 
-// words returns the console's last lines for the end of a message.
-func (c *console) words() string {
+// explain returns why a boot failed with err. If the init has given up, that is its reason
+// and the hint. Otherwise it quotes the console's last lines.
+func (c *console) explain(err error, hint string) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	text := strings.TrimSpace(strings.ToValidUTF8(string(c.last), "?"))
-	if text == "" {
-		return ""
+	text := strings.TrimSpace(string(c.last))
+	if _, said, ok := strings.Cut(text, wire.InitSays); ok {
+		said, _, _ = strings.Cut(said[:min(len(said), quotedBytes)], "\n")
+		return strings.ToValidUTF8(strings.TrimSpace(said), "?") + hint
 	}
-	return "; its console: " + text
+	if text == "" {
+		return err.Error()
+	}
+	return err.Error() + "; its console: " + strings.ToValidUTF8(text[max(len(text)-quotedBytes, 0):], "?")
 }

@@ -172,6 +172,32 @@ func TestRealLimits(t *testing.T) {
 	require.Contains(t, said.String(), "No space left on device")
 }
 
+// TestRealMemory also checks that written files have their own share, and that shared memory has not.
+func TestRealMemory(t *testing.T) {
+	e, img := newExecutor(t, nil)
+	a := job.Action{Isolation: job.IsolationMicroVM, Image: img, Resources: job.Resources{Memory: 32 * job.MiB}}
+	executors.TestMemory(t, e, executor.Attempt{Action: a})
+	a.Command = []string{"sh", "-ec", "for i in 1 2 3; do busybox time dd if=/dev/zero of=/tmp/x bs=20M count=6; rm /tmp/x; done"}
+	t.Log(printed(t, e, a))
+	a.Command = []string{"sh", "-c", "dd if=/dev/zero of=/dev/shm/x bs=1M count=100"}
+	require.Equal(t, run.ReasonOutOfMemory, e.Run(t.Context(), executor.Attempt{Action: a}, func(string, []byte) {}).Reason)
+}
+
+// TestRealHalt checks that a machine that stops is lost, and one with a silent command is not.
+func TestRealHalt(t *testing.T) {
+	t.Parallel()
+	e, img := newExecutor(t, nil)
+	for script, want := range map[string]string{"busybox poweroff -f": run.ReasonMachineLost, "busybox halt -f": run.ReasonMachineLost, "sleep 35": ""} {
+		t.Run(script, func(t *testing.T) {
+			t.Parallel()
+			a := job.Action{Isolation: job.IsolationMicroVM, Image: img, Command: strings.Fields(script)}
+			o := e.Run(t.Context(), executor.Attempt{Action: a}, func(string, []byte) {})
+			require.Equal(t, want, o.Reason)
+			require.Equal(t, want == "", o.State == run.StateSucceeded, o)
+		})
+	}
+}
+
 // TestRealLargeMachine checks that the kernel of a large machine leaves the run its memory.
 func TestRealLargeMachine(t *testing.T) {
 	e, img := newExecutor(t, nil)
@@ -227,8 +253,6 @@ func inService(t testing.TB, killedFor, flags string) string {
 	e, img := newExecutor(t, map[string]string{"bin/exec.test": tests})
 	c := executor.Attempt{Action: job.Action{Isolation: job.IsolationMicroVM, Image: img, Resources: job.Resources{Memory: 512 * job.MiB}}}
 	c.Command = []string{"sh", "-ec", `
-		busybox mkdir -p /sys/fs/cgroup
-		busybox mount -t cgroup2 cgroup /sys/fs/cgroup
 		cd /sys/fs/cgroup
 		echo "+cpu +memory +pids" >cgroup.subtree_control
 		busybox mkdir service

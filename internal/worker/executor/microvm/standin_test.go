@@ -83,6 +83,10 @@ func beFirecracker() error {
 		fmt.Println("Kernel panic - not syncing: No working init found")
 		return errors.New("reset")
 	}
+	if wrong == "lacks modules" {
+		fmt.Println(wire.InitSays, "no vsock")
+		return errors.New(strings.Repeat("a line of Firecracker's log\n", 100))
+	}
 	_, port, _ := strings.Cut(c.Boot.Args, "BELFRY_LINK=vsock:")
 	conn, err := net.Dial("unix", c.Vsock.Path+"_"+port)
 	if err != nil {
@@ -167,6 +171,7 @@ func TestMachinesThatFail(t *testing.T) {
 		"":                      {State: run.StateFailed, ExitCode: 3, PeakMemoryBytes: 4096},
 		"panics":                {State: run.StateFailed, ExitCode: -1, StartFailure: "Kernel panic - not syncing: No working init found"},
 		"lies at once":          {State: run.StateFailed, ExitCode: -1, StartFailure: "the guest sent a frame of kind 9 after one of kind 0"},
+		"lacks modules":         {State: run.StateFailed, ExitCode: -1, StartFailure: "did not boot: no vsock; unless they are built into the kernel, these modules"},
 		"dies with the command": lost,
 		"dies later":            lost,
 		"sends half a frame":    lost,
@@ -191,6 +196,15 @@ func TestMachinesThatFail(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAHaltedMachineIsLost(t *testing.T) {
+	self, err := os.Executable()
+	require.NoError(t, err)
+	e, img := standInFor(t, "is silent", microvm.Options{Program: self, Silence: 100 * time.Millisecond})
+	o := e.Run(t.Context(), executor.Attempt{Action: job.Action{Command: []string{"true"}, Isolation: job.IsolationMicroVM, Image: img}}, func(string, []byte) {})
+	require.Equal(t, run.StateLost, o.State)
+	require.Equal(t, run.ReasonMachineLost, o.Reason)
 }
 
 // TestAMachineThatHangsIsEndedWithItsRun, also before its guest has said anything.

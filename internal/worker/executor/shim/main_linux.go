@@ -242,6 +242,7 @@ func (s *shim) execute(ctx context.Context, log *slog.Logger) {
 	e := exec.New(exec.Options{
 		Name: s.spec.Owner.Worker + "+" + hashed(s.spec.Name), Keeper: s.spec.Keeper, Cgroup: true, Restore: s.restore, Log: log,
 		Resources: s.spec.Resources, RequireLimits: s.spec.RequireLimits, DropRoot: s.spec.DropRoot, Sealed: s.spec.Sealed,
+		MayBeStopping: func() bool { return true }, // a shim may hear of it after its command
 	})
 	stream := executor.NewStream(executor.Limits{}, func(chunk run.Output) {
 		s.change(func() { s.chunks = append(s.chunks, chunk) })

@@ -3,12 +3,10 @@
 package main
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -26,6 +24,7 @@ type process struct {
 	pid            int
 	stdout, stderr *os.File
 	asked          atomic.Bool // Terminate or Kill came
+	overLimit      atomic.Bool // it was killed for its memory
 }
 
 // start makes the machine what the command needs and starts it. The error is
@@ -37,11 +36,11 @@ func start(c *wire.Command) (*process, error) {
 	}
 	if c.Image {
 		if err := enterImage(c.ScratchBytes); err != nil {
-			return nil, fmt.Errorf("preparing the virtual machine: %w", err)
+			return nil, fmt.Errorf("%s: %w", wire.Unprepared, err)
 		}
 	}
 	if err := furnish(c.ScratchBytes); err != nil {
-		return nil, fmt.Errorf("preparing the virtual machine: %w", err)
+		return nil, fmt.Errorf("%s: %w", wire.Unprepared, err)
 	}
 	if c.OutputFile != "" {
 		if err := createOutputFile(c.OutputFile); err != nil {
@@ -65,10 +64,15 @@ func start(c *wire.Command) (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := bound(c.Pids, attr.Sys); err != nil {
-		return nil, fmt.Errorf("limiting the command's processes: %w", err)
+	memory, err := bound(c, attr.Sys)
+	if err != nil {
+		return nil, fmt.Errorf("limiting the command, for which the guest's kernel needs the cgroup controllers memory and pids: %w", err)
 	}
-	return launch(c, file, attr)
+	p, err := launch(c, file, attr)
+	if err == nil && memory != nil {
+		go memory.enforce(p)
+	}
+	return p, err
 }
 
 // withAccount adds the variables of an account that env does not set.
@@ -90,29 +94,6 @@ func withAccount(env []string, user, home string) []string {
 	return env
 }
 
-// bound has the command begin in a cgroup with at most so many processes.
-func bound(pids int, attr *syscall.SysProcAttr) error {
-	if pids == 0 {
-		return nil
-	}
-	const root = "/sys/fs/cgroup"
-	const run = root + "/run"
-	if err := unix.Mount("cgroup", root, "cgroup2", 0, ""); err != nil {
-		return err
-	}
-	err := errors.Join(
-		os.WriteFile(root+"/cgroup.subtree_control", []byte("+pids"), 0),
-		os.Mkdir(run, 0o755),
-		os.WriteFile(run+"/pids.max", []byte(strconv.Itoa(pids)), 0),
-	)
-	if err != nil {
-		return err
-	}
-	attr.UseCgroupFD = true
-	attr.CgroupFD, err = unix.Open(run, unix.O_DIRECTORY|unix.O_CLOEXEC, 0)
-	return err
-}
-
 // launch starts file with pipes for its output.
 func launch(c *wire.Command, file string, attr *syscall.ProcAttr) (*process, error) {
 	stdin, err := input(c.Stdin)
@@ -125,6 +106,10 @@ func launch(c *wire.Command, file string, attr *syscall.ProcAttr) (*process, err
 	}
 	stderr, errEnd, err := os.Pipe()
 	if err != nil {
+		return nil, err
+	}
+	// Any user may then open /dev/stdout and the like.
+	if err := errors.Join(stdin.Chmod(0o666), outEnd.Chmod(0o666), errEnd.Chmod(0o666)); err != nil {
 		return nil, err
 	}
 	attr.Files = []uintptr{stdin.Fd(), outEnd.Fd(), errEnd.Fd()}
@@ -179,6 +164,8 @@ func (p *process) attend(conn *wire.Conn) wire.End {
 	var output sync.WaitGroup
 	output.Go(func() { copyOut(conn, wire.Stdout, p.stdout) })
 	output.Go(func() { copyOut(conn, wire.Stderr, p.stderr) })
+	ended := make(chan struct{})
+	output.Go(func() { sendHeartbeats(conn, ended) })
 	var end wire.End
 	for {
 		var status unix.WaitStatus
@@ -199,9 +186,21 @@ func (p *process) attend(conn *wire.Conn) wire.End {
 			}
 		}
 	}
+	close(ended)
 	output.Wait()
-	end.OutOfMemory = outOfMemory()
+	end.OutOfMemory = p.overLimit.Load() || outOfMemory()
 	return end
+}
+
+// sendHeartbeats lets the worker tell a silent command from a machine that has halted.
+func sendHeartbeats(conn *wire.Conn, ended <-chan struct{}) {
+	for conn.Write(wire.Alive, nil) == nil {
+		select {
+		case <-ended:
+			return
+		case <-time.After(2 * time.Second):
+		}
+	}
 }
 
 func copyOut(conn *wire.Conn, kind wire.Kind, from *os.File) {
@@ -222,14 +221,6 @@ func copyOut(conn *wire.Conn, kind wire.Kind, from *os.File) {
 // outOfMemory reports whether the kernel has killed a process for want of
 // memory.
 func outOfMemory() bool {
-	text, err := os.ReadFile("/proc/vmstat")
-	if err != nil {
-		return false
-	}
-	for line := range bytes.Lines(text) {
-		if count, ok := bytes.CutPrefix(line, []byte("oom_kill ")); ok {
-			return string(bytes.TrimSpace(count)) != "0"
-		}
-	}
-	return false
+	text, _ := os.ReadFile("/proc/vmstat")
+	return counter(string(text), "oom_kill") > 0
 }

@@ -28,7 +28,7 @@ func main() {
 		return
 	}
 	if err := work(); err != nil {
-		fmt.Println("belfry's init:", err) // the console's last lines are in the worker's error
+		fmt.Println(wire.InitSays, err) // the console's last lines are in the worker's error
 	}
 	// Without a reset the machine would halt, and its process outside live on.
 	_ = unix.Reboot(unix.LINUX_REBOOT_CMD_RESTART)

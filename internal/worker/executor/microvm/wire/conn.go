@@ -22,6 +22,7 @@ const (
 	Stdout
 	Stderr
 	Ended
+	Alive
 )
 
 // headerBytes is how long a frame is before its payload.
@@ -64,7 +65,7 @@ func (c *Conn) Read() (Frame, error) {
 		return Frame{}, err
 	}
 	kind, n := Kind(header[0]), binary.BigEndian.Uint32(header[1:])
-	if kind < Hello || kind > Ended {
+	if kind < Hello || kind > Alive {
 		return Frame{}, fmt.Errorf("a frame is of the unknown kind %d", kind)
 	}
 	if uint64(n) > uint64(c.most) {

@@ -15,12 +15,12 @@ func (d *Dialog) Take(kind Kind) error {
 	next := map[Kind][]Kind{
 		0:       {Hello},
 		Hello:   {Started, Refused},
-		Started: {Stdout, Stderr, Ended},
+		Started: {Stdout, Stderr, Alive, Ended},
 	}
 	if !slices.Contains(next[d.last], kind) {
 		return fmt.Errorf("the guest sent a frame of kind %d after one of kind %d", kind, d.last)
 	}
-	if kind != Stdout && kind != Stderr {
+	if kind != Stdout && kind != Stderr && kind != Alive {
 		d.last = kind
 	}
 	return nil

@@ -6,6 +6,7 @@
 //	guest -> worker   Started  it runs; or Refused, with the reason as text
 //	worker -> guest   Terminate, Kill
 //	guest -> worker   Stdout, Stderr  what the command writes
+//	guest -> worker   Alive    a heartbeat, while the command runs
 //	guest -> worker   Ended    how it ended, as JSON (End); the last frame
 //
 // A frame is its kind (1 byte), the length of its payload (4 bytes, big

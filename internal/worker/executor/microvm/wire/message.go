@@ -2,6 +2,12 @@ package wire
 
 import "time"
 
+// InitSays begins the line on the console with which an init gives up.
+const InitSays = "belfry's init:"
+
+// Unprepared begins the reason of Refused if the fault is not the command's.
+const Unprepared = "preparing the virtual machine"
+
 // Command is what a guest runs.
 type Command struct {
 	Args  []string `json:"args"`
@@ -23,6 +29,8 @@ type Command struct {
 	ScratchBytes int64 `json:"scratch_bytes,omitempty"`
 	// Pids bounds the processes and threads of the command; 0: nothing does.
 	Pids int `json:"pids,omitempty"`
+	// MemoryBytes bounds the memory of its processes; 0: only the machine does.
+	MemoryBytes int64 `json:"memory_bytes,omitempty"`
 	// OutputFile, unless it is empty, is created for the command. Its first OutputLimit bytes
 	// come back in End.
 	OutputFile  string `json:"output_file,omitempty"`
@@ -37,7 +45,7 @@ type End struct {
 	Status uint32 `json:"status"`
 	// Stopped says that it was asked to end before it had ended by itself.
 	Stopped bool `json:"stopped,omitempty"`
-	// OutOfMemory says that the guest's kernel killed a process for want of
+	// OutOfMemory says that the guest killed a process for want of
 	// memory.
 	OutOfMemory bool `json:"out_of_memory,omitempty"`
 	// CPU is the processor time of all its processes, PeakBytes the greatest
