@@ -246,7 +246,7 @@ func (e *Executor) Run(ctx context.Context, c executor.Attempt, out executor.Out
 	}
 	o := p.settle(p.attend(ctx, c.Timeout))
 	if e.interrupted(&o) {
-		o.State, o.Reason = run.StateLost, "interrupted"
+		o.State, o.Reason, o.ExitCode = run.StateLost, run.ReasonInterrupted, run.NoExitCode
 	}
 	if c.ExpectsOutputs(&o) {
 		file, err := folder.read()

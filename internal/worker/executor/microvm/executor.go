@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -90,6 +91,11 @@ type Executor struct {
 	held              *os.File // dir, locked
 	// missing names the modules that were not found, for the end of an error.
 	missing string
+
+	executor.HealthState
+	broke     chan struct{} // wakes watchHealth
+	stopWatch context.CancelFunc
+	watching  sync.WaitGroup
 }
 
 // New returns an executor. Before that, it kills the machines of an earlier
@@ -144,6 +150,9 @@ func New(o Options) (*Executor, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("making the virtual machines' folder: %w", err), e.host.Close())
 	}
+	ctx, stop := context.WithCancel(context.Background())
+	e.broke, e.stopWatch = make(chan struct{}, 1), stop
+	e.watching.Go(func() { e.watchHealth(ctx) })
 	return e, nil
 }
 
@@ -203,6 +212,8 @@ func folder(name string) string {
 // Close gives back what the executor holds. Call it when every Run has
 // returned.
 func (e *Executor) Close() error {
+	e.stopWatch()
+	e.watching.Wait()
 	return errors.Join(e.host.Close(), os.RemoveAll(e.dir), e.held.Close())
 }
 
@@ -262,10 +273,11 @@ func (e *Executor) try(ctx context.Context, c executor.Attempt, out executor.Out
 		return unlessCancelled(ctx, nil)
 	}
 	m, err := e.boot(ctx, e.hardware(root.Path, &c.Resources), out)
-	<-e.boots
 	if err != nil {
-		return unlessCancelled(ctx, err)
+		defer func() { <-e.boots }() // its probe boots too
+		return e.bootFailed(ctx, err)
 	}
+	<-e.boots
 	defer m.end()
 	o := m.run(ctx, &c, command, e.o.KillGrace)
 	if strings.HasPrefix(o.StartFailure, wire.Unprepared) {

@@ -23,6 +23,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/worker/executor/microvm"
 	"github.com/belfry-cron/belfry/internal/worker/executor/microvm/wire"
 	"github.com/belfry-cron/belfry/internal/worker/image"
+	"github.com/belfry-cron/belfry/test/harness/executors"
 )
 
 // beFirecracker stands in for Firecracker and for the guest in it: it reads the
@@ -71,6 +72,9 @@ func beFirecracker() error {
 		if _, err := os.Stat(d.Path); err != nil || d.Root || !d.ReadOnly {
 			return fmt.Errorf("drive %+v: %w", d, err)
 		}
+	}
+	if wrong == "is small" && c.Machine.Memory > 1024 {
+		return errors.New("too much memory")
 	}
 	if wrong == "hangs" {
 		nobody, err := net.Listen("unix", "nobody")
@@ -126,6 +130,8 @@ func beGuest(conn net.Conn, wrong string) error {
 			say(wire.Stderr, strings.Repeat("x", wire.MaxToWorker))
 		}
 		say(wire.Ended, `{"status":0}`)
+	case "is small":
+		say(wire.Ended, `{"status":0}`)
 	case "kills a child":
 		say(wire.Ended, `{"status":0,"out_of_memory":true}`)
 	case "":
@@ -169,9 +175,9 @@ func TestMachinesThatFail(t *testing.T) {
 	lost := run.Outcome{State: run.StateLost, ExitCode: -1, Reason: run.ReasonMachineLost}
 	for wrong, want := range map[string]run.Outcome{
 		"":                      {State: run.StateFailed, ExitCode: 3, PeakMemoryBytes: 4096},
-		"panics":                {State: run.StateFailed, ExitCode: -1, StartFailure: "Kernel panic - not syncing: No working init found"},
-		"lies at once":          {State: run.StateFailed, ExitCode: -1, StartFailure: "the guest sent a frame of kind 9 after one of kind 0"},
-		"lacks modules":         {State: run.StateFailed, ExitCode: -1, StartFailure: "did not boot: no vsock; unless they are built into the kernel, these modules"},
+		"panics":                {State: run.StateFailed, ExitCode: -1, Reason: run.ReasonUnhealthy, StartFailure: "Kernel panic - not syncing: No working init found"},
+		"lies at once":          {State: run.StateFailed, ExitCode: -1, Reason: run.ReasonUnhealthy, StartFailure: "the guest sent a frame of kind 9 after one of kind 0"},
+		"lacks modules":         {State: run.StateFailed, ExitCode: -1, Reason: run.ReasonUnhealthy, StartFailure: "did not boot: no vsock; unless they are built into the kernel, these modules"},
 		"dies with the command": lost,
 		"dies later":            lost,
 		"sends half a frame":    lost,
@@ -196,6 +202,21 @@ func TestMachinesThatFail(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestHealth checks that only a host on which no machine boots is unhealthy, and that it recovers.
+func TestHealth(t *testing.T) {
+	self, err := os.Executable()
+	require.NoError(t, err)
+	program := filepath.Join(t.TempDir(), "firecracker")
+	e, img := standInFor(t, "is small", microvm.Options{Program: program})
+	a := executor.Attempt{Action: job.Action{Command: []string{"true"}, Isolation: job.IsolationMicroVM, Image: img}}
+	executors.TestOutage(t, e, a, func() { require.NoFileExists(t, program) }, func() { require.NoError(t, os.Symlink(self, program)) })
+	a.Resources.Memory = 2 * job.GiB
+	o := e.Run(t.Context(), a, func(string, []byte) {})
+	require.Contains(t, o.StartFailure, "too much memory")
+	require.Empty(t, o.Reason)
+	require.NoError(t, e.Health())
 }
 
 func TestAHaltedMachineIsLost(t *testing.T) {
