@@ -31,6 +31,7 @@ type tokenCreateCmd struct {
 
 func (tokenCreateCmd) Help() string {
 	return "A viewer can read. An operator can also run, pause, cancel and requeue. An editor can also write jobs. An admin can also create tokens. " +
+		"An editor can use all secrets of a worker, also with --label, unless the worker's policy ties them to jobs. " +
 		"The token works at once. It cannot be printed again.\n\n" +
 		"Examples:\n\n    belfry token create ann --role admin\n    belfry token create deploy --role editor --cluster cluster-a --label team=data --expires 30d"
 }
@@ -57,6 +58,10 @@ func (c *tokenCreateCmd) Run(ctx context.Context, s *session) error {
 	t, text, err := k.CreateToken(ctx, t)
 	if err != nil {
 		return err
+	}
+	if role.Includes(access.Editor) && !t.Scope.Whole() {
+		defer s.note(`a scope does not limit secrets: this token's jobs can use all secrets of their workers, unless "secrets" in the workers' policy ` +
+			"ties them to labels or clusters (docs/secrets.md)")
 	}
 	if c.Output == "json" {
 		return s.asJSON(struct {

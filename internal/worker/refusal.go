@@ -9,7 +9,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/policy"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/signature"
@@ -38,8 +37,7 @@ const farthest = 10 * time.Minute
 // why returns why the worker must not run r, or "".
 func (u *Rules) why(r *run.Run, now time.Time, taken *perMinute) string {
 	if u.Policy != nil {
-		j := job.Job{Cluster: r.Cluster, Action: r.Action, Labels: r.Labels}
-		if rule := u.Policy.Refuses(&j); rule != "" {
+		if rule := u.Policy.RefusesRun(r); rule != "" {
 			return "the worker's policy says " + rule
 		}
 	}

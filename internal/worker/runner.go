@@ -93,12 +93,15 @@ func (w *worker) ended(r run.Run, outcome run.Outcome) {
 	w.send(claim.Exited{Key: r.Key(), Outcome: outcome})
 }
 
-// run gives a to its executor, and masks its secrets in the output. Package
+// run gives a to its executor, and masks its secrets in the output and in errors. Package
 // claim has returned the runs for which this worker has no executor.
-func (w *worker) run(ctx context.Context, a executor.Attempt, out executor.Output) run.Outcome {
+func (w *worker) run(ctx context.Context, a executor.Attempt, out executor.Output) (o run.Outcome) {
 	if len(a.SecretValues) > 0 {
 		mask := secret.NewMask(a.SecretValues, out)
-		defer mask.Close()
+		defer func() {
+			mask.Close()
+			o.StartFailure = mask.Text(o.StartFailure)
+		}()
 		out = mask.Output
 	}
 	return w.o.Executors[a.Kind()].Run(ctx, a, out)

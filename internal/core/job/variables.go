@@ -34,3 +34,16 @@ func NearestVariable(prefix, variable string, variables []string) string {
 	}
 	return ""
 }
+
+// SecretPrefix is how the names of a worker's variables begin that contain secrets.
+const SecretPrefix = "BELFRY_SECRET_"
+
+// SecretVariable returns the name of the worker's variable that may contain a secret.
+func SecretVariable(name string) string {
+	return SecretPrefix + strings.Map(func(r rune) rune {
+		if strings.ContainsRune("/.-", r) {
+			return '_'
+		}
+		return r
+	}, strings.ToUpper(name))
+}

@@ -1,15 +1,16 @@
 package policy
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"path"
 	"slices"
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/core/egress"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/yamlfile"
 )
 
@@ -51,6 +52,9 @@ type Policy struct {
 
 	// Namespaces contains the namespaces in which Kubernetes Jobs may be created.
 	Namespaces []string `yaml:"namespaces"`
+
+	// Secrets says which jobs may use which secrets. With it, secrets that it does not list are refused.
+	Secrets []SecretRule `yaml:"secrets"`
 }
 
 var errNoRules = errors.New("the policy has no rules, so it would allow everything")
@@ -90,7 +94,7 @@ func Parse(text []byte) (*Policy, error) {
 	if _, err := egress.ParseList(p.Addresses); err != nil {
 		return nil, fmt.Errorf("addresses: %w", err)
 	}
-	if err := p.checkVolumes(); err != nil {
+	if err := cmp.Or(p.checkVolumes(), p.checkSecrets()); err != nil {
 		return nil, err
 	}
 	return p, nil
@@ -120,20 +124,28 @@ func complete(root *yamlfile.Node) error {
 
 // Refuses returns the name of the first rule that forbids j with an explanation, or
 // "" if all rules allow it.
-func (p *Policy) Refuses(j *job.Job) string {
+func (p *Policy) Refuses(j *job.Job) string { return p.refuses(j, j.Labels) }
+
+// RefusesRun is like Refuses for a run. Only signed labels meet the rule Labels.
+func (p *Policy) RefusesRun(r *run.Run) string {
+	j := job.Job{Name: r.Job, Cluster: r.Cluster, Action: r.Action, Labels: r.Labels}
+	if r.Signature == "" {
+		j.Labels = r.UnsignedLabels
+	}
+	return p.refuses(&j, r.Labels)
+}
+
+func (p *Policy) refuses(j *job.Job, signedLabels map[string]string) string {
 	if p.Clusters != nil && !matchesAny(p.Clusters, j.Cluster) {
 		return fmt.Sprintf("clusters: %q is not allowed", j.Cluster)
 	}
 	if why := p.RefusesAction(&j.Action); why != "" {
 		return why
 	}
-	for _, name := range slices.Sorted(maps.Keys(p.Labels)) {
-		value, has := j.Labels[name]
-		if !has || !matches(p.Labels[name], value) {
-			return fmt.Sprintf("labels: %s must be %s", name, p.Labels[name])
-		}
+	if why := unmetLabel(p.Labels, signedLabels); why != "" {
+		return "labels: " + why
 	}
-	return ""
+	return p.refusesSecrets(j)
 }
 
 // refusesCommand is Refuses for the rules about commands.

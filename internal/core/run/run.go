@@ -143,6 +143,9 @@ type Run struct {
 	// it, and only they have Labels: without a signature they would prove nothing.
 	Signature string            `json:"signature,omitempty"`
 	Labels    map[string]string `json:"labels,omitempty"`
+	// UnsignedLabels are the current labels of a job that uses secrets and is not signed. A worker's
+	// policy may tie secrets to them.
+	UnsignedLabels map[string]string `json:"unsigned_labels,omitempty"`
 
 	// Unknown keeps fields of newer releases.
 	Unknown map[string]any `json:",embed"`

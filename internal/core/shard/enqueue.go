@@ -21,6 +21,9 @@ func (s *Shard) enqueue(j *shardJob, a *Active, now time.Time) {
 		Attempt: a.Attempt, Trigger: a.Trigger, Hops: a.Hops, Shard: s.cfg.Shard, Takeovers: a.Takeovers, Stop: a.Stop,
 		Action: action, OnLost: def.OnLost, OnWorkerExit: def.OnWorkerExit, Signature: def.Signature, Labels: def.Labels,
 	}
+	if def.Signature == "" {
+		r.Labels, r.UnsignedLabels = nil, j.def.Labels
+	}
 	if a.Override != nil {
 		r.Inputs = a.Override.Inputs
 	}

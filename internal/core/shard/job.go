@@ -171,7 +171,7 @@ func rules(j *job.Job) *job.Job {
 	if j.Schedule == "" { // no compiled schedule holds its zone
 		kept.Timezone = j.Timezone
 	}
-	if j.Signature != "" {
+	if j.Signature != "" || len(j.SecretNames()) > 0 { // a worker's policy may ask for their labels
 		kept.Signature, kept.Labels = signature.ForRuns(j), maps.Clone(j.Labels)
 	}
 	return &kept

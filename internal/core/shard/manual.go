@@ -41,6 +41,9 @@ func (s *Shard) repeat(j *shardJob, r run.Request, now time.Time) {
 		own := rules(&then)
 		own.Command, own.Needs, own.OnlyOn, own.ExceptOn, own.Blackouts = then.Command, nil, nil, nil, nil
 		own.DependsOnPast, own.Timezone = false, ""
+		if own.Signature == "" {
+			own.Labels = nil // those that the job has now decide about secrets
+		}
 		if then.Follows() == "" && j.def != nil && then.Timezone != j.zone() {
 			own.Timezone = then.Timezone
 		}

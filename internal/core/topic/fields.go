@@ -118,6 +118,7 @@ func (b *bounds) run(r *run.Run) {
 	b.text("signature", r.Signature, job.MaxSignature)
 	b.inputs("inputs", r.Inputs)
 	b.variables("labels", r.Labels)
+	b.variables("unsigned_labels", r.UnsignedLabels)
 	b.unknown(r.Unknown)
 }
 

@@ -19,7 +19,7 @@ import (
 
 // TestRecordsOfTheReleaseKeepTheirBytes compares versions, signatures and records with those
 // that release b836665 made of the same jobs. Only the order of a run's keys is free, and
-// runs have gained due_offset_ms, which that release ignores.
+// runs have gained due_offset_ms and unsigned_labels, which that release ignores.
 func TestRecordsOfTheReleaseKeepTheirBytes(t *testing.T) {
 	set, err := job.Parse([]job.File{{Name: "jobs.yaml", Data: read(t, "testdata/released/jobs.yaml")}})
 	require.NoError(t, err)
@@ -61,6 +61,10 @@ func recordsOf(t *testing.T, j job.Job, now time.Time) string {
 		require.Len(t, effects.Enqueue, 1)
 		require.Equal(t, map[string]time.Duration{"Europe/Berlin": time.Hour}[j.Timezone], effects.Enqueue[0].Run.DueOffset)
 		effects.Enqueue[0].Run.DueOffset = 0
+		if j.Signature == "" && len(j.Secrets) > 0 {
+			require.Equal(t, j.Labels, effects.Enqueue[0].Run.UnsignedLabels)
+			effects.Enqueue[0].Run.UnsignedLabels = nil
+		}
 		value, err = topic.EncodeRun(effects.Enqueue[0].Run)
 		add("run", value, err)
 		require.Len(t, effects.States, 1)

@@ -26,6 +26,9 @@ func NewMask(values map[string]string, out executor.Output) *Mask {
 // Output is an executor.Output. It masks what the command writes to a stream.
 func (m *Mask) Output(stream string, p []byte) { m.pass(stream, p, true) }
 
+// Text masks a text that is no part of the output, such as an error of a container engine.
+func (m *Mask) Text(text string) string { return m.secrets.Mask(text) }
+
 // Close passes on what was held back. Call it when the command has ended.
 func (m *Mask) Close() {
 	m.pass(executor.Stdout, nil, false)

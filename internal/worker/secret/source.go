@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
 )
 
 const (
@@ -38,7 +40,7 @@ type Source struct {
 }
 
 // Prefix is how the names of the variables begin that contain secrets.
-const Prefix = "BELFRY_SECRET_"
+const Prefix = job.SecretPrefix
 
 // Resolve returns the values for variables of a command, given as names of secrets
 // by names of variables. The error names the first secret that is missing.
@@ -62,7 +64,7 @@ func (s *Source) find(ctx context.Context, name string) (string, error) {
 			return value, err
 		}
 	}
-	if value, ok := s.Variables[variableOf(name)]; ok {
+	if value, ok := s.Variables[job.SecretVariable(name)]; ok {
 		return value, nil
 	}
 	if len(s.Helper) > 0 {
@@ -114,9 +116,4 @@ func (s *Source) runHelper(ctx context.Context, name string) (string, error) {
 		return "", fmt.Errorf("the helper did not find it: %w", err)
 	}
 	return value, readErr
-}
-
-// variableOf returns the name of the variable that contains a secret.
-func variableOf(name string) string {
-	return Prefix + strings.ToUpper(strings.NewReplacer("/", "_", ".", "_", "-", "_").Replace(name))
 }
