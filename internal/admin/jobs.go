@@ -84,10 +84,12 @@ type JobStates struct {
 // JobSet is the content of job files.
 type JobSet struct {
 	Jobs []job.Job `json:"jobs"`
-	// Prune are files or folders. Their jobs are removed if they are missing in Jobs.
+	// Prune are files, folders or named sets (job.SetFolder). Their jobs are removed if they are missing in Jobs.
 	Prune []string `json:"prune,omitempty"`
 	// Clusters are further clusters to create topics for.
 	Clusters []string `json:"clusters,omitempty"`
+	// Commit is the revision of the files, for the audit log.
+	Commit string `json:"commit,omitempty"`
 }
 
 // Put is the result of PutJob.
@@ -122,10 +124,20 @@ type Change struct {
 	Job     job.Job `json:"-"`
 	// Before is the definition that the change replaces or removes, or nil.
 	Before *job.Job `json:"-"`
+	// Replaces is nil unless the change takes the job from another file or set.
+	Replaces *Owner `json:"replaces,omitempty"`
+	// Commit is that of the JobSet.
+	Commit string `json:"-"`
+}
+
+// Owner says where the definition in force came from. Source is empty if that was no file.
+type Owner struct {
+	Source    string `json:"source,omitempty"`
+	AppliedBy string `json:"applied_by,omitempty"`
 }
 
 // Forecast describes how changes would affect due times. The loads contain the
-// number of due times per minute, starting at From.
+// number of due times per minute of the clock, starting with that of From.
 type Forecast struct {
 	From    time.Time `json:"from"`
 	To      time.Time `json:"to"`
@@ -139,6 +151,8 @@ type Forecast struct {
 	Jobs      []JobChange `json:"jobs"`
 	Before    []int       `json:"load_before"`
 	After     []int       `json:"load_after"`
+	// Warnings are about no single one of Jobs.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // JobChange is the change of a job with its effect on due times.
@@ -157,5 +171,8 @@ type JobChange struct {
 	// that must be upgraded before the job is applied, and the runs that are left waiting or lost.
 	RenamedFrom string `json:"renamed_from,omitempty"`
 	Warning     string `json:"warning,omitempty"`
+	// Replaces is as in Change. Values are those of the changed fields.
+	Replaces *Owner             `json:"replaces,omitempty"`
+	Values   []plan.ValueChange `json:"values,omitempty"`
 	plan.Diff
 }

@@ -71,7 +71,7 @@ func scanFiles(ctx context.Context, paths ...string) (Files, error) {
 			f.Read = append(f.Read, job.File{Name: name, Data: data})
 		}
 	}
-	beside := readBeside(ctx, f.Read, left)
+	beside := ReadBeside(ctx, f.Read, left)
 	f.Read = append(f.Read, beside...)
 	f.Skipped = slices.DeleteFunc(f.Skipped, func(s Skipped) bool {
 		return named(s.Name) || slices.ContainsFunc(beside, func(b job.File) bool { return b.Name == s.Name || strings.HasPrefix(b.Name, s.Name+"/") })
@@ -187,10 +187,10 @@ func Locate(jobs []job.Job) error {
 	return nil
 }
 
-// readBeside returns the files that job files refer to, with at most left bytes
+// ReadBeside returns the files that job files refer to, with at most left bytes
 // in all. It leaves out files that cannot be read; job.Parse reports them with
 // the position of the reference.
-func readBeside(ctx context.Context, files []job.File, left int64) []job.File {
+func ReadBeside(ctx context.Context, files []job.File, left int64) []job.File {
 	var beside []job.File
 	for _, name := range job.References(files) {
 		if data, err := ReadFile(ctx, name, min(left, job.MaxFile)); err == nil {

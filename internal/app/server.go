@@ -145,7 +145,9 @@ func (n *process) startServer(ctx context.Context, o serving) (string, error) {
 	if n.metricsMux != nil {
 		n.metricsMux.Handle("GET "+jobMetricsPath, jobMetricsHandler(db, n.Log))
 	}
-	mutator := mutate.New(mutate.Options{Topics: n.topics, Ensure: o.ensure, Job: jobFrom(db, n.topics), History: db.RanBy, MaxPlanned: maxPlanned})
+	mutator := mutate.New(mutate.Options{
+		Topics: n.topics, Ensure: o.ensure, Job: jobFrom(db, n.topics), History: db.RanBy, MaxPlanned: maxPlanned, Targets: o.notices.Names(),
+	})
 	listener, url, err := o.listen(ctx)
 	if err != nil {
 		return "", err

@@ -85,6 +85,9 @@ func auditTable(entries []admin.Entry) *render.Table {
 		if r.Run != "" {
 			what += " " + render.Short(r.Run)
 		}
+		if r.Commit != "" {
+			what += " in commit " + r.Commit
+		}
 		if details := auditDetails(&r); details != "" {
 			what += ": " + details
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"os"
 	"strings"
 	"time"
@@ -61,6 +62,15 @@ func (c *backendFlags) openWith(ctx context.Context, s *session, connect func(co
 	}
 	s.progress.Say("asking " + c.Server)
 	return server, nil
+}
+
+// installation names the Belfry that open connects to.
+func (c *backendFlags) installation() string {
+	if u, err := url.Parse(c.Server); err == nil && c.Server != "" {
+		u.User = nil
+		return u.String()
+	}
+	return fmt.Sprintf("Kafka at %s, topics %s*", strings.Join(c.Brokers, ","), c.Prefix)
 }
 
 // kafkaBackend reads and writes Kafka directly.

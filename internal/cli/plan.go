@@ -6,21 +6,24 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/app"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/plan"
 	"github.com/belfry-cron/belfry/internal/core/tzdata"
 )
 
+// pipedWidth is the width of a plan without a terminal.
+const pipedWidth = 80
+
 type planCmd struct {
 	backendFlags
 	answer
-	Files    []string `short:"f" name:"file" required:"" placeholder:"FILE|DIR" predictor:"file" help:"Job files, or folders of them."`
-	Prune    bool     `help:"Compare as if the files were applied with --prune."`
+	jobSetFlags
 	Hours    int      `default:"24" help:"Number of hours to compare."`
 	Count    int      `short:"n" default:"10" help:"Number of due times to show per job; 0 shows all."`
 	From     timeFlag `placeholder:"TIME" help:"Begin at this time instead of now, such as tomorrow; in --timezone or the local zone."`
@@ -28,11 +31,12 @@ type planCmd struct {
 }
 
 func (planCmd) Help() string {
-	return "Shows how applying the files would change the due times: + for an added one, - for a removed one, ~ for a moved one, " +
+	return "Shows the old and new values of changed jobs, except those that may be secret, and whose jobs they would replace. " +
+		"It also shows how the due times would change: + for an added one, - for a removed one, ~ for a moved one, " +
 		"and the number per minute before and after. It warns if a renamed job could run beside its old self, " +
 		"and of runs that would be left waiting or lost. The command changes nothing. " +
 		"The exit code is 0 if nothing would change, and 6 otherwise.\n\n" +
-		"Examples:\n\n    belfry plan -f jobs.yaml\n    belfry plan -f jobs.d/ --prune --hours 168 -o json"
+		"Examples:\n\n    belfry plan -f jobs.yaml\n    belfry plan -f jobs.d/ --set shop --prune --hours 168 -o json"
 }
 
 // Validate is called by kong.
@@ -58,11 +62,7 @@ func (c *planCmd) Run(ctx context.Context, s *session) error {
 	if err != nil {
 		return err
 	}
-	files, err := readFiles(ctx, s, c.Files)
-	if err != nil {
-		return err
-	}
-	set, err := parseSet(files)
+	set, files, err := c.read(ctx, s)
 	if err != nil {
 		return err
 	}
@@ -72,15 +72,15 @@ func (c *planCmd) Run(ctx context.Context, s *session) error {
 	}
 	defer k.Close()
 	s.progress.Say("reading the jobs")
-	prune, err := pruned(c.Prune, c.Files)
-	if err := errors.Join(err, app.Locate(set.Jobs)); err != nil {
-		return err
-	}
-	a, err := k.Plan(ctx, admin.JobSet{Jobs: set.Jobs, Prune: prune}, window)
+	a, err := k.Plan(ctx, set, window)
 	if err != nil {
 		return placeProblems(err, files)
 	}
+	if a.Differs || a.Resourced > 0 {
+		c.warnOfPaths(s)
+	}
 	if c.Output == "json" {
+		s.note("installation: %s", c.installation())
 		err = s.asJSON(a)
 	} else {
 		c.show(s, a, zone)
@@ -109,11 +109,15 @@ func (c *planCmd) show(s *session, a admin.Forecast, zone *time.Location) {
 	if a.Resourced > 0 {
 		s.printf("\n%s would come from another file, without other changes\n", counted(a.Resourced, "job"))
 	}
+	for _, warning := range a.Warnings {
+		s.printf("\nwarning: %s\n", render.OneLine(warning))
+	}
+	s.printf("\ninstallation: %s\n", c.installation())
 	if !a.Differs {
-		s.printf("\nnothing would change\n")
+		s.printf("nothing would change\n")
 		return
 	}
-	s.printf("\n%s would change: %s added, %d removed, %d moved\n",
+	s.printf("%s would change: %s added, %d removed, %d moved\n",
 		counted(len(a.Jobs), "job"), counted(a.Added, "due time"), a.Removed, a.Moved)
 }
 
@@ -131,6 +135,14 @@ func (c *planCmd) showJob(s *session, j *admin.JobChange, zone *time.Location) {
 	s.printf("%s\n", strings.TrimRight(fmt.Sprintf("%s %s  %s", mark, j.Job, render.OneLine(what)), " "))
 	if fields := slices.DeleteFunc(slices.Clone(j.Fields), func(f string) bool { return f == "schedule" || f == "source" }); len(fields) > 0 {
 		s.printf("    changed: %s\n", strings.Join(fields, ", "))
+	}
+	for _, v := range j.Values {
+		if v.Field != "schedule" {
+			showValue(s, v)
+		}
+	}
+	if j.Replaces != nil {
+		s.printf("    warning: it replaces %s\n", render.OneLine(ownerWords(j.Replaces)))
 	}
 	if j.Warning != "" {
 		s.printf("    warning: %s\n", render.OneLine(j.Warning))
@@ -152,6 +164,34 @@ func (c *planCmd) showJob(s *session, j *admin.JobChange, zone *time.Location) {
 	if more := len(j.Fires) - len(shown); more > 0 {
 		s.printf("      … and %d more (-n 0 shows all)\n", more)
 	}
+}
+
+// showValue prints an old and a new value, below each other if they do not fit on a line.
+func showValue(s *session, v plan.ValueChange) {
+	was, now := cmp.Or(v.Was, "(not set)"), cmp.Or(v.Now, "(not set)")
+	if line := "      " + v.Field + ": " + was + " → " + now; !strings.Contains(line, "\n") && utf8.RuneCountInString(line) <= cmp.Or(s.width, pipedWidth) {
+		s.printf("%s\n", escapeUnseen(line))
+		return
+	}
+	s.printf("      %s:\n", escapeUnseen(v.Field))
+	for _, side := range [][2]string{{"was", was}, {"now", now}} {
+		for line := range strings.Lines(side[1]) {
+			s.printf("        %s: %s\n", side[0], escapeUnseen(strings.TrimSuffix(line, "\n")))
+		}
+	}
+}
+
+// escapeUnseen spells out the characters with which a value could hide a part of itself from a reviewer.
+func escapeUnseen(text string) string {
+	var b strings.Builder
+	for _, r := range text {
+		if strconv.IsPrint(r) {
+			b.WriteRune(r)
+		} else {
+			b.WriteString(strings.Trim(strconv.QuoteRune(r), "'"))
+		}
+	}
+	return b.String()
 }
 
 // dueText says when a job is due that has a schedule, or follows a job, or neither.
@@ -206,9 +246,9 @@ func fireLine(f plan.Fire, zone *time.Location) string {
 // showLoad draws the due times per minute, before and after the change, with
 // the same scale.
 func (c *planCmd) showLoad(s *session, a admin.Forecast, zone *time.Location) {
-	minutes := columnMinutes(c.Hours*60, s.width)
+	minutes := columnMinutes(len(a.Before), cmp.Or(s.width, pipedWidth))
 	const layout = "Mon 2006-01-02 15:04"
-	s.printf("due times per minute, %s to %s %s; each column shows the busiest minute of %s\n",
+	s.printf("due times per minute, %s to %s %s\neach column shows the busiest minute of %s\n",
 		a.From.In(zone).Format(layout), a.To.In(zone).Format(layout), a.To.In(zone).Format("-07:00"), roughly(time.Duration(minutes)*time.Minute))
 	before, after := plan.Load{From: a.From, PerMinute: a.Before}, plan.Load{From: a.From, PerMinute: a.After}
 	_, highest := before.Peak()
@@ -229,13 +269,9 @@ func (c *planCmd) showLoad(s *session, a admin.Forecast, zone *time.Location) {
 }
 
 // columnMinutes returns how many minutes a column stands for: the smallest
-// round number with which all columns fit the width. Without a terminal, the
-// width is 104.
+// round number with which all columns fit the width.
 func columnMinutes(minutes, width int) int {
 	const label = 8
-	if width == 0 {
-		width = 104
-	}
 	for _, column := range []int{1, 2, 5, 10, 15, 20, 30, 60, 120, 180, 240, 360, 720} {
 		if (minutes+column-1)/column <= width-label {
 			return column

@@ -136,7 +136,12 @@ func (c *validateCmd) show(s *session, answers []findingAnswer) error {
 
 // readFiles reads files and folders, and names the entries that it skips.
 func readFiles(ctx context.Context, s *session, paths []string) ([]job.File, error) {
-	files, err := app.ReadFiles(ctx, paths...)
+	files, err := app.ReadFiles(ctx, slices.DeleteFunc(slices.Clone(paths), isStdin)...)
+	if err == nil && slices.ContainsFunc(paths, isStdin) {
+		var piped []job.File
+		piped, err = readStdin(ctx)
+		files.Read = append(files.Read, piped...)
+	}
 	for _, e := range files.Skipped {
 		s.note("skipped %s: %s", e.Name, e.Why)
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -58,6 +59,13 @@ func (s *writer) Apply(ctx context.Context, set admin.JobSet, dryRun bool) ([]ad
 	}
 	s.warnOfStranded(ctx, have, changes)
 	warnOfPassedAt(changes, s.now())
+	for i, warning := range s.leftBehind(have, set, changes) {
+		changes[i].Warning = joinWarnings(changes[i].Warning, warning)
+	}
+	for i := range changes {
+		c := &changes[i]
+		c.Commit, c.Replaces, c.Warning = set.Commit, replaced(have, c), joinWarnings(c.Warning, s.missingTargets(c))
+	}
 	if dryRun {
 		return changes, s.refuseUnreadable(ctx, s.inScope(changes))
 	}
@@ -86,12 +94,17 @@ func (s *writer) changes(ctx context.Context, set admin.JobSet, dryRun bool) (ma
 	if err := s.who.May(access.Viewer); err != nil {
 		return nil, nil, err
 	}
+	if len(set.Commit) > audit.MaxCommit || strings.ContainsFunc(set.Commit, unicode.IsControl) {
+		return nil, nil, &admin.InvalidError{Problems: job.Problems{{Field: "commit", Message: fmt.Sprintf("must be one line of at most %d bytes", audit.MaxCommit)}}}
+	}
 	have, err := s.topics.Definitions(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
 	visible := func(j *job.Job) bool { return s.who.Scope.Covers(j.Cluster, j.Labels) }
-	if dryRun {
+	all := have
+	if dryRun && !s.who.Scope.Whole() {
+		all = withoutNamesakes(have, set.Jobs, visible)
 		maps.DeleteFunc(have, func(_ string, j topic.Job) bool { return !visible(&j.Job) })
 	}
 	if !s.who.Role.Includes(access.Editor) {
@@ -109,7 +122,7 @@ func (s *writer) changes(ctx context.Context, set admin.JobSet, dryRun bool) (ma
 			return nil, nil, err
 		}
 	}
-	return have, changes, refuseNeeds(have, changes, s.who)
+	return have, changes, refuseNeeds(all, changes, s.who)
 }
 
 // keepHidden gives a the values of was that viewers may not see.
@@ -163,7 +176,7 @@ func (s *Mutator) records(who access.Principal, at time.Time, c *admin.Change, o
 		Topic: s.topics.Names.Jobs(), Key: []byte(c.Name), Partition: topic.Partition(c.Name, s.topics.Shards),
 		Headers: overrides.headers(),
 	}
-	change := audit.Record{Action: audit.JobPut, Job: c.Name}
+	change := audit.Record{Action: audit.JobPut, Job: c.Name, Commit: c.Commit}
 	after := &c.Job
 	if c.Kind == admin.Removed {
 		change.Action, after = audit.JobDelete, nil

@@ -31,6 +31,7 @@ func (s *writer) Plan(ctx context.Context, set admin.JobSet, w plan.Window) (adm
 		return f, err
 	}
 	warnOfRenames(f.Jobs, have, set.Jobs, changes)
+	s.review(&f, have, set, changes)
 	why, err := s.unreadable(ctx, s.inScope(changes))
 	stranded := strandedRuns(have, states.Jobs, changes, s.now())
 	for i := range f.Jobs {

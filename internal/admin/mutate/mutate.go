@@ -31,6 +31,7 @@ type Mutator struct {
 	now        func() time.Time
 	recent     *recent
 	maxPlanned int
+	targets    []string
 	onStall    func(cause string)
 
 	unneeded atomic.Pointer[unneeded]
@@ -55,6 +56,8 @@ type Options struct {
 	History func(ctx context.Context, id run.ID) (ledger.Run, *job.Job, error)
 	// MaxPlanned limits how many due times a plan may look at; 0 means no limit.
 	MaxPlanned int
+	// Targets are the names of the targets of notices, or nil if they are not known. Only servers know them.
+	Targets []string
 	// OnStall is called when a change waits for Kafka. It may be nil.
 	OnStall func(cause string)
 	// Now returns the time. The default is time.Now.
@@ -65,7 +68,7 @@ type Options struct {
 func New(o Options) *Mutator {
 	s := &Mutator{
 		topics: o.Topics, ensure: o.Ensure, job: o.Job, history: o.History, now: o.Now, maxPlanned: cmp.Or(o.MaxPlanned, math.MaxInt),
-		onStall: o.OnStall, recent: newRecent(), editing: map[int32]chan struct{}{},
+		targets: o.Targets, onStall: o.OnStall, recent: newRecent(), editing: map[int32]chan struct{}{},
 	}
 	if s.job == nil {
 		s.job = o.Topics.Job

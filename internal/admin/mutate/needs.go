@@ -2,6 +2,7 @@ package mutate
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -26,6 +27,24 @@ func CheckNeeds(have map[string]topic.Job, changes []admin.Change, scope access.
 	return admin.GraphOfRecords(have).Check(e)
 }
 
+// withoutNamesakes returns the jobs against which a dry run checks needs: those in have, without any
+// trace of the hidden jobs whose names are in want. So its answer confirms no guessed name.
+func withoutNamesakes(have map[string]topic.Job, want []job.Job, visible func(*job.Job) bool) map[string]topic.Job {
+	all := maps.Clone(have)
+	for i := range want {
+		if j, ok := all[want[i].Name]; ok && !visible(&j.Job) {
+			delete(all, want[i].Name)
+		}
+	}
+	for name, j := range all {
+		if len(j.Job.Needs) > 0 && !visible(&j.Job) {
+			j.Job.Needs = slices.DeleteFunc(slices.Clone(j.Job.Needs), func(n job.Need) bool { return all[n.Job].Job.Name == "" })
+			all[name] = j
+		}
+	}
+	return all
+}
+
 func editOf(changes []admin.Change) (e job.Edit) {
 	for i := range changes {
 		if c := &changes[i]; c.Kind == admin.Removed {
@@ -47,7 +66,9 @@ func refuseNeeds(have map[string]topic.Job, changes []admin.Change, who access.P
 	}
 	var problems job.Problems
 	for _, p := range CheckNeeds(have, changes, who.Scope) {
-		problems = append(problems, p.Problem)
+		if p.Field != "" || who.Role.Includes(access.Editor) { // only an editor could learn of a hidden dependant by applying
+			problems = append(problems, p.Problem)
+		}
 	}
 	if len(problems) == 0 {
 		return nil

@@ -52,6 +52,30 @@ func TestWritesCheckNeeds(t *testing.T) {
 	require.NoError(t, ann.DeleteJob(ctx, "backup", admin.AnyVersion))
 }
 
+func TestNeedsAcrossScopes(t *testing.T) {
+	ctx, w := t.Context(), newWorld(t)
+	who, own, hidden := editor("bob"), follower("copy", "backup"), follower("verify", "copy")
+	who.Scope.Clusters, own.Cluster, own.Outputs = []string{"cluster-b"}, "cluster-b", []string{"rows"}
+	hidden.Command = []string{"sh", "-c", "echo $BELFRY_NEEDS_COPY_ROWS"}
+	_, err := w.mutator().As(editor("ann")).Apply(ctx, admin.JobSet{Jobs: []job.Job{backup().WithDefaults(), own, hidden}}, false)
+	require.NoError(t, err)
+	bob := w.mutator().As(who)
+
+	own.Description = "edited"
+	_, err = bob.Plan(ctx, admin.JobSet{Jobs: []job.Job{own}}, plan.Window{})
+	require.NoError(t, err)
+	_, err = bob.Apply(ctx, admin.JobSet{Jobs: []job.Job{own}}, false)
+	require.NoError(t, err)
+
+	own.Outputs = nil
+	_, err = bob.Plan(ctx, admin.JobSet{Jobs: []job.Job{own}}, plan.Window{})
+	require.ErrorContains(t, err, "a job outside of your scope needs copy as it is")
+
+	who.Scope.Clusters, own.Cluster, own.Needs = []string{"cluster-c"}, "cluster-c", nil
+	_, err = w.mutator().As(who).Plan(ctx, admin.JobSet{Jobs: []job.Job{own}}, plan.Window{})
+	require.NoError(t, err, "a guessed name is not confirmed")
+}
+
 func TestPlanShowsFollowers(t *testing.T) {
 	ann := newWorld(t).mutator().As(editor("ann"))
 	origin := backup().WithDefaults()

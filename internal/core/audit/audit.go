@@ -34,6 +34,9 @@ const (
 // tilde.
 const AccessKey = "~access"
 
+// MaxCommit limits Record.Commit, in bytes.
+const MaxCommit = 200
+
 // Record is a record in the topic "audit".
 type Record struct {
 	V int `json:"v"`
@@ -45,6 +48,8 @@ type Record struct {
 	Role access.Role `json:"role"`
 	Via  access.Via  `json:"via"`
 	From string      `json:"from,omitempty"`
+	// Commit is the revision of the job files, as their author gave it. Nothing verifies it.
+	Commit string `json:"commit,omitempty"`
 
 	Action Action `json:"action"`
 	// Job and Run are what was changed. Job is empty for tokens.

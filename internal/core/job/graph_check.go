@@ -12,7 +12,7 @@ type Edit struct {
 	Put     []*Job
 	Removed []string
 	// Hidden reports whether the author may not see a job. A need of it reads like a need of an
-	// unknown job, and no problem names it. It may be nil.
+	// unknown job, unless the job had that need before, and no problem names it. It may be nil.
 	Hidden func(*Job) bool
 	// External reports whether a job that is not in the graph exists elsewhere. It may be nil.
 	External func(name string) bool
@@ -45,8 +45,8 @@ func (j *Job) HasInputs() bool { return len(j.Needs) > 0 || len(j.inputs()) > 0 
 // Check returns what is wrong with the needs of the jobs that an edit puts, and what the edit breaks
 // in other jobs. It leaves out what was wrong with those before.
 func (g *Graph) Check(e Edit) []EditProblem {
-	before := &graphChecker{Graph: g, edit: Edit{Hidden: e.Hidden, External: e.External}}
-	after := &graphChecker{Graph: g.After(e), edit: e, put: map[string]bool{}, removed: setOf(e.Removed)}
+	before := &graphChecker{Graph: g, stored: g, edit: Edit{Hidden: e.Hidden, External: e.External}}
+	after := &graphChecker{Graph: g.After(e), stored: g, edit: e, put: map[string]bool{}, removed: setOf(e.Removed)}
 	for _, j := range e.Put {
 		after.put[j.Name] = true
 	}
@@ -75,6 +75,7 @@ type flaw struct {
 // graphChecker is the state of Check for one graph.
 type graphChecker struct {
 	*Graph
+	stored               *Graph // before the edit
 	edit                 Edit
 	put, removed, cyclic map[string]bool
 	problems             []EditProblem
@@ -90,6 +91,12 @@ func (c *graphChecker) visible(name string) *Job {
 		return j
 	}
 	return nil
+}
+
+// mayNeed reports whether upstream exists for the author of the job name. A hidden one does if the
+// job needs it already.
+func (c *graphChecker) mayNeed(name, upstream string) bool {
+	return c.visible(upstream) != nil || c.jobs[upstream] != nil && slices.Contains(c.stored.upstream(name), upstream)
 }
 
 // report adds a flaw of a job, unless the edit has no part in it.
@@ -136,7 +143,7 @@ func (c *graphChecker) checkCycles() {
 		}
 		name := component[i]
 		path := c.cycle(name, component)
-		if c.visible(path[1]) == nil {
+		if !c.mayNeed(name, path[1]) {
 			continue // it is reported as unknown
 		}
 		field := c.needField(name, path[1])
@@ -174,7 +181,7 @@ func (c *graphChecker) flaws(j *Job) (all []flaw) {
 	for i, need := range j.Needs {
 		f := flaw{field: index("needs", i), involved: []string{need.Job}}
 		switch {
-		case c.visible(need.Job) != nil, c.edit.External != nil && c.edit.External(need.Job):
+		case c.mayNeed(j.Name, need.Job), c.edit.External != nil && c.edit.External(need.Job):
 			continue
 		case c.removed[need.Job]:
 			f.message, f.hint = fmt.Sprintf("%s would be deleted, but %s needs it", need.Job, j.Name), "first remove this need, or delete "+j.Name

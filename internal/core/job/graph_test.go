@@ -160,6 +160,7 @@ func TestCheckOfAnEdit(t *testing.T) {
 	for _, c := range []struct{ put, removed, want string }{
 		{put: "extract, schedule: '@hourly', outputs: [rows]"},
 		{put: "new, needs: orphan"},
+		{put: "slips, needs: payroll, retries: 1"},
 		{removed: "report load"},
 		{put: "load, schedule: '@daily'", removed: "extract ping pong orphan"},
 		{removed: "load", want: "jobs.report.needs[0]: load would be deleted, but report needs it"},

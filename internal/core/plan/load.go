@@ -2,19 +2,19 @@ package plan
 
 import "time"
 
-// Load counts due times per minute of a window.
+// Load counts due times per minute of the clock. The first minute is the one that From is in.
 type Load struct {
 	From      time.Time
 	PerMinute []int
 }
 
 func newLoad(w Window) Load {
-	minutes := (w.To.Sub(w.From) + time.Minute - 1) / time.Minute
+	minutes := (w.To.Sub(w.From.Truncate(time.Minute)) + time.Minute - 1) / time.Minute
 	return Load{From: w.From, PerMinute: make([]int, max(minutes, 0))}
 }
 
 func (l *Load) count(at int64) {
-	l.PerMinute[min(int((at-l.From.Unix())/60), len(l.PerMinute)-1)]++
+	l.PerMinute[min(int((at-l.From.Unix()/60*60)/60), len(l.PerMinute)-1)]++
 }
 
 // Peak returns the busiest minute, or the first of them if there are several.
@@ -22,7 +22,7 @@ func (l Load) Peak() (at time.Time, count int) {
 	at = l.From
 	for i, n := range l.PerMinute {
 		if n > count {
-			at, count = l.From.Add(time.Duration(i)*time.Minute), n
+			at, count = l.From.Truncate(time.Minute).Add(time.Duration(i)*time.Minute), n
 		}
 	}
 	return at, count

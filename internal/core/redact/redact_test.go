@@ -21,7 +21,7 @@ func TestWhatEncodersWriteIsMasked(t *testing.T) {
 			quoted, err := json.Marshal(text, jsontext.EscapeForHTML(true))
 			require.NoError(t, err)
 			require.Equal(t, `"***"`, s.Mask(string(quoted)))
-			require.False(t, s.In(text[:len(text)-1]) && !s.In(value[:len(value)-1]))
+			require.False(t, s.In(text[:len(text)-1]))
 		}
 	})
 }

@@ -60,6 +60,7 @@ func (b *bounds) audit(r *audit.Record) {
 	b.word("role", string(r.Role))
 	b.word("via", string(r.Via))
 	b.text("from", r.From, maxWho)
+	b.text("commit", r.Commit, audit.MaxCommit)
 	b.word("action", string(r.Action))
 	b.text("job", r.Job, maxWho)
 	b.id("run", string(r.Run))

@@ -26,11 +26,12 @@ import (
 type setBody struct {
 	// Jobs are definitions, as for PUT.
 	Jobs []job.Job `json:"jobs"`
-	// Prune are files or folders. Their jobs are removed if they are missing in
-	// Jobs.
+	// Prune are files, folders or named sets. Their jobs are removed if they are missing in Jobs.
 	Prune []string `json:"prune,omitempty"`
 	// Clusters are the clusters to create topics for.
 	Clusters []string `json:"clusters,omitempty"`
+	// Commit is the revision of the files, for the audit log.
+	Commit string `json:"commit,omitempty"`
 
 	// From and Hours are the time that a plan covers.
 	Hours int       `json:"hours,omitzero"`
@@ -174,7 +175,7 @@ func (s *server) apply(ctx context.Context, who access.Principal, in *setInput) 
 		return nil, err
 	}
 	out := &changesOutput{}
-	out.Body.Changes, err = s.Writer(who).Apply(ctx, admin.JobSet{Jobs: b.Jobs, Prune: b.Prune, Clusters: b.Clusters}, b.DryRun)
+	out.Body.Changes, err = s.Writer(who).Apply(ctx, admin.JobSet{Jobs: b.Jobs, Prune: b.Prune, Clusters: b.Clusters, Commit: b.Commit}, b.DryRun)
 	return out, err
 }
 

@@ -57,7 +57,7 @@ func newService(o Options, p timing) *Service {
 	if o.Registry == nil {
 		o.Registry = prometheus.NewRegistry()
 	}
-	s := &Service{o: o, sender: newSender(o.Settings, p.requestTimeout), outbox: map[string]*outbox{}, metrics: newMetrics(o.Registry, o.Settings.names())}
+	s := &Service{o: o, sender: newSender(o.Settings, p.requestTimeout), outbox: map[string]*outbox{}, metrics: newMetrics(o.Registry, o.Settings.Names())}
 	for name, t := range o.Settings.Targets {
 		s.outbox[name] = &outbox{
 			target: t, origin: origin{prefix: o.Names.Prefix, url: o.URL}, sender: s.sender, metrics: s.metrics, timing: p,

@@ -130,8 +130,13 @@ func Load(path string) (Settings, error) {
 	return s, nil
 }
 
-// names returns the names of the targets, sorted.
-func (s *Settings) names() []string { return slices.Sorted(maps.Keys(s.Targets)) }
+// Names returns the names of the targets, sorted. It is never nil, though s may be.
+func (s *Settings) Names() []string {
+	if s == nil || len(s.Targets) == 0 {
+		return []string{}
+	}
+	return slices.Sorted(maps.Keys(s.Targets))
+}
 
 func parseTarget(name string, f fileTarget, folder string) (Target, error) {
 	kind, address, addressFile, secretFile := Kind(strings.ToLower(string(f.Kind))), f.URL, f.URLFile, f.SecretFile

@@ -25,6 +25,7 @@ type auditBody struct {
 type auditRow struct {
 	At                  moment
 	By, Role, Via, From string
+	Commit              string
 	Did, Job, Run       string
 	Lines               []diffLine
 	Unreadable          bool
@@ -68,6 +69,7 @@ func auditRowOf(e *admin.Entry, c clock) auditRow {
 		return row
 	}
 	row.By, row.Role, row.Via, row.From = r.By, string(r.Role), string(r.Via), r.From
+	row.Commit = r.Commit
 	row.Did, row.Job, row.Run = admin.AuditWords(&r), r.Job, string(r.Run)
 	if len(r.Before)+len(r.After) > 0 {
 		row.Lines = changedLines(diffLines(indented(r.Before), indented(r.After)))

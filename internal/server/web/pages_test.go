@@ -210,6 +210,7 @@ func TestTheRestOfTheScreens(t *testing.T) {
 	require.Contains(t, words(members.one("[aria-labelledby=h-w]")), "worker-b1 host-1 live cluster-b 2 of 8")
 	audit := get(t, h, "/audit")
 	require.Contains(t, words(audit.one("tbody")), "edited crm/sync")
+	require.Contains(t, audit.text, "commit 4f2a9c1")
 	require.Len(t, audit.all(".add"), 1)
 	load := get(t, h, "/load")
 	require.Contains(t, load.text, "/edit/backup/postgres?schedule=H%2F10")

@@ -50,6 +50,8 @@ func unfolded(t testing.TB, now time.Time) *town {
 	w.run(gone, now.Add(-30*time.Hour).Truncate(time.Hour), way{state: run.StateSucceeded, took: time.Second})
 	w.remove("old/export", now.Add(-20*time.Hour))
 	w.audited(audit.Record{
+		Commit: "4f2a9c1",
+
 		ID: "1", At: now.Add(-time.Hour), By: "bob@example.org", Role: access.Editor, Via: access.Web, From: "192.0.2.7", Action: audit.JobPut, Job: "crm/sync",
 		Before: jsontext.Value(`{"schedule":"0 * * * *"}`), After: jsontext.Value(`{"schedule":"*/10 * * * *"}`),
 	})

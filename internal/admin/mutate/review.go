@@ -1,0 +1,165 @@
+package mutate
+
+import (
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/plan"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+)
+
+// maxValueBytes limits the old and new values in a plan.
+const maxValueBytes = 1 << 20
+
+// review adds to a forecast what its reader needs besides due times.
+func (s *writer) review(f *admin.Forecast, have map[string]topic.Job, set admin.JobSet, changes []admin.Change) {
+	listed := map[string]*admin.JobChange{}
+	for i := range f.Jobs {
+		listed[f.Jobs[i].Job] = &f.Jobs[i]
+	}
+	room, taken := maxValueBytes, []string(nil)
+	for i := range changes {
+		c := &changes[i]
+		p, owner := listed[c.Name], replaced(have, c)
+		if p == nil { // only its source changes
+			if owner != nil {
+				taken = append(taken, c.Name+" from "+job.SetOf(owner.Source))
+			}
+			continue
+		}
+		p.Replaces, p.Warning = owner, joinWarnings(p.Warning, s.missingTargets(c))
+		if c.Kind == admin.Changed && room > 0 {
+			p.Values = plan.Values(c.Before, &c.Job)
+			for _, v := range p.Values {
+				room -= len(v.Field) + len(v.Was) + len(v.Now)
+			}
+		}
+	}
+	f.Warnings = slices.Sorted(maps.Values(s.leftBehind(have, set, changes)))
+	if len(taken) > 0 {
+		f.Warnings = append(f.Warnings, "these jobs would be taken from their sets: "+someOf(taken))
+	}
+	if room <= 0 {
+		f.Warnings = append(f.Warnings, "the values exceed 1 MiB, so later jobs only have the names of their changed fields")
+	}
+	f.Warnings = append(f.Warnings, s.unchecked(have, set, changes)...)
+}
+
+// unchecked says what a plan could not examine.
+func (s *writer) unchecked(have map[string]topic.Job, set admin.JobSet, changes []admin.Change) (warnings []string) {
+	var targets []string
+	for i := range changes {
+		if c := &changes[i]; s.targets == nil && (c.Kind == admin.Added || slices.Contains(c.Fields, "notify")) {
+			targets = append(targets, targetsOf(&c.Job)...)
+		}
+	}
+	if len(targets) > 0 {
+		warnings = append(warnings, "only with --server is it checked that these targets of notices exist: "+someOf(targets))
+	}
+	if !s.who.Role.Includes(access.Editor) && slices.ContainsFunc(set.Jobs, func(j job.Job) bool {
+		was, ok := have[j.Name]
+		return ok && (hasSensitive(&j) || hasSensitive(&was.Job))
+	}) {
+		warnings = append(warnings, "hidden values, such as those of env, headers and bodies, were not compared; that needs the role editor")
+	}
+	return warnings
+}
+
+func hasSensitive(j *job.Job) bool {
+	for _, part := range j.Sensitive() {
+		if part.Text != "" || len(part.Values) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+func targetsOf(j *job.Job) (names []string) {
+	for _, rule := range j.Notify {
+		names = append(names, rule.To...)
+	}
+	return names
+}
+
+// missingTargets warns of targets that the server lacks. They are no errors, because its settings may get them later.
+func (s *Mutator) missingTargets(c *admin.Change) string {
+	missing := slices.DeleteFunc(targetsOf(&c.Job), func(name string) bool { return slices.Contains(s.targets, name) })
+	if s.targets == nil || c.Kind == admin.Removed || len(missing) == 0 {
+		return ""
+	}
+	known := "--notices names the file that defines targets"
+	if len(s.targets) > 0 {
+		known = "it has " + someOf(s.targets)
+	}
+	return fmt.Sprintf("the server has no target %s, so its notices become dead letters (%s)", someOf(missing), known)
+}
+
+// replaced returns the owner from whom a change takes a job, or nil. A job stays with its owner within
+// a set, and if it only moves away from a path.
+func replaced(have map[string]topic.Job, c *admin.Change) *admin.Owner {
+	if c.Kind != admin.Changed || c.Before.Source == c.Job.Source {
+		return nil
+	}
+	edits := slices.ContainsFunc(c.Fields, func(field string) bool { return field != "source" && field != "signature" })
+	if set := job.SetOf(c.Before.Source); set == "" && !edits || set != "" && set == job.SetOf(c.Job.Source) {
+		return nil
+	}
+	return &admin.Owner{Source: c.Before.Source, AppliedBy: have[c.Name].AppliedBy}
+}
+
+// leftBehind names the jobs that a prune misses because their files had another path, as in an earlier
+// checkout. There is a warning for each such path, by the index of the first change that moves a job away from it.
+func (s *writer) leftBehind(have map[string]topic.Job, set admin.JobSet, changes []admin.Change) map[int]string {
+	pruned, earlier := FromPaths(set.Prune...), map[string]int{}
+	for i := len(changes) - 1; i >= 0; i-- {
+		c := &changes[i]
+		switch {
+		case c.Kind != admin.Changed || c.Before.Source == "" || job.SetOf(c.Before.Source) != "" || pruned(*c.Before) || !pruned(c.Job):
+		case slices.Contains(set.Prune, c.Job.Source):
+			earlier[c.Before.Source] = i
+		default:
+			earlier[filepath.Dir(c.Before.Source)] = i
+		}
+	}
+	if len(earlier) == 0 {
+		return nil
+	}
+	wanted, left := map[string]bool{}, map[string][]string{}
+	for i := range set.Jobs {
+		wanted[set.Jobs[i].Name] = true
+	}
+	for name, j := range have {
+		for _, path := range []string{j.Job.Source, filepath.Dir(j.Job.Source)} {
+			if _, ok := earlier[path]; ok && j.Job.Source != "" && !wanted[name] && !pruned(j.Job) && s.who.Scope.Covers(j.Job.Cluster, j.Job.Labels) {
+				left[path] = append(left[path], name)
+			}
+		}
+	}
+	warnings := map[int]string{}
+	for path, names := range left {
+		warnings[earlier[path]] = fmt.Sprintf("other jobs of the earlier path %s are not pruned: %s; if they are obsolete, use \"belfry delete\"", path, someOf(names))
+	}
+	return warnings
+}
+
+// someOf lists the first maxNamed of the different names, and counts the others.
+func someOf(names []string) string {
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	if len(names) > maxNamed {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNamed], ", "), len(names)-maxNamed)
+	}
+	return strings.Join(names, ", ")
+}
+
+func joinWarnings(a, b string) string {
+	if a == "" || b == "" {
+		return a + b
+	}
+	return a + "; " + b
+}
