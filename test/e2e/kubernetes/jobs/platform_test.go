@@ -20,11 +20,12 @@ func TestDeletedPodIsNoSuccess(t *testing.T) {
 	executors.TestInterruption(t, a.e, a.Attempt, run.ReasonEvicted, func() { w.kubectl("delete", "pods", "--all", "--wait=false") })
 }
 
+// TestDeletedJobEndsAfterItsPod has a pod that takes longer to end than the executor waits for logs.
 func TestDeletedJobEndsAfterItsPod(t *testing.T) {
 	for _, cascade := range []string{"background", "foreground"} {
 		t.Run(cascade, func(t *testing.T) {
 			w := newWorld(t, false)
-			w.cronJob("slow", template{script: "trap 'sleep 10; touch /shared/ended; exit 0' TERM; echo ready; sleep 600 & wait", grace: 120})
+			w.cronJob("slow", template{script: "trap 'sleep 40; touch /shared/ended; exit 0' TERM; echo ready; sleep 600 & wait", grace: 120})
 			a := w.prepare("slow")
 			executors.TestInterruption(t, a.e, a.Attempt, run.ReasonJobDeleted, func() {
 				w.kubectl("delete", "jobs", "--all", "--wait=false", "--cascade="+cascade)
