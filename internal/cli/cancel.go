@@ -71,20 +71,20 @@ func (c *cancelCmd) Run(ctx context.Context, s *session) error {
 	return nil
 }
 
-// cancelNote says what a cancel does if the attempt of r goes on without its worker, and otherwise returns "".
+// cancelNote says what a cancel does if the attempt of r may go on without its worker, and otherwise returns "".
+// The ledger does not tell an attempt that was handed over from one that has not started.
 func cancelNote(r *ledger.Run, a *job.Action) string {
 	stop := a.Kind().Properties().StopCommand
-	last, _ := r.Last()
 	again := slices.ContainsFunc(r.Notes, func(n ledger.Note) bool { return n.Type == run.EventRecalling && n.Reason == run.ReasonCancelled })
 	switch {
 	case stop == nil:
 	case r.State == run.StateStarted && again:
 		return "it ends when its worker has stopped it; if that worker is gone, the next one does"
-	case r.State != run.StateWaiting || last.State != run.StateLost || !run.HeldBack(r.Reason):
+	case r.State != run.StateWaiting || len(r.Attempts) == 0 || !run.HeldBack(r.Reason):
 	case again:
 		return "the run ends now, but no worker has stopped its work; do that with: " + stop(a, string(r.ID))
-	case last.Outcome == nil || run.HandsOver(last.Outcome.Reason):
-		return "it goes on until a worker of " + r.Cluster + " is there to stop it; a second cancel ends the run without stopping its work"
+	default:
+		return "if it has started, it goes on until a worker of " + r.Cluster + " is there to stop it; a second cancel ends the run without stopping its work"
 	}
 	return ""
 }
