@@ -68,6 +68,7 @@ type world struct {
 	requests int
 	env      map[run.ID]string // what runs were asked for with
 	told     map[string]bool
+	deleted  bool // job a, since told was cleared
 	handed   []*dispatch
 	numbers  int64            // of w1's claims
 	lives    map[string]int64 // of the workers; negative while dead
@@ -320,8 +321,9 @@ func (w *world) commit(changes []shard.JobChanged, effects shard.Effects, loaded
 		w.requireBackfills(name)
 	}
 	w.requireNotices(effects)
-	if w.ledger.setBack && slices.ContainsFunc(changes, func(c shard.JobChanged) bool { return c.Name == "a" && c.Job == nil }) {
-		clear(w.told) // and it can be made again before the same done_by
+	w.deleted = w.deleted || slices.ContainsFunc(changes, func(c shard.JobChanged) bool { return c.Name == "a" && c.Job == nil })
+	if w.deleted && w.ledger.setBack { // in either order: it can be made again before the same done_by
+		w.told, w.deleted = map[string]bool{}, false
 	}
 }
 
