@@ -209,17 +209,16 @@ func (e *Executor) Run(ctx context.Context, a executor.Attempt, out executor.Out
 	if err := e.Health(); err != nil {
 		return executor.Unavailable(err)
 	}
-	o, err := e.try(ctx, &a, out)
+	created := false
+	o, err := e.try(ctx, &a, out, &created)
 	switch {
 	case err == nil:
 		return o
 	case ctx.Err() != nil:
 		return executor.Cancelled(ctx)
-	case client.IsErrConnectionFailed(err):
-		e.setHealth(err)
-		return executor.Unavailable(err)
 	}
-	if err := e.probe(ctx); err != nil {
+	// An engine that is only slow may have the attempt's container, and must not get a second one.
+	if err := e.probe(ctx); err != nil && (!created || !errors.Is(err, context.DeadlineExceeded)) {
 		return executor.Unavailable(err)
 	}
 	o = executor.NotStarted(err)
@@ -229,8 +228,8 @@ func (e *Executor) Run(ctx context.Context, a executor.Attempt, out executor.Out
 	return o
 }
 
-// try is Run. It returns an error if the command has not run.
-func (e *Executor) try(ctx context.Context, a *executor.Attempt, out executor.Output) (run.Outcome, error) {
+// try is Run. It returns an error if the command has not run, and sets created when it asks for its container.
+func (e *Executor) try(ctx context.Context, a *executor.Attempt, out executor.Output, created *bool) (run.Outcome, error) {
 	begin := time.Now()
 	a.Resources = exec.WithDefaults(a.Resources, e.o.Resources)
 	if len(a.Outputs) > 0 {
@@ -253,6 +252,7 @@ func (e *Executor) try(ctx context.Context, a *executor.Attempt, out executor.Ou
 	if spec.Config.WorkingDir, err = e.workingDir(ctx, a, image, spec); err != nil {
 		return run.Outcome{}, err
 	}
+	*created = true
 	name, err := e.create(ctx, spec)
 	if err != nil {
 		return run.Outcome{}, err

@@ -126,6 +126,13 @@ func TestUnansweredStart(t *testing.T) {
 	require.Equal(t, []string{"GET json", "POST create", "POST attach", "POST start", "DELETE"}, f.taken(), "nothing is repeated")
 }
 
+func TestUnansweredCreateOfALiveEngine(t *testing.T) {
+	f := newFakeEngine(t, Options{}, map[string]http.HandlerFunc{"POST create": hangUp("")})
+	o, _ := runOnce(t, f.Executor, attempt("registry.test/a:1"))
+	require.Contains(t, o.StartFailure, "creating the container")
+	require.Empty(t, o.Reason, "given back, the attempt would get a second container")
+}
+
 func TestSignalsOfTheEngine(t *testing.T) {
 	for signal, want := range map[string]run.State{"15": run.StateLost, "9": run.StateLost, "28": run.StateLost, "1": run.StateSucceeded} {
 		f := newFakeEngine(t, Options{}, map[string]http.HandlerFunc{
