@@ -340,6 +340,9 @@ linters:
         text: only cli handles signals
         path: internal/worker/(keeper|executor/shim)/ # separate processes; a keeper uses SIGCHLD
       - linters: [forbidigo]
+        text: only cli handles signals
+        path: internal/worker/executor/exec/shutdown\.go # only notes that SIGTERM came, which a context does not tell from SIGINT
+      - linters: [forbidigo]
         text: only cli reads the environment
         path: internal/worker/executor/exec/(account|command)\.go # passes PATH, HOME and LANG to commands
       - linters: [forbidigo]

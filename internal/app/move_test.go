@@ -188,7 +188,6 @@ func TestMoveCopiesALongLedgerOnce(t *testing.T) {
 		got = append(got, line(r))
 		return nil
 	}))
-	require.Equal(t, len(want)-1, len(got))
 	require.Equal(t, want[1:], got)
 	states, err := to.States(t.Context(), "")
 	require.NoError(t, err)

@@ -31,7 +31,7 @@ type OAuth struct {
 	Audience                       string
 	CAFile                         string // of TokenURL
 	// RefreshTokenFile selects the refresh token grant, with which a client acts for a user.
-	RefreshTokenFile string `json:",omitempty"`
+	RefreshTokenFile string `json:"refresh_token_file,omitempty"`
 
 	TokenFile string
 

@@ -67,7 +67,7 @@ type Options struct {
 
 	// Compression is the codec of the records that clients write: none, gzip, snappy, lz4 or
 	// zstd. It is snappy if empty.
-	Compression string `json:",omitempty"`
+	Compression string `json:"compression,omitempty"`
 
 	// Environment has the variables with which the libraries find credentials, as
 	// NAME=value. A process that gets these options but not the environment sets them.

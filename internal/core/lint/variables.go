@@ -45,7 +45,7 @@ func (c *checker) variables(s *subject) {
 	c.unexpanded(s, "working_dir", s.WorkingDir, "use cd in the command")
 	c.unexpanded(s, "image", s.Image, "write a job for each image")
 	for name, p := range s.Params {
-		c.unexpanded(s, "params."+name+".default", string(p.Default), "let the command use it when the parameter is empty")
+		c.unexpanded(s, "params."+name+".default", p.Default, "let the command use it when the parameter is empty")
 	}
 	if mentions := func(text string) bool { return strings.Contains(text, job.VariablePrefix) }; mentions(s.Stdin) || slices.ContainsFunc(s.Command, mentions) {
 		c.commandVariables(s)
@@ -100,7 +100,7 @@ func (c *checker) unknownVariables(s *subject, field, text string) {
 		if slices.Contains(known, name) || name == params || strings.HasPrefix(name, job.InputPrefix) || strings.Contains(text, name+"=") {
 			continue
 		}
-		near, hint := "", ""
+		var near, hint string
 		if strings.HasPrefix(name, params) {
 			near, hint = job.NearestVariable(params, name, known), "declare it in params"
 		} else {

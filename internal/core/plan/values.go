@@ -61,8 +61,8 @@ func (t texts) add(path string, v reflect.Value) {
 	v = reflect.Indirect(v)
 	own := reflect.New(v.Type()) // the entries of a map have no address
 	own.Elem().Set(v)
-	group, isGroup := own.Interface().(job.Group)
-	duration, isDuration := v.Interface().(time.Duration)
+	group, isGroup := reflect.TypeAssert[job.Group](own)
+	duration, isDuration := reflect.TypeAssert[time.Duration](v)
 	switch {
 	case isGroup:
 		t.addGroup(path+".", group)

@@ -72,7 +72,7 @@ func (e *Executor) runContainer(ctx context.Context, name, stopSignal string, a 
 	}
 	watch.wait()
 	stopped := watch.stopped(stopSignal)
-	if stopped || !watch.complete {
+	if stopped || watch.err != nil {
 		if err := e.probe(ctx); err != nil {
 			return e.lost(o, a, err), nil
 		}

@@ -26,6 +26,8 @@ type eventWatch struct {
 	// container's end. Both may be read after wait.
 	signals  []syscall.Signal
 	complete bool
+	// err is why the events have ended before that.
+	err error
 }
 
 // watchEvents begins to follow a container. The caller must call cancel.
@@ -38,7 +40,7 @@ func (e *Executor) watchEvents(ctx context.Context, name string) *eventWatch {
 		stream := e.engine.Events(ctx, client.EventsListOptions{Since: "10m", Filters: client.Filters{}.Add("container", name)})
 		for !w.complete {
 			select {
-			case <-stream.Err:
+			case w.err = <-stream.Err:
 				return
 			case m := <-stream.Messages:
 				w.complete = m.Action == events.ActionDie

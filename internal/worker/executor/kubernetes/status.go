@@ -228,12 +228,12 @@ func failureOf(p *pod) (o run.Outcome, note string) {
 		return o, ""
 	}
 	if c := p.culprit(); c != nil {
-		switch t := c.State.Terminated; {
-		case t.Reason == "ContainerStatusUnknown", t.Reason == "Unknown": // the node or its runtime has restarted
+		switch t := c.State.Terminated; t.Reason {
+		case "ContainerStatusUnknown", "Unknown": // the node or its runtime has restarted
 			return *lost(run.ReasonInterrupted), describe("container "+c.Name, t.Reason, t.Message)
-		case t.Reason == "StartError" || t.Reason == "ContainerCannotRun":
+		case "StartError", "ContainerCannotRun":
 			o.StartFailure = describe("container "+c.Name, t.Reason, t.Message)
-		case t.Reason == "OOMKilled":
+		case "OOMKilled":
 			o.ExitCode = t.ExitCode
 			executor.Ended(&o, run.ReasonOutOfMemory)
 		default:
