@@ -147,6 +147,13 @@ func (s *mailSession) Rcpt(to string, _ *smtp.RcptOptions) error {
 	if s.server.helo != "" && s.conn.Hostname() != s.server.helo {
 		return &smtp.SMTPError{Code: 504, Message: "Helo command rejected"}
 	}
+	if strings.Contains(to, "slam") {
+		_, _ = io.WriteString(s.conn.Conn(), "550 go away\r\n")
+		return s.conn.Conn().Close()
+	}
+	if strings.Contains(to, "surplus") && len(s.mail.to) > 0 {
+		return &smtp.SMTPError{Code: 552, Message: "Too many recipients"}
+	}
 	if strings.Contains(to, "full") {
 		return &smtp.SMTPError{Code: 452, Message: "over quota"}
 	}
@@ -324,6 +331,16 @@ func TestOtherRecipientsGetEmailOnce(t *testing.T) {
 	require.Equal(t, []string{"ops@example.org"}, got[0].to)
 	require.Equal(t, []string{"greylisted@example.org"}, got[1].to)
 	require.Contains(t, got[0].text, "failing, and 1 more")
+}
+
+func TestHangingUpOverARecipientCostsNobodyElse(t *testing.T) {
+	m := new(mailServer).start(t)
+	to := "from: a@example.org, to: [one@example.org, slam@example.org, two@example.org, surplus@example.org]"
+	require.ErrorContains(t, deliverMail(t, m, starttls+to, failing("a"))[0], "refused slam@example.org, but the others have the mail")
+	got := m.all()
+	require.Len(t, got, 2)
+	require.Equal(t, []string{"one@example.org", "two@example.org"}, got[0].to)
+	require.Equal(t, []string{"surplus@example.org"}, got[1].to)
 }
 
 func TestFullMailboxDelaysNobodyElse(t *testing.T) {

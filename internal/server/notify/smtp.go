@@ -29,6 +29,8 @@ const (
 	smtpTimeouts = 3
 	// maxSMTPReplies limits what is read in a session, in bytes.
 	maxSMTPReplies = 1 << 20
+	// maxReconnects is how often a delivery connects again without a recipient over which the server hung up.
+	maxReconnects = 10
 )
 
 // sendEmail sends a mail in a session of its own. The error is a *sendError. It takes the
@@ -43,6 +45,18 @@ func (s sender) sendEmail(ctx context.Context, t *Target, m *mail.Msg, deferred 
 			return &sendError{message: err.Error()}
 		}
 	}
+	for r := (recipients{only: deferred}); ; r.reconnects++ {
+		if err := s.session(ctx, t, secret, m, &r); !errors.Is(err, errHungUp) {
+			return err
+		}
+	}
+}
+
+// errHungUp means that the server has closed the connection over a recipient, before it got the mail.
+var errHungUp = errors.New("the server hung up")
+
+// session connects, logs in and submits the mail.
+func (s sender) session(ctx context.Context, t *Target, secret string, m *mail.Msg, r *recipients) error {
 	conn, err := s.dial(ctx, "tcp", t.URL.Host)
 	if err != nil {
 		return smtpError("connecting to url", err)
@@ -58,7 +72,7 @@ func (s sender) sendEmail(ctx context.Context, t *Target, m *mail.Msg, deferred 
 			return err
 		}
 	}
-	err = t.submit(c, m, deferred)
+	err = t.submit(c, m, r)
 	_ = c.Quit() // the server has already decided
 	return err
 }
@@ -173,34 +187,66 @@ func (r refusals) describe(format string) *sendError {
 	return smtpError(fmt.Sprintf(format, truncate(strings.Join(all, ", "), maxQuoted)), r.last)
 }
 
-// submit hands the mail over for all recipients that the server accepts now. only is nil for all of
-// them. Only a rejected text is permanent: other refusals end when the settings are corrected.
-func (t *Target) submit(c *smtp.Client, m *mail.Msg, only []*netmail.Address) error {
+// recipients are those of one delivery, which may take several sessions. only is nil for all of the target's.
+type recipients struct {
+	only               []*netmail.Address
+	rejected, deferred refusals
+	reconnects         int
+}
+
+// offer names those of all that were not refused before. It returns errHungUp or nil.
+func (r *recipients) offer(c *smtp.Client, all []*netmail.Address) error {
+	for _, to := range all {
+		if slices.Contains(r.rejected.to, to) || slices.Contains(r.deferred.to, to) {
+			continue
+		}
+		switch err := c.Rcpt(envelope(to)); {
+		case err == nil:
+			continue
+		case isRejection(err) && !isTooMany(err):
+			r.rejected = refusals{append(r.rejected.to, to), err}
+		default:
+			r.deferred = refusals{append(r.deferred.to, to), err}
+		}
+		if len(r.rejected.to)+len(r.deferred.to) < len(all) && r.reconnects < maxReconnects {
+			if err := c.Noop(); err != nil && !isRejection(err) {
+				return errHungUp
+			}
+		}
+	}
+	return nil
+}
+
+// isTooMany reports whether err says 552 for too many recipients, which means 452 (RFC 5321, section 4.5.3.1.10).
+func isTooMany(err error) bool {
+	reply, ok := errors.AsType[*textproto.Error](err)
+	return ok && reply.Code == 552 && (strings.HasPrefix(reply.Msg, "5.5.3") || strings.Contains(strings.ToLower(reply.Msg), "too many"))
+}
+
+// submit hands the mail over for all recipients that the server accepts now.
+// Only a rejected text is permanent: other refusals end when the settings are corrected.
+func (t *Target) submit(c *smtp.Client, m *mail.Msg, r *recipients) error {
 	c.SkipSMTPUTF8(true) // headers are encoded, and relays bounce such mail if the next hop lacks the extension
 	if err := c.Mail(envelope(t.email.from)); isRejection(err) {
 		return smtpError("the server refused the sender; check from, and whether it needs user and secret_file", err)
 	} else if err != nil {
 		return smtpError("the server takes no mail for now", err)
 	}
-	recipients := only
-	if only == nil {
-		recipients = t.email.to
+	all := r.only
+	if all == nil {
+		all = t.email.to
 	}
-	var rejected, deferred refusals
-	for _, to := range recipients {
-		if err := c.Rcpt(envelope(to)); isRejection(err) {
-			rejected = refusals{append(rejected.to, to), err}
-		} else if err != nil {
-			deferred = refusals{append(deferred.to, to), err}
-		}
+	if err := r.offer(c, all); err != nil {
+		return err
 	}
-	if len(rejected.to)+len(deferred.to) < len(recipients) {
+	rejected, deferred := r.rejected, r.deferred
+	if len(rejected.to)+len(deferred.to) < len(all) {
 		if err := writeData(c, m); err != nil {
 			e := smtpError("the server did not accept the mail; check from, and the server's filters", err)
 			e.permanent = isRejection(err)
 			return e
 		}
-	} else if only == nil {
+	} else if r.only == nil {
 		return cmp.Or(deferred.describe("the server did not accept %s for now"),
 			rejected.describe("the server refused %s; check to, and whether it needs user and secret_file"))
 	}
