@@ -1,7 +1,9 @@
 package redact
 
 import (
+	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -43,7 +45,19 @@ func forms(value string) []string {
 	for _, line := range lines {
 		all = append(all, strings.TrimSpace(line), joined(line))
 	}
+	if len(value) >= MinLength {
+		all = append(all, escaped(value)...)
+	}
 	return slices.DeleteFunc(all, func(form string) bool { return len(form) < MinLength })
+}
+
+// escaped returns value as the usual encoders write it. match decodes one layer more, so it finds JSON
+// within JSON, and a URL within a URL.
+func escaped(value string) []string {
+	inner := func(quoted string) string { return quoted[1 : len(quoted)-1] }
+	ascii, query := inner(strconv.QuoteToASCII(value)), url.QueryEscape(value)
+	component := strings.ReplaceAll(query, "+", "%20")
+	return []string{inner(strconv.Quote(value)), ascii, strings.ReplaceAll(ascii, "/", `\/`), query, component, strings.ReplaceAll(component, "%2F", "/")}
 }
 
 // Mask returns text with *** in place of the values.

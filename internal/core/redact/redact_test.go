@@ -25,3 +25,10 @@ func TestWhatEncodersWriteIsMasked(t *testing.T) {
 		}
 	})
 }
+
+func TestTwoLayersOfEscapesAreMasked(t *testing.T) {
+	const value = `s3/t+"ü 9`
+	for _, text := range []string{`s3/t+\\\"\\u00fc 9`, `s3\\\/t+\\\"\\u00fc 9`, url.QueryEscape(url.QueryEscape(value))} {
+		require.Equal(t, "***", redact.New(value).Mask(text))
+	}
+}
