@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/alecthomas/kong"
+
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/kafka"
 )
@@ -28,7 +30,10 @@ func (applyCmd) Help() string {
 }
 
 // Run applies job files.
-func (c *applyCmd) Run(ctx context.Context, s *session) error {
+func (c *applyCmd) Run(ctx context.Context, s *session, parsed *kong.Context) error {
+	if c.Sign == "" && slices.ContainsFunc(parsed.Path, func(p *kong.Path) bool { return p.Flag != nil && strings.HasPrefix(p.Flag.Name, "sign") }) {
+		s.note("warning: --sign names no key, so the jobs are not signed")
+	}
 	s.progress.Say("reading the job files")
 	set, files, err := c.read(ctx, s)
 	if err != nil {
@@ -59,6 +64,9 @@ func (c *applyCmd) apply(ctx context.Context, s *session, set admin.JobSet) ([]a
 		return nil, err
 	}
 	defer k.Close()
+	if err := c.checkPrune(ctx, k, set); err != nil {
+		return nil, err
+	}
 	s.progress.Say("applying " + counted(len(set.Jobs), "job"))
 	changes, err := k.Apply(ctx, set, c.DryRun)
 	if err != nil || c.DryRun {

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/mutate"
 	"github.com/belfry-cron/belfry/internal/app"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/textfile"
@@ -20,6 +21,9 @@ type jobSetFlags struct {
 	Files []string `short:"f" name:"file" required:"" placeholder:"FILE|DIR" predictor:"file" help:"Job files, or folders of them; - reads YAML or JSON from the standard input."`
 	Set   *string  `placeholder:"NAME" help:"Name these jobs as a set, so that --prune finds them from any folder. Use it in CI."`
 	Prune bool     `help:"Jobs of the set that are no longer in the files are deleted. Without --set, the absolute paths of the files and folders decide."`
+
+	// skipped are the entries of the folders that read has left out.
+	skipped []app.Skipped
 }
 
 // read returns the jobs with their sources, and the files that they are from.
@@ -28,11 +32,12 @@ func (f *jobSetFlags) read(ctx context.Context, s *session) (admin.JobSet, []job
 	if err != nil {
 		return admin.JobSet{}, nil, usageError(err)
 	}
-	files, err := readFiles(ctx, s, f.Files)
+	found, err := readFiles(ctx, s, f.Files)
 	if err != nil {
 		return admin.JobSet{}, nil, err
 	}
-	parsed, err := parseSet(files)
+	f.skipped = found.Skipped
+	parsed, err := parseSet(found.Read)
 	set := admin.JobSet{Jobs: parsed.Jobs, Clusters: parsed.Clusters}
 	if f.Prune {
 		set.Prune = owned
@@ -47,7 +52,7 @@ func (f *jobSetFlags) read(ctx context.Context, s *session) (admin.JobSet, []job
 			err = app.Locate(set.Jobs[i : i+1])
 		}
 	}
-	return set, files, err
+	return set, found.Read, err
 }
 
 // owned returns the set, or else the absolute paths, whose jobs a prune may remove.
@@ -70,6 +75,22 @@ func (f *jobSetFlags) owned() (paths []string, err error) {
 		paths = append(paths, path)
 	}
 	return paths, nil
+}
+
+// checkPrune refuses to prune the jobs of a file that is still there but was skipped, as for a misspelt "jobs".
+func (f *jobSetFlags) checkPrune(ctx context.Context, from admin.Reader, set admin.JobSet) error {
+	if !f.Prune || len(f.skipped) == 0 {
+		return nil
+	}
+	jobs, err := from.Jobs(ctx, admin.JobFilter{})
+	for i := range jobs {
+		j := &jobs[i].Job.Job
+		at := slices.IndexFunc(f.skipped, func(e app.Skipped) bool { return filepath.Base(e.Name) == filepath.Base(j.Source) })
+		if at >= 0 && mutate.FromPaths(set.Prune...)(*j) && !slices.ContainsFunc(set.Jobs, func(kept job.Job) bool { return kept.Name == j.Name }) {
+			return usageError(fmt.Errorf("--prune would delete %s, whose file %s is skipped: %s; correct or remove that file", j.Name, f.skipped[at].Name, f.skipped[at].Why))
+		}
+	}
+	return err
 }
 
 // warnOfPaths says so if the paths decide what is pruned.

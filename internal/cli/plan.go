@@ -72,6 +72,9 @@ func (c *planCmd) Run(ctx context.Context, s *session) error {
 	}
 	defer k.Close()
 	s.progress.Say("reading the jobs")
+	if err := c.checkPrune(ctx, k, set); err != nil {
+		return err
+	}
 	a, err := k.Plan(ctx, set, window)
 	if err != nil {
 		return placeProblems(err, files)

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -25,6 +26,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/cli"
 	"github.com/belfry-cron/belfry/internal/worker/executor/drivers"
+	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
 func TestMain(m *testing.M) {
@@ -40,21 +42,12 @@ func TestScript(t *testing.T) {
 		Dir:           "testdata/script",
 		UpdateScripts: os.Getenv("UPDATE_SCRIPTS") != "",
 		Setup: func(env *testscript.Env) error {
-			addr, err := freeAddr()
-			if err != nil {
-				return err
-			}
+			addr := freeAddr(t)
 			env.Setenv("BELFRY_LISTEN", addr)
 			env.Setenv("BELFRY_BROKERS", addr)
-			metrics, err := freeAddr()
-			if err != nil {
-				return err
-			}
+			metrics := freeAddr(t)
 			env.Setenv("METRICS", metrics)
-			server, err := freeAddr()
-			if err != nil {
-				return err
-			}
+			server := freeAddr(t)
 			env.Setenv("SERVER", server)
 			env.Setenv("TZ", "UTC")
 			env.Setenv("GOGC", "400")                              // a fifth of a short command is garbage collection
@@ -74,13 +67,10 @@ func TestScript(t *testing.T) {
 	})
 }
 
-// freeAddr returns an address that was free when it was called.
-func freeAddr() (string, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return "", err
-	}
-	return l.Addr().String(), l.Close()
+// freeAddr returns a loopback address that nothing else takes for the time being.
+func freeAddr(t *testing.T) string {
+	t.Helper()
+	return net.JoinHostPort("127.0.0.1", strconv.Itoa(site.FreePort(t)))
 }
 
 // awaitLimit is how long await tries. It is much longer than necessary on an

@@ -101,8 +101,7 @@ func spyOn(t *testing.T, who *syscall.SysProcAttr) (pid int, found string) {
 	t.Helper()
 	dir := ownFolder(t)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "jobs.yaml"), []byte(spy), 0o644))
-	addr, err := freeAddr()
-	require.NoError(t, err)
+	addr := freeAddr(t)
 	environment := []string{"PATH=" + os.Getenv("PATH"), "HOME=" + dir, "BELFRY_LISTEN=" + addr, "BELFRY_BROKERS=" + addr}
 	up := exec.Command(filepath.Join(dir, "belfry"), "up", "--jobs", "jobs.yaml", "--quiet", "--clusters", "cluster-a")
 	up.Dir, up.SysProcAttr = dir, who

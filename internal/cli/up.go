@@ -19,7 +19,7 @@ import (
 const upWait = 30 * time.Second
 
 type upCmd struct {
-	Jobs        jobPaths   `sep:"none" placeholder:"FILE|DIR" predictor:"file" env:"BELFRY_JOBS" help:"Apply the jobs of this file or folder, and apply changes within 2 s; can be repeated."`
+	Jobs        jobPaths   `sep:"none" placeholder:"FILE|DIR" predictor:"file" env:"BELFRY_JOBS" help:"Apply the jobs of this file or folder, and apply changes within 3 s; can be repeated."`
 	Dir         string     `default:"belfry-data" placeholder:"DIR" env:"BELFRY_DIR" help:"Data folder of the embedded broker."`
 	MaxSize     folderSize `placeholder:"SIZE" env:"BELFRY_MAX_SIZE" help:"Size of the data folder above which the oldest output and events are deleted early. The folder remembers it (at first 4Gi, or twice its size)."`
 	Listen      string     `default:"${brokers}" env:"BELFRY_LISTEN" help:"Address of the embedded broker."`

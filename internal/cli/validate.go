@@ -39,7 +39,8 @@ const heapGrowth = 30
 // Run validates job files.
 func (c *validateCmd) Run(ctx context.Context, s *session) error {
 	defer debug.SetGCPercent(debug.SetGCPercent(heapGrowth))
-	files, err := readFiles(ctx, s, c.Files)
+	found, err := readFiles(ctx, s, c.Files)
+	files := found.Read
 	if err != nil {
 		return err
 	}
@@ -135,7 +136,7 @@ func (c *validateCmd) show(s *session, answers []findingAnswer) error {
 }
 
 // readFiles reads files and folders, and names the entries that it skips.
-func readFiles(ctx context.Context, s *session, paths []string) ([]job.File, error) {
+func readFiles(ctx context.Context, s *session, paths []string) (app.Files, error) {
 	files, err := app.ReadFiles(ctx, slices.DeleteFunc(slices.Clone(paths), isStdin)...)
 	if err == nil && slices.ContainsFunc(paths, isStdin) {
 		var piped []job.File
@@ -151,7 +152,7 @@ func readFiles(ctx context.Context, s *session, paths []string) ([]job.File, err
 	if err != nil && ctx.Err() == nil {
 		err = usageError(err)
 	}
-	return files.Read, err
+	return files, err
 }
 
 // readSet reads files and folders into one set of jobs.
@@ -160,7 +161,7 @@ func readSet(ctx context.Context, s *session, paths []string) (job.Set, error) {
 	if err != nil {
 		return job.Set{}, err
 	}
-	return parseSet(files)
+	return parseSet(files.Read)
 }
 
 // parseSet reads job files into one set of jobs.
