@@ -230,7 +230,7 @@ func (f *Facts) busy() []problem {
 	slices.SortFunc(running, func(a, b Job) int { return cmp.Or(b.Running-a.Running, strings.Compare(a.Name, b.Name)) })
 	return f.byProblem(func(j *Job) problem {
 		switch {
-		case !j.Late || len(workers[j.Cluster]) == 0:
+		case !j.Late || !slices.ContainsFunc(workers[j.Cluster], j.Need.MetBy):
 			return problem{}
 		case slices.ContainsFunc(workers[j.Cluster], func(w *member.Heartbeat) bool { return j.Need.MetBy(w) && w.Runs.Unused+w.Heavy.Unused > 0 }):
 			return problem{

@@ -75,6 +75,9 @@ func troubleOf(ctx context.Context, from admin.Reader, j *admin.JobState, c admi
 		if t.Why = admin.FailureText("", ""); len(page.Letters) > 0 && page.Letters[0].Run != nil {
 			l := &page.Letters[0]
 			t.Run, t.Why = l.Run.ID, admin.FailureText(run.Why("", l.Outcome.WithoutOutput()), l.Outcome.Cause())
+			if l.Outcome == nil && l.Reason != "" { // it never started
+				t.Why = run.Words(l.Reason)
+			}
 		}
 	case admin.ConditionUnmet:
 	}
