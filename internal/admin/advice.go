@@ -27,6 +27,8 @@ type adviceFacts struct {
 	outputs, lacking []string
 	// settled says that its dead letter is not open, and manual that it was requested.
 	settled, manual bool
+	// noSuccess says that no due time of the period is known to have succeeded.
+	noSuccess bool
 }
 
 // gather reads the facts for Advice, and the repeats. cause is the run of the last blocker, or nil.
@@ -47,6 +49,9 @@ func (c *Chain) gather(ctx context.Context, from Reader, held, cause *ledger.Run
 		return err
 	}
 	c.gatherDefinitions(jobs)
+	if err := c.includeOwnPast(ctx, from, jobs); err != nil {
+		return err
+	}
 	if cause != nil {
 		f.settled, f.manual = !cause.DiscardedAt.IsZero(), cause.Trigger == run.TriggerManual
 	}
@@ -57,6 +62,24 @@ func (c *Chain) gather(ctx context.Context, from Reader, held, cause *ledger.Run
 	var outputs map[string]string
 	if last.Repeat, outputs, err = repeatOf(ctx, from, last.Job, due); last.Repeat != nil && last.Repeat.Succeeded {
 		f.lacking = slices.DeleteFunc(slices.Clone(f.outputs), func(name string) bool { _, ok := outputs[name]; return ok })
+	}
+	return err
+}
+
+// includeOwnPast extends the period of an unknown result back to the last success if its job has
+// depends_on_past. The due times in between would block its backfill.
+func (c *Chain) includeOwnPast(ctx context.Context, from Reader, jobs []JobStatus) error {
+	f, last := &c.facts, &c.Blockers[len(c.Blockers)-1]
+	f.noSuccess = f.period.From.Equal(f.period.To)
+	i := slices.IndexFunc(jobs, func(j JobStatus) bool { return j.Job.Job.Name == last.Job && j.Job.Job.DependsOnPast })
+	if i < 0 || last.Result != run.ResultUnknown {
+		return nil
+	}
+	list, err := from.Runs(ctx, RunFilter{Job: last.Job, States: []run.State{run.StateSucceeded}, Limit: 1})
+	if len(list.Runs) > 0 {
+		if next := jobs[i].dueTimes().Next(list.Runs[0].Due); !next.IsZero() && !next.After(f.period.To) {
+			f.period.From, f.noSuccess = next, true
+		}
 	}
 	return err
 }
@@ -202,6 +225,8 @@ func (c *Chain) reruns(b *Blocker) (advice []string) {
 		advice = []string{backfill([]string{b.Job}, f.period.To, "", "runs it again, for its outputs")}
 	case b.Repeat != nil:
 		return c.repair(b)
+	case b.Result == run.ResultUnknown && len(f.sources) == 1 && f.noSuccess: // --only-missed leaves out what a restore has lost
+		advice = []string{backfill(f.sources, f.period.From, "", "runs what has no known result, although that may have run before")}
 	case b.Result == run.ResultUnknown, b.Result == run.ResultNone:
 		advice = []string{backfill(f.sources, f.period.From, " --only-missed", "runs its due time")}
 	default:

@@ -260,7 +260,11 @@ func (m *move) records(ctx context.Context, states []shard.JobState) ([]*kgo.Rec
 	jobs, errJobs := m.latest(ctx, m.from.Names.Jobs(), m.to.Names.Jobs())
 	tokens, errTokens := m.latest(ctx, m.from.Names.Access(), m.to.Names.Access())
 	clusters := map[string]bool{}
+	m.done.Jobs = 0
 	for _, r := range jobs {
+		if len(r.Value) > 0 {
+			m.done.Jobs++
+		}
 		if j, err := topic.DecodeJob(r.Value); err == nil {
 			clusters[j.Job.Cluster] = true
 		}
@@ -273,21 +277,25 @@ func (m *move) records(ctx context.Context, states []shard.JobState) ([]*kgo.Rec
 			m.done.Tokens++
 		}
 	}
-	m.done.Jobs, m.done.Clusters = len(jobs), slices.Sorted(maps.Keys(clusters))
+	m.done.Clusters = slices.Sorted(maps.Keys(clusters))
 	return append(jobs, tokens...), errors.Join(errJobs, errTokens)
 }
 
-// latest returns the last record of each key in a topic of the folder, for the topic to.
+// latest returns the last record of each key in a topic of the folder, for the topic to. It keeps the
+// tombstones with headers, which stop a watched file from bringing its deleted job back.
 func (m *move) latest(ctx context.Context, from, to string) ([]*kgo.Record, error) {
 	byKey := map[string]*kgo.Record{}
 	err := kafka.ReadAll(ctx, m.from.Kafka, from, nil, kafka.ReadCommitted, func(r *kgo.Record) error {
-		if byKey[string(r.Key)] = (&kgo.Record{Topic: to, Key: r.Key, Value: r.Value, Headers: r.Headers}); len(r.Value) == 0 {
+		if byKey[string(r.Key)] = (&kgo.Record{Topic: to, Key: r.Key, Value: r.Value, Headers: r.Headers}); len(r.Value)+len(r.Headers) == 0 {
 			delete(byKey, string(r.Key))
 		}
 		return nil
 	})
 	return slices.Collect(maps.Values(byKey)), err
 }
+
+// upLeaves is how long an Up that was just restarted may still count as live.
+const upLeaves = 15 * time.Second
 
 // prepare makes the topics of the new Kafka, and returns when it is passive and has neither
 // jobs nor working schedulers. It marks no Kafka that has jobs.
@@ -315,6 +323,9 @@ func (m *move) prepare(ctx context.Context, clusters []string) (err error) {
 		})
 		if at < 0 {
 			return m.checkEmpty(ctx)
+		}
+		if roster.Members[at].ID == "up" && time.Until(limit) < schedulersWait-upLeaves {
+			return errors.New(`a "belfry up" serves the new Kafka, and only notices at its start that this is now passive; restart it, run this command again, and then restart it once more`)
 		}
 		if time.Now().After(limit) {
 			return fmt.Errorf("scheduler %s works on the new Kafka although that is marked passive; stop it", roster.Members[at].ID)

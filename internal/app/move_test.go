@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/belfry-cron/belfry/internal/admin/mutate"
 	"github.com/belfry-cron/belfry/internal/admin/query"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -121,6 +122,23 @@ func TestInterruptedMoveContinues(t *testing.T) {
 			require.ErrorContains(t, err, "would run in both places")
 		})
 	}
+}
+
+func TestDeletionOfAWatchedJobMoves(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	inFolder(t, dir, func(from *query.Topics) {
+		putJob(t, from)
+		deleted := &kgo.Record{Topic: from.Names.Jobs(), Key: []byte("gone"), Headers: []kgo.RecordHeader{{Key: "overrides_digest", Value: []byte("1")}}}
+		require.NoError(t, from.Client.ProduceSync(t.Context(), deleted).FirstErr())
+	})
+	_, to := newKafka(t)
+	done, err := Move(t.Context(), dir, to)
+	require.NoError(t, err)
+	require.Equal(t, 1, done.Jobs)
+	overrides, err := mutate.New(mutate.Options{Topics: to}).Overrides(t.Context())
+	require.NoError(t, err)
+	require.Contains(t, overrides, "gone")
 }
 
 func TestRefusedMoveMarksNothing(t *testing.T) {

@@ -59,6 +59,7 @@ func (t *term) load(ctx context.Context) error {
 	if err := t.clampOffsets(ctx, ends); err != nil {
 		return err
 	}
+	t.core.SetGaps(t.written.Gaps)
 	t.replayed = t.written.Jobs
 	t.intake.Resume(shard.Offsets{Jobs: t.written.Jobs, Commands: t.written.Commands, Events: t.written.Events})
 	if err := t.replay(ctx); err != nil {

@@ -20,7 +20,7 @@ func PassedAt(c *admin.Change, now time.Time) string {
 	case now.Sub(at) > shard.PastAtWindow:
 		return "its time has passed, so it will not run; give it a later time, or use belfry run"
 	}
-	return "its time has just passed; it runs now, unless its catch_up forbids that or the job was due or edited since then"
+	return "its time has just passed; it runs now, unless its catch_up forbids that or it may have run already"
 }
 
 // warnOfPassedAt adds those warnings to changes.

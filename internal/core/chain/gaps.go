@@ -39,7 +39,7 @@ func (f *Facts) lostAt(name string, at time.Time) bool {
 }
 
 // withoutUnknown leaves out the due times that may have run, and warns of them. It also warns of
-// failures from before a gap, which stay: otherwise none of them could ever be repaired.
+// those from before a gap, which stay: otherwise none of them could ever be repaired.
 func (p *planner) withoutUnknown(name string, due []time.Time) (kept []time.Time) {
 	var left, earlier []time.Time
 	var why, whyEarlier string
@@ -49,10 +49,11 @@ func (p *planner) withoutUnknown(name string, due []time.Time) (kept []time.Time
 			continue
 		}
 		kept = append(kept, at)
-		was := p.resultOf(name, at)
-		after := func(g run.Gap) bool {
-			return was.state == Failed && was.run != nil && !g.NothingRan && g.Reason != run.GapExpired && g.To.After(was.run.UpdatedAt())
+		known := at
+		if was := p.resultOf(name, at); was.run != nil {
+			known = was.run.UpdatedAt()
 		}
+		after := func(g run.Gap) bool { return !g.NothingRan && g.Reason != run.GapExpired && g.To.After(known) }
 		if i := slices.IndexFunc(p.Gaps[name], after); i >= 0 {
 			earlier, whyEarlier = append(earlier, at), p.Gaps[name][i].Words()
 		}
@@ -62,7 +63,7 @@ func (p *planner) withoutUnknown(name string, due []time.Time) (kept []time.Time
 			p.describe(name, left), why, name, left[0].Format(time.RFC3339), left[len(left)-1].Format(time.RFC3339))
 	}
 	if len(earlier) > 0 {
-		p.warn("%s failed before %s; if somebody has repeated it in between, there is no record of that", p.describe(name, earlier), whyEarlier)
+		p.warn("%s had not succeeded before %s; if somebody has run it in between, there is no record of that", p.describe(name, earlier), whyEarlier)
 	}
 	return kept
 }

@@ -35,6 +35,6 @@ func TestUnknownIsNotMissed(t *testing.T) {
 		"failure before a gap": {func(p past) {
 			gap(p, run.ReasonRestored, false)
 			p.ended("extract", run.StateDead, 1)
-		}, repair("extract"), "extract 1", "failed before an earlier backup was restored"},
+		}, repair("extract"), "extract 1", "had not succeeded before an earlier backup was restored"},
 	})
 }

@@ -161,11 +161,14 @@ func (s *Shard) since(applied, now time.Time) time.Time {
 // knows whether a deleted job of the same name has had that due time.
 const PastAtWindow = forgetAfter - time.Minute
 
+// SetGaps tells a new shard of the gaps in its ledger. A new @at in one of them does not run.
+func (s *Shard) SetGaps(gaps run.Gaps) { s.gaps = gaps }
+
 // includeAt moves since before the time of an @at that has just passed, if nothing of j is decided or
 // due from that time on.
 func (s *Shard) includeAt(j *shardJob, d definition, since, now time.Time) time.Time {
 	at, once := d.sched.Once()
-	if !once || at.After(since) || since.Sub(at) > PastAtWindow {
+	if !once || at.After(since) || since.Sub(at) > PastAtWindow || s.gaps.At(at) != nil {
 		return since
 	}
 	before := at.Add(-time.Millisecond)

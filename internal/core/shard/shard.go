@@ -97,6 +97,8 @@ type Shard struct {
 	// before, and treats later definitions as changes.
 	loaded   bool
 	loadedAt time.Time
+	// gaps are the periods in which jobs may have run that the shard does not know.
+	gaps run.Gaps
 }
 
 // New returns a shard with the states from the state topic. The definitions
