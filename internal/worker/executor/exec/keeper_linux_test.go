@@ -39,7 +39,7 @@ func daemons() map[string]string {
 		"session":         `setsid sh -c '` + `STAY & ' `,
 		"double fork":     `(setsid sh -c '(STAY >/dev/null 2>&1 &)' >/dev/null 2>&1 &)`,
 		"no environment":  `(env -i PATH="$PATH" STAY &)`,
-		"stray":           `(env -i PATH="$PATH" setsid sh -c '(STAY >/dev/null 2>&1 &)' >/dev/null 2>&1 &)`,
+		"stray":           `env -i PATH="$PATH" setsid sh -c '(STAY >/dev/null 2>&1 &)'`, // a parent in the background could be a known orphan
 		"kin of a known":  `(setsid sh -c '(sleep 1000 & env -i PATH="$PATH" STAY &)' >/dev/null 2>&1 &)`,
 		"below a stopped": `setsid sh -c 'STAY & kill -STOP $$' & `,
 	}
