@@ -131,6 +131,7 @@ func (o *HTTPOptions) listen(ctx context.Context) (net.Listener, string, error) 
 	if o.AnyPort && errors.Is(err, syscall.EADDRINUSE) {
 		host, _, _ := net.SplitHostPort(o.Addr) // cannot fail: listening succeeded with it
 		listener, err = new(net.ListenConfig).Listen(ctx, "tcp", net.JoinHostPort(host, "0"))
+		o.PublicURL = "" // it leads to whatever has the port
 	}
 	if err != nil {
 		return nil, "", fmt.Errorf("serving pages and the API: %w; choose another --http", err)

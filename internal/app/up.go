@@ -57,6 +57,8 @@ type UpOptions struct {
 	// empty address there is neither. People who open the URL passed to OnServe
 	// act as Who.
 	HTTP HTTPOptions
+	// OIDC is the login provider, or nil.
+	OIDC *auth.OIDC
 	// Notices are the targets of notices. If it is nil, none are delivered.
 	Notices *notify.Settings
 	Who     access.Principal
@@ -192,10 +194,11 @@ func (o *UpOptions) serve(ctx context.Context, n *process, b *broker.Broker, ens
 		}
 		n.stack.push("folder of the history", func(context.Context) error { return os.RemoveAll(data) })
 	}
-	url, err := n.startServer(ctx, serving{HTTPOptions: o.HTTP, data: data, key: key, local: &o.Who, notices: o.Notices, ensure: ensure})
+	url, err := n.startServer(ctx, serving{HTTPOptions: o.HTTP, data: data, key: key, oidc: o.OIDC, local: &o.Who, notices: o.Notices, ensure: ensure})
 	if err != nil {
 		return err
 	}
+	url = withHostName(url)
 	defer func() { o.OnServe(auth.OneTimeURL(url, key, time.Now())) }()
 	if o.Dir == "" {
 		return nil

@@ -23,18 +23,23 @@ type serverCmd struct {
 	connection `set:"wait=2m"`
 	role
 
-	HTTP       string   `name:"http" default:"${http}" placeholder:"HOST:PORT" env:"BELFRY_HTTP" help:"Address of the web interface and the API."`
-	Data       string   `default:"belfry-server" placeholder:"DIR" env:"BELFRY_DATA" help:"Folder for the server's copy of the data. Each server has its own, and rebuilds it if necessary."`
-	HTTPCert   string   `name:"http-cert" placeholder:"FILE" predictor:"file" env:"BELFRY_HTTP_CERT" help:"TLS certificate (PEM)."`
-	HTTPKey    string   `name:"http-key" placeholder:"FILE" predictor:"file" env:"BELFRY_HTTP_KEY" help:"Key of the TLS certificate (PEM)."`
-	HTTPPlain  bool     `name:"http-plain" env:"BELFRY_HTTP_PLAIN" help:"Allow connections from other hosts without encryption."`
-	Proxy      []string `placeholder:"ADDRESS" env:"BELFRY_PROXY" help:"Addresses or networks of reverse proxies that handle TLS. Other hosts can then not connect."`
-	PublicURL  string   `name:"public-url" placeholder:"URL" env:"BELFRY_PUBLIC_URL" help:"URL by which people reach the server, such as https://belfry.example.org or https://example.org/cron."`
-	Host       []string `placeholder:"NAME" env:"BELFRY_HOST" help:"Further host names of the server."`
-	SessionKey string   `name:"session-key" placeholder:"FILE" predictor:"file" env:"BELFRY_SESSION_KEY" help:"File with at least 32 random bytes to sign sessions. Servers with the same name must share it (default: each creates its own)."`
+	HTTP       string `name:"http" default:"${http}" placeholder:"HOST:PORT" env:"BELFRY_HTTP" help:"Address of the web interface and the API."`
+	Data       string `default:"belfry-server" placeholder:"DIR" env:"BELFRY_DATA" help:"Folder for the server's copy of the data. Each server has its own, and rebuilds it if necessary."`
+	SessionKey string `name:"session-key" placeholder:"FILE" predictor:"file" env:"BELFRY_SESSION_KEY" help:"File with at least 32 random bytes to sign sessions. Servers with the same name must share it (default: each creates its own)."`
 
+	webFlags
 	historyFlag
 	targets
+}
+
+// webFlags say how people reach the web interface and log in. The commands server and up share them.
+type webFlags struct {
+	HTTPCert  string   `name:"http-cert" placeholder:"FILE" predictor:"file" env:"BELFRY_HTTP_CERT" help:"TLS certificate (PEM)."`
+	HTTPKey   string   `name:"http-key" placeholder:"FILE" predictor:"file" env:"BELFRY_HTTP_KEY" help:"Key of the TLS certificate (PEM)."`
+	HTTPPlain bool     `name:"http-plain" env:"BELFRY_HTTP_PLAIN" help:"Allow connections from other hosts without encryption."`
+	Proxy     []string `placeholder:"ADDRESS" env:"BELFRY_PROXY" help:"Addresses or networks of reverse proxies that handle TLS. Other hosts can then not connect."`
+	PublicURL string   `name:"public-url" placeholder:"URL" env:"BELFRY_PUBLIC_URL" help:"URL by which people reach the server, such as https://belfry.example.org or https://example.org/cron."`
+	Host      []string `placeholder:"NAME" env:"BELFRY_HOST" help:"Further host names of the server."`
 
 	OIDCIssuer     string   `name:"oidc-issuer" placeholder:"URL" env:"BELFRY_OIDC_ISSUER" help:"OpenID Connect provider for logins."`
 	OIDCClient     string   `name:"oidc-client" placeholder:"ID" env:"BELFRY_OIDC_CLIENT" help:"Client ID of Belfry at the provider."`
@@ -56,11 +61,7 @@ func (serverCmd) Help() string {
 
 // Run runs a server until it is interrupted.
 func (c *serverCmd) Run(ctx context.Context, s *session) error {
-	http, err := c.options()
-	if err != nil {
-		return usageError(err)
-	}
-	oidc, err := c.oidc(&http)
+	http, oidc, err := c.web(c.HTTP)
 	if err != nil {
 		return usageError(err)
 	}
@@ -84,19 +85,23 @@ func (c *serverCmd) Run(ctx context.Context, s *session) error {
 	})
 }
 
-// options returns the HTTP options.
-func (c *serverCmd) options() (app.HTTPOptions, error) {
+// web returns the HTTP options for an address, and the OIDC provider if there is one.
+func (c *webFlags) web(addr string) (app.HTTPOptions, *auth.OIDC, error) {
 	o := app.HTTPOptions{
-		Addr: c.HTTP, CertFile: c.HTTPCert, KeyOfCert: c.HTTPKey, PublicURL: c.PublicURL, Hosts: c.Host, Plain: c.HTTPPlain,
+		Addr: addr, CertFile: c.HTTPCert, KeyOfCert: c.HTTPKey, PublicURL: c.PublicURL, Hosts: c.Host, Plain: c.HTTPPlain,
 	}
 	for _, text := range c.Proxy {
 		p, err := network(text)
 		if err != nil {
-			return o, err
+			return o, nil, err
 		}
 		o.Proxies = append(o.Proxies, p)
 	}
-	return o, o.Check()
+	if err := o.Check(); err != nil {
+		return o, nil, err
+	}
+	oidc, err := c.oidc(&o)
+	return o, oidc, err
 }
 
 // network parses an address or a network.
@@ -112,7 +117,7 @@ func network(text string) (netip.Prefix, error) {
 }
 
 // oidc returns the settings of the OIDC provider, or nil.
-func (c *serverCmd) oidc(http *app.HTTPOptions) (*auth.OIDC, error) {
+func (c *webFlags) oidc(http *app.HTTPOptions) (*auth.OIDC, error) {
 	if c.OIDCIssuer == "" {
 		if c.OIDCClient != "" || len(c.OIDCGrant) > 0 {
 			return nil, fmt.Errorf("--oidc-client and --oidc-grant need --oidc-issuer")

@@ -13,6 +13,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/app"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/cli/settings"
+	"github.com/belfry-cron/belfry/internal/server/auth"
 )
 
 // upWait is how long the embedded broker may take to start.
@@ -29,6 +30,7 @@ type upCmd struct {
 	HTTP        string     `name:"http" default:"${http}" placeholder:"HOST:PORT" env:"BELFRY_HTTP" help:"Address of the web interface and the API; \"\" turns them off. If the default port is in use, Belfry chooses another one."`
 	Quiet       bool       `short:"q" env:"BELFRY_QUIET" help:"Do not log each run."`
 	Verbose     bool       `short:"v" env:"BELFRY_VERBOSE" help:"Show the log and each run on a terminal too."`
+	webFlags
 	targets
 	historyFlag
 	leadFlag
@@ -75,11 +77,9 @@ func (c *upCmd) Run(ctx context.Context, s *session) error {
 	if node.Settings.MicroVM, err = c.machines(); err != nil {
 		return err
 	}
-	http := app.HTTPOptions{Addr: c.HTTP, AnyPort: c.HTTP == defaultHTTP}
-	if c.HTTP != "" {
-		if err := http.Check(); err != nil {
-			return usageError(err)
-		}
+	http, oidc, err := c.pages()
+	if err != nil {
+		return usageError(err)
 	}
 	notices, err := c.load()
 	if err != nil {
@@ -105,7 +105,7 @@ func (c *upCmd) Run(ctx context.Context, s *session) error {
 			s.log.Info("listening", "brokers", brokers, "data", c.Dir)
 		},
 		OnSchedule: lines.scheduled, OnRun: lines.ran,
-		HTTP: http, Who: localPrincipal(), Notices: notices,
+		HTTP: http, OIDC: oidc, Who: localPrincipal(), Notices: notices,
 		OnServe: func(url string) {
 			pages = url
 			s.log.Info("open this URL for the web interface; it works once, and \"belfry open\" prints another", "pages", url)
@@ -117,6 +117,16 @@ func (c *upCmd) Run(ctx context.Context, s *session) error {
 		},
 	})
 	return explainUp(err)
+}
+
+// pages returns the settings of the web interface, which are empty if it is turned off.
+func (c *upCmd) pages() (app.HTTPOptions, *auth.OIDC, error) {
+	if c.HTTP == "" {
+		return app.HTTPOptions{}, nil, nil
+	}
+	http, oidc, err := c.web(c.HTTP)
+	http.AnyPort = c.HTTP == defaultHTTP
+	return http, oidc, err
 }
 
 // explainUp adds advice to the errors that are particular to up.

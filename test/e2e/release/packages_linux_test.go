@@ -109,7 +109,7 @@ func testInstalled(t *testing.T, root, zshFolder string) {
 	require.FileExists(t, filepath.Join(root, "usr/share/doc/belfry/licenses/htmx.LICENSE"))
 	user := newUser(t, binary)
 	t.Run("units", func(t *testing.T) {
-		for _, name := range []string{"belfry-scheduler", "belfry-server", "belfry-worker@"} {
+		for _, name := range []string{"belfry-scheduler", "belfry-server", "belfry-worker@", "belfry-up"} {
 			unit := read(t, root, "usr/lib/systemd/system", name+".service")
 			start := regexp.MustCompile(`(?m)^ExecStart=.*$`).FindString(unit)
 			paths := regexp.MustCompile(`/(usr|etc)/\S+`).FindAllString(start, -1)
@@ -119,7 +119,9 @@ func testInstalled(t *testing.T, root, zshFolder string) {
 				require.NoError(t, err, name)
 			}
 			account := regexp.MustCompile(`(?m)^User=(.*)$`).FindStringSubmatch(unit)[1]
-			require.Contains(t, read(t, root, "usr/lib/sysusers.d/belfry.conf"), "\nu "+account+" ")
+			if name != "belfry-up" { // which runs as root
+				require.Contains(t, read(t, root, "usr/lib/sysusers.d/belfry.conf"), "\nu "+account+" ")
+			}
 		}
 		user.run(t, binary, "version", "--config", filepath.Join(root, "etc/belfry/belfry.yaml"))
 	})

@@ -73,6 +73,7 @@ func TestUnits(t *testing.T) {
 		{"kill", func(t *testing.T) { keepsAcross(t, "kill -KILL "+property(t, worker, "MainPID")) }},
 		{"stop", stop},
 		{"signal to all", signalToAll},
+		{"up", up},
 	} {
 		if !t.Run(step.name, step.run) {
 			t.Log(sh(t, "journalctl --no-pager --no-hostname -n 40 -u 'belfry*' | cut -c1-300; systemd-cgls --no-pager -l"))
@@ -168,6 +169,25 @@ func signalToAll(t *testing.T) {
 	require.Contains(t, sh(t, "belfry runs --job polite -o json"), `"interrupted"`)
 }
 
+// up replaces the three units by that of belfry up, which root's commands must find without any setting.
+func up(t *testing.T) {
+	t.Setenv("HOME", "/root")
+	sh(t, "systemctl stop "+units+`
+		printf 'limits: required\npublic_url: https://cron.example.org\n' >/etc/belfry/belfry.yaml
+		systemctl enable --now belfry-up`)
+	awaitPorts(t, "9396")
+	site.Await(t, patience, "the job files", func() bool { return strings.Contains(sh(t, "belfry jobs"), "greedy") })
+	require.Contains(t, sh(t, "belfry open --dir /var/lib/belfry"), "https://cron.example.org/")
+	sh(t, "rm /tmp/lingers.pid")
+	require.Contains(t, start(t, "lingers")(), "succeeded")
+	require.Equal(t, "nobody", sh(t, "stat -c %U /tmp/lingers.pid"))
+	sh(t, "systemctl restart belfry-up")
+	awaitPorts(t, "9396")
+	require.Equal(t, "0", property(t, "belfry-up", "NRestarts"))
+	requireLingering(t)
+	require.Contains(t, start(t, "greedy")(), outOfMemory)
+}
+
 // install installs the binary and the units in a folder of the payload.
 func install(t *testing.T, version string) {
 	sh(t, `cd "/mnt/$1"; install -m 755 belfry /usr/bin/ && install -m 644 *.service /etc/systemd/system/; systemctl daemon-reload`, version)
@@ -180,7 +200,12 @@ func property(t *testing.T, unit, name string) string {
 // awaitReady waits until all three roles are ready, on the ports that the units name.
 func awaitReady(t *testing.T) {
 	t.Helper()
-	for _, port := range []string{"9393", "9394", "9395"} {
+	awaitPorts(t, "9393", "9394", "9395")
+}
+
+func awaitPorts(t *testing.T, ports ...string) {
+	t.Helper()
+	for _, port := range ports {
 		site.Await(t, patience, "/readyz on port "+port, func() bool {
 			answer, err := (&http.Client{Timeout: patience}).Get("http://127.0.0.1:" + port + "/readyz")
 			return err == nil && answer.Body.Close() == nil && answer.StatusCode == http.StatusOK
