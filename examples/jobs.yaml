@@ -43,6 +43,9 @@ blackouts:
     weekly: sun 03:00..03:15
     timezone: Europe/Berlin
 
+# Locks keep jobs apart. The number says how many runs may hold one at a time.
+locks: {database: 1}
+
 jobs:
   # A job needs a name and a command. It also needs a schedule, unless it only runs on
   # request. If the command is a single string, /bin/sh -c runs it.
@@ -310,6 +313,23 @@ jobs:
     depends_on_past: true
     catch_up: {policy: all}
     command: echo "balance of $BELFRY_DUE"
+
+  # One run on every worker, two hosts at a time. Without hosts, all workers that match take part.
+  - name: rotate-logs
+    schedule: "@daily"
+    command: echo "rotating on $BELFRY_WORKER"
+    each: worker
+    hosts: [web1, web2, web3]
+    max_parallel: 2
+    stop_on_failure: true
+    timeout: 10m
+    paused: true
+
+  # This job never runs together with another one that takes the same lock.
+  - name: db/dump
+    schedule: "@daily"
+    command: echo "dumping with the fence $BELFRY_LOCK_FENCE"
+    lock: database
 
   # Long or compute-heavy runs take slots of their own (--heavy-slots), so that the
   # other jobs never wait for them.

@@ -47,7 +47,7 @@ func HasHiddenValues(j *job.Job) bool {
 	return hidden.Digest() == j.Digest() && marked.Digest() != j.Digest()
 }
 
-// ExportFile is a job file in parts: Head has the clusters and calendars, and Entries the list of jobs.
+// ExportFile is a job file in parts: Head has the clusters, calendars and locks, and Entries the list of jobs.
 type ExportFile struct {
 	Head    string
 	Entries []string
@@ -73,6 +73,7 @@ func NewExportFile(jobs []job.Job) ExportFile {
 		f.Head = "clusters: [" + strings.Join(slices.Compact(clusters), ", ") + "]\n"
 	}
 	f.Head += strings.TrimSuffix(all.YAML(), "jobs:\n"+all.YAMLEntry()) // what remains are the calendars
+	f.Head += job.LocksYAML(jobs)
 	return f
 }
 

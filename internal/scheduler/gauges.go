@@ -101,7 +101,7 @@ func (s *scheduler) overdue(value func(overdue) float64) map[string]float64 {
 
 // waitingReasons returns the reasons for which shards hold runs back.
 func waitingReasons() []string {
-	return slices.DeleteFunc(run.Reasons(), func(reason string) bool { return !run.HeldBack(reason) })
+	return slices.DeleteFunc(run.Reasons(), func(reason string) bool { return !run.HeldBack(reason) && !run.AwaitsTurn(reason) })
 }
 
 // waiting adds up the runs that the shards hold back, by reason.

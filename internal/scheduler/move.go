@@ -45,7 +45,7 @@ func Export(ctx context.Context, k kafka.Options, names topic.Names) ([]shard.Jo
 		st.Links.Resend() // unread signals stay behind
 		for i := range st.Active {
 			switch a := &st.Active[i]; {
-			case a.State == run.StateClaimed, a.State == run.StateStarted:
+			case a.State == run.StateClaimed, a.State == run.StateStarted && a.FanOut == nil:
 				return nil, fmt.Errorf("%w: %s of %s, which may be running", ErrHeld, a.ID, st.Job)
 			case a.State == run.StateQueued && a.Recall == "" && a.Cancel == "": // the next owner withdraws the others
 				a.State = run.StateWaiting

@@ -204,7 +204,7 @@ func (r *shardReset) endUnfinished(ctx context.Context) error {
 	for _, last := range open {
 		ev := run.Event{
 			Type: run.EventEnded, Job: last.Job, Run: last.Run, Cluster: last.Cluster, Due: last.Due, Attempt: last.Attempt, Fence: last.Fence,
-			Trigger: last.Trigger, Backfill: last.Backfill, At: r.Now, By: r.Cause.by(), Reason: string(r.Cause),
+			Trigger: last.Trigger, Backfill: last.Backfill, Parent: last.Parent, Host: last.Host, At: r.Now, By: r.Cause.by(), Reason: string(r.Cause),
 		}
 		switch {
 		case last.Type == run.EventBackfill:
@@ -262,7 +262,7 @@ func (r *shardReset) writeStates(ctx context.Context) error {
 		r.record.Gaps = r.record.Gaps.With(r.gap())
 	}
 	for name, st := range r.states {
-		st.Active, st.Deferred, st.Backfills = nil, nil, nil
+		st.Active, st.Deferred, st.Backfills, st.Lock = nil, nil, nil, nil
 		st.Links.Reset(r.Now)
 		st.Through, st.Step, st.Paused = r.Now, r.step, st.Paused || r.Cause == Moved
 		st.Fence = max(st.Fence, r.Now.UnixMicro()) // as for a new job, above all that were given

@@ -19,7 +19,7 @@ func (w *worker) execute(ctx context.Context, e claim.Exec, decided claim.Now) {
 	r := e.Run
 	secrets, missing := w.lookUp(ctx, &r)
 	a := executor.Attempt{Action: r.Action, SecretValues: secrets, Values: r.Values, Identity: executor.Identity{
-		Job: r.Job, RunID: string(r.ID), Attempt: r.Attempt, Due: r.Due, DueOffset: r.DueOffset, Fence: r.Fence, Cluster: r.Cluster,
+		Job: r.Job, RunID: string(r.ID), Attempt: r.Attempt, Due: r.Due, DueOffset: r.DueOffset, Fence: r.Fence, Cluster: r.Cluster, Worker: w.o.Name,
 	}}
 	if w.mayOutliveKeeper(&r) {
 		w.lastHeartbeat.withhold(r.Key())

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -96,7 +95,7 @@ func (s *State) returnWaiting(q *queue, now Now, out *effects) {
 	var plain, labelled []*held
 	for _, share := range q.fair.turns {
 		for _, h := range share.waiting {
-			if len(share.waiting) > free || h.unconfirmed || h.run.Hops >= maxReturns || h.waited(now) < h.patience() {
+			if len(share.waiting) > free || h.unconfirmed || h.run.Host != "" || h.run.Hops >= maxReturns || h.waited(now) < h.patience() {
 				break
 			}
 			if len(h.run.RunsOn) == 0 {
@@ -243,7 +242,7 @@ func (s *State) Wake(now Now) (time.Duration, bool) {
 }
 
 func (s *State) wakeFor(q *queue, h *held, now Now, w *wake) {
-	if h.stage == running && h.run.OnLost == job.LostRetry && h.killState == "" {
+	if h.stage == running && h.run.EndsOutOfTouch() && h.killState == "" {
 		w.after(HeartbeatLost - s.heartbeatAge(now) + 1)
 	}
 	if h.retry && h.mayResend() {

@@ -79,6 +79,9 @@ func (s *State) decide(q *queue, p *Polled, now Now) Verdict {
 	if reason, asked := s.recalls.reasonFor(p.Run.Key()); asked {
 		return Verdict{Event: run.EventDropped, Reason: reason}
 	}
+	if p.Run.Host != "" && p.Run.Host != s.cfg.Name { // the partition has a new owner
+		return Verdict{Event: run.EventReturned, Reason: run.ReasonNoLabel}
+	}
 	if _, offered := s.cfg.Executors[p.Run.Kind()]; !offered {
 		return Verdict{Event: run.EventReturned, Reason: run.ReasonNoIsolation}
 	}

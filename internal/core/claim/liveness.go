@@ -3,7 +3,6 @@ package claim
 import (
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -80,7 +79,7 @@ func (s *State) noticeSilence(now Now, out *effects) {
 	}
 	for _, q := range s.queues() {
 		for _, h := range q.taken {
-			if h.run.OnLost == job.LostRetry {
+			if h.run.EndsOutOfTouch() {
 				s.kill(h, run.StateLost, run.ReasonOutOfTouch, out)
 			}
 		}

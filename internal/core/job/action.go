@@ -177,7 +177,7 @@ const (
 	Version2 = 2 // virtual machines and secrets
 	Version3 = 3 // calls, containers, runs_on and params
 	Version4 = 4 // needs and outputs
-	Version5 = 5 // depends_on_past, and on: any_failure
+	Version5 = 5 // depends_on_past, on: any_failure, each and lock
 
 	// NewestVersion is the newest that this release reads.
 	NewestVersion = Version5

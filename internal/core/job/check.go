@@ -49,7 +49,8 @@ type checker struct {
 	zones     map[string]zoned
 	schedules map[expression]*schedule.Schedule
 	calendars Calendars
-	table     *FieldTable // nil until the second job
+	locks     map[string]lockDefinition // nil unless job files are read
+	table     *FieldTable               // nil until the second job
 	findings  []finding
 	bytes     int // an upper bound of the job's texts, before they are escaped
 }
@@ -80,6 +81,8 @@ func (c *checker) check(j *Job) []finding {
 	c.labels(j.Labels)
 	c.notify(j)
 	c.needs(j)
+	c.each(j)
+	c.lock(j)
 	c.declared(c.table.Of(j), "")
 	c.combinations(j)
 	c.size(j)
@@ -349,7 +352,7 @@ func (c *checker) value(prefix string, f *Field) {
 
 // combinations checks the policies that depend on each other.
 func (c *checker) combinations(j *Job) {
-	if j.MaxParallel > 1 && j.MaxParallel <= MaxUnfinished && j.Overlap == OverlapReplace {
+	if j.MaxParallel > 1 && j.MaxParallel <= MaxUnfinished && j.Overlap == OverlapReplace && j.Each == "" {
 		c.fail("max_parallel", "with overlap: replace, only one run is in progress at a time", "remove max_parallel, or choose another overlap")
 	}
 	if b := j.RetryBackoff; b.Max < b.Initial {

@@ -105,6 +105,7 @@ func (d *draft) where(field string) span {
 
 // finish sets the defaults that depend on the whole job, and checks the job.
 func (d *draft) finish(c *checker) []Problem {
+	d.job.LockPermits = c.locks[d.job.Lock].permits
 	d.job.settle(c.table, false)
 	return d.problems(c.check(&d.job))
 }

@@ -39,7 +39,8 @@ func IsOtherJSON(f File) bool {
 		Clusters  jsontext.Value `json:"clusters"`
 		Calendars jsontext.Value `json:"calendars"`
 		Blackouts jsontext.Value `json:"blackouts"`
+		Locks     jsontext.Value `json:"locks"`
 	}
 	err := json.Unmarshal(data, &keys, jsontext.AllowDuplicateNames(true), json.MatchCaseInsensitiveNames(true))
-	return err == nil && len(keys.Jobs)+len(keys.Clusters)+len(keys.Calendars)+len(keys.Blackouts) == 0
+	return err == nil && len(keys.Jobs)+len(keys.Clusters)+len(keys.Calendars)+len(keys.Blackouts)+len(keys.Locks) == 0
 }

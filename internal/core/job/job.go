@@ -37,6 +37,11 @@ type Job struct {
 	Needs               []Need            `json:"needs,omitempty"`
 	NeedsTimeout        time.Duration     `json:"needs_timeout_ms,omitzero"`
 	DependsOnPast       bool              `json:"depends_on_past,omitzero"`
+	Each                Each              `json:"each,omitempty"`
+	Hosts               []string          `json:"hosts,omitempty"`
+	StopOnFailure       bool              `json:"stop_on_failure,omitzero"`
+	Lock                string            `json:"lock,omitempty"`
+	LockPermits         int               `json:"lock_permits,omitzero"`
 	Labels              map[string]string `json:"labels,omitempty"`
 	Paused              bool              `json:"paused,omitzero"`
 	Source              string            `json:"source,omitempty"`
@@ -68,6 +73,7 @@ func (j *Job) Fields(yield func(Field) bool) {
 		},
 		{Name: "cluster", Value: &j.Cluster, Max: MaxCluster, RecordLimit: MaxCluster, Unset: "the first cluster", Help: "The cluster whose workers run the job."},
 		{Value: &j.Action},
+		{Value: (*hostFields)(j)},
 		{Name: "retries", Value: &j.Retries, Max: MaxRetries, Unset: "`0`", Help: "The number of attempts after the first."},
 		{Name: "retry_backoff", Value: &j.RetryBackoff, Help: "The wait before the next attempt."},
 		{
@@ -77,7 +83,7 @@ func (j *Job) Fields(yield func(Field) bool) {
 		{Name: "catch_up", Value: &j.CatchUp, Help: "What happens to due times that passed without a scheduler or without a worker."},
 		{
 			Name: "max_parallel", Value: &j.MaxParallel, Min: 1, Max: MaxUnfinished, Hint: "leave the field out for no limit", Unset: "no limit with `overlap: allow`, else `1`",
-			Help: "How many runs may be in progress before `overlap` decides about further ones. With `allow` and `queue`, these wait.",
+			Help: "How many runs may be in progress before `overlap` decides about further ones. With `allow` and `queue`, these wait. With `each`, it counts hosts.",
 		},
 		{
 			Name: "max_unfinished", Value: &j.MaxUnfinished, Min: 1, Max: MaxUnfinished, Hint: "leave the field out for the maximum", Unset: "the maximum",
@@ -145,8 +151,11 @@ const (
 func (Class) words() []string { return wordsOf(ClassNormal, ClassHeavy) }
 
 // AtOnce returns how many runs of the job may be unfinished at a time before Overlap decides
-// about further ones, and 0 if there may be any number.
+// about further ones, and 0 if there may be any number. With Each, Overlap decides host by host instead.
 func (j *Job) AtOnce() int {
+	if j.Each != "" {
+		return 0
+	}
 	switch j.Overlap {
 	case OverlapAllow:
 		return j.MaxParallel

@@ -56,7 +56,7 @@ func ParseAll(files []File) (Set, Problems) {
 
 func newParse() *parse {
 	return &parse{
-		named: map[string]named{}, files: map[string]bool{},
+		named: map[string]named{}, files: map[string]bool{}, locks: map[string]lockDefinition{},
 		calendars: map[string]*definition{}, icals: map[string]*icalFile{}, said: map[Problem]bool{},
 	}
 }
@@ -72,6 +72,7 @@ func (p *parse) read(files []File) {
 		p.set.Clusters = DefaultClusters()
 	}
 	p.checker = newChecker(p.set.Clusters)
+	p.checker.locks = p.locks
 	p.readCalendars()
 	for _, d := range p.documents {
 		if y, ok := d.(*yamlFile); ok {
@@ -101,6 +102,7 @@ type parse struct {
 	checker   *checker
 	named     map[string]named
 	files     map[string]bool
+	locks     map[string]lockDefinition
 
 	reading *source // the file whose jobs are being read
 	earlier int     // the failures before it
@@ -192,6 +194,7 @@ func (p *parse) open(f File) {
 		}
 		p.fail(y.open()...)
 		p.openCalendars(y)
+		p.openLocks(y)
 		for _, cluster := range y.clusters {
 			if !slices.Contains(p.set.Clusters, cluster) {
 				p.set.Clusters = append(p.set.Clusters, cluster)

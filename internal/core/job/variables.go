@@ -7,14 +7,18 @@ const VariablePrefix = "BELFRY_"
 
 // OwnVariables returns the names of the variables that Belfry gives to a command, apart from the
 // outputs of other jobs.
-func (a *Action) OwnVariables() []string {
+func (j *Job) OwnVariables() []string {
 	names := []string{
 		"BELFRY_JOB", "BELFRY_RUN_ID", "BELFRY_ATTEMPT", "BELFRY_DUE", "BELFRY_DUE_LOCAL", "BELFRY_DUE_DATE", "BELFRY_FENCE", "BELFRY_CLUSTER",
+		"BELFRY_WORKER",
 	}
-	for _, name := range a.Params.Names() {
+	if j.Lock != "" {
+		names = append(names, "BELFRY_LOCK_FENCE")
+	}
+	for _, name := range j.Params.Names() {
 		names = append(names, ParamVariable(name))
 	}
-	if len(a.Outputs) > 0 {
+	if len(j.Outputs) > 0 {
 		names = append(names, "BELFRY_OUTPUT")
 	}
 	return names

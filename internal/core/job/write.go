@@ -9,7 +9,7 @@ import (
 	"unicode"
 )
 
-// YAML returns a job file with j, its cluster and its calendars. Parse reads j from it, except for what job
+// YAML returns a job file with j, its cluster, its calendars and its lock. Parse reads j from it, except for what job
 // files cannot say: the source, the signature, unknown fields, and recurring events of several
 // days.
 func (j Job) YAML() string {
@@ -18,6 +18,7 @@ func (j Job) YAML() string {
 		w.line(0, "clusters: ["+scalarOf(j.Cluster)+"]")
 	}
 	w.calendars(slices.Concat(j.OnlyOn, j.ExceptOn))
+	w.b.WriteString(LocksYAML([]Job{j}))
 	w.line(0, "jobs:")
 	return w.b.String() + j.YAMLEntry()
 }

@@ -12,13 +12,14 @@ import (
 )
 
 // yamlFile is an opened document of a YAML job file: a mapping with the keys
-// clusters, calendars, blackouts, defaults and jobs.
+// clusters, calendars, blackouts, locks, defaults and jobs.
 type yamlFile struct {
 	source    *source
 	root      *node
 	clusters  []string
 	calendars *node
 	blackouts *node
+	locks     *node
 	defaults  *node
 	jobs      *node
 
@@ -105,7 +106,7 @@ func (y *yamlFile) open() []Problem {
 	fail := func(at span, field, message, hint string) {
 		ps = append(ps, y.source.problem(at, field, message, hint))
 	}
-	keys := []string{"clusters", "calendars", "blackouts", "defaults", "jobs"}
+	keys := []string{"clusters", "calendars", "blackouts", "locks", "defaults", "jobs"}
 	if y.root.kind != mapping {
 		fail(y.root.at, "", "expected a mapping with the keys "+strings.Join(keys, ", ")+", found "+y.root.found(), "")
 		return ps
@@ -122,6 +123,9 @@ func (y *yamlFile) open() []Problem {
 		case "blackouts":
 			hasOthers = true
 			y.blackouts = expect(kv, list, "write [] for none", fail)
+		case "locks":
+			hasOthers = true
+			y.locks = expect(kv, mapping, "names of locks, each with its permits, as in {mysql: 1}", fail)
 		case "defaults":
 			y.defaults = expect(kv, mapping, "write {} for none", fail)
 		case "jobs":
@@ -325,6 +329,10 @@ func (y *yamlFile) rest(p *parse, n int, ofItem []Problem, yield func(int, *node
 func (d *draft) checkDefaults(c *checker) []Problem {
 	j := d.job
 	j.Name, j.Command, j.Schedule = "defaults", []string{"true"}, "@daily" // each job sets its own
+	j.LockPermits = c.locks[j.Lock].permits
+	if j.Each != "" || len(j.Hosts) > 0 || j.StopOnFailure { // each job may add what these require
+		j.Each, j.MaxParallel, j.Timeout = cmp.Or(j.Each, EachWorker), cmp.Or(j.MaxParallel, 1), cmp.Or(j.Timeout, MaxDuration)
+	}
 	j.dropUnused(nil)
 	j.settle(nil, false)
 	findings := slices.DeleteFunc(c.check(&j), func(f finding) bool {

@@ -44,6 +44,7 @@ func File() []byte {
 		"clusters":  list(text()).about("The groups of workers. Default: " + strings.Join(job.DefaultClusters(), ", ") + "."),
 		"calendars": mapping(list(anyOf(days, rule))).about("Named sets of days for only_on and except_on."),
 		"blackouts": list(blackout).about("Periods in which no job is due."),
+		"locks":     mapping(number("integer", &job.Field{Min: 1, Max: job.MaxPermits})).about("The locks that jobs can take, each with its number of permits."),
 		"defaults":  extensible(object(defaults)).about("Fields for all jobs of this file."),
 		"jobs":      list(schema{"$ref": "#/definitions/job"}).about("The jobs."),
 	}))

@@ -101,12 +101,12 @@ func (c *checker) limits(s *subject) {
 	if s.gap == 0 {
 		return
 	}
-	kind := s.Kind().Properties()
-	if s.AtOnce() == 0 && s.Timeout == 0 && kind.DefaultTimeout > s.gap {
+	kind, unbounded := s.Kind().Properties(), s.Overlap == job.OverlapAllow && s.MaxParallel == 0
+	if unbounded && s.Timeout == 0 && kind.DefaultTimeout > s.gap {
 		c.found(s, NoTimeout, "schedule", fmt.Sprintf("due every %s, and without a timeout a request waits %s for its answer", plain(s.gap), plain(kind.DefaultTimeout)),
 			"set a shorter timeout, or overlap: skip")
 	}
-	if s.AtOnce() == 0 && !kind.Transactional && s.Timeout > s.gap {
+	if unbounded && !kind.Transactional && s.Timeout > s.gap {
 		at := int((s.Timeout + s.gap - 1) / s.gap)
 		// Report it at the schedule, because the timeout is often a default.
 		c.found(s, Overlapping, "schedule", fmt.Sprintf("due every %s, and a run may take %s: up to %d of them at once", plain(s.gap), plain(s.Timeout), at),

@@ -57,6 +57,15 @@ func NeedOf(a *job.Action) Need {
 	return n
 }
 
+// NeedOfJob is like NeedOf, with what the job adds to the runs of its action.
+func NeedOfJob(j *job.Job) Need {
+	n := NeedOf(&j.Action)
+	if j.Each != "" || j.Lock != "" {
+		n.Version = job.Version5
+	}
+	return n
+}
+
 // KindOnly reports whether every worker that offers the kind meets n.
 func (n Need) KindOnly() bool { return n.RunsOn == "" && n.Version == 0 }
 

@@ -32,7 +32,7 @@ const (
 	// no longer start.
 	EventWithdrawn EventType = "withdrawn"
 	// EventEnded: the run reached its final State. There is no such event for a
-	// success, because the worker's finished event is final (see Event.Final).
+	// success on a worker, because its finished event is final (see Event.Final).
 	EventEnded EventType = "ended"
 	// EventLate: a report came after the attempt had been decided.
 	EventLate EventType = "late_report"
@@ -170,7 +170,7 @@ func HandsOver(reason string) bool {
 // can take the run for now. Other deferred runs wait for an earlier run.
 func HeldBack(reason string) bool {
 	switch BareReason(reason) {
-	case ReasonNoWorker, ReasonNoIsolation, ReasonNotAuthorized, ReasonNoLabel, ReasonNoExecutor, ReasonNoPartition, ReasonOldWorker:
+	case ReasonNoWorker, ReasonNoIsolation, ReasonNotAuthorized, ReasonNoLabel, ReasonNoExecutor, ReasonNoPartition, ReasonOldWorker, ReasonHostDown:
 		return true
 	}
 	return false
@@ -249,6 +249,13 @@ type Event struct {
 	// after the first, is the news about one need. On a skipped event, it is the need that is the reason.
 	Until time.Time   `json:"until,omitzero"`
 	Need  *NeedStatus `json:"need,omitempty"`
+
+	// Parent and Host are on the shard's events about a child. Hosts, on enqueued, says that the run is a
+	// parent and has started; HostResults is on its ended event. See hosts.go.
+	Parent      ID           `json:"parent,omitempty"`
+	Host        string       `json:"host,omitempty"`
+	Hosts       []string     `json:"hosts,omitempty"`
+	HostResults *HostResults `json:"host_results,omitzero"`
 
 	Signal *Signal `json:"signal,omitempty"`
 

@@ -27,6 +27,8 @@ func Reasons() []string {
 		ReasonUnhealthy, ReasonInterrupted, ReasonSalvaged, ReasonRestored, ReasonMoved,
 		ReasonMissingOutput, ReasonChainStopped, ReasonNeeds, ReasonNeedsTimeout, ReasonNeedsFull, ReasonUpstreamFailed, ReasonUpstreamSkipped, ReasonUpstreamSucceeded,
 		ReasonUpstreamNotDue, ReasonDependantsFull, ReasonInvalidOutputs,
+		ReasonHostDown, ReasonHostBusy, ReasonMaxParallel, ReasonHostRemoved, ReasonStopped, ReasonHostsFailed, ReasonHostsMissed, ReasonHostsFull,
+		ReasonJitter, ReasonLock,
 	}
 }
 

@@ -90,6 +90,8 @@ type Known struct {
 	Job string `json:"job"`
 	Range
 	Outputs map[string]string `json:"outputs,omitempty"`
+	// Hosts is set instead if Job is that of a backfill, has each, and has succeeded on all hosts but these.
+	Hosts []string `json:"hosts,omitempty"`
 }
 
 // MaxKnownBytes bounds the Known of a request, as KnownBytes counts them.
@@ -100,6 +102,9 @@ func KnownBytes(all []Known) (n int) {
 	const perEntry, perOutput = 80, 6
 	for i := range all {
 		n += perEntry + len(all[i].Job)
+		for _, host := range all[i].Hosts {
+			n += perOutput + len(host)
+		}
 		for name, value := range all[i].Outputs {
 			n += perOutput + len(name) + len(value)
 		}
@@ -164,6 +169,9 @@ type Signal struct {
 	// Timing is the sender's schedule from Since on. Since is zero if it has not just changed.
 	Timing *Inherited `json:"timing,omitzero"`
 	Since  time.Time  `json:"since,omitzero"`
+
+	// Tickets are those of lock_wants and lock_grants.
+	Tickets []Ticket `json:"tickets,omitempty"`
 }
 
 // Inherited is a schedule with the followers that have passed it on, which reveal a cycle.

@@ -53,6 +53,9 @@ type Notice struct {
 	Reason  string    `json:"reason,omitempty"`
 	Outcome *Outcome  `json:"outcome,omitempty"`
 
+	// Host is the first host on which a run of a job with each is late or long.
+	Host string `json:"host,omitempty"`
+
 	// HoldsUp lists the jobs that need a success of the failed run. Failure is the failed run of
 	// another job that this one waits for.
 	HoldsUp []string `json:"holds_up,omitempty"`

@@ -51,16 +51,29 @@ func occasion(n *Notice, clock func(time.Time) string) string {
 		if n.Failure != nil {
 			return "the run due at " + due + " " + n.Failure.Words("waits", clock)
 		}
-		return "the run due at " + due + " has not started " + n.Until.Sub(n.Since).String() + " after its time"
+		text := "the run due at " + due + " has not started " + n.Until.Sub(n.Since).String() + " after its time"
+		if n.Host != "" {
+			text += " on " + n.Host
+		}
+		if BareReason(n.Reason) == ReasonLock {
+			text += ": " + Words(n.Reason)
+		}
+		return text
 	case job.WhenMissed:
 		if n.Failure != nil {
 			return "the due time " + due + " was missed: it " + n.Failure.Words("waited", clock)
+		}
+		if BareReason(n.Reason) == ReasonHostsMissed {
+			return "the due time " + due + " was " + Words(n.Reason)
 		}
 		if n.Count > 1 {
 			return fmt.Sprintf("%d due times from %s on were missed: %s", n.Count, due, Words(n.Reason))
 		}
 		return "the due time " + due + " was missed: " + Words(n.Reason)
 	case job.WhenLong:
+		if n.Host != "" {
+			due += " on " + n.Host
+		}
 		return "the run due at " + due + " is taking longer than expected: it started at " + clock(n.Since)
 	case job.WhenSkipped:
 		if n.Count == 1 {

@@ -27,6 +27,8 @@ const (
 	RequestBackfillPause  RequestType = "backfill_pause"
 	RequestBackfillResume RequestType = "backfill_resume"
 	RequestBackfillCancel RequestType = "backfill_cancel"
+	// RequestRemoveHost tells a job with each not to expect Hosts any more.
+	RequestRemoveHost RequestType = "remove_host"
 )
 
 // Limits for requests. A job's state contains its backfills and the
@@ -77,6 +79,9 @@ type Request struct {
 	// Params, on a run, a requeue, a replay or a backfill, are values for the job's parameters.
 	Params map[string]string `json:"params,omitempty"`
 
+	// Hosts limits a run, a requeue or a replay of a job with each to these hosts. It must succeed on all of them.
+	Hosts []string `json:"hosts,omitempty"`
+
 	// Chain makes a run or a backfill part of a chain. A requeue or a replay repeats that of a requested run.
 	// IgnoreNeeds lets the new runs start
 	// without their needs. Outputs, on mark_succeeded, stand for those that Run did not write.
@@ -124,7 +129,7 @@ func (r *Request) NewRun() (ID, time.Time, Trigger) {
 	case RequestReplay:
 		return NewID(r.Job, r.Due, r.ID), r.Due.UTC(), TriggerReplay
 	case RequestPause, RequestResume, RequestCancel, RequestDiscard, RequestMarkSucceeded,
-		RequestBackfill, RequestBackfillPause, RequestBackfillResume, RequestBackfillCancel:
+		RequestBackfill, RequestBackfillPause, RequestBackfillResume, RequestBackfillCancel, RequestRemoveHost:
 	}
 	return "", time.Time{}, ""
 }

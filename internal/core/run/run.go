@@ -127,6 +127,9 @@ type Run struct {
 	Takeovers int    `json:"takeovers,omitzero"`
 	Stop      string `json:"stop,omitempty"`
 
+	// Host is the only worker that may claim the run, or "" if any may. Others return it.
+	Host string `json:"host,omitempty"`
+
 	// Shard is the partition of events for events about this run.
 	Shard int32 `json:"shard"`
 
@@ -153,11 +156,18 @@ type Run struct {
 
 // RecordVersion returns the lowest version of a record that can hold r.
 func (r *Run) RecordVersion() int {
+	if r.Host != "" || r.LockFence > 0 {
+		return job.Version5
+	}
 	if len(r.Inputs) > 0 {
 		return job.Version4
 	}
 	return r.Action.RecordVersion()
 }
+
+// EndsOutOfTouch reports whether a worker that has lost contact must kill the attempt, because the
+// shard will let another one start in its place.
+func (r *Run) EndsOutOfTouch() bool { return r.OnLost == job.LostRetry || r.LockFence > 0 }
 
 // Key returns the key of this dispatch.
 func (r *Run) Key() Key { return Key{ID: r.ID, Fence: r.Fence} }

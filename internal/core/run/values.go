@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -18,6 +19,9 @@ type Values struct {
 
 	// Inputs are the outputs of the runs that this one needed, by their variables (job.InputVariable).
 	Inputs map[string]string `json:"inputs,omitempty"`
+
+	// LockFence is the fence of the permit that the attempt holds, or zero.
+	LockFence int64 `json:"lock_fence,omitzero"`
 }
 
 // Check returns why a shard cannot have given v to a job with these parameters, or nil.
@@ -34,13 +38,16 @@ func (v *Values) Check(declared job.Params) error {
 	return nil
 }
 
-// Variables returns v as entries of the environment: BELFRY_PARAM_* and BELFRY_NEEDS_*.
+// Variables returns v as entries of the environment: BELFRY_PARAM_*, BELFRY_NEEDS_* and BELFRY_LOCK_FENCE.
 func (v *Values) Variables() (entries []string) {
 	for _, name := range slices.Sorted(maps.Keys(v.ParamValues)) {
 		entries = append(entries, job.ParamVariable(name)+"="+v.ParamValues[name])
 	}
 	for _, name := range v.inputNames() {
 		entries = append(entries, name+"="+v.Inputs[name])
+	}
+	if v.LockFence > 0 {
+		entries = append(entries, "BELFRY_LOCK_FENCE="+strconv.FormatInt(v.LockFence, 10))
 	}
 	return entries
 }
@@ -56,6 +63,9 @@ func (v *Values) Headers() map[string]string {
 	}
 	h := map[string]string{"Belfry-Params": params.Encode(), "Belfry-Needs": inputs.Encode()}
 	maps.DeleteFunc(h, func(_, value string) bool { return value == "" })
+	if v.LockFence > 0 {
+		h["Belfry-Lock-Fence"] = strconv.FormatInt(v.LockFence, 10)
+	}
 	return h
 }
 

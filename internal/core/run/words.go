@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -11,7 +12,7 @@ import (
 // says first how the last attempt ended, then what followed, and then the Cause.
 func Why(because string, last *Outcome) string {
 	switch {
-	case last != nil && because == ReasonUnknownOutcome:
+	case last != nil && (because == ReasonUnknownOutcome || BareReason(because) == ReasonHostsFailed):
 		return Words(because) + last.causeClause()
 	case last == nil || last.State == StateSucceeded || because != "" && because != ReasonAttemptsUsed && because != ReasonPermanent:
 		return Words(because)
@@ -42,11 +43,13 @@ func Ending(o *Outcome) string {
 // unchanged.
 func Words(reason string) string {
 	bare, detail, detailed := strings.Cut(reason, ": ")
-	words := fixedWords(bare)
+	words := cmp.Or(fixedWords(bare), hostWords(bare))
 	switch {
 	case detailed && bare == ReasonRefused:
 		return "its worker refused it: " + detail
-	case detailed && HeldBack(bare): // the detail is a whole explanation
+	case detailed && bare == ReasonLock:
+		return "it needs a permit of the lock " + detail
+	case detailed && (HeldBack(bare) || bare == ReasonHostsFailed || bare == ReasonHostsMissed): // the detail is a whole explanation
 		return detail
 	case detailed && words != "":
 		return words + ": " + detail
@@ -132,5 +135,21 @@ func fixedWords(reason string) string {
 		ReasonUpstreamNotDue:    "the job whose due times it has was not due",
 		ReasonDependantsFull:    "a job that it needs already has its maximum of dependants",
 		ReasonInvalidOutputs:    "its outputs are not valid",
+	}[reason]
+}
+
+// hostWords is like fixedWords, for the reasons that each and lock give.
+func hostWords(reason string) string {
+	return map[string]string{
+		ReasonHostDown:    "its host is down",
+		ReasonHostBusy:    "an earlier run on its host had not ended",
+		ReasonMaxParallel: "as many other hosts were in progress as max_parallel allows",
+		ReasonHostRemoved: "its worker is not one of the job's hosts",
+		ReasonJitter:      "the job's jitter lets its host start later",
+		ReasonStopped:     "another host failed, and the job has stop_on_failure",
+		ReasonHostsFailed: "it failed on some hosts",
+		ReasonHostsMissed: "it did not run on some hosts",
+		ReasonHostsFull:   fmt.Sprintf("more than %d workers match the job; split it with runs_on", job.MaxHosts),
+		ReasonLock:        "it needs a permit of its lock",
 	}[reason]
 }

@@ -4,6 +4,8 @@ import (
 	"iter"
 	"slices"
 	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 // activeJobs contains the jobs with unfinished runs, in no particular order. The shard looks at all
@@ -39,7 +41,7 @@ func (b *activeJobs) note(j *shardJob) {
 	for k := range j.st.Active {
 		a := &j.st.Active[k]
 		sum.held = sum.held || a.held()
-		if at := max(instantOf(a.NotBefore), 1); !a.begun() && (sum.first == 0 || at < sum.first) {
+		if at := max(instantOf(a.NotBefore), 1); a.awaitsWorker() && (sum.first == 0 || at < sum.first) {
 			sum.first = at
 		}
 	}
@@ -59,6 +61,12 @@ func (b *activeJobs) remove(j *shardJob) {
 	delete(b.index, j)
 }
 
+// awaitsWorker reports whether a has not started, and does not wait for other runs either. A host that
+// is down is not waited for like a cluster without workers: it has an alert of its own.
+func (a *Active) awaitsWorker() bool {
+	return !a.begun() && (a.Waits == "" || !run.AwaitsTurn(a.Waits) && a.Waits != run.ReasonHostDown)
+}
+
 // unstarted returns the runs with a planned start before the given time that have not started.
 func (b *activeJobs) unstarted(before time.Time) iter.Seq2[*shardJob, *Active] {
 	return func(yield func(*shardJob, *Active) bool) {
@@ -68,7 +76,7 @@ func (b *activeJobs) unstarted(before time.Time) iter.Seq2[*shardJob, *Active] {
 			}
 			for i := range j.st.Active {
 				a := &j.st.Active[i]
-				if !a.begun() && a.NotBefore.Before(before) && !yield(j.shardJob, a) {
+				if a.awaitsWorker() && a.NotBefore.Before(before) && !yield(j.shardJob, a) {
 					return
 				}
 			}

@@ -15,7 +15,7 @@ import (
 func (s *Shard) admit(j *shardJob, d Deferred, now time.Time) {
 	ahead := j.ahead(d, now)
 	busy := j.st.others() - ahead
-	if busy >= j.maxUnfinished() && j.def.Overlap != job.OverlapReplace || j.st.others() >= job.MaxUnfinished {
+	if busy >= j.maxUnfinished() && j.def.Overlap != job.OverlapReplace || j.st.others() >= job.MaxUnfinished || j.st.crowded() {
 		s.skipRun(j, d, run.ReasonQueueFull, now)
 		return
 	}
@@ -92,7 +92,7 @@ func (s *Shard) begin(j *shardJob, d Deferred, now time.Time) {
 	a.Cluster = j.rulesFor(&a).Cluster
 	switch d.Trigger {
 	case run.TriggerSchedule:
-		a.NotBefore = d.Due.Add(jitter(j.def.Jitter, d.ID))
+		a.NotBefore = d.Due.Add(j.jitterOf(d.ID))
 	case run.TriggerBackfill, run.TriggerRequeue, run.TriggerReplay: // the due time is long past
 		a.NotBefore = now.UTC()
 	case run.TriggerManual:
@@ -164,7 +164,7 @@ func (s *Shard) stage(j *shardJob, a *Active, now time.Time) bool {
 // time that has come runs instead of it, as the catch-up policy last says.
 func (j *shardJob) passesOver(a *Active, now time.Time) bool {
 	scheduled := func(a *Active) bool { return a.Attempt == 1 && a.Backfill == "" && !a.Trigger.Manual() }
-	if a.Waits == "" || a.begun() || j.follows() || !a.Stranded.IsZero() || !scheduled(a) || j.def.CatchUp.Policy != job.CatchUpLast || now.Sub(a.NotBefore) <= grace {
+	if !run.HeldBack(a.Waits) || a.IsChild() || a.begun() || j.follows() || !a.Stranded.IsZero() || !scheduled(a) || j.def.CatchUp.Policy != job.CatchUpLast || now.Sub(a.NotBefore) <= grace {
 		return false
 	}
 	for i := len(j.st.Active) - 1; i >= 0; i-- { // the newest are last
@@ -188,6 +188,15 @@ func (s *Shard) stageAt(j *shardJob, a *Active) time.Time {
 	case j.yields(a):
 		return a.NotBefore
 	}
+	return s.dispatchAt(j, a)
+}
+
+// dispatchAt returns the time from which a may be dispatched. A run takes no permit ahead of its time,
+// and does not fan out before it is known which hosts there are then.
+func (s *Shard) dispatchAt(j *shardJob, a *Active) time.Time {
+	if j.def != nil && (j.def.Lock != "" || j.def.Each != "") {
+		return a.NotBefore
+	}
 	return s.cfg.stageFor(a.NotBefore)
 }
 
@@ -208,10 +217,15 @@ func unfinished(st *JobState, fits func(*Active) bool) []run.ID {
 			fit = append(fit, &st.Active[i])
 		}
 	}
-	slices.SortFunc(fit, func(a, b *Active) int { return cmp.Or(a.Due.Compare(b.Due), cmp.Compare(a.ID, b.ID)) })
+	slices.SortFunc(fit, compareRuns)
 	ids := make([]run.ID, len(fit))
 	for i, a := range fit {
 		ids[i] = a.ID
 	}
 	return ids
+}
+
+// compareRuns orders runs by due time, and children by the names of their hosts.
+func compareRuns(a, b *Active) int {
+	return cmp.Or(a.Due.Compare(b.Due), cmp.Compare(a.Host, b.Host), cmp.Compare(a.ID, b.ID))
 }

@@ -17,7 +17,7 @@ import (
 
 // ahead reports whether a is staged for a due time later than at.
 func (a *Active) ahead(at time.Time) bool {
-	return a.Attempt == 1 && a.Trigger == run.TriggerSchedule && !a.begun() && a.Due.After(at)
+	return a.Attempt == 1 && a.Trigger == run.TriggerSchedule && !a.begun() && !a.IsChild() && a.Due.After(at)
 }
 
 // instant returns when d is to run. For a requested run, that is now.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -56,7 +57,7 @@ func (s *Shard) Aside(limit int) (listed []SetAside, more int) {
 func (s *Shard) closeCluster(in ClusterClosed, now time.Time) {
 	if in.Reason == "" {
 		delete(s.closed, in.Cluster)
-		s.wakeWaiting(now)
+		s.wakeWaiting(false, now)
 		return
 	}
 	s.closed[in.Cluster] = in.Reason
@@ -68,10 +69,12 @@ func (s *Shard) whyHeld(q queueKey) string {
 		return reason
 	}
 	switch {
-	case !s.snapshotted && q.RunsOn != "":
+	case !s.snapshotted && (q.RunsOn != "" || q.Version >= job.Version5):
 		return run.Detailed(run.ReasonNoLabel, "the scheduler has not read the labels of the workers yet")
 	case !s.snapshotted || len(s.workersFor(q)) > 0:
 		return ""
+	case q.host != "":
+		return s.whyHostHeld(q)
 	case s.unserved[q] == "":
 		s.unserved[q] = s.whyUnserved(q)
 	}

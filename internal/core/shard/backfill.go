@@ -93,7 +93,7 @@ func (s *Shard) controlBackfill(j *shardJob, r run.Request, now time.Time) {
 	case run.RequestBackfillCancel:
 		phase = run.PhaseCancelled
 	case run.RequestBackfillResume, run.RequestRun, run.RequestPause, run.RequestResume, run.RequestCancel,
-		run.RequestRequeue, run.RequestReplay, run.RequestDiscard, run.RequestMarkSucceeded, run.RequestBackfill:
+		run.RequestRequeue, run.RequestReplay, run.RequestDiscard, run.RequestMarkSucceeded, run.RequestBackfill, run.RequestRemoveHost:
 	}
 	if b.Progress.Phase == phase {
 		return
@@ -191,6 +191,10 @@ func (s *Shard) backfillDue(j *shardJob, b *Backfill, due, now time.Time) {
 	if b.Progress.IgnoreNeeds && j.def.Waits() {
 		d.Override = &Override{NeedsMet: true}
 	}
+	if i := slices.IndexFunc(b.Known, func(k run.Known) bool { return len(k.Hosts) > 0 && k.Contains(due) }); i >= 0 {
+		d.Override = &Override{NeedsMet: d.Override != nil, Hosts: sortedSet(b.Known[i].Hosts)}
+		s.write(j)
+	}
 	s.submit(j, d, b.Known, now)
 }
 
@@ -241,7 +245,10 @@ func (s *Shard) mayDispatch(j *shardJob, b *Backfill) bool {
 	if j.full() || s.heldByNeeds(j, b) {
 		return false
 	}
-	if slices.ContainsFunc(j.st.Active, func(a Active) bool { return a.Waits != "" }) {
+	if slices.ContainsFunc(j.st.Active, func(a Active) bool { return a.Waits != "" && !a.IsChild() }) {
+		return false
+	}
+	if j.def.Each != "" && len(j.st.Active) >= sharedRoom {
 		return false
 	}
 	q := queueFor(j.def, run.QueueRuns)
@@ -328,9 +335,14 @@ func (st *JobState) ran(due time.Time) bool {
 		st.Links.firstWaiting(func(w *Waiting) bool { return w.Due.Equal(due) }) != nil
 }
 
-// others returns the number of unfinished runs that belong to no backfill.
+// others returns the number of unfinished runs that belong to no backfill, without children.
 func (st *JobState) others() int {
 	n := len(st.Active)
+	for i := 0; st.Roster != nil && i < len(st.Active); i++ {
+		if st.Active[i].IsChild() {
+			n--
+		}
+	}
 	for i := range st.Backfills {
 		n -= st.Backfills[i].Progress.Unfinished()
 	}

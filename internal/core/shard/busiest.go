@@ -25,7 +25,7 @@ func (s *Shard) Busiest() map[string]Busiest {
 	for _, j := range s.active.list {
 		clear(slots)
 		for i := 0; j.held && i < len(j.st.Active); i++ {
-			if a := &j.st.Active[i]; a.State == run.StateStarted && a.Attempt == 1 && !s.hasDedicatedSlot(j.shardJob, a) {
+			if a := &j.st.Active[i]; a.State == run.StateStarted && a.held() && a.Attempt == 1 && !s.hasDedicatedSlot(j.shardJob, a) {
 				slots[a.Cluster]++
 				all[a.Cluster] = all[a.Cluster].Max(Busiest{j.name, slots[a.Cluster]})
 			}

@@ -48,6 +48,7 @@ func (s *Shard) applyJob(in JobChanged, d definition, now time.Time) {
 	}
 	s.link(j, now)
 	s.watch(j, wasPaused, now)
+	s.resumeHostsAndLocks(j, now)
 	if changed {
 		s.publishTiming(j, since, now)
 		if j.def.Paused {
@@ -58,6 +59,28 @@ func (s *Shard) applyJob(in JobChanged, d definition, now time.Time) {
 		s.advanceLinks(j, now)
 	}
 	s.scheduleWake(j)
+}
+
+// resumeHostsAndLocks follows a new definition or a new owner.
+func (s *Shard) resumeHostsAndLocks(j *shardJob, now time.Time) {
+	if !j.unreadable {
+		s.updateRoster(j, now)
+	}
+	if s.renewTickets(j); j.st.Lock != nil {
+		j.st.Lock = &LockState{Queue: j.st.Lock.Queue, Wanted: j.st.Lock.Wanted, RepeatAt: now.UTC()} // signals may be lost
+	}
+	if j.hasHostsOrLocks() {
+		s.touch(j)
+	}
+}
+
+// hasHostsOrLocks reports whether followUp may have something to do for j, whose state may be packed.
+func (j *shardJob) hasHostsOrLocks() bool {
+	return j.def != nil && j.def.Each != "" || j.st != nil && j.st.hasHostsOrLocks()
+}
+
+func (st *JobState) hasHostsOrLocks() bool {
+	return st.Roster != nil || st.Lock != nil || slices.ContainsFunc(st.Active, func(a Active) bool { return a.FanOut != nil || a.Permit != nil })
 }
 
 // replayJob handles a valid definition whose consequences are in the state already. It computes
@@ -112,7 +135,7 @@ func (s *Shard) finishLoading(now time.Time) {
 	for name, j := range s.jobs {
 		if j.def == nil {
 			s.unsettled[name] = ""
-		} else if _, listed := s.unsettled[name]; !listed && (j.declaresLinks() || j.st != nil && j.st.Links != nil) {
+		} else if _, listed := s.unsettled[name]; !listed && (j.declaresLinks() || j.hasHostsOrLocks() || j.st != nil && j.st.Links != nil) {
 			s.unsettled[name] = ""
 		}
 	}
@@ -137,6 +160,7 @@ func (s *Shard) finishLoading(now time.Time) {
 		if j.def != nil {
 			s.link(j, now)
 		}
+		s.resumeHostsAndLocks(j, now)
 		if j.st.Links != nil {
 			s.touch(j) // to answer what has changed during the load
 		}
@@ -241,7 +265,7 @@ const forgetAfter = 5 * time.Minute
 
 // over reports whether j is deleted and has no unfinished run and no dependant.
 func (j *shardJob) over() bool {
-	return j.def == nil && !j.unreadable && len(j.st.Active) == 0 && j.st.Links == nil
+	return j.def == nil && !j.unreadable && len(j.st.Active) == 0 && j.st.Links == nil && j.st.Lock == nil
 }
 
 // forgetAt returns the time at which the state of such a job is deleted.
@@ -272,7 +296,7 @@ func (s *Shard) deleteJob(j *shardJob, now time.Time) {
 	if l := j.st.Links; l != nil {
 		l.ForgetFuture(now)
 	}
-	j.st.Version, j.st.Paused, j.st.Watch = "", false, nil
+	j.st.Version, j.st.Paused, j.st.Watch, j.st.Roster = "", false, nil, nil
 	s.recallAll(j, run.ReasonDeleted, now)
 	s.scheduleWake(j)
 }

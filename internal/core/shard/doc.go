@@ -45,7 +45,8 @@
 //	⁴ by the job's on_lost, or on_announced
 //	⁵ if it is not due yet
 //
-// A run of a job with needs comes to this diagram only when they are met (links.go).
+// A run of a job with needs comes to this diagram only when they are met (links.go). One with a lock waits
+// for a permit before each attempt (locks.go). With each, the diagram is that of its children (fan_out.go).
 //
 // # What holds at all times
 //
@@ -80,5 +81,5 @@
 //	wait of a run for a worker      as long as its due time would be caught up, else 7 days
 //
 // The package is pure: it must never import a clock, a context, the network, a lock
-// or a random source; of Belfry only job, schedule, signature, run, member and needs.
+// or a random source; of Belfry only job, schedule, signature, run, member, needs and lock.
 package shard

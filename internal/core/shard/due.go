@@ -29,12 +29,12 @@ func (j *shardJob) next() (time.Time, bool) {
 }
 
 // deferred reports whether the shard can only decide the next due time, due,
-// when it has come. This is so if the job has needs, if another run is in its way, which may end
+// when it has come. This is so if the job has needs, each or a lock, if another run is in its way, which may end
 // before, and if the due time will be skipped. An edit can still change the
 // latter, and the ledger must not contain a due time twice. A backfill would never
 // get a turn if the next run were staged as soon as the last has ended.
 func (j *shardJob) deferred(due time.Time) bool {
-	return j.def.Waits() || j.st.Links != nil && len(j.st.Links.Waiting) > 0 ||
+	return j.def.Waits() || j.def.Each != "" || j.def.Lock != "" || j.st.Links != nil && len(j.st.Links.Waiting) > 0 ||
 		j.skips(due) != "" || j.st.others() >= j.maxUnfinished() || j.full() || j.def.AtOnce() > 0 && j.st.backfilling()
 }
 
@@ -72,6 +72,9 @@ func (s *Shard) scheduleWake(j *shardJob) {
 		}
 	}
 	s.wakeLinks(j, earlier)
+	if j.st.Lock != nil {
+		earlier(j.st.Lock.RepeatAt)
+	}
 	if at := j.nextNoticeAt(); !at.IsZero() {
 		earlier(at)
 	}

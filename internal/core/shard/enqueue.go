@@ -1,71 +1,136 @@
 package shard
 
 import (
+	"cmp"
 	"hash/fnv"
 	"strconv"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// enqueue dispatches the attempt of a under a new fence.
+// enqueue dispatches the attempt of a under a new fence, unless it has to wait or to end.
 func (s *Shard) enqueue(j *shardJob, a *Active, now time.Time) {
 	if !s.locate(j, a, now) {
 		return
 	}
-	def := j.rulesFor(a)
-	action, envNames := j.actionFor(a)
-	r := run.Run{
-		ID: a.ID, Job: j.st.Job, Cluster: def.Cluster, Due: a.Due.UTC(), DueOffset: s.dueOffset(j, a),
-		NotBefore: a.NotBefore.UTC(), StagedAt: now.UTC(),
-		Attempt: a.Attempt, Trigger: a.Trigger, Hops: a.Hops, Shard: s.cfg.Shard, Takeovers: a.Takeovers, Stop: a.Stop,
-		Action: action, OnLost: def.OnLost, OnWorkerExit: def.OnWorkerExit, Signature: def.Signature, Labels: def.Labels,
-	}
-	if def.Signature == "" {
-		r.Labels, r.UnsignedLabels = nil, j.def.Labels
-	}
-	if a.Override != nil {
-		r.Inputs = a.Override.Inputs
-	}
-	if len(j.def.Needs) > 0 && a.Takeovers == 0 {
-		if variable := action.MissingInput(r.Inputs); variable != "" {
-			s.endUnstarted(j, a, run.Detailed(run.ReasonMissingOutput, variable), now)
-			return
-		}
-	}
-	if j.def.StartDeadline > 0 && a.Attempt == 1 && a.Takeovers == 0 && a.Trigger == run.TriggerSchedule {
-		r.Deadline = r.NotBefore.Add(j.def.StartDeadline)
-		if now.After(r.Deadline) {
-			s.end(j, a, run.Event{State: run.StateSkipped, Reason: run.ReasonStartDeadline}, now)
-			return
-		}
-	}
-	var err error
-	if r.ParamValues, err = j.paramsFor(a); err != nil {
-		s.endUnstarted(j, a, invalidParams(err), now)
+	r, envNames, reason := s.recordFor(j, a, now)
+	switch reason = cmp.Or(j.whyStopped(a), reason); {
+	case reason != "":
+		s.endUnstarted(j, a, reason, now)
 		return
-	}
-	queue := queueOf(a.Attempt)
-	place := queueFor(def, queue)
-	if reason := s.whyHeld(place); reason != "" {
-		s.hold(j, a, reason, now)
+	case a.Permit == nil && a.Takeovers == 0 && now.Before(a.NotBefore) && (j.def.Lock != "" || j.fansOut(a)): // it was staged before an edit
+		a.wait("")
+		s.write(j)
+		return
+	case j.fansOut(a):
+		s.fanOut(j, a, &r, envNames, now)
+		return
+	case !s.clearToDispatch(j, a, now):
 		return
 	}
 	j.st.Fence++
-	r.Fence = j.st.Fence
+	if r.Fence, r.NotBefore = j.st.Fence, a.NotBefore.UTC(); a.Permit != nil {
+		r.LockFence = a.Permit.Fence
+	}
 	a.Fence, a.Cluster = r.Fence, r.Cluster
+	place := j.nextQueue(a)
 	var partition int32
 	a.Placed, partition = s.place(place, r.Key(), a.Holder)
-	s.out.Enqueue = append(s.out.Enqueue, Enqueue{Run: r, Queue: queue, Partition: partition})
+	s.out.Enqueue = append(s.out.Enqueue, Enqueue{Run: r, Queue: place.queue, Partition: partition})
 	s.announceCalls(place, now)
 	a.queued(now)
+	s.event(s.enqueuedEvent(j, a, &r, envNames), now)
+}
+
+// recordFor returns the record for the attempt of a, without its fences, and the variables that its
+// request has set. If the attempt must not start, it returns the reason.
+func (s *Shard) recordFor(j *shardJob, a *Active, now time.Time) (r run.Run, envNames []string, reason string) {
+	origin := j.st.origin(a)
+	def := j.rulesFor(origin)
+	r = run.Run{
+		ID: a.ID, Job: j.st.Job, Cluster: def.Cluster, Due: a.Due.UTC(), DueOffset: s.dueOffset(j, a),
+		NotBefore: a.NotBefore.UTC(), StagedAt: now.UTC(), Host: a.Host,
+		Attempt: a.Attempt, Trigger: a.Trigger, Hops: a.Hops, Shard: s.cfg.Shard, Takeovers: a.Takeovers, Stop: a.Stop,
+		OnLost: def.OnLost, OnWorkerExit: def.OnWorkerExit, Signature: def.Signature, Labels: def.Labels,
+	}
+	r.Action, envNames = j.actionFor(origin)
+	if def.Signature == "" {
+		r.Labels, r.UnsignedLabels = nil, j.def.Labels
+	}
+	if origin.Override != nil {
+		r.Inputs = origin.Override.Inputs
+	}
+	if len(j.def.Needs) > 0 && a.Takeovers == 0 {
+		if variable := r.MissingInput(r.Inputs); variable != "" {
+			return r, nil, run.Detailed(run.ReasonMissingOutput, variable)
+		}
+	}
+	if j.def.StartDeadline > 0 && a.Attempt == 1 && a.Takeovers == 0 && a.Trigger == run.TriggerSchedule {
+		if r.Deadline = r.NotBefore.Add(j.def.StartDeadline - a.Waited); now.After(r.Deadline) {
+			return r, nil, run.ReasonStartDeadline
+		}
+	}
+	if j.def.Lock != "" && (def.Linger || def.OnWorkerExit == job.ExitKeep) {
+		return r, nil, run.Detailed(run.ReasonInvalidJob, "the replayed definition would outlive the lock that the job has now")
+	}
+	var err error
+	if r.ParamValues, err = j.paramsFor(origin); err != nil {
+		return r, nil, invalidParams(err)
+	}
+	return r, envNames, ""
+}
+
+// clearToDispatch reports whether a has a worker, its turn and its permit. It asks for them in this order,
+// so that a run holds up no other while it cannot start. If one is lacking, a waits.
+func (s *Shard) clearToDispatch(j *shardJob, a *Active, now time.Time) bool {
+	reason := cmp.Or(s.whyHeld(j.nextQueue(a)), j.whyNoTurn(a))
+	if reason == "" {
+		if s.takeTicket(j, a, now); j.awaitsPermit(a) {
+			reason = run.Detailed(run.ReasonLock, j.def.Lock)
+		}
+	}
+	if reason != "" {
+		s.hold(j, a, reason, now)
+		return false
+	}
+	if !run.AwaitsTurn(a.Waits) {
+		return true
+	}
+	start := latest(a.NotBefore, now) // it is not late for having waited
+	blackout, until := j.except.Blackout(now)
+	if a.Attempt > 1 || a.Trigger.Manual() || blackout == "" {
+		s.delay(j, a, start)
+		return true
+	}
+	s.delay(j, a, latest(start, until))
+	s.write(j)
+	a.wait("")
+	ev := s.eventOn(j, a, run.EventDeferred)
+	ev.Trigger, ev.NotBefore, ev.Reason = a.Trigger, a.NotBefore, blackout
+	s.event(ev, now)
+	return false
+}
+
+// delay moves the planned start of a, but not its start deadline.
+func (s *Shard) delay(j *shardJob, a *Active, start time.Time) {
+	if j.def.StartDeadline > 0 {
+		a.Waited = min(a.Waited+start.Sub(a.NotBefore), job.MaxDuration).Truncate(time.Millisecond)
+		s.write(j)
+	}
+	a.NotBefore = start.UTC()
+}
+
+// enqueuedEvent returns the event about the dispatch of a as r.
+func (s *Shard) enqueuedEvent(j *shardJob, a *Active, r *run.Run, envNames []string) run.Event {
 	ev := s.eventOn(j, a, run.EventEnqueued)
 	ev.Trigger, ev.NotBefore, ev.Hops = a.Trigger, r.NotBefore, a.Hops
-	ev.Version, ev.EnvNames, ev.Params = j.versionFor(a), envNames, r.ParamValues
+	ev.Version, ev.EnvNames, ev.Params = j.versionFor(j.st.origin(a)), envNames, r.ParamValues
 	if b := j.st.backfill(a.Backfill); b != nil {
 		ev.Repairs = b.Progress.OnlyMissed && b.Progress.Chain != nil && a.Trigger == run.TriggerBackfill
 	}
-	s.event(ev, now)
+	return ev
 }
 
 // dueOffset returns how far the zone of a is ahead of UTC at its due time. A replay has the zone of
@@ -83,7 +148,7 @@ func (s *Shard) dueOffset(j *shardJob, a *Active) time.Duration {
 func (s *Shard) eventOn(j *shardJob, a *Active, t run.EventType) run.Event {
 	return run.Event{
 		Type: t, Job: j.st.Job, Run: a.ID, Cluster: a.Cluster,
-		Due: a.Due.UTC(), Attempt: a.Attempt, Fence: a.Fence, Backfill: a.Backfill,
+		Due: a.Due.UTC(), Attempt: a.Attempt, Fence: a.Fence, Backfill: a.Backfill, Parent: a.Parent, Host: a.Host,
 	}
 }
 
@@ -92,6 +157,9 @@ func (s *Shard) eventOn(j *shardJob, a *Active, t run.EventType) run.Event {
 func (s *Shard) end(j *shardJob, a *Active, fin run.Event, now time.Time) {
 	ev := s.eventOn(j, a, run.EventEnded)
 	ev.Trigger, ev.State, ev.Reason, ev.Outcome = a.Trigger, fin.State, fin.Reason, fin.Outcome
+	if a.FanOut != nil {
+		ev.HostResults = &a.FanOut.Results
+	}
 	s.event(ev, now)
 	s.settled(a)
 	delete(s.unfit, a.ID)
@@ -109,6 +177,14 @@ func queueOf(attempt int) run.Queue {
 		return run.QueueRetries
 	}
 	return run.QueueRuns
+}
+
+// jitterOf returns by how much the job's jitter delays a run. With each, it delays the children instead.
+func (j *shardJob) jitterOf(id run.ID) time.Duration {
+	if j.def.Each != "" {
+		return 0
+	}
+	return jitter(j.def.Jitter, id)
 }
 
 // jitter returns the run's share of the job's jitter. It is the same wherever

@@ -77,10 +77,11 @@ func (s *Shard) open(j *shardJob) {
 }
 
 // idle reports whether the state of j can be packed: no run or backfill is
-// under way, it has no links, this Step does not change it, and it has no fields of a later
+// under way, it has no links, hosts or tickets, this Step does not change it, and it has no fields of a later
 // release, which the packed form cannot hold.
 func (j *shardJob) idle() bool {
-	return !j.touched && j.st.Links == nil && len(j.st.Active)+len(j.st.Backfills)+len(j.st.Deferred)+len(j.st.Unknown) == 0
+	return !j.touched && j.st.Links == nil && j.st.Roster == nil && j.st.Lock == nil &&
+		len(j.st.Active)+len(j.st.Backfills)+len(j.st.Deferred)+len(j.st.Unknown) == 0
 }
 
 // close packs the state of j if it rests.

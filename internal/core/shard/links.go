@@ -113,11 +113,22 @@ func (s *Shard) signal(j *shardJob, to string, sig run.Signal, now time.Time) {
 func (s *Shard) receive(in Reported, now time.Time) {
 	s.read = max(s.read, in.Offset+1)
 	sig, j := in.Event.Signal, s.job(in.Event.Job)
-	if sig == nil || s.aside[in.Event.Job] != "" || j != nil && in.Offset < j.st.Read {
-		return
+	switch {
+	case sig == nil || j != nil && in.Offset < j.st.Read:
+	case sig.Kind == run.SignalLockWants:
+		s.receiveWants(in.Event.Job, sig, now)
+	case sig.Kind == run.SignalLockGrants:
+		s.receiveGrants(in.Event.Job, sig, now)
+	case s.aside[in.Event.Job] == "":
+		s.receiveLink(in.Event.Job, sig, now)
 	}
+}
+
+// receiveLink handles a signal about a need.
+func (s *Shard) receiveLink(to string, sig *run.Signal, now time.Time) {
+	j := s.job(to)
 	if sig.Kind == run.SignalSubscribe || sig.Kind == run.SignalQuery {
-		j = s.jobOrNew(in.Event.Job, now) // its definition may come later
+		j = s.jobOrNew(to, now) // its definition may come later
 		s.openLinks(j, now)
 	}
 	if j == nil || j.st.Links == nil {
@@ -135,21 +146,24 @@ func (s *Shard) receive(in Reported, now time.Time) {
 		s.answered(j, sig, now)
 	case run.SignalTiming:
 		s.retime(j, sig, now)
+	case run.SignalLockWants, run.SignalLockGrants:
 	}
 }
 
-// urgent reports whether an input may release a run: a query, an answer that meets a need, or the
+// urgent reports whether an input may release a run: a query, an answer that meets a need, news of a lock, or the
 // end of an attempt of a job that others are waiting for.
 func (s *Shard) urgent(in Input) bool {
 	r, ok := in.(Reported)
 	if sig := r.Event.Signal; sig != nil {
-		return sig.Query != nil || sig.Answer != nil && sig.Answer.Status.Verdict == run.VerdictMet
+		return sig.Query != nil || sig.Answer != nil && sig.Answer.Status.Verdict == run.VerdictMet ||
+			sig.Kind == run.SignalLockWants || sig.Kind == run.SignalLockGrants
 	}
 	if !ok || r.Event.Type != run.EventFinished {
 		return false
 	}
 	j := s.jobs[r.Event.Job]
-	return j != nil && j.st != nil && j.st.Links != nil && j.st.Links.asked()
+	return j != nil && j.st != nil &&
+		(j.st.Links != nil && j.st.Links.asked() || j.st.Lock != nil || j.st.Roster != nil && s.waiting[j.name] != nil)
 }
 
 // declaresLinks reports whether the definition of j has needs or outputs.

@@ -17,6 +17,7 @@ const listedAfter = 3
 // observe handles a membership snapshot. It takes runs from lost workers and updates the
 // free slots.
 func (s *Shard) observe(in Heartbeats, now time.Time) {
+	before, first := s.workers, !s.snapshotted
 	s.snapshotted = true
 	s.workers = make(map[string]*worker, len(in.Workers))
 	for _, m := range in.Workers {
@@ -27,7 +28,8 @@ func (s *Shard) observe(in Heartbeats, now time.Time) {
 	maps.DeleteFunc(s.claimed, func(id string, _ lastClaim) bool { return s.workers[id] == nil })
 	maps.DeleteFunc(s.stuck, func(id string, _ bool) bool { return s.workers[id] == nil })
 	s.learnRoom()
-	s.wakeWaiting(now)
+	s.updateRosters(before, first, now)
+	s.wakeWaiting(first, now)
 	s.wakeBackfills(now)
 	s.withdraw(in, now)
 	s.takeFromLost(in.Deaf, now)
@@ -125,7 +127,9 @@ func (s *Shard) lives(id string, incarnation int64) bool {
 }
 
 // held reports whether a worker holds the run.
-func (a *Active) held() bool { return a.State == run.StateClaimed || a.State == run.StateStarted }
+func (a *Active) held() bool {
+	return a.State == run.StateClaimed || a.State == run.StateStarted && a.FanOut == nil
+}
 
 // held returns the jobs of which a worker may hold runs, by name, except those that are
 // set aside.
@@ -145,7 +149,7 @@ func (s *Shard) held() []*shardJob {
 // staged ahead with a worker that lists them.
 func (s *Shard) snapshotConcerns(a *Active) bool {
 	if a.State != run.StateClaimed {
-		return a.State == run.StateStarted
+		return a.held()
 	}
 	return s.doubt(a) > 0 || s.lostBy(a) != "" || s.workers[a.Holder].announces(a)
 }

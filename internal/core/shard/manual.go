@@ -20,7 +20,7 @@ func (s *Shard) requestRun(j *shardJob, r run.Request, now time.Time) {
 
 // repeat runs a due time again, with the environment and the parameters in the request. A requeue uses the
 // current definition; a replay uses the one in the request for everything but the overlap
-// policy and the needs. The first event of the new run names the original, from which readers learn
+// policy, the needs, the hosts and the lock. The first event of the new run names the original, from which readers learn
 // what is settled.
 func (s *Shard) repeat(j *shardJob, r run.Request, now time.Time) {
 	var d Deferred
@@ -40,7 +40,7 @@ func (s *Shard) repeat(j *shardJob, r run.Request, now time.Time) {
 		then := r.Definition.WithDefaults()
 		own := rules(&then)
 		own.Command, own.Needs, own.OnlyOn, own.ExceptOn, own.Blackouts = then.Command, nil, nil, nil, nil
-		own.DependsOnPast, own.Timezone = false, ""
+		own.DependsOnPast, own.Timezone, own.Each, own.Hosts, own.Lock = false, "", "", nil, ""
 		if own.Signature == "" {
 			own.Labels = nil // those that the job has now decide about secrets
 		}
@@ -79,9 +79,9 @@ func (s *Shard) admitOverride(j *shardJob, d Deferred, r *run.Request, now time.
 		s.skipRun(j, d, invalidParams(err), now)
 		return
 	}
-	if ignores := r.IgnoreNeeds && j.def.Waits(); len(r.Env)+len(params) > 0 || ignores {
+	if ignores := r.IgnoreNeeds && j.def.Waits(); len(r.Env)+len(params)+len(r.Hosts) > 0 || ignores {
 		d.Override = cmp.Or(d.Override, &Override{})
-		d.Override.Env, d.Override.Params, d.Override.NeedsMet = r.Env, params, ignores
+		d.Override.Env, d.Override.Params, d.Override.NeedsMet, d.Override.Hosts = r.Env, params, ignores, sortedSet(r.Hosts)
 	}
 	before := len(s.out.Events)
 	if d.Override != nil && !j.st.overrideFits(d.Override) {

@@ -16,7 +16,7 @@ import (
 
 // notifyEnded writes the notices about a run that ended dead or skipped.
 func (s *Shard) notifyEnded(j *shardJob, a *Active, ev *run.Event, now time.Time) {
-	if a.Trigger == run.TriggerBackfill {
+	if a.Trigger == run.TriggerBackfill || a.IsChild() {
 		return
 	}
 	j.st.Watch.passedOver(ev)
@@ -91,7 +91,7 @@ func keyOf(at time.Time) string { return at.UTC().Format(time.RFC3339Nano) }
 
 // notifyRecovered writes the notice about a success that ended open incidents.
 func (s *Shard) notifyRecovered(j *shardJob, a *Active, was *Watch, ev *run.Event, now time.Time) {
-	if was == nil || len(was.Open) == 0 || !j.watched() || a.Trigger == run.TriggerBackfill {
+	if was == nil || len(was.Open) == 0 || !j.watched() || a.Trigger == run.TriggerBackfill || a.IsChild() {
 		return
 	}
 	n := noticeOf(a, ev)

@@ -65,7 +65,8 @@ func (s *Shard) notifyTimed(j *shardJob, now time.Time) {
 			s.write(j)
 			n := noticeOf(a, &run.Event{State: a.State})
 			limit, _ := j.longest()
-			n.Since, n.Until = a.Started.UTC(), a.Started.Add(limit).UTC()
+			part := j.st.watchedPart(a, (*Active).running)
+			n.Host, n.Since, n.Until = part.Host, part.Started.UTC(), part.Started.Add(limit).UTC()
 			s.notify(j, job.WhenLong, string(a.ID)+" "+strconv.FormatInt(a.Fence, 10), n, now)
 		}
 	}
@@ -91,8 +92,9 @@ func (s *Shard) notifyLate(j *shardJob, a *Active, failure *run.Failure, now tim
 	for at, ok := j.lateAt(a); ok && !now.Before(at); at, ok = j.lateAt(a) {
 		after, _ := j.lateAfter(a.Late)
 		a.Late = after
-		n := noticeOf(a, &run.Event{State: a.State, Reason: a.Waits})
-		n.Since, n.Failure = a.time().UTC(), failure
+		part := j.st.watchedPart(a, j.canBeLate)
+		n := noticeOf(a, &run.Event{State: part.State, Reason: part.Waits})
+		n.Host, n.Since, n.Failure = part.Host, part.time().UTC(), failure
 		n.Until = n.Since.Add(after)
 		s.notifyIf(j, job.WhenLate, string(a.ID)+" "+after.String(), n, now, func(rule int) bool {
 			return cmp.Or(j.def.Notify[rule].LateAfter, job.DefaultLateAfter) == after
@@ -153,12 +155,19 @@ func (j *shardJob) lateAfter(longer time.Duration) (after time.Duration, ok bool
 
 // lateAt returns when a counts as late, if it has not started.
 func (j *shardJob) lateAt(a *Active) (time.Time, bool) {
-	if a.Attempt > 1 || a.Trigger == run.TriggerBackfill || a.begun() || j.pauses(a) {
-		return time.Time{}, false
+	if after, ok := j.lateAfter(a.Late); ok {
+		if part := j.st.watchedPart(a, j.canBeLate); part != nil {
+			return part.time().Add(after), true
+		}
 	}
-	after, ok := j.lateAfter(a.Late)
-	return a.time().Add(after), ok
+	return time.Time{}, false
 }
+
+func (j *shardJob) canBeLate(a *Active) bool {
+	return a.Attempt <= 1 && a.Trigger != run.TriggerBackfill && !a.begun() && !j.pauses(a) && a.Waits != run.ReasonMaxParallel
+}
+
+func (a *Active) running() bool { return a.State == run.StateStarted && !a.Started.IsZero() }
 
 // time returns the planned start of a. For a due time that was requested again,
 // this is not the due time, which has long passed.
@@ -171,11 +180,13 @@ func (a *Active) time() time.Time {
 
 // longAt returns when a counts as unusually long.
 func (j *shardJob) longAt(a *Active) (time.Time, bool) {
-	if a.State != run.StateStarted || a.Long || a.Trigger == run.TriggerBackfill || a.Started.IsZero() || !j.notifiesOn(job.WhenLong) {
-		return time.Time{}, false
+	if !a.Long && a.Trigger != run.TriggerBackfill && j.notifiesOn(job.WhenLong) {
+		if part := j.st.watchedPart(a, (*Active).running); part != nil {
+			limit, ok := j.longest()
+			return part.Started.Add(limit), ok
+		}
 	}
-	limit, ok := j.longest()
-	return a.Started.Add(limit), ok
+	return time.Time{}, false
 }
 
 // longest returns after how long a run of j counts as long, and false if that is not known.
@@ -249,7 +260,7 @@ func (j *shardJob) notDone(by, due, now time.Time) run.Notice {
 // runFor returns the unfinished run whose success would count for the due time.
 func (j *shardJob) runFor(due time.Time) *Active {
 	for i := range j.st.Active {
-		if a := &j.st.Active[i]; a.Trigger != run.TriggerBackfill && !a.Due.Before(due) {
+		if a := &j.st.Active[i]; a.Trigger != run.TriggerBackfill && !a.IsChild() && !a.Due.Before(due) {
 			return a
 		}
 	}

@@ -25,6 +25,8 @@ type Override struct {
 	// outputs that it has got from them.
 	NeedsMet bool              `json:"needs_met,omitzero"`
 	Inputs   map[string]string `json:"inputs,omitempty"`
+	// Hosts are those of the request, sorted.
+	Hosts []string `json:"hosts,omitempty"`
 }
 
 // size returns the approximate size of o in the state of a job, in bytes.
@@ -34,6 +36,9 @@ func (o *Override) size() int {
 	}
 	const rest = 512
 	n := rest + sizeOf(o.Env) + sizeOf(o.Params) + sizeOf(o.Inputs)
+	for _, host := range o.Hosts {
+		n += len(host)
+	}
 	if d := o.Definition; d != nil {
 		n += job.Bytes(&d.Action) + sizeOf(d.Labels)
 	}
@@ -58,6 +63,9 @@ func (st *JobState) HasOverride() bool {
 // RecordVersion returns the version of jobs and runs that a release must read to carry out what
 // the runs and backfills of st have of their own.
 func (st *JobState) RecordVersion() int {
+	if st.hasHostsOrLocks() {
+		return job.Version5
+	}
 	version := job.Version1
 	if st.Links != nil {
 		version = job.Version4
@@ -90,6 +98,9 @@ func (o *Override) recordVersion() int {
 	if o != nil && len(o.Inputs) > 0 {
 		version = max(version, job.Version4)
 	}
+	if o != nil && len(o.Hosts) > 0 {
+		version = job.Version5
+	}
 	return version
 }
 
@@ -118,7 +129,7 @@ func (st *JobState) ownBytes() (n int) {
 // rulesFor returns the definition for a, without the command. It is that of the
 // run or that of its job.
 func (j *shardJob) rulesFor(a *Active) *job.Job {
-	if a.Override != nil && a.Override.Definition != nil {
+	if a = j.st.origin(a); a.Override != nil && a.Override.Definition != nil {
 		return a.Override.Definition
 	}
 	return j.def

@@ -17,6 +17,8 @@ type queueKey struct {
 	queue   run.Queue
 	class   job.Class
 	member.Need
+	// host is the only worker that counts, or "".
+	host string
 }
 
 // anyKind is in the key of the slots of all workers, whatever they offer.
@@ -24,15 +26,25 @@ const anyKind job.Kind = ""
 
 // queueFor returns where the runs of a job go.
 func queueFor(def *job.Job, queue run.Queue) queueKey {
-	return queueKey{def.Cluster, queue, def.Class, member.NeedOf(&def.Action)}
+	return queueKey{cluster: def.Cluster, queue: queue, class: def.Class, Need: member.NeedOfJob(def)}
+}
+
+// nextQueue returns where the next dispatch of a goes.
+func (j *shardJob) nextQueue(a *Active) queueKey {
+	q := queueFor(j.rulesFor(a), queueOf(a.Attempt))
+	if q.host = a.Host; a.IsChild() || a.Permit != nil || j.def != nil && j.def.Lock != "" {
+		q.Version = job.Version5
+	}
+	return q
 }
 
 // queueOf returns the queue on which a stands, or would stand.
 func (j *shardJob) queueOf(a *Active) queueKey {
-	q := queueKey{cluster: a.Cluster, queue: queueOf(a.Attempt), Need: member.Need{Kind: job.KindExec}}
-	if def := j.rulesFor(a); def != nil {
-		q.class, q.Need = def.Class, member.NeedOf(&def.Action)
+	q := queueKey{queue: queueOf(a.Attempt), Need: member.Need{Kind: job.KindExec}}
+	if j.rulesFor(a) != nil {
+		q = j.nextQueue(a)
 	}
+	q.cluster = a.Cluster
 	return q
 }
 
@@ -117,8 +129,8 @@ func (s *Shard) workersFor(k queueKey) []*placeable {
 	if known || k.KindOnly() || !s.snapshotted {
 		return workers
 	}
-	for _, p := range s.byQueue[queueKey{k.cluster, k.queue, k.class, member.Need{Kind: k.Kind}}] {
-		if k.MetBy(&s.workers[p.worker].Heartbeat) {
+	for _, p := range s.byQueue[queueKey{cluster: k.cluster, queue: k.queue, class: k.class, Need: member.Need{Kind: k.Kind}}] {
+		if (k.host == "" || k.host == p.worker) && k.MetBy(&s.workers[p.worker].Heartbeat) {
 			workers = append(workers, p)
 		}
 	}

@@ -222,7 +222,7 @@ func passedOn(f *run.Failure, by string) *run.Failure {
 // takeKnown gives w what its request knows of its needs. The outputs in an answer replace those.
 func (j *shardJob) takeKnown(w *Waiting, known []run.Known) {
 	for _, k := range known {
-		if i := w.unmet(k.Job); i >= 0 && k.Contains(w.Due) {
+		if i := w.unmet(k.Job); i >= 0 && k.Contains(w.Due) && len(k.Hosts) == 0 {
 			w.Unmet[i].Known = j.takeOutputs(w, k.Job, k.Outputs)
 		}
 	}

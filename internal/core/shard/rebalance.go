@@ -125,7 +125,7 @@ func (s *Shard) rebalance(now time.Time) {
 // overdueRuns returns the overdue runs by job, and those of a job by time.
 func (s *Shard) overdueRuns(now time.Time) (runs []overdueRun) {
 	for j, a := range s.active.unstarted(now) {
-		if a.State != run.StateWaiting && s.decides(j) {
+		if a.State != run.StateWaiting && !a.IsChild() && s.decides(j) {
 			runs = append(runs, overdueRun{a, j})
 		}
 	}

@@ -37,7 +37,7 @@ func takenBack(a *Active, reason string, now time.Time) bool {
 		// After any other recall, the shard looks at the pause before it dispatches the run again.
 		return a.Attempt == 1 && !a.Trigger.Manual() && (a.Recall == "" || dispatchesAgain(a.Recall))
 	}
-	return a.Attempt == 1 && a.Trigger == run.TriggerSchedule && a.Due.After(now)
+	return a.Attempt == 1 && a.Trigger == run.TriggerSchedule && a.Due.After(now) && !a.IsChild()
 }
 
 // recall takes a back from its queue or its worker.
@@ -104,6 +104,11 @@ func (s *Shard) reconsider(j *shardJob, a *Active, reason string, now time.Time)
 		s.endUnstarted(j, a, why, now)
 		return
 	}
+	if a.IsChild() { // its parent has passed the other rules
+		a.wait("")
+		s.write(j)
+		return
+	}
 	if due := a.Due; j.awaitsNeeds(a.Override) { // it was staged before the job had needs
 		s.endUnstarted(j, a, run.ReasonEdited, now)
 		if !due.After(j.st.Through) {
@@ -115,7 +120,7 @@ func (s *Shard) reconsider(j *shardJob, a *Active, reason string, now time.Time)
 	unseen := a.unseen()
 	a.wait("")
 	if a.Override == nil || !a.Override.NeedsMet { // otherwise it counts from when the needs were met
-		a.NotBefore = a.Due.Add(jitter(j.def.Jitter, a.ID))
+		a.NotBefore, a.Waited = a.Due.Add(j.jitterOf(a.ID)), 0
 	}
 	if reason == run.ReasonOverlap || len(j.st.Deferred) > 0 && a.Due.After(now) {
 		s.markYielding(j, a, unseen, now)
@@ -148,6 +153,7 @@ func (s *Shard) endUnstarted(j *shardJob, a *Active, reason string, now time.Tim
 		s.end(j, a, run.Event{State: run.StateCancelled, Reason: a.Cancel}, now)
 	case run.ReasonLabel(reason) == run.ReasonRefused:
 		// Another attempt would be refused, too. The worker has written the dead letter.
+		s.noteCause(j, a, nil, reason)
 		s.end(j, a, run.Event{State: run.StateDead, Reason: reason}, now)
 	case a.Attempt == 1 && a.Takeovers == 0:
 		s.end(j, a, run.Event{State: run.StateSkipped, Reason: reason}, now)

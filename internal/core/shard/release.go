@@ -77,7 +77,7 @@ func (j *shardJob) whyNotBegin(w *Waiting) string {
 	ready := j.st.Links.countWaiting(func(o *Waiting) bool { return o.Backfill == "" && !o.Met.IsZero() && o.Met.Before(w.Due) })
 	inWay := ready + j.count(func(a *Active) bool { return a.Backfill == "" && a.NotBefore.Before(w.Due) })
 	switch {
-	case j.def.Overlap == job.OverlapSkip && inWay >= j.def.AtOnce():
+	case j.def.Overlap == job.OverlapSkip && j.def.Each == "" && inWay >= j.def.AtOnce():
 		return run.ReasonOverlap
 	case inWay >= j.maxUnfinished() || ready >= maxDeferred-1:
 		return run.ReasonQueueFull
@@ -95,7 +95,7 @@ func (j *shardJob) hasNewer(w *Waiting) bool {
 
 // hasRoom reports whether another run of j can begin at once.
 func (j *shardJob) hasRoom() bool {
-	return !j.full() && len(j.st.Deferred) == 0 && j.st.others() < j.maxUnfinished()
+	return !j.full() && len(j.st.Deferred) == 0 && j.st.others() < j.maxUnfinished() && !j.st.crowded()
 }
 
 // hasTurn reports whether w, whose needs are met, is next. With overlap: queue it waits for earlier due

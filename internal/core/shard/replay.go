@@ -93,7 +93,7 @@ func (st *JobState) replay(ev *run.Event) {
 		a.queued(ev.At)
 		st.Fence = max(st.Fence, ev.Fence)
 	case run.EventDeferred:
-		if run.HeldBack(ev.Reason) {
+		if run.HeldBack(ev.Reason) || run.AwaitsTurn(ev.Reason) {
 			a := st.begun(ev)
 			a.NotBefore, a.Attempt, a.Cluster, a.Hops = ev.NotBefore, ev.Attempt, ev.Cluster, ev.Hops
 			a.wait(ev.Reason)
@@ -121,7 +121,7 @@ func (st *JobState) replay(ev *run.Event) {
 				st.advanceThrough(ev)
 			}
 		}
-		if ev.Trigger != run.TriggerBackfill {
+		if ev.Trigger != run.TriggerBackfill && ev.Parent == "" {
 			st.Watch.passedOver(ev)
 		}
 		st.remember(Summary{

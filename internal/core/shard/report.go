@@ -164,7 +164,7 @@ func (s *Shard) finished(j *shardJob, a *Active, ev run.Event, now time.Time) {
 	case s.handOverUnfinished(j, a, outcome, now):
 	case outcome.State == run.StateSucceeded:
 		s.out.Succeeded = append(s.out.Succeeded, ev)
-		ev.Due, ev.Trigger, ev.Backfill = a.Due, a.Trigger, a.Backfill // workers need not repeat them
+		ev.Due, ev.Trigger, ev.Backfill, ev.Parent = a.Due, a.Trigger, a.Backfill, a.Parent // workers need not repeat them
 		s.record(&ev, now)
 		s.settled(a)
 		delete(s.unfit, a.ID)
@@ -256,8 +256,13 @@ func (s *Shard) retry(j *shardJob, a *Active, outcome *run.Outcome, at, now time
 	s.stageWaiting(j, now)
 }
 
-// giveUp ends a as dead and writes a dead letter to its cluster.
+// giveUp ends a as dead and writes a dead letter to its cluster. A child leaves that to its parent.
 func (s *Shard) giveUp(j *shardJob, a *Active, outcome *run.Outcome, reason string, now time.Time) {
+	if a.IsChild() {
+		s.noteCause(j, a, outcome, reason)
+		s.end(j, a, run.Event{State: run.StateDead, Reason: reason, Outcome: outcome}, now)
+		return
+	}
 	letter := run.DeadLetter{
 		At: now.UTC(), By: s.cfg.By, Reason: reason, Outcome: outcome,
 		Run: &run.Run{

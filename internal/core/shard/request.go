@@ -56,6 +56,8 @@ func (s *Shard) request(r run.Request, now time.Time) {
 		s.requestBackfill(j, r, now)
 	case run.RequestBackfillPause, run.RequestBackfillResume, run.RequestBackfillCancel:
 		s.controlBackfill(j, r, now)
+	case run.RequestRemoveHost:
+		s.removeHosts(j, r.Hosts, now)
 	case run.RequestDiscard: // handled above
 	}
 	s.scheduleWake(j)
@@ -102,6 +104,10 @@ func (s *Shard) cancelAll(j *shardJob, reason string, meant func(*Active) bool, 
 }
 
 func (s *Shard) cancelActive(j *shardJob, a *Active, reason string, now time.Time) {
+	if a.FanOut != nil {
+		s.cancelParent(j, a, reason, now)
+		return
+	}
 	if s.stopsLater(j, a, reason, now) {
 		return
 	}

@@ -124,7 +124,7 @@ func excluded(reason string) bool {
 // record updates the results of a job with links if ev ends a run or a due time.
 func (s *Shard) record(ev *run.Event, now time.Time) {
 	j := s.jobs[ev.Job]
-	if j == nil || j.st == nil || j.st.Links == nil || s.aside[j.name] != "" {
+	if j == nil || j.st == nil || j.st.Links == nil || s.aside[j.name] != "" || ev.Parent != "" {
 		return
 	}
 	s.write(j)

@@ -73,8 +73,8 @@ type Shard struct {
 	// the member reports again. A new owner learns of those that it replays.
 	strayStarts map[run.Key]bool
 	active      activeJobs
-	// backfilling contains the jobs with backfills, by name.
-	backfilling map[string]*shardJob
+	// backfilling contains the jobs with backfills, by name, and rostered those with hosts.
+	backfilling, rostered map[string]*shardJob
 	placement
 	// callsAnnounced contains when the workers of each cluster were last told of calls.
 	callsAnnounced map[string]time.Time
@@ -107,7 +107,7 @@ func New(cfg Config, states []JobState) *Shard {
 	cfg.Limits = cmp.Or(cfg.Limits, needs.DefaultLimits())
 	s := &Shard{
 		cfg: cfg, jobs: make(map[string]*shardJob, len(states)),
-		compiler: job.NewCompiler(), rules: map[string]*job.Job{}, unsettled: map[string]string{},
+		compiler: job.NewCompiler(), rules: map[string]*job.Job{}, unsettled: map[string]string{}, rostered: map[string]*shardJob{},
 		workers: map[string]*worker{}, active: activeJobs{index: map[*shardJob]int{}}, backfilling: map[string]*shardJob{}, withdrawals: newWithdrawals(),
 		aside: map[string]string{}, closed: map[string]string{}, strayStarts: map[run.Key]bool{}, callsAnnounced: map[string]time.Time{},
 	}
@@ -136,6 +136,7 @@ func (s *Shard) Discard(name string) {
 	s.active.remove(s.jobs[name])
 	delete(s.jobs, name)
 	delete(s.backfilling, name)
+	delete(s.rostered, name)
 	delete(s.recalled, name)
 	delete(s.waiting, name)
 	delete(s.unsettled, name)
@@ -164,6 +165,7 @@ func (s *Shard) Step(inputs []Input, now time.Time) Effects {
 		s.take(in, now)
 	}
 	s.decideDue(now)
+	s.followUp(now)
 	s.publish(now)
 	s.writeStates(now)
 	s.writeCheckpoint(now)
@@ -241,6 +243,20 @@ func (s *Shard) decideDue(now time.Time) {
 	}
 }
 
+// followUp decides what the changes of this Step mean for hosts and locks.
+func (s *Shard) followUp(now time.Time) {
+	for _, j := range s.touched {
+		switch _, isLock := run.LockOf(j.name); {
+		case !s.loaded || s.aside[j.name] != "":
+		case isLock:
+			s.publishGrants(j, now)
+		default:
+			s.advanceChildren(j, now)
+			s.publishWants(j, now)
+		}
+	}
+}
+
 // touch records that this Step changes j. Its events must describe the change.
 func (s *Shard) touch(j *shardJob) {
 	if !j.touched {
@@ -286,6 +302,10 @@ func (s *Shard) indexActive(j *shardJob) {
 	delete(s.backfilling, j.name)
 	if len(j.st.Backfills) > 0 {
 		s.backfilling[j.name] = j
+	}
+	delete(s.rostered, j.name)
+	if j.st.Roster != nil {
+		s.rostered[j.name] = j
 	}
 	s.active.note(j)
 }

@@ -61,6 +61,11 @@ type JobState struct {
 	// Links is nil unless the job has needs, outputs or dependants.
 	Links *Links `json:"links,omitzero"`
 
+	// Roster is nil unless the job has each. Lock is nil unless the job has tickets, or this is the state of
+	// a lock that has some.
+	Roster *Roster    `json:"roster,omitzero"`
+	Lock   *LockState `json:"lock,omitzero"`
+
 	// Seen contains the latest requests, so that a request that was sent twice
 	// has an effect once. These are at most maxRequests from the last
 	// requestsFor. Requests contains the IDs that version 1 stored.
@@ -106,6 +111,9 @@ type Active struct {
 	// was not missed, whatever the catch-up policy says.
 	Stranded time.Time `json:"stranded,omitzero"`
 
+	// Waited is how far NotBefore has moved while the run waited for its turn. Only a job with a start deadline keeps it.
+	Waited time.Duration `json:"waited_ms,omitzero"`
+
 	// Placed is the worker for which this owner has put the run on its queue. It is not written.
 	Placed string `json:"-"`
 
@@ -138,6 +146,15 @@ type Active struct {
 	Location  string `json:"location,omitempty"`
 	Takeovers int    `json:"takeovers,omitzero"`
 	Stop      string `json:"stop,omitempty"`
+
+	// FanOut is set on a parent, which counts as started and has no holder. Parent and Host are set on its
+	// children, which have neither Backfill nor Override of their own. See fan_out.go.
+	FanOut *FanOut `json:"fan_out,omitzero"`
+	Parent run.ID  `json:"parent,omitempty"`
+	Host   string  `json:"host,omitempty"`
+
+	// Permit is set while the attempt waits for a lock or holds it. It is replaced and never changed in place.
+	Permit *Permit `json:"permit,omitzero"`
 
 	// Backfill is the ID of the run's backfill. Own contains the settings that
 	// replace those of its job.
@@ -211,8 +228,11 @@ func (a *Active) queued(at time.Time) {
 // release records that no worker holds a and that it is not recalled.
 func (a *Active) release() { a.Holder, a.Incarnation, a.Heartbeat, a.Claim, a.Recall = "", 0, 0, 0, "" }
 
-// wait takes a off all queues, with a reason.
+// wait takes a off all queues, with a reason. An attempt that cannot start keeps nobody from its lock.
 func (a *Active) wait(reason string) {
+	if a.Takeovers == 0 && run.BareReason(reason) != run.ReasonLock {
+		a.Permit = nil
+	}
 	a.State, a.Waits = run.StateWaiting, reason
 	a.release()
 }
@@ -240,7 +260,7 @@ func (a *Active) markRecalled(reason string, cancel bool) {
 // await lets a wait for its next attempt.
 func (a *Active) await(attempt int, at time.Time) {
 	a.Attempt, a.NotBefore, a.State, a.Hops = attempt, at.UTC(), run.StateWaiting, 0
-	a.Takeovers = 0
+	a.Takeovers, a.Permit = 0, nil
 }
 
 // note handles a report that a was claimed or is starting. It reports whether
@@ -280,7 +300,7 @@ func (a *Active) note(ev *run.Event) bool {
 // is about an old dispatch, or if another member holds the run.
 func (st *JobState) concerns(ev *run.Event) *Active {
 	a := st.find(ev.Run)
-	if a == nil || a.key() != ev.Key() || a.State == run.StateWaiting {
+	if a == nil || a.key() != ev.Key() || a.State == run.StateWaiting || a.FanOut != nil {
 		return nil
 	}
 	switch ev.Type {
@@ -357,6 +377,10 @@ func (st *JobState) remembers(id run.ID) bool {
 // bring them back, and then they must run.
 func (st *JobState) remember(sum Summary, reason string) {
 	a := st.find(sum.ID)
+	if a != nil && a.IsChild() {
+		st.countChild(a, sum, reason)
+		return
+	}
 	if a != nil {
 		st.ranOne(a.Backfill, sum.State)
 	}

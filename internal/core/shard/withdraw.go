@@ -210,14 +210,15 @@ func dispatchesAgain(reason string) bool {
 }
 
 // hold keeps a run whose time has come off the queues, because its cluster has no
-// live worker for it or is closed.
+// live worker for it or is closed, or because it is not its turn.
 func (s *Shard) hold(j *shardJob, a *Active, reason string, now time.Time) {
 	// An earlier release that replays an event with such a reason takes it for a new due time.
 	if known := a.Fence > 0 || a.Waits != ""; known && run.BareReason(reason) != reason {
 		s.write(j)
 	}
 	// A worker that stops may get back what it has returned, before the shard knows that it has gone.
-	if a.State == run.StateClaimed && a.NotBefore.Before(now) || a.State == run.StateQueued && a.Staged.Sub(a.NotBefore) > moveAfter {
+	if a.State == run.StateClaimed && a.NotBefore.Before(now) || a.State == run.StateQueued && a.Staged.Sub(a.NotBefore) > moveAfter ||
+		run.AwaitsTurn(a.Waits) && run.HeldBack(reason) {
 		a.Stranded = now.UTC()
 		s.write(j)
 	}
@@ -228,22 +229,34 @@ func (s *Shard) hold(j *shardJob, a *Active, reason string, now time.Time) {
 	s.event(ev, now)
 }
 
-// unreachable reports whether a waits for a worker and there is still none, for the same reason.
+// unreachable reports whether a waits for a worker or its turn, and still does for the same reason.
 // If the reason has changed, the run is staged again and so gets an event with the new one.
 func (s *Shard) unreachable(j *shardJob, a *Active) bool {
-	if a.Waits == "" || j.def == nil {
+	switch {
+	case a.Waits == "" || j.def == nil:
 		return false
+	case !s.snapshotted:
+		return true
+	case j.fansOut(a):
+		return s.whyNoHosts(j, a) == a.Waits
+	case run.AwaitsTurn(a.Waits):
+		return a.Permit == nil || j.awaitsPermit(a) // startTurns looks after the others
 	}
-	return !s.snapshotted || s.whyHeld(queueFor(j.rulesFor(a), queueOf(a.Attempt))) == a.Waits
+	return s.whyHeld(j.nextQueue(a)) == a.Waits
 }
 
 // workerWaitLimit returns how long a may wait for a worker: a first attempt of a due time
 // as long as it may start or would be caught up, any other run for longestWait.
 func (j *shardJob) workerWaitLimit(a *Active) time.Duration {
 	switch {
+	case a.Attempt > 1 && a.IsChild() && !run.AwaitsTurn(a.Waits): // no other host can step in
+		return max(j.maxLateness(), restartTakes)
 	case a.Attempt > 1 || a.Takeovers > 0:
 	case a.Trigger == run.TriggerSchedule && j.def.StartDeadline > 0:
 		return j.def.StartDeadline
+	case run.AwaitsTurn(a.Waits):
+	case a.Trigger.Manual() && a.IsChild():
+		return max(a.Stranded.Sub(a.NotBefore), 0) + requestWait
 	case !a.Trigger.Manual() && !a.Stranded.IsZero():
 		return a.Stranded.Sub(a.NotBefore) + max(j.maxLateness(), restartTakes)
 	case a.Trigger == run.TriggerSchedule, a.Trigger == run.TriggerCatchUp:
@@ -253,16 +266,22 @@ func (j *shardJob) workerWaitLimit(a *Active) time.Duration {
 }
 
 // wakeWaiting wakes the jobs with waiting runs that a worker can take now, or whose reason has changed.
-func (s *Shard) wakeWaiting(now time.Time) {
+// With the first snapshot, it also wakes those whose turn may have come before it.
+func (s *Shard) wakeWaiting(first bool, now time.Time) {
 	for _, name := range slices.Sorted(maps.Keys(s.waiting)) {
 		j := s.waiting[name]
 		if s.decides(j) && slices.ContainsFunc(j.st.Active, func(a Active) bool {
-			return a.State == run.StateWaiting && a.Waits != "" && !s.unreachable(j, &a)
+			return a.State == run.StateWaiting && a.Waits != "" && (first && a.IsChild() || !s.unreachable(j, &a))
 		}) {
 			s.wakes.set(j, now)
 		}
 	}
 }
 
-// maxUnfinished returns how many runs of j may wait or be under way.
-func (j *shardJob) maxUnfinished() int { return cmp.Or(j.def.MaxUnfinished, job.MaxUnfinished) }
+// maxUnfinished returns how many runs of j may wait or be under way. With each, max_unfinished applies to a host.
+func (j *shardJob) maxUnfinished() int {
+	if j.def.Each != "" {
+		return job.MaxUnfinished
+	}
+	return cmp.Or(j.def.MaxUnfinished, job.MaxUnfinished)
+}

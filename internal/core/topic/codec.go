@@ -134,12 +134,15 @@ const (
 	rerunEnvVersion   = 4 // a requeue or a replay with an environment of its own
 	paramsVersion     = 5 // parameters, or a definition of job.Version3
 	needsVersion      = 6 // what concerns needs, or a definition of job.Version4
+	hostsVersion      = 7 // hosts
 )
 
 // EncodeRequest returns the value of a record in the commands topic.
 func EncodeRequest(r run.Request) ([]byte, error) {
 	r.V, r.By = Version, cut(r.By, maxWho)
 	switch {
+	case len(r.Hosts) > 0:
+		r.V = hostsVersion
 	case r.Type == run.RequestMarkSucceeded, r.Chain != nil, r.IgnoreNeeds, r.Definition != nil && r.Definition.RecordVersion() >= job.Version4:
 		r.V = needsVersion
 	case len(r.Params) > 0, r.Definition != nil && r.Definition.RecordVersion() == job.Version3:
@@ -157,7 +160,7 @@ func EncodeRequest(r run.Request) ([]byte, error) {
 // DecodeRequest reads a record in the commands topic.
 func DecodeRequest(value []byte) (run.Request, error) {
 	var r run.Request
-	if err := decodeUpTo(needsVersion, value, &r, &r.V); err != nil {
+	if err := decodeUpTo(hostsVersion, value, &r, &r.V); err != nil {
 		return run.Request{}, err
 	}
 	if r.Type == "" || r.Job == "" || r.ID == "" {

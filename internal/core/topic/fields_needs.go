@@ -80,6 +80,7 @@ func (b *bounds) known(all []run.Known) {
 		b.text("known.job", k.Job, job.MaxName)
 		b.period("known", k.Range)
 		b.outputs("known.outputs", k.Outputs)
+		b.hosts("known.hosts", k.Hosts)
 	}
 }
 
@@ -110,6 +111,7 @@ func (b *bounds) signal(s *run.Signal) {
 	b.inherited(s.Timing)
 	b.instant("signal.since", s.Since)
 	b.period("signal.wants", s.Wants)
+	b.tickets(s.Tickets)
 	if s.Query != nil {
 		b.query(s.Query)
 	}

@@ -40,7 +40,7 @@ func (a *Attempt) Variables() []string {
 
 // Identity names the run and the attempt. A command finds it in BELFRY_JOB,
 // BELFRY_RUN_ID, BELFRY_ATTEMPT, BELFRY_DUE (RFC 3339, UTC), BELFRY_DUE_LOCAL,
-// BELFRY_DUE_DATE, BELFRY_FENCE and BELFRY_CLUSTER.
+// BELFRY_DUE_DATE, BELFRY_FENCE, BELFRY_CLUSTER and BELFRY_WORKER.
 type Identity struct {
 	Job     string
 	RunID   string
@@ -48,6 +48,7 @@ type Identity struct {
 	Due     time.Time
 	Fence   int64
 	Cluster string
+	Worker  string
 
 	// DueOffset is as in run.Run.
 	DueOffset time.Duration
@@ -65,6 +66,7 @@ func (i Identity) Variables() []string {
 		"BELFRY_DUE_DATE=" + local.Format(time.DateOnly),
 		"BELFRY_FENCE=" + strconv.FormatInt(i.Fence, 10),
 		"BELFRY_CLUSTER=" + i.Cluster,
+		"BELFRY_WORKER=" + i.Worker,
 	}
 }
 

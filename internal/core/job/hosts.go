@@ -1,0 +1,68 @@
+package job
+
+import (
+	"fmt"
+	"slices"
+)
+
+// MaxHosts bounds the workers on which a job with each runs.
+const MaxHosts = 300
+
+// Each says of what a due time has one run each.
+type Each string
+
+// EachWorker runs the job on every worker that matches it. Those workers are the job's hosts.
+const EachWorker Each = "worker"
+
+func (Each) words() []string { return wordsOf(EachWorker) }
+
+// hostFields declares the fields of a job that coordinate several hosts.
+type hostFields Job
+
+// Fields implements Group.
+func (j *hostFields) Fields(yield func(Field) bool) {
+	const each, locks = "hosts.md#run-a-job-on-every-host", "hosts.md#keep-jobs-apart-with-a-lock"
+	declare(yield, []Field{
+		{Name: "each", Value: &j.Each, Unset: "one run on any worker", Page: each, Help: "With `worker`, a due time runs once on every worker that matches."},
+		{
+			Name: "hosts", Value: &j.Hosts, Max: MaxHosts, MaxEntry: MaxName, RecordLimit: 1000, Unset: "all that match", Page: each,
+			Help: "With `each`, the names of the workers that run the job.",
+		},
+		{Name: "stop_on_failure", Value: &j.StopOnFailure, Unset: "`false`", Page: each, Help: "With `each`, no further host starts once one has failed."},
+		{Name: "lock", Value: &j.Lock, Max: MaxLockName, RecordLimit: MaxName, Page: locks, Help: "One of the file's `locks`. Each attempt waits for a permit of it."},
+		{Name: "lock_permits", Value: &j.LockPermits, RecordOnly: true, Min: 1, Max: MaxPermits, Page: locks, Help: "The permits of `lock`, as the job's files define them."},
+	})
+}
+
+// each checks the fields of a job that runs on several hosts.
+func (c *checker) each(j *Job) {
+	if j.Each == "" {
+		if len(j.Hosts) > 0 {
+			c.fail("hosts", "means nothing without each", "add each: worker to run on all of them, or use runs_on to run on one")
+		}
+		if j.StopOnFailure {
+			c.fail("stop_on_failure", "means nothing without each", "add each: worker and max_parallel, or remove it")
+		}
+		return
+	}
+	for i, name := range j.Hosts[:min(len(j.Hosts), MaxHosts)] {
+		if !legal(name, "._-") || len(name) > MaxName {
+			c.fail(index("hosts", i), shown(name)+" is not the name of a worker", "belfry members lists the names; use runs_on to choose by labels")
+		} else if slices.Contains(j.Hosts[:i], name) {
+			c.fail(index("hosts", i), fmt.Sprintf("names %q twice", name), "")
+		}
+	}
+	kind := j.Kind().Properties()
+	if kind.Location != nil {
+		c.fail("each", "means nothing with "+string(j.Kind())+", which does not run on the worker's host", "remove it")
+	}
+	if len(j.Outputs) > 0 {
+		c.fail("outputs", "with each, every host would write its own", "let a job without each write them")
+	}
+	if j.MaxParallel > 0 && j.Timeout == 0 && !kind.Call {
+		c.fail("max_parallel", "with each, a host that hangs would hold up the others for ever", "give the job a timeout")
+	}
+	if j.StopOnFailure && j.MaxParallel == 0 && j.Lock == "" {
+		c.fail("stop_on_failure", "all hosts start at once, so none is left to stop", "add max_parallel")
+	}
+}

@@ -1,0 +1,87 @@
+package run
+
+import (
+	"fmt"
+	"strings"
+)
+
+// A run of a job with each is a parent, which no worker gets. It has a child for each host: an
+// ordinary run that only that worker may claim. The parent ends with its last child, and it alone is
+// the result of the due time.
+
+// Reasons for the runs of jobs with each.
+const (
+	ReasonHostDown    = "host_down"    // a child waits, or was skipped, because its worker is not live
+	ReasonHostBusy    = "host_busy"    // a child waits for an earlier run on its host
+	ReasonMaxParallel = "max_parallel" // a child waits for those of other hosts
+	ReasonJitter      = "jitter"       // a child waits for its share of the jitter
+	ReasonHostRemoved = "host_removed" // the worker of a child is no host of the job any more
+	ReasonStopped     = "stopped"      // a child did not start, because of stop_on_failure
+	ReasonHostsFailed = "hosts_failed" // a parent is dead; the detail names the hosts
+	ReasonHostsMissed = "hosts_missed" // a parent has ended without some of its hosts; the detail names them
+	ReasonHostsFull   = "hosts_full"   // a parent has more than job.MaxHosts hosts
+)
+
+// ChildID returns the ID of the child that a parent has for a host.
+func ChildID(parent ID, host string) ID {
+	return ID(uuid5([]byte(namespace + string(parent) + "\x00host\x00" + host)))
+}
+
+// HostResults counts the children of a parent by how they have ended. Failed ones are dead. Missed
+// ones could not start, and Cancelled ones were stopped on purpose.
+type HostResults struct {
+	Succeeded int       `json:"succeeded"`
+	Failed    HostCount `json:"failed,omitzero"`
+	Missed    HostCount `json:"missed,omitzero"`
+	Cancelled HostCount `json:"cancelled,omitzero"`
+}
+
+// MaxNamedHosts bounds HostCount.Names. The children name all hosts.
+const MaxNamedHosts = 5
+
+// HostCount is a number of hosts, with the names of the first.
+type HostCount struct {
+	Count int      `json:"count"`
+	Names []string `json:"names,omitempty"`
+}
+
+// Add counts a host. It does not change what copies of c share.
+func (c *HostCount) Add(host string) {
+	if c.Count++; len(c.Names) < MaxNamedHosts {
+		c.Names = append(c.Names[:len(c.Names):len(c.Names)], host)
+	}
+}
+
+// String lists the hosts, as in "web1, web2 and 7 more".
+func (c *HostCount) String() string {
+	if more := c.Count - len(c.Names); more > 0 {
+		return fmt.Sprintf("%s and %d more", strings.Join(c.Names, ", "), more)
+	}
+	return JobList(c.Names)
+}
+
+// Total returns the number of hosts.
+func (r *HostResults) Total() int {
+	return r.Succeeded + r.Failed.Count + r.Missed.Count + r.Cancelled.Count
+}
+
+// String names the hosts without a success, as in "failed on web1; missed on web2 and web3".
+func (r *HostResults) String() string {
+	var parts []string
+	for _, group := range []struct {
+		what string
+		*HostCount
+	}{{"failed", &r.Failed}, {"missed", &r.Missed}, {"stopped", &r.Cancelled}} {
+		if group.Count > 0 {
+			parts = append(parts, group.what+" on "+group.String())
+		}
+	}
+	return strings.Join(parts, "; ")
+}
+
+// AwaitsTurn reports whether a run that is deferred for this reason waits, by a rule of its job, for
+// other runs to end. Unlike with HeldBack, nothing is wrong.
+func AwaitsTurn(reason string) bool {
+	bare := BareReason(reason)
+	return bare == ReasonLock || bare == ReasonMaxParallel || bare == ReasonHostBusy
+}

@@ -1,0 +1,190 @@
+package shard
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// A run of a job with each fans out where another would be dispatched: it becomes a parent, and gets a
+// child for each host. Both are in Active. Needs, backfills, notices and Recent see only the parent.
+// Workers, retries, locks and the overlap policy see only the children (children.go).
+
+// FanOut is what a parent knows of its children. It is replaced and never changed in place.
+type FanOut struct {
+	// Left is the number of unfinished children, and Results counts the others.
+	Left    int             `json:"left"`
+	Results run.HostResults `json:"results"`
+	// Reason is that of the first child that was stopped, or else of the first that did not start.
+	Reason string `json:"reason,omitempty"`
+	// Cause says why the first host failed.
+	Cause string `json:"cause,omitempty"`
+	// EndedAt is when the last child ended that has run.
+	EndedAt time.Time `json:"ended_at,omitzero"`
+}
+
+// IsChild reports whether a is the part of a run on one host.
+func (a *Active) IsChild() bool { return a.Parent != "" }
+
+// origin returns the run that has the settings and the backfill of a: its parent, or a itself.
+func (st *JobState) origin(a *Active) *Active {
+	if a.IsChild() {
+		return cmp.Or(st.find(a.Parent), a)
+	}
+	return a
+}
+
+// requestedHosts returns the hosts to which the request of a has limited it.
+func (a *Active) requestedHosts() []string {
+	if a.Override == nil {
+		return nil
+	}
+	return a.Override.Hosts
+}
+
+// fansOut reports whether a is to become a parent. A run that had started before its job got each is not.
+func (j *shardJob) fansOut(a *Active) bool {
+	return j.def != nil && (j.def.Each != "" || len(a.requestedHosts()) > 0) && !a.IsChild() && a.Attempt == 1 && a.Takeovers == 0
+}
+
+// whyNoHosts returns why a cannot fan out now, or "".
+func (s *Shard) whyNoHosts(j *shardJob, a *Active) string {
+	switch {
+	case !s.snapshotted:
+		return run.Detailed(run.ReasonNoWorker, "the scheduler has not read the heartbeats of the workers yet")
+	case len(a.requestedHosts()) > 0 || len(j.st.Roster.Expected()) > 0:
+		return ""
+	case len(j.def.Hosts) == 0:
+		if reason := s.whyHeld(queueKey{cluster: j.def.Cluster, queue: run.QueueRuns, Need: member.NeedOfJob(j.def)}); reason != "" {
+			return reason
+		}
+	}
+	return run.Detailed(run.ReasonNoWorker, "all hosts of the job were removed")
+}
+
+// fanOut makes a a parent. r is what it would have been dispatched as.
+func (s *Shard) fanOut(j *shardJob, a *Active, r *run.Run, envNames []string, now time.Time) {
+	s.write(j)
+	s.updateRoster(j, now)
+	if reason := s.whyNoHosts(j, a); reason != "" {
+		s.hold(j, a, reason, now)
+		return
+	}
+	hosts := a.requestedHosts()
+	if len(hosts) == 0 {
+		hosts = j.st.Roster.Expected()
+	}
+	if len(hosts) > job.MaxHosts {
+		s.giveUp(j, a, nil, run.ReasonHostsFull, now)
+		return
+	}
+	j.st.Fence++
+	a.queued(now)
+	a.Fence, a.Cluster, a.State, a.Started, a.FanOut, a.Permit = j.st.Fence, r.Cluster, run.StateStarted, now.UTC(), &FanOut{Left: len(hosts)}, nil
+	ev := s.enqueuedEvent(j, a, r, envNames)
+	ev.Hosts = hosts
+	s.event(ev, now)
+	parent := *a
+	for _, host := range hosts {
+		s.beginChild(j, &parent, host, now)
+	}
+}
+
+// countChild adds the result of a child to its parent. One that was waiting for its host counts as
+// missed, whatever has ended it.
+func (st *JobState) countChild(a *Active, sum Summary, reason string) {
+	parent := st.origin(a)
+	if parent.FanOut == nil {
+		return
+	}
+	f := *parent.FanOut
+	parent.FanOut = &f
+	f.Left--
+	switch bare := run.BareReason(reason); {
+	case sum.State == run.StateSucceeded:
+		f.Results.Succeeded++
+		f.EndedAt = latest(f.EndedAt, sum.EndedAt)
+	case sum.State == run.StateDead:
+		f.Results.Failed.Add(a.Host)
+		f.EndedAt = latest(f.EndedAt, sum.EndedAt)
+	case bare == run.ReasonHostRemoved:
+		f.Reason = cmp.Or(f.Reason, reason)
+	case a.Attempt == 1 && run.HeldBack(a.Waits), sum.State == run.StateSkipped && bare != run.ReasonStopped && whySkipped(reason) != "":
+		f.Results.Missed.Add(a.Host)
+		f.Reason = cmp.Or(f.Reason, bare)
+	default:
+		if f.Results.Cancelled.Add(a.Host); f.Results.Cancelled.Count == 1 {
+			f.Reason = reason
+		}
+	}
+}
+
+// noteCause keeps why the child a has failed, if it is the first of its parent.
+func (s *Shard) noteCause(j *shardJob, a *Active, outcome *run.Outcome, reason string) {
+	const most = 200 // characters
+	if parent := j.st.origin(a); parent.FanOut != nil && parent.FanOut.Cause == "" {
+		parent.FanOut = new(*parent.FanOut)
+		parent.FanOut.Cause = fmt.Sprintf("%s: %.*s", a.Host, most, cmp.Or(outcome.Cause(), run.Why(reason, outcome)))
+		s.write(j)
+	}
+}
+
+// endParent gives a parent whose children have all ended the one result of its due time.
+func (s *Shard) endParent(j *shardJob, a *Active, now time.Time) {
+	s.write(j)
+	f := a.FanOut
+	r, missed := &f.Results, run.Detailed(run.ReasonHostsMissed, f.Results.String())
+	outcome := &run.Outcome{
+		State: run.StateCancelled, ExitCode: run.NoExitCode, Status: fmt.Sprintf("%d/%d hosts", r.Succeeded, r.Total()),
+		StartedAt: a.Started, EndedAt: latest(a.Started, f.EndedAt), StderrLine: f.Cause,
+	}
+	switch {
+	case a.Cancel != "":
+		s.end(j, a, run.Event{State: run.StateCancelled, Reason: a.Cancel, Outcome: outcome}, now)
+	case r.Failed.Count > 0, r.Succeeded > 0 && r.Missed.Count > 0 && len(a.requestedHosts()) > 0:
+		outcome.State = run.StateFailed
+		s.giveUp(j, a, outcome, run.Detailed(run.ReasonHostsFailed, r.String()), now)
+	case r.Cancelled.Count > 0:
+		s.end(j, a, run.Event{State: run.StateCancelled, Reason: f.Reason, Outcome: outcome}, now)
+	case r.Succeeded == 0 && (r.Missed.Count == 0 || whySkipped(f.Reason) != job.WhenMissed):
+		s.end(j, a, run.Event{State: run.StateSkipped, Reason: f.Reason}, now)
+	case r.Succeeded == 0:
+		s.end(j, a, run.Event{State: run.StateSkipped, Reason: missed}, now)
+	default:
+		if outcome.State = run.StateSucceeded; r.Missed.Count == 0 {
+			missed = ""
+		}
+		fin := run.Event{State: run.StateSucceeded, Reason: missed, Outcome: outcome}
+		was, ended := j.st.Watch.clone(), *a
+		s.end(j, a, fin, now)
+		s.notifyHosts(j, &ended, was, &fin, now)
+	}
+}
+
+// notifyHosts writes the notices about a parent that has succeeded. While hosts are missed, that
+// incident stays open.
+func (s *Shard) notifyHosts(j *shardJob, a *Active, was *Watch, fin *run.Event, now time.Time) {
+	missed := fin.Reason != "" && was != nil && j.watched() && a.Trigger != run.TriggerBackfill
+	if missed && was.incident(job.WhenMissed) != nil {
+		j.st.Watch.Open = []Incident{*was.incident(job.WhenMissed)}
+		was.Open = slices.DeleteFunc(was.Open, func(o Incident) bool { return o.When == job.WhenMissed })
+	}
+	s.notifyRecovered(j, a, was, fin, now)
+	if missed && !a.Trigger.Manual() {
+		s.notify(j, job.WhenMissed, keyOf(a.Due), noticeOf(a, fin), now)
+	}
+}
+
+// cancelParent cancels the children of a, which ends with the last of them.
+func (s *Shard) cancelParent(j *shardJob, a *Active, reason string, now time.Time) {
+	a.markRecalled(reason, true)
+	ev := s.eventOn(j, a, run.EventRecalling)
+	ev.Reason, ev.State = reason, run.StateCancelled
+	s.event(ev, now)
+	s.cancelAll(j, reason, func(child *Active) bool { return child.Parent == ev.Run }, now)
+}

@@ -1,0 +1,174 @@
+package shard
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+const (
+	// ForgetHostAfter is how long a host is down before a job stops expecting it. That happens at a due
+	// time, so the ledger tells of it.
+	ForgetHostAfter = 7 * 24 * time.Hour
+	// removalTakes is how long the process of a removed host may still look live.
+	removalTakes = time.Minute
+	// MaxRoster bounds Roster.Hosts. It leaves room for removed hosts, and shows that a job has too many.
+	MaxRoster = 2 * job.MaxHosts
+)
+
+// Roster has the hosts of a job with each. Heartbeats alone would not tell a new owner of a host that
+// is down. It is immutable.
+type Roster struct {
+	// Hosts is sorted by name.
+	Hosts []Host `json:"hosts,omitempty"`
+	// Cluster and RunsOn are those that the hosts have matched.
+	Cluster string            `json:"cluster"`
+	RunsOn  map[string]string `json:"runs_on,omitempty"`
+}
+
+// Host is a worker that matches a job, or did when it was last live.
+type Host struct {
+	Name string `json:"name"`
+	// Down is since when it is not live, or zero.
+	Down time.Time `json:"down,omitzero"`
+	// Removed is when it was removed, or zero. It is not expected until it is live again.
+	Removed time.Time `json:"removed,omitzero"`
+}
+
+// Expected returns the names of the hosts on which a due time runs. r may be nil.
+func (r *Roster) Expected() (names []string) {
+	for i := 0; r != nil && i < len(r.Hosts); i++ {
+		if r.Hosts[i].Removed.IsZero() {
+			names = append(names, r.Hosts[i].Name)
+		}
+	}
+	return names
+}
+
+// find returns the host of that name, or nil. r may be nil.
+func (r *Roster) find(name string) *Host {
+	if r != nil {
+		if i, ok := slices.BinarySearchFunc(r.Hosts, name, func(h Host, name string) int { return cmp.Compare(h.Name, name) }); ok {
+			return &r.Hosts[i]
+		}
+	}
+	return nil
+}
+
+// updateRosters updates the hosts of all jobs if a worker has come or gone since the snapshot before.
+func (s *Shard) updateRosters(before map[string]*worker, first bool, now time.Time) {
+	same := func(a, b *worker) bool { return a.Status == b.Status && a.Incarnation == b.Incarnation }
+	if len(s.rostered) == 0 || !first && maps.EqualFunc(before, s.workers, same) {
+		return
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.rostered)) {
+		if j := s.rostered[name]; s.decides(j) {
+			s.updateRoster(j, now)
+		}
+	}
+}
+
+// updateRoster brings the hosts of j in line with its definition and the latest membership snapshot.
+func (s *Shard) updateRoster(j *shardJob, now time.Time) {
+	old := j.st.Roster
+	switch {
+	case j.def == nil || j.def.Each == "":
+		j.st.Roster = nil
+	case !s.snapshotted:
+		j.st.Roster = cmp.Or(old, &Roster{})
+	default:
+		hosts := s.hostsOf(j, now)
+		if old == nil || !slices.Equal(old.Hosts, hosts) || old.Cluster != j.def.Cluster || !maps.Equal(old.RunsOn, j.def.RunsOn) {
+			j.st.Roster = &Roster{Hosts: hosts, Cluster: j.def.Cluster, RunsOn: j.def.RunsOn}
+		}
+	}
+	if j.st.Roster == old {
+		return
+	}
+	if s.write(j); j.st.Roster != nil {
+		s.rostered[j.name] = j // a snapshot may follow in this Step
+	}
+}
+
+// hostsOf returns the hosts that j has now. A job that names its hosts expects them whatever their labels
+// are, so that a mismatch is recorded.
+func (s *Shard) hostsOf(j *shardJob, now time.Time) (hosts []Host) {
+	old, need, named := cmp.Or(j.st.Roster, &Roster{}), member.NeedOf(&j.def.Action), len(j.def.Hosts) > 0
+	need.Version = 0 // a worker that is too old misses its runs, by name
+	names := slices.Clone(j.def.Hosts)
+	if !named {
+		names = slices.Collect(maps.Keys(s.workers))
+		for _, h := range old.Hosts {
+			names = append(names, h.Name)
+		}
+	}
+	slices.Sort(names)
+	stillMatch := old.Cluster == j.def.Cluster && need.RunsOn.Matches(old.RunsOn)
+	for _, name := range slices.Compact(names) {
+		w, known := s.workers[name], old.find(name)
+		h, live, matches := *cmp.Or(known, &Host{Name: name}), false, stillMatch
+		if w != nil {
+			live = w.Status == member.StatusLive
+			matches = w.Cluster == j.def.Cluster && (need.MetBy(&w.Heartbeat) || need.UnhealthyOn(&w.Heartbeat)) || !live && stillMatch
+		}
+		switch removing := now.Sub(h.Removed) < removalTakes; {
+		case !named && (!matches || !live && (known == nil || !h.Removed.IsZero() && !removing)):
+			continue
+		case !live:
+			h.Down = cmp.Or(h.Down, now.UTC())
+		case !removing || w.StartedAt.After(h.Removed):
+			h = Host{Name: name}
+		}
+		hosts = append(hosts, h)
+	}
+	return hosts[:min(len(hosts), MaxRoster)]
+}
+
+// removeHosts stops expecting hosts. Their runs that have not started end (whyStopped).
+func (s *Shard) removeHosts(j *shardJob, names []string, now time.Time) {
+	if j.st.Roster == nil {
+		return
+	}
+	next := *j.st.Roster
+	next.Hosts = slices.Clone(next.Hosts)
+	for _, name := range names {
+		if h := next.find(name); h != nil {
+			h.Removed = now.UTC()
+		}
+	}
+	j.st.Roster = &next
+	s.write(j)
+}
+
+// forgetIfGone removes a host that has been down for ForgetHostAfter, unless its job names it. It returns
+// the reason for the host's last run, or "".
+func (s *Shard) forgetIfGone(j *shardJob, name string, now time.Time) string {
+	h := j.st.Roster.find(name)
+	if h == nil || h.Down.IsZero() || now.Sub(h.Down) < ForgetHostAfter || len(j.def.Hosts) > 0 {
+		return ""
+	}
+	s.removeHosts(j, []string{name}, now)
+	return run.Detailed(run.ReasonHostDown, "its host has been down since "+h.Down.Format(time.DateOnly)+", and is not expected again until it is back")
+}
+
+// whyHostHeld returns why the host of q cannot take a run now.
+func (s *Shard) whyHostHeld(q queueKey) string {
+	switch w := s.workers[q.host]; {
+	case w == nil || w.Status != member.StatusLive:
+		return run.ReasonHostDown
+	case w.Cluster != q.cluster:
+		return run.Detailed(run.ReasonNoWorker, "its host is in another cluster than the job")
+	case !w.CanRead(q.Version):
+		return run.Detailed(run.ReasonOldWorker, "the worker of its host is too old; upgrade it")
+	case !q.RunsOn.Matches(w.Labels):
+		return run.Detailed(run.ReasonNoLabel, "its host lacks a label of runs_on")
+	case !q.MetBy(&w.Heartbeat):
+		return run.Detailed(run.ReasonNoExecutor, "its host has no healthy executor "+string(q.Kind))
+	}
+	return run.Detailed(run.ReasonNoPartition, "its host owns no partition of the queue "+string(q.queue)+"; see belfry status")
+}

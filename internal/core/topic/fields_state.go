@@ -1,0 +1,165 @@
+package topic
+
+import (
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/shard"
+)
+
+// The bounds of the records in the state topic.
+
+func (b *bounds) shardRecord(r *ShardRecord) {
+	b.partition("shard", r.Shard)
+	b.count("jobs_offset", r.Jobs)
+	b.count("commands_offset", r.Commands)
+	b.count("events_offset", r.Events)
+	b.count("replay_offset", r.Replay)
+	b.length("aside", len(r.Aside), MaxListed)
+	for _, a := range r.Aside {
+		b.text("aside.job", a.Job, job.MaxName)
+		b.word("aside.reason", a.Reason)
+	}
+	b.count("aside_more", int64(r.AsideMore))
+	b.length("gaps", len(r.Gaps), run.MaxGaps)
+	for _, g := range r.Gaps {
+		b.instant("gaps.from", g.From)
+		b.instant("gaps.to", g.To)
+		b.word("gaps.reason", g.Reason)
+	}
+	b.text("owner", r.Owner, maxWho)
+	b.count("incarnation", r.Incarnation)
+	b.instant("at", r.At)
+	b.unknown(r.Unknown)
+}
+
+// state allows only half of the fences that runs and events may have, because a
+// shard counts up from them.
+func (b *bounds) state(st *shard.JobState) {
+	b.text("job", st.Job, job.MaxName)
+	b.word("version", st.Version)
+	b.instant("through", st.Through)
+	b.instant("floor", st.Floor)
+	b.instant("rescheduled", st.Rescheduled)
+	b.number("fence", st.Fence, 0, maxCount/2)
+	b.length("active", len(st.Active), maxActive)
+	for i := range st.Active {
+		b.active(&st.Active[i])
+	}
+	b.length("deferred", len(st.Deferred), maxActive)
+	for i := range st.Deferred {
+		d := &st.Deferred[i]
+		b.id("deferred.run", string(d.ID))
+		b.instant("deferred.due", d.Due)
+		b.word("deferred.trigger", string(d.Trigger))
+		b.own("deferred.own", d.Override)
+		b.duration("deferred.late_ms", d.Late)
+	}
+	b.links(st.Links)
+	b.roster(st.Roster)
+	b.lockState(st.Lock)
+	b.length("recent", len(st.Recent), maxRecent)
+	for i := range st.Recent {
+		r := &st.Recent[i]
+		b.id("recent.run", string(r.ID))
+		b.instant("recent.due", r.Due)
+		b.word("recent.state", string(r.State))
+		b.small("recent.attempts", r.Attempts)
+		b.instant("recent.ended_at", r.EndedAt)
+		b.duration("recent.took_ms", r.Took)
+	}
+	b.watch(st.Watch)
+	b.length("backfills", len(st.Backfills), maxRecent)
+	for i := range st.Backfills {
+		b.progress(&st.Backfills[i].Progress)
+		b.ranges("backfills.ranges", st.Backfills[i].Ranges)
+		b.known(st.Backfills[i].Known)
+		b.adopted(st.Backfills[i].Adopted)
+	}
+	b.length("seen", len(st.Seen), maxRequests)
+	for i := range st.Seen {
+		b.word("seen.id", st.Seen[i].ID)
+		b.count("seen.at", st.Seen[i].At)
+	}
+	b.length("requests", len(st.Requests), maxRequests)
+	for _, id := range st.Requests {
+		b.text("requests", id, maxText)
+	}
+	b.count("step", st.Step)
+	b.count("read", st.Read)
+	b.unknown(st.Unknown)
+}
+
+func (b *bounds) active(a *shard.Active) {
+	b.id("active.run", string(a.ID))
+	b.instant("active.due", a.Due)
+	b.instant("active.not_before", a.NotBefore)
+	b.word("active.trigger", string(a.Trigger))
+	b.small("active.attempt", a.Attempt)
+	b.number("active.fence", a.Fence, 0, maxCount/2)
+	b.small("active.hops", a.Hops)
+	b.word("active.state", string(a.State))
+	b.text("active.cluster", a.Cluster, job.MaxCluster)
+	b.instant("active.staged", a.Staged)
+	b.instant("active.stranded", a.Stranded)
+	b.text("active.waits", a.Waits, maxReason)
+	b.text("active.holder", a.Holder, maxWho)
+	b.count("active.incarnation", a.Incarnation)
+	b.count("active.beat", a.Heartbeat)
+	b.count("active.claim", a.Claim)
+	b.text("active.recall", a.Recall, maxReason)
+	b.text("active.cancel", a.Cancel, maxReason)
+	b.text("active.location", a.Location, maxReason)
+	b.small("active.takeovers", a.Takeovers)
+	b.text("active.stop", a.Stop, maxReason)
+	b.instant("active.started", a.Started)
+	b.duration("active.late_ms", a.Late)
+	b.text("active.backfill", a.Backfill, maxWho)
+	b.duration("active.waited_ms", a.Waited)
+	b.id("active.parent", string(a.Parent))
+	b.text("active.host", a.Host, maxWho)
+	b.fanOut(a.FanOut)
+	b.permit(a.Permit)
+	b.own("active.own", a.Override)
+}
+
+func (b *bounds) watch(w *shard.Watch) {
+	if w == nil {
+		return
+	}
+	b.instant("watch.since", w.Since)
+	b.instant("watch.success", w.Success)
+	b.instant("watch.success_due", w.SuccessDue)
+	b.count("watch.failures", int64(w.Failures))
+	b.count("watch.skips", int64(w.Skips))
+	b.instant("watch.skips_from", w.SkipsFrom)
+	b.instant("watch.not_done", w.NotDone)
+	b.instant("watch.no_success", w.NoSuccess)
+	b.length("watch.open", len(w.Open), maxNotify)
+	for i := range w.Open {
+		b.id("watch.open.id", w.Open[i].ID)
+		b.word("watch.open.when", string(w.Open[i].When))
+		b.instant("watch.open.since", w.Open[i].Since)
+		b.targets("watch.open.to", w.Open[i].To)
+	}
+	b.length("watch.held", len(w.Held), maxNotify)
+	for i := range w.Held {
+		b.small("watch.held.rule", w.Held[i].Rule)
+		b.word("watch.held.when", string(w.Held[i].When))
+		b.instant("watch.held.at", w.Held[i].At)
+		b.count("watch.held.count", int64(w.Held[i].Count))
+	}
+}
+
+func (b *bounds) own(field string, o *shard.Override) {
+	if o == nil {
+		return
+	}
+	b.ownEnv(field+".env", o.Env)
+	b.params(field+".params", o.Params)
+	if o.Definition != nil {
+		b.definition(o.Definition)
+	}
+	b.inputs(field+".inputs", o.Inputs)
+	b.hosts(field+".hosts", o.Hosts)
+	b.word(field+".version", o.Version)
+}
