@@ -20,7 +20,7 @@ import (
 )
 
 type importCmd struct {
-	Sources        []string `arg:"" optional:"" name:"source" predictor:"file" help:"Cron tables, folders of them, anacrontabs, folders of scripts, CronJob manifests; - for standard input. Default: all tables and scripts in this host's /etc."`
+	Sources        []string `arg:"" optional:"" name:"source" predictor:"file" help:"Cron tables, folders of them, anacrontabs, folders of scripts, systemd timers, CronJob manifests, archives of hosts; - for standard input. Default: all tables, scripts and timers of this host."`
 	As             string   `enum:"auto,user,system,anacron,kubernetes" default:"auto" help:"Format of the sources: ${enum}. A system table has a column for the user."`
 	UserCrontab    bool     `help:"Also read your own crontab (crontab -l)."`
 	User           string   `placeholder:"NAME" help:"User of the jobs, for tables without a column for it."`
@@ -28,6 +28,8 @@ type importCmd struct {
 	Cluster        string   `placeholder:"NAME" help:"Cluster of all jobs (default: the first one of the job file)."`
 	KubernetesJobs bool     `help:"Let the job of a CronJob run as a Kubernetes Job from the CronJob's template, not as a command on a worker."`
 	Root           string   `default:"/" placeholder:"DIR" predictor:"file" help:"Folder with the files of another host, such as an image or a backup."`
+	Hosts          bool     `help:"Each source is the root folder or the archive of a host, and is named like its worker, or given as NAME=PATH. Each job runs on the hosts that have it. Archives imply this."`
+	Pack           bool     `help:"Write an archive of this host's tables and timers instead of a job file, to import it elsewhere."`
 	Out            string   `short:"o" name:"out" placeholder:"FILE" predictor:"file" help:"Write the job file to FILE instead of standard output."`
 
 	fileCount, byteCount int // what has been read
@@ -36,33 +38,35 @@ type importCmd struct {
 func (importCmd) Help() string {
 	return "Writes a job file with the same due times. Comments in it say what Belfry cannot do. The command does not need Kafka and changes nothing on this host.\n\n" +
 		"Examples:\n\n    belfry import > host.yaml\n    belfry import /etc/crontab /etc/cron.d /etc/cron.daily -o host.yaml\n" +
+		"    ssh root@web1 belfry import --pack > web1.tgz\n    belfry import web1.tgz web2.tgz -o hosts.yaml\n" +
 		"    crontab -l | belfry import - --user alice\n    kubectl get cronjobs -A -o yaml | belfry import - --kubernetes-jobs"
 }
 
 // Validate is called by kong.
 func (c *importCmd) Validate() error {
 	c.Timezone = cmp.Or(tzdata.Spelling(c.Timezone), c.Timezone)
+	c.Hosts = c.Hosts || slices.ContainsFunc(c.Sources, isArchive)
+	switch {
+	case c.Pack && (len(c.Sources) > 0 || c.Hosts || c.UserCrontab || c.Timezone+c.Cluster+c.User != ""):
+		return errors.New("--pack packs a whole host as it is, and only takes --root and --out")
+	case c.Hosts && len(c.Sources) == 0:
+		return errors.New("--hosts needs a root folder or an archive for each host, such as web1.tgz or db1=/")
+	case c.Hosts && (c.Root != "/" || c.UserCrontab || c.User != "" || c.As != "auto"):
+		return errors.New("--root, --as, --user and --user-crontab do not apply to whole hosts")
+	}
 	return checkZone(c.Timezone)
 }
 
 // Run converts the sources and writes the job file.
 func (c *importCmd) Run(ctx context.Context, s *session) error {
-	files, err := c.files(ctx)
+	if c.Pack {
+		return c.pack(ctx, s)
+	}
+	table, files, err := c.convert(ctx, s)
 	if err != nil {
 		return usageError(err)
 	}
-	zone := c.Timezone
-	if zone == "" {
-		var known bool
-		if zone, known = hostZone(c.Root); !known {
-			s.note("the host's time zone is unknown, so the tables are read in %s; --timezone sets another one", zone)
-		}
-	}
-	table, err := importer.Read(files, importer.Options{Zone: zone, Cluster: c.Cluster, KubernetesJobs: c.KubernetesJobs})
-	if err != nil {
-		return usageError(err)
-	}
-	if err := c.write(s, table.YAML()); err != nil {
+	if err := c.write(s, table.YAML(), 0o644); err != nil {
 		return err
 	}
 	for _, note := range table.Notes {
@@ -74,39 +78,69 @@ func (c *importCmd) Run(ctx context.Context, s *session) error {
 			left++
 		}
 	}
-	s.note("%s from %s; %s about lines that are not jobs", counted(len(table.Jobs()), "job"), counted(len(files), "file"), counted(left, "comment"))
+	s.note("%s from %s; %s about lines that are not jobs", counted(len(table.Jobs()), "job"), counted(files, "file"), counted(left, "comment"))
 	return nil
 }
 
-// write prints the job file, or writes it to --out, which must not exist yet.
-func (c *importCmd) write(s *session, text []byte) error {
+// convert converts the sources, and counts their files.
+func (c *importCmd) convert(ctx context.Context, s *session) (importer.Table, int, error) {
+	if c.Hosts {
+		return c.hosts(ctx, s)
+	}
+	host := importer.NewHost(c.tree(ctx, c.Root))
+	files, err := c.files(ctx, host)
+	if err != nil {
+		return importer.Table{}, 0, err
+	}
+	zone, known := host.Zone()
+	if tz := strings.TrimPrefix(os.Getenv("TZ"), ":"); tz != "" && c.Root == "/" {
+		zone, known = importer.KnownZone(tz)
+	}
+	table, err := importer.Read(files, c.options(s, "the host", zone, known))
+	return table, len(files), cmp.Or(c.tooMuch(), err)
+}
+
+// options returns the options for a host with a time zone, which may be a guess.
+func (c *importCmd) options(s *session, host, zone string, known bool) importer.Options {
+	if !known && c.Timezone == "" {
+		s.note("%s's time zone is unknown, so the tables are read in %s; --timezone sets another one", host, zone)
+	}
+	return importer.Options{Zone: cmp.Or(c.Timezone, zone), Cluster: c.Cluster, KubernetesJobs: c.KubernetesJobs}
+}
+
+// write prints the result, or writes it to --out, which must not exist yet.
+func (c *importCmd) write(s *session, text []byte, mode os.FileMode) error {
 	if c.Out == "" {
 		s.progress.Stop()
 		out, _ := s.verbatim(false)
 		_, err := out.Write(text)
 		return err
 	}
-	err := writeNew(c.Out, text, 0o644)
+	err := writeNew(c.Out, text, mode)
 	if errors.Is(err, os.ErrExist) {
 		return usageError(fmt.Errorf("%s already exists; remove it or choose another file", c.Out))
 	}
 	if err != nil {
-		return fmt.Errorf("writing the job file: %w", err)
+		return fmt.Errorf("writing %s: %w", c.Out, err)
 	}
 	return nil
 }
 
 // files reads all sources.
-func (c *importCmd) files(ctx context.Context) ([]importer.File, error) {
+func (c *importCmd) files(ctx context.Context, host *importer.Host) ([]importer.File, error) {
 	var files []importer.File
-	sources := c.Sources
-	if len(sources) == 0 && !c.UserCrontab {
-		sources = hostSources(filepath.Join(c.Root, "etc"))
-		if len(sources) == 0 {
+	if len(c.Sources) == 0 && !c.UserCrontab {
+		files = host.Files()
+		for i, f := range files {
+			if c.As != "auto" && (f.Kind == importer.SystemTable || f.Kind == importer.Anacrontab) {
+				files[i].Kind, files[i].User = importer.Kind(c.As), c.User
+			}
+		}
+		if len(files) == 0 && len(hostSources(filepath.Join(c.Root, "etc"))) == 0 {
 			return nil, fmt.Errorf("there is no cron table under %s; name a file, or - for the standard input", filepath.Join(c.Root, "etc"))
 		}
 	}
-	for _, source := range sources {
+	for _, source := range c.Sources {
 		read, err := c.source(ctx, source)
 		if err != nil {
 			return nil, fmt.Errorf("reading %s: %w", source, err)
@@ -134,7 +168,7 @@ func withStderr(err error) error {
 // hostSources returns the paths below a host's /etc that cron and anacron read.
 func hostSources(etc string) []string {
 	var found []string
-	for _, name := range []string{"crontab", "cron.d", "anacrontab", "cron.hourly", "cron.daily", "cron.weekly", "cron.monthly", "cron.yearly"} {
+	for _, name := range importer.CronPaths() {
 		path := filepath.Join(etc, name)
 		if _, err := os.Stat(path); err == nil {
 			found = append(found, path)
@@ -156,6 +190,9 @@ func (c *importCmd) source(ctx context.Context, path string) ([]importer.File, e
 	if err != nil {
 		return nil, err
 	}
+	if _, err := os.Lstat(path); c.As == "auto" && filepath.Ext(path) == ".timer" && (err == nil || strings.Contains(filepath.Base(path), "@")) {
+		return c.timers(ctx, path), nil // an instance has no file of its own
+	}
 	info, err := os.Stat(path)
 	if err != nil {
 		return nil, err
@@ -172,14 +209,22 @@ func (c *importCmd) source(ctx context.Context, path string) ([]importer.File, e
 
 // read reads a file, within the limits for all files together.
 func (c *importCmd) read(ctx context.Context, path string) ([]byte, error) {
-	data, err := app.ReadFile(ctx, path, importer.MaxFile)
-	if c.fileCount, c.byteCount = c.fileCount+1, c.byteCount+len(data); c.fileCount > job.MaxFiles || c.byteCount > job.MaxBytes {
-		return nil, fmt.Errorf("the sources are more than %d files or %d MiB; import fewer at a time", job.MaxFiles, job.MaxBytes>>20)
+	if err := c.tooMuch(); err != nil {
+		return nil, err
 	}
-	return data, err
+	data, err := app.ReadFile(ctx, path, importer.MaxFile)
+	c.fileCount, c.byteCount = c.fileCount+1, c.byteCount+len(data)
+	return data, cmp.Or(c.tooMuch(), err)
 }
 
-// host reads all tables and scripts below a host's /etc.
+func (c *importCmd) tooMuch() error {
+	if c.fileCount > job.MaxFiles || c.byteCount > job.MaxBytes {
+		return fmt.Errorf("the sources are more than %d files or %d MiB; import fewer at a time", job.MaxFiles, job.MaxBytes>>20)
+	}
+	return nil
+}
+
+// host reads all tables and scripts below a host's /etc, and its timers.
 func (c *importCmd) host(ctx context.Context, etc string) ([]importer.File, error) {
 	var files []importer.File
 	for _, path := range hostSources(etc) {
@@ -189,6 +234,7 @@ func (c *importCmd) host(ctx context.Context, etc string) ([]importer.File, erro
 		}
 		files = append(files, read...)
 	}
+	files = append(files, importer.NewHost(c.tree(ctx, filepath.Dir(etc))).Timers()...)
 	if len(files) == 0 {
 		return nil, errors.New("the folder contains no cron table")
 	}
@@ -248,7 +294,7 @@ func (c *importCmd) shortName(path string) string {
 }
 
 // folder reads the files of a folder. It selects them as cron or run-parts
-// would if the folder is one of theirs, and otherwise reads all manifests.
+// would if the folder is one of theirs, and otherwise reads all manifests and timers.
 func (c *importCmd) folder(ctx context.Context, path string) ([]importer.File, error) {
 	entries, err := os.ReadDir(path)
 	if err != nil {
@@ -270,6 +316,7 @@ func (c *importCmd) folder(ctx context.Context, path string) ([]importer.File, e
 			f = importer.File{Name: c.name(name), Kind: kind, Unread: true}
 		case kind == importer.Script:
 			f = importer.File{Name: c.name(name), Kind: kind, Executable: info.Mode()&0o111 != 0}
+			f.Data, _ = c.read(ctx, name) // the job only needs its path
 		default:
 			data, err := c.read(ctx, name)
 			if err != nil {
@@ -279,8 +326,11 @@ func (c *importCmd) folder(ctx context.Context, path string) ([]importer.File, e
 		}
 		files = append(files, f)
 	}
+	if kind == importer.Manifest {
+		files = append(files, c.timers(ctx, path)...)
+	}
 	if len(files) == 0 && kind == importer.Manifest {
-		return nil, errors.New("the folder is not one that cron reads, and contains no manifest (*.yaml, *.yml, *.json)")
+		return nil, errors.New("the folder is not one that cron reads, and contains no manifest (*.yaml, *.yml, *.json) or timer; for the root folder of a host, pass --hosts")
 	}
 	return files, nil
 }
@@ -334,29 +384,4 @@ func looksLikeManifest(data []byte) bool {
 		}
 	}
 	return false
-}
-
-// hostZone returns the time zone in which the host below root reads its cron
-// tables. If the host does not name one, it returns UTC and false.
-func hostZone(root string) (string, bool) {
-	zone := ""
-	if root == "/" {
-		zone = strings.TrimPrefix(os.Getenv("TZ"), ":")
-	}
-	if zone == "" {
-		// A symbolic link into the time zone database is more reliable than the
-		// file that Debian writes in addition.
-		if target, err := os.Readlink(filepath.Join(root, "etc/localtime")); err == nil {
-			_, zone, _ = strings.Cut(target, "zoneinfo/")
-		}
-	}
-	if zone == "" {
-		if text, err := os.ReadFile(filepath.Join(root, "etc/timezone")); err == nil {
-			zone = strings.TrimSpace(string(text))
-		}
-	}
-	if _, err := tzdata.Load(zone); err != nil || zone == "" || zone == "Local" {
-		return "UTC", false
-	}
-	return zone, true
 }

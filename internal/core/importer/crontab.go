@@ -205,7 +205,9 @@ func (t *table) job(line string) {
 		return
 	}
 	j.Name = t.name(command)
-	t.r.add(Entry{From: t.at(), Job: &j, Kept: people(t.kept), Remarks: t.remarks}, line)
+	if leftOut, remarks := t.r.stepsAside(t.file, t.at(), command); !leftOut {
+		t.r.add(Entry{From: t.at(), Job: &j, Kept: people(t.kept), Remarks: append(t.remarks, remarks...)}, line)
+	}
 }
 
 // command remarks on what is unusual about a job's command.

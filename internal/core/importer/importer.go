@@ -24,6 +24,7 @@ const (
 	Script      Kind = "script"
 	Anacrontab  Kind = "anacron"
 	Manifest    Kind = "kubernetes"
+	Timer       Kind = "timer" // only a Host makes such files
 )
 
 // File is an input file. Name is its path as people know it, which becomes part
@@ -32,7 +33,7 @@ type File struct {
 	Name string
 	Kind Kind
 
-	// User is the owner of a UserTable, or empty.
+	// User is the owner of a UserTable or a Timer, or empty.
 	User string
 
 	// Executable says whether a Script has execute permission.
@@ -42,7 +43,15 @@ type File struct {
 	// name. It needs no Data.
 	Unread bool
 
+	// LeftOut is a sentence that says why the file is not imported, or empty.
+	LeftOut string
+
 	Data []byte
+
+	timer  *unit
+	found  bool   // whether a Host found it; if it is no text, it is then left out
+	redHat bool   // whether cron and run-parts accept dots in names
+	doubt  string // why cron may have ignored it
 }
 
 // Options contains what the files do not say.
@@ -64,12 +73,16 @@ type Options struct {
 // jobs.
 type Table struct {
 	Entries []Entry
-	// Notes name the files that are empty, or that a daemon would not have read as they
+	// Notes name the files that are empty or left out, or that a daemon would not have read as they
 	// are saved. They are not part of the job file, which is the same for every encoding.
 	Notes            []string
 	options          Options
-	cron, kubernetes bool // which kinds of sources there were
+	cron, kubernetes bool                 // which kinds of sources there were
+	originals        map[string]originals // by host; the only one has no name
 }
+
+// originals are the imported timers of a host, by the command that switches them off.
+type originals map[string][]string
 
 // Entry is a job with its comments, or only comments.
 type Entry struct {
@@ -107,22 +120,30 @@ func Read(files []File, o Options) (Table, error) {
 	if o.Zone == "" {
 		o.Zone = "UTC"
 	}
-	r := &reader{options: o, names: map[string]int{}, zones: map[string]string{}, parts: map[string]part{}, folders: map[string]bool{}}
+	r := newReader(o)
 	files = slices.Clone(files)
 	for i, f := range files {
 		var err error
-		if files[i].Data, err = r.decode(f); err != nil {
+		if files[i].Data, err = r.decode(f); err != nil && f.found {
+			files[i].LeftOut = err.Error()
+		} else if err != nil {
 			return Table{}, err
+		}
+		if files[i].LeftOut != "" {
+			continue
 		}
 		switch f.Kind {
 		case Script:
 			r.folders[folder(f.Name)] = true
 		case Anacrontab:
 			r.anacron = true
-		case UserTable, SystemTable, Manifest:
+		case UserTable, SystemTable, Manifest, Timer:
 		}
 	}
-	// Scripts come last, because the other files say when they run.
+	// Timers come first, because some of cron's jobs step aside for them. Scripts come last,
+	// because the other files say when they run.
+	order := map[Kind]int{Timer: -1, Script: 1}
+	slices.SortStableFunc(files, func(a, b File) int { return order[a.Kind] - order[b.Kind] })
 	for _, f := range files {
 		if err := r.file(f); err != nil {
 			return Table{}, err
@@ -131,23 +152,20 @@ func Read(files []File, o Options) (Table, error) {
 			return Table{}, fmt.Errorf("%s: the job file would be longer than %d MiB; import fewer jobs at a time", f.Name, job.MaxFile>>20)
 		}
 	}
-	for _, f := range files {
-		if f.Kind == Script {
-			r.script(f)
-		}
+	has := func(kinds ...Kind) bool {
+		return slices.ContainsFunc(files, func(f File) bool { return slices.Contains(kinds, f.Kind) })
 	}
-	isManifest := func(f File) bool { return f.Kind == Manifest }
 	return Table{
-		Entries: r.entries, Notes: r.notes, options: o,
-		kubernetes: slices.ContainsFunc(files, isManifest), cron: len(slices.DeleteFunc(files, isManifest)) > 0,
+		Entries: r.entries, Notes: r.notes, options: o, originals: map[string]originals{"": r.originals},
+		kubernetes: has(Manifest), cron: has(UserTable, SystemTable, Script, Anacrontab),
 	}, nil
 }
 
 // decode returns the text of a file, or an error with its position if it is none.
-// It ignores scripts, which are not read.
+// Scripts may contain anything.
 func (r *reader) decode(f File) ([]byte, error) {
-	if f.Kind == Script {
-		return nil, nil
+	if f.Kind == Script || f.Kind == Timer || f.LeftOut != "" {
+		return f.Data, nil
 	}
 	if len(f.Data) > MaxFile {
 		return nil, fmt.Errorf("%s: the file is %d MiB long, more than %d MiB", f.Name, len(f.Data)>>20, MaxFile>>20)
@@ -179,9 +197,19 @@ type reader struct {
 	names   map[string]int
 	size    int // of the entries in the job file, at least
 
-	folders map[string]bool // folders that contain the scripts
-	parts   map[string]part // what starts the scripts of a folder
-	anacron bool            // whether anacron's table is among the files
+	folders   map[string]bool // folders that contain the scripts
+	parts     map[string]part // what starts the scripts of a folder
+	anacron   bool            // whether anacron's table is among the files
+	seen      map[string]bool // timers, which several sources may lead to
+	timers    []string        // the imported ones
+	originals originals
+}
+
+func newReader(o Options) *reader {
+	return &reader{
+		options: o, names: map[string]int{}, zones: map[string]string{}, parts: map[string]part{},
+		folders: map[string]bool{}, seen: map[string]bool{}, originals: originals{},
+	}
 }
 
 // full reports whether the job file would be too long to be read.
@@ -199,20 +227,48 @@ func (r *reader) append(e Entry) {
 }
 
 func (r *reader) file(f File) error {
+	if f.Kind == UserTable && isUnit(f.Data) {
+		f.LeftOut = "it is a systemd unit. A service is imported with its timer, whose file must be named NAME.timer."
+	}
+	if f.LeftOut != "" {
+		r.leaveOut(f.Name, f.LeftOut)
+		return nil
+	}
 	if f.Unread {
 		r.remark(f.Name, "Left out: Debian's cron does not read a file with this name.", "  cronie does; to import the file, name it.")
 		return nil
 	}
 	switch f.Kind {
 	case UserTable, SystemTable:
+		if f.doubt != "" {
+			r.remark(f.Name, f.doubt)
+		}
 		r.crontab(f)
 	case Anacrontab:
 		r.anacrontab(f)
 	case Manifest:
 		return r.manifest(f)
 	case Script:
+		r.script(f)
+	case Timer:
+		r.timer(f)
 	}
 	return nil
+}
+
+func isUnit(text []byte) bool {
+	for line := range bytes.Lines(text) {
+		if line = bytes.TrimSpace(line); string(line) == "[Timer]" || string(line) == "[Service]" {
+			return true
+		}
+	}
+	return false
+}
+
+// leaveOut says in the job file and in the notes why something is not imported.
+func (r *reader) leaveOut(from, why string) {
+	r.remark(from, "Left out: "+why)
+	r.notes = append(r.notes, from+": left out: "+why)
 }
 
 // blank returns a job with defaults, in the host's time zone.
@@ -237,14 +293,7 @@ func (r *reader) add(e Entry, origin string) {
 		e.Remarks = append(e.Remarks, fmt.Sprintf("The time zone is spelt %s; the original's scheduler does not know %s.", zone, j.Timezone))
 		j.Timezone = zone
 	}
-	checked := j
-	if checked.Cluster == "" {
-		checked.Cluster = job.DefaultClusters()[0]
-	}
-	problems := checked.Validate()
-	if !utf8.ValidString(origin) || !validText(j) {
-		problems = append(problems, job.Problem{Message: "it contains bytes that are not UTF-8"})
-	}
+	problems := check(j, origin)
 	e.Job = &j
 	if len(problems) > 0 {
 		r.names[j.Name]--
@@ -255,6 +304,16 @@ func (r *reader) add(e Entry, origin string) {
 		}
 	}
 	r.append(e)
+}
+
+// check returns what keeps a job, which was made from the texts, out of a job file.
+func check(j job.Job, texts ...string) []job.Problem {
+	j.Cluster = cmp.Or(j.Cluster, job.DefaultClusters()[0])
+	problems := j.Validate()
+	if !utf8.ValidString(strings.Join(texts, " ")) || !validText(j) {
+		problems = append(problems, job.Problem{Message: "it contains bytes that are not UTF-8"})
+	}
+	return problems
 }
 
 // zone returns the name of a time zone as the IANA data spells it.

@@ -2,6 +2,7 @@ package importer
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -98,14 +99,19 @@ func (r *reader) script(f File) {
 	j := p.job
 	j.Name = word(base(dir)) + "/" + word(base(f.Name))
 	j.Command = []string{f.Name}
-	r.add(Entry{From: f.Name, Job: &j, Remarks: p.remarks}, f.Name)
+	if leftOut, remarks := r.stepsAside(f, f.Name, string(f.Data)); !leftOut {
+		r.add(Entry{From: f.Name, Job: &j, Remarks: slices.Concat(p.remarks, remarks)}, f.Name)
+	}
 }
 
 // skippedByRunParts returns why run-parts does not run a file, or "". It skips
 // files whose names look like leftovers of editors and package managers.
 func skippedByRunParts(f File) string {
 	name := base(f.Name)
-	for i := range len(name) {
+	if f.redHat && isLeftover(name) {
+		return "run-parts ignores a file with this name."
+	}
+	for i := 0; i < len(name) && !f.redHat; i++ {
 		c := name[i]
 		if (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') && (c < '0' || c > '9') && c != '_' && c != '-' {
 			return fmt.Sprintf("run-parts ignores files with %q in their name.", c)

@@ -1,6 +1,10 @@
 package importer
 
 import (
+	"cmp"
+	"maps"
+	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -14,6 +18,10 @@ func (t Table) YAML() []byte {
 	w := &writer{}
 	w.header(t)
 	jobs := t.Jobs()
+	if c := t.options.Cluster; c != "" && len(jobs) > 0 && !slices.Contains(job.DefaultClusters(), c) {
+		w.line(0, "clusters: ["+strconv.Quote(c)+"]\n")
+	}
+	w.calendars(jobs)
 	if len(jobs) == 0 {
 		w.line(0, "jobs: []")
 	} else {
@@ -66,6 +74,40 @@ func (w *writer) header(t Table) {
 	}
 	if host {
 		w.comment(0, "The default time zone of the imported tables is "+t.options.Zone+".")
+	}
+	for _, name := range slices.Sorted(maps.Keys(t.originals)) {
+		w.switchOff(name, t.originals[name])
+	}
+	w.line(0, "")
+}
+
+// switchOff writes the commands that stop the imported timers of a host, and no others.
+func (w *writer) switchOff(host string, timers originals) {
+	if len(timers) > 0 {
+		w.comment(0, "This switches off the imported timers of "+cmp.Or(host, "the host")+":")
+	}
+	for _, command := range slices.Sorted(maps.Keys(timers)) {
+		w.comment(0, "  "+command+" "+shellWords(timers[command]...))
+	}
+}
+
+// calendars defines the calendars that the jobs name.
+func (w *writer) calendars(jobs []job.Job) {
+	entries := map[string][]string{}
+	for _, j := range jobs {
+		for _, c := range slices.Concat(j.OnlyOn, j.ExceptOn) {
+			entries[c.Name] = strings.Fields(c.Days)
+			for _, rule := range c.Rules {
+				entries[c.Name] = append(entries[c.Name], "{rrule: "+strconv.Quote(rule.RRule)+"}")
+			}
+		}
+	}
+	if len(entries) == 0 {
+		return
+	}
+	w.line(0, "calendars:")
+	for _, name := range slices.Sorted(maps.Keys(entries)) {
+		w.line(2, name+": ["+strings.Join(entries[name], ", ")+"]")
 	}
 	w.line(0, "")
 }

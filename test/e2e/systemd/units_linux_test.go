@@ -74,6 +74,7 @@ func TestUnits(t *testing.T) {
 		{"stop", stop},
 		{"signal to all", signalToAll},
 		{"up", up},
+		{"imported timers", importedTimers},
 	} {
 		if !t.Run(step.name, step.run) {
 			t.Log(sh(t, "journalctl --no-pager --no-hostname -n 40 -u 'belfry*' | cut -c1-300; systemd-cgls --no-pager -l"))

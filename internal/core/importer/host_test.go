@@ -1,0 +1,229 @@
+package importer_test
+
+import (
+	"io/fs"
+	"os/exec"
+	"path"
+	"strings"
+	"testing"
+	"testing/fstest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"pgregory.net/rapid"
+
+	"github.com/belfry-cron/belfry/internal/core/importer"
+	"github.com/belfry-cron/belfry/internal/core/job"
+)
+
+const (
+	units  = "lib/systemd/system/"
+	local  = "etc/systemd/system/"
+	wanted = local + "timers.target.wants/"
+	daily  = "[Timer]\nOnCalendar=daily"
+)
+
+// host is an importer.Tree. Its files without any permission cannot be read.
+type host fstest.MapFS
+
+func (h host) Stat(name string) (fs.FileMode, string, error) {
+	info, err := fstest.MapFS(h).Lstat(path.Clean("." + name))
+	if err != nil {
+		return 0, "", err
+	}
+	target, _ := fstest.MapFS(h).ReadLink(name[1:])
+	return info.Mode(), target, nil
+}
+
+func (h host) List(name string) (names []string, err error) {
+	entries, err := fstest.MapFS(h).ReadDir(name[1:])
+	for _, e := range entries {
+		names = append(names, e.Name())
+	}
+	return names, err
+}
+
+func (h host) Read(name string) ([]byte, error) {
+	if f := h[name[1:]]; f != nil && f.Mode == 0 {
+		return nil, fs.ErrPermission
+	}
+	return fstest.MapFS(h).ReadFile(name[1:])
+}
+
+// add adds pairs of a name and a text. "-> TARGET" makes a link.
+func (h host) add(pairs ...string) host {
+	for i := 0; i < len(pairs); i += 2 {
+		h[pairs[i]] = &fstest.MapFile{Data: []byte(pairs[i+1] + "\n"), Mode: 0o755}
+		if target, ok := strings.CutPrefix(pairs[i+1], "-> "); ok {
+			h[pairs[i]] = &fstest.MapFile{Data: []byte(target), Mode: fs.ModeSymlink}
+		}
+	}
+	return h
+}
+
+func (h host) table(t require.TestingT, zone string) importer.Table {
+	table, err := importer.Read(importer.NewHost(h).Files(), importer.Options{Zone: zone, Cluster: "web"})
+	require.NoError(t, err)
+	return table
+}
+
+func (h host) only(t *testing.T) job.Job {
+	table := h.table(t, "UTC")
+	jobs := requireSameJobs(t, table)
+	require.Len(t, jobs, 1, "%s", table.YAML())
+	return jobs[0]
+}
+
+// service returns a host whose enabled a.timer starts a service with these settings.
+func service(settings string) host {
+	return host{}.add(units+"a.timer", daily, units+"a.service", "[Service]\nType=oneshot\n"+settings, wanted+"a.timer", "-> /"+units+"a.timer")
+}
+
+func TestServicesRunTheirCommands(t *testing.T) {
+	for _, c := range []struct {
+		settings, prints string
+		exit             int
+	}{
+		{`ExecStart=printf <%%s> "a b" 'c"d' e\sf\x41 * >x \; %n`, `<a b><c"d><e fA><*><>x><;><a.service>`, 0},
+		{"Environment=\"A=1 '2 3'\"\nExecStart=printf <%%s> $A ${A} x$A $$A $NONE ${NONE}", "<1><2 3><1 '2 3'><x$A><$A><>", 0},
+		{"Environment=A=1\nExecStart=:printf $A ; printf \\\n# comment\n  \"it's\"", "$Ait's", 0},
+		{"ExecStartPost=printf 3\nExecStart=printf 0\nExecStart=\nExecStart=-false\nExecStart=printf 2\nExecStartPre=printf 1", "123", 0},
+		{"ExecStartPre=sh -c 'exit 7'\nExecStart=printf 1", "", 7},
+		{"ExecStart=sh -c 'exit 2'\nExecStart=sh -c 'exit 3'\nSuccessExitStatus=2", "", 3},
+		{"ExecCondition=false\nExecStart=printf 1", "not met: ExecCondition\n", 0},
+		{"ExecCondition=sh -c 'exit 255'\nExecStart=printf 1", "", 1},
+		{"ExecStart=printf 1\n[Unit]\nConditionPathExists=!/", "not met: ! test -e /\n", 0},
+		{"ExecStart=printf 1\n[Unit]\nAssertPathExists=!/", "not met: ! test -e /\n", 1},
+		{"ExecStart=printf 1\n[Unit]\nConditionPathExists=|!/\nConditionDirectoryNotEmpty=|/", "1", 0},
+		{"UMask=0027\nExecStart=sh -c umask", "0027\n", 0},
+		{"EnvironmentFile=/etc/vars\nEnvironment=A=0\nExecStart=printf <%%s> ${A} ${B} ${C} ${D}", "<x  \"y\" $z><1\n\"2><ab><>", 0},
+	} {
+		j := service(c.settings).add("etc/vars", "A = x  \"y\" $z \n#A=1\nB=\"1\n\\\"2\"\nC=a\\\nb\nexport D=1").only(t)
+		cmd := exec.CommandContext(t.Context(), j.Command[0], j.Command[1:]...)
+		cmd.Dir = t.TempDir()
+		out, _ := cmd.CombinedOutput()
+		require.Equal(t, c.prints, string(out), c.settings)
+		require.Equal(t, c.exit, cmd.ProcessState.ExitCode(), c.settings)
+	}
+}
+
+func TestInstanceWithDropIns(t *testing.T) {
+	j := host{}.add(
+		units+"db-dump@.timer", daily+"\nOnBootSec=1\nPersistent=yes\nRandomizedDelaySec=1h 30min",
+		units+"db-dump@.service", "[Service]\nType=oneshot\nExecStart=/bin/dump %i %I %j\nTimeoutSec=90",
+		wanted+"db-dump@15-main.timer", "-> /"+units+"db-dump@.timer",
+		local+"db-dump@15-main.timer.d/when.conf", "[Timer]\nOnCalendar=\nOnCalendar=Sat 3:00 Asia/Tokyo",
+		units+"db-dump@.service.d/2.conf", "[Service]\nTimeoutStartSec=1",
+		local+"db-dump@.service.d/2.conf", "[Service]\nUser=db",
+		local+"db-.service.d/1.conf", "[Service]\nUser=other\nWorkingDirectory=/srv/%i",
+	).only(t)
+	require.Equal(t,
+		[]any{"timer/db-dump-15-main", "0 3 * * sat", "Asia/Tokyo", []string{"/bin/dump", "15-main", "15/main", "dump"}, "db", "/srv/15-main", 90 * time.Second, 90 * time.Minute},
+		[]any{j.Name, j.Schedule, j.Timezone, j.Command, j.User, j.WorkingDir, j.Timeout, j.Jitter})
+	require.Equal(t, job.CatchUp{Policy: job.CatchUpLast, Window: 7 * 24 * time.Hour}, j.CatchUp)
+}
+
+func TestSomeServicesStayWithSystemd(t *testing.T) {
+	for _, setting := range []string{"DynamicUser=yes", "EnvironmentFile=/etc/secret", "EnvironmentFile=/etc/absent", "ExecStart=/bin/b %m", "[Unit]\nWants=b.service"} {
+		h := service("ExecStart=/bin/a\n"+setting).add(units+"b.service", "[Service]\nType=oneshot")
+		h["etc/secret"] = &fstest.MapFile{Data: []byte("KEY=hunter2\n"), Mode: 0o640}
+		require.Equal(t, "systemctl start --wait a.service", h.only(t).Command[2], setting)
+		require.NotContains(t, string(h.table(t, "UTC").YAML()), "hunter2")
+	}
+}
+
+func TestHostListsWhatItLeaves(t *testing.T) {
+	for says, files := range map[string][]string{
+		"a.timer is masked":          {local + "a.timer", "-> /dev/null"},
+		"a.service is masked":        {local + "a.service", "-> ../../../dev/null"},
+		"the timer is not enabled":   {units + "b.timer", daily},
+		"only starts with b.service": {units + "b.timer", daily, local + "b.service.wants/b.timer", ""},
+		"another name of a.timer":    {units + "b.timer", "-> a.timer", wanted + "b.timer", ""},
+		"monotonic (OnBootSec=5)":    {local + "a.timer", "[Timer]\nOnBootSec=5"},
+		"no file for b.service":      {local + "a.timer", daily + "\nUnit=b.service"},
+		"levels of symbolic links":   {"etc/cron.d/loop", "-> loop"},
+		"a NUL byte":                 {"etc/cron.d/binary", "\x00"},
+		"a job of at":                {"var/spool/cron/atjobs/a0001", "x"},
+		"a user's own systemd":       {"home/ann/.config/systemd/user/b.timer", daily},
+		"a file with this name":      {"var/spool/cron/ann~", "* * * * * x"},
+		"permission denied":          nil,
+		"PrivateTmp":                 nil,
+		"ConditionACPower=true":      nil,
+	} {
+		h := service("ExecStart=/bin/a\nPrivateTmp=yes\n[Unit]\nConditionACPower=true").add(files...)
+		h["var/spool/cron/crontabs/bob"] = &fstest.MapFile{}
+		table := h.table(t, "UTC")
+		require.Contains(t, string(table.YAML()), says)
+		jobs := requireSameJobs(t, table)
+		require.Len(t, jobs, strings.Count(string(table.YAML()), "disable --now a.timer\n"), says)
+	}
+}
+
+func TestCronStepsAsideForTimers(t *testing.T) {
+	const line = "0 0 * * * root "
+	for text, runs := range map[string]bool{
+		line + "test -e MARK || X=1 /bin/x >/dev/null 2>&1":        false,
+		line + `test -x /bin/x -a \! -d MARK && sleep 1 && x`:      false,
+		line + "[ -x /bin/x ] && if [ ! -d MARK ]; then x; fi":     false,
+		line + "if [ ! -d MARK ] && [ -x /x ] ; then x ; fi":       false,
+		"#!/bin/sh\nif [ -d MARK ]; then\n # skip\n exit 0\nfi":    false,
+		"#!/bin/sh\n[ ! -d MARK ] || exit 0":                       false,
+		line + "test -d MARK && x":                                 true,
+		line + "x; test -d MARK || y":                              true,
+		line + "if [ ! -d MARK ]; then x; else y; fi":              true,
+		"#!/bin/sh\nif [ -d MARK ]; then\n systemctl reload x\nfi": true,
+		"#!/bin/sh\n[ -d MARK ] || exit 0":                         true,
+	} {
+		file := []string{"etc/cron.d/x", strings.ReplaceAll(text, "MARK", "/run/systemd/system")}
+		if text[0] == '#' {
+			file[0] = "etc/cron.daily/x"
+		}
+		require.Equal(t, runs, len(service("ExecStart=/bin/a").add(file...).table(t, "UTC").Jobs()) == 2, text)
+		host{}.add(file...).only(t)
+	}
+}
+
+func TestStaticTimerMustBeMasked(t *testing.T) {
+	h := service("ExecStart=/bin/a").add(units+"timers.target.wants/a.timer", "-> ../a.timer")
+	require.Contains(t, string(h.table(t, "UTC").YAML()), "systemctl mask --now a.timer\n")
+}
+
+func TestRedHatAcceptsDots(t *testing.T) {
+	for _, file := range []string{"etc/cron.d/a.cron", "etc/cron.daily/a.sh"} {
+		h := host{}.add(file, "0 0 * * * root x", file+".rpmsave", "0 0 * * * root x")
+		require.Empty(t, h.table(t, "UTC").Jobs())
+		h.add("etc/redhat-release", "").only(t)
+	}
+}
+
+func TestMergeRunsEachJobWhereItWas(t *testing.T) {
+	const rotate, dump = "0 0 * * * rotate\n", "0 2 * * * dump\n"
+	table, err := importer.Merge(map[string]importer.Table{
+		"web1": host{}.add("var/spool/cron/crontabs/ann", rotate+rotate).table(t, "UTC"),
+		"web2": host{}.add("var/spool/cron/ann", dump+rotate).table(t, "UTC"),
+		"far":  host{}.add("var/spool/cron/tabs/ann", rotate).table(t, "Asia/Tokyo"),
+	})
+	require.NoError(t, err)
+	got := map[string][]string{}
+	for _, j := range requireSameJobs(t, table) {
+		require.Equal(t, job.EachWorker, j.Each)
+		require.Equal(t, "ann", j.User)
+		got[j.Name] = j.Hosts
+	}
+	require.Equal(t, map[string][]string{"ann/rotate": {"web1", "web2"}, "web1/ann/rotate-2": {"web1"}, "web2/ann/dump": {"web2"}, "far/ann/rotate": {"far"}}, got)
+}
+
+func TestAnyUnitGivesValidFile(t *testing.T) {
+	name := rapid.SampledFrom(strings.Fields(`ExecStart ExecStartPre User Group Environment EnvironmentFile WorkingDirectory TimeoutSec
+		Description ConditionPathExists OnCalendar RandomizedDelaySec Unit Wants`))
+	value := rapid.SliceOfN(rapid.SampledFrom(strings.Split("a|A=|/| |'|\"|\\|%|%I|$|${|}|;|-|+|@|~|*|:|1|..|99y|\xff|\x00|\u2028|\n|[|#|.service", "|")), 0, 6)
+	lines := rapid.SliceOfN(rapid.Custom(func(t *rapid.T) string {
+		return "\n" + name.Draw(t, "name") + "=" + strings.Join(value.Draw(t, "value"), "")
+	}), 0, 3)
+	rapid.Check(t, func(t *rapid.T) {
+		text := strings.Join(lines.Draw(t, "lines"), "")
+		table := service("ExecStart=/bin/a"+text).add(local+"a.timer", daily+text).table(t, "UTC")
+		require.NotEmpty(t, table.Entries)
+		requireSameJobs(t, table)
+	})
+}
