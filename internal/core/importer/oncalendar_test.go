@@ -74,6 +74,7 @@ func TestTimersAreDueAsWithSystemd(t *testing.T) {
 	timers := []string{
 		"minutely", "Quarterly", "semi-annually", "yearly utc", "weekly Pacific/Auckland", "@1893456000", "2030-02-03 4:05", "30-02~03",
 		"Fri *-*-13", "Mon *-05~07/1", "Mon,Thu *-*-8..21 9:00", "*-*~1..6/2", "Sat,Thu,Mon-Wednesday,", "*:*:0/20", "5:40:23.42", "2028/4-1/3-1",
+		"*-*~8/3", "*-2/5-3/9 4/7:5/25",
 		"Mon..Fri 9:00;Sat,Sun 10:30", "daily;hourly;Mon *:0/30", "*-*-1;*-*~1", "Mon;*-*~1", "6:00 UTC;6:00 Asia/Tokyo",
 	}
 	text, err := os.ReadFile("testdata/debian-timers.txt")
@@ -110,13 +111,15 @@ func TestRandomTimersAreDueAsWithSystemd(t *testing.T) {
 	})
 }
 
+// randomEvent gives each repetition an end. Without one, systemd 252 skips times that match: for
+// *:0/7, it goes from 23:56 to 00:07.
 func randomEvent(t *rapid.T, dash string) string {
 	oneOf := func(texts ...string) string { return rapid.SampledFrom(texts).Draw(t, "form") }
 	list := func(lo, hi int) string {
 		item := func() string {
 			a := rapid.IntRange(lo, hi).Draw(t, "first")
 			b, step := rapid.IntRange(a, hi).Draw(t, "last"), rapid.IntRange(1, 9).Draw(t, "step")
-			return oneOf(fmt.Sprintf("%02d", a), fmt.Sprint(a, "..", b), fmt.Sprint(a, "..", b, "/", step), fmt.Sprint(a, "/", step))
+			return oneOf(fmt.Sprintf("%02d", a), fmt.Sprint(a, "..", b), fmt.Sprint(a, "..", b, "/", step))
 		}
 		return oneOf("*", item(), item()+","+item())
 	}
