@@ -62,3 +62,15 @@ func cpuOf(pid int) (own, tree time.Duration) {
 	}
 	return own, tree
 }
+
+// childrenOf returns the children of a process.
+func childrenOf(pid int) (children []int) {
+	files, _ := filepath.Glob("/proc/[0-9]*/status") // the pattern is valid
+	for _, file := range files {
+		if status, _ := os.ReadFile(file); bytes.Contains(status, fmt.Appendf(nil, "\nPPid:\t%d\n", pid)) {
+			id, _ := strconv.Atoi(filepath.Base(filepath.Dir(file)))
+			children = append(children, id)
+		}
+	}
+	return children
+}

@@ -30,6 +30,7 @@ import (
 type bench struct {
 	parts               []part
 	rounds, jobs, burst int
+	workers             int
 	short               bool
 	edges               []int
 	// current and baseline are the paths of the binaries. baseline may be empty.
@@ -57,6 +58,12 @@ func parts() []part {
 		{"hanging-calls", "memory of a worker with 1,000 HTTP calls that get no answer", (*bench).hangingCalls},
 		{"needs", "from the end of a run to the start of the one that needs it, in `belfry up`", (*bench).needsInUp},
 		{"needs-kafka", "the same on Kafka, with one scheduler and one worker", (*bench).needsOnKafka},
+		{"lock", "from the end of a run that holds a lock to the start of the next, in `belfry up`", (*bench).lockInUp},
+		{"lock-kafka", "the same on Kafka, with one scheduler and one worker", (*bench).lockOnKafka},
+		{"each", "start of a job with each on -workers workers of a `belfry up`", (*bench).eachInUp},
+		{"each-kafka", "the same on Kafka, with one scheduler", (*bench).eachOnKafka},
+		{"idle", "an idle worker of a `belfry up`, with its keeper", (*bench).idleInUp},
+		{"idle-kafka", "the same on Kafka", (*bench).idleOnKafka},
 		{"connections", "open connections of a scheduler and of each of two workers, on Kafka", (*bench).connections},
 		{"quota", "first run of a scheduler and two workers on brokers that accept four connections a second", (*bench).quota},
 		{"cost", "what a run adds to the topics of `belfry up`", (*bench).cost},
@@ -90,6 +97,7 @@ func parse(args []string) (*bench, error) {
 	f.IntVar(&b.rounds, "rounds", 3, "rounds for each binary")
 	f.IntVar(&b.jobs, "jobs", goalJobs, "jobs of startup")
 	f.IntVar(&b.burst, "burst", goalBurst, "jobs of burst")
+	f.IntVar(&b.workers, "workers", goalWorkers, "workers of each and each-kafka")
 	f.Func("edges", "a `number` of edges a second for the parts on needs, instead of those with goals; may be repeated", func(text string) error {
 		n, err := strconv.Atoi(text)
 		if err != nil || n < 1 {
@@ -98,7 +106,7 @@ func parse(args []string) (*bench, error) {
 		b.edges = append(b.edges, n)
 		return nil
 	})
-	f.BoolVar(&b.short, "short", false, "a tenth of the jobs, a third of the times and one round, to see that it works")
+	f.BoolVar(&b.short, "short", false, "a tenth of the jobs and workers, a third of the times and one round, to see that it works")
 	f.StringVar(&b.kafka.version, "kafka", kafkatest.Latest, "version of the Kafka that is started")
 	if err := f.Parse(args); err != nil {
 		return nil, err
@@ -111,10 +119,10 @@ func parse(args []string) (*bench, error) {
 		b.parts = append(b.parts, parts()[i])
 	}
 	if b.short {
-		b.rounds, b.jobs, b.burst = 1, b.jobs/10, b.burst/10
+		b.rounds, b.jobs, b.burst, b.workers = 1, b.jobs/10, b.burst/10, (b.workers+9)/10
 	}
-	if min(b.rounds, b.jobs, b.burst) < 1 {
-		return nil, errors.New("-rounds, -jobs and -burst must be at least 1")
+	if min(b.rounds, b.jobs, b.burst, b.workers) < 1 {
+		return nil, errors.New("-rounds, -jobs, -burst and -workers must be at least 1")
 	}
 	if b.baseline == "" {
 		return b, nil
