@@ -29,6 +29,10 @@
 // In the worlds of WithGraph, jobs need each other, and users repair runs and request chains
 // (graph.go). A shard writes its signals to the events of other shards in its own transaction.
 //
+// # Hosts
+//
+// In the worlds of WithHosts, jobs run on each worker and take locks (hosts.go).
+//
 // # Overload
 //
 // The worlds of WithOverload have too few slots, slow commits and an outage (overload.go). The judge

@@ -86,7 +86,7 @@ func (p *users) repair() {
 	events := w.partition("events", w.rng.Int32N(w.cfg.Shards))
 	var dead []run.Event
 	events.between(events.stable()-200, events.stable(), true, func(r *record) {
-		if ev, ok := r.value.(run.Event); ok && ev.Type == run.EventEnded && ev.State == run.StateDead {
+		if ev, ok := r.value.(run.Event); ok && ev.Type == run.EventEnded && ev.State == run.StateDead && ev.Parent == "" {
 			dead = append(dead, ev)
 		}
 	})
@@ -95,6 +95,9 @@ func (p *users) repair() {
 	}
 	ev := pick(w, dead...)
 	r := run.Request{Type: run.RequestRequeue, Job: ev.Job, Run: ev.Run, Due: ev.Due}
+	if ev.HostResults != nil {
+		r.Hosts = ev.HostResults.Failed.Names
+	}
 	if w.chance(0.3) {
 		r.Type, r.Outputs = run.RequestMarkSucceeded, map[string]string{output: fmt.Sprintf("marked by r%d", p.asked+1)}
 	}
@@ -152,9 +155,9 @@ func (t *term) addSignals(signals []run.Event, add func(*partition, record)) {
 	}
 }
 
-// reread returns a state with links as a new owner reads it from its record, which checks its bounds.
+// reread returns a state with links, hosts or locks as a new owner reads it from its record, which checks its bounds.
 func (w *world) reread(st shard.JobState) shard.JobState {
-	if st.Links == nil {
+	if st.Links == nil && !w.cfg.Hosts {
 		return st
 	}
 	value, err := topic.EncodeState(st)
@@ -164,6 +167,7 @@ func (w *world) reread(st shard.JobState) shard.JobState {
 	if err != nil {
 		w.err = fmt.Errorf("reading a state again: %w", err)
 	}
+	w.mutant.Hosts.state(&st)
 	return w.mutant.links(st)
 }
 

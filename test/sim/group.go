@@ -175,13 +175,16 @@ func (g *group) rebalance() {
 	if len(g.sessions) == 0 {
 		return
 	}
-	share := (len(g.parts) + len(g.sessions) - 1) / len(g.sessions)
+	share, extra := len(g.parts)/len(g.sessions), len(g.parts)%len(g.sessions)
 	has := map[*session]int{}
 	var free []*groupPart
 	for _, q := range g.parts {
 		switch {
 		case q.owner == nil:
 			free = append(free, q)
+		case has[q.owner] == share && extra > 0:
+			has[q.owner]++
+			extra--
 		case has[q.owner] >= share:
 			g.revoke(q)
 		default:

@@ -50,7 +50,8 @@ type Mutant struct {
 	LoseResult, LoseSignals, CountTwice, ReleaseTwice bool
 	WrongDue, WrongOutputs, MatchLatest               bool
 
-	Load OverloadFault
+	Load  OverloadFault
+	Hosts HostFault
 
 	w *world
 	// incarnations contains the latest claims of each worker's current and previous
@@ -132,6 +133,9 @@ func (m Mutant) World(seed uint64) Config {
 	c := Small(seed)
 	if m.Messages {
 		c = WithMessages(seed)
+	}
+	if m.Hosts.Breaks != "" {
+		c = WithHosts(seed)
 	}
 	if m.Trap != nil {
 		c = withTrap(seed)
@@ -265,6 +269,7 @@ func (m *Mutant) state(st shard.JobState, now time.Time) shard.JobState {
 
 // job returns the definition that the core gets.
 func (m *Mutant) job(j job.Job) job.Job {
+	m.Hosts.job(&j)
 	if m.IgnoreOverlap {
 		j.Overlap = job.OverlapAllow
 	}
@@ -323,6 +328,7 @@ func (m *Mutant) snapshotTime(at time.Duration) time.Duration {
 func (m *Mutant) effects(t *term, f *shard.Effects) {
 	m.spring(f)
 	m.signals(f)
+	m.Hosts.effects(f, m.w.cfg.Start)
 	if m.IgnoreFence || m.TakeReturnedTwice {
 		for _, q := range f.Enqueue {
 			if t.fences == nil {
@@ -376,6 +382,7 @@ func (m *Mutant) replayed(t *term, read int64) int64 {
 
 // polled returns a polled run as the worker sees it.
 func (m *Mutant) polled(p claim.Polled, now time.Time) claim.Polled {
+	m.Hosts.polled(&p.Run)
 	if m.StartEarly {
 		p.Run.NotBefore = p.Run.NotBefore.Add(-2 * time.Second)
 	}

@@ -52,6 +52,9 @@ func newUsers(w *world) *users {
 	if w.cfg.Graph {
 		p.drawGraph()
 	}
+	if w.cfg.Hosts || w.cfg.Fleet {
+		p.drawHosts()
+	}
 	if w.cfg.ChangeEvery > 0 {
 		w.after(10*time.Second, p.change)
 	}
@@ -137,7 +140,8 @@ func (p *users) apply(name string) {
 	p.there[name] = true
 	now := p.w.real(p.w.now)
 	p.write(name, &j, record{key: name, value: definition{job: j, at: now}})
-	p.w.trace("users", name, "", "apply %q overlap %s retries %d on_lost %s paused %v needs %v", j.Schedule, j.Overlap, j.Retries, j.OnLost, j.Paused, j.Needs)
+	p.w.trace("users", name, "", "apply %q overlap %s retries %d on_lost %s paused %v needs %v each %q lock %q",
+		j.Schedule, j.Overlap, j.Retries, j.OnLost, j.Paused, j.Needs, j.Each, j.Lock)
 }
 
 func (p *users) write(name string, j *job.Job, r record) {

@@ -41,7 +41,8 @@ func constants(t *testing.T, file, prefix string) []string {
 // TestLabelsAreOfAFixedSet checks that each known value is its own label, and
 // that other values do not create new ones.
 func TestLabelsAreOfAFixedSet(t *testing.T) {
-	reasons := slices.Concat(constants(t, "event.go", "Reason"), constants(t, "needs.go", "Reason"), []string{job.ReasonUpstreamNotDue})
+	reasons := slices.Concat(constants(t, "event.go", "Reason"), constants(t, "needs.go", "Reason"),
+		constants(t, "hosts.go", "Reason"), constants(t, "lock.go", "Reason"), []string{job.ReasonUpstreamNotDue})
 	require.ElementsMatch(t, reasons, run.Reasons())
 	for _, reason := range reasons {
 		require.Equal(t, reason, run.ReasonLabel(reason))

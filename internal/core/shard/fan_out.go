@@ -166,13 +166,16 @@ func (s *Shard) endParent(j *shardJob, a *Active, now time.Time) {
 	}
 }
 
-// notifyHosts writes the notices about a parent that has succeeded. While hosts are missed, that
-// incident stays open.
+// notifyHosts writes the notices about a parent that has succeeded. While hosts are missed, the
+// incidents stay open that a host causes when it is down or hangs.
 func (s *Shard) notifyHosts(j *shardJob, a *Active, was *Watch, fin *run.Event, now time.Time) {
 	missed := fin.Reason != "" && was != nil && j.watched() && a.Trigger != run.TriggerBackfill
-	if missed && was.incident(job.WhenMissed) != nil {
-		j.st.Watch.Open = []Incident{*was.incident(job.WhenMissed)}
-		was.Open = slices.DeleteFunc(was.Open, func(o Incident) bool { return o.When == job.WhenMissed })
+	if missed {
+		lasts := func(o Incident) bool {
+			return o.When == job.WhenMissed || o.When == job.WhenLate || o.When == job.WhenLong
+		}
+		j.st.Watch.Open = slices.DeleteFunc(slices.Clone(was.Open), func(o Incident) bool { return !lasts(o) })
+		was.Open = slices.DeleteFunc(was.Open, lasts)
 	}
 	s.notifyRecovered(j, a, was, fin, now)
 	if missed && !a.Trigger.Manual() {

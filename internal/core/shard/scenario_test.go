@@ -155,7 +155,7 @@ func (p *player) play() {
 	case "open":
 		p.step(shard.ClusterClosed{Cluster: p.subject()})
 		p.settle()
-	case "run", "pause", "resume", "cancel", "requeue", "replay", "discard", "mark_succeeded",
+	case "run", "pause", "resume", "cancel", "requeue", "replay", "discard", "mark_succeeded", "remove_host",
 		"backfill", "backfill_pause", "backfill_resume", "backfill_cancel":
 		p.request()
 	case "claim", "start", "finish", "return", "drop":
@@ -165,6 +165,8 @@ func (p *player) play() {
 	case "hold", "release":
 		p.holding = p.d.Cmd == "hold"
 		p.settle()
+	case "lose":
+		p.inFlight, p.holding = nil, false
 	case "takeover":
 		p.takeOver()
 	case "state":
@@ -259,6 +261,7 @@ func (p *player) define() {
 	j.Params = p.declaredParams()
 	p.defineKubernetes(&j)
 	p.defineNeeds(&j)
+	p.defineHosts(&j)
 	j = j.WithDefaults()
 	p.change(shard.JobChanged{Name: j.Name, Job: &j, AppliedAt: p.now.Add(-duration(p.t, p.arg("applied", "0s")))})
 }
@@ -327,8 +330,9 @@ func (p *player) request() {
 		req.Backfill = p.arg("of", "")
 	case run.RequestRequeue:
 		p.requeue(&req)
-	case run.RequestPause, run.RequestResume, run.RequestMarkSucceeded:
+	case run.RequestPause, run.RequestResume, run.RequestMarkSucceeded, run.RequestRemoveHost:
 	}
+	p.requestHosts(&req)
 	defer p.settle()
 	p.step(shard.Requested{Request: req})
 }
@@ -377,6 +381,9 @@ func (p *player) report() {
 		}[p.d.Cmd],
 		Job: r.Job, Run: r.ID, Cluster: r.Cluster, Due: r.Due, Attempt: r.Attempt, Fence: r.Fence,
 		At: p.now, By: p.arg("by", "w1"), Incarnation: 1, Reason: p.arg("reason", ""),
+	}
+	if r.Host != "" {
+		ev.By = p.arg("by", r.Host)
 	}
 	if p.d.HasArg("fence") {
 		var n int64
@@ -499,6 +506,9 @@ func (p *player) scan(value string, into any) {
 
 // runID reads backup@00:10 or a name given before, as backup!r1.
 func (p *player) runID(name string) run.ID {
+	if parent, host, ok := strings.Cut(name, "/"); ok {
+		return run.ChildID(p.runID(parent), host)
+	}
 	if jobName, due, ok := strings.Cut(name, "~"); ok {
 		name = jobName + "~" + p.stamp(p.clock(due))
 	}

@@ -20,6 +20,9 @@ func firstFence() int64 { return midnight().UnixMicro() }
 // print writes the decisions of a step in this order: the runs, the events, and
 // the messages to workers.
 func (p *player) print(effects shard.Effects) {
+	for i := range effects.Events {
+		p.printFanOut(&effects.Events[i])
+	}
 	for _, q := range effects.Enqueue {
 		p.printEnqueue(q)
 	}
@@ -67,6 +70,9 @@ func (p *player) printNotice(n run.Notice) {
 	add := func(format string, args ...any) { more = append(more, fmt.Sprintf(format, args...)) }
 	if n.Run != "" {
 		add("%s", p.name(n.Run))
+	}
+	if n.Host != "" {
+		add("on %s", n.Host)
 	}
 	if n.State != "" {
 		add("%s", n.State)
@@ -129,6 +135,9 @@ func (p *player) printEnqueue(q shard.Enqueue) {
 	}
 	if !r.Deadline.IsZero() {
 		more = append(more, "deadline "+p.stamp(r.Deadline))
+	}
+	if r.LockFence > 0 {
+		more = append(more, fmt.Sprintf("permit=%d", r.LockFence%1000))
 	}
 	if r.Hops > 0 {
 		more = append(more, fmt.Sprintf("hops=%d", r.Hops))

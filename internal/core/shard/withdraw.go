@@ -250,7 +250,7 @@ func (s *Shard) unreachable(j *shardJob, a *Active) bool {
 func (j *shardJob) workerWaitLimit(a *Active) time.Duration {
 	switch {
 	case a.Attempt > 1 && a.IsChild() && !run.AwaitsTurn(a.Waits): // no other host can step in
-		return max(j.maxLateness(), restartTakes)
+		return max(a.Stranded.Sub(a.NotBefore), 0) + max(j.maxLateness(), restartTakes)
 	case a.Attempt > 1 || a.Takeovers > 0:
 	case a.Trigger == run.TriggerSchedule && j.def.StartDeadline > 0:
 		return j.def.StartDeadline

@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/lock"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
@@ -96,6 +97,8 @@ func absurd(typ reflect.Type) []reflect.Value {
 	case typ == reflect.TypeFor[job.Params]():
 		long := strings.Repeat("x", topic.MaxRecord)
 		add(job.Params{long: {}}, job.Params{"a": {Default: long}}, job.Params{"a": {Options: []string{long}}})
+	case typ == reflect.TypeFor[map[string]lock.Queue]():
+		add(map[string]lock.Queue{strings.Repeat("x", 1000): nil}, map[string]lock.Queue{"a": make(lock.Queue, 50_001)})
 	case typ.Kind() == reflect.Int32:
 		add(math.MinInt32, math.MaxInt32)
 	case typ.Kind() == reflect.Int || typ.Kind() == reflect.Int64:

@@ -28,12 +28,15 @@ func (j *judge) judgeEnds() {
 			j.addViolation(RuleFinal, h, h.lastTime(), "it never ended")
 		}
 		j.judgeReports(h)
-		if h.final != nil {
+		if h.final != nil && h.final.HostResults == nil {
 			j.judgeFinal(h)
 		}
 		wanted := h.deadBefore
 		if h.final != nil && h.final.State == run.StateDead {
 			wanted++
+		}
+		if h.parent != nil {
+			wanted = 0
 		}
 		if dead[h.id] != wanted {
 			j.addViolation(RuleDead, h, h.lastTime(), "%d dead letters; %d wanted", dead[h.id], wanted)
@@ -136,7 +139,7 @@ func (j *judge) judgeRecords() {
 	}
 	for _, h := range j.order {
 		for _, ev := range h.events {
-			if ev.Type == run.EventEnqueued && records[ev.Key()] != 1 {
+			if ev.Type == run.EventEnqueued && len(ev.Hosts) == 0 && records[ev.Key()] != 1 {
 				j.addViolation(RuleAtomic, h, ev.At, "attempt %d fence %d was dispatched as %d records", ev.Attempt, ev.Fence, records[ev.Key()])
 			}
 		}
@@ -171,7 +174,7 @@ func (j *judge) judgeRequests() {
 				j.addViolation(RuleAcked, &history{job: r.Job, due: r.At}, r.At, "somebody asked for a backfill, and nothing came of it")
 			}
 		case run.RequestPause, run.RequestResume, run.RequestRequeue, run.RequestReplay, run.RequestDiscard, run.RequestMarkSucceeded,
-			run.RequestBackfillPause, run.RequestBackfillResume, run.RequestBackfillCancel:
+			run.RequestBackfillPause, run.RequestBackfillResume, run.RequestBackfillCancel, run.RequestRemoveHost:
 		}
 	}
 }

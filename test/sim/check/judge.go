@@ -105,6 +105,11 @@ type history struct {
 	final    *run.Event
 	wait     *wait // until it has ended, if its job has needs
 
+	// parent and host are set for a child. hostFailed says that a child of this run is dead.
+	parent     *history
+	host       string
+	hostFailed bool
+
 	// born contains the fences with which the run began again after its job had
 	// been deleted. deadBefore is the number of times it died before that.
 	born       []int64
@@ -113,7 +118,7 @@ type history struct {
 
 // begin starts another generation of the run, whose attempts begin at one.
 func (h *history) begin(fence int64) {
-	h.born = append(h.born, fence)
+	h.born, h.hostFailed = append(h.born, fence), false
 	if h.final.State == run.StateDead {
 		h.deadBefore++
 	}

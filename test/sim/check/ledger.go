@@ -53,7 +53,11 @@ func (j *judge) event(b *jobRecord, h *history, ev *run.Event) {
 	if j.reverted(b, h, ev) {
 		h.reopen()
 	}
-	j.trackWait(b, h, ev)
+	if ev.Parent != "" {
+		j.trackChild(b, h, ev)
+	} else {
+		j.trackWait(b, h, ev)
+	}
 	current := ev.Fence == h.fence
 	switch ev.Type {
 	case run.EventEnqueued:
@@ -107,7 +111,7 @@ func (j *judge) event(b *jobRecord, h *history, ev *run.Event) {
 // deferred handles an event that says that a run waits: for a worker, for its needs or for an earlier run.
 func (j *judge) deferred(b *jobRecord, h *history, ev *run.Event) {
 	switch {
-	case run.HeldBack(ev.Reason):
+	case run.HeldBack(ev.Reason), run.AwaitsTurn(ev.Reason), ev.Reason == run.ReasonJitter:
 		j.held(b, h, ev)
 	case ev.Reason == run.ReasonNeeds:
 		j.awaiting(b, h, ev)
@@ -122,7 +126,7 @@ func (j *judge) deferred(b *jobRecord, h *history, ev *run.Event) {
 	}
 }
 
-// held handles an event that says that a due run waits for a worker.
+// held handles an event that says that a due run waits for a worker or for its turn.
 func (j *judge) held(b *jobRecord, h *history, ev *run.Event) {
 	if h.final != nil {
 		if !j.recreated(b, h) {
@@ -130,7 +134,10 @@ func (j *judge) held(b *jobRecord, h *history, ev *run.Event) {
 		}
 		h.begin(ev.Fence)
 	}
-	if j.e.Limits.Late > 0 && j.faultFree(ev.At.Add(-grace-j.e.Limits.Skew), ev.At.Add(j.e.Limits.Skew)) {
+	if why, _ := j.whyNoHostReason(b, h, ev); why != "" {
+		j.addViolation(RuleExplanation, h, ev.At, "%q, but %s", ev.Reason, why)
+	}
+	if run.HeldBack(ev.Reason) && j.e.Limits.Late > 0 && j.faultFree(ev.At.Add(-grace-j.e.Limits.Skew), ev.At.Add(j.e.Limits.Skew)) && !j.misdelivered(ev) {
 		j.addViolation(RuleExplanation, h, ev.At, "%q, but no fault was in effect", ev.Reason)
 	}
 	h.trigger, h.deferred = ev.Trigger, true
@@ -219,7 +226,7 @@ func (j *judge) wasDeleted(b *jobRecord) bool {
 // recordDueTime records that a scheduled due time is in the ledger.
 func (j *judge) recordDueTime(b *jobRecord, h *history, ev *run.Event) {
 	h.due = ev.Due
-	if ev.Trigger.Manual() || ev.Reason == run.ReasonUnknownJob {
+	if ev.Trigger.Manual() || h.parent != nil || ev.Reason == run.ReasonUnknownJob {
 		return
 	}
 	at := ev.Due.UnixNano()
@@ -237,7 +244,9 @@ func (j *judge) handleFinal(b *jobRecord, h *history, ev *run.Event) {
 		}
 		h.begin(h.fence + 1)
 	}
-	h.final, h.wait, b.ends = ev, nil, append(b.ends, ending{h, ev})
+	if h.final, h.wait = ev, nil; h.parent == nil {
+		b.ends = append(b.ends, ending{h, ev})
+	}
 	delete(b.open, h.id)
 	delete(b.waits, h.id)
 }
@@ -304,6 +313,9 @@ func (j *judge) whyImpossible(b *jobRecord, h *history, ev *run.Event, due time.
 	if byNeeds(ev.Reason) && h.wait != nil {
 		return "" // judgeNeeds knows, when it has the whole ledger
 	}
+	if why, known := j.whyNoHostReason(b, h, ev); known {
+		return why
+	}
 	has := func(of func(*job.Job) bool) bool { return j.anyDefinition(b, ev.At, of) }
 	switch ev.Reason {
 	case run.ReasonOverlap, run.ReasonReplaced, run.ReasonQueueFull:
@@ -343,10 +355,6 @@ func (j *judge) whyImpossible(b *jobRecord, h *history, ev *run.Event, due time.
 			}
 		}
 		return unless(j.lostAJob(j.chainOf(ev)), "nobody cancelled it")
-	case run.ReasonNoWorker, run.ReasonNoIsolation:
-		if !h.deferred {
-			return "it did not wait for a worker"
-		}
 	case run.ReasonUnknownJob, run.ReasonInvalidJob, run.ReasonNoQueue, run.ReasonOversized:
 	default:
 		return "that is no reason"
@@ -368,7 +376,7 @@ func (j *judge) wasPaused(b *jobRecord, h *history, skipped time.Time) bool {
 			return true
 		}
 	}
-	return j.anyDefinition(b, skipped, paused)
+	return j.anyDefinition(b, skipped, paused) || h.wait != nil && j.anyDefinition(b, h.wait.first.At, paused) // a follower decides first, and then asks
 }
 
 // noOverlap returns why no earlier run of the job can have been in the way, or
@@ -379,7 +387,7 @@ func (j *judge) noOverlap(b *jobRecord, h *history, ev *run.Event) string {
 	if ev.Reason == run.ReasonQueueFull && has(full) {
 		return ""
 	}
-	exclusive := has(func(d *job.Job) bool { return d.AtOnce() > 0 })
+	exclusive := has(func(d *job.Job) bool { return d.AtOnce() > 0 || d.Overlap != job.OverlapAllow })
 	inWay := func(w *wait) bool { // of a run with needs, also one that has not begun
 		o := w.h
 		return o != h && o.job == h.job && o.final == nil &&

@@ -172,7 +172,7 @@ func (j *judge) judgeRelease(w *wait, needs []job.Need, inputs map[run.Key]map[s
 		for _, ev := range w.h.events {
 			got := inputs[ev.Key()]
 			handsOn := func(r *result) bool { return passed(r) && j.sameOutputs(need.Job, r.outputs, got) }
-			if ev.Type == run.EventEnqueued && ev.Fence >= w.enqueued.Fence && len(w.h.born) == 0 && !anyHas(deciding, handsOn) {
+			if ev.Type == run.EventEnqueued && len(ev.Hosts) == 0 && ev.Fence >= w.enqueued.Fence && len(w.h.born) == 0 && !anyHas(deciding, handsOn) {
 				j.addViolation(RuleInputs, w.h, ev.At, "it got %v, which are not the outputs of %s%s", got, need.Job, win.text())
 			}
 		}

@@ -16,13 +16,16 @@ func (j *judge) judgeNotices() {
 		if sent[n.ID] && !j.wasDeleted(j.jobRecord(n.Job)) {
 			j.addViolation(RuleNotices, j.history(n.Run, n.Job, n.Due), n.At, "sent twice: %s", n.When)
 		}
+		if h := j.runs[n.Run]; h != nil && h.parent != nil {
+			j.addViolation(RuleNotices, h, n.At, "a child has a notice of its own: %s", n.When)
+		}
 		sent[n.ID] = true
 		if n.When == job.WhenFailed {
 			deaths[n.Run] = true
 		}
 	}
 	for _, h := range j.order {
-		dead := h.final != nil && h.final.State == run.StateDead && h.final.Backfill == ""
+		dead := h.final != nil && h.final.State == run.StateDead && h.final.Backfill == "" && h.parent == nil
 		if dead && notifies[h.job] && !deaths[h.id] && !j.wasDeleted(j.jobRecord(h.job)) {
 			j.addViolation(RuleNotices, h, h.final.At, "it was given up, and there is no notice")
 		}

@@ -172,7 +172,11 @@ func (j *judge) judgeOverlap() {
 	var heavy []interval
 	for _, name := range j.names {
 		b := j.jobs[name]
-		j.judgeIntervals(byJob[name], b.atOnce())
+		if def := b.each(); def != nil {
+			j.judgeEach(def, byJob[name])
+		} else {
+			j.judgeIntervals(byJob[name], b.atOnce())
+		}
 		if b.heavy() {
 			heavy = append(heavy, byJob[name]...)
 		}

@@ -57,6 +57,12 @@ const (
 	RuleOrder       Rule = "lost its place"        // later due times of the job started first
 	RuleFairShare   Rule = "fair share"            // a slot went to the wrong job
 	RuleRecovery    Rule = "slow recovery"         // runs were late long after an overload
+	RuleHost        Rule = "wrong host"            // a child ran where, or when, it must not
+	RuleEveryHost   Rule = "host unaccounted for"  // a due time says nothing of one
+	RuleOneResult   Rule = "one result"            // a parent and its children disagree
+	RulePermits     Rule = "permits"               // more holders than a lock allows
+	RuleLockOrder   Rule = "lock out of order"     // a later ticket was served first
+	RuleLockIdle    Rule = "leaked permit"         // nobody held it, and a run waited
 )
 
 // Violation is a broken promise with its evidence.
@@ -99,6 +105,8 @@ type Report struct {
 	Why []string
 	// Needs is the number of needs of dispatched runs that were checked.
 	Needs int
+	// Parents and Permits are the numbers of runs on each host and of granted permits that were checked.
+	Parents, Permits int
 
 	// Dues is the number of due times that were checked. Starts is the number
 	// of started commands, Ended that of the runs that ended, and Skipped that
@@ -135,6 +143,8 @@ func Judge(e Evidence) (Report, error) {
 	j.judgeNeeds()
 	j.judgeStarts()
 	j.judgeOverlap()
+	j.judgeHosts()
+	j.judgeLocks()
 	j.judgeLoad()
 	j.judgeNotices()
 	j.judgeEnds()

@@ -19,6 +19,10 @@ const output = "n"
 func (w *world) act() {
 	j := w.jobs[pick(w, w.names...)]
 	switch n := w.IntN(40); {
+	case w.permits > 0 && (w.IntN(20) == 0 || w.downSince > 0 && w.today > w.downSince+1): // it is back within a week
+		w.toggleHost()
+	case w.permits > 0 && w.now.Hour() <= 8 && len(w.parts) > 0 && w.IntN(3) > 0:
+		w.finish()
 	case n < 6 || w.now.Hour() > 8:
 		w.nextDays(pick(w, 1, 1, 1, 1, 1, 3, 5))
 	case n < 30:
@@ -49,6 +53,9 @@ func (w *world) addJob(name string) {
 		j.holidays = append(j.holidays, day)
 		d.ExceptOn = append(d.ExceptOn, job.Calendar{Name: fmt.Sprint("holiday-", i), Days: dayAt(day).Format(time.DateOnly)})
 	}
+	if w.permits > 0 {
+		w.drawHosts(d)
+	}
 	w.jobs[name], w.names = j, append(w.names, name)
 	w.apply(j)
 	w.pass(0)
@@ -69,6 +76,7 @@ func (w *world) apply(j *modelJob) {
 	j.def = j.def.WithDefaults()
 	def, o := j.def, w.ownerOf(j.def.Name)
 	w.say("APPLY %s every %d except %v needs %v past %t %s %s outputs %v", def.Name, j.every, j.holidays, def.Needs, def.DependsOnPast, def.Overlap, def.CatchUp.Policy, def.Outputs)
+	w.say("  each %q, max_parallel %d, stop %t, lock %q of %d", def.Each, def.MaxParallel, def.StopOnFailure, def.Lock, w.permits)
 	o.inbox = append(o.inbox, shard.JobChanged{Name: def.Name, Job: &def, AppliedAt: w.now})
 }
 
@@ -84,12 +92,12 @@ func (w *world) edit(j *modelJob) {
 	case w.IntN(2) == 0 && last >= 0 && len(j.owed) == 0:
 		n := w.randomNeed(j, j.def.Needs[last].Job)
 		for _, r := range j.runs {
-			if n != j.def.Needs[last] && !r.queued {
+			if n != j.def.Needs[last] && !r.queued && !r.running {
 				r.askAgain(n.Job)
 			}
 		}
 		j.def.Needs, w.edited[j] = append(slices.Clone(j.def.Needs[:last]), n), w.today
-	case len(j.runs) == 0:
+	case len(j.runs) == 0 && j.def.Each == "":
 		j.def.Outputs = []string{output}
 	}
 	w.apply(j)
@@ -116,8 +124,8 @@ func (w *world) owe(j *modelJob, due int, trigger run.Trigger) *modelRun {
 func (w *world) nextDays(days int) {
 	w.say("DAYS %d", days)
 	if days == 1 {
-		// Timeouts end in the afternoon. Queries without room would be repeated each minute until then.
-		if w.owners[0].cfg.Limits.Queries < lastDay {
+		// Timeouts end in the afternoon. Queries without room, and tickets, would be repeated each minute until then.
+		if w.owners[0].cfg.Limits.Queries < lastDay || w.permits > 0 {
 			w.now = dayAt(w.today + 1).Add(-10 * time.Minute)
 			w.resumed = w.now
 		}
@@ -148,22 +156,20 @@ func (w *world) nextDays(days int) {
 
 // finish ends a run that is running. A failed one may have written its output.
 func (w *world) finish() {
-	var running []*modelRun
-	for _, name := range w.names {
-		running = append(running, slices.DeleteFunc(slices.Clone(w.jobs[name].runs), func(r *modelRun) bool { return !r.running })...)
-	}
+	running := slices.DeleteFunc(slices.Clone(w.parts), func(p *part) bool { return !p.running })
 	if len(running) == 0 {
 		return
 	}
-	r, outcome := pick(w, running...), &run.Outcome{State: run.StateSucceeded}
+	p := pick(w, running...)
+	r, outcome := p.of, &run.Outcome{State: run.StateSucceeded}
 	if w.IntN(5) == 0 {
 		outcome.State = run.StateFailed
 	}
 	if len(r.job.def.Outputs) > 0 && (outcome.State == run.StateSucceeded || w.IntN(2) == 0) {
 		outcome.Outputs = map[string]string{output: fmt.Sprintf("%d-%d", r.due, len(w.trace))}
 	}
-	w.say("FINISH %s@%d %s %v", r.job.def.Name, r.due, outcome.State, outcome.Outputs)
-	if w.report(r, run.EventFinished, outcome); outcome.State == run.StateSucceeded {
+	w.say("FINISH %s@%d %s %s %v", r.job.def.Name, r.due, p.host, outcome.State, outcome.Outputs)
+	if w.reportPart(p, run.EventFinished, outcome); outcome.State == run.StateSucceeded && p.host == "" {
 		r.end(result{state: run.ResultSucceeded, output: outcome.Outputs[output]})
 	}
 }

@@ -33,14 +33,16 @@ func (w *world) judge(ev *run.Event, inputs map[string]string) {
 		return
 	}
 	switch r := w.runOf(j, ev); {
-	case ev.Type == run.EventEnqueued:
+	case ev.HostResults != nil:
+		w.judgeParentEnd(r, ev)
+	case ev.Type == run.EventEnqueued, ev.Type == run.EventDeferred && run.AwaitsTurn(ev.Reason):
 		w.judgeStart(r, ev, inputs)
 	case ev.Type == run.EventDeferred && ev.Need != nil:
 		w.judgeStatus(r, *ev.Need)
 	case ev.Type == run.EventDeferred:
 		r.queued = ev.Reason != run.ReasonNeeds && (ev.Reason == run.ReasonReplaced || !j.def.Waits() || j.def.Overlap == job.OverlapReplace && r.backfill == "")
 	case ev.State == run.StateDead:
-		r.end(result{state: run.ResultFailed, output: ev.Outcome.Outputs[output]})
+		r.end(result{state: run.ResultFailed, output: cmp.Or(ev.Outcome, &run.Outcome{}).Outputs[output]})
 	default:
 		w.judgeSkip(r, ev)
 	}
@@ -109,13 +111,17 @@ func (w *world) judgeStart(r *modelRun, ev *run.Event, inputs map[string]string)
 	w.must(!j.full(), r, "it overlaps")
 	w.must(!r.behind() || r.queued || !j.def.Waits(), r, "it starts before an earlier due time")
 	w.must(!r.missed, r, "it starts against its catch-up policy")
-	for _, n := range j.def.Needs {
+	r.running, r.needsThen = true, j.def.Needs
+	w.beginParts(r, ev)
+	w.judgePart(ev, inputs)
+}
+
+func (w *world) judgeInputs(r *modelRun, inputs map[string]string) {
+	for _, n := range r.needsThen {
 		got, want := inputs[job.InputVariable(n.Job, output)], r.inputs[n.Job]
 		// A handler may start without an output that its command does not use.
 		w.must(got == want || n.Result() != job.OnSuccess && (r.mayForget[n.Job] || n.Match == job.MatchAll), r, "it gets %q of %s instead of %q", got, n.Job, want)
 	}
-	r.running, r.fence = true, ev.Fence
-	w.report(r, run.EventStarting, nil)
 }
 
 func (w *world) judgeSkip(r *modelRun, ev *run.Event) {
@@ -139,6 +145,7 @@ func (w *world) judgeSkip(r *modelRun, ev *run.Event) {
 		run.ReasonUpstreamSkipped:   never || followed,
 		run.ReasonUpstreamSucceeded: never,
 		run.ReasonUpstreamFailed:    never || timedOut || w.waiting(j) > w.limit && r.blocked(),
+		run.ReasonLock:              w.waitedAWeek(r),
 		run.ReasonNeedsTimeout:      timedOut,
 		run.ReasonNeedsFull:         w.waiting(j) >= w.limit && r.blocked() || r.trigger.Manual() && r.since.Equal(w.now),
 	}[run.BareReason(ev.Reason)], r, "it is skipped as %s without cause", ev.Reason)
@@ -171,7 +178,7 @@ func (w *world) judgeRest() {
 		j := w.jobs[name]
 		for _, r := range j.owed {
 			r.postponed = true
-			w.must(w.waiting(j) >= w.limit || r.backfill != "" && j.full(), r, "it is owed and has no run")
+			w.must(w.waiting(j) >= w.limit || r.backfill != "" && w.holdsBackfills(j), r, "it is owed and has no run")
 		}
 		for _, r := range j.runs {
 			w.must(r.running || len(r.needs()) > 0 || j.full() || r.behind() || r.backfill != "" && len(j.owed) > 0, r, "it could start")
@@ -187,7 +194,7 @@ func (w *world) judgeRest() {
 func (w *world) judgeWait(r *modelRun, n job.Need) {
 	up, told := w.jobs[n.Job], r.told[n.Job]
 	// A backfill passes over due times that do not count only when its job has room.
-	unreached := r.inChain[n.Job] != "" && up.full() && told.Result == run.ResultPending && told.Due.IsZero()
+	unreached := r.inChain[n.Job] != "" && w.holdsBackfills(up) && told.Result == run.ResultPending && told.Due.IsZero()
 	if unreached || w.forgotten(r, &told) || w.lags(up) || r.job.every == 0 && w.lags(w.jobs[r.job.def.Follows()]) {
 		return
 	}

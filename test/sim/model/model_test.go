@@ -56,8 +56,11 @@ type modelRun struct {
 	told            map[string]run.NeedStatus
 	mayForget       map[string]bool
 	since           time.Time
-	fence           int64
 	running, queued bool
+	needsThen       []job.Need
+	// began is when it got its parts, and ends counts how they have ended.
+	began time.Time
+	ends  map[run.State]int
 }
 
 type finalAnswer struct {
@@ -177,7 +180,7 @@ func (m *model) onSuccess(r *modelRun, n job.Need, days []int) (run.Verdict, *re
 }
 
 func superseded(res *result) bool {
-	return res.state == run.ResultSkipped && slices.Contains([]string{run.ReasonMissed, run.ReasonOverlap, run.ReasonReplaced}, res.cause)
+	return res.state == run.ResultSkipped && slices.Contains([]string{run.ReasonMissed, run.ReasonOverlap, run.ReasonReplaced, run.ReasonHostsMissed}, res.cause)
 }
 
 // standIn returns the result of the next due time that does the work of a superseded one, if that is soon enough.
@@ -222,7 +225,7 @@ func (m *model) busy(r *modelRun) bool {
 
 // full reports whether a job's overlap policy leaves no room for another run.
 func (j *modelJob) full() bool {
-	return j.def.Overlap != job.OverlapAllow && slices.ContainsFunc(j.runs, func(r *modelRun) bool { return r.running })
+	return j.def.Overlap != job.OverlapAllow && j.def.Each == "" && slices.ContainsFunc(j.runs, func(r *modelRun) bool { return r.running })
 }
 
 // behind reports whether overlap: queue makes a run wait for an earlier due time.

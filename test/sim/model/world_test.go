@@ -12,8 +12,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
@@ -26,18 +24,24 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-func TestShardsAgreeWithTheModel(t *testing.T) {
+func TestShardsAgreeWithTheModel(t *testing.T) { compare(t, false) }
+
+func TestHostsAndLocksAgreeWithTheModel(t *testing.T) { compare(t, true) }
+
+func compare(t *testing.T, hosts bool) {
+	t.Parallel()
 	number := func(name string) uint64 { return flag.Lookup(name).Value.(flag.Getter).Get().(uint64) }
 	checked := uint64(0)
 	for seed := number("first"); seed < number("first")+number("seeds"); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			w := newWorld(t, seed)
+			w := newWorld(t, seed, hosts)
 			for w.today < lastDay-10 {
 				w.act()
 				for lines := 0; lines < len(w.trace); w.pass(3 * time.Minute) { // queries that had no room are repeated
 					lines = len(w.trace)
 				}
 				w.judgeRest()
+				w.judgeParts()
 			}
 			checked += w.checked
 		})
@@ -49,6 +53,7 @@ func TestShardsAgreeWithTheModel(t *testing.T) {
 // world has the real shards, and the model beside them.
 type world struct {
 	model
+	hostModel
 	*rand.Rand
 	t      *testing.T
 	now    time.Time
@@ -89,10 +94,13 @@ func (w *world) dueOf(at time.Time) int {
 	return at.Day()
 }
 
-func newWorld(t *testing.T, seed uint64) *world {
+func newWorld(t *testing.T, seed uint64, hosts bool) *world {
 	w := &world{
 		model: model{jobs: map[string]*modelJob{}}, Rand: rand.New(rand.NewPCG(seed, 1)), t: t, now: dayAt(0).Add(time.Hour),
 		edited: map[*modelJob]int{}, cancelled: map[string]bool{}, uncounted: map[run.ID]*modelJob{},
+	}
+	if hosts {
+		w.permits = pick(w, 1, 2)
 	}
 	n := pick(w, 2, 3)
 	w.limit = pick(w, n, 100)
@@ -141,16 +149,15 @@ func (w *world) takeOver(o *owner) {
 		st, err := topic.DecodeState(o.states[name])
 		require.NoError(w.t, err)
 		o.core.Restore(st)
-		def := w.jobs[name].def
-		o.inbox = append(o.inbox, shard.JobChanged{Name: name, Job: &def, Replayed: true})
+		if j := w.jobs[name]; j != nil {
+			o.inbox = append(o.inbox, shard.JobChanged{Name: name, Job: new(j.def), Replayed: true})
+		}
 	}
 	for _, r := range o.log[from:] {
 		o.core.Replay(r)
 	}
 	o.core.EndReplay(int64(o.read), from)
-	o.inbox = append(o.inbox, shard.JobsLoaded{}, shard.Heartbeats{Workers: []member.Member{{Status: member.StatusLive, Heartbeat: member.Heartbeat{
-		ID: "w1", Incarnation: 1, Role: member.RoleWorker, Cluster: topic.DefaultCluster, Reads: job.NewestVersion, Runs: member.Slots{Free: 10_000, Partitions: []int32{0}},
-	}}}})
+	o.inbox = append(o.inbox, shard.JobsLoaded{}, w.heartbeats())
 	w.step(o)
 }
 
@@ -173,14 +180,15 @@ func (w *world) step(o *owner) {
 	}
 	for _, ev := range f.Events {
 		o.append(ev)
-		w.say("  %s %s@%d %s %s %s%s", ev.Type, ev.Job, w.dueOf(ev.Due), ev.Trigger, ev.Backfill, ev.Reason, w.describe(ev.Need))
-		w.judge(&ev, given[ev.Run])
-		if ev.Type == run.EventRecalling {
-			w.report(w.runOf(w.jobs[ev.Job], &ev), run.EventFinished, &run.Outcome{State: run.StateCancelled})
+		w.say("  %s %s@%d %s %s %s %s%s", ev.Type, ev.Job, w.dueOf(ev.Due), ev.Host, ev.Trigger, ev.Backfill, ev.Reason, w.describe(ev.Need))
+		if !w.judgePart(&ev, given[ev.Run]) {
+			w.judge(&ev, given[ev.Run])
 		}
 	}
 	for _, sig := range f.Signals {
-		w.noteAnswer(&sig)
+		if sig.Signal.Answer != nil {
+			w.noteAnswer(&sig)
+		}
 		w.ownerOf(sig.Job).append(sig)
 	}
 }
@@ -216,9 +224,4 @@ func (w *world) pass(d time.Duration) {
 			w.now = next
 		}
 	}
-}
-
-func (w *world) report(r *modelRun, what run.EventType, outcome *run.Outcome) {
-	name := r.job.def.Name
-	w.ownerOf(name).append(run.Event{Type: what, Job: name, Run: r.id, Fence: r.fence, Attempt: 1, By: "w1", Incarnation: 1, At: w.now, Outcome: outcome})
 }

@@ -32,6 +32,7 @@ func run() int {
 		whole   = flag.Bool("whole", false, "with -seed: the whole trace, whatever it shows")
 		all     = flag.Bool("all", false, "go on after a failure")
 		graph   = flag.Bool("graph", false, "with jobs that need each other")
+		hosts   = flag.Bool("hosts", false, "with jobs that run on each worker and take locks")
 		load    = flag.Bool("overload", false, "with too few slots, slow commits and an outage")
 	)
 	flag.Parse()
@@ -49,6 +50,9 @@ func run() int {
 			c = sim.Day(s)
 		case *message || planted.Messages:
 			c = sim.WithMessages(s)
+		}
+		if *hosts || planted.Hosts.Breaks != "" {
+			c = sim.WithHosts(s)
 		}
 		if *graph || planted.Graph {
 			c = sim.WithGraph(s)
@@ -76,7 +80,7 @@ func run() int {
 // worldFlags returns the given flags that choose the kind of world.
 func worldFlags() (s string) {
 	flag.Visit(func(f *flag.Flag) {
-		if slices.Contains([]string{"day", "messages", "graph", "overload", "mutant"}, f.Name) {
+		if slices.Contains([]string{"day", "messages", "graph", "hosts", "overload", "mutant"}, f.Name) {
 			s += fmt.Sprintf(" -%s=%s", f.Name, f.Value)
 		}
 	})
@@ -84,7 +88,7 @@ func worldFlags() (s string) {
 }
 
 func find(name string) (sim.Mutant, bool) {
-	for _, m := range slices.Concat(sim.Mutants(), sim.GraphMutants(), sim.OverloadMutants()) {
+	for _, m := range slices.Concat(sim.Mutants(), sim.GraphMutants(), sim.HostMutants(), sim.OverloadMutants()) {
 		if m.Name == name {
 			return m, true
 		}

@@ -1,0 +1,153 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/shard"
+	"github.com/belfry-cron/belfry/test/sim/check"
+)
+
+// WithHosts returns a world in which jobs run on each worker and take locks. With an even seed, they
+// also need each other.
+func WithHosts(seed uint64) Config {
+	c := WithGraph(seed)
+	c.Hosts, c.Graph, c.Jobs, c.Survivors, c.Settle = true, seed%2 == 0, min(c.Jobs, 7), 0, 8*time.Minute
+	c.Partitions = max(c.Partitions, c.Workers) // as queues grow with their workers
+	return c
+}
+
+// WithFleet returns a world without faults in which one job runs on so many workers.
+func WithFleet(workers int) Config {
+	c := Small(1)
+	c.Fleet, c.Workers, c.Partitions, c.Clusters, c.Shards, c.Jobs, c.Lanes = true, workers, workers, 1, 1, 1, 1
+	c.FaultEvery, c.ChangeEvery, c.Clocks, c.Span, c.Settle = 0, 0, 0, 2*time.Minute, 10*time.Second
+	return c
+}
+
+// drawHosts gives jobs each and locks. It must be called before they are applied.
+func (p *users) drawHosts() {
+	w := p.w
+	for _, name := range p.names {
+		j := p.jobs[name]
+		if w.cfg.Fleet {
+			j = job.Job{Name: name, Schedule: "* * * * *", Cluster: j.Cluster, Action: job.Action{Command: j.Command}, Each: job.EachWorker}.WithDefaults()
+			p.jobs[name], p.lengths[name] = j, time.Second
+			continue
+		}
+		if w.coin() {
+			j.Each, j.Outputs, j.MaxParallel = job.EachWorker, nil, pick(w, 0, 0, 1, 2)
+			if j.CatchUp.Window = 2 * time.Minute; j.MaxParallel > 0 {
+				j.Timeout, j.StopOnFailure, j.Retries, p.lengths[name] = 10*time.Second, w.coin(), min(j.Retries, 1), time.Second
+			}
+		}
+		if w.coin() {
+			p.randomLock(&j)
+		}
+		p.jobs[name] = j.WithDefaults()
+	}
+	if w.cfg.ChangeEvery > 0 {
+		w.after(20*time.Second, p.editLock)
+	}
+}
+
+// longHolder is the job that holds its lock for longer than it takes to lose a worker.
+const longHolder = "job-1"
+
+// randomLock gives a job a lock, and runs that all end before the world does.
+func (p *users) randomLock(j *job.Job) {
+	j.Lock, j.LockPermits, p.lengths[j.Name] = "two", 2, time.Second
+	if j.Name == longHolder && j.Each == "" && j.Overlap == job.OverlapSkip {
+		j.Timeout, p.lengths[j.Name] = 0, time.Minute
+	}
+	if j.Each == "" && p.w.chance(0.7) {
+		j.Lock, j.LockPermits = "one", 1
+	}
+}
+
+// editLock gives a job another lock, or none.
+func (p *users) editLock() {
+	w := p.w
+	if w.now >= w.cfg.Span {
+		return
+	}
+	w.after(w.upTo(time.Minute), p.editLock)
+	if j := p.jobs[pick(w, p.names...)]; j.Overlap != job.OverlapQueue {
+		if j.Lock, j.LockPermits = "", 0; w.coin() {
+			p.randomLock(&j)
+		}
+		p.jobs[j.Name] = j
+		p.apply(j.Name)
+	}
+}
+
+// HostFault is a planted fault of each or of locks. Breaks is the rule that must find it.
+type HostFault struct {
+	Breaks check.Rule
+
+	AnyHost, ForgetHosts, ForgetFailures, AllAtOnce, NeverStop bool
+	ExtraPermit, KeepPermits, NewestFirst, HoldOutOfTouch      bool
+}
+
+// HostMutants returns the planted faults that the simulator must find in the worlds of WithHosts.
+func HostMutants() []Mutant {
+	return []Mutant{
+		{Name: "any-host", What: "a worker claims the run of another host", Hosts: HostFault{Breaks: check.RuleHost, AnyHost: true}},
+		{Name: "forget-hosts", What: "a take-over forgets the hosts that are down", Hosts: HostFault{Breaks: check.RuleEveryHost, ForgetHosts: true}},
+		{Name: "forget-failures", What: "a take-over forgets on which hosts a run has failed", Hosts: HostFault{Breaks: check.RuleOneResult, ForgetFailures: true}},
+		{Name: "all-at-once", What: "max_parallel does not count hosts", Hosts: HostFault{Breaks: check.RuleOverlap, AllAtOnce: true}},
+		{Name: "never-stop", What: "stop_on_failure is not kept", Hosts: HostFault{Breaks: check.RuleHost, NeverStop: true}},
+		{Name: "extra-permit", What: "a lock has one permit too many", Hosts: HostFault{Breaks: check.RulePermits, ExtraPermit: true}},
+		{Name: "keep-permits", What: "a job does not tell a lock that it has no ticket left", Hosts: HostFault{Breaks: check.RuleLockIdle, KeepPermits: true}},
+		{Name: "newest-first", What: "a lock serves the newest ticket first", Hosts: HostFault{Breaks: check.RuleLockOrder, NewestFirst: true}},
+		{Name: "hold-out-of-touch", What: "a worker that is cut off lets the holder of a lock go on", Hosts: HostFault{Breaks: check.RulePermits, HoldOutOfTouch: true}},
+	}
+}
+
+func (f *HostFault) job(j *job.Job) {
+	if f.AllAtOnce && j.Each != "" {
+		j.MaxParallel = 0
+	}
+	if f.NeverStop || f.AllAtOnce {
+		j.StopOnFailure = false
+	}
+	if f.ExtraPermit && j.Lock != "" {
+		j.LockPermits++
+	}
+}
+
+func (f *HostFault) state(st *shard.JobState) {
+	if f.ForgetHosts {
+		st.Roster = nil
+	}
+	for i := range st.Active {
+		if a := &st.Active[i]; f.ForgetFailures && a.FanOut != nil {
+			a.FanOut.Results.Failed = run.HostCount{}
+		}
+	}
+}
+
+func (f *HostFault) polled(r *run.Run) {
+	if f.AnyHost {
+		r.Host = ""
+	}
+	if f.HoldOutOfTouch {
+		r.LockFence = 0
+	}
+}
+
+func (f *HostFault) effects(e *shard.Effects, start time.Time) {
+	e.Signals = slices.DeleteFunc(e.Signals, func(ev run.Event) bool {
+		return f.KeepPermits && ev.Signal.Kind == run.SignalLockWants && len(ev.Signal.Tickets) == 0
+	})
+	for _, ev := range e.Signals {
+		if sig := ev.Signal; f.NewestFirst {
+			sig.Tickets = slices.Clone(sig.Tickets)
+			for i := range sig.Tickets {
+				sig.Tickets[i].Since = start.Add(start.Sub(sig.Tickets[i].Since))
+			}
+		}
+	}
+}
