@@ -11,11 +11,14 @@ import (
 )
 
 // WithHosts returns a world in which jobs run on each worker and take locks. With an even seed, they
-// also need each other.
+// also need each other. In one world of ten, they queue for a lock whose holder is cut off.
 func WithHosts(seed uint64) Config {
 	c := WithGraph(seed)
 	c.Hosts, c.Graph, c.Jobs, c.Survivors, c.Settle = true, seed%2 == 0, min(c.Jobs, 7), 0, 8*time.Minute
 	c.Partitions = max(c.Partitions, c.Workers) // as queues grow with their workers
+	if c.Contended = seed%10 == 1; c.Contended {
+		c.FaultEvery, c.Clocks = 0, 0
+	}
 	return c
 }
 
@@ -37,6 +40,10 @@ func (p *users) drawHosts() {
 			p.jobs[name], p.lengths[name] = j, time.Second
 			continue
 		}
+		if w.cfg.Contended {
+			p.contend(j)
+			continue
+		}
 		if w.coin() {
 			j.Each, j.Outputs, j.MaxParallel = job.EachWorker, nil, pick(w, 0, 0, 1, 2)
 			if j.CatchUp.Window = 2 * time.Minute; j.MaxParallel > 0 {
@@ -48,7 +55,9 @@ func (p *users) drawHosts() {
 		}
 		p.jobs[name] = j.WithDefaults()
 	}
-	if w.cfg.ChangeEvery > 0 {
+	if w.cfg.Contended {
+		w.after(time.Second, w.cutOffHolder)
+	} else if w.cfg.ChangeEvery > 0 {
 		w.after(20*time.Second, p.editLock)
 	}
 }
@@ -56,12 +65,30 @@ func (p *users) drawHosts() {
 // longHolder is the job that holds its lock for longer than it takes to lose a worker.
 const longHolder = "job-1"
 
+// contend lets a job queue for the lock that longHolder takes.
+func (p *users) contend(j job.Job) {
+	j.Lock, j.LockPermits, j.Overlap, j.StartDeadline, p.lengths[j.Name] = "one", 1, job.OverlapSkip, 0, time.Second
+	if j.Name == longHolder {
+		j.Schedule, j.Seconds, j.Timeout, j.OnLost, j.Retries, p.lengths[j.Name] = "* * * * *", false, 0, job.LostFail, 0, 140*time.Second
+	}
+	p.jobs[j.Name] = j
+}
+
+// cutOffHolder cuts off the first worker that starts longHolder, for a minute.
+func (w *world) cutOffHolder() {
+	i := slices.IndexFunc(w.lines, func(l check.Line) bool { return l.Job == longHolder })
+	if i < 0 {
+		w.after(time.Second, w.cutOffHolder)
+		return
+	}
+	k := w.workers[slices.IndexFunc(w.workers, func(k *worker) bool { return k.name == w.lines[i].Host })]
+	k.cut = w.now + time.Minute
+	w.recordFault("cut", time.Minute)
+}
+
 // randomLock gives a job a lock, and runs that all end before the world does.
 func (p *users) randomLock(j *job.Job) {
 	j.Lock, j.LockPermits, p.lengths[j.Name] = "two", 2, time.Second
-	if j.Name == longHolder && j.Each == "" && j.Overlap == job.OverlapSkip {
-		j.Timeout, p.lengths[j.Name] = 0, time.Minute
-	}
 	if j.Each == "" && p.w.chance(0.7) {
 		j.Lock, j.LockPermits = "one", 1
 	}

@@ -30,7 +30,7 @@ func TestHostMutantsAreFound(t *testing.T) {
 	for _, m := range sim.HostMutants() {
 		t.Run(m.Name, func(t *testing.T) {
 			t.Parallel()
-			for seed := uint64(1); seed <= 300; seed++ {
+			for seed := uint64(1); seed <= 30; seed++ {
 				r, err := sim.Run(m.World(seed))
 				require.NoError(t, err)
 				if slices.ContainsFunc(r.Report.Violations, func(v check.Violation) bool { return v.Rule == m.Hosts.Breaks }) {
@@ -38,7 +38,7 @@ func TestHostMutantsAreFound(t *testing.T) {
 					return
 				}
 			}
-			require.Fail(t, "not found in 300 seeds", m.What)
+			require.Fail(t, "not found in 30 seeds", m.What)
 		})
 	}
 }

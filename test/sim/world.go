@@ -41,8 +41,8 @@ type Config struct {
 	Clocks time.Duration
 	// Graph lets jobs need each other.
 	Graph bool
-	// Hosts gives jobs each and locks. Fleet gives them only each.
-	Hosts, Fleet bool
+	// Hosts gives jobs each and locks. Fleet gives them only each, and Contended one lock.
+	Hosts, Fleet, Contended bool
 	// Overload, if set, replaces random jobs and faults by its own.
 	Overload *Overload
 	Mutant   Mutant

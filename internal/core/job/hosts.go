@@ -47,7 +47,7 @@ func (c *checker) each(j *Job) {
 	}
 	for i, name := range j.Hosts[:min(len(j.Hosts), MaxHosts)] {
 		if !legal(name, "._-") || len(name) > MaxName {
-			c.fail(index("hosts", i), shown(name)+" is not the name of a worker", "belfry members lists the names; use runs_on to choose by labels")
+			c.fail(index("hosts", i), "is not the name of a worker", "belfry members lists the names; use runs_on to choose by labels")
 		} else if slices.Contains(j.Hosts[:i], name) {
 			c.fail(index("hosts", i), fmt.Sprintf("names %q twice", name), "")
 		}

@@ -34,9 +34,9 @@ func (p *parse) openLocks(y *yamlFile) {
 			return
 		case kv.value == nil: // already reported
 		case !isLockName(kv.key):
-			fail(shown(kv.key)+" is not a name for a lock", lockNameHint())
+			fail("this is not a name for a lock", lockNameHint())
 		case permits < 1 || permits > MaxPermits:
-			fail(fmt.Sprintf("expected a number of permits from 1 to %d, found %s", MaxPermits, kv.value.found()), "with 1, one run holds the lock at a time")
+			fail(fmt.Sprintf("expected a number of permits from 1 to %d", MaxPermits), "with 1, one run holds the lock at a time")
 		case taken && first.permits != permits:
 			fail(fmt.Sprintf("is %d here, but %d at %s:%s", permits, first.permits, first.file, first.at), "define the lock once")
 		}
@@ -56,7 +56,7 @@ func (c *checker) lock(j *Job) {
 	case j.Lock == "":
 		return
 	case !isLockName(j.Lock):
-		c.fail("lock", shown(j.Lock)+" is not a name for a lock", lockNameHint())
+		c.fail("lock", "is not a name for a lock", lockNameHint())
 	case j.LockPermits == 0 && c.locks == nil:
 		c.fail("lock_permits", "is missing", "the number of runs that may hold the lock at a time")
 	case j.LockPermits == 0:

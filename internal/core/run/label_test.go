@@ -42,7 +42,7 @@ func constants(t *testing.T, file, prefix string) []string {
 // that other values do not create new ones.
 func TestLabelsAreOfAFixedSet(t *testing.T) {
 	reasons := slices.Concat(constants(t, "event.go", "Reason"), constants(t, "needs.go", "Reason"),
-		constants(t, "hosts.go", "Reason"), constants(t, "lock.go", "Reason"), []string{job.ReasonUpstreamNotDue})
+		constants(t, "hosts.go", "Reason"), []string{run.ReasonLock, job.ReasonUpstreamNotDue})
 	require.ElementsMatch(t, reasons, run.Reasons())
 	for _, reason := range reasons {
 		require.Equal(t, reason, run.ReasonLabel(reason))

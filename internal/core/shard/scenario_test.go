@@ -506,7 +506,7 @@ func (p *player) scan(value string, into any) {
 
 // runID reads backup@00:10 or a name given before, as backup!r1.
 func (p *player) runID(name string) run.ID {
-	if parent, host, ok := strings.Cut(name, "/"); ok {
+	if parent, host, ok := strings.Cut(name, "/"); ok && strings.HasPrefix(host, "w") {
 		return run.ChildID(p.runID(parent), host)
 	}
 	if jobName, due, ok := strings.Cut(name, "~"); ok {

@@ -48,7 +48,7 @@ func TestRecordsFitTheirSchema(t *testing.T) {
 
 func TestSchemasRefuse(t *testing.T) {
 	for name, c := range map[string]struct{ fixture, from, to string }{
-		"a run of a later version": {"run.json", `"v": 1`, `"v": 5`},
+		"a run of a later version": {"run.json", `"v": 1`, `"v": 6`},
 		"a run without a fence":    {"run.json", `"fence"`, `"fences"`},
 		"a run without a command":  {"run-minimal.json", `"true"`, ``},
 		"an unknown overlap":       {"job.json", `"skip"`, `"sometimes"`},

@@ -86,7 +86,7 @@ func TestEnvironment(t *testing.T) {
 		Command: []string{"env"},
 		Env:     map[string]string{"BELFRY_FENCE": "999", "BELFRY_OTHER": "1", "GREETING": "a=b c", "HOME": "/elsewhere"},
 	}, Identity: executor.Identity{
-		Job: "reports/daily", RunID: "5f6e", Attempt: 2, Due: due, Fence: 41, Cluster: "cluster-a",
+		Job: "reports/daily", RunID: "5f6e", Attempt: 2, Due: due, Fence: 41, Cluster: "cluster-a", Worker: "w1",
 	}})
 	require.Equal(t, run.StateSucceeded, r.end(t).State)
 	want := []string{
@@ -102,6 +102,7 @@ func TestEnvironment(t *testing.T) {
 		"BELFRY_DUE_DATE=2026-03-29",
 		"BELFRY_FENCE=41",
 		"BELFRY_CLUSTER=cluster-a",
+		"BELFRY_WORKER=w1",
 	}
 	got := strings.Split(strings.TrimSpace(r.stdout.String()), "\n")
 	require.Regexp(t, `^BELFRY_TREE=`, got[len(got)-1]) // the keeper's

@@ -16,7 +16,7 @@ func attemptOf(cronJob string) executor.Attempt {
 	return executor.Attempt{
 		Action: job.Action{Kubernetes: &job.Kubernetes{Namespace: "db", From: job.FromCronJob + cronJob}},
 		Identity: executor.Identity{
-			Job: "db/vacuum", RunID: "r1", Attempt: 2, Due: time.Date(2026, 1, 2, 3, 0, 0, 0, time.UTC), Fence: 7, Cluster: "a",
+			Job: "db/vacuum", RunID: "r1", Attempt: 2, Due: time.Date(2026, 1, 2, 3, 0, 0, 0, time.UTC), Fence: 7, Cluster: "a", Worker: "w1",
 		},
 	}
 }
@@ -53,7 +53,7 @@ func TestNewJob(t *testing.T) {
 				{"name": "BELFRY_JOB", "value": "db/vacuum"}, {"name": "BELFRY_RUN_ID", "value": "r1"},
 				{"name": "BELFRY_ATTEMPT", "value": "2"}, {"name": "BELFRY_DUE", "value": "2026-01-02T03:00:00Z"},
 				{"name": "BELFRY_DUE_LOCAL", "value": "2026-01-02T03:00:00Z"}, {"name": "BELFRY_DUE_DATE", "value": "2026-01-02"},
-				{"name": "BELFRY_FENCE", "value": "7"}, {"name": "BELFRY_CLUSTER", "value": "a"},
+				{"name": "BELFRY_FENCE", "value": "7"}, {"name": "BELFRY_CLUSTER", "value": "a"}, {"name": "BELFRY_WORKER", "value": "w1"},
 				{"name": "BELFRY_PARAM_REGION", "value": "$$(TOKEN)"},
 				{"name": "OUT", "value": "/out/$(BELFRY_RUN_ID)"}]}]}}}}`, string(got))
 }
