@@ -22,8 +22,11 @@ type FanOut struct {
 	Results run.HostResults `json:"results"`
 	// Reason is that of the first child that was stopped, or else of the first that did not start.
 	Reason string `json:"reason,omitempty"`
-	// Cause says why the first host failed.
-	Cause string `json:"cause,omitempty"`
+	// Cause says why the first host failed, and FailedAt when. Notified says that the notice of the
+	// failure has not waited for the last host.
+	Cause    string    `json:"cause,omitempty"`
+	FailedAt time.Time `json:"failed_at,omitzero"`
+	Notified bool      `json:"notified,omitzero"`
 	// EndedAt is when the last child ended that has run.
 	EndedAt time.Time `json:"ended_at,omitzero"`
 }
@@ -111,7 +114,7 @@ func (st *JobState) countChild(a *Active, sum Summary, reason string) {
 		f.EndedAt = latest(f.EndedAt, sum.EndedAt)
 	case sum.State == run.StateDead:
 		f.Results.Failed.Add(a.Host)
-		f.EndedAt = latest(f.EndedAt, sum.EndedAt)
+		f.EndedAt, f.FailedAt = latest(f.EndedAt, sum.EndedAt), cmp.Or(f.FailedAt, sum.EndedAt)
 	case bare == run.ReasonHostRemoved:
 		f.Reason = cmp.Or(f.Reason, reason)
 	case a.Attempt == 1 && run.HeldBack(a.Waits), sum.State == run.StateSkipped && bare != run.ReasonStopped && whySkipped(reason) != "":
@@ -140,7 +143,7 @@ func (s *Shard) endParent(j *shardJob, a *Active, now time.Time) {
 	f := a.FanOut
 	r, missed := &f.Results, run.Detailed(run.ReasonHostsMissed, f.Results.String())
 	outcome := &run.Outcome{
-		State: run.StateCancelled, ExitCode: run.NoExitCode, Status: fmt.Sprintf("%d/%d hosts", r.Succeeded, r.Total()),
+		State: run.StateCancelled, ExitCode: run.NoExitCode, Status: f.status(),
 		StartedAt: a.Started, EndedAt: latest(a.Started, f.EndedAt), StderrLine: f.Cause,
 	}
 	switch {
@@ -164,6 +167,32 @@ func (s *Shard) endParent(j *shardJob, a *Active, now time.Time) {
 		s.end(j, a, fin, now)
 		s.notifyHosts(j, &ended, was, &fin, now)
 	}
+}
+
+// failureWait is how long the notice of a failure waits for the other hosts, which may hang or be down for days.
+const failureWait = 5 * time.Minute
+
+// failureNoticeAt returns when that time is over for a.
+func (a *Active) failureNoticeAt() (time.Time, bool) {
+	if f := a.FanOut; f != nil && !f.FailedAt.IsZero() && !f.Notified && f.Left > 0 && a.Cancel == "" && a.Trigger != run.TriggerBackfill {
+		return f.FailedAt.Add(failureWait), true
+	}
+	return time.Time{}, false
+}
+
+// notifyFailedEarly writes the notice that the parent a would get at its end.
+func (s *Shard) notifyFailedEarly(j *shardJob, a *Active, now time.Time) {
+	f := *a.FanOut
+	s.notifyDead(j, a, &run.Event{
+		State: run.StateDead, Reason: run.Detailed(run.ReasonHostsFailed, fmt.Sprintf("%s; not yet ended on %d more", &f.Results, f.Left)),
+		Outcome: &run.Outcome{State: run.StateFailed, ExitCode: run.NoExitCode, Status: f.status(), StderrLine: f.Cause},
+	}, j.st.Watch.Failures+1, now)
+	f.Notified, a.FanOut = true, &f
+	s.write(j)
+}
+
+func (f *FanOut) status() string {
+	return fmt.Sprintf("%d/%d hosts", f.Results.Succeeded, f.Results.Total()+f.Left)
 }
 
 // notifyHosts writes the notices about a parent that has succeeded. While hosts are missed, the

@@ -25,17 +25,22 @@ func (s *Shard) notifyEnded(j *shardJob, a *Active, ev *run.Event, now time.Time
 	}
 	switch ev.State {
 	case run.StateDead:
-		n := noticeOf(a, ev)
-		n.Count, n.HoldsUp = j.st.Watch.Failures, j.heldUpByFailure()
-		s.notify(j, job.WhenFailed, string(a.ID), n, now)
-		s.notifyIf(j, job.WhenFailing, string(a.ID), n, now, func(rule int) bool {
-			return j.st.Watch.Failures == 1 || j.st.Watch.owes(rule, job.WhenFailing)
-		})
+		if a.FanOut == nil || !a.FanOut.Notified {
+			s.notifyDead(j, a, ev, j.st.Watch.Failures, now)
+		}
 	case run.StateSkipped:
 		s.notifySkipped(j, ev, now)
 	case run.StateQueued, run.StateClaimed, run.StateStarted, run.StateWaiting, run.StateFailed, run.StateTimedOut,
 		run.StateCancelled, run.StateLost, run.StateSucceeded:
 	}
+}
+
+// notifyDead writes the notices about a run that is the last of so many failures in a row.
+func (s *Shard) notifyDead(j *shardJob, a *Active, ev *run.Event, failures int, now time.Time) {
+	n := noticeOf(a, ev)
+	n.Count, n.HoldsUp = failures, j.heldUpByFailure()
+	s.notify(j, job.WhenFailed, string(a.ID), n, now)
+	s.notifyIf(j, job.WhenFailing, string(a.ID), n, now, func(rule int) bool { return failures == 1 || j.st.Watch.owes(rule, job.WhenFailing) })
 }
 
 // MaxTold bounds run.Failure.Told. Further targets also get the notices of dependants.

@@ -33,6 +33,7 @@ func (j *shardJob) nextNoticeAt() time.Time {
 		a := &j.st.Active[i]
 		sooner(j.lateAt(a))
 		sooner(j.longAt(a))
+		sooner(a.failureNoticeAt())
 	}
 	for _, a := range j.st.Links.heldUp {
 		sooner(j.lateAt(a))
@@ -60,6 +61,9 @@ func (s *Shard) notifyTimed(j *shardJob, now time.Time) {
 	for i := range j.st.Active {
 		a := &j.st.Active[i]
 		s.notifyLate(j, a, nil, now)
+		if reached(a.failureNoticeAt()) {
+			s.notifyFailedEarly(j, a, now)
+		}
 		if reached(j.longAt(a)) {
 			a.Long = true
 			s.write(j)

@@ -55,6 +55,7 @@ func (s *Shard) report(in Reported, now time.Time) {
 	}
 	s.touch(j)
 	a.note(&ev)
+	child := a.IsChild()
 	switch ev.Type {
 	case run.EventClaimed:
 		delete(s.stuck, ev.By)
@@ -74,7 +75,9 @@ func (s *Shard) report(in Reported, now time.Time) {
 	case run.EventEnqueued, run.EventSkipped, run.EventRecalling, run.EventRetrying,
 		run.EventLost, run.EventEnded, run.EventLate, run.EventWithdrawn, run.EventDiscarded, run.EventMarked, run.EventSignal, run.EventBackfill, run.EventDeferred:
 	}
-	s.scheduleWake(j)
+	if !child { // advanceChildren does it once for all hosts
+		s.scheduleWake(j)
+	}
 }
 
 // refused handles a run that the shell could not enqueue.

@@ -35,6 +35,7 @@ func (b *bounds) fanOut(f *shard.FanOut) {
 	b.hostResults(&f.Results)
 	b.text("fan_out.reason", f.Reason, maxText)
 	b.text("fan_out.cause", f.Cause, maxText)
+	b.instant("fan_out.failed_at", f.FailedAt)
 	b.instant("fan_out.ended_at", f.EndedAt)
 }
 
