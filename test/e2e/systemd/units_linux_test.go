@@ -181,7 +181,7 @@ func up(t *testing.T) {
 	require.Contains(t, sh(t, "belfry open --dir /var/lib/belfry"), "https://cron.example.org/")
 	sh(t, "rm /tmp/lingers.pid")
 	require.Contains(t, start(t, "lingers")(), "succeeded")
-	require.Equal(t, "nobody", sh(t, "stat -c %U /tmp/lingers.pid"))
+	require.Equal(t, "root", sh(t, "stat -c %U /tmp/lingers.pid"))
 	sh(t, "systemctl restart belfry-up")
 	awaitPorts(t, "9396")
 	require.Equal(t, "0", property(t, "belfry-up", "NRestarts"))
