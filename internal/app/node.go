@@ -10,12 +10,14 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin/query"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/broker"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 )
 
@@ -110,6 +112,9 @@ func (o Node) open(ctx context.Context, st *stack, clusters []string) (*process,
 	st.push("Kafka client", func(context.Context) error { client.Close(); return nil })
 	if err := kafka.CheckFeatures(ctx, client); err != nil {
 		return nil, err
+	}
+	if about, err := kadm.NewClient(client).BrokerMetadata(ctx); err == nil && about.Cluster == broker.ClusterID && len(about.Brokers) == 1 {
+		n.Kafka.FetchWait = embeddedFetchWait
 	}
 	n.client, n.admin = client, kafka.NewAdmin(client, o.Names)
 	if err := n.ensure(ctx, clusters); err != nil {

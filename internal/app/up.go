@@ -74,7 +74,7 @@ type UpOptions struct {
 	OnReady func()
 }
 
-// embeddedFetchWait spares an idle Up most of its empty fetches. A fetch still returns with the
+// embeddedFetchWait spares an idle Up and its hosts most of their empty fetches. A fetch still returns with the
 // first record, and there is no other broker to turn to if this one hangs.
 const embeddedFetchWait = 2 * time.Second
 

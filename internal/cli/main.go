@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"runtime/debug"
 	"strings"
 	"syscall"
 
@@ -191,8 +192,7 @@ func execute(all any, g *general, args []string, stdout, stderr io.Writer) int {
 	if err := hideSecrets(args); err != nil {
 		s.log.Warn("the commands of this user can read the password", "error", err)
 	}
-	parsed.BindTo(ctx, (*context.Context)(nil))
-	err = parsed.Run(s)
+	err = runCommand(ctx, parsed, s)
 	s.progress.Stop()
 	if exited >= 0 { // after completion
 		return exited
@@ -201,6 +201,20 @@ func execute(all any, g *general, args []string, stdout, stderr io.Writer) int {
 		return exitInterrupted
 	}
 	return complain(s.err, err)
+}
+
+// runCommand runs the selected command. A worker runs on every host, so it first gives back
+// the megabytes that the grammar of all commands takes, which kong would hold until its end.
+func runCommand(ctx context.Context, parsed *kong.Context, s *session) error {
+	type command interface {
+		Run(context.Context, *session) error
+	}
+	if c, ok := parsed.Selected().Target.Addr().Interface().(command); ok && parsed.Command() == "worker" {
+		debug.FreeOSMemory()
+		return c.Run(ctx, s)
+	}
+	parsed.BindTo(ctx, (*context.Context)(nil))
+	return parsed.Run(s)
 }
 
 // cloned copies arguments, because hideSecrets overwrites their memory.

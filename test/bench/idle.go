@@ -18,9 +18,9 @@ func (b *bench) idleOnKafka(ctx context.Context) error { return b.idle(ctx, b.sc
 
 // idle measures a worker and its keeper after their first run. Meanwhile, a bare client in this process sends
 // and receives a record as often as the worker sends a heartbeat. The two processes share the pages
-// of their program, which "MB" counts once and "MB in ps" twice.
+// of their program, which "MB" counts once and "MB in ps" twice. The kernel can drop those pages, unlike "private MB".
 func (b *bench) idle(ctx context.Context, start starter) error {
-	metrics := []metric{{name: "bare CPU %"}, {name: "CPU %", limit: 0.5}, {name: "MB", limit: 50}, {name: "MB in ps"}}
+	metrics := []metric{{name: "bare CPU %"}, {name: "CPU %", limit: 0.5}, {name: "MB", limit: 50}, {name: "MB in ps"}, {name: "private MB"}}
 	return b.inRounds(ctx, metrics, start, b.idleRound)
 }
 
@@ -48,15 +48,16 @@ func (b *bench) idleRound(ctx context.Context, in *installation) ([]float64, err
 	bareAfter, _ := cpuOf(os.Getpid())
 	_, after := cpuOf(pid)
 	percent := func(d time.Duration) float64 { return 100 * d.Seconds() / time.Since(began).Seconds() }
-	once, err := resident(pid)
-	twice := once
+	once, err1 := resident(pid)
+	private, err2 := memoryOf(pid, "RssAnon:")
+	twice, err := once, errors.Join(err1, err2)
 	for _, child := range childrenOf(pid) {
 		own, err1 := memoryOf(child, "RssAnon:")
 		all, err2 := resident(child)
-		once, twice, err = once+own, twice+all, errors.Join(err, err1, err2)
+		once, twice, private, err = once+own, twice+all, private+own, errors.Join(err, err1, err2)
 	}
 	if err == nil && once == twice {
 		err = errors.New("the worker has no keeper")
 	}
-	return []float64{percent(bareAfter - bareBefore), percent(after - before), float64(once) / 1e6, float64(twice) / 1e6}, err
+	return []float64{percent(bareAfter - bareBefore), percent(after - before), float64(once) / 1e6, float64(twice) / 1e6, float64(private) / 1e6}, err
 }

@@ -242,7 +242,7 @@ func (in *inspection) checkStateLog(name string, required bool) {
 // metaFile names the version of kfake's files. newMeta is its content in a new folder.
 const (
 	metaFile = "meta.json"
-	newMeta  = `{"version":1,"cluster_id":"kfake"}`
+	newMeta  = `{"version":1,"cluster_id":"` + ClusterID + `"}`
 )
 
 // checkSettings checks the JSON files other than the topics. Belfry stores nothing in
@@ -339,3 +339,6 @@ func completeTopics(known []topicEntry, folders []partition, defaults func([]str
 	}
 	return topics
 }
+
+// ClusterID is what the embedded broker calls its cluster.
+const ClusterID = "kfake"
