@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"reflect"
 	"runtime/debug"
 	"strings"
 	"syscall"
@@ -207,9 +208,9 @@ func execute(all any, g *general, args []string, stdout, stderr io.Writer) int {
 // the megabytes that the grammar of all commands takes, which kong would hold until its end.
 func runCommand(ctx context.Context, parsed *kong.Context, s *session) error {
 	type command interface {
-		Run(context.Context, *session) error
+		Run(ctx context.Context, s *session) error
 	}
-	if c, ok := parsed.Selected().Target.Addr().Interface().(command); ok && parsed.Command() == "worker" {
+	if c, ok := reflect.TypeAssert[command](parsed.Selected().Target.Addr()); ok && parsed.Command() == "worker" {
 		debug.FreeOSMemory()
 		return c.Run(ctx, s)
 	}

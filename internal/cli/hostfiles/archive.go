@@ -147,13 +147,13 @@ func Unpack(from io.Reader) (a Archive, err error) {
 }
 
 func (a Archive) unpack(h *tar.Header, from io.Reader) (err error) {
-	n := a.add(path.Join("/", h.Name))
+	n := a.add(path.Clean("/" + h.Name))
 	n.mode, n.statError, n.readError = h.FileInfo().Mode(), h.PAXRecords[statRecord], h.PAXRecords[readRecord]
 	switch h.Typeflag {
 	case tar.TypeSymlink:
 		n.target = h.Linkname
 	case tar.TypeLink:
-		n.data, err = a.Read(path.Join("/", h.Linkname))
+		n.data, err = a.Read(path.Clean("/" + h.Linkname))
 		n.readError, err = reason(err), nil
 	default:
 		n.data, err = io.ReadAll(from)
