@@ -277,7 +277,7 @@ func complain(stderr io.Writer, err error) int {
 		message += "\n  Set the address with --brokers or BELFRY_BROKERS, or start \"belfry up\", which includes a broker."
 	}
 	if errors.As(err, new(*kgo.ErrFirstReadEOF)) {
-		message += "\n  The broker probably requires SASL. The secret of the one in \"belfry up\" is in its data folder: " +
+		message += "\n  The broker probably requires SASL. For the service belfry-up, use sudo. The secret of the one in \"belfry up\" is in its data folder: " +
 			"--sasl-mechanism SCRAM-SHA-256 --sasl-user belfry --sasl-password-file belfry-data/secret"
 	}
 	if _, list := asProblems(err); !list {

@@ -127,7 +127,7 @@ func TestSomeServicesStayWithSystemd(t *testing.T) {
 	for _, setting := range []string{"DynamicUser=yes", "EnvironmentFile=/etc/secret", "EnvironmentFile=/etc/absent", "ExecStart=/bin/b %m", "[Unit]\nWants=b.service"} {
 		h := service("ExecStart=/bin/a\n"+setting).add(units+"b.service", "[Service]\nType=oneshot")
 		h["etc/secret"] = &fstest.MapFile{Data: []byte("KEY=hunter2\n"), Mode: 0o640}
-		require.Equal(t, "systemctl start --wait a.service", h.only(t).Command[2], setting)
+		require.Equal(t, "systemctl start a.service", h.only(t).Command[2], setting)
 		require.NotContains(t, string(h.table(t, "UTC").YAML()), "hunter2")
 	}
 }

@@ -38,7 +38,10 @@ func (t *conversion) action(u *unit) (job.Action, error) {
 	if err := s.command(guards); err != nil {
 		return job.Action{}, errors.New("systemd refuses " + u.name + ": " + err.Error() + ".")
 	}
-	start := shellWords("systemctl", "start", "--wait", u.name)
+	start := shellWords("systemctl", "start", u.name)
+	if !u.oneshot() { // for a oneshot it waits anyway, and the flag needs D-Bus
+		start += " --wait"
+	}
 	switch {
 	case s.obstacle != "" && t.owner != "":
 		return job.Action{}, errors.New(u.name + " needs systemd for " + s.obstacle + ".")

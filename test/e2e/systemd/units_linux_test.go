@@ -46,6 +46,7 @@ func TestUnits(t *testing.T) {
 	if line, _ := os.ReadFile("/proc/cmdline"); !strings.Contains(string(line), guestMark) {
 		t.Skip("SKIPPED: TestInDebian runs this test in its virtual machine")
 	}
+	t.Setenv("HOME", "/root")
 	t.Setenv("PATH", "/usr/sbin:/usr/bin")
 	t.Log(sh(t, "systemctl --version | head -1; uname -r"))
 	require.Equal(t, "cgroup2fs", sh(t, "stat -fc %T /sys/fs/cgroup"))
@@ -172,7 +173,6 @@ func signalToAll(t *testing.T) {
 
 // up replaces the three units by that of belfry up, which root's commands must find without any setting.
 func up(t *testing.T) {
-	t.Setenv("HOME", "/root")
 	sh(t, "systemctl stop "+units+`
 		printf 'limits: required\npublic_url: https://cron.example.org\n' >/etc/belfry/belfry.yaml
 		systemctl enable --now belfry-up`)
