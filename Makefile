@@ -114,7 +114,7 @@ long-virtual:
 
 # The suites of test-all, in groups that need the same programs. `make help-all` names those.
 ALL_go         := lint tidy-check test test-long cross fuzz race-short sim
-ALL_kafka      := test-kafka test-worker test-pingpong test-actions test-clients test-acls test-oauth test-services test-exporters
+ALL_kafka      := test-kafka test-worker test-pingpong test-actions test-clients test-acls test-hosts test-oauth test-services test-exporters
 ALL_faults     := test-clusters test-chaos chaos-short hostile
 ALL_monitoring := test-alerts test-hour test-dashboards
 ALL_programs   := test-web test-api test-pipeline test-cron test-mail test-release
@@ -288,6 +288,10 @@ test-hour: ## Work on real Kafka for an hour without faults; nobody may be paged
 .PHONY: test-acls
 test-acls: ## Test the rights that `belfry acls` grants on real Kafka, from the oldest version that Belfry supports to the latest.
 	BELFRY_TEST_ACLS=1 $(GO) test -count=1 -timeout 20m -v ./test/e2e/acls/
+
+.PHONY: test-hosts
+test-hosts: build ## Take three hosts in network namespaces from cron to Belfry, with `up` and with real Kafka (root; apt: iproute2).
+	$(WITH_BINARY) BELFRY_TEST_HOSTS=1 $(GO) test -count=1 -timeout 20m -v ./test/e2e/hosts/
 
 .PHONY: test-actions
 test-actions: build ## Count the messages and calls of 10,000 due times on real Kafka, with members and brokers killed and frozen (3 minutes).

@@ -269,7 +269,7 @@ func TestUnits(t *testing.T) {
 	analyze := tool(t, "systemd-analyze", "apt-get install systemd")
 	files, err := filepath.Glob("systemd/*.service")
 	require.NoError(t, err)
-	require.Len(t, files, 4)
+	require.Len(t, files, 5)
 	dir := t.TempDir()
 	for _, file := range files {
 		text, err := os.ReadFile(file)

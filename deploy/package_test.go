@@ -18,7 +18,7 @@ func TestPackageScripts(t *testing.T) {
 	for _, name := range []string{"systemctl", "systemd-sysusers"} {
 		require.NoError(t, os.WriteFile(filepath.Join(path, name), []byte("#!/bin/sh\necho "+name+` "$@"`), 0o700))
 	}
-	const stop = "systemctl stop belfry-server.service belfry-worker@*.service belfry-scheduler.service belfry-up.service\n"
+	const stop = "systemctl stop belfry-server.service belfry-host.service belfry-worker@*.service belfry-scheduler.service belfry-up.service\n"
 	for _, c := range []struct{ script, arg, root, want string }{
 		{"postinstall", "configure", "", "systemd-sysusers belfry.conf\nsystemctl daemon-reload\n"},
 		{"postinstall", "configure", "/other", "systemd-sysusers --root=/other belfry.conf\n"},

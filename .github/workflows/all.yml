@@ -26,7 +26,7 @@ jobs:
       matrix:
         include:
           - {part: go, packages: prometheus prometheus-alertmanager}
-          - {part: kafka, packages: kcat}
+          - {part: kafka, packages: kcat iproute2}
           - {part: faults, packages: iproute2 iptables libfaketime prometheus prometheus-alertmanager}
           - {part: monitoring, packages: prometheus prometheus-alertmanager prometheus-node-exporter prometheus-blackbox-exporter}
           - {part: programs, packages: cron libfaketime tzdata exim4-daemon-light postgresql rpm man-db zsh fish}

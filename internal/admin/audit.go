@@ -1,6 +1,10 @@
 package admin
 
-import "github.com/belfry-cron/belfry/internal/core/audit"
+import (
+	"github.com/belfry-cron/belfry/internal/core/audit"
+	"github.com/belfry-cron/belfry/internal/core/host"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+)
 
 // AuditWords says what the author of a record did, for the page and the command.
 func AuditWords(r *audit.Record) string {
@@ -34,6 +38,19 @@ func AuditWords(r *audit.Record) string {
 		return "created a token"
 	case audit.TokenRevoke:
 		return "revoked a token"
+	case audit.HostAdd:
+		return "added host " + hostIn(r.After)
+	case audit.HostRenew:
+		return "renewed host " + hostIn(r.After)
+	case audit.HostRemove:
+		return "removed host " + hostIn(r.Before)
 	}
 	return string(r.Action)
+}
+
+// hostIn returns the name in the record of a host, or "" if that cannot be read.
+func hostIn(record []byte) string {
+	var h host.Host
+	_ = topic.Unmarshal(record, &h)
+	return h.Name
 }

@@ -45,6 +45,7 @@ type Counts struct {
 	Aside   int `json:"set_aside"`
 	Running int `json:"running" doc:"Runs that have started and not ended."`
 	Dead    int `json:"dead" doc:"Open dead letters of the last 24 hours."`
+	Hosts   int `json:"hosts_to_renew,omitzero" required:"false" doc:"Hosts whose join files do not work, or expire within 30 days."`
 
 	Unserved []string `json:"clusters_without_worker,omitempty"`
 }
@@ -84,6 +85,8 @@ func (c *Counts) Summary(stopped bool) (Level, string) {
 		return LevelError, sentence(append(worse, warn...))
 	case stopped:
 		return LevelError, "Something keeps jobs from running or changing."
+	case c.Jobs == 0 && c.Hosts > 0:
+		return LevelWarning, sentence(warn)
 	case c.Jobs == 0:
 		return LevelEmpty, "There are no jobs yet."
 	case len(warn) > 0:
@@ -116,6 +119,9 @@ func (c *Counts) clauses() (worse, warn []string) {
 	}
 	if c.Dead > 0 {
 		warn = append(warn, fmt.Sprintf("%s from the last day %s waiting", counted(c.Dead, "dead letter"), isOrAre(c.Dead)))
+	}
+	if c.Hosts > 0 {
+		warn = append(warn, fmt.Sprintf("the access of %s needs attention", counted(c.Hosts, "host")))
 	}
 	return worse, warn
 }

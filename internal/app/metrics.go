@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -59,4 +60,28 @@ func metricsHandler(reg *prometheus.Registry) http.Handler {
 func reply(w http.ResponseWriter, status int, text string) {
 	w.WriteHeader(status)
 	_, _ = w.Write([]byte(text)) // ignored: the client has gone
+}
+
+// removable is a Registerer for a part that can end before its process.
+type removable struct {
+	prometheus.Registerer
+	mu         sync.Mutex
+	collectors []prometheus.Collector
+}
+
+// MustRegister implements prometheus.Registerer.
+func (r *removable) MustRegister(all ...prometheus.Collector) {
+	r.Registerer.MustRegister(all...)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.collectors = append(r.collectors, all...)
+}
+
+// remove unregisters what MustRegister has registered.
+func (r *removable) remove() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, c := range r.collectors {
+		r.Unregister(c)
+	}
 }

@@ -42,6 +42,7 @@ func Metrics(drivers executor.Drivers) ([]Part, error) {
 		{"job files", path, []string{"scheduler", "up"}, newSourceMetrics(reg).maker.Descs()},
 		{"embedded broker", path, []string{"up"}, broker.Metrics()},
 		{"server", path, []string{"server", "up"}, append(newServerMetrics(reg, func() ingest.Progress { return ingest.Progress{} }).maker.Descs(), notify.Metrics()...)},
+		{"joined hosts", path, []string{"server", "up"}, newHostMetrics(reg).maker.Descs()},
 		{"jobs", jobMetricsPath, []string{"server", "up"}, newJobMetrics(reg).maker.Descs()},
 		{"Kafka clients", path, []string{"scheduler", "worker", "server", "up"}, clients},
 		{"process", path, []string{"scheduler", "worker", "server", "up"}, (&process{Node: Node{Registry: reg}, health: &health{}}).registerMetrics()},

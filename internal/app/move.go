@@ -19,6 +19,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
@@ -259,6 +260,7 @@ func (m *move) copy(ctx context.Context) error {
 func (m *move) records(ctx context.Context, states []shard.JobState) ([]*kgo.Record, error) {
 	jobs, errJobs := m.latest(ctx, m.from.Names.Jobs(), m.to.Names.Jobs())
 	tokens, errTokens := m.latest(ctx, m.from.Names.Access(), m.to.Names.Access())
+	tokens = slices.DeleteFunc(tokens, func(r *kgo.Record) bool { return host.IsKey(string(r.Key)) }) // their files only work with up
 	clusters := map[string]bool{}
 	m.done.Jobs = 0
 	for _, r := range jobs {

@@ -27,6 +27,8 @@ type LeftBehind struct {
 	Notices int `json:"undelivered_notices"`
 	// DeadLetters is the number of those that are older than the ledger. They would look open again.
 	DeadLetters int `json:"expired_dead_letters"`
+	// Hosts has the cluster of each host that must join the new Kafka.
+	Hosts map[string]string `json:"hosts,omitempty"`
 }
 
 // survey finds out what the folder has beside jobs and tokens.
@@ -41,6 +43,16 @@ func (m *move) survey(ctx context.Context) (err error) {
 	}
 	if left.Topics, left.Groups, err = foreign(ctx, m.from.Client, names); err != nil {
 		return err
+	}
+	hosts, err := m.from.Hosts(ctx)
+	if err != nil {
+		return err
+	}
+	for name, h := range hosts.Hosts {
+		if left.Hosts == nil {
+			left.Hosts = map[string]string{}
+		}
+		left.Hosts[name] = h.Cluster
 	}
 	undelivered := map[string]bool{}
 	err = kafka.ReadAll(ctx, m.from.Kafka, names.Notices(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {

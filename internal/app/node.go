@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -48,6 +49,9 @@ type Node struct {
 	// what the flags say to them.
 	Drivers  executor.Drivers
 	Settings executor.Settings
+
+	// Join is the join file from which a worker has its Kafka, or nil.
+	Join *host.File
 
 	Kafka kafka.Options
 	// Wait is how long to wait for a broker at startup.
@@ -87,6 +91,8 @@ type process struct {
 	// executors are shared by the workers of this process.
 	executors executor.Table
 	bursts    burstDetector
+	// lockedOut says that the join file has stopped working.
+	lockedOut atomic.Bool
 	// jobFiles is what the source reports and the scheduler's heartbeats carry.
 	jobFiles atomic.Pointer[member.JobFiles]
 }
@@ -102,9 +108,10 @@ func (o Node) open(ctx context.Context, st *stack, clusters []string) (*process,
 	if err := n.serveMetrics(ctx); err != nil {
 		return nil, err
 	}
-	if err := kafka.Await(ctx, o.Kafka, o.Wait, o.Log); err != nil {
+	if err := o.await(ctx); err != nil {
 		return nil, err
 	}
+	n.Kafka = o.Kafka
 	client, err := o.Kafka.Client()
 	if err != nil {
 		return nil, err
@@ -124,7 +131,9 @@ func (o Node) open(ctx context.Context, st *stack, clusters []string) (*process,
 	if err != nil {
 		return nil, fmt.Errorf("looking for the topics: %w", err)
 	}
-	n.checkSettings(ctx, clusters)
+	if o.Join == nil { // a host may not ask
+		n.checkSettings(ctx, clusters)
+	}
 	n.topics = &query.Topics{Kafka: o.Kafka, Client: client, Names: o.Names, Shards: shards}
 	return n, nil
 }

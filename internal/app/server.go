@@ -124,6 +124,7 @@ type serving struct {
 func (n *process) startServer(ctx context.Context, o serving) (string, error) {
 	began := time.Now()
 	health := n.health.begin(n.Name + "-server")
+	n.exportHosts(ctx)
 	if err := os.MkdirAll(o.data, 0o700); err != nil {
 		return "", fmt.Errorf("making the data folder: %w", err)
 	}

@@ -37,6 +37,8 @@ type UpOptions struct {
 	// MaxSize limits the bytes in Dir. If it is 0, the folder keeps the limit that it has.
 	MaxSize int64
 
+	Hosts HostsOptions
+
 	// SecretFolders are where other commands of the same user look for the
 	// broker's secret. Up uses the first one that is writable.
 	SecretFolders []string
@@ -85,7 +87,7 @@ func Up(ctx context.Context, o UpOptions) (err error) {
 	st := &stack{log: o.Log}
 	defer func() { err = errors.Join(err, st.close(o.Drain+stopMargin)) }()
 
-	b, err := broker.Start(ctx, broker.Options{Dir: o.Dir, Listen: o.Listen, Registry: o.Registry, Log: o.Log})
+	b, err := broker.Start(ctx, o.brokerOptions())
 	if err != nil {
 		return unlessEnded(ctx, err)
 	}
@@ -134,7 +136,10 @@ func (o *UpOptions) runActive(ctx context.Context, n *process, b *broker.Broker,
 	if err := n.openExecutors(ctx, o.Commands.Rules, o); err != nil {
 		return unlessEnded(ctx, err)
 	}
-	w := &upWorkers{n: n, o: *o, running: map[string]func(context.Context) error{}, warned: map[string]bool{}}
+	w := &upWorkers{n: n, o: *o, running: map[string]func(context.Context) error{}, warned: map[string]bool{}, ofHosts: map[string]bool{}}
+	if err := o.serveHosts(ctx, n, b, w); err != nil {
+		return unlessEnded(ctx, err)
+	}
 	n.stack.push("workers", w.stop)
 	if err := w.ensure(ctx, slices.Compact(slices.Sorted(slices.Values(slices.Concat(clusters, used))))); err != nil {
 		return unlessEnded(ctx, err)
@@ -293,6 +298,7 @@ type upWorkers struct {
 	mu      sync.Mutex
 	running map[string]func(context.Context) error // functions that stop the workers
 	stopped bool
+	ofHosts map[string]bool // the clusters that are left to hosts
 
 	warned map[string]bool // by cluster; only follow uses it after the start
 }
@@ -325,7 +331,7 @@ func (w *upWorkers) ensure(ctx context.Context, clusters []string) error {
 		return err
 	}
 	for _, c := range fresh {
-		if w.excluded(c) {
+		if w.excluded(c) || w.ofHosts[c] {
 			w.running[c] = func(context.Context) error { return nil }
 			continue
 		}
@@ -340,6 +346,7 @@ func (w *upWorkers) ensure(ctx context.Context, clusters []string) error {
 				}
 			},
 		}
+		wo.leftToHosts = func() bool { return w.leftToHosts(c) }
 		wo.Name = w.n.Name + "-" + c
 		w.running[c] = w.n.runWorker(ctx, wo)
 	}

@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -39,6 +40,9 @@ type WorkerOptions struct {
 	// OnEvent is called with every report that the worker sends, and its run.
 	// It must not block.
 	OnEvent func(run.Event, run.Run)
+
+	// leftToHosts, if set, reports whether Up has left the cluster to hosts.
+	leftToHosts func() bool
 }
 
 // Worker runs a worker until ctx ends. It then returns the runs that it has not
@@ -47,6 +51,12 @@ func Worker(ctx context.Context, o WorkerOptions) (err error) {
 	st := &stack{log: o.Log}
 	defer func() { err = errors.Join(err, st.close(o.Drain+stopMargin)) }()
 	n, err := o.open(ctx, st, []string{o.Cluster})
+	if err == nil && o.Join != nil {
+		err = n.checkNameFree(ctx)
+	}
+	if err != nil && o.Join != nil {
+		err = cmp.Or(joinRefusal(o.Join, err), err)
+	}
 	if err != nil {
 		return unlessEnded(ctx, err)
 	}
@@ -56,6 +66,9 @@ func Worker(ctx context.Context, o WorkerOptions) (err error) {
 		return unlessEnded(ctx, err)
 	}
 	st.push("worker", n.runWorker(ctx, o))
+	if o.Join != nil {
+		n.roles.start(ctx, "host "+o.Name, func(ctx context.Context) error { return n.failWhenRefused(ctx, o.Join) })
+	}
 	n.started()
 	return n.roles.wait(ctx)
 }
@@ -64,17 +77,24 @@ func Worker(ctx context.Context, o WorkerOptions) (err error) {
 // are labelled with the cluster, because several workers in a process share the
 // registry.
 func (n *process) runWorker(ctx context.Context, o WorkerOptions) (stop func(context.Context) error) {
-	reg := prometheus.WrapRegistererWith(prometheus.Labels{"cluster": o.Cluster}, n.Registry)
+	reg := &removable{Registerer: prometheus.WrapRegistererWith(prometheus.Labels{"cluster": o.Cluster}, n.Registry)}
 	health := n.health.begin(o.Name)
 	wo := worker.Options{
 		Name: o.Name, Host: n.Host, Version: n.Version, Zones: n.Zones, Cluster: o.Cluster, Labels: o.Labels,
 		Queues: o.Queues, Slots: o.Slots, RetrySlots: o.RetrySlots, HeavySlots: o.HeavySlots, CallSlots: o.CallSlots, Drain: o.Drain,
 		Kafka: n.Kafka, Names: n.Names, Shards: n.topics.Shards, Keeper: n.Keeper, Shim: n.Shim,
-		ReportDeath: n.ReportDeath, Successor: n.successor, Executors: n.executors, Drivers: n.Drivers, Commands: o.Commands,
+		ReportDeath: n.ReportDeath, Successor: n.successor, LockedOut: n.lockedOut.Load, Executors: n.executors, Drivers: n.Drivers, Commands: o.Commands,
 		Registry: reg, Log: n.Log, OnEvent: o.OnEvent, MemoryPressure: worker.HostMemoryPressure,
 		Observe: func(state func() readiness.Worker) {
 			health.observe(func(now time.Time) []readiness.Reason { return state().Reasons(now) })
 		},
 	}
-	return n.roles.run(ctx, "worker "+o.Name, func(ctx context.Context) error { return worker.Run(ctx, wo) })
+	end := n.roles.run(ctx, "worker "+o.Name, func(ctx context.Context) error { return worker.Run(ctx, wo) })
+	return func(limit context.Context) error {
+		if o.leftToHosts != nil && o.leftToHosts() { // the process goes on without this worker
+			n.health.end(health)
+			defer reg.remove()
+		}
+		return end(limit)
+	}
 }

@@ -24,6 +24,9 @@ func (c *upCmd) banner(brokers, url string) string {
 	fmt.Fprintf(&b, "  Jobs    %s\n", render.OneLine(cmp.Or(strings.Join(c.Jobs, ", "), `no --jobs file; "belfry init" writes one`)))
 	fmt.Fprintf(&b, "  Data    %s\n", render.OneLine(cmp.Or(c.Dir, "in memory")))
 	fmt.Fprintf(&b, "  Broker  %s\n", brokers)
+	if c.HostsListen != "" {
+		fmt.Fprintf(&b, "  Hosts   %s\n", render.OneLine(c.HostsListen))
+	}
 	if url != "" {
 		fmt.Fprintf(&b, "\nOpen the web interface (the URL works once; \"belfry open\" prints another):\n%s\n", url)
 	}

@@ -169,6 +169,8 @@ func (c *doctorCmd) examineWork(ctx context.Context, k *connected) []kafka.Findi
 		facts.Members, membersErr = k.Members(ctx, admin.MemberFilter{})
 		read = time.Now()
 	})
+	var hosts []kafka.Finding
+	wg.Go(func() { hosts = k.CheckHosts(ctx) })
 	wg.Go(func() { states, jobsErr = k.JobStates(ctx, admin.JobFilter{}) })
 	wg.Go(func() { facts.Kafka, kafkaErr = k.admin.Blockers(ctx) })
 	wg.Wait()
@@ -190,7 +192,7 @@ func (c *doctorCmd) examineWork(ctx context.Context, k *connected) []kafka.Findi
 	if facts.JobsUnknown = jobsErr != nil; facts.JobsUnknown {
 		findings = append(findings, kafka.Unchecked("jobs", jobsErr))
 	}
-	return append(diagnosis.Check(&facts), findings...)
+	return slices.Concat(diagnosis.Check(&facts), findings, hosts)
 }
 
 func jobFacts(s *admin.JobState, now time.Time) diagnosis.Job {

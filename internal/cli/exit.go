@@ -10,6 +10,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/client"
+	"github.com/belfry-cron/belfry/internal/admin/mutate"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -98,6 +99,8 @@ func explain(err error) error {
 		return err
 	case errors.As(err, &token):
 		return notFound("there is no token %q; \"belfry token list\" shows them", token.ID)
+	case errors.Is(err, mutate.ErrNoHost):
+		return notFound("%v; \"belfry host list\" shows them", err)
 	case errors.As(err, &invalid):
 		return usageError(invalid)
 	case errors.As(err, &job) && !job.Since.IsZero():

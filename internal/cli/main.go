@@ -65,6 +65,7 @@ type grammar struct {
 	Policy     policyCmd                 `cmd:"" group:"jobs" help:"Check jobs against the policy of a worker."`
 	Open       openCmd                   `cmd:"" group:"kafka" help:"Print a one-time URL of the web interface of a running \"belfry up\"."`
 	Token      tokenCmd                  `cmd:"" group:"kafka" help:"Create, list or revoke tokens for servers."`
+	Host       hostCmd                   `cmd:"" group:"kafka" help:"Add, list, renew or remove the hosts that run jobs."`
 	ACLs       aclsCmd                   `cmd:"" name:"acls" group:"kafka" help:"Print or grant the minimum Kafka rights of a role."`
 	Image      imageCmd                  `cmd:"" group:"kafka" help:"Pull, list or remove the images for virtual machines on this host."`
 	Doctor     doctorCmd                 `cmd:"" group:"kafka" help:"Find problems and say how to fix them."`
@@ -273,7 +274,7 @@ func complain(stderr io.Writer, err error) int {
 	code := exitCode(err)
 	message := err.Error()
 	if code == exitUnreachable && !errors.As(err, new(*client.UnreachableError)) && !errors.As(err, new(*client.ProblemError)) &&
-		!errors.As(err, new(*kafka.CredentialError)) {
+		!errors.As(err, new(*kafka.CredentialError)) && !errors.Is(err, errJoinAddress) {
 		message += "\n  Set the address with --brokers or BELFRY_BROKERS, or start \"belfry up\", which includes a broker."
 	}
 	if errors.As(err, new(*kgo.ErrFirstReadEOF)) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -70,6 +71,9 @@ func leftBehind(left *app.LeftBehind) []string {
 	}
 	for _, name := range left.Groups {
 		lines = append(lines, "the offsets of consumer group "+name)
+	}
+	for _, name := range slices.Sorted(maps.Keys(left.Hosts)) {
+		lines = append(lines, fmt.Sprintf("host %[1]s, which runs nothing until it has a file for the new Kafka: belfry host add %[1]s --cluster %[2]s > %[1]s.join", name, left.Hosts[name]))
 	}
 	return lines
 }

@@ -22,7 +22,7 @@ type statusCmd struct {
 
 func (statusCmd) Help() string {
 	return "Prints the sentence of the overview page, what keeps jobs from running, and the first jobs that are failing, blocked or late. " +
-		"The exit code is 7 if a job is failing, is blocked by a need or cannot run, 8 if jobs are only late or dead letters wait, and otherwise 0.\n\n" +
+		"The exit code is 7 if a job is failing, is blocked by a need or cannot run, 8 if jobs are only late, dead letters wait or a join file expires, and otherwise 0.\n\n" +
 		"Examples:\n\n    belfry status\n    belfry status --watch\n    belfry status -o json"
 }
 

@@ -31,6 +31,7 @@ type upCmd struct {
 	Quiet       bool       `short:"q" env:"BELFRY_QUIET" help:"Do not log each run."`
 	Verbose     bool       `short:"v" env:"BELFRY_VERBOSE" help:"Show the log and each run on a terminal too."`
 	webFlags
+	hostsFlags
 	targets
 	historyFlag
 	leadFlag
@@ -46,7 +47,7 @@ type upCmd struct {
 // Validate is called by kong, which does not call it for embedded structs if
 // there are two.
 func (c *upCmd) Validate() error {
-	return errors.Join(c.leadFlag.Validate(), c.slotFlags.Validate())
+	return errors.Join(c.leadFlag.Validate(), c.slotFlags.Validate(), c.checkHosts())
 }
 
 func (upCmd) Help() string {
@@ -96,8 +97,8 @@ func (c *upCmd) Run(ctx context.Context, s *session) error {
 	lines := newLines(s, c.Quiet || calm)
 	var brokers, pages string
 	err = app.Up(ctx, app.UpOptions{
-		Node: node,
-		Dir:  c.Dir, MaxSize: int64(c.MaxSize), Listen: c.Listen, Jobs: c.Jobs, Clusters: c.Clusters, SecretFolders: secretFolders(),
+		Node: node, Hosts: c.hosts(),
+		Dir: c.Dir, MaxSize: int64(c.MaxSize), Listen: c.Listen, Jobs: c.Jobs, Clusters: c.Clusters, SecretFolders: secretFolders(),
 		Slots: c.Slots, RetrySlots: c.RetrySlots, HeavySlots: c.HeavySlots, CallSlots: c.CallSlots,
 		Labels: c.labels, Lead: c.Lead, Drain: c.Drain, Commands: commands, MaxQueuePartitions: int(c.MaxQueuePartitions),
 		OnListen: func(addrs []string) {

@@ -2,13 +2,16 @@ package cli
 
 import (
 	"context"
+	"errors"
+	"fmt"
 
 	"github.com/belfry-cron/belfry/internal/app"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 type workerCmd struct {
-	Cluster    string `required:"" placeholder:"NAME" env:"BELFRY_CLUSTER" help:"Cluster whose runs the worker executes."`
+	Cluster    string `placeholder:"NAME" env:"BELFRY_CLUSTER" help:"Cluster whose runs the worker executes; required without --join."`
+	Join       string `placeholder:"FILE" predictor:"file" env:"BELFRY_JOIN" help:"Take the name, the cluster and the connection from this file of \"belfry host add\"; - is the standard input."`
 	Queue      string `enum:"runs,retries,both" default:"both" env:"BELFRY_QUEUE" help:"Which runs to execute: runs (first attempts), retries or both."`
 	connection `set:"wait=2m"`
 	role
@@ -24,15 +27,24 @@ type workerCmd struct {
 
 func (workerCmd) Help() string {
 	return "Any number of workers share a cluster's runs. A worker that is stopped returns the runs that it has not started and lets the others finish.\n\n" +
-		"Examples:\n\n    belfry worker --cluster cluster-a --slots 16 --label disk=ssd\n    belfry worker --cluster cluster-a --queue retries --retry-slots 4"
+		"Examples:\n\n    belfry worker --cluster cluster-a --slots 16 --label disk=ssd\n    belfry worker --cluster cluster-a --queue retries --retry-slots 4\n    belfry worker --join web1.join"
 }
 
 // Validate is called by kong, which does not call it for embedded structs if there
 // are several.
-func (c *workerCmd) Validate() error { return c.slotFlags.Validate() }
+func (c *workerCmd) Validate() error {
+	if c.Cluster == "" && c.Join == "" {
+		return errors.New("missing flags: --cluster=NAME or --join=FILE")
+	}
+	return c.slotFlags.Validate()
+}
 
 // Run runs a worker until it is interrupted.
 func (c *workerCmd) Run(ctx context.Context, s *session) error {
+	join, err := c.join(s)
+	if err != nil {
+		return usageError(err)
+	}
 	release, err := c.claimName("worker-" + hostname() + "-" + c.Cluster)
 	if err != nil {
 		return err
@@ -41,6 +53,9 @@ func (c *workerCmd) Run(ctx context.Context, s *session) error {
 	node, err := c.node(s, &c.connection, c.Name)
 	if err != nil {
 		return err
+	}
+	if join != nil {
+		node.Join, node.Kafka = join, node.Kafka.Joined(join)
 	}
 	if node.Settings.CallRoots, err = c.callRoots(); err != nil {
 		return err
@@ -57,12 +72,16 @@ func (c *workerCmd) Run(ctx context.Context, s *session) error {
 	if node.Settings.Container, err = c.containers(&commands); err != nil {
 		return err
 	}
-	return app.Worker(ctx, app.WorkerOptions{
+	err = app.Worker(ctx, app.WorkerOptions{
 		Node: node, Cluster: c.Cluster, Queues: c.queues(),
 		Slots: c.Slots, RetrySlots: c.RetrySlots, HeavySlots: c.HeavySlots, CallSlots: c.CallSlots,
 		Labels: c.labels, Drain: c.Drain, Commands: commands,
 		OnEvent: newLines(s, c.Quiet).ran,
 	})
+	if join != nil && exitCode(err) == exitUnreachable {
+		return &exitError{exitUnreachable, fmt.Errorf("%s\n%w", err.Error(), errJoinAddress)}
+	}
+	return err
 }
 
 func (c *workerCmd) queues() []run.Queue {

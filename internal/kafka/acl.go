@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -121,34 +121,54 @@ func OperatorRights(n topic.Names) []ACL {
 
 // Grant gives the rights to a principal such as "User:belfry", from any host.
 func (a *Admin) Grant(ctx context.Context, principal string, rights []ACL) error {
+	req := &kmsg.CreateACLsRequest{Creations: creations(principal, rights)}
+	resp, err := req.RequestWith(ctx, a.cl)
+	if err != nil {
+		return fmt.Errorf("granting rights to %s: %w", principal, err)
+	}
+	for i, result := range resp.Results[:min(len(resp.Results), len(req.Creations))] {
+		if err := kerr.ErrorForCode(result.ErrorCode); err != nil {
+			if result.ErrorMessage != nil && !Denied(err) { // a denial repeats the whole request
+				err = fmt.Errorf("%w (%s)", err, *result.ErrorMessage)
+			}
+			return fmt.Errorf("granting %s %s: %w", strings.ToLower(req.Creations[i].ResourceType.String()), req.Creations[i].ResourceName, err)
+		}
+	}
+	return nil
+}
+
+// creations returns an entry for each operation of the rights.
+func creations(principal string, rights []ACL) (all []kmsg.CreateACLsRequestCreation) {
+	types := map[string]kmsg.ACLResourceType{
+		resourceTopic: kmsg.ACLResourceTypeTopic, resourceGroup: kmsg.ACLResourceTypeGroup,
+		resourceTransactionalID: kmsg.ACLResourceTypeTransactionalId, resourceCluster: kmsg.ACLResourceTypeCluster,
+	}
 	for _, r := range rights {
-		b := kadm.NewACLs().Allow(principal).AllowHosts("*")
 		pattern := kmsg.ACLResourcePatternTypeLiteral
 		if r.Prefixed {
 			pattern = kmsg.ACLResourcePatternTypePrefixed
 		}
-		b = b.ResourcePatternType(pattern).Operations(r.operations()...)
-		switch r.Resource {
-		case resourceTopic:
-			b = b.Topics(r.Name)
-		case resourceGroup:
-			b = b.Groups(r.Name)
-		case resourceTransactionalID:
-			b = b.TransactionalIDs(r.Name)
-		case resourceCluster:
-			b = b.Clusters()
-		}
-		results, err := a.adm.CreateACLs(ctx, b)
-		if err != nil {
-			return fmt.Errorf("granting %s %s: %w", r.Resource, r.Name, err)
-		}
-		for _, result := range results {
-			if result.Err != nil {
-				return fmt.Errorf("granting %s %s: %w (%s)", r.Resource, r.Name, result.Err, result.ErrMessage)
-			}
+		for _, operation := range r.operations() {
+			all = append(all, kmsg.CreateACLsRequestCreation{
+				ResourceType: types[r.Resource], ResourceName: r.Name, ResourcePatternType: pattern,
+				Principal: principal, Host: "*", Operation: operation, PermissionType: kmsg.ACLPermissionTypeAllow,
+			})
 		}
 	}
-	return nil
+	return all
+}
+
+// Coordinated returns the consumer groups in a worker's rights, and the prefix of its transactional IDs.
+func Coordinated(rights []ACL) (groups []string, transactions string) {
+	for _, r := range rights {
+		switch r.Resource {
+		case resourceGroup:
+			groups = append(groups, r.Name)
+		case resourceTransactionalID:
+			transactions = r.Name
+		}
+	}
+	return groups, transactions
 }
 
 func (r ACL) operations() []kmsg.ACLOperation {

@@ -51,7 +51,7 @@ func AwaitSeed(ctx context.Context, o Options, limit time.Duration, log *slog.Lo
 			return o.Brokers[seed], nil
 		case ctx.Err() != nil:
 			return "", fmt.Errorf("waiting for Kafka at %s: %w", brokers, ctx.Err())
-		case refused(err):
+		case refused(err), o.TLS.Pin != "" && CertificateRefused(err):
 			return "", fmt.Errorf("connecting to Kafka at %s: %w", brokers, o.SASL.explain(err))
 		}
 		if time.Since(reported) >= awaitLogInterval {
@@ -95,7 +95,7 @@ func pingSeeds(ctx context.Context, cl *kgo.Client) (seed int, err error) {
 		if a.err == nil {
 			return a.seed, nil
 		}
-		if !refused(err) {
+		if !refused(err) && !CertificateRefused(err) {
 			err = a.err
 		}
 	}

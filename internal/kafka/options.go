@@ -108,6 +108,10 @@ type TLS struct {
 	CAFile, CertFile, KeyFile string
 	ServerName                string
 	Insecure                  bool // accept any certificate
+
+	// CA, Cert and Key are PEM text in place of the files. Pin, if set, is the fingerprint of the only
+	// key that is trusted, under any name.
+	CA, Cert, Key, Pin string
 }
 
 // Check returns an error if options contradict each other, are out of bounds or
@@ -327,6 +331,20 @@ func (t TLS) config() (*tls.Config, error) {
 		MinVersion:         tls.VersionTLS12,
 		ServerName:         t.ServerName,
 		InsecureSkipVerify: t.Insecure,
+	}
+	if t.Pin != "" {
+		config.InsecureSkipVerify, config.VerifyConnection = true, t.verifyPin
+	}
+	if t.CA != "" {
+		config.RootCAs = x509.NewCertPool()
+		config.RootCAs.AppendCertsFromPEM([]byte(t.CA)) // an empty pool trusts nobody
+	}
+	if t.Cert != "" {
+		pair, err := tls.X509KeyPair([]byte(t.Cert), []byte(t.Key))
+		if err != nil {
+			return nil, fmt.Errorf("loading the TLS client certificate: %w", err)
+		}
+		config.Certificates = []tls.Certificate{pair}
 	}
 	if t.CAFile != "" {
 		pem, err := textfile.Load(os.Open, t.CAFile)

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/textfile"
 )
 
@@ -155,6 +156,8 @@ func (s SASL) advice(err error) string {
 		return fmt.Sprintf("this port does not offer %s: check sasl_mechanism, and the port in brokers", s.Mechanism)
 	case !errors.Is(err, kerr.SaslAuthenticationFailed):
 		return ""
+	case strings.HasPrefix(s.User, host.UserPrefix):
+		return `see "belfry host list"`
 	case s.is(mechanismIAM):
 		return "check that the AWS credentials are current (aws sts get-caller-identity), that their policy allows " +
 			"kafka-cluster:Connect, and this host's clock"

@@ -26,6 +26,9 @@ func (w *worker) loop(ctx context.Context) error {
 	drain := ctx.Done()
 	var expired, tooLate <-chan time.Time
 	for !w.state.Done() {
+		if drain == nil && len(w.running) == 0 && w.o.LockedOut != nil && w.o.LockedOut() {
+			tooLate = time.After(0)
+		}
 		w.sleep(timer)
 		select {
 		case a := <-w.requests:

@@ -80,6 +80,8 @@ type Options struct {
 	// Successor says that the last process under this name ran on this host and is dead. The
 	// worker sends its last heartbeat if that is missing.
 	Successor bool
+	// LockedOut, if set, reports whether Kafka refuses this worker for good. A drain then only waits for its commands.
+	LockedOut func() bool
 	Commands  Commands
 	// MemoryPressure is HostMemoryPressure, or nil if no pressure is to hold commands back.
 	MemoryPressure func() float64

@@ -318,3 +318,16 @@ groups:
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 1m
           caused_by: 'a certificate of some days'
+      - alert: JoinFileEnds
+        expr: 'min((belfry_join_file_end_timestamp_seconds > 0) - time()) < 30 * 86400'
+        for: 0s
+        labels:
+          severity: sev3
+          notify: ticket
+          component: kafka
+        annotations:
+          summary: 'the join file of a host ends in {{ $value | humanizeDuration }}'
+          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/JoinFileEnds.md
+          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
+          detect_within: 1m
+          caused_by: 'a join file of some days'

@@ -546,6 +546,27 @@ tests:
       - expr: 'count(count_over_time(ALERTS{alertname="CertificateEnds",alertstate="firing"}[1h]))'
         eval_time: 180s
         exp_samples: []
+  - name: JoinFileEnds fires within 1m
+    interval: 5s
+    input_series:
+      - {series: 'belfry_join_file_end_timestamp_seconds{instance="s-1"}', values: '3000000+0x35 2500000+0x13'}
+      - {series: 'belfry_join_file_end_timestamp_seconds{instance="s-2"}', values: '0+0x35 0+0x13'}
+    promql_expr_test:
+      - expr: 'count(count_over_time(ALERTS{alertname="JoinFileEnds",alertstate="firing"}[1h]))'
+        eval_time: 175s
+        exp_samples: []
+      - expr: 'count(ALERTS{alertname="JoinFileEnds",alertstate="firing"})'
+        eval_time: 240s
+        exp_samples: [{labels: '{}', value: 1}]
+  - name: JoinFileEnds at a cold start
+    interval: 5s
+    input_series:
+      - {series: 'belfry_join_file_end_timestamp_seconds{instance="s-1"}', values: '_x4 3000000+0x35'}
+      - {series: 'belfry_join_file_end_timestamp_seconds{instance="s-2"}', values: '_x4 0+0x35'}
+    promql_expr_test:
+      - expr: 'count(count_over_time(ALERTS{alertname="JoinFileEnds",alertstate="firing"}[1h]))'
+        eval_time: 180s
+        exp_samples: []
   - name: MemberCrashed fires within 1m
     interval: 5s
     input_series:

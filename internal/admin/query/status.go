@@ -89,13 +89,13 @@ func survey(v *status.Survey) {
 	v.Facts.Graph = job.NewGraph(slices.Values(definitions))
 }
 
-// blockers returns what keeps Kafka from taking records.
+// blockers returns what keeps Kafka from taking records, and hosts from connecting.
 func (t *Topics) blockers(ctx context.Context) (problems []admin.Problem, err error) {
 	findings, err := kafka.NewAdmin(t.Client, t.Names).Blockers(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("asking whether Kafka takes records: %w", err)
 	}
-	for _, f := range findings {
+	for _, f := range append(findings, t.CheckHosts(ctx)...) {
 		if f.Problem != "" {
 			problems = append(problems, admin.Problem(f))
 		}

@@ -21,7 +21,7 @@ type Survey struct {
 	// Counts lacks Unmet, and Facts lacks Kafka.
 	Counts admin.Counts
 	Facts  diagnosis.Facts
-	// Kafka is what keeps Kafka from taking records.
+	// Kafka is what keeps Kafka from taking records, and hosts from connecting.
 	Kafka []admin.Problem
 	// Jobs has at least the first admin.MaxTroubled jobs of each condition, by name.
 	Jobs []admin.JobState
@@ -31,7 +31,7 @@ type Survey struct {
 
 // Of returns the status.
 func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error) {
-	s := admin.Status{Counts: v.Counts, Problems: append([]admin.Problem{}, v.Kafka...), Jobs: []admin.JobTrouble{}}
+	s := admin.Status{Counts: v.Counts, Problems: []admin.Problem{}, Jobs: []admin.JobTrouble{}}
 	for _, c := range []admin.Condition{admin.ConditionFailing, admin.ConditionBlocked, admin.ConditionLate} {
 		for i, n := 0, 0; i < len(v.Jobs) && n < admin.MaxTroubled; i++ {
 			if !v.Jobs[i].Health().Is(string(c)) {
@@ -49,7 +49,15 @@ func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error)
 		return admin.Status{}, err
 	}
 	s.Jobs, s.Counts.Unmet = append(s.Jobs, unmet...), len(unmet)
-	stopped := len(v.Kafka) > 0
+	stopped := false
+	for _, p := range v.Kafka {
+		if p.Check != diagnosis.HostsCheck {
+			s.Problems, stopped = append(s.Problems, p), true
+		} else if !v.Facts.Limited {
+			s.Problems = append(s.Problems, p)
+			s.Counts.Hosts++
+		}
+	}
 	for _, f := range diagnosis.Check(&v.Facts) {
 		if f.Problem != "" {
 			s.Problems, stopped = append(s.Problems, admin.Problem(f)), stopped || diagnosis.Blocks(f)

@@ -120,7 +120,7 @@ func (c *Connection) doubts(o kafka.Options) []string {
 		if secret.file == "" {
 			continue
 		}
-		if why := readable(secret.file); why != "" {
+		if why := Readable(secret.file); why != "" {
 			doubts = append(doubts, fmt.Sprintf("%s: %s %s: chmod 600 %s", secret.name, secret.file, why, secret.file))
 		}
 	}

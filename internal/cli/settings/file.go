@@ -79,7 +79,7 @@ type setting struct {
 // it.
 func (c *config) doubts() []error {
 	if c.values["sasl_password"].values != nil || c.values["oauth_client_secret"].values != nil {
-		if why := readable(c.path); why != "" {
+		if why := Readable(c.path); why != "" {
 			return []error{fmt.Errorf("settings file %s holds a password and %s: chmod 600 %s", c.path, why, c.path)}
 		}
 	}

@@ -117,8 +117,8 @@ func writable(info fs.FileInfo) string {
 	return ""
 }
 
-// readable returns who else can read a file with a secret, or "".
-func readable(path string) string {
+// Readable returns who else can read a file with a secret, or "".
+func Readable(path string) string {
 	info, err := os.Stat(path)
 	if err != nil || !info.Mode().IsRegular() {
 		return ""

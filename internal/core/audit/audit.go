@@ -26,11 +26,14 @@ const (
 	RunDiscard  Action = "run.discard"
 	TokenMake   Action = "token.create"
 	TokenRevoke Action = "token.revoke"
+	HostAdd     Action = "host.add"
+	HostRenew   Action = "host.renew"
+	HostRemove  Action = "host.remove"
 
 	RunMarkSucceeded Action = "run.mark_succeeded"
 )
 
-// AccessKey is the key of records about tokens. Job names never begin with a
+// AccessKey is the key of records about tokens and hosts. Job names never begin with a
 // tilde.
 const AccessKey = "~access"
 

@@ -178,6 +178,14 @@ func (c *checker) cluster(name string) {
 	}
 }
 
+// CheckCluster returns an error unless a cluster can have the name.
+func CheckCluster(name string) error {
+	if message, _ := checkClusterName(name, nil); message != "" || name == "" {
+		return fmt.Errorf("%.80q is no name for a cluster: use up to %d letters, digits and . _ -", name, MaxCluster)
+	}
+	return nil
+}
+
 // checkClusterName checks the name of a cluster, which becomes part of topic
 // names. others are the other clusters.
 func checkClusterName(name string, others []string) (message, hint string) {

@@ -46,6 +46,10 @@ type Options struct {
 	// fsyncs per batch.
 	SyncWrites bool
 
+	// HostUsers is the prefix of the users that can only log in through ListenForHosts. If it is set,
+	// ACLs apply to all users but User.
+	HostUsers string
+
 	// Reserve is how much disk space must remain free, in bytes, by default 32
 	// MiB. With less, the broker accepts no records.
 	Reserve uint64
@@ -122,6 +126,9 @@ func (b *Broker) start(ctx context.Context) error {
 			"log.segment.bytes":                segmentBytes,
 			"group.initial.rebalance.delay.ms": "0",
 		}),
+	}
+	if b.o.HostUsers != "" {
+		opts = append(opts, kfake.EnableACLs())
 	}
 	if b.o.Dir != "" {
 		opts = append(opts, kfake.DataDir(b.data()))

@@ -38,7 +38,8 @@ type conn struct {
 	net.Conn
 	front *front
 	r     *bufio.Reader
-	left  int // bytes of the checked frame that the broker has not read yet
+	left  int       // bytes of the checked frame that the broker has not read yet
+	host  *hostConn // nil unless it came through the listener for hosts
 
 	authenticated atomic.Bool
 	once          sync.Once
@@ -64,7 +65,11 @@ func (c *conn) Read(p []byte) (int, error) {
 			return 0, err
 		}
 	}
-	n, err := c.r.Read(p[:min(len(p), c.left)])
+	read := c.r.Read
+	if c.host != nil && c.host.frame.Len() > 0 {
+		read = c.host.frame.Read
+	}
+	n, err := read(p[:min(len(p), c.left)])
 	c.left -= n
 	if err != nil {
 		err = c.noteTimeout(err, refusedSlow)
@@ -110,8 +115,15 @@ func (c *conn) next() error {
 	case err != nil:
 		return c.front.refuse(refusedFrame, c, err)
 	}
-	c.left = int(4 + size)
-	return nil
+	if !authenticated {
+		err = c.checkLogin(h, body.Src)
+	} else if c.host != nil {
+		err = c.readHostRequest(h, len(frame)-len(body.Src), 4+size)
+	}
+	if err == nil {
+		c.left = int(4 + size)
+	}
+	return err
 }
 
 // noteTimeout counts clients that exceed a time limit. It logs them, except idle
@@ -149,6 +161,8 @@ func (c *conn) Write(p []byte) (int, error) {
 		if h := c.noteResponse(p); h != nil {
 			answer = h.amend(p)
 		}
+	} else if c.host != nil {
+		answer = c.host.advertise(p)
 	}
 	if err := c.SetWriteDeadline(time.Now().Add(c.front.limits.frame)); err != nil {
 		return 0, err
@@ -179,7 +193,9 @@ func (c *conn) noteResponse(p []byte) *header {
 		return h
 	}
 	if c.steps++; c.steps == scramSteps {
-		c.front.admit()
+		if c.host == nil {
+			c.front.admit()
+		}
 		c.authenticated.Store(true)
 		_ = c.SetReadDeadline(time.Now().Add(c.front.limits.idle)) // ignored: a closed connection is not read again
 	}
@@ -197,7 +213,11 @@ func (c *conn) Close() error {
 		if h != nil && !failed && kmsg.Key(h.key) == kmsg.SASLAuthenticate && !c.front.ended() {
 			c.deny(*h)
 		}
-		c.front.release(!c.authenticated.Load())
+		if c.host == nil {
+			c.front.release(!c.authenticated.Load())
+		} else {
+			c.host.listener.remove(c.host)
+		}
 		err = c.Conn.Close()
 	})
 	return err
@@ -205,9 +225,23 @@ func (c *conn) Close() error {
 
 // deny tells the client that the secret is wrong.
 func (c *conn) deny(h header) {
+	if c.host != nil {
+		_ = c.denyWith(h, "the password or the mechanism is not that of host "+c.host.Name)
+		return
+	}
+	c.failLogin(h, c.front.login)
+	_ = c.front.refuse(refusedSecret, c, errors.New("the user, the secret or the mechanism is wrong"))
+}
+
+// denyWith gives the client and the log the same reason, and returns it.
+func (c *conn) denyWith(h header, reason string) error {
+	c.failLogin(h, reason)
+	return c.front.refuse(refusedSecret, c, errors.New(reason))
+}
+
+func (c *conn) failLogin(h header, message string) {
 	resp := kmsg.NewPtrSASLAuthenticateResponse()
-	resp.Version, resp.ErrorCode, resp.ErrorMessage = h.version, kerr.SaslAuthenticationFailed.Code, &c.front.login
+	resp.Version, resp.ErrorCode, resp.ErrorMessage = h.version, kerr.SaslAuthenticationFailed.Code, &message
 	_ = c.SetWriteDeadline(time.Now().Add(time.Second))
 	_, _ = c.Conn.Write(h.answer(resp)) // ignored: the connection is closed next
-	_ = c.front.refuse(refusedSecret, c, errors.New("the user, the secret or the mechanism is wrong"))
 }

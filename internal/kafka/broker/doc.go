@@ -12,6 +12,8 @@
 //   - Clients must authenticate with the secret of the data folder
 //     (secret.go) before any other request. Other commands of the same user
 //     find the secret (announce.go).
+//   - Hosts come through a second listener, with mutual TLS (hosts.go). They
+//     can only send the requests of a worker, and ACLs apply (host_requests.go).
 //   - Only its owner can use the data folder, and it must not contain links
 //     (folder.go).
 //   - Only one process can use a data folder (lock.go).

@@ -62,6 +62,9 @@ type front struct {
 	metrics  *metrics
 	login    string // explains how to authenticate
 
+	hostUsers string       // see Options
+	ofHosts   atomic.Int64 // connections of hosts, which have limits of their own
+
 	requests  requests      // set before the first connection is accepted
 	accepted  chan net.Conn // connections for the broker
 	accepting atomic.Bool   // false while accepting fails
@@ -76,7 +79,7 @@ type front struct {
 
 func newFront(l net.Listener, login string, o Options) *front {
 	f := &front{
-		listener: l, log: o.Log, limits: o.limits, login: login,
+		listener: l, log: o.Log, limits: o.limits, login: login, hostUsers: o.HostUsers,
 		accepted: make(chan net.Conn), done: make(chan struct{}),
 	}
 	f.accepting.Store(true)
@@ -91,7 +94,7 @@ func (f *front) serve() error {
 	if f.requests, err = f.queryVersions(); err != nil {
 		return fmt.Errorf("asking the broker for its requests: %w", err)
 	}
-	go f.run()
+	go f.run(f.listener, f.enter)
 	return nil
 }
 
@@ -126,19 +129,19 @@ func (f *front) queryVersions() (requests, error) {
 
 // run accepts connections. It continues after errors, such as too many open
 // files.
-func (f *front) run() {
+func (f *front) run(l net.Listener, enter func(net.Conn)) {
 	backoff := acceptBackoff
 	for {
-		c, err := f.listener.Accept()
+		c, err := l.Accept()
 		switch {
 		case err == nil:
 			backoff = acceptBackoff
 			if !f.accepting.Swap(true) {
 				f.log.Info("the embedded broker accepts connections again")
 			}
-			f.enter(c)
+			enter(c)
 			continue
-		case f.ended():
+		case f.ended(), errors.Is(err, net.ErrClosed):
 			return
 		}
 		f.metrics.acceptErrors.Inc()
@@ -203,7 +206,7 @@ func (f *front) release(unauthenticated bool) {
 func (f *front) connections() int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.open
+	return f.open + int(f.ofHosts.Load())
 }
 
 // refuse counts a refusal and returns it as an error. It logs at most one

@@ -203,3 +203,20 @@ func (b *Broker) forgetRequests() {
 		}
 	})
 }
+
+// transactionOf returns the transactional ID of a producer, or "" if it has none. Unlike exclusive, it may be
+// called while the broker stops, and then knows no producer.
+func (b *Broker) transactionOf(pid int64) (id string, known bool) {
+	cluster, done := reflect.ValueOf(b.cluster), make(chan struct{})
+	select {
+	case field(cluster, "adminCh").Interface().(chan func()) <- func() {
+		defer close(done)
+		if producer := field(cluster, "pids", "ids").MapIndex(reflect.ValueOf(pid)); producer.IsValid() {
+			id, known = field(producer, "txid").String(), true
+		}
+	}:
+		<-done
+	case <-b.front.done:
+	}
+	return id, known
+}

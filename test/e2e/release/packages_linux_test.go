@@ -109,7 +109,7 @@ func testInstalled(t *testing.T, root, zshFolder string) {
 	require.FileExists(t, filepath.Join(root, "usr/share/doc/belfry/licenses/htmx.LICENSE"))
 	user := newUser(t, binary)
 	t.Run("units", func(t *testing.T) {
-		for _, name := range []string{"belfry-scheduler", "belfry-server", "belfry-worker@", "belfry-up"} {
+		for _, name := range []string{"belfry-scheduler", "belfry-server", "belfry-worker@", "belfry-up", "belfry-host"} {
 			unit := read(t, root, "usr/lib/systemd/system", name+".service")
 			start := regexp.MustCompile(`(?m)^ExecStart=.*$`).FindString(unit)
 			paths := regexp.MustCompile(`/(usr|etc)/\S+`).FindAllString(start, -1)
@@ -119,7 +119,7 @@ func testInstalled(t *testing.T, root, zshFolder string) {
 				require.NoError(t, err, name)
 			}
 			account := regexp.MustCompile(`(?m)^User=(.*)$`).FindStringSubmatch(unit)[1]
-			if name != "belfry-up" { // which runs as root
+			if name != "belfry-up" && name != "belfry-host" { // which run as root
 				require.Contains(t, read(t, root, "usr/lib/sysusers.d/belfry.conf"), "\nu "+account+" ")
 			}
 		}

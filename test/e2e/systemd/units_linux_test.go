@@ -76,6 +76,7 @@ func TestUnits(t *testing.T) {
 		{"signal to all", signalToAll},
 		{"up", up},
 		{"imported timers", importedTimers},
+		{"join", join},
 	} {
 		if !t.Run(step.name, step.run) {
 			t.Log(sh(t, "journalctl --no-pager --no-hostname -n 40 -u 'belfry*' | cut -c1-300; systemd-cgls --no-pager -l"))
@@ -187,6 +188,24 @@ func up(t *testing.T) {
 	require.Equal(t, "0", property(t, "belfry-up", "NRestarts"))
 	requireLingering(t)
 	require.Contains(t, start(t, "greedy")(), outOfMemory)
+}
+
+// join starts both units that take a join file, as docs/hosts.md says.
+func join(t *testing.T) {
+	t.Setenv("HOME", "/root")
+	sh(t, "echo 'hosts_listen: 127.0.0.1:9397' >>/etc/belfry/belfry.yaml; systemctl restart belfry-up")
+	awaitPorts(t, "9396")
+	for _, h := range []struct{ name, unit, owner, file, port string }{
+		{"web1", "belfry-host", "root", "host.join", "9398"},
+		{"web2", worker, "belfry-worker", "cluster-a.join", "9394"},
+	} {
+		sh(t, `belfry host add "$1" --cluster cluster-a >/tmp/join && install -m 600 -o "$2" /tmp/join "/etc/belfry/$3" &&
+			systemctl enable --now "$4"`, h.name, h.owner, h.file, h.unit)
+		awaitPorts(t, h.port)
+		require.Contains(t, start(t, "greedy")(), outOfMemory)
+		require.Contains(t, sh(t, "belfry runs --job greedy"), h.name)
+		sh(t, "systemctl stop "+h.unit)
+	}
 }
 
 // install installs the binary and the units in a folder of the payload.

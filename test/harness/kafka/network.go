@@ -8,11 +8,13 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strconv"
 	"strings"
 	"syscall"
+	"testing"
 
 	"golang.org/x/sys/unix"
 )
@@ -142,6 +144,21 @@ type Host struct {
 
 func (w *network) host(i int) *Host {
 	return &Host{Address: w.address(i + 1), Space: w.spaces[i], net: w, place: i}
+}
+
+// Hosts returns n hosts on a switch without a Kafka, which last as long as the test. It skips
+// the test if there can be none.
+func Hosts(t testing.TB, n int) (hosts []*Host) {
+	t.Helper()
+	w, err := newNetwork(t.Context(), n, filepath.Join(t.TempDir(), "network.log"))
+	if err != nil {
+		t.Skip("SKIPPED: ", err)
+	}
+	t.Cleanup(w.stop)
+	for i := range n {
+		hosts = append(hosts, w.host(i))
+	}
+	return hosts
 }
 
 // Cut has all packets from and to the host dropped.

@@ -1,0 +1,202 @@
+package mutate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/audit"
+	"github.com/belfry-cron/belfry/internal/core/host"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka"
+)
+
+// ErrNoHost means that no host of a name has joined.
+var ErrNoHost = errors.New("there is no host")
+
+// Hosts adds and removes hosts. Servers do not offer it, because they have no right to make Kafka users.
+type Hosts struct {
+	// Registry was read by Mutator.Hosts, and has the changes made here.
+	Registry host.Registry
+
+	writer *writer
+	kafka  *kafka.Admin
+}
+
+// Hosts reads the hosts for a principal, who must be an admin without a scope.
+func (s *Mutator) Hosts(ctx context.Context, who access.Principal) (*Hosts, error) {
+	if err := who.MayAll(access.Admin); err != nil {
+		return nil, err
+	}
+	r, err := s.topics.Hosts(ctx)
+	return &Hosts{Registry: r, writer: &writer{s, who}, kafka: kafka.NewAdmin(s.topics.Client, s.topics.Names)}, err
+}
+
+// NewHost says which host to add.
+type NewHost struct {
+	// File has the name, the cluster and the labels. For a Kafka it also says how to connect, and has a user if
+	// somebody else has made one. For up, its brokers replace the listener's addresses.
+	File host.File
+	// Topics are the patterns of the topics to which the host may send messages.
+	Topics []string
+	EndsAt time.Time
+	// Replace allows the name to be taken. The earlier file then stops working.
+	Replace bool
+}
+
+func invalidHost(format string, args ...any) error {
+	return &admin.InvalidError{Problems: job.Problems{{Message: fmt.Sprintf(format, args...)}}}
+}
+
+// Add lets a host join, and returns its join file, which is not stored.
+func (s *Hosts) Add(ctx context.Context, o NewHost) (host.File, error) {
+	f := o.File
+	f.Prefix = s.writer.topics.Names.Prefix
+	if err := s.checkNew(ctx, &o); err != nil {
+		return f, err
+	}
+	h := host.Host{
+		Name: f.Name, Cluster: f.Cluster, External: f.User != "", Topics: o.Topics,
+		MadeAt: s.writer.instant(), MadeBy: s.writer.who.Name, EndsAt: o.EndsAt,
+	}
+	if err := s.newCredential(&h, &f); err != nil {
+		return f, err
+	}
+	_, errRecord := topic.EncodeHost(h)
+	rights, errRights := kafka.HostRights(s.writer.topics.Names, &h)
+	if err := errors.Join(errRecord, errRights); err != nil {
+		return f, invalidHost("%v", err)
+	}
+	if err := s.grant(ctx, &h, &f, rights); err != nil {
+		return f, err
+	}
+	if err := s.finishAdd(ctx, &h, &f); err != nil {
+		if !h.External {
+			undo, cancel := context.WithTimeout(context.WithoutCancel(ctx), accessWait)
+			defer cancel()
+			err = errors.Join(err, s.revoke(undo, &h))
+		}
+		return f, err
+	}
+	return f, s.awaitUp(ctx, &h, true)
+}
+
+func (s *Hosts) checkNew(ctx context.Context, o *NewHost) error {
+	f := &o.File
+	if err := errors.Join(host.CheckName(f.Name), job.CheckCluster(f.Cluster)); err != nil {
+		return invalidHost("%v", err)
+	}
+	for _, other := range s.Registry.Hosts {
+		if other.User == f.User && other.Name != f.Name {
+			return invalidHost("host %s has the user %s; each host needs its own, so that it can be removed alone", other.Name, f.User)
+		}
+	}
+	if _, taken := s.Registry.Hosts[f.Name]; taken && o.Replace {
+		return nil
+	} else if taken {
+		return invalidHost("host %s has already joined; --replace makes a new join file, and ends the earlier one", f.Name)
+	}
+	if err := s.Registry.CheckRoom(); err != nil {
+		return invalidHost("%v", err)
+	}
+	roster, err := s.writer.topics.Members(ctx, admin.MemberFilter{})
+	if slices.ContainsFunc(roster.Members, func(m member.Listed) bool { return m.ID == f.Name && m.Role == member.RoleScheduler }) {
+		return invalidHost("a scheduler has the name %s; choose another", f.Name)
+	}
+	return err
+}
+
+// finishAdd ends the earlier file of the name only when the new one is known to work.
+func (s *Hosts) finishAdd(ctx context.Context, h *host.Host, f *host.File) error {
+	if _, err := s.kafka.EnsureTopics(ctx, []string{h.Cluster}, 0, kafka.EnsureOptions{SkipHidden: true}); err != nil {
+		return fmt.Errorf("making the topics of %s: %w", h.Cluster, err)
+	}
+	if err := s.tryLogin(ctx, h, f); err != nil {
+		return err
+	}
+	if earlier, ok := s.Registry.Hosts[h.Name]; ok && earlier.User != h.User {
+		if err := s.revoke(ctx, &earlier); err != nil {
+			return err
+		}
+	}
+	return s.write(ctx, audit.HostAdd, h.Name, h)
+}
+
+func (s *Hosts) find(name string) (host.Host, error) {
+	h, ok := s.Registry.Hosts[name]
+	if !ok {
+		return h, fmt.Errorf("%w %.80q", ErrNoHost, name)
+	}
+	return h, nil
+}
+
+// Renew sets the end of the access of a host of up. Its join file stays the same.
+func (s *Hosts) Renew(ctx context.Context, name string, endsAt time.Time) error {
+	h, err := s.find(name)
+	if err != nil {
+		return err
+	}
+	if h.Certificate == "" {
+		return invalidHost("users of a Kafka do not expire; for a new password or CA, run: %s", host.ReplaceCommand(name, h.Cluster))
+	}
+	h.EndsAt = endsAt
+	return s.write(ctx, audit.HostRenew, name, &h)
+}
+
+// Remove ends the access of a host, also on its open connections, and returns what its record said.
+// With keepUser, it leaves the user and the ACLs on a Kafka to somebody else.
+func (s *Hosts) Remove(ctx context.Context, name string, keepUser bool) (host.Host, error) {
+	h, err := s.find(name)
+	if err == nil && !keepUser {
+		err = s.revoke(ctx, &h)
+	}
+	if err != nil {
+		return h, err
+	}
+	if err := s.write(ctx, audit.HostRemove, name, nil); err != nil {
+		return h, err
+	}
+	return h, s.awaitUp(ctx, &h, false)
+}
+
+// write writes a host, or its tombstone if h is nil, with an audit record.
+func (s *Hosts) write(ctx context.Context, action audit.Action, name string, h *host.Host) error {
+	note, key := audit.Record{Action: action}, host.KeyPrefix+name
+	var value []byte
+	var errValue, errBefore, errAfter error
+	if before, ok := s.Registry.Hosts[name]; ok {
+		note.Before, errBefore = auditedHost(&before)
+	}
+	if h != nil {
+		value, errValue = topic.EncodeHost(*h)
+		note.After, errAfter = auditedHost(h)
+	}
+	noted, err := s.writer.auditRecord(s.writer.who, s.writer.instant(), note)
+	if err := errors.Join(errValue, errBefore, errAfter, err); err != nil {
+		return fmt.Errorf("encoding host %s: %w", name, err)
+	}
+	if err := s.writer.write(ctx, &kgo.Record{Topic: s.writer.topics.Names.Access(), Key: []byte(key), Value: value}, noted); err != nil {
+		return err
+	}
+	topic.ApplyHost(&s.Registry, key, value)
+	return nil
+}
+
+// auditedHost returns what the audit log shows of a host.
+func auditedHost(h *host.Host) ([]byte, error) {
+	return topic.Marshal(struct {
+		Name    string    `json:"name"`
+		Cluster string    `json:"cluster"`
+		User    string    `json:"user"`
+		Topics  []string  `json:"topics,omitempty"`
+		EndsAt  time.Time `json:"ends_at,omitzero"`
+	}{h.Name, h.Cluster, h.User, h.Topics, h.EndsAt})
+}

@@ -1,0 +1,146 @@
+package mutate
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/belfry-cron/belfry/internal/core/host"
+	"github.com/belfry-cron/belfry/internal/kafka"
+)
+
+// accessWait is how long a change of users and ACLs may take to have its effect.
+const accessWait = 20 * time.Second
+
+// newCredential completes the record and the file of a new host.
+func (s *Hosts) newCredential(h *host.Host, f *host.File) (err error) {
+	if !h.External {
+		f.User, f.Password = host.UserPrefix+h.Name+"."+strings.ToLower(rand.Text()[:8]), rand.Text()
+	}
+	if l := s.Registry.Listener; l != nil {
+		if f.Certificate, f.Key, err = host.NewCertificate(h.Name, rand.Text()+rand.Text()); err != nil {
+			return err
+		}
+		if len(f.Brokers) == 0 {
+			f.Brokers = l.Addresses
+		}
+		// The key is the credential. The login only tells the broker whose ACLs apply.
+		h.Certificate, h.Trusts = host.Fingerprint(f.Certificate), host.Fingerprint(l.Certificate)
+		f.TLS, f.Trusts, f.Mechanism, f.Password = true, h.Trusts, "SCRAM-SHA-256", h.Certificate
+	}
+	h.User, h.Mechanism, h.Addresses = f.User, f.Mechanism, f.Brokers
+	return nil
+}
+
+// grant makes the user and the ACLs of a host on a Kafka. Up makes its own from the record.
+func (s *Hosts) grant(ctx context.Context, h *host.Host, f *host.File, rights []kafka.ACL) error {
+	if h.Certificate != "" || h.External {
+		return nil
+	}
+	err := s.kafka.Grant(ctx, "User:"+h.User, rights)
+	if errors.Is(err, kerr.SecurityDisabled) {
+		return fmt.Errorf("this Kafka has no authorizer, so a host could neither be limited nor removed; turn on SASL and ACLs (docs/kafka.md), "+
+			"or do without a join file: belfry worker --name %[1]s --label %[2]s=%[1]s --cluster %[3]s --brokers %[4]s", h.Name, host.Label, h.Cluster, strings.Join(h.Addresses, ","))
+	}
+	if err == nil {
+		if err = s.kafka.CreateUser(ctx, h.Mechanism, h.User, f.Password); err != nil {
+			err = errors.Join(err, s.kafka.Revoke(ctx, "User:"+h.User, rights))
+		}
+	}
+	if err == nil {
+		return nil
+	}
+	user := host.UserPrefix + h.Name
+	return fmt.Errorf("%w\nAsk Kafka's administrator for this user and these rights:\n"+
+		"kafka-configs.sh --alter --entity-type users --entity-name %s --add-config '%s=[password=PASSWORD]'\n%s\n"+
+		"Then repeat this command with: --user %[2]s --password-file FILE", err, user, h.Mechanism, aclCommands(user, rights))
+}
+
+func aclCommands(user string, rights []kafka.ACL) string {
+	var lines []string
+	for _, r := range rights {
+		lines = append(lines, r.Command("User:"+user))
+	}
+	return strings.Join(lines, "\n")
+}
+
+// revoke undoes grant. Of a user that somebody else has made, it only deletes a worker's ACLs.
+func (s *Hosts) revoke(ctx context.Context, h *host.Host) error {
+	if h.Certificate != "" {
+		return nil
+	}
+	rights, err := kafka.HostRights(s.writer.topics.Names, h)
+	if !h.External {
+		err = s.kafka.DeleteUser(ctx, h.Mechanism, h.User)
+	} else if err == nil {
+		err = s.kafka.Revoke(ctx, "User:"+h.User, rights)
+	}
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("host %s may still have access: %w\nAsk Kafka's administrator to delete these rights, which acts on open connections, and user %s:\n%s\n"+
+		"Then run: belfry host remove %[1]s --keep-user", h.Name, err, h.User, strings.ReplaceAll(aclCommands(h.User, rights), " --add ", " --remove "))
+}
+
+// tryLogin waits until a Kafka accepts a new file. It leaves out a file for other addresses than
+// the caller's, which only hosts may be able to reach.
+func (s *Hosts) tryLogin(ctx context.Context, h *host.Host, f *host.File) error {
+	own := s.writer.topics.Kafka
+	if h.Certificate != "" || !slices.Contains(f.Brokers, own.Brokers[0]) {
+		return nil
+	}
+	o := own.Joined(f)
+	o.Brokers, o.Log = own.Brokers, nil
+	cl, err := o.Client()
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	if err := eventually(ctx, func(ctx context.Context) error {
+		return kafka.CheckAccess(ctx, cl, s.writer.topics.Names.Runs(h.Cluster))
+	}); err != nil {
+		return fmt.Errorf("Kafka does not let user %s work for %s: %s\nThe user needs the rights of \"belfry acls worker\", and a listener that offers %s "+
+			"without a client certificate; --mechanism and --address choose others", h.User, h.Cluster, err.Error(), h.Mechanism)
+	}
+	return nil
+}
+
+// awaitUp waits until up has acted on a host's record. Making or deleting the user is the last thing that it does.
+func (s *Hosts) awaitUp(ctx context.Context, h *host.Host, joined bool) error {
+	if h.Certificate == "" {
+		return nil
+	}
+	return eventually(ctx, func(ctx context.Context) error {
+		has, err := s.kafka.HasUser(ctx, h.User)
+		if err == nil && has != joined {
+			err = fmt.Errorf(`the change of host %s is stored, but "belfry up" has not acted on it; see its log`, h.Name)
+		}
+		return err
+	})
+}
+
+// eventually repeats try until it succeeds, for at most accessWait.
+func eventually(ctx context.Context, try func(context.Context) error) (last error) {
+	ctx, cancel := context.WithTimeout(ctx, accessWait)
+	defer cancel()
+	for pause := 10 * time.Millisecond; ; pause = min(2*pause, time.Second) {
+		err := try(ctx)
+		if err == nil {
+			return nil
+		}
+		if last == nil || ctx.Err() == nil {
+			last = err
+		}
+		select {
+		case <-ctx.Done():
+			return last
+		case <-time.After(pause):
+		}
+	}
+}

@@ -1,0 +1,34 @@
+package query
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
+	"github.com/belfry-cron/belfry/internal/core/host"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka"
+)
+
+// Hosts returns the hosts that have joined.
+func (t *Topics) Hosts(ctx context.Context) (r host.Registry, err error) {
+	err = t.readAll(ctx, t.Names.Access(), nil, func(record *kgo.Record) error {
+		topic.ApplyHost(&r, string(record.Key), record.Value)
+		return nil
+	})
+	if err != nil {
+		return r, fmt.Errorf("reading the hosts: %w", err)
+	}
+	return r, nil
+}
+
+// CheckHosts returns the findings about hosts that have joined. A caller who may not read their topic gets none.
+func (t *Topics) CheckHosts(ctx context.Context) []kafka.Finding {
+	r, err := t.Hosts(ctx)
+	if err != nil && !kafka.Denied(err) && kafka.Classify(err) != kafka.ClassTopicGone {
+		return []kafka.Finding{kafka.Unchecked(diagnosis.HostsCheck, err)}
+	}
+	return diagnosis.Hosts(&r, t.now())
+}

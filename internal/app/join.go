@@ -1,0 +1,118 @@
+package app
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/belfry-cron/belfry/internal/core/host"
+	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka"
+)
+
+const (
+	// accessEvery is how often a joined worker asks whether it is still let in.
+	accessEvery = 3 * time.Second
+	// refusalsToStop is how many refusals in a row, a second apart, stop it. One broker may lag behind the others.
+	refusalsToStop = 3
+	// twoHeartbeats is a little more than the time that a worker takes for those.
+	twoHeartbeats = 2500 * time.Millisecond
+)
+
+// await waits until a broker answers. A host of up keeps only the address at which it did.
+func (o *Node) await(ctx context.Context) error {
+	if o.Join == nil {
+		return kafka.Await(ctx, o.Kafka, o.Wait, o.Log)
+	}
+	quiet := o.Kafka
+	quiet.Log = nil // its advice is about flags
+	seed, err := kafka.AwaitSeed(ctx, quiet, o.Wait, o.Log)
+	if err == nil && o.Join.Trusts != "" { // the others lead to the same broker, or nowhere
+		o.Kafka.Brokers = []string{seed}
+	}
+	return err
+}
+
+// checkNameFree fails if another process sends heartbeats under the name of the join file. Otherwise the newer
+// one would win, and two services would stop each other for ever. It must be called before executors are
+// opened, because those kill what runs under their name.
+func (n *process) checkNameFree(ctx context.Context) error {
+	before, err := n.lastHeartbeat(ctx)
+	if err != nil || before.Status != member.StatusLive {
+		return err
+	}
+	if !pause(ctx, twoHeartbeats) {
+		return ctx.Err()
+	}
+	after, err := n.lastHeartbeat(ctx)
+	if after.Status == member.StatusLive && after.Seq != before.Seq {
+		return fmt.Errorf(`the join file of host %s is in use by a worker on %q; stop that one, or give each host its own file with "belfry host add"`, n.Name, after.Host)
+	}
+	return err
+}
+
+// lastHeartbeat returns what the recent heartbeats say of this member's name, or the zero value.
+func (n *process) lastHeartbeat(ctx context.Context) (member.Member, error) {
+	partitions, err := kafka.Leaders(ctx, n.client, n.Names.Members())
+	if err != nil {
+		return member.Member{}, err
+	}
+	var view member.View
+	window := kafka.Window{Since: time.Now().Add(-twoHeartbeats), MinRecords: 500, MaxRecords: 10_000}
+	_, err = kafka.ReadLanes(ctx, n.client, n.Kafka, n.Names.Members(), min(len(partitions), member.LanesMost), window, func(r *kgo.Record) error {
+		if string(r.Key) != n.Name {
+			return nil
+		}
+		if b, err := topic.DecodeHeartbeat(r.Value); err == nil {
+			view.Observe(r.Partition, b)
+		}
+		return nil
+	})
+	found, _ := view.Find(n.Name)
+	return found, err
+}
+
+// joinRefusal explains an error that says that a join file does not work. It returns nil for others.
+func joinRefusal(f *host.File, err error) error {
+	at, replace := strings.Join(f.Brokers, ", "), "For a new file, run this where Belfry runs: "+host.ReplaceCommand(f.Name, f.Cluster)
+	switch {
+	case errors.As(err, new(*tls.CertificateVerificationError)):
+		return fmt.Errorf("the server at %s is not the one that the join file of host %s trusts, and was sent no credential: %s\n%s", at, f.Name, err.Error(), replace)
+	case kafka.CertificateRefused(err):
+		return fmt.Errorf("%s refuses the join file: host %s was removed, or has got a newer file\n%s", at, f.Name, replace)
+	case kafka.Classify(err) != kafka.ClassAuthorization:
+		return nil
+	case f.Trusts != "": // up gives the reason
+		return fmt.Errorf("%s refuses the join file: %s", at, err.Error())
+	}
+	return fmt.Errorf("%s refuses the join file: host %s was removed, has got a newer file, or belongs to another Kafka: %s\n%s", at, f.Name, err.Error(), replace)
+}
+
+// failWhenRefused fails when the join file no longer works. The worker alone would take that for an outage.
+func (n *process) failWhenRefused(ctx context.Context, f *host.File) error {
+	o := n.Kafka
+	o.Log = nil
+	cl, err := o.Client(kgo.RequestRetries(0), kgo.MetadataMaxAge(time.Hour))
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	for wait, refusals := accessEvery, 0; pause(ctx, wait); {
+		refusal := joinRefusal(f, kafka.CheckAccess(ctx, cl, n.Names.Runs(f.Cluster)))
+		if wait, refusals = time.Second, refusals+1; refusal == nil {
+			wait, refusals = accessEvery, 0
+		}
+		if refusals == refusalsToStop {
+			n.Log.Error("the worker stops", "error", refusal)
+			n.lockedOut.Store(true)
+			return refusal
+		}
+	}
+	return ctx.Err()
+}

@@ -1,0 +1,247 @@
+package app
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"net/netip"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/belfry-cron/belfry/internal/core/host"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/broker"
+)
+
+// HostsOptions say how hosts reach an Up.
+type HostsOptions struct {
+	// Listen is the address of the listener for hosts. If it is empty, there is none.
+	Listen string
+	// Advertise are the addresses for join files, with or without a port. By default they follow from Listen.
+	Advertise []string
+}
+
+// brokerOptions returns the options of the embedded broker. Commands on other hosts outlive a power cut
+// here, so the broker must not forget that they were started.
+func (o *UpOptions) brokerOptions() broker.Options {
+	b := broker.Options{Dir: o.Dir, Listen: o.Listen, Registry: o.Registry, Log: o.Log}
+	if o.Hosts.Listen != "" {
+		b.HostUsers, b.SyncWrites = host.UserPrefix, true
+	}
+	return b
+}
+
+// addresses returns the addresses for join files. For a listener on all interfaces, these are
+// the machine's name and addresses, of which a worker uses the first that answers.
+func (o HostsOptions) addresses(bound netip.AddrPort, machine string) (all []string, err error) {
+	names := o.Advertise
+	if name, _, _ := net.SplitHostPort(o.Listen); len(names) == 0 && !bound.Addr().IsUnspecified() {
+		names = []string{name}
+	}
+	if len(names) == 0 {
+		own, err := net.InterfaceAddrs()
+		if err != nil {
+			return nil, fmt.Errorf("finding the addresses of this host: %s; set --hosts-advertise", err.Error())
+		}
+		names = []string{machine}
+		for _, a := range own {
+			if ip, ok := a.(*net.IPNet); ok && ip.IP.IsGlobalUnicast() && len(names) < host.MaxAddresses {
+				names = append(names, ip.IP.String())
+			}
+		}
+	}
+	for _, name := range names {
+		if _, _, err := net.SplitHostPort(name); err != nil {
+			name = net.JoinHostPort(name, strconv.Itoa(int(bound.Port())))
+		}
+		all = append(all, name)
+	}
+	return all, nil
+}
+
+// upHosts makes the listener, the broker's users and up's own workers agree with the records of hosts.
+type upHosts struct {
+	n        *process
+	workers  *upWorkers
+	listener *broker.HostListener
+	users    map[string]string // the mechanisms of those that it has made
+	said     map[string]string // the last problem that was logged, by host
+}
+
+// serveHosts lets hosts in, if the options say so. It must be called before the first worker starts.
+func (o *UpOptions) serveHosts(ctx context.Context, n *process, b *broker.Broker, w *upWorkers) error {
+	var r host.Registry
+	after, err := kafka.ReadFrom(ctx, n.Kafka, n.Names.Access(), nil, kafka.ReadCommitted, func(record *kgo.Record) error {
+		topic.ApplyHost(&r, string(record.Key), record.Value)
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("reading the hosts: %w", err)
+	}
+	u := &upHosts{n: n, workers: w, users: map[string]string{}, said: map[string]string{}}
+	var value []byte
+	if o.Hosts.Listen != "" {
+		if value, err = u.listen(ctx, o, b); err != nil {
+			return err
+		}
+	}
+	if value != nil || r.Listener != nil {
+		if err := n.client.ProduceSync(ctx, &kgo.Record{Topic: n.Names.Access(), Key: []byte(host.ListenerKey), Value: value}).FirstErr(); err != nil {
+			return fmt.Errorf("storing the address for hosts: %w", err)
+		}
+		topic.ApplyHost(&r, host.ListenerKey, value)
+	}
+	if err := u.apply(ctx, &r); err != nil || u.listener == nil {
+		return err
+	}
+	go u.listener.Serve(context.WithoutCancel(ctx))
+	if o.HTTP.Addr == "" { // otherwise the server does it
+		n.exportHosts(ctx)
+	}
+	u.follow(ctx, r, after)
+	return nil
+}
+
+// listen opens the listener and returns its record. Its key follows from the broker's secret, and so is in every backup.
+func (u *upHosts) listen(ctx context.Context, o *UpOptions, b *broker.Broker) ([]byte, error) {
+	certificate, key, err := host.NewCertificate("belfry up", b.Secret())
+	if err != nil {
+		return nil, err
+	}
+	pair, err := tls.X509KeyPair([]byte(certificate), []byte(key))
+	if err != nil {
+		return nil, err
+	}
+	if u.listener, err = b.ListenForHosts(ctx, broker.HostsOptions{Listen: o.Hosts.Listen, Certificate: pair, Identify: host.FingerprintOf}); err != nil {
+		// With the cause's type, the advice would be about --listen.
+		return nil, fmt.Errorf("listening for hosts: %s; choose another --hosts-listen", err.Error())
+	}
+	u.n.stack.push("listener for hosts", func(context.Context) error { return u.listener.Close() })
+	addresses, err := o.Hosts.addresses(u.listener.Addr(), o.Host)
+	if err != nil {
+		return nil, err
+	}
+	o.Log.Info("listening for hosts", "addr", u.listener.Addr().String(), "advertised", addresses)
+	return topic.EncodeListener(host.Listener{Addresses: addresses, Certificate: certificate, Clusters: o.Clusters})
+}
+
+// follow applies each change of the records after an offset. It also applies them once a second, for
+// hosts that expire, and to repeat what has failed.
+func (u *upHosts) follow(ctx context.Context, r host.Registry, after map[int32]int64) {
+	records := make(chan *kgo.Record)
+	u.n.roles.start(ctx, "records of hosts", func(ctx context.Context) error {
+		for ctx.Err() == nil {
+			err := kafka.Follow(ctx, u.n.Kafka, u.n.Names.Access(), maps.Clone(after), kafka.ReadCommitted, func(record *kgo.Record) error {
+				select {
+				case records <- record:
+					after[record.Partition] = record.Offset + 1
+				case <-ctx.Done():
+				}
+				return nil
+			})
+			if pause(ctx, untilFollowing) {
+				u.n.Log.Warn("following the hosts failed; trying again", "error", err)
+			}
+		}
+		return ctx.Err()
+	})
+	u.n.roles.start(ctx, "hosts", func(ctx context.Context) error {
+		for {
+			select {
+			case <-ctx.Done():
+				return ctx.Err()
+			case record := <-records:
+				topic.ApplyHost(&r, string(record.Key), record.Value)
+			case <-time.After(time.Second):
+			}
+			if err := u.apply(ctx, &r); err != nil && ctx.Err() == nil {
+				u.n.Log.Warn("changing the users of hosts failed; trying again", "error", err)
+			}
+		}
+	})
+}
+
+func (u *upHosts) apply(ctx context.Context, r *host.Registry) (err error) {
+	u.workers.leaveToHosts(r.Clusters())
+	now, hosts, said, wanted := time.Now(), map[string]broker.Host{}, map[string]string{}, map[string]bool{}
+	for _, h := range r.Hosts {
+		what, remedy := r.Problem(&h, now)
+		if said[h.Name] = what; what != "" && what != u.said[h.Name] {
+			u.n.Log.Warn("a host needs attention", "what", what, "do", remedy)
+		}
+		known := broker.Host{Name: h.Name, User: h.User, Addresses: h.Addresses}
+		known.Groups, known.Transactions = kafka.Coordinated(kafka.WorkerRights(u.n.Names, h.Cluster))
+		if h.Expired(now) {
+			known.Refusal = what + "; where Belfry runs: " + remedy
+		}
+		hosts[h.Certificate], wanted[h.User] = known, true
+	}
+	if u.said = said; u.listener == nil {
+		return nil
+	}
+	u.listener.Set(hosts)
+	for user, mechanism := range u.users {
+		if !wanted[user] {
+			if err := u.n.admin.DeleteUser(ctx, mechanism, user); err != nil {
+				return err
+			}
+			delete(u.users, user)
+		}
+	}
+	for _, h := range r.Hosts {
+		if u.users[h.User] == "" && h.Certificate != "" {
+			err = errors.Join(err, u.createUser(ctx, &h))
+		}
+	}
+	return err
+}
+
+func (u *upHosts) createUser(ctx context.Context, h *host.Host) error {
+	rights, err := kafka.HostRights(u.n.Names, h)
+	if err == nil {
+		err = u.n.admin.Grant(ctx, "User:"+h.User, rights)
+	}
+	if err == nil {
+		err = u.n.admin.CreateUser(ctx, h.Mechanism, h.User, h.Certificate)
+	}
+	if err != nil {
+		return fmt.Errorf("host %s: %w", h.Name, err)
+	}
+	u.users[h.User] = h.Mechanism
+	return nil
+}
+
+// leaveToHosts stops the workers of clusters that have hosts, unless the options name the clusters. They do
+// not start again in this process, so that removing a host and adding it again runs none of its jobs here.
+func (w *upWorkers) leaveToHosts(clusters []string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, c := range clusters {
+		if w.ofHosts[c] || w.stopped || len(w.o.Clusters) > 0 {
+			continue
+		}
+		w.ofHosts[c] = true
+		w.n.Log.Info("up runs no jobs of a cluster that has hosts, unless --clusters names it", "cluster", c)
+		if stop := w.running[c]; stop != nil {
+			stopped := make(chan error, 1)
+			w.running[c] = func(context.Context) error { return <-stopped }
+			go func() {
+				limit, cancel := context.WithTimeout(context.Background(), w.o.Drain+stopMargin)
+				defer cancel()
+				stopped <- stop(limit)
+			}()
+		}
+	}
+}
+
+func (w *upWorkers) leftToHosts(cluster string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.ofHosts[cluster]
+}

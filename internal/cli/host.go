@@ -1,0 +1,173 @@
+package cli
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/mutate"
+	"github.com/belfry-cron/belfry/internal/cli/render"
+	"github.com/belfry-cron/belfry/internal/core/host"
+	"github.com/belfry-cron/belfry/internal/core/member"
+)
+
+type hostCmd struct {
+	Add    hostAddCmd    `cmd:"" help:"Let a host join, and print its join file."`
+	List   hostListCmd   `cmd:"" help:"List the hosts that have joined."`
+	Renew  hostRenewCmd  `cmd:"" help:"Extend the join files of hosts of \"belfry up\"."`
+	Remove hostRemoveCmd `cmd:"" help:"End the access of a host."`
+}
+
+// changeHosts connects to Kafka and calls change.
+func (c *connection) changeHosts(ctx context.Context, s *session, change func(*connected, *mutate.Hosts) error) error {
+	k, err := c.connect(ctx, s)
+	if err != nil {
+		return err
+	}
+	defer k.Close()
+	hosts, err := mutate.New(mutate.Options{Topics: &k.Topics}).Hosts(ctx, localPrincipal())
+	if err != nil {
+		return err
+	}
+	return change(k, hosts)
+}
+
+type hostListCmd struct {
+	connection
+	answer
+}
+
+func (hostListCmd) Help() string {
+	return "A host is live while its worker sends heartbeats, and otherwise down or expired. Join files cannot be shown again.\n\n" +
+		"Examples:\n\n    belfry host list\n    belfry host list -o json"
+}
+
+// listedHost is a line of `belfry host list`.
+type listedHost struct {
+	Name      string            `json:"name"`
+	Cluster   string            `json:"cluster"`
+	State     string            `json:"state"`
+	Live      bool              `json:"live"`
+	SeenAt    time.Time         `json:"seen_at,omitzero"`
+	Labels    map[string]string `json:"labels,omitempty"`
+	User      string            `json:"user"`
+	Addresses []string          `json:"addresses"`
+	MadeAt    time.Time         `json:"made_at"`
+	MadeBy    string            `json:"made_by"`
+	EndsAt    time.Time         `json:"ends_at,omitzero"`
+	Problem   string            `json:"wrong,omitempty"`
+	Remedy    string            `json:"do,omitempty"`
+}
+
+func listHosts(r *host.Registry, members []member.Listed, now time.Time) []listedHost {
+	all := []listedHost{}
+	for _, h := range r.Sorted() {
+		l := listedHost{Name: h.Name, Cluster: h.Cluster, State: "down", User: h.User, Addresses: h.Addresses, MadeAt: h.MadeAt, MadeBy: h.MadeBy, EndsAt: h.EndsAt}
+		if i := slices.IndexFunc(members, func(m member.Listed) bool { return m.ID == h.Name }); i >= 0 {
+			l.Live, l.SeenAt, l.Labels = members[i].Status == member.StatusLive, members[i].At, members[i].Labels
+		}
+		if h.Expired(now) {
+			l.State = "expired"
+		} else if l.Live {
+			l.State = "live"
+		}
+		l.Problem, l.Remedy = r.Problem(&h, now)
+		all = append(all, l)
+	}
+	return all
+}
+
+// Run lists hosts.
+func (c *hostListCmd) Run(ctx context.Context, s *session) error {
+	k, err := c.connect(ctx, s)
+	if err != nil {
+		return err
+	}
+	defer k.Close()
+	r, err := k.Hosts(ctx)
+	if err != nil {
+		return err
+	}
+	roster, err := k.Members(ctx, admin.MemberFilter{All: true})
+	if err != nil {
+		return err
+	}
+	all := listHosts(&r, roster.Members, time.Now())
+	if c.Output == "json" {
+		return s.asJSON(all)
+	}
+	t := render.NewTable("HOST", "CLUSTER", "STATE", "ADDED", "BY", "EXPIRES")
+	t.Minor("BY", "ADDED")
+	for _, h := range all {
+		var ends any = "never"
+		if !h.EndsAt.IsZero() {
+			ends = h.EndsAt
+		}
+		t.Add(h.Name, h.Cluster, h.State, h.MadeAt, h.MadeBy, ends)
+	}
+	err = s.table(t, `no host has joined; "belfry host add NAME --cluster NAME > FILE" adds one`)
+	for _, h := range all {
+		if h.Problem != "" {
+			s.note("%s; do: %s", h.Problem, h.Remedy)
+		}
+	}
+	return err
+}
+
+type hostRenewCmd struct {
+	connection
+	Names   []string `arg:"" name:"host" help:"Names of the hosts."`
+	Expires string   `placeholder:"TIME" help:"How long the files are valid from now on, such as 90d, or never (default 365d)."`
+}
+
+func (hostRenewCmd) Help() string {
+	return "The hosts keep their files, also expired ones, and their workers go on. For a new key, use \"belfry host add --replace\".\n\n" +
+		"Examples:\n\n    belfry host renew web1 web2"
+}
+
+// Run renews hosts.
+func (c *hostRenewCmd) Run(ctx context.Context, s *session) error {
+	endsAt, err := joinFileEnd(c.Expires)
+	if err != nil {
+		return usageError(err)
+	}
+	return c.changeHosts(ctx, s, func(_ *connected, hosts *mutate.Hosts) error {
+		for _, name := range c.Names {
+			if err := hosts.Renew(ctx, name, endsAt); err != nil {
+				return err
+			}
+			s.printf("the join file of host %s is valid %s\n", name, until(endsAt))
+		}
+		return nil
+	})
+}
+
+type hostRemoveCmd struct {
+	connection
+	Name     string `arg:"" name:"host" help:"Name of the host."`
+	KeepUser bool   `help:"On a Kafka, leave the host's user and ACLs to its administrator."`
+}
+
+func (hostRemoveCmd) Help() string {
+	return "It acts at once, also on open connections. Runs that the host has started count as lost, so stop its worker first if you can.\n\n" +
+		"Examples:\n\n    belfry host remove web1"
+}
+
+// Run removes a host.
+func (c *hostRemoveCmd) Run(ctx context.Context, s *session) error {
+	return c.changeHosts(ctx, s, func(_ *connected, hosts *mutate.Hosts) error {
+		h, err := hosts.Remove(ctx, c.Name, c.KeepUser)
+		if err != nil {
+			return err
+		}
+		s.printf("host %s is removed\n", h.Name)
+		switch l := hosts.Registry.Listener; {
+		case h.Certificate == "" && (c.KeepUser || h.External):
+			s.note("its Kafka user %s is left to Kafka's administrator", h.User)
+		case h.Certificate != "" && (l == nil || len(l.Clusters) == 0) && !slices.Contains(hosts.Registry.Clusters(), h.Cluster):
+			s.note(`%s has no host any more; from its next start, "belfry up" runs the jobs of that cluster itself`, h.Cluster)
+		}
+		return nil
+	})
+}

@@ -1,0 +1,143 @@
+package host
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+)
+
+const (
+	// MaxOnUp and Max limit the hosts of a `belfry up` and of a Kafka.
+	MaxOnUp, Max = 64, 1000
+	// MaxAddresses limits the addresses in a join file.
+	MaxAddresses = 32
+	// MaxTopics limits the topics to which a host may send messages.
+	MaxTopics = 100
+	// WarnBefore is how long before its end a host's access is reported.
+	WarnBefore = 30 * 24 * time.Hour
+
+	// KeyPrefix and the name are the key of a Host in the access topic. IDs of tokens never begin with a tilde.
+	KeyPrefix = "~host/"
+	// ListenerKey is the key of the Listener.
+	ListenerKey = "~hosts-listener"
+	// UserPrefix begins the names of the Kafka users that Belfry makes for hosts.
+	UserPrefix = "belfry-host."
+	// Label is the label of a joined worker that has the name of its host.
+	Label = "host"
+)
+
+// Host is the record of a host that has joined. It contains no secret.
+type Host struct {
+	V       int    `json:"v"`
+	Name    string `json:"name"`
+	Cluster string `json:"cluster"`
+	// User is its Kafka user. Each join file gets a new one, because Kafka would give the rights of a
+	// name that is used again to the open connections of the earlier file.
+	User string `json:"user"`
+	// Mechanism is the kind of SCRAM. External says that somebody else has made the user.
+	Mechanism string `json:"mechanism"`
+	External  bool   `json:"external,omitzero"`
+	// Addresses are those in its join file.
+	Addresses []string `json:"addresses"`
+	// Topics are the patterns of the topics to which its jobs may send messages.
+	Topics []string `json:"topics,omitempty"`
+	// Certificate and Trusts are the fingerprints of its certificate and the listener's. Only hosts
+	// of `belfry up` have them.
+	Certificate string `json:"certificate,omitempty"`
+	Trusts      string `json:"trusts,omitempty"`
+
+	MadeAt time.Time `json:"made_at"`
+	MadeBy string    `json:"made_by"`
+	// EndsAt is when `belfry up` stops accepting it, or when a CA certificate in its file expires. Zero means never.
+	EndsAt time.Time `json:"ends_at,omitzero"`
+
+	Unknown map[string]any `json:",embed"`
+}
+
+// Expired reports whether the host's access has ended.
+func (h *Host) Expired(now time.Time) bool { return !h.EndsAt.IsZero() && !now.Before(h.EndsAt) }
+
+// ReplaceCommand returns the command that gives a host a new join file.
+func ReplaceCommand(name, cluster string) string {
+	return fmt.Sprintf("belfry host add %[1]s --cluster %[2]s --replace > %[1]s.join", name, cluster)
+}
+
+// Listener is the record that `belfry up` keeps while it has --hosts-listen.
+type Listener struct {
+	V         int      `json:"v"`
+	Addresses []string `json:"addresses"`
+	// Certificate is in PEM.
+	Certificate string `json:"certificate"`
+	// Clusters are those that up's own workers serve in spite of hosts.
+	Clusters []string `json:"clusters,omitempty"`
+}
+
+// Registry is what the access topic says about hosts.
+type Registry struct {
+	Hosts    map[string]Host // by name
+	Listener *Listener       // nil if there is none
+}
+
+// IsKey reports whether a record of the access topic belongs to the Registry.
+func IsKey(key string) bool { return key == ListenerKey || strings.HasPrefix(key, KeyPrefix) }
+
+// Sorted returns the hosts by name.
+func (r *Registry) Sorted() []Host {
+	return slices.SortedFunc(maps.Values(r.Hosts), func(a, b Host) int { return cmp.Compare(a.Name, b.Name) })
+}
+
+// Clusters returns the clusters that have hosts, sorted.
+func (r *Registry) Clusters() (all []string) {
+	for _, h := range r.Hosts {
+		all = append(all, h.Cluster)
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// CheckRoom returns an error if no further host may join.
+func (r *Registry) CheckRoom() error {
+	switch {
+	case r.Listener != nil && len(r.Hosts) >= MaxOnUp:
+		return fmt.Errorf(`"belfry up" takes at most %d hosts; remove one, or go to a Kafka with "belfry move" (docs/hosts.md)`, MaxOnUp)
+	case len(r.Hosts) >= Max:
+		return fmt.Errorf("at most %d hosts can join; remove one", Max)
+	}
+	return nil
+}
+
+// Problem says why a host cannot connect, or soon cannot, and what to do. Both are empty if all is well.
+func (r *Registry) Problem(h *Host, now time.Time) (what, remedy string) {
+	onUp, replace := h.Certificate != "", ReplaceCommand(h.Name, h.Cluster)
+	switch {
+	case onUp && r.Listener == nil:
+		return "host " + h.Name + " cannot connect, because nothing listens for hosts", `start "belfry up" with --hosts-listen, or: belfry host remove ` + h.Name
+	case onUp && h.Trusts != Fingerprint(r.Listener.Certificate):
+		return "host " + h.Name + ` does not trust "belfry up" since the secret of the data folder has changed`, replace
+	case !h.Expired(now.Add(WarnBefore)):
+		return "", ""
+	}
+	ends := " expires at "
+	if h.Expired(now) {
+		ends = " expired at "
+	}
+	if ends += h.EndsAt.UTC().Format(time.RFC3339); onUp {
+		return "the join file of host " + h.Name + ends, "belfry host renew " + h.Name
+	}
+	return "a CA certificate in the join file of host " + h.Name + ends, "with the new --tls-ca: " + replace
+}
+
+// CheckName returns an error unless a host may have the name. It becomes that of a worker, and a label's value.
+func CheckName(name string) error {
+	if !regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$`).MatchString(name) {
+		return fmt.Errorf("%.80q is no name for a host: use up to 63 letters and digits, with . _ - between them", name)
+	}
+	if name == "up" || strings.HasPrefix(name, "up-") {
+		return fmt.Errorf(`%q is no name for a host: up and up-… are the members of "belfry up"`, name)
+	}
+	return nil
+}

@@ -1,0 +1,73 @@
+package topic
+
+import (
+	"strings"
+
+	"github.com/belfry-cron/belfry/internal/core/host"
+)
+
+// EncodeHost returns the value of a host's record in the access topic. It refuses what DecodeHost would.
+func EncodeHost(h host.Host) ([]byte, error) {
+	h.V, h.MadeBy = Version, cut(h.MadeBy, maxWho)
+	value, err := encode(h)
+	if err == nil {
+		_, err = DecodeHost(value)
+	}
+	return value, err
+}
+
+// DecodeHost reads a host's record.
+func DecodeHost(value []byte) (host.Host, error) {
+	var h host.Host
+	if err := decode(value, &h, &h.V); err != nil {
+		return host.Host{}, err
+	}
+	var b bounds
+	b.plain("name", h.Name, maxID)
+	b.plain("cluster", h.Cluster, maxWho)
+	b.text("user", h.User, maxWho)
+	b.plain("mechanism", h.Mechanism, maxWord)
+	b.number("the number of addresses", int64(len(h.Addresses)), 1, host.MaxAddresses)
+	for _, a := range h.Addresses {
+		b.plain("addresses", a, maxWho)
+	}
+	b.length("topics", len(h.Topics), host.MaxTopics)
+	for _, t := range h.Topics {
+		b.text("topics", t, maxWho)
+	}
+	b.plain("certificate", h.Certificate, maxKey)
+	b.plain("trusts", h.Trusts, maxKey)
+	b.instant("made_at", h.MadeAt)
+	b.text("made_by", h.MadeBy, maxWho)
+	b.unknown(h.Unknown)
+	if err := within(&b, value, &h); err != nil {
+		return host.Host{}, err
+	}
+	return h, nil
+}
+
+// EncodeListener returns the value of the record with host.ListenerKey.
+func EncodeListener(l host.Listener) ([]byte, error) {
+	l.V = Version
+	return encode(l)
+}
+
+// ApplyHost folds a record of the access topic into r. An unreadable record removes the host that it replaces.
+func ApplyHost(r *host.Registry, key string, value []byte) {
+	if key == host.ListenerKey {
+		if r.Listener = new(host.Listener); decode(value, r.Listener, &r.Listener.V) != nil {
+			r.Listener = nil
+		}
+	}
+	name, ok := strings.CutPrefix(key, host.KeyPrefix)
+	if !ok {
+		return
+	}
+	if r.Hosts == nil {
+		r.Hosts = map[string]host.Host{}
+	}
+	delete(r.Hosts, name)
+	if h, err := DecodeHost(value); err == nil && h.Name == name {
+		r.Hosts[name] = h
+	}
+}
