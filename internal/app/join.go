@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -94,7 +95,10 @@ func joinRefusal(f *host.File, err error) error {
 	return fmt.Errorf("%s refuses the join file: host %s was removed, has got a newer file, or belongs to another Kafka: %s\n%s", at, f.Name, err.Error(), replace)
 }
 
-// failWhenRefused fails when the join file no longer works. The worker alone would take that for an outage.
+// errRestored ends a worker whose clients would go on asking for the topics that they knew.
+var errRestored = errors.New("the topics were restored from a backup or made anew; start the worker again, as its systemd unit does")
+
+// failWhenRefused fails when the join file no longer works, or leads to other topics. The worker alone would take that for an outage.
 func (n *process) failWhenRefused(ctx context.Context, f *host.File) error {
 	o := n.Kafka
 	o.Log = nil
@@ -103,8 +107,13 @@ func (n *process) failWhenRefused(ctx context.Context, f *host.File) error {
 		return err
 	}
 	defer cl.Close()
-	for wait, refusals := accessEvery, 0; pause(ctx, wait); {
-		refusal := joinRefusal(f, kafka.CheckAccess(ctx, cl, n.Names.Runs(f.Cluster)))
+	var first, none [16]byte
+	for wait, refusals := time.Duration(0), 0; pause(ctx, wait); {
+		id, err := kafka.TopicID(ctx, cl, n.Names.Runs(f.Cluster))
+		refusal := joinRefusal(f, err)
+		if first = cmp.Or(first, id); id != none && id != first {
+			refusal = errRestored
+		}
 		if wait, refusals = time.Second, refusals+1; refusal == nil {
 			wait, refusals = accessEvery, 0
 		}

@@ -32,7 +32,7 @@ func (c *restoreCmd) Run(ctx context.Context, s *session) error {
 	case c.Output == "json":
 		return s.asJSON(done)
 	}
-	s.printf("%s has the data as of %s. Later changes are undone: check edits, deletions, pauses and revoked tokens.\n", c.Dir, render.When(done.At))
+	s.printf("%s has the data as of %s. Later changes are undone: check edits, deletions, pauses, removed hosts and revoked tokens.\n", c.Dir, render.When(done.At))
 	s.listCancelled(done.Cancelled)
 	s.printf("Dropped requests: %d. Cancelled backfills: %d.\n", done.Requests, done.Backfills)
 	s.printf("The due times from then to %s may have run, so they are not caught up; \"belfry backfill\" runs those that you miss.\n", render.When(done.ResetAt))

@@ -38,13 +38,22 @@ func (t TLS) verifyPin(s tls.ConnectionState) error {
 
 // CheckAccess returns nil if a broker lets the client log in and see a topic, which need not exist.
 func CheckAccess(ctx context.Context, cl *kgo.Client, name string) error {
+	_, err := TopicID(ctx, cl, name)
+	return err
+}
+
+// TopicID is like CheckAccess, and returns the topic's ID. That is zero if there is no such topic, and before Kafka 2.8.
+func TopicID(ctx context.Context, cl *kgo.Client, name string) (id [16]byte, err error) {
 	req := kmsg.NewPtrMetadataRequest()
 	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &name}}
 	resp, err := req.RequestWith(ctx, cl)
-	if err == nil && len(resp.Topics) == 1 && resp.Topics[0].ErrorCode == kerr.TopicAuthorizationFailed.Code {
-		return kerr.TopicAuthorizationFailed
+	if err != nil || len(resp.Topics) != 1 {
+		return id, err
 	}
-	return err
+	if resp.Topics[0].ErrorCode == kerr.TopicAuthorizationFailed.Code {
+		return id, kerr.TopicAuthorizationFailed
+	}
+	return resp.Topics[0].TopicID, nil
 }
 
 // CertificateRefused reports whether the server has answered the client's certificate with TLS's alert

@@ -1,0 +1,3 @@
+// Package hosts follows docs/hosts.md with three hosts in network namespaces, once with `belfry up`
+// and once with a real Kafka. `make test-hosts` runs it, as root.
+package hosts
