@@ -215,7 +215,7 @@ func TestAcceptingGoesOnAfterErrors(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	broken := &failing{Listener: l, err: &net.OpError{Op: "accept", Err: syscall.EMFILE}}
 	f := newFront(broken, "", Options{Registry: reg, limits: defaultLimits(), Log: slog.New(slog.DiscardHandler)})
-	go f.run()
+	go f.run(f.listener, f.enter)
 	t.Cleanup(func() { require.NoError(t, f.Close()) })
 	eventually(t, "three errors are counted", func() bool { return counted(t, reg, "belfry_broker_accept_errors_total") >= 3 })
 	require.False(t, f.accepting.Load())
