@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/lock"
+	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -170,7 +171,11 @@ func (s *Shard) publishGrants(l *shardJob, now time.Time) {
 	}
 	state := *l.st.Lock
 	var told lock.Queue
-	state.Queue, told = state.Queue.Grant(l.st.Fence)
+	if from := s.grantsFrom(); now.Before(from) {
+		state.RepeatAt = from
+	} else {
+		state.Queue, told = state.Queue.Grant(l.st.Fence)
+	}
 	l.st.Fence += int64(len(told))
 	if !now.Before(state.RepeatAt) {
 		told, state.RepeatAt = state.Queue.Holders(), now.Add(retryEvery).UTC()
@@ -183,4 +188,15 @@ func (s *Shard) publishGrants(l *shardJob, now time.Time) {
 	}
 	s.write(l)
 	s.scheduleWake(l)
+}
+
+// grantsFrom returns when the holders have ended of which a restore or a salvage has left no record.
+// Their workers were cut off, and kill them as in any other outage.
+func (s *Shard) grantsFrom() (from time.Time) {
+	for _, g := range s.gaps {
+		if g.Reason == run.ReasonRestored || g.Reason == run.ReasonSalvaged {
+			from = latest(from, g.To.Add(member.WorkerGone*member.SchedulerEvery))
+		}
+	}
+	return from
 }

@@ -167,6 +167,8 @@ func (p *player) play() {
 		p.settle()
 	case "lose":
 		p.inFlight, p.holding = nil, false
+	case "restored":
+		p.core.SetGaps(run.Gaps{{To: p.now, Reason: run.ReasonRestored}})
 	case "takeover":
 		p.takeOver()
 	case "state":
