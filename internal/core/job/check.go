@@ -170,7 +170,11 @@ func (c *checker) cluster(name string) {
 		return
 	}
 	if c.clusters != nil && !slices.Contains(c.clusters, name) {
-		c.fail("cluster", fmt.Sprintf("there is no cluster %q", name), didYouMean(name, c.clusters))
+		hint := didYouMean(name, c.clusters)
+		if nearest(name, c.clusters) == "" {
+			hint += "; list others beside jobs, as in clusters: [web, db]"
+		}
+		c.fail("cluster", fmt.Sprintf("there is no cluster %q", name), hint)
 		return
 	}
 	if message, hint := checkClusterName(name, nil); message != "" {

@@ -2,6 +2,7 @@ package run
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -48,7 +49,7 @@ type HostCount struct {
 // Add counts a host. It does not change what copies of c share.
 func (c *HostCount) Add(host string) {
 	if c.Count++; len(c.Names) < MaxNamedHosts {
-		c.Names = append(c.Names[:len(c.Names):len(c.Names)], host)
+		c.Names = append(slices.Clip(c.Names), host)
 	}
 }
 

@@ -70,7 +70,7 @@ func (s *Shard) whyNoHosts(j *shardJob, a *Active) string {
 	return run.Detailed(run.ReasonNoWorker, "all hosts of the job were removed")
 }
 
-// fanOut makes a a parent. r is what it would have been dispatched as.
+// fanOut turns a into a parent. r is what it would have been dispatched as.
 func (s *Shard) fanOut(j *shardJob, a *Active, r *run.Run, envNames []string, now time.Time) {
 	s.write(j)
 	s.updateRoster(j, now)
