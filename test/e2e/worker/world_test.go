@@ -237,15 +237,17 @@ func (w *world) awaitEvent(id run.ID, kind run.EventType) written {
 	return *found
 }
 
-// heartbeats returns the heartbeats of a member, in the order of the log.
+// heartbeats returns the heartbeats of a member in the first lane, in the order of the log.
 func (w *world) heartbeats(name string) (all []member.Heartbeat, stored []time.Time) {
 	w.t.Helper()
 	w.read(w.names.Members(), func(r *kgo.Record) {
 		if string(r.Key) == w.id(name) {
 			b, err := topic.DecodeHeartbeat(r.Value)
 			require.NoError(w.t, err, "%s", r.Value)
-			require.Zero(w.t, r.Partition)
-			all, stored = append(all, b), append(stored, r.Timestamp)
+			require.Less(w.t, int(r.Partition), max(b.Lanes, 1), "a heartbeat outside the lanes that it names")
+			if r.Partition == 0 {
+				all, stored = append(all, b), append(stored, r.Timestamp)
+			}
 		}
 	})
 	return all, stored
