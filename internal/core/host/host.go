@@ -11,8 +11,10 @@ import (
 )
 
 const (
-	// MaxOnUp and Max limit the hosts of a `belfry up` and of a Kafka.
-	MaxOnUp, Max = 64, 1000
+	// MaxOnUp limits the hosts of a `belfry up`.
+	MaxOnUp = 64
+	// Max limits the hosts of a Kafka.
+	Max = 1000
 	// MaxAddresses limits the addresses in a join file.
 	MaxAddresses = 32
 	// MaxTopics limits the topics to which a host may send messages.
