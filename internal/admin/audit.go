@@ -34,6 +34,8 @@ func AuditWords(r *audit.Record) string {
 		return "discarded"
 	case audit.RunMarkSucceeded:
 		return "marked as succeeded"
+	case audit.JobRemoveHost:
+		return "removed a host"
 	case audit.TokenMake:
 		return "created a token"
 	case audit.TokenRevoke:

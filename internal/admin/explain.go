@@ -69,6 +69,8 @@ type Verdict struct {
 	Fate Fate `json:"fate"`
 	// Wait is set if the run has not started.
 	Wait *Wait `json:"wait,omitempty"`
+	// Hosts has the children of the run, if the span is a single instant.
+	Hosts []WaitingRun `json:"hosts,omitempty" doc:"The run on each host, if from and to are the same instant."`
 	// Gap is set if a restore, a salvage or a move has left no events of that time.
 	Gap *run.Gap `json:"gap,omitempty"`
 

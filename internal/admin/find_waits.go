@@ -58,8 +58,13 @@ func ReadSituation(ctx context.Context, from Reader, now time.Time, failed *erro
 			*failed = cmp.Or(*failed, err)
 			return roster.Members
 		}),
+		Locks: sync.OnceValue(func() []Lock {
+			status, err := from.Status(ctx)
+			*failed = cmp.Or(*failed, err)
+			return status.Locks
+		}),
 		Running: sync.OnceValue(func() []ledger.Run {
-			list, err := from.Runs(ctx, RunFilter{States: []run.State{run.StateStarted}, Since: now})
+			list, err := from.Runs(ctx, RunFilter{States: []run.State{run.StateStarted}, Since: now, Host: AllHosts})
 			*failed = cmp.Or(*failed, err)
 			return slices.SortedFunc(slices.Values(list.Runs), OldestFirst)
 		}),

@@ -79,7 +79,11 @@ func FailuresInRow(results []RunResult, lastSucceeded bool) (n int) {
 
 // StartBy returns when a run that has not started should do so. Its job is late from LateAfter later.
 // One that waits for its needs, or for its turn in a backfill, has until its needs_timeout.
+// One that waits for a lock or for its turn among hosts is not late, and a host that is down is reported as such.
 func StartBy(r *ledger.Run) time.Time {
+	if run.AwaitsTurn(r.Reason) || r.Reason == run.ReasonHostDown {
+		return r.Due.AddDate(100, 0, 0)
+	}
 	if r.AwaitsNeeds() || r.AwaitsTurn() && r.Backfill != "" {
 		return r.NeedsUntil
 	}
@@ -109,7 +113,7 @@ func (j *JobState) Failing() bool {
 
 func failed(s run.State) bool { return StateWord(s) == string(PhaseFailed) }
 
-// Judge sets Failed, Blocked, Late and LastSuccess from the job's state in its shard. c is the compiler
+// Judge sets Failed, Blocked, Hosts, Late and LastSuccess from the job's state in its shard. c is the compiler
 // of NewJobStatus.
 func (j *JobState) Judge(c *job.Compiler, st *shard.JobState, now time.Time) {
 	results, lastSucceeded := make([]RunResult, 0, len(st.Recent)), false
@@ -125,6 +129,9 @@ func (j *JobState) Judge(c *job.Compiler, st *shard.JobState, now time.Time) {
 		}
 	}
 	j.Failed, j.Blocked = new(FailuresInRow(results, lastSucceeded) > 0), st.Links.Blocked()
+	if st.Roster != nil {
+		j.Hosts = st.Roster.Hosts
+	}
 	limit := now.Add(-LateAfter)
 	j.Late = slices.ContainsFunc(Unfinished(st), func(r ledger.Run) bool { return r.State != run.StateStarted && StartBy(&r).Before(limit) }) ||
 		!j.Next.IsZero() && j.Job.Job.Follows() == "" && j.undecided(c, st, limit)
@@ -136,7 +143,7 @@ func Unfinished(st *shard.JobState) []ledger.Run {
 	var runs []ledger.Run
 	for _, a := range st.Active {
 		r := ledger.Run{
-			ID: a.ID, Job: st.Job, Due: a.Due, State: a.State, Cluster: a.Cluster, NotBefore: a.NotBefore, Reason: a.Waits,
+			ID: a.ID, Job: st.Job, Due: a.Due, State: a.State, Cluster: a.Cluster, NotBefore: a.NotBefore, Reason: a.Waits, Parent: a.Parent, Host: a.Host,
 			Attempts: []ledger.Attempt{{Number: a.Attempt, State: a.State, Worker: a.Holder}},
 		}
 		if a.Yields && a.State == run.StateWaiting {
@@ -172,7 +179,7 @@ func (j *JobState) undecided(c *job.Compiler, st *shard.JobState, limit time.Tim
 // Running returns the number of runs that have started and not ended.
 func (j *JobState) Running() (n int) {
 	for i := range j.Active {
-		if j.Active[i].State == run.StateStarted {
+		if j.Active[i].State == run.StateStarted && !j.Active[i].IsChild() {
 			n++
 		}
 	}

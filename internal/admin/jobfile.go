@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -83,6 +84,22 @@ func (f ExportFile) YAML() string {
 		return "jobs: []\n"
 	}
 	return f.Head + "jobs:\n" + strings.Join(f.Entries, "\n")
+}
+
+// UnifyPermits gives all jobs of a lock the lowest of their numbers of permits, so that they fit into one
+// file. It returns that number for each lock about which they disagreed.
+func UnifyPermits(jobs []job.Job) map[string]int {
+	lowest, lowered := map[string]int{}, map[string]int{}
+	for i := range jobs {
+		j := &jobs[i]
+		lowest[j.Lock] = min(cmp.Or(lowest[j.Lock], j.LockPermits), j.LockPermits)
+	}
+	for i := range jobs {
+		if j := &jobs[i]; j.LockPermits != lowest[j.Lock] {
+			j.LockPermits, lowered[j.Lock] = lowest[j.Lock], lowest[j.Lock]
+		}
+	}
+	return lowered
 }
 
 // RenameCalendars gives different calendars different names, so that the jobs fit into one file. Each job

@@ -53,6 +53,7 @@ type JobState struct {
 	JobStatus
 	Active []shard.Active `json:"active,omitempty"`
 	Last   *shard.Summary `json:"last,omitempty"`
+	Hosts  []shard.Host   `json:"hosts,omitempty" doc:"The hosts of a job with each."`
 	// Wait is that of its earliest run whose phase is waiting, or nil.
 	Wait *Wait `json:"wait,omitempty"`
 
@@ -79,6 +80,8 @@ func (j *JobState) Phase(now time.Time) Phase {
 type JobStates struct {
 	Jobs     []JobState `json:"jobs"`
 	Unlisted int        `json:"unlisted"`
+	// Locks are not sent by a server, whose Status has them.
+	Locks []Lock `json:"-"`
 }
 
 // JobSet is the content of job files.

@@ -16,6 +16,7 @@ type Receipt struct {
 	EnvNames []string `json:"env_names,omitempty" doc:"Names of the variables that the new run has of its own."`
 	// Params are those of a new run or backfill.
 	Params map[string]string `json:"params,omitempty" doc:"Values of the job's parameters, including defaults."`
+	Hosts  []string          `json:"hosts,omitempty" doc:"The only hosts of the new run."`
 	// Downstream has the requests for the other jobs of a chain.
 	Downstream []Receipt `json:"downstream,omitempty" doc:"The runs of the downstream jobs."`
 	Chain      string    `json:"chain,omitempty" doc:"ID of the chain of a run with its downstream jobs."`
@@ -41,6 +42,8 @@ type RunOptions struct {
 	Env map[string]string
 	// Params are values for the parameters that the job declares.
 	Params map[string]string
+	// Hosts limits the run of a job with each to these hosts.
+	Hosts []string
 	NeedsOptions
 }
 

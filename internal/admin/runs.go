@@ -62,6 +62,8 @@ type RunFilter struct {
 	States []run.State // see ParseStates
 	Since  time.Time   // with an event at this time or later; see AllRunning
 	Limit  int         // maximum number, the newest ones
+	// Host selects the children on that host, or is AllHosts. Without it, children are left out.
+	Host string
 }
 
 // AllRunning reports whether the filter selects started runs whatever Since says. It does
@@ -86,6 +88,9 @@ func (f *RunFilter) Select(all []ledger.Run) RunList {
 	list := RunList{Runs: []ledger.Run{}, Known: len(all) > 0}
 	slices.SortFunc(all, ledger.NewestFirst)
 	for _, r := range all {
+		if r.Host != f.Host && f.Host != AllHosts {
+			continue
+		}
 		if (len(f.States) == 0 || slices.Contains(f.States, r.State)) && (f.Limit <= 0 || len(list.Runs) < f.Limit) {
 			list.Runs = append(list.Runs, r)
 		}

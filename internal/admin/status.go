@@ -29,6 +29,7 @@ type Status struct {
 
 	Problems []Problem    `json:"problems" doc:"What keeps jobs from running or changing, and workers from getting runs."`
 	Jobs     []JobTrouble `json:"jobs" doc:"The first 8 jobs of each condition."`
+	Locks    []Lock       `json:"locks,omitempty" doc:"The locks that are held."`
 }
 
 // MaxTroubled is how many jobs of each condition a Status lists.
@@ -47,7 +48,8 @@ type Counts struct {
 	Dead    int `json:"dead" doc:"Open dead letters of the last 24 hours."`
 	Hosts   int `json:"hosts_to_renew,omitzero" required:"false" doc:"Hosts whose join files do not work, or expire within 30 days."`
 
-	Unserved []string `json:"clusters_without_worker,omitempty"`
+	Unserved  []string `json:"clusters_without_worker,omitempty"`
+	HostsDown []string `json:"hosts_down,omitempty" doc:"Hosts that are down, and that a job with each expects."`
 }
 
 // Problem is a finding of package diagnosis.
@@ -110,6 +112,9 @@ func (c *Counts) clauses() (worse, warn []string) {
 	}
 	for _, cluster := range c.Unserved {
 		worse = append(worse, cluster+" has no worker")
+	}
+	if n := len(c.HostsDown); n > 0 {
+		warn = append(warn, fmt.Sprintf("%s %s down", counted(n, "host"), isOrAre(n)))
 	}
 	if c.Late > 0 {
 		warn = append(warn, fmt.Sprintf("%d %s late", c.Late, isOrAre(c.Late)))

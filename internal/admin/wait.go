@@ -28,11 +28,14 @@ const (
 	WaitSlot       WaitKind = "slot"
 	WaitResources  WaitKind = "resources"
 	WaitScheduler  WaitKind = "scheduler"
+	WaitLock       WaitKind = "lock"
+	WaitHost       WaitKind = "host"
+	WaitOtherHosts WaitKind = "other_hosts"
 )
 
 // Wait says what a run that has not started waits for.
 type Wait struct {
-	For WaitKind `json:"for" doc:"time, backoff, needs, blackout, earlier_run, worker, label, slot, resources or scheduler."`
+	For WaitKind `json:"for" doc:"time, backoff, needs, blackout, earlier_run, worker, label, slot, resources, scheduler, lock, host or other_hosts."`
 	// Text contains no time of day, so that it suits every time zone.
 	Text  string    `json:"text" doc:"The same in words, with the cause."`
 	Until time.Time `json:"until,omitzero" doc:"When the wait ends, if that is known."`
@@ -65,6 +68,8 @@ type Situation struct {
 	Running func() []ledger.Run
 	// Job returns the definition of a job, or nil.
 	Job func(name string) *job.Job
+	// Locks returns the locks that are held, as the reader may see them.
+	Locks func() []Lock
 }
 
 const (
@@ -79,6 +84,9 @@ const (
 func (s *Situation) WaitOf(r *ledger.Run) *Wait {
 	if phase := RunPhase(r, s.Now); phase != PhaseScheduled && phase != PhaseWaiting {
 		return nil
+	}
+	if run.BareReason(r.Reason) == run.ReasonLock {
+		return s.forLock(r)
 	}
 	if w := heldBack(r); w != nil {
 		return w
@@ -104,15 +112,17 @@ func (s *Situation) OldestWait(runs []ledger.Run) *Wait {
 		if RunPhase(&r, s.Now) != PhaseWaiting {
 			continue
 		}
-		if w := s.WaitOf(&r); w.For != WaitTime {
+		if w := s.WaitOf(&r); w.For != WaitTime && w.For != WaitOtherHosts {
 			return w
 		}
 	}
 	return nil
 }
 
-// OldestFirst orders runs by their due time, and then by their job.
-func OldestFirst(a, b ledger.Run) int { return cmp.Or(a.Due.Compare(b.Due), cmp.Compare(a.Job, b.Job)) }
+// OldestFirst orders runs by their due time, and then by their job and host.
+func OldestFirst(a, b ledger.Run) int {
+	return cmp.Or(a.Due.Compare(b.Due), cmp.Compare(a.Job, b.Job), cmp.Compare(a.Host, b.Host))
+}
 
 // heldBack returns the wait of a run that its shard keeps off the queues, or nil.
 func heldBack(r *ledger.Run) *Wait {
@@ -133,6 +143,12 @@ func heldBack(r *ledger.Run) *Wait {
 		return waitingFor(WaitEarlierRun, "an earlier run of the job to end")
 	case bare == run.ReasonReplaced:
 		return waitingFor(WaitEarlierRun, "the earlier run that it replaces to stop")
+	case bare == run.ReasonHostDown:
+		return waitingFor(WaitHost, "its host "+r.Host+", which is down")
+	case bare == run.ReasonHostBusy:
+		return waitingFor(WaitEarlierRun, "an earlier run on "+r.Host+" to end")
+	case bare == run.ReasonMaxParallel:
+		return waitingFor(WaitOtherHosts, "other hosts to end, because of max_parallel")
 	case run.HeldBack(bare):
 		return noWorker(reason)
 	}
@@ -233,11 +249,16 @@ func (s *Situation) onWorker(r *ledger.Run, id string) *Wait {
 // onQueue returns the wait of a due run that no worker holds. back may be nil.
 func (s *Situation) onQueue(r *ledger.Run, back *ledger.Note) *Wait {
 	workers := s.live(member.RoleWorker, r.Cluster)
+	if r.IsChild() {
+		if workers = slices.DeleteFunc(workers, func(w *member.Heartbeat) bool { return w.ID != r.Host }); len(workers) == 0 {
+			return waitingFor(WaitHost, "its host "+r.Host+", which does not answer")
+		}
+	}
 	if len(workers) == 0 {
 		return noWorker(run.ReasonNoWorker)
 	}
 	if j := s.Job(r.Job); j != nil {
-		need := member.NeedOf(&j.Action)
+		need := member.NeedOfJob(j)
 		if m := member.FindMismatch(workers, queueOf(r), need); m != nil {
 			return noWorker(m.String())
 		}
@@ -247,6 +268,8 @@ func (s *Situation) onQueue(r *ledger.Run, back *ledger.Note) *Wait {
 		return w
 	}
 	switch {
+	case r.IsChild():
+		return waitingFor(WaitWorker, r.Host+" to take it")
 	case back == nil:
 		return waitingFor(WaitWorker, "a worker of "+r.Cluster+" to take it")
 	case back.Reason == run.ReasonNoRoom:

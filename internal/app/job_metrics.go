@@ -31,7 +31,8 @@ type jobMetrics struct {
 	lastSuccess, nextDue, successWithin, failures *prometheus.GaugeVec
 	late, paused, running, runningFor, queued     *prometheus.GaugeVec
 	blocked                                       *prometheus.GaugeVec
-	leftOut, allBlocked                           prometheus.Gauge
+	locks                                         lockMetrics
+	leftOut, allBlocked, hostsDown                prometheus.Gauge
 }
 
 func newJobMetrics(reg prometheus.Registerer) *jobMetrics {
@@ -53,6 +54,8 @@ func newJobMetrics(reg prometheus.Registerer) *jobMetrics {
 		queued:        gauges(metric.Saturation, "belfry_job_queued_runs", "Runs of the job that are neither started nor ended."),
 		allBlocked:    k.Gauge(metric.Errors, "belfry_jobs_blocked", "Selected jobs with a due time that is blocked or lost by a need, including those that are not shown."),
 		leftOut:       k.Gauge(metric.Errors, "belfry_jobs_left_out", "Selected jobs that are not shown, because there are more than 5,000."),
+		hostsDown:     k.Gauge(metric.Errors, "belfry_hosts_down", "Hosts that are down, and that a job with each expects which is not paused."),
+		locks:         newLockMetrics(k),
 	}
 }
 
@@ -126,6 +129,12 @@ func jobMetricsHandler(db *history.DB, log *slog.Logger) http.Handler {
 // find shows the jobs that any of the patterns fits.
 func (m *jobMetrics) find(ctx context.Context, db *history.DB, patterns []string, cluster string) error {
 	now := time.Now()
+	down, locks, err := db.HostsAndLocks(ctx)
+	if err != nil {
+		return err
+	}
+	m.hostsDown.Set(float64(len(down)))
+	m.locks.set(locks, now)
 	shown := map[string]bool{}
 	for _, pattern := range patterns {
 		prefix, open := strings.CutSuffix(pattern, "*")

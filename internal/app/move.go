@@ -272,7 +272,11 @@ func (m *move) records(ctx context.Context, states []shard.JobState) ([]*kgo.Rec
 		}
 	}
 	for _, st := range states {
-		m.done.Runs += len(admin.Unfinished(&st))
+		for _, r := range admin.Unfinished(&st) {
+			if !r.IsChild() {
+				m.done.Runs++
+			}
+		}
 	}
 	for _, r := range tokens {
 		if !strings.HasPrefix(string(r.Key), "~") { // otherwise it ends a session

@@ -120,7 +120,7 @@ func (w *chainWatcher) show(ctx context.Context, status *chain.Status) error {
 			case r.Started && status.Kind == chain.Run:
 				w.out.s.note("%s of %s has started", render.Short(r.ID), step.Job)
 				out := w.out
-				end, err := w.from.Follow(ctx, admin.RunRef{ID: r.ID, Job: step.Job, Due: r.Due, Cluster: r.Cluster}, 0, out.show)
+				end, err := out.follow(ctx, w.from, admin.RunRef{ID: r.ID, Job: step.Job, Due: r.Due, Cluster: r.Cluster}, 0)
 				if err != nil {
 					return err
 				}

@@ -70,6 +70,9 @@ func (c *deadRequeueCmd) Run(ctx context.Context, s *session) error {
 		}
 	}
 	if c.DryRun {
+		if err := addHostsLeft(ctx, k, requests); err != nil {
+			return err
+		}
 		return c.list(s, "requeue", requests)
 	}
 	o := admin.RerunOptions{IgnoreNeeds: c.IgnoreNeeds}
@@ -172,6 +175,9 @@ func (r *deadRequest) inherited() string {
 	if r.decided != nil && r.decided.Trigger == run.TriggerReplay {
 		text = ", with the definition that it replayed"
 	}
+	if len(r.Hosts) > 0 {
+		text += ", only on " + render.OneLine(ledger.HostList(r.Hosts))
+	}
 	if len(r.EnvNames) > 0 {
 		text += ", with its own " + render.OneLine(strings.Join(r.EnvNames, ", "))
 	}
@@ -191,6 +197,7 @@ type deadResult struct {
 	NewRun run.ID `json:"new_run,omitempty"`
 	Text   string `json:"text"`
 
+	Hosts    []string `json:"hosts,omitempty"`
 	Warnings []string `json:"warnings,omitempty"`
 }
 
@@ -201,7 +208,7 @@ func (c *deadRuns) print(s *session, requests []deadRequest, describe func(*dead
 	for i := range requests {
 		r, dead := &results[i], requests[i].letter
 		r.Run, r.Job, r.Warnings = dead.Run.ID, dead.Job, requests[i].Warnings
-		if requests[i].Run != r.Run {
+		if r.Hosts = requests[i].Hosts; requests[i].Run != r.Run {
 			r.NewRun = requests[i].Run
 		}
 		r.Result, r.Text = describe(&requests[i])
@@ -220,7 +227,7 @@ func (c *deadRuns) print(s *session, requests []deadRequest, describe func(*dead
 func (c *deadRuns) list(s *session, verb string, requests []deadRequest) error {
 	defer s.note("would %s %s", verb, counted(len(requests), "dead run"))
 	return c.print(s, requests, func(r *deadRequest) (result, text string) {
-		return "selected", "was due " + render.When(r.letter.Run.Due)
+		return "selected", "was due " + render.When(r.letter.Run.Due) + r.inherited()
 	})
 }
 
@@ -233,10 +240,13 @@ func sendAll(ctx context.Context, s *session, from admin.Reader, requests []dead
 	if slices.ContainsFunc(requests, func(r deadRequest) bool { return r.letter.Job != filter.Job }) {
 		filter.Job = ""
 	}
-	open := map[run.ID]*deadRequest{}
+	open := map[run.ID][]*deadRequest{} // the letters of a parent and of its children get the same run
 	for i := range requests {
 		r := &requests[i]
 		s.progress.Step("sending requests", i, len(requests))
+		if r.letter.Run.Host != "" {
+			filter.Host = admin.AllHosts
+		}
 		r.Receipt, err = send(r)
 		switch refused, ok := errors.AsType[*admin.RerunError](err); {
 		case ok:
@@ -246,7 +256,7 @@ func sendAll(ctx context.Context, s *session, from admin.Reader, requests []dead
 		case err != nil:
 			return requests[:i], err
 		default:
-			open[r.Run] = r
+			open[r.Run] = append(open[r.Run], r)
 		}
 	}
 	sent := len(open)
@@ -255,7 +265,9 @@ func sendAll(ctx context.Context, s *session, from admin.Reader, requests []dead
 		list, err := from.Runs(ctx, filter)
 		for i := range list.Runs {
 			if one := &list.Runs[i]; open[one.ID] != nil && decided(one) {
-				open[one.ID].decided = one
+				for _, r := range open[one.ID] {
+					r.decided = one
+				}
 				delete(open, one.ID)
 			}
 		}

@@ -57,6 +57,8 @@ type verdict struct {
 	Through time.Time `json:"through,omitzero"`
 	Count   int       `json:"count,omitzero"`
 
+	// Hosts has the children of the run, if a single due time is explained.
+	Hosts []admin.WaitingRun `json:"hosts,omitempty"`
 	// Chain is set if explain has followed the needs of the run.
 	Chain *admin.ExplainedChain `json:"chain,omitempty"`
 }
@@ -125,7 +127,7 @@ func (c *explainCmd) Run(ctx context.Context, s *session) error {
 }
 
 // explainAll lists the due times, and follows the chain of the latest run that its needs hold up.
-func (c *explainCmd) explainAll(ctx context.Context, s *session, from admin.Reader, x *admin.Explained, zone *time.Location) error {
+func (c *explainCmd) explainAll(ctx context.Context, s *session, from admin.Inspector, x *admin.Explained, zone *time.Location) error {
 	if len(x.Verdicts) > 0 && x.Verdicts[0].Fate == admin.Superseded && c.Output != "json" { // the job did not have these due times
 		x.Verdicts = x.Verdicts[1:]
 	}
@@ -149,8 +151,22 @@ func (c *explainCmd) explainAll(ctx context.Context, s *session, from admin.Read
 	for _, v := range verdicts {
 		t.Add(verdictRow(&v, zone)...)
 	}
-	if err := s.table(t, fmt.Sprintf("%s had no due time %s", c.Job, c.Since.phrase())); err != nil || held == nil || held.Chain == nil {
+	if err := s.table(t, fmt.Sprintf("%s had no due time %s", c.Job, c.Since.phrase())); err != nil {
 		return err
+	}
+	for _, v := range slices.Backward(verdicts) {
+		if r := v.Entry.Run; r != nil && r.IsParent() {
+			latest, err := verdictOf(ctx, from, admin.RefOf(r))
+			if err != nil {
+				return err
+			}
+			s.printf("\n%s, due %s:\n", render.Short(r.ID), clockIn(zone)(r.Due))
+			printHosts(s, latest.Hosts)
+			break
+		}
+	}
+	if held == nil || held.Chain == nil {
+		return nil
 	}
 	s.printf("\n%s, due %s:\n", render.Short(held.Entry.Run.ID), clockIn(zone)(held.Due))
 	printChain(s, held.Chain, zone)
@@ -172,6 +188,12 @@ func (c *explainCmd) explainRun(ctx context.Context, s *session, k admin.Backend
 	x, err := k.Explain(ctx, f.Job, admin.Span{From: f.Due, To: f.Due})
 	if err != nil {
 		return err
+	}
+	for _, v := range x.Verdicts {
+		if i := slices.IndexFunc(v.Hosts, func(c admin.WaitingRun) bool { return c.ID == f.ID }); i >= 0 {
+			child := &v.Hosts[i]
+			x.Verdicts = []admin.Verdict{{Entry: ledger.Entry{Due: f.Due, Run: &child.Run}, Fate: admin.Fate(child.State), Wait: child.Wait}}
+		}
 	}
 	x.Verdicts = slices.DeleteFunc(x.Verdicts, func(v admin.Verdict) bool { return v.Entry.Run == nil || v.Entry.Run.ID != f.ID })
 	zone, err := tzdata.Load(x.Zone)
@@ -227,7 +249,7 @@ func worded(x *admin.Explained, zone *time.Location) []verdict {
 	verdicts := make([]verdict, 0, len(x.Verdicts))
 	for i := range x.Verdicts {
 		v := &x.Verdicts[i]
-		w := verdict{Entry: v.Entry, Wait: v.Wait, Through: v.Through, Count: v.Count}
+		w := verdict{Entry: v.Entry, Wait: v.Wait, Hosts: v.Hosts, Through: v.Through, Count: v.Count}
 		w.Verdict, w.Why = words(v, x, zone)
 		verdicts = append(verdicts, w)
 	}
@@ -250,6 +272,8 @@ func words(v *admin.Verdict, x *admin.Explained, zone *time.Location) (became, b
 			return became, text
 		case v.Wait != nil:
 			return became, v.Wait.Text
+		case v.Entry.Run.IsParent() && !v.Entry.Run.Ended():
+			return became, "under way on " + ledger.HostList(v.Entry.Run.Hosts)
 		case because != "":
 			return became, because
 		}
@@ -354,6 +378,10 @@ func (c *explainCmd) explainOne(ctx context.Context, s *session, from admin.Read
 			if r := v.Entry.Run; r.Backfill != "" && r.Trigger != run.TriggerBackfill {
 				s.printf("  adopted by backfill %s while it waited\n", r.Backfill)
 			}
+			if r := v.Entry.Run; r.IsChild() {
+				s.printf("  the part of run %s on host %s\n", render.Short(r.Parent), r.Host)
+			}
+			printHosts(s, v.Hosts)
 			printNeeds(s, v.Entry.Run, local.Location())
 			layout := "2006-01-02 15:04:05.000"
 			if s.outTTY {
@@ -383,6 +411,10 @@ func timeline(r *ledger.Run, zone *time.Location) []turn {
 		}
 	}
 	for _, a := range r.Attempts {
+		if r.IsParent() {
+			add(a.StartedAt, "began on %s", admin.HostsText(len(r.Hosts)))
+			continue
+		}
 		add(a.EnqueuedAt, "attempt %d put on a queue of %s, to start at %s", a.Number, r.Cluster, a.NotBefore.In(zone).Format("15:04:05.000 MST"))
 		add(a.ClaimedAt, "claimed by %s", a.Worker)
 		if late, began := a.Lateness(); began {

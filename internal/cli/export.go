@@ -75,7 +75,7 @@ func hiddenValues(name string) error {
 
 // write prints the jobs that a file can express, and returns an error about the others.
 func (c *exportCmd) write(s *session, jobs []job.Job) error {
-	renamed, all := admin.RenameCalendars(jobs), len(jobs)
+	renamed, lowered, all := admin.RenameCalendars(jobs), admin.UnifyPermits(jobs), len(jobs)
 	text, err := exportText(jobs, c.Output)
 	if err != nil {
 		jobs = slices.DeleteFunc(jobs, func(j job.Job) bool {
@@ -92,6 +92,9 @@ func (c *exportCmd) write(s *session, jobs []job.Job) error {
 	s.progress.Stop()
 	if _, err := s.out.Write(text); err != nil {
 		return fmt.Errorf("writing the job file: %w", err)
+	}
+	for _, name := range slices.Sorted(maps.Keys(lowered)) {
+		s.note("jobs disagree about the permits of the lock %s; the file has the lowest number, %d", name, lowered[name])
 	}
 	for _, name := range slices.Sorted(maps.Keys(renamed)) {
 		s.note("jobs have different calendars named %s; the file calls one of them %s", renamed[name], name)

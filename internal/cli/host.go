@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -156,10 +157,21 @@ func (hostRemoveCmd) Help() string {
 
 // Run removes a host.
 func (c *hostRemoveCmd) Run(ctx context.Context, s *session) error {
-	return c.changeHosts(ctx, s, func(_ *connected, hosts *mutate.Hosts) error {
+	return c.changeHosts(ctx, s, func(k *connected, hosts *mutate.Hosts) error {
+		_, joined := hosts.Registry.Hosts[c.Name]
 		h, err := hosts.Remove(ctx, c.Name, c.KeepUser)
-		if err != nil {
+		if err != nil && joined {
 			return err
+		}
+		switch jobs, errJobs := mutate.New(mutate.Options{Topics: &k.Topics}).RemoveHost(ctx, localPrincipal(), c.Name); {
+		case errJobs != nil:
+			return fmt.Errorf("jobs may still expect host %s, so repeat the command: %w", c.Name, errJobs)
+		case !joined && len(jobs) == 0:
+			return err
+		case !joined:
+			s.printf("host %s is removed from %s\n", c.Name, counted(len(jobs), "job"))
+			s.note("it has no join file to revoke; if its worker runs, the jobs will expect it again")
+			return nil
 		}
 		s.printf("host %s is removed\n", h.Name)
 		switch l := hosts.Registry.Listener; {

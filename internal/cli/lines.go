@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -37,6 +38,7 @@ type line struct {
 	run     run.ID
 	attempt int
 	member  string
+	host    string // of a child
 	due     time.Time
 	late    time.Duration
 	timed   bool // whether late is known
@@ -48,7 +50,7 @@ type line struct {
 // scheduled prints an event of a scheduler, if it interests people. It leaves
 // out runs that are put on a queue, because their start will be printed.
 func (l *lines) scheduled(e run.Event) {
-	n := line{at: e.At, job: e.Job, run: e.Run, attempt: e.Attempt, member: e.By, due: e.Due, why: e.Reason}
+	n := line{at: e.At, job: e.Job, run: e.Run, attempt: e.Attempt, member: e.By, due: e.Due, host: e.Host, why: e.Reason}
 	switch e.Type {
 	case run.EventSkipped:
 		n.what = "skipped"
@@ -63,10 +65,13 @@ func (l *lines) scheduled(e run.Event) {
 	case run.EventLost:
 		n.what = "lost"
 	case run.EventEnded:
-		if e.State != run.StateDead && (e.State != run.StateCancelled || e.Outcome != nil) {
+		if e.HostResults == nil && (e.Host == "" || e.State != run.StateSkipped) && e.State != run.StateDead && (e.State != run.StateCancelled || e.Outcome != nil) {
 			return // the worker's line contains this
 		}
 		n.what, n.why = string(e.State), run.Why(e.Reason, e.Outcome)
+		if e.HostResults != nil && n.why == "" {
+			n.why = "on " + admin.HostsText(e.HostResults.Total())
+		}
 	case run.EventEnqueued, run.EventRecalling, run.EventDeferred, run.EventLate, run.EventWithdrawn, run.EventDiscarded, run.EventMarked, run.EventSignal, run.EventBackfill, run.EventClaimed, run.EventStarting, run.EventFinished, run.EventReturned, run.EventDropped:
 		fallthrough
 	default:
@@ -77,7 +82,7 @@ func (l *lines) scheduled(e run.Event) {
 
 // ran prints an event of a worker.
 func (l *lines) ran(e run.Event, r run.Run) {
-	n := line{at: e.At, job: e.Job, run: e.Run, attempt: e.Attempt, member: e.By, due: r.Due, why: e.Reason}
+	n := line{at: e.At, job: e.Job, run: e.Run, attempt: e.Attempt, member: e.By, due: r.Due, host: r.Host, why: e.Reason}
 	switch e.Type {
 	case run.EventStarting:
 		// The start is announced a little early, so only a positive value means
@@ -130,6 +135,9 @@ func (l *lines) write(n line) {
 		text += fmt.Sprintf("  #%d", n.attempt)
 	}
 	text += "  " + n.member
+	if n.host != "" {
+		text += "  host " + n.host
+	}
 	if n.timed {
 		text += "  late " + render.Span(n.late)
 	}
@@ -144,6 +152,9 @@ func (l *lines) write(n line) {
 
 func (l *lines) writeJSON(n line) {
 	attrs := []any{"event", n.what, "job", n.job, "run", n.run, "attempt", n.attempt, "member", n.member, "due", n.due.UTC()}
+	if n.host != "" {
+		attrs = append(attrs, "host", n.host)
+	}
 	if n.timed {
 		attrs = append(attrs, "late_ms", n.late.Milliseconds())
 	}

@@ -20,6 +20,7 @@ type logsCmd struct {
 	Failed  bool   `help:"Take the job's last run that failed."`
 	Follow  bool   `short:"f" help:"Follow the output until the run has ended."`
 	Attempt int    `placeholder:"N" help:"Show only this attempt."`
+	Host    string `placeholder:"NAME" help:"For a job with each, show only this host. Otherwise the output of each host follows its name."`
 	rawFlag
 }
 
@@ -38,6 +39,9 @@ func (c *logsCmd) Run(ctx context.Context, s *session) error {
 	}
 	defer k.Close()
 	r, err := c.find(ctx, s, k)
+	if err == nil && c.Host != "" {
+		r, err = childOn(ctx, k, &r, c.Host)
+	}
 	if err != nil {
 		return err
 	}
@@ -47,8 +51,11 @@ func (c *logsCmd) Run(ctx context.Context, s *session) error {
 	}
 	p := &outputPrinter{s: s, json: c.Output == "json", raw: c.Raw}
 	if c.Follow && !r.Ended() {
-		_, err = k.Follow(ctx, f, c.Attempt, p.show)
+		_, err = p.follow(ctx, k, f, c.Attempt)
 		return err
+	}
+	if r.IsParent() {
+		return p.showHosts(ctx, k, f, c.Attempt)
 	}
 	if err := k.Output(ctx, f, c.Attempt, p.show); err != nil {
 		return err
@@ -101,6 +108,9 @@ func (c *logsCmd) lastOfJob(ctx context.Context, s *session, from admin.Reader) 
 		return ledger.Run{}, gone
 	}
 	runs, err := recentRuns(ctx, from, c.ID, wanted)
+	if c.Host != "" && err == nil && len(runs) > 0 {
+		runs, err = runsOnHost(ctx, from, &runs[0], c.Host)
+	}
 	runs = slices.DeleteFunc(runs, func(r ledger.Run) bool { return !wanted(&r) })
 	switch {
 	case len(runs) == 0 && gone != nil:

@@ -28,6 +28,10 @@ func (c *markSucceededCmd) Run(ctx context.Context, s *session) error {
 	}
 	defer k.Close()
 	r, err := findRun(ctx, k, c.ID)
+	if r.IsChild() {
+		s.note("%s is the part of run %s on %s; the mark is for all hosts", render.Short(r.ID), render.Short(r.Parent), r.Host)
+		r, err = findRun(ctx, k, string(r.Parent))
+	}
 	if err != nil {
 		return err
 	}

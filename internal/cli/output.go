@@ -17,14 +17,21 @@ type outputPrinter struct {
 	s    *session
 	json bool
 	raw  bool
+	// onOutput, which may be nil, is called before anything is printed.
+	onOutput func()
 
-	at     int // the attempt printed last
-	chunks int
+	at      int // the attempt printed last
+	chunks  int
+	host    string // whose output is being printed
+	midLine bool
 }
 
 // show prints an output record.
 func (p *outputPrinter) show(o run.Output) error {
 	p.chunks++
+	if p.onOutput != nil {
+		p.onOutput()
+	}
 	if err := p.print(&o); err != nil {
 		return fmt.Errorf("showing the output: %w", err)
 	}
@@ -34,7 +41,10 @@ func (p *outputPrinter) show(o run.Output) error {
 func (p *outputPrinter) print(o *run.Output) error {
 	p.s.progress.Stop()
 	if p.json {
-		line, err := topic.Marshal(o)
+		line, err := topic.Marshal(struct {
+			*run.Output
+			Host string `json:"host,omitempty"`
+		}{o, p.host})
 		if err != nil {
 			return err
 		}
@@ -55,6 +65,8 @@ func (p *outputPrinter) print(o *run.Output) error {
 	to, toErr := p.s.verbatim(p.raw)
 	if o.Stream == "stderr" {
 		to = toErr
+	} else if n := len(o.Data); n > 0 {
+		p.midLine = o.Data[n-1] != '\n'
 	}
 	_, err := to.Write(o.Data)
 	return err

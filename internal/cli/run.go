@@ -16,7 +16,8 @@ import (
 
 type runCmd struct {
 	jobTargets
-	Env map[string]string `placeholder:"NAME=VALUE" mapsep:"none" help:"Set an environment variable for this run; can be repeated."`
+	Env  map[string]string `placeholder:"NAME=VALUE" mapsep:"none" help:"Set an environment variable for this run; can be repeated."`
+	Host []string          `placeholder:"NAME" help:"For a job with each, run only on this host; can be repeated."`
 	paramFlag
 	needsFlags
 	Follow bool `short:"f" help:"Print the output until the run has ended; for one job, or for all steps with --downstream."`
@@ -53,6 +54,8 @@ func (c *runCmd) Run(ctx context.Context, s *session) error {
 	switch {
 	case err != nil:
 		return err
+	case c.Downstream && len(c.Host) > 0:
+		return usageError(errors.New("use --host or --downstream, not both: the jobs downstream need the result of all hosts"))
 	case c.Downstream && (len(jobs) > 1 || c.DryRun || c.Follow): // servers of earlier releases can do the rest
 		return c.runChain(ctx, s, k, jobs)
 	case c.Follow && len(jobs) > 1:
@@ -138,7 +141,7 @@ func (c *runCmd) noteSigned(ctx context.Context, s *session, k admin.Reader, j *
 
 func (c *runCmd) trigger(ctx context.Context, s *session, k admin.Backend, j *job.Job) (admin.Receipt, error) {
 	c.noteSigned(ctx, s, k, j)
-	began, err := k.Trigger(ctx, j.Name, admin.RunOptions{Env: c.Env, Params: c.Param, NeedsOptions: admin.NeedsOptions(c.needsFlags)})
+	began, err := k.Trigger(ctx, j.Name, admin.RunOptions{Env: c.Env, Params: c.Param, Hosts: c.Host, NeedsOptions: admin.NeedsOptions(c.needsFlags)})
 	for _, r := range began.Downstream {
 		s.note("%s follows as %s", r.Job, r.Run)
 	}
@@ -158,10 +161,8 @@ func (c *runCmd) follow(ctx context.Context, s *session, k admin.Backend, j *job
 	})
 	defer hint.Stop()
 	out := &outputPrinter{s: s, json: c.Output == "json", raw: c.Raw}
-	end, err := k.Follow(ctx, began.Ref(), 0, func(o run.Output) error {
-		hint.Stop()
-		return out.show(o)
-	})
+	out.onOutput = func() { hint.Stop() }
+	end, err := out.follow(ctx, k, began.Ref(), 0)
 	if ctx.Err() != nil {
 		s.note("the run goes on; \"belfry logs -f %[1]s\" follows it, \"belfry cancel %[1]s\" ends it", render.Short(began.Run))
 	}

@@ -75,7 +75,7 @@ func runsTable(runs []ledger.Run, waits admin.Waits, now time.Time) *render.Tabl
 			took = render.Span(o.EndedAt.Sub(o.StartedAt))
 		}
 		why := cmp.Or(admin.NeedsText(r, render.When), waits[r.ID].String(), render.WhyCell(r.Reason, a.Outcome))
-		t.Add(render.RunCell(r.ID), r.Job, r.Due, render.Wording{Piped: r.State, Shown: admin.RunPhase(r, now)}, attempt, render.OrDash(a.Worker), late, took, render.Exit(a.Outcome), why)
+		t.Add(render.RunCell(r.ID), r.Job, r.Due, render.Wording{Piped: r.State, Shown: admin.RunPhase(r, now)}, attempt, render.OrDash(cmp.Or(a.Worker, r.Host, admin.HostsText(len(r.Hosts)))), late, took, render.Exit(a.Outcome), why)
 	}
 	return t
 }
@@ -85,6 +85,8 @@ func fate(r *ledger.Run) string {
 	text := fmt.Sprintf("%s of %s ended: %s", render.Short(r.ID), r.Job, r.State)
 	a, ok := r.Last()
 	switch {
+	case r.HostResults != nil:
+		text += fmt.Sprintf(", with success on %d of %s", r.HostResults.Succeeded, counted(r.HostResults.Total(), "host"))
 	case ok && a.Outcome != nil && a.Outcome.StartFailure == "":
 		text += fmt.Sprintf(", %s after %s", exitPhrase(a.Outcome), attempts(len(r.Attempts)))
 	case ok:

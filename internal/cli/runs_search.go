@@ -27,6 +27,7 @@ type runFilters struct {
 	labelFlag
 	Cluster string   `placeholder:"NAME" help:"Only runs of this cluster."`
 	Worker  string   `placeholder:"NAME" help:"Only runs whose last attempt was on this worker."`
+	Host    string   `placeholder:"NAME" help:"Only the runs on this host of jobs with each. Otherwise such a job has one row for all hosts."`
 	Exit    *int     `placeholder:"CODE" help:"Only runs whose last attempt ended with this exit code."`
 	Trigger string   `enum:",schedule,catch_up,manual,requeue,replay,backfill" default:"" placeholder:"KIND" help:"Only runs with this trigger: schedule, catch_up, manual, requeue, replay or backfill."`
 	Text    string   `placeholder:"TEXT" help:"Only runs with this text in their output."`
@@ -64,6 +65,9 @@ func (f *runFilters) search(now time.Time) (*runSearch, error) {
 	}
 	if q.due, err = windowOf(f.From, f.To, time.Local, now); err != nil {
 		return nil, err
+	}
+	if q.filter.Host = f.Host; f.Host == "" && (f.Worker+f.Text != "" || f.Exit != nil) { // a parent has none of these
+		q.filter.Host = admin.AllHosts
 	}
 	q.filter.Since = f.Since.before(now)
 	if q.due == (plan.Window{}) {
@@ -168,7 +172,7 @@ func (q *runSearch) tests(ctx context.Context, from admin.Reader) ([]func(*ledge
 // withOutput returns the first runs whose output contains text: at most limit, or all if that is 0.
 func withOutput(ctx context.Context, s *session, k admin.Inspector, runs []ledger.Run, text string, limit int) ([]ledger.Run, error) {
 	runs = slices.DeleteFunc(runs, func(r ledger.Run) bool {
-		return !slices.ContainsFunc(r.Attempts, func(a ledger.Attempt) bool { return !a.StartedAt.IsZero() })
+		return r.IsParent() || !slices.ContainsFunc(r.Attempts, func(a ledger.Attempt) bool { return !a.StartedAt.IsZero() })
 	})
 	s.progress.Say("searching the output")
 	found := []ledger.Run{}

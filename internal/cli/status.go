@@ -22,7 +22,7 @@ type statusCmd struct {
 
 func (statusCmd) Help() string {
 	return "Prints the sentence of the overview page, what keeps jobs from running, and the first jobs that are failing, blocked or late. " +
-		"The exit code is 7 if a job is failing, is blocked by a need or cannot run, 8 if jobs are only late, dead letters wait or a join file expires, and otherwise 0.\n\n" +
+		"The exit code is 7 if a job is failing, is blocked by a need or cannot run, 8 if jobs are only late, a host is down, dead letters wait or a join file expires, and otherwise 0.\n\n" +
 		"Examples:\n\n    belfry status\n    belfry status --watch\n    belfry status -o json"
 }
 
@@ -126,6 +126,9 @@ func printStatus(s *session, status *admin.Status) error {
 	s.printf("%s\n", status.Sentence)
 	if n := &status.Counts; n.Jobs > 0 {
 		s.printf("%s in progress, %s paused.\n", counted(n.Running, "run"), counted(n.Paused, "job"))
+	}
+	for _, l := range status.Locks {
+		s.printf("Lock %s is held by %s, with %s waiting.\n", l.Name, l.HeldBy(), counted(len(l.Waiting), "run"))
 	}
 	for _, p := range status.Problems {
 		s.printf("\nProblem: %s\n     do: %s\n", p.Problem, p.Remedy)

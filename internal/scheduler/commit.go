@@ -191,6 +191,9 @@ func (t *term) recordEffects(effects shard.Effects) {
 		t.metrics.notices.WithLabelValues(string(n.When)).Inc()
 	}
 	for _, ev := range effects.Succeeded {
+		if ev.Parent != "" {
+			continue
+		}
 		t.metrics.ended.WithLabelValues(t.metrics.clusters.label(ev.Cluster), string(run.StateSucceeded)).Inc()
 	}
 	for i := range effects.Events {
@@ -221,8 +224,11 @@ func (t *term) count(ev *run.Event) {
 	case run.EventSkipped:
 		t.metrics.skipped.WithLabelValues(run.ReasonLabel(ev.Reason)).Add(float64(max(ev.Count, 1)))
 	case run.EventEnded:
+		if ev.Parent != "" { // its parent counts
+			return
+		}
 		t.metrics.ended.WithLabelValues(t.metrics.clusters.label(ev.Cluster), ev.State.Label()).Inc()
-		if ev.Reason == run.ReasonMissed { // it had waited for a worker
+		if ev.Reason == run.ReasonMissed || ev.State == run.StateSkipped && run.BareReason(ev.Reason) == run.ReasonHostsMissed { // it had waited for a worker
 			t.metrics.skipped.WithLabelValues(run.ReasonMissed).Inc()
 		}
 	case run.EventRetrying:

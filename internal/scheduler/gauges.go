@@ -33,7 +33,7 @@ func (s *scheduler) registerGaugeFuncs() {
 			return s.overdue(func(o overdue) float64 { return o.age(time.Now()) })
 		})
 	k.GaugesFunc(metric.Saturation, "belfry_scheduler_waiting_runs",
-		"Runs of the owned shards that wait because no worker can take them.", metric.OneOf("reason", waitingReasons()...), s.waiting)
+		"Runs of the owned shards that wait because no worker can take them, or for a lock or their turn.", metric.OneOf("reason", waitingReasons()...), s.waiting)
 	k.GaugesFunc(metric.Saturation, "belfry_scheduler_workers",
 		"Live workers of the clusters that have one, had one in the last hour, or have runs waiting.", cluster,
 		func() map[string]float64 {

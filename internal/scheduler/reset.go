@@ -211,6 +211,8 @@ func (r *shardReset) endUnfinished(ctx context.Context) error {
 			ev.Type, ev.Progress = run.EventBackfill, last.Progress
 			ev.Progress.Phase, ev.Progress.Other = run.PhaseCancelled, ev.Progress.Other+ev.Progress.Unfinished()
 			r.report.Backfills++
+		case last.Parent != "": // the report names its parent
+			ev.State = run.StateCancelled
 		case last.Trigger == run.TriggerSchedule && last.Due.After(r.Now):
 			// It was staged ahead and cannot have run. Only after this end is a due time decided again.
 			ev.State, ev.Reason = run.StateSkipped, run.ReasonEdited

@@ -57,3 +57,29 @@ groups:
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-job'
           detect_within: 7m
           caused_by: 'a failed run that another job needs'
+      - alert: HostsDown
+        expr: 'max(belfry_hosts_down) > 0'
+        for: 5m
+        labels:
+          severity: sev3
+          notify: ticket
+          component: server
+        annotations:
+          summary: '{{ $value | humanize }} hosts are down and miss the jobs that run on each host'
+          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/HostsDown.md
+          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-job'
+          detect_within: 7m
+          caused_by: 'a stopped worker that a job with each expects'
+      - alert: LockWaitLong
+        expr: 'max by (lock) (belfry_lock_wait_seconds) > 3600'
+        for: 5m
+        labels:
+          severity: sev3
+          notify: ticket
+          component: server
+        annotations:
+          summary: 'A run has waited for the lock {{ $labels.lock }} for more than an hour'
+          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/LockWaitLong.md
+          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-job'
+          detect_within: 7m
+          caused_by: 'a command that hangs while it holds a lock'

@@ -101,3 +101,41 @@ tests:
       - expr: 'count(count_over_time(ALERTS{alertname="JobsBlocked",alertstate="firing"}[1h]))'
         eval_time: 180s
         exp_samples: []
+  - name: HostsDown fires within 7m
+    interval: 5s
+    input_series:
+      - {series: 'belfry_hosts_down{instance="server-1"}', values: '0+0x35 1+0x85'}
+    promql_expr_test:
+      - expr: 'count(count_over_time(ALERTS{alertname="HostsDown",alertstate="firing"}[1h]))'
+        eval_time: 175s
+        exp_samples: []
+      - expr: 'count(ALERTS{alertname="HostsDown",alertstate="firing"})'
+        eval_time: 600s
+        exp_samples: [{labels: '{}', value: 1}]
+  - name: HostsDown at a cold start
+    interval: 5s
+    input_series:
+      - {series: 'belfry_hosts_down{instance="server-1"}', values: '_x4 0+0x35'}
+    promql_expr_test:
+      - expr: 'count(count_over_time(ALERTS{alertname="HostsDown",alertstate="firing"}[1h]))'
+        eval_time: 180s
+        exp_samples: []
+  - name: LockWaitLong fires within 7m
+    interval: 5s
+    input_series:
+      - {series: 'belfry_lock_wait_seconds{lock="mysql",instance="server-1"}', values: '0+0x35 3700+0x85'}
+    promql_expr_test:
+      - expr: 'count(count_over_time(ALERTS{alertname="LockWaitLong",alertstate="firing"}[1h]))'
+        eval_time: 175s
+        exp_samples: []
+      - expr: 'count(ALERTS{alertname="LockWaitLong",alertstate="firing"})'
+        eval_time: 600s
+        exp_samples: [{labels: '{}', value: 1}]
+  - name: LockWaitLong at a cold start
+    interval: 5s
+    input_series:
+      - {series: 'belfry_lock_wait_seconds{lock="mysql",instance="server-1"}', values: '_x4 0+0x35'}
+    promql_expr_test:
+      - expr: 'count(count_over_time(ALERTS{alertname="LockWaitLong",alertstate="firing"}[1h]))'
+        eval_time: 180s
+        exp_samples: []

@@ -89,12 +89,13 @@ func (c *Client) Resume(ctx context.Context, name string) (admin.Receipt, error)
 // Trigger implements admin.Writer.
 func (c *Client) Trigger(ctx context.Context, name string, o admin.RunOptions) (admin.Receipt, error) {
 	var body any
-	if len(o.Env)+len(o.Params) > 0 || o.Downstream || o.IgnoreNeeds {
+	if len(o.Env)+len(o.Params)+len(o.Hosts) > 0 || o.Downstream || o.IgnoreNeeds {
 		body = struct {
 			Env    map[string]string `json:"env,omitempty"`
 			Params map[string]string `json:"params,omitempty"`
+			Hosts  []string          `json:"hosts,omitempty"`
 			admin.NeedsOptions
-		}{o.Env, o.Params, o.NeedsOptions}
+		}{o.Env, o.Params, o.Hosts, o.NeedsOptions}
 	}
 	return c.postJob(ctx, name, "/run", o.Key, body)
 }

@@ -51,12 +51,14 @@ type Job struct {
 	// Running is the number of its started runs, and Heavy says that its class is heavy.
 	Running int
 	Heavy   bool
+	// HostsDown are the hosts that it expects and that are down.
+	HostsDown []string
 }
 
 // JobOf returns the facts that follow from a definition.
 func JobOf(j *job.Job, paused bool) Job {
 	return Job{
-		Name: j.Name, Cluster: j.Cluster, Need: member.NeedOf(&j.Action), Paused: paused,
+		Name: j.Name, Cluster: j.Cluster, Need: member.NeedOfJob(j), Paused: paused,
 		Retries: j.Retries > 0 || j.OnLost == job.LostRetry, Heavy: j.Class == job.ClassHeavy,
 	}
 }
@@ -85,6 +87,7 @@ func Check(f *Facts) []kafka.Finding {
 		{partitionsCheck, members, f.partitions()},
 		{executorsCheck, members, f.executors()},
 		{"a worker for each job", members && jobs, f.unserved()},
+		{expectedCheck, jobs && len(f.HostsDown()) > 0, f.hosts()},
 		{"free slots", members && jobs, f.busy()},
 		{"jobs set aside", jobs, f.aside()},
 		{"needs", jobs && f.Graph != nil, append(f.needs(), f.blocked()...)},

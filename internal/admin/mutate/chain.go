@@ -17,6 +17,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/chain"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -54,6 +55,9 @@ func (s *writer) StartChain(ctx context.Context, o admin.ChainOptions) (admin.Ch
 		part := admin.ChainPart{
 			Receipt: receipt(r, f.Graph.Job(r.Job).Cluster, drafts[i].again), Needs: cmp.Or(r.Chain, &run.Chain{}).Needs,
 			DueTimes: len(due), First: due[:min(len(due), admin.MaxFirst)], Zone: f.Zone(r.Job).String(),
+		}
+		if len(r.Hosts) > 0 {
+			result.Warnings = append(result.Warnings, fmt.Sprintf("run %.8s of %s is repeated only on %s", r.Run, r.Job, ledger.HostList(r.Hosts)))
 		}
 		if o.DryRun {
 			part.Request, part.Run = "", ""
@@ -215,6 +219,9 @@ func (s *writer) draftChain(ctx context.Context, f *chain.Facts, o *admin.ChainO
 			}
 		}
 		if err := s.findEarlier(ctx, q); err != nil {
+			return nil, err
+		}
+		if err := s.limitHosts(ctx, q); err != nil {
 			return nil, err
 		}
 		if q.again {

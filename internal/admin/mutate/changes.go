@@ -59,6 +59,9 @@ func (s *writer) Apply(ctx context.Context, set admin.JobSet, dryRun bool) ([]ad
 	}
 	s.warnOfStranded(ctx, have, changes)
 	warnOfPassedAt(changes, s.now())
+	for i, warning := range s.lockWarnings(have, changes) {
+		changes[i].Warning = joinWarnings(changes[i].Warning, warning)
+	}
 	for i, warning := range s.leftBehind(have, set, changes) {
 		changes[i].Warning = joinWarnings(changes[i].Warning, warning)
 	}

@@ -26,6 +26,10 @@ func (s *writer) MarkSucceeded(ctx context.Context, r admin.RunRef, outputs map[
 // declares the outputs. It adds those that the run has written, and none may be missing then.
 func (s *Mutator) checkMark(ctx context.Context, r *run.Request) error {
 	was, err := s.findRun(ctx, admin.RunRef{ID: r.Run, Job: r.Job, Due: r.Due})
+	if was.IsChild() { // only its parent is a result
+		r.Run = was.Parent
+		was, err = s.findRun(ctx, refOf(r))
+	}
 	if err != nil {
 		return err
 	}

@@ -43,6 +43,9 @@ func (s *writer) Resume(ctx context.Context, name string) (admin.Receipt, error)
 func (s *writer) Trigger(ctx context.Context, name string, o admin.RunOptions) (admin.Receipt, error) {
 	c := admin.ChainOptions{Kind: chain.Run, Jobs: []string{name}, Env: o.Env}
 	c.Params, c.Key, c.NeedsOptions = o.Params, o.Key, o.NeedsOptions
+	if o.Downstream && len(o.Hosts) > 0 {
+		return admin.Receipt{}, invalid("", "hosts", "cannot be combined with downstream", "the jobs downstream need the result of all hosts")
+	}
 	if o.Downstream {
 		plan, err := s.StartChain(ctx, c)
 		return plan.ReceiptOf(name), err
@@ -51,7 +54,7 @@ func (s *writer) Trigger(ctx context.Context, name string, o admin.RunOptions) (
 		return admin.Receipt{}, err
 	}
 	return s.send(ctx, draft{action: audit.JobRun, key: o.Key, request: run.Request{
-		Type: run.RequestRun, Job: name, Env: o.Env, Params: o.Params, IgnoreNeeds: o.IgnoreNeeds,
+		Type: run.RequestRun, Job: name, Env: o.Env, Params: o.Params, Hosts: o.Hosts, IgnoreNeeds: o.IgnoreNeeds,
 	}})
 }
 
@@ -97,6 +100,7 @@ type draft struct {
 	fields  map[string]any
 	dead    *run.Run // the run that the request repeats, if it comes from a dead letter
 	again   bool     // the request was sent before
+	each    bool     // it repeats a run of a job with each
 }
 
 // send sends a request to the job's shard, with an audit record.
@@ -114,6 +118,9 @@ func (s *writer) send(ctx context.Context, q draft) (admin.Receipt, error) {
 		r.ID = keyed(s.who.Name, r, q.key)
 	}
 	if err := s.findEarlier(ctx, &q); err != nil {
+		return admin.Receipt{}, err
+	}
+	if err := s.limitHosts(ctx, &q); err != nil {
 		return admin.Receipt{}, err
 	}
 	sent := receipt(r, j.Cluster, q.again)
@@ -186,6 +193,7 @@ func (s *writer) prepare(ctx context.Context, q *draft) (job.Job, error) {
 		err = s.prepareRerun(ctx, q, &j)
 	case r.Type == run.RequestRun:
 		r.Params, err = s.resolveParams(ctx, &j, r.Params)
+		err = cmp.Or(err, s.checkHosts(ctx, r, &j))
 	case r.Type == run.RequestMarkSucceeded:
 		err = s.checkMark(ctx, r)
 	}
@@ -241,6 +249,9 @@ func (q *draft) audited(r *run.Request) map[string]any {
 	if len(r.Params) > 0 {
 		fields["params"] = r.Params
 	}
+	if len(r.Hosts) > 0 {
+		fields["hosts"] = r.Hosts
+	}
 	if len(r.Outputs) > 0 {
 		fields["outputs"] = r.Outputs
 	}
@@ -273,7 +284,7 @@ func (s *writer) mayEndOrphan(ctx context.Context, r *run.Request) bool {
 
 func receipt(r *run.Request, cluster string, again bool) admin.Receipt {
 	id, due, _ := r.NewRun()
-	return admin.Receipt{Job: r.Job, Request: r.ID, Run: cmp.Or(id, r.Run), Again: again, EnvNames: envNames(r.Env), Params: r.Params, Due: due, Cluster: cluster}
+	return admin.Receipt{Job: r.Job, Request: r.ID, Run: cmp.Or(id, r.Run), Again: again, EnvNames: envNames(r.Env), Params: r.Params, Hosts: r.Hosts, Due: due, Cluster: cluster}
 }
 
 // keyed returns the ID of a request with an idempotency key. It is the same for

@@ -72,9 +72,15 @@ func (s *writer) prepareRerun(ctx context.Context, q *draft, current *job.Job) e
 	if err := inScope(); err != nil {
 		return err
 	}
+	if err := s.useParent(ctx, q); err != nil {
+		return err
+	}
 	original, err := s.originalRequest(ctx, q, current)
 	if err != nil {
 		return err
+	}
+	if q.each = current.Each != ""; q.each {
+		r.Hosts = original.Hosts
 	}
 	r.Chain, r.IgnoreNeeds = original.Chain, r.IgnoreNeeds || original.IgnoreNeeds
 	if r.Env = original.Env; len(r.Env) > 0 {

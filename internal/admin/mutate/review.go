@@ -42,6 +42,7 @@ func (s *writer) review(f *admin.Forecast, have map[string]topic.Job, set admin.
 		}
 	}
 	f.Warnings = slices.Sorted(maps.Values(s.leftBehind(have, set, changes)))
+	f.Warnings = append(f.Warnings, slices.Sorted(maps.Values(s.lockWarnings(have, changes)))...)
 	if len(taken) > 0 {
 		f.Warnings = append(f.Warnings, "these jobs would be taken from their sets: "+someOf(taken))
 	}

@@ -104,6 +104,11 @@ func (t *Topics) Explain(ctx context.Context, name string, s admin.Span) (admin.
 	e := explanation{def: def, now: t.now(), through: states.Jobs[name].Through, ledger: l, aside: x.Aside, hidden: s.Hidden}
 	e.gaps = states.Gaps[topic.Partition(name, t.Shards)]
 	x.Verdicts = e.verdicts(s.From, s.To, s.Limit)
+	for i := range x.Verdicts {
+		if v := &x.Verdicts[i]; v.Run != nil && v.Run.IsParent() && s.From.Equal(s.To) {
+			v.Hosts = admin.Waits{}.With(l.Children(v.Run))
+		}
+	}
 	return x, t.addVerdictWaits(ctx, x.Verdicts)
 }
 

@@ -84,7 +84,7 @@ func (t *Topics) jobStates(ctx context.Context, f admin.JobFilter, waits bool) (
 	if err != nil {
 		return admin.JobStates{}, err
 	}
-	all := admin.JobStates{Jobs: []admin.JobState{}, Unlisted: states.Unlisted}
+	all := admin.JobStates{Jobs: []admin.JobState{}, Unlisted: states.Unlisted, Locks: states.Locks}
 	definition := func(name string) *job.Job {
 		if j, ok := jobs[name]; ok {
 			return &j.Job
@@ -105,7 +105,7 @@ func (t *Topics) jobStates(ctx context.Context, f admin.JobFilter, waits bool) (
 		all.Jobs = append(all.Jobs, s)
 	}
 	if waits {
-		err = t.addWaits(ctx, all.Jobs, states.Jobs, definition)
+		err = t.addWaits(ctx, all.Jobs, states, definition)
 	}
 	return all, cmp.Or(err, t.addPauses(ctx, all.Jobs))
 }

@@ -84,6 +84,25 @@ func (t *Topics) RunOf(ctx context.Context, ref admin.RunRef) (ledger.Run, error
 	return ledger.Run{}, &admin.NoRunError{Prefix: string(ref.ID)}
 }
 
+// LedgerOf returns a ledger with all runs of the due time of ref.
+func (t *Topics) LedgerOf(ctx context.Context, ref admin.RunRef) (*ledger.Ledger, error) {
+	l, wanted := ledger.New(ledger.Options{}), map[run.ID]bool{}
+	err := t.readSince(ctx, t.Names.Events(), t.shardOf(ref.Job), ref.Due.Add(-beforeDue), func(r *kgo.Record) error {
+		if string(r.Key) != ref.Job {
+			return nil
+		}
+		if e, err := topic.DecodeEvent(r.Value); err == nil && e.Run != "" && (wanted[e.Run] || e.Due.Equal(ref.Due)) {
+			wanted[e.Run] = true
+			l.Fold(e)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("reading the ledger: %w", err)
+	}
+	return l, nil
+}
+
 // uniquePrefix is the length from which a prefix is taken to name one run, as in lists.
 const uniquePrefix = 8
 

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -8,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/lock"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -19,6 +22,8 @@ import (
 type States struct {
 	Jobs     map[string]shard.JobState
 	Unlisted int
+	// Locks are those that are held, if the states of all jobs were read.
+	Locks []admin.Lock
 	// Gaps are those of the ledger, by shard.
 	Gaps map[int32]run.Gaps
 }
@@ -69,6 +74,14 @@ func (t *Topics) statesOf(ctx context.Context, partitions []int32, wanted func(s
 			}
 		}
 	}
+	queues := map[string]lock.Queue{}
+	for key, st := range states.Jobs {
+		if name, isLock := run.LockOf(key); isLock {
+			queues[name] = cmp.Or(st.Lock, &shard.LockState{}).Queue
+			delete(states.Jobs, key)
+		}
+	}
+	states.Locks = admin.LocksOf(queues, func(string) bool { return true })
 	return states, nil
 }
 

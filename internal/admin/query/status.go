@@ -47,7 +47,7 @@ func (t *Topics) Status(ctx context.Context) (admin.Status, error) {
 		}
 		return admin.JobState{}, &admin.NoJobError{Job: name}
 	}}
-	v.Facts.Now = t.now()
+	v.Facts.Now, v.Locks = t.now(), states.Locks
 	letters, err := t.DeadLetters(ctx, admin.DeadFilter{Since: v.Facts.Now.Add(-24 * time.Hour), Waiting: true})
 	if err != nil {
 		return admin.Status{}, err
@@ -78,6 +78,7 @@ func survey(v *status.Survey) {
 			words[word]++
 		}
 		one := diagnosis.JobOf(&j.Job.Job, j.Paused)
+		one.HostsDown = admin.HostsDown(j.Hosts)
 		one.Running, one.Aside, one.Late = j.Running(), j.Aside, j.Late && j.Wait.ForWorker()
 		v.Facts.Jobs, definitions[i], c.Running = append(v.Facts.Jobs, one), &j.Job.Job, c.Running+one.Running
 		if !j.Paused && !served[one.Cluster] && !slices.Contains(c.Unserved, one.Cluster) {

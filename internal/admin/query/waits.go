@@ -2,6 +2,7 @@ package query
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -14,16 +15,16 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 )
 
 // addWaits sets the Wait of the jobs from their states. definition returns nil for an unknown job.
-func (t *Topics) addWaits(ctx context.Context, jobs []admin.JobState, states map[string]shard.JobState, definition func(string) *job.Job) (failed error) {
+func (t *Topics) addWaits(ctx context.Context, jobs []admin.JobState, states States, definition func(string) *job.Job) (failed error) {
 	s := admin.ReadSituation(ctx, t, t.now(), &failed)
+	s.Locks = func() []admin.Lock { return states.Locks }
 	s.Job, s.Running = definition, sync.OnceValue(func() (running []ledger.Run) {
-		for _, st := range states {
+		for _, st := range states.Jobs {
 			running = append(running, slices.DeleteFunc(admin.Unfinished(&st), func(r ledger.Run) bool { return r.State != run.StateStarted })...)
 		}
 		slices.SortFunc(running, admin.OldestFirst)
@@ -31,7 +32,7 @@ func (t *Topics) addWaits(ctx context.Context, jobs []admin.JobState, states map
 	})
 	for i := range jobs {
 		name := jobs[i].Job.Job.Name
-		st := states[name]
+		st := states.Jobs[name]
 		jobs[i].Wait = s.OldestWait(admin.Unfinished(&st))
 	}
 	return failed
@@ -40,7 +41,16 @@ func (t *Topics) addWaits(ctx context.Context, jobs []admin.JobState, states map
 // addVerdictWaits sets the Wait of the verdicts whose run has not started.
 func (t *Topics) addVerdictWaits(ctx context.Context, verdicts []admin.Verdict) (failed error) {
 	s := admin.ReadSituation(ctx, t, t.now(), &failed)
+	s.Locks = sync.OnceValue(func() []admin.Lock {
+		states, err := t.statesOf(ctx, nil, func(key string) bool { _, isLock := run.LockOf(key); return isLock })
+		failed = cmp.Or(failed, err)
+		return states.Locks
+	})
 	for i := range verdicts {
+		for k := range verdicts[i].Hosts {
+			child := &verdicts[i].Hosts[k]
+			child.Wait = s.WaitOf(&child.Run)
+		}
 		if r := verdicts[i].Run; r != nil {
 			verdicts[i].Wait = s.WaitOf(r)
 		}

@@ -23,6 +23,7 @@ type Survey struct {
 	Facts  diagnosis.Facts
 	// Kafka is what keeps Kafka from taking records, and hosts from connecting.
 	Kafka []admin.Problem
+	Locks []admin.Lock
 	// Jobs has at least the first admin.MaxTroubled jobs of each condition, by name.
 	Jobs []admin.JobState
 	// Job returns any job, or an *admin.NoJobError.
@@ -49,6 +50,7 @@ func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error)
 		return admin.Status{}, err
 	}
 	s.Jobs, s.Counts.Unmet = append(s.Jobs, unmet...), len(unmet)
+	s.Locks, s.Counts.HostsDown = v.Locks, v.Facts.HostsDown()
 	stopped := false
 	for _, p := range v.Kafka {
 		if p.Check != diagnosis.HostsCheck {
@@ -83,6 +85,9 @@ func troubleOf(ctx context.Context, from admin.Reader, j *admin.JobState, c admi
 		if t.Why = admin.FailureText("", ""); len(page.Letters) > 0 && page.Letters[0].Run != nil {
 			l := &page.Letters[0]
 			t.Run, t.Why = l.Run.ID, admin.FailureText(run.Why("", l.Outcome.WithoutOutput()), l.Outcome.Cause())
+			if run.BareReason(l.Reason) == run.ReasonHostsFailed {
+				t.Why = run.Why(l.Reason, l.Outcome)
+			}
 			if l.Outcome == nil && l.Reason != "" { // it never started
 				t.Why = run.Words(l.Reason)
 			}

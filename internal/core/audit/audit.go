@@ -31,6 +31,7 @@ const (
 	HostRemove  Action = "host.remove"
 
 	RunMarkSucceeded Action = "run.mark_succeeded"
+	JobRemoveHost    Action = "job.remove_host"
 )
 
 // AccessKey is the key of records about tokens and hosts. Job names never begin with a

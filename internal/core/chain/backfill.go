@@ -48,6 +48,9 @@ func (p *planner) backfillDue(r *run.Request) ([]time.Time, error) {
 	}
 	return p.withoutUnknown(name, slices.DeleteFunc(covered.sorted(), func(due time.Time) bool {
 		state := p.resultOf(name, due).state
+		if state == Succeeded && p.lacksHosts(name, due) {
+			return false
+		}
 		return ranAlike[due] || state.in(Succeeded, Running) ||
 			state.in(Waiting, Blocked) && !r.IgnoreNeeds && !p.releases(name, due) || state == NotNeeded && !p.first(name) && !p.needsPlanned(name, due)
 	})), nil

@@ -126,7 +126,7 @@ func (s *Spec) Reads(f *Facts) Reads {
 		}
 	}
 	for name, period := range own {
-		if s.Kind == Backfill && !s.OnlyMissed && len(own) == 1 && len(f.needsOf(name)) == 0 {
+		if s.Kind == Backfill && !s.OnlyMissed && len(own) == 1 && len(f.needsOf(name)) == 0 && !s.Downstream {
 			period = run.Range{From: f.Now, To: f.Now} // its past does not matter
 		}
 		all.Add(name, period.From, period.To)

@@ -158,7 +158,7 @@ func (p *planner) checkNeeds(r *run.Request, candidates []time.Time) (kept []tim
 			kept, p.planned[name][due] = append(kept, due), true
 		}
 	}
-	r.Known = slices.Concat(known...)
+	r.Known = append(r.Known, slices.Concat(known...)...)
 	for i := range shortfalls {
 		p.warnOf(name, &shortfalls[i])
 	}

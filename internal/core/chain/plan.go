@@ -128,6 +128,9 @@ func (p *planner) runOrBackfill() error {
 			if due, err = p.backfillDue(&r); err != nil {
 				return err
 			}
+			if due, err = p.limitHosts(&r, due); err != nil {
+				return err
+			}
 		}
 		if due = p.checkNeeds(&r, due); len(due) == 0 {
 			continue

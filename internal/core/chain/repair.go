@@ -176,6 +176,10 @@ func (r *repairer) addParts(name string) error {
 	if len(later) > 0 {
 		r.warn("%s had other parameters and is left out; repeat the repair for that", r.describe(name, later))
 	}
+	due, err := r.limitHosts(&backfill, due)
+	if err != nil {
+		return err
+	}
 	if due = r.checkNeeds(&backfill, due); len(due) == 0 {
 		return nil
 	}

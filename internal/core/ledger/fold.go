@@ -2,8 +2,10 @@ package ledger
 
 import (
 	"cmp"
+	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -57,10 +59,10 @@ func (r *Run) decide(e *run.Event) {
 			r.await(e)
 			break
 		}
-		if len(r.Attempts) == 0 || run.HeldBack(e.Reason) || r.takenAway() {
+		if len(r.Attempts) == 0 || run.HeldBack(e.Reason) || run.AwaitsTurn(e.Reason) || run.AwaitsTurn(r.Reason) || r.takenAway() {
 			r.State, r.Reason, r.EndedAt = run.StateWaiting, e.Reason, time.Time{}
 		}
-		if r.AwaitsTurn() {
+		if r.AwaitsTurn() || e.Reason == run.ReasonJitter || e.Attempt > 0 && strings.HasPrefix(e.Reason, job.ReasonBlackout) {
 			r.NotBefore = e.NotBefore // the end of a blackout, or zero
 		}
 		r.note(e)
@@ -98,6 +100,9 @@ func (r *Run) enqueued(e *run.Event) {
 	*a = Attempt{
 		Number: e.Attempt, Fence: e.Fence, State: run.StateQueued,
 		EnqueuedAt: e.At, NotBefore: r.NotBefore,
+	}
+	if len(e.Hosts) > 0 {
+		r.Hosts, r.HostResults, r.State, a.State, a.StartedAt = e.Hosts, nil, run.StateStarted, run.StateStarted, e.At
 	}
 }
 
@@ -176,7 +181,10 @@ func (r *Run) lost(e *run.Event) {
 }
 
 func (r *Run) ended(e *run.Event) {
-	r.State, r.Reason, r.EndedAt = e.State, e.Reason, e.At
+	r.State, r.Reason, r.EndedAt, r.HostResults = e.State, e.Reason, e.At, e.HostResults
+	if e.HostResults != nil && e.State == run.StateSkipped {
+		r.Attempts = nil // no host has started
+	}
 	r.takeOutcome(e)
 	// An attempt that never started ends like its run.
 	if n := len(r.Attempts); n > 0 && !r.Attempts[n-1].State.Final() {

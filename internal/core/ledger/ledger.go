@@ -28,6 +28,7 @@ type Ledger struct {
 // history contains the runs and skips of a job in log order.
 type history struct {
 	runs     []*Run
+	children []*Run
 	skips    []Skip
 	refusals []Refusal
 }
@@ -58,9 +59,7 @@ func (l *Ledger) Put(r Run) {
 		return
 	}
 	l.runs[r.ID] = &c
-	h := l.history(r.Job)
-	h.runs = append(h.runs, &c)
-	l.trim(h)
+	l.add(&c)
 }
 
 // Find returns the runs whose ID begins with prefix, newest due time first.
@@ -107,7 +106,7 @@ type Entry struct {
 }
 
 // Entries returns the entries of the job's due times between from and to, both
-// included, in order. It includes skips that only overlap with that time.
+// included, in order. It includes skips that only overlap with that time, but no children.
 func (l *Ledger) Entries(job string, from, to time.Time) []Entry {
 	h := l.jobs[job]
 	if h == nil {
@@ -115,7 +114,7 @@ func (l *Ledger) Entries(job string, from, to time.Time) []Entry {
 	}
 	var entries []Entry
 	for _, r := range h.runs {
-		if !r.Due.Before(from) && !r.Due.After(to) {
+		if !r.IsChild() && !r.Due.Before(from) && !r.Due.After(to) {
 			c := r.clone()
 			entries = append(entries, Entry{Due: r.Due, Run: &c})
 		}
@@ -135,10 +134,10 @@ func (l *Ledger) run(e *run.Event) *Run {
 	if !ok {
 		r = &Run{ID: e.Run, Job: e.Job, State: run.StateQueued}
 		l.runs[e.Run] = r
-		h := l.history(e.Job)
-		h.runs = append(h.runs, r)
-		l.trim(h)
+		r.Parent, r.Host = parentOf(e)
+		l.add(r)
 	}
+	r.Parent, r.Host = cmp.Or(e.Parent, r.Parent), cmp.Or(e.Host, r.Host)
 	r.Cluster = cmp.Or(e.Cluster, r.Cluster)
 	r.Trigger = cmp.Or(e.Trigger, r.Trigger)
 	if !r.NeedsUntil.IsZero() { // a backfill may have adopted it
@@ -183,6 +182,16 @@ func (l *Ledger) history(job string) *history {
 	return h
 }
 
+func (l *Ledger) add(r *Run) {
+	h := l.history(r.Job)
+	if r.IsChild() {
+		h.children = append(h.children, r)
+	} else {
+		h.runs = append(h.runs, r)
+	}
+	l.trim(h)
+}
+
 // trim enforces the limit, but always keeps the newest run.
 func (l *Ledger) trim(h *history) {
 	if l.o.PerJob <= 0 {
@@ -192,6 +201,11 @@ func (l *Ledger) trim(h *history) {
 		i := max(slices.IndexFunc(h.runs[:len(h.runs)-1], func(r *Run) bool { return r.Ended() }), 0)
 		delete(l.runs, h.runs[i].ID)
 		h.runs = slices.Delete(h.runs, i, i+1)
+		l.gone++
+	}
+	for len(h.children) > childrenPerRun*l.o.PerJob {
+		delete(l.runs, h.children[0].ID)
+		h.children[0], h.children = nil, h.children[1:]
 		l.gone++
 	}
 	for len(h.skips) > l.o.PerJob {

@@ -53,6 +53,13 @@ type Run struct {
 	// Marked is set if somebody marked the run as succeeded.
 	Marked *Mark `json:"marked,omitempty"`
 
+	// Parent and Host are set on the part of a run that is on one host. Hosts and, at its end,
+	// HostResults are set on that parent, which alone is the result of the due time.
+	Parent      run.ID           `json:"parent,omitempty"`
+	Host        string           `json:"host,omitempty"`
+	Hosts       []string         `json:"hosts,omitempty"`
+	HostResults *run.HostResults `json:"host_results,omitzero"`
+
 	// Hops counts how often the run was returned and placed again.
 	Hops int `json:"hops,omitzero"`
 

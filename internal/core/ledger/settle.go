@@ -31,7 +31,7 @@ type Settlement struct {
 // Settles reports whether an event can settle a dead run.
 func Settles(e *run.Event) bool {
 	repeats := e.Trigger == run.TriggerRequeue || e.Trigger == run.TriggerReplay || e.Repairs
-	return e.Run != "" && !e.Type.FromWorker() && (repeats || e.Type == run.EventDiscarded || e.Type == run.EventMarked)
+	return e.Run != "" && !e.Type.FromWorker() && (repeats && e.Parent == "" || e.Type == run.EventDiscarded || e.Type == run.EventMarked)
 }
 
 // Settlements returns what e, the event folded last, decides about dead runs. The
@@ -53,6 +53,9 @@ func (l *Ledger) Settlements(e *run.Event) []Settlement {
 	var all []Settlement
 	for _, dead := range l.originals(r) {
 		all = append(all, Settlement{dead, r.ID, decision})
+		for _, host := range r.Hosts { // a worker that refuses a child writes a letter about it
+			all = append(all, Settlement{run.ChildID(dead, host), r.ID, decision})
+		}
 	}
 	return all
 }
@@ -66,7 +69,7 @@ func (l *Ledger) originals(r *Run) []run.ID {
 	}
 	var ids []run.ID
 	for _, dead := range l.history(r.Job).runs {
-		if dead == r || dead.State != run.StateDead || !dead.Due.Equal(r.Due) {
+		if dead == r || dead.IsChild() || dead.State != run.StateDead || !dead.Due.Equal(r.Due) {
 			continue
 		}
 		if !slices.ContainsFunc(r.times(), func(at time.Time) bool { return at.Before(dead.EndedAt) }) {

@@ -183,7 +183,12 @@ func (s *Shard) backfillDue(j *shardJob, b *Backfill, due, now time.Time) {
 		}
 		return
 	}
-	if j.except.Reason(due) != "" || b.adopted(due) || b.Progress.OnlyMissed && j.st.ran(due) {
+	limited := slices.IndexFunc(b.Known, func(k run.Known) bool { return len(k.Hosts) > 0 && k.Contains(due) })
+	var since time.Time
+	if limited >= 0 { // an earlier success may have missed these hosts
+		since = b.Progress.At
+	}
+	if j.except.Reason(due) != "" || b.adopted(due) || b.Progress.OnlyMissed && j.st.ran(due, since) {
 		s.write(j) // no event says that it was passed over
 		return
 	}
@@ -191,8 +196,8 @@ func (s *Shard) backfillDue(j *shardJob, b *Backfill, due, now time.Time) {
 	if b.Progress.IgnoreNeeds && j.def.Waits() {
 		d.Override = &Override{NeedsMet: true}
 	}
-	if i := slices.IndexFunc(b.Known, func(k run.Known) bool { return len(k.Hosts) > 0 && k.Contains(due) }); i >= 0 {
-		d.Override = &Override{NeedsMet: d.Override != nil, Hosts: sortedSet(b.Known[i].Hosts)}
+	if limited >= 0 {
+		d.Override = &Override{NeedsMet: d.Override != nil, Hosts: sortedSet(b.Known[limited].Hosts)}
 		s.write(j)
 	}
 	s.submit(j, d, b.Known, now)
@@ -327,10 +332,12 @@ func (st *JobState) ranOne(backfill string, state run.State) {
 }
 
 // ran reports whether the due time has an unfinished run, or one that recently
-// succeeded.
-func (st *JobState) ran(due time.Time) bool {
+// succeeded, and not before since.
+func (st *JobState) ran(due, since time.Time) bool {
 	return slices.ContainsFunc(st.Active, func(a Active) bool { return a.Due.Equal(due) }) ||
-		slices.ContainsFunc(st.Recent, func(r Summary) bool { return r.Due.Equal(due) && r.State == run.StateSucceeded }) ||
+		slices.ContainsFunc(st.Recent, func(r Summary) bool {
+			return r.Due.Equal(due) && r.State == run.StateSucceeded && !r.EndedAt.Before(since)
+		}) ||
 		slices.ContainsFunc(st.Deferred, func(d Deferred) bool { return d.Due.Equal(due) }) ||
 		st.Links.firstWaiting(func(w *Waiting) bool { return w.Due.Equal(due) }) != nil
 }

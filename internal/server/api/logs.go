@@ -40,7 +40,7 @@ type logsInput struct {
 
 func (s *server) logs() {
 	route(s, operation{
-		id: "get-logs", method: http.MethodGet, path: "/runs/{run}/logs", tag: "Runs", role: access.Viewer, errors: []int{http.StatusNotFound},
+		id: "get-logs", method: http.MethodGet, path: "/runs/{run}/logs", tag: "Runs", role: access.Viewer, errors: []int{http.StatusNotFound, http.StatusConflict},
 		summary: "Get or follow the output of a run",
 	}, s.log)
 }
@@ -58,6 +58,9 @@ func (s *server) log(ctx context.Context, _ access.Principal, in *logsInput) (*h
 	d, err := s.appeared(ctx, in)
 	if err != nil {
 		return nil, err
+	}
+	if d.Run.IsParent() && !in.Follow {
+		return nil, huma.Error409Conflict("run " + string(d.Run.ID) + " has no output of its own; ask for that of a run in its list hosts")
 	}
 	if in.Follow {
 		return &huma.StreamResponse{Body: func(hc huma.Context) { s.followLog(hc, in, d, after) }}, nil

@@ -36,6 +36,7 @@ type runInput struct {
 		Env map[string]string `json:"env,omitempty" doc:"Environment variables that are added to those of the job or replace them; at most 100 with 16 KiB. They break the signature of a signed job, so workers that only run signed jobs refuse the run."`
 
 		Params paramValues `json:"params,omitempty" doc:"Values for the parameters that the job declares. The role operator is enough, also for signed jobs. They are not secret."`
+		Hosts  []string    `json:"hosts,omitempty" maxItems:"300" doc:"For a job with each, run only on these hosts. The run must succeed on all of them."`
 		admin.NeedsOptions
 	}
 }
@@ -74,6 +75,7 @@ func (s *server) requests() {
 	}, func(ctx context.Context, who access.Principal, in *runInput) (*receiptOutput, error) {
 		o := admin.RunOptions{Key: in.Key}
 		if in.Body != nil {
+			o.Hosts = in.Body.Hosts
 			o.Env, o.Params, o.NeedsOptions = in.Body.Env, in.Body.Params.texts(), in.Body.NeedsOptions
 		}
 		return receiptResponse(s.Writer(who).Trigger(ctx, in.Job, o))

@@ -21,6 +21,7 @@ type statesOutput struct{ Body admin.JobStates }
 type ledgerInput struct {
 	InStates
 	Job   string `query:"job" maxLength:"200" doc:"Only runs of this job."`
+	Host  string `query:"host" maxLength:"256" doc:"Only the runs on this host of jobs with each. * adds those on all hosts to the other runs."`
 	Since string `query:"since" format:"date-time" doc:"Only events at this time or later." required:"true"`
 	Limit int    `query:"limit" minimum:"0" maximum:"100000" default:"20" doc:"Maximum number, newest first; 0 means no limit."`
 }
@@ -92,7 +93,7 @@ func (s *server) ledger(ctx context.Context, who access.Principal, in *ledgerInp
 	if err != nil {
 		return nil, err
 	}
-	f := admin.RunFilter{Job: in.Job, Since: since, Limit: in.Limit}
+	f := admin.RunFilter{Job: in.Job, Host: in.Host, Since: since, Limit: in.Limit}
 	if f.States, err = in.states(); err != nil {
 		return nil, err
 	}
@@ -105,7 +106,7 @@ func (s *server) ledger(ctx context.Context, who access.Principal, in *ledgerInp
 			return nil, err
 		}
 	}
-	all, err := s.Kafka.Runs(ctx, admin.RunFilter{Job: f.Job, Since: f.Since})
+	all, err := s.Kafka.Runs(ctx, admin.RunFilter{Job: f.Job, Host: f.Host, Since: f.Since})
 	if err != nil {
 		return nil, err
 	}
@@ -166,6 +167,7 @@ func (s *server) explain(ctx context.Context, who access.Principal, in *explainI
 	for i := range x.Verdicts {
 		if r := x.Verdicts[i].Run; r != nil {
 			v.Conceal(r)
+			s.concealHosts(ctx, v, &x.Verdicts[i])
 			if v != nil && x.Verdicts[i].Wait != nil { // as in listStates
 				d, _ := s.History.RunDetail(ctx, string(r.ID)) // zero if the run is too new
 				x.Verdicts[i].Wait = d.Row.Wait

@@ -41,6 +41,18 @@ func hideValues(who access.Principal, j *job.Job) {
 	}
 }
 
+// concealHosts removes the hidden children of a verdict, and takes the waits of the others from the
+// history, because Kafka's may name hidden jobs.
+func (s *server) concealHosts(ctx context.Context, v *history.Visibility, of *admin.Verdict) {
+	of.Hosts = slices.DeleteFunc(of.Hosts, func(c admin.WaitingRun) bool { return !v.Run(&c.Run) })
+	for i := range of.Hosts {
+		if c := &of.Hosts[i]; v != nil && c.Wait != nil {
+			d, _ := s.History.RunDetail(ctx, string(c.ID)) // zero if the run is too new
+			c.Wait = d.Row.Wait
+		}
+	}
+}
+
 // hideRuns removes the hidden runs from the state of a job.
 func hideRuns(v *history.Visibility, j *admin.JobState) {
 	name := j.Job.Job.Name

@@ -14,6 +14,7 @@ type columns struct {
 	due     int64
 	state   run.State
 	begun   bool // part of the strip
+	child   bool // its parent counts for it
 	waits   int64
 	waiting bool
 	ended   int64 // 0 if it has not ended
@@ -50,6 +51,9 @@ func columnsOf(r *ledger.Run) columns {
 	c.begun = c.begun || r.Ended() && classOf(r.State) != classSkipped
 	a, _ := r.Last()
 	c.worker = a.Worker
+	if c.child = r.IsChild(); c.child {
+		c.begun, c.worker = false, r.Host
+	}
 	if o := a.Outcome; o != nil {
 		if exit := o.ExitCode; o.Status == "" {
 			c.exit = &exit
@@ -98,6 +102,7 @@ func rowOf(r *ledger.Run) RunRow {
 		ID: r.ID, Job: r.Job, Cluster: r.Cluster, Due: r.Due, Trigger: r.Trigger, State: r.State, Reason: r.Reason,
 		NotBefore: r.NotBefore, EndedAt: r.EndedAt, Duration: c.duration, Lateness: c.lateness,
 		Attempts: len(r.Attempts), ExitCode: c.exit, Worker: c.worker, Params: r.Params, Marked: r.Marked != nil,
+		Parent: r.Parent, Host: r.Host, Hosts: len(r.Hosts), HostResults: r.HostResults,
 	}
 	if r.AwaitsNeeds() {
 		for _, need := range r.Unmet() {

@@ -34,6 +34,9 @@ type spread struct{ durations, latenesses histogram }
 func newCounts() *counts { return &counts{map[unit]*tally{}, map[unit]*tally{}, map[unit]*spread{}} }
 
 func (c *counts) run(job int64, r *columns, by int64) {
+	if r.child {
+		return
+	}
 	c.add(job, r.cluster, r.due, classOf(r.state), by)
 	if r.ended == 0 || classOf(r.state) == classSkipped || !r.hasDuration && !r.hasLateness {
 		return

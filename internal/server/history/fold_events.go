@@ -159,6 +159,8 @@ func (f *jobFold) storeRow(ctx context.Context, t *touched, c *columns, body []b
 	begun := 0
 	if c.begun {
 		begun = 1
+	} else if c.child {
+		begun = begunChild
 	}
 	duration, lateness := or0(c.duration.Microseconds(), c.hasDuration), or0(c.lateness.Microseconds(), c.hasLateness)
 	ended, waits := or0(c.ended, c.ended != 0), or0(c.waits, c.waiting)

@@ -172,6 +172,8 @@ func (w *writer) plan(ctx context.Context, id int64) (*planned, error) {
 // stateRecord is the part of a job's state that is read. It is empty if the
 // state was removed.
 type stateRecord struct {
+	roster     *shard.Roster
+	lock       *shard.LockState
 	paused     bool
 	unreadable bool      // schedulers set the job aside
 	through    time.Time // the newest decided due time
@@ -212,12 +214,18 @@ func (b *batch) jobState(r *Record, name string) error {
 		return err
 	}
 	s, err := topic.DecodeState(r.Value)
-	b.states = append(b.states, logged[stateRecord]{stateRecord{paused: s.Paused, unreadable: err != nil, through: s.Through, blocked: s.Links.Blocked()}, r})
+	b.states = append(b.states, logged[stateRecord]{stateRecord{paused: s.Paused, unreadable: err != nil, through: s.Through, blocked: s.Links.Blocked(), roster: s.Roster, lock: s.Lock}, r})
 	return err
 }
 
 func (b *batch) writeStates(ctx context.Context) error {
 	for _, s := range b.states {
+		if name, isLock := run.LockOf(string(s.at.Key)); isLock {
+			if err := b.storeLock(ctx, name, s.value.lock); err != nil {
+				return err
+			}
+			continue
+		}
 		id, err := b.w.jobID(ctx, string(s.at.Key))
 		if err != nil {
 			return err
@@ -238,7 +246,7 @@ func (b *batch) writeStates(ctx context.Context) error {
 		if n, err := changed.RowsAffected(); err == nil && n > 0 {
 			b.publish(Change{Kind: KindJob, Job: string(s.at.Key)}, s.at)
 		}
-		if err := cmp.Or(b.w.decided(ctx, id, s.value.through), b.storeBlocked(ctx, s.value.blocked, s.at)); err != nil {
+		if err := cmp.Or(b.w.decided(ctx, id, s.value.through), b.storeBlocked(ctx, s.value.blocked, s.at), b.storeRoster(ctx, s.value.roster, s.at)); err != nil {
 			return err
 		}
 	}
@@ -275,6 +283,9 @@ func (b *batch) setAside(ctx context.Context, partition int32, s *logged[topic.S
 		return err
 	}
 	for _, a := range s.value.Aside {
+		if _, isLock := run.LockOf(a.Job); isLock {
+			continue
+		}
 		id, err := b.w.jobID(ctx, a.Job)
 		if err != nil {
 			return err

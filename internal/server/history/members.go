@@ -148,7 +148,7 @@ func (d *DB) Holdings(ctx context.Context) ([]member.Holding, error) {
 		where.and("r.state IN (?, ?) AND r.state <> 5", stateColumn(run.StateClaimed), stateColumn(run.StateStarted))
 		runs, err := q.runs(where, "r.state", math.MaxInt)
 		for _, r := range runs {
-			if a, ok := r.Last(); ok {
+			if a, ok := r.Last(); ok && !r.IsParent() {
 				all = append(all, member.Holding{
 					Worker: a.Worker, Job: r.Job, Key: run.Key{ID: r.ID, Fence: a.Fence}, Started: r.State == run.StateStarted,
 				})

@@ -131,7 +131,7 @@ func (d *DB) pruneMany(ctx context.Context, w *writer, _ time.Time) (bool, error
 	const oldest = " ORDER BY due, run LIMIT ?"
 	const rows = removedRow + "INDEXED BY runs_job WHERE job = ? AND count IS "
 	if ended > most {
-		if err := d.remove(ctx, w, rows+"NULL AND ended IS NOT NULL"+oldest, job, min(pruneRows, ended-most)); err != nil {
+		if err := d.remove(ctx, w, rows+"NULL AND ended IS NOT NULL AND "+notChild+oldest, job, min(pruneRows, ended-most)); err != nil {
 			return false, err
 		}
 	}
@@ -208,6 +208,11 @@ func (d *DB) removeRow(ctx context.Context, w *writer, r *removed) error {
 	if err != nil {
 		return err
 	}
+	for _, host := range l.Hosts {
+		if err := d.remove(ctx, w, removedRow+"WHERE run = ? AND job = ?", keyOf(run.ChildID(l.ID, host)).column(), r.job); err != nil {
+			return err
+		}
+	}
 	c := columnsOf(&l)
 	s.count(&c, -1)
 	s.drop(c.key)
@@ -229,15 +234,16 @@ func (d *DB) pruneTails(ctx context.Context, w *writer, now time.Time) (bool, er
 		id, job int64
 		run     run.ID
 		forget  bool
+		host    string // of a child
 	}
 	var all []candidate
 	before := micros(now.Add(-d.o.KeepFor))
-	err := w.each(ctx, `SELECT t.id, t.run, coalesce(r.job, 0), CASE WHEN r.id IS NULL THEN t.at < ? ELSE r.state = 5 END
+	err := w.each(ctx, `SELECT t.id, t.run, coalesce(r.job, 0), CASE WHEN r.id IS NULL THEN t.at < ? ELSE r.state = 5 END, iif(`+isChild+`, r.worker, '')
 		FROM tails t LEFT JOIN runs r ON r.run = t.run WHERE t.id > ? ORDER BY t.id LIMIT ?`, []any{before, d.pruning.tail, pruneRows},
 		func(scan func(...any) error) error {
 			var c candidate
 			var k any
-			err := scan(&c.id, &k, &c.job, &c.forget)
+			err := scan(&c.id, &k, &c.job, &c.forget, &c.host)
 			c.run = keyFrom(k).id()
 			all = append(all, c)
 			return err
@@ -255,7 +261,7 @@ func (d *DB) pruneTails(ctx context.Context, w *writer, now time.Time) (bool, er
 			if err != nil {
 				return false, err
 			}
-			if s.among(c.run, tailRuns) {
+			if s.among(c.run, c.host, tailRuns) {
 				continue
 			}
 		}

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"fmt"
@@ -22,6 +23,9 @@ func (d *DB) Run(ctx context.Context, prefix string) (ledger.Run, error) {
 func (d *DB) Runs(ctx context.Context, f admin.RunFilter) (admin.RunList, error) {
 	where := &conditions{}
 	where.equal("j.name", f.Job)
+	if f.Host == "" {
+		where.and(notChild)
+	}
 	// A dead run can be discarded long after its end.
 	where.and("r.count IS NULL AND (r.ended IS NULL OR r.ended >= ? OR r.state = ?)", micros(f.Since), stateColumn(run.StateDead))
 	var runs []ledger.Run
@@ -78,8 +82,10 @@ func (d *DB) RunDetail(ctx context.Context, prefix string) (RunDetail, error) {
 		about := detailsOf(q)
 		detail.Run, detail.Row = r, rowOf(&r)
 		var failed error
-		if detail.Row.Wait = q.situation(d.now(), &failed).WaitOf(&r); failed != nil {
-			return failed
+		waits := q.situation(d.now(), &failed)
+		detail.Row.Wait = waits.WaitOf(&r)
+		if detail.Hosts, err = q.children(&r, waits); err != nil || failed != nil {
+			return cmp.Or(err, failed)
 		}
 		def, err := about.ranBy(jobID, &r)
 		if err != nil {
@@ -227,7 +233,7 @@ func (d *details) keeps(jobID int64, r *ledger.Run) (bool, error) {
 		}
 		d.kept[jobID] = last
 	}
-	return last[r.ID], nil
+	return last[r.ID] || last[r.Parent], nil
 }
 
 // tail reads the end of a run's output.

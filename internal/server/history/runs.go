@@ -19,6 +19,8 @@ type RunSearch struct {
 	ExitCode     *int      // of the last attempt
 	From, To     time.Time // due at From or later, and before To, in microseconds
 	Text         string    // a substring of the stored output; ignores case
+	// Host selects the children on that host. Otherwise only Worker, ExitCode and Text find children.
+	Host string
 	// WithSkips includes due times that were skipped together, unless the
 	// filter has a worker, trigger, exit code or text. Their state is skipped.
 	WithSkips bool
@@ -58,6 +60,12 @@ type RunRow struct {
 	// Params are the values of the job's parameters.
 	Params map[string]string `json:"params,omitempty"`
 
+	// Parent and Host are set on the part of a run that is on one host. That parent has the number
+	// of its Hosts and, at its end, HostResults.
+	Parent      run.ID           `json:"parent,omitempty"`
+	Host        string           `json:"host,omitempty"`
+	Hosts       int              `json:"host_count,omitzero"`
+	HostResults *run.HostResults `json:"host_results,omitzero"`
 	// WaitsFor lists the jobs whose results a waiting run lacks. Marked says that somebody marked
 	// the run as succeeded.
 	WaitsFor []string `json:"waits_for,omitempty"`
@@ -101,4 +109,6 @@ type RunDetail struct {
 	// Tail is empty for successful runs that are not among the last 20 of their
 	// job.
 	Tail Tail `json:"tail"`
+	// Hosts has the children of a parent.
+	Hosts []RunRow `json:"hosts,omitempty"`
 }

@@ -232,6 +232,9 @@ func (l *listing) scan(way *indexScan) ([]found, runCursor, error) {
 		}
 		where.and(rest.String(), rest.args...)
 	}
+	if l.f.Host+l.f.Worker+l.f.Text == "" && l.f.ExitCode == nil {
+		where.and(notChild)
+	}
 	most := l.limit + 1
 	if l.f.Text != "" {
 		most = maxScannedOutput
@@ -264,6 +267,9 @@ func (f *RunSearch) more(where *conditions) {
 	}
 	where.equal("r.cluster", f.Cluster)
 	where.equal("r.worker", f.Worker)
+	if f.Host != "" {
+		where.and("r.worker = ? AND "+isChild, f.Host)
+	}
 	where.equal("r.trigger", string(f.Trigger))
 	if f.ExitCode != nil {
 		where.and("r.exit = ?", *f.ExitCode)

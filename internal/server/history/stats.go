@@ -109,6 +109,7 @@ func (q *snapshot) results(job, cluster string, from, to time.Time, each func(*r
 		where := &conditions{}
 		where.and("job = (SELECT id FROM jobs WHERE name = ?) AND due >= ? AND due < ?", name, micros(from), micros(to))
 		where.equal("cluster", cluster)
+		where.and(notChild)
 		err := q.each("SELECT id, due, state, duration, lateness, count FROM runs INDEXED BY runs_job WHERE "+where.String(), where.args,
 			func(scan func(...any) error) error {
 				var r result

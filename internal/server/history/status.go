@@ -51,7 +51,7 @@ func (d *DB) StatusOf(ctx context.Context, o *Overview, now time.Time) (admin.St
 	links, linksErr := d.Links(ctx)
 	members, membersErr := d.Members(ctx, admin.MemberFilter{})
 	v.Facts.Graph, v.Facts.Members = links.Graph, members
-	if err := cmp.Or(linksErr, membersErr, d.surveyTroubled(ctx, &v), d.surveyDemanding(ctx, &v)); err != nil {
+	if err := cmp.Or(linksErr, membersErr, d.surveyTroubled(ctx, &v), d.surveyDemanding(ctx, &v), d.surveyHostsAndLocks(ctx, &v)); err != nil {
 		return admin.Status{}, fmt.Errorf("reading the status: %w", err)
 	}
 	return status.Of(ctx, d, &v)
@@ -102,7 +102,7 @@ func (d *DB) surveyDemanding(ctx context.Context, v *status.Survey) error {
 	}
 	all, err := d.Catalog(access.With(ctx, access.Principal{}), nil, CatalogJobs) // only the one without a scope is kept
 	for _, j := range all.Jobs {
-		if member.NeedOf(&j.Job.Action) != (member.Need{Kind: job.KindExec}) && visible.Job(j.Job.Name) {
+		if member.NeedOfJob(j.Job) != (member.Need{Kind: job.KindExec}) && visible.Job(j.Job.Name) {
 			v.Facts.Jobs = append(v.Facts.Jobs, diagnosis.JobOf(j.Job, j.Stopped))
 		}
 	}

@@ -91,6 +91,10 @@ func (s *summary) change(before, after *columns) {
 }
 
 func (s *summary) count(c *columns, by int64) {
+	if c.child { // it can only make its job late
+		s.waitsMayHaveChanged = s.waitsMayHaveChanged || c.waiting
+		return
+	}
 	if c.ended != 0 {
 		s.ended += by
 	}
@@ -144,14 +148,14 @@ func newestFirst(a, b StripRun) int {
 }
 
 func end(c *columns) int64 {
-	if c == nil || classOf(c.state) == classSkipped || c.state == run.StateCancelled {
+	if c == nil || c.child || classOf(c.state) == classSkipped || c.state == run.StateCancelled {
 		return 0
 	}
 	return c.ended
 }
 
 func success(c *columns) int64 {
-	if c == nil || c.state != run.StateSucceeded {
+	if c == nil || c.child || c.state != run.StateSucceeded {
 		return 0
 	}
 	return c.ended
@@ -242,7 +246,7 @@ func (w *writer) refresh(ctx context.Context, jobID int64, s *summary) error {
 	s.stale = staleness{}
 	if s.waitsMayHaveChanged {
 		s.waitsMayHaveChanged, s.oldest = false, 0
-		if s.queued > 0 {
+		if s.queued+s.running > 0 {
 			var oldest sql.NullInt64
 			if _, err := w.first(ctx, "SELECT min(waits) FROM runs WHERE job = ? AND waits IS NOT NULL", []any{jobID}, &oldest); err != nil {
 				return err
@@ -281,7 +285,7 @@ func (w *writer) stripOf(ctx context.Context, jobID int64, s *summary) error {
 // latestEnd reads the latest end of the runs whose state compares to each of
 // states.
 func (w *writer) latestEnd(ctx context.Context, jobID int64, into *int64, compares string, states ...run.State) error {
-	query, args := "SELECT max(ended) FROM runs WHERE job = ? AND count IS NULL", []any{jobID}
+	query, args := "SELECT max(ended) FROM runs WHERE job = ? AND count IS NULL AND "+notChild, []any{jobID}
 	for _, state := range states {
 		query, args = query+" AND state "+compares+" ?", append(args, stateColumn(state))
 	}
@@ -291,7 +295,7 @@ func (w *writer) latestEnd(ctx context.Context, jobID int64, into *int64, compar
 	return err
 }
 
-// among reports whether a run is among the last n of its job.
-func (s *summary) among(id run.ID, n int) bool {
-	return slices.ContainsFunc(s.strip[:min(len(s.strip), n)], func(r StripRun) bool { return r.ID == id })
+// among reports whether a run is among the last n of its job, or is the child of one on a host.
+func (s *summary) among(id run.ID, host string, n int) bool {
+	return slices.ContainsFunc(s.strip[:min(len(s.strip), n)], func(r StripRun) bool { return r.ID == id || host != "" && run.ChildID(r.ID, host) == id })
 }

@@ -30,6 +30,11 @@ func (q *snapshot) situation(now time.Time, failed *error) *admin.Situation {
 			defer q.d.members.mu.Unlock()
 			return q.d.members.view.Roster(0, false, now).Members
 		}),
+		Locks: sync.OnceValue(func() []admin.Lock {
+			locks, err := q.locks()
+			*failed = cmp.Or(*failed, err)
+			return locks
+		}),
 		Running: sync.OnceValue(func() []ledger.Run {
 			where := &conditions{}
 			where.and("r.state = ? AND r.state <> 5", stateColumn(run.StateStarted)) // as in Holdings
@@ -63,7 +68,7 @@ func (q *snapshot) currentDefinition(name string) (*job.Job, error) {
 func (q *snapshot) addWaits(rows []JobRow, now time.Time) (failed error) {
 	s := q.situation(now, &failed)
 	for i := range rows {
-		if rows[i].Queued == 0 {
+		if rows[i].Queued == 0 && (rows[i].Running == 0 || rows[i].Job.Job.Each == "") {
 			continue
 		}
 		where := &conditions{}

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -287,6 +288,9 @@ func (s *Site) do(ctx context.Context, rd reader, f *form) (run.ID, []error) {
 		}
 		if err != nil {
 			failures = append(failures, fmt.Errorf("%s: %w", t.Name(), err))
+		}
+		if len(sent.Hosts) > 0 {
+			f.warnings = append(f.warnings, sent.Job+" runs only on "+ledger.HostList(sent.Hosts))
 		}
 		made, f.stopped, f.warnings = sent.Run, f.stopped+sent.Stopped, append(f.warnings, sent.Warnings...)
 	}

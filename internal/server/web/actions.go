@@ -121,8 +121,8 @@ func runActions() []action {
 			note: "Each due time runs again, and so does that of every job downstream.",
 			do: func(ctx context.Context, w admin.Writer, t target, key string) (admin.Receipt, error) {
 				o := admin.BackfillOptions{From: t.find.Due, To: t.find.Due, Key: key, NeedsOptions: admin.NeedsOptions{Downstream: true}}
-				_, err := w.Backfill(ctx, t.job, o)
-				return admin.Receipt{}, err
+				sent, err := w.Backfill(ctx, t.job, o)
+				return admin.Receipt{Warnings: sent.Warnings}, err
 			},
 		},
 		{

@@ -26,6 +26,7 @@ const askedFirst = 8
 // runForm asks for a run with parameters, with variables of its own, or with its dependants.
 type runForm struct {
 	Job     string
+	Hosts   []choice
 	Params  paramFields
 	Needs   needsFields
 	Edits   bool   // the reader may set variables
@@ -80,6 +81,9 @@ func (s *Site) runForm(ctx context.Context, rd reader, name string, values url.V
 	if err != nil {
 		return f, err
 	}
+	if f.Hosts, err = s.hostChoices(ctx, name, values["host"]); err != nil {
+		return f, err
+	}
 	f.job, f.Needs = j.Job, needsFieldsOf(links.Graph, &j.Job, values)
 	f.Signed, f.Params = j.Job.Signature != "", paramFieldsOf(j.Job.Params, values)
 	return f, rd.Who.May(access.Operator)
@@ -88,7 +92,7 @@ func (s *Site) runForm(ctx context.Context, rd reader, name string, values url.V
 func (s *Site) askRun(ctx context.Context, r *http.Request, rd reader) (frame, error) {
 	name := r.PathValue("name")
 	f, err := s.runForm(ctx, rd, name, r.URL.Query())
-	if err == nil && len(f.Params) == 0 && !f.Needs.Any() {
+	if err == nil && len(f.Params) == 0 && f.job.Each == "" && !f.Needs.Any() {
 		err = rd.Who.May(access.Editor) // the form only has variables
 	}
 	return askPage("ask-run", "Run "+name, f), err
@@ -126,7 +130,7 @@ func askPage(page, title string, body any) frame {
 func (s *Site) runWith(w http.ResponseWriter, r *http.Request) {
 	rd, name := s.readerOf(r), r.PathValue("name")
 	f, err := s.runForm(r.Context(), rd, name, r.PostForm)
-	if err == nil && len(f.Params) == 0 && !f.Needs.Any() {
+	if err == nil && len(f.Params) == 0 && f.job.Each == "" && !f.Needs.Any() {
 		err = rd.Who.May(access.Editor) // as in askRun
 	}
 	if err != nil {
@@ -137,7 +141,7 @@ func (s *Site) runWith(w http.ResponseWriter, r *http.Request) {
 	env, err := variables(f.Env)
 	var asked admin.Receipt
 	if err == nil {
-		asked, err = s.writer(rd).Trigger(r.Context(), name, admin.RunOptions{Env: env, Params: f.Params.given(r.PostForm), NeedsOptions: f.Needs.NeedsOptions})
+		asked, err = s.writer(rd).Trigger(r.Context(), name, admin.RunOptions{Env: env, Hosts: r.PostForm["host"], Params: f.Params.given(r.PostForm), NeedsOptions: f.Needs.NeedsOptions})
 	}
 	if err != nil {
 		f.Problem = f.Params.explain(err)

@@ -46,6 +46,7 @@ type jobBody struct {
 	Rate     string
 	Chart    columns
 	Grid     heat
+	Hosts    hostGrid
 	Runs     []runRow
 	MoreRuns string
 	Upcoming []dueRow
@@ -171,6 +172,9 @@ func (s *Site) past(ctx context.Context, rd reader, name string, b *jobBody) err
 	ran, err := s.o.History.SearchRuns(ctx, history.RunSearch{Job: name, Limit: chartRuns})
 	if err != nil {
 		return fmt.Errorf("reading the runs of %s: %w", name, err)
+	}
+	if b.Hosts, err = s.hostGridOf(ctx, rd, name, ran.Runs); err != nil {
+		return err
 	}
 	charted := slices.DeleteFunc(ran.Runs, func(r history.RunRow) bool { return r.State == run.StateSkipped })
 	slices.Reverse(charted)

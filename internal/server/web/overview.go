@@ -23,6 +23,7 @@ type overviewBody struct {
 	Sentence   string
 	Overview   history.Overview
 	Problems   []admin.Problem // what keeps jobs from running or changing
+	Locks      []admin.Lock
 	Fires      columns
 	Hour       columns
 	Total      int  // due in the next hour
@@ -119,7 +120,7 @@ func (s *Site) addStatus(ctx context.Context, rd reader, b *overviewBody) error 
 		return err
 	}
 	b.Tone = map[admin.Level]tone{admin.LevelEmpty: none, admin.LevelOK: good, admin.LevelWarning: late, admin.LevelError: bad}[status.Level]
-	b.Sentence, b.Problems = status.Sentence, status.Problems
+	b.Sentence, b.Problems, b.Locks = status.Sentence, status.Problems, status.Locks
 	var errs [4]error
 	b.Failing, errs[0] = s.problemJobs(ctx, rd, status.Jobs, admin.ConditionFailing)
 	b.Blocked, errs[1] = s.problemJobs(ctx, rd, status.Jobs, admin.ConditionBlocked)
@@ -185,7 +186,7 @@ func (s *Site) running(ctx context.Context, rd reader) ([]runLine, error) {
 	var lines []runLine
 	for i := range page.Runs {
 		r := &page.Runs[i]
-		lines = append(lines, runLine{ID: r.ID, Job: r.Job, Worker: r.Worker, Started: rd.clock.moment(r.StartedAt)})
+		lines = append(lines, runLine{ID: r.ID, Job: r.Job, Worker: cmp.Or(r.Worker, admin.HostsText(r.Hosts)), Started: rd.clock.moment(r.StartedAt)})
 	}
 	return lines, nil
 }

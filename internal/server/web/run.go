@@ -54,6 +54,9 @@ type runBody struct {
 	Marked  *markedRow
 	Marks   bool // it can be marked as succeeded
 
+	Parent run.ID
+	Hosts  []runRow // its children
+
 	Tries    []try // if there were several
 	Steps    []step
 	StepsCut int
@@ -114,6 +117,7 @@ func (s *Site) run(ctx context.Context, r *http.Request, rd reader) (frame, erro
 	if err := s.addNeeds(ctx, rd, &d.Run, &b); err != nil {
 		return frame{}, err
 	}
+	s.addHosts(&d, rd, &b)
 	if operates {
 		row, _ := s.o.History.JobRow(ctx, d.Row.Job, rd.clock.now) // zero if the job was deleted
 		b.Unsigned = b.Replay && d.Definition.Job.Job.Signature == "" && row.Job.Job.Signature != ""
@@ -130,7 +134,11 @@ func (s *Site) run(ctx context.Context, r *http.Request, rd reader) (frame, erro
 	if over := max(0, len(b.Log)-logPageLines); over > 0 || d.Tail.Before > 0 {
 		b.Log = slices.Insert(b.Log[over:], 0, earlierLine())
 	}
-	return frame{Page: "run", Title: d.Row.Job + " " + rd.clock.short(d.Row.Due), Nav: "/runs", Live: "run=" + string(d.Row.ID), Body: b}, nil
+	live := "run=" + string(d.Row.ID)
+	if d.Run.IsParent() { // its children change
+		live = "job=" + d.Row.Job
+	}
+	return frame{Page: "run", Title: d.Row.Job + " " + rd.clock.short(d.Row.Due), Nav: "/runs", Live: live, Body: b}, nil
 }
 
 // addNeeds adds what the page says about the jobs up and down the chain, and the timeline.
@@ -185,7 +193,7 @@ func runBodyOf(d *history.RunDetail, c clock) runBody {
 	}
 	if w := row.Wait; w != nil {
 		b.Wait, b.Until = capital(w.Text)+".", c.moment(w.Until)
-		b.Busy = w.Until.IsZero() && w.For != admin.WaitNeeds && w.For != admin.WaitEarlierRun
+		b.Busy = w.Until.IsZero() && w.For != admin.WaitNeeds && w.For != admin.WaitEarlierRun && !run.AwaitsTurn(row.Reason)
 	}
 	if b.Running = row.State == run.StateStarted; b.Running {
 		b.Took = lasting(max(0, c.now.Sub(row.StartedAt)))
@@ -265,6 +273,10 @@ func tries(r *ledger.Run, c clock) []try {
 func steps(r *ledger.Run, needs []step, c clock) []step {
 	all := append([]step{{At: c.moment(r.Due), Tone: none, Word: "due", Note: triggerNote(r.Trigger)}}, needs...)
 	for i := range r.Attempts {
+		if r.IsParent() {
+			all = append(all, step{At: c.moment(r.Attempts[i].StartedAt), Tone: busy, Word: "began", Note: admin.HostsText(len(r.Hosts))})
+			continue
+		}
 		all = append(all, attemptSteps(&r.Attempts[i], len(r.Attempts) > 1, r.Due, c)...)
 	}
 	for _, n := range r.Notes {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -32,6 +33,7 @@ type runRow struct {
 	Exit     string
 	Worker   string
 	Cluster  string
+	Hosts    string // of a parent, which has no worker
 
 	// The actions in the row's menu.
 	Cancels, Requeues, Replays bool
@@ -42,7 +44,7 @@ type runRow struct {
 func runRowOf(r *history.RunRow, c clock) runRow {
 	row := runRow{
 		ID: r.ID, Job: r.Job, Due: c.moment(r.Due), Mark: markAt(r.State, r.NotBefore, c.now), Worker: r.Worker, Cluster: r.Cluster,
-		Attempts: r.Attempts, Trigger: triggerWords(r.Trigger),
+		Attempts: r.Attempts, Hosts: admin.HostsText(r.Hosts), Trigger: triggerWords(r.Trigger),
 	}
 	if s := r.Skip; s != nil {
 		row.Count, row.Why = s.Count, run.Words(s.Reason)
@@ -66,7 +68,7 @@ func runRowOf(r *history.RunRow, c clock) runRow {
 	if row.Exit = r.Status; r.ExitCode != nil && *r.ExitCode != 0 {
 		row.Exit = strconv.Itoa(*r.ExitCode)
 	}
-	if toneOf(r.State) != good {
+	if toneOf(r.State) != good || r.HostResults != nil {
 		row.Why = cmp.Or(r.Why, run.Words(r.Reason))
 	}
 	if r.Wait != nil && r.Wait.For != admin.WaitTime {
@@ -111,12 +113,12 @@ func triggerWords(t run.Trigger) string {
 
 // runQuery is a filter of runs as it appears in the address.
 type runQuery struct {
-	Job, Cluster, Worker, Label, State, Exit, Trigger, Text, From, To, After string
+	Job, Cluster, Worker, Host, Label, State, Exit, Trigger, Text, From, To, After string
 }
 
 func runQueryOf(v url.Values) runQuery {
 	return runQuery{
-		Job: v.Get("job"), Cluster: v.Get("cluster"), Worker: v.Get("worker"), Label: v.Get("label"), State: v.Get("state"),
+		Job: v.Get("job"), Cluster: v.Get("cluster"), Worker: v.Get("worker"), Host: v.Get("host"), Label: v.Get("label"), State: v.Get("state"),
 		Exit: v.Get("exit"), Trigger: v.Get("trigger"), Text: v.Get("text"), From: v.Get("from"), To: v.Get("to"), After: v.Get("after"),
 	}
 }
@@ -124,7 +126,7 @@ func runQueryOf(v url.Values) runQuery {
 // address returns the address of the list with that filter.
 func (q runQuery) address() string {
 	return address("/runs", url.Values{
-		"job": {q.Job}, "cluster": {q.Cluster}, "worker": {q.Worker}, "label": {q.Label}, "state": {q.State}, "exit": {q.Exit},
+		"job": {q.Job}, "cluster": {q.Cluster}, "worker": {q.Worker}, "host": {q.Host}, "label": {q.Label}, "state": {q.State}, "exit": {q.Exit},
 		"trigger": {q.Trigger}, "text": {q.Text}, "from": {q.From}, "to": {q.To}, "after": {q.After},
 	})
 }
@@ -132,7 +134,7 @@ func (q runQuery) address() string {
 // filter converts the query for history. Days are in the reader's zone.
 func (q runQuery) filter(c clock) (history.RunSearch, error) {
 	f := history.RunSearch{
-		Job: q.Job, Cluster: q.Cluster, Worker: q.Worker, Trigger: run.Trigger(q.Trigger), Text: q.Text, After: q.After, Limit: pageRows,
+		Job: q.Job, Cluster: q.Cluster, Worker: q.Worker, Host: q.Host, Trigger: run.Trigger(q.Trigger), Text: q.Text, After: q.After, Limit: pageRows,
 		WithSkips: q.State == "" || q.State == "skipped",
 	}
 	var err error
@@ -186,12 +188,12 @@ type runsBody struct {
 	States []choice
 	Wide   bool // one of the filters under "More filters" is in use
 
-	Clusters, Workers, Labels picker
+	Clusters, Workers, Hosts, Labels picker
 }
 
 func (s *Site) runs(ctx context.Context, r *http.Request, rd reader) (frame, error) {
 	q := runQueryOf(r.URL.Query())
-	b := runsBody{Filter: q, List: listingOf(r, "-due"), Wide: q.Worker+q.Label+q.Exit+q.Trigger+q.From+q.To+q.Cluster != ""}
+	b := runsBody{Filter: q, List: listingOf(r, "-due"), Wide: q.Worker+q.Host+q.Label+q.Exit+q.Trigger+q.From+q.To+q.Cluster != ""}
 	filter, err := q.filter(rd.clock)
 	if err == nil {
 		err = s.matchJob(ctx, &filter)
@@ -273,6 +275,7 @@ func (s *Site) addRunFilters(ctx context.Context, b *runsBody) error {
 		workers = append(workers, b.Rows[i].Worker)
 	}
 	b.Clusters, b.Labels = ahead.clusterPicker(b.Filter.Cluster), ahead.labelPicker(b.Filter.Label)
+	b.Hosts = pickerOf("Host of a job with each", "host", b.Filter.Host, slices.Clone(workers))
 	b.Workers = pickerOf("Worker", "worker", b.Filter.Worker, workers)
 	b.States = b.List.choices("state", option{"", "all"}, option{"unstarted", "not started"}, option{Value: "running"},
 		option{Value: "failed"}, option{Value: "succeeded"}, option{Value: "skipped"}, option{Value: "cancelled"})

@@ -1,0 +1,124 @@
+package mutate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/google/uuid"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/audit"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// RemoveHost tells the jobs that expect a host not to do so any more, and returns their names.
+func (s *Mutator) RemoveHost(ctx context.Context, who access.Principal, host string) (jobs []string, err error) {
+	if err := who.May(access.Admin); err != nil {
+		return nil, err
+	}
+	all, errJobs := s.topics.Definitions(ctx)
+	states, errStates := s.topics.States(ctx, "")
+	if err := cmp.Or(errJobs, errStates); err != nil {
+		return nil, err
+	}
+	var drafts []draft
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		if j := all[name].Job; slices.Contains(states.Jobs[name].Roster.Expected(), host) && who.Scope.Covers(j.Cluster, j.Labels) {
+			jobs, drafts = append(jobs, name), append(drafts, draft{action: audit.JobRemoveHost, request: run.Request{
+				Type: run.RequestRemoveHost, ID: uuid.NewString(), Job: name, Hosts: []string{host}, At: s.instant(), By: who.Name,
+			}})
+		}
+	}
+	if len(drafts) == 0 {
+		return nil, nil
+	}
+	return jobs, (&writer{s, who}).writeRequests(ctx, drafts...)
+}
+
+// checkHosts sorts the hosts of a requested run, and returns an error unless its job has them all.
+func (s *Mutator) checkHosts(ctx context.Context, r *run.Request, j *job.Job) error {
+	if len(r.Hosts) == 0 {
+		return nil
+	}
+	if j.Each == "" {
+		return invalid("", "hosts", j.Name+" runs on any one worker, so it has no hosts", "give it each: worker, or choose its workers with runs_on")
+	}
+	states, err := s.topics.States(ctx, j.Name)
+	if err != nil {
+		return err
+	}
+	known, hint := states.Jobs[j.Name].Roster.Expected(), "no worker matches it yet; belfry members lists the workers"
+	if len(known) > 0 {
+		hint = "it has " + ledger.HostList(known)
+	}
+	r.Hosts = slices.Compact(slices.Sorted(slices.Values(r.Hosts)))
+	for _, host := range r.Hosts {
+		if !slices.Contains(known, host) {
+			return invalid("", "hosts", fmt.Sprintf("%.64q is no host of %s", host, j.Name), hint)
+		}
+	}
+	return nil
+}
+
+func refOf(r *run.Request) admin.RunRef { return admin.RunRef{ID: r.Run, Job: r.Job, Due: r.Due} }
+
+func hostsUnknown(r *run.Request) error {
+	return &admin.RerunError{Run: r.Run, Reason: `the ledger no longer says on which hosts it has succeeded; use "belfry run --host", or a backfill for all hosts`}
+}
+
+// useParent makes a requeue or a replay of a child one of its parent, because only that is a result.
+func (s *Mutator) useParent(ctx context.Context, q *draft) error {
+	r := &q.request
+	if r.Run == run.NewID(r.Job, r.Due, "") || q.dead != nil && q.dead.Host == "" {
+		return nil
+	}
+	switch was, err := s.findRun(ctx, refOf(r)); {
+	case err != nil && !errors.As(err, new(*admin.NoRunError)):
+		return err
+	case was.IsChild():
+		r.ID, r.Run = strings.Replace(r.ID, string(r.Run), string(was.Parent), 1), was.Parent // as for the parent's dead letter
+	case q.dead != nil:
+		return hostsUnknown(r)
+	}
+	return nil
+}
+
+// limitHosts limits a requeue or a replay to the hosts that are left of its due time. One of a run
+// that has succeeded everywhere is no repair, and has the hosts of the original request.
+func (s *Mutator) limitHosts(ctx context.Context, q *draft) error {
+	r := &q.request
+	if !q.each || q.again {
+		return nil
+	}
+	l, errLedger := s.topics.LedgerOf(ctx, refOf(r))
+	states, errStates := s.topics.States(ctx, r.Job)
+	if err := cmp.Or(errLedger, errStates); err != nil {
+		return err
+	}
+	id, _, _ := r.NewRun()
+	earlier, sent := l.Run(id)
+	was, known := l.Run(r.Run)
+	left := l.HostsLeft(r.Job, r.Due).Among(states.Jobs[r.Job].Roster.Expected())
+	switch {
+	case sent && len(earlier.Hosts) > 0: // somebody else has found the same letter open
+		r.Hosts = earlier.Hosts
+	case !known || left.Unknown:
+		return hostsUnknown(r)
+	case !left.FannedOut, was.State == run.StateSucceeded && was.Reason == "":
+	case left.Unfinished:
+		return &admin.RerunError{Run: r.Run, Reason: "its due time is still under way on some hosts; wait for that run, or cancel it"}
+	case len(left.ToRepeat()) == 0:
+		return &admin.RerunError{Run: r.Run, Reason: "its due time has succeeded on all hosts that the job still has; a backfill runs it on all of them again"}
+	default:
+		r.Hosts = left.ToRepeat()
+	}
+	return nil
+}

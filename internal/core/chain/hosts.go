@@ -1,0 +1,77 @@
+package chain
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// maxHostWarnings is for how many different sets of hosts a plan names the due times of a job.
+const maxHostWarnings = 10
+
+// hostsLeft returns the present hosts of a job on which a due time has yet to succeed.
+func (f *Facts) hostsLeft(name string, due time.Time) ledger.HostsLeft {
+	if f.Graph.Job(name).Each == "" || f.resultsOf(name).byDue[due].run == nil {
+		return ledger.HostsLeft{}
+	}
+	return f.Ledger.HostsLeft(name, due).Among(f.States[name].Roster.Expected())
+}
+
+// lacksHosts reports whether a due time that counts as a success has hosts left, which nothing is about to run.
+func (f *Facts) lacksHosts(name string, due time.Time) bool {
+	left, rs := f.hostsLeft(name, due), f.resultsOf(name)
+	return len(left.ToRepeat()) > 0 && !left.Unfinished && rs.byDue[due].run.Marked == nil && !within(rs.coming, due)
+}
+
+// limitHosts limits a backfill that repairs due times to the hosts that are left, and says which. It
+// returns the due times that have something to run.
+func (p *planner) limitHosts(r *run.Request, due []time.Time) (kept []time.Time, err error) {
+	if p.Graph.Job(r.Job).Each == "" {
+		return due, nil
+	}
+	var previous []string
+	byHosts := map[string][]time.Time{}
+	for _, at := range due {
+		was, left := p.resultOf(r.Job, at), p.hostsLeft(r.Job, at)
+		hosts := left.ToRepeat()
+		if p.Kind == Backfill && p.OnlyMissed {
+			hosts = slices.Sorted(slices.Values(slices.Concat(left.Failed, left.Missed)))
+		}
+		switch repairs := p.Kind == Repair || p.OnlyMissed || p.Downstream && p.first(r.Job) && was.state == Failed; {
+		case repairs && (left.Unknown || was.state == Failed && was.run == nil):
+			return nil, problem("from", "the ledger no longer says on which hosts "+p.describe(r.Job, []time.Time{at})+" has succeeded",
+				"choose a later time; a plain backfill runs it on all hosts")
+		case !repairs || !left.FannedOut:
+			kept, previous = append(kept, at), nil
+			continue
+		case len(hosts) == 0:
+			byHosts[""] = append(byHosts[""], at)
+			continue
+		case slices.Equal(hosts, previous):
+			r.Known[len(r.Known)-1].To = at
+		default:
+			r.Known = append(r.Known, run.Known{Job: r.Job, Range: run.Range{From: at, To: at}, Hosts: hosts})
+		}
+		list := ledger.HostList(hosts)
+		kept, previous, byHosts[list] = append(kept, at), hosts, append(byHosts[list], at)
+	}
+	p.warnOfHosts(r.Job, byHosts)
+	return kept, nil
+}
+
+func (p *planner) warnOfHosts(name string, byHosts map[string][]time.Time) {
+	for i, list := range slices.Sorted(maps.Keys(byHosts)) {
+		switch {
+		case i == maxHostWarnings:
+			p.warn("further due times of %s also run only on the hosts that are left", name)
+			return
+		case list == "":
+			p.warn(`%s is left out, because the hosts without a success were removed; "belfry mark-succeeded" settles it`, p.describe(name, byHosts[list]))
+		default:
+			p.warn("%s runs only on %s", p.describe(name, byHosts[list]), list)
+		}
+	}
+}

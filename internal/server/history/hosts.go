@@ -1,0 +1,126 @@
+package history
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
+	"github.com/belfry-cron/belfry/internal/admin/status"
+	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/lock"
+	"github.com/belfry-cron/belfry/internal/core/shard"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+)
+
+// hostTables has each shard.Roster and each lock's queue as JSON. Like blockedTable, it is no migration.
+const hostTables = `CREATE TABLE IF NOT EXISTS rosters (name TEXT PRIMARY KEY, body TEXT NOT NULL) WITHOUT ROWID;
+	CREATE TABLE IF NOT EXISTS locks (name TEXT PRIMARY KEY, body TEXT NOT NULL) WITHOUT ROWID`
+
+// A child is a row of runs with begunChild in the column begun, and its host in the column worker. It
+// is in no strip and no count, and is removed with its parent.
+const (
+	begunChild = 2
+	isChild    = "begun = 2"
+	notChild   = "begun <> 2"
+)
+
+func (b *batch) storeRoster(ctx context.Context, roster *shard.Roster, at *Record) error {
+	if roster == nil {
+		return b.w.exec(ctx, "DELETE FROM rosters WHERE name = ?", string(at.Key))
+	}
+	return b.w.exec(ctx, "REPLACE INTO rosters VALUES (?, ?)", string(at.Key), jsonText(roster))
+}
+
+func (b *batch) storeLock(ctx context.Context, name string, state *shard.LockState) error {
+	if state == nil {
+		return b.w.exec(ctx, "DELETE FROM locks WHERE name = ?", name)
+	}
+	return b.w.exec(ctx, "REPLACE INTO locks VALUES (?, ?)", name, jsonText(state.Queue))
+}
+
+// bodiesByName decodes the rows of a query for a name and JSON.
+func bodiesByName[T any](q *snapshot, query string, args ...any) (map[string]T, error) {
+	all := map[string]T{}
+	return all, q.each(query, args, func(scan func(...any) error) error {
+		var name string
+		var body []byte
+		var value T
+		if err := scan(&name, &body); err != nil {
+			return err
+		}
+		if topic.Unmarshal(body, &value) != nil {
+			return errPacked
+		}
+		all[name] = value
+		return nil
+	})
+}
+
+func (q *snapshot) locks() ([]admin.Lock, error) {
+	queues, err := bodiesByName[lock.Queue](q, "SELECT name, body FROM locks")
+	return admin.LocksOf(queues, q.visibility.Job), err
+}
+
+// hostFacts returns the visible jobs that are not paused and have a host that is down.
+func (q *snapshot) hostFacts() (all []diagnosis.Job, err error) {
+	rosters, err := bodiesByName[shard.Roster](q, "SELECT name, body FROM rosters CROSS JOIN jobs USING (name) WHERE digest IS NOT NULL AND paused = 0")
+	for name, roster := range rosters {
+		if down := admin.HostsDown(roster.Hosts); len(down) > 0 && q.visibility.Job(name) {
+			j, err := q.currentDefinition(name)
+			if j == nil || err != nil {
+				return nil, err
+			}
+			facts := diagnosis.JobOf(j, false)
+			facts.HostsDown = down
+			all = append(all, facts)
+		}
+	}
+	return all, err
+}
+
+func (d *DB) surveyHostsAndLocks(ctx context.Context, v *status.Survey) error {
+	return d.view(ctx, func(q *snapshot) error {
+		jobs, errHosts := q.hostFacts()
+		locks, errLocks := q.locks()
+		v.Facts.Jobs, v.Locks = append(v.Facts.Jobs, jobs...), locks
+		return cmp.Or(errHosts, errLocks)
+	})
+}
+
+// HostsAndLocks returns the expected hosts that are down and the held locks, as in Status.
+func (d *DB) HostsAndLocks(ctx context.Context) (down []string, locks []admin.Lock, err error) {
+	var v status.Survey
+	err = d.surveyHostsAndLocks(ctx, &v)
+	return v.Facts.HostsDown(), v.Locks, err
+}
+
+// Roster returns the hosts of a job. It is empty unless the job has each.
+func (d *DB) Roster(ctx context.Context, name string) (roster shard.Roster, err error) {
+	err = d.view(ctx, func(q *snapshot) error {
+		found, err := bodiesByName[shard.Roster](q, "SELECT name, body FROM rosters WHERE name = ?", name)
+		if q.visibility.Job(name) {
+			roster = found[name]
+		}
+		return err
+	})
+	return roster, err
+}
+
+// children returns the rows of the children of a run, by host.
+func (q *snapshot) children(parent *ledger.Run, waits *admin.Situation) (rows []RunRow, err error) {
+	if !parent.IsParent() {
+		return nil, nil
+	}
+	where := &conditions{}
+	where.and("j.name = ? AND r.due = ? AND "+isChild, parent.Job, micros(parent.Due))
+	runs, err := q.runs(where, "r.worker", admin.MaxRows)
+	for i := range runs {
+		if r := &runs[i]; r.Parent == parent.ID {
+			row := rowOf(r)
+			row.Wait = waits.WaitOf(r)
+			rows = append(rows, row)
+		}
+	}
+	return rows, err
+}
