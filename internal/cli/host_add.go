@@ -45,6 +45,9 @@ func (c *hostAddCmd) Run(ctx context.Context, s *session) error {
 	if err := errors.Join(err, checkAddresses("--address", c.Address, true)); err != nil {
 		return usageError(err)
 	}
+	if name, set := labels[host.Label]; set && name != c.Name {
+		return usageError(fmt.Errorf("--label: %s is the host's name; choose another label", host.Label))
+	}
 	o := mutate.NewHost{File: host.File{Name: c.Name, Cluster: c.Cluster, Labels: labels, Brokers: c.Address}, Replace: c.Replace}
 	if c.Policy != "" {
 		p, err := readPolicy(c.Policy)
@@ -135,13 +138,17 @@ func (c *hostAddCmd) forKafka(o *mutate.NewHost, secure bool) error {
 	return nil
 }
 
-// printJoinFile first makes the file private that a shell has created for the output.
-func printJoinFile(s *session, f *host.File) error {
+// makeOutputPrivate keeps other users from the file that a shell has created for the output.
+func (s *session) makeOutputPrivate() {
 	if out, ok := s.rawOut.(*os.File); ok {
 		if info, err := out.Stat(); err == nil && info.Mode().IsRegular() && info.Mode().Perm()&0o077 != 0 && out.Chmod(0o600) != nil {
 			s.note("others can read the file; run chmod 600 on it")
 		}
 	}
+}
+
+func printJoinFile(s *session, f *host.File) error {
+	s.makeOutputPrivate()
 	text, err := f.Encode()
 	if err == nil {
 		_, err = s.rawOut.Write(text)

@@ -66,7 +66,7 @@ func (c *importCmd) Run(ctx context.Context, s *session) error {
 	if err != nil {
 		return usageError(err)
 	}
-	if err := c.write(s, table.YAML(), 0o644); err != nil {
+	if err := c.write(s, table.YAML(), table.Private); err != nil {
 		return err
 	}
 	for _, note := range table.Notes {
@@ -109,8 +109,15 @@ func (c *importCmd) options(s *session, host, zone string, known bool) importer.
 }
 
 // write prints the result, or writes it to --out, which must not exist yet.
-func (c *importCmd) write(s *session, text []byte, mode os.FileMode) error {
+func (c *importCmd) write(s *session, text []byte, private bool) error {
+	mode := os.FileMode(0o644)
+	if private {
+		mode = 0o600
+	}
 	if c.Out == "" {
+		if private {
+			s.makeOutputPrivate()
+		}
 		s.progress.Stop()
 		out, _ := s.verbatim(false)
 		_, err := out.Write(text)

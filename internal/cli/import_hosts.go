@@ -36,7 +36,7 @@ func (c *importCmd) pack(ctx context.Context, s *session) error {
 	if err := tree.Seen.Pack(&packed); err != nil {
 		return fmt.Errorf("packing the host's files: %w", err)
 	}
-	if err := c.write(s, packed.Bytes(), 0o600); err != nil {
+	if err := c.write(s, packed.Bytes(), true); err != nil {
 		return err
 	}
 	s.note("packed %s with %s; importing the archive lists what is left out", counted(files, "file"), counted(len(table.Jobs()), "job"))

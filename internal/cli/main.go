@@ -57,7 +57,7 @@ type grammar struct {
 	Next     nextCmd     `cmd:"" group:"jobs" help:"Show the next due times of jobs."`
 	Plan     planCmd     `cmd:"" group:"jobs" help:"Show which due times a file would add, move or remove."`
 	Graph    graphCmd    `cmd:"" group:"jobs" help:"Show which jobs need which, as text or Mermaid."`
-	Import   importCmd   `cmd:"" group:"jobs" help:"Convert cron tables or Kubernetes CronJobs into a job file."`
+	Import   importCmd   `cmd:"" group:"jobs" help:"Convert crontabs, systemd timers or CronJobs into a job file."`
 
 	operation
 

@@ -3,6 +3,7 @@ package hostfiles
 import (
 	"archive/tar"
 	"bufio"
+	"cmp"
 	"compress/gzip"
 	"errors"
 	"fmt"
@@ -20,6 +21,7 @@ type Archive map[string]*node
 
 type node struct {
 	mode     fs.FileMode
+	owner    int
 	target   string
 	data     []byte
 	children []string
@@ -57,6 +59,9 @@ func (a Archive) Stat(name string) (fs.FileMode, string, error) {
 		return n.mode, n.target, nil
 	}
 }
+
+// Owner implements importer.Tree.
+func (a Archive) Owner(name string) int { return cmp.Or(a[name], &node{}).owner }
 
 func (a Archive) open(name string) (*node, error) {
 	switch n := a[name]; {
@@ -96,7 +101,7 @@ func (a Archive) Pack(to io.Writer) error {
 	w := tar.NewWriter(zipped)
 	for _, name := range slices.Sorted(maps.Keys(a)) {
 		n := a[name]
-		h := &tar.Header{Name: "." + name, Mode: int64(n.mode.Perm()), Size: int64(len(n.data)), Linkname: n.target}
+		h := &tar.Header{Name: "." + name, Mode: int64(n.mode.Perm()), Uid: n.owner, Size: int64(len(n.data)), Linkname: n.target}
 		if n.statError+n.readError != "" {
 			h.PAXRecords = map[string]string{statRecord: n.statError, readRecord: n.readError}
 		}
@@ -148,7 +153,7 @@ func Unpack(from io.Reader) (a Archive, err error) {
 
 func (a Archive) unpack(h *tar.Header, from io.Reader) (err error) {
 	n := a.add(path.Clean("/" + h.Name))
-	n.mode, n.statError, n.readError = h.FileInfo().Mode(), h.PAXRecords[statRecord], h.PAXRecords[readRecord]
+	n.mode, n.owner, n.statError, n.readError = h.FileInfo().Mode(), h.Uid, h.PAXRecords[statRecord], h.PAXRecords[readRecord]
 	switch h.Typeflag {
 	case tar.TypeSymlink:
 		n.target = h.Linkname

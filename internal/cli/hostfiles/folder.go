@@ -6,6 +6,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"syscall"
 )
 
 // Folder is an importer.Tree on disk.
@@ -31,6 +32,9 @@ func (f *Folder) Stat(name string) (fs.FileMode, string, error) {
 		}
 		n = f.Seen.add(name)
 		if err == nil {
+			if stat, ok := info.Sys().(*syscall.Stat_t); ok {
+				n.owner = int(stat.Uid)
+			}
 			if n.mode = info.Mode(); n.mode&fs.ModeSymlink != 0 {
 				n.target, err = os.Readlink(file)
 			}
@@ -39,6 +43,9 @@ func (f *Folder) Stat(name string) (fs.FileMode, string, error) {
 	}
 	return f.Seen.Stat(name)
 }
+
+// Owner implements importer.Tree.
+func (f *Folder) Owner(name string) int { return f.Seen.Owner(name) }
 
 // List implements importer.Tree.
 func (f *Folder) List(name string) ([]string, error) {

@@ -185,6 +185,7 @@ func (t *table) job(line string) {
 		t.r.remark(t.at(), "Left out: "+line, "  the column for the user is missing; if this is a user's table, import it with --as user")
 		return
 	}
+	t.checkUser(j.User)
 	if schedule.Normalise(when) != when || !inCron(words) {
 		t.remarks = append(t.remarks, "cron refuses the schedule as it is written, so this job may never have run.")
 	}
@@ -334,4 +335,12 @@ func wrapper(w string) bool {
 		return true
 	}
 	return strings.HasPrefix(w, "-") || strings.Trim(w, "0123456789smhd") == ""
+}
+
+// checkUser warns if the host does not seem to know the user of a line.
+func (t *table) checkUser(name string) {
+	if _, known := t.file.users[name]; !known && len(t.file.users) > 0 {
+		doubt := fmt.Sprintf("/etc/passwd has no user %.40q; unless a directory service knows the name, cron has not run this job.", name)
+		t.remarks, t.r.notes = append(t.remarks, doubt), append(t.r.notes, t.at()+": "+doubt)
+	}
 }

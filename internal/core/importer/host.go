@@ -15,6 +15,8 @@ import (
 type Tree interface {
 	// Stat returns the mode of a file, and its target if it is a symbolic link.
 	Stat(name string) (mode fs.FileMode, target string, err error)
+	// Owner returns the user ID of a file that Stat has found.
+	Owner(name string) int
 	// List returns the names in a folder, in order.
 	List(name string) ([]string, error)
 	// Read returns the contents of a regular file.
@@ -195,7 +197,7 @@ func (h *Host) folder(dir string, kind Kind) (files []File) {
 }
 
 func (h *Host) file(name string, kind Kind) File {
-	_, mode, err := h.resolve(name)
+	resolved, mode, err := h.resolve(name)
 	f := File{Name: name, Kind: kind, Executable: mode&0o111 != 0, found: true, redHat: h.has("/etc/redhat-release")}
 	switch {
 	case err != nil:
@@ -207,17 +209,17 @@ func (h *Host) file(name string, kind Kind) File {
 		f.Unread = true
 	case isLeftover(base(name)) || kind == UserTable && strings.HasPrefix(base(name), "tmp."):
 		f.LeftOut = "cron does not read a file with this name."
+	case kind == SystemTable && h.tree.Owner(resolved) != 0 && h.tree.Owner("/etc") == 0: // a copy may have lost all owners
+		f.LeftOut = "root does not own it, so cron ignores it. To import it all the same, name the file."
 	default:
 		f.Data, err = h.read(name)
+		f.private = !h.public(resolved)
 	}
 	if err != nil {
 		f.LeftOut = cannotRead(err)
 	}
-	if kind == UserTable {
+	if f.users = h.users(); kind == UserTable {
 		f.User = base(name)
-		if _, known := h.users()[f.User]; !known && len(h.users()) > 0 {
-			f.doubt = "/etc/passwd has no such user; unless a directory service knows the name, cron has not run these jobs."
-		}
 	}
 	if kind == SystemTable && mode&0o002 != 0 {
 		f.doubt = "Everybody may write to this file. If that is so on the host, cron has not run these jobs."

@@ -35,6 +35,13 @@ func (h host) Stat(name string) (fs.FileMode, string, error) {
 	return info.Mode(), target, nil
 }
 
+func (h host) Owner(name string) (id int) {
+	if f := h[name[1:]]; f != nil {
+		id, _ = f.Sys.(int)
+	}
+	return id
+}
+
 func (h host) List(name string) (names []string, err error) {
 	entries, err := fstest.MapFS(h).ReadDir(name[1:])
 	for _, e := range entries {
@@ -95,6 +102,8 @@ func TestServicesRunTheirCommands(t *testing.T) {
 		{"ExecStart=printf 1\n[Unit]\nConditionPathExists=!/", "not met: ! test -e /\n", 0},
 		{"ExecStart=printf 1\n[Unit]\nAssertPathExists=!/", "not met: ! test -e /\n", 1},
 		{"ExecStart=printf 1\n[Unit]\nConditionPathExists=|!/\nConditionDirectoryNotEmpty=|/", "1", 0},
+		{"ExecStart=printf 1\n[Unit]\nConditionHost=?*\nConditionHost=!*.invalid", "1", 0},
+		{"ExecStart=printf 1\n[Unit]\nConditionHost=db1.invalid", "not met: { uname -n; cat /etc/machine-id; } 2>/dev/null | grep -qix -e 'db1[.]invalid'\n", 0},
 		{"UMask=0027\nExecStart=sh -c umask", "0027\n", 0},
 		{"EnvironmentFile=/etc/vars\nEnvironment=A=0\nExecStart=printf <%%s> ${A} ${B} ${C} ${D}", "<x  \"y\" $z><1\n\"2><ab><>", 0},
 	} {
@@ -124,7 +133,10 @@ func TestInstanceWithDropIns(t *testing.T) {
 }
 
 func TestSomeServicesStayWithSystemd(t *testing.T) {
-	for _, setting := range []string{"DynamicUser=yes", "EnvironmentFile=/etc/secret", "EnvironmentFile=/etc/absent", "ExecStart=/bin/b %m", "[Unit]\nWants=b.service"} {
+	for _, setting := range []string{
+		"DynamicUser=yes", "EnvironmentFile=/etc/secret", "EnvironmentFile=/etc/absent", "ExecStart=/bin/b %m", "[Unit]\nWants=b.service",
+		"EnvironmentFile=-/etc/made\nExecStartPre=/bin/make /etc/made", "EnvironmentFile=-/var/lib/made\nExecStartPre=/bin/make",
+	} {
 		h := service("ExecStart=/bin/a\n"+setting).add(units+"b.service", "[Service]\nType=oneshot")
 		h["etc/secret"] = &fstest.MapFile{Data: []byte("KEY=hunter2\n"), Mode: 0o640}
 		require.Equal(t, "systemctl start a.service", h.only(t).Command[2], setting)
@@ -157,6 +169,24 @@ func TestHostListsWhatItLeaves(t *testing.T) {
 		jobs := requireSameJobs(t, table)
 		require.Len(t, jobs, strings.Count(string(table.YAML()), "disable --now a.timer\n"), says)
 	}
+}
+
+func TestImportStartsNothingThatCronIgnores(t *testing.T) {
+	h := host{}.add("etc/passwd", "root:x:0:0::/root:/bin/sh", "etc/crontab", "#25 6 * * * root cd / && run-parts /etc/cron.daily\n0 0 * * * ldap x",
+		"etc/cron.daily/purge", "#!/bin/sh", "etc/cron.d/foreign", "* * * * * root y")
+	h["etc/cron.d/foreign"].Sys = 1000
+	require.Equal(t, "ldap", h.only(t).User)
+	require.Regexp(t, `crontab:2: .* no user "ldap".*\n.*root does not own it.*\n.*commented out, at /etc/crontab:1`, strings.Join(h.table(t, "UTC").Notes, "\n"))
+}
+
+func TestJobsOfPrivateTablesStayPrivate(t *testing.T) {
+	h := host{}.add("etc/crontab", "0 0 * * * root x")
+	public := h.table(t, "UTC")
+	require.False(t, public.Private)
+	h["var/spool/cron/crontabs/ann"] = &fstest.MapFile{Data: []byte("0 0 * * * x --password y\n"), Mode: 0o600}
+	merged, err := importer.Merge(map[string]importer.Table{"a": h.table(t, "UTC"), "b": public})
+	require.NoError(t, err)
+	require.True(t, merged.Private)
 }
 
 func TestCronStepsAsideForTimers(t *testing.T) {

@@ -48,10 +48,12 @@ type File struct {
 
 	Data []byte
 
-	timer  *unit
-	found  bool   // whether a Host found it; if it is no text, it is then left out
-	redHat bool   // whether cron and run-parts accept dots in names
-	doubt  string // why cron may have ignored it
+	timer   *unit
+	found   bool              // whether a Host found it; if it is no text, it is then left out
+	redHat  bool              // whether cron and run-parts accept dots in names
+	doubt   string            // why cron may have ignored it
+	private bool              // whether the host keeps it from its users
+	users   map[string]string // those of /etc/passwd, if that is known
 }
 
 // Options contains what the files do not say.
@@ -75,7 +77,9 @@ type Table struct {
 	Entries []Entry
 	// Notes name the files that are empty or left out, or that a daemon would not have read as they
 	// are saved. They are not part of the job file, which is the same for every encoding.
-	Notes            []string
+	Notes []string
+	// Private says that some jobs come from tables that not every user may read.
+	Private          bool
 	options          Options
 	cron, kubernetes bool                 // which kinds of sources there were
 	originals        map[string]originals // by host; the only one has no name
@@ -135,9 +139,10 @@ func Read(files []File, o Options) (Table, error) {
 		switch f.Kind {
 		case Script:
 			r.folders[folder(f.Name)] = true
-		case Anacrontab:
-			r.anacron = true
-		case UserTable, SystemTable, Manifest, Timer:
+		case Anacrontab, SystemTable:
+			r.anacron = r.anacron || f.Kind == Anacrontab
+			r.findDisabledParts(files[i])
+		case UserTable, Manifest, Timer:
 		}
 	}
 	// Timers come first, because some of cron's jobs step aside for them. Scripts come last,
@@ -157,6 +162,7 @@ func Read(files []File, o Options) (Table, error) {
 	}
 	return Table{
 		Entries: r.entries, Notes: r.notes, options: o, originals: map[string]originals{"": r.originals},
+		Private:    slices.ContainsFunc(files, func(f File) bool { return f.private && f.Kind == UserTable }),
 		kubernetes: has(Manifest), cron: has(UserTable, SystemTable, Script, Anacrontab),
 	}, nil
 }
@@ -197,18 +203,19 @@ type reader struct {
 	names   map[string]int
 	size    int // of the entries in the job file, at least
 
-	folders   map[string]bool // folders that contain the scripts
-	parts     map[string]part // what starts the scripts of a folder
-	anacron   bool            // whether anacron's table is among the files
-	seen      map[string]bool // timers, which several sources may lead to
-	timers    []string        // the imported ones
+	folders   map[string]bool   // folders that contain the scripts
+	parts     map[string]part   // what starts the scripts of a folder
+	disabled  map[string]string // the comments that did so once, as "file:line"
+	anacron   bool              // whether anacron's table is among the files
+	seen      map[string]bool   // timers, which several sources may lead to
+	timers    []string          // the imported ones
 	originals originals
 }
 
 func newReader(o Options) *reader {
 	return &reader{
 		options: o, names: map[string]int{}, zones: map[string]string{}, parts: map[string]part{},
-		folders: map[string]bool{}, seen: map[string]bool{}, originals: originals{},
+		folders: map[string]bool{}, seen: map[string]bool{}, originals: originals{}, disabled: map[string]string{},
 	}
 }
 
@@ -242,6 +249,7 @@ func (r *reader) file(f File) error {
 	case UserTable, SystemTable:
 		if f.doubt != "" {
 			r.remark(f.Name, f.doubt)
+			r.notes = append(r.notes, f.Name+": "+f.doubt)
 		}
 		r.crontab(f)
 	case Anacrontab:

@@ -24,6 +24,7 @@ func Merge(tables map[string]Table) (Table, error) {
 	for _, host := range slices.Sorted(maps.Keys(tables)) {
 		t := tables[host]
 		merged.options.Cluster, merged.cron, merged.originals[host] = t.options.Cluster, merged.cron || t.cron, t.originals[""]
+		merged.Private = merged.Private || t.Private
 		for _, note := range t.Notes {
 			merged.Notes = append(merged.Notes, host+": "+note)
 		}

@@ -60,6 +60,15 @@ func partsFolder(command string) string {
 	return ""
 }
 
+// findDisabledParts notes the lines with run-parts that are commented out.
+func (r *reader) findDisabledParts(f File) {
+	for i, line := range lines(f.Data) {
+		if dir := partsFolder(line); dir != "" && strings.HasPrefix(strings.TrimSpace(line), "#") {
+			r.disabled[dir] = at(f.Name, i+1)
+		}
+	}
+}
+
 // stockTimes returns when Debian's /etc/crontab starts the scripts of a folder.
 func stockTimes(dir string) (string, bool) {
 	expression, ok := map[string]string{
@@ -86,6 +95,10 @@ func (r *reader) script(f File) {
 		return
 	}
 	p, known := r.parts[dir]
+	if !known && r.disabled[dir] != "" {
+		r.leaveOut(f.Name, "the line that starts it is commented out, at "+r.disabled[dir]+".")
+		return
+	}
 	if !known {
 		expression, ok := stockTimes(base(dir))
 		if !ok {

@@ -199,6 +199,10 @@ func (s *service) environmentFile(file string, optional bool) {
 	case strings.HasPrefix(file, "/run/") || strings.ContainsAny(folder(file), "*?["):
 		s.needsSystemd(file + ", which may change with each run")
 		return
+	case strings.Contains(s.expand(strings.Join(s.all("ExecStartPre"), "\n")), file),
+		errors.Is(err, fs.ErrNotExist) && s.get("ExecStartPre") != "" && !strings.HasPrefix(file, "/etc/"):
+		s.needsSystemd(file + ", which ExecStartPre= may write")
+		return
 	case optional && errors.Is(err, fs.ErrNotExist):
 		s.remark("The optional EnvironmentFile %s was not found.", file)
 		return

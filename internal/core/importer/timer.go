@@ -46,6 +46,11 @@ func (r *reader) timer(f File) {
 		return
 	}
 	r.replace(t)
+	for _, remark := range t.remarks {
+		if strings.HasPrefix(remark, "Not converted: ") {
+			r.notes = append(r.notes, f.Name+": "+remark)
+		}
+	}
 	for _, j := range jobs {
 		r.add(Entry{From: f.Name, Job: &j, Remarks: t.remarks}, word(t.name))
 		t.remarks = []string{"These are further due times of the job above."}
@@ -163,7 +168,7 @@ func (t *conversion) remarkUnused() {
 	}
 }
 
-// conditions returns lines of a script that end it unless the unit's conditions on files hold.
+// conditions returns lines of a script that end it unless the unit's conditions on files and on the host's name hold.
 func (t *conversion) conditions() (script []string) {
 	known := t.specifiers(t.owner)
 	for code, kind := range []string{"Condition", "Assert"} {
@@ -172,7 +177,7 @@ func (t *conversion) conditions() (script []string) {
 			value, unknown := replaceSpecifiers(o.Value, known)
 			value, triggers := strings.CutPrefix(value, "|")
 			value, negated := strings.CutPrefix(strings.TrimSpace(value), "!")
-			test := fileTest(strings.TrimPrefix(o.Name, kind), strings.TrimSpace(value))
+			test := shellTest(strings.TrimPrefix(o.Name, kind), strings.TrimSpace(value))
 			switch {
 			case test == "" || unknown != "":
 				t.remark("Not converted: %s=%s. The job runs whether that holds or not.", o.Name, o.Value)
@@ -196,12 +201,17 @@ func (t *conversion) conditions() (script []string) {
 	return script
 }
 
-// fileTest returns the shell's test for a condition, or "" if it has none.
-func fileTest(condition, file string) string {
+// shellTest returns the shell's test for a condition, or "" if it has none.
+func shellTest(condition, file string) string {
 	switch quoted := shellWords(file); condition {
 	case "PathExistsGlob":
 		if plain := strings.NewReplacer("*", "", "?", "").Replace(file); plain == shellWords(plain) {
 			return "ls -d " + file + " >/dev/null 2>&1"
+		}
+	case "Host":
+		if plain := strings.NewReplacer("*", "", "?", "").Replace(file); plain == shellWords(plain) {
+			pattern := strings.NewReplacer(".", "[.]", "*", ".*", "?", ".").Replace(file)
+			return "{ uname -n; cat /etc/machine-id; } 2>/dev/null | grep -qix -e " + shellWords(pattern)
 		}
 	case "PathExists":
 		return "test -e " + quoted
