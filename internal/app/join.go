@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// accessEvery is how often a joined worker asks whether it is still let in.
+	// accessEvery is how often a worker asks whether it is still let in.
 	accessEvery = 3 * time.Second
 	// refusalsToStop is how many refusals in a row, a second apart, stop it. One broker may lag behind the others.
 	refusalsToStop = 3
@@ -98,7 +98,8 @@ func joinRefusal(f *host.File, err error) error {
 // errRestored ends a worker whose clients would go on asking for the topics that they knew.
 var errRestored = errors.New("the topics were restored from a backup or made anew; start the worker again, as its systemd unit does")
 
-// failWhenRefused fails when the join file no longer works, or leads to other topics. The worker alone would take that for an outage.
+// failWhenRefused fails when the topics are no longer the same, or the join file f, which may be nil, no longer
+// works. The worker alone would take that for an outage.
 func (n *process) failWhenRefused(ctx context.Context, f *host.File) error {
 	o := n.Kafka
 	o.Log = nil
@@ -109,8 +110,11 @@ func (n *process) failWhenRefused(ctx context.Context, f *host.File) error {
 	defer cl.Close()
 	var first, none [16]byte
 	for wait, refusals := time.Duration(0), 0; pause(ctx, wait); {
-		id, err := kafka.TopicID(ctx, cl, n.Names.Runs(f.Cluster))
-		refusal := joinRefusal(f, err)
+		id, err := kafka.TopicID(ctx, cl, n.Names.Members())
+		var refusal error
+		if f != nil {
+			refusal = joinRefusal(f, err)
+		}
 		if first = cmp.Or(first, id); id != none && id != first {
 			refusal = errRestored
 		}

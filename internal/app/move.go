@@ -168,6 +168,11 @@ func (m *move) run(ctx context.Context) (err error) {
 	if err := scheduler.Reset(ctx, reset, &scheduler.ResetReport{}); err != nil {
 		return err
 	}
+	for _, cluster := range m.done.Clusters {
+		if err := removeUpWorker(ctx, m.to, cluster); err != nil {
+			return err
+		}
+	}
 	if err := adminOf(m.to).SetPassive(ctx, false); err != nil {
 		return err
 	}

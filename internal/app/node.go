@@ -91,7 +91,7 @@ type process struct {
 	// executors are shared by the workers of this process.
 	executors executor.Table
 	bursts    burstDetector
-	// lockedOut says that the join file has stopped working.
+	// lockedOut says that the worker can no longer use its topics.
 	lockedOut atomic.Bool
 	// jobFiles is what the source reports and the scheduler's heartbeats carry.
 	jobFiles atomic.Pointer[member.JobFiles]

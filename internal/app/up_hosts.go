@@ -13,6 +13,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/belfry-cron/belfry/internal/admin/mutate"
+	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -72,6 +75,7 @@ type upHosts struct {
 	listener *broker.HostListener
 	users    map[string]string // the mechanisms of those that it has made
 	said     map[string]string // the last problem that was logged, by host
+	removed  map[string]bool   // the clusters whose jobs no longer expect its worker
 }
 
 // serveHosts lets hosts in, if the options say so. It must be called before the first worker starts.
@@ -84,7 +88,7 @@ func (o *UpOptions) serveHosts(ctx context.Context, n *process, b *broker.Broker
 	if err != nil {
 		return fmt.Errorf("reading the hosts: %w", err)
 	}
-	u := &upHosts{n: n, workers: w, users: map[string]string{}, said: map[string]string{}}
+	u := &upHosts{n: n, workers: w, users: map[string]string{}, said: map[string]string{}, removed: map[string]bool{}}
 	var value []byte
 	if o.Hosts.Listen != "" {
 		if value, err = u.listen(ctx, o, b); err != nil {
@@ -169,6 +173,7 @@ func (u *upHosts) follow(ctx context.Context, r host.Registry, after map[int32]i
 
 func (u *upHosts) apply(ctx context.Context, r *host.Registry) (err error) {
 	u.workers.leaveToHosts(r.Clusters())
+	err = u.removeOwnWorkers(ctx, r.Clusters())
 	now, hosts, said, wanted := time.Now(), map[string]broker.Host{}, map[string]string{}, map[string]bool{}
 	for _, h := range r.Hosts {
 		what, remedy := r.Problem(&h, now)
@@ -183,7 +188,7 @@ func (u *upHosts) apply(ctx context.Context, r *host.Registry) (err error) {
 		hosts[h.Certificate], wanted[h.User] = known, true
 	}
 	if u.said = said; u.listener == nil {
-		return nil
+		return err
 	}
 	u.listener.Set(hosts)
 	for user, mechanism := range u.users {
@@ -199,6 +204,24 @@ func (u *upHosts) apply(ctx context.Context, r *host.Registry) (err error) {
 			err = errors.Join(err, u.createUser(ctx, &h))
 		}
 	}
+	return err
+}
+
+// removeOwnWorkers tells the jobs with each not to wait for up's workers of the clusters that are left to hosts.
+func (u *upHosts) removeOwnWorkers(ctx context.Context, clusters []string) error {
+	for _, c := range clusters {
+		if !u.removed[c] && u.workers.leftToHosts(c) {
+			if err := removeUpWorker(ctx, u.n.topics, c); err != nil {
+				return err
+			}
+			u.removed[c] = true
+		}
+	}
+	return nil
+}
+
+func removeUpWorker(ctx context.Context, t *query.Topics, cluster string) error {
+	_, err := mutate.New(mutate.Options{Topics: t}).RemoveHost(ctx, access.Principal{Name: "belfry up", Role: access.Admin, Via: access.CLI}, "up-"+cluster)
 	return err
 }
 

@@ -66,9 +66,7 @@ func Worker(ctx context.Context, o WorkerOptions) (err error) {
 		return unlessEnded(ctx, err)
 	}
 	st.push("worker", n.runWorker(ctx, o))
-	if o.Join != nil {
-		n.roles.start(ctx, "host "+o.Name, func(ctx context.Context) error { return n.failWhenRefused(ctx, o.Join) })
-	}
+	n.roles.start(ctx, "host "+o.Name, func(ctx context.Context) error { return n.failWhenRefused(ctx, o.Join) })
 	n.started()
 	return n.roles.wait(ctx)
 }

@@ -123,7 +123,7 @@ type hostRenewCmd struct {
 }
 
 func (hostRenewCmd) Help() string {
-	return "The hosts keep their files, also expired ones, and their workers go on. For a new key, use \"belfry host add --replace\".\n\n" +
+	return "The hosts keep their files, also expired ones. A worker whose file had expired must be started again. For a new key, use \"belfry host add --replace\".\n\n" +
 		"Examples:\n\n    belfry host renew web1 web2"
 }
 

@@ -89,6 +89,9 @@ func (c *workerCmd) join(s *session) (*host.File, error) {
 	if maps.Copy(labels, c.labels); len(labels) > job.MaxWorkerLabels {
 		return nil, fmt.Errorf("--label: a worker may have at most %d labels, with those of its join file", job.MaxWorkerLabels)
 	}
+	if labels[host.Label] != f.Name {
+		return nil, fmt.Errorf("--label: %s is the name in the join file, %s; choose another label", host.Label, f.Name)
+	}
 	c.Name, c.Cluster, c.CreateTopics, c.labels = f.Name, f.Cluster, false, labels
 	c.Connection = settings.Connection{
 		Prefix: f.Prefix, Wait: c.Wait, ConnectTimeout: c.ConnectTimeout, RequestTimeout: c.RequestTimeout, Compression: c.Compression,

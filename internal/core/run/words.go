@@ -12,7 +12,9 @@ import (
 // says first how the last attempt ended, then what followed, and then the Cause.
 func Why(because string, last *Outcome) string {
 	switch {
-	case last != nil && (because == ReasonUnknownOutcome || BareReason(because) == ReasonHostsFailed):
+	case BareReason(because) == ReasonHostsFailed && last.Cause() != "": // the cause begins with its host
+		return Words(because) + "; " + last.Cause()
+	case last != nil && because == ReasonUnknownOutcome:
 		return Words(because) + last.causeClause()
 	case last == nil || last.State == StateSucceeded || because != "" && because != ReasonAttemptsUsed && because != ReasonPermanent:
 		return Words(because)

@@ -235,6 +235,32 @@ func TestPrunedByCountAndAge(t *testing.T) {
 	require.Equal(t, 970, ranOf(t, d, "a"))
 }
 
+func TestChildrenArePrunedWithTheirParent(t *testing.T) {
+	d := opened(t, Options{Path: filepath.Join(t.TempDir(), "h.db"), KeepPerJob: 50})
+	var records []Record
+	for i := range 70 {
+		due := day().Add(time.Duration(i) * time.Minute)
+		id := run.NewID("a", due, "")
+		for _, e := range []run.Event{
+			{Type: run.EventEnqueued, Run: id, Hosts: []string{"w1", "w2"}},
+			{Type: run.EventEnded, Run: run.ChildID(id, "w1"), State: run.StateDead, Parent: id, Host: "w1"},
+			{Type: run.EventEnded, Run: run.ChildID(id, "w2"), State: run.StateSkipped, Parent: id, Host: "w2"},
+			{Type: run.EventEnded, Run: id, State: run.StateDead, HostResults: &run.HostResults{}},
+		} {
+			e.Job, e.Due, e.At, e.Cluster, e.Attempt, e.Fence = "a", due, due, "c1", 1, 1
+			value, err := topic.EncodeEvent(e)
+			require.NoError(t, err)
+			records = append(records, Record{Topic: "belfry.events", Offset: int64(len(records)), At: due, Key: []byte("a"), Value: value})
+		}
+	}
+	_, err := d.Fold(t.Context(), records)
+	require.NoError(t, err)
+	require.Equal(t, 3*70, count(t, d, "runs"))
+	prune(t, d, day())
+	require.Equal(t, 3*50, count(t, d, "runs"))
+	require.Equal(t, 70, ranOf(t, d, "a"))
+}
+
 // ranOf returns how many runs of a job, or of all (""), the calendar of two days
 // has.
 func ranOf(t *testing.T, d *DB, job string) int {
