@@ -26,7 +26,7 @@ func (b *backends) withHosts() admin.RunRef {
 	j := hourly("rotate", "east")
 	j.Each = job.EachWorker
 	b.define(j)
-	hosts := []shard.Host{{Name: "a"}, {Name: "b"}, {Name: "c", Down: b.ago(5)}}
+	hosts := []shard.Host{{Name: "a", Starved: b.ago(60)}, {Name: "b", Failed: true}, {Name: "c", Down: b.ago(5)}}
 	value, err := topic.EncodeState(shard.JobState{Job: j.Name, Through: b.now, Roster: &shard.Roster{Cluster: "east", Hosts: hosts}})
 	b.put(b.kafka.Names.State(), j.Name, value, err)
 	due := b.ago(60).Truncate(time.Hour)
@@ -41,7 +41,11 @@ func childOf(r admin.RunRef, host string) admin.RunRef {
 // fansOut writes the events of a parent and of its children. A child with an empty state has none.
 func (b *backends) fansOut(r admin.RunRef, end run.State, hosts map[string]run.State) {
 	b.events(r, run.Event{Type: run.EventEnqueued, Hosts: slices.Sorted(maps.Keys(hosts))})
+	results := &run.HostResults{Succeeded: 1}
 	for host, state := range hosts {
+		if state == run.StateSkipped {
+			results.Missed.Add(host)
+		}
 		if state == run.StateSucceeded {
 			b.events(childOf(r, host), run.Event{Type: run.EventEnqueued, Parent: r.ID, Host: host},
 				run.Event{Type: run.EventFinished, By: host, Outcome: &run.Outcome{State: state}})
@@ -49,7 +53,7 @@ func (b *backends) fansOut(r admin.RunRef, end run.State, hosts map[string]run.S
 			b.events(childOf(r, host), run.Event{Type: run.EventEnded, Parent: r.ID, Host: host, State: state})
 		}
 	}
-	b.events(r, run.Event{Type: run.EventEnded, State: end, Reason: run.ReasonHostsMissed, HostResults: &run.HostResults{Succeeded: 1}})
+	b.events(r, run.Event{Type: run.EventEnded, State: end, Reason: run.ReasonHostsMissed, HostResults: results})
 	b.readers()
 }
 
@@ -65,6 +69,8 @@ func TestHostsHaveOneResult(t *testing.T) {
 	}
 	require.Equal(t, []string{"c"}, answer(b, func(from admin.Reader) ([]string, error) {
 		s, err := from.Status(t.Context())
+		require.Equal(t, 1, s.Counts.Partial)
+		require.Regexp(t, "failed on b: rotate.*the turn of a did not come", s.Problems)
 		return s.Counts.HostsDown, err
 	}))
 	row, err := b.history.JobRow(t.Context(), r.Job, b.now)
@@ -128,8 +134,9 @@ func TestHostsOfBackfills(t *testing.T) {
 			if c.kind == chain.Backfill {
 				o.From, o.To, o.OnlyMissed, o.Downstream = r.Due, r.Due, c.missed, c.downstream
 			}
-			_, err := b.client.StartChain(t.Context(), o)
+			plan, err := b.client.StartChain(t.Context(), o)
 			require.NoError(t, err)
+			require.Regexp(t, "hosts that are down.*: c", plan.Warnings)
 			var hosts []string
 			for _, k := range b.requests(r.Job)[0].Known {
 				hosts = append(hosts, k.Hosts...)
@@ -137,6 +144,25 @@ func TestHostsOfBackfills(t *testing.T) {
 			require.Equal(t, c.want, hosts)
 		})
 	}
+}
+
+func TestMissedHostsAreNamed(t *testing.T) {
+	b := newBackends(t)
+	r, hosts := b.withHosts(), map[string]run.State{"a": run.StateSucceeded, "b": run.StateSucceeded, "c": run.StateSkipped}
+	b.fansOut(r, run.StateSucceeded, hosts)
+	o := admin.ChainOptions{Kind: chain.Repair, Jobs: []string{r.Job}}
+	plan, err := b.client.StartChain(t.Context(), o)
+	require.NoError(t, err)
+	require.Regexp(t, "backfill rotate --only-missed", plan.Warnings)
+
+	o.Kind, o.From, o.To = chain.Backfill, r.Due, r.Due
+	plan, err = b.client.StartChain(t.Context(), o)
+	require.NoError(t, err)
+	r.ID = run.NewID(r.Job, r.Due, plan.Chain)
+	b.fansOut(r, run.StateSucceeded, hosts)
+	status, err := b.client.Chain(t.Context(), plan.Chain)
+	require.NoError(t, err)
+	require.Contains(t, status.Steps[0].Text(), "some missed c")
 }
 
 func TestLocksNameVisibleHolders(t *testing.T) {

@@ -113,7 +113,7 @@ func (j *JobState) Failing() bool {
 
 func failed(s run.State) bool { return StateWord(s) == string(PhaseFailed) }
 
-// Judge sets Failed, Blocked, Hosts, Late and LastSuccess from the job's state in its shard. c is the compiler
+// Judge sets Failed, Blocked, Hosts, Starved, Late and LastSuccess from the job's state in its shard. c is the compiler
 // of NewJobStatus.
 func (j *JobState) Judge(c *job.Compiler, st *shard.JobState, now time.Time) {
 	results, lastSucceeded := make([]RunResult, 0, len(st.Recent)), false
@@ -129,7 +129,7 @@ func (j *JobState) Judge(c *job.Compiler, st *shard.JobState, now time.Time) {
 		}
 	}
 	j.Failed, j.Blocked = new(FailuresInRow(results, lastSucceeded) > 0), st.Links.Blocked()
-	if st.Roster != nil {
+	if j.Starved = st.Starved; st.Roster != nil {
 		j.Hosts = st.Roster.Hosts
 	}
 	limit := now.Add(-LateAfter)

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/belfry-cron/belfry/internal/core/ledger"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 )
 
 // AllHosts, as RunFilter.Host, selects the children on all hosts as well as the other runs.
@@ -16,16 +15,6 @@ func HostsText(hosts int) string {
 		return ""
 	}
 	return counted(hosts, "host")
-}
-
-// HostsDown returns the names of those hosts of a job that it expects and that are down.
-func HostsDown(hosts []shard.Host) (names []string) {
-	for _, h := range hosts {
-		if !h.Down.IsZero() && h.Removed.IsZero() {
-			names = append(names, h.Name)
-		}
-	}
-	return names
 }
 
 // HostsLeftOf asks on which hosts the due time of a run has yet to succeed.

@@ -51,9 +51,10 @@ func NewJobStatus(c *job.Compiler, j topic.Job, paused bool, aside string, now t
 // JobState is a job with the runs that its scheduler remembers.
 type JobState struct {
 	JobStatus
-	Active []shard.Active `json:"active,omitempty"`
-	Last   *shard.Summary `json:"last,omitempty"`
-	Hosts  []shard.Host   `json:"hosts,omitempty" doc:"The hosts of a job with each."`
+	Active  []shard.Active `json:"active,omitempty"`
+	Last    *shard.Summary `json:"last,omitempty"`
+	Hosts   []shard.Host   `json:"hosts,omitempty" doc:"The hosts of a job with each."`
+	Starved bool           `json:"starved,omitzero" doc:"A run has ended while it waited for the lock, and none has run since."`
 	// Wait is that of its earliest run whose phase is waiting, or nil.
 	Wait *Wait `json:"wait,omitempty"`
 

@@ -64,7 +64,7 @@ func (l Lock) HeldBy() string {
 		names = append(names, fmt.Sprintf("%d more", more))
 	}
 	if len(names) == 0 {
-		return "nobody"
+		return "nobody for now (a restore keeps it closed for 30 s)"
 	}
 	return run.JobList(names)
 }

@@ -47,6 +47,7 @@ type Counts struct {
 	Running int `json:"running" doc:"Runs that have started and not ended."`
 	Dead    int `json:"dead" doc:"Open dead letters of the last 24 hours."`
 	Hosts   int `json:"hosts_to_renew,omitzero" required:"false" doc:"Hosts whose join files do not work, or expire within 30 days."`
+	Partial int `json:"partial,omitzero" required:"false" doc:"Jobs whose last run failed on a host, or did not get its turn or its lock."`
 
 	Unserved  []string `json:"clusters_without_worker,omitempty"`
 	HostsDown []string `json:"hosts_down,omitempty" doc:"Hosts that are down, and that a job with each expects."`
@@ -115,6 +116,9 @@ func (c *Counts) clauses() (worse, warn []string) {
 	}
 	if n := len(c.HostsDown); n > 0 {
 		warn = append(warn, fmt.Sprintf("%s %s down", counted(n, "host"), isOrAre(n)))
+	}
+	if c.Partial > 0 {
+		warn = append(warn, counted(c.Partial, "job")+" failed on a host or missed a turn")
 	}
 	if c.Late > 0 {
 		warn = append(warn, fmt.Sprintf("%d %s late", c.Late, isOrAre(c.Late)))

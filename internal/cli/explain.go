@@ -273,7 +273,7 @@ func words(v *admin.Verdict, x *admin.Explained, zone *time.Location) (became, b
 		case v.Wait != nil:
 			return became, v.Wait.Text
 		case v.Entry.Run.IsParent() && !v.Entry.Run.Ended():
-			return became, "under way on " + ledger.HostList(v.Entry.Run.Hosts)
+			return became, "it ends with the last of its hosts: " + ledger.HostList(v.Entry.Run.Hosts)
 		case because != "":
 			return became, because
 		}

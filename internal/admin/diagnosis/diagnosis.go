@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/kafka"
 )
 
@@ -51,14 +52,16 @@ type Job struct {
 	// Running is the number of its started runs, and Heavy says that its class is heavy.
 	Running int
 	Heavy   bool
-	// HostsDown are the hosts that it expects and that are down.
-	HostsDown []string
+	// Hosts are those of a job with each. Lock is the name of its lock, and Starved is as in its state.
+	Hosts   []shard.Host
+	Lock    string
+	Starved bool
 }
 
 // JobOf returns the facts that follow from a definition.
 func JobOf(j *job.Job, paused bool) Job {
 	return Job{
-		Name: j.Name, Cluster: j.Cluster, Need: member.NeedOfJob(j), Paused: paused,
+		Name: j.Name, Cluster: j.Cluster, Need: member.NeedOfJob(j), Paused: paused, Lock: j.Lock,
 		Retries: j.Retries > 0 || j.OnLost == job.LostRetry, Heavy: j.Class == job.ClassHeavy,
 	}
 }
@@ -87,7 +90,7 @@ func Check(f *Facts) []kafka.Finding {
 		{partitionsCheck, members, f.partitions()},
 		{executorsCheck, members, f.executors()},
 		{"a worker for each job", members && jobs, f.unserved()},
-		{expectedCheck, jobs && len(f.HostsDown()) > 0, f.hosts()},
+		{expectedCheck, jobs && len(f.HostsDown())+f.Partial() > 0, slices.Concat(f.hosts(), f.byProblem((*Job).failedHosts), f.byProblem((*Job).starvation))},
 		{"free slots", members && jobs, f.busy()},
 		{"jobs set aside", jobs, f.aside()},
 		{"needs", jobs && f.Graph != nil, append(f.needs(), f.blocked()...)},

@@ -50,7 +50,7 @@ func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error)
 		return admin.Status{}, err
 	}
 	s.Jobs, s.Counts.Unmet = append(s.Jobs, unmet...), len(unmet)
-	s.Locks, s.Counts.HostsDown = v.Locks, v.Facts.HostsDown()
+	s.Locks, s.Counts.HostsDown, s.Counts.Partial = v.Locks, v.Facts.HostsDown(), v.Facts.Partial()
 	stopped := false
 	for _, p := range v.Kafka {
 		if p.Check != diagnosis.HostsCheck {

@@ -59,6 +59,9 @@ func (p *planner) limitHosts(r *run.Request, due []time.Time) (kept []time.Time,
 		kept, previous, byHosts[list] = append(kept, at), hosts, append(byHosts[list], at)
 	}
 	p.warnOfHosts(r.Job, byHosts)
+	if down := p.States[r.Job].Roster.Down(); len(down) > 0 && len(kept) > 0 {
+		p.warn("%s has hosts that are down, and a due time waits only a minute for them: %s", r.Job, ledger.HostList(down))
+	}
 	return kept, nil
 }
 
@@ -73,5 +76,19 @@ func (p *planner) warnOfHosts(name string, byHosts map[string][]time.Time) {
 		default:
 			p.warn("%s runs only on %s", p.describe(name, byHosts[list]), list)
 		}
+	}
+}
+
+// warnOfMissedHosts names the due times that have not failed, and yet have not run on all hosts.
+func (r *repairer) warnOfMissedHosts(name string) {
+	var due []time.Time
+	for at := range r.resultsOf(name).byDue {
+		if !at.Before(r.From) && r.resultOf(name, at).state != Failed && !r.planned[name][at] && r.lacksHosts(name, at) && r.isDue(name, at) {
+			due = append(due, at)
+		}
+	}
+	if slices.SortFunc(due, time.Time.Compare); len(due) > 0 {
+		r.warn(`%s has not failed, but has not run on all hosts; "belfry backfill %s --only-missed --from %s --to %s" runs it on the others`,
+			r.describe(name, due), name, due[0].Format(time.RFC3339), due[len(due)-1].Format(time.RFC3339))
 	}
 }

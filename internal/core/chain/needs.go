@@ -190,6 +190,8 @@ func (p *planner) warnOf(name string, s *shortfall) {
 		p.warn("%s %s a job outside of your scope", subject, verb)
 	case s.why == noDueTimes:
 		p.warn(`%s %s %s, %s; "belfry run %s --downstream" runs them together`, subject, verb, s.need, s.why, strings.Join(p.origins(name), " "))
+	case p.Kind == Repair && p.first(s.need) && p.hostsLeft(s.need, unmet[0]).FannedOut: // another warning says why it is left out
+		p.warn("%s %s %s, %s", subject, verb, p.describe(s.need, unmet), s.why)
 	case p.resultOf(s.need, unmet[0]).state.in(Failed, Blocked, Lost):
 		p.warn(`%s %s %s, %s; "belfry repair %s" runs that`, subject, verb, p.describe(s.need, unmet), s.why, s.need)
 	default:

@@ -235,6 +235,7 @@ func (r *repairer) warnOfTheRest() {
 		if b := r.States[name].Links.Blocked(); b != nil && b.Since.Before(r.From) {
 			r.warn(`%s has earlier due times that stay blocked or lost; "belfry repair %[1]s" includes them`, name)
 		}
+		r.warnOfMissedHosts(name)
 		if r.paused(name) && !r.first(name) && len(r.wanted[name]) == 0 && len(r.Parts) > 0 {
 			r.warnPaused(name)
 		}

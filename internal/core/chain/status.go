@@ -40,8 +40,9 @@ type Step struct {
 	State    State  `json:"state"`
 	Reason   string `json:"reason,omitempty" doc:"Why its scheduler has cancelled the backfill."`
 	Counts
-	BlockedBy []string  `json:"blocked_by,omitempty" doc:"The jobs that its blocked runs wait for."`
-	Latest    []StepRun `json:"runs" doc:"At most 200 runs: the unfinished ones, and those that ended last."`
+	BlockedBy   []string  `json:"blocked_by,omitempty" doc:"The jobs that its blocked runs wait for."`
+	MissedHosts []string  `json:"missed_hosts,omitempty" doc:"Hosts that its successful runs have missed."`
+	Latest      []StepRun `json:"runs" doc:"At most 200 runs: the unfinished ones, and those that ended last."`
 }
 
 // StepRun is a run of a chain.
@@ -77,6 +78,9 @@ func (s *Step) Text() string {
 	text := s.Progress()
 	if len(s.BlockedBy) > 0 {
 		text += "; waits for " + strings.Join(s.BlockedBy, ", ")
+	}
+	if len(s.MissedHosts) > 0 {
+		text += "; some missed " + ledger.HostList(s.MissedHosts) + `, which "belfry backfill --only-missed" makes up for`
 	}
 	if s.Reason != "" {
 		text += "; " + run.Words(s.Reason)
@@ -188,11 +192,15 @@ func (f *Facts) stepOf(name string, s *Status) Step {
 		if step.add(state, 1); state == Blocked && !slices.Contains(step.BlockedBy, obstacle(r).Job) {
 			step.BlockedBy = append(step.BlockedBy, obstacle(r).Job)
 		}
+		if state == Succeeded && r.HostResults != nil {
+			step.MissedHosts = append(step.MissedHosts, r.HostResults.Missed.Names...)
+		}
 		if i >= len(all)-MaxListed {
 			started := slices.ContainsFunc(r.Attempts, func(a ledger.Attempt) bool { return !a.StartedAt.IsZero() })
 			step.Latest = append(step.Latest, StepRun{r.ID, r.Due, r.Cluster, state, started})
 		}
 	}
+	step.MissedHosts = slices.Compact(slices.Sorted(slices.Values(step.MissedHosts)))
 	step.State = overall(append(slices.Collect(maps.Keys(step.Runs)), phase))
 	return step
 }

@@ -296,7 +296,7 @@ func (s *Shard) deleteJob(j *shardJob, now time.Time) {
 	if l := j.st.Links; l != nil {
 		l.ForgetFuture(now)
 	}
-	j.st.Version, j.st.Paused, j.st.Watch, j.st.Roster = "", false, nil, nil
+	j.st.Version, j.st.Paused, j.st.Starved, j.st.Watch, j.st.Roster = "", false, false, nil, nil
 	s.recallAll(j, run.ReasonDeleted, now)
 	s.scheduleWake(j)
 }

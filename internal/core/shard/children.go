@@ -86,18 +86,31 @@ func (j *shardJob) inProgress(a *Active) bool {
 		a.Attempt > 1 && (a.Waits == "" || j.def.StopOnFailure && run.HeldBack(a.Waits)))
 }
 
+// orphaned reports whether a still waits for its turn in a rollout, although its job has lost each. The limits
+// have gone with that, so the strictest apply.
+func (j *shardJob) orphaned(a *Active) bool {
+	return j.def.Each == "" && a.Waits == run.ReasonMaxParallel
+}
+
+func (j *shardJob) maxParallel(a *Active) int {
+	if j.orphaned(a) {
+		return 1
+	}
+	return j.def.MaxParallel
+}
+
 // whyNoTurn returns why the child a has to wait for other runs of its job, or "".
 func (j *shardJob) whyNoTurn(a *Active) string {
 	if !a.IsChild() || j.inProgress(a) {
 		return ""
 	}
 	before := func(b *Active) bool {
-		return cmp.Or(cmp.Compare(min(a.Attempt, 2), min(b.Attempt, 2)), compareRuns(b, a)) < 0
+		return cmp.Or(cmp.Compare(min(a.Attempt, 2), min(b.Attempt, 2)), b.Due.Compare(a.Due), j.compareHosts(b.Host, a.Host), compareRuns(b, a)) < 0
 	}
 	if j.def.Overlap != job.OverlapAllow && j.count(func(b *Active) bool { return b.runsOn(a.Host) && (j.inProgress(b) || before(b)) }) > 0 {
 		return run.ReasonHostBusy
 	}
-	if most := j.def.MaxParallel; most > 0 && j.count(func(b *Active) bool { return j.inProgress(b) || b.Waits == run.ReasonMaxParallel && before(b) }) >= most {
+	if most := j.maxParallel(a); most > 0 && j.count(func(b *Active) bool { return j.inProgress(b) || b.Waits == run.ReasonMaxParallel && before(b) }) >= most {
 		return run.ReasonMaxParallel
 	}
 	return ""
@@ -111,7 +124,7 @@ func (j *shardJob) whyStopped(a *Active) string {
 	if h := j.st.Roster.find(a.Host); j.st.Roster != nil && (h == nil || !h.Removed.IsZero()) {
 		return run.ReasonHostRemoved
 	}
-	if f := j.st.origin(a).FanOut; f != nil && f.Results.Failed.Count > 0 && j.def.StopOnFailure && a.Attempt == 1 {
+	if f := j.st.origin(a).FanOut; f != nil && f.Results.Failed.Count > 0 && (j.def.StopOnFailure || j.orphaned(a)) && a.Attempt == 1 {
 		return run.ReasonStopped
 	}
 	return ""

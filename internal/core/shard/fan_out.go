@@ -93,7 +93,7 @@ func (s *Shard) fanOut(j *shardJob, a *Active, r *run.Run, envNames []string, no
 	ev.Hosts = hosts
 	s.event(ev, now)
 	parent := *a
-	for _, host := range hosts {
+	for _, host := range slices.SortedStableFunc(slices.Values(hosts), j.compareHosts) {
 		s.beginChild(j, &parent, host, now)
 	}
 }
@@ -115,7 +115,7 @@ func (st *JobState) countChild(a *Active, sum Summary, reason string) {
 	case sum.State == run.StateDead:
 		f.Results.Failed.Add(a.Host)
 		f.EndedAt, f.FailedAt = latest(f.EndedAt, sum.EndedAt), cmp.Or(f.FailedAt, sum.EndedAt)
-	case bare == run.ReasonHostRemoved:
+	case bare == run.ReasonHostRemoved && st.Roster.find(a.Host) != nil: // one that an edit has dropped is missed
 		f.Reason = cmp.Or(f.Reason, reason)
 	case a.Attempt == 1 && run.HeldBack(a.Waits), sum.State == run.StateSkipped && bare != run.ReasonStopped && whySkipped(reason) != "":
 		f.Results.Missed.Add(a.Host)

@@ -80,7 +80,7 @@ func (s *Shard) open(j *shardJob) {
 // under way, it has no links, hosts or tickets, this Step does not change it, and it has no fields of a later
 // release, which the packed form cannot hold.
 func (j *shardJob) idle() bool {
-	return !j.touched && j.st.Links == nil && j.st.Roster == nil && j.st.Lock == nil &&
+	return !j.touched && j.st.Links == nil && j.st.Roster == nil && j.st.Lock == nil && !j.st.Starved &&
 		len(j.st.Active)+len(j.st.Backfills)+len(j.st.Deferred)+len(j.st.Unknown) == 0
 }
 

@@ -162,6 +162,9 @@ func (s *Shard) markSucceeded(j *shardJob, r run.Request, now time.Time) {
 		s.refuseRequest(r, run.ReasonInvalidRequest, now)
 		return
 	}
+	for _, name := range j.st.Roster.Expected() {
+		j.st.changeHost(name, func(h *Host) { h.Failed = false })
+	}
 	for i := range j.st.Recent {
 		if j.st.Recent[i].ID == r.Run {
 			j.st.Recent[i].State, j.st.Recent[i].Took = run.StateSucceeded, 0

@@ -3,6 +3,7 @@ package shard
 import (
 	"cmp"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -38,6 +39,10 @@ type Host struct {
 	Down time.Time `json:"down,omitzero"`
 	// Removed is when it was removed, or zero. It is not expected until it is live again.
 	Removed time.Time `json:"removed,omitzero"`
+	// Failed says that the job has failed there, and has not succeeded there since.
+	Failed bool `json:"failed,omitzero"`
+	// Starved is the first due time that has ended there before its turn came, if none has run there since.
+	Starved time.Time `json:"starved,omitzero"`
 }
 
 // Expected returns the names of the hosts on which a due time runs. r may be nil.
@@ -48,6 +53,11 @@ func (r *Roster) Expected() (names []string) {
 		}
 	}
 	return names
+}
+
+// Down returns the names of the expected hosts that are down. r may be nil.
+func (r *Roster) Down() []string {
+	return slices.DeleteFunc(r.Expected(), func(name string) bool { return r.find(name).Down.IsZero() })
 }
 
 // find returns the host of that name, or nil. r may be nil.
@@ -122,7 +132,7 @@ func (s *Shard) hostsOf(j *shardJob, now time.Time) (hosts []Host) {
 		case !live:
 			h.Down = cmp.Or(h.Down, now.UTC())
 		case !removing || w.StartedAt.After(h.Removed):
-			h = Host{Name: name}
+			h.Down, h.Removed = time.Time{}, time.Time{}
 		}
 		hosts = append(hosts, h)
 	}
@@ -131,18 +141,54 @@ func (s *Shard) hostsOf(j *shardJob, now time.Time) (hosts []Host) {
 
 // removeHosts stops expecting hosts. Their runs that have not started end (whyStopped).
 func (s *Shard) removeHosts(j *shardJob, names []string, now time.Time) {
-	if j.st.Roster == nil {
+	for _, name := range names {
+		j.st.changeHost(name, func(h *Host) { h.Removed = now.UTC() })
+	}
+	s.write(j)
+}
+
+// changeHost changes the host of that name, if there is one.
+func (st *JobState) changeHost(name string, change func(*Host)) {
+	old := st.Roster.find(name)
+	if old == nil {
 		return
 	}
-	next := *j.st.Roster
-	next.Hosts = slices.Clone(next.Hosts)
-	for _, name := range names {
-		if h := next.find(name); h != nil {
-			h.Removed = now.UTC()
-		}
+	h := *old
+	if change(&h); h != *old {
+		st.Roster = new(*st.Roster)
+		st.Roster.Hosts = slices.Clone(st.Roster.Hosts)
+		*st.Roster.find(name) = h
 	}
-	j.st.Roster = &next
-	s.write(j)
+}
+
+// noteHealth keeps what the end of a says about its host or its lock, which the job's one result may hide.
+func (st *JobState) noteHealth(a *Active, state run.State, reason string) {
+	ran := state == run.StateSucceeded || state == run.StateDead
+	starved := (a.Waits == run.ReasonMaxParallel || run.BareReason(a.Waits) == run.ReasonLock) && whySkipped(reason) != "" &&
+		reason != run.ReasonStopped && reason != run.ReasonHostRemoved
+	if !a.IsChild() {
+		st.Starved = (st.Starved || starved) && !ran
+		return
+	}
+	st.changeHost(a.Host, func(h *Host) {
+		if ran {
+			h.Failed, h.Starved = state == run.StateDead && (h.Failed || a.Trigger != run.TriggerBackfill), time.Time{}
+		} else if starved {
+			h.Starved = cmp.Or(h.Starved, a.Due)
+		}
+	})
+}
+
+// compareHosts puts the host first that has starved for longest. With stop_on_failure the order of the names
+// holds, because the first host may be a canary.
+func (j *shardJob) compareHosts(a, b string) int {
+	since := func(name string) int64 {
+		if h := j.st.Roster.find(name); h != nil && !h.Starved.IsZero() && !j.def.StopOnFailure {
+			return h.Starved.UnixMilli()
+		}
+		return math.MaxInt64
+	}
+	return cmp.Compare(since(a), since(b))
 }
 
 // forgetIfGone removes a host that has been down for ForgetHostAfter, unless its job names it. It returns

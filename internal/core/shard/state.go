@@ -61,6 +61,8 @@ type JobState struct {
 	// Links is nil unless the job has needs, outputs or dependants.
 	Links *Links `json:"links,omitzero"`
 
+	// Starved says that a run has ended while it waited for its lock, and that none has run since.
+	Starved bool `json:"starved,omitzero"`
 	// Roster is nil unless the job has each. Lock is nil unless the job has tickets, or this is the state of
 	// a lock that has some.
 	Roster *Roster    `json:"roster,omitzero"`
@@ -377,6 +379,9 @@ func (st *JobState) remembers(id run.ID) bool {
 // bring them back, and then they must run.
 func (st *JobState) remember(sum Summary, reason string) {
 	a := st.find(sum.ID)
+	if a != nil {
+		st.noteHealth(a, sum.State, reason)
+	}
 	if a != nil && a.IsChild() {
 		st.countChild(a, sum, reason)
 		return

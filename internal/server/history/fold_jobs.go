@@ -172,7 +172,7 @@ func (w *writer) plan(ctx context.Context, id int64) (*planned, error) {
 // stateRecord is the part of a job's state that is read. It is empty if the
 // state was removed.
 type stateRecord struct {
-	roster     *shard.Roster
+	roster     rosterRow
 	lock       *shard.LockState
 	paused     bool
 	unreadable bool      // schedulers set the job aside
@@ -214,7 +214,7 @@ func (b *batch) jobState(r *Record, name string) error {
 		return err
 	}
 	s, err := topic.DecodeState(r.Value)
-	b.states = append(b.states, logged[stateRecord]{stateRecord{paused: s.Paused, unreadable: err != nil, through: s.Through, blocked: s.Links.Blocked(), roster: s.Roster, lock: s.Lock}, r})
+	b.states = append(b.states, logged[stateRecord]{stateRecord{paused: s.Paused, unreadable: err != nil, through: s.Through, blocked: s.Links.Blocked(), roster: rosterRowOf(&s), lock: s.Lock}, r})
 	return err
 }
 

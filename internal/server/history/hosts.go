@@ -3,6 +3,7 @@ package history
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
@@ -13,7 +14,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
-// hostTables has each shard.Roster and each lock's queue as JSON. Like blockedTable, it is no migration.
+// hostTables has each rosterRow and each lock's queue as JSON. Like blockedTable, it is no migration.
 const hostTables = `CREATE TABLE IF NOT EXISTS rosters (name TEXT PRIMARY KEY, body TEXT NOT NULL) WITHOUT ROWID;
 	CREATE TABLE IF NOT EXISTS locks (name TEXT PRIMARY KEY, body TEXT NOT NULL) WITHOUT ROWID`
 
@@ -25,8 +26,18 @@ const (
 	notChild   = "begun <> 2"
 )
 
-func (b *batch) storeRoster(ctx context.Context, roster *shard.Roster, at *Record) error {
-	if roster == nil {
+// rosterRow has the fields of a job's state about its hosts and its lock.
+type rosterRow struct {
+	Hosts   []shard.Host `json:"hosts,omitempty"`
+	Starved bool         `json:"starved,omitzero"`
+}
+
+func rosterRowOf(st *shard.JobState) rosterRow {
+	return rosterRow{cmp.Or(st.Roster, &shard.Roster{}).Hosts, st.Starved}
+}
+
+func (b *batch) storeRoster(ctx context.Context, roster rosterRow, at *Record) error {
+	if len(roster.Hosts) == 0 && !roster.Starved {
 		return b.w.exec(ctx, "DELETE FROM rosters WHERE name = ?", string(at.Key))
 	}
 	return b.w.exec(ctx, "REPLACE INTO rosters VALUES (?, ?)", string(at.Key), jsonText(roster))
@@ -62,17 +73,18 @@ func (q *snapshot) locks() ([]admin.Lock, error) {
 	return admin.LocksOf(queues, q.visibility.Job), err
 }
 
-// hostFacts returns the visible jobs that are not paused and have a host that is down.
+// hostFacts returns the visible jobs that are not paused and have trouble with a host or a lock.
 func (q *snapshot) hostFacts() (all []diagnosis.Job, err error) {
-	rosters, err := bodiesByName[shard.Roster](q, "SELECT name, body FROM rosters CROSS JOIN jobs USING (name) WHERE digest IS NOT NULL AND paused = 0")
+	rosters, err := bodiesByName[rosterRow](q, "SELECT name, body FROM rosters CROSS JOIN jobs USING (name) WHERE digest IS NOT NULL AND paused = 0")
 	for name, roster := range rosters {
-		if down := admin.HostsDown(roster.Hosts); len(down) > 0 && q.visibility.Job(name) {
+		troubled := roster.Starved || slices.ContainsFunc(roster.Hosts, func(h shard.Host) bool { return h != shard.Host{Name: h.Name} })
+		if troubled && q.visibility.Job(name) {
 			j, err := q.currentDefinition(name)
 			if j == nil || err != nil {
 				return nil, err
 			}
 			facts := diagnosis.JobOf(j, false)
-			facts.HostsDown = down
+			facts.Hosts, facts.Starved = roster.Hosts, roster.Starved
 			all = append(all, facts)
 		}
 	}

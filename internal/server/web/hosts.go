@@ -53,7 +53,7 @@ func (s *Site) hostGridOf(ctx context.Context, rd reader, name string, latest []
 		}
 		g.Runs = append(g.Runs, runRowOf(&d.Row, rd.clock))
 	}
-	down := admin.HostsDown(roster.Hosts)
+	down := roster.Down()
 	for _, host := range slices.Sorted(maps.Keys(cells)) {
 		line := cells[host]
 		g.Hosts = append(g.Hosts, hostLine{host, slices.Contains(down, host), line[:len(g.Runs)]})

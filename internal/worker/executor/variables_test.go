@@ -6,16 +6,17 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 )
 
 func TestLintsKnowAllVariables(t *testing.T) {
 	a := executor.Attempt{OutputFile: "/outputs"}
-	a.Outputs = []string{"rows"}
+	a.Outputs, a.LockFence = []string{"rows"}, 1
 	var names []string
 	for _, entry := range a.Variables() {
 		name, _, _ := strings.Cut(entry, "=")
 		names = append(names, name)
 	}
-	require.ElementsMatch(t, names, a.OwnVariables())
+	require.ElementsMatch(t, names, (&job.Job{Action: a.Action, Lock: "db"}).OwnVariables())
 }
