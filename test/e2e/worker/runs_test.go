@@ -167,7 +167,7 @@ func TestACommandSeesItsRunAndNothingOfTheWorker(t *testing.T) {
 		name, _, _ := strings.Cut(line, "=")
 		require.Contains(t, []string{
 			"", "BELFRY_JOB", "BELFRY_RUN_ID", "BELFRY_ATTEMPT", "BELFRY_CLUSTER", "BELFRY_FENCE", "BELFRY_DUE", "BELFRY_TREE",
-			"BELFRY_DUE_LOCAL", "BELFRY_DUE_DATE", "GREETING", "JOURNAL", "LANG", "PATH", "HOME", "PWD", "SHLVL", "_", "OLDPWD",
+			"BELFRY_DUE_LOCAL", "BELFRY_DUE_DATE", "BELFRY_WORKER", "GREETING", "JOURNAL", "LANG", "PATH", "HOME", "PWD", "SHLVL", "_", "OLDPWD",
 		}, name)
 	}
 }
