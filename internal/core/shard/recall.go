@@ -97,6 +97,11 @@ func (s *Shard) revise(j *shardJob, now time.Time) {
 // still covers it. Otherwise it ends.
 func (s *Shard) reconsider(j *shardJob, a *Active, reason string, now time.Time) {
 	if !j.schedules(a.Due) || now.Sub(a.NotBefore) > j.maxLateness() {
+		if reason == run.ReasonEdited && j.schedules(a.Due) && a.Due.After(j.st.Through) { // as edited, it would be decided again
+			if reason = run.ReasonMissed; j.paused() {
+				reason = run.ReasonPaused
+			}
+		}
 		s.endUnstarted(j, a, reason, now)
 		return
 	}
