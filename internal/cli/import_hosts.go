@@ -47,7 +47,7 @@ func (c *importCmd) pack(ctx context.Context, s *session) error {
 func (c *importCmd) wholeHost(s *session, name string, tree importer.Tree) (importer.Table, int, error) {
 	host := importer.NewHost(tree)
 	files := host.Files()
-	if _, _, err := tree.Stat("/etc"); err != nil && len(files) == 0 {
+	if _, err := tree.Stat("/etc"); err != nil && len(files) == 0 {
 		return importer.Table{}, 0, errors.New("it has no folder etc, so it is not the root of a host")
 	}
 	zone, known := host.Zone()

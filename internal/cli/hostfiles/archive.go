@@ -3,7 +3,6 @@ package hostfiles
 import (
 	"archive/tar"
 	"bufio"
-	"cmp"
 	"compress/gzip"
 	"errors"
 	"fmt"
@@ -13,6 +12,7 @@ import (
 	"path"
 	"slices"
 
+	"github.com/belfry-cron/belfry/internal/core/importer"
 	"github.com/belfry-cron/belfry/internal/core/job"
 )
 
@@ -49,19 +49,16 @@ func (a Archive) add(name string) *node {
 }
 
 // Stat implements importer.Tree.
-func (a Archive) Stat(name string) (fs.FileMode, string, error) {
+func (a Archive) Stat(name string) (importer.Info, error) {
 	switch n := a[name]; {
 	case n == nil:
-		return 0, "", fs.ErrNotExist
+		return importer.Info{}, fs.ErrNotExist
 	case n.statError != "":
-		return 0, "", errors.New(n.statError)
+		return importer.Info{}, errors.New(n.statError)
 	default:
-		return n.mode, n.target, nil
+		return importer.Info{Mode: n.mode, Owner: n.owner, Target: n.target}, nil
 	}
 }
-
-// Owner implements importer.Tree.
-func (a Archive) Owner(name string) int { return cmp.Or(a[name], &node{}).owner }
 
 func (a Archive) open(name string) (*node, error) {
 	switch n := a[name]; {

@@ -7,6 +7,8 @@ import (
 	"path"
 	"path/filepath"
 	"syscall"
+
+	"github.com/belfry-cron/belfry/internal/core/importer"
 )
 
 // Folder is an importer.Tree on disk.
@@ -23,29 +25,27 @@ func NewFolder(root string, read func(path string) ([]byte, error)) *Folder {
 }
 
 // Stat implements importer.Tree.
-func (f *Folder) Stat(name string) (fs.FileMode, string, error) {
-	if n := f.Seen[name]; n == nil || !n.stated {
-		file := filepath.Join(f.root, name)
-		info, err := os.Lstat(file)
-		if errors.Is(err, fs.ErrNotExist) {
-			return 0, "", fs.ErrNotExist
-		}
-		n = f.Seen.add(name)
-		if err == nil {
-			if stat, ok := info.Sys().(*syscall.Stat_t); ok {
-				n.owner = int(stat.Uid)
-			}
-			if n.mode = info.Mode(); n.mode&fs.ModeSymlink != 0 {
-				n.target, err = os.Readlink(file)
-			}
-		}
-		n.stated, n.statError = true, reason(err)
+func (f *Folder) Stat(name string) (importer.Info, error) {
+	if n := f.Seen[name]; n != nil && n.stated {
+		return f.Seen.Stat(name)
 	}
+	file := filepath.Join(f.root, name)
+	info, err := os.Lstat(file)
+	if errors.Is(err, fs.ErrNotExist) {
+		return importer.Info{}, fs.ErrNotExist
+	}
+	n := f.Seen.add(name)
+	if err == nil {
+		if stat, ok := info.Sys().(*syscall.Stat_t); ok {
+			n.owner = int(stat.Uid)
+		}
+		if n.mode = info.Mode(); n.mode&fs.ModeSymlink != 0 {
+			n.target, err = os.Readlink(file)
+		}
+	}
+	n.stated, n.statError = true, reason(err)
 	return f.Seen.Stat(name)
 }
-
-// Owner implements importer.Tree.
-func (f *Folder) Owner(name string) int { return f.Seen.Owner(name) }
 
 // List implements importer.Tree.
 func (f *Folder) List(name string) ([]string, error) {
@@ -53,7 +53,7 @@ func (f *Folder) List(name string) ([]string, error) {
 		entries, err := os.ReadDir(filepath.Join(f.root, name))
 		n.listed, n.readError = true, reason(err)
 		for _, e := range entries {
-			_, _, _ = f.Stat(path.Join(name, e.Name())) // Seen keeps the result
+			_, _ = f.Stat(path.Join(name, e.Name())) // Seen keeps the result
 		}
 	}
 	return f.Seen.List(name)

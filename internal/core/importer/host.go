@@ -13,14 +13,19 @@ import (
 
 // Tree contains the files of a host. Its paths are absolute, and lead through no symbolic link.
 type Tree interface {
-	// Stat returns the mode of a file, and its target if it is a symbolic link.
-	Stat(name string) (mode fs.FileMode, target string, err error)
-	// Owner returns the user ID of a file that Stat has found.
-	Owner(name string) int
+	// Stat describes a file, and does not follow it if it is a symbolic link.
+	Stat(name string) (Info, error)
 	// List returns the names in a folder, in order.
 	List(name string) ([]string, error)
 	// Read returns the contents of a regular file.
 	Read(name string) ([]byte, error)
+}
+
+// Info describes a file of a Tree.
+type Info struct {
+	Mode   fs.FileMode
+	Owner  int    // the user ID
+	Target string // of a symbolic link
 }
 
 // Host finds what a host has scheduled.
@@ -52,12 +57,13 @@ func (h *Host) resolve(name string) (resolved string, mode fs.FileMode, err erro
 		if !mode.IsDir() {
 			return "", 0, fs.ErrNotExist
 		}
-		found, target, err := h.tree.Stat(next)
+		found, err := h.tree.Stat(next)
+		target := found.Target
 		switch {
 		case err != nil:
 			return "", 0, err
 		case target == "":
-			resolved, mode = next, found
+			resolved, mode = next, found.Mode
 			continue
 		case links == maxLinks:
 			return "", 0, errors.New("too many levels of symbolic links")
@@ -104,8 +110,8 @@ func (h *Host) list(dir, pattern string) (paths []string) {
 // Zone returns the host's time zone. If the host does not name one, it returns UTC and false.
 func (h *Host) Zone() (string, bool) {
 	// The link is more reliable than the file that Debian writes in addition.
-	_, target, _ := h.tree.Stat("/etc/localtime")
-	_, zone, _ := strings.Cut(target, "zoneinfo/")
+	link, _ := h.tree.Stat("/etc/localtime")
+	_, zone, _ := strings.Cut(link.Target, "zoneinfo/")
 	if zone == "" {
 		text, _ := h.read("/etc/timezone")
 		zone = strings.TrimSpace(string(text))
@@ -209,7 +215,7 @@ func (h *Host) file(name string, kind Kind) File {
 		f.Unread = true
 	case isLeftover(base(name)) || kind == UserTable && strings.HasPrefix(base(name), "tmp."):
 		f.LeftOut = "cron does not read a file with this name."
-	case kind == SystemTable && h.tree.Owner(resolved) != 0 && h.tree.Owner("/etc") == 0: // a copy may have lost all owners
+	case kind == SystemTable && !h.ownedByRoot(resolved) && h.ownedByRoot("/etc"): // a copy may have lost all owners
 		f.LeftOut = "root does not own it, so cron ignores it. To import it all the same, name the file."
 	default:
 		f.Data, err = h.read(name)
@@ -225,6 +231,11 @@ func (h *Host) file(name string, kind Kind) File {
 		f.doubt = "Everybody may write to this file. If that is so on the host, cron has not run these jobs."
 	}
 	return f
+}
+
+func (h *Host) ownedByRoot(resolved string) bool {
+	info, err := h.tree.Stat(resolved)
+	return err == nil && info.Owner == 0
 }
 
 // isLeftover reports whether a name is that of a hidden file, or of a copy by an editor or by rpm.

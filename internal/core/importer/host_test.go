@@ -26,20 +26,14 @@ const (
 // host is an importer.Tree. Its files without any permission cannot be read.
 type host fstest.MapFS
 
-func (h host) Stat(name string) (fs.FileMode, string, error) {
+func (h host) Stat(name string) (importer.Info, error) {
 	info, err := fstest.MapFS(h).Lstat(path.Clean("." + name))
 	if err != nil {
-		return 0, "", err
+		return importer.Info{}, err
 	}
 	target, _ := fstest.MapFS(h).ReadLink(name[1:])
-	return info.Mode(), target, nil
-}
-
-func (h host) Owner(name string) (id int) {
-	if f := h[name[1:]]; f != nil {
-		id, _ = f.Sys.(int)
-	}
-	return id
+	owner, _ := info.Sys().(int)
+	return importer.Info{Mode: info.Mode(), Owner: owner, Target: target}, nil
 }
 
 func (h host) List(name string) (names []string, err error) {
