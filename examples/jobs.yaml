@@ -331,6 +331,11 @@ jobs:
     command: echo "dumping with the fence $BELFRY_LOCK_FENCE"
     lock: database
 
+  # Each timer runs this job once: belfry timer set expire order-17 --in 10s
+  - name: expire
+    timers: {max_pending: 1000000}
+    command: echo "$BELFRY_TIMER_KEY has expired"
+
   # Long or compute-heavy runs take slots of their own (--heavy-slots), so that the
   # other jobs never wait for them.
   - name: rebuild-index

@@ -22,12 +22,22 @@ type EnsureOptions struct {
 	// Replication and PlaceLanes are the arguments of topic.Setting.WithReplication.
 	Replication int16
 	PlaceLanes  bool
+	// Timers adds the topics for timers.
+	Timers bool
 	// SkipHidden assumes that the topics exist which this user may not describe. A
 	// member with the minimum rights sees only those that it uses.
 	SkipHidden bool
 	// Warn is called for each preference that Kafka has refused, with its cost. It
 	// may be nil.
 	Warn func(text string)
+}
+
+func (o *EnsureOptions) settings(names topic.Names, clusters []string, shards int32, brokers int) []topic.Setting {
+	all := topic.Settings(names, clusters, shards, brokers)
+	if o.Timers {
+		all = append(all, topic.TimerSettings(names, shards, brokers)...)
+	}
+	return all
 }
 
 // NewTopic is a topic as Belfry asks for it.
@@ -123,7 +133,7 @@ type inventory struct {
 func (a *Admin) survey(ctx context.Context, clusters []string, shards int32, o EnsureOptions) (inventory, error) {
 	// kadm would fail as a whole if one topic is hidden.
 	req := kmsg.NewPtrMetadataRequest()
-	for _, s := range topic.Settings(a.names, clusters, 1, 1) {
+	for _, s := range o.settings(a.names, clusters, 1, 1) {
 		t := kmsg.NewMetadataRequestTopic()
 		t.Topic = &s.Name
 		req.Topics = append(req.Topics, t)
@@ -145,7 +155,7 @@ func (a *Admin) survey(ctx context.Context, clusters []string, shards int32, o E
 		return inventory{}, fmt.Errorf("the topics have %d shards, not %d; the number cannot change, because a job must keep its shard",
 			existing, shards)
 	}
-	for _, s := range topic.Settings(a.names, clusters, cmp.Or(existing, shards, topic.DefaultShards), len(f.brokers)) {
+	for _, s := range o.settings(a.names, clusters, cmp.Or(existing, shards, topic.DefaultShards), len(f.brokers)) {
 		switch s, err := o.apply(s, a.names), errs[s.Name]; {
 		case err == nil, errors.Is(err, kerr.LeaderNotAvailable):
 			f.existing = append(f.existing, s)

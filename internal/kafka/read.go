@@ -242,6 +242,7 @@ type partitionFetch struct {
 	records   []*kgo.Record
 	next      int64
 	stable    int64 // the last stable offset
+	high      int64 // the high watermark
 }
 
 // fetch sends a request to each leader at the same time. It returns all answers
@@ -327,12 +328,12 @@ func (r *reader) decode(p *kmsg.FetchResponseTopicPartition) (partitionFetch, er
 	if errors.Is(fetched.Err, kerr.OffsetOutOfRange) && fetched.LogStartOffset > r.next[p.Partition] {
 		// The retention has deleted records, so continue at the first available
 		// one.
-		return partitionFetch{partition: p.Partition, next: fetched.LogStartOffset, stable: fetched.LogStartOffset}, nil
+		return partitionFetch{partition: p.Partition, next: fetched.LogStartOffset, stable: fetched.LogStartOffset, high: fetched.LogStartOffset + 1}, nil
 	}
 	if fetched.Err != nil {
 		return partitionFetch{}, fmt.Errorf("partition %d: %w", p.Partition, fetched.Err)
 	}
-	return partitionFetch{p.Partition, fetched.Records, next, fetched.LastStableOffset}, nil
+	return partitionFetch{p.Partition, fetched.Records, next, fetched.LastStableOffset, fetched.HighWatermark}, nil
 }
 
 // advance updates the offset of a partition. It removes the partition when the

@@ -30,7 +30,7 @@ func (v *txnBuffer) committed(records []*kgo.Record) []*kgo.Record {
 		p := producer{r.Partition, r.ProducerID}
 		switch {
 		case r.Attrs.IsControl():
-			if isCommitMarker(r) {
+			if IsCommitMarker(r) {
 				known = append(known, v.open[p]...)
 			}
 			delete(v.open, p)
@@ -43,9 +43,9 @@ func (v *txnBuffer) committed(records []*kgo.Record) []*kgo.Record {
 	return known
 }
 
-// isCommitMarker reports whether a control record marks a commit. Its key consists of
+// IsCommitMarker reports whether a control record marks a commit. Its key consists of
 // a version and a type with two bytes each, and type 1 is a commit
 // (org.apache.kafka.common.record.ControlRecordType).
-func isCommitMarker(r *kgo.Record) bool {
+func IsCommitMarker(r *kgo.Record) bool {
 	return len(r.Key) >= 4 && binary.BigEndian.Uint16(r.Key[2:]) == 1
 }

@@ -103,6 +103,8 @@ func (t *term) encode(x *transaction, effects *shard.Effects, record *topic.Shar
 	for _, job := range effects.Forget {
 		add(state, t.shard, job, job, nil, nil)
 	}
+	timers := names.TimerState()
+	topic.EncodeTimers(effects, func(key string, value []byte, err error) { add(timers, t.shard, "", key, value, err) })
 	if record != nil {
 		value, err := topic.EncodeShard(*record)
 		add(state, t.shard, "", topic.ShardKey, value, err)

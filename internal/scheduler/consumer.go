@@ -21,6 +21,8 @@ type batch struct {
 	inputs []shard.Input
 	read   shard.Offsets
 	err    error
+	// timers says that the timerFeed waits for the batch to be applied.
+	timers bool
 }
 
 const (

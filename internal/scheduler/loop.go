@@ -116,6 +116,7 @@ type term struct {
 	producer int64
 	core     *shard.Shard
 	intake   *shard.Intake
+	timers   *timerFeed
 	// written is the shard's record in the log. An earlier owner has handled
 	// the definitions before the offset replayed.
 	written  topic.ShardRecord
@@ -145,6 +146,8 @@ func (t *term) steps(ctx context.Context) error {
 	batches, read := make(chan batch), t.intake.Read
 	var consumer sync.WaitGroup
 	consumer.Go(func() { t.consume(feeding, read, batches) })
+	t.timers = t.newTimerFeed(batches)
+	consumer.Go(func() { t.timers.feed(feeding) })
 	defer consumer.Wait() // it reads what the loop changes after this term
 	defer stop()
 	defer t.resetGauges()
@@ -158,6 +161,7 @@ func (t *term) steps(ctx context.Context) error {
 			return err
 		}
 		t.turns.leave(t)
+		t.timers.stepped()
 	}
 }
 
@@ -208,6 +212,7 @@ func (t *term) gather(ctx context.Context, batches <-chan batch) ([]shard.Input,
 				return nil, b.err
 			}
 			t.intake.Take(b.inputs, b.read)
+			t.timers.unapplied = t.timers.unapplied || b.timers
 		case sv := <-snapshots:
 			t.intake.TakeSnapshot(sv.heartbeats, sv.end)
 			t.metrics.lag.WithLabelValues(t.label()).Set(float64(t.intake.Lag()))

@@ -57,6 +57,7 @@ const (
 	whatFreeSlots  = "free_slots"
 	whatReplaced   = "replaced"
 	whatOpenClaims = "open_claims"
+	whatTimers     = "timers"
 	whatDeadLetter = "dead_letter"
 )
 
@@ -176,7 +177,7 @@ func (m *metrics) countTransactions(k *metric.Factory) {
 	m.givenUp = k.Counters(metric.Errors, "belfry_scheduler_given_up_total", "Shards given up after an error.",
 		metric.OneOf("class", kafka.Classes()...))
 	m.errors = k.Counters(metric.Errors, "belfry_scheduler_errors_total", "Errors outside transactions.",
-		metric.OneOf("what", whatSnapshot, whatHeartbeat, whatJobsEnd, whatFreeSlots, whatReplaced, whatOpenClaims, whatDeadLetter),
+		metric.OneOf("what", whatSnapshot, whatHeartbeat, whatJobsEnd, whatFreeSlots, whatReplaced, whatOpenClaims, whatDeadLetter, whatTimers),
 		metric.OneOf("class", append(kafka.Classes(), classIncomplete)...))
 	m.unreadable = k.Counters(metric.Errors, "belfry_scheduler_unreadable_total", "Records that could not be read.",
 		metric.OneOf("topic", ofMembers, ofState, ofJobs, ofCommands, ofEvents))

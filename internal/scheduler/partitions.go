@@ -96,6 +96,25 @@ func (q *queues) partitions(name, cluster string) int32 {
 	return q.find(name, cluster)
 }
 
+// existing is like partitions, but creates nothing.
+func (q *queues) existing(ctx context.Context, name string) int32 {
+	n, current := q.known(name)
+	switch {
+	case current:
+	case n > 0:
+		q.refresh()
+	case sendOrCancel(ctx, q.fetching, struct{}{}):
+		defer func() { <-q.fetching }()
+		ctx, cancel := context.WithTimeout(ctx, createTimeout)
+		defer cancel()
+		if _, current = q.known(name); !current {
+			q.fetchCounts(ctx)
+		}
+		n, _ = q.known(name)
+	}
+	return n
+}
+
 // find looks for the topic and creates it if allowed. The caller must have the
 // token of asking.
 func (q *queues) find(name, cluster string) int32 {

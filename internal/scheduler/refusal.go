@@ -122,10 +122,10 @@ func (l *loop) recordRefusal(err error, jobs int64) bool {
 }
 
 // mute notes that a topic cannot be written. It returns false for a topic that the shard
-// needs: runs go on without dead letters and notices.
+// needs: runs go on without dead letters, notices and timers.
 func (l *loop) mute(topic string) bool {
 	names := l.o.Names
-	if topic != names.Notices() && topic != names.Dead() && !strings.HasPrefix(topic, names.DeadOf("")) {
+	if topic != names.Notices() && topic != names.Dead() && topic != names.TimerState() && !strings.HasPrefix(topic, names.DeadOf("")) {
 		return false
 	}
 	if l.refused.muted == nil {
@@ -133,7 +133,7 @@ func (l *loop) mute(topic string) bool {
 	}
 	l.refused.muted[topic] = time.Now()
 	l.metrics.setAside.WithLabelValues(run.ReasonNotAuthorized).Inc()
-	l.o.Log.Error("dead letters or notices cannot be written to their topic; it is tried again each minute", "topic", topic)
+	l.o.Log.Error("dead letters, notices or timers cannot be written to their topic; it is tried again each minute", "topic", topic)
 	return true
 }
 

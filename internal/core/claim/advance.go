@@ -80,7 +80,7 @@ func (s *State) announceNext(q *queue, free int, now Now, out *effects) int {
 // mayAnnounce reports whether it is time to announce the start of h, and no recall
 // of it can have been missed.
 func (s *State) mayAnnounce(h *held, q *queue, now Now) bool {
-	return !h.unconfirmed && h.due(now) <= s.lead(q) && !h.expired(now) && s.informed(h, now)
+	return !h.unconfirmed && !q.capped(h) && h.due(now) <= s.lead(q) && !h.expired(now) && s.informed(h, now)
 }
 
 // returnWaiting returns runs that have waited long enough, as many as other workers have slots free.
@@ -95,7 +95,7 @@ func (s *State) returnWaiting(q *queue, now Now, out *effects) {
 	var plain, labelled []*held
 	for _, share := range q.fair.turns {
 		for _, h := range share.waiting {
-			if len(share.waiting) > free || h.unconfirmed || h.run.Host != "" || h.run.Hops >= maxReturns || h.waited(now) < h.patience() {
+			if len(share.waiting) > free || h.unconfirmed || h.run.Host != "" || share.timer || h.run.Hops >= maxReturns || h.waited(now) < h.patience() {
 				break
 			}
 			if len(h.run.RunsOn) == 0 {

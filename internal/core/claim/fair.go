@@ -11,7 +11,7 @@ import (
 
 // fairQueue holds the due runs that wait for a slot, and decides which is next. A free slot goes
 //
-//  1. to any other run before one of a backfill,
+//  1. to any other run before one of a timer, and to that before one of a backfill,
 //  2. then to the job with the fewest running runs,
 //  3. then to the job that has waited longest: since its oldest run was due, or since it last
 //     got a slot. Otherwise as many backlogs as there are slots would shut out all other jobs.
@@ -22,14 +22,14 @@ type fairQueue struct {
 	// with a waiting run.
 	shares map[shareKey]*share
 	turns  turns
-	// waiting counts the waiting runs.
-	waiting int
+	// waiting counts the waiting runs, and timers the running runs of timers.
+	waiting, timers int
 }
 
-// shareKey keeps a job's backfills apart from its other runs.
+// shareKey keeps a job's backfills and timers apart from its other runs.
 type shareKey struct {
-	job      string
-	backfill bool
+	job             string
+	backfill, timer bool
 }
 
 // share is the part that one job has in a fairQueue.
@@ -42,7 +42,7 @@ type share struct {
 }
 
 func (f *fairQueue) shareOf(h *held) *share {
-	key := shareKey{h.run.Job, h.run.Trigger == run.TriggerBackfill}
+	key := shareKey{h.run.Job, h.run.Trigger == run.TriggerBackfill, h.run.FromTimer()}
 	if f.shares == nil {
 		f.shares = map[shareKey]*share{}
 	}
@@ -64,8 +64,21 @@ func (f *fairQueue) add(h *held) {
 // addRunning counts a run that has a slot already.
 func (f *fairQueue) addRunning(h *held) {
 	h.share = f.shareOf(h)
-	h.share.running++
+	f.count(h.share, 1)
 	f.update(h.share)
+}
+
+// count changes the number of running runs of s.
+func (f *fairQueue) count(s *share, by int) {
+	if s.running += by; s.timer {
+		f.timers += by
+	}
+}
+
+// capped reports whether h is the run of a timer, and timers have all the slots that they may have.
+// A quarter stays free for scheduled runs, unless there is only one.
+func (q *queue) capped(h *held) bool {
+	return h.run.FromTimer() && q.fair.timers >= max(q.slots*3/4, 1)
 }
 
 // remove ends the wait of h, or frees its slot. It ignores a run that it does not hold.
@@ -78,7 +91,7 @@ func (f *fairQueue) remove(h *held) {
 		s.waiting = slices.Delete(s.waiting, i, i+1)
 		f.waiting--
 	} else {
-		s.running--
+		f.count(s, -1)
 	}
 	h.share = nil
 	f.update(s)
@@ -96,7 +109,7 @@ func (f *fairQueue) grant(free int, now Now, mayStart func(*held) bool) (granted
 		}
 		granted = append(granted, s.waiting[0])
 		s.waiting, s.servedAt = slices.Delete(s.waiting, 0, 1), now.Wall
-		s.running++
+		f.count(s, 1)
 		f.waiting--
 		f.update(s)
 	}
@@ -140,6 +153,9 @@ func (t *turns) Less(i, j int) bool {
 	a, b := (*t)[i], (*t)[j]
 	if a.backfill != b.backfill {
 		return b.backfill
+	}
+	if a.timer != b.timer {
+		return b.timer
 	}
 	if c := cmp.Or(cmp.Compare(a.running, b.running), a.waitingSince().Compare(b.waitingSince())); c != 0 {
 		return c < 0

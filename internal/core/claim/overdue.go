@@ -17,7 +17,7 @@ func (s *State) Overdue(now Now) (n int, longest time.Duration) {
 			continue
 		}
 		for _, h := range slices.Concat(q.taken, q.pending()) {
-			if waited := h.waited(now); h.unexecuted() && waited >= overdueAfter {
+			if waited := h.waited(now); h.unexecuted() && waited >= overdueAfter && !q.capped(h) {
 				n++
 				longest = max(longest, waited)
 			}

@@ -33,6 +33,7 @@ type Action struct {
 	RunsOn  map[string]string `json:"runs_on,omitempty"`
 	Params  Params            `json:"params,omitempty"`
 	Outputs []string          `json:"outputs,omitempty"`
+	Timers  *Timers           `json:"timers,omitzero"`
 }
 
 // Fields declares the fields of an action.
@@ -47,6 +48,7 @@ func (a *Action) Fields(yield func(Field) bool) {
 			Name: "outputs", Value: &a.Outputs, PerJob: true, Max: MaxOutputs, MaxEntry: maxOutputName, RecordLimit: 100, Page: "needs.md#outputs",
 			Help: "The names of the values that a run writes to `$BELFRY_OUTPUT` for the jobs that need it.",
 		},
+		{Name: "timers", Value: &a.Timers, PerJob: true, Page: "timers.md", Help: "Applications may set timers, each of which runs the job once."},
 		{Name: "runs_on", Value: &a.RunsOn, Max: MaxWorkerLabels, Page: "limits.md#which-worker-takes-a-job", Help: "The labels that a worker must have."},
 		{Name: "stdin", Value: &a.Stdin, Sensitive: SensitiveValue, Help: "The command's standard input."},
 		{Name: "env", Value: &a.Env, Sensitive: SensitiveValue, Max: MaxEnv, Help: "Environment variables. Names that begin with `BELFRY_` are reserved. In a job file, `{secret: NAME}` as a value names a secret."},
@@ -177,7 +179,7 @@ const (
 	Version2 = 2 // virtual machines and secrets
 	Version3 = 3 // calls, containers, runs_on and params
 	Version4 = 4 // needs and outputs
-	Version5 = 5 // depends_on_past, on: any_failure, each and lock
+	Version5 = 5 // depends_on_past, on: any_failure, each, lock and timers
 
 	// NewestVersion is the newest that this release reads.
 	NewestVersion = Version5
@@ -187,6 +189,8 @@ const (
 func (a *Action) RecordVersion() int {
 	version := Version1
 	switch {
+	case a.Timers != nil:
+		version = Version5
 	case len(a.Outputs) > 0:
 		version = Version4
 	case len(a.Volumes)+len(a.Network)+len(a.RunsOn)+len(a.Params) > 0:

@@ -85,7 +85,7 @@ func (j *Job) RecordVersion() int {
 		return Version5
 	}
 	if len(j.Needs) > 0 {
-		return Version4
+		return max(Version4, j.Action.RecordVersion())
 	}
 	return j.Action.RecordVersion()
 }

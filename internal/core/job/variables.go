@@ -12,6 +12,9 @@ func (j *Job) OwnVariables() []string {
 		"BELFRY_JOB", "BELFRY_RUN_ID", "BELFRY_ATTEMPT", "BELFRY_DUE", "BELFRY_DUE_LOCAL", "BELFRY_DUE_DATE", "BELFRY_FENCE", "BELFRY_CLUSTER",
 		"BELFRY_WORKER",
 	}
+	if j.Timers != nil {
+		names = append(names, "BELFRY_TIMER_KEY")
+	}
 	if j.Lock != "" {
 		names = append(names, "BELFRY_LOCK_FENCE")
 	}

@@ -145,6 +145,8 @@ const (
 	ReasonUnhealthy   = "executor_unhealthy" // the worker's executor for the action does not work at present
 	ReasonInterrupted = "interrupted"        // the platform, or somebody using it, stopped the attempt
 
+	ReasonMayHaveFired = "may_have_fired" // its timer was due before a restore or a salvage
+
 	// ReasonSalvaged and the next two say why all unfinished work was cleared.
 	ReasonSalvaged = "salvaged"
 	ReasonRestored = "restored"
@@ -249,6 +251,9 @@ type Event struct {
 	// after the first, is the news about one need. On a skipped event, it is the need that is the reason.
 	Until time.Time   `json:"until,omitzero"`
 	Need  *NeedStatus `json:"need,omitempty"`
+
+	// TimerKey, on enqueued and on the first event of a run, is the key of the timer that has made it.
+	TimerKey string `json:"timer_key,omitempty"`
 
 	// Parent and Host are on the shard's events about a child. Hosts, on enqueued, says that the run is a
 	// parent and has started; HostResults is on its ended event. See hosts.go.

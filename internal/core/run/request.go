@@ -29,6 +29,8 @@ const (
 	RequestBackfillCancel RequestType = "backfill_cancel"
 	// RequestRemoveHost tells a job with each not to expect Hosts any more.
 	RequestRemoveHost RequestType = "remove_host"
+	// RequestTimer sets or cancels a Timer of any job, also of one that does not let applications do so.
+	RequestTimer RequestType = "timer"
 )
 
 // Limits for requests. A job's state contains its backfills and the
@@ -82,6 +84,10 @@ type Request struct {
 	// Hosts limits a run, a requeue or a replay of a job with each to these hosts. It must succeed on all of them.
 	Hosts []string `json:"hosts,omitempty"`
 
+	// Timer belongs to RequestTimer. TimerKey, on a requeue or a replay, is that of the original run.
+	Timer    *TimerRequest `json:"timer,omitzero"`
+	TimerKey string        `json:"timer_key,omitempty"`
+
 	// Chain makes a run or a backfill part of a chain. A requeue or a replay repeats that of a requested run.
 	// IgnoreNeeds lets the new runs start
 	// without their needs. Outputs, on mark_succeeded, stand for those that Run did not write.
@@ -129,7 +135,7 @@ func (r *Request) NewRun() (ID, time.Time, Trigger) {
 	case RequestReplay:
 		return NewID(r.Job, r.Due, r.ID), r.Due.UTC(), TriggerReplay
 	case RequestPause, RequestResume, RequestCancel, RequestDiscard, RequestMarkSucceeded,
-		RequestBackfill, RequestBackfillPause, RequestBackfillResume, RequestBackfillCancel, RequestRemoveHost:
+		RequestBackfill, RequestBackfillPause, RequestBackfillResume, RequestBackfillCancel, RequestRemoveHost, RequestTimer:
 	}
 	return "", time.Time{}, ""
 }

@@ -160,10 +160,13 @@ func (r *Run) RecordVersion() int {
 		return job.Version5
 	}
 	if len(r.Inputs) > 0 {
-		return job.Version4
+		return max(job.Version4, r.Action.RecordVersion())
 	}
 	return r.Action.RecordVersion()
 }
+
+// FromTimer reports whether the run is one of the many that the timers of applications can make.
+func (r *Run) FromTimer() bool { return r.TimerKey != "" && r.Timers != nil }
 
 // EndsOutOfTouch reports whether a worker that has lost contact must kill the attempt, because the
 // shard will let another one start in its place.

@@ -20,6 +20,9 @@ type Values struct {
 	// Inputs are the outputs of the runs that this one needed, by their variables (job.InputVariable).
 	Inputs map[string]string `json:"inputs,omitempty"`
 
+	// TimerKey is the key of the timer that has made the run, or "".
+	TimerKey string `json:"timer_key,omitempty"`
+
 	// LockFence is the fence of the permit that the attempt holds, or zero.
 	LockFence int64 `json:"lock_fence,omitzero"`
 }
@@ -34,11 +37,13 @@ func (v *Values) Check(declared job.Params) error {
 		return errors.New("its parameters lack a default, or are not in their usual form")
 	case len(v.inputNames()) < len(v.Inputs):
 		return errors.New("the name of one of its inputs does not begin with " + job.InputPrefix)
+	case v.TimerKey != "":
+		return CheckTimerKey(v.TimerKey)
 	}
 	return nil
 }
 
-// Variables returns v as entries of the environment: BELFRY_PARAM_*, BELFRY_NEEDS_* and BELFRY_LOCK_FENCE.
+// Variables returns v as entries of the environment: BELFRY_PARAM_*, BELFRY_NEEDS_*, BELFRY_LOCK_FENCE and BELFRY_TIMER_KEY.
 func (v *Values) Variables() (entries []string) {
 	for _, name := range slices.Sorted(maps.Keys(v.ParamValues)) {
 		entries = append(entries, job.ParamVariable(name)+"="+v.ParamValues[name])
@@ -48,6 +53,9 @@ func (v *Values) Variables() (entries []string) {
 	}
 	if v.LockFence > 0 {
 		entries = append(entries, "BELFRY_LOCK_FENCE="+strconv.FormatInt(v.LockFence, 10))
+	}
+	if v.TimerKey != "" {
+		entries = append(entries, "BELFRY_TIMER_KEY="+v.TimerKey)
 	}
 	return entries
 }
@@ -61,7 +69,7 @@ func (v *Values) Headers() map[string]string {
 	for _, name := range v.inputNames() {
 		inputs.Set(strings.ToLower(strings.TrimPrefix(name, job.InputPrefix)), v.Inputs[name])
 	}
-	h := map[string]string{"Belfry-Params": params.Encode(), "Belfry-Needs": inputs.Encode()}
+	h := map[string]string{"Belfry-Params": params.Encode(), "Belfry-Needs": inputs.Encode(), "Belfry-Timer-Key": url.QueryEscape(v.TimerKey)}
 	maps.DeleteFunc(h, func(_, value string) bool { return value == "" })
 	if v.LockFence > 0 {
 		h["Belfry-Lock-Fence"] = strconv.FormatInt(v.LockFence, 10)

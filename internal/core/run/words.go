@@ -45,7 +45,7 @@ func Ending(o *Outcome) string {
 // unchanged.
 func Words(reason string) string {
 	bare, detail, detailed := strings.Cut(reason, ": ")
-	words := cmp.Or(fixedWords(bare), hostWords(bare))
+	words := cmp.Or(fixedWords(bare), featureWords(bare))
 	switch {
 	case detailed && bare == ReasonRefused:
 		return "its worker refused it: " + detail
@@ -140,18 +140,19 @@ func fixedWords(reason string) string {
 	}[reason]
 }
 
-// hostWords is like fixedWords, for the reasons that each and lock give.
-func hostWords(reason string) string {
+// featureWords is like fixedWords, for the reasons that each, lock and timers give.
+func featureWords(reason string) string {
 	return map[string]string{
-		ReasonHostDown:    "its host is down",
-		ReasonHostBusy:    "an earlier run on its host had not ended",
-		ReasonMaxParallel: "as many other hosts were in progress as max_parallel allows",
-		ReasonHostRemoved: "its worker is not one of the job's hosts",
-		ReasonJitter:      "the job's jitter lets its host start later",
-		ReasonStopped:     "another host failed, and the job has stop_on_failure",
-		ReasonHostsFailed: "it failed on some hosts",
-		ReasonHostsMissed: "it did not run on some hosts",
-		ReasonHostsFull:   fmt.Sprintf("more than %d workers match the job; split it with runs_on", job.MaxHosts),
-		ReasonLock:        "it needs a permit of its lock",
+		ReasonHostDown:     "its host is down",
+		ReasonHostBusy:     "an earlier run on its host had not ended",
+		ReasonMaxParallel:  "as many other hosts were in progress as max_parallel allows",
+		ReasonHostRemoved:  "its worker is not one of the job's hosts",
+		ReasonJitter:       "the job's jitter lets its host start later",
+		ReasonStopped:      "another host failed, and the job has stop_on_failure",
+		ReasonHostsFailed:  "it failed on some hosts",
+		ReasonHostsMissed:  "it did not run on some hosts",
+		ReasonHostsFull:    fmt.Sprintf("more than %d workers match the job; split it with runs_on", job.MaxHosts),
+		ReasonMayHaveFired: "its timer was due before the data were restored or salvaged, so it may have fired; requeue it if it has not",
+		ReasonLock:         "it needs a permit of its lock",
 	}[reason]
 }

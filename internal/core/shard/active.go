@@ -62,9 +62,9 @@ func (b *activeJobs) remove(j *shardJob) {
 }
 
 // awaitsWorker reports whether a has not started, and does not wait for other runs either. A host that
-// is down is not waited for like a cluster without workers: it has an alert of its own.
+// is down is not waited for like a cluster without workers: it has an alert of its own, as timers have.
 func (a *Active) awaitsWorker() bool {
-	return !a.begun() && (a.Waits == "" || !run.AwaitsTurn(a.Waits) && a.Waits != run.ReasonHostDown)
+	return !a.begun() && a.Override.timerKey() == "" && (a.Waits == "" || !run.AwaitsTurn(a.Waits) && a.Waits != run.ReasonHostDown)
 }
 
 // unstarted returns the runs with a planned start before the given time that have not started.

@@ -97,8 +97,8 @@ func (s *Shard) begin(j *shardJob, d Deferred, now time.Time) {
 		a.NotBefore = now.UTC()
 	case run.TriggerManual:
 		// A requested run starts now, even if the clock of the requesting host
-		// is ahead. It is not late for having waited for its needs.
-		if now.Before(d.Due) || d.Override != nil && d.Override.NeedsMet {
+		// is ahead. It is not late for having waited for its needs, or as a timer.
+		if now.Before(d.Due) || d.Override != nil && (d.Override.NeedsMet || d.Override.TimerKey != "") {
 			a.NotBefore = now.UTC()
 		}
 	case run.TriggerCatchUp:

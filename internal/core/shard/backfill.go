@@ -93,7 +93,7 @@ func (s *Shard) controlBackfill(j *shardJob, r run.Request, now time.Time) {
 	case run.RequestBackfillCancel:
 		phase = run.PhaseCancelled
 	case run.RequestBackfillResume, run.RequestRun, run.RequestPause, run.RequestResume, run.RequestCancel,
-		run.RequestRequeue, run.RequestReplay, run.RequestDiscard, run.RequestMarkSucceeded, run.RequestBackfill, run.RequestRemoveHost:
+		run.RequestRequeue, run.RequestReplay, run.RequestDiscard, run.RequestMarkSucceeded, run.RequestBackfill, run.RequestRemoveHost, run.RequestTimer:
 	}
 	if b.Progress.Phase == phase {
 		return

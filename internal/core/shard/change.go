@@ -48,6 +48,9 @@ func (s *Shard) applyJob(in JobChanged, d definition, now time.Time) {
 	}
 	s.link(j, now)
 	s.watch(j, wasPaused, now)
+	if j.def.Timers != nil {
+		s.openTimers(j)
+	}
 	s.resumeHostsAndLocks(j, now)
 	if changed {
 		s.publishTiming(j, since, now)
@@ -119,7 +122,7 @@ func (s *Shard) removeJob(in JobChanged, now time.Time) {
 	case j == nil, s.aside[in.Name] != "":
 	case !in.Replayed:
 		s.deleteJob(j, now)
-	case j.st.Version == "" && len(j.st.Active) == 0 && j.st.Through.IsZero() && j.st.Links == nil:
+	case j.st.Version == "" && len(j.st.Active) == 0 && j.st.Through.IsZero() && j.st.Links == nil && j.st.Timers == nil:
 		delete(s.jobs, in.Name)
 		s.wakes.remove(j)
 	default:
@@ -265,7 +268,7 @@ const forgetAfter = 5 * time.Minute
 
 // over reports whether j is deleted and has no unfinished run and no dependant.
 func (j *shardJob) over() bool {
-	return j.def == nil && !j.unreadable && len(j.st.Active) == 0 && j.st.Links == nil && j.st.Lock == nil
+	return j.def == nil && !j.unreadable && len(j.st.Active) == 0 && j.st.Links == nil && j.st.Lock == nil && j.st.Timers == nil
 }
 
 // forgetAt returns the time at which the state of such a job is deleted.
@@ -297,6 +300,7 @@ func (s *Shard) deleteJob(j *shardJob, now time.Time) {
 		l.ForgetFuture(now)
 	}
 	j.st.Version, j.st.Paused, j.st.Starved, j.st.Watch, j.st.Roster = "", false, false, nil, nil
+	j.st.Timers = j.st.Timers.Deleted(now)
 	s.recallAll(j, run.ReasonDeleted, now)
 	s.scheduleWake(j)
 }

@@ -81,5 +81,5 @@
 //	wait of a run for a worker      as long as its due time would be caught up, else 7 days
 //
 // The package is pure: it must never import a clock, a context, the network, a lock
-// or a random source; of Belfry only job, schedule, signature, run, member, needs and lock.
+// or a random source; of Belfry only job, schedule, signature, run, member, needs, lock and timer.
 package shard

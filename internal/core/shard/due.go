@@ -31,11 +31,11 @@ func (j *shardJob) next() (time.Time, bool) {
 // deferred reports whether the shard can only decide the next due time, due,
 // when it has come. This is so if the job has needs, each or a lock, if another run is in its way, which may end
 // before, and if the due time will be skipped. An edit can still change the
-// latter, and the ledger must not contain a due time twice. A backfill would never
+// latter, and the ledger must not contain a due time twice. A backfill or a timer would never
 // get a turn if the next run were staged as soon as the last has ended.
 func (j *shardJob) deferred(due time.Time) bool {
 	return j.def.Waits() || j.def.Each != "" || j.def.Lock != "" || j.st.Links != nil && len(j.st.Links.Waiting) > 0 ||
-		j.skips(due) != "" || j.st.others() >= j.maxUnfinished() || j.full() || j.def.AtOnce() > 0 && j.st.backfilling()
+		j.skips(due) != "" || j.st.others() >= j.maxUnfinished() || j.full() || j.def.AtOnce() > 0 && (j.st.backfilling() || j.st.Timers != nil)
 }
 
 // decidable returns the time from which the shard may decide the next due time

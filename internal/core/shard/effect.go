@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/timer"
 )
 
 // Effects are the decisions of a Step. The shell commits them in one
@@ -20,6 +21,12 @@ type Effects struct {
 	// names of jobs whose state is deleted.
 	States []JobState
 	Forget []string
+	// Timers, TimerAnswers and, unless it is nil, TimerCursor go to the topic timer-state. TimerResults
+	// is for metrics: it has the result of each request, and timer.Fired for each firing.
+	Timers       []timer.Write
+	TimerAnswers []timer.Answer
+	TimerCursor  timer.Cursor
+	TimerResults []timer.Result
 	// Succeeded contains the reports of success that the Step has handled. They
 	// are already in the log, so nothing is written for them.
 	Succeeded []run.Event
@@ -63,7 +70,8 @@ func (f *Effects) Positioned() bool {
 
 // Records returns the number of records for the effects.
 func (f *Effects) Records() int {
-	return len(f.Enqueue) + len(f.Events) + len(f.Control) + len(f.Dead) + len(f.Notices) + len(f.Signals) + len(f.States) + len(f.Forget)
+	return len(f.Enqueue) + len(f.Events) + len(f.Control) + len(f.Dead) + len(f.Notices) + len(f.Signals) + len(f.States) + len(f.Forget) +
+		len(f.Timers) + min(len(f.TimerAnswers), 1) + min(len(f.TimerCursor), 1)
 }
 
 // event adds an event to the ledger, and to the results that dependants see.

@@ -60,7 +60,7 @@ func (s *Shard) recordFor(j *shardJob, a *Active, now time.Time) (r run.Run, env
 		r.Labels, r.UnsignedLabels = nil, j.def.Labels
 	}
 	if origin.Override != nil {
-		r.Inputs = origin.Override.Inputs
+		r.Inputs, r.TimerKey = origin.Override.Inputs, origin.Override.TimerKey
 	}
 	if len(j.def.Needs) > 0 && a.Takeovers == 0 {
 		if variable := r.MissingInput(r.Inputs); variable != "" {
@@ -125,7 +125,7 @@ func (s *Shard) delay(j *shardJob, a *Active, start time.Time) {
 // enqueuedEvent returns the event about the dispatch of a as r.
 func (s *Shard) enqueuedEvent(j *shardJob, a *Active, r *run.Run, envNames []string) run.Event {
 	ev := s.eventOn(j, a, run.EventEnqueued)
-	ev.Trigger, ev.NotBefore, ev.Hops = a.Trigger, r.NotBefore, a.Hops
+	ev.Trigger, ev.NotBefore, ev.Hops, ev.TimerKey = a.Trigger, r.NotBefore, a.Hops, r.TimerKey
 	ev.Version, ev.EnvNames, ev.Params = j.versionFor(j.st.origin(a)), envNames, r.ParamValues
 	if b := j.st.backfill(a.Backfill); b != nil {
 		ev.Repairs = b.Progress.OnlyMissed && b.Progress.Chain != nil && a.Trigger == run.TriggerBackfill

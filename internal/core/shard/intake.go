@@ -113,11 +113,16 @@ func (in *Intake) Wait(s *Shard, wall time.Time, now time.Duration) (time.Durati
 // comes sooner, but must wait for its turn (TurnWait).
 func (in *Intake) Urgent(s *Shard) bool {
 	for ; in.plain < len(in.inputs); in.plain++ {
-		if _, requested := in.inputs[in.plain].(Requested); requested || s.urgent(in.inputs[in.plain]) {
+		switch next := in.inputs[in.plain].(type) {
+		case Requested, TimersRead:
 			return true
+		case Reported:
+			if s.urgent(next) {
+				return true
+			}
 		}
 	}
-	return false
+	return s.TimersBusy()
 }
 
 // Next returns the collected inputs for one Step.

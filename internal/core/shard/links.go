@@ -152,18 +152,18 @@ func (s *Shard) receiveLink(to string, sig *run.Signal, now time.Time) {
 
 // urgent reports whether an input may release a run: a query, an answer that meets a need, news of a lock, or the
 // end of an attempt of a job that others are waiting for.
-func (s *Shard) urgent(in Input) bool {
-	r, ok := in.(Reported)
+func (s *Shard) urgent(r Reported) bool {
 	if sig := r.Event.Signal; sig != nil {
 		return sig.Query != nil || sig.Answer != nil && sig.Answer.Status.Verdict == run.VerdictMet ||
 			sig.Kind == run.SignalLockWants || sig.Kind == run.SignalLockGrants
 	}
-	if !ok || r.Event.Type != run.EventFinished {
+	if r.Event.Type != run.EventFinished {
 		return false
 	}
 	j := s.jobs[r.Event.Job]
 	return j != nil && j.st != nil &&
-		(j.st.Links != nil && j.st.Links.asked() || j.st.Lock != nil || j.st.Roster != nil && s.waiting[j.name] != nil)
+		(j.st.Links != nil && j.st.Links.asked() || j.st.Lock != nil || j.st.Timers != nil && j.def != nil && !s.admitsTimer(j) ||
+			j.st.Roster != nil && s.waiting[j.name] != nil)
 }
 
 // declaresLinks reports whether the definition of j has needs or outputs.

@@ -79,9 +79,10 @@ func (s *Shard) admitOverride(j *shardJob, d Deferred, r *run.Request, now time.
 		s.skipRun(j, d, invalidParams(err), now)
 		return
 	}
-	if ignores := r.IgnoreNeeds && j.def.Waits(); len(r.Env)+len(params)+len(r.Hosts) > 0 || ignores {
+	if ignores := r.IgnoreNeeds && j.def.Waits(); len(r.Env)+len(params)+len(r.Hosts)+len(r.TimerKey) > 0 || ignores {
 		d.Override = cmp.Or(d.Override, &Override{})
 		d.Override.Env, d.Override.Params, d.Override.NeedsMet, d.Override.Hosts = r.Env, params, ignores, sortedSet(r.Hosts)
+		d.Override.TimerKey = r.TimerKey
 	}
 	before := len(s.out.Events)
 	if d.Override != nil && !j.st.overrideFits(d.Override) {
@@ -90,7 +91,7 @@ func (s *Shard) admitOverride(j *shardJob, d Deferred, r *run.Request, now time.
 		s.submit(j, d, r.Known, now)
 	}
 	if first := s.firstEvent(d.ID, before); first != nil {
-		first.Params = params // also if the run waits or is skipped
+		first.Params, first.TimerKey = params, r.TimerKey // also if the run waits or is skipped
 	}
 }
 

@@ -25,6 +25,8 @@ type Override struct {
 	// outputs that it has got from them.
 	NeedsMet bool              `json:"needs_met,omitzero"`
 	Inputs   map[string]string `json:"inputs,omitempty"`
+	// TimerKey is the key of the timer that has made the run, or its original.
+	TimerKey string `json:"timer_key,omitempty"`
 	// Hosts are those of the request, sorted.
 	Hosts []string `json:"hosts,omitempty"`
 }
@@ -34,8 +36,12 @@ func (o *Override) size() int {
 	if o == nil {
 		return 0
 	}
-	const rest = 512
-	n := rest + sizeOf(o.Env) + sizeOf(o.Params) + sizeOf(o.Inputs)
+	const rest, restOfTimer = 512, 64
+	n := rest
+	if o.TimerKey != "" && o.Definition == nil { // JSON may double the length of its texts
+		n = restOfTimer + 2*len(o.TimerKey) + sizeOf(o.Params)
+	}
+	n += sizeOf(o.Env) + sizeOf(o.Params) + sizeOf(o.Inputs)
 	for _, host := range o.Hosts {
 		n += len(host)
 	}
@@ -63,7 +69,7 @@ func (st *JobState) HasOverride() bool {
 // RecordVersion returns the version of jobs and runs that a release must read to carry out what
 // the runs and backfills of st have of their own.
 func (st *JobState) RecordVersion() int {
-	if st.hasHostsOrLocks() {
+	if st.hasHostsOrLocks() || st.Timers != nil {
 		return job.Version5
 	}
 	version := job.Version1
@@ -98,7 +104,7 @@ func (o *Override) recordVersion() int {
 	if o != nil && len(o.Inputs) > 0 {
 		version = max(version, job.Version4)
 	}
-	if o != nil && len(o.Hosts) > 0 {
+	if o != nil && len(o.Hosts)+len(o.TimerKey) > 0 {
 		version = job.Version5
 	}
 	return version

@@ -160,7 +160,7 @@ func (s *Shard) endUnstarted(j *shardJob, a *Active, reason string, now time.Tim
 		// Another attempt would be refused, too. The worker has written the dead letter.
 		s.noteCause(j, a, nil, reason)
 		s.end(j, a, run.Event{State: run.StateDead, Reason: reason}, now)
-	case a.Attempt == 1 && a.Takeovers == 0:
+	case a.Attempt == 1 && a.Takeovers == 0 && a.Override.timerKey() == "": // no later due time makes up for a timer
 		s.end(j, a, run.Event{State: run.StateSkipped, Reason: reason}, now)
 	case reason == run.ReasonDeleted:
 		s.end(j, a, run.Event{State: run.StateCancelled, Reason: reason}, now)

@@ -67,7 +67,7 @@ func (j *shardJob) whyNotBegin(w *Waiting) string {
 		return reason
 	}
 	switch {
-	case w.Backfill != "":
+	case w.Backfill != "" || w.Override.timerKey() != "":
 		return ""
 	case j.def.Overlap == job.OverlapReplace && !w.Trigger.Manual() && j.hasNewer(w):
 		return run.ReasonReplaced
@@ -103,7 +103,7 @@ func (j *shardJob) hasRoom() bool {
 func (j *shardJob) hasTurn(w *Waiting) bool {
 	b := j.st.backfill(w.Backfill)
 	switch {
-	case b == nil && j.def.Overlap == job.OverlapReplace:
+	case b == nil && j.def.Overlap == job.OverlapReplace && w.Override.timerKey() == "":
 		return true
 	case !j.hasRoom(), b != nil && b.Progress.Unfinished() >= b.Progress.Parallel:
 		return false

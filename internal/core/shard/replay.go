@@ -156,6 +156,9 @@ func (st *JobState) begun(ev *run.Event) *Active {
 		return a
 	}
 	a := Active{ID: ev.Run, Due: ev.Due, Trigger: ev.Trigger, Backfill: ev.Backfill}
+	if ev.TimerKey != "" {
+		a.Override = &Override{TimerKey: ev.TimerKey, Params: ev.Params}
+	}
 	if i := slices.IndexFunc(st.Deferred, func(d Deferred) bool { return d.ID == ev.Run }); i >= 0 {
 		a.Override, a.Late = st.Deferred[i].Override, st.Deferred[i].Late
 	}

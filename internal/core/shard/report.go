@@ -270,7 +270,8 @@ func (s *Shard) giveUp(j *shardJob, a *Active, outcome *run.Outcome, reason stri
 		At: now.UTC(), By: s.cfg.By, Reason: reason, Outcome: outcome,
 		Run: &run.Run{
 			ID: a.ID, Job: j.st.Job, Cluster: a.Cluster, Due: a.Due.UTC(), NotBefore: a.NotBefore.UTC(),
-			Attempt: a.Attempt, Fence: a.Fence, Trigger: a.Trigger, Shard: s.cfg.Shard, Values: run.Values{ParamValues: j.st.requestedParams(a)},
+			Attempt: a.Attempt, Fence: a.Fence, Trigger: a.Trigger, Shard: s.cfg.Shard,
+			Values: run.Values{ParamValues: j.st.requestedParams(a), TimerKey: a.Override.timerKey()},
 		},
 	}
 	if j.def != nil {

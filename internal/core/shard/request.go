@@ -56,6 +56,8 @@ func (s *Shard) request(r run.Request, now time.Time) {
 		s.requestBackfill(j, r, now)
 	case run.RequestBackfillPause, run.RequestBackfillResume, run.RequestBackfillCancel:
 		s.controlBackfill(j, r, now)
+	case run.RequestTimer:
+		s.requestTimer(j, r, now)
 	case run.RequestRemoveHost:
 		s.removeHosts(j, r.Hosts, now)
 	case run.RequestDiscard: // handled above

@@ -332,7 +332,7 @@ func (p *player) request() {
 		req.Backfill = p.arg("of", "")
 	case run.RequestRequeue:
 		p.requeue(&req)
-	case run.RequestPause, run.RequestResume, run.RequestMarkSucceeded, run.RequestRemoveHost:
+	case run.RequestPause, run.RequestResume, run.RequestMarkSucceeded, run.RequestRemoveHost, run.RequestTimer:
 	}
 	p.requestHosts(&req)
 	defer p.settle()

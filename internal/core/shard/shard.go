@@ -76,6 +76,7 @@ type Shard struct {
 	// backfilling contains the jobs with backfills, by name, and rostered those with hosts.
 	backfilling, rostered map[string]*shardJob
 	placement
+	timers timers
 	// callsAnnounced contains when the workers of each cluster were last told of calls.
 	callsAnnounced map[string]time.Time
 	// touched contains the jobs whose state this Step writes, and opened those
@@ -111,6 +112,7 @@ func New(cfg Config, states []JobState) *Shard {
 		workers: map[string]*worker{}, active: activeJobs{index: map[*shardJob]int{}}, backfilling: map[string]*shardJob{}, withdrawals: newWithdrawals(),
 		aside: map[string]string{}, closed: map[string]string{}, strayStarts: map[run.Key]bool{}, callsAnnounced: map[string]time.Time{},
 	}
+	s.timers.jobs = map[string]*shardJob{}
 	for _, st := range states {
 		s.Restore(st)
 	}
@@ -137,6 +139,7 @@ func (s *Shard) Discard(name string) {
 	delete(s.jobs, name)
 	delete(s.backfilling, name)
 	delete(s.rostered, name)
+	delete(s.timers.jobs, name)
 	delete(s.recalled, name)
 	delete(s.waiting, name)
 	delete(s.unsettled, name)
@@ -165,6 +168,7 @@ func (s *Shard) Step(inputs []Input, now time.Time) Effects {
 		s.take(in, now)
 	}
 	s.decideDue(now)
+	s.advanceTimers(now)
 	s.followUp(now)
 	s.publish(now)
 	s.writeStates(now)
@@ -176,6 +180,9 @@ func (s *Shard) Step(inputs []Input, now time.Time) Effects {
 // Wake returns the time of the next decision that needs no input.
 func (s *Shard) Wake() (time.Time, bool) {
 	wake := s.point.dueAt()
+	if !s.timers.wake.IsZero() {
+		wake = earliest(cmp.Or(wake, s.timers.wake), s.timers.wake)
+	}
 	if s.loaded && len(s.wakes) > 0 {
 		if next := s.wakes[0].wake.time(); wake.IsZero() || next.Before(wake) {
 			wake = next
@@ -214,6 +221,10 @@ func (s *Shard) take(in Input, now time.Time) {
 		s.refused(in, now)
 	case Heartbeats:
 		s.observe(in, now)
+	case TimersLoaded:
+		s.loadTimers(in, now)
+	case TimersRead:
+		s.readTimers(in, now)
 	case Unreadable:
 		s.unreadable(in)
 	}
@@ -306,6 +317,9 @@ func (s *Shard) indexActive(j *shardJob) {
 	delete(s.rostered, j.name)
 	if j.st.Roster != nil {
 		s.rostered[j.name] = j
+	}
+	if j.st.Timers != nil {
+		s.timers.jobs[j.name] = j
 	}
 	s.active.note(j)
 }

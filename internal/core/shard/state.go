@@ -68,6 +68,9 @@ type JobState struct {
 	Roster *Roster    `json:"roster,omitzero"`
 	Lock   *LockState `json:"lock,omitzero"`
 
+	// Timers is nil unless the job has timers, or lets applications set some.
+	Timers *TimerState `json:"timers,omitzero"`
+
 	// Seen contains the latest requests, so that a request that was sent twice
 	// has an effect once. These are at most maxRequests from the last
 	// requestsFor. Requests contains the IDs that version 1 stored.

@@ -134,14 +134,14 @@ const (
 	rerunEnvVersion   = 4 // a requeue or a replay with an environment of its own
 	paramsVersion     = 5 // parameters, or a definition of job.Version3
 	needsVersion      = 6 // what concerns needs, or a definition of job.Version4
-	hostsVersion      = 7 // hosts
+	hostsVersion      = 7 // hosts, or a timer
 )
 
 // EncodeRequest returns the value of a record in the commands topic.
 func EncodeRequest(r run.Request) ([]byte, error) {
 	r.V, r.By = Version, cut(r.By, maxWho)
 	switch {
-	case len(r.Hosts) > 0:
+	case len(r.Hosts)+len(r.TimerKey) > 0, r.Timer != nil:
 		r.V = hostsVersion
 	case r.Type == run.RequestMarkSucceeded, r.Chain != nil, r.IgnoreNeeds, r.Definition != nil && r.Definition.RecordVersion() >= job.Version4:
 		r.V = needsVersion

@@ -57,6 +57,7 @@ func (b *bounds) state(st *shard.JobState) {
 	b.links(st.Links)
 	b.roster(st.Roster)
 	b.lockState(st.Lock)
+	b.timerState(st.Timers)
 	b.length("recent", len(st.Recent), maxRecent)
 	for i := range st.Recent {
 		r := &st.Recent[i]
@@ -161,5 +162,6 @@ func (b *bounds) own(field string, o *shard.Override) {
 	}
 	b.inputs(field+".inputs", o.Inputs)
 	b.hosts(field+".hosts", o.Hosts)
+	b.text(field+".timer_key", o.TimerKey, run.MaxTimerKey)
 	b.word(field+".version", o.Version)
 }

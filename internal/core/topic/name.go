@@ -81,6 +81,6 @@ func (n Names) Cluster(topic string) (string, bool) {
 // Owns reports whether a topic is one of these.
 func (n Names) Owns(topic string) bool {
 	_, ofCluster := n.Cluster(topic)
-	own := append(n.Sharded(), n.Members(), n.Control(), n.Audit(), n.Access(), n.Notices(), n.Dead(), n.Passive(), n.QueueSizes())
+	own := append(n.Sharded(), n.Members(), n.Control(), n.Audit(), n.Access(), n.Notices(), n.Dead(), n.Passive(), n.QueueSizes(), n.Timers(), n.TimerState())
 	return ofCluster || slices.Contains(own, topic)
 }

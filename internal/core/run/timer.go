@@ -1,0 +1,89 @@
+package run
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+)
+
+// The limits of a timer.
+const (
+	MaxTimerKey    = 200     // bytes, also of the other texts of a request
+	MaxTimerParams = 1 << 10 // bytes of names and values
+	MaxTimerDelay  = 366 * 24 * time.Hour
+)
+
+// TimerRequestType says what a TimerRequest does.
+type TimerRequestType string
+
+// TimerSet sets a timer, or replaces that of the same key. TimerCancel removes it.
+const (
+	TimerSet    TimerRequestType = "set"
+	TimerCancel TimerRequestType = "cancel"
+)
+
+// TimerRequest is a record in the timers topic, which applications may write.
+type TimerRequest struct {
+	V      int               `json:"v,omitzero"`
+	Job    string            `json:"job"`
+	Type   TimerRequestType  `json:"type"`
+	Key    string            `json:"key"`
+	At     time.Time         `json:"at,omitzero"`
+	Params map[string]string `json:"params,omitempty"`
+	// ID is optional. A request has no effect if an earlier one for its key had the same.
+	ID string `json:"id,omitempty"`
+	// Reply asks the shard for an answer under this name.
+	Reply string `json:"reply,omitempty"`
+}
+
+// CheckTimerKey returns what is wrong with the key of a timer, or nil.
+func CheckTimerKey(key string) error {
+	switch {
+	case key == "":
+		return errors.New("key: is missing")
+	case len(key) > MaxTimerKey:
+		return fmt.Errorf("key: is %d bytes long, more than %d; use an ID or a hash", len(key), MaxTimerKey)
+	case !utf8.ValidString(key) || strings.ContainsFunc(key, unicode.IsControl):
+		return errors.New("key: must be UTF-8 without line breaks or other control characters")
+	}
+	return nil
+}
+
+// CheckForm returns what is wrong with r whatever its job and the time are, or nil.
+func (r *TimerRequest) CheckForm() error {
+	size := 0
+	for name, value := range r.Params {
+		size += len(name) + len(value)
+	}
+	switch {
+	case r.Job == "" || len(r.Job) > job.MaxName:
+		return errors.New("job: must be the name of a job")
+	case r.Type != TimerSet && r.Type != TimerCancel:
+		return errors.New(`type: must be "set" or "cancel"`)
+	case r.Type == TimerSet && r.At.IsZero():
+		return errors.New("at: is missing; give a time such as 2026-11-21T08:30:00Z")
+	case size > MaxTimerParams:
+		return fmt.Errorf("params: take %d bytes, more than %d; pass an ID instead of the data", size, MaxTimerParams)
+	case max(len(r.ID), len(r.Reply)) > MaxTimerKey:
+		return fmt.Errorf("id: is longer than %d bytes", MaxTimerKey)
+	}
+	return CheckTimerKey(r.Key)
+}
+
+// Check is like CheckForm, and also holds r against the time and the parameters of its job. Senders and
+// shards both call it.
+func (r *TimerRequest) Check(declared job.Params, now time.Time) error {
+	if err := r.CheckForm(); err != nil || r.Type == TimerCancel {
+		return err
+	}
+	if r.At.Sub(now) > MaxTimerDelay {
+		return fmt.Errorf("at: is more than %d days away", MaxTimerDelay/(24*time.Hour))
+	}
+	_, err := declared.Resolve(r.Params)
+	return err
+}

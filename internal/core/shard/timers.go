@@ -1,0 +1,296 @@
+package shard
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/timer"
+)
+
+// Timers are not part of their job's state. The shell loads them after the shard has begun to decide, so
+// that only timers wait for that. This file applies the requests, and timer_fire.go fires what is due.
+
+const (
+	// maxTimerWrites bounds the requests that a Step applies, and the timers that it removes.
+	maxTimerWrites = 2000
+	// MaxTimerCommands bounds TimerState.Commands.
+	MaxTimerCommands = 100
+	// summaryEvery is how often a job's state is written only because its timers have changed. With
+	// fewer than fewTimers and no runs, it is written at once: a person may be looking at the count.
+	summaryEvery, fewTimers = time.Second, 1000
+	// cursorEvery is how often the cursor is written if only other shards have had requests.
+	cursorEvery = time.Minute
+)
+
+// TimersLoaded gives a shard what its partition of timer-state has.
+type TimersLoaded struct {
+	Store  *timer.Store
+	Cursor timer.Cursor
+}
+
+// TimersRead has further records of the timers topic: the shard's own requests, and the markers. Next is how
+// far each partition is read. With them, the shard has all that was in the log at AsOf, by its own clock.
+type TimersRead struct {
+	Records []*timer.Record
+	Next    map[int32]int64
+	AsOf    time.Time
+}
+
+func (TimersLoaded) input() {}
+func (TimersRead) input()   {}
+
+// TimerState is what the state of a job says about its timers. It is immutable.
+type TimerState struct {
+	// Pending counts them, and Next is when the first is due. Both may be a second old.
+	Pending int       `json:"pending"`
+	Next    time.Time `json:"next,omitzero"`
+	// Epoch is the first timer.Table that counts.
+	Epoch int64 `json:"epoch,omitzero"`
+	// Doubt is when records were lost. A timer that was due by then may have fired, so its run is dead at once.
+	Doubt time.Time `json:"doubt,omitzero"`
+	// Commands has the requests from the commands topic until the timers are loaded.
+	Commands []run.TimerRequest `json:"commands,omitempty"`
+}
+
+// Deleted returns the state in which none of the present timers counts. t may be nil.
+func (t *TimerState) Deleted(now time.Time) *TimerState {
+	if t == nil {
+		return nil
+	}
+	return &TimerState{Epoch: max(t.Epoch+1, now.Unix())}
+}
+
+// timers is what a shard knows about timers. store is nil until they are loaded.
+type timers struct {
+	store *timer.Store
+	inbox *timer.Inbox
+	asOf  time.Time
+	// jobs has the jobs with a TimerState.
+	jobs map[string]*shardJob
+	// cursor was written at cursorAt, and the last summaries at summaryAt.
+	cursor              timer.Cursor
+	cursorAt, summaryAt time.Time
+	// wake is when there is more to do without an input. wanted is the result of TimersDue.
+	wake, wanted time.Time
+}
+
+// HasTimers reports whether a job of the shard has timers, or may get some.
+func (s *Shard) HasTimers() bool { return len(s.timers.jobs) > 0 }
+
+// TimersBusy reports whether the shard has yet to apply requests. The shell gives it no more until it has.
+func (s *Shard) TimersBusy() bool { return s.timers.store != nil && !s.timers.inbox.Empty() }
+
+// TimersDue returns the next AsOf with which a timer could fire, or zero.
+func (s *Shard) TimersDue() time.Time { return s.timers.wanted }
+
+// openTimers gives j a TimerState if it has none.
+func (s *Shard) openTimers(j *shardJob) {
+	if j.st.Timers == nil {
+		j.st.Timers, s.timers.jobs[j.name] = &TimerState{}, j
+		s.write(j)
+	}
+}
+
+func (s *Shard) tableOf(j *shardJob) *timer.Table {
+	return s.timers.store.Current(j.name, j.st.Timers.Epoch)
+}
+
+func (s *Shard) loadTimers(in TimersLoaded, now time.Time) {
+	s.timers = timers{store: in.Store, inbox: timer.NewInbox(in.Cursor), jobs: s.timers.jobs}
+	for _, name := range in.Store.Jobs() {
+		if len(in.Store.Tables(name)) > 0 {
+			s.openTimers(s.jobOrNew(name, now))
+		}
+	}
+}
+
+func (s *Shard) readTimers(in TimersRead, now time.Time) {
+	t := &s.timers
+	for _, r := range in.Records {
+		for _, ended := range t.inbox.Add(r, now) {
+			if j := t.jobs[ended.Request.Job]; j != nil { // its timer may have waited for the transaction
+				held := s.tableOf(j).Get(ended.Request.Key)
+				s.tableOf(j).Reschedule(held.Key, held.Last().At)
+			}
+		}
+	}
+	for partition, next := range in.Next {
+		t.inbox.Read(partition, next)
+	}
+	t.asOf = in.AsOf
+}
+
+// requestTimer keeps a request from the commands topic for advanceTimers.
+func (s *Shard) requestTimer(j *shardJob, r run.Request, now time.Time) {
+	s.openTimers(j)
+	switch st := *j.st.Timers; {
+	case r.Timer == nil || r.Timer.Job != j.name || r.Timer.CheckForm() != nil:
+		s.refuseRequest(r, run.ReasonInvalidRequest, now)
+	case len(st.Commands) >= MaxTimerCommands:
+		s.refuseRequest(r, run.ReasonQueueFull, now)
+	default:
+		st.Commands = append(slices.Clone(st.Commands), *r.Timer)
+		j.st.Timers = &st
+		s.applyCommands(j, now)
+	}
+}
+
+func (s *Shard) applyCommands(j *shardJob, now time.Time) {
+	st := *j.st.Timers
+	if s.timers.store == nil || len(st.Commands) == 0 {
+		return
+	}
+	for _, r := range st.Commands {
+		s.handleTimer(&timer.Record{Request: r, Letter: run.DeadLetter{Key: []byte(j.name)}}, true, now)
+	}
+	st.Commands, j.st.Timers = nil, &st
+	s.write(j)
+}
+
+// advanceTimers comes after the due times of a Step, and uses the room that they have left.
+func (s *Shard) advanceTimers(now time.Time) {
+	t := &s.timers
+	if t.store == nil || !s.loaded {
+		return
+	}
+	t.wake, t.wanted = time.Time{}, time.Time{}
+	handled := 0
+	for ; !t.inbox.Empty() && handled < maxTimerWrites && s.out.Records() < maxEffects; handled++ {
+		s.handleTimer(t.inbox.Pop(), false, now)
+	}
+	if !t.inbox.Empty() {
+		t.wakeAt(now)
+	}
+	if handled > 0 || now.Sub(t.cursorAt).Abs() >= cursorEvery {
+		if c := t.inbox.Cursor(); !maps.Equal(c, t.cursor) {
+			s.out.TimerCursor, t.cursor, t.cursorAt = c, c, now
+		}
+	}
+	// The job whose timers have waited longest comes first.
+	jobs := slices.SortedFunc(maps.Values(t.jobs), func(a, b *shardJob) int {
+		return cmp.Or(a.st.Timers.Next.Compare(b.st.Timers.Next), cmp.Compare(a.name, b.name))
+	})
+	summarise := now.Sub(t.summaryAt).Abs() >= summaryEvery
+	for _, j := range jobs {
+		if s.decides(j) {
+			s.applyCommands(j, now)
+			s.fireTimers(j, now)
+		}
+		if s.aside[j.name] == "" {
+			s.removeTimers(j, now)
+			s.summariseTimers(j, summarise, now)
+		}
+	}
+}
+
+// wakeAt asks for a Step just after a time, so that the shell gathers other inputs before it.
+func (t *timers) wakeAt(at time.Time) {
+	at = at.Add(time.Millisecond)
+	t.wake = earliest(cmp.Or(t.wake, at), at)
+}
+
+// handleTimer applies a request, or writes its dead letter. Only a command may set a timer of any job.
+func (s *Shard) handleTimer(r *timer.Record, command bool, now time.Time) {
+	const longest = 300 // characters of a reason
+	answer := timer.Answer{Result: timer.Invalid, Why: r.Letter.Reason}
+	if answer.Why == "" {
+		answer = s.applyTimer(&r.Request, command, now)
+	}
+	if answer.Why != "" {
+		answer.Why = fmt.Sprintf("%.*s", longest, answer.Why)
+		letter := r.Letter
+		letter.At, letter.By, letter.Reason = now.UTC(), s.cfg.By, "timer refused: "+answer.Why
+		s.out.Dead = append(s.out.Dead, Dead{Letter: letter})
+	}
+	if answer.Reply = r.Request.Reply; answer.Reply != "" {
+		s.out.TimerAnswers = append(s.out.TimerAnswers, answer)
+	}
+	s.out.TimerResults = append(s.out.TimerResults, answer.Result)
+}
+
+func (s *Shard) applyTimer(r *run.TimerRequest, command bool, now time.Time) timer.Answer {
+	j := s.job(r.Job)
+	if why := s.whyNoTimer(j, r, command, now); why != "" {
+		return timer.Answer{Result: timer.Invalid, Why: why}
+	}
+	s.openTimers(j)
+	table := s.tableOf(j)
+	t := table.Get(r.Key)
+	result, changed := t.Apply(r, now)
+	switch {
+	case result == timer.Set && table.Pending() >= j.def.Timers.Limit():
+		return timer.Answer{Result: timer.Full, Why: fmt.Sprintf("%s has its maximum of %d pending timers; raise timers.max_pending", j.name, j.def.Timers.Limit())}
+	case result == timer.Set && s.timers.store.Full():
+		return timer.Answer{Result: timer.Full, Why: fmt.Sprintf("the timers in the shard of %s take %d GiB; spread them over further jobs", j.name, timer.MaxStoreBytes>>30)}
+	case changed:
+		s.out.Timers = append(s.out.Timers, table.Put(&t))
+	}
+	return timer.Answer{Result: result, State: t.State(), At: t.Last().At, Run: t.Last().Run}
+}
+
+// whyNoTimer returns why a request is invalid, or "". j may be nil. A timer that exists can always be cancelled.
+func (s *Shard) whyNoTimer(j *shardJob, r *run.TimerRequest, command bool, now time.Time) string {
+	switch {
+	case j != nil && j.st.Timers != nil && r.Type == run.TimerCancel:
+		return ""
+	case s.aside[r.Job] != "" || j != nil && j.unreadable:
+		return "the job " + r.Job + " is set aside or cannot be read; see belfry status"
+	case j == nil || j.def == nil:
+		return fmt.Sprintf("there is no job %q", r.Job)
+	case j.def.Timers == nil && !command:
+		return "the job " + r.Job + " takes no timers; give it the field timers: {}"
+	}
+	if err := r.Check(j.def.Params, now); err != nil {
+		return err.Error()
+	}
+	return ""
+}
+
+// removeTimers removes the timers that j had before it was deleted, and those that ended long ago.
+func (s *Shard) removeTimers(j *shardJob, now time.Time) {
+	keep, current := job.DefaultMaxPending, s.tableOf(j)
+	if j.def != nil {
+		keep = max(keep, j.def.Timers.Limit())
+	}
+	for _, table := range s.timers.store.Tables(j.name) {
+		room := min(maxTimerWrites, maxEffects-s.out.Records())
+		var removed []timer.Write
+		if table == current {
+			removed = table.Expire(keep, room, now)
+		} else {
+			removed = table.Clear(room)
+		}
+		if s.out.Timers = append(s.out.Timers, removed...); len(removed) >= room {
+			s.timers.wakeAt(now)
+		}
+	}
+}
+
+// summariseTimers brings the TimerState of j up to date if it is time for that, and drops one that is not needed.
+func (s *Shard) summariseTimers(j *shardJob, due bool, now time.Time) {
+	t, st, table := &s.timers, *j.st.Timers, s.tableOf(j)
+	st.Pending, st.Next = table.Pending(), time.Time{}
+	if key, _, ok := table.Next(); ok {
+		st.Next = new(table.Get(key)).Due()
+	}
+	switch {
+	case len(t.store.Tables(j.name))+len(st.Commands) == 0 && (j.def == nil || j.def.Timers == nil):
+		j.st.Timers = nil
+		delete(t.jobs, j.name)
+		s.write(j)
+		s.scheduleWake(j)
+	case st.Pending == j.st.Timers.Pending && st.Next.Equal(j.st.Timers.Next):
+	case due || st.Pending < fewTimers && len(j.st.Active) == 0:
+		if j.st.Timers = &st; due {
+			t.summaryAt = now
+		}
+		s.write(j)
+	default:
+		t.wakeAt(t.summaryAt.Add(summaryEvery))
+	}
+}

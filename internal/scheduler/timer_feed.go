@@ -1,0 +1,219 @@
+package scheduler
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/shard"
+	"github.com/belfry-cron/belfry/internal/core/timer"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka"
+)
+
+const (
+	// timerPollWait is the longest wait of a fetch. A timer that becomes due by a resume or a command waits that long.
+	timerPollWait = 500 * time.Millisecond
+	// timerIdleEvery is how often a shard is told how far the requests of other shards were read.
+	timerIdleEvery = 10 * time.Second
+	// jobsReadEvery is how often the feed looks whether the loop has read the definitions.
+	jobsReadEvery = 5 * time.Millisecond
+)
+
+// errTimersChanged means that the timers topic has other partitions or offsets than before.
+var errTimersChanged = errors.New("the topic of timers was resized, cut or created again")
+
+// timerFeed loads the timers of a term and reads their requests, beside the loop. Whatever fails here
+// delays only timers.
+type timerFeed struct {
+	*term
+	reader *kgo.Client
+	into   chan<- batch
+	muted  bool
+
+	// The loop sets these after each step. wanted is closed once the shard has timers, and applied gets a
+	// value when it has applied a batch.
+	wanted, applied chan struct{}
+	want            sync.Once
+	due             atomic.Pointer[time.Time]
+	jobsRead        atomic.Int64
+	// unapplied belongs to the loop.
+	unapplied bool
+
+	// next is where the feed goes on in the timers topic, or nil until the timers are loaded.
+	next map[int32]int64
+}
+
+func (t *term) newTimerFeed(into chan<- batch) *timerFeed {
+	f := &timerFeed{term: t, into: into, muted: t.refused.isMuted(t.o.Names.TimerState()), wanted: make(chan struct{}), applied: make(chan struct{}, 1)}
+	f.stepped()
+	return f
+}
+
+// stepped tells the feed what the last step of the loop has changed.
+func (f *timerFeed) stepped() {
+	f.due.Store(new(f.core.TimersDue()))
+	f.jobsRead.Store(f.intake.Read.Jobs)
+	if f.core.HasTimers() {
+		f.want.Do(func() { close(f.wanted) })
+	}
+	if f.unapplied && !f.core.TimersBusy() {
+		f.unapplied = false
+		f.applied <- struct{}{}
+	}
+}
+
+// feed runs until ctx ends. It logs a failure once a minute.
+func (f *timerFeed) feed(ctx context.Context) {
+	var logged time.Time
+	for wait := firstRetry; ctx.Err() == nil; wait = min(2*wait, lastRetry) {
+		began, err := time.Now(), f.follow(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		f.metrics.errors.WithLabelValues(whatTimers, string(kafka.Classify(err))).Inc()
+		if time.Since(logged) > time.Minute {
+			logged = time.Now()
+			f.o.Log.Warn("timers wait, because they cannot be read", "shard", f.shard, "error", err)
+		}
+		if time.Since(began) > lastRetry {
+			wait = firstRetry
+		}
+		sleep(ctx, wait)
+	}
+}
+
+// send gives the loop inputs, and waits until it has committed all that follows from them.
+func (f *timerFeed) send(ctx context.Context, inputs ...shard.Input) error {
+	if sendOrCancel(ctx, f.into, batch{inputs: inputs, timers: true}) {
+		select {
+		case <-f.applied:
+		case <-ctx.Done():
+		}
+	}
+	return ctx.Err()
+}
+
+// follow passes the requests on until there is an error.
+func (f *timerFeed) follow(ctx context.Context) (err error) {
+	if err := f.awaitTopics(ctx); err != nil {
+		return err
+	}
+	if f.reader, err = f.o.Kafka.Client(); err != nil {
+		return err
+	}
+	defer f.reader.Close()
+	poller, err := f.open(ctx)
+	if err != nil {
+		return err
+	}
+	var sent time.Time
+	for {
+		due, wait := *f.due.Load(), timerPollWait
+		if !due.IsZero() {
+			wait = min(wait, time.Until(due).Truncate(time.Millisecond)+time.Millisecond)
+		}
+		records, err := poller.Poll(ctx, wait)
+		if err != nil {
+			return err
+		}
+		in, requests := shard.TimersRead{Next: poller.Next(), AsOf: poller.AsOf}, false
+		if in.Records, requests = f.own(records); requests {
+			err = f.awaitJobs(ctx)
+		}
+		if err == nil && (len(in.Records) > 0 || !due.IsZero() && !in.AsOf.Before(due) || time.Since(sent) > timerIdleEvery) {
+			sent, err = time.Now(), f.send(ctx, in)
+		}
+		if err != nil {
+			return err
+		}
+		if f.next = in.Next; int(f.queues.existing(ctx, f.o.Names.Timers())) > len(f.next) {
+			return errTimersChanged
+		}
+		if !requests && due.IsZero() && len(records) < loadChunk {
+			sleep(ctx, pollPause) // or each request would cost a fetch of every shard
+		}
+	}
+}
+
+// open returns a poller at the shard's position. It loads the timers first, unless the shard has them.
+func (f *timerFeed) open(ctx context.Context) (poller *kafka.Poller, err error) {
+	name, from := f.o.Names.Timers(), map[int32]int64{}
+	loaded, inputs := shard.TimersLoaded{}, []shard.Input(nil)
+	partitions, err := f.queues.count(ctx, name)
+	if err == nil && f.next == nil {
+		loaded, inputs, err = f.load(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	for p := range partitions {
+		from[p] = max(f.next[p], loaded.Cursor[p].From)
+	}
+	if poller, err = kafka.NewPoller(ctx, f.reader, name, from); err != nil {
+		return nil, err
+	}
+	for p, next := range poller.Next() {
+		switch {
+		case next < from[p] && f.next != nil:
+			f.next = nil
+			return nil, errTimersChanged
+		case next < from[p]: // a power cut has taken the end of the log
+			loaded.Cursor[p] = timer.Position{From: next}
+		case next > from[p]:
+			why := fmt.Sprintf("timers may be lost: Kafka deleted the requests up to offset %d before shard %d had read them", next-1, f.shard)
+			inputs = append(inputs, shard.Unreadable{Letter: run.DeadLetter{At: time.Now().UTC(), By: f.o.Name, Reason: why, Topic: name, Partition: p, Offset: from[p]}})
+		}
+	}
+	if f.next == nil {
+		inputs = append(inputs, loaded)
+	}
+	f.next = poller.Next()
+	return poller, f.send(ctx, append(inputs, shard.TimersRead{Next: maps.Clone(f.next)})...)
+}
+
+// own decodes the markers and the shard's requests, and reports whether there are any of the latter. A
+// record that names no job belongs to the shard of the empty name.
+func (f *timerFeed) own(records []*kgo.Record) (own []*timer.Record, requests bool) {
+	for _, r := range records {
+		if !r.Attrs.IsControl() && topic.Partition(topic.TimerJob(r.Value), f.o.Shards) != f.shard {
+			continue
+		}
+		next := &timer.Record{Partition: r.Partition, Offset: r.Offset, Producer: r.ProducerID}
+		switch own = append(own, next); {
+		case r.Attrs.IsControl() && kafka.IsCommitMarker(r):
+			next.Kind = timer.Commit
+			continue
+		case r.Attrs.IsControl():
+			next.Kind = timer.Abort
+			continue
+		case r.Attrs.IsTransactional():
+			next.Kind = timer.Transactional
+		}
+		var err error
+		next.Request, err = topic.DecodeTimerRequest(r.Value)
+		if next.Letter, requests = deadLetter(r, cmp.Or(err, errors.New("")), f.o.Name), true; next.Kind == timer.Transactional {
+			next.Letter.Key, next.Letter.Value = bytes.Clone(next.Letter.Key), bytes.Clone(next.Letter.Value) // or it would keep its whole fetch
+		}
+	}
+	return own, requests
+}
+
+// awaitJobs waits until the loop has read the definitions that were written before now. A request may
+// concern a job that was applied just before it.
+func (f *timerFeed) awaitJobs(ctx context.Context) error {
+	end, err := kafka.HighWatermark(ctx, f.plain, f.o.Names.Jobs(), f.shard)
+	for ; err == nil && f.jobsRead.Load() < end; err = ctx.Err() {
+		sleep(ctx, jobsReadEvery)
+	}
+	return err
+}

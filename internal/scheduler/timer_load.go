@@ -1,0 +1,91 @@
+package scheduler
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/belfry-cron/belfry/internal/core/shard"
+	"github.com/belfry-cron/belfry/internal/core/timer"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka"
+)
+
+// timerTopicsEvery is how often a scheduler without timers looks whether their topics exist. Its shards
+// then read the requests too, so that one for an unknown job becomes a dead letter.
+const timerTopicsEvery = 30 * time.Second
+
+// awaitTopics returns when the topics for timers exist. If the shard has timers, it creates them or fails.
+func (f *timerFeed) awaitTopics(ctx context.Context) error {
+	names := f.o.Names
+	for {
+		shards := f.queues.existing(ctx, names.TimerState())
+		switch {
+		case f.muted:
+			f.muted = false
+			sleep(ctx, tryClosedAgain)
+		case shards > 0 && shards < f.o.Shards:
+			return fmt.Errorf("%s has %d partitions, and needs one for each of the %d shards", names.TimerState(), shards, f.o.Shards)
+		case shards > 0 && f.queues.existing(ctx, names.Timers()) > 0:
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(time.Until(time.Now().Truncate(timerTopicsEvery).Add(timerTopicsEvery))): // all shards share one request
+		case <-f.wanted:
+			if !f.o.CreateTopics {
+				return fmt.Errorf("%s and %s do not exist or may not be read; `belfry topics create --timers` and `belfry acls` help", names.Timers(), names.TimerState())
+			}
+			_, err := f.queues.admin.EnsureTopics(ctx, nil, f.o.Shards, kafka.EnsureOptions{Timers: true, SkipHidden: true})
+			return err
+		}
+	}
+}
+
+// load reads the shard's timers. It also returns the dead letters for damaged ones.
+func (f *timerFeed) load(ctx context.Context) (loaded shard.TimersLoaded, damaged []shard.Input, err error) {
+	name := f.o.Names.TimerState()
+	end, err := kafka.HighWatermark(ctx, f.reader, name, f.shard)
+	if err != nil {
+		return loaded, nil, err
+	}
+	loaded.Store = &timer.Store{}
+	var cursor []byte
+	next, err := kafka.ReadWith(ctx, f.reader, f.o.Log, name, map[int32]int64{f.shard: kafka.FromStart}, kafka.ReadCommitted, func(r *kgo.Record) error {
+		n, isTimer := timer.NameOf(string(r.Key))
+		if string(r.Key) == timer.CursorKey {
+			cursor = r.Value
+		}
+		if !isTimer {
+			return nil
+		}
+		err := loaded.Store.Restore(timer.Write{Name: n, Value: r.Value})
+		if !errors.Is(err, timer.ErrDamaged) {
+			return err
+		}
+		if len(damaged) < topic.MaxListed {
+			damaged = append(damaged, f.unreadable(r, err))
+		}
+		return nil
+	})
+	if err == nil && next[f.shard] < end {
+		err = fmt.Errorf("a transaction hangs in %s/%d, so it is not known which timers have fired", name, f.shard)
+	}
+	var progress topic.TimerProgress
+	if err == nil && len(cursor) > 0 {
+		progress, err = topic.DecodeTimerProgress(cursor)
+	}
+	loaded.Cursor = progress.Cursor
+	return loaded, damaged, err
+}
+
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}
