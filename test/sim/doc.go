@@ -29,9 +29,10 @@
 // In the worlds of WithGraph, jobs need each other, and users repair runs and request chains
 // (graph.go). A shard writes its signals to the events of other shards in its own transaction.
 //
-// # Hosts
+// # Hosts and timers
 //
-// In the worlds of WithHosts, jobs run on each worker and take locks (hosts.go).
+// In the worlds of WithHosts, jobs run on each worker and take locks (hosts.go). In those of
+// WithTimers, an application sets and cancels timers (timers.go).
 //
 // # Overload
 //

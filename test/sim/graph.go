@@ -155,9 +155,9 @@ func (t *term) addSignals(signals []run.Event, add func(*partition, record)) {
 	}
 }
 
-// reread returns a state with links, hosts or locks as a new owner reads it from its record, which checks its bounds.
+// reread returns a state with links, hosts, locks or timers as a new owner reads it from its record, which checks its bounds.
 func (w *world) reread(st shard.JobState) shard.JobState {
-	if st.Links == nil && !w.cfg.Hosts {
+	if st.Links == nil && !w.cfg.Hosts && !w.cfg.Timers {
 		return st
 	}
 	value, err := topic.EncodeState(st)

@@ -25,15 +25,15 @@ func TestHostSeeds(t *testing.T) {
 	require.Greater(t, min(parents, permits), 20*seeds)
 }
 
-func TestHostMutantsAreFound(t *testing.T) {
+func TestHostAndTimerMutantsAreFound(t *testing.T) {
 	t.Parallel()
-	for _, m := range sim.HostMutants() {
+	for _, m := range slices.Concat(sim.HostMutants(), sim.TimerMutants()) {
 		t.Run(m.Name, func(t *testing.T) {
 			t.Parallel()
 			for seed := uint64(1); seed <= 30; seed++ {
 				r, err := sim.Run(m.World(seed))
 				require.NoError(t, err)
-				if slices.ContainsFunc(r.Report.Violations, func(v check.Violation) bool { return v.Rule == m.Hosts.Breaks }) {
+				if slices.ContainsFunc(r.Report.Violations, func(v check.Violation) bool { return v.Rule == m.Hosts.Breaks+m.Timers.Breaks }) {
 					t.Logf("%s: seed %d", m.What, seed)
 					return
 				}

@@ -50,8 +50,9 @@ type Mutant struct {
 	LoseResult, LoseSignals, CountTwice, ReleaseTwice bool
 	WrongDue, WrongOutputs, MatchLatest               bool
 
-	Load  OverloadFault
-	Hosts HostFault
+	Load   OverloadFault
+	Hosts  HostFault
+	Timers TimerFault
 
 	w *world
 	// incarnations contains the latest claims of each worker's current and previous
@@ -136,6 +137,9 @@ func (m Mutant) World(seed uint64) Config {
 	}
 	if m.Hosts.Breaks != "" {
 		c = WithHosts(seed)
+	}
+	if m.Timers.Breaks != "" {
+		c = WithTimers(seed)
 	}
 	if m.Trap != nil {
 		c = withTrap(seed)

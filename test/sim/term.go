@@ -223,6 +223,9 @@ func (t *term) feed() {
 	follow("jobs", t.intake.Read.Jobs, func(o *shard.Offsets, n int64) { o.Jobs = n })
 	follow("commands", t.intake.Read.Commands, func(o *shard.Offsets, n int64) { o.Commands = n })
 	follow("events", t.intake.Read.Events, func(o *shard.Offsets, n int64) { o.Events = n })
+	if t.w.cfg.Timers {
+		t.read("timer-state", 0, t.loadTimers)
+	}
 }
 
 func (t *term) input(r *record) shard.Input {
@@ -360,6 +363,7 @@ func (t *term) batches(f shard.Effects) []batchOf {
 		}
 	}
 	t.addSignals(f.Signals, add)
+	t.addTimers(f, add)
 	for _, c := range f.Control {
 		add(t.w.control(c.Cluster), record{key: string(c.Run), value: c})
 	}

@@ -55,6 +55,9 @@ func newUsers(w *world) *users {
 	if w.cfg.Hosts || w.cfg.Fleet {
 		p.drawHosts()
 	}
+	if w.cfg.Timers {
+		p.beginTimers()
+	}
 	if w.cfg.ChangeEvery > 0 {
 		w.after(10*time.Second, p.change)
 	}

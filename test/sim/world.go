@@ -43,6 +43,8 @@ type Config struct {
 	Graph bool
 	// Hosts gives jobs each and locks. Fleet gives them only each, and Contended one lock.
 	Hosts, Fleet, Contended bool
+	// Timers adds two jobs with timers.
+	Timers bool
 	// Overload, if set, replaces random jobs and faults by its own.
 	Overload *Overload
 	Mutant   Mutant
@@ -81,6 +83,7 @@ type world struct {
 	requests  map[int32][]*check.Request
 	written   []*check.Definition
 	asked     []*check.Request
+	timers    []*check.TimerRequest
 	actedJobs map[int32]shard.Offsets
 	entries   []traceLine
 	steps     uint64
@@ -198,7 +201,7 @@ func (w *world) begin() {
 func (w *world) compactLogs() {
 	for _, p := range w.order {
 		switch p.topic {
-		case "state", "jobs":
+		case "state", "jobs", "timer-state":
 			p.compact()
 		case "members":
 			p.drop(20_000)
@@ -334,6 +337,9 @@ func (w *world) evidence() check.Evidence {
 			d.Acted = e.Collected
 		}
 		e.Jobs = append(e.Jobs, *d)
+	}
+	for _, r := range w.timers {
+		e.Timers = append(e.Timers, *r)
 	}
 	for _, r := range w.asked {
 		if r.Acted.IsZero() {

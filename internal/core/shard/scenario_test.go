@@ -106,6 +106,7 @@ type player struct {
 	inFlight []run.Event
 	holding  bool
 	rounds   int
+	timers   timerTopics
 	trace    strings.Builder
 }
 
@@ -165,6 +166,8 @@ func (p *player) play() {
 	case "hold", "release":
 		p.holding = p.d.Cmd == "hold"
 		p.settle()
+	case "timer", "commit", "abort", "load", "poll":
+		p.playTimers()
 	case "lose":
 		p.inFlight, p.holding = nil, false
 	case "restored":
@@ -228,6 +231,7 @@ func (p *player) step(inputs ...shard.Input) {
 	for _, q := range effects.Enqueue {
 		p.queue[q.Run.ID] = q.Run
 	}
+	p.takeTimers(&effects)
 	p.print(effects)
 	p.deliver(effects.Signals)
 }
@@ -264,6 +268,7 @@ func (p *player) define() {
 	p.defineKubernetes(&j)
 	p.defineNeeds(&j)
 	p.defineHosts(&j)
+	p.defineTimers(&j)
 	j = j.WithDefaults()
 	p.change(shard.JobChanged{Name: j.Name, Job: &j, AppliedAt: p.now.Add(-duration(p.t, p.arg("applied", "0s")))})
 }

@@ -32,6 +32,8 @@ type Evidence struct {
 	Lines []Line
 	// Messages contains the committed messages that jobs sent.
 	Messages []Message
+	// Timers contains the requests for timers, in the order in which they were sent.
+	Timers []TimerRequest
 	// Faults contains the faults that were caused on purpose.
 	Faults []Fault
 	// Load, if set, has the rules for overload judged.

@@ -63,6 +63,9 @@ const (
 	RulePermits     Rule = "permits"               // more holders than a lock allows
 	RuleLockOrder   Rule = "lock out of order"     // a later ticket was served first
 	RuleLockIdle    Rule = "leaked permit"         // nobody held it, and a run waited
+	RuleTimerLost   Rule = "timer lost"            // it stood, and did not run
+	RuleTimerTwice  Rule = "timer fired twice"     // for one request, or a repeated one
+	RuleTimerGone   Rule = "timer fired in vain"   // it was aborted, or cancelled or replaced in time
 )
 
 // Violation is a broken promise with its evidence.
@@ -107,6 +110,8 @@ type Report struct {
 	Needs int
 	// Parents and Permits are the numbers of runs on each host and of granted permits that were checked.
 	Parents, Permits int
+	// Timers is the number of timers that have fired.
+	Timers int
 
 	// Dues is the number of due times that were checked. Starts is the number
 	// of started commands, Ended that of the runs that ended, and Skipped that
@@ -145,6 +150,7 @@ func Judge(e Evidence) (Report, error) {
 	j.judgeOverlap()
 	j.judgeHosts()
 	j.judgeLocks()
+	j.judgeTimers()
 	j.judgeLoad()
 	j.judgeNotices()
 	j.judgeEnds()

@@ -33,6 +33,7 @@ func run() int {
 		all     = flag.Bool("all", false, "go on after a failure")
 		graph   = flag.Bool("graph", false, "with jobs that need each other")
 		hosts   = flag.Bool("hosts", false, "with jobs that run on each worker and take locks")
+		timers  = flag.Bool("timers", false, "with an application that uses timers")
 		load    = flag.Bool("overload", false, "with too few slots, slow commits and an outage")
 	)
 	flag.Parse()
@@ -46,6 +47,8 @@ func run() int {
 		switch {
 		case *load || planted.Load.Breaks != "":
 			c = sim.WithOverload(s)
+		case *timers || planted.Timers.Breaks != "":
+			c = sim.WithTimers(s)
 		case *day:
 			c = sim.Day(s)
 		case *message || planted.Messages:
@@ -80,7 +83,7 @@ func run() int {
 // worldFlags returns the given flags that choose the kind of world.
 func worldFlags() (s string) {
 	flag.Visit(func(f *flag.Flag) {
-		if slices.Contains([]string{"day", "messages", "graph", "hosts", "overload", "mutant"}, f.Name) {
+		if slices.Contains([]string{"day", "messages", "graph", "hosts", "timers", "overload", "mutant"}, f.Name) {
 			s += fmt.Sprintf(" -%s=%s", f.Name, f.Value)
 		}
 	})
@@ -88,7 +91,7 @@ func worldFlags() (s string) {
 }
 
 func find(name string) (sim.Mutant, bool) {
-	for _, m := range slices.Concat(sim.Mutants(), sim.GraphMutants(), sim.HostMutants(), sim.OverloadMutants()) {
+	for _, m := range slices.Concat(sim.Mutants(), sim.GraphMutants(), sim.HostMutants(), sim.TimerMutants(), sim.OverloadMutants()) {
 		if m.Name == name {
 			return m, true
 		}
