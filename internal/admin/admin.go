@@ -55,6 +55,8 @@ type Inspector interface {
 	Output(ctx context.Context, r RunRef, attempt int, each func(run.Output) error) error
 	// Follow is like Output, but continues until the run has ended, and returns it.
 	Follow(ctx context.Context, r RunRef, attempt int, each func(run.Output) error) (ledger.Run, error)
+	// Timers lists timers of a job, or returns a *NoJobError. It reads all timers of the job's shard.
+	Timers(ctx context.Context, f TimerFilter) (TimerList, error)
 	// Tokens returns the tokens that are not revoked, by name and ID.
 	Tokens(ctx context.Context) ([]access.Token, error)
 	// ListTopics returns Belfry's topics.
@@ -66,6 +68,9 @@ type Inspector interface {
 type Writer interface {
 	JobWriter
 	Requester
+	// ChangeTimers sets and cancels timers of a job, in order and without audit records, and waits for the
+	// results. If one request is invalid, none is sent.
+	ChangeTimers(ctx context.Context, name string, requests []run.TimerRequest) ([]TimerResult, error)
 	// CreateToken creates a token with the name, role, scope and end of t. It also
 	// returns the token's text, which is not stored.
 	CreateToken(ctx context.Context, t access.Token) (access.Token, string, error)

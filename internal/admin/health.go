@@ -132,6 +132,7 @@ func (j *JobState) Judge(c *job.Compiler, st *shard.JobState, now time.Time) {
 	if j.Starved = st.Starved; st.Roster != nil {
 		j.Hosts = st.Roster.Hosts
 	}
+	j.PendingTimers = st.Timers.Count()
 	limit := now.Add(-LateAfter)
 	j.Late = slices.ContainsFunc(Unfinished(st), func(r ledger.Run) bool { return r.State != run.StateStarted && StartBy(&r).Before(limit) }) ||
 		!j.Next.IsZero() && j.Job.Job.Follows() == "" && j.undecided(c, st, limit)

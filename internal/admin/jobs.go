@@ -55,6 +55,8 @@ type JobState struct {
 	Last    *shard.Summary `json:"last,omitempty"`
 	Hosts   []shard.Host   `json:"hosts,omitempty" doc:"The hosts of a job with each."`
 	Starved bool           `json:"starved,omitzero" doc:"A run has ended while it waited for the lock, and none has run since."`
+
+	PendingTimers int `json:"pending_timers,omitzero"`
 	// Wait is that of its earliest run whose phase is waiting, or nil.
 	Wait *Wait `json:"wait,omitempty"`
 

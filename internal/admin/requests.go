@@ -17,6 +17,7 @@ type Receipt struct {
 	// Params are those of a new run or backfill.
 	Params map[string]string `json:"params,omitempty" doc:"Values of the job's parameters, including defaults."`
 	Hosts  []string          `json:"hosts,omitempty" doc:"The only hosts of the new run."`
+	Timer  *TimerResult      `json:"timer,omitzero" doc:"The timer of a run that was requested for later."`
 	// Downstream has the requests for the other jobs of a chain.
 	Downstream []Receipt `json:"downstream,omitempty" doc:"The runs of the downstream jobs."`
 	Chain      string    `json:"chain,omitempty" doc:"ID of the chain of a run with its downstream jobs."`
@@ -44,6 +45,8 @@ type RunOptions struct {
 	Params map[string]string
 	// Hosts limits the run of a job with each to these hosts.
 	Hosts []string
+	// At, unless it is zero, makes the request set a timer. It only goes with Key and Params.
+	At time.Time
 	NeedsOptions
 }
 

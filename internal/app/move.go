@@ -85,6 +85,7 @@ type Moved struct {
 	Earlier bool `json:"earlier"`
 	Jobs    int  `json:"jobs"`
 	Tokens  int  `json:"tokens"`
+	Timers  int  `json:"pending_timers,omitzero"`
 	// Runs is the number of unfinished runs, including those of the next lead.
 	Runs int `json:"unfinished_runs"`
 	// Clusters need workers.
@@ -258,6 +259,9 @@ func (m *move) copy(ctx context.Context) error {
 	if err := m.copyLedger(ctx, used); err != nil {
 		return err
 	}
+	if err := scheduler.CopyTimers(ctx, m.from.Kafka, m.from.Names, m.importOptions()); err != nil {
+		return err
+	}
 	return scheduler.Import(ctx, m.importOptions(), records, states)
 }
 
@@ -277,6 +281,7 @@ func (m *move) records(ctx context.Context, states []shard.JobState) ([]*kgo.Rec
 		}
 	}
 	for _, st := range states {
+		m.done.Timers += st.Timers.Count()
 		for _, r := range admin.Unfinished(&st) {
 			if !r.IsChild() {
 				m.done.Runs++

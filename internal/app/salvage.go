@@ -88,7 +88,11 @@ func defaultTopics(found []string) []broker.Topic {
 				clusters = append(clusters, cluster)
 			}
 		}
-		for _, s := range topic.Settings(names, clusters, topic.DefaultShards, 1) {
+		settings := topic.Settings(names, clusters, topic.DefaultShards, 1)
+		if slices.Contains(found, names.Timers()) || slices.Contains(found, names.TimerState()) {
+			settings = append(settings, topic.TimerSettings(names, topic.DefaultShards, 1)...)
+		}
+		for _, s := range settings {
 			all = append(all, broker.Topic{Name: s.Name, Partitions: s.Partitions, Configs: s.Config})
 		}
 	}

@@ -95,13 +95,14 @@ func (f *bulkFlags) approve(ctx context.Context, s *session, verb, noun string, 
 type jobResult struct {
 	Job string `json:"job"`
 	// Result is paused, resumed, requested, unchanged, failed, or selected for a dry run.
-	Result     string          `json:"result"`
-	Run        run.ID          `json:"run,omitempty"`
-	Downstream []admin.Receipt `json:"downstream,omitempty"`
-	Chain      string          `json:"chain,omitempty"`
-	Warnings   []string        `json:"warnings,omitempty"`
-	Stopped    int             `json:"stopped,omitzero"` // waiting runs
-	Error      string          `json:"error,omitempty"`
+	Result     string             `json:"result"`
+	Run        run.ID             `json:"run,omitempty"`
+	Timer      *admin.TimerResult `json:"timer,omitzero"`
+	Downstream []admin.Receipt    `json:"downstream,omitempty"`
+	Chain      string             `json:"chain,omitempty"`
+	Warnings   []string           `json:"warnings,omitempty"`
+	Stopped    int                `json:"stopped,omitzero"` // waiting runs
+	Error      string             `json:"error,omitempty"`
 
 	text string // the line for people
 }

@@ -109,6 +109,8 @@ func explain(err error) error {
 		return notFound("there is no job %q; \"belfry jobs\" lists them", job.Job)
 	case errors.As(err, &noRun):
 		return notFound("there is no run %q; \"belfry runs\" lists them", noRun.Prefix)
+	case errors.As(err, new(*admin.NoTimerError)):
+		return notFound("%v", err)
 	case errors.As(err, new(*admin.NoChainError)):
 		return notFound("%v; \"belfry backfill list\" shows unfinished backfills", err)
 	case errors.As(err, &several):

@@ -89,7 +89,8 @@ type operation struct {
 	Delete deleteCmd `cmd:"" group:"jobs" help:"Delete a job."`
 	Audit  auditCmd  `cmd:"" group:"jobs" help:"List who changed what."`
 
-	Run      runCmd      `cmd:"" group:"runs" help:"Run jobs now."`
+	Run      runCmd      `cmd:"" group:"runs" help:"Run jobs now, or at a later time."`
+	Timer    timerCmd    `cmd:"" group:"runs" help:"Set, cancel or list timers, each of which runs a job once."`
 	Cancel   cancelCmd   `cmd:"" group:"runs" help:"Cancel a run, a chain, or all waiting runs of a job."`
 	Runs     runsCmd     `cmd:"" group:"runs" help:"List runs and how they ended."`
 	Logs     logsCmd     `cmd:"" group:"runs" help:"Print the output of a run, or of a job's last run."`

@@ -18,6 +18,7 @@ type runCmd struct {
 	jobTargets
 	Env  map[string]string `placeholder:"NAME=VALUE" mapsep:"none" help:"Set an environment variable for this run; can be repeated."`
 	Host []string          `placeholder:"NAME" help:"For a job with each, run only on this host; can be repeated."`
+	At   timeFlag          `placeholder:"TIME" help:"Run at this time instead of now, and print the key for \"belfry timer cancel\"."`
 	paramFlag
 	needsFlags
 	Follow bool `short:"f" help:"Print the output until the run has ended; for one job, or for all steps with --downstream."`
@@ -44,6 +45,9 @@ const silence = 5 * time.Second
 
 // Run requests the runs and, with --follow, follows the only one until it ends.
 func (c *runCmd) Run(ctx context.Context, s *session) error {
+	if c.At.text != "" && (c.Follow || c.Downstream) {
+		return usageError(errors.New("--at cannot be combined with --follow or --downstream"))
+	}
 	k, err := c.open(ctx, s)
 	if err != nil {
 		return err
@@ -71,6 +75,9 @@ func (c *runCmd) Run(ctx context.Context, s *session) error {
 
 func (c *runCmd) result(began *admin.Receipt) jobResult {
 	r := jobResult{Result: "requested", Run: began.Run, Downstream: began.Downstream, Chain: began.Chain, Warnings: began.Warnings, text: string(began.Run)}
+	if r.Timer = began.Timer; r.Timer != nil {
+		r.text = r.Timer.Key
+	}
 	if !c.single() {
 		r.text += "  " + began.Job
 	}
@@ -141,7 +148,14 @@ func (c *runCmd) noteSigned(ctx context.Context, s *session, k admin.Reader, j *
 
 func (c *runCmd) trigger(ctx context.Context, s *session, k admin.Backend, j *job.Job) (admin.Receipt, error) {
 	c.noteSigned(ctx, s, k, j)
-	began, err := k.Trigger(ctx, j.Name, admin.RunOptions{Env: c.Env, Params: c.Param, Hosts: c.Host, NeedsOptions: admin.NeedsOptions(c.needsFlags)})
+	at, err := c.At.later(time.Now())
+	if err != nil {
+		return admin.Receipt{}, err
+	}
+	began, err := k.Trigger(ctx, j.Name, admin.RunOptions{Env: c.Env, Params: c.Param, Hosts: c.Host, At: at, NeedsOptions: admin.NeedsOptions(c.needsFlags)})
+	if began.Timer != nil {
+		s.note("%s", timerText(j.Name, began.Timer))
+	}
 	for _, r := range began.Downstream {
 		s.note("%s follows as %s", r.Job, r.Run)
 	}

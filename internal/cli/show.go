@@ -34,10 +34,11 @@ type showAnswer struct {
 	Version string `json:"version"`
 	// Failure is the last run that failed, if the job is failing. Waiting is the oldest one that is
 	// due and has not started.
-	Failure *ledger.Run        `json:"failure,omitempty"`
-	Waiting *admin.WaitingRun  `json:"waiting,omitempty"`
-	Running int                `json:"running"`
-	Runs    []admin.WaitingRun `json:"runs"`
+	Failure       *ledger.Run        `json:"failure,omitempty"`
+	Waiting       *admin.WaitingRun  `json:"waiting,omitempty"`
+	Running       int                `json:"running"`
+	PendingTimers int                `json:"pending_timers,omitzero"`
+	Runs          []admin.WaitingRun `json:"runs"`
 
 	health admin.Health
 }
@@ -59,6 +60,7 @@ func (c *showCmd) Run(ctx context.Context, s *session) error {
 	}
 	now := time.Now()
 	a, shown := showAnswer{JobStatus: j.JobStatus, health: j.Health(), Version: j.Job.Job.Version()}, runs[:min(len(runs), max(c.Limit, 0))]
+	a.PendingTimers = j.PendingTimers
 	var waiting []ledger.Run
 	for i := range runs { // newest first
 		r := &runs[i]
@@ -200,6 +202,9 @@ func (a *showAnswer) facts() [][2]string {
 	add("Schedule", "%s", schedule)
 	if !a.Next.IsZero() {
 		add("Next", "%s", render.WhenIn(a.Next, zone))
+	}
+	if a.PendingTimers > 0 || def.Timers != nil {
+		add("Timers", "%d pending, of at most %d", a.PendingTimers, def.Timers.Limit())
 	}
 	add("Changed", "%s by %s", render.When(a.AppliedAt), render.OrDash(a.AppliedBy))
 	add("File", "%s", def.Source)

@@ -23,7 +23,8 @@ type tokenCreateCmd struct {
 	backendFlags
 	answer
 	Name    string            `arg:"" help:"Name of the person or program that will use the token."`
-	Role    string            `required:"" placeholder:"ROLE" help:"Role: viewer, operator, editor or admin."`
+	Role    string            `xor:"role" required:"" placeholder:"ROLE" help:"Role: viewer, operator, editor or admin."`
+	Timers  []string          `xor:"role" required:"" placeholder:"JOB" help:"Instead of a role, only allow setting, cancelling and reading the timers of these jobs."`
 	Cluster []string          `placeholder:"NAME" help:"Limit the token to jobs of these clusters."`
 	Label   map[string]string `placeholder:"NAME=VALUE" help:"Limit the token to jobs with these labels."`
 	Expires string            `default:"90d" placeholder:"TIME" help:"How long the token is valid, such as 12h or 90d, or never for no limit."`
@@ -39,10 +40,12 @@ func (tokenCreateCmd) Help() string {
 // Run creates a token.
 func (c *tokenCreateCmd) Run(ctx context.Context, s *session) error {
 	role, err := access.ParseRole(c.Role)
-	if err != nil {
+	if len(c.Timers) > 0 {
+		role = access.Timers
+	} else if err != nil {
 		return usageError(fmt.Errorf("--role: %w", err))
 	}
-	t := access.Token{Name: c.Name, Role: role, Scope: access.Scope{Clusters: c.Cluster, Labels: c.Label}}
+	t := access.Token{Name: c.Name, Role: role, Scope: access.Scope{Clusters: c.Cluster, Labels: c.Label, Timers: c.Timers}}
 	lasts, err := lifetime(c.Expires)
 	if err != nil {
 		return usageError(err)
@@ -95,6 +98,9 @@ func until(at time.Time) string {
 // limits describes a scope.
 func limits(s access.Scope) string {
 	var parts []string
+	if len(s.Timers) > 0 {
+		parts = append(parts, "for "+strings.Join(s.Timers, ", "))
+	}
 	if len(s.Clusters) > 0 {
 		parts = append(parts, "of "+strings.Join(s.Clusters, ", "))
 	}

@@ -24,11 +24,12 @@ type topicsFlags struct {
 	Shards      int32    `placeholder:"N" env:"BELFRY_SHARDS" help:"Number of shards; it cannot change later (default 8)."`
 	Partitions  int32    `placeholder:"N" help:"Partitions of each queue, which then does not grow with its workers (default 3)."`
 	Replication int16    `placeholder:"N" help:"Number of replicas (default: 3 with three or more brokers, and 2 for members)."`
+	Timers      bool     `help:"Include the two topics for timers."`
 	PlaceLanes  bool     `env:"BELFRY_PLACE_LANES" help:"With --replication: members keeps two replicas that Belfry places, so that runs start while a broker dies."`
 }
 
 func (c *topicsFlags) ensureOptions(s *session) kafka.EnsureOptions {
-	return kafka.EnsureOptions{QueuePartitions: c.Partitions, Replication: c.Replication, PlaceLanes: c.PlaceLanes, Warn: s.warn}
+	return kafka.EnsureOptions{QueuePartitions: c.Partitions, Replication: c.Replication, PlaceLanes: c.PlaceLanes, Timers: c.Timers, Warn: s.warn}
 }
 
 // warn prints a warning about the topics.

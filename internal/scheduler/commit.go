@@ -192,6 +192,9 @@ func (t *term) recordEffects(effects shard.Effects) {
 	for _, n := range effects.Notices {
 		t.metrics.notices.WithLabelValues(string(n.When)).Inc()
 	}
+	for _, result := range effects.TimerResults {
+		t.metrics.timers.WithLabelValues(string(result)).Inc()
+	}
 	for _, ev := range effects.Succeeded {
 		if ev.Parent != "" {
 			continue

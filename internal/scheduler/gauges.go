@@ -47,7 +47,24 @@ func (s *scheduler) registerGaugeFuncs() {
 		func() map[string]float64 {
 			return s.capacityGauge(func(r capacity) float64 { return float64(r.freeRetries) })
 		})
+	k.GaugeFunc(metric.Saturation, "belfry_scheduler_pending_timers", "Pending timers of the owned shards.",
+		func() float64 { return float64(s.timerCounts().Runs) })
+	k.GaugeFunc(metric.Latency, "belfry_scheduler_timer_overdue_seconds",
+		"Age of the oldest timer of the owned shards that is due and has not started, without those of pauses and blackouts.",
+		func() float64 { return s.timerCounts().age(time.Now()) })
 	s.registerBusiest()
+}
+
+// timerCounts returns the number of pending timers, and when the oldest was due.
+func (s *scheduler) timerCounts() (sum overdue) {
+	for _, l := range s.ownLoops() {
+		if c := l.status.timers.Load(); c != nil {
+			if sum.Runs += c.Pending; !c.Oldest.IsZero() {
+				sum = sum.with(0, c.Oldest)
+			}
+		}
+	}
+	return sum
 }
 
 // unix returns a time for Prometheus, or 0 for the zero time.

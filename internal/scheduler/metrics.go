@@ -9,6 +9,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/timer"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/telemetry/metric"
 )
@@ -23,7 +24,7 @@ type metrics struct {
 	lag                         *prometheus.GaugeVec
 	enqueued, skipped, ended    *prometheus.CounterVec
 	retries, lost, deadLetters  prometheus.Counter
-	notices                     *prometheus.CounterVec
+	notices, timers             *prometheus.CounterVec
 	noticesLost                 prometheus.Counter
 	recalls, placedAnew         prometheus.Counter
 	lateReports                 *prometheus.CounterVec
@@ -152,6 +153,7 @@ func (m *metrics) countRuns(k *metric.Factory) {
 	m.deadLetters = k.Counter(metric.Errors, "belfry_scheduler_dead_letters_total",
 		"Runs given up and records that could not be read.")
 	m.notices = k.Counters(metric.Traffic, "belfry_scheduler_notices_total", "Notices written.", metric.OneOf("when", job.Whens()...))
+	m.timers = k.Counters(metric.Traffic, "belfry_scheduler_timers_total", "Requests about timers, and firings.", metric.OneOf("result", timer.Results()...))
 	m.noticesLost = k.Counter(metric.Errors, "belfry_scheduler_notices_lost_total", "Notices that were not written because their topic does not exist.")
 	m.recalls = k.Counter(metric.Traffic, "belfry_scheduler_recalls_total", "Staged runs that were recalled.")
 	m.placedAnew = k.Counter(metric.Errors, "belfry_scheduler_placed_anew_total", "Runs enqueued again for the same attempt.")

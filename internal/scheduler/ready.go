@@ -25,8 +25,9 @@ type loopStatus struct {
 	unclaimed            atomic.Pointer[unclaimed]
 	overdue              atomic.Pointer[map[string]shard.Overdue] // by cluster
 	busiest              atomic.Pointer[map[string]shard.Busiest] // by cluster
-	waiting              atomic.Pointer[map[string]int]           // by the label of the reason
-	closed               atomic.Pointer[[]string]                 // clusters
+	timers               atomic.Pointer[shard.TimerCounts]
+	waiting              atomic.Pointer[map[string]int] // by the label of the reason
+	closed               atomic.Pointer[[]string]       // clusters
 }
 
 // unclaimed contains the overdue runs on queues.
@@ -84,4 +85,5 @@ func (t *term) publishUnclaimed(now time.Time) {
 	t.status.busiest.Store(new(t.core.Busiest()))
 	waiting := t.core.Waiting()
 	t.status.waiting.Store(&waiting)
+	t.status.timers.Store(new(t.core.Timers(now)))
 }

@@ -249,7 +249,9 @@ func (r *shardReset) reconcile() (repeat []*kgo.Record) {
 			r.report.PausedJobs = append(r.report.PausedJobs, name)
 			repeat = append(repeat, r.recordOf(r.Names.Jobs(), name, value))
 		}
-		st.Job, st.Version = name, version
+		if st.Job, st.Version = name, version; j.Job.Timers != nil && st.Timers == nil {
+			st.Timers = &shard.TimerState{}
+		}
 		r.states[name] = st
 	}
 	return repeat
@@ -266,6 +268,11 @@ func (r *shardReset) writeStates(ctx context.Context) error {
 	for name, st := range r.states {
 		st.Active, st.Deferred, st.Backfills, st.Lock = nil, nil, nil, nil
 		st.Links.Reset(r.Now)
+		if r.Cause == Moved {
+			st.Timers = st.Timers.Deleted(r.Now) // they fire on the other Kafka
+		} else if st.Timers != nil {
+			st.Timers.Doubt = r.Now
+		}
 		st.Through, st.Step, st.Paused = r.Now, r.step, st.Paused || r.Cause == Moved
 		st.Fence = max(st.Fence, r.Now.UnixMicro()) // as for a new job, above all that were given
 		r.states[name] = st

@@ -188,24 +188,27 @@ func (f *timerFeed) own(records []*kgo.Record) (own []*timer.Record, requests bo
 		if !r.Attrs.IsControl() && topic.Partition(topic.TimerJob(r.Value), f.o.Shards) != f.shard {
 			continue
 		}
-		next := &timer.Record{Partition: r.Partition, Offset: r.Offset, Producer: r.ProducerID}
-		switch own = append(own, next); {
-		case r.Attrs.IsControl() && kafka.IsCommitMarker(r):
-			next.Kind = timer.Commit
-			continue
-		case r.Attrs.IsControl():
-			next.Kind = timer.Abort
-			continue
-		case r.Attrs.IsTransactional():
-			next.Kind = timer.Transactional
-		}
-		var err error
-		next.Request, err = topic.DecodeTimerRequest(r.Value)
-		if next.Letter, requests = deadLetter(r, cmp.Or(err, errors.New("")), f.o.Name), true; next.Kind == timer.Transactional {
-			next.Letter.Key, next.Letter.Value = bytes.Clone(next.Letter.Key), bytes.Clone(next.Letter.Value) // or it would keep its whole fetch
-		}
+		own, requests = append(own, timerRecord(r, f.o.Name)), requests || !r.Attrs.IsControl()
 	}
 	return own, requests
+}
+
+// timerRecord decodes a record of the timers topic. by is the writer of its dead letter.
+func timerRecord(r *kgo.Record, by string) *timer.Record {
+	next := &timer.Record{Partition: r.Partition, Offset: r.Offset, Producer: r.ProducerID}
+	if r.Attrs.IsControl() {
+		if next.Kind = timer.Abort; kafka.IsCommitMarker(r) {
+			next.Kind = timer.Commit
+		}
+		return next
+	}
+	var err error
+	next.Request, err = topic.DecodeTimerRequest(r.Value)
+	if next.Letter = deadLetter(r, cmp.Or(err, errors.New("")), by); r.Attrs.IsTransactional() {
+		next.Kind = timer.Transactional
+		next.Letter.Key, next.Letter.Value = bytes.Clone(next.Letter.Key), bytes.Clone(next.Letter.Value) // or it would keep its whole fetch
+	}
+	return next
 }
 
 // awaitJobs waits until the loop has read the definitions that were written before now. A request may

@@ -89,13 +89,14 @@ func (c *Client) Resume(ctx context.Context, name string) (admin.Receipt, error)
 // Trigger implements admin.Writer.
 func (c *Client) Trigger(ctx context.Context, name string, o admin.RunOptions) (admin.Receipt, error) {
 	var body any
-	if len(o.Env)+len(o.Params)+len(o.Hosts) > 0 || o.Downstream || o.IgnoreNeeds {
+	if len(o.Env)+len(o.Params)+len(o.Hosts) > 0 || o.Downstream || o.IgnoreNeeds || !o.At.IsZero() {
 		body = struct {
 			Env    map[string]string `json:"env,omitempty"`
 			Params map[string]string `json:"params,omitempty"`
 			Hosts  []string          `json:"hosts,omitempty"`
+			At     time.Time         `json:"at,omitzero"`
 			admin.NeedsOptions
-		}{o.Env, o.Params, o.Hosts, o.NeedsOptions}
+		}{o.Env, o.Params, o.Hosts, o.At, o.NeedsOptions}
 	}
 	return c.postJob(ctx, name, "/run", o.Key, body)
 }

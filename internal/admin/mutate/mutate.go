@@ -34,7 +34,9 @@ type Mutator struct {
 	targets    []string
 	onStall    func(cause string)
 
-	unneeded atomic.Pointer[unneeded]
+	unneeded    atomic.Pointer[unneeded]
+	answers     timerAnswers
+	timerTopics atomic.Bool // they are known to exist
 
 	mu      sync.Mutex
 	editing map[int32]chan struct{} // by shard; contains a token while one of its jobs is edited
@@ -68,7 +70,7 @@ type Options struct {
 func New(o Options) *Mutator {
 	s := &Mutator{
 		topics: o.Topics, ensure: o.Ensure, job: o.Job, history: o.History, now: o.Now, maxPlanned: cmp.Or(o.MaxPlanned, math.MaxInt),
-		targets: o.Targets, onStall: o.OnStall, recent: newRecent(), editing: map[int32]chan struct{}{},
+		targets: o.Targets, onStall: o.OnStall, recent: newRecent(), editing: map[int32]chan struct{}{}, answers: timerAnswers{topics: o.Topics},
 	}
 	if s.job == nil {
 		s.job = o.Topics.Job

@@ -78,10 +78,10 @@ func (s *Mutator) liveMembers(ctx context.Context) (member.Roster, error) {
 	return roster, err
 }
 
-// refuseOldSchedulers returns an error if r concerns needs and a live scheduler cannot read that.
+// refuseOldSchedulers returns an error if r concerns needs or a timer, and a live scheduler cannot read that.
 // It would make a dead letter of the request.
 func (s *Mutator) refuseOldSchedulers(ctx context.Context, r *run.Request) error {
-	if r.Type != run.RequestMarkSucceeded && r.Chain == nil && !r.IgnoreNeeds {
+	if r.Type != run.RequestMarkSucceeded && r.Type != run.RequestTimer && r.Chain == nil && !r.IgnoreNeeds {
 		return nil
 	}
 	roster, err := s.liveMembers(ctx)
@@ -91,6 +91,8 @@ func (s *Mutator) refuseOldSchedulers(ctx context.Context, r *run.Request) error
 	version, lacks := job.Version4, "know nothing of needs"
 	if r.Repair != "" || r.Chain != nil && r.OnlyMissed {
 		version, lacks = job.Version5, "cannot repair a chain"
+	} else if r.Type == run.RequestTimer {
+		version, lacks = job.Version5, "know nothing of timers"
 	}
 	if old := oldMembers(&roster, "", version); old != "" {
 		return oldMembersError{&admin.InvalidError{Problems: job.Problems{{Message: "older schedulers " + lacks + "; first upgrade " + old}}}}

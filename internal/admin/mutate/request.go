@@ -41,6 +41,9 @@ func (s *writer) Resume(ctx context.Context, name string) (admin.Receipt, error)
 
 // Trigger implements admin.Writer. Variables need the role editor; parameters do not.
 func (s *writer) Trigger(ctx context.Context, name string, o admin.RunOptions) (admin.Receipt, error) {
+	if !o.At.IsZero() {
+		return s.triggerAt(ctx, name, &o)
+	}
 	c := admin.ChainOptions{Kind: chain.Run, Jobs: []string{name}, Env: o.Env}
 	c.Params, c.Key, c.NeedsOptions = o.Params, o.Key, o.NeedsOptions
 	if o.Downstream && len(o.Hosts) > 0 {

@@ -82,7 +82,7 @@ func (s *writer) prepareRerun(ctx context.Context, q *draft, current *job.Job) e
 	if q.each = current.Each != ""; q.each {
 		r.Hosts = original.Hosts
 	}
-	r.Chain, r.IgnoreNeeds = original.Chain, r.IgnoreNeeds || original.IgnoreNeeds
+	r.TimerKey, r.Chain, r.IgnoreNeeds = original.TimerKey, original.Chain, r.IgnoreNeeds || original.IgnoreNeeds
 	if r.Env = original.Env; len(r.Env) > 0 {
 		if err := s.who.May(access.Editor); err != nil { // as in Trigger
 			return &admin.RerunError{Run: r.Run, Denied: true, Reason: fmt.Sprintf("it had %s, and %v", ownVariables(envNames(r.Env)), err)}
@@ -114,6 +114,9 @@ func (s *Mutator) originalRequest(ctx context.Context, q *draft, current *job.Jo
 	if q.dead != nil && hasNoRequest(q.dead.Trigger) && !current.Waits() {
 		return run.Request{Params: q.dead.ParamValues}, nil
 	}
+	if q.dead != nil && q.dead.FromTimer() {
+		return run.Request{Params: q.dead.ParamValues, TimerKey: q.dead.TimerKey}, nil
+	}
 	ref := admin.RunRef{ID: r.Run, Job: r.Job, Due: r.Due}
 	original, found, err := s.topics.RequestOf(ctx, ref)
 	if found || err != nil {
@@ -130,8 +133,8 @@ func (s *Mutator) originalRequest(ctx context.Context, q *draft, current *job.Jo
 		return run.Request{Params: was.Params, IgnoreNeeds: backfill.IgnoreNeeds}, err
 	case q.dead != nil && hasNoRequest(q.dead.Trigger):
 		return run.Request{Params: q.dead.ParamValues}, nil
-	case hasNoRequest(was.Trigger):
-		return run.Request{Params: was.Params}, nil
+	case hasNoRequest(was.Trigger), was.TimerKey != "" && was.Trigger != run.TriggerReplay:
+		return run.Request{Params: was.Params, TimerKey: was.TimerKey}, nil
 	case len(was.EnvNames) > 0:
 		reason = "it had " + ownVariables(was.EnvNames) + ", and Kafka has deleted the request with their values; request a new run with them"
 	case was.EnqueuedAt.IsZero(): // only that event names the variables
@@ -139,7 +142,7 @@ func (s *Mutator) originalRequest(ctx context.Context, q *draft, current *job.Jo
 	case was.Trigger == run.TriggerReplay && r.Definition == nil:
 		reason = "it was a replay, and Kafka has deleted the request with its definition; replay it in the web interface or the API"
 	default:
-		return run.Request{Params: was.Params}, nil
+		return run.Request{Params: was.Params, TimerKey: was.TimerKey}, nil
 	}
 	return run.Request{}, &admin.RerunError{Run: r.Run, Reason: reason}
 }

@@ -3,6 +3,7 @@ package access
 import (
 	"context"
 	"fmt"
+	"slices"
 )
 
 // Via is how a principal reached Belfry.
@@ -55,6 +56,17 @@ func (p Principal) May(needed Role) error {
 		return nil
 	}
 	return &DeniedError{Principal: p, Needed: needed}
+}
+
+// MayTimers is like May, for a request about the timers of a job.
+func (p Principal) MayTimers(needed Role, job string) error {
+	switch {
+	case p.Role != Timers:
+		return p.May(needed)
+	case !slices.Contains(p.Scope.Timers, job):
+		return &DeniedError{Principal: p, Needed: needed, Job: job}
+	}
+	return nil
 }
 
 // MayWith returns nil if the principal has the role and its scope covers the

@@ -19,6 +19,10 @@ const (
 	Admin    Role = "admin"
 )
 
+// Timers is the role of a token that may only set, cancel and read the timers of the jobs in Scope.Timers. It is
+// not among Roles, so it includes no other, also in releases that do not know it.
+const Timers Role = "timers"
+
 // Roles returns all roles, from the lowest to the highest.
 func Roles() []Role { return []Role{Viewer, Operator, Editor, Admin} }
 

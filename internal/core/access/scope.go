@@ -8,6 +8,8 @@ type Scope struct {
 	Clusters []string `json:"clusters,omitempty"`
 	// Labels are labels that a job must have, with these values.
 	Labels map[string]string `json:"labels,omitempty"`
+	// Timers are the names of the jobs for the role Timers.
+	Timers []string `json:"timers,omitempty"`
 }
 
 // Whole reports whether s is no limit.

@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -23,6 +24,7 @@ const (
 	// secret bits.
 	TokenBytes = tokenID + tokenSecret
 
+	maxJobName  = 200
 	tokenMark   = "belfry_"
 	tokenID     = 8  // bytes
 	tokenSecret = 32 // bytes
@@ -64,8 +66,12 @@ var ErrToken = errors.New("the token is not valid: it was revoked, has ended, or
 // error if the name, the role or the scope is invalid.
 func NewToken(t Token, chance [TokenBytes]byte) (Token, string, error) {
 	switch _, err := ParseRole(string(t.Role)); {
-	case err != nil:
+	case err != nil && t.Role != Timers:
 		return Token{}, "", err
+	case (t.Role == Timers) != (len(t.Scope.Timers) > 0) || len(t.Scope.Timers) > MaxScope:
+		return Token{}, "", fmt.Errorf("the role timers needs the names of 1 to %d jobs, and no other role takes any", MaxScope)
+	case slices.ContainsFunc(t.Scope.Timers, func(job string) bool { return job == "" || len(job) > maxJobName || strings.ContainsAny(job, "*? ") }):
+		return Token{}, "", errors.New("the role timers needs the exact names of its jobs")
 	case t.Name == "" || len(t.Name) > MaxName || strings.ContainsFunc(t.Name, func(r rune) bool { return r < ' ' || r == 0x7f }):
 		return Token{}, "", fmt.Errorf("a token needs a name of 1 to %d bytes without control characters", MaxName)
 	case len(t.Scope.Clusters) > MaxScope || len(t.Scope.Labels) > MaxScope:

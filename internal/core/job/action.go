@@ -134,7 +134,7 @@ func (a *Action) Summary() string {
 	switch {
 	case a.HTTP != nil:
 		address, _, _ := strings.Cut(a.HTTP.URL, "?")
-		return a.HTTP.RequestMethod() + " " + address
+		return a.RequestMethod() + " " + address
 	case a.Kafka != nil:
 		return "Kafka message to " + a.Kafka.Topic
 	case a.Kubernetes != nil:
@@ -163,7 +163,7 @@ func (a *Action) Outline() Action {
 	outline := Action{Command: a.Command, Kubernetes: a.Kubernetes, RunsOn: a.RunsOn}
 	switch {
 	case a.HTTP != nil:
-		outline.HTTP = &HTTP{Method: Method(a.HTTP.RequestMethod()), URL: a.HTTP.URL}
+		outline.HTTP = &HTTP{Method: Method(a.RequestMethod()), URL: a.HTTP.URL}
 	case a.Kafka != nil:
 		outline.Kafka = &Message{Topic: a.Kafka.Topic}
 	case a.Isolation == IsolationContainer:

@@ -29,7 +29,7 @@ type HTTP struct {
 // Fields declares the fields of a request.
 func (h *HTTP) Fields(yield func(Field) bool) {
 	declare(yield, []Field{
-		{Name: "method", Value: &h.Method, Unset: "`POST` with a body, else `GET`", Help: "The request's method."},
+		{Name: "method", Value: &h.Method, Unset: "`POST` with a body or timers, else `GET`", Help: "The request's method."},
 		{Name: "url", Value: &h.URL, Sensitive: SensitiveQuery, Required: true, Max: MaxURL, Help: "The address, with `http://` or `https://`."},
 		{Name: "headers", Value: &h.Headers, Sensitive: SensitiveValue, Max: MaxHeaders, Help: "The request's headers. In a job file, `{secret: NAME}` as a value names a secret."},
 		{Name: "secret_headers", Value: &h.SecretHeaders, Max: MaxHeaders, RecordOnly: true, Help: "The names of secrets by the names of headers."},
@@ -45,12 +45,12 @@ func (Method) words() []string {
 	return []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"}
 }
 
-// RequestMethod returns Method, or its default.
-func (h *HTTP) RequestMethod() string {
-	if h.Method == "" && h.Body != "" {
+// RequestMethod returns the method of a.HTTP, or its default.
+func (a *Action) RequestMethod() string {
+	if a.HTTP.Method == "" && (a.HTTP.Body != "" || a.Timers != nil) {
 		return "POST"
 	}
-	return string(cmp.Or(h.Method, "GET"))
+	return string(cmp.Or(a.HTTP.Method, "GET"))
 }
 
 // SignSecret is the key of HTTP.Sign among Action.SecretNames. No header can have this name.

@@ -144,6 +144,7 @@ func (l *Ledger) run(e *run.Event) *Run {
 		r.Backfill = cmp.Or(e.Backfill, r.Backfill)
 	}
 	r.Original = cmp.Or(e.Original, r.Original)
+	r.TimerKey = cmp.Or(e.TimerKey, r.TimerKey)
 	if len(e.Params) > 0 || e.Type == run.EventEnqueued {
 		r.Params = e.Params
 	}

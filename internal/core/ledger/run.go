@@ -36,6 +36,8 @@ type Run struct {
 
 	// Params are the values of the job's parameters, including defaults.
 	Params map[string]string `json:"params,omitempty"`
+	// TimerKey is the key of the timer that has made the run, or its original.
+	TimerKey string `json:"timer_key,omitempty"`
 
 	// Original is the run that a requeue or a replay repeats; events of earlier
 	// releases do not contain it.

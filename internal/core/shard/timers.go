@@ -57,6 +57,14 @@ type TimerState struct {
 	Commands []run.TimerRequest `json:"commands,omitempty"`
 }
 
+// Count returns the number of pending timers. t may be nil.
+func (t *TimerState) Count() int {
+	if t == nil {
+		return 0
+	}
+	return t.Pending + len(t.Commands)
+}
+
 // Deleted returns the state in which none of the present timers counts. t may be nil.
 func (t *TimerState) Deleted(now time.Time) *TimerState {
 	if t == nil {
@@ -242,7 +250,7 @@ func (s *Shard) whyNoTimer(j *shardJob, r *run.TimerRequest, command bool, now t
 		return "the job " + r.Job + " is set aside or cannot be read; see belfry status"
 	case j == nil || j.def == nil:
 		return fmt.Sprintf("there is no job %q", r.Job)
-	case j.def.Timers == nil && !command:
+	case j.def.Timers == nil && !command && r.Type == run.TimerSet:
 		return "the job " + r.Job + " takes no timers; give it the field timers: {}"
 	}
 	if err := r.Check(j.def.Params, now); err != nil {

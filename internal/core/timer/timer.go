@@ -34,6 +34,9 @@ const (
 	Invalid  Result = "invalid"
 )
 
+// Results returns all results.
+func Results() []Result { return append(changes(), Repeated, NotFound, Full, Invalid) }
+
 // State is where a timer stands.
 type State string
 

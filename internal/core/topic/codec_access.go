@@ -78,6 +78,10 @@ func (b *bounds) token(t *access.Token) {
 	for _, c := range t.Scope.Clusters {
 		b.text("scope.clusters", c, maxWho)
 	}
+	b.length("scope.timers", len(t.Scope.Timers), access.MaxScope)
+	for _, name := range t.Scope.Timers {
+		b.text("scope.timers", name, maxWho)
+	}
 	b.length("scope.labels", len(t.Scope.Labels), access.MaxScope)
 	for name, value := range t.Scope.Labels {
 		b.text("scope.labels", name, maxWho)

@@ -61,6 +61,8 @@ type server struct {
 	huma huma.API
 	mux  *http.ServeMux
 	sets [setSlots]chan struct{} // each contains a token while a large set is handled
+
+	timerReads chan struct{}
 }
 
 // Handler serves the API and its OpenAPI document.
@@ -78,7 +80,7 @@ func New(o Options) (*Handler, error) {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	s := &server{Options: o, mux: http.NewServeMux()}
+	s := &server{Options: o, mux: http.NewServeMux(), timerReads: make(chan struct{}, maxTimerReads)}
 	for i := range s.sets {
 		s.sets[i] = make(chan struct{}, 1)
 	}
@@ -86,6 +88,7 @@ func New(o Options) (*Handler, error) {
 	s.huma.OpenAPI().Servers = []*huma.Server{{URL: o.BasePath + Prefix}}
 	s.jobs()
 	s.requests()
+	s.timers()
 	s.backfills()
 	s.plans()
 	s.runs()
@@ -189,6 +192,7 @@ type operation struct {
 	status  int
 	set     bool // the body is a set of jobs
 	raw     bool // the handler decodes the body itself
+	timers  bool // the role timers is enough for its jobs
 	errors  []int
 	// noHistory says that the handler reads no jobs or runs from the history, so that it can
 	// answer principals with a scope while that is behind.
@@ -198,6 +202,9 @@ type operation struct {
 // huma returns the description for huma.
 func (o operation) huma() huma.Operation {
 	about := "Requires the role " + string(o.role) + "."
+	if o.timers {
+		about += " A token for the timers of the job is enough."
+	}
 	if o.about != "" {
 		about = o.about + "\n\n" + about
 	}
@@ -232,7 +239,12 @@ func route[I, O any](s *server, o operation, handle func(context.Context, access
 // admit calls handle if the principal has the role, the body is within its limits, and the
 // history can check the principal's scope. It checks the role before it reads the body.
 func (s *server) admit(o *operation, w http.ResponseWriter, r *http.Request, handle func()) error {
-	if err := access.Of(r.Context()).May(o.role); err != nil {
+	who := access.Of(r.Context())
+	err := who.May(o.role)
+	if o.timers {
+		err = who.MayTimers(o.role, r.PathValue("job"))
+	}
+	if err != nil {
 		return err
 	}
 	for name, values := range r.URL.Query() {

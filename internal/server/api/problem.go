@@ -40,7 +40,8 @@ func (s *server) problem(err error) error {
 		return unprocessable(invalid.Problems)
 	case errors.As(err, &unsure):
 		return huma.Error503ServiceUnavailable(unsure.Error())
-	case errors.As(err, new(*admin.NoJobError)), errors.As(err, new(*admin.NoRunError)), errors.As(err, new(*access.NoTokenError)), errors.As(err, new(*admin.NoChainError)):
+	case errors.As(err, new(*admin.NoJobError)), errors.As(err, new(*admin.NoRunError)), errors.As(err, new(*access.NoTokenError)),
+		errors.As(err, new(*admin.NoChainError)), errors.As(err, new(*admin.NoTimerError)):
 		return huma.Error404NotFound(err.Error())
 	case errors.As(err, &several):
 		var details []error
@@ -73,7 +74,7 @@ func (s *server) failed(err error) error {
 	case kafka.ClassUnreachable, kafka.ClassTimeout:
 		return huma.Error503ServiceUnavailable("Kafka does not respond; try again")
 	case kafka.ClassTopicGone:
-		return huma.Error503ServiceUnavailable("a topic is missing in Kafka; create it with \"belfry topics create\"")
+		return huma.Error503ServiceUnavailable("a topic is missing in Kafka; create it with \"belfry topics create\", and add --timers for timers")
 	case kafka.ClassAuthorization:
 		return huma.Error503ServiceUnavailable("Kafka does not allow this server to do that; see the server's log")
 	case kafka.ClassNone, kafka.ClassFenced, kafka.ClassTooLarge, kafka.ClassClosed, kafka.ClassOther:

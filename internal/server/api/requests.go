@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"net/http"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/access"
@@ -37,6 +38,7 @@ type runInput struct {
 
 		Params paramValues `json:"params,omitempty" doc:"Values for the parameters that the job declares. The role operator is enough, also for signed jobs. They are not secret."`
 		Hosts  []string    `json:"hosts,omitempty" maxItems:"300" doc:"For a job with each, run only on these hosts. The run must succeed on all of them."`
+		At     time.Time   `json:"at,omitzero" doc:"Run at this time instead of now, by a timer. It can only be combined with params."`
 		admin.NeedsOptions
 	}
 }
@@ -75,7 +77,7 @@ func (s *server) requests() {
 	}, func(ctx context.Context, who access.Principal, in *runInput) (*receiptOutput, error) {
 		o := admin.RunOptions{Key: in.Key}
 		if in.Body != nil {
-			o.Hosts = in.Body.Hosts
+			o.Hosts, o.At = in.Body.Hosts, in.Body.At
 			o.Env, o.Params, o.NeedsOptions = in.Body.Env, in.Body.Params.texts(), in.Body.NeedsOptions
 		}
 		return receiptResponse(s.Writer(who).Trigger(ctx, in.Job, o))

@@ -32,7 +32,7 @@ func shown(t access.Token) TokenBody {
 type makeInput struct {
 	Body struct {
 		Name   string       `json:"name" minLength:"1" maxLength:"100"`
-		Role   string       `json:"role" enum:"viewer,operator,editor,admin"`
+		Role   string       `json:"role" enum:"viewer,operator,editor,admin,timers"`
 		Scope  access.Scope `json:"scope,omitzero" doc:"The jobs to which the role is limited."`
 		EndsAt time.Time    `json:"ends_at,omitzero" doc:"Expiry time. Default: never."`
 	}

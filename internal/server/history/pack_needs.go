@@ -8,7 +8,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
-// packedNeeds is what a body has about needs, hosts, marks and outputs. It is JSON, because few runs have it.
+// packedNeeds is what a body has about needs, hosts, timers, marks and outputs. It is JSON, because few runs have it.
 type packedNeeds struct {
 	Needs  []run.NeedStatus `json:"needs,omitempty"`
 	Until  time.Time        `json:"until,omitzero"`
@@ -16,6 +16,7 @@ type packedNeeds struct {
 	// Outputs are by the index of their attempt.
 	Outputs map[int]map[string]string `json:"outputs,omitempty"`
 
+	TimerKey    string           `json:"timer,omitempty"`
 	Parent      run.ID           `json:"parent,omitempty"`
 	Host        string           `json:"host,omitempty"`
 	Hosts       []string         `json:"hosts,omitempty"`
@@ -24,7 +25,10 @@ type packedNeeds struct {
 
 // packNeeds returns the packedNeeds of a run, or "" if it has none.
 func packNeeds(r *ledger.Run) string {
-	p := packedNeeds{Needs: r.Needs, Until: r.NeedsUntil, Marked: r.Marked, Parent: r.Parent, Host: r.Host, Hosts: r.Hosts, HostResults: r.HostResults}
+	p := packedNeeds{
+		Needs: r.Needs, Until: r.NeedsUntil, Marked: r.Marked, TimerKey: r.TimerKey,
+		Parent: r.Parent, Host: r.Host, Hosts: r.Hosts, HostResults: r.HostResults,
+	}
 	for i := range r.Attempts {
 		if o := r.Attempts[i].Outcome; o != nil && len(o.Outputs) > 0 {
 			if p.Outputs == nil {
@@ -33,7 +37,7 @@ func packNeeds(r *ledger.Run) string {
 			p.Outputs[i] = o.Outputs
 		}
 	}
-	if len(p.Needs)+len(p.Outputs) == 0 && p.Until.IsZero() && p.Marked == nil && !r.IsChild() && !r.IsParent() {
+	if len(p.Needs)+len(p.Outputs)+len(p.TimerKey) == 0 && p.Until.IsZero() && p.Marked == nil && !r.IsChild() && !r.IsParent() {
 		return ""
 	}
 	text, _ := topic.Marshal(p) // never fails for what was read from JSON
@@ -46,7 +50,7 @@ func unpackNeeds(text string, into *ledger.Run) bool {
 	if topic.Unmarshal([]byte(text), &p) != nil {
 		return false
 	}
-	into.Needs, into.NeedsUntil, into.Marked = p.Needs, p.Until, p.Marked
+	into.Needs, into.NeedsUntil, into.Marked, into.TimerKey = p.Needs, p.Until, p.Marked, p.TimerKey
 	into.Parent, into.Host, into.Hosts, into.HostResults = p.Parent, p.Host, p.Hosts, p.HostResults
 	for i, outputs := range p.Outputs {
 		if i < 0 || i >= len(into.Attempts) || into.Attempts[i].Outcome == nil {

@@ -4,6 +4,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/go-json-experiment/json"
+
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -36,6 +38,20 @@ func (a *Attempt) Variables() []string {
 		entries = append(entries, OutputVariable+"="+a.OutputFile)
 	}
 	return entries
+}
+
+// TimerJSON returns the default body of a call or a message. It is "" unless the job has timers.
+func (a *Attempt) TimerJSON() string {
+	if a.Timers == nil {
+		return ""
+	}
+	text, _ := json.Marshal(struct { // never fails for what was read from JSON
+		Job    string            `json:"job"`
+		Key    string            `json:"key"`
+		Due    time.Time         `json:"due"`
+		Params map[string]string `json:"params"`
+	}{a.Identity.Job, a.TimerKey, a.Identity.Due.UTC(), a.ParamValues}, json.Deterministic(true))
+	return string(text)
 }
 
 // Identity names the run and the attempt. A command finds it in BELFRY_JOB,

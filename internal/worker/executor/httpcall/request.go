@@ -21,8 +21,11 @@ import (
 
 // newRequest returns the request of a, signed at now. Its errors quote no secret.
 func newRequest(ctx context.Context, a *executor.Attempt, now time.Time) (*http.Request, error) {
-	call := a.HTTP
-	req, err := http.NewRequestWithContext(ctx, call.RequestMethod(), call.URL, strings.NewReader(call.Body))
+	call, method := *a.HTTP, a.RequestMethod()
+	if call.Body == "" && method != http.MethodGet && method != http.MethodHead {
+		call.Body = a.TimerJSON()
+	}
+	req, err := http.NewRequestWithContext(ctx, method, call.URL, strings.NewReader(call.Body))
 	if err != nil {
 		return nil, err
 	}

@@ -75,7 +75,10 @@ func (m *message) abandoned() bool { return m.decided.Load() }
 // newRecord returns the record for a topic with that many partitions. Messages without a key are
 // partitioned by their job, so that those of one job stay together.
 func newRecord(a *executor.Attempt, partitions int) *kgo.Record {
-	k := a.Kafka
+	k := *a.Kafka
+	if a.Timers != nil {
+		k.Key, k.Value = cmp.Or(k.Key, a.TimerKey), cmp.Or(k.Value, a.TimerJSON())
+	}
 	r := &kgo.Record{Topic: k.Topic, Value: []byte(k.Value), Partition: topic.Partition(cmp.Or(k.Key, a.Identity.Job), int32(partitions))}
 	if k.Key != "" {
 		r.Key = []byte(k.Key)

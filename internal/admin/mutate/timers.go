@@ -1,0 +1,163 @@
+package mutate
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/audit"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/timer"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka"
+)
+
+// ChangeTimers implements admin.Writer.
+func (s *writer) ChangeTimers(ctx context.Context, name string, requests []run.TimerRequest) ([]admin.TimerResult, error) {
+	if err := s.who.MayTimers(access.Operator, name); err != nil {
+		return nil, err
+	}
+	if len(requests) == 0 || len(requests) > admin.MaxTimerBatch {
+		return nil, invalid("", "requests", fmt.Sprintf("has %d entries", len(requests)), fmt.Sprintf("from 1 to %d", admin.MaxTimerBatch))
+	}
+	j, err := s.checkTimers(ctx, s.job, name, requests)
+	if errors.As(err, new(*admin.InvalidError)) { // a history may lack an edit of a moment ago
+		j, err = s.checkTimers(ctx, s.topics.Job, name, requests)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if exists, err := s.awaitTimerTopics(ctx, j); err != nil || !exists {
+		return resultsOf(requests, timer.NotFound), err
+	}
+	return s.askShard(ctx, name, requests, func(sent []run.TimerRequest) error {
+		records := make([]*kgo.Record, len(sent))
+		for i, r := range sent {
+			value, err := topic.EncodeTimerRequest(r)
+			if err != nil {
+				return fmt.Errorf("encoding the timer %q: %w", r.Key, err)
+			}
+			records[i] = &kgo.Record{Topic: s.topics.Names.Timers(), Key: []byte(name), Value: value}
+		}
+		return s.produce(ctx, s.topics.Client, records)
+	})
+}
+
+// checkTimers holds requests against the definition that find returns.
+func (s *writer) checkTimers(ctx context.Context, find func(context.Context, string) (topic.Job, error), name string, requests []run.TimerRequest) (*job.Job, error) {
+	found, err := find(ctx, name)
+	j := &found.Job
+	if err != nil || !s.who.Scope.Covers(j.Cluster, j.Labels) {
+		return nil, cmp.Or[error](err, &admin.NoJobError{Job: name})
+	}
+	for i, r := range requests {
+		if r.Job = name; r.Type == run.TimerSet && j.Timers == nil {
+			return nil, invalid("", "", name+" takes no timers", `give it the field timers: {}, or use "belfry run --at"`)
+		}
+		if err := r.Check(j.Params, s.now()); err != nil && len(requests) > 1 {
+			return nil, invalid("", fmt.Sprintf("requests[%d]", i), err.Error(), "")
+		} else if err != nil {
+			return nil, invalid("", "", err.Error(), "")
+		}
+	}
+	return j, nil
+}
+
+// awaitTimerTopics reports whether the topics for timers exist. For a job with timers it waits until a
+// scheduler has created them, or fails.
+func (s *Mutator) awaitTimerTopics(ctx context.Context, j *job.Job) (bool, error) {
+	for limit := time.Now().Add(answerWait); !s.timerTopics.Load(); {
+		_, err := kafka.HighWatermark(ctx, s.topics.Client, s.topics.Names.Timers(), 0)
+		switch {
+		case err == nil:
+			s.timerTopics.Store(true)
+		case j.Timers == nil && kafka.Classify(err) == kafka.ClassTopicGone:
+			return false, nil
+		case time.Now().After(limit) || !pause(ctx):
+			return false, fmt.Errorf(`%w; a scheduler creates that topic if it may, and so does "belfry topics create --timers"`, err)
+		}
+	}
+	return true, nil
+}
+
+func resultsOf(requests []run.TimerRequest, result timer.Result) []admin.TimerResult {
+	results := make([]admin.TimerResult, len(requests))
+	for i, r := range requests {
+		results[i] = admin.TimerResult{Key: r.Key, Result: result, At: r.At}
+	}
+	return results
+}
+
+// askShard lets send write the requests of a job, and waits for their answers.
+func (s *Mutator) askShard(ctx context.Context, name string, requests []run.TimerRequest, send func([]run.TimerRequest) error) ([]admin.TimerResult, error) {
+	caller, answers, sent := rand.Text(), make(chan timer.Answer, len(requests)), make([]run.TimerRequest, len(requests))
+	for i, r := range requests {
+		r.Job, r.Reply = name, caller+"."+strconv.Itoa(i)
+		sent[i] = r
+	}
+	unsubscribe, err := s.answers.subscribe(ctx, topic.Partition(name, s.topics.Shards), caller, answers)
+	if err != nil {
+		return nil, err
+	}
+	defer unsubscribe()
+	if err := send(sent); err != nil {
+		return nil, err
+	}
+	results := resultsOf(requests, admin.TimerAccepted)
+	ctx, cancel := context.WithTimeout(ctx, answerWait)
+	defer cancel()
+	for range results {
+		select {
+		case <-ctx.Done():
+			return results, nil
+		case a := <-answers:
+			if i, err := strconv.Atoi(strings.TrimPrefix(a.Reply, caller+".")); err == nil && i >= 0 && i < len(results) {
+				results[i] = admin.TimerResult{Key: requests[i].Key, Result: a.Result, Why: a.Why, State: a.State, At: a.At, Run: a.Run}
+			}
+		}
+	}
+	return results, nil
+}
+
+// triggerAt sets a timer of any job. Its request goes through the commands topic, which applications may not write.
+func (s *writer) triggerAt(ctx context.Context, name string, o *admin.RunOptions) (admin.Receipt, error) {
+	const keyLength = 12
+	if len(o.Env)+len(o.Hosts) > 0 || o.NeedsOptions != (admin.NeedsOptions{}) {
+		return admin.Receipt{}, invalid("", "at", "can only be combined with parameters", "a timer has no variables, hosts or options for needs")
+	}
+	q := draft{action: audit.JobRun, request: run.Request{Type: run.RequestTimer, ID: rand.Text(), Job: name, At: s.instant(), By: s.who.Name}}
+	j, err := s.prepare(ctx, &q)
+	if err != nil {
+		return admin.Receipt{}, err
+	}
+	declared, err := s.declaredParams(ctx, &j, o.Params)
+	if err != nil {
+		return admin.Receipt{}, err
+	}
+	id := keyed(s.who.Name, &q.request, cmp.Or(o.Key, q.request.ID))
+	r := run.TimerRequest{Job: name, Type: run.TimerSet, Key: "at-" + id[len(id)-keyLength:], At: o.At.UTC(), Params: o.Params, ID: id}
+	if err := r.Check(declared, s.now()); err != nil {
+		return admin.Receipt{}, invalid("", "", err.Error(), "")
+	}
+	results, err := s.askShard(ctx, name, []run.TimerRequest{r}, func(sent []run.TimerRequest) error {
+		q.request.Timer, q.fields = &sent[0], map[string]any{"at": r.At, "timer": r.Key, "params": r.Params}
+		return s.writeRequests(ctx, q)
+	})
+	if err != nil {
+		return admin.Receipt{}, err
+	}
+	if results[0].Why != "" {
+		return admin.Receipt{}, invalid("", "", results[0].Why, "")
+	}
+	return admin.Receipt{Job: name, Request: id, Again: results[0].Result == timer.Repeated, Timer: &results[0]}, nil
+}

@@ -1,0 +1,105 @@
+package query
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"hash/fnv"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/timer"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka"
+)
+
+// timerPosition is the place of a timer in a list, and that of its latest record.
+type timerPosition struct {
+	at     int64  // in milliseconds
+	hash   uint64 // of its key
+	offset int64
+}
+
+func (p timerPosition) compare(o timerPosition) int {
+	return cmp.Or(cmp.Compare(p.at, o.at), cmp.Compare(p.hash, o.hash))
+}
+
+// Timers implements admin.Inspector. A job may have millions, so a first read keeps only their positions,
+// and a second one fetches the page.
+func (t *Topics) Timers(ctx context.Context, f admin.TimerFilter) (admin.TimerList, error) {
+	const cursor = "%d.%x"
+	list, after := admin.TimerList{Timers: []admin.Timer{}}, timerPosition{}
+	if _, err := fmt.Sscanf(f.After, cursor, &after.at, &after.hash); err != nil && f.After != "" {
+		return list, &admin.CursorError{Cursor: f.After}
+	}
+	page, err := t.timerPositions(ctx, &f)
+	list.Total = len(page)
+	page = slices.DeleteFunc(page, func(p timerPosition) bool { return f.After != "" && p.compare(after) <= 0 })
+	if err != nil || len(page) == 0 {
+		return list, err
+	}
+	if limit := min(max(f.Limit, 1), admin.MaxTimerList); len(page) > limit {
+		page, list.Next = page[:limit], fmt.Sprintf(cursor, page[limit-1].at, page[limit-1].hash)
+	}
+	found, from := map[uint64]*timer.Timer{}, page[0].offset
+	for _, p := range page {
+		found[p.hash], from = nil, min(from, p.offset)
+	}
+	err = t.readTimers(ctx, &f, from, func(p timerPosition, one *timer.Timer, _ int64) {
+		if _, wanted := found[p.hash]; wanted {
+			found[p.hash] = one
+		}
+	})
+	for _, p := range page {
+		if found[p.hash] != nil {
+			list.Timers = append(list.Timers, admin.NewTimer(f.Job, found[p.hash]))
+		}
+	}
+	return list, err
+}
+
+// timerPositions returns the sorted positions of the timers that f selects.
+func (t *Topics) timerPositions(ctx context.Context, f *admin.TimerFilter) ([]timerPosition, error) {
+	_, errJob := t.Job(ctx, f.Job)
+	states, err := t.States(ctx, f.Job)
+	st := states.Jobs[f.Job].Timers
+	if err = cmp.Or(errJob, err); err != nil || st == nil {
+		return nil, err
+	}
+	all := map[uint64]timerPosition{}
+	err = t.readTimers(ctx, f, kafka.FromStart, func(p timerPosition, one *timer.Timer, epoch int64) {
+		if delete(all, p.hash); one != nil && epoch >= st.Epoch {
+			all[p.hash] = p
+		}
+	})
+	if kafka.Classify(err) == kafka.ClassTopicGone && st.Count() == 0 {
+		return nil, nil
+	}
+	return slices.SortedFunc(maps.Values(all), timerPosition.compare), err
+}
+
+// readTimers calls each for the records whose keys f selects. The timer is nil if the record deletes it, or
+// gives it another state than that of f.
+func (t *Topics) readTimers(ctx context.Context, f *admin.TimerFilter, from int64, each func(p timerPosition, one *timer.Timer, epoch int64)) error {
+	name, prefix := t.Names.TimerState(), []byte(timer.Name{Job: f.Job, Key: cmp.Or(f.Key, f.Prefix)}.RecordKey())
+	_, err := kafka.ReadFrom(ctx, t.Kafka, name, map[int32]int64{topic.Partition(f.Job, t.Shards): from}, kafka.ReadCommitted, t.counted(name, func(r *kgo.Record) error {
+		if !bytes.HasPrefix(r.Key, prefix) || f.Key != "" && len(r.Key) > len(prefix) {
+			return nil
+		}
+		n, _ := timer.NameOf(string(r.Key))
+		hash := fnv.New64a()
+		_, _ = hash.Write(r.Key) // never fails
+		one, epoch, err := timer.Decode(n.Key, string(r.Value))
+		if p := (timerPosition{one.Last().At.UnixMilli(), hash.Sum64(), r.Offset}); err == nil && (f.State == "" || f.State == one.State()) {
+			each(p, &one, epoch)
+		} else {
+			each(p, nil, 0)
+		}
+		return nil
+	}))
+	return err
+}

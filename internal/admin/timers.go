@@ -1,0 +1,125 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/timer"
+)
+
+// The limits of requests about timers.
+const (
+	MaxTimerBatch = 1000
+	MaxTimerList  = 1000
+)
+
+// TimerAccepted is the result of a request that is stored, but that no scheduler has answered in time.
+const TimerAccepted timer.Result = "accepted"
+
+// TimerResult says what a request has done.
+type TimerResult struct {
+	Key    string       `json:"key"`
+	Result timer.Result `json:"result" enum:"set,replaced,cancelled,too_late,repeated,not_found,full,invalid,accepted" doc:"What the request has done. An accepted one is stored and will be applied, but no scheduler has answered yet."`
+	Why    string       `json:"why,omitempty" doc:"Explains the results full and invalid."`
+	State  timer.State  `json:"state,omitempty" enum:"pending,fired,cancelled" doc:"Where the timer stands now."`
+	At     time.Time    `json:"at,omitzero"`
+	Run    run.ID       `json:"run,omitempty" doc:"The run of a timer that has fired."`
+}
+
+// Err returns why the request about a timer of the job has not done what it asked for, or nil.
+func (r *TimerResult) Err(name string) error {
+	switch {
+	case r.Result == timer.NotFound:
+		return &NoTimerError{name, r.Key}
+	case r.Result == timer.TooLate:
+		return fmt.Errorf("too late: the timer %q has fired as run %s", r.Key, r.Run)
+	case r.Result == timer.Invalid:
+		return &InvalidError{Problems: job.Problems{{Message: r.Why}}}
+	case r.Why != "":
+		return errors.New(r.Why)
+	}
+	return nil
+}
+
+// Timer is what a job knows of a key.
+type Timer struct {
+	Job    string            `json:"job"`
+	Key    string            `json:"key"`
+	State  timer.State       `json:"state" enum:"pending,fired,cancelled"`
+	At     time.Time         `json:"at"`
+	Params map[string]string `json:"params,omitempty" doc:"Those of a pending timer, without the defaults."`
+	Run    run.ID            `json:"run,omitempty"`
+	Story  []TimerChange     `json:"story" doc:"The latest ten changes, oldest first."`
+}
+
+// TimerChange is a step in the story of a timer.
+type TimerChange struct {
+	Result timer.Result `json:"result" enum:"set,replaced,cancelled,fired,too_late"`
+	Time   time.Time    `json:"time" doc:"When it happened."`
+	At     time.Time    `json:"at" doc:"The time for which the timer was set then."`
+	Run    run.ID       `json:"run,omitempty"`
+}
+
+// Text describes c without its run.
+func (c TimerChange) Text(format func(time.Time) string) string {
+	if c.Result == timer.TooLate {
+		return "a cancel came too late"
+	}
+	if c.Result == timer.Set || c.Result == timer.Replaced {
+		return fmt.Sprintf("%s, to fire at %s", c.Result, format(c.At))
+	}
+	return string(c.Result)
+}
+
+// NewTimer returns a stored timer as users see it.
+func NewTimer(name string, t *timer.Timer) Timer {
+	shown := Timer{Job: name, Key: t.Key, State: t.State(), At: t.Last().At, Params: t.Params, Run: t.Last().Run}
+	for _, c := range t.Story {
+		shown.Story = append(shown.Story, TimerChange{c.Result, c.Time, c.At, c.Run})
+	}
+	return shown
+}
+
+// TimerFilter selects timers of a job. Empty fields select all.
+type TimerFilter struct {
+	Job, Key, Prefix string
+	State            timer.State
+	After            string // the Next of the page before
+	Limit            int    // from 1 to MaxTimerList
+}
+
+// TimerList is a page of timers, the earliest first.
+type TimerList struct {
+	Timers []Timer `json:"timers"`
+	Total  int     `json:"total" doc:"The number of timers on all pages."`
+	Next   string  `json:"next,omitempty" doc:"Pass it as after to get the next page."`
+}
+
+// NoTimerError says that a job knows no timer with a key.
+type NoTimerError struct{ Job, Key string }
+
+// Error implements error.
+func (e *NoTimerError) Error() string {
+	return fmt.Sprintf("%s has no timer %q; one that has fired or was cancelled is forgotten after a day", e.Job, e.Key)
+}
+
+// FindTimer returns one timer, or a *NoTimerError.
+func FindTimer(ctx context.Context, from Inspector, name, key string) (Timer, error) {
+	list, err := from.Timers(ctx, TimerFilter{Job: name, Key: key, Limit: 1})
+	switch {
+	case err != nil:
+		return Timer{}, err
+	case len(list.Timers) == 0 || key == "":
+		return Timer{}, &NoTimerError{name, key}
+	}
+	return list.Timers[0], nil
+}
+
+// LostTimersText says what the deletion of a job with n pending timers costs.
+func LostTimersText(n int) string {
+	return fmt.Sprintf("%s %s lost with it", counted(n, "pending timer"), isOrAre(n))
+}

@@ -1,0 +1,174 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/schedule"
+	"github.com/belfry-cron/belfry/internal/core/timer"
+)
+
+// maxTimerReads is how many requests read the timers of a shard at a time.
+const maxTimerReads = 4
+
+// TimerNamed is the path of a timer.
+type TimerNamed struct {
+	Named
+	Timer string `path:"key" minLength:"1" maxLength:"200" doc:"Key of the timer, of at most 200 bytes, percent-encoded." example:"order-17"`
+}
+
+// TimerBody says when a timer fires, and with what.
+type TimerBody struct {
+	At     time.Time   `json:"at,omitzero" doc:"When it fires, at most 366 days from now. A time in the past fires at once."`
+	In     string      `json:"in,omitempty" maxLength:"100" doc:"Instead of at, a duration from now, such as 30m or 2d."`
+	Params paramValues `json:"params,omitempty" doc:"Values for the parameters that the job declares, of at most 1 KiB."`
+}
+
+type timerRequest struct {
+	Type run.TimerRequestType `json:"type" enum:"set,cancel"`
+	Key  string               `json:"key"`
+	ID   string               `json:"id,omitempty" doc:"The request has no effect if an earlier one for this key had the same."`
+	TimerBody
+}
+
+type setTimerInput struct {
+	TimerNamed
+	Keyed
+	Body TimerBody
+}
+
+type changeTimersInput struct {
+	Named
+	Body struct {
+		Requests []timerRequest `json:"requests" minItems:"1" maxItems:"1000"`
+	}
+}
+
+type timersInput struct {
+	Named
+	Key    string `query:"key" doc:"Only the timer with this key."`
+	Prefix string `query:"prefix" doc:"Only timers whose keys begin with this."`
+	State  string `query:"state" enum:"pending,fired,cancelled" doc:"Only timers in this state."`
+	After  string `query:"after" doc:"The field next of the previous page."`
+	Limit  int    `query:"limit" minimum:"1" maximum:"1000" default:"100" doc:"Maximum number of timers."`
+}
+
+type timerResultsOutput struct {
+	Body struct {
+		Results []admin.TimerResult `json:"results" doc:"One for each request, in their order."`
+	}
+}
+
+type (
+	timerResultOutput struct{ Body admin.TimerResult }
+	timerOutput       struct{ Body admin.Timer }
+	timersOutput      struct{ Body admin.TimerList }
+)
+
+func (s *server) timers() {
+	const tag, all, one = "Timers", "/jobs/{job}/timers", "/jobs/{job}/timers/{key}"
+	missing, conflict := []int{http.StatusNotFound}, []int{http.StatusNotFound, http.StatusConflict}
+	route(s, operation{
+		id: "set-timer", method: http.MethodPut, path: one, tag: tag, role: access.Operator, timers: true, noHistory: true, errors: conflict,
+		summary: "Set or replace a timer", about: "The status is 409 if the job is full.",
+	}, func(ctx context.Context, who access.Principal, in *setTimerInput) (*timerResultOutput, error) {
+		r, err := (&timerRequest{run.TimerSet, in.Timer, in.Key, in.Body}).resolve("body", s.Now())
+		if err != nil {
+			return nil, err
+		}
+		return s.changeTimer(ctx, who, in.Job, r)
+	})
+	route(s, operation{
+		id: "cancel-timer", method: http.MethodDelete, path: one, tag: tag, role: access.Operator, timers: true, noHistory: true, errors: conflict,
+		summary: "Cancel a timer", about: "The status is 409 if it has already fired.", status: http.StatusOK,
+	}, func(ctx context.Context, who access.Principal, in *TimerNamed) (*timerResultOutput, error) {
+		return s.changeTimer(ctx, who, in.Job, run.TimerRequest{Type: run.TimerCancel, Key: in.Timer})
+	})
+	route(s, operation{
+		id: "change-timers", method: http.MethodPost, path: all, tag: tag, role: access.Operator, timers: true, noHistory: true, errors: missing,
+		summary: "Set and cancel several timers", about: "If one request is invalid, none is sent. Otherwise each has its own result.",
+	}, s.changeTimers)
+	route(s, operation{
+		id: "get-timer", method: http.MethodGet, path: one, tag: tag, role: access.Viewer, timers: true, noHistory: true, errors: missing,
+		summary: "Get a timer with its story",
+	}, func(ctx context.Context, who access.Principal, in *TimerNamed) (*timerOutput, error) {
+		out := &timerOutput{}
+		return out, s.readTimers(ctx, who, in.Job, func() (err error) {
+			out.Body, err = admin.FindTimer(ctx, s.Kafka, in.Job, in.Timer)
+			return err
+		})
+	})
+	route(s, operation{
+		id: "list-timers", method: http.MethodGet, path: all, tag: tag, role: access.Viewer, timers: true, noHistory: true, errors: missing,
+		summary: "List the timers of a job, the earliest first",
+	}, func(ctx context.Context, who access.Principal, in *timersInput) (*timersOutput, error) {
+		out := &timersOutput{}
+		return out, s.readTimers(ctx, who, in.Job, func() (err error) {
+			out.Body, err = s.Kafka.Timers(ctx, admin.TimerFilter{Job: in.Job, Key: in.Key, Prefix: in.Prefix, State: timer.State(in.State), After: in.After, Limit: in.Limit})
+			return err
+		})
+	})
+}
+
+// resolve returns the request that r stands for now. where is its place, for errors.
+func (r *timerRequest) resolve(where string, now time.Time) (run.TimerRequest, error) {
+	resolved := run.TimerRequest{Type: r.Type, Key: r.Key, ID: r.ID, At: r.At, Params: r.Params.texts()}
+	switch delay, ok := schedule.SpeltDuration(r.In); {
+	case r.In == "":
+	case !r.At.IsZero():
+		return resolved, field(where+".in", "cannot be combined with at", r.In)
+	case !ok:
+		return resolved, field(where+".in", "must be a duration such as 30m or 2d", r.In)
+	default:
+		resolved.At = now.Add(delay)
+	}
+	return resolved, nil
+}
+
+func (s *server) changeTimer(ctx context.Context, who access.Principal, job string, r run.TimerRequest) (*timerResultOutput, error) {
+	results, err := s.Writer(who).ChangeTimers(ctx, job, []run.TimerRequest{r})
+	if err != nil {
+		return nil, err
+	}
+	if err = results[0].Err(job); results[0].Result == timer.Full || results[0].Result == timer.TooLate {
+		err = huma.Error409Conflict(err.Error())
+	}
+	return &timerResultOutput{results[0]}, err
+}
+
+func (s *server) changeTimers(ctx context.Context, who access.Principal, in *changeTimersInput) (out *timerResultsOutput, err error) {
+	requests, now := make([]run.TimerRequest, len(in.Body.Requests)), s.Now()
+	for i := range requests {
+		if requests[i], err = in.Body.Requests[i].resolve(fmt.Sprintf("body.requests[%d]", i), now); err != nil {
+			return nil, err
+		}
+	}
+	out = &timerResultsOutput{}
+	out.Body.Results, err = s.Writer(who).ChangeTimers(ctx, in.Job, requests)
+	return out, err
+}
+
+// readTimers calls read in its turn, if the principal's scope covers the job.
+func (s *server) readTimers(ctx context.Context, who access.Principal, job string, read func() error) error {
+	if !who.Scope.Whole() {
+		if j, err := s.Kafka.Job(ctx, job); err != nil {
+			return err
+		} else if !who.Scope.Covers(j.Job.Cluster, j.Job.Labels) {
+			return &admin.NoJobError{Job: job}
+		}
+	}
+	select {
+	case s.timerReads <- struct{}{}:
+		defer func() { <-s.timerReads }()
+		return read()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
