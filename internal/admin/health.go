@@ -135,6 +135,7 @@ func (j *JobState) Judge(c *job.Compiler, st *shard.JobState, now time.Time) {
 	j.PendingTimers = st.Timers.Count()
 	limit := now.Add(-LateAfter)
 	j.Late = slices.ContainsFunc(Unfinished(st), func(r ledger.Run) bool { return r.State != run.StateStarted && StartBy(&r).Before(limit) }) ||
+		!j.Paused && j.Aside == "" && cmp.Or(st.Timers.NextDue(), limit).Before(limit) ||
 		!j.Next.IsZero() && j.Job.Job.Follows() == "" && j.undecided(c, st, limit)
 }
 

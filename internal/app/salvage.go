@@ -165,7 +165,7 @@ func foreign(ctx context.Context, cl *kgo.Client, own ...topic.Names) (topics, g
 // decidesRuns reports whether the records of a topic have a say in what runs.
 func decidesRuns(names topic.Names, name string) bool {
 	cluster, _ := names.Cluster(name)
-	return slices.Contains(append(names.Sharded(), names.Control(), names.Runs(cluster), names.Retries(cluster)), name)
+	return slices.Contains(append(names.Sharded(), names.Control(), names.Timers(), names.TimerState(), names.Runs(cluster), names.Retries(cluster)), name)
 }
 
 // revokeTokens revokes the tokens that were created before an offset.

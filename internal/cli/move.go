@@ -48,6 +48,9 @@ func (c *moveCmd) Run(ctx context.Context, s *session) error {
 		s.printf("The move is complete; an earlier call had written the jobs.\n")
 	default:
 		s.printf("Moved jobs: %d. Tokens: %d. Unfinished runs, with those that are due soon: %d.\n", done.Jobs, done.Tokens, done.Runs)
+		if done.Timers > 0 {
+			s.printf("Pending timers: %d. Applications must now send their requests to the new Kafka.\n", done.Timers)
+		}
 		s.printf("Past runs, chains, logs, the audit log and the dead letters (%d open) have moved too.\n", done.DeadLetters)
 		s.printf("The new Kafka is active. It needs a scheduler, and workers for: %s\n", render.OrDash(strings.Join(done.Clusters, ", ")))
 	}

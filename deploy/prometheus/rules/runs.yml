@@ -226,3 +226,16 @@ groups:
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 1m
           caused_by: 'the right to write a queue taken away'
+      - alert: TimersOverdue
+        expr: 'max(belfry_scheduler_timer_overdue_seconds) > 120'
+        for: 1m
+        labels:
+          severity: sev2
+          notify: page
+          component: scheduler
+        annotations:
+          summary: 'a timer has been due for more than two minutes and has not started'
+          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/TimersOverdue.md
+          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
+          detect_within: 4m
+          caused_by: 'more timers than the workers of their job can take'

@@ -355,3 +355,22 @@ tests:
       - expr: 'count(count_over_time(ALERTS{alertname="JobsSetAside",alertstate="firing"}[1h]))'
         eval_time: 180s
         exp_samples: []
+  - name: TimersOverdue fires within 4m
+    interval: 5s
+    input_series:
+      - {series: 'belfry_scheduler_timer_overdue_seconds{instance="s-1"}', values: '0+0x35 0+5x60'}
+    promql_expr_test:
+      - expr: 'count(count_over_time(ALERTS{alertname="TimersOverdue",alertstate="firing"}[1h]))'
+        eval_time: 175s
+        exp_samples: []
+      - expr: 'count(ALERTS{alertname="TimersOverdue",alertstate="firing"})'
+        eval_time: 420s
+        exp_samples: [{labels: '{}', value: 1}]
+  - name: TimersOverdue at a cold start
+    interval: 5s
+    input_series:
+      - {series: 'belfry_scheduler_timer_overdue_seconds{instance="s-1"}', values: '_x4 0+0x35'}
+    promql_expr_test:
+      - expr: 'count(count_over_time(ALERTS{alertname="TimersOverdue",alertstate="firing"}[1h]))'
+        eval_time: 180s
+        exp_samples: []

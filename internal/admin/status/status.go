@@ -76,7 +76,10 @@ func troubleOf(ctx context.Context, from admin.Reader, j *admin.JobState, c admi
 	case admin.ConditionBlocked:
 		t.Run, t.Why = j.Blocked.Run, admin.BlockedText(j.Blocked)
 	case admin.ConditionLate:
-		t.Why = cmp.Or(j.Wait.String(), "no scheduler has decided a due time")
+		if t.Why = "no scheduler has decided a due time"; j.Next.IsZero() {
+			t.Why = "a timer is due and has not fired"
+		}
+		t.Why = cmp.Or(j.Wait.String(), t.Why)
 	case admin.ConditionFailing:
 		page, err := from.DeadLetters(ctx, admin.DeadFilter{Job: t.Job, Page: admin.Page{Limit: 1}})
 		if err != nil {

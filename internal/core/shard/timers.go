@@ -46,7 +46,7 @@ func (TimersRead) input()   {}
 
 // TimerState is what the state of a job says about its timers. It is immutable.
 type TimerState struct {
-	// Pending counts them, and Next is when the first is due. Both may be a second old.
+	// Pending counts them, and Next is when the first is due, or its blackout ends. Both may be a second old.
 	Pending int       `json:"pending"`
 	Next    time.Time `json:"next,omitzero"`
 	// Epoch is the first timer.Table that counts.
@@ -64,6 +64,9 @@ func (t *TimerState) Count() int {
 	}
 	return t.Pending + len(t.Commands)
 }
+
+// NextDue returns Next. t may be nil.
+func (t *TimerState) NextDue() time.Time { return cmp.Or(t, &TimerState{}).Next }
 
 // Deleted returns the state in which none of the present timers counts. t may be nil.
 func (t *TimerState) Deleted(now time.Time) *TimerState {
@@ -284,7 +287,8 @@ func (s *Shard) summariseTimers(j *shardJob, due bool, now time.Time) {
 	t, st, table := &s.timers, *j.st.Timers, s.tableOf(j)
 	st.Pending, st.Next = table.Pending(), time.Time{}
 	if key, _, ok := table.Next(); ok {
-		st.Next = new(table.Get(key)).Due()
+		_, end := j.except.Blackout(now)
+		st.Next = latest(new(table.Get(key)).Due(), end).UTC()
 	}
 	switch {
 	case len(t.store.Tables(j.name))+len(st.Commands) == 0 && (j.def == nil || j.def.Timers == nil):

@@ -173,6 +173,7 @@ func (w *writer) plan(ctx context.Context, id int64) (*planned, error) {
 // state was removed.
 type stateRecord struct {
 	roster     rosterRow
+	timers     *shard.TimerState
 	lock       *shard.LockState
 	paused     bool
 	unreadable bool      // schedulers set the job aside
@@ -214,7 +215,9 @@ func (b *batch) jobState(r *Record, name string) error {
 		return err
 	}
 	s, err := topic.DecodeState(r.Value)
-	b.states = append(b.states, logged[stateRecord]{stateRecord{paused: s.Paused, unreadable: err != nil, through: s.Through, blocked: s.Links.Blocked(), roster: rosterRowOf(&s), lock: s.Lock}, r})
+	b.states = append(b.states, logged[stateRecord]{stateRecord{
+		paused: s.Paused, unreadable: err != nil, through: s.Through, blocked: s.Links.Blocked(), roster: rosterRowOf(&s), lock: s.Lock, timers: s.Timers,
+	}, r})
 	return err
 }
 
@@ -246,7 +249,8 @@ func (b *batch) writeStates(ctx context.Context) error {
 		if n, err := changed.RowsAffected(); err == nil && n > 0 {
 			b.publish(Change{Kind: KindJob, Job: string(s.at.Key)}, s.at)
 		}
-		if err := cmp.Or(b.w.decided(ctx, id, s.value.through), b.storeBlocked(ctx, s.value.blocked, s.at), b.storeRoster(ctx, s.value.roster, s.at)); err != nil {
+		if err := cmp.Or(b.w.decided(ctx, id, s.value.through), b.storeBlocked(ctx, s.value.blocked, s.at),
+			b.storeRoster(ctx, s.value.roster, s.at), b.storeTimers(ctx, s.value.timers, s.at)); err != nil {
 			return err
 		}
 	}

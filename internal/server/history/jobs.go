@@ -236,7 +236,8 @@ func (f *JobSearch) where(now time.Time) *conditions {
 
 // isLate is the condition that a job is late, for jobs j and stands s. Both
 // arguments are LateAfter before now.
-const isLate = `(coalesce(s.oldest < ?, 0) OR j.paused = 0 AND j.aside = '' AND coalesce(s.overdue < ?, 0))`
+const isLate = `(coalesce(s.oldest < ?, 0) OR j.paused = 0 AND j.aside = '' AND
+	coalesce(coalesce((SELECT min(next, coalesce(s.overdue, next)) FROM timers WHERE timers.job = j.name), s.overdue) < ?, 0))`
 
 // jobs reads the jobs that match the conditions, in the order of their names.
 func (q *snapshot) jobs(stands summaries, where *conditions, limit int, now time.Time) ([]JobRow, error) {

@@ -78,7 +78,7 @@ func jobActions() []action {
 		},
 		{
 			name: "delete", verb: "Delete", done: "Deleted", noun: "job", role: access.Editor, danger: true, asks: true,
-			note: "A command that has started runs to its end, unless you cancel it under Runs. The job's other runs do not start. Its history stays. A job that comes from a file comes back when the file is applied.",
+			note: "A command that has started runs to its end, unless you cancel it under Runs. The job's other runs do not start, and its timers are lost. Its history stays. A job that comes from a file comes back when the file is applied.",
 			do: func(ctx context.Context, w admin.Writer, t target, seen string) (admin.Receipt, error) {
 				return admin.Receipt{}, w.DeleteJob(ctx, t.job, seen)
 			},

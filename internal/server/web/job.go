@@ -47,6 +47,7 @@ type jobBody struct {
 	Chart    columns
 	Grid     heat
 	Hosts    hostGrid
+	Timers   int // pending
 	Runs     []runRow
 	MoreRuns string
 	Upcoming []dueRow
@@ -175,6 +176,9 @@ func (s *Site) past(ctx context.Context, rd reader, name string, b *jobBody) err
 	}
 	if b.Hosts, err = s.hostGridOf(ctx, rd, name, ran.Runs); err != nil {
 		return err
+	}
+	if b.Timers, err = s.o.History.PendingTimers(ctx, name); err != nil {
+		return fmt.Errorf("counting the timers of %s: %w", name, err)
 	}
 	charted := slices.DeleteFunc(ran.Runs, func(r history.RunRow) bool { return r.State == run.StateSkipped })
 	slices.Reverse(charted)

@@ -46,6 +46,7 @@ type runBody struct {
 	Action    string // empty for a plain command
 	HasStatus bool   // Exit is a status, such as HTTP 503
 	Params    string
+	TimerKey  string
 	RunForm   string // the address of the form for a new run, if the job has parameters
 
 	Chain   chainNote
@@ -185,7 +186,7 @@ func runBodyOf(d *history.RunDetail, c clock) runBody {
 	b := runBody{
 		ID: row.ID, Job: row.Job, Cluster: row.Cluster, Mark: mark{toneOf(row.State), string(admin.RunPhase(&d.Run, c.now))}, Due: c.moment(row.Due), Started: c.moment(row.StartedAt),
 		Ended: c.moment(row.EndedAt), Trigger: triggerWords(row.Trigger), Worker: row.Worker, Attempts: row.Attempts, Version: row.Version,
-		Env: strings.Join(d.Run.EnvNames, ", "), Params: admin.PairsText(d.Run.Params),
+		Env: strings.Join(d.Run.EnvNames, ", "), Params: admin.PairsText(d.Run.Params), TimerKey: d.Run.TimerKey,
 	}
 	last, _ := d.Run.Last()
 	if toneOf(row.State) != good {

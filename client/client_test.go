@@ -1,0 +1,67 @@
+package client_test
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/belfry-cron/belfry/client"
+)
+
+func TestOnlySignedCallsFire(t *testing.T) {
+	const body = `{"key":"a"}`
+	for name, c := range map[string]struct {
+		key, sent string
+		age       time.Duration
+		status    int
+	}{
+		"signed":      {"new", body, 0, http.StatusOK},
+		"earlier key": {"old", body, 0, http.StatusOK},
+		"other key":   {"bad", body, 0, http.StatusUnauthorized},
+		"other body":  {"new", `{"key":"b"}`, 0, http.StatusUnauthorized},
+		"replayed":    {"new", body, time.Hour, http.StatusUnauthorized},
+	} {
+		fired := false
+		handler, err := client.TimerHandler("whsec_bmV3\nwhsec_b2xk", func(_ context.Context, f client.Firing) error {
+			fired = f.Key == "a" && f.Run == "id"
+			return nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		at, mac := fmt.Sprint(time.Now().Add(-c.age).Unix()), hmac.New(sha256.New, []byte(c.key))
+		mac.Write([]byte("id." + at + "." + body))
+		r, w := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", strings.NewReader(c.sent)), httptest.NewRecorder()
+		r.Header = http.Header{"Webhook-Id": {"id"}, "Webhook-Timestamp": {at}, "Webhook-Signature": {"v1," + base64.StdEncoding.EncodeToString(mac.Sum(nil))}}
+		if handler.ServeHTTP(w, r); w.Code != c.status || fired != (c.status == http.StatusOK) {
+			t.Errorf("%s: status %d, fired %v", name, w.Code, fired)
+		}
+	}
+}
+
+func TestRetryIsTheSameRequest(t *testing.T) {
+	bodies := make(chan string, 2)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		if bodies <- string(body); len(bodies) == 1 {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+		_, _ = io.WriteString(w, `{"results":[{"result":"too_late"}]}`)
+	}))
+	defer server.Close()
+	if err := (&client.Client{URL: server.URL}).CancelTimer(t.Context(), "expire", "a"); !errors.Is(err, client.ErrTooLate) {
+		t.Fatal(err)
+	}
+	if first, second := <-bodies, <-bodies; first != second || !strings.Contains(first, `"id":`) {
+		t.Errorf("sent %s, and then %s", first, second)
+	}
+}

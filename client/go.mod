@@ -1,0 +1,3 @@
+module github.com/belfry-cron/belfry/client
+
+go 1.24

@@ -1,0 +1,61 @@
+package web
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/timer"
+)
+
+// listedTimers is the number of timers on a page.
+const listedTimers = 50
+
+// timersBody is the page of a job's timers. It is not live, because it reads them all from Kafka.
+type timersBody struct {
+	Job, Key string
+	Total    int
+	Rows     []timerRow
+}
+
+type timerRow struct {
+	Key, State, Params string
+	At                 moment
+	Story              []timerStep
+}
+
+type timerStep struct {
+	Time moment
+	Text string
+	Run  run.ID
+}
+
+// timers lists the pending timers of a job, or all whose keys begin with the query's key.
+func (s *Site) timers(ctx context.Context, r *http.Request, rd reader) (frame, error) {
+	b := timersBody{Job: r.PathValue("name"), Key: r.URL.Query().Get("key")}
+	page := frame{Page: "timers", Title: "Timers of " + b.Job, Nav: "/jobs", Body: &b}
+	if _, err := s.o.History.JobRow(ctx, b.Job, rd.clock.now); err != nil || s.o.Topics == nil { // it checks the scope
+		return page, err
+	}
+	f := admin.TimerFilter{Job: b.Job, Prefix: b.Key, Limit: listedTimers}
+	if b.Key == "" {
+		f.State = timer.StatePending
+	} else if r.URL.Query().Has("exact") {
+		f.Key = b.Key
+	}
+	list, err := s.o.Topics.Timers(ctx, f)
+	if err != nil {
+		return page, fmt.Errorf("reading the timers of %s: %w", b.Job, err)
+	}
+	b.Total = list.Total
+	for _, t := range list.Timers {
+		row := timerRow{Key: t.Key, State: string(t.State), Params: admin.PairsText(t.Params), At: rd.clock.moment(t.At)}
+		for _, c := range t.Story {
+			row.Story = append(row.Story, timerStep{rd.clock.moment(c.Time), c.Text(rd.clock.short), c.Run})
+		}
+		b.Rows = append(b.Rows, row)
+	}
+	return page, nil
+}
