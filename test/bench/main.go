@@ -30,7 +30,7 @@ import (
 type bench struct {
 	parts               []part
 	rounds, jobs, burst int
-	workers             int
+	workers, pending    int
 	short               bool
 	edges               []int
 	// current and baseline are the paths of the binaries. baseline may be empty.
@@ -64,6 +64,9 @@ func parts() []part {
 		{"each-kafka", "the same on Kafka, with one scheduler", (*bench).eachOnKafka},
 		{"idle", "an idle worker of a `belfry up`, with its keeper", (*bench).idleInUp},
 		{"idle-kafka", "the same on Kafka", (*bench).idleOnKafka},
+		{"timers", "sets, firings and lateness of the timers of one job, in `belfry up`", (*bench).timersInUp},
+		{"timers-kafka", "the same on Kafka, with one scheduler and one worker", (*bench).timersOnKafka},
+		{"timers-pending", "take-over of a shard with -pending timers, on Kafka", (*bench).pendingTimers},
 		{"connections", "open connections of a scheduler and of each of two workers, on Kafka", (*bench).connections},
 		{"quota", "first run of a scheduler and two workers on brokers that accept four connections a second", (*bench).quota},
 		{"cost", "what a run adds to the topics of `belfry up`", (*bench).cost},
@@ -98,6 +101,7 @@ func parse(args []string) (*bench, error) {
 	f.IntVar(&b.jobs, "jobs", goalJobs, "jobs of startup")
 	f.IntVar(&b.burst, "burst", goalBurst, "jobs of burst")
 	f.IntVar(&b.workers, "workers", goalWorkers, "workers of each and each-kafka")
+	f.IntVar(&b.pending, "pending", goalTimers, "timers of timers-pending")
 	f.Func("edges", "a `number` of edges a second for the parts on needs, instead of those with goals; may be repeated", func(text string) error {
 		n, err := strconv.Atoi(text)
 		if err != nil || n < 1 {
@@ -119,10 +123,10 @@ func parse(args []string) (*bench, error) {
 		b.parts = append(b.parts, parts()[i])
 	}
 	if b.short {
-		b.rounds, b.jobs, b.burst, b.workers = 1, b.jobs/10, b.burst/10, (b.workers+9)/10
+		b.rounds, b.jobs, b.burst, b.workers, b.pending = 1, b.jobs/10, b.burst/10, (b.workers+9)/10, b.pending/10
 	}
-	if min(b.rounds, b.jobs, b.burst, b.workers) < 1 {
-		return nil, errors.New("-rounds, -jobs, -burst and -workers must be at least 1")
+	if min(b.rounds, b.jobs, b.burst, b.workers, b.pending) < 1 {
+		return nil, errors.New("-rounds, -jobs, -burst, -workers and -pending must be at least 1")
 	}
 	if b.baseline == "" {
 		return b, nil

@@ -28,11 +28,17 @@ func (b *bench) messages(ctx context.Context) error { return b.lateness(ctx, b.i
 
 // messagesOnKafka does so with a scheduler that has the lead of `belfry up`.
 func (b *bench) messagesOnKafka(ctx context.Context) error {
-	policy := filepath.Join(b.dir, "messages-policy.yaml")
-	if err := os.WriteFile(policy, []byte("topics: ['"+messageTopics+"*']\n"), 0o600); err != nil {
+	policy, err := b.messagePolicy()
+	if err != nil {
 		return err
 	}
-	return b.lateness(ctx, b.membersOnKafka("BELFRY_POLICY="+policy, "BELFRY_LEAD="+lead.String()), openTopic)
+	return b.lateness(ctx, b.membersOnKafka(policy, "BELFRY_LEAD="+lead.String()), openTopic)
+}
+
+// messagePolicy returns the variable that lets a worker write to the topics.
+func (b *bench) messagePolicy() (string, error) {
+	policy := filepath.Join(b.dir, "messages-policy.yaml")
+	return "BELFRY_POLICY=" + policy, os.WriteFile(policy, []byte("topics: ['"+messageTopics+"*']\n"), 0o600)
 }
 
 func openTopic(ctx context.Context, in *installation, arrived func(time.Time)) (receiver, error) {

@@ -116,8 +116,11 @@ func (t *term) loadTimers(recs []record, _ int64) {
 func (t *term) pollTimers(from int64) {
 	log, asked := t.w.partition("timers", 0), t.s.wall()
 	t.s.request(log, func(answer func(func())) {
-		in := shard.TimersRead{Next: map[int32]int64{0: log.high}, AsOf: asked.Add(t.w.mutant.Timers.AsOfAhead)}
-		for i := from; i < log.high; i++ {
+		in := shard.TimersRead{Next: map[int32]int64{0: log.high}, AsOf: asked}
+		if t.w.mutant.Timers.ShortFetch {
+			in.Next[0] = min(log.high, from+1)
+		}
+		for i := from; i < in.Next[0]; i++ {
 			if r := t.timerRecord(&log.recs[i]); r != nil {
 				in.Records = append(in.Records, r)
 			}
@@ -172,8 +175,8 @@ func (t *term) addTimers(f shard.Effects, add func(*partition, record)) {
 type TimerFault struct {
 	Breaks check.Rule
 
-	LoseTimers, SkipRequests, ForgetFired, RepeatIsNew, IgnoreTransactions bool
-	Early, AsOfAhead                                                       time.Duration
+	LoseTimers, SkipRequests, ForgetFired, RepeatIsNew, IgnoreTransactions, ShortFetch bool
+	Early                                                                              time.Duration
 }
 
 // TimerMutants returns the planted faults that the simulator must find in the worlds of WithTimers.
@@ -184,7 +187,7 @@ func TimerMutants() []Mutant {
 		{Name: "forget-fired", What: "a firing is not in the transaction of its run", Timers: TimerFault{Breaks: check.RuleTimerTwice, ForgetFired: true}},
 		{Name: "repeat-is-new", What: "a repeated request counts as a new one", Timers: TimerFault{Breaks: check.RuleTimerTwice, RepeatIsNew: true}},
 		{Name: "ignore-transactions", What: "requests count before they are committed", Timers: TimerFault{Breaks: check.RuleTimerGone, IgnoreTransactions: true}},
-		{Name: "fire-unread", What: "a timer fires before the requests are read to their end", Timers: TimerFault{Breaks: check.RuleTimerGone, AsOfAhead: time.Minute}},
+		{Name: "fire-unread", What: "a timer fires before the requests are read to their end", Timers: TimerFault{Breaks: check.RuleTimerGone, ShortFetch: true}},
 		{Name: "fire-early", What: "timers fire a second early", Timers: TimerFault{Breaks: check.RuleEarly, Early: time.Second}},
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -75,4 +76,19 @@ func TestFairQueueFollowsItsRules(t *testing.T) {
 		}
 		require.Empty(t, f.shares)
 	})
+}
+
+func TestTimersLeaveSlotsForScheduledRuns(t *testing.T) {
+	q := &queue{slots: 8}
+	for i := range 20 {
+		q.fair.add(&held{run: run.Run{ID: run.ID(fmt.Sprint(i)), Job: "a", Action: job.Action{Timers: &job.Timers{}}, Values: run.Values{TimerKey: "k"}}})
+	}
+	grant := func(free int) []*held { return q.fair.grant(free, Now{}, func(h *held) bool { return !q.capped(h) }) }
+	running := grant(8)
+	require.Len(t, running, 6)
+	q.fair.remove(running[0])
+	scheduled := &held{run: run.Run{ID: "later", Job: "a", NotBefore: time.Unix(100, 0)}}
+	q.fair.add(scheduled)
+	require.Same(t, scheduled, grant(1)[0])
+	require.Len(t, grant(2), 1)
 }

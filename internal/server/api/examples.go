@@ -16,7 +16,7 @@ const introduction = "Manage the jobs of a Belfry installation. Durations are in
 // annotate adds what the document needs for people: the order of the tags, examples, and the
 // meaning of a job's fields.
 func annotate(doc *huma.OpenAPI) {
-	for _, tag := range []string{"Jobs", "Runs", "Dead letters", "Backfill", "Chains", "Notices", "Audit", "Events", "Figures", "System", "Access"} {
+	for _, tag := range []string{"Jobs", "Runs", "Timers", "Dead letters", "Backfill", "Chains", "Notices", "Audit", "Events", "Figures", "System", "Access"} {
 		doc.Tags = append(doc.Tags, &huma.Tag{Name: tag})
 	}
 	doc.Tags = append(doc.Tags, &huma.Tag{Name: "From Kafka", Description: "Up to date, but slower than the history"})
@@ -68,7 +68,7 @@ type object = map[string]any
 func exampleJob() object {
 	return object{
 		"name": "reports/nightly", "schedule": "0 3 * * *", "timezone": "Europe/Berlin", "cluster": "cluster-a",
-		"command": []string{"/bin/sh", "-c", "make-report"}, "retries": 2, "timeout_ms": 600_000, "labels": object{"team": "data"},
+		"command": []string{"/bin/sh", "-c", "make-report"}, "retries": 2, "timeout_ms": 600_000, "timers": object{"max_pending": 1000}, "labels": object{"team": "data"},
 	}
 }
 
@@ -77,15 +77,17 @@ func exampleJob() object {
 func exampleBodies() map[string]object {
 	jobs := []object{exampleJob()}
 	return map[string]object{
-		"put-job":      exampleJob(),
-		"plan-jobs":    {"jobs": jobs, "hours": 48},
-		"apply-jobs":   {"jobs": jobs, "dry_run": true},
-		"run-job":      {"env": object{"MODE": "full"}},
-		"backfill-job": {"from": "2026-01-01", "to": "2026-01-07", "dry_run": true},
-		"start-chain":  {"kind": "repair", "jobs": []string{"reports/nightly"}, "dry_run": true},
-		"requeue-dead": {"job": "reports/nightly", "dry_run": true},
-		"discard-dead": {"job": "reports/nightly", "dry_run": true},
-		"create-token": {"name": "dashboard", "role": "viewer", "scope": object{"labels": object{"team": "data"}}},
+		"put-job":       exampleJob(),
+		"plan-jobs":     {"jobs": jobs, "hours": 48},
+		"apply-jobs":    {"jobs": jobs, "dry_run": true},
+		"run-job":       {"env": object{"MODE": "full"}},
+		"set-timer":     {"in": "30m"},
+		"change-timers": {"requests": []object{{"type": "set", "key": "order-17", "in": "30m"}, {"type": "cancel", "key": "order-16"}}},
+		"backfill-job":  {"from": "2026-01-01", "to": "2026-01-07", "dry_run": true},
+		"start-chain":   {"kind": "repair", "jobs": []string{"reports/nightly"}, "dry_run": true},
+		"requeue-dead":  {"job": "reports/nightly", "dry_run": true},
+		"discard-dead":  {"job": "reports/nightly", "dry_run": true},
+		"create-token":  {"name": "dashboard", "role": "viewer", "scope": object{"labels": object{"team": "data"}}},
 	}
 }
 

@@ -32,6 +32,9 @@ func needs() map[string]access.Role {
 		"test-target":  access.Operator,
 		"requeue-dead": access.Operator, "discard-dead": access.Operator,
 
+		"set-timer": access.Operator, "cancel-timer": access.Operator, "change-timers": access.Operator,
+		"get-timer": access.Viewer, "list-timers": access.Viewer,
+
 		"put-job": access.Editor, "delete-job": access.Editor, "apply-jobs": access.Editor,
 
 		"list-tokens": access.Admin, "create-token": access.Admin, "revoke-token": access.Admin,
@@ -64,7 +67,7 @@ func TestEachRoleOnEachRoute(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, json.Unmarshal(document, &doc))
 	wanted, seen := needs(), map[string]bool{}
-	fill := strings.NewReplacer("{job}", "absent", "{run}", "00000000", "{token}", "absent", "{target}", "absent", "{backfill}", "b", "{chain}", "backfill", "{step}", "pause")
+	fill := strings.NewReplacer("{job}", "absent", "{key}", "k", "{run}", "00000000", "{token}", "absent", "{target}", "absent", "{backfill}", "b", "{chain}", "backfill", "{step}", "pause")
 	for path, methods := range doc.Paths {
 		for method, op := range methods {
 			id, _ := op["operationId"].(string)
@@ -77,6 +80,11 @@ func TestEachRoleOnEachRoute(t *testing.T) {
 				at += "?from=2026-11-01T00:00:00Z&to=2026-11-02T00:00:00Z"
 			case "list-ledger":
 				at += "?since=2026-11-01T00:00:00Z"
+			}
+			for _, job := range []string{"absent", "other"} {
+				shop := access.Principal{Name: "shop", Role: access.Timers, Scope: access.Scope{Timers: []string{job}}}
+				got := w.ask(shop, strings.ToUpper(method), at, bodies()[id])
+				require.Equal(t, job == "absent" && strings.Contains(id, "timer"), got.status != http.StatusForbidden, "%s with the timers of %s", id, job)
 			}
 			for _, role := range append([]access.Role{""}, access.Roles()...) {
 				got := w.ask(as(role), strings.ToUpper(method), at, bodies()[id])

@@ -85,25 +85,27 @@ func variants(now time.Time) map[string][]string {
 		"GET /graph/{name...}": {"", "due=" + now.Add(-3*time.Hour).Format(time.RFC3339)},
 		"GET /api/v1/ledger":   {since, since + "&job={job}"}, "GET /api/v1/jobs/{job}/explain": {period},
 
-		"PUT /api/v1/jobs/{job}":            {definition},
-		"POST /api/v1/jobs/{job}/backfills": {bodies()["backfill-job"]},
-		"POST /api/v1/chains":               {`{"kind":"repair","jobs":["{job}"],"dry_run":true}`},
-		"POST /api/v1/plan":                 {`{"jobs":[` + definition + `],"prune":["a.yaml"],"hours":1}`},
-		"POST /api/v1/apply":                {`{"jobs":[` + definition + `],"dry_run":true}`},
-		"POST /api/v1/dead/requeue":         {`{"runs":["{run}"]}`, `{"reason":"a","dry_run":true}`},
-		"POST /api/v1/dead/discard":         {`{"runs":["{run}"]}`, `{"reason":"a","dry_run":true}`},
-		"POST /act":                         {"action=pause&job={job}", "action=delete&confirm=1&job={job}", "action=requeue&run={run}", "action=rerun-downstream&run={run}", "action=discard&letters=1", "action=pause&all=1"},
-		"GET /edit":                         {"", "copy={job}", "copy={job}&version=0123456789abcdef"},
-		"GET /edit/{name...}":               {"", "version=0123456789abcdef"},
-		"POST /edit/preview":                {"job={job}&" + text},
-		"POST /edit/{name...}":              {"seen=0123456789abcdef&" + text},
+		"PUT /api/v1/jobs/{job}":              {definition},
+		"POST /api/v1/jobs/{job}/backfills":   {bodies()["backfill-job"]},
+		"PUT /api/v1/jobs/{job}/timers/{key}": {`{"in":"1h"}`},
+		"POST /api/v1/jobs/{job}/timers":      {`{"requests":[{"type":"cancel","key":"k"}]}`},
+		"POST /api/v1/chains":                 {`{"kind":"repair","jobs":["{job}"],"dry_run":true}`},
+		"POST /api/v1/plan":                   {`{"jobs":[` + definition + `],"prune":["a.yaml"],"hours":1}`},
+		"POST /api/v1/apply":                  {`{"jobs":[` + definition + `],"dry_run":true}`},
+		"POST /api/v1/dead/requeue":           {`{"runs":["{run}"]}`, `{"reason":"a","dry_run":true}`},
+		"POST /api/v1/dead/discard":           {`{"runs":["{run}"]}`, `{"reason":"a","dry_run":true}`},
+		"POST /act":                           {"action=pause&job={job}", "action=delete&confirm=1&job={job}", "action=requeue&run={run}", "action=rerun-downstream&run={run}", "action=discard&letters=1", "action=pause&all=1"},
+		"GET /edit":                           {"", "copy={job}", "copy={job}&version=0123456789abcdef"},
+		"GET /edit/{name...}":                 {"", "version=0123456789abcdef"},
+		"POST /edit/preview":                  {"job={job}&" + text},
+		"POST /edit/{name...}":                {"seen=0123456789abcdef&" + text},
 	}
 }
 
 // probes returns the requests for all routes. Changes only name what is hidden.
 func (w *world) probes(now time.Time, hidden []run.ID) []probe {
 	fill := strings.NewReplacer("{name...}", "{job}", "{id}", "{run}", "{$}", "", "{backfill}", "b", "{chain}", "backfill", "{step}", "pause",
-		"{token}", "t", "{target}", "t", "{hash}/{name}", "h/n")
+		"{key}", "k", "{token}", "t", "{target}", "t", "{hash}/{name}", "h/n")
 	listed := variants(now)
 	var all []probe
 	for _, route := range w.routes() {

@@ -342,3 +342,14 @@ func TestManyTopicsShareThePool(t *testing.T) {
 		return len(w.e.queues) == 0
 	}, time.Minute, time.Millisecond)
 }
+
+func TestTimerGivesWhatTheJobLeavesOut(t *testing.T) {
+	a := executor.Attempt{Identity: executor.Identity{Job: "expire", Due: time.Unix(0, 0)}}
+	a.Kafka, a.TimerKey, a.ParamValues = &job.Message{}, `a"b`, map[string]string{"reason": "late"}
+	require.Empty(t, newRecord(&a, 1).Value, "run --at changes no message")
+	a.Timers = &job.Timers{}
+	require.Equal(t, `a"b`, string(newRecord(&a, 1).Key))
+	require.JSONEq(t, `{"job":"expire","key":"a\"b","due":"1970-01-01T00:00:00Z","params":{"reason":"late"}}`, string(newRecord(&a, 1).Value))
+	a.Kafka = &job.Message{Key: "k", Value: "v"}
+	require.Equal(t, "kv", string(newRecord(&a, 1).Key)+string(newRecord(&a, 1).Value))
+}

@@ -1,0 +1,69 @@
+package admin_test
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/shard"
+	"github.com/belfry-cron/belfry/internal/core/timer"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka"
+)
+
+// withTimers gives the job expire five overdue timers, of which <b>4 is the earliest, and one of before its deletion.
+func (b *backends) withTimers() {
+	j := job.Job{Name: "expire", Cluster: "east", Action: job.Action{Command: []string{"true"}, Timers: &job.Timers{}}}.WithDefaults()
+	b.define(j)
+	value, err := topic.EncodeState(shard.JobState{Job: j.Name, Through: b.now, Timers: &shard.TimerState{Pending: 5, Next: b.ago(14), Epoch: 1}})
+	b.put(b.kafka.Names.State(), j.Name, value, err)
+	_, err = kafka.NewAdmin(b.kafka.Client, b.kafka.Names).EnsureTopics(b.t.Context(), nil, 0, kafka.EnsureOptions{Timers: true})
+	require.NoError(b.t, err)
+	for i, epoch := range []int64{1, 1, 1, 1, 1, 0} {
+		var one timer.Timer
+		one.Apply(&run.TimerRequest{Type: run.TimerSet, At: b.ago(10 + i)}, b.ago(60))
+		require.NoError(b.t, b.kafka.Client.ProduceSync(b.t.Context(), &kgo.Record{
+			Topic: b.kafka.Names.TimerState(), Partition: topic.Partition(j.Name, b.kafka.Shards), Key: fmt.Append(nil, "expire <b>", i), Value: one.Encode(epoch),
+		}).FirstErr())
+	}
+	b.readers()
+}
+
+func TestTimersComeInPages(t *testing.T) {
+	eachBackend(t, func(t *testing.T, b *backends, from admin.Inspector, _ admin.Writer) {
+		b.withTimers()
+		f, keys := admin.TimerFilter{Job: "expire", Limit: 2}, ""
+		for range 3 {
+			list, err := from.Timers(t.Context(), f)
+			require.NoError(t, err)
+			require.Equal(t, 5, list.Total)
+			for _, one := range list.Timers {
+				keys += one.Key
+			}
+			f.After = list.Next
+		}
+		require.Equal(t, "<b>4<b>3<b>2<b>1<b>0", keys+f.After)
+		_, err := admin.FindTimer(t.Context(), from, "expire", "<b>")
+		require.ErrorAs(t, err, new(*admin.NoTimerError))
+	})
+}
+
+func TestOverdueTimersMakeTheirJobLate(t *testing.T) {
+	b := newBackends(t)
+	b.withTimers()
+	require.Equal(t, []admin.JobTrouble{{Job: "expire", Condition: admin.ConditionLate, Why: "a timer is due and has not fired"}},
+		answer(b, func(from admin.Reader) ([]admin.JobTrouble, error) {
+			s, err := from.Status(t.Context())
+			return s.Jobs, err
+		}))
+	for path, text := range map[string]string{"/jobs/expire": "5 pending", "/timers/expire": "&lt;b&gt;4", "/timers/expire?exact=1&key=%3Cb%3E2": "1 of 1"} {
+		_, page := b.send(http.MethodGet, path, "")
+		require.Contains(t, page, text, path)
+	}
+}

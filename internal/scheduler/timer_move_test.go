@@ -1,0 +1,48 @@
+package scheduler_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/belfry-cron/belfry/internal/core/timer"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/scheduler"
+)
+
+func TestCopyTimersTakesUnappliedRequestsAlong(t *testing.T) {
+	broker, err := kfake.NewCluster(kfake.NumBrokers(1))
+	require.NoError(t, err)
+	defer broker.Close()
+	o, from, to := kafka.Options{Brokers: broker.ListenAddrs()}, topic.Names{Prefix: "from."}, topic.Names{Prefix: "to."}
+	cl, err := o.Client()
+	require.NoError(t, err)
+	defer cl.Close()
+	for _, names := range []topic.Names{from, to} {
+		_, err := kafka.NewAdmin(cl, names).EnsureTopics(t.Context(), nil, 1, kafka.EnsureOptions{Timers: true})
+		require.NoError(t, err)
+	}
+	const request = `{"job":"a","type":"cancel","key":"k"}`
+	for _, r := range [][3]string{
+		{from.Timers(), "applied", request},
+		{from.Timers(), "unapplied", request},
+		{from.TimerState(), timer.CursorKey, `{"v":1,"cursor":{"0":{"from":0,"commit":0,"offset":1}}}`},
+		{from.TimerState(), "a k", "timer"},
+		{to.TimerState(), "a stale", "timer"},
+	} {
+		require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: r[0], Key: []byte(r[1]), Value: []byte(r[2])}).FirstErr())
+	}
+	require.NoError(t, scheduler.CopyTimers(t.Context(), o, from, scheduler.ImportOptions{Kafka: o, Names: to, Shards: 1}))
+	var got []string
+	for _, name := range []string{to.TimerState(), to.Timers()} {
+		require.NoError(t, kafka.ReadAll(t.Context(), o, name, nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+			got = append(got, fmt.Sprintf("%s=%s", r.Key, r.Value))
+			return nil
+		}))
+	}
+	require.Equal(t, []string{"a stale=timer", "a stale=", "a k=timer", "unapplied=" + request}, got)
+}

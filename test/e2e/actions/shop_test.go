@@ -1,0 +1,76 @@
+package actions
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/broker"
+	"github.com/belfry-cron/belfry/test/harness/repo"
+	"github.com/belfry-cron/belfry/test/harness/site"
+)
+
+// TestShopExpiresOrders runs the example of the Go client, and kills `belfry up` while its timers are pending.
+func TestShopExpiresOrders(t *testing.T) {
+	free := func() string { return fmt.Sprint("127.0.0.1:", site.FreePort(t)) }
+	dir, listen, server, shop, example := t.TempDir(), free(), free(), free(), repo.Path(t, "client/examples/orders")
+	data, program := filepath.Join(dir, "data"), filepath.Join(dir, "orders")
+	out, err := exec.CommandContext(t.Context(), "go", "build", "-C", example, "-o", program).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	jobs, err := os.ReadFile(filepath.Join(example, "jobs.yaml"))
+	require.NoError(t, err)
+	w := newWorld(t, dir, kafka.Options{
+		Brokers: []string{listen}, SASL: kafka.SASL{Mechanism: broker.Mechanism, User: broker.User, PasswordFile: broker.SecretIn(data)},
+	}, 0, 0)
+	w.Env = append(w.Env, "BELFRY_SECRET_SHOP=whsec_c2hvcC1zZWNyZXQ=")
+	up := func() *site.Process {
+		p, err := w.Up("--dir", data, "--listen", listen, "--http", server)
+		require.NoError(t, err)
+		w.awaitAnswer(http.MethodGet, server+"/readyz", `"ready":true`)
+		return p
+	}
+	first := up()
+	require.NoError(t, w.Apply(t.Context(), "jobs.yaml", strings.ReplaceAll(string(jobs), "127.0.0.1:8080", shop)))
+	w.belfry("pause", "expire") // so that paying is in time on any machine
+	token, err := w.Run(t.Context(), "token", "create", "shop", "--timers", "expire")
+	require.NoError(t, err)
+	cmd := exec.CommandContext(t.Context(), program, "-listen", shop, "-belfry", "http://"+server, "-pay-within", "3s")
+	cmd.Env = append([]string{"SHOP_TOKEN=" + strings.Fields(token)[0]}, w.Env...)
+	require.NoError(t, cmd.Start())
+	t.Cleanup(func() { _ = cmd.Wait() }) // it is killed
+
+	w.awaitAnswer(http.MethodPut, shop+"/orders/17", "open")
+	w.awaitAnswer(http.MethodPut, shop+"/orders/18", "open")
+	w.awaitAnswer(http.MethodPost, shop+"/orders/17/pay", "paid")
+	first.Kill()
+	up()
+	w.belfry("resume", "expire")
+	w.awaitAnswer(http.MethodGet, shop+"/orders/18", "expired")
+	w.awaitAnswer(http.MethodPost, shop+"/orders/18/pay", "the order has expired")
+	story, err := w.Run(t.Context(), "timer", "show", "expire", "17")
+	require.NoError(t, err)
+	require.Contains(t, story, "of expire: cancelled")
+}
+
+// awaitAnswer repeats a request until its answer contains a text.
+func (w *world) awaitAnswer(method, address, text string) {
+	site.Await(w.t, patience, text+" from "+address, func() bool {
+		r, err := http.NewRequestWithContext(w.t.Context(), method, "http://"+address, nil)
+		require.NoError(w.t, err)
+		answer, err := new(http.Client).Do(r)
+		if err != nil {
+			return false
+		}
+		defer func() { _ = answer.Body.Close() }()
+		body, _ := io.ReadAll(answer.Body)
+		return strings.Contains(string(body), text)
+	})
+}
