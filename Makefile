@@ -89,15 +89,17 @@ LONG_TESTS     := ^Test(GuestIsUpToDate|ItemsAreAsTheWholeFile|MutatedFiles|TwoH
 LONG_TESTS_IN  := ./internal/worker/executor/microvm ./internal/core/job ./internal/server/history
 QUICK = $(filter-out $(patsubst .%,$(shell $(GO) list -m)%,$(LONG_WAITING) $(LONG_TIMED) $(LONG_COMPUTING) $(VIRTUAL) $(UNCACHED)),$(shell $(GO) list -e ./...))
 
-.PHONY: test quick-real quick-uncached quick-virtual
+.PHONY: test quick-real quick-uncached quick-virtual quick-client
 test: build ## Run the quick tests; they only need Go.
-	@$(MAKE) --no-print-directory -k -j2 quick-real quick-uncached quick-virtual
+	@$(MAKE) --no-print-directory -k -j2 quick-real quick-uncached quick-virtual quick-client
 quick-real:
 	@$(WITH_BINARY) $(CACHED) -skip '$(LONG_TESTS)' $(QUICK)
 quick-uncached:
 	@$(WITH_BINARY) $(GOTEST) -p 2 $(UNCACHED)
 quick-virtual:
 	@$(CACHED) -p 2 -tags synctests -skip '$(LONG_VIRTUAL)' $(VIRTUAL)
+quick-client:
+	@cd client && $(WITH_BINARY) $(CACHED) ./...
 
 # Tests that only compute get the time that the others leave.
 .PHONY: test-long long-waiting long-simulated long-virtual
@@ -298,9 +300,9 @@ test-actions: build ## Count the messages and calls of 10,000 due times on real 
 	$(WITH_BINARY) BELFRY_TEST_ACTIONS=$(firstword $(KAFKAS)) $(GO) test -count=1 -v -run OnRealKafka ./test/e2e/actions/
 
 .PHONY: test-clients
-test-clients: build ## Read jobs' messages from `belfry up` with librdkafka, kafka-python and KafkaJS (apt: kcat python3-venv npm).
+test-clients: build ## Read jobs' messages with librdkafka, kafka-python and KafkaJS, and set timers with Java's client and librdkafka (apt: kcat python3-venv npm default-jdk-headless maven).
 	python3 -m venv bin/clients
-	bin/clients/bin/pip install --quiet kafka-python==3.0.13
+	bin/clients/bin/pip install --quiet kafka-python==3.0.13 confluent-kafka==2.16.2
 	npm install --silent --ignore-scripts --prefix bin/clients kafkajs@2.2.4
 	$(WITH_BINARY) BELFRY_TEST_CLIENTS=$(CURDIR)/bin/clients $(GOTEST) -v ./test/e2e/clients/
 
@@ -347,9 +349,12 @@ screenshots: ## Update the pictures of docs/web.md (apt: chromium).
 
 ##@ Check
 
+# The Go modules that lint and tidy-check cover.
+MODULES := . client test/bench/river
+
 .PHONY: lint
 lint: bin/golangci-lint-$(GOLANGCI) ## Run golangci-lint, and check the GitHub workflows.
-	$< run ./...
+	for module in $(MODULES); do (cd $$module && "$(CURDIR)/$<" run ./...); done
 	$(GO) run github.com/rhysd/actionlint/cmd/actionlint@$(ACTIONLINT)
 
 # Built from source, so that the checksums of the module proxy protect it. This
@@ -364,8 +369,7 @@ fmt: bin/golangci-lint-$(GOLANGCI) ## Format all Go files (gofumpt, goimports).
 
 .PHONY: tidy-check
 tidy-check: ## Fail if go.mod or go.sum is not tidy, or a module was modified.
-	$(GO) mod tidy -diff
-	$(GO) mod verify
+	for module in $(MODULES); do $(GO) -C $$module mod tidy -diff; $(GO) -C $$module mod verify; done
 
 ##@ Try it
 
@@ -514,6 +518,10 @@ bench-containers: ## Compare a run in a container with docker run; needs what te
 .PHONY: bench-schedule
 bench-schedule: ## Compare the speed of schedules with other Go libraries.
 	$(GO) -C test/bench/schedule run .
+
+.PHONY: bench-river
+bench-river: ## Measure river's scheduled jobs on a temporary PostgreSQL, to compare with timers; RIVER="-pending 5000000" (apt: postgresql).
+	$(GO) -C test/bench/river run . $(RIVER)
 
 # The number of runs for bench-history. Ten million take ten minutes to create;
 # BELFRY_BENCH_HISTORY names a folder in which to keep them.

@@ -2,7 +2,7 @@
 version: 2
 updates:
   - package-ecosystem: gomod
-    directories: [/, /test/bench/schedule]
+    directories: [/, /test/bench/river, /test/bench/schedule]
     schedule: {interval: weekly}
     groups: {go: {patterns: ["*"]}}
     # The embedded broker sets kfake's unexported fields. CONTRIBUTING.md says how to update it.
