@@ -54,6 +54,7 @@ func TestClientsSetTimers(t *testing.T) {
 	require.Len(t, used, 3)
 	s.leaveOpen(producers[0], producers[1])
 	s.leaveOpen(producers[1], producers[0])
+	s.cancel(producers)
 }
 
 // shop is an installation on real Kafka whose jobs send the keys of their timers to the topic expired.
