@@ -352,6 +352,13 @@ linters:
         text: encoding/json
         path: (^|/)test/|_test\.go$|tools/(contract|dashboards|promises)/|internal/(kafka/broker|worker/image|worker/executor/microvm)/ # these do not read records of Belfry
 
+      # The client needs only the standard library, and its examples are programs of their own.
+      - linters: [depguard]
+        text: import '(encoding/json|log)'
+        path: ^client/
+      - linters: [forbidigo]
+        path: ^client/examples/
+
       # The init process of a virtual machine uses the console and the kernel's
       # command line, and has to poll for devices.
       - linters: [forbidigo]

@@ -11,7 +11,7 @@ import (
 	"github.com/belfry-cron/belfry/client"
 )
 
-func Example() {
+func Example() { //nolint:testableexamples // it needs a server; examples/orders is tested with one
 	ctx, belfry := context.Background(), &client.Client{URL: os.Getenv("BELFRY_SERVER"), Token: os.Getenv("BELFRY_TOKEN")}
 	if err := belfry.SetTimer(ctx, "expire", "order-17", time.Now().Add(30*time.Minute), nil); err != nil {
 		log.Fatal(err)

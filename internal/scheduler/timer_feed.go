@@ -195,7 +195,7 @@ func (f *timerFeed) own(records []*kgo.Record) (own []*timer.Record, requests bo
 
 // timerRecord decodes a record of the timers topic. by is the writer of its dead letter.
 func timerRecord(r *kgo.Record, by string) *timer.Record {
-	next := &timer.Record{Partition: r.Partition, Offset: r.Offset, Producer: r.ProducerID}
+	next := &timer.Record{Partition: r.Partition, Offset: r.Offset, Producer: r.ProducerID, Timestamp: r.Timestamp.UnixMilli()}
 	if r.Attrs.IsControl() {
 		if next.Kind = timer.Abort; kafka.IsCommitMarker(r) {
 			next.Kind = timer.Commit

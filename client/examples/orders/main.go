@@ -3,9 +3,9 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"flag"
-	"fmt"
 	"log"
 	"net/http"
 	"os"
@@ -56,7 +56,7 @@ func (s *shop) expire(_ context.Context, f client.Firing) error {
 
 func (s *shop) show(w http.ResponseWriter, r *http.Request) {
 	if state, ok := s.orders.Load(r.PathValue("id")); ok {
-		_, _ = fmt.Fprintln(w, state)
+		_ = json.NewEncoder(w).Encode(state)
 	} else {
 		http.NotFound(w, r)
 	}

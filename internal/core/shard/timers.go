@@ -210,7 +210,7 @@ func (s *Shard) handleTimer(r *timer.Record, command bool, now time.Time) {
 	const longest = 300 // characters of a reason
 	answer := timer.Answer{Result: timer.Invalid, Why: r.Letter.Reason}
 	if answer.Why == "" {
-		answer = s.applyTimer(&r.Request, command, now)
+		answer = s.applyTimer(&r.Request, s.timers.inbox.OriginOf(r), command, now)
 	}
 	if answer.Why != "" {
 		answer.Why = fmt.Sprintf("%.*s", longest, answer.Why)
@@ -224,7 +224,7 @@ func (s *Shard) handleTimer(r *timer.Record, command bool, now time.Time) {
 	s.out.TimerResults = append(s.out.TimerResults, answer.Result)
 }
 
-func (s *Shard) applyTimer(r *run.TimerRequest, command bool, now time.Time) timer.Answer {
+func (s *Shard) applyTimer(r *run.TimerRequest, from timer.Origin, command bool, now time.Time) timer.Answer {
 	j := s.job(r.Job)
 	if why := s.whyNoTimer(j, r, command, now); why != "" {
 		return timer.Answer{Result: timer.Invalid, Why: why}
@@ -232,7 +232,7 @@ func (s *Shard) applyTimer(r *run.TimerRequest, command bool, now time.Time) tim
 	s.openTimers(j)
 	table := s.tableOf(j)
 	t := table.Get(r.Key)
-	result, changed := t.Apply(r, now)
+	result, changed := t.ApplyFrom(from, r, now)
 	switch {
 	case result == timer.Set && table.Pending() >= j.def.Timers.Limit():
 		return timer.Answer{Result: timer.Full, Why: fmt.Sprintf("%s has its maximum of %d pending timers; raise timers.max_pending", j.name, j.def.Timers.Limit())}

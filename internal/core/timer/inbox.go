@@ -30,6 +30,7 @@ type Record struct {
 	Partition int32
 	Offset    int64
 	Producer  int64
+	Timestamp int64 // in milliseconds
 
 	Request run.TimerRequest
 	// Letter is what is written if the request is refused. It has a reason if the record is no request.
@@ -158,6 +159,14 @@ func (in *Inbox) Pop() *Record {
 	in.ready[0], in.ready = nil, in.ready[1:]
 	in.cursor[r.Partition] = Position{From: in.cursor[r.Partition].From, Commit: r.committed, Offset: r.Offset + 1}
 	return r
+}
+
+// OriginOf returns what orders r among the requests of other partitions.
+func (in *Inbox) OriginOf(r *Record) Origin {
+	if len(in.cursor) <= 1 {
+		return Origin{}
+	}
+	return Origin{r.Partition, r.Timestamp}
 }
 
 // OpenSince returns since when an open transaction has had a request for a timer, and false if none has.

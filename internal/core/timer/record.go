@@ -14,7 +14,7 @@ import (
 // A timer has the same form in memory as in its record, so that millions of them are small and quick to
 // load. The form is a series of varints, and of texts behind their lengths:
 //
-//	version epoch  parameters (name value)…  changes (result time at-time request run)…
+//	version epoch partition timestamp  parameters (name value)…  changes (result time at-time request run)…
 
 const recordVersion = 1
 
@@ -58,6 +58,8 @@ func (t *Timer) Encode(epoch int64) []byte {
 	text := func(s string) { number(int64(len(s))); b = append(b, s...) }
 	number(recordVersion)
 	number(epoch)
+	number(int64(t.origin.Partition))
+	number(t.origin.Timestamp)
 	number(int64(len(t.Params)))
 	for _, name := range slices.Sorted(maps.Keys(t.Params)) {
 		text(name)
@@ -83,6 +85,7 @@ func decode(key, value string, withParams bool) (t Timer, epoch int64, err error
 		return t, 0, ErrVersion
 	}
 	t.Key, epoch = key, d.number()
+	t.origin = Origin{int32(d.number()), d.number()}
 	for range d.upTo(run.MaxTimerParams) {
 		if name, text := d.text(), d.text(); withParams {
 			if t.Params == nil {

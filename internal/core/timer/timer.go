@@ -28,7 +28,7 @@ const (
 	Fired     Result = "fired"
 	TooLate   Result = "too_late" // a cancel came after it had fired
 
-	Repeated Result = "repeated"  // the same request had come before
+	Repeated Result = "repeated"  // the same request, or a later one, had come before
 	NotFound Result = "not_found" // a cancel names a key that the job does not have, or has forgotten
 	Full     Result = "full"      // the job or its shard has no room for another timer
 	Invalid  Result = "invalid"
@@ -54,6 +54,14 @@ type Timer struct {
 	Params map[string]string
 	// Story has its latest changes, oldest first.
 	Story []Change
+	// origin is that of the latest request.
+	origin Origin
+}
+
+// Origin orders the requests for a key if the timers topic has several partitions. Otherwise it is zero.
+type Origin struct {
+	Partition int32
+	Timestamp int64 // of the record, in milliseconds
 }
 
 // Change is one step in the story of a timer.
@@ -93,6 +101,22 @@ func (t *Timer) State() State {
 func (t *Timer) Due() time.Time {
 	last := t.Last()
 	return slices.MaxFunc([]time.Time{last.At, last.Time}, time.Time.Compare)
+}
+
+// ApplyFrom is like Apply, but lets a request give way to a later one that was read first from another
+// partition. For that, it also remembers the cancel of an unknown key.
+func (t *Timer) ApplyFrom(from Origin, r *run.TimerRequest, now time.Time) (result Result, changed bool) {
+	switch {
+	case from == Origin{}:
+		return t.Apply(r, now)
+	case from.Partition != t.origin.Partition && from.Timestamp < t.origin.Timestamp:
+		return Repeated, false
+	}
+	t.origin = Origin{from.Partition, min(from.Timestamp, now.UnixMilli())} // or a wrong clock would shut later requests out
+	if result, _ = t.Apply(r, now); result == NotFound {
+		t.add(Change{Result: Cancelled, At: roundUp(now)}, now)
+	}
+	return result, true
 }
 
 // Apply carries out a valid request. It reports whether that has changed t.

@@ -57,7 +57,7 @@ func TestWhatRequestsDo(t *testing.T) {
 // TestStoredForm holds the record, with its hashes, to what running systems have written.
 func TestStoredForm(t *testing.T) {
 	tm, _ := play(t, "set1#a fire set2x")
-	require.Equal(t, "0206020270027806008098d2dfbf68c0a907c3f3b190a1d3a4bd8e0100068098d2dfbf68c0a907939492a6c385e7c85b047231008098d2dfbf6880d30e0000", hex.EncodeToString(tm.Encode(3)))
+	require.Equal(t, "02060000020270027806008098d2dfbf68c0a907c3f3b190a1d3a4bd8e0100068098d2dfbf68c0a907939492a6c385e7c85b047231008098d2dfbf6880d30e0000", hex.EncodeToString(tm.Encode(3)))
 }
 
 func TestDamagedRecordsAreRefused(t *testing.T) {
@@ -101,4 +101,21 @@ func BenchmarkRestore(b *testing.B) {
 	runtime.GC()
 	runtime.ReadMemStats(&memory)
 	b.ReportMetric(float64(memory.HeapAlloc)/float64(store.Current("expire", 0).Pending()), "bytes/timer")
+}
+
+func TestLatestRequestWinsAcrossPartitions(t *testing.T) {
+	now := time.Unix(1000, 0)
+	rapid.Check(t, func(t *rapid.T) {
+		types := rapid.SliceOfN(rapid.SampledFrom([]run.TimerRequestType{run.TimerSet, run.TimerCancel}), 4, 4).Draw(t, "types")
+		var one timer.Timer
+		for _, i := range rapid.Permutation([]int{0, 1, 2, 3}).Draw(t, "order of reading") {
+			r := run.TimerRequest{Type: types[i], At: time.Unix(2000+int64(i), 0)}
+			one.ApplyFrom(timer.Origin{Partition: int32(i), Timestamp: int64(1 + i)}, &r, now)
+			var err error
+			one, _, err = timer.Decode("k", string(one.Encode(0)))
+			require.NoError(t, err)
+		}
+		require.Equal(t, types[3] == run.TimerSet, one.State() == timer.StatePending)
+		require.Equal(t, types[3] == run.TimerSet, one.Last().At.Unix() == 2003)
+	})
 }

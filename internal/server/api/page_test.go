@@ -57,7 +57,7 @@ func TestExampleBodiesAreAccepted(t *testing.T) {
 				require.False(t, op.RequestBody.Required, "%s %s needs an example", method, path)
 				continue
 			}
-			got := w.ask(as(access.Admin), strings.ToUpper(method), "/api/v1"+strings.Replace(path, "{job}", "reports%2Fnightly", 1), string(body), "If-Match: *")
+			got := w.ask(as(access.Admin), strings.ToUpper(method), "/api/v1"+strings.NewReplacer("{job}", "reports%2Fnightly", "{key}", "k").Replace(path), string(body), "If-Match: *")
 			require.Less(t, got.status, http.StatusMultipleChoices, "%s %s: %s", method, path, got.body)
 			sent++
 		}
