@@ -276,6 +276,8 @@ func words(v *admin.Verdict, x *admin.Explained, zone *time.Location) (became, b
 			return became, "it ends with the last of its hosts: " + ledger.HostList(v.Entry.Run.Hosts)
 		case because != "":
 			return became, because
+		case v.Entry.Run.TimerKey != "" && v.Entry.Run.Trigger == run.TriggerManual:
+			return became, fmt.Sprintf("the timer %q fired", v.Entry.Run.TimerKey)
 		}
 		return became, map[run.Trigger]string{
 			run.TriggerCatchUp: "caught up later, because no scheduler was running at that time",

@@ -27,7 +27,8 @@ func (c *pauseCmd) Run(ctx context.Context, s *session) error {
 			reason = j.Pause.Reason
 		}
 		sent, err := k.Pause(ctx, name, reason)
-		r := jobResult{Result: "paused", Stopped: sent.Stopped, text: name + " is paused"}
+		s.noteAll(sent.Warnings)
+		r := jobResult{Result: "paused", Stopped: sent.Stopped, Warnings: sent.Warnings, text: name + " is paused"}
 		switch {
 		case c.single():
 			r.text += fmt.Sprintf("; \"belfry resume %s\" resumes it", name)

@@ -181,6 +181,9 @@ func (r *shardReset) unfinished(ctx context.Context) ([]run.Event, error) {
 		case final, ev.Type == run.EventSkipped:
 			delete(open, string(ev.Run))
 		case ev.Type == run.EventEnqueued, ev.Type == run.EventDeferred, ev.Type == run.EventRetrying:
+			if first := open[string(ev.Run)]; first.TimerKey != "" {
+				ev.TimerKey, ev.Params = first.TimerKey, first.Params
+			}
 			open[string(ev.Run)] = ev
 		case ev.Type != run.EventBackfill || ev.Progress == nil:
 		case ev.Progress.Phase == run.PhaseDone, ev.Progress.Phase == run.PhaseCancelled:
@@ -213,6 +216,16 @@ func (r *shardReset) endUnfinished(ctx context.Context) error {
 			r.report.Backfills++
 		case last.Parent != "": // the report names its parent
 			ev.State = run.StateCancelled
+		case last.TimerKey != "" && r.Cause != Moved: // no backfill could make up for it
+			ev.State, ev.Reason = run.StateDead, run.ReasonMayHaveFired
+			letter, err := topic.EncodeDeadLetter(run.DeadLetter{At: ev.At, By: ev.By, Reason: ev.Reason, Run: &run.Run{
+				ID: ev.Run, Job: ev.Job, Cluster: ev.Cluster, Due: ev.Due, NotBefore: ev.Due, Attempt: max(ev.Attempt, 1), Fence: ev.Fence,
+				Trigger: ev.Trigger, Shard: r.shard, Values: run.Values{TimerKey: last.TimerKey, ParamValues: last.Params},
+			}})
+			if err != nil {
+				return err
+			}
+			records = append(records, &kgo.Record{Topic: r.Names.DeadOf(ev.Cluster), Key: []byte(ev.Run), Value: letter})
 		case last.Trigger == run.TriggerSchedule && last.Due.After(r.Now):
 			// It was staged ahead and cannot have run. Only after this end is a due time decided again.
 			ev.State, ev.Reason = run.StateSkipped, run.ReasonEdited

@@ -26,7 +26,7 @@ func (p *users) beginTimers() {
 	w := p.w
 	for _, j := range []job.Job{
 		{Name: "expire", Action: job.Action{Kafka: &job.Message{Topic: "expired"}}},
-		{Name: "remind", Action: job.Action{Command: []string{"true"}}, Overlap: pick(w, job.OverlapAllow, job.OverlapSkip, job.OverlapReplace)},
+		{Name: "remind", Schedule: pick(w, "", "* * * * *"), Action: job.Action{Command: []string{"true"}}, Overlap: pick(w, job.OverlapAllow, job.OverlapSkip, job.OverlapReplace)},
 	} {
 		j.Cluster, j.Timers, j.Params = w.clusters()[0], &job.Timers{}, job.Params{check.TimerParam: {}}
 		p.jobs[j.Name] = j.WithDefaults()
@@ -74,11 +74,12 @@ func (p *users) sendTimer(r run.TimerRequest, done func()) {
 		return
 	}
 	txn, end := w.transactional(fmt.Sprint("application.", w.serial()), 2*time.Minute), w.rng.IntN(10)
-	txn.write(nil, txn.epoch, []batchOf{{log, []record{{value: r}}}}, func(err error) {
+	epoch := txn.epoch // a timeout raises it
+	txn.write(nil, epoch, []batchOf{{log, []record{{value: r}}}}, func(err error) {
 		if err != nil || end == 0 {
 			return // it is left open
 		}
-		txn.end(txn.epoch, end > 2, func(err error) {
+		txn.end(epoch, end > 2, func(err error) {
 			if err == nil && end > 2 {
 				acknowledged()
 			}

@@ -137,6 +137,9 @@ func (s *writer) send(ctx context.Context, q draft) (admin.Receipt, error) {
 	if err != nil {
 		return admin.Receipt{}, err
 	}
+	if r.Type == run.RequestPause && j.Timers != nil {
+		warnings = s.firedTimers(ctx, r.Job)
+	}
 	sent.Stopped, sent.Warnings = stopped, append(warnings, s.stranded(ctx, r)...)
 	return sent, nil
 }

@@ -114,7 +114,7 @@ func (s *Mutator) originalRequest(ctx context.Context, q *draft, current *job.Jo
 	if q.dead != nil && hasNoRequest(q.dead.Trigger) && !current.Waits() {
 		return run.Request{Params: q.dead.ParamValues}, nil
 	}
-	if q.dead != nil && q.dead.FromTimer() {
+	if q.dead != nil && q.dead.TimerKey != "" && q.dead.Trigger == run.TriggerManual {
 		return run.Request{Params: q.dead.ParamValues, TimerKey: q.dead.TimerKey}, nil
 	}
 	ref := admin.RunRef{ID: r.Run, Job: r.Job, Due: r.Due}

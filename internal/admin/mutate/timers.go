@@ -159,5 +159,20 @@ func (s *writer) triggerAt(ctx context.Context, name string, o *admin.RunOptions
 	if results[0].Why != "" {
 		return admin.Receipt{}, invalid("", "", results[0].Why, "")
 	}
-	return admin.Receipt{Job: name, Request: id, Again: results[0].Result == timer.Repeated, Timer: &results[0]}, nil
+	sent := admin.Receipt{Job: name, Request: id, Again: results[0].Result == timer.Repeated, Timer: &results[0]}
+	if s.now().Sub(o.At) > time.Minute && !sent.Again {
+		sent.Warnings = []string{"that time has passed, so " + name + " runs now"}
+	}
+	return sent, nil
+}
+
+// firedTimers warns of the runs that a pause does not stop, if it can tell.
+func (s *Mutator) firedTimers(ctx context.Context, name string) []string {
+	ctx, cancel := context.WithTimeout(ctx, countWait)
+	defer cancel()
+	states, _ := s.topics.States(ctx, name)
+	if n := new(states.Jobs[name]).UnstartedTimers(); n > 0 {
+		return []string{fmt.Sprintf("%d of the timers of %s have fired already, and their runs will still start", n, name)}
+	}
+	return nil
 }

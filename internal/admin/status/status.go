@@ -78,6 +78,8 @@ func troubleOf(ctx context.Context, from admin.Reader, j *admin.JobState, c admi
 	case admin.ConditionLate:
 		if t.Why = "no scheduler has decided a due time"; j.Next.IsZero() {
 			t.Why = "a timer is due and has not fired"
+		} else if j.Job.Job.Timers != nil {
+			t.Why = "a timer has not fired, or " + t.Why
 		}
 		t.Why = cmp.Or(j.Wait.String(), t.Why)
 	case admin.ConditionFailing:

@@ -109,6 +109,12 @@ func (c *Compiler) DueTimes(j *Job) (*schedule.Schedule, *Exclusions, error) {
 	return s, above, nil
 }
 
+// Blackouts returns those of a valid job in its own zone. It is for jobs without due times, whose timers obey them.
+func (c *Compiler) Blackouts(j *Job) *Exclusions {
+	x, _ := c.exclusions(&Job{Blackouts: j.Blackouts}, c.checker.zone(j.Timezone).location) // only an invalid job has an error
+	return x
+}
+
 // exclusions returns the job's own exclusions in a zone. It does not change j.
 func (c *Compiler) exclusions(j *Job, zone *time.Location) (*Exclusions, error) {
 	return c.checker.calendars.Exclusions(&Job{OnlyOn: j.OnlyOn, ExceptOn: j.ExceptOn, Blackouts: j.Blackouts}, zone)

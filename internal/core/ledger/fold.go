@@ -101,6 +101,9 @@ func (r *Run) enqueued(e *run.Event) {
 		Number: e.Attempt, Fence: e.Fence, State: run.StateQueued,
 		EnqueuedAt: e.At, NotBefore: r.NotBefore,
 	}
+	if e.TimerKey != "" && e.Trigger == run.TriggerManual && e.Attempt == 1 { // its lateness includes the wait of the timer
+		a.NotBefore = e.Due
+	}
 	if len(e.Hosts) > 0 {
 		r.Hosts, r.HostResults, r.State, a.State, a.StartedAt = e.Hosts, nil, run.StateStarted, run.StateStarted, e.At
 	}

@@ -30,12 +30,12 @@ func (s *Shard) admit(j *shardJob, d Deferred, now time.Time) {
 		return
 	}
 	policy := j.def.Overlap
-	if d.Trigger == run.TriggerRequeue { // somebody wants it to run: it waits, and ends no other run
+	if d.Trigger == run.TriggerRequeue || deferredTimer(d) { // somebody wants it to run: it waits, and ends no other run
 		policy = job.OverlapQueue
 	}
 	switch policy {
 	case job.OverlapSkip:
-		if room {
+		if room || len(j.st.Deferred) == 0 && busy-j.count(j.st.byTimer) < j.def.AtOnce() { // a timer costs no due time
 			s.deferRun(j, d, run.ReasonOverlap, now)
 			return
 		}

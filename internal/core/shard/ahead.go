@@ -101,11 +101,11 @@ func (j *shardJob) count(fits func(*Active) bool) int {
 
 // waitsFor reports whether a, which yields, waits for the other runs even after
 // its due time. It does so with overlap queue and allow, if all other runs were
-// cancelled to make room for it, or if they belong to a backfill.
+// cancelled to make room for it, or if they belong to a backfill or a timer.
 func (j *shardJob) waitsFor(a *Active) bool {
 	return j.def.Overlap == job.OverlapQueue || j.def.Overlap == job.OverlapAllow || !slices.ContainsFunc(j.st.Active, func(b Active) bool {
 		asked := j.def.Overlap == job.OverlapReplace && b.Cancel != ""
-		return b.ID != a.ID && !b.Yields && b.Backfill == "" && !asked
+		return b.ID != a.ID && !b.Yields && b.Backfill == "" && !j.st.byTimer(&b) && !asked
 	})
 }
 
@@ -121,10 +121,15 @@ func (s *Shard) yield(j *shardJob, a *Active, now time.Time) {
 	s.cancelAll(j, run.ReasonReplaced, func(b *Active) bool { return b.ID != id && !b.Yields }, now)
 }
 
-// dropDeferred skips the deferred runs, because a newer one replaces them.
+// dropDeferred skips the deferred runs, because a newer one replaces them. Those of timers stay.
 func (s *Shard) dropDeferred(j *shardJob, now time.Time) {
+	var kept []Deferred
 	for _, older := range j.st.Deferred {
-		s.skipRun(j, older, run.ReasonReplaced, now)
+		if deferredTimer(older) {
+			kept = append(kept, older)
+		} else {
+			s.skipRun(j, older, run.ReasonReplaced, now)
+		}
 	}
-	j.st.Deferred = nil
+	j.st.Deferred = kept
 }

@@ -63,7 +63,7 @@ func (s *Shard) admitOnHost(j *shardJob, parent *Active, host string, now time.T
 	// Backfills, repairs and timers wait for their turn. So do runs that their needs have released together.
 	patient := parent.Backfill != "" || parent.Trigger == run.TriggerRequeue || parent.Override.timerKey() != ""
 	inWay := func(a *Active) bool {
-		return a.runsOn(host) && j.st.origin(a).Backfill == "" && (parent.Trigger.Manual() || j.st.origin(a).NotBefore.Before(parent.Due))
+		return a.runsOn(host) && j.st.origin(a).Backfill == "" && !j.st.byTimer(a) && (parent.Trigger.Manual() || j.st.origin(a).NotBefore.Before(parent.Due))
 	}
 	switch {
 	case patient:

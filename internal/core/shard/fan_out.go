@@ -154,6 +154,8 @@ func (s *Shard) endParent(j *shardJob, a *Active, now time.Time) {
 		s.giveUp(j, a, outcome, run.Detailed(run.ReasonHostsFailed, r.String()), now)
 	case r.Cancelled.Count > 0:
 		s.end(j, a, run.Event{State: run.StateCancelled, Reason: f.Reason, Outcome: outcome}, now)
+	case r.Succeeded == 0 && j.st.byTimer(a):
+		s.giveUp(j, a, nil, missed, now)
 	case r.Succeeded == 0 && (r.Missed.Count == 0 || whySkipped(f.Reason) != job.WhenMissed):
 		s.end(j, a, run.Event{State: run.StateSkipped, Reason: f.Reason}, now)
 	case r.Succeeded == 0:

@@ -98,7 +98,9 @@ func (s *Shard) cancel(j *shardJob, id run.ID, now time.Time) {
 
 // cancelAll ends the unfinished runs of j for which meant returns true.
 func (s *Shard) cancelAll(j *shardJob, reason string, meant func(*Active) bool, now time.Time) {
-	for _, id := range unfinished(j.st, func(a *Active) bool { return a.Cancel == "" && meant(a) }) {
+	for _, id := range unfinished(j.st, func(a *Active) bool {
+		return a.Cancel == "" && meant(a) && (reason != run.ReasonReplaced || !j.st.byTimer(a)) // no other run does a timer's work
+	}) {
 		if a := j.st.find(id); a != nil {
 			s.cancelActive(j, a, reason, now)
 		}

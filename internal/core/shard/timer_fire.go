@@ -2,6 +2,7 @@ package shard
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"time"
 
@@ -17,8 +18,9 @@ import (
 const (
 	// maxFired bounds the unfinished runs of a job from which its timers wait. The rest is for its schedule.
 	maxFired = job.MaxUnfinished * 4 / 5
-	// firedPerSlot bounds those that have not started. Until it fires, a timer can be paused or cancelled.
-	firedPerSlot = 8
+	// firedPerSlot bounds those that have not started, if the job's last run took less than quickRun. Otherwise
+	// it is one, because only a timer that has not fired can be paused or cancelled.
+	firedPerSlot, quickRun = 8, time.Second
 	// TransactionWait is how long a timer waits for an open transaction that has a request for its key.
 	// Kafka tells an application of its commit before it writes the marker.
 	TransactionWait = time.Minute
@@ -37,7 +39,14 @@ func (o *Override) timerKey() string {
 // fireTimers fires the due timers of j, the earliest first, while it has room for their runs.
 func (s *Shard) fireTimers(j *shardJob, now time.Time) {
 	t, table := &s.timers, s.tableOf(j)
-	if table.Pending() == 0 || !t.inbox.Empty() || s.whyTimersWait(j, now) != "" {
+	if table.Pending() == 0 || !t.inbox.Empty() || !s.fireDoubtful(j, now) {
+		return
+	}
+	if _, end := j.except.Blackout(now); !end.IsZero() {
+		t.wanted = earliest(cmp.Or(t.wanted, end), end)
+		return
+	}
+	if j.paused() || !s.hasWorker(j) {
 		return
 	}
 	asOf, room, bytes := earliest(t.asOf, now), s.timerRoom(j), j.st.ownBytes()
@@ -54,7 +63,6 @@ func (s *Shard) fireTimers(j *shardJob, now time.Time) {
 			continue
 		}
 		room, bytes = room-1, bytes+s.fire(j, &due, now)
-		s.out.Timers, s.out.TimerResults = append(s.out.Timers, table.Put(&due)), append(s.out.TimerResults, timer.Fired)
 	}
 	if ok {
 		t.wanted = earliest(cmp.Or(t.wanted, from), from)
@@ -64,18 +72,34 @@ func (s *Shard) fireTimers(j *shardJob, now time.Time) {
 	}
 }
 
-// whyTimersWait returns why no timer of j fires now, whatever room it has, or "".
-func (s *Shard) whyTimersWait(j *shardJob, now time.Time) string {
-	switch blackout, _ := j.except.Blackout(now); {
-	case j.paused():
-		return run.ReasonPaused
-	case blackout != "":
-		return blackout
-	case !s.snapshotted:
-		return run.ReasonNoWorker
+// fireDoubtful makes dead letters of the timers that may have fired before a restore, also while others
+// wait. It returns false if there may be more than fit into this Step.
+func (s *Shard) fireDoubtful(j *shardJob, now time.Time) bool {
+	for table, doubt := s.tableOf(j), j.st.Timers.Doubt; !doubt.IsZero() && s.timers.asOf.After(doubt); {
+		key, _, ok := table.Next()
+		switch due := table.Get(key); {
+		case !ok || due.Due().After(doubt):
+			return true
+		case s.out.Records() >= maxEffects:
+			s.timers.wakeAt(now)
+			return false
+		default:
+			s.fire(j, &due, now)
+		}
 	}
-	return s.whyHeld(queueFor(j.def, run.QueueRuns))
+	return true
 }
+
+// hasWorker reports whether a run of j could be dispatched, to one of its hosts if it has any.
+func (s *Shard) hasWorker(j *shardJob) bool {
+	hosts := j.st.Roster
+	return s.snapshotted && s.whyHeld(queueFor(j.def, run.QueueRuns)) == "" && (hosts == nil || len(hosts.Expected()) > len(hosts.Down()))
+}
+
+// byTimer reports whether a is the run of a timer, or a part of one.
+func (st *JobState) byTimer(a *Active) bool { return st.origin(a).Override.timerKey() != "" }
+
+func deferredTimer(d Deferred) bool { return d.Override.timerKey() != "" }
 
 // timerRoom returns how many more runs of j may be on their way to its workers.
 func (s *Shard) timerRoom(j *shardJob) int {
@@ -83,18 +107,28 @@ func (s *Shard) timerRoom(j *shardJob) int {
 	for _, p := range s.workersFor(queueFor(j.def, run.QueueRuns)) {
 		slots += max(p.Total, 1)
 	}
-	return slots*firedPerSlot - j.count(func(a *Active) bool {
-		return a.Attempt == 1 && !a.begun() && j.st.origin(a).Override.timerKey() != "" && a.Waits != run.ReasonHostDown
+	if last := len(j.st.Recent) - 1; j.def.Lock != "" {
+		slots = j.def.LockPermits // a lock serves in order, so more would keep other jobs waiting
+	} else if last >= 0 && j.st.Recent[last].Took < quickRun {
+		slots *= firedPerSlot
+	}
+	return slots - j.count(func(a *Active) bool {
+		return a.Attempt == 1 && !a.begun() && j.st.byTimer(a) && a.Waits != run.ReasonHostDown
 	})
 }
 
-// admitsTimer reports whether the rules of j let another run begin.
+// admitsTimer reports whether the rules of j let another run begin. If other runs fill j, one timer
+// queues among them, so that they take turns.
 func (s *Shard) admitsTimer(j *shardJob) bool {
 	most := maxFired
 	if j.def.Each != "" {
 		most = sharedRoom / 2
 	}
-	return j.hasRoom() && len(j.st.Active) < most && (j.st.Links == nil || len(j.st.Links.Waiting) < max(s.cfg.Limits.Waiting/2, 1))
+	queues := func() bool {
+		return j.full() && !j.def.Waits() && j.count(j.st.byTimer) == 0 && !slices.ContainsFunc(j.st.Deferred, deferredTimer) &&
+			len(j.st.Deferred) < maxDeferred && j.st.others()+len(j.st.Deferred) < j.maxUnfinished()
+	}
+	return (j.hasRoom() || queues()) && len(j.st.Active) < most && (j.st.Links == nil || len(j.st.Links.Waiting) < max(s.cfg.Limits.Waiting/2, 1))
 }
 
 // fire makes the run of a timer, and returns what that takes in the state of j. A run that must not start is
@@ -105,6 +139,7 @@ func (s *Shard) fire(j *shardJob, t *timer.Timer, now time.Time) (bytes int) {
 	d := Deferred{Due: t.Due(), Trigger: run.TriggerManual, Override: &Override{TimerKey: t.Key, Params: t.Params}}
 	d.ID = run.NewID(j.name, d.Due, "timer "+strconv.FormatInt(j.st.Fence, 10))
 	t.Fire(d.ID, now)
+	s.out.Timers, s.out.TimerResults = append(s.out.Timers, s.tableOf(j).Put(t)), append(s.out.TimerResults, timer.Fired)
 	before, reason := len(s.out.Events), ""
 	switch params, err := j.def.Params.Carry(d.Override.Params); {
 	case !d.Due.After(j.st.Timers.Doubt):
@@ -116,7 +151,7 @@ func (s *Shard) fire(j *shardJob, t *timer.Timer, now time.Time) (bytes int) {
 		s.submit(j, d, nil, now)
 	}
 	if reason != "" {
-		s.giveUp(j, j.st.insert(Active{ID: d.ID, Due: d.Due, NotBefore: d.Due, Trigger: d.Trigger, Cluster: j.def.Cluster, Attempt: 1, Override: d.Override}), nil, reason, now)
+		s.giveUpTimer(j, d, reason, now)
 	}
 	if first := s.firstEvent(d.ID, before); first == nil || first.Type != run.EventEnqueued {
 		if s.write(j); first != nil { // otherwise a new owner takes the settings from the event
@@ -124,6 +159,12 @@ func (s *Shard) fire(j *shardJob, t *timer.Timer, now time.Time) (bytes int) {
 		}
 	}
 	return d.Override.size()
+}
+
+// giveUpTimer ends the run of a timer that has not begun, with a dead letter.
+func (s *Shard) giveUpTimer(j *shardJob, d Deferred, reason string, now time.Time) {
+	a := Active{ID: d.ID, Due: d.Due, NotBefore: d.Due, Trigger: d.Trigger, Cluster: j.def.Cluster, Attempt: 1, Override: d.Override}
+	s.giveUp(j, j.st.insert(a), nil, reason, now)
 }
 
 // TimerCounts sums up the timers of a shard.

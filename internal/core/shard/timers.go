@@ -57,6 +57,16 @@ type TimerState struct {
 	Commands []run.TimerRequest `json:"commands,omitempty"`
 }
 
+// UnstartedTimers returns the number of timers that have fired, and whose runs wait to start.
+func (st *JobState) UnstartedTimers() (n int) {
+	for i := range st.Active {
+		if a := &st.Active[i]; !a.begun() && a.Override.timerKey() != "" {
+			n++
+		}
+	}
+	return n + len(st.Deferred) - len(slices.DeleteFunc(slices.Clone(st.Deferred), deferredTimer))
+}
+
 // Count returns the number of pending timers. t may be nil.
 func (t *TimerState) Count() int {
 	if t == nil {

@@ -226,6 +226,11 @@ func (s *Shard) skipConfirmed(j *shardJob, w *Waiting, reason string, status *ru
 // skipWaiting skips a waiting run. status is the need that is the reason, if any.
 func (s *Shard) skipWaiting(j *shardJob, id run.ID, reason string, status *run.NeedStatus, now time.Time) {
 	s.write(j)
+	if w := *j.st.Links.waiting(id); w.Override.timerKey() != "" && j.def != nil && reason != run.ReasonCancelled && reason != run.ReasonDeleted {
+		j.st.Links.stopWaiting(id)
+		s.giveUpTimer(j, Deferred{ID: id, Due: w.Due, Trigger: w.Trigger, Override: w.Override}, reason, now)
+		return
+	}
 	ev := j.eventOnWaiting(j.st.Links.waiting(id), status)
 	ev.Type, ev.State, ev.Reason, ev.Until = run.EventSkipped, run.StateSkipped, reason, time.Time{}
 	j.st.Links.stopWaiting(id)

@@ -284,6 +284,10 @@ func (s *server) known() http.Handler {
 			s.mux.ServeHTTP(w, r)
 			return
 		}
+		if strings.HasSuffix(r.URL.Path, "/timers//") { // no wildcard of ServeMux matches it, and 404 would mean that there is no such timer
+			write(w, huma.Error422UnprocessableEntity("a path cannot carry the key /; use POST or GET on the job's timers"))
+			return
+		}
 		var allowed []string
 		for _, m := range methods() {
 			probe := &http.Request{Method: m, URL: r.URL, Host: r.Host}

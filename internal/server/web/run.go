@@ -315,7 +315,7 @@ func triggerNote(t run.Trigger) string {
 	case run.TriggerCatchUp:
 		return "caught up later, because no scheduler was running"
 	case run.TriggerManual:
-		return "somebody requested it"
+		return "somebody requested it, or set a timer"
 	case run.TriggerRequeue:
 		return "somebody requeued it"
 	case run.TriggerReplay:
