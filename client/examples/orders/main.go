@@ -55,10 +55,10 @@ func (s *shop) expire(_ context.Context, f client.Firing) error {
 }
 
 func (s *shop) show(w http.ResponseWriter, r *http.Request) {
-	if state, ok := s.orders.Load(r.PathValue("id")); ok {
-		_ = json.NewEncoder(w).Encode(state)
-	} else {
+	if state, ok := s.orders.Load(r.PathValue("id")); !ok {
 		http.NotFound(w, r)
+	} else if err := json.NewEncoder(w).Encode(state); err != nil {
+		log.Print(err)
 	}
 }
 
