@@ -10,6 +10,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -63,5 +64,24 @@ func TestRetryIsTheSameRequest(t *testing.T) {
 	}
 	if first, second := <-bodies, <-bodies; first != second || !strings.Contains(first, `"id":`) {
 		t.Errorf("sent %s, and then %s", first, second)
+	}
+}
+
+// TestOnServer is run by Belfry's test of the example, once order 18 has expired.
+func TestOnServer(t *testing.T) {
+	belfry := &client.Client{URL: os.Getenv("BELFRY_TEST_SERVER"), Token: os.Getenv("BELFRY_TEST_TOKEN")}
+	if belfry.URL == "" {
+		t.Skip("SKIPPED: it needs a server; make test-long runs it")
+	}
+	timer, err := belfry.Timer(t.Context(), "expire", "18")
+	if err != nil || timer.State != "fired" {
+		t.Fatal(timer, err)
+	}
+	if run, err := belfry.Run(t.Context(), timer.Run); err != nil || run.Job != "expire" || run.State == "" {
+		t.Fatal(run, err)
+	}
+	first, err := belfry.StartRun(t.Context(), "expire", client.RunOptions{IdempotencyKey: "k"})
+	if again, _ := belfry.StartRun(t.Context(), "expire", client.RunOptions{IdempotencyKey: "k"}); first == "" || again != first {
+		t.Fatal(first, again, err)
 	}
 }

@@ -36,7 +36,7 @@ type Run struct {
 // Run returns a run. Until a scheduler has decided its request, the error has the status 404.
 func (c *Client) Run(ctx context.Context, id string) (Run, error) {
 	var detail struct {
-		Run Run `json:"run"`
+		Run Run `json:"row"`
 	}
 	err := c.do(ctx, "/runs/"+url.PathEscape(id), "", nil, &detail)
 	return detail.Run, err

@@ -32,6 +32,8 @@ type Salvaged struct {
 	RevokedTokens []string `json:"revoked_tokens"`
 	// LostOffsets are the users' own topics whose consumer groups may have lost their offsets.
 	LostOffsets []string `json:"lost_offsets,omitempty"`
+	// DamagedTimers says that sets and cancels of timers may be lost.
+	DamagedTimers bool `json:"damaged_timers,omitzero"`
 }
 
 // CancelledRun is a run that a salvage or a restore has ended.
@@ -125,6 +127,8 @@ func (s *Salvaged) settle(ctx context.Context, b *broker.Broker, damage []broker
 				if d.Lost > 0 {
 					lostEvents[d.Partition] = min(lostEvents[d.Partition], d.From)
 				}
+			case d.Topic == names.Timers(), d.Topic == names.TimerState():
+				s.DamagedTimers = true
 			case d.Lost > 0 && d.Topic == names.Jobs():
 				lostJobs[d.Partition] = true
 			case d.Lost > 0 && d.Topic == names.Access():

@@ -42,6 +42,9 @@ func (c *salvageCmd) Run(ctx context.Context, s *session) error {
 	s.listCancelled(done.Cancelled)
 	s.list("Revoked tokens, whose revocation may be lost; create new ones", done.RevokedTokens)
 	s.list("Topics whose consumer groups may have lost their offsets; check them before the consumers start", done.LostOffsets)
+	if done.DamagedTimers {
+		s.printf("Some timers, or their cancellations, may be lost; compare \"belfry timer list\" with your applications.\n")
+	}
 	if !done.ResetAt.IsZero() {
 		s.printf("Dropped requests: %d. Cancelled backfills: %d. A pause may be lost too; check \"belfry jobs\".\n", done.Requests, done.Backfills)
 		s.printf("No due time up to %s runs any more; \"belfry backfill\" runs those that you miss.\n", render.When(done.ResetAt))
