@@ -75,7 +75,7 @@ func TestEveryFieldOfAJobIsKept(t *testing.T) {
 			j := s.add(JobState{Job: "j"})
 			j.define(s.definitionOf(&other, nil, nil))
 			now := time.Unix(1_795_000_000, 0)
-			if other.RunsOn != nil { // such a run waits until a worker matches
+			if other.RunsOn != nil || other.Timers != nil { // such a run waits until a worker matches
 				s.observe(Heartbeats{Workers: []member.Member{{Status: member.StatusLive, Heartbeat: member.Heartbeat{
 					Role: member.RoleWorker, Reads: job.NewestVersion, Labels: other.RunsOn, Runs: member.Slots{Partitions: []int32{0}},
 				}}}}, now)
