@@ -119,7 +119,7 @@ func (c *partitionCheck) checkSegment(base int64) {
 		if aligned {
 			entry = entryAt(idx, i)
 		}
-		b := c.checkBatch(name, base, s, entry)
+		b := c.checkBatch(name, base, s, entry, raw[s.at+len(s.bytes):])
 		i++
 		unwritten := c.crashed && b.firstOffset() >= c.durable && i*indexEntrySize > onDisk
 		if aligned && !unwritten && !b.indexedBy(entry) {
@@ -143,13 +143,19 @@ func (c *partitionCheck) expired(idx []byte) bool {
 }
 
 // checkBatch checks the fields of an intact batch that its CRC does not cover, and
-// keeps it with the right ones. entry is its index entry, or nil.
-func (c *partitionCheck) checkBatch(name string, base int64, s span, entry []byte) batch {
+// keeps it with the right ones. entry is its index entry, or nil, and rest what follows it in its file.
+func (c *partitionCheck) checkBatch(name string, base int64, s span, entry, rest []byte) batch {
 	b := batch(s.bytes)
 	offset, epoch := b.firstOffset(), b.leaderEpoch()
+	latest := int64(-1) // after a gap, only the next batch shows where this one belongs
+	if c.sparse && offset != c.next && soundBatch(rest) > 0 {
+		latest = batch(rest).firstOffset() - (b.nextOffset() - offset)
+	}
 	switch ahead := offset > c.next && offset-c.next <= math.MaxInt32; {
 	case ahead && s.at == 0 && offset == base:
 		c.unreadable(name, "does not continue the segment before it", false)
+	case latest >= c.next && (!ahead || offset > latest):
+		offset = latest
 	case ahead && (c.sparse || c.broken != nil):
 	default:
 		offset = c.next

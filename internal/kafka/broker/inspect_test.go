@@ -232,6 +232,19 @@ func TestDamageAnywhere(t *testing.T) {
 
 const salvageOneIn = 60
 
+// TestSalvageFindsTheOffsetAfterAGap damages the one offset that does not follow from the batch before.
+func TestSalvageFindsTheOffsetAfterAGap(t *testing.T) {
+	t.Parallel()
+	const name = "kafka/partitions/state-0/1.dat"
+	s := newSample(t)
+	batches, _ := split([]byte(s.clean[name]))
+	for _, at := range []int{1, 6, 7} {
+		f := maps.Clone(s.clean)
+		f[name] = flipped(f[name], len(batches[0])+at, 0)
+		s.requireSalvage(t, f, fmt.Sprint("byte ", at))
+	}
+}
+
 // legacy returns the folder as an earlier release leaves it at a shutdown.
 func (s *sample) legacy() files {
 	f := s.clean.with(fileOf(cleanFile), legacyMark)
