@@ -23,8 +23,8 @@ type tokenCreateCmd struct {
 	backendFlags
 	answer
 	Name    string            `arg:"" help:"Name of the person or program that will use the token."`
-	Role    string            `xor:"role" required:"" placeholder:"ROLE" help:"Role: viewer, operator, editor or admin."`
-	Timers  []string          `xor:"role" required:"" placeholder:"JOB" help:"Instead of a role, only allow setting, cancelling and reading the timers of these jobs."`
+	Role    string            `xor:"role" placeholder:"ROLE" help:"Role: viewer, operator, editor or admin."`
+	Timers  []string          `xor:"role" placeholder:"JOB" help:"Instead of a role, only allow setting, cancelling and reading the timers of these jobs."`
 	Cluster []string          `placeholder:"NAME" help:"Limit the token to jobs of these clusters."`
 	Label   map[string]string `placeholder:"NAME=VALUE" help:"Limit the token to jobs with these labels."`
 	Expires string            `default:"90d" placeholder:"TIME" help:"How long the token is valid, such as 12h or 90d, or never for no limit."`
@@ -35,6 +35,14 @@ func (tokenCreateCmd) Help() string {
 		"An editor can use all secrets of a worker, also with --label, unless the worker's policy ties them to jobs. " +
 		"The token works at once. It cannot be printed again.\n\n" +
 		"Examples:\n\n    belfry token create ann --role admin\n    belfry token create deploy --role editor --cluster cluster-a --label team=data --expires 30d"
+}
+
+// Validate is called by kong.
+func (c *tokenCreateCmd) Validate() error {
+	if c.Role == "" && len(c.Timers) == 0 {
+		return errors.New("missing flags: --role=ROLE or --timers=JOB")
+	}
+	return nil
 }
 
 // Run creates a token.
