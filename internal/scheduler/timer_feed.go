@@ -126,8 +126,9 @@ func (f *timerFeed) follow(ctx context.Context) (err error) {
 		if err != nil {
 			return err
 		}
-		in, requests := shard.TimersRead{Next: poller.Next(), AsOf: poller.AsOf}, false
-		if in.Records, requests = f.own(records); requests {
+		own, requests := f.own(records)
+		in := shard.TimersRead{Records: own, Next: poller.Next(), AsOf: poller.AsOf}
+		if requests {
 			err = f.awaitJobs(ctx)
 		}
 		if err == nil && (len(in.Records) > 0 || !due.IsZero() && !in.AsOf.Before(due) || time.Since(sent) > timerIdleEvery) {

@@ -89,7 +89,7 @@ func DecodeTimerRequest(value []byte) (run.TimerRequest, error) {
 // TimerParams returns the values of parameters as text. Those that are null count as not given.
 func TimerParams(values map[string]jsontext.Value) (params map[string]string, err error) {
 	for name, value := range values {
-		switch value.Kind() {
+		switch byte(value.Kind()) {
 		case 'n':
 			continue
 		case '{', '[':
@@ -98,7 +98,6 @@ func TimerParams(values map[string]jsontext.Value) (params map[string]string, er
 			if value, err = jsontext.AppendUnquote(nil, value); err != nil {
 				return nil, fmt.Errorf("params.%.63s: %w", name, err)
 			}
-		default:
 		}
 		if params == nil {
 			params = make(map[string]string, len(values))
