@@ -220,7 +220,7 @@ func (s *Shard) handleTimer(r *timer.Record, command bool, now time.Time) {
 	const longest = 300 // characters of a reason
 	answer := timer.Answer{Result: timer.Invalid, Why: r.Letter.Reason}
 	if answer.Why == "" {
-		answer = s.applyTimer(&r.Request, s.timers.inbox.OriginOf(r), command, now)
+		answer = s.applyTimer(r, command, now)
 	}
 	if answer.Why != "" {
 		answer.Why = fmt.Sprintf("%.*s", longest, answer.Why)
@@ -234,7 +234,8 @@ func (s *Shard) handleTimer(r *timer.Record, command bool, now time.Time) {
 	s.out.TimerResults = append(s.out.TimerResults, answer.Result)
 }
 
-func (s *Shard) applyTimer(r *run.TimerRequest, from timer.Origin, command bool, now time.Time) timer.Answer {
+func (s *Shard) applyTimer(record *timer.Record, command bool, now time.Time) timer.Answer {
+	r := &record.Request
 	j := s.job(r.Job)
 	if why := s.whyNoTimer(j, r, command, now); why != "" {
 		return timer.Answer{Result: timer.Invalid, Why: why}
@@ -242,7 +243,10 @@ func (s *Shard) applyTimer(r *run.TimerRequest, from timer.Origin, command bool,
 	s.openTimers(j)
 	table := s.tableOf(j)
 	t := table.Get(r.Key)
-	result, changed := t.ApplyFrom(from, r, now)
+	if doubt := j.st.Timers.Doubt; record.Timestamp > 0 && record.Timestamp <= doubt.UnixMilli() {
+		now = doubt // the request may have been applied after the backup, and its timer may have fired
+	}
+	result, changed := t.ApplyFrom(s.timers.inbox.OriginOf(record), r, now)
 	switch {
 	case result == timer.Set && table.Pending() >= j.def.Timers.Limit():
 		return timer.Answer{Result: timer.Full, Why: fmt.Sprintf("%s has its maximum of %d pending timers; raise timers.max_pending", j.name, j.def.Timers.Limit())}

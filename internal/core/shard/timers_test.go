@@ -1,0 +1,27 @@
+package shard
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/timer"
+)
+
+func TestRequestsInABackupMayHaveFired(t *testing.T) {
+	restored, s := time.Unix(1_795_000_000, 0), New(Config{}, nil)
+	now, j := restored.Add(time.Minute), s.add(JobState{Job: "j", Timers: &TimerState{Doubt: restored}})
+	j.define(s.definitionOf(&job.Job{Action: job.Action{Command: []string{"x"}, Timers: &job.Timers{}}}, nil, nil))
+	s.loadTimers(TimersLoaded{Store: &timer.Store{}}, now)
+	s.readTimers(TimersRead{AsOf: now}, now)
+	for key, written := range map[string]time.Time{"before": restored.Add(-time.Hour), "after": now} {
+		r := run.TimerRequest{Job: "j", Type: run.TimerSet, Key: key, At: written.Add(-10 * time.Minute)}
+		s.handleTimer(&timer.Record{Request: r, Timestamp: written.UnixMilli()}, false, now)
+	}
+	s.fireTimers(j, now)
+	require.Len(t, s.out.Dead, 1)
+	require.Equal(t, []string{"before", run.ReasonMayHaveFired}, []string{s.out.Dead[0].Letter.Run.TimerKey, s.out.Dead[0].Letter.Reason})
+}
