@@ -78,8 +78,8 @@ func FailuresInRow(results []RunResult, lastSucceeded bool) (n int) {
 }
 
 // StartBy returns when a run that has not started should do so. Its job is late from LateAfter later.
-// One that waits for its needs, or for its turn in a backfill, has until its needs_timeout.
-// One that waits for a lock or for its turn among hosts is not late, and a host that is down is reported as such.
+// A run that waits for its needs, or for its turn in a backfill, has until its needs_timeout.
+// A run that waits for a lock or for its turn among hosts is not late, and a host that is down is reported as such.
 func StartBy(r *ledger.Run) time.Time {
 	if run.AwaitsTurn(r.Reason) || r.Reason == run.ReasonHostDown {
 		return r.Due.AddDate(100, 0, 0)
