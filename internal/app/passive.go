@@ -59,6 +59,10 @@ func (n *process) failWhenPassive(ctx context.Context) error {
 func (n *process) awaitPassive(ctx context.Context, passive bool, waiting func()) error {
 	for first := true; ; {
 		marked, err := n.admin.Passive(ctx)
+		if err == nil && !first && !marked && !passive {
+			// The mark was just removed. A broker that still has it would end this scheduler.
+			err = n.admin.AwaitPassive(ctx, false)
+		}
 		if kafka.Denied(err) {
 			if first {
 				n.Log.Warn("this scheduler does not see whether its Kafka is marked passive", "error", err, "do", "belfry acls scheduler")

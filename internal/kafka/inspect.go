@@ -178,25 +178,41 @@ func acceptLanes(f Finding, d kadm.TopicDetail) Finding {
 	return f
 }
 
-// checkBrokers asks each broker. Kafka lists a dead one until its session has ended; after
-// that, only the replicas of the topics show that it is missing.
-func (a *Admin) checkBrokers(ctx context.Context, topics kadm.TopicDetails) (f Finding, down []int32) {
+// askBrokers asks each broker for the metadata of a topic. It returns their errors, or nil, by their IDs.
+func (a *Admin) askBrokers(ctx context.Context, name string) (map[int32]error, error) {
 	brokers, err := a.brokers(ctx)
 	if err != nil {
-		return Unchecked("brokers", err), nil
+		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	listed := brokers.NodeIDs()
-	silent := make([]error, len(listed))
+	answers := map[int32]error{}
+	var mu sync.Mutex
 	var wg sync.WaitGroup
-	for i, id := range listed {
-		wg.Go(func() { _, silent[i] = topicMetadata(ctx, a.cl.Broker(int(id)), a.names.Jobs()) })
+	for _, id := range brokers.NodeIDs() {
+		wg.Go(func() {
+			_, err := topicMetadata(ctx, a.cl.Broker(int(id)), name)
+			mu.Lock()
+			defer mu.Unlock()
+			answers[id] = err
+		})
 	}
 	wg.Wait()
-	for i, err := range silent {
+	return answers, nil
+}
+
+// checkBrokers asks each broker. Kafka lists a dead one until its session has ended; after
+// that, only the replicas of the topics show that it is missing.
+func (a *Admin) checkBrokers(ctx context.Context, topics kadm.TopicDetails) (f Finding, down []int32) {
+	answers, err := a.askBrokers(ctx, a.names.Jobs())
+	if err != nil {
+		return Unchecked("brokers", err), nil
+	}
+	var listed []int32
+	for id, err := range answers {
+		listed = append(listed, id)
 		if err != nil && !errors.As(err, new(*kerr.Error)) {
-			down = append(down, listed[i])
+			down = append(down, id)
 		}
 	}
 	topics.EachPartition(func(p kadm.PartitionDetail) {

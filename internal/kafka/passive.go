@@ -18,21 +18,41 @@ func (a *Admin) Passive(ctx context.Context) (bool, error) {
 	return len(details) > 0, err
 }
 
-// SetPassive marks this Kafka, or removes the mark. It waits until a broker reports the
-// change, because a scheduler that started earlier would work for some seconds.
+// SetPassive marks this Kafka, or removes the mark, and waits until the brokers know it.
 func (a *Admin) SetPassive(ctx context.Context, passive bool) error {
 	if err := a.markPassive(ctx, passive); err != nil {
 		return err
 	}
+	return a.AwaitPassive(ctx, passive)
+}
+
+// AwaitPassive waits until every broker that answers says that the mark is set, or that it is not.
+// Brokers learn of a change one by one, and until then Passive may give either answer.
+func (a *Admin) AwaitPassive(ctx context.Context, passive bool) error {
+	ctx, cancel := context.WithTimeout(ctx, createTimeout)
+	defer cancel()
 	for {
-		marked, err := a.Passive(ctx)
-		if err != nil || marked == passive {
+		answers, err := a.askBrokers(ctx, a.names.Passive())
+		if err != nil {
 			return err
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(retryBackoff):
+		said := map[bool]bool{}
+		for _, err := range answers {
+			switch {
+			case Denied(err):
+				return needs(fmt.Errorf("describing topic %s: %w", a.names.Passive(), err), "Describe on it")
+			case err == nil, errors.Is(err, kerr.LeaderNotAvailable):
+				said[true] = true
+			case errors.Is(err, kerr.UnknownTopicOrPartition):
+				said[false] = true
+			}
+		}
+		// The client may still use metadata of this age.
+		if err := sleep(ctx, metadataMinAge+time.Millisecond); err != nil {
+			return fmt.Errorf("waiting for the brokers to agree on whether topic %s exists: %w", a.names.Passive(), err)
+		}
+		if said[passive] && !said[!passive] {
+			return nil
 		}
 	}
 }
