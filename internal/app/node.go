@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -95,6 +96,8 @@ type process struct {
 	lockedOut atomic.Bool
 	// jobFiles is what the source reports and the scheduler's heartbeats carry.
 	jobFiles atomic.Pointer[member.JobFiles]
+	// filesSettled is closed when the source has first applied the job files, or has failed to.
+	filesSettled chan struct{}
 }
 
 // open connects to Kafka, checks that Kafka has the necessary features, and
@@ -102,7 +105,7 @@ type process struct {
 // onto the stack.
 func (o Node) open(ctx context.Context, st *stack, clusters []string) (*process, error) {
 	o.Kafka.Metrics, o.Kafka.DialLimiter = kafka.NewMetrics(o.Registry), new(kafka.DialLimiter)
-	n := &process{Node: o, stack: st, roles: newRoles(st), health: &health{}}
+	n := &process{Node: o, stack: st, roles: newRoles(st), health: &health{}, filesSettled: make(chan struct{})}
 	n.registerMetrics()
 	n.startup = n.health.begin(o.Name)
 	if err := n.serveMetrics(ctx); err != nil {
@@ -181,6 +184,7 @@ func (n *process) watch(ctx context.Context, paths []string, prepare func(contex
 	s := &source{
 		paths: paths, by: n.Name, topics: n.topics, prepare: prepare,
 		log: n.Log, metrics: newSourceMetrics(n.Registry), status: &n.jobFiles,
+		onSettled: sync.OnceFunc(func() { close(n.filesSettled) }),
 	}
 	n.roles.start(ctx, "job files", s.run)
 }

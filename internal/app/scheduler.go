@@ -57,5 +57,21 @@ func (n *process) startScheduler(ctx context.Context, o SchedulerOptions) {
 			health.observe(func(now time.Time) []readiness.Reason { return state().Reasons(now) })
 		},
 	}
-	n.roles.start(ctx, "scheduler", func(ctx context.Context) error { return scheduler.Run(ctx, so) })
+	n.roles.start(ctx, "scheduler", func(ctx context.Context) error {
+		if len(o.Jobs) > 0 {
+			n.awaitJobFiles(ctx)
+		}
+		return scheduler.Run(ctx, so)
+	})
+}
+
+// awaitJobFiles waits until the job files are applied. Otherwise a job that was paused, edited or
+// removed during an outage would catch up with its old definition.
+func (n *process) awaitJobFiles(ctx context.Context) {
+	select {
+	case <-n.filesSettled:
+	case <-ctx.Done():
+	case <-time.After(startWait):
+		n.Log.Warn("the job files are not applied yet; starting with the stored jobs")
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -37,6 +38,8 @@ const (
 	// ends within a line must also look the same that often. This is longer
 	// than a slow write, or than moving a file away and back, usually takes.
 	untilGone = 10
+	// startWait is how long a starting scheduler waits for its job files at the most.
+	startWait = (untilGone + 5) * sourceEvery
 	// untilSaid is after how many consecutive changes the source logs that
 	// nothing takes effect.
 	untilSaid = 30
@@ -64,6 +67,8 @@ type source struct {
 	metrics *sourceMetrics
 	// status is nil while all files are applied.
 	status *atomic.Pointer[member.JobFiles]
+	// onSettled is called after each look that leaves nothing to apply, or has reported why it cannot.
+	onSettled func()
 
 	seen    [sha256.Size]byte  // the fingerprint at the last look
 	stood   int                // how many looks in a row found it
@@ -120,6 +125,9 @@ func (s *source) run(ctx context.Context) error {
 	defer tick.Stop()
 	for {
 		s.poll(ctx)
+		if s.restful && !s.held || s.status.Load() != nil {
+			s.onSettled()
+		}
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
@@ -212,15 +220,21 @@ func (s *source) note(sum [sha256.Size]byte) {
 	}
 }
 
-// mayBeIncomplete reports whether a file has changed and ends within a line. JSON that is cut
+// mayBeIncomplete reports whether a file has just changed and ends within a line. JSON that is cut
 // off is invalid, so it needs no line end.
 func (s *source) mayBeIncomplete(f job.File) bool {
 	text := bytes.TrimSuffix(f.Data, []byte{0}) // the second byte of a line end in UTF-16
 	if len(text) == 0 || strings.EqualFold(filepath.Ext(f.Name), ".json") || bytes.Equal(f.Data, s.good[f.Name].Data) {
 		return false
 	}
-	last := text[len(text)-1]
-	return last != '\n' && last != '\r'
+	if last := text[len(text)-1]; last == '\n' || last == '\r' {
+		return false
+	}
+	if s.good != nil {
+		return true
+	}
+	info, err := os.Stat(f.Name) // at the start, there is nothing to compare it with
+	return err != nil || time.Since(info.ModTime()) < untilGone*sourceEvery
 }
 
 // logSkipped names each skipped entry of the folder once.

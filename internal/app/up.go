@@ -132,7 +132,11 @@ func (o *UpOptions) runActive(ctx context.Context, n *process, b *broker.Broker,
 	if err != nil {
 		return unlessEnded(ctx, err)
 	}
-	n.startScheduler(ctx, SchedulerOptions{Lead: o.Lead, MaxQueuePartitions: o.MaxQueuePartitions, OnEvent: o.OnSchedule})
+	so := SchedulerOptions{Lead: o.Lead, MaxQueuePartitions: o.MaxQueuePartitions, OnEvent: o.OnSchedule}
+	if len(used) > 0 { // without stored jobs, it need not wait for the files
+		so.Jobs = o.Jobs
+	}
+	n.startScheduler(ctx, so)
 	if err := n.openExecutors(ctx, o.Commands.Rules, o); err != nil {
 		return unlessEnded(ctx, err)
 	}

@@ -2,9 +2,11 @@ package shard
 
 import (
 	"maps"
+	"reflect"
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -35,7 +37,7 @@ func (s *Shard) applyJob(in JobChanged, d definition, now time.Time) {
 	if changed {
 		s.write(j)
 		since = s.includeAt(j, d, since, now)
-		if !j.staysBehind(d, since) {
+		if !s.staysBehind(j, d, since) {
 			s.leaveOld(j, since, now)
 		}
 		j.st.Version = version
@@ -203,6 +205,18 @@ func (s *Shard) includeAt(j *shardJob, d definition, since, now time.Time) time.
 		return since
 	}
 	return before
+}
+
+// staysBehind reports whether the new definition d takes over the undecided due times of j. With needs,
+// they may be more than can wait at once. Without, a job that was corrected during an outage
+// must not catch up as it was before.
+func (s *Shard) staysBehind(j *shardJob, d definition, since time.Time) bool {
+	if due, ok := j.next(); !ok || !due.Before(since) || j.paused() || j.def.Waits() != d.def.Waits() || j.def.Follows() != d.def.Follows() {
+		return false
+	}
+	sameTimes := j.follows() || job.TimingOf(j.sched) == job.TimingOf(d.sched)
+	exclusions := func(def *job.Job) []any { return []any{def.OnlyOn, def.ExceptOn, def.Blackouts} }
+	return sameTimes && (j.def.Waits() || !s.loaded && reflect.DeepEqual(exclusions(j.def), exclusions(d.def)))
 }
 
 // leaveOld decides the remaining due times of the old definition. The new one

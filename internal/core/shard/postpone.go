@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -60,12 +59,4 @@ func (s *Shard) postpone(j *shardJob, now time.Time) {
 func (j *shardJob) postponed(due, now time.Time) bool {
 	return j.st.Links != nil && now.Sub(due) <= j.needsTimeout() &&
 		slices.ContainsFunc(j.st.Links.Postponed.Ranges, func(r run.Range) bool { return r.Contains(due) })
-}
-
-// staysBehind reports whether the new definition d takes over the undecided due times of j. They may be
-// more than can wait for their needs at once.
-func (j *shardJob) staysBehind(d definition, since time.Time) bool {
-	due, ok := j.next()
-	return ok && due.Before(since) && j.def.Waits() && d.def.Waits() && !j.paused() && j.def.Follows() == d.def.Follows() &&
-		(j.follows() || job.TimingOf(j.sched) == job.TimingOf(d.sched))
 }
