@@ -11,7 +11,7 @@ type configPath string
 
 // BeforeResolve reads the settings file before kong resolves the flags, because
 // the file contains values for them.
-func (g *general) BeforeResolve(ctx *kong.Context) error {
+func (g *general) BeforeResolve(ctx *kong.Context, full settings.FullParser) error {
 	if command := ctx.Selected(); command != nil && command.Name == helpWord { // also with broken settings
 		return nil
 	}
@@ -24,6 +24,6 @@ func (g *general) BeforeResolve(ctx *kong.Context) error {
 		}
 	}
 	var err error
-	g.doubts, err = settings.Load(ctx, path, g.shared)
+	g.doubts, err = settings.Load(ctx, full, path, g.shared)
 	return err
 }

@@ -16,7 +16,7 @@ func connectionFrom(t *testing.T, settings string) (connection, error) {
 	path := filepath.Join(t.TempDir(), "belfry.yaml")
 	require.NoError(t, os.WriteFile(path, []byte(settings), 0o600))
 	var g grammar
-	k, err := parser(&g, io.Discard, io.Discard, func(int) {})
+	k, err := parser(&g, "jobs", io.Discard, io.Discard, func(int) {})
 	require.NoError(t, err)
 	_, err = k.Parse([]string{"jobs", "--config", path})
 	return g.Jobs.connection, err
@@ -28,6 +28,28 @@ func TestSettingsAsPeopleWriteThem(t *testing.T) {
 	require.True(t, *c.TLS)
 	require.Equal(t, 2*time.Minute, c.Wait)
 	require.Equal(t, []string{"PLAIN", "app", "0123"}, []string{c.SASLMechanism, c.SASLUser, c.SASLPassword})
+}
+
+func TestSettingsOfOtherCommandsAreKnown(t *testing.T) {
+	_, err := connectionFrom(t, "slots: 3")
+	require.NoError(t, err)
+	_, err = connectionFrom(t, "slot: 3")
+	require.ErrorContains(t, err, "slots")
+}
+
+func TestParserBuildsOnlyItsCommand(t *testing.T) {
+	full, err := Model()
+	require.NoError(t, err)
+	for _, command := range full.Children {
+		if command.Name == helpWord {
+			continue
+		}
+		k, err := parser(new(grammar), command.Name, io.Discard, io.Discard, func(int) {})
+		require.NoError(t, err)
+		require.Len(t, k.Model.Children, 1, command.Name)
+		require.Equal(t, command.Summary(), k.Model.Children[0].Summary())
+		require.Len(t, k.Model.Children[0].Flags, len(command.Flags), command.Name)
+	}
 }
 
 func TestSettingsErrorsQuoteNoSecret(t *testing.T) {
@@ -46,7 +68,7 @@ func TestSettingsErrorsQuoteNoSecret(t *testing.T) {
 // connection can also be set by a BELFRY_* variable and in the settings file.
 func TestEverySettingHasAVariable(t *testing.T) {
 	var g grammar
-	k, err := parser(&g, io.Discard, io.Discard, func(int) {})
+	k, err := parser(&g, "", io.Discard, io.Discard, func(int) {})
 	require.NoError(t, err)
 	for _, command := range k.Model.Children {
 		switch command.Name {
@@ -63,7 +85,7 @@ func TestEverySettingHasAVariable(t *testing.T) {
 // TestEveryCommandHasExamples checks the help of each command.
 func TestEveryCommandHasExamples(t *testing.T) {
 	var g grammar
-	k, err := parser(&g, io.Discard, io.Discard, func(int) {})
+	k, err := parser(&g, "", io.Discard, io.Discard, func(int) {})
 	require.NoError(t, err)
 	leaves := k.Model.Leaves(true)
 	require.Greater(t, len(leaves), 20)

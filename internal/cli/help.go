@@ -103,7 +103,7 @@ func SharedFlag(flag *kong.Flag) bool {
 // Model returns the commands and flags with their help, from which tools/manpages writes the
 // manual pages.
 func Model() (*kong.Application, error) {
-	k, err := parser(new(grammar), io.Discard, io.Discard, func(int) {})
+	k, err := parser(new(grammar), "", io.Discard, io.Discard, func(int) {})
 	if err != nil {
 		return nil, err
 	}

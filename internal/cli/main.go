@@ -8,17 +8,13 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
-	"reflect"
-	"runtime/debug"
 	"strings"
 	"syscall"
 
-	"github.com/alecthomas/kong"
 	kongcompletion "github.com/jotaen/kong-completion"
 	"github.com/posener/complete"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/client"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -139,19 +135,26 @@ func Main(args []string, stdout, stderr io.Writer, drivers executor.Drivers) int
 // SchedulerMain is Main of a program that has only schedulers and the commands of
 // operation. Without the other roles it is a third smaller.
 func SchedulerMain(args []string, stdout, stderr io.Writer) int {
-	var g struct {
+	type schedulerGrammar struct {
 		general
 		Scheduler schedulerCmd `cmd:"" group:"roles" help:"Run a scheduler."`
 		operation
 	}
-	g.shared = true
+	g := schedulerGrammar{general: general{shared: true}}
 	return execute(&g, &g.general, args, stdout, stderr)
 }
 
 // execute parses args with the grammar all, which contains g, and runs the command.
 func execute(all any, g *general, args []string, stdout, stderr io.Writer) int {
+	args = cloned(args)
+	if len(args) == 0 {
+		args = []string{"--help"}
+	}
+	if args[0] == "--version" { // not a flag of the grammar, where it would be one of every command
+		args[0] = "version"
+	}
 	exited := -1
-	k, err := parser(all, stdout, stderr, func(code int) { exited = max(code, 0) })
+	k, err := parser(all, args[0], stdout, stderr, func(code int) { exited = max(code, 0) })
 	if err != nil {
 		_, _ = fmt.Fprintln(stderr, "belfry:", err)
 		return exitFailed
@@ -162,13 +165,6 @@ func execute(all any, g *general, args []string, stdout, stderr io.Writer) int {
 	}
 	if filepath.IsAbs(os.Getenv(executor.OutputVariable)) { // a job with outputs calls belfry; its file is no format
 		_ = os.Unsetenv(executor.OutputVariable) // fails only for an invalid name
-	}
-	args = cloned(args)
-	if len(args) == 0 {
-		args = []string{"--help"}
-	}
-	if args[0] == "--version" { // not a flag of the grammar, where it would be one of every command
-		args[0] = "version"
 	}
 	parsed, err := k.Parse(args)
 	if exited >= 0 { // after --help
@@ -195,7 +191,8 @@ func execute(all any, g *general, args []string, stdout, stderr io.Writer) int {
 	if err := hideSecrets(args); err != nil {
 		s.log.Warn("the commands of this user can read the password", "error", err)
 	}
-	err = runCommand(ctx, parsed, s)
+	parsed.BindTo(ctx, (*context.Context)(nil))
+	err = parsed.Run(s)
 	s.progress.Stop()
 	if exited >= 0 { // after completion
 		return exited
@@ -206,20 +203,6 @@ func execute(all any, g *general, args []string, stdout, stderr io.Writer) int {
 	return complain(s.err, err)
 }
 
-// runCommand runs the selected command. A worker runs on every host, so it first gives back
-// the megabytes that the grammar of all commands takes, which kong would hold until its end.
-func runCommand(ctx context.Context, parsed *kong.Context, s *session) error {
-	type command interface {
-		Run(ctx context.Context, s *session) error
-	}
-	if c, ok := reflect.TypeAssert[command](parsed.Selected().Target.Addr()); ok && parsed.Command() == "worker" {
-		debug.FreeOSMemory()
-		return c.Run(ctx, s)
-	}
-	parsed.BindTo(ctx, (*context.Context)(nil))
-	return parsed.Run(s)
-}
-
 // cloned copies arguments, because hideSecrets overwrites their memory.
 func cloned(args []string) []string {
 	own := make([]string, 0, len(args))
@@ -227,27 +210,6 @@ func cloned(args []string) []string {
 		own = append(own, strings.Clone(arg))
 	}
 	return own
-}
-
-func parser(all any, stdout, stderr io.Writer, exit func(int)) (*kong.Kong, error) {
-	return kong.New(all,
-		kong.Name("belfry"),
-		kong.Description(description),
-		kong.Writers(stdout, stderr),
-		kong.Exit(exit),
-		kong.ConfigureHelp(helpOptions()),
-		kong.Help(printHelp),
-		kong.ExplicitGroups([]kong.Group{
-			{Key: "roles", Title: "Run Belfry:"},
-			{Key: "jobs", Title: "Jobs:"},
-			{Key: "runs", Title: "Runs:"},
-			{Key: "kafka", Title: "The system:"},
-			{Key: "common", Title: "Common flags:"},
-			{Key: "server", Title: "A server instead of Kafka:"},
-			{Key: "connection", Title: "Kafka:"},
-		}),
-		kong.Vars{"brokers": defaultListen, "http": defaultHTTP, "states": strings.Join(admin.StateWords(), ", ")},
-	)
 }
 
 // interruptible returns a context that ends with the first SIGINT or SIGTERM.

@@ -21,9 +21,12 @@ import (
 // DefaultFile is read if it exists and --config names no other file.
 const DefaultFile = "belfry.yaml"
 
+// FullParser returns a parser of all commands, since one file has the settings of all of them.
+type FullParser func() (*kong.Kong, error)
+
 // Load reads the settings file at path, or DefaultFile if path is empty, and lets ctx resolve flags
 // from it. A shared file may contain the settings of other programs. The doubts are warnings to log.
-func Load(ctx *kong.Context, path string, shared bool) (doubts []error, err error) {
+func Load(ctx *kong.Context, full FullParser, path string, shared bool) (doubts []error, err error) {
 	named := path != ""
 	if !named {
 		path = DefaultFile
@@ -35,7 +38,11 @@ func Load(ctx *kong.Context, path string, shared bool) (doubts []error, err erro
 	if err != nil {
 		return nil, fmt.Errorf("reading settings: %w", err)
 	}
-	settings, err := parseConfig(path, data, settingNames(ctx.Model), shared)
+	k, err := full()
+	if err != nil {
+		return nil, err
+	}
+	settings, err := parseConfig(path, data, settingNames(k.Model), shared)
 	if err != nil {
 		return nil, err
 	}
