@@ -3,6 +3,8 @@ package chain_test
 import (
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/belfry-cron/belfry/internal/core/chain"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -37,4 +39,16 @@ func TestUnknownIsNotMissed(t *testing.T) {
 			p.ended("extract", run.StateDead, 1)
 		}, repair("extract"), "extract 1", "had not succeeded before an earlier backup was restored"},
 	})
+}
+
+func TestRepairDoesNotAdviseItself(t *testing.T) {
+	p := newPast(t)
+	p.ended("balance", run.StateSucceeded, 1)
+	p.Gaps = map[string]run.Gaps{"balance": {{From: hour(2), To: hour(3), Reason: run.ReasonRestored}}}
+	p.blocked("balance", 4, "balance", run.ResultUnknown)
+	p.blocked("balance", 5, "balance", run.ResultUnknown)
+	runs, warnings := p.planned(t, repair("balance"))
+	require.Empty(t, runs)
+	require.NotContains(t, warnings, "belfry repair")
+	require.Contains(t, warnings, "belfry backfill balance --from 2026-11-01T02:00:00Z --to 2026-11-01T03:00:00Z")
 }

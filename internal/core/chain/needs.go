@@ -190,7 +190,8 @@ func (p *planner) warnOf(name string, s *shortfall) {
 		p.warn("%s %s a job outside of your scope", subject, verb)
 	case s.why == noDueTimes:
 		p.warn(`%s %s %s, %s; "belfry run %s --downstream" runs them together`, subject, verb, s.need, s.why, strings.Join(p.origins(name), " "))
-	case p.Kind == Repair && p.first(s.need) && p.hostsLeft(s.need, unmet[0]).FannedOut: // another warning says why it is left out
+	case p.Kind == Repair && p.first(s.need) && p.hostsLeft(s.need, unmet[0]).FannedOut,
+		p.Kind == Repair && s.need == name && p.resultOf(name, unmet[0]).state.in(Blocked, Lost) && !unmet[0].Before(p.From) && p.first(name): // another warning says why it is left out
 		p.warn("%s %s %s, %s", subject, verb, p.describe(s.need, unmet), s.why)
 	case p.resultOf(s.need, unmet[0]).state.in(Failed, Blocked, Lost):
 		p.warn(`%s %s %s, %s; "belfry repair %s" runs that`, subject, verb, p.describe(s.need, unmet), s.why, s.need)
@@ -203,6 +204,11 @@ func (p *planner) warnOf(name string, s *shortfall) {
 		}
 		if slices.Reverse(names); s.why != noOutput && p.mayHaveRun(s.need, unmet[0]) == "" {
 			flags = " --only-missed"
+		}
+		if gap := p.Gaps[name].At(unmet[0]); s.need == name && gap != nil { // each due time in it needs the one before
+			unmet = append(slices.DeleteFunc(p.between(name, gap.From, unmet[0].Add(-1)), func(at time.Time) bool {
+				return p.resultOf(name, at).state == Succeeded
+			}), unmet...)
 		}
 		if s.leftOut {
 			flags += " --downstream"
