@@ -69,7 +69,7 @@ func (st *JobState) HasOverride() bool {
 // RecordVersion returns the version of jobs and runs that a release must read to carry out what
 // the runs and backfills of st have of their own.
 func (st *JobState) RecordVersion() int {
-	if st.hasHostsOrLocks() || st.Timers != nil {
+	if st.hasHostsOrLocks() || st.Timers.inUse() {
 		return job.Version5
 	}
 	version := job.Version1

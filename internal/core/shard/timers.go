@@ -75,6 +75,11 @@ func (t *TimerState) Count() int {
 	return t.Pending + len(t.Commands)
 }
 
+// inUse reports whether a release without timers would lose something by ignoring t, which may be nil.
+func (t *TimerState) inUse() bool {
+	return t != nil && (t.Count() > 0 || t.Epoch > 0 || !t.Doubt.IsZero())
+}
+
 // NextDue returns Next. t may be nil.
 func (t *TimerState) NextDue() time.Time { return cmp.Or(t, &TimerState{}).Next }
 

@@ -25,3 +25,11 @@ func TestRequestsInABackupMayHaveFired(t *testing.T) {
 	require.Len(t, s.out.Dead, 1)
 	require.Equal(t, []string{"before", run.ReasonMayHaveFired}, []string{s.out.Dead[0].Letter.Run.TimerKey, s.out.Dead[0].Letter.Reason})
 }
+
+// After `belfry run --at`, a job remembers the key for a day. That must not suspend it after a rollback.
+func TestEndedTimersNeedNoLaterRelease(t *testing.T) {
+	require.Equal(t, job.Version1, (&JobState{Timers: &TimerState{}}).RecordVersion())
+	for _, inUse := range []TimerState{{Pending: 1}, {Commands: make([]run.TimerRequest, 1)}, {Epoch: 1}, {Doubt: time.Unix(1, 0)}} {
+		require.Equal(t, job.Version5, (&JobState{Timers: &inUse}).RecordVersion(), "%+v", inUse)
+	}
+}
