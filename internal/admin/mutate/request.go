@@ -26,7 +26,7 @@ import (
 func (s *writer) Pause(ctx context.Context, name, reason string) (admin.Receipt, error) {
 	q := draft{action: audit.JobPause, request: run.Request{Type: run.RequestPause, Job: name}}
 	if reason = strings.ToValidUTF8(strings.TrimSpace(reason), "\uFFFD"); len(reason) > admin.MaxPauseReason {
-		return admin.Receipt{}, invalid(name, "reason", fmt.Sprintf("has %d bytes", len(reason)), fmt.Sprintf("at most %d", admin.MaxPauseReason))
+		return admin.Receipt{}, invalid("", "reason", fmt.Sprintf("has %d bytes", len(reason)), fmt.Sprintf("at most %d", admin.MaxPauseReason))
 	}
 	if reason != "" {
 		q.fields = map[string]any{"reason": reason}

@@ -127,6 +127,7 @@ func TestStatusesTellHowJobsStand(t *testing.T) {
 	w.define(job.Job{Name: "west", Cluster: "west", Schedule: "0 3 * * *", Timezone: "UTC", Action: job.Action{Command: []string{"true"}}})
 	value, err := topic.EncodeJob(topic.Job{Job: job.Job{Name: "stray", Action: job.Action{Command: []string{"true"}}}})
 	w.put(w.Names.Jobs(), "stray", 1-w.home("stray"), value, err) // in a partition where no scheduler reads it
+	w.put(w.Names.State(), "report", w.home("report"), []byte("replaced by the next"), nil)
 	w.state(shard.JobState{Job: "report", Paused: true, Recent: []shard.Summary{{ID: "cc22", Due: w.due, State: run.StateDead, EndedAt: w.due}}})
 	w.put(w.Names.State(), "backup", w.home("backup"), []byte("no state"), nil)
 
@@ -139,6 +140,7 @@ func TestStatusesTellHowJobsStand(t *testing.T) {
 	require.Equal(t, "backup", jobs[0].Job.Job.Name)
 	require.Zero(t, jobs[0].Next, "it is set aside")
 	require.Equal(t, run.ReasonUnreadableState, jobs[0].Aside)
+	require.Empty(t, jobs[1].Aside)
 	require.True(t, jobs[1].Paused)
 	require.Zero(t, jobs[1].Next)
 	require.Equal(t, run.StateDead, jobs[1].Last.State)

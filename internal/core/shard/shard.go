@@ -143,6 +143,9 @@ func (s *Shard) Discard(name string) {
 	delete(s.recalled, name)
 	delete(s.waiting, name)
 	delete(s.unsettled, name)
+	if s.aside[name] == run.ReasonUnreadableState {
+		delete(s.aside, name)
+	}
 }
 
 // States calls each with the state of every job, in no particular order. The
