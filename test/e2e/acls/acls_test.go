@@ -115,24 +115,25 @@ func leastRights(t *testing.T, bin, version string) {
 	if version != kafkatest.Oldest {
 		w.messages()
 	}
+	w.timers(operator, "of-the-operator")
 	w.serve()
 	_, err = operator.Run(t.Context(), "delete", "edited")
 	require.NoError(t, err)
 
 	// The topics to which each user may write.
 	topics := []string{
-		"jobs", "commands", "events", "state", "members", "control", "audit", "access", "notices", "dead",
+		"jobs", "commands", "events", "state", "members", "control", "audit", "access", "notices", "dead", "timers", "timer-state",
 		"runs.cluster-a", "retries.cluster-a", "dead.cluster-a", "output.cluster-a",
 		"runs.cluster-b", "retries.cluster-b", "dead.cluster-b", "output.cluster-b",
 	}
 	may := map[string][]string{
 		"scheduler": {
 			"events", "state", "members", "control", "notices", "dead", "runs.cluster-a", "retries.cluster-a", "dead.cluster-a",
-			"runs.cluster-b", "retries.cluster-b", "dead.cluster-b",
+			"runs.cluster-b", "retries.cluster-b", "dead.cluster-b", "timer-state",
 		},
 		"worker":   {"events", "members", "dead.cluster-a", "output.cluster-a"},
-		"server":   {"jobs", "commands", "audit", "access", "notices", "dead"},
-		"operator": {"jobs", "commands", "audit"},
+		"server":   {"jobs", "commands", "audit", "access", "notices", "dead", "timers"},
+		"operator": {"jobs", "commands", "audit", "timers"},
 		"nobody":   nil,
 	}
 	for user, allowed := range may {
@@ -170,6 +171,7 @@ func (w *world) serve() {
 		_, err := people.Run(w.t.Context(), args...)
 		require.NoError(w.t, err, args)
 	}
+	w.timers(people, "through-the-server")
 	edit, err := http.NewRequestWithContext(w.t.Context(), http.MethodPut, url+"/api/v1/jobs/edited",
 		strings.NewReader(`{"name":"edited","cluster":"cluster-a","command":["true"],"schedule":"@daily"}`))
 	require.NoError(w.t, err)
