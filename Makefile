@@ -67,7 +67,8 @@ clean: ## Remove binaries and data, but keep the downloaded jars.
 WITH_BINARY := BELFRY_TEST_BINARY=$(CURDIR)/bin/belfry
 # Many tests wait for processes, so more of them run at a time than there are cores.
 # go vet would analyse all dependencies again; `lint` runs its checks.
-CACHED := $(GO) test -vet=off -p 4 -parallel 4 -timeout 30m
+# The tests and the compiler have small heaps, so the default GOGC costs them a third of their time.
+CACHED := env GOGC=400 $(GO) test -vet=off -p 4 -parallel 4 -timeout 30m
 GOTEST := $(CACHED) -count=1
 # go repeats a test if its code has changed, or a file or variable that it has read, or the
 # binary. It does not see what other programs read, and these tests hand them the tree.
@@ -83,10 +84,10 @@ LONG_WAITING   := ./test/e2e/conformance ./test/e2e/compat ./test/e2e/compat/int
 LONG_TIMED     := ./test/e2e/hostile
 LONG_COMPUTING := ./test/sim
 LONG_VIRTUAL   := ^TestHours
-# Single tests of quick packages, and where they are. The first compiles with other flags, and
-# the others check thousands of generated inputs.
-LONG_TESTS     := ^Test(GuestIsUpToDate|ItemsAreAsTheWholeFile|MutatedFiles|TwoHistoriesAgree)$$
-LONG_TESTS_IN  := ./internal/worker/executor/microvm ./internal/core/job ./internal/server/history
+# Single tests of quick packages, and where they are. The first compiles with other flags, the last
+# evaluates hours of metrics, and the others check thousands of generated inputs.
+LONG_TESTS     := ^Test(GuestIsUpToDate|ItemsAreAsTheWholeFile|MutatedFiles|TwoHistoriesAgree|PrometheusRules)$$
+LONG_TESTS_IN  := ./internal/worker/executor/microvm ./internal/core/job ./internal/server/history ./tools/contract
 QUICK = $(filter-out $(patsubst .%,$(shell $(GO) list -m)%,$(LONG_WAITING) $(LONG_TIMED) $(LONG_COMPUTING) $(VIRTUAL) $(UNCACHED)),$(shell $(GO) list -e ./...))
 
 .PHONY: test quick-real quick-uncached quick-virtual quick-client
@@ -95,7 +96,7 @@ test: build ## Run the quick tests; they only need Go.
 quick-real:
 	@$(WITH_BINARY) $(CACHED) -skip '$(LONG_TESTS)' $(QUICK)
 quick-uncached:
-	@$(WITH_BINARY) $(GOTEST) -p 2 $(UNCACHED)
+	@$(WITH_BINARY) $(GOTEST) -p 2 -skip '$(LONG_TESTS)' $(UNCACHED)
 quick-virtual:
 	@$(CACHED) -p 2 -tags synctests -skip '$(LONG_VIRTUAL)' $(VIRTUAL)
 quick-client:

@@ -17,10 +17,7 @@ import (
 // TestSeeds runs as many seeds as an ordinary test run has time for. `make sim
 // SEEDS=10000` runs more.
 func TestSeeds(t *testing.T) {
-	seeds := uint64(300)
-	if testing.Short() {
-		seeds = 40
-	}
+	const seeds = 300
 	var next atomic.Uint64
 	var starts, dues, faults, adopted, invalid atomic.Int64
 	var group sync.WaitGroup

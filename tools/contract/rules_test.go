@@ -73,8 +73,8 @@ func place(t *testing.T, file, text string) string {
 	return fmt.Sprintf("%s:%d", file, strings.Count(before, "\n")+1)
 }
 
-// TestRules checks the rules with promtool and runs their tests.
-func TestRules(t *testing.T) {
+// TestPrometheusRules checks the rules with promtool and runs their tests.
+func TestPrometheusRules(t *testing.T) {
 	t.Parallel()
 	promtool := need(t, "promtool", "prometheus")
 	files := glob(t, "deploy/prometheus/rules/*.yml")

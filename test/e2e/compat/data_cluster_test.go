@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
@@ -91,6 +92,9 @@ func newCluster(t *testing.T, brokers string) *cluster {
 		}
 		for _, p := range slices.Backward(c.members) {
 			_ = p.Leave(10 * time.Second) // it kills a member that takes longer
+		}
+		if brokers == realBrokers() {
+			kafkatest.DeleteTopics(t, strings.Split(brokers, ","), c.prefix)
 		}
 	})
 	return c

@@ -8,20 +8,19 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
 	"github.com/belfry-cron/belfry/test/harness/repo"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
@@ -99,7 +98,7 @@ func conform(t *testing.T, f func(w *world)) {
 		}
 		w := newWorld(t, strings.Split(brokers, ","))
 		prefix := w.names.Prefix
-		t.Cleanup(func() { w.deleteTopics(prefix) })
+		t.Cleanup(func() { kafkatest.DeleteTopics(t, w.brokers, prefix) })
 		f(w)
 	})
 }
@@ -117,20 +116,6 @@ func newWorld(t *testing.T, brokers []string) *world {
 	w.cl = cl
 	w.belfry("topics", "create")
 	return w
-}
-
-// deleteTopics deletes the topics with the prefix, unless the test has failed. Each partition
-// slows down the replication of all others, and those of twenty tests saturate two cores.
-func (w *world) deleteTopics(prefix string) {
-	if w.t.Failed() {
-		return
-	}
-	ctx, admin := context.WithoutCancel(w.t.Context()), kadm.NewClient(w.cl)
-	topics, err := admin.ListTopics(ctx)
-	require.NoError(w.t, err)
-	names := slices.DeleteFunc(topics.Names(), func(name string) bool { return !strings.HasPrefix(name, prefix) })
-	_, err = admin.DeleteTopics(ctx, names...)
-	require.NoError(w.t, err)
 }
 
 // env returns the variables that connect belfry to the topics of the test.
