@@ -78,7 +78,7 @@ type Options struct {
 	// notice its death by its silence.
 	ReportDeath bool
 	// Successor says that the last process under this name ran on this host and is dead. The
-	// worker sends its last heartbeat if that is missing.
+	// worker sends its last heartbeat if that is missing. The scheduler has died with it, so it must confirm the runs that are still queued.
 	Successor bool
 	// LockedOut, if set, reports whether Kafka refuses this worker for good. A drain then only waits for its commands.
 	LockedOut func() bool

@@ -15,6 +15,8 @@ type Polled struct {
 	Size int
 	// Doubted says that the run may have been claimed before: see Memory.
 	Doubted bool
+	// Stale says that it was queued before an outage of its scheduler, during which its job may have changed.
+	Stale bool
 }
 
 // aged reports whether a run was staged so long ago that it may have ended or have been
