@@ -20,6 +20,8 @@ type Mutant struct {
 	Trap Trap
 	// Messages means that finding it needs a world with messages.
 	Messages bool
+	// FirstSeed is where the search begins, if few seeds reveal it. A change of the simulator only makes that search longer.
+	FirstSeed uint64
 
 	// Faults of the shells.
 	NoFencing, ReadUncommitted, IgnoreBarrier bool
@@ -73,7 +75,7 @@ type incarnationClaims struct {
 func Mutants() []Mutant {
 	return []Mutant{
 		{Name: "no-fencing", What: "a new owner does not fence the last one", NoFencing: true},
-		{Name: "read-uncommitted", What: "shards act on reports of aborted claims", ReadUncommitted: true},
+		{Name: "read-uncommitted", What: "shards act on reports of aborted claims", ReadUncommitted: true, FirstSeed: 47},
 		{Name: "ignore-barrier", What: "surveys are believed before all events were read", IgnoreBarrier: true},
 		{Name: "start-unacked", What: "a command starts before its starting event is acknowledged", StartUnacked: true},
 		{Name: "no-last-look", What: "the beats are not looked at once more before a start", NoLastLook: true},
@@ -85,17 +87,17 @@ func Mutants() []Mutant {
 		{Name: "hide-held", What: "beats do not list the runs held", HideHeld: true},
 		{Name: "forget-row", What: "a worker's beats leave out the last row of what it holds", ForgetRow: true},
 		{Name: "other-life", What: "a shard reads the rows of a worker's earlier incarnation", OtherIncarnation: true},
-		{Name: "reuse-numbers", What: "the number of a claim comes back after eight others", ReuseNumbers: true},
-		{Name: "judge-one-lane", What: "a worker is silent that is so in the first lane", JudgeOneLane: true},
+		{Name: "reuse-numbers", What: "the number of a claim comes back after eight others", ReuseNumbers: true, FirstSeed: 112},
+		{Name: "judge-one-lane", What: "a worker is silent that is so in the first lane", JudgeOneLane: true, FirstSeed: 23},
 		{Name: "judge-stale", What: "what was read of a lane is taken for all there is", JudgeStale: true, Trap: hideWorker},
-		{Name: "ignore-announced", What: "a shard does not heed what beats announce", IgnoreAnnounced: true},
+		{Name: "ignore-announced", What: "a shard does not heed what beats announce", IgnoreAnnounced: true, FirstSeed: 32},
 		{Name: "bury-alive", What: "a dead worker's keeper says goodbye while commands go on", BuryAlive: true, Trap: killBusyWorker},
-		{Name: "bury-announced", What: "a dead worker's last beat lacks the starts that only beats have announced", BuryAnnounced: true},
+		{Name: "bury-announced", What: "a dead worker's last beat lacks the starts that only beats have announced", BuryAnnounced: true, FirstSeed: 136},
 		{Name: "offsets-ahead", What: "events count as read before they were acted on", OffsetsAhead: true},
 		{Name: "forget-state", What: "now and then the state is not in the decision's transaction", ForgetState: true},
 		{Name: "count-beats-five-times", What: "each beat of a scheduler counts five times", CountHeartbeatsTimes: 4},
 		{Name: "ignore-holder", What: "a claim does not say after which beat it was made", IgnoreHolder: true, Trap: claimAfterSilence},
-		{Name: "control-unread", What: "a worker counts control as read up to now though it is not", ControlUnread: true},
+		{Name: "control-unread", What: "a worker counts control as read up to now though it is not", ControlUnread: true, FirstSeed: 162},
 		{Name: "old-is-new", What: "old runs start without their shard's word", OldIsNew: true},
 		{Name: "withdraw-at-once", What: "a run is withdrawn while a worker may still start it", WithdrawAtOnce: true, Trap: claimAfterRecall},
 		{Name: "no-replay", What: "a new owner goes by the written states alone", NoReplay: true},
@@ -111,7 +113,7 @@ func Mutants() []Mutant {
 		{Name: "forget-told", What: "a take-over forgets which notices were sent", ForgetNotices: true},
 		{Name: "drop-skips", What: "skipped due times are not in the ledger", DropSkips: true},
 		{Name: "lie-success", What: "the ledger calls a run that was given up succeeded", LieSuccess: true},
-		{Name: "returned-twice", What: "a returned event that comes twice counts twice", TakeReturnedTwice: true},
+		{Name: "returned-twice", What: "a returned event that comes twice counts twice", TakeReturnedTwice: true, FirstSeed: 114},
 		{Name: "ignore-fence", What: "reports count whatever their fence", IgnoreFence: true},
 		{Name: "ignore-overlap", What: "the overlap policy is not kept", IgnoreOverlap: true},
 		{Name: "ignore-parallel", What: "max_parallel is not kept", IgnoreParallel: true},

@@ -116,7 +116,8 @@ func TestMutantsAreFound(t *testing.T) {
 	for _, m := range sim.Mutants() {
 		t.Run(m.Name, func(t *testing.T) {
 			t.Parallel()
-			for seed := uint64(1); seed <= 1000; seed++ {
+			for i := range uint64(1000) {
+				seed := (max(m.FirstSeed, 1)-1+i)%1000 + 1
 				r, err := sim.Run(m.World(seed))
 				if errors.Is(err, sim.ErrLostAlive) {
 					r.Report, err = check.Report{Verdict: check.Fail, Violations: []check.Violation{{Rule: check.RuleZombie}}}, nil
