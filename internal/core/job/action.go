@@ -53,8 +53,8 @@ func (a *Action) Fields(yield func(Field) bool) {
 		{Name: "stdin", Value: &a.Stdin, Sensitive: SensitiveValue, Help: "The command's standard input."},
 		{Name: "env", Value: &a.Env, Sensitive: SensitiveValue, Max: MaxEnv, Help: "Environment variables. Names that begin with `BELFRY_` are reserved. In a job file, `{secret: NAME}` as a value names a secret."},
 		{Name: "secrets", Value: &a.Secrets, RecordOnly: true, Help: "The names of secrets by the names of variables. The worker looks the values up when it starts the command."},
-		{Name: "working_dir", Value: &a.WorkingDir, Unset: "the home of `user`, or else the worker's folder", Help: "An absolute path, or `~` for the user's home."},
-		{Name: "user", Value: &a.User, Unset: "the worker's; `nobody` if that is root", Help: "The user who runs the command."},
+		{Name: "working_dir", Value: &a.WorkingDir, Unset: "the home of `user`, or else the worker's folder; `/` for `nobody`", Help: "An absolute path, or `~` for the user's home."},
+		{Name: "user", Value: &a.User, Unset: "the worker's; `nobody` if that is root, except in `up` or with `--allow-root`", Help: "The user who runs the command."},
 		{Name: "linger", Value: &a.Linger, Help: "Background processes outlive the command."},
 		{
 			Name: "isolation", Value: &a.Isolation, Default: IsolationExec, Implied: true, Page: "isolation.md",

@@ -89,15 +89,15 @@ func (j *Job) Fields(yield func(Field) bool) {
 			Name: "max_unfinished", Value: &j.MaxUnfinished, Min: 1, Max: MaxUnfinished, Hint: "leave the field out for the maximum", Unset: "the maximum",
 			Help: "How many runs may wait or be in progress. Further due times are skipped (`queue_full`).",
 		},
-		{Name: "start_deadline", Value: &j.StartDeadline, Unset: "no limit", Help: "How long after its due time and jitter a first attempt may still start."},
+		{Name: "start_deadline", Value: &j.StartDeadline, Unset: "no limit", Help: "How long after its due time and jitter a first attempt may still start. For a missed due time, `catch_up.window` applies instead."},
 		{Name: "jitter", Value: &j.Jitter, Help: "Each run starts up to this long after its due time."},
 		{
 			Name: "on_lost", Value: &j.OnLost, Default: j.defaultOnLost(), Unset: "`retry` with `retries`, else `fail`",
-			Help: "What happens to a run whose worker dies. `retry` allows at least three attempts.",
+			Help: "What happens to a run whose worker dies. With `retry`, it gets up to three attempts even if `retries` allows fewer.",
 		},
 		{
 			Name: "on_announced", Value: &j.OnAnnounced, Unset: "as `on_lost`",
-			Help: "Replaces `on_lost` if the worker had announced the start and no heartbeat confirmed it. With `retry`, the first command may still be running.",
+			Help: "Replaces `on_lost` if the worker died just before the planned start, so that the command may never have run. With `retry`, the first command may still be running.",
 		},
 		{
 			Name: "on_worker_exit", Value: &j.OnWorkerExit, Default: ExitEnd, Implied: true, Page: "operations.md#commands-that-outlive-their-worker",
