@@ -166,7 +166,7 @@ fuzz: ## Give each fuzz target INPUTS (20000) inputs.
 FILES ?= $(addprefix internal/core/,claim/fair.go needs/evaluate.go shard/release.go shard/admit.go)
 
 .PHONY: mutation
-mutation: ## List the changes to deciding code that no test notices (half an hour); FILES=internal/core/shard/due.go.
+mutation: ## List the changes to deciding code that no test notices (about ten minutes a file); FILES=internal/core/shard/due.go.
 	GOBIN="$(CURDIR)/bin" $(GO) install github.com/go-gremlins/gremlins/cmd/gremlins@$(GREMLINS)
 	tools/mutation-test bin/gremlins $(FILES)
 

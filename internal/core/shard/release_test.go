@@ -53,3 +53,26 @@ func TestReplaceStopsAtTheLimitOfUnfinishedRuns(t *testing.T) {
 	require.Len(t, s.out.Events, 1)
 	require.Equal(t, run.ReasonQueueFull, s.out.Events[0].Reason)
 }
+
+func TestScheduledRunIsReleasedBeforeABackfill(t *testing.T) {
+	now, s := time.Unix(1_795_000_000, 0), New(Config{}, nil)
+	j := s.add(JobState{
+		Job: "j", Backfills: []Backfill{{Progress: run.Progress{ID: "b", Parallel: 1}}},
+		Links: &Links{Waiting: []Waiting{
+			{ID: "backfilled", Due: now.Add(-time.Hour), Trigger: run.TriggerBackfill, Backfill: "b"},
+			{ID: "scheduled", Due: now, Trigger: run.TriggerSchedule},
+		}},
+	})
+	j.define(s.definitionOf(&job.Job{Overlap: job.OverlapSkip, Action: job.Action{Command: []string{"x"}}}, nil, nil))
+	s.advanceWaiting(j, now)
+	require.NotNil(t, j.st.find("scheduled"))
+	require.NotNil(t, j.st.Links.waiting("backfilled"))
+}
+
+func TestReleaseKeepsToTheParallelismOfABackfill(t *testing.T) {
+	for begun, want := range []bool{true, true, false} {
+		j := shardJob{st: &JobState{Backfills: []Backfill{{Progress: run.Progress{ID: "b", Parallel: 2, Begun: begun}}}}}
+		j.def = &job.Job{Overlap: job.OverlapAllow}
+		require.Equal(t, want, j.hasTurn(&Waiting{Backfill: "b"}), "with %d unfinished", begun)
+	}
+}
