@@ -28,6 +28,7 @@ type TimerResult struct {
 	State  timer.State  `json:"state,omitempty" enum:"pending,fired,cancelled" doc:"Where the timer stands now."`
 	At     time.Time    `json:"at,omitzero"`
 	Run    run.ID       `json:"run,omitempty" doc:"The run of a timer that has fired."`
+	Paused bool         `json:"paused,omitzero" doc:"The job is paused, so its timers wait."`
 }
 
 // Err returns why the request about a timer of the job has not done what it asked for, or nil.

@@ -64,6 +64,8 @@ func timerText(job string, r *admin.TimerResult) string {
 		return name + " has already fired, as run " + render.Short(r.Run)
 	case r.State == timer.StateCancelled:
 		return name + " is cancelled"
+	case r.Paused:
+		return name + " is set to " + render.When(r.At) + `, but waits while the job is paused; see "belfry resume"`
 	case r.Result == timer.Replaced:
 		return name + " is replaced, and fires at " + render.When(r.At)
 	}

@@ -122,7 +122,7 @@ func (s *Mutator) askShard(ctx context.Context, name string, requests []run.Time
 			return results, nil
 		case a := <-answers:
 			if i, err := strconv.Atoi(strings.TrimPrefix(a.Reply, caller+".")); err == nil && i >= 0 && i < len(results) {
-				results[i] = admin.TimerResult{Key: requests[i].Key, Result: a.Result, Why: a.Why, State: a.State, At: a.At, Run: a.Run}
+				results[i] = admin.TimerResult{Key: requests[i].Key, Result: a.Result, Why: a.Why, State: a.State, At: a.At, Run: a.Run, Paused: a.Paused}
 			}
 		}
 	}

@@ -260,7 +260,7 @@ func (s *Shard) applyTimer(record *timer.Record, command bool, now time.Time) ti
 	case changed:
 		s.out.Timers = append(s.out.Timers, table.Put(&t))
 	}
-	return timer.Answer{Result: result, State: t.State(), At: t.Last().At, Run: t.Last().Run}
+	return timer.Answer{Result: result, State: t.State(), At: t.Last().At, Run: t.Last().Run, Paused: j.def != nil && j.paused()}
 }
 
 // whyNoTimer returns why a request is invalid, or "". j may be nil. A timer that exists can always be cancelled.

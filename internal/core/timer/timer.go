@@ -190,4 +190,6 @@ type Answer struct {
 	State State     `json:"state,omitempty"`
 	At    time.Time `json:"at,omitzero"`
 	Run   run.ID    `json:"run,omitempty"`
+	// Paused says that the job is paused, so that its timers wait.
+	Paused bool `json:"paused,omitzero"`
 }
