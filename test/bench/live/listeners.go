@@ -14,6 +14,13 @@ import (
 // patience limits the time until the server is ready and until a stream opens.
 const patience = time.Minute
 
+// logIn creates a token, which further requests use.
+func (b *belfry) logIn(ctx context.Context, name string) error {
+	token, err := b.Run(ctx, "token", "create", name, "--role", "admin")
+	b.token = strings.TrimSpace(token)
+	return err
+}
+
 // ask sends a request with the token over a new connection.
 func (b *belfry) ask(ctx context.Context, path string) (*http.Response, error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, b.url+path, nil)
@@ -74,7 +81,13 @@ func measureListeners(ctx context.Context, b *belfry, n int) error {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	for range n {
+	const perToken = 100 // the server limits the streams of one token
+	for i := range n {
+		if i%perToken == 0 {
+			if err := b.logIn(ctx, fmt.Sprint("listener-", i)); err != nil {
+				return err
+			}
+		}
 		body, err := b.open(ctx, "/api/v1/events")
 		if err != nil {
 			return err

@@ -121,9 +121,7 @@ jobs:
 	if _, err := b.Start("server", "server", "--http", address, "--data", filepath.Join(dir, "server")); err != nil {
 		return b, err
 	}
-	token, err := b.Run(ctx, "token", "create", "bench", "--role", "admin")
-	b.token = strings.TrimSpace(token)
-	if err != nil {
+	if err := b.logIn(ctx, "bench"); err != nil {
 		return b, err
 	}
 	return b, b.ready(ctx)
