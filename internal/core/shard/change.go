@@ -215,8 +215,7 @@ func (s *Shard) staysBehind(j *shardJob, d definition, since time.Time) bool {
 		return false
 	}
 	sameTimes := j.follows() || job.TimingOf(j.sched) == job.TimingOf(d.sched)
-	exclusions := func(def *job.Job) []any { return []any{def.OnlyOn, def.ExceptOn, def.Blackouts} }
-	return sameTimes && (j.def.Waits() || !s.loaded && reflect.DeepEqual(exclusions(j.def), exclusions(d.def)))
+	return sameTimes && (j.def.Waits() || !s.loaded && reflect.DeepEqual(j.except, d.except))
 }
 
 // leaveOld decides the remaining due times of the old definition. The new one
