@@ -190,8 +190,7 @@ func (p *planner) warnOf(name string, s *shortfall) {
 		p.warn("%s %s a job outside of your scope", subject, verb)
 	case s.why == noDueTimes:
 		p.warn(`%s %s %s, %s; "belfry run %s --downstream" runs them together`, subject, verb, s.need, s.why, strings.Join(p.origins(name), " "))
-	case p.Kind == Repair && p.first(s.need) && p.hostsLeft(s.need, unmet[0]).FannedOut,
-		p.Kind == Repair && s.need == name && p.resultOf(name, unmet[0]).state.in(Blocked, Lost) && !unmet[0].Before(p.From) && p.first(name): // another warning says why it is left out
+	case p.Kind == Repair && p.first(s.need) && p.explainedElsewhere(name, s.need, unmet[0]):
 		p.warn("%s %s %s, %s", subject, verb, p.describe(s.need, unmet), s.why)
 	case p.resultOf(s.need, unmet[0]).state.in(Failed, Blocked, Lost):
 		p.warn(`%s %s %s, %s; "belfry repair %s" runs that`, subject, verb, p.describe(s.need, unmet), s.why, s.need)
@@ -216,6 +215,12 @@ func (p *planner) warnOf(name string, s *shortfall) {
 		p.warn(`%s %s %s, %s; "belfry backfill %s --from %s --to %s%s" runs that`, subject, verb, p.describe(s.need, unmet), s.why,
 			strings.Join(names, " "), unmet[0].Format(time.RFC3339), unmet[len(unmet)-1].Format(time.RFC3339), flags)
 	}
+}
+
+// explainedElsewhere reports whether another warning says why a repair leaves out a due time that the job needs.
+func (p *planner) explainedElsewhere(name, need string, due time.Time) bool {
+	ownPast := need == name && !due.Before(p.From) && p.resultOf(need, due).state.in(Blocked, Lost)
+	return ownPast || p.hostsLeft(need, due).FannedOut
 }
 
 // origins returns the jobs upstream of one that need no others, and that only run on request or were named.
