@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
@@ -20,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -300,4 +302,14 @@ func TestSeveralPathsAreOneSet(t *testing.T) {
 	require.NoError(t, os.WriteFile(second, []byte("jobs: [{name: b, command: x}]\n"), 0o600))
 	looks(t, src, untilGone)
 	require.Len(t, current(t, s), 2)
+}
+
+// A scheduler waits for its files at the start, so a missing line end must not delay every start.
+func TestOldFileNeedsNoLineEnd(t *testing.T) {
+	f := job.File{Name: filepath.Join(t.TempDir(), "jobs.yaml"), Data: []byte("jobs: []")}
+	require.NoError(t, os.WriteFile(f.Name, f.Data, 0o600))
+	for age, want := range map[time.Duration]bool{time.Hour: false, -time.Hour: true} {
+		require.NoError(t, os.Chtimes(f.Name, time.Time{}, time.Now().Add(-age)))
+		require.Equal(t, want, new(source).mayBeIncomplete(f), "changed %s ago", age)
+	}
 }
