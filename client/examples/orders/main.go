@@ -1,4 +1,4 @@
-// Orders is a shop whose orders expire unless they are paid in time. The README of the module says how to run it.
+// Command orders is a shop whose orders expire unless they are paid in time. The README of the module says how to run it.
 package main
 
 import (
