@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -16,13 +16,13 @@ import (
 func (b *backends) pileUp() {
 	b.t.Helper()
 	b.define(hourly("greedy", "east"))
-	active := func(id run.ID, state run.State, trigger run.Trigger, attempt, minutesAgo int) shard.Active {
-		return shard.Active{ID: id, State: state, Trigger: trigger, Attempt: attempt, Cluster: "east", Due: b.ago(minutesAgo), NotBefore: b.ago(minutesAgo)}
+	active := func(id run.ID, state run.State, trigger run.Trigger, attempt, minutesAgo int) jobstate.Active {
+		return jobstate.Active{ID: id, State: state, Trigger: trigger, Attempt: attempt, Cluster: "east", Due: b.ago(minutesAgo), NotBefore: b.ago(minutesAgo)}
 	}
-	value, err := topic.EncodeState(shard.JobState{
+	value, err := topic.EncodeState(jobstate.JobState{
 		Job:      "greedy",
-		Deferred: []shard.Deferred{{ID: "deferred", Due: b.ago(1), Trigger: run.TriggerSchedule}},
-		Active: []shard.Active{
+		Deferred: []jobstate.Deferred{{ID: "deferred", Due: b.ago(1), Trigger: run.TriggerSchedule}},
+		Active: []jobstate.Active{
 			active("ahead", run.StateClaimed, run.TriggerSchedule, 1, -30),
 			active("backfill", run.StateQueued, run.TriggerBackfill, 1, 5),
 			active("backoff", run.StateWaiting, run.TriggerSchedule, 2, -30),

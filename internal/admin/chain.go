@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 )
 
 // MaxBlockers is how many jobs FollowChain follows.
-const MaxBlockers = shard.MaxVia
+const MaxBlockers = jobstate.MaxVia
 
 // Chain says why a run waits for its needs, or was skipped because of one. Text and Advice put it
 // into words.

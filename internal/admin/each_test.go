@@ -14,10 +14,10 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/chain"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/lock"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -26,8 +26,8 @@ func (b *backends) withHosts() admin.RunRef {
 	j := hourly("rotate", "east")
 	j.Each = job.EachWorker
 	b.define(j)
-	hosts := []shard.Host{{Name: "a", Starved: b.ago(60)}, {Name: "b", Failed: true}, {Name: "c", Down: b.ago(5)}}
-	value, err := topic.EncodeState(shard.JobState{Job: j.Name, Through: b.now, Roster: &shard.Roster{Cluster: "east", Hosts: hosts}})
+	hosts := []jobstate.Host{{Name: "a", Starved: b.ago(60)}, {Name: "b", Failed: true}, {Name: "c", Down: b.ago(5)}}
+	value, err := topic.EncodeState(jobstate.JobState{Job: j.Name, Through: b.now, Roster: &jobstate.Roster{Cluster: "east", Hosts: hosts}})
 	b.put(b.kafka.Names.State(), j.Name, value, err)
 	due := b.ago(60).Truncate(time.Hour)
 	return admin.RunRef{ID: run.NewID(j.Name, due, ""), Job: j.Name, Due: due, Cluster: "east"}
@@ -171,7 +171,7 @@ func TestLocksNameVisibleHolders(t *testing.T) {
 	b.define(hourly("load", "east"))
 	r := b.scheduled("load", 5)
 	b.events(r, run.Event{Type: run.EventDeferred, Reason: "lock: db"})
-	value, err := topic.EncodeState(shard.JobState{Job: run.LockKey("db"), Lock: &shard.LockState{RepeatAt: b.now, Queue: lock.Queue{
+	value, err := topic.EncodeState(jobstate.JobState{Job: run.LockKey("db"), Lock: &jobstate.LockState{RepeatAt: b.now, Queue: lock.Queue{
 		{Number: 1, Job: "dump", Run: "holder", Since: b.ago(9), Permits: 1, Fence: 1},
 		{Number: 1, Job: "load", Run: r.ID, Since: r.Due, Permits: 1},
 	}}})

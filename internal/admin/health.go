@@ -7,16 +7,16 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 )
 
 // LateAfter is how late a run must be for its job to count as late.
 const LateAfter = time.Minute
 
 // Health says in which conditions a job is. Commands, the API, pages and metrics all get it from the
-// same rules: FailuresInRow, shard.Links.Blocked and StartBy.
+// same rules: FailuresInRow, jobstate.Links.Blocked and StartBy.
 type Health struct{ Suspended, Failing, Blocked, Late, Paused, Running bool }
 
 // Words returns the conditions, the most urgent first. The last is "ok" if there is none but "running".
@@ -91,7 +91,7 @@ func StartBy(r *ledger.Run) time.Time {
 }
 
 // BlockedText says what b counts, or returns "" if it is nil.
-func BlockedText(b *shard.Blocked) string {
+func BlockedText(b *jobstate.Blocked) string {
 	switch {
 	case b == nil:
 		return ""
@@ -115,7 +115,7 @@ func failed(s run.State) bool { return StateWord(s) == string(PhaseFailed) }
 
 // Judge sets Failed, Blocked, Hosts, Starved, Late and LastSuccess from the job's state in its shard. c is the compiler
 // of NewJobStatus.
-func (j *JobState) Judge(c *job.Compiler, st *shard.JobState, now time.Time) {
+func (j *JobState) Judge(c *job.Compiler, st *jobstate.JobState, now time.Time) {
 	results, lastSucceeded := make([]RunResult, 0, len(st.Recent)), false
 	if st.Watch != nil {
 		j.LastSuccess = st.Watch.Success
@@ -141,7 +141,7 @@ func (j *JobState) Judge(c *job.Compiler, st *shard.JobState, now time.Time) {
 
 // Unfinished returns what the state of a job says about its unfinished runs. Each has at most its
 // next or current attempt.
-func Unfinished(st *shard.JobState) []ledger.Run {
+func Unfinished(st *jobstate.JobState) []ledger.Run {
 	var runs []ledger.Run
 	for _, a := range st.Active {
 		r := ledger.Run{
@@ -173,7 +173,7 @@ func Unfinished(st *shard.JobState) []ledger.Run {
 }
 
 // undecided reports whether no scheduler has decided a due time before limit.
-func (j *JobState) undecided(c *job.Compiler, st *shard.JobState, limit time.Time) bool {
+func (j *JobState) undecided(c *job.Compiler, st *jobstate.JobState, limit time.Time) bool {
 	next, ok := c.Due(&j.Job.Job, slices.MaxFunc([]time.Time{st.Through, j.AppliedAt}, time.Time.Compare))
 	return ok && next.Add(j.Job.Job.Jitter).Before(limit)
 }

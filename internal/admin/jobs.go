@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/plan"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -30,7 +30,7 @@ type JobStatus struct {
 	// Inherited is the schedule and zone of a job that has the due times of another, or nil.
 	Inherited *job.Timing `json:"inherited,omitzero"`
 	// Blocked is nil unless needs block a run of the job or have lost it a due time.
-	Blocked *shard.Blocked `json:"blocked,omitzero"`
+	Blocked *jobstate.Blocked `json:"blocked,omitzero"`
 }
 
 // NewJobStatus returns the status at now of a job. paused says that a pause was
@@ -51,10 +51,10 @@ func NewJobStatus(c *job.Compiler, j topic.Job, paused bool, aside string, now t
 // JobState is a job with the runs that its scheduler remembers.
 type JobState struct {
 	JobStatus
-	Active  []shard.Active `json:"active,omitempty"`
-	Last    *shard.Summary `json:"last,omitempty"`
-	Hosts   []shard.Host   `json:"hosts,omitempty" doc:"The hosts of a job with each."`
-	Starved bool           `json:"starved,omitzero" doc:"A run has ended while it waited for the lock, and none has run since."`
+	Active  []jobstate.Active `json:"active,omitempty"`
+	Last    *jobstate.Summary `json:"last,omitempty"`
+	Hosts   []jobstate.Host   `json:"hosts,omitempty" doc:"The hosts of a job with each."`
+	Starved bool              `json:"starved,omitzero" doc:"A run has ended while it waited for the lock, and none has run since."`
 
 	PendingTimers int `json:"pending_timers,omitzero"`
 	// Wait is that of its earliest run whose phase is waiting, or nil.
@@ -68,9 +68,9 @@ type JobState struct {
 // Phase returns the phase of the job's most advanced unfinished run, or "" if it has none.
 func (j *JobState) Phase(now time.Time) Phase {
 	switch {
-	case slices.ContainsFunc(j.Active, func(a shard.Active) bool { return a.State == run.StateStarted }):
+	case slices.ContainsFunc(j.Active, func(a jobstate.Active) bool { return a.State == run.StateStarted }):
 		return PhaseRunning
-	case j.Wait != nil || slices.ContainsFunc(j.Active, func(a shard.Active) bool { return !a.NotBefore.After(now) }):
+	case j.Wait != nil || slices.ContainsFunc(j.Active, func(a jobstate.Active) bool { return !a.NotBefore.After(now) }):
 		return PhaseWaiting
 	case len(j.Active) > 0:
 		return PhaseScheduled

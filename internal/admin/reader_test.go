@@ -17,10 +17,10 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -32,7 +32,7 @@ func TestReaderJobs(t *testing.T) {
 		b.define(j)
 	}
 	b.put(b.kafka.Names.Jobs(), "deleted", nil, nil)
-	value, err := topic.EncodeState(shard.JobState{Job: "paused", Paused: true})
+	value, err := topic.EncodeState(jobstate.JobState{Job: "paused", Paused: true})
 	b.put(b.kafka.Names.State(), "paused", value, err)
 	home := topic.Partition("aside", b.kafka.Shards)
 	value, err = topic.EncodeShard(topic.ShardRecord{Shard: home, Aside: []topic.Aside{{Job: "aside", Reason: run.ReasonOversized}}})
@@ -129,7 +129,7 @@ func TestReaderRun(t *testing.T) {
 		twins[i].ID = run.ID(fmt.Sprint("abcd", i)) + twins[i].ID[5:]
 		b.events(twins[i], run.Event{Type: run.EventSkipped, Reason: run.ReasonOverlap})
 	}
-	value, err := topic.EncodeState(shard.JobState{Job: "a", Recent: []shard.Summary{{ID: twins[1].ID, Due: twins[1].Due, State: run.StateSkipped, EndedAt: b.now}}})
+	value, err := topic.EncodeState(jobstate.JobState{Job: "a", Recent: []jobstate.Summary{{ID: twins[1].ID, Due: twins[1].Due, State: run.StateSkipped, EndedAt: b.now}}})
 	b.put(b.kafka.Names.State(), "a", value, err)
 	_, err = find("abcd")
 	require.Equal(t, &admin.AmbiguousError{Prefix: "abcd", Runs: twins}, err)

@@ -8,8 +8,8 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -40,26 +40,26 @@ func TestSummary(t *testing.T) {
 func TestJudge(t *testing.T) {
 	now := time.Date(2026, 3, 1, 12, 30, 0, 0, time.UTC)
 	ago := func(minutes int) time.Time { return now.Add(-time.Duration(minutes) * time.Minute) }
-	result := func(state run.State, due int) shard.Summary {
-		return shard.Summary{State: state, Due: ago(due), EndedAt: now}
+	result := func(state run.State, due int) jobstate.Summary {
+		return jobstate.Summary{State: state, Due: ago(due), EndedAt: now}
 	}
-	active := func(state run.State, since int) []shard.Active {
-		return []shard.Active{{State: state, NotBefore: ago(since)}}
+	active := func(state run.State, since int) []jobstate.Active {
+		return []jobstate.Active{{State: state, NotBefore: ago(since)}}
 	}
 	for name, c := range map[string]struct {
-		st                   shard.JobState
+		st                   jobstate.JobState
 		paused, failed, late bool
 	}{
-		"skipped after a failure":  {st: shard.JobState{Recent: []shard.Summary{result(run.StateDead, 90), result(run.StateSkipped, 30)}}, failed: true},
-		"an old failure, requeued": {st: shard.JobState{Recent: []shard.Summary{result(run.StateDead, 30), result(run.StateSucceeded, 90)}}},
-		"an old due time fails":    {st: shard.JobState{Recent: []shard.Summary{result(run.StateSucceeded, 30), result(run.StateDead, 90)}}},
-		"overdue":                  {st: shard.JobState{Active: active(run.StateClaimed, 2)}, late: true},
-		"just due":                 {st: shard.JobState{Active: active(run.StateQueued, 0)}},
-		"running for long":         {st: shard.JobState{Active: active(run.StateStarted, 20)}},
-		"behind an earlier run":    {st: shard.JobState{Deferred: []shard.Deferred{{Due: ago(30)}}}, late: true},
-		"waiting for needs":        {st: shard.JobState{Links: &shard.Links{Waiting: []shard.Waiting{{Due: ago(30), Until: ago(-30)}}}}},
-		"undecided":                {st: shard.JobState{Through: ago(90)}, late: true},
-		"undecided, but paused":    {st: shard.JobState{Through: ago(90)}, paused: true},
+		"skipped after a failure":  {st: jobstate.JobState{Recent: []jobstate.Summary{result(run.StateDead, 90), result(run.StateSkipped, 30)}}, failed: true},
+		"an old failure, requeued": {st: jobstate.JobState{Recent: []jobstate.Summary{result(run.StateDead, 30), result(run.StateSucceeded, 90)}}},
+		"an old due time fails":    {st: jobstate.JobState{Recent: []jobstate.Summary{result(run.StateSucceeded, 30), result(run.StateDead, 90)}}},
+		"overdue":                  {st: jobstate.JobState{Active: active(run.StateClaimed, 2)}, late: true},
+		"just due":                 {st: jobstate.JobState{Active: active(run.StateQueued, 0)}},
+		"running for long":         {st: jobstate.JobState{Active: active(run.StateStarted, 20)}},
+		"behind an earlier run":    {st: jobstate.JobState{Deferred: []jobstate.Deferred{{Due: ago(30)}}}, late: true},
+		"waiting for needs":        {st: jobstate.JobState{Links: &jobstate.Links{Waiting: []jobstate.Waiting{{Due: ago(30), Until: ago(-30)}}}}},
+		"undecided":                {st: jobstate.JobState{Through: ago(90)}, late: true},
+		"undecided, but paused":    {st: jobstate.JobState{Through: ago(90)}, paused: true},
 	} {
 		if c.st.Through.IsZero() {
 			c.st.Through = ago(30)

@@ -10,8 +10,8 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/timer"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -21,7 +21,7 @@ import (
 func (b *backends) withTimers() {
 	j := job.Job{Name: "expire", Cluster: "east", Action: job.Action{Command: []string{"true"}, Timers: &job.Timers{}}}.WithDefaults()
 	b.define(j)
-	value, err := topic.EncodeState(shard.JobState{Job: j.Name, Through: b.now, Timers: &shard.TimerState{Pending: 5, Next: b.ago(14), Epoch: 1}})
+	value, err := topic.EncodeState(jobstate.JobState{Job: j.Name, Through: b.now, Timers: &jobstate.TimerState{Pending: 5, Next: b.ago(14), Epoch: 1}})
 	b.put(b.kafka.Names.State(), j.Name, value, err)
 	_, err = kafka.NewAdmin(b.kafka.Client, b.kafka.Names).EnsureTopics(b.t.Context(), nil, 0, kafka.EnsureOptions{Timers: true})
 	require.NoError(b.t, err)

@@ -12,10 +12,10 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -167,12 +167,12 @@ func TestWaitInEveryBackend(t *testing.T) {
 		j.Labels = map[string]string{"team": r.Job}
 		b.define(j)
 		b.events(r, run.Event{Type: run.EventEnqueued, Trigger: run.TriggerSchedule}, run.Event{Type: run.EventClaimed, By: "w1"})
-		a := shard.Active{ID: r.ID, Due: r.Due, NotBefore: r.Due, Trigger: run.TriggerSchedule, Attempt: 1, Fence: 1, State: run.StateClaimed, Cluster: "east", Holder: "w1"}
+		a := jobstate.Active{ID: r.ID, Due: r.Due, NotBefore: r.Due, Trigger: run.TriggerSchedule, Attempt: 1, Fence: 1, State: run.StateClaimed, Cluster: "east", Holder: "w1"}
 		if r == hog {
 			b.events(r, run.Event{Type: run.EventStarting, By: "w1"})
 			a.State = run.StateStarted
 		}
-		value, err := topic.EncodeState(shard.JobState{Job: r.Job, Fence: 1, Active: []shard.Active{a}})
+		value, err := topic.EncodeState(jobstate.JobState{Job: r.Job, Fence: 1, Active: []jobstate.Active{a}})
 		b.put(b.kafka.Names.State(), r.Job, value, err)
 	}
 	full := worker("w1", 0).Heartbeat
@@ -207,7 +207,7 @@ func TestPauseSaysWhoWhenAndWhy(t *testing.T) {
 	b.define(stopped)
 	for _, name := range []string{"a-reason", "b-plain", "c-forgotten"} {
 		b.define(hourly(name, "east"))
-		value, err := topic.EncodeState(shard.JobState{Job: name, Paused: true})
+		value, err := topic.EncodeState(jobstate.JobState{Job: name, Paused: true})
 		b.put(b.kafka.Names.State(), name, value, err)
 	}
 	b.readers()

@@ -20,9 +20,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/query"
 	"github.com/belfry-cron/belfry/internal/core/host"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
@@ -266,7 +266,7 @@ func (m *move) copy(ctx context.Context) error {
 }
 
 // records returns the definitions and tokens as records of the new Kafka, and counts what moves.
-func (m *move) records(ctx context.Context, states []shard.JobState) ([]*kgo.Record, error) {
+func (m *move) records(ctx context.Context, states []jobstate.JobState) ([]*kgo.Record, error) {
 	jobs, errJobs := m.latest(ctx, m.from.Names.Jobs(), m.to.Names.Jobs())
 	tokens, errTokens := m.latest(ctx, m.from.Names.Access(), m.to.Names.Access())
 	tokens = slices.DeleteFunc(tokens, func(r *kgo.Record) bool { return host.IsKey(string(r.Key)) }) // their files only work with up

@@ -16,8 +16,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/mutate"
 	"github.com/belfry-cron/belfry/internal/admin/query"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
@@ -54,19 +54,19 @@ func inFolder(t *testing.T, dir string, f func(*query.Topics)) {
 }
 
 // putJob writes the job "asked" with a state that has the runs.
-func putJob(t *testing.T, to *query.Topics, active ...shard.Active) {
+func putJob(t *testing.T, to *query.Topics, active ...jobstate.Active) {
 	t.Helper()
 	set, err := job.Parse([]job.File{{Name: "jobs.yaml", Data: []byte("jobs: [{name: asked, command: \"true\"}]\n")}})
 	require.NoError(t, err)
 	definition, err := topic.EncodeJob(topic.Job{Job: set.Jobs[0]})
 	require.NoError(t, err)
-	state := shard.JobState{Job: "asked", Version: set.Jobs[0].Version(), Active: active}
+	state := jobstate.JobState{Job: "asked", Version: set.Jobs[0].Version(), Active: active}
 	records := []*kgo.Record{{Topic: to.Names.Jobs(), Key: []byte("asked"), Value: definition}}
 	o := scheduler.ImportOptions{Kafka: to.Kafka, Names: to.Names, Shards: 1}
-	require.NoError(t, scheduler.Import(t.Context(), o, records, []shard.JobState{state}))
+	require.NoError(t, scheduler.Import(t.Context(), o, records, []jobstate.JobState{state}))
 }
 
-func stateOf(t *testing.T, topics *query.Topics) shard.JobState {
+func stateOf(t *testing.T, topics *query.Topics) jobstate.JobState {
 	t.Helper()
 	states, err := topics.States(t.Context(), "")
 	require.NoError(t, err)
@@ -143,11 +143,11 @@ func TestDeletionOfAWatchedJobMoves(t *testing.T) {
 
 func TestRefusedMoveMarksNothing(t *testing.T) {
 	now := time.Now().UTC()
-	started := shard.Active{
+	started := jobstate.Active{
 		ID: run.NewID("asked", now, "1"), Due: now, NotBefore: now, Trigger: run.TriggerManual, Attempt: 1, Fence: 1,
 		State: run.StateStarted, Cluster: "cluster-a", Holder: "up-cluster-a",
 	}
-	for want, active := range map[string][]shard.Active{"already has jobs": nil, "may be running": {started}} {
+	for want, active := range map[string][]jobstate.Active{"already has jobs": nil, "may be running": {started}} {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/core/shard"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 )
 
 type dismissCmd struct {
@@ -51,7 +51,7 @@ func (c *dismissCmd) Run(ctx context.Context, s *session) error {
 }
 
 // dismiss sends the request for one job, and waits for the shard's decision.
-func dismiss(ctx context.Context, s *session, k admin.Backend, name string, b *shard.Blocked) error {
+func dismiss(ctx context.Context, s *session, k admin.Backend, name string, b *jobstate.Blocked) error {
 	if b.Waiting > 0 {
 		s.note("%s still has %s; \"belfry cancel --job %[1]s\" ends those that wait", name, counted(b.Waiting, "blocked run"))
 	}

@@ -16,9 +16,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/app"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/telemetry/crash"
 	"github.com/belfry-cron/belfry/internal/worker/executor/exec"
@@ -197,7 +197,7 @@ func (c *doctorCmd) examineWork(ctx context.Context, k *connected) []kafka.Findi
 
 func jobFacts(s *admin.JobState, now time.Time) diagnosis.Job {
 	j := &s.Job.Job
-	late := slices.ContainsFunc(s.Active, func(a shard.Active) bool {
+	late := slices.ContainsFunc(s.Active, func(a jobstate.Active) bool {
 		dispatched := a.State == run.StateQueued || a.State == run.StateClaimed
 		return dispatched && now.Sub(a.NotBefore) > overdueAfter
 	})

@@ -7,9 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/kafka"
 )
 
@@ -57,7 +57,7 @@ func TestJudgeMembersAllowsForASlowRead(t *testing.T) {
 func TestJobFactsFindOverdueRuns(t *testing.T) {
 	now := time.Date(2026, 3, 29, 3, 0, 0, 0, time.UTC)
 	late := func(state run.State, by time.Duration) bool {
-		return jobFacts(&admin.JobState{Active: []shard.Active{{State: state, NotBefore: now.Add(-by)}}}, now).Late
+		return jobFacts(&admin.JobState{Active: []jobstate.Active{{State: state, NotBefore: now.Add(-by)}}}, now).Late
 	}
 	require.True(t, late(run.StateClaimed, 15*time.Second))
 	require.True(t, late(run.StateQueued, 15*time.Second))

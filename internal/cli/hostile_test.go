@@ -15,9 +15,9 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/cli"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 )
@@ -91,10 +91,10 @@ func plant(t *testing.T) (o kafka.Options, due time.Time) {
 			put(names.Events(), home, hostile)(topic.EncodeEvent(ev))
 		}
 	}
-	put(names.State(), home, hostile)(topic.EncodeState(shard.JobState{
+	put(names.State(), home, hostile)(topic.EncodeState(jobstate.JobState{
 		Job: hostile, Through: now,
-		Active: []shard.Active{{ID: "b" + hostile, Due: due, State: hostile, Cluster: "cluster-a", Holder: hostile}},
-		Recent: []shard.Summary{{ID: "c" + hostile, Due: due, State: hostile, EndedAt: now}},
+		Active: []jobstate.Active{{ID: "b" + hostile, Due: due, State: hostile, Cluster: "cluster-a", Holder: hostile}},
+		Recent: []jobstate.Summary{{ID: "c" + hostile, Due: due, State: hostile, EndedAt: now}},
 	}))
 	put(names.Dead(), 0, "1")(topic.EncodeDeadLetter(run.DeadLetter{At: now, By: hostile, Reason: hostile, Topic: hostile}))
 	put(names.DeadOf("cluster-a"), 0, "2")(topic.EncodeDeadLetter(run.DeadLetter{

@@ -12,9 +12,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/cli"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -73,9 +73,9 @@ func plantLists(t *testing.T) (broker string, day time.Time) {
 			ev.Job, ev.Run, ev.Due, ev.Attempt, ev.Fence, ev.By, ev.Cluster = c.name, c.id, due, 1, 1, c.worker, "cluster-a"
 			put(names.Events(), home, c.name)(topic.EncodeEvent(ev))
 		}
-		st := shard.JobState{Job: c.name, Through: now, Recent: []shard.Summary{{ID: c.id, Due: due, State: state, Attempts: 1, EndedAt: end}}}
+		st := jobstate.JobState{Job: c.name, Through: now, Recent: []jobstate.Summary{{ID: c.id, Due: due, State: state, Attempts: 1, EndedAt: end}}}
 		if i == 0 {
-			st.Backfills = []shard.Backfill{{Progress: run.Progress{
+			st.Backfills = []jobstate.Backfill{{Progress: run.Progress{
 				ID: "5e6f7081", By: "ann@example.org", At: now, From: day.AddDate(0, 0, -30), To: day, Through: day.AddDate(0, 0, -20),
 				Parallel: 4, Phase: run.PhaseRunning, Begun: 11, Succeeded: 9, Failed: 1,
 			}}}

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 )
@@ -40,7 +40,7 @@ func AddGap(ctx context.Context, k kafka.Options, names topic.Names, gap run.Gap
 		return err
 	}
 	for number := range shards {
-		r := shardReset{ResetOptions: ResetOptions{Kafka: k, Names: names}, shard: number, states: map[string]shard.JobState{}}
+		r := shardReset{ResetOptions: ResetOptions{Kafka: k, Names: names}, shard: number, states: map[string]jobstate.JobState{}}
 		if err := r.readStates(ctx); err != nil {
 			return err
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -126,7 +127,7 @@ type term struct {
 	// ended is where the topics ended when this term began.
 	ended shard.Offsets
 	// clamped contains the states that had read beyond ended.Events, corrected.
-	clamped map[string]shard.JobState
+	clamped map[string]jobstate.JobState
 	// unhandled contains the events that the last owner had not handled, by offset,
 	// until the first decision.
 	unhandled []*kgo.Record

@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 )
@@ -21,7 +21,7 @@ var ErrHeld = errors.New("a worker holds a run")
 // Export returns the states of all jobs for Import. It takes each shard over once, as a scheduler
 // would, so the states contain all reports and requests, and the due times of the next lead. Runs
 // on queues become waiting runs, because the queues stay behind. No member may use the topics.
-func Export(ctx context.Context, k kafka.Options, names topic.Names) ([]shard.JobState, error) {
+func Export(ctx context.Context, k kafka.Options, names topic.Names) ([]jobstate.JobState, error) {
 	s, err := newScheduler(Options{Name: Moved.by(), Kafka: k, Names: names, Lead: DefaultLead})
 	if err != nil {
 		return nil, err
@@ -34,10 +34,10 @@ func Export(ctx context.Context, k kafka.Options, names topic.Names) ([]shard.Jo
 	if s.controls, err = s.queues.count(ctx, names.Control()); err != nil {
 		return nil, err
 	}
-	var states []shard.JobState
+	var states []jobstate.JobState
 	for number := range s.o.Shards {
 		l := &loop{scheduler: s, shard: number}
-		if err := l.export(ctx, func(st shard.JobState) { states = append(states, st) }); err != nil {
+		if err := l.export(ctx, func(st jobstate.JobState) { states = append(states, st) }); err != nil {
 			return nil, fmt.Errorf("reading shard %d: %w", number, err)
 		}
 	}
@@ -56,7 +56,7 @@ func Export(ctx context.Context, k kafka.Options, names topic.Names) ([]shard.Jo
 }
 
 // export calls each with the states of the shard, once it has handled all requests.
-func (l *loop) export(ctx context.Context, each func(shard.JobState)) error {
+func (l *loop) export(ctx context.Context, each func(jobstate.JobState)) error {
 	for {
 		t, err := l.takeOver(ctx)
 		if err != nil {
@@ -123,7 +123,7 @@ func Imported(ctx context.Context, o ImportOptions) (found bool, err error) {
 
 // Import writes the records, which contain the definitions, and the states of an Export in one
 // transaction. No scheduler may work on this Kafka.
-func Import(ctx context.Context, o ImportOptions, records []*kgo.Record, states []shard.JobState) error {
+func Import(ctx context.Context, o ImportOptions, records []*kgo.Record, states []jobstate.JobState) error {
 	for number := int32(1); number < o.Shards; number++ {
 		cl, err := o.fence(ctx, number)
 		if err != nil {
@@ -150,11 +150,11 @@ func Import(ctx context.Context, o ImportOptions, records []*kgo.Record, states 
 }
 
 // WriteStates writes states, and records by which all shards have handled what their topics contain.
-func (o *ImportOptions) WriteStates(ctx context.Context, cl *kgo.Client, states []shard.JobState) error {
+func (o *ImportOptions) WriteStates(ctx context.Context, cl *kgo.Client, states []jobstate.JobState) error {
 	for number := range o.Shards {
 		r := shardReset{
 			ResetOptions: ResetOptions{Names: o.Names, Cause: Moved, Now: time.Now().UTC()},
-			cl:           cl, shard: number, states: map[string]shard.JobState{}, record: topic.ShardRecord{Gaps: o.Gaps[number]},
+			cl:           cl, shard: number, states: map[string]jobstate.JobState{}, record: topic.ShardRecord{Gaps: o.Gaps[number]},
 		}
 		for _, st := range states {
 			if topic.Partition(st.Job, o.Shards) == number {

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 )
@@ -84,7 +84,7 @@ func Reset(ctx context.Context, o ResetOptions, report *ResetReport) error {
 	for number := range shards {
 		r := shardReset{
 			ResetOptions: o, cl: cl, report: report, shard: number,
-			states: map[string]shard.JobState{}, definitions: map[string][]byte{},
+			states: map[string]jobstate.JobState{}, definitions: map[string][]byte{},
 		}
 		for _, step := range []func(context.Context) error{r.readStates, r.readDefinitions, r.readRequests, r.endUnfinished, r.writeStates} {
 			if err := step(ctx); err != nil {
@@ -105,7 +105,7 @@ type shardReset struct {
 	shard  int32
 
 	record      topic.ShardRecord // the last one that is left
-	states      map[string]shard.JobState
+	states      map[string]jobstate.JobState
 	definitions map[string][]byte // the values of their records; nil for a tombstone
 	step        int64             // the highest number of a decision
 	sound       time.Time         // when the last event before any lost one was written
@@ -263,7 +263,7 @@ func (r *shardReset) reconcile() (repeat []*kgo.Record) {
 			repeat = append(repeat, r.recordOf(r.Names.Jobs(), name, value))
 		}
 		if st.Job, st.Version = name, version; j.Job.Timers != nil && st.Timers == nil {
-			st.Timers = &shard.TimerState{}
+			st.Timers = &jobstate.TimerState{}
 		}
 		r.states[name] = st
 	}

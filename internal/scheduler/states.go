@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -22,7 +23,7 @@ const manyStates = 10_000
 // stateRecord is a decoded record of the state topic.
 type stateRecord struct {
 	at    *kgo.Record
-	job   shard.JobState     // if the key names a job
+	job   jobstate.JobState  // if the key names a job
 	shard *topic.ShardRecord // if it is the record of the shard or a barrier
 	err   error              // why it cannot be read
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -85,7 +85,7 @@ func TestSuccessorCorrectsStateAheadOfEvents(t *testing.T) {
 		name := jobsOfOne(1)[0]
 		w.follow()
 		stop := w.start("one")
-		value, err := topic.EncodeState(shard.JobState{Job: name, Read: 1000})
+		value, err := topic.EncodeState(jobstate.JobState{Job: name, Read: 1000})
 		require.NoError(w.t, err)
 		w.produce(w.names.State(), name, value)
 		w.startTwo()

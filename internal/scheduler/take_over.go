@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -50,7 +51,7 @@ func (t *term) load(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	t.ended, t.clamped = ends, map[string]shard.JobState{}
+	t.ended, t.clamped = ends, map[string]jobstate.JobState{}
 	t.core = shard.New(shard.Config{Shard: t.shard, By: t.o.Name, Lead: leadWithOffset(t.o.Lead), BatchWindow: shard.BatchWindowFor(t.o.Lead)}, nil)
 	unreadable, err := t.loadStates(ctx)
 	if err != nil {

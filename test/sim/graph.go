@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -156,7 +157,7 @@ func (t *term) addSignals(signals []run.Event, add func(*partition, record)) {
 }
 
 // reread returns a state with links, hosts, locks or timers as a new owner reads it from its record, which checks its bounds.
-func (w *world) reread(st shard.JobState) shard.JobState {
+func (w *world) reread(st jobstate.JobState) jobstate.JobState {
 	if st.Links == nil && !w.cfg.Hosts && !w.cfg.Timers {
 		return st
 	}
@@ -185,7 +186,7 @@ func GraphMutants() []Mutant {
 }
 
 // links returns the state with links that a new owner reads instead of st.
-func (m *Mutant) links(st shard.JobState) shard.JobState {
+func (m *Mutant) links(st jobstate.JobState) jobstate.JobState {
 	l := st.Links
 	if l == nil {
 		return st
@@ -203,7 +204,7 @@ func (m *Mutant) links(st shard.JobState) shard.JobState {
 		break
 	}
 	if n := len(st.Recent); m.ReleaseTwice && len(l.Needs) > 0 && n > 0 {
-		l.Waiting = append(l.Waiting, shard.Waiting{ID: st.Recent[n-1].ID, Due: st.Recent[n-1].Due, Trigger: run.TriggerSchedule})
+		l.Waiting = append(l.Waiting, jobstate.Waiting{ID: st.Recent[n-1].ID, Due: st.Recent[n-1].Due, Trigger: run.TriggerSchedule})
 	}
 	return st
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/test/sim/check"
@@ -145,7 +146,7 @@ func (f *HostFault) job(j *job.Job) {
 	}
 }
 
-func (f *HostFault) state(st *shard.JobState) {
+func (f *HostFault) state(st *jobstate.JobState) {
 	if f.ForgetHosts {
 		st.Roster = nil
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/claim"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
@@ -245,7 +246,7 @@ func (m *Mutant) renumber(rows []run.Row) []run.Row {
 }
 
 // state returns the state that a new owner reads instead of st.
-func (m *Mutant) state(st shard.JobState, now time.Time) shard.JobState {
+func (m *Mutant) state(st jobstate.JobState, now time.Time) jobstate.JobState {
 	if m.ForgetThrough {
 		st.Through = st.Through.Add(-2 * time.Minute)
 		st.Recent = nil

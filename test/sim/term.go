@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -141,7 +142,7 @@ func (t *term) read(name string, from int64, then func(recs []record, next int64
 }
 
 func (t *term) load(recs []record, _ int64) {
-	states, ours := map[string]shard.JobState{}, false
+	states, ours := map[string]jobstate.JobState{}, false
 	for _, r := range recs {
 		switch {
 		case r.key == topic.BarrierKey:
@@ -151,21 +152,21 @@ func (t *term) load(recs []record, _ int64) {
 		case r.value == nil:
 			delete(states, r.key)
 		default:
-			states[r.key] = r.value.(shard.JobState)
+			states[r.key] = r.value.(jobstate.JobState)
 		}
 	}
 	if !ours {
 		t.retry(errFenced)
 		return
 	}
-	all := make([]shard.JobState, 0, len(states))
+	all := make([]jobstate.JobState, 0, len(states))
 	for _, st := range states {
 		// Records from a real log are copies that belong to the core.
 		st.Active, st.Deferred = slices.Clone(st.Active), slices.Clone(st.Deferred)
 		st.Recent, st.Requests = slices.Clone(st.Recent), slices.Clone(st.Requests)
 		all = append(all, t.w.mutant.state(t.w.reread(st), t.s.wall()))
 	}
-	slices.SortFunc(all, func(a, b shard.JobState) int { return strings.Compare(a.Job, b.Job) })
+	slices.SortFunc(all, func(a, b jobstate.JobState) int { return strings.Compare(a.Job, b.Job) })
 	t.core = shard.New(shard.Config{Shard: t.shard, By: t.s.name, Lead: t.w.cfg.Lead, BatchWindow: shard.BatchWindowFor(t.w.cfg.Lead)}, all)
 	t.replayed = t.written.read.Jobs
 	t.intake.Resume(t.written.read)

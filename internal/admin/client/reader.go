@@ -14,10 +14,10 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -30,15 +30,15 @@ func (c *Client) Job(ctx context.Context, name string) (topic.Job, error) {
 
 // jobRow is the part of a job in the API that the client reads.
 type jobRow struct {
-	Definition topic.Job      `json:"definition"`
-	Next       time.Time      `json:"next"`
-	Paused     bool           `json:"paused"`
-	Pause      *admin.Pause   `json:"pause"`
-	Aside      string         `json:"set_aside"`
-	Inherited  *job.Timing    `json:"inherited"`
-	Blocked    *shard.Blocked `json:"blocked"`
-	Failures   int            `json:"failures_in_row"`
-	Late       bool           `json:"late"`
+	Definition topic.Job         `json:"definition"`
+	Next       time.Time         `json:"next"`
+	Paused     bool              `json:"paused"`
+	Pause      *admin.Pause      `json:"pause"`
+	Aside      string            `json:"set_aside"`
+	Inherited  *job.Timing       `json:"inherited"`
+	Blocked    *jobstate.Blocked `json:"blocked"`
+	Failures   int               `json:"failures_in_row"`
+	Late       bool              `json:"late"`
 }
 
 func (j *jobRow) status() admin.JobStatus {

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/kafka"
 )
 
@@ -53,7 +53,7 @@ type Job struct {
 	Running int
 	Heavy   bool
 	// Hosts are those of a job with each. Lock is the name of its lock, and Starved is as in its state.
-	Hosts   []shard.Host
+	Hosts   []jobstate.Host
 	Lock    string
 	Starved bool
 }

@@ -3,8 +3,8 @@ package diagnosis
 import (
 	"slices"
 
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 )
 
 const expectedCheck = "hosts and locks"
@@ -35,7 +35,7 @@ func (f *Facts) hosts() []problem {
 	})
 }
 
-func (j *Job) hostsDown() []string { return (&shard.Roster{Hosts: j.Hosts}).Down() }
+func (j *Job) hostsDown() []string { return (&jobstate.Roster{Hosts: j.Hosts}).Down() }
 
 // Partial returns the number of jobs that fail on a host, or whose turn does not come.
 func (f *Facts) Partial() (n int) {
@@ -47,7 +47,7 @@ func (f *Facts) Partial() (n int) {
 	return n
 }
 
-func (j *Job) hostsWhere(is func(*shard.Host) bool) (names []string) {
+func (j *Job) hostsWhere(is func(*jobstate.Host) bool) (names []string) {
 	for i := range j.Hosts {
 		if h := &j.Hosts[i]; h.Removed.IsZero() && is(h) && !j.Paused {
 			names = append(names, h.Name)
@@ -57,7 +57,7 @@ func (j *Job) hostsWhere(is func(*shard.Host) bool) (names []string) {
 }
 
 func (j *Job) failedHosts() problem {
-	if names := j.hostsWhere(func(h *shard.Host) bool { return h.Failed }); len(names) > 0 {
+	if names := j.hostsWhere(func(h *jobstate.Host) bool { return h.Failed }); len(names) > 0 {
 		return problem{"the last run of these jobs failed on " + ledger.HostList(names), "belfry logs JOB --host " + names[0] + ", and then belfry dead requeue JOB"}
 	}
 	return problem{}
@@ -65,7 +65,7 @@ func (j *Job) failedHosts() problem {
 
 func (j *Job) starvation() problem {
 	const remedy = "a later start_deadline, another overlap policy, or a higher max_parallel or more permits"
-	if names := j.hostsWhere(func(h *shard.Host) bool { return !h.Starved.IsZero() }); len(names) > 0 {
+	if names := j.hostsWhere(func(h *jobstate.Host) bool { return !h.Starved.IsZero() }); len(names) > 0 {
 		return problem{"the turn of " + ledger.HostList(names) + " did not come in time for these jobs", remedy}
 	}
 	if j.Starved && j.Lock != "" && !j.Paused {

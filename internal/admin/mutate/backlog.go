@@ -9,14 +9,14 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/audit"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 )
 
 // countWait is how long counting the runs may delay a pause.
 const countWait = 3 * time.Second
 
-func (s *Mutator) backlog(ctx context.Context, name string) ([]shard.Unstarted, error) {
+func (s *Mutator) backlog(ctx context.Context, name string) ([]jobstate.Unstarted, error) {
 	states, err := s.topics.States(ctx, name)
 	st := states.Jobs[name]
 	return st.Backlog(s.now()), err

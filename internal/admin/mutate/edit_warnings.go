@@ -10,8 +10,8 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/needs"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -45,12 +45,12 @@ func (s *writer) warnOfStranded(ctx context.Context, have map[string]topic.Job, 
 type pipelineEdit struct {
 	before, after *job.Graph
 	compiler      *job.Compiler // among after
-	states        map[string]shard.JobState
+	states        map[string]jobstate.JobState
 	now           time.Time
 }
 
 // strandedRuns says, by the name of the changed job, which runs the changes leave waiting or lose.
-func strandedRuns(have map[string]topic.Job, states map[string]shard.JobState, changes []admin.Change, now time.Time) map[string]string {
+func strandedRuns(have map[string]topic.Job, states map[string]jobstate.JobState, changes []admin.Change, now time.Time) map[string]string {
 	if !slices.ContainsFunc(changes, mayStrand) {
 		return nil
 	}

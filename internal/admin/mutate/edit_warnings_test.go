@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/shard"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -29,7 +29,7 @@ func TestStrandedRuns(t *testing.T) {
 		have[j.Name] = topic.Job{Job: j}
 	}
 	due := time.Date(2026, 5, 4, 2, 0, 0, 0, time.UTC)
-	states := map[string]shard.JobState{"load": {Links: &shard.Links{Waiting: []shard.Waiting{{Due: due}}}}}
+	states := map[string]jobstate.JobState{"load": {Links: &jobstate.Links{Waiting: []jobstate.Waiting{{Due: due}}}}}
 	edit := func(from, to string, after time.Duration) map[string]string {
 		changes := Changes(have, parse(strings.ReplaceAll(file, from, to)), func(job.Job) bool { return true })
 		return strandedRuns(have, states, changes, due.Add(after))

@@ -10,8 +10,8 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/plan"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -25,7 +25,7 @@ func (s *writer) Plan(ctx context.Context, set admin.JobSet, w plan.Window) (adm
 	if err != nil {
 		return admin.Forecast{}, err
 	}
-	maps.DeleteFunc(states.Jobs, func(name string, _ shard.JobState) bool { return have[name].Job.Name == "" })
+	maps.DeleteFunc(states.Jobs, func(name string, _ jobstate.JobState) bool { return have[name].Job.Name == "" })
 	f, err := NewForecast(have, states.Jobs, changes, w, s.maxPlanned)
 	if err != nil {
 		return f, err
@@ -48,7 +48,7 @@ func (s *writer) Plan(ctx context.Context, set admin.JobSet, w plan.Window) (adm
 // NewForecast compares the due times before and after the changes. If a pause
 // was requested for a job, the job stays paused when its definition changes. It
 // returns an *InvalidError if it would have to look at more than most due times.
-func NewForecast(have map[string]topic.Job, states map[string]shard.JobState, changes []admin.Change, w plan.Window, most int) (admin.Forecast, error) {
+func NewForecast(have map[string]topic.Job, states map[string]jobstate.JobState, changes []admin.Change, w plan.Window, most int) (admin.Forecast, error) {
 	all := len(changes)
 	changes = slices.DeleteFunc(slices.Clone(changes), func(c admin.Change) bool { return slices.Equal(c.Fields, []string{"source"}) })
 	f := admin.Forecast{From: w.From.UTC(), To: w.To.UTC(), Differs: len(changes) > 0, Resourced: all - len(changes), Jobs: []admin.JobChange{}}

@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -126,7 +126,7 @@ func (t *Topics) Run(ctx context.Context, prefix string) (ledger.Run, error) {
 }
 
 // remembered returns what the job states say about the runs whose ID begins with prefix.
-func remembered(states map[string]shard.JobState, prefix string) []ledger.Run {
+func remembered(states map[string]jobstate.JobState, prefix string) []ledger.Run {
 	var runs []ledger.Run
 	add := func(r ledger.Run) {
 		if strings.HasPrefix(string(r.ID), prefix) {

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/lock"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
@@ -20,7 +21,7 @@ import (
 // States contains the states of jobs by name. Unlisted counts jobs that are set
 // aside but do not fit into their shard's record; their states do not show it.
 type States struct {
-	Jobs     map[string]shard.JobState
+	Jobs     map[string]jobstate.JobState
 	Unlisted int
 	// Locks are those that are held, if the states of all jobs were read.
 	Locks []admin.Lock
@@ -36,7 +37,7 @@ func (t *Topics) States(ctx context.Context, jobName string) (States, error) {
 
 func (t *Topics) statesOf(ctx context.Context, partitions []int32, wanted func(string) bool) (States, error) {
 	shards, from := map[int32]*shard.Shard{}, map[int32]int64{}
-	states := States{Jobs: map[string]shard.JobState{}, Gaps: map[int32]run.Gaps{}}
+	states := States{Jobs: map[string]jobstate.JobState{}, Gaps: map[int32]run.Gaps{}}
 	aside, unlisted := map[int32][]topic.Aside{}, map[int32]int{}
 	err := t.readAll(ctx, t.Names.State(), partitions, func(r *kgo.Record) error {
 		core := shards[r.Partition]
@@ -62,7 +63,7 @@ func (t *Topics) statesOf(ctx context.Context, partitions []int32, wanted func(s
 		return States{}, err
 	}
 	for _, core := range shards {
-		core.States(func(st shard.JobState) { states.Jobs[st.Job] = st })
+		core.States(func(st jobstate.JobState) { states.Jobs[st.Job] = st })
 	}
 	for p, listed := range aside {
 		states.Unlisted += unlisted[p]
@@ -77,7 +78,7 @@ func (t *Topics) statesOf(ctx context.Context, partitions []int32, wanted func(s
 	queues := map[string]lock.Queue{}
 	for key, st := range states.Jobs {
 		if name, isLock := run.LockOf(key); isLock {
-			queues[name] = cmp.Or(st.Lock, &shard.LockState{}).Queue
+			queues[name] = cmp.Or(st.Lock, &jobstate.LockState{}).Queue
 			delete(states.Jobs, key)
 		}
 	}

@@ -14,9 +14,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/query"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 )
@@ -61,7 +61,7 @@ func (w *world) define(j job.Job) {
 	w.put(w.Names.Jobs(), j.Name, w.home(j.Name), value, err)
 }
 
-func (w *world) state(st shard.JobState) {
+func (w *world) state(st jobstate.JobState) {
 	w.t.Helper()
 	value, err := topic.EncodeState(st)
 	w.put(w.Names.State(), st.Job, w.home(st.Job), value, err)
@@ -98,13 +98,13 @@ func (w *world) wrote(id run.ID, partition int32, attempt int, text string, last
 
 func TestARunIsFoundWhereItIsRemembered(t *testing.T) {
 	w := newWorld(t)
-	w.state(shard.JobState{
+	w.state(jobstate.JobState{
 		Job:      "backup",
-		Active:   []shard.Active{{ID: "aa11", Due: w.due, State: run.StateQueued, Cluster: "east", Attempt: 1}},
-		Deferred: []shard.Deferred{{ID: "dd11", Due: w.due}},
-		Recent:   []shard.Summary{{ID: "cc11", Due: w.due, State: run.StateDead, EndedAt: w.due}},
+		Active:   []jobstate.Active{{ID: "aa11", Due: w.due, State: run.StateQueued, Cluster: "east", Attempt: 1}},
+		Deferred: []jobstate.Deferred{{ID: "dd11", Due: w.due}},
+		Recent:   []jobstate.Summary{{ID: "cc11", Due: w.due, State: run.StateDead, EndedAt: w.due}},
 	})
-	w.state(shard.JobState{Job: "report", Recent: []shard.Summary{{ID: "cc22", Due: w.due, State: run.StateSucceeded, EndedAt: w.due}}})
+	w.state(jobstate.JobState{Job: "report", Recent: []jobstate.Summary{{ID: "cc22", Due: w.due, State: run.StateSucceeded, EndedAt: w.due}}})
 	w.ran("backup", "ee11", w.due.Add(-time.Hour), 0)
 
 	for prefix, want := range map[string]run.State{"AA": run.StateQueued, "d": run.StateWaiting, "cc11": run.StateDead, "ee": run.StateSucceeded} {
@@ -128,7 +128,7 @@ func TestStatusesTellHowJobsStand(t *testing.T) {
 	value, err := topic.EncodeJob(topic.Job{Job: job.Job{Name: "stray", Action: job.Action{Command: []string{"true"}}}})
 	w.put(w.Names.Jobs(), "stray", 1-w.home("stray"), value, err) // in a partition where no scheduler reads it
 	w.put(w.Names.State(), "report", w.home("report"), []byte("replaced by the next"), nil)
-	w.state(shard.JobState{Job: "report", Paused: true, Recent: []shard.Summary{{ID: "cc22", Due: w.due, State: run.StateDead, EndedAt: w.due}}})
+	w.state(jobstate.JobState{Job: "report", Paused: true, Recent: []jobstate.Summary{{ID: "cc22", Due: w.due, State: run.StateDead, EndedAt: w.due}}})
 	w.put(w.Names.State(), "backup", w.home("backup"), []byte("no state"), nil)
 
 	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 )
 
 // Facts are what is known about the jobs of a chain and their needs. Read States first, then the
@@ -17,7 +17,7 @@ import (
 type Facts struct {
 	Now    time.Time
 	Graph  *job.Graph
-	States map[string]shard.JobState
+	States map[string]jobstate.JobState
 	Ledger *ledger.Ledger
 	// Gaps are those of the ledger, by job.
 	Gaps map[string]run.Gaps
@@ -65,7 +65,7 @@ func (f *Facts) pending(name string) []run.Request {
 	st, known := f.States[name]
 	all := f.Requests[name]
 	i := len(all)
-	for known && i > 0 && !st.HasRead(all[i-1].ID) && f.Now.Sub(all[i-1].At) < remembered {
+	for known && i > 0 && !st.HasSeen(all[i-1].ID) && f.Now.Sub(all[i-1].At) < remembered {
 		i--
 	}
 	return all[i:]

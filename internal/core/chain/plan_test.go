@@ -10,8 +10,8 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/chain"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 )
 
 const pipeline = `jobs:
@@ -126,7 +126,7 @@ func TestBackfill(t *testing.T) {
 		"only what is missed": {past.lostNight, missed, "extract 2 load 2 alarm 1 2 3 report 3", ""},
 		"other parameters":    {nil, trial, "extract 1", "releases no run"},
 		"a paused job": {
-			func(p past) { p.States = map[string]shard.JobState{"load": {Paused: true}} },
+			func(p past) { p.States = map[string]jobstate.JobState{"load": {Paused: true}} },
 			backfill("extract", 1, 3), "extract 1 2 3", "load is paused, so it is left out\nalarm is left out, because it needs load",
 		},
 	})
@@ -166,11 +166,11 @@ func TestRepairIsNotPlannedWhileItsRequestsAreUnread(t *testing.T) {
 	second.lostNight()
 	plan, err := chain.Make(first.Facts, repair("extract"))
 	require.NoError(t, err)
-	second.States = map[string]shard.JobState{}
+	second.States = map[string]jobstate.JobState{}
 	for _, part := range plan.Parts {
 		r := part.Request
 		r.At = first.Now
-		second.Requests[r.Job], second.States[r.Job] = []run.Request{r}, shard.JobState{}
+		second.Requests[r.Job], second.States[r.Job] = []run.Request{r}, jobstate.JobState{}
 	}
 	runs, warnings := second.planned(t, repair("extract"))
 	require.Empty(t, runs+warnings)
@@ -193,7 +193,7 @@ func TestRequestHasRangesAndKnownOutputs(t *testing.T) {
 
 func TestLimitsCountUnreadRequests(t *testing.T) {
 	p, r := newPast(t), run.Request{Type: run.RequestBackfill, Job: "load"}
-	p.States = map[string]shard.JobState{"load": {Backfills: make([]shard.Backfill, run.MaxBackfills-1)}}
+	p.States = map[string]jobstate.JobState{"load": {Backfills: make([]jobstate.Backfill, run.MaxBackfills-1)}}
 	require.NoError(t, p.CheckLimits(r))
 	p.Requests["load"] = []run.Request{{Type: run.RequestBackfill, ID: "unread", At: p.Now}}
 	require.ErrorContains(t, p.CheckLimits(r), "load would have more than 5 unfinished backfills")
@@ -202,7 +202,7 @@ func TestLimitsCountUnreadRequests(t *testing.T) {
 // The schedule of rates has 00:00 and 04:00. An earlier one had 02:00 instead of 04:00.
 func TestRepairAfterAnEditOfTheSchedule(t *testing.T) {
 	p := newPast(t)
-	p.States = map[string]shard.JobState{"rates": {Rescheduled: hour(6)}}
+	p.States = map[string]jobstate.JobState{"rates": {Rescheduled: hour(6)}}
 	p.ended("rates", run.StateSucceeded, 0)
 	p.ended("rates", run.StateDead, 2)
 	need := &run.NeedStatus{Job: "rates", Blocked: true, Failure: &run.Failure{Job: "rates", Run: run.NewID("rates", hour(2), ""), Due: hour(2)}}

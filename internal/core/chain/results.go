@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 )
 
 // State is how a run, a due time or a chain stands.
@@ -160,7 +160,7 @@ func (f *Facts) coming(name string) (all []run.Range) {
 	return all
 }
 
-func remaining(b *shard.Backfill) (all []run.Range) {
+func remaining(b *jobstate.Backfill) (all []run.Range) {
 	for _, r := range b.Ranges {
 		all = append(all, run.Range{From: latest(r.From, b.Progress.Through.Add(1)), To: earliest(r.To, b.Progress.To)})
 	}

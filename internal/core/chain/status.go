@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 )
 
 // MaxListed is how many runs a Step lists.
@@ -250,12 +250,12 @@ func releasedBy(q *run.Request, r *ledger.Run) bool {
 
 // Outstanding returns how many runs an unfinished backfill has in all, how many of them are blocked, and
 // by which jobs. f only has to have the states.
-func (f *Facts) Outstanding(name string, b *shard.Backfill) (total, blocked int, by []string) {
+func (f *Facts) Outstanding(name string, b *jobstate.Backfill) (total, blocked int, by []string) {
 	total, f.examined = b.Progress.Begun, 0
 	for _, r := range remaining(b) {
 		total += len(slices.DeleteFunc(f.between(name, r.From, r.To), func(at time.Time) bool { return within(b.Adopted, at) }))
 	}
-	for _, w := range cmp.Or(f.States[name].Links, &shard.Links{}).Waiting {
+	for _, w := range cmp.Or(f.States[name].Links, &jobstate.Links{}).Waiting {
 		if w.Backfill != b.Progress.ID {
 			continue
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -40,8 +41,8 @@ func (b *activeJobs) note(j *shardJob) {
 	sum := activeJob{shardJob: j, runs: len(j.st.Active)}
 	for k := range j.st.Active {
 		a := &j.st.Active[k]
-		sum.held = sum.held || a.held()
-		if at := max(instantOf(a.NotBefore), 1); a.awaitsWorker() && (sum.first == 0 || at < sum.first) {
+		sum.held = sum.held || a.Held()
+		if at := max(instantOf(a.NotBefore), 1); awaitsWorker(a) && (sum.first == 0 || at < sum.first) {
 			sum.first = at
 		}
 	}
@@ -63,20 +64,20 @@ func (b *activeJobs) remove(j *shardJob) {
 
 // awaitsWorker reports whether a has not started, and does not wait for other runs either. A host that
 // is down is not waited for like a cluster without workers: it has an alert of its own, as timers have.
-func (a *Active) awaitsWorker() bool {
-	return !a.begun() && a.Override.timerKey() == "" && (a.Waits == "" || !run.AwaitsTurn(a.Waits) && a.Waits != run.ReasonHostDown)
+func awaitsWorker(a *jobstate.Active) bool {
+	return !a.Begun() && a.Override.Timer() == "" && (a.Waits == "" || !run.AwaitsTurn(a.Waits) && a.Waits != run.ReasonHostDown)
 }
 
 // unstarted returns the runs with a planned start before the given time that have not started.
-func (b *activeJobs) unstarted(before time.Time) iter.Seq2[*shardJob, *Active] {
-	return func(yield func(*shardJob, *Active) bool) {
+func (b *activeJobs) unstarted(before time.Time) iter.Seq2[*shardJob, *jobstate.Active] {
+	return func(yield func(*shardJob, *jobstate.Active) bool) {
 		for _, j := range b.list {
 			if !j.first.reached(before) {
 				continue
 			}
 			for i := range j.st.Active {
 				a := &j.st.Active[i]
-				if a.awaitsWorker() && a.NotBefore.Before(before) && !yield(j.shardJob, a) {
+				if awaitsWorker(a) && a.NotBefore.Before(before) && !yield(j.shardJob, a) {
 					return
 				}
 			}

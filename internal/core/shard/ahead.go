@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -15,36 +16,21 @@ import (
 // when no other run of the job is unfinished. When the due time comes, the
 // overlap policy decides.
 
-// ahead reports whether a is staged for a due time later than at.
-func (a *Active) ahead(at time.Time) bool {
-	return a.Attempt == 1 && a.Trigger == run.TriggerSchedule && !a.begun() && !a.IsChild() && a.Due.After(at)
-}
-
-// instant returns when d is to run. For a requested run, that is now.
-func (d *Deferred) instant(now time.Time) time.Time {
-	switch d.Trigger {
-	case run.TriggerManual, run.TriggerRequeue, run.TriggerReplay:
-		return now
-	case run.TriggerSchedule, run.TriggerCatchUp, run.TriggerBackfill:
-	}
-	return latest(now, d.Due)
-}
-
 // ahead returns the number of runs that are staged for due times later than d.
-func (j *shardJob) ahead(d Deferred, now time.Time) int {
-	at := d.instant(now)
-	return j.count(func(a *Active) bool { return a.ahead(at) })
+func (j *shardJob) ahead(d jobstate.Deferred, now time.Time) int {
+	at := d.Instant(now)
+	return j.count(func(a *jobstate.Active) bool { return a.Ahead(at) })
 }
 
 // takeBackAhead recalls the runs that are staged for due times later than d,
 // and marks them as yielding.
-func (s *Shard) takeBackAhead(j *shardJob, d Deferred, now time.Time) {
+func (s *Shard) takeBackAhead(j *shardJob, d jobstate.Deferred, now time.Time) {
 	s.write(j)
-	for _, id := range unfinished(j.st, func(a *Active) bool {
-		return a.Recall == "" && a.Cancel == "" && a.ahead(d.instant(now))
+	for _, id := range unfinished(j.st, func(a *jobstate.Active) bool {
+		return a.Recall == "" && a.Cancel == "" && a.Ahead(d.Instant(now))
 	}) {
-		if a := j.st.find(id); a.State == run.StateWaiting {
-			s.markYielding(j, a, a.unseen(), now)
+		if a := j.st.Find(id); a.State == run.StateWaiting {
+			s.markYielding(j, a, a.Unseen(), now)
 		} else {
 			s.recall(j, a, run.ReasonOverlap, now)
 		}
@@ -52,11 +38,8 @@ func (s *Shard) takeBackAhead(j *shardJob, d Deferred, now time.Time) {
 	s.beginDeferred(j, now)
 }
 
-// unseen reports whether the ledger has no event about a, because it has only waited for its jitter.
-func (a *Active) unseen() bool { return a.Fence == 0 && a.Waits == "" && !a.Yields }
-
 // markYielding lets a yield. That may last beyond its time, so an unseen run enters the ledger.
-func (s *Shard) markYielding(j *shardJob, a *Active, unseen bool, now time.Time) {
+func (s *Shard) markYielding(j *shardJob, a *jobstate.Active, unseen bool, now time.Time) {
 	s.write(j)
 	if a.Yields = true; unseen {
 		s.event(run.Event{
@@ -67,29 +50,29 @@ func (s *Shard) markYielding(j *shardJob, a *Active, unseen bool, now time.Time)
 
 // clearFor reports whether d can begin: there is room beside the unfinished runs, apart from
 // those that yield and are due later.
-func (j *shardJob) clearFor(d Deferred) bool {
+func (j *shardJob) clearFor(d jobstate.Deferred) bool {
 	most := 1
 	if j.def != nil {
 		if most = j.def.AtOnce(); most == 0 {
 			return true
 		}
 	}
-	return j.count(func(a *Active) bool {
+	return j.count(func(a *jobstate.Active) bool {
 		return !a.Yields || a.State != run.StateWaiting || !a.Due.After(d.Due)
 	}) < most
 }
 
 // yields reports whether a, which is on no queue, must not be staged because too many
 // other runs of its job are unfinished.
-func (j *shardJob) yields(a *Active) bool {
+func (j *shardJob) yields(a *jobstate.Active) bool {
 	if !a.Yields || j.def == nil || j.def.AtOnce() == 0 {
 		return false
 	}
-	return j.count(func(b *Active) bool { return b.ID != a.ID && !b.Yields }) >= j.def.AtOnce()
+	return j.count(func(b *jobstate.Active) bool { return b.ID != a.ID && !b.Yields }) >= j.def.AtOnce()
 }
 
 // count returns how many unfinished runs of j fit.
-func (j *shardJob) count(fits func(*Active) bool) int {
+func (j *shardJob) count(fits func(*jobstate.Active) bool) int {
 	n := 0
 	for i := range j.st.Active {
 		if fits(&j.st.Active[i]) {
@@ -102,30 +85,30 @@ func (j *shardJob) count(fits func(*Active) bool) int {
 // waitsFor reports whether a, which yields, waits for the other runs even after
 // its due time. It does so with overlap queue and allow, if all other runs were
 // cancelled to make room for it, or if they belong to a backfill or a timer.
-func (j *shardJob) waitsFor(a *Active) bool {
-	return j.def.Overlap == job.OverlapQueue || j.def.Overlap == job.OverlapAllow || !slices.ContainsFunc(j.st.Active, func(b Active) bool {
+func (j *shardJob) waitsFor(a *jobstate.Active) bool {
+	return j.def.Overlap == job.OverlapQueue || j.def.Overlap == job.OverlapAllow || !slices.ContainsFunc(j.st.Active, func(b jobstate.Active) bool {
 		asked := j.def.Overlap == job.OverlapReplace && b.Cancel != ""
-		return b.ID != a.ID && !b.Yields && b.Backfill == "" && !j.st.byTimer(&b) && !asked
+		return b.ID != a.ID && !b.Yields && b.Backfill == "" && !j.st.ByTimer(&b) && !asked
 	})
 }
 
 // yield applies the overlap policy to a, whose due time has come while another
 // run is unfinished.
-func (s *Shard) yield(j *shardJob, a *Active, now time.Time) {
+func (s *Shard) yield(j *shardJob, a *jobstate.Active, now time.Time) {
 	if j.def.Overlap != job.OverlapReplace || j.waitsFor(a) {
 		s.endUnstarted(j, a, run.ReasonOverlap, now)
 		return
 	}
 	s.dropDeferred(j, now)
 	id := a.ID
-	s.cancelAll(j, run.ReasonReplaced, func(b *Active) bool { return b.ID != id && !b.Yields }, now)
+	s.cancelAll(j, run.ReasonReplaced, func(b *jobstate.Active) bool { return b.ID != id && !b.Yields }, now)
 }
 
 // dropDeferred skips the deferred runs, because a newer one replaces them. Those of timers stay.
 func (s *Shard) dropDeferred(j *shardJob, now time.Time) {
-	var kept []Deferred
+	var kept []jobstate.Deferred
 	for _, older := range j.st.Deferred {
-		if deferredTimer(older) {
+		if jobstate.DeferredTimer(older) {
 			kept = append(kept, older)
 		} else {
 			s.skipRun(j, older, run.ReasonReplaced, now)

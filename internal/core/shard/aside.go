@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -22,7 +23,7 @@ import (
 func (s *Shard) setAside(in SetAside, now time.Time) {
 	j := s.job(in.Job)
 	if j == nil {
-		j = s.add(JobState{Job: in.Job})
+		j = s.add(jobstate.JobState{Job: in.Job})
 	}
 	s.aside[in.Job] = in.Reason
 	if in.Reason != run.ReasonUnreadableState { // for these, the shell writes a dead letter

@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
 	"github.com/belfry-cron/belfry/internal/core/shard"
@@ -341,7 +342,7 @@ func (a *auditor) start(r run.Run) {
 }
 
 // bounded requires that a state stays small.
-func (a *auditor) bounded(st shard.JobState) {
+func (a *auditor) bounded(st jobstate.JobState) {
 	results := 10
 	if a.life[st.Job] > 0 || len(a.defs[st.Job]) > 1 {
 		results += 90 // of staged runs whose due times the change has opened again

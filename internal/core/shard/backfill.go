@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -14,22 +15,13 @@ import (
 // time, so a year of hourly runs needs no more room than a day. Scheduled runs
 // have priority.
 
-// Backfill is an unfinished backfill. Its slices are immutable.
-type Backfill struct {
-	Progress run.Progress `json:"progress"`
-	Ranges   []run.Range  `json:"ranges"`
-	// Known is that of the request. Adopted contains the due times that had a run when it came.
-	Known   []run.Known `json:"known,omitempty"`
-	Adopted []run.Range `json:"adopted,omitempty"`
-}
-
 // maxPassed is the maximum number of due times that are passed over at a time.
 const maxPassed = 1000
 
 // requestBackfill begins a backfill. It ends at the newest decided due time at the
 // latest, because the schedule decides later ones.
 func (s *Shard) requestBackfill(j *shardJob, r run.Request, now time.Time) {
-	b := Backfill{
+	b := jobstate.Backfill{
 		Progress: run.Progress{
 			ID: r.ID, By: r.By, At: now.UTC(), From: r.From.UTC(), To: earliest(r.To, earliest(j.st.Through, now)).UTC(),
 			OnlyMissed: r.OnlyMissed, Parallel: cmp.Or(r.Parallel, run.DefaultParallel), Phase: run.PhaseRunning,
@@ -47,7 +39,7 @@ func (s *Shard) requestBackfill(j *shardJob, r run.Request, now time.Time) {
 		reason = run.ReasonBackfillsFull
 	case err != nil:
 		reason = invalidParams(err)
-	case len(params)+len(r.Known) > 0 && j.st.ownBytes()+(&Override{Params: params}).size()+run.KnownBytes(r.Known) > run.MaxOverrideBytes:
+	case len(params)+len(r.Known) > 0 && j.st.OwnBytes()+(&jobstate.Override{Params: params}).Size()+run.KnownBytes(r.Known) > run.MaxOverrideBytes:
 		reason = run.ReasonOwnFull
 	}
 	if reason != "" {
@@ -62,7 +54,7 @@ func (s *Shard) requestBackfill(j *shardJob, r run.Request, now time.Time) {
 	j.st.Backfills = append(j.st.Backfills, b)
 	s.chainBackfill(j, &b, time.Time{}, now)
 	s.reportBackfill(j, &b, r.By, "", now)
-	s.adoptAll(j, j.st.backfill(r.ID), now)
+	s.adoptAll(j, j.st.FindBackfill(r.ID), now)
 	s.advanceBackfills(j, now)
 }
 
@@ -82,7 +74,7 @@ func inOrder(r run.Request) bool {
 // controlBackfill pauses, resumes or cancels a backfill. Runs that were already
 // dispatched continue.
 func (s *Shard) controlBackfill(j *shardJob, r run.Request, now time.Time) {
-	b := j.st.backfill(r.Backfill)
+	b := j.st.FindBackfill(r.Backfill)
 	if b == nil || b.Progress.Phase == run.PhaseCancelled {
 		return
 	}
@@ -108,7 +100,7 @@ func (s *Shard) controlBackfill(j *shardJob, r run.Request, now time.Time) {
 }
 
 // cancelBackfill lets b begin no further runs.
-func (s *Shard) cancelBackfill(j *shardJob, b *Backfill, by, reason string, now time.Time) {
+func (s *Shard) cancelBackfill(j *shardJob, b *jobstate.Backfill, by, reason string, now time.Time) {
 	if due, more := j.nextOf(b); more {
 		s.chainBackfill(j, b, due, now)
 	}
@@ -118,7 +110,7 @@ func (s *Shard) cancelBackfill(j *shardJob, b *Backfill, by, reason string, now 
 }
 
 // reportBackfill writes the progress of b to the ledger.
-func (s *Shard) reportBackfill(j *shardJob, b *Backfill, by, reason string, now time.Time) {
+func (s *Shard) reportBackfill(j *shardJob, b *jobstate.Backfill, by, reason string, now time.Time) {
 	progress := b.Progress
 	ev := run.Event{
 		Type: run.EventBackfill, Job: j.st.Job, Backfill: progress.ID, Progress: &progress, AskedBy: by, Reason: reason,
@@ -137,7 +129,7 @@ func (s *Shard) reportBackfill(j *shardJob, b *Backfill, by, reason string, now 
 func (s *Shard) advanceBackfills(j *shardJob, now time.Time) {
 	for _, id := range backfillIDs(j.st) {
 		for range run.MaxParallel {
-			b := j.st.backfill(id)
+			b := j.st.FindBackfill(id)
 			due, ok := j.nextOf(b)
 			if !ok || !s.mayDispatch(j, b) {
 				break
@@ -147,19 +139,19 @@ func (s *Shard) advanceBackfills(j *shardJob, now time.Time) {
 				s.chainDone(j, b, now)
 			}
 		}
-		b := j.st.backfill(id)
-		if !b.over(j) {
+		b := j.st.FindBackfill(id)
+		if !j.hasFinished(b) {
 			continue
 		}
 		if b.Progress.Phase != run.PhaseCancelled {
 			b.Progress.Phase = run.PhaseDone
 		}
 		s.reportBackfill(j, b, "", "", now)
-		j.st.dropBackfill(id)
+		j.st.DropBackfill(id)
 	}
 }
 
-func backfillIDs(st *JobState) []string {
+func backfillIDs(st *jobstate.JobState) []string {
 	ids := make([]string, len(st.Backfills))
 	for i := range st.Backfills {
 		ids[i] = st.Backfills[i].Progress.ID
@@ -169,14 +161,16 @@ func backfillIDs(st *JobState) []string {
 
 // backfillDue begins the run for a due time, unless there is one already. It cancels the
 // backfill if the job was edited and no longer accepts its parameters.
-func (s *Shard) backfillDue(j *shardJob, b *Backfill, due, now time.Time) {
+func (s *Shard) backfillDue(j *shardJob, b *jobstate.Backfill, due, now time.Time) {
 	if _, err := j.def.Params.Carry(b.Progress.Params); err != nil {
 		s.cancelBackfill(j, b, b.Progress.By, invalidParams(err), now)
 		return
 	}
 	b.Progress.Through = due.UTC()
-	if w := j.st.Links.firstWaiting(func(w *Waiting) bool { return w.Due.Equal(due) && (w.Backfill == b.Progress.ID || j.adopts(b, w)) }); w != nil {
-		if s.write(j); w.Backfill == b.Progress.ID || b.adopted(due) {
+	if w := j.st.Links.FirstWaiting(func(w *jobstate.Waiting) bool {
+		return w.Due.Equal(due) && (w.Backfill == b.Progress.ID || j.adopts(b, w))
+	}); w != nil {
+		if s.write(j); w.Backfill == b.Progress.ID || b.HasAdopted(due) {
 			s.query(j, w, now) // tells the upstream jobs how far b has come
 		} else {
 			s.adopt(j, b, w, now)
@@ -188,16 +182,16 @@ func (s *Shard) backfillDue(j *shardJob, b *Backfill, due, now time.Time) {
 	if limited >= 0 { // an earlier success may have missed these hosts
 		since = b.Progress.At
 	}
-	if j.except.Reason(due) != "" || b.adopted(due) || b.Progress.OnlyMissed && j.st.ran(due, since) {
+	if j.except.Reason(due) != "" || b.HasAdopted(due) || b.Progress.OnlyMissed && j.st.Ran(due, since) {
 		s.write(j) // no event says that it was passed over
 		return
 	}
-	d := Deferred{ID: run.NewID(j.st.Job, due, b.Progress.ID), Due: due.UTC(), Trigger: run.TriggerBackfill, Backfill: b.Progress.ID}
+	d := jobstate.Deferred{ID: run.NewID(j.st.Job, due, b.Progress.ID), Due: due.UTC(), Trigger: run.TriggerBackfill, Backfill: b.Progress.ID}
 	if b.Progress.IgnoreNeeds && j.def.Waits() {
-		d.Override = &Override{NeedsMet: true}
+		d.Override = &jobstate.Override{NeedsMet: true}
 	}
 	if limited >= 0 {
-		d.Override = &Override{NeedsMet: d.Override != nil, Hosts: sortedSet(b.Known[limited].Hosts)}
+		d.Override = &jobstate.Override{NeedsMet: d.Override != nil, Hosts: sortedSet(b.Known[limited].Hosts)}
 		s.write(j)
 	}
 	s.submit(j, d, b.Known, now)
@@ -205,7 +199,7 @@ func (s *Shard) backfillDue(j *shardJob, b *Backfill, due, now time.Time) {
 
 // nextOf returns the next due time of b. It leaves out those that calendars and
 // blackouts exclude, unless more than maxPassed of them follow each other.
-func (j *shardJob) nextOf(b *Backfill) (time.Time, bool) {
+func (j *shardJob) nextOf(b *jobstate.Backfill) (time.Time, bool) {
 	if j.sched == nil || b.Progress.Phase == run.PhaseCancelled {
 		return time.Time{}, false
 	}
@@ -225,12 +219,12 @@ func (j *shardJob) nextOf(b *Backfill) (time.Time, bool) {
 }
 
 // unfinishedOf returns how many runs of b have begun and not ended, or wait for their needs.
-func (j *shardJob) unfinishedOf(b *Backfill) int {
-	return b.Progress.Unfinished() + j.st.Links.countWaiting(func(w *Waiting) bool { return w.Backfill == b.Progress.ID })
+func (j *shardJob) unfinishedOf(b *jobstate.Backfill) int {
+	return b.Progress.Unfinished() + j.st.Links.CountWaiting(func(w *jobstate.Waiting) bool { return w.Backfill == b.Progress.ID })
 }
 
-// over reports whether b has no due time and no unfinished run left.
-func (b *Backfill) over(j *shardJob) bool {
+// hasFinished reports whether b has no due time and no unfinished run left.
+func (j *shardJob) hasFinished(b *jobstate.Backfill) bool {
 	if j.unfinishedOf(b) > 0 || j.awaitsTiming() && b.Progress.Phase != run.PhaseCancelled {
 		return false
 	}
@@ -240,8 +234,8 @@ func (b *Backfill) over(j *shardJob) bool {
 
 // mayDispatch reports whether another run of b may be dispatched. A worker must
 // have a slot for it, and no scheduled run may be waiting.
-func (s *Shard) mayDispatch(j *shardJob, b *Backfill) bool {
-	if due, _ := j.nextOf(b); b.adopted(due) {
+func (s *Shard) mayDispatch(j *shardJob, b *jobstate.Backfill) bool {
+	if due, _ := j.nextOf(b); b.HasAdopted(due) {
 		return true // it has its run already
 	}
 	if b.Progress.Phase != run.PhaseRunning || b.Progress.Unfinished() >= b.Progress.Parallel || len(j.st.Deferred) > 0 {
@@ -250,7 +244,7 @@ func (s *Shard) mayDispatch(j *shardJob, b *Backfill) bool {
 	if j.full() || s.heldByNeeds(j, b) {
 		return false
 	}
-	if slices.ContainsFunc(j.st.Active, func(a Active) bool { return a.Waits != "" && !a.IsChild() }) {
+	if slices.ContainsFunc(j.st.Active, func(a jobstate.Active) bool { return a.Waits != "" && !a.IsChild() }) {
 		return false
 	}
 	if j.def.Each != "" && len(j.st.Active) >= sharedRoom {
@@ -267,7 +261,7 @@ func (s *Shard) backfillsReady(j *shardJob) bool {
 	}
 	for i := range j.st.Backfills {
 		b := &j.st.Backfills[i]
-		if _, more := j.nextOf(b); more && s.mayDispatch(j, b) || !more && b.over(j) {
+		if _, more := j.nextOf(b); more && s.mayDispatch(j, b) || !more && j.hasFinished(b) {
 			return true
 		}
 	}
@@ -292,68 +286,6 @@ func (s *Shard) cancelBackfills(j *shardJob, now time.Time) {
 		s.cancelBackfill(j, &j.st.Backfills[i], "", run.ReasonDeleted, now)
 	}
 	j.st.Backfills = nil
-}
-
-func (st *JobState) backfill(id string) *Backfill {
-	for i := range st.Backfills {
-		if st.Backfills[i].Progress.ID == id {
-			return &st.Backfills[i]
-		}
-	}
-	return nil
-}
-
-// backfilling reports whether a backfill of the job is running.
-func (st *JobState) backfilling() bool {
-	return slices.ContainsFunc(st.Backfills, func(b Backfill) bool { return b.Progress.Phase == run.PhaseRunning })
-}
-
-func (st *JobState) dropBackfill(id string) {
-	st.Backfills = slices.DeleteFunc(slices.Clone(st.Backfills), func(b Backfill) bool { return b.Progress.ID == id })
-	if len(st.Backfills) == 0 {
-		st.Backfills = nil
-	}
-}
-
-// dispatched records that a backfill has dispatched a due time, according to an
-// event.
-func (st *JobState) dispatched(ev *run.Event) {
-	if b := st.backfill(ev.Backfill); b != nil {
-		b.Progress.Begun++
-		b.Progress.Through = latest(b.Progress.Through, ev.Due)
-	}
-}
-
-// ranOne counts an ended run of a backfill.
-func (st *JobState) ranOne(backfill string, state run.State) {
-	if b := st.backfill(backfill); b != nil && backfill != "" {
-		b.Progress.Ended(state)
-	}
-}
-
-// ran reports whether the due time has an unfinished run, or one that recently
-// succeeded, and not before since.
-func (st *JobState) ran(due, since time.Time) bool {
-	return slices.ContainsFunc(st.Active, func(a Active) bool { return a.Due.Equal(due) }) ||
-		slices.ContainsFunc(st.Recent, func(r Summary) bool {
-			return r.Due.Equal(due) && r.State == run.StateSucceeded && !r.EndedAt.Before(since)
-		}) ||
-		slices.ContainsFunc(st.Deferred, func(d Deferred) bool { return d.Due.Equal(due) }) ||
-		st.Links.firstWaiting(func(w *Waiting) bool { return w.Due.Equal(due) }) != nil
-}
-
-// others returns the number of unfinished runs that belong to no backfill, without children.
-func (st *JobState) others() int {
-	n := len(st.Active)
-	for i := 0; st.Roster != nil && i < len(st.Active); i++ {
-		if st.Active[i].IsChild() {
-			n--
-		}
-	}
-	for i := range st.Backfills {
-		n -= st.Backfills[i].Progress.Unfinished()
-	}
-	return n
 }
 
 func earliest(a, b time.Time) time.Time {

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
@@ -28,7 +29,7 @@ func BenchmarkLoad(b *testing.B) {
 		var err error
 		definitions[i], err = topic.EncodeJob(topic.Job{AppliedAt: midnight(), Job: j})
 		require.NoError(b, err)
-		states[i], err = topic.EncodeState(shard.JobState{Job: j.Name, Version: j.Version(), Through: midnight(), Fence: 1})
+		states[i], err = topic.EncodeState(jobstate.JobState{Job: j.Name, Version: j.Version(), Through: midnight(), Fence: 1})
 		require.NoError(b, err)
 	}
 	var table job.FieldTable

@@ -2,6 +2,7 @@ package shard
 
 import (
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -25,7 +26,7 @@ func (s *Shard) Busiest() map[string]Busiest {
 	for _, j := range s.active.list {
 		clear(slots)
 		for i := 0; j.held && i < len(j.st.Active); i++ {
-			if a := &j.st.Active[i]; a.State == run.StateStarted && a.held() && a.Attempt == 1 && !s.hasDedicatedSlot(j.shardJob, a) {
+			if a := &j.st.Active[i]; a.State == run.StateStarted && a.Held() && a.Attempt == 1 && !s.hasDedicatedSlot(j.shardJob, a) {
 				slots[a.Cluster]++
 				all[a.Cluster] = all[a.Cluster].Max(Busiest{j.name, slots[a.Cluster]})
 			}
@@ -35,7 +36,7 @@ func (s *Shard) Busiest() map[string]Busiest {
 }
 
 // hasDedicatedSlot reports whether a runs in a call slot or a heavy slot.
-func (s *Shard) hasDedicatedSlot(j *shardJob, a *Active) bool {
+func (s *Shard) hasDedicatedSlot(j *shardJob, a *jobstate.Active) bool {
 	w := s.workers[a.Holder]
 	if w == nil || j.def == nil {
 		return false

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -69,7 +70,7 @@ func (f *Effects) prepend(earlier *Effects) {
 	for i := range f.States {
 		replaced[f.States[i].Job] = true
 	}
-	f.States = append(slices.DeleteFunc(earlier.States, func(st JobState) bool { return replaced[st.Job] }), f.States...)
+	f.States = append(slices.DeleteFunc(earlier.States, func(st jobstate.JobState) bool { return replaced[st.Job] }), f.States...)
 	f.Events, f.Signals = append(earlier.Events, f.Events...), append(earlier.Signals, f.Signals...)
 	f.Succeeded, f.merged = append(earlier.Succeeded, f.Succeeded...), true
 }

@@ -6,13 +6,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 )
 
 func bookkeeping() *shard.Effects {
 	return &shard.Effects{
-		States: []shard.JobState{{Job: "a", Step: 1}, {Job: "b", Step: 1}},
+		States: []jobstate.JobState{{Job: "a", Step: 1}, {Job: "b", Step: 1}},
 		Events: []run.Event{{Type: run.EventDeferred, Reason: run.ReasonNeeds}},
 	}
 }
@@ -21,9 +22,9 @@ func TestBookkeepingJoinsTheNextTransaction(t *testing.T) {
 	in, first := shard.NewIntake(time.Minute), bookkeeping()
 	require.False(t, in.Commits(first, false, 0))
 	require.True(t, first.Empty(), "nothing may count as committed")
-	next := &shard.Effects{States: []shard.JobState{{Job: "a", Step: 2}}, Events: []run.Event{{Type: run.EventEnqueued}}}
+	next := &shard.Effects{States: []jobstate.JobState{{Job: "a", Step: 2}}, Events: []run.Event{{Type: run.EventEnqueued}}}
 	require.True(t, in.Commits(next, false, 0))
-	require.Equal(t, []shard.JobState{{Job: "b", Step: 1}, {Job: "a", Step: 2}}, next.States)
+	require.Equal(t, []jobstate.JobState{{Job: "b", Step: 1}, {Job: "a", Step: 2}}, next.States)
 	require.Equal(t, append(bookkeeping().Events, run.Event{Type: run.EventEnqueued}), next.Events)
 	require.True(t, in.Positions(next))
 	require.False(t, in.Commits(&shard.Effects{}, false, time.Minute), "it is written once")
@@ -49,7 +50,7 @@ func TestWhatSomebodyWaitsForIsNotCarried(t *testing.T) {
 		"end":        {Events: []run.Event{{Type: run.EventEnded}}},
 		"query":      {Signals: []run.Event{{Signal: &run.Signal{Kind: run.SignalQuery}}}},
 		"checkpoint": {Checkpoint: true},
-		"too much":   {States: make([]shard.JobState, 1001)},
+		"too much":   {States: make([]jobstate.JobState, 1001)},
 	} {
 		require.True(t, shard.NewIntake(time.Minute).Commits(f, false, 0), name)
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -14,7 +15,7 @@ import (
 // older results. A due time has one waiting run: a backfill adopts one that exists.
 
 // chainRun records that a requested run is part of a chain. It returns false if the job has too many.
-func (s *Shard) chainRun(j *shardJob, d Deferred, c *run.Chain, now time.Time) bool {
+func (s *Shard) chainRun(j *shardJob, d jobstate.Deferred, c *run.Chain, now time.Time) bool {
 	s.openLinks(j, now)
 	l := j.st.Links
 	if l.NeededChains(now) >= s.cfg.Limits.Chains {
@@ -28,7 +29,7 @@ func (s *Shard) chainRun(j *shardJob, d Deferred, c *run.Chain, now time.Time) b
 }
 
 // chainBackfill records that b is part of a chain, if it is. stopped is as in needs.Chain.
-func (s *Shard) chainBackfill(j *shardJob, b *Backfill, stopped, now time.Time) {
+func (s *Shard) chainBackfill(j *shardJob, b *jobstate.Backfill, stopped, now time.Time) {
 	c := b.Progress.Chain
 	if c == nil {
 		return
@@ -41,7 +42,7 @@ func (s *Shard) chainBackfill(j *shardJob, b *Backfill, stopped, now time.Time) 
 }
 
 // chainDone tells the upstream jobs that b asks about no further due times.
-func (s *Shard) chainDone(j *shardJob, b *Backfill, now time.Time) {
+func (s *Shard) chainDone(j *shardJob, b *jobstate.Backfill, now time.Time) {
 	if c := b.Progress.Chain; c != nil {
 		for _, upstream := range c.Needs {
 			s.signal(j, upstream, run.Signal{Kind: run.SignalChainDone, Chain: c.ID}, now)
@@ -49,37 +50,24 @@ func (s *Shard) chainDone(j *shardJob, b *Backfill, now time.Time) {
 	}
 }
 
-// repairs reports whether b, which may be nil, is part of a chain that only makes up for what has not succeeded.
-func (b *Backfill) repairs() bool {
-	return b != nil && b.Progress.Chain != nil && b.Progress.OnlyMissed
-}
-
-// chainWith returns the chain in which b, which may be nil, needs an upstream job, or "".
-func (b *Backfill) chainWith(upstream string) string {
-	if b == nil || b.Progress.Chain == nil || !slices.Contains(b.Progress.Chain.Needs, upstream) {
-		return ""
-	}
-	return b.Progress.Chain.ID
-}
-
 // nameChain lets q ask for the result of the chain in which w has that need, if there is one.
-func (j *shardJob) nameChain(q *run.Query, w *Waiting, u *Unmet) {
-	l, b := j.st.Links, j.st.backfill(w.Backfill)
-	q.Repeat = w.Trigger == run.TriggerRequeue || b.repairs()
-	if q.Chain = b.chainWith(u.Job); q.Chain != "" {
+func (j *shardJob) nameChain(q *run.Query, w *jobstate.Waiting, u *jobstate.Unmet) {
+	l, b := j.st.Links, j.st.FindBackfill(w.Backfill)
+	q.Repeat = w.Trigger == run.TriggerRequeue || b.Repairs()
+	if q.Chain = b.ChainWith(u.Job); q.Chain != "" {
 		q.From, q.At, q.Ahead = b.Progress.From, b.Progress.At, w.Due.After(b.Progress.Through)
 	} else if u.Chain != "" {
 		q.Chain, q.From, q.Ahead = u.Chain, w.Due, true
-	} else if c := cmp.Or(l.ChainedRun(w.ID), l.ChainedAt(w.Due)); c != nil && w.Trigger.Manual() && !w.backfills() && slices.Contains(c.Needs, u.Job) {
+	} else if c := cmp.Or(l.ChainedRun(w.ID), l.ChainedAt(w.Due)); c != nil && w.Trigger.Manual() && !w.MadeByBackfill() && slices.Contains(c.Needs, u.Job) {
 		q.Chain, q.At, q.Repeat = c.Entry.Chain, w.Due, w.Trigger != run.TriggerManual
 	}
 }
 
 // chainStopped handles the answer that an upstream job has left the chain in which w needs it.
-func (s *Shard) chainStopped(j *shardJob, w *Waiting, upstream string, now time.Time) {
-	b, u := j.st.backfill(w.Backfill), &w.Unmet[w.unmet(upstream)]
+func (s *Shard) chainStopped(j *shardJob, w *jobstate.Waiting, upstream string, now time.Time) {
+	b, u := j.st.FindBackfill(w.Backfill), &w.Unmet[w.IndexOfUnmet(upstream)]
 	switch {
-	case b.chainWith(upstream) != "":
+	case b.ChainWith(upstream) != "":
 		s.cancelBackfill(j, b, "", run.Detailed(run.ReasonUpstreamSkipped, upstream), now)
 	case u.Chain != "":
 		u.Chain = ""
@@ -91,7 +79,7 @@ func (s *Shard) chainStopped(j *shardJob, w *Waiting, upstream string, now time.
 
 // adoptAll lets a new backfill adopt the waiting runs of its due times. It must do so at once: the
 // upstream job may be faster, and a run that it released meanwhile would run again.
-func (s *Shard) adoptAll(j *shardJob, b *Backfill, now time.Time) {
+func (s *Shard) adoptAll(j *shardJob, b *jobstate.Backfill, now time.Time) {
 	l := j.st.Links
 	if l == nil {
 		return
@@ -104,38 +92,35 @@ func (s *Shard) adoptAll(j *shardJob, b *Backfill, now time.Time) {
 			s.adopt(j, b, w, now)
 		}
 	}
-	if c := b.Progress.Chain; c != nil && (len(c.Needs) == 1 || b.repairs()) { // the request came even later than the result
+	if c := b.Progress.Chain; c != nil && (len(c.Needs) == 1 || b.Repairs()) { // the request came even later than the result
 		for i := range l.Results {
-			if e := &l.Results[i]; e.Chain == c.ID && l.waiting(e.Run) == nil && len(b.Adopted) < MaxAdopted {
+			if e := &l.Results[i]; e.Chain == c.ID && l.FindWaiting(e.Run) == nil && len(b.Adopted) < jobstate.MaxAdopted {
 				b.Adopted = append(b.Adopted, run.Range{From: e.Due, To: latest(e.Due, e.Through)})
 			}
 		}
 	}
 }
 
-// MaxAdopted bounds Backfill.Adopted. It is more than runs can wait.
-const MaxAdopted = 400
-
 // adopts reports whether w does what a run of b for its due time would.
-func (j *shardJob) adopts(b *Backfill, w *Waiting) bool {
+func (j *shardJob) adopts(b *jobstate.Backfill, w *jobstate.Waiting) bool {
 	return w.Trigger != run.TriggerManual && w.Trigger != run.TriggerReplay && w.Skip == "" && w.Backfill != b.Progress.ID &&
-		j.counts(b) && j.counts(j.st.backfill(w.Backfill))
+		j.counts(b) && j.counts(j.st.FindBackfill(w.Backfill))
 }
 
 // adopt makes w a run of b. It keeps its ID and its trigger, and waits again for the needs that
 // the chain of b repeats.
-func (s *Shard) adopt(j *shardJob, b *Backfill, w *Waiting, now time.Time) {
-	l, former := j.st.Links, j.st.backfill(w.Backfill)
+func (s *Shard) adopt(j *shardJob, b *jobstate.Backfill, w *jobstate.Waiting, now time.Time) {
+	l, former := j.st.Links, j.st.FindBackfill(w.Backfill)
 	if former != nil {
 		former.Progress.Begun++
 		former.Progress.Other++
 	}
 	for i := range w.Unmet {
-		w.Unmet[i].Chain = cmp.Or(former.chainWith(w.Unmet[i].Job), w.Unmet[i].Chain)
+		w.Unmet[i].Chain = cmp.Or(former.ChainWith(w.Unmet[i].Job), w.Unmet[i].Chain)
 	}
-	w.Backfill, w.Until = b.Progress.ID, l.until(now, j.needsTimeout())
-	j.track(&Deferred{ID: w.ID, Due: w.Due, Trigger: w.Trigger, Backfill: w.Backfill}, now)
-	j.revise(w, slices.DeleteFunc(slices.Clone(l.Needs), func(n job.Need) bool { return b.chainWith(n.Job) != "" }))
+	w.Backfill, w.Until = b.Progress.ID, l.Until(now, j.needsTimeout())
+	j.track(&jobstate.Deferred{ID: w.ID, Due: w.Due, Trigger: w.Trigger, Backfill: w.Backfill}, now)
+	j.revise(w, slices.DeleteFunc(slices.Clone(l.Needs), func(n job.Need) bool { return b.ChainWith(n.Job) != "" }))
 	if j.takeKnown(w, b.Known); b.Progress.IgnoreNeeds {
 		w.Unmet = nil
 	}
@@ -143,8 +128,8 @@ func (s *Shard) adopt(j *shardJob, b *Backfill, w *Waiting, now time.Time) {
 }
 
 // disown ends the waiting runs of a cancelled backfill. Those that no backfill has made wait on.
-func (s *Shard) disown(j *shardJob, b *Backfill, now time.Time) {
-	s.skipAllWaiting(j, run.ReasonCancelled, func(w *Waiting) bool { return w.Backfill == b.Progress.ID && w.backfills() }, now)
+func (s *Shard) disown(j *shardJob, b *jobstate.Backfill, now time.Time) {
+	s.skipAllWaiting(j, run.ReasonCancelled, func(w *jobstate.Waiting) bool { return w.Backfill == b.Progress.ID && w.MadeByBackfill() }, now)
 	for i := 0; j.st.Links != nil && i < len(j.st.Links.Waiting); i++ {
 		if w := &j.st.Links.Waiting[i]; w.Backfill == b.Progress.ID {
 			w.Backfill = ""
@@ -154,26 +139,17 @@ func (s *Shard) disown(j *shardJob, b *Backfill, now time.Time) {
 	}
 }
 
-// parked counts the blocked runs that backfills have made. They take none of a backfill's parallel runs.
-func (l *Links) parked() int {
-	return l.countWaiting(func(w *Waiting) bool { return w.backfills() && w.Blocked() })
-}
-
 // heldByNeeds reports whether b must not begin another due time because of the runs that wait, or
 // because of its dependants.
-func (s *Shard) heldByNeeds(j *shardJob, b *Backfill) bool {
+func (s *Shard) heldByNeeds(j *shardJob, b *jobstate.Backfill) bool {
 	l, p := j.st.Links, &b.Progress
 	if l == nil {
 		return false
 	}
-	parks := l.parked() <= s.cfg.Limits.Waiting
-	waiting := l.countWaiting(func(w *Waiting) bool {
+	parks := l.Parked() <= s.cfg.Limits.Waiting
+	waiting := l.CountWaiting(func(w *jobstate.Waiting) bool {
 		return w.Backfill == p.ID && !w.Due.After(p.Through) && (!parks || !w.Blocked())
 	})
-	return p.Unfinished()+waiting >= p.Parallel || l.countWaiting((*Waiting).backfills) >= s.cfg.Limits.Waiting+run.MaxBackfills*run.MaxParallel ||
+	return p.Unfinished()+waiting >= p.Parallel || l.CountWaiting((*jobstate.Waiting).MadeByBackfill) >= s.cfg.Limits.Waiting+run.MaxBackfills*run.MaxParallel ||
 		p.Chain != nil && len(j.def.Outputs) > 0 && l.Outruns(p.Chain, p.Through)
-}
-
-func (b *Backfill) adopted(due time.Time) bool {
-	return slices.ContainsFunc(b.Adopted, func(r run.Range) bool { return r.Contains(due) })
 }

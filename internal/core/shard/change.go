@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -72,7 +73,7 @@ func (s *Shard) resumeHostsAndLocks(j *shardJob, now time.Time) {
 		s.updateRoster(j, now)
 	}
 	if s.renewTickets(j); j.st.Lock != nil {
-		j.st.Lock = &LockState{Queue: j.st.Lock.Queue, Wanted: j.st.Lock.Wanted, RepeatAt: now.UTC()} // signals may be lost
+		j.st.Lock = &jobstate.LockState{Queue: j.st.Lock.Queue, Wanted: j.st.Lock.Wanted, RepeatAt: now.UTC()} // signals may be lost
 	}
 	if j.hasHostsOrLocks() {
 		s.touch(j)
@@ -81,11 +82,7 @@ func (s *Shard) resumeHostsAndLocks(j *shardJob, now time.Time) {
 
 // hasHostsOrLocks reports whether followUp may have something to do for j, whose state may be packed.
 func (j *shardJob) hasHostsOrLocks() bool {
-	return j.def != nil && j.def.Each != "" || j.st != nil && j.st.hasHostsOrLocks()
-}
-
-func (st *JobState) hasHostsOrLocks() bool {
-	return st.Roster != nil || st.Lock != nil || slices.ContainsFunc(st.Active, func(a Active) bool { return a.FanOut != nil || a.Permit != nil })
+	return j.def != nil && j.def.Each != "" || j.st != nil && j.st.HasHostsOrLocks()
 }
 
 // replayJob handles a valid definition whose consequences are in the state already. It computes
@@ -113,7 +110,7 @@ func (s *Shard) jobOrNew(name string, now time.Time) *shardJob {
 	}
 	// A deleted job of the same name also had fences. There was less than
 	// one start per microsecond, so they are below this number.
-	return s.add(JobState{Job: name, Fence: now.UnixMicro()})
+	return s.add(jobstate.JobState{Job: name, Fence: now.UnixMicro()})
 }
 
 // removeJob handles a tombstone. If it is replayed, the state already contains
@@ -257,7 +254,7 @@ func (s *Shard) skipRest(j *shardJob, until time.Time, reason string, now time.T
 	var rest span
 	due, ok := j.next()
 	for ; ok && !due.After(until) && rest.count < maxWalk; due, ok = j.sched.Next(due) {
-		if !j.st.knows(run.NewID(j.st.Job, due, "")) {
+		if !j.st.Knows(run.NewID(j.st.Job, due, "")) {
 			rest.add(due)
 		}
 	}
@@ -298,7 +295,7 @@ func (s *Shard) deleteJob(j *shardJob, now time.Time) {
 		s.skipRun(j, d, run.ReasonDeleted, now)
 	}
 	j.st.Deferred = nil
-	s.skipAllWaiting(j, run.ReasonDeleted, func(*Waiting) bool { return true }, now)
+	s.skipAllWaiting(j, run.ReasonDeleted, func(*jobstate.Waiting) bool { return true }, now)
 	s.cancelBackfills(j, now)
 	if j.st.Through.After(now) {
 		// If the job is created again, its new schedule may have earlier due times.

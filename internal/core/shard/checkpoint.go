@@ -3,6 +3,7 @@ package shard
 import (
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -118,6 +119,6 @@ func (s *Shard) writeCheckpoint(now time.Time) {
 func (s *Shard) writeState(j *shardJob) {
 	j.dirty = false
 	j.st.Step, j.st.Read = s.step, s.read
-	s.out.States = append(s.out.States, snapshot(*j.st))
+	s.out.States = append(s.out.States, jobstate.Snapshot(*j.st))
 	s.close(j)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 )
@@ -23,7 +24,7 @@ func TestCheckpointKeepsEventsOfUnreadableState(t *testing.T) {
 		"the job has none":   {[]string{"readable", "deleted"}, read},
 	} {
 		t.Run(name, func(t *testing.T) {
-			core := shard.New(shard.Config{Shard: 3, By: "s1"}, []shard.JobState{{Job: "readable", Step: 5}})
+			core := shard.New(shard.Config{Shard: 3, By: "s1"}, []jobstate.JobState{{Job: "readable", Step: 5}})
 			for i, job := range c.jobs {
 				core.Replay(run.Logged{Offset: int64(from + i), Event: run.Event{
 					Type: run.EventSkipped, Job: job, Run: run.NewID(job, midnight(), ""), Due: midnight(), Step: 6,

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -23,8 +24,8 @@ const (
 )
 
 // beginChild makes the child of a parent for a host, and applies the job's policies to it.
-func (s *Shard) beginChild(j *shardJob, parent *Active, host string, now time.Time) {
-	child := Active{
+func (s *Shard) beginChild(j *shardJob, parent *jobstate.Active, host string, now time.Time) {
+	child := jobstate.Active{
 		ID: run.ChildID(parent.ID, host), Parent: parent.ID, Host: host, Due: parent.Due, NotBefore: parent.NotBefore,
 		Trigger: parent.Trigger, Cluster: parent.Cluster, Attempt: 1, State: run.StateWaiting,
 	}
@@ -35,7 +36,7 @@ func (s *Shard) beginChild(j *shardJob, parent *Active, host string, now time.Ti
 	if reason == "" {
 		reason = s.admitOnHost(j, parent, host, now)
 	}
-	a := j.st.insert(child)
+	a := j.st.Insert(child)
 	if reason != "" {
 		s.endUnstarted(j, a, reason, now)
 	} else if !s.stage(j, a, now) { // the ledger shows all hosts from the start
@@ -45,34 +46,31 @@ func (s *Shard) beginChild(j *shardJob, parent *Active, host string, now time.Ti
 	}
 }
 
-// runsOn reports whether a is meant for a host, or is held by it.
-func (a *Active) runsOn(host string) bool { return cmp.Or(a.Host, a.Holder) == host }
-
 // admitOnHost ends the runs on a host that a new child of parent replaces. It returns why that child is skipped, or "".
-func (s *Shard) admitOnHost(j *shardJob, parent *Active, host string, now time.Time) string {
-	if h := j.st.Roster.find(host); h == nil || !h.Removed.IsZero() {
+func (s *Shard) admitOnHost(j *shardJob, parent *jobstate.Active, host string, now time.Time) string {
+	if h := j.st.Roster.Find(host); h == nil || !h.Removed.IsZero() {
 		return run.ReasonHostRemoved
 	}
 	if j.def.CatchUp.Policy == job.CatchUpLast && !parent.Trigger.Manual() {
-		for _, id := range unfinished(j.st, func(a *Active) bool {
+		for _, id := range unfinished(j.st, func(a *jobstate.Active) bool {
 			return a.Host == host && a.Attempt == 1 && a.Waits == run.ReasonHostDown && !a.Trigger.Manual() && a.Due.Before(parent.Due)
 		}) {
-			s.endUnstarted(j, j.st.find(id), run.ReasonHostDown, now)
+			s.endUnstarted(j, j.st.Find(id), run.ReasonHostDown, now)
 		}
 	}
 	// Backfills, repairs and timers wait for their turn. So do runs that their needs have released together.
-	patient := parent.Backfill != "" || parent.Trigger == run.TriggerRequeue || parent.Override.timerKey() != ""
-	inWay := func(a *Active) bool {
-		return a.runsOn(host) && j.st.origin(a).Backfill == "" && !j.st.byTimer(a) && (parent.Trigger.Manual() || j.st.origin(a).NotBefore.Before(parent.Due))
+	patient := parent.Backfill != "" || parent.Trigger == run.TriggerRequeue || parent.Override.Timer() != ""
+	inWay := func(a *jobstate.Active) bool {
+		return a.RunsOn(host) && j.st.Root(a).Backfill == "" && !j.st.ByTimer(a) && (parent.Trigger.Manual() || j.st.Root(a).NotBefore.Before(parent.Due))
 	}
 	switch {
 	case patient:
 	case j.def.Overlap == job.OverlapSkip && j.count(inWay) > 0:
 		return run.ReasonOverlap
 	case j.def.Overlap == job.OverlapReplace:
-		s.cancelAll(j, run.ReasonReplaced, func(a *Active) bool { return a.runsOn(host) }, now)
+		s.cancelAll(j, run.ReasonReplaced, func(a *jobstate.Active) bool { return a.RunsOn(host) }, now)
 	}
-	n := j.count(func(a *Active) bool { return a.Host == host && a.Cancel == "" })
+	n := j.count(func(a *jobstate.Active) bool { return a.Host == host && a.Cancel == "" })
 	if !patient && (n >= min(cmp.Or(j.def.MaxUnfinished, maxPerHost), maxPerHost) || n > 0 && len(j.st.Active) >= sharedRoom) || len(j.st.Active) >= job.MaxUnfinished {
 		return run.ReasonQueueFull
 	}
@@ -81,18 +79,18 @@ func (s *Shard) admitOnHost(j *shardJob, parent *Active, host string, now time.T
 
 // inProgress reports whether a takes one of the places of max_parallel. It keeps it between attempts. While
 // its host is down, it does so only if its result decides whether the others start.
-func (j *shardJob) inProgress(a *Active) bool {
+func (j *shardJob) inProgress(a *jobstate.Active) bool {
 	return a.FanOut == nil && (a.State != run.StateWaiting || a.Permit != nil ||
 		a.Attempt > 1 && (a.Waits == "" || j.def.StopOnFailure && run.HeldBack(a.Waits)))
 }
 
 // orphaned reports whether a still waits for its turn in a rollout, although its job has lost each. The limits
 // have gone with that, so the strictest apply.
-func (j *shardJob) orphaned(a *Active) bool {
+func (j *shardJob) orphaned(a *jobstate.Active) bool {
 	return j.def.Each == "" && a.Waits == run.ReasonMaxParallel
 }
 
-func (j *shardJob) maxParallel(a *Active) int {
+func (j *shardJob) maxParallel(a *jobstate.Active) int {
 	if j.orphaned(a) {
 		return 1
 	}
@@ -100,31 +98,31 @@ func (j *shardJob) maxParallel(a *Active) int {
 }
 
 // whyNoTurn returns why the child a has to wait for other runs of its job, or "".
-func (j *shardJob) whyNoTurn(a *Active) string {
+func (j *shardJob) whyNoTurn(a *jobstate.Active) string {
 	if !a.IsChild() || j.inProgress(a) {
 		return ""
 	}
-	before := func(b *Active) bool {
+	before := func(b *jobstate.Active) bool {
 		return cmp.Or(cmp.Compare(min(a.Attempt, 2), min(b.Attempt, 2)), b.Due.Compare(a.Due), j.compareHosts(b.Host, a.Host), compareRuns(b, a)) < 0
 	}
-	if j.def.Overlap != job.OverlapAllow && j.count(func(b *Active) bool { return b.runsOn(a.Host) && (j.inProgress(b) || before(b)) }) > 0 {
+	if j.def.Overlap != job.OverlapAllow && j.count(func(b *jobstate.Active) bool { return b.RunsOn(a.Host) && (j.inProgress(b) || before(b)) }) > 0 {
 		return run.ReasonHostBusy
 	}
-	if most := j.maxParallel(a); most > 0 && j.count(func(b *Active) bool { return j.inProgress(b) || b.Waits == run.ReasonMaxParallel && before(b) }) >= most {
+	if most := j.maxParallel(a); most > 0 && j.count(func(b *jobstate.Active) bool { return j.inProgress(b) || b.Waits == run.ReasonMaxParallel && before(b) }) >= most {
 		return run.ReasonMaxParallel
 	}
 	return ""
 }
 
 // whyStopped returns why a must not start although its time has come, if it is a child, or "".
-func (j *shardJob) whyStopped(a *Active) string {
+func (j *shardJob) whyStopped(a *jobstate.Active) string {
 	if !a.IsChild() {
 		return ""
 	}
-	if h := j.st.Roster.find(a.Host); j.st.Roster != nil && (h == nil || !h.Removed.IsZero()) {
+	if h := j.st.Roster.Find(a.Host); j.st.Roster != nil && (h == nil || !h.Removed.IsZero()) {
 		return run.ReasonHostRemoved
 	}
-	if f := j.st.origin(a).FanOut; f != nil && f.Results.Failed.Count > 0 && (j.def.StopOnFailure || j.orphaned(a)) && a.Attempt == 1 {
+	if f := j.st.Root(a).FanOut; f != nil && f.Results.Failed.Count > 0 && (j.def.StopOnFailure || j.orphaned(a)) && a.Attempt == 1 {
 		return run.ReasonStopped
 	}
 	return ""
@@ -133,20 +131,20 @@ func (j *shardJob) whyStopped(a *Active) string {
 // advanceChildren follows up on what a Step has changed in j: it stops children, starts those whose
 // turn has come, and ends the parents that have none left.
 func (s *Shard) advanceChildren(j *shardJob, now time.Time) {
-	if !slices.ContainsFunc(j.st.Active, func(a Active) bool { return a.FanOut != nil }) {
+	if !slices.ContainsFunc(j.st.Active, func(a jobstate.Active) bool { return a.FanOut != nil }) {
 		return
 	}
 	if j.def != nil {
-		for _, id := range unfinished(j.st, func(a *Active) bool { return a.State == run.StateWaiting && j.whyStopped(a) != "" }) {
-			a := j.st.find(id)
+		for _, id := range unfinished(j.st, func(a *jobstate.Active) bool { return a.State == run.StateWaiting && j.whyStopped(a) != "" }) {
+			a := j.st.Find(id)
 			s.endUnstarted(j, a, j.whyStopped(a), now)
 		}
 		for s.snapshotted && s.startTurns(j, now) {
 			continue // a child that could not start has left its place to another
 		}
 	}
-	for _, id := range unfinished(j.st, func(a *Active) bool { return a.FanOut != nil && a.FanOut.Left <= 0 }) {
-		s.endParent(j, j.st.find(id), now)
+	for _, id := range unfinished(j.st, func(a *jobstate.Active) bool { return a.FanOut != nil && a.FanOut.Left <= 0 }) {
+		s.endParent(j, j.st.Find(id), now)
 	}
 	s.scheduleWake(j)
 }
@@ -157,8 +155,10 @@ func (s *Shard) startTurns(j *shardJob, now time.Time) (started bool) {
 	if full() {
 		return false
 	}
-	for _, id := range unfinished(j.st, func(a *Active) bool { return a.Waits == run.ReasonMaxParallel || a.Waits == run.ReasonHostBusy }) {
-		if a := j.st.find(id); j.whyNoTurn(a) != a.Waits && !now.Before(s.dispatchAt(j, a)) {
+	for _, id := range unfinished(j.st, func(a *jobstate.Active) bool {
+		return a.Waits == run.ReasonMaxParallel || a.Waits == run.ReasonHostBusy
+	}) {
+		if a := j.st.Find(id); j.whyNoTurn(a) != a.Waits && !now.Before(s.dispatchAt(j, a)) {
 			s.enqueue(j, a, now)
 			if started = true; full() {
 				break
@@ -167,25 +167,5 @@ func (s *Shard) startTurns(j *shardJob, now time.Time) (started bool) {
 	}
 	return started
 }
-
-// watchedPart returns the run whose delay counts as that of a. For a parent, that is the child that has
-// fitted for longest. It returns nil for a child, so that a due time has one notice.
-func (st *JobState) watchedPart(a *Active, fits func(*Active) bool) (part *Active) {
-	if a.FanOut == nil {
-		if a.IsChild() || !fits(a) {
-			return nil
-		}
-		return a
-	}
-	for i := range st.Active {
-		if c := &st.Active[i]; c.Parent == a.ID && fits(c) && (part == nil || latest(c.NotBefore, c.Started).Before(latest(part.NotBefore, part.Started))) {
-			part = c
-		}
-	}
-	return part
-}
-
-// crowded reports whether the children leave no room for another parent.
-func (st *JobState) crowded() bool { return st.Roster != nil && len(st.Active) >= job.MaxUnfinished }
 
 func sortedSet(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }

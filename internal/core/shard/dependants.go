@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -29,17 +30,12 @@ func (s *Shard) subscribed(j *shardJob, sig *run.Signal, now time.Time) {
 	}
 }
 
-// asked reports whether a dependant has an open query.
-func (l *Links) asked() bool {
-	return slices.ContainsFunc(l.Dependants, func(d needs.Dependant) bool { return len(d.Queries) > 0 })
-}
-
 // answerQueries sends the answers that have changed.
 func (s *Shard) answerQueries(j *shardJob, now time.Time) {
 	send := func(to *needs.Dependant, a *run.Answer) {
 		s.signal(j, to.Job, run.Signal{Kind: run.SignalAnswer, Need: to.Need, Answer: a}, now)
 	}
-	if l := j.st.Links; l.asked() && l.Answer(j.asUpstream(), s.cfg.Limits, now, send) {
+	if l := j.st.Links; l.Asked() && l.Answer(j.asUpstream(), s.cfg.Limits, now, send) {
 		s.write(j)
 	}
 }
@@ -54,7 +50,7 @@ func (j *shardJob) asUpstream() *needs.Job {
 	if u.Outputs = j.def.Outputs; j.awaitsTiming() {
 		u.Unable = run.ResultUnknown
 	}
-	if w := j.st.Links.firstWaiting(j.st.Links.unconfirmed); w != nil {
+	if w := j.st.Links.FirstWaiting(j.st.Links.Unconfirmed); w != nil {
 		u.Undecided = w.Due
 	} else if due, ok := j.next(); ok {
 		u.Undecided = due
@@ -76,22 +72,22 @@ func (j *shardJob) repairs(period run.Range) bool {
 	within := func(trigger run.Trigger, due time.Time) bool {
 		return trigger != run.TriggerManual && period.Contains(due)
 	}
-	return j.count(func(a *Active) bool { return within(a.Trigger, a.Due) }) > 0 ||
-		slices.ContainsFunc(j.st.Deferred, func(d Deferred) bool { return within(d.Trigger, d.Due) }) ||
-		j.st.Links.firstWaiting(func(w *Waiting) bool { return within(w.Trigger, w.Due) && len(w.Unmet) == 0 }) != nil
+	return j.count(func(a *jobstate.Active) bool { return within(a.Trigger, a.Due) }) > 0 ||
+		slices.ContainsFunc(j.st.Deferred, func(d jobstate.Deferred) bool { return within(d.Trigger, d.Due) }) ||
+		j.st.Links.FirstWaiting(func(w *jobstate.Waiting) bool { return within(w.Trigger, w.Due) && len(w.Unmet) == 0 }) != nil
 }
 
 // expectedEnd returns when a run of j will probably end, in whole minutes, or zero.
 func (j *shardJob) expectedEnd(id run.ID) (end run.Estimate) {
-	if a := j.st.find(id); a != nil {
+	if a := j.st.Find(id); a != nil {
 		end.At = latest(a.NotBefore, a.Started)
-	} else if w := j.st.Links.waiting(id); w != nil {
+	} else if w := j.st.Links.FindWaiting(id); w != nil {
 		end = run.Estimate{At: latest(w.Due, w.Expected.At), Jobs: w.Expected.Jobs}
 	}
 	if end.At.IsZero() || j.def == nil {
 		return run.Estimate{}
 	}
-	return run.Estimate{At: end.At.Add(cmp.Or(j.st.typical(), j.def.ExpectedDuration)).Truncate(time.Minute).UTC(), Jobs: end.Jobs + 1}
+	return run.Estimate{At: end.At.Add(cmp.Or(j.st.MedianDuration(), j.def.ExpectedDuration)).Truncate(time.Minute).UTC(), Jobs: end.Jobs + 1}
 }
 
 // heldUpByFailure returns the dependants that wait if a run of j fails.

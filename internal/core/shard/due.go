@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -35,7 +36,7 @@ func (j *shardJob) next() (time.Time, bool) {
 // get a turn if the next run were staged as soon as the last has ended.
 func (j *shardJob) deferred(due time.Time) bool {
 	return j.def.Waits() || j.def.Each != "" || j.def.Lock != "" || j.st.Links != nil && len(j.st.Links.Waiting) > 0 ||
-		j.skips(due) != "" || j.st.others() >= j.maxUnfinished() || j.full() || j.def.AtOnce() > 0 && (j.st.backfilling() || j.st.Timers != nil)
+		j.skips(due) != "" || j.st.Others() >= j.maxUnfinished() || j.full() || j.def.AtOnce() > 0 && (j.st.Backfilling() || j.st.Timers != nil)
 }
 
 // decidable returns the time from which the shard may decide the next due time
@@ -86,8 +87,8 @@ func (s *Shard) scheduleWake(j *shardJob) {
 		case run.StateWaiting:
 			earlier(s.stageAt(j, a))
 		case run.StateQueued:
-			if s.late[a.key()] == nil {
-				earlier(a.overdueAt())
+			if s.late[a.Key()] == nil {
+				earlier(overdueAt(a))
 			}
 		case run.StateClaimed, run.StateStarted, run.StateSucceeded, run.StateFailed, run.StateTimedOut,
 			run.StateCancelled, run.StateLost, run.StateSkipped, run.StateDead:
@@ -135,7 +136,7 @@ func (s *Shard) decide(j *shardJob, due time.Time, trigger run.Trigger, now time
 // decideAs is like decide. It skips the due time if there is a reason.
 func (s *Shard) decideAs(j *shardJob, due time.Time, trigger run.Trigger, reason string, now time.Time) {
 	id := run.NewID(j.st.Job, due, "")
-	if j.st.knows(id) {
+	if j.st.Knows(id) {
 		s.write(j)
 		return // it was staged before an edit; the answer to its recall decides
 	}
@@ -143,9 +144,9 @@ func (s *Shard) decideAs(j *shardJob, due time.Time, trigger run.Trigger, reason
 		s.skip(j, span{due, due, 1}, reason, now)
 		return
 	}
-	s.submit(j, Deferred{ID: id, Due: due, Trigger: trigger}, nil, now)
+	s.submit(j, jobstate.Deferred{ID: id, Due: due, Trigger: trigger}, nil, now)
 	if reason != "" {
-		s.skipConfirmed(j, j.st.Links.waiting(id), reason, nil, now)
+		s.skipConfirmed(j, j.st.Links.FindWaiting(id), reason, nil, now)
 	}
 }
 
@@ -257,7 +258,7 @@ func (s *Shard) settleMissed(j *shardJob, missed []time.Time, first int, now tim
 		switch {
 		case single:
 			s.decideAs(j, due, run.TriggerCatchUp, reason, now)
-		case j.st.knows(run.NewID(j.st.Job, due, "")):
+		case j.st.Knows(run.NewID(j.st.Job, due, "")):
 			s.write(j)
 		default:
 			row.add(due)
@@ -270,8 +271,8 @@ func (s *Shard) settleMissed(j *shardJob, missed []time.Time, first int, now tim
 // only to ask whether it counts.
 func (j *shardJob) whyMissed(due time.Time, caughtUp bool) (reason string, single bool) {
 	reason = j.skips(due)
-	if j.inherits() && !excluded(reason) && !due.After(j.st.Links.Passed.Through) {
-		if passed := j.st.Links.Passed.Reason; reason == "" || excluded(passed) {
+	if j.inherits() && !jobstate.Excluded(reason) && !due.After(j.st.Links.Passed.Through) {
+		if passed := j.st.Links.Passed.Reason; reason == "" || jobstate.Excluded(passed) {
 			reason = passed
 		}
 		return reason, false

@@ -1,58 +1,17 @@
 package shard
 
 import (
-	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 const (
-	// minDurations is the number of successful runs with a known duration that
-	// are necessary to call a run long.
-	minDurations = 3
-	// longSlack is the minimum by which a long run exceeds the longest of them.
-	longSlack = 30 * time.Second
 	// maxDays limits how many days ahead a done_by is searched, and maxLookedAt
 	// the number of due times for each.
 	maxDays     = 40
 	maxLookedAt = 4000
 )
-
-// durations returns the durations of the last successful runs, shortest first.
-func (st *JobState) durations() []time.Duration {
-	var all []time.Duration
-	for i := range st.Recent {
-		if r := &st.Recent[i]; r.State == run.StateSucceeded && r.Took > 0 {
-			all = append(all, r.Took)
-		}
-	}
-	slices.Sort(all)
-	return all
-}
-
-// typical returns the median duration of the last successful runs, or zero if
-// there are none.
-func (st *JobState) typical() time.Duration {
-	all := st.durations()
-	if len(all) == 0 {
-		return 0
-	}
-	return all[len(all)/2]
-}
-
-// longest returns the duration from which a run counts as long: one and a half
-// times the longest of the last successful runs, and at least longSlack more.
-// It returns false if fewer than minDurations are known.
-func (st *JobState) longest() (time.Duration, bool) {
-	all := st.durations()
-	if len(all) < minDurations {
-		return 0, false
-	}
-	most := all[len(all)-1]
-	return most + max(most/2, longSlack), true
-}
 
 // deadline returns the first time of done_by after the given time whose run has
 // not succeeded, and the due time of this run.

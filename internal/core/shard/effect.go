@@ -3,6 +3,7 @@ package shard
 import (
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/timer"
 )
@@ -19,7 +20,7 @@ type Effects struct {
 	Signals []run.Event
 	// States are written under the names of their jobs. Forget contains the
 	// names of jobs whose state is deleted.
-	States []JobState
+	States []jobstate.JobState
 	Forget []string
 	// Timers, TimerAnswers and, unless it is nil, TimerCursor go to the topic timer-state. TimerResults
 	// is for metrics: it has the result of each request, and timer.Fired for each firing.

@@ -7,11 +7,12 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 // enqueue dispatches the attempt of a under a new fence, unless it has to wait or to end.
-func (s *Shard) enqueue(j *shardJob, a *Active, now time.Time) {
+func (s *Shard) enqueue(j *shardJob, a *jobstate.Active, now time.Time) {
 	if !s.locate(j, a, now) {
 		return
 	}
@@ -21,7 +22,7 @@ func (s *Shard) enqueue(j *shardJob, a *Active, now time.Time) {
 		s.endUnstarted(j, a, reason, now)
 		return
 	case a.Permit == nil && a.Takeovers == 0 && now.Before(a.NotBefore) && (j.def.Lock != "" || j.fansOut(a)): // it was staged before an edit
-		a.wait("")
+		a.Wait("")
 		s.write(j)
 		return
 	case j.fansOut(a):
@@ -40,14 +41,14 @@ func (s *Shard) enqueue(j *shardJob, a *Active, now time.Time) {
 	a.Placed, partition = s.place(place, r.Key(), a.Holder)
 	s.out.Enqueue = append(s.out.Enqueue, Enqueue{Run: r, Queue: place.queue, Partition: partition})
 	s.announceCalls(place, now)
-	a.queued(now)
+	a.MarkQueued(now)
 	s.event(s.enqueuedEvent(j, a, &r, envNames), now)
 }
 
 // recordFor returns the record for the attempt of a, without its fences, and the variables that its
 // request has set. If the attempt must not start, it returns the reason.
-func (s *Shard) recordFor(j *shardJob, a *Active, now time.Time) (r run.Run, envNames []string, reason string) {
-	origin := j.st.origin(a)
+func (s *Shard) recordFor(j *shardJob, a *jobstate.Active, now time.Time) (r run.Run, envNames []string, reason string) {
+	origin := j.st.Root(a)
 	def := j.rulesFor(origin)
 	r = run.Run{
 		ID: a.ID, Job: j.st.Job, Cluster: def.Cluster, Due: a.Due.UTC(), DueOffset: s.dueOffset(j, a),
@@ -84,7 +85,7 @@ func (s *Shard) recordFor(j *shardJob, a *Active, now time.Time) (r run.Run, env
 
 // clearToDispatch reports whether a has a worker, its turn and its permit. It asks for them in this order,
 // so that a run holds up no other while it cannot start. If one is lacking, a waits.
-func (s *Shard) clearToDispatch(j *shardJob, a *Active, now time.Time) bool {
+func (s *Shard) clearToDispatch(j *shardJob, a *jobstate.Active, now time.Time) bool {
 	reason := cmp.Or(s.whyHeld(j.nextQueue(a)), j.whyNoTurn(a))
 	if reason == "" {
 		if s.takeTicket(j, a, now); j.awaitsPermit(a) {
@@ -106,7 +107,7 @@ func (s *Shard) clearToDispatch(j *shardJob, a *Active, now time.Time) bool {
 	}
 	s.delay(j, a, latest(start, until))
 	s.write(j)
-	a.wait("")
+	a.Wait("")
 	ev := s.eventOn(j, a, run.EventDeferred)
 	ev.Trigger, ev.NotBefore, ev.Reason = a.Trigger, a.NotBefore, blackout
 	s.event(ev, now)
@@ -114,7 +115,7 @@ func (s *Shard) clearToDispatch(j *shardJob, a *Active, now time.Time) bool {
 }
 
 // delay moves the planned start of a, but not its start deadline.
-func (s *Shard) delay(j *shardJob, a *Active, start time.Time) {
+func (s *Shard) delay(j *shardJob, a *jobstate.Active, start time.Time) {
 	if j.def.StartDeadline > 0 {
 		a.Waited = min(a.Waited+start.Sub(a.NotBefore), job.MaxDuration).Truncate(time.Millisecond)
 		s.write(j)
@@ -123,11 +124,11 @@ func (s *Shard) delay(j *shardJob, a *Active, start time.Time) {
 }
 
 // enqueuedEvent returns the event about the dispatch of a as r.
-func (s *Shard) enqueuedEvent(j *shardJob, a *Active, r *run.Run, envNames []string) run.Event {
+func (s *Shard) enqueuedEvent(j *shardJob, a *jobstate.Active, r *run.Run, envNames []string) run.Event {
 	ev := s.eventOn(j, a, run.EventEnqueued)
 	ev.Trigger, ev.NotBefore, ev.Hops, ev.TimerKey = a.Trigger, r.NotBefore, a.Hops, r.TimerKey
-	ev.Version, ev.EnvNames, ev.Params = j.versionFor(j.st.origin(a)), envNames, r.ParamValues
-	if b := j.st.backfill(a.Backfill); b != nil {
+	ev.Version, ev.EnvNames, ev.Params = j.versionFor(j.st.Root(a)), envNames, r.ParamValues
+	if b := j.st.FindBackfill(a.Backfill); b != nil {
 		ev.Repairs = b.Progress.OnlyMissed && b.Progress.Chain != nil && a.Trigger == run.TriggerBackfill
 	}
 	return ev
@@ -135,7 +136,7 @@ func (s *Shard) enqueuedEvent(j *shardJob, a *Active, r *run.Run, envNames []str
 
 // dueOffset returns how far the zone of a is ahead of UTC at its due time. A replay has the zone of
 // its own definition, unless that was inherited.
-func (s *Shard) dueOffset(j *shardJob, a *Active) time.Duration {
+func (s *Shard) dueOffset(j *shardJob, a *jobstate.Active) time.Duration {
 	zone := j.zone()
 	if def := j.rulesFor(a); def != j.def && def.Timezone != "" {
 		zone = def.Timezone
@@ -145,7 +146,7 @@ func (s *Shard) dueOffset(j *shardJob, a *Active) time.Duration {
 }
 
 // eventOn returns an event of type t on a.
-func (s *Shard) eventOn(j *shardJob, a *Active, t run.EventType) run.Event {
+func (s *Shard) eventOn(j *shardJob, a *jobstate.Active, t run.EventType) run.Event {
 	return run.Event{
 		Type: t, Job: j.st.Job, Run: a.ID, Cluster: a.Cluster,
 		Due: a.Due.UTC(), Attempt: a.Attempt, Fence: a.Fence, Backfill: a.Backfill, Parent: a.Parent, Host: a.Host,
@@ -154,7 +155,7 @@ func (s *Shard) eventOn(j *shardJob, a *Active, t run.EventType) run.Event {
 
 // end gives a its final state, which fin holds with the reason and the outcome.
 // Then the job's deferred runs take their turn.
-func (s *Shard) end(j *shardJob, a *Active, fin run.Event, now time.Time) {
+func (s *Shard) end(j *shardJob, a *jobstate.Active, fin run.Event, now time.Time) {
 	ev := s.eventOn(j, a, run.EventEnded)
 	ev.Trigger, ev.State, ev.Reason, ev.Outcome = a.Trigger, fin.State, fin.Reason, fin.Outcome
 	if a.FanOut != nil {
@@ -163,11 +164,11 @@ func (s *Shard) end(j *shardJob, a *Active, fin run.Event, now time.Time) {
 	s.event(ev, now)
 	s.settled(a)
 	delete(s.unfit, a.ID)
-	j.st.remember(Summary{
-		ID: a.ID, Due: a.Due, State: fin.State, Attempts: a.Attempt, EndedAt: now.UTC(), Took: took(fin.Outcome),
+	j.st.Remember(jobstate.Summary{
+		ID: a.ID, Due: a.Due, State: fin.State, Attempts: a.Attempt, EndedAt: now.UTC(), Took: jobstate.Took(fin.Outcome),
 	}, ev.Reason)
 	s.notifyEnded(j, a, &ev, now)
-	j.st.remove(a.ID)
+	j.st.Remove(a.ID)
 	s.beginDeferred(j, now)
 }
 

@@ -3,16 +3,18 @@ package shard
 import (
 	"cmp"
 	"slices"
+
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 )
 
 // State returns the state of a job, so that tests can compare it with the log.
-func (s *Shard) State(name string) (JobState, bool) {
+func (s *Shard) State(name string) (jobstate.JobState, bool) {
 	j := s.job(name)
 	if j == nil {
-		return JobState{}, false
+		return jobstate.JobState{}, false
 	}
-	st := snapshot(*j.st)
-	slices.SortFunc(st.Active, func(a, b Active) int {
+	st := jobstate.Snapshot(*j.st)
+	slices.SortFunc(st.Active, func(a, b jobstate.Active) int {
 		return cmp.Or(a.Due.Compare(b.Due), cmp.Compare(a.ID, b.ID))
 	})
 	s.closeOpened()

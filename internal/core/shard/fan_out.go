@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -15,52 +16,17 @@ import (
 // child for each host. Both are in Active. Needs, backfills, notices and Recent see only the parent.
 // Workers, retries, locks and the overlap policy see only the children (children.go).
 
-// FanOut is what a parent knows of its children. It is replaced and never changed in place.
-type FanOut struct {
-	// Left is the number of unfinished children, and Results counts the others.
-	Left    int             `json:"left"`
-	Results run.HostResults `json:"results"`
-	// Reason is that of the first child that was stopped, or else of the first that did not start.
-	Reason string `json:"reason,omitempty"`
-	// Cause says why the first host failed, and FailedAt when. Notified says that the notice of the
-	// failure has not waited for the last host.
-	Cause    string    `json:"cause,omitempty"`
-	FailedAt time.Time `json:"failed_at,omitzero"`
-	Notified bool      `json:"notified,omitzero"`
-	// EndedAt is when the last child ended that has run.
-	EndedAt time.Time `json:"ended_at,omitzero"`
-}
-
-// IsChild reports whether a is the part of a run on one host.
-func (a *Active) IsChild() bool { return a.Parent != "" }
-
-// origin returns the run that has the settings and the backfill of a: its parent, or a itself.
-func (st *JobState) origin(a *Active) *Active {
-	if a.IsChild() {
-		return cmp.Or(st.find(a.Parent), a)
-	}
-	return a
-}
-
-// requestedHosts returns the hosts to which the request of a has limited it.
-func (a *Active) requestedHosts() []string {
-	if a.Override == nil {
-		return nil
-	}
-	return a.Override.Hosts
-}
-
 // fansOut reports whether a is to become a parent. A run that had started before its job got each is not.
-func (j *shardJob) fansOut(a *Active) bool {
-	return j.def != nil && (j.def.Each != "" || len(a.requestedHosts()) > 0) && !a.IsChild() && a.Attempt == 1 && a.Takeovers == 0
+func (j *shardJob) fansOut(a *jobstate.Active) bool {
+	return j.def != nil && (j.def.Each != "" || len(a.RequestedHosts()) > 0) && !a.IsChild() && a.Attempt == 1 && a.Takeovers == 0
 }
 
 // whyNoHosts returns why a cannot fan out now, or "".
-func (s *Shard) whyNoHosts(j *shardJob, a *Active) string {
+func (s *Shard) whyNoHosts(j *shardJob, a *jobstate.Active) string {
 	switch {
 	case !s.snapshotted:
 		return run.Detailed(run.ReasonNoWorker, "the scheduler has not read the heartbeats of the workers yet")
-	case len(a.requestedHosts()) > 0 || len(j.st.Roster.Expected()) > 0:
+	case len(a.RequestedHosts()) > 0 || len(j.st.Roster.Expected()) > 0:
 		return ""
 	case len(j.def.Hosts) == 0:
 		if reason := s.whyHeld(queueKey{cluster: j.def.Cluster, queue: run.QueueRuns, Need: member.NeedOfJob(j.def)}); reason != "" {
@@ -71,14 +37,14 @@ func (s *Shard) whyNoHosts(j *shardJob, a *Active) string {
 }
 
 // fanOut turns a into a parent. r is what it would have been dispatched as.
-func (s *Shard) fanOut(j *shardJob, a *Active, r *run.Run, envNames []string, now time.Time) {
+func (s *Shard) fanOut(j *shardJob, a *jobstate.Active, r *run.Run, envNames []string, now time.Time) {
 	s.write(j)
 	s.updateRoster(j, now)
 	if reason := s.whyNoHosts(j, a); reason != "" {
 		s.hold(j, a, reason, now)
 		return
 	}
-	hosts := a.requestedHosts()
+	hosts := a.RequestedHosts()
 	if len(hosts) == 0 {
 		hosts = j.st.Roster.Expected()
 	}
@@ -87,8 +53,8 @@ func (s *Shard) fanOut(j *shardJob, a *Active, r *run.Run, envNames []string, no
 		return
 	}
 	j.st.Fence++
-	a.queued(now)
-	a.Fence, a.Cluster, a.State, a.Started, a.FanOut, a.Permit = j.st.Fence, r.Cluster, run.StateStarted, now.UTC(), &FanOut{Left: len(hosts)}, nil
+	a.MarkQueued(now)
+	a.Fence, a.Cluster, a.State, a.Started, a.FanOut, a.Permit = j.st.Fence, r.Cluster, run.StateStarted, now.UTC(), &jobstate.FanOut{Left: len(hosts)}, nil
 	ev := s.enqueuedEvent(j, a, r, envNames)
 	ev.Hosts = hosts
 	s.event(ev, now)
@@ -98,39 +64,10 @@ func (s *Shard) fanOut(j *shardJob, a *Active, r *run.Run, envNames []string, no
 	}
 }
 
-// countChild adds the result of a child to its parent. One that was waiting for its host counts as
-// missed, whatever has ended it.
-func (st *JobState) countChild(a *Active, sum Summary, reason string) {
-	parent := st.origin(a)
-	if parent.FanOut == nil {
-		return
-	}
-	f := *parent.FanOut
-	parent.FanOut = &f
-	f.Left--
-	switch bare := run.BareReason(reason); {
-	case sum.State == run.StateSucceeded:
-		f.Results.Succeeded++
-		f.EndedAt = latest(f.EndedAt, sum.EndedAt)
-	case sum.State == run.StateDead:
-		f.Results.Failed.Add(a.Host)
-		f.EndedAt, f.FailedAt = latest(f.EndedAt, sum.EndedAt), cmp.Or(f.FailedAt, sum.EndedAt)
-	case bare == run.ReasonHostRemoved && st.Roster.find(a.Host) != nil: // one that an edit has dropped is missed
-		f.Reason = cmp.Or(f.Reason, reason)
-	case a.Attempt == 1 && run.HeldBack(a.Waits), sum.State == run.StateSkipped && bare != run.ReasonStopped && whySkipped(reason) != "":
-		f.Results.Missed.Add(a.Host)
-		f.Reason = cmp.Or(f.Reason, bare)
-	default:
-		if f.Results.Cancelled.Add(a.Host); f.Results.Cancelled.Count == 1 {
-			f.Reason = reason
-		}
-	}
-}
-
 // noteCause keeps why the child a has failed, if it is the first of its parent.
-func (s *Shard) noteCause(j *shardJob, a *Active, outcome *run.Outcome, reason string) {
+func (s *Shard) noteCause(j *shardJob, a *jobstate.Active, outcome *run.Outcome, reason string) {
 	const most = 200 // characters
-	if parent := j.st.origin(a); parent.FanOut != nil && parent.FanOut.Cause == "" {
+	if parent := j.st.Root(a); parent.FanOut != nil && parent.FanOut.Cause == "" {
 		parent.FanOut = new(*parent.FanOut)
 		parent.FanOut.Cause = fmt.Sprintf("%s: %.*s", a.Host, most, cmp.Or(outcome.Cause(), run.Why(reason, outcome)))
 		s.write(j)
@@ -138,25 +75,25 @@ func (s *Shard) noteCause(j *shardJob, a *Active, outcome *run.Outcome, reason s
 }
 
 // endParent gives a parent whose children have all ended the one result of its due time.
-func (s *Shard) endParent(j *shardJob, a *Active, now time.Time) {
+func (s *Shard) endParent(j *shardJob, a *jobstate.Active, now time.Time) {
 	s.write(j)
 	f := a.FanOut
 	r, missed := &f.Results, run.Detailed(run.ReasonHostsMissed, f.Results.String())
 	outcome := &run.Outcome{
-		State: run.StateCancelled, ExitCode: run.NoExitCode, Status: f.status(),
+		State: run.StateCancelled, ExitCode: run.NoExitCode, Status: f.Status(),
 		StartedAt: a.Started, EndedAt: latest(a.Started, f.EndedAt), StderrLine: f.Cause,
 	}
 	switch {
 	case a.Cancel != "":
 		s.end(j, a, run.Event{State: run.StateCancelled, Reason: a.Cancel, Outcome: outcome}, now)
-	case r.Failed.Count > 0, r.Succeeded > 0 && r.Missed.Count > 0 && len(a.requestedHosts()) > 0:
+	case r.Failed.Count > 0, r.Succeeded > 0 && r.Missed.Count > 0 && len(a.RequestedHosts()) > 0:
 		outcome.State = run.StateFailed
 		s.giveUp(j, a, outcome, run.Detailed(run.ReasonHostsFailed, r.String()), now)
 	case r.Cancelled.Count > 0:
 		s.end(j, a, run.Event{State: run.StateCancelled, Reason: f.Reason, Outcome: outcome}, now)
-	case r.Succeeded == 0 && j.st.byTimer(a):
+	case r.Succeeded == 0 && j.st.ByTimer(a):
 		s.giveUp(j, a, nil, missed, now)
-	case r.Succeeded == 0 && (r.Missed.Count == 0 || whySkipped(f.Reason) != job.WhenMissed):
+	case r.Succeeded == 0 && (r.Missed.Count == 0 || jobstate.OccasionOfSkip(f.Reason) != job.WhenMissed):
 		s.end(j, a, run.Event{State: run.StateSkipped, Reason: f.Reason}, now)
 	case r.Succeeded == 0:
 		s.end(j, a, run.Event{State: run.StateSkipped, Reason: missed}, now)
@@ -165,7 +102,7 @@ func (s *Shard) endParent(j *shardJob, a *Active, now time.Time) {
 			missed = ""
 		}
 		fin := run.Event{State: run.StateSucceeded, Reason: missed, Outcome: outcome}
-		was, ended := j.st.Watch.clone(), *a
+		was, ended := j.st.Watch.Clone(), *a
 		s.end(j, a, fin, now)
 		s.notifyHosts(j, &ended, was, &fin, now)
 	}
@@ -175,7 +112,7 @@ func (s *Shard) endParent(j *shardJob, a *Active, now time.Time) {
 const failureWait = 5 * time.Minute
 
 // failureNoticeAt returns when that time is over for a.
-func (a *Active) failureNoticeAt() (time.Time, bool) {
+func failureNoticeAt(a *jobstate.Active) (time.Time, bool) {
 	if f := a.FanOut; f != nil && !f.FailedAt.IsZero() && !f.Notified && f.Left > 0 && a.Cancel == "" && a.Trigger != run.TriggerBackfill {
 		return f.FailedAt.Add(failureWait), true
 	}
@@ -183,29 +120,25 @@ func (a *Active) failureNoticeAt() (time.Time, bool) {
 }
 
 // notifyFailedEarly writes the notice that the parent a would get at its end.
-func (s *Shard) notifyFailedEarly(j *shardJob, a *Active, now time.Time) {
+func (s *Shard) notifyFailedEarly(j *shardJob, a *jobstate.Active, now time.Time) {
 	f := *a.FanOut
 	s.notifyDead(j, a, &run.Event{
 		State: run.StateDead, Reason: run.Detailed(run.ReasonHostsFailed, fmt.Sprintf("%s; not yet ended on %d more", &f.Results, f.Left)),
-		Outcome: &run.Outcome{State: run.StateFailed, ExitCode: run.NoExitCode, Status: f.status(), StderrLine: f.Cause},
+		Outcome: &run.Outcome{State: run.StateFailed, ExitCode: run.NoExitCode, Status: f.Status(), StderrLine: f.Cause},
 	}, j.st.Watch.Failures+1, now)
 	f.Notified, a.FanOut = true, &f
 	s.write(j)
 }
 
-func (f *FanOut) status() string {
-	return fmt.Sprintf("%d/%d hosts", f.Results.Succeeded, f.Results.Total()+f.Left)
-}
-
 // notifyHosts writes the notices about a parent that has succeeded. While hosts are missed, the
 // incidents stay open that a host causes when it is down or hangs.
-func (s *Shard) notifyHosts(j *shardJob, a *Active, was *Watch, fin *run.Event, now time.Time) {
+func (s *Shard) notifyHosts(j *shardJob, a *jobstate.Active, was *jobstate.Watch, fin *run.Event, now time.Time) {
 	missed := fin.Reason != "" && was != nil && j.watched() && a.Trigger != run.TriggerBackfill
 	if missed {
-		lasts := func(o Incident) bool {
+		lasts := func(o jobstate.Incident) bool {
 			return o.When == job.WhenMissed || o.When == job.WhenLate || o.When == job.WhenLong
 		}
-		j.st.Watch.Open = slices.DeleteFunc(slices.Clone(was.Open), func(o Incident) bool { return !lasts(o) })
+		j.st.Watch.Open = slices.DeleteFunc(slices.Clone(was.Open), func(o jobstate.Incident) bool { return !lasts(o) })
 		was.Open = slices.DeleteFunc(was.Open, lasts)
 	}
 	s.notifyRecovered(j, a, was, fin, now)
@@ -215,10 +148,10 @@ func (s *Shard) notifyHosts(j *shardJob, a *Active, was *Watch, fin *run.Event, 
 }
 
 // cancelParent cancels the children of a, which ends with the last of them.
-func (s *Shard) cancelParent(j *shardJob, a *Active, reason string, now time.Time) {
-	a.markRecalled(reason, true)
+func (s *Shard) cancelParent(j *shardJob, a *jobstate.Active, reason string, now time.Time) {
+	a.MarkRecalled(reason, true)
 	ev := s.eventOn(j, a, run.EventRecalling)
 	ev.Reason, ev.State = reason, run.StateCancelled
 	s.event(ev, now)
-	s.cancelAll(j, reason, func(child *Active) bool { return child.Parent == ev.Run }, now)
+	s.cancelAll(j, reason, func(child *jobstate.Active) bool { return child.Parent == ev.Run }, now)
 }

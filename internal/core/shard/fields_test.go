@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -72,7 +73,7 @@ func TestEveryFieldOfAJobIsKept(t *testing.T) {
 			if _, ok := inRun.FieldByName(f.Name); !ok {
 				return
 			}
-			j := s.add(JobState{Job: "j"})
+			j := s.add(jobstate.JobState{Job: "j"})
 			j.define(s.definitionOf(&other, nil, nil))
 			now := time.Unix(1_795_000_000, 0)
 			if other.RunsOn != nil || other.Timers != nil { // such a run waits until a worker matches
@@ -80,7 +81,7 @@ func TestEveryFieldOfAJobIsKept(t *testing.T) {
 					Role: member.RoleWorker, Reads: job.NewestVersion, Labels: other.RunsOn, Runs: member.Slots{Partitions: []int32{0}},
 				}}}}, now)
 			}
-			s.enqueue(j, &Active{ID: "r", Due: now, NotBefore: now, Attempt: 1}, now)
+			s.enqueue(j, &jobstate.Active{ID: "r", Due: now, NotBefore: now, Attempt: 1}, now)
 			require.Len(t, s.out.Enqueue, 1)
 			require.Equal(t, want, reflect.ValueOf(s.out.Enqueue[0].Run).FieldByName(f.Name).Interface())
 		})

@@ -1,11 +1,11 @@
 package shard
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -51,7 +51,7 @@ func (s *Shard) retime(j *shardJob, sig *run.Signal, now time.Time) {
 		return
 	}
 	timing := sig.Timing
-	if slices.Contains(timing.Via, j.name) || len(timing.Via) >= MaxVia {
+	if slices.Contains(timing.Via, j.name) || len(timing.Via) >= jobstate.MaxVia {
 		timing = &run.Inherited{} // a cycle of jobs without a schedule
 	}
 	if l.Timing != nil && l.Timing.Timing == timing.Timing && slices.Equal(l.Timing.Via, timing.Via) {
@@ -94,35 +94,10 @@ func (s *Shard) sendTiming(j *shardJob, to *needs.Dependant, since, now time.Tim
 	s.signal(j, to.Job, run.Signal{Kind: run.SignalTiming, Timing: timing, Since: since.UTC()}, now)
 }
 
-// Passed is a series of due times that a follower skips without asking about each.
-type Passed struct {
-	Through time.Time `json:"through"`
-	Reason  string    `json:"reason"`
-}
-
-// notePassed takes the answer for which a follower skips a due time, and the reason for that.
-func (l *Links) notePassed(a *run.Answer, reason string) {
-	if cmp.Or(a.Status.Cause, a.Status.Reason) == run.ReasonMissed {
-		reason = run.ReasonMissed
-	}
-	if a.Through.After(l.Passed.Through) {
-		l.Passed = Passed{a.Through, reason}
-	}
-}
-
-// unconfirmed reports whether w is a due time of a follower that may yet turn out not to count.
-func (l *Links) unconfirmed(w *Waiting) bool {
-	if !l.Follows || w.Confirmed || w.Trigger.Manual() || w.Backfill != "" {
-		return false
-	}
-	i := w.unmet(l.Needs[0].Job)
-	return i >= 0 && w.Unmet[i].Status == ""
-}
-
 // asksFirst reports whether j must ask if a due time counts before it skips it for a reason. That
 // matters to its dependants.
 func (j *shardJob) asksFirst(reason string) bool {
-	return j.inherits() && len(j.st.Links.Dependants) > 0 && !excluded(reason)
+	return j.inherits() && len(j.st.Links.Dependants) > 0 && !jobstate.Excluded(reason)
 }
 
 // previousDue returns the last due time of j before an instant, or zero. It leaves out those that the job

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -17,9 +18,6 @@ import (
 // maxTakeovers is how often an attempt is handed over before on_lost decides after all.
 const maxTakeovers = 100
 
-// begun reports whether the attempt of a has started, with its present worker or an earlier one.
-func (a *Active) begun() bool { return a.State == run.StateStarted || a.Takeovers > 0 }
-
 // locationOf returns where other workers can find the attempts of def, or "" if they cannot.
 func locationOf(def *job.Job) string {
 	if location := def.Kind().Properties().Location; location != nil {
@@ -30,7 +28,7 @@ func locationOf(def *job.Job) string {
 
 // locate notes where the next dispatch of a runs. If an edit would make a worker look for a started
 // attempt in the wrong place, and so start it again, the attempt is lost and locate returns false.
-func (s *Shard) locate(j *shardJob, a *Active, now time.Time) bool {
+func (s *Shard) locate(j *shardJob, a *jobstate.Active, now time.Time) bool {
 	at := locationOf(j.rulesFor(a))
 	if at == a.Location {
 		return true
@@ -47,7 +45,7 @@ func (s *Shard) locate(j *shardJob, a *Active, now time.Time) bool {
 
 // handOver dispatches the started attempt of a again, and returns false if no worker could adopt it.
 // A cancel goes along as Stop, because workers drop a cancelled run without looking at it.
-func (s *Shard) handOver(j *shardJob, a *Active, now time.Time) bool {
+func (s *Shard) handOver(j *shardJob, a *jobstate.Active, now time.Time) bool {
 	a.Cancel = cmp.Or(a.Stop, a.Cancel)
 	if a.Location == "" || a.Takeovers >= maxTakeovers || j.def == nil {
 		return false
@@ -61,7 +59,7 @@ func (s *Shard) handOver(j *shardJob, a *Active, now time.Time) bool {
 
 // handOverUnfinished is handOver if the worker that reports o has left the attempt running: it let
 // go, or a cancel reached it before its executor had the attempt, so that o has no end.
-func (s *Shard) handOverUnfinished(j *shardJob, a *Active, o *run.Outcome, now time.Time) bool {
+func (s *Shard) handOverUnfinished(j *shardJob, a *jobstate.Active, o *run.Outcome, now time.Time) bool {
 	a.Cancel = cmp.Or(a.Stop, a.Cancel)
 	letGo := o.State == run.StateLost && run.HandsOver(o.Reason)
 	unseen := o.State == run.StateCancelled && a.Takeovers > 0 && o.EndedAt.IsZero()
@@ -70,7 +68,7 @@ func (s *Shard) handOverUnfinished(j *shardJob, a *Active, o *run.Outcome, now t
 
 // stopsLater reports whether a cancel of a is left to the worker that adopts it. If a waits for
 // that worker, a second cancel ends the run without it.
-func (s *Shard) stopsLater(j *shardJob, a *Active, reason string, now time.Time) bool {
+func (s *Shard) stopsLater(j *shardJob, a *jobstate.Active, reason string, now time.Time) bool {
 	if a.State != run.StateWaiting {
 		return a.Stop != ""
 	}
@@ -89,7 +87,7 @@ func (s *Shard) stopsLater(j *shardJob, a *Active, reason string, now time.Time)
 }
 
 // cancelReason returns the reason with which a waiting run ends. It says so if its attempt may go on.
-func (j *shardJob) cancelReason(a *Active, reason string) string {
+func (j *shardJob) cancelReason(a *jobstate.Active, reason string) string {
 	if a.Takeovers == 0 || j.def == nil || reason != run.ReasonCancelled {
 		return reason
 	}

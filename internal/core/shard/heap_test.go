@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 )
@@ -26,8 +27,8 @@ func TestARunMayWaitUntilAnyYear(t *testing.T) {
 			j.Name, j.Cluster, j.Command = "a", "cluster-a", []string{"true"}
 			j = j.WithDefaults()
 			start := time.Date(year, 1, 1, 0, 0, 0, 0, time.UTC)
-			s := shard.New(shard.Config{By: "s", Lead: 5 * time.Second}, []shard.JobState{{
-				Job: "a", Version: j.Version(), Through: now, Active: []shard.Active{{
+			s := shard.New(shard.Config{By: "s", Lead: 5 * time.Second}, []jobstate.JobState{{
+				Job: "a", Version: j.Version(), Through: now, Active: []jobstate.Active{{
 					ID: run.NewID("a", now, ""), Due: now.Add(-time.Minute), NotBefore: start, Trigger: run.TriggerManual,
 					Attempt: 2, Fence: 1, State: run.StateWaiting, Cluster: "cluster-a",
 				}},

@@ -8,6 +8,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
 	"github.com/belfry-cron/belfry/internal/core/signature"
 )
@@ -21,7 +22,7 @@ type shardJob struct {
 	definition
 	// st is the state, or nil while only packed holds it. While st is set,
 	// packed is the state as it was when it was last closed.
-	st     *JobState
+	st     *jobstate.JobState
 	packed packedState
 	// wake is when the job has something to decide, zero if never. index is its
 	// place in the heap of wakes, -1 if it is not there.
@@ -51,7 +52,7 @@ type definition struct {
 const separator = "\x00" // no argument can hold it
 
 // add adds the job to which a state belongs.
-func (s *Shard) add(st JobState) *shardJob {
+func (s *Shard) add(st jobstate.JobState) *shardJob {
 	j := &shardJob{name: st.Job, st: &st, index: -1}
 	s.jobs[j.name] = j
 	s.opened = append(s.opened, j)

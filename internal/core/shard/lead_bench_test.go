@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -22,7 +23,7 @@ func BenchmarkLead(b *testing.B) {
 		b.Run(lead.String(), func(b *testing.B) {
 			s := newStaged(b, lead)
 			bytes, states := 0, [][]byte(nil)
-			s.core.States(func(st shard.JobState) {
+			s.core.States(func(st jobstate.JobState) {
 				value, err := topic.EncodeState(st)
 				require.NoError(b, err)
 				bytes, states = bytes+len(value), append(states, value)

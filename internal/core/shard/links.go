@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -23,79 +24,10 @@ import (
 // The dependant's side is in waiting.go, queries.go, release.go and follower.go. dependants.go and
 // results.go connect the other side, a needs.Upstream. A job with depends_on_past is its own dependant.
 
-// Links is the state of a job that has needs, outputs or dependants.
-type Links struct {
-	// Needs are those to which the job has subscribed. If Follows is set, it has the due times of
-	// the first, and Timing is that job's schedule once it is known.
-	Needs   []job.Need     `json:"needs,omitempty"`
-	Follows bool           `json:"follows,omitzero"`
-	Timing  *run.Inherited `json:"timing,omitzero"`
-	// Waiting contains the runs that wait for their needs or for their turn, by due time.
-	Waiting []Waiting `json:"waiting,omitempty"`
-	// RetryAt is when the job repeats its subscriptions and queries, or zero.
-	RetryAt time.Time `json:"retry_at,omitzero"`
-
-	Postponed Postponed `json:"postponed,omitzero"`
-	// Passed says how far the job that this one follows is known to have skipped its due times.
-	Passed Passed `json:"passed,omitzero"`
-	// Lost is sorted by due time. It is replaced and never changed in place.
-	Lost []Lost `json:"lost,omitempty"`
-
-	needs.Upstream
-}
-
 const (
 	// retryEvery is how often a job repeats signals that the receiver could not keep.
 	retryEvery = time.Minute
-	// MaxVia bounds how many jobs pass a timing, a failure or an estimate on.
-	MaxVia = job.MaxFollowers
 )
-
-// clone copies the parts that later Steps change in place.
-func (l *Links) clone() *Links {
-	if l == nil {
-		return nil
-	}
-	c := *l
-	c.Waiting, c.Upstream = slices.Clone(l.Waiting), l.Clone()
-	for i := range c.Waiting {
-		c.Waiting[i].Unmet = slices.Clone(c.Waiting[i].Unmet)
-	}
-	return &c
-}
-
-// sortWaiting sorts the waiting runs, which release 0.3 did not. It keeps the first of those with the same
-// ID, which only a damaged record has.
-func (l *Links) sortWaiting() {
-	if l == nil {
-		return
-	}
-	slices.SortStableFunc(l.Waiting, func(a, b Waiting) int { return a.Due.Compare(b.Due) })
-	seen := map[run.ID]bool{}
-	l.Waiting = slices.DeleteFunc(l.Waiting, func(w Waiting) bool {
-		duplicate := seen[w.ID]
-		seen[w.ID] = true
-		return duplicate
-	})
-}
-
-// Resend makes the next owner repeat all subscriptions and queries, because signals may be lost.
-func (l *Links) Resend() {
-	if l != nil && len(l.Needs) > 0 {
-		l.RetryAt = time.Unix(1, 0).UTC()
-	}
-}
-
-// Reset ends all waiting and makes the results from now on unknown until the next due time, because
-// records are lost.
-func (l *Links) Reset(now time.Time) {
-	if l == nil {
-		return
-	}
-	l.Waiting, l.Postponed = nil, Postponed{}
-	l.Upstream.Reset(now)
-	l.Resend()
-}
 
 // dueTimes returns the due times that the job's calendars and blackouts leave.
 func (j *shardJob) dueTimes() needs.DueTimes {
@@ -162,7 +94,7 @@ func (s *Shard) urgent(r Reported) bool {
 	}
 	j := s.jobs[r.Event.Job]
 	return j != nil && j.st != nil &&
-		(j.st.Links != nil && j.st.Links.asked() || j.st.Lock != nil || j.st.Timers != nil && j.def != nil && !s.admitsTimer(j) ||
+		(j.st.Links != nil && j.st.Links.Asked() || j.st.Lock != nil || j.st.Timers != nil && j.def != nil && !s.admitsTimer(j) ||
 			j.st.Roster != nil && s.waiting[j.name] != nil)
 }
 
@@ -174,7 +106,7 @@ func (j *shardJob) declaresLinks() bool {
 // openLinks gives j its Links if it has none, with the results that its state still has.
 func (s *Shard) openLinks(j *shardJob, now time.Time) {
 	if j.st.Links == nil {
-		j.st.Links = &Links{}
+		j.st.Links = &jobstate.Links{}
 		j.seedResults(now)
 		s.write(j)
 	}
@@ -206,9 +138,9 @@ func (s *Shard) link(j *shardJob, now time.Time) {
 		}
 	}
 	if !j.inherits() {
-		l.Timing, l.Passed = nil, Passed{}
+		l.Timing, l.Passed = nil, jobstate.Passed{}
 		for i := range l.Waiting {
-			l.Waiting[i].Confirmed = j.follows() && !l.unconfirmed(&l.Waiting[i])
+			l.Waiting[i].Confirmed = j.follows() && !l.Unconfirmed(&l.Waiting[i])
 		}
 	}
 	old := l.Needs

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/lock"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -21,51 +22,29 @@ import (
 // Both sides repeat their lists every minute, because a move loses signals, and so does a job that is
 // set aside. Replay knows nothing of tickets: a Step that changes them writes the whole state.
 
-// maxWanted is how many waiting tickets a job lists for a lock. The others follow as these are granted.
-const maxWanted = 10
-
-// LockState is the state of a lock, or what a job has told its locks. It is immutable.
-type LockState struct {
-	// Queue has the tickets of a lock.
-	Queue lock.Queue `json:"queue,omitempty"`
-	// Wanted has the last list of a job for each lock. After an edit there may be several.
-	Wanted map[string]lock.Queue `json:"wanted,omitempty"`
-	// RepeatAt is when the lists are sent again.
-	RepeatAt time.Time `json:"repeat_at"`
-}
-
-// Permit says which lock an attempt waits for or holds. The other fields are those of its run.Ticket.
-type Permit struct {
-	Lock    string    `json:"lock"`
-	Number  int64     `json:"number"`
-	Since   time.Time `json:"since"`
-	Permits int       `json:"permits"`
-	Fence   int64     `json:"fence,omitzero"`
-}
-
 // awaitsPermit reports whether a has a ticket for the lock of its job, and no permit yet.
-func (j *shardJob) awaitsPermit(a *Active) bool {
+func (j *shardJob) awaitsPermit(a *jobstate.Active) bool {
 	return a.Permit != nil && a.Permit.Lock == j.def.Lock && a.Permit.Fence == 0
 }
 
 // takeTicket makes sure that a has a ticket for the lock of its job, and for no other. An attempt that
 // goes on without its worker keeps what it has.
-func (s *Shard) takeTicket(j *shardJob, a *Active, now time.Time) {
+func (s *Shard) takeTicket(j *shardJob, a *jobstate.Active, now time.Time) {
 	if a.Takeovers > 0 || a.Permit == nil && j.def.Lock == "" || a.Permit != nil && a.Permit.Lock == j.def.Lock {
 		return
 	}
 	s.write(j)
 	if a.Permit = nil; j.def.Lock != "" {
 		j.st.Fence++
-		a.Permit = &Permit{Lock: j.def.Lock, Number: j.st.Fence, Since: now.UTC(), Permits: j.def.LockPermits}
+		a.Permit = &jobstate.Permit{Lock: j.def.Lock, Number: j.st.Fence, Since: now.UTC(), Permits: j.def.LockPermits}
 	}
 }
 
 // renewTickets gives the tickets of j the permits of its definition, and the waiting ones new numbers.
 // The job may have been set aside and have given up the old ones, for which grants may still come.
 func (s *Shard) renewTickets(j *shardJob) {
-	for _, id := range unfinished(j.st, func(a *Active) bool { return a.Permit != nil }) {
-		a := j.st.find(id)
+	for _, id := range unfinished(j.st, func(a *jobstate.Active) bool { return a.Permit != nil }) {
+		a := j.st.Find(id)
 		a.Permit = new(*a.Permit)
 		if a.Permit.Fence == 0 {
 			j.st.Fence++
@@ -78,31 +57,13 @@ func (s *Shard) renewTickets(j *shardJob) {
 	}
 }
 
-// wanted returns the tickets of the unfinished runs, by lock.
-func (st *JobState) wanted() map[string]lock.Queue {
-	var all map[string]lock.Queue
-	for i := range st.Active {
-		if p := st.Active[i].Permit; p != nil {
-			if all == nil {
-				all = map[string]lock.Queue{}
-			}
-			all[p.Lock] = append(all[p.Lock], run.Ticket{Number: p.Number, Job: st.Job, Run: st.Active[i].ID, Since: p.Since, Permits: p.Permits, Fence: p.Fence})
-		}
-	}
-	for name, q := range all {
-		slices.SortFunc(q, lock.Compare)
-		all[name] = q[:min(len(q), len(q.Holders())+maxWanted)]
-	}
-	return all
-}
-
 // publishWants sends the lists of j that have changed, or are to be repeated.
 func (s *Shard) publishWants(j *shardJob, now time.Time) {
-	wanted := j.st.wanted()
+	wanted := j.st.Wanted()
 	if wanted == nil && j.st.Lock == nil {
 		return
 	}
-	was := cmp.Or(j.st.Lock, &LockState{})
+	was := cmp.Or(j.st.Lock, &jobstate.LockState{})
 	same := func(a, b lock.Queue) bool {
 		return slices.EqualFunc(a, b, func(a, b run.Ticket) bool { return a.Number == b.Number && a.Permits == b.Permits })
 	}
@@ -115,7 +76,7 @@ func (s *Shard) publishWants(j *shardJob, now time.Time) {
 		s.signal(j, run.LockKey(name), run.Signal{Kind: run.SignalLockWants, Tickets: wanted[name]}, now)
 	}
 	if j.st.Lock = nil; wanted != nil {
-		j.st.Lock = &LockState{Wanted: wanted, RepeatAt: now.Add(retryEvery).UTC()}
+		j.st.Lock = &jobstate.LockState{Wanted: wanted, RepeatAt: now.Add(retryEvery).UTC()}
 	}
 	s.write(j)
 	s.scheduleWake(j)
@@ -128,10 +89,10 @@ func (s *Shard) receiveGrants(to string, sig *run.Signal, now time.Time) {
 	if !isLock || !s.loaded || s.aside[to] == run.ReasonUnreadableState {
 		return
 	}
-	j := cmp.Or(s.job(to), &shardJob{name: to, st: &JobState{}})
+	j := cmp.Or(s.job(to), &shardJob{name: to, st: &jobstate.JobState{}})
 	stale := false
 	for _, t := range sig.Tickets {
-		switch a := j.st.find(t.Run); {
+		switch a := j.st.Find(t.Run); {
 		case a == nil || a.Permit == nil || a.Permit.Number != t.Number || s.aside[to] != "":
 			stale = true
 		case a.Permit.Fence == 0:
@@ -145,7 +106,7 @@ func (s *Shard) receiveGrants(to string, sig *run.Signal, now time.Time) {
 	if !stale {
 		return
 	}
-	tickets := j.st.wanted()[name]
+	tickets := j.st.Wanted()[name]
 	if s.aside[to] != "" { // it starts nothing
 		tickets = tickets.Holders()
 	}
@@ -158,7 +119,7 @@ func (s *Shard) receiveWants(key string, sig *run.Signal, now time.Time) {
 		return
 	}
 	l := s.jobOrNew(key, now)
-	state := *cmp.Or(l.st.Lock, &LockState{RepeatAt: now.Add(retryEvery).UTC()})
+	state := *cmp.Or(l.st.Lock, &jobstate.LockState{RepeatAt: now.Add(retryEvery).UTC()})
 	state.Queue = state.Queue.Replace(sig.From, sig.Tickets)
 	l.st.Lock, l.st.Through = &state, latest(l.st.Through, now).UTC() // it keeps its fence as long as a deleted job
 	s.write(l)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -44,18 +45,18 @@ func (s *Shard) takeFromLost(deaf bool, now time.Time) {
 	s.unseen, s.heard = map[run.Key]int{}, map[run.Key]time.Time{}
 	for _, j := range s.held() {
 		for _, id := range unfinished(j.st, s.snapshotConcerns) {
-			a := j.st.find(id)
+			a := j.st.Find(id)
 			if a == nil {
 				continue
 			}
 			s.markAnnounced(j, a)
 			if a.State == run.StateStarted {
-				s.heard[a.key()] = s.lastHeard(a, heard[a.key()])
+				s.heard[a.Key()] = s.lastHeard(a, heard[a.Key()])
 			}
 			var reason string
 			if patience := s.doubt(a); patience > 0 {
-				s.unseen[a.key()] = s.doubted(a, unseen[a.key()], deaf)
-				if s.unseen[a.key()] >= patience {
+				s.unseen[a.Key()] = s.doubted(a, unseen[a.Key()], deaf)
+				if s.unseen[a.Key()] >= patience {
 					reason = run.ReasonWorkerLost
 				}
 			} else {
@@ -70,19 +71,19 @@ func (s *Shard) takeFromLost(deaf bool, now time.Time) {
 
 // markAnnounced marks a as started if the heartbeats of its worker announce the
 // start. The command may be running, although there is no event yet.
-func (s *Shard) markAnnounced(j *shardJob, a *Active) {
+func (s *Shard) markAnnounced(j *shardJob, a *jobstate.Active) {
 	w := s.workers[a.Holder]
 	if a.State != run.StateClaimed || w == nil || !w.announces(a) {
 		return
 	}
 	s.write(j)
-	a.note(&run.Event{Type: run.EventStarting, By: a.Holder, Incarnation: a.Incarnation})
+	a.Note(&run.Event{Type: run.EventStarting, By: a.Holder, Incarnation: a.Incarnation})
 	s.scheduleWake(j)
 }
 
 // doubted returns the number of consecutive membership snapshots without a heartbeat of the
 // incarnation that holds a. before is the number before this membership snapshot.
-func (s *Shard) doubted(a *Active, before int, deaf bool) int {
+func (s *Shard) doubted(a *jobstate.Active, before int, deaf bool) int {
 	switch {
 	case s.mayRunStill(a):
 		return 0
@@ -95,14 +96,14 @@ func (s *Shard) doubted(a *Active, before int, deaf bool) int {
 // mayRunStill reports whether a newer incarnation has replaced the one that
 // holds a, while the old one still sends heartbeats. It has not learned yet that it
 // must end.
-func (s *Shard) mayRunStill(a *Active) bool {
+func (s *Shard) mayRunStill(a *jobstate.Active) bool {
 	w := s.workers[a.Holder]
 	return w != nil && w.Incarnation > a.Incarnation && w.PreviousActive
 }
 
 // lastHeard returns the time of the latest heartbeat from the incarnation that holds
 // a, by its clock. known is the result of the last membership snapshot.
-func (s *Shard) lastHeard(a *Active, known time.Time) time.Time {
+func (s *Shard) lastHeard(a *jobstate.Active, known time.Time) time.Time {
 	if w := s.workers[a.Holder]; w != nil && w.Incarnation == a.Incarnation {
 		if w.Died { // unlike a heartbeat, this does not show that runs which were just due have had a slot
 			return latest(known, w.At.Add(-member.WorkerEvery))
@@ -114,8 +115,8 @@ func (s *Shard) lastHeard(a *Active, known time.Time) time.Time {
 
 // onlyAnnounced reports whether the start of a was announced, but its worker
 // was not heard since a was due. The command may never have started.
-func (s *Shard) onlyAnnounced(a *Active) bool {
-	at := s.heard[a.key()]
+func (s *Shard) onlyAnnounced(a *jobstate.Active) bool {
+	at := s.heard[a.Key()]
 	return !at.IsZero() && at.Before(a.NotBefore)
 }
 
@@ -124,11 +125,6 @@ func (s *Shard) onlyAnnounced(a *Active) bool {
 func (s *Shard) lives(id string, incarnation int64) bool {
 	w := s.workers[id]
 	return w != nil && w.Incarnation == incarnation && w.Status == member.StatusLive
-}
-
-// held reports whether a worker holds the run.
-func (a *Active) held() bool {
-	return a.State == run.StateClaimed || a.State == run.StateStarted && a.FanOut == nil
 }
 
 // held returns the jobs of which a worker may hold runs, by name, except those that are
@@ -147,9 +143,9 @@ func (s *Shard) held() []*shardJob {
 
 // snapshotConcerns reports whether the latest membership snapshot says anything new about a. Most held runs are
 // staged ahead with a worker that lists them.
-func (s *Shard) snapshotConcerns(a *Active) bool {
+func (s *Shard) snapshotConcerns(a *jobstate.Active) bool {
 	if a.State != run.StateClaimed {
-		return a.held()
+		return a.Held()
 	}
 	return s.doubt(a) > 0 || s.lostBy(a) != "" || s.workers[a.Holder].announces(a)
 }
@@ -158,7 +154,7 @@ func (s *Shard) snapshotConcerns(a *Active) bool {
 // claims of a worker can be read before its heartbeats, and so can those after a
 // silence. Older heartbeats prove nothing about such claims. If the worker's status
 // depends on lanes that are behind, the heartbeats in these lanes count.
-func (s *Shard) precedes(a *Active) bool {
+func (s *Shard) precedes(a *jobstate.Active) bool {
 	w := s.workers[a.Holder]
 	return w == nil || w.Incarnation < a.Incarnation ||
 		w.Incarnation == a.Incarnation && w.Seq-w.Behind < a.Heartbeat
@@ -166,7 +162,7 @@ func (s *Shard) precedes(a *Active) bool {
 
 // doubt returns the number of consecutive membership snapshots without the holder of a after
 // which a counts as lost. It returns zero if this membership snapshot contains the holder.
-func (s *Shard) doubt(a *Active) int {
+func (s *Shard) doubt(a *jobstate.Active) int {
 	switch w := s.workers[a.Holder]; {
 	case s.precedes(a) && a.State == run.StateStarted:
 		return member.WorkerGone
@@ -182,7 +178,7 @@ func (s *Shard) doubt(a *Active) int {
 
 // lostBy returns the reason why the holder of a does not hold it any more, or
 // "".
-func (s *Shard) lostBy(a *Active) string {
+func (s *Shard) lostBy(a *jobstate.Active) string {
 	w := s.workers[a.Holder]
 	switch {
 	case w.Status == member.StatusGone || w.Status == member.StatusLeft:
@@ -197,7 +193,7 @@ func (s *Shard) lostBy(a *Active) string {
 
 // lose takes a from a worker that is gone. If a has not started, or another worker can
 // adopt it, the shard places it again. Otherwise the job's on_lost decides.
-func (s *Shard) lose(j *shardJob, a *Active, reason string, now time.Time) {
+func (s *Shard) lose(j *shardJob, a *jobstate.Active, reason string, now time.Time) {
 	s.touch(j)
 	if a.State == run.StateStarted && s.onlyAnnounced(a) {
 		reason = run.ReasonAnnounced

@@ -6,12 +6,13 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 // requestRun begins a requested run, with the environment and the parameters in the request.
 func (s *Shard) requestRun(j *shardJob, r run.Request, now time.Time) {
-	var d Deferred
+	var d jobstate.Deferred
 	d.ID, d.Due, d.Trigger = r.NewRun()
 	if r.Chain == nil || s.chainRun(j, d, r.Chain, now) {
 		s.admitOverride(j, d, &r, now)
@@ -23,13 +24,13 @@ func (s *Shard) requestRun(j *shardJob, r run.Request, now time.Time) {
 // policy, the needs, the hosts and the lock. The first event of the new run names the original, from which readers learn
 // what is settled.
 func (s *Shard) repeat(j *shardJob, r run.Request, now time.Time) {
-	var d Deferred
+	var d jobstate.Deferred
 	d.ID, d.Due, d.Trigger = r.NewRun()
 	before := len(s.out.Events)
 	switch {
-	case r.Once && j.st.hasSeen(discardOf(r.Run)):
+	case r.Once && j.st.HasSeen(discardOf(r.Run)):
 		s.skipRun(j, d, run.ReasonDiscarded, now)
-	case r.Type == run.RequestRequeue && j.st.Links.firstWaiting(func(w *Waiting) bool { return w.Due.Equal(d.Due) }) != nil:
+	case r.Type == run.RequestRequeue && j.st.Links.FirstWaiting(func(w *jobstate.Waiting) bool { return w.Due.Equal(d.Due) }) != nil:
 		s.skipRun(j, d, run.ReasonOverlap, now) // the due time has its next run already
 	case r.Chain != nil && (j.st.Links == nil || j.st.Links.ChainedAt(d.Due) == nil) && !s.chainRun(j, d, r.Chain, now):
 	case r.Type == run.RequestRequeue:
@@ -47,7 +48,7 @@ func (s *Shard) repeat(j *shardJob, r run.Request, now time.Time) {
 		if then.Follows() == "" && j.def != nil && then.Timezone != j.zone() {
 			own.Timezone = then.Timezone
 		}
-		d.Override = &Override{Definition: own, Version: r.Definition.Version()}
+		d.Override = &jobstate.Override{Definition: own, Version: r.Definition.Version()}
 		s.admitOverride(j, d, &r, now)
 	}
 	if first := s.firstEvent(d.ID, before); first != nil {
@@ -63,29 +64,29 @@ func (s *Shard) replayable(r run.Request) bool {
 	}
 	then := r.Definition.WithDefaults()
 	_, _, problems := s.compiler.Compile(&then)
-	return len(problems) == 0 && (&Override{Definition: &then}).size() <= run.MaxDefinition
+	return len(problems) == 0 && (&jobstate.Override{Definition: &then}).Size() <= run.MaxDefinition
 }
 
 // admitOverride is like submit, for a run that can have its own environment, parameters or
 // definition. The state of the job contains these until the run has ended, so
 // their size is limited.
-func (s *Shard) admitOverride(j *shardJob, d Deferred, r *run.Request, now time.Time) {
+func (s *Shard) admitOverride(j *shardJob, d jobstate.Deferred, r *run.Request, now time.Time) {
 	if len(job.CheckEnv(r.Env)) > 0 {
 		s.skipRun(j, d, run.ReasonInvalidRequest, now)
 		return
 	}
-	params, err := j.rulesFor(&Active{Override: d.Override}).Params.Resolve(r.Params)
+	params, err := j.rulesFor(&jobstate.Active{Override: d.Override}).Params.Resolve(r.Params)
 	if err != nil {
 		s.skipRun(j, d, invalidParams(err), now)
 		return
 	}
 	if ignores := r.IgnoreNeeds && j.def.Waits(); len(r.Env)+len(params)+len(r.Hosts)+len(r.TimerKey) > 0 || ignores {
-		d.Override = cmp.Or(d.Override, &Override{})
+		d.Override = cmp.Or(d.Override, &jobstate.Override{})
 		d.Override.Env, d.Override.Params, d.Override.NeedsMet, d.Override.Hosts = r.Env, params, ignores, sortedSet(r.Hosts)
 		d.Override.TimerKey = r.TimerKey
 	}
 	before := len(s.out.Events)
-	if d.Override != nil && !j.st.overrideFits(d.Override) {
+	if d.Override != nil && !j.st.OverrideFits(d.Override) {
 		s.skipRun(j, d, run.ReasonOwnFull, now)
 	} else {
 		s.submit(j, d, r.Known, now)
@@ -107,11 +108,11 @@ func (s *Shard) firstEvent(id run.ID, from int) *run.Event {
 // deleted since.
 func (s *Shard) discard(r run.Request, now time.Time) {
 	if j := s.job(r.Job); j != nil && s.aside[r.Job] == "" {
-		if j.st.hasSeen(r.ID) {
+		if j.st.HasSeen(r.ID) {
 			return
 		}
-		j.st.markSeen(r.ID, now)
-		j.st.markSeen(discardOf(r.Run), now)
+		j.st.MarkSeen(r.ID, now)
+		j.st.MarkSeen(discardOf(r.Run), now)
 		s.write(j)
 	}
 	if r.Run == "" {

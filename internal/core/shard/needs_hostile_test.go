@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
@@ -74,15 +75,15 @@ func (f forger) signal() run.Event {
 	return run.Event{Type: run.EventSignal, Job: f.name(), At: midnight(), Signal: oneOf(f, nil, sig, sig, sig, sig, sig)}
 }
 
-func (f forger) links() *shard.Links {
-	l := &shard.Links{Needs: someOf(f, f.need), Timing: f.timing(), RetryAt: f.instant()}
+func (f forger) links() *jobstate.Links {
+	l := &jobstate.Links{Needs: someOf(f, f.need), Timing: f.timing(), RetryAt: f.instant()}
 	l.Results = someOf(f, f.entry)
 	l.Follows = len(l.Needs) > 0 && f.IntN(2) == 0
 	l.Chained = someOf(f, func() needs.ChainedRun { return needs.ChainedRun{Entry: f.entry(), Needs: someOf(f, f.name)} })
-	l.Waiting = someOf(f, func() shard.Waiting {
-		return shard.Waiting{
+	l.Waiting = someOf(f, func() jobstate.Waiting {
+		return jobstate.Waiting{
 			ID: f.id(), Due: f.instant(), Trigger: oneOf(f, run.TriggerSchedule, run.TriggerManual, run.TriggerBackfill), Backfill: oneOf(f, "", "", "gone"),
-			Until: f.instant(), Failure: f.failure(), Unmet: someOf(f, func() shard.Unmet { return shard.Unmet{Job: f.name()} }),
+			Until: f.instant(), Failure: f.failure(), Unmet: someOf(f, func() jobstate.Unmet { return jobstate.Unmet{Job: f.name()} }),
 		}
 	})
 	l.Dependants = someOf(f, func() needs.Dependant {
@@ -104,10 +105,10 @@ func TestForgedSignalsAndLinks(t *testing.T) {
 		f := forger{rand.New(rand.NewPCG(seed, 1))}
 		scheduled := everyMinute("c", "a", "b")
 		scheduled.Schedule = "* * * * *"
-		var states []shard.JobState
+		var states []jobstate.JobState
 		var inputs []shard.Input
 		for _, j := range []*job.Job{everyMinute("a"), everyMinute("b", "a"), scheduled, everyMinute("plain")} {
-			st := shard.JobState{Job: j.Name, Version: j.Version(), Through: midnight().Add(-time.Minute), Fence: 1}
+			st := jobstate.JobState{Job: j.Name, Version: j.Version(), Through: midnight().Add(-time.Minute), Fence: 1}
 			inputs = append(inputs, shard.JobChanged{Name: j.Name, Job: j, Replayed: true})
 			if j.Name != "plain" {
 				st.Links = f.links()

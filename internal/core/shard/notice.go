@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -15,11 +16,11 @@ import (
 // notice, even if the shard changes its owner.
 
 // notifyEnded writes the notices about a run that ended dead or skipped.
-func (s *Shard) notifyEnded(j *shardJob, a *Active, ev *run.Event, now time.Time) {
+func (s *Shard) notifyEnded(j *shardJob, a *jobstate.Active, ev *run.Event, now time.Time) {
 	if a.Trigger == run.TriggerBackfill || a.IsChild() {
 		return
 	}
-	j.st.Watch.passedOver(ev)
+	j.st.Watch.NoteSkipped(ev)
 	if !j.watched() || j.st.Watch == nil {
 		return
 	}
@@ -36,39 +37,36 @@ func (s *Shard) notifyEnded(j *shardJob, a *Active, ev *run.Event, now time.Time
 }
 
 // notifyDead writes the notices about a run that is the last of so many failures in a row.
-func (s *Shard) notifyDead(j *shardJob, a *Active, ev *run.Event, failures int, now time.Time) {
+func (s *Shard) notifyDead(j *shardJob, a *jobstate.Active, ev *run.Event, failures int, now time.Time) {
 	n := noticeOf(a, ev)
 	n.Count, n.HoldsUp = failures, j.heldUpByFailure()
 	s.notify(j, job.WhenFailed, string(a.ID), n, now)
-	s.notifyIf(j, job.WhenFailing, string(a.ID), n, now, func(rule int) bool { return failures == 1 || j.st.Watch.owes(rule, job.WhenFailing) })
+	s.notifyIf(j, job.WhenFailing, string(a.ID), n, now, func(rule int) bool { return failures == 1 || j.st.Watch.Owes(rule, job.WhenFailing) })
 }
-
-// MaxTold bounds run.Failure.Told. Further targets also get the notices of dependants.
-const MaxTold = 10
 
 // toldOfFailure returns the targets that learn of the failure of a run of j.
 func (j *shardJob) toldOfFailure(trigger run.Trigger) (targets []string) {
 	for i := 0; j.watched() && trigger != run.TriggerBackfill && i < len(j.def.Notify); i++ {
 		if rule := &j.def.Notify[i]; slices.Contains(rule.When, job.WhenFailed) || slices.Contains(rule.When, job.WhenFailing) {
-			targets = join(targets, rule.To)
+			targets = jobstate.Union(targets, rule.To)
 		}
 	}
-	return targets[:min(len(targets), MaxTold)]
+	return targets[:min(len(targets), jobstate.MaxTold)]
 }
 
 // notifyPassedOver writes the notices about due times that did not become a run.
 func (s *Shard) notifyPassedOver(j *shardJob, ev *run.Event, now time.Time) {
-	j.st.Watch.passedOver(ev)
+	j.st.Watch.NoteSkipped(ev)
 	if j.watched() && j.st.Watch != nil {
 		s.notifySkipped(j, ev, now)
 	}
 }
 
 func (s *Shard) notifySkipped(j *shardJob, ev *run.Event, now time.Time) {
-	when := whySkipped(ev.Reason)
+	when := jobstate.OccasionOfSkip(ev.Reason)
 	if bare := run.BareReason(ev.Reason); bare == run.ReasonUpstreamSkipped || bare == run.ReasonNeedsFull {
 		// One pause or outage upstream loses many due times. The first one tells.
-		if when = job.WhenMissed; !run.LostToNeeds(ev.Reason, ev.Need) || j.st.Watch.incident(when) != nil {
+		if when = job.WhenMissed; !run.LostToNeeds(ev.Reason, ev.Need) || j.st.Watch.FindIncident(when) != nil {
 			return
 		}
 	}
@@ -88,14 +86,14 @@ func (s *Shard) notifySkipped(j *shardJob, ev *run.Event, now time.Time) {
 	n.Count, n.Since = w.Skips, w.SkipsFrom
 	s.notifyIf(j, when, keyOf(w.SkipsFrom)+" "+strconv.Itoa(w.Skips), n, now, func(rule int) bool {
 		most := cmp.Or(j.def.Notify[rule].InARow, job.DefaultInARow)
-		return w.Skips >= most && (before < most || w.owes(rule, when))
+		return w.Skips >= most && (before < most || w.Owes(rule, when))
 	})
 }
 
 func keyOf(at time.Time) string { return at.UTC().Format(time.RFC3339Nano) }
 
 // notifyRecovered writes the notice about a success that ended open incidents.
-func (s *Shard) notifyRecovered(j *shardJob, a *Active, was *Watch, ev *run.Event, now time.Time) {
+func (s *Shard) notifyRecovered(j *shardJob, a *jobstate.Active, was *jobstate.Watch, ev *run.Event, now time.Time) {
 	if was == nil || len(was.Open) == 0 || !j.watched() || a.Trigger == run.TriggerBackfill || a.IsChild() {
 		return
 	}
@@ -105,7 +103,7 @@ func (s *Shard) notifyRecovered(j *shardJob, a *Active, was *Watch, ev *run.Even
 	for i := range was.Open {
 		o := &was.Open[i]
 		n.Closes = append(n.Closes, o.ID)
-		told = join(told, o.To)
+		told = jobstate.Union(told, o.To)
 		if n.Since.IsZero() || o.Since.Before(n.Since) {
 			n.Since = o.Since
 		}
@@ -113,7 +111,7 @@ func (s *Shard) notifyRecovered(j *shardJob, a *Active, was *Watch, ev *run.Even
 	var wanted []string
 	for i := range j.def.Notify {
 		if slices.Contains(j.def.Notify[i].When, job.WhenRecovered) {
-			wanted = join(wanted, j.def.Notify[i].To)
+			wanted = jobstate.Union(wanted, j.def.Notify[i].To)
 		}
 	}
 	for _, target := range told {
@@ -135,13 +133,13 @@ func (s *Shard) closeIncidents(j *shardJob, now time.Time) {
 	n := run.Notice{When: job.WhenRecovered}
 	for i := range j.st.Watch.Open {
 		o := &j.st.Watch.Open[i]
-		n.Closes, n.Resolve = append(n.Closes, o.ID), join(n.Resolve, o.To)
+		n.Closes, n.Resolve = append(n.Closes, o.ID), jobstate.Union(n.Resolve, o.To)
 	}
 	s.send(j, n, "unwatched "+n.Closes[0], now)
 }
 
 // noticeOf returns a notice about a, whose end is ev.
-func noticeOf(a *Active, ev *run.Event) run.Notice {
+func noticeOf(a *jobstate.Active, ev *run.Event) run.Notice {
 	return run.Notice{
 		Run: a.ID, Due: a.Due.UTC(), Trigger: a.Trigger, Attempt: a.Attempt,
 		State: ev.State, Reason: ev.Reason, Outcome: ev.Outcome,
@@ -161,8 +159,8 @@ func (s *Shard) notifyIf(j *shardJob, when job.When, key string, n run.Notice, n
 		if !slices.Contains(rule.When, when) || !fits(i) {
 			continue
 		}
-		if held, ok := j.st.Watch.holdBack(i, when, rule.Every, now); ok {
-			n.To, n.Held = join(n.To, rule.To), max(n.Held, held)
+		if held, ok := j.st.Watch.HoldBack(i, when, rule.Every, now); ok {
+			n.To, n.Held = jobstate.Union(n.To, rule.To), max(n.Held, held)
 		}
 		s.write(j)
 	}
@@ -173,7 +171,7 @@ func (s *Shard) notifyIf(j *shardJob, when job.When, key string, n run.Notice, n
 		return
 	}
 	n.When = when
-	n.Incident = j.st.Watch.open(j.st.Job, when, n.To, now)
+	n.Incident = j.st.Watch.OpenIncident(j.st.Job, when, n.To, now)
 	s.send(j, n, key, now)
 }
 
@@ -182,59 +180,4 @@ func (s *Shard) send(j *shardJob, n run.Notice, key string, now time.Time) {
 	n.ID = run.NoticeID(n.Job, string(n.When), key)
 	s.out.Notices = append(s.out.Notices, n)
 	s.write(j)
-}
-
-// holdBack reports whether a rule may send a notice for an occasion now. If so,
-// it also returns the number of notices held back since the last one.
-func (w *Watch) holdBack(rule int, when job.When, every time.Duration, now time.Time) (held int, ok bool) {
-	if every == 0 {
-		return 0, true
-	}
-	i := slices.IndexFunc(w.Held, func(h HeldBack) bool { return h.Rule == rule && h.When == when })
-	if i < 0 {
-		w.Held = append(w.Held, HeldBack{Rule: rule, When: when, At: now.UTC()})
-		if over := len(w.Held) - maxHeldBack; over > 0 {
-			w.Held = slices.Delete(w.Held, 0, over)
-		}
-		return 0, true
-	}
-	h := &w.Held[i]
-	if now.Sub(h.At) < every && !now.Before(h.At) {
-		h.Count++
-		return 0, false
-	}
-	held = h.Count
-	h.At, h.Count = now.UTC(), 0
-	return held, true
-}
-
-// owes reports whether a rule held back its latest notice for an occasion. If the
-// occasion lasts, the notice must follow as soon as the rule may send again.
-func (w *Watch) owes(rule int, when job.When) bool {
-	return slices.ContainsFunc(w.Held, func(h HeldBack) bool { return h.Rule == rule && h.When == when && h.Count > 0 })
-}
-
-// open returns the ID of the open incident for the occasion, and opens one if
-// there is none. Failed runs and failing jobs belong to the same incident.
-func (w *Watch) open(jobName string, when job.When, to []string, now time.Time) string {
-	if when == job.WhenFailed {
-		when = job.WhenFailing
-	}
-	if o := w.incident(when); o != nil {
-		o.To = join(slices.Clone(o.To), to)
-		return o.ID
-	}
-	id := run.NoticeID("incident", jobName, string(when), strconv.FormatInt(now.UnixNano(), 10))
-	w.Open = append(w.Open, Incident{ID: id, When: when, Since: now.UTC(), To: slices.Clone(to)})
-	return id
-}
-
-// join returns a, followed by the elements of b that a does not contain.
-func join(a, b []string) []string {
-	for _, name := range b {
-		if !slices.Contains(a, name) {
-			a = append(a, name)
-		}
-	}
-	return a
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -26,16 +27,16 @@ func (j *shardJob) nextNoticeAt() time.Time {
 	}
 	for i := range j.st.Deferred {
 		if d := &j.st.Deferred[i]; !d.Trigger.Manual() {
-			sooner(j.lateAt(d.waiting()))
+			sooner(j.lateAt(d.AsActive()))
 		}
 	}
 	for i := range j.st.Active {
 		a := &j.st.Active[i]
 		sooner(j.lateAt(a))
 		sooner(j.longAt(a))
-		sooner(a.failureNoticeAt())
+		sooner(failureNoticeAt(a))
 	}
-	for _, a := range j.st.Links.heldUp {
+	for _, a := range j.st.Links.HeldUp {
 		sooner(j.lateAt(a))
 	}
 	sooner(j.noSuccessAt())
@@ -53,7 +54,7 @@ func (s *Shard) notifyTimed(j *shardJob, now time.Time) {
 	reached := func(at time.Time, ok bool) bool { return ok && !now.Before(at) }
 	for i := range j.st.Deferred {
 		if d := &j.st.Deferred[i]; !d.Trigger.Manual() {
-			a := d.waiting()
+			a := d.AsActive()
 			s.notifyLate(j, a, nil, now)
 			d.Late = a.Late
 		}
@@ -61,7 +62,7 @@ func (s *Shard) notifyTimed(j *shardJob, now time.Time) {
 	for i := range j.st.Active {
 		a := &j.st.Active[i]
 		s.notifyLate(j, a, nil, now)
-		if reached(a.failureNoticeAt()) {
+		if reached(failureNoticeAt(a)) {
 			s.notifyFailedEarly(j, a, now)
 		}
 		if reached(j.longAt(a)) {
@@ -69,12 +70,12 @@ func (s *Shard) notifyTimed(j *shardJob, now time.Time) {
 			s.write(j)
 			n := noticeOf(a, &run.Event{State: a.State})
 			limit, _ := j.longest()
-			part := j.st.watchedPart(a, (*Active).running)
+			part := j.st.WatchedPart(a, (*jobstate.Active).Running)
 			n.Host, n.Since, n.Until = part.Host, part.Started.UTC(), part.Started.Add(limit).UTC()
 			s.notify(j, job.WhenLong, string(a.ID)+" "+strconv.FormatInt(a.Fence, 10), n, now)
 		}
 	}
-	for w, a := range j.st.Links.heldUp {
+	for w, a := range j.st.Links.HeldUp {
 		s.notifyLate(j, a, w.Failure, now)
 		w.Late = a.Late
 	}
@@ -92,43 +93,17 @@ func (s *Shard) notifyTimed(j *shardJob, now time.Time) {
 }
 
 // notifyLate writes the notices for which a is late. failure is what holds it up, or nil.
-func (s *Shard) notifyLate(j *shardJob, a *Active, failure *run.Failure, now time.Time) {
+func (s *Shard) notifyLate(j *shardJob, a *jobstate.Active, failure *run.Failure, now time.Time) {
 	for at, ok := j.lateAt(a); ok && !now.Before(at); at, ok = j.lateAt(a) {
 		after, _ := j.lateAfter(a.Late)
 		a.Late = after
-		part := j.st.watchedPart(a, j.canBeLate)
+		part := j.st.WatchedPart(a, j.canBeLate)
 		n := noticeOf(a, &run.Event{State: part.State, Reason: part.Waits})
-		n.Host, n.Since, n.Failure = part.Host, part.time().UTC(), failure
+		n.Host, n.Since, n.Failure = part.Host, part.PlannedStart().UTC(), failure
 		n.Until = n.Since.Add(after)
 		s.notifyIf(j, job.WhenLate, string(a.ID)+" "+after.String(), n, now, func(rule int) bool {
 			return cmp.Or(j.def.Notify[rule].LateAfter, job.DefaultLateAfter) == after
 		})
-	}
-}
-
-// waiting returns the run of a due time that waits for the runs before it.
-func (d *Deferred) waiting() *Active {
-	return &Active{
-		ID: d.ID, Due: d.Due, NotBefore: d.Due, Trigger: d.Trigger, Attempt: 1,
-		State: run.StateWaiting, Waits: run.ReasonOverlap, Late: d.Late,
-	}
-}
-
-// heldUp yields the waiting due times that can be late, each also as a run. One that is blocked counts
-// from its due time, and one that waits for its turn from when its needs were met. l may be nil.
-func (l *Links) heldUp(yield func(*Waiting, *Active) bool) {
-	for i := 0; l != nil && i < len(l.Waiting); i++ {
-		w := &l.Waiting[i]
-		if w.Trigger.Manual() || w.Met.IsZero() && !w.Blocked() {
-			continue
-		}
-		a := (&Deferred{ID: w.ID, Due: w.Due, Trigger: w.Trigger, Late: w.Late}).waiting()
-		if a.NotBefore = latest(w.Due, w.Met); w.Blocked() {
-			a.Waits = run.ReasonNeeds
-		}
-		if !yield(w, a) {
-			return
-		}
 	}
 }
 
@@ -158,34 +133,23 @@ func (j *shardJob) lateAfter(longer time.Duration) (after time.Duration, ok bool
 }
 
 // lateAt returns when a counts as late, if it has not started.
-func (j *shardJob) lateAt(a *Active) (time.Time, bool) {
+func (j *shardJob) lateAt(a *jobstate.Active) (time.Time, bool) {
 	if after, ok := j.lateAfter(a.Late); ok {
-		if part := j.st.watchedPart(a, j.canBeLate); part != nil {
-			return part.time().Add(after), true
+		if part := j.st.WatchedPart(a, j.canBeLate); part != nil {
+			return part.PlannedStart().Add(after), true
 		}
 	}
 	return time.Time{}, false
 }
 
-func (j *shardJob) canBeLate(a *Active) bool {
-	return a.Attempt <= 1 && a.Trigger != run.TriggerBackfill && !a.begun() && !j.pauses(a) && a.Waits != run.ReasonMaxParallel
-}
-
-func (a *Active) running() bool { return a.State == run.StateStarted && !a.Started.IsZero() }
-
-// time returns the planned start of a. For a due time that was requested again,
-// this is not the due time, which has long passed.
-func (a *Active) time() time.Time {
-	if a.Trigger.Manual() {
-		return latest(a.NotBefore, a.Staged)
-	}
-	return a.NotBefore
+func (j *shardJob) canBeLate(a *jobstate.Active) bool {
+	return a.Attempt <= 1 && a.Trigger != run.TriggerBackfill && !a.Begun() && !j.pauses(a) && a.Waits != run.ReasonMaxParallel
 }
 
 // longAt returns when a counts as unusually long.
-func (j *shardJob) longAt(a *Active) (time.Time, bool) {
+func (j *shardJob) longAt(a *jobstate.Active) (time.Time, bool) {
 	if !a.Long && a.Trigger != run.TriggerBackfill && j.notifiesOn(job.WhenLong) {
-		if part := j.st.watchedPart(a, (*Active).running); part != nil {
+		if part := j.st.WatchedPart(a, (*jobstate.Active).Running); part != nil {
 			limit, ok := j.longest()
 			return part.Started.Add(limit), ok
 		}
@@ -198,7 +162,7 @@ func (j *shardJob) longest() (time.Duration, bool) {
 	if j.def.ExpectedDuration > 0 {
 		return j.def.ExpectedDuration, true
 	}
-	return j.st.longest()
+	return j.st.LongAfter()
 }
 
 // noSuccessAt returns when the job has been without a success for too long.
@@ -224,7 +188,7 @@ func (j *shardJob) notDoneAt() (at, by, due time.Time, ok bool) {
 		return at, by, due, false
 	}
 	a, waiting := j.runFor(due), j.waitingFor(due)
-	switch last := by.Add(-j.st.typical()); {
+	switch last := by.Add(-j.st.MedianDuration()); {
 	case a == nil && waiting != nil && (waiting.Failure != nil || waiting.Expected.At.After(last)):
 		at = due // its needs will not be met in time
 	case a == nil && waiting == nil && !due.After(j.st.Through) && !j.deferredFor(due):
@@ -246,7 +210,7 @@ func (j *shardJob) notDone(by, due, now time.Time) run.Notice {
 	if w := j.waitingFor(due); a == nil && w != nil {
 		n.Run, n.Trigger, n.State, n.Reason, n.Failure = w.ID, w.Trigger, run.StateWaiting, run.ReasonNeeds, w.Failure
 		if w.Failure == nil {
-			n.Expected = latest(w.Expected.At, now).Add(j.st.typical()).UTC()
+			n.Expected = latest(w.Expected.At, now).Add(j.st.MedianDuration()).UTC()
 		}
 	}
 	if a == nil {
@@ -257,12 +221,12 @@ func (j *shardJob) notDone(by, due, now time.Time) run.Notice {
 		begins = a.Started
 	}
 	n.Run, n.Trigger, n.Attempt, n.State = a.ID, a.Trigger, a.Attempt, a.State
-	n.Expected = latest(begins.Add(j.st.typical()), now).UTC()
+	n.Expected = latest(begins.Add(j.st.MedianDuration()), now).UTC()
 	return n
 }
 
 // runFor returns the unfinished run whose success would count for the due time.
-func (j *shardJob) runFor(due time.Time) *Active {
+func (j *shardJob) runFor(due time.Time) *jobstate.Active {
 	for i := range j.st.Active {
 		if a := &j.st.Active[i]; a.Trigger != run.TriggerBackfill && !a.IsChild() && !a.Due.Before(due) {
 			return a
@@ -272,8 +236,8 @@ func (j *shardJob) runFor(due time.Time) *Active {
 }
 
 // waitingFor is like runFor, for runs that wait for their needs.
-func (j *shardJob) waitingFor(due time.Time) *Waiting {
-	return j.st.Links.firstWaiting(func(w *Waiting) bool { return !w.backfills() && !w.Due.Before(due) })
+func (j *shardJob) waitingFor(due time.Time) *jobstate.Waiting {
+	return j.st.Links.FirstWaiting(func(w *jobstate.Waiting) bool { return !w.MadeByBackfill() && !w.Due.Before(due) })
 }
 
 // deferredFor reports whether the due time, or a later one, waits for an

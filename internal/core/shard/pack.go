@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -18,7 +19,7 @@ type packedState string
 
 // pack returns the packed form of st. The state of an idle job has none of the fields that
 // are left out.
-func pack(st *JobState) packedState {
+func pack(st *jobstate.JobState) packedState {
 	p := packer{make([]byte, 0, 64)}
 	p.int(int64(st.V))
 	p.hex(st.Version)
@@ -56,9 +57,9 @@ func pack(st *JobState) packedState {
 }
 
 // unpack returns the state of the job with that name.
-func (packed packedState) unpack(name string) *JobState {
+func (packed packedState) unpack(name string) *jobstate.JobState {
 	u := unpacker{b: []byte(packed)}
-	st := &JobState{V: int(u.int()), Job: name, Version: u.hex(), Through: u.time(), Paused: u.bool(), Fence: u.int()}
+	st := &jobstate.JobState{V: int(u.int()), Job: name, Version: u.hex(), Through: u.time(), Paused: u.bool(), Fence: u.int()}
 	st.Step, st.Read = u.int(), u.int()
 	if u.bool() {
 		st.Floor = u.time()
@@ -67,9 +68,9 @@ func (packed packedState) unpack(name string) *JobState {
 		st.Rescheduled = u.time()
 	}
 	if n := u.int(); n > 0 {
-		st.Recent = make([]Summary, n, max(n+1, 4))
+		st.Recent = make([]jobstate.Summary, n, max(n+1, 4))
 		for i := range st.Recent {
-			st.Recent[i] = Summary{ID: u.id(), Due: u.time(), State: u.state(), Attempts: int(u.int()), EndedAt: u.time(), Took: time.Duration(u.int()) * time.Millisecond}
+			st.Recent[i] = jobstate.Summary{ID: u.id(), Due: u.time(), State: u.state(), Attempts: int(u.int()), EndedAt: u.time(), Took: time.Duration(u.int()) * time.Millisecond}
 		}
 	}
 	st.Watch = u.watch()
@@ -80,9 +81,9 @@ func (packed packedState) unpack(name string) *JobState {
 		}
 	}
 	if n := u.int(); n > 0 {
-		st.Seen = make([]Seen, n)
+		st.Seen = make([]jobstate.Seen, n)
 		for i := range st.Seen {
-			st.Seen[i] = Seen{u.text(), u.int()}
+			st.Seen[i] = jobstate.Seen{u.text(), u.int()}
 		}
 	}
 	return st
@@ -208,7 +209,7 @@ func (u *unpacker) state() run.State {
 	return run.State(u.text())
 }
 
-func (p *packer) watch(w *Watch) {
+func (p *packer) watch(w *jobstate.Watch) {
 	p.bool(w != nil)
 	if w == nil {
 		return
@@ -240,18 +241,18 @@ func (p *packer) watch(w *Watch) {
 	}
 }
 
-func (u *unpacker) watch() *Watch {
+func (u *unpacker) watch() *jobstate.Watch {
 	if !u.bool() {
 		return nil
 	}
-	w := &Watch{
+	w := &jobstate.Watch{
 		Since: u.time(), Success: u.time(), SuccessDue: u.time(), Failures: int(u.int()), Skips: int(u.int()),
 		SkipsFrom: u.time(), NotDone: u.time(), NoSuccess: u.time(),
 	}
 	if n := u.int(); n > 0 {
-		w.Open = make([]Incident, n)
+		w.Open = make([]jobstate.Incident, n)
 		for i := range w.Open {
-			o := Incident{ID: u.text(), When: job.When(u.text()), Since: u.time()}
+			o := jobstate.Incident{ID: u.text(), When: job.When(u.text()), Since: u.time()}
 			for range u.int() {
 				o.To = append(o.To, u.text())
 			}
@@ -259,9 +260,9 @@ func (u *unpacker) watch() *Watch {
 		}
 	}
 	if n := u.int(); n > 0 {
-		w.Held = make([]HeldBack, n)
+		w.Held = make([]jobstate.HeldBack, n)
 		for i := range w.Held {
-			w.Held[i] = HeldBack{Rule: int(u.int()), When: job.When(u.text()), At: u.time(), Count: int(u.int())}
+			w.Held[i] = jobstate.HeldBack{Rule: int(u.int()), When: job.When(u.text()), At: u.time(), Count: int(u.int())}
 		}
 	}
 	return w

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -26,15 +27,15 @@ func TestPackedStatesComeBack(t *testing.T) {
 // there may be a million.
 func TestPackedStatesAreSmall(t *testing.T) {
 	now := time.Date(2026, 11, 21, 10, 0, 0, 123456789, time.UTC)
-	st := JobState{V: 1, Job: "backup", Version: "0123456789ab", Through: now, Fence: now.UnixMicro()}
+	st := jobstate.JobState{V: 1, Job: "backup", Version: "0123456789ab", Through: now, Fence: now.UnixMicro()}
 	require.Less(t, len(pack(&st)), 40)
-	for range maxRecent {
-		st.remember(Summary{ID: run.NewID("backup", now, ""), Due: now, State: run.StateSucceeded, Attempts: 1, EndedAt: now}, "")
+	for range jobstate.MaxRecent {
+		st.Remember(jobstate.Summary{ID: run.NewID("backup", now, ""), Due: now, State: run.StateSucceeded, Attempts: 1, EndedAt: now}, "")
 	}
 	require.Less(t, len(pack(&st)), 450)
 }
 
-func drawState(t *rapid.T) JobState {
+func drawState(t *rapid.T) jobstate.JobState {
 	id := rapid.Custom(func(t *rapid.T) run.ID {
 		if rapid.Bool().Draw(t, "foreign") {
 			return run.ID(rapid.String().Draw(t, "id"))
@@ -49,7 +50,7 @@ func drawState(t *rapid.T) JobState {
 			rapid.Int64Range(0, 999_999_999).Draw(t, "nanosecond")).UTC()
 	})
 	state := rapid.SampledFrom([]run.State{run.StateSucceeded, run.StateDead, run.StateLost, "of a newer release", ""})
-	st := JobState{
+	st := jobstate.JobState{
 		V: rapid.IntRange(0, 1).Draw(t, "v"), Job: "backup", Through: at.Draw(t, "through"),
 		Version: rapid.SampledFrom([]string{"", "0123456789ab", "0123456789AB", "abc", "other"}).Draw(t, "version"),
 		Paused:  rapid.Bool().Draw(t, "paused"), Fence: rapid.Int64().Draw(t, "fence"),
@@ -58,27 +59,27 @@ func drawState(t *rapid.T) JobState {
 		st.Floor = at.Draw(t, "floor")
 		st.Rescheduled = at.Draw(t, "rescheduled")
 	}
-	for range rapid.IntRange(0, maxRecent).Draw(t, "recent") {
-		st.Recent = append(st.Recent, Summary{
+	for range rapid.IntRange(0, jobstate.MaxRecent).Draw(t, "recent") {
+		st.Recent = append(st.Recent, jobstate.Summary{
 			ID: id.Draw(t, "id"), Due: at.Draw(t, "due"), State: state.Draw(t, "state"),
 			Attempts: rapid.Int().Draw(t, "attempts"), EndedAt: at.Draw(t, "ended"),
 			Took: time.Duration(rapid.IntRange(0, 1_000_000).Draw(t, "took")) * time.Millisecond,
 		})
 	}
 	if rapid.Bool().Draw(t, "watched") {
-		st.Watch = &Watch{
+		st.Watch = &jobstate.Watch{
 			Since: at.Draw(t, "since"), Success: at.Draw(t, "success"), SuccessDue: at.Draw(t, "success due"),
 			Failures: rapid.Int().Draw(t, "failures"), Skips: rapid.Int().Draw(t, "skips"), SkipsFrom: at.Draw(t, "skips from"),
 			NotDone: at.Draw(t, "not done"), NoSuccess: at.Draw(t, "no success"),
 		}
 		for range rapid.IntRange(0, 2).Draw(t, "open") {
-			st.Watch.Open = append(st.Watch.Open, Incident{
+			st.Watch.Open = append(st.Watch.Open, jobstate.Incident{
 				ID: rapid.String().Draw(t, "incident"), When: job.WhenFailing, Since: at.Draw(t, "open since"),
 				To: rapid.SliceOfN(rapid.String(), 1, 3).Draw(t, "to"),
 			})
 		}
 		for range rapid.IntRange(0, 2).Draw(t, "held") {
-			st.Watch.Held = append(st.Watch.Held, HeldBack{
+			st.Watch.Held = append(st.Watch.Held, jobstate.HeldBack{
 				Rule: rapid.Int().Draw(t, "rule"), When: job.WhenLate, At: at.Draw(t, "told"), Count: rapid.Int().Draw(t, "count"),
 			})
 		}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -13,26 +14,15 @@ import (
 
 // paramsFor returns the values for the next attempt of a. It fails if the job was edited and no
 // longer accepts the requested ones.
-func (j *shardJob) paramsFor(a *Active) (map[string]string, error) {
+func (j *shardJob) paramsFor(a *jobstate.Active) (map[string]string, error) {
 	declared := j.rulesFor(a).Params
 	if len(declared) == 0 {
 		return nil, nil
 	}
-	if a.Backfill != "" && j.st.backfill(a.Backfill) == nil {
+	if a.Backfill != "" && j.st.FindBackfill(a.Backfill) == nil {
 		return nil, errors.New("the values of its backfill were deleted with the job")
 	}
-	return declared.Carry(j.st.requestedParams(a))
-}
-
-// requestedParams returns the values of the request for a or for its backfill.
-func (st *JobState) requestedParams(a *Active) map[string]string {
-	if b := st.backfill(a.Backfill); b != nil {
-		return b.Progress.Params
-	}
-	if a.Override != nil {
-		return a.Override.Params
-	}
-	return nil
+	return declared.Carry(j.st.RequestedParams(a))
 }
 
 // invalidParams returns the reason for an error about parameters.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -30,7 +31,7 @@ func queueFor(def *job.Job, queue run.Queue) queueKey {
 }
 
 // nextQueue returns where the next dispatch of a goes.
-func (j *shardJob) nextQueue(a *Active) queueKey {
+func (j *shardJob) nextQueue(a *jobstate.Active) queueKey {
 	q := queueFor(j.rulesFor(a), queueOf(a.Attempt))
 	if q.host = a.Host; a.IsChild() || a.Permit != nil || j.def != nil && j.def.Lock != "" {
 		q.Version = job.Version5
@@ -39,7 +40,7 @@ func (j *shardJob) nextQueue(a *Active) queueKey {
 }
 
 // queueOf returns the queue on which a stands, or would stand.
-func (j *shardJob) queueOf(a *Active) queueKey {
+func (j *shardJob) queueOf(a *jobstate.Active) queueKey {
 	q := queueKey{queue: queueOf(a.Attempt), Need: member.Need{Kind: job.KindExec}}
 	if j.rulesFor(a) != nil {
 		q = j.nextQueue(a)
@@ -141,7 +142,7 @@ func (s *Shard) workersFor(k queueKey) []*placeable {
 // noteMisdelivery takes a report about a run that was on its queue. If the worker returns it for
 // want of a label or an executor, the partition has a new owner. Until the next membership snapshot,
 // such runs are not placed for the previous owner: they would come back as fast as Kafka allows.
-func (s *Shard) noteMisdelivery(j *shardJob, a *Active, ev *run.Event) {
+func (s *Shard) noteMisdelivery(j *shardJob, a *jobstate.Active, ev *run.Event) {
 	if !s.snapshotted || ev.Type != run.EventReturned || !slices.Contains([]string{run.ReasonNoLabel, run.ReasonNoIsolation, run.ReasonUnhealthy}, ev.Reason) {
 		return
 	}

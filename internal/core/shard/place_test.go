@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -80,7 +81,7 @@ func TestPlacementByLabels(t *testing.T) {
 			id, partition := s.place(q, run.Key{ID: "r", Fence: fence}, "")
 			require.True(t, able[partition], "placed for %s", id)
 			delete(able, partition)
-			a := &Active{Cluster: "c", Attempt: 1, Placed: id, Override: &Override{Definition: def}}
+			a := &jobstate.Active{Cluster: "c", Attempt: 1, Placed: id, Override: &jobstate.Override{Definition: def}}
 			s.noteMisdelivery(&shardJob{}, a, &run.Event{Type: run.EventReturned, Reason: run.ReasonNoLabel, By: "other"})
 		}
 		require.True(t, run.HeldBack(s.whyHeld(q)), s.whyHeld(q))

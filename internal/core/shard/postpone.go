@@ -4,16 +4,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
-
-// Postponed contains the due times that stay undecided because too many runs of the job wait. Unlike
-// those of an outage, they are not missed: they run if there is room within needs_timeout.
-type Postponed struct {
-	// Ranges is immutable. Until is how far the shard has looked.
-	Ranges []run.Range `json:"ranges,omitempty"`
-	Until  time.Time   `json:"until"`
-}
 
 // waitingRoom returns how many more due times of j may begin to wait. Further ones stay undecided
 // until there is room. Blocked runs do not count, because they give way.
@@ -21,7 +14,7 @@ func (s *Shard) waitingRoom(j *shardJob) int {
 	if !j.awaitsNeeds(nil) {
 		return maxBurst
 	}
-	return s.cfg.Limits.Waiting - j.st.Links.countWaiting(func(w *Waiting) bool { return !w.backfills() && !w.Blocked() })
+	return s.cfg.Limits.Waiting - j.st.Links.CountWaiting(func(w *jobstate.Waiting) bool { return !w.MadeByBackfill() && !w.Blocked() })
 }
 
 // nextPostponed returns the first due time of j that is neither decided nor looked at.
@@ -37,7 +30,7 @@ func (s *Shard) postpone(j *shardJob, now time.Time) {
 	p := &j.st.Links.Postponed
 	if due, ok := j.next(); !ok || due.After(now) {
 		if !p.Until.IsZero() {
-			*p = Postponed{}
+			*p = jobstate.Postponed{}
 			s.write(j)
 		}
 		return
@@ -52,7 +45,7 @@ func (s *Shard) postpone(j *shardJob, now time.Time) {
 		ranges = append(ranges, run.Range{From: now.Add(-grace).UTC()})
 	}
 	ranges[len(ranges)-1].To = now.UTC()
-	*p = Postponed{ranges, now.UTC()}
+	*p = jobstate.Postponed{ranges, now.UTC()}
 }
 
 // postponed reports whether a due time was postponed and may still run.

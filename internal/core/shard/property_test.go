@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -59,7 +60,7 @@ type world struct {
 	// committed states, and the requests and reports that were not read yet.
 	jobs     []shard.JobChanged
 	followed int
-	states   map[string]shard.JobState
+	states   map[string]jobstate.JobState
 	inbox    []shard.Input
 	// log is the events topic. read and from are offsets in the shard's record.
 	log        []run.Logged
@@ -89,7 +90,7 @@ type dispatch struct {
 
 func newWorld(t *rapid.T) *world {
 	w := &world{
-		t: t, now: midnight(), states: map[string]shard.JobState{}, overlap: map[string]job.Overlap{},
+		t: t, now: midnight(), states: map[string]jobstate.JobState{}, overlap: map[string]job.Overlap{},
 		cfg: shard.Config{Shard: 3, By: "s1", Lead: rapid.SampledFrom([]time.Duration{0, 5 * time.Second, 30 * time.Second}).Draw(t, "lead")},
 		env: map[run.ID]string{}, told: map[string]bool{}, lives: map[string]int64{"w1": 1, "w2": 1}, gone: map[string]bool{},
 		recalled: map[run.ID]int64{}, cancels: map[run.ID]int64{},
@@ -399,7 +400,7 @@ func (w *world) compact() {
 
 // rebuild creates a new owner from the committed records.
 func (w *world) rebuild() {
-	var states, decoded []shard.JobState
+	var states, decoded []jobstate.JobState
 	for _, name := range slices.Sorted(maps.Keys(w.states)) {
 		states = append(states, clone(w.states[name]))
 		value, err := topic.EncodeState(w.states[name])
@@ -447,7 +448,7 @@ func (w *world) requireReplay() {
 	if slices.ContainsFunc(w.inbox, func(in shard.Input) bool { _, ok := in.(shard.Reported); return ok }) {
 		return // not all of them were acted on
 	}
-	var states []shard.JobState
+	var states []jobstate.JobState
 	for _, name := range slices.Sorted(maps.Keys(w.states)) {
 		states = append(states, clone(w.states[name]))
 	}
@@ -472,7 +473,7 @@ func requireSame(t require.TestingT, last, next *shard.Shard, name string) {
 	}
 }
 
-func clone(st shard.JobState) shard.JobState {
+func clone(st jobstate.JobState) jobstate.JobState {
 	st.Active, st.Deferred = slices.Clone(st.Active), slices.Clone(st.Deferred)
 	st.Recent, st.Requests, st.Backfills = slices.Clone(st.Recent), slices.Clone(st.Requests), slices.Clone(st.Backfills)
 	if st.Watch != nil {

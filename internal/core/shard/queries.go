@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -23,12 +24,12 @@ func (s *Shard) subscribe(j *shardJob, now time.Time) {
 }
 
 // about returns a signal about a need. asking is the run whose query it will have, or nil.
-func (j *shardJob) about(need job.Need, kind run.SignalKind, asking *Waiting) run.Signal {
+func (j *shardJob) about(need job.Need, kind run.SignalKind, asking *jobstate.Waiting) run.Signal {
 	l := j.st.Links
 	next := j.dueTimes().Next(j.st.Through)
 	// Other runs may have to repeat their queries.
-	if w := l.firstWaiting(func(w *Waiting) bool {
-		return w != asking && w.unmet(need.Job) >= 0 && (!l.RetryAt.IsZero() || !w.backfills() && !w.Blocked())
+	if w := l.FirstWaiting(func(w *jobstate.Waiting) bool {
+		return w != asking && w.IndexOfUnmet(need.Job) >= 0 && (!l.RetryAt.IsZero() || !w.MadeByBackfill() && !w.Blocked())
 	}); w != nil {
 		next = w.Due
 	}
@@ -40,9 +41,9 @@ func (j *shardJob) about(need job.Need, kind run.SignalKind, asking *Waiting) ru
 }
 
 // query asks the upstream jobs about the unmet needs of w.
-func (s *Shard) query(j *shardJob, w *Waiting, now time.Time) {
+func (s *Shard) query(j *shardJob, w *jobstate.Waiting, now time.Time) {
 	for _, need := range j.st.Links.Needs {
-		i := w.unmet(need.Job)
+		i := w.IndexOfUnmet(need.Job)
 		if i < 0 {
 			continue
 		}
@@ -63,12 +64,12 @@ func (s *Shard) query(j *shardJob, w *Waiting, now time.Time) {
 // latestStandIn returns up to when a due time of a need may stand in for one that was missed: half way
 // to the next due time of j. A run that is late also takes any that had come before it, as it would see
 // that one's work without the need. A backfill does not, because it is about its own day.
-func (j *shardJob) latestStandIn(w *Waiting) time.Time {
+func (j *shardJob) latestStandIn(w *jobstate.Waiting) time.Time {
 	limit := w.Until
 	if next := j.dueTimes().Next(w.Due); !next.IsZero() {
 		limit = w.Due.Add(next.Sub(w.Due) / 2)
 	}
-	if w.backfills() {
+	if w.MadeByBackfill() {
 		return limit
 	}
 	return latest(limit, w.Since)
@@ -80,12 +81,12 @@ func (s *Shard) answered(j *shardJob, sig *run.Signal, now time.Time) {
 	if a == nil || j.def == nil || sig.Need.Job != sig.From || !slices.Contains(l.Needs, sig.Need) {
 		return
 	}
-	w := l.waiting(a.Run)
-	if w == nil || w.unmet(sig.From) < 0 {
+	w := l.FindWaiting(a.Run)
+	if w == nil || w.IndexOfUnmet(sig.From) < 0 {
 		return
 	}
 	var current run.Query
-	if j.nameChain(&current, w, &w.Unmet[w.unmet(sig.From)]); a.Asked != nil && *a.Asked != current.Chain {
+	if j.nameChain(&current, w, &w.Unmet[w.IndexOfUnmet(sig.From)]); a.Asked != nil && *a.Asked != current.Chain {
 		return // a chain has adopted the run since, and has asked again
 	}
 	if a.Status.Reason == run.ReasonChainStopped && w.Trigger != run.TriggerManual {
@@ -94,15 +95,15 @@ func (s *Shard) answered(j *shardJob, sig *run.Signal, now time.Time) {
 	}
 	inherited := j.def.Follows() == sig.From && !w.Trigger.Manual() && !w.Confirmed
 	switch reason := j.whySkip(w, sig, inherited); {
-	case inherited && w.Skip != "" && !excluded(reason):
+	case inherited && w.Skip != "" && !jobstate.Excluded(reason):
 		if reason != "" {
-			l.notePassed(a, reason)
+			l.NotePassed(a, reason)
 		}
 		s.skipWaiting(j, w.ID, w.Skip, w.SkipNeed, now)
 	case reason == "":
 		s.takeAnswer(j, w, sig, now)
 	case inherited:
-		l.notePassed(a, reason)
+		l.NotePassed(a, reason)
 		s.skipWaiting(j, w.ID, reason, &a.Status, now)
 	default:
 		s.skipConfirmed(j, w, reason, &a.Status, now)
@@ -112,9 +113,9 @@ func (s *Shard) answered(j *shardJob, sig *run.Signal, now time.Time) {
 
 // whySkip returns why w can never start after an answer, or "". inherited says that the schedule of the
 // sender has made w due.
-func (j *shardJob) whySkip(w *Waiting, sig *run.Signal, inherited bool) string {
+func (j *shardJob) whySkip(w *jobstate.Waiting, sig *run.Signal, inherited bool) string {
 	status, reason := &sig.Answer.Status, run.ReasonUpstreamSkipped
-	otherMayFail := func(n job.Need) bool { return n.On == job.OnAnyFailure && n != sig.Need && w.unmet(n.Job) >= 0 }
+	otherMayFail := func(n job.Need) bool { return n.On == job.OnAnyFailure && n != sig.Need && w.IndexOfUnmet(n.Job) >= 0 }
 	switch {
 	case status.Result == run.ResultNotDue, inherited && status.Result == run.ResultNone: // or created a moment later
 		reason = run.ReasonUpstreamNotDue
@@ -136,10 +137,10 @@ func (j *shardJob) whySkip(w *Waiting, sig *run.Signal, inherited bool) string {
 }
 
 // takeAnswer notes an answer after which w can still start.
-func (s *Shard) takeAnswer(j *shardJob, w *Waiting, sig *run.Signal, now time.Time) {
-	l, a, u := j.st.Links, sig.Answer, &w.Unmet[w.unmet(sig.From)]
+func (s *Shard) takeAnswer(j *shardJob, w *jobstate.Waiting, sig *run.Signal, now time.Time) {
+	l, a, u := j.st.Links, sig.Answer, &w.Unmet[w.IndexOfUnmet(sig.From)]
 	lacks := func(name string) bool {
-		_, has := cmp.Or(w.Override, &Override{}).Inputs[job.InputVariable(sig.From, name)]
+		_, has := cmp.Or(w.Override, &jobstate.Override{}).Inputs[job.InputVariable(sig.From, name)]
 		return !has
 	}
 	if slices.ContainsFunc(a.Lacks, lacks) { // it was declared after the request
@@ -162,13 +163,13 @@ func (s *Shard) takeAnswer(j *shardJob, w *Waiting, sig *run.Signal, now time.Ti
 	if u.Hold = a.Hold; a.Retry && l.RetryAt.IsZero() {
 		l.RetryAt = now.Add(retryEvery).UTC()
 	}
-	if a.Expected.At.After(w.Expected.At) && a.Expected.Jobs < MaxVia {
+	if a.Expected.At.After(w.Expected.At) && a.Expected.Jobs < jobstate.MaxVia {
 		w.Expected = a.Expected
 	}
 	met := a.Status.Verdict == run.VerdictMet
 	for _, need := range l.Needs {
 		final := need == sig.Need && (met || a.Status.Verdict == run.VerdictNever)
-		if i := w.unmet(need.Job); i >= 0 && (final || met && need.On == job.OnAnyFailure && sig.Need.On == job.OnAnyFailure) {
+		if i := w.IndexOfUnmet(need.Job); i >= 0 && (final || met && need.On == job.OnAnyFailure && sig.Need.On == job.OnAnyFailure) {
 			w.Unmet = slices.Delete(w.Unmet, i, i+1)
 		}
 	}
@@ -177,23 +178,23 @@ func (s *Shard) takeAnswer(j *shardJob, w *Waiting, sig *run.Signal, now time.Ti
 	}
 	s.noteFailure(j, w, &a.Status, now)
 	j.passOnHold(w)
-	if w.backfills() && w.Blocked() && w.Failure != nil && l.parked() > s.cfg.Limits.Waiting {
+	if w.MadeByBackfill() && w.Blocked() && w.Failure != nil && l.Parked() > s.cfg.Limits.Waiting {
 		s.skipFailed(j, w, now) // so that the backfill goes on
 	}
 }
 
 // noteFailure keeps the failed run that holds w up. When
 // that one is repaired, it asks the other needs again, because they may have a failure as well.
-func (s *Shard) noteFailure(j *shardJob, w *Waiting, status *run.NeedStatus, now time.Time) {
+func (s *Shard) noteFailure(j *shardJob, w *jobstate.Waiting, status *run.NeedStatus, now time.Time) {
 	failure := status.Failure
-	if failure != nil && status.Job != j.name && (failure.Job == j.name || slices.Contains(failure.Via, j.name) || len(failure.Via) >= MaxVia) {
+	if failure != nil && status.Job != j.name && (failure.Job == j.name || slices.Contains(failure.Via, j.name) || len(failure.Via) >= jobstate.MaxVia) {
 		failure = nil // it has come round a cycle
 	}
-	if failure != nil && nearest(failure) != status.Job {
+	if failure != nil && jobstate.NearestNeed(failure) != status.Job {
 		failure = nil // it is from a damaged record, and two needs would replace it in turn for ever
 	}
 	switch {
-	case w.Failure != nil && nearest(w.Failure) != status.Job:
+	case w.Failure != nil && jobstate.NearestNeed(w.Failure) != status.Job:
 		return
 	case w.Failure != nil && failure == nil:
 		s.query(j, w, now)
@@ -201,17 +202,9 @@ func (s *Shard) noteFailure(j *shardJob, w *Waiting, status *run.NeedStatus, now
 	w.Failure = failure
 }
 
-// nearest returns the need through which a failure has come.
-func nearest(f *run.Failure) string {
-	if len(f.Via) > 0 {
-		return f.Via[0]
-	}
-	return f.Job
-}
-
 // passedOn returns a failure as the dependants of a job that it holds up see it.
 func passedOn(f *run.Failure, by string) *run.Failure {
-	if f == nil || nearest(f) == by {
+	if f == nil || jobstate.NearestNeed(f) == by {
 		return f
 	}
 	further := *f
@@ -220,9 +213,9 @@ func passedOn(f *run.Failure, by string) *run.Failure {
 }
 
 // takeKnown gives w what its request knows of its needs. The outputs in an answer replace those.
-func (j *shardJob) takeKnown(w *Waiting, known []run.Known) {
+func (j *shardJob) takeKnown(w *jobstate.Waiting, known []run.Known) {
 	for _, k := range known {
-		if i := w.unmet(k.Job); i >= 0 && k.Contains(w.Due) && len(k.Hosts) == 0 {
+		if i := w.IndexOfUnmet(k.Job); i >= 0 && k.Contains(w.Due) && len(k.Hosts) == 0 {
 			w.Unmet[i].Known = j.takeOutputs(w, k.Job, k.Outputs)
 		}
 	}
@@ -230,18 +223,18 @@ func (j *shardJob) takeKnown(w *Waiting, known []run.Known) {
 
 // takeOutputs adds the outputs of an upstream run to the variables of w, and reports whether the
 // state had room for them.
-func (j *shardJob) takeOutputs(w *Waiting, upstream string, outputs map[string]string) bool {
+func (j *shardJob) takeOutputs(w *jobstate.Waiting, upstream string, outputs map[string]string) bool {
 	if len(outputs) == 0 {
 		return true
 	}
-	before, own := w.Override, *cmp.Or(w.Override, &Override{})
+	before, own := w.Override, *cmp.Or(w.Override, &jobstate.Override{})
 	inputs := map[string]string{}
 	maps.Copy(inputs, own.Inputs)
 	for _, name := range slices.Sorted(maps.Keys(outputs)) {
 		inputs[job.InputVariable(upstream, name)] = outputs[name]
 	}
 	own.Inputs, w.Override = inputs, nil
-	fits := j.st.overrideFits(&own)
+	fits := j.st.OverrideFits(&own)
 	if w.Override = before; fits {
 		w.Override = &own
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -56,7 +57,7 @@ type front struct {
 
 // overdueRun is a run that was dispatched, is due, and has not started.
 type overdueRun struct {
-	*Active
+	*jobstate.Active
 	job *shardJob
 }
 
@@ -73,7 +74,7 @@ type backlog struct {
 }
 
 // noteStart keeps the front of a job with a backlog up to date.
-func (s *Shard) noteStart(j *shardJob, a *Active) {
+func (s *Shard) noteStart(j *shardJob, a *jobstate.Active) {
 	key := frontKey{j.name, queueOf(a.Attempt)}
 	if f, overdue := s.fronts[key]; overdue && a.Backfill == "" && (a.Holder == f.worker || a.NotBefore.After(f.notBefore)) {
 		s.fronts[key] = front{a.Holder, a.NotBefore}

@@ -4,13 +4,14 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 // recallAll recalls the runs of j that are affected by a change of the job.
 func (s *Shard) recallAll(j *shardJob, reason string, now time.Time) {
-	for _, id := range unfinished(j.st, func(a *Active) bool { return takenBack(a, reason, now) }) {
-		a := j.st.find(id)
+	for _, id := range unfinished(j.st, func(a *jobstate.Active) bool { return jobstate.TakenBack(a, reason, now) }) {
+		a := j.st.Find(id)
 		if a == nil {
 			continue
 		}
@@ -24,25 +25,9 @@ func (s *Shard) recallAll(j *shardJob, reason string, now time.Time) {
 	}
 }
 
-// takenBack reports whether a change of the job affects a. An edit recalls runs
-// that are not due yet, a pause the scheduled runs that have not started, and a
-// deletion all that have not started.
-func takenBack(a *Active, reason string, now time.Time) bool {
-	switch {
-	case a.begun() || a.Cancel != "":
-		return false
-	case reason == run.ReasonDeleted:
-		return true
-	case reason == run.ReasonPaused:
-		// After any other recall, the shard looks at the pause before it dispatches the run again.
-		return a.Attempt == 1 && !a.Trigger.Manual() && (a.Recall == "" || dispatchesAgain(a.Recall))
-	}
-	return a.Attempt == 1 && a.Trigger == run.TriggerSchedule && a.Due.After(now) && !a.IsChild()
-}
-
 // recall takes a back from its queue or its worker.
-func (s *Shard) recall(j *shardJob, a *Active, reason string, now time.Time) {
-	a.markRecalled(reason, false)
+func (s *Shard) recall(j *shardJob, a *jobstate.Active, reason string, now time.Time) {
+	a.MarkRecalled(reason, false)
 	s.out.Control = append(s.out.Control, run.Control{
 		Type: run.ControlRecall, At: now.UTC(), Cluster: a.Cluster, Run: a.ID, Fence: a.Fence, Reason: reason,
 	})
@@ -73,7 +58,7 @@ func (s *Shard) stillDecided(j *shardJob, since, now time.Time) time.Time {
 	}
 	through := latest(since, j.st.Floor)
 	for due, ok := j.sched.Next(through); ok && !due.After(decided); due, ok = j.sched.Next(due) {
-		if !due.After(now) || !j.st.remembers(run.NewID(j.st.Job, due, "")) { // cancelled, or decided before the clock was set back
+		if !due.After(now) || !j.st.Remembers(run.NewID(j.st.Job, due, "")) { // cancelled, or decided before the clock was set back
 			through = due
 		}
 	}
@@ -82,11 +67,11 @@ func (s *Shard) stillDecided(j *shardJob, since, now time.Time) time.Time {
 
 // revise applies a new definition to the runs that are on no queue yet.
 func (s *Shard) revise(j *shardJob, now time.Time) {
-	for _, id := range unfinished(j.st, func(a *Active) bool {
-		return a.State == run.StateWaiting && takenBack(a, run.ReasonEdited, now)
+	for _, id := range unfinished(j.st, func(a *jobstate.Active) bool {
+		return a.State == run.StateWaiting && jobstate.TakenBack(a, run.ReasonEdited, now)
 	}) {
 		// The one before may have staged it.
-		if a := j.st.find(id); a != nil && a.State == run.StateWaiting {
+		if a := j.st.Find(id); a != nil && a.State == run.StateWaiting {
 			s.reconsider(j, a, run.ReasonEdited, now)
 		}
 	}
@@ -95,7 +80,7 @@ func (s *Shard) revise(j *shardJob, now time.Time) {
 // reconsider decides again about a first attempt that was taken back. It waits
 // if the job's schedule still contains its due time and the catch-up policy
 // still covers it. Otherwise it ends.
-func (s *Shard) reconsider(j *shardJob, a *Active, reason string, now time.Time) {
+func (s *Shard) reconsider(j *shardJob, a *jobstate.Active, reason string, now time.Time) {
 	if !j.schedules(a.Due) || now.Sub(a.NotBefore) > j.maxLateness() {
 		if reason == run.ReasonEdited && j.schedules(a.Due) && a.Due.After(j.st.Through) { // as edited, it would be decided again
 			if reason = run.ReasonMissed; j.paused() {
@@ -110,7 +95,7 @@ func (s *Shard) reconsider(j *shardJob, a *Active, reason string, now time.Time)
 		return
 	}
 	if a.IsChild() { // its parent has passed the other rules
-		a.wait("")
+		a.Wait("")
 		s.write(j)
 		return
 	}
@@ -122,8 +107,8 @@ func (s *Shard) reconsider(j *shardJob, a *Active, reason string, now time.Time)
 		return
 	}
 	s.write(j)
-	unseen := a.unseen()
-	a.wait("")
+	unseen := a.Unseen()
+	a.Wait("")
 	if a.Override == nil || !a.Override.NeedsMet { // otherwise it counts from when the needs were met
 		a.NotBefore, a.Waited = a.Due.Add(j.jitterOf(a.ID)), 0
 	}
@@ -152,7 +137,7 @@ func (j *shardJob) schedules(due time.Time) bool {
 }
 
 // endUnstarted ends a, whose latest attempt has never started.
-func (s *Shard) endUnstarted(j *shardJob, a *Active, reason string, now time.Time) {
+func (s *Shard) endUnstarted(j *shardJob, a *jobstate.Active, reason string, now time.Time) {
 	switch {
 	case a.Cancel != "":
 		s.end(j, a, run.Event{State: run.StateCancelled, Reason: a.Cancel}, now)
@@ -160,7 +145,7 @@ func (s *Shard) endUnstarted(j *shardJob, a *Active, reason string, now time.Tim
 		// Another attempt would be refused, too. The worker has written the dead letter.
 		s.noteCause(j, a, nil, reason)
 		s.end(j, a, run.Event{State: run.StateDead, Reason: reason}, now)
-	case a.Attempt == 1 && a.Takeovers == 0 && a.Override.timerKey() == "": // no later due time makes up for a timer
+	case a.Attempt == 1 && a.Takeovers == 0 && a.Override.Timer() == "": // no later due time makes up for a timer
 		s.end(j, a, run.Event{State: run.StateSkipped, Reason: reason}, now)
 	case reason == run.ReasonDeleted:
 		s.end(j, a, run.Event{State: run.StateCancelled, Reason: reason}, now)

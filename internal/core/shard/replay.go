@@ -38,7 +38,7 @@ func (s *Shard) Replay(r run.Logged) {
 	if j := s.job(r.Event.Job); j == nil {
 		s.point.noteStateless(r.Event.Job)
 	} else if r.Event.Step > j.st.Step {
-		j.st.replay(&r.Event)
+		j.st.Replay(&r.Event)
 		s.markDirty(j)
 	}
 }
@@ -72,111 +72,14 @@ func (s *Shard) playReports(until int64) {
 
 // play applies a worker's report to the state of j, without any decision.
 func (s *Shard) play(j *shardJob, ev *run.Event) {
-	a := j.st.concerns(ev)
+	a := j.st.Concerns(ev)
 	if a == nil {
 		return
 	}
 	if _, ok := ev.Final(); ok {
-		j.st.succeed(a, ev)
+		j.st.Succeed(a, ev)
 		s.markDirty(j)
-	} else if a.note(ev) {
+	} else if a.Note(ev) {
 		s.markDirty(j)
 	}
-}
-
-// replay changes st in the same way as the shard that wrote ev.
-func (st *JobState) replay(ev *run.Event) {
-	switch ev.Type {
-	case run.EventEnqueued:
-		a := st.begun(ev)
-		a.NotBefore, a.Attempt, a.Fence, a.Hops, a.Cluster = ev.NotBefore, ev.Attempt, ev.Fence, ev.Hops, ev.Cluster
-		a.queued(ev.At)
-		st.Fence = max(st.Fence, ev.Fence)
-	case run.EventDeferred:
-		if run.HeldBack(ev.Reason) || run.AwaitsTurn(ev.Reason) {
-			a := st.begun(ev)
-			a.NotBefore, a.Attempt, a.Cluster, a.Hops = ev.NotBefore, ev.Attempt, ev.Cluster, ev.Hops
-			a.wait(ev.Reason)
-			break
-		}
-		st.advanceThrough(ev)
-		st.Deferred = append(st.Deferred, Deferred{ID: ev.Run, Due: ev.Due, Trigger: ev.Trigger})
-	case run.EventSkipped:
-		st.Watch.passedOver(ev)
-		if !st.undefer(ev.Run) {
-			st.advanceThrough(ev)
-		}
-	case run.EventRecalling:
-		if a := st.find(ev.Run); a != nil {
-			a.markRecalled(ev.Reason, ev.State == run.StateCancelled)
-		}
-	case run.EventRetrying:
-		if a := st.find(ev.Run); a != nil {
-			a.await(ev.Attempt+1, ev.NotBefore)
-		}
-	case run.EventEnded:
-		if st.find(ev.Run) == nil { // it began and ended in the same Step, too late to be enqueued
-			st.Watch.begun(ev.Trigger)
-			if !st.undefer(ev.Run) {
-				st.advanceThrough(ev)
-			}
-		}
-		if ev.Trigger != run.TriggerBackfill && ev.Parent == "" {
-			st.Watch.passedOver(ev)
-		}
-		st.remember(Summary{
-			ID: ev.Run, Due: ev.Due, State: ev.State, Attempts: ev.Attempt, EndedAt: ev.At, Took: took(ev.Outcome),
-		}, ev.Reason)
-		st.remove(ev.Run)
-	case run.EventBackfill:
-		if b := st.backfill(ev.Backfill); b != nil && ev.Progress != nil {
-			b.Progress = *ev.Progress
-			if p := ev.Progress; p.Phase == run.PhaseDone || p.Phase == run.PhaseCancelled && p.Unfinished() == 0 {
-				st.dropBackfill(ev.Backfill)
-			}
-		}
-	case run.EventLost, run.EventLate, run.EventWithdrawn, run.EventDiscarded, run.EventMarked, run.EventSignal, // their consequences have their own events
-		run.EventClaimed, run.EventStarting, run.EventFinished, run.EventReturned, run.EventDropped:
-	}
-}
-
-// advanceThrough moves Through to the newest due time that ev has decided. ev must be
-// about scheduled due times.
-func (st *JobState) advanceThrough(ev *run.Event) {
-	switch ev.Trigger {
-	case run.TriggerManual, run.TriggerRequeue, run.TriggerReplay, run.TriggerBackfill:
-	case run.TriggerSchedule, run.TriggerCatchUp, "":
-		st.Through = latest(st.Through, latest(ev.Due, ev.Through))
-	}
-}
-
-// begun returns the unfinished run of ev, and adds it if it is new.
-func (st *JobState) begun(ev *run.Event) *Active {
-	if a := st.find(ev.Run); a != nil {
-		return a
-	}
-	a := Active{ID: ev.Run, Due: ev.Due, Trigger: ev.Trigger, Backfill: ev.Backfill}
-	if ev.TimerKey != "" {
-		a.Override = &Override{TimerKey: ev.TimerKey, Params: ev.Params}
-	}
-	if i := slices.IndexFunc(st.Deferred, func(d Deferred) bool { return d.ID == ev.Run }); i >= 0 {
-		a.Override, a.Late = st.Deferred[i].Override, st.Deferred[i].Late
-	}
-	if !st.undefer(ev.Run) {
-		st.advanceThrough(ev)
-		st.dispatched(ev)
-	}
-	st.Watch.begun(ev.Trigger)
-	return st.insert(a)
-}
-
-// undefer removes the run from the deferred ones. It reports whether the run
-// was there.
-func (st *JobState) undefer(id run.ID) bool {
-	i := slices.IndexFunc(st.Deferred, func(d Deferred) bool { return d.ID == id })
-	if i < 0 {
-		return false
-	}
-	st.Deferred = slices.Delete(slices.Clone(st.Deferred), i, i+1)
-	return true
 }

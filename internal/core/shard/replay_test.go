@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 )
@@ -19,7 +20,7 @@ func TestEventsThatNoOwnerWroteAreNotReplayed(t *testing.T) {
 	}
 	for name, ev := range forged {
 		t.Run(name, func(t *testing.T) {
-			core := shard.New(shard.Config{Shard: 3, By: "s1"}, []shard.JobState{{Job: "a", Step: 5, Read: 2}})
+			core := shard.New(shard.Config{Shard: 3, By: "s1"}, []jobstate.JobState{{Job: "a", Step: 5, Read: 2}})
 			ev.Type, ev.Job, ev.Run, ev.Fence = run.EventEnqueued, "a", run.NewID("a", midnight(), ""), 1
 			core.Replay(run.Logged{Event: ev, Offset: 9})
 			require.Equal(t, int64(2), core.EndReplay(2, 0))

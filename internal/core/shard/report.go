@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -43,7 +44,7 @@ func (s *Shard) report(in Reported, now time.Time) {
 		s.close(j)
 		return
 	}
-	a := j.st.concerns(&ev)
+	a := j.st.Concerns(&ev)
 	if a == nil {
 		s.stray(ev, now)
 		return
@@ -54,7 +55,7 @@ func (s *Shard) report(in Reported, now time.Time) {
 		s.settled(a)
 	}
 	s.touch(j)
-	a.note(&ev)
+	a.Note(&ev)
 	child := a.IsChild()
 	switch ev.Type {
 	case run.EventClaimed:
@@ -86,7 +87,7 @@ func (s *Shard) refused(in Refused, now time.Time) {
 	if j == nil {
 		return
 	}
-	if a := j.st.find(in.Run.ID); a != nil && a.key() == in.Run.Key() && a.State == run.StateQueued {
+	if a := j.st.Find(in.Run.ID); a != nil && a.Key() == in.Run.Key() && a.State == run.StateQueued {
 		s.touch(j)
 		s.dropped(j, a, in.Reason, now)
 		s.scheduleWake(j)
@@ -142,7 +143,7 @@ func (s *Shard) noteStray(late *run.Event) {
 // answerClaim repeats a recall for the worker that claimed the run, because the
 // worker may have started after the first recall. It also confirms an old run
 // if the worker asks whether it still counts.
-func (s *Shard) answerClaim(a *Active, ev *run.Event, now time.Time) {
+func (s *Shard) answerClaim(a *jobstate.Active, ev *run.Event, now time.Time) {
 	c := run.Control{At: now.UTC(), Cluster: a.Cluster, Run: a.ID, Fence: a.Fence}
 	switch {
 	case a.Cancel != "":
@@ -158,7 +159,7 @@ func (s *Shard) answerClaim(a *Active, ev *run.Event, now time.Time) {
 }
 
 // finished handles the end of an attempt.
-func (s *Shard) finished(j *shardJob, a *Active, ev run.Event, now time.Time) {
+func (s *Shard) finished(j *shardJob, a *jobstate.Active, ev run.Event, now time.Time) {
 	outcome := ev.Outcome
 	if outcome == nil {
 		outcome = &run.Outcome{State: run.StateFailed, Reason: "reported without an outcome"}
@@ -171,8 +172,8 @@ func (s *Shard) finished(j *shardJob, a *Active, ev run.Event, now time.Time) {
 		s.record(&ev, now)
 		s.settled(a)
 		delete(s.unfit, a.ID)
-		was, succeeded := j.st.Watch.clone(), *a
-		j.st.succeed(a, &ev)
+		was, succeeded := j.st.Watch.Clone(), *a
+		j.st.Succeed(a, &ev)
 		s.notifyRecovered(j, &succeeded, was, &ev, now)
 		s.beginDeferred(j, now)
 	case a.Cancel != "":
@@ -188,7 +189,7 @@ func (s *Shard) finished(j *shardJob, a *Active, ev run.Event, now time.Time) {
 
 // retryFailed waits for the backoff before the next attempt, or gives the run
 // up.
-func (s *Shard) retryFailed(j *shardJob, a *Active, outcome *run.Outcome, now time.Time) {
+func (s *Shard) retryFailed(j *shardJob, a *jobstate.Active, outcome *run.Outcome, now time.Time) {
 	switch {
 	case j.def == nil:
 		s.giveUp(j, a, outcome, j.undefined(), now)
@@ -203,12 +204,12 @@ func (s *Shard) retryFailed(j *shardJob, a *Active, outcome *run.Outcome, now ti
 
 // backoff returns the wait before the next attempt of a: the job's backoff, or what
 // the outcome asks for if that is longer.
-func (j *shardJob) backoff(a *Active, outcome *run.Outcome) time.Duration {
+func (j *shardJob) backoff(a *jobstate.Active, outcome *run.Outcome) time.Duration {
 	return max(j.rulesFor(a).BackoffBefore(a.Attempt+1, spread(a.ID, a.Attempt+1)), min(outcome.RetryAfter, run.MaxRetryAfter))
 }
 
 // retryLost retries or ends a lost run, according to the job's on_lost.
-func (s *Shard) retryLost(j *shardJob, a *Active, outcome *run.Outcome, now time.Time) {
+func (s *Shard) retryLost(j *shardJob, a *jobstate.Active, outcome *run.Outcome, now time.Time) {
 	if a.Cancel != "" {
 		s.end(j, a, run.Event{State: run.StateCancelled, Reason: a.Cancel, Outcome: outcome}, now)
 		return
@@ -251,16 +252,16 @@ func onLoss(def *job.Job, reason string) job.OnLost {
 }
 
 // retry lets a wait for its next attempt.
-func (s *Shard) retry(j *shardJob, a *Active, outcome *run.Outcome, at, now time.Time) {
+func (s *Shard) retry(j *shardJob, a *jobstate.Active, outcome *run.Outcome, at, now time.Time) {
 	ev := s.eventOn(j, a, run.EventRetrying)
 	ev.Outcome, ev.NotBefore = outcome, at.UTC()
 	s.event(ev, now)
-	a.await(a.Attempt+1, at)
+	a.AwaitRetry(a.Attempt+1, at)
 	s.stageWaiting(j, now)
 }
 
 // giveUp ends a as dead and writes a dead letter to its cluster. A child leaves that to its parent.
-func (s *Shard) giveUp(j *shardJob, a *Active, outcome *run.Outcome, reason string, now time.Time) {
+func (s *Shard) giveUp(j *shardJob, a *jobstate.Active, outcome *run.Outcome, reason string, now time.Time) {
 	if a.IsChild() {
 		s.noteCause(j, a, outcome, reason)
 		s.end(j, a, run.Event{State: run.StateDead, Reason: reason, Outcome: outcome}, now)
@@ -271,7 +272,7 @@ func (s *Shard) giveUp(j *shardJob, a *Active, outcome *run.Outcome, reason stri
 		Run: &run.Run{
 			ID: a.ID, Job: j.st.Job, Cluster: a.Cluster, Due: a.Due.UTC(), NotBefore: a.NotBefore.UTC(),
 			Attempt: a.Attempt, Fence: a.Fence, Trigger: a.Trigger, Shard: s.cfg.Shard,
-			Values: run.Values{ParamValues: j.st.requestedParams(a), TimerKey: a.Override.timerKey()},
+			Values: run.Values{ParamValues: j.st.RequestedParams(a), TimerKey: a.Override.Timer()},
 		},
 	}
 	if j.def != nil {
@@ -285,7 +286,7 @@ func (s *Shard) giveUp(j *shardJob, a *Active, outcome *run.Outcome, reason stri
 // returned places a claimed run that has not started again. A worker that was
 // out of touch may also return a run whose start it had announced, because it
 // did not start it.
-func (s *Shard) returned(j *shardJob, a *Active, ev run.Event, now time.Time) {
+func (s *Shard) returned(j *shardJob, a *jobstate.Active, ev run.Event, now time.Time) {
 	if a.Recall != "" || a.Cancel != "" {
 		s.dropped(j, a, a.Recall, now)
 		return
@@ -314,12 +315,12 @@ func (s *Shard) returned(j *shardJob, a *Active, ev run.Event, now time.Time) {
 
 // unproven reports whether no heartbeat shows the member that claimed and returned a
 // in one transaction. The record of the run may then still be on its queue.
-func (s *Shard) unproven(a *Active, ev *run.Event) bool {
+func (s *Shard) unproven(a *jobstate.Active, ev *run.Event) bool {
 	return a.State == run.StateQueued && a.Recall == "" && a.Cancel == "" && !s.lives(ev.By, ev.Incarnation)
 }
 
 // requeueAttempt hands a out again, as the same attempt.
-func (s *Shard) requeueAttempt(j *shardJob, a *Active, now time.Time) {
+func (s *Shard) requeueAttempt(j *shardJob, a *jobstate.Active, now time.Time) {
 	if j.def == nil {
 		s.endUnstarted(j, a, j.undefined(), now)
 		return
@@ -328,11 +329,11 @@ func (s *Shard) requeueAttempt(j *shardJob, a *Active, now time.Time) {
 }
 
 // dropped decides about a, which its worker will not start.
-func (s *Shard) dropped(j *shardJob, a *Active, reason string, now time.Time) {
+func (s *Shard) dropped(j *shardJob, a *jobstate.Active, reason string, now time.Time) {
 	if a.Takeovers > 0 && a.Cancel != "" && s.handOver(j, a, now) {
 		return
 	}
-	if a.Cancel == "" && dispatchesAgain(a.Recall) {
+	if a.Cancel == "" && jobstate.DispatchesAgain(a.Recall) {
 		s.requeueAttempt(j, a, now)
 		return
 	}

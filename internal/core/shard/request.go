@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -19,7 +20,7 @@ func (s *Shard) request(r run.Request, now time.Time) {
 	}
 	j := s.job(r.Job)
 	switch {
-	case j != nil && j.st.hasSeen(r.ID):
+	case j != nil && j.st.HasSeen(r.ID):
 		return
 	case s.aside[r.Job] != "":
 		s.refuseRequest(r, s.aside[r.Job], now)
@@ -28,7 +29,7 @@ func (s *Shard) request(r run.Request, now time.Time) {
 		s.refuseRequest(r, run.ReasonUnknownJob, now)
 		return
 	}
-	j.st.markSeen(r.ID, now)
+	j.st.MarkSeen(r.ID, now)
 	s.write(j)
 	switch r.Type {
 	case run.RequestRun:
@@ -84,30 +85,30 @@ func (s *Shard) refuseRequest(r run.Request, reason string, now time.Time) {
 
 // cancel ends a run in any state.
 func (s *Shard) cancel(j *shardJob, id run.ID, now time.Time) {
-	if a := j.st.find(id); a != nil {
+	if a := j.st.Find(id); a != nil {
 		s.cancelActive(j, a, run.ReasonCancelled, now)
 		return
 	}
-	s.skipAllWaiting(j, run.ReasonCancelled, func(w *Waiting) bool { return w.ID == id }, now)
-	i := slices.IndexFunc(j.st.Deferred, func(d Deferred) bool { return d.ID == id })
+	s.skipAllWaiting(j, run.ReasonCancelled, func(w *jobstate.Waiting) bool { return w.ID == id }, now)
+	i := slices.IndexFunc(j.st.Deferred, func(d jobstate.Deferred) bool { return d.ID == id })
 	if i >= 0 {
 		s.skipRun(j, j.st.Deferred[i], run.ReasonCancelled, now)
-		j.st.undefer(id)
+		j.st.Undefer(id)
 	}
 }
 
 // cancelAll ends the unfinished runs of j for which meant returns true.
-func (s *Shard) cancelAll(j *shardJob, reason string, meant func(*Active) bool, now time.Time) {
-	for _, id := range unfinished(j.st, func(a *Active) bool {
-		return a.Cancel == "" && meant(a) && (reason != run.ReasonReplaced || !j.st.byTimer(a)) // no other run does a timer's work
+func (s *Shard) cancelAll(j *shardJob, reason string, meant func(*jobstate.Active) bool, now time.Time) {
+	for _, id := range unfinished(j.st, func(a *jobstate.Active) bool {
+		return a.Cancel == "" && meant(a) && (reason != run.ReasonReplaced || !j.st.ByTimer(a)) // no other run does a timer's work
 	}) {
-		if a := j.st.find(id); a != nil {
+		if a := j.st.Find(id); a != nil {
 			s.cancelActive(j, a, reason, now)
 		}
 	}
 }
 
-func (s *Shard) cancelActive(j *shardJob, a *Active, reason string, now time.Time) {
+func (s *Shard) cancelActive(j *shardJob, a *jobstate.Active, reason string, now time.Time) {
 	if a.FanOut != nil {
 		s.cancelParent(j, a, reason, now)
 		return
@@ -119,7 +120,7 @@ func (s *Shard) cancelActive(j *shardJob, a *Active, reason string, now time.Tim
 		s.end(j, a, run.Event{State: run.StateCancelled, Reason: j.cancelReason(a, reason)}, now)
 		return
 	}
-	a.markRecalled(reason, true)
+	a.MarkRecalled(reason, true)
 	s.out.Control = append(s.out.Control, run.Control{
 		Type: run.ControlCancel, At: now.UTC(), Cluster: a.Cluster, Run: a.ID, Fence: a.Fence, Reason: reason,
 	})

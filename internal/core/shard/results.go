@@ -3,10 +3,10 @@ package shard
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
@@ -18,10 +18,10 @@ import (
 // other parameters than the defaults does something else than the due time, and does not count.
 
 // track records that the result of a due time is pending, if d is the run that decides it.
-func (j *shardJob) track(d *Deferred, now time.Time) {
+func (j *shardJob) track(d *jobstate.Deferred, now time.Time) {
 	l, entry := j.st.Links, needs.Entry{Due: d.Due.UTC(), Result: run.ResultPending, Run: d.ID, At: now.UTC()}
-	if b := j.st.backfill(d.Backfill); b != nil && b.Progress.Chain != nil {
-		if entry.Chain = b.Progress.Chain.ID; b.repairs() {
+	if b := j.st.FindBackfill(d.Backfill); b != nil && b.Progress.Chain != nil {
+		if entry.Chain = b.Progress.Chain.ID; b.Repairs() {
 			j.putResult(entry) // the due times of an earlier schedule may be repaired too
 		} else {
 			l.Results = l.Results.Replace(entry, j.dueTimes(), j.st.Through)
@@ -35,7 +35,7 @@ func (j *shardJob) track(d *Deferred, now time.Time) {
 }
 
 // counts reports whether the runs of b, which may be nil, give the results of their due times.
-func (j *shardJob) counts(b *Backfill) bool {
+func (j *shardJob) counts(b *jobstate.Backfill) bool {
 	return b == nil || b.Progress.Chain != nil || j.def == nil || j.def.Params.AreDefaults(b.Progress.Params)
 }
 
@@ -90,7 +90,7 @@ func (j *shardJob) entryFor(ev *run.Event, state run.State) needs.Entry {
 		told := j.toldOfFailure(ev.Trigger)
 		e.Result, e.Failure = run.ResultFailed, &run.Failure{Job: j.name, Run: ev.Run, Due: e.Due, At: e.At, Notified: len(told) > 0, Told: told}
 	case run.StateSkipped, run.StateCancelled:
-		if e.Result, e.Reason = run.ResultSkipped, run.BareReason(ev.Reason); excluded(ev.Reason) {
+		if e.Result, e.Reason = run.ResultSkipped, run.BareReason(ev.Reason); jobstate.Excluded(ev.Reason) {
 			e.Result, e.Reason = run.ResultNotDue, ""
 		}
 		if ev.Need != nil {
@@ -113,12 +113,6 @@ func (j *shardJob) declaredOutputs(all map[string]string) (outputs map[string]st
 		}
 	}
 	return outputs
-}
-
-// excluded reports whether a due time that is skipped for this reason does not count as one.
-func excluded(reason string) bool {
-	return strings.HasPrefix(reason, job.ReasonCalendar) || strings.HasPrefix(reason, job.ReasonBlackout) ||
-		run.BareReason(reason) == run.ReasonUpstreamNotDue
 }
 
 // record updates the results of a job with links if ev ends a run or a due time.
@@ -148,7 +142,7 @@ func (s *Shard) record(ev *run.Event, now time.Time) {
 		j.putResult(needs.Entry{Due: entry.Due, Result: run.ResultUnknown, At: entry.At})
 	case ev.Type == run.EventSkipped && ev.Trigger == "":
 		j.putResult(entry) // due times that never became a run
-	case ev.Trigger == run.TriggerManual || !j.counts(j.st.backfill(ev.Backfill)):
+	case ev.Trigger == run.TriggerManual || !j.counts(j.st.FindBackfill(ev.Backfill)):
 	case entry.Result == run.ResultSucceeded, entry.Result == run.ResultFailed:
 		l.Repair(entry, j.dueTimes(), j.st.Through)
 	}
@@ -156,14 +150,14 @@ func (s *Shard) record(ev *run.Event, now time.Time) {
 
 // markSucceeded lets a run that has ended without success count as a success.
 func (s *Shard) markSucceeded(j *shardJob, r run.Request, now time.Time) {
-	unfinished := j.st.find(r.Run) != nil || j.st.Links.waiting(r.Run) != nil ||
-		slices.ContainsFunc(j.st.Deferred, func(d Deferred) bool { return d.ID == r.Run })
+	unfinished := j.st.Find(r.Run) != nil || j.st.Links.FindWaiting(r.Run) != nil ||
+		slices.ContainsFunc(j.st.Deferred, func(d jobstate.Deferred) bool { return d.ID == r.Run })
 	if r.Run == "" || r.Due.IsZero() || unfinished {
 		s.refuseRequest(r, run.ReasonInvalidRequest, now)
 		return
 	}
 	for _, name := range j.st.Roster.Expected() {
-		j.st.changeHost(name, func(h *Host) { h.Failed = false })
+		j.st.ChangeHost(name, func(h *jobstate.Host) { h.Failed = false })
 	}
 	for i := range j.st.Recent {
 		if j.st.Recent[i].ID == r.Run {

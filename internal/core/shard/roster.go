@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -18,57 +18,7 @@ const (
 	ForgetHostAfter = 7 * 24 * time.Hour
 	// removalTakes is how long the process of a removed host may still look live.
 	removalTakes = time.Minute
-	// MaxRoster bounds Roster.Hosts. It leaves room for removed hosts, and shows that a job has too many.
-	MaxRoster = 2 * job.MaxHosts
 )
-
-// Roster has the hosts of a job with each. Heartbeats alone would not tell a new owner of a host that
-// is down. It is immutable.
-type Roster struct {
-	// Hosts is sorted by name.
-	Hosts []Host `json:"hosts,omitempty"`
-	// Cluster and RunsOn are those that the hosts have matched.
-	Cluster string            `json:"cluster"`
-	RunsOn  map[string]string `json:"runs_on,omitempty"`
-}
-
-// Host is a worker that matches a job, or did when it was last live.
-type Host struct {
-	Name string `json:"name"`
-	// Down is since when it is not live, or zero.
-	Down time.Time `json:"down,omitzero"`
-	// Removed is when it was removed, or zero. It is not expected until it is live again.
-	Removed time.Time `json:"removed,omitzero"`
-	// Failed says that the job has failed there, and has not succeeded there since.
-	Failed bool `json:"failed,omitzero"`
-	// Starved is the first due time that has ended there before its turn came, if none has run there since.
-	Starved time.Time `json:"starved,omitzero"`
-}
-
-// Expected returns the names of the hosts on which a due time runs. r may be nil.
-func (r *Roster) Expected() (names []string) {
-	for i := 0; r != nil && i < len(r.Hosts); i++ {
-		if r.Hosts[i].Removed.IsZero() {
-			names = append(names, r.Hosts[i].Name)
-		}
-	}
-	return names
-}
-
-// Down returns the names of the expected hosts that are down. r may be nil.
-func (r *Roster) Down() []string {
-	return slices.DeleteFunc(r.Expected(), func(name string) bool { return r.find(name).Down.IsZero() })
-}
-
-// find returns the host of that name, or nil. r may be nil.
-func (r *Roster) find(name string) *Host {
-	if r != nil {
-		if i, ok := slices.BinarySearchFunc(r.Hosts, name, func(h Host, name string) int { return cmp.Compare(h.Name, name) }); ok {
-			return &r.Hosts[i]
-		}
-	}
-	return nil
-}
 
 // updateRosters updates the hosts of all jobs if a worker has come or gone since the snapshot before.
 func (s *Shard) updateRosters(before map[string]*worker, first bool, now time.Time) {
@@ -90,11 +40,11 @@ func (s *Shard) updateRoster(j *shardJob, now time.Time) {
 	case j.def == nil || j.def.Each == "":
 		j.st.Roster = nil
 	case !s.snapshotted:
-		j.st.Roster = cmp.Or(old, &Roster{})
+		j.st.Roster = cmp.Or(old, &jobstate.Roster{})
 	default:
 		hosts := s.hostsOf(j, now)
 		if old == nil || !slices.Equal(old.Hosts, hosts) || old.Cluster != j.def.Cluster || !maps.Equal(old.RunsOn, j.def.RunsOn) {
-			j.st.Roster = &Roster{Hosts: hosts, Cluster: j.def.Cluster, RunsOn: j.def.RunsOn}
+			j.st.Roster = &jobstate.Roster{Hosts: hosts, Cluster: j.def.Cluster, RunsOn: j.def.RunsOn}
 		}
 	}
 	if j.st.Roster == old {
@@ -107,8 +57,8 @@ func (s *Shard) updateRoster(j *shardJob, now time.Time) {
 
 // hostsOf returns the hosts that j has now. A job that names its hosts expects them whatever their labels
 // are, so that a mismatch is recorded.
-func (s *Shard) hostsOf(j *shardJob, now time.Time) (hosts []Host) {
-	old, need, named := cmp.Or(j.st.Roster, &Roster{}), member.NeedOf(&j.def.Action), len(j.def.Hosts) > 0
+func (s *Shard) hostsOf(j *shardJob, now time.Time) (hosts []jobstate.Host) {
+	old, need, named := cmp.Or(j.st.Roster, &jobstate.Roster{}), member.NeedOf(&j.def.Action), len(j.def.Hosts) > 0
 	need.Version = 0 // a worker that is too old misses its runs, by name
 	names := slices.Clone(j.def.Hosts)
 	if !named {
@@ -120,8 +70,8 @@ func (s *Shard) hostsOf(j *shardJob, now time.Time) (hosts []Host) {
 	slices.Sort(names)
 	stillMatch := old.Cluster == j.def.Cluster && need.RunsOn.Matches(old.RunsOn)
 	for _, name := range slices.Compact(names) {
-		w, known := s.workers[name], old.find(name)
-		h, live, matches := *cmp.Or(known, &Host{Name: name}), false, stillMatch
+		w, known := s.workers[name], old.Find(name)
+		h, live, matches := *cmp.Or(known, &jobstate.Host{Name: name}), false, stillMatch
 		if w != nil {
 			live = w.Status == member.StatusLive
 			matches = w.Cluster == j.def.Cluster && (need.MetBy(&w.Heartbeat) || need.UnhealthyOn(&w.Heartbeat)) || !live && stillMatch
@@ -136,54 +86,22 @@ func (s *Shard) hostsOf(j *shardJob, now time.Time) (hosts []Host) {
 		}
 		hosts = append(hosts, h)
 	}
-	return hosts[:min(len(hosts), MaxRoster)]
+	return hosts[:min(len(hosts), jobstate.MaxRoster)]
 }
 
 // removeHosts stops expecting hosts. Their runs that have not started end (whyStopped).
 func (s *Shard) removeHosts(j *shardJob, names []string, now time.Time) {
 	for _, name := range names {
-		j.st.changeHost(name, func(h *Host) { h.Removed = now.UTC() })
+		j.st.ChangeHost(name, func(h *jobstate.Host) { h.Removed = now.UTC() })
 	}
 	s.write(j)
-}
-
-// changeHost changes the host of that name, if there is one.
-func (st *JobState) changeHost(name string, change func(*Host)) {
-	old := st.Roster.find(name)
-	if old == nil {
-		return
-	}
-	h := *old
-	if change(&h); h != *old {
-		st.Roster = new(*st.Roster)
-		st.Roster.Hosts = slices.Clone(st.Roster.Hosts)
-		*st.Roster.find(name) = h
-	}
-}
-
-// noteHealth keeps what the end of a says about its host or its lock, which the job's one result may hide.
-func (st *JobState) noteHealth(a *Active, state run.State, reason string) {
-	ran := state == run.StateSucceeded || state == run.StateDead
-	starved := (a.Waits == run.ReasonMaxParallel || run.BareReason(a.Waits) == run.ReasonLock) && whySkipped(reason) != "" &&
-		reason != run.ReasonStopped && reason != run.ReasonHostRemoved
-	if !a.IsChild() {
-		st.Starved = (st.Starved || starved) && !ran
-		return
-	}
-	st.changeHost(a.Host, func(h *Host) {
-		if ran {
-			h.Failed, h.Starved = state == run.StateDead && (h.Failed || a.Trigger != run.TriggerBackfill), time.Time{}
-		} else if starved {
-			h.Starved = cmp.Or(h.Starved, a.Due)
-		}
-	})
 }
 
 // compareHosts puts the host first that has starved for longest. With stop_on_failure the order of the names
 // holds, because the first host may be a canary.
 func (j *shardJob) compareHosts(a, b string) int {
 	since := func(name string) int64 {
-		if h := j.st.Roster.find(name); h != nil && !h.Starved.IsZero() && !j.def.StopOnFailure {
+		if h := j.st.Roster.Find(name); h != nil && !h.Starved.IsZero() && !j.def.StopOnFailure {
 			return h.Starved.UnixMilli()
 		}
 		return math.MaxInt64
@@ -194,7 +112,7 @@ func (j *shardJob) compareHosts(a, b string) int {
 // forgetIfGone removes a host that has been down for ForgetHostAfter, unless its job names it. It returns
 // the reason for the host's last run, or "".
 func (s *Shard) forgetIfGone(j *shardJob, name string, now time.Time) string {
-	h := j.st.Roster.find(name)
+	h := j.st.Roster.Find(name)
 	if h == nil || h.Down.IsZero() || now.Sub(h.Down) < ForgetHostAfter || len(j.def.Hosts) > 0 {
 		return ""
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
@@ -96,7 +97,7 @@ type player struct {
 	names  map[run.ID]string
 	queue  map[run.ID]run.Run
 	jobs   []shard.JobChanged
-	states map[string]shard.JobState
+	states map[string]jobstate.JobState
 	// log is the events topic. read is how far the shard record says that it
 	// was read, from where a new owner replays it.
 	log        []run.Logged
@@ -115,7 +116,7 @@ func midnight() time.Time { return time.Date(2026, 11, 21, 0, 0, 0, 0, time.UTC)
 func newPlayer(t *testing.T, d *datadriven.TestData) *player {
 	p := &player{
 		t: t, d: d, now: midnight(), cfg: shard.Config{Shard: 3, By: "s1", Lead: 5 * time.Second},
-		names: map[run.ID]string{}, queue: map[run.ID]run.Run{}, states: map[string]shard.JobState{}, told: map[string]bool{},
+		names: map[run.ID]string{}, queue: map[run.ID]run.Run{}, states: map[string]jobstate.JobState{}, told: map[string]bool{},
 	}
 	if d.HasArg("lead") {
 		p.cfg.Lead = duration(t, p.arg("lead", ""))
@@ -408,7 +409,7 @@ func (p *player) report() {
 		ev.Outcome.Outputs = p.outputs()
 	}
 	if st, _ := p.core.State(r.Job); ev.Type != run.EventClaimed && !p.d.HasArg("unclaimed") {
-		queued := slices.ContainsFunc(st.Active, func(a shard.Active) bool {
+		queued := slices.ContainsFunc(st.Active, func(a jobstate.Active) bool {
 			return a.ID == r.ID && a.Fence == ev.Fence && a.State == run.StateQueued
 		})
 		if queued {
@@ -436,7 +437,7 @@ func (p *player) takeOver() {
 			}
 		}
 	})
-	var states []shard.JobState
+	var states []jobstate.JobState
 	for _, name := range names {
 		value, err := topic.EncodeState(p.states[name])
 		require.NoError(p.t, err)
@@ -480,7 +481,7 @@ func (p *player) takeOver() {
 
 // requireReplay fails unless the states together with the log give what the
 // shard knows.
-func (p *player) requireReplay(states []shard.JobState) {
+func (p *player) requireReplay(states []jobstate.JobState) {
 	next := shard.New(p.cfg, nil)
 	for _, st := range states {
 		next.Restore(clone(st))

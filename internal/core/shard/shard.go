@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -104,7 +105,7 @@ type Shard struct {
 
 // New returns a shard with the states from the state topic. The definitions
 // follow as JobChanged inputs, and then JobsLoaded.
-func New(cfg Config, states []JobState) *Shard {
+func New(cfg Config, states []jobstate.JobState) *Shard {
 	cfg.Limits = cmp.Or(cfg.Limits, needs.DefaultLimits())
 	s := &Shard{
 		cfg: cfg, jobs: make(map[string]*shardJob, len(states)),
@@ -121,10 +122,10 @@ func New(cfg Config, states []JobState) *Shard {
 
 // Restore adds a job's state from the state topic, or replaces an earlier one.
 // All states must come before the first Step.
-func (s *Shard) Restore(st JobState) {
+func (s *Shard) Restore(st jobstate.JobState) {
 	s.Discard(st.Job)
-	slices.SortFunc(st.Active, func(a, b Active) int { return cmp.Compare(a.ID, b.ID) }) // version 1 did not sort them
-	st.Links.sortWaiting()
+	slices.SortFunc(st.Active, func(a, b jobstate.Active) int { return cmp.Compare(a.ID, b.ID) }) // version 1 did not sort them
+	st.Links.SortWaiting()
 	s.step, s.read = max(s.step, st.Step), max(s.read, st.Read)
 	if st.Version == "" {
 		s.unsettled[st.Job] = ""
@@ -150,12 +151,12 @@ func (s *Shard) Discard(name string) {
 
 // States calls each with the state of every job, in no particular order. The
 // runs of a job are sorted by due time.
-func (s *Shard) States(each func(JobState)) {
+func (s *Shard) States(each func(jobstate.JobState)) {
 	for _, j := range s.jobs {
 		s.open(j)
-		st := snapshot(*j.st)
+		st := jobstate.Snapshot(*j.st)
 		st.Aside = s.aside[j.name]
-		slices.SortFunc(st.Active, func(a, b Active) int { return cmp.Or(a.Due.Compare(b.Due), cmp.Compare(a.ID, b.ID)) })
+		slices.SortFunc(st.Active, func(a, b jobstate.Active) int { return cmp.Or(a.Due.Compare(b.Due), cmp.Compare(a.ID, b.ID)) })
 		each(st)
 		s.closeOpened()
 	}
@@ -327,20 +328,6 @@ func (s *Shard) indexActive(j *shardJob) {
 	s.active.note(j)
 }
 
-// snapshot copies the parts of st that later Steps change in place.
-func snapshot(st JobState) JobState {
-	st.Active = slices.Clone(st.Active)
-	for i := range st.Active {
-		st.Active[i].Placed = ""
-	}
-	st.Deferred = slices.Clone(st.Deferred)
-	st.Recent = slices.Clone(st.Recent)
-	st.Backfills = slices.Clone(st.Backfills)
-	st.Watch, st.Links = st.Watch.clone(), st.Links.clone()
-	st.Requests, st.Seen = slices.Clone(st.Requests), slices.Clone(st.Seen)
-	return st
-}
-
 // worker is the state of a worker according to its latest heartbeats.
 type worker struct {
 	member.Member
@@ -350,7 +337,7 @@ type worker struct {
 // lacks reports whether the latest heartbeat of the worker does not list a, although
 // this incarnation should hold it. Heartbeats list runs by claim number, or by key
 // if the claim has no number.
-func (w *worker) lacks(a *Active) bool {
+func (w *worker) lacks(a *jobstate.Active) bool {
 	if a.Claim > 0 {
 		return w.Claims.Lacks(a.Claim)
 	}
@@ -360,9 +347,11 @@ func (w *worker) lacks(a *Active) bool {
 			w.held[key] = true
 		}
 	}
-	return w.Unlisted == 0 && !w.held[a.key().String()]
+	return w.Unlisted == 0 && !w.held[a.Key().String()]
 }
 
 // announces reports whether the heartbeats of the incarnation that holds a announce
 // its start.
-func (w *worker) announces(a *Active) bool { return a.Claim > 0 && w.Announces(a.Incarnation, a.Claim) }
+func (w *worker) announces(a *jobstate.Active) bool {
+	return a.Claim > 0 && w.Announces(a.Incarnation, a.Claim)
+}

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/signature"
 )
 
@@ -28,23 +29,23 @@ func TestRunsOfASignedJobAreAccepted(t *testing.T) {
 	edited := signed
 	edited.Schedule = "* * * * *"
 
-	replayed := &Override{Definition: rules(&signed)}
+	replayed := &jobstate.Override{Definition: rules(&signed)}
 	replayed.Definition.Command = signed.Command
 	for _, c := range []struct {
 		name string
 		def  job.Job
-		own  *Override
+		own  *jobstate.Override
 		why  string
 	}{
 		{"as signed", signed, nil, ""},
 		{"edited", edited, nil, "another definition"},
 		{"edited, and the signed one is replayed", edited, replayed, ""},
-		{"with a variable", signed, &Override{Env: map[string]string{"A": "c"}}, "another definition"},
+		{"with a variable", signed, &jobstate.Override{Env: map[string]string{"A": "c"}}, "another definition"},
 	} {
 		s := New(Config{}, nil)
-		e := s.add(JobState{Job: "j"})
+		e := s.add(jobstate.JobState{Job: "j"})
 		e.define(s.definitionOf(&c.def, nil, nil))
-		s.enqueue(e, &Active{ID: "r", Due: now, NotBefore: now, Attempt: 1, Override: c.own}, now)
+		s.enqueue(e, &jobstate.Active{ID: "r", Due: now, NotBefore: now, Attempt: 1, Override: c.own}, now)
 		require.Len(t, s.out.Enqueue, 1, c.name)
 		err := keys.Check(&s.out.Enqueue[0].Run, now)
 		if c.why == "" {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/timer"
 )
@@ -28,14 +29,6 @@ const (
 	backlogEvery = 100 * time.Millisecond
 )
 
-// timerKey returns the key of the timer that has made a run with these settings, or "". o may be nil.
-func (o *Override) timerKey() string {
-	if o == nil {
-		return ""
-	}
-	return o.TimerKey
-}
-
 // fireTimers fires the due timers of j, the earliest first, while it has room for their runs.
 func (s *Shard) fireTimers(j *shardJob, now time.Time) {
 	t, table := &s.timers, s.tableOf(j)
@@ -49,7 +42,7 @@ func (s *Shard) fireTimers(j *shardJob, now time.Time) {
 	if j.paused() || !s.hasWorker(j) {
 		return
 	}
-	asOf, room, bytes := earliest(t.asOf, now), s.timerRoom(j), j.st.ownBytes()
+	asOf, room, bytes := earliest(t.asOf, now), s.timerRoom(j), j.st.OwnBytes()
 	key, from, ok := table.Next()
 	for ; ok && !from.After(asOf) && !t.asOf.IsZero(); key, from, ok = table.Next() {
 		if room <= 0 || bytes >= run.MaxOverrideBytes/2 || !s.admitsTimer(j) || s.out.Records() >= maxEffects {
@@ -96,11 +89,6 @@ func (s *Shard) hasWorker(j *shardJob) bool {
 	return s.snapshotted && s.whyHeld(queueFor(j.def, run.QueueRuns)) == "" && (hosts == nil || len(hosts.Expected()) > len(hosts.Down()))
 }
 
-// byTimer reports whether a is the run of a timer, or a part of one.
-func (st *JobState) byTimer(a *Active) bool { return st.origin(a).Override.timerKey() != "" }
-
-func deferredTimer(d Deferred) bool { return d.Override.timerKey() != "" }
-
 // timerRoom returns how many more runs of j may be on their way to its workers.
 func (s *Shard) timerRoom(j *shardJob) int {
 	slots := 0
@@ -112,8 +100,8 @@ func (s *Shard) timerRoom(j *shardJob) int {
 	} else if last >= 0 && j.st.Recent[last].Took < quickRun {
 		slots *= firedPerSlot
 	}
-	return slots - j.count(func(a *Active) bool {
-		return a.Attempt == 1 && !a.begun() && j.st.byTimer(a) && a.Waits != run.ReasonHostDown
+	return slots - j.count(func(a *jobstate.Active) bool {
+		return a.Attempt == 1 && !a.Begun() && j.st.ByTimer(a) && a.Waits != run.ReasonHostDown
 	})
 }
 
@@ -125,8 +113,8 @@ func (s *Shard) admitsTimer(j *shardJob) bool {
 		most = sharedRoom / 2
 	}
 	queues := func() bool {
-		return j.full() && !j.def.Waits() && j.count(j.st.byTimer) == 0 && !slices.ContainsFunc(j.st.Deferred, deferredTimer) &&
-			len(j.st.Deferred) < maxDeferred && j.st.others()+len(j.st.Deferred) < j.maxUnfinished()
+		return j.full() && !j.def.Waits() && j.count(j.st.ByTimer) == 0 && !slices.ContainsFunc(j.st.Deferred, jobstate.DeferredTimer) &&
+			len(j.st.Deferred) < maxDeferred && j.st.Others()+len(j.st.Deferred) < j.maxUnfinished()
 	}
 	return (j.hasRoom() || queues()) && len(j.st.Active) < most && (j.st.Links == nil || len(j.st.Links.Waiting) < max(s.cfg.Limits.Waiting/2, 1))
 }
@@ -136,7 +124,7 @@ func (s *Shard) admitsTimer(j *shardJob) bool {
 func (s *Shard) fire(j *shardJob, t *timer.Timer, now time.Time) (bytes int) {
 	s.touch(j)
 	j.st.Fence++ // the same key may fire twice within a millisecond
-	d := Deferred{Due: t.Due(), Trigger: run.TriggerManual, Override: &Override{TimerKey: t.Key, Params: t.Params}}
+	d := jobstate.Deferred{Due: t.Due(), Trigger: run.TriggerManual, Override: &jobstate.Override{TimerKey: t.Key, Params: t.Params}}
 	d.ID = run.NewID(j.name, d.Due, "timer "+strconv.FormatInt(j.st.Fence, 10))
 	t.Fire(d.ID, now)
 	s.out.Timers, s.out.TimerResults = append(s.out.Timers, s.tableOf(j).Put(t)), append(s.out.TimerResults, timer.Fired)
@@ -158,13 +146,13 @@ func (s *Shard) fire(j *shardJob, t *timer.Timer, now time.Time) (bytes int) {
 			first.TimerKey, first.Params = t.Key, d.Override.Params
 		}
 	}
-	return d.Override.size()
+	return d.Override.Size()
 }
 
 // giveUpTimer ends the run of a timer that has not begun, with a dead letter.
-func (s *Shard) giveUpTimer(j *shardJob, d Deferred, reason string, now time.Time) {
-	a := Active{ID: d.ID, Due: d.Due, NotBefore: d.Due, Trigger: d.Trigger, Cluster: j.def.Cluster, Attempt: 1, Override: d.Override}
-	s.giveUp(j, j.st.insert(a), nil, reason, now)
+func (s *Shard) giveUpTimer(j *shardJob, d jobstate.Deferred, reason string, now time.Time) {
+	a := jobstate.Active{ID: d.ID, Due: d.Due, NotBefore: d.Due, Trigger: d.Trigger, Cluster: j.def.Cluster, Attempt: 1, Override: d.Override}
+	s.giveUp(j, j.st.Insert(a), nil, reason, now)
 }
 
 // TimerCounts sums up the timers of a shard.
@@ -192,7 +180,7 @@ func (s *Shard) Timers(now time.Time) (c TimerCounts) {
 			overdue(r.At)
 		}
 		for i := range j.st.Active {
-			if a := &j.st.Active[i]; a.Attempt == 1 && !a.begun() && a.Override.timerKey() != "" {
+			if a := &j.st.Active[i]; a.Attempt == 1 && !a.Begun() && a.Override.Timer() != "" {
 				overdue(a.NotBefore)
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/timer"
 )
@@ -18,8 +19,6 @@ import (
 const (
 	// maxTimerWrites bounds the requests that a Step applies, and the timers that it removes.
 	maxTimerWrites = 2000
-	// MaxTimerCommands bounds TimerState.Commands.
-	MaxTimerCommands = 100
 	// summaryEvery is how often a job's state is written only because its timers have changed. With
 	// fewer than fewTimers and no runs, it is written at once: a person may be looking at the count.
 	summaryEvery, fewTimers = time.Second, 1000
@@ -43,53 +42,6 @@ type TimersRead struct {
 
 func (TimersLoaded) input() {}
 func (TimersRead) input()   {}
-
-// TimerState is what the state of a job says about its timers. It is immutable.
-type TimerState struct {
-	// Pending counts them, and Next is when the first is due, or its blackout ends. Both may be a second old.
-	Pending int       `json:"pending"`
-	Next    time.Time `json:"next,omitzero"`
-	// Epoch is the first timer.Table that counts.
-	Epoch int64 `json:"epoch,omitzero"`
-	// Doubt is when records were lost. A timer that was due by then may have fired, so its run is dead at once.
-	Doubt time.Time `json:"doubt,omitzero"`
-	// Commands has the requests from the commands topic until the timers are loaded.
-	Commands []run.TimerRequest `json:"commands,omitempty"`
-}
-
-// UnstartedTimers returns the number of timers that have fired, and whose runs wait to start.
-func (st *JobState) UnstartedTimers() (n int) {
-	for i := range st.Active {
-		if a := &st.Active[i]; !a.begun() && a.Override.timerKey() != "" {
-			n++
-		}
-	}
-	return n + len(st.Deferred) - len(slices.DeleteFunc(slices.Clone(st.Deferred), deferredTimer))
-}
-
-// Count returns the number of pending timers. t may be nil.
-func (t *TimerState) Count() int {
-	if t == nil {
-		return 0
-	}
-	return t.Pending + len(t.Commands)
-}
-
-// inUse reports whether a release without timers would lose something by ignoring t, which may be nil.
-func (t *TimerState) inUse() bool {
-	return t != nil && (t.Count() > 0 || t.Epoch > 0 || !t.Doubt.IsZero())
-}
-
-// NextDue returns Next. t may be nil.
-func (t *TimerState) NextDue() time.Time { return cmp.Or(t, &TimerState{}).Next }
-
-// Deleted returns the state in which none of the present timers counts. t may be nil.
-func (t *TimerState) Deleted(now time.Time) *TimerState {
-	if t == nil {
-		return nil
-	}
-	return &TimerState{Epoch: max(t.Epoch+1, now.Unix())}
-}
 
 // timers is what a shard knows about timers. store is nil until they are loaded.
 type timers struct {
@@ -117,7 +69,7 @@ func (s *Shard) TimersDue() time.Time { return s.timers.wanted }
 // openTimers gives j a TimerState if it has none.
 func (s *Shard) openTimers(j *shardJob) {
 	if j.st.Timers == nil {
-		j.st.Timers, s.timers.jobs[j.name] = &TimerState{}, j
+		j.st.Timers, s.timers.jobs[j.name] = &jobstate.TimerState{}, j
 		s.write(j)
 	}
 }
@@ -157,7 +109,7 @@ func (s *Shard) requestTimer(j *shardJob, r run.Request, now time.Time) {
 	switch st := *j.st.Timers; {
 	case r.Timer == nil || r.Timer.Job != j.name || r.Timer.CheckForm() != nil:
 		s.refuseRequest(r, run.ReasonInvalidRequest, now)
-	case len(st.Commands) >= MaxTimerCommands:
+	case len(st.Commands) >= jobstate.MaxTimerCommands:
 		s.refuseRequest(r, run.ReasonQueueFull, now)
 	default:
 		st.Commands = append(slices.Clone(st.Commands), *r.Timer)

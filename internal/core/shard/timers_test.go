@@ -7,13 +7,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/timer"
 )
 
 func TestRequestsInABackupMayHaveFired(t *testing.T) {
 	restored, s := time.Unix(1_795_000_000, 0), New(Config{}, nil)
-	now, j := restored.Add(time.Minute), s.add(JobState{Job: "j", Timers: &TimerState{Doubt: restored}})
+	now, j := restored.Add(time.Minute), s.add(jobstate.JobState{Job: "j", Timers: &jobstate.TimerState{Doubt: restored}})
 	j.define(s.definitionOf(&job.Job{Action: job.Action{Command: []string{"x"}, Timers: &job.Timers{}}}, nil, nil))
 	s.loadTimers(TimersLoaded{Store: &timer.Store{}}, now)
 	s.readTimers(TimersRead{AsOf: now}, now)
@@ -28,8 +29,8 @@ func TestRequestsInABackupMayHaveFired(t *testing.T) {
 
 // After `belfry run --at`, a job remembers the key for a day. That must not suspend it after a rollback.
 func TestEndedTimersNeedNoLaterRelease(t *testing.T) {
-	require.Equal(t, job.Version1, (&JobState{Timers: &TimerState{}}).RecordVersion())
-	for _, inUse := range []TimerState{{Pending: 1}, {Commands: make([]run.TimerRequest, 1)}, {Epoch: 1}, {Doubt: time.Unix(1, 0)}} {
-		require.Equal(t, job.Version5, (&JobState{Timers: &inUse}).RecordVersion(), "%+v", inUse)
+	require.Equal(t, job.Version1, (&jobstate.JobState{Timers: &jobstate.TimerState{}}).RecordVersion())
+	for _, inUse := range []jobstate.TimerState{{Pending: 1}, {Commands: make([]run.TimerRequest, 1)}, {Epoch: 1}, {Doubt: time.Unix(1, 0)}} {
+		require.Equal(t, job.Version5, (&jobstate.JobState{Timers: &inUse}).RecordVersion(), "%+v", inUse)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -89,13 +90,13 @@ func (w *withdrawals) follow(j *shardJob) {
 }
 
 // overdueAt returns when a run on a queue counts as late.
-func (a *Active) overdueAt() time.Time { return latest(a.NotBefore, a.Staged).Add(overdueAfter) }
+func overdueAt(a *jobstate.Active) time.Time { return latest(a.NotBefore, a.Staged).Add(overdueAfter) }
 
 // noteLate notes which runs of j are late.
 func (s *Shard) noteLate(j *shardJob, now time.Time) {
 	for i := range j.st.Active {
-		if a := &j.st.Active[i]; a.State == run.StateQueued && !now.Before(a.overdueAt()) {
-			s.late[a.key()] = j
+		if a := &j.st.Active[i]; a.State == run.StateQueued && !now.Before(overdueAt(a)) {
+			s.late[a.Key()] = j
 		}
 	}
 }
@@ -108,19 +109,19 @@ func (s *Shard) withdraw(in Heartbeats, now time.Time) {
 	s.asked = make(map[run.Key]time.Duration, len(asked))
 	for _, name := range slices.Sorted(maps.Keys(s.recalled)) {
 		j := s.recalled[name]
-		for _, id := range unfinished(j.st, func(a *Active) bool {
+		for _, id := range unfinished(j.st, func(a *jobstate.Active) bool {
 			return a.State == run.StateQueued && (a.Recall != "" || a.Cancel != "") && s.aside[name] == ""
 		}) {
-			a := j.st.find(id)
+			a := j.st.Find(id)
 			if a == nil {
 				continue
 			}
-			since, known := asked[a.key()]
+			since, known := asked[a.Key()]
 			switch {
 			case !known:
-				s.asked[a.key()] = in.Now
+				s.asked[a.Key()] = in.Now
 			case in.Asked < since+recallTakes:
-				s.asked[a.key()] = since
+				s.asked[a.Key()] = since
 			default:
 				s.withdrawn(j, a, now)
 			}
@@ -129,7 +130,7 @@ func (s *Shard) withdraw(in Heartbeats, now time.Time) {
 }
 
 // withdrawn takes a, which no worker can start any more, off its queue.
-func (s *Shard) withdrawn(j *shardJob, a *Active, now time.Time) {
+func (s *Shard) withdrawn(j *shardJob, a *jobstate.Active, now time.Time) {
 	s.touch(j)
 	ev := s.eventOn(j, a, run.EventWithdrawn)
 	ev.Reason = cmp.Or(a.Cancel, a.Recall)
@@ -144,7 +145,7 @@ func (s *Shard) recallLate(now time.Time) {
 	s.absent = map[queueKey]int{}
 	for _, key := range slices.SortedFunc(maps.Keys(s.late), compareKeys) {
 		j := s.late[key]
-		a := j.st.active(key)
+		a := j.st.FindDispatch(key)
 		if a == nil || a.State != run.StateQueued || a.Recall != "" || a.Cancel != "" || !s.decides(j) {
 			delete(s.late, key)
 			continue
@@ -167,7 +168,7 @@ func compareKeys(a, b run.Key) int {
 }
 
 // reasonToMove returns why the late run a should leave its queue, or "" if it should stay.
-func (s *Shard) reasonToMove(a *Active, q queueKey, now time.Time) string {
+func (s *Shard) reasonToMove(a *jobstate.Active, q queueKey, now time.Time) string {
 	if s.absent[q] >= absentSnapshots {
 		return run.ReasonNoWorker
 	}
@@ -175,7 +176,7 @@ func (s *Shard) reasonToMove(a *Active, q queueKey, now time.Time) string {
 		return run.ReasonUnclaimed
 	}
 	with := a.Placed
-	patient := now.Before(a.overdueAt().Add(patientFor << min(s.moves[a.ID], maxMoves)))
+	patient := now.Before(overdueAt(a).Add(patientFor << min(s.moves[a.ID], maxMoves)))
 	if busy := with == "" || now.Sub(s.claimed[with].at) < overdueAfter; busy && patient {
 		return ""
 	}
@@ -198,20 +199,14 @@ func (s *Shard) reasonToMove(a *Active, q queueKey, now time.Time) string {
 }
 
 // settled forgets what was known of a while it was on its queue.
-func (s *Shard) settled(a *Active) {
+func (s *Shard) settled(a *jobstate.Active) {
 	a.Placed = ""
 	delete(s.moves, a.ID)
 }
 
-// dispatchesAgain reports whether a run that was asked back for that reason is dispatched
-// again.
-func dispatchesAgain(reason string) bool {
-	return reason == run.ReasonUnclaimed || reason == run.ReasonNoWorker
-}
-
 // hold keeps a run whose time has come off the queues, because its cluster has no
 // live worker for it or is closed, or because it is not its turn.
-func (s *Shard) hold(j *shardJob, a *Active, reason string, now time.Time) {
+func (s *Shard) hold(j *shardJob, a *jobstate.Active, reason string, now time.Time) {
 	// An earlier release that replays an event with such a reason takes it for a new due time.
 	if known := a.Fence > 0 || a.Waits != ""; known && run.BareReason(reason) != reason {
 		s.write(j)
@@ -222,7 +217,7 @@ func (s *Shard) hold(j *shardJob, a *Active, reason string, now time.Time) {
 		a.Stranded = now.UTC()
 		s.write(j)
 	}
-	a.wait(reason)
+	a.Wait(reason)
 	a.Cluster = j.rulesFor(a).Cluster
 	ev := s.eventOn(j, a, run.EventDeferred)
 	ev.Trigger, ev.NotBefore, ev.Hops, ev.Reason = a.Trigger, a.NotBefore.UTC(), a.Hops, a.Waits
@@ -231,7 +226,7 @@ func (s *Shard) hold(j *shardJob, a *Active, reason string, now time.Time) {
 
 // unreachable reports whether a waits for a worker or its turn, and still does for the same reason.
 // If the reason has changed, the run is staged again and so gets an event with the new one.
-func (s *Shard) unreachable(j *shardJob, a *Active) bool {
+func (s *Shard) unreachable(j *shardJob, a *jobstate.Active) bool {
 	switch {
 	case a.Waits == "" || j.def == nil:
 		return false
@@ -247,7 +242,7 @@ func (s *Shard) unreachable(j *shardJob, a *Active) bool {
 
 // workerWaitLimit returns how long a may wait for a worker: a first attempt of a due time
 // as long as it may start or would be caught up, any other run for longestWait.
-func (j *shardJob) workerWaitLimit(a *Active) time.Duration {
+func (j *shardJob) workerWaitLimit(a *jobstate.Active) time.Duration {
 	switch {
 	case a.Attempt > 1 && a.IsChild() && !run.AwaitsTurn(a.Waits): // no other host can step in
 		return max(a.Stranded.Sub(a.NotBefore), 0) + max(j.maxLateness(), restartTakes)
@@ -270,7 +265,7 @@ func (j *shardJob) workerWaitLimit(a *Active) time.Duration {
 func (s *Shard) wakeWaiting(first bool, now time.Time) {
 	for _, name := range slices.Sorted(maps.Keys(s.waiting)) {
 		j := s.waiting[name]
-		if s.decides(j) && slices.ContainsFunc(j.st.Active, func(a Active) bool {
+		if s.decides(j) && slices.ContainsFunc(j.st.Active, func(a jobstate.Active) bool {
 			return a.State == run.StateWaiting && a.Waits != "" && (first && a.IsChild() || !s.unreachable(j, &a))
 		}) {
 			s.wakes.set(j, now)

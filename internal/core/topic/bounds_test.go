@@ -13,10 +13,10 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/lock"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -24,7 +24,7 @@ import (
 func records() []any {
 	return []any{
 		&topic.Job{}, &run.Run{}, &run.Event{}, &run.Request{}, &run.Control{}, &run.DeadLetter{}, &run.Output{},
-		&run.Notice{}, &member.Heartbeat{}, &topic.ShardRecord{}, &shard.JobState{},
+		&run.Notice{}, &member.Heartbeat{}, &topic.ShardRecord{}, &jobstate.JobState{},
 	}
 }
 
@@ -191,7 +191,7 @@ func TestBounds(t *testing.T) {
 		"an incarnation": {&member.Heartbeat{Incarnation: member.MaxIncarnation}, &member.Heartbeat{Incarnation: member.MaxIncarnation + 1}, "incarnation is 4611686018427387905"},
 		"a fence":        {&run.Run{Fence: 0}, &run.Run{Fence: -1}, "fence is -1; it is between 0 and"},
 		"a fence to count up from": {
-			&shard.JobState{Fence: 1 << 61}, &shard.JobState{Fence: 1<<61 + 1}, "fence is 2305843009213693953",
+			&jobstate.JobState{Fence: 1 << 61}, &jobstate.JobState{Fence: 1<<61 + 1}, "fence is 2305843009213693953",
 		},
 		"a partition":  {&run.Run{Shard: 100_000}, &run.Run{Shard: 100_001}, "shard is 100001"},
 		"no partition": {&member.Heartbeat{Shards: []int32{0}}, &member.Heartbeat{Shards: []int32{0, -1}}, "shards is -1"},
@@ -229,7 +229,7 @@ func TestBounds(t *testing.T) {
 			&member.Heartbeat{Claims: run.Claims{Held: ascending(10_001)}}, "claims.held has 10001 entries",
 		},
 		"unfinished runs": {
-			&shard.JobState{Active: make([]shard.Active, 1100)}, &shard.JobState{Active: make([]shard.Active, 1101)}, "active has 1101 entries",
+			&jobstate.JobState{Active: make([]jobstate.Active, 1100)}, &jobstate.JobState{Active: make([]jobstate.Active, 1101)}, "active has 1101 entries",
 		},
 		"unknown fields": {
 			&run.Event{Unknown: map[string]any{"a": text(16_000)}}, &run.Event{Unknown: map[string]any{"a": text(17_000)}},
@@ -323,7 +323,7 @@ func TestWhateverIsReadCanBeWritten(t *testing.T) {
 		reflect.TypeFor[topic.Job](): "job", reflect.TypeFor[run.Run](): "run", reflect.TypeFor[run.Event](): "event",
 		reflect.TypeFor[run.Request](): "command", reflect.TypeFor[run.Control](): "control",
 		reflect.TypeFor[run.DeadLetter](): "dead", reflect.TypeFor[run.Output](): "output",
-		reflect.TypeFor[run.Notice](): "notice", reflect.TypeFor[member.Heartbeat](): "beat", reflect.TypeFor[shard.JobState](): "state", reflect.TypeFor[topic.ShardRecord](): "shard",
+		reflect.TypeFor[run.Notice](): "notice", reflect.TypeFor[member.Heartbeat](): "beat", reflect.TypeFor[jobstate.JobState](): "state", reflect.TypeFor[topic.ShardRecord](): "shard",
 	}
 	read := map[string]int{}
 	rapid.Check(t, func(t *rapid.T) {

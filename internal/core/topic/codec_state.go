@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 )
 
 // Keys in the state topic that are not job names. Job names never begin with a
@@ -89,7 +89,7 @@ func DecodeShard(value []byte) (ShardRecord, error) {
 }
 
 // EncodeState returns the value of a job's state in the state topic.
-func EncodeState(st shard.JobState) ([]byte, error) {
+func EncodeState(st jobstate.JobState) ([]byte, error) {
 	st.V = plainVersion
 	switch needs := st.RecordVersion(); {
 	case needs >= job.Version5:
@@ -108,18 +108,18 @@ func EncodeState(st shard.JobState) ([]byte, error) {
 }
 
 // DecodeState reads a job's state in the state topic.
-func DecodeState(value []byte) (shard.JobState, error) {
-	var st shard.JobState
+func DecodeState(value []byte) (jobstate.JobState, error) {
+	var st jobstate.JobState
 	if err := decodeUpTo(StateVersion, value, &st, &st.V); err != nil {
-		return shard.JobState{}, err
+		return jobstate.JobState{}, err
 	}
 	if st.Job == "" {
-		return shard.JobState{}, errors.New("state without a job")
+		return jobstate.JobState{}, errors.New("state without a job")
 	}
 	var b bounds
 	b.state(&st)
 	if err := within(&b, value, &st); err != nil {
-		return shard.JobState{}, err
+		return jobstate.JobState{}, err
 	}
 	return st, nil
 }

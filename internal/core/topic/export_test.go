@@ -3,9 +3,9 @@ package topic
 import (
 	"fmt"
 
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 )
 
 // Check checks the bounds of a record, given as a pointer.
@@ -32,7 +32,7 @@ func Check(record any) error {
 		b.heartbeat(r)
 	case *ShardRecord:
 		b.shardRecord(r)
-	case *shard.JobState:
+	case *jobstate.JobState:
 		b.state(r)
 	default:
 		return fmt.Errorf("%T is no record", record)

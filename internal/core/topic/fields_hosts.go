@@ -2,9 +2,9 @@ package topic
 
 import (
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/lock"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 )
 
 // The bounds of the fields that belong to each and to locks.
@@ -27,7 +27,7 @@ func (b *bounds) hostResults(r *run.HostResults) {
 	}
 }
 
-func (b *bounds) fanOut(f *shard.FanOut) {
+func (b *bounds) fanOut(f *jobstate.FanOut) {
 	if f == nil {
 		return
 	}
@@ -39,13 +39,13 @@ func (b *bounds) fanOut(f *shard.FanOut) {
 	b.instant("fan_out.ended_at", f.EndedAt)
 }
 
-func (b *bounds) roster(r *shard.Roster) {
+func (b *bounds) roster(r *jobstate.Roster) {
 	if r == nil {
 		return
 	}
 	b.text("roster.cluster", r.Cluster, job.MaxCluster)
 	b.variables("roster.runs_on", r.RunsOn)
-	b.length("roster.hosts", len(r.Hosts), shard.MaxRoster)
+	b.length("roster.hosts", len(r.Hosts), jobstate.MaxRoster)
 	for _, h := range r.Hosts {
 		b.text("hosts.name", h.Name, maxWho)
 		b.instant("hosts.down", h.Down)
@@ -54,7 +54,7 @@ func (b *bounds) roster(r *shard.Roster) {
 	}
 }
 
-func (b *bounds) permit(p *shard.Permit) {
+func (b *bounds) permit(p *jobstate.Permit) {
 	if p != nil {
 		b.word("permit.lock", p.Lock)
 		b.tickets([]run.Ticket{{Number: p.Number, Since: p.Since, Permits: p.Permits, Fence: p.Fence}})
@@ -73,7 +73,7 @@ func (b *bounds) tickets(all []run.Ticket) {
 	}
 }
 
-func (b *bounds) lockState(l *shard.LockState) {
+func (b *bounds) lockState(l *jobstate.LockState) {
 	if l == nil {
 		return
 	}

@@ -2,9 +2,9 @@ package topic
 
 import (
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 )
 
 // The bounds of the fields that belong to needs and outputs.
@@ -62,8 +62,8 @@ func (b *bounds) failure(f *run.Failure) {
 	b.id("failure.run", string(f.Run))
 	b.instant("failure.due", f.Due)
 	b.instant("failure.at", f.At)
-	b.jobNames("failure.via", f.Via, 2*shard.MaxVia)
-	b.jobNames("failure.told", f.Told, shard.MaxTold)
+	b.jobNames("failure.via", f.Via, 2*jobstate.MaxVia)
+	b.jobNames("failure.told", f.Told, jobstate.MaxTold)
 }
 
 func (b *bounds) period(field string, r run.Range) {
@@ -85,7 +85,7 @@ func (b *bounds) known(all []run.Known) {
 }
 
 func (b *bounds) adopted(all []run.Range) {
-	b.length("adopted", len(all), shard.MaxAdopted)
+	b.length("adopted", len(all), jobstate.MaxAdopted)
 	for _, r := range all {
 		b.period("adopted", r)
 	}
@@ -136,7 +136,7 @@ func (b *bounds) inherited(t *run.Inherited) {
 	}
 	b.text("timing.schedule", t.Schedule, maxReason)
 	b.text("timing.timezone", t.Timezone, maxWho)
-	b.jobNames("timing.via", t.Via, 2*shard.MaxVia)
+	b.jobNames("timing.via", t.Via, 2*jobstate.MaxVia)
 }
 
 func (b *bounds) query(q *run.Query) {
@@ -155,7 +155,7 @@ func (b *bounds) estimate(e run.Estimate) {
 	b.small("expected.jobs", e.Jobs)
 }
 
-func (b *bounds) links(l *shard.Links) {
+func (b *bounds) links(l *jobstate.Links) {
 	if l == nil {
 		return
 	}
@@ -207,7 +207,7 @@ func (b *bounds) links(l *shard.Links) {
 	b.text("passed.reason", l.Passed.Reason, maxReason)
 }
 
-func (b *bounds) waiting(w *shard.Waiting) {
+func (b *bounds) waiting(w *jobstate.Waiting) {
 	b.id("waiting.run", string(w.ID))
 	b.instant("waiting.due", w.Due)
 	b.word("waiting.trigger", string(w.Trigger))

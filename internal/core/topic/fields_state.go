@@ -2,8 +2,8 @@ package topic
 
 import (
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 )
 
 // The bounds of the records in the state topic.
@@ -34,7 +34,7 @@ func (b *bounds) shardRecord(r *ShardRecord) {
 
 // state allows only half of the fences that runs and events may have, because a
 // shard counts up from them.
-func (b *bounds) state(st *shard.JobState) {
+func (b *bounds) state(st *jobstate.JobState) {
 	b.text("job", st.Job, job.MaxName)
 	b.word("version", st.Version)
 	b.instant("through", st.Through)
@@ -90,7 +90,7 @@ func (b *bounds) state(st *shard.JobState) {
 	b.unknown(st.Unknown)
 }
 
-func (b *bounds) active(a *shard.Active) {
+func (b *bounds) active(a *jobstate.Active) {
 	b.id("active.run", string(a.ID))
 	b.instant("active.due", a.Due)
 	b.instant("active.not_before", a.NotBefore)
@@ -123,7 +123,7 @@ func (b *bounds) active(a *shard.Active) {
 	b.own("active.own", a.Override)
 }
 
-func (b *bounds) watch(w *shard.Watch) {
+func (b *bounds) watch(w *jobstate.Watch) {
 	if w == nil {
 		return
 	}
@@ -151,7 +151,7 @@ func (b *bounds) watch(w *shard.Watch) {
 	}
 }
 
-func (b *bounds) own(field string, o *shard.Override) {
+func (b *bounds) own(field string, o *jobstate.Override) {
 	if o == nil {
 		return
 	}

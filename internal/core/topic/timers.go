@@ -10,6 +10,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/timer"
@@ -165,7 +166,7 @@ func (b *bounds) timerRequest(r *run.TimerRequest) {
 	b.text("timer.reply", r.Reply, maxWho)
 }
 
-func (b *bounds) timerState(t *shard.TimerState) {
+func (b *bounds) timerState(t *jobstate.TimerState) {
 	if t == nil {
 		return
 	}
@@ -173,7 +174,7 @@ func (b *bounds) timerState(t *shard.TimerState) {
 	b.instant("timers.next", t.Next)
 	b.count("timers.epoch", t.Epoch)
 	b.instant("timers.doubt", t.Doubt)
-	b.length("timers.commands", len(t.Commands), shard.MaxTimerCommands)
+	b.length("timers.commands", len(t.Commands), jobstate.MaxTimerCommands)
 	for i := range t.Commands {
 		b.timerRequest(&t.Commands[i])
 	}

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 )
 
 // These functions make a record fit its bounds before it is written: they
@@ -55,9 +55,9 @@ func fitNotice(n *run.Notice) {
 }
 
 // fitState does not modify the caller's runs.
-func fitState(st *shard.JobState) {
+func fitState(st *jobstate.JobState) {
 	st.Through = writable(st.Through)
-	beyond := func(a shard.Active) bool { return !writable(a.NotBefore).Equal(a.NotBefore) }
+	beyond := func(a jobstate.Active) bool { return !writable(a.NotBefore).Equal(a.NotBefore) }
 	if !slices.ContainsFunc(st.Active, beyond) {
 		return
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -46,8 +46,8 @@ func TestWhatIsWrittenIsRead(t *testing.T) {
 	_, err = topic.DecodeRun(value, "a")
 	require.NoError(t, err)
 
-	active := []shard.Active{{ID: "a", NotBefore: late}}
-	value, err = topic.EncodeState(shard.JobState{Job: "a", Through: late, Active: active})
+	active := []jobstate.Active{{ID: "a", NotBefore: late}}
+	value, err = topic.EncodeState(jobstate.JobState{Job: "a", Through: late, Active: active})
 	require.NoError(t, err)
 	_, err = topic.DecodeState(value)
 	require.NoError(t, err)

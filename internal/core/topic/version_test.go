@@ -7,27 +7,27 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
 // TestOnlyWhatOthersMustNotLeaveOutIsOfALaterVersion checks that the previous
 // release can read all records except those it would act on wrongly.
 func TestOnlyWhatOthersMustNotLeaveOutIsOfALaterVersion(t *testing.T) {
-	own := &shard.Override{Env: map[string]string{"A": "1"}}
+	own := &jobstate.Override{Env: map[string]string{"A": "1"}}
 	for name, c := range map[string]struct {
-		state shard.JobState
+		state jobstate.JobState
 		want  int
 	}{
-		"nothing new":              {shard.JobState{Job: "a", Watch: &shard.Watch{}}, 2},
-		"a run with its own":       {shard.JobState{Job: "a", Active: []shard.Active{{ID: "r", Override: own}}}, 3},
-		"a deferred with its own":  {shard.JobState{Job: "a", Deferred: []shard.Deferred{{ID: "r", Override: own}}}, 3},
-		"links":                    {shard.JobState{Job: "a", Links: &shard.Links{}}, 6},
-		"a need on its own past":   {shard.JobState{Job: "a", Links: &shard.Links{Needs: []job.Need{{Job: "a"}}}}, 7},
-		"a need on any failure":    {shard.JobState{Job: "a", Links: &shard.Links{Needs: []job.Need{{Job: "b", On: job.OnAnyFailure}}}}, 7},
-		"a backfill":               {shard.JobState{Job: "a", Backfills: []shard.Backfill{{}}}, 3},
-		"a run of a backfill gone": {shard.JobState{Job: "a", Active: []shard.Active{{ID: "r", Backfill: "b"}}}, 2},
+		"nothing new":              {jobstate.JobState{Job: "a", Watch: &jobstate.Watch{}}, 2},
+		"a run with its own":       {jobstate.JobState{Job: "a", Active: []jobstate.Active{{ID: "r", Override: own}}}, 3},
+		"a deferred with its own":  {jobstate.JobState{Job: "a", Deferred: []jobstate.Deferred{{ID: "r", Override: own}}}, 3},
+		"links":                    {jobstate.JobState{Job: "a", Links: &jobstate.Links{}}, 6},
+		"a need on its own past":   {jobstate.JobState{Job: "a", Links: &jobstate.Links{Needs: []job.Need{{Job: "a"}}}}, 7},
+		"a need on any failure":    {jobstate.JobState{Job: "a", Links: &jobstate.Links{Needs: []job.Need{{Job: "b", On: job.OnAnyFailure}}}}, 7},
+		"a backfill":               {jobstate.JobState{Job: "a", Backfills: []jobstate.Backfill{{}}}, 3},
+		"a run of a backfill gone": {jobstate.JobState{Job: "a", Active: []jobstate.Active{{ID: "r", Backfill: "b"}}}, 2},
 	} {
 		value, err := topic.EncodeState(c.state)
 		require.NoError(t, err)
@@ -50,10 +50,10 @@ func TestOnlyWhatOthersMustNotLeaveOutIsOfALaterVersion(t *testing.T) {
 
 func TestParamsRaiseTheVersion(t *testing.T) {
 	values, call := map[string]string{"a": "1"}, &job.Job{Action: job.Action{HTTP: &job.HTTP{URL: "http://a"}}}
-	for _, st := range []shard.JobState{
-		{Job: "a", Active: []shard.Active{{Override: &shard.Override{Params: values}}}},
-		{Job: "a", Deferred: []shard.Deferred{{Override: &shard.Override{Definition: call}}}},
-		{Job: "a", Backfills: []shard.Backfill{{Progress: run.Progress{Params: values}}}},
+	for _, st := range []jobstate.JobState{
+		{Job: "a", Active: []jobstate.Active{{Override: &jobstate.Override{Params: values}}}},
+		{Job: "a", Deferred: []jobstate.Deferred{{Override: &jobstate.Override{Definition: call}}}},
+		{Job: "a", Backfills: []jobstate.Backfill{{Progress: run.Progress{Params: values}}}},
 	} {
 		value, err := topic.EncodeState(st)
 		require.NoError(t, err)

@@ -10,8 +10,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -213,11 +213,11 @@ func (p *past) leftBehind(j job.Job) {
 	progress := run.Progress{ID: "backfill", By: secret, At: at, From: at, To: at, Phase: run.PhasePaused}
 	p.event(run.Event{Type: run.EventSkipped, Job: j.Name, Cluster: j.Cluster, At: at, Due: at, Through: at.Add(time.Second), Count: 2, Reason: strings.ToLower(secret)})
 	p.event(run.Event{Type: run.EventBackfill, Job: j.Name, At: at, Progress: &progress})
-	value, err := topic.EncodeState(shard.JobState{
+	value, err := topic.EncodeState(jobstate.JobState{
 		Job:       j.Name,
-		Active:    []shard.Active{{ID: p.runs[3], Due: p.ago(185), Attempt: 1, State: run.StateStarted, Cluster: j.Cluster, Started: p.ago(185), Holder: secret}},
-		Recent:    []shard.Summary{{ID: p.runs[2], Due: p.ago(190), State: run.StateDead, EndedAt: p.ago(30), Took: 160 * time.Minute}},
-		Backfills: []shard.Backfill{{Progress: progress}},
+		Active:    []jobstate.Active{{ID: p.runs[3], Due: p.ago(185), Attempt: 1, State: run.StateStarted, Cluster: j.Cluster, Started: p.ago(185), Holder: secret}},
+		Recent:    []jobstate.Summary{{ID: p.runs[2], Due: p.ago(190), State: run.StateDead, EndedAt: p.ago(30), Took: 160 * time.Minute}},
+		Backfills: []jobstate.Backfill{{Progress: progress}},
 	})
 	p.add(p.topics.Names.State(), j.Name, at, value, err)
 }

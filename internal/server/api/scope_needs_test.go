@@ -9,8 +9,8 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -47,7 +47,7 @@ func TestChainsNameNoHiddenJob(t *testing.T) {
 	})
 	p.add(p.topics.Names.Notices(), "load", due, value, err)
 	progress := run.Progress{ID: "b", At: due, From: due, To: due, Phase: run.PhasePaused, Chain: &run.Chain{ID: "c", Needs: []string{hidden}, Dependants: []string{hidden}}}
-	value, err = topic.EncodeState(shard.JobState{Job: "load", Backfills: []shard.Backfill{{Progress: progress}}})
+	value, err = topic.EncodeState(jobstate.JobState{Job: "load", Backfills: []jobstate.Backfill{{Progress: progress}}})
 	p.add(p.topics.Names.State(), "load", due, value, err)
 	p.flush()
 	w.settled()

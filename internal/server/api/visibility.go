@@ -8,8 +8,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/server/history"
 )
 
@@ -56,7 +56,7 @@ func (s *server) concealHosts(ctx context.Context, v *history.Visibility, of *ad
 // hideRuns removes the hidden runs from the state of a job.
 func hideRuns(v *history.Visibility, j *admin.JobState) {
 	name := j.Job.Job.Name
-	j.Active = slices.DeleteFunc(j.Active, func(a shard.Active) bool {
+	j.Active = slices.DeleteFunc(j.Active, func(a jobstate.Active) bool {
 		r := ledger.Run{Job: name, Cluster: a.Cluster, Due: a.Due, State: a.State, Attempts: []ledger.Attempt{{StartedAt: a.Started}}}
 		if a.Override != nil {
 			r.Version, r.Trigger = a.Override.Version, a.Trigger

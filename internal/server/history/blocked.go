@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
-// blockedTable has the shard.Blocked of the jobs that have one, as JSON. It is no migration, because
+// blockedTable has the jobstate.Blocked of the jobs that have one, as JSON. It is no migration, because
 // an earlier release can do without it and would otherwise rebuild the file after a rollback.
 const blockedTable = "CREATE TABLE IF NOT EXISTS blocked (name TEXT PRIMARY KEY, body TEXT NOT NULL) WITHOUT ROWID"
 
@@ -19,7 +19,7 @@ const blockedTable = "CREATE TABLE IF NOT EXISTS blocked (name TEXT PRIMARY KEY,
 const isBlocked = "(j.name IN (SELECT name FROM blocked))"
 
 // storeBlocked writes what a state says is blocked or lost. Shards write the state whenever that changes.
-func (b *batch) storeBlocked(ctx context.Context, blocked *shard.Blocked, at *Record) error {
+func (b *batch) storeBlocked(ctx context.Context, blocked *jobstate.Blocked, at *Record) error {
 	query, args := "DELETE FROM blocked WHERE name = ?", []any{string(at.Key)}
 	if blocked != nil {
 		query, args = "INSERT INTO blocked VALUES (?1, ?2) ON CONFLICT DO UPDATE SET body = ?2 WHERE body <> ?2", append(args, jsonText(blocked))

@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -287,7 +287,7 @@ func TestAnEarlierLayoutIsMigrated(t *testing.T) {
 	records := runsThat(t, "a", 100, run.StateSucceeded, 0)
 	_, err = d.Fold(ctx, append(records, runsThat(t, "b", 70, run.StateFailed, int64(len(records)))...))
 	require.NoError(t, err)
-	value, err := topic.EncodeState(shard.JobState{Job: "a"})
+	value, err := topic.EncodeState(jobstate.JobState{Job: "a"})
 	foldIn(t, d, "belfry.state", "a", value, err)
 	require.NoError(t, d.file.w.exec(ctx, "UPDATE stands SET failures = 1"))
 	require.NoError(t, d.file.w.exec(ctx, "DROP TABLE quarters"))

@@ -9,9 +9,9 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -173,12 +173,12 @@ func (w *writer) plan(ctx context.Context, id int64) (*planned, error) {
 // state was removed.
 type stateRecord struct {
 	roster     rosterRow
-	timers     *shard.TimerState
-	lock       *shard.LockState
+	timers     *jobstate.TimerState
+	lock       *jobstate.LockState
 	paused     bool
 	unreadable bool      // schedulers set the job aside
 	through    time.Time // the newest decided due time
-	blocked    *shard.Blocked
+	blocked    *jobstate.Blocked
 }
 
 // state handles a record of the state topic.

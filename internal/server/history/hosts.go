@@ -8,9 +8,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
 	"github.com/belfry-cron/belfry/internal/admin/status"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/lock"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -28,12 +28,12 @@ const (
 
 // rosterRow has the fields of a job's state about its hosts and its lock.
 type rosterRow struct {
-	Hosts   []shard.Host `json:"hosts,omitempty"`
-	Starved bool         `json:"starved,omitzero"`
+	Hosts   []jobstate.Host `json:"hosts,omitempty"`
+	Starved bool            `json:"starved,omitzero"`
 }
 
-func rosterRowOf(st *shard.JobState) rosterRow {
-	return rosterRow{cmp.Or(st.Roster, &shard.Roster{}).Hosts, st.Starved}
+func rosterRowOf(st *jobstate.JobState) rosterRow {
+	return rosterRow{cmp.Or(st.Roster, &jobstate.Roster{}).Hosts, st.Starved}
 }
 
 func (b *batch) storeRoster(ctx context.Context, roster rosterRow, at *Record) error {
@@ -43,7 +43,7 @@ func (b *batch) storeRoster(ctx context.Context, roster rosterRow, at *Record) e
 	return b.w.exec(ctx, "REPLACE INTO rosters VALUES (?, ?)", string(at.Key), jsonText(roster))
 }
 
-func (b *batch) storeLock(ctx context.Context, name string, state *shard.LockState) error {
+func (b *batch) storeLock(ctx context.Context, name string, state *jobstate.LockState) error {
 	if state == nil {
 		return b.w.exec(ctx, "DELETE FROM locks WHERE name = ?", name)
 	}
@@ -77,7 +77,7 @@ func (q *snapshot) locks() ([]admin.Lock, error) {
 func (q *snapshot) hostFacts() (all []diagnosis.Job, err error) {
 	rosters, err := bodiesByName[rosterRow](q, "SELECT name, body FROM rosters CROSS JOIN jobs USING (name) WHERE digest IS NOT NULL AND paused = 0")
 	for name, roster := range rosters {
-		troubled := roster.Starved || slices.ContainsFunc(roster.Hosts, func(h shard.Host) bool { return h != shard.Host{Name: h.Name} })
+		troubled := roster.Starved || slices.ContainsFunc(roster.Hosts, func(h jobstate.Host) bool { return h != jobstate.Host{Name: h.Name} })
 		if troubled && q.visibility.Job(name) {
 			j, err := q.currentDefinition(name)
 			if j == nil || err != nil {
@@ -108,9 +108,9 @@ func (d *DB) HostsAndLocks(ctx context.Context) (down []string, locks []admin.Lo
 }
 
 // Roster returns the hosts of a job. It is empty unless the job has each.
-func (d *DB) Roster(ctx context.Context, name string) (roster shard.Roster, err error) {
+func (d *DB) Roster(ctx context.Context, name string) (roster jobstate.Roster, err error) {
 	err = d.view(ctx, func(q *snapshot) error {
-		found, err := bodiesByName[shard.Roster](q, "SELECT name, body FROM rosters WHERE name = ?", name)
+		found, err := bodiesByName[jobstate.Roster](q, "SELECT name, body FROM rosters WHERE name = ?", name)
 		if q.visibility.Job(name) {
 			roster = found[name]
 		}

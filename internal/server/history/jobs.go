@@ -14,8 +14,8 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -83,7 +83,7 @@ type JobRow struct {
 	Queued        int `json:"queued,omitzero"`  // unfinished runs that have not started
 
 	// Blocked is as in admin.JobStatus.
-	Blocked *shard.Blocked `json:"blocked,omitzero"`
+	Blocked *jobstate.Blocked `json:"blocked,omitzero"`
 	// Late reports whether the job is late; see HealthLate.
 	Late bool `json:"late,omitzero"`
 	// Next is the next due time that no calendar or blackout excludes. It is zero

@@ -12,10 +12,10 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/server/history"
 )
@@ -213,7 +213,7 @@ func (g *drawing) state() {
 		require.NoError(g.t, err)
 		g.add(names().State(), p, topic.ShardKey, value, g.at(), 1)
 	default:
-		value, err := topic.EncodeState(shard.JobState{Job: name, Paused: g.n("paused", 1) == 1, Through: dueAt(g.n("through", 3))})
+		value, err := topic.EncodeState(jobstate.JobState{Job: name, Paused: g.n("paused", 1) == 1, Through: dueAt(g.n("through", 3))})
 		g.put(names().State(), name, value, err)
 	}
 }

@@ -10,9 +10,9 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -68,7 +68,7 @@ func TestAQuarterlyJobIsNotLate(t *testing.T) {
 	} {
 		d := opened(t, Options{Path: filepath.Join(t.TempDir(), "h.db")})
 		appliedJob(t, d, job.Job{Name: "a", Schedule: "0 0 1 */3 *", Timezone: "UTC", Cluster: "c1", Action: job.Action{Command: []string{"x"}}}, now.AddDate(-1, 0, 0))
-		value, err := topic.EncodeState(shard.JobState{Job: "a", Through: through})
+		value, err := topic.EncodeState(jobstate.JobState{Job: "a", Through: through})
 		foldIn(t, d, "belfry.state", "a", value, err)
 		row, err := d.JobRow(t.Context(), "a", now)
 		require.NoError(t, err)

@@ -3,13 +3,13 @@ package history
 import (
 	"context"
 
-	"github.com/belfry-cron/belfry/internal/core/shard"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 )
 
-// timersTable has the counts from each shard.TimerState. Like blockedTable, it is no migration.
+// timersTable has the counts from each jobstate.TimerState. Like blockedTable, it is no migration.
 const timersTable = `CREATE TABLE IF NOT EXISTS timers (job TEXT PRIMARY KEY, pending INTEGER NOT NULL, next INTEGER) WITHOUT ROWID`
 
-func (b *batch) storeTimers(ctx context.Context, state *shard.TimerState, at *Record) error {
+func (b *batch) storeTimers(ctx context.Context, state *jobstate.TimerState, at *Record) error {
 	if state.NextDue().IsZero() {
 		return b.w.exec(ctx, "DELETE FROM timers WHERE job = ?", string(at.Key))
 	}

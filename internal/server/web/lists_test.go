@@ -15,9 +15,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/plan"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -117,7 +117,7 @@ func TestForecastFollowsChanges(t *testing.T) {
 	listed()
 	require.Same(t, before, site.forecasts.whole.latest)
 
-	state, err := topic.EncodeState(shard.JobState{Job: jobs[0].Name, Paused: true})
+	state, err := topic.EncodeState(jobstate.JobState{Job: jobs[0].Name, Paused: true})
 	w.add(w.names.State(), w.shard(jobs[0].Name), jobs[0].Name, state, err, w.now)
 	require.Equal(t, []string{jobs[1].Name, jobs[2].Name}, listed())
 	jobs[1].Schedule = "0 0 1 1 *"

@@ -8,10 +8,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -34,8 +34,8 @@ func (w *world) base() ([]byte, string) {
 	case 2:
 		return encoded(w, topic.EncodeEvent, w.forged(victim)), n.Events()
 	case 3:
-		a := shard.Active{ID: run.NewID(victim, now, ""), Due: now, NotBefore: now, Attempt: 1, Fence: 3, State: run.StateQueued, Cluster: home}
-		return encoded(w, topic.EncodeState, shard.JobState{Job: victim, Through: now, Fence: 3, Active: []shard.Active{a}}), n.State()
+		a := jobstate.Active{ID: run.NewID(victim, now, ""), Due: now, NotBefore: now, Attempt: 1, Fence: 3, State: run.StateQueued, Cluster: home}
+		return encoded(w, topic.EncodeState, jobstate.JobState{Job: victim, Through: now, Fence: 3, Active: []jobstate.Active{a}}), n.State()
 	case 4:
 		return encoded(w, topic.EncodeHeartbeat, member.Heartbeat{
 			ID: victim, Role: member.RoleWorker, Incarnation: now.UnixNano(), Seq: 1, At: now, Host: "h", Version: "v", StartedAt: now,
@@ -48,7 +48,7 @@ func (w *world) base() ([]byte, string) {
 	case 8:
 		return encoded(w, topic.EncodeEvent, w.forgedSignal(victim)), n.Events()
 	case 9:
-		return encoded(w, topic.EncodeState, shard.JobState{Job: victim, Through: now, Fence: 3, Links: forgedLinks(victim, now)}), n.State()
+		return encoded(w, topic.EncodeState, jobstate.JobState{Job: victim, Through: now, Fence: 3, Links: forgedLinks(victim, now)}), n.State()
 	}
 	r := run.Run{
 		ID: run.NewID(victim, now, ""), Job: victim, Cluster: home, Due: now, NotBefore: now, StagedAt: now, Deadline: now.Add(time.Minute),
@@ -104,12 +104,12 @@ func (w *world) forgedSignal(victim string) run.Event {
 }
 
 // forgedLinks returns the links of a job that waits for the stranger, and that the stranger needs.
-func forgedLinks(victim string, now time.Time) *shard.Links {
+func forgedLinks(victim string, now time.Time) *jobstate.Links {
 	id := run.NewID(victim, now, "")
 	query := needs.OpenQuery{Query: run.Query{Run: id, Due: now, Until: now.Add(time.Hour)}}
-	return &shard.Links{
+	return &jobstate.Links{
 		Needs: []job.Need{{Job: stranger}}, Follows: true, RetryAt: now,
-		Waiting:  []shard.Waiting{{ID: id, Due: now, Until: now, Trigger: run.TriggerSchedule, Unmet: []shard.Unmet{{Job: stranger}}}},
+		Waiting:  []jobstate.Waiting{{ID: id, Due: now, Until: now, Trigger: run.TriggerSchedule, Unmet: []jobstate.Unmet{{Job: stranger}}}},
 		Upstream: needs.Upstream{Dependants: []needs.Dependant{{Job: stranger, Need: job.Need{Job: victim}, Queries: []needs.OpenQuery{query}}}},
 	}
 }

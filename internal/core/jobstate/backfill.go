@@ -1,0 +1,99 @@
+package jobstate
+
+import (
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// Backfill is an unfinished backfill. Its slices are immutable.
+type Backfill struct {
+	Progress run.Progress `json:"progress"`
+	Ranges   []run.Range  `json:"ranges"`
+	// Known is that of the request. Adopted contains the due times that had a run when it came.
+	Known   []run.Known `json:"known,omitempty"`
+	Adopted []run.Range `json:"adopted,omitempty"`
+}
+
+// MaxAdopted bounds Backfill.Adopted. It is more than runs can wait.
+const MaxAdopted = 400
+
+func (st *JobState) FindBackfill(id string) *Backfill {
+	for i := range st.Backfills {
+		if st.Backfills[i].Progress.ID == id {
+			return &st.Backfills[i]
+		}
+	}
+	return nil
+}
+
+// Backfilling reports whether a backfill of the job is running.
+func (st *JobState) Backfilling() bool {
+	return slices.ContainsFunc(st.Backfills, func(b Backfill) bool { return b.Progress.Phase == run.PhaseRunning })
+}
+
+func (st *JobState) DropBackfill(id string) {
+	st.Backfills = slices.DeleteFunc(slices.Clone(st.Backfills), func(b Backfill) bool { return b.Progress.ID == id })
+	if len(st.Backfills) == 0 {
+		st.Backfills = nil
+	}
+}
+
+// dispatched records that a backfill has dispatched a due time, according to an
+// event.
+func (st *JobState) dispatched(ev *run.Event) {
+	if b := st.FindBackfill(ev.Backfill); b != nil {
+		b.Progress.Begun++
+		b.Progress.Through = latest(b.Progress.Through, ev.Due)
+	}
+}
+
+// ranOne counts an ended run of a backfill.
+func (st *JobState) ranOne(backfill string, state run.State) {
+	if b := st.FindBackfill(backfill); b != nil && backfill != "" {
+		b.Progress.Ended(state)
+	}
+}
+
+// Ran reports whether the due time has an unfinished run, or one that recently
+// succeeded, and not before since.
+func (st *JobState) Ran(due, since time.Time) bool {
+	return slices.ContainsFunc(st.Active, func(a Active) bool { return a.Due.Equal(due) }) ||
+		slices.ContainsFunc(st.Recent, func(r Summary) bool {
+			return r.Due.Equal(due) && r.State == run.StateSucceeded && !r.EndedAt.Before(since)
+		}) ||
+		slices.ContainsFunc(st.Deferred, func(d Deferred) bool { return d.Due.Equal(due) }) ||
+		st.Links.FirstWaiting(func(w *Waiting) bool { return w.Due.Equal(due) }) != nil
+}
+
+// Others returns the number of unfinished runs that belong to no backfill, without children.
+func (st *JobState) Others() int {
+	n := len(st.Active)
+	for i := 0; st.Roster != nil && i < len(st.Active); i++ {
+		if st.Active[i].IsChild() {
+			n--
+		}
+	}
+	for i := range st.Backfills {
+		n -= st.Backfills[i].Progress.Unfinished()
+	}
+	return n
+}
+
+// Repairs reports whether b, which may be nil, is part of a chain that only makes up for what has not succeeded.
+func (b *Backfill) Repairs() bool {
+	return b != nil && b.Progress.Chain != nil && b.Progress.OnlyMissed
+}
+
+// ChainWith returns the chain in which b, which may be nil, needs an upstream job, or "".
+func (b *Backfill) ChainWith(upstream string) string {
+	if b == nil || b.Progress.Chain == nil || !slices.Contains(b.Progress.Chain.Needs, upstream) {
+		return ""
+	}
+	return b.Progress.Chain.ID
+}
+
+func (b *Backfill) HasAdopted(due time.Time) bool {
+	return slices.ContainsFunc(b.Adopted, func(r run.Range) bool { return r.Contains(due) })
+}

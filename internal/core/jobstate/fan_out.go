@@ -1,0 +1,123 @@
+package jobstate
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// FanOut is what a parent knows of its children. It is replaced and never changed in place.
+type FanOut struct {
+	// Left is the number of unfinished children, and Results counts the others.
+	Left    int             `json:"left"`
+	Results run.HostResults `json:"results"`
+	// Reason is that of the first child that was stopped, or else of the first that did not start.
+	Reason string `json:"reason,omitempty"`
+	// Cause says why the first host failed, and FailedAt when. Notified says that the notice of the
+	// failure has not waited for the last host.
+	Cause    string    `json:"cause,omitempty"`
+	FailedAt time.Time `json:"failed_at,omitzero"`
+	Notified bool      `json:"notified,omitzero"`
+	// EndedAt is when the last child ended that has run.
+	EndedAt time.Time `json:"ended_at,omitzero"`
+}
+
+// RunsOn reports whether a is meant for a host, or is held by it.
+func (a *Active) RunsOn(host string) bool { return cmp.Or(a.Host, a.Holder) == host }
+
+// WatchedPart returns the run whose delay counts as that of a. For a parent, that is the child that has
+// fitted for longest. It returns nil for a child, so that a due time has one notice.
+func (st *JobState) WatchedPart(a *Active, fits func(*Active) bool) (part *Active) {
+	if a.FanOut == nil {
+		if a.IsChild() || !fits(a) {
+			return nil
+		}
+		return a
+	}
+	for i := range st.Active {
+		if c := &st.Active[i]; c.Parent == a.ID && fits(c) && (part == nil || latest(c.NotBefore, c.Started).Before(latest(part.NotBefore, part.Started))) {
+			part = c
+		}
+	}
+	return part
+}
+
+// Crowded reports whether the children leave no room for another parent.
+func (st *JobState) Crowded() bool { return st.Roster != nil && len(st.Active) >= job.MaxUnfinished }
+
+// IsChild reports whether a is the part of a run on one host.
+func (a *Active) IsChild() bool { return a.Parent != "" }
+
+// Root returns the run that has the settings and the backfill of a: its parent, or a itself.
+func (st *JobState) Root(a *Active) *Active {
+	if a.IsChild() {
+		return cmp.Or(st.Find(a.Parent), a)
+	}
+	return a
+}
+
+// RequestedHosts returns the hosts to which the request of a has limited it.
+func (a *Active) RequestedHosts() []string {
+	if a.Override == nil {
+		return nil
+	}
+	return a.Override.Hosts
+}
+
+// countChild adds the result of a child to its parent. One that was waiting for its host counts as
+// missed, whatever has ended it.
+func (st *JobState) countChild(a *Active, sum Summary, reason string) {
+	parent := st.Root(a)
+	if parent.FanOut == nil {
+		return
+	}
+	f := *parent.FanOut
+	parent.FanOut = &f
+	f.Left--
+	switch bare := run.BareReason(reason); {
+	case sum.State == run.StateSucceeded:
+		f.Results.Succeeded++
+		f.EndedAt = latest(f.EndedAt, sum.EndedAt)
+	case sum.State == run.StateDead:
+		f.Results.Failed.Add(a.Host)
+		f.EndedAt, f.FailedAt = latest(f.EndedAt, sum.EndedAt), cmp.Or(f.FailedAt, sum.EndedAt)
+	case bare == run.ReasonHostRemoved && st.Roster.Find(a.Host) != nil: // one that an edit has dropped is missed
+		f.Reason = cmp.Or(f.Reason, reason)
+	case a.Attempt == 1 && run.HeldBack(a.Waits), sum.State == run.StateSkipped && bare != run.ReasonStopped && OccasionOfSkip(reason) != "":
+		f.Results.Missed.Add(a.Host)
+		f.Reason = cmp.Or(f.Reason, bare)
+	default:
+		if f.Results.Cancelled.Add(a.Host); f.Results.Cancelled.Count == 1 {
+			f.Reason = reason
+		}
+	}
+}
+
+func (f *FanOut) Status() string {
+	return fmt.Sprintf("%d/%d hosts", f.Results.Succeeded, f.Results.Total()+f.Left)
+}
+
+// Excluded reports whether a due time that is skipped for this reason does not count as one.
+func Excluded(reason string) bool {
+	return strings.HasPrefix(reason, job.ReasonCalendar) || strings.HasPrefix(reason, job.ReasonBlackout) ||
+		run.BareReason(reason) == run.ReasonUpstreamNotDue
+}
+
+// OccasionOfSkip returns the occasion for a notice about a due time that was
+// skipped for this reason, or "" if the skip was intended.
+func OccasionOfSkip(reason string) job.When {
+	switch run.BareReason(reason) {
+	case run.ReasonOverlap, run.ReasonQueueFull, run.ReasonReplaced:
+		return job.WhenSkipped
+	case run.ReasonPaused, run.ReasonEdited, run.ReasonDeleted, run.ReasonCancelled, run.ReasonUpstreamSkipped, run.ReasonUpstreamSucceeded:
+		return ""
+	}
+	if Excluded(reason) {
+		return ""
+	}
+	return job.WhenMissed
+}

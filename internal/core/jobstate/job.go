@@ -1,0 +1,248 @@
+package jobstate
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// JobState contains everything about a job that must survive its scheduler. It
+// is the record in the state topic, with the job's name as the key. The number
+// of unfinished runs limits its size.
+type JobState struct {
+	V   int    `json:"v"`
+	Job string `json:"job"`
+
+	// Version is the version of the definition that decided last
+	// (job.Job.Version).
+	Version string `json:"version,omitempty"`
+
+	// Through is the newest decided due time. All earlier ones are decided as
+	// well.
+	Through time.Time `json:"through,omitzero"`
+
+	// Floor is where the last change of the job left Through. No later change moves Through before it,
+	// even if the clock is set back, because it does not know the due times of the schedule before.
+	Floor time.Time `json:"floor,omitzero"`
+
+	// Rescheduled is when the job last lost a schedule under which it had runs, by an edit or its
+	// deletion. Which due times it had before that is not known.
+	Rescheduled time.Time `json:"rescheduled,omitzero"`
+
+	// Paused means that a request has paused the job.
+	Paused bool `json:"paused,omitzero"`
+
+	// Fence is the highest fence so far. The fences of a new job start at the
+	// time at which the shard first saw it, in microseconds since 1970.
+	Fence int64 `json:"fence,omitzero"`
+
+	// Active contains the unfinished runs, sorted by ID. Deferred contains the
+	// due times that wait for them (overlap policies queue and replace).
+	Active   []Active   `json:"active,omitempty"`
+	Deferred []Deferred `json:"deferred,omitempty"`
+
+	// Recent contains the results of the last runs, newest last: maxRecent, and up
+	// to maxReopened more. The decisive ones stay, however old they are.
+	Recent []Summary `json:"recent,omitempty"`
+
+	// Watch contains the data for deciding about notices. It is nil if the job
+	// has none.
+	Watch *Watch `json:"watch,omitempty"`
+
+	// Backfills contains the unfinished backfills, oldest first, at most
+	// run.MaxBackfills.
+	Backfills []Backfill `json:"backfills,omitempty"`
+
+	// Links is nil unless the job has needs, outputs or dependants.
+	Links *Links `json:"links,omitzero"`
+
+	// Starved says that a run has ended while it waited for its lock, and that none has run since.
+	Starved bool `json:"starved,omitzero"`
+	// Roster is nil unless the job has each. Lock is nil unless the job has tickets, or this is the state of
+	// a lock that has some.
+	Roster *Roster    `json:"roster,omitzero"`
+	Lock   *LockState `json:"lock,omitzero"`
+
+	// Timers is nil unless the job has timers, or lets applications set some.
+	Timers *TimerState `json:"timers,omitzero"`
+
+	// Seen contains the latest requests, so that a request that was sent twice
+	// has an effect once. These are at most maxRequests from the last
+	// requestsFor. Requests contains the IDs that version 1 stored.
+	Seen     []Seen   `json:"seen,omitempty"`
+	Requests []string `json:"requests,omitempty"`
+
+	// Step is the number of the decision that wrote this state. Read is the
+	// offset in events up to which the state contains reports. A new owner
+	// replays all later events.
+	Step int64 `json:"step,omitzero"`
+	Read int64 `json:"read,omitzero"`
+
+	// Aside is the reason why the job is set aside, or "". It is not part of
+	// the record.
+	Aside string `json:"-"`
+
+	// Unknown contains fields from a later version.
+	Unknown map[string]any `json:",embed"`
+}
+
+// Summary is the result of a run.
+type Summary struct {
+	ID       run.ID    `json:"run"`
+	Due      time.Time `json:"due"`
+	State    run.State `json:"state"`
+	Attempts int       `json:"attempts"`
+	EndedAt  time.Time `json:"ended_at"`
+	// Took is the duration of the last attempt, or zero if it is unknown.
+	Took time.Duration `json:"took_ms,omitzero"`
+}
+
+const MaxRecent = 10
+
+// maxReopened is how many further results are kept while their due times may be
+// decided again (reopen). Readers take 100 in all.
+const maxReopened = 90
+
+func (st *JobState) HasHostsOrLocks() bool {
+	return st.Roster != nil || st.Lock != nil || slices.ContainsFunc(st.Active, func(a Active) bool { return a.FanOut != nil || a.Permit != nil })
+}
+
+// Snapshot copies the parts of st that later Steps change in place.
+func Snapshot(st JobState) JobState {
+	st.Active = slices.Clone(st.Active)
+	for i := range st.Active {
+		st.Active[i].Placed = ""
+	}
+	st.Deferred = slices.Clone(st.Deferred)
+	st.Recent = slices.Clone(st.Recent)
+	st.Backfills = slices.Clone(st.Backfills)
+	st.Watch, st.Links = st.Watch.Clone(), st.Links.deepCopy()
+	st.Requests, st.Seen = slices.Clone(st.Requests), slices.Clone(st.Seen)
+	return st
+}
+
+// Concerns returns the run that a report is about. It returns nil if the report
+// is about an old dispatch, or if another member holds the run.
+func (st *JobState) Concerns(ev *run.Event) *Active {
+	a := st.Find(ev.Run)
+	if a == nil || a.Key() != ev.Key() || a.State == run.StateWaiting || a.FanOut != nil {
+		return nil
+	}
+	switch ev.Type {
+	case run.EventClaimed:
+		if ev.Adopts && !a.adoptedBy(ev) || !ev.Adopts && a.State != run.StateQueued && !a.heldBy(ev) {
+			return nil
+		}
+	case run.EventFinished:
+		if !a.heldBy(ev) {
+			return nil
+		}
+	case run.EventReturned, run.EventDropped:
+		if a.State != run.StateQueued && !a.heldBy(ev) {
+			return nil
+		}
+	case run.EventStarting, run.EventEnqueued, run.EventSkipped, run.EventRecalling, run.EventRetrying,
+		run.EventLost, run.EventEnded, run.EventLate, run.EventWithdrawn, run.EventDiscarded, run.EventMarked, run.EventSignal, run.EventBackfill, run.EventDeferred:
+	}
+	return a
+}
+
+// indexOf returns the index of the active run with the ID, and whether there is
+// one.
+func (st *JobState) indexOf(id run.ID) (int, bool) {
+	return slices.BinarySearchFunc(st.Active, id, func(a Active, id run.ID) int { return cmp.Compare(a.ID, id) })
+}
+
+// Find returns the active run with the ID, or nil. The pointer is valid until a
+// run begins or ends.
+func (st *JobState) Find(id run.ID) *Active {
+	if i, ok := st.indexOf(id); ok {
+		return &st.Active[i]
+	}
+	return nil
+}
+
+// Insert adds a run to the active ones, which must not contain it.
+func (st *JobState) Insert(a Active) *Active {
+	i, _ := st.indexOf(a.ID)
+	st.Active = slices.Insert(st.Active, i, a)
+	return &st.Active[i]
+}
+
+// FindDispatch returns the run with this key if it is the latest dispatch.
+func (st *JobState) FindDispatch(key run.Key) *Active {
+	if st == nil {
+		return nil
+	}
+	if a := st.Find(key.ID); a != nil && a.Fence == key.Fence {
+		return a
+	}
+	return nil
+}
+
+// Remove removes the active run with the ID.
+func (st *JobState) Remove(id run.ID) {
+	if i, ok := st.indexOf(id); ok {
+		st.Active = slices.Delete(st.Active, i, i+1)
+	}
+}
+
+// Knows reports whether the run waits, is unfinished, or is among the last results.
+func (st *JobState) Knows(id run.ID) bool {
+	return st.Remembers(id) || st.Links.FindWaiting(id) != nil || slices.ContainsFunc(st.Deferred, func(d Deferred) bool { return d.ID == id })
+}
+
+// Remembers reports whether the run is among the last results, or will be when it ends.
+func (st *JobState) Remembers(id run.ID) bool {
+	return st.Find(id) != nil || slices.ContainsFunc(st.Recent, func(r Summary) bool { return r.ID == id })
+}
+
+// Remember adds the result of a run to Recent, before the run is removed from
+// Active. It leaves out due times that an edit has removed. A later edit may
+// bring them back, and then they must run.
+func (st *JobState) Remember(sum Summary, reason string) {
+	a := st.Find(sum.ID)
+	if a != nil {
+		st.noteHealth(a, sum.State, reason)
+	}
+	if a != nil && a.IsChild() {
+		st.countChild(a, sum, reason)
+		return
+	}
+	if a != nil {
+		st.ranOne(a.Backfill, sum.State)
+	}
+	if st.Watch != nil && (a == nil || a.Trigger != run.TriggerBackfill) {
+		st.Watch.ended(sum)
+	}
+	if sum.State == run.StateSkipped && reason == run.ReasonEdited {
+		return
+	}
+	st.Recent = append(st.Recent, sum)
+	over := len(st.Recent) - MaxRecent
+	newest, last := st.decisive()
+	st.Recent = slices.DeleteFunc(st.Recent, func(r Summary) bool {
+		if over <= 0 || r.ID == newest || r.ID == last || over <= maxReopened && r.Due.After(st.Through) {
+			return false
+		}
+		over--
+		return true
+	})
+}
+
+// Succeed ends a according to the worker's report of its success.
+func (st *JobState) Succeed(a *Active, ev *run.Event) {
+	st.Remember(Summary{
+		ID: a.ID, Due: a.Due, State: run.StateSucceeded, Attempts: a.Attempt, EndedAt: ev.At.UTC(), Took: Took(ev.Outcome),
+	}, "")
+	st.Remove(a.ID)
+}
+
+func latest(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}

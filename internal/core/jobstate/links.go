@@ -1,0 +1,145 @@
+package jobstate
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/needs"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// Passed is a series of due times that a follower skips without asking about each.
+type Passed struct {
+	Through time.Time `json:"through"`
+	Reason  string    `json:"reason"`
+}
+
+// Links is the state of a job that has needs, outputs or dependants.
+type Links struct {
+	// Needs are those to which the job has subscribed. If Follows is set, it has the due times of
+	// the first, and Timing is that job's schedule once it is known.
+	Needs   []job.Need     `json:"needs,omitempty"`
+	Follows bool           `json:"follows,omitzero"`
+	Timing  *run.Inherited `json:"timing,omitzero"`
+	// Waiting contains the runs that wait for their needs or for their turn, by due time.
+	Waiting []Waiting `json:"waiting,omitempty"`
+	// RetryAt is when the job repeats its subscriptions and queries, or zero.
+	RetryAt time.Time `json:"retry_at,omitzero"`
+
+	Postponed Postponed `json:"postponed,omitzero"`
+	// Passed says how far the job that this one follows is known to have skipped its due times.
+	Passed Passed `json:"passed,omitzero"`
+	// Lost is sorted by due time. It is replaced and never changed in place.
+	Lost []Lost `json:"lost,omitempty"`
+
+	needs.Upstream
+}
+
+// Postponed contains the due times that stay undecided because too many runs of the job wait. Unlike
+// those of an outage, they are not missed: they run if there is room within needs_timeout.
+type Postponed struct {
+	// Ranges is immutable. Until is how far the shard has looked.
+	Ranges []run.Range `json:"ranges,omitempty"`
+	Until  time.Time   `json:"until"`
+}
+
+// MaxVia bounds how many jobs pass a timing, a failure or an estimate on.
+const MaxVia = job.MaxFollowers
+
+// MaxTold bounds run.Failure.Told. Further targets also get the notices of dependants.
+const MaxTold = 10
+
+// Parked counts the blocked runs that backfills have made. They take none of a backfill's parallel runs.
+func (l *Links) Parked() int {
+	return l.CountWaiting(func(w *Waiting) bool { return w.MadeByBackfill() && w.Blocked() })
+}
+
+// Asked reports whether a dependant has an open query.
+func (l *Links) Asked() bool {
+	return slices.ContainsFunc(l.Dependants, func(d needs.Dependant) bool { return len(d.Queries) > 0 })
+}
+
+// NotePassed takes the answer for which a follower skips a due time, and the reason for that.
+func (l *Links) NotePassed(a *run.Answer, reason string) {
+	if cmp.Or(a.Status.Cause, a.Status.Reason) == run.ReasonMissed {
+		reason = run.ReasonMissed
+	}
+	if a.Through.After(l.Passed.Through) {
+		l.Passed = Passed{a.Through, reason}
+	}
+}
+
+// Unconfirmed reports whether w is a due time of a follower that may yet turn out not to count.
+func (l *Links) Unconfirmed(w *Waiting) bool {
+	if !l.Follows || w.Confirmed || w.Trigger.Manual() || w.Backfill != "" {
+		return false
+	}
+	i := w.IndexOfUnmet(l.Needs[0].Job)
+	return i >= 0 && w.Unmet[i].Status == ""
+}
+
+// deepCopy copies the parts that later Steps change in place.
+func (l *Links) deepCopy() *Links {
+	if l == nil {
+		return nil
+	}
+	c := *l
+	c.Waiting, c.Upstream = slices.Clone(l.Waiting), l.Clone()
+	for i := range c.Waiting {
+		c.Waiting[i].Unmet = slices.Clone(c.Waiting[i].Unmet)
+	}
+	return &c
+}
+
+// SortWaiting sorts the waiting runs, which release 0.3 did not. It keeps the first of those with the same
+// ID, which only a damaged record has.
+func (l *Links) SortWaiting() {
+	if l == nil {
+		return
+	}
+	slices.SortStableFunc(l.Waiting, func(a, b Waiting) int { return a.Due.Compare(b.Due) })
+	seen := map[run.ID]bool{}
+	l.Waiting = slices.DeleteFunc(l.Waiting, func(w Waiting) bool {
+		duplicate := seen[w.ID]
+		seen[w.ID] = true
+		return duplicate
+	})
+}
+
+// Resend makes the next owner repeat all subscriptions and queries, because signals may be lost.
+func (l *Links) Resend() {
+	if l != nil && len(l.Needs) > 0 {
+		l.RetryAt = time.Unix(1, 0).UTC()
+	}
+}
+
+// Reset ends all waiting and makes the results from now on unknown until the next due time, because
+// records are lost.
+func (l *Links) Reset(now time.Time) {
+	if l == nil {
+		return
+	}
+	l.Waiting, l.Postponed = nil, Postponed{}
+	l.Upstream.Reset(now)
+	l.Resend()
+}
+
+// HeldUp yields the waiting due times that can be late, each also as a run. One that is blocked counts
+// from its due time, and one that waits for its turn from when its needs were met. l may be nil.
+func (l *Links) HeldUp(yield func(*Waiting, *Active) bool) {
+	for i := 0; l != nil && i < len(l.Waiting); i++ {
+		w := &l.Waiting[i]
+		if w.Trigger.Manual() || w.Met.IsZero() && !w.Blocked() {
+			continue
+		}
+		a := (&Deferred{ID: w.ID, Due: w.Due, Trigger: w.Trigger, Late: w.Late}).AsActive()
+		if a.NotBefore = latest(w.Due, w.Met); w.Blocked() {
+			a.Waits = run.ReasonNeeds
+		}
+		if !yield(w, a) {
+			return
+		}
+	}
+}

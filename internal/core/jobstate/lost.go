@@ -1,0 +1,83 @@
+package jobstate
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// Lost is a due time that was lost by a need (run.LostToNeeds), and has neither succeeded nor been
+// dismissed since. With Earlier, it also stands for that many due times from From on.
+type Lost struct {
+	Run run.ID    `json:"run"`
+	Due time.Time `json:"due"`
+	// Routine says that the job follows one that left this due time to its next. A later success ends it.
+	Routine bool      `json:"routine,omitzero"`
+	Earlier int       `json:"earlier,omitzero"`
+	From    time.Time `json:"from,omitzero"`
+}
+
+// Blocked counts what the needs of a job keep from running until somebody acts.
+type Blocked struct {
+	Waiting int       `json:"waiting" doc:"Runs that do not start unless somebody acts."`
+	Lost    int       `json:"lost" doc:"Due times that were skipped because of a need, and were neither repaired nor dismissed."`
+	Since   time.Time `json:"since,omitzero" doc:"The first due time of them all."`
+	Run     run.ID    `json:"run,omitempty" doc:"One of the first of these runs. Its chain leads to the cause."`
+
+	LastLost    run.ID    `json:"last_lost,omitempty" doc:"The run of the newest lost due time. Discarding it dismisses all."`
+	LastLostDue time.Time `json:"last_lost_due,omitzero"`
+}
+
+// Blocked returns what is blocked or lost, or nil if nothing is. l may be nil.
+func (l *Links) Blocked() *Blocked {
+	w := l.FirstWaiting((*Waiting).Blocked)
+	if w == nil && (l == nil || len(l.Lost) == 0) {
+		return nil
+	}
+	b := &Blocked{Waiting: l.CountWaiting((*Waiting).Blocked)}
+	if w != nil {
+		b.Since, b.Run = w.Due, w.ID
+	}
+	for _, lost := range l.Lost {
+		if b.Run == "" || lost.First().Before(b.Since) {
+			b.Since, b.Run = lost.First(), lost.Run
+		}
+		b.Lost, b.LastLost, b.LastLostDue = b.Lost+1+lost.Earlier, lost.Run, lost.Due
+	}
+	return b
+}
+
+func (l Lost) First() time.Time { return cmp.Or(l.From, l.Due) }
+
+func (l Lost) Covers(due time.Time) bool { return !due.Before(l.First()) && !due.After(l.Due) }
+
+// Regain notes the first success of a due time.
+func (l *Links) Regain(due time.Time) {
+	var kept []Lost
+	for _, lost := range l.Lost {
+		if lost.Covers(due) {
+			lost.Earlier--
+		}
+		if lost.Earlier >= 0 && (!lost.Routine || !lost.Due.Before(due)) {
+			kept = append(kept, lost)
+		}
+	}
+	l.Lost = kept
+}
+
+// decisive returns the runs of Recent that decide whether the job is failing: of those that have
+// succeeded or died, the one with the newest due time and the one that ended last.
+func (st *JobState) decisive() (newest, last run.ID) {
+	var due time.Time
+	for i := range st.Recent {
+		r := &st.Recent[i]
+		if r.State != run.StateSucceeded && r.State != run.StateDead {
+			continue
+		}
+		if last = r.ID; r.Due.After(due) || r.Due.Equal(due) && r.State == run.StateSucceeded {
+			newest, due = r.ID, r.Due
+		}
+	}
+	return newest, last
+}

@@ -1,0 +1,142 @@
+package jobstate
+
+import (
+	"slices"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// Override contains the settings that a run has instead of those of its job, because
+// of its request or its needs. It is immutable.
+type Override struct {
+	// Env replaces and adds variables of the definition.
+	Env map[string]string `json:"env,omitempty"`
+	// Params are the values of the definition's parameters.
+	Params map[string]string `json:"params,omitempty"`
+	// Definition is the definition of a replay, without the fields that only
+	// determine when the job runs. Version is the version of the complete
+	// definition.
+	Definition *job.Job `json:"definition,omitempty"`
+	Version    string   `json:"version,omitempty"`
+	// NeedsMet says that the run does not wait for the needs of its job any more. Inputs are the
+	// outputs that it has got from them.
+	NeedsMet bool              `json:"needs_met,omitzero"`
+	Inputs   map[string]string `json:"inputs,omitempty"`
+	// TimerKey is the key of the timer that has made the run, or its original.
+	TimerKey string `json:"timer_key,omitempty"`
+	// Hosts are those of the request, sorted.
+	Hosts []string `json:"hosts,omitempty"`
+}
+
+// Size returns the approximate size of o in the state of a job, in bytes.
+func (o *Override) Size() int {
+	if o == nil {
+		return 0
+	}
+	const rest, restOfTimer = 512, 64
+	n := rest
+	if o.TimerKey != "" && o.Definition == nil { // JSON may double the length of its texts
+		n = restOfTimer + 2*len(o.TimerKey) + sizeOf(o.Params)
+	}
+	n += sizeOf(o.Env) + sizeOf(o.Params) + sizeOf(o.Inputs)
+	for _, host := range o.Hosts {
+		n += len(host)
+	}
+	if d := o.Definition; d != nil {
+		n += job.Bytes(&d.Action) + sizeOf(d.Labels)
+	}
+	return n
+}
+
+func sizeOf(env map[string]string) int {
+	n := 0
+	for name, value := range env {
+		n += len(name) + len(value)
+	}
+	return n
+}
+
+// HasOverride reports whether a run of st has its own settings. Earlier releases
+// would ignore them.
+func (st *JobState) HasOverride() bool {
+	return slices.ContainsFunc(st.Active, func(a Active) bool { return a.Override != nil }) ||
+		slices.ContainsFunc(st.Deferred, func(d Deferred) bool { return d.Override != nil })
+}
+
+// RecordVersion returns the version of jobs and runs that a release must read to carry out what
+// the runs and backfills of st have of their own.
+func (st *JobState) RecordVersion() int {
+	if st.HasHostsOrLocks() || st.Timers.inUse() {
+		return job.Version5
+	}
+	version := job.Version1
+	if st.Links != nil {
+		version = job.Version4
+		if slices.ContainsFunc(st.Links.Needs, func(n job.Need) bool { return n.Job == st.Job || n.On == job.OnAnyFailure }) {
+			version = job.Version5
+		}
+	}
+	for i := range st.Active {
+		version = max(version, st.Active[i].Override.recordVersion())
+	}
+	for i := range st.Deferred {
+		version = max(version, st.Deferred[i].Override.recordVersion())
+	}
+	for i := range st.Backfills {
+		if len(st.Backfills[i].Progress.Params) > 0 {
+			version = max(version, job.Version3)
+		}
+	}
+	return version
+}
+
+func (o *Override) recordVersion() int {
+	version := job.Version1
+	if o != nil && o.Definition != nil {
+		version = o.Definition.RecordVersion()
+	}
+	if o != nil && len(o.Params) > 0 {
+		version = max(version, job.Version3)
+	}
+	if o != nil && len(o.Inputs) > 0 {
+		version = max(version, job.Version4)
+	}
+	if o != nil && len(o.Hosts)+len(o.TimerKey) > 0 {
+		version = job.Version5
+	}
+	return version
+}
+
+// OverrideFits reports whether st has room for the own settings of another run or backfill.
+func (st *JobState) OverrideFits(o *Override) bool {
+	return st.OwnBytes()+o.Size() <= run.MaxOverrideBytes
+}
+
+// OwnBytes returns what the own settings of all runs and backfills take.
+func (st *JobState) OwnBytes() (n int) {
+	for i := range st.Active {
+		n += st.Active[i].Override.Size()
+	}
+	for i := range st.Deferred {
+		n += st.Deferred[i].Override.Size()
+	}
+	for i := range st.Backfills {
+		n += sizeOf(st.Backfills[i].Progress.Params) + run.KnownBytes(st.Backfills[i].Known)
+	}
+	for i := 0; st.Links != nil && i < len(st.Links.Waiting); i++ {
+		n += st.Links.Waiting[i].Override.Size()
+	}
+	return n
+}
+
+// RequestedParams returns the values of the request for a or for its backfill.
+func (st *JobState) RequestedParams(a *Active) map[string]string {
+	if b := st.FindBackfill(a.Backfill); b != nil {
+		return b.Progress.Params
+	}
+	if a.Override != nil {
+		return a.Override.Params
+	}
+	return nil
+}

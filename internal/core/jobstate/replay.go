@@ -1,0 +1,115 @@
+package jobstate
+
+import (
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// Replay changes st in the same way as the shard that wrote ev.
+func (st *JobState) Replay(ev *run.Event) {
+	switch ev.Type {
+	case run.EventEnqueued:
+		a := st.begun(ev)
+		a.NotBefore, a.Attempt, a.Fence, a.Hops, a.Cluster = ev.NotBefore, ev.Attempt, ev.Fence, ev.Hops, ev.Cluster
+		a.MarkQueued(ev.At)
+		st.Fence = max(st.Fence, ev.Fence)
+	case run.EventDeferred:
+		if run.HeldBack(ev.Reason) || run.AwaitsTurn(ev.Reason) {
+			a := st.begun(ev)
+			a.NotBefore, a.Attempt, a.Cluster, a.Hops = ev.NotBefore, ev.Attempt, ev.Cluster, ev.Hops
+			a.Wait(ev.Reason)
+			break
+		}
+		st.advanceThrough(ev)
+		st.Deferred = append(st.Deferred, Deferred{ID: ev.Run, Due: ev.Due, Trigger: ev.Trigger})
+	case run.EventSkipped:
+		st.Watch.NoteSkipped(ev)
+		if !st.Undefer(ev.Run) {
+			st.advanceThrough(ev)
+		}
+	case run.EventRecalling:
+		if a := st.Find(ev.Run); a != nil {
+			a.MarkRecalled(ev.Reason, ev.State == run.StateCancelled)
+		}
+	case run.EventRetrying:
+		if a := st.Find(ev.Run); a != nil {
+			a.AwaitRetry(ev.Attempt+1, ev.NotBefore)
+		}
+	case run.EventEnded:
+		if st.Find(ev.Run) == nil { // it began and ended in the same Step, too late to be enqueued
+			st.Watch.NoteBegun(ev.Trigger)
+			if !st.Undefer(ev.Run) {
+				st.advanceThrough(ev)
+			}
+		}
+		if ev.Trigger != run.TriggerBackfill && ev.Parent == "" {
+			st.Watch.NoteSkipped(ev)
+		}
+		st.Remember(Summary{
+			ID: ev.Run, Due: ev.Due, State: ev.State, Attempts: ev.Attempt, EndedAt: ev.At, Took: Took(ev.Outcome),
+		}, ev.Reason)
+		st.Remove(ev.Run)
+	case run.EventBackfill:
+		if b := st.FindBackfill(ev.Backfill); b != nil && ev.Progress != nil {
+			b.Progress = *ev.Progress
+			if p := ev.Progress; p.Phase == run.PhaseDone || p.Phase == run.PhaseCancelled && p.Unfinished() == 0 {
+				st.DropBackfill(ev.Backfill)
+			}
+		}
+	case run.EventLost, run.EventLate, run.EventWithdrawn, run.EventDiscarded, run.EventMarked, run.EventSignal, // their consequences have their own events
+		run.EventClaimed, run.EventStarting, run.EventFinished, run.EventReturned, run.EventDropped:
+	}
+}
+
+// advanceThrough moves Through to the newest due time that ev has decided. ev must be
+// about scheduled due times.
+func (st *JobState) advanceThrough(ev *run.Event) {
+	switch ev.Trigger {
+	case run.TriggerManual, run.TriggerRequeue, run.TriggerReplay, run.TriggerBackfill:
+	case run.TriggerSchedule, run.TriggerCatchUp, "":
+		st.Through = latest(st.Through, latest(ev.Due, ev.Through))
+	}
+}
+
+// begun returns the unfinished run of ev, and adds it if it is new.
+func (st *JobState) begun(ev *run.Event) *Active {
+	if a := st.Find(ev.Run); a != nil {
+		return a
+	}
+	a := Active{ID: ev.Run, Due: ev.Due, Trigger: ev.Trigger, Backfill: ev.Backfill}
+	if ev.TimerKey != "" {
+		a.Override = &Override{TimerKey: ev.TimerKey, Params: ev.Params}
+	}
+	if i := slices.IndexFunc(st.Deferred, func(d Deferred) bool { return d.ID == ev.Run }); i >= 0 {
+		a.Override, a.Late = st.Deferred[i].Override, st.Deferred[i].Late
+	}
+	if !st.Undefer(ev.Run) {
+		st.advanceThrough(ev)
+		st.dispatched(ev)
+	}
+	st.Watch.NoteBegun(ev.Trigger)
+	return st.Insert(a)
+}
+
+// Undefer removes the run from the deferred ones. It reports whether the run
+// was there.
+func (st *JobState) Undefer(id run.ID) bool {
+	i := slices.IndexFunc(st.Deferred, func(d Deferred) bool { return d.ID == id })
+	if i < 0 {
+		return false
+	}
+	st.Deferred = slices.Delete(slices.Clone(st.Deferred), i, i+1)
+	return true
+}
+
+// Took returns the duration of an attempt in whole milliseconds, as in records.
+// It is at least one if the attempt ran.
+func Took(o *run.Outcome) time.Duration {
+	if o == nil || o.StartedAt.IsZero() || o.EndedAt.Before(o.StartedAt) {
+		return 0
+	}
+	return min(max(o.EndedAt.Sub(o.StartedAt).Truncate(time.Millisecond), time.Millisecond), job.MaxDuration)
+}

@@ -1,0 +1,72 @@
+package jobstate
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// TimerState is what the state of a job says about its timers. It is immutable.
+type TimerState struct {
+	// Pending counts them, and Next is when the first is due, or its blackout ends. Both may be a second old.
+	Pending int       `json:"pending"`
+	Next    time.Time `json:"next,omitzero"`
+	// Epoch is the first timer.Table that counts.
+	Epoch int64 `json:"epoch,omitzero"`
+	// Doubt is when records were lost. A timer that was due by then may have fired, so its run is dead at once.
+	Doubt time.Time `json:"doubt,omitzero"`
+	// Commands has the requests from the commands topic until the timers are loaded.
+	Commands []run.TimerRequest `json:"commands,omitempty"`
+}
+
+// MaxTimerCommands bounds TimerState.Commands.
+const MaxTimerCommands = 100
+
+// Timer returns the key of the timer that has made a run with these settings, or "". o may be nil.
+func (o *Override) Timer() string {
+	if o == nil {
+		return ""
+	}
+	return o.TimerKey
+}
+
+// ByTimer reports whether a is the run of a timer, or a part of one.
+func (st *JobState) ByTimer(a *Active) bool { return st.Root(a).Override.Timer() != "" }
+
+func DeferredTimer(d Deferred) bool { return d.Override.Timer() != "" }
+
+// UnstartedTimers returns the number of timers that have fired, and whose runs wait to start.
+func (st *JobState) UnstartedTimers() (n int) {
+	for i := range st.Active {
+		if a := &st.Active[i]; !a.Begun() && a.Override.Timer() != "" {
+			n++
+		}
+	}
+	return n + len(st.Deferred) - len(slices.DeleteFunc(slices.Clone(st.Deferred), DeferredTimer))
+}
+
+// Count returns the number of pending timers. t may be nil.
+func (t *TimerState) Count() int {
+	if t == nil {
+		return 0
+	}
+	return t.Pending + len(t.Commands)
+}
+
+// inUse reports whether a release without timers would lose something by ignoring t, which may be nil.
+func (t *TimerState) inUse() bool {
+	return t != nil && (t.Count() > 0 || t.Epoch > 0 || !t.Doubt.IsZero())
+}
+
+// NextDue returns Next. t may be nil.
+func (t *TimerState) NextDue() time.Time { return cmp.Or(t, &TimerState{}).Next }
+
+// Deleted returns the state in which none of the present timers counts. t may be nil.
+func (t *TimerState) Deleted(now time.Time) *TimerState {
+	if t == nil {
+		return nil
+	}
+	return &TimerState{Epoch: max(t.Epoch+1, now.Unix())}
+}

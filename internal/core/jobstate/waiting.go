@@ -1,0 +1,131 @@
+package jobstate
+
+import (
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// Waiting is a run of a job with needs that has not begun. It is on no queue and counts as no overlap.
+// It waits for its needs, and then for its turn (release.go).
+type Waiting struct {
+	ID       run.ID      `json:"run"`
+	Due      time.Time   `json:"due"`
+	Trigger  run.Trigger `json:"trigger"`
+	Backfill string      `json:"backfill,omitempty"`
+	Override *Override   `json:"own,omitempty"`
+
+	// Since is when it began to wait. Until is when it is skipped, unless Unmet is empty by then.
+	Since time.Time `json:"since,omitzero"`
+	Until time.Time `json:"until"`
+	Unmet []Unmet   `json:"unmet,omitempty"`
+	// Failure is a failed run that holds it up. Expected is when its needs will probably be met.
+	Failure  *run.Failure `json:"failure,omitempty"`
+	Expected run.Estimate `json:"expected,omitzero"`
+	// Skip is the reason for which it is skipped once its due time is confirmed, and SkipNeed the need
+	// that the reason is about.
+	Skip     string          `json:"skip,omitempty"`
+	SkipNeed *run.NeedStatus `json:"skip_need,omitempty"`
+
+	// Met is when its needs were met. NotBefore is the end of a blackout that holds it back.
+	Met       time.Time `json:"met,omitzero"`
+	NotBefore time.Time `json:"not_before,omitzero"`
+	// Confirmed says that it was due before its job began to follow another, so it counts whatever that one says.
+	Confirmed bool `json:"confirmed,omitzero"`
+	// Late is as in Active.
+	Late time.Duration `json:"late_ms,omitzero"`
+}
+
+// Unmet is a need that is not met.
+type Unmet struct {
+	Job string `json:"job"`
+	// Status is the digest of the last status that the ledger has.
+	Status string   `json:"status,omitempty"`
+	Hold   run.Hold `json:"hold,omitzero"`
+	// Known is as in run.Query. Chain is that of a backfill from which another has adopted the run.
+	Known bool   `json:"known,omitzero"`
+	Chain string `json:"chain,omitempty"`
+}
+
+// handlerSlack extends the timeout of a run that does not only need successes. Otherwise it would
+// race with an upstream run that is skipped by the same timeout.
+const handlerSlack = time.Minute
+
+// NearestNeed returns the need through which a failure has come.
+func NearestNeed(f *run.Failure) string {
+	if len(f.Via) > 0 {
+		return f.Via[0]
+	}
+	return f.Job
+}
+
+// Blocked reports whether w does not start unless somebody acts.
+func (w *Waiting) Blocked() bool { return w.Hold().Depth > 0 }
+
+func (w *Waiting) Hold() (all run.Hold) {
+	for _, u := range w.Unmet {
+		all.Busy = all.Busy || u.Hold.Busy || u.Hold.Depth == 0
+		if u.Hold.Depth > 0 && (all.Depth == 0 || u.Hold.Depth < all.Depth) {
+			all.Depth = u.Hold.Depth
+		}
+	}
+	all.Busy = all.Busy && all.Depth > 0
+	return all
+}
+
+// MadeByBackfill reports whether a backfill has made w, rather than adopted it.
+func (w *Waiting) MadeByBackfill() bool { return w.Trigger == run.TriggerBackfill }
+
+// Until returns when a run that begins to wait now with this timeout is skipped.
+func (l *Links) Until(now time.Time, timeout time.Duration) time.Time {
+	if slices.ContainsFunc(l.Needs, func(n job.Need) bool { return n.Result() != job.OnSuccess }) {
+		timeout += handlerSlack
+	}
+	return now.Add(timeout).UTC()
+}
+
+func (w *Waiting) IndexOfUnmet(upstream string) int {
+	return slices.IndexFunc(w.Unmet, func(u Unmet) bool { return u.Job == upstream })
+}
+
+// FailedNeed returns the final status of the need through which a failure holds w up, or nil.
+func (w *Waiting) FailedNeed() *run.NeedStatus {
+	if w.Failure == nil {
+		return nil
+	}
+	status := &run.NeedStatus{Job: NearestNeed(w.Failure), Result: run.ResultFailed, Verdict: run.VerdictNever, Failure: w.Failure, Blocked: true}
+	if len(w.Failure.Via) > 0 {
+		status.Result = run.ResultPending
+	}
+	return status
+}
+
+// FirstWaiting returns the first waiting run that fits, or nil. l may be nil.
+func (l *Links) FirstWaiting(fits func(*Waiting) bool) *Waiting {
+	for i := 0; l != nil && i < len(l.Waiting); i++ {
+		if fits(&l.Waiting[i]) {
+			return &l.Waiting[i]
+		}
+	}
+	return nil
+}
+
+func (l *Links) FindWaiting(id run.ID) *Waiting {
+	return l.FirstWaiting(func(w *Waiting) bool { return w.ID == id })
+}
+
+func (l *Links) StopWaiting(id run.ID) {
+	l.Waiting = slices.DeleteFunc(l.Waiting, func(w Waiting) bool { return w.ID == id })
+}
+
+// CountWaiting returns how many waiting runs fit. l may be nil.
+func (l *Links) CountWaiting(fits func(*Waiting) bool) (n int) {
+	for i := 0; l != nil && i < len(l.Waiting); i++ {
+		if fits(&l.Waiting[i]) {
+			n++
+		}
+	}
+	return n
+}

@@ -1,0 +1,169 @@
+package jobstate
+
+import (
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// Watch contains the data for deciding about notices, in addition to the last
+// results and the unfinished runs. Jobs without notices have none. Like the
+// rest of the state, it can be derived from the events, except for the notices
+// that were sent; it is written together with these.
+type Watch struct {
+	// Since is when the job got its notices, or when its last pause ended.
+	Since time.Time `json:"since"`
+
+	// Success is when the job last succeeded. SuccessDue is the newest due time
+	// that succeeded.
+	Success    time.Time `json:"success,omitzero"`
+	SuccessDue time.Time `json:"success_due,omitzero"`
+
+	// Failures is the number of runs that were given up since the last success.
+	// Skips is the number of due times that were skipped because of earlier
+	// runs since the last run began, and SkipsFrom the first of them.
+	Failures  int       `json:"failures,omitzero"`
+	Skips     int       `json:"skips,omitzero"`
+	SkipsFrom time.Time `json:"skips_from,omitzero"`
+
+	// Open contains the incidents that have had a notice and are not over. Held
+	// contains the notices that were held back recently, at most maxHeldBack.
+	// NotDone is the latest done_by with a notice. NoSuccess is the latest time
+	// of a notice about a missing success.
+	Open    []Incident `json:"open,omitempty"`
+	Held    []HeldBack `json:"held,omitempty"`
+	NotDone time.Time  `json:"not_done,omitzero"`
+
+	NoSuccess time.Time `json:"no_success,omitzero"`
+}
+
+// Incident is the time from the first notice until the job succeeds.
+type Incident struct {
+	ID    string    `json:"id"`
+	When  job.When  `json:"when"`
+	Since time.Time `json:"since"`
+	// To contains the targets that got a notice.
+	To []string `json:"to"`
+}
+
+// HeldBack is when a rule of the job's notify last sent a notice for an
+// occasion, and how many it has held back since.
+type HeldBack struct {
+	Rule  int       `json:"rule"`
+	When  job.When  `json:"when"`
+	At    time.Time `json:"at"`
+	Count int       `json:"count,omitzero"`
+}
+
+// maxHeldBack limits their number. There is one for each occasion of each rule.
+const maxHeldBack = job.MaxNotify * 9
+
+// HoldBack reports whether a rule may send a notice for an occasion now. If so,
+// it also returns the number of notices held back since the last one.
+func (w *Watch) HoldBack(rule int, when job.When, every time.Duration, now time.Time) (held int, ok bool) {
+	if every == 0 {
+		return 0, true
+	}
+	i := slices.IndexFunc(w.Held, func(h HeldBack) bool { return h.Rule == rule && h.When == when })
+	if i < 0 {
+		w.Held = append(w.Held, HeldBack{Rule: rule, When: when, At: now.UTC()})
+		if over := len(w.Held) - maxHeldBack; over > 0 {
+			w.Held = slices.Delete(w.Held, 0, over)
+		}
+		return 0, true
+	}
+	h := &w.Held[i]
+	if now.Sub(h.At) < every && !now.Before(h.At) {
+		h.Count++
+		return 0, false
+	}
+	held = h.Count
+	h.At, h.Count = now.UTC(), 0
+	return held, true
+}
+
+// Owes reports whether a rule held back its latest notice for an occasion. If the
+// occasion lasts, the notice must follow as soon as the rule may send again.
+func (w *Watch) Owes(rule int, when job.When) bool {
+	return slices.ContainsFunc(w.Held, func(h HeldBack) bool { return h.Rule == rule && h.When == when && h.Count > 0 })
+}
+
+// OpenIncident returns the ID of the open incident for the occasion, and opens one if
+// there is none. Failed runs and failing jobs belong to the same incident.
+func (w *Watch) OpenIncident(jobName string, when job.When, to []string, now time.Time) string {
+	if when == job.WhenFailed {
+		when = job.WhenFailing
+	}
+	if o := w.FindIncident(when); o != nil {
+		o.To = Union(slices.Clone(o.To), to)
+		return o.ID
+	}
+	id := run.NoticeID("incident", jobName, string(when), strconv.FormatInt(now.UnixNano(), 10))
+	w.Open = append(w.Open, Incident{ID: id, When: when, Since: now.UTC(), To: slices.Clone(to)})
+	return id
+}
+
+// Union returns a, followed by the elements of b that a does not contain.
+func Union(a, b []string) []string {
+	for _, name := range b {
+		if !slices.Contains(a, name) {
+			a = append(a, name)
+		}
+	}
+	return a
+}
+
+// ended handles the end of a run that belongs to no backfill.
+func (w *Watch) ended(sum Summary) {
+	switch sum.State {
+	case run.StateSucceeded:
+		w.Success, w.SuccessDue = latest(w.Success, sum.EndedAt), latest(w.SuccessDue, sum.Due)
+		w.Failures, w.Skips, w.SkipsFrom, w.Open = 0, 0, time.Time{}, nil
+	case run.StateDead:
+		w.Failures++
+	case run.StateQueued, run.StateClaimed, run.StateStarted, run.StateWaiting, run.StateFailed, run.StateTimedOut,
+		run.StateCancelled, run.StateLost, run.StateSkipped:
+	}
+}
+
+// NoteBegun handles the beginning of a run.
+func (w *Watch) NoteBegun(trigger run.Trigger) {
+	if w != nil && !trigger.Manual() {
+		w.Skips, w.SkipsFrom = 0, time.Time{}
+	}
+}
+
+// NoteSkipped handles an event about skipped due times.
+func (w *Watch) NoteSkipped(ev *run.Event) {
+	if w == nil || ev.State != run.StateSkipped || ev.Trigger.Manual() || OccasionOfSkip(ev.Reason) != job.WhenSkipped {
+		return
+	}
+	if w.Skips == 0 {
+		w.SkipsFrom = ev.Due
+	}
+	w.Skips += max(ev.Count, 1)
+}
+
+// Clone copies the parts that later Steps change.
+func (w *Watch) Clone() *Watch {
+	if w == nil {
+		return nil
+	}
+	c := *w
+	c.Open = append([]Incident(nil), w.Open...)
+	c.Held = append([]HeldBack(nil), w.Held...)
+	return &c
+}
+
+// FindIncident returns the open incident of that kind, or nil.
+func (w *Watch) FindIncident(kind job.When) *Incident {
+	for i := range w.Open {
+		if w.Open[i].When == kind {
+			return &w.Open[i]
+		}
+	}
+	return nil
+}
