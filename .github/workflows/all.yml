@@ -13,7 +13,7 @@ defaults:
 env:
   GOTOOLCHAIN: auto
   REPOSITORY: ${{ github.server_url }}/${{ github.repository }}
-  REF: ${{ github.ref }}
+  COMMIT: ${{ github.sha }} # not the branch, which may have moved on before a re-run
   TOKEN: ${{ github.token }}
 
 jobs:
@@ -38,7 +38,7 @@ jobs:
       - name: check out, with the history from which test/e2e/compat builds the releases
         run: |
           git init -q .
-          git -c "http.extraheader=AUTHORIZATION: basic $(printf 'x-access-token:%s' "$TOKEN" | base64 -w0)" fetch -q "$REPOSITORY" "$REF"
+          git -c "http.extraheader=AUTHORIZATION: basic $(printf 'x-access-token:%s' "$TOKEN" | base64 -w0)" fetch -q "$REPOSITORY" "$COMMIT"
           git checkout -q FETCH_HEAD
       - if: matrix.packages
         run: sudo apt-get update -q && xargs sudo apt-get install -qy --no-install-recommends <<<"$PACKAGES"
@@ -59,7 +59,7 @@ jobs:
       - name: check out, with the history from which test/e2e/compat builds the releases
         run: |
           git init -q .
-          git -c "http.extraheader=AUTHORIZATION: basic $(printf 'x-access-token:%s' "$TOKEN" | base64 -w0)" fetch -q "$REPOSITORY" "$REF"
+          git -c "http.extraheader=AUTHORIZATION: basic $(printf 'x-access-token:%s' "$TOKEN" | base64 -w0)" fetch -q "$REPOSITORY" "$COMMIT"
           git checkout -q FETCH_HEAD
       - run: apt-get update -q && apt-get install -qy --no-install-recommends qemu-system-x86 debootstrap e2fsprogs
       - run: make test-all PARTS=machines
@@ -74,6 +74,6 @@ jobs:
       - name: check out, with the history from which test/e2e/compat builds the releases
         run: |
           git init -q .
-          git -c "http.extraheader=AUTHORIZATION: basic $(printf 'x-access-token:%s' "$TOKEN" | base64 -w0)" fetch -q "$REPOSITORY" "$REF"
+          git -c "http.extraheader=AUTHORIZATION: basic $(printf 'x-access-token:%s' "$TOKEN" | base64 -w0)" fetch -q "$REPOSITORY" "$COMMIT"
           git checkout -q FETCH_HEAD
       - run: sudo env "PATH=$PATH" "SUDO_UID=$UID" GOTOOLCHAIN=auto make test-all PARTS=kubernetes

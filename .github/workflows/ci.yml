@@ -18,7 +18,7 @@ defaults:
 env:
   GOTOOLCHAIN: auto
   REPOSITORY: ${{ github.server_url }}/${{ github.repository }}
-  REF: ${{ github.ref }}
+  COMMIT: ${{ github.sha }} # not the branch, which may have moved on before a re-run
   TOKEN: ${{ github.token }}
 
 jobs:
@@ -29,12 +29,12 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        what: [lint, test, test-long, race-short, tidy-check, test-web-short, test-kafka-latest]
+        what: [lint, test, test-long, race-short, tidy-check, typecheck-darwin, test-web-short, test-kafka-latest]
     steps:
       - name: check out, with the history from which test/e2e/compat builds the releases
         run: |
           git init -q .
-          git -c "http.extraheader=AUTHORIZATION: basic $(printf 'x-access-token:%s' "$TOKEN" | base64 -w0)" fetch -q "$REPOSITORY" "$REF"
+          git -c "http.extraheader=AUTHORIZATION: basic $(printf 'x-access-token:%s' "$TOKEN" | base64 -w0)" fetch -q "$REPOSITORY" "$COMMIT"
           git checkout -q FETCH_HEAD
       - name: ${{ matrix.what }}
         run: make "$WHAT"
