@@ -72,51 +72,67 @@ CACHED := env GOGC=400 $(GO) test -vet=off -p 4 -parallel 4 -timeout 30m
 GOTEST := $(CACHED) -count=1
 # go repeats a test if its code has changed, or a file or variable that it has read, or the
 # binary. It does not see what other programs read, and these tests hand them the tree.
-UNCACHED := ./cmd/belfry-scheduler ./deploy ./docs ./tools/contract
+UNCACHED := ./docs
 
 # The packages with tests in virtual time. The tag synctests makes the Kafka client and
 # the fake broker support testing/synctest.
-VIRTUAL := ./internal/kafka ./internal/worker ./test/sim/virtual
-# What test-long runs; `test` runs everything else. The tests of internal/worker run here
-# in real time, on real sockets and with real commands.
-LONG_WAITING   := ./test/e2e/conformance ./test/e2e/compat ./test/e2e/compat/interfaces ./internal/worker ./test/e2e/worker ./test/e2e/api ./test/e2e/actions
-# These tests judge lateness, so they run after the others.
-LONG_TIMED     := ./test/e2e/hostile
-LONG_COMPUTING := ./test/sim
-LONG_VIRTUAL   := ^TestHours
-# Single tests of quick packages, and where they are. The first compiles with other flags, the last
-# evaluates hours of metrics, and the others check thousands of generated inputs.
-LONG_TESTS     := ^Test(GuestIsUpToDate|ItemsAreAsTheWholeFile|MutatedFiles|TwoHistoriesAgree|PrometheusRules)$$
-LONG_TESTS_IN  := ./internal/worker/executor/microvm ./internal/core/job ./internal/server/history ./tools/contract
-QUICK = $(filter-out $(patsubst .%,$(shell $(GO) list -m)%,$(LONG_WAITING) $(LONG_TIMED) $(LONG_COMPUTING) $(VIRTUAL) $(UNCACHED)),$(shell $(GO) list -e ./...))
+QUICK_VIRTUAL := ./internal/kafka ./internal/worker
+LONG_VIRTUAL  := ./test/sim/virtual
+VIRTUAL       := $(QUICK_VIRTUAL) $(LONG_VIRTUAL)
 
-.PHONY: test quick-real quick-uncached quick-virtual quick-client
+# `test` runs a sample of these packages, and test-long all of their tests. The sample has a tenth of
+# the generated inputs and a few scripts. It leaves out floods, and tests that need many inputs.
+SAMPLED := $(addprefix ./internal/,cli kafka/broker server/history $(addprefix core/,claim importer job lint member schedule shard))
+NOT_IN_SAMPLE := Mutated|ItemsAreAsTheWholeFile|NamesKeepTheDays|TwoHistoriesAgree|HintsAreAccepted
+NOT_IN_SAMPLE := $(NOT_IN_SAMPLE)|Thousand|TooMany|AreBounded|ABoundOn|LongFiles|LongCycle|HostileFiles
+NOT_IN_SAMPLE := $(NOT_IN_SAMPLE)|Kill9|DamageAnywhere|NoRequestEnds|MaxSize|LargeSegments|FullDisk
+# `make test SAMPLE=` leaves the sample out, for when test-long follows.
+SAMPLE ?= quick-sample
+
+# Only test-long runs these. The tests of internal/worker run there in real time, on real sockets and with real commands.
+LONG := ./test/... ./tools/... ./deploy ./examples/... ./cmd/... \
+  $(addprefix ./internal/,admin app server/web worker worker/executor/exec worker/executor/microvm)
+# Of those, these judge lateness, so they run after the others.
+LONG_TIMED     := ./test/e2e/hostile
+LONG_COMPUTING := ./test/sim ./test/sim/model $(filter ./internal/core/%,$(SAMPLED))
+# These skip all tests unless their own target runs them, so nothing else links them.
+OWN_TARGET := $(addprefix ./test/e2e/,acls alerts clients compose containers cron hosts kubernetes/... oauth release services systemd)
+
+# $(call except,A,B) lists the packages of the patterns A that have tests and are not in B.
+tested = $(shell $(GO) list -e -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' $(1))
+except = $(filter-out $(call tested,$(2)),$(call tested,$(1)))
+
+.PHONY: test quick-real quick-sample quick-uncached quick-virtual quick-client
 test: build ## Run the quick tests; they only need Go.
-	@$(MAKE) --no-print-directory -k -j2 quick-real quick-uncached quick-virtual quick-client
+	@$(MAKE) --no-print-directory -k -j2 quick-real $(SAMPLE) quick-virtual quick-uncached quick-client
 quick-real:
-	@$(WITH_BINARY) $(CACHED) -skip '$(LONG_TESTS)' $(QUICK)
+	@$(WITH_BINARY) $(CACHED) $(call except,./...,$(LONG) $(SAMPLED) $(VIRTUAL) $(UNCACHED))
+# With -short, rapid makes a fifth of RAPID_CHECKS.
+quick-sample:
+	@$(WITH_BINARY) RAPID_CHECKS=50 $(CACHED) -short -skip '$(NOT_IN_SAMPLE)' $(SAMPLED)
 quick-uncached:
-	@$(WITH_BINARY) $(GOTEST) -p 2 -skip '$(LONG_TESTS)' $(UNCACHED)
+	@$(WITH_BINARY) $(GOTEST) $(UNCACHED)
 quick-virtual:
-	@$(CACHED) -p 2 -tags synctests -skip '$(LONG_VIRTUAL)' $(VIRTUAL)
+	@$(CACHED) -p 2 -tags synctests $(QUICK_VIRTUAL)
 quick-client:
 	@cd client && $(WITH_BINARY) $(CACHED) ./...
 
 # Tests that only compute get the time that the others leave.
-.PHONY: test-long long-waiting long-simulated long-virtual
-test-long: build ## Run the slow tests: simulations, whole processes, upgrades; they need Go and the git history.
-	@$(MAKE) --no-print-directory -k -j3 long-waiting long-simulated long-virtual
+.PHONY: test-long long-waiting long-computing long-virtual
+test-long: build ## Run the slow tests: floods, simulations, whole processes, upgrades; they need Go and the git history.
+	@$(MAKE) --no-print-directory -k -j3 long-waiting long-computing long-virtual
 long-waiting:
-	$(WITH_BINARY) $(GOTEST) -p 6 $(LONG_WAITING)
-	$(WITH_BINARY) $(GOTEST) $(LONG_TIMED)
-long-simulated:
-	nice $(GOTEST) $(LONG_COMPUTING)
-	nice $(GOTEST) -run '$(LONG_TESTS)' $(LONG_TESTS_IN)
+	@$(WITH_BINARY) $(GOTEST) -p 6 $(call except,./test/e2e/...,$(LONG_TIMED) $(OWN_TARGET)) ./internal/worker || failed=1; \
+	$(WITH_BINARY) $(GOTEST) $(call except,$(SAMPLED) $(LONG),./test/e2e/... $(LONG_COMPUTING) $(VIRTUAL)) || failed=1; \
+	$(WITH_BINARY) $(GOTEST) $(LONG_TIMED); \
+	exit $${failed:-0}
+long-computing:
+	nice $(GOTEST) -p 2 $(LONG_COMPUTING)
 long-virtual:
-	nice $(GOTEST) -tags synctests -run '$(LONG_VIRTUAL)' ./test/sim/virtual
+	nice $(GOTEST) -tags synctests $(LONG_VIRTUAL)
 
 # The suites of test-all, in groups that need the same programs. `make help-all` names those.
-ALL_go         := lint tidy-check test test-long cross fuzz race-short sim
+ALL_go         := lint tidy-check typecheck-darwin test test-long cross fuzz race-short sim
 ALL_kafka      := test-kafka test-worker test-pingpong test-actions test-clients test-acls test-hosts test-oauth test-services test-exporters
 ALL_faults     := test-clusters test-chaos chaos-short hostile
 ALL_monitoring := test-alerts test-hour test-dashboards
@@ -367,6 +383,10 @@ bin/golangci-lint-$(GOLANGCI):
 .PHONY: fmt
 fmt: bin/golangci-lint-$(GOLANGCI) ## Format all Go files (gofumpt, goimports).
 	$< fmt ./...
+
+.PHONY: typecheck-darwin
+typecheck-darwin: ## Check that all code and all tests compile for macOS.
+	$(GO) run ./tools/typecheck darwin/arm64 ./...
 
 .PHONY: tidy-check
 tidy-check: ## Fail if go.mod or go.sum is not tidy, or a module was modified.

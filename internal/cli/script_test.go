@@ -23,6 +23,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/random"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 	"github.com/rogpeppe/go-internal/testscript"
+	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/cli"
 	"github.com/belfry-cron/belfry/internal/worker/executor/drivers"
@@ -38,8 +39,16 @@ func TestMain(m *testing.M) {
 // TestScript runs the scripts under testdata/script with the real binary. Each
 // script has its own folder and its own address for a broker.
 func TestScript(t *testing.T) {
+	files, err := filepath.Glob("testdata/script/*.txtar")
+	require.NoError(t, err)
+	if testing.Short() {
+		files = nil
+		for _, name := range []string{"help", "init", "usage", "calendar", "clusters", "health"} {
+			files = append(files, "testdata/script/"+name+".txtar")
+		}
+	}
 	testscript.Run(t, testscript.Params{
-		Dir:           "testdata/script",
+		Files:         files,
 		UpdateScripts: os.Getenv("UPDATE_SCRIPTS") != "",
 		Setup: func(env *testscript.Env) error {
 			addr := freeAddr(t)

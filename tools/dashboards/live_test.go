@@ -15,6 +15,7 @@ import (
 
 	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
 	"github.com/belfry-cron/belfry/test/harness/observe"
+	"github.com/belfry-cron/belfry/test/harness/platform"
 	"github.com/belfry-cron/belfry/test/harness/repo"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
@@ -123,7 +124,7 @@ func start(t *testing.T, program string, args ...string) bool {
 		return false
 	}
 	cmd := exec.Command(path, append(args, "--log.level=error")...)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = platform.DieWithParent(&syscall.SysProcAttr{})
 	require.NoError(t, cmd.Start())
 	t.Cleanup(func() {
 		_ = cmd.Process.Kill()

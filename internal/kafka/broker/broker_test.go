@@ -15,9 +15,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"golang.org/x/sys/unix"
 
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/test/harness/platform"
 )
 
 func start(t testing.TB, o Options) *Broker {
@@ -126,11 +126,7 @@ func TestListenAddressInUse(t *testing.T) {
 }
 
 func TestFullDiskRefusesButLosesNothing(t *testing.T) {
-	dir := t.TempDir()
-	if err := unix.Mount("tmpfs", dir, "tmpfs", 0, "size=24m"); err != nil {
-		t.Skipf("a small disk cannot be mounted here: %v", err)
-	}
-	t.Cleanup(func() { require.NoError(t, unix.Unmount(dir, 0)) })
+	dir, _ := platform.SmallDisk(t, "24m")
 	_, err := Start(t.Context(), Options{Dir: dir, Reserve: 1 << 30})
 	require.ErrorContains(t, err, "is full")
 

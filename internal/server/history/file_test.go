@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/test/harness/platform"
 )
 
 // TestDamagedLayoutIsRebuilt flips bits that SQLite does not report as corruption.
@@ -45,11 +46,7 @@ func TestDamagedLayoutIsRebuilt(t *testing.T) {
 
 // TestPruningFreesAFullDisk fills a real disk, on which deleting needs space in the WAL too.
 func TestPruningFreesAFullDisk(t *testing.T) {
-	dir := t.TempDir()
-	if err := unix.Mount("tmpfs", dir, "tmpfs", 0, "size=8m"); err != nil {
-		t.Skipf("a small disk cannot be mounted here: %v", err)
-	}
-	t.Cleanup(func() { require.NoError(t, unix.Unmount(dir, 0)) })
+	dir, resize := platform.SmallDisk(t, "8m")
 	d := opened(t, Options{Path: filepath.Join(dir, "h.db"), KeepFor: time.Hour})
 	records := runsThat(t, "a", 6000, run.StateSucceeded, 0)
 	_, err := d.Fold(t.Context(), records[:2000])
@@ -67,7 +64,7 @@ func TestPruningFreesAFullDisk(t *testing.T) {
 	_, err = d.Fold(t.Context(), records[:100])
 	require.NoError(t, err)
 
-	require.NoError(t, unix.Mount("tmpfs", dir, "tmpfs", unix.MS_REMOUNT, "size=100m"))
+	resize("100m")
 	_, err = d.Fold(t.Context(), records)
 	require.NoError(t, err, "with space, the file grows again")
 }

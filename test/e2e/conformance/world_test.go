@@ -21,6 +21,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
+	"github.com/belfry-cron/belfry/test/harness/platform"
 	"github.com/belfry-cron/belfry/test/harness/repo"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
@@ -153,7 +154,7 @@ func (w *world) start(name string, args ...string) *process {
 	require.NoError(w.t, err)
 	cmd := exec.Command(w.bin, args...)
 	cmd.Env, cmd.Stdout, cmd.Stderr = w.env(), logs, logs
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = platform.DieWithParent(&syscall.SysProcAttr{})
 	require.NoError(w.t, cmd.Start())
 	p := &process{w: w, name: name, cmd: cmd, done: make(chan struct{})}
 	go func() {

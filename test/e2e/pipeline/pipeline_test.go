@@ -24,8 +24,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
-	"github.com/belfry-cron/belfry/internal/worker/keeper"
 	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
+	"github.com/belfry-cron/belfry/test/harness/platform"
 	"github.com/belfry-cron/belfry/test/harness/repo"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
@@ -86,7 +86,7 @@ func TestBackfillSurvivesFaults(t *testing.T) {
 // depth returns how many generations of processes are below one. Those of a worker are its keeper,
 // Python and Spark.
 func depth(pid int) (n int) {
-	for _, child := range keeper.Children(pid) {
+	for _, child := range platform.Children(pid) {
 		n = max(n, 1+depth(child))
 	}
 	return n

@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"github.com/mdlayher/netlink"
-	"golang.org/x/sys/unix"
 )
 
 // Messages, attributes and values of linux/netfilter/nfnetlink_queue.h. Unlike netem, this
 // queue is in nearly every kernel.
 const (
+	netfilter, queueSubsystem     = 12, 3
 	queueVerdict, queueConfig     = 1, 2
 	configCommand, configCopy     = 1, 2
 	packetHeader, verdictHeader   = 1, 2
@@ -55,7 +55,7 @@ func openQueue(space int) (*netlink.Conn, error) {
 		return nil, err
 	}
 	defer func() { _ = ns.Close() }()
-	queue, err := netlink.Dial(unix.NETLINK_NETFILTER, &netlink.Config{NetNS: int(ns.Fd())})
+	queue, err := netlink.Dial(netfilter, &netlink.Config{NetNS: int(ns.Fd())})
 	if err != nil {
 		return nil, err
 	}
@@ -73,7 +73,7 @@ func tellQueue(queue *netlink.Conn, message netlink.HeaderType, attribute uint16
 		return err
 	}
 	_, err = queue.Send(netlink.Message{
-		Header: netlink.Header{Type: unix.NFNL_SUBSYS_QUEUE<<8 | message, Flags: netlink.Request},
+		Header: netlink.Header{Type: queueSubsystem<<8 | message, Flags: netlink.Request},
 		Data:   append(make([]byte, queueHead), data...),
 	})
 	return err

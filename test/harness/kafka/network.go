@@ -13,10 +13,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 
-	"golang.org/x/sys/unix"
+	"github.com/belfry-cron/belfry/test/harness/platform"
 )
 
 // ErrNotApart means that this host cannot give brokers their own networks.
@@ -54,7 +53,11 @@ func newNetwork(ctx context.Context, hosts int, log string) (*network, error) {
 func (w *network) make(ctx context.Context, hosts int, log string) error {
 	for i := range hosts + 1 {
 		cmd := exec.Command("sleep", "infinity")
-		cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
+		attr, err := platform.NewNetwork()
+		if err != nil {
+			return err
+		}
+		cmd.SysProcAttr = attr
 		name := "namespace-" + strconv.Itoa(i)
 		if err := w.holders.start(name, cmd, log); err != nil {
 			return err
@@ -189,11 +192,11 @@ func (h *Host) Do(f func()) error {
 		defer func() { _ = space.Close() }()
 		spaces = append(spaces, int(space.Fd()))
 	}
-	if err := unix.Setns(spaces[0], unix.CLONE_NEWNET); err != nil {
+	if err := platform.EnterNetwork(spaces[0]); err != nil {
 		return err
 	}
 	f()
-	return unix.Setns(spaces[1], unix.CLONE_NEWNET)
+	return platform.EnterNetwork(spaces[1])
 }
 
 // The states of a port of the switch.

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/belfry-cron/belfry/test/harness/platform"
 )
 
 // processes starts and ends processes, each in its own group. Unless they are
@@ -55,7 +57,7 @@ func (p *processes) start(name string, cmd *exec.Cmd, log string) error {
 		cmd.SysProcAttr.Setsid = true
 	} else {
 		cmd.SysProcAttr.Setpgid = true
-		cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL
+		platform.DieWithParent(cmd.SysProcAttr)
 	}
 	started := make(chan error)
 	p.starts <- func() { started <- cmd.Start() }

@@ -20,6 +20,8 @@ import (
 	"time"
 
 	"github.com/go-json-experiment/json"
+
+	"github.com/belfry-cron/belfry/test/harness/platform"
 )
 
 // ErrNotInstalled means that Prometheus or Alertmanager is missing.
@@ -174,7 +176,7 @@ func (s *Stack) run(program string, args ...string) error {
 	defer func() { _ = log.Close() }() // the process has its own descriptor
 	cmd := exec.Command(path, args...)
 	cmd.Stdout, cmd.Stderr = log, log
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = platform.DieWithParent(&syscall.SysProcAttr{Setpgid: true})
 	started := make(chan error)
 	// The kernel ends a process when the thread that started it ends, so keep
 	// this thread.

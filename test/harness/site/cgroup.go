@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/worker/keeper"
+	"github.com/belfry-cron/belfry/test/harness/platform"
 )
 
 // Cgroups is where the kernel shows its groups of processes.
@@ -58,7 +58,7 @@ func (g Cgroup) Adopt(pid int) error {
 	if err := os.WriteFile(g.Dir+"/cgroup.procs", []byte(strconv.Itoa(pid)), 0o644); err != nil {
 		return err
 	}
-	for _, child := range keeper.Children(pid) {
+	for _, child := range platform.Children(pid) {
 		_ = g.Adopt(child) // it may have ended
 	}
 	return nil

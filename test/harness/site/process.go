@@ -16,6 +16,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/belfry-cron/belfry/test/harness/platform"
 )
 
 // Site runs belfry as processes on this host.
@@ -86,7 +88,7 @@ func (s *Site) launch(name string, args []string) (*Process, error) {
 	cmd := exec.Command(args[0], args[1:]...)
 	// Commands write into folders of the current user, which may be root.
 	cmd.Env, cmd.Stdout, cmd.Stderr = append(slices.Clone(s.Env), "BELFRY_ALLOW_ROOT=true"), logs, logs
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = platform.DieWithParent(&syscall.SysProcAttr{Setpgid: true})
 	if err := s.onThread(cmd.Start); err != nil {
 		return nil, fmt.Errorf("starting %s: %w", name, err)
 	}
