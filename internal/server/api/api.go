@@ -17,7 +17,6 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
-	"github.com/go-json-experiment/json"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin"
@@ -120,7 +119,7 @@ func config(version string) huma.Config {
 			}
 			return err
 		},
-		Unmarshal: func(data []byte, v any) error { return json.Unmarshal(data, v) },
+		Unmarshal: decodeBody,
 	}
 	return huma.Config{
 		OpenAPI: &huma.OpenAPI{
@@ -222,7 +221,7 @@ func route[I, O any](s *server, o operation, handle func(context.Context, access
 	op.SkipValidateBody = o.raw
 	op.Middlewares = huma.Middlewares{func(ctx huma.Context, next func(huma.Context)) {
 		r, w := humago.Unwrap(ctx)
-		if err := s.admit(&o, w, r, func() { next(ctx) }); err != nil {
+		if err := s.admit(&o, ctx.Operation(), w, r, func() { next(ctx) }); err != nil {
 			known, _ := errors.AsType[huma.StatusError](s.problem(err)) // every problem is one
 			write(w, known)
 		}
@@ -238,7 +237,7 @@ func route[I, O any](s *server, o operation, handle func(context.Context, access
 
 // admit calls handle if the principal has the role, the body is within its limits, and the
 // history can check the principal's scope. It checks the role before it reads the body.
-func (s *server) admit(o *operation, w http.ResponseWriter, r *http.Request, handle func()) error {
+func (s *server) admit(o *operation, described *huma.Operation, w http.ResponseWriter, r *http.Request, handle func()) error {
 	who := access.Of(r.Context())
 	err := who.May(o.role)
 	if o.timers {
@@ -247,10 +246,8 @@ func (s *server) admit(o *operation, w http.ResponseWriter, r *http.Request, han
 	if err != nil {
 		return err
 	}
-	for name, values := range r.URL.Query() {
-		if slices.Contains(values, "") { // an empty value would count as missing
-			return field("query."+name, "must not be empty; omit it instead", "")
-		}
+	if err := checkQuery(described, r); err != nil {
+		return err
 	}
 	if o.set {
 		release, err := s.holdSetSlot(r)
@@ -261,6 +258,11 @@ func (s *server) admit(o *operation, w http.ResponseWriter, r *http.Request, han
 	}
 	if err := readBody(w, r, o.set); err != nil {
 		return err
+	}
+	if described.RequestBody == nil && !o.set && r.ContentLength != 0 {
+		if err := checkNoFields(r); err != nil {
+			return err
+		}
 	}
 	if !o.noHistory {
 		if err := s.Ingester.CatchUp(r.Context(), s.Client); err != nil {

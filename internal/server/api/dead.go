@@ -36,12 +36,12 @@ type bulkInput struct {
 	Keyed
 	Body struct {
 		Runs    []string  `json:"runs,omitempty" maxItems:"1000" doc:"IDs of dead runs. Alternatively, use the filter fields."`
-		Job     string    `json:"job,omitempty" maxLength:"200" doc:"Dead runs of this job."`
-		Cluster string    `json:"cluster,omitempty" maxLength:"100" doc:"Dead runs of this cluster."`
-		Reason  string    `json:"reason,omitempty" maxLength:"200" doc:"Runs given up for this reason."`
+		Job     *string   `json:"job,omitempty" maxLength:"200" doc:"Dead runs of this job."`
+		Cluster *string   `json:"cluster,omitempty" maxLength:"100" doc:"Dead runs of this cluster."`
+		Reason  *string   `json:"reason,omitempty" maxLength:"200" doc:"Runs given up for this reason."`
 		Since   time.Time `json:"since,omitzero" doc:"Runs given up at this time or later."`
 		DryRun  bool      `json:"dry_run,omitempty" doc:"Only return the number of matching runs."`
-		Expect  int       `json:"expect,omitempty" minimum:"0" doc:"The count from a dry run. If it has changed since, nothing is done."`
+		Expect  *int      `json:"expect,omitempty" minimum:"0" doc:"The count from a dry run. If it has changed since, nothing is done."`
 
 		IgnoreNeeds bool `json:"ignore_needs,omitempty" doc:"Let requeued runs start without the jobs that they need."`
 	}
@@ -136,7 +136,7 @@ func (s *server) bulk(ctx context.Context, in *bulkInput, requeue bool, do func(
 	if in.Body.DryRun {
 		return out, nil
 	}
-	if in.Body.Expect > 0 && in.Body.Expect != len(chosen) {
+	if in.Body.Expect != nil && *in.Body.Expect != len(chosen) {
 		return nil, huma.Error409Conflict("the number of matching dead runs has changed; check them again",
 			&huma.ErrorDetail{Message: "differs from the current number", Location: "body.expect", Value: len(chosen)})
 	}
@@ -166,11 +166,34 @@ func (s *server) bulk(ctx context.Context, in *bulkInput, requeue bool, do func(
 	return out, nil
 }
 
+// filter returns the filter of a request, and the name of a field that is there but empty.
+func (in *bulkInput) filter() (f admin.DeadFilter, empty string) {
+	b := &in.Body
+	if b.Runs != nil && len(b.Runs) == 0 {
+		empty = "runs"
+	}
+	text := func(name string, value *string) string {
+		if value == nil {
+			return ""
+		}
+		if *value == "" {
+			empty = name
+		}
+		return *value
+	}
+	f = admin.DeadFilter{Since: b.Since, Waiting: true, Page: admin.Page{Limit: maxBulk}}
+	f.Job, f.Cluster, f.Reason = text("job", b.Job), text("cluster", b.Cluster), text("reason", b.Reason)
+	return f, empty
+}
+
 // chosen returns the dead runs that a request names or that match its filter.
 func (s *server) chosen(ctx context.Context, in *bulkInput) ([]admin.DeadLetter, error) {
 	b := &in.Body
-	filtered := b.Job != "" || b.Cluster != "" || b.Reason != "" || !b.Since.IsZero()
+	f, empty := in.filter()
+	filtered := f.Job != "" || f.Cluster != "" || f.Reason != "" || !f.Since.IsZero()
 	switch {
+	case filtered && empty != "":
+		return nil, emptyLimit("body." + empty)
 	case len(b.Runs) > 0 && filtered:
 		return nil, field("body.runs", "cannot be combined with a filter", "")
 	case len(b.Runs) == 0 && !filtered:
@@ -190,7 +213,6 @@ func (s *server) chosen(ctx context.Context, in *bulkInput) ([]admin.DeadLetter,
 		}
 		add(l)
 	}
-	f := admin.DeadFilter{Job: b.Job, Cluster: b.Cluster, Reason: b.Reason, Since: b.Since, Waiting: true, Page: admin.Page{Limit: maxBulk}}
 	for filtered && len(chosen) < maxBulk {
 		page, err := s.Reader.DeadLetters(ctx, f)
 		if err != nil {

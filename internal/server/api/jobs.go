@@ -49,6 +49,9 @@ func (l *Labelled) labels() (map[string]string, error) {
 		if !ok || name == "" {
 			return nil, field("query.label", "is name=value", text)
 		}
+		if earlier, twice := all[name]; twice && earlier != value {
+			return nil, field("query.label", "has two values for one name, but all labels must match", text)
+		}
 		all[name] = value
 	}
 	return all, nil
@@ -255,7 +258,7 @@ func definition(body []byte) (job.Job, error) {
 		return job.Job{}, field("body."+unknown, "is not a field of a job"+keyHint(unknown), "")
 	}
 	decoded.Job.Schedule = schedule.Normalise(decoded.Job.Schedule)
-	return decoded.Job, nil
+	return decoded.Job, checkJobFields(body)
 }
 
 // keyHint returns the end of a message with a field's name in JSON, if job files have another.

@@ -80,6 +80,9 @@ func (s *server) requests() {
 			o.Hosts, o.At = in.Body.Hosts, in.Body.At
 			o.Env, o.Params, o.NeedsOptions = in.Body.Env, in.Body.Params.texts(), in.Body.NeedsOptions
 		}
+		if o.Hosts != nil && len(o.Hosts) == 0 {
+			return nil, emptyLimit("body.hosts")
+		}
 		return receiptResponse(s.Writer(who).Trigger(ctx, in.Job, o))
 	})
 }

@@ -73,6 +73,9 @@ func (s *server) tokens() {
 		id: "create-token", method: http.MethodPost, path: "/tokens", tag: tag, role: access.Admin, status: http.StatusCreated,
 		summary: "Create a token",
 	}, func(ctx context.Context, who access.Principal, in *makeInput) (*madeOutput, error) {
+		if scope := in.Body.Scope; (scope.Clusters != nil || scope.Labels != nil) && scope.Whole() && len(scope.Timers) == 0 {
+			return nil, emptyLimit("body.scope")
+		}
 		t, text, err := s.Writer(who).CreateToken(ctx, access.Token{
 			Name: in.Body.Name, Role: access.Role(in.Body.Role), Scope: in.Body.Scope, EndsAt: in.Body.EndsAt,
 		})

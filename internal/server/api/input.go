@@ -1,0 +1,63 @@
+package api
+
+import (
+	"errors"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/danielgtaylor/huma/v2"
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+)
+
+// decodeBody decodes a body that huma has validated. That ignores the case of names, so this must
+// too, or "Scope" would be valid and then dropped.
+func decodeBody(data []byte, v any) error {
+	return json.Unmarshal(data, v, json.MatchCaseInsensitiveNames(true), json.RejectUnknownMembers(true))
+}
+
+// checkQuery refuses a query of which huma would drop a part.
+func checkQuery(op *huma.Operation, r *http.Request) error {
+	query, err := url.ParseQuery(r.URL.RawQuery)
+	if err != nil {
+		return field("query", "must be percent-encoded: "+err.Error(), "")
+	}
+	for name, values := range query {
+		takesOne := slices.ContainsFunc(op.Parameters, func(p *huma.Param) bool { return p.Name == name && p.Schema.Type != huma.TypeArray })
+		switch {
+		case slices.Contains(values, ""): // an empty value would count as missing
+			return field("query."+name, "must not be empty; omit it instead", "")
+		case takesOne && len(slices.Compact(values)) > 1:
+			return field("query."+name, "can only have one value", "")
+		}
+	}
+	return nil
+}
+
+// checkNoFields refuses fields, such as dry_run, in the body of an operation that reads none.
+func checkNoFields(r *http.Request) error {
+	var fields map[string]jsontext.Value
+	if json.UnmarshalRead(r.Body, &fields) == nil && len(fields) > 0 {
+		return field("body."+slices.Min(slices.Collect(maps.Keys(fields))), "would have no effect: this operation takes no body", "")
+	}
+	return nil
+}
+
+// checkJobFields refuses unknown fields within the fields of a job, which a record may have.
+func checkJobFields(body []byte) error {
+	err := json.Unmarshal(body, new(job.Job), json.RejectUnknownMembers(true))
+	if unknown, ok := errors.AsType[*json.SemanticError](err); ok && errors.Is(err, json.ErrUnknownName) {
+		return field("body"+strings.ReplaceAll(string(unknown.JSONPointer), "/", "."), "is not a field of a job", "")
+	}
+	return nil
+}
+
+// emptyLimit returns the problem of a field that is empty, and so would select everything.
+func emptyLimit(where string) error {
+	return field(where, "is empty, and would limit nothing; omit it if you mean that", "")
+}

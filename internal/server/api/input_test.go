@@ -1,0 +1,40 @@
+package api_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/belfry-cron/belfry/internal/core/access"
+)
+
+func TestFieldsInAnotherCaseAreRead(t *testing.T) {
+	got := newWorld(t).ask(as(access.Admin), "POST", "/api/v1/tokens", `{"Name":"team","role":"editor","Scope":{"CLUSTERS":["cluster-a"]}}`)
+	require.Equal(t, http.StatusCreated, got.status, got.body)
+	require.Contains(t, got.body, `"scope":{"clusters":["cluster-a"]}`)
+}
+
+func TestNoRestrictionIsDropped(t *testing.T) {
+	w := newWorld(t)
+	for _, c := range []struct{ request, body, where string }{
+		{"POST /tokens", `{"name":"a","role":"editor","scope":{"clusters":["a"]},"Scope":{}}`, "body"},
+		{"POST /tokens", `{"name":"a","role":"editor","scope":{"clusters":[]}}`, "body.scope"},
+		{"POST /tokens", `{"name":"a","role":"editor","scope":{"labels":{}}}`, "body.scope"},
+		{"POST /jobs/a/run", `{"hosts":[]}`, "body.hosts"},
+		{"POST /jobs/a/cancel", `{"dry_run":true}`, "body.dry_run"},
+		{"POST /dead/discard", `{"cluster":"a","job":""}`, "body.job"},
+		{"POST /dead/discard", `{"cluster":"a","runs":[]}`, "body.runs"},
+		{"POST /dead/discard", `{"cluster":"a","dryRun":true}`, "body.dryRun"},
+		{"POST /apply", `{"jobs":[{"name":"a","command":["true"],"timers":{"Max_Pending":1}}]}`, "body.timers.Max_Pending"},
+		{"POST /apply", `{"jobs":[{"name":"a","command":["true"],"needs":[{"job":"b","On":"failure"}]}]}`, "body.needs.0.On"},
+		{"GET /runs?job=a&job=b", "", "query.job"},
+		{"GET /runs?job=a;b", "", "query"},
+		{"GET /jobs?label=env=prod&label=env=test", "", "query.label"},
+	} {
+		method, path, _ := strings.Cut(c.request, " ")
+		_, fields := w.problem(w.ask(as(access.Admin), method, "/api/v1"+path, c.body), http.StatusUnprocessableEntity)
+		require.Equal(t, []string{c.where}, fields, c)
+	}
+}
