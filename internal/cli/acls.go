@@ -12,12 +12,13 @@ import (
 type aclsCmd struct {
 	connection
 	answer
-	Role      string `arg:"" enum:"scheduler,worker,server,operator" help:"The role: ${enum}."`
+	Role      string `arg:"" enum:"scheduler,worker,server,operator,admin" help:"The role: ${enum}."`
 	Principal string `required:"" placeholder:"User:NAME" help:"The Kafka principal that gets the rights."`
 	Cluster   string `placeholder:"NAME" help:"The worker's cluster."`
 	Policy    string `placeholder:"FILE" predictor:"file" help:"Also let a worker write to the topics that this policy lists."`
 	JobFiles  bool   `help:"Also allow what a scheduler with --jobs needs."`
-	Apply     bool   `help:"Grant the rights instead of printing them."`
+	Apply     bool   `help:"Grant the rights instead of printing them. It refuses if other users would lose their access."`
+	Force     bool   `help:"With --apply, accept that the first ACL on a resource shuts out users without one."`
 }
 
 func (aclsCmd) Help() string {
@@ -38,6 +39,8 @@ func (c *aclsCmd) Validate() error {
 		return errors.New("--policy is for a worker")
 	case c.Role != "scheduler" && c.JobFiles:
 		return errors.New("--job-files is for a scheduler")
+	case c.Force && !c.Apply:
+		return errors.New("--force is for --apply")
 	case !strings.Contains(c.Principal, ":"):
 		return errors.New("--principal must have the form TYPE:NAME, such as User:belfry")
 	}
@@ -50,6 +53,8 @@ func (c *aclsCmd) rights() []kafka.ACL {
 		return kafka.SchedulerRights(c.names(), c.JobFiles)
 	case "worker":
 		return kafka.WorkerRights(c.names(), c.Cluster)
+	case "admin":
+		return kafka.AdminRights(c.names())
 	case "server":
 		return kafka.ServerRights(c.names())
 	}
@@ -76,9 +81,12 @@ func (c *aclsCmd) Run(ctx context.Context, s *session) error {
 			return err
 		}
 		defer k.Close()
-		if err := k.admin.Grant(ctx, c.Principal, rights); err != nil {
+		o := kafka.GrantOptions{Connection: k.Kafka, Force: c.Force, Warn: func(text string) { s.note("%s", text) }}
+		if err := k.admin.GrantSafely(ctx, c.Principal, rights, o); err != nil {
 			return err
 		}
+	} else {
+		defer s.note("%s; --apply checks that first", kafka.FirstACLCaution)
 	}
 	if c.Output == "json" {
 		return s.asJSON(rights)

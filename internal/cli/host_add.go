@@ -77,6 +77,9 @@ func (c *hostAddCmd) Run(ctx context.Context, s *session) error {
 			return fmt.Errorf("host %s has joined, but its file was not written; repeat this with --replace: %w", f.Name, err)
 		}
 		noteJoined(s, &f, o.EndsAt, hosts.Registry.Listener)
+		for _, warning := range hosts.Warnings {
+			s.note("%s", warning)
+		}
 		return nil
 	})
 }

@@ -18,7 +18,7 @@ type ACL struct {
 	Resource   string   `json:"resource"` // topic, group, transactional-id or cluster
 	Name       string   `json:"name"`
 	Prefixed   bool     `json:"prefixed,omitzero"`
-	Operations []string `json:"operations"` // read, write, describe, DescribeConfigs or IdempotentWrite
+	Operations []string `json:"operations"` // read, write, describe, DescribeConfigs, IdempotentWrite or All
 	Why        string   `json:"why"`
 }
 
@@ -34,6 +34,7 @@ const (
 const (
 	describeConfigs = "DescribeConfigs"
 	idempotentWrite = "IdempotentWrite"
+	allOperations   = "All"
 )
 
 // idempotence returns the right to get a producer ID. From 2.8 on, brokers give one to
@@ -123,7 +124,19 @@ func OperatorRights(n topic.Names) []ACL {
 	}
 }
 
-// Grant gives the rights to a principal such as "User:belfry", from any host.
+// AdminRights returns the rights for all roles and commands. They include changing the ACLs of the whole Kafka.
+func AdminRights(n topic.Names) []ACL {
+	all := []string{allOperations}
+	return []ACL{
+		{resourceTopic, n.Prefix, true, all, "to use, create and resize Belfry's topics"},
+		{resourceGroup, n.Prefix, true, all, "the queues and the notices"},
+		{resourceTransactionalID, n.Prefix, true, all, "the transactions of all roles"},
+		{resourceCluster, "kafka-cluster", false, all, "to grant rights, and to make the users of hosts"},
+	}
+}
+
+// Grant gives the rights to a principal such as "User:belfry", from any host. On a Kafka that
+// others have set up, use GrantSafely.
 func (a *Admin) Grant(ctx context.Context, principal string, rights []ACL) error {
 	req := &kmsg.CreateACLsRequest{Creations: creations(principal, rights)}
 	resp, err := req.RequestWith(ctx, a.cl)
@@ -143,10 +156,6 @@ func (a *Admin) Grant(ctx context.Context, principal string, rights []ACL) error
 
 // creations returns an entry for each operation of the rights.
 func creations(principal string, rights []ACL) (all []kmsg.CreateACLsRequestCreation) {
-	types := map[string]kmsg.ACLResourceType{
-		resourceTopic: kmsg.ACLResourceTypeTopic, resourceGroup: kmsg.ACLResourceTypeGroup,
-		resourceTransactionalID: kmsg.ACLResourceTypeTransactionalId, resourceCluster: kmsg.ACLResourceTypeCluster,
-	}
 	for _, r := range rights {
 		pattern := kmsg.ACLResourcePatternTypeLiteral
 		if r.Prefixed {
@@ -154,7 +163,7 @@ func creations(principal string, rights []ACL) (all []kmsg.CreateACLsRequestCrea
 		}
 		for _, operation := range r.operations() {
 			all = append(all, kmsg.CreateACLsRequestCreation{
-				ResourceType: types[r.Resource], ResourceName: r.Name, ResourcePatternType: pattern,
+				ResourceType: r.resourceType(), ResourceName: r.Name, ResourcePatternType: pattern,
 				Principal: principal, Host: "*", Operation: operation, PermissionType: kmsg.ACLPermissionTypeAllow,
 			})
 		}
@@ -175,12 +184,19 @@ func Coordinated(rights []ACL) (groups []string, transactions string) {
 	return groups, transactions
 }
 
+func (r ACL) resourceType() kmsg.ACLResourceType {
+	return map[string]kmsg.ACLResourceType{
+		resourceTopic: kmsg.ACLResourceTypeTopic, resourceGroup: kmsg.ACLResourceTypeGroup,
+		resourceTransactionalID: kmsg.ACLResourceTypeTransactionalId, resourceCluster: kmsg.ACLResourceTypeCluster,
+	}[r.Resource]
+}
+
 func (r ACL) operations() []kmsg.ACLOperation {
 	var all []kmsg.ACLOperation
 	for _, name := range r.Operations {
 		all = append(all, map[string]kmsg.ACLOperation{
 			"read": kmsg.ACLOperationRead, "write": kmsg.ACLOperationWrite, "describe": kmsg.ACLOperationDescribe,
-			describeConfigs: kmsg.ACLOperationDescribeConfigs, idempotentWrite: kmsg.ACLOperationIdempotentWrite,
+			describeConfigs: kmsg.ACLOperationDescribeConfigs, idempotentWrite: kmsg.ACLOperationIdempotentWrite, allOperations: kmsg.ACLOperationAll,
 		}[name])
 	}
 	return all

@@ -26,6 +26,8 @@ var ErrNoHost = errors.New("there is no host")
 type Hosts struct {
 	// Registry was read by Mutator.Hosts, and has the changes made here.
 	Registry host.Registry
+	// Warnings say what the changes leave to an administrator.
+	Warnings []string
 
 	writer *writer
 	kafka  *kafka.Admin
@@ -51,6 +53,8 @@ type NewHost struct {
 	// Replace allows the name to be taken. The earlier file then stops working.
 	Replace bool
 }
+
+func (s *Hosts) warn(text string) { s.Warnings = append(s.Warnings, text) }
 
 func invalidHost(format string, args ...any) error {
 	return &admin.InvalidError{Problems: job.Problems{{Message: fmt.Sprintf(format, args...)}}}

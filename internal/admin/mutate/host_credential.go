@@ -43,7 +43,7 @@ func (s *Hosts) grant(ctx context.Context, h *host.Host, f *host.File, rights []
 	if h.Certificate != "" || h.External {
 		return nil
 	}
-	err := s.kafka.Grant(ctx, "User:"+h.User, rights)
+	err := s.kafka.GrantSafely(ctx, "User:"+h.User, rights, kafka.GrantOptions{Connection: s.writer.topics.Kafka, Warn: s.warn})
 	if errors.Is(err, kerr.SecurityDisabled) {
 		return fmt.Errorf("this Kafka has no authorizer, so a host could neither be limited nor removed; turn on SASL and ACLs (docs/kafka.md), "+
 			"or do without a join file: belfry worker --name %[1]s --label %[2]s=%[1]s --cluster %[3]s --brokers %[4]s", h.Name, host.Label, h.Cluster, strings.Join(h.Addresses, ","))
@@ -53,13 +53,13 @@ func (s *Hosts) grant(ctx context.Context, h *host.Host, f *host.File, rights []
 			err = errors.Join(err, s.kafka.Revoke(ctx, "User:"+h.User, rights))
 		}
 	}
-	if err == nil {
-		return nil
+	if err == nil || errors.As(err, new(*kafka.LockOutError)) {
+		return err
 	}
 	user := host.UserPrefix + h.Name
 	return fmt.Errorf("%w\nAsk Kafka's administrator for this user and these rights:\n"+
-		"kafka-configs.sh --alter --entity-type users --entity-name %s --add-config '%s=[password=PASSWORD]'\n%s\n"+
-		"Then repeat this command with: --user %[2]s --password-file FILE", err, user, h.Mechanism, aclCommands(user, rights))
+		"kafka-configs.sh --alter --entity-type users --entity-name %s --add-config '%s=[password=PASSWORD]'\n%s\nCaution: %s.\n"+
+		"Then repeat this command with: --user %[2]s --password-file FILE", err, user, h.Mechanism, aclCommands(user, rights), kafka.FirstACLCaution)
 }
 
 func aclCommands(user string, rights []kafka.ACL) string {
@@ -107,6 +107,9 @@ func (s *Hosts) tryLogin(ctx context.Context, h *host.Host, f *host.File) error 
 	}); err != nil {
 		return fmt.Errorf("Kafka does not let user %s work for %s: %s\nThe user needs the rights of \"belfry acls worker\", and a listener that offers %s "+
 			"without a client certificate; --mechanism and --address choose others", h.User, h.Cluster, err.Error(), h.Mechanism)
+	}
+	if kafka.CheckAccess(ctx, cl, "no-topic-of-"+h.Name) == nil {
+		s.warn("Kafka also lets this host use topics for which it has got no right; make Kafka deny by default (docs/kafka.md)")
 	}
 	return nil
 }

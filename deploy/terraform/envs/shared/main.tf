@@ -50,6 +50,12 @@ variable "kafka_auth" {
   }
 }
 
+variable "kafka_deny_by_default" {
+  description = "With SCRAM, let Kafka deny what no ACL allows. Set it after: belfry acls admin (docs/aws.md)."
+  type        = bool
+  default     = false
+}
+
 locals {
   name = "belfry-${local.environment}"
 }
@@ -87,6 +93,8 @@ module "msk" {
   instance_type = local.broker_type
   log_group     = module.observability.log_groups["kafka"]
   iam_pods      = var.kafka_auth == "iam" ? { eks_cluster = module.eks.name, message_topics = var.message_topics } : null
+
+  deny_by_default = var.kafka_deny_by_default
 }
 
 module "eks" {

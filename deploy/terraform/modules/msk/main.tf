@@ -59,6 +59,12 @@ variable "log_group" {
   type        = string
 }
 
+variable "deny_by_default" {
+  description = "With SCRAM, deny what no ACL allows. MSK gives you no super user, so first run: belfry acls admin."
+  type        = bool
+  default     = false
+}
+
 resource "aws_security_group" "this" {
   name_prefix = "${var.name}-msk-"
   description = "Clients and Prometheus reach the brokers"
@@ -98,6 +104,7 @@ resource "aws_kms_key" "this" {
 resource "aws_msk_configuration" "this" {
   name = var.name
   server_properties = join("\n", [
+    "allow.everyone.if.no.acl.found=${!(var.deny_by_default || local.iam)}",
     "auto.create.topics.enable=false",
     "default.replication.factor=3",
     "min.insync.replicas=2",
