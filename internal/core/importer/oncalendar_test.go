@@ -107,19 +107,33 @@ func TestRandomTimersAreDueAsWithSystemd(t *testing.T) {
 		if !ok {
 			t.Skip("systemd refuses it")
 		}
-		require.Equal(t, want, dueTimes(t, timerJobs(t, lines, zone), after))
+		got := dueTimes(t, timerJobs(t, lines, zone), after)
+		for _, due := range got {
+			if !slices.Contains(want, due) && matchesInSystemd(t, lines, zone, due) {
+				want = append(want, due)
+			}
+		}
+		slices.Sort(want)
+		require.Equal(t, want[:min(len(want), compared)], got)
 	})
 }
 
-// randomEvent gives each repetition an end. Without one, systemd 252 skips times that match: for
-// *:0/7, it goes from 23:56 to 00:07.
+// matchesInSystemd asks systemd from a second before a time. From further away, systemd 252 passes
+// over some times of an open repetition: for *:0/7, it goes from 23:56 to 00:07.
+func matchesInSystemd(t require.TestingT, lines []string, zone, due string) bool {
+	at, err := time.Parse(time.DateTime, due)
+	require.NoError(t, err)
+	times, _ := elapses(t, lines, zone, at.Add(-time.Second))
+	return slices.Contains(times, due)
+}
+
 func randomEvent(t *rapid.T, dash string) string {
 	oneOf := func(texts ...string) string { return rapid.SampledFrom(texts).Draw(t, "form") }
 	list := func(lo, hi int) string {
 		item := func() string {
 			a := rapid.IntRange(lo, hi).Draw(t, "first")
 			b, step := rapid.IntRange(a, hi).Draw(t, "last"), rapid.IntRange(1, 9).Draw(t, "step")
-			return oneOf(fmt.Sprintf("%02d", a), fmt.Sprint(a, "..", b), fmt.Sprint(a, "..", b, "/", step))
+			return oneOf(fmt.Sprintf("%02d", a), fmt.Sprint(a, "..", b), fmt.Sprint(a, "..", b, "/", step), fmt.Sprint(a, "/", step))
 		}
 		return oneOf("*", item(), item()+","+item())
 	}
