@@ -40,6 +40,8 @@ type cluster struct {
 
 	// serverFlags and workerFlags are added when these roles start.
 	serverFlags, workerFlags []string
+	// hostsListen is where up listens for hosts, which then run its jobs.
+	hostsListen string
 
 	// version is the binary that runs the members and the commands.
 	version version
@@ -159,7 +161,11 @@ func (c *cluster) startWorker(v version, name string) *site.Process {
 
 // upFlags returns the flags of `belfry up` for the data folder.
 func (c *cluster) upFlags() []string {
-	return []string{"--dir", c.path("data"), "--listen", c.brokers, "--clusters", "cluster-a", "--lead", c.lead}
+	flags := []string{"--dir", c.path("data"), "--listen", c.brokers, "--lead", c.lead}
+	if c.hostsListen != "" {
+		return append(flags, "--hosts-listen", c.hostsListen)
+	}
+	return append(flags, "--clusters", "cluster-a")
 }
 
 // start starts all roles of a version and waits until its commands work.

@@ -28,6 +28,8 @@ type Release struct {
 	Rollback bool
 	// Needs says that it has needs, and with them outputs, parameters, messages and backups.
 	Needs bool
+	// Hosts says that it has join files, and with them each, locks, timers and repairs.
+	Hosts bool
 }
 
 // Releases returns all releases, oldest first. Add each new one here.
@@ -36,6 +38,7 @@ func Releases() []Release {
 		{Commit: "5e224d9"},
 		{Commit: "b836665", Server: true, Rollback: true},
 		{Commit: "f42e4ee", Server: true, Rollback: true, Needs: true},
+		{Commit: "1ed7b45", Server: true, Rollback: true, Needs: true, Hosts: true},
 	}
 }
 

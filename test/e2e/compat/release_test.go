@@ -61,7 +61,7 @@ type version struct {
 
 // current returns this tree's binary.
 func current() version {
-	return version{Release{Commit: "current", Server: true, Rollback: true, Needs: true}, os.Getenv(site.BinaryVariable)}
+	return version{Release{Commit: "current", Server: true, Rollback: true, Needs: true, Hosts: true}, os.Getenv(site.BinaryVariable)}
 }
 
 // released returns the binary of a release. Without the git history it skips

@@ -33,7 +33,7 @@ func scenarioFacts(b *sandbox) kinds {
 	s := &session{
 		sandbox: b,
 		kinds:   kinds{"exit-codes": {}, "json": {}, "job-files": {}, "run-environment": {}, "http": {}, "metrics-served": {}},
-		vars:    map[string]string{"BROKER": address(), "HTTP": address(), "METRICS": address()},
+		vars:    map[string]string{"BROKER": address(), "HTTP": address(), "METRICS": address(), "HOSTS": address()},
 	}
 	s.vars["SERVER"] = "http://" + s.vars["HTTP"]
 	s.env = append(s.env, "BELFRY_BROKERS="+s.vars["BROKER"])
@@ -41,7 +41,7 @@ func scenarioFacts(b *sandbox) kinds {
 	s.offline()
 	s.images()
 	stop := s.start("up --listen $BROKER --http $HTTP --metrics-addr $METRICS --clusters cluster-a,cluster-b " +
-		"--jobs jobs.yaml --notices targets.yaml --lead 30s --drain 0s")
+		"--hosts-listen $HOSTS --jobs jobs.yaml --notices targets.yaml --lead 30s --drain 0s")
 	s.awaitOK("http://$METRICS/readyz")
 	s.vars["TOKEN"] = s.do("token create admin --role admin")
 	s.write("token", "$TOKEN")
@@ -63,6 +63,7 @@ func scenarioFacts(b *sandbox) kinds {
 	s.endpoints()
 	s.interrupt()
 	s.chain()
+	s.hosts()
 	s.jobFiles()
 	s.kinds["exit-codes"].add("up, ended by SIGTERM", strconv.Itoa(stop()))
 	return s.kinds
