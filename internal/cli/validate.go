@@ -15,17 +15,18 @@ import (
 )
 
 type validateCmd struct {
-	Output   string   `short:"o" enum:"table,wide,json,sarif" default:"table" env:"BELFRY_OUTPUT" help:"Output format: ${enum}."`
-	Strict   bool     `help:"Treat every lint as an error."`
-	At       timeFlag `placeholder:"TIME" help:"Check as of this local time instead of now, such as 2026-03-29."`
-	External []string `placeholder:"NAME" help:"Jobs outside of these files that they may need. * stands for any text."`
-	Files    []string `arg:"" name:"file" predictor:"file" help:"Job files or folders of job files. They are checked together."`
+	Output   string      `short:"o" enum:"table,wide,json,sarif" default:"table" env:"BELFRY_OUTPUT" help:"Output format: ${enum}."`
+	Strict   bool        `help:"Treat lints as errors, except for the advisory ones that docs/lints.md lists."`
+	FailOn   []lint.Code `placeholder:"CODE" help:"Treat these lints as errors, such as BF026,BF028."`
+	At       timeFlag    `placeholder:"TIME" help:"Check as of this local time instead of now, such as 2026-03-29."`
+	External []string    `placeholder:"NAME" help:"Jobs outside of these files that they may need. * stands for any text."`
+	Files    []string    `arg:"" name:"file" predictor:"file" help:"Job files or folders of job files. They are checked together."`
 }
 
 func (validateCmd) Help() string {
 	return "Reports every error in every file with its line and column. Lints warn about valid jobs that are probably not meant: traps in cron's language, " +
 		"effects of clock changes, limits that contradict each other. docs/lints.md explains each lint by its code. A job can silence one " +
-		"with lint_ignore and a reason. The exit code is 2 if there is an error or, with --strict, any lint. The command does not need Kafka, " +
+		"with lint_ignore and a reason. The exit code is 2 if there is an error, or a lint that --strict or --fail-on covers. The command does not need Kafka, " +
 		"so a need must name a job of the files or of --external; plan and apply also know the installation's jobs.\n\n" +
 		"Examples:\n\n    belfry validate jobs.yaml\n    belfry validate jobs.d/ --strict -o json\n    belfry validate jobs.d/ --external 'etl/*'\n" +
 		"    belfry validate jobs.yaml -o sarif > belfry.sarif"
@@ -54,15 +55,16 @@ func (c *validateCmd) Run(ctx context.Context, s *session) error {
 	if err := c.show(s, answers); err != nil {
 		return err
 	}
-	errs, lints := 0, 0
+	errs, lints, fails := 0, 0, false
 	for _, a := range answers {
 		if a.Severity == lint.Error {
 			errs++
 		} else {
 			lints++
+			fails = fails || c.failsOn(a.Code)
 		}
 	}
-	if errs > 0 || c.Strict && lints > 0 {
+	if errs > 0 || fails {
 		return usageError(fmt.Errorf("%s, %s in the job files", counted(errs, "error"), counted(lints, "lint")))
 	}
 	if c.Output == "table" || c.Output == "wide" {
@@ -71,8 +73,17 @@ func (c *validateCmd) Run(ctx context.Context, s *session) error {
 	return nil
 }
 
+func (c *validateCmd) failsOn(code lint.Code) bool {
+	return c.Strict && code.FailsStrict() || slices.Contains(c.FailOn, code)
+}
+
 // Validate is called by kong.
 func (c *validateCmd) Validate() error {
+	for _, code := range c.FailOn {
+		if _, known := lint.Describe(code); !known {
+			return fmt.Errorf("--fail-on: there is no lint %q; docs/lints.md has the codes, such as BF026", code)
+		}
+	}
 	for _, pattern := range c.External {
 		if _, err := path.Match(pattern, ""); err != nil {
 			return fmt.Errorf("--external: %q is neither a name nor a pattern such as etl/*", pattern)

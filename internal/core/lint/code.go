@@ -42,7 +42,17 @@ const (
 	Unexpanded        Code = "BF033"
 	UnknownVariable   Code = "BF034"
 	NotSent           Code = "BF035"
+	NoEffect          Code = "BF036"
+	NeedsTimers       Code = "BF037"
+	TimersWithNeeds   Code = "BF038"
+	LateCatchUp       Code = "BF039"
 )
+
+// FailsStrict reports whether validate --strict fails on the lint. The list is closed, so that a file
+// which passes goes on passing: a new lint only advises.
+func (c Code) FailsStrict() bool {
+	return c <= NoTimeout || c == AllMustFail || c == NoPast || c == UnknownVariable || c == NotSent
+}
 
 // Severity is how likely a finding is a mistake.
 type Severity string
@@ -101,6 +111,10 @@ func Lints() []Lint {
 		{Unexpanded, Warning, "nothing expands a variable"},
 		{UnknownVariable, Warning, "Belfry does not set a variable"},
 		{NotSent, Warning, "a part of a request cannot be sent"},
+		{NoEffect, Note, "a field does not apply to the job's runs"},
+		{NeedsTimers, Warning, "a job needs one with timers"},
+		{TimersWithNeeds, Warning, "a job with timers has needs"},
+		{LateCatchUp, Note, "catch_up overrules start_deadline"},
 	}
 }
 

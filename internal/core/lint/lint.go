@@ -41,6 +41,7 @@ func Check(set job.Set, now time.Time) []Finding {
 		c.request(&subject{Job: &set.Jobs[i]})
 		c.variables(&subject{Job: &set.Jobs[i]})
 		c.needs(&subject{Job: &set.Jobs[i]})
+		c.origins(&subject{Job: &set.Jobs[i]})
 		s, ok := c.subject(&set.Jobs[i])
 		if !ok {
 			continue

@@ -98,8 +98,12 @@ func TestEveryCodeIsExplained(t *testing.T) {
 
 // TestEveryCodeIsFound checks that each code occurs in the golden files.
 func TestEveryCodeIsFound(t *testing.T) {
-	golden, err := os.ReadFile("testdata/lints")
-	require.NoError(t, err)
+	var golden []byte
+	for _, name := range []string{"lints", "origins"} {
+		data, err := os.ReadFile("testdata/" + name)
+		require.NoError(t, err)
+		golden = append(golden, data...)
+	}
 	for _, l := range lint.Lints() {
 		require.Contains(t, string(golden), fmt.Sprintf(" %s %s ", l.Code, l.Severity))
 	}

@@ -21,6 +21,7 @@ func (c *checker) needs(s *subject) {
 		c.overruled(s, origin)
 		c.past(s, origin)
 	}
+	c.timersInPipeline(s)
 	for i, need := range s.Needs {
 		up := c.graph.Job(need.Job)
 		if up == nil {

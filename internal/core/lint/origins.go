@@ -1,0 +1,111 @@
+package lint
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+)
+
+// A run comes from a due time, a request or a timer. The lints in this file find what a job says in vain
+// about the runs that it can have.
+
+// dueTimeField is a field that applies to due times, and not to timers.
+type dueTimeField struct {
+	name string
+	set  bool
+	// requests says that it applies to requested runs too.
+	requests bool
+	// forTimers says what holds for timers instead.
+	forTimers string
+}
+
+func dueTimeFields(j *job.Job) []dueTimeField {
+	notifiesOfSkips := slices.ContainsFunc(j.Notify, func(rule job.Notify) bool {
+		return !slices.ContainsFunc(rule.When, func(when job.When) bool { return when != job.WhenMissed && when != job.WhenSkipped })
+	})
+	const blackouts, late = "blackouts hold timers back", "a late timer always fires; the action gets its time, and can check it"
+	return []dueTimeField{
+		{name: "jitter", set: j.Jitter > 0, forTimers: "timers.rate spreads their runs"},
+		{name: "only_on", set: len(j.OnlyOn) > 0, forTimers: blackouts},
+		{name: "except_on", set: len(j.ExceptOn) > 0, forTimers: blackouts},
+		{name: "start_deadline", set: j.StartDeadline > 0, forTimers: late},
+		{name: "catch_up", set: true, forTimers: late},
+		{name: "done_by", set: j.DoneBy != "", forTimers: "the notice late covers their runs"},
+		{name: "notify", set: notifiesOfSkips, forTimers: "a timer is never missed or skipped, but its run can be late or fail"},
+		{name: "max_unfinished", set: j.MaxUnfinished > 0, requests: true, forTimers: "timers.max_pending and max_parallel limit them"},
+	}
+}
+
+// origins finds the fields that do not apply to the runs of a job. It leaves out those from the defaults, which
+// are meant for other jobs.
+func (c *checker) origins(s *subject) {
+	report := func(field, message, hint string) {
+		if c.set.Written(s.Job, field) {
+			c.found(s, NoEffect, field, message, hint)
+		}
+	}
+	scheduled := c.mayHaveDueTimes(s.Job)
+	for _, f := range dueTimeFields(s.Job) {
+		what := f.name
+		if f.name == "notify" {
+			what = "a rule for missed or skipped"
+		}
+		switch {
+		case !f.set:
+		case s.Timers != nil:
+			report(f.name, what+" has no effect on timers", f.forTimers)
+		case !scheduled && !f.requests:
+			report(f.name, what+" has no effect: the job only runs on request", "remove it, or give "+c.origin(s.Job).Name+" a schedule")
+		}
+	}
+	if s.Timers != nil && (s.Overlap == job.OverlapSkip || s.Overlap == job.OverlapReplace) {
+		report("overlap", fmt.Sprintf("overlap: %[1]s does not %[1]s the run of a timer", s.Overlap), "timers wait for their turn, as with overlap: queue")
+	}
+	if s.Timers != nil && s.DependsOnPast && scheduled { // NoPast reports the others
+		report("depends_on_past", "depends_on_past has no effect on timers", "with overlap: queue, they run one at a time")
+	}
+	if s.Timers == nil && len(s.Blackouts) > 0 && !scheduled {
+		report("blackouts", "blackouts do not hold back a requested run, and the job only runs on request", `they do hold back "belfry run --at"`)
+	}
+	if s.NeedsTimeout > 0 && !s.Waits() {
+		report("needs_timeout", "needs_timeout has no effect without needs", "start_deadline limits how late a run starts")
+	}
+	if scheduled {
+		c.deadline(s)
+	}
+}
+
+// mayHaveDueTimes reports whether j has due times, or follows a job of other files.
+func (c *checker) mayHaveDueTimes(j *job.Job) bool {
+	origin := c.origin(j)
+	return origin == nil || origin.Schedule != ""
+}
+
+// deadline finds a start_deadline that the job's catch_up overrules after an outage.
+func (c *checker) deadline(s *subject) {
+	if s.StartDeadline > 0 && s.CatchUp.Window > s.StartDeadline+s.Jitter {
+		c.found(s, LateCatchUp, "start_deadline",
+			fmt.Sprintf("after an outage, catch_up lets a run start %s late, although start_deadline is %s", plain(s.CatchUp.Window), plain(s.StartDeadline)),
+			"if it must never start that late, shorten catch_up.window or remove catch_up")
+	}
+}
+
+// timersInPipeline finds needs that are probably meant to connect the runs of timers.
+func (c *checker) timersInPipeline(s *subject) {
+	for i, need := range s.Needs {
+		switch up := c.graph.Job(need.Job); {
+		case up == nil:
+		case up.Timers != nil:
+			c.found(s, NeedsTimers, needField(i), "the run of a timer meets no need, so this job does not run after a timer of "+up.Name,
+				"let "+up.Name+" set a timer for the next step, or use notify for its failures")
+		case s.Timers != nil && !c.mayHaveDueTimes(up):
+			c.found(s, TimersWithNeeds, needField(i), "a timer waits for the latest due time of "+up.Name+", which has none",
+				"give "+c.origin(up).Name+" a schedule, or remove the need")
+		}
+	}
+	if s.Timers != nil && s.Follows() != "" && c.mayHaveDueTimes(s.Job) {
+		c.found(s, TimersWithNeeds, needField(0), "besides its timers, the job runs at every due time of "+s.Follows()+", with an empty key",
+			"let the action ignore an empty key, or remove the need")
+	}
+}
