@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -29,6 +30,10 @@ type adviceFacts struct {
 	settled, manual bool
 	// noSuccess says that no due time of the period is known to have succeeded.
 	noSuccess bool
+	// origins are the jobs with which a run of its pipeline must begin.
+	origins []string
+	// hostsGone says that the hosts on which it has failed were removed, so that nothing can run it again.
+	hostsGone bool
 }
 
 // gather reads the facts for Advice, and the repeats. cause is the run of the last blocker, or nil.
@@ -54,6 +59,9 @@ func (c *Chain) gather(ctx context.Context, from Reader, held, cause *ledger.Run
 	}
 	if cause != nil {
 		f.settled, f.manual = !cause.DiscardedAt.IsZero(), cause.Trigger == run.TriggerManual
+		if f.hostsGone, err = hostsGone(ctx, from, cause); err != nil {
+			return err
+		}
 	}
 	due := cmp.Or(last.Due, f.period.To)
 	if due.IsZero() || last.Result == run.ResultPending || last.Result == run.ResultSucceeded {
@@ -64,6 +72,27 @@ func (c *Chain) gather(ctx context.Context, from Reader, held, cause *ledger.Run
 		f.lacking = slices.DeleteFunc(slices.Clone(f.outputs), func(name string) bool { _, ok := outputs[name]; return ok })
 	}
 	return err
+}
+
+// hostsGone reports whether r has succeeded on all hosts but some that its job no longer has.
+func hostsGone(ctx context.Context, from Reader, r *ledger.Run) (bool, error) {
+	results := r.HostResults
+	if results == nil || results.Failed.Count == 0 || results.Succeeded+len(results.Failed.Names) < results.Total() {
+		return false, nil
+	}
+	j, err := from.Job(ctx, r.Job)
+	if errors.As(err, new(*NoJobError)) {
+		return false, nil
+	}
+	hosts := j.Job.Hosts
+	if inspector, ok := from.(Inspector); ok && err == nil && len(hosts) == 0 {
+		var states JobStates
+		states, err = inspector.JobStates(ctx, JobFilter{Cluster: j.Job.Cluster})
+		if i := slices.IndexFunc(states.Jobs, func(s JobState) bool { return s.Job.Job.Name == r.Job }); i >= 0 {
+			hosts = (&jobstate.Roster{Hosts: states.Jobs[i].Hosts}).Expected()
+		}
+	}
+	return len(hosts) > 0 && !slices.ContainsFunc(results.Failed.Names, func(host string) bool { return slices.Contains(hosts, host) }), err
 }
 
 // includeOwnPast extends the period of an unknown result back to the last success if its job has
@@ -98,6 +127,7 @@ func (c *Chain) gatherDefinitions(jobs []JobStatus) {
 	for j := &cause.Job.Job; j.Name != "" && !slices.Contains(f.sources, j.Name); j = &find(j.Follows()).Job.Job {
 		f.sources = slices.Insert(f.sources, 0, j.Name)
 	}
+	f.origins = originsOf(c.Job, last.Job, find)
 	times := cause.dueTimes()
 	if times.Schedule == nil {
 		return
@@ -116,6 +146,26 @@ func (c *Chain) gatherDefinitions(jobs []JobStatus) {
 			}
 		}
 	}
+}
+
+// originsOf returns the jobs from which a chain reaches both cause and all that held needs and only runs on request.
+func originsOf(held, cause string, find func(string) *JobStatus) (origins []string) {
+	found := slices.Compact([]string{held, cause})
+	for i := 0; i < len(found); i++ {
+		first := found[i] != held || held == cause
+		for _, need := range find(found[i]).Job.Job.Needs {
+			if above := find(need.Job); above.Job.Job.Name == "" || above.dueTimes().Schedule != nil {
+				continue
+			}
+			if first = false; !slices.Contains(found, need.Job) {
+				found = append(found, need.Job)
+			}
+		}
+		if first {
+			origins = append(origins, found[i])
+		}
+	}
+	return origins
 }
 
 // dueTimes returns those of the job. An invalid job has none.
@@ -188,29 +238,37 @@ func (c *Chain) remedies(b *Blocker) []string {
 		return []string{"let some dependants of " + b.Job + " need a job in between"}
 	case !c.skipped() && (b.Result == run.ResultPending || b.Result == "" || b.Repeat != nil && !b.Repeat.Succeeded):
 		return nil // it is under way
+	case f.hostsGone && b.Repeat == nil && c.skipped():
+		return []string{c.mark(b), "then " + c.repair(b)[0]}
+	case f.hostsGone && b.Repeat == nil:
+		return []string{c.mark(b)}
 	case !c.skipped() && b.Result == run.ResultFailed && b.Run != "":
 		return c.releases(b)
 	case f.period.To.IsZero() || f.manual || f.requested && c.skipped():
-		return []string{fmt.Sprintf(`"belfry run %s --downstream" runs it together with the jobs that need it`, b.Job)}
+		return []string{fmt.Sprintf(`"belfry run %s --downstream" runs it together with the jobs that need it`, cmp.Or(strings.Join(f.origins, " "), b.Job))}
 	}
 	return c.reruns(b)
 }
 
 // releases returns the remedies for a failed run for which all others still wait.
 func (c *Chain) releases(b *Blocker) (advice []string) {
-	f, again, outputs := &c.facts, "", ""
+	f, again := &c.facts, ""
 	if !f.manual && !f.period.To.IsZero() {
 		advice = c.repair(b)
 	}
 	if f.settled {
 		again = " --again"
 	}
-	if len(f.outputs) > 0 {
-		outputs = " --output " + strings.Join(f.outputs, "=VALUE --output ") + "=VALUE"
+	requeue := fmt.Sprintf(`"belfry dead requeue %.8s%s" runs %s again, and the chain continues after its success`, b.Run, again, b.Job)
+	return append(advice, requeue, c.mark(b))
+}
+
+func (c *Chain) mark(b *Blocker) string {
+	outputs := ""
+	if len(c.facts.outputs) > 0 {
+		outputs = " --output " + strings.Join(c.facts.outputs, "=VALUE --output ") + "=VALUE"
 	}
-	return append(advice,
-		fmt.Sprintf(`"belfry dead requeue %.8s%s" runs %s again, and the chain continues after its success`, b.Run, again, b.Job),
-		fmt.Sprintf(`"belfry mark-succeeded %.8s%s" lets the chain continue without it`, b.Run, outputs))
+	return fmt.Sprintf(`"belfry mark-succeeded %.8s%s" lets the chain continue without it`, b.Run, outputs)
 }
 
 // reruns returns the remedies that run due times. A repair leaves out those that have succeeded or

@@ -153,7 +153,7 @@ func TestMissedHostsAreNamed(t *testing.T) {
 	o := admin.ChainOptions{Kind: chain.Repair, Jobs: []string{r.Job}}
 	plan, err := b.client.StartChain(t.Context(), o)
 	require.NoError(t, err)
-	require.Regexp(t, "backfill rotate --only-missed", plan.Warnings)
+	require.Regexp(t, "backfill rotate --from .* --only-missed", plan.Warnings)
 
 	o.Kind, o.From, o.To = chain.Backfill, r.Due, r.Due
 	plan, err = b.client.StartChain(t.Context(), o)

@@ -77,7 +77,7 @@ type chainWatcher struct {
 }
 
 // watchChain shows the steps of a chain until it is over, and returns its result as an error.
-func watchChain(ctx context.Context, from admin.Inspector, id string, out outputPrinter) error {
+func watchChain(ctx context.Context, from admin.Backend, id string, out outputPrinter) error {
 	w, s := chainWatcher{from, out, map[run.ID]bool{}}, out.s
 	defer func() {
 		if ctx.Err() != nil {
@@ -99,7 +99,7 @@ func watchChain(ctx context.Context, from admin.Inspector, id string, out output
 			return err
 		}
 		if status.Over() && (status.Runs[chain.Blocked] == 0 || asked.Sub(changed) > blockedFor) {
-			return chainResult(s, &status)
+			return chainResult(ctx, s, from, &status)
 		}
 		s.progress.Step(fmt.Sprintf("chain %.8s", status.ID), status.Done(), status.Total)
 		select {
@@ -135,7 +135,7 @@ func (w *chainWatcher) show(ctx context.Context, status *chain.Status) error {
 	return nil
 }
 
-func chainResult(s *session, status *chain.Status) error {
+func chainResult(ctx context.Context, s *session, k admin.Backend, status *chain.Status) error {
 	if status.State == chain.Succeeded {
 		s.note("%s", chainLine(status))
 		return nil
@@ -147,7 +147,13 @@ func chainResult(s *session, status *chain.Status) error {
 	}
 	text := chainLine(status)
 	if failed := status.Failed(); len(failed) > 0 {
-		text += fmt.Sprintf(`; "belfry repair %s" continues it`, strings.Join(failed, " "))
+		o := admin.ChainOptions{Kind: chain.Repair, Jobs: failed}
+		o.DryRun = true
+		if plan, err := k.StartChain(ctx, o); err == nil && len(plan.Parts) > 0 {
+			text += fmt.Sprintf(`; "belfry repair %s" continues it`, strings.Join(failed, " "))
+		} else {
+			s.noteAll(plan.Warnings)
+		}
 	}
 	return &exitError{exitRunFailed, errors.New(text)}
 }

@@ -26,6 +26,7 @@ type repairCmd struct {
 
 func (repairCmd) Help() string {
 	return "Shows and then runs the due times of a job, and of all jobs downstream, that failed or were lost to a failure. " +
+		"It includes those that a job with needs has skipped for a pause, a deadline or a limit. " +
 		"Runs that still wait are released. What has succeeded or is under way does not run again, so you can repeat the command. " +
 		"If the job is blocked, the repair begins with the failed or skipped due times that it waits for. " +
 		"On a terminal, it asks before more than 20 runs. See docs/chains.md.\n\n" +

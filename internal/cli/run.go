@@ -21,7 +21,8 @@ type runCmd struct {
 	At   timeFlag          `placeholder:"TIME" help:"Run at this time instead of now, and print the key for \"belfry timer cancel\"."`
 	paramFlag
 	needsFlags
-	Follow bool `short:"f" help:"Print the output until the run has ended; for one job, or for all steps with --downstream."`
+	Follow      bool `short:"f" help:"Print the output until the run has ended; for one job, or for all steps with --downstream."`
+	FollowFirst bool `help:"Like --follow, but only for the job that you name; with --downstream, the other steps go on."`
 	rawFlag
 }
 
@@ -45,6 +46,7 @@ const silence = 5 * time.Second
 
 // Run requests the runs and, with --follow, follows the only one until it ends.
 func (c *runCmd) Run(ctx context.Context, s *session) error {
+	c.Follow = c.Follow || c.FollowFirst
 	if c.At.text != "" && (c.Follow || c.Downstream) {
 		return usageError(errors.New("--at cannot be combined with --follow or --downstream"))
 	}
@@ -53,14 +55,15 @@ func (c *runCmd) Run(ctx context.Context, s *session) error {
 		return err
 	}
 	defer k.Close()
-	c.Yes = c.Yes || c.Follow && !c.Downstream // there is no need to ask about many jobs, which are refused
+	followsChain := c.Follow && c.Downstream && !c.FollowFirst
+	c.Yes = c.Yes || c.Follow && !followsChain // there is no need to ask about many jobs, which are refused
 	jobs, err := c.choose(ctx, s, k, "run")
 	switch {
 	case err != nil:
 		return err
 	case c.Downstream && len(c.Host) > 0:
 		return usageError(errors.New("use --host or --downstream, not both: the jobs downstream need the result of all hosts"))
-	case c.Downstream && (len(jobs) > 1 || c.DryRun || c.Follow): // servers of earlier releases can do the rest
+	case c.Downstream && c.DryRun, followsChain, c.Downstream && len(jobs) > 1 && !c.Follow: // servers of earlier releases can do the rest
 		return c.runChain(ctx, s, k, jobs)
 	case c.Follow && len(jobs) > 1:
 		return usageError(fmt.Errorf("--follow is for one job, but %d are selected", len(jobs)))

@@ -22,9 +22,10 @@ func (s *writer) MarkSucceeded(ctx context.Context, r admin.RunRef, outputs map[
 	})
 }
 
-// checkMark returns an *admin.InvalidError unless the run of r has ended without success and its job
-// declares the outputs. It adds those that the run has written, and none may be missing then.
-func (s *Mutator) checkMark(ctx context.Context, r *run.Request) error {
+// checkMark returns an *admin.InvalidError unless the run of q has ended without success and its job
+// declares the outputs. It adds those that the run has written, and warns of those that are still missing.
+func (s *Mutator) checkMark(ctx context.Context, q *draft) error {
+	r := &q.request
 	was, err := s.findRun(ctx, admin.RunRef{ID: r.Run, Job: r.Job, Due: r.Due})
 	if was.IsChild() { // only its parent is a result
 		r.Run = was.Parent
@@ -37,7 +38,10 @@ func (s *Mutator) checkMark(ctx context.Context, r *run.Request) error {
 	if err != nil {
 		return err
 	}
-	missing := completeOutputs(r, &current.Job, was.Outputs())
+	if missing := completeOutputs(r, &current.Job, was.Outputs()); len(missing) > 0 {
+		q.warnings = append(q.warnings, fmt.Sprintf(`the run has not written %s, so a job that needs its success stays blocked; "belfry mark-succeeded %.8s --output %s=VALUE" releases that`,
+			strings.Join(missing, ", "), r.Run, strings.Join(missing, "=VALUE --output ")))
+	}
 	problems := outputProblems(&current.Job, r.Outputs)
 	switch {
 	case !was.Ended():
@@ -47,10 +51,6 @@ func (s *Mutator) checkMark(ctx context.Context, r *run.Request) error {
 	case was.State == run.StateSucceeded:
 		problems = append(problems, job.Problem{
 			Message: fmt.Sprintf("run %s has already succeeded", was.ID), Hint: "explain a run that waits to see what it lacks",
-		})
-	case len(missing) > 0:
-		problems = append(problems, job.Problem{
-			Field: "outputs", Message: "the run has not written " + strings.Join(missing, ", "), Hint: "give each a value, as with --output " + missing[0] + "=VALUE",
 		})
 	}
 	if len(problems) > 0 {

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/google/uuid"
@@ -97,13 +98,14 @@ func (s *writer) Discard(ctx context.Context, r admin.RunRef) (admin.Receipt, er
 // draft is a request that is being prepared. fields are added to the audit
 // record.
 type draft struct {
-	action  audit.Action
-	request run.Request
-	key     string
-	fields  map[string]any
-	dead    *run.Run // the run that the request repeats, if it comes from a dead letter
-	again   bool     // the request was sent before
-	each    bool     // it repeats a run of a job with each
+	action   audit.Action
+	request  run.Request
+	key      string
+	fields   map[string]any
+	dead     *run.Run // the run that the request repeats, if it comes from a dead letter
+	again    bool     // the request was sent before
+	each     bool     // it repeats a run of a job with each
+	warnings []string // for the receipt
 }
 
 // send sends a request to the job's shard, with an audit record.
@@ -140,7 +142,7 @@ func (s *writer) send(ctx context.Context, q draft) (admin.Receipt, error) {
 	if r.Type == run.RequestPause && j.Timers != nil {
 		warnings = s.firedTimers(ctx, r.Job)
 	}
-	sent.Stopped, sent.Warnings = stopped, append(warnings, s.stranded(ctx, r)...)
+	sent.Stopped, sent.Warnings = stopped, slices.Concat(q.warnings, warnings, s.stranded(ctx, r))
 	return sent, nil
 }
 
@@ -161,7 +163,7 @@ func (s *Mutator) findEarlier(ctx context.Context, q *draft) error {
 func (s *writer) addKnown(ctx context.Context, r *run.Request, j *job.Job) ([]string, error) {
 	id, due, _ := r.NewRun()
 	if id == "" || !j.Waits() || r.IgnoreNeeds {
-		return nil, refusalOf(r, chain.CheckIgnoreNeeds(j, r))
+		return chain.IgnoredOutputs(j, r), nil
 	}
 	f, err := s.facts(ctx)
 	if err != nil {
@@ -201,7 +203,7 @@ func (s *writer) prepare(ctx context.Context, q *draft) (job.Job, error) {
 		r.Params, err = s.resolveParams(ctx, &j, r.Params)
 		err = cmp.Or(err, s.checkHosts(ctx, r, &j))
 	case r.Type == run.RequestMarkSucceeded:
-		err = s.checkMark(ctx, r)
+		err = s.checkMark(ctx, q)
 	}
 	if err != nil {
 		return j, err

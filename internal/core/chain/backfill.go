@@ -29,7 +29,7 @@ func (p *planner) backfillDue(r *run.Request) ([]time.Time, error) {
 		}
 		reached = true
 		for _, due := range p.between(name, above[0], p.lastToNeed(name, need.Job, above[len(above)-1])) {
-			if slices.ContainsFunc(p.window(name, due, need, p.covered[need.Job]), p.covered[need.Job].has) {
+			if p.needsOneOf(name, due, need, p.covered[need.Job]) {
 				covered[due] = true
 			}
 		}

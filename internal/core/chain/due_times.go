@@ -28,8 +28,6 @@ func setOf(due []time.Time) dueSet {
 	return set
 }
 
-func (s dueSet) has(at time.Time) bool { return s[at] }
-
 func (s dueSet) sorted() []time.Time { return slices.SortedFunc(maps.Keys(s), time.Time.Compare) }
 
 // dueTimes returns those of a job. A missing or invalid job has none.
@@ -95,43 +93,6 @@ func (f *Facts) needsOf(name string) []job.Need {
 		return append(slices.Clone(j.Needs), job.Need{Job: name})
 	}
 	return f.Graph.Needs(name)
-}
-
-// window returns the due times of a need that a run of a job waits for, in order. planned are
-// those of the need that will run.
-func (p *planner) window(name string, due time.Time, need job.Need, planned dueSet) []time.Time {
-	if r := p.requestedAt(name, due); r != nil && slices.Contains(r.Chain.Needs, need.Job) {
-		return []time.Time{due}
-	}
-	if need.Job == name {
-		if !p.isDue(name, due) {
-			return nil
-		}
-		due = due.Add(-1)
-	}
-	if need.Match == job.MatchAll {
-		if previous := p.dueTimes(name).Previous(due); !previous.IsZero() {
-			if all := p.allDue(need.Job, previous.Add(1), due, planned); len(all) > 0 {
-				return all
-			}
-		}
-	}
-	at := p.dueAtOrBefore(need.Job, due)
-	if follows := p.Graph.Job(name).Follows() == need.Job; !follows || !at.Equal(due) {
-		at = p.latestDue(need.Job, at, due, planned)
-	}
-	if at.IsZero() {
-		return nil
-	}
-	takesStandIn := need.Match != job.MatchAll && need.Result() == job.OnSuccess && need.Job != name && p.Graph.Job(name).Follows() != need.Job
-	if takesStandIn && !planned[at] && p.resultOf(need.Job, at).superseded {
-		for _, later := range p.between(need.Job, due.Add(1), due.Add(p.dueTimes(name).Next(due).Sub(due)/2)) {
-			if planned[later] || !p.resultOf(need.Job, later).superseded {
-				return []time.Time{later}
-			}
-		}
-	}
-	return []time.Time{at}
 }
 
 // ranges returns the periods that contain exactly these due times of a job.

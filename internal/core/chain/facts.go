@@ -111,7 +111,7 @@ func (s *Spec) Reads(f *Facts) Reads {
 			own.Add(name, f.Now, f.Now)
 		case Repair:
 			own.Add(name, s.From, f.Now)
-		case Backfill:
+		default:
 			own.Add(name, s.From, s.To)
 			for _, need := range f.Graph.Needs(name) {
 				if above, ok := own[need.Job]; ok {
@@ -132,6 +132,9 @@ func (s *Spec) Reads(f *Facts) Reads {
 		all.Add(name, period.From, period.To)
 		for _, need := range f.needsOf(name) {
 			from := period.From
+			if f.onlyOnRequest(need.Job) {
+				from = time.Time{} // for its last run
+			}
 			if need.Match == job.MatchAll || need.Job == name {
 				from = cmp.Or(f.dueAtOrBefore(name, from.Add(-1)), from)
 			}

@@ -59,8 +59,8 @@ func (p *planner) withoutUnknown(name string, due []time.Time) (kept []time.Time
 		}
 	}
 	if len(left) > 0 {
-		p.warn(`%s is left out: it is not known what has run, because %s; "belfry backfill %s --from %s --to %s" runs that whole period`,
-			p.describe(name, left), why, name, left[0].Format(time.RFC3339), left[len(left)-1].Format(time.RFC3339))
+		p.warn("%s is left out: it is not known what has run, because %s%s",
+			p.describe(name, left), why, p.advise(backfillOf(name, left), name, left[0], "runs that whole period"))
 	}
 	if len(earlier) > 0 {
 		p.warn("%s had not succeeded before %s; if somebody has run it in between, there is no record of that", p.describe(name, earlier), whyEarlier)

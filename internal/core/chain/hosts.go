@@ -88,7 +88,8 @@ func (r *repairer) warnOfMissedHosts(name string) {
 		}
 	}
 	if slices.SortFunc(due, time.Time.Compare); len(due) > 0 {
-		r.warn(`%s has not failed, but has not run on all hosts; "belfry backfill %s --only-missed --from %s --to %s" runs it on the others`,
-			r.describe(name, due), name, due[0].Format(time.RFC3339), due[len(due)-1].Format(time.RFC3339))
+		backfill := backfillOf(name, due)
+		backfill.OnlyMissed = true
+		r.warn("%s has not failed, but has not run on all hosts%s", r.describe(name, due), r.advise(backfill, name, due[0], "runs it on the others"))
 	}
 }

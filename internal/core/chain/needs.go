@@ -5,100 +5,16 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// outlook says whether one need of a run will be met.
-type outlook struct {
-	// unmet are the upstream due times that stand in the way, and why says what is wrong with the first.
-	unmet []time.Time
-	why   string
-	// partial says that the window of match: all has due times with a result and others without.
-	partial bool
-	// known says that the need rests on earlier successes. outputs are those of the latest.
-	known   bool
-	outputs map[string]string
-}
-
-// Values of outlook.why that a repair does not help.
-const (
-	noDueTimes = "which has no due times"
-	noResult   = "which has no known result"
-	noOutput   = "which lacks an output"
-)
-
-func (p *planner) outlookOf(name string, due time.Time, need job.Need) (o outlook) {
-	planned := p.planned[need.Job]
-	if p.Kind == Run && len(planned) > 0 {
-		return o
-	}
-	own := p.resultOf(name, due)
-	met := func(s run.NeedStatus) bool { return s.Job == need.Job && s.Verdict == run.VerdictMet }
-	if own.state.in(Waiting, Blocked) && len(planned) == 0 && slices.ContainsFunc(own.run.Needs, met) {
-		return o // the waiting run keeps what it has
-	}
-	window := p.window(name, due, need, planned)
-	if len(window) == 0 && need.Job != name {
-		return outlook{why: noDueTimes}
-	}
-	// A scheduled run does without the due times from before its need existed, and so does its repair.
-	lenient := p.Kind == Run || own.state.in(Waiting, Blocked, Lost, Failed)
-	unknowns, settled, decided := 0, true, p.States[need.Job].Through
-	for i, at := range window {
-		r, newest, why := p.resultOf(need.Job, at), i == len(window)-1, ""
-		switch {
-		case planned[at]:
-		case r.state == unknown && !decided.IsZero() && at.After(decided):
-			settled = false
-		case r.state == unknown && (need.Job == name || lenient && !newest) && at.Before(p.resultsOf(need.Job).first):
-		case r.state == unknown:
-			why, unknowns = noResult, unknowns+1
-		case r.state == Succeeded:
-			if o.known = true; newest && need.Job != name {
-				o.outputs, why = p.outputsOf(need, r)
-			}
-		case r.state.in(Running, Waiting, NotNeeded) || need.Result() != job.OnSuccess, r.state == Blocked && p.beingRepaired(r):
-			settled = false
-		default:
-			why = cmp.Or(map[State]string{Failed: "which failed", Blocked: "which is blocked"}[r.state], "which was "+string(r.state))
-		}
-		if why != "" {
-			o.unmet, o.why = append(o.unmet, at), cmp.Or(o.why, why)
-		}
-	}
-	o.known, o.partial = o.known && settled && o.why == "", unknowns > 0 && unknowns < len(window)
-	return o
-}
-
-// beingRepaired reports whether the failure that blocks a run is being run again.
-func (f *Facts) beingRepaired(r result) bool {
-	failure := obstacle(r.run).Failure
-	return failure != nil && f.resultOf(failure.Job, failure.Due.UTC()).state.in(Running, Waiting, Succeeded)
-}
-
-// outputsOf returns the declared outputs of a success, or noOutput if the need cannot do with them.
-func (f *Facts) outputsOf(need job.Need, r result) (outputs map[string]string, why string) {
-	j := f.Graph.Job(need.Job)
-	if j == nil {
-		return nil, noResult
-	}
-	outputs = maps.Clone(r.outputs)
-	maps.DeleteFunc(outputs, func(name, _ string) bool { return !slices.Contains(j.Outputs, name) })
-	if len(outputs) < len(j.Outputs) && need.Result() == job.OnSuccess {
-		return nil, noOutput
-	}
-	return outputs, ""
-}
-
 // needsPlanned reports whether a due time needs one that will run.
 func (p *planner) needsPlanned(name string, due time.Time) bool {
 	return slices.ContainsFunc(p.needsOf(name), func(need job.Need) bool {
-		planned := p.planned[need.Job]
-		return len(planned) > 0 && slices.ContainsFunc(p.window(name, due, need, planned), planned.has)
+		return p.needsOneOf(name, due, need, p.planned[need.Job])
 	})
 }
 
@@ -142,6 +58,9 @@ func (p *planner) checkNeeds(r *run.Request, candidates []time.Time) (kept []tim
 			continue
 		}
 		for i, o := range outlooks {
+			if o.lastRun != nil && p.Kind == Run && !p.hidden(all[i].Job) {
+				p.warn("%s takes the result of the last run of %s, which was requested at %s", name, all[i].Job, p.clock(name, o.lastRun.Due))
+			}
 			switch last := len(known[i]) - 1; {
 			case o.why != "":
 				shortfalls = addShortfall(shortfalls, shortfall{need: all[i].Job, why: o.why, leftOut: leftOut}, due, o.unmet)
@@ -184,43 +103,42 @@ func (p *planner) warnOf(name string, s *shortfall) {
 	if s.leftOut {
 		verb = "is left out, because it needs"
 	}
-	unmet := s.unmet.sorted()
-	switch {
+	switch unmet := s.unmet.sorted(); {
 	case p.hidden(s.need):
 		p.warn("%s %s a job outside of your scope", subject, verb)
 	case s.why == noDueTimes:
-		p.warn(`%s %s %s, %s; "belfry run %s --downstream" runs them together`, subject, verb, s.need, s.why, strings.Join(p.origins(name), " "))
-	case p.Kind == Repair && p.first(s.need) && p.explainedElsewhere(name, s.need, unmet[0]):
-		p.warn("%s %s %s, %s", subject, verb, p.describe(s.need, unmet), s.why)
-	case p.resultOf(s.need, unmet[0]).state.in(Failed, Blocked, Lost):
-		p.warn(`%s %s %s, %s; "belfry repair %s" runs that`, subject, verb, p.describe(s.need, unmet), s.why, s.need)
+		together := Spec{Kind: Run, Jobs: p.origins(name), Downstream: true}
+		p.warn("%s %s %s, %s%s", subject, verb, s.need, s.why, p.advise(together, name, p.Now, "runs them together"))
 	default:
-		names, flags := []string{s.need}, ""
-		for _, above := range p.compiler.Followed(cmp.Or(p.Graph.Job(s.need), &job.Job{})) {
-			if s.why != noOutput && !p.hidden(above.Name) {
-				names = append(names, above.Name)
-			}
-		}
-		if slices.Reverse(names); s.why != noOutput && p.mayHaveRun(s.need, unmet[0]) == "" {
-			flags = " --only-missed"
-		}
-		if gap := p.Gaps[name].At(unmet[0]); s.need == name && gap != nil { // each due time in it needs the one before
-			unmet = append(slices.DeleteFunc(p.between(name, gap.From, unmet[0].Add(-1)), func(at time.Time) bool {
-				return p.resultOf(name, at).state == Succeeded
-			}), unmet...)
-		}
-		if s.leftOut {
-			flags += " --downstream"
-		}
-		p.warn(`%s %s %s, %s; "belfry backfill %s --from %s --to %s%s" runs that`, subject, verb, p.describe(s.need, unmet), s.why,
-			strings.Join(names, " "), unmet[0].Format(time.RFC3339), unmet[len(unmet)-1].Format(time.RFC3339), flags)
+		p.warn("%s %s %s, %s%s", subject, verb, p.describe(s.need, unmet), s.why, p.remedy(name, s, unmet))
 	}
 }
 
-// explainedElsewhere reports whether another warning says why a repair leaves out a due time that the job needs.
-func (p *planner) explainedElsewhere(name, need string, due time.Time) bool {
-	ownPast := need == name && !due.Before(p.From) && p.resultOf(need, due).state.in(Blocked, Lost)
-	return ownPast || p.hostsLeft(need, due).FannedOut
+// remedy returns the advice for the unmet due times of a shortfall, or "".
+func (p *planner) remedy(name string, s *shortfall, unmet []time.Time) string {
+	was := p.resultOf(s.need, unmet[0])
+	if was.state.in(Failed, Blocked, Lost) {
+		advice := p.advise(repairOf(s.need), s.need, unmet[0], "runs that")
+		if advice == "" && was.state == Failed && was.run != nil {
+			return fmt.Sprintf(`; "belfry mark-succeeded %.8s" settles that`, was.run.ID)
+		}
+		return advice
+	}
+	backfill := backfillOf(s.need, unmet)
+	backfill.OnlyMissed, backfill.Downstream = s.why != noOutput && p.mayHaveRun(s.need, unmet[0]) == "", s.leftOut
+	for _, above := range p.compiler.Followed(cmp.Or(p.Graph.Job(s.need), &job.Job{})) {
+		if s.why != noOutput && !p.hidden(above.Name) {
+			backfill.Jobs = slices.Insert(backfill.Jobs, 0, above.Name)
+		}
+	}
+	if gap := p.Gaps[name].At(unmet[0]); s.need == name && gap != nil { // each due time in it needs the one before
+		for _, at := range p.between(name, gap.From, unmet[0]) {
+			if p.resultOf(name, at).state != Succeeded {
+				backfill.From = earliest(backfill.From, at)
+			}
+		}
+	}
+	return p.advise(backfill, s.need, unmet[0], "runs that")
 }
 
 // origins returns the jobs upstream of one that need no others, and that only run on request or were named.
@@ -245,7 +163,7 @@ func (f *Facts) clock(name string, at time.Time) string {
 // Single tells a request for one run at a due time what is known of its needs, and returns warnings about those that
 // will not be met. f must have what a backfill of its due time reads.
 func Single(f *Facts, r *run.Request, due time.Time) []string {
-	p := &planner{Facts: f, planned: map[string]dueSet{}}
+	p := newPlanner(f, Spec{Jobs: []string{r.Job}, From: due, To: due})
 	if r.Type == run.RequestRun {
 		p.Kind = Run
 	}

@@ -74,20 +74,31 @@ type planner struct {
 	// planned are the due times that will run, by job. covered also has those that OnlyMissed leaves out.
 	planned, covered map[string]dueSet
 	leftOut          map[string]bool
+	// trials are the plans of the commands that were considered as advice.
+	trials map[string]map[string]dueSet
+	// read is set in such a plan. It says what the facts cover.
+	read Reads
+}
+
+func newPlanner(f *Facts, s Spec) *planner {
+	return &planner{
+		Facts: f, Spec: s, planned: map[string]dueSet{}, covered: map[string]dueSet{}, leftOut: map[string]bool{}, trials: map[string]map[string]dueSet{},
+	}
 }
 
 // Make plans a chain. Its errors are job.Problems.
-func Make(f *Facts, s Spec) (Plan, error) {
-	p := &planner{Facts: f, Spec: s, planned: map[string]dueSet{}, covered: map[string]dueSet{}, leftOut: map[string]bool{}}
+func Make(f *Facts, s Spec) (Plan, error) { return newPlanner(f, s).plan() }
+
+func (p *planner) plan() (Plan, error) {
 	plan := p.runOrBackfill
-	if s.Kind == Repair {
+	if p.Kind == Repair {
 		plan = p.repair
 	}
 	err, total := plan(), 0
 	for i := range p.Parts {
 		total += len(p.Parts[i].Due)
 	}
-	if total > MaxDueTimes || f.examined > maxExamined {
+	if total > MaxDueTimes || p.examined > maxExamined {
 		return Plan{}, problem("to", fmt.Sprintf("there are more than %d due times", MaxDueTimes), shorter)
 	}
 	if err == nil {
@@ -119,9 +130,10 @@ func (p *planner) runOrBackfill() error {
 		var err, wrongParams error
 		if r.Params, wrongParams = p.paramsOf(name, members); p.first(name) {
 			r.Env, r.IgnoreNeeds = p.Env, p.IgnoreNeeds
-			if err := cmp.Or(wrongParams, CheckIgnoreNeeds(p.Graph.Job(name), &r)); err != nil {
-				return err
+			if wrongParams != nil {
+				return wrongParams
 			}
+			p.Warnings = append(p.Warnings, IgnoredOutputs(p.Graph.Job(name), &r)...)
 		}
 		if p.Kind == Backfill {
 			r.Type = run.RequestBackfill
@@ -183,14 +195,13 @@ func (p *planner) paramsOf(name string, members []string) (map[string]string, er
 	return nil, problem("downstream", name+" does not accept the parameters: "+strings.ReplaceAll(err.Error(), "\n", "; "), "")
 }
 
-// CheckIgnoreNeeds returns job.Problems if r ignores needs without whose outputs j cannot run.
-func CheckIgnoreNeeds(j *job.Job, r *run.Request) error {
+// IgnoredOutputs returns a warning if r ignores needs whose outputs j uses.
+func IgnoredOutputs(j *job.Job, r *run.Request) []string {
 	if !r.IgnoreNeeds || len(j.Needs) == 0 {
 		return nil
 	}
 	if variable := j.MissingInput(nil); variable != "" {
-		return problem("ignore_needs", fmt.Sprintf("%s uses $%s, which would not be set", j.Name, variable),
-			fmt.Sprintf("let it wait for its needs, or write ${%s:-} if it can do without", variable))
+		return []string{fmt.Sprintf("%s uses $%s, which is not set in a run that ignores its needs", j.Name, variable)}
 	}
 	return nil
 }

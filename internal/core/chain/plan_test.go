@@ -22,6 +22,11 @@ const pipeline = `jobs:
   - {name: rates, schedule: "0 */4 * * *", command: "true"}
   - {name: price, schedule: "0 * * * *", needs: [rates], command: "true"}
   - {name: balance, schedule: "0 * * * *", depends_on_past: true, command: "true"}
+  - {name: sync, schedule: "0 * * * *", command: "true"}
+  - {name: digest, schedule: "0 */4 * * *", needs: [sync], command: "true"}
+  - {name: build, outputs: [rows], command: "true"}
+  - {name: deploy, needs: [build], command: "true"}
+  - {name: tidy, needs: [{job: deploy, on: always}], command: "true"}
 `
 
 func hour(h int) time.Time { return time.Date(2026, 11, 1, h, 0, 0, 0, time.UTC) }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -19,7 +20,7 @@ type repairer struct {
 	wanted  map[string]dueSet
 }
 
-// repair plans the due times of the first jobs and of those downstream that failed or were lost,
+// repair plans the due times of the first jobs and of those downstream that failed, were lost or were dropped,
 // and the failed or skipped ones that these need.
 func (p *planner) repair() error {
 	r := repairer{p, p.Members(p.Graph), map[string]dueSet{}}
@@ -54,8 +55,9 @@ func (p *planner) repair() error {
 			}
 		}
 		if len(others) > 0 {
-			p.warn(`%s was lost for another reason and is left out; "belfry repair %s" runs that`, p.describe(name, others), name)
+			p.warn("%s was lost for another reason and is left out%s", p.describe(name, others), p.advise(repairOf(name), name, others[0], "runs that"))
 		}
+		r.wantDropped(name)
 		if err := r.addParts(name); err != nil {
 			return err
 		}
@@ -68,16 +70,59 @@ func (p *planner) repair() error {
 
 // troubled returns the due times of a job since an instant that failed, are blocked or were lost, in order.
 func (f *Facts) troubled(name string, since time.Time) []time.Time {
+	return f.dueWith(name, since, func(r result) bool { return r.state.in(Failed, Blocked, Lost) })
+}
+
+// dueWith returns the due times of a job since an instant whose results fit, in order.
+func (f *Facts) dueWith(name string, since time.Time, fits func(result) bool) []time.Time {
 	rs := f.resultsOf(name)
 	all := setOf(slices.Collect(maps.Keys(rs.byDue)))
 	for _, span := range rs.spans {
-		if run.BareReason(span.Reason) == run.ReasonUpstreamSkipped {
+		if fits(resultOfSpan(span)) {
 			maps.Copy(all, setOf(f.between(name, latest(span.Due, since), span.Through)))
 		}
 	}
-	return slices.DeleteFunc(all.sorted(), func(due time.Time) bool {
-		return due.Before(since) || !f.resultOf(name, due).state.in(Failed, Blocked, Lost) || f.standsAlone(name, due)
+	maps.DeleteFunc(all, func(due time.Time, _ bool) bool {
+		return due.Before(since) || !fits(f.resultOf(name, due)) || f.standsAlone(name, due)
 	})
+	return all.sorted()
+}
+
+// wantDropped adds the due times that a member with needs has dropped, if these needs are met or being repaired.
+func (r *repairer) wantDropped(name string) {
+	staysPaused := r.paused(name) && !r.first(name)
+	if staysPaused || len(r.Graph.Needs(name)) == 0 || !slices.Contains(r.members, name) {
+		return
+	}
+	for _, due := range r.dueWith(name, r.From, result.dropped) {
+		if r.needsAreFine(name, due) {
+			r.wanted[name][due] = true
+		}
+	}
+}
+
+// needsAreFine reports whether the other jobs that a due time needs have done their part, or will. A skipped
+// one has not, even for a teardown: there is nothing to clean up.
+func (p *planner) needsAreFine(name string, due time.Time) bool {
+	return !slices.ContainsFunc(p.Graph.Needs(name), func(need job.Need) bool {
+		o := p.outlookOf(name, due, need)
+		return o.why != "" || o.skipped
+	})
+}
+
+// warnOfDropped names the due times that a job without needs has dropped. Its catch_up has decided
+// about those, so they take a backfill.
+func (r *repairer) warnOfDropped(name string) {
+	if len(r.Graph.Needs(name)) > 0 {
+		return
+	}
+	examined := r.examined
+	due := slices.DeleteFunc(r.dueWith(name, r.From, result.dropped), func(at time.Time) bool { return r.wanted[name][at] })
+	if r.examined = examined; len(due) > 0 { // however many they are, they must not fail the repair
+		backfill := backfillOf(name, due)
+		backfill.OnlyMissed, backfill.Downstream = true, len(r.Graph.Dependants(name)) > 0
+		r.warn("%s was skipped and is left out%s", r.describe(name, due), r.advise(backfill, name, due[len(due)-1], "runs that"))
+	}
 }
 
 // standsAlone reports whether the run at an instant was requested outside of a chain, so that it is no due time.
@@ -99,6 +144,8 @@ func (r *repairer) isCause(name string, due time.Time) bool {
 	case was.state == Failed:
 		return was.run.DiscardedAt.IsZero()
 	case r.first(name):
+		return true
+	case was.state == Lost && r.needsAreFine(name, due):
 		return true
 	case was.run == nil:
 		return false
@@ -122,9 +169,9 @@ func (r *repairer) want(name string, due time.Time, goesUp bool) {
 		if need.Result() != job.OnSuccess || !goesUp && !slices.Contains(r.members, need.Job) {
 			continue
 		}
-		for _, at := range r.window(name, due, need, nil) {
-			if r.resultOf(need.Job, at).state.in(Failed, Blocked, Lost, Skipped, Cancelled) {
-				r.want(need.Job, at, goesUp || r.first(need.Job))
+		for _, e := range r.window(r.query(name, due, need), nil) {
+			if r.resultOf(need.Job, e.Due).state.in(Failed, Blocked, Lost, Skipped, Cancelled) {
+				r.want(need.Job, e.Due, goesUp || r.first(need.Job))
 			}
 		}
 	}
@@ -143,9 +190,8 @@ func (p *planner) worthRepair(name string, due time.Time) bool {
 		return false
 	}
 	return !p.isHandler(name) || slices.ContainsFunc(p.Graph.Needs(name), func(need job.Need) bool {
-		return handlesFailure(need) && slices.ContainsFunc(p.window(name, due, need, nil), func(at time.Time) bool {
-			state := p.resultOf(need.Job, at).state
-			return !p.planned[need.Job][at] && (state == Failed || need.On == job.OnAnyFailure && state.in(Blocked, Lost))
+		return handlesFailure(need) && slices.ContainsFunc(p.window(p.query(name, due, need), p.planned[need.Job]), func(e needs.Entry) bool {
+			return needs.Verdict(need.On, e.Result) == run.VerdictMet
 		})
 	})
 }
@@ -214,6 +260,8 @@ func (r *repairer) addRequeue(was result) {
 	}
 	if due := r.checkNeeds(&q, []time.Time{q.Due}); len(due) > 0 && (q.Type != "" || r.needsPlanned(q.Job, q.Due)) {
 		r.Parts = append(r.Parts, Part{q, due})
+	} else {
+		delete(r.planned[q.Job], q.Due)
 	}
 }
 
@@ -228,7 +276,7 @@ func (r *repairer) warnOfRequested() {
 	}
 }
 
-// warnOfTheRest names what somebody may expect of the repair in vain: earlier due times, paused
+// warnOfTheRest names what somebody may expect of the repair in vain: earlier and dropped due times, paused
 // jobs, and teardowns that have succeeded.
 func (r *repairer) warnOfTheRest() {
 	for _, name := range slices.DeleteFunc(slices.Clone(r.members), r.hidden) {
@@ -236,6 +284,7 @@ func (r *repairer) warnOfTheRest() {
 			r.warn(`%s has earlier due times that stay blocked or lost; "belfry repair %[1]s" includes them`, name)
 		}
 		r.warnOfMissedHosts(name)
+		r.warnOfDropped(name)
 		if r.paused(name) && !r.first(name) && len(r.wanted[name]) == 0 && len(r.Parts) > 0 {
 			r.warnPaused(name)
 		}
@@ -246,8 +295,13 @@ func (r *repairer) warnOfTheRest() {
 			return r.resultOf(name, due).state != Succeeded || !r.needsPlanned(name, due)
 		})
 		if len(done) > 0 {
-			r.warn(`the teardown %s has run and does not run again; after the repair, "belfry backfill %s --from %[3]s --to %[3]s" repeats it`,
-				r.describe(name, done), name, done[len(done)-1].Format(time.RFC3339))
+			last := done[len(done)-1:]
+			again, due := backfillOf(name, last), last[0]
+			if !r.isDue(name, due) {
+				again, due = Spec{Kind: Run, Jobs: []string{name}}, r.Now
+			}
+			r.warn("the teardown %s has run, and the repair repeats neither it nor a set-up that has succeeded%s",
+				r.describe(name, done), r.advise(again, name, due, "repeats the teardown after the repair"))
 		}
 	}
 }
@@ -272,6 +326,7 @@ func (p *planner) basis() string {
 // Stranded says which runs wait for, or were lost to, the failures of a job in a period. Unless waiting
 // is set, it only names the lost ones. f must have what a repair reads.
 func Stranded(f *Facts, name string, period run.Range, waiting bool) (warnings []string) {
+	p := newPlanner(f, Spec{Kind: Repair, Jobs: []string{name}, From: period.From})
 	for _, below := range slices.DeleteFunc(f.Graph.Downstream(name), f.hidden) {
 		due := map[State][]time.Time{}
 		for _, at := range f.troubled(below, time.Time{}) {
@@ -281,10 +336,12 @@ func Stranded(f *Facts, name string, period run.Range, waiting bool) (warnings [
 			}
 		}
 		if len(due[Blocked]) > 0 && waiting {
-			warnings = append(warnings, fmt.Sprintf(`%s still waits for a failed run of %s; "belfry repair %[2]s" runs that again and releases it`, f.describe(below, due[Blocked]), name))
+			warnings = append(warnings, fmt.Sprintf("%s still waits for a failed run of %s%s", f.describe(below, due[Blocked]), name,
+				p.advise(repairOf(name), below, due[Blocked][0], "runs that again and releases it")))
 		}
 		if len(due[Lost]) > 0 {
-			warnings = append(warnings, fmt.Sprintf(`%s was lost to a failure of %s and does not run; "belfry repair %s" runs it`, f.describe(below, due[Lost]), name, below))
+			warnings = append(warnings, fmt.Sprintf("%s was lost to a failure of %s and does not run%s", f.describe(below, due[Lost]), name,
+				p.advise(repairOf(below), below, due[Lost][0], "runs it")))
 		}
 	}
 	return warnings

@@ -3,11 +3,12 @@ package chain
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
-	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -70,17 +71,36 @@ func stateOf(r *ledger.Run) State {
 
 // result is what has become of a due time. run is the run that decides it, if there is one.
 type result struct {
-	state      State
-	run        *ledger.Run
-	outputs    map[string]string
-	superseded bool // a later due time may stand in for it
+	state   State
+	run     *ledger.Run
+	outputs map[string]string
+	reason  string // why it was skipped or cancelled, without the detail
+}
+
+// dropped reports whether the job itself has left the due time out, although neither its file nor a person
+// decided against that one: it was paused, too late, full or down.
+func (r result) dropped() bool {
+	decided := []string{
+		"", run.ReasonOverlap, run.ReasonReplaced, run.ReasonEdited, run.ReasonDeleted, run.ReasonCancelled, run.ReasonDiscarded,
+		run.ReasonUpstreamSkipped, run.ReasonUpstreamSucceeded, run.ReasonUpstreamNotDue,
+	}
+	excluded := strings.HasPrefix(r.reason, job.ReasonCalendar) || strings.HasPrefix(r.reason, job.ReasonBlackout)
+	return r.state.in(Skipped, Cancelled) && !slices.Contains(decided, r.reason) && !excluded && !endsUnknown(r.reason)
+}
+
+func resultOfSpan(span *ledger.Skip) result {
+	r := result{state: Skipped, reason: run.BareReason(span.Reason)}
+	if r.reason == run.ReasonUpstreamSkipped {
+		r.state = Lost
+	}
+	return r
 }
 
 // results are those of one job.
 type results struct {
 	byDue map[time.Time]result
-	spans []*ledger.Skip
-	first time.Time // the earliest due time of these
+	spans []*ledger.Skip // in the order of their beginnings and their ends
+	first time.Time      // the earliest due time of these
 	// recorded are the due times of its scheduled runs, in order.
 	recorded []time.Time
 	// coming are the due times that backfills and requeues have yet to begin.
@@ -100,7 +120,9 @@ func (f *Facts) resultsOf(name string) *results {
 			rs.first = earliest(rs.first, e.Due)
 		}
 		if e.Skip != nil {
-			rs.spans = append(rs.spans, e.Skip)
+			if n := len(rs.spans); n == 0 || e.Skip.Through.After(rs.spans[n-1].Through) {
+				rs.spans = append(rs.spans, e.Skip)
+			}
 			continue
 		}
 		if f.wasDue(e.Run) {
@@ -114,9 +136,8 @@ func (f *Facts) resultsOf(name string) *results {
 			rs.others = append(rs.others, e.Run)
 			continue
 		}
-		need := obstacle(e.Run)
-		next := result{stateOf(e.Run), e.Run, e.Run.Outputs(), needs.Superseded(cmp.Or(need.Cause, need.Reason, run.BareReason(e.Run.Reason)))}
-		if next.superseded = next.superseded && e.Run.Ended(); overrules(next, rs.byDue[e.Due.UTC()], p != nil && p.Chain != nil) {
+		next := result{stateOf(e.Run), e.Run, e.Run.Outputs(), run.BareReason(e.Run.Reason)}
+		if overrules(next, rs.byDue[e.Due.UTC()], p != nil && p.Chain != nil) {
 			rs.byDue[e.Due.UTC()] = next
 		}
 	}
@@ -188,20 +209,16 @@ func (f *Facts) resultOf(name string, due time.Time) result {
 	case known:
 		return r
 	}
-	for _, span := range rs.spans {
-		if reason := run.BareReason(span.Reason); !due.Before(span.Due) && !due.After(span.Through) {
-			if reason == run.ReasonUpstreamSkipped {
-				return result{state: Lost, superseded: true}
-			}
-			return result{state: Skipped, superseded: needs.Superseded(reason)}
-		}
+	i, _ := slices.BinarySearchFunc(rs.spans, due, func(s *ledger.Skip, due time.Time) int { return s.Through.Compare(due) })
+	if i < len(rs.spans) && !due.Before(rs.spans[i].Due) {
+		return resultOfSpan(rs.spans[i])
 	}
 	if st.Links != nil {
 		if e := st.Links.Results.Find(due); e != nil {
 			states := map[run.Result]State{
 				run.ResultSucceeded: Succeeded, run.ResultExpired: Succeeded, run.ResultFailed: Failed, run.ResultSkipped: Skipped, run.ResultPending: Running,
 			}
-			return result{state: states[e.Result], outputs: e.Outputs}
+			return result{state: states[e.Result], outputs: e.Outputs, reason: e.Reason}
 		}
 	}
 	return result{}

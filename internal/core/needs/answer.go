@@ -122,6 +122,12 @@ func (u *Upstream) evaluateChain(j *Job, on job.On, q *run.Query) (entry Entry, 
 	return entry, Verdict(on, entry.Result), true
 }
 
+// Blocks reports whether an entry of a query's Window keeps the run from starting until somebody acts. The
+// planner of chains asks this, so that it expects what the job will answer.
+func (j *Job) Blocks(e Entry, on job.On, q *run.Query) bool {
+	return j.answerWith(e, Verdict(on, e.Result), on, q).Status.Blocked
+}
+
 // answerWith returns the answer to a query that e decides.
 func (j *Job) answerWith(e Entry, verdict run.Verdict, on job.On, q *run.Query) *run.Answer {
 	a := &run.Answer{Run: q.Run, Asked: new(q.Chain)}

@@ -44,3 +44,14 @@ func (d DueTimes) Previous(before time.Time) (previous time.Time) {
 	}
 	return previous
 }
+
+// LatestStandIn returns up to when a due time of a need may stand in for a missed one, for the run of due
+// that waits from since to until: half way to the next due time. A run that is late also takes any that had
+// come before it, as it would see that one's work without the need. A backfill does not, because it is about
+// its own day, so its since is zero.
+func (d DueTimes) LatestStandIn(due, since, until time.Time) time.Time {
+	if next := d.Next(due); !next.IsZero() {
+		until = due.Add(next.Sub(due) / 2)
+	}
+	return latest(until, since)
+}

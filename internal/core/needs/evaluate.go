@@ -27,6 +27,25 @@ func (r Results) Evaluate(need job.Need, q *run.Query, times DueTimes) (Entry, r
 			return Entry{Due: q.Due, Result: run.ResultNotDue}, run.VerdictNever
 		}
 	}
+	window = r.counted(window, need, q, times)
+	if need.Match == job.MatchAll {
+		return window.all(need.Result())
+	}
+	return window[0], Verdict(need.Result(), window[0].Result)
+}
+
+// Window returns the entries from which Evaluate takes its verdict, in order and as they count for the query.
+// If there is no due time, that is one with run.ResultNone.
+func (r Results) Window(need job.Need, q *run.Query, times DueTimes) Results {
+	if q.Previous {
+		e, _ := r.previous(q)
+		return Results{e}
+	}
+	return r.counted(r.window(need.Match, q, times), need, q, times)
+}
+
+// counted returns a copy of window without what was not due, and with a stand-in for what is superseded.
+func (r Results) counted(window Results, need job.Need, q *run.Query, times DueTimes) Results {
 	window = slices.DeleteFunc(slices.Clone(window), func(e Entry) bool { return e.Result == run.ResultNotDue })
 	if len(window) == 0 {
 		window = Results{{Result: run.ResultNone}}
@@ -38,10 +57,7 @@ func (r Results) Evaluate(need job.Need, q *run.Query, times DueTimes) (Entry, r
 	for i := range window {
 		window[i] = window[i].seenBy(on, q)
 	}
-	if need.Match == job.MatchAll {
-		return window.all(on)
-	}
-	return window[0], Verdict(on, window[0].Result)
+	return window
 }
 
 // seenBy returns e as it counts for a query.

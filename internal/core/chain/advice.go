@@ -1,0 +1,66 @@
+package chain
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+func repairOf(name string) Spec { return Spec{Kind: Repair, Jobs: []string{name}} }
+
+// backfillOf returns a backfill from the first to the last of some due times.
+func backfillOf(name string, due []time.Time) Spec {
+	return Spec{Kind: Backfill, Jobs: []string{name}, From: due[0], To: due[len(due)-1]}
+}
+
+// command returns what a user types to ask for s.
+func (s *Spec) command() string {
+	words := append([]string{"belfry", string(s.Kind)}, s.Jobs...)
+	if s.Kind == Backfill {
+		words = append(words, "--from", s.From.Format(time.RFC3339), "--to", s.To.Format(time.RFC3339))
+	}
+	if s.OnlyMissed {
+		words = append(words, "--only-missed")
+	}
+	if s.Downstream {
+		words = append(words, "--downstream")
+	}
+	return strings.Join(words, " ")
+}
+
+// advise returns the end of a warning, with the command for s and what it does. It plans s first, and
+// returns "" unless that runs the due time of the job.
+func (p *planner) advise(s Spec, name string, due time.Time, does string) string {
+	if p.read != nil { // nobody reads the warnings of a trial
+		return ""
+	}
+	command := s.command()
+	if _, tried := p.trials[command]; !tried {
+		p.trials[command] = p.try(s)
+	}
+	if !p.trials[command][name][due] {
+		return ""
+	}
+	return fmt.Sprintf(`; "%s" %s`, command, does)
+}
+
+// try returns the due times that s would run, by job, or nil if it would be refused.
+func (p *planner) try(s Spec) map[string]dueSet {
+	if len(s.Jobs) == 0 || slices.ContainsFunc(s.Jobs, func(name string) bool { return p.Graph.Job(name) == nil }) {
+		return nil
+	}
+	facts := *p.Facts
+	facts.examined = 0
+	trial := newPlanner(&facts, s)
+	trial.read = p.Reads(p.Facts)
+	if _, err := trial.plan(); err != nil {
+		return nil
+	}
+	return trial.planned
+}
+
+// unread reports whether a due time lies outside of the facts, which a trial shares with another plan.
+func (p *planner) unread(name string, due time.Time) bool {
+	return p.read != nil && !p.read[name].Contains(due)
+}
