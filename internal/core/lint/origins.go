@@ -10,12 +10,10 @@ import (
 // A run comes from a due time, a request or a timer. The lints in this file find what a job says in vain
 // about the runs that it can have.
 
-// dueTimeField is a field that applies to due times, and not to timers.
+// dueTimeField is a field that applies to due times, and neither to timers nor to requested runs.
 type dueTimeField struct {
 	name string
 	set  bool
-	// requests says that it applies to requested runs too.
-	requests bool
 	// forTimers says what holds for timers instead.
 	forTimers string
 }
@@ -33,7 +31,6 @@ func dueTimeFields(j *job.Job) []dueTimeField {
 		{name: "catch_up", set: true, forTimers: late},
 		{name: "done_by", set: j.DoneBy != "", forTimers: "the notice late covers their runs"},
 		{name: "notify", set: notifiesOfSkips, forTimers: "a timer is never missed or skipped, but its run can be late or fail"},
-		{name: "max_unfinished", set: j.MaxUnfinished > 0, requests: true, forTimers: "timers.max_pending and max_parallel limit them"},
 	}
 }
 
@@ -55,7 +52,7 @@ func (c *checker) origins(s *subject) {
 		case !f.set:
 		case s.Timers != nil:
 			report(f.name, what+" has no effect on timers", f.forTimers)
-		case !scheduled && !f.requests:
+		case !scheduled:
 			report(f.name, what+" has no effect: the job only runs on request", "remove it, or give "+c.origin(s.Job).Name+" a schedule")
 		}
 	}
