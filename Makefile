@@ -133,7 +133,7 @@ long-virtual:
 
 # The suites of test-all, in groups that need the same programs. `make help-all` names those.
 ALL_go         := lint tidy-check typecheck-darwin test test-long cross fuzz race-short sim
-ALL_kafka      := test-kafka test-worker test-pingpong test-actions test-clients test-acls test-hosts test-oauth test-services test-exporters
+ALL_kafka      := test-kafka test-acceptance test-worker test-pingpong test-actions test-clients test-acls test-hosts test-oauth test-services test-exporters
 ALL_faults     := test-clusters test-chaos chaos-short hostile
 ALL_monitoring := test-alerts test-hour test-dashboards
 ALL_programs   := test-web test-api test-pipeline test-cron test-mail test-release
@@ -304,6 +304,10 @@ test-alerts: ## Cause faults on real Kafka and wait for the alerts (30 minutes);
 test-hour: ## Work on real Kafka for an hour without faults; nobody may be paged.
 	BELFRY_TEST_ALERTS=1 $(GO) test -count=1 -timeout 2h -v -run QuietHour ./test/e2e/alerts/
 
+.PHONY: test-acceptance
+test-acceptance: build ## Use each main feature on real Kafka with the least rights.
+	$(WITH_BINARY) BELFRY_TEST_ACCEPTANCE=$(firstword $(KAFKAS)) $(GOTEST) -v -run LeastRights ./test/e2e/acceptance/
+
 .PHONY: test-acls
 test-acls: ## Test the rights that `belfry acls` grants on real Kafka, from the oldest version that Belfry supports to the latest.
 	BELFRY_TEST_ACLS=1 $(GO) test -count=1 -timeout 20m -v ./test/e2e/acls/
@@ -467,7 +471,8 @@ deploy/compose/secrets/pagerduty-key:
 	touch $@
 
 .PHONY: test-compose
-test-compose: ## Test the containers, with a killed scheduler and a killed broker.
+test-compose: build deploy/compose/secrets/session-key ## Use each main feature in the containers, and kill a scheduler and a broker.
+	$(WITH_BINARY) BELFRY_TEST_COMPOSE="$(COMPOSE)" $(GOTEST) -v -run Compose ./test/e2e/acceptance/
 	BELFRY_TEST_COMPOSE="$(COMPOSE)" $(GO) test -count=1 -timeout 30m -v ./test/e2e/compose/
 
 # Where test/e2e/kubernetes/node keeps its programs and data.
@@ -482,9 +487,9 @@ kubernetes-down: ## Remove it.
 	KUBERNETES=$(KUBERNETES) test/e2e/kubernetes/node/node down
 
 .PHONY: test-kubernetes
-test-kubernetes: ## Test the charts on that node, or on that of KUBECONFIG, with pods deleted, evicted, killed and upgraded.
-	KUBECONFIG=$${KUBECONFIG:-$(KUBERNETES)/run/kubeconfig} PATH=$(KUBERNETES)/bin:$$PATH BELFRY_TEST_KUBERNETES=1 \
-	  $(GO) test -count=1 -timeout 1h -v ./test/e2e/kubernetes/
+test-kubernetes: build ## Test the charts on that node, or on that of KUBECONFIG: each main feature, and pods deleted, evicted, killed and upgraded.
+	KUBECONFIG=$${KUBECONFIG:-$(KUBERNETES)/run/kubeconfig} PATH=$(KUBERNETES)/bin:$$PATH $(WITH_BINARY) BELFRY_TEST_KUBERNETES=1 \
+	  $(GO) test -count=1 -p 1 -timeout 1h -v -skip '^TestUp$$' ./test/e2e/acceptance/ ./test/e2e/kubernetes/
 
 .PHONY: test-kubernetes-jobs
 test-kubernetes-jobs: build ## Run jobs as Kubernetes Jobs on that node, with workers killed and frozen; it needs Java and no images.

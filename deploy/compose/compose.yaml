@@ -16,7 +16,7 @@
 # ZooKeeper, use `make up KAFKA=zookeeper`, which adds zookeeper.yaml.
 #
 # Ports are only published on the loopback interface. Jobs come from the file in JOBS
-# (examples/jobs.yaml).
+# (examples/jobs.yaml), and the targets of notices from the folder in NOTICES (./notices).
 
 x-logging: &logging
   driver: json-file
@@ -165,9 +165,13 @@ services:
       BELFRY_HTTP_PLAIN: "true" # the port is only published on the loopback interface
       BELFRY_PUBLIC_URL: http://localhost:${PORT_SERVER:-8080}
       BELFRY_SESSION_KEY: /run/secrets/session-key
+      BELFRY_NOTICES: /etc/belfry/notices/notices.yaml
     secrets: [session-key]
     ports: ["127.0.0.1:${PORT_SERVER:-8080}:8080"]
-    volumes: [server:/var/lib/belfry, server-crashes:/tmp/belfry-65532]
+    volumes:
+      - server:/var/lib/belfry
+      - server-crashes:/tmp/belfry-65532
+      - ${NOTICES:-./notices}:/etc/belfry/notices:ro
 
   # The profile small: one of each.
   kafka:
@@ -248,7 +252,7 @@ services:
     logging: *logging
     profiles: [observability]
     depends_on: *topics # like the roles, so that it raises no alert while Kafka starts
-    command: [--config.file=/etc/prometheus/prometheus.yml, --storage.tsdb.path=/prometheus]
+    command: [--config.file=/etc/prometheus/prometheus.yml, --storage.tsdb.path=/prometheus, --enable-feature=exemplar-storage]
     ports: ["127.0.0.1:${PORT_PROMETHEUS:-9090}:9090"]
     volumes:
       - ../prometheus/prometheus.yml:/etc/prometheus/prometheus.yml:ro

@@ -1,0 +1,3 @@
+# The targets of notices; see docs/notices.md. Put the files that they name into this
+# folder, where git ignores them.
+targets: {}

@@ -1,0 +1,80 @@
+package acceptance
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
+	"github.com/belfry-cron/belfry/test/harness/site"
+)
+
+func TestUp(t *testing.T) {
+	broker := freeAddress(t)
+	s := newSite(t, "BELFRY_BROKERS="+broker)
+	targets, received := serveHook(t)
+	up, err := s.Up("--dir", filepath.Join(s.Dir, "data"), "--listen", broker, "--http", freeAddress(t), "--hosts-listen", freeAddress(t), "--notices", targets)
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, up.Leave(patience)) })
+	awaitMember(t, s, "up-cluster-a")
+	joinHosts(t, s)
+	installation{s, received}.accept(t)
+}
+
+// TestLeastRights follows "Permissions" in docs/kafka.md, on a Kafka that refuses what was not granted.
+func TestLeastRights(t *testing.T) {
+	roles := []string{"scheduler", "server", "operator"}
+	k := kafkatest.Run(t, kafkatest.Options{Version: need(t, "BELFRY_TEST_ACCEPTANCE", "test-acceptance"), Brokers: 1, Users: roles})
+	as := func(user string) *site.Site {
+		return newSite(t, "BELFRY_BROKERS="+k.Brokers()[0], "BELFRY_SASL_MECHANISM=PLAIN", "BELFRY_SASL_USER="+user, "BELFRY_SASL_PASSWORD="+user, "BELFRY_CREATE_TOPICS=false")
+	}
+	admin := as(kafkatest.Admin)
+	belfry(t, admin, "topics", "create", "--clusters", "cluster-a")
+	for _, role := range roles {
+		belfry(t, admin, "acls", role, "--principal", "User:"+role, "--apply")
+	}
+	targets, received := serveHook(t)
+	start(t, as("scheduler"), "scheduler", "scheduler")
+	start(t, as("server"), "server", "server", "--http", freeAddress(t), "--data", t.TempDir(), "--notices", targets)
+	joinHosts(t, admin)
+	installation{as("operator"), received}.accept(t)
+}
+
+// joinHosts starts workers that have nothing but their join files.
+func joinHosts(t *testing.T, admin *site.Site) {
+	s := newSite(t)
+	for n := range hosts {
+		name := fmt.Sprint("host-", n)
+		file := filepath.Join(s.Dir, name+".join")
+		require.NoError(t, os.WriteFile(file, []byte(belfry(t, admin, "host", "add", name, "--cluster", "cluster-a")), 0o600))
+		start(t, s, name, "worker", "--join", file)
+	}
+	for _, name := range s.Names() {
+		awaitMember(t, admin, name)
+	}
+}
+
+// serveHook returns a file of targets for a receiver in this process.
+func serveHook(t *testing.T) (targets string, received func() string) {
+	var mu sync.Mutex
+	var bodies strings.Builder
+	hook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		mu.Lock()
+		defer mu.Unlock()
+		_, _ = io.Copy(&bodies, r.Body)
+	}))
+	t.Cleanup(hook.Close)
+	return filepath.Join(writeTargets(t, hook.Listener.Addr().String()), "notices.yaml"), func() string {
+		mu.Lock()
+		defer mu.Unlock()
+		return bodies.String()
+	}
+}

@@ -1,0 +1,30 @@
+defaults: {cluster: cluster-a}
+locks: {door: 1}
+jobs:
+  - name: scheduled
+    schedule: "@every 5s"
+    command: echo "$BELFRY_DUE"; echo "due=$BELFRY_DUE" >>"$BELFRY_OUTPUT"
+    outputs: [due]
+  - name: dependant
+    needs: [scheduled]
+    command: echo "$BELFRY_NEEDS_SCHEDULED_DUE"
+  - name: retried
+    command: echo "attempt $BELFRY_ATTEMPT"; test "$BELFRY_ATTEMPT" = 2
+    retries: 1
+    retry_backoff: {initial: 1s}
+  - name: locked
+    lock: door
+    timeout: 2m
+    overlap: allow
+    command: date +%s; sleep 2; date +%s
+  - name: everywhere
+    each: worker
+    command: echo "$BELFRY_WORKER"
+  - name: timed
+    timers: {max_pending: 10}
+    command: echo "$BELFRY_TIMER_KEY"
+  - name: later
+    command: date +%s
+  - name: failing
+    command: echo the tape is missing >&2; exit 1
+    notify: [{when: [failed], to: hook}]
