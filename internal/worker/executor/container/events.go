@@ -1,6 +1,7 @@
 package container
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strconv"
@@ -44,13 +45,19 @@ func (e *Executor) watchEvents(ctx context.Context, name string) *eventWatch {
 				return
 			case m := <-stream.Messages:
 				w.complete = m.Action == events.ActionDie
-				if signal := parseSignal(m.Actor.Attributes["signal"]); m.Action == events.ActionKill && !slices.Contains(w.signals, signal) {
+				if signal, sent := sentSignal(m); sent && !slices.Contains(w.signals, signal) {
 					w.signals = append(w.signals, signal)
 				}
 			}
 		}
 	}()
 	return w
+}
+
+// sentSignal returns the signal that an event reports. Podman reports a stop without a kill, and a
+// kill without its signal; both count as SIGTERM.
+func sentSignal(m events.Message) (signal syscall.Signal, sent bool) {
+	return cmp.Or(parseSignal(m.Actor.Attributes["signal"]), syscall.SIGTERM), m.Action == events.ActionKill || m.Action == events.ActionStop
 }
 
 // wait waits for the last events of a container that has ended.

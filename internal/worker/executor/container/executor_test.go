@@ -144,6 +144,17 @@ func TestSignalsOfTheEngine(t *testing.T) {
 	}
 }
 
+func TestPodmanNamesNoSignal(t *testing.T) {
+	for action, want := range map[string]run.State{"stop": run.StateLost, "kill": run.StateLost, "start": run.StateSucceeded} {
+		f := newFakeEngine(t, Options{}, map[string]http.HandlerFunc{
+			"POST attach": hangUp("HTTP/1.1 101 UPGRADED\r\n\r\n"), "GET json": say(`{"Config": {"StopSignal": "SIGWINCH"}}`),
+			"GET events": say(`{"Action": "` + action + `"} {"Action": "die"}`),
+		})
+		o, _ := runOnce(t, f.Executor, attempt("registry.test/a:1"))
+		require.Equal(t, want, o.State, "exit code 0 after %s: %+v", action, o)
+	}
+}
+
 func TestPodmanCreatesNoFolder(t *testing.T) {
 	if _, err := os.Stat("/run/.containerenv"); err == nil {
 		t.Skip("SKIPPED: a worker in a container of Podman does not check folders")
