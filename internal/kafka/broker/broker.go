@@ -231,6 +231,7 @@ func (b *Broker) open() error {
 	if err := errors.Join(b.lock.sign(), stampFormat(b.o.Dir)); err != nil {
 		return err
 	}
+	IgnoreInGit(b.o.Dir)
 	if b.secret, err = openSecret(b.o.Dir); err != nil {
 		return err
 	}

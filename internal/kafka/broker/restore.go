@@ -240,6 +240,7 @@ func install(work, dir string) (kept string, err error) {
 	if err == nil {
 		err = errors.Join(recoverSalvage(dir), stampFormat(dir))
 	}
+	IgnoreInGit(dir)
 	move(history, work, dir)
 	move(maxSizeFile, work, dir)
 	move(secretFile, dir, kept)
