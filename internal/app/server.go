@@ -17,6 +17,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/textfile"
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka/broker"
 	"github.com/belfry-cron/belfry/internal/server/api"
 	"github.com/belfry-cron/belfry/internal/server/auth"
 	"github.com/belfry-cron/belfry/internal/server/basepath"
@@ -128,6 +129,7 @@ func (n *process) startServer(ctx context.Context, o serving) (string, error) {
 	if err := os.MkdirAll(o.data, 0o700); err != nil {
 		return "", fmt.Errorf("making the data folder: %w", err)
 	}
+	broker.IgnoreInGit(o.data)
 	db, err := history.Open(ctx, history.Options{
 		Path: filepath.Join(o.data, "history.db"), Names: n.Names, Shards: n.topics.Shards, Log: n.Log, Yield: n.bursts.yield,
 		KeepFor: n.HistoryRetention, KafkaProblems: n.topics.KafkaProblems(n.Log),
@@ -154,7 +156,7 @@ func (n *process) startServer(ctx context.Context, o serving) (string, error) {
 		return "", err
 	}
 	n.stack.push("address", func(context.Context) error { _ = listener.Close(); return nil }) // the HTTP server closes it first
-	notices := n.deliver(ctx, o.notices, withHostName(url))
+	notices := n.deliver(ctx, o.notices, withHostName(url), o.data)
 	authn, err := n.authenticator(ctx, o, listener)
 	if err != nil {
 		return "", err
@@ -178,12 +180,12 @@ func (n *process) startServer(ctx context.Context, o serving) (string, error) {
 
 // deliver starts the delivery of notices, if there are settings for it. They link to
 // the pages at url.
-func (n *process) deliver(ctx context.Context, settings *notify.Settings, url string) *notify.Service {
+func (n *process) deliver(ctx context.Context, settings *notify.Settings, url, data string) *notify.Service {
 	if settings == nil {
 		return nil
 	}
 	service := notify.New(notify.Options{
-		Name: n.Name, URL: url, Kafka: n.Kafka, Names: n.Names, Settings: *settings, Registry: n.Registry, Log: n.Log,
+		Name: n.Name, URL: url, Data: data, Kafka: n.Kafka, Names: n.Names, Settings: *settings, Registry: n.Registry, Log: n.Log,
 	})
 	n.roles.start(ctx, "notices", service.Run)
 	return service

@@ -113,31 +113,40 @@ func isToken(text string) bool {
 	return text != "" && strings.Trim(text, allowed) == ""
 }
 
-// Token returns a new token for another service than Kafka, and when it expires if the provider
-// says so. It connects with dial, and without a proxy. Its errors quote no secret.
-func (a OAuth) Token(ctx context.Context, dial func(ctx context.Context, network, address string) (net.Conn, error)) (string, time.Time, error) {
+// Token returns a new token for another service than Kafka. With RefreshTokenFile, it presents
+// refresh. It connects with dial, and without a proxy. Its errors quote no secret.
+func (a OAuth) Token(ctx context.Context, dial func(ctx context.Context, network, address string) (net.Conn, error), refresh string) (oauth2.Token, error) {
 	if a.TokenFile != "" {
 		token, err := a.readToken()
-		return token, time.Time{}, err
+		return oauth2.Token{AccessToken: token}, err
 	}
-	c, err := a.fetchWith(ctx, &http.Transport{DialContext: dial})
-	return c.token, c.expires, err
+	return a.fetchWith(ctx, &http.Transport{DialContext: dial}, refresh)
+}
+
+// RefreshToken returns the token in RefreshTokenFile, or "" if that is not set.
+func (a OAuth) RefreshToken() (string, error) {
+	if a.RefreshTokenFile == "" {
+		return "", nil
+	}
+	token, err := readSecret("", a.RefreshTokenFile, "oauth_refresh_token_file")
+	return strings.TrimSpace(token), err
 }
 
 func (a OAuth) fetch(ctx context.Context) (credential, error) {
-	return a.fetchWith(ctx, &http.Transport{Proxy: http.ProxyFromEnvironment})
+	token, err := a.fetchWith(ctx, &http.Transport{Proxy: http.ProxyFromEnvironment}, "")
+	return credential{token: token.AccessToken, expires: token.Expiry}, err
 }
 
 // fetchWith asks the identity provider for a token. It reads the files each time, because
 // they may have been renewed.
-func (a OAuth) fetchWith(ctx context.Context, transport *http.Transport) (credential, error) {
+func (a OAuth) fetchWith(ctx context.Context, transport *http.Transport, refresh string) (oauth2.Token, error) {
 	secret, err := readSecret(a.ClientSecret, a.ClientSecretFile, "oauth_client_secret_file")
 	if err != nil {
-		return credential{}, err
+		return oauth2.Token{}, err
 	}
 	trust, err := TLS{Enabled: true, CAFile: a.CAFile}.config()
 	if err != nil {
-		return credential{}, &CredentialError{text: "oauth_ca: " + err.Error()}
+		return oauth2.Token{}, &CredentialError{text: "oauth_ca: " + err.Error()}
 	}
 	transport.TLSClientConfig, transport.DisableKeepAlives = trust, true
 	client := &http.Client{
@@ -150,20 +159,16 @@ func (a OAuth) fetchWith(ctx context.Context, transport *http.Transport) (creden
 		grant.EndpointParams = url.Values{"audience": {a.Audience}}
 	}
 	if a.RefreshTokenFile != "" {
-		refresh, err := readSecret("", a.RefreshTokenFile, "oauth_refresh_token_file")
-		if err != nil {
-			return credential{}, err
-		}
-		grant.EndpointParams = url.Values{"grant_type": {"refresh_token"}, "refresh_token": {strings.TrimSpace(refresh)}}
+		grant.EndpointParams = url.Values{"grant_type": {"refresh_token"}, "refresh_token": {refresh}}
 	}
 	token, err := grant.Token(context.WithValue(ctx, oauth2.HTTPClient, client))
 	if err != nil || !isToken(token.AccessToken) {
-		return credential{}, a.fetchError(err)
+		return oauth2.Token{}, a.fetchError(err)
 	}
 	if token.Expiry.IsZero() {
 		token.Expiry = jwtExpiry(token.AccessToken)
 	}
-	return credential{token: token.AccessToken, expires: token.Expiry}, nil
+	return *token, nil
 }
 
 // fetchError explains why there is no token. It quotes nothing from the answer but known

@@ -68,9 +68,20 @@ func (t *tokenSource) token(ctx context.Context, s sender) (string, error) {
 	if c := t.cached.Load(); c != nil && now.Before(c.renewAt) {
 		return c.text, nil
 	}
-	text, expires, err := t.settings.Token(ctx, s.dial)
-	if err == nil && !expires.IsZero() {
-		t.cached.Store(&cachedToken{text, now.Add(expires.Sub(now) / 2)})
+	given, err := t.settings.RefreshToken()
+	if err != nil {
+		return "", err
 	}
-	return text, err
+	refresh := s.refreshTokens.latest(given)
+	token, err := t.settings.Token(ctx, s.dial, refresh)
+	if err != nil {
+		return "", err
+	}
+	if given != "" && token.RefreshToken != "" && token.RefreshToken != refresh {
+		s.refreshTokens.store(given, token.RefreshToken)
+	}
+	if !token.Expiry.IsZero() {
+		t.cached.Store(&cachedToken{token.AccessToken, now.Add(token.Expiry.Sub(now) / 2)})
+	}
+	return token.AccessToken, nil
 }

@@ -55,3 +55,26 @@ func TestTokenIsKeptUntilItIsRefused(t *testing.T) {
 		require.EqualValues(t, 2, issued.Load())
 	}
 }
+
+func TestRenewedRefreshTokenOutlivesARestart(t *testing.T) {
+	presented := make(chan string, 1)
+	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		refresh := r.FormValue("refresh_token")
+		presented <- refresh
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = fmt.Fprintf(w, `{"access_token": "good-token", "refresh_token": "%s+"}`, refresh)
+	}))
+	t.Cleanup(provider.Close)
+	m := (&mailServer{mechanism: "XOAUTH2"}).start(t)
+	data := t.TempDir()
+	startAndSend := func(file string) string {
+		fields := starttls + addresses + `, user: belfry, oauth_token_url: "` + provider.URL +
+			`", oauth_client_id: app, oauth_client_secret_file: password, oauth_refresh_token_file: ` + file
+		require.NoError(t, New(Options{Data: data, Settings: mailSettings(t, m.addr, m.ca, fields, "127.0.0.1")}).Test(t.Context(), "mail"))
+		return <-presented
+	}
+	require.Equal(t, "good-token", startAndSend("token"))
+	require.Equal(t, "good-token+", startAndSend("token"))
+	require.Equal(t, "good-token++", startAndSend("token"))
+	require.Equal(t, "correct horse", startAndSend("password"), "a new token of the operator counts")
+}

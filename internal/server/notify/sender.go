@@ -28,6 +28,8 @@ type sender struct {
 	rule    egress.Rule
 	http    *http.Client
 	timeout time.Duration
+
+	refreshTokens refreshTokens
 }
 
 // newSender returns a sender that refuses addresses of this host and of private networks,

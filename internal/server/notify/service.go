@@ -25,6 +25,7 @@ import (
 type Options struct {
 	Name     string
 	URL      string
+	Data     string // the server's data folder
 	Kafka    kafka.Options
 	Names    topic.Names
 	Settings Settings
@@ -58,6 +59,7 @@ func newService(o Options, p timing) *Service {
 		o.Registry = prometheus.NewRegistry()
 	}
 	s := &Service{o: o, sender: newSender(o.Settings, p.requestTimeout), outbox: map[string]*outbox{}, metrics: newMetrics(o.Registry, o.Settings.Names())}
+	s.sender.refreshTokens = refreshTokens{o.Data, o.Log}
 	for name, t := range o.Settings.Targets {
 		s.outbox[name] = &outbox{
 			target: t, origin: origin{prefix: o.Names.Prefix, url: o.URL}, sender: s.sender, metrics: s.metrics, timing: p,
