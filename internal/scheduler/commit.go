@@ -187,7 +187,7 @@ func (t *term) recordEffects(effects shard.Effects) {
 	}
 	for _, d := range effects.Dead {
 		t.metrics.deadLetters.Inc()
-		t.o.Log.Warn("dead letter", "what", describeDeadLetter(d.Letter), "reason", d.Letter.Reason)
+		t.logDeadLetter(d.Letter)
 	}
 	for _, n := range effects.Notices {
 		t.metrics.notices.WithLabelValues(string(n.When)).Inc()
@@ -214,6 +214,15 @@ func (t *term) recordEffects(effects shard.Effects) {
 }
 
 // describeDeadLetter describes the subject of a dead letter.
+// logDeadLetter leaves out what the command wrote, because other people may read the log.
+func (t *term) logDeadLetter(l run.DeadLetter) {
+	attrs := []any{"what", describeDeadLetter(l), "reason", l.Reason}
+	if l.Run != nil {
+		attrs = append(attrs, "why", run.Why(l.Reason, l.Outcome.WithoutOutput()), "see", fmt.Sprintf("belfry explain %.8s", l.Run.ID))
+	}
+	t.o.Log.Warn("dead letter", attrs...)
+}
+
 func describeDeadLetter(l run.DeadLetter) string {
 	switch {
 	case l.Run != nil:

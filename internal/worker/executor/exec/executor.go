@@ -166,11 +166,12 @@ func (e *Executor) hostOf(c *executor.Attempt) (host, *leaf) {
 	return e.lingering, nil
 }
 
-// warnWithoutCgroup says, once, that commands run without a cgroup.
+// warnWithoutCgroup says, once, that commands run without a cgroup. That is usual for an ordinary
+// user, and harmless with a keeper: the first command that asks for limits has its own warning.
 func (e *Executor) warnWithoutCgroup(err error) {
 	e.warned.Do(func() {
 		if _, ok := e.host.(keeperHost); ok {
-			e.options.Log.Warn("commands run without a cgroup: only the command itself is measured", "error", err)
+			e.options.Log.Info("commands run without a cgroup: only the command itself is measured", "error", err)
 			return
 		}
 		e.options.Log.Warn("commands run without a cgroup: a process that leaves its command's process group outlives it",
