@@ -56,7 +56,7 @@ func (c *cancelCmd) Run(ctx context.Context, s *session) error {
 		return err
 	}
 	if f.Ended() {
-		s.printf("%s of %s has already ended: %s\n", render.Short(f.ID), f.Job, f.State)
+		s.printf("%s of %s has already ended: %s\n", render.Short(f.ID), f.Job, stateWord(f.State, s.outTTY))
 		return nil
 	}
 	if _, err := k.Cancel(ctx, admin.RefOf(&f)); err != nil {

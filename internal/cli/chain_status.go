@@ -125,7 +125,7 @@ func (w *chainWatcher) show(ctx context.Context, status *chain.Status) error {
 					return err
 				}
 				w.shown[r.ID] = true
-				w.out.s.note("%s", fate(&end))
+				w.out.s.note("%s", w.out.s.fate(&end))
 			case !r.State.Unfinished():
 				w.shown[r.ID] = true
 				w.out.s.note("%s of %s, due %s: %s", render.Short(r.ID), step.Job, render.When(r.Due), r.State.Words())

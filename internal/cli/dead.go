@@ -13,8 +13,8 @@ import (
 
 type deadCmd struct {
 	List    deadListCmd    `cmd:"" default:"withargs" help:"List dead letters."`
-	Requeue deadRequeueCmd `cmd:"" help:"Run dead runs again."`
-	Discard deadDiscardCmd `cmd:"" help:"Mark dead runs as not to be run again."`
+	Requeue deadRequeueCmd `cmd:"" help:"Run failed runs again."`
+	Discard deadDiscardCmd `cmd:"" help:"Mark failed runs as not to be run again."`
 }
 
 type deadListCmd struct {

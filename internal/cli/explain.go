@@ -114,14 +114,17 @@ func (c *explainCmd) Run(ctx context.Context, s *session) error {
 		s.note("%s", setAside(c.Job, x.Aside))
 	}
 	noteAction(s, &x)
-	if err := notePause(ctx, s, k, &x, zone); err != nil {
+	if err := notePause(ctx, s, k, &x, s.shownZone(zone)); err != nil {
 		return err
 	}
 	if c.At != "" {
 		return c.explainOne(ctx, s, k, &x, at.In(zone))
 	}
-	if err := c.explainAll(ctx, s, k, &x, zone); err != nil {
+	if err := c.explainAll(ctx, s, k, &x, s.shownZone(zone)); err != nil {
 		return err
+	}
+	if now.In(zone).Format("-0700") != now.In(s.shownZone(zone)).Format("-0700") {
+		s.note("times are local; the job's schedule and --at use %s", zone)
 	}
 	return noteEarlierBlocked(ctx, s, k, &x, since)
 }
@@ -201,7 +204,7 @@ func (c *explainCmd) explainRun(ctx context.Context, s *session, k admin.Backend
 		return err
 	}
 	noteAction(s, &x)
-	return c.explainOne(ctx, s, k, &x, f.Due.In(zone))
+	return c.explainOne(ctx, s, k, &x, f.Due.In(s.shownZone(zone)))
 }
 
 // noteAction says what the job does, unless that is a command on any worker.
@@ -244,7 +247,7 @@ func notePause(ctx context.Context, s *session, from admin.Reader, x *admin.Expl
 	return err
 }
 
-// worded adds explanations to verdicts, with times in the job's zone.
+// worded adds explanations to verdicts, with times in zone.
 func worded(x *admin.Explained, zone *time.Location) []verdict {
 	verdicts := make([]verdict, 0, len(x.Verdicts))
 	for i := range x.Verdicts {
@@ -338,8 +341,7 @@ func verdictRow(v *verdict, zone *time.Location) []any {
 	return row
 }
 
-// explainOne prints everything about the requested due time. local is in the
-// job's time zone.
+// explainOne prints everything about the requested due time. All times get the zone of local.
 func (c *explainCmd) explainOne(ctx context.Context, s *session, from admin.Reader, x *admin.Explained, local time.Time) error {
 	verdicts := worded(x, local.Location())
 	if len(verdicts) == 0 {
@@ -389,7 +391,7 @@ func (c *explainCmd) explainOne(ctx context.Context, s *session, from admin.Read
 			if s.outTTY {
 				layout += " MST"
 			}
-			for _, turn := range timeline(v.Entry.Run, local.Location()) {
+			for _, turn := range s.timeline(v.Entry.Run, local.Location()) {
 				s.printf("  %s  %s\n", turn.at.In(local.Location()).Format(layout), turn.text)
 			}
 		}
@@ -403,9 +405,8 @@ type turn struct {
 	text string
 }
 
-// timeline returns the history of a run, sorted by time. Times are those of the
-// job's zone.
-func timeline(r *ledger.Run, zone *time.Location) []turn {
+// timeline returns the history of a run, sorted by time.
+func (s *session) timeline(r *ledger.Run, zone *time.Location) []turn {
 	var turns []turn
 	add := func(at time.Time, format string, args ...any) {
 		if !at.IsZero() {
@@ -449,7 +450,7 @@ func timeline(r *ledger.Run, zone *time.Location) []turn {
 	if r.NotesCut > 0 {
 		add(r.EndedAt, "%d more entries are left out", r.NotesCut)
 	}
-	add(r.EndedAt, "ended: %s", r.State)
+	add(r.EndedAt, "ended: %s", stateWord(r.State, s.outTTY))
 	slices.SortStableFunc(turns, func(a, b turn) int { return a.at.Compare(b.at) })
 	return turns
 }

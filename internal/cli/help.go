@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
@@ -53,8 +54,9 @@ func helpOptions() kong.HelpOptions {
 func printHelp(options kong.HelpOptions, ctx *kong.Context) error {
 	command := ctx.Selected()
 	if command == nil {
-		return kong.DefaultHelpPrinter(options, ctx)
+		return printOverview(options, ctx)
 	}
+	hideRareFlags(command)
 	var connection, common []string
 	for _, flag := range ctx.Flags() {
 		switch {
@@ -77,6 +79,38 @@ func printHelp(options kong.HelpOptions, ctx *kong.Context) error {
 	}
 	_, err := fmt.Fprintf(ctx.Stdout, "%sCommon:     %s\nRun \"%s --help-all\" to see all flags.\n", text, strings.Join(common, ", "), command.FullPath())
 	return err
+}
+
+// printOverview prints the help of the program, with the commands that a newcomer needs.
+func printOverview(options kong.HelpOptions, ctx *kong.Context) error {
+	everyday := strings.Fields("up scheduler worker server init apply validate import status jobs show pause resume run runs logs explain open doctor")
+	for _, command := range ctx.Model.Children {
+		command.Hidden = !slices.Contains(everyday, command.Name)
+	}
+	for _, flag := range ctx.Flags() {
+		flag.Hidden = true
+	}
+	if err := kong.DefaultHelpPrinter(options, ctx); err != nil {
+		return err
+	}
+	_, err := fmt.Fprintf(ctx.Stdout, "Run \"belfry --help-all\" to see all %d commands.\nThe web interface has the manual, at /docs/.\n", len(ctx.Model.Children))
+	return err
+}
+
+// hideRareFlags leaves most flags of the commands that have dozens to --help-all.
+func hideRareFlags(command *kong.Node) {
+	everyday, long := map[string]string{
+		"up":     "jobs dir listen http verbose hosts-listen notices lead slots",
+		"worker": "cluster join name queue slots label drain allow-root secrets-dir metrics-addr",
+	}[command.Path()]
+	if !long {
+		return
+	}
+	for _, flag := range command.Flags {
+		if !SharedFlag(flag) && !slices.Contains(strings.Fields(everyday), flag.Name) {
+			flag.Hidden = true
+		}
+	}
 }
 
 // abridged names the connection's flags that most people need.

@@ -86,7 +86,7 @@ func (c *jobsCmd) Run(ctx context.Context, s *session) error {
 	} else if c.Cluster != "" {
 		none = "there are no jobs of cluster " + c.Cluster
 	}
-	if err := s.table(jobsTable(jobs, time.Now()), none); err != nil {
+	if err := s.table(s.jobsTable(jobs, time.Now()), none); err != nil {
 		return err
 	}
 	for _, j := range jobs {
@@ -95,7 +95,7 @@ func (c *jobsCmd) Run(ctx context.Context, s *session) error {
 		}
 	}
 	if found.Unlisted > 0 {
-		s.note("%d more jobs are set aside, but their names are not known", found.Unlisted)
+		s.note("%d more jobs are suspended, but their names are not known", found.Unlisted)
 	}
 	return nil
 }
@@ -109,9 +109,9 @@ func (c *jobsCmd) matches(j *admin.JobState) bool {
 }
 
 // jobsTable gives a pipe the column ACTION only if a job does something other than run a command on any worker.
-func jobsTable(jobs []jobAnswer, now time.Time) *render.Table {
+func (s *session) jobsTable(jobs []jobAnswer, now time.Time) *render.Table {
 	t := render.NewTable("JOB", "CLUSTER", "SCHEDULE…", "ZONE", "NEXT", "NOW", "LAST", "ENDED", "ACTION…", "LABELS…", "WHY…")
-	t.Minor("ACTION", "ZONE", "CLUSTER", "ENDED", "SCHEDULE")
+	t.Minor("ACTION", "CLUSTER", "ENDED", "ZONE", "SCHEDULE")
 	t.WideOnly("LABELS")
 	t.Extra("LABELS", "WHY")
 	if !slices.ContainsFunc(jobs, func(j jobAnswer) bool { return admin.ActionText(&j.Job.Job.Action) != "" }) {
@@ -128,7 +128,7 @@ func jobsTable(jobs []jobAnswer, now time.Time) *render.Table {
 		}
 		if zones[zone] == nil {
 			loaded, _ := tzdata.Load(zone) // a server may know a zone that this program does not
-			zones[zone] = cmp.Or(loaded, time.UTC)
+			zones[zone] = s.shownZone(cmp.Or(loaded, time.UTC))
 		}
 		next := render.Wording{Piped: j.Next, Shown: render.InZone{At: j.Next, Zone: zones[zone]}}
 		var last, ended any = "-", "-"
@@ -143,7 +143,7 @@ func jobsTable(jobs []jobAnswer, now time.Time) *render.Table {
 
 // setAside says that a job is set aside, why, and what to do about it.
 func setAside(job, why string) string {
-	text := fmt.Sprintf("job %s is set aside and does not run: %s", job, run.Words(why))
+	text := fmt.Sprintf("job %s is suspended and does not run: %s", job, run.Words(why))
 	if why == run.ReasonOversized {
 		text += "; it continues when you apply a new definition"
 	}

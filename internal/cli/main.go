@@ -31,7 +31,7 @@ type general struct {
 	LogFormat string     `group:"common" enum:"auto,text,json" default:"auto" env:"BELFRY_LOG_FORMAT" help:"Log format: ${enum}; auto means text on a terminal and json otherwise."`
 	Zones     string     `group:"common" placeholder:"FILE|DIR" predictor:"file" env:"BELFRY_ZONES" help:"Read time zones from a zoneinfo.zip or a folder such as /usr/share/zoneinfo instead of the built-in data. Use the same for all members and commands."`
 
-	HelpAll helpAllFlag `group:"common" help:"Show the help with all flags."`
+	HelpAll helpAllFlag `group:"common" help:"Show the help with all commands and flags."`
 
 	shared  bool    // whether the settings file is also that of other roles' programs
 	doubts  []error // warnings about the settings file, to be logged
@@ -91,7 +91,7 @@ type operation struct {
 	Runs     runsCmd     `cmd:"" group:"runs" help:"List runs and how they ended."`
 	Logs     logsCmd     `cmd:"" group:"runs" help:"Print the output of a run, or of a job's last run."`
 	Explain  explainCmd  `cmd:"" group:"runs" help:"Show what happened to each due time of a job, and why."`
-	Dead     deadCmd     `cmd:"" group:"runs" help:"List, requeue or discard dead runs."`
+	Dead     deadCmd     `cmd:"" group:"runs" help:"List, requeue or discard the dead letters of failed runs."`
 	Backfill backfillCmd `cmd:"" group:"runs" help:"Run due times of the past."`
 	Repair   repairCmd   `cmd:"" group:"runs" help:"Run what failed or was lost in a job and downstream of it."`
 	Chain    chainCmd    `cmd:"" group:"runs" help:"Show or follow the steps of a chain, a backfill or a repair."`

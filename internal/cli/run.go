@@ -187,8 +187,8 @@ func (c *runCmd) follow(ctx context.Context, s *session, k admin.Backend, j *job
 		return err
 	}
 	if end.State != run.StateSucceeded {
-		return &exitError{exitRunFailed, errors.New(fate(&end))}
+		return &exitError{exitRunFailed, errors.New(s.fate(&end))}
 	}
-	s.note("%s", fate(&end))
+	s.note("%s", s.fate(&end))
 	return nil
 }

@@ -81,8 +81,8 @@ func runsTable(runs []ledger.Run, waits admin.Waits, now time.Time) *render.Tabl
 }
 
 // fate says in a few words how a run ended.
-func fate(r *ledger.Run) string {
-	text := fmt.Sprintf("%s of %s ended: %s", render.Short(r.ID), r.Job, r.State)
+func (s *session) fate(r *ledger.Run) string {
+	text := fmt.Sprintf("%s of %s ended: %s", render.Short(r.ID), r.Job, stateWord(r.State, s.errTTY))
 	a, ok := r.Last()
 	switch {
 	case r.HostResults != nil:

@@ -4,8 +4,11 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/cli/render"
+	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 )
 
@@ -71,4 +74,21 @@ func (s *session) verbatim(raw bool) (out, err io.Writer) {
 func (s *session) note(format string, args ...any) {
 	s.progress.Stop()
 	_, _ = fmt.Fprintf(s.err, "belfry: "+format+"\n", render.Flat(args)...)
+}
+
+// shownZone returns the zone in which to print the times of a job. A terminal gets the local zone
+// from all commands. Programs keep the job's.
+func (s *session) shownZone(ofJob *time.Location) *time.Location {
+	if s.outTTY && s.output != "json" {
+		return time.Local
+	}
+	return ofJob
+}
+
+// stateWord returns the everyday word of a state for a terminal, and the exact state for programs.
+func stateWord(state run.State, terminal bool) string {
+	if terminal {
+		return admin.StateWord(state)
+	}
+	return string(state)
 }

@@ -120,7 +120,7 @@ const headingWidth = 12
 func (a *showAnswer) print(s *session, now time.Time) error {
 	def := &a.Job.Job
 	s.printf("%s: %s\n", def.Name, a.condition())
-	for _, f := range a.facts() {
+	for _, f := range a.facts(s) {
 		heading, lines := f[0], []string{f[1]}
 		if s.outTTY {
 			lines = render.Wrap(render.OneLine(f[1]), s.width-headingWidth-3)
@@ -172,7 +172,7 @@ func (a *showAnswer) condition() string {
 }
 
 // facts returns headings with their texts, which may be empty.
-func (a *showAnswer) facts() [][2]string {
+func (a *showAnswer) facts(s *session) [][2]string {
 	def := &a.Job.Job
 	var facts [][2]string
 	add := func(heading, format string, args ...any) {
@@ -201,7 +201,7 @@ func (a *showAnswer) facts() [][2]string {
 	schedule, zone := a.schedule()
 	add("Schedule", "%s", schedule)
 	if !a.Next.IsZero() {
-		add("Next", "%s", render.WhenIn(a.Next, zone))
+		add("Next", "%s", render.WhenIn(a.Next, s.shownZone(zone)))
 	}
 	if a.PendingTimers > 0 || def.Timers != nil {
 		add("Timers", "%d pending, of at most %d", a.PendingTimers, def.Timers.Limit())
