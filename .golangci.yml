@@ -152,6 +152,7 @@ linters:
             - github.com/belfry-cron/belfry/internal/kafka
             - github.com/belfry-cron/belfry/internal/admin
             - github.com/belfry-cron/belfry/internal/server
+            - github.com/belfry-cron/belfry/docs
           deny: *belfry
         app:
           list-mode: lax
@@ -437,11 +438,11 @@ linters:
       - linters: [gosec]
         text: G705
         path: internal/app/metrics\.go|internal/server/web/frame\.go
-      # Package terminal escapes logs, and package chart what it draws. The cookies
+      # Package terminal escapes logs, goldmark the manual, and package chart what it draws. The cookies
       # for flash messages and requested runs contain nothing secret.
       - linters: [gosec]
         text: G203
-        path: internal/server/web/log\.go|test/harness/chart/chart\.go
+        path: internal/server/web/(log|manual)\.go|test/harness/chart/chart\.go
       - linters: [gosec]
         text: G124
         path: internal/server/web/(flash|requested)\.go

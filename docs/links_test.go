@@ -1,4 +1,3 @@
-// Package docs checks the pages of the project against its files and its binary.
 package docs
 
 import (

@@ -31,6 +31,7 @@ WORKDIR /src
 COPY go.mod go.sum ./
 RUN --mount=type=cache,target=/go/pkg/mod go mod download
 COPY cmd cmd
+COPY docs docs
 COPY internal internal
 COPY examples/pingpong examples/pingpong
 ARG TARGETOS TARGETARCH VERSION=dev
@@ -102,7 +103,7 @@ EXPOSE 9105
 HEALTHCHECK --interval=5s --timeout=4s --start-period=60s --retries=3 CMD ["/usr/bin/pingpong", "-health", "localhost:9105"]
 ENTRYPOINT ["/usr/bin/pingpong", "-http", ":9105"]
 
-FROM ${MAVEN_IMAGE} AS jars
+FROM --platform=$BUILDPLATFORM ${MAVEN_IMAGE} AS jars
 COPY test/harness/kafka/pom.xml /src/kafka/
 COPY test/harness/kafka/pom-zookeeper.xml /src/kafka-zookeeper/pom.xml
 COPY deploy/jmx/pom.xml /src/jmx/

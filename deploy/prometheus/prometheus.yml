@@ -14,6 +14,7 @@ global:
   external_labels:
     installation: belfry # a name for each Kafka on which Belfry runs
     grafana: http://localhost:3000 # the beginning of links to dashboards
+    manual: http://localhost:8080/docs # the beginning of links to runbooks: a server of Belfry
 
 rule_files:
   - rules/*.yml

@@ -45,7 +45,7 @@ func TestAlertsAreWhole(t *testing.T) {
 		require.Contains(t, r.Annotations["dashboard_url"], "{{ $externalLabels.grafana }}/d/belfry-", "%s: dashboard_url", at)
 
 		file := "docs/runbooks/" + r.Alert + ".md"
-		require.Equal(t, "https://github.com/belfry-cron/belfry/blob/main/"+file, r.Annotations["runbook_url"], "%s: runbook_url", at)
+		require.Equal(t, `{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}`+strings.TrimPrefix(file, "docs"), r.Annotations["runbook_url"], "%s: runbook_url", at)
 		text, err := os.ReadFile(repo.Path(t, file))
 		require.NoError(t, err, "%s: runbook", at)
 		for _, section := range sections() {

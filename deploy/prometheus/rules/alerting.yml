@@ -12,7 +12,7 @@ groups:
           component: alerting
         annotations:
           summary: 'Prometheus reaches Alertmanager'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/Watchdog.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/Watchdog.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-alerting'
           detect_within: 1m
           caused_by: 'always'
@@ -25,7 +25,7 @@ groups:
           component: alerting
         annotations:
           summary: 'Alertmanager cannot deliver to {{ $labels.integration }}'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/NoticesFail.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/NoticesFail.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-alerting'
           detect_within: 2m
           caused_by: 'the PagerDuty stand-in answers 500'
@@ -38,7 +38,7 @@ groups:
           component: alerting
         annotations:
           summary: 'rules of {{ $labels.rule_group }} cannot be evaluated'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/RulesFail.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/RulesFail.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-alerting'
           detect_within: 2m
           caused_by: 'a rule that matches many to many'

@@ -12,7 +12,7 @@ groups:
           component: hosts
         annotations:
           summary: '{{ $labels.mountpoint }} of {{ $labels.instance }} has {{ $value | humanizePercentage }} left'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/DiskFull.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/DiskFull.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-hosts'
           detect_within: 2m
           caused_by: 'a disk filled'
@@ -25,7 +25,7 @@ groups:
           component: hosts
         annotations:
           summary: '{{ $labels.mountpoint }} of {{ $labels.instance }} has {{ $value | humanizePercentage }} left'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/DiskFilling.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/DiskFilling.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-hosts'
           detect_within: 10m
           caused_by: 'a disk filled'
@@ -38,7 +38,7 @@ groups:
           component: hosts
         annotations:
           summary: 'the clock of {{ $labels.instance }} is not synchronized'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/HostClockFree.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/HostClockFree.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-hosts'
           detect_within: 12m
           caused_by: 'chrony stopped'
@@ -51,7 +51,7 @@ groups:
           component: hosts
         annotations:
           summary: '{{ $labels.instance }} has {{ $value | humanizePercentage }} of its memory left'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/HostMemoryLow.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/HostMemoryLow.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-hosts'
           detect_within: 10m
           caused_by: 'a program that takes memory'
@@ -64,7 +64,7 @@ groups:
           component: hosts
         annotations:
           summary: '{{ $labels.instance }} sends {{ $value | humanizePercentage }} of its segments again'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/PacketsLost.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/PacketsLost.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-hosts'
           detect_within: 10m
           caused_by: 'packet loss by tc netem'

@@ -28,7 +28,7 @@ groups:
           component: kafka
         annotations:
           summary: 'Kafka has no active controller'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/NoActiveController.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/NoActiveController.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 30s
           caused_by: 'two of three controllers killed'
@@ -41,7 +41,7 @@ groups:
           component: kafka
         annotations:
           summary: '{{ $value }} partitions have no leader'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/OfflinePartitions.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/OfflinePartitions.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 30s
           caused_by: 'a broker with the only replica killed'
@@ -54,7 +54,7 @@ groups:
           component: kafka
         annotations:
           summary: '{{ $value }} partitions have fewer replicas in sync than writes need'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/UnderMinIsr.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/UnderMinIsr.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 30s
           caused_by: 'two of three brokers killed'
@@ -67,7 +67,7 @@ groups:
           component: kafka
         annotations:
           summary: '{{ $value }} partitions lack a replica'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/UnderReplicated.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/UnderReplicated.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 7m
           caused_by: 'one of three brokers killed'
@@ -80,7 +80,7 @@ groups:
           component: kafka
         annotations:
           summary: 'broker {{ $labels.instance }} does not answer'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/BrokerDown.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/BrokerDown.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 2m
           caused_by: 'one of three brokers killed'
@@ -93,7 +93,7 @@ groups:
           component: kafka
         annotations:
           summary: 'a replica that was not in sync was made leader: acknowledged records may be lost'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/UncleanElection.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/UncleanElection.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 1m
           caused_by: 'an unclean election asked for'
@@ -106,7 +106,7 @@ groups:
           component: kafka
         annotations:
           summary: 'broker {{ $labels.instance }} has lost {{ $value }} of its folders'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/LogDirOffline.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/LogDirOffline.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 1m
           caused_by: 'a broker''s folder taken away'
@@ -119,7 +119,7 @@ groups:
           component: kafka
         annotations:
           summary: 'the request handlers of {{ $labels.instance }} are idle for only {{ $value | humanizePercentage }}'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/RequestHandlersBusy.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/RequestHandlersBusy.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 10m
           caused_by: 'a load test'
@@ -132,7 +132,7 @@ groups:
           component: kafka
         annotations:
           summary: '{{ $labels.request }} requests at {{ $labels.instance }} take {{ $value }} ms at the 99th percentile'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/KafkaRequestsSlow.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/KafkaRequestsSlow.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 10m
           caused_by: 'a slow disk'
@@ -145,7 +145,7 @@ groups:
           component: kafka
         annotations:
           summary: 'ZooKeeper {{ $labels.instance }} does not answer'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/ZooKeeperDown.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/ZooKeeperDown.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 2m
           caused_by: 'one of three ZooKeepers killed'
@@ -158,7 +158,7 @@ groups:
           component: kafka
         annotations:
           summary: 'ZooKeeper {{ $labels.instance }} answers in {{ $value }} ms on average'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/ZooKeeperSlow.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/ZooKeeperSlow.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 7m
           caused_by: 'a slow disk below ZooKeeper'
@@ -172,7 +172,7 @@ groups:
           component: kafka
         annotations:
           summary: 'Kafka acknowledges only {{ $value | humanize }} messages a second to the verification producer'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/VerificationSlow.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/VerificationSlow.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 25s
           caused_by: 'brokers that hang while test/faults/verify runs'
@@ -187,7 +187,7 @@ groups:
           component: kafka
         annotations:
           summary: 'the copy of the topics in {{ $labels.target }} is more than a minute behind'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/MirrorLag.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/MirrorLag.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 3m
           caused_by: 'the Kafka to which MirrorMaker copies frozen'

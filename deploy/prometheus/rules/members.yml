@@ -16,7 +16,7 @@ groups:
           component: scheduler
         annotations:
           summary: 'no scheduler answers: nothing becomes due'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/NoScheduler.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/NoScheduler.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 30s
           caused_by: 'kill -9 of all schedulers'
@@ -37,7 +37,7 @@ groups:
           component: scheduler
         annotations:
           summary: 'only {{ $value }} shards have an owner: the jobs of the others wait'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/ShardsWithoutOwner.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/ShardsWithoutOwner.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 30s
           caused_by: 'a shard record of a later release in `state`'
@@ -50,7 +50,7 @@ groups:
           component: scheduler
         annotations:
           summary: 'all schedulers have been starting for minutes'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/SchedulersDoNotStart.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/SchedulersDoNotStart.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 5m30s
           caused_by: 'schedulers started without Kafka'
@@ -63,7 +63,7 @@ groups:
           component: kafka
         annotations:
           summary: '{{ $value | humanizePercentage }} of the members have no answer from Kafka'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/CutOffFromKafka.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/CutOffFromKafka.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 1m
           caused_by: 'all brokers frozen'
@@ -78,7 +78,7 @@ groups:
           component: worker
         annotations:
           summary: 'cluster {{ $labels.cluster }} has no live worker'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/ClusterWithoutWorkers.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/ClusterWithoutWorkers.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 30s
           caused_by: 'kill -9 of the last worker'
@@ -91,7 +91,7 @@ groups:
           component: worker
         annotations:
           summary: 'worker {{ $labels.instance }} holds {{ $value }} runs past their time and does not start them'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/WorkerHoldsRuns.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/WorkerHoldsRuns.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 1m
           caused_by: '`events` cannot be written to'
@@ -104,7 +104,7 @@ groups:
           component: worker
         annotations:
           summary: 'worker {{ $labels.instance }} takes no runs for its executor {{ $labels.executor }}'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/ExecutorUnhealthy.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/ExecutorUnhealthy.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 1m30s
           caused_by: 'the container engine stopped'
@@ -117,7 +117,7 @@ groups:
           component: worker
         annotations:
           summary: 'worker {{ $labels.instance }} returns {{ $value | humanize }} runs a second because it has no free slot'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/WorkerOverloaded.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/WorkerOverloaded.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 10m
           caused_by: 'more runs than slots'
@@ -130,7 +130,7 @@ groups:
           component: members
         annotations:
           summary: '{{ $labels.job }} {{ $labels.instance }} does not answer'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/MemberDown.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/MemberDown.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 2m
           caused_by: 'kill -9 of one of several members'
@@ -143,7 +143,7 @@ groups:
           component: members
         annotations:
           summary: '{{ $labels.instance }} does not do its work: {{ $labels.code }}'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/MemberUnready.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/MemberUnready.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 2m
           caused_by: 'a queue''s rights taken away'
@@ -156,7 +156,7 @@ groups:
           component: kafka
         annotations:
           summary: 'the embedded broker of {{ $labels.instance }} takes no records: {{ $labels.code }}'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/EmbeddedBrokerBroken.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/EmbeddedBrokerBroken.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
           detect_within: 1m
           caused_by: 'the disk of `belfry up` filled'
@@ -169,7 +169,7 @@ groups:
           component: kafka
         annotations:
           summary: 'a transaction of {{ $labels.instance }} has been open for {{ $value | humanizeDuration }}'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/CommitsStuck.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/CommitsStuck.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 45s
           caused_by: 'a transaction coordinator frozen'
@@ -182,7 +182,7 @@ groups:
           component: kafka
         annotations:
           summary: 'one of a hundred transactions takes {{ $value | humanizeDuration }} or more'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/CommitsSlow.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/CommitsSlow.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 15m
           caused_by: 'slow brokers'
@@ -195,7 +195,7 @@ groups:
           component: scheduler
         annotations:
           summary: 'shards were given up and taken over again {{ $value | humanize }} times in 10 minutes: {{ $labels.class }}'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/ShardsGivenUp.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/ShardsGivenUp.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 2m
           caused_by: 'a broker frozen for a while'
@@ -208,7 +208,7 @@ groups:
           component: hosts
         annotations:
           summary: 'a member''s clock differs by {{ $value | humanizeDuration }} from that of {{ $labels.instance }}'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/ClocksDiffer.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/ClocksDiffer.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-hosts'
           detect_within: 2m
           caused_by: 'a clock set ahead by two seconds (libfaketime)'
@@ -221,7 +221,7 @@ groups:
           component: hosts
         annotations:
           summary: 'the clock of {{ $labels.instance }} was set'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/ClockJumped.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/ClockJumped.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-hosts'
           detect_within: 1m
           caused_by: 'the clock set while a scheduler runs'
@@ -234,7 +234,7 @@ groups:
           component: scheduler
         annotations:
           summary: 'shard {{ $labels.shard }} is {{ $value | humanize }} events behind'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/EventsUnread.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/EventsUnread.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 3m
           caused_by: 'a scheduler without processor time'
@@ -249,7 +249,7 @@ groups:
           component: members
         annotations:
           summary: 'workers with the same name replace each other, or a worker crashes repeatedly'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/NameTakenTwice.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/NameTakenTwice.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 1m
           caused_by: 'two workers under one name'
@@ -262,7 +262,7 @@ groups:
           component: worker
         annotations:
           summary: 'the keeper of {{ $labels.instance }} died, and its commands with it'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/KeeperDied.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/KeeperDied.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 1m
           caused_by: 'kill -9 of a keeper'
@@ -275,7 +275,7 @@ groups:
           component: members
         annotations:
           summary: '{{ $labels.job }} {{ $labels.instance }} crashed {{ $value | humanizeDuration }} ago'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/MemberCrashed.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/MemberCrashed.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 1m
           caused_by: 'kill -QUIT of a worker that is started again'
@@ -288,7 +288,7 @@ groups:
           component: hosts
         annotations:
           summary: 'the control group of {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/MemoryNearLimit.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/MemoryNearLimit.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-hosts'
           detect_within: 10m
           caused_by: 'a command that takes memory'
@@ -301,7 +301,7 @@ groups:
           component: kafka
         annotations:
           summary: '{{ $labels.instance }} fails to connect to brokers {{ $value | humanize }} times a second'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/KafkaConnectionsFail.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/KafkaConnectionsFail.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 10m
           caused_by: 'one of three brokers stopped'
@@ -314,7 +314,7 @@ groups:
           component: kafka
         annotations:
           summary: 'the certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/CertificateEnds.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/CertificateEnds.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 1m
           caused_by: 'a certificate of some days'
@@ -327,7 +327,7 @@ groups:
           component: kafka
         annotations:
           summary: 'the join file of a host ends in {{ $value | humanizeDuration }}'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/JoinFileEnds.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/JoinFileEnds.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 1m
           caused_by: 'a join file of some days'

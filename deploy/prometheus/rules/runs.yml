@@ -34,7 +34,7 @@ groups:
           component: worker
         annotations:
           summary: 'all slots of {{ $labels.cluster }} are taken and runs wait{{ range printf "topk(1, belfry_scheduler_busiest_job_slots{cluster=%q} > 0)" $labels.cluster | query }}; {{ .Labels.name }} takes {{ .Value }} of them{{ end }}'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/NoFreeSlot.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/NoFreeSlot.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 1m30s
           caused_by: 'commands that do not end fill all slots'
@@ -47,7 +47,7 @@ groups:
           component: worker
         annotations:
           summary: 'a run of {{ $labels.cluster }} should have started {{ $value | humanizeDuration }} ago'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/OldestRunWaits.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/OldestRunWaits.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
           detect_within: 1m
           caused_by: 'a worker that claims and is frozen'
@@ -62,7 +62,7 @@ groups:
           component: worker
         annotations:
           summary: '{{ $value | humanizePercentage }} of the runs of {{ $labels.cluster }} started more than a second late in the last 5 minutes'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/RunsLateFast.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/RunsLateFast.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
           detect_within: 2m
           caused_by: 'a worker slowed to a tenth'
@@ -79,7 +79,7 @@ groups:
           component: worker
         annotations:
           summary: '{{ $value | humanizePercentage }} of the runs of {{ $labels.cluster }} started more than a second late in the last 30 minutes'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/RunsLateSlow.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/RunsLateSlow.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
           detect_within: 15m
           caused_by: 'the same, weaker'
@@ -92,7 +92,7 @@ groups:
           component: scheduler
         annotations:
           summary: 'about {{ $value | humanize }} due times were missed in the last 10 minutes'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/DueTimesMissed.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/DueTimesMissed.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
           detect_within: 1m
           caused_by: 'schedulers stopped for longer than catch_up covers'
@@ -105,7 +105,7 @@ groups:
           component: scheduler
         annotations:
           summary: 'due times have been missed for minutes, {{ $value | humanize }} in the last one'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/DueTimesKeepMissing.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/DueTimesKeepMissing.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
           detect_within: 3m30s
           caused_by: 'schedulers that do not keep up'
@@ -118,7 +118,7 @@ groups:
           component: scheduler
         annotations:
           summary: 'a worker started a run that another worker had received: it may have run twice'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/RunsMayBeDoubled.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/RunsMayBeDoubled.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
           detect_within: 1m
           caused_by: 'a forged start in `events`'
@@ -131,7 +131,7 @@ groups:
           component: worker
         annotations:
           summary: 'about {{ $value | humanize }} runs were taken from workers that are gone'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/RunsLost.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/RunsLost.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 1m
           caused_by: 'kill -9 of a worker with runs'
@@ -144,7 +144,7 @@ groups:
           component: scheduler
         annotations:
           summary: 'about {{ $value | humanize }} dead letters came in the last 10 minutes'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/DeadLettersGrow.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/DeadLettersGrow.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
           detect_within: 1m
           caused_by: 'unreadable records in `commands`'
@@ -157,7 +157,7 @@ groups:
           component: worker
         annotations:
           summary: 'workers of {{ $labels.cluster }} refused about {{ $value | humanize }} runs: somebody forgot to sign a job, or forged runs'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/RunsRefused.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/RunsRefused.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
           detect_within: 1m
           caused_by: 'a run without a signature'
@@ -170,7 +170,7 @@ groups:
           component: jobs
         annotations:
           summary: '{{ $value | humanize }} attempts a second are retried, more than runs end'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/RetryStorm.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/RetryStorm.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-job'
           detect_within: 10m
           caused_by: 'a job whose command fails at once, with many retries'
@@ -183,7 +183,7 @@ groups:
           component: jobs
         annotations:
           summary: '{{ $value | humanizePercentage }} of the runs of {{ $labels.cluster }} fail'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/RunsFail.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/RunsFail.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-job'
           detect_within: 15m
           caused_by: 'jobs whose command fails'
@@ -196,7 +196,7 @@ groups:
           component: jobs
         annotations:
           summary: 'a command on {{ $labels.instance }} has run for {{ $value | humanizeDuration }}'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/LongRunningCommand.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/LongRunningCommand.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-job'
           detect_within: 1m
           caused_by: 'a command that sleeps'
@@ -209,7 +209,7 @@ groups:
           component: jobs
         annotations:
           summary: '{{ $labels.instance }} cannot use its job files, and keeps the jobs as they were'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/JobFilesInvalid.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/JobFilesInvalid.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-job'
           detect_within: 2m
           caused_by: 'a broken job file'
@@ -222,7 +222,7 @@ groups:
           component: scheduler
         annotations:
           summary: 'a job, or all jobs of a cluster, do not run: {{ $labels.reason }}'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/JobsSetAside.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/JobsSetAside.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 1m
           caused_by: 'the right to write a queue taken away'
@@ -235,7 +235,7 @@ groups:
           component: scheduler
         annotations:
           summary: 'a timer has been due for more than two minutes and has not started'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/TimersOverdue.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/TimersOverdue.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 4m
           caused_by: 'more timers than the workers of their job can take'

@@ -14,7 +14,7 @@ groups:
           component: scheduler
         annotations:
           summary: 'the heartbeat of {{ $labels.cluster }} last came {{ $value | humanizeDuration }} ago'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/HeartbeatLost.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/HeartbeatLost.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
           detect_within: 1m
           caused_by: 'a heartbeat whose command fails'
@@ -27,7 +27,7 @@ groups:
           component: server
         annotations:
           summary: 'the pages and the API of {{ $labels.instance }} show an old state'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/HistoryBehind.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/HistoryBehind.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
           detect_within: 3m
           caused_by: 'the disk of a server filled'
@@ -40,7 +40,7 @@ groups:
           component: server
         annotations:
           summary: 'target {{ $labels.target }} did not accept about {{ $value | humanize }} notices'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/NoticesGivenUp.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/NoticesGivenUp.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
           detect_within: 1m
           caused_by: 'a target that answers 400'
@@ -53,7 +53,7 @@ groups:
           component: server
         annotations:
           summary: '{{ $value | humanize }} jobs have due times that are blocked or lost by a need'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/JobsBlocked.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/JobsBlocked.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-job'
           detect_within: 7m
           caused_by: 'a failed run that another job needs'
@@ -66,7 +66,7 @@ groups:
           component: server
         annotations:
           summary: '{{ $value | humanize }} hosts are down and miss the jobs that run on each host'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/HostsDown.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/HostsDown.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-job'
           detect_within: 7m
           caused_by: 'a stopped worker that a job with each expects'
@@ -79,7 +79,7 @@ groups:
           component: server
         annotations:
           summary: 'A run has waited for the lock {{ $labels.lock }} for more than an hour'
-          runbook_url: https://github.com/belfry-cron/belfry/blob/main/docs/runbooks/LockWaitLong.md
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/LockWaitLong.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-job'
           detect_within: 7m
           caused_by: 'a command that hangs while it holds a lock'

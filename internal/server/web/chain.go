@@ -111,10 +111,11 @@ func (s *Site) changeChain(w http.ResponseWriter, r *http.Request) {
 }
 
 // offersRepair reports whether a job has failed or is held up. An open dead letter counts too, because a
-// later success does not repair its due time. A lone job without a schedule has no due times to repair.
+// later success does not repair its due time. If no job needs its due times, one new run is usually enough.
 func (s *Site) offersRepair(ctx context.Context, b *jobBody) (bool, error) {
 	def := &b.Row.Job.Job
-	if !b.Operates || def.Schedule == "" && len(b.Links.Needs)+len(b.Links.Dependants) == 0 {
+	dueTimesMatter := len(b.Links.Dependants) > 0 || def.DependsOnPast || b.Row.Blocked != nil
+	if !b.Operates || !dueTimesMatter {
 		return false, nil
 	}
 	dead, err := s.o.Reader.DeadLetters(ctx, admin.DeadFilter{Job: def.Name, Waiting: true, Page: admin.Page{Limit: 1}})

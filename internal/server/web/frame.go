@@ -89,6 +89,7 @@ func helpers(a assets) template.FuncMap {
 		"words":     run.Words,
 		"short":     shortID,
 		"jobPath":   jobPath,
+		"manual":    linkManual,
 		"join":      strings.Join,
 		"add":       func(a, b int) int { return a + b },
 		"minus":     func(n int) int { return -n },

@@ -366,3 +366,9 @@ func TestNeedsInABrowser(t *testing.T) {
 	l.produce(t)
 	p.until(`document.querySelector("#node-extract.good") && document.querySelector("#times-extract").innerText.includes("✓*")`)
 }
+
+func TestFailedJobWithoutDependantsOffersARun(t *testing.T) {
+	p := get(t, as(root(), newLive(t).site), "/jobs/etl/partners")
+	require.Contains(t, p.text, "failing")
+	require.Equal(t, "run", attr(p.one(".actions .primary"), "value"))
+}

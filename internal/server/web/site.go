@@ -141,6 +141,7 @@ func (s *Site) routes() {
 	s.handle("GET /runs/{id}/lines", s.reading(s.logLines))
 	s.handle("GET /runs/{id}/follow", s.reading(s.follow))
 	s.handle("GET /changes", s.reading(s.changes))
+	s.handle("GET "+manualPath+"{name...}", s.reading(s.manual))
 	s.handle("GET /find", s.reading(s.find))
 	s.handle("POST /act", s.posting(access.Operator, s.act))
 	s.handle("POST /ask/run/{name...}", s.posting(access.Operator, s.runWith))

@@ -1,0 +1,99 @@
+package web
+
+import (
+	"cmp"
+	"html/template"
+	"io/fs"
+	"net/http"
+	"path"
+	"regexp"
+	"strings"
+
+	"github.com/yuin/goldmark"
+	"github.com/yuin/goldmark/ast"
+	"github.com/yuin/goldmark/extension"
+	"github.com/yuin/goldmark/text"
+
+	"github.com/belfry-cron/belfry/docs"
+)
+
+// manualPath is named like the folder, so that "docs/kafka.md" in a message is also an address.
+const manualPath = "/docs/"
+
+// manual serves a page or a file of the manual.
+func (s *Site) manual(w http.ResponseWriter, r *http.Request) {
+	name := cmp.Or(r.PathValue("name"), "README.md")
+	source, err := docs.Files.ReadFile(name)
+	if err != nil {
+		s.show(w, r, s.readerOf(r), http.StatusNotFound, frame{Page: "trouble", Title: "Not Found", Body: errorBody{Title: "Not Found", Text: "The manual has no such page."}})
+		return
+	}
+	if path.Ext(name) != ".md" {
+		http.ServeFileFS(w, r, docs.Files, name)
+		return
+	}
+	body, err := renderManual(name, source)
+	if err != nil {
+		s.refuse(w, r, err)
+		return
+	}
+	title, _, _ := strings.Cut(string(source), "\n")
+	s.show(w, r, s.readerOf(r), http.StatusOK, frame{Page: "manual", Title: strings.TrimPrefix(title, "# "), Nav: manualPath, Body: body})
+}
+
+// renderManual turns a page into HTML, with the anchors that GitHub gives its headings.
+func renderManual(name string, source []byte) (template.HTML, error) {
+	tables := extension.NewTable(extension.WithTableCellAlignMethod(extension.TableCellAlignAttribute)) // the CSP forbids styles
+	markdown := goldmark.New(goldmark.WithExtensions(tables))
+	root := markdown.Parser().Parse(text.NewReader(source))
+	punctuation := regexp.MustCompile(`[^\pL\pN_ -]`)
+	var links []*ast.Link
+	_ = ast.Walk(root, func(n ast.Node, entering bool) (ast.WalkStatus, error) { // it only fails if this function does
+		if !entering {
+			return ast.WalkContinue, nil
+		}
+		switch n := n.(type) {
+		case *ast.Heading:
+			words := punctuation.ReplaceAllString(strings.ToLower(string(n.Lines().Value(source))), "")
+			n.SetAttributeString("id", strings.ReplaceAll(words, " ", "-"))
+		case *ast.Image:
+			n.Destination = []byte(path.Join(manualPath, path.Dir(name), string(n.Destination)))
+		case *ast.Link:
+			links = append(links, n)
+		}
+		return ast.WalkContinue, nil
+	})
+	for _, link := range links {
+		resolveLink(link, path.Dir(name))
+	}
+	var out strings.Builder
+	err := markdown.Renderer().Render(&out, source, root)
+	return template.HTML(out.String()), err
+}
+
+// resolveLink makes a link of a page in dir absolute. The server lacks the source tree, so a link
+// to that becomes its text, followed by the path.
+func resolveLink(link *ast.Link, dir string) {
+	file, anchor, hasAnchor := strings.Cut(string(link.Destination), "#")
+	if file == "" || strings.Contains(file, "://") {
+		return
+	}
+	file = path.Join(dir, file)
+	if info, err := fs.Stat(docs.Files, file); err == nil && !info.IsDir() {
+		if link.Destination = []byte(manualPath + file); hasAnchor {
+			link.Destination = append(link.Destination, "#"+anchor...)
+		}
+		return
+	}
+	parent := link.Parent()
+	for link.HasChildren() {
+		parent.InsertBefore(parent, link, link.FirstChild())
+	}
+	parent.ReplaceChild(parent, link, ast.NewString([]byte(" ("+path.Join("docs", file)+")")))
+}
+
+// linkManual escapes a message, and links the pages of the manual that it names.
+func linkManual(message string) template.HTML {
+	page := regexp.MustCompile(`\bdocs/[\w/-]+\.md(#[\w-]+)?`)
+	return template.HTML(page.ReplaceAllString(template.HTMLEscapeString(message), `<a href="/$0">$0</a>`))
+}

@@ -1,0 +1,41 @@
+package web
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestManualHasNoBrokenLink follows all links from the index.
+func TestManualHasNoBrokenLink(t *testing.T) {
+	h := as(root(), village(t, noon()).site(Options{}))
+	pages := map[string]fetched{}
+	var visit func(address string)
+	visit = func(address string) {
+		path, anchor, _ := strings.Cut(address, "#")
+		if !strings.HasPrefix(path, manualPath) {
+			require.True(t, path == "" || strings.Contains(path, "://"), address)
+			return
+		}
+		p, seen := pages[path]
+		if !seen {
+			p = get(t, h, path)
+			require.Equal(t, http.StatusOK, p.status, path)
+			pages[path] = p
+			for _, n := range append(p.all("article a"), p.all("article img")...) {
+				visit(attr(n, "href") + attr(n, "src"))
+			}
+		}
+		require.True(t, anchor == "" || strings.Contains(p.text, ` id="`+anchor+`"`), address)
+	}
+	visit(manualPath)
+	require.Contains(t, pages["/docs/runbooks/NoScheduler.md"].text, "<title>NoScheduler")
+	require.Contains(t, pages[manualPath].text, "Architecture (ARCHITECTURE.md)")
+	require.Equal(t, http.StatusNotFound, get(t, h, "/docs/doc.go").status)
+}
+
+func TestRemediesLinkToTheManual(t *testing.T) {
+	require.EqualValues(t, `&lt;b&gt;; see <a href="/docs/kafka.md#topics">docs/kafka.md#topics</a>.`, linkManual("<b>; see docs/kafka.md#topics."))
+}
