@@ -69,6 +69,14 @@ func jobs() board {
 		{title: "Without success for", unit: "s", query: `topk(10, time() - (max by (name) (belfry_job_last_success_timestamp_seconds) > 0))`, legend: "{{name}}", says: "Time since the last success, for the ten jobs where it is longest."},
 		{title: "Failures in a row", unit: "short", query: `topk(10, max by (name) (belfry_job_failures_in_row))`, legend: "{{name}}", says: "The ten jobs with the most consecutive failures."},
 		{title: "Late reports", unit: "short", query: `sum by (report) (increase(belfry_scheduler_late_reports_total[10m]))`, legend: "{{report}}", says: "Reports about runs that another worker had received."},
+
+		{title: "Pending timers", unit: "short", query: `sum(belfry_scheduler_pending_timers)`, legend: "pending", says: "Timers that have not fired yet."},
+		{title: "Timers a second", unit: "ops", query: `sum by (result) (rate(belfry_scheduler_timers_total[5m]))`, legend: "{{result}}", says: "Requests about timers, and firings."},
+		{title: "Oldest timer that waits", unit: "s", query: `max(belfry_scheduler_timer_overdue_seconds)`, legend: "overdue", says: "Age of the oldest timer that is due and has not started."},
+		{title: "Holders of locks", unit: "short", query: `max by (lock) (belfry_lock_holding_runs)`, legend: "{{lock}}", says: "Runs that hold a permit. A free lock has no line."},
+		{title: "Wait for locks", unit: "s", query: `max by (lock) (belfry_lock_wait_seconds)`, legend: "{{lock}}", says: "How long the first run in the queue of each lock has waited."},
+		{title: "Hosts down", unit: "short", query: `max(belfry_hosts_down)`, legend: "down", says: "Hosts that are down, and that a job with each expects."},
+		{title: "Unhealthy executors", unit: "short", query: `sum by (executor) (1 - belfry_worker_executor_healthy)`, legend: "{{executor}}", says: "Workers whose executor takes no runs, as when its engine is away."},
 	}}
 }
 

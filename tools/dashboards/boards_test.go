@@ -8,6 +8,7 @@ import (
 
 	"github.com/grafana/grafana-foundation-sdk/go/cog/plugins"
 	"github.com/grafana/grafana-foundation-sdk/go/dashboard"
+	"github.com/grafana/grafana-foundation-sdk/go/timeseries"
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/test/harness/repo"
@@ -52,6 +53,11 @@ func TestBoardsAreValid(t *testing.T) {
 			require.False(t, titles[*p.Title], "%s: twice", at)
 			titles[*p.Title] = true
 			require.NotEmpty(t, *p.Description, at)
+			if p.Type == "timeseries" {
+				options := p.Options.(*timeseries.Options)
+				require.True(t, options.Legend.ShowLegend, at)
+				require.NotEmpty(t, options.Tooltip.Mode, at)
+			}
 			require.NotEmpty(t, *p.FieldConfig.Defaults.Unit, at)
 			require.Equal(t, "belfry-prometheus", *p.Datasource.Uid, at)
 			require.LessOrEqual(t, p.GridPos.X+p.GridPos.W, uint32(gridWidth), at)

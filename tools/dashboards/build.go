@@ -62,7 +62,9 @@ func (b board) json() ([]byte, error) {
 			continue
 		}
 		d.WithPanel(timeseries.NewPanelBuilder().Id(uint32(i + 1)).Title(p.title).Description(p.says).Unit(p.unit).
-			Datasource(source()).GridPos(at).AxisSoftMin(0).WithTarget(query.Range().Exemplar(true)))
+			Datasource(source()).GridPos(at).AxisSoftMin(0).WithTarget(query.Range().Exemplar(true)).
+			Legend(common.NewVizLegendOptionsBuilder().ShowLegend(true).DisplayMode(common.LegendDisplayModeList).Placement(common.LegendPlacementBottom)).
+			Tooltip(common.NewVizTooltipOptionsBuilder().Mode(common.TooltipDisplayModeMulti).Sort(common.SortOrderDescending)))
 	}
 	made, err := d.Build()
 	if err != nil {

@@ -20,7 +20,9 @@ import (
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
-const jobFile = `jobs:
+const jobFile = `locks: {door: 1}
+jobs:
+  - {name: locked, cluster: cluster-a, schedule: "@every 5s", command: [sleep, "300"], lock: door, overlap: skip, timeout: 10m}
   - {name: tick, cluster: cluster-a, schedule: "@every 1s", command: ["true"]}
   - {name: fails, cluster: cluster-a, schedule: "@every 5s", command: ["false"], retries: 1}
   - {name: heartbeat-cluster-a, cluster: cluster-a, schedule: "@every 15s", command: ["true"]}
