@@ -430,6 +430,7 @@ oncall: ## Print on-call figures from the alerts that Prometheus has kept; ONCAL
 # with full also observability and grafana. KAFKA=zookeeper starts Kafka 3.9.
 IMAGES  ?= kafka scheduler server worker pingpong
 TAG     ?= dev
+ARCH    :=
 PROFILE ?= full
 KAFKA   ?=
 # Compose v2 if installed, otherwise docker-compose 1.29.
@@ -437,10 +438,26 @@ COMPOSE ?= $(shell docker compose version >/dev/null 2>&1 && echo docker compose
 UP      := TAG=$(TAG) $(COMPOSE) -p belfry -f deploy/compose/compose.yaml $(if $(KAFKA),-f deploy/compose/$(KAFKA).yaml) $(PROFILE:%=--profile %)
 
 .PHONY: images
-images: ## Build the Docker images; IMAGES="scheduler worker" TAG=dev.
+images: ## Build the Docker images; IMAGES="scheduler worker" TAG=dev ARCH=arm64.
 	@for target in $(IMAGES); do \
-	  DOCKER_BUILDKIT=1 docker build -f deploy/docker/Dockerfile --target $$target -t belfry/$$target:$(TAG) \
+	  DOCKER_BUILDKIT=1 docker build $(ARCH:%=--platform linux/%) -f deploy/docker/Dockerfile --target $$target -t belfry/$$target:$(TAG) \
 	    --build-arg REVISION=$$(git rev-parse HEAD) --build-arg VERSION=$(TAG) .; \
+	done
+
+# The registry that the charts name by default. Nothing is published there.
+CHART_REGISTRY := ghcr.io/belfry-cron
+
+.PHONY: images-kind
+images-kind: ## Load the built images into a cluster of kind, under the names that the charts use.
+	for image in $(IMAGES:%=%:$(TAG)); do \
+	  docker tag belfry/$$image $(CHART_REGISTRY)/$$image; kind load docker-image $(CHART_REGISTRY)/$$image; \
+	done
+
+.PHONY: images-push
+images-push: ## Push the built images; REGISTRY=registry.example.org/belfry.
+	$(if $(REGISTRY),,$(error name the registry, as in REGISTRY=registry.example.org/belfry))
+	for image in $(IMAGES:%=%:$(TAG)); do \
+	  docker tag belfry/$$image $(REGISTRY)/$$image; docker push $(REGISTRY)/$$image; \
 	done
 
 .PHONY: images-test

@@ -16,6 +16,12 @@ variable "region" {
   default     = "eu-central-1"
 }
 
+variable "zones" {
+  description = "Three availability zones; empty for the first three of the region. Changing them replaces the subnets and the brokers."
+  type        = list(string)
+  default     = []
+}
+
 variable "page_topic" {
   description = "ARN of the SNS topic that alarms go to; empty for none."
   type        = string
@@ -67,12 +73,17 @@ provider "aws" {
 
 data "aws_availability_zones" "here" {
   state = "available"
+  # Local Zones have no MSK, and their names sort first.
+  filter {
+    name   = "opt-in-status"
+    values = ["opt-in-not-required"]
+  }
 }
 
 module "network" {
   source       = "../../modules/network"
   name         = local.name
-  zones        = slice(data.aws_availability_zones.here.names, 0, 3)
+  zones        = length(var.zones) > 0 ? var.zones : slice(data.aws_availability_zones.here.names, 0, 3)
   nat_per_zone = local.nat_per_zone
 }
 
@@ -115,8 +126,14 @@ module "rds" {
   protected   = local.protect_database
 }
 
+module "registry" {
+  source = "../../modules/registry"
+  name   = local.name
+}
+
 module "app" {
   source              = "../../modules/app"
+  registry            = module.registry.address
   brokers             = module.msk.brokers
   iam_service_account = module.msk.service_account
   schedulers          = local.schedulers
@@ -136,6 +153,21 @@ output "values" {
 output "kafka_secret" {
   description = "Secret that the password of Kafka is to be written to."
   value       = module.msk.secret
+}
+
+output "registry" {
+  description = "Where to push the images: make images-push REGISTRY=…"
+  value       = module.registry.address
+}
+
+output "database_address" {
+  description = "HOST:PORT of PostgreSQL, for the example pipeline."
+  value       = module.rds.address
+}
+
+output "database_secret" {
+  description = "ARN of the secret with its user and password."
+  value       = module.rds.secret
 }
 
 output "cluster" {

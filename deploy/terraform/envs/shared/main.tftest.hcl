@@ -21,6 +21,9 @@ mock_provider "aws" {
   mock_resource "aws_msk_configuration" {
     defaults = { arn = "arn:aws:kafka:eu-central-1:123456789012:configuration/made-up/1", latest_revision = 1 }
   }
+  mock_resource "aws_ecr_repository" {
+    defaults = { repository_url = "ecr.example.org/belfry/scheduler" }
+  }
   mock_resource "aws_kms_key" {
     defaults = { arn = "arn:aws:kms:eu-central-1:123456789012:key/made-up" }
   }
@@ -30,6 +33,10 @@ mock_provider "aws" {
 }
 
 run "values_fit_the_chart" {
+  assert {
+    condition     = output.registry == "ecr.example.org/belfry" && yamldecode(output.values).image.registry == output.registry
+    error_message = "the chart pulls the images from where they are pushed"
+  }
   assert {
     condition     = yamldecode(output.values).kafka.brokers == "b-1:9096,b-2:9096,b-3:9096"
     error_message = "the chart's brokers are those of MSK"

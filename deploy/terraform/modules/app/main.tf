@@ -6,6 +6,12 @@ variable "brokers" {
   type        = string
 }
 
+variable "registry" {
+  description = "Where the images are."
+  type        = string
+  default     = "ghcr.io/belfry-cron"
+}
+
 variable "schedulers" {
   description = "Schedulers: two or three, over the zones."
   type        = number
@@ -66,6 +72,7 @@ output "values" {
       tls     = { enabled = true }
       sasl    = local.iam ? { mechanism = "AWS_MSK_IAM" } : { mechanism = "SCRAM-SHA-512", user = "belfry", existingSecret = var.sasl_secret }
     }
+    image              = { registry = var.registry }
     serviceAccountName = var.iam_service_account
     topics             = { shards = var.shards, partitions = max(12, [for p in values(var.pools) : p.replicas]...) }
     scheduler          = { replicas = var.schedulers }
