@@ -21,7 +21,7 @@ rule_files:
 
 alerting:
   alert_relabel_configs:
-    - {action: labeldrop, regex: grafana}
+    - {action: labeldrop, regex: grafana|manual}
   alertmanagers:
     - file_sd_configs: [{files: [targets/alertmanager.yml]}]
 

@@ -189,7 +189,7 @@ func TestOnlyARefusedClientBlamesTheSecret(t *testing.T) {
 			w.WriteHeader(c.status)
 			_, _ = w.Write([]byte(c.body))
 		}))
-		_, _, err := kafka.OAuth{TokenURL: s.URL, ClientID: "a", ClientSecret: "hush"}.Token(t.Context(), nil)
+		_, err := kafka.OAuth{TokenURL: s.URL, ClientID: "a", ClientSecret: "hush"}.Token(t.Context(), nil, "")
 		s.Close()
 		require.ErrorContains(t, err, c.says)
 		require.NotContains(t, err.Error(), "hush")

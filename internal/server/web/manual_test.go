@@ -24,8 +24,10 @@ func TestManualHasNoBrokenLink(t *testing.T) {
 			p = get(t, h, path)
 			require.Equal(t, http.StatusOK, p.status, path)
 			pages[path] = p
-			for _, n := range append(p.all("article a"), p.all("article img")...) {
-				visit(attr(n, "href") + attr(n, "src"))
+			for _, article := range p.all("article") {
+				for n := range article.Descendants() {
+					visit(attr(n, "href") + attr(n, "src"))
+				}
 			}
 		}
 		require.True(t, anchor == "" || strings.Contains(p.text, ` id="`+anchor+`"`), address)

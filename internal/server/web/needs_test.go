@@ -370,5 +370,6 @@ func TestNeedsInABrowser(t *testing.T) {
 func TestFailedJobWithoutDependantsOffersARun(t *testing.T) {
 	p := get(t, as(root(), newLive(t).site), "/jobs/etl/partners")
 	require.Contains(t, p.text, "failing")
-	require.Equal(t, "run", attr(p.one(".actions .primary"), "value"))
+	require.Empty(t, p.all("#repair-link"))
+	require.Contains(t, p.text, `class="primary">Run now<`)
 }
