@@ -43,7 +43,7 @@ func TestScript(t *testing.T) {
 	require.NoError(t, err)
 	if testing.Short() {
 		files = nil
-		for _, name := range []string{"help", "init", "usage", "calendar", "clusters", "health"} {
+		for _, name := range []string{"help", "init", "usage", "clusters", "health"} {
 			files = append(files, "testdata/script/"+name+".txtar")
 		}
 	}
