@@ -10,22 +10,30 @@ import (
 // ParseLabels reads a filter of labels from texts such as "team=web, tier=1". It returns
 // nil if they are blank.
 func ParseLabels(texts ...string) (map[string]string, error) {
-	var labels map[string]string
+	var pairs []string
 	for _, text := range texts {
-		if strings.TrimSpace(text) == "" {
-			continue
+		if strings.TrimSpace(text) != "" {
+			pairs = append(pairs, strings.Split(text, ",")...)
 		}
-		for one := range strings.SplitSeq(text, ",") {
-			key, value, ok := strings.Cut(strings.TrimSpace(one), "=")
-			if !ok || key == "" {
-				return nil, fmt.Errorf("a label is written key=value; %.60q is not", strings.TrimSpace(one))
-			}
-			if labels == nil {
-				labels = map[string]string{}
-			}
-			if labels[key] = value; len(labels) > job.MaxLabels {
-				return nil, fmt.Errorf("a filter can have at most %d labels", job.MaxLabels)
-			}
+	}
+	return LabelsOf(pairs)
+}
+
+// LabelsOf is like ParseLabels for texts that have one label each.
+func LabelsOf(pairs []string) (labels map[string]string, err error) {
+	for _, pair := range pairs {
+		key, value, ok := strings.Cut(strings.TrimSpace(pair), "=")
+		if !ok || key == "" {
+			return nil, fmt.Errorf("a label is written key=value; %.60q is not", strings.TrimSpace(pair))
+		}
+		if earlier, twice := labels[key]; twice && earlier != value {
+			return nil, fmt.Errorf("the label %.63s is both %.60q and %.60q, but a job must match all labels; use one value at a time", key, earlier, value)
+		}
+		if labels == nil {
+			labels = map[string]string{}
+		}
+		if labels[key] = value; len(labels) > job.MaxLabels {
+			return nil, fmt.Errorf("a filter can have at most %d labels", job.MaxLabels)
 		}
 	}
 	return labels, nil

@@ -68,6 +68,30 @@ func ParseBound(text string, zone *time.Location, now time.Time) (Bound, error) 
 	return b, nil
 }
 
+// ParseNext is like ParseBound for something that is to happen. As with at(1), a time of day that has
+// passed is that of tomorrow, and a day without a year is today or the next such day.
+func ParseNext(text string, zone *time.Location, now time.Time) (time.Time, error) {
+	b, err := ParseBound(text, zone, now)
+	switch {
+	case err != nil || !b.First.Before(now):
+	case IsClock(text):
+		b, err = ParseBound("tomorrow "+text, zone, now)
+	case lacksYear(text) && b.First.YearDay() != now.In(b.First.Location()).YearDay():
+		years := 1
+		if _, month, day := b.First.Date(); month == time.February && day == 29 {
+			years = 4
+		}
+		b, err = ParseBound(text, zone, b.First.AddDate(years, 0, 0))
+	}
+	return b.First, err
+}
+
+// lacksYear reports whether a bound begins with a day such as Mar 29.
+func lacksYear(text string) bool {
+	_, err := time.Parse("Jan", strings.Fields(text)[0])
+	return err == nil
+}
+
 // parseInstant reads the forms that need no zone.
 func parseInstant(text string, now time.Time) (time.Time, bool) {
 	if at, ok := schedule.SpeltInstant(text); ok {
@@ -113,8 +137,10 @@ func parseDay(text string, today time.Time) (time.Time, bool) {
 	if i := slices.Index([]string{"yesterday", "today", "tomorrow"}, strings.ToLower(text)); i >= 0 {
 		return time.Date(y, m, d+i-1, 0, 0, 0, 0, time.UTC), true
 	}
-	if day, err := time.Parse(time.DateOnly, text); err == nil {
-		return day, true
+	for _, layout := range []string{time.DateOnly, "2006/1/2"} {
+		if day, err := time.Parse(layout, text); err == nil {
+			return day, true
+		}
 	}
 	var nearest time.Time
 	for year := y - 1; year <= y+1; year++ {
@@ -128,8 +154,8 @@ func parseDay(text string, today time.Time) (time.Time, bool) {
 
 // parseClock returns the time since midnight that a clock shows.
 func parseClock(text string) (time.Duration, bool) {
-	for _, layout := range []string{time.TimeOnly, "15:04"} {
-		if at, err := time.Parse(layout, text); err == nil {
+	for _, layout := range []string{time.TimeOnly, "15:04", "3:04PM", "3PM"} {
+		if at, err := time.Parse(layout, strings.ToUpper(text)); err == nil {
 			return at.Sub(time.Date(0, 1, 1, 0, 0, 0, 0, time.UTC)), true
 		}
 	}

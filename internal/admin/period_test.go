@@ -87,3 +87,21 @@ func TestParseLabels(t *testing.T) {
 	_, err = admin.ParseLabels("team=web,tier")
 	require.EqualError(t, err, `a label is written key=value; "tier" is not`)
 }
+
+func TestParseNext(t *testing.T) {
+	now := time.Date(2026, 12, 28, 11, 0, 0, 0, time.UTC)
+	for text, want := range map[string]string{
+		"Aug 15":                     "2027-08-15 00:00:00",
+		"aug 15 09:00 Europe/Berlin": "2027-08-15 07:00:00",
+		"Jan 5 6pm":                  "2027-01-05 18:00:00",
+		"Dec 27":                     "2027-12-27 00:00:00",
+		"Dec 28 10:59":               "2026-12-28 10:59:00",
+		"Dec 27 23:30 -12:00":        "2026-12-28 11:30:00",
+		"9am":                        "2026-12-29 09:00:00",
+		"2026/08/15":                 "2026-08-15 00:00:00",
+	} {
+		at, err := admin.ParseNext(text, time.UTC, now)
+		require.NoError(t, err, text)
+		require.Equal(t, want, at.UTC().Format(time.DateTime), text)
+	}
+}

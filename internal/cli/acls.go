@@ -22,7 +22,7 @@ type aclsCmd struct {
 }
 
 func (aclsCmd) Help() string {
-	return "Prints the minimum rights of a role. Create the topics first (\"belfry topics create\"), " +
+	return "Prints the minimum rights of a role. Create the topics first (\"belfry topics create --timers\"), " +
 		"and set create_topics: false for schedulers, workers and servers. The output consists of commands for Kafka's own tool.\n\n" +
 		"Examples:\n\n    belfry acls scheduler --principal User:belfry-scheduler\n" +
 		"    belfry acls worker --cluster cluster-a --principal User:worker-a --apply"

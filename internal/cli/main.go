@@ -184,8 +184,8 @@ func execute(all any, g *general, args []string, stdout, stderr io.Writer) int {
 	for _, doubt := range g.doubts {
 		s.log.Warn("unsafe setting", "what", doubt)
 	}
-	for _, name := range repeatedFlags(parsed) {
-		s.log.Warn("a flag that takes one value is repeated, and only the last counts", "flag", "--"+name)
+	if err := s.checkTypedFlags(parsed); err != nil {
+		return complain(s.err, usageError(err))
 	}
 	s.secrets, s.drivers = jobSecrets(), g.drivers
 	if err := hideSecrets(args); err != nil {

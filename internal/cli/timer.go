@@ -72,13 +72,16 @@ func timerText(job string, r *admin.TimerResult) string {
 	return name + " fires at " + render.When(r.At)
 }
 
-// later returns the time of a timer. As with at(1), a time of day that has passed is that of tomorrow.
+// later returns the time of a timer, or zero if the flag is not set.
 func (f timeFlag) later(now time.Time) (time.Time, error) {
-	at, err := f.in(time.Local, now)
-	if err == nil && admin.IsClock(f.text) && at.First.Before(now) {
-		at, err = timeFlag{"tomorrow " + f.text}.in(time.Local, now)
+	if f.text == "" {
+		return time.Time{}, nil
 	}
-	return at.First, err
+	at, err := admin.ParseNext(f.text, time.Local, now)
+	if err != nil {
+		return at, usageError(err)
+	}
+	return at, nil
 }
 
 type timerSetCmd struct {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/access"
 )
@@ -22,12 +23,12 @@ type tokenCmd struct {
 type tokenCreateCmd struct {
 	backendFlags
 	answer
-	Name    string            `arg:"" help:"Name of the person or program that will use the token."`
-	Role    string            `xor:"role" placeholder:"ROLE" help:"Role: viewer, operator, editor or admin."`
-	Timers  []string          `xor:"role" placeholder:"JOB" help:"Instead of a role, only allow setting, cancelling and reading the timers of these jobs."`
-	Cluster []string          `placeholder:"NAME" help:"Limit the token to jobs of these clusters."`
-	Label   map[string]string `placeholder:"NAME=VALUE" help:"Limit the token to jobs with these labels."`
-	Expires string            `default:"90d" placeholder:"TIME" help:"How long the token is valid, such as 12h or 90d, or never for no limit."`
+	Name    string   `arg:"" help:"Name of the person or program that will use the token."`
+	Role    string   `xor:"role" placeholder:"ROLE" help:"Role: viewer, operator, editor or admin."`
+	Timers  []string `xor:"role" placeholder:"JOB" help:"Instead of a role, only allow setting, cancelling and reading the timers of these jobs."`
+	Cluster []string `placeholder:"NAME" help:"Limit the token to jobs of these clusters."`
+	Label   []string `sep:";" placeholder:"NAME=VALUE" help:"Limit the token to jobs with these labels."`
+	Expires string   `default:"90d" placeholder:"TIME" help:"How long the token is valid, such as 12h or 90d, or never for no limit."`
 }
 
 func (tokenCreateCmd) Help() string {
@@ -53,7 +54,11 @@ func (c *tokenCreateCmd) Run(ctx context.Context, s *session) error {
 	} else if err != nil {
 		return usageError(fmt.Errorf("--role: %w", err))
 	}
-	t := access.Token{Name: c.Name, Role: role, Scope: access.Scope{Clusters: c.Cluster, Labels: c.Label, Timers: c.Timers}}
+	labels, err := admin.LabelsOf(c.Label)
+	if err != nil {
+		return usageError(fmt.Errorf("--label: %w", err))
+	}
+	t := access.Token{Name: c.Name, Role: role, Scope: access.Scope{Clusters: c.Cluster, Labels: labels, Timers: c.Timers}}
 	lasts, err := lifetime(c.Expires)
 	if err != nil {
 		return usageError(err)

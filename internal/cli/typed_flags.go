@@ -1,0 +1,44 @@
+package cli
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+)
+
+// typedFlags counts how often each flag is on the command line.
+func typedFlags(parsed *kong.Context) map[*kong.Flag]int {
+	typed := map[*kong.Flag]int{}
+	for _, p := range parsed.Path {
+		if p.Flag != nil && !p.Resolved {
+			typed[p.Flag]++
+		}
+	}
+	return typed
+}
+
+// checkTypedFlags reports values that would be dropped in silence. Wrappers repeat a flag to override
+// their defaults, so that is no error. An empty limit usually comes from a variable that is not set.
+func (s *session) checkTypedFlags(parsed *kong.Context) error {
+	limits := []string{"cluster", "label", "job", "host", "since", "policy", "trusted-keys"}
+	widens := slices.Contains([]string{"token", "run", "repair"}, strings.Split(parsed.Command(), " ")[0])
+	typed := typedFlags(parsed)
+	for _, f := range parsed.Flags() {
+		emptyLimit := slices.Contains(limits, f.Name) && (f.IsCumulative() || f.Target.Kind() == reflect.String) && f.Target.Len() == 0
+		switch n := typed[f]; {
+		case n == 0, f.IsBool(), f.IsCounter():
+		case emptyLimit && widens:
+			return fmt.Errorf("--%s is empty, and would limit nothing; leave it out if you mean that", f.Name)
+		case emptyLimit:
+			s.log.Warn("a flag is empty, and limits nothing", "flag", "--"+f.Name)
+		case n > 1 && !f.IsCumulative():
+			s.log.Warn("a flag that takes one value is repeated, and only the last counts", "flag", "--"+f.Name)
+		case f.IsMap() && n > f.Target.Len():
+			s.log.Warn("a name is given twice, and only its last value counts", "flag", "--"+f.Name)
+		}
+	}
+	return nil
+}
