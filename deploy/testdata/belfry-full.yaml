@@ -1011,6 +1011,7 @@ spec:
             - --shards=8
             - --partitions=12
             - --replication=3
+            - --timers
             - --wait=2m
           securityContext:
             allowPrivilegeEscalation: false

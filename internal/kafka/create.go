@@ -240,6 +240,12 @@ func (a *Admin) create(ctx context.Context, settings []topic.Setting, brokers []
 	return created, nil
 }
 
+// CreationDenied reports whether Kafka says that this user may not create a topic. It creates nothing.
+func (a *Admin) CreationDenied(ctx context.Context, name string) bool {
+	answers, _ := a.requestTopics(ctx, []topic.Setting{{Name: name, Partitions: 1, Replication: -1}}, nil, true) // no answer is no denial
+	return Denied(answers[name])
+}
+
 // requestTopics sends one request, and returns Kafka's answer for each topic.
 func (a *Admin) requestTopics(ctx context.Context, settings []topic.Setting, brokers []topic.Broker, validateOnly bool) (map[string]error, error) {
 	req := kmsg.NewPtrCreateTopicsRequest()

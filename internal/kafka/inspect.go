@@ -31,12 +31,17 @@ type Finding struct {
 
 // Unchecked returns the finding of a check that could not get its facts.
 func Unchecked(check string, err error) Finding {
-	f := Finding{Check: check, Problem: "could not be checked: " + err.Error(), Remedy: "solve the other problems, then check again"}
+	f := Finding{Check: check, Problem: unchecked + err.Error(), Remedy: "solve the other problems, then check again"}
 	if Classify(err) == ClassAuthorization {
 		f.Remedy = "check the credentials, and grant the rights that `belfry acls operator` prints"
 	}
 	return f
 }
+
+const unchecked = "could not be checked: "
+
+// IsUnchecked reports whether Unchecked has made f.
+func (f Finding) IsUnchecked() bool { return strings.HasPrefix(f.Problem, unchecked) }
 
 // Inspect checks the brokers and the topics of the clusters, or of all clusters
 // that have topics. A check that fails becomes a finding and does not stop the others.
@@ -114,7 +119,7 @@ var ErrCleanupPolicy = errors.New("a wrong cleanup policy loses records")
 // warn for each topic with unsafe ones. If Kafka will delete jobs, states or events, the
 // error wraps ErrCleanupPolicy. Other errors mean that it could not check every topic.
 func (a *Admin) CheckSettings(ctx context.Context, clusters []string, warn func(text string)) error {
-	f, err := a.survey(ctx, clusters, 0, EnsureOptions{})
+	f, err := a.survey(ctx, clusters, 0, EnsureOptions{Timers: true})
 	if err != nil || len(f.existing) == 0 {
 		return err
 	}
@@ -132,10 +137,22 @@ func (a *Admin) CheckSettings(ctx context.Context, clusters []string, warn func(
 			losing = append(losing, s.Name)
 		}
 	}
+	a.checkTimerStamps(ctx, configs[a.names.Timers()][topic.TimestampType], warn)
 	if len(losing) > 0 {
 		return fmt.Errorf("%w of %s; correct cleanup.policy, or create the topics again if they are empty", ErrCleanupPolicy, some(losing))
 	}
 	return err
+}
+
+// checkTimerStamps warns if applications stamp their own requests for timers. The embedded broker has no such setting.
+func (a *Admin) checkTimerStamps(ctx context.Context, stamps string, warn func(text string)) {
+	if stamps == "" || stamps == topic.LogAppendTime {
+		return
+	}
+	if embedded, err := a.Embedded(ctx); err == nil && !embedded {
+		warn(fmt.Sprintf("Kafka may delete a request with an old timestamp before it is read; do: kafka-configs.sh --alter --topic %s --add-config %s=%s",
+			a.names.Timers(), topic.TimestampType, topic.LogAppendTime))
+	}
 }
 
 // Lanes checks that some partition of members stays writable whichever broker

@@ -82,5 +82,5 @@ func (a *Admin) deleteACLs(ctx context.Context, filters []kmsg.DeleteACLsRequest
 // Embedded reports whether the broker is that of a `belfry up`.
 func (a *Admin) Embedded(ctx context.Context) (bool, error) {
 	metadata, err := a.adm.BrokerMetadata(ctx)
-	return metadata.Cluster == "kfake", err
+	return metadata.Cluster == embeddedCluster, err
 }

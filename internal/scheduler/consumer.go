@@ -21,8 +21,8 @@ type batch struct {
 	inputs []shard.Input
 	read   shard.Offsets
 	err    error
-	// timers says that the timerFeed waits for the batch to be applied.
-	timers bool
+	// timers is set if the timerFeed waits for the batch to be applied. It says where its offsets are valid.
+	timers *kafka.Origin
 }
 
 const (

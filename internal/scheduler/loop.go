@@ -122,6 +122,8 @@ type term struct {
 	// the definitions before the offset replayed.
 	written  topic.ShardRecord
 	replayed int64
+	// origin is that of the shard's record, and timersOrigin that of the cursor of its timers.
+	origin, timersOrigin kafka.Origin
 	// holdsLoadSlot says that the load has one of the turns.
 	holdsLoadSlot bool
 	// ended is where the topics ended when this term began.
@@ -213,7 +215,9 @@ func (t *term) gather(ctx context.Context, batches <-chan batch) ([]shard.Input,
 				return nil, b.err
 			}
 			t.intake.Take(b.inputs, b.read)
-			t.timers.unapplied = t.timers.unapplied || b.timers
+			if b.timers != nil {
+				t.timers.unapplied, t.timersOrigin = true, *b.timers
+			}
 		case sv := <-snapshots:
 			t.intake.TakeSnapshot(sv.heartbeats, sv.end)
 			t.metrics.lag.WithLabelValues(t.label()).Set(float64(t.intake.Lag()))

@@ -21,13 +21,15 @@ type status struct {
 
 // loopStatus contains the facts about a shard's loop that other goroutines read.
 type loopStatus struct {
-	unloaded, committing readiness.AtomicTime
-	unclaimed            atomic.Pointer[unclaimed]
-	overdue              atomic.Pointer[map[string]shard.Overdue] // by cluster
-	busiest              atomic.Pointer[map[string]shard.Busiest] // by cluster
-	timers               atomic.Pointer[shard.TimerCounts]
-	waiting              atomic.Pointer[map[string]int] // by the label of the reason
-	closed               atomic.Pointer[[]string]       // clusters
+	unloaded, committing     readiness.AtomicTime
+	unclaimed                atomic.Pointer[unclaimed]
+	overdue                  atomic.Pointer[map[string]shard.Overdue] // by cluster
+	busiest                  atomic.Pointer[map[string]shard.Busiest] // by cluster
+	timers                   atomic.Pointer[shard.TimerCounts]
+	hasTimers, noTimerTopics atomic.Bool
+	timersFailing            readiness.AtomicTime
+	waiting                  atomic.Pointer[map[string]int] // by the label of the reason
+	closed                   atomic.Pointer[[]string]       // clusters
 }
 
 // unclaimed contains the overdue runs on queues.
@@ -51,6 +53,18 @@ func (s *scheduler) ready() readiness.Scheduler {
 		}
 	}
 	return state
+}
+
+// anyShard reports whether something is true of a shard of this scheduler.
+func (s *scheduler) anyShard(is func(*loop) bool) bool {
+	loops := s.status.loops.Load()
+	return loops != nil && slices.ContainsFunc(*loops, is)
+}
+
+// timersWait reports whether the shard has timers that it cannot read, for more than a moment.
+func (l *loop) timersWait() bool {
+	since := l.status.timersFailing.Get()
+	return l.status.hasTimers.Load() && (l.status.noTimerTopics.Load() || !since.IsZero() && time.Since(since) > readiness.GracePeriod)
 }
 
 func (l *loop) ready() readiness.Shard {

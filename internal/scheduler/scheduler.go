@@ -184,5 +184,7 @@ func (s *scheduler) self(seq int64) member.Heartbeat {
 		At: time.Now().UTC(), Host: s.o.Host, Version: s.o.Version, Zones: s.o.Zones, Reads: job.NewestVersion,
 		StartedAt: s.born.UTC().Round(0), Lanes: s.heartbeater.Lanes(), Shards: *s.owned.Load(),
 		Closed: closed, ClosedMore: more, JobFiles: files,
+		NoTimerTopics: s.anyShard(func(l *loop) bool { return l.status.noTimerTopics.Load() }),
+		TimersWait:    s.anyShard((*loop).timersWait),
 	}
 }

@@ -48,6 +48,7 @@ type stateLoad struct {
 	// ours means that the own barrier was read, and known that the shard's
 	// record was.
 	ours, known bool
+	record      *kgo.Record // the shard's
 	states      int
 	unreadable  map[string]shard.Unreadable // by key
 }
@@ -81,7 +82,9 @@ func (t *term) loadStates(ctx context.Context) ([]shard.Input, error) {
 	if !load.ours {
 		return nil, errNotOurs
 	}
-	if !load.known && load.states > 0 {
+	if load.known {
+		t.rewindRecreated(kafka.OriginOf(load.record))
+	} else if load.states > 0 {
 		t.skipBacklog()
 	}
 	return load.problems(), nil
@@ -102,7 +105,7 @@ func (l *stateLoad) take(rec *stateRecord) error {
 				break // the earlier record remains valid
 			}
 		}
-		l.written, l.known = *rec.shard, rec.err == nil
+		l.written, l.known, l.record = *rec.shard, rec.err == nil, rec.at
 	case len(rec.at.Value) == 0:
 		l.core.Discard(key)
 	default:

@@ -51,6 +51,9 @@ func (t *term) load(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if t.origin, err = lookUpOrigin(ctx, t.plain, t.o.Names); err != nil {
+		return err
+	}
 	t.ended, t.clamped = ends, map[string]jobstate.JobState{}
 	t.core = shard.New(shard.Config{Shard: t.shard, By: t.o.Name, Lead: leadWithOffset(t.o.Lead), BatchWindow: shard.BatchWindowFor(t.o.Lead)}, nil)
 	unreadable, err := t.loadStates(ctx)

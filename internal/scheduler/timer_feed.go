@@ -51,6 +51,8 @@ type timerFeed struct {
 
 	// next is where the feed goes on in the timers topic, or nil until the timers are loaded.
 	next map[int32]int64
+	// source is where those offsets are valid, or those of the stored cursor.
+	source kafka.Origin
 }
 
 func (t *term) newTimerFeed(into chan<- batch) *timerFeed {
@@ -63,6 +65,7 @@ func (t *term) newTimerFeed(into chan<- batch) *timerFeed {
 func (f *timerFeed) stepped() {
 	f.due.Store(new(f.core.TimersDue()))
 	f.jobsRead.Store(f.intake.Read.Jobs)
+	f.status.hasTimers.Store(f.core.HasTimers())
 	if f.core.HasTimers() {
 		f.want.Do(func() { close(f.wanted) })
 	}
@@ -80,6 +83,7 @@ func (f *timerFeed) feed(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
+		f.status.timersFailing.SetIfZero(time.Now())
 		f.metrics.errors.WithLabelValues(whatTimers, string(kafka.Classify(err))).Inc()
 		if time.Since(logged) > time.Minute {
 			logged = time.Now()
@@ -94,7 +98,7 @@ func (f *timerFeed) feed(ctx context.Context) {
 
 // send gives the loop inputs, and waits until it has committed all that follows from them.
 func (f *timerFeed) send(ctx context.Context, inputs ...shard.Input) error {
-	if sendOrCancel(ctx, f.into, batch{inputs: inputs, timers: true}) {
+	if sendOrCancel(ctx, f.into, batch{inputs: inputs, timers: new(f.source)}) {
 		select {
 		case <-f.applied:
 		case <-ctx.Done():
@@ -126,6 +130,7 @@ func (f *timerFeed) follow(ctx context.Context) (err error) {
 		if err != nil {
 			return err
 		}
+		f.status.timersFailing.Clear()
 		own, requests := f.own(records)
 		in := shard.TimersRead{Records: own, Next: poller.Next(), AsOf: poller.AsOf}
 		if requests {
@@ -150,12 +155,25 @@ func (f *timerFeed) follow(ctx context.Context) (err error) {
 func (f *timerFeed) open(ctx context.Context) (poller *kafka.Poller, err error) {
 	name, from := f.o.Names.Timers(), map[int32]int64{}
 	loaded, inputs := shard.TimersLoaded{}, []shard.Input(nil)
-	partitions, err := f.queues.count(ctx, name)
-	if err == nil && f.next == nil {
+	lost := func(p int32, why string) {
+		letter := run.DeadLetter{At: time.Now().UTC(), By: f.o.Name, Reason: "timers may be lost: " + why, Topic: name, Partition: p, Offset: from[p]}
+		inputs = append(inputs, shard.Unreadable{Letter: letter})
+	}
+	partitions, errCount := f.queues.count(ctx, name)
+	origin, err := kafka.LookUpOrigin(ctx, f.reader, f.o.Names.TimerState(), name)
+	if origin.Recreated(f.source, 0) {
+		f.next = nil
+	}
+	if err = cmp.Or(errCount, err); err == nil && f.next == nil {
 		loaded, inputs, err = f.load(ctx)
 	}
 	if err != nil {
 		return nil, err
+	}
+	if origin.Recreated(f.source, 0) {
+		if loaded.Cursor = nil; f.status.hasTimers.Load() {
+			lost(0, fmt.Sprintf("the topic was deleted and created again, with any requests that shard %d had not read", f.shard))
+		}
 	}
 	for p := range partitions {
 		from[p] = max(f.next[p], loaded.Cursor[p].From)
@@ -170,15 +188,17 @@ func (f *timerFeed) open(ctx context.Context) (poller *kafka.Poller, err error) 
 			return nil, errTimersChanged
 		case next < from[p]: // a power cut has taken the end of the log
 			loaded.Cursor[p] = timer.Position{From: next}
+			if !f.source.HasIDs() && !origin.Embedded() {
+				lost(p, fmt.Sprintf("the topic is shorter than shard %d had read; if it was created again, repeat its first %d requests", f.shard, next))
+			}
 		case next > from[p]:
-			why := fmt.Sprintf("timers may be lost: Kafka deleted the requests up to offset %d before shard %d had read them", next-1, f.shard)
-			inputs = append(inputs, shard.Unreadable{Letter: run.DeadLetter{At: time.Now().UTC(), By: f.o.Name, Reason: why, Topic: name, Partition: p, Offset: from[p]}})
+			lost(p, fmt.Sprintf("Kafka deleted the requests up to offset %d before shard %d had read them", next-1, f.shard))
 		}
 	}
 	if f.next == nil {
 		inputs = append(inputs, loaded)
 	}
-	f.next = poller.Next()
+	f.next, f.source = poller.Next(), origin
 	return poller, f.send(ctx, append(inputs, shard.TimersRead{Next: maps.Clone(f.next)})...)
 }
 

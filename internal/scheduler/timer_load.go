@@ -21,7 +21,7 @@ const timerTopicsEvery = 30 * time.Second
 // awaitTopics returns when the topics for timers exist. If the shard has timers, it creates them or fails.
 func (f *timerFeed) awaitTopics(ctx context.Context) error {
 	names := f.o.Names
-	for {
+	for first := true; ; first = false {
 		shards := f.queues.existing(ctx, names.TimerState())
 		switch {
 		case f.muted:
@@ -30,7 +30,10 @@ func (f *timerFeed) awaitTopics(ctx context.Context) error {
 		case shards > 0 && shards < f.o.Shards:
 			return fmt.Errorf("%s has %d partitions, and needs one for each of the %d shards", names.TimerState(), shards, f.o.Shards)
 		case shards > 0 && f.queues.existing(ctx, names.Timers()) > 0:
+			f.status.noTimerTopics.Store(false)
 			return nil
+		case first:
+			f.status.noTimerTopics.Store(!f.o.CreateTopics || f.queues.admin.CreationDenied(ctx, names.Timers()))
 		}
 		select {
 		case <-ctx.Done():
@@ -58,7 +61,7 @@ func (f *timerFeed) load(ctx context.Context) (loaded shard.TimersLoaded, damage
 	next, err := kafka.ReadWith(ctx, f.reader, f.o.Log, name, map[int32]int64{f.shard: kafka.FromStart}, kafka.ReadCommitted, func(r *kgo.Record) error {
 		n, isTimer := timer.NameOf(string(r.Key))
 		if string(r.Key) == timer.CursorKey {
-			cursor = r.Value
+			cursor, f.source = r.Value, kafka.OriginOf(r)
 		}
 		if !isTimer {
 			return nil

@@ -33,6 +33,7 @@ func (x *transaction) add(name string, p int32, job, key string, value []byte) {
 func (t *term) transact(ctx context.Context, x *transaction) error {
 	ctx, cancel := kafka.TransactionContext(ctx, finalCommitTimeout)
 	defer cancel()
+	t.stamp(x.records)
 	t.intake.Begin(t.clock())
 	t.status.committing.Set(time.Now())
 	defer t.status.committing.Clear()

@@ -56,12 +56,15 @@ type Job struct {
 	Hosts   []jobstate.Host
 	Lock    string
 	Starved bool
+	// Each says that it runs on every worker that matches, or on those of OnlyHosts.
+	Each      bool
+	OnlyHosts []string
 }
 
 // JobOf returns the facts that follow from a definition.
 func JobOf(j *job.Job, paused bool) Job {
 	return Job{
-		Name: j.Name, Cluster: j.Cluster, Need: member.NeedOfJob(j), Paused: paused, Lock: j.Lock,
+		Name: j.Name, Cluster: j.Cluster, Need: member.NeedOfJob(j), Paused: paused, Lock: j.Lock, Each: j.Each != "", OnlyHosts: j.Hosts,
 		Retries: j.Retries > 0 || j.OnLost == job.LostRetry, Heavy: j.Class == job.ClassHeavy,
 	}
 }
@@ -87,6 +90,7 @@ func Check(f *Facts) []kafka.Finding {
 		{"shards", members, f.shards()},
 		{"job files", members, f.jobFiles()},
 		{"clusters", members, f.closed()},
+		{"timers", members && f.timers() != nil, f.timers()},
 		{partitionsCheck, members, f.partitions()},
 		{executorsCheck, members, f.executors()},
 		{"a worker for each job", members && jobs, f.unserved()},
@@ -223,7 +227,7 @@ func (f *Facts) unserved() []problem {
 		if m := mismatch(workers[j.Cluster], j); m != nil {
 			return problem{fmt.Sprintf("no worker of cluster %s %s, which these jobs need", j.Cluster, m.Lack), m.Remedy}
 		}
-		return problem{}
+		return f.hostsWithoutPartition(workers[j.Cluster], j)
 	})
 }
 

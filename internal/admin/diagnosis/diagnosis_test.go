@@ -140,3 +140,14 @@ func TestCheckGivesOneCommandForBothQueues(t *testing.T) {
 	f.Jobs, web.Retries = nil, owning(0, 1)
 	require.Empty(t, problems(t, f), "there are enough, and the group is rebalancing")
 }
+
+func TestHostWithoutPartitionBlocksAJobWithEach(t *testing.T) {
+	f := healthy()
+	f.Members.Members = append(f.Members.Members, f.Members.Members[2])
+	f.Members.Members[2].Runs.Partitions, f.Members.Members[3].ID = []int32{0}, "w-2"
+	f.Jobs[0].Each = true
+	require.Contains(t, problems(t, f), "host w-2 has no partition, so it misses these jobs: a")
+	require.True(t, slices.ContainsFunc(Check(f), Blocks))
+	f.Jobs[0].OnlyHosts = []string{"w-1"}
+	require.False(t, slices.ContainsFunc(Check(f), Blocks))
+}

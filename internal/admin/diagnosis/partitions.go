@@ -50,6 +50,20 @@ func (f *Facts) partitions() []problem {
 	return all
 }
 
+// hostsWithoutPartition finds the hosts that a job with each waits for in vain.
+func (f *Facts) hostsWithoutPartition(workers []*member.Heartbeat, j *Job) problem {
+	if !j.Each {
+		return problem{}
+	}
+	spares := f.spares(workers, run.QueueRuns)
+	for _, w := range workers {
+		if slices.Contains(spares, w.ID) && j.Need.MetBy(w) && (len(j.OnlyHosts) == 0 || slices.Contains(j.OnlyHosts, w.ID)) {
+			return problem{"host " + w.ID + " has no partition, so it misses these jobs", topic.ResizeCommand(j.Cluster, member.PartitionsNeeded(workers))}
+		}
+	}
+	return problem{}
+}
+
 // spares returns the workers for which a queue has no partition left.
 func (f *Facts) spares(workers []*member.Heartbeat, queue run.Queue) (names []string) {
 	n, unassigned := member.Consumers(workers, queue)

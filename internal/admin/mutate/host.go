@@ -1,6 +1,7 @@
 package mutate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -90,7 +91,36 @@ func (s *Hosts) Add(ctx context.Context, o NewHost) (host.File, error) {
 		}
 		return f, err
 	}
+	if h.Certificate == "" {
+		s.growQueues(ctx, h.Cluster)
+	}
 	return f, s.awaitUp(ctx, &h, true)
+}
+
+// growQueues gives the queues of a cluster a partition for each host and each other live worker, or
+// warns. Schedulers with the minimum rights cannot do that.
+func (s *Hosts) growQueues(ctx context.Context, cluster string) {
+	names := s.writer.topics.Names
+	roster, err := s.writer.topics.Members(ctx, admin.MemberFilter{})
+	var others []*member.Heartbeat
+	for _, m := range roster.Members {
+		if _, joined := s.Registry.Hosts[m.ID]; !joined && m.Cluster == cluster && m.Status == member.StatusLive {
+			others = append(others, &m.Heartbeat)
+		}
+	}
+	needed := member.PartitionsNeeded(others)
+	for _, h := range s.Registry.Hosts {
+		if h.Cluster == cluster {
+			needed++
+		}
+	}
+	for _, queue := range []string{names.Runs(cluster), names.Retries(cluster)} {
+		_, failed := s.kafka.GrowQueue(ctx, queue, int32(needed))
+		err = cmp.Or(failed, err)
+	}
+	if err != nil {
+		s.warn(fmt.Sprintf("a host without a partition gets no runs, and a queue of %s did not grow (%v); run: %s", cluster, err, topic.ResizeCommand(cluster, needed)))
+	}
 }
 
 func (s *Hosts) checkNew(ctx context.Context, o *NewHost) error {

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/timer"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -90,6 +92,18 @@ func (s *Mutator) awaitTimerTopics(ctx context.Context, j *job.Job) (bool, error
 	return true, nil
 }
 
+// checkTimersWork returns an error if the topics for timers are missing, and the schedulers cannot create them.
+func (s *Mutator) checkTimersWork(ctx context.Context) error {
+	if _, err := kafka.HighWatermark(ctx, s.topics.Client, s.topics.Names.Timers(), 0); kafka.Classify(err) != kafka.ClassTopicGone {
+		return nil
+	}
+	roster, err := s.topics.Members(ctx, admin.MemberFilter{})
+	if slices.ContainsFunc(roster.Members, func(m member.Listed) bool { return m.Status == member.StatusLive && m.NoTimerTopics }) {
+		return invalid("", "at", "needs the topics for timers, which the schedulers may not create", "belfry topics create --timers")
+	}
+	return err
+}
+
 func resultsOf(requests []run.TimerRequest, result timer.Result) []admin.TimerResult {
 	results := make([]admin.TimerResult, len(requests))
 	for i, r := range requests {
@@ -148,6 +162,9 @@ func (s *writer) triggerAt(ctx context.Context, name string, o *admin.RunOptions
 	r := run.TimerRequest{Job: name, Type: run.TimerSet, Key: "at-" + id[len(id)-keyLength:], At: o.At.UTC(), Params: o.Params, ID: id}
 	if err := r.Check(declared, s.now()); err != nil {
 		return admin.Receipt{}, invalid("", "", err.Error(), "")
+	}
+	if err := s.checkTimersWork(ctx); err != nil {
+		return admin.Receipt{}, err
 	}
 	results, err := s.askShard(ctx, name, []run.TimerRequest{r}, func(sent []run.TimerRequest) error {
 		q.request.Timer, q.fields = &sent[0], map[string]any{"at": r.At, "timer": r.Key, "params": r.Params}

@@ -76,8 +76,11 @@ func (t *Topics) timerPositions(ctx context.Context, f *admin.TimerFilter) ([]ti
 			all[p.hash] = p
 		}
 	})
-	if kafka.Classify(err) == kafka.ClassTopicGone && st.Count() == 0 {
-		return nil, nil
+	if kafka.Classify(err) == kafka.ClassTopicGone {
+		if st.Count() == 0 {
+			return nil, nil
+		}
+		err = fmt.Errorf(`the timers of %s wait until "belfry topics create --timers" makes their topics: %w`, f.Job, err)
 	}
 	return slices.SortedFunc(maps.Values(all), timerPosition.compare), err
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/kafka"
 )
 
 // noticesFor is how far back Of looks for notices about jobs that do not succeed in time.
@@ -57,7 +58,9 @@ func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error)
 			s.Problems, stopped = append(s.Problems, p), true
 		} else if !v.Facts.Limited {
 			s.Problems = append(s.Problems, p)
-			s.Counts.Hosts++
+			if !kafka.Finding(p).IsUnchecked() {
+				s.Counts.Hosts++
+			}
 		}
 	}
 	for _, f := range diagnosis.Check(&v.Facts) {

@@ -80,6 +80,10 @@ type Heartbeat struct {
 	ClosedMore int      `json:"closed_more,omitzero"`
 	// JobFiles is nil unless this scheduler watches job files that it does not apply.
 	JobFiles *JobFiles `json:"job_files,omitempty"`
+	// NoTimerTopics says that this scheduler finds no topics for timers, and may not create them.
+	NoTimerTopics bool `json:"no_timer_topics,omitzero" required:"false"`
+	// TimersWait says that it has jobs with timers, and cannot read those.
+	TimersWait bool `json:"timers_wait,omitzero" required:"false"`
 
 	// The other fields are those of workers. Held and Started list the runs that the worker
 	// holds, by their keys ("ID:fence").

@@ -10,7 +10,11 @@ const (
 	CleanupPolicy = "cleanup.policy"
 	MinInSync     = "min.insync.replicas"
 	UncleanLeader = "unclean.leader.election.enable"
+	TimestampType = "message.timestamp.type"
 )
+
+// LogAppendTime is the TimestampType with which brokers stamp the records.
+const LogAppendTime = "LogAppendTime"
 
 // compactAndDelete is the cleanup policy of topics whose records expire in any
 // case. Compaction only makes them shorter.
@@ -50,7 +54,7 @@ func preferences() []Preference {
 		{Name: placement, Cost: "Kafka places the replicas, and a dying broker can stall all heartbeats: no run starts until Kafka goes on without it"},
 		{Name: UncleanLeader, Cost: durability},
 		{Name: "delete.retention.ms", Cost: "tombstones expire after the brokers' default, usually a day; a server that is down for longer may miss a deletion"},
-		{Name: "message.timestamp.type", Cost: "records may be stamped by the brokers' clocks"},
+		{Name: TimestampType, Cost: "the brokers' default decides whose clock stamps the records, and so when they expire"},
 		{Name: CleanupPolicy, Cost: "Kafka does not compact, so `belfry members` reads the heartbeats of a whole day"},
 		{Name: "retention.bytes", Cost: "the brokers' size limit may delete records early"},
 		{Name: "retention.ms", Cost: "records are kept for the brokers' default time"},

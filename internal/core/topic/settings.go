@@ -87,7 +87,7 @@ const day = 24 * time.Hour
 // base returns the configuration that all topics share. Each topic sets its own
 // durability instead of relying on the broker's defaults.
 func base(policy string) map[string]string {
-	return map[string]string{CleanupPolicy: policy, UncleanLeader: "false", "message.timestamp.type": "CreateTime"}
+	return map[string]string{CleanupPolicy: policy, UncleanLeader: "false", TimestampType: "CreateTime"}
 }
 
 // kept deletes records after d. It is for topics that are read once and then

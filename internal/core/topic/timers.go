@@ -25,11 +25,13 @@ func (n Names) TimerState() string { return n.Prefix + "timer-state" }
 
 // TimerSettings returns the settings of the two topics for timers, which only exist once a job needs them.
 func TimerSettings(names Names, shards int32, brokers int) []Setting {
+	requests := kept(7 * day)
+	requests[TimestampType] = LogAppendTime // or an application's old timestamp would expire its request at once
 	state := changelog()
 	state["delete.retention.ms"], state["min.cleanable.dirty.ratio"] = ms(time.Hour), "0.3" // keys come and go all the time
 	replicas := int16(max(1, min(brokers, 3)))
 	return []Setting{
-		Setting{Name: names.Timers(), Partitions: 1, Config: kept(7 * day)}.WithReplication(replicas, true),
+		Setting{Name: names.Timers(), Partitions: 1, Config: requests}.WithReplication(replicas, true),
 		Setting{Name: names.TimerState(), Partitions: shards, Config: state}.WithReplication(replicas, true),
 	}
 }

@@ -94,7 +94,7 @@ func (d *DB) surveyTroubled(ctx context.Context, v *status.Survey) error {
 	return nil
 }
 
-// surveyDemanding adds the jobs that not every worker can run.
+// surveyDemanding adds the jobs that not every worker can run, or that every worker must.
 func (d *DB) surveyDemanding(ctx context.Context, v *status.Survey) error {
 	visible, err := d.Visibility(ctx)
 	if err != nil {
@@ -102,7 +102,8 @@ func (d *DB) surveyDemanding(ctx context.Context, v *status.Survey) error {
 	}
 	all, err := d.Catalog(access.With(ctx, access.Principal{}), nil, CatalogJobs) // only the one without a scope is kept
 	for _, j := range all.Jobs {
-		if member.NeedOfJob(j.Job) != (member.Need{Kind: job.KindExec}) && visible.Job(j.Job.Name) {
+		demanding := member.NeedOfJob(j.Job) != member.Need{Kind: job.KindExec} || j.Job.Each != ""
+		if demanding && visible.Job(j.Job.Name) {
 			v.Facts.Jobs = append(v.Facts.Jobs, diagnosis.JobOf(j.Job, j.Stopped))
 		}
 	}

@@ -1,6 +1,7 @@
 package acls
 
 import (
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -40,4 +41,11 @@ func TestGrantingTakesNoRightAway(t *testing.T) {
 		require.NoError(t, try("belfry", command), command)
 	}
 	require.Error(t, try("other", "jobs"))
+
+	for n := range 4 {
+		require.NoError(t, try("belfry", fmt.Sprintf("host add web%d --cluster cluster-a", n)))
+	}
+	topics, err := w.as("belfry").Run(t.Context(), "topics", "list")
+	require.NoError(t, err)
+	require.Regexp(t, `runs\.cluster-a\s+4\s`, topics, "the fourth host needs a partition")
 }

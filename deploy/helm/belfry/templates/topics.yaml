@@ -45,6 +45,9 @@ spec:
             - --shards={{ .Values.topics.shards }}
             - --partitions={{ .Values.topics.partitions }}
             - --replication={{ .Values.topics.replication }}
+            {{- if ne (toString .Values.topics.timers) "false" }}
+            - --timers
+            {{- end }}
             - --wait=2m
           securityContext:
             {{- include "belfry.containerSecurity" . | nindent 12 }}

@@ -1,0 +1,139 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/mutate"
+	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/test/harness/site"
+)
+
+func nodeOn(topics *query.Topics, name string) Node {
+	return Node{Name: name, Kafka: topics.Kafka, Names: topics.Names, Wait: time.Minute, Registry: prometheus.NewRegistry(), Log: slog.New(slog.DiscardHandler)}
+}
+
+// schedule runs a scheduler that may not create topics, until stop is called or its Kafka is marked passive.
+func schedule(t *testing.T, topics *query.Topics) (stop func()) {
+	t.Helper()
+	ctx, cancel := context.WithCancel(t.Context())
+	ended := make(chan error, 1)
+	go func() { ended <- Scheduler(ctx, SchedulerOptions{Node: nodeOn(topics, "s"), Lead: time.Second}) }()
+	stop = sync.OnceFunc(func() {
+		cancel()
+		if err := <-ended; !errors.Is(err, errPassive) {
+			require.NoError(t, err)
+		}
+	})
+	t.Cleanup(stop)
+	return stop
+}
+
+func writerOn(topics *query.Topics) admin.Writer {
+	return mutate.New(mutate.Options{Topics: topics}).As(access.Principal{Name: "ann", Role: access.Admin, Via: access.CLI})
+}
+
+func applyJobs(t *testing.T, topics *query.Topics, file string) {
+	t.Helper()
+	set, err := job.Parse([]job.File{{Name: "jobs.yaml", Data: []byte(file)}})
+	require.NoError(t, err)
+	_, err = writerOn(topics).Apply(t.Context(), admin.JobSet{Jobs: set.Jobs}, false)
+	require.NoError(t, err)
+}
+
+func createTimerTopics(t *testing.T, topics *query.Topics) {
+	t.Helper()
+	_, err := adminOf(topics).EnsureTopics(t.Context(), nil, 0, kafka.EnsureOptions{Timers: true})
+	require.NoError(t, err)
+}
+
+// send writes a record about the job "asked" with a new client, which knows no deleted topic.
+func send(t *testing.T, topics *query.Topics, name, value string) {
+	t.Helper()
+	cl, err := topics.Kafka.Client()
+	require.NoError(t, err)
+	defer cl.Close()
+	require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: name, Key: []byte("asked"), Value: []byte(value)}).FirstErr())
+}
+
+func setTimer(t *testing.T, topics *query.Topics, key string, in time.Duration) {
+	t.Helper()
+	send(t, topics, topics.Names.Timers(), fmt.Sprintf(`{"job":"asked","type":"set","key":%q,"at":%q}`, key, time.Now().Add(in).Format(time.RFC3339)))
+}
+
+func awaitTimer(t *testing.T, topics *query.Topics, key string) {
+	t.Helper()
+	site.Await(t, 2*time.Minute, "timer "+key, func() bool {
+		_, err := admin.FindTimer(t.Context(), topics, "asked", key)
+		return err == nil
+	})
+}
+
+func TestMissingTimerTopicsAreReported(t *testing.T) {
+	t.Parallel()
+	_, topics := newKafka(t)
+	applyJobs(t, topics, "jobs: [{name: asked, timers: {}, command: x}]")
+	schedule(t, topics)
+	reported := func() bool {
+		status, err := topics.Status(t.Context())
+		require.NoError(t, err)
+		return slices.ContainsFunc(status.Problems, func(p admin.Problem) bool { return p.Check == "timers" })
+	}
+	site.Await(t, 2*time.Minute, "the problem", reported)
+	later := admin.RunOptions{At: time.Now().Add(time.Hour)}
+	_, err := writerOn(topics).Trigger(t.Context(), "asked", later)
+	require.ErrorContains(t, err, "belfry topics create --timers")
+
+	createTimerTopics(t, topics)
+	sent, err := writerOn(topics).Trigger(t.Context(), "asked", later)
+	require.NoError(t, err)
+	awaitTimer(t, topics, sent.Timer.Key)
+	site.Await(t, 2*time.Minute, "the end of the problem", func() bool { return !reported() })
+}
+
+func TestRecreatedTopicsAreReadFromTheirStart(t *testing.T) {
+	t.Parallel()
+	for _, stopped := range []bool{true, false} {
+		t.Run(fmt.Sprint("stopped=", stopped), func(t *testing.T) {
+			t.Parallel()
+			_, topics := newKafka(t)
+			createTimerTopics(t, topics)
+			applyJobs(t, topics, "jobs: [{name: asked, timers: {}, command: x}]")
+			setTimer(t, topics, "before", time.Hour)
+			send(t, topics, topics.Names.Commands(), `{"v":1,"type":"resume","job":"asked","id":"1"}`)
+			stop := schedule(t, topics)
+			if awaitTimer(t, topics, "before"); stopped {
+				stop()
+			}
+			_, err := kadm.NewClient(topics.Client).DeleteTopics(t.Context(), topics.Names.Timers(), topics.Names.Commands())
+			require.NoError(t, err)
+			createTimerTopics(t, topics)
+			setTimer(t, topics, "after", time.Hour)
+			send(t, topics, topics.Names.Commands(), `{"v":1,"type":"pause","job":"asked","id":"2"}`)
+			if stopped {
+				schedule(t, topics)
+			}
+			awaitTimer(t, topics, "after")
+			site.Await(t, 2*time.Minute, "the pause", func() bool { return stateOf(t, topics).Paused })
+			dead, err := topics.DeadLetters(t.Context(), admin.DeadFilter{})
+			require.NoError(t, err)
+			require.Len(t, dead.Letters, 1)
+			require.Contains(t, dead.Letters[0].Reason, "deleted and created again")
+		})
+	}
+}
