@@ -51,7 +51,9 @@ func (t *term) commit(ctx context.Context, effects shard.Effects) error {
 // marks runs that cannot be enqueued as refused. The core learns of these after
 // the commit.
 func (t *term) encode(x *transaction, effects *shard.Effects, record *topic.ShardRecord) error {
-	t.encodeRuns(x, effects.Enqueue)
+	if err := t.encodeRuns(x, effects.Enqueue); err != nil {
+		return err
+	}
 	var failed error
 	add := func(name string, p int32, job, key string, value []byte, err error) {
 		if err != nil && failed == nil {
@@ -86,7 +88,10 @@ func (t *term) encode(x *transaction, effects *shard.Effects, record *topic.Shar
 		add(name, p, "", key, value, err)
 	}
 	for _, n := range effects.Notices {
-		count := t.queues.partitions(names.Notices(), n.Cluster)
+		count, err := t.queues.partitions(names.Notices(), n.Cluster)
+		if err != nil {
+			return err
+		}
 		if count == 0 || t.refused.isMuted(names.Notices()) {
 			t.metrics.noticesLost.Inc()
 			t.o.Log.Error("a notice is lost, because the topic of notices does not exist or may not be written; `belfry topics create` and `belfry acls` help",
@@ -114,7 +119,7 @@ func (t *term) encode(x *transaction, effects *shard.Effects, record *topic.Shar
 
 // encodeRuns adds the records that put runs on their queues. It notes in each other run why
 // that is impossible.
-func (t *term) encodeRuns(x *transaction, runs []shard.Enqueue) {
+func (t *term) encodeRuns(x *transaction, runs []shard.Enqueue) (err error) {
 	var name string
 	var partitions int32
 	for i := range runs {
@@ -123,7 +128,9 @@ func (t *term) encodeRuns(x *transaction, runs []shard.Enqueue) {
 			if name = t.o.Names.Runs(q.Run.Cluster); q.Queue == run.QueueRetries {
 				name = t.o.Names.Retries(q.Run.Cluster)
 			}
-			partitions = t.queues.partitions(name, q.Run.Cluster)
+			if partitions, err = t.queues.partitions(name, q.Run.Cluster); err != nil {
+				return err
+			}
 		}
 		if partitions == 0 {
 			q.Refused = run.ReasonNoQueue
@@ -140,6 +147,7 @@ func (t *term) encodeRuns(x *transaction, runs []shard.Enqueue) {
 		}
 		x.add(name, p, q.Run.Job, string(q.Run.ID), value)
 	}
+	return nil
 }
 
 // record returns the current record of the shard. news is true if it lists
@@ -165,7 +173,7 @@ func (t *term) record() (record *topic.ShardRecord, news bool) {
 func (t *term) deadLetterTarget(d shard.Dead) (name string, p int32, key string) {
 	name, key = t.o.Names.Dead(), topic.DeadKey(&d.Letter)
 	if own := t.o.Names.DeadOf(d.Cluster); d.Cluster != "" && !t.refused.isMuted(own) {
-		if n := t.queues.partitions(own, d.Cluster); n > 0 {
+		if n, err := t.queues.partitions(own, d.Cluster); err == nil && n > 0 {
 			name, p = own, topic.Partition(key, n)
 		}
 	}

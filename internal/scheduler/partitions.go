@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/belfry-cron/belfry/internal/kafka"
 )
@@ -33,9 +34,10 @@ const (
 // all shards share it. It only asks Kafka for these topics, because there may
 // be thousands of others.
 type queues struct {
-	o     Options
-	adm   *kadm.Client
-	admin *kafka.Admin
+	o      Options
+	client *kgo.Client
+	adm    *kadm.Client
+	admin  *kafka.Admin
 	// fetching contains a token while a goroutine asks Kafka.
 	fetching chan struct{}
 	growth   growth
@@ -51,7 +53,7 @@ type queues struct {
 
 func newQueues(cl *kgo.Client, o Options) *queues {
 	return &queues{
-		o: o, adm: kadm.NewClient(cl), admin: kafka.NewAdmin(cl, o.Names),
+		o: o, client: cl, adm: kadm.NewClient(cl), admin: kafka.NewAdmin(cl, o.Names),
 		fetching: make(chan struct{}, 1), counts: map[string]int32{}, lastUsed: map[string]time.Time{},
 		growth: growth{attempts: map[queueTarget]growAttempt{}},
 	}
@@ -82,18 +84,26 @@ func (q *queues) count(ctx context.Context, name string) (int32, error) {
 // exist. If allowed, it creates a missing topic with the others of its cluster.
 // If the number is old, partitions returns it and reads it again in the
 // background, so that a broker that does not answer cannot block all shards.
-func (q *queues) partitions(name, cluster string) int32 {
+// It fails if Kafka does not say whether the topic exists: that must not end a run or lose a notice.
+func (q *queues) partitions(name, cluster string) (int32, error) {
 	n, current := q.known(name)
 	if current {
-		return n
+		return n, nil
 	}
 	if n > 0 {
 		q.refresh()
-		return n
+		return n, nil
 	}
 	q.fetching <- struct{}{}
 	defer func() { <-q.fetching }()
-	return q.find(name, cluster)
+	q.find(name, cluster)
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	n, answered := q.counts[name]
+	if !answered {
+		return 0, fmt.Errorf("counting the partitions of %s: Kafka has not answered", name)
+	}
+	return n, nil
 }
 
 // existing is like partitions, but creates nothing.
@@ -117,15 +127,14 @@ func (q *queues) existing(ctx context.Context, name string) int32 {
 
 // find looks for the topic and creates it if allowed. The caller must have the
 // token of asking.
-func (q *queues) find(name, cluster string) int32 {
-	n, current := q.known(name)
-	if current {
-		return n
+func (q *queues) find(name, cluster string) {
+	if _, current := q.known(name); current {
+		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), createTimeout)
 	defer cancel()
 	q.fetchCounts(ctx)
-	if n, _ = q.known(name); n == 0 && q.o.CreateTopics {
+	if n, answered := q.known(name); n == 0 && answered && q.o.CreateTopics {
 		made, err := q.admin.EnsureTopics(ctx, []string{cluster}, q.o.Shards, kafka.EnsureOptions{
 			Warn: func(text string) { q.o.Log.Warn("topic setting", "what", text) },
 		})
@@ -135,9 +144,7 @@ func (q *queues) find(name, cluster string) int32 {
 			q.o.Log.Info("created a cluster's topics", "cluster", cluster, "topics", made)
 		}
 		q.fetchCounts(ctx)
-		n, _ = q.known(name)
 	}
-	return n
 }
 
 // known returns the last known number of partitions, and whether it is recent.
@@ -187,22 +194,27 @@ func (q *queues) fetchCounts(ctx context.Context) {
 	if len(names) == 0 {
 		return // Kafka would list all topics
 	}
-	topics, err := q.adm.ListTopics(ctx, names...)
-	if err != nil {
-		q.o.Log.Warn("listing the topics of the clusters in use failed", "error", err)
-		return
+	req := kmsg.NewPtrMetadataRequest() // kadm would fail for all topics if one of them is denied
+	for _, name := range names {
+		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
 	}
+	resp, err := req.RequestWith(ctx, q.client)
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	if err != nil {
+		q.o.Log.Warn("listing the topics of the clusters in use failed", "error", err)
+		maps.DeleteFunc(q.counts, func(_ string, n int32) bool { return n == 0 })
+		return
+	}
 	q.fetchedAt = time.Now()
-	counts := make(map[string]int32, len(topics))
-	for name, detail := range topics {
-		switch {
-		case detail.Err == nil:
-			counts[name] = int32(len(detail.Partitions))
-		case errors.Is(detail.Err, kerr.UnknownTopicOrPartition):
+	counts := make(map[string]int32, len(resp.Topics))
+	for _, t := range resp.Topics {
+		switch name, err := *t.Topic, kerr.ErrorForCode(t.ErrorCode); {
+		case err == nil:
+			counts[name] = int32(len(t.Partitions))
+		case errors.Is(err, kerr.UnknownTopicOrPartition):
 			counts[name] = 0
-		default:
+		case q.counts[name] > 0 || !kerr.IsRetriable(err):
 			counts[name] = q.counts[name]
 		}
 	}
