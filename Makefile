@@ -179,7 +179,7 @@ fuzz: ## Give each fuzz target INPUTS (20000) inputs.
 	done
 
 # The files for `mutation`.
-FILES ?= $(addprefix internal/core/,claim/fair.go needs/evaluate.go shard/release.go shard/admit.go)
+FILES ?= $(addprefix internal/core/,claim/fair.go needs/evaluate.go admission/rules.go admission/deadline.go admission/arrival.go admission/place.go)
 
 .PHONY: mutation
 mutation: ## List the changes to deciding code that no test notices (about ten minutes a file); FILES=internal/core/shard/due.go.

@@ -333,7 +333,7 @@ jobs:
 
   # Each timer runs this job once: belfry timer set expire order-17 --in 10s
   - name: expire
-    timers: {max_pending: 1000000}
+    timers: {max_pending: 1000000, rate: 50/s}  # a backlog drains at this rate
     command: echo "$BELFRY_TIMER_KEY has expired"
 
   # Long or compute-heavy runs take slots of their own (--heavy-slots), so that the

@@ -81,7 +81,7 @@ func FailuresInRow(results []RunResult, lastSucceeded bool) (n int) {
 // A run that waits for its needs, or for its turn in a backfill, has until its needs_timeout.
 // A run that waits for a lock or for its turn among hosts is not late, and a host that is down is reported as such.
 func StartBy(r *ledger.Run) time.Time {
-	if run.AwaitsTurn(r.Reason) || r.Reason == run.ReasonHostDown {
+	if run.AwaitsTurn(r.Reason) || r.Reason == run.ReasonHostDown || r.Reason == run.ReasonPaused {
 		return r.Due.AddDate(100, 0, 0)
 	}
 	if r.AwaitsNeeds() || r.AwaitsTurn() && r.Backfill != "" {
@@ -145,7 +145,7 @@ func Unfinished(st *jobstate.JobState) []ledger.Run {
 	var runs []ledger.Run
 	for _, a := range st.Active {
 		r := ledger.Run{
-			ID: a.ID, Job: st.Job, Due: a.Due, State: a.State, Cluster: a.Cluster, NotBefore: a.NotBefore, Reason: a.Waits, Parent: a.Parent, Host: a.Host,
+			ID: a.ID, Job: st.Job, Due: a.Due, State: a.State, Cluster: a.Cluster, NotBefore: cmp.Or(a.HeldUntil, a.NotBefore), Reason: a.Waits, Parent: a.Parent, Host: a.Host,
 			Attempts: []ledger.Attempt{{Number: a.Attempt, State: a.State, Worker: a.Holder}},
 		}
 		if a.Yields && a.State == run.StateWaiting {

@@ -30,12 +30,14 @@ const (
 	WaitScheduler  WaitKind = "scheduler"
 	WaitLock       WaitKind = "lock"
 	WaitHost       WaitKind = "host"
+	WaitPause      WaitKind = "pause"
+	WaitRate       WaitKind = "rate"
 	WaitOtherHosts WaitKind = "other_hosts"
 )
 
 // Wait says what a run that has not started waits for.
 type Wait struct {
-	For WaitKind `json:"for" doc:"time, backoff, needs, blackout, earlier_run, worker, label, slot, resources, scheduler, lock, host or other_hosts."`
+	For WaitKind `json:"for" doc:"time, backoff, needs, blackout, earlier_run, worker, label, slot, resources, scheduler, lock, host, pause, rate or other_hosts."`
 	// Text contains no time of day, so that it suits every time zone.
 	Text  string    `json:"text" doc:"The same in words, with the cause."`
 	Until time.Time `json:"until,omitzero" doc:"When the wait ends, if that is known."`
@@ -137,8 +139,12 @@ func heldBack(r *ledger.Run) *Wait {
 	switch bare := run.BareReason(reason); {
 	case r.AwaitsNeeds():
 		return waitingFor(WaitNeeds, neededText(r.Job, r.Unmet()))
-	case strings.HasPrefix(reason, job.ReasonBlackout):
+	case job.IsBlackout(reason):
 		return &Wait{For: WaitBlackout, Text: "waiting for the end of a blackout", Until: r.NotBefore}
+	case bare == run.ReasonPaused:
+		return waitingFor(WaitPause, "its job to be resumed")
+	case bare == run.ReasonRate:
+		return waitingFor(WaitRate, "its turn, because of timers.rate")
 	case bare == run.ReasonOverlap:
 		return waitingFor(WaitEarlierRun, "an earlier run of the job to end")
 	case bare == run.ReasonReplaced:

@@ -33,6 +33,11 @@ func (w *worker) noteSilence() {
 	}
 }
 
+// inTouchSince returns when the worker started, or when its last silence ended.
+func (w *worker) inTouchSince() time.Time {
+	return time.Now().Add(time.Duration(w.leases.silenceEnded.Load()) - w.mono())
+}
+
 // silentSince reports whether shards may have taken this worker for lost at any time after since.
 func (w *worker) silentSince(since time.Duration) bool {
 	return w.heartbeatAge() > claim.HeartbeatStale || time.Duration(w.leases.silenceEnded.Load()) > since

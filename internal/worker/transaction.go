@@ -99,7 +99,7 @@ func (c *claimer) decode(polled []*kgo.Record) (runs []claim.Polled, unfit []ref
 		}
 		runs = append(runs, claim.Polled{
 			Run: decoded, At: r.Timestamp, Size: len(r.Value), Doubted: c.claimed.Doubts(r.Partition, r.Offset),
-			Stale: c.w.o.Successor && r.Timestamp.Before(c.w.startedAt),
+			Stale: c.w.o.Successor && r.Timestamp.Before(c.w.startedAt), InTouchSince: c.w.inTouchSince(),
 		})
 	}
 	return runs, unfit, dead

@@ -17,6 +17,15 @@ type Polled struct {
 	Doubted bool
 	// Stale says that it was queued before an outage of its scheduler, during which its job may have changed.
 	Stale bool
+	// InTouchSince is when the worker started, or last got back in touch with Kafka.
+	InTouchSince time.Time
+}
+
+// late reports whether a staged run is late because its time came before the worker was in touch. That may
+// have been an outage of everything, so its shard must ask the job's rules again.
+func (p *Polled) late() bool {
+	staged := !p.Run.StagedAt.IsZero() && p.Run.StagedAt.Before(p.Run.NotBefore)
+	return staged && p.Run.NotBefore.Before(p.InTouchSince)
 }
 
 // aged reports whether a run was staged so long ago that it may have ended or have been

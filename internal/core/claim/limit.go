@@ -97,7 +97,7 @@ func (s *State) decide(q *queue, p *Polled, now Now) Verdict {
 	if p.Doubted && q.unconfirmed >= q.mostUnconfirmed() {
 		return Verdict{Event: run.EventReturned, Reason: run.ReasonUnconfirmed}
 	}
-	return Verdict{Event: run.EventClaimed, Confirm: p.Doubted || p.Stale || p.aged(now) || s.recalls.forgets(now)}
+	return Verdict{Event: run.EventClaimed, Confirm: p.Doubted || p.Stale || p.late() || p.aged(now) || s.recalls.forgets(now)}
 }
 
 // freeElsewhere returns how many slots other workers have free.

@@ -180,9 +180,10 @@ const (
 	Version3 = 3 // calls, containers, runs_on and params
 	Version4 = 4 // needs and outputs
 	Version5 = 5 // depends_on_past, on: any_failure, each, lock and timers
+	Version6 = 6 // timers.rate
 
 	// NewestVersion is the newest that this release reads.
-	NewestVersion = Version5
+	NewestVersion = Version6
 )
 
 // RecordVersion returns the lowest version of a record that can hold a.

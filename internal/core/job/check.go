@@ -370,6 +370,7 @@ func (c *checker) combinations(j *Job) {
 	if b := j.RetryBackoff; b.Max < b.Initial {
 		c.fail("retry_backoff.max", fmt.Sprintf("%s is less than initial, %s", FormatDuration(b.Max), FormatDuration(b.Initial)), "set both")
 	}
+	c.timers(j.Timers)
 	if j.CatchUp.Policy != CatchUpNone && j.CatchUp.Window == 0 {
 		c.fail("catch_up.window", "is zero, so nothing would ever be caught up", "give a window, or write policy: none")
 	}

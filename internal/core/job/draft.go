@@ -106,6 +106,9 @@ func (d *draft) where(field string) span {
 // finish sets the defaults that depend on the whole job, and checks the job.
 func (d *draft) finish(c *checker) []Problem {
 	d.job.LockPermits = c.locks[d.job.Lock].permits
+	if _, stated := d.places.of("catch_up"); !stated && d.job.StartDeadline > 0 {
+		d.job.CatchUp = d.job.impliedCatchUp()
+	}
 	d.job.settle(c.table, false)
 	return d.problems(c.check(&d.job))
 }

@@ -287,3 +287,6 @@ func (c *checker) calendarName(field, name, what string) {
 		c.fail(field, fmt.Sprintf("%q is not a name for a %s", name, what), fmt.Sprintf("letters, digits and . _ -, at most %d", maxCalendarName))
 	}
 }
+
+// IsBlackout reports whether a reason names a blackout.
+func IsBlackout(reason string) bool { return strings.HasPrefix(reason, ReasonBlackout) }

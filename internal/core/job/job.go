@@ -89,7 +89,7 @@ func (j *Job) Fields(yield func(Field) bool) {
 			Name: "max_unfinished", Value: &j.MaxUnfinished, Min: 1, Max: MaxUnfinished, Hint: "leave the field out for the maximum", Unset: "the maximum",
 			Help: "How many runs may wait or be in progress. Further due times are skipped (`queue_full`).",
 		},
-		{Name: "start_deadline", Value: &j.StartDeadline, Unset: "no limit", Help: "How long after its due time and jitter a first attempt may still start. For a missed due time, `catch_up.window` applies instead."},
+		{Name: "start_deadline", Value: &j.StartDeadline, Unset: "no limit", Help: "How long after its due time and jitter a first attempt may still start. A missed due time has a longer `catch_up.window` only if the job states `catch_up`.", Page: "admission.md#how-late"},
 		{Name: "jitter", Value: &j.Jitter, Help: "Each run starts up to this long after its due time."},
 		{
 			Name: "on_lost", Value: &j.OnLost, Default: j.defaultOnLost(), Unset: "`retry` with `retries`, else `fail`",
@@ -219,6 +219,8 @@ const (
 
 func (CatchUpPolicy) words() []string { return wordsOf(CatchUpNone, CatchUpLast, CatchUpAll) }
 
+const defaultWindow = time.Hour
+
 // CatchUp is a catch-up policy.
 type CatchUp struct {
 	Policy CatchUpPolicy `json:"policy"`
@@ -227,7 +229,7 @@ type CatchUp struct {
 
 // Fields declares the fields of a catch-up policy.
 func (c *CatchUp) Fields(yield func(Field) bool) {
-	window := time.Hour
+	window := defaultWindow
 	if c.Policy == CatchUpNone {
 		window = 0
 	}

@@ -41,7 +41,7 @@ func (j Job) YAMLEntry() string {
 			w.http(j.HTTP)
 		case f.Name == "working_dir" && j.WorkingDir == Home:
 			w.line(4, "working_dir: "+Home) // without quotes, as people write it
-		case !f.isDefault():
+		case f.Name == "catch_up" && j.CatchUp != j.impliedCatchUp(), !f.isDefault():
 			w.field(4, &f)
 		}
 	}

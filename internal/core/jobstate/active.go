@@ -3,6 +3,7 @@ package jobstate
 import (
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -27,7 +28,13 @@ type Active struct {
 	Staged  time.Time `json:"staged,omitzero"`
 	Waits   string    `json:"waits,omitempty"`
 
-	// Stranded is when the run lost its last worker while it waited for a slot, or zero. Such a run
+	// HeldUntil is the end of the blackout that Waits names.
+	HeldUntil time.Time `json:"held_until,omitzero"`
+	// Ready is when the run was made, or when its needs were met. Zero means its due time.
+	Ready time.Time `json:"ready,omitzero"`
+	// Pending is Settled between two Steps.
+	Pending Pending `json:"-"`
+	// Stranded is when the run lost its last worker while it waited for a slot or its turn, or zero. Such a run
 	// was not missed, whatever the catch-up policy says.
 	Stranded time.Time `json:"stranded,omitzero"`
 
@@ -45,8 +52,8 @@ type Active struct {
 	Heartbeat   int64  `json:"beat,omitzero"`
 	Claim       int64  `json:"claim,omitzero"`
 
-	// Yields means that the run was taken back because another one was
-	// requested. It starts when no other run of its job is unfinished.
+	// Yields means that the run has no place among those of its job. Without Waits, it has given
+	// its place to another run ahead of its due time.
 	Yields bool `json:"yields,omitzero"`
 
 	// Recall is the reason for a recall that has no answer yet. Cancel is the
@@ -82,6 +89,19 @@ type Active struct {
 	Override *Override `json:"own,omitempty"`
 }
 
+// Pending says what has happened to a waiting run that the shard has yet to decide about.
+type Pending uint8
+
+// The values of Pending.
+const (
+	Settled    Pending = iota
+	Begun              // it has moved to Active
+	FannedOut          // it is a new child
+	Returned           // it was taken back from its queue or its worker
+	Backlogged         // the same, after it had waited for a slot
+	Missed             // the same, after its time had passed during an outage
+)
+
 // Deferred is a due time that waits for an unfinished run.
 type Deferred struct {
 	ID      run.ID      `json:"run"`
@@ -91,23 +111,9 @@ type Deferred struct {
 	// because runs of a backfill are not deferred.
 	Override *Override `json:"own,omitempty"`
 	Backfill string    `json:"-"`
-	// Late is as in Active.
-	Late time.Duration `json:"late_ms,omitzero"`
-}
-
-// Ahead reports whether a is staged for a due time later than at.
-func (a *Active) Ahead(at time.Time) bool {
-	return a.Attempt == 1 && a.Trigger == run.TriggerSchedule && !a.Begun() && !a.IsChild() && a.Due.After(at)
-}
-
-// Instant returns when d is to run. For a requested run, that is now.
-func (d *Deferred) Instant(now time.Time) time.Time {
-	switch d.Trigger {
-	case run.TriggerManual, run.TriggerRequeue, run.TriggerReplay:
-		return now
-	case run.TriggerSchedule, run.TriggerCatchUp, run.TriggerBackfill:
-	}
-	return latest(now, d.Due)
+	// Ready and Late are as in Active.
+	Ready time.Time     `json:"ready,omitzero"`
+	Late  time.Duration `json:"late_ms,omitzero"`
 }
 
 // Unseen reports whether the ledger has no event about a, because it has only waited for its jitter.
@@ -125,7 +131,7 @@ func (a *Active) Held() bool {
 func (d *Deferred) AsActive() *Active {
 	return &Active{
 		ID: d.ID, Due: d.Due, NotBefore: d.Due, Trigger: d.Trigger, Attempt: 1,
-		State: run.StateWaiting, Waits: run.ReasonOverlap, Late: d.Late,
+		State: run.StateWaiting, Waits: run.ReasonOverlap, Late: d.Late, Ready: d.Ready, Override: d.Override, Backfill: d.Backfill,
 	}
 }
 
@@ -135,9 +141,9 @@ func (a *Active) Running() bool { return a.State == run.StateStarted && !a.Start
 // this is not the due time, which has long passed.
 func (a *Active) PlannedStart() time.Time {
 	if a.Trigger.Manual() {
-		return latest(a.NotBefore, a.Staged)
+		return latest(latest(a.NotBefore, a.Staged), a.HeldUntil)
 	}
-	return a.NotBefore
+	return latest(a.NotBefore, a.HeldUntil)
 }
 
 // Key returns the key of the latest dispatch of a.
@@ -147,11 +153,17 @@ func (a *Active) Key() run.Key { return run.Key{ID: a.ID, Fence: a.Fence} }
 func (a *Active) MarkQueued(at time.Time) {
 	a.State, a.Staged, a.Waits = run.StateQueued, at.UTC(), ""
 	a.Started, a.Long, a.Yields = time.Time{}, false, false
+	if a.Trigger.Manual() && a.FanOut == nil { // it only gave the run its turn
+		a.Ready = time.Time{}
+	}
 	a.release()
 }
 
-// release records that no worker holds a and that it is not recalled.
-func (a *Active) release() { a.Holder, a.Incarnation, a.Heartbeat, a.Claim, a.Recall = "", 0, 0, 0, "" }
+// release records that no worker holds a, that it is not recalled, and that the shard has decided about it.
+func (a *Active) release() {
+	a.Holder, a.Incarnation, a.Heartbeat, a.Claim, a.Recall = "", 0, 0, 0, ""
+	a.Pending, a.HeldUntil = Settled, time.Time{}
+}
 
 // Wait takes a off all queues, with a reason. An attempt that cannot start keeps nobody from its lock.
 func (a *Active) Wait(reason string) {
@@ -185,7 +197,7 @@ func (a *Active) MarkRecalled(reason string, cancel bool) {
 // AwaitRetry lets a wait for its next attempt.
 func (a *Active) AwaitRetry(attempt int, at time.Time) {
 	a.Attempt, a.NotBefore, a.State, a.Hops = attempt, at.UTC(), run.StateWaiting, 0
-	a.Takeovers, a.Permit = 0, nil
+	a.Takeovers, a.Permit, a.Pending, a.Waits = 0, nil, Settled, ""
 }
 
 // Note handles a report that a was claimed or is starting. It reports whether
@@ -219,4 +231,21 @@ func (a *Active) Note(ev *run.Event) bool {
 		return false
 	}
 	return true
+}
+
+// ReadyAt returns the Ready of a run without needs that is made now.
+func ReadyAt(trigger run.Trigger, now time.Time) time.Time {
+	if trigger == run.TriggerSchedule {
+		return time.Time{}
+	}
+	return now.UTC()
+}
+
+// Took returns the duration of an attempt in whole milliseconds, as in records.
+// It is at least one if the attempt ran.
+func Took(o *run.Outcome) time.Duration {
+	if o == nil || o.StartedAt.IsZero() || o.EndedAt.Before(o.StartedAt) {
+		return 0
+	}
+	return min(max(o.EndedAt.Sub(o.StartedAt).Truncate(time.Millisecond), time.Millisecond), job.MaxDuration)
 }

@@ -81,9 +81,9 @@ func (st *JobState) Others() int {
 	return n
 }
 
-// Repairs reports whether b, which may be nil, is part of a chain that only makes up for what has not succeeded.
+// Repairs reports whether b, which may be nil, is part of a repair.
 func (b *Backfill) Repairs() bool {
-	return b != nil && b.Progress.Chain != nil && b.Progress.OnlyMissed
+	return b != nil && b.Progress.Repairs()
 }
 
 // ChainWith returns the chain in which b, which may be nil, needs an upstream job, or "".

@@ -3,6 +3,7 @@ package jobstate
 import (
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/admission"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -18,48 +19,55 @@ type Unstarted struct {
 // is dispatched in place of another.
 func (st *JobState) Backlog(now time.Time) []Unstarted {
 	var all []Unstarted
-	add := func(id run.ID, trigger run.Trigger, start time.Time, pausable bool) {
-		if trigger != run.TriggerBackfill && (trigger.Manual() || !start.After(now)) {
-			all = append(all, Unstarted{id, pausable})
+	add := func(id run.ID, origin admission.Origin, start time.Time, first bool) {
+		if rights := origin.Rights(); !rights.Last && !(first && rights.Expires && start.After(now)) {
+			all = append(all, Unstarted{id, first && rights.Pause == admission.Skip})
 		}
 	}
 	for i := 0; st.Links != nil && i < len(st.Links.Waiting); i++ {
 		w := &st.Links.Waiting[i]
-		add(w.ID, w.Trigger, w.Due, !w.Trigger.Manual())
+		add(w.ID, st.Origin(w.Trigger, w.Override, w.Backfill), w.Due, true)
 	}
 	for _, d := range st.Deferred {
-		add(d.ID, d.Trigger, d.Due, !d.Trigger.Manual())
+		add(d.ID, st.Origin(d.Trigger, d.Override, ""), d.Due, true)
 	}
 	for i := range st.Active {
-		switch a := &st.Active[i]; {
-		case a.Begun() || a.Cancel != "":
-		case a.Attempt > 1: // also during its backoff
-			add(a.ID, a.Trigger, now, false)
-		default:
-			add(a.ID, a.Trigger, a.NotBefore, TakenBack(a, run.ReasonPaused, now))
+		if a := &st.Active[i]; !a.Begun() && a.Cancel == "" {
+			add(a.ID, st.OriginOf(a), a.NotBefore, a.Attempt == 1)
 		}
 	}
 	return all
 }
 
-// TakenBack reports whether a change of the job affects a. An edit recalls runs
-// that are not due yet, a pause the scheduled runs that have not started, and a
-// deletion all that have not started.
-func TakenBack(a *Active, reason string, now time.Time) bool {
-	switch {
-	case a.Begun() || a.Cancel != "":
-		return false
-	case reason == run.ReasonDeleted:
-		return true
-	case reason == run.ReasonPaused:
-		// After any other recall, the shard looks at the pause before it dispatches the run again.
-		return a.Attempt == 1 && !a.Trigger.Manual() && (a.Recall == "" || DispatchesAgain(a.Recall))
+// Origin returns the origin of a run with this trigger, these settings and this backfill.
+func (st *JobState) Origin(trigger run.Trigger, own *Override, backfill string) admission.Origin {
+	var progress *run.Progress
+	if b := st.FindBackfill(backfill); b != nil {
+		progress = &b.Progress
 	}
-	return a.Attempt == 1 && a.Trigger == run.TriggerSchedule && a.Due.After(now) && !a.IsChild()
+	return admission.OriginOf(trigger, own.Timer(), progress)
 }
 
-// DispatchesAgain reports whether a run that was asked back for that reason is dispatched
-// again.
-func DispatchesAgain(reason string) bool {
-	return reason == run.ReasonUnclaimed || reason == run.ReasonNoWorker
+// OriginOf returns the origin of a. A child has that of its parent.
+func (st *JobState) OriginOf(a *Active) admission.Origin {
+	a = st.Root(a)
+	return st.Origin(a.Trigger, a.Override, a.Backfill)
+}
+
+// Unfinished returns the number of runs that have not ended, wherever they wait.
+func (st *JobState) Unfinished() int {
+	n := len(st.Active) + len(st.Deferred)
+	if st.Links != nil {
+		n += len(st.Links.Waiting)
+	}
+	return n
+}
+
+// HasWaiting reports whether a run waits in the shard.
+func (st *JobState) HasWaiting() bool {
+	waits := st.Unfinished() > len(st.Active)
+	for i := 0; !waits && i < len(st.Active); i++ {
+		waits = st.Active[i].State == run.StateWaiting
+	}
+	return waits
 }

@@ -26,9 +26,6 @@ type FanOut struct {
 	EndedAt time.Time `json:"ended_at,omitzero"`
 }
 
-// RunsOn reports whether a is meant for a host, or is held by it.
-func (a *Active) RunsOn(host string) bool { return cmp.Or(a.Host, a.Holder) == host }
-
 // WatchedPart returns the run whose delay counts as that of a. For a parent, that is the child that has
 // fitted for longest. It returns nil for a child, so that a due time has one notice.
 func (st *JobState) WatchedPart(a *Active, fits func(*Active) bool) (part *Active) {
@@ -45,9 +42,6 @@ func (st *JobState) WatchedPart(a *Active, fits func(*Active) bool) (part *Activ
 	}
 	return part
 }
-
-// Crowded reports whether the children leave no room for another parent.
-func (st *JobState) Crowded() bool { return st.Roster != nil && len(st.Active) >= job.MaxUnfinished }
 
 // IsChild reports whether a is the part of a run on one host.
 func (a *Active) IsChild() bool { return a.Parent != "" }

@@ -105,8 +105,13 @@ const MaxRecent = 10
 // decided again (reopen). Readers take 100 in all.
 const maxReopened = 90
 
+// HasHostsOrLocks reports whether the job has hosts or tickets, or runs that have.
 func (st *JobState) HasHostsOrLocks() bool {
-	return st.Roster != nil || st.Lock != nil || slices.ContainsFunc(st.Active, func(a Active) bool { return a.FanOut != nil || a.Permit != nil })
+	has := st.Roster != nil || st.Lock != nil
+	for i := 0; !has && i < len(st.Active); i++ {
+		has = st.Active[i].FanOut != nil || st.Active[i].Permit != nil
+	}
+	return has
 }
 
 // Snapshot copies the parts of st that later Steps change in place.
@@ -191,7 +196,7 @@ func (st *JobState) Remove(id run.ID) {
 
 // Knows reports whether the run waits, is unfinished, or is among the last results.
 func (st *JobState) Knows(id run.ID) bool {
-	return st.Remembers(id) || st.Links.FindWaiting(id) != nil || slices.ContainsFunc(st.Deferred, func(d Deferred) bool { return d.ID == id })
+	return st.Remembers(id) || st.Links.FindWaiting(id) != nil || st.Defers(id)
 }
 
 // Remembers reports whether the run is among the last results, or will be when it ends.
@@ -245,4 +250,20 @@ func latest(a, b time.Time) time.Time {
 		return a
 	}
 	return b
+}
+
+// Defers reports whether the run is among the deferred ones.
+func (st *JobState) Defers(id run.ID) bool {
+	return slices.ContainsFunc(st.Deferred, func(d Deferred) bool { return d.ID == id })
+}
+
+// Undefer removes a run from the deferred ones. It returns false if the run was not there.
+func (st *JobState) Undefer(id run.ID) (Deferred, bool) {
+	i := slices.IndexFunc(st.Deferred, func(d Deferred) bool { return d.ID == id })
+	if i < 0 {
+		return Deferred{}, false
+	}
+	d := st.Deferred[i]
+	st.Deferred = slices.Delete(slices.Clone(st.Deferred), i, i+1)
+	return d, true
 }

@@ -29,6 +29,8 @@ type Links struct {
 	RetryAt time.Time `json:"retry_at,omitzero"`
 
 	Postponed Postponed `json:"postponed,omitzero"`
+	// Carried has the postponed due times of an earlier schedule, in order, at most MaxCarried. It is immutable.
+	Carried []time.Time `json:"carried,omitempty"`
 	// Passed says how far the job that this one follows is known to have skipped its due times.
 	Passed Passed `json:"passed,omitzero"`
 	// Lost is sorted by due time. It is replaced and never changed in place.
@@ -44,6 +46,9 @@ type Postponed struct {
 	Ranges []run.Range `json:"ranges,omitempty"`
 	Until  time.Time   `json:"until"`
 }
+
+// MaxCarried bounds Links.Carried.
+const MaxCarried = 2000
 
 // MaxVia bounds how many jobs pass a timing, a failure or an estimate on.
 const MaxVia = job.MaxFollowers
@@ -121,7 +126,7 @@ func (l *Links) Reset(now time.Time) {
 	if l == nil {
 		return
 	}
-	l.Waiting, l.Postponed = nil, Postponed{}
+	l.Waiting, l.Carried, l.Postponed = nil, nil, Postponed{}
 	l.Upstream.Reset(now)
 	l.Resend()
 }
@@ -142,4 +147,12 @@ func (l *Links) HeldUp(yield func(*Waiting, *Active) bool) {
 			return
 		}
 	}
+}
+
+// NextCarried returns the first of the carried due times, or zero. l may be nil.
+func (l *Links) NextCarried() time.Time {
+	if l == nil || len(l.Carried) == 0 {
+		return time.Time{}
+	}
+	return l.Carried[0]
 }

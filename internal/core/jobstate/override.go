@@ -23,6 +23,8 @@ type Override struct {
 	// outputs that it has got from them.
 	NeedsMet bool              `json:"needs_met,omitzero"`
 	Inputs   map[string]string `json:"inputs,omitempty"`
+	// IgnoresNeeds says that its request has asked for that, so it also starts without their outputs.
+	IgnoresNeeds bool `json:"ignores_needs,omitzero"`
 	// TimerKey is the key of the timer that has made the run, or its original.
 	TimerKey string `json:"timer_key,omitempty"`
 	// Hosts are those of the request, sorted.
@@ -140,3 +142,6 @@ func (st *JobState) RequestedParams(a *Active) map[string]string {
 	}
 	return nil
 }
+
+// MetNeeds returns NeedsMet. o may be nil.
+func (o *Override) MetNeeds() bool { return o != nil && o.NeedsMet }

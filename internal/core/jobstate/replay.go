@@ -1,10 +1,6 @@
 package jobstate
 
 import (
-	"slices"
-	"time"
-
-	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -24,10 +20,10 @@ func (st *JobState) Replay(ev *run.Event) {
 			break
 		}
 		st.advanceThrough(ev)
-		st.Deferred = append(st.Deferred, Deferred{ID: ev.Run, Due: ev.Due, Trigger: ev.Trigger})
+		st.Deferred = append(st.Deferred, Deferred{ID: ev.Run, Due: ev.Due, Ready: ReadyAt(ev.Trigger, ev.At), Trigger: ev.Trigger})
 	case run.EventSkipped:
 		st.Watch.NoteSkipped(ev)
-		if !st.Undefer(ev.Run) {
+		if _, deferred := st.Undefer(ev.Run); !deferred {
 			st.advanceThrough(ev)
 		}
 	case run.EventRecalling:
@@ -41,7 +37,7 @@ func (st *JobState) Replay(ev *run.Event) {
 	case run.EventEnded:
 		if st.Find(ev.Run) == nil { // it began and ended in the same Step, too late to be enqueued
 			st.Watch.NoteBegun(ev.Trigger)
-			if !st.Undefer(ev.Run) {
+			if _, deferred := st.Undefer(ev.Run); !deferred {
 				st.advanceThrough(ev)
 			}
 		}
@@ -79,37 +75,16 @@ func (st *JobState) begun(ev *run.Event) *Active {
 	if a := st.Find(ev.Run); a != nil {
 		return a
 	}
-	a := Active{ID: ev.Run, Due: ev.Due, Trigger: ev.Trigger, Backfill: ev.Backfill}
+	a := Active{ID: ev.Run, Due: ev.Due, Ready: ReadyAt(ev.Trigger, ev.At), Trigger: ev.Trigger, Backfill: ev.Backfill}
 	if ev.TimerKey != "" {
 		a.Override = &Override{TimerKey: ev.TimerKey, Params: ev.Params}
 	}
-	if i := slices.IndexFunc(st.Deferred, func(d Deferred) bool { return d.ID == ev.Run }); i >= 0 {
-		a.Override, a.Late = st.Deferred[i].Override, st.Deferred[i].Late
-	}
-	if !st.Undefer(ev.Run) {
+	if d, deferred := st.Undefer(ev.Run); deferred {
+		a.Override, a.Late, a.Ready = d.Override, d.Late, d.Ready
+	} else {
 		st.advanceThrough(ev)
 		st.dispatched(ev)
 	}
 	st.Watch.NoteBegun(ev.Trigger)
 	return st.Insert(a)
-}
-
-// Undefer removes the run from the deferred ones. It reports whether the run
-// was there.
-func (st *JobState) Undefer(id run.ID) bool {
-	i := slices.IndexFunc(st.Deferred, func(d Deferred) bool { return d.ID == id })
-	if i < 0 {
-		return false
-	}
-	st.Deferred = slices.Delete(slices.Clone(st.Deferred), i, i+1)
-	return true
-}
-
-// Took returns the duration of an attempt in whole milliseconds, as in records.
-// It is at least one if the attempt ran.
-func Took(o *run.Outcome) time.Duration {
-	if o == nil || o.StartedAt.IsZero() || o.EndedAt.Before(o.StartedAt) {
-		return 0
-	}
-	return min(max(o.EndedAt.Sub(o.StartedAt).Truncate(time.Millisecond), time.Millisecond), job.MaxDuration)
 }

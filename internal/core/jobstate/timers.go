@@ -35,7 +35,7 @@ func (o *Override) Timer() string {
 // ByTimer reports whether a is the run of a timer, or a part of one.
 func (st *JobState) ByTimer(a *Active) bool { return st.Root(a).Override.Timer() != "" }
 
-func DeferredTimer(d Deferred) bool { return d.Override.Timer() != "" }
+func deferredTimer(d Deferred) bool { return d.Override.Timer() != "" }
 
 // UnstartedTimers returns the number of timers that have fired, and whose runs wait to start.
 func (st *JobState) UnstartedTimers() (n int) {
@@ -44,7 +44,7 @@ func (st *JobState) UnstartedTimers() (n int) {
 			n++
 		}
 	}
-	return n + len(st.Deferred) - len(slices.DeleteFunc(slices.Clone(st.Deferred), DeferredTimer))
+	return n + len(st.Deferred) - len(slices.DeleteFunc(slices.Clone(st.Deferred), deferredTimer))
 }
 
 // Count returns the number of pending timers. t may be nil.

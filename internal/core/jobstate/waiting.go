@@ -1,6 +1,7 @@
 package jobstate
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -9,7 +10,7 @@ import (
 )
 
 // Waiting is a run of a job with needs that has not begun. It is on no queue and counts as no overlap.
-// It waits for its needs, and then for its turn (release.go).
+// It waits for its needs, and then for its turn.
 type Waiting struct {
 	ID       run.ID      `json:"run"`
 	Due      time.Time   `json:"due"`
@@ -128,4 +129,16 @@ func (l *Links) CountWaiting(fits func(*Waiting) bool) (n int) {
 		}
 	}
 	return n
+}
+
+// Released returns the run of w, whose needs are met.
+func (w *Waiting) Released() Deferred {
+	own := *cmp.Or(w.Override, &Override{})
+	own.NeedsMet = true
+	return Deferred{ID: w.ID, Due: w.Due, Ready: w.Met, Trigger: w.Trigger, Backfill: w.Backfill, Override: &own, Late: w.Late}
+}
+
+// FirstExpired returns the first run whose time to wait for its needs is up, or nil.
+func (l *Links) FirstExpired(now time.Time) *Waiting {
+	return l.FirstWaiting(func(w *Waiting) bool { return len(w.Unmet) > 0 && !now.Before(w.Until) })
 }

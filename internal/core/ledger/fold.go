@@ -2,7 +2,6 @@ package ledger
 
 import (
 	"cmp"
-	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -59,10 +58,11 @@ func (r *Run) decide(e *run.Event) {
 			r.await(e)
 			break
 		}
-		if len(r.Attempts) == 0 || run.HeldBack(e.Reason) || run.AwaitsTurn(e.Reason) || run.AwaitsTurn(r.Reason) || r.takenAway() {
+		wasInBlackout := job.IsBlackout(r.Reason)
+		if len(r.Attempts) == 0 || e.Attempt > 0 || run.HeldBack(e.Reason) || r.takenAway() {
 			r.State, r.Reason, r.EndedAt = run.StateWaiting, e.Reason, time.Time{}
 		}
-		if r.AwaitsTurn() || e.Reason == run.ReasonJitter || e.Attempt > 0 && strings.HasPrefix(e.Reason, job.ReasonBlackout) {
+		if r.AwaitsTurn() || e.Reason == run.ReasonJitter || job.IsBlackout(e.Reason) || wasInBlackout {
 			r.NotBefore = e.NotBefore // the end of a blackout, or zero
 		}
 		r.note(e)

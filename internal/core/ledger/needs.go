@@ -97,7 +97,7 @@ func (r *Run) await(e *run.Event) {
 		}
 		r.note(e)
 	}
-	if len(r.Attempts) == 0 || e.Need == nil && r.takenAway() {
+	if len(r.Attempts) == 0 || e.Need == nil && (r.takenAway() || !r.Ended()) {
 		r.State, r.Reason, r.EndedAt = run.StateWaiting, e.Reason, time.Time{}
 	}
 	r.NeedsUntil, r.Backfill = e.Until, e.Backfill

@@ -60,3 +60,6 @@ func (p *Progress) Ended(state State) {
 		p.Other++
 	}
 }
+
+// Repairs reports whether the backfill is part of a chain that only makes up for what has not succeeded.
+func (p *Progress) Repairs() bool { return p.Chain != nil && p.OnlyMissed }

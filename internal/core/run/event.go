@@ -111,6 +111,7 @@ const (
 	ReasonOversized     = "oversized"      // the record exceeds Kafka's limit
 	ReasonNoQueue       = "no_queue"       // the cluster has no topics
 	ReasonNoWorker      = "no_worker"      // the cluster has no live worker
+	ReasonRate          = "rate"           // it waits because of timers.rate
 	ReasonUnclaimed     = "unclaimed"      // its worker did not claim or start it in time
 	ReasonAnnounced     = "announced"      // the worker was lost just before or after the start
 	ReasonNotAuthorized = "not_authorized" // Belfry may not write to the cluster's topics

@@ -73,3 +73,16 @@ func (gs Gaps) At(due time.Time) (found *Gap) {
 	}
 	return found
 }
+
+// GapMoving is the reason of the time that a planned move to another Kafka takes. Its due times are not missed.
+const GapMoving = "moving"
+
+// EndOfMove returns the end of the planned move during which a due time came, or zero.
+func (gs Gaps) EndOfMove(due time.Time) time.Time {
+	for _, g := range gs {
+		if g.Reason == GapMoving && !due.Before(g.From) && !due.After(g.To) {
+			return g.To
+		}
+	}
+	return time.Time{}
+}

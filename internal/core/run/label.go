@@ -28,7 +28,7 @@ func Reasons() []string {
 		ReasonMissingOutput, ReasonChainStopped, ReasonNeeds, ReasonNeedsTimeout, ReasonNeedsFull, ReasonUpstreamFailed, ReasonUpstreamSkipped, ReasonUpstreamSucceeded,
 		ReasonUpstreamNotDue, ReasonDependantsFull, ReasonInvalidOutputs,
 		ReasonHostDown, ReasonHostBusy, ReasonMaxParallel, ReasonHostRemoved, ReasonStopped, ReasonHostsFailed, ReasonHostsMissed, ReasonHostsFull,
-		ReasonJitter, ReasonLock, ReasonMayHaveFired,
+		ReasonJitter, ReasonRate, ReasonLock, ReasonMayHaveFired,
 	}
 }
 

@@ -147,6 +147,7 @@ func featureWords(reason string) string {
 		ReasonHostBusy:     "an earlier run on its host had not ended",
 		ReasonMaxParallel:  "as many other hosts were in progress as max_parallel allows",
 		ReasonHostRemoved:  "its worker is not one of the job's hosts",
+		ReasonRate:         "timers.rate lets it start later",
 		ReasonJitter:       "the job's jitter lets its host start later",
 		ReasonStopped:      "another host failed, and the job has stop_on_failure",
 		ReasonHostsFailed:  "it failed on some hosts",

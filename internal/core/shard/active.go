@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"cmp"
 	"iter"
 	"slices"
 	"time"
@@ -25,6 +26,8 @@ type activeJob struct {
 	first instant
 	// held means that a worker holds one of the runs.
 	held bool
+	// mayHold means that the job is paused or has calendars or blackouts, or that its definition is not loaded.
+	mayHold bool
 }
 
 // note updates the list after a change of j.
@@ -38,7 +41,7 @@ func (b *activeJobs) note(j *shardJob) {
 		i, b.list = len(b.list), append(b.list, activeJob{})
 		b.index[j] = i
 	}
-	sum := activeJob{shardJob: j, runs: len(j.st.Active)}
+	sum := activeJob{shardJob: j, runs: len(j.st.Active), mayHold: j.def == nil || j.except != nil || j.paused()}
 	for k := range j.st.Active {
 		a := &j.st.Active[k]
 		sum.held = sum.held || a.Held()
@@ -65,7 +68,7 @@ func (b *activeJobs) remove(j *shardJob) {
 // awaitsWorker reports whether a has not started, and does not wait for other runs either. A host that
 // is down is not waited for like a cluster without workers: it has an alert of its own, as timers have.
 func awaitsWorker(a *jobstate.Active) bool {
-	return !a.Begun() && a.Override.Timer() == "" && (a.Waits == "" || !run.AwaitsTurn(a.Waits) && a.Waits != run.ReasonHostDown)
+	return !a.Begun() && a.Override.Timer() == "" && (a.Waits == "" || run.HeldBack(a.Waits) && a.Waits != run.ReasonHostDown)
 }
 
 // unstarted returns the runs with a planned start before the given time that have not started.
@@ -83,4 +86,38 @@ func (b *activeJobs) unstarted(before time.Time) iter.Seq2[*shardJob, *jobstate.
 			}
 		}
 	}
+}
+
+// unfinished returns the IDs of the unfinished runs that fit, by due time. The
+// caller may end and begin runs while it uses the IDs. Pointers to runs would
+// become invalid.
+func unfinished(st *jobstate.JobState, fits func(*jobstate.Active) bool) []run.ID {
+	var fit []*jobstate.Active
+	for i := range st.Active {
+		if fits(&st.Active[i]) {
+			fit = append(fit, &st.Active[i])
+		}
+	}
+	slices.SortFunc(fit, compareRuns)
+	ids := make([]run.ID, len(fit))
+	for i, a := range fit {
+		ids[i] = a.ID
+	}
+	return ids
+}
+
+// compareRuns orders runs by due time, and children by the names of their hosts.
+func compareRuns(a, b *jobstate.Active) int {
+	return cmp.Or(a.Due.Compare(b.Due), cmp.Compare(a.Host, b.Host), cmp.Compare(a.ID, b.ID))
+}
+
+// count returns how many unfinished runs of j fit.
+func (j *shardJob) count(fits func(*jobstate.Active) bool) int {
+	n := 0
+	for i := range j.st.Active {
+		if fits(&j.st.Active[i]) {
+			n++
+		}
+	}
+	return n
 }

@@ -31,7 +31,7 @@ func (s *Shard) setAside(in SetAside, now time.Time) {
 			At: now.UTC(), By: s.cfg.By, Reason: "set aside: " + in.Reason, Key: []byte(in.Job),
 		}})
 	}
-	s.scheduleWake(j)
+	s.scheduleWake(j, now)
 }
 
 // decides reports whether the shard can decide about runs of j: the job has a

@@ -130,13 +130,10 @@ func (a *auditor) event(ev run.Event) {
 	}
 	switch ev.Type {
 	case run.EventDeferred:
-		if ev.Reason == run.ReasonNoWorker { // also one that was enqueued before
+		if ev.Attempt > 0 { // it has begun, and may have been enqueued before
 			require.Zero(a.t, f.skipped+f.ended, "%s waits after it was decided: %+v", ev.Due, f)
 			f.enqueued++
 			break
-		}
-		if a.setBack { // a run that has begun is then ahead of its time again, and may give way
-			f.deferred = 0
 		}
 		require.Zero(a.t, f.deferred+f.enqueued+f.skipped+f.ended, "%s deferred after it was decided: %+v", ev.Due, f)
 		f.deferred++

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/admission"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -55,7 +56,6 @@ func (s *Shard) requestBackfill(j *shardJob, r run.Request, now time.Time) {
 	s.chainBackfill(j, &b, time.Time{}, now)
 	s.reportBackfill(j, &b, r.By, "", now)
 	s.adoptAll(j, j.st.FindBackfill(r.ID), now)
-	s.advanceBackfills(j, now)
 }
 
 // inOrder reports whether the ranges of the request are in order, do not touch
@@ -96,7 +96,6 @@ func (s *Shard) controlBackfill(j *shardJob, r run.Request, now time.Time) {
 		b.Progress.Phase = phase
 		s.reportBackfill(j, b, r.By, "", now)
 	}
-	s.advanceBackfills(j, now)
 }
 
 // cancelBackfill lets b begin no further runs.
@@ -131,10 +130,11 @@ func (s *Shard) advanceBackfills(j *shardJob, now time.Time) {
 		for range run.MaxParallel {
 			b := j.st.FindBackfill(id)
 			due, ok := j.nextOf(b)
-			if !ok || !s.mayDispatch(j, b) {
+			if !ok || !s.mayDispatch(j, b, now) {
 				break
 			}
 			s.backfillDue(j, b, due, now)
+			s.admit(j, now)
 			if _, more := j.nextOf(b); !more {
 				s.chainDone(j, b, now)
 			}
@@ -179,7 +179,7 @@ func (s *Shard) backfillDue(j *shardJob, b *jobstate.Backfill, due, now time.Tim
 	}
 	limited := slices.IndexFunc(b.Known, func(k run.Known) bool { return len(k.Hosts) > 0 && k.Contains(due) })
 	var since time.Time
-	if limited >= 0 { // an earlier success may have missed these hosts
+	if limited >= 0 || j.lostItsSuccess(due) { // an earlier success may have missed these hosts
 		since = b.Progress.At
 	}
 	if j.except.Reason(due) != "" || b.HasAdopted(due) || b.Progress.OnlyMissed && j.st.Ran(due, since) {
@@ -195,6 +195,15 @@ func (s *Shard) backfillDue(j *shardJob, b *jobstate.Backfill, due, now time.Tim
 		s.write(j)
 	}
 	s.submit(j, d, b.Known, now)
+}
+
+// lostItsSuccess reports whether dependants see no success for a due time, as after a chain has repeated it in vain.
+func (j *shardJob) lostItsSuccess(due time.Time) bool {
+	if j.st.Links == nil {
+		return false
+	}
+	e := j.st.Links.Results.Find(due)
+	return e != nil && (e.Result == run.ResultFailed || e.Result == run.ResultSkipped)
 }
 
 // nextOf returns the next due time of b. It leaves out those that calendars and
@@ -232,36 +241,26 @@ func (j *shardJob) hasFinished(b *jobstate.Backfill) bool {
 	return !more
 }
 
-// mayDispatch reports whether another run of b may be dispatched. A worker must
-// have a slot for it, and no scheduled run may be waiting.
-func (s *Shard) mayDispatch(j *shardJob, b *jobstate.Backfill) bool {
+// mayDispatch reports whether b may make its next run. A worker must have a slot for it.
+func (s *Shard) mayDispatch(j *shardJob, b *jobstate.Backfill, now time.Time) bool {
 	if due, _ := j.nextOf(b); b.HasAdopted(due) {
 		return true // it has its run already
 	}
-	if b.Progress.Phase != run.PhaseRunning || b.Progress.Unfinished() >= b.Progress.Parallel || len(j.st.Deferred) > 0 {
+	if b.Progress.Phase != run.PhaseRunning || b.Progress.Unfinished() >= b.Progress.Parallel || s.heldByNeeds(j, b) {
 		return false
 	}
-	if j.full() || s.heldByNeeds(j, b) {
-		return false
-	}
-	if slices.ContainsFunc(j.st.Active, func(a jobstate.Active) bool { return a.Waits != "" && !a.IsChild() }) {
-		return false
-	}
-	if j.def.Each != "" && len(j.st.Active) >= sharedRoom {
-		return false
-	}
-	q := queueFor(j.def, run.QueueRuns)
-	return s.whyHeld(q) == "" && slices.ContainsFunc(s.workersFor(q), func(p *placeable) bool { return p.left > 0 })
+	hasSlot := slices.ContainsFunc(s.workersFor(queueFor(j.def, run.QueueRuns)), func(p *placeable) bool { return p.left > 0 })
+	return hasSlot && s.offer(j, admission.Backfill, now).Do == admission.Start // a repair waits for a blackout as a run, which explains it
 }
 
 // backfillsReady reports whether advanceBackfills has something to do now.
-func (s *Shard) backfillsReady(j *shardJob) bool {
+func (s *Shard) backfillsReady(j *shardJob, now time.Time) bool {
 	if j.def == nil {
 		return false
 	}
 	for i := range j.st.Backfills {
 		b := &j.st.Backfills[i]
-		if _, more := j.nextOf(b); more && s.mayDispatch(j, b) || !more && j.hasFinished(b) {
+		if _, more := j.nextOf(b); more && s.mayDispatch(j, b, now) || !more && j.hasFinished(b) {
 			return true
 		}
 	}
@@ -274,8 +273,8 @@ func (s *Shard) wakeBackfills(now time.Time) {
 	for _, name := range slices.Sorted(maps.Keys(s.backfilling)) {
 		j := s.backfilling[name]
 		s.open(j)
-		if s.aside[j.name] == "" && s.backfillsReady(j) {
-			s.wakes.set(j, now)
+		if s.aside[j.name] == "" && s.backfillsReady(j, now) {
+			s.touch(j)
 		}
 	}
 }
@@ -286,11 +285,4 @@ func (s *Shard) cancelBackfills(j *shardJob, now time.Time) {
 		s.cancelBackfill(j, &j.st.Backfills[i], "", run.ReasonDeleted, now)
 	}
 	j.st.Backfills = nil
-}
-
-func earliest(a, b time.Time) time.Time {
-	if a.Before(b) {
-		return a
-	}
-	return b
 }

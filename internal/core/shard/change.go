@@ -58,13 +58,13 @@ func (s *Shard) applyJob(in JobChanged, d definition, now time.Time) {
 	if changed {
 		s.publishTiming(j, since, now)
 		if j.def.Paused {
-			s.stopScheduled(j, now)
+			s.recallAll(j, run.ReasonPaused, now)
 		}
 		s.revise(j, now)
-		s.beginDeferred(j, now) // more may run at once now
-		s.advanceLinks(j, now)
+		s.recallOverdue(j, now)
+		s.admit(j, now)
 	}
-	s.scheduleWake(j)
+	s.scheduleWake(j, now)
 }
 
 // resumeHostsAndLocks follows a new definition or a new owner.
@@ -80,7 +80,7 @@ func (s *Shard) resumeHostsAndLocks(j *shardJob, now time.Time) {
 	}
 }
 
-// hasHostsOrLocks reports whether followUp may have something to do for j, whose state may be packed.
+// hasHostsOrLocks reports whether j, whose state may be packed, has hosts or tickets.
 func (j *shardJob) hasHostsOrLocks() bool {
 	return j.def != nil && j.def.Each != "" || j.st != nil && j.st.HasHostsOrLocks()
 }
@@ -100,7 +100,7 @@ func (s *Shard) replayJob(in JobChanged, d definition, now time.Time) {
 	case j.watched() != (j.st.Watch != nil):
 		s.unsettled[in.Name] = "" // an earlier release has no Watch
 	}
-	s.scheduleWake(j)
+	s.scheduleWake(j, now)
 }
 
 // jobOrNew is like job, but adds the job if there is none.
@@ -166,7 +166,7 @@ func (s *Shard) finishLoading(now time.Time) {
 		if j.st.Links != nil {
 			s.touch(j) // to answer what has changed during the load
 		}
-		s.scheduleWake(j)
+		s.scheduleWake(j, now)
 		s.closeOpened()
 	}
 	clear(s.unsettled)
@@ -194,7 +194,9 @@ func (s *Shard) SetGaps(gaps run.Gaps) { s.gaps = gaps }
 // due from that time on.
 func (s *Shard) includeAt(j *shardJob, d definition, since, now time.Time) time.Time {
 	at, once := d.sched.Once()
-	if !once || at.After(since) || since.Sub(at) > PastAtWindow || s.gaps.At(at) != nil {
+	gap := s.gaps.At(at)
+	mayHaveRun := gap != nil && gap.Reason != run.GapMoving
+	if !once || at.After(since) || since.Sub(at) > PastAtWindow || mayHaveRun {
 		return since
 	}
 	before := at.Add(-time.Millisecond)
@@ -234,7 +236,7 @@ func (s *Shard) leaveOld(j *shardJob, since, now time.Time) {
 // skips those that do not fit into one transaction.
 func (s *Shard) decidePast(j *shardJob, until, now time.Time) {
 	for s.decideMissed(j, until, maxBurst, now) {
-		if s.out.Records() >= maxEffects {
+		if s.admitArrivals(j, now); s.out.Records() >= maxEffects {
 			s.skipRest(j, until, run.ReasonEdited, now)
 			return
 		}
@@ -243,6 +245,7 @@ func (s *Shard) decidePast(j *shardJob, until, now time.Time) {
 		j.st.Through = due
 		s.decide(j, due, run.TriggerSchedule, now)
 	}
+	s.admitArrivals(j, now)
 }
 
 // skipRest skips the undecided due times up to until. The ledger contains their
@@ -296,6 +299,7 @@ func (s *Shard) deleteJob(j *shardJob, now time.Time) {
 	}
 	j.st.Deferred = nil
 	s.skipAllWaiting(j, run.ReasonDeleted, func(*jobstate.Waiting) bool { return true }, now)
+	s.skipCarried(j, now)
 	s.cancelBackfills(j, now)
 	if j.st.Through.After(now) {
 		// If the job is created again, its new schedule may have earlier due times.
@@ -312,7 +316,10 @@ func (s *Shard) deleteJob(j *shardJob, now time.Time) {
 	j.st.Version, j.st.Paused, j.st.Starved, j.st.Watch, j.st.Roster = "", false, false, nil, nil
 	j.st.Timers = j.st.Timers.Deleted(now)
 	s.recallAll(j, run.ReasonDeleted, now)
-	s.scheduleWake(j)
+	for _, id := range unfinished(j.st, func(a *jobstate.Active) bool { return a.State == run.StateWaiting }) {
+		s.endUnstarted(j, j.st.Find(id), run.ReasonDeleted, now)
+	}
+	s.scheduleWake(j, now)
 }
 
 // refuse writes a dead letter for an invalid definition. The job keeps its last
@@ -331,11 +338,4 @@ func (s *Shard) unreadable(in Unreadable) {
 	if j := s.jobs[in.Job]; j != nil && j.def == nil {
 		j.unreadable = true
 	}
-}
-
-func latest(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
 }

@@ -52,6 +52,8 @@ func (j *shardJob) asUpstream() *needs.Job {
 	}
 	if w := j.st.Links.FirstWaiting(j.st.Links.Unconfirmed); w != nil {
 		u.Undecided = w.Due
+	} else if due := j.st.Links.NextCarried(); !due.IsZero() {
+		u.Undecided = due
 	} else if due, ok := j.next(); ok {
 		u.Undecided = due
 	}

@@ -43,7 +43,7 @@
 //	² asked back instead, if no heartbeat mentions the worker that returned it
 //	³ depending on why it was asked back
 //	⁴ by the job's on_lost, or on_announced
-//	⁵ if it is not due yet
+//	⁵ if it is not due yet, or is overdue
 //
 // A run of a job with needs comes to this diagram only when they are met (links.go). One with a lock waits
 // for a permit before each attempt (locks.go). With each, the diagram is that of its children (fan_out.go).
@@ -55,9 +55,7 @@
 //     its holder gave it back or is gone, or the run was withdrawn (withdraw.go).
 //   - A run has one end. The exception is a due time skipped because of an edit:
 //     a later edit may bring it back.
-//   - At most max_parallel runs of a job are in progress at a time, wherever they run.
-//     A run keeps its place until its last attempt has ended (admit.go).
-//   - A run staged ahead of its due time does not count as an overlap (ahead.go).
+//   - No attempt is dispatched unless package admission has said so in the same Step (admit.go).
 //   - A run of a job with needs is enqueued only after each upstream job has answered that its
 //     need is met, unless its request ignores them. Until then it is no overlap (waiting.go).
 //   - The written states and the events beyond them say everything that the shard
@@ -65,8 +63,6 @@
 //
 // # Bounds
 //
-//	unfinished runs of a job        max_unfinished, 1,000; beyond it queue_full
-//	deferred due times of a job     100; beyond it queue_full
 //	runs that wait for needs        100; beyond it the oldest blocked one is skipped, needs_full,
 //	                                or else due times are decided later
 //	dependants of a job             100; beyond it dependants_full
@@ -78,8 +74,8 @@
 //	records decided in a Step       about 9,000
 //	events that a new owner replays those of a minute, or 50,000 changes
 //	time of a run on a queue        24 hours, then it is dispatched again
-//	wait of a run for a worker      as long as its due time would be caught up, else 7 days
 //
 // The package is pure: it must never import a clock, a context, the network, a lock
-// or a random source; of Belfry only job, schedule, signature, run, member, needs, lock and timer.
+// or a random source; of Belfry only job, schedule, signature, run, member, needs, lock, timer,
+// jobstate and admission.
 package shard

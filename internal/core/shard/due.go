@@ -3,15 +3,14 @@ package shard
 import (
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/admission"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 const (
-	// grace is how late a due time may be decided without counting as missed.
-	// It is longer than a take-over.
-	grace = 10 * time.Second
+	grace = admission.Grace
 	// maxWalk is the maximum number of due times of a job that a Step looks at.
 	maxWalk = 10_000
 	// maxBurst is the maximum number of runs of a job that a Step enqueues.
@@ -29,39 +28,34 @@ func (j *shardJob) next() (time.Time, bool) {
 	return j.sched.Next(j.st.Through)
 }
 
-// deferred reports whether the shard can only decide the next due time, due,
-// when it has come. This is so if the job has needs, each or a lock, if another run is in its way, which may end
-// before, and if the due time will be skipped. An edit can still change the
-// latter, and the ledger must not contain a due time twice. A backfill or a timer would never
-// get a turn if the next run were staged as soon as the last has ended.
-func (j *shardJob) deferred(due time.Time) bool {
-	return j.def.Waits() || j.def.Each != "" || j.def.Lock != "" || j.st.Links != nil && len(j.st.Links.Waiting) > 0 ||
-		j.skips(due) != "" || j.st.Others() >= j.maxUnfinished() || j.full() || j.def.AtOnce() > 0 && (j.st.Backfilling() || j.st.Timers != nil)
-}
-
-// decidable returns the time from which the shard may decide the next due time
-// of j.
+// decidable returns the time from which the shard may decide the next due time of j. That is ahead
+// of it only if its run can be staged. Whatever is in its way may end before, an edit may still
+// prevent a skip, and the ledger must not contain a due time twice.
 func (s *Shard) decidable(j *shardJob, due time.Time) time.Time {
-	if j.deferred(due) {
+	rules := s.admissionJob(j)
+	awaitsNeeds := j.def.Waits() || j.st.Links != nil && len(j.st.Links.Waiting) > 0
+	// A backfill or a timer would never get a turn if the next run were staged as soon as the last has ended.
+	takesTurns := j.def.AtOnce() > 0 && (j.st.Backfilling() || j.st.Timers != nil)
+	unfinished := j.st.Unfinished()
+	if j.def.AtOnce() == 0 { // backfills do not count for max_unfinished
+		unfinished = j.st.Others() + len(j.st.Deferred)
+	}
+	if awaitsNeeds || takesTurns || j.skips(due) != "" || !rules.Uncontended(unfinished+1) {
 		return due
 	}
-	return s.cfg.stageFor(due)
+	return rules.DispatchAt(due)
 }
 
 // scheduleWake sets the time at which the shard looks at j again. That is when it must
 // decide about a due time, a waiting run, a notice or a backfill. There is no
 // such time if j is set aside or its definition cannot be read.
-func (s *Shard) scheduleWake(j *shardJob) {
+func (s *Shard) scheduleWake(j *shardJob, now time.Time) {
 	var wake time.Time
 	if s.aside[j.name] != "" || j.def == nil && j.unreadable {
 		s.wakes.set(j, wake)
 		return
 	}
-	earlier := func(t time.Time) {
-		if wake.IsZero() || t.Before(wake) {
-			wake = t
-		}
-	}
+	earlier := func(t time.Time) { wake = sooner(wake, t) }
 	if j.over() {
 		earlier(j.forgetAt())
 	}
@@ -76,22 +70,14 @@ func (s *Shard) scheduleWake(j *shardJob) {
 	if j.st.Lock != nil {
 		earlier(j.st.Lock.RepeatAt)
 	}
-	if at := j.nextNoticeAt(); !at.IsZero() {
-		earlier(at)
-	}
-	if len(j.st.Backfills) > 0 && s.backfillsReady(j) {
-		earlier(time.Unix(0, 1)) // immediately
+	earlier(j.nextNoticeAt())
+	next, admitted := s.nextAdmission[j.name]
+	if earlier(next); !admitted && j.st.HasWaiting() || len(j.st.Backfills) > 0 && s.backfillsReady(j, now) {
+		earlier(now)
 	}
 	for i := range j.st.Active {
-		switch a := &j.st.Active[i]; a.State {
-		case run.StateWaiting:
-			earlier(s.stageAt(j, a))
-		case run.StateQueued:
-			if s.late[a.Key()] == nil {
-				earlier(overdueAt(a))
-			}
-		case run.StateClaimed, run.StateStarted, run.StateSucceeded, run.StateFailed, run.StateTimedOut,
-			run.StateCancelled, run.StateLost, run.StateSkipped, run.StateDead:
+		if a := &j.st.Active[i]; a.State == run.StateQueued && s.late[a.Key()] == nil {
+			earlier(overdueAt(a))
 		}
 	}
 	s.wakes.set(j, wake)
@@ -101,26 +87,25 @@ func (s *Shard) scheduleWake(j *shardJob) {
 // stage the runs of a second batch window, because other jobs may have earlier runs. Workers claim in
 // the order of the queue, and after an outage a late run must not stand behind a lead of others.
 func (s *Shard) advance(j *shardJob, now time.Time) (more bool) {
-	s.stageWaiting(j, now)
 	s.noteLate(j, now)
 	s.advanceLinks(j, now)
-	if j.def == nil {
+	behind := j.def != nil && s.decideCome(j, now)
+	if s.admit(j, now); j.def == nil || behind {
 		return false
-	}
-	if room := s.waitingRoom(j); room > 0 && s.decideMissed(j, now, min(room, maxBurst), now) {
-		return false // a Step cannot look at all missed due times
 	}
 	turn := j.wake.time()
 	for range maxBurst {
 		due, ok := j.next()
-		if !ok || s.decidable(j, due).After(now) || s.waitingRoom(j) <= 0 {
+		if !ok || !due.After(now) {
 			break
 		}
-		if more = due.After(now) && s.decidable(j, due).After(turn); more {
+		if from := s.decidable(j, due); from.After(turn) {
+			more = !from.After(now)
 			break
 		}
 		j.st.Through = due
 		s.decide(j, due, run.TriggerSchedule, now)
+		s.admitArrivals(j, now)
 	}
 	s.postpone(j, now)
 	s.advanceBackfills(j, now)
@@ -128,7 +113,20 @@ func (s *Shard) advance(j *shardJob, now time.Time) (more bool) {
 	return more
 }
 
-// decide decides a due time: it enqueues, defers or skips the run.
+// decideCome decides the due times that have come, as far as there is room. It returns true if a Step
+// cannot look at all missed ones.
+func (s *Shard) decideCome(j *shardJob, now time.Time) (behind bool) {
+	if room := s.waitingRoom(j); room > 0 && s.decideMissed(j, now, min(room, maxBurst), now) {
+		return true
+	}
+	for due, ok := j.next(); ok && !due.After(now) && s.waitingRoom(j) > 0; due, ok = j.next() {
+		j.st.Through = due
+		s.decide(j, due, run.TriggerSchedule, now)
+	}
+	return false
+}
+
+// decide decides a due time: it skips it, or submits its run.
 func (s *Shard) decide(j *shardJob, due time.Time, trigger run.Trigger, now time.Time) {
 	s.decideAs(j, due, trigger, j.skips(due), now)
 }
@@ -140,8 +138,13 @@ func (s *Shard) decideAs(j *shardJob, due time.Time, trigger run.Trigger, reason
 		s.write(j)
 		return // it was staged before an edit; the answer to its recall decides
 	}
-	if reason != "" && !j.asksFirst(reason) {
+	full := s.waitingRoom(j) <= 0
+	if reason != "" && (full || !j.asksFirst(reason)) {
 		s.skip(j, span{due, due, 1}, reason, now)
+		return
+	}
+	if full {
+		s.carry(j, due, now)
 		return
 	}
 	s.submit(j, jobstate.Deferred{ID: id, Due: due, Trigger: trigger}, nil, now)
@@ -215,7 +218,7 @@ func (s *Shard) decideMissed(j *shardJob, until time.Time, burst int, now time.T
 	first := s.caughtUp(j, missed, newer, now)
 	runs := 0
 	for i, due := range missed {
-		if _, single := j.whyMissed(due, i >= first || j.postponed(due, now)); single {
+		if _, single := j.whyMissed(due, i >= first || s.excused(j, due, now)); single {
 			runs++
 		}
 		if runs > burst {
@@ -250,7 +253,7 @@ func (s *Shard) settleMissed(j *shardJob, missed []time.Time, first int, now tim
 	var row span
 	why := ""
 	for i, due := range missed {
-		reason, single := j.whyMissed(due, i >= first || j.postponed(due, now))
+		reason, single := j.whyMissed(due, i >= first || s.excused(j, due, now))
 		if reason != why || single {
 			s.skip(j, row, why, now)
 			row, why = span{}, reason

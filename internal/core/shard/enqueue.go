@@ -1,36 +1,39 @@
 package shard
 
 import (
-	"cmp"
 	"hash/fnv"
 	"strconv"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/admission"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// enqueue dispatches the attempt of a under a new fence, unless it has to wait or to end.
-func (s *Shard) enqueue(j *shardJob, a *jobstate.Active, now time.Time) {
+// dispatch puts the attempt of a on a queue under a new fence, or fans it out. It ends a run for
+// which the job's definition gives no record.
+func (s *Shard) dispatch(j *shardJob, a *jobstate.Active, d *admission.Decision, now time.Time) {
 	if !s.locate(j, a, now) {
 		return
 	}
 	r, envNames, reason := s.recordFor(j, a, now)
-	switch reason = cmp.Or(j.whyStopped(a), reason); {
+	switch {
 	case reason != "":
+		s.write(j)
 		s.endUnstarted(j, a, reason, now)
 		return
-	case a.Permit == nil && a.Takeovers == 0 && now.Before(a.NotBefore) && (j.def.Lock != "" || j.fansOut(a)): // it was staged before an edit
-		a.Wait("")
-		s.write(j)
-		return
-	case j.fansOut(a):
+	case d.Run.FansOut:
 		s.fanOut(j, a, &r, envNames, now)
 		return
-	case !s.clearToDispatch(j, a, now):
-		return
+	case !d.Until.IsZero():
+		s.delay(j, a, d.Until)
+		s.timers.next[j.name] = d.Until.Add(j.def.Timers.Interval())
+	case excusesLateness(a.Waits), d.Run.NeedsMet && a.Fence == 0:
+		s.delay(j, a, now)
 	}
+	s.takeTicket(j, a, now)
+	r.Deadline = s.admissionJob(j).Deadline(d.Run).UTC()
 	j.st.Fence++
 	if r.Fence, r.NotBefore = j.st.Fence, a.NotBefore.UTC(); a.Permit != nil {
 		r.LockFence = a.Permit.Fence
@@ -48,74 +51,54 @@ func (s *Shard) enqueue(j *shardJob, a *jobstate.Active, now time.Time) {
 // recordFor returns the record for the attempt of a, without its fences, and the variables that its
 // request has set. If the attempt must not start, it returns the reason.
 func (s *Shard) recordFor(j *shardJob, a *jobstate.Active, now time.Time) (r run.Run, envNames []string, reason string) {
-	origin := j.st.Root(a)
-	def := j.rulesFor(origin)
+	root := j.st.Root(a)
+	def := j.rulesFor(root)
 	r = run.Run{
 		ID: a.ID, Job: j.st.Job, Cluster: def.Cluster, Due: a.Due.UTC(), DueOffset: s.dueOffset(j, a),
 		NotBefore: a.NotBefore.UTC(), StagedAt: now.UTC(), Host: a.Host,
 		Attempt: a.Attempt, Trigger: a.Trigger, Hops: a.Hops, Shard: s.cfg.Shard, Takeovers: a.Takeovers, Stop: a.Stop,
 		OnLost: def.OnLost, OnWorkerExit: def.OnWorkerExit, Signature: def.Signature, Labels: def.Labels,
 	}
-	r.Action, envNames = j.actionFor(origin)
+	r.Action, envNames = j.actionFor(root)
 	if def.Signature == "" {
 		r.Labels, r.UnsignedLabels = nil, j.def.Labels
 	}
-	if origin.Override != nil {
-		r.Inputs, r.TimerKey = origin.Override.Inputs, origin.Override.TimerKey
+	if root.Override != nil {
+		r.Inputs, r.TimerKey = root.Override.Inputs, root.Override.TimerKey
 	}
-	if len(j.def.Needs) > 0 && a.Takeovers == 0 {
+	if len(j.def.Needs) > 0 && a.Takeovers == 0 && !j.ignoresNeeds(root) {
 		if variable := r.MissingInput(r.Inputs); variable != "" {
 			return r, nil, run.Detailed(run.ReasonMissingOutput, variable)
-		}
-	}
-	if j.def.StartDeadline > 0 && a.Attempt == 1 && a.Takeovers == 0 && a.Trigger == run.TriggerSchedule {
-		if r.Deadline = r.NotBefore.Add(j.def.StartDeadline - a.Waited); now.After(r.Deadline) {
-			return r, nil, run.ReasonStartDeadline
 		}
 	}
 	if j.def.Lock != "" && (def.Linger || def.OnWorkerExit == job.ExitKeep) {
 		return r, nil, run.Detailed(run.ReasonInvalidJob, "the replayed definition would outlive the lock that the job has now")
 	}
 	var err error
-	if r.ParamValues, err = j.paramsFor(origin); err != nil {
+	if r.ParamValues, err = j.paramsFor(root); err != nil {
 		return r, nil, invalidParams(err)
 	}
 	return r, envNames, ""
 }
 
-// clearToDispatch reports whether a has a worker, its turn and its permit. It asks for them in this order,
-// so that a run holds up no other while it cannot start. If one is lacking, a waits.
-func (s *Shard) clearToDispatch(j *shardJob, a *jobstate.Active, now time.Time) bool {
-	reason := cmp.Or(s.whyHeld(j.nextQueue(a)), j.whyNoTurn(a))
-	if reason == "" {
-		if s.takeTicket(j, a, now); j.awaitsPermit(a) {
-			reason = run.Detailed(run.ReasonLock, j.def.Lock)
-		}
+// ignoresNeeds reports whether the request for a, or for its backfill, has asked for that.
+func (j *shardJob) ignoresNeeds(a *jobstate.Active) bool {
+	if b := j.st.FindBackfill(a.Backfill); b != nil {
+		return b.Progress.IgnoreNeeds
 	}
-	if reason != "" {
-		s.hold(j, a, reason, now)
-		return false
-	}
-	if !run.AwaitsTurn(a.Waits) {
-		return true
-	}
-	start := latest(a.NotBefore, now) // it is not late for having waited
-	blackout, until := j.except.Blackout(now)
-	if a.Attempt > 1 || a.Trigger.Manual() || blackout == "" {
-		s.delay(j, a, start)
-		return true
-	}
-	s.delay(j, a, latest(start, until))
-	s.write(j)
-	a.Wait("")
-	ev := s.eventOn(j, a, run.EventDeferred)
-	ev.Trigger, ev.NotBefore, ev.Reason = a.Trigger, a.NotBefore, blackout
-	s.event(ev, now)
-	return false
+	return a.Override != nil && a.Override.IgnoresNeeds
+}
+
+// excusesLateness reports whether a run that has waited for this reason does not count as late.
+func excusesLateness(reason string) bool {
+	return run.AwaitsTurn(reason) || job.IsBlackout(reason) || reason == run.ReasonPaused
 }
 
 // delay moves the planned start of a, but not its start deadline.
 func (s *Shard) delay(j *shardJob, a *jobstate.Active, start time.Time) {
+	if !start.After(a.NotBefore) {
+		return
+	}
 	if j.def.StartDeadline > 0 {
 		a.Waited = min(a.Waited+start.Sub(a.NotBefore), job.MaxDuration).Truncate(time.Millisecond)
 		s.write(j)
@@ -129,7 +112,7 @@ func (s *Shard) enqueuedEvent(j *shardJob, a *jobstate.Active, r *run.Run, envNa
 	ev.Trigger, ev.NotBefore, ev.Hops, ev.TimerKey = a.Trigger, r.NotBefore, a.Hops, r.TimerKey
 	ev.Version, ev.EnvNames, ev.Params = j.versionFor(j.st.Root(a)), envNames, r.ParamValues
 	if b := j.st.FindBackfill(a.Backfill); b != nil {
-		ev.Repairs = b.Progress.OnlyMissed && b.Progress.Chain != nil && a.Trigger == run.TriggerBackfill
+		ev.Repairs = b.Repairs() && a.Trigger == run.TriggerBackfill
 	}
 	return ev
 }
@@ -154,7 +137,6 @@ func (s *Shard) eventOn(j *shardJob, a *jobstate.Active, t run.EventType) run.Ev
 }
 
 // end gives a its final state, which fin holds with the reason and the outcome.
-// Then the job's deferred runs take their turn.
 func (s *Shard) end(j *shardJob, a *jobstate.Active, fin run.Event, now time.Time) {
 	ev := s.eventOn(j, a, run.EventEnded)
 	ev.Trigger, ev.State, ev.Reason, ev.Outcome = a.Trigger, fin.State, fin.Reason, fin.Outcome
@@ -169,7 +151,6 @@ func (s *Shard) end(j *shardJob, a *jobstate.Active, fin run.Event, now time.Tim
 	}, ev.Reason)
 	s.notifyEnded(j, a, &ev, now)
 	j.st.Remove(a.ID)
-	s.beginDeferred(j, now)
 }
 
 // queueOf returns the queue for the attempt of that number.

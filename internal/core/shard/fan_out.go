@@ -40,26 +40,26 @@ func (s *Shard) whyNoHosts(j *shardJob, a *jobstate.Active) string {
 func (s *Shard) fanOut(j *shardJob, a *jobstate.Active, r *run.Run, envNames []string, now time.Time) {
 	s.write(j)
 	s.updateRoster(j, now)
-	if reason := s.whyNoHosts(j, a); reason != "" {
-		s.hold(j, a, reason, now)
-		return
-	}
 	hosts := a.RequestedHosts()
 	if len(hosts) == 0 {
 		hosts = j.st.Roster.Expected()
+	}
+	if len(hosts) == 0 {
+		return // the roster has just changed, and admit asks again
 	}
 	if len(hosts) > job.MaxHosts {
 		s.giveUp(j, a, nil, run.ReasonHostsFull, now)
 		return
 	}
 	j.st.Fence++
+	a.FanOut = &jobstate.FanOut{Left: len(hosts)}
 	a.MarkQueued(now)
-	a.Fence, a.Cluster, a.State, a.Started, a.FanOut, a.Permit = j.st.Fence, r.Cluster, run.StateStarted, now.UTC(), &jobstate.FanOut{Left: len(hosts)}, nil
+	a.Fence, a.Cluster, a.State, a.Started, a.Permit = j.st.Fence, r.Cluster, run.StateStarted, now.UTC(), nil
 	ev := s.enqueuedEvent(j, a, r, envNames)
 	ev.Hosts = hosts
 	s.event(ev, now)
 	parent := *a
-	for _, host := range slices.SortedStableFunc(slices.Values(hosts), j.compareHosts) {
+	for _, host := range hosts {
 		s.beginChild(j, &parent, host, now)
 	}
 }
@@ -153,5 +153,7 @@ func (s *Shard) cancelParent(j *shardJob, a *jobstate.Active, reason string, now
 	ev := s.eventOn(j, a, run.EventRecalling)
 	ev.Reason, ev.State = reason, run.StateCancelled
 	s.event(ev, now)
-	s.cancelAll(j, reason, func(child *jobstate.Active) bool { return child.Parent == ev.Run }, now)
+	for _, id := range unfinished(j.st, func(c *jobstate.Active) bool { return c.Parent == ev.Run && c.Cancel == "" }) {
+		s.cancelActive(j, j.st.Find(id), reason, now)
+	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/belfry-cron/belfry/internal/core/admission"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
@@ -81,7 +82,7 @@ func TestEveryFieldOfAJobIsKept(t *testing.T) {
 					Role: member.RoleWorker, Reads: job.NewestVersion, Labels: other.RunsOn, Runs: member.Slots{Partitions: []int32{0}},
 				}}}}, now)
 			}
-			s.enqueue(j, &jobstate.Active{ID: "r", Due: now, NotBefore: now, Attempt: 1}, now)
+			s.dispatch(j, &jobstate.Active{ID: "r", Due: now, NotBefore: now, Attempt: 1}, &admission.Decision{Run: &admission.Run{}}, now)
 			require.Len(t, s.out.Enqueue, 1)
 			require.Equal(t, want, reflect.ValueOf(s.out.Enqueue[0].Run).FieldByName(f.Name).Interface())
 		})

@@ -53,7 +53,7 @@ func (s *Shard) handOver(j *shardJob, a *jobstate.Active, now time.Time) bool {
 	s.write(j)
 	a.Takeovers++
 	a.Stop, a.Cancel = a.Cancel, ""
-	s.enqueue(j, a, now)
+	s.takeBack(j, a, time.Time{}, now)
 	return true
 }
 

@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"cmp"
 	"container/heap"
 	"math"
 	"time"
@@ -72,4 +73,21 @@ func (h *wakeHeap) remove(j *shardJob) {
 	if j.index >= 0 {
 		heap.Remove(h, int(j.index))
 	}
+}
+
+func earliest(a, b time.Time) time.Time {
+	if a.Before(b) {
+		return a
+	}
+	return b
+}
+
+// sooner is like earliest for times of which zero means never.
+func sooner(a, b time.Time) time.Time { return earliest(cmp.Or(a, b), cmp.Or(b, a)) }
+
+func latest(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
 }

@@ -21,7 +21,7 @@ import (
 //	runs, or is skipped
 //
 // Replay knows nothing of this: a Step that changes Links writes the job's whole state.
-// The dependant's side is in waiting.go, queries.go, release.go and follower.go. dependants.go and
+// The dependant's side is in waiting.go, queries.go and follower.go. dependants.go and
 // results.go connect the other side, a needs.Upstream. A job with depends_on_past is its own dependant.
 
 const (
@@ -93,9 +93,12 @@ func (s *Shard) urgent(r Reported) bool {
 		return false
 	}
 	j := s.jobs[r.Event.Job]
-	return j != nil && j.st != nil &&
-		(j.st.Links != nil && j.st.Links.Asked() || j.st.Lock != nil || j.st.Timers != nil && j.def != nil && !s.admitsTimer(j) ||
-			j.st.Roster != nil && s.waiting[j.name] != nil)
+	if j == nil || j.st == nil {
+		return false
+	}
+	asked := j.st.Links != nil && j.st.Links.Asked()
+	rollsOut := j.st.Roster != nil && s.waiting[j.name] != nil
+	return asked || rollsOut || j.st.Lock != nil || s.timers.queued[j.name]
 }
 
 // declaresLinks reports whether the definition of j has needs or outputs.
@@ -173,7 +176,10 @@ func (s *Shard) advanceLinks(j *shardJob, now time.Time) {
 	if !l.RetryAt.IsZero() && !now.Before(l.RetryAt) {
 		s.resend(j, now)
 	}
-	s.advanceWaiting(j, now)
+	for w := l.FirstExpired(now); w != nil; w = l.FirstExpired(now) {
+		s.expire(j, w, now)
+	}
+	s.decideCarried(j, now)
 }
 
 // wakeLinks calls earlier with each time at which there is something to decide about the links of j.
@@ -182,14 +188,13 @@ func (s *Shard) wakeLinks(j *shardJob, earlier func(time.Time)) {
 	if l == nil || j.def == nil {
 		return
 	}
-	if !l.RetryAt.IsZero() {
-		earlier(l.RetryAt)
+	earlier(l.RetryAt)
+	if len(l.Carried) > 0 && s.waitingRoom(j) > 0 {
+		earlier(l.NextCarried())
 	}
 	for i := range l.Waiting {
 		if w := &l.Waiting[i]; len(w.Unmet) > 0 {
 			earlier(w.Until)
-		} else if w.Met.IsZero() || j.hasTurn(w) {
-			earlier(latest(w.NotBefore, time.Unix(0, 1)))
 		}
 	}
 	for i := range l.Dependants {
@@ -214,10 +219,10 @@ func (s *Shard) publish(now time.Time) {
 		if j.whole {
 			l.Compact(s.cfg.Limits, now)
 		}
-		if s.loaded && !j.declaresLinks() && !j.unreadable && len(l.Waiting)+len(l.Dependants) == 0 {
+		if s.loaded && !j.declaresLinks() && !j.unreadable && len(l.Waiting)+len(l.Carried)+len(l.Dependants) == 0 {
 			j.st.Links = nil
 			s.write(j)
 		}
-		s.scheduleWake(j)
+		s.scheduleWake(j, now)
 	}
 }

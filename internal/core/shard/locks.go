@@ -79,7 +79,7 @@ func (s *Shard) publishWants(j *shardJob, now time.Time) {
 		j.st.Lock = &jobstate.LockState{Wanted: wanted, RepeatAt: now.Add(retryEvery).UTC()}
 	}
 	s.write(j)
-	s.scheduleWake(j)
+	s.scheduleWake(j, now)
 }
 
 // receiveGrants gives the runs of a job their permits. If the lock has a holder that the job does not
@@ -99,8 +99,6 @@ func (s *Shard) receiveGrants(to string, sig *run.Signal, now time.Time) {
 			a.Permit = new(*a.Permit)
 			a.Permit.Fence = t.Fence
 			s.write(j)
-			s.stage(j, a, now)
-			s.scheduleWake(j)
 		}
 	}
 	if !stale {
@@ -148,7 +146,7 @@ func (s *Shard) publishGrants(l *shardJob, now time.Time) {
 		l.st.Lock = &state
 	}
 	s.write(l)
-	s.scheduleWake(l)
+	s.scheduleWake(l, now)
 }
 
 // grantsFrom returns when the holders have ended of which a restore or a salvage has left no record.

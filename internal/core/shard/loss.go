@@ -20,6 +20,7 @@ const listedAfter = 3
 func (s *Shard) observe(in Heartbeats, now time.Time) {
 	before, first := s.workers, !s.snapshotted
 	s.snapshotted = true
+	s.outage.noteSnapshot(now)
 	s.workers = make(map[string]*worker, len(in.Workers))
 	for _, m := range in.Workers {
 		if m.Role == member.RoleWorker {
@@ -34,6 +35,7 @@ func (s *Shard) observe(in Heartbeats, now time.Time) {
 	s.wakeBackfills(now)
 	s.withdraw(in, now)
 	s.takeFromLost(in.Deaf, now)
+	s.recallHeldBack(now)
 	s.rebalance(now)
 }
 
@@ -78,7 +80,6 @@ func (s *Shard) markAnnounced(j *shardJob, a *jobstate.Active) {
 	}
 	s.write(j)
 	a.Note(&run.Event{Type: run.EventStarting, By: a.Holder, Incarnation: a.Incarnation})
-	s.scheduleWake(j)
 }
 
 // doubted returns the number of consecutive membership snapshots without a heartbeat of the
@@ -208,7 +209,6 @@ func (s *Shard) lose(j *shardJob, a *jobstate.Active, reason string, now time.Ti
 	case a.Cancel != "" || a.Recall != "":
 		s.dropped(j, a, a.Recall, now)
 	default:
-		s.requeueAttempt(j, a, now)
+		s.takeBack(j, a, s.lastHeard(a, time.Time{}), now)
 	}
-	s.scheduleWake(j)
 }

@@ -83,13 +83,14 @@ func (s *Shard) admitOverride(j *shardJob, d jobstate.Deferred, r *run.Request, 
 	if ignores := r.IgnoreNeeds && j.def.Waits(); len(r.Env)+len(params)+len(r.Hosts)+len(r.TimerKey) > 0 || ignores {
 		d.Override = cmp.Or(d.Override, &jobstate.Override{})
 		d.Override.Env, d.Override.Params, d.Override.NeedsMet, d.Override.Hosts = r.Env, params, ignores, sortedSet(r.Hosts)
-		d.Override.TimerKey = r.TimerKey
+		d.Override.TimerKey, d.Override.IgnoresNeeds = r.TimerKey, ignores
 	}
 	before := len(s.out.Events)
 	if d.Override != nil && !j.st.OverrideFits(d.Override) {
 		s.skipRun(j, d, run.ReasonOwnFull, now)
 	} else {
 		s.submit(j, d, r.Known, now)
+		s.admitArrivals(j, now)
 	}
 	if first := s.firstEvent(d.ID, before); first != nil {
 		first.Params, first.TimerKey = params, r.TimerKey // also if the run waits or is skipped

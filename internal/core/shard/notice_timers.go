@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/admission"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -143,7 +144,8 @@ func (j *shardJob) lateAt(a *jobstate.Active) (time.Time, bool) {
 }
 
 func (j *shardJob) canBeLate(a *jobstate.Active) bool {
-	return a.Attempt <= 1 && a.Trigger != run.TriggerBackfill && !a.Begun() && !j.pauses(a) && a.Waits != run.ReasonMaxParallel
+	paused := j.paused() && j.st.OriginOf(a).Rights().Pause != admission.Start
+	return a.Attempt <= 1 && a.Trigger != run.TriggerBackfill && !a.Begun() && !paused && a.Waits != run.ReasonMaxParallel
 }
 
 // longAt returns when a counts as unusually long.

@@ -14,7 +14,7 @@ import (
 
 // packedState is the JobState of an idle job in about a tenth of its memory. It never leaves
 // this process. Without it, a scheduler with a million jobs peaks at 1,050 MB instead of 590,
-// before any of them has run; the goal is 800 (the part startup of test/bench).
+// before any of them has run; the goal is 750 (the part startup of test/bench).
 type packedState string
 
 // pack returns the packed form of st. The state of an idle job has none of the fields that

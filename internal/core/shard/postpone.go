@@ -53,3 +53,34 @@ func (j *shardJob) postponed(due, now time.Time) bool {
 	return j.st.Links != nil && now.Sub(due) <= j.needsTimeout() &&
 		slices.ContainsFunc(j.st.Links.Postponed.Ranges, func(r run.Range) bool { return r.Contains(due) })
 }
+
+// carry keeps a due time for which there is no room, and which must be decided because its schedule ends.
+func (s *Shard) carry(j *shardJob, due, now time.Time) {
+	s.write(j)
+	if l := j.st.Links; len(l.Carried) < jobstate.MaxCarried {
+		l.Carried = append(l.Carried, due.UTC())
+	} else {
+		s.skip(j, span{due, due, 1}, run.ReasonNeedsFull, now)
+	}
+}
+
+// decideCarried decides the carried due times for which there is room.
+func (s *Shard) decideCarried(j *shardJob, now time.Time) {
+	for l := j.st.Links; len(l.Carried) > 0 && s.waitingRoom(j) > 0; l.Carried = l.Carried[1:] {
+		s.write(j)
+		s.decide(j, l.Carried[0], run.TriggerCatchUp, now)
+	}
+}
+
+// skipCarried skips the carried due times of a deleted job.
+func (s *Shard) skipCarried(j *shardJob, now time.Time) {
+	for l := j.st.Links; l != nil && len(l.Carried) > 0; l.Carried = l.Carried[1:] {
+		s.skip(j, span{l.Carried[0], l.Carried[0], 1}, run.ReasonDeleted, now)
+	}
+}
+
+// excused reports whether a due time is late by Belfry's own doing, so that it runs whatever catch_up says.
+func (s *Shard) excused(j *shardJob, due, now time.Time) bool {
+	const afterMove = time.Hour
+	return j.postponed(due, now) || now.Before(s.gaps.EndOfMove(due).Add(afterMove))
+}

@@ -26,7 +26,7 @@ func (s *Shard) subscribe(j *shardJob, now time.Time) {
 // about returns a signal about a need. asking is the run whose query it will have, or nil.
 func (j *shardJob) about(need job.Need, kind run.SignalKind, asking *jobstate.Waiting) run.Signal {
 	l := j.st.Links
-	next := j.dueTimes().Next(j.st.Through)
+	next := cmp.Or(l.NextCarried(), j.dueTimes().Next(j.st.Through))
 	// Other runs may have to repeat their queries.
 	if w := l.FirstWaiting(func(w *jobstate.Waiting) bool {
 		return w != asking && w.IndexOfUnmet(need.Job) >= 0 && (!l.RetryAt.IsZero() || !w.MadeByBackfill() && !w.Blocked())
@@ -61,18 +61,12 @@ func (s *Shard) query(j *shardJob, w *jobstate.Waiting, now time.Time) {
 	}
 }
 
-// latestStandIn returns up to when a due time of a need may stand in for one that was missed: half way
-// to the next due time of j. A run that is late also takes any that had come before it, as it would see
-// that one's work without the need. A backfill does not, because it is about its own day.
+// latestStandIn returns up to when a due time of a need may stand in for one that w has missed.
 func (j *shardJob) latestStandIn(w *jobstate.Waiting) time.Time {
-	limit := w.Until
-	if next := j.dueTimes().Next(w.Due); !next.IsZero() {
-		limit = w.Due.Add(next.Sub(w.Due) / 2)
-	}
 	if w.MadeByBackfill() {
-		return limit
+		return j.dueTimes().LatestStandIn(w.Due, time.Time{}, w.Until)
 	}
-	return latest(limit, w.Since)
+	return j.dueTimes().LatestStandIn(w.Due, w.Since, w.Until)
 }
 
 // answered handles an answer. It ignores one to a run or a need that waits no more.
@@ -108,7 +102,6 @@ func (s *Shard) answered(j *shardJob, sig *run.Signal, now time.Time) {
 	default:
 		s.skipConfirmed(j, w, reason, &a.Status, now)
 	}
-	s.advanceWaiting(j, now)
 }
 
 // whySkip returns why w can never start after an answer, or "". inherited says that the schedule of the

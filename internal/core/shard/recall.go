@@ -3,26 +3,32 @@ package shard
 import (
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/admission"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// recallAll recalls the runs of j that are affected by a change of the job.
+// recallAll recalls the runs of j that a change of the job affects.
 func (s *Shard) recallAll(j *shardJob, reason string, now time.Time) {
-	for _, id := range unfinished(j.st, func(a *jobstate.Active) bool { return jobstate.TakenBack(a, reason, now) }) {
-		a := j.st.Find(id)
-		if a == nil {
-			continue
-		}
-		switch {
-		case a.State != run.StateWaiting:
+	for _, id := range unfinished(j.st, func(a *jobstate.Active) bool { return j.affects(reason, a, now) }) {
+		if a := j.st.Find(id); a.State != run.StateWaiting {
 			s.recall(j, a, reason, now)
-		case reason == run.ReasonDeleted, reason == run.ReasonPaused && !a.NotBefore.After(now):
-			s.endUnstarted(j, a, reason, now)
-		default: // on no queue: the shard looks at it again when its time comes
 		}
 	}
+}
+
+// affects reports whether a change of the job takes a back. An edit does so to runs that are not due
+// yet, a pause to those that it skips, and a deletion to all that have not started.
+func (j *shardJob) affects(change string, a *jobstate.Active, now time.Time) bool {
+	switch {
+	case a.Begun() || a.Cancel != "":
+		return false
+	case change == run.ReasonDeleted:
+		return true
+	case change == run.ReasonPaused:
+		return a.Attempt == 1 && j.st.OriginOf(a).Rights().Pause == admission.Skip && (a.Recall == "" || dispatchesAgain(a.Recall))
+	}
+	return a.Attempt == 1 && a.Trigger == run.TriggerSchedule && a.Due.After(now) && !a.IsChild()
 }
 
 // recall takes a back from its queue or its worker.
@@ -68,12 +74,9 @@ func (s *Shard) stillDecided(j *shardJob, since, now time.Time) time.Time {
 // revise applies a new definition to the runs that are on no queue yet.
 func (s *Shard) revise(j *shardJob, now time.Time) {
 	for _, id := range unfinished(j.st, func(a *jobstate.Active) bool {
-		return a.State == run.StateWaiting && jobstate.TakenBack(a, run.ReasonEdited, now)
+		return a.State == run.StateWaiting && j.affects(run.ReasonEdited, a, now)
 	}) {
-		// The one before may have staged it.
-		if a := j.st.Find(id); a != nil && a.State == run.StateWaiting {
-			s.reconsider(j, a, run.ReasonEdited, now)
-		}
+		s.reconsider(j, j.st.Find(id), run.ReasonEdited, now)
 	}
 }
 
@@ -81,7 +84,7 @@ func (s *Shard) revise(j *shardJob, now time.Time) {
 // if the job's schedule still contains its due time and the catch-up policy
 // still covers it. Otherwise it ends.
 func (s *Shard) reconsider(j *shardJob, a *jobstate.Active, reason string, now time.Time) {
-	if !j.schedules(a.Due) || now.Sub(a.NotBefore) > j.maxLateness() {
+	if !j.schedules(a.Due) || now.Sub(a.NotBefore) > s.admissionJob(j).Window() {
 		if reason == run.ReasonEdited && j.schedules(a.Due) && a.Due.After(j.st.Through) { // as edited, it would be decided again
 			if reason = run.ReasonMissed; j.paused() {
 				reason = run.ReasonPaused
@@ -90,41 +93,21 @@ func (s *Shard) reconsider(j *shardJob, a *jobstate.Active, reason string, now t
 		s.endUnstarted(j, a, reason, now)
 		return
 	}
-	if why := j.except.Reason(a.Due); why != "" {
-		s.endUnstarted(j, a, why, now)
-		return
-	}
-	if a.IsChild() { // its parent has passed the other rules
-		a.Wait("")
-		s.write(j)
-		return
-	}
-	if due := a.Due; j.awaitsNeeds(a.Override) { // it was staged before the job had needs
+	s.write(j)
+	if due := a.Due; !a.IsChild() && j.awaitsNeeds(a.Override) { // it was staged before the job had needs
 		s.endUnstarted(j, a, run.ReasonEdited, now)
 		if !due.After(j.st.Through) {
 			s.decide(j, due, run.TriggerSchedule, now)
 		}
 		return
 	}
-	s.write(j)
-	unseen := a.Unseen()
-	a.Wait("")
-	if a.Override == nil || !a.Override.NeedsMet { // otherwise it counts from when the needs were met
+	if a.State != run.StateWaiting {
+		s.takeBack(j, a, time.Time{}, now)
+	}
+	if !a.IsChild() && !a.Override.MetNeeds() { // the jitter may have changed
 		a.NotBefore, a.Waited = a.Due.Add(j.jitterOf(a.ID)), 0
 	}
-	if reason == run.ReasonOverlap || len(j.st.Deferred) > 0 && a.Due.After(now) {
-		s.markYielding(j, a, unseen, now)
-	}
-	s.beginDeferred(j, now)
-	s.stageWaiting(j, now)
-}
-
-// maxLateness returns how late a due time of j may still run.
-func (j *shardJob) maxLateness() time.Duration {
-	if j.def == nil || j.def.CatchUp.Policy == job.CatchUpNone {
-		return grace
-	}
-	return max(grace, j.def.CatchUp.Window)
+	a.Yields = a.Yields || reason == run.ReasonOverlap
 }
 
 // schedules reports whether the job's schedule contains the due time.

@@ -29,7 +29,7 @@ func (s *Shard) Replay(r run.Logged) {
 	if r.Event.Read > r.Offset || r.Event.Step > s.step+maxStepGap {
 		return // no owner can have written it
 	}
-	s.step = max(s.step, r.Event.Step)
+	s.step, s.outage.aliveAt = max(s.step, r.Event.Step), latest(s.outage.aliveAt, r.Event.At)
 	s.read = max(s.read, r.Event.Read)
 	s.playReports(r.Event.Read)
 	if r.Event.Type == run.EventLate {

@@ -56,11 +56,10 @@ func (s *Shard) report(in Reported, now time.Time) {
 	}
 	s.touch(j)
 	a.Note(&ev)
-	child := a.IsChild()
 	switch ev.Type {
 	case run.EventClaimed:
 		delete(s.stuck, ev.By)
-		s.answerClaim(a, &ev, now)
+		s.answerClaim(j, a, &ev, now)
 	case run.EventStarting:
 		s.noteStart(j, a)
 	case run.EventFinished:
@@ -76,9 +75,6 @@ func (s *Shard) report(in Reported, now time.Time) {
 	case run.EventEnqueued, run.EventSkipped, run.EventRecalling, run.EventRetrying,
 		run.EventLost, run.EventEnded, run.EventLate, run.EventWithdrawn, run.EventDiscarded, run.EventMarked, run.EventSignal, run.EventBackfill, run.EventDeferred:
 	}
-	if !child { // advanceChildren does it once for all hosts
-		s.scheduleWake(j)
-	}
 }
 
 // refused handles a run that the shell could not enqueue.
@@ -90,7 +86,6 @@ func (s *Shard) refused(in Refused, now time.Time) {
 	if a := j.st.Find(in.Run.ID); a != nil && a.Key() == in.Run.Key() && a.State == run.StateQueued {
 		s.touch(j)
 		s.dropped(j, a, in.Reason, now)
-		s.scheduleWake(j)
 	}
 }
 
@@ -143,13 +138,16 @@ func (s *Shard) noteStray(late *run.Event) {
 // answerClaim repeats a recall for the worker that claimed the run, because the
 // worker may have started after the first recall. It also confirms an old run
 // if the worker asks whether it still counts.
-func (s *Shard) answerClaim(a *jobstate.Active, ev *run.Event, now time.Time) {
+func (s *Shard) answerClaim(j *shardJob, a *jobstate.Active, ev *run.Event, now time.Time) {
 	c := run.Control{At: now.UTC(), Cluster: a.Cluster, Run: a.ID, Fence: a.Fence}
 	switch {
 	case a.Cancel != "":
 		c.Type, c.Reason = run.ControlCancel, a.Cancel
 	case a.Recall != "":
 		c.Type, c.Reason = run.ControlRecall, a.Recall
+	case ev.Confirm && s.outdated(j, a, now):
+		s.recall(j, a, run.ReasonUnclaimed, now)
+		return
 	case ev.Confirm:
 		c.Type, c.Member = run.ControlConfirm, ev.By
 	default:
@@ -175,7 +173,6 @@ func (s *Shard) finished(j *shardJob, a *jobstate.Active, ev run.Event, now time
 		was, succeeded := j.st.Watch.Clone(), *a
 		j.st.Succeed(a, &ev)
 		s.notifyRecovered(j, &succeeded, was, &ev, now)
-		s.beginDeferred(j, now)
 	case a.Cancel != "":
 		s.end(j, a, run.Event{State: run.StateCancelled, Reason: a.Cancel, Outcome: outcome}, now)
 	case outcome.State == run.StateCancelled:
@@ -257,7 +254,6 @@ func (s *Shard) retry(j *shardJob, a *jobstate.Active, outcome *run.Outcome, at,
 	ev.Outcome, ev.NotBefore = outcome, at.UTC()
 	s.event(ev, now)
 	a.AwaitRetry(a.Attempt+1, at)
-	s.stageWaiting(j, now)
 }
 
 // giveUp ends a as dead and writes a dead letter to its cluster. A child leaves that to its parent.
@@ -310,7 +306,7 @@ func (s *Shard) returned(j *shardJob, a *jobstate.Active, ev run.Event, now time
 	if unfit := s.unfit[a.ID]; unfit != nil && slices.ContainsFunc(s.workersFor(j.queueOf(a)), func(p *placeable) bool { return !unfit[p.worker] }) {
 		a.Hops = min(a.Hops, run.MaxHops-1)
 	}
-	s.requeueAttempt(j, a, now)
+	s.takeBack(j, a, heldUntil(&ev), now)
 }
 
 // unproven reports whether no heartbeat shows the member that claimed and returned a
@@ -319,22 +315,13 @@ func (s *Shard) unproven(a *jobstate.Active, ev *run.Event) bool {
 	return a.State == run.StateQueued && a.Recall == "" && a.Cancel == "" && !s.lives(ev.By, ev.Incarnation)
 }
 
-// requeueAttempt hands a out again, as the same attempt.
-func (s *Shard) requeueAttempt(j *shardJob, a *jobstate.Active, now time.Time) {
-	if j.def == nil {
-		s.endUnstarted(j, a, j.undefined(), now)
-		return
-	}
-	s.enqueue(j, a, now)
-}
-
 // dropped decides about a, which its worker will not start.
 func (s *Shard) dropped(j *shardJob, a *jobstate.Active, reason string, now time.Time) {
 	if a.Takeovers > 0 && a.Cancel != "" && s.handOver(j, a, now) {
 		return
 	}
-	if a.Cancel == "" && jobstate.DispatchesAgain(a.Recall) {
-		s.requeueAttempt(j, a, now)
+	if a.Cancel == "" && dispatchesAgain(a.Recall) {
+		s.takeBack(j, a, time.Time{}, now)
 		return
 	}
 	if a.Recall != "" && a.Cancel == "" && a.Attempt == 1 {

@@ -1,7 +1,6 @@
 package shard
 
 import (
-	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
@@ -38,7 +37,8 @@ func (s *Shard) request(r run.Request, now time.Time) {
 		s.repeat(j, r, now)
 	case run.RequestPause:
 		j.st.Paused = true
-		s.stopScheduled(j, now)
+		s.recallAll(j, run.ReasonPaused, now)
+		s.admit(j, now) // a resume may follow in this Step
 	case run.RequestResume:
 		wasPaused := j.paused()
 		if wasPaused && r.At.Before(now) { // the request may have waited for a scheduler
@@ -63,7 +63,6 @@ func (s *Shard) request(r run.Request, now time.Time) {
 		s.removeHosts(j, r.Hosts, now)
 	case run.RequestDiscard: // handled above
 	}
-	s.scheduleWake(j)
 }
 
 // refuseRequest records why a request is not carried out, under the ID that its sender was
@@ -90,21 +89,8 @@ func (s *Shard) cancel(j *shardJob, id run.ID, now time.Time) {
 		return
 	}
 	s.skipAllWaiting(j, run.ReasonCancelled, func(w *jobstate.Waiting) bool { return w.ID == id }, now)
-	i := slices.IndexFunc(j.st.Deferred, func(d jobstate.Deferred) bool { return d.ID == id })
-	if i >= 0 {
-		s.skipRun(j, j.st.Deferred[i], run.ReasonCancelled, now)
-		j.st.Undefer(id)
-	}
-}
-
-// cancelAll ends the unfinished runs of j for which meant returns true.
-func (s *Shard) cancelAll(j *shardJob, reason string, meant func(*jobstate.Active) bool, now time.Time) {
-	for _, id := range unfinished(j.st, func(a *jobstate.Active) bool {
-		return a.Cancel == "" && meant(a) && (reason != run.ReasonReplaced || !j.st.ByTimer(a)) // no other run does a timer's work
-	}) {
-		if a := j.st.Find(id); a != nil {
-			s.cancelActive(j, a, reason, now)
-		}
+	if d, deferred := j.st.Undefer(id); deferred {
+		s.skipRun(j, d, run.ReasonCancelled, now)
 	}
 }
 

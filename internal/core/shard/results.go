@@ -150,8 +150,7 @@ func (s *Shard) record(ev *run.Event, now time.Time) {
 
 // markSucceeded lets a run that has ended without success count as a success.
 func (s *Shard) markSucceeded(j *shardJob, r run.Request, now time.Time) {
-	unfinished := j.st.Find(r.Run) != nil || j.st.Links.FindWaiting(r.Run) != nil ||
-		slices.ContainsFunc(j.st.Deferred, func(d jobstate.Deferred) bool { return d.ID == r.Run })
+	unfinished := j.st.Find(r.Run) != nil || j.st.Links.FindWaiting(r.Run) != nil || j.st.Defers(r.Run)
 	if r.Run == "" || r.Due.IsZero() || unfinished {
 		s.refuseRequest(r, run.ReasonInvalidRequest, now)
 		return

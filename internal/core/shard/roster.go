@@ -3,7 +3,6 @@ package shard
 import (
 	"cmp"
 	"maps"
-	"math"
 	"slices"
 	"time"
 
@@ -95,18 +94,6 @@ func (s *Shard) removeHosts(j *shardJob, names []string, now time.Time) {
 		j.st.ChangeHost(name, func(h *jobstate.Host) { h.Removed = now.UTC() })
 	}
 	s.write(j)
-}
-
-// compareHosts puts the host first that has starved for longest. With stop_on_failure the order of the names
-// holds, because the first host may be a canary.
-func (j *shardJob) compareHosts(a, b string) int {
-	since := func(name string) int64 {
-		if h := j.st.Roster.Find(name); h != nil && !h.Starved.IsZero() && !j.def.StopOnFailure {
-			return h.Starved.UnixMilli()
-		}
-		return math.MaxInt64
-	}
-	return cmp.Compare(since(a), since(b))
 }
 
 // forgetIfGone removes a host that has been down for ForgetHostAfter, unless its job names it. It returns

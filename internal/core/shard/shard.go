@@ -33,9 +33,6 @@ func BatchWindowFor(lead time.Duration) time.Duration {
 	return min(lead/7, MaxLead+time.Second-lead).Truncate(time.Second)
 }
 
-// stageFor returns when runs are staged that start at t.
-func (c Config) stageFor(t time.Time) time.Time { return t.Truncate(c.BatchWindow).Add(-c.Lead) }
-
 // MaxLead is the longest lead. If a run was staged more than a minute ago,
 // workers ask the shard about it before they start it. With this limit, runs
 // that are staged ahead stay below a minute, even if they are claimed late.
@@ -62,6 +59,8 @@ type Shard struct {
 	// aside contains the reason for each job that is set aside, by name. closed
 	// contains the reason for each closed cluster.
 	aside, closed map[string]string
+	admissions
+	outage outage
 	withdrawals
 	rebalancing
 	// unseen contains, for each held run, the number of consecutive membership snapshots
@@ -113,7 +112,8 @@ func New(cfg Config, states []jobstate.JobState) *Shard {
 		workers: map[string]*worker{}, active: activeJobs{index: map[*shardJob]int{}}, backfilling: map[string]*shardJob{}, withdrawals: newWithdrawals(),
 		aside: map[string]string{}, closed: map[string]string{}, strayStarts: map[run.Key]bool{}, callsAnnounced: map[string]time.Time{},
 	}
-	s.timers.jobs = map[string]*shardJob{}
+	s.timers = timers{jobs: map[string]*shardJob{}, next: map[string]time.Time{}, queued: map[string]bool{}}
+	s.nextAdmission = map[string]time.Time{}
 	for _, st := range states {
 		s.Restore(st)
 	}
@@ -130,6 +130,9 @@ func (s *Shard) Restore(st jobstate.JobState) {
 	if st.Version == "" {
 		s.unsettled[st.Job] = ""
 	}
+	for i := range st.Active {
+		s.outage.aliveAt = latest(s.outage.aliveAt, st.Active[i].Staged)
+	}
 	s.indexActive(s.add(st))
 	s.closeOpened()
 }
@@ -143,6 +146,7 @@ func (s *Shard) Discard(name string) {
 	delete(s.timers.jobs, name)
 	delete(s.recalled, name)
 	delete(s.waiting, name)
+	delete(s.nextAdmission, name)
 	delete(s.unsettled, name)
 	if s.aside[name] == run.ReasonUnreadableState {
 		delete(s.aside, name)
@@ -171,7 +175,9 @@ func (s *Shard) Step(inputs []Input, now time.Time) Effects {
 	for _, in := range inputs {
 		s.take(in, now)
 	}
+	s.wakeTouched(now)
 	s.decideDue(now)
+	s.admitTouched(now)
 	s.advanceTimers(now)
 	s.followUp(now)
 	s.publish(now)
@@ -234,6 +240,29 @@ func (s *Shard) take(in Input, now time.Time) {
 	}
 }
 
+// wakeTouched sets the wakes of the jobs that the inputs have changed. Their waiting runs are admitted again.
+func (s *Shard) wakeTouched(now time.Time) {
+	for _, j := range s.touched {
+		delete(s.nextAdmission, j.name)
+		if s.loaded && s.aside[j.name] == "" {
+			s.endParents(j, now)
+		}
+		s.scheduleWake(j, now)
+	}
+}
+
+// admitTouched admits the runs that decideDue has not come to. A Step must record what it has taken back.
+func (s *Shard) admitTouched(now time.Time) {
+	for _, j := range s.touched {
+		if _, admitted := s.nextAdmission[j.name]; !admitted && s.decides(j) && j.count(isPending) > 0 {
+			s.admit(j, now)
+			s.scheduleWake(j, now)
+		}
+	}
+}
+
+func isPending(a *jobstate.Active) bool { return a.Pending != jobstate.Settled }
+
 // decideDue decides about every job whose time has come, until the transaction
 // is full. If a job has too many decisions for one Step, the next Step
 // continues with it, after the jobs that have waited longer.
@@ -246,8 +275,7 @@ func (s *Shard) decideDue(now time.Time) {
 		j := s.wakes[0]
 		s.open(j)
 		turn, more := j.wake, s.advance(j, now)
-		s.touch(j)
-		s.scheduleWake(j)
+		s.scheduleWake(j, now)
 		if j.wake.reached(now) && (!more || j.wake <= turn) {
 			unfinished = append(unfinished, j)
 			s.wakes.remove(j)
@@ -258,7 +286,7 @@ func (s *Shard) decideDue(now time.Time) {
 	}
 }
 
-// followUp decides what the changes of this Step mean for hosts and locks.
+// followUp decides what the changes of this Step mean for locks.
 func (s *Shard) followUp(now time.Time) {
 	for _, j := range s.touched {
 		switch _, isLock := run.LockOf(j.name); {
@@ -266,7 +294,6 @@ func (s *Shard) followUp(now time.Time) {
 		case isLock:
 			s.publishGrants(j, now)
 		default:
-			s.advanceChildren(j, now)
 			s.publishWants(j, now)
 		}
 	}

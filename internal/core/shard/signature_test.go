@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/belfry-cron/belfry/internal/core/admission"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/signature"
@@ -45,7 +46,7 @@ func TestRunsOfASignedJobAreAccepted(t *testing.T) {
 		s := New(Config{}, nil)
 		e := s.add(jobstate.JobState{Job: "j"})
 		e.define(s.definitionOf(&c.def, nil, nil))
-		s.enqueue(e, &jobstate.Active{ID: "r", Due: now, NotBefore: now, Attempt: 1, Override: c.own}, now)
+		s.dispatch(e, &jobstate.Active{ID: "r", Due: now, NotBefore: now, Attempt: 1, Override: c.own}, &admission.Decision{Run: &admission.Run{}}, now)
 		require.Len(t, s.out.Enqueue, 1, c.name)
 		err := keys.Check(&s.out.Enqueue[0].Run, now)
 		if c.why == "" {

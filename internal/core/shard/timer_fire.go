@@ -2,11 +2,10 @@ package shard
 
 import (
 	"cmp"
-	"slices"
 	"strconv"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/admission"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/timer"
@@ -17,9 +16,7 @@ import (
 // when its run can be dispatched, so it waits where another run would be skipped.
 
 const (
-	// maxFired bounds the unfinished runs of a job from which its timers wait. The rest is for its schedule.
-	maxFired = job.MaxUnfinished * 4 / 5
-	// firedPerSlot bounds those that have not started, if the job's last run took less than quickRun. Otherwise
+	// firedPerSlot bounds the runs of timers that have not started, if the job's last run took less than quickRun. Otherwise
 	// it is one, because only a timer that has not fired can be paused or cancelled.
 	firedPerSlot, quickRun = 8, time.Second
 	// TransactionWait is how long a timer waits for an open transaction that has a request for its key.
@@ -35,18 +32,19 @@ func (s *Shard) fireTimers(j *shardJob, now time.Time) {
 	if table.Pending() == 0 || !t.inbox.Empty() || !s.fireDoubtful(j, now) {
 		return
 	}
-	if _, end := j.except.Blackout(now); !end.IsZero() {
-		t.wanted = earliest(cmp.Or(t.wanted, end), end)
-		return
-	}
-	if j.paused() || !s.hasWorker(j) {
+	if d := s.admissionJob(j).Hold(admission.Timer, now); d.Do == admission.Wait {
+		t.wanted = sooner(t.wanted, d.Until)
 		return
 	}
 	asOf, room, bytes := earliest(t.asOf, now), s.timerRoom(j), j.st.OwnBytes()
 	key, from, ok := table.Next()
 	for ; ok && !from.After(asOf) && !t.asOf.IsZero(); key, from, ok = table.Next() {
-		if room <= 0 || bytes >= run.MaxOverrideBytes/2 || !s.admitsTimer(j) || s.out.Records() >= maxEffects {
-			from = asOf.Add(backlogEvery)
+		d := s.offer(j, admission.Timer, now)
+		if run.HeldBack(d.Reason) {
+			return // until the next membership snapshot
+		}
+		if d.Do == admission.Wait || room <= 0 || bytes >= run.MaxOverrideBytes/2 || s.out.Records() >= maxEffects {
+			from, t.queued[j.name] = latest(asOf.Add(backlogEvery), d.Until), d.Do == admission.Wait && d.Until.IsZero()
 			break
 		}
 		due := table.Get(key)
@@ -58,10 +56,10 @@ func (s *Shard) fireTimers(j *shardJob, now time.Time) {
 		room, bytes = room-1, bytes+s.fire(j, &due, now)
 	}
 	if ok {
-		t.wanted = earliest(cmp.Or(t.wanted, from), from)
+		t.wanted = sooner(t.wanted, from)
 	}
 	if j.touched {
-		s.scheduleWake(j)
+		s.scheduleWake(j, now)
 	}
 }
 
@@ -83,12 +81,6 @@ func (s *Shard) fireDoubtful(j *shardJob, now time.Time) bool {
 	return true
 }
 
-// hasWorker reports whether a run of j could be dispatched, to one of its hosts if it has any.
-func (s *Shard) hasWorker(j *shardJob) bool {
-	hosts := j.st.Roster
-	return s.snapshotted && s.whyHeld(queueFor(j.def, run.QueueRuns)) == "" && (hosts == nil || len(hosts.Expected()) > len(hosts.Down()))
-}
-
 // timerRoom returns how many more runs of j may be on their way to its workers.
 func (s *Shard) timerRoom(j *shardJob) int {
 	slots := 0
@@ -100,23 +92,13 @@ func (s *Shard) timerRoom(j *shardJob) int {
 	} else if last >= 0 && j.st.Recent[last].Took < quickRun {
 		slots *= firedPerSlot
 	}
-	return slots - j.count(func(a *jobstate.Active) bool {
-		return a.Attempt == 1 && !a.Begun() && j.st.ByTimer(a) && a.Waits != run.ReasonHostDown
+	room := slots - j.count(func(a *jobstate.Active) bool {
+		return a.Attempt == 1 && !a.Begun() && j.st.ByTimer(a) && a.Waits != run.ReasonHostDown && a.Waits != run.ReasonHostBusy
 	})
-}
-
-// admitsTimer reports whether the rules of j let another run begin. If other runs fill j, one timer
-// queues among them, so that they take turns.
-func (s *Shard) admitsTimer(j *shardJob) bool {
-	most := maxFired
-	if j.def.Each != "" {
-		most = sharedRoom / 2
+	if l := j.st.Links; l != nil && j.def.Waits() { // half of the waiting runs are for the schedule
+		room = min(room, max(s.cfg.Limits.Waiting/2, 1)-len(l.Waiting))
 	}
-	queues := func() bool {
-		return j.full() && !j.def.Waits() && j.count(j.st.ByTimer) == 0 && !slices.ContainsFunc(j.st.Deferred, jobstate.DeferredTimer) &&
-			len(j.st.Deferred) < maxDeferred && j.st.Others()+len(j.st.Deferred) < j.maxUnfinished()
-	}
-	return (j.hasRoom() || queues()) && len(j.st.Active) < most && (j.st.Links == nil || len(j.st.Links.Waiting) < max(s.cfg.Limits.Waiting/2, 1))
+	return room
 }
 
 // fire makes the run of a timer, and returns what that takes in the state of j. A run that must not start is
@@ -137,6 +119,7 @@ func (s *Shard) fire(j *shardJob, t *timer.Timer, now time.Time) (bytes int) {
 	default:
 		d.Override.Params = params
 		s.submit(j, d, nil, now)
+		s.admitArrivals(j, now)
 	}
 	if reason != "" {
 		s.giveUpTimer(j, d, reason, now)
@@ -172,7 +155,7 @@ func (s *Shard) Timers(now time.Time) (c TimerCounts) {
 	}
 	for _, j := range s.timers.jobs {
 		c.Pending += j.st.Timers.Pending
-		if blackout, _ := j.except.Blackout(now); blackout != "" || j.def != nil && j.paused() {
+		if j.def != nil && s.admissionJob(j).Hold(admission.Timer, now).Do == admission.Wait {
 			continue
 		}
 		overdue(j.st.Timers.Next)

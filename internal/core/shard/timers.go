@@ -50,6 +50,9 @@ type timers struct {
 	asOf  time.Time
 	// jobs has the jobs with a TimerState.
 	jobs map[string]*shardJob
+	// next has the earliest start that timers.rate allows, by job. queued has the jobs whose due timers wait for a place.
+	next   map[string]time.Time
+	queued map[string]bool
 	// cursor was written at cursorAt, and the last summaries at summaryAt.
 	cursor              timer.Cursor
 	cursorAt, summaryAt time.Time
@@ -79,7 +82,7 @@ func (s *Shard) tableOf(j *shardJob) *timer.Table {
 }
 
 func (s *Shard) loadTimers(in TimersLoaded, now time.Time) {
-	s.timers = timers{store: in.Store, inbox: timer.NewInbox(in.Cursor), jobs: s.timers.jobs}
+	s.timers = timers{store: in.Store, inbox: timer.NewInbox(in.Cursor), jobs: s.timers.jobs, next: s.timers.next, queued: s.timers.queued}
 	for _, name := range in.Store.Jobs() {
 		if len(in.Store.Tables(name)) > 0 {
 			s.openTimers(s.jobOrNew(name, now))
@@ -137,6 +140,8 @@ func (s *Shard) advanceTimers(now time.Time) {
 		return
 	}
 	t.wake, t.wanted = time.Time{}, time.Time{}
+	clear(t.queued)
+	maps.DeleteFunc(t.next, func(_ string, at time.Time) bool { return at.Before(now) })
 	handled := 0
 	for ; !t.inbox.Empty() && handled < maxTimerWrites && s.out.Records() < maxEffects; handled++ {
 		s.handleTimer(t.inbox.Pop(), false, now)
@@ -168,8 +173,7 @@ func (s *Shard) advanceTimers(now time.Time) {
 
 // wakeAt asks for a Step just after a time, so that the shell gathers other inputs before it.
 func (t *timers) wakeAt(at time.Time) {
-	at = at.Add(time.Millisecond)
-	t.wake = earliest(cmp.Or(t.wake, at), at)
+	t.wake = sooner(t.wake, at.Add(time.Millisecond))
 }
 
 // handleTimer applies a request, or writes its dead letter. Only a command may set a timer of any job.
@@ -266,7 +270,7 @@ func (s *Shard) summariseTimers(j *shardJob, due bool, now time.Time) {
 		j.st.Timers = nil
 		delete(t.jobs, j.name)
 		s.write(j)
-		s.scheduleWake(j)
+		s.scheduleWake(j, now)
 	case st.Pending == j.st.Timers.Pending && st.Next.Equal(j.st.Timers.Next):
 	case due || st.Pending < fewTimers && len(j.st.Active) == 0:
 		if j.st.Timers = &st; due {

@@ -36,7 +36,7 @@ func (s *Shard) Waiting() map[string]int {
 	byReason := map[string]int{}
 	for _, j := range s.waiting {
 		for i := range j.st.Active {
-			if a := &j.st.Active[i]; a.State == run.StateWaiting && a.Waits != "" {
+			if a := &j.st.Active[i]; run.HeldBack(a.Waits) || run.AwaitsTurn(a.Waits) {
 				byReason[a.Waits]++
 			}
 		}

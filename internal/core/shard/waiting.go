@@ -10,7 +10,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// submit takes a new run: it lets it wait if its job has needs, and admits it otherwise.
+// submit takes a new run. It waits if its job has needs. Otherwise the caller must call admit.
 func (s *Shard) submit(j *shardJob, d jobstate.Deferred, known []run.Known, now time.Time) {
 	if j.declaresLinks() {
 		s.link(j, now) // during a load, the state may not fit the definition yet
@@ -22,23 +22,25 @@ func (s *Shard) submit(j *shardJob, d jobstate.Deferred, known []run.Known, now 
 	if j.awaitsNeeds(d.Override) {
 		s.await(j, d, known, now)
 	} else {
-		s.proceed(j, d, now)
+		d.Ready = jobstate.ReadyAt(d.Trigger, now)
+		s.arrivals = append(s.arrivals, d)
 	}
 }
 
-// proceed takes a run that need not wait for other jobs.
-func (s *Shard) proceed(j *shardJob, d jobstate.Deferred, now time.Time) {
-	if b := j.st.FindBackfill(d.Backfill); b != nil {
-		b.Progress.Begun++
-		s.begin(j, d, now)
-		return
+// awaitNewNeeds lets a, which was ready before its job had needs, wait for them.
+func (s *Shard) awaitNewNeeds(j *shardJob, a *jobstate.Active, now time.Time) {
+	d := jobstate.Deferred{ID: a.ID, Due: a.Due, Trigger: a.Trigger, Backfill: a.Backfill, Override: a.Override}
+	if b := j.st.FindBackfill(a.Backfill); b != nil {
+		b.Progress.Begun--
 	}
-	s.admit(j, d, now)
+	s.settled(a)
+	j.st.Remove(a.ID)
+	s.submit(j, d, nil, now)
 }
 
 // awaitsNeeds reports whether a run of j with these settings has yet to wait for the job's needs.
 func (j *shardJob) awaitsNeeds(o *jobstate.Override) bool {
-	return j.def != nil && j.def.Waits() && (o == nil || !o.NeedsMet)
+	return j.def != nil && j.def.Waits() && !o.MetNeeds()
 }
 
 // await lets d wait for its needs. At the limit a request is refused. A due time takes the place of

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -35,10 +34,6 @@ const (
 	// refreshAfter dispatches a run again before its record leaves the topic,
 	// which keeps it for seven days.
 	refreshAfter = 24 * time.Hour
-	// restartTakes is how long a backlog waits for a worker at the least.
-	restartTakes = 5 * time.Minute
-	// longestWait is how long a run waits for a worker if no policy says so.
-	longestWait = 7 * 24 * time.Hour
 )
 
 // withdrawals is what a shard knows about runs on queues besides their states.
@@ -136,7 +131,6 @@ func (s *Shard) withdrawn(j *shardJob, a *jobstate.Active, now time.Time) {
 	ev.Reason = cmp.Or(a.Cancel, a.Recall)
 	s.event(ev, now)
 	s.dropped(j, a, a.Recall, now)
-	s.scheduleWake(j)
 }
 
 // recallLate asks back the late runs that are better off elsewhere.
@@ -158,7 +152,6 @@ func (s *Shard) recallLate(now time.Time) {
 			s.touch(j)
 			s.recall(j, a, reason, now)
 			delete(s.late, key)
-			s.scheduleWake(j)
 		}
 	}
 }
@@ -204,79 +197,8 @@ func (s *Shard) settled(a *jobstate.Active) {
 	delete(s.moves, a.ID)
 }
 
-// hold keeps a run whose time has come off the queues, because its cluster has no
-// live worker for it or is closed, or because it is not its turn.
-func (s *Shard) hold(j *shardJob, a *jobstate.Active, reason string, now time.Time) {
-	// An earlier release that replays an event with such a reason takes it for a new due time.
-	if known := a.Fence > 0 || a.Waits != ""; known && run.BareReason(reason) != reason {
-		s.write(j)
-	}
-	// A worker that stops may get back what it has returned, before the shard knows that it has gone.
-	if a.State == run.StateClaimed && a.NotBefore.Before(now) || a.State == run.StateQueued && a.Staged.Sub(a.NotBefore) > moveAfter ||
-		run.AwaitsTurn(a.Waits) && run.HeldBack(reason) {
-		a.Stranded = now.UTC()
-		s.write(j)
-	}
-	a.Wait(reason)
-	a.Cluster = j.rulesFor(a).Cluster
-	ev := s.eventOn(j, a, run.EventDeferred)
-	ev.Trigger, ev.NotBefore, ev.Hops, ev.Reason = a.Trigger, a.NotBefore.UTC(), a.Hops, a.Waits
-	s.event(ev, now)
-}
-
-// unreachable reports whether a waits for a worker or its turn, and still does for the same reason.
-// If the reason has changed, the run is staged again and so gets an event with the new one.
-func (s *Shard) unreachable(j *shardJob, a *jobstate.Active) bool {
-	switch {
-	case a.Waits == "" || j.def == nil:
-		return false
-	case !s.snapshotted:
-		return true
-	case j.fansOut(a):
-		return s.whyNoHosts(j, a) == a.Waits
-	case run.AwaitsTurn(a.Waits):
-		return a.Permit == nil || j.awaitsPermit(a) // startTurns looks after the others
-	}
-	return s.whyHeld(j.nextQueue(a)) == a.Waits
-}
-
-// workerWaitLimit returns how long a may wait for a worker: a first attempt of a due time
-// as long as it may start or would be caught up, any other run for longestWait.
-func (j *shardJob) workerWaitLimit(a *jobstate.Active) time.Duration {
-	switch {
-	case a.Attempt > 1 && a.IsChild() && !run.AwaitsTurn(a.Waits): // no other host can step in
-		return max(a.Stranded.Sub(a.NotBefore), 0) + max(j.maxLateness(), restartTakes)
-	case a.Attempt > 1 || a.Takeovers > 0:
-	case a.Trigger == run.TriggerSchedule && j.def.StartDeadline > 0:
-		return j.def.StartDeadline
-	case run.AwaitsTurn(a.Waits):
-	case a.Trigger.Manual() && a.IsChild():
-		return max(a.Stranded.Sub(a.NotBefore), 0) + requestWait
-	case !a.Trigger.Manual() && !a.Stranded.IsZero():
-		return a.Stranded.Sub(a.NotBefore) + max(j.maxLateness(), restartTakes)
-	case a.Trigger == run.TriggerSchedule, a.Trigger == run.TriggerCatchUp:
-		return j.maxLateness()
-	}
-	return longestWait
-}
-
-// wakeWaiting wakes the jobs with waiting runs that a worker can take now, or whose reason has changed.
-// With the first snapshot, it also wakes those whose turn may have come before it.
-func (s *Shard) wakeWaiting(first bool, now time.Time) {
-	for _, name := range slices.Sorted(maps.Keys(s.waiting)) {
-		j := s.waiting[name]
-		if s.decides(j) && slices.ContainsFunc(j.st.Active, func(a jobstate.Active) bool {
-			return a.State == run.StateWaiting && a.Waits != "" && (first && a.IsChild() || !s.unreachable(j, &a))
-		}) {
-			s.wakes.set(j, now)
-		}
-	}
-}
-
-// maxUnfinished returns how many runs of j may wait or be under way. With each, max_unfinished applies to a host.
-func (j *shardJob) maxUnfinished() int {
-	if j.def.Each != "" {
-		return job.MaxUnfinished
-	}
-	return cmp.Or(j.def.MaxUnfinished, job.MaxUnfinished)
+// dispatchesAgain reports whether a run that was asked back for that reason is dispatched
+// again.
+func dispatchesAgain(reason string) bool {
+	return reason == run.ReasonUnclaimed || reason == run.ReasonNoWorker
 }

@@ -194,6 +194,10 @@ func (b *bounds) links(l *jobstate.Links) {
 		b.instant("chains.at", c.At)
 		b.instant("chains.stopped", c.Stopped)
 	}
+	b.length("links.carried", len(l.Carried), jobstate.MaxCarried)
+	for _, due := range l.Carried {
+		b.instant("links.carried", due)
+	}
 	b.ranges("postponed.ranges", l.Postponed.Ranges)
 	b.instant("postponed.until", l.Postponed.Until)
 	b.length("links.lost", len(l.Lost), maxWaiting)

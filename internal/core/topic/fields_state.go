@@ -50,6 +50,7 @@ func (b *bounds) state(st *jobstate.JobState) {
 		d := &st.Deferred[i]
 		b.id("deferred.run", string(d.ID))
 		b.instant("deferred.due", d.Due)
+		b.instant("deferred.ready", d.Ready)
 		b.word("deferred.trigger", string(d.Trigger))
 		b.own("deferred.own", d.Override)
 		b.duration("deferred.late_ms", d.Late)
@@ -101,6 +102,8 @@ func (b *bounds) active(a *jobstate.Active) {
 	b.word("active.state", string(a.State))
 	b.text("active.cluster", a.Cluster, job.MaxCluster)
 	b.instant("active.staged", a.Staged)
+	b.instant("active.ready", a.Ready)
+	b.instant("active.held_until", a.HeldUntil)
 	b.instant("active.stranded", a.Stranded)
 	b.text("active.waits", a.Waits, maxReason)
 	b.text("active.holder", a.Holder, maxWho)

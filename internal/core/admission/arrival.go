@@ -1,0 +1,106 @@
+package admission
+
+import (
+	"iter"
+	"slices"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// arrive applies the bounds and the overlap policy to a run that has just become ready. They are
+// asked only then, so no edit ends a run that has begun to wait.
+func (p *pass) arrive(r *Run) {
+	switch {
+	case r.ahead(p.now), r.rights.Last, r.Origin == Timer: // decided when it is due, or when it was offered
+	case p.replaces(r) && p.Active < job.MaxUnfinished:
+		p.replace(r)
+	default:
+		if reason := p.whyRefused(r); reason != "" {
+			r.decide(skip(reason))
+		}
+	}
+	if r.Child && r.present() {
+		if p.Active >= job.MaxUnfinished {
+			r.decide(skip(run.ReasonQueueFull))
+			return
+		}
+		p.Active, r.Active = p.Active+1, true
+	}
+	r.Phase = Queued
+}
+
+// rivals yields the runs that were on the host of r before it, and count against it.
+func (p *pass) rivals(r *Run) iter.Seq[*Run] {
+	return func(yield func(*Run) bool) {
+		for _, o := range r.host.runs {
+			earlier := o.Phase > Arrived && o.present() && !o.ahead(p.now)
+			alike := o.rights.Competes == r.rights.Competes && !o.rights.Last
+			// A run that waits for a pause or a blackout is not in the way of one that need not.
+			heldAlone := o.decision.Do == Wait && r.decision.Do != Wait
+			if earlier && alike && !heldAlone && !yield(o) {
+				return
+			}
+		}
+	}
+}
+
+// whyRefused returns why r is skipped instead of waiting, or "". Runs that an outage or their needs
+// release together do not skip each other: only one that was ready before r was due counts.
+func (p *pass) whyRefused(r *Run) string {
+	var overlapping, unfinished, queued int
+	for o := range p.rivals(r) {
+		if p.superseded(o) {
+			continue
+		}
+		inWay := !r.rights.Expires || o.Ready.Before(r.Due)
+		if catchesUp := o.missed() && p.Def.CatchUp.Policy == job.CatchUpAll; inWay && !catchesUp {
+			overlapping++
+		}
+		if inWay || !p.releasedLate(r) {
+			unfinished++
+		}
+		if inWay || !r.NeedsMet || r.Child { // runs with needs have their room already
+			queued++
+		}
+	}
+	switch {
+	case unfinished >= p.maxUnfinished(r.Child), p.queueFull(r, queued):
+		return run.ReasonQueueFull
+	case r.rights.Competes && p.Def.Overlap == job.OverlapSkip && overlapping >= p.places(r.Child):
+		return run.ReasonOverlap
+	}
+	return ""
+}
+
+// releasedLate reports whether needs have moved the start of r.
+func (p *pass) releasedLate(r *Run) bool { return r.NeedsMet && r.Planned.After(r.Due) }
+
+// queueFull reports whether the job's state has no room for r behind so many rivals.
+func (p *pass) queueFull(r *Run, rivals int) bool {
+	waiting := rivals - min(p.places(false), p.maxUnfinished(false))
+	switch {
+	case r.Child:
+		return rivals >= maxQueued || rivals > 0 && r.rights.Competes && p.Active >= sharedRoom
+	case r.NeedsMet: // the next due time must be able to ask its needs
+		return waiting >= maxQueued-1
+	}
+	return waiting >= maxQueued || p.Active >= job.MaxUnfinished
+}
+
+// replaces reports whether r ends the runs before it. With each, its children do.
+func (p *pass) replaces(r *Run) bool {
+	return p.Def.Overlap == job.OverlapReplace && r.rights.Competes && p.places(r.Child) == 1
+}
+
+// replace cancels the rivals of r. An older due time never replaces a newer one.
+func (p *pass) replace(r *Run) {
+	newer := func(o *Run) bool { return o.rights.Expires && o.present() && o.Due.After(r.Due) && !o.ahead(p.now) }
+	if r.rights.Expires && slices.ContainsFunc(r.host.runs, newer) {
+		r.decide(skip(run.ReasonReplaced))
+		return
+	}
+	for o := range p.rivals(r) {
+		o.decide(Decision{Do: Cancel, Reason: run.ReasonReplaced})
+	}
+}

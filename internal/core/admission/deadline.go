@@ -1,0 +1,97 @@
+package admission
+
+import (
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+const (
+	// restartTakes is how long a backlog waits for a worker at the least.
+	restartTakes = 5 * time.Minute
+	// hostWait is how long a run that does not expire waits for one of several hosts.
+	hostWait = time.Minute
+	// longestWait is how long a run waits for a worker, a lock or a host if no field says so.
+	longestWait = 7 * 24 * time.Hour
+)
+
+// Deadline returns when start_deadline ends the wait of r, or zero. A due time that is caught up
+// has at least the catch-up window.
+func (j *Job) Deadline(r *Run) time.Time {
+	if j.Def.StartDeadline == 0 || r.Retry || !r.Origin.Rights().Expires {
+		return time.Time{}
+	}
+	deadline := r.Planned.Add(j.Def.StartDeadline)
+	if r.Origin == CaughtUp {
+		return latest(deadline, r.Due.Add(j.Window()))
+	}
+	return deadline
+}
+
+// Window returns how old a missed due time may be and still run.
+func (j *Job) Window() time.Duration {
+	if j.Def.CatchUp.Policy == job.CatchUpNone {
+		return Grace
+	}
+	return max(Grace, j.Def.CatchUp.Window)
+}
+
+// expiry returns when r is skipped if it goes on waiting for this reason, or zero.
+func (p *pass) expiry(r *Run, reason string) time.Time {
+	switch deadline := p.Deadline(r); {
+	case r.Phase < Arrived || r.Phase >= Dispatched:
+		return time.Time{}
+	case !deadline.IsZero():
+		return deadline
+	case run.HeldBack(reason):
+		return latest(r.Planned, r.Stranded).Add(p.workerWait(r))
+	case run.AwaitsTurn(reason):
+		return r.Planned.Add(longestWait)
+	}
+	return time.Time{}
+}
+
+// workerWait returns how long r waits for a worker.
+func (p *pass) workerWait(r *Run) time.Duration {
+	limit := longestWait
+	switch {
+	case r.expires(), r.Retry && r.Child: // no other host can step in
+		limit = p.Window()
+	case r.OneOfMany:
+		limit = hostWait
+	}
+	if r.Retry || !r.Stranded.IsZero() {
+		return max(limit, restartTakes)
+	}
+	return limit
+}
+
+// whyTooLate returns why start_deadline or catch_up ends r, or "". The reason names what r still lacks.
+func (p *pass) whyTooLate(r *Run) string {
+	reached := func(t time.Time) bool { return !t.IsZero() && !p.now.Before(t) }
+	stillWaits := r.NoWorker != "" && run.HeldBack(r.Waits) || !r.Permit && run.AwaitsTurn(r.Waits)
+	switch {
+	case stillWaits && reached(p.expiry(r, r.Waits)):
+		return r.Waits
+	case reached(p.Deadline(r)):
+		return run.ReasonStartDeadline
+	case !r.missed():
+		return ""
+	case !stillWaits && (p.superseded(r) || reached(p.expiry(r, r.Waits))):
+		return run.ReasonMissed
+	// Other superseded runs stay until a worker is back, so that notices and alerts see how late the job is.
+	case p.superseded(r) && (r.Child || len(r.host.runs) > p.maxUnfinished(false)):
+		return r.Waits
+	}
+	return ""
+}
+
+// superseded reports whether r was missed, and a newer due time runs instead, as the policy last says.
+// A follower gets every due time of the job that it follows, unless other hosts have run it.
+func (p *pass) superseded(r *Run) bool {
+	if !r.missed() || p.Def.CatchUp.Policy != job.CatchUpLast || !r.host.newest.After(r.Due) {
+		return false
+	}
+	return r.OneOfMany || p.Def.Follows() == "" && p.now.Sub(r.Planned) > Grace
+}

@@ -1,0 +1,76 @@
+package admission
+
+import (
+	"cmp"
+	"math"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+)
+
+const (
+	// Grace is how late a due time may be without counting as missed. It is longer than a take-over.
+	Grace = 10 * time.Second
+	// maxQueued bounds the runs that wait for a place, and with each the unfinished runs on a host.
+	maxQueued = 100
+	// sharedRoom is the number of unfinished runs from which a host gets a child only if it has none. The
+	// rest is kept for a child and a parent for each host, so that hosts that hang take no room from the others.
+	sharedRoom = job.MaxUnfinished - 2*job.MaxHosts
+	// maxFired is the number of unfinished runs from which timers stay pending. The rest is for the schedule.
+	maxFired = job.MaxUnfinished * 4 / 5
+	// unlimited is more places than a job can have runs.
+	unlimited = math.MaxInt32
+)
+
+// Job is a job as it is now.
+type Job struct {
+	Def *job.Job
+	// Except has its calendars and blackouts, and may be nil.
+	Except *job.Exclusions
+	Paused bool
+	// Active is how many of job.MaxUnfinished its runs have taken.
+	Active int
+	// LastRan is the newest due time that has run to its end. It matters only while a run has no worker.
+	LastRan time.Time
+	// NextTimer is the earliest start that timers.rate allows.
+	NextTimer time.Time
+	// Lead and BatchWindow are those of the shard.
+	Lead, BatchWindow time.Duration
+}
+
+// Uncontended reports whether so many unfinished runs are in nobody's way. Decide then needs only
+// those that wait.
+func (j *Job) Uncontended(unfinished int) bool {
+	return j.Def.Each == "" && unfinished <= min(j.places(false), j.maxUnfinished(false))
+}
+
+// DispatchAt returns from when an attempt that is planned for start may be dispatched. A run takes
+// no permit ahead of its time, and does not fan out before it is known which hosts there are then.
+func (j *Job) DispatchAt(start time.Time) time.Time {
+	if j.Def.Lock != "" || j.Def.Each != "" {
+		return start
+	}
+	return start.Truncate(j.BatchWindow).Add(-j.Lead)
+}
+
+// places returns how many runs may be in progress on a host.
+func (j *Job) places(child bool) int {
+	switch {
+	case !child:
+		return cmp.Or(j.Def.AtOnce(), unlimited)
+	case j.Def.Overlap == job.OverlapAllow:
+		return cmp.Or(j.Def.MaxParallel, unlimited)
+	}
+	return 1
+}
+
+// maxUnfinished returns how many runs may wait or be in progress on a host.
+func (j *Job) maxUnfinished(child bool) int {
+	switch {
+	case child:
+		return min(cmp.Or(j.Def.MaxUnfinished, maxQueued), maxQueued)
+	case j.Def.Each != "":
+		return job.MaxUnfinished
+	}
+	return cmp.Or(j.Def.MaxUnfinished, job.MaxUnfinished)
+}

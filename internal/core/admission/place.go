@@ -1,0 +1,227 @@
+package admission
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// paceAhead is how long before its start timers.rate lets a run be dispatched. It is longer than
+// the time between two decisions, so that the workers start the runs evenly.
+const paceAhead = 500 * time.Millisecond
+
+// assignPlaces decides about the runs that no rule has held back or ended so far.
+func (p *pass) assignPlaces(turns []*Run) {
+	asking := 0
+	for _, r := range turns {
+		if r.present() && r.keepsPlace() {
+			p.takePlace(r)
+		}
+		if r.present() && p.keepsRolloutPlace(r) {
+			p.rollout++
+		}
+		if r.Phase == Asking {
+			asking++
+		}
+	}
+	for _, r := range turns {
+		switch {
+		case r.decided, r.Phase >= Dispatched:
+		case r.Phase == Offered:
+			r.decide(p.offer(r, asking))
+		default:
+			r.decide(p.turn(r))
+		}
+	}
+}
+
+// turn decides about a waiting run. It asks for a place, a worker and a permit in this order. A run
+// without a worker takes neither a place nor a permit, so it holds up no other.
+func (p *pass) turn(r *Run) Decision {
+	from, queues := p.dispatchAt(r), !r.keepsPlace()
+	early := p.now.Before(from)
+	switch {
+	case early && r.Retry:
+		return waitUntil("", from)
+	case p.outOfOrder(r):
+		return wait(run.ReasonOverlap)
+	case queues && !p.hasPlace(r, 0):
+		return p.awaitPlace(r)
+	}
+	if !r.Active {
+		if p.Active++; r.Backfill != nil {
+			r.Backfill.Free--
+		}
+	}
+	if r.NoWorker != "" && !early {
+		return wait(r.NoWorker)
+	}
+	if queues {
+		p.takePlace(r)
+	}
+	if early {
+		return waitUntil(run.ReasonJitter, from)
+	}
+	d := p.start(r)
+	r.host.waiting = r.host.waiting || d.Do == Wait
+	return d
+}
+
+// start asks the rules that span the hosts about a run that has a place and a worker.
+func (p *pass) start(r *Run) Decision {
+	if r.Child && !p.keepsRolloutPlace(r) {
+		if p.rollout >= p.rolloutPlaces(r) {
+			return wait(run.ReasonMaxParallel)
+		}
+		p.rollout++
+	}
+	d := p.pace(r)
+	switch {
+	case d.Do == Wait:
+	case p.Def.Lock != "" && !r.Permit && !r.FansOut && !r.Takeover:
+		return wait(run.Detailed(run.ReasonLock, p.Def.Lock))
+	case !d.Until.IsZero():
+		p.NextTimer = d.Until.Add(p.Def.Timers.Interval())
+	}
+	return d
+}
+
+// offer decides whether a backfill or a timer makes its next run. Until then that can be paused or
+// cancelled, so the answer is Start only if the run could start. If other runs fill the host, one
+// timer queues among them, so that they take turns. asking runs may be about to take places.
+func (p *pass) offer(r *Run, asking int) Decision {
+	free := p.hasPlace(r, asking) && (!r.Child || p.rollout+asking < p.rolloutPlaces(r))
+	fired := func(o *Run) bool { return o.Origin == Timer && o.present() && !o.Retry }
+	switch {
+	case r.NoWorker != "":
+		return wait(r.NoWorker)
+	case p.Active >= p.roomForOffers(r):
+		return wait(run.ReasonQueueFull)
+	case r.rights.Last && (!free || r.host.waiting):
+		return wait(run.ReasonOverlap)
+	case !free && (asking > 0 || slices.ContainsFunc(r.host.runs, fired)):
+		return wait(run.ReasonOverlap)
+	}
+	return p.pace(r)
+}
+
+// roomForOffers returns the number of unfinished runs from which no run like r is made.
+func (p *pass) roomForOffers(r *Run) int {
+	switch {
+	case r.Child && r.rights.Keyed:
+		return sharedRoom / 2
+	case r.Child:
+		return sharedRoom
+	case r.rights.Keyed:
+		return maxFired
+	}
+	return unlimited
+}
+
+// dispatchAt returns from when r may be dispatched. A staged retry of a timer would take a place during its backoff.
+func (p *pass) dispatchAt(r *Run) time.Time {
+	switch {
+	case r.Takeover, r.Permit:
+		return time.Time{}
+	case r.Retry && r.rights.Keyed:
+		return r.Planned
+	}
+	return p.DispatchAt(r.Planned)
+}
+
+// outOfOrder reports whether r, whose needs are met, must let other runs begin first. With overlap: queue it
+// waits for earlier due times, but not for blocked ones: a failure does not stop the queue of other jobs either.
+func (p *pass) outOfOrder(r *Run) bool {
+	b := r.Backfill
+	switch {
+	case r.Active:
+		return false
+	case b != nil && b.Free <= 0, p.Active >= job.MaxUnfinished:
+		return true
+	case p.Def.Overlap != job.OverlapQueue:
+		return false
+	case b != nil && !b.Next.IsZero() && !r.Due.Before(b.Next):
+		return true
+	}
+	return slices.ContainsFunc(r.host.unmet, func(o *Run) bool {
+		return o.Due.Before(r.Due) && o.Backfill == b && o.dueOnRequest() == r.dueOnRequest()
+	})
+}
+
+// hasPlace reports whether the host of r has a place for it and for more runs. The runs that compete
+// have max_unfinished for themselves, so that no other run costs a due time.
+func (p *pass) hasPlace(r *Run, more int) bool {
+	unfinished := r.host.others
+	if r.rights.Competes {
+		unfinished = r.host.competing
+	}
+	return r.host.taken+more < p.places(r.Child) && (r.rights.Last || unfinished+more < p.maxUnfinished(r.Child))
+}
+
+func (p *pass) takePlace(r *Run) {
+	r.host.taken++
+	switch {
+	case r.ahead(p.now):
+		r.host.staged++
+	case r.rights.Competes:
+		r.host.competing++
+	case !r.rights.Last:
+		r.host.others++
+	}
+}
+
+// awaitPlace returns the Wait of a run without a place. If only staged runs are in its way, they are recalled.
+func (p *pass) awaitPlace(r *Run) Decision {
+	h := r.host
+	switch {
+	case r.Child:
+		return wait(run.ReasonHostBusy)
+	case r.ahead(p.now):
+		return waitUntil(run.ReasonOverlap, r.Due)
+	case p.replaces(r) && slices.ContainsFunc(h.runs, func(o *Run) bool { return o.decision.Do == Cancel }):
+		return wait(run.ReasonReplaced)
+	case p.hasPlace(r, -h.staged):
+		h.taken++ // no later run gets the place
+		for _, o := range h.runs {
+			if o.Phase == Dispatched && o.ahead(p.now) {
+				o.decide(wait(run.ReasonOverlap))
+			}
+		}
+	}
+	return wait(run.ReasonOverlap)
+}
+
+// keepsRolloutPlace reports whether r counts for max_parallel among the hosts without asking. A retry whose
+// host is down does so only if its result decides whether the others start.
+func (p *pass) keepsRolloutPlace(r *Run) bool {
+	switch {
+	case r.Host == "", !r.keepsPlace(), r.Waits == run.ReasonMaxParallel:
+		return false
+	case run.HeldBack(r.Waits):
+		return p.Def.StopOnFailure
+	}
+	return true
+}
+
+// rolloutPlaces returns on how many hosts the job may be in progress. If it has lost each during a
+// rollout, max_parallel has gone with that, so the strictest limit applies.
+func (p *pass) rolloutPlaces(r *Run) int {
+	if p.Def.Each == "" && r.Waits == run.ReasonMaxParallel {
+		return 1
+	}
+	return cmp.Or(p.Def.MaxParallel, unlimited)
+}
+
+// pace applies timers.rate. With each, it counts the attempts on all hosts.
+func (p *pass) pace(r *Run) Decision {
+	if !r.rights.Keyed || r.FansOut || r.Takeover || p.Def.Timers.Interval() == 0 {
+		return Decision{}
+	}
+	if from := p.NextTimer.Add(-paceAhead); p.now.Before(from) {
+		return waitUntil(run.ReasonRate, from)
+	}
+	return Decision{Until: latest(p.now, p.NextTimer)}
+}

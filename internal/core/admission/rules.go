@@ -1,0 +1,75 @@
+package admission
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// ownRules asks the rules that need no other run. Start means that none of them objects.
+func (p *pass) ownRules(r *Run) Decision {
+	switch {
+	case r.Phase >= Dispatched:
+		return Decision{}
+	case r.Phase == Offered:
+		return p.hold(r)
+	case r.Phase < Arrived && p.pause(r) == Skip && r.Stop == "": // with Stop, it only asks whether its due time counts
+		return skip(run.ReasonPaused)
+	case r.Phase < Arrived:
+		return wait(run.ReasonNeeds)
+	}
+	if reason := cmp.Or(r.Stop, p.whyExcluded(r)); reason != "" {
+		return skip(reason)
+	}
+	switch {
+	case p.pause(r) == Skip && p.now.Before(r.Planned): // the job may be resumed before then
+		return waitUntil("", r.Planned)
+	case p.pause(r) == Skip:
+		return skip(run.ReasonPaused)
+	case p.lacksNeeds(r):
+		return wait(run.ReasonNeeds)
+	}
+	if reason := p.whyTooLate(r); reason != "" {
+		return skip(reason)
+	}
+	return p.hold(r)
+}
+
+// hold lets r wait for the end of a pause or a blackout. A parent leaves that to its children.
+func (p *pass) hold(r *Run) Decision {
+	if r.Retry || r.FansOut {
+		return Decision{}
+	}
+	return p.Hold(r.Origin, latest(p.now, r.Planned))
+}
+
+// Hold returns the Wait of a first attempt that would start during a blackout or a pause, or else a Start.
+func (j *Job) Hold(o Origin, start time.Time) Decision {
+	if reason, until := j.Except.Blackout(start); reason != "" && o.Rights().Blackout {
+		return waitUntil(reason, until)
+	}
+	if j.Paused && o.Rights().Pause == Wait {
+		return wait(run.ReasonPaused)
+	}
+	return Decision{}
+}
+
+// pause returns what the job's pause does to r.
+func (p *pass) pause(r *Run) Verb {
+	if !p.Paused || r.Retry {
+		return Start
+	}
+	return r.rights.Pause
+}
+
+// whyExcluded returns the calendar or the blackout that excludes the due time of r, or "".
+func (p *pass) whyExcluded(r *Run) string {
+	if !r.rights.Calendar || r.Retry {
+		return ""
+	}
+	return p.Except.Reason(r.Due)
+}
+
+// lacksNeeds reports whether r was ready before its job had needs.
+func (p *pass) lacksNeeds(r *Run) bool { return p.Def.Waits() && !r.NeedsMet && !r.Retry && !r.Child }

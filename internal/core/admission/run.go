@@ -1,0 +1,109 @@
+package admission
+
+import (
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// Phase says how far a run has come.
+type Phase uint8
+
+// The phases, in the order in which a run goes through them.
+const (
+	Offered     Phase = iota // a backfill or a timer would make the run if the answer is Start
+	Asking                   // its needs have not answered yet, and may all be met
+	AwaitsNeeds              // a need is not met yet
+	Blocked                  // a need is not met unless somebody acts
+	Arrived                  // it is ready, and the overlap policy has not seen it
+	Queued                   // it waits without a place
+	Admitted                 // it has a place, and waits for its time or its lock
+	Dispatched               // it is on a queue or with a worker
+	Running
+)
+
+// Run is an unfinished run, as the rules see it.
+type Run struct {
+	ID     run.ID
+	Origin Origin
+	Phase  Phase
+	// Retry means that an attempt has started before. Takeover means that it goes on without its worker.
+	Retry, Takeover bool
+	// Active means that the run counts in Job.Active.
+	Active bool
+	// NeedsMet means that the run has waited for needs, or ignores them.
+	NeedsMet bool
+	// Permit means that it has a permit of the job's lock.
+	Permit bool
+
+	// FansOut means that its start makes a Child for each host. OneOfMany says that a child keeps the
+	// result of other hosts waiting, or that a request has named its Host.
+	FansOut, Child, OneOfMany bool
+	Host                      string
+	// Starved is the first due time that has ended on Host before its turn came, or zero.
+	Starved time.Time
+
+	// Backfill is the one that the run belongs to, or nil.
+	Backfill *BackfillRoom
+
+	// Ready is when the run arrived. Planned is when its attempt should start, after needs, jitter and
+	// backoff. All limits of waiting count from Planned.
+	Due, Ready, Planned time.Time
+	// Stranded is when the run lost its last worker after it had waited for something else, or zero.
+	Stranded time.Time
+
+	// Waits is the reason for which the run has waited so far. NoWorker says why no worker can take
+	// it now, and Stop why it can never start. Each may be empty.
+	Waits, NoWorker, Stop string
+
+	// Decide keeps its work here.
+	rights   Rights
+	host     *host
+	decided  bool
+	decision Decision
+}
+
+// BackfillRoom says which runs of a backfill may begin.
+type BackfillRoom struct {
+	// Index is the backfill's position among those of its job, oldest first.
+	Index int
+	// Free is how many more runs may begin. Decide counts it down.
+	Free int
+	// Next is the first due time that the backfill has not reached, or zero.
+	Next time.Time
+}
+
+// ahead reports whether r is staged for a due time that has not come. Until then it is no overlap.
+func (r *Run) ahead(now time.Time) bool {
+	return r.Origin == Scheduled && !r.Retry && !r.Child && r.Phase != Running && r.Due.After(now)
+}
+
+// expires reports whether r is the first attempt for a due time of the schedule.
+func (r *Run) expires() bool { return r.rights.Expires && !r.Retry }
+
+// missed reports whether r is a due time that has had no worker since it came, so that catch_up decides.
+func (r *Run) missed() bool { return r.expires() && r.Stranded.IsZero() && run.HeldBack(r.Waits) }
+
+// keepsPlace reports whether r takes a place on its host whatever other runs wait.
+func (r *Run) keepsPlace() bool {
+	return r.Phase >= Dispatched || r.Takeover || r.Retry && !r.rights.Keyed
+}
+
+// present reports whether r is ready or in progress, and is not about to be removed.
+func (r *Run) present() bool { return r.Phase >= Arrived && r.decision.Do != Skip }
+
+// dueOnRequest reports whether the due time of r is that of its request or its timer.
+func (r *Run) dueOnRequest() bool { return r.Origin == Requested || r.Origin == Timer }
+
+// queuedSince returns the time that gives r its position among the waiting runs.
+func (r *Run) queuedSince() time.Time {
+	switch {
+	case r.Retry:
+		return r.Planned
+	case r.rights.Calendar, r.dueOnRequest():
+		return r.Due
+	}
+	return r.Ready
+}
+
+func (r *Run) decide(d Decision) { r.decision, r.decided = d, true }
