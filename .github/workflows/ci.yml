@@ -29,7 +29,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        what: [lint, test, test-long, race-short, tidy-check, typecheck-darwin, test-web-short, test-kafka-latest]
+        what: [lint, test, test-long, race-short, tidy-check, typecheck-darwin, test-web-short, test-acceptance, test-kafka-latest]
     steps:
       - name: check out, with the history from which test/e2e/compat builds the releases
         run: |

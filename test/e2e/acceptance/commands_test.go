@@ -15,7 +15,7 @@ import (
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
-const patience = 2 * time.Minute
+const patience = 4 * time.Minute
 
 // need returns the variable with which a target of the Makefile enables a test, or skips the test.
 func need(t *testing.T, variable, target string) string {
@@ -30,7 +30,7 @@ func newSite(t *testing.T, env ...string) *site.Site {
 	dir := t.TempDir()
 	bin, err := site.Binary(t.Context(), dir)
 	require.NoError(t, err)
-	s := &site.Site{Bin: bin, Dir: dir, Env: append(env, "PATH="+os.Getenv("PATH"), "HOME="+dir, "TMPDIR="+dir, "BELFRY_LOG_LEVEL=warn", "BELFRY_DRAIN=1s")}
+	s := &site.Site{Bin: bin, Dir: dir, Env: append(env, "PATH="+os.Getenv("PATH"), "HOME="+dir, "TMPDIR="+dir, "BELFRY_LOG_LEVEL=warn", "BELFRY_QUIET=true", "BELFRY_DRAIN=1s")}
 	t.Cleanup(func() {
 		s.Stop()
 		for _, name := range s.Names() {

@@ -37,7 +37,7 @@ func TestLeastRights(t *testing.T) {
 		return newSite(t, "BELFRY_BROKERS="+k.Brokers()[0], "BELFRY_SASL_MECHANISM=PLAIN", "BELFRY_SASL_USER="+user, "BELFRY_SASL_PASSWORD="+user, "BELFRY_CREATE_TOPICS=false")
 	}
 	admin := as(kafkatest.Admin)
-	belfry(t, admin, "topics", "create", "--clusters", "cluster-a")
+	belfry(t, admin, "topics", "create", "--clusters", "cluster-a", "--timers")
 	for _, role := range roles {
 		belfry(t, admin, "acls", role, "--principal", "User:"+role, "--apply")
 	}

@@ -67,6 +67,8 @@ func (i installation) scheduleAndNeeds(t *testing.T) {
 		r := i.succeeded(t, job, 1)[0]
 		require.Equal(t, r.Due, belfry(t, i.user, "logs", r.ID), job)
 	}
+	belfry(t, i.user, "delete", "dependant") // their load would slow the other tests down
+	belfry(t, i.user, "delete", "scheduled")
 }
 
 func (i installation) retries(t *testing.T) {
@@ -87,6 +89,7 @@ func (i installation) lock(t *testing.T) {
 	require.IsNonDecreasing(t, seconds, "one holder ends before the next begins")
 }
 
+// each also retries on each host, because Compose and the chart leave retries to other workers.
 func (i installation) each(t *testing.T) {
 	belfry(t, i.user, "run", "everywhere")
 	r := i.succeeded(t, "everywhere", 1)[0]

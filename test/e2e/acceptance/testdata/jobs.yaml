@@ -19,7 +19,9 @@ jobs:
     command: date +%s; sleep 2; date +%s
   - name: everywhere
     each: worker
-    command: echo "$BELFRY_WORKER"
+    command: test "$BELFRY_ATTEMPT" = 2 && echo "$BELFRY_WORKER"
+    retries: 1
+    retry_backoff: {initial: 1s}
   - name: timed
     timers: {max_pending: 10}
     command: echo "$BELFRY_TIMER_KEY"
