@@ -29,7 +29,7 @@ func (t *Timers) Fields(yield func(Field) bool) {
 		Name: "max_pending", Value: &t.MaxPending, Default: DefaultMaxPending, Implied: true, NotEmpty: true, Min: 1, Max: MaxPending,
 		Help: "How many timers may be pending. Further ones are refused.",
 	}, {
-		Name: "rate", Value: &t.Rate, Unset: "no limit",
+		Name: "rate", Value: &t.Rate, NotEmpty: true, Unset: "no limit",
 		Help: "How many attempts of timers start at most, such as `50/s` or `100/m`. Further ones wait.",
 	}})
 }

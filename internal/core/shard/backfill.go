@@ -179,7 +179,7 @@ func (s *Shard) backfillDue(j *shardJob, b *jobstate.Backfill, due, now time.Tim
 	}
 	limited := slices.IndexFunc(b.Known, func(k run.Known) bool { return len(k.Hosts) > 0 && k.Contains(due) })
 	var since time.Time
-	if limited >= 0 || j.lostItsSuccess(due) { // an earlier success may have missed these hosts
+	if limited >= 0 || b.Repairs() && !j.hasSucceeded(due) { // an earlier success may have missed these hosts, or a chain may have undone it
 		since = b.Progress.At
 	}
 	if j.except.Reason(due) != "" || b.HasAdopted(due) || b.Progress.OnlyMissed && j.st.Ran(due, since) {
@@ -197,13 +197,13 @@ func (s *Shard) backfillDue(j *shardJob, b *jobstate.Backfill, due, now time.Tim
 	s.submit(j, d, b.Known, now)
 }
 
-// lostItsSuccess reports whether dependants see no success for a due time, as after a chain has repeated it in vain.
-func (j *shardJob) lostItsSuccess(due time.Time) bool {
+// hasSucceeded reports whether the dependants of j see a success for a due time.
+func (j *shardJob) hasSucceeded(due time.Time) bool {
 	if j.st.Links == nil {
-		return false
+		return j.st.Ran(due, time.Time{})
 	}
 	e := j.st.Links.Results.Find(due)
-	return e != nil && (e.Result == run.ResultFailed || e.Result == run.ResultSkipped)
+	return e != nil && e.Succeeded()
 }
 
 // nextOf returns the next due time of b. It leaves out those that calendars and

@@ -32,7 +32,7 @@ func (s *Shard) describe(j *shardJob, now time.Time) (admission.Job, []admission
 	all := outage || j.st.HasHostsOrLocks() || !rules.Uncontended(j.st.Unfinished()+max(len(s.arrivals), 1))
 	for i := range j.st.Active {
 		if a := &j.st.Active[i]; a.State == run.StateWaiting || all && (a.FanOut == nil || j.def.Each == "") {
-			runs = append(runs, s.candidate(j, a, rooms))
+			runs = append(runs, s.candidate(j, a, rooms, now))
 		}
 	}
 	for i := range j.st.Deferred {
@@ -67,7 +67,7 @@ func (j *shardJob) backfillRooms() backfillRooms {
 }
 
 // candidate describes a run of Active.
-func (s *Shard) candidate(j *shardJob, a *jobstate.Active, rooms backfillRooms) admission.Run {
+func (s *Shard) candidate(j *shardJob, a *jobstate.Active, rooms backfillRooms, now time.Time) admission.Run {
 	root := j.st.Root(a)
 	r := admission.Run{
 		ID: a.ID, Origin: j.st.OriginOf(root), Active: true, Backfill: rooms[root.Backfill],
@@ -81,7 +81,10 @@ func (s *Shard) candidate(j *shardJob, a *jobstate.Active, rooms backfillRooms) 
 	if j.def.Each != "" && !r.Child && a.Held() { // it was dispatched before its job had each
 		r.Host = a.Holder
 	}
-	if r.Phase = phaseOf(a, &r); r.Phase >= admission.Dispatched {
+	if r.Phase = phaseOf(a, &r); r.Phase == admission.Dispatched && s.catchesUp(a) && s.outage.missed(a, now) {
+		r.Waits = run.ReasonNoWorker // it is about to come back, and must not cost the due times that catch up
+	}
+	if r.Phase >= admission.Dispatched {
 		return r
 	}
 	r.NoWorker, r.Stop = s.whyNoWorker(j, a), j.whyStopped(a)
@@ -100,6 +103,11 @@ func (s *Shard) candidate(j *shardJob, a *jobstate.Active, rooms backfillRooms) 
 	case jobstate.Settled, jobstate.Begun, jobstate.FannedOut, jobstate.Returned:
 	}
 	return r
+}
+
+// catchesUp reports whether the shard may have due times to decide that have piled up since a was due.
+func (s *Shard) catchesUp(a *jobstate.Active) bool {
+	return a.NotBefore.Before(s.loadedAt) || len(s.arrivals) > 0 && s.arrivals[0].Trigger == run.TriggerCatchUp
 }
 
 func phaseOf(a *jobstate.Active, r *admission.Run) admission.Phase {
@@ -122,7 +130,7 @@ func (s *Shard) unbegun(j *shardJob, d *jobstate.Deferred, phase admission.Phase
 	if phase == admission.Arrived {
 		a.Waits = ""
 	}
-	r := s.candidate(j, a, rooms)
+	r := s.candidate(j, a, rooms, now)
 	r.Phase, r.Active = phase, false
 	switch {
 	case r.Origin == admission.Scheduled:
@@ -171,7 +179,7 @@ func (s *Shard) whyNoWorker(j *shardJob, a *jobstate.Active) (reason string) {
 	case j.fansOut(a):
 		reason = s.whyNoHosts(j, a)
 	default:
-		reason = s.whyHeld(j.nextQueue(a))
+		reason = s.whyHeld(s.nextQueue(j, a))
 	}
 	if !s.snapshotted && (reason != "" || run.HeldBack(a.Waits)) { // a new owner knows no better yet
 		return cmp.Or(a.Waits, reason)

@@ -39,7 +39,7 @@ func (s *Shard) dispatch(j *shardJob, a *jobstate.Active, d *admission.Decision,
 		r.LockFence = a.Permit.Fence
 	}
 	a.Fence, a.Cluster = r.Fence, r.Cluster
-	place := j.nextQueue(a)
+	place := s.nextQueue(j, a)
 	var partition int32
 	a.Placed, partition = s.place(place, r.Key(), a.Holder)
 	s.out.Enqueue = append(s.out.Enqueue, Enqueue{Run: r, Queue: place.queue, Partition: partition})

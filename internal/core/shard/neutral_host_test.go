@@ -84,9 +84,9 @@ func (w *oneHost) until(end time.Time) {
 
 func (w *oneHost) heartbeats() shard.Heartbeats {
 	slots := member.Slots{Total: 100, Free: 100, Partitions: []int32{0}}
-	beat := member.Heartbeat{ID: "w1", Incarnation: 1, Role: member.RoleWorker, Cluster: "cluster-a", Reads: job.NewestVersion, Retries: slots}
-	if !w.down {
-		beat.Runs = slots
+	beat := member.Heartbeat{ID: "w1", Incarnation: 1, Role: member.RoleWorker, Cluster: "cluster-a", Reads: job.NewestVersion, Runs: slots, Retries: slots}
+	if w.down {
+		beat.Runs.Partitions = nil
 	}
 	return shard.Heartbeats{Workers: []member.Member{{Status: member.StatusLive, Heartbeat: beat}}}
 }

@@ -31,19 +31,27 @@ func queueFor(def *job.Job, queue run.Queue) queueKey {
 }
 
 // nextQueue returns where the next dispatch of a goes.
-func (j *shardJob) nextQueue(a *jobstate.Active) queueKey {
+func (s *Shard) nextQueue(j *shardJob, a *jobstate.Active) queueKey {
 	q := queueFor(j.rulesFor(a), queueOf(a.Attempt))
 	if q.host = a.Host; a.IsChild() || a.Permit != nil || j.def != nil && j.def.Lock != "" {
 		q.Version = job.Version5
 	}
+	if w := s.workers[a.Host]; w != nil && readsOnly(w.Runs, w.Retries) { // no other worker can take its retry
+		q.queue = run.QueueRuns
+	}
 	return q
 }
 
+// readsOnly reports whether a worker with these slots reads one queue, and not the other.
+func readsOnly(reads, other member.Slots) bool {
+	return reads.Total > 0 && other.Total+len(other.Partitions) == 0
+}
+
 // queueOf returns the queue on which a stands, or would stand.
-func (j *shardJob) queueOf(a *jobstate.Active) queueKey {
+func (s *Shard) queueOf(j *shardJob, a *jobstate.Active) queueKey {
 	q := queueKey{queue: queueOf(a.Attempt), Need: member.Need{Kind: job.KindExec}}
 	if j.rulesFor(a) != nil {
-		q = j.nextQueue(a)
+		q = s.nextQueue(j, a)
 	}
 	q.cluster = a.Cluster
 	return q
@@ -146,7 +154,7 @@ func (s *Shard) noteMisdelivery(j *shardJob, a *jobstate.Active, ev *run.Event) 
 	if !s.snapshotted || ev.Type != run.EventReturned || !slices.Contains([]string{run.ReasonNoLabel, run.ReasonNoIsolation, run.ReasonUnhealthy}, ev.Reason) {
 		return
 	}
-	k := j.queueOf(a)
+	k := s.queueOf(j, a)
 	s.byQueue[k] = slices.DeleteFunc(s.workersFor(k), func(p *placeable) bool { return p.worker == a.Placed || p.worker == ev.By })
 	if ev.Reason == run.ReasonUnhealthy {
 		s.unserved[k] = member.NoHealthyExecutor(k.Kind).String()

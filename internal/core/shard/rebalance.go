@@ -94,7 +94,7 @@ func (s *Shard) rebalance(now time.Time) {
 		if m, ok := was.moved[r.ID]; ok {
 			s.moved[r.ID] = m
 		}
-		k := r.job.queueOf(r.Active)
+		k := s.queueOf(r.job, r.Active)
 		if backlogs[k] == nil {
 			backlogs[k] = s.newBacklog(k)
 		}
@@ -106,7 +106,7 @@ func (s *Shard) rebalance(now time.Time) {
 	}
 	left := maxRebalanced
 	for _, r := range runs {
-		k := r.job.queueOf(r.Active)
+		k := s.queueOf(r.job, r.Active)
 		key, b := frontKey{r.job.name, k.queue}, backlogs[k]
 		_, hasOlder := s.fronts[key]
 		if !hasOlder {

@@ -303,7 +303,7 @@ func (s *Shard) returned(j *shardJob, a *jobstate.Active, ev run.Event, now time
 		a.Holder = ev.By // may be new, if the worker claimed and returned the run in one transaction
 	}
 	// The run is too large only if it is so for every worker.
-	if unfit := s.unfit[a.ID]; unfit != nil && slices.ContainsFunc(s.workersFor(j.queueOf(a)), func(p *placeable) bool { return !unfit[p.worker] }) {
+	if unfit := s.unfit[a.ID]; unfit != nil && slices.ContainsFunc(s.workersFor(s.queueOf(j, a)), func(p *placeable) bool { return !unfit[p.worker] }) {
 		a.Hops = min(a.Hops, run.MaxHops-1)
 	}
 	s.takeBack(j, a, heldUntil(&ev), now)

@@ -73,7 +73,9 @@ func (s *Shard) hostsOf(j *shardJob, now time.Time) (hosts []jobstate.Host) {
 		h, live, matches := *cmp.Or(known, &jobstate.Host{Name: name}), false, stillMatch
 		if w != nil {
 			live = w.Status == member.StatusLive
-			matches = w.Cluster == j.def.Cluster && (need.MetBy(&w.Heartbeat) || need.UnhealthyOn(&w.Heartbeat)) || !live && stillMatch
+			suits := need.MetBy(&w.Heartbeat) || need.UnhealthyOn(&w.Heartbeat)
+			takesRuns := w.Cluster == j.def.Cluster && !readsOnly(w.Retries, w.Runs)
+			matches = suits && takesRuns || !live && stillMatch
 		}
 		switch removing := now.Sub(h.Removed) < removalTakes; {
 		case !named && (!matches || !live && (known == nil || !h.Removed.IsZero() && !removing)):

@@ -38,6 +38,10 @@ func (p *player) heartbeatField(m *member.Member, field string) {
 	switch name {
 	case "seq":
 		p.scan(value, &m.Seq)
+	case "only": // after the slots
+		if m.Retries = (member.Slots{}); value == "retries" {
+			m.Runs, m.Retries = m.Retries, m.Runs
+		}
 	case "reads":
 		p.scan(value, &m.Reads)
 	case "unlisted":

@@ -23,10 +23,10 @@ type timerTopics struct {
 	next int64
 }
 
-// defineTimers reads "timers=2".
+// defineTimers reads "timers=2 rate=50/s".
 func (p *player) defineTimers(j *job.Job) {
 	if p.d.HasArg("timers") {
-		j.Timers = &job.Timers{MaxPending: p.number("timers")}
+		j.Timers = &job.Timers{MaxPending: p.number("timers"), Rate: p.arg("rate", "")}
 	}
 }
 

@@ -43,7 +43,7 @@ func (s *Shard) takeBack(j *shardJob, a *jobstate.Active, heldUntil, now time.Ti
 	}
 	claimed := a.State == run.StateClaimed
 	switch {
-	case claimed && heldUntil.After(a.NotBefore):
+	case claimed && heldUntil.After(a.NotBefore), s.moved[a.ID].to != "":
 		a.Pending = jobstate.Backlogged
 	case s.outage.missed(a, now):
 		a.Pending = jobstate.Missed

@@ -21,7 +21,7 @@ func (s *Shard) Unclaimed(before time.Time) (n int, oldest time.Time) {
 		return free
 	}
 	for j, a := range s.active.unstarted(before) {
-		if a.State != run.StateQueued || !hasRoom(j.queueOf(a)) {
+		if a.State != run.StateQueued || !hasRoom(s.queueOf(j, a)) {
 			continue
 		}
 		if n++; oldest.IsZero() || a.NotBefore.Before(oldest) {

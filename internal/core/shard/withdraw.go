@@ -144,7 +144,7 @@ func (s *Shard) recallLate(now time.Time) {
 			delete(s.late, key)
 			continue
 		}
-		q := j.queueOf(a)
+		q := s.queueOf(j, a)
 		if len(s.workersFor(q)) == 0 {
 			s.absent[q] = absent[q] + 1
 		}
