@@ -83,7 +83,7 @@ VIRTUAL       := $(QUICK_VIRTUAL) $(LONG_VIRTUAL)
 # `test` runs a sample of these packages, and test-long all of their tests. The sample has a tenth of
 # the generated inputs and a few scripts. It leaves out floods, and tests that need many inputs.
 SAMPLED := $(addprefix ./internal/,cli kafka/broker server/history $(addprefix core/,claim importer job lint member schedule shard))
-NOT_IN_SAMPLE := Mutated|ItemsAreAsTheWholeFile|NamesKeepTheDays|TwoHistoriesAgree|HintsAreAccepted
+NOT_IN_SAMPLE := Mutated|WrittenJobsAreReadBack|ItemsAreAsTheWholeFile|NamesKeepTheDays|TwoHistoriesAgree|HintsAreAccepted
 NOT_IN_SAMPLE := $(NOT_IN_SAMPLE)|Thousand|TooMany|AreBounded|ABoundOn|LongFiles|LongCycle|HostileFiles
 NOT_IN_SAMPLE := $(NOT_IN_SAMPLE)|Kill9|DamageAnywhere|NoRequestEnds|MaxSize|LargeSegments|FullDisk|CannotReadThePassword
 # `make test SAMPLE=` leaves the sample out, for when test-long follows.
