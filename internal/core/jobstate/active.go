@@ -32,8 +32,6 @@ type Active struct {
 	HeldUntil time.Time `json:"held_until,omitzero"`
 	// Ready is when the run was made, or when its needs were met. Zero means its due time.
 	Ready time.Time `json:"ready,omitzero"`
-	// Pending is Settled between two Steps.
-	Pending Pending `json:"-"`
 	// Stranded is when the run lost its last worker while it waited for a slot or its turn, or zero. Such a run
 	// was not missed, whatever the catch-up policy says.
 	Stranded time.Time `json:"stranded,omitzero"`
@@ -55,6 +53,8 @@ type Active struct {
 	// Yields means that the run has no place among those of its job. Without Waits, it has given
 	// its place to another run ahead of its due time.
 	Yields bool `json:"yields,omitzero"`
+	// Pending is Settled between two Steps.
+	Pending Pending `json:"-"`
 
 	// Recall is the reason for a recall that has no answer yet. Cancel is the
 	// reason why the run must end, even if it has started.

@@ -194,7 +194,7 @@ func (s *Shard) wait(j *shardJob, a *jobstate.Active, d *admission.Decision, now
 	case reason == run.ReasonReplaced, reason == run.ReasonNeeds:
 		reason = run.ReasonOverlap
 	}
-	if a.Pending == jobstate.Settled && a.Waits == reason && a.HeldUntil.Equal(until) {
+	if a.Pending == jobstate.Settled && a.Waits == reason && (until.IsZero() || a.HeldUntil.Equal(until)) {
 		return false
 	}
 	if waited := d.Run.Waits; run.HeldBack(reason) && waited != "" && !run.HeldBack(waited) {

@@ -29,7 +29,7 @@ func (s *Shard) submit(j *shardJob, d jobstate.Deferred, known []run.Known, now 
 
 // awaitNewNeeds lets a, which was ready before its job had needs, wait for them.
 func (s *Shard) awaitNewNeeds(j *shardJob, a *jobstate.Active, now time.Time) {
-	d := jobstate.Deferred{ID: a.ID, Due: a.Due, Trigger: a.Trigger, Backfill: a.Backfill, Override: a.Override}
+	d := jobstate.Deferred{ID: a.ID, Due: a.Due, Trigger: a.Trigger, Backfill: a.Backfill, Override: a.Override, Late: a.Late}
 	if b := j.st.FindBackfill(a.Backfill); b != nil {
 		b.Progress.Begun--
 	}
@@ -58,7 +58,7 @@ func (s *Shard) await(j *shardJob, d jobstate.Deferred, known []run.Known, now t
 	}
 	at := l.CountWaiting(func(w *jobstate.Waiting) bool { return !w.Due.After(d.Due) })
 	l.Waiting = slices.Insert(l.Waiting, at, jobstate.Waiting{
-		ID: d.ID, Due: d.Due.UTC(), Trigger: d.Trigger, Backfill: d.Backfill, Override: d.Override,
+		ID: d.ID, Due: d.Due.UTC(), Trigger: d.Trigger, Backfill: d.Backfill, Override: d.Override, Late: d.Late,
 		Since: now.UTC(), Until: l.Until(now, j.needsTimeout()),
 	})
 	w := &l.Waiting[at]
