@@ -40,6 +40,16 @@ func (f *Facts) dueTimes(name string) needs.DueTimes {
 	return times
 }
 
+// inheritedTimes returns the due times of a job as its shard knows them, which is without the calendars
+// of the job that it follows.
+func (f *Facts) inheritedTimes(name string) needs.DueTimes {
+	times := f.dueTimes(name)
+	if j := f.Graph.Job(name); j.Follows() != "" && times.Except != nil {
+		times.Schedule, times.Except, _ = f.compiler.Inherit(j, job.TimingOf(times.Schedule))
+	}
+	return times
+}
+
 // Zone returns the time zone of a job's due times.
 func (f *Facts) Zone(name string) *time.Location {
 	if s := f.dueTimes(name).Schedule; s != nil {
@@ -95,10 +105,21 @@ func (f *Facts) needsOf(name string) []job.Need {
 	return f.Graph.Needs(name)
 }
 
-// ranges returns the periods that contain exactly these due times of a job.
-func (f *Facts) ranges(name string, due []time.Time) (all []run.Range) {
+// rangesFor returns the periods of a backfill for these due times. A job asks the one that it follows whether
+// a due time counts. If that has it from a third and has forgotten, r.Known would let an excluded one run,
+// so the periods leave those out.
+func (f *Facts) rangesFor(r *run.Request, due []time.Time) []run.Range {
+	followed := f.Graph.Job(f.Graph.Job(r.Job).Follows())
+	if followed != nil && followed.Follows() != "" && slices.ContainsFunc(r.Known, func(k run.Known) bool { return k.Job == followed.Name }) {
+		return ranges(f.inheritedTimes(r.Job), due)
+	}
+	return ranges(f.dueTimes(r.Job), due)
+}
+
+// ranges returns the periods that contain exactly these due times.
+func ranges(times needs.DueTimes, due []time.Time) (all []run.Range) {
 	for _, at := range due {
-		if last := len(all) - 1; last >= 0 && f.dueTimes(name).Next(all[last].To).Equal(at) {
+		if last := len(all) - 1; last >= 0 && times.Next(all[last].To).Equal(at) {
 			all[last].To = at
 		} else {
 			all = append(all, run.Range{From: at, To: at})

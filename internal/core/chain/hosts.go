@@ -72,7 +72,7 @@ func (p *planner) warnOfHosts(name string, byHosts map[string][]time.Time) {
 			p.warn("further due times of %s also run only on the hosts that are left", name)
 			return
 		case list == "":
-			p.warn(`%s is left out, because the hosts without a success were removed; "belfry mark-succeeded" settles it`, p.describe(name, byHosts[list]))
+			p.warn(`%s is left out, because none of its present hosts lacks a success; "belfry mark-succeeded" settles it`, p.describe(name, byHosts[list]))
 		default:
 			p.warn("%s runs only on %s", p.describe(name, byHosts[list]), list)
 		}

@@ -117,6 +117,9 @@ func (p *planner) warnOf(name string, s *shortfall) {
 // remedy returns the advice for the unmet due times of a shortfall, or "".
 func (p *planner) remedy(name string, s *shortfall, unmet []time.Time) string {
 	was := p.resultOf(s.need, unmet[0])
+	if was.state == NotNeeded { // it would be skipped again
+		return ""
+	}
 	if was.state.in(Failed, Blocked, Lost) {
 		advice := p.advise(repairOf(s.need), s.need, unmet[0], "runs that")
 		if advice == "" && was.state == Failed && was.run != nil {

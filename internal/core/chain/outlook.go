@@ -24,13 +24,13 @@ type query struct {
 }
 
 func (p *planner) query(name string, due time.Time, need job.Need) *query {
-	j, times, request := p.Graph.Job(name), p.dueTimes(name), p.requestedAt(name, due)
+	j, request := p.Graph.Job(name), p.requestedAt(name, due)
 	q := &query{need: need, chained: request != nil && slices.Contains(request.Chain.Needs, need.Job)}
 	q.Due, q.Previous, q.Exact = due, need.Job == name, j.Follows() == need.Job && p.isDue(name, due)
 	if need.Match == job.MatchAll {
-		q.After = times.Previous(due)
+		q.After = p.dueTimes(name).Previous(due)
 	} else if !q.Exact && !q.Previous {
-		q.StandIn = times.LatestStandIn(due, p.waitsSince(name, due), p.Now.Add(cmp.Or(j.NeedsTimeout, job.DefaultNeedsTimeout)))
+		q.StandIn = p.inheritedTimes(name).LatestStandIn(due, p.waitsSince(name, due), p.Now.Add(cmp.Or(j.NeedsTimeout, job.DefaultNeedsTimeout)))
 	}
 	return q
 }
@@ -110,7 +110,7 @@ func (p *planner) entry(name string, due time.Time, planned dueSet) needs.Entry 
 	case Succeeded:
 		e.Result, e.Outputs = run.ResultSucceeded, r.outputs
 	case Failed:
-		e.Result = run.ResultFailed
+		e.Result, e.Outputs = run.ResultFailed, r.outputs
 	case Blocked:
 		if !p.beingRepaired(need.Failure) {
 			e.Hold.Depth, e.Failure = 1, need.Failure
@@ -118,7 +118,10 @@ func (p *planner) entry(name string, due time.Time, planned dueSet) needs.Entry 
 	case NotNeeded:
 		e.Result, e.Reason = run.ResultSkipped, run.ReasonUpstreamSucceeded
 	case Lost, Skipped, Cancelled:
-		e.Result, e.Reason, e.Cause, e.Failure = run.ResultSkipped, r.reason, cmp.Or(need.Cause, need.Reason), need.Failure
+		e.Result, e.Reason, e.Failure = run.ResultSkipped, r.reason, need.Failure
+		if r.reason == run.ReasonUpstreamSkipped {
+			e.Cause = cmp.Or(need.Cause, need.Reason)
+		}
 		if r.state == Lost && r.run == nil { // the ledger has no cause for a series
 			e.Cause = run.ReasonMissed
 		}
@@ -141,7 +144,7 @@ type outlook struct {
 	partial bool
 	// skipped says that the latest due time of the window has not run, and not because of a failure.
 	skipped bool
-	// known says that the need rests on earlier successes. outputs are those of the latest.
+	// known says that the need is met by earlier results. outputs are those of the latest.
 	known   bool
 	outputs map[string]string
 	// lastRun is the run that meets a need without due times.
@@ -193,11 +196,11 @@ func (p *planner) judge(q *query, window needs.Results) (o outlook) {
 		switch o.skipped = e.Result == run.ResultSkipped && e.Failure == nil; {
 		case p.Graph.Job(name) == nil, e.Result == run.ResultUnknown:
 			o.unmet, o.why, unknowns = append(o.unmet, e.Due), cmp.Or(o.why, noResult), unknowns+1
-		case upstream.Blocks(e, q.need.Result(), &run.Query{Due: q.Due, Previous: q.Previous}):
+		case upstream.Blocks(e, q.need, &run.Query{Due: q.Due, Previous: q.Previous}):
 			state := p.resultOf(name, e.Due).state
 			words := map[State]string{Succeeded: noOutput, Failed: "which failed", Blocked: "which is blocked"}
-			o.unmet, o.why = append(o.unmet, e.Due), cmp.Or(o.why, words[state], "which was "+string(state))
-		case e.Succeeded():
+			o.unmet, o.why = append(o.unmet, e.Due), cmp.Or(o.why, words[state], "which was "+state.Words())
+		case e.Succeeded(), q.need.On == job.OnAlways && e.Result != run.ResultPending && e.Hold.Depth == 0:
 			o.known = true
 		case !p.planned[name][e.Due]:
 			settled = false
@@ -222,9 +225,8 @@ func (p *planner) outlookOnRequest(q *query) outlook {
 			last = r
 		}
 	}
-	cleansUp := q.need.On == job.OnAlways && last.state == Failed
-	if p.onlyOnRequest(q.need.Job) && (last.state == Succeeded || cleansUp) {
-		if o := p.judge(q, needs.Results{{Due: last.run.Due, Result: run.ResultSucceeded, Outputs: last.outputs}}); o.known {
+	if p.onlyOnRequest(q.need.Job) && last.run != nil {
+		if o := p.judge(q, needs.Results{p.entry(q.need.Job, last.run.Due.UTC(), nil)}); o.known {
 			o.lastRun = last.run
 			return o
 		}

@@ -214,7 +214,7 @@ func (p *planner) add(r run.Request, due []time.Time) error {
 		if p.Kind == Backfill {
 			r.From, r.To, r.Parallel = earliest(p.From, first).UTC(), latest(p.To, last).UTC(), p.Parallel
 		}
-		r.Ranges = p.ranges(r.Job, due)
+		r.Ranges = p.rangesFor(&r, due)
 		if len(r.Ranges) == 1 && !r.OnlyMissed && times.Next(r.From.Add(-1)).Equal(first) && times.Next(last).After(earliest(r.To, p.Now)) {
 			r.Ranges = nil
 		}

@@ -75,6 +75,7 @@ type result struct {
 	run     *ledger.Run
 	outputs map[string]string
 	reason  string // why it was skipped or cancelled, without the detail
+	chained bool   // others wait for the backfill of its run: in a chain, or with depends_on_past
 }
 
 // dropped reports whether the job itself has left the due time out, although neither its file nor a person
@@ -115,6 +116,7 @@ func (f *Facts) resultsOf(name string) *results {
 	}
 	rs := &results{byDue: map[time.Time]result{}, first: f.Now, coming: f.coming(name)}
 	f.results[name] = rs
+	ordered := cmp.Or(f.Graph.Job(name), &job.Job{}).DependsOnPast
 	for _, e := range f.Ledger.Entries(name, time.Time{}, f.Now) { // those of one due time are in the order of the log
 		if e.Run == nil || e.Run.Trigger != run.TriggerManual {
 			rs.first = earliest(rs.first, e.Due)
@@ -136,22 +138,40 @@ func (f *Facts) resultsOf(name string) *results {
 			rs.others = append(rs.others, e.Run)
 			continue
 		}
-		next := result{stateOf(e.Run), e.Run, e.Run.Outputs(), run.BareReason(e.Run.Reason)}
-		if overrules(next, rs.byDue[e.Due.UTC()], p != nil && p.Chain != nil) {
+		next := result{stateOf(e.Run), e.Run, e.Run.Outputs(), run.BareReason(e.Run.Reason), p != nil && (p.Chain != nil || ordered)}
+		if overrules(next, rs.byDue[e.Due.UTC()]) {
 			rs.byDue[e.Due.UTC()] = next
 		}
 	}
 	return rs
 }
 
-// overrules reports whether a later run decides its due time. As in the shard, only the run of a chain
-// takes a success back.
-func overrules(next, old result, chained bool) bool {
+// decidedAt returns when the run of r has ended, or was marked as succeeded.
+func (r result) decidedAt() time.Time {
+	if r.run.Marked != nil {
+		return r.run.Marked.At
+	}
+	return r.run.EndedAt
+}
+
+// takesBack reports whether r undoes a success. As in the shard, only a chained run does, if it ends later.
+func (r result) takesBack(success result) bool {
+	return r.chained && (!r.run.Ended() || r.decidedAt().After(success.decidedAt()))
+}
+
+// overrules reports whether a run that was made later decides its due time.
+func overrules(next, old result) bool {
 	switch {
-	case old.state == unknown, next.state == Succeeded:
+	case old.state == unknown:
 		return true
+	case next.state == Succeeded && old.state == Succeeded:
+		return !next.decidedAt().Before(old.decidedAt())
+	case next.state == Succeeded:
+		return next.chained || !old.takesBack(next)
 	case old.state == Succeeded:
-		return chained && (old.run.Marked == nil || old.run.Marked.At.Before(next.run.UpdatedAt()))
+		return next.takesBack(old)
+	case old.state == Failed && next.state == NotNeeded:
+		return next.chained
 	}
 	return old.run.Ended() && !next.state.in(Skipped, Cancelled)
 }

@@ -124,8 +124,13 @@ func (u *Upstream) evaluateChain(j *Job, on job.On, q *run.Query) (entry Entry, 
 
 // Blocks reports whether an entry of a query's Window keeps the run from starting until somebody acts. The
 // planner of chains asks this, so that it expects what the job will answer.
-func (j *Job) Blocks(e Entry, on job.On, q *run.Query) bool {
-	return j.answerWith(e, Verdict(on, e.Result), on, q).Status.Blocked
+func (j *Job) Blocks(e Entry, need job.Need, q *run.Query) bool {
+	on := need.Result()
+	verdict := Verdict(on, e.Result)
+	if need.Match == job.MatchAll || q.Previous {
+		_, verdict = Results{e}.all(on)
+	}
+	return j.answerWith(e, verdict, on, q).Status.Blocked
 }
 
 // answerWith returns the answer to a query that e decides.
