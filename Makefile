@@ -86,6 +86,7 @@ SAMPLED := $(addprefix ./internal/,cli kafka/broker server/history $(addprefix c
 NOT_IN_SAMPLE := Mutated|WrittenJobsAreReadBack|ItemsAreAsTheWholeFile|NamesKeepTheDays|TwoHistoriesAgree|HintsAreAccepted
 NOT_IN_SAMPLE := $(NOT_IN_SAMPLE)|Thousand|TooMany|AreBounded|ABoundOn|LongFiles|LongCycle|HostileFiles
 NOT_IN_SAMPLE := $(NOT_IN_SAMPLE)|Kill9|DamageAnywhere|NoRequestEnds|MaxSize|LargeSegments|FullDisk|CannotReadThePassword
+NOT_IN_SAMPLE := $(NOT_IN_SAMPLE)|AReturnedSchedulerCounts|AsWithSystemd|KilledWhileFolding|CleanerKeepsWhatReadersSee
 # `make test SAMPLE=` leaves the sample out, for when test-long follows.
 SAMPLE ?= quick-sample
 
