@@ -185,6 +185,7 @@ func (c *claimer) poll(limit int) ([]claim.Polled, []offsetCommit) {
 				return
 			}
 			polled := claim.Polled{Run: c.k.w.mutant.Load.polled(r.value.(run.Run)), Doubted: c.memory.Doubts(p.q.p.id, r.offset)}
+			polled.InTouchSince = c.k.wall().Add(c.k.inTouch - c.k.w.now)
 			runs = append(runs, c.k.w.mutant.polled(polled, c.k.wall()))
 		})
 		p.next = next

@@ -102,12 +102,17 @@ func (p *users) repair() {
 	if w.chance(0.3) {
 		r.Type, r.Outputs = run.RequestMarkSucceeded, map[string]string{output: fmt.Sprintf("marked by r%d", p.asked+1)}
 	}
-	for _, q := range w.asked { // as the command does, a requeue names the chain of its run
+	p.request(p.inItsChain(r))
+}
+
+// inItsChain lets a requeue name the chain of its run, as the command does.
+func (p *users) inItsChain(r run.Request) run.Request {
+	for _, q := range p.w.asked {
 		if r.Type == run.RequestRequeue && q.Type == run.RequestRun && q.Job == r.Job && q.At.Equal(r.Due) {
 			r.Chain = q.Chain
 		}
 	}
-	p.request(r)
+	return r
 }
 
 // requestChain sends r for a job and for everything downstream of it, like --downstream.

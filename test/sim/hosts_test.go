@@ -25,15 +25,15 @@ func TestHostSeeds(t *testing.T) {
 	require.Greater(t, min(parents, permits), 20*seeds)
 }
 
-func TestHostAndTimerMutantsAreFound(t *testing.T) {
+func TestFeatureMutantsAreFound(t *testing.T) {
 	t.Parallel()
-	for _, m := range slices.Concat(sim.HostMutants(), sim.TimerMutants()) {
+	for _, m := range slices.Concat(sim.HostMutants(), sim.TimerMutants(), sim.AdmissionMutants()) {
 		t.Run(m.Name, func(t *testing.T) {
 			t.Parallel()
 			for seed := uint64(1); seed <= 30; seed++ {
 				r, err := sim.Run(m.World(seed))
 				require.NoError(t, err)
-				if slices.ContainsFunc(r.Report.Violations, func(v check.Violation) bool { return v.Rule == m.Hosts.Breaks+m.Timers.Breaks }) {
+				if slices.ContainsFunc(r.Report.Violations, func(v check.Violation) bool { return v.Rule == m.Hosts.Breaks+m.Timers.Breaks+m.Admission.Breaks }) {
 					t.Logf("%s: seed %d", m.What, seed)
 					return
 				}

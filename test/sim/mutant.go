@@ -53,9 +53,10 @@ type Mutant struct {
 	LoseResult, LoseSignals, CountTwice, ReleaseTwice bool
 	WrongDue, WrongOutputs, MatchLatest               bool
 
-	Load   OverloadFault
-	Hosts  HostFault
-	Timers TimerFault
+	Load      OverloadFault
+	Hosts     HostFault
+	Admission AdmissionFault
+	Timers    TimerFault
 
 	w *world
 	// incarnations contains the latest claims of each worker's current and previous
@@ -143,6 +144,9 @@ func (m Mutant) World(seed uint64) Config {
 	}
 	if m.Timers.Breaks != "" {
 		c = WithTimers(seed)
+	}
+	if m.Admission.Breaks != "" {
+		c = WithAdmission(seed)
 	}
 	if m.Trap != nil {
 		c = withTrap(seed)
@@ -277,6 +281,7 @@ func (m *Mutant) state(st jobstate.JobState, now time.Time) jobstate.JobState {
 // job returns the definition that the core gets.
 func (m *Mutant) job(j job.Job) job.Job {
 	m.Hosts.job(&j)
+	m.Admission.job(&j)
 	if m.IgnoreOverlap {
 		j.Overlap = job.OverlapAllow
 	}
@@ -297,6 +302,7 @@ func (m *Mutant) job(j job.Job) job.Job {
 
 // inputs returns the inputs that the core gets.
 func (m *Mutant) inputs(t *term, inputs []shard.Input) []shard.Input {
+	inputs = m.Admission.inputs(inputs)
 	if !m.IgnoreFence && !m.TakeReturnedTwice && !m.IgnoreHolder && !m.ForgetRequests {
 		return inputs
 	}

@@ -163,7 +163,7 @@ func (t *term) load(recs []record, _ int64) {
 	for _, st := range states {
 		// Records from a real log are copies that belong to the core.
 		st.Active, st.Deferred = slices.Clone(st.Active), slices.Clone(st.Deferred)
-		st.Recent, st.Requests = slices.Clone(st.Recent), slices.Clone(st.Requests)
+		st.Recent, st.Requests, st.Backfills = slices.Clone(st.Recent), slices.Clone(st.Requests), slices.Clone(st.Backfills)
 		all = append(all, t.w.mutant.state(t.w.reread(st), t.s.wall()))
 	}
 	slices.SortFunc(all, func(a, b jobstate.JobState) int { return strings.Compare(a.Job, b.Job) })

@@ -23,15 +23,24 @@ func WithTimers(seed uint64) Config {
 
 // beginTimers applies the jobs with timers, which users only pause, and starts the application.
 func (p *users) beginTimers() {
-	w := p.w
+	w, orders := p.w, 40
+	if w.cfg.Admission {
+		orders = 15
+	}
 	for _, j := range []job.Job{
 		{Name: "expire", Action: job.Action{Kafka: &job.Message{Topic: "expired"}}},
 		{Name: "remind", Schedule: pick(w, "", "* * * * *"), Action: job.Action{Command: []string{"true"}}, Overlap: pick(w, job.OverlapAllow, job.OverlapSkip, job.OverlapReplace)},
 	} {
+		if w.cfg.Admission {
+			j.Action = job.Action{Command: []string{"true"}}
+		}
 		j.Cluster, j.Timers, j.Params = w.clusters()[0], &job.Timers{}, job.Params{check.TimerParam: {}}
-		p.jobs[j.Name] = j.WithDefaults()
+		if j = j.WithDefaults(); w.cfg.Admission {
+			p.combine(&j)
+		}
+		p.jobs[j.Name] = j
 		p.apply(j.Name)
-		for i := range 40 {
+		for i := range orders {
 			w.after(4*time.Second+w.upTo(w.cfg.Span-time.Minute), func() { p.useTimer(j.Name, fmt.Sprint("order ", i)) })
 		}
 		if w.chance(0.3) {

@@ -55,6 +55,9 @@ func newUsers(w *world) *users {
 	if w.cfg.Hosts || w.cfg.Fleet {
 		p.drawHosts()
 	}
+	if w.cfg.Admission {
+		p.drawAdmission()
+	}
 	if w.cfg.Timers {
 		p.beginTimers()
 	}

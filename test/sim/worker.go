@@ -29,6 +29,7 @@ type worker struct {
 	st          *claim.State
 	incarnation int64
 	born        time.Duration
+	inTouch     time.Duration // when it started, or its last silence ended
 	seq         int64
 	contact     claim.HeartbeatAcks
 	inFlight    []bool
@@ -67,7 +68,7 @@ func (k *worker) start() {
 	k.bootID++
 	k.alive, k.frozen = true, 0
 	k.incarnation = k.w.real(k.w.now).UnixNano()
-	k.born, k.seq, k.draining, k.wakeAt = k.w.now, 0, false, 0
+	k.born, k.inTouch, k.seq, k.draining, k.wakeAt = k.w.now, k.w.now, 0, false, 0
 	k.contact, k.inFlight = claim.NewHeartbeatAcks(k.w.cfg.Lanes), make([]bool, k.w.cfg.Lanes)
 	k.hearing, k.heard, k.deaf, k.missed, k.mute = claim.ControlProgress{}, 0, 0, nil, 0
 	k.st = claim.New(claim.Config{
@@ -242,6 +243,9 @@ func (k *worker) heartbeat() {
 }
 
 func (k *worker) acked(lane int, number int64, sent time.Duration) {
+	if last, _ := k.contact.Since(); k.mono()-last > claim.HeartbeatStale {
+		k.inTouch = k.w.now
+	}
 	k.contact.Acked(lane, number, sent)
 	k.step(claim.HeartbeatAcked{Lane: lane, Number: number, Sent: sent})
 }

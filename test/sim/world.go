@@ -45,6 +45,8 @@ type Config struct {
 	Hosts, Fleet, Contended bool
 	// Timers adds two jobs with timers.
 	Timers bool
+	// Admission adds blackouts, max_unfinished, long queues and repairs.
+	Admission bool
 	// Overload, if set, replaces random jobs and faults by its own.
 	Overload *Overload
 	Mutant   Mutant
@@ -377,7 +379,9 @@ func (w *world) behaviour(r *run.Run) (time.Duration, int) {
 	_, _ = fmt.Fprintf(h, "%d/%s/%d", w.cfg.Seed, r.ID, r.Attempt)
 	dice := rand.New(rand.NewPCG(h.Sum64(), 1))
 	length := 50*time.Millisecond + time.Duration(dice.Int64N(int64(time.Second)))
-	if most := w.users.lengths[r.Job]; most > time.Second {
+	// A queue must end before the world does, and leave backfills their turn.
+	drains := w.now > w.cfg.Span && w.cfg.Overload == nil
+	if most := w.users.lengths[r.Job]; most > time.Second && !drains {
 		length = most/4 + time.Duration(dice.Int64N(int64(most)))
 	}
 	if r.Job == blockerJob {

@@ -24,7 +24,7 @@ func (j *judge) judgeEnds() {
 	}
 	for _, h := range j.order {
 		begun := h.attempt > 0 || h.deferred || h.wait != nil
-		if begun && h.final == nil && !h.lastTime().After(j.e.Until) && !j.yieldsToSchedule(h) {
+		if begun && h.final == nil && !h.lastTime().After(j.e.Until) && !j.pausedByUser(h.events[len(h.events)-1].Backfill) {
 			j.addViolation(RuleFinal, h, h.lastTime(), "it never ended")
 		}
 		j.judgeReports(h)
@@ -170,19 +170,11 @@ func (j *judge) judgeRequests() {
 				}
 			}
 		case run.RequestBackfill:
-			if !j.backfills[r.ID] {
+			if j.backfills[r.ID] == "" {
 				j.addViolation(RuleAcked, &history{job: r.Job, due: r.At}, r.At, "somebody asked for a backfill, and nothing came of it")
 			}
 		case run.RequestPause, run.RequestResume, run.RequestRequeue, run.RequestReplay, run.RequestDiscard, run.RequestMarkSucceeded,
 			run.RequestBackfillPause, run.RequestBackfillResume, run.RequestBackfillCancel, run.RequestRemoveHost, run.RequestTimer:
 		}
 	}
-}
-
-// yieldsToSchedule reports whether h is a run of a backfill that waits for its turn, while a run of its
-// job was in the way until the evidence ended.
-func (j *judge) yieldsToSchedule(h *history) bool {
-	last := h.events[len(h.events)-1]
-	return last.Type == run.EventDeferred && last.Reason == run.ReasonOverlap && last.Backfill != "" &&
-		slices.ContainsFunc(j.order, func(o *history) bool { return o.job == h.job && o.attempt > 0 && o.final == nil })
 }

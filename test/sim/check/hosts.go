@@ -26,7 +26,7 @@ func (j *judge) judgeHosts() {
 			continue
 		}
 		j.counts.Parents++
-		if ev.Trigger != run.TriggerRequeue && !j.wasDeleted(b) {
+		if ev.Trigger != run.TriggerRequeue && j.originOf(h, ev) != byRepair && !j.wasDeleted(b) {
 			for _, host := range known[ev.Job] {
 				if !slices.Contains(ev.Hosts, host) {
 					j.addViolation(RuleEveryHost, h, ev.At, "%s was a host before, and is left out", host)
@@ -87,13 +87,17 @@ func (j *judge) whyNoHostReason(b *jobRecord, h *history, ev *run.Event) (why st
 	for id := range b.open {
 		onHost = onHost || id != h.id && j.runs[id].host == h.host
 	}
+	for _, o := range j.order { // the decisions of one step come in any order
+		onHost = onHost || o != h && o.job == h.job && o.host == h.host && o.final != nil && o.final.At.Equal(ev.At)
+	}
 	switch {
 	case ev.HostResults != nil:
 		return "", true // judgeParent knows
 	case run.AwaitsTurn(ev.Reason) && ev.Type == run.EventEnded:
 		return unless(waited && j.anyDefinition(b, ev.At, func(d *job.Job) bool { return d.StartDeadline > 0 }), "it could have waited on"), true
 	case run.HeldBack(ev.Reason):
-		return unless(waited, "it did not wait for that"), true
+		takenBack := h.freed && !j.faultFree(h.due, ev.At) // it has waited on a queue
+		return unless(waited || takenBack, "it did not wait for that"), true
 	case h.parent == nil:
 	case ev.Reason == run.ReasonStopped:
 		return unless(h.parent.hostFailed, "no host had failed"), true

@@ -35,8 +35,8 @@ type judge struct {
 	// as late, minus the number of reports about its end. Below zero, the shard
 	// accepted a report.
 	untaken map[run.Key]int
-	// backfills contains the IDs of the backfills in the ledger.
-	backfills map[string]bool
+	// backfills contains the last phase of each backfill in the ledger.
+	backfills map[string]run.Phase
 	// waits contains those of all runs of jobs with needs.
 	waits []*wait
 }
@@ -180,7 +180,7 @@ func (h *history) evidenceText() []string {
 }
 
 func newJudge(e Evidence) *judge {
-	return &judge{e: e, jobs: map[string]*jobRecord{}, runs: map[run.ID]*history{}, walked: map[string][]time.Time{}, untaken: map[run.Key]int{}, backfills: map[string]bool{}}
+	return &judge{e: e, jobs: map[string]*jobRecord{}, runs: map[run.ID]*history{}, walked: map[string][]time.Time{}, untaken: map[run.Key]int{}, backfills: map[string]run.Phase{}}
 }
 
 func (j *judge) jobRecord(name string) *jobRecord {

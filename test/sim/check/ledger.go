@@ -29,7 +29,7 @@ func (j *judge) readLedger() {
 			continue
 		}
 		if ev.Type == run.EventBackfill {
-			j.backfills[ev.Backfill] = true
+			j.backfills[ev.Backfill] = ev.Progress.Phase
 			continue
 		}
 		if ev.Request != "" { // a refused request without a run
@@ -87,7 +87,7 @@ func (j *judge) event(b *jobRecord, h *history, ev *run.Event) {
 		if ev.State == run.StateSkipped {
 			j.explain(b, h, ev)
 		}
-		if h.attempt == 0 && !h.deferred && ev.State != run.StateSkipped && ev.State != run.StateCancelled {
+		if h.attempt == 0 && !h.deferred && ev.State != run.StateSkipped && ev.State != run.StateCancelled && j.originOf(h, ev) != byTimer {
 			j.addViolation(RuleFinal, h, ev.At, "ended %s though it was never dispatched", ev.State)
 		}
 		if h.attempt == 0 {
@@ -116,7 +116,7 @@ func (j *judge) deferred(b *jobRecord, h *history, ev *run.Event) {
 	case ev.Reason == run.ReasonNeeds:
 		j.awaiting(b, h, ev)
 	default:
-		if h.attempt > 0 || h.final != nil || h.deferred && h.wait == nil { // a run with needs may wait for its turn again
+		if onWorker := h.attempt > 0 && !h.freed && !h.retrying; onWorker || h.repeats(ev) || h.final != nil {
 			j.addViolation(RuleDoubled, h, ev.At, "deferred after it was decided")
 		}
 		h.deferred, h.trigger = true, ev.Trigger
@@ -124,6 +124,13 @@ func (j *judge) deferred(b *jobRecord, h *history, ev *run.Event) {
 		j.explain(b, h, ev)
 		b.waits[h.id] = true
 	}
+}
+
+// repeats reports whether ev, the last event of a run that has not begun, defers it as the one before has. A run with
+// needs may wait for its turn again.
+func (h *history) repeats(ev *run.Event) bool {
+	before := h.events[max(len(h.events)-2, 0)]
+	return before != ev && before.Type == ev.Type && before.Reason == ev.Reason && ev.Attempt == 0 && h.wait == nil
 }
 
 // held handles an event that says that a due run waits for a worker or for its turn.
@@ -244,6 +251,7 @@ func (j *judge) handleFinal(b *jobRecord, h *history, ev *run.Event) {
 		}
 		h.begin(h.fence + 1)
 	}
+	j.judgeRights(b, h, ev)
 	if h.final, h.wait = ev, nil; h.parent == nil {
 		b.ends = append(b.ends, ending{h, ev})
 	}
@@ -313,6 +321,12 @@ func (j *judge) whyImpossible(b *jobRecord, h *history, ev *run.Event, due time.
 	if byNeeds(ev.Reason) && h.wait != nil {
 		return "" // judgeNeeds knows, when it has the whole ledger
 	}
+	if byBlackout(ev.Reason) && ev.HostResults == nil {
+		if ev.Type == run.EventDeferred {
+			due = later(ev.At, ev.NotBefore.Add(-1)) // its end
+		}
+		return unless(b.blackedOut(due, due), "there was no blackout")
+	}
 	if why, known := j.whyNoHostReason(b, h, ev); known {
 		return why
 	}
@@ -354,7 +368,7 @@ func (j *judge) whyImpossible(b *jobRecord, h *history, ev *run.Event, due time.
 				return ""
 			}
 		}
-		return unless(j.lostAJob(j.chainOf(ev)), "nobody cancelled it")
+		return unless(j.lostAJob(ev), "nobody cancelled it")
 	case run.ReasonUnknownJob, run.ReasonInvalidJob, run.ReasonNoQueue, run.ReasonOversized:
 	default:
 		return "that is no reason"
@@ -383,11 +397,11 @@ func (j *judge) wasPaused(b *jobRecord, h *history, skipped time.Time) bool {
 // "" if one can.
 func (j *judge) noOverlap(b *jobRecord, h *history, ev *run.Event) string {
 	has := func(of func(*job.Job) bool) bool { return j.anyDefinition(b, ev.At, of) }
-	full := func(d *job.Job) bool { return len(b.open) >= cmp.Or(d.MaxUnfinished, job.MaxUnfinished) }
+	full := func(d *job.Job) bool { return d.MaxUnfinished > 0 || len(b.open) >= job.MaxUnfinished } // judgeRights counts them
 	if ev.Reason == run.ReasonQueueFull && has(full) {
 		return ""
 	}
-	exclusive := has(func(d *job.Job) bool { return d.AtOnce() > 0 || d.Overlap != job.OverlapAllow })
+	exclusive := has(func(d *job.Job) bool { return d.AtOnce() > 0 || d.Overlap != job.OverlapAllow || d.MaxUnfinished > 0 })
 	inWay := func(w *wait) bool { // of a run with needs, also one that has not begun
 		o := w.h
 		return o != h && o.job == h.job && o.final == nil &&
@@ -398,6 +412,10 @@ func (j *judge) noOverlap(b *jobRecord, h *history, ev *run.Event) string {
 	}
 	if !exclusive {
 		return "the job's runs may overlap"
+	}
+	newer := func(e run.Event) bool { return e.Job == ev.Job && e.At.Equal(ev.At) && e.Due.After(ev.Due) }
+	if ev.Reason == run.ReasonReplaced && slices.ContainsFunc(j.e.Events, newer) { // both were decided in one step
+		return ""
 	}
 	jittered := has(func(d *job.Job) bool { return d.Jitter > 0 }) // not in the ledger before it is staged
 	if !h.deferred && !jittered && !j.otherRunUnfinished(b, h, ev.At) {

@@ -40,7 +40,13 @@ func (j *judge) trackWait(b *jobRecord, h *history, ev *run.Event) {
 	if !decision || !slices.ContainsFunc(b.defs, func(t *definitionSpan) bool { return t.def != nil && len(t.def.Needs) > 0 }) {
 		return
 	}
-	if h.wait == nil {
+	// A run that has not started when its job gets a first need waits for that.
+	firstNeed := h.wait != nil && h.wait.first.Reason != run.ReasonNeeds && ev.Reason == run.ReasonNeeds && (h.attempt == 0 || h.attempt == 1 && h.freed)
+	if firstNeed {
+		h.attempt, h.deferred = 0, false
+		delete(b.open, h.id)
+	}
+	if h.wait == nil || firstNeed {
 		h.wait = &wait{h: h, first: ev}
 		j.waits = append(j.waits, h.wait)
 	}
@@ -271,6 +277,9 @@ func (j *judge) whyNotSkipped(w *wait, needs []job.Need, all bool) string {
 	case run.ReasonUpstreamNotDue:
 		return unless(len(win.latest) == 0 || win.latest[0].doubtful || !win.latest[0].at.Equal(ev.Due) ||
 			j.replaced(j.jobs[upstream], win.latest[0]), "it was due")
+	}
+	if ev.State == run.StateDead { // the dead letter of a timer names only the job
+		return unless(was(run.StateDead) && timedOut, "it could have waited for a repair"+win.text())
 	}
 	if ev.Need == nil || ev.Need.Failure == nil || !j.died(ev.Need.Failure) {
 		return "it names no run that was given up"

@@ -60,10 +60,20 @@ func (j *judge) chainOf(ev *run.Event) *run.Chain {
 	return nil
 }
 
-// lostAJob reports whether somebody has deleted a job of a chain, which cancels the steps after it. c may be nil.
-func (j *judge) lostAJob(c *run.Chain) bool {
+// lostAJob reports whether an earlier step in the chain of an event had been stopped by then, which cancels
+// the steps after it: its job was deleted while the chain ran, or had no room for another backfill.
+func (j *judge) lostAJob(ev *run.Event) bool {
+	c, skew := j.chainOf(ev), j.e.Limits.Skew
 	return c != nil && slices.ContainsFunc(j.e.Requests, func(r Request) bool {
-		return r.Chain != nil && r.Chain.ID == c.ID && j.jobs[r.Job] != nil && j.wasDeleted(j.jobs[r.Job])
+		if r.Chain == nil || r.Chain.ID != c.ID || !slices.Contains(c.Needs, r.Job) {
+			return false
+		}
+		deleted := func(t *definitionSpan) bool {
+			return t.def == nil && !t.at.After(ev.At.Add(skew)) && (t.until.IsZero() || !t.untilActed.Before(r.At))
+		}
+		refused := func(e run.Event) bool { return e.Backfill == r.ID && e.Reason == run.ReasonBackfillsFull }
+		return slices.ContainsFunc(j.jobRecord(r.Job).defs, deleted) || slices.ContainsFunc(j.e.Events, refused) ||
+			j.lostAJob(&run.Event{Job: r.Job, Backfill: r.ID, At: ev.At})
 	})
 }
 
@@ -103,6 +113,7 @@ func (j *judge) dueTimes(b *jobRecord, manual bool) []*dueTime {
 			d.results = append(d.results, r)
 		}
 	}
+	maps.DeleteFunc(byTime, func(_ int64, d *dueTime) bool { return !manual && b.blackedOut(d.at, d.at) })
 	all := slices.SortedFunc(maps.Values(byTime), func(a, b *dueTime) int { return a.at.Compare(b.at) })
 	b.dueTimes[manual] = all
 	return all
@@ -116,6 +127,7 @@ func superseded(ev *run.Event) bool {
 	}
 	return slices.Contains([]string{
 		run.ReasonMissed, run.ReasonOverlap, run.ReasonReplaced, run.ReasonQueueFull, run.ReasonStartDeadline, run.ReasonNoWorker,
+		run.ReasonHostsMissed, run.ReasonLock,
 	}, reason)
 }
 
@@ -223,8 +235,16 @@ func (j *judge) inChain(up *jobRecord, d *dueTime) bool {
 	})
 }
 
-// replaced reports whether such a backfill may have removed a due time of an earlier schedule.
-func (j *judge) replaced(up *jobRecord, d *dueTime) bool { return up.edits > 0 && j.inChain(up, d) }
+// replaced reports whether a backfill may have put its own due times in place of one of an earlier schedule.
+func (j *judge) replaced(up *jobRecord, d *dueTime) bool {
+	return up.edits > 0 && slices.ContainsFunc(j.e.Requests, func(r Request) bool {
+		if r.Type != run.RequestBackfill || j.jobs[r.Job] != up || d.at.Before(r.From) {
+			return false
+		}
+		then := j.timing(up, r.Acted)
+		return r.Chain != nil || then == nil || !then.hasDueTime(d.at)
+	})
+}
 
 // previous returns the due time of a job before that of a waiting run. It is zero if there is none
 // in the evidence, or if it is not known.
@@ -233,8 +253,10 @@ func (j *judge) previous(b *jobRecord, w *wait) (previous time.Time, known bool)
 	if root == nil || root != j.timing(b, w.until(j)) || j.certain(b, w.first.At) != j.certain(b, w.until(j)) {
 		return previous, false
 	}
-	if i, _ := slices.BinarySearchFunc(root.dues, w.first.Due, time.Time.Compare); i > 0 {
-		previous = root.dues[i-1]
+	for _, due := range root.dues {
+		if due.Before(w.first.Due) && !b.blackedOut(due, due) {
+			previous = due
+		}
 	}
 	return previous, w.first.Due.After(j.e.From)
 }

@@ -90,6 +90,9 @@ func (j *judge) judgeStart(b *jobRecord, h *history, l *Line) {
 			j.addViolation(RuleDeadline, h, l.At, "started %s after its deadline", over)
 		}
 	}
+	if l.Attempt == 1 {
+		j.judgeAdmission(b, h, l, handed)
+	}
 	j.judgePunctual(h, l, handed)
 	j.judgeLength(b, h, l, handed)
 }

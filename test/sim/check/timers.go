@@ -21,7 +21,7 @@ type TimerRequest struct {
 func (j *judge) judgeTimers() {
 	fired := map[string][]*history{}
 	for _, h := range j.order {
-		if len(h.events) > 0 && h.events[0].TimerKey != "" {
+		if len(h.events) > 0 && h.events[0].TimerKey != "" && h.parent == nil {
 			n := h.events[0].Params[TimerParam]
 			fired[n] = append(fired[n], h)
 		}
@@ -58,7 +58,7 @@ func (j *judge) judgeTimer(set *TimerRequest, after []TimerRequest, runs []*hist
 		j.addViolation(RuleTimerGone, h, at, "a %s of %q was committed at %s", after[ends].Type, set.Key, stamp(after[ends].Committed))
 	case at.Before(set.At):
 		j.addViolation(RuleEarly, h, at, "%q was set for %s", set.Key, stamp(set.At))
-	case h.events[0].TimerKey != set.Key, h.final == nil, h.final.State == run.StateSkipped, h.final.Reason == run.ReasonReplaced:
+	case h.events[0].TimerKey != set.Key, h.final == nil, h.final.State == run.StateSkipped && h.final.Reason != run.ReasonCancelled, h.final.Reason == run.ReasonReplaced:
 		j.addViolation(RuleTimerLost, h, at, "%q has fired, but its run has another key, or was not carried out", set.Key)
 	case len(after)+len(b.pauses) == 0 && b.sends() && at.Sub(due) > j.e.Limits.Late+skew && j.faultFree(due.Add(-grace), at):
 		j.addViolation(RuleLate, h, at, "%q fired %s late, with no fault to explain it", set.Key, at.Sub(due))

@@ -39,6 +39,9 @@ const (
 	RuleInputs      Rule = "wrong outputs"         // not those of the result that met the need
 	RuleStuck       Rule = "waits in vain"         // though its needs were decided
 	RuleDeadline    Rule = "start deadline"        // started after its deadline
+	RuleBlackout    Rule = "blackout"              // started in one
+	RuleRights      Rule = "rights"                // ended by a rule, or for a run, that does not apply to it
+	RuleStarved     Rule = "starved backfill"      // it never got its turn
 	RuleTimeout     Rule = "timeout"               // ran longer, or was ended too early
 	RuleOverlap     Rule = "overlap"               // two runs at the same time
 	RuleSlots       Rule = "slots"                 // more runs on a worker than it has slots for
@@ -112,6 +115,8 @@ type Report struct {
 	Parents, Permits int
 	// Timers is the number of timers that have fired.
 	Timers int
+	// Repaired is the number of runs that repairs have started.
+	Repaired int
 
 	// Dues is the number of due times that were checked. Starts is the number
 	// of started commands, Ended that of the runs that ended, and Skipped that
@@ -154,6 +159,7 @@ func Judge(e Evidence) (Report, error) {
 	j.judgeLoad()
 	j.judgeNotices()
 	j.judgeEnds()
+	j.judgeBackfills()
 	j.judgeMessages()
 	j.judgeRecords()
 	j.judgeRequests()

@@ -25,6 +25,8 @@ func (w *world) act() {
 		w.finish()
 	case n < 6 || w.now.Hour() > 8:
 		w.nextDays(pick(w, 1, 1, 1, 1, 1, 3, 5))
+	case w.admission && n < 12:
+		pick(w, w.setTimer, w.repair)(j)
 	case n < 30:
 		w.finish()
 	default:
@@ -56,6 +58,9 @@ func (w *world) addJob(name string) {
 	if w.permits > 0 {
 		w.drawHosts(d)
 	}
+	if w.admission {
+		w.drawLimits(d)
+	}
 	w.jobs[name], w.names = j, append(w.names, name)
 	w.apply(j)
 	w.pass(0)
@@ -77,6 +82,7 @@ func (w *world) apply(j *modelJob) {
 	def, o := j.def, w.ownerOf(j.def.Name)
 	w.say("APPLY %s every %d except %v needs %v past %t %s %s outputs %v", def.Name, j.every, j.holidays, def.Needs, def.DependsOnPast, def.Overlap, def.CatchUp.Policy, def.Outputs)
 	w.say("  each %q, max_parallel %d, stop %t, lock %q of %d", def.Each, def.MaxParallel, def.StopOnFailure, def.Lock, w.permits)
+	w.say("  deadline %s, max_unfinished %d, %d blackouts", def.StartDeadline, def.MaxUnfinished, len(def.Blackouts))
 	o.inbox = append(o.inbox, shard.JobChanged{Name: def.Name, Job: &def, AppliedAt: w.now})
 }
 
@@ -94,6 +100,9 @@ func (w *world) edit(j *modelJob) {
 		for _, r := range j.runs {
 			if n != j.def.Needs[last] && !r.queued && !r.running {
 				r.askAgain(n.Job)
+				if !slices.Contains(r.chainNeeds, n.Job) && r.due > 0 { // only its present backfill says in which chain it has a new need
+					delete(r.inChain, n.Job)
+				}
 			}
 		}
 		j.def.Needs, w.edited[j] = append(slices.Clone(j.def.Needs[:last]), n), w.today
@@ -110,7 +119,7 @@ func (r *modelRun) askAgain(upstream string) {
 
 func (w *world) owe(j *modelJob, due int, trigger run.Trigger) *modelRun {
 	r := &modelRun{
-		job: j, due: due, today: w.today, trigger: trigger, inputs: map[string]string{}, inChain: map[string]string{},
+		job: j, due: due, today: w.today, requested: w.today, ready: dayAt(due), trigger: trigger, inputs: map[string]string{}, inChain: map[string]string{},
 		final: map[string]finalAnswer{}, told: map[string]run.NeedStatus{}, mayForget: map[string]bool{},
 	}
 	for _, n := range r.needs() {
@@ -301,8 +310,8 @@ func (w *world) repeat(j *modelJob, day int, req *run.Request) (r *modelRun) {
 	} else {
 		r = w.owe(j, day, run.TriggerBackfill)
 	}
-	if r.backfill, r.since = req.ID, w.now; req.Chain != nil {
-		r.chain = req.Chain.ID
+	if r.backfill, r.repair, r.since, r.chainNeeds = req.ID, req.OnlyMissed, w.now, nil; req.Chain != nil {
+		r.chain, r.chainNeeds = req.Chain.ID, req.Chain.Needs
 		for _, upstream := range req.Chain.Needs {
 			r.askAgain(upstream)
 			r.inChain[upstream] = r.chain

@@ -1,5 +1,5 @@
-// Package model holds the real shards to a reference model of needs, each and locks, on random graphs
-// and histories.
+// Package model holds the real shards to a reference model of needs, each, locks and repairs, and of when a
+// run starts, on random graphs and histories.
 //
 // The model (model_test.go) has no shards, no signals and no limits: it remembers every result, and
 // says what a need means as docs/needs.md does. The shards have limits of two or three. Where the

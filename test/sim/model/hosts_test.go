@@ -24,10 +24,13 @@ type part struct {
 	host    string
 	id      run.ID
 	fence   int64
+	due     time.Time
 	attempt int
 	// running says that it is on its host, and ticket since when it has waited for the lock.
 	running bool
 	ticket  time.Time
+	// waited says that it was not ended on its arrival.
+	waited bool
 }
 
 // hostModel has the unfinished parts of all jobs.
@@ -47,20 +50,22 @@ func (m *hostModel) down(p *part) bool { return p.host == flakyHost && m.downSin
 func (p *part) inProgress() bool { return p.running || !p.ticket.IsZero() }
 
 // obstacle says what keeps a part from starting now, or "".
-func (m *hostModel) obstacle(p *part) string {
+func (w *world) obstacle(p *part) string {
 	def := &p.of.job.def
 	sibling := func(o *part) bool { return o != p && p.host != "" && o.of.job == p.of.job && o.inProgress() }
 	holds := func(o *part) bool { return o.running && o.of.job.def.Lock != "" }
 	switch {
-	case m.down(p):
+	case w.down(p):
 		return "its host is down"
 	case def.StopOnFailure && p.of.ends[run.StateDead] > 0 && p.attempt == 1:
 		return "another host has failed"
-	case def.Overlap != job.OverlapAllow && m.count(func(o *part) bool { return sibling(o) && o.host == p.host }) > 0:
+	case p.attempt == 1 && w.held(p.of) != "":
+		return w.held(p.of)
+	case w.full(p.of, p.host):
 		return "its host is busy"
-	case def.MaxParallel > 0 && m.count(sibling) >= def.MaxParallel:
+	case def.MaxParallel > 0 && w.count(sibling) >= def.MaxParallel:
 		return "max_parallel is reached"
-	case def.Lock != "" && m.count(holds)+m.count(func(o *part) bool { return !o.ticket.IsZero() && o.ticket.Before(p.ticket) }) >= m.permits:
+	case def.Lock != "" && w.count(holds)+w.count(func(o *part) bool { return !o.ticket.IsZero() && o.ticket.Before(p.ticket) }) >= w.permits:
 		return "the lock is taken, or others came first"
 	}
 	return ""
@@ -71,7 +76,7 @@ func (r *modelRun) hostsResult(cancelled bool) run.State {
 	switch {
 	case cancelled:
 		return run.StateCancelled
-	case r.ends[run.StateDead] > 0:
+	case r.ends[run.StateDead] > 0, r.hosts != nil && r.ends[run.StateSucceeded] > 0 && r.ends[run.StateSkipped] > 0:
 		return run.StateDead
 	case r.ends[run.StateCancelled] > 0:
 		return run.StateCancelled
@@ -119,7 +124,7 @@ func (w *world) toggleHost() {
 
 func (w *world) reportPart(p *part, what run.EventType, outcome *run.Outcome) {
 	name := p.of.job.def.Name
-	w.ownerOf(name).append(run.Event{Type: what, Job: name, Run: p.id, Fence: p.fence, Attempt: p.attempt, By: cmp.Or(p.host, "w1"), Incarnation: 1, At: w.now, Outcome: outcome})
+	w.ownerOf(name).append(run.Event{Type: what, Job: name, Run: p.id, Due: p.due, Fence: p.fence, Attempt: p.attempt, By: cmp.Or(p.host, "w1"), Incarnation: 1, At: w.now, Outcome: outcome})
 	if p.running = outcome == nil; outcome != nil && outcome.State == run.StateSucceeded {
 		w.endPart(p, run.StateSucceeded)
 	}
@@ -128,16 +133,23 @@ func (w *world) reportPart(p *part, what run.EventType, outcome *run.Outcome) {
 func (w *world) endPart(p *part, state run.State) {
 	w.parts = slices.DeleteFunc(w.parts, func(o *part) bool { return o == p })
 	p.of.ends[state]++
+	if res := p.of.job.results[p.of.due]; state == run.StateSucceeded && res != nil && res.state == run.ResultFailed {
+		res.mendedInPart = p.host != ""
+	}
 }
 
 // beginParts gives a run that begins its parts.
 func (w *world) beginParts(r *modelRun, ev *run.Event) {
-	r.ends, r.began = map[run.State]int{}, w.now
+	r.ends = map[run.State]int{}
 	if r.job.def.Each == "" {
 		w.parts = append(w.parts, &part{of: r, id: r.id, attempt: 1})
 		return
 	}
-	w.must(slices.Equal(ev.Hosts, allHosts()), r, "it runs on %v", ev.Hosts)
+	hosts := allHosts()
+	if r.hosts != nil {
+		hosts = r.hosts
+	}
+	w.must(slices.Equal(ev.Hosts, hosts), r, "it runs on %v", ev.Hosts)
 	for _, host := range ev.Hosts {
 		w.parts = append(w.parts, &part{of: r, host: host, id: run.ChildID(r.id, host), attempt: 1})
 	}
@@ -151,14 +163,18 @@ func (w *world) judgePart(ev *run.Event, inputs map[string]string) bool {
 	}
 	p := w.parts[i]
 	r := p.of
+	p.waited = p.waited || ev.Type != run.EventEnded
 	switch {
 	case ev.Type == run.EventDeferred && run.BareReason(ev.Reason) == run.ReasonLock:
 		p.ticket = w.now
+	case ev.Type == run.EventDeferred:
+		p.ticket = time.Time{}
 	case ev.Type == run.EventEnqueued:
 		w.must(w.obstacle(p) == "", r, "it starts on %q, but %s", p.host, w.obstacle(p))
-		w.must(!r.job.paused || r.trigger.Manual() || p.attempt > 1, r, "it starts while its job is paused")
+		w.must(p.attempt > 1 || !w.tooLate(r), r, "it starts after its deadline")
+		w.must(!w.overtakes(p), r, "it starts on %q before a run that is no backfill", p.host)
 		w.judgeInputs(r, inputs)
-		p.fence, p.ticket = ev.Fence, time.Time{}
+		p.due, p.fence, p.ticket = ev.Due, ev.Fence, time.Time{}
 		w.reportPart(p, run.EventStarting, nil)
 	case ev.Type == run.EventRetrying:
 		p.attempt++
@@ -175,20 +191,22 @@ func (w *world) judgePart(ev *run.Event, inputs map[string]string) bool {
 
 func (w *world) judgeChildEnd(p *part, ev *run.Event) {
 	r, def := p.of, &p.of.job.def
-	busy := w.count(func(o *part) bool { return o != p && o.of.job == r.job && o.host == p.host }) > 0
-	missed := run.AwaitsTurn(ev.Reason) && w.waitedAWeek(r) || ev.Reason == run.ReasonHostDown && w.down(p) ||
-		ev.Reason == run.ReasonOverlap && def.Overlap == job.OverlapSkip && busy
+	rivals := w.count(func(o *part) bool { return slices.Contains(r.rivals(), o.of) && o.host == p.host })
+	busy, late := rivals > 0, w.tooLate(r) && (ev.Reason == run.ReasonStartDeadline || run.AwaitsTurn(ev.Reason))
+	missed := late || run.AwaitsTurn(ev.Reason) && w.waitedAWeek(r) || ev.Reason == run.ReasonHostDown && w.down(p) ||
+		ev.Reason == run.ReasonOverlap && def.Overlap == job.OverlapSkip && busy ||
+		ev.Reason == run.ReasonQueueFull && def.MaxUnfinished > 0 && r.alike() >= def.MaxUnfinished
 	w.must(missed || map[string]bool{
 		run.ReasonAttemptsUsed: p.attempt == def.Retries+1,
 		run.ReasonStopped:      def.StopOnFailure && r.ends[run.StateDead] > 0,
 		run.ReasonReplaced:     def.Overlap == job.OverlapReplace && busy,
-		run.ReasonPaused:       r.job.paused && !r.trigger.Manual(),
+		run.ReasonPaused:       r.job.paused && r.isDueTime(),
 		run.ReasonCancelled:    w.cancelled[string(r.id)],
 	}[ev.Reason], r, "it ends on %s as %s without cause", p.host, ev.Reason)
 	switch {
 	case ev.State == run.StateDead:
 		w.endPart(p, run.StateDead)
-	case missed || w.down(p):
+	case missed || w.down(p), ev.Reason == run.ReasonReplaced && !p.waited && ev.State == run.StateSkipped:
 		w.endPart(p, run.StateSkipped)
 	default:
 		w.endPart(p, run.StateCancelled)
@@ -196,7 +214,7 @@ func (w *world) judgeChildEnd(p *part, ev *run.Event) {
 }
 
 func (w *world) waitedAWeek(r *modelRun) bool {
-	return w.now.Sub(r.began) >= 7*24*time.Hour || r.trigger == run.TriggerCatchUp && w.today-r.due >= 7
+	return w.now.Sub(r.since) >= 7*24*time.Hour || r.trigger == run.TriggerCatchUp && w.today-r.due >= 7
 }
 
 // judgeParentEnd requires that a run on each host has the result of its parts.
@@ -218,9 +236,4 @@ func (w *world) judgeParts() {
 			w.must(!r.running || w.count(func(p *part) bool { return p.of == r }) > 0, r, "it has not ended with its last host")
 		}
 	}
-}
-
-// holdsBackfills reports whether a job begins no further run of a backfill. It does not fill the queue of its lock with them.
-func (m *hostModel) holdsBackfills(j *modelJob) bool {
-	return j.full() || m.count(func(p *part) bool { return p.of.job == j && p.host == "" && !p.running }) > 0
 }

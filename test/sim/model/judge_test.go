@@ -40,7 +40,7 @@ func (w *world) judge(ev *run.Event, inputs map[string]string) {
 	case ev.Type == run.EventDeferred && ev.Need != nil:
 		w.judgeStatus(r, *ev.Need)
 	case ev.Type == run.EventDeferred:
-		r.queued = ev.Reason != run.ReasonNeeds && (ev.Reason == run.ReasonReplaced || !j.def.Waits() || j.def.Overlap == job.OverlapReplace && r.backfill == "")
+		r.queued = !j.def.Waits()
 	case ev.State == run.StateDead:
 		r.end(result{state: run.ResultFailed, output: cmp.Or(ev.Outcome, &run.Outcome{}).Outputs[output]})
 	default:
@@ -57,6 +57,7 @@ func (w *world) runOf(j *modelJob, ev *run.Event) *modelRun {
 	w.must(r != nil, nil, "a due time gets a run too many")
 	delete(j.owed, r.due)
 	r.id, r.since, r.today, j.runs = ev.Run, w.now, w.today, append(j.runs, r)
+	r.caughtUp = r.trigger == run.TriggerCatchUp || r.postponed && ev.Trigger == run.TriggerCatchUp
 	r.takeResult()
 	return r
 }
@@ -91,7 +92,7 @@ func (w *world) judgeStatus(r *modelRun, status run.NeedStatus) {
 			r.inputs[other.Job] = ""
 		}
 	}
-	r.inputs[n.Job] = res.output
+	r.inputs[n.Job], r.ready = res.output, w.now
 	w.checked++
 }
 
@@ -107,8 +108,7 @@ func (w *world) judgeVerdict(r *modelRun, status *run.NeedStatus) (job.Need, *re
 func (w *world) judgeStart(r *modelRun, ev *run.Event, inputs map[string]string) {
 	j := r.job
 	w.must(len(r.needs()) == 0, r, "it starts before %v", r.needs())
-	w.must(!j.paused || r.trigger.Manual(), r, "it starts while its job is paused")
-	w.must(!j.full(), r, "it overlaps")
+	w.must(!w.full(r, ""), r, "it overlaps")
 	w.must(!r.behind() || r.queued || !j.def.Waits(), r, "it starts before an earlier due time")
 	w.must(!r.missed, r, "it starts against its catch-up policy")
 	r.running, r.needsThen = true, j.def.Needs
@@ -133,19 +133,21 @@ func (w *world) judgeSkip(r *modelRun, ev *run.Event) {
 	timedOut := w.now.Sub(r.since) >= j.def.NeedsTimeout && len(r.needs()) > 0
 	followed := j.every == 0 && r.due > 0 && w.jobs[j.def.Follows()].results[r.due].state == run.ResultSkipped && r.trigger == run.TriggerCatchUp
 	inWay := func(o *modelRun) bool {
-		return o != r && len(o.needs()) == 0 && (o.since.Before(dayAt(r.due)) || r.due < 0 || !j.def.Waits())
+		return o.since.Before(dayAt(r.due)) || r.due < 0
 	}
 	newer := func(o *modelRun) bool { return o.due > r.due || o.trigger.Manual() || r.trigger.Manual() }
 	w.must(map[string]bool{
-		run.ReasonPaused:            j.paused && !r.trigger.Manual(),
+		run.ReasonPaused:            j.paused && r.isDueTime(),
+		run.ReasonStartDeadline:     w.tooLate(r),
+		run.ReasonQueueFull:         j.def.MaxUnfinished > 0 && r.alike() >= j.def.MaxUnfinished,
 		run.ReasonMissed:            r.missed || followed || r.postponed && (r.trigger == run.TriggerCatchUp || w.now.Sub(dayAt(r.due)) > j.def.NeedsTimeout) || j.every == 0 && never,
 		run.ReasonCancelled:         w.cancelled[r.backfill] || w.cancelled[string(r.id)],
-		run.ReasonOverlap:           j.def.Overlap == job.OverlapSkip && slices.ContainsFunc(j.runs, inWay),
-		run.ReasonReplaced:          j.def.Overlap == job.OverlapReplace && (slices.ContainsFunc(j.runs, newer) || len(j.owed) > 0),
+		run.ReasonOverlap:           j.def.Overlap == job.OverlapSkip && slices.ContainsFunc(r.rivals(), inWay),
+		run.ReasonReplaced:          j.def.Overlap == job.OverlapReplace && r.competes() && (slices.ContainsFunc(r.rivals(), newer) || len(j.owed) > 0),
 		run.ReasonUpstreamSkipped:   never || followed,
 		run.ReasonUpstreamSucceeded: never,
 		run.ReasonUpstreamFailed:    never || timedOut || w.waiting(j) > w.limit && r.blocked(),
-		run.ReasonLock:              w.waitedAWeek(r),
+		run.ReasonLock:              w.waitedAWeek(r) || w.tooLate(r),
 		run.ReasonNeedsTimeout:      timedOut,
 		run.ReasonNeedsFull:         w.waiting(j) >= w.limit && r.blocked() || r.trigger.Manual() && r.since.Equal(w.now),
 	}[run.BareReason(ev.Reason)], r, "it is skipped as %s without cause", ev.Reason)
@@ -178,11 +180,12 @@ func (w *world) judgeRest() {
 		j := w.jobs[name]
 		for _, r := range j.owed {
 			r.postponed = true
-			w.must(w.waiting(j) >= w.limit || r.backfill != "" && w.holdsBackfills(j), r, "it is owed and has no run")
+			w.must(w.waiting(j) >= w.limit || r.backfill != "" && w.holdsBackfills(j) || r.timer && w.holdsTimer(r), r, "it is owed and has no run")
 		}
 		for _, r := range j.runs {
-			w.must(r.running || len(r.needs()) > 0 || j.full() || r.behind() || r.backfill != "" && len(j.owed) > 0, r, "it could start")
+			w.must(r.running || len(r.needs()) > 0 || w.full(r, "") || w.held(r) != "" || r.behind() || r.backfill != "" && len(j.owed) > 0, r, "it could start")
 			w.must(len(r.needs()) == 0 || min(w.now.Sub(r.since), w.now.Sub(w.resumed)) < j.def.NeedsTimeout+time.Hour, r, "it waits beyond its timeout")
+			w.must(r.running || !w.tooLate(r), r, "it waits beyond its deadline")
 			for _, n := range r.needs() {
 				w.judgeWait(r, n)
 			}

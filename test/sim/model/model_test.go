@@ -28,11 +28,14 @@ type result struct {
 	state  run.Result // pending, succeeded, failed or skipped
 	output string
 	by     *modelRun
+	chain  string // of the run that has ended
 	// cause is the first reason of a skip up the chain, and afterFailure says that it was a failure.
 	cause        string
 	afterFailure bool
 	// failedAgain says that a repetition of the success has failed.
 	failedAgain bool
+	// mendedInPart says that a host has succeeded since the failure, so that none may be left.
+	mendedInPart bool
 }
 
 type modelRun struct {
@@ -42,13 +45,23 @@ type modelRun struct {
 	today    int // when it began to wait
 	trigger  run.Trigger
 	backfill string
+	// repair says that its backfill is one, and hosts are those to which that limits it.
+	repair, timer bool
+	hosts         []string
+	// requested is the day of a run that is no due time, and ready when it was due and its needs were met.
+	requested int
+	ready     time.Time
 	// chain is the chain that it is part of, and inChain has that of each need.
 	chain   string
 	inChain map[string]string
+	// chainNeeds are the needs that take part in the chain of its backfill.
+	chainNeeds []string
 	// final has what each need meant when its last answer was sent.
 	final map[string]finalAnswer
 	// missed says that the job's catch-up policy leaves it out, and postponed that it found no room at first.
 	missed, postponed bool
+	// caughtUp says that it was decided late, after an outage or for want of room.
+	caughtUp bool
 	// inputs has the output of each need that is decided.
 	inputs map[string]string
 	// told has the latest status of each need, by the shards. mayForget has the needs whose results they
@@ -58,9 +71,8 @@ type modelRun struct {
 	since           time.Time
 	running, queued bool
 	needsThen       []job.Need
-	// began is when it got its parts, and ends counts how they have ended.
-	began time.Time
-	ends  map[run.State]int
+	// ends counts how its parts have ended.
+	ends map[run.State]int
 }
 
 type finalAnswer struct {
@@ -111,7 +123,7 @@ func (m *model) window(r *modelRun, n job.Need) (days []int) {
 	case r.due < 0 && r.inChain[n.Job] != "":
 		return []int{r.due}
 	case r.due < 0:
-		last, first = r.today, m.nextDay(r.job, r.today+1, -1)+1
+		last, first = r.requested, m.nextDay(r.job, r.requested+1, -1)+1
 	case n.Job == r.job.def.Name:
 		last--
 	}
@@ -170,8 +182,9 @@ func (m *model) onSuccess(r *modelRun, n job.Need, days []int) (run.Verdict, *re
 			return run.VerdictWait, up.results[day]
 		}
 	}
+	awaitsRepair := newest.afterFailure && (r.trigger == run.TriggerRequeue || r.repair && (newest.chain == "" || newest.chain != r.inChain[n.Job]))
 	switch {
-	case newest.state == run.ResultSkipped && single && (r.trigger != run.TriggerRequeue || !newest.afterFailure):
+	case newest.state == run.ResultSkipped && single && !awaitsRepair:
 		return run.VerdictNever, newest
 	case newest.state != run.ResultSucceeded, len(up.def.Outputs) > 0 && newest.output == "" && up != r.job:
 		return run.VerdictWait, newest
@@ -180,14 +193,17 @@ func (m *model) onSuccess(r *modelRun, n job.Need, days []int) (run.Verdict, *re
 }
 
 func superseded(res *result) bool {
-	return res.state == run.ResultSkipped && slices.Contains([]string{run.ReasonMissed, run.ReasonOverlap, run.ReasonReplaced, run.ReasonHostsMissed}, res.cause)
+	return res.state == run.ResultSkipped && slices.Contains([]string{
+		run.ReasonMissed, run.ReasonOverlap, run.ReasonReplaced, run.ReasonHostsMissed,
+		run.ReasonStartDeadline, run.ReasonQueueFull, run.ReasonLock,
+	}, res.cause)
 }
 
 // standIn returns the result of the next due time that does the work of a superseded one, if that is soon enough.
 func (m *model) standIn(r *modelRun, up *modelJob, skipped int) *result {
 	due := r.due
 	if due < 0 {
-		due = r.today
+		due = r.requested
 	}
 	latest := (due + m.nextDay(r.job, due, 1)) / 2
 	if r.trigger != run.TriggerBackfill {
@@ -223,15 +239,11 @@ func (m *model) busy(r *modelRun) bool {
 	})
 }
 
-// full reports whether a job's overlap policy leaves no room for another run.
-func (j *modelJob) full() bool {
-	return j.def.Overlap != job.OverlapAllow && j.def.Each == "" && slices.ContainsFunc(j.runs, func(r *modelRun) bool { return r.running })
-}
-
 // behind reports whether overlap: queue makes a run wait for an earlier due time.
 func (r *modelRun) behind() bool {
 	return r.job.def.Overlap == job.OverlapQueue && slices.ContainsFunc(r.job.runs, func(o *modelRun) bool {
-		return o.backfill == r.backfill && !o.blocked() && !o.running && (0 < o.due && o.due < r.due || r.due < o.due && o.due < 0)
+		byArrival := len(o.needs()) == 0 && (o.trigger == run.TriggerRequeue || r.trigger == run.TriggerRequeue)
+		return o.backfill == r.backfill && !byArrival && !o.blocked() && !o.running && (0 < o.due && o.due < r.due || r.due < o.due && o.due < 0)
 	})
 }
 
@@ -244,6 +256,7 @@ func (r *modelRun) decides() bool {
 // end records the end of a run. One that only repeats a due time cannot undo a success.
 func (r *modelRun) end(res result) {
 	r.job.runs = slices.DeleteFunc(r.job.runs, func(o *modelRun) bool { return o == r })
+	res.chain = r.chain
 	switch old := r.job.results[r.due]; {
 	case old == nil:
 	case old.by == r,

@@ -24,36 +24,52 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-func TestShardsAgreeWithTheModel(t *testing.T) { compare(t, false) }
+func TestShardsAgreeWithTheModel(t *testing.T) {
+	compare(t, func(uint64) features { return features{} })
+}
 
-func TestHostsAndLocksAgreeWithTheModel(t *testing.T) { compare(t, true) }
+func TestHostsAndLocksAgreeWithTheModel(t *testing.T) {
+	compare(t, func(uint64) features { return features{hosts: true} })
+}
 
-func compare(t *testing.T, hosts bool) {
+func TestStartsAndRepairsAgreeWithTheModel(t *testing.T) {
+	compare(t, func(seed uint64) features { return features{hosts: seed%2 == 0, admission: true} })
+}
+
+// features are what a world has besides needs: each and locks, or limits, timers and repairs.
+type features struct{ hosts, admission bool }
+
+func compare(t *testing.T, of func(seed uint64) features) {
 	t.Parallel()
 	number := func(name string) uint64 { return flag.Lookup(name).Value.(flag.Getter).Get().(uint64) }
-	checked := uint64(0)
+	var checked, repaired uint64
 	for seed := number("first"); seed < number("first")+number("seeds"); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			w := newWorld(t, seed, hosts)
+			w := newWorld(t, seed, of(seed))
 			for w.today < lastDay-10 {
 				w.act()
-				for lines := 0; lines < len(w.trace); w.pass(3 * time.Minute) { // queries that had no room are repeated
+				for lines := 0; lines < len(w.trace); w.pollTimers() { // queries that had no room are repeated
 					lines = len(w.trace)
+					w.pass(3 * time.Minute)
 				}
 				w.judgeRest()
 				w.judgeParts()
 			}
-			checked += w.checked
+			checked, repaired = checked+w.checked, repaired+w.repaired
 		})
 	}
 	t.Logf("figure: %d needs were decided as in the model", checked)
 	require.Greater(t, checked, 5*(number("seeds")-1))
+	if of(0).admission {
+		require.GreaterOrEqual(t, repaired, number("seeds")-1, "due times that repairs have run")
+	}
 }
 
 // world has the real shards, and the model beside them.
 type world struct {
 	model
 	hostModel
+	features
 	*rand.Rand
 	t      *testing.T
 	now    time.Time
@@ -70,9 +86,9 @@ type world struct {
 	edited    map[*modelJob]int
 	cancelled map[string]bool
 	// uncounted has the runs with which followers ask about due times that do not count.
-	uncounted map[run.ID]*modelJob
-	checked   uint64
-	trace     []string
+	uncounted         map[run.ID]*modelJob
+	checked, repaired uint64
+	trace             []string
 }
 
 // owner is a shard with its topics. log holds the events, of which it has taken those before read.
@@ -80,6 +96,7 @@ type owner struct {
 	cfg    shard.Config
 	core   *shard.Shard
 	states map[string][]byte
+	timers map[string][]byte
 	log    []run.Logged
 	read   int
 	inbox  []shard.Input
@@ -94,19 +111,19 @@ func (w *world) dueOf(at time.Time) int {
 	return at.Day()
 }
 
-func newWorld(t *testing.T, seed uint64, hosts bool) *world {
+func newWorld(t *testing.T, seed uint64, f features) *world {
 	w := &world{
 		model: model{jobs: map[string]*modelJob{}}, Rand: rand.New(rand.NewPCG(seed, 1)), t: t, now: dayAt(0).Add(time.Hour),
 		edited: map[*modelJob]int{}, cancelled: map[string]bool{}, uncounted: map[run.ID]*modelJob{},
 	}
-	if hosts {
+	if w.features = f; f.hosts {
 		w.permits = pick(w, 1, 2)
 	}
 	n := pick(w, 2, 3)
 	w.limit = pick(w, n, 100)
 	limits := needs.Limits{Waiting: w.limit, Queries: pick(w, n, 1000), Chains: n, Results: n, Outputs: n, EndedChains: n}
 	for i := range w.owners {
-		w.owners[i] = &owner{cfg: shard.Config{Shard: int32(i), By: "s1", Limits: limits}, states: map[string][]byte{}}
+		w.owners[i] = &owner{cfg: shard.Config{Shard: int32(i), By: "s1", Limits: limits}, states: map[string][]byte{}, timers: map[string][]byte{}}
 		w.takeOver(w.owners[i])
 	}
 	for i := range 2 + w.IntN(4) {
@@ -157,7 +174,7 @@ func (w *world) takeOver(o *owner) {
 		o.core.Replay(r)
 	}
 	o.core.EndReplay(int64(o.read), from)
-	o.inbox = append(o.inbox, shard.JobsLoaded{}, w.heartbeats())
+	o.inbox = append(o.inbox, shard.JobsLoaded{}, w.heartbeats(), w.loadTimers(o), shard.TimersRead{AsOf: w.now})
 	w.step(o)
 }
 
@@ -174,6 +191,7 @@ func (w *world) step(o *owner) {
 		require.NoError(w.t, err)
 		o.states[st.Job] = value
 	}
+	topic.EncodeTimers(&f, func(key string, value []byte, _ error) { o.timers[key] = value })
 	given := map[run.ID]map[string]string{}
 	for _, q := range f.Enqueue {
 		given[q.Run.ID] = q.Run.Inputs

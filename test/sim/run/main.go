@@ -34,6 +34,7 @@ func run() int {
 		graph   = flag.Bool("graph", false, "with jobs that need each other")
 		hosts   = flag.Bool("hosts", false, "with jobs that run on each worker and take locks")
 		timers  = flag.Bool("timers", false, "with an application that uses timers")
+		mixed   = flag.Bool("admission", false, "with needs, each, locks, timers, blackouts, limits and repairs together")
 		load    = flag.Bool("overload", false, "with too few slots, slow commits and an outage")
 	)
 	flag.Parse()
@@ -49,6 +50,8 @@ func run() int {
 			c = sim.WithOverload(s)
 		case *timers || planted.Timers.Breaks != "":
 			c = sim.WithTimers(s)
+		case *mixed || planted.Admission.Breaks != "":
+			c = sim.WithAdmission(s)
 		case *day:
 			c = sim.Day(s)
 		case *message || planted.Messages:
@@ -83,7 +86,7 @@ func run() int {
 // worldFlags returns the given flags that choose the kind of world.
 func worldFlags() (s string) {
 	flag.Visit(func(f *flag.Flag) {
-		if slices.Contains([]string{"day", "messages", "graph", "hosts", "timers", "overload", "mutant"}, f.Name) {
+		if slices.Contains([]string{"day", "messages", "graph", "hosts", "timers", "admission", "overload", "mutant"}, f.Name) {
 			s += fmt.Sprintf(" -%s=%s", f.Name, f.Value)
 		}
 	})
@@ -91,7 +94,7 @@ func worldFlags() (s string) {
 }
 
 func find(name string) (sim.Mutant, bool) {
-	for _, m := range slices.Concat(sim.Mutants(), sim.GraphMutants(), sim.HostMutants(), sim.TimerMutants(), sim.OverloadMutants()) {
+	for _, m := range slices.Concat(sim.Mutants(), sim.GraphMutants(), sim.HostMutants(), sim.TimerMutants(), sim.AdmissionMutants(), sim.OverloadMutants()) {
 		if m.Name == name {
 			return m, true
 		}

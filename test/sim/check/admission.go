@@ -1,0 +1,158 @@
+package check
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// The rules in this file hold wherever a run waits, so they look neither at locks nor at hosts.
+
+// maxQueued is how many runs of a job may wait for their turn. It is a promise to users.
+const maxQueued = 100
+
+// origin is how a run has come into being.
+type origin string
+
+const (
+	bySchedule origin = "due time"
+	byRequest  origin = "requested run"
+	byRequeue  origin = "requeue"
+	byBackfill origin = "backfill"
+	byRepair   origin = "repair"
+	byTimer    origin = "timer"
+)
+
+// originOf returns the origin of a run as of one of its events. A backfill may adopt a run, and let it go again.
+func (j *judge) originOf(h *history, ev *run.Event) origin {
+	if h.parent != nil {
+		h = h.parent
+		ev = cmp.Or(h.first(run.EventEnqueued, h.fence), ev)
+	}
+	repairs := func(r Request) bool { return r.ID == ev.Backfill && r.Chain != nil && r.OnlyMissed }
+	switch trigger := cmp.Or(ev.Trigger, h.trigger); {
+	case h.events[0].TimerKey != "":
+		return byTimer
+	case ev.Backfill != "" && slices.ContainsFunc(j.e.Requests, repairs):
+		return byRepair
+	case ev.Backfill != "", trigger == run.TriggerBackfill:
+		return byBackfill
+	case trigger == run.TriggerRequeue:
+		return byRequeue
+	case trigger.Manual():
+		return byRequest
+	}
+	return bySchedule
+}
+
+// competes reports whether such runs skip and replace each other, and count for max_unfinished.
+func (o origin) competes() bool { return o == bySchedule || o == byRequest }
+
+// judgeRights requires that only a rule which applies to its origin ends a run, and that no backfill,
+// requeue or timer costs a due time.
+func (j *judge) judgeRights(b *jobRecord, h *history, ev *run.Event) {
+	o, allowed := j.originOf(h, ev), true
+	switch ev.Reason {
+	case run.ReasonPaused, run.ReasonMissed, run.ReasonStartDeadline:
+		allowed = o == bySchedule
+	case run.ReasonOverlap:
+		allowed = o == byRequeue && h.wait != nil || o.competes() && j.hasRivals(b, h, ev, 1) // a requeue may find its due time waiting
+	case run.ReasonQueueFull:
+		full := func(d *job.Job) bool {
+			return j.hasRivals(b, h, ev, min(cmp.Or(d.MaxUnfinished, maxQueued), maxQueued))
+		}
+		crowded := func(d *job.Job) bool { return len(b.open)+len(b.waits) >= cmp.Or(d.MaxUnfinished, maxQueued) }
+		allowed = o.competes() && j.anyDefinition(b, ev.At, full) || o == byRequeue && j.anyDefinition(b, ev.At, crowded)
+	case run.ReasonReplaced:
+		allowed = o.competes()
+	}
+	if !allowed && ev.HostResults == nil {
+		j.addViolation(RuleRights, h, ev.At, "a %s ended as %q", o, ev.Reason)
+	}
+}
+
+// hasRivals reports whether n other competing runs of the job may be unfinished.
+func (j *judge) hasRivals(b *jobRecord, h *history, ev *run.Event, n int) bool {
+	for _, o := range slices.Backward(j.order) {
+		if o.job != h.job || o == h || o == h.parent || o.parent != nil || o.final != nil && o.final.At.Before(ev.At) {
+			continue
+		}
+		if j.originOf(o, o.events[0]).competes() {
+			if n--; n == 0 {
+				return true
+			}
+		}
+	}
+	return j.anyDefinition(b, ev.At, func(d *job.Job) bool { return d.Jitter > 0 }) // not in the ledger before it is staged
+}
+
+// blackedOut reports whether a blackout of the job covers a whole period. No edit changes them, and none is weekly.
+func (b *jobRecord) blackedOut(from, to time.Time) bool {
+	return len(b.defs) > 0 && b.defs[0].def != nil && slices.ContainsFunc(b.defs[0].def.Blackouts, func(w job.Blackout) bool {
+		return !from.Before(w.From) && to.Before(w.To)
+	})
+}
+
+func byBlackout(reason string) bool { return strings.HasPrefix(reason, job.ReasonBlackout) }
+
+// judgeAdmission requires that a first attempt starts neither in a blackout nor after its deadline.
+func (j *judge) judgeAdmission(b *jobRecord, h *history, l *Line, handed *run.Event) {
+	o, skew := j.originOf(h, handed), j.e.Limits.Skew
+	if o == byRepair {
+		j.counts.Repaired++
+	}
+	if o == bySchedule || o == byRepair || o == byTimer {
+		planned, recalled := later(handed.At, handed.NotBefore), l.At.Add(-handOver-skew)
+		if b.blackedOut(planned, planned) && b.blackedOut(l.At, l.At) || b.blackedOut(recalled, l.At.Add(skew)) && j.faultFree(recalled, l.At) {
+			j.addViolation(RuleBlackout, h, l.At, "a %s started in a blackout", o)
+		}
+	}
+	ready := later(h.due, cmp.Or(h.parent, h).released())
+	inTime := func(d *job.Job) bool {
+		deadline := ready.Add(d.Jitter + d.StartDeadline)
+		if handed.Trigger == run.TriggerCatchUp {
+			deadline = later(deadline, h.due.Add(d.CatchUp.Window))
+		}
+		return d.StartDeadline == 0 || !l.At.After(deadline.Add(skew+startSlack))
+	}
+	if o == bySchedule && len(j.possible(b, handed.At)) > 0 && !j.anyDefinition(b, handed.At, inTime) {
+		j.addViolation(RuleDeadline, h, l.At, "started %s after it was ready", l.At.Sub(ready))
+	}
+}
+
+// released returns when a run last stopped waiting for its needs, or zero.
+func (h *history) released() (at time.Time) {
+	for i, ev := range h.events[1:] {
+		if h.events[i].Reason == run.ReasonNeeds {
+			at = ev.At
+		}
+	}
+	return at
+}
+
+// judgeBackfills requires that each backfill has ended, or still gets on, unless somebody has paused it.
+func (j *judge) judgeBackfills() {
+	last := map[string]*run.Event{}
+	for i := range j.e.Events {
+		last[j.e.Events[i].Backfill] = &j.e.Events[i]
+	}
+	for _, r := range j.e.Requests {
+		ev, phase := last[r.ID], j.backfills[r.ID]
+		if phase == "" || phase == run.PhaseDone || phase == run.PhaseCancelled || j.pausedByUser(r.ID) {
+			continue
+		}
+		if !ev.At.After(j.e.Until) {
+			j.addViolation(RuleStarved, &history{job: r.Job}, ev.At, "backfill %s has not got on since", r.ID)
+		}
+	}
+}
+
+// pausedByUser reports whether a backfill is paused at the end, because somebody has asked for that.
+func (j *judge) pausedByUser(id string) bool {
+	return j.backfills[id] == run.PhasePaused &&
+		slices.ContainsFunc(j.e.Requests, func(r Request) bool { return r.Type == run.RequestBackfillPause && r.Backfill == id })
+}

@@ -1,0 +1,113 @@
+package model
+
+import (
+	"slices"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/belfry-cron/belfry/internal/core/chain"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+)
+
+// repair sends what the real planner makes of the shards' records. The plan must have all that was
+// lost and can run, nothing that has succeeded, and nothing that waits in vain.
+func (w *world) repair(first *modelJob) {
+	for _, j := range w.jobs {
+		if len(j.owed) > 0 || w.lags(j) || len(j.runs) > 12 {
+			return
+		}
+	}
+	spec := chain.Spec{Kind: chain.Repair, Jobs: []string{first.def.Name}, From: dayAt(w.rescheduled + 1), Parallel: run.MaxParallel}
+	plan, err := chain.Make(w.facts(), spec)
+	require.NoError(w.t, err)
+	w.say("REPAIR %s: %q", first.def.Name, plan.Warnings)
+	id, lost := w.newID(), w.lost(first)
+	for _, part := range plan.Parts {
+		req, j := part.Request, w.jobs[part.Request.Job]
+		req.ID, req.Chain.ID = w.newID(), id
+		for _, due := range part.Due {
+			res := j.results[due.Day()]
+			w.must(res != nil && res.state != run.ResultSucceeded, nil, "the repair runs %s@%d, which is %+v", req.Job, due.Day(), res)
+			r := w.repeat(j, due.Day(), &req)
+			for _, k := range req.Known {
+				if k.Contains(due) && len(k.Hosts) > 0 && r.id == "" {
+					r.hosts = k.Hosts
+				}
+			}
+			w.judgePlanned(r)
+			lost = slices.DeleteFunc(lost, func(o *modelRun) bool { return o.job == j && o.due == r.due })
+			w.repaired++
+		}
+		w.request(j, req)
+	}
+	for _, r := range lost {
+		w.must(false, r, "the repair leaves it out")
+	}
+}
+
+// judgePlanned requires that no success which the plan does not repeat is missing for good.
+func (w *world) judgePlanned(r *modelRun) {
+	for _, n := range r.needs() {
+		up := w.jobs[n.Job]
+		unfinished := slices.ContainsFunc(up.runs, func(o *modelRun) bool { return o.due == r.due && o.chain != r.chain })
+		if n.On == job.OnFailure || n.On == job.OnAnyFailure || unfinished {
+			r.mayForget[n.Job] = true // a request brings neither a failure nor a later result
+		}
+		if n.Result() == job.OnSuccess && r.inChain[n.Job] == "" && n.Job != r.job.def.Name {
+			verdict, res := w.verdict(r, n)
+			repeats := func(o *modelRun) bool { return o.job.results[o.due] == res }
+			underWay := res.state == run.ResultPending || slices.ContainsFunc(w.jobs[n.Job].runs, repeats)
+			notNeeded := verdict == run.VerdictNever && res.cause == run.ReasonUpstreamSucceeded
+			w.must(verdict == run.VerdictMet || notNeeded || underWay, r, "the repair lets it wait in vain for %v, which is %+v", n, res)
+		}
+	}
+}
+
+// lost returns a run for each due time of a job, or downstream of it, that has failed or was skipped against
+// everybody's will, and whose needs have succeeded.
+func (w *world) lost(first *modelJob) (all []*modelRun) {
+	members := w.chainOf(first.def.Name)
+	accidents := []string{run.ReasonPaused, run.ReasonMissed, run.ReasonStartDeadline, run.ReasonQueueFull, run.ReasonNeedsFull, run.ReasonNeedsTimeout}
+	for _, name := range w.names {
+		j := w.jobs[name]
+		for day := w.rescheduled + 1; day <= w.today && members[name] != nil && (!j.paused || j == first); day++ {
+			res, r := j.results[day], &modelRun{job: j, due: day, today: w.today, trigger: run.TriggerBackfill}
+			if res == nil || res.mendedInPart || slices.ContainsFunc(j.runs, func(o *modelRun) bool { return o.due == day }) {
+				continue
+			}
+			skipped := res.state == run.ResultSkipped && len(j.def.Needs) > 0 && (res.afterFailure || slices.Contains(accidents, res.cause))
+			unmet := func(n job.Need) bool {
+				verdict, _ := w.verdict(r, n)
+				return verdict != run.VerdictMet || n.Result() != job.OnSuccess
+			}
+			if (res.state == run.ResultFailed || skipped) && !slices.ContainsFunc(r.needs(), unmet) {
+				all = append(all, r)
+			}
+		}
+	}
+	return all
+}
+
+// facts leaves out the requests, so that chains of requested runs are not repaired.
+func (w *world) facts() *chain.Facts {
+	var jobs []job.Job
+	for _, name := range w.names {
+		jobs = append(jobs, w.jobs[name].def)
+	}
+	f := chain.NewFacts(job.GraphOf(jobs), w.now)
+	f.States = map[string]jobstate.JobState{}
+	for _, o := range w.owners {
+		for name, value := range o.states {
+			st, err := topic.DecodeState(value)
+			require.NoError(w.t, err)
+			f.States[name] = st
+		}
+		for _, r := range o.log {
+			f.Fold(r.Event)
+		}
+	}
+	return f
+}
