@@ -135,7 +135,7 @@ long-virtual:
 # The suites of test-all, in groups that need the same programs. `make help-all` names those.
 ALL_go         := lint tidy-check typecheck-darwin test test-long cross fuzz race-short sim
 ALL_kafka      := test-kafka test-acceptance test-worker test-pingpong test-actions test-clients test-acls test-hosts test-oauth test-services test-exporters
-ALL_faults     := test-clusters test-chaos chaos-short hostile
+ALL_faults     := test-clusters test-chaos chaos-short hostile test-mirror
 ALL_monitoring := test-alerts test-hour test-dashboards
 ALL_programs   := test-web test-api test-pipeline test-cron test-mail test-release
 ALL_machines   := test-microvm test-systemd
@@ -286,6 +286,10 @@ chaos-heal: ## Remove what a killed `make chaos` left.
 chaos-short: build ## Three experiments in short form, in under five minutes.
 	rm -rf bin/chaos-short # chaos would reuse the figures of an earlier build
 	$(WITH_BINARY) $(GO) run ./test/faults/chaos -out bin/chaos-short -pairs 1 -short -busy broker-killed scheduler-killed worker-killed
+
+.PHONY: test-mirror
+test-mirror: build ## Move between two Kafkas, and recover from MirrorMaker's copy (Java, Maven).
+	$(WITH_BINARY) $(GO) run ./test/faults/verify/mirror move
 
 # The duration of `hostile`.
 FOR ?= 10m

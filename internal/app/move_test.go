@@ -213,7 +213,7 @@ func TestMoveCopiesALongLedgerOnce(t *testing.T) {
 
 	away := time.Now()
 	inFolder(t, dir, func(from *query.Topics) {
-		require.NoError(t, noteReturn(t.Context(), dir, from.Kafka, from.Names))
+		require.NoError(t, noteReturn(t.Context(), dir, from))
 		states, err := from.States(t.Context(), "")
 		require.NoError(t, err)
 		require.Equal(t, run.ReasonMoved, states.Gaps[0].At(away).Reason)

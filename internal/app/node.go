@@ -127,6 +127,9 @@ func (o Node) open(ctx context.Context, st *stack, clusters []string) (*process,
 		n.Kafka.FetchWait = embeddedFetchWait
 	}
 	n.client, n.admin = client, kafka.NewAdmin(client, o.Names)
+	if err := n.refuseCopy(ctx); err != nil {
+		return nil, err
+	}
 	if err := n.ensure(ctx, clusters); err != nil {
 		return nil, err
 	}

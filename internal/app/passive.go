@@ -5,8 +5,11 @@ import (
 	"errors"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
+	"github.com/belfry-cron/belfry/internal/scheduler"
 	"github.com/belfry-cron/belfry/internal/telemetry/readiness"
 )
 
@@ -82,4 +85,46 @@ func (n *process) awaitPassive(ctx context.Context, passive bool, waiting func()
 		case <-time.After(passivePollInterval):
 		}
 	}
+}
+
+// refuseCopy returns an error if the topics are a mirror's copy. A member that cannot read the states starts
+// nevertheless, because each owner of a shard checks this too.
+func (n *process) refuseCopy(ctx context.Context) error {
+	if n.Join != nil { // a host may not ask
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, settingsWait)
+	defer cancel()
+	if err := scheduler.CheckOriginal(ctx, n.client, n.Names); errors.Is(err, scheduler.ErrCopy) {
+		return err
+	}
+	return nil
+}
+
+// Activate removes the passive mark of a Kafka. Its jobs may have run on another one meanwhile, so it first
+// records that time as unknown and raises the fences. It calls warn if that fails, or if the jobs have moved.
+func Activate(ctx context.Context, t *query.Topics, warn func(text string)) error {
+	if left, _ := readMarkedMove(ctx, t); left != nil && left.Done { // the right to read it is not required
+		warn("the jobs have moved to " + left.To + `, and stay paused here; "belfry move" would have brought their state back`)
+	}
+	switch err := noteAbsence(ctx, t); {
+	case errors.Is(err, scheduler.ErrCopy):
+		return err
+	case err != nil && !errors.Is(err, kafka.ErrNoTopics):
+		warn("if the jobs have run on another Kafka, fences may go backwards, and --only-missed may repeat runs: " + err.Error())
+	}
+	return adminOf(t).SetPassive(ctx, false)
+}
+
+func noteAbsence(ctx context.Context, t *query.Topics) (err error) {
+	if passive, err := adminOf(t).Passive(ctx); err != nil || !passive {
+		return err
+	}
+	if t.Shards, err = adminOf(t).Shards(ctx); err != nil {
+		return err
+	}
+	if err := scheduler.CheckOriginal(ctx, t.Client, t.Names); err != nil {
+		return err
+	}
+	return scheduler.AddGap(ctx, t.Kafka, t.Names, t.Shards, run.Gap{To: time.Now().UTC(), Reason: run.ReasonMoved})
 }

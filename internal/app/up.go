@@ -116,7 +116,7 @@ func Up(ctx context.Context, o UpOptions) (err error) {
 	case passive:
 		return unlessEnded(ctx, o.runPassive(ctx, n, b))
 	}
-	if err := noteReturn(ctx, o.Dir, optionsFor(b), n.Names); err != nil {
+	if err := noteReturn(ctx, o.Dir, n.topics); err != nil {
 		return unlessEnded(ctx, err)
 	}
 	return o.runActive(ctx, n, b, clusters)

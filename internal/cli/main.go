@@ -68,7 +68,8 @@ type grammar struct {
 	Salvage    salvageCmd                `cmd:"" group:"kafka" help:"Save what is sound in a damaged data folder of \"belfry up\"."`
 	Backup     backupCmd                 `cmd:"" group:"kafka" help:"Write the data of \"belfry up\" into one file, also while it runs."`
 	Restore    restoreCmd                `cmd:"" group:"kafka" help:"Make a data folder of \"belfry up\" from a backup."`
-	Move       moveCmd                   `cmd:"" group:"kafka" help:"Move the jobs of a stopped \"belfry up\" to a Kafka."`
+	Move       moveCmd                   `cmd:"" group:"kafka" help:"Move the jobs of a Kafka or a stopped \"belfry up\" to a Kafka."`
+	Recover    recoverCmd                `cmd:"" group:"kafka" help:"Recover the jobs of a lost Kafka from MirrorMaker's copy."`
 	Completion kongcompletion.Completion `cmd:"" group:"kafka" help:"Show how to set up completion for a shell."`
 }
 

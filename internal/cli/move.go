@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/app"
 	"github.com/belfry-cron/belfry/internal/cli/render"
@@ -16,6 +17,8 @@ type moveCmd struct {
 	connection
 	answer
 	Dir string `default:"belfry-data" placeholder:"DIR" env:"BELFRY_DIR" help:"Data folder of a stopped \"belfry up\"."`
+	sourceFlags
+	Drain time.Duration `default:"5m" help:"From a Kafka: how long to wait for running commands."`
 }
 
 func (moveCmd) Help() string {
@@ -23,22 +26,18 @@ func (moveCmd) Help() string {
 		"No due time runs twice, and the jobs go on as after a restart. If it is interrupted, run it again.\n\n" +
 		"Start the new schedulers and workers beforehand, after \"belfry passive on\"; this command removes that mark. " +
 		"It lists what stays in the folder, such as your own topics. \"belfry up\" still serves that, but runs nothing.\n\n" +
-		"Examples:\n\n    belfry move --dir /var/lib/belfry --brokers kafka-1:9092"
+		"With --from-…, the jobs come from a Kafka whose members still run. It marks that passive and waits for the running commands; " +
+		"the due times in between run on the new Kafka. The same command moves them back.\n\n" +
+		"Examples:\n\n    belfry move --dir /var/lib/belfry --brokers kafka-1:9092\n    belfry move --from-brokers east-1:9092 --brokers west-1:9092"
 }
 
 // Run moves the jobs.
 func (c *moveCmd) Run(ctx context.Context, s *session) error {
-	if slices.Equal(c.Brokers, []string{defaultListen}) {
-		return usageError(errors.New("name the new Kafka with --brokers"))
+	move := c.fromFolder
+	if c.namesKafka() {
+		move = c.fromKafka
 	}
-	k, err := c.dial(ctx, s)
-	if err != nil {
-		return err
-	}
-	defer k.Close()
-	k.Kafka.Brokers = c.Brokers // an interrupted move knows its target by them
-	s.progress.Say("moving " + c.Dir)
-	done, err := app.Move(ctx, c.Dir, &k.Topics)
+	done, err := move(ctx, s)
 	switch {
 	case err != nil:
 		return missingIsNotFound(err)
@@ -54,17 +53,50 @@ func (c *moveCmd) Run(ctx context.Context, s *session) error {
 		s.printf("Past runs, chains, logs, the audit log and the dead letters (%d open) have moved too.\n", done.DeadLetters)
 		s.printf("The new Kafka is active. It needs a scheduler, and workers for: %s\n", render.OrDash(strings.Join(done.Clusters, ", ")))
 	}
-	s.list("Left in "+c.Dir, leftBehind(&done.LeftBehind))
+	if c.namesKafka() {
+		s.list("Left on the old Kafka", leftBehind(&done.LeftBehind, "your own topics; jobs that send to one fail until the new Kafka has it"))
+		s.printf("The old Kafka is passive. Requests for timers forwarded from there: %d; run this command again for those that come later.\n", done.TimerRequests)
+		return nil
+	}
+	s.list("Left in "+c.Dir, leftBehind(&done.LeftBehind, "the broker's secret, and so the logins of \"belfry open\""))
 	s.printf("%s is passive: \"belfry up\" shows its history, but runs nothing.\n", c.Dir)
 	return nil
 }
 
-func leftBehind(left *app.LeftBehind) []string {
+func (c *moveCmd) fromFolder(ctx context.Context, s *session) (app.Moved, error) {
+	if slices.Equal(c.Brokers, []string{defaultListen}) {
+		return app.Moved{}, usageError(errors.New("name the new Kafka with --brokers"))
+	}
+	k, err := c.dial(ctx, s)
+	if err != nil {
+		return app.Moved{}, err
+	}
+	defer k.Close()
+	k.Kafka.Brokers = c.Brokers // an interrupted move knows its target by them
+	s.progress.Say("moving " + c.Dir)
+	return app.Move(ctx, c.Dir, &k.Topics)
+}
+
+func (c *moveCmd) fromKafka(ctx context.Context, s *session) (app.Moved, error) {
+	from, to, err := c.dialBoth(ctx, s, &c.connection)
+	if err != nil {
+		return app.Moved{}, err
+	}
+	defer from.Close()
+	defer to.Close()
+	s.progress.Say("moving the jobs")
+	return app.MoveKafka(ctx, &from.Topics, &to.Topics, c.Drain)
+}
+
+func leftBehind(left *app.LeftBehind, also string) []string {
 	lines := []string{
 		"the server's history of runs and logs that are older than the topics",
 		fmt.Sprintf("the list of notices (%d not delivered)", left.Notices),
-		"the broker's secret, and so the logins of \"belfry open\"",
+		also,
 		"the settings of topics, such as the sizes of queues",
+	}
+	if left.Requests > 0 {
+		lines = append(lines, fmt.Sprintf("requests that came during the move (%d); repeat them", left.Requests))
 	}
 	if left.DeadLetters > 0 {
 		lines = append(lines, fmt.Sprintf("dead letters that are older than the ledger (%d)", left.DeadLetters))

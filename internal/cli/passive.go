@@ -2,6 +2,13 @@ package cli
 
 import (
 	"context"
+	"errors"
+	"strings"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/app"
+	"github.com/belfry-cron/belfry/internal/kafka"
 )
 
 type passiveCmd struct {
@@ -12,7 +19,8 @@ type passiveCmd struct {
 func (passiveCmd) Help() string {
 	return "Use this if you have a second Kafka for emergencies. Schedulers on a passive Kafka wait; working ones end within seconds. " +
 		"Runs that workers already have still start, up to one lead (35 s) later. " +
-		"Each Kafka has its own mark, and nothing checks that only one of them is active.\n\n" +
+		"Each Kafka has its own mark, and nothing checks that only one of them is active. " +
+		"The mark carries no state over; \"belfry move\" and \"belfry recover\" do.\n\n" +
 		"Examples:\n\n    belfry passive on\n    belfry passive off"
 }
 
@@ -24,10 +32,15 @@ func (c *passiveCmd) Run(ctx context.Context, s *session) error {
 	}
 	defer k.Close()
 	passive := c.Mark == "on"
-	if c.Mark == "show" {
+	switch c.Mark {
+	case "on":
+		if err = k.admin.SetPassive(ctx, true); err == nil {
+			defer noteWhatStays(ctx, s, k)
+		}
+	case "off":
+		err = app.Activate(ctx, &k.Topics, s.warn)
+	default:
 		passive, err = k.admin.Passive(ctx)
-	} else {
-		err = k.admin.SetPassive(ctx, passive)
 	}
 	if err != nil {
 		return err
@@ -38,4 +51,27 @@ func (c *passiveCmd) Run(ctx context.Context, s *session) error {
 		s.printf("active: schedulers work on this Kafka\n")
 	}
 	return nil
+}
+
+// noteWhatStays warns of the state that applying the job files on another Kafka would lose.
+func noteWhatStays(ctx context.Context, s *session, k *connected) {
+	var states query.States
+	_, err := k.admin.Shards(ctx)
+	if err == nil {
+		states, err = k.States(ctx, "")
+	}
+	if errors.Is(err, kafka.ErrNoTopics) || err == nil && len(states.Jobs) == 0 {
+		return
+	}
+	var paused, timers, runs int
+	for _, st := range states.Jobs {
+		if timers, runs = timers+st.Timers.Count(), runs+len(admin.Unfinished(&st)); st.Paused {
+			paused++
+		}
+	}
+	what := "pauses, timers, locks, unfinished runs"
+	if err == nil {
+		what = strings.Join([]string{counted(paused, "pause"), counted(timers, "pending timer"), counted(len(states.Locks), "held lock"), counted(runs, "unfinished run")}, ", ")
+	}
+	s.note(`%s and the ledger stay on this Kafka; "belfry move --from-brokers" takes them to another`, what)
 }

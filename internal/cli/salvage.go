@@ -37,8 +37,7 @@ func (c *salvageCmd) Run(ctx context.Context, s *session) error {
 	for _, d := range done.Damage {
 		s.printf("  %s\n", d)
 	}
-	s.list("Lost jobs; apply them again", done.LostJobs)
-	s.list("Paused jobs, whose last change or deletion may be lost; check them, then use \"belfry resume\"", done.PausedJobs)
+	s.listChangedJobs(done.LostJobs, done.PausedJobs)
 	s.listCancelled(done.Cancelled)
 	s.list("Revoked tokens, whose revocation may be lost; create new ones", done.RevokedTokens)
 	s.list("Topics whose consumer groups may have lost their offsets; check them before the consumers start", done.LostOffsets)
@@ -51,6 +50,11 @@ func (c *salvageCmd) Run(ctx context.Context, s *session) error {
 	}
 	s.printf("The damaged data is kept in %s; delete it when you no longer need it.\n\"belfry up\" can start again.\n", done.Copy)
 	return nil
+}
+
+func (s *session) listChangedJobs(lost, paused []string) {
+	s.list("Lost jobs; apply them again", lost)
+	s.list("Paused jobs, whose last change or deletion may be lost; check them, then use \"belfry resume\"", paused)
 }
 
 // list prints items below a title, unless there are none.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -19,21 +20,34 @@ const (
 	copyRecords = 20_000
 )
 
+// movedHeader begins the headers with which a Copy marks its records. Source follows.
+const movedHeader = "moved-"
+
+// IsMoved reports whether a Copy has written a record.
+func IsMoved(r *kgo.Record) bool { return MovedFrom(r, "") }
+
+// MovedFrom reports whether a record has once been copied from a source.
+func MovedFrom(r *kgo.Record, source string) bool {
+	return slices.ContainsFunc(r.Headers, func(h kgo.RecordHeader) bool { return strings.HasPrefix(h.Key, movedHeader+source) })
+}
+
 // Copy copies the committed records of a topic to another Kafka, with their times. Their
 // keys choose the partitions. Each copy says in a header where it comes from, so that a Copy that
 // is repeated after an error writes no record twice.
 type Copy struct {
 	From, To           Options
 	FromTopic, ToTopic string
-	// Producer is a transactional client of To. Repetitions must use the same ID and the same Header.
+	// Producer is a transactional client of To. Repetitions must use the same ID and the same Source.
 	Producer *kgo.Client
-	Header   string
+	Source   string
+	// Read remembers how far the partitions of each topic were read, so that a further Run need not search the destination.
+	Read map[string]map[int32]int64
 	// Skip selects records that are left out. BeforeCommit may add to each transaction. Both may be nil.
 	Skip         func(*kgo.Record) bool
 	BeforeCommit func() error
 }
 
-// Run copies the records that the destination lacks.
+// Run copies the records that the destination lacks. After an error, Read must not be used again.
 func (c *Copy) Run(ctx context.Context) error {
 	if _, _, err := c.Producer.ProducerID(ctx); err != nil { // ends the transaction of an earlier call
 		return err
@@ -49,10 +63,11 @@ func (c *Copy) Run(ctx context.Context) error {
 	var chunk []*kgo.Record
 	size := 0
 	err = readByTime(ctx, c.From, c.FromTopic, next, func(r *kgo.Record) (err error) {
+		c.Read[c.FromTopic][r.Partition] = r.Offset + 1
 		if c.Skip != nil && c.Skip(r) {
 			return nil
 		}
-		origin := kgo.RecordHeader{Key: c.Header, Value: fmt.Append(nil, r.Partition, r.Offset)}
+		origin := kgo.RecordHeader{Key: movedHeader + c.Source, Value: fmt.Append(nil, r.Partition, r.Offset)}
 		chunk = append(chunk, &kgo.Record{
 			Topic: c.ToTopic, Partition: topic.Partition(string(r.Key), int32(len(leaders))),
 			Key: r.Key, Value: r.Value, Timestamp: r.Timestamp, Headers: append(slices.Clip(r.Headers), origin),
@@ -70,17 +85,8 @@ func (c *Copy) Run(ctx context.Context) error {
 
 // progress returns the offset at which to continue in each partition of the source that has more records.
 func (c *Copy) progress(ctx context.Context) (map[int32]int64, error) {
-	copied := map[int32]int64{}
-	// An open transaction of another producer must not hide a copy.
-	if err := ReadAll(ctx, c.To, c.ToTopic, nil, ReadResolved, func(r *kgo.Record) error {
-		for _, h := range r.Headers {
-			var at topic.Position
-			if _, err := fmt.Sscan(string(h.Value), &at.Partition, &at.Offset); err == nil && h.Key == c.Header {
-				copied[at.Partition] = max(copied[at.Partition], at.Offset+1)
-			}
-		}
-		return nil
-	}); err != nil {
+	copied, err := c.copied(ctx)
+	if err != nil {
 		return nil, err
 	}
 	cl, err := c.From.Client()
@@ -96,6 +102,25 @@ func (c *Copy) progress(ctx context.Context) (map[int32]int64, error) {
 		}
 	}
 	return next, err
+}
+
+// copied returns how far each partition of the source is in the destination.
+func (c *Copy) copied(ctx context.Context) (map[int32]int64, error) {
+	if known := c.Read[c.FromTopic]; known != nil {
+		return known, nil
+	}
+	copied := map[int32]int64{}
+	c.Read[c.FromTopic] = copied
+	// An open transaction of another producer must not hide a copy.
+	return copied, ReadAll(ctx, c.To, c.ToTopic, nil, ReadResolved, func(r *kgo.Record) error {
+		for _, h := range r.Headers {
+			var at topic.Position
+			if _, err := fmt.Sscan(string(h.Value), &at.Partition, &at.Offset); err == nil && h.Key == movedHeader+c.Source {
+				copied[at.Partition] = max(copied[at.Partition], at.Offset+1)
+			}
+		}
+		return nil
+	})
 }
 
 func (c *Copy) commit(ctx context.Context, records []*kgo.Record) error {

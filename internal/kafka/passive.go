@@ -7,12 +7,13 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
 // Passive reports whether this Kafka is marked passive: schedulers must not work,
-// because another Kafka is in use. The mark is a topic without records.
+// because another Kafka is in use. The mark is a topic.
 func (a *Admin) Passive(ctx context.Context) (bool, error) {
 	details, err := a.topics(ctx, a.names.Passive())
 	return len(details) > 0, err
@@ -60,7 +61,7 @@ func (a *Admin) AwaitPassive(ctx context.Context, passive bool) error {
 func (a *Admin) markPassive(ctx context.Context, passive bool) error {
 	name := a.names.Passive()
 	if passive {
-		_, err := a.create(ctx, []topic.Setting{{Name: name, Partitions: 1, Replication: -1}}, nil, nil)
+		_, err := a.create(ctx, []topic.Setting{{Name: name, Partitions: 1, Replication: -1, Config: map[string]string{topic.CleanupPolicy: "compact"}}}, nil, nil)
 		return err
 	}
 	_, err := a.adm.DeleteTopic(ctx, name)
@@ -68,4 +69,33 @@ func (a *Admin) markPassive(ctx context.Context, passive bool) error {
 		return needs(fmt.Errorf("deleting topic %s: %w", name, err), "Delete on it")
 	}
 	return nil
+}
+
+// SetPassiveNote marks this Kafka, with a note that lasts as long as the mark.
+func (a *Admin) SetPassiveNote(ctx context.Context, o Options, note []byte) error {
+	if err := a.SetPassive(ctx, true); err != nil {
+		return err
+	}
+	name := a.names.Passive()
+	cl, err := o.Client() // one that has written to an earlier mark would keep its topic ID
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	if err := cl.ProduceSync(ctx, &kgo.Record{Topic: name, Key: []byte("note"), Value: note}).FirstErr(); err != nil {
+		return needs(fmt.Errorf("writing to %s: %w", name, err), "Write on it")
+	}
+	return nil
+}
+
+// PassiveNote returns the latest note, or nil.
+func (a *Admin) PassiveNote(ctx context.Context) (note []byte, err error) {
+	if passive, err := a.Passive(ctx); err != nil || !passive {
+		return nil, err
+	}
+	_, err = ReadWith(ctx, a.cl, nil, a.names.Passive(), nil, ReadCommitted, func(r *kgo.Record) error {
+		note = r.Value
+		return nil
+	})
+	return note, err
 }

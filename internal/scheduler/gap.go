@@ -1,12 +1,14 @@
 package scheduler
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -28,30 +30,48 @@ func (r *shardReset) gap() run.Gap {
 	return run.Gap{From: slices.MinFunc(begins, time.Time.Compare), To: r.Now, Reason: string(r.Cause), NothingRan: r.Cause == Salvaged && !damaged}
 }
 
-// AddGap adds a gap to the records of all shards. No scheduler may work on the topics.
-func AddGap(ctx context.Context, k kafka.Options, names topic.Names, gap run.Gap) error {
-	cl, err := k.Client()
-	if err != nil {
-		return err
-	}
-	defer cl.Close()
-	shards, err := kafka.NewAdmin(cl, names).Shards(ctx)
-	if err != nil {
-		return err
-	}
-	for number := range shards {
-		r := shardReset{ResetOptions: ResetOptions{Kafka: k, Names: names}, shard: number, states: map[string]jobstate.JobState{}}
-		if err := r.readStates(ctx); err != nil {
+// MovingGap returns the period in which a move keeps the jobs from running, if it ends now. Its due times
+// are not missed. It leaves a margin for the schedulers to stop and to start.
+func MovingGap(since time.Time) run.Gap {
+	const margin, longest = time.Minute, time.Hour
+	now := time.Now().UTC()
+	return run.Gap{From: now.Add(-min(now.Sub(since)+margin, longest)), To: now.Add(margin), Reason: run.GapMoving, NothingRan: true}
+}
+
+// AddGap adds a gap to the records of all shards. Without a beginning, it begins with each shard's last
+// decision. If the jobs may have run in it, their fences rise above those that were given there.
+func AddGap(ctx context.Context, k kafka.Options, names topic.Names, shards int32, gap run.Gap) error {
+	return inParallel(shards, func(number int32) error {
+		cl, err := (&ImportOptions{Kafka: k, Names: names}).fence(ctx, number)
+		if err != nil {
 			return err
 		}
-		r.record.Gaps = r.record.Gaps.With(gap)
-		value, err := topic.EncodeShard(r.record)
-		if err == nil {
-			err = cl.ProduceSync(ctx, r.recordOf(names.State(), topic.ShardKey, value)).FirstErr()
-		}
-		if err != nil {
+		defer cl.Close()
+		if err := newShardReset(ResetOptions{Kafka: k, Names: names, Now: gap.To}, cl, number).addGap(ctx, gap); err != nil {
 			return fmt.Errorf("noting a gap in the ledger of shard %d: %w", number, err)
 		}
+		return nil
+	})
+}
+
+func (r *shardReset) addGap(ctx context.Context, gap run.Gap) error {
+	if err := r.readStates(ctx); err != nil {
+		return err
 	}
-	return nil
+	if r.record.Owner == "" && len(r.states) > 0 {
+		return nil // the record is lost, and the next owner must notice that
+	}
+	gap.From = cmp.Or(gap.From, r.record.At)
+	r.record.Shard, r.record.Gaps = r.shard, r.record.Gaps.With(gap)
+	if gap.NothingRan {
+		clear(r.states)
+	}
+	r.raiseFences()
+	if err := r.cl.BeginTransaction(); err != nil {
+		return err
+	}
+	if err := r.write(ctx); err != nil {
+		return err
+	}
+	return r.cl.EndTransaction(ctx, kgo.TryCommit)
 }

@@ -177,6 +177,9 @@ func (t *term) step(ctx context.Context, inputs []shard.Input) error {
 			return err
 		}
 		effects := t.core.Step(inputs, now)
+		if !t.drainingSince.IsZero() {
+			effects.Enqueue = nil
+		}
 		if err := t.commit(ctx, effects); err != nil {
 			return err
 		}

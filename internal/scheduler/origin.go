@@ -2,6 +2,7 @@ package scheduler
 
 import (
 	"context"
+	"errors"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -36,4 +37,48 @@ func (t *term) rewindRecreated(written kafka.Origin) {
 			*offset = 0
 		}
 	}
+}
+
+// ErrCopy means that the topics are a copy of those of another installation.
+var ErrCopy = errors.New(`these topics are a copy, such as MirrorMaker's, on which members would repeat runs; ` +
+	`"belfry recover" makes an installation from it (docs/kafka.md)`)
+
+// isCopy reports whether a shard's record was written somewhere else than here. Releases up to 0.4 name
+// no origin, but their owners write in transactions, which a mirror does not keep. Nor does a restore of up.
+func isCopy(r *kgo.Record, here kafka.Origin) bool {
+	if written := kafka.OriginOf(r); written.Topic != "" {
+		return written.Topic != here.Topic || written.Cluster != here.Cluster
+	}
+	record, err := topic.DecodeShard(r.Value)
+	return err == nil && record.Incarnation != 0 && !r.Attrs.IsTransactional() && !here.Embedded()
+}
+
+// CheckOriginal returns ErrCopy if the latest record of a shard shows that the topics are a copy. cl must
+// not fetch otherwise.
+func CheckOriginal(ctx context.Context, cl *kgo.Client, names topic.Names) error {
+	const tail = 200 // offsets; most transactions of a shard end with its record
+	here, err := lookUpOrigin(ctx, cl, names)
+	if err != nil {
+		return err
+	}
+	from, err := kafka.EndOffsets(ctx, cl, names.State())
+	if err != nil {
+		return err
+	}
+	for p, end := range from {
+		from[p] = max(end-tail, 0)
+	}
+	latest := map[int32]*kgo.Record{}
+	_, err = kafka.ReadWith(ctx, cl, nil, names.State(), from, kafka.ReadUncommitted, func(r *kgo.Record) error {
+		if string(r.Key) == topic.ShardKey {
+			latest[r.Partition] = r
+		}
+		return nil
+	})
+	for _, r := range latest {
+		if isCopy(r, here) {
+			return ErrCopy
+		}
+	}
+	return err
 }

@@ -44,6 +44,8 @@ type ResetOptions struct {
 	LostJobs map[int32]bool
 	// LostEvents has, for each shard whose partition of events is damaged, the first offset that may be lost.
 	LostEvents map[int32]int64
+	// OnlyStates leaves the queues to their workers, and the ledger as it is, so that a move back can continue it.
+	OnlyStates bool
 }
 
 // ResetReport says what Reset has given up.
@@ -82,18 +84,17 @@ func Reset(ctx context.Context, o ResetOptions, report *ResetReport) error {
 		return err
 	}
 	for number := range shards {
-		r := shardReset{
-			ResetOptions: o, cl: cl, report: report, shard: number,
-			states: map[string]jobstate.JobState{}, definitions: map[string][]byte{},
-		}
-		for _, step := range []func(context.Context) error{r.readStates, r.readDefinitions, r.readRequests, r.endUnfinished, r.writeStates} {
-			if err := step(ctx); err != nil {
-				return fmt.Errorf("resetting shard %d: %w", number, err)
-			}
+		r := newShardReset(o, cl, number)
+		r.report = report
+		if err := r.run(ctx); err != nil {
+			return fmt.Errorf("resetting shard %d: %w", number, err)
 		}
 	}
 	slices.Sort(report.LostJobs)
 	slices.Sort(report.PausedJobs)
+	if o.OnlyStates {
+		return nil
+	}
 	return skipQueues(ctx, kadm.NewClient(cl), o.Names)
 }
 
@@ -103,15 +104,59 @@ type shardReset struct {
 	cl     *kgo.Client
 	report *ResetReport
 	shard  int32
+	mirror *Mirror // nil unless the topics are a copy
 
 	record      topic.ShardRecord // the last one that is left
+	origin      kafka.Origin      // of record
 	states      map[string]jobstate.JobState
-	definitions map[string][]byte // the values of their records; nil for a tombstone
-	step        int64             // the highest number of a decision
-	sound       time.Time         // when the last event before any lost one was written
+	definitions map[string][]byte    // the values of their records; nil for a tombstone
+	stored      map[string]time.Time // when each state was written
+	open        map[string]run.Event // the latest event about each run and backfill without an end
+	step        int64                // the highest number of a decision
+	sound       time.Time            // when the last event before any lost one was written
+}
+
+func newShardReset(o ResetOptions, cl *kgo.Client, number int32) *shardReset {
+	return &shardReset{
+		ResetOptions: o, cl: cl, shard: number,
+		states: map[string]jobstate.JobState{}, definitions: map[string][]byte{}, stored: map[string]time.Time{}, open: map[string]run.Event{},
+	}
+}
+
+func (r *shardReset) run(ctx context.Context) error {
+	if err := r.readAll(ctx); err != nil {
+		return err
+	}
+	ends, err := r.endUnfinished()
+	if err != nil {
+		return err
+	}
+	if err := r.cl.ProduceSync(ctx, append(ends, r.reconcile()...)...).FirstErr(); err != nil {
+		return err
+	}
+	if r.Cause != Moved { // that gap has no end yet; see AddGap
+		r.record.Gaps = r.record.Gaps.With(r.gap())
+	}
+	r.clearStates()
+	return r.writeAtEnds(ctx)
+}
+
+func (r *shardReset) readAll(ctx context.Context) error {
+	for _, step := range []func(context.Context) error{r.readStates, r.readDefinitions, r.readRequests} {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	if r.OnlyStates {
+		return nil
+	}
+	return r.readEvents(ctx)
 }
 
 func (r *shardReset) read(ctx context.Context, name string, each func(*kgo.Record) error) error {
+	if r.mirror != nil {
+		return r.mirror.read(ctx, name, []int32{r.shard}, each)
+	}
 	return kafka.ReadAll(ctx, r.Kafka, name, []int32{r.shard}, kafka.ReadCommitted, each)
 }
 
@@ -130,11 +175,12 @@ func (r *shardReset) readStates(ctx context.Context) error {
 		switch {
 		case key == topic.ShardKey:
 			r.record, err = topic.DecodeShard(rec.Value)
+			r.origin = kafka.OriginOf(rec)
 		case topic.IsJobKey(key):
 			if r.states[key], err = topic.DecodeState(rec.Value); err != nil {
 				delete(r.states, key) // a tombstone, or unreadable
 			}
-			r.step = max(r.step, r.states[key].Step)
+			r.step, r.stored[key] = max(r.step, r.states[key].Step), rec.Timestamp
 		}
 		if errors.Is(err, topic.ErrVersion) {
 			return fmt.Errorf("the state of %s belongs to a later release; use that: %w", key, err)
@@ -156,7 +202,7 @@ func (r *shardReset) readRequests(ctx context.Context) error {
 	return r.read(ctx, r.Names.Commands(), func(rec *kgo.Record) error {
 		req, _ := topic.DecodeRequest(rec.Value) // an unreadable one is dropped like the others
 		switch {
-		case rec.Offset < r.record.Commands:
+		case r.handled(rec, &req):
 		case (req.Type == run.RequestPause || req.Type == run.RequestResume) && r.definitions[req.Job] != nil:
 			st := r.states[req.Job]
 			st.Job, st.Paused = req.Job, req.Type == run.RequestPause
@@ -168,12 +214,39 @@ func (r *shardReset) readRequests(ctx context.Context) error {
 	})
 }
 
-// unfinished returns the shard's latest event about each run and backfill without an end in the log.
-func (r *shardReset) unfinished(ctx context.Context) ([]run.Event, error) {
-	open := map[string]run.Event{}
-	err := r.read(ctx, r.Names.Events(), func(rec *kgo.Record) error {
+// handled reports whether the states contain what follows from a request.
+func (r *shardReset) handled(rec *kgo.Record, req *run.Request) bool {
+	if r.mirror == nil {
+		return rec.Offset < r.record.Commands
+	}
+	return rec.Timestamp.Before(r.record.At.Add(-clockMargin)) || new(r.states[req.Job]).HasSeen(req.ID)
+}
+
+// replay applies an event that is later than the state of its job, which so gets its last results. It
+// uses no offsets, because those of a copy differ. The steps of moved events are those of another shard.
+func (r *shardReset) replay(rec *kgo.Record, ev *run.Event) {
+	st, known := r.states[ev.Job]
+	if !known || kafka.IsMoved(rec) || rec.Timestamp.Before(r.stored[ev.Job].Add(-clockMargin)) && !ev.Type.FromWorker() {
+		return
+	}
+	a := st.Find(ev.Run)
+	switch _, final := ev.Final(); {
+	case a == nil && ev.Parent != "":
+	case !ev.Type.FromWorker() && ev.Step > st.Step:
+		st.Replay(ev)
+	case ev.Type.FromWorker() && final && a != nil && a.Key() == ev.Key():
+		st.Succeed(a, ev)
+	}
+	r.states[ev.Job] = st
+}
+
+// readEvents brings the states up to date, and finds the runs and backfills without an end in the log.
+func (r *shardReset) readEvents(ctx context.Context) error {
+	open := r.open
+	return r.read(ctx, r.Names.Events(), func(rec *kgo.Record) error {
 		ev, _ := topic.DecodeEvent(rec.Value) // an unreadable one is zero, and matches no case
 		r.step = max(r.step, ev.Step)
+		r.replay(rec, &ev)
 		if rec.Offset < r.LostEvents[r.shard] {
 			r.sound = rec.Timestamp.UTC()
 		}
@@ -193,18 +266,12 @@ func (r *shardReset) unfinished(ctx context.Context) ([]run.Event, error) {
 		}
 		return nil
 	})
-	return slices.SortedFunc(maps.Values(open), func(a, b run.Event) int { return a.Due.Compare(b.Due) }), err
 }
 
-// endUnfinished writes an end for everything that has none, so that the ledger agrees with the new states.
-func (r *shardReset) endUnfinished(ctx context.Context) error {
-	open, err := r.unfinished(ctx)
-	if err != nil {
-		return err
-	}
+// endUnfinished returns an end for everything that has none, so that the ledger agrees with the new states.
+func (r *shardReset) endUnfinished() (records []*kgo.Record, _ error) {
 	r.step++
-	var records []*kgo.Record
-	for _, last := range open {
+	for _, last := range slices.SortedFunc(maps.Values(r.open), func(a, b run.Event) int { return a.Due.Compare(b.Due) }) {
 		ev := run.Event{
 			Type: run.EventEnded, Job: last.Job, Run: last.Run, Cluster: last.Cluster, Due: last.Due, Attempt: last.Attempt, Fence: last.Fence,
 			Trigger: last.Trigger, Backfill: last.Backfill, Parent: last.Parent, Host: last.Host, At: r.Now, By: r.Cause.by(), Reason: string(r.Cause),
@@ -223,7 +290,7 @@ func (r *shardReset) endUnfinished(ctx context.Context) error {
 				Trigger: ev.Trigger, Shard: r.shard, Values: run.Values{TimerKey: last.TimerKey, ParamValues: last.Params},
 			}})
 			if err != nil {
-				return err
+				return nil, err
 			}
 			records = append(records, &kgo.Record{Topic: r.Names.DeadOf(ev.Cluster), Key: []byte(ev.Run), Value: letter})
 		case last.Trigger == run.TriggerSchedule && last.Due.After(r.Now):
@@ -235,11 +302,11 @@ func (r *shardReset) endUnfinished(ctx context.Context) error {
 		}
 		value, err := topic.EncodeEvent(ev)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		records = append(records, r.recordOf(r.Names.Events(), ev.Job, value))
 	}
-	return r.cl.ProduceSync(ctx, records...).FirstErr()
+	return records, nil
 }
 
 // reconcile gives each job a state with the version of its definition. It returns records
@@ -270,14 +337,8 @@ func (r *shardReset) reconcile() (repeat []*kgo.Record) {
 	return repeat
 }
 
-// writeStates writes states without unfinished work.
-func (r *shardReset) writeStates(ctx context.Context) error {
-	if err := r.cl.ProduceSync(ctx, r.reconcile()...).FirstErr(); err != nil {
-		return err
-	}
-	if r.Cause != Moved { // that gap has no end yet; see AddGap
-		r.record.Gaps = r.record.Gaps.With(r.gap())
-	}
+// clearStates removes all unfinished work from the states.
+func (r *shardReset) clearStates() {
 	for name, st := range r.states {
 		st.Active, st.Deferred, st.Backfills, st.Lock = nil, nil, nil, nil
 		st.Links.Reset(r.Now)
@@ -287,10 +348,17 @@ func (r *shardReset) writeStates(ctx context.Context) error {
 			st.Timers.Doubt = r.Now
 		}
 		st.Through, st.Step, st.Paused = r.Now, r.step, st.Paused || r.Cause == Moved
-		st.Fence = max(st.Fence, r.Now.UnixMicro()) // as for a new job, above all that were given
 		r.states[name] = st
 	}
-	return r.writeAtEnds(ctx)
+	r.raiseFences()
+}
+
+// raiseFences lifts the fences to those of a new job, which are above all that were given anywhere.
+func (r *shardReset) raiseFences() {
+	for name, st := range r.states {
+		st.Fence = max(st.Fence, r.Now.UnixMicro())
+		r.states[name] = st
+	}
 }
 
 // writeAtEnds writes the states as those of an owner that has read the topics to their ends.
@@ -298,21 +366,37 @@ func (r *shardReset) writeAtEnds(ctx context.Context) error {
 	jobs, errJobs := r.end(ctx, r.Names.Jobs())
 	commands, errCommands := r.end(ctx, r.Names.Commands())
 	events, errEvents := r.end(ctx, r.Names.Events())
-	value, err := topic.EncodeShard(topic.ShardRecord{
-		Shard: r.shard, Jobs: jobs, Commands: commands, Events: events, Replay: events, Owner: r.Cause.by(), At: r.Now, Gaps: r.record.Gaps,
-	})
-	if err := errors.Join(errJobs, errCommands, errEvents, err); err != nil {
+	origin, errOrigin := lookUpOrigin(ctx, r.cl, r.Names)
+	if err := errors.Join(errJobs, errCommands, errEvents, errOrigin); err != nil {
 		return err
 	}
-	records := []*kgo.Record{r.recordOf(r.Names.State(), topic.ShardKey, value)}
+	r.origin, r.record = origin, topic.ShardRecord{
+		Shard: r.shard, Jobs: jobs, Commands: commands, Events: events, Replay: events, Owner: r.Cause.by(), At: r.Now, Gaps: r.record.Gaps,
+	}
 	for name, st := range r.states {
 		st.Read = events
-		if value, err = topic.EncodeState(st); err != nil {
+		r.states[name] = st
+	}
+	return r.write(ctx)
+}
+
+// write writes the states and the shard's record.
+func (r *shardReset) write(ctx context.Context) error {
+	var records []*kgo.Record
+	for name, st := range r.states {
+		value, err := topic.EncodeState(st)
+		if err != nil {
 			return err
 		}
 		records = append(records, r.recordOf(r.Names.State(), name, value))
 	}
-	return r.cl.ProduceSync(ctx, records...).FirstErr()
+	value, err := topic.EncodeShard(r.record)
+	if err != nil {
+		return err
+	}
+	own := r.recordOf(r.Names.State(), topic.ShardKey, value)
+	own.Headers = r.origin.Headers()
+	return r.cl.ProduceSync(ctx, append(records, own)...).FirstErr()
 }
 
 // skipQueues moves the workers' groups to the ends of their queues.

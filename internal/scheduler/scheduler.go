@@ -86,6 +86,8 @@ type scheduler struct {
 	// acceptedDrift is the drift of the clock that the watcher has accepted last.
 	acceptedDrift atomic.Int64
 	status        status
+	// drainingSince is set by Drain. The runs that it dispatches reach no queue.
+	drainingSince time.Time
 }
 
 // Run runs a scheduler until ctx ends. Then it gives up its shards and sends a

@@ -82,6 +82,9 @@ func (t *term) loadStates(ctx context.Context) ([]shard.Input, error) {
 	if !load.ours {
 		return nil, errNotOurs
 	}
+	if load.known && isCopy(load.record, t.origin) {
+		return nil, ErrCopy
+	}
 	if load.known {
 		t.rewindRecreated(kafka.OriginOf(load.record))
 	} else if load.states > 0 {

@@ -63,6 +63,9 @@ func (t *term) load(ctx context.Context) error {
 	if err := t.clampOffsets(ctx, ends); err != nil {
 		return err
 	}
+	if !t.drainingSince.IsZero() {
+		t.written.Gaps = t.written.Gaps.With(MovingGap(t.drainingSince))
+	}
 	t.core.SetGaps(t.written.Gaps)
 	t.replayed = t.written.Jobs
 	t.intake.Resume(shard.Offsets{Jobs: t.written.Jobs, Commands: t.written.Commands, Events: t.written.Events})

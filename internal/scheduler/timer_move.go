@@ -6,104 +6,115 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/timer"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 )
 
-// CopyTimers copies the timers of one Kafka to another, and the requests that their shards have not applied.
-// It comes before Import, because millions of timers do not fit into a transaction. No scheduler may work on either.
-func CopyTimers(ctx context.Context, from kafka.Options, names topic.Names, to ImportOptions) error {
-	source, err := from.Client()
+// TimerCopy copies timers from one Kafka to another. No scheduler may work on the source, and neither
+// client may fetch otherwise.
+type TimerCopy struct {
+	Source, Target *kgo.Client
+	From, To       topic.Names
+	// FromShards and ToShards may differ.
+	FromShards, ToShards int32
+}
+
+// CopyTimers replaces the timers of the target, on which no scheduler may work. It comes before Import,
+// because millions of timers do not fit into a transaction.
+func (c *TimerCopy) CopyTimers(ctx context.Context) error {
+	if _, err := kafka.NewAdmin(c.Target, c.To).EnsureTopics(ctx, nil, 0, kafka.EnsureOptions{Timers: true}); err != nil {
+		return err
+	}
+	written := kgo.AbortingFirstErrPromise(c.Target)
+	write := func(key, value []byte) {
+		if n, isTimer := timer.NameOf(string(key)); isTimer {
+			c.Target.Produce(ctx, &kgo.Record{Topic: c.To.TimerState(), Partition: topic.Partition(n.Job, c.ToShards), Key: key, Value: value}, written.Promise())
+		}
+	}
+	// Those of an earlier or an interrupted move may have fired since.
+	_, err := kafka.ReadWith(ctx, c.Target, nil, c.To.TimerState(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+		if r.Value != nil {
+			write(r.Key, nil)
+		}
+		return nil
+	})
+	if err == nil {
+		_, err = kafka.ReadWith(ctx, c.Source, nil, c.From.TimerState(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+			write(r.Key, r.Value)
+			return nil
+		})
+	}
+	if err = cmp.Or(err, written.Err()); err != nil {
+		return fmt.Errorf("copying the timers: %w", err)
+	}
+	return nil
+}
+
+// ForwardRequests sends the target the requests that the source has not applied, and returns their number.
+// They then count as applied there, so it comes after Import, and a further call sends only later ones.
+func (c *TimerCopy) ForwardRequests(ctx context.Context) (forwarded int, err error) {
+	origin, err := kafka.LookUpOrigin(ctx, c.Source, c.From.TimerState(), c.From.Timers())
+	if err != nil {
+		return 0, err
+	}
+	cursors := make([]timer.Cursor, c.FromShards)
+	_, err = kafka.ReadWith(ctx, c.Source, nil, c.From.TimerState(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+		if string(r.Key) != timer.CursorKey || origin.Recreated(kafka.OriginOf(r), 0) {
+			return nil
+		}
+		progress, err := topic.DecodeTimerProgress(r.Value)
+		cursors[r.Partition] = progress.Cursor
+		return err
+	})
+	for number := int32(0); err == nil && number < c.FromShards; number++ {
+		inbox, n := timer.NewInbox(cursors[number]), 0
+		if n, err = c.forward(ctx, number, inbox); err == nil && n > 0 {
+			forwarded, err = forwarded+n, c.writeCursor(ctx, number, inbox.Cursor(), origin)
+		}
+	}
+	if err != nil {
+		return 0, fmt.Errorf("forwarding the requests for timers: %w", err)
+	}
+	return forwarded, nil
+}
+
+// forward reads the requests as the shard would.
+func (c *TimerCopy) forward(ctx context.Context, number int32, inbox *timer.Inbox) (n int, err error) {
+	from, written := map[int32]int64{0: 0}, kgo.AbortingFirstErrPromise(c.Target)
+	for p, position := range inbox.Cursor() {
+		from[p] = position.From
+	}
+	poller, err := kafka.NewPoller(ctx, c.Source, c.From.Timers(), from)
+	for err == nil && poller.AsOf.IsZero() {
+		var records []*kgo.Record
+		records, err = poller.Poll(ctx, 0)
+		for _, r := range records {
+			if r.Attrs.IsControl() || topic.Partition(topic.TimerJob(r.Value), c.FromShards) == number {
+				inbox.Add(timerRecord(r, Moved.by()), time.Now())
+			}
+		}
+		for p, next := range poller.Next() {
+			inbox.Read(p, next)
+		}
+		for ; !inbox.Empty(); n++ {
+			original := inbox.Pop().Letter
+			c.Target.Produce(ctx, &kgo.Record{Topic: c.To.Timers(), Key: original.Key, Value: original.Value}, written.Promise())
+		}
+	}
+	return n, cmp.Or(err, written.Err())
+}
+
+func (c *TimerCopy) writeCursor(ctx context.Context, number int32, cursor timer.Cursor, origin kafka.Origin) (err error) {
+	r := &kgo.Record{Topic: c.From.TimerState(), Partition: number, Headers: origin.Headers()}
+	topic.EncodeTimers(&shard.Effects{TimerCursor: cursor}, func(key string, value []byte, failed error) {
+		r.Key, r.Value, err = []byte(key), value, failed
+	})
 	if err != nil {
 		return err
 	}
-	defer source.Close()
-	topics, err := kadm.NewClient(source).ListTopics(ctx)
-	if err != nil || !topics.Has(names.TimerState()) {
-		return err
-	}
-	c := timerCopy{source: source, names: names, to: to, cursors: make([]timer.Cursor, len(topics[names.TimerState()].Partitions))}
-	if c.target, err = to.Kafka.Client(); err != nil {
-		return err
-	}
-	defer c.target.Close()
-	c.written = kgo.AbortingFirstErrPromise(c.target)
-	for _, step := range []func(context.Context) error{c.prepare, c.copyTimers, c.copyRequests} {
-		if err := cmp.Or(step(ctx), c.written.Err()); err != nil {
-			return fmt.Errorf("copying the timers: %w", err)
-		}
-	}
-	return nil
-}
-
-type timerCopy struct {
-	source, target *kgo.Client
-	names          topic.Names // of the source
-	to             ImportOptions
-	cursors        []timer.Cursor // by the shard of the source
-	written        *kgo.FirstErrPromise
-}
-
-func (c *timerCopy) write(ctx context.Context, n timer.Name, value []byte) {
-	r := &kgo.Record{Topic: c.to.Names.TimerState(), Partition: topic.Partition(n.Job, c.to.Shards), Key: []byte(n.RecordKey()), Value: value}
-	c.target.Produce(ctx, r, c.written.Promise())
-}
-
-// prepare creates the topics, and deletes the timers of an interrupted move, which may have fired since.
-func (c *timerCopy) prepare(ctx context.Context) error {
-	if _, err := kafka.NewAdmin(c.target, c.to.Names).EnsureTopics(ctx, nil, 0, kafka.EnsureOptions{Timers: true}); err != nil {
-		return err
-	}
-	return kafka.ReadAll(ctx, c.to.Kafka, c.to.Names.TimerState(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
-		if n, isTimer := timer.NameOf(string(r.Key)); isTimer && r.Value != nil {
-			c.write(ctx, n, nil)
-		}
-		return nil
-	})
-}
-
-func (c *timerCopy) copyTimers(ctx context.Context) error {
-	_, err := kafka.ReadWith(ctx, c.source, nil, c.names.TimerState(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
-		if n, isTimer := timer.NameOf(string(r.Key)); isTimer {
-			c.write(ctx, n, r.Value)
-		} else if string(r.Key) == timer.CursorKey {
-			progress, err := topic.DecodeTimerProgress(r.Value)
-			c.cursors[r.Partition] = progress.Cursor
-			return err
-		}
-		return nil
-	})
-	return err
-}
-
-// copyRequests reads the requests as each shard would.
-func (c *timerCopy) copyRequests(ctx context.Context) error {
-	for number, cursor := range c.cursors {
-		inbox, from := timer.NewInbox(cursor), map[int32]int64{0: 0}
-		for p, position := range cursor {
-			from[p] = position.From
-		}
-		poller, err := kafka.NewPoller(ctx, c.source, c.names.Timers(), from)
-		for err == nil && poller.AsOf.IsZero() {
-			var records []*kgo.Record
-			records, err = poller.Poll(ctx, 0)
-			for _, r := range records {
-				if r.Attrs.IsControl() || int(topic.Partition(topic.TimerJob(r.Value), int32(len(c.cursors)))) == number {
-					inbox.Add(timerRecord(r, Moved.by()), time.Now())
-				}
-			}
-			for !inbox.Empty() {
-				original := inbox.Pop().Letter
-				c.target.Produce(ctx, &kgo.Record{Topic: c.to.Names.Timers(), Key: original.Key, Value: original.Value}, c.written.Promise())
-			}
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return c.Source.ProduceSync(ctx, r).FirstErr()
 }

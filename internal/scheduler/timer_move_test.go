@@ -36,7 +36,13 @@ func TestCopyTimersTakesUnappliedRequestsAlong(t *testing.T) {
 	} {
 		require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: r[0], Key: []byte(r[1]), Value: []byte(r[2])}).FirstErr())
 	}
-	require.NoError(t, scheduler.CopyTimers(t.Context(), o, from, scheduler.ImportOptions{Kafka: o, Names: to, Shards: 1}))
+	c := scheduler.TimerCopy{Source: cl, Target: cl, From: from, To: to, FromShards: 1, ToShards: 1}
+	require.NoError(t, c.CopyTimers(t.Context()))
+	for _, want := range []int{1, 0} {
+		forwarded, err := c.ForwardRequests(t.Context())
+		require.NoError(t, err)
+		require.Equal(t, want, forwarded)
+	}
 	var got []string
 	for _, name := range []string{to.TimerState(), to.Timers()} {
 		require.NoError(t, kafka.ReadAll(t.Context(), o, name, nil, kafka.ReadCommitted, func(r *kgo.Record) error {

@@ -1,9 +1,11 @@
 package settings
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"reflect"
 	"slices"
@@ -48,6 +50,32 @@ func Load(ctx *kong.Context, full FullParser, path string, shared bool) (doubts 
 	}
 	ctx.AddResolver(settings)
 	return append(doubts, settings.doubts()...), nil
+}
+
+// ConnectionFrom returns the connection that a settings file describes. Variables do not apply, because they
+// are those of another Kafka.
+func ConnectionFrom(path string, log *slog.Logger) (c Connection, err error) {
+	k, err := kong.New(&c, kong.Vars{"brokers": ""})
+	if err != nil {
+		return c, err
+	}
+	for _, flag := range k.Model.Flags {
+		if flag.Tag.Envs = nil; len(flag.Envs) > 0 {
+			flag.Envs = []string{""} // it stays a setting
+		}
+	}
+	ctx, err := kong.Trace(k, nil)
+	if err != nil {
+		return c, err
+	}
+	doubts, err := Load(ctx, func() (*kong.Kong, error) { return k, nil }, path, true)
+	for _, doubt := range doubts {
+		log.Warn("unsafe setting", "what", doubt)
+	}
+	if err = cmp.Or(err, ctx.Reset(), ctx.Resolve()); err == nil {
+		_, err = ctx.Apply()
+	}
+	return c, err
 }
 
 // settingNames returns the keys that a settings file can contain: the flags

@@ -1,6 +1,9 @@
 package settings
 
 import (
+	"log/slog"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -34,4 +37,14 @@ func TestParseConfig(t *testing.T) {
 	require.EqualError(t, err, "belfry.yaml:1:1: expected settings of the form name: value")
 	_, err = parseConfig("belfry.yaml", []byte("a: [\n"), known, false)
 	require.ErrorContains(t, err, "belfry.yaml:1:4: not YAML")
+}
+
+func TestConnectionFromIgnoresVariables(t *testing.T) {
+	t.Setenv("BELFRY_BROKERS", "west:9092")
+	t.Setenv("BELFRY_SASL_USER", "west")
+	path := filepath.Join(t.TempDir(), "east.yaml")
+	require.NoError(t, os.WriteFile(path, []byte("brokers: [east:9092]\ntls_ca: east.pem\nslots: 4\n"), 0o600))
+	c, err := ConnectionFrom(path, slog.Default())
+	require.NoError(t, err)
+	require.Equal(t, []string{"east:9092", "east.pem", "belfry.", ""}, append(c.Brokers, c.TLSCA, c.Prefix, c.SASLUser))
 }

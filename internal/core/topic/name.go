@@ -47,8 +47,8 @@ func (n Names) NoticesGroup() string { return n.Prefix + "notices" }
 // Dead holds unreadable records that belong to no cluster.
 func (n Names) Dead() string { return n.Prefix + "dead" }
 
-// Passive exists while another Kafka is in use and no scheduler may work. It has no
-// records.
+// Passive exists while another Kafka is in use and no scheduler may work. A move
+// notes there where the jobs have gone.
 func (n Names) Passive() string { return n.Prefix + "passive" }
 
 // Runs is a cluster's queue of first attempts, keyed by run ID.

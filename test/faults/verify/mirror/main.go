@@ -3,7 +3,7 @@
 //
 //	go run ./test/faults/verify/mirror same [SETTING=VALUE …]   # of MirrorMaker; a minute
 //	go run ./test/faults/verify/mirror messages                 # two minutes; root
-//	go run ./test/faults/verify/mirror move                     # four minutes; root
+//	go run ./test/faults/verify/mirror move                     # six minutes
 //
 // docs/guide/mirroring.md has the answers.
 package main
@@ -49,8 +49,6 @@ func try(ctx context.Context, args []string) error {
 			o.Users = []string{user}
 		case "messages":
 			o.Apart = name == "east"
-		case "move":
-			o.Apart, o.Spare = true, 1
 		}
 		c, err := kafkatest.Start(ctx, o)
 		if err != nil {

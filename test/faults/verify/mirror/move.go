@@ -1,198 +1,176 @@
 package main
 
 import (
-	"bufio"
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"os"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/go-json-experiment/json"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/belfry-cron/belfry/internal/app"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
 const (
-	jobs = 20
-	// calm is how long the jobs run between two moves.
+	prefix = "move."
+	// calm is how long the jobs run between two changes of Kafka.
 	calm = 30 * time.Second
-	// settled is how long it takes until the other Kafka cannot run a due time again: the
-	// lead, for which workers go on with the runs that they have, and the time for which a
-	// due time still counts as on time.
-	settled = 50 * time.Second
-	// endLimit is how long schedulers may take to see the mark.
-	endLimit = 30 * time.Second
+	// longestPause is how long a planned move may keep a job from running.
+	longestPause = time.Minute
 )
 
-// side is a Belfry on one of the Kafkas. Its members are on a host beside the broker.
-type side struct {
-	*site.Installation
-
-	brokers *kafkatest.Cluster
-	name    string
-	journal string
+// failover is a Belfry that changes between two Kafkas. Both have members all the time.
+type failover struct {
+	east, west *site.Installation
+	journal
 }
 
-// move runs jobs that are due each second on one Kafka, moves to the other and back as
-// docs/kafka.md describes, and counts which due times ran nowhere or twice.
+// move moves an installation to the other Kafka and back. It then kills the first Kafka, and recovers from
+// MirrorMaker's copy. It fails if the commands' journal shows a broken promise.
 func move(ctx context.Context, dir string, east, west *kafkatest.Cluster) error {
 	bin, err := site.Binary(ctx, dir)
 	if err != nil {
 		return err
 	}
-	journal := filepath.Join(dir, "journal")
-	var sides []*side
-	for name, c := range map[string]*kafkatest.Cluster{"east": east, "west": west} {
-		i, err := site.NewInstallation(filepath.Join(dir, "belfry-"+name), bin, kafka.Options{Brokers: c.Brokers()}, "move.")
-		if err != nil {
+	f := &failover{journal: journal{path: filepath.Join(dir, "journal"), timers: map[string]time.Time{}}}
+	for c, side := range map[*kafkatest.Cluster]**site.Installation{east: &f.east, west: &f.west} {
+		if *side, err = site.NewInstallation(c.Dir()+"-belfry", bin, kafka.Options{Brokers: c.Brokers()}, prefix); err != nil {
 			return err
 		}
-		defer i.Stop()
-		within := []string{"nsenter", fmt.Sprintf("--net=/proc/%d/ns/net", c.Spare(0).Space), "--"}
-		i.Wrappers = map[string][]string{"scheduler": within, "worker": within}
-		s := &side{Installation: i, brokers: c, name: name, journal: journal}
-		if err := s.begin(ctx); err != nil {
+		defer (*side).Stop()
+		if err := standBy(ctx, *side); err != nil {
 			return err
 		}
-		sides = append(sides, s)
 	}
-	slices.SortFunc(sides, func(a, b *side) int { return cmp.Compare(a.name, b.name) })
-	first, second := sides[0], sides[1]
-	calmly := func(ctx context.Context) error { return site.Wait(ctx, calm) }
-	for _, step := range []func(context.Context) error{
-		first.activate, calmly,
-		first.cut, first.deactivate, second.activate, calmly,
-		first.join, second.deactivate, first.activate, calmly,
+	if _, err := east.Mirror(ctx, west, "east->west.topics="+prefix+"*", "east.consumer.isolation.level=read_committed"); err != nil {
+		return err
+	}
+	for _, step := range []func() error{
+		func() error { return f.begin(ctx) },
+		func() error { return f.planned(ctx, f.east, f.west) },
+		func() error { return f.planned(ctx, f.west, f.east) },
+		func() error { return f.disaster(ctx, east) },
 	} {
-		if err := step(ctx); err != nil {
+		if err := step(); err != nil {
 			return err
 		}
-	}
-	return tell(journal)
-}
-
-// begin starts all members on a Kafka that is marked passive.
-func (s *side) begin(ctx context.Context) error {
-	if _, err := s.Run(ctx, "topics", "create"); err != nil {
-		return err
-	}
-	if _, err := s.Run(ctx, "passive", "on"); err != nil {
-		return err
-	}
-	return errors.Join(s.StartMember("scheduler", "scheduler"), s.StartMember("worker", "worker", "--cluster", s.Cluster, "--slots", "32"))
-}
-
-// activate deletes the jobs that ran here earlier, removes the mark and applies the jobs.
-func (s *side) activate(ctx context.Context) error {
-	site.Logf("to %s", s.name)
-	if err := s.Apply(ctx, "jobs.yaml", "jobs: []\n"); err != nil {
-		return err
-	}
-	if _, err := s.Run(ctx, "passive", "off"); err != nil {
-		return err
-	}
-	var file strings.Builder
-	fmt.Fprintf(&file, "defaults: {seconds: true, overlap: allow, cluster: %s, env: {JOURNAL: %q, SIDE: %s}}\njobs:\n", s.Cluster, s.journal, s.name)
-	const command = `command: 'echo "$BELFRY_DUE $BELFRY_JOB $SIDE" >>$JOURNAL'`
-	for n := range jobs {
-		fmt.Fprintf(&file, "  - {name: job-%d, schedule: \"* * * * * *\", %s}\n", n, command)
-	}
-	// Its latest due time is run late, if it was not run.
-	fmt.Fprintf(&file, "  - {name: minutely, schedule: \"0 * * * * *\", catch_up: {policy: last, window: 1h}, %s}\n", command)
-	return s.Apply(ctx, "jobs.yaml", file.String())
-}
-
-// cut cuts the Kafka off from us. Its members go on.
-func (s *side) cut(ctx context.Context) error {
-	site.Logf("%s is cut off from us, and alive", s.name)
-	if err := s.firewall(ctx, "-A"); err != nil {
-		return err
-	}
-	if _, err := s.Run(ctx, "passive", "on", "--wait", "3s"); err == nil {
-		return fmt.Errorf("%s can be reached although it was cut off", s.name)
 	}
 	return nil
 }
 
-func (s *side) join(ctx context.Context) error { return s.firewall(ctx, "-D") }
-
-func (s *side) firewall(ctx context.Context, do string) error {
-	_, err := s.brokers.Host("broker-1").Run(ctx, "iptables", "-w", do, "INPUT", "-s", s.brokers.Here().Address, "-j", "DROP")
-	return err
-}
-
-// deactivate marks the Kafka passive, by way of its members' host, and waits until nothing runs
-// there. Its schedulers end, and whatever runs them starts them again.
-func (s *side) deactivate(ctx context.Context) error {
-	site.Logf("away from %s", s.name)
-	if _, err := s.brokers.Spare(0).Run(ctx, s.Bin, "passive", "on", "--brokers", s.Kafka.Brokers[0], "--prefix", s.Names.Prefix); err != nil {
-		return err
-	}
-	for end := time.Now().Add(endLimit); s.Members["scheduler"].Alive(); {
-		if time.Now().After(end) {
-			return fmt.Errorf("the scheduler works on %s, which was marked passive %s ago", s.name, endLimit)
-		}
-		if err := site.Wait(ctx, time.Second); err != nil {
+// standBy starts the members on a Kafka that is marked passive.
+func standBy(ctx context.Context, i *site.Installation) error {
+	for _, command := range []string{"topics create --timers --clusters " + i.Cluster, "passive on"} {
+		if _, err := i.Run(ctx, strings.Fields(command)...); err != nil {
 			return err
 		}
 	}
-	return errors.Join(s.StartMember("scheduler", "scheduler"), site.Wait(ctx, settled))
+	return errors.Join(i.StartMember("scheduler", "scheduler"), i.StartMember("worker", "worker", "--cluster", i.Cluster, "--slots", "32"))
 }
 
-// tell prints what became of each due time between the first and the last one.
-func tell(journal string) error {
-	text, err := os.ReadFile(journal)
+// begin starts the jobs once the mirror works.
+func (f *failover) begin(ctx context.Context) error {
+	if err := eventually(ctx, func() error {
+		out, err := f.west.Run(ctx, "members", "--prefix", "east."+prefix)
+		if err == nil && !strings.Contains(out, "worker") {
+			err = errors.New("MirrorMaker has copied no heartbeat")
+		}
+		return err
+	}); err != nil {
+		return err
+	}
+	if _, err := f.east.Run(ctx, "passive", "off"); err != nil {
+		return err
+	}
+	if err := f.east.Apply(ctx, "jobs.yaml", f.jobFile()); err != nil {
+		return err
+	}
+	if err := site.Wait(ctx, calm); err != nil {
+		return err
+	}
+	f.from = time.Now().Truncate(time.Second)
+	return errors.Join(f.setTimers(ctx, 10_000, 4*time.Minute), site.Wait(ctx, calm/2))
+}
+
+// setTimers sets timers on the first Kafka, as an application does, and spreads them over a time.
+func (f *failover) setTimers(ctx context.Context, n int, within time.Duration) error {
+	cl, err := f.east.Kafka.Client()
 	if err != nil {
 		return err
 	}
-	ran := map[time.Time]map[string][]string{} // by due time and job: where
-	var first, last time.Time
-	for lines := bufio.NewScanner(bytes.NewReader(text)); lines.Scan(); {
-		words := strings.Fields(lines.Text())
-		due, err := time.Parse(time.RFC3339, words[0])
-		if err != nil {
+	defer cl.Close()
+	var records []*kgo.Record
+	for i := range n {
+		key, at := fmt.Sprint("key-", len(f.timers)), time.Now().Add(within/time.Duration(n)*time.Duration(i))
+		f.timers[key] = at
+		value := fmt.Appendf(nil, `{"job":"expire","type":"set","key":%q,"at":%q}`, key, at.Format(time.RFC3339Nano))
+		records = append(records, &kgo.Record{Topic: f.east.Names.Timers(), Value: value})
+	}
+	return cl.ProduceSync(ctx, records...).FirstErr()
+}
+
+func (f *failover) planned(ctx context.Context, from, to *site.Installation) error {
+	site.Logf("moving to %s", filepath.Base(to.Dir))
+	if _, err := to.Run(ctx, "move", "--from-brokers", from.Kafka.Brokers[0]); err != nil {
+		return err
+	}
+	site.Logf("moved")
+	if err := errors.Join(from.StartMember("scheduler", "scheduler"), site.Wait(ctx, calm)); err != nil { // as its service would
+		return err
+	}
+	t, err := f.settle(ctx, time.Now(), &app.Recovered{})
+	if fmt.Printf("%s; the longest pause of a job was %s\n", t, t.pause.Round(time.Second)); t.pause > longestPause {
+		err = errors.Join(err, fmt.Errorf("the pause is longer than %s", longestPause))
+	}
+	return err
+}
+
+func (f *failover) disaster(ctx context.Context, east *kafkatest.Cluster) error {
+	if err := errors.Join(f.setTimers(ctx, 1000, 2*calm), site.Wait(ctx, calm/2)); err != nil {
+		return err
+	}
+	site.Logf("killing the first Kafka")
+	if err := east.Kill(0); err != nil {
+		return err
+	}
+	f.east.Stop()
+	east.Stop()
+	for _, member := range []string{"scheduler", "worker --cluster cluster-a"} {
+		bounded, cancel := context.WithTimeout(ctx, time.Minute)
+		_, err := f.west.Run(bounded, strings.Fields(member+" --prefix east."+prefix)...)
+		if cancel(); !strings.Contains(fmt.Sprint(err), "belfry recover") {
+			return errors.Join(fmt.Errorf("%s did not refuse the copy", member), err)
+		}
+	}
+	out, err := f.west.Run(ctx, "recover", "--from-prefix", "east."+prefix, "-o", "json")
+	var named app.Recovered
+	if err = cmp.Or(err, json.Unmarshal([]byte(out), &named)); err != nil {
+		return err
+	}
+	site.Logf("recovered")
+	until := slices.MaxFunc(append(slices.Collect(maps.Values(f.timers)), time.Now().Add(calm)), time.Time.Compare)
+	if err := site.Wait(ctx, time.Until(until)); err != nil {
+		return err
+	}
+	t, err := f.settle(ctx, until, &named)
+	fmt.Println(t)
+	return err
+}
+
+// eventually repeats try until it succeeds, for at most three minutes.
+func eventually(ctx context.Context, try func() error) error {
+	for end := time.Now().Add(3 * time.Minute); ; {
+		if err := try(); err == nil || time.Now().After(end) || site.Wait(ctx, 2*time.Second) != nil {
 			return err
 		}
-		if ran[due] == nil {
-			ran[due] = map[string][]string{}
-		}
-		ran[due][words[1]] = append(ran[due][words[1]], words[2])
-		if first.IsZero() || due.Before(first) {
-			first = due
-		}
-		if due.After(last) {
-			last = due
-		}
 	}
-	var once, twice, never int
-	for _, at := range ran {
-		for _, where := range at {
-			if len(where) > 1 {
-				twice++
-			} else {
-				once++
-			}
-		}
-	}
-	before := ""
-	for due := first; !due.After(last); due = due.Add(time.Second) {
-		for n := range jobs {
-			where := ran[due][fmt.Sprint("job-", n)]
-			if len(where) == 0 {
-				never++
-			}
-			if now := strings.Join(where, "+"); n == 0 && now != before {
-				fmt.Printf("due from %s on: %s\n", due.Format(time.TimeOnly), cmp.Or(now, "nowhere"))
-				before = now
-			}
-		}
-	}
-	fmt.Printf("%d due times ran once, %d twice or more, %d nowhere\n", once, twice, never)
-	return nil
 }

@@ -2,7 +2,6 @@ package scheduler
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -14,68 +13,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 )
-
-// ErrHeld means that a worker holds a run, whose command may therefore be running.
-var ErrHeld = errors.New("a worker holds a run")
-
-// Export returns the states of all jobs for Import. It takes each shard over once, as a scheduler
-// would, so the states contain all reports and requests, and the due times of the next lead. Runs
-// on queues become waiting runs, because the queues stay behind. No member may use the topics.
-func Export(ctx context.Context, k kafka.Options, names topic.Names) ([]jobstate.JobState, error) {
-	s, err := newScheduler(Options{Name: Moved.by(), Kafka: k, Names: names, Lead: DefaultLead})
-	if err != nil {
-		return nil, err
-	}
-	defer s.plain.Close()
-	s.incarnation = s.born.UnixMicro()
-	if s.o.Shards, err = s.queues.admin.Shards(ctx); err != nil {
-		return nil, err
-	}
-	if s.controls, err = s.queues.count(ctx, names.Control()); err != nil {
-		return nil, err
-	}
-	var states []jobstate.JobState
-	for number := range s.o.Shards {
-		l := &loop{scheduler: s, shard: number}
-		if err := l.export(ctx, func(st jobstate.JobState) { states = append(states, st) }); err != nil {
-			return nil, fmt.Errorf("reading shard %d: %w", number, err)
-		}
-	}
-	for _, st := range states {
-		st.Links.Resend() // unread signals stay behind
-		for i := range st.Active {
-			switch a := &st.Active[i]; {
-			case a.State == run.StateClaimed, a.State == run.StateStarted && a.FanOut == nil:
-				return nil, fmt.Errorf("%w: %s of %s, which may be running", ErrHeld, a.ID, st.Job)
-			case a.State == run.StateQueued && a.Recall == "" && a.Cancel == "": // the next owner withdraws the others
-				a.State = run.StateWaiting
-			}
-		}
-	}
-	return states, nil
-}
-
-// export calls each with the states of the shard, once it has handled all requests.
-func (l *loop) export(ctx context.Context, each func(jobstate.JobState)) error {
-	for {
-		t, err := l.takeOver(ctx)
-		if err != nil {
-			return err
-		}
-		err = t.load(ctx)
-		if t.holdsLoadSlot {
-			<-l.loadSlots
-		}
-		t.close()
-		if err != nil {
-			return err
-		}
-		if !t.moreCommands {
-			t.core.States(each)
-			return nil
-		}
-	}
-}
 
 // ImportOptions are the options of Import.
 type ImportOptions struct {
@@ -139,6 +76,11 @@ func Import(ctx context.Context, o ImportOptions, records []*kgo.Record, states 
 	if err := cl.BeginTransaction(); err != nil {
 		return err
 	}
+	for _, r := range records {
+		if slices.Contains(o.Names.Sharded(), r.Topic) {
+			r.Partition = topic.Partition(string(r.Key), o.Shards)
+		}
+	}
 	mark := &kgo.Record{Topic: o.Names.State(), Key: []byte(o.markKey())}
 	if err := cl.ProduceSync(ctx, append(slices.Clone(records), mark)...).FirstErr(); err != nil {
 		return fmt.Errorf("writing the jobs and tokens: %w", err)
@@ -152,15 +94,14 @@ func Import(ctx context.Context, o ImportOptions, records []*kgo.Record, states 
 // WriteStates writes states, and records by which all shards have handled what their topics contain.
 func (o *ImportOptions) WriteStates(ctx context.Context, cl *kgo.Client, states []jobstate.JobState) error {
 	for number := range o.Shards {
-		r := shardReset{
-			ResetOptions: ResetOptions{Names: o.Names, Cause: Moved, Now: time.Now().UTC()},
-			cl:           cl, shard: number, states: map[string]jobstate.JobState{}, record: topic.ShardRecord{Gaps: o.Gaps[number]},
-		}
+		r := newShardReset(ResetOptions{Names: o.Names, Cause: Moved, Now: time.Now().UTC()}, cl, number)
+		r.record.Gaps = o.Gaps[number]
 		for _, st := range states {
 			if topic.Partition(st.Job, o.Shards) == number {
 				r.states[st.Job] = st
 			}
 		}
+		r.raiseFences() // this Kafka may have given higher ones
 		if err := r.writeAtEnds(ctx); err != nil {
 			return fmt.Errorf("writing the states of shard %d: %w", number, err)
 		}

@@ -1,0 +1,175 @@
+package app
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/go-json-experiment/json"
+
+	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/scheduler"
+)
+
+// MoveKafka is like Move for an installation on a Kafka, whose members may be running. Commands have the
+// time drain to end. The jobs stand still only from the passive mark to the activation, and the due
+// times in between run afterwards.
+func MoveKafka(ctx context.Context, from, to *query.Topics, drain time.Duration) (Moved, error) {
+	m := &kafkaMove{move: move{from: from, to: to}, drain: drain}
+	err := m.run(ctx)
+	if err != nil && m.record != nil && !m.record.Done {
+		return m.done, incomplete(err)
+	}
+	if err == nil {
+		err = m.copyOutput(ctx)
+	}
+	return m.done, err
+}
+
+// kafkaMove is one call of MoveKafka. The passive mark of the old Kafka holds its record, which so ends
+// with that mark.
+type kafkaMove struct {
+	move
+	drain  time.Duration
+	record *moveRecord // nil until the old Kafka is marked
+}
+
+// readMarkedMove returns the record of the move for which a Kafka is passive, or nil.
+func readMarkedMove(ctx context.Context, t *query.Topics) (record *moveRecord, err error) {
+	value, err := adminOf(t).PassiveNote(ctx)
+	if err == nil && value != nil {
+		err = json.Unmarshal(value, &record)
+	}
+	return record, err
+}
+
+func (m *kafkaMove) writeRecord(ctx context.Context) error {
+	value, err := json.Marshal(m.record)
+	if err != nil {
+		return err
+	}
+	return adminOf(m.from).SetPassiveNote(ctx, m.from.Kafka, value)
+}
+
+func (m *kafkaMove) run(ctx context.Context) error {
+	checkOriginal := func(ctx context.Context) error { return scheduler.CheckOriginal(ctx, m.from.Client, m.from.Names) }
+	for _, step := range []func(context.Context) error{m.survey, m.identify, checkOriginal, m.resume} {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	if !m.done.Earlier {
+		if err := m.copy(ctx); err != nil {
+			return err
+		}
+	}
+	if err := m.forwardTimerRequests(ctx); err != nil || m.record.Done {
+		return err
+	}
+	var report scheduler.ResetReport
+	reset := scheduler.ResetOptions{Kafka: m.from.Kafka, Names: m.from.Names, Cause: scheduler.Moved, Now: time.Now().UTC(), OnlyStates: true}
+	if err := scheduler.Reset(ctx, reset, &report); err != nil {
+		return err
+	}
+	if err := activateAfter(ctx, m.to, m.record.AwaySince); err != nil {
+		return err
+	}
+	m.done.LeftBehind.Requests, m.record.Done = report.Requests, true
+	return m.writeRecord(ctx)
+}
+
+// resume checks that an earlier move had the same destination, and finds out whether it has written the jobs.
+func (m *kafkaMove) resume(ctx context.Context) error {
+	record, err := readMarkedMove(ctx, m.from)
+	if err != nil || record == nil {
+		return err
+	}
+	if record.TopicID != m.toID {
+		return fmt.Errorf(`the jobs were moved to %s, which is not this Kafka; if they do not run there and never will, run "belfry passive off" on the old one`, record.To)
+	}
+	m.record, m.mark, m.done.Earlier = record, record.Mark, record.Done
+	if m.to.Shards, err = adminOf(m.to).Shards(ctx); err == nil && !record.Done {
+		m.done.Earlier, err = scheduler.Imported(ctx, m.importOptions())
+	}
+	return err
+}
+
+// copy writes the jobs to the new Kafka. It copies most of the ledger while they still run on the old one.
+func (m *kafkaMove) copy(ctx context.Context) error {
+	if name, err := liveScheduler(ctx, m.from); err != nil || name == upScheduler {
+		return cmp.Or(err, errors.New(`a "belfry up" serves the old Kafka; stop it, and move its data folder with --dir`))
+	}
+	for _, step := range []func(context.Context) error{m.prepareLike, m.countDeadLetters, m.copyLedger, m.awaitCommands} {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	states, err := m.stop(ctx)
+	if err != nil {
+		return err
+	}
+	records, err := m.records(ctx, states)
+	if err != nil {
+		return err
+	}
+	return m.write(ctx, records, states)
+}
+
+// awaitCommands waits for the commands that run now, so that a long one does not hold up all other jobs.
+func (m *kafkaMove) awaitCommands(ctx context.Context) error {
+	if passive, err := adminOf(m.from).Passive(ctx); err != nil || passive {
+		return err
+	}
+	for began := time.Now(); ; {
+		states, err := m.from.States(ctx, "")
+		running := ""
+		for name, st := range states.Jobs {
+			if i := slices.IndexFunc(st.Active, func(a jobstate.Active) bool { return a.Held() && a.Running() && a.Started.Before(began) }); i >= 0 {
+				running = fmt.Sprintf("run %s of %s", st.Active[i].ID, name)
+			}
+		}
+		switch {
+		case err != nil || running == "":
+			return err
+		case time.Since(began) > m.drain:
+			return fmt.Errorf("%s is still running, so the jobs stay on the old Kafka; let it end, cancel it, or raise --drain", running)
+		case !pause(ctx, time.Second):
+			return ctx.Err()
+		}
+	}
+}
+
+// stop marks the old Kafka, and returns the states once nothing runs there. If something does not end,
+// it takes the mark back that it has set.
+func (m *kafkaMove) stop(ctx context.Context) (states []jobstate.JobState, err error) {
+	wasPassive, err := adminOf(m.from).Passive(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if m.record == nil {
+		m.record = &moveRecord{To: describeKafka(m.to), TopicID: m.toID, Mark: rand.Text(), AwaySince: time.Now().UTC()}
+		m.mark = m.record.Mark
+		if err := m.writeRecord(ctx); err != nil {
+			return nil, err
+		}
+	}
+	since := m.record.AwaySince
+	if err = awaitNoScheduler(ctx, m.from, "old"); err == nil {
+		states, err = scheduler.Drain(ctx, m.from.Kafka, m.from.Names, since, m.drain)
+	}
+	if stuck := errors.Is(err, scheduler.ErrHeld) || errors.Is(err, errStillScheduling); !stuck {
+		return states, err
+	} else if wasPassive {
+		return nil, fmt.Errorf(`%w; if it does not end, run "belfry passive off" on the old Kafka`, err)
+	}
+	if failed := activateAfter(ctx, m.from, since); failed != nil {
+		return nil, errors.Join(err, failed)
+	}
+	m.record = nil
+	return nil, fmt.Errorf("%w\nThe move is given up, and the old Kafka is active again; start its schedulers if nothing restarts them", err)
+}

@@ -1,0 +1,229 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/scheduler"
+	"github.com/belfry-cron/belfry/test/harness/site"
+)
+
+const movedJobs = "jobs: [{name: asked, timers: {}, command: x}, {name: other, command: x}]"
+
+// busyKafka returns an installation with a timer, a paused job and a run that waits for a worker.
+func busyKafka(t *testing.T) (topics *query.Topics, stop func()) {
+	t.Helper()
+	_, topics = newKafka(t)
+	createTimerTopics(t, topics)
+	applyJobs(t, topics, movedJobs)
+	_, errRun := writerOn(topics).Trigger(t.Context(), "asked", admin.RunOptions{})
+	_, errPause := writerOn(topics).Pause(t.Context(), "other", "")
+	require.NoError(t, errors.Join(errRun, errPause))
+	setTimer(t, topics, "first", time.Hour)
+	stop = schedule(t, topics)
+	awaitTimer(t, topics, "first")
+	return topics, stop
+}
+
+func valuesIn(t *testing.T, topics *query.Topics, name string) (values []string) {
+	t.Helper()
+	require.NoError(t, kafka.ReadAll(t.Context(), topics.Kafka, name, nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+		values = append(values, string(r.Value))
+		return nil
+	}))
+	return values
+}
+
+func TestMoveBetweenKafkasAndBack(t *testing.T) {
+	t.Parallel()
+	east, _ := busyKafka(t)
+	c, west := newKafka(t)
+	waiting := stateOf(t, east).Active[0].ID
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	c.ControlKey(kmsg.DeleteTopics.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+		interrupt()
+		return nil, kerr.NetworkException, true
+	})
+	_, err := MoveKafka(ctx, east, west, time.Minute)
+	require.ErrorContains(t, err, "run this command again")
+	require.True(t, isPassive(t, east) && isPassive(t, west))
+	_, third := newKafka(t)
+	_, err = MoveKafka(t.Context(), east, third, time.Minute)
+	require.ErrorContains(t, err, "which is not this Kafka")
+
+	setTimer(t, east, "late", time.Hour)
+	done, err := MoveKafka(t.Context(), east, west, time.Minute)
+	require.NoError(t, err)
+	require.Equal(t, 1, done.TimerRequests)
+	states, err := west.States(t.Context(), "")
+	require.NoError(t, err)
+	require.True(t, states.Jobs["other"].Paused)
+	require.NoError(t, writerOn(west).DeleteJob(t.Context(), "other", admin.AnyVersion))
+	stop := schedule(t, west)
+	awaitTimer(t, west, "late")
+	stop()
+
+	for _, way := range [][2]*query.Topics{{west, east}, {east, west}} {
+		from, to := way[0], way[1]
+		before := stateOf(t, from)
+		_, err = MoveKafka(t.Context(), from, to, time.Minute)
+		require.NoError(t, err)
+		require.True(t, isPassive(t, from) && !isPassive(t, to))
+		after := stateOf(t, to)
+		require.Greater(t, after.Fence, before.Fence)
+		require.False(t, after.Paused)
+		require.NotNil(t, after.Find(waiting))
+		timers, err := to.Timers(t.Context(), admin.TimerFilter{Job: "asked"})
+		require.NoError(t, err)
+		require.Equal(t, 2, timers.Total)
+		_, err = to.Job(t.Context(), "other")
+		require.ErrorAs(t, err, new(*admin.NoJobError))
+		for _, name := range []string{to.Names.Events(), to.Names.Commands(), to.Names.Audit()} {
+			require.Equal(t, valuesIn(t, from, name), valuesIn(t, to, name), name)
+		}
+	}
+}
+
+func TestMoveGivesUpIfARunStaysHeld(t *testing.T) {
+	t.Parallel()
+	_, east := newKafka(t)
+	_, west := newKafka(t)
+	now := time.Now().UTC()
+	putJob(t, east, jobstate.Active{
+		ID: run.NewID("asked", now, "1"), Due: now, NotBefore: now, Trigger: run.TriggerManual, Attempt: 1, Fence: 1,
+		State: run.StateClaimed, Cluster: "cluster-a", Holder: "w",
+	})
+	_, err := MoveKafka(t.Context(), east, west, 0)
+	require.ErrorIs(t, err, scheduler.ErrHeld)
+	require.True(t, !isPassive(t, east) && isPassive(t, west))
+}
+
+// mirrorOf copies topics as MirrorMaker does: under other names, and without transactions. The topic behind stays empty.
+func mirrorOf(t *testing.T, from, on *query.Topics, behind string) *query.Topics {
+	t.Helper()
+	mirror := &query.Topics{Kafka: on.Kafka, Client: on.Client, Names: topic.Names{Prefix: "east." + from.Names.Prefix}}
+	made, err := adminOf(mirror).EnsureTopics(t.Context(), []string{"cluster-a"}, 1, kafka.EnsureOptions{Timers: true})
+	require.NoError(t, err)
+	for _, name := range slices.DeleteFunc(made, func(name string) bool { return name == mirror.Names.Prefix+behind }) {
+		require.NoError(t, kafka.ReadAll(t.Context(), from.Kafka, strings.TrimPrefix(name, "east."), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+			return on.Client.ProduceSync(t.Context(), &kgo.Record{
+				Topic: name, Partition: r.Partition, Key: r.Key, Value: r.Value, Headers: r.Headers, Timestamp: r.Timestamp,
+			}).FirstErr()
+		}))
+	}
+	return mirror
+}
+
+func TestRecoverFromACopy(t *testing.T) {
+	t.Parallel()
+	east, stop := busyKafka(t)
+	stop()
+	setTimer(t, east, "due", 0)
+	waiting := stateOf(t, east).Active[0].ID
+	for _, behind := range []string{"nothing", "events", "timer-state", "commands"} {
+		t.Run(behind+" behind", func(t *testing.T) {
+			t.Parallel()
+			_, west := newKafka(t)
+			mirror := mirrorOf(t, east, west, behind)
+			require.ErrorIs(t, Scheduler(t.Context(), SchedulerOptions{Node: nodeOn(mirror, "s")}), scheduler.ErrCopy)
+			require.ErrorIs(t, Worker(t.Context(), WorkerOptions{Node: nodeOn(mirror, "w"), Cluster: "cluster-a"}), scheduler.ErrCopy)
+			_, err := MoveKafka(t.Context(), mirror, west, 0)
+			require.ErrorIs(t, err, scheduler.ErrCopy)
+
+			lost := time.Now()
+			done, err := Recover(t.Context(), mirror, west)
+			require.NoError(t, err)
+			require.Len(t, done.Cancelled, 1)
+			require.Equal(t, waiting, done.Cancelled[0].Run)
+			require.Equal(t, []scheduler.DoubtfulTimer{{Job: "asked", Key: "due"}}, done.DoubtfulTimers)
+			states, err := west.States(t.Context(), "")
+			require.NoError(t, err)
+			require.True(t, states.Jobs["other"].Paused)
+			require.False(t, states.Gaps[0].At(lost).NothingRan)
+			require.Equal(t, run.ReasonRestored, states.Gaps[0].At(done.At.Truncate(time.Millisecond)).Reason)
+			schedule(t, west)
+			awaitTimer(t, west, "first")
+			site.Await(t, 2*time.Minute, "the timer's dead letter", func() bool {
+				return strings.Contains(fmt.Sprint(valuesIn(t, west, west.Names.DeadOf("cluster-a"))), run.ReasonMayHaveFired)
+			})
+			if behind == "nothing" {
+				again, err := Recover(t.Context(), mirror, west)
+				require.NoError(t, err)
+				require.True(t, again.Earlier)
+				require.Equal(t, done.ResetReport, again.ResetReport)
+			}
+		})
+	}
+}
+
+func TestResetKeepsTheLastResults(t *testing.T) {
+	t.Parallel()
+	_, topics := newKafka(t)
+	putJob(t, topics)
+	for i, end := range []run.Event{
+		{Type: run.EventFinished, Outcome: &run.Outcome{State: run.StateSucceeded}},
+		{Type: run.EventEnded, State: run.StateDead, Step: 3},
+	} {
+		due := time.Now().Add(time.Duration(i) * time.Second).UTC()
+		for _, ev := range []run.Event{{Type: run.EventEnqueued, Step: int64(i + 1)}, end} {
+			ev.Job, ev.Run, ev.Due, ev.At, ev.Attempt, ev.Fence = "asked", run.NewID("asked", due, ""), due, due, 1, 1
+			value, err := topic.EncodeEvent(ev)
+			require.NoError(t, err)
+			send(t, topics, topics.Names.Events(), string(value))
+		}
+	}
+	o := scheduler.ResetOptions{Kafka: topics.Kafka, Names: topics.Names, Cause: scheduler.Restored, Now: time.Now()}
+	require.NoError(t, scheduler.Reset(t.Context(), o, &scheduler.ResetReport{}))
+	recent := stateOf(t, topics).Recent
+	require.Len(t, recent, 2)
+	require.Equal(t, []run.State{run.StateSucceeded, run.StateDead}, []run.State{recent[0].State, recent[1].State})
+}
+
+func TestActivationRaisesFencesAndLeavesAGap(t *testing.T) {
+	t.Parallel()
+	_, topics := newKafka(t)
+	putJob(t, topics)
+	require.NoError(t, adminOf(topics).SetPassive(t.Context(), true))
+	away := time.Now()
+	require.NoError(t, Activate(t.Context(), topics, func(text string) { require.Fail(t, text) }))
+	states, err := topics.States(t.Context(), "")
+	require.NoError(t, err)
+	require.Greater(t, states.Jobs["asked"].Fence, away.UnixMicro())
+	require.Equal(t, run.ReasonMoved, states.Gaps[0].At(away.Truncate(time.Millisecond)).Reason)
+}
+
+func TestNoDueTimeOfAMoveIsMissed(t *testing.T) {
+	t.Parallel()
+	_, east := newKafka(t)
+	_, west := newKafka(t)
+	applyJobs(t, east, `{locks: {db: 1}, jobs: [{name: asked, schedule: "@every 1s", lock: db, catch_up: {policy: none}, command: x}]}`)
+	j, err := east.Job(t.Context(), "asked")
+	require.NoError(t, err)
+	const behind = 40 // seconds
+	stopped := jobstate.JobState{Job: "asked", Version: j.Job.Version(), Through: time.Now().Add(-behind * time.Second).UTC()}
+	require.NoError(t, scheduler.Import(t.Context(), scheduler.ImportOptions{Kafka: east.Kafka, Names: east.Names, Shards: 1}, nil, []jobstate.JobState{stopped}))
+	_, err = MoveKafka(t.Context(), east, west, time.Minute)
+	require.NoError(t, err)
+	moved := time.Now()
+	schedule(t, west)
+	site.Await(t, 2*time.Minute, "a decision", func() bool { return stateOf(t, west).Through.After(moved) })
+	require.NotContains(t, fmt.Sprint(valuesIn(t, west, west.Names.Events())), run.ReasonMissed)
+	require.Greater(t, len(admin.Unfinished(new(stateOf(t, west)))), behind)
+}

@@ -1,0 +1,158 @@
+package scheduler
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka"
+)
+
+// clockMargin is how far the timestamps of different writers are not trusted to order their records.
+const clockMargin = time.Minute
+
+// Recovery is what Import needs to continue from a mirror's copy, and what that gives up.
+type Recovery struct {
+	ResetReport
+	// Unknown has the due times that may have run, unless the ledger has their results.
+	Unknown []DueTimes `json:"unknown_due_times"`
+	// DoubtfulTimers may have fired. They become dead letters.
+	DoubtfulTimers []DoubtfulTimer `json:"doubtful_timers"`
+
+	States []jobstate.JobState `json:"-"`
+	// Records end the unfinished runs. They have the topics of the copy, and Gaps has its shards.
+	Records []*kgo.Record      `json:"-"`
+	Gaps    map[int32]run.Gaps `json:"-"`
+}
+
+// DueTimes are those of a job in a period, which includes both ends.
+type DueTimes struct {
+	Job  string    `json:"job"`
+	From time.Time `json:"from"`
+	To   time.Time `json:"to"`
+}
+
+// DoubtfulTimer is a timer that may have fired.
+type DoubtfulTimer struct {
+	Job string `json:"job"`
+	Key string `json:"key"`
+}
+
+// Mirror is a copy of the topics of an installation, in which each partition may lack its end.
+// Its offsets are not those that the records name, so their times and steps must do.
+type Mirror struct {
+	Kafka  kafka.Options
+	Names  topic.Names
+	Shards int32
+	// Topics are those that were copied.
+	Topics []string
+}
+
+func (m *Mirror) read(ctx context.Context, name string, partitions []int32, each func(*kgo.Record) error) error {
+	if !slices.Contains(m.Topics, name) {
+		return nil
+	}
+	return kafka.ReadAll(ctx, m.Kafka, name, partitions, kafka.ReadCommitted, each)
+}
+
+// Recover is like Reset, but only reads the topics and returns what it would write. requests are
+// those of TimerRequests.
+func (m *Mirror) Recover(ctx context.Context, requests []*kgo.Record, now time.Time) (*Recovery, error) {
+	v := &Recovery{Gaps: map[int32]run.Gaps{}}
+	for number := range m.Shards {
+		r := newShardReset(ResetOptions{
+			Kafka: m.Kafka, Names: m.Names, Cause: Restored, Now: now,
+			LostJobs: map[int32]bool{number: true}, LostEvents: map[int32]int64{number: math.MaxInt64},
+		}, nil, number)
+		r.mirror, r.report = m, &v.ResetReport
+		if err := v.add(ctx, r, requests); err != nil {
+			return nil, fmt.Errorf("reading the copy of shard %d: %w", number, err)
+		}
+	}
+	slices.Sort(v.LostJobs)
+	slices.Sort(v.PausedJobs)
+	slices.SortFunc(v.Unknown, func(a, b DueTimes) int { return cmp.Compare(a.Job, b.Job) })
+	slices.SortFunc(v.DoubtfulTimers, func(a, b DoubtfulTimer) int { return cmp.Or(cmp.Compare(a.Job, b.Job), cmp.Compare(a.Key, b.Key)) })
+	v.DoubtfulTimers = slices.Compact(v.DoubtfulTimers)
+	return v, nil
+}
+
+func (v *Recovery) add(ctx context.Context, r *shardReset, requests []*kgo.Record) error {
+	if err := r.readAll(ctx); err != nil {
+		return err
+	}
+	r.openUnrecorded()
+	if err := v.addTimers(ctx, r, requests); err != nil {
+		return err
+	}
+	for _, ev := range r.open {
+		if ev.TimerKey != "" {
+			v.DoubtfulTimers = append(v.DoubtfulTimers, DoubtfulTimer{ev.Job, ev.TimerKey})
+		}
+	}
+	ends, err := r.endUnfinished()
+	r.reconcile() // nobody has read the lost definitions on the new Kafka
+	gap := v.addUnknown(r)
+	r.clearStates()
+	v.Records, v.States = append(v.Records, ends...), slices.AppendSeq(v.States, maps.Values(r.states))
+	v.Gaps[r.shard] = r.record.Gaps.With(gap)
+	return err
+}
+
+// addUnknown names the due times of which the copy may lack the events, and returns their gap.
+func (v *Recovery) addUnknown(r *shardReset) run.Gap {
+	compiler := job.NewCompiler()
+	gap := r.gap()
+	known := gap.From
+	for name, st := range r.states {
+		j, err := topic.DecodeJob(r.definitions[name])
+		if err != nil {
+			continue // a lock, or deleted
+		}
+		decided := cmp.Or(st.Through, j.AppliedAt)
+		after := slices.MinFunc([]time.Time{cmp.Or(known, j.AppliedAt), decided}, time.Time.Compare)
+		first, due := compiler.Due(&j.Job, after)
+		if j.Job.Follows() != "" { // another job has its schedule
+			first, due = after.Truncate(time.Second).Add(time.Second), true
+		}
+		if due && !first.After(r.Now) {
+			v.Unknown = append(v.Unknown, DueTimes{name, first.UTC(), r.Now})
+			gap.From = slices.MinFunc([]time.Time{gap.From, first.UTC()}, time.Time.Compare)
+		}
+	}
+	return gap
+}
+
+// openUnrecorded adds the unfinished runs that only the states know, because the copy of the events is behind.
+func (r *shardReset) openUnrecorded() {
+	for name, st := range r.states {
+		for i := range st.Active {
+			r.openIfUnknown(eventOn(name, &st.Active[i]), st.Active[i].Override)
+		}
+		for _, d := range st.Deferred {
+			r.openIfUnknown(eventOn(name, d.AsActive()), d.Override)
+		}
+	}
+}
+
+func (r *shardReset) openIfUnknown(ev run.Event, own *jobstate.Override) {
+	if _, known := r.open[string(ev.Run)]; known {
+		return
+	}
+	if j, err := topic.DecodeJob(r.definitions[ev.Job]); err == nil {
+		if ev.Cluster = cmp.Or(ev.Cluster, j.Job.Cluster); own != nil {
+			ev.TimerKey, ev.Params = own.TimerKey, own.Params
+		}
+		r.open[string(ev.Run)] = ev
+	}
+}
