@@ -14,8 +14,8 @@ type mark struct {
 	ignored          map[string]string
 }
 
-// Doubt is a field whose text the file's format has changed, perhaps against the
-// author's intent. Package lint decides whether to report it.
+// Doubt is a field that is perhaps not read as its author
+// meant it. Package lint decides whether to report it.
 type Doubt struct {
 	Field string
 	Cause Cause
@@ -30,6 +30,7 @@ const (
 	CutAtHash                 // # and a word follow it, as in "build #5"
 	CutAtPercent              // a crontab's command has a % without a backslash
 	LostTab                   // a value without quotes has a tab, which the parser drops
+	EmptyLimit                // a field that limits the job is empty, and takes back no default
 )
 
 // Doubts returns the doubts about a job. Only ParseAll records them.

@@ -46,6 +46,7 @@ const (
 	NeedsTimers       Code = "BF037"
 	TimersWithNeeds   Code = "BF038"
 	LateCatchUp       Code = "BF039"
+	EmptyLimit        Code = "BF040"
 )
 
 // FailsStrict reports whether validate --strict fails on the lint. The list is closed, so that a file
@@ -115,6 +116,7 @@ func Lints() []Lint {
 		{NeedsTimers, Warning, "a job needs one with timers"},
 		{TimersWithNeeds, Warning, "a job with timers has needs"},
 		{LateCatchUp, Note, "catch_up overrules start_deadline"},
+		{EmptyLimit, Warning, "an empty value limits nothing"},
 	}
 }
 

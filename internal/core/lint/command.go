@@ -59,6 +59,8 @@ func (c *checker) doubts(s *subject, text string, sh script) (explained bool) {
 				explained = true
 				c.found(s, BarePercent, d.Field, "the command ends at the first %, and the rest of the line is its input", `write \% for a percent sign`)
 			}
+		case job.EmptyLimit:
+			c.found(s, EmptyLimit, d.Field, "this is empty or zero, so the job runs as it would without "+d.Field, "fill it in, or remove it; paused: true keeps a job from running")
 		case job.LostTab:
 			c.found(s, LostTab, d.Field, "the tab in this value is dropped", `write a blank, or \t in double quotes`)
 		}
