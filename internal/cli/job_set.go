@@ -38,6 +38,7 @@ func (f *jobSetFlags) read(ctx context.Context, s *session) (admin.JobSet, []job
 	}
 	f.skipped = found.Skipped
 	parsed, err := parseSet(found.Read)
+	s.noteEmptyLimits(&parsed)
 	set := admin.JobSet{Jobs: parsed.Jobs, Clusters: parsed.Clusters}
 	if f.Prune {
 		set.Prune = owned
@@ -141,4 +142,16 @@ func readStdin(ctx context.Context) ([]job.File, error) {
 	}
 	files := []job.File{{Name: stdinName, Data: data}}
 	return append(files, app.ReadBeside(ctx, files, job.MaxBytes-int64(len(data)))...), nil
+}
+
+// noteEmptyLimits names the first field that lets a job run more widely than it seems to say.
+func (s *session) noteEmptyLimits(set *job.Set) {
+	for i := range set.Jobs {
+		for _, d := range set.Doubts(&set.Jobs[i]) {
+			if d.Cause == job.EmptyLimit {
+				s.note(`warning: %s of %s is empty or zero, and limits nothing; "belfry validate" lists all such fields`, d.Field, set.Jobs[i].Name)
+				return
+			}
+		}
+	}
 }

@@ -28,7 +28,7 @@ type Set struct {
 	Clusters []string
 	Jobs     []Job
 
-	// marks and doubts are by job, and invalid has the jobs that are left out. Only ParseAll sets them.
+	// marks and doubts are by job, and invalid has the jobs that are left out. Parse sets only doubts.
 	marks   map[string]mark
 	doubts  map[string][]Doubt
 	invalid map[string]bool
@@ -49,7 +49,7 @@ func Parse(files []File) (Set, error) {
 // there are problems, and it remembers positions (see Set.Position).
 func ParseAll(files []File) (Set, Problems) {
 	p := newParse()
-	p.set.marks, p.set.doubts, p.set.invalid = map[string]mark{}, map[string][]Doubt{}, map[string]bool{}
+	p.set.marks, p.set.invalid = map[string]mark{}, map[string]bool{}
 	p.read(files)
 	return p.set, p.found()
 }
@@ -245,9 +245,12 @@ func (p *parse) add(d *draft) {
 			return // the job is not what its author meant
 		}
 		p.set.marks[name] = mark{file: d.source.name, at: d.at, places: d.places, defaults: d.defaults, ignored: d.ignored}
-		if len(d.doubts) > 0 {
-			p.set.doubts[name] = d.doubts
+	}
+	if len(d.doubts) > 0 {
+		if p.set.doubts == nil {
+			p.set.doubts = map[string][]Doubt{}
 		}
+		p.set.doubts[name] = d.doubts
 	}
 	if len(p.problems) == 0 || p.set.marks != nil { // Parse returns no jobs with problems
 		if p.set.Jobs == nil {

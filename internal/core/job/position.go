@@ -33,7 +33,7 @@ const (
 	EmptyLimit                // a field that limits the job is empty, and takes back no default
 )
 
-// Doubts returns the doubts about a job. Only ParseAll records them.
+// Doubts returns the doubts about a job.
 func (s *Set) Doubts(j *Job) []Doubt { return s.doubts[j.Name] }
 
 // Position is a part of a line. Line and Column count from 1, in characters.
