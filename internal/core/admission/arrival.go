@@ -54,7 +54,9 @@ func (p *pass) whyRefused(r *Run) string {
 			continue
 		}
 		inWay := !r.rights.Expires || o.Ready.Before(r.Due)
-		if catchesUp := o.missed() && p.Def.CatchUp.Policy == job.CatchUpAll; inWay && !catchesUp {
+		catchesUp := o.missed() && p.Def.CatchUp.Policy == job.CatchUpAll
+		moved := !r.Stranded.IsZero() && o.Phase != Running // both have only waited for a planned move
+		if inWay && !catchesUp && !moved {
 			overlapping++
 		}
 		if inWay || !p.releasedLate(r) {

@@ -49,7 +49,8 @@ type Run struct {
 	// Ready is when the run arrived. Planned is when its attempt should start, after needs, jitter and
 	// backoff. All limits of waiting count from Planned.
 	Due, Ready, Planned time.Time
-	// Stranded is when the run lost its last worker after it had waited for something else, or zero.
+	// Stranded is when the run lost its last worker after it had waited for something else. For a due
+	// time during a planned move to another Kafka, it is the end of that. Otherwise it is zero.
 	Stranded time.Time
 
 	// Waits is the reason for which the run has waited so far. NoWorker says why no worker can take

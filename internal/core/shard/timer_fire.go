@@ -119,7 +119,7 @@ func (s *Shard) fire(j *shardJob, t *timer.Timer, now time.Time) (bytes int) {
 	default:
 		d.Override.Params = params
 		s.submit(j, d, nil, now)
-		s.admitArrivals(j, now)
+		s.admit(j, now)
 	}
 	if reason != "" {
 		s.giveUpTimer(j, d, reason, now)
