@@ -80,7 +80,7 @@ func (s *State) announceNext(q *queue, free int, now Now, out *effects) int {
 // mayAnnounce reports whether it is time to announce the start of h, and no recall
 // of it can have been missed.
 func (s *State) mayAnnounce(h *held, q *queue, now Now) bool {
-	return !h.unconfirmed && !q.capped(h) && h.due(now) <= s.lead(q) && !h.expired(now) && s.informed(h, now)
+	return !h.unconfirmed && !q.capped(h) && !s.keepsSlotsFrom(q, h) && h.due(now) <= s.lead(q) && !h.expired(now) && s.informed(h, now)
 }
 
 // returnWaiting returns runs that have waited long enough, as many as other workers have slots free.

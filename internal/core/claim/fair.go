@@ -22,8 +22,8 @@ type fairQueue struct {
 	// with a waiting run.
 	shares map[shareKey]*share
 	turns  turns
-	// waiting counts the waiting runs, and timers the running runs of timers.
-	waiting, timers int
+	// waiting and running count the runs, and timers the running runs of timers.
+	waiting, running, timers int
 }
 
 // shareKey keeps a job's backfills and timers apart from its other runs.
@@ -70,6 +70,7 @@ func (f *fairQueue) addRunning(h *held) {
 
 // count changes the number of running runs of s.
 func (f *fairQueue) count(s *share, by int) {
+	f.running += by
 	if s.running += by; s.timer {
 		f.timers += by
 	}
@@ -79,6 +80,13 @@ func (f *fairQueue) count(s *share, by int) {
 // A quarter stays free for scheduled runs, unless there is only one.
 func (q *queue) capped(h *held) bool {
 	return h.run.FromTimer() && q.fair.timers >= max(q.slots*3/4, 1)
+}
+
+// keepsSlotsFrom reports whether the free slots of a host are kept from h. The last quarter is for jobs that have
+// none, because no other worker would start them while the runs of one job hang.
+func (s *State) keepsSlotsFrom(q *queue, h *held) bool {
+	onHost := s.cfg.Host || h.run.Host != ""
+	return onHost && h.share.running > 0 && q.slots-q.fair.running <= max(q.slots/4, 1)
 }
 
 // remove ends the wait of h, or frees its slot. It ignores a run that it does not hold.

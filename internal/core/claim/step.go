@@ -18,6 +18,8 @@ type Now struct {
 type Config struct {
 	Name    string
 	Cluster string
+	// Host says that the worker has joined as a host.
+	Host bool
 	// Slots and RetrySlots are how many runs of each queue may be started
 	// at a time.
 	Slots      int

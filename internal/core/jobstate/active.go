@@ -68,6 +68,8 @@ type Active struct {
 	Late    time.Duration `json:"late_ms,omitzero"`
 	Long    bool          `json:"long,omitzero"`
 
+	// Silent is since when the result of a started child is unknown, because its host is silent.
+	Silent time.Time `json:"silent,omitzero"`
 	// Location is where the attempt goes on without its worker, or "" if it does not. Takeovers
 	// and Stop are as in run.Run. See hand_over.go.
 	Location  string `json:"location,omitempty"`
@@ -162,7 +164,7 @@ func (a *Active) MarkQueued(at time.Time) {
 // release records that no worker holds a, that it is not recalled, and that the shard has decided about it.
 func (a *Active) release() {
 	a.Holder, a.Incarnation, a.Heartbeat, a.Claim, a.Recall = "", 0, 0, 0, ""
-	a.Pending, a.HeldUntil = Settled, time.Time{}
+	a.Pending, a.HeldUntil, a.Silent = Settled, time.Time{}, time.Time{}
 }
 
 // Wait takes a off all queues, with a reason. An attempt that cannot start keeps nobody from its lock.
@@ -197,7 +199,7 @@ func (a *Active) MarkRecalled(reason string, cancel bool) {
 // AwaitRetry lets a wait for its next attempt.
 func (a *Active) AwaitRetry(attempt int, at time.Time) {
 	a.Attempt, a.NotBefore, a.State, a.Hops = attempt, at.UTC(), run.StateWaiting, 0
-	a.Takeovers, a.Permit, a.Pending, a.Waits = 0, nil, Settled, ""
+	a.Takeovers, a.Permit, a.Pending, a.Waits, a.Silent = 0, nil, Settled, "", time.Time{}
 }
 
 // Note handles a report that a was claimed or is starting. It reports whether

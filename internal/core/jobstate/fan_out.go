@@ -22,6 +22,8 @@ type FanOut struct {
 	Cause    string    `json:"cause,omitempty"`
 	FailedAt time.Time `json:"failed_at,omitzero"`
 	Notified bool      `json:"notified,omitzero"`
+	// NewFailure says that a host has failed on which the job was not failing. Cause is then that of the first such host.
+	NewFailure bool `json:"new_failure,omitzero"`
 	// EndedAt is when the last child ended that has run.
 	EndedAt time.Time `json:"ended_at,omitzero"`
 }

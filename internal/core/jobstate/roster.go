@@ -26,6 +26,10 @@ type Host struct {
 	Down time.Time `json:"down,omitzero"`
 	// Removed is when it was removed, or zero. It is not expected until it is live again.
 	Removed time.Time `json:"removed,omitzero"`
+	// Temporary says that it is not expected while it is gone.
+	Temporary bool `json:"temporary,omitzero"`
+	// LastSuccess is set while its last run has not succeeded, if the job has notices. It is when one last did.
+	LastSuccess time.Time `json:"last_success,omitzero"`
 	// Failed says that the job has failed there, and has not succeeded there since.
 	Failed bool `json:"failed,omitzero"`
 	// Starved is the first due time that has ended there before its turn came, if none has run there since.
@@ -84,10 +88,20 @@ func (st *JobState) noteHealth(a *Active, state run.State, reason string) {
 		return
 	}
 	st.ChangeHost(a.Host, func(h *Host) {
+		if state == run.StateSucceeded {
+			h.LastSuccess = time.Time{}
+		} else if w := st.Watch; w != nil && a.Trigger != run.TriggerBackfill {
+			h.LastSuccess = cmp.Or(h.LastSuccess, w.Success, w.Since)
+		}
 		if ran {
 			h.Failed, h.Starved = state == run.StateDead && (h.Failed || a.Trigger != run.TriggerBackfill), time.Time{}
 		} else if starved {
 			h.Starved = cmp.Or(h.Starved, a.Due)
 		}
 	})
+}
+
+// Any reports whether an expected host fits. r may be nil.
+func (r *Roster) Any(fits func(Host) bool) bool {
+	return r != nil && slices.ContainsFunc(r.Hosts, func(h Host) bool { return h.Removed.IsZero() && fits(h) })
 }

@@ -88,6 +88,8 @@ type Heartbeat struct {
 	// The other fields are those of workers. Held and Started list the runs that the worker
 	// holds, by their keys ("ID:fence").
 	Cluster string `json:"cluster,omitempty"`
+	// Temporary says that jobs with each do not wait for this worker once it is gone.
+	Temporary bool `json:"temporary,omitzero" required:"false"`
 	// Executors are the kinds of actions that the worker carries out. Isolations says the same
 	// for releases that know only commands. Offer writes both, and Kinds reads them.
 	Executors  []job.Kind      `json:"executors,omitempty"`

@@ -11,6 +11,9 @@ import (
 // WhenTest is the occasion of a test notice.
 const WhenTest job.When = "test"
 
+// WhenUnknown is the occasion of a run whose host has fallen silent. It goes to the targets of failed and failing.
+const WhenUnknown job.When = "unknown"
+
 // NoticeWords returns the notice as a sentence without the job's name. Times are in
 // UTC.
 func NoticeWords(n *Notice) string {
@@ -81,12 +84,12 @@ func occasion(n *Notice, clock func(time.Time) string) string {
 		}
 		return fmt.Sprintf("%d due times in a row were skipped since %s: %s", n.Count, clock(n.Since), Words(n.Reason))
 	case job.WhenNoSuccess:
-		if n.Since.IsZero() {
-			return "has not succeeded, which was expected by " + clock(n.Until)
-		}
-		return "has not succeeded since " + clock(n.Since) + "; it was expected by " + clock(n.Until)
+		return noSuccess(n, clock)
 	case job.WhenNotDone:
 		return "will not be done by " + clock(n.Until) + whyNotDone(n, clock)
+	}
+	if n.When == WhenUnknown {
+		return unknown(n, due)
 	}
 	if n.When == WhenTest {
 		return "this is a test: notices reach this target"
@@ -135,4 +138,23 @@ func failures(n int) string {
 		return "a failure"
 	}
 	return fmt.Sprintf("%d failures", n)
+}
+
+func noSuccess(n *Notice, clock func(time.Time) string) string {
+	text := "has not succeeded"
+	if n.Host != "" {
+		text += " on " + n.Host
+	}
+	if n.Since.IsZero() {
+		return text + ", which was expected by " + clock(n.Until)
+	}
+	return text + " since " + clock(n.Since) + "; it was expected by " + clock(n.Until)
+}
+
+func unknown(n *Notice, due string) string {
+	text := "the result of the run due at " + due + " is unknown, because its host " + n.Host + " is silent"
+	if lock, holds := strings.CutPrefix(n.Reason, ReasonLock+": "); holds {
+		text += "; it keeps the lock " + lock + " until the host is back, its timeout has passed or you cancel it"
+	}
+	return text
 }

@@ -129,6 +129,8 @@ type Run struct {
 
 	// Host is the only worker that may claim the run, or "" if any may. Others return it.
 	Host string `json:"host,omitempty"`
+	// Pinned says that the shard waits for the result while Host is silent, and starts nothing in its place.
+	Pinned bool `json:"pinned,omitzero" required:"false"`
 
 	// Shard is the partition of events for events about this run.
 	Shard int32 `json:"shard"`
@@ -170,7 +172,9 @@ func (r *Run) FromTimer() bool { return r.TimerKey != "" && r.Timers != nil }
 
 // EndsOutOfTouch reports whether a worker that has lost contact must kill the attempt, because the
 // shard will let another one start in its place.
-func (r *Run) EndsOutOfTouch() bool { return r.OnLost == job.LostRetry || r.LockFence > 0 }
+func (r *Run) EndsOutOfTouch() bool {
+	return !r.Pinned && (r.OnLost == job.LostRetry || r.LockFence > 0)
+}
 
 // Key returns the key of this dispatch.
 func (r *Run) Key() Key { return Key{ID: r.ID, Fence: r.Fence} }

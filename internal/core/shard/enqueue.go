@@ -55,7 +55,7 @@ func (s *Shard) recordFor(j *shardJob, a *jobstate.Active, now time.Time) (r run
 	def := j.rulesFor(root)
 	r = run.Run{
 		ID: a.ID, Job: j.st.Job, Cluster: def.Cluster, Due: a.Due.UTC(), DueOffset: s.dueOffset(j, a),
-		NotBefore: a.NotBefore.UTC(), StagedAt: now.UTC(), Host: a.Host,
+		NotBefore: a.NotBefore.UTC(), StagedAt: now.UTC(), Host: a.Host, Pinned: j.pinned(a),
 		Attempt: a.Attempt, Trigger: a.Trigger, Hops: a.Hops, Shard: s.cfg.Shard, Takeovers: a.Takeovers, Stop: a.Stop,
 		OnLost: def.OnLost, OnWorkerExit: def.OnWorkerExit, Signature: def.Signature, Labels: def.Labels,
 	}

@@ -64,11 +64,14 @@ func (s *Shard) fanOut(j *shardJob, a *jobstate.Active, r *run.Run, envNames []s
 	}
 }
 
-// noteCause keeps why the child a has failed, if it is the first of its parent.
+// noteCause keeps why the child a has failed, if it is the first of its parent, or the first that is news.
 func (s *Shard) noteCause(j *shardJob, a *jobstate.Active, outcome *run.Outcome, reason string) {
 	const most = 200 // characters
-	if parent := j.st.Root(a); parent.FanOut != nil && parent.FanOut.Cause == "" {
-		parent.FanOut = new(*parent.FanOut)
+	parent, h := j.st.Root(a), j.st.Roster.Find(a.Host)
+	isNew := h != nil && !h.Failed
+	if f := parent.FanOut; f != nil && (f.Cause == "" || isNew && !f.NewFailure) {
+		parent.FanOut = new(*f)
+		parent.FanOut.NewFailure = isNew
 		parent.FanOut.Cause = fmt.Sprintf("%s: %.*s", a.Host, most, cmp.Or(outcome.Cause(), run.Why(reason, outcome)))
 		s.write(j)
 	}
@@ -135,9 +138,7 @@ func (s *Shard) notifyFailedEarly(j *shardJob, a *jobstate.Active, now time.Time
 func (s *Shard) notifyHosts(j *shardJob, a *jobstate.Active, was *jobstate.Watch, fin *run.Event, now time.Time) {
 	missed := fin.Reason != "" && was != nil && j.watched() && a.Trigger != run.TriggerBackfill
 	if missed {
-		lasts := func(o jobstate.Incident) bool {
-			return o.When == job.WhenMissed || o.When == job.WhenLate || o.When == job.WhenLong
-		}
+		lasts := func(o jobstate.Incident) bool { return j.outlastsSuccess(o.When) }
 		j.st.Watch.Open = slices.DeleteFunc(slices.Clone(was.Open), func(o jobstate.Incident) bool { return !lasts(o) })
 		was.Open = slices.DeleteFunc(was.Open, lasts)
 	}
@@ -147,13 +148,21 @@ func (s *Shard) notifyHosts(j *shardJob, a *jobstate.Active, was *jobstate.Watch
 	}
 }
 
+// outlastsSuccess reports whether an incident stays open after a success that has missed hosts.
+func (j *shardJob) outlastsSuccess(when job.When) bool {
+	if when == job.WhenFailing {
+		return j.st.Roster.Any(func(h jobstate.Host) bool { return h.Failed })
+	}
+	return when != job.WhenSkipped && when != job.WhenNotDone
+}
+
 // cancelParent cancels the children of a, which ends with the last of them.
 func (s *Shard) cancelParent(j *shardJob, a *jobstate.Active, reason string, now time.Time) {
 	a.MarkRecalled(reason, true)
 	ev := s.eventOn(j, a, run.EventRecalling)
 	ev.Reason, ev.State = reason, run.StateCancelled
 	s.event(ev, now)
-	for _, id := range unfinished(j.st, func(c *jobstate.Active) bool { return c.Parent == ev.Run && c.Cancel == "" }) {
+	for _, id := range unfinished(j.st, func(c *jobstate.Active) bool { return c.Parent == ev.Run && c.Cancel != reason }) {
 		s.cancelActive(j, j.st.Find(id), reason, now)
 	}
 }

@@ -48,7 +48,8 @@ func (s *Shard) takeFromLost(deaf bool, now time.Time) {
 	for _, j := range s.held() {
 		for _, id := range unfinished(j.st, s.snapshotConcerns) {
 			a := j.st.Find(id)
-			if a == nil {
+			if !a.Silent.IsZero() {
+				s.followUnknown(j, a, now)
 				continue
 			}
 			s.markAnnounced(j, a)
@@ -64,7 +65,11 @@ func (s *Shard) takeFromLost(deaf bool, now time.Time) {
 			} else {
 				reason = s.lostBy(a)
 			}
-			if reason != "" {
+			switch {
+			case reason == "":
+			case s.staysUnknown(j, a, now):
+				s.markUnknown(j, a, now)
+			default:
 				s.lose(j, a, reason, now)
 			}
 		}

@@ -41,7 +41,8 @@ func (s *Shard) notifyDead(j *shardJob, a *jobstate.Active, ev *run.Event, failu
 	n := noticeOf(a, ev)
 	n.Count, n.HoldsUp = failures, j.heldUpByFailure()
 	s.notify(j, job.WhenFailed, string(a.ID), n, now)
-	s.notifyIf(j, job.WhenFailing, string(a.ID), n, now, func(rule int) bool { return failures == 1 || j.st.Watch.Owes(rule, job.WhenFailing) })
+	begins := failures == 1 || a.FanOut != nil && a.FanOut.NewFailure
+	s.notifyIf(j, job.WhenFailing, string(a.ID), n, now, func(rule int) bool { return begins || j.st.Watch.Owes(rule, job.WhenFailing) })
 }
 
 // toldOfFailure returns the targets that learn of the failure of a run of j.

@@ -20,7 +20,7 @@ func (j *shardJob) nextNoticeAt() time.Time {
 	if !j.watched() || j.st.Watch == nil {
 		return time.Time{}
 	}
-	next := time.Time{}
+	next := j.noSuccess().Until
 	sooner := func(at time.Time, ok bool) {
 		if ok && (next.IsZero() || at.Before(next)) {
 			next = at
@@ -40,7 +40,6 @@ func (j *shardJob) nextNoticeAt() time.Time {
 	for _, a := range j.st.Links.HeldUp {
 		sooner(j.lateAt(a))
 	}
-	sooner(j.noSuccessAt())
 	if at, _, _, ok := j.notDoneAt(); ok {
 		sooner(at, ok)
 	}
@@ -80,11 +79,10 @@ func (s *Shard) notifyTimed(j *shardJob, now time.Time) {
 		s.notifyLate(j, a, w.Failure, now)
 		w.Late = a.Late
 	}
-	if at, ok := j.noSuccessAt(); reached(at, ok) {
-		j.st.Watch.NoSuccess = at.UTC()
+	if n := j.noSuccess(); reached(n.Until, !n.Until.IsZero()) {
+		j.st.Watch.NoSuccess = n.Until
 		s.write(j)
-		n := run.Notice{Since: j.st.Watch.Success, Until: at.UTC()}
-		s.notify(j, job.WhenNoSuccess, keyOf(at), n, now)
+		s.notify(j, job.WhenNoSuccess, keyOf(n.Until), n, now)
 	}
 	if at, by, due, ok := j.notDoneAt(); reached(at, ok) {
 		j.st.Watch.NotDone = by
@@ -167,14 +165,26 @@ func (j *shardJob) longest() (time.Duration, bool) {
 	return j.st.LongAfter()
 }
 
-// noSuccessAt returns when the job has been without a success for too long.
-func (j *shardJob) noSuccessAt() (time.Time, bool) {
+// noSuccess returns the next notice that the job, or one of its hosts, has been without a success for too
+// long. It is due at its Until, which is zero if there is none.
+func (j *shardJob) noSuccess() (n run.Notice) {
 	w := j.st.Watch
 	if j.def.ExpectSuccessWithin == 0 || j.paused() || !j.notifiesOn(job.WhenNoSuccess) {
-		return time.Time{}, false
+		return n
 	}
-	at := latest(w.Success, w.Since).Add(j.def.ExpectSuccessWithin)
-	return at, at.After(w.NoSuccess)
+	consider := func(host string, success time.Time) {
+		at := latest(success, w.Since).Add(j.def.ExpectSuccessWithin).UTC()
+		if at.After(w.NoSuccess) && (n.Until.IsZero() || at.Before(n.Until)) {
+			n.Host, n.Since, n.Until = host, success, at
+		}
+	}
+	consider("", w.Success)
+	for i := 0; j.st.Roster != nil && i < len(j.st.Roster.Hosts); i++ {
+		if h := &j.st.Roster.Hosts[i]; h.Removed.IsZero() && !h.LastSuccess.IsZero() {
+			consider(h.Name, h.LastSuccess)
+		}
+	}
+	return n
 }
 
 // notDoneAt returns the time from which it is certain that the job will not be

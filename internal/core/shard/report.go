@@ -47,6 +47,7 @@ func (s *Shard) report(in Reported, now time.Time) {
 	a := j.st.Concerns(&ev)
 	if a == nil {
 		s.stray(ev, now)
+		s.takeLateSuccess(j, &ev, now)
 		return
 	}
 	if a.State == run.StateQueued {

@@ -72,7 +72,7 @@ func (s *Shard) hostsOf(j *shardJob, now time.Time) (hosts []jobstate.Host) {
 		w, known := s.workers[name], old.Find(name)
 		h, live, matches := *cmp.Or(known, &jobstate.Host{Name: name}), false, stillMatch
 		if w != nil {
-			live = w.Status == member.StatusLive
+			live, h.Temporary = w.Status == member.StatusLive, w.Temporary
 			suits := need.MetBy(&w.Heartbeat) || need.UnhealthyOn(&w.Heartbeat)
 			takesRuns := w.Cluster == j.def.Cluster && !readsOnly(w.Retries, w.Runs)
 			matches = suits && takesRuns || !live && stillMatch
@@ -80,9 +80,11 @@ func (s *Shard) hostsOf(j *shardJob, now time.Time) (hosts []jobstate.Host) {
 		switch removing := now.Sub(h.Removed) < removalTakes; {
 		case !named && (!matches || !live && (known == nil || !h.Removed.IsZero() && !removing)):
 			continue
+		case !live && h.Temporary && (w == nil || w.Status != member.StatusSilent):
+			h.Removed = cmp.Or(h.Removed, now.UTC())
 		case !live:
 			h.Down = cmp.Or(h.Down, now.UTC())
-		case !removing || w.StartedAt.After(h.Removed):
+		case !removing || h.Temporary || w.StartedAt.After(h.Removed):
 			h.Down, h.Removed = time.Time{}, time.Time{}
 		}
 		hosts = append(hosts, h)

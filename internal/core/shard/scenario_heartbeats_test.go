@@ -42,6 +42,8 @@ func (p *player) heartbeatField(m *member.Member, field string) {
 		if m.Retries = (member.Slots{}); value == "retries" {
 			m.Runs, m.Retries = m.Retries, m.Runs
 		}
+	case "temporary":
+		m.Temporary = true
 	case "reads":
 		p.scan(value, &m.Reads)
 	case "unlisted":

@@ -50,6 +50,7 @@ func (b *bounds) roster(r *jobstate.Roster) {
 		b.text("hosts.name", h.Name, maxWho)
 		b.instant("hosts.down", h.Down)
 		b.instant("hosts.removed", h.Removed)
+		b.instant("hosts.last_success", h.LastSuccess)
 		b.instant("hosts.starved", h.Starved)
 	}
 }

@@ -1,0 +1,103 @@
+package shard
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// A child cannot move to another worker. So while its host is silent, it is unknown and not lost: it
+// keeps its place and its permit, and its worker's report settles it.
+
+// killTakes is how long after its timeout a command is surely gone.
+const killTakes = time.Minute
+
+// pinned reports whether the shard waits for the host of a, however long that is silent.
+func (j *shardJob) pinned(a *jobstate.Active) bool {
+	if !a.IsChild() || a.Location != "" || j.def != nil && j.rulesFor(a).Kind().Transactional() {
+		return false
+	}
+	if h := j.st.Roster.Find(a.Host); h != nil {
+		return !h.Temporary && h.Removed.IsZero()
+	}
+	return a.Permit != nil // an edit or a deletion has dropped the host, whose command may still use the lock
+}
+
+// silent reports whether nothing is known of the process that holds a. One that has said goodbye has
+// ended its commands, unless they are to outlive it.
+func (s *Shard) silent(j *shardJob, a *jobstate.Active) bool {
+	switch w := s.workers[a.Holder]; {
+	case w == nil:
+		return true
+	case w.Incarnation > a.Incarnation, w.Status == member.StatusLive:
+		return false
+	case w.Status == member.StatusLeft || w.Died:
+		return j.def != nil && j.rulesFor(a).OnWorkerExit == job.ExitKeep
+	}
+	return true
+}
+
+// staysUnknown reports whether the started run a outlasts the silence of its worker. A person's cancel
+// ends it, but not overlap: replace, whose new run would start beside it.
+func (s *Shard) staysUnknown(j *shardJob, a *jobstate.Active, now time.Time) bool {
+	if a.State != run.StateStarted || !j.pinned(a) || !s.silent(j, a) || a.Cancel == run.ReasonCancelled {
+		return false
+	}
+	if j.def == nil {
+		return true
+	}
+	timeout, started := j.rulesFor(a).Timeout, cmp.Or(a.Started, a.Silent, now)
+	return timeout == 0 || now.Before(started.Add(timeout+killTakes))
+}
+
+// markUnknown records the silence. Those who would hear of a failure hear of it once for the job, and for each permit.
+func (s *Shard) markUnknown(j *shardJob, a *jobstate.Active, now time.Time) {
+	a.Silent = now.UTC()
+	s.write(j)
+	if !j.watched() || j.st.Watch == nil || a.Permit == nil && j.st.Watch.FindIncident(run.WhenUnknown) != nil {
+		return
+	}
+	n := noticeOf(a, &run.Event{State: a.State})
+	if n.When, n.Host, n.To = run.WhenUnknown, a.Host, j.toldOfFailure(a.Trigger); len(n.To) == 0 {
+		return
+	}
+	if a.Permit != nil {
+		n.Reason = run.Detailed(run.ReasonLock, a.Permit.Lock)
+	}
+	n.Incident = j.st.Watch.OpenIncident(j.name, n.When, n.To, now)
+	s.send(j, n, string(a.ID)+" "+keyOf(now), now)
+}
+
+// followUnknown applies a membership snapshot to a run that is unknown.
+func (s *Shard) followUnknown(j *shardJob, a *jobstate.Active, now time.Time) {
+	switch {
+	case !s.silent(j, a):
+		a.Silent = time.Time{}
+		s.write(j)
+	case !s.staysUnknown(j, a, now):
+		s.lose(j, a, run.ReasonWorkerLost, now)
+	}
+}
+
+// takeLateSuccess handles the success of an attempt that was given up as lost, so that nobody does its work again.
+func (s *Shard) takeLateSuccess(j *shardJob, ev *run.Event, now time.Time) {
+	if ev.Type != run.EventFinished || ev.Outcome == nil || ev.Outcome.State != run.StateSucceeded || j.def == nil {
+		return
+	}
+	if a := j.st.FindDispatch(ev.Key()); a != nil && a.Host == ev.By && a.Attempt == ev.Attempt+1 { // its retry waits for the host
+		s.write(j)
+		a.Attempt--
+		s.end(j, a, run.Event{State: run.StateSucceeded, Outcome: ev.Outcome}, now)
+		return
+	}
+	for _, r := range j.st.Recent {
+		if lost := r.State == run.StateDead && r.Took == 0; lost && r.ID == ev.Run && r.Attempts == ev.Attempt {
+			s.write(j)
+			s.markSucceeded(j, run.Request{Job: j.name, Run: r.ID, Due: r.Due, By: ev.By, Outputs: ev.Outcome.Outputs}, now)
+		}
+	}
+}
