@@ -66,11 +66,17 @@ func (p *users) drawHosts() {
 // longHolder is the job that holds its lock for longer than it takes to lose a worker.
 const longHolder = "job-1"
 
+// silentHostSeed is the seed, of each twenty, in which longHolder runs on each host.
+const silentHostSeed = 11
+
 // contend lets a job queue for the lock that longHolder takes.
 func (p *users) contend(j job.Job) {
 	j.Lock, j.LockPermits, j.Overlap, j.StartDeadline, p.lengths[j.Name] = "one", 1, job.OverlapSkip, 0, time.Second
 	if j.Name == longHolder {
 		j.Schedule, j.Seconds, j.Timeout, j.OnLost, j.Retries, p.lengths[j.Name] = "* * * * *", false, 0, job.LostFail, 0, 140*time.Second
+		if p.w.cfg.Seed%20 == silentHostSeed {
+			j.Each = job.EachWorker
+		}
 	}
 	p.jobs[j.Name] = j
 }
@@ -117,6 +123,7 @@ type HostFault struct {
 
 	AnyHost, ForgetHosts, ForgetFailures, AllAtOnce, NeverStop bool
 	ExtraPermit, KeepPermits, NewestFirst, HoldOutOfTouch      bool
+	LoseUnknown, KillUnknown                                   bool
 }
 
 // HostMutants returns the planted faults that the simulator must find in the worlds of WithHosts.
@@ -131,6 +138,8 @@ func HostMutants() []Mutant {
 		{Name: "keep-permits", What: "a job does not tell a lock that it has no ticket left", Hosts: HostFault{Breaks: check.RuleLockIdle, KeepPermits: true}},
 		{Name: "newest-first", What: "a lock serves the newest ticket first", Hosts: HostFault{Breaks: check.RuleLockOrder, NewestFirst: true}},
 		{Name: "hold-out-of-touch", What: "a worker that is cut off lets the holder of a lock go on", Hosts: HostFault{Breaks: check.RulePermits, HoldOutOfTouch: true}},
+		{Name: "lose-unknown", What: "a shard gives up the started run of a silent host", FirstSeed: silentHostSeed, Hosts: HostFault{Breaks: check.RuleSilentHost, LoseUnknown: true}},
+		{Name: "kill-unknown", What: "a host that is cut off kills its own run", FirstSeed: silentHostSeed, Hosts: HostFault{Breaks: check.RuleSilentHost, KillUnknown: true}},
 	}
 }
 
@@ -160,6 +169,9 @@ func (f *HostFault) state(st *jobstate.JobState) {
 func (f *HostFault) polled(r *run.Run) {
 	if f.AnyHost {
 		r.Host = ""
+	}
+	if f.KillUnknown {
+		r.Pinned = false
 	}
 	if f.HoldOutOfTouch {
 		r.LockFence = 0

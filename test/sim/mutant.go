@@ -157,6 +157,7 @@ func (m Mutant) World(seed uint64) Config {
 
 // heartbeat returns the heartbeats that a reader of the log sees instead of b.
 func (m *Mutant) heartbeat(b member.Heartbeat) []member.Heartbeat {
+	b.Temporary = m.Hosts.LoseUnknown
 	if m.JudgeOneLane {
 		b.Lanes = 1
 	}

@@ -69,6 +69,9 @@ func (h *history) lastTime() (last time.Time) {
 // matches the line that the command wrote.
 func (j *judge) judgeReports(h *history) {
 	for i, ev := range h.events {
+		if ev.Type == run.EventMarked && !j.mayBeMarked(h) {
+			j.addViolation(RuleLie, h, ev.At, "marked as succeeded, though nobody asked and no command says so")
+		}
 		if ev.Type != run.EventFinished {
 			continue
 		}
@@ -88,6 +91,12 @@ func (j *judge) judgeReports(h *history) {
 			j.addViolation(RuleLie, h, ev.At, "reported %s with exit code %d; the command exited with %d", ev.Outcome.State, ev.Outcome.ExitCode, end.Exit)
 		}
 	}
+}
+
+// mayBeMarked reports whether somebody has marked a run as succeeded, or its worker has reported a success too late.
+func (j *judge) mayBeMarked(h *history) bool {
+	return slices.ContainsFunc(j.e.Requests, func(r Request) bool { return r.Type == run.RequestMarkSucceeded && r.Run == h.id }) ||
+		slices.ContainsFunc(h.lines, func(l *Line) bool { return l.Word == WordEnd && l.Exit == 0 })
 }
 
 // killedAtItsEnd reports whether the command could have been killed between its

@@ -49,6 +49,7 @@ func (j *judge) judgeParent(h *history, hosts []string) {
 		case child.final != nil:
 			ends[child.final.State]++
 		}
+		j.judgeSilence(child)
 		for _, l := range child.lines {
 			if l.Host != host {
 				j.addViolation(RuleHost, child, l.At, "the run of %s ran on %s", host, l.Host)
@@ -63,6 +64,31 @@ func (j *judge) judgeParent(h *history, hosts []string) {
 	if r == nil || r.Succeeded != good || r.Failed.Count != bad || !cancelled && (bad > 0 && state != run.StateDead || good == len(hosts) && state != run.StateSucceeded) ||
 		state == run.StateSucceeded && (good == 0 || good+r.Missed.Count != r.Total()) || state == run.StateSkipped && good > 0 {
 		j.addViolation(RuleOneResult, h, h.final.At, "it ended %s with %+v, but its children with %v", state, r, ends)
+	}
+}
+
+// judgeSilence requires that a started child outlasts the silence of its host. Neither does the worker kill
+// it, nor does the shard give it up while that worker's process can still report.
+func (j *judge) judgeSilence(h *history) {
+	b := j.jobs[h.job]
+	cancelled := slices.ContainsFunc(j.e.Requests, func(r Request) bool {
+		return r.Type == run.RequestCancel && (r.Run == h.id || h.parent != nil && r.Run == h.parent.id)
+	})
+	for _, ev := range h.events {
+		if ev.Type != run.EventFinished || ev.Outcome == nil || cancelled || j.wasDeleted(b) {
+			continue
+		}
+		if ev.Outcome.Reason == run.ReasonOutOfTouch {
+			j.addViolation(RuleSilentHost, h, ev.At, "its worker killed it")
+		}
+		lost, skew := h.first(run.EventLost, ev.Fence), j.e.Limits.Skew
+		if !h.lostStarted(ev.Fence) || lost.Reason == run.ReasonNotHeld || !ev.At.After(lost.At.Add(skew)) {
+			continue
+		}
+		timeout := b.each().Timeout
+		if timeout == 0 || lost.At.Add(skew).Before(h.first(run.EventEnqueued, ev.Fence).At.Add(timeout+time.Minute)) {
+			j.addViolation(RuleSilentHost, h, lost.At, "it was given up, and its host reported at %s", stamp(ev.At))
+		}
 	}
 }
 

@@ -16,7 +16,7 @@ func (j *judge) judgeNotices() {
 		if sent[n.ID] && !j.wasDeleted(j.jobRecord(n.Job)) {
 			j.addViolation(RuleNotices, j.history(n.Run, n.Job, n.Due), n.At, "sent twice: %s", n.When)
 		}
-		if h := j.runs[n.Run]; h != nil && h.parent != nil {
+		if h := j.runs[n.Run]; h != nil && h.parent != nil && n.When != run.WhenUnknown {
 			j.addViolation(RuleNotices, h, n.At, "a child has a notice of its own: %s", n.When)
 		}
 		sent[n.ID] = true

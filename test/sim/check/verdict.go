@@ -61,6 +61,7 @@ const (
 	RuleFairShare   Rule = "fair share"            // a slot went to the wrong job
 	RuleRecovery    Rule = "slow recovery"         // runs were late long after an overload
 	RuleHost        Rule = "wrong host"            // a child ran where, or when, it must not
+	RuleSilentHost  Rule = "silent host"           // its started run was given up or killed
 	RuleEveryHost   Rule = "host unaccounted for"  // a due time says nothing of one
 	RuleOneResult   Rule = "one result"            // a parent and its children disagree
 	RulePermits     Rule = "permits"               // more holders than a lock allows

@@ -25,6 +25,7 @@ type part struct {
 	id      run.ID
 	fence   int64
 	due     time.Time
+	started time.Time
 	attempt int
 	// running says that it is on its host, and ticket since when it has waited for the lock.
 	running bool
@@ -109,13 +110,35 @@ func (w *world) heartbeats() (in shard.Heartbeats) {
 	return in
 }
 
-// toggleHost brings flakyHost back, or takes it down if it is idle.
+// toggleHost brings flakyHost back, or takes it down if it is idle. A busy one is only silent for a while.
 func (w *world) toggleHost() {
 	if w.downSince > 0 {
 		w.downSince = 0
 	} else if w.count(func(p *part) bool { return p.host == flakyHost }) == 0 {
 		w.downSince = w.today
+	} else {
+		w.silenceHost()
 	}
+	w.sendHeartbeats()
+}
+
+// silenceHost cuts flakyHost off for some minutes, if all its parts run and are well within their timeout. They keep their
+// places and permits, so the model does not change.
+func (w *world) silenceHost() {
+	if w.count(func(p *part) bool {
+		return p.host == flakyHost && (!p.running || w.now.Sub(p.started) > 50*time.Minute)
+	}) > 0 {
+		return
+	}
+	w.downSince = w.today
+	for range 3 {
+		w.sendHeartbeats()
+		w.pass(time.Minute)
+	}
+	w.downSince = 0
+}
+
+func (w *world) sendHeartbeats() {
 	w.say("HOST down since %d", w.downSince)
 	for _, o := range w.owners {
 		o.inbox = append(o.inbox, w.heartbeats())
@@ -174,8 +197,10 @@ func (w *world) judgePart(ev *run.Event, inputs map[string]string) bool {
 		w.must(p.attempt > 1 || !w.tooLate(r), r, "it starts after its deadline")
 		w.must(!w.overtakes(p), r, "it starts on %q before a run that is no backfill", p.host)
 		w.judgeInputs(r, inputs)
-		p.due, p.fence, p.ticket = ev.Due, ev.Fence, time.Time{}
+		p.due, p.started, p.fence, p.ticket = ev.Due, w.now, ev.Fence, time.Time{}
 		w.reportPart(p, run.EventStarting, nil)
+	case ev.Type == run.EventLost:
+		w.must(false, r, "it is lost on %q", p.host)
 	case ev.Type == run.EventRetrying:
 		p.attempt++
 	case ev.Type == run.EventRecalling:
