@@ -31,6 +31,8 @@ type WorkerOptions struct {
 
 	// Labels are matched by the runs_on of jobs.
 	Labels map[string]string
+	// Temporary says that no job waits for the worker once it is gone.
+	Temporary bool
 
 	// Drain is how long running commands may continue after ctx has ended.
 	Drain time.Duration
@@ -79,6 +81,7 @@ func (n *process) runWorker(ctx context.Context, o WorkerOptions) (stop func(con
 	health := n.health.begin(o.Name)
 	wo := worker.Options{
 		Name: o.Name, Host: n.Host, Version: n.Version, Zones: n.Zones, Cluster: o.Cluster, Labels: o.Labels,
+		Joined: o.Join != nil, Temporary: o.Temporary,
 		Queues: o.Queues, Slots: o.Slots, RetrySlots: o.RetrySlots, HeavySlots: o.HeavySlots, CallSlots: o.CallSlots, Drain: o.Drain,
 		Kafka: n.Kafka, Names: n.Names, Shards: n.topics.Shards, Keeper: n.Keeper, Shim: n.Shim,
 		ReportDeath: n.ReportDeath, Successor: n.successor, LockedOut: n.lockedOut.Load, Executors: n.executors, Drivers: n.Drivers, Commands: o.Commands,

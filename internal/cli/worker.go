@@ -12,6 +12,7 @@ import (
 type workerCmd struct {
 	Cluster    string `placeholder:"NAME" env:"BELFRY_CLUSTER" help:"Cluster whose runs the worker executes; required without --join."`
 	Join       string `placeholder:"FILE" predictor:"file" env:"BELFRY_JOIN" help:"Take the name, the cluster and the connection from this file of \"belfry host add\"; - is the standard input."`
+	Temporary  bool   `env:"BELFRY_TEMPORARY" help:"Let no job with each wait for this worker once it is gone, as for an autoscaled machine."`
 	Queue      string `enum:"runs,retries,both" default:"both" env:"BELFRY_QUEUE" help:"Which runs to execute: runs (first attempts), retries or both."`
 	connection `set:"wait=2m"`
 	role
@@ -75,7 +76,7 @@ func (c *workerCmd) Run(ctx context.Context, s *session) error {
 	err = app.Worker(ctx, app.WorkerOptions{
 		Node: node, Cluster: c.Cluster, Queues: c.queues(),
 		Slots: c.Slots, RetrySlots: c.RetrySlots, HeavySlots: c.HeavySlots, CallSlots: c.CallSlots,
-		Labels: c.labels, Drain: c.Drain, Commands: commands,
+		Labels: c.labels, Temporary: c.Temporary, Drain: c.Drain, Commands: commands,
 		OnEvent: newLines(s, c.Quiet).ran,
 	})
 	if join != nil && exitCode(err) == exitUnreachable {

@@ -52,6 +52,7 @@ func (w *worker) execute(ctx context.Context, e claim.Exec, decided claim.Now) {
 	case r.Kind().Transactional():
 		w.commit(ctx, r, a)
 	default:
+		a.TimeLeft = w.timeLeft(&r)
 		out := w.newOutput(r)
 		stream := executor.NewStream(executor.Limits{}, out.send)
 		outcome := w.run(ctx, a, stream.Output)
@@ -62,6 +63,17 @@ func (w *worker) execute(ctx context.Context, e claim.Exec, decided claim.Now) {
 		outcome.OutputCutBytes += out.cutBytes
 		w.ended(r, outcome)
 	}
+}
+
+// timeLeft returns the TimeLeft of an attempt that starts now. A pinned one loses its lock after its timeout.
+func (w *worker) timeLeft(r *run.Run) func() time.Duration {
+	switch end := w.mono() + r.Timeout; {
+	case r.EndsOutOfTouch():
+		return func() time.Duration { return claim.HeartbeatLost - w.heartbeatAge() }
+	case r.LockFence > 0 && r.Timeout > 0:
+		return func() time.Duration { return end - w.mono() }
+	}
+	return nil
 }
 
 // lookup is what came of looking up the secrets of a run.

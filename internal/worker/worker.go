@@ -55,6 +55,8 @@ type Options struct {
 	Cluster                                  string
 	Queues                                   []run.Queue
 	Slots, RetrySlots, HeavySlots, CallSlots int
+	// Joined says that the worker is a host, and Temporary that no job waits for it once it is gone.
+	Joined, Temporary bool
 	// Labels are matched by the runs_on of jobs.
 	Labels map[string]string
 
@@ -252,7 +254,7 @@ func (w *worker) prepare(ctx context.Context) (control map[int32]int64, err erro
 	}
 	w.state = claim.New(claim.Config{
 		Name: w.o.Name, Cluster: w.o.Cluster, Slots: w.o.Slots, RetrySlots: w.o.RetrySlots, HeavySlots: w.o.HeavySlots, CallSlots: w.o.CallSlots,
-		Lanes: lanes, Labels: w.o.Labels, Executors: w.o.capabilities(), Room: w.o.Commands.Room,
+		Host: w.o.Joined, Lanes: lanes, Labels: w.o.Labels, Executors: w.o.capabilities(), Room: w.o.Commands.Room,
 	})
 	if err := w.loadIncarnation(ctx); err != nil {
 		return nil, err

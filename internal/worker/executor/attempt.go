@@ -26,6 +26,10 @@ type Attempt struct {
 
 	Identity Identity
 
+	// TimeLeft returns when the command must be stopped if the worker is never heard again, because
+	// another could then start in its place. It is nil if there is no such time.
+	TimeLeft func() time.Duration
+
 	// Lease is set if the executor's attempts are Adoptable.
 	Lease Lease
 }

@@ -23,6 +23,7 @@ type command struct {
 
 	killed   chan struct{} // closed when its tree is to be killed
 	killOnce sync.Once
+	deadline *time.Timer // nil if it has none; only serve uses it
 
 	// mu excludes signals to its process and group while it is reaped: afterwards other
 	// processes may get these numbers.

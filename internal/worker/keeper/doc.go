@@ -63,6 +63,7 @@
 //	                   on-death   the worker's death message
 //	                   terminate  ask the tree of that number to end
 //	                   kill       kill that tree
+//	                   deadline   kill it after a time, unless another deadline follows
 //	keeper -> worker   hello      the first frame: ready, or an error
 //	                   started    process number and time, or an errno
 //	                   ended      wait status, usage, and how many processes

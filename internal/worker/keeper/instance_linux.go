@@ -131,7 +131,7 @@ func (l *instance) forget(id uint64) bool {
 }
 
 // order sends the keeper an order about a command. If that fails, the keeper is dead.
-func (l *instance) order(kind kind, id uint64) { _ = l.conn.write(orderMessage{kind, id}.encode()) }
+func (l *instance) order(m orderMessage) { _ = l.conn.write(m.encode()) }
 
 // inherit tells the keeper what to remove after the worker. If that fails, the keeper is dead.
 func (l *instance) inherit(m inheritMessage) { _ = l.conn.write(m.encode()) }
@@ -162,7 +162,7 @@ func (l *instance) follow() {
 			l.ended(m)
 		case kindSignalled:
 			l.signalled.Store(new(time.Now()))
-		case kindStart, kindTerminate, kindKill, kindHello, kindInherit, kindOnDeath:
+		case kindStart, kindTerminate, kindKill, kindDeadline, kindHello, kindInherit, kindOnDeath:
 			return
 		default:
 			return

@@ -101,6 +101,12 @@ func (k *keeper) serve() error {
 			} else if c != nil {
 				go k.kill(c)
 			}
+		case kindDeadline:
+			c, in := k.command(r.number()), time.Duration(r.number())
+			if err := r.finish(); err != nil {
+				return err
+			}
+			k.setDeadline(c, in)
 		case kindInherit:
 			k.inherited = inheritMessage{r.texts(), r.text()}
 			if err := r.finish(); err != nil {
@@ -337,6 +343,17 @@ func (k *keeper) kill(c *command) {
 	c.kill()
 	if !c.reaped {
 		killTrees(append(k.orphans.of(c), c.pid))
+	}
+}
+
+// setDeadline kills c after a time, instead of at its earlier deadline. c may be nil.
+func (k *keeper) setDeadline(c *command, in time.Duration) {
+	switch {
+	case c == nil:
+	case c.deadline == nil:
+		c.deadline = time.AfterFunc(in, func() { k.kill(c) })
+	default:
+		c.deadline.Reset(in)
 	}
 }
 

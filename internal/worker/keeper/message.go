@@ -20,6 +20,7 @@ const (
 	kindInherit
 	kindOnDeath
 	kindSignalled
+	kindDeadline
 )
 
 // errGarbled says that a frame is malformed. Both sides are the same program, so only
@@ -53,8 +54,9 @@ type deathMessage []byte
 
 // orderMessage is a worker's order about a running command.
 type orderMessage struct {
-	kind kind // kindTerminate or kindKill
+	kind kind // kindTerminate, kindKill or kindDeadline
 	id   uint64
+	in   time.Duration // until the deadline
 }
 
 // helloMessage is the first message of a keeper.
@@ -133,6 +135,9 @@ func (m orderMessage) encode() []byte {
 	w := writer{}
 	w.kind(m.kind)
 	w.number(m.id)
+	if m.kind == kindDeadline {
+		w.number(uint64(m.in))
+	}
 	return w.frame()
 }
 

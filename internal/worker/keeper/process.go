@@ -79,7 +79,7 @@ type End struct {
 // Process is a command that was started.
 type Process struct {
 	id    uint64
-	order func(kind, uint64)
+	order func(orderMessage)
 
 	// Pid is the number of its process, Started when that was made.
 	Pid     int
@@ -94,7 +94,10 @@ func (p *Process) Ended() <-chan End { return p.ended }
 
 // Terminate asks the command's whole tree to end (SIGTERM). Processes that outlive the
 // command's own are left alone until Kill.
-func (p *Process) Terminate() { p.order(kindTerminate, p.id) }
+func (p *Process) Terminate() { p.order(orderMessage{kind: kindTerminate, id: p.id}) }
 
 // Kill kills the whole tree.
-func (p *Process) Kill() { p.order(kindKill, p.id) }
+func (p *Process) Kill() { p.order(orderMessage{kind: kindKill, id: p.id}) }
+
+// KillIn has the keeper kill the tree after d, unless it is called again before. That also works while the worker is stopped.
+func (p *Process) KillIn(d time.Duration) { p.order(orderMessage{kindDeadline, p.id, max(d, 0)}) }

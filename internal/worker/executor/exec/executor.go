@@ -245,7 +245,7 @@ func (e *Executor) Run(ctx context.Context, c executor.Attempt, out executor.Out
 	if err != nil {
 		return executor.NotStarted(err)
 	}
-	o := p.settle(p.attend(ctx, c.Timeout))
+	o := p.settle(p.attend(ctx, c.Timeout, c.TimeLeft))
 	if e.interrupted(&o) {
 		o.State, o.Reason, o.ExitCode = run.StateLost, run.ReasonInterrupted, run.NoExitCode
 	}

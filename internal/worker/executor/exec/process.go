@@ -33,6 +33,8 @@ type process struct {
 
 	// largest is the largest resident set measured so far, in bytes.
 	largest int64
+	// deadline is when the keeper kills the command, or zero.
+	deadline time.Time
 }
 
 // ending says why a command was stopped. The zero value means that it was not.
@@ -43,7 +45,7 @@ type ending struct {
 
 // attend waits until the command has ended. It stops the command after its timeout, or
 // when ctx is cancelled.
-func (p *process) attend(ctx context.Context, timeout time.Duration) (keeper.End, ending) {
+func (p *process) attend(ctx context.Context, timeout time.Duration, timeLeft func() time.Duration) (keeper.End, ending) {
 	var overdue <-chan time.Time
 	if timeout > 0 {
 		timer := time.NewTimer(timeout - time.Since(p.at))
@@ -53,6 +55,7 @@ func (p *process) attend(ctx context.Context, timeout time.Duration) (keeper.End
 	sample := time.NewTicker(sampleEvery)
 	defer sample.Stop()
 	for {
+		p.renewDeadline(timeLeft)
 		var why ending
 		select {
 		case end := <-p.Ended():
@@ -77,6 +80,17 @@ func (p *process) attend(ctx context.Context, timeout time.Duration) (keeper.End
 		return end, why
 	}
 }
+
+// renewDeadline has the keeper kill the command when this process would, in case this process is stopped by then.
+func (p *process) renewDeadline(timeLeft func() time.Duration) {
+	if kept, ok := p.child.(*keeper.Process); ok && timeLeft != nil && !p.pastDeadline() {
+		left := timeLeft() + p.options.KillGrace
+		p.deadline = time.Now().Add(left)
+		kept.KillIn(left)
+	}
+}
+
+func (p *process) pastDeadline() bool { return !p.deadline.IsZero() && !time.Now().Before(p.deadline) }
 
 // sample measures the memory of the tree, which cannot be done after its end.
 func (p *process) sample() { p.largest = max(p.largest, largest(p.pid, p.cgroup)) }
@@ -128,6 +142,9 @@ func (p *process) settle(end keeper.End, why ending) run.Outcome {
 		o.State, o.Reason = run.StateLost, run.ReasonKeeperLost
 	} else {
 		o.ExitCode, o.Signal = end.Status.ExitStatus(), signalName(end.Status)
+	}
+	if o.State == "" && p.pastDeadline() && end.Status.Signal() == syscall.SIGKILL {
+		o.State, o.Reason = run.StateLost, run.ReasonOutOfTouch
 	}
 	if o.State == "" {
 		executor.Ended(&o, p.killedFor(end.Status))
