@@ -30,7 +30,7 @@ func TestFeatureMutantsAreFound(t *testing.T) {
 	for _, m := range slices.Concat(sim.HostMutants(), sim.TimerMutants(), sim.AdmissionMutants()) {
 		t.Run(m.Name, func(t *testing.T) {
 			t.Parallel()
-			for seed := max(m.FirstSeed, 1); seed <= 30; seed++ {
+			for seed := max(m.FirstSeed, 1); seed <= m.FirstSeed+30; seed++ {
 				r, err := sim.Run(m.World(seed))
 				require.NoError(t, err)
 				if slices.ContainsFunc(r.Report.Violations, func(v check.Violation) bool { return v.Rule == m.Hosts.Breaks+m.Timers.Breaks+m.Admission.Breaks }) {
