@@ -71,7 +71,8 @@ func (c *TimerCopy) ForwardRequests(ctx context.Context) (forwarded int, err err
 		return err
 	})
 	for number := int32(0); err == nil && number < c.FromShards; number++ {
-		inbox, n := timer.NewInbox(cursors[number]), 0
+		var n int
+		inbox := timer.NewInbox(cursors[number])
 		if n, err = c.forward(ctx, number, inbox); err == nil && n > 0 {
 			forwarded, err = forwarded+n, c.writeCursor(ctx, number, inbox.Cursor(), origin)
 		}
