@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/alecthomas/kong"
+
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/access"
@@ -23,12 +25,29 @@ type tokenCmd struct {
 type tokenCreateCmd struct {
 	backendFlags
 	answer
-	Name    string   `arg:"" help:"Name of the person or program that will use the token."`
-	Role    string   `xor:"role" placeholder:"ROLE" help:"Role: viewer, operator, editor or admin."`
-	Timers  []string `xor:"role" placeholder:"JOB" help:"Instead of a role, only allow setting, cancelling and reading the timers of these jobs."`
-	Cluster []string `placeholder:"NAME" help:"Limit the token to jobs of these clusters."`
-	Label   []string `sep:";" placeholder:"NAME=VALUE" help:"Limit the token to jobs with these labels."`
-	Expires string   `default:"90d" placeholder:"TIME" help:"How long the token is valid, such as 12h or 90d, or never for no limit."`
+	Name    string      `arg:"" help:"Name of the person or program that will use the token."`
+	Role    string      `xor:"role" placeholder:"ROLE" help:"Role: viewer, operator, editor or admin."`
+	Timers  []string    `xor:"role" placeholder:"JOB" help:"Instead of a role, only allow setting, cancelling and reading the timers of these jobs."`
+	Cluster []string    `placeholder:"NAME" help:"Limit the token to jobs of these clusters."`
+	Label   scopeLabels `placeholder:"NAME=VALUE" help:"Limit the token to jobs with these labels."`
+	Expires string      `default:"90d" placeholder:"TIME" help:"How long the token is valid, such as 12h or 90d, or never for no limit."`
+}
+
+// scopeLabels are the labels of a token. Unlike in kong's own maps, no value replaces an earlier one.
+type scopeLabels map[string]string
+
+// Decode implements kong.MapperValue.
+func (l *scopeLabels) Decode(ctx *kong.DecodeContext) (err error) {
+	var text string
+	if err := ctx.Scan.PopValueInto("label", &text); err != nil {
+		return err
+	}
+	var pairs []string
+	for name, value := range *l {
+		pairs = append(pairs, name+"="+value)
+	}
+	*l, err = admin.LabelsOf(append(pairs, kong.SplitEscaped(text, ';')...))
+	return err
 }
 
 func (tokenCreateCmd) Help() string {
@@ -54,11 +73,7 @@ func (c *tokenCreateCmd) Run(ctx context.Context, s *session) error {
 	} else if err != nil {
 		return usageError(fmt.Errorf("--role: %w", err))
 	}
-	labels, err := admin.LabelsOf(c.Label)
-	if err != nil {
-		return usageError(fmt.Errorf("--label: %w", err))
-	}
-	t := access.Token{Name: c.Name, Role: role, Scope: access.Scope{Clusters: c.Cluster, Labels: labels, Timers: c.Timers}}
+	t := access.Token{Name: c.Name, Role: role, Scope: access.Scope{Clusters: c.Cluster, Labels: c.Label, Timers: c.Timers}}
 	lasts, err := lifetime(c.Expires)
 	if err != nil {
 		return usageError(err)
