@@ -111,7 +111,7 @@ func (s *Spec) Reads(f *Facts) Reads {
 			own.Add(name, f.Now, f.Now)
 		case Repair:
 			own.Add(name, s.From, f.Now)
-		default:
+		case Backfill, "": // Single has no kind
 			own.Add(name, s.From, s.To)
 			for _, need := range f.Graph.Needs(name) {
 				if above, ok := own[need.Job]; ok {

@@ -264,7 +264,7 @@ func (p *planner) warnOfBlackouts() {
 		r := &p.Parts[i].Request
 		switch reason, until := p.dueTimes(r.Job).Except.Blackout(p.Now); {
 		case reason == "" || r.Chain == nil:
-		case r.OnlyMissed && p.Graph.Job(r.Job).Waits() && !r.IgnoreNeeds:
+		case r.OnlyMissed:
 			p.warn("%s waits for the end of its blackout at %s", r.Job, p.clock(r.Job, until))
 		default:
 			p.warn("%s is in a blackout until %s, which does not hold back a requested run", r.Job, p.clock(r.Job, until))

@@ -85,7 +85,7 @@ func (w *world) overtakes(p *part) bool {
 	}
 	return slices.ContainsFunc(p.of.job.runs, func(o *modelRun) bool {
 		waits := !o.running || w.count(func(q *part) bool { return q.of == o && q.host == p.host && q.attempt == 1 }) > 0
-		return waits && o.backfill == "" && len(o.needs()) == 0 && w.held(o) == "" && !o.behind()
+		return waits && o.backfill == "" && len(o.needs()) == 0 && w.held(o) == "" && !w.behind(o)
 	})
 }
 

@@ -112,11 +112,12 @@ func (w *world) heartbeats() (in shard.Heartbeats) {
 
 // toggleHost brings flakyHost back, or takes it down if it is idle. A busy one is only silent for a while.
 func (w *world) toggleHost() {
-	if w.downSince > 0 {
+	switch {
+	case w.downSince > 0:
 		w.downSince = 0
-	} else if w.count(func(p *part) bool { return p.host == flakyHost }) == 0 {
+	case w.count(func(p *part) bool { return p.host == flakyHost }) == 0:
 		w.downSince = w.today
-	} else {
+	default:
 		w.silenceHost()
 	}
 	w.sendHeartbeats()

@@ -240,10 +240,11 @@ func (m *model) busy(r *modelRun) bool {
 }
 
 // behind reports whether overlap: queue makes a run wait for an earlier due time.
-func (r *modelRun) behind() bool {
+func (w *world) behind(r *modelRun) bool {
 	return r.job.def.Overlap == job.OverlapQueue && slices.ContainsFunc(r.job.runs, func(o *modelRun) bool {
 		byArrival := len(o.needs()) == 0 && (o.trigger == run.TriggerRequeue || r.trigger == run.TriggerRequeue)
-		return o.backfill == r.backfill && !byArrival && !o.blocked() && !o.running && (0 < o.due && o.due < r.due || r.due < o.due && o.due < 0)
+		heldBack := len(o.needs()) == 0 && w.held(o) != ""
+		return o.backfill == r.backfill && !byArrival && !heldBack && !o.blocked() && !o.running && (0 < o.due && o.due < r.due || r.due < o.due && o.due < 0)
 	})
 }
 
