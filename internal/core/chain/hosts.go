@@ -40,11 +40,13 @@ func (p *planner) limitHosts(r *run.Request, due []time.Time) (kept []time.Time,
 		if p.Kind == Backfill && p.OnlyMissed {
 			hosts = slices.Sorted(slices.Values(slices.Concat(left.Failed, left.Missed)))
 		}
+		// A chain has taken the success back, and its own run has not come as far as the hosts.
+		takenBack := len(hosts) == 0 && was.chained && was.state != Succeeded && !was.run.IsParent()
 		switch repairs := p.Kind == Repair || p.OnlyMissed || p.Downstream && p.first(r.Job) && was.state == Failed; {
 		case repairs && (left.Unknown || was.state == Failed && was.run == nil):
 			return nil, problem("from", "the ledger no longer says on which hosts "+p.describe(r.Job, []time.Time{at})+" has succeeded",
 				"choose a later time; a plain backfill runs it on all hosts")
-		case !repairs || !left.FannedOut:
+		case !repairs || !left.FannedOut || takenBack:
 			kept, previous = append(kept, at), nil
 			continue
 		case len(hosts) == 0:
