@@ -1011,7 +1011,6 @@ spec:
             - --shards=8
             - --partitions=12
             - --replication=3
-            - --timers
             - --wait=2m
           securityContext:
             allowPrivilegeEscalation: false
@@ -1028,6 +1027,7 @@ spec:
             - {name: BELFRY_SASL_USER, value: "belfry"}
             - {name: BELFRY_SASL_PASSWORD_FILE, value: /etc/belfry/sasl/password}
             - {name: BELFRY_PLACE_LANES, value: "true"}
+            - {name: BELFRY_TIMERS_IF_ALLOWED, value: "true"}
           resources:
             requests: {cpu: 50m, memory: 64Mi}
             limits: {memory: 256Mi}

@@ -739,7 +739,6 @@ spec:
             - --shards=8
             - --partitions=12
             - --replication=3
-            - --timers
             - --wait=2m
           securityContext:
             allowPrivilegeEscalation: false
@@ -749,6 +748,7 @@ spec:
             - {name: BELFRY_BROKERS, value: "kafka-service.kafka.svc:9092"}
             - {name: BELFRY_PREFIX, value: "belfry."}
             - {name: BELFRY_PLACE_LANES, value: "true"}
+            - {name: BELFRY_TIMERS_IF_ALLOWED, value: "true"}
           resources:
             requests: {cpu: 50m, memory: 64Mi}
             limits: {memory: 256Mi}

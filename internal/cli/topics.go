@@ -37,7 +37,8 @@ func (s *session) warn(text string) { s.note("%s", text) }
 
 type topicsCreateCmd struct {
 	topicsFlags
-	Topic string `placeholder:"NAME" help:"Instead of Belfry's topics, create this one for the messages of jobs. It keeps them for 7 days."`
+	Topic           string `placeholder:"NAME" help:"Instead of Belfry's topics, create this one for the messages of jobs. It keeps them for 7 days."`
+	TimersIfAllowed bool   `env:"BELFRY_TIMERS_IF_ALLOWED" help:"Like --timers, but only warn if this user may not create topics."`
 }
 
 func (topicsCreateCmd) Help() string {
@@ -59,6 +60,11 @@ func (c *topicsCreateCmd) Run(ctx context.Context, s *session) error {
 	}
 	if err := kafka.CheckFeatures(ctx, k.Client); err != nil {
 		return err
+	}
+	if c.TimersIfAllowed && !c.Timers {
+		if c.Timers = !k.admin.CreationDenied(ctx, k.Names.Timers()); !c.Timers {
+			s.note(`this user may not create the topics for timers; if they are missing, let another run "belfry topics create --timers"`)
+		}
 	}
 	made, err := k.admin.EnsureTopics(ctx, c.Clusters, c.Shards, c.ensureOptions(s))
 	for _, name := range made {

@@ -45,8 +45,6 @@ topics:
   # These queues do not grow by themselves; "belfry status" says when to resize them.
   partitions: 12
   replication: 3
-  # Timers and "belfry run --at" need two more topics.
-  timers: true
 
 image:
   # The images are REGISTRY/scheduler:TAG, REGISTRY/server:TAG and REGISTRY/worker:TAG.

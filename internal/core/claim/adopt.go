@@ -10,7 +10,7 @@ import (
 // then on the shard believes what this process says about the run.
 func (s *State) Adopt(r run.Run, by Author, now Now) run.Event {
 	polled := run.QueueRuns
-	if r.Attempt > 1 {
+	if r.Attempt > 1 && s.cfg.RetrySlots > 0 {
 		polled = run.QueueRetries
 	}
 	q := s.queueFor(&r, polled)

@@ -45,15 +45,13 @@ spec:
             - --shards={{ .Values.topics.shards }}
             - --partitions={{ .Values.topics.partitions }}
             - --replication={{ .Values.topics.replication }}
-            {{- if ne (toString .Values.topics.timers) "false" }}
-            - --timers
-            {{- end }}
             - --wait=2m
           securityContext:
             {{- include "belfry.containerSecurity" . | nindent 12 }}
           env:
             {{- include "belfry.kafkaEnv" . | nindent 12 }}
             - {name: BELFRY_PLACE_LANES, value: "true"}
+            - {name: BELFRY_TIMERS_IF_ALLOWED, value: "true"}
           resources:
             requests: {cpu: 50m, memory: 64Mi}
             limits: {memory: 256Mi}
