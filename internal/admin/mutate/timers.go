@@ -183,13 +183,13 @@ func (s *writer) triggerAt(ctx context.Context, name string, o *admin.RunOptions
 	return sent, nil
 }
 
-// firedTimers warns of the runs that a pause does not stop, if it can tell.
+// firedTimers says what a pause does to the runs of timers, if it can tell.
 func (s *Mutator) firedTimers(ctx context.Context, name string) []string {
 	ctx, cancel := context.WithTimeout(ctx, countWait)
 	defer cancel()
 	states, _ := s.topics.States(ctx, name)
 	if n := new(states.Jobs[name]).UnstartedTimers(); n > 0 {
-		return []string{fmt.Sprintf("%d of the timers of %s have fired already, and their runs will still start", n, name)}
+		return []string{fmt.Sprintf("%d of the timers of %s have fired already; their first attempts wait for the resume, but retries and requeues still start", n, name)}
 	}
 	return nil
 }

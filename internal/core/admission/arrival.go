@@ -54,9 +54,7 @@ func (p *pass) whyRefused(r *Run) string {
 			continue
 		}
 		inWay := !r.rights.Expires || o.Ready.Before(r.Due)
-		catchesUp := o.missed() && p.Def.CatchUp.Policy == job.CatchUpAll
-		moved := !r.Stranded.IsZero() && o.Phase != Running // both have only waited for a planned move
-		if inWay && !catchesUp && !moved {
+		if inWay && !p.leftByOutage(o, r) {
 			overlapping++
 		}
 		if inWay || !p.releasedLate(r) {
@@ -73,6 +71,15 @@ func (p *pass) whyRefused(r *Run) string {
 		return run.ReasonOverlap
 	}
 	return ""
+}
+
+// leftByOutage reports whether o may be unfinished only because of an outage, so that r waits for it.
+func (p *pass) leftByOutage(o, r *Run) bool {
+	if o.Phase == Running {
+		return o.Doubtful && r.Origin == CaughtUp
+	}
+	duringMove := !r.Stranded.IsZero()
+	return duringMove || o.missed() && p.Def.CatchUp.Policy == job.CatchUpAll
 }
 
 // releasedLate reports whether needs have moved the start of r.

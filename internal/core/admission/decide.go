@@ -133,6 +133,10 @@ const (
 	rankUrgent // with overlap: skip, a due time that waits would cost the next one
 	rankNormal
 	rankBackfill
+)
+
+// Each backfill has a rank of its own. These follow.
+const (
 	rankAhead = rankBackfill + run.MaxBackfills
 	rankOffer = rankAhead + 1
 )

@@ -153,7 +153,7 @@ func (f fields) run(line int, rooms []*admission.BackfillRoom) admission.Run {
 	due := cmp.Or(f.time("due"), now())
 	r := admission.Run{
 		ID: run.ID(fmt.Sprint(line, " ", f.Cmd)), Origin: admission.Origin(origin), Phase: admission.Phase(phase),
-		Retry: f.HasArg("retry"), Takeover: f.HasArg("takeover"), NeedsMet: f.HasArg("met"), Permit: f.HasArg("permit"),
+		Retry: f.HasArg("retry"), Takeover: f.HasArg("takeover"), NeedsMet: f.HasArg("met"), Permit: f.HasArg("permit"), Doubtful: f.HasArg("doubtful"),
 		FansOut: f.HasArg("fans-out"), Child: f.HasArg("host"), OneOfMany: f.HasArg("many"), Host: f.text("host"), Starved: f.time("starved"),
 		Due: due, Ready: cmp.Or(f.time("ready"), due), Planned: cmp.Or(f.time("planned"), due), Stranded: f.time("stranded"),
 		Waits: f.text("waits"), Stop: f.text("stop"),

@@ -33,6 +33,8 @@ type Run struct {
 	Active bool
 	// NeedsMet means that the run has waited for needs, or ignores them.
 	NeedsMet bool
+	// Doubtful means that it has started, and its worker is not known to be alive.
+	Doubtful bool
 	// Permit means that it has a permit of the job's lock.
 	Permit bool
 

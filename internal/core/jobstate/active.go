@@ -137,6 +137,7 @@ func (d *Deferred) AsActive() *Active {
 	}
 }
 
+// Running reports whether the start of a is known.
 func (a *Active) Running() bool { return a.State == run.StateStarted && !a.Started.IsZero() }
 
 // PlannedStart returns the planned start of a. For a due time that was requested again,

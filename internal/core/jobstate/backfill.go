@@ -19,6 +19,7 @@ type Backfill struct {
 // MaxAdopted bounds Backfill.Adopted. It is more than runs can wait.
 const MaxAdopted = 400
 
+// FindBackfill returns the unfinished backfill with the ID, or nil.
 func (st *JobState) FindBackfill(id string) *Backfill {
 	for i := range st.Backfills {
 		if st.Backfills[i].Progress.ID == id {
@@ -33,6 +34,7 @@ func (st *JobState) Backfilling() bool {
 	return slices.ContainsFunc(st.Backfills, func(b Backfill) bool { return b.Progress.Phase == run.PhaseRunning })
 }
 
+// DropBackfill removes a backfill that has ended.
 func (st *JobState) DropBackfill(id string) {
 	st.Backfills = slices.DeleteFunc(slices.Clone(st.Backfills), func(b Backfill) bool { return b.Progress.ID == id })
 	if len(st.Backfills) == 0 {
@@ -94,6 +96,7 @@ func (b *Backfill) ChainWith(upstream string) string {
 	return b.Progress.Chain.ID
 }
 
+// HasAdopted reports whether a due time had its run before b came.
 func (b *Backfill) HasAdopted(due time.Time) bool {
 	return slices.ContainsFunc(b.Adopted, func(r run.Range) bool { return r.Contains(due) })
 }

@@ -93,6 +93,7 @@ func (st *JobState) countChild(a *Active, sum Summary, reason string) {
 	}
 }
 
+// Status counts the hosts that have succeeded, as in "2/3 hosts".
 func (f *FanOut) Status() string {
 	return fmt.Sprintf("%d/%d hosts", f.Results.Succeeded, f.Results.Total()+f.Left)
 }

@@ -99,6 +99,7 @@ type Summary struct {
 	Took time.Duration `json:"took_ms,omitzero"`
 }
 
+// MaxRecent is how many results of a job are kept.
 const MaxRecent = 10
 
 // maxReopened is how many further results are kept while their due times may be

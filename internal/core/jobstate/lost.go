@@ -48,8 +48,10 @@ func (l *Links) Blocked() *Blocked {
 	return b
 }
 
+// First returns the first due time that l stands for.
 func (l Lost) First() time.Time { return cmp.Or(l.From, l.Due) }
 
+// Covers reports whether l stands for a due time.
 func (l Lost) Covers(due time.Time) bool { return !due.Before(l.First()) && !due.After(l.Due) }
 
 // Regain notes the first success of a due time.

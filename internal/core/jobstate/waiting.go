@@ -65,6 +65,7 @@ func NearestNeed(f *run.Failure) string {
 // Blocked reports whether w does not start unless somebody acts.
 func (w *Waiting) Blocked() bool { return w.Hold().Depth > 0 }
 
+// Hold sums up what keeps the needs of w from being met.
 func (w *Waiting) Hold() (all run.Hold) {
 	for _, u := range w.Unmet {
 		all.Busy = all.Busy || u.Hold.Busy || u.Hold.Depth == 0
@@ -87,6 +88,7 @@ func (l *Links) Until(now time.Time, timeout time.Duration) time.Time {
 	return now.Add(timeout).UTC()
 }
 
+// IndexOfUnmet returns the index of a job in Unmet, or -1.
 func (w *Waiting) IndexOfUnmet(upstream string) int {
 	return slices.IndexFunc(w.Unmet, func(u Unmet) bool { return u.Job == upstream })
 }
@@ -113,10 +115,12 @@ func (l *Links) FirstWaiting(fits func(*Waiting) bool) *Waiting {
 	return nil
 }
 
+// FindWaiting returns the waiting run with the ID, or nil. l may be nil.
 func (l *Links) FindWaiting(id run.ID) *Waiting {
 	return l.FirstWaiting(func(w *Waiting) bool { return w.ID == id })
 }
 
+// StopWaiting removes a run from the waiting ones.
 func (l *Links) StopWaiting(id run.ID) {
 	l.Waiting = slices.DeleteFunc(l.Waiting, func(w Waiting) bool { return w.ID == id })
 }

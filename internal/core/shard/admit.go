@@ -268,7 +268,7 @@ func (s *Shard) skipRun(j *shardJob, d jobstate.Deferred, reason string, now tim
 
 // wakeWaiting wakes the jobs with runs that a worker can take now, or whose reason has changed. The
 // first snapshot wakes all jobs with waiting runs.
-func (s *Shard) wakeWaiting(first bool, now time.Time) {
+func (s *Shard) wakeWaiting(first bool) {
 	names := maps.Keys(s.waiting)
 	if first {
 		names = maps.Keys(s.nextAdmission)

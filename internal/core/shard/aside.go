@@ -55,10 +55,10 @@ func (s *Shard) Aside(limit int) (listed []SetAside, more int) {
 
 // closeCluster holds back the runs of a cluster. Without a reason, it releases
 // them.
-func (s *Shard) closeCluster(in ClusterClosed, now time.Time) {
+func (s *Shard) closeCluster(in ClusterClosed) {
 	if in.Reason == "" {
 		delete(s.closed, in.Cluster)
-		s.wakeWaiting(false, now)
+		s.wakeWaiting(false)
 		return
 	}
 	s.closed[in.Cluster] = in.Reason

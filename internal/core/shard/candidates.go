@@ -81,10 +81,11 @@ func (s *Shard) candidate(j *shardJob, a *jobstate.Active, rooms backfillRooms, 
 	if j.def.Each != "" && !r.Child && a.Held() { // it was dispatched before its job had each
 		r.Host = a.Holder
 	}
-	if r.Phase = phaseOf(a, &r); r.Phase == admission.Dispatched && s.catchesUp(a) && s.outage.missed(a, now) {
+	if r.Phase = phaseOf(a, &r); r.Phase == admission.Dispatched && a.NotBefore.Before(s.outage.resumedAt) && s.outage.missed(a, now) {
 		r.Waits = run.ReasonNoWorker // it is about to come back, and must not cost the due times that catch up
 	}
 	if r.Phase >= admission.Dispatched {
+		r.Doubtful = r.Phase == admission.Running && !s.lives(a.Holder, a.Incarnation)
 		return r
 	}
 	r.NoWorker, r.Stop = s.whyNoWorker(j, a), j.whyStopped(a)
@@ -103,11 +104,6 @@ func (s *Shard) candidate(j *shardJob, a *jobstate.Active, rooms backfillRooms, 
 	case jobstate.Settled, jobstate.Begun, jobstate.FannedOut, jobstate.Returned:
 	}
 	return r
-}
-
-// catchesUp reports whether the shard may have due times to decide that have piled up since a was due.
-func (s *Shard) catchesUp(a *jobstate.Active) bool {
-	return a.NotBefore.Before(s.loadedAt) || len(s.arrivals) > 0 && s.arrivals[0].Trigger == run.TriggerCatchUp
 }
 
 func phaseOf(a *jobstate.Active, r *admission.Run) admission.Phase {
@@ -181,10 +177,14 @@ func (s *Shard) whyNoWorker(j *shardJob, a *jobstate.Active) (reason string) {
 	default:
 		reason = s.whyHeld(s.nextQueue(j, a))
 	}
-	if !s.snapshotted && (reason != "" || run.HeldBack(a.Waits)) { // a new owner knows no better yet
-		return cmp.Or(a.Waits, reason)
+	if s.snapshotted {
+		return reason
 	}
-	return reason
+	// A new owner knows no better than the last one. No run may overtake those that had no worker.
+	if reason != "" || slices.ContainsFunc(j.st.Active, func(b jobstate.Active) bool { return run.HeldBack(b.Waits) }) {
+		return cmp.Or(a.Waits, reason, run.ReasonNoWorker)
+	}
+	return ""
 }
 
 // lastRan returns the newest due time among the last results that has run.

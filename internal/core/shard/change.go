@@ -62,6 +62,9 @@ func (s *Shard) applyJob(in JobChanged, d definition, now time.Time) {
 		}
 		s.revise(j, now)
 		s.recallOverdue(j, now)
+		if next, paced := s.timers.next[j.name]; paced { // its rate may be higher now
+			s.timers.next[j.name] = earliest(next, now.Add(j.def.Timers.Interval()))
+		}
 		s.admit(j, now)
 	}
 	s.scheduleWake(j, now)
@@ -133,7 +136,7 @@ func (s *Shard) removeJob(in JobChanged, now time.Time) {
 // decides. A job that has a state but no definition was deleted, and compaction
 // has removed its tombstone.
 func (s *Shard) finishLoading(now time.Time) {
-	s.loaded, s.loadedAt = true, now
+	s.loaded, s.loadedAt, s.outage.resumedAt = true, now, now
 	for name, j := range s.jobs {
 		if j.def == nil {
 			s.unsettled[name] = ""
@@ -235,6 +238,11 @@ func (s *Shard) leaveOld(j *shardJob, since, now time.Time) {
 // decidePast decides the due times of j up to until with the old definition. It
 // skips those that do not fit into one transaction.
 func (s *Shard) decidePast(j *shardJob, until, now time.Time) {
+	for _, id := range unfinished(j.st, func(a *jobstate.Active) bool {
+		return j.paused() && a.State == run.StateWaiting && j.affects(run.ReasonPaused, a, now) && !a.NotBefore.After(until)
+	}) {
+		s.endUnstarted(j, j.st.Find(id), run.ReasonPaused, now) // the pause has taken it back, and may end next
+	}
 	for s.decideMissed(j, until, maxBurst, now) {
 		if s.admitArrivals(j, now); s.out.Records() >= maxEffects {
 			s.skipRest(j, until, run.ReasonEdited, now)

@@ -215,6 +215,7 @@ func (s *Shard) decideMissed(j *shardJob, until time.Time, burst int, now time.T
 	if len(missed) == 0 {
 		return false
 	}
+	s.outage.resumedAt = now
 	first := s.caughtUp(j, missed, newer, now)
 	runs := 0
 	for i, due := range missed {

@@ -31,7 +31,7 @@ func (s *Shard) observe(in Heartbeats, now time.Time) {
 	maps.DeleteFunc(s.stuck, func(id string, _ bool) bool { return s.workers[id] == nil })
 	s.learnRoom()
 	s.updateRosters(before, first, now)
-	s.wakeWaiting(first, now)
+	s.wakeWaiting(first)
 	s.wakeBackfills(now)
 	s.withdraw(in, now)
 	s.takeFromLost(in.Deaf, now)

@@ -83,7 +83,7 @@ func (packed packedState) unpack(name string) *jobstate.JobState {
 	if n := u.int(); n > 0 {
 		st.Seen = make([]jobstate.Seen, n)
 		for i := range st.Seen {
-			st.Seen[i] = jobstate.Seen{u.text(), u.int()}
+			st.Seen[i] = jobstate.Seen{ID: u.text(), At: u.int()}
 		}
 	}
 	return st

@@ -45,7 +45,7 @@ func (s *Shard) postpone(j *shardJob, now time.Time) {
 		ranges = append(ranges, run.Range{From: now.Add(-grace).UTC()})
 	}
 	ranges[len(ranges)-1].To = now.UTC()
-	*p = jobstate.Postponed{ranges, now.UTC()}
+	*p = jobstate.Postponed{Ranges: ranges, Until: now.UTC()}
 }
 
 // postponed reports whether a due time was postponed and may still run.

@@ -226,7 +226,7 @@ func (s *Shard) take(in Input, now time.Time) {
 	case SetAside:
 		s.setAside(in, now)
 	case ClusterClosed:
-		s.closeCluster(in, now)
+		s.closeCluster(in)
 	case Refused:
 		s.refused(in, now)
 	case Heartbeats:

@@ -18,6 +18,8 @@ type outage struct {
 	from, to time.Time
 	// aliveAt is the time of the last snapshot. For a new owner, it is that of the last decision that it knows of.
 	aliveAt time.Time
+	// resumedAt is when the shard was loaded, or last had due times to catch up on.
+	resumedAt time.Time
 }
 
 func (o *outage) noteSnapshot(now time.Time) {
