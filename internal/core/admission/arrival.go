@@ -79,7 +79,8 @@ func (p *pass) leftByOutage(o, r *Run) bool {
 		return o.Doubtful && r.Origin == CaughtUp
 	}
 	duringMove := !r.Stranded.IsZero()
-	return duringMove || o.missed() && p.Def.CatchUp.Policy == job.CatchUpAll
+	lacksWorker := o.expires() && run.HeldBack(o.Waits)
+	return duringMove || lacksWorker && (o.Phase == Dispatched || p.Def.CatchUp.Policy == job.CatchUpAll)
 }
 
 // releasedLate reports whether needs have moved the start of r.

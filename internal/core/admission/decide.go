@@ -47,6 +47,8 @@ type pass struct {
 	now time.Time
 	// rollout counts the runs that take a place of max_parallel among the hosts.
 	rollout int
+	// clogged means that the run of a timer waits for a slot.
+	clogged bool
 }
 
 // host has the runs that the overlap policy keeps apart.

@@ -23,6 +23,9 @@ func (p *pass) assignPlaces(turns []*Run) {
 		if r.present() && p.keepsRolloutPlace(r) {
 			p.rollout++
 		}
+		if r.Phase == Dispatched && r.rights.Keyed && p.now.Sub(r.Planned) > paceAhead {
+			p.clogged = true
+		}
 		if r.Phase == Asking {
 			asking++
 		}
@@ -219,6 +222,9 @@ func (p *pass) rolloutPlaces(r *Run) int {
 func (p *pass) pace(r *Run) Decision {
 	if !r.rights.Keyed || r.FansOut || r.Takeover || p.Def.Timers.Interval() == 0 {
 		return Decision{}
+	}
+	if p.clogged { // further runs would pile up behind it, and then start together
+		return wait(run.ReasonRate)
 	}
 	if from := p.NextTimer.Add(-paceAhead); p.now.Before(from) {
 		return waitUntil(run.ReasonRate, from)

@@ -188,6 +188,9 @@ func (s *Shard) wait(j *shardJob, a *jobstate.Active, d *admission.Decision, now
 	reason, until := d.Reason, time.Time{}
 	switch {
 	case run.BareReason(reason) == run.ReasonLock:
+		if a.Permit == nil { // the wait so far ends here
+			s.delay(j, a, lateFrom(a, d.Run, now))
+		}
 		s.takeTicket(j, a, now)
 	case job.IsBlackout(reason):
 		until = d.Until.UTC()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/admission"
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -29,7 +30,7 @@ func (s *Shard) describe(j *shardJob, now time.Time) (admission.Job, []admission
 	if outage {
 		rules.LastRan = j.lastRan()
 	}
-	all := outage || j.st.HasHostsOrLocks() || !rules.Uncontended(j.st.Unfinished()+max(len(s.arrivals), 1))
+	all := outage || j.def.Timers.Interval() > 0 || j.st.HasHostsOrLocks() || !rules.Uncontended(j.st.Unfinished()+max(len(s.arrivals), 1))
 	for i := range j.st.Active {
 		if a := &j.st.Active[i]; a.State == run.StateWaiting || all && (a.FanOut == nil || j.def.Each == "") {
 			runs = append(runs, s.candidate(j, a, rooms, now))
@@ -163,7 +164,9 @@ func (s *Shard) withNeeds(j *shardJob, w *jobstate.Waiting, rooms backfillRooms,
 	if r.Origin == admission.CaughtUp && (j.follows() || r.Ready.Sub(w.Since) > grace || r.Ready.Sub(w.Due) >= s.admissionJob(j).Window()) {
 		r.Planned = r.Ready
 	}
-	r.Stop = w.Skip
+	if r.Stop = w.Skip; !w.NotBefore.IsZero() {
+		r.Waits = job.ReasonBlackout
+	}
 	return r
 }
 

@@ -29,8 +29,8 @@ func (s *Shard) dispatch(j *shardJob, a *jobstate.Active, d *admission.Decision,
 	case !d.Until.IsZero():
 		s.delay(j, a, d.Until)
 		s.timers.next[j.name] = d.Until.Add(j.def.Timers.Interval())
-	case excusesLateness(a.Waits), d.Run.NeedsMet && a.Fence == 0:
-		s.delay(j, a, now)
+	default:
+		s.delay(j, a, lateFrom(a, d.Run, now))
 	}
 	s.takeTicket(j, a, now)
 	r.Deadline = s.admissionJob(j).Deadline(d.Run).UTC()
@@ -89,9 +89,21 @@ func (j *shardJob) ignoresNeeds(a *jobstate.Active) bool {
 	return a.Override != nil && a.Override.IgnoresNeeds
 }
 
-// excusesLateness reports whether a run that has waited for this reason does not count as late.
-func excusesLateness(reason string) bool {
-	return run.AwaitsTurn(reason) || job.IsBlackout(reason) || reason == run.ReasonPaused
+// lateFrom returns from when the start of a counts as late. A due time is late for waiting for earlier
+// runs of its job, but not for its needs, a lock, other hosts or a blackout.
+func lateFrom(a *jobstate.Active, r *admission.Run, now time.Time) time.Time {
+	from := a.NotBefore
+	if r.NeedsMet {
+		from = latest(from, r.Ready)
+	}
+	switch dueTime := r.Origin.Rights().Expires && !r.Retry; {
+	case dueTime && r.Permit && a.Waits != "":
+		return from.Add(now.Sub(a.Permit.Since))
+	case dueTime && a.Waits == run.ReasonHostBusy:
+	case run.AwaitsTurn(a.Waits), job.IsBlackout(r.Waits), a.Waits == run.ReasonPaused:
+		return now
+	}
+	return from
 }
 
 // delay moves the planned start of a, but not its start deadline.

@@ -110,6 +110,9 @@ func (w *oneHost) work() {
 }
 
 func (w *oneHost) journal(a *attempt, what string) {
+	if a.Trigger == run.TriggerSchedule && a.Attempt == 1 {
+		what += ", late from " + a.NotBefore.Format(time.TimeOnly) + ","
+	}
 	w.starts = append(w.starts, fmt.Sprintf("%s %s %s%s of %s, attempt %d %s",
 		w.now.Format(time.TimeOnly), what, a.Trigger, a.TimerKey, a.Due.Format(time.TimeOnly), a.Attempt, a.Command))
 }
