@@ -43,6 +43,7 @@ nfpms:
       - {src: deploy/systemd/*, dst: /usr/lib/systemd/system/, file_info: &readable {mode: 0644}}
       - {src: deploy/package/sysusers.conf, dst: /usr/lib/sysusers.d/belfry.conf, file_info: *readable}
       - {src: deploy/package/belfry.yaml, dst: /etc/belfry/belfry.yaml, type: config|noreplace, file_info: *readable}
+      - {src: deploy/package/needrestart.conf, dst: /etc/needrestart/conf.d/belfry.conf, type: config|noreplace, file_info: *readable}
       - {dst: /etc/belfry/jobs, type: dir, file_info: {mode: 0755}}
       - {src: bin/man/*, dst: /usr/share/man/man1/, file_info: *readable}
       - {src: deploy/package/completions/belfry.bash, dst: /usr/share/bash-completion/completions/belfry, file_info: *readable}

@@ -88,6 +88,15 @@ func (w *worker) write(ctx context.Context, ev run.Event, shard int32) bool {
 	}
 }
 
+// aloneFor returns how long the command of r may go on without a worker. No other worker starts a pinned
+// run, so its limit only clears up after a worker that never returns.
+func aloneFor(r *run.Run) time.Duration {
+	if r.Pinned {
+		return 24 * time.Hour
+	}
+	return claim.HeartbeatLost
+}
+
 // startDetached starts a command that outlives this worker, and follows it to its end.
 func (w *worker) startDetached(ctx context.Context, r run.Run, a executor.Attempt) {
 	memo, err := topic.EncodeRun(r)
@@ -97,7 +106,7 @@ func (w *worker) startDetached(ctx context.Context, r run.Run, a executor.Attemp
 	}
 	o := w.o.Commands
 	s, err := shim.Start(w.o.Shim, shim.Spec{
-		Owner: w.owner(), Name: r.Key().String(), Memo: memo, Attempt: a, Alone: claim.HeartbeatLost,
+		Owner: w.owner(), Name: r.Key().String(), Memo: memo, Attempt: a, Alone: aloneFor(&r),
 		Keeper: w.o.Keeper, Resources: o.Room.Run, RequireLimits: o.RequireLimits, DropRoot: !o.Privileged, Sealed: !o.Setuid,
 	})
 	if err != nil {

@@ -98,7 +98,7 @@ func testRPM(t *testing.T, rpm string) {
 	// The root has no shell for the scripts.
 	shell{}.run(t, "rpm", "--root", root, "--install", "--nodeps", "--noscripts", rpm)
 	require.Regexp(t, `(?s)postinstall.*systemd-sysusers.*preuninstall.*systemctl stop`, shell{}.run(t, "rpm", "--root", root, "--query", "--scripts", "belfry"))
-	require.Equal(t, "/etc/belfry/belfry.yaml\n", shell{}.run(t, "rpm", "--root", root, "--query", "--configfiles", "belfry"))
+	require.Equal(t, "/etc/belfry/belfry.yaml\n/etc/needrestart/conf.d/belfry.conf\n", shell{}.run(t, "rpm", "--root", root, "--query", "--configfiles", "belfry"))
 	testInstalled(t, root, "usr/share/zsh/site-functions")
 }
 

@@ -53,7 +53,9 @@ func findAccount(name string) (account, error) {
 	}
 	u, err := lookup.User(name)
 	if err != nil {
-		return account{}, err
+		if u = directoryUser(name); u == nil {
+			return account{}, err
+		}
 	}
 	a := account{name: u.Username, home: valueOr(u.HomeDir, "/")}
 	if os.Geteuid() != 0 {
@@ -64,6 +66,9 @@ func findAccount(name string) (account, error) {
 	}
 	if a.credential, err = lookup.Credential(u); err != nil {
 		return account{}, fmt.Errorf("user %q: %w", name, err)
+	}
+	if groups := directoryGroups(u.Username); groups != nil {
+		a.credential.Groups = groups
 	}
 	return a, nil
 }

@@ -31,7 +31,7 @@
 // # Bounds
 //
 //	output kept             what executor.Limits allow, some 1.2 MB
-//	wait for a worker to    endWait after the last contact, unless one is connected
+//	wait for a worker to    endWait or Spec.Alone after the last contact, unless one is connected
 //	take the end
 //	a message               1 GB, the bound of encoding/gob
 package shim

@@ -24,7 +24,7 @@ const (
 	// silentAfter is the silence after which a worker that is connected counts as frozen.
 	silentAfter = 3 * contactEvery
 	// endWait is how long after the last contact a shim without a worker keeps the end of the
-	// command. By then a shard has long given the run up.
+	// command, unless Spec.Alone is longer. By then a shard has long given up a run that can move.
 	endWait = time.Minute
 	// lookEvery is how often a shim looks at the clock.
 	lookEvery = 250 * time.Millisecond
@@ -279,7 +279,7 @@ func (s *shim) watch() {
 			if alone > s.spec.Alone {
 				s.stop(errors.New(run.ReasonWorkerLost))
 			}
-			if over && alone > endWait {
+			if over && alone > max(endWait, s.spec.Alone) {
 				return
 			}
 		}
