@@ -38,7 +38,7 @@ type table struct {
 }
 
 func newTable(r *reader, f File) *table {
-	t := &table{r: r, file: f, base: r.blank(), shell: "/bin/sh", own: map[string]string{}}
+	t := &table{r: r, file: f, base: r.tableJob(), shell: "/bin/sh", own: map[string]string{}}
 	t.base.User = f.User
 	if f.Kind == UserTable || f.Kind == SystemTable {
 		t.base.WorkingDir = job.Home // where cron starts commands
@@ -190,6 +190,7 @@ func (t *table) job(line string) {
 		t.remarks = append(t.remarks, "cron refuses the schedule as it is written, so this job may never have run.")
 	}
 	if words[0] == "@reboot" {
+		t.r.notes = append(t.r.notes, t.at()+": left out: @reboot has no due time. Keep cron for it, or write a systemd unit.")
 		t.r.remark(t.at(), "Left out: "+line,
 			"  @reboot has no due time: a cluster does not reboot. Let the host's service manager",
 			"  start it (a systemd unit with WantedBy=multi-user.target), or use \"belfry run JOB\".")
@@ -222,10 +223,6 @@ func (t *table) command(j *job.Job, command string) {
 	}
 	if strings.Contains(command, `\\`) {
 		t.remarks = append(t.remarks, `The shell gets both backslashes of \\, as with cronie; with Debian's cron it gets one.`)
-	}
-	if word := job.Background(j.Command); word != "" {
-		j.Linger = true
-		t.remarks = append(t.remarks, fmt.Sprintf("%s: the background process outlives the command, as with cron (linger: true).", word))
 	}
 }
 

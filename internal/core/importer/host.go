@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -33,6 +34,7 @@ type Host struct {
 	tree       Tree
 	unreadable map[string]error // the folders that could not be listed
 	homes      map[string]string
+	hasCronie  *bool
 }
 
 // NewHost returns the host with these files.
@@ -204,14 +206,14 @@ func (h *Host) folder(dir string, kind Kind) (files []File) {
 
 func (h *Host) file(name string, kind Kind) File {
 	resolved, mode, err := h.resolve(name)
-	f := File{Name: name, Kind: kind, Executable: mode&0o111 != 0, found: true, redHat: h.has("/etc/redhat-release")}
+	f := File{Name: name, Kind: kind, Executable: mode&0o111 != 0, found: true, cronie: h.cronie()}
 	switch {
 	case err != nil:
 	case !mode.IsRegular():
 		f.LeftOut = "it is not a regular file."
 	case kind == Script:
 		f.Data, _ = h.read(name) // the job only needs its path
-	case kind == SystemTable && !f.redHat && !RunPartsName(base(name)):
+	case kind == SystemTable && !f.cronie && !RunPartsName(base(name)):
 		f.Unread = true
 	case isLeftover(base(name)) || kind == UserTable && strings.HasPrefix(base(name), "tmp."):
 		f.LeftOut = "cron does not read a file with this name."
@@ -231,6 +233,16 @@ func (h *Host) file(name string, kind Kind) File {
 		f.doubt = "Everybody may write to this file. If that is so on the host, cron has not run these jobs."
 	}
 	return f
+}
+
+// cronie reports whether the host is of a family whose cron is cronie.
+func (h *Host) cronie() bool {
+	if h.hasCronie == nil {
+		release, _ := h.read("/etc/os-release") // old systems have none
+		family := regexp.MustCompile(`(?m)^ID(_LIKE)?=.*\b(rhel|fedora|centos|amzn|suse|sles)\b`)
+		h.hasCronie = new(family.Match(release) || h.has("/etc/redhat-release") || h.has("/etc/system-release"))
+	}
+	return *h.hasCronie
 }
 
 func (h *Host) ownedByRoot(resolved string) bool {

@@ -216,7 +216,8 @@ func TestRedHatAcceptsDots(t *testing.T) {
 	for _, file := range []string{"etc/cron.d/a.cron", "etc/cron.daily/a.sh"} {
 		h := host{}.add(file, "0 0 * * * root x", file+".rpmsave", "0 0 * * * root x")
 		require.Empty(t, h.table(t, "UTC").Jobs())
-		h.add("etc/redhat-release", "").only(t)
+		h.add("etc/os-release", `ID="amzn"`).only(t)
+		h.add("etc/os-release", "", "etc/redhat-release", "").only(t)
 	}
 }
 
@@ -250,4 +251,59 @@ func TestAnyUnitGivesValidFile(t *testing.T) {
 		require.NotEmpty(t, table.Entries)
 		requireSameJobs(t, table)
 	})
+}
+
+func TestOnlyStockLinesAreSplit(t *testing.T) {
+	for line, split := range map[string]bool{
+		"test -x /usr/sbin/anacron || ( cd / && run-parts --report /etc/cron.daily )": true,
+		"nice run-parts /etc/cron.daily/":                                             true,
+		"test -e /primary && run-parts /etc/cron.daily && report":                     false,
+		"run-parts /srv/first; run-parts '/etc/cron.daily'>/log":                      false,
+		"test -x /usr/lib/cron/run-crons && /usr/lib/cron/run-crons":                  false,
+	} {
+		j := host{}.add("etc/crontab", "0 0 * * * root "+line, "etc/cron.daily/a", "#!/bin/sh").only(t)
+		want := []string{"/bin/sh", "-c", line}
+		if split {
+			want = []string{"/etc/cron.daily/a"}
+		}
+		require.Equal(t, want, j.Command)
+	}
+}
+
+func TestAnacronIsSwitchedOffWhole(t *testing.T) {
+	h := host{}.add("etc/anacrontab", "", units+"anacron.timer", daily, wanted+"anacron.timer", "",
+		local+"multi-user.target.wants/anacron.service", "", "etc/crontab", "0 0 * * * root backup /var/spool/anacron")
+	require.Contains(t, string(h.table(t, "UTC").YAML()), "disable --now anacron.timer anacron.service\n")
+	require.Equal(t, "crontab/backup", h.only(t).Name)
+}
+
+func TestServiceThatWantsItsTimer(t *testing.T) {
+	require.Equal(t, []string{"/bin/a"}, service("ExecStart=/bin/a\n[Unit]\nWants=a.timer").only(t).Command)
+}
+
+func TestConditionsAreTestedAsRoot(t *testing.T) {
+	j := service("User=ann\nExecStart=/bin/a\n[Unit]\nConditionPathExists=/root/on").only(t)
+	require.Equal(t, "root", j.User)
+	require.Regexp(t, `\ntest -e /root/on .*\nrunuser -u ann -- /bin/a`, j.Command[2])
+}
+
+func TestMonotonicTimers(t *testing.T) {
+	timer := func(times string) host { return service("ExecStart=/bin/a").add(local+"a.timer", "[Timer]\n"+times) }
+	require.Equal(t, "@every 15m", timer("OnBootSec=5\nOnUnitActiveSec=15min").only(t).Schedule)
+	require.Equal(t, "@every 24h", timer("OnActiveSec=0\nOnUnitActiveSec=1d").only(t).Schedule)
+	for _, times := range []string{"OnUnitActiveSec=1h", "OnBootSec=5\nOnUnitInactiveSec=1h"} {
+		require.Empty(t, timer(times).table(t, "UTC").Jobs(), times)
+	}
+}
+
+func TestNotesNameDifferences(t *testing.T) {
+	for says, files := range map[string][]string{
+		"a.timer starts the same service": {units + "b.timer", daily + "\nUnit=a.service", wanted + "b.timer", ""},
+		"The service starts a.timer":      {local + "a.service.d/1.conf", "[Unit]\nWants=a.timer\n[Service]\nDynamicUser=yes"},
+		"--allow-sudo":                    {"etc/crontab", "0 0 * * * ann sudo x"},
+		"left out: @reboot":               {"etc/crontab", "@reboot root x"},
+		"a.sh: left out":                  {"etc/cron.daily/a.sh", ""},
+	} {
+		require.Contains(t, strings.Join(service("ExecStart=/bin/a").add(files...).table(t, "UTC").Notes, "\n"), says)
+	}
 }

@@ -50,7 +50,7 @@ type File struct {
 
 	timer   *unit
 	found   bool              // whether a Host found it; if it is no text, it is then left out
-	redHat  bool              // whether cron and run-parts accept dots in names
+	cronie  bool              // whether cron and run-parts accept dots in names
 	doubt   string            // why cron may have ignored it
 	private bool              // whether the host keeps it from its users
 	users   map[string]string // those of /etc/passwd, if that is known
@@ -206,6 +206,8 @@ type reader struct {
 	folders   map[string]bool   // folders that contain the scripts
 	parts     map[string]part   // what starts the scripts of a folder
 	disabled  map[string]string // the comments that did so once, as "file:line"
+	unsplit   map[string]string // the lines that run a folder and stay as they are, likewise
+	startedBy map[string]string // the first imported timer of each service
 	anacron   bool              // whether anacron's table is among the files
 	seen      map[string]bool   // timers, which several sources may lead to
 	timers    []string          // the imported ones
@@ -216,6 +218,7 @@ func newReader(o Options) *reader {
 	return &reader{
 		options: o, names: map[string]int{}, zones: map[string]string{}, parts: map[string]part{},
 		folders: map[string]bool{}, seen: map[string]bool{}, originals: originals{}, disabled: map[string]string{},
+		unsplit: map[string]string{}, startedBy: map[string]string{},
 	}
 }
 
@@ -287,6 +290,20 @@ func (r *reader) blank() job.Job {
 	return j
 }
 
+// hostJob is like blank for a job whose command outlives its worker, as it does a restart of cron or systemd.
+func (r *reader) hostJob() job.Job {
+	j := r.blank()
+	j.OnWorkerExit = job.ExitKeep
+	return j
+}
+
+// tableJob is like hostJob for a job of cron, which leaves alone what a command starts.
+func (r *reader) tableJob() job.Job {
+	j := r.hostJob()
+	j.Linger = true
+	return j
+}
+
 // remark adds comments that do not belong to a job.
 func (r *reader) remark(from string, remarks ...string) {
 	r.append(Entry{From: from, Remarks: remarks})
@@ -303,9 +320,13 @@ func (r *reader) add(e Entry, origin string) {
 	}
 	problems := check(j, origin)
 	e.Job = &j
+	if j.User != "root" && slices.ContainsFunc(strings.Fields(strings.Join(j.Command, " ")), func(w string) bool { return base(w) == "sudo" }) {
+		r.notes = append(r.notes, e.From+": sudo only works on a worker with --allow-sudo")
+	}
 	if len(problems) > 0 {
 		r.names[j.Name]--
 		e.Job = nil
+		r.notes = append(r.notes, e.From+": left out: it gives no valid job; a comment says why")
 		e.Remarks = append([]string{"Left out: " + origin}, e.Remarks...)
 		for _, p := range problems {
 			e.Remarks = append(e.Remarks, "  "+p.String())

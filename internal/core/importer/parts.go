@@ -2,6 +2,7 @@ package importer
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -19,15 +20,24 @@ type part struct {
 // starts recognises a line that only starts jobs which are imported separately:
 // the scripts of a folder among the files, or anacron.
 func (t *table) starts(j job.Job, command string) bool {
+	if strings.Contains(command, "/cron/run-crons") { // SUSE's, which decides by itself when each folder is due
+		for _, period := range []string{"hourly", "daily", "weekly", "monthly"} {
+			t.r.unsplit["/etc/cron."+period] = t.at()
+		}
+		return false
+	}
 	if !strings.Contains(command, "run-parts") {
-		if t.r.anacron && t.file.Kind != Anacrontab && strings.Contains(command, "anacron") {
+		if t.r.anacron && t.file.Kind != Anacrontab && callsAnacron(command) {
 			t.r.remark(t.at(), "Left out: "+command, "  it starts anacron, whose jobs are imported separately")
 			return true
 		}
 		return false
 	}
 	dir := partsFolder(command)
-	if dir == "" {
+	if !isStockLine(command) {
+		for _, call := range strings.Split(command, "run-parts")[1:] {
+			t.r.unsplit[partsFolder("run-parts"+call)] = t.at()
+		}
 		return false
 	}
 	if !t.r.folders[dir] {
@@ -42,19 +52,33 @@ func (t *table) starts(j job.Job, command string) bool {
 	if earlier, twice := t.r.parts[dir]; !twice || earlier.yields {
 		t.r.parts[dir] = p
 	} else if !p.yields {
-		t.r.remark(t.at(), "Left out: "+command, fmt.Sprintf("  the scripts of %s only run at the time of %s", dir, earlier.from))
-		return true
+		t.remarks = append(t.remarks, fmt.Sprintf("The scripts of %s also run at the time of %s.", dir, earlier.from))
+		return false
 	}
 	t.r.remark(t.at(), fmt.Sprintf("Each script of %s is a separate job below. They start together, not one after the other.", dir))
 	return true
 }
 
+// isStockLine reports whether a command only runs the scripts of a folder, as those of Debian and Red Hat do.
+func isStockLine(command string) bool {
+	const (
+		unlessAnacron = `(test -x /usr/sbin/anacron \|\| |\[ ! -f /etc/cron\.hourly/0anacron \] && )?`
+		runParts      = `(cd / && )?(nice )?(/usr)?(/bin/)?run-parts (--report )?/[\w./-]+`
+	)
+	return regexp.MustCompile(`^` + unlessAnacron + `[({]? ?` + runParts + ` ?;? ?[)}]?$`).MatchString(strings.Join(strings.Fields(command), " "))
+}
+
+// callsAnacron reports whether a command names the program or its service, and not just one of its files.
+func callsAnacron(command string) bool {
+	return strings.Contains(command, "anacron") && regexp.MustCompile(`(^|\s|bin/|init\.d/)anacron(\s|;|$)`).MatchString(command)
+}
+
 // partsFolder returns the folder in a run-parts command.
 func partsFolder(command string) string {
 	_, behind, _ := strings.Cut(command, "run-parts")
-	for w := range strings.FieldsSeq(behind) {
+	for w := range strings.FieldsFuncSeq(behind, func(r rune) bool { return strings.ContainsRune(" \t\"';&|>", r) }) {
 		if strings.HasPrefix(w, "/") {
-			return strings.TrimRight(w, "/;)}")
+			return strings.TrimRight(w, "/)}")
 		}
 	}
 	return ""
@@ -86,15 +110,22 @@ func (r *reader) script(f File) {
 	dir := folder(f.Name)
 	if why := skippedByRunParts(f); why != "" {
 		if base(f.Name) != ".placeholder" {
-			r.remark(f.Name, "Left out: "+why)
+			r.leaveOut(f.Name, why)
 		}
 		return
 	}
 	if base(f.Name) == "0anacron" {
+		if line := r.unsplit[dir]; line != "" && r.anacron {
+			r.notes = append(r.notes, f.Name+": remove this script, or the job of "+line+" may start anacron, whose jobs then run twice")
+		}
 		r.remark(f.Name, "Left out: it only serves anacron.")
 		return
 	}
 	p, known := r.parts[dir]
+	if line := r.unsplit[dir]; line != "" && (!known || p.yields) {
+		r.remark(f.Name, "It needs no job of its own, because "+line+" starts it.")
+		return
+	}
 	if !known && r.disabled[dir] != "" {
 		r.leaveOut(f.Name, "the line that starts it is commented out, at "+r.disabled[dir]+".")
 		return
@@ -105,7 +136,7 @@ func (r *reader) script(f File) {
 			r.remark(f.Name, fmt.Sprintf("Left out: no table says when the scripts of %s run.", dir))
 			return
 		}
-		p.job = r.blank()
+		p.job = r.tableJob()
 		p.job.Schedule, p.job.User, p.job.WorkingDir = expression, "root", "/"
 		p.remarks = []string{"No table says when this script runs; the time is that of Debian's /etc/crontab."}
 	}
@@ -121,10 +152,10 @@ func (r *reader) script(f File) {
 // files whose names look like leftovers of editors and package managers.
 func skippedByRunParts(f File) string {
 	name := base(f.Name)
-	if f.redHat && isLeftover(name) {
+	if f.cronie && isLeftover(name) {
 		return "run-parts ignores a file with this name."
 	}
-	for i := 0; i < len(name) && !f.redHat; i++ {
+	for i := 0; i < len(name) && !f.cronie; i++ {
 		c := name[i]
 		if (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') && (c < '0' || c > '9') && c != '_' && c != '-' {
 			return fmt.Sprintf("run-parts ignores files with %q in their name.", c)

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/terminal"
 	"github.com/belfry-cron/belfry/internal/core/textfile"
 )
 
@@ -32,13 +33,13 @@ func (t *conversion) action(u *unit) (job.Action, error) {
 	}
 	s := &service{conversion: conversion{unit: u, owner: t.owner}, known: u.specifiers(t.owner)}
 	guards := t.conditions()
-	s.findObstacles()
+	s.findObstacles(t.name)
 	s.settings()
 	s.environment()
 	if err := s.command(guards); err != nil {
 		return job.Action{}, errors.New("systemd refuses " + u.name + ": " + err.Error() + ".")
 	}
-	start := shellWords("systemctl", "start", u.name)
+	start := terminal.ShellWords("systemctl", "start", u.name)
 	if !u.oneshot() { // for a oneshot it waits anyway, and the flag needs D-Bus
 		start += " --wait"
 	}
@@ -50,7 +51,7 @@ func (t *conversion) action(u *unit) (job.Action, error) {
 		t.remark("So the job starts it there: its output is in the journal, and cancelling a run does not stop it.")
 		for _, name := range s.dependencies() {
 			if path.Ext(name) == ".timer" {
-				t.remark("The service starts %s. If you import that too, mask it, or its work is done twice.", name)
+				t.warn("The service starts %s, even if that is disabled. If it is imported, remove it from the service's dependencies, or its work is done twice.", name)
 			}
 		}
 		return job.Action{User: "root", Command: shell(append(guards, start))}, nil
@@ -59,7 +60,7 @@ func (t *conversion) action(u *unit) (job.Action, error) {
 			s.remark("To keep them, let root run: %s", start)
 		}
 	}
-	t.remarks = append(t.remarks, s.remarks...)
+	t.remarks, t.warnings = append(t.remarks, s.remarks...), append(t.warnings, s.warnings...)
 	return s.action, nil
 }
 
@@ -85,7 +86,8 @@ func (s *service) expand(text string) string {
 func (u *unit) oneshot() bool { return u.get("Type") == "oneshot" }
 
 // findObstacles looks for settings without which the commands would fail, or work would be left undone.
-func (s *service) findObstacles() {
+// Many services want their own timer, which the job replaces.
+func (s *service) findObstacles(timer string) {
 	for name := range strings.FieldsSeq(`ExecStop ExecStopPost OnSuccess SuccessAction RootDirectory RootImage BindPaths BindReadOnlyPaths
 		LoadCredential LoadCredentialEncrypted SetCredential SetCredentialEncrypted ImportCredential AmbientCapabilities SupplementaryGroups
 		RuntimeDirectory StateDirectory CacheDirectory LogsDirectory ConfigurationDirectory NetworkNamespacePath JoinsNamespaceOf
@@ -109,7 +111,7 @@ func (s *service) findObstacles() {
 		s.needsSystemd("an ExecStartPost= that runs beside the command")
 	}
 	for _, name := range s.dependencies() {
-		if ext := path.Ext(name); ext == ".timer" || ext == ".mount" {
+		if ext := path.Ext(name); ext == ".timer" && name != timer || ext == ".mount" {
 			s.needsSystemd("starting " + name)
 		} else if ext == ".service" {
 			if other, err := s.from.load(name); err == nil && other.oneshot() && !other.is("RemainAfterExit") {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/terminal"
 )
 
 // step is one command of a service.
@@ -66,12 +67,13 @@ func (s *service) command(guards []string) error {
 		}
 		all = append(all, steps...)
 	}
-	s.switchUsers(all)
-	script := slices.Concat(guards, s.conditions(), s.prelude())
+	guards = slices.Concat(guards, s.conditions())
+	s.switchUsers(all, len(guards) > 0 && s.owner == "")
+	script := slices.Concat(guards, s.prelude())
 	for _, st := range all {
 		script = append(script, s.line(st))
 	}
-	if len(all) == 1 && script[0] == shellWords(all[0].args...) {
+	if len(all) == 1 && script[0] == terminal.ShellWords(all[0].args...) {
 		s.action.Command = all[0].args
 		return nil
 	}
@@ -82,14 +84,15 @@ func (s *service) command(guards []string) error {
 	return nil
 }
 
-// switchUsers makes the job root's if its commands have several users or another group.
-func (s *service) switchUsers(steps []step) {
+// switchUsers makes the job root's if its commands have several users or another group, or if
+// there are conditions that systemd tests as root.
+func (s *service) switchUsers(steps []step, testsAsRoot bool) {
 	user, group := s.action.User, s.expand(s.get("Group"))
 	as := []string{"runuser", "-u", user}
 	switch {
 	case group != "" && group != user:
 		as = append(as, "-g", group)
-	case user == "root" || !slices.ContainsFunc(steps, func(st step) bool { return st.asRoot }):
+	case user == "root" || !testsAsRoot && !slices.ContainsFunc(steps, func(st step) bool { return st.asRoot }):
 		return
 	}
 	if s.action.WorkingDir == job.Home || natural(user) >= 0 || natural(group) >= 0 || s.owner != "" {
@@ -106,17 +109,17 @@ func (s *service) switchUsers(steps []step) {
 // prelude returns the lines of a script for settings that a job does not have.
 func (s *service) prelude() (script []string) {
 	if mask := s.get("UMask"); mask != "" {
-		script = append(script, shellWords("umask", mask))
+		script = append(script, terminal.ShellWords("umask", mask))
 	}
 	if dir := s.expand(s.get("WorkingDirectory")); strings.HasPrefix(dir, "-/") {
-		script = append(script, shellWords("cd", dir[1:])+" 2>/dev/null || true")
+		script = append(script, terminal.ShellWords("cd", dir[1:])+" 2>/dev/null || true")
 	}
 	return script
 }
 
 // line returns a command as a line of a script that ends at the first failure.
 func (s *service) line(st step) string {
-	line := shellWords(st.args...)
+	line := terminal.ShellWords(st.args...)
 	if st.args[0] == "echo" { // the shell's own treats backslashes differently
 		line = "env " + line
 	}

@@ -9,18 +9,29 @@ import (
 	"strings"
 	"time"
 
+	sdunit "github.com/coreos/go-systemd/v22/unit"
+
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/terminal"
 )
 
 // conversion is the state of converting a systemd timer, or its service.
 type conversion struct {
 	*unit
-	owner   string // whose own systemd runs it, or ""
-	remarks []string
+	owner    string // whose own systemd runs it, or ""
+	remarks  []string
+	warnings []string // the remarks that are also notes
+	service  string   // the one that a timer starts
 }
 
 func (t *conversion) remark(format string, args ...any) {
 	t.remarks = append(t.remarks, fmt.Sprintf(format, args...))
+}
+
+// warn remarks on a difference that the user must not overlook.
+func (t *conversion) warn(format string, args ...any) {
+	t.remark(format, args...)
+	t.warnings = append(t.warnings, fmt.Sprintf(format, args...))
 }
 
 // timer converts a timer, either whole or not at all: it can only be switched off as a whole.
@@ -32,10 +43,13 @@ func (r *reader) timer(f File) {
 	r.seen[f.Name+" "+t.name] = true
 	if t.name == "anacron.timer" && r.anacron {
 		r.replace(t)
+		if service := "anacron.service"; len(t.from.wantedBy[service]) > 0 { // Debian also starts it at each boot
+			r.switchOff(t, service)
+		}
 		r.remark(f.Name, "Left out: it starts anacron, whose jobs are imported separately.")
 		return
 	}
-	jobs, err := t.jobs(r.blank())
+	jobs, err := t.jobs(r.hostJob())
 	for _, j := range jobs {
 		if problems := check(j.WithDefaults()); len(problems) > 0 {
 			err = errors.New(problems[0].String())
@@ -46,10 +60,13 @@ func (r *reader) timer(f File) {
 		return
 	}
 	r.replace(t)
-	for _, remark := range t.remarks {
-		if strings.HasPrefix(remark, "Not converted: ") {
-			r.notes = append(r.notes, f.Name+": "+remark)
-		}
+	if other := r.startedBy[t.service]; other != "" {
+		t.warn("%s starts the same service. Unlike with systemd, the job of one can start while the other's still runs.", other)
+	} else {
+		r.startedBy[t.service] = t.name
+	}
+	for _, warning := range t.warnings {
+		r.notes = append(r.notes, f.Name+": "+warning)
 	}
 	for _, j := range jobs {
 		r.add(Entry{From: f.Name, Job: &j, Remarks: t.remarks}, word(t.name))
@@ -59,18 +76,27 @@ func (r *reader) timer(f File) {
 
 // replace notes that jobs now do the work of a timer.
 func (r *reader) replace(t *conversion) {
+	r.timers = append(r.timers, t.name)
+	r.switchOff(t, t.name)
+}
+
+// switchOff adds a unit to those that the head of the job file stops.
+func (r *reader) switchOff(t *conversion, name string) {
 	command := "systemctl disable --now"
 	if t.owner != "" {
 		command = "systemctl --user disable --now"
-	} else if t.from.static[t.name] {
+	} else if t.from.static[name] {
 		command = "systemctl mask --now"
 	}
-	r.timers, r.originals[command] = append(r.timers, t.name), append(r.originals[command], t.name)
+	r.originals[command] = append(r.originals[command], name)
 }
 
 func (t *conversion) jobs(j job.Job) (jobs []job.Job, err error) {
-	events, err := t.events(j.Timezone)
-	if err != nil {
+	var events []event
+	every := t.interval()
+	if every > 0 {
+		t.warn("The timer counts from its last start. The job has the same interval at fixed times, and no extra start after a boot.")
+	} else if events, err = t.events(j.Timezone); err != nil {
 		return nil, err
 	}
 	name, _ := replaceSpecifiers(cmp.Or(t.get("Unit"), stem(t.name)+".service"), t.specifiers(t.owner))
@@ -84,12 +110,17 @@ func (t *conversion) jobs(j job.Job) (jobs []job.Job, err error) {
 	if err != nil {
 		return nil, err
 	}
+	t.service = u.name
 	j.Name, j.Overlap = "timer/"+cmp.Or(word(stem(t.name)), "job"), job.OverlapSkip
 	j.Description, _ = replaceSpecifiers(cmp.Or(u.get("Description"), t.get("Description")), u.specifiers(t.owner))
 	j.Description = strings.ToValidUTF8(j.Description, "?")
 	j.Jitter = t.span("RandomizedDelaySec")
 	if j.Action, err = t.action(u); err != nil {
 		return nil, err
+	}
+	if every > 0 {
+		j.Schedule, j.CatchUp = "@every "+strings.NewReplacer("h0m0s", "h", "m0s", "m").Replace(every.String()), job.CatchUp{Policy: job.CatchUpLast, Window: every}
+		jobs = append(jobs, j)
 	}
 	for _, e := range events {
 		j := j
@@ -103,14 +134,38 @@ func (t *conversion) jobs(j job.Job) (jobs []job.Job, err error) {
 	return jobs, nil
 }
 
+// triggers returns the settings that make the timer elapse.
+func (t *conversion) triggers() []*sdunit.UnitOption {
+	return t.matching(func(name string) bool {
+		return name == "OnCalendar" || strings.HasPrefix(name, "On") && strings.HasSuffix(name, "Sec")
+	})
+}
+
+// interval returns the time from start to start if the timer begins by itself and then only repeats, and otherwise 0.
+func (t *conversion) interval() (every time.Duration) {
+	begins := false
+	for _, o := range t.triggers() {
+		switch d, ok := parseSpan(o.Value); {
+		case ok && slices.Contains([]string{"OnBootSec", "OnStartupSec", "OnActiveSec"}, o.Name):
+			begins = true
+		case o.Name == "OnUnitActiveSec" && every == 0 && d%time.Second == 0:
+			every = d
+		default:
+			return 0
+		}
+	}
+	if !begins {
+		return 0
+	}
+	return every
+}
+
 // events returns when the timer elapses.
 func (t *conversion) events(zone string) ([]event, error) {
 	var events []event
 	var monotonic []string
 	known := t.specifiers(t.owner)
-	triggers := t.matching(func(name string) bool {
-		return name == "OnCalendar" || strings.HasPrefix(name, "On") && strings.HasSuffix(name, "Sec")
-	})
+	triggers := t.triggers()
 	tooMany := errors.New(fmt.Sprint("the timer has more than ", maxEvents, " lines of times, or would become that many jobs."))
 	if len(triggers) > maxEvents {
 		return nil, tooMany
@@ -137,13 +192,13 @@ func (t *conversion) events(zone string) ([]event, error) {
 	case len(events) == 0:
 		return nil, errors.New("the timer is monotonic (" + counts + "), so it has no due times. Keep it, or write a job with @every.")
 	case counts != "":
-		t.remark("Not converted: the further, monotonic starts by %s.", counts)
+		t.warn("Not converted: the further, monotonic starts by %s.", counts)
 	}
 	if len(events) > 1 {
-		t.remark("These times take %d jobs. Unlike with systemd, one can start while another still runs.", len(events))
+		t.warn("These times take %d jobs. Unlike with systemd, one can start while another still runs.", len(events))
 	}
 	if !exact {
-		t.remark("If two of the lines match the same instant, the command runs twice; systemd runs it once.")
+		t.warn("If two of the lines match the same instant, the command runs twice; systemd runs it once.")
 	}
 	return events, nil
 }
@@ -152,7 +207,7 @@ func (t *conversion) events(zone string) ([]event, error) {
 func (t *conversion) span(names ...string) time.Duration {
 	d, ok := parseSpan(t.get(names...))
 	if !ok {
-		t.remark("Not converted: %s=%s, which is not a time span.", names[0], t.get(names...))
+		t.warn("Not converted: %s=%s, which is not a time span.", names[0], t.get(names...))
 	}
 	return d
 }
@@ -180,7 +235,7 @@ func (t *conversion) conditions() (script []string) {
 			test := shellTest(strings.TrimPrefix(o.Name, kind), strings.TrimSpace(value))
 			switch {
 			case test == "" || unknown != "":
-				t.remark("Not converted: %s=%s. The job runs whether that holds or not.", o.Name, o.Value)
+				t.warn("Not converted: %s=%s. The job runs whether that holds or not.", o.Name, o.Value)
 				test = ""
 			case negated:
 				test = "! " + test
@@ -195,7 +250,7 @@ func (t *conversion) conditions() (script []string) {
 			required = append(required, strings.Join(oneOf, " || "))
 		}
 		for _, test := range required {
-			script = append(script, fmt.Sprintf("%s || { echo %s; exit %d; }", test, shellWords("not met: "+test), code))
+			script = append(script, fmt.Sprintf("%s || { echo %s; exit %d; }", test, terminal.ShellWords("not met: "+test), code))
 		}
 	}
 	return script
@@ -203,15 +258,15 @@ func (t *conversion) conditions() (script []string) {
 
 // shellTest returns the shell's test for a condition, or "" if it has none.
 func shellTest(condition, file string) string {
-	switch quoted := shellWords(file); condition {
+	switch quoted := terminal.ShellWords(file); condition {
 	case "PathExistsGlob":
-		if plain := strings.NewReplacer("*", "", "?", "").Replace(file); plain == shellWords(plain) {
+		if plain := strings.NewReplacer("*", "", "?", "").Replace(file); plain == terminal.ShellWords(plain) {
 			return "ls -d " + file + " >/dev/null 2>&1"
 		}
 	case "Host":
-		if plain := strings.NewReplacer("*", "", "?", "").Replace(file); plain == shellWords(plain) {
+		if plain := strings.NewReplacer("*", "", "?", "").Replace(file); plain == terminal.ShellWords(plain) {
 			pattern := strings.NewReplacer(".", "[.]", "*", ".*", "?", ".").Replace(file)
-			return "{ uname -n; cat /etc/machine-id; } 2>/dev/null | grep -qix -e " + shellWords(pattern)
+			return "{ uname -n; cat /etc/machine-id; } 2>/dev/null | grep -qix -e " + terminal.ShellWords(pattern)
 		}
 	case "PathExists":
 		return "test -e " + quoted

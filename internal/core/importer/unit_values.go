@@ -162,17 +162,3 @@ func parseSpan(text string) (d time.Duration, ok bool) {
 	}
 	return time.Duration(sum).Round(time.Millisecond), true
 }
-
-// shellWords returns a command line from which a shell gets these words.
-func shellWords(words ...string) string {
-	special := func(r rune) bool {
-		return r > 'z' || !isLetter(byte(r)) && !strings.ContainsRune("0123456789_-+=/.,:@%", r)
-	}
-	quoted := slices.Clone(words)
-	for i, w := range words {
-		if w == "" || strings.ContainsFunc(w, special) {
-			quoted[i] = "'" + strings.ReplaceAll(w, "'", `'\''`) + "'"
-		}
-	}
-	return strings.Join(quoted, " ")
-}

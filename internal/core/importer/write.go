@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/terminal"
 )
 
 // YAML returns the table as a job file. The file is valid and contains the jobs
@@ -71,6 +72,7 @@ func (w *writer) header(t Table) {
 	}
 	if t.cron {
 		w.comment(0, "A job without PATH gets the worker's, not cron's. A job without user runs as the worker's user.")
+		w.comment(0, "Programs such as sudo gain their rights only on a worker with --allow-sudo.")
 	}
 	if host {
 		w.comment(0, "The default time zone of the imported tables is "+t.options.Zone+".")
@@ -87,7 +89,7 @@ func (w *writer) switchOff(host string, timers originals) {
 		w.comment(0, "This switches off the imported timers of "+cmp.Or(host, "the host")+":")
 	}
 	for _, command := range slices.Sorted(maps.Keys(timers)) {
-		w.comment(0, "  "+command+" "+shellWords(timers[command]...))
+		w.comment(0, "  "+command+" "+terminal.ShellWords(timers[command]...))
 	}
 }
 

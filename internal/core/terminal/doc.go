@@ -1,5 +1,5 @@
 // Package terminal converts the output of commands into safe HTML (Renderer) or into
-// plain text (Plain).
+// plain text (Plain). ShellWords quotes commands that people paste.
 //
 // The output can come from an attacker. In HTML, markup is escaped, colours
 // become CSS classes, and all other control sequences are left out. Characters
