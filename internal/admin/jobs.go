@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/plan"
@@ -65,10 +66,11 @@ type JobState struct {
 	LastSuccess time.Time `json:"-"` // zero unless it is among the last few results
 }
 
-// Phase returns the phase of the job's most advanced unfinished run, or "" if it has none.
+// Phase returns the phase of the job's most advanced unfinished run, or "" if it has none. With each, a job is
+// running only while a host runs it.
 func (j *JobState) Phase(now time.Time) Phase {
 	switch {
-	case slices.ContainsFunc(j.Active, func(a jobstate.Active) bool { return a.State == run.StateStarted }):
+	case slices.ContainsFunc(j.Active, func(a jobstate.Active) bool { return a.State == run.StateStarted && a.FanOut == nil }):
 		return PhaseRunning
 	case j.Wait != nil || slices.ContainsFunc(j.Active, func(a jobstate.Active) bool { return !a.NotBefore.After(now) }):
 		return PhaseWaiting
@@ -76,6 +78,12 @@ func (j *JobState) Phase(now time.Time) Phase {
 		return PhaseScheduled
 	}
 	return ""
+}
+
+// BoundTo reports whether the job runs on that host, and on no other in its place.
+func (j *JobState) BoundTo(name string) bool {
+	def := &j.Job.Job
+	return def.RunsOn[host.Label] == name || slices.Contains(def.Hosts, name) || slices.Contains((&jobstate.Roster{Hosts: j.Hosts}).Expected(), name)
 }
 
 // JobStates contains jobs by name. Unlisted counts jobs that are set aside but do not

@@ -243,6 +243,9 @@ func (s *Situation) onWorker(r *ledger.Run, id string) *Wait {
 	if j := s.Job(r.Job); workers[0].MemoryPressure && (j == nil || !workers[0].HasCallSlots(j.Kind())) {
 		return waitingFor(WaitResources, id+" to start it: its host is short of memory")
 	}
+	if s.keepsSlotsFrom(r, workers[0]) {
+		return waitingFor(WaitSlot, "a slot: "+id+" keeps its last free ones for other jobs, because this job is running there already")
+	}
 	if w := s.noSlot(r, workers); w != nil {
 		return w
 	}
@@ -250,6 +253,22 @@ func (s *Situation) onWorker(r *ledger.Run, id string) *Wait {
 		return waitingFor(WaitWorker, id+" to start it")
 	}
 	return waitingFor(WaitResources, id+" to start it: it has a free slot, but may be short of memory or processors")
+}
+
+// keepsSlotsFrom reports whether w is a host whose only free slots are kept for other jobs than that of r.
+func (s *Situation) keepsSlotsFrom(r *ledger.Run, w *member.Heartbeat) bool {
+	slots, pool := s.poolOf(r, w)
+	if isHost := r.IsChild() || w.Joined(); !isHost || slots.Unused > 0 {
+		return false
+	}
+	free, own := slots.Total, false // the heartbeat also counts the runs that wait
+	for _, other := range s.Running() {
+		last, _ := other.Last()
+		if _, name := s.poolOf(&other, w); last.Worker == w.ID && name == pool {
+			free, own = free-1, own || other.Job == r.Job
+		}
+	}
+	return own && free > 0 && free <= member.KeptSlots(slots.Total)
 }
 
 // onQueue returns the wait of a due run that no worker holds. back may be nil.
@@ -265,7 +284,7 @@ func (s *Situation) onQueue(r *ledger.Run, back *ledger.Note) *Wait {
 	}
 	if j := s.Job(r.Job); j != nil {
 		need := member.NeedOfJob(j)
-		if m := member.FindMismatch(workers, queueOf(r), need); m != nil {
+		if m := member.FindMismatch(workers, queueOf(r, workers[0]), need); m != nil {
 			return noWorker(m.String())
 		}
 		workers = slices.DeleteFunc(workers, func(w *member.Heartbeat) bool { return !need.MetBy(w) })
@@ -284,8 +303,9 @@ func (s *Situation) onQueue(r *ledger.Run, back *ledger.Note) *Wait {
 	return waitingFor(WaitWorker, "another worker: "+run.Words(back.Reason))
 }
 
-func queueOf(r *ledger.Run) run.Queue {
-	if last, _ := r.Last(); last.Number > 1 {
+// queueOf returns the queue from which w would take r. A host without retry slots takes its retries as runs.
+func queueOf(r *ledger.Run, w *member.Heartbeat) run.Queue {
+	if last, _ := r.Last(); last.Number > 1 && (!r.IsChild() || w.Retries.Total > 0) {
 		return run.QueueRetries
 	}
 	return run.QueueRuns
@@ -298,7 +318,7 @@ func (s *Situation) poolOf(r *ledger.Run, w *member.Heartbeat) (member.Slots, st
 		return w.Calls, "call slot"
 	case j != nil && j.Class == job.ClassHeavy && w.Heavy.Total > 0:
 		return w.Heavy, "heavy slot"
-	case queueOf(r) == run.QueueRetries:
+	case queueOf(r, w) == run.QueueRetries:
 		return w.Retries, "retry slot"
 	}
 	return w.Runs, "slot"

@@ -228,3 +228,30 @@ func TestPauseSaysWhoWhenAndWhy(t *testing.T) {
 		"paused; the audit log does not say by whom", "paused in its definition, applied by ann at -8h20m0s",
 	}, texts)
 }
+
+func TestWaitOnAHost(t *testing.T) {
+	w := worker("w1", 0)
+	w.Retries = member.Slots{}
+	child := func(name string, attempt int) ledger.Run {
+		return ledger.Run{Job: name, Parent: "p", Host: "w1", State: run.StateClaimed, Attempts: []ledger.Attempt{{Number: attempt, Worker: "w1"}}}
+	}
+	wait := func(r ledger.Run, hanging int) string {
+		s := admin.Situation{
+			Now: waitNoon(), Job: func(string) *job.Job { return nil },
+			Members: func() []member.Listed { return []member.Listed{w} },
+			Running: func() []ledger.Run { return slices.Repeat([]ledger.Run{child("hang", 1)}, hanging) },
+		}
+		return s.WaitOf(&r).String()
+	}
+	require.Contains(t, wait(child("hang", 1), 6), "w1 keeps its last free ones")
+	require.NotContains(t, wait(child("hang", 1), 5), "keeps")
+	require.NotContains(t, wait(child("other", 1), 6), "keeps")
+	require.Equal(t, "waiting for a slot: all 8 of w1 are busy with hang", wait(child("hang", 2), 8))
+}
+
+func TestPhaseOfAJobIsThatOfItsHosts(t *testing.T) {
+	j := admin.JobState{Active: []jobstate.Active{{State: run.StateStarted, FanOut: &jobstate.FanOut{}}, {Parent: "p", State: run.StateWaiting}}}
+	require.Equal(t, admin.PhaseWaiting, j.Phase(waitNoon()))
+	j.Active[1].State = run.StateStarted
+	require.Equal(t, admin.PhaseRunning, j.Phase(waitNoon()))
+}

@@ -202,7 +202,7 @@ func jobFacts(s *admin.JobState, now time.Time) diagnosis.Job {
 		return dispatched && now.Sub(a.NotBefore) > overdueAfter
 	})
 	facts := diagnosis.JobOf(j, s.Paused)
-	facts.Hosts, facts.Starved = s.Hosts, s.Starved
+	facts.Hosts, facts.Starved, facts.Unknown = s.Hosts, s.Starved, diagnosis.UnknownRuns(s.Active)
 	facts.Aside, facts.Late, facts.Running, facts.Blocked = s.Aside, late, s.Running(), s.Health().Blocked
 	return facts
 }

@@ -334,7 +334,7 @@ func verdictRow(v *verdict, zone *time.Location) []any {
 	row[2] = render.RunCell(v.Entry.Run.ID)
 	if a, ok := v.Entry.Run.Last(); ok {
 		row[3], row[5] = fmt.Sprint(a.Number), render.Exit(a.Outcome)
-		if late, ok := a.Lateness(); ok {
+		if late, ok := v.Entry.Run.LatenessOf(a); ok {
 			row[4] = render.Span(late)
 		}
 	}

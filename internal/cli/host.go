@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
@@ -163,7 +164,11 @@ func (c *hostRemoveCmd) Run(ctx context.Context, s *session) error {
 		if err != nil && joined {
 			return err
 		}
-		switch jobs, errJobs := mutate.New(mutate.Options{Topics: &k.Topics}).RemoveHost(ctx, localPrincipal(), c.Name); {
+		jobs, errJobs := mutate.New(mutate.Options{Topics: &k.Topics}).RemoveHost(ctx, localPrincipal(), c.Name)
+		if errJobs == nil && len(jobs) > 0 {
+			s.note("these jobs no longer run on %s: %s", c.Name, strings.Join(jobs, ", "))
+		}
+		switch {
 		case errJobs != nil:
 			return fmt.Errorf("jobs may still expect host %s, so repeat the command: %w", c.Name, errJobs)
 		case !joined && len(jobs) == 0:

@@ -19,6 +19,7 @@ type jobsCmd struct {
 	answer
 	Names   []string `arg:"" optional:"" name:"job" help:"Only these jobs: names, or patterns such as 'etl/*'."`
 	Cluster string   `placeholder:"NAME" help:"Only jobs of this cluster."`
+	Host    string   `placeholder:"NAME" help:"Only jobs that are bound to this host, by each or by its label in runs_on."`
 	labelFlag
 	Text   string   `placeholder:"TEXT" help:"Only jobs with this text in their name, description or command."`
 	Health []string `enum:"failing,late,running,paused,suspended,aside,ok,blocked" placeholder:"WORD" help:"Only jobs that are any of these: ${enum}. Suspended and aside are the same; ok is not failing, blocked, late, paused or suspended."`
@@ -102,6 +103,9 @@ func (c *jobsCmd) Run(ctx context.Context, s *session) error {
 
 // matches applies the filters that a selector does not have.
 func (c *jobsCmd) matches(j *admin.JobState) bool {
+	if c.Host != "" && !j.BoundTo(c.Host) {
+		return false
+	}
 	if len(c.Health) > 0 && !slices.ContainsFunc(c.Health, j.Health().Is) {
 		return false
 	}
@@ -164,6 +168,8 @@ func doing(j *admin.JobState, now time.Time) any {
 		return "blocked"
 	case len(j.Active) == 0:
 		return render.Wording{Piped: "-", Shown: render.OrDash(string(phase))}
+	case j.Active[0].FanOut != nil:
+		return string(admin.PhaseWaiting)
 	case j.Active[0].State != run.StateWaiting && j.Active[0].NotBefore.After(now):
 		return render.Wording{Piped: "staged", Shown: phase}
 	}

@@ -68,7 +68,7 @@ func runsTable(runs []ledger.Run, waits admin.Waits, now time.Time) *render.Tabl
 		if tried {
 			attempt = fmt.Sprint(a.Number)
 		}
-		if d, ok := a.Lateness(); ok {
+		if d, ok := r.LatenessOf(a); ok {
 			late = render.Span(d)
 		}
 		if o := a.Outcome; o != nil && !o.StartedAt.IsZero() {

@@ -56,6 +56,7 @@ type Job struct {
 	Hosts   []jobstate.Host
 	Lock    string
 	Starved bool
+	Unknown []UnknownRun
 	// Each says that it runs on every worker that matches, or on those of OnlyHosts.
 	Each      bool
 	OnlyHosts []string
@@ -81,6 +82,7 @@ const namedJobs = 3
 func Check(f *Facts) []kafka.Finding {
 	findings := slices.Clone(f.Kafka)
 	members, jobs := !f.MembersUnknown, !f.JobsUnknown
+	onHosts := slices.Concat(f.hosts(), f.unknown(), f.byProblem((*Job).failedHosts), f.byProblem((*Job).starvation))
 	for _, c := range []struct {
 		name     string
 		known    bool
@@ -94,7 +96,7 @@ func Check(f *Facts) []kafka.Finding {
 		{partitionsCheck, members, f.partitions()},
 		{executorsCheck, members, f.executors()},
 		{"a worker for each job", members && jobs, f.unserved()},
-		{expectedCheck, jobs && len(f.HostsDown())+f.Partial() > 0, slices.Concat(f.hosts(), f.byProblem((*Job).failedHosts), f.byProblem((*Job).starvation))},
+		{expectedCheck, jobs && len(onHosts) > 0, onHosts},
 		{"free slots", members && jobs, f.busy()},
 		{"jobs set aside", jobs, f.aside()},
 		{"needs", jobs && f.Graph != nil, append(f.needs(), f.blocked()...)},
@@ -139,7 +141,7 @@ func (f *Facts) living() []problem {
 	case !slices.ContainsFunc(schedulers, func(m member.Listed) bool { return f.Now.Sub(m.At) < schedulerSilent }):
 		return []problem{{fmt.Sprintf("no scheduler has sent a heartbeat for %s, or their clocks are behind", schedulerSilent), start}}
 	case len(f.live(member.RoleWorker)) == 0:
-		return []problem{{"there is no live worker", "belfry worker --cluster NAME"}}
+		return []problem{{"there is no live worker", f.startWorker("")}}
 	case len(schedulers) == 1 && f.WantStandby:
 		return []problem{{"there is only one scheduler; if its host fails, no job runs", "start another, on another host"}}
 	}
@@ -221,8 +223,10 @@ func (f *Facts) unserved() []problem {
 		switch {
 		case j.Paused:
 			return problem{}
+		case j.lostItsHosts():
+			return problem{"all hosts of these jobs were removed, so they run nowhere", "change their hosts in the job file, or delete them"}
 		case len(workers[j.Cluster]) == 0:
-			return problem{"cluster " + j.Cluster + " has no live worker, so these jobs wait", "belfry worker --cluster " + j.Cluster}
+			return problem{"cluster " + j.Cluster + " has no live worker, so these jobs wait", f.startWorker(j.Cluster)}
 		}
 		if m := mismatch(workers[j.Cluster], j); m != nil {
 			return problem{fmt.Sprintf("no worker of cluster %s %s, which these jobs need", j.Cluster, m.Lack), m.Remedy}
@@ -300,9 +304,14 @@ func (f *Facts) byProblem(judge func(*Job) problem) []problem {
 			jobs[p] = append(jobs[p], f.Jobs[i].Name)
 		}
 	}
-	all := slices.SortedFunc(maps.Keys(jobs), func(a, b problem) int { return strings.Compare(a.what, b.what) })
+	return withNames(jobs)
+}
+
+// withNames returns the problems in order, each followed by its first names.
+func withNames(names map[problem][]string) []problem {
+	all := slices.SortedFunc(maps.Keys(names), func(a, b problem) int { return strings.Compare(a.what, b.what) })
 	for i, p := range all {
-		all[i].what += ": " + firstNames(slices.Compact(slices.Sorted(slices.Values(jobs[p]))))
+		all[i].what += ": " + firstNames(slices.Compact(slices.Sorted(slices.Values(names[p]))))
 	}
 	return all
 }

@@ -1,10 +1,15 @@
 package diagnosis
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/terminal"
 )
 
 const expectedCheck = "hosts and locks"
@@ -26,7 +31,7 @@ func (f *Facts) hosts() []problem {
 		case j.Paused || len(down) == 0:
 			return problem{}
 		case len(down) == 1:
-			return problem{"host " + down[0] + " is down, and misses these jobs", "start its worker, or if it is gone for good: belfry host remove " + down[0]}
+			return problem{"host " + down[0] + " is down, and misses these jobs", "start its worker, or if it is gone for good: " + removeCommand(down[0])}
 		}
 		return problem{
 			"the hosts " + ledger.HostList(j.hostsDown()) + " are down, and miss these jobs",
@@ -58,7 +63,7 @@ func (j *Job) hostsWhere(is func(*jobstate.Host) bool) (names []string) {
 
 func (j *Job) failedHosts() problem {
 	if names := j.hostsWhere(func(h *jobstate.Host) bool { return h.Failed }); len(names) > 0 {
-		return problem{"the last run of these jobs failed on " + ledger.HostList(names), "belfry logs JOB --host " + names[0] + ", and then belfry dead requeue JOB"}
+		return problem{"the last run of these jobs failed on " + ledger.HostList(names), "belfry logs JOB --host " + terminal.ShellWords(names[0]) + ", and then belfry dead requeue JOB"}
 	}
 	return problem{}
 }
@@ -72,4 +77,64 @@ func (j *Job) starvation() problem {
 		return problem{"these jobs were skipped while they waited for the lock " + j.Lock, "a later start_deadline, more permits, or a timeout for the holder"}
 	}
 	return problem{}
+}
+
+// removeCommand returns the command that removes a host. A worker may have any name.
+func removeCommand(name string) string {
+	if strings.HasPrefix(name, "-") {
+		return "belfry host remove -- " + terminal.ShellWords(name)
+	}
+	return "belfry host remove " + terminal.ShellWords(name)
+}
+
+// startHosts takes the place of "belfry worker", which would run the jobs of hosts wherever it is typed.
+const startHosts = "start the worker on each host that is down; see belfry host list"
+
+// startWorker says how to get a live worker for a cluster, or for any if cluster is "".
+func (f *Facts) startWorker(cluster string) string {
+	if of := f.Members.HostClusters; slices.Contains(of, cluster) || cluster == "" && len(of) > 0 {
+		return startHosts
+	}
+	return "belfry worker --cluster " + cmp.Or(cluster, "NAME")
+}
+
+// lostItsHosts reports whether all hosts that the job names were removed.
+func (j *Job) lostItsHosts() bool {
+	return len(j.OnlyHosts) > 0 && len(j.Hosts) > 0 && len((&jobstate.Roster{Hosts: j.Hosts}).Expected()) == 0
+}
+
+// UnknownRun is a started run whose host is silent. Lock is the lock of which it has a permit, or empty.
+type UnknownRun struct {
+	ID   run.ID `json:"run"`
+	Host string `json:"host"`
+	Lock string `json:"lock,omitempty"`
+}
+
+// UnknownRuns returns those among the unfinished runs of a job.
+func UnknownRuns(active []jobstate.Active) (all []UnknownRun) {
+	for i := range active {
+		if a := &active[i]; !a.Silent.IsZero() {
+			r := UnknownRun{ID: a.ID, Host: a.Host}
+			if a.Permit != nil {
+				r.Lock = a.Permit.Lock
+			}
+			all = append(all, r)
+		}
+	}
+	return all
+}
+
+// unknown has a problem for the unknown runs of each silent host, and a further one for each lock that they keep.
+func (f *Facts) unknown() []problem {
+	runs := map[problem][]string{}
+	for i := range f.Jobs {
+		for _, r := range f.Jobs[i].Unknown {
+			p := problem{"host " + r.Host + " is silent, so it is unknown whether these runs go on", "bring the host back, or if the command has surely ended: belfry cancel RUN"}
+			if r.Lock != "" {
+				p.what += ", and they keep their permits of the lock " + r.Lock
+			}
+			runs[p] = append(runs[p], fmt.Sprintf("%s (run %.8s)", f.Jobs[i].Name, r.ID))
+		}
+	}
+	return withNames(runs)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -82,11 +83,10 @@ func (q *queue) capped(h *held) bool {
 	return h.run.FromTimer() && q.fair.timers >= max(q.slots*3/4, 1)
 }
 
-// keepsSlotsFrom reports whether the free slots of a host are kept from h. The last quarter is for jobs that have
-// none, because no other worker would start them while the runs of one job hang.
+// keepsSlotsFrom reports whether the free slots of a host are kept from h.
 func (s *State) keepsSlotsFrom(q *queue, h *held) bool {
 	onHost := s.cfg.Host || h.run.Host != ""
-	return onHost && h.share.running > 0 && q.slots-q.fair.running <= max(q.slots/4, 1)
+	return onHost && h.share.running > 0 && q.slots-q.fair.running <= member.KeptSlots(q.slots)
 }
 
 // remove ends the wait of h, or frees its slot. It ignores a run that it does not hold.

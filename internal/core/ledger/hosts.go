@@ -17,6 +17,14 @@ func (r *Run) IsChild() bool { return r.Parent != "" }
 // IsParent reports whether r has a child for each host, and so no worker and no output of its own.
 func (r *Run) IsParent() bool { return len(r.Hosts) > 0 || r.HostResults != nil }
 
+// LatenessOf is like Attempt.Lateness for an attempt of r. A parent has none, because each host starts in its own time.
+func (r *Run) LatenessOf(a Attempt) (time.Duration, bool) {
+	if r.IsParent() {
+		return 0, false
+	}
+	return a.Lateness()
+}
+
 // parentOf returns the parent and the host of the run whose first known event is e. Workers name
 // neither, but the ID gives away the child of a scheduled run.
 func parentOf(e *run.Event) (run.ID, string) {

@@ -44,3 +44,7 @@ func (s Slots) reachable() int {
 	}
 	return max(s.Free, 0)
 }
+
+// KeptSlots returns how many of its slots a host keeps for jobs that have none, because no other
+// worker would start them while the runs of one job hang.
+func KeptSlots(total int) int { return max(total/4, 1) }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -135,7 +136,7 @@ func FindMismatch(workers []*Heartbeat, queue run.Queue, need Need) *Mismatch {
 		if len(offering) < len(workers) {
 			lack = "with the executor " + string(need.Kind) + " " + lack
 		}
-		return &Mismatch{run.ReasonNoLabel, lack, "start one with --label"}
+		return &Mismatch{run.ReasonNoLabel, lack, need.RunsOn.remedy(workers)}
 	}
 	reachable := func(w *Heartbeat) bool { return len(w.SlotsOf(queue).Partitions) > 0 }
 	// While no worker owns a partition, the group is still forming.
@@ -146,6 +147,17 @@ func FindMismatch(workers []*Heartbeat, queue run.Queue, need Need) *Mismatch {
 		}
 	}
 	return nil
+}
+
+// remedy says how to get a worker that matches. A joined host has its own label from its file, not from a flag.
+func (s Selector) remedy(live []*Heartbeat) string {
+	for pair := range strings.SplitSeq(string(s), ",") {
+		name, isHost := strings.CutPrefix(pair, host.Label+"=")
+		if isHost && !slices.ContainsFunc(live, func(w *Heartbeat) bool { return w.ID == name || w.Labels[host.Label] == name }) {
+			return "start that host's worker"
+		}
+	}
+	return "start one with --label"
 }
 
 // lacking names the labels of s that none of the workers has. If each is on some worker, it names all.
@@ -185,3 +197,6 @@ func enable(kind job.Kind) string {
 	}
 	return "start one with " + flag
 }
+
+// Joined reports whether the worker is that of a host, which has its name as a label.
+func (b *Heartbeat) Joined() bool { return b.ID != "" && b.Labels[host.Label] == b.ID }

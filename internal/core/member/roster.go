@@ -19,6 +19,8 @@ type Roster struct {
 	// Zones are the versions of time zone data that living members read, in
 	// order. Several are a fault: jobs may be due at other times.
 	Zones []string `json:"zones,omitempty"`
+	// HostClusters are the clusters that a joined host has served, even if it is not listed.
+	HostClusters []string `json:"-"`
 }
 
 // Listed is the latest heartbeat of a scheduler or worker, with the status of that member.
@@ -52,6 +54,9 @@ func (v *View) Roster(shards int32, all bool, now time.Time) Roster {
 		alive := m.Status == StatusLive || m.Status == StatusSilent
 		if alive || all {
 			r.Members = append(r.Members, Listed{m.Heartbeat, m.Status})
+		}
+		if m.Joined() && !slices.Contains(r.HostClusters, m.Cluster) {
+			r.HostClusters = append(r.HostClusters, m.Cluster)
 		}
 		if alive && m.Zones != "" && !slices.Contains(r.Zones, m.Zones) {
 			r.Zones = append(r.Zones, m.Zones)

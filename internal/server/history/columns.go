@@ -62,7 +62,7 @@ func columnsOf(r *ledger.Run) columns {
 			c.duration, c.hasDuration = o.EndedAt.Sub(o.StartedAt), true
 		}
 	}
-	c.lateness, c.hasLateness = a.Lateness()
+	c.lateness, c.hasLateness = r.LatenessOf(a)
 	return c
 }
 

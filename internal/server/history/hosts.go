@@ -28,16 +28,17 @@ const (
 
 // rosterRow has the fields of a job's state about its hosts and its lock.
 type rosterRow struct {
-	Hosts   []jobstate.Host `json:"hosts,omitempty"`
-	Starved bool            `json:"starved,omitzero"`
+	Hosts   []jobstate.Host        `json:"hosts,omitempty"`
+	Starved bool                   `json:"starved,omitzero"`
+	Unknown []diagnosis.UnknownRun `json:"unknown,omitempty"`
 }
 
 func rosterRowOf(st *jobstate.JobState) rosterRow {
-	return rosterRow{cmp.Or(st.Roster, &jobstate.Roster{}).Hosts, st.Starved}
+	return rosterRow{cmp.Or(st.Roster, &jobstate.Roster{}).Hosts, st.Starved, diagnosis.UnknownRuns(st.Active)}
 }
 
 func (b *batch) storeRoster(ctx context.Context, roster rosterRow, at *Record) error {
-	if len(roster.Hosts) == 0 && !roster.Starved {
+	if len(roster.Hosts)+len(roster.Unknown) == 0 && !roster.Starved {
 		return b.w.exec(ctx, "DELETE FROM rosters WHERE name = ?", string(at.Key))
 	}
 	return b.w.exec(ctx, "REPLACE INTO rosters VALUES (?, ?)", string(at.Key), jsonText(roster))
@@ -73,18 +74,18 @@ func (q *snapshot) locks() ([]admin.Lock, error) {
 	return admin.LocksOf(queues, q.visibility.Job), err
 }
 
-// hostFacts returns the visible jobs that are not paused and have trouble with a host or a lock.
-func (q *snapshot) hostFacts() (all []diagnosis.Job, err error) {
-	rosters, err := bodiesByName[rosterRow](q, "SELECT name, body FROM rosters CROSS JOIN jobs USING (name) WHERE digest IS NOT NULL AND paused = 0")
+// hostFacts returns the visible jobs that have trouble with a host or a lock: the paused ones, or the others.
+func (q *snapshot) hostFacts(paused bool) (all []diagnosis.Job, err error) {
+	rosters, err := bodiesByName[rosterRow](q, "SELECT name, body FROM rosters CROSS JOIN jobs USING (name) WHERE digest IS NOT NULL AND (paused <> 0) = ?", paused)
 	for name, roster := range rosters {
-		troubled := roster.Starved || slices.ContainsFunc(roster.Hosts, func(h jobstate.Host) bool { return h != jobstate.Host{Name: h.Name} })
+		troubled := roster.Starved || len(roster.Unknown) > 0 || slices.ContainsFunc(roster.Hosts, func(h jobstate.Host) bool { return h != jobstate.Host{Name: h.Name} })
 		if troubled && q.visibility.Job(name) {
 			j, err := q.currentDefinition(name)
 			if j == nil || err != nil {
 				return nil, err
 			}
-			facts := diagnosis.JobOf(j, false)
-			facts.Hosts, facts.Starved = roster.Hosts, roster.Starved
+			facts := diagnosis.JobOf(j, paused)
+			facts.Hosts, facts.Starved, facts.Unknown = roster.Hosts, roster.Starved, roster.Unknown
 			all = append(all, facts)
 		}
 	}
@@ -93,10 +94,11 @@ func (q *snapshot) hostFacts() (all []diagnosis.Job, err error) {
 
 func (d *DB) surveyHostsAndLocks(ctx context.Context, v *status.Survey) error {
 	return d.view(ctx, func(q *snapshot) error {
-		jobs, errHosts := q.hostFacts()
+		jobs, errHosts := q.hostFacts(false)
+		paused, errPaused := q.hostFacts(true)
 		locks, errLocks := q.locks()
-		v.Facts.Jobs, v.Locks = append(v.Facts.Jobs, jobs...), locks
-		return cmp.Or(errHosts, errLocks)
+		v.Facts.Jobs, v.Locks = slices.Concat(v.Facts.Jobs, jobs, paused), locks
+		return cmp.Or(errHosts, errPaused, errLocks)
 	})
 }
 

@@ -52,7 +52,7 @@ func (s *Site) members(ctx context.Context, _ *http.Request, rd reader) (frame, 
 	}
 	var b membersBody
 	for i := range all.Members {
-		m := &all.Members[i]
+		m := new(all.Members[i])
 		row := memberRow{
 			ID: m.ID, Host: m.Host, Version: m.Version, Mark: memberMark(m.Status), Heartbeat: rd.clock.moment(m.At), Since: rd.clock.moment(m.StartedAt), Zones: m.Zones,
 		}
@@ -62,6 +62,11 @@ func (s *Site) members(ctx context.Context, _ *http.Request, rd reader) (frame, 
 			continue
 		}
 		row.Cluster, row.Held, row.Started = m.Cluster, m.Staged()+m.Claims.Unlisted, m.Running()
+		if m.Status == member.StatusLeft { // it offered no slots while it stopped
+			for _, slots := range []*member.Slots{&m.Runs, &m.Retries, &m.Heavy, &m.Calls} {
+				slots.Free = slots.Total
+			}
+		}
 		row.Full = admin.Full(m)
 		row.Runs = meterOf(m.Runs.Total-m.Runs.Free, m.Runs.Total, fmt.Sprintf("%d of %s taken", m.Runs.Total-m.Runs.Free, counted(m.Runs.Total, "slot")))
 		row.Retries = meterOf(m.Retries.Total-m.Retries.Free, m.Retries.Total, fmt.Sprintf("%d of %s for retries taken", m.Retries.Total-m.Retries.Free, counted(m.Retries.Total, "slot")))

@@ -203,7 +203,7 @@ func runBodyOf(d *history.RunDetail, c clock) runBody {
 	}
 	var written int64
 	for _, a := range d.Run.Attempts {
-		if late, ok := a.Lateness(); ok && b.Late == "" {
+		if late, ok := d.Run.LatenessOf(a); ok && b.Late == "" {
 			b.Late = lateness(late)
 		}
 		if a.Outcome != nil {

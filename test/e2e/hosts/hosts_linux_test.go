@@ -162,7 +162,7 @@ func (w *world) furnish() {
 
 // story goes from cron to Belfry with two commands on each host. Then it cuts one off, restarts one and removes one.
 func (w *world) story(restartCentre func()) {
-	const worker = "belfry worker --join web1.join --allow-root"
+	const worker = "belfry worker --join web1.join --allow-root --allow-sudo"
 	w.furnish()
 	end := map[string]func(syscall.Signal) int{}
 	for _, h := range names() {
