@@ -113,7 +113,7 @@ type Put struct {
 	Created bool   `json:"created"`
 	// Fields contains the names of the changed fields, as in job files.
 	Fields []string `json:"fields"`
-	// Warning is set if the time of an @at has passed.
+	// Warning is set if the time of an @at has passed, or if the Kafka is passive.
 	Warning string `json:"warning,omitempty"`
 }
 

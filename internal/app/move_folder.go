@@ -15,7 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
@@ -136,11 +138,6 @@ func (m *folderMove) run(ctx context.Context) (err error) {
 	if err := scheduler.Reset(ctx, reset, &scheduler.ResetReport{}); err != nil {
 		return err
 	}
-	for _, cluster := range m.done.Clusters {
-		if err := removeUpWorker(ctx, m.to, cluster); err != nil {
-			return err
-		}
-	}
 	if err := adminOf(m.to).SetPassive(ctx, false); err != nil {
 		return err
 	}
@@ -189,6 +186,7 @@ func (m *folderMove) copy(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	removeUpWorkers(states, began)
 	records, err := m.records(ctx, states)
 	if err != nil {
 		return err
@@ -232,4 +230,14 @@ func noteReturn(ctx context.Context, dir string, t *query.Topics) error {
 	}
 	m.AwaySince = time.Time{}
 	return m.write(dir)
+}
+
+// removeUpWorkers keeps the jobs with each from waiting for the workers of an Up. Those have ended, so their
+// removal is complete, and a worker with such a name on the new Kafka counts at once.
+func removeUpWorkers(states []jobstate.JobState, now time.Time) {
+	for i := range states {
+		if st := &states[i]; st.Roster != nil {
+			st.ChangeHost("up-"+st.Roster.Cluster, func(h *jobstate.Host) { h.Removed = now.Add(-shard.RemovalTakes) })
+		}
+	}
 }

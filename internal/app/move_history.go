@@ -43,7 +43,7 @@ func (m *move) survey(ctx context.Context) error {
 	m.topics = slices.DeleteFunc(listed.Names(), func(name string) bool { return !names.Owns(name) })
 	for _, name := range []string{names.Jobs(), names.State(), names.Events()} {
 		if !m.has(name) {
-			return fmt.Errorf("there is no topic %s; check --from-prefix, which ends with a dot by default", name)
+			return m.whyUnlisted(ctx, name)
 		}
 	}
 	m.from.Shards, m.read = int32(len(listed[names.State()].Partitions)), map[string]map[int32]int64{}
@@ -54,6 +54,15 @@ func (m *move) survey(ctx context.Context) error {
 		err = m.surveyNotices(ctx)
 	}
 	return err
+}
+
+// whyUnlisted explains a topic that the source does not list. Kafka leaves out those that the user may not describe.
+func (m *move) whyUnlisted(ctx context.Context, name string) error {
+	if _, err := adminOf(m.from).Shards(ctx); kafka.Denied(err) {
+		return fmt.Errorf(`you may not see topic %s; check --from-prefix, and get Read on all topics %[2]s*, `+
+			`as "belfry acls admin --prefix %[2]s --principal User:NAME --apply" grants it`, name, m.from.Names.Prefix)
+	}
+	return fmt.Errorf("there is no topic %s; check --from-prefix, which ends with a dot by default", name)
 }
 
 func (m *move) surveyHosts(ctx context.Context) error {

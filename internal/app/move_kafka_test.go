@@ -99,6 +99,14 @@ func TestMoveBetweenKafkasAndBack(t *testing.T) {
 			require.Equal(t, valuesIn(t, from, name), valuesIn(t, to, name), name)
 		}
 	}
+
+	// A recovery must not repeat the requests from before a move: their timers may have been cancelled elsewhere.
+	setTimer(t, west, "unapplied", time.Hour)
+	mirror := scheduler.Mirror{Kafka: west.Kafka, Names: west.Names, Shards: west.Shards, Topics: []string{west.Names.Timers(), west.Names.TimerState()}}
+	requests, err := mirror.TimerRequests(t.Context())
+	require.NoError(t, err)
+	require.Len(t, requests, 1)
+	require.Contains(t, string(requests[0].Value), "unapplied")
 }
 
 func TestMoveGivesUpIfARunStaysHeld(t *testing.T) {
@@ -171,6 +179,24 @@ func TestRecoverFromACopy(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRecoverNamesAMissingRight(t *testing.T) {
+	t.Parallel()
+	c, west := newKafka(t)
+	mirror := &query.Topics{Kafka: west.Kafka, Client: west.Client, Names: topic.Names{Prefix: "east."}}
+	c.ControlKey(kmsg.Metadata.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		c.KeepControl()
+		refusal := &kmsg.MetadataResponse{Version: r.GetVersion()}
+		if describe, ok := r.(*kmsg.MetadataRequest); ok {
+			for _, asked := range describe.Topics {
+				refusal.Topics = append(refusal.Topics, kmsg.MetadataResponseTopic{Topic: asked.Topic, ErrorCode: kerr.TopicAuthorizationFailed.Code})
+			}
+		}
+		return refusal, nil, len(refusal.Topics) > 0
+	})
+	_, err := Recover(t.Context(), mirror, west)
+	require.ErrorContains(t, err, "belfry acls admin --prefix east. ")
 }
 
 func TestResetKeepsTheLastResults(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
@@ -218,4 +219,12 @@ func TestMoveCopiesALongLedgerOnce(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, run.ReasonMoved, states.Gaps[0].At(away).Reason)
 	})
+}
+
+func TestRemovalOfUpWorkersIsComplete(t *testing.T) {
+	now := time.Now()
+	states := []jobstate.JobState{{Roster: &jobstate.Roster{Cluster: "a", Hosts: []jobstate.Host{{Name: "up-a"}, {Name: "web"}}}}, {}}
+	removeUpWorkers(states, now)
+	require.Equal(t, []string{"web"}, states[0].Roster.Expected())
+	require.GreaterOrEqual(t, now.Sub(states[0].Roster.Find("up-a").Removed), shard.RemovalTakes)
 }

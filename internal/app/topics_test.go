@@ -13,7 +13,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/mutate"
@@ -136,4 +138,65 @@ func TestRecreatedTopicsAreReadFromTheirStart(t *testing.T) {
 			require.Contains(t, dead.Letters[0].Reason, "deleted and created again")
 		})
 	}
+}
+
+func TestTimersAndPausesOutliveTheJobsTopic(t *testing.T) {
+	t.Parallel()
+	topics, stop := busyKafka(t)
+	_, err := kadm.NewClient(topics.Client).DeleteTopics(t.Context(), topics.Names.Jobs())
+	require.NoError(t, err)
+	topics = topicsOn(t, topics.Kafka)
+	createTimerTopics(t, topics)
+	awaitLetters := func(n int) {
+		site.Await(t, 2*time.Minute, "dead letters", func() bool { return len(valuesIn(t, topics, topics.Names.Dead())) == n })
+	}
+	awaitLetters(2)
+	require.Contains(t, valuesIn(t, topics, topics.Names.Dead())[0], "so asked does not run")
+
+	stop()
+	send(t, topics, topics.Names.Commands(), "its dead letter shows that the next owner has loaded the shard")
+	schedule(t, topics)
+	awaitLetters(3)
+	applyJobs(t, topics, movedJobs)
+	_, err = writerOn(topics).Pause(t.Context(), "asked", "")
+	require.NoError(t, err)
+	site.Await(t, 2*time.Minute, "the pause", func() bool { return stateOf(t, topics).Paused })
+	awaitTimer(t, topics, "first")
+	states, err := topics.States(t.Context(), "")
+	require.NoError(t, err)
+	require.True(t, states.Jobs["other"].Paused)
+}
+
+func TestUnusedClustersNeedNoTopics(t *testing.T) {
+	t.Parallel()
+	c, topics := newKafka(t)
+	named := []string{"used", "unused"}
+	require.NoError(t, adminOf(topics).EnsureUsedTopics(t.Context(), named[:1], nil, kafka.EnsureOptions{}))
+	c.ControlKey(kmsg.CreateTopics.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		c.KeepControl()
+		refusal := &kmsg.CreateTopicsResponse{Version: r.GetVersion()}
+		if create, ok := r.(*kmsg.CreateTopicsRequest); ok {
+			for _, asked := range create.Topics {
+				refusal.Topics = append(refusal.Topics, kmsg.CreateTopicsResponseTopic{Topic: asked.Topic, ErrorCode: kerr.TopicAuthorizationFailed.Code})
+			}
+		}
+		return refusal, nil, true
+	})
+	require.NoError(t, adminOf(topics).EnsureUsedTopics(t.Context(), named, named[:1], kafka.EnsureOptions{}))
+	require.ErrorIs(t, adminOf(topics).EnsureUsedTopics(t.Context(), named, named, kafka.EnsureOptions{}), kerr.TopicAuthorizationFailed)
+}
+
+func TestChangesOnAPassiveKafkaAreWarnedOf(t *testing.T) {
+	t.Parallel()
+	_, topics := newKafka(t)
+	putJob(t, topics)
+	require.NoError(t, adminOf(topics).SetPassive(t.Context(), true))
+	sent, err := writerOn(topics).Trigger(t.Context(), "asked", admin.RunOptions{})
+	require.NoError(t, err)
+	require.Contains(t, fmt.Sprint(sent.Warnings), "is passive")
+
+	var warnings []string
+	m := mutate.New(mutate.Options{Topics: topics, OnPassive: func(text string) { warnings = append(warnings, text) }})
+	require.NoError(t, m.As(access.Principal{Name: "ann", Role: access.Admin, Via: access.CLI}).DeleteJob(t.Context(), "asked", admin.AnyVersion))
+	require.Equal(t, sent.Warnings, warnings)
 }

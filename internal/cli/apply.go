@@ -9,6 +9,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/kafka"
 )
 
@@ -58,7 +59,7 @@ func (c *applyCmd) Run(ctx context.Context, s *session, parsed *kong.Context) er
 // apply makes the changes, or only computes them.
 func (c *applyCmd) apply(ctx context.Context, s *session, set admin.JobSet) ([]admin.Change, error) {
 	k, err := c.openWith(ctx, s, func(ctx context.Context, s *session) (*connected, error) {
-		return c.connectCreating(ctx, s, set.Clusters)
+		return c.connectCreating(ctx, s, set)
 	})
 	if err != nil {
 		return nil, err
@@ -84,7 +85,7 @@ func (c *applyCmd) apply(ctx context.Context, s *session, set admin.JobSet) ([]a
 
 // connectCreating connects to Kafka and, if allowed, creates missing topics of the
 // clusters.
-func (c *applyCmd) connectCreating(ctx context.Context, s *session, clusters []string) (*connected, error) {
+func (c *applyCmd) connectCreating(ctx context.Context, s *session, set admin.JobSet) (*connected, error) {
 	if !c.CreateTopics || c.DryRun {
 		return c.connect(ctx, s)
 	}
@@ -92,7 +93,10 @@ func (c *applyCmd) connectCreating(ctx context.Context, s *session, clusters []s
 	if err != nil {
 		return nil, err
 	}
-	if _, err = k.admin.EnsureTopics(ctx, clusters, 0, kafka.EnsureOptions{Warn: s.warn}); err == nil {
+	used := slices.DeleteFunc(slices.Clone(set.Clusters), func(cluster string) bool {
+		return !slices.ContainsFunc(set.Jobs, func(j job.Job) bool { return j.Cluster == cluster })
+	})
+	if err = k.admin.EnsureUsedTopics(ctx, set.Clusters, used, kafka.EnsureOptions{Warn: s.warn}); err == nil {
 		k.Shards, err = k.admin.Shards(ctx)
 	}
 	if err != nil {

@@ -45,7 +45,7 @@ func (c *backendFlags) openWith(ctx context.Context, s *session, connect func(co
 		}
 		stalled := func(cause string) { s.note("waiting up to %s for Kafka: %s", kafka.MaxStall, cause) }
 		b := &kafkaBackend{Topics: &k.Topics, listed: map[string]topic.Job{}}
-		b.Writer = mutate.New(mutate.Options{Topics: b.Topics, Job: b.listedJob, OnStall: stalled}).As(localPrincipal())
+		b.Writer = mutate.New(mutate.Options{Topics: b.Topics, Job: b.listedJob, OnStall: stalled, OnPassive: s.warn}).As(localPrincipal())
 		return b, nil
 	}
 	o := client.Options{URL: c.Server, Token: c.Token, CAFile: c.ServerCA, Wait: c.Wait, Agent: "belfry/" + currentVersion().Belfry}

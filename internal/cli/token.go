@@ -90,6 +90,9 @@ func (c *tokenCreateCmd) Run(ctx context.Context, s *session) error {
 	if err != nil {
 		return err
 	}
+	if slices.Contains(c.Cluster, "") {
+		s.warn("--cluster has an empty name, which matches no job")
+	}
 	if role.Includes(access.Editor) && !t.Scope.Whole() {
 		defer s.note(`a scope does not limit secrets: this token's jobs can use all secrets of their workers, unless "secrets" in the workers' policy ` +
 			"ties them to labels or clusters (docs/secrets.md)")

@@ -24,6 +24,8 @@ type LockOutError struct {
 	Resources []string
 	// Caller is the principal of the connection, or a placeholder.
 	Caller string
+	// Prefix is that of the topics.
+	Prefix string
 }
 
 // Error implements error.
@@ -31,10 +33,10 @@ func (e *LockOutError) Error() string {
 	return fmt.Sprintf("nothing was granted: this Kafka lets everybody use what has no ACL (%s=true), "+
 		"so the first ACLs on %s would shut out all who use them now. The safe order is:\n"+
 		"1. Make sure that the brokers are in super.users. Stop the members that log in as another user than %[3]s.\n"+
-		"2. belfry acls admin --principal %[3]s --apply --force\n"+
-		"3. Give the other users their rights (belfry acls ROLE --apply), and start their members. For your own topics, use kafka-acls.sh.\n"+
+		"2. belfry acls admin --principal %[3]s --apply --force --prefix %[4]s\n"+
+		"3. Give the other users their rights (belfry acls ROLE --apply --prefix %[4]s), and start their members. For your own topics, use kafka-acls.sh.\n"+
 		"4. Repeat this command. Once all applications on this Kafka have ACLs, set %[1]s=false.",
-		allowEveryone, some(e.Resources), e.Caller)
+		allowEveryone, some(e.Resources), e.Caller, e.Prefix)
 }
 
 // GrantOptions are the options of GrantSafely.
@@ -83,7 +85,7 @@ func (p *accessProbe) checkOthersStay(ctx context.Context, first []ACL, warn fun
 	if err != nil || !open {
 		return err
 	}
-	refusal := &LockOutError{Caller: "User:" + cmp.Or(p.connection.SASL.User, "YOUR-USER")}
+	refusal := &LockOutError{Caller: "User:" + cmp.Or(p.connection.SASL.User, "YOUR-USER"), Prefix: p.names.Prefix}
 	for _, r := range first {
 		if r.Prefixed {
 			r.Name += "*"

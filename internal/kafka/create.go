@@ -121,6 +121,16 @@ func (a *Admin) EnsureTopics(ctx context.Context, clusters []string, shards int3
 	return created, a.awaitLeaders(ctx, partitions)
 }
 
+// EnsureUsedTopics is like EnsureTopics for the named clusters. If this user may not create their topics, those
+// of the used clusters are enough.
+func (a *Admin) EnsureUsedTopics(ctx context.Context, named, used []string, o EnsureOptions) error {
+	_, err := a.EnsureTopics(ctx, named, 0, o)
+	if Denied(err) {
+		_, err = a.EnsureTopics(ctx, used, 0, o)
+	}
+	return err
+}
+
 // inventory divides the topics that an installation should have by what Kafka says
 // about them. Hidden topics are those that this user may not describe.
 type inventory struct {

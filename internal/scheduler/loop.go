@@ -124,6 +124,7 @@ type term struct {
 	replayed int64
 	// origin is that of the shard's record, and timersOrigin that of the cursor of its timers.
 	origin, timersOrigin kafka.Origin
+	lostJobs             lostJobs
 	// holdsLoadSlot says that the load has one of the turns.
 	holdsLoadSlot bool
 	// ended is where the topics ended when this term began.

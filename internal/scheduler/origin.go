@@ -21,7 +21,7 @@ func (t *term) stamp(records []*kgo.Record) {
 	for _, r := range records {
 		switch {
 		case string(r.Key) == topic.ShardKey && r.Topic == t.origin.Topic:
-			r.Headers = t.origin.Headers()
+			r.Headers = append(t.origin.Headers(), t.lostJobs.headers()...)
 		case string(r.Key) == timer.CursorKey && r.Topic == t.timersOrigin.Topic:
 			r.Headers = t.timersOrigin.Headers()
 		}

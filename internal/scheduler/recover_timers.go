@@ -23,8 +23,8 @@ const requestsBehind = time.Hour
 func (m *Mirror) TimerRequests(ctx context.Context) ([]*kgo.Record, error) {
 	applied := map[int32]time.Time{} // by shard
 	if err := m.read(ctx, m.Names.TimerState(), nil, func(r *kgo.Record) error {
-		if string(r.Key) == timer.CursorKey {
-			applied[r.Partition] = r.Timestamp.Add(-requestsBehind)
+		if until := appliedUntil(r); until.After(applied[r.Partition]) {
+			applied[r.Partition] = until
 		}
 		return nil
 	}); err != nil {
@@ -45,6 +45,17 @@ func (m *Mirror) TimerRequests(ctx context.Context) ([]*kgo.Record, error) {
 		return nil
 	})
 	return slices.Collect(maps.Values(last)), err
+}
+
+// appliedUntil returns the time up to which a record of timer-state shows the requests to be applied, or zero.
+func appliedUntil(r *kgo.Record) (until time.Time) {
+	switch string(r.Key) {
+	case timer.CursorKey:
+		until = r.Timestamp.Add(-requestsBehind)
+	case forwardedKey:
+		until, _ = time.Parse(time.RFC3339Nano, string(r.Value)) // a damaged one shows nothing
+	}
+	return until
 }
 
 // addTimers names the pending timers of a shard that are due. It gives r the runs of those that have

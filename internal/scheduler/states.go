@@ -87,6 +87,7 @@ func (t *term) loadStates(ctx context.Context) ([]shard.Input, error) {
 	}
 	if load.known {
 		t.rewindRecreated(kafka.OriginOf(load.record))
+		t.lostJobs = t.findLostJobs(load.record)
 	} else if load.states > 0 {
 		t.skipBacklog()
 	}

@@ -240,12 +240,13 @@ const freshBatchSize = 2000
 
 // definition is a decoded record of the jobs. It is fresh if no owner has handled it.
 type definition struct {
+	key   string
 	input shard.Input
 	fresh bool
 }
 
 func (t *term) decodeJob(r *kgo.Record) definition {
-	return definition{t.jobInput(r), r.Offset >= t.replayed}
+	return definition{string(r.Key), t.jobInput(r), r.Offset >= t.replayed}
 }
 
 // loadJobs passes every definition to the core, and then the requests in asked. An earlier
@@ -259,6 +260,7 @@ func (t *term) loadJobs(ctx context.Context, inputs, asked []shard.Input) error 
 	err := decodeAhead(ctx, read, t.decodeJob, func(chunk []definition) error {
 		for i := range chunk {
 			inputs = append(inputs, chunk[i].input)
+			delete(t.lostJobs.names, chunk[i].key)
 		}
 		if len(chunk) > 0 && chunk[0].fresh && len(inputs) < freshBatchSize {
 			return nil
@@ -271,6 +273,7 @@ func (t *term) loadJobs(ctx context.Context, inputs, asked []shard.Input) error 
 		return err
 	}
 	t.intake.Read.Jobs = max(t.intake.Read.Jobs, next)
+	inputs = append(inputs, t.lostJobs.inputs(t.o.Name)...)
 	inputs = append(inputs, shard.JobsLoaded{})
 	for _, r := range t.unhandled {
 		inputs = t.appendEvent(inputs, r)

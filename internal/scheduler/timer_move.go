@@ -14,6 +14,10 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka"
 )
 
+// forwardedKey is the key of a record in each partition of timer-state. The requests up to the time in it have
+// gone along with a move, and later ones on the other Kafka may have overruled them.
+const forwardedKey = "~forwarded"
+
 // TimerCopy copies timers from one Kafka to another. No scheduler may work on the source, and neither
 // client may fetch otherwise.
 type TimerCopy struct {
@@ -61,7 +65,7 @@ func (c *TimerCopy) ForwardRequests(ctx context.Context) (forwarded int, err err
 	if err != nil {
 		return 0, err
 	}
-	cursors := make([]timer.Cursor, c.FromShards)
+	cursors, began := make([]timer.Cursor, c.FromShards), time.Now()
 	_, err = kafka.ReadWith(ctx, c.Source, nil, c.From.TimerState(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
 		if string(r.Key) != timer.CursorKey || origin.Recreated(kafka.OriginOf(r), 0) {
 			return nil
@@ -77,10 +81,23 @@ func (c *TimerCopy) ForwardRequests(ctx context.Context) (forwarded int, err err
 			forwarded, err = forwarded+n, c.writeCursor(ctx, number, inbox.Cursor(), origin)
 		}
 	}
+	if err == nil {
+		err = c.markForwarded(ctx, began)
+	}
 	if err != nil {
 		return 0, fmt.Errorf("forwarding the requests for timers: %w", err)
 	}
 	return forwarded, nil
+}
+
+func (c *TimerCopy) markForwarded(ctx context.Context, until time.Time) error {
+	var marks []*kgo.Record
+	for number := range c.FromShards {
+		marks = append(marks, &kgo.Record{
+			Topic: c.From.TimerState(), Partition: number, Key: []byte(forwardedKey), Value: until.UTC().AppendFormat(nil, time.RFC3339Nano),
+		})
+	}
+	return c.Source.ProduceSync(ctx, marks...).FirstErr()
 }
 
 // forward reads the requests as the shard would.

@@ -82,6 +82,9 @@ func (s *writer) Apply(ctx context.Context, set admin.JobSet, dryRun bool) ([]ad
 	if err := s.ensureTopics(ctx, s.who, clusters); err != nil {
 		return nil, err
 	}
+	if len(changes) > 0 && s.resultWarnsOfPassive(ctx) {
+		changes[0].Warning = joinWarnings(changes[0].Warning, nothingRunsHere)
+	}
 	return changes, s.Write(ctx, s.who, changes)
 }
 

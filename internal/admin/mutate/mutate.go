@@ -33,6 +33,8 @@ type Mutator struct {
 	maxPlanned int
 	targets    []string
 	onStall    func(cause string)
+	onPassive  func(warning string)
+	firstWrite sync.Once
 
 	unneeded    atomic.Pointer[unneeded]
 	answers     timerAnswers
@@ -62,6 +64,9 @@ type Options struct {
 	Targets []string
 	// OnStall is called when a change waits for Kafka. It may be nil.
 	OnStall func(cause string)
+	// OnPassive is called after the first change if the Kafka is passive. If it is nil, the results of
+	// requests, PutJob and Apply have the warning.
+	OnPassive func(warning string)
 	// Now returns the time. The default is time.Now.
 	Now func() time.Time
 }
@@ -70,7 +75,8 @@ type Options struct {
 func New(o Options) *Mutator {
 	s := &Mutator{
 		topics: o.Topics, ensure: o.Ensure, job: o.Job, history: o.History, now: o.Now, maxPlanned: cmp.Or(o.MaxPlanned, math.MaxInt),
-		targets: o.Targets, onStall: o.OnStall, recent: newRecent(), editing: map[int32]chan struct{}{}, answers: timerAnswers{topics: o.Topics},
+		targets: o.Targets, onStall: o.OnStall, onPassive: o.OnPassive,
+		recent: newRecent(), editing: map[int32]chan struct{}{}, answers: timerAnswers{topics: o.Topics},
 	}
 	if s.job == nil {
 		s.job = o.Topics.Job

@@ -15,5 +15,25 @@ func (s *Mutator) produce(ctx context.Context, cl *kgo.Client, records []*kgo.Re
 	if failed != nil {
 		return unwritten(failed, err)
 	}
+	if err == nil && s.onPassive != nil {
+		s.firstWrite.Do(func() {
+			if s.passive(ctx) {
+				s.onPassive(nothingRunsHere)
+			}
+		})
+	}
 	return err
+}
+
+const nothingRunsHere = "this Kafka is passive, so nothing runs here; if the jobs have moved, repeat this on the Kafka that has them"
+
+// passive reports whether the Kafka is known to be passive.
+func (s *Mutator) passive(ctx context.Context) bool {
+	passive, err := kafka.NewAdmin(s.topics.Client, s.topics.Names).Passive(ctx)
+	return err == nil && passive
+}
+
+// resultWarnsOfPassive reports whether the result of a change needs nothingRunsHere.
+func (s *Mutator) resultWarnsOfPassive(ctx context.Context) bool {
+	return s.onPassive == nil && s.passive(ctx)
 }

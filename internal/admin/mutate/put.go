@@ -51,6 +51,9 @@ func (s *writer) PutJob(ctx context.Context, j job.Job, seen string) (admin.Put,
 		put = admin.Put{Version: c.Job.Digest(), Created: have == nil, Fields: c.Fields, Warning: PassedAt(c, s.now())}
 		return c
 	})
+	if err == nil && s.resultWarnsOfPassive(ctx) {
+		put.Warning = joinWarnings(put.Warning, nothingRunsHere)
+	}
 	return put, err
 }
 

@@ -142,6 +142,9 @@ func (s *writer) send(ctx context.Context, q draft) (admin.Receipt, error) {
 	if r.Type == run.RequestPause && j.Timers != nil {
 		warnings = s.firedTimers(ctx, r.Job)
 	}
+	if s.resultWarnsOfPassive(ctx) {
+		warnings = append(warnings, nothingRunsHere)
+	}
 	sent.Stopped, sent.Warnings = stopped, slices.Concat(q.warnings, warnings, s.stranded(ctx, r))
 	return sent, nil
 }

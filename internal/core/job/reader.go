@@ -80,7 +80,7 @@ func (r *reader) readPair(d *draft, kv pair, inDefaults bool) {
 	case r.tooLong(d, kv.key, &f, kv.value):
 	default:
 		d.places.set(kv.key, kv.value.at)
-		unlimited := isLimit(f.Name) && f.IsZero()
+		unlimited := IsLimit(f.Name) && f.IsZero()
 		r.field(d, &f, kv.value)
 		if unlimited {
 			d.doubts = slices.DeleteFunc(d.doubts, func(earlier Doubt) bool { return earlier == Doubt{f.Name, EmptyLimit} })
@@ -91,10 +91,10 @@ func (r *reader) readPair(d *draft, kv pair, inDefaults bool) {
 	}
 }
 
-// isLimit reports whether a job runs more widely if the field is empty or zero.
-func isLimit(field string) bool {
+// IsLimit reports whether a job runs more widely if the field is empty or zero.
+func IsLimit(field string) bool {
 	switch field {
-	case "hosts", "runs_on", "only_on", "lock", "user", "max_parallel", "max_unfinished", "start_deadline":
+	case "hosts", "runs_on", "only_on", "needs", "lock", "user", "max_parallel", "max_unfinished", "start_deadline":
 		return true
 	}
 	return false

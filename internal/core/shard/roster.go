@@ -15,21 +15,34 @@ const (
 	// ForgetHostAfter is how long a host is down before a job stops expecting it. That happens at a due
 	// time, so the ledger tells of it.
 	ForgetHostAfter = 7 * 24 * time.Hour
-	// removalTakes is how long the process of a removed host may still look live.
-	removalTakes = time.Minute
+	// RemovalTakes is how long the process of a removed host may still look live.
+	RemovalTakes = time.Minute
 )
 
 // updateRosters updates the hosts of all jobs if a worker has come or gone since the snapshot before.
+// Otherwise it only updates the jobs of which a host has outlived its removal.
 func (s *Shard) updateRosters(before map[string]*worker, first bool, now time.Time) {
 	same := func(a, b *worker) bool { return a.Status == b.Status && a.Incarnation == b.Incarnation }
-	if len(s.rostered) == 0 || !first && maps.EqualFunc(before, s.workers, same) {
+	if len(s.rostered) == 0 {
 		return
 	}
+	changed := first || !maps.EqualFunc(before, s.workers, same)
 	for _, name := range slices.Sorted(maps.Keys(s.rostered)) {
-		if j := s.rostered[name]; s.decides(j) {
+		if j := s.rostered[name]; s.decides(j) && (changed || s.outlivesRemoval(j.st.Roster, now)) {
 			s.updateRoster(j, now)
 		}
 	}
+}
+
+// outlivesRemoval reports whether a removed host is still live after RemovalTakes. r may be nil.
+func (s *Shard) outlivesRemoval(r *jobstate.Roster, now time.Time) bool {
+	return r != nil && slices.ContainsFunc(r.Hosts, func(h jobstate.Host) bool {
+		if h.Removed.IsZero() || now.Sub(h.Removed) < RemovalTakes {
+			return false
+		}
+		w := s.workers[h.Name]
+		return w != nil && w.Status == member.StatusLive
+	})
 }
 
 // updateRoster brings the hosts of j in line with its definition and the latest membership snapshot.
@@ -77,7 +90,7 @@ func (s *Shard) hostsOf(j *shardJob, now time.Time) (hosts []jobstate.Host) {
 			takesRuns := w.Cluster == j.def.Cluster && !readsOnly(w.Retries, w.Runs)
 			matches = suits && takesRuns || !live && stillMatch
 		}
-		switch removing := now.Sub(h.Removed) < removalTakes; {
+		switch removing := now.Sub(h.Removed) < RemovalTakes; {
 		case !named && (!matches || !live && (known == nil || !h.Removed.IsZero() && !removing)):
 			continue
 		case !live && h.Temporary && (w == nil || w.Status != member.StatusSilent):

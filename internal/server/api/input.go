@@ -61,3 +61,26 @@ func checkJobFields(body []byte) error {
 func emptyLimit(where string) error {
 	return field(where, "is empty, and would limit nothing; omit it if you mean that", "")
 }
+
+// emptyLimitsOf returns the fields that would limit j, but are empty in the JSON that it was decoded from.
+func emptyLimitsOf(j *job.Job, body []byte) (empty []string) {
+	var given map[string]jsontext.Value
+	_ = json.Unmarshal(body, &given) // it was decoded before
+	for f := range j.Fields {
+		if !job.IsLimit(f.Name) || !f.IsZero() {
+			continue
+		}
+		if value, ok := given[f.Key()]; ok && value.Kind() != 'n' {
+			empty = append(empty, f.Key())
+		}
+	}
+	return empty
+}
+
+// warnOfEmptyLimits adds such fields to the warning about a job.
+func warnOfEmptyLimits(warning string, fields []string) string {
+	for _, name := range fields {
+		warning += "; " + name + " is empty or zero, so the job runs as it would without it"
+	}
+	return strings.TrimPrefix(warning, "; ")
+}

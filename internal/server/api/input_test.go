@@ -38,3 +38,19 @@ func TestNoRestrictionIsDropped(t *testing.T) {
 		require.Equal(t, []string{c.where}, fields, c)
 	}
 }
+
+func TestAcceptedEmptyLimitsAreWarnedOf(t *testing.T) {
+	w := newWorld(t)
+	const asJSON, fields = "Content-Type: application/json", `"command":["true"],"each":"worker","hosts":[]`
+	for _, c := range []struct{ request, header, body, warning string }{
+		{"POST /tokens", asJSON, `{"name":"a","role":"editor","scope":{}}`, "the scope is empty"},
+		{"POST /tokens", asJSON, `{"name":"a","role":"editor","scope":{"timers":[]}}`, "the scope is empty"},
+		{"PUT /jobs/a", "If-None-Match: *", `{` + fields + `}`, "hosts is empty"},
+		{"POST /apply", asJSON, `{"jobs":[{"name":"b",` + fields + `}]}`, "hosts is empty"},
+		{"POST /apply", "Content-Type: application/yaml", "jobs: [{name: c, command: x, each: worker, hosts: []}]", "hosts is empty"},
+		{"POST /apply", "Content-Type: application/yaml", "jobs: [{name: d, command: x, needs: []}]", "needs is empty"},
+	} {
+		method, path, _ := strings.Cut(c.request, " ")
+		require.Contains(t, w.ask(as(access.Admin), method, "/api/v1"+path, c.body, c.header).body, `"warning":"`+c.warning, c)
+	}
+}

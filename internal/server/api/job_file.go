@@ -44,8 +44,15 @@ func setOfFile(body io.Reader) (setBody, error) {
 		}
 		return setBody{}, huma.Error422UnprocessableEntity("the job file is not valid", details...)
 	}
-	for i := range parsed.Jobs {
-		parsed.Jobs[i].Source = ""
+	b := setBody{Jobs: parsed.Jobs, emptyLimits: map[string][]string{}}
+	for i := range b.Jobs {
+		j := &b.Jobs[i]
+		j.Source = ""
+		for _, d := range parsed.Doubts(j) {
+			if d.Cause == job.EmptyLimit {
+				b.emptyLimits[j.Name] = append(b.emptyLimits[j.Name], d.Field)
+			}
+		}
 	}
-	return setBody{Jobs: parsed.Jobs}, err
+	return b, err
 }

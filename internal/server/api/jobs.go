@@ -97,7 +97,7 @@ type putBody struct {
 	Created bool   `json:"created"`
 	// Fields are the fields that changed.
 	Fields  []string `json:"fields" doc:"The fields that changed."`
-	Warning string   `json:"warning,omitempty" doc:"Set if the time of an @at has passed."`
+	Warning string   `json:"warning,omitempty" doc:"Set if the time of an @at has passed, a limit is empty, or the Kafka is passive."`
 }
 
 type deleteInput struct {
@@ -188,6 +188,7 @@ func (s *server) putJob(ctx context.Context, who access.Principal, in *putInput)
 	if err != nil {
 		return nil, err
 	}
+	put.Warning = warnOfEmptyLimits(put.Warning, emptyLimitsOf(&j, in.RawBody))
 	out := &putOutput{Status: http.StatusOK, Etag: quoted(put.Version), Body: putBody{Job: j.Name, Version: put.Version, Created: put.Created, Fields: put.Fields, Warning: put.Warning}}
 	if put.Created {
 		out.Status = http.StatusCreated

@@ -38,6 +38,9 @@ type setBody struct {
 	From  time.Time `json:"from,omitzero"`
 	// DryRun makes apply only return what it would do.
 	DryRun bool `json:"dry_run,omitzero"`
+
+	// emptyLimits has the fields that limit nothing, by job.
+	emptyLimits map[string][]string
 }
 
 const (
@@ -96,12 +99,12 @@ func (s *server) plans() {
 
 // set decodes and validates a set of jobs. It stops at the first invalid job.
 func set(body io.Reader) (setBody, error) {
-	var b setBody
+	b := setBody{emptyLimits: map[string][]string{}}
 	dec := jsontext.NewDecoder(body)
 	if dec.PeekKind() != '{' {
 		return b, huma.Error400BadRequest("the body is not a JSON object; a job file needs Content-Type: application/yaml")
 	}
-	err := json.UnmarshalDecode(dec, &b, json.RejectUnknownMembers(true), json.WithUnmarshalers(json.UnmarshalFromFunc(readJob)))
+	err := json.UnmarshalDecode(dec, &b, json.RejectUnknownMembers(true), json.WithUnmarshalers(json.UnmarshalFromFunc(b.readJob)))
 	if invalid, ok := errors.AsType[huma.StatusError](err); ok {
 		return b, invalid
 	}
@@ -126,7 +129,7 @@ func set(body io.Reader) (setBody, error) {
 }
 
 // readJob decodes and validates the next job of a set.
-func readJob(dec *jsontext.Decoder, j *job.Job) error {
+func (b *setBody) readJob(dec *jsontext.Decoder, j *job.Job) error {
 	value, err := dec.ReadValue()
 	if err != nil {
 		return err
@@ -139,6 +142,9 @@ func readJob(dec *jsontext.Decoder, j *job.Job) error {
 	}
 	if problems := j.Validate(); len(problems) > 0 {
 		return unprocessable(of(j.Name, problems))
+	}
+	if empty := emptyLimitsOf(j, value); empty != nil {
+		b.emptyLimits[j.Name] = empty
 	}
 	return nil
 }
@@ -176,6 +182,10 @@ func (s *server) apply(ctx context.Context, who access.Principal, in *setInput) 
 	}
 	out := &changesOutput{}
 	out.Body.Changes, err = s.Writer(who).Apply(ctx, admin.JobSet{Jobs: b.Jobs, Prune: b.Prune, Clusters: b.Clusters, Commit: b.Commit}, b.DryRun)
+	for i := range out.Body.Changes {
+		c := &out.Body.Changes[i]
+		c.Warning = warnOfEmptyLimits(c.Warning, b.emptyLimits[c.Name])
+	}
 	return out, err
 }
 

@@ -63,6 +63,7 @@ type timersInput struct {
 type timerResultsOutput struct {
 	Body struct {
 		Results []admin.TimerResult `json:"results" doc:"One for each request, in their order."`
+		Warning string              `json:"warning,omitempty" doc:"Set if a cancel has fields that only a set uses."`
 	}
 }
 
@@ -151,8 +152,19 @@ func (s *server) changeTimers(ctx context.Context, who access.Principal, in *cha
 		}
 	}
 	out = &timerResultsOutput{}
+	out.Body.Warning = ignoredByCancel(requests)
 	out.Body.Results, err = s.Writer(who).ChangeTimers(ctx, in.Job, requests)
 	return out, err
+}
+
+// ignoredByCancel returns a warning about the first cancel with a time or parameters, or "".
+func ignoredByCancel(requests []run.TimerRequest) string {
+	for i, r := range requests {
+		if r.Type == run.TimerCancel && (!r.At.IsZero() || len(r.Params) > 0) {
+			return fmt.Sprintf("requests[%d]: a cancel acts at once, whatever at, in and params say", i)
+		}
+	}
+	return ""
 }
 
 // readTimers calls read in its turn, if the principal's scope covers the job.

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"time"
@@ -31,17 +32,18 @@ func shown(t access.Token) TokenBody {
 
 type makeInput struct {
 	Body struct {
-		Name   string       `json:"name" minLength:"1" maxLength:"100"`
-		Role   string       `json:"role" enum:"viewer,operator,editor,admin,timers"`
-		Scope  access.Scope `json:"scope,omitzero" doc:"The jobs to which the role is limited."`
-		EndsAt time.Time    `json:"ends_at,omitzero" doc:"Expiry time. Default: never."`
+		Name   string        `json:"name" minLength:"1" maxLength:"100"`
+		Role   string        `json:"role" enum:"viewer,operator,editor,admin,timers"`
+		Scope  *access.Scope `json:"scope,omitzero" doc:"The jobs to which the role is limited."`
+		EndsAt time.Time     `json:"ends_at,omitzero" doc:"Expiry time. Default: never."`
 	}
 }
 
 type madeOutput struct {
 	Body struct {
 		TokenBody
-		Token string `json:"token" doc:"The token, which is only shown once."`
+		Token   string `json:"token" doc:"The token, which is only shown once."`
+		Warning string `json:"warning,omitempty" doc:"Set if the given scope is empty."`
 	}
 }
 
@@ -73,17 +75,22 @@ func (s *server) tokens() {
 		id: "create-token", method: http.MethodPost, path: "/tokens", tag: tag, role: access.Admin, status: http.StatusCreated,
 		summary: "Create a token",
 	}, func(ctx context.Context, who access.Principal, in *makeInput) (*madeOutput, error) {
-		if scope := in.Body.Scope; (scope.Clusters != nil || scope.Labels != nil) && scope.Whole() && len(scope.Timers) == 0 {
+		scope := *cmp.Or(in.Body.Scope, &access.Scope{})
+		empty := in.Body.Scope != nil && scope.Whole() && len(scope.Timers) == 0
+		if empty && (scope.Clusters != nil || scope.Labels != nil) {
 			return nil, emptyLimit("body.scope")
 		}
 		t, text, err := s.Writer(who).CreateToken(ctx, access.Token{
-			Name: in.Body.Name, Role: access.Role(in.Body.Role), Scope: in.Body.Scope, EndsAt: in.Body.EndsAt,
+			Name: in.Body.Name, Role: access.Role(in.Body.Role), Scope: scope, EndsAt: in.Body.EndsAt,
 		})
 		if err != nil {
 			return nil, err
 		}
 		out := &madeOutput{}
 		out.Body.TokenBody, out.Body.Token = shown(t), text
+		if empty {
+			out.Body.Warning = "the scope is empty, so the token has its role for all jobs"
+		}
 		return out, nil
 	})
 	route(s, operation{
