@@ -71,13 +71,13 @@ type Active struct {
 	// Silent is since when the result of a started child is unknown, because its host is silent.
 	Silent time.Time `json:"silent,omitzero"`
 	// Location is where the attempt goes on without its worker, or "" if it does not. Takeovers
-	// and Stop are as in run.Run. See hand_over.go.
+	// and Stop are as in run.Run. See shard/hand_over.go.
 	Location  string `json:"location,omitempty"`
 	Takeovers int    `json:"takeovers,omitzero"`
 	Stop      string `json:"stop,omitempty"`
 
 	// FanOut is set on a parent, which counts as started and has no holder. Parent and Host are set on its
-	// children, which have neither Backfill nor Override of their own. See fan_out.go.
+	// children, which have neither Backfill nor Override of their own. See shard/fan_out.go.
 	FanOut *FanOut `json:"fan_out,omitzero"`
 	Parent run.ID  `json:"parent,omitempty"`
 	Host   string  `json:"host,omitempty"`

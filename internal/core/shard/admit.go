@@ -116,6 +116,8 @@ func (s *Shard) keepWaiting(j *shardJob, w *jobstate.Waiting, d *admission.Decis
 	switch {
 	case d.Reason == run.ReasonNeeds, d.Reason == "":
 		return true
+	case d.Reason == d.Run.NoWorker && !s.snapshotted && !w.Met.IsZero(): // a new owner has no news yet
+		return true
 	case job.IsBlackout(d.Reason):
 		until = d.Until.UTC()
 	case d.Reason != run.ReasonOverlap && d.Reason != run.ReasonReplaced:

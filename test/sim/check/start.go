@@ -84,7 +84,7 @@ func (j *judge) judgeStart(b *jobRecord, h *history, l *Line) {
 	if l.At.Add(skew).Before(handed.NotBefore) {
 		j.addViolation(RuleEarly, h, l.At, "started %s before %s", handed.NotBefore.Sub(l.At), stamp(handed.NotBefore))
 	}
-	first := l.Attempt == 1 && handed.Trigger == run.TriggerSchedule
+	first := l.Attempt == 1 && handed.Trigger == run.TriggerSchedule && j.originOf(h, handed) == bySchedule // a backfill may have adopted it
 	if limit, ok := j.largest(b, handed.At, func(d *job.Job) time.Duration { return d.StartDeadline }); ok && first {
 		if over := l.At.Sub(handed.NotBefore.Add(limit)); over > skew+startSlack {
 			j.addViolation(RuleDeadline, h, l.At, "started %s after its deadline", over)
