@@ -100,6 +100,9 @@ func (p *planner) entry(name string, due time.Time, planned dueSet) needs.Entry 
 		return e
 	}
 	r := p.resultOf(name, due)
+	if r.skippedAgain != nil {
+		r = *r.skippedAgain
+	}
 	need := obstacle(r.run)
 	switch r.state {
 	case unknown:

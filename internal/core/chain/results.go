@@ -76,6 +76,13 @@ type result struct {
 	outputs map[string]string
 	reason  string // why it was skipped or cancelled, without the detail
 	chained bool   // others wait for the backfill of its run: in a chain, or with depends_on_past
+	// skippedAgain is a chained repetition of a skip that was skipped or cancelled. The dependants are told its reason.
+	skippedAgain *result
+}
+
+// changesNothing reports whether r is a repetition outside of a chain that was skipped or cancelled.
+func (r result) changesNothing() bool {
+	return r.state.in(Skipped, Cancelled) && r.run.Trigger.Manual() && !r.chained
 }
 
 // dropped reports whether the job itself has left the due time out, although neither its file nor a person
@@ -138,9 +145,12 @@ func (f *Facts) resultsOf(name string) *results {
 			rs.others = append(rs.others, e.Run)
 			continue
 		}
-		next := result{stateOf(e.Run), e.Run, e.Run.Outputs(), run.BareReason(e.Run.Reason), p != nil && (p.Chain != nil || ordered)}
-		if overrules(next, rs.byDue[e.Due.UTC()]) {
+		next := result{stateOf(e.Run), e.Run, e.Run.Outputs(), run.BareReason(e.Run.Reason), p != nil && (p.Chain != nil || ordered), nil}
+		if old := rs.byDue[e.Due.UTC()]; overrules(next, old) {
 			rs.byDue[e.Due.UTC()] = next
+		} else if next.chained && old.state.in(Lost, Skipped, Cancelled) {
+			old.skippedAgain = new(next)
+			rs.byDue[e.Due.UTC()] = old
 		}
 	}
 	return rs
@@ -170,7 +180,7 @@ func overrules(next, old result) bool {
 		return next.chained || !old.takesBack(next)
 	case old.state == Succeeded:
 		return next.takesBack(old)
-	case old.state == Failed && next.state == NotNeeded:
+	case old.state.in(Failed, Skipped) && next.state == NotNeeded:
 		return next.chained
 	}
 	return old.run.Ended() && !next.state.in(Skipped, Cancelled)
@@ -226,12 +236,15 @@ func (f *Facts) resultOf(name string, due time.Time) result {
 	switch {
 	case r.state != Succeeded && within(rs.coming, due):
 		return result{state: Running}
-	case known:
+	case known && !r.changesNothing():
 		return r
 	}
 	i, _ := slices.BinarySearchFunc(rs.spans, due, func(s *ledger.Skip, due time.Time) int { return s.Through.Compare(due) })
 	if i < len(rs.spans) && !due.Before(rs.spans[i].Due) {
 		return resultOfSpan(rs.spans[i])
+	}
+	if known {
+		return r
 	}
 	if st.Links != nil {
 		if e := st.Links.Results.Find(due); e != nil {

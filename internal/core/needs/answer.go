@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/base64"
+	"maps"
 	"slices"
 	"time"
 
@@ -177,13 +178,18 @@ func (j *Job) holdBy(e *Entry, q *run.Query) run.Hold {
 	}
 	switch {
 	case e.Result != run.ResultPending && !j.Repairs(period):
-		return run.Hold{Depth: 1}
+		return run.Hold{Depth: 1, Busy: q.Previous && j.repeatsBefore(q.Due)}
 	case q.Previous:
 		return e.Hold
 	case e.Hold.Depth > 0 && e.Hold.Depth < job.MaxFollowers:
 		return run.Hold{Depth: e.Hold.Depth + 1, Busy: e.Hold.Busy}
 	}
 	return run.Hold{}
+}
+
+// repeatsBefore reports whether a chain has yet to begin a due time before this one.
+func (j *Job) repeatsBefore(due time.Time) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(j.Next)), due.After)
 }
 
 // skippedByDesign reports whether the job files themselves say that nothing follows from e. A job that

@@ -112,6 +112,9 @@ func (r Results) resume(i int, rest Entry, times DueTimes, decided time.Time) Re
 	rest.Due = times.Next(r[i].last())
 	if rest.Result != run.ResultUnknown {
 		decided = rest.Through
+		if rest.Due.IsZero() || rest.Due.After(decided) { // the schedule has changed, but this one was due
+			rest.Due = rest.Through
+		}
 	}
 	if rest.Due.IsZero() || rest.Due.After(decided) || i+1 < len(r) && !r[i+1].Due.After(rest.Due) {
 		return r

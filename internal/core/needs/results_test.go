@@ -138,3 +138,9 @@ func TestASuccessWithoutItsOutputsDoesNotMeetANeed(t *testing.T) {
 	require.Equal(t, run.VerdictMet, verdict, "only the outputs of the latest count")
 	require.Equal(t, hour(99), entry.Due)
 }
+
+func TestPutKeepsTheLastDueTimeOfAnEarlierSchedule(t *testing.T) {
+	r := needs.Results{{Due: hour(1), Through: hour(2), Result: run.ResultSkipped}}
+	r = r.Put(needs.Entry{Due: hour(1), Result: run.ResultFailed}, dueTimes(t, "0 6 * * *"), hour(3))
+	require.Equal(t, &needs.Entry{Due: hour(2), Result: run.ResultSkipped}, r.Find(hour(2)))
+}

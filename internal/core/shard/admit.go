@@ -33,7 +33,7 @@ func (s *Shard) admit(j *shardJob, now time.Time) {
 		for _, d := range s.decisions(j, now) {
 			changed = s.apply(j, &d, now) || changed
 			next = sooner(next, sooner(d.Until, d.Expires))
-			if d.Run.FansOut && d.Do == admission.Start && len(j.st.Active) >= job.MaxUnfinished {
+			if d.Run.FansOut && d.Do == admission.Start && (len(j.st.Active) >= job.MaxUnfinished || len(j.st.Backfills) > 0) {
 				break // the other answers have not counted its children
 			}
 		}

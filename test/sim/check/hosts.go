@@ -110,11 +110,9 @@ func (j *judge) trackChild(b *jobRecord, h *history, ev *run.Event) {
 func (j *judge) whyNoHostReason(b *jobRecord, h *history, ev *run.Event) (why string, known bool) {
 	waited := slices.ContainsFunc(h.events, func(e *run.Event) bool { return e.Type == run.EventDeferred && e.Reason == ev.Reason })
 	onHost := false
-	for id := range b.open {
-		onHost = onHost || id != h.id && j.runs[id].host == h.host
-	}
 	for _, o := range j.order { // the decisions of one step come in any order
-		onHost = onHost || o != h && o.job == h.job && o.host == h.host && o.final != nil && o.final.At.Equal(ev.At)
+		unfinished := b.open[o.id] || b.waits[o.id] || o.final != nil && o.final.At.Equal(ev.At)
+		onHost = onHost || o != h && o.job == h.job && o.host == h.host && unfinished
 	}
 	switch {
 	case ev.HostResults != nil:

@@ -81,6 +81,8 @@ func (r *modelRun) hostsResult(cancelled bool) run.State {
 		return run.StateDead
 	case r.ends[run.StateCancelled] > 0:
 		return run.StateCancelled
+	case r.ends[run.StateSucceeded] == 0 && r.timer: // no later due time makes up for it
+		return run.StateDead
 	case r.ends[run.StateSucceeded] == 0:
 		return run.StateSkipped
 	}

@@ -128,6 +128,8 @@ func (w *world) judgeSkip(r *modelRun, ev *run.Event) {
 	j, res := r.job, result{state: run.ResultSkipped, cause: run.BareReason(ev.Reason)}
 	if ev.Need != nil {
 		res.cause, res.afterFailure = cmp.Or(ev.Need.Cause, ev.Need.Reason, res.cause), ev.Need.Failure != nil
+		res.nothingToHandle = ev.Need.Verdict == run.VerdictNever &&
+			slices.ContainsFunc(j.def.Needs, func(n job.Need) bool { return n.Job == ev.Need.Job && n.Result() != job.OnSuccess })
 	}
 	never := slices.ContainsFunc(r.needs(), func(n job.Need) bool { v, _ := w.verdict(r, n); return v == run.VerdictNever })
 	timedOut := w.now.Sub(r.since) >= j.def.NeedsTimeout && len(r.needs()) > 0

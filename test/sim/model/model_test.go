@@ -32,6 +32,8 @@ type result struct {
 	// cause is the first reason of a skip up the chain, and afterFailure says that it was a failure.
 	cause        string
 	afterFailure bool
+	// nothingToHandle says that it was skipped as a failure handler, which is no loss even if its job is none any more.
+	nothingToHandle bool
 	// failedAgain says that a repetition of the success has failed.
 	failedAgain bool
 	// mendedInPart says that a host has succeeded since the failure, so that none may be left.
@@ -235,6 +237,11 @@ func (m *model) heldByFailure(res *result) bool {
 func (m *model) busy(r *modelRun) bool {
 	return slices.ContainsFunc(r.needs(), func(n job.Need) bool {
 		status := r.told[n.Job]
+		for day, owed := range r.job.owed {
+			if n.Job == r.job.def.Name && owed.chain != "" && day < r.due {
+				return true
+			}
+		}
 		return !status.Blocked || slices.ContainsFunc(m.jobs[n.Job].runs, func(o *modelRun) bool { return o.id == status.Run && m.busy(o) })
 	})
 }

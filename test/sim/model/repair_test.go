@@ -75,7 +75,7 @@ func (w *world) lost(first *modelJob) (all []*modelRun) {
 		j := w.jobs[name]
 		for day := w.rescheduled + 1; day <= w.today && members[name] != nil && (!j.paused || j == first); day++ {
 			res, r := j.results[day], &modelRun{job: j, due: day, today: w.today, trigger: run.TriggerBackfill}
-			if res == nil || res.mendedInPart || slices.ContainsFunc(j.runs, func(o *modelRun) bool { return o.due == day }) {
+			if res == nil || res.mendedInPart || res.nothingToHandle || slices.ContainsFunc(j.runs, func(o *modelRun) bool { return o.due == day }) {
 				continue
 			}
 			skipped := res.state == run.ResultSkipped && len(j.def.Needs) > 0 && (res.afterFailure || slices.Contains(accidents, res.cause))

@@ -33,8 +33,24 @@ func TestHostsAndLocksAgreeWithTheModel(t *testing.T) {
 }
 
 func TestStartsAndRepairsAgreeWithTheModel(t *testing.T) {
-	compare(t, func(seed uint64) features { return features{hosts: seed%2 == 0, admission: true} })
+	compare(t, withAdmission)
 }
+
+func TestRareHistoriesAgreeWithTheModel(t *testing.T) {
+	for name, seed := range map[string]uint64{
+		"a handler becomes an ordinary dependant":            1058,
+		"a timer misses all hosts":                           1106,
+		"the backfill of a missed due time is cancelled":     1606,
+		"a teardown waits for a repair with depends_on_past": 1626,
+		"the backfill of a missed due time is not needed":    1672,
+		"nothing stands in for a cancelled repair":           1765,
+		"a due time fans out when a repair could start":      1798,
+	} {
+		t.Run(name, func(t *testing.T) { newWorld(t, seed, withAdmission(seed)).play() })
+	}
+}
+
+func withAdmission(seed uint64) features { return features{hosts: seed%2 == 0, admission: true} }
 
 // features are what a world has besides needs: each and locks, or limits, timers and repairs.
 type features struct{ hosts, admission bool }
@@ -46,15 +62,7 @@ func compare(t *testing.T, of func(seed uint64) features) {
 	for seed := number("first"); seed < number("first")+number("seeds"); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			w := newWorld(t, seed, of(seed))
-			for w.today < lastDay-10 {
-				w.act()
-				for lines := 0; lines < len(w.trace); w.pollTimers() { // queries that had no room are repeated
-					lines = len(w.trace)
-					w.pass(3 * time.Minute)
-				}
-				w.judgeRest()
-				w.judgeParts()
-			}
+			w.play()
 			checked, repaired = checked+w.checked, repaired+w.repaired
 		})
 	}
@@ -131,6 +139,19 @@ func newWorld(t *testing.T, seed uint64, f features) *world {
 	}
 	w.nextDays(1)
 	return w
+}
+
+// play acts and judges until the last day.
+func (w *world) play() {
+	for w.today < lastDay-10 {
+		w.act()
+		for lines := 0; lines < len(w.trace); w.pollTimers() { // queries that had no room are repeated
+			lines = len(w.trace)
+			w.pass(3 * time.Minute)
+		}
+		w.judgeRest()
+		w.judgeParts()
+	}
 }
 
 func pick[T any](w *world, of ...T) T { return of[w.IntN(len(of))] }
