@@ -120,7 +120,7 @@ func (r *modelRun) askAgain(upstream string) {
 func (w *world) owe(j *modelJob, due int, trigger run.Trigger) *modelRun {
 	r := &modelRun{
 		job: j, due: due, today: w.today, requested: w.today, ready: dayAt(due), trigger: trigger, inputs: map[string]string{}, inChain: map[string]string{},
-		final: map[string]finalAnswer{}, told: map[string]run.NeedStatus{}, mayForget: map[string]bool{},
+		final: map[string]finalAnswer{}, told: map[string]run.NeedStatus{}, mayForget: map[string]bool{}, brought: map[string]string{},
 	}
 	for _, n := range r.needs() {
 		r.mayForget[n.Job] = trigger.Manual() || n.Match == job.MatchAll && w.nextDay(j, due, -1) < w.edited[j]
@@ -225,7 +225,7 @@ func (w *world) known(r *modelRun) (all []run.Known) {
 		}
 		k := run.Known{Job: n.Job, Range: run.Range{From: dayAt(r.due), To: dayAt(r.due)}}
 		if res.output != "" && n.Job != r.job.def.Name {
-			k.Outputs = map[string]string{output: res.output}
+			k.Outputs, r.brought[n.Job] = map[string]string{output: res.output}, res.output
 		}
 		all, r.mayForget[n.Job] = append(all, k), false
 	}

@@ -77,7 +77,11 @@ func (w *world) noteAnswer(ev *run.Event) {
 			if w.forgotten(r, &a.Status) && ev.Signal.Need.Result() != job.OnSuccess {
 				verdict = run.VerdictMet // by the failure that is left
 			}
-			r.final[ev.Signal.From] = finalAnswer{verdict, *res}
+			final, from := finalAnswer{verdict, *res}, ev.Signal.From
+			if forgotten := a.Status.Due.IsZero() && len(a.Outputs) == 0; forgotten && r.inChain[from] == "" && ev.Signal.Need.Result() == job.OnSuccess {
+				final.output = cmp.Or(r.brought[from], final.output) // even if the due time was repeated since the request
+			}
+			r.final[from] = final
 		}
 	}
 }

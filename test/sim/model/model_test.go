@@ -66,6 +66,8 @@ type modelRun struct {
 	caughtUp bool
 	// inputs has the output of each need that is decided.
 	inputs map[string]string
+	// brought has the output of each need that its request took from the ledger.
+	brought map[string]string
 	// told has the latest status of each need, by the shards. mayForget has the needs whose results they
 	// may have forgotten: the run was not foreseen, and its request did not bring them.
 	told            map[string]run.NeedStatus
