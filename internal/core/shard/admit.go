@@ -62,6 +62,10 @@ func (s *Shard) decisions(j *shardJob, now time.Time) []admission.Decision {
 // apply carries out a decision, and reports whether that may change the other answers.
 func (s *Shard) apply(j *shardJob, d *admission.Decision, now time.Time) bool {
 	a := j.st.Find(d.Run.ID)
+	if a != nil && !d.Run.Active { // a damaged state lists the run twice, and admit would never finish
+		s.takeOut(j, d.Run.ID)
+		return true
+	}
 	if a == nil {
 		done, changed := s.applyBeforeBegin(j, d, now)
 		if done {
