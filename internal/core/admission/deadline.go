@@ -47,7 +47,7 @@ func (p *pass) expiry(r *Run, reason string) time.Time {
 	case run.HeldBack(reason):
 		return latest(r.Planned, r.Stranded).Add(p.workerWait(r))
 	case run.AwaitsTurn(reason):
-		return r.Planned.Add(longestWait)
+		return latest(r.Planned, r.LockAsked).Add(longestWait)
 	}
 	return time.Time{}
 }

@@ -156,7 +156,7 @@ func (f fields) run(line int, rooms []*admission.BackfillRoom) admission.Run {
 		Retry: f.HasArg("retry"), Takeover: f.HasArg("takeover"), NeedsMet: f.HasArg("met"), Permit: f.HasArg("permit"), Doubtful: f.HasArg("doubtful"),
 		FansOut: f.HasArg("fans-out"), Child: f.HasArg("host"), OneOfMany: f.HasArg("many"), Host: f.text("host"), Starved: f.time("starved"),
 		Due: due, Ready: cmp.Or(f.time("ready"), due), Planned: cmp.Or(f.time("planned"), due), Stranded: f.time("stranded"),
-		Waits: f.text("waits"), Stop: f.text("stop"),
+		Waits: f.text("waits"), Stop: f.text("stop"), LockAsked: f.time("lock-asked"),
 	}
 	r.Active = r.Phase >= admission.Admitted || r.Retry || r.Child
 	if f.HasArg("down") {

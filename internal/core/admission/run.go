@@ -35,8 +35,9 @@ type Run struct {
 	NeedsMet bool
 	// Doubtful means that it has started, and its worker is not known to be alive.
 	Doubtful bool
-	// Permit means that it has a permit of the job's lock.
-	Permit bool
+	// Permit means that it has a permit of the job's lock. LockAsked is when it asked for one, or zero.
+	Permit    bool
+	LockAsked time.Time
 
 	// FansOut means that its start makes a Child for each host. OneOfMany says that a child keeps the
 	// result of other hosts waiting, or that a request has named its Host.

@@ -90,7 +90,9 @@ func (s *Shard) candidate(j *shardJob, a *jobstate.Active, rooms backfillRooms, 
 		return r
 	}
 	r.NoWorker, r.Stop = s.whyNoWorker(j, a), j.whyStopped(a)
-	r.Permit = a.Permit != nil && a.Permit.Lock == j.def.Lock && a.Permit.Fence != 0
+	if p := a.Permit; p != nil && p.Lock == j.def.Lock {
+		r.Permit, r.LockAsked = p.Fence != 0, p.Since
+	}
 	if f := root.FanOut; f != nil {
 		r.OneOfMany = f.Left+f.Results.Total() > 1 || len(root.RequestedHosts()) > 0
 	}
