@@ -23,3 +23,16 @@ func TestAdmissionSeeds(t *testing.T) {
 	require.Greater(t, timers, 15*seeds)
 	require.Greater(t, repaired, 2*seeds)
 }
+
+func TestRareAdmissionSeeds(t *testing.T) {
+	t.Parallel()
+	for name, seed := range map[string]uint64{
+		"a job that a timer needs is deleted in its blackout": 1617,
+		"a job with a dependant is deleted in its blackout":   1675,
+		"Kafka is away while timers are paused":               1876,
+	} {
+		r, err := sim.Run(sim.WithAdmission(seed))
+		require.NoError(t, err)
+		require.NotEqual(t, check.Fail, r.Report.Verdict, "%s\n%s", name, r.Report)
+	}
+}

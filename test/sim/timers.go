@@ -46,7 +46,12 @@ func (p *users) beginTimers() {
 		if w.chance(0.3) {
 			w.after(w.upTo(w.cfg.Span), func() { p.request(run.Request{Type: run.RequestPause, Job: j.Name}) })
 			for wait := time.Minute; wait <= 3*time.Minute; wait += 30 * time.Second { // Kafka may still be away
-				w.after(w.cfg.Span+wait, func() { p.request(run.Request{Type: run.RequestResume, Job: j.Name}) })
+				resume := func() { p.request(run.Request{Type: run.RequestResume, Job: j.Name}) }
+				w.after(w.cfg.Span+wait, func() {
+					if resume(); wait == 3*time.Minute && w.away > w.now {
+						w.after(w.away-w.now+time.Second, resume)
+					}
+				})
 			}
 		}
 	}

@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"cmp"
 	"maps"
 	"reflect"
 	"slices"
@@ -262,11 +263,11 @@ func (s *Shard) skipRest(j *shardJob, until time.Time, reason string, now time.T
 	if !until.After(j.st.Through) || j.def != nil && j.sched == nil {
 		return
 	}
-	var rest span
+	var rest []time.Time
 	due, ok := j.next()
-	for ; ok && !due.After(until) && rest.count < maxWalk; due, ok = j.sched.Next(due) {
+	for ; ok && !due.After(until) && len(rest) < maxWalk; due, ok = j.sched.Next(due) {
 		if !j.st.Knows(run.NewID(j.st.Job, due, "")) {
-			rest.add(due)
+			rest = append(rest, due)
 		}
 	}
 	if j.sched == nil || ok && !due.After(until) {
@@ -276,9 +277,22 @@ func (s *Shard) skipRest(j *shardJob, until time.Time, reason string, now time.T
 			Reason: reason, State: run.StateSkipped,
 		}, now)
 	} else {
-		s.skip(j, rest, reason, now)
+		s.skipAll(j, rest, reason, now)
 	}
 	j.st.Through = until
+}
+
+// skipAll skips consecutive due times. Dependants must still see which of them are excluded.
+func (s *Shard) skipAll(j *shardJob, dues []time.Time, reason string, now time.Time) {
+	row, why := span{}, reason
+	for _, due := range dues {
+		if next := cmp.Or(j.except.Reason(due), reason); next != why && j.st.Links != nil {
+			s.skip(j, row, why, now)
+			row, why = span{}, next
+		}
+		row.add(due)
+	}
+	s.skip(j, row, why, now)
 }
 
 // forgetAfter is how long the state of a deleted job is kept after its last
