@@ -96,7 +96,12 @@ func TestALogThatWasCut(t *testing.T) {
 			Shard: p, Owner: "gone", Incarnation: 1, At: time.Now().UTC(), Jobs: beyond, Commands: beyond, Events: beyond, Replay: beyond,
 		})
 		require.NoError(t, err)
-		w.produceTo(w.names.State(), p, topic.ShardKey, value)
+		tx, err := w.kafka.Transactional(w.names.State() + ".gone") // as an owner does; anything else is a copy
+		require.NoError(t, err)
+		t.Cleanup(tx.Close)
+		require.NoError(t, tx.BeginTransaction())
+		require.NoError(t, tx.ProduceSync(t.Context(), &kgo.Record{Topic: w.names.State(), Partition: p, Key: []byte(topic.ShardKey), Value: value}).FirstErr())
+		require.NoError(t, tx.EndTransaction(t.Context(), kgo.TryCommit))
 		stop := w.start("one")
 		first := w.ask("first", "asked")
 		require.Equal(t, first, w.receive("asked", 1)[0].ID)

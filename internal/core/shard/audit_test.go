@@ -52,6 +52,10 @@ type term struct {
 	from, until time.Time
 }
 
+func (d *term) inWindow(due time.Time) bool {
+	return d.def != nil && len(d.def.Blackouts) > 0 && !due.Before(d.def.Blackouts[0].From) && due.Before(d.def.Blackouts[0].To)
+}
+
 type fateKey struct {
 	life int
 	id   run.ID
@@ -139,7 +143,9 @@ func (a *auditor) event(ev run.Event) {
 		f.deferred++
 	case run.EventSkipped:
 		if ev.Reason == job.ReasonBlackout+"window" {
-			require.True(a.t, a.isDue(ev.Job, ev.Due, true), "%s of %s is in no window", ev.Due, ev.Job)
+			// A run that still waits meets the window of an edit, even if that has another schedule.
+			excludedLater := f.deferred > 0 && slices.ContainsFunc(a.defs[ev.Job], func(d *term) bool { return !d.from.Before(ev.Due) && d.inWindow(ev.Due) })
+			require.True(a.t, excludedLater || a.isDue(ev.Job, ev.Due, true), "%s of %s is in no window", ev.Due, ev.Job)
 		}
 		require.Zero(a.t, f.enqueued+f.skipped+f.ended, "%s of %s skipped after it was decided: %+v", ev.Due, ev.Job, f)
 		f.skipped++
@@ -292,11 +298,7 @@ func (a *auditor) complete(now time.Time) {
 // or outside.
 func (a *auditor) isDue(name string, due time.Time, inWindow bool) bool {
 	for _, d := range a.defs[name] {
-		if d.sched == nil {
-			continue
-		}
-		within := len(d.def.Blackouts) > 0 && !due.Before(d.def.Blackouts[0].From) && due.Before(d.def.Blackouts[0].To)
-		if within != inWindow {
+		if d.sched == nil || d.inWindow(due) != inWindow {
 			continue
 		}
 		if next, ok := d.sched.Next(due.Add(-time.Nanosecond)); ok && next.Equal(due) {
