@@ -76,6 +76,9 @@ func Decide(j Job, runs []Run, now time.Time) []Decision {
 		if d := p.ownRules(r); d.Do != Start {
 			r.decide(d)
 		}
+		if r.freesRoom() {
+			p.Active--
+		}
 	}
 	for _, r := range turns {
 		if r.Phase == Arrived && r.present() {

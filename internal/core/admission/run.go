@@ -96,6 +96,11 @@ func (r *Run) keepsPlace() bool {
 // present reports whether r is ready or in progress, and is not about to be removed.
 func (r *Run) present() bool { return r.Phase >= Arrived && r.decision.Do != Skip }
 
+// freesRoom reports whether r counts in Job.Active, and is skipped without a recall.
+func (r *Run) freesRoom() bool {
+	return r.decision.Do == Skip && r.Active && r.Backfill == nil && (r.Phase == Queued || r.Phase == Admitted)
+}
+
 // dueOnRequest reports whether the due time of r is that of its request or its timer.
 func (r *Run) dueOnRequest() bool { return r.Origin == Requested || r.Origin == Timer }
 

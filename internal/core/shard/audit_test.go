@@ -348,7 +348,8 @@ func (a *auditor) bounded(st jobstate.JobState) {
 	}
 	require.LessOrEqual(a.t, len(st.Recent), results)
 	require.LessOrEqual(a.t, len(st.Requests), 16)
-	require.LessOrEqual(a.t, len(st.Deferred), 100)
+	displaced := len(st.Active) - st.Others() // a backfill costs no due time: the one whose place it has waits too
+	require.LessOrEqual(a.t, len(st.Deferred), 100+displaced)
 	seen := map[run.ID]bool{}
 	for _, active := range st.Active {
 		require.False(a.t, seen[active.ID], "%s is there twice", active.ID)
