@@ -348,8 +348,9 @@ func (a *auditor) bounded(st jobstate.JobState) {
 	}
 	require.LessOrEqual(a.t, len(st.Recent), results)
 	require.LessOrEqual(a.t, len(st.Requests), 16)
-	displaced := len(st.Active) - st.Others() // a backfill costs no due time: the one whose place it has waits too
-	require.LessOrEqual(a.t, len(st.Deferred), 100+displaced)
+	// A backfill costs no due time: the one whose place it has taken waits in addition.
+	backfills := slices.DeleteFunc(slices.Clone(st.Active), func(r jobstate.Active) bool { return r.Backfill == "" })
+	require.LessOrEqual(a.t, len(st.Deferred), 100+len(backfills))
 	seen := map[run.ID]bool{}
 	for _, active := range st.Active {
 		require.False(a.t, seen[active.ID], "%s is there twice", active.ID)
