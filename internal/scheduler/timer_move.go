@@ -39,7 +39,7 @@ func (c *TimerCopy) CopyTimers(ctx context.Context) error {
 			c.Target.Produce(ctx, &kgo.Record{Topic: c.To.TimerState(), Partition: topic.Partition(n.Job, c.ToShards), Key: key, Value: value}, written.Promise())
 		}
 	}
-	// Those of an earlier or an interrupted move may have fired since.
+	// Delete the timers that an earlier or interrupted move left on the target: the source may have fired them since.
 	_, err := kafka.ReadWith(ctx, c.Target, nil, c.To.TimerState(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
 		if r.Value != nil {
 			write(r.Key, nil)
