@@ -199,7 +199,7 @@ func (p *planner) judge(q *query, window needs.Results) (o outlook) {
 		switch o.skipped = e.Result == run.ResultSkipped && e.Failure == nil; {
 		case p.Graph.Job(name) == nil, e.Result == run.ResultUnknown:
 			o.unmet, o.why, unknowns = append(o.unmet, e.Due), cmp.Or(o.why, noResult), unknowns+1
-		case upstream.Blocks(e, q.need, &run.Query{Due: q.Due, Previous: q.Previous}):
+		case upstream.Blocks(e, q.need, &run.Query{Due: q.Due, Previous: q.Previous}), p.skipIsForgotten(q, &e):
 			state := p.resultOf(name, e.Due).state
 			words := map[State]string{Succeeded: noOutput, Failed: "which failed", Blocked: "which is blocked"}
 			o.unmet, o.why = append(o.unmet, e.Due), cmp.Or(o.why, words[state], "which was "+state.Words())
@@ -211,6 +211,17 @@ func (p *planner) judge(q *query, window needs.Results) (o outlook) {
 	}
 	o.known, o.partial = o.known && settled && o.why == "", unknowns > 0 && unknowns < len(window)
 	return o
+}
+
+// skipIsForgotten reports whether the skip of e would end the run, but the upstream job no longer knows
+// of it. A request brings only successes, so the run would wait until its timeout.
+func (f *Facts) skipIsForgotten(q *query, e *needs.Entry) bool {
+	l := f.States[q.need.Job].Links
+	if l == nil || q.chained || e.Result != run.ResultSkipped || q.need.Result() != job.OnSuccess {
+		return false
+	}
+	kept := l.Results.Find(e.Due)
+	return kept == nil || kept.Result == run.ResultUnknown
 }
 
 // onlyOnRequest reports whether a job exists, and has neither due times nor timers.

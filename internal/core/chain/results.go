@@ -145,7 +145,8 @@ func (f *Facts) resultsOf(name string) *results {
 			rs.others = append(rs.others, e.Run)
 			continue
 		}
-		next := result{stateOf(e.Run), e.Run, e.Run.Outputs(), run.BareReason(e.Run.Reason), p != nil && (p.Chain != nil || ordered), nil}
+		chained := p != nil && (p.Chain != nil || ordered || f.adoptedFromChain(e.Run))
+		next := result{stateOf(e.Run), e.Run, e.Run.Outputs(), run.BareReason(e.Run.Reason), chained, nil}
 		if old := rs.byDue[e.Due.UTC()]; overrules(next, old) {
 			rs.byDue[e.Due.UTC()] = next
 		} else if next.chained && old.state.in(Lost, Skipped, Cancelled) {
@@ -154,6 +155,19 @@ func (f *Facts) resultsOf(name string) *results {
 		}
 	}
 	return rs
+}
+
+// adoptedFromChain reports whether the backfill of a chain has made r, and another one has taken it over.
+func (f *Facts) adoptedFromChain(r *ledger.Run) bool {
+	if r.Trigger != run.TriggerBackfill || r.ID == run.NewID(r.Job, r.Due, r.Backfill) {
+		return false
+	}
+	for id, b := range f.Backfills {
+		if b.Job == r.Job && b.Progress != nil && b.Progress.Chain != nil && r.ID == run.NewID(r.Job, r.Due, id) {
+			return true
+		}
+	}
+	return false
 }
 
 // decidedAt returns when the run of r has ended, or was marked as succeeded.

@@ -100,3 +100,12 @@ func (b *Backfill) ChainWith(upstream string) string {
 func (b *Backfill) HasAdopted(due time.Time) bool {
 	return slices.ContainsFunc(b.Adopted, func(r run.Range) bool { return r.Contains(due) })
 }
+
+// InBackfill reports whether an unfinished run belongs to a backfill.
+func (st *JobState) InBackfill(id run.ID) bool {
+	if a := st.Find(id); a != nil {
+		return a.Backfill != ""
+	}
+	w := st.Links.FindWaiting(id)
+	return w != nil && w.Backfill != ""
+}

@@ -85,7 +85,7 @@ func (u *Upstream) demands(now time.Time) []demand {
 	all := make([]demand, len(r))
 	need := func(d demand, from, to time.Time, chain string) {
 		end := min(max(r.index(to), r.firstStandIn(r.counting(to)))+1, len(r))
-		for i := r.counting(from); i < end; i++ {
+		for i := r.surelyDue(from); i < end; i++ {
 			if chain == "" || r[i].Chain == chain {
 				all[i] = max(all[i], d)
 			}
@@ -108,6 +108,16 @@ func (u *Upstream) demands(now time.Time) []demand {
 		}
 	}
 	return all
+}
+
+// surelyDue is like counting, but also passes over pending entries. The due time of a follower may turn
+// out not to count, and then the one before it does.
+func (r Results) surelyDue(t time.Time) int {
+	i := r.counting(t)
+	for i > 0 && r[i].Result == run.ResultPending {
+		i = r.counting(r[i].Due.Add(-1))
+	}
+	return i
 }
 
 // want keeps what a query is about, although the query itself is not kept.

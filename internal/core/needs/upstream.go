@@ -101,15 +101,19 @@ func (u *Upstream) Pending(id run.ID, due time.Time) *Entry {
 }
 
 // Repair records the end of a run that repeats a due time. A success counts, unless a chain is
-// running the due time again. A failure counts if there was no success. decided is as for Put.
-func (u *Upstream) Repair(e Entry, times DueTimes, decided time.Time) {
+// running the due time again, with a run for which inBackfill is true. A failure counts if there was no success.
+// decided is as for Put.
+func (u *Upstream) Repair(e Entry, times DueTimes, decided time.Time, inBackfill func(run.ID) bool) {
+	c := u.ChainedAt(e.Due)
 	overrules := func(old *Entry) bool {
 		if e.Chain = old.Chain; old.Result == run.ResultPending {
-			return e.Succeeded() && old.Chain == ""
+			// A scheduled run also has the chain of the result that has released it.
+			repeating := old.Chain != "" && (c != nil || inBackfill(old.Run))
+			return e.Succeeded() && !repeating
 		}
 		return e.Succeeded() || !old.Succeeded()
 	}
-	if c := u.ChainedAt(e.Due); c != nil {
+	if c != nil {
 		if overrules(&c.Entry) {
 			c.Entry = e
 		}

@@ -144,7 +144,7 @@ func (s *Shard) record(ev *run.Event, now time.Time) {
 		j.putResult(entry) // due times that never became a run
 	case ev.Trigger == run.TriggerManual || !j.counts(j.st.FindBackfill(ev.Backfill)):
 	case entry.Result == run.ResultSucceeded, entry.Result == run.ResultFailed:
-		l.Repair(entry, j.dueTimes(), j.st.Through)
+		l.Repair(entry, j.dueTimes(), j.st.Through, j.st.InBackfill)
 	}
 }
 

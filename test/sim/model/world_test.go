@@ -45,8 +45,16 @@ func TestRareHistoriesAgreeWithTheModel(t *testing.T) {
 		"the backfill of a missed due time is not needed":    1672,
 		"nothing stands in for a cancelled repair":           1765,
 		"a due time fans out when a repair could start":      1798,
+		"a plain backfill adopts a chained run":              1385,
+		"a need was not needed, and is forgotten":            1589,
 	} {
 		t.Run(name, func(t *testing.T) { newWorld(t, seed, withAdmission(seed)).play() })
+	}
+	for name, seed := range map[string]uint64{
+		"a backfill overtakes a run that a chain has released": 1225,
+		"the newest due time of a follower does not count":     1443,
+	} {
+		t.Run(name, func(t *testing.T) { newWorld(t, seed, features{hosts: true}).play() })
 	}
 }
 
