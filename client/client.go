@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/tls"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -15,13 +17,14 @@ import (
 )
 
 const (
-	maxResponse = 8 << 20
-	maxTries    = 4
-	firstRetry  = 250 * time.Millisecond
+	maxResponse  = 8 << 20
+	firstRetry   = 250 * time.Millisecond
+	lastRetry    = 2 * time.Second
+	maxRedirects = 10
 )
 
 // Client talks to a Belfry server. It is safe for concurrent use. All its requests are safe to repeat,
-// and it retries them a few times while the server is unreachable or busy.
+// and it retries them while the server is unreachable or busy.
 type Client struct {
 	// URL is that of the server, such as https://belfry.example.org.
 	URL string
@@ -29,6 +32,9 @@ type Client struct {
 	Token string
 	// HTTP sends the requests. The default has a timeout of a minute.
 	HTTP *http.Client
+	// RetryFor is how long a request is retried, unless its context ends sooner. The default is a
+	// minute, which outlasts a restart of the server. A negative value turns retries off.
+	RetryFor time.Duration
 }
 
 // Error is a refusal by the server.
@@ -61,7 +67,8 @@ func (c *Client) do(ctx context.Context, path, key string, body, into any) (err 
 			return fmt.Errorf("belfry: %w", err)
 		}
 	}
-	for try := 1; ; try++ {
+	until := time.Now().Add(cmp.Or(c.RetryFor, time.Minute))
+	for backoff := firstRetry; ; backoff = min(2*backoff, lastRetry) {
 		r, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(c.URL, "/")+"/api/v1"+path, bytes.NewReader(content))
 		if err != nil {
 			return fmt.Errorf("belfry: %w", err)
@@ -71,20 +78,41 @@ func (c *Client) do(ctx context.Context, path, key string, body, into any) (err 
 			r.Header.Set("Idempotency-Key", key)
 		}
 		wait, err := c.send(r, into)
-		if wait == 0 || try == maxTries {
+		if wait == 0 || time.Until(until) < wait {
 			return err
 		}
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("%w (%w)", ctx.Err(), err)
-		case <-time.After(max(wait, firstRetry<<(try-1))):
+		case <-time.After(max(wait, backoff)):
 		}
 	}
 }
 
+// httpClient returns a client that follows no redirect which would drop the body or the token.
+func (c *Client) httpClient() *http.Client {
+	client := *cmp.Or(c.HTTP, &http.Client{Timeout: time.Minute})
+	own := client.CheckRedirect
+	client.CheckRedirect = func(next *http.Request, via []*http.Request) error {
+		switch {
+		case next.Method != via[0].Method:
+			return http.ErrUseLastResponse
+		case own != nil:
+			return own(next, via)
+		case len(via) >= maxRedirects, c.Token != "" && next.Header.Get("Authorization") == "":
+			return http.ErrUseLastResponse
+		}
+		return nil
+	}
+	return &client
+}
+
 // send sends r once. If a retry may help, it also returns the least time to wait.
 func (c *Client) send(r *http.Request, into any) (time.Duration, error) {
-	response, err := cmp.Or(c.HTTP, &http.Client{Timeout: time.Minute}).Do(r)
+	response, err := c.httpClient().Do(r)
+	if errors.As(err, new(*tls.CertificateVerificationError)) || err != nil && r.URL.Host == "" {
+		return 0, fmt.Errorf("belfry: %w", err)
+	}
 	if err != nil {
 		return firstRetry, fmt.Errorf("belfry: %w", err)
 	}
@@ -98,6 +126,9 @@ func (c *Client) send(r *http.Request, into any) (time.Duration, error) {
 	}
 	refusal := &Error{Status: response.StatusCode}
 	_ = body.Decode(refusal) // a proxy sends no problem document
+	if to, err := response.Location(); err == nil && response.StatusCode < http.StatusBadRequest {
+		refusal.Detail = fmt.Sprintf("the server redirects to %s (%s); correct Client.URL", to.Redacted(), response.Status)
+	}
 	if response.StatusCode != http.StatusTooManyRequests && response.StatusCode < http.StatusBadGateway {
 		return 0, refusal
 	}

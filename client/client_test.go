@@ -12,6 +12,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -64,6 +65,35 @@ func TestRetryIsTheSameRequest(t *testing.T) {
 	}
 	if first, second := <-bodies, <-bodies; first != second || !strings.Contains(first, `"id":`) {
 		t.Errorf("sent %s, and then %s", first, second)
+	}
+}
+
+func TestRedirectIsFollowedWholeOrNamed(t *testing.T) {
+	for status, want := range map[int]string{301: "redirects to http", 303: "redirects to http", 308: "already fired"} {
+		routes := http.NewServeMux()
+		routes.Handle("/", http.RedirectHandler("/new", status))
+		routes.HandleFunc("/new", func(w http.ResponseWriter, _ *http.Request) {
+			_, _ = io.WriteString(w, `{"results":[{"result":"too_late"}]}`)
+		})
+		server := httptest.NewServer(routes)
+		t.Cleanup(server.Close)
+		if err := (&client.Client{URL: server.URL}).CancelTimer(t.Context(), "expire", "a"); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%d: %v", status, err)
+		}
+	}
+}
+
+func TestRetriesOutlastARestart(t *testing.T) {
+	var tries atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if tries.Add(1) <= 4 {
+			panic(http.ErrAbortHandler)
+		}
+		_, _ = io.WriteString(w, `{"results":[{"result":"cancelled"}]}`)
+	}))
+	defer server.Close()
+	if err := (&client.Client{URL: server.URL}).CancelTimer(t.Context(), "expire", "a"); err != nil {
+		t.Fatal(err)
 	}
 }
 

@@ -133,7 +133,7 @@ type Timer struct {
 	Run    string            `json:"run"`
 }
 
-// Timer returns a timer, or ErrNotFound. The server reads all timers of the job for that, so use it rarely.
+// Timer returns a timer, or ErrNotFound.
 func (c *Client) Timer(ctx context.Context, job, key string) (Timer, error) {
 	var answer struct {
 		Timers []Timer `json:"timers"`

@@ -62,6 +62,20 @@ jobs:
       - run: go run github.com/goreleaser/goreleaser/v2@v2.16.0 release --clean
         env: {GITHUB_TOKEN: "${{ github.token }}"}
 
+  # Go finds the versions of a nested module by tags that begin with its folder.
+  client:
+    runs-on: ubuntu-24.04
+    needs: archives
+    timeout-minutes: 5
+    permissions: {contents: write}
+    steps:
+      - name: tag the Go package
+        run: |
+          git init -q .
+          git config http.extraheader "AUTHORIZATION: basic $(printf 'x-access-token:%s' "$TOKEN" | base64 -w0)"
+          git fetch -q "$REPOSITORY" "refs/tags/$TAG"
+          git push "$REPOSITORY" "FETCH_HEAD^{commit}:refs/tags/client/$TAG"
+
   charts:
     runs-on: ubuntu-24.04
     needs: images

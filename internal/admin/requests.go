@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -121,4 +122,17 @@ type Backfill struct {
 	Total     int      `json:"total,omitzero" doc:"Number of its runs, including those that have yet to begin."`
 	Blocked   int      `json:"blocked,omitzero" doc:"Number of its runs that wait until somebody acts."`
 	BlockedBy []string `json:"blocked_by,omitempty" doc:"The jobs that those wait for."`
+}
+
+type keyInContext struct{}
+
+// WithKey gives an idempotency key to a request that has no options, such as a pause.
+func WithKey(ctx context.Context, key string) context.Context {
+	return context.WithValue(ctx, keyInContext{}, key)
+}
+
+// KeyOf returns the key of WithKey, or "".
+func KeyOf(ctx context.Context) string {
+	key, _ := ctx.Value(keyInContext{}).(string)
+	return key
 }

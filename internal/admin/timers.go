@@ -76,21 +76,34 @@ func (c TimerChange) Text(format func(time.Time) string) string {
 	return string(c.Result)
 }
 
-// NewTimer returns a stored timer as users see it.
-func NewTimer(name string, t *timer.Timer) Timer {
-	shown := Timer{Job: name, Key: t.Key, State: t.State(), At: t.Last().At, Params: t.Params, Run: t.Last().Run}
-	for _, c := range t.Story {
-		shown.Story = append(shown.Story, TimerChange{c.Result, c.Time, c.At, c.Run})
-	}
-	return shown
-}
-
 // TimerFilter selects timers of a job. Empty fields select all.
 type TimerFilter struct {
 	Job, Key, Prefix string
 	State            timer.State
 	After            string // the Next of the page before
 	Limit            int    // from 1 to MaxTimerList
+	// Visible, unless it is nil, says whether the reader may see what happened to a job at a time. Only a server sets it.
+	Visible func(job string, at time.Time) bool
+}
+
+// Match reports whether f selects a timer whose key it selects. Like a run, a timer is visible if it
+// is still to come, or has ended within the reader's scope.
+func (f *TimerFilter) Match(t *timer.Timer) bool {
+	state := t.State()
+	return state != "" && (f.State == "" || f.State == state) && (state == timer.StatePending || f.visible(t.EndedAt()))
+}
+
+func (f *TimerFilter) visible(at time.Time) bool { return f.Visible == nil || f.Visible(f.Job, at) }
+
+// Show returns a stored timer as the reader sees it.
+func (f *TimerFilter) Show(t *timer.Timer) Timer {
+	shown := Timer{Job: f.Job, Key: t.Key, State: t.State(), At: t.Last().At, Params: t.Params, Run: t.Last().Run}
+	for _, c := range t.Story {
+		if f.visible(c.Time) {
+			shown.Story = append(shown.Story, TimerChange{c.Result, c.Time, c.At, c.Run})
+		}
+	}
+	return shown
 }
 
 // TimerList is a page of timers, the earliest first.

@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"net/http"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/query"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -66,4 +68,36 @@ func TestOverdueTimersMakeTheirJobLate(t *testing.T) {
 		_, page := b.send(http.MethodGet, path, "")
 		require.Contains(t, page, text, path)
 	}
+}
+
+func TestCachedTimersAreFresh(t *testing.T) {
+	b := newBackends(t)
+	b.withTimers()
+	cached := *b.kafka
+	cached.TimerCache = &query.TimerCache{}
+	defer cached.TimerCache.Close()
+	found := func(key string) bool {
+		list, err := cached.Timers(t.Context(), admin.TimerFilter{Job: "expire", Key: key})
+		require.NoError(t, err)
+		return len(list.Timers) == 1
+	}
+	require.Equal(t, []bool{true, false, false}, []bool{found("<b>1"), found("<b>5"), found("<b>")})
+	require.NoError(t, b.kafka.Client.ProduceSync(t.Context(), &kgo.Record{
+		Topic: b.kafka.Names.TimerState(), Partition: topic.Partition("expire", b.kafka.Shards), Key: []byte("expire <b>1"),
+	}).FirstErr())
+	require.False(t, found("<b>1"))
+}
+
+func TestScopeHidesWhatTimersDidBeforeIt(t *testing.T) {
+	entered := time.Now()
+	before, after := entered.Add(-time.Hour), entered.Add(time.Hour)
+	f := admin.TimerFilter{Visible: func(_ string, at time.Time) bool { return at.After(entered) }}
+	var one timer.Timer
+	one.Apply(&run.TimerRequest{Type: run.TimerSet, At: before}, before)
+	require.True(t, f.Match(&one), "it is still to come")
+	one.Fire("r", before)
+	one.Apply(&run.TimerRequest{Type: run.TimerCancel}, after)
+	require.False(t, f.Match(&one))
+	one.Apply(&run.TimerRequest{Type: run.TimerSet, At: after}, after)
+	require.Len(t, f.Show(&one).Story, 2)
 }

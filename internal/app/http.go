@@ -44,6 +44,10 @@ type HTTPOptions struct {
 	Hosts     []string
 	// Plain allows connections from other hosts without TLS.
 	Plain bool
+	// Rate is how many requests a principal may send a second, or 0 for the default.
+	Rate int
+	// Hooks is the file that defines incoming webhooks, or "".
+	Hooks string
 }
 
 // Check returns an error if options contradict each other, or if passwords
@@ -106,7 +110,7 @@ func (o *HTTPOptions) names() []string {
 
 // handler returns the handler of all requests. /healthz and /readyz need no
 // login.
-func handler(authn *auth.Authenticator, health http.Handler, programs, pages http.Handler) http.Handler {
+func handler(authn *auth.Authenticator, health http.Handler, programs, pages http.Handler) *http.ServeMux {
 	inside := http.NewServeMux()
 	inside.Handle(api.Prefix+"/", programs)
 	inside.Handle("/", pages)

@@ -8,12 +8,14 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/mutate"
+	"github.com/belfry-cron/belfry/internal/admin/query"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/textfile"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -22,6 +24,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/server/auth"
 	"github.com/belfry-cron/belfry/internal/server/basepath"
 	"github.com/belfry-cron/belfry/internal/server/history"
+	"github.com/belfry-cron/belfry/internal/server/hook"
 	"github.com/belfry-cron/belfry/internal/server/ingest"
 	"github.com/belfry-cron/belfry/internal/server/notify"
 	"github.com/belfry-cron/belfry/internal/server/web"
@@ -162,7 +165,8 @@ func (n *process) startServer(ctx context.Context, o serving) (string, error) {
 		return "", err
 	}
 	topics := *n.topics
-	topics.Claimed = db.ClaimedRuns
+	topics.Claimed, topics.TimerCache = db.ClaimedRuns, &query.TimerCache{}
+	n.stack.push("cache of timers", func(context.Context) error { topics.TimerCache.Close(); return nil })
 	pages, err := web.New(web.Options{Reader: db, History: db, Ingester: ingester, Topics: &topics, Writer: mutator.As, Notices: notices, Auth: authn, Log: n.Log})
 	if err != nil {
 		return "", err
@@ -174,7 +178,11 @@ func (n *process) startServer(ctx context.Context, o serving) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	n.serveHTTP(ctx, o.HTTPOptions, listener, basepath.Mount(o.basePath(), metrics.count(handler(authn, n.health, programs, pages))))
+	routes := handler(authn, n.health, programs, pages)
+	if err := n.addHooks(routes, o.Hooks, authn, mutator); err != nil {
+		return "", err
+	}
+	n.serveHTTP(ctx, o.HTTPOptions, listener, basepath.Mount(o.basePath(), metrics.count(routes)))
 	return url, nil
 }
 
@@ -191,12 +199,24 @@ func (n *process) deliver(ctx context.Context, settings *notify.Settings, url, d
 	return service
 }
 
+// addHooks serves the incoming webhooks of a file, if there is one.
+func (n *process) addHooks(routes *http.ServeMux, file string, authn *auth.Authenticator, to *mutate.Mutator) error {
+	if file == "" {
+		return nil
+	}
+	hooks, err := hook.New(hook.Options{File: file, Send: to.SendTimer, Now: time.Now, Log: n.Log})
+	if err == nil {
+		routes.Handle(hook.Pattern, authn.WithoutLogin(hooks))
+	}
+	return err
+}
+
 // authenticator returns the gate that authenticates requests.
 func (n *process) authenticator(ctx context.Context, o serving, at net.Listener) (*auth.Authenticator, error) {
 	_, port, _ := net.SplitHostPort(at.Addr().String()) // cannot fail
 	g := auth.Options{
 		Key: o.key, Local: o.local, Tokens: auth.NewTokens(), Hosts: o.names(), Proxies: o.Proxies, Encrypted: o.encrypted(), Port: port, Log: n.Log,
-		Kafka: n.topics.Client, Names: n.Names, UnderPath: o.basePath() != "",
+		Kafka: n.topics.Client, Names: n.Names, UnderPath: o.basePath() != "", Rate: o.Rate,
 	}
 	n.roles.start(ctx, "tokens", func(ctx context.Context) error { return g.Tokens.Follow(ctx, n.Kafka, n.Names) })
 	if o.oidc != nil {

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/netip"
 	"os"
@@ -12,6 +13,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/textfile"
 	"github.com/belfry-cron/belfry/internal/server/auth"
+	"github.com/belfry-cron/belfry/internal/server/hook"
 )
 
 // historyFlag is shared by the commands that keep a history.
@@ -40,6 +42,8 @@ type webFlags struct {
 	Proxy     []string `placeholder:"ADDRESS" env:"BELFRY_PROXY" help:"Addresses or networks of reverse proxies that handle TLS. Other hosts can then not connect."`
 	PublicURL string   `name:"public-url" placeholder:"URL" env:"BELFRY_PUBLIC_URL" help:"URL by which people reach the server, such as https://belfry.example.org or https://example.org/cron."`
 	Host      []string `placeholder:"NAME" env:"BELFRY_HOST" help:"Further host names of the server."`
+	APIRate   int      `name:"api-rate" placeholder:"N" env:"BELFRY_API_RATE" help:"Requests a second that each token or person may send (default: 50)."`
+	Hooks     string   `placeholder:"FILE" predictor:"file" env:"BELFRY_HOOKS" help:"File that defines incoming webhooks (docs/webhooks.md)."`
 
 	OIDCIssuer     string   `name:"oidc-issuer" placeholder:"URL" env:"BELFRY_OIDC_ISSUER" help:"OpenID Connect provider for logins."`
 	OIDCClient     string   `name:"oidc-client" placeholder:"ID" env:"BELFRY_OIDC_CLIENT" help:"Client ID of Belfry at the provider."`
@@ -89,6 +93,15 @@ func (c *serverCmd) Run(ctx context.Context, s *session) error {
 func (c *webFlags) web(addr string) (app.HTTPOptions, *auth.OIDC, error) {
 	o := app.HTTPOptions{
 		Addr: addr, CertFile: c.HTTPCert, KeyOfCert: c.HTTPKey, PublicURL: c.PublicURL, Hosts: c.Host, Plain: c.HTTPPlain,
+		Rate: c.APIRate, Hooks: c.Hooks,
+	}
+	if c.APIRate < 0 {
+		return o, nil, errors.New("--api-rate must not be negative")
+	}
+	if c.Hooks != "" {
+		if err := hook.Check(c.Hooks); err != nil {
+			return o, nil, fmt.Errorf("--hooks: %w", err)
+		}
 	}
 	for _, text := range c.Proxy {
 		p, err := network(text)

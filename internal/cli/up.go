@@ -122,6 +122,9 @@ func (c *upCmd) Run(ctx context.Context, s *session) error {
 
 // pages returns the settings of the web interface, which are empty if it is turned off.
 func (c *upCmd) pages() (app.HTTPOptions, *auth.OIDC, error) {
+	if c.HTTP == "" && c.Hooks != "" {
+		return app.HTTPOptions{}, nil, errors.New("--hooks needs an address in --http")
+	}
 	if c.HTTP == "" {
 		return app.HTTPOptions{}, nil, nil
 	}

@@ -119,7 +119,7 @@ func (s *writer) send(ctx context.Context, q draft) (admin.Receipt, error) {
 		stopped = s.countPausable(ctx, r.Job)
 	}
 	r.ID, r.At, r.By = cmp.Or(r.ID, uuid.NewString()), s.instant(), s.who.Name
-	if q.key != "" {
+	if q.key = cmp.Or(q.key, admin.KeyOf(ctx)); q.key != "" {
 		r.ID = keyed(s.who.Name, r, q.key)
 	}
 	if err := s.findEarlier(ctx, &q); err != nil {

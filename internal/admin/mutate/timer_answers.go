@@ -32,16 +32,19 @@ type timerAnswers struct {
 
 // subscribe passes on the later answers of a shard whose Reply begins with caller and a dot.
 func (a *timerAnswers) subscribe(ctx context.Context, shard int32, caller string, into chan<- timer.Answer) (unsubscribe func(), err error) {
-	from, err := kafka.HighWatermark(ctx, a.topics.Client, a.topics.Names.TimerState(), shard)
-	if err != nil && kafka.Classify(err) != kafka.ClassTopicGone {
-		return nil, err
+	var from int64
+	if !a.keepFollowing(shard) {
+		from, err = kafka.HighWatermark(ctx, a.topics.Client, a.topics.Names.TimerState(), shard)
+		if err != nil && kafka.Classify(err) != kafka.ClassTopicGone {
+			return nil, err
+		}
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.idle == nil {
 		a.idle, a.callers = map[int32]*time.Timer{}, map[string]chan<- timer.Answer{}
 	}
-	if idle := a.idle[shard]; idle == nil || !idle.Reset(answersIdle) {
+	if a.idle[shard] == nil {
 		following, stop := context.WithCancel(a.topics.Client.Context())
 		a.idle[shard] = time.AfterFunc(answersIdle, stop)
 		go a.follow(following, shard, from) //nolint:contextcheck // it outlives the request
@@ -52,6 +55,16 @@ func (a *timerAnswers) subscribe(ctx context.Context, shard int32, caller string
 		defer a.mu.Unlock()
 		delete(a.callers, caller)
 	}, nil
+}
+
+// keepFollowing reports whether the answers of a shard are followed, and lets that go on for answersIdle.
+func (a *timerAnswers) keepFollowing(shard int32) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if idle := a.idle[shard]; idle != nil && !idle.Reset(answersIdle) {
+		delete(a.idle, shard)
+	}
+	return a.idle[shard] != nil
 }
 
 // follow runs until ctx ends. While it fails, callers get no answers and report their requests as accepted.

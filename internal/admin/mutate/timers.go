@@ -32,27 +32,43 @@ func (s *writer) ChangeTimers(ctx context.Context, name string, requests []run.T
 	if len(requests) == 0 || len(requests) > admin.MaxTimerBatch {
 		return nil, invalid("", "requests", fmt.Sprintf("has %d entries", len(requests)), fmt.Sprintf("from 1 to %d", admin.MaxTimerBatch))
 	}
+	if exists, err := s.prepareTimers(ctx, name, requests); err != nil || !exists {
+		return resultsOf(requests, timer.NotFound), err
+	}
+	return s.askShard(ctx, name, requests, func(sent []run.TimerRequest) error { return s.writeTimers(ctx, sent) })
+}
+
+// SendTimer checks a request that the server makes itself, and returns once Kafka has it.
+func (s *Mutator) SendTimer(ctx context.Context, r run.TimerRequest) error {
+	requests := []run.TimerRequest{r}
+	if _, err := (&writer{Mutator: s}).prepareTimers(ctx, r.Job, requests); err != nil {
+		return err
+	}
+	return s.writeTimers(ctx, requests)
+}
+
+// prepareTimers checks requests, and reports whether their topic exists.
+func (s *writer) prepareTimers(ctx context.Context, name string, requests []run.TimerRequest) (bool, error) {
 	j, err := s.checkTimers(ctx, s.job, name, requests)
 	if errors.As(err, new(*admin.InvalidError)) { // a history may lack an edit of a moment ago
 		j, err = s.checkTimers(ctx, s.topics.Job, name, requests)
 	}
 	if err != nil {
-		return nil, err
+		return false, err
 	}
-	if exists, err := s.awaitTimerTopics(ctx, j); err != nil || !exists {
-		return resultsOf(requests, timer.NotFound), err
-	}
-	return s.askShard(ctx, name, requests, func(sent []run.TimerRequest) error {
-		records := make([]*kgo.Record, len(sent))
-		for i, r := range sent {
-			value, err := topic.EncodeTimerRequest(r)
-			if err != nil {
-				return fmt.Errorf("encoding the timer %q: %w", r.Key, err)
-			}
-			records[i] = &kgo.Record{Topic: s.topics.Names.Timers(), Key: []byte(name), Value: value}
+	return s.awaitTimerTopics(ctx, j)
+}
+
+func (s *Mutator) writeTimers(ctx context.Context, requests []run.TimerRequest) error {
+	records := make([]*kgo.Record, len(requests))
+	for i, r := range requests {
+		value, err := topic.EncodeTimerRequest(r)
+		if err != nil {
+			return fmt.Errorf("encoding the timer %q: %w", r.Key, err)
 		}
-		return s.produce(ctx, s.topics.Client, records)
-	})
+		records[i] = &kgo.Record{Topic: s.topics.Names.Timers(), Key: []byte(r.Job), Value: value}
+	}
+	return s.produce(ctx, s.topics.Client, records)
 }
 
 // checkTimers holds requests against the definition that find returns.

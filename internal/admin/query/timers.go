@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"hash/fnv"
 	"maps"
@@ -12,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/timer"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -36,6 +38,15 @@ func (t *Topics) Timers(ctx context.Context, f admin.TimerFilter) (admin.TimerLi
 	if _, err := fmt.Sscanf(f.After, cursor, &after.at, &after.hash); err != nil && f.After != "" {
 		return list, &admin.CursorError{Cursor: f.After}
 	}
+	if t.TimerCache != nil && f.Key != "" && f.After == "" {
+		one, err := t.TimerCache.get(ctx, t, timer.Name{Job: f.Job, Key: f.Key})
+		if f.Match(&one) {
+			list.Timers, list.Total = append(list.Timers, f.Show(&one)), 1
+		}
+		if !errors.Is(err, errCacheFull) && kafka.Classify(err) != kafka.ClassTopicGone {
+			return list, err
+		}
+	}
 	page, err := t.timerPositions(ctx, &f)
 	list.Total = len(page)
 	page = slices.DeleteFunc(page, func(p timerPosition) bool { return f.After != "" && p.compare(after) <= 0 })
@@ -56,18 +67,23 @@ func (t *Topics) Timers(ctx context.Context, f admin.TimerFilter) (admin.TimerLi
 	})
 	for _, p := range page {
 		if found[p.hash] != nil {
-			list.Timers = append(list.Timers, admin.NewTimer(f.Job, found[p.hash]))
+			list.Timers = append(list.Timers, f.Show(found[p.hash]))
 		}
 	}
 	return list, err
 }
 
+// timerState returns what the state of a job says about its timers, which may be nil, or an *admin.NoJobError.
+func (t *Topics) timerState(ctx context.Context, name string) (*jobstate.TimerState, error) {
+	_, errJob := t.Job(ctx, name)
+	states, err := t.States(ctx, name)
+	return states.Jobs[name].Timers, cmp.Or(errJob, err)
+}
+
 // timerPositions returns the sorted positions of the timers that f selects.
 func (t *Topics) timerPositions(ctx context.Context, f *admin.TimerFilter) ([]timerPosition, error) {
-	_, errJob := t.Job(ctx, f.Job)
-	states, err := t.States(ctx, f.Job)
-	st := states.Jobs[f.Job].Timers
-	if err = cmp.Or(errJob, err); err != nil || st == nil {
+	st, err := t.timerState(ctx, f.Job)
+	if err != nil || st == nil {
 		return nil, err
 	}
 	all := map[uint64]timerPosition{}
@@ -86,7 +102,7 @@ func (t *Topics) timerPositions(ctx context.Context, f *admin.TimerFilter) ([]ti
 }
 
 // readTimers calls each for the records whose keys f selects. The timer is nil if the record deletes it, or
-// gives it another state than that of f.
+// f does not match it.
 func (t *Topics) readTimers(ctx context.Context, f *admin.TimerFilter, from int64, each func(p timerPosition, one *timer.Timer, epoch int64)) error {
 	name, prefix := t.Names.TimerState(), []byte(timer.Name{Job: f.Job, Key: cmp.Or(f.Key, f.Prefix)}.RecordKey())
 	_, err := kafka.ReadFrom(ctx, t.Kafka, name, map[int32]int64{topic.Partition(f.Job, t.Shards): from}, kafka.ReadCommitted, t.counted(name, func(r *kgo.Record) error {
@@ -97,7 +113,7 @@ func (t *Topics) readTimers(ctx context.Context, f *admin.TimerFilter, from int6
 		hash := fnv.New64a()
 		_, _ = hash.Write(r.Key) // never fails
 		one, epoch, err := timer.Decode(n.Key, string(r.Value))
-		if p := (timerPosition{one.Last().At.UnixMilli(), hash.Sum64(), r.Offset}); err == nil && (f.State == "" || f.State == one.State()) {
+		if p := (timerPosition{one.Last().At.UnixMilli(), hash.Sum64(), r.Offset}); err == nil && f.Match(&one) {
 			each(p, &one, epoch)
 		} else {
 			each(p, nil, 0)

@@ -30,6 +30,8 @@ type Topics struct {
 	// Claimed, if set, returns the claimed runs. A server asks its history, which is faster
 	// than reading the states of all jobs.
 	Claimed func(context.Context) ([]admin.ClaimedRun, error)
+	// TimerCache, if set, makes it quick to read the timer of one key.
+	TimerCache *TimerCache
 
 	// OnTopic is called when Belfry starts to read a topic, and OnRecord for
 	// each record. Both may be nil. They are not called while following.

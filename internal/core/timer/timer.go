@@ -103,6 +103,17 @@ func (t *Timer) Due() time.Time {
 	return slices.MaxFunc([]time.Time{last.At, last.Time}, time.Time.Compare)
 }
 
+// EndedAt returns when a timer that is not pending has fired or was cancelled.
+func (t *Timer) EndedAt() (at time.Time) {
+	for _, c := range slices.Backward(t.Story) {
+		if c.Result == Set || c.Result == Replaced {
+			break
+		}
+		at = c.Time
+	}
+	return at
+}
+
 // ApplyFrom is like Apply, but lets a request give way to a later one that was read first from another
 // partition. For that, it also remembers the cancel of an unknown key.
 func (t *Timer) ApplyFrom(from Origin, r *run.TimerRequest, now time.Time) (result Result, changed bool) {
@@ -129,7 +140,8 @@ func (t *Timer) Apply(r *run.TimerRequest, now time.Time) (result Result, change
 	switch cancels := r.Type == run.TimerCancel; {
 	case cancels && state == "":
 		return NotFound, false
-	case cancels && (last.Result == Cancelled || last.Result == TooLate):
+	case cancels && (last.Result == Cancelled || last.Result == TooLate) && (r.ID == "" || t.remembers(c.request)):
+		// A cancel with a new ID is kept even so, or its repetition would cancel a later timer.
 		return last.Result, false
 	case t.remembers(c.request):
 		return Repeated, false

@@ -54,3 +54,22 @@ func TestAcceptedEmptyLimitsAreWarnedOf(t *testing.T) {
 		require.Contains(t, w.ask(as(access.Admin), method, "/api/v1"+path, c.body, c.header).body, `"warning":"`+c.warning, c)
 	}
 }
+
+func TestNoProtectingHeaderIsIgnored(t *testing.T) {
+	w := newWorld(t)
+	ask := func(method, path, body, header string) answer {
+		return w.ask(as(access.Admin), method, "/api/v1/jobs/a"+path, body, header)
+	}
+	require.Equal(t, http.StatusCreated, ask("PUT", "", `{"command":["true"]}`, "If-None-Match: *").status)
+	for _, got := range []answer{
+		ask("PUT", "/timers/k", `{"in":"1h"}`, "If-None-Match: *"), ask("PUT", "/timers/k", `{"in":"1h"}`, "If-Match: *"), ask("POST", "/run", "", `If-Match: "1"`),
+	} {
+		_, fields := w.problem(got, http.StatusUnprocessableEntity)
+		require.Contains(t, fields[0], "header.If-")
+	}
+	for _, path := range []string{"/pause", "/resume"} {
+		require.Contains(t, ask("POST", path, "", "Idempotency-Key: 1").body, `"again":false`)
+		require.Contains(t, ask("POST", path, "", "Idempotency-Key: 1").body, `"again":true`)
+	}
+	require.Contains(t, ask("POST", "/cancel", "", "Idempotency-Key: 1").header.Get("Warning"), "takes no Idempotency-Key")
+}

@@ -57,7 +57,11 @@ func TestExampleBodiesAreAccepted(t *testing.T) {
 				require.False(t, op.RequestBody.Required, "%s %s needs an example", method, path)
 				continue
 			}
-			got := w.ask(as(access.Admin), strings.ToUpper(method), "/api/v1"+strings.NewReplacer("{job}", "reports%2Fnightly", "{key}", "k").Replace(path), string(body), "If-Match: *")
+			var headers []string
+			if path == "/jobs/{job}" {
+				headers = []string{"If-Match: *"}
+			}
+			got := w.ask(as(access.Admin), strings.ToUpper(method), "/api/v1"+strings.NewReplacer("{job}", "reports%2Fnightly", "{key}", "k").Replace(path), string(body), headers...)
 			require.Less(t, got.status, http.StatusMultipleChoices, "%s %s: %s", method, path, got.body)
 			sent++
 		}

@@ -21,8 +21,14 @@ func receiptResponse(a admin.Receipt, err error) (*receiptOutput, error) {
 	return &receiptOutput{a}, err
 }
 
+type resumeInput struct {
+	Named
+	Keyed
+}
+
 type pauseInput struct {
 	Named
+	Keyed
 	Body *pauseBody
 }
 
@@ -55,13 +61,13 @@ func (s *server) requests() {
 		if in.Body != nil {
 			reason = in.Body.Reason
 		}
-		return receiptResponse(s.Writer(who).Pause(ctx, in.Job, reason))
+		return receiptResponse(s.Writer(who).Pause(admin.WithKey(ctx, in.Key), in.Job, reason))
 	})
 	route(s, operation{
 		id: "resume-job", method: http.MethodPost, path: "/jobs/{job}/resume", tag: tag, role: access.Operator, status: http.StatusAccepted, noHistory: true,
 		summary: "Resume a paused job", errors: missing,
-	}, func(ctx context.Context, who access.Principal, in *Named) (*receiptOutput, error) {
-		return receiptResponse(s.Writer(who).Resume(ctx, in.Job))
+	}, func(ctx context.Context, who access.Principal, in *resumeInput) (*receiptOutput, error) {
+		return receiptResponse(s.Writer(who).Resume(admin.WithKey(ctx, in.Key), in.Job))
 	})
 	route(s, operation{
 		id: "cancel-backlog", method: http.MethodPost, path: "/jobs/{job}/cancel", tag: tag, role: access.Operator, status: http.StatusAccepted, noHistory: true,

@@ -1,7 +1,9 @@
 package api
 
 import (
+	"cmp"
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"net/http"
 	"time"
@@ -44,8 +46,14 @@ type setTimerInput struct {
 	Body TimerBody
 }
 
+type cancelTimerInput struct {
+	TimerNamed
+	Keyed
+}
+
 type changeTimersInput struct {
 	Named
+	Keyed
 	Body struct {
 		Requests []timerRequest `json:"requests" minItems:"1" maxItems:"1000"`
 	}
@@ -89,8 +97,8 @@ func (s *server) timers() {
 	route(s, operation{
 		id: "cancel-timer", method: http.MethodDelete, path: one, tag: tag, role: access.Operator, timers: true, noHistory: true, errors: conflict,
 		summary: "Cancel a timer", about: "The status is 409 if it has already fired.", status: http.StatusOK,
-	}, func(ctx context.Context, who access.Principal, in *TimerNamed) (*timerResultOutput, error) {
-		return s.changeTimer(ctx, who, in.Job, run.TimerRequest{Type: run.TimerCancel, Key: in.Timer})
+	}, func(ctx context.Context, who access.Principal, in *cancelTimerInput) (*timerResultOutput, error) {
+		return s.changeTimer(ctx, who, in.Job, run.TimerRequest{Type: run.TimerCancel, Key: in.Timer, ID: in.requestID(0)})
 	})
 	route(s, operation{
 		id: "change-timers", method: http.MethodPost, path: all, tag: tag, role: access.Operator, timers: true, noHistory: true, errors: missing,
@@ -100,22 +108,28 @@ func (s *server) timers() {
 		id: "get-timer", method: http.MethodGet, path: one, tag: tag, role: access.Viewer, timers: true, noHistory: true, errors: missing,
 		summary: "Get a timer with its story",
 	}, func(ctx context.Context, who access.Principal, in *TimerNamed) (*timerOutput, error) {
-		out := &timerOutput{}
-		return out, s.readTimers(ctx, who, in.Job, func() (err error) {
-			out.Body, err = admin.FindTimer(ctx, s.Kafka, in.Job, in.Timer)
-			return err
-		})
+		list, err := s.readTimers(ctx, who, admin.TimerFilter{Job: in.Job, Key: in.Timer, Limit: 1})
+		if err != nil || len(list.Timers) == 0 {
+			return nil, cmp.Or[error](err, &admin.NoTimerError{Job: in.Job, Key: in.Timer})
+		}
+		return &timerOutput{list.Timers[0]}, nil
 	})
 	route(s, operation{
 		id: "list-timers", method: http.MethodGet, path: all, tag: tag, role: access.Viewer, timers: true, noHistory: true, errors: missing,
 		summary: "List the timers of a job, the earliest first",
 	}, func(ctx context.Context, who access.Principal, in *timersInput) (*timersOutput, error) {
-		out := &timersOutput{}
-		return out, s.readTimers(ctx, who, in.Job, func() (err error) {
-			out.Body, err = s.Kafka.Timers(ctx, admin.TimerFilter{Job: in.Job, Key: in.Key, Prefix: in.Prefix, State: timer.State(in.State), After: in.After, Limit: in.Limit})
-			return err
-		})
+		list, err := s.readTimers(ctx, who, admin.TimerFilter{Job: in.Job, Key: in.Key, Prefix: in.Prefix, State: timer.State(in.State), After: in.After, Limit: in.Limit})
+		return &timersOutput{list}, err
 	})
+}
+
+// requestID returns the ID for a request about a timer, or "" if there is no idempotency key. earlier counts
+// the requests about the same timer that come before it in a batch.
+func (k Keyed) requestID(earlier int) string {
+	if k.Key == "" {
+		return ""
+	}
+	return fmt.Sprintf("%x.%d", sha256.Sum256([]byte(k.Key)), earlier)
 }
 
 // resolve returns the request that r stands for now. where is its place, for errors.
@@ -146,10 +160,14 @@ func (s *server) changeTimer(ctx context.Context, who access.Principal, job stri
 
 func (s *server) changeTimers(ctx context.Context, who access.Principal, in *changeTimersInput) (out *timerResultsOutput, err error) {
 	requests, now := make([]run.TimerRequest, len(in.Body.Requests)), s.Now()
+	earlier := map[string]int{} // by key
 	for i := range requests {
 		if requests[i], err = in.Body.Requests[i].resolve(fmt.Sprintf("body.requests[%d]", i), now); err != nil {
 			return nil, err
 		}
+		r := &requests[i]
+		r.ID = cmp.Or(r.ID, in.requestID(earlier[r.Key]))
+		earlier[r.Key]++
 	}
 	out = &timerResultsOutput{}
 	out.Body.Warning = ignoredByCancel(requests)
@@ -167,20 +185,20 @@ func ignoredByCancel(requests []run.TimerRequest) string {
 	return ""
 }
 
-// readTimers calls read in its turn, if the principal's scope covers the job.
-func (s *server) readTimers(ctx context.Context, who access.Principal, job string, read func() error) error {
+// readTimers waits for its turn, and lists the timers that the principal may see.
+func (s *server) readTimers(ctx context.Context, who access.Principal, f admin.TimerFilter) (admin.TimerList, error) {
 	if !who.Scope.Whole() {
-		if j, err := s.Kafka.Job(ctx, job); err != nil {
-			return err
-		} else if !who.Scope.Covers(j.Job.Cluster, j.Job.Labels) {
-			return &admin.NoJobError{Job: job}
+		v, err := s.visibility(ctx)
+		if err != nil || !v.Job(f.Job) {
+			return admin.TimerList{}, cmp.Or[error](err, &admin.NoJobError{Job: f.Job})
 		}
+		f.Visible = v.At
 	}
 	select {
 	case s.timerReads <- struct{}{}:
 		defer func() { <-s.timerReads }()
-		return read()
+		return s.Kafka.Timers(ctx, f)
 	case <-ctx.Done():
-		return ctx.Err()
+		return admin.TimerList{}, ctx.Err()
 	}
 }

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -66,6 +67,8 @@ type Options struct {
 	// UnderPath says that the server is mounted under a path, to which package
 	// basepath limits its cookies.
 	UnderPath bool
+	// Rate is how many requests a principal may send a second. The default is DefaultRate.
+	Rate int
 
 	Now func() time.Time // default: time.Now
 	Log *slog.Logger
@@ -73,6 +76,9 @@ type Options struct {
 	// recheck replaces recheckEvery, so that tests are quick.
 	recheck time.Duration
 }
+
+// DefaultRate is the default of Options.Rate. A principal may send the requests of burstSeconds at once.
+const DefaultRate, burstSeconds = 50, 4
 
 // recheckEvery is how often the credentials of an open request are checked again.
 const recheckEvery = 15 * time.Second
@@ -112,9 +118,10 @@ func New(o Options) (*Authenticator, error) {
 	if o.recheck == 0 {
 		o.recheck = recheckEvery
 	}
+	o.Rate = cmp.Or(o.Rate, DefaultRate)
 	return &Authenticator{
 		o: o, sessions: newSessions(o), oneTime: newOneTimeCodes(o.Key, o.Now()), origins: http.NewCrossOriginProtection(),
-		failures: newLimiter(0.1, 10), requests: newLimiter(50, 200),
+		failures: newLimiter(0.1, 10), requests: newLimiter(float64(o.Rate), burstSeconds*float64(o.Rate)),
 	}, nil
 }
 
@@ -167,6 +174,18 @@ func (g *Authenticator) Wrap(next http.Handler) http.Handler {
 	})
 }
 
+// WithoutLogin is like Wrap, for a handler that authenticates its requests itself. It only checks where they come from.
+func (g *Authenticator) WithoutLogin(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		setSecurityHeaders(w.Header(), g.o.Encrypted)
+		if _, err := g.checkRemote(r); err != nil {
+			writeError(w, r, err)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
 // maxForm limits a login form, in bytes.
 const maxForm = 16 << 10
 
@@ -188,9 +207,9 @@ func (g *Authenticator) authenticate(w http.ResponseWriter, r *http.Request, fro
 		writeError(w, r, &httpError{http.StatusTooManyRequests, "too many requests of " + p.Name + "; try again in " + setRetryAfter(w, wait)})
 		return
 	}
-	if !g.open.enter(p.Name, maxOpen, math.MaxInt) {
+	if most := min(max(maxOpen, g.o.Rate), maxOpenAtAnyRate); !g.open.enter(p.Name, most, math.MaxInt) {
 		w.Header().Set("Connection", "close")
-		why := fmt.Sprintf("%s has %d requests that have not ended; try again in %s", p.Name, maxOpen, setRetryAfter(w, time.Second))
+		why := fmt.Sprintf("%s has %d requests that have not ended; try again in %s", p.Name, most, setRetryAfter(w, time.Second))
 		writeError(w, r, &httpError{http.StatusTooManyRequests, why})
 		return
 	}

@@ -13,6 +13,8 @@ const (
 	maxOpen       = 256
 	maxStreams    = 128
 	maxAllStreams = 3072
+	// A higher Options.Rate raises maxOpen to the requests of a second, up to maxOpenAtAnyRate.
+	maxOpenAtAnyRate = 1024
 )
 
 // inFlight counts what is open, by key.

@@ -39,7 +39,11 @@ func (s *Site) timers(ctx context.Context, r *http.Request, rd reader) (frame, e
 	if _, err := s.o.History.JobRow(ctx, b.Job, rd.clock.now); err != nil || s.o.Topics == nil { // it checks the scope
 		return page, err
 	}
-	f := admin.TimerFilter{Job: b.Job, Prefix: b.Key, Limit: listedTimers}
+	v, err := s.o.History.Visibility(ctx)
+	if err != nil {
+		return page, err
+	}
+	f := admin.TimerFilter{Job: b.Job, Prefix: b.Key, Limit: listedTimers, Visible: v.At}
 	if b.Key == "" {
 		f.State = timer.StatePending
 	} else if r.URL.Query().Has("exact") {

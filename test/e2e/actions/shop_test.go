@@ -12,31 +12,19 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/kafka"
-	"github.com/belfry-cron/belfry/internal/kafka/broker"
 	"github.com/belfry-cron/belfry/test/harness/repo"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
 // TestShopExpiresOrders runs the example of the Go client, and kills `belfry up` while its timers are pending.
 func TestShopExpiresOrders(t *testing.T) {
-	free := func() string { return fmt.Sprint("127.0.0.1:", site.FreePort(t)) }
-	dir, listen, server, shop, example := t.TempDir(), free(), free(), free(), repo.Path(t, "client/examples/orders")
-	data, program := filepath.Join(dir, "data"), filepath.Join(dir, "orders")
+	shop, example, program := fmt.Sprint("127.0.0.1:", site.FreePort(t)), repo.Path(t, "client/examples/orders"), filepath.Join(t.TempDir(), "orders")
 	out, err := exec.CommandContext(t.Context(), "go", "build", "-C", example, "-o", program).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	jobs, err := os.ReadFile(filepath.Join(example, "jobs.yaml"))
 	require.NoError(t, err)
-	w := newWorld(t, dir, kafka.Options{
-		Brokers: []string{listen}, SASL: kafka.SASL{Mechanism: broker.Mechanism, User: broker.User, PasswordFile: broker.SecretIn(data)},
-	}, 0, 0)
+	w, server, up := newUpWorld(t)
 	w.Env = append(w.Env, "BELFRY_SECRET_SHOP=whsec_c2hvcC1zZWNyZXQ=")
-	up := func() *site.Process {
-		p, err := w.Up("--dir", data, "--listen", listen, "--http", server)
-		require.NoError(t, err)
-		w.awaitAnswer(http.MethodGet, server+"/readyz", `"ready":true`)
-		return p
-	}
 	first := up()
 	require.NoError(t, w.Apply(t.Context(), "jobs.yaml", strings.ReplaceAll(string(jobs), "127.0.0.1:8080", shop)))
 	w.belfry("pause", "expire") // so that paying is in time on any machine

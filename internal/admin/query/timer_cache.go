@@ -1,0 +1,153 @@
+package query
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/timer"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka"
+)
+
+const (
+	// maxCachedBytes bounds a TimerCache, and cachedOverhead is about what a timer takes there besides its record.
+	maxCachedBytes, cachedOverhead = 256 << 20, 80
+	// cacheIdle is how long the timers of a shard are kept after the last read. Kafka must keep tombstones for longer.
+	cacheIdle = 10 * time.Minute
+)
+
+var errCacheFull = errors.New("the cache of timers is full")
+
+// TimerCache keeps the timers of the shards whose keys are being read. Each read first fetches what was
+// written since the last one, so it is as fresh as one without the cache. The zero value is empty.
+type TimerCache struct {
+	shards sync.Map // of *cachedShard, by number
+	bytes  atomic.Int64
+}
+
+// cachedShard is a copy of a partition of timer-state, up to the offset next.
+type cachedShard struct {
+	cache *TimerCache
+
+	mu      sync.Mutex
+	idle    *time.Timer
+	client  *kgo.Client // nil while nothing is kept
+	records map[string]string
+	next    int64
+	bytes   int64
+	fullAt  time.Time
+	// epochs has those of the jobs that existed when their partition of the jobs topic ended at jobsEnd.
+	epochs  map[string]int64
+	jobsEnd int64
+}
+
+// get returns a timer, whose story is empty if there is none.
+func (c *TimerCache) get(ctx context.Context, t *Topics, n timer.Name) (timer.Timer, error) {
+	shard := topic.Partition(n.Job, t.Shards)
+	entry, _ := c.shards.LoadOrStore(shard, &cachedShard{cache: c})
+	s := entry.(*cachedShard)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	first, err := s.epochOf(ctx, t, shard, n.Job)
+	if err != nil {
+		return timer.Timer{}, err
+	}
+	if err := s.catchUp(ctx, t, shard); err != nil {
+		return timer.Timer{}, err
+	}
+	one, epoch, _ := timer.Decode(n.Key, s.records[n.RecordKey()]) // a missing one has no story
+	if epoch < first {
+		one.Story = nil
+	}
+	return one, nil
+}
+
+// epochOf returns the first epoch that counts for a job, or an *admin.NoJobError.
+func (s *cachedShard) epochOf(ctx context.Context, t *Topics, shard int32, name string) (int64, error) {
+	end, err := kafka.HighWatermark(ctx, t.Client, t.Names.Jobs(), shard)
+	if end != s.jobsEnd || s.epochs == nil {
+		s.epochs, s.jobsEnd = map[string]int64{}, end
+	}
+	if epoch, known := s.epochs[name]; known || err != nil {
+		return epoch, err
+	}
+	st, err := t.timerState(ctx, name)
+	if err == nil {
+		s.epochs[name] = cmp.Or(st, &jobstate.TimerState{}).Epoch
+	}
+	return s.epochs[name], err
+}
+
+func (s *cachedShard) catchUp(ctx context.Context, t *Topics, shard int32) error {
+	if time.Since(s.fullAt) < cacheIdle {
+		return errCacheFull
+	}
+	end, err := kafka.HighWatermark(ctx, t.Client, t.Names.TimerState(), shard)
+	if err != nil {
+		return err
+	}
+	if end < s.next { // the topic was created again
+		s.clear()
+	}
+	if s.client == nil {
+		if s.client, err = t.Kafka.Client(); err != nil {
+			return err
+		}
+		s.records, s.next = map[string]string{}, kafka.FromStart
+		s.idle = time.AfterFunc(cacheIdle, func() {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			s.clear()
+		})
+	}
+	if s.idle.Reset(cacheIdle); end == s.next {
+		return nil
+	}
+	next, err := kafka.ReadWith(ctx, s.client, nil, t.Names.TimerState(), map[int32]int64{shard: s.next}, kafka.ReadCommitted, s.keep)
+	if s.next = max(s.next, next[shard]); errors.Is(err, errCacheFull) {
+		s.fullAt = time.Now()
+		s.clear()
+	}
+	return err
+}
+
+func (s *cachedShard) keep(r *kgo.Record) error {
+	key, grown := string(r.Key), 0
+	if old, ok := s.records[key]; ok {
+		grown -= len(key) + len(old) + cachedOverhead
+	}
+	if delete(s.records, key); len(r.Value) > 0 {
+		s.records[key] = string(r.Value)
+		grown += len(key) + len(r.Value) + cachedOverhead
+	}
+	if s.bytes += int64(grown); s.cache.bytes.Add(int64(grown)) > maxCachedBytes {
+		return errCacheFull
+	}
+	return nil
+}
+
+func (s *cachedShard) clear() {
+	if s.client != nil {
+		s.idle.Stop()
+		s.client.Close()
+	}
+	s.cache.bytes.Add(-s.bytes)
+	s.client, s.records, s.next, s.bytes = nil, nil, 0, 0
+}
+
+// Close releases the connections.
+func (c *TimerCache) Close() {
+	for _, entry := range c.shards.Range {
+		s := entry.(*cachedShard)
+		s.mu.Lock()
+		s.clear()
+		s.mu.Unlock()
+	}
+}
