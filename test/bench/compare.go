@@ -10,6 +10,9 @@ import (
 // tolerance is how much worse than the baseline a relative metric may be.
 const tolerance = 1.15
 
+// spawnAlone stands for a binary in the rounds of os/exec alone.
+const spawnAlone = "os/exec"
+
 // metric is a column of a part's table. Less is better.
 type metric struct {
 	name string
@@ -17,6 +20,8 @@ type metric struct {
 	limit float64
 	// relative means that the median may be at most tolerance times the baseline's.
 	relative bool
+	// overSpawn is the goal for the median as a multiple of that of os/exec alone, or zero if there is none.
+	overSpawn float64
 }
 
 // subject is a binary with its results: for each metric, the value of each round.
@@ -34,6 +39,10 @@ func (b *bench) compare(metrics []metric, measure func(bin string) ([]float64, e
 	order := []*subject{current}
 	if b.baseline != "" {
 		order = []*subject{baseline, current}
+	}
+	alone := &subject{spawnAlone, spawnAlone, make([][]float64, len(metrics))}
+	if slices.ContainsFunc(metrics, func(m metric) bool { return m.overSpawn > 0 }) {
+		order = append(order, alone)
 	}
 	b.printf("%-17s", "")
 	for _, m := range metrics {
@@ -53,19 +62,19 @@ func (b *bench) compare(metrics []metric, measure func(bin string) ([]float64, e
 		}
 		slices.Reverse(order)
 	}
-	var before []float64
-	if b.baseline != "" {
-		before = baseline.medians()
-		b.printRow("baseline median", before)
+	for _, s := range order {
+		b.printRow(s.name+" median", s.medians())
 	}
 	after := current.medians()
-	b.printRow("current median", after)
 	for i, m := range metrics {
 		if m.limit > 0 {
 			b.printVerdict(m.name, after[i], m.limit)
 		}
-		if m.relative && before != nil {
-			b.printVerdict(m.name+", current / baseline", after[i]/before[i], tolerance)
+		if m.relative && b.baseline != "" {
+			b.printVerdict(m.name+", current / baseline", after[i]/baseline.medians()[i], tolerance)
+		}
+		if m.overSpawn > 0 {
+			b.printVerdict(m.name+", current / os/exec", after[i]/alone.medians()[i], m.overSpawn)
 		}
 	}
 	return after, nil

@@ -78,20 +78,20 @@ func (b *bench) each(ctx context.Context, start starter) error {
 	if b.workers == goalWorkers {
 		metrics[2].limit = goalEachMS
 	}
-	return b.withoutBaseline().inRounds(ctx, metrics, start, b.eachRound)
+	return b.inRounds(ctx, metrics, start, b.eachRound)
 }
 
 func (b *bench) eachRound(ctx context.Context, in *installation) ([]float64, error) {
 	if _, err := in.startHosts(ctx, b.workers); err != nil {
 		return nil, err
 	}
-	bare, err := b.spawnP99(ctx, b.workers)
+	bare, err := b.spawn(ctx, b.workers)
 	if err != nil {
 		return nil, err
 	}
 	j := everySecond(0)
 	j.Schedule, j.Seconds, j.Each, j.RunsOn = "@every "+eachEvery.String(), false, job.EachWorker, map[string]string{"role": "host"}
-	if err := in.apply(ctx, 1, func(int) job.Job { return j }); err != nil {
+	if err := in.apply(ctx, 1, in.stamps.jobs(func(int) job.Job { return j })); err != nil {
 		return nil, err
 	}
 	// Ignore the first due times, while the queues grow with the workers.
@@ -111,5 +111,5 @@ func (b *bench) eachRound(ctx context.Context, in *installation) ([]float64, err
 		return nil, fmt.Errorf("%d runs succeeded for %d of %d pairs of a worker and a due time", len(late), len(distinct), want)
 	}
 	slices.Sort(late)
-	return []float64{bare, milliseconds(late[want/2]), milliseconds(late[want-1])}, nil
+	return []float64{bare.quantile(0.99), milliseconds(late[want/2]), milliseconds(late[want-1])}, nil
 }

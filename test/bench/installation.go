@@ -64,6 +64,7 @@ type installation struct {
 	kafka  kafka.Options
 	names  topic.Names
 	client *kgo.Client
+	stamps stamps
 }
 
 // install returns an installation with a folder of its own. The caller must close it.
@@ -73,6 +74,7 @@ func (b *bench) install(o kafka.Options, prefix string) (in *installation, err e
 	if in.Dir, err = os.MkdirTemp(b.dir, "belfry-"); err != nil {
 		return nil, err
 	}
+	in.stamps = b.stampsIn(in.Dir)
 	return in, nil
 }
 

@@ -33,24 +33,29 @@ const (
 // includes the broker, the keeper and the command; "up" is without the last two.
 func instant(n int) func(*bench, context.Context) error {
 	return func(b *bench, ctx context.Context) error {
-		medians, err := b.compare([]metric{
+		_, err := b.compare([]metric{
 			{name: "p50 ms"},
-			{name: "p99 ms", relative: true},
+			{name: "p99 ms", relative: true, overSpawn: 1.25},
 			{name: "worst ms"},
 			{name: "not started"},
-			{name: "CPU µs/run", relative: true},
+			{name: "CPU µs/run", relative: true, overSpawn: 1.6},
 			{name: "up µs/run"},
-		}, func(bin string) ([]float64, error) { return b.instantRound(ctx, bin, n) })
-		if err != nil || n != 100 {
-			return err
-		}
-		alone, err := b.spawnP99(ctx, n)
-		if err == nil {
-			b.printf("os/exec alone: p99 %.2f ms\n", alone)
-			b.printVerdict("p99 ms, current / os/exec", medians[1]/alone, goalOverSpawn)
-		}
+		}, func(bin string) ([]float64, error) {
+			if bin != spawnAlone {
+				return b.instantRound(ctx, bin, n)
+			}
+			s, err := b.spawn(ctx, n)
+			if err != nil {
+				return nil, err
+			}
+			return instantRow(s, 0), nil
+		})
 		return err
 	}
+}
+
+func instantRow(s starts, notStarted int) []float64 {
+	return []float64{s.quantile(0.5), s.quantile(0.99), s.quantile(1), float64(notStarted), float64(s.tree.Microseconds()), float64(s.own.Microseconds())}
 }
 
 func (b *bench) instantRound(ctx context.Context, bin string, n int) ([]float64, error) {
@@ -59,7 +64,7 @@ func (b *bench) instantRound(ctx context.Context, bin string, n int) ([]float64,
 		return nil, err
 	}
 	defer in.close()
-	if err := in.apply(ctx, n, everySecond); err != nil {
+	if err := in.apply(ctx, n, in.stamps.jobs(everySecond)); err != nil {
 		return nil, err
 	}
 	// Ignore the due times within the first lead, whose runs could not be staged in time.
@@ -89,16 +94,12 @@ func (b *bench) instantRound(ctx context.Context, bin string, n int) ([]float64,
 		}
 	}
 	late = append(late, slices.Repeat([]time.Duration{instantLimit}, want-len(finished))...)
-	slices.Sort(late)
-	quantile := func(q float64) float64 { return milliseconds(late[int(q*float64(want-1))]) }
-	perRun := func(cpu [2]time.Duration) float64 {
-		return float64((cpu[1] - cpu[0]).Microseconds()) / float64(started)
-	}
-	return []float64{quantile(0.5), quantile(0.99), quantile(1), float64(want - len(finished)), perRun(tree), perRun(own)}, nil
+	perRun := func(cpu [2]time.Duration) time.Duration { return (cpu[1] - cpu[0]) / time.Duration(max(started, 1)) }
+	return instantRow(starts{late, perRun(own), perRun(tree)}, want-len(finished)), nil
 }
 
-// finished returns the event of each run due in [from, to) that has succeeded. It returns when
-// it has n of them or when the limit has passed.
+// finished returns the event of each run due in [from, to) that has succeeded, with the start that
+// its command noted. It returns when it has n of them or when the limit has passed.
 func (in *installation) finished(ctx context.Context, n int, from, to time.Time) (map[run.ID]run.Event, error) {
 	ctx, cancel := context.WithDeadline(ctx, to.Add(instantLimit))
 	defer cancel()
@@ -117,7 +118,7 @@ func (in *installation) finished(ctx context.Context, n int, from, to time.Time)
 		return nil
 	})
 	if errors.Is(err, context.Canceled) && len(events) == n || errors.Is(err, context.DeadlineExceeded) {
-		err = nil
+		err = in.stamps.correct(events)
 	}
 	return events, err
 }

@@ -22,7 +22,7 @@ func (b *bench) lockOnKafka(ctx context.Context) error { return b.lock(ctx, 1000
 // and the time that one record takes from a bare producer to a consumer. The goal is in milliseconds.
 func (b *bench) lock(ctx context.Context, goal float64, start starter) error {
 	metrics := []metric{{name: "bare p50 ms"}, {name: "p50 ms", limit: goal}, {name: "worst ms"}}
-	return b.withoutBaseline().inRounds(ctx, metrics, start, lockRound)
+	return b.inRounds(ctx, metrics, start, lockRound)
 }
 
 func lockRound(ctx context.Context, in *installation) ([]float64, error) {
@@ -53,12 +53,12 @@ func lockRound(ctx context.Context, in *installation) ([]float64, error) {
 // runOnce runs n jobs that are due at the same instant. It returns their finished events in the order of their starts.
 func (in *installation) runOnce(ctx context.Context, n int, change func(*job.Job)) ([]run.Event, error) {
 	due := time.Now().Add(lead).Truncate(time.Second)
-	if err := in.apply(ctx, n, func(i int) job.Job {
+	if err := in.apply(ctx, n, in.stamps.jobs(func(i int) job.Job {
 		j := everySecond(i)
 		j.Schedule, j.Seconds = "@at "+due.Format(time.RFC3339), false
 		change(&j)
 		return j
-	}); err != nil {
+	})); err != nil {
 		return nil, err
 	}
 	finished, err := in.finished(ctx, n, due, due.Add(time.Minute))

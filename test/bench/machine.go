@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -73,4 +74,15 @@ func childrenOf(pid int) (children []int) {
 		}
 	}
 	return children
+}
+
+// ownCPU returns the processor time of this process, without and with the children that have ended.
+func ownCPU() (own, tree time.Duration) {
+	used := func(who int) time.Duration {
+		var usage syscall.Rusage
+		_ = syscall.Getrusage(who, &usage) // the arguments are valid
+		return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+	}
+	own = used(syscall.RUSAGE_SELF)
+	return own, own + used(syscall.RUSAGE_CHILDREN)
 }

@@ -155,6 +155,9 @@ func (b *bench) run(ctx context.Context) (err error) {
 	if b.current, err = site.Binary(ctx, b.dir); err != nil {
 		return err
 	}
+	if err := b.buildStamp(ctx); err != nil {
+		return err
+	}
 	b.printf("%s\n", machine())
 	for _, p := range b.parts {
 		b.printf("\n%s: %s\n", p.name, p.what)

@@ -80,7 +80,7 @@ func (b *bench) needs(ctx context.Context, goals map[int]float64, start starter)
 }
 
 func (b *bench) needsRound(ctx context.Context, in *installation, pairs int) ([]float64, error) {
-	if err := in.apply(ctx, 2*pairs, func(i int) job.Job { return pairJob(i, pairs) }); err != nil {
+	if err := in.apply(ctx, 2*pairs, in.stamps.jobs(func(i int) job.Job { return pairJob(i, pairs) })); err != nil {
 		return nil, err
 	}
 	// Ignore the first due times, while the jobs subscribe and the brokers are cold.

@@ -3,49 +3,63 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
+	"os"
 	"os/exec"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
+	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
-// goalOverSpawn is how much later than with os/exec alone 100 commands may start, at the 99th percentile.
-const goalOverSpawn = 1.25
+// starts is what was measured of commands that are due at full seconds.
+type starts struct {
+	late []time.Duration
+	// own is the processor time for each command of the process that starts them, and tree that with its descendants.
+	own, tree time.Duration
+}
 
-// spawnP99 starts n commands at each full second with os/exec alone, with pipes for their output.
-// It returns the 99th percentile of their lateness in milliseconds.
-func (b *bench) spawnP99(ctx context.Context, n int) (float64, error) {
-	var all []time.Duration
-	for range b.span(instantSpan) / time.Second {
-		due := time.Now().Truncate(time.Second).Add(time.Second)
+// quantile returns a quantile of the lateness in milliseconds.
+func (s starts) quantile(q float64) float64 {
+	slices.Sort(s.late)
+	return milliseconds(s.late[int(q*float64(len(s.late)-1))])
+}
+
+// spawn starts n commands at each full second with os/exec alone, with pipes for their output.
+func (b *bench) spawn(ctx context.Context, n int) (starts, error) {
+	var slots errgroup.Group
+	slots.SetLimit(instantSlots)
+	stamps, dueOf := b.stampsIn(b.dir), map[run.ID]time.Time{}
+	own, tree := ownCPU()
+	from := time.Now().Truncate(time.Second).Add(time.Second)
+	for due := from; due.Before(from.Add(b.span(instantSpan))); due = due.Add(time.Second) {
 		if err := site.Wait(ctx, time.Until(due)); err != nil {
-			return 0, err
+			return starts{}, err
 		}
-		late, errs := make([]time.Duration, n), make([]error, n)
-		var next atomic.Int64
-		var slots sync.WaitGroup
-		for range instantSlots {
-			slots.Go(func() {
-				for i := next.Add(1) - 1; i < int64(n); i = next.Add(1) - 1 {
-					cmd := exec.CommandContext(ctx, "/bin/true")
-					cmd.Stdout, cmd.Stderr = io.Discard, struct{ io.Writer }{io.Discard} // two pipes
-					if errs[i] = cmd.Start(); errs[i] == nil {
-						late[i] = time.Since(due)
-						errs[i] = cmd.Wait()
-					}
-				}
+		for range n {
+			id := fmt.Sprint(len(dueOf))
+			dueOf[run.ID(id)] = due
+			slots.Go(func() error {
+				cmd := exec.CommandContext(ctx, stamps.program, stamps.file)
+				cmd.Env = []string{"BELFRY_RUN_ID=" + id}
+				cmd.Stdout, cmd.Stderr = io.Discard, struct{ io.Writer }{io.Discard} // two pipes
+				return cmd.Run()
 			})
 		}
-		slots.Wait()
-		if err := errors.Join(errs...); err != nil {
-			return 0, err
-		}
-		all = append(all, late...)
 	}
-	slices.Sort(all)
-	return milliseconds(all[(len(all)-1)*99/100]), nil
+	if err := slots.Wait(); err != nil {
+		return starts{}, err
+	}
+	ownAfter, treeAfter := ownCPU()
+	count := time.Duration(len(dueOf))
+	s := starts{own: (ownAfter - own) / count, tree: (treeAfter - tree) / count}
+	started, err := stamps.read()
+	for id, at := range started {
+		s.late = append(s.late, at.Sub(dueOf[id]))
+	}
+	return s, errors.Join(err, os.Remove(stamps.file))
 }

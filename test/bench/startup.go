@@ -14,7 +14,7 @@ import (
 )
 
 // A scheduler with goalJobs must be ready within goalSeconds and goalMB.
-const goalJobs, goalSeconds, goalMB = 1_000_000, 20, 750
+const goalJobs, goalSeconds, goalMB = 1_000_000, 15, 750
 
 // startup measures the start of a scheduler with many jobs that already have a state.
 func (b *bench) startup(ctx context.Context) error {

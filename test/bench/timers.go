@@ -130,7 +130,7 @@ func (b *bench) pendingTimers(ctx context.Context) error {
 		empty, errEmpty := resident(p.Pid())
 		_, errWorker := in.Start("worker-1", "worker", "--cluster", "cluster-a", "--slots", "64")
 		set, err := in.fillTimers(ctx, job.Action{Command: []string{"true"}}, b.pending)
-		if err := errors.Join(errEmpty, errWorker, err, in.apply(ctx, jobs, everySecond), site.Wait(ctx, 2*lead)); err != nil {
+		if err := errors.Join(errEmpty, errWorker, err, in.apply(ctx, jobs, in.stamps.jobs(everySecond)), site.Wait(ctx, 2*lead)); err != nil {
 			return nil, err
 		}
 		p.Kill()
