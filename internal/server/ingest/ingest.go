@@ -185,18 +185,21 @@ func (t *Ingester) prune(ctx context.Context) (more bool, err error) {
 // gather returns the records that come until the throttle allows the next fold, and then
 // waits at most wait for the first one. While somebody follows output, it keeps polling meanwhile.
 func (t *Ingester) gather(ctx context.Context, cl *kgo.Client, wait time.Duration, next throttle) ([]history.Record, error) {
-	if !t.followed() {
-		if err := pause(ctx, next.remaining()); err != nil {
-			return nil, err
-		}
-	}
 	var records []history.Record
 	for {
+		if !t.followed() {
+			if err := pause(ctx, next.remaining()-lastPolls); err != nil {
+				return nil, err
+			}
+		}
 		fresh, err := t.poll(ctx, cl, wait, batchRecords-len(records))
 		if err != nil {
 			return nil, err
 		}
 		t.forwardOutput(fresh)
+		if len(records) == 0 && beginsBurst(len(fresh)) && t.Progress().Ready {
+			next = throttle{time.Now().Add(maxThrottle)}
+		}
 		records = append(records, fresh...)
 		if wait = next.remaining(); wait <= 0 || len(records) >= batchRecords {
 			return records, nil

@@ -5,6 +5,9 @@ import "time"
 // The pause after a fold is throttleFactor times as long as the fold, and at most maxThrottle.
 const throttleFactor, maxThrottle = 4, 250 * time.Millisecond
 
+// lastPolls is how long before a fold polling resumes. The first poll returns only what the client fetched before the pause.
+const lastPolls = 10 * time.Millisecond
+
 // throttle delays the next fold, so that the events of a run are folded together, which costs half
 // as much. `belfry up` runs commands on the same processors: without the throttle, it falls behind
 // at 1,000 commands a second (the part instant-1000 of test/bench). The zero value delays nothing.
@@ -19,5 +22,10 @@ func throttleAfter(began time.Time, caughtUp bool) throttle {
 	return throttle{time.Now().Add(min(throttleFactor*time.Since(began), maxThrottle))}
 }
 
-// remaining returns how long the next fold has to wait, which may be negative.
-func (t throttle) remaining() time.Duration { return time.Until(t.until) }
+// remaining returns how long the next fold has to wait.
+func (t throttle) remaining() time.Duration { return max(time.Until(t.until), 0) }
+
+// beginsBurst reports whether so many records at once, such as the `starting` events of many runs, are worth
+// a wait of maxThrottle. Their fold then takes no processor from the commands, and has their ends too.
+// More records than that are a backlog.
+func beginsBurst(records int) bool { return records >= 32 && records < batchRecords/10 }
