@@ -308,7 +308,7 @@ func (s *source) apply(ctx context.Context, set job.Set, skipped []Skipped, remo
 	s.applied = origins
 	s.metrics.writes.Add(float64(len(changes)))
 	for i := range changes {
-		if warning := mutate.PassedAt(&changes[i], time.Now()); warning != "" {
+		if warning := mutate.TimingWarning(&changes[i], time.Now()); warning != "" {
 			s.log.Warn("a job is due in the past", "job", changes[i].Name, "what", warning)
 		}
 	}

@@ -58,7 +58,7 @@ func (s *writer) Apply(ctx context.Context, set admin.JobSet, dryRun bool) ([]ad
 		return nil, err
 	}
 	s.warnOfStranded(ctx, have, changes)
-	warnOfPassedAt(changes, s.now())
+	warnOfTiming(changes, s.now())
 	for i, warning := range s.lockWarnings(have, changes) {
 		changes[i].Warning = joinWarnings(changes[i].Warning, warning)
 	}

@@ -48,7 +48,7 @@ func (s *writer) PutJob(ctx context.Context, j job.Job, seen string) (admin.Put,
 			c.Job = withSignature(&have.Job, j)
 			c.Kind, c.Fields, c.Before = admin.Changed, differing(have.Job, c.Job), &have.Job
 		}
-		put = admin.Put{Version: c.Job.Digest(), Created: have == nil, Fields: c.Fields, Warning: PassedAt(c, s.now())}
+		put = admin.Put{Version: c.Job.Digest(), Created: have == nil, Fields: c.Fields, Warning: TimingWarning(c, s.now())}
 		return c
 	})
 	if err == nil && s.resultWarnsOfPassive(ctx) {

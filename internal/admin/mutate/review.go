@@ -33,7 +33,7 @@ func (s *writer) review(f *admin.Forecast, have map[string]topic.Job, set admin.
 			}
 			continue
 		}
-		p.Replaces, p.Warning = owner, joinWarnings(joinWarnings(p.Warning, PassedAt(c, s.now())), s.missingTargets(c))
+		p.Replaces, p.Warning = owner, joinWarnings(joinWarnings(p.Warning, TimingWarning(c, s.now())), s.missingTargets(c))
 		if c.Kind == admin.Changed && room > 0 {
 			p.Values = plan.Values(c.Before, &c.Job)
 			for _, v := range p.Values {

@@ -1,0 +1,54 @@
+package mutate
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/shard"
+)
+
+// TimingWarning returns a warning if a change may keep a job from running when its author expects it, and otherwise "".
+func TimingWarning(c *admin.Change, now time.Time) string {
+	return joinWarnings(passedAt(c, now), shortenedWindow(c))
+}
+
+// shortenedWindow returns a warning if a start_deadline that the job already had now limits its
+// catch-up window. Release 0.4 stored the default window for the same file.
+func shortenedWindow(c *admin.Change) string {
+	was, j := c.Before, &c.Job
+	if was == nil || was.StartDeadline == 0 || was.CatchUp != job.Default().CatchUp {
+		return ""
+	}
+	if j.CatchUp == was.CatchUp || j.CatchUp.Window != was.StartDeadline+was.Jitter {
+		return ""
+	}
+	return fmt.Sprintf("its start_deadline now also holds after an outage; to catch up as before, write catch_up: {policy: last, window: %s}",
+		job.FormatDuration(was.CatchUp.Window))
+}
+
+// passedAt returns a warning if a change gives a job an @at whose time has passed, and otherwise "".
+func passedAt(c *admin.Change, now time.Time) string {
+	if !strings.Contains(strings.ToLower(c.Job.Schedule), "@at") || c.Before != nil && c.Before.Schedule == c.Job.Schedule {
+		return ""
+	}
+	s, _ := c.Job.Compile() // nil for an invalid one, which is refused elsewhere
+	switch at, once := s.Once(); {
+	case !once || at.After(now):
+		return ""
+	case now.Sub(at) > shard.PastAtWindow:
+		return "its time has passed, so it will not run; give it a later time, or use belfry run"
+	}
+	return "its time has just passed; it runs now, unless its catch_up forbids that or it may have run already"
+}
+
+// warnOfTiming adds those warnings to changes.
+func warnOfTiming(changes []admin.Change, now time.Time) {
+	for i := range changes {
+		if warning := TimingWarning(&changes[i], now); warning != "" {
+			changes[i].Warning = strings.TrimPrefix(changes[i].Warning+"; "+warning, "; ")
+		}
+	}
+}
