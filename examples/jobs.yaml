@@ -90,6 +90,7 @@ jobs:
   - name: always-fails
     command: echo "attempt $BELFRY_ATTEMPT of a lost cause" >&2; exit 3
     retries: 2 # attempts after the first
+    exit_codes: {succeed: [24], no_retry: [64]} # 24 is no failure, and 64 is not retried
     retry_backoff:
       initial: 2s # wait before the first retry
       factor: 2 # the wait grows by this factor with each retry

@@ -261,12 +261,14 @@ func (c *cronJob) retries(template *yamlfile.Node, wholeJob bool) int {
 	limit := template.Get(key).String()
 	n, ok := integer(limit)
 	completions, _ := integer(template.Get("completions").String())
+	noRetry, exact := noRetryCodes(template)
+	c.job.ExitCodes.NoRetry = noRetry
 	switch {
 	case wholeJob && completions > 1:
 		c.remark("completions: %d: no retries are set, because a retry would repeat the pods that have succeeded.", completions)
 		return 0
 	case ok && n == 0:
-	case slices.ContainsFunc(template.Get("podFailurePolicy", "rules").List(), forbidsRepeat):
+	case !exact:
 		c.remark("podFailurePolicy forbids a repeat after some failures, so no retries are set: they would follow every failure.")
 		return 0
 	case limit == "":
@@ -280,11 +282,6 @@ func (c *cronJob) retries(template *yamlfile.Node, wholeJob bool) int {
 		return job.MaxRetries
 	}
 	return int(n)
-}
-
-func forbidsRepeat(rule *yamlfile.Node) bool {
-	action := rule.Get("action").String()
-	return action == "FailJob" || action == "FailIndex"
 }
 
 // attempts converts the backoff and the time limits.
@@ -314,7 +311,9 @@ func (c *cronJob) reference(metadata, template *yamlfile.Node) {
 	}
 	c.job.Kubernetes = &job.Kubernetes{Namespace: namespace, From: job.FromCronJob + metadata.Get("name").String()}
 	for _, key := range []string{"podFailurePolicy", "backoffLimitPerIndex", "maxFailedIndexes"} {
-		if template.Get(key) != nil {
+		if key == "podFailurePolicy" && !c.job.ExitCodes.IsZero() {
+			c.remark("Of podFailurePolicy, only the exit codes that forbid a repeat are copied.")
+		} else if template.Get(key) != nil {
 			c.remark("%s is not copied: the first pod that fails ends the attempt.", key)
 		}
 	}

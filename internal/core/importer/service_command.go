@@ -73,8 +73,8 @@ func (s *service) command(guards []string) error {
 	for _, st := range all {
 		script = append(script, s.line(st))
 	}
-	if len(all) == 1 && script[0] == terminal.ShellWords(all[0].args...) {
-		s.action.Command = all[0].args
+	if len(all) == 1 && len(script) == 1 && !all[0].mayFail && strings.HasPrefix(script[0], terminal.ShellWords(all[0].args...)) {
+		s.action.Command, s.action.ExitCodes.Succeed = all[0].args, s.successCodes()
 		return nil
 	}
 	if len(all) > 1 && s.action.Timeout > 0 {

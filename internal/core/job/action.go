@@ -34,6 +34,8 @@ type Action struct {
 	Params  Params            `json:"params,omitempty"`
 	Outputs []string          `json:"outputs,omitempty"`
 	Timers  *Timers           `json:"timers,omitzero"`
+
+	ExitCodes ExitCodes `json:"exit_codes,omitzero"`
 }
 
 // Fields declares the fields of an action.
@@ -69,6 +71,7 @@ func (a *Action) Fields(yield func(Field) bool) {
 			Help: "Workers have slots of their own for `heavy` runs.",
 		},
 		{Name: "timeout", Value: &a.Timeout, Unset: "no limit; `" + FormatDuration(DefaultHTTPTimeout) + "` for `http`", Help: "How long an attempt may run."},
+		{Name: "exit_codes", Value: &a.ExitCodes, Page: "jobs.md#exit-codes", Help: "What exit codes other than 0 mean."},
 	})
 }
 
@@ -110,6 +113,7 @@ func (c *checker) action(j *Job) {
 		}
 	}
 	first.check(c, j)
+	c.exitCodes(&j.ExitCodes)
 	c.unused(j)
 }
 
@@ -180,7 +184,7 @@ const (
 	Version3 = 3 // calls, containers, runs_on and params
 	Version4 = 4 // needs and outputs
 	Version5 = 5 // depends_on_past, on: any_failure, each, lock and timers
-	Version6 = 6 // timers.rate
+	Version6 = 6 // timers.rate, exit_codes and when: succeeded
 
 	// NewestVersion is the newest that this release reads.
 	NewestVersion = Version6
@@ -190,6 +194,8 @@ const (
 func (a *Action) RecordVersion() int {
 	version := Version1
 	switch {
+	case !a.ExitCodes.IsZero():
+		version = Version6
 	case a.Timers != nil:
 		version = Version5
 	case len(a.Outputs) > 0:

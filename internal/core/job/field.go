@@ -16,7 +16,7 @@ type Field struct {
 	// Name is the key in a job file. A field without one stands for the fields of its Value.
 	Name string
 	// Value points to the field in a job. Its type decides how the field is read and written: a
-	// string, bool, int, float64, time.Duration, time.Time or Size, a list or a map of strings, a
+	// string, bool, int, float64, time.Duration, time.Time or Size, a list or a map of strings, a list of ints, a
 	// Group, a pointer to one, a list of groups or Params. A string that is one of a few words has a type that is an enum.
 	Value any
 	// Help says what the field means. Page is where the manual says more, relative to docs/.

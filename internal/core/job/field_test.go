@@ -129,6 +129,9 @@ func draw(t *rapid.T, f *Field) {
 		if f.Name == "command" && rapid.Bool().Draw(t, "shell") {
 			*v = []string{"/bin/sh", "-c", (*v)[0]}
 		}
+	case *[]int:
+		least := map[string]int{"succeed": 1, "no_retry": 101}[f.Name]
+		*v = rapid.SliceOfNDistinct(rapid.IntRange(least, least+99), 1, 3, rapid.ID).Draw(t, f.Name)
 	case *[]When:
 		*v = rapid.SliceOfNDistinct(rapid.SampledFrom(Whens()), 1, 3, rapid.ID).Draw(t, f.Name)
 	case *Params:

@@ -44,7 +44,7 @@ type Properties struct {
 func (k Kind) Properties() Properties {
 	const ofCommands = "stdin working_dir user linger isolation image volumes network resources class on_worker_exit"
 	command := Properties{version: Version2, unused: "volumes network", unusedWhy: "is only for a container", unusedHint: "add isolation: container"}
-	call := Properties{Call: true, version: Version3, unused: ofCommands + " env secrets outputs", unusedHint: "remove it; it is for commands"}
+	call := Properties{Call: true, version: Version3, unused: ofCommands + " env secrets outputs exit_codes", unusedHint: "remove it; it is for commands"}
 	switch k {
 	case KindExec:
 		command.version = Version1

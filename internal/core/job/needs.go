@@ -81,11 +81,11 @@ func (j *Job) Waits() bool { return len(j.Needs) > 0 || j.DependsOnPast }
 
 // RecordVersion returns the lowest version of a record that can hold j.
 func (j *Job) RecordVersion() int {
-	if j.Timers != nil && j.Timers.Rate != "" {
+	if j.Timers != nil && j.Timers.Rate != "" || j.NotifiesOn(WhenSucceeded) {
 		return Version6
 	}
 	if j.DependsOnPast || j.Each != "" || j.Lock != "" || slices.ContainsFunc(j.Needs, func(n Need) bool { return n.On == OnAnyFailure }) {
-		return Version5
+		return max(Version5, j.Action.RecordVersion())
 	}
 	if len(j.Needs) > 0 {
 		return max(Version4, j.Action.RecordVersion())

@@ -1,11 +1,14 @@
 package job
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // When is an occasion for telling people about a job.
 type When string
 
-// The occasions. All except WhenRecovered last until the job next succeeds.
+// The occasions. All except WhenRecovered and WhenSucceeded last until the job next succeeds.
 const (
 	// WhenFailed: a run has no attempts left. Each such run causes a notice.
 	WhenFailed When = "failed"
@@ -27,12 +30,14 @@ const (
 	WhenNoSuccess When = "no_success"
 	// WhenNotDone: done_by will not be met, or was not.
 	WhenNotDone When = "not_done"
+	// WhenSucceeded: a run has succeeded. Each such run causes a notice.
+	WhenSucceeded When = "succeeded"
 )
 
 // Whens returns all occasions in the order of the documentation.
 func Whens() []When {
 	return []When{
-		WhenFailed, WhenFailing, WhenRecovered, WhenLate, WhenMissed, WhenLong, WhenSkipped, WhenNoSuccess, WhenNotDone,
+		WhenFailed, WhenFailing, WhenRecovered, WhenLate, WhenMissed, WhenLong, WhenSkipped, WhenNoSuccess, WhenNotDone, WhenSucceeded,
 	}
 }
 
@@ -59,6 +64,20 @@ func (n *Notify) Fields(yield func(Field) bool) {
 			Help: "How many due times in a row must be skipped because of earlier runs to count as `skipped`.",
 		},
 	})
+}
+
+// NotifiesOn reports whether the job has a rule for the occasion.
+func (j *Job) NotifiesOn(when When) bool {
+	return slices.ContainsFunc(j.Notify, func(rule Notify) bool { return slices.Contains(rule.When, when) })
+}
+
+// Targets returns the targets of all rules of the job, sorted.
+func (j *Job) Targets() (names []string) {
+	for i := range j.Notify {
+		names = append(names, j.Notify[i].To...)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // Defaults and limits of notify.

@@ -163,6 +163,8 @@ func (r *reader) value(d *draft, path string, f *Field, n *node) {
 		if f.NotEmpty && n != nil && *into == 0 && !d.broken[path] {
 			r.fail(d, n.at, path, fmt.Sprintf("0 is not between %s and %s", f.bound(f.Min), f.bound(f.Max)), "leave it out for the default")
 		}
+	case *[]int:
+		r.integers(d, path, n, into)
 	case *float64:
 		r.number(d, path, n, into, f.Name == "cpu")
 	case *time.Duration:

@@ -45,7 +45,7 @@ func change(t *testing.T, v reflect.Value) {
 	case reflect.Float64:
 		v.SetFloat(v.Float() + 1)
 	case reflect.Slice:
-		if v.Type().Elem().Kind() == reflect.Struct {
+		if v.Type().Elem().Kind() != reflect.String {
 			v.Set(reflect.MakeSlice(v.Type(), 1, 1))
 			break
 		}

@@ -70,6 +70,8 @@ func value(f *job.Field) schema {
 		return schema{"type": "boolean"}
 	case *int:
 		return number("integer", f)
+	case *[]int:
+		return oneOrList(schema{"type": "integer", "minimum": 0, "maximum": job.MaxExitCode})
 	case *float64:
 		if f.Name == "cpu" {
 			return anyOf(number("number", f), schema{"type": "string", "pattern": "^[0-9.]+m$"})

@@ -1,6 +1,7 @@
 package jobstate
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"time"
@@ -59,7 +60,7 @@ type HeldBack struct {
 }
 
 // maxHeldBack limits their number. There is one for each occasion of each rule.
-const maxHeldBack = job.MaxNotify * 9
+const maxHeldBack = job.MaxNotify * 10
 
 // HoldBack reports whether a rule may send a notice for an occasion now. If so,
 // it also returns the number of notices held back since the last one.
@@ -99,11 +100,30 @@ func (w *Watch) OpenIncident(jobName string, when job.When, to []string, now tim
 	}
 	if o := w.FindIncident(when); o != nil {
 		o.To = Union(slices.Clone(o.To), to)
+		o.To = o.To[max(0, len(o.To)-job.MaxNotify*job.MaxTargets):] // edits can add more than a record holds
 		return o.ID
 	}
 	id := run.NoticeID("incident", jobName, string(when), strconv.FormatInt(now.UnixNano(), 10))
 	w.Open = append(w.Open, Incident{ID: id, When: when, Since: now.UTC(), To: slices.Clone(to)})
 	return id
+}
+
+// Untold returns the targets that should have had a notice of a lasting condition and have not.
+// It leaves out the rules that hold one back, or that wait for more skips.
+func (w *Watch) Untold(rules []job.Notify, when job.When) (targets []string) {
+	for i, rule := range rules {
+		early := when == job.WhenSkipped && w.Skips < cmp.Or(rule.InARow, job.DefaultInARow)
+		if slices.Contains(rule.When, when) && !w.Owes(i, when) && !early {
+			targets = Union(targets, rule.To)
+		}
+	}
+	o := w.FindIncident(when)
+	return slices.DeleteFunc(targets, func(name string) bool { return o != nil && slices.Contains(o.To, name) })
+}
+
+// NotInTime reports whether the job has missed expect_success_within or done_by, and not succeeded since. w may be nil.
+func (w *Watch) NotInTime() bool {
+	return w != nil && (w.FindIncident(job.WhenNoSuccess) != nil || w.FindIncident(job.WhenNotDone) != nil)
 }
 
 // Union returns a, followed by the elements of b that a does not contain.

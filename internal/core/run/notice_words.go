@@ -50,6 +50,8 @@ func occasion(n *Notice, clock func(time.Time) string) string {
 			text += fmt.Sprintf(", after %s since %s", failures(n.Count), clock(n.Since))
 		}
 		return text
+	case job.WhenSucceeded:
+		return "the run due at " + due + " has succeeded"
 	case job.WhenLate:
 		if n.Failure != nil {
 			return "the run due at " + due + " " + n.Failure.Words("waits", clock)

@@ -142,7 +142,7 @@ func (s *Shard) notifyHosts(j *shardJob, a *jobstate.Active, was *jobstate.Watch
 		j.st.Watch.Open = slices.DeleteFunc(slices.Clone(was.Open), func(o jobstate.Incident) bool { return !lasts(o) })
 		was.Open = slices.DeleteFunc(was.Open, lasts)
 	}
-	s.notifyRecovered(j, a, was, fin, now)
+	s.notifySucceeded(j, a, was, fin, now)
 	if missed && !a.Trigger.Manual() {
 		s.notify(j, job.WhenMissed, keyOf(a.Due), noticeOf(a, fin), now)
 	}

@@ -43,6 +43,15 @@ func (s *Shard) notifyDead(j *shardJob, a *jobstate.Active, ev *run.Event, failu
 	s.notify(j, job.WhenFailed, string(a.ID), n, now)
 	begins := failures == 1 || a.FanOut != nil && a.FanOut.NewFailure
 	s.notifyIf(j, job.WhenFailing, string(a.ID), n, now, func(rule int) bool { return begins || j.st.Watch.Owes(rule, job.WhenFailing) })
+	s.notifyUntold(j, job.WhenFailing, string(a.ID), n, now)
+}
+
+// notifyUntold writes a notice of a lasting condition to the targets that an edit has added since it began.
+func (s *Shard) notifyUntold(j *shardJob, when job.When, key string, n run.Notice, now time.Time) {
+	if n.When, n.To = when, j.st.Watch.Untold(j.def.Notify, when); len(n.To) > 0 {
+		n.Incident = j.st.Watch.OpenIncident(j.st.Job, when, n.To, now)
+		s.send(j, n, key+" to "+n.To[0], now)
+	}
 }
 
 // toldOfFailure returns the targets that learn of the failure of a run of j.
@@ -89,17 +98,22 @@ func (s *Shard) notifySkipped(j *shardJob, ev *run.Event, now time.Time) {
 		most := cmp.Or(j.def.Notify[rule].InARow, job.DefaultInARow)
 		return w.Skips >= most && (before < most || w.Owes(rule, when))
 	})
+	s.notifyUntold(j, when, keyOf(w.SkipsFrom), n, now)
 }
 
 func keyOf(at time.Time) string { return at.UTC().Format(time.RFC3339Nano) }
 
-// notifyRecovered writes the notice about a success that ended open incidents.
-func (s *Shard) notifyRecovered(j *shardJob, a *jobstate.Active, was *jobstate.Watch, ev *run.Event, now time.Time) {
-	if was == nil || len(was.Open) == 0 || !j.watched() || a.Trigger == run.TriggerBackfill || a.IsChild() {
+// notifySucceeded writes the notices about a success, and about the incidents that it ends.
+func (s *Shard) notifySucceeded(j *shardJob, a *jobstate.Active, was *jobstate.Watch, ev *run.Event, now time.Time) {
+	if was == nil || !j.watched() || a.Trigger == run.TriggerBackfill || a.IsChild() {
 		return
 	}
 	n := noticeOf(a, ev)
-	n.State, n.Count, n.When = run.StateSucceeded, was.Failures, job.WhenRecovered
+	n.State = run.StateSucceeded
+	if s.notify(j, job.WhenSucceeded, string(a.ID), n, now); len(was.Open) == 0 {
+		return
+	}
+	n.Count, n.When = was.Failures, job.WhenRecovered
 	var told []string
 	for i := range was.Open {
 		o := &was.Open[i]
@@ -171,8 +185,9 @@ func (s *Shard) notifyIf(j *shardJob, when job.When, key string, n run.Notice, n
 	if len(n.To) == 0 {
 		return
 	}
-	n.When = when
-	n.Incident = j.st.Watch.OpenIncident(j.st.Job, when, n.To, now)
+	if n.When = when; when != job.WhenSucceeded {
+		n.Incident = j.st.Watch.OpenIncident(j.st.Job, when, n.To, now)
+	}
 	s.send(j, n, key, now)
 }
 

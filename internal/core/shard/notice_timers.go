@@ -2,7 +2,6 @@ package shard
 
 import (
 	"cmp"
-	"slices"
 	"strconv"
 	"time"
 
@@ -106,16 +105,6 @@ func (s *Shard) notifyLate(j *shardJob, a *jobstate.Active, failure *run.Failure
 	}
 }
 
-// notifiesOn reports whether the job has a notice for the occasion.
-func (j *shardJob) notifiesOn(when job.When) bool {
-	for i := range j.def.Notify {
-		if slices.Contains(j.def.Notify[i].When, when) {
-			return true
-		}
-	}
-	return false
-}
-
 // lateAfter returns the shortest delay that is longer than the given one and
 // counts as late according to a rule.
 func (j *shardJob) lateAfter(longer time.Duration) (after time.Duration, ok bool) {
@@ -148,7 +137,7 @@ func (j *shardJob) canBeLate(a *jobstate.Active) bool {
 
 // longAt returns when a counts as unusually long.
 func (j *shardJob) longAt(a *jobstate.Active) (time.Time, bool) {
-	if !a.Long && a.Trigger != run.TriggerBackfill && j.notifiesOn(job.WhenLong) {
+	if !a.Long && a.Trigger != run.TriggerBackfill && j.def.NotifiesOn(job.WhenLong) {
 		if part := j.st.WatchedPart(a, (*jobstate.Active).Running); part != nil {
 			limit, ok := j.longest()
 			return part.Started.Add(limit), ok
@@ -169,7 +158,7 @@ func (j *shardJob) longest() (time.Duration, bool) {
 // long. It is due at its Until, which is zero if there is none.
 func (j *shardJob) noSuccess() (n run.Notice) {
 	w := j.st.Watch
-	if j.def.ExpectSuccessWithin == 0 || j.paused() || !j.notifiesOn(job.WhenNoSuccess) {
+	if j.def.ExpectSuccessWithin == 0 || j.paused() || !j.def.NotifiesOn(job.WhenNoSuccess) {
 		return n
 	}
 	consider := func(host string, success time.Time) {
@@ -191,7 +180,7 @@ func (j *shardJob) noSuccess() (n run.Notice) {
 // done by its next done_by, by. due is the due time of the run that should have
 // succeeded.
 func (j *shardJob) notDoneAt() (at, by, due time.Time, ok bool) {
-	if j.def.DoneBy == "" || j.paused() || !j.notifiesOn(job.WhenNotDone) {
+	if j.def.DoneBy == "" || j.paused() || !j.def.NotifiesOn(job.WhenNotDone) {
 		return at, by, due, false
 	}
 	w := j.st.Watch

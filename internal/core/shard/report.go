@@ -173,7 +173,7 @@ func (s *Shard) finished(j *shardJob, a *jobstate.Active, ev run.Event, now time
 		delete(s.unfit, a.ID)
 		was, succeeded := j.st.Watch.Clone(), *a
 		j.st.Succeed(a, &ev)
-		s.notifyRecovered(j, &succeeded, was, &ev, now)
+		s.notifySucceeded(j, &succeeded, was, &ev, now)
 	case a.Cancel != "":
 		s.end(j, a, run.Event{State: run.StateCancelled, Reason: a.Cancel, Outcome: outcome}, now)
 	case outcome.State == run.StateCancelled:

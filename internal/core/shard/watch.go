@@ -3,7 +3,9 @@ package shard
 import (
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 // watched reports whether the definition of j has notices.
@@ -25,5 +27,8 @@ func (s *Shard) watch(j *shardJob, wasPaused bool, now time.Time) {
 	case wasPaused && !j.paused():
 		j.st.Watch.Since = now.UTC()
 		s.write(j)
+	case j.def.ExpectSuccessWithin > 0 && !j.paused() && j.st.Watch.FindIncident(job.WhenNoSuccess) != nil:
+		w := j.st.Watch
+		s.notifyUntold(j, job.WhenNoSuccess, keyOf(w.NoSuccess), run.Notice{Since: w.Success, Until: w.NoSuccess}, now)
 	}
 }

@@ -69,6 +69,10 @@ func (b *bounds) value(f *job.Field) {
 		for name := range *value {
 			b.word(key, name)
 		}
+	case *[]int:
+		for _, n := range *value {
+			b.number(key, int64(n), -maxSmall, maxSmall)
+		}
 	case *int:
 		if f.Max > maxSmall {
 			b.number(key, int64(*value), 0, int64(f.Max))

@@ -164,8 +164,11 @@ func (t *Target) slack(notices []run.Notice, from origin) ([]request, error) {
 	return []request{{nil, body}}, err
 }
 
+// isGoodNews reports whether an occasion opens no incident.
+func isGoodNews(when job.When) bool { return when == job.WhenRecovered || when == job.WhenSucceeded }
+
 func emoji(when job.When) string {
-	if when == job.WhenRecovered {
+	if isGoodNews(when) {
 		return "✅"
 	}
 	return "❗"
@@ -196,7 +199,7 @@ func (t *Target) pagerDuty(notices []run.Notice, from origin) ([]request, error)
 		for _, incident := range n.Closes {
 			events = append(events, map[string]any{"event_action": "resolve", "dedup_key": incident})
 		}
-		if n.When != job.WhenRecovered {
+		if !isGoodNews(n.When) {
 			trigger := map[string]any{
 				"event_action": "trigger", "dedup_key": n.Incident, "client": "Belfry",
 				"payload": map[string]any{
@@ -241,7 +244,7 @@ func severity(when job.When) string {
 		return "error"
 	case job.WhenLate, job.WhenLong, job.WhenSkipped:
 		return "warning"
-	case job.WhenRecovered:
+	case job.WhenRecovered, job.WhenSucceeded:
 	}
 	return "info"
 }

@@ -121,7 +121,7 @@ func (s *Site) unmet(ctx context.Context, rd reader, troubles []admin.JobTrouble
 func whenMark(w job.When) mark {
 	word := strings.ReplaceAll(string(w), "_", " ")
 	switch w {
-	case job.WhenRecovered:
+	case job.WhenRecovered, job.WhenSucceeded:
 		return mark{good, word}
 	case job.WhenLate, job.WhenLong, job.WhenSkipped:
 		return mark{late, word}

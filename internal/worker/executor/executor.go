@@ -3,6 +3,7 @@ package executor
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -74,5 +75,17 @@ func Ended(o *run.Outcome, killedFor string) {
 	o.State, o.Reason = run.StateFailed, killedFor
 	if o.ExitCode == 0 && killedFor == "" {
 		o.State = run.StateSucceeded
+	}
+}
+
+// ApplyExitCodes applies the job's exit_codes to a command that has failed by its exit code alone.
+// The executor calls it before it judges the outputs.
+func (a *Attempt) ApplyExitCodes(o *run.Outcome) {
+	switch {
+	case o.State != run.StateFailed || o.Reason != "":
+	case slices.Contains(a.ExitCodes.Succeed, o.ExitCode):
+		o.State = run.StateSucceeded
+	case slices.Contains(a.ExitCodes.NoRetry, o.ExitCode):
+		o.Permanent = true
 	}
 }

@@ -29,6 +29,7 @@ func TestCommands(t *testing.T, e executor.Executor, base executor.Attempt, user
 	})
 	runAll(t, []test{
 		{"exit codes and signals", s.exits},
+		{"exit_codes", s.exitCodes},
 		{"refusals", s.refusals},
 		{"output", s.output},
 		{"streams by name", s.streamsByName},
@@ -72,6 +73,21 @@ func (s *commands) exits(t *testing.T) {
 		}, script)
 		require.False(t, o.StartedAt.IsZero())
 		require.False(t, o.EndedAt.Before(o.StartedAt))
+	}
+}
+
+// exitCodes checks that a listed code decides and stays visible, and that a success still needs its outputs.
+func (s *commands) exitCodes(t *testing.T) {
+	for script, want := range map[string]run.Outcome{
+		"echo n=1 >$BELFRY_OUTPUT; exit 24": {State: run.StateSucceeded, ExitCode: 24},
+		"exit 24":                           {State: run.StateFailed, ExitCode: 24},
+		"exit 64":                           {State: run.StateFailed, ExitCode: 64, Permanent: true},
+		"kill -SEGV $$":                     {State: run.StateFailed, ExitCode: -1},
+	} {
+		c := s.shell(script)
+		c.Outputs, c.ExitCodes.Succeed, c.ExitCodes.NoRetry = []string{"n"}, []int{24}, []int{11, 64, 139}
+		o, _ := s.run(t.Context(), t, c)
+		require.Equal(t, want, run.Outcome{State: o.State, ExitCode: o.ExitCode, Permanent: o.Permanent}, script)
 	}
 }
 

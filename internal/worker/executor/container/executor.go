@@ -264,6 +264,7 @@ func (e *Executor) try(ctx context.Context, a *executor.Attempt, out executor.Ou
 		}
 	}
 	o, err := e.runContainer(ctx, name, image.stopSignal, a, out, begin)
+	a.ApplyExitCodes(&o)
 	if a.ExpectsOutputs(&o) {
 		o = e.withOutputs(ctx, name, a, o)
 	}

@@ -249,6 +249,7 @@ func (e *Executor) Run(ctx context.Context, c executor.Attempt, out executor.Out
 	if e.interrupted(&o) {
 		o.State, o.Reason, o.ExitCode = run.StateLost, run.ReasonInterrupted, run.NoExitCode
 	}
+	c.ApplyExitCodes(&o)
 	if c.ExpectsOutputs(&o) {
 		file, err := folder.read()
 		c.SetOutputs(&o, file, err)

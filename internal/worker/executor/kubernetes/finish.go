@@ -45,6 +45,9 @@ func (s *session) awaitPods(ctx context.Context, cancelled string, pods []pod) *
 // finish returns the outcome after the rest of the logs. stuck names a pod that has not ended, or is "".
 func (s *session) finish(ctx context.Context, pods []pod, stuck string) *run.Outcome {
 	outcome, note := s.result(pods)
+	if !s.interrupted {
+		applyExitCodes(s.a.ExitCodes, s.job, pods, &outcome)
+	}
 	if s.a.ExpectsOutputs(&outcome) {
 		if len(pods) == 0 {
 			pods = s.lastPods

@@ -23,7 +23,8 @@ const (
 // outputFileOf returns the arguments for SetOutputs: the messages of the pods, by their names and with
 // those of init containers first. If the Job has succeeded, only pods that have succeeded count.
 func outputFileOf(pods []pod, o *run.Outcome) ([]byte, error) {
-	pods = slices.DeleteFunc(slices.Clone(pods), func(p pod) bool { return o.State == run.StateSucceeded && p.Status.Phase != "Succeeded" })
+	complete := o.State == run.StateSucceeded && o.ExitCode == 0 // and not a success by exit_codes
+	pods = slices.DeleteFunc(slices.Clone(pods), func(p pod) bool { return complete && p.Status.Phase != "Succeeded" })
 	if len(pods) == 0 {
 		return nil, errors.New("the pod was deleted before its outputs were read: run it again")
 	}

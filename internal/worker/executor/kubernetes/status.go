@@ -39,6 +39,8 @@ func (cs conditions) find(kind, status string) *condition {
 type jobObject struct {
 	Metadata metadata
 	Spec     struct {
+		Completions, Parallelism int
+
 		Selector struct{ MatchLabels map[string]string }
 		Template struct {
 			Spec struct{ TerminationGracePeriodSeconds int32 }

@@ -73,6 +73,7 @@ func (m *machine) run(ctx context.Context, a *executor.Attempt, c wire.Command, 
 		}
 		executor.Ended(&o, killedFor)
 	}
+	a.ApplyExitCodes(&o)
 	if a.ExpectsOutputs(&o) {
 		var err error
 		if end.OutputNotRegular {
