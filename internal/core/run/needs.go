@@ -242,3 +242,8 @@ type Estimate struct {
 	At   time.Time `json:"at"`
 	Jobs int       `json:"jobs"`
 }
+
+// Undecided reports whether the upstream job has not reached the due time, and has no room to keep the query.
+func (a *Answer) Undecided() bool {
+	return a.Retry && a.Status.Result == ResultPending && a.Status.Due.IsZero()
+}

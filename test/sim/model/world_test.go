@@ -56,6 +56,7 @@ func TestRareHistoriesAgreeWithTheModel(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) { newWorld(t, seed, features{hosts: true}).play() })
 	}
+	t.Run("a paused follower asks when no query has room", func(t *testing.T) { newWorld(t, 2020, features{}).play() })
 }
 
 func withAdmission(seed uint64) features { return features{hosts: seed%2 == 0, admission: true} }
