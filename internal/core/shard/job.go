@@ -138,13 +138,12 @@ func (j *shardJob) undefine() { j.define(definition{}) }
 // rulesOf returns what enqueueing needs of a definition, without name, schedule
 // and command. Jobs that agree in it share the result.
 func (s *Shard) rulesOf(j *job.Job) *job.Job {
-	kept := rules(j)
 	if j.Signature != "" {
-		return kept
+		return new(rules(j))
 	}
 	// The jobs of a file follow each other and mostly agree. Comparing is ten times as fast as encoding.
-	if s.lastRules == nil || !reflect.DeepEqual(kept, s.lastRules) {
-		s.lastRules = s.intern(kept)
+	if s.nextRules = rules(j); !reflect.DeepEqual(&s.nextRules, s.lastRules) {
+		s.lastRules = s.intern(new(s.nextRules))
 	}
 	return s.lastRules
 }
@@ -167,7 +166,7 @@ func (s *Shard) intern(kept *job.Job) *job.Job {
 
 // rules returns a copy of j without the fields that set it apart from jobs like it, and those
 // that only say when it is due. A job with needs keeps the latter, because it may inherit its schedule.
-func rules(j *job.Job) *job.Job {
+func rules(j *job.Job) job.Job {
 	kept := *j
 	kept.Name, kept.Description, kept.Source, kept.Command, kept.Labels, kept.Unknown = "", "", "", nil, nil, nil
 	if len(j.Needs) == 0 {
@@ -179,5 +178,5 @@ func rules(j *job.Job) *job.Job {
 	if j.Signature != "" || len(j.SecretNames()) > 0 { // a worker's policy may ask for their labels
 		kept.Signature, kept.Labels = signature.ForRuns(j), maps.Clone(j.Labels)
 	}
-	return &kept
+	return kept
 }

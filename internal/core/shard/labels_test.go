@@ -11,7 +11,7 @@ import (
 // A scheduler decodes the next definition into the same map.
 func TestASignedJobKeepsLabelsOfItsOwn(t *testing.T) {
 	j := job.Job{Signature: "any", Labels: map[string]string{"team": "a"}}
-	kept := rules(&j)
+	kept := new(rules(&j))
 	clear(j.Labels)
 	require.Equal(t, map[string]string{"team": "a"}, kept.Labels)
 }

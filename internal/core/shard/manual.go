@@ -39,7 +39,7 @@ func (s *Shard) repeat(j *shardJob, r run.Request, now time.Time) {
 		s.skipRun(j, d, run.ReasonInvalidRequest, now)
 	default:
 		then := r.Definition.WithDefaults()
-		own := rules(&then)
+		own := new(rules(&then))
 		own.Command, own.Needs, own.OnlyOn, own.ExceptOn, own.Blackouts = then.Command, nil, nil, nil, nil
 		own.DependsOnPast, own.Timezone, own.Each, own.Hosts, own.Lock = false, "", "", nil, ""
 		if own.Signature == "" {

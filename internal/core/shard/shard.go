@@ -50,8 +50,9 @@ type Shard struct {
 	// compiler and rules store the common parts of many jobs once.
 	compiler *job.Compiler
 	rules    map[string]*job.Job
-	// lastRules is the latest result of rulesOf.
+	// lastRules is the latest result of rulesOf. It compares that with nextRules, which saves an allocation for each job.
 	lastRules *job.Job
+	nextRules job.Job
 	wakes     wakeHeap
 	workers   map[string]*worker
 	// snapshotted reports whether there was a membership snapshot.

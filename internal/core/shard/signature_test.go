@@ -30,7 +30,7 @@ func TestRunsOfASignedJobAreAccepted(t *testing.T) {
 	edited := signed
 	edited.Schedule = "* * * * *"
 
-	replayed := &jobstate.Override{Definition: rules(&signed)}
+	replayed := &jobstate.Override{Definition: new(rules(&signed))}
 	replayed.Definition.Command = signed.Command
 	for _, c := range []struct {
 		name string
