@@ -137,7 +137,7 @@ ALL_go         := lint tidy-check typecheck-darwin test test-long cross fuzz rac
 ALL_kafka      := test-kafka test-acceptance test-worker test-pingpong test-actions test-clients test-acls test-hosts test-oauth test-services test-exporters
 ALL_faults     := test-clusters test-chaos chaos-short hostile test-mirror
 ALL_monitoring := test-alerts test-hour test-dashboards
-ALL_programs   := test-web test-api test-pipeline test-cron test-mail test-release
+ALL_programs   := test-web test-api test-pipeline test-cron test-beside-cron test-mail test-release
 ALL_machines   := test-microvm test-systemd
 ALL_containers := test-ship test-containers images test-compose
 ALL_kubernetes := images-test kubernetes test-kubernetes test-kubernetes-jobs kubernetes-down
@@ -319,7 +319,12 @@ test-acls: ## Test the rights that `belfry acls` grants on real Kafka, from the 
 
 .PHONY: test-hosts
 test-hosts: build ## Take three hosts in network namespaces from cron to Belfry, with `up` and with real Kafka (root; apt: iproute2).
-	$(WITH_BINARY) BELFRY_TEST_HOSTS=1 $(GO) test -count=1 -timeout 20m -v ./test/e2e/hosts/
+	$(WITH_BINARY) BELFRY_TEST_HOSTS=1 $(GO) test -count=1 -timeout 20m -v -skip BesideCron ./test/e2e/hosts/
+
+.PHONY: test-beside-cron
+test-beside-cron: ## Run one crontab under Debian's cron and under a static build, through a network cut and restarts (7 minutes; root; apt: cron iproute2).
+	CGO_ENABLED=0 $(GO) build -o bin/belfry-static ./cmd/belfry
+	BELFRY_TEST_BINARY=$(CURDIR)/bin/belfry-static BELFRY_TEST_HOSTS=1 $(GOTEST) -v -run BesideCron ./test/e2e/hosts/
 
 .PHONY: test-actions
 test-actions: build ## Count the messages and calls of 10,000 due times on real Kafka, with members and brokers killed and frozen (3 minutes).

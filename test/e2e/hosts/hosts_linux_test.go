@@ -210,20 +210,32 @@ func (w *world) checkJournal() {
 	for _, line := range lines {
 		f := strings.Fields(line)
 		require.Contains(w.t, map[string][]string{"tick": names(), "rotate": {"web1", "web2"}, "dump": {"db1"}}[f[0]], f[1])
-		space, err := os.Readlink(fmt.Sprintf("/proc/%d/ns/net", w.machines[f[1]].Space))
-		require.NoError(w.t, err)
-		require.Equal(w.t, space, f[3], line)
+		require.Equal(w.t, w.network(f[1]), f[3], line)
 	}
 }
 
-func TestWithUp(t *testing.T) {
+// network returns the name of a machine's network namespace.
+func (w *world) network(machine string) string {
+	space, err := os.Readlink(fmt.Sprintf("/proc/%d/ns/net", w.machines[machine].Space))
+	require.NoError(w.t, err)
+	return space
+}
+
+const up = "belfry up --hosts-listen :9397"
+
+// newWorldWithUp returns a world whose centre runs up, and the function that ends that.
+func newWorldWithUp(t *testing.T) (*world, func(syscall.Signal) int) {
 	w := newWorld(t)
 	machines := kafkatest.Hosts(t, 4)
 	w.place(func(i int) *kafkatest.Host { return machines[i] })
 	w.env = []string{"BELFRY_BROKERS=127.0.0.1:9392"}
-	up := w.byPage("belfry up --hosts-listen :9397", "")
-	end := w.start(centre, up)
+	end := w.start(centre, w.byPage(up, ""))
 	w.await("belfry members", "up-cluster-a")
+	return w, end
+}
+
+func TestWithUp(t *testing.T) {
+	w, end := newWorldWithUp(t)
 	w.story(func() {
 		end(syscall.SIGKILL)
 		w.start(centre, up)
