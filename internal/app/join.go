@@ -42,20 +42,20 @@ func (o *Node) await(ctx context.Context) error {
 
 // checkNameFree fails if another process sends heartbeats under the name of the join file. Otherwise the newer
 // one would win, and two services would stop each other for ever. It must be called before executors are
-// opened, because those kill what runs under their name.
-func (n *process) checkNameFree(ctx context.Context) error {
+// opened, because those kill what runs under their name. usedOn is the hostname of that process.
+func (n *process) checkNameFree(ctx context.Context) (usedOn string, err error) {
 	before, err := n.lastHeartbeat(ctx)
 	if err != nil || before.Status != member.StatusLive {
-		return err
+		return "", err
 	}
 	if !pause(ctx, twoHeartbeats) {
-		return ctx.Err()
+		return "", ctx.Err()
 	}
 	after, err := n.lastHeartbeat(ctx)
 	if after.Status == member.StatusLive && after.Seq != before.Seq {
-		return fmt.Errorf(`the join file of host %s is in use by a worker on %q; stop that one, or give each host its own file with "belfry host add"`, n.Name, after.Host)
+		return after.Host, fmt.Errorf(`the join file of host %s is in use by a worker on %q; stop that one, or give each host its own file with "belfry host add"`, n.Name, after.Host)
 	}
-	return err
+	return "", err
 }
 
 // lastHeartbeat returns what the recent heartbeats say of this member's name, or the zero value.

@@ -141,7 +141,7 @@ func (o *UpOptions) runActive(ctx context.Context, n *process, b *broker.Broker,
 		return unlessEnded(ctx, err)
 	}
 	w := &upWorkers{n: n, o: *o, running: map[string]func(context.Context) error{}, warned: map[string]bool{}, ofHosts: map[string]bool{}}
-	if err := o.serveHosts(ctx, n, b, w); err != nil {
+	if err := o.serveHosts(ctx, n, b, w, used); err != nil {
 		return unlessEnded(ctx, err)
 	}
 	n.stack.push("workers", w.stop)

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"time"
 
@@ -76,10 +77,12 @@ type upHosts struct {
 	users    map[string]string // the mechanisms of those that it has made
 	said     map[string]string // the last problem that was logged, by host
 	removed  map[string]bool   // the clusters whose jobs no longer expect its worker
+	reserved []string          // the clusters that have hosts, or the jobs of earlier ones
 }
 
 // serveHosts lets hosts in, if the options say so. It must be called before the first worker starts.
-func (o *UpOptions) serveHosts(ctx context.Context, n *process, b *broker.Broker, w *upWorkers) error {
+// used are the clusters that have jobs.
+func (o *UpOptions) serveHosts(ctx context.Context, n *process, b *broker.Broker, w *upWorkers, used []string) error {
 	var r host.Registry
 	after, err := kafka.ReadFrom(ctx, n.Kafka, n.Names.Access(), nil, kafka.ReadCommitted, func(record *kgo.Record) error {
 		topic.ApplyHost(&r, string(record.Key), record.Value)
@@ -89,6 +92,14 @@ func (o *UpOptions) serveHosts(ctx context.Context, n *process, b *broker.Broker
 		return fmt.Errorf("reading the hosts: %w", err)
 	}
 	u := &upHosts{n: n, workers: w, users: map[string]string{}, said: map[string]string{}, removed: map[string]bool{}}
+	for _, c := range r.Reserved.Clusters {
+		if !slices.Contains(used, c) || slices.Contains(o.Clusters, c) {
+			continue
+		}
+		if u.reserved = append(u.reserved, c); !slices.Contains(r.Clusters(), c) {
+			o.Log.Warn("the hosts of a cluster were removed, and its jobs wait; add a host, or name it in --clusters to run them here", "cluster", c)
+		}
+	}
 	var value []byte
 	if o.Hosts.Listen != "" {
 		if value, err = u.listen(ctx, o, b); err != nil {
@@ -96,10 +107,9 @@ func (o *UpOptions) serveHosts(ctx context.Context, n *process, b *broker.Broker
 		}
 	}
 	if value != nil || r.Listener != nil {
-		if err := n.client.ProduceSync(ctx, &kgo.Record{Topic: n.Names.Access(), Key: []byte(host.ListenerKey), Value: value}).FirstErr(); err != nil {
+		if err := u.store(ctx, &r, host.ListenerKey, value); err != nil {
 			return fmt.Errorf("storing the address for hosts: %w", err)
 		}
-		topic.ApplyHost(&r, host.ListenerKey, value)
 	}
 	if err := u.apply(ctx, &r); err != nil || u.listener == nil {
 		return err
@@ -172,8 +182,7 @@ func (u *upHosts) follow(ctx context.Context, r host.Registry, after map[int32]i
 }
 
 func (u *upHosts) apply(ctx context.Context, r *host.Registry) (err error) {
-	u.workers.leaveToHosts(r.Clusters())
-	err = u.removeOwnWorkers(ctx, r.Clusters())
+	err = u.reserve(ctx, r)
 	now, hosts, said, wanted := time.Now(), map[string]broker.Host{}, map[string]string{}, map[string]bool{}
 	for _, h := range r.Hosts {
 		what, remedy := r.Problem(&h, now)
@@ -203,6 +212,31 @@ func (u *upHosts) apply(ctx context.Context, r *host.Registry) (err error) {
 		if u.users[h.User] == "" && h.Certificate != "" {
 			err = errors.Join(err, u.createUser(ctx, &h))
 		}
+	}
+	return err
+}
+
+// reserve keeps up's own workers from the clusters of hosts, in this process and in later ones.
+func (u *upHosts) reserve(ctx context.Context, r *host.Registry) error {
+	u.reserved = slices.Compact(slices.Sorted(slices.Values(append(r.Clusters(), u.reserved...))))
+	u.workers.leaveToHosts(u.reserved)
+	if !slices.Equal(u.reserved, r.Reserved.Clusters) {
+		value, err := topic.EncodeReserved(u.reserved)
+		if err == nil {
+			err = u.store(ctx, r, host.ReservedKey, value)
+		}
+		if err != nil {
+			return fmt.Errorf("storing the clusters of hosts: %w", err)
+		}
+	}
+	return u.removeOwnWorkers(ctx, u.reserved)
+}
+
+// store writes a record, and applies it to r.
+func (u *upHosts) store(ctx context.Context, r *host.Registry, key string, value []byte) error {
+	err := u.n.client.ProduceSync(ctx, &kgo.Record{Topic: u.n.Names.Access(), Key: []byte(key), Value: value}).FirstErr()
+	if err == nil {
+		topic.ApplyHost(r, key, value)
 	}
 	return err
 }
@@ -240,8 +274,7 @@ func (u *upHosts) createUser(ctx context.Context, h *host.Host) error {
 	return nil
 }
 
-// leaveToHosts stops the workers of clusters that have hosts, unless the options name the clusters. They do
-// not start again in this process, so that removing a host and adding it again runs none of its jobs here.
+// leaveToHosts stops the workers of clusters that have hosts, unless the options name the clusters.
 func (w *upWorkers) leaveToHosts(clusters []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

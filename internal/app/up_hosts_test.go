@@ -46,7 +46,7 @@ func newHosting(t *testing.T) *hosting {
 	o.Kafka = optionsFor(b)
 	h.process, err = o.open(t.Context(), st, []string{"a", "b"})
 	require.NoError(t, err)
-	require.NoError(t, o.serveHosts(t.Context(), h.process, b, &upWorkers{n: h.process, ofHosts: map[string]bool{}}))
+	require.NoError(t, o.serveHosts(t.Context(), h.process, b, &upWorkers{n: h.process, ofHosts: map[string]bool{}}, nil))
 	m := mutate.New(mutate.Options{Topics: h.topics})
 	_, err = m.Hosts(t.Context(), access.Principal{Name: "ed", Role: access.Editor})
 	require.ErrorAs(t, err, new(*access.DeniedError))

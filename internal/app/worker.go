@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"os"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -33,6 +34,8 @@ type WorkerOptions struct {
 	Labels map[string]string
 	// Temporary says that no job waits for the worker once it is gone.
 	Temporary bool
+	// StateDir is where a host notes the machine of its join file. If it is empty, the file works on any.
+	StateDir string
 
 	// Drain is how long running commands may continue after ctx has ended.
 	Drain time.Duration
@@ -54,7 +57,7 @@ func Worker(ctx context.Context, o WorkerOptions) (err error) {
 	defer func() { err = errors.Join(err, st.close(o.Drain+stopMargin)) }()
 	n, err := o.open(ctx, st, []string{o.Cluster})
 	if err == nil && o.Join != nil {
-		err = n.checkNameFree(ctx)
+		err = o.machineFile(os.DirFS("/")).claim(func() (string, error) { return n.checkNameFree(ctx) })
 	}
 	if err != nil && o.Join != nil {
 		err = cmp.Or(joinRefusal(o.Join, err), err)

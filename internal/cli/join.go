@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -97,6 +98,20 @@ func (c *workerCmd) join(s *session) (*host.File, error) {
 		Prefix: f.Prefix, Wait: c.Wait, ConnectTimeout: c.ConnectTimeout, RequestTimeout: c.RequestTimeout, Compression: c.Compression,
 	}
 	return &f, nil
+}
+
+// stateDir returns the folder that systemd gives a service for its state, or else that of the user, or "".
+func stateDir() string {
+	if dirs := filepath.SplitList(os.Getenv("STATE_DIRECTORY")); len(dirs) > 0 {
+		return dirs[0]
+	}
+	if dir := os.Getenv("XDG_STATE_HOME"); dir != "" {
+		return filepath.Join(dir, "belfry")
+	}
+	if home, err := os.UserHomeDir(); err == nil {
+		return filepath.Join(home, ".local", "state", "belfry")
+	}
+	return ""
 }
 
 func readJoinFile(path string) (f host.File, err error) {

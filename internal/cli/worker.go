@@ -76,7 +76,7 @@ func (c *workerCmd) Run(ctx context.Context, s *session) error {
 	err = app.Worker(ctx, app.WorkerOptions{
 		Node: node, Cluster: c.Cluster, Queues: c.queues(),
 		Slots: c.Slots, RetrySlots: c.RetrySlots, HeavySlots: c.HeavySlots, CallSlots: c.CallSlots,
-		Labels: c.labels, Temporary: c.Temporary, Drain: c.Drain, Commands: commands,
+		Labels: c.labels, Temporary: c.Temporary, StateDir: stateDir(), Drain: c.Drain, Commands: commands,
 		OnEvent: newLines(s, c.Quiet).ran,
 	})
 	if join != nil && exitCode(err) == exitUnreachable {

@@ -26,6 +26,8 @@ const (
 	KeyPrefix = "~host/"
 	// ListenerKey is the key of the Listener.
 	ListenerKey = "~hosts-listener"
+	// ReservedKey is the key of Reserved. It has the prefix of hosts, so that earlier releases do not take it for a token.
+	ReservedKey = KeyPrefix + "~reserved"
 	// UserPrefix begins the names of the Kafka users that Belfry makes for hosts.
 	UserPrefix = "belfry-host."
 	// Label is the label of a joined worker that has the name of its host.
@@ -78,10 +80,17 @@ type Listener struct {
 	Clusters []string `json:"clusters,omitempty"`
 }
 
+// Reserved is the record of the clusters that `belfry up` leaves to hosts. It outlasts their last host.
+type Reserved struct {
+	V        int      `json:"v"`
+	Clusters []string `json:"clusters"`
+}
+
 // Registry is what the access topic says about hosts.
 type Registry struct {
 	Hosts    map[string]Host // by name
 	Listener *Listener       // nil if there is none
+	Reserved Reserved
 }
 
 // IsKey reports whether a record of the access topic belongs to the Registry.

@@ -52,12 +52,23 @@ func EncodeListener(l host.Listener) ([]byte, error) {
 	return encode(l)
 }
 
+// EncodeReserved returns the value of the record with host.ReservedKey.
+func EncodeReserved(clusters []string) ([]byte, error) {
+	return encode(host.Reserved{V: Version, Clusters: clusters})
+}
+
 // ApplyHost folds a record of the access topic into r. An unreadable record removes the host that it replaces.
 func ApplyHost(r *host.Registry, key string, value []byte) {
 	if key == host.ListenerKey {
 		if r.Listener = new(host.Listener); decode(value, r.Listener, &r.Listener.V) != nil {
 			r.Listener = nil
 		}
+	}
+	if key == host.ReservedKey {
+		if decode(value, &r.Reserved, &r.Reserved.V) != nil {
+			r.Reserved = host.Reserved{}
+		}
+		return
 	}
 	name, ok := strings.CutPrefix(key, host.KeyPrefix)
 	if !ok {

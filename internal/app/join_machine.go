@@ -1,0 +1,82 @@
+package app
+
+import (
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/belfry-cron/belfry/internal/core/host"
+	"github.com/belfry-cron/belfry/internal/core/terminal"
+)
+
+// machineFile notes on which machine a join file is used. A clone of that machine has a copy of the note, and so
+// learns that it is one, however long the original is down. A new container or a new installation has no note.
+type machineFile struct {
+	path string
+	own  host.Machine
+	join *host.File
+	log  *slog.Logger
+}
+
+// machineFile returns nil if the worker is bound to no machine. root is the file system's root.
+func (o *WorkerOptions) machineFile(root fs.FS) *machineFile {
+	if o.Join == nil || o.Temporary || o.StateDir == "" {
+		return nil
+	}
+	read := func(name string) string {
+		text, _ := fs.ReadFile(root, name) // it may be missing, or only for root
+		return strings.ToLower(strings.TrimSpace(string(text)))
+	}
+	own := host.Machine{Hostname: o.Host, ID: read("etc/machine-id")}
+	if own.ID != "" { // a container has none, and would see the hardware of whichever node it is on
+		own.Hardware = read("sys/class/dmi/id/product_uuid")
+	}
+	if read("run/machine-id") != "" { // systemd has made it for this boot
+		own.ID = ""
+	}
+	if own.ID == "" && own.Hardware == "" {
+		return nil
+	}
+	return &machineFile{filepath.Join(o.StateDir, fmt.Sprintf("%s-%08x.machine", o.Join.Name, o.Join.Checksum)), own, o.Join, o.Log}
+}
+
+// claim fails if the join file belongs to another machine, or if checkFree does. f may be nil.
+func (f *machineFile) claim(checkFree func() (usedOn string, err error)) error {
+	if f == nil {
+		_, err := checkFree()
+		return err
+	}
+	var noted host.Machine
+	text, err := os.ReadFile(f.path)
+	known := err == nil && json.Unmarshal(text, &noted) == nil
+	if known && !f.own.Is(noted) {
+		return fmt.Errorf("the join file of host %s belongs to the machine %q, and this is another one, such as a clone\n"+
+			"Give it a file of its own with \"belfry host add\". If it is to take over the jobs of %[1]s instead, run: %[3]s",
+			f.join.Name, noted.Hostname, terminal.ShellWords("rm", f.path))
+	}
+	usedOn, err := checkFree()
+	switch {
+	case err == nil && noted != f.own:
+		f.write(f.own)
+	case !known && usedOn != "": // or a service that keeps trying would win at the other's next restart
+		f.write(host.Machine{Hostname: usedOn})
+	}
+	return err
+}
+
+func (f *machineFile) write(m host.Machine) {
+	text, err := json.Marshal(m)
+	if err == nil {
+		err = os.MkdirAll(filepath.Dir(f.path), 0o700)
+	}
+	if err == nil {
+		err = os.WriteFile(f.path, text, 0o600)
+	}
+	if err != nil {
+		f.log.Warn("a clone of this machine could take over its jobs; set XDG_STATE_HOME to a folder that the worker may write", "error", err)
+	}
+}
