@@ -72,6 +72,9 @@ func (c *importCmd) Run(ctx context.Context, s *session) error {
 	for _, note := range table.Notes {
 		s.note("%s", note)
 	}
+	if len(c.Sources) == 0 && !c.UserCrontab {
+		s.note("any worker of the cluster may run these jobs; with several hosts, bind them to theirs: belfry import --hosts NAME=/")
+	}
 	left := 0
 	for _, e := range table.Entries {
 		if e.Job == nil {

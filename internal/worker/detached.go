@@ -89,9 +89,10 @@ func (w *worker) write(ctx context.Context, ev run.Event, shard int32) bool {
 }
 
 // aloneFor returns how long the command of r may go on without a worker. No other worker starts a pinned
-// run, so its limit only clears up after a worker that never returns.
-func aloneFor(r *run.Run) time.Duration {
-	if r.Pinned {
+// run, and while the worker of up is away, so is the shard that could give a run up. Their limit only clears
+// up after a worker that never returns.
+func (w *worker) aloneFor(r *run.Run) time.Duration {
+	if r.Pinned || w.o.Successor && !r.EndsOutOfTouch() {
 		return 24 * time.Hour
 	}
 	return claim.HeartbeatLost
@@ -106,7 +107,7 @@ func (w *worker) startDetached(ctx context.Context, r run.Run, a executor.Attemp
 	}
 	o := w.o.Commands
 	s, err := shim.Start(w.o.Shim, shim.Spec{
-		Owner: w.owner(), Name: r.Key().String(), Memo: memo, Attempt: a, Alone: aloneFor(&r),
+		Owner: w.owner(), Name: r.Key().String(), Memo: memo, Attempt: a, Alone: w.aloneFor(&r),
 		Keeper: w.o.Keeper, Resources: o.Room.Run, RequireLimits: o.RequireLimits, DropRoot: !o.Privileged, Sealed: !o.Setuid,
 	})
 	if err != nil {

@@ -125,7 +125,7 @@ func (t *conversion) jobs(j job.Job) (jobs []job.Job, err error) {
 	for _, e := range events {
 		j := j
 		e.schedule(&j)
-		if j.CatchUp = (job.CatchUp{Policy: job.CatchUpNone}); t.is("Persistent") {
+		if j.CatchUp = (job.CatchUp{Policy: job.CatchUpLast, Window: restartTakes}); t.is("Persistent") {
 			j.CatchUp = job.CatchUp{Policy: job.CatchUpLast, Window: e.window()}
 		}
 		jobs = append(jobs, j)
@@ -133,6 +133,10 @@ func (t *conversion) jobs(j job.Job) (jobs []job.Job, err error) {
 	t.remarkUnused()
 	return jobs, nil
 }
+
+// restartTakes is how long a timer without Persistent catches up. Under systemd, it would not have missed
+// a time because Belfry restarts or the centre reboots.
+const restartTakes = 10 * time.Minute
 
 // triggers returns the settings that make the timer elapse.
 func (t *conversion) triggers() []*sdunit.UnitOption {

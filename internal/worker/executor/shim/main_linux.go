@@ -261,14 +261,19 @@ func (s *shim) execute(ctx context.Context, log *slog.Logger) {
 }
 
 // watch ends the command if no worker attends it for too long, and returns when the shim is
-// not needed any more.
+// not needed any more. After SIGTERM, it keeps a result only for endWait, so that it holds up no shutdown.
 func (s *shim) watch() {
+	terminated := make(chan os.Signal, 1)
+	signal.Notify(terminated, unix.SIGTERM)
+	keepEnd := max(endWait, s.spec.Alone)
 	tick := time.NewTicker(lookEvery)
 	defer tick.Stop()
 	for {
 		select {
 		case <-s.settled:
 			return
+		case <-terminated:
+			keepEnd = endWait
 		case now := <-tick.C:
 			s.mu.Lock()
 			silent, alone, over := now.Sub(s.heard), now.Sub(s.contact), s.end != nil && s.connections == 0
@@ -279,7 +284,7 @@ func (s *shim) watch() {
 			if alone > s.spec.Alone {
 				s.stop(errors.New(run.ReasonWorkerLost))
 			}
-			if over && alone > max(endWait, s.spec.Alone) {
+			if over && alone > keepEnd {
 				return
 			}
 		}
