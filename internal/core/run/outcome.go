@@ -34,6 +34,9 @@ type Outcome struct {
 	// a process of it was killed.
 	Reason string `json:"reason,omitempty"`
 
+	// Killed names the first programs that the command left running, and that were killed at its end.
+	Killed string `json:"killed,omitempty"`
+
 	// Permanent says that another attempt would fail too, so the run ends. RetryAfter is the
 	// least wait before the next attempt.
 	Permanent  bool          `json:"permanent,omitzero"`

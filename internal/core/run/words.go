@@ -11,6 +11,14 @@ import (
 // Why explains a run's state, or returns "" if there is nothing to explain. It
 // says first how the last attempt ended, then what followed, and then the Cause.
 func Why(because string, last *Outcome) string {
+	why := whyEnded(because, last)
+	if last == nil || last.Killed == "" {
+		return why
+	}
+	return strings.TrimPrefix(why+"; Belfry killed what the command left running ("+last.Killed+"), which linger: true would keep", "; ")
+}
+
+func whyEnded(because string, last *Outcome) string {
 	switch {
 	case BareReason(because) == ReasonHostsFailed && last.Cause() != "": // the cause begins with its host
 		return Words(because) + "; " + last.Cause()

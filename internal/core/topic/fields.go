@@ -187,6 +187,7 @@ func (b *bounds) outcome(o *run.Outcome) {
 	b.word("outcome.signal", o.Signal)
 	b.word("outcome.status", o.Status)
 	b.text("outcome.start_failure", o.StartFailure, maxText)
+	b.text("outcome.killed", o.Killed, maxText)
 	b.text("outcome.reason", o.Reason, maxText)
 	b.number("outcome.retry_after_ms", int64(o.RetryAfter), 0, int64(job.MaxDuration))
 	b.instant("outcome.started_at", o.StartedAt)

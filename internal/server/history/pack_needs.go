@@ -13,8 +13,9 @@ type packedNeeds struct {
 	Needs  []run.NeedStatus `json:"needs,omitempty"`
 	Until  time.Time        `json:"until,omitzero"`
 	Marked *ledger.Mark     `json:"marked,omitempty"`
-	// Outputs are by the index of their attempt.
+	// Outputs and Killed are by the index of their attempt.
 	Outputs map[int]map[string]string `json:"outputs,omitempty"`
+	Killed  map[int]string            `json:"killed,omitempty"`
 
 	TimerKey    string           `json:"timer,omitempty"`
 	Parent      run.ID           `json:"parent,omitempty"`
@@ -36,8 +37,14 @@ func packNeeds(r *ledger.Run) string {
 			}
 			p.Outputs[i] = o.Outputs
 		}
+		if o := r.Attempts[i].Outcome; o != nil && o.Killed != "" {
+			if p.Killed == nil {
+				p.Killed = map[int]string{}
+			}
+			p.Killed[i] = o.Killed
+		}
 	}
-	if len(p.Needs)+len(p.Outputs)+len(p.TimerKey) == 0 && p.Until.IsZero() && p.Marked == nil && !r.IsChild() && !r.IsParent() {
+	if len(p.Needs)+len(p.Outputs)+len(p.Killed)+len(p.TimerKey) == 0 && p.Until.IsZero() && p.Marked == nil && !r.IsChild() && !r.IsParent() {
 		return ""
 	}
 	text, _ := topic.Marshal(p) // never fails for what was read from JSON
@@ -57,6 +64,11 @@ func unpackNeeds(text string, into *ledger.Run) bool {
 			return false
 		}
 		into.Attempts[i].Outcome.Outputs = outputs
+	}
+	for i := range into.Attempts {
+		if o := into.Attempts[i].Outcome; o != nil {
+			o.Killed = p.Killed[i]
+		}
 	}
 	return true
 }

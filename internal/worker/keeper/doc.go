@@ -66,8 +66,8 @@
 //	                   deadline   kill it after a time, unless another deadline follows
 //	keeper -> worker   hello      the first frame: ready, or an error
 //	                   started    process number and time, or an errno
-//	                   ended      wait status, usage, and how many processes
-//	                              could not be killed
+//	                   ended      wait status, usage, which programs were killed,
+//	                              and how many processes could not be
 //	                   signalled  the keeper has got SIGTERM
 //
 // The worker makes the pipes and passes the command's ends on. So no output goes through

@@ -202,9 +202,15 @@ func (k *keeper) remove(c *command) {
 // attend waits until a command has ended, and ends the rest of its tree.
 func (k *keeper) attend(c *command) End {
 	c.awaitEnd()
+	var rest string
+	if !k.orphans.none() { // reap kills those in the command's group
+		rest = programsOf(k.orphans.of(c))
+	}
 	end := c.reap()
 	if end.Stopped {
 		k.awaitRest(c)
+	} else {
+		end.Killed = rest
 	}
 	k.mu.Lock()
 	c.over = true

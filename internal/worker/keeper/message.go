@@ -173,6 +173,7 @@ func (m endedMessage) encode() []byte {
 	w.number(uint64(m.end.CPU))
 	w.number(uint64(m.end.PeakBytes))
 	w.number(uint64(m.end.Left))
+	w.text(m.end.Killed)
 	return w.frame()
 }
 
@@ -180,7 +181,7 @@ func decodeEnded(r *reader) (endedMessage, error) {
 	m := endedMessage{id: r.number()}
 	m.end = End{
 		Status: syscall.WaitStatus(r.number()), Stopped: r.flag(),
-		CPU: time.Duration(r.number()), PeakBytes: int64(r.number()), Left: int(r.number()),
+		CPU: time.Duration(r.number()), PeakBytes: int64(r.number()), Left: int(r.number()), Killed: r.text(),
 	}
 	return m, r.finish()
 }

@@ -74,6 +74,8 @@ type End struct {
 	PeakBytes int64
 	// Left counts the processes of its tree that were killed and did not die in time.
 	Left int
+	// Killed names the first programs that still ran when the command ended by itself, as in "nginx, sleep".
+	Killed string
 }
 
 // Process is a command that was started.

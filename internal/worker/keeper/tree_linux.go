@@ -3,6 +3,7 @@ package keeper
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -60,6 +61,22 @@ func descendants(roots []int) []int {
 		all = append(all, Children(all[i])...)
 	}
 	return all
+}
+
+// programsOf returns the first names of the living processes among pids, with commas between them.
+func programsOf(pids []int) string {
+	const most = 5
+	var names []string
+	for _, pid := range pids {
+		if name, err := os.ReadFile(fmt.Sprintf("/proc/%d/comm", pid)); err == nil && lives(pid) {
+			names = append(names, strings.ToValidUTF8(strings.TrimSpace(string(name)), "?"))
+		}
+	}
+	slices.Sort(names)
+	if names = slices.Compact(names); len(names) > most {
+		names = append(names[:most], "…")
+	}
+	return strings.Join(names, ", ")
 }
 
 // Children returns the children of all threads of a process, including zombies.

@@ -34,6 +34,16 @@ func TestLinger(t *testing.T) {
 	})
 }
 
+func TestOutcomeNamesWhatWasKilled(t *testing.T) {
+	e := newExecutor(t, exec.Options{})
+	const untilExec = ` & until [ "$(cat /proc/$!/comm)" = sleep ] && grep -q TREE /proc/$!/environ; do :; done`
+	for script, want := range map[string]string{"sleep 1000" + untilExec: "sleep", "setsid sleep 1000" + untilExec: "sleep", "true & wait": ""} {
+		o := begin(t, e, executor.Attempt{Action: job.Action{Command: shell(script)}}).end(t)
+		require.Equal(t, run.StateSucceeded, o.State)
+		require.Equal(t, want, o.Killed, script)
+	}
+}
+
 // A command that lingers is ended as a whole by a stop and by its timeout.
 func TestLingerEndsWithAStop(t *testing.T) {
 	inEachWay(t, exec.Options{WaitDelay: 50 * time.Millisecond, KillGrace: 50 * time.Millisecond}, func(t *testing.T, e *exec.Executor, _ bool) {

@@ -134,6 +134,7 @@ func (p *process) settle(end keeper.End, why ending) run.Outcome {
 	o := run.Outcome{
 		State:     why.state,
 		Reason:    why.reason,
+		Killed:    end.Killed,
 		ExitCode:  -1,
 		StartedAt: p.at.UTC(),
 		EndedAt:   ended.UTC(),
