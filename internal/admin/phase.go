@@ -45,5 +45,13 @@ func PhaseOf(state run.State, notBefore, now time.Time) Phase {
 // RunPhase returns the phase of r at now.
 func RunPhase(r *ledger.Run, now time.Time) Phase { return PhaseOf(r.State, r.NotBefore, now) }
 
+// Given returns the phase of a run with the wait w, which may be nil. Only that tells whether a parent is running.
+func (p Phase) Given(w *Wait) Phase {
+	if p == PhaseRunning && w != nil {
+		return PhaseWaiting
+	}
+	return p
+}
+
 // StateWord returns the phase of a state, for a run that has ended or for a count of runs.
 func StateWord(state run.State) string { return string(PhaseOf(state, time.Time{}, time.Time{})) }

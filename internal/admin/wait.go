@@ -82,8 +82,11 @@ const (
 )
 
 // WaitOf returns what r waits for. It returns nil if, and only if, r is running or has ended,
-// or its attempt has.
+// or its attempt has. A parent is running only while one of its hosts is.
 func (s *Situation) WaitOf(r *ledger.Run) *Wait {
+	if r.IsParent() && r.State == run.StateStarted {
+		return s.forHosts(r)
+	}
 	if phase := RunPhase(r, s.Now); phase != PhaseScheduled && phase != PhaseWaiting {
 		return nil
 	}
@@ -106,6 +109,23 @@ func (s *Situation) WaitOf(r *ledger.Run) *Wait {
 		return s.onWorker(r, last.Worker)
 	}
 	return s.onQueue(r, back)
+}
+
+// forHosts returns the wait of a parent, or nil if one of its children is running.
+func (s *Situation) forHosts(r *ledger.Run) *Wait {
+	running := s.Running()
+	listed := slices.ContainsFunc(running, func(other ledger.Run) bool { return other.ID == r.ID }) // the list has a limit
+	if !listed || slices.ContainsFunc(running, func(other ledger.Run) bool { return other.Parent == r.ID }) {
+		return nil
+	}
+	w, live := waitingFor(WaitHost, "its start on a host"), s.live(member.RoleWorker, "")
+	down := slices.DeleteFunc(slices.Clone(r.Hosts), func(name string) bool {
+		return slices.ContainsFunc(live, func(w *member.Heartbeat) bool { return w.ID == name })
+	})
+	if len(down) > 0 {
+		w.Text += "; down: " + ledger.HostList(down)
+	}
+	return w
 }
 
 // OldestWait returns the wait of the earliest of a job's runs whose phase is waiting, or nil.

@@ -66,7 +66,7 @@ type verdict struct {
 // state returns the exact verdict for a pipe, and its everyday word for people.
 func (v *verdict) state(now time.Time) render.Wording {
 	if v.Entry.Run != nil {
-		return render.Wording{Piped: v.Verdict, Shown: admin.RunPhase(v.Entry.Run, now)}
+		return render.Wording{Piped: v.Verdict, Shown: admin.RunPhase(v.Entry.Run, now).Given(v.Wait)}
 	}
 	plain := map[string]string{"pending": "scheduled", "undecided": "waiting", "unrecorded": "unknown"}
 	return render.Wording{Piped: v.Verdict, Shown: cmp.Or(plain[v.Verdict], v.Verdict)}
@@ -425,7 +425,7 @@ func (s *session) timeline(r *ledger.Run, zone *time.Location) []turn {
 		} else {
 			add(a.StartedAt, "start announced by %s", a.Worker)
 		}
-		if o := a.Outcome; o != nil && o.State == run.StateSucceeded {
+		if o := a.Outcome; o != nil && run.Why("", o) == "" {
 			add(o.EndedAt, "%s, %s", o.State, exitPhrase(o))
 		} else if o != nil {
 			add(o.EndedAt, "%s, %s: %s", o.State, exitPhrase(o), run.Why("", o))

@@ -165,8 +165,8 @@ func (c *hostRemoveCmd) Run(ctx context.Context, s *session) error {
 			return err
 		}
 		jobs, errJobs := mutate.New(mutate.Options{Topics: &k.Topics}).RemoveHost(ctx, localPrincipal(), c.Name)
-		if errJobs == nil && len(jobs) > 0 {
-			s.note("these jobs no longer run on %s: %s", c.Name, strings.Join(jobs, ", "))
+		if errJobs == nil {
+			errJobs = c.nameJobs(ctx, s, k, jobs)
 		}
 		switch {
 		case errJobs != nil:
@@ -187,4 +187,22 @@ func (c *hostRemoveCmd) Run(ctx context.Context, s *session) error {
 		}
 		return nil
 	})
+}
+
+// nameJobs names the jobs that have expected the host, and those whose definitions still name it.
+func (c *hostRemoveCmd) nameJobs(ctx context.Context, s *session, k *connected, expecting []string) error {
+	if len(expecting) > 0 {
+		s.note("these jobs no longer run on %s: %s", c.Name, strings.Join(expecting, ", "))
+	}
+	all, err := k.Jobs(ctx, admin.JobFilter{})
+	var naming []string
+	for _, j := range all {
+		if (&admin.JobState{JobStatus: j}).BoundTo(c.Name) {
+			naming = append(naming, j.Job.Job.Name)
+		}
+	}
+	if len(naming) > 0 {
+		s.note("if another host replaces %s, change hosts or runs_on in these jobs: %s", c.Name, strings.Join(naming, ", "))
+	}
+	return err
 }

@@ -61,10 +61,14 @@ func (c *showCmd) Run(ctx context.Context, s *session) error {
 	now := time.Now()
 	a, shown := showAnswer{JobStatus: j.JobStatus, health: j.Health(), Version: j.Job.Job.Version()}, runs[:min(len(runs), max(c.Limit, 0))]
 	a.PendingTimers = j.PendingTimers
+	waits, err := admin.FindWaits(ctx, k, runs, now)
+	if err != nil {
+		return err
+	}
 	var waiting []ledger.Run
 	for i := range runs { // newest first
 		r := &runs[i]
-		if phase := admin.RunPhase(r, now); phase == admin.PhaseRunning {
+		if phase := admin.RunPhase(r, now).Given(waits[r.ID]); phase == admin.PhaseRunning {
 			a.Running++
 		} else if phase == admin.PhaseWaiting {
 			waiting = runs[i : i+1]
@@ -72,10 +76,6 @@ func (c *showCmd) Run(ctx context.Context, s *session) error {
 		if a.health.Failing && r.State == run.StateDead && (a.Failure == nil || r.EndedAt.After(a.Failure.EndedAt)) {
 			a.Failure = r
 		}
-	}
-	waits, err := admin.FindWaits(ctx, k, slices.Concat(shown, waiting), now)
-	if err != nil {
-		return err
 	}
 	if a.Runs = waits.With(shown); len(waiting) > 0 {
 		a.Waiting = &waits.With(waiting)[0]
@@ -144,7 +144,7 @@ func (a *showAnswer) print(s *session, now time.Time) error {
 		if o := last.Outcome; o != nil && !o.StartedAt.IsZero() {
 			took = render.Span(o.EndedAt.Sub(o.StartedAt))
 		}
-		t.Add(render.RunCell(r.ID), r.Due, string(admin.RunPhase(r, now)), took, cmp.Or(a.Runs[i].Wait.String(), render.WhyCell(r.Reason, last.Outcome)))
+		t.Add(render.RunCell(r.ID), r.Due, string(admin.RunPhase(r, now).Given(a.Runs[i].Wait)), took, cmp.Or(a.Runs[i].Wait.String(), render.WhyCell(r.Reason, last.Outcome)))
 	}
 	return s.table(t, "")
 }

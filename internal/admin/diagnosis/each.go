@@ -114,7 +114,7 @@ type UnknownRun struct {
 func UnknownRuns(active []jobstate.Active) (all []UnknownRun) {
 	for i := range active {
 		if a := &active[i]; !a.Silent.IsZero() {
-			r := UnknownRun{ID: a.ID, Host: a.Host}
+			r := UnknownRun{ID: a.ID, Host: cmp.Or(a.Host, a.PinnedTo)}
 			if a.Permit != nil {
 				r.Lock = a.Permit.Lock
 			}

@@ -15,6 +15,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -31,7 +32,9 @@ func (s *Mutator) RemoveHost(ctx context.Context, who access.Principal, host str
 	}
 	var drafts []draft
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		if j := all[name].Job; slices.Contains(states.Jobs[name].Roster.Expected(), host) && who.Scope.Covers(j.Cluster, j.Labels) {
+		j, st := all[name].Job, states.Jobs[name]
+		pinned := slices.ContainsFunc(st.Active, func(a jobstate.Active) bool { return a.PinnedTo == host })
+		if expects := pinned || slices.Contains(st.Roster.Expected(), host); expects && who.Scope.Covers(j.Cluster, j.Labels) {
 			jobs, drafts = append(jobs, name), append(drafts, draft{action: audit.JobRemoveHost, request: run.Request{
 				Type: run.RequestRemoveHost, ID: uuid.NewString(), Job: name, Hosts: []string{host}, At: s.instant(), By: who.Name,
 			}})

@@ -68,7 +68,9 @@ type Active struct {
 	Late    time.Duration `json:"late_ms,omitzero"`
 	Long    bool          `json:"long,omitzero"`
 
-	// Silent is since when the result of a started child is unknown, because its host is silent.
+	// PinnedTo is the host that the runs_on of a job without each has named at the latest dispatch, unless it was removed since.
+	PinnedTo string `json:"pinned_to,omitempty"`
+	// Silent is since when the result of a started run is unknown, because its host is silent.
 	Silent time.Time `json:"silent,omitzero"`
 	// Location is where the attempt goes on without its worker, or "" if it does not. Takeovers
 	// and Stop are as in run.Run. See shard/hand_over.go.

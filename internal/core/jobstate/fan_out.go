@@ -74,6 +74,9 @@ func (st *JobState) countChild(a *Active, sum Summary, reason string) {
 	f := *parent.FanOut
 	parent.FanOut = &f
 	f.Left--
+	if !a.Started.IsZero() {
+		f.Results.Late = max(f.Results.Late, min(a.Started.Sub(a.NotBefore), job.MaxDuration).Truncate(time.Millisecond), time.Millisecond)
+	}
 	switch bare := run.BareReason(reason); {
 	case sum.State == run.StateSucceeded:
 		f.Results.Succeeded++

@@ -17,8 +17,11 @@ func (r *Run) IsChild() bool { return r.Parent != "" }
 // IsParent reports whether r has a child for each host, and so no worker and no output of its own.
 func (r *Run) IsParent() bool { return len(r.Hosts) > 0 || r.HostResults != nil }
 
-// LatenessOf is like Attempt.Lateness for an attempt of r. A parent has none, because each host starts in its own time.
+// LatenessOf is like Attempt.Lateness for an attempt of r. A parent has that of its latest host, once it has ended.
 func (r *Run) LatenessOf(a Attempt) (time.Duration, bool) {
+	if r.HostResults != nil {
+		return r.HostResults.Late, r.HostResults.Late > 0
+	}
 	if r.IsParent() {
 		return 0, false
 	}

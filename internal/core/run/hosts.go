@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 )
 
 // A run of a job with each is a parent, which no worker gets. It has a child for each host: an
@@ -35,6 +36,8 @@ type HostResults struct {
 	Failed    HostCount `json:"failed,omitzero"`
 	Missed    HostCount `json:"missed,omitzero"`
 	Cancelled HostCount `json:"cancelled,omitzero"`
+	// Late is the greatest lateness of a host's last attempt. It is zero if none has started, and else at least a millisecond.
+	Late time.Duration `json:"late_ms,omitzero" required:"false"`
 }
 
 // MaxNamedHosts bounds HostCount.Names. The children name all hosts.

@@ -21,6 +21,7 @@ func (b *bounds) hostResults(r *run.HostResults) {
 		return
 	}
 	b.small("host_results.succeeded", r.Succeeded)
+	b.duration("host_results.late_ms", r.Late)
 	for _, c := range []run.HostCount{r.Failed, r.Missed, r.Cancelled} {
 		b.small("host_results.count", c.Count)
 		b.hosts("host_results.names", c.Names)

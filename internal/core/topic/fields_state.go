@@ -115,6 +115,7 @@ func (b *bounds) active(a *jobstate.Active) {
 	b.text("active.location", a.Location, maxReason)
 	b.small("active.takeovers", a.Takeovers)
 	b.text("active.stop", a.Stop, maxReason)
+	b.text("active.pinned_to", a.PinnedTo, maxWho)
 	b.instant("active.silent", a.Silent)
 	b.instant("active.started", a.Started)
 	b.duration("active.late_ms", a.Late)

@@ -3,11 +3,14 @@ package history
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
 	"github.com/belfry-cron/belfry/internal/admin/status"
+	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/lock"
@@ -119,6 +122,38 @@ func (d *DB) Roster(ctx context.Context, name string) (roster jobstate.Roster, e
 		return err
 	})
 	return roster, err
+}
+
+// HostJob is a job as one of its hosts sees it.
+type HostJob struct {
+	JobRow
+	FailsHere bool
+}
+
+// JobsOfHost returns the jobs that are bound to a host, in the order of their names.
+func (d *DB) JobsOfHost(ctx context.Context, name string, now time.Time) (all []HostJob, err error) {
+	err = d.view(ctx, func(q *snapshot) error {
+		const mentioning = " FROM rosters WHERE instr(body, ?) > 0"
+		rosters, errRosters := bodiesByName[jobstate.Roster](q, "SELECT name, body"+mentioning, jsonText(name))
+		stands, errStands := q.summariesOf("")
+		if err := cmp.Or(errRosters, errStands); err != nil {
+			return err
+		}
+		candidates := &conditions{}
+		candidates.and("(instr(j.search, ?) > 0 OR j.name IN (SELECT name"+mentioning+"))", folded(host.Label+"="+name), jsonText(name))
+		rows, err := q.jobs(stands, candidates, math.MaxInt, now)
+		for _, row := range rows {
+			roster, fails := rosters[row.Job.Job.Name], row.FailuresInRow > 0
+			if h := roster.Find(name); h != nil {
+				fails = h.Failed
+			}
+			if (&admin.JobState{JobStatus: admin.JobStatus{Job: row.Job}, Hosts: roster.Hosts}).BoundTo(name) {
+				all = append(all, HostJob{row, fails})
+			}
+		}
+		return err
+	})
+	return all, err
 }
 
 // children returns the rows of the children of a run, by host.

@@ -161,7 +161,7 @@ func durationChart(runs []history.RunRow, c clock) columns {
 		if took == 0 && !r.State.Final() && !r.StartedAt.IsZero() {
 			took = max(0, c.now.Sub(r.StartedAt))
 		}
-		title := c.short(r.Due) + " " + markAt(r.State, r.NotBefore, c.now).Word
+		title := c.short(r.Due) + " " + markAt(r, c.now).Word
 		if took > 0 {
 			title += ", took " + lasting(took)
 		}

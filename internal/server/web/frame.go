@@ -89,6 +89,7 @@ func helpers(a assets) template.FuncMap {
 		"words":     run.Words,
 		"short":     shortID,
 		"jobPath":   jobPath,
+		"segment":   url.PathEscape,
 		"manual":    linkManual,
 		"join":      strings.Join,
 		"add":       func(a, b int) int { return a + b },

@@ -33,3 +33,20 @@ func TestPagesShowWhatWorkersHaveAndLack(t *testing.T) {
 	require.Len(t, get(t, h, "/members").all("[data-full]"), 1)
 	require.Contains(t, words(get(t, h, "/").one("#problems")), "has the label disk=ssd, which these jobs need: fast")
 }
+
+func TestPageOfAHostListsItsJobs(t *testing.T) {
+	w := newTown(t, noon())
+	w.alive()
+	for name, host := range map[string]string{"backup": "web1", "other": "web10"} {
+		action := job.Action{Command: shell("./" + name), User: "ann", RunsOn: map[string]string{"host": host}}
+		w.job(job.Job{Name: name, Cluster: "cluster-a", Schedule: "0 2 * * *", Action: action}, w.now, "ci")
+	}
+	w.fold()
+	h := as(root(), w.site(Options{}))
+
+	page := get(t, h, "/hosts/web1")
+	require.Equal(t, "down", words(page.one("#state")))
+	require.Regexp(t, `backup .*0 2 \* \* \* .*ann ./backup`, words(page.one("[aria-labelledby=h-jobs]")))
+	require.NotContains(t, words(page.one("[aria-labelledby=h-jobs]")), "other")
+	require.Contains(t, words(get(t, h, "/hosts/worker-b1").one("#state")), "live in cluster-b")
+}

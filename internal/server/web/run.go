@@ -184,7 +184,7 @@ func (s *Site) detail(ctx context.Context, id string) (history.RunDetail, error)
 func runBodyOf(d *history.RunDetail, c clock) runBody {
 	row := &d.Row
 	b := runBody{
-		ID: row.ID, Job: row.Job, Cluster: row.Cluster, Mark: mark{toneOf(row.State), string(admin.RunPhase(&d.Run, c.now))}, Due: c.moment(row.Due), Started: c.moment(row.StartedAt),
+		ID: row.ID, Job: row.Job, Cluster: row.Cluster, Mark: markAt(row, c.now), Due: c.moment(row.Due), Started: c.moment(row.StartedAt),
 		Ended: c.moment(row.EndedAt), Trigger: triggerWords(row.Trigger), Worker: row.Worker, Attempts: row.Attempts, Version: row.Version,
 		Env: strings.Join(d.Run.EnvNames, ", "), Params: admin.PairsText(d.Run.Params), TimerKey: d.Run.TimerKey,
 	}
@@ -196,7 +196,7 @@ func runBodyOf(d *history.RunDetail, c clock) runBody {
 		b.Wait, b.Until = capital(w.Text)+".", c.moment(w.Until)
 		b.Busy = w.Until.IsZero() && w.For != admin.WaitNeeds && w.For != admin.WaitEarlierRun && !run.AwaitsTurn(row.Reason)
 	}
-	if b.Running = row.State == run.StateStarted; b.Running {
+	if b.Running = row.State == run.StateStarted && row.Wait == nil; b.Running {
 		b.Took = lasting(max(0, c.now.Sub(row.StartedAt)))
 	} else if row.Duration > 0 {
 		b.Took = lasting(row.Duration)

@@ -43,7 +43,7 @@ type runRow struct {
 
 func runRowOf(r *history.RunRow, c clock) runRow {
 	row := runRow{
-		ID: r.ID, Job: r.Job, Due: c.moment(r.Due), Mark: markAt(r.State, r.NotBefore, c.now), Worker: r.Worker, Cluster: r.Cluster,
+		ID: r.ID, Job: r.Job, Due: c.moment(r.Due), Mark: markAt(r, c.now), Worker: r.Worker, Cluster: r.Cluster,
 		Attempts: r.Attempts, Hosts: admin.HostsText(r.Hosts), Trigger: triggerWords(r.Trigger),
 	}
 	if s := r.Skip; s != nil {
@@ -55,11 +55,11 @@ func runRowOf(r *history.RunRow, c clock) runRow {
 	}
 	if r.Duration > 0 {
 		row.took, row.Took = r.Duration, lasting(r.Duration)
-	} else if r.State == run.StateStarted && !r.StartedAt.IsZero() {
+	} else if r.State == run.StateStarted && r.Wait == nil && !r.StartedAt.IsZero() {
 		row.took = max(0, c.now.Sub(r.StartedAt))
 		row.Took = lasting(row.took) + " so far"
 	}
-	if row.late = r.Lateness; toneOf(r.State) == wait {
+	if row.late = r.Lateness; row.Mark.Tone == wait {
 		row.late = c.now.Sub(cmp.Or(r.NotBefore, r.Due))
 	}
 	if row.late >= time.Second {

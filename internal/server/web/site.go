@@ -122,6 +122,7 @@ func (s *Site) routes() {
 		"/chains/{chain}":   s.chainPage,
 		"/dead":             s.dead,
 		"/members":          s.members,
+		"/hosts/{name...}":  s.host,
 		"/calendar":         s.calendar,
 		"/load":             s.load,
 		"/kafka":            s.kafka,

@@ -46,9 +46,13 @@ func toneOf(s run.State) tone {
 // markOf returns the mark of a state. A run that has not started is waiting.
 func markOf(s run.State) mark { return mark{toneOf(s), admin.StateWord(s)} }
 
-// markAt is like markOf, but a run is scheduled until its start time.
-func markAt(s run.State, notBefore, now time.Time) mark {
-	return mark{toneOf(s), string(admin.PhaseOf(s, notBefore, now))}
+// markAt is like markOf, but a run is scheduled until its start time, and a parent may wait for its hosts.
+func markAt(r *history.RunRow, now time.Time) mark {
+	phase := admin.PhaseOf(r.State, r.NotBefore, now).Given(r.Wait)
+	if phase == admin.PhaseWaiting {
+		return mark{wait, string(phase)}
+	}
+	return mark{toneOf(r.State), string(phase)}
 }
 
 // healthOf returns the most urgent condition of a job.

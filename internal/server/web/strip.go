@@ -74,7 +74,7 @@ func stripOf(runs []history.StripRun, c clock) strip {
 }
 
 func stripTitle(r history.StripRun, c clock) string {
-	title := c.short(r.Due) + " " + markAt(r.State, r.Due, c.now).Word
+	title := c.short(r.Due) + " " + markAt(&history.RunRow{State: r.State, NotBefore: r.Due}, c.now).Word
 	if r.Duration > 0 {
 		title += ", took " + lasting(r.Duration)
 	}
