@@ -126,6 +126,11 @@ func TestInstanceWithDropIns(t *testing.T) {
 	require.Equal(t, job.CatchUp{Policy: job.CatchUpLast, Window: 7 * 24 * time.Hour}, j.CatchUp)
 }
 
+func TestTimerWithoutPersistentOutlastsARestart(t *testing.T) {
+	j := host{}.add(units+"a.timer", daily, units+"a.service", "[Service]\nExecStart=/bin/a", wanted+"a.timer", "-> /"+units+"a.timer").only(t)
+	require.Equal(t, job.CatchUp{Policy: job.CatchUpLast, Window: 10 * time.Minute}, j.CatchUp)
+}
+
 func TestSomeServicesStayWithSystemd(t *testing.T) {
 	for _, setting := range []string{
 		"DynamicUser=yes", "EnvironmentFile=/etc/secret", "EnvironmentFile=/etc/absent", "ExecStart=/bin/b %m", "[Unit]\nWants=b.service",

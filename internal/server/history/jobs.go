@@ -223,7 +223,7 @@ func (f *JobSearch) where(now time.Time) *conditions {
 	case HealthLate:
 		where.and(isLate, late, late)
 	case HealthRunning:
-		where.and("s.running > 0")
+		where.and("s.running > 0 AND j.id IN (SELECT job FROM runs WHERE state = ? AND state <> 5 AND worker <> '')", stateColumn(run.StateStarted)) // a parent has no worker
 	case HealthPaused:
 		where.and("j.paused <> 0")
 	case HealthAside:

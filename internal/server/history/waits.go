@@ -78,6 +78,15 @@ func (q *snapshot) addWaits(rows []JobRow, now time.Time) (failed error) {
 			return err
 		}
 		rows[i].Wait = s.OldestWait(runs)
+		if rows[i].Job.Job.Each == "" {
+			continue
+		}
+		for _, r := range s.Running() {
+			if r.Job == rows[i].Job.Job.Name && s.WaitOf(&r) != nil { // a parent whose hosts all wait
+				rows[i].Running--
+				rows[i].Queued++
+			}
+		}
 	}
 	return failed
 }

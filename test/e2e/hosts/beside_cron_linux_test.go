@@ -142,7 +142,7 @@ func (w *world) compareJournals(last, missed time.Time) {
 	require.Equal(w.t, want, w.journalOf(withBelfry, last))
 	results := map[run.State]int{}
 	for _, r := range runs {
-		if w.t.Log(r); !r.Due.After(last) {
+		if !r.Due.After(last) {
 			results[r.State]++
 			require.Equal(w.t, r.Due.Equal(missed), r.Reason != "", "%+v", r)
 		}
