@@ -42,6 +42,7 @@ func (s *Shard) dispatch(j *shardJob, a *jobstate.Active, d *admission.Decision,
 	place := s.nextQueue(j, a)
 	var partition int32
 	a.Placed, partition = s.place(place, r.Key(), a.Holder)
+	s.pin(j, a, &r, place)
 	s.out.Enqueue = append(s.out.Enqueue, Enqueue{Run: r, Queue: place.queue, Partition: partition})
 	s.announceCalls(place, now)
 	a.MarkQueued(now)
@@ -55,7 +56,7 @@ func (s *Shard) recordFor(j *shardJob, a *jobstate.Active, now time.Time) (r run
 	def := j.rulesFor(root)
 	r = run.Run{
 		ID: a.ID, Job: j.st.Job, Cluster: def.Cluster, Due: a.Due.UTC(), DueOffset: s.dueOffset(j, a),
-		NotBefore: a.NotBefore.UTC(), StagedAt: now.UTC(), Host: a.Host, Pinned: j.pinned(a),
+		NotBefore: a.NotBefore.UTC(), StagedAt: now.UTC(),
 		Attempt: a.Attempt, Trigger: a.Trigger, Hops: a.Hops, Shard: s.cfg.Shard, Takeovers: a.Takeovers, Stop: a.Stop,
 		OnLost: def.OnLost, OnWorkerExit: def.OnWorkerExit, Signature: def.Signature, Labels: def.Labels,
 	}

@@ -110,6 +110,9 @@ func (s *Shard) removeHosts(j *shardJob, names []string, now time.Time) {
 	for _, name := range names {
 		j.st.ChangeHost(name, func(h *jobstate.Host) { h.Removed = now.UTC() })
 	}
+	for _, id := range unfinished(j.st, func(a *jobstate.Active) bool { return slices.Contains(names, a.PinnedTo) }) {
+		j.st.Find(id).PinnedTo = ""
+	}
 	s.write(j)
 }
 

@@ -4,22 +4,43 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// A child cannot move to another worker. So while its host is silent, it is unknown and not lost: it
-// keeps its place and its permit, and its worker's report settles it.
+// A child cannot move to another worker, and neither can a run whose runs_on names a host. So while its host is
+// silent, it is unknown and not lost: it keeps its place and its permit, and its worker's report settles it.
 
 // killTakes is how long after its timeout a command is surely gone.
 const killTakes = time.Minute
 
+// pin notes whether a single host can take the dispatch r of a, and tells r. The note outlasts an edit
+// of the job, as the command does.
+func (s *Shard) pin(j *shardJob, a *jobstate.Active, r *run.Run, q queueKey) {
+	to := ""
+	if w := s.workers[r.RunsOn[host.Label]]; w != nil && !a.IsChild() {
+		onlyOne := w.ID == a.Placed && len(s.workersFor(q)) == 1
+		if onlyOne && !w.Temporary && w.CanRead(job.Version5) {
+			to = w.ID
+		}
+	}
+	if to != a.PinnedTo {
+		a.PinnedTo = to
+		s.write(j)
+	}
+	r.Host, r.Pinned = cmp.Or(a.Host, to), j.pinned(a)
+}
+
 // pinned reports whether the shard waits for the host of a, however long that is silent.
 func (j *shardJob) pinned(a *jobstate.Active) bool {
-	if !a.IsChild() || a.Location != "" || j.def != nil && j.rulesFor(a).Kind().Transactional() {
+	if a.Location != "" || j.def != nil && j.rulesFor(a).Kind().Transactional() {
 		return false
+	}
+	if !a.IsChild() {
+		return a.PinnedTo != ""
 	}
 	if h := j.st.Roster.Find(a.Host); h != nil {
 		return !h.Temporary && h.Removed.IsZero()
@@ -62,7 +83,7 @@ func (s *Shard) markUnknown(j *shardJob, a *jobstate.Active, now time.Time) {
 		return
 	}
 	n := noticeOf(a, &run.Event{State: a.State})
-	if n.When, n.Host, n.To = run.WhenUnknown, a.Host, j.toldOfFailure(a.Trigger); len(n.To) == 0 {
+	if n.When, n.Host, n.To = run.WhenUnknown, a.Holder, j.toldOfFailure(a.Trigger); len(n.To) == 0 {
 		return
 	}
 	if a.Permit != nil {
