@@ -41,7 +41,7 @@ func reruns(t *testing.T) map[string]func(admin.Writer, admin.RunRef) (admin.Rec
 			return w.Replay(t.Context(), r, hourly("a", "east"), admin.RerunOptions{})
 		},
 		"requeue once": func(w admin.Writer, r admin.RunRef) (admin.Receipt, error) {
-			return w.RequeueDead(t.Context(), &admin.DeadLetter{DeadLetter: run.DeadLetter{Run: &run.Run{ID: r.ID, Job: r.Job, Due: r.Due}}}, admin.RerunOptions{})
+			return requeueDead(t, w, &admin.DeadLetter{DeadLetter: run.DeadLetter{Run: &run.Run{ID: r.ID, Job: r.Job, Due: r.Due}}}, admin.RerunOptions{})
 		},
 	}
 }

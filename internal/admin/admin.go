@@ -109,14 +109,14 @@ type Requester interface {
 	CancelBacklog(ctx context.Context, name string) (Receipt, error)
 	// Requeue runs the due time of an ended run again, however often that was done. The
 	// new run keeps the variables of the old one, and its definition if that was a replay.
-	// If it cannot, Requeue, Replay and RequeueDead return a *RerunError.
+	// If it cannot, Requeue and Replay return a *RerunError.
 	Requeue(ctx context.Context, r RunRef, o RerunOptions) (Receipt, error)
 	// Replay is like Requeue, with the definition that the run had. A server uses its
 	// own copy of that.
 	Replay(ctx context.Context, r RunRef, then job.Job, o RerunOptions) (Receipt, error)
-	// RequeueDead runs a dead run again, once: callers that found its letter open get
-	// the same new run. It returns a *SettledError if the letter is not open. It needs no key.
-	RequeueDead(ctx context.Context, l *DeadLetter, o RerunOptions) (Receipt, error)
+	// SettleDead requeues or discards dead letters, and returns a result for each. It needs no key: callers that
+	// found a letter open get the same new run. After an error, some letters may have been settled.
+	SettleDead(ctx context.Context, letters []DeadLetter, o SettleOptions) ([]Settled, error)
 	// Discard decides that a dead run will not run again. Its job may have been deleted. Given the run of a
 	// due time that was lost by a need, it dismisses that due time and the lost ones before it.
 	Discard(ctx context.Context, r RunRef) (Receipt, error)

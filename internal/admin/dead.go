@@ -1,7 +1,11 @@
 package admin
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -10,12 +14,14 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
-// DeadLetter is a run that was given up or a record that could not be read.
+// DeadLetter is a run that was given up, a timer that was refused or deleted, or a record that could not be read.
 type DeadLetter struct {
 	run.DeadLetter
 	ID      string `json:"id"`                // a position in the log
-	Job     string `json:"job,omitempty"`     // empty for records
+	Job     string `json:"job,omitempty"`     // empty for records, except those about timers
 	Cluster string `json:"cluster,omitempty"` // empty for records without a cluster
+	// Timer is the request that a requeue sends, if the letter is about a timer that has not fired.
+	Timer *run.TimerRequest `json:"timer,omitzero"`
 	ledger.Marks
 	// Expired says that the letter has no marks, but Kafka has deleted events that may
 	// have settled it.
@@ -31,10 +37,90 @@ func NewDeadLetter(names topic.Names, at topic.Position, d run.DeadLetter) DeadL
 	if d.Topic != "" && d.Topic != names.Notices() {
 		l.ID = topic.DeadPosition(&d).String()
 	}
-	if d.Run != nil {
-		l.Job = d.Run.Job
-	}
+	l.Identify()
 	return l
+}
+
+// Identify sets Job and Timer from the record.
+func (l *DeadLetter) Identify() {
+	switch {
+	case l.Run != nil:
+		l.Job = l.Run.Job
+	case strings.HasPrefix(l.Reason, run.ReasonTimerRefused), l.Reason == run.ReasonTimerDeleted:
+		if r, err := topic.DecodeTimerRequest(l.Value); err == nil {
+			r.V, r.Reply = 0, ""
+			l.Job, l.Timer = r.Job, &r
+		}
+	}
+}
+
+// TimerKey returns the key of the letter's timer, or "".
+func (l DeadLetter) TimerKey() string {
+	if l.Run != nil {
+		return l.Run.TimerKey
+	}
+	return cmp.Or(l.Timer, &run.TimerRequest{}).Key
+}
+
+// Name returns the ID by which people name the letter: that of its run, if it has one.
+func (l DeadLetter) Name() string {
+	if l.Run != nil {
+		return string(l.Run.ID)
+	}
+	return l.ID
+}
+
+// Subject returns what the settlements of the letter name as dead. Without a run, it includes the time,
+// because a copy of a topic has other records at the same positions.
+func (l DeadLetter) Subject() run.ID {
+	if l.Run != nil {
+		return l.Run.ID
+	}
+	return run.ID(fmt.Sprintf("%s@%d", l.ID, l.At.UnixMicro()))
+}
+
+// Settlement returns what a record with Closes decides.
+func (l DeadLetter) Settlement() ledger.Settlement {
+	if l.At = l.Closes.Written; l.Closes.Requeued {
+		return ledger.Settlement{Dead: l.Subject(), Decision: ledger.Requeued}
+	}
+	return ledger.Settlement{Dead: l.Subject(), Decision: ledger.Discarded}
+}
+
+// MaxSettled is how many letters one request to a server requeues or discards.
+const MaxSettled = 1000
+
+// SettleOptions say what becomes of dead letters. The zero value requeues them.
+type SettleOptions struct {
+	Discard bool
+	// IgnoreNeeds lets the new runs start without their needs.
+	IgnoreNeeds bool
+	// To is the job that gets the timers which have not fired, in place of their own.
+	To string
+}
+
+// Settled is the result for one letter. Err is a *RerunError, a *SettledError or a *NoJobError.
+type Settled struct {
+	Receipt
+	Err error
+}
+
+// Why returns why the letter was left as it is, or "".
+func (s *Settled) Why() string {
+	switch refused, ok := errors.AsType[*RerunError](s.Err); {
+	case ok:
+		return refused.Reason
+	case errors.As(s.Err, new(*NoJobError)):
+		return "its job has been deleted"
+	case s.Err != nil:
+		return s.Err.Error()
+	}
+	return ""
+}
+
+// ConcernsOneLetter reports whether an error belongs into a Settled.
+func ConcernsOneLetter(err error) bool {
+	return errors.As(err, new(*RerunError)) || errors.As(err, new(*SettledError)) || errors.As(err, new(*NoJobError))
 }
 
 func (l DeadLetter) cursor() Cursor { return Cursor{l.At.UnixMicro(), l.ID} }
@@ -57,12 +143,16 @@ func LetterOf(ctx context.Context, from Reader, r RunRef) (DeadLetter, error) {
 
 // DeadFilter selects dead letters. Zero fields match everything.
 type DeadFilter struct {
-	Job     string
-	Run     run.ID
-	Cluster string
-	Reason  string    // a substring; ignores the case of ASCII letters
-	Since   time.Time // written at this time or later
-	Waiting bool      // only open letters
+	Job      string
+	Run      run.ID
+	TimerKey string
+	// IDs and OnlyRuns are not sent to a server.
+	IDs      []string
+	OnlyRuns bool
+	Cluster  string
+	Reason   string    // a substring; ignores the case of ASCII letters
+	Since    time.Time // written at this time or later
+	Waiting  bool      // only open letters
 	Page
 }
 
@@ -70,6 +160,7 @@ type DeadFilter struct {
 func (f *DeadFilter) Match(l *DeadLetter) bool {
 	return (f.Job == "" || l.Job == f.Job) && (f.Run == "" || l.Run != nil && l.Run.ID == f.Run) &&
 		(f.Cluster == "" || l.Cluster == f.Cluster) && strings.Contains(strings.ToLower(l.Reason), strings.ToLower(f.Reason)) &&
+		(f.TimerKey == "" || l.TimerKey() == f.TimerKey) && (f.IDs == nil || slices.Contains(f.IDs, l.ID)) && (!f.OnlyRuns || l.Run != nil) &&
 		!l.At.Before(f.Since) && (!f.Waiting || l.Open())
 }
 

@@ -43,6 +43,8 @@ type SettledError struct{ Letter *DeadLetter }
 // Error implements error.
 func (e *SettledError) Error() string {
 	switch l := e.Letter; {
+	case l.Run == nil:
+		return fmt.Sprintf("the dead letter %s was already requeued or discarded", l.ID)
 	case l.Discarded:
 		return fmt.Sprintf("run %s was discarded", l.Run.ID)
 	case l.Marked:

@@ -267,7 +267,7 @@ func TestRerunIgnoresNeeds(t *testing.T) {
 		require.NoError(t, err)
 		_, err = w.Replay(t.Context(), dead, j, o)
 		require.NoError(t, err)
-		_, err = w.RequeueDead(t.Context(), &letter, o)
+		_, err = requeueDead(t, w, &letter, o)
 		require.NoError(t, err)
 		requests := b.requests("a")
 		require.Len(t, requests, 3)

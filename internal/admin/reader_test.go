@@ -265,10 +265,10 @@ func TestReaderDeadLetterFilters(t *testing.T) {
 	list := func(f admin.DeadFilter) (admin.DeadPage, error) {
 		return same(b, func(r admin.Reader) (admin.DeadPage, error) { return r.DeadLetters(t.Context(), f) })
 	}
-	for f, want := range map[admin.DeadFilter]int{
+	for f, want := range map[*admin.DeadFilter]int{
 		{}: 7, {Job: "a"}: 2, {Run: first.ID}: 1, {Cluster: "west"}: 1, {Cluster: "north"}: 0, {Reason: "json"}: 2, {Reason: "says s2"}: 1, {Since: b.ago(8)}: 6,
 	} {
-		page, err := list(f)
+		page, err := list(*f)
 		require.NoError(t, err)
 		require.Len(t, page.Letters, want, "%+v", f)
 		require.Equal(t, want, page.Total)

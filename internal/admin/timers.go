@@ -70,6 +70,9 @@ func (c TimerChange) Text(format func(time.Time) string) string {
 	if c.Result == timer.TooLate {
 		return "a cancel came too late"
 	}
+	if c.Result == timer.Set && c.Run != "" {
+		return "requeued, to fire when the job has room"
+	}
 	if c.Result == timer.Set || c.Result == timer.Replaced {
 		return fmt.Sprintf("%s, to fire at %s", c.Result, format(c.At))
 	}
@@ -134,6 +137,7 @@ func FindTimer(ctx context.Context, from Inspector, name, key string) (Timer, er
 }
 
 // LostTimersText says what the deletion of a job with n pending timers costs.
-func LostTimersText(n int) string {
-	return fmt.Sprintf("%s %s lost with it", counted(n, "pending timer"), isOrAre(n))
+func LostTimersText(name string, n int) string {
+	return fmt.Sprintf(`%s %s lost with it, and kept among the dead letters; "belfry dead requeue %s --to JOB" gives such timers to a job`,
+		counted(n, "pending timer"), isOrAre(n), name)
 }

@@ -120,7 +120,7 @@ func TestWriterRequeueDead(t *testing.T) {
 			b.readers()
 			l, err := admin.LetterOf(t.Context(), from, r)
 			require.NoError(t, err)
-			sent, err := w.RequeueDead(t.Context(), &l, admin.RerunOptions{})
+			sent, err := requeueDead(t, w, &l, admin.RerunOptions{})
 			r.ID = sent.Run
 			return r, err
 		}
@@ -187,9 +187,9 @@ func TestRequeueOfSettledLetters(t *testing.T) {
 	b.events(discarded, run.Event{Type: run.EventDiscarded, State: run.StateDead})
 	b.readers()
 
-	_, err = b.client.RequeueDead(t.Context(), &stale.Letters[0], admin.RerunOptions{})
+	_, err = requeueDead(t, b.client, &stale.Letters[0], admin.RerunOptions{})
 	require.ErrorContains(t, err, "was discarded")
-	sent, err := b.client.RequeueDead(t.Context(), &stale.Letters[1], admin.RerunOptions{})
+	sent, err := requeueDead(t, b.client, &stale.Letters[1], admin.RerunOptions{})
 	require.NoError(t, err)
 	require.True(t, sent.Again)
 	require.Equal(t, repeat.ID, sent.Run)
@@ -202,4 +202,12 @@ func TestRequeueOfSettledLetters(t *testing.T) {
 	b.readers()
 	b.send(http.MethodPost, "/act", form.Encode())
 	require.Len(t, b.requests("a"), 1, "of the open letter")
+}
+
+func requeueDead(t *testing.T, w admin.Writer, l *admin.DeadLetter, o admin.RerunOptions) (admin.Receipt, error) {
+	results, err := w.SettleDead(t.Context(), []admin.DeadLetter{*l}, admin.SettleOptions{IgnoreNeeds: o.IgnoreNeeds})
+	if err != nil {
+		return admin.Receipt{}, err
+	}
+	return results[0].Receipt, results[0].Err
 }

@@ -302,8 +302,12 @@ func (s *source) apply(ctx context.Context, set job.Set, skipped []Skipped, remo
 		changes = withoutBrokenNeeds(have, changes, refused)
 		s.postpone(origins, wanted, changes)
 	}
+	timers := s.mutator().TimerWarnings(ctx, changes...)
 	if err := s.mutator().Write(ctx, s.principal(), changes); err != nil {
 		return nil, err
+	}
+	for name, warning := range timers {
+		s.log.Warn("an edit concerns pending timers", "job", name, "what", warning)
 	}
 	s.applied = origins
 	s.metrics.writes.Add(float64(len(changes)))

@@ -18,9 +18,10 @@ import (
 // deadRuns selects dead runs by their IDs or their jobs.
 type deadRuns struct {
 	backendFlags
-	Runs []string `arg:"" optional:"" name:"run-or-job" help:"IDs of runs or their first characters; or names of jobs or patterns, for all their open dead letters."`
-	All  bool     `help:"With --job: the same as naming the job."`
-	Job  string   `placeholder:"NAME" help:"The job of --all."`
+	Runs     []string `arg:"" optional:"" name:"run-or-job" help:"IDs of runs or their first characters; IDs of other letters; or names of jobs or patterns, for all their open dead letters."`
+	All      bool     `help:"With --job: the same as naming the job."`
+	Job      string   `placeholder:"NAME" help:"The job of --all."`
+	TimerKey string   `placeholder:"KEY" help:"Only those of the timer with this key."`
 	bulkFlags
 }
 
@@ -39,7 +40,8 @@ func (c *deadRuns) Validate() error {
 
 type deadRequeueCmd struct {
 	deadRuns
-	Again bool `help:"Requeue runs that you name by ID even if they were requeued or discarded before."`
+	Again bool   `help:"Requeue runs that you name by ID even if they were requeued or discarded before, or their timers were set again or cancelled since." xor:"again"`
+	To    string `placeholder:"JOB" help:"Give refused or deleted timers to this job, as after a rename." xor:"again"`
 
 	IgnoreNeeds bool `help:"Do not wait for the jobs that the run's job needs; their outputs are not set."`
 }
@@ -47,6 +49,7 @@ type deadRequeueCmd struct {
 func (deadRequeueCmd) Help() string {
 	return "Requeueing creates a new run with the old due time and all attempts. It uses the job's current definition, unless the dead run was a replay. " +
 		"It keeps the run's parameters. It keeps the variables of \"belfry run --env\"; that needs the role editor, and is refused once Kafka has deleted the request, after 7 days. " +
+		"A timer that was refused, or deleted with its job, is set again if you name that job or its letter; a pattern leaves it out. " +
 		"Each dead run is requeued once, also if several people ask. " +
 		"If the scheduler skips the new run, for example because the job has its maximum of unfinished runs, " +
 		"the letter stays open and the exit code is 1; repeat the command later. " + bulkHelp + "\n\n" +
@@ -75,13 +78,11 @@ func (c *deadRequeueCmd) Run(ctx context.Context, s *session) error {
 		}
 		return c.list(s, "requeue", requests)
 	}
-	o := admin.RerunOptions{IgnoreNeeds: c.IgnoreNeeds}
-	requests, err = sendAll(ctx, s, k, requests, func(r *deadRequest) (admin.Receipt, error) {
-		if c.Again && r.named {
-			return k.Requeue(ctx, r.letter.Ref(), o)
-		}
-		return k.RequeueDead(ctx, r.letter, o)
-	}, func(*ledger.Run) bool { return true })
+	began := time.Now()
+	if err := c.send(ctx, s, k, requests); err != nil {
+		return err
+	}
+	err = awaitDecisions(ctx, s, k, requests, began, func(*ledger.Run) bool { return true })
 	count := map[string]int{}
 	err = cmp.Or(err, c.print(s, requests, func(r *deadRequest) (result, text string) {
 		result, text = r.requeueResult()
@@ -98,11 +99,25 @@ func (c *deadRequeueCmd) Run(ctx context.Context, s *session) error {
 	return fmt.Errorf("%d of %s not requeued; \"belfry dead list\" still shows them%s", count["skipped"]+count["refused"], counted(len(requests), "dead run"), advice)
 }
 
+// send requeues the runs of --again one by one, and all other letters together.
+func (c *deadRequeueCmd) send(ctx context.Context, s *session, to admin.Writer, requests []deadRequest) error {
+	for i := range requests {
+		if r := &requests[i]; c.Again && r.named && r.letter.Run != nil {
+			if r.Receipt, r.Err = to.Requeue(ctx, r.letter.Ref(), admin.RerunOptions{IgnoreNeeds: c.IgnoreNeeds}); r.Err != nil && !admin.ConcernsOneLetter(r.Err) {
+				return r.Err
+			}
+		}
+	}
+	return settleAll(ctx, s, to, requests, admin.SettleOptions{IgnoreNeeds: c.IgnoreNeeds, To: c.To})
+}
+
 // requeueResult returns what became of a requeue, as a word and as the end of a sentence.
 func (r *deadRequest) requeueResult() (result, text string) {
 	switch {
-	case r.refused != "":
-		return "refused", "is not requeued: " + r.refused
+	case r.Err != nil:
+		return "refused", "is not requeued: " + r.Why()
+	case r.Timer != nil:
+		return "requeued", "is sent to " + r.Job + " again" + r.inherited()
 	case r.decided == nil:
 		return "requested", fmt.Sprintf("is requested as %s%s; %s", r.Run, r.inherited(), undecided)
 	case r.decided.State == run.StateSkipped:
@@ -134,17 +149,19 @@ func (c *deadDiscardCmd) Run(ctx context.Context, s *session) error {
 	if c.DryRun {
 		return c.list(s, "discard", requests)
 	}
-	requests, err = sendAll(ctx, s, k, requests,
-		func(r *deadRequest) (admin.Receipt, error) { return k.Discard(ctx, r.letter.Ref()) },
-		func(r *ledger.Run) bool { return !r.DiscardedAt.IsZero() })
-	if slices.ContainsFunc(requests, func(r deadRequest) bool { return r.refused != "" }) {
+	began := time.Now()
+	if err := settleAll(ctx, s, k, requests, admin.SettleOptions{Discard: true}); err != nil {
+		return err
+	}
+	err = awaitDecisions(ctx, s, k, requests, began, func(r *ledger.Run) bool { return !r.DiscardedAt.IsZero() })
+	if slices.ContainsFunc(requests, func(r deadRequest) bool { return r.Err != nil }) {
 		err = cmp.Or(err, errors.New("some dead runs are not discarded"))
 	}
 	return cmp.Or(err, c.print(s, requests, func(r *deadRequest) (result, text string) {
 		switch {
-		case r.refused != "":
-			return "refused", "is not discarded: " + r.refused
-		case r.decided == nil:
+		case r.Err != nil:
+			return "refused", "is not discarded: " + r.Why()
+		case r.decided == nil && r.letter.Run != nil:
 			return "requested", "is to be discarded; " + undecided
 		}
 		return "discarded", "is discarded"
@@ -162,11 +179,10 @@ const (
 
 // deadRequest is a request about a dead run.
 type deadRequest struct {
-	admin.Receipt
+	admin.Settled
 	letter  *admin.DeadLetter
 	named   bool        // whether the user gave its ID
 	decided *ledger.Run // the run of the receipt, once its shard has decided
-	refused string      // why no request was sent
 }
 
 // inherited says what the new run keeps of the dead one, or returns "".
@@ -197,8 +213,23 @@ type deadResult struct {
 	NewRun run.ID `json:"new_run,omitempty"`
 	Text   string `json:"text"`
 
+	// Letter is the ID of a letter without a run.
+	Letter   string   `json:"letter,omitempty"`
+	TimerKey string   `json:"timer_key,omitempty"`
 	Hosts    []string `json:"hosts,omitempty"`
 	Warnings []string `json:"warnings,omitempty"`
+}
+
+// sentence returns Text with what it is about.
+func (r *deadResult) sentence() string {
+	subject, key := cmp.Or(r.Letter, render.Short(r.Run)), ""
+	if r.Job != "" {
+		subject += " of " + render.OneLine(r.Job)
+	}
+	if r.TimerKey != "" {
+		key = fmt.Sprintf(" (timer %q)", r.TimerKey)
+	}
+	return subject + " " + r.Text + key
 }
 
 // print prints the results that describe gives.
@@ -207,12 +238,15 @@ func (c *deadRuns) print(s *session, requests []deadRequest, describe func(*dead
 	results := make([]deadResult, len(requests))
 	for i := range requests {
 		r, dead := &results[i], requests[i].letter
-		r.Run, r.Job, r.Warnings = dead.Run.ID, dead.Job, requests[i].Warnings
+		r.Job, r.TimerKey, r.Warnings = dead.Job, dead.TimerKey(), requests[i].Warnings
+		if r.Letter = dead.ID; dead.Run != nil {
+			r.Run, r.Letter = dead.Run.ID, ""
+		}
 		if r.Hosts = requests[i].Hosts; requests[i].Run != r.Run {
 			r.NewRun = requests[i].Run
 		}
 		r.Result, r.Text = describe(&requests[i])
-		if r.Text = fmt.Sprintf("%s of %s %s", render.Short(r.Run), r.Job, r.Text); c.Output != "json" {
+		if r.Text = r.sentence(); c.Output != "json" {
 			s.printf("%s\n", r.Text)
 		}
 		s.noteAll(r.Warnings)
@@ -227,40 +261,59 @@ func (c *deadRuns) print(s *session, requests []deadRequest, describe func(*dead
 func (c *deadRuns) list(s *session, verb string, requests []deadRequest) error {
 	defer s.note("would %s %s", verb, counted(len(requests), "dead run"))
 	return c.print(s, requests, func(r *deadRequest) (result, text string) {
+		if r.letter.Run == nil {
+			return "selected", "was written " + render.When(r.letter.At)
+		}
 		return "selected", "was due " + render.When(r.letter.Run.Due) + r.inherited()
 	})
 }
 
-// sendAll sends the requests, and waits until the runs of their receipts are decided. After an
-// error it returns the requests that were sent.
-func sendAll(ctx context.Context, s *session, from admin.Reader, requests []deadRequest,
-	send func(*deadRequest) (admin.Receipt, error), decided func(*ledger.Run) bool,
-) (_ []deadRequest, err error) {
-	filter := admin.RunFilter{Job: requests[0].letter.Job, Since: time.Now().Add(-clockMargin)}
-	if slices.ContainsFunc(requests, func(r deadRequest) bool { return r.letter.Job != filter.Job }) {
-		filter.Job = ""
+// settleAll sends the requests that have no result yet. A deleted job is an error if all of them fail for it.
+func settleAll(ctx context.Context, s *session, to admin.Writer, requests []deadRequest, o admin.SettleOptions) error {
+	var letters []admin.DeadLetter
+	var unsent []*deadRequest
+	for i := range requests {
+		if r := &requests[i]; r.Request == "" && r.Err == nil {
+			letters, unsent = append(letters, *r.letter), append(unsent, r)
+		}
 	}
+	s.progress.Say("sending requests")
+	results, err := to.SettleDead(ctx, letters, o)
+	for i := range results {
+		unsent[i].Settled = results[i]
+	}
+	hasJob := func(r deadRequest) bool { return !errors.As(r.Err, new(*admin.NoJobError)) }
+	if err == nil && onlyJob(requests) != "" && !slices.ContainsFunc(requests, hasJob) {
+		return requests[0].Err
+	}
+	return err
+}
+
+// onlyJob returns the job of all requests, or "" if they have several.
+func onlyJob(requests []deadRequest) string {
+	name := requests[0].letter.Job
+	if slices.ContainsFunc(requests, func(r deadRequest) bool { return r.letter.Job != name }) {
+		return ""
+	}
+	return name
+}
+
+// awaitDecisions waits until the runs of the receipts are decided. The requests were sent after began.
+func awaitDecisions(ctx context.Context, s *session, from admin.Reader, requests []deadRequest, began time.Time, decided func(*ledger.Run) bool) error {
+	filter := admin.RunFilter{Job: onlyJob(requests), Since: began.Add(-clockMargin)}
 	open := map[run.ID][]*deadRequest{} // the letters of a parent and of its children get the same run
 	for i := range requests {
-		r := &requests[i]
-		s.progress.Step("sending requests", i, len(requests))
-		if r.letter.Run.Host != "" {
-			filter.Host = admin.AllHosts
-		}
-		r.Receipt, err = send(r)
-		switch refused, ok := errors.AsType[*admin.RerunError](err); {
-		case ok:
-			r.refused = refused.Reason
-		case filter.Job == "" && errors.As(err, new(*admin.NoJobError)):
-			r.refused = "its job has been deleted"
-		case err != nil:
-			return requests[:i], err
-		default:
-			open[r.Run] = append(open[r.Run], r)
+		if r := &requests[i]; r.Err == nil && r.letter.Run != nil {
+			if open[r.Run] = append(open[r.Run], r); r.letter.Run.Host != "" {
+				filter.Host = admin.AllHosts
+			}
 		}
 	}
 	sent := len(open)
-	return requests, poll(ctx, decisionWait, func() (bool, error) {
+	if sent == 0 {
+		return nil
+	}
+	return poll(ctx, decisionWait, func() (bool, error) {
 		s.progress.Step("waiting for the scheduler", sent-len(open), sent)
 		list, err := from.Runs(ctx, filter)
 		for i := range list.Runs {
@@ -282,7 +335,7 @@ func (c *deadRuns) choose(ctx context.Context, s *session, from admin.Reader, ve
 	if err != nil {
 		return nil, err
 	}
-	args, chosen, asks := c.Runs, map[run.ID]bool{}, false
+	args, chosen, asks := c.Runs, map[string]bool{}, false
 	if len(args) == 0 {
 		args = []string{cmp.Or(c.Job, "*")}
 	}
@@ -294,8 +347,8 @@ func (c *deadRuns) choose(ctx context.Context, s *session, from admin.Reader, ve
 		found := false
 		for i := range all {
 			r := &all[i]
-			if id := r.letter.Run.ID; id == named || named == "" && r.letter.Open() && admin.MatchName(arg, r.letter.Job) {
-				chosen[id], r.named, found = true, r.named || id == named, true
+			if id := r.letter.Name(); id == string(named) || named == "" && selects(arg, verb, r.letter) {
+				chosen[id], r.named, found = true, r.named || id == string(named), true
 			}
 		}
 		if !found {
@@ -303,15 +356,24 @@ func (c *deadRuns) choose(ctx context.Context, s *session, from admin.Reader, ve
 		}
 		asks = asks || named == "" && (!c.All || admin.IsPattern(arg)) // --all --job NAME confirms itself
 	}
-	all = slices.DeleteFunc(all, func(r deadRequest) bool { return !chosen[r.letter.Run.ID] })
+	all = slices.DeleteFunc(all, func(r deadRequest) bool { return !chosen[r.letter.Name()] })
 	var jobs []string
 	for i := 0; asks && i < len(all); i++ {
-		jobs = append(jobs, all[i].letter.Job)
+		jobs = append(jobs, cmp.Or(all[i].letter.Job, "no job"))
 	}
 	return all, c.approve(ctx, s, verb, "dead run", jobs)
 }
 
-// candidates returns a request for each dead run of the jobs with the labels, oldest first.
+// selects reports whether a job's name or a pattern selects a letter. No pattern requeues timers, which may
+// have been deleted on purpose.
+func selects(arg, verb string, l *admin.DeadLetter) bool {
+	if l.Run == nil && verb == "requeue" {
+		return l.Open() && arg == l.Job
+	}
+	return l.Open() && (arg == "*" || l.Job != "" && admin.MatchName(arg, l.Job))
+}
+
+// candidates returns a request for each letter of the jobs with the labels, oldest first.
 func (c *deadRuns) candidates(ctx context.Context, s *session, from admin.Reader) ([]deadRequest, error) {
 	labelled := map[string]bool{}
 	if len(c.Label) > 0 {
@@ -324,7 +386,7 @@ func (c *deadRuns) candidates(ctx context.Context, s *session, from admin.Reader
 			labelled[jobs[i].Job.Job.Name] = true
 		}
 	}
-	f := admin.DeadFilter{Waiting: !slices.ContainsFunc(c.Runs, func(arg string) bool { return !admin.IsPattern(arg) })}
+	f := admin.DeadFilter{TimerKey: c.TimerKey, Waiting: !slices.ContainsFunc(c.Runs, func(arg string) bool { return !admin.IsPattern(arg) })}
 	if !admin.IsPattern(c.Job) {
 		f.Job = c.Job
 	}
@@ -333,10 +395,10 @@ func (c *deadRuns) candidates(ctx context.Context, s *session, from admin.Reader
 		s.cutNote(len(page.Letters), "dead letters", "repeat the command for older ones")
 	}
 	var all []deadRequest
-	seen := map[run.ID]bool{}
+	seen := map[string]bool{}
 	for i := range slices.Backward(page.Letters) {
-		if l := &page.Letters[i]; l.Run != nil && !seen[l.Run.ID] && (len(c.Label) == 0 || labelled[l.Job]) {
-			seen[l.Run.ID], all = true, append(all, deadRequest{letter: l})
+		if l := &page.Letters[i]; !seen[l.Name()] && (len(c.Label) == 0 || labelled[l.Job]) {
+			seen[l.Name()], all = true, append(all, deadRequest{letter: l})
 		}
 	}
 	return all, err
@@ -351,7 +413,12 @@ func (c *deadRuns) runNamed(ctx context.Context, from admin.Reader, all []deadRe
 	runs := make([]ledger.Run, len(all))
 	for i := range all {
 		l := all[i].letter
-		runs[i] = ledger.Run{ID: l.Run.ID, Job: l.Job, Due: l.Run.Due}
+		if l.ID == arg {
+			return run.ID(l.Name()), nil
+		}
+		if runs[i].Job = l.Job; l.Run != nil {
+			runs[i].ID, runs[i].Due = l.Run.ID, l.Run.Due
+		}
 	}
 	only, err := admin.OnlyRun(arg, runs)
 	none := errors.As(err, new(*admin.NoRunError))

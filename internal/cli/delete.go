@@ -38,7 +38,7 @@ func (c *deleteCmd) Run(ctx context.Context, s *session) error {
 		return err
 	}
 	if st, err := k.JobStatus(ctx, c.Job); err == nil && st.PendingTimers > 0 { // deleting needs no right to read the state
-		s.note("%s: %s", c.Job, admin.LostTimersText(st.PendingTimers))
+		s.note("%s: %s", c.Job, admin.LostTimersText(c.Job, st.PendingTimers))
 	}
 	if !c.Yes && s.typedAtPrompt() {
 		if ok, err := s.confirm(ctx, "Delete job "+c.Job+"?", false); !ok {

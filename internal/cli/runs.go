@@ -59,7 +59,7 @@ func (c *runsCmd) Run(ctx context.Context, s *session) error {
 }
 
 func runsTable(runs []ledger.Run, waits admin.Waits, now time.Time) *render.Table {
-	t := render.NewTable("RUN", "JOB", "DUE", "STATE", "ATTEMPT", "WORKER", "LATE", "TOOK", "EXIT", "WHY…")
+	t := render.NewTable("RUN", "JOB", "DUE", "STATE", "ATTEMPT", "WORKER", "LATE", "TOOK", "EXIT", "TIMER", "WHY…")
 	t.Minor("EXIT", "ATTEMPT", "LATE", "WORKER", "TOOK")
 	for i := range runs {
 		r := &runs[i]
@@ -75,8 +75,9 @@ func runsTable(runs []ledger.Run, waits admin.Waits, now time.Time) *render.Tabl
 			took = render.Span(o.EndedAt.Sub(o.StartedAt))
 		}
 		why := cmp.Or(admin.NeedsText(r, render.When), waits[r.ID].String(), render.WhyCell(r.Reason, a.Outcome))
-		t.Add(render.RunCell(r.ID), r.Job, r.Due, render.Wording{Piped: r.State, Shown: admin.RunPhase(r, now).Given(waits[r.ID])}, attempt, render.OrDash(cmp.Or(a.Worker, r.Host, admin.HostsText(len(r.Hosts)))), late, took, render.Exit(a.Outcome), why)
+		t.Add(render.RunCell(r.ID), r.Job, r.Due, render.Wording{Piped: r.State, Shown: admin.RunPhase(r, now).Given(waits[r.ID])}, attempt, render.OrDash(cmp.Or(a.Worker, r.Host, admin.HostsText(len(r.Hosts)))), late, took, render.Exit(a.Outcome), render.OrDash(r.TimerKey), why)
 	}
+	t.ExtraIfUsed("TIMER")
 	return t
 }
 

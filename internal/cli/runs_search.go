@@ -25,15 +25,16 @@ type runFilters struct {
 	Job   string   `placeholder:"NAME" help:"Only runs of this job."`
 	State []string `placeholder:"STATE" help:"Only runs in these states: ${states}."`
 	labelFlag
-	Cluster string   `placeholder:"NAME" help:"Only runs of this cluster."`
-	Worker  string   `placeholder:"NAME" help:"Only runs whose last attempt was on this worker."`
-	Host    string   `placeholder:"NAME" help:"Only the runs on this host of jobs with each. Otherwise such a job has one row for all hosts."`
-	Exit    *int     `placeholder:"CODE" help:"Only runs whose last attempt ended with this exit code."`
-	Trigger string   `enum:",schedule,catch_up,manual,requeue,replay,backfill" default:"" placeholder:"KIND" help:"Only runs with this trigger: schedule, catch_up, manual, requeue, replay or backfill."`
-	Text    string   `placeholder:"TEXT" help:"Only runs with this text in their output."`
-	Since   age      `default:"24h" help:"How far back to look: a duration, or a local time such as yesterday. With a job or --state running, runs that are still running are shown however old they are."`
-	From    timeFlag `placeholder:"TIME" help:"Only runs due at this local time or later, instead of --since."`
-	To      timeFlag `placeholder:"TIME" help:"Only runs due before this local time, or until the end of this day."`
+	Cluster  string   `placeholder:"NAME" help:"Only runs of this cluster."`
+	Worker   string   `placeholder:"NAME" help:"Only runs whose last attempt was on this worker."`
+	Host     string   `placeholder:"NAME" help:"Only the runs on this host of jobs with each. Otherwise such a job has one row for all hosts."`
+	Exit     *int     `placeholder:"CODE" help:"Only runs whose last attempt ended with this exit code."`
+	Trigger  string   `enum:",schedule,catch_up,manual,requeue,replay,backfill" default:"" placeholder:"KIND" help:"Only runs with this trigger: schedule, catch_up, manual, requeue, replay or backfill."`
+	TimerKey string   `placeholder:"KEY" help:"Only those of the timer with this key."`
+	Text     string   `placeholder:"TEXT" help:"Only runs with this text in their output."`
+	Since    age      `default:"24h" help:"How far back to look: a duration, or a local time such as yesterday. With a job or --state running, runs that are still running are shown however old they are."`
+	From     timeFlag `placeholder:"TIME" help:"Only runs due at this local time or later, instead of --since."`
+	To       timeFlag `placeholder:"TIME" help:"Only runs due before this local time, or until the end of this day."`
 }
 
 // runSearch finds the runs that runFilters select. Backends filter by job, state and age, and
@@ -144,6 +145,7 @@ func (q *runSearch) tests(ctx context.Context, from admin.Reader) ([]func(*ledge
 		}
 	}
 	add(q.Cluster != "", func(r *ledger.Run) bool { return r.Cluster == q.Cluster })
+	add(q.TimerKey != "", func(r *ledger.Run) bool { return r.TimerKey == q.TimerKey })
 	add(q.Trigger != "", func(r *ledger.Run) bool { return string(r.Trigger) == q.Trigger })
 	add(!q.due.From.IsZero(), func(r *ledger.Run) bool { return !r.Due.Before(q.due.From) })
 	add(!q.due.To.IsZero(), func(r *ledger.Run) bool { return r.Due.Before(q.due.To) })

@@ -193,6 +193,11 @@ func (c *timerShowCmd) Run(ctx context.Context, s *session) error {
 	if one.State == timer.StatePending && time.Since(one.At) > silence {
 		defer s.note(`it is due, and waits while its job is paused, in a blackout, busy or without a worker; see "belfry show %s"`, one.Job)
 	}
+	if one.State == timer.StateFired {
+		if r, err := k.Run(ctx, string(one.Run)); err == nil && r.Ended() { // a token for timers may not read runs
+			defer s.note("%s", s.fate(&r))
+		}
+	}
 	t := render.NewTable("TIME", "RUN", "WHAT…")
 	for _, change := range one.Story {
 		t.Add(change.Time, render.OrDash(render.Short(change.Run)), change.Text(render.When))

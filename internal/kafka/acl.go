@@ -118,6 +118,7 @@ func OperatorRights(n topic.Names) []ACL {
 		{resourceTopic, n.Commands(), false, []string{"write"}, "run, cancel, pause, requeue"},
 		{resourceTopic, n.Timers(), false, []string{"write"}, "to set and cancel timers"},
 		{resourceTopic, n.Audit(), false, []string{"write"}, "who changed what"},
+		{resourceTopic, n.Dead(), false, []string{"write"}, "to close dead letters that have no run"},
 		{resourceGroup, n.Prefix, true, []string{"describe"}, "what waits on queues"},
 		{resourceTransactionalID, n.Prefix + "editor.", true, []string{"describe", "write"}, "delete"},
 		idempotence(),

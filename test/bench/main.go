@@ -66,6 +66,7 @@ func parts() []part {
 		{"idle-kafka", "the same on Kafka", (*bench).idleOnKafka},
 		{"timers", "sets, firings and lateness of the timers of one job, in `belfry up`", (*bench).timersInUp},
 		{"timers-kafka", "the same on Kafka, with one scheduler and one worker", (*bench).timersOnKafka},
+		{"timers-api", "sets and reads of single timers by the API, and a requeue of thousands, in `belfry up`", (*bench).timersByAPI},
 		{"timers-pending", "take-over of a shard with -pending timers, on Kafka", (*bench).pendingTimers},
 		{"connections", "open connections of a scheduler and of each of two workers, on Kafka", (*bench).connections},
 		{"quota", "first run of a scheduler and two workers on brokers that accept four connections a second", (*bench).quota},

@@ -104,7 +104,7 @@ func (c *Client) Runs(ctx context.Context, f admin.RunFilter) (admin.RunList, er
 // DeadLetters implements admin.Reader.
 func (c *Client) DeadLetters(ctx context.Context, f admin.DeadFilter) (all admin.DeadPage, err error) {
 	all.Letters = []admin.DeadLetter{}
-	q := given("job", f.Job, "run", string(f.Run), "cluster", f.Cluster, "reason", f.Reason,
+	q := given("job", f.Job, "run", string(f.Run), "cluster", f.Cluster, "reason", f.Reason, "timer_key", f.TimerKey,
 		"since", instant(f.Since), "waiting", strconv.FormatBool(f.Waiting))
 	all.Next, err = pages(ctx, c, "/dead", q, f.After, f.Rows(), func(p *admin.DeadPage) (int, string) {
 		all.Letters, all.Total = append(all.Letters, p.Letters...), p.Total

@@ -135,27 +135,6 @@ func (c *Client) MarkSucceeded(ctx context.Context, r admin.RunRef, outputs map[
 	}{outputs})
 }
 
-// RequeueDead implements admin.Writer.
-func (c *Client) RequeueDead(ctx context.Context, l *admin.DeadLetter, o admin.RerunOptions) (admin.Receipt, error) {
-	if !l.Open() {
-		return admin.Receipt{}, &admin.SettledError{Letter: l}
-	}
-	var bulk struct {
-		Asked []admin.Receipt `json:"asked"`
-	}
-	body := struct {
-		Runs        []run.ID `json:"runs"`
-		IgnoreNeeds bool     `json:"ignore_needs,omitzero"`
-	}{[]run.ID{l.Run.ID}, o.IgnoreNeeds}
-	if err := c.do(ctx, http.MethodPost, "/dead/requeue", nil, body, &bulk); err != nil {
-		return admin.Receipt{}, ifNotRepeated(err, l.Run.ID)
-	}
-	if len(bulk.Asked) == 0 {
-		return admin.Receipt{}, &admin.NoJobError{Job: l.Run.Job}
-	}
-	return bulk.Asked[0], nil
-}
-
 // Discard implements admin.Writer.
 func (c *Client) Discard(ctx context.Context, r admin.RunRef) (admin.Receipt, error) {
 	return c.postRun(ctx, r, "/discard", "", nil)

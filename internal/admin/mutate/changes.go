@@ -65,8 +65,10 @@ func (s *writer) Apply(ctx context.Context, set admin.JobSet, dryRun bool) ([]ad
 	for i, warning := range s.leftBehind(have, set, changes) {
 		changes[i].Warning = joinWarnings(changes[i].Warning, warning)
 	}
+	timers := s.TimerWarnings(ctx, changes...)
 	for i := range changes {
 		c := &changes[i]
+		c.Warning = joinWarnings(c.Warning, timers[c.Name])
 		c.Commit, c.Replaces, c.Warning = set.Commit, replaced(have, c), joinWarnings(c.Warning, s.missingTargets(c))
 	}
 	if dryRun {

@@ -43,7 +43,7 @@ func (s *Mutator) RemoveHost(ctx context.Context, who access.Principal, host str
 	if len(drafts) == 0 {
 		return nil, nil
 	}
-	return jobs, (&writer{s, who}).writeRequests(ctx, drafts...)
+	return jobs, (&writer{Mutator: s, who: who}).writeRequests(ctx, drafts...)
 }
 
 // checkHosts sorts the hosts of a requested run, and returns an error unless its job has them all.

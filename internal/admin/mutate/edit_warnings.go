@@ -18,7 +18,7 @@ import (
 // maxListed is how many runs or jobs a warning names.
 const maxListed = 5
 
-// mayStrand reports whether a change can leave runs waiting, or lose waiting ones or timers.
+// mayStrand reports whether a change can leave runs waiting, or lose waiting ones.
 func mayStrand(c admin.Change) bool {
 	return c.Before != nil && (slices.Contains(c.Fields, "needs") || slices.Contains(c.Fields, "outputs") ||
 		c.Kind == admin.Removed || c.Before.Waits() && c.Job.Paused && !c.Before.Paused)
@@ -60,17 +60,10 @@ func strandedRuns(have map[string]topic.Job, states map[string]jobstate.JobState
 	warnings := map[string]string{}
 	for i := range changes {
 		if c := &changes[i]; mayStrand(*c) {
-			warnings[c.Name] = strings.Join(slices.Concat(e.waitingRuns(c), e.newNeeds(c), e.newOutputs(c), e.lostTimers(c)), "; ")
+			warnings[c.Name] = strings.Join(slices.Concat(e.waitingRuns(c), e.newNeeds(c), e.newOutputs(c)), "; ")
 		}
 	}
 	return warnings
-}
-
-func (e *pipelineEdit) lostTimers(c *admin.Change) []string {
-	if n := e.states[c.Name].Timers.Count(); n > 0 && c.Kind == admin.Removed {
-		return []string{admin.LostTimersText(n)}
-	}
-	return nil
 }
 
 // waiting returns the due times of the runs of a job that wait for needs.

@@ -34,7 +34,9 @@ func (s *writer) Plan(ctx context.Context, set admin.JobSet, w plan.Window) (adm
 	s.review(&f, have, set, changes)
 	why, err := s.unreadable(ctx, s.inScope(changes))
 	stranded := strandedRuns(have, states.Jobs, changes, s.now())
+	timers := s.TimerWarnings(ctx, changes...)
 	for i := range f.Jobs {
+		f.Jobs[i].Warning = joinWarnings(f.Jobs[i].Warning, timers[f.Jobs[i].Job])
 		if p := &f.Jobs[i]; stranded[p.Job] != "" {
 			p.Warning = strings.TrimPrefix(p.Warning+"; "+stranded[p.Job], "; ")
 		}

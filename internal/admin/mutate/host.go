@@ -40,7 +40,7 @@ func (s *Mutator) Hosts(ctx context.Context, who access.Principal) (*Hosts, erro
 		return nil, err
 	}
 	r, err := s.topics.Hosts(ctx)
-	return &Hosts{Registry: r, writer: &writer{s, who}, kafka: kafka.NewAdmin(s.topics.Client, s.topics.Names)}, err
+	return &Hosts{Registry: r, writer: &writer{Mutator: s, who: who}, kafka: kafka.NewAdmin(s.topics.Client, s.topics.Names)}, err
 }
 
 // NewHost says which host to add.

@@ -91,10 +91,24 @@ func New(o Options) *Mutator {
 type writer struct {
 	*Mutator
 	who access.Principal
+	// jobs, unless it is nil, has all definitions as they were read once for many requests.
+	jobs map[string]topic.Job
+}
+
+// find returns a job from s.jobs, or without those from read.
+func (s *writer) find(ctx context.Context, read func(context.Context, string) (topic.Job, error), name string) (topic.Job, error) {
+	if s.jobs == nil {
+		return read(ctx, name)
+	}
+	j, ok := s.jobs[name]
+	if !ok {
+		return j, &admin.NoJobError{Job: name}
+	}
+	return j, nil
 }
 
 // As returns the writer of a principal.
-func (s *Mutator) As(who access.Principal) admin.Writer { return &writer{s, who} }
+func (s *Mutator) As(who access.Principal) admin.Writer { return &writer{Mutator: s, who: who} }
 
 // allowed returns the job with the name if the principal may operate it. A job outside
 // its scope counts as missing.
@@ -102,7 +116,7 @@ func (s *writer) allowed(ctx context.Context, name string) (job.Job, error) {
 	if err := s.who.May(access.Operator); err != nil {
 		return job.Job{}, err
 	}
-	j, err := s.job(ctx, name)
+	j, err := s.find(ctx, s.job, name)
 	if err != nil {
 		return job.Job{}, err
 	}

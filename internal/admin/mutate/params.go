@@ -11,17 +11,17 @@ import (
 
 // declaredParams returns the parameters of j. If any are involved it reads them from Kafka,
 // because j may come from a history that lacks an edit of a moment ago.
-func (s *Mutator) declaredParams(ctx context.Context, j *job.Job, values map[string]string) (job.Params, error) {
+func (s *writer) declaredParams(ctx context.Context, j *job.Job, values map[string]string) (job.Params, error) {
 	if len(j.Params)+len(values) == 0 {
 		return nil, nil
 	}
-	current, err := s.topics.Job(ctx, j.Name)
+	current, err := s.find(ctx, s.topics.Job, j.Name)
 	return current.Job.Params, err
 }
 
 // resolveParams checks the values that somebody gave for the parameters of j, and adds the
 // defaults.
-func (s *Mutator) resolveParams(ctx context.Context, j *job.Job, given map[string]string) (map[string]string, error) {
+func (s *writer) resolveParams(ctx context.Context, j *job.Job, given map[string]string) (map[string]string, error) {
 	declared, err := s.declaredParams(ctx, j, given)
 	if err != nil {
 		return nil, err
@@ -32,14 +32,18 @@ func (s *Mutator) resolveParams(ctx context.Context, j *job.Job, given map[strin
 
 // carryParams gives a requeue or a replay the values of the run that it repeats. It returns an
 // *admin.RerunError if the definition that is to run does not accept them.
-func (s *Mutator) carryParams(ctx context.Context, r *run.Request, current *job.Job, earlier map[string]string) (err error) {
+func (s *writer) carryParams(ctx context.Context, r *run.Request, current *job.Job, earlier map[string]string) (err error) {
 	var declared job.Params
 	if r.Definition != nil {
 		declared = r.Definition.Params
 	} else if declared, err = s.declaredParams(ctx, current, earlier); err != nil {
 		return err
 	}
-	if r.Params, err = declared.Carry(earlier); err != nil {
+	carry := declared.Carry
+	if r.TimerKey != "" {
+		carry = declared.CarryTimer
+	}
+	if r.Params, err = carry(earlier); err != nil {
 		why := strings.ReplaceAll(err.Error(), "\n", "; ")
 		return &admin.RerunError{Run: r.Run, Reason: "its parameters do not fit the job: " + why + "; request a new run"}
 	}

@@ -49,6 +49,7 @@ func (s *writer) PutJob(ctx context.Context, j job.Job, seen string) (admin.Put,
 			c.Kind, c.Fields, c.Before = admin.Changed, differing(have.Job, c.Job), &have.Job
 		}
 		put = admin.Put{Version: c.Job.Digest(), Created: have == nil, Fields: c.Fields, Warning: TimingWarning(c, s.now())}
+		put.Warning = joinWarnings(put.Warning, s.TimerWarnings(ctx, *c)[j.Name])
 		return c
 	})
 	if err == nil && s.resultWarnsOfPassive(ctx) {

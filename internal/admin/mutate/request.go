@@ -90,9 +90,11 @@ func (s *writer) Cancel(ctx context.Context, r admin.RunRef) (admin.Receipt, err
 
 // Discard implements admin.Writer.
 func (s *writer) Discard(ctx context.Context, r admin.RunRef) (admin.Receipt, error) {
-	return s.send(ctx, draft{
-		action: audit.RunDiscard, request: run.Request{Type: run.RequestDiscard, Job: r.Job, Run: r.ID, Due: r.Due},
-	})
+	return s.send(ctx, discardOf(r))
+}
+
+func discardOf(r admin.RunRef) draft {
+	return draft{action: audit.RunDiscard, request: run.Request{Type: run.RequestDiscard, Job: r.Job, Run: r.ID, Due: r.Due}}
 }
 
 // draft is a request that is being prepared. fields are added to the audit
@@ -110,43 +112,53 @@ type draft struct {
 
 // send sends a request to the job's shard, with an audit record.
 func (s *writer) send(ctx context.Context, q draft) (admin.Receipt, error) {
-	j, err := s.prepare(ctx, &q)
-	if err != nil {
-		return admin.Receipt{}, err
+	q.key = cmp.Or(q.key, admin.KeyOf(ctx))
+	j, sent, err := s.complete(ctx, &q)
+	if err != nil || q.again {
+		return sent, err
 	}
-	r, stopped := &q.request, 0
+	r := &q.request
 	if r.Type == run.RequestPause {
-		stopped = s.countPausable(ctx, r.Job)
+		sent.Stopped = s.countPausable(ctx, r.Job)
 	}
-	r.ID, r.At, r.By = cmp.Or(r.ID, uuid.NewString()), s.instant(), s.who.Name
-	if q.key = cmp.Or(q.key, admin.KeyOf(ctx)); q.key != "" {
-		r.ID = keyed(s.who.Name, r, q.key)
-	}
-	if err := s.findEarlier(ctx, &q); err != nil {
-		return admin.Receipt{}, err
-	}
-	if err := s.limitHosts(ctx, &q); err != nil {
-		return admin.Receipt{}, err
-	}
-	sent := receipt(r, j.Cluster, q.again)
-	if q.again {
-		return sent, nil
-	}
-	warnings, err := s.addKnown(ctx, r, &j)
-	if err == nil {
-		err = s.writeRequests(ctx, q)
-	}
-	if err != nil {
+	if err := s.writeRequests(ctx, q); err != nil {
 		return admin.Receipt{}, err
 	}
 	if r.Type == run.RequestPause && j.Timers != nil {
-		warnings = s.firedTimers(ctx, r.Job)
+		sent.Warnings = append(sent.Warnings, s.firedTimers(ctx, r.Job)...)
 	}
 	if s.resultWarnsOfPassive(ctx) {
-		warnings = append(warnings, nothingRunsHere)
+		sent.Warnings = append(sent.Warnings, nothingRunsHere)
 	}
-	sent.Stopped, sent.Warnings = stopped, slices.Concat(q.warnings, warnings, s.stranded(ctx, r))
+	sent.Warnings = slices.Concat(sent.Warnings, s.stranded(ctx, r), s.warnOfSuperseded(ctx, r))
 	return sent, nil
+}
+
+// complete makes q ready to be written. It returns the definition that a new run has, and the receipt.
+func (s *writer) complete(ctx context.Context, q *draft) (j job.Job, sent admin.Receipt, err error) {
+	if j, err = s.prepare(ctx, q); err != nil {
+		return j, sent, err
+	}
+	r := &q.request
+	r.ID, r.At, r.By = cmp.Or(r.ID, uuid.NewString()), s.instant(), s.who.Name
+	if q.key != "" {
+		r.ID = keyed(s.who.Name, r, q.key)
+	}
+	if err := s.findEarlier(ctx, q); err != nil {
+		return j, sent, err
+	}
+	if err := s.limitHosts(ctx, q); err != nil {
+		return j, sent, err
+	}
+	if sent = receipt(r, j.Cluster, q.again); q.again {
+		return j, sent, nil
+	}
+	warnings, err := s.addKnown(ctx, r, &j)
+	if err != nil {
+		return j, admin.Receipt{}, err
+	}
+	sent.Warnings = slices.Concat(q.warnings, warnings)
+	return j, sent, nil
 }
 
 // findEarlier replaces the request of q by an earlier one with the same key, if there is one.

@@ -25,18 +25,6 @@ func (s *writer) Requeue(ctx context.Context, r admin.RunRef, o admin.RerunOptio
 	})
 }
 
-// RequeueDead implements admin.Writer.
-func (s *writer) RequeueDead(ctx context.Context, l *admin.DeadLetter, o admin.RerunOptions) (admin.Receipt, error) {
-	if !l.Open() {
-		return admin.Receipt{}, &admin.SettledError{Letter: l}
-	}
-	r := l.Run
-	return s.send(ctx, draft{action: audit.RunRequeue, dead: r, request: run.Request{
-		Type: run.RequestRequeue, ID: run.RequeueID(r.ID, l.SkippedRequeues), Once: true, Job: r.Job, Run: r.ID, Due: r.Due,
-		IgnoreNeeds: o.IgnoreNeeds,
-	}})
-}
-
 // Replay implements admin.Writer.
 func (s *writer) Replay(ctx context.Context, r admin.RunRef, then job.Job, o admin.RerunOptions) (admin.Receipt, error) {
 	value, err := topic.Marshal(then)
@@ -114,7 +102,7 @@ func (s *Mutator) originalRequest(ctx context.Context, q *draft, current *job.Jo
 	if q.dead != nil && hasNoRequest(q.dead.Trigger) && !current.Waits() {
 		return run.Request{Params: q.dead.ParamValues}, nil
 	}
-	if q.dead != nil && q.dead.TimerKey != "" && q.dead.Trigger == run.TriggerManual {
+	if q.dead != nil && hasOnlyItsTimer(q.dead, current) {
 		return run.Request{Params: q.dead.ParamValues, TimerKey: q.dead.TimerKey}, nil
 	}
 	ref := admin.RunRef{ID: r.Run, Job: r.Job, Due: r.Due}
@@ -145,6 +133,12 @@ func (s *Mutator) originalRequest(ctx context.Context, q *draft, current *job.Jo
 		return run.Request{Params: was.Params, TimerKey: was.TimerKey}, nil
 	}
 	return run.Request{}, &admin.RerunError{Run: r.Run, Reason: reason}
+}
+
+// hasOnlyItsTimer reports whether a run of j can have had nothing of its own but the key and the parameters of a timer.
+func hasOnlyItsTimer(r *run.Run, j *job.Job) bool {
+	plainRequeue := r.Trigger == run.TriggerRequeue && !j.Waits() && j.Each == ""
+	return r.TimerKey != "" && (r.Trigger == run.TriggerManual || plainRequeue)
 }
 
 // hasNoRequest reports whether runs with the trigger never have a request of their own.

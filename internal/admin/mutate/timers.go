@@ -73,7 +73,7 @@ func (s *Mutator) writeTimers(ctx context.Context, requests []run.TimerRequest) 
 
 // checkTimers holds requests against the definition that find returns.
 func (s *writer) checkTimers(ctx context.Context, find func(context.Context, string) (topic.Job, error), name string, requests []run.TimerRequest) (*job.Job, error) {
-	found, err := find(ctx, name)
+	found, err := s.find(ctx, find, name)
 	j := &found.Job
 	if err != nil || !s.who.Scope.Covers(j.Cluster, j.Labels) {
 		return nil, cmp.Or[error](err, &admin.NoJobError{Job: name})

@@ -34,26 +34,26 @@ func (t *Topics) DeadLetters(ctx context.Context, f admin.DeadFilter) (admin.Dea
 	return page, err
 }
 
-// letters returns the dead letters of a cluster, or all of them (""), without marks.
+// letters returns the dead letters of a cluster, or all of them (""). Those about runs have no marks yet.
 func (t *Topics) letters(ctx context.Context, cluster string) ([]admin.DeadLetter, error) {
 	clusters, err := t.clusters(ctx)
 	if err != nil {
 		return nil, err
 	}
-	var topics []string
-	if cluster == "" {
-		topics = append(topics, t.Names.Dead())
-	}
+	topics := []string{t.Names.Dead()} // it also closes the letters of clusters
 	for _, c := range clusters {
 		if cluster == "" || c == cluster {
 			topics = append(topics, t.Names.DeadOf(c))
 		}
 	}
-	byID := map[string]admin.DeadLetter{}
+	byID, closed := map[string]admin.DeadLetter{}, map[run.ID][]ledger.Settlement{}
 	keep := func(r *kgo.Record) error {
 		if d, err := topic.DecodeDeadLetter(r.Value); err == nil {
 			l := admin.NewDeadLetter(t.Names, placeOf(r), d)
-			if first, known := byID[l.ID]; !known || l.At.Before(first.At) {
+			if l.Closes != nil {
+				s := l.Settlement()
+				closed[s.Dead] = append(closed[s.Dead], s)
+			} else if first, known := byID[l.ID]; !known || l.At.Before(first.At) {
 				byID[l.ID] = l
 			}
 		}
@@ -64,7 +64,11 @@ func (t *Topics) letters(ctx context.Context, cluster string) ([]admin.DeadLette
 			return nil, err
 		}
 	}
-	return slices.Collect(maps.Values(byID)), nil
+	all := slices.Collect(maps.Values(byID))
+	for i := range all {
+		all[i].Marks = ledger.MarksOf(nil, closed[all[i].Subject()])
+	}
+	return all, nil
 }
 
 // mark sets the marks of the letters about runs.

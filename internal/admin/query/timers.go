@@ -9,11 +9,13 @@ import (
 	"hash/fnv"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/timer"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -120,5 +122,70 @@ func (t *Topics) readTimers(ctx context.Context, f *admin.TimerFilter, from int6
 		}
 		return nil
 	}))
+	return err
+}
+
+// CountTimers counts the pending timers of a job by the kind that classify gives each. It leaves out the kind "".
+func (t *Topics) CountTimers(ctx context.Context, name string, firstEpoch int64, classify func(*timer.Timer) string) (map[string]int, error) {
+	kinds, counts := map[uint64]string{}, map[string]int{}
+	err := t.readTimers(ctx, &admin.TimerFilter{Job: name, State: timer.StatePending}, kafka.FromStart, func(p timerPosition, one *timer.Timer, epoch int64) {
+		if delete(kinds, p.hash); one == nil || epoch < firstEpoch {
+			return
+		}
+		if kind := classify(one); kind != "" {
+			kinds[p.hash] = kind
+		}
+	})
+	for _, kind := range kinds {
+		counts[kind]++
+	}
+	return counts, unlessTopicGone(err)
+}
+
+// TimersNamed returns those of the named timers that their shards remember.
+func (t *Topics) TimersNamed(ctx context.Context, names map[timer.Name]bool) (map[timer.Name]timer.Timer, error) {
+	found, shards := map[timer.Name]timer.Timer{}, map[int32]bool{}
+	for n := range names {
+		shards[topic.Partition(n.Job, t.Shards)] = true
+	}
+	if len(names) == 0 {
+		return found, nil
+	}
+	return found, unlessTopicGone(t.readAll(ctx, t.Names.TimerState(), slices.Collect(maps.Keys(shards)), func(r *kgo.Record) error {
+		if n, _ := timer.NameOf(string(r.Key)); names[n] {
+			found[n], _, _ = timer.Decode(n.Key, string(r.Value)) // a tombstone has no story
+		}
+		return nil
+	}))
+}
+
+// SentTimerRequest describes a record in the timers topic.
+type SentTimerRequest struct {
+	Type run.TimerRequestType
+	Time time.Time
+	topic.Position
+}
+
+// LastTimerRequests returns the last request that Kafka has for each of the named timers, whether it had an effect or not.
+func (t *Topics) LastTimerRequests(ctx context.Context, names map[timer.Name]bool) (map[timer.Name]SentTimerRequest, error) {
+	last := map[timer.Name]SentTimerRequest{}
+	if len(names) == 0 {
+		return last, nil
+	}
+	return last, unlessTopicGone(t.readAll(ctx, t.Names.Timers(), nil, func(r *kgo.Record) error {
+		request, _ := topic.DecodeTimerRequest(r.Value) // an unreadable one names no timer
+		n := timer.Name{Job: request.Job, Key: request.Key}
+		if before := last[n]; names[n] && (before.Partition == r.Partition || r.Timestamp.After(before.Time)) {
+			last[n] = SentTimerRequest{request.Type, r.Timestamp, placeOf(r)}
+		}
+		return nil
+	}))
+}
+
+// unlessTopicGone ignores that the topics for timers do not exist yet.
+func unlessTopicGone(err error) error {
+	if kafka.Classify(err) == kafka.ClassTopicGone {
+		return nil
+	}
 	return err
 }

@@ -46,6 +46,18 @@ func (t *Table) WideOnly(heads ...string) { t.change(heads, func(c *column) { c.
 // Extra names the columns that a pipe gets only with -o wide.
 func (t *Table) Extra(heads ...string) { t.change(heads, func(c *column) { c.extra = true }) }
 
+// ExtraIfUsed is like Extra, but removes the column if all its cells are a dash. It comes after the last Add.
+func (t *Table) ExtraIfUsed(head string) {
+	i := slices.IndexFunc(t.columns, func(c column) bool { return c.head == head })
+	if t.Extra(head); slices.ContainsFunc(t.rows, func(row []any) bool { return row[i] != "-" }) {
+		return
+	}
+	t.columns = slices.Delete(t.columns, i, i+1)
+	for r := range t.rows {
+		t.rows[r] = slices.Delete(t.rows[r], i, i+1)
+	}
+}
+
 // Rename gives a column another heading for people.
 func (t *Table) Rename(head, title string) {
 	t.change([]string{head}, func(c *column) { c.title = title })

@@ -114,6 +114,17 @@ func (ps Params) Carry(earlier map[string]string) (map[string]string, error) {
 	return ps.Resolve(kept)
 }
 
+// CarryTimer is Carry for the values of a timer, which nobody looks at before it fires. It refuses to drop
+// one while another parameter has none, because a rename would turn that value into a default.
+func (ps Params) CarryTimer(given map[string]string) (map[string]string, error) {
+	for name := range ps {
+		if _, has := given[name]; !has {
+			return ps.Resolve(given)
+		}
+	}
+	return ps.Carry(given)
+}
+
 // parse returns the usual form of a value. The error continues a sentence about the parameter.
 func (p *Param) parse(text string) (string, error) {
 	if !utf8.ValidString(text) || strings.Contains(text, "\x00") {

@@ -80,3 +80,8 @@ func hashed(request string) string {
 	sum := sha256.Sum256([]byte(request))
 	return base64.RawURLEncoding.EncodeToString(sum[:8])
 }
+
+// ForgetsRequests reports whether MarkSeen would forget a recent request to make room.
+func (st *JobState) ForgetsRequests(now time.Time) bool {
+	return len(st.Seen) >= maxRequests && st.Seen[0].At >= now.Add(-requestsFor).Unix()/60
+}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -15,6 +16,8 @@ type TimerState struct {
 	Next    time.Time `json:"next,omitzero"`
 	// Epoch is the first timer.Table that counts.
 	Epoch int64 `json:"epoch,omitzero"`
+	// JobDeleted says that the pending timers of earlier epochs become dead letters. Otherwise they have moved to another Kafka.
+	JobDeleted bool `json:"job_deleted,omitzero"`
 	// Doubt is when records were lost. A timer that was due by then may have fired, so its run is dead at once.
 	Doubt time.Time `json:"doubt,omitzero"`
 	// Commands has the requests from the commands topic until the timers are loaded.
@@ -45,6 +48,21 @@ func (st *JobState) UnstartedTimers() (n int) {
 		}
 	}
 	return n + len(st.Deferred) - len(slices.DeleteFunc(slices.Clone(st.Deferred), deferredTimer))
+}
+
+// RoomForRequeue reports whether a job is so far from its limits that the requeue of a timer is not skipped for them.
+func (st *JobState) RoomForRequeue(def *job.Job, now time.Time) bool {
+	const mostUnfinished, mostQueued = job.MaxUnfinished * 4 / 5, 100
+	ready := st.Unfinished()
+	if ready >= min(cmp.Or(def.MaxUnfinished, mostUnfinished), mostUnfinished) {
+		return false
+	}
+	for i := range st.Active {
+		if st.Active[i].NotBefore.After(now) {
+			ready--
+		}
+	}
+	return (def.AtOnce() == 0 || ready < mostQueued) && st.OwnBytes() < run.MaxOverrideBytes/2
 }
 
 // Count returns the number of pending timers. t may be nil.

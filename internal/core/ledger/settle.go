@@ -94,7 +94,7 @@ type Marks struct {
 	SkippedRequeues int `json:"skipped_requeues,omitzero"`
 }
 
-// MarksOf folds the settlements of a dead run, which must be in log order.
+// MarksOf folds the settlements of a dead run, which must be in log order. dead is nil for a letter without a run.
 func MarksOf(dead *run.Run, settlements []Settlement) Marks {
 	var m Marks
 	repeats := map[run.ID]Decision{}
@@ -113,7 +113,7 @@ func MarksOf(dead *run.Run, settlements []Settlement) Marks {
 			m.Requeued, m.RequeuedAs = true, max(m.RequeuedAs, id)
 		}
 	}
-	for repeats[run.NewID(dead.Job, dead.Due, run.RequeueID(dead.ID, m.SkippedRequeues))] == Skipped {
+	for dead != nil && repeats[run.NewID(dead.Job, dead.Due, run.RequeueID(dead.ID, m.SkippedRequeues))] == Skipped {
 		m.SkippedRequeues++
 	}
 	return m

@@ -53,6 +53,9 @@ type Notice struct {
 	Reason  string    `json:"reason,omitempty"`
 	Outcome *Outcome  `json:"outcome,omitempty"`
 
+	// TimerKey is the key of the timer that has made the run.
+	TimerKey string `json:"timer_key,omitempty"`
+
 	// Host is the first host on which a run of a job with each is late or long.
 	Host string `json:"host,omitempty"`
 

@@ -23,6 +23,9 @@ func NoticeWords(n *Notice) string {
 // NoticeWordsWith does the same and lets the caller write the times.
 func NoticeWordsWith(n *Notice, clock func(time.Time) string) string {
 	text := occasion(n, clock)
+	if n.TimerKey != "" {
+		text += fmt.Sprintf("; its timer is %q", n.TimerKey)
+	}
 	if len(n.HoldsUp) > 0 {
 		text += "; it holds up " + JobList(n.HoldsUp)
 	}

@@ -231,7 +231,17 @@ type DeadLetter struct {
 	KeyBytes   int `json:"key_bytes,omitzero"`
 	ValueBytes int `json:"value_bytes,omitzero"`
 
+	// Closes makes this record the end of an earlier letter without a run, whose ID is the place above.
+	// Releases that do not know the field take the record for a repetition of that letter.
+	Closes *Closing `json:"closes,omitzero"`
+
 	Unknown map[string]any `json:",embed"`
+}
+
+// Closing says that the letter which was written at Written is requeued, or else discarded.
+type Closing struct {
+	Written  time.Time `json:"written"`
+	Requeued bool      `json:"requeued,omitzero"`
 }
 
 // Contains reports whether an instant is in the period.

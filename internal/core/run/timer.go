@@ -18,6 +18,12 @@ const (
 	MaxTimerDelay  = 366 * 24 * time.Hour
 )
 
+// The reasons of dead letters whose value is a TimerRequest.
+const (
+	ReasonTimerRefused = "timer refused"
+	ReasonTimerDeleted = "timer deleted with its job"
+)
+
 // TimerRequestType says what a TimerRequest does.
 type TimerRequestType string
 
@@ -86,4 +92,10 @@ func (r *TimerRequest) Check(declared job.Params, now time.Time) error {
 	}
 	_, err := declared.Resolve(r.Params)
 	return err
+}
+
+// OnlyRequeuesTimer reports whether r requeues the dead run of a timer, with nothing that a timer cannot hold.
+func (r *Request) OnlyRequeuesTimer() bool {
+	set := TimerRequest{Job: r.Job, Type: TimerSet, Key: r.TimerKey, At: r.Due, Params: r.Params}
+	return r.Type == RequestRequeue && r.Once && r.Chain == nil && len(r.Env)+len(r.Hosts) == 0 && set.CheckForm() == nil
 }

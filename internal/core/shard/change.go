@@ -336,7 +336,9 @@ func (s *Shard) deleteJob(j *shardJob, now time.Time) {
 		l.ForgetFuture(now)
 	}
 	j.st.Version, j.st.Paused, j.st.Starved, j.st.Watch, j.st.Roster = "", false, false, nil, nil
-	j.st.Timers = j.st.Timers.Deleted(now)
+	if j.st.Timers = j.st.Timers.Deleted(now); j.st.Timers != nil {
+		j.st.Timers.JobDeleted = true
+	}
 	s.recallAll(j, run.ReasonDeleted, now)
 	for _, id := range unfinished(j.st, func(a *jobstate.Active) bool { return a.State == run.StateWaiting }) {
 		s.endUnstarted(j, j.st.Find(id), run.ReasonDeleted, now)

@@ -156,7 +156,7 @@ func (s *Shard) closeIncidents(j *shardJob, now time.Time) {
 // noticeOf returns a notice about a, whose end is ev.
 func noticeOf(a *jobstate.Active, ev *run.Event) run.Notice {
 	return run.Notice{
-		Run: a.ID, Due: a.Due.UTC(), Trigger: a.Trigger, Attempt: a.Attempt,
+		Run: a.ID, Due: a.Due.UTC(), Trigger: a.Trigger, Attempt: a.Attempt, TimerKey: a.Override.Timer(),
 		State: ev.State, Reason: ev.Reason, Outcome: ev.Outcome,
 	}
 }

@@ -22,6 +22,9 @@ func (j *shardJob) paramsFor(a *jobstate.Active) (map[string]string, error) {
 	if a.Backfill != "" && j.st.FindBackfill(a.Backfill) == nil {
 		return nil, errors.New("the values of its backfill were deleted with the job")
 	}
+	if j.st.ByTimer(a) {
+		return declared.CarryTimer(j.st.RequestedParams(a))
+	}
 	return declared.Carry(j.st.RequestedParams(a))
 }
 

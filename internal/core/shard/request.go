@@ -27,6 +27,8 @@ func (s *Shard) request(r run.Request, now time.Time) {
 	case j == nil || j.def == nil && r.Type != run.RequestCancel:
 		s.refuseRequest(r, run.ReasonUnknownJob, now)
 		return
+	case s.requeueAsTimer(j, &r, now):
+		return
 	}
 	j.st.MarkSeen(r.ID, now)
 	s.write(j)
@@ -88,6 +90,7 @@ func (s *Shard) cancel(j *shardJob, id run.ID, now time.Time) {
 		s.cancelActive(j, a, run.ReasonCancelled, now)
 		return
 	}
+	s.cancelRequeue(j, id, now)
 	s.skipAllWaiting(j, run.ReasonCancelled, func(w *jobstate.Waiting) bool { return w.ID == id }, now)
 	if d, deferred := j.st.Undefer(id); deferred {
 		s.skipRun(j, d, run.ReasonCancelled, now)

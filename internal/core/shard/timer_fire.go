@@ -43,11 +43,12 @@ func (s *Shard) fireTimers(j *shardJob, now time.Time) {
 		if run.HeldBack(d.Reason) {
 			return // until the next membership snapshot
 		}
-		if d.Do == admission.Wait || room <= 0 || bytes >= run.MaxOverrideBytes/2 || s.out.Records() >= maxEffects {
+		due := table.Get(key)
+		full := room <= 0 || bytes >= run.MaxOverrideBytes/2 || due.Last().Requeues() && !j.st.RoomForRequeue(j.def, now)
+		if d.Do == admission.Wait || full || s.out.Records() >= maxEffects {
 			from, t.queued[j.name] = latest(asOf.Add(backlogEvery), d.Until), d.Do == admission.Wait && d.Until.IsZero()
 			break
 		}
-		due := table.Get(key)
 		since, open := t.inbox.OpenSince(timer.Name{Job: j.name, Key: key})
 		if until := latest(since, due.Due()).Add(TransactionWait); open && until.After(asOf) {
 			table.Reschedule(key, until)
@@ -108,11 +109,15 @@ func (s *Shard) fire(j *shardJob, t *timer.Timer, now time.Time) (bytes int) {
 	j.st.Fence++ // the same key may fire twice within a millisecond
 	d := jobstate.Deferred{Due: t.Due(), Trigger: run.TriggerManual, Override: &jobstate.Override{TimerKey: t.Key, Params: t.Params}}
 	d.ID = run.NewID(j.name, d.Due, "timer "+strconv.FormatInt(j.st.Fence, 10))
+	doubtful := !d.Due.After(j.st.Timers.Doubt)
+	if set := t.Last(); set.Requeues() {
+		d.ID, d.Due, d.Trigger = set.Run, set.At, run.TriggerRequeue
+	}
 	t.Fire(d.ID, now)
 	s.out.Timers, s.out.TimerResults = append(s.out.Timers, s.tableOf(j).Put(t)), append(s.out.TimerResults, timer.Fired)
 	before, reason := len(s.out.Events), ""
-	switch params, err := j.def.Params.Carry(d.Override.Params); {
-	case !d.Due.After(j.st.Timers.Doubt):
+	switch params, err := j.def.Params.CarryTimer(d.Override.Params); {
+	case doubtful:
 		reason = run.ReasonMayHaveFired
 	case err != nil:
 		reason = invalidParams(err)

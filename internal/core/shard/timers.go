@@ -186,7 +186,7 @@ func (s *Shard) handleTimer(r *timer.Record, command bool, now time.Time) {
 	if answer.Why != "" {
 		answer.Why = fmt.Sprintf("%.*s", longest, answer.Why)
 		letter := r.Letter
-		letter.At, letter.By, letter.Reason = now.UTC(), s.cfg.By, "timer refused: "+answer.Why
+		letter.At, letter.By, letter.Reason = now.UTC(), s.cfg.By, run.ReasonTimerRefused+": "+answer.Why
 		s.out.Dead = append(s.out.Dead, Dead{Letter: letter})
 	}
 	if answer.Reply = r.Request.Reply; answer.Reply != "" {
@@ -207,6 +207,7 @@ func (s *Shard) applyTimer(record *timer.Record, command bool, now time.Time) ti
 	if doubt := j.st.Timers.Doubt; record.Timestamp > 0 && record.Timestamp <= doubt.UnixMilli() {
 		now = doubt // the request may have been applied after the backup, and its timer may have fired
 	}
+	before := t.Last()
 	result, changed := t.ApplyFrom(s.timers.inbox.OriginOf(record), r, now)
 	switch {
 	case result == timer.Set && table.Pending() >= j.def.Timers.Limit():
@@ -215,6 +216,9 @@ func (s *Shard) applyTimer(record *timer.Record, command bool, now time.Time) ti
 		return timer.Answer{Result: timer.Full, Why: fmt.Sprintf("the timers in the shard of %s take %d GiB; spread them over further jobs", j.name, timer.MaxStoreBytes>>30)}
 	case changed:
 		s.out.Timers = append(s.out.Timers, table.Put(&t))
+	}
+	if result == timer.Replaced || result == timer.Cancelled {
+		s.skipRequeue(j, before, run.ReasonCancelled, now)
 	}
 	return timer.Answer{Result: result, State: t.State(), At: t.Last().At, Run: t.Last().Run, Paused: j.def != nil && j.paused()}
 }
@@ -249,12 +253,24 @@ func (s *Shard) removeTimers(j *shardJob, now time.Time) {
 		if table == current {
 			removed = table.Expire(keep, room, now)
 		} else {
-			removed = table.Clear(room)
+			room /= 2 // each may take a dead letter too
+			removed = s.clearTimers(j, table, room, now)
 		}
 		if s.out.Timers = append(s.out.Timers, removed...); len(removed) >= room {
 			s.timers.wakeAt(now)
 		}
 	}
+}
+
+// clearTimers removes up to most timers of an earlier epoch, and leaves a record of the pending ones.
+func (s *Shard) clearTimers(j *shardJob, table *timer.Table, most int, now time.Time) []timer.Write {
+	removed, pending := table.Clear(most)
+	for _, t := range pending {
+		if s.skipRequeue(j, t.Last(), run.ReasonDeleted, now); j.st.Timers.JobDeleted && !t.Last().Requeues() {
+			s.out.Dead = append(s.out.Dead, Dead{Letter: t.Letter(j.name, s.cfg.By, now)})
+		}
+	}
+	return removed
 }
 
 // summariseTimers brings the TimerState of j up to date if it is time for that, and drops one that is not needed.

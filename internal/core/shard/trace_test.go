@@ -270,6 +270,7 @@ func duration(t *testing.T, s string) time.Duration {
 func (p *player) requeue(req *run.Request) {
 	_, due, _ := strings.Cut(p.subject(), "@")
 	req.Run, req.Due = p.runID(p.subject()), p.clock(due)
+	req.TimerKey = p.arg("key", "")
 	name := req.Job + "!" + req.ID
 	if req.Once = p.d.HasArg("once"); req.Once {
 		req.ID = run.RequeueID(req.Run, p.number("once"))

@@ -2,7 +2,10 @@ package timer
 
 import (
 	"container/heap"
+	"strings"
 	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 // Table has the timers of one job: those that are pending, and those that have ended lately.
@@ -101,14 +104,29 @@ func (tb *Table) Expire(keep, most int, now time.Time) (removed []Write) {
 	return removed
 }
 
-// Clear removes up to most timers.
-func (tb *Table) Clear(most int) (removed []Write) {
+// Clear removes up to most timers, and also returns the pending ones among them.
+func (tb *Table) Clear(most int) (removed []Write, pending []Timer) {
 	for _, q := range []*queue{&tb.pending, &tb.ended} {
 		for len(removed) < most && len(*q) > 0 {
-			removed = append(removed, tb.remove((*q)[len(*q)-1]))
+			e := (*q)[len(*q)-1]
+			if !e.ended {
+				pending = append(pending, tb.Get(e.key()))
+			}
+			removed = append(removed, tb.remove(e))
 		}
 	}
-	return removed
+	return removed, pending
+}
+
+// FindRequeue returns the pending timer as which a requeue waits.
+func (tb *Table) FindRequeue(id run.ID) (Timer, bool) {
+	for _, e := range tb.pending {
+		if id != "" && strings.HasSuffix(e.data, string(id)) { // a record ends with the run of its last change
+			t := tb.Get(e.key())
+			return t, t.Last().Run == id
+		}
+	}
+	return Timer{}, false
 }
 
 // queue is a heap of entries, the earliest first.

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/go-json-experiment/json"
+
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -69,11 +71,14 @@ type Change struct {
 	Result Result
 	// Time is when the shard has made the change. At is the time for which the timer was set then.
 	Time, At time.Time
-	// Run is the run that has fired, on Fired and TooLate.
+	// Run is the run that has fired, on Fired and TooLate. On Set, it is a requeue that waits as a timer.
 	Run run.ID
 	// request is the hash of the request's ID, or zero. On Fired, it is the hash of the time and the parameters.
 	request uint64
 }
+
+// Requeues reports whether c has set the timer for the requeue Run.
+func (c Change) Requeues() bool { return c.Result == Set && c.Run != "" }
 
 // Last returns the latest change, or zero if there is none.
 func (t *Timer) Last() Change {
@@ -158,6 +163,35 @@ func (t *Timer) Apply(r *run.TimerRequest, now time.Time) (result Result, change
 	}
 	t.add(c, now)
 	return c.Result, true
+}
+
+// Requeue makes t, which is not pending, wait for room for the requeue id of one of its runs.
+func (t *Timer) Requeue(id run.ID, due time.Time, params map[string]string, now time.Time) {
+	t.Params = params
+	t.add(Change{Result: Set, At: due, Run: id}, now)
+}
+
+// HasRun reports whether the story names a run.
+func (t *Timer) HasRun(id run.ID) bool {
+	return slices.ContainsFunc(t.Story, func(c Change) bool { return c.Run == id })
+}
+
+// RequestedAfter returns the latest set or cancel if it was made after a time, or else zero. A cancel that was
+// too late does not count, because its sender was told that the run takes place.
+func (t *Timer) RequestedAfter(at time.Time) Change {
+	for _, c := range slices.Backward(t.Story) {
+		if c.Run == "" && c.Time.After(at) {
+			return c
+		}
+	}
+	return Change{}
+}
+
+// Letter returns the dead letter of a pending timer whose job is deleted. Its value is the request that sets it again.
+func (t *Timer) Letter(job, by string, now time.Time) run.DeadLetter {
+	request := run.TimerRequest{Job: job, Type: run.TimerSet, Key: t.Key, At: t.Last().At, Params: t.Params}
+	value, _ := json.Marshal(request, json.Deterministic(true)) // it was read from JSON
+	return run.DeadLetter{At: now.UTC(), By: by, Reason: run.ReasonTimerDeleted, Key: []byte(job), Value: value}
 }
 
 // Fire ends a pending timer with its run.

@@ -41,13 +41,14 @@ func play(t *testing.T, steps string) (tm timer.Timer, results []string) {
 
 func TestWhatRequestsDo(t *testing.T) {
 	for steps, want := range map[string]string{
-		"set1 set2 set2 set2x set1":      "set replaced repeated replaced replaced",
-		"cancel set1 cancel cancel set1": "not_found set cancelled cancelled set",
-		"set1 fire cancel cancel set1":   "set fired too_late too_late repeated",
-		"set1 fire set2 set1 fire set2x": "set fired set repeated fired set",
-		"set1#a fire set2#a":             "set fired repeated",
-		"set1#a cancel#a set1#a":         "set cancelled repeated",
-		"set1 cancel#a set2 cancel#a":    "set cancelled set repeated",
+		"set1 set2 set2 set2x set1":          "set replaced repeated replaced replaced",
+		"cancel set1 cancel cancel set1":     "not_found set cancelled cancelled set",
+		"set1 fire cancel cancel set1":       "set fired too_late too_late repeated",
+		"set1 fire set2 set1 fire set2x":     "set fired set repeated fired set",
+		"set1 cancel cancel#a set2 cancel#a": "set cancelled cancelled set repeated",
+		"set1#a fire set2#a":                 "set fired repeated",
+		"set1#a cancel#a set1#a":             "set cancelled repeated",
+		"set1 cancel#a set2 cancel#a":        "set cancelled set repeated",
 	} {
 		_, results := play(t, steps)
 		require.Equal(t, want, strings.Join(results, " "), steps)

@@ -2,6 +2,7 @@ package topic
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -25,6 +26,13 @@ type Position struct {
 
 // String returns the place as it is written in keys: topic/partition/offset.
 func (p Position) String() string { return fmt.Sprintf("%s/%d/%d", p.Topic, p.Partition, p.Offset) }
+
+// ParsePosition is the reverse of Position.String.
+func ParsePosition(text string) (p Position, ok bool) {
+	p.Topic, _, _ = strings.Cut(text, "/")
+	_, err := fmt.Sscanf(text[len(p.Topic):], "/%d/%d", &p.Partition, &p.Offset)
+	return p, err == nil && p.String() == text
+}
 
 // DeadPosition returns the place of the record that a dead letter is about. Its Topic
 // is empty if the letter is about a run or a job.

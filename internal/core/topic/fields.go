@@ -298,6 +298,7 @@ func (b *bounds) notice(n *run.Notice) {
 	b.word("state", string(n.State))
 	b.text("reason", n.Reason, maxReason)
 	b.outcome(n.Outcome)
+	b.text("timer_key", n.TimerKey, run.MaxTimerKey)
 	b.jobNames("holds_up", n.HoldsUp, job.MaxDependants)
 	b.failure(n.Failure)
 	b.text("host", n.Host, maxWho)
@@ -345,6 +346,9 @@ func (b *bounds) deadLetter(d *run.DeadLetter) {
 	b.length("value", len(d.Value), MaxRecord)
 	b.count("key_bytes", int64(d.KeyBytes))
 	b.count("value_bytes", int64(d.ValueBytes))
+	if d.Closes != nil {
+		b.instant("closes.written", d.Closes.Written)
+	}
 	b.unknown(d.Unknown)
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"time"
@@ -18,16 +19,17 @@ import (
 )
 
 // maxBulk is the maximum number of dead runs in one request.
-const maxBulk = 1000
+const maxBulk = admin.MaxSettled
 
 type deadInput struct {
 	Page
-	Job     string `query:"job" maxLength:"200" doc:"Only runs of this job."`
-	Run     string `query:"run" maxLength:"64" doc:"Only the letter of the run with this ID."`
-	Cluster string `query:"cluster" maxLength:"100" doc:"Only dead letters of this cluster."`
-	Reason  string `query:"reason" maxLength:"200" doc:"Only dead letters with this reason."`
-	Since   string `query:"since" format:"date-time" doc:"Only dead letters written at this time or later."`
-	Waiting bool   `query:"waiting" doc:"Omit those that were requeued or discarded."`
+	Job      string `query:"job" maxLength:"200" doc:"Only runs of this job."`
+	Run      string `query:"run" maxLength:"64" doc:"Only the letter of the run with this ID."`
+	Cluster  string `query:"cluster" maxLength:"100" doc:"Only dead letters of this cluster."`
+	Reason   string `query:"reason" maxLength:"200" doc:"Only dead letters with this reason."`
+	TimerKey string `query:"timer_key" maxLength:"200" doc:"Only those of the timer with this key."`
+	Since    string `query:"since" format:"date-time" doc:"Only dead letters written at this time or later."`
+	Waiting  bool   `query:"waiting" doc:"Omit those that were requeued or discarded."`
 }
 
 type deadOutput struct{ Body admin.DeadPage }
@@ -36,6 +38,8 @@ type bulkInput struct {
 	Keyed
 	Body struct {
 		Runs    []string  `json:"runs,omitempty" maxItems:"1000" doc:"IDs of dead runs. Alternatively, use the filter fields."`
+		Letters []string  `json:"letters,omitempty" maxItems:"1000" doc:"Instead of runs, IDs of dead letters, also of those without a run. Each is then in asked or in refused, in this order."`
+		To      string    `json:"to,omitempty" maxLength:"200" doc:"For a requeue, the job that gets the timers which have not fired."`
 		Job     *string   `json:"job,omitempty" maxLength:"200" doc:"Dead runs of this job."`
 		Cluster *string   `json:"cluster,omitempty" maxLength:"100" doc:"Dead runs of this cluster."`
 		Reason  *string   `json:"reason,omitempty" maxLength:"200" doc:"Runs given up for this reason."`
@@ -54,14 +58,17 @@ type bulkOutput struct {
 
 type bulkBody struct {
 	Count   int             `json:"count" doc:"Number of matching runs."`
+	More    bool            `json:"more,omitzero" doc:"The filter matches more runs than one request takes. Repeat it for the others."`
 	Asked   []admin.Receipt `json:"asked" doc:"The result for each run; empty for a dry run."`
 	LeftOut int             `json:"left_out,omitempty" doc:"Number of runs that were left out because their job was deleted."`
-	Refused []refusedRun    `json:"refused,omitempty" doc:"Runs that cannot be repeated with the variables or the definition that they had of their own."`
+	Refused []refusedRun    `json:"refused,omitempty" doc:"Runs that cannot be repeated with the variables or the definition that they had of their own, or whose timers were set again or cancelled since."`
 }
 
 type refusedRun struct {
 	Run    run.ID `json:"run"`
 	Reason string `json:"reason"`
+	Letter string `json:"letter,omitempty" doc:"ID of the dead letter."`
+	NoJob  bool   `json:"no_job,omitzero" doc:"Its job was deleted."`
 }
 
 func (s *server) dead() {
@@ -78,19 +85,17 @@ func (s *server) dead() {
 			"its letter stays open. POST /runs/{run}/requeue repeats a run that was requeued or discarded before. " + keepsEnv +
 			" Such runs are listed in refused if others were requeued.",
 	}, func(ctx context.Context, who access.Principal, in *bulkInput) (*bulkOutput, error) {
-		return s.bulk(ctx, in, true, func(l *admin.DeadLetter) (admin.Receipt, error) {
-			if l.Requeued {
-				return admin.Receipt{Job: l.Job, Request: run.RequeueID(l.Run.ID, l.SkippedRequeues), Run: l.RequeuedAs, Again: true}, nil
-			}
-			return s.Writer(who).RequeueDead(ctx, l, admin.RerunOptions{IgnoreNeeds: in.Body.IgnoreNeeds})
-		})
+		return s.bulk(ctx, who, in, admin.SettleOptions{IgnoreNeeds: in.Body.IgnoreNeeds, To: in.Body.To})
 	})
 	route(s, operation{
 		id: "discard-dead", method: http.MethodPost, path: "/dead/discard", tag: tag, role: access.Operator, status: http.StatusAccepted,
 		summary: "Discard dead runs", errors: conflict,
 		about: "A filter selects at most 1,000 runs that were neither requeued nor discarded yet.",
 	}, func(ctx context.Context, who access.Principal, in *bulkInput) (*bulkOutput, error) {
-		return s.bulk(ctx, in, false, func(l *admin.DeadLetter) (admin.Receipt, error) { return s.Writer(who).Discard(ctx, l.Ref()) })
+		if in.Body.To != "" {
+			return nil, field("body.to", "only belongs to a requeue", "")
+		}
+		return s.bulk(ctx, who, in, admin.SettleOptions{Discard: true})
 	})
 }
 
@@ -99,7 +104,7 @@ func (s *server) listDead(ctx context.Context, who access.Principal, in *deadInp
 	if err != nil {
 		return nil, err
 	}
-	f := admin.DeadFilter{Job: in.Job, Run: run.ID(in.Run), Cluster: in.Cluster, Reason: in.Reason, Since: since, Waiting: in.Waiting, Page: admin.Page(in.Page)}
+	f := admin.DeadFilter{Job: in.Job, Run: run.ID(in.Run), Cluster: in.Cluster, Reason: in.Reason, TimerKey: in.TimerKey, Since: since, Waiting: in.Waiting, Page: admin.Page(in.Page)}
 	page, err := s.Reader.DeadLetters(ctx, f)
 	if err != nil {
 		return nil, err
@@ -126,13 +131,15 @@ func hideRun(d *run.DeadLetter) {
 	d.Run = &r
 }
 
-// bulk calls do for each selected dead run. A requeue does nothing if one was discarded.
-func (s *server) bulk(ctx context.Context, in *bulkInput, requeue bool, do func(*admin.DeadLetter) (admin.Receipt, error)) (*bulkOutput, error) {
+// bulk settles the selected letters. A requeue of runs does nothing if one was discarded.
+func (s *server) bulk(ctx context.Context, who access.Principal, in *bulkInput, o admin.SettleOptions) (*bulkOutput, error) {
 	chosen, err := s.chosen(ctx, in)
 	if err != nil {
 		return nil, err
 	}
-	out := &bulkOutput{Status: http.StatusOK, Body: bulkBody{Count: len(chosen), Asked: []admin.Receipt{}}}
+	more, byLetters := len(chosen) > maxBulk, len(in.Body.Letters) > 0
+	chosen = chosen[:min(len(chosen), maxBulk)]
+	out := &bulkOutput{Status: http.StatusOK, Body: bulkBody{Count: len(chosen), More: more, Asked: []admin.Receipt{}}}
 	if in.Body.DryRun {
 		return out, nil
 	}
@@ -140,30 +147,35 @@ func (s *server) bulk(ctx context.Context, in *bulkInput, requeue bool, do func(
 		return nil, huma.Error409Conflict("the number of matching dead runs has changed; check them again",
 			&huma.ErrorDetail{Message: "differs from the current number", Location: "body.expect", Value: len(chosen)})
 	}
-	if i := slices.IndexFunc(chosen, func(l admin.DeadLetter) bool { return !l.Open() && !l.Requeued }); requeue && i >= 0 {
+	if i := slices.IndexFunc(chosen, func(l admin.DeadLetter) bool { return !l.Open() && !l.Requeued }); i >= 0 && !o.Discard && !byLetters {
 		return nil, &admin.SettledError{Letter: &chosen[i]}
 	}
-	out.Status = http.StatusAccepted
-	var refusal error
-	for i := range chosen {
-		sent, err := do(&chosen[i])
-		if errors.As(err, new(*admin.NoJobError)) {
-			out.Body.LeftOut++
-			continue
-		}
-		if refused, ok := errors.AsType[*admin.RerunError](err); ok {
-			out.Body.Refused, refusal = append(out.Body.Refused, refusedRun{refused.Run, refused.Reason}), err
-			continue
-		}
-		if err != nil {
-			return nil, err
-		}
-		out.Body.Asked = append(out.Body.Asked, sent)
+	results, err := s.Writer(who).SettleDead(ctx, chosen, o)
+	if err != nil {
+		return nil, err
 	}
-	if refusal != nil && len(out.Body.Asked) == 0 {
+	out.Status = http.StatusAccepted
+	if refusal := out.Body.add(chosen, results, byLetters); refusal != nil && len(out.Body.Asked) == 0 && !byLetters {
 		return nil, refusal
 	}
 	return out, nil
+}
+
+// add lists the results for letters, and returns the last refusal.
+func (b *bulkBody) add(letters []admin.DeadLetter, results []admin.Settled, byLetters bool) (refusal error) {
+	for i, r := range results {
+		switch l, noJob := &letters[i], errors.As(r.Err, new(*admin.NoJobError)); {
+		case r.Err == nil:
+			b.Asked = append(b.Asked, r.Receipt)
+		case noJob && !byLetters:
+			b.LeftOut++
+		case l.Requeued && l.Run != nil && !noJob:
+			b.Asked = append(b.Asked, admin.Receipt{Job: l.Job, Request: run.RequeueID(l.Run.ID, l.SkippedRequeues), Run: l.RequeuedAs, Again: true})
+		default:
+			b.Refused, refusal = append(b.Refused, refusedRun{cmp.Or(l.Run, &run.Run{}).ID, r.Why(), l.ID, noJob}), r.Err
+		}
+	}
+	return refusal
 }
 
 // filter returns the filter of a request, and the name of a field that is there but empty.
@@ -181,17 +193,21 @@ func (in *bulkInput) filter() (f admin.DeadFilter, empty string) {
 		}
 		return *value
 	}
-	f = admin.DeadFilter{Since: b.Since, Waiting: true, Page: admin.Page{Limit: maxBulk}}
+	f = admin.DeadFilter{Since: b.Since, Waiting: true, OnlyRuns: true, Page: admin.Page{Limit: maxBulk + 1}}
 	f.Job, f.Cluster, f.Reason = text("job", b.Job), text("cluster", b.Cluster), text("reason", b.Reason)
 	return f, empty
 }
 
-// chosen returns the dead runs that a request names or that match its filter.
+// chosen returns the dead runs that a request names or that match its filter. If those are too many, it returns one more than maxBulk.
 func (s *server) chosen(ctx context.Context, in *bulkInput) ([]admin.DeadLetter, error) {
 	b := &in.Body
 	f, empty := in.filter()
 	filtered := f.Job != "" || f.Cluster != "" || f.Reason != "" || !f.Since.IsZero()
 	switch {
+	case b.Letters != nil && (filtered || b.Runs != nil):
+		return nil, field("body.letters", "cannot be combined with runs or a filter", "")
+	case len(b.Letters) > 0:
+		return s.lettersNamed(ctx, b.Letters)
 	case filtered && empty != "":
 		return nil, emptyLimit("body." + empty)
 	case len(b.Runs) > 0 && filtered:
@@ -202,7 +218,7 @@ func (s *server) chosen(ctx context.Context, in *bulkInput) ([]admin.DeadLetter,
 	var chosen []admin.DeadLetter
 	seen := map[run.ID]bool{}
 	add := func(l admin.DeadLetter) {
-		if l.Run != nil && !seen[l.Run.ID] && len(chosen) < maxBulk {
+		if l.Run != nil && !seen[l.Run.ID] && len(chosen) <= maxBulk {
 			seen[l.Run.ID], chosen = true, append(chosen, l)
 		}
 	}
@@ -213,7 +229,7 @@ func (s *server) chosen(ctx context.Context, in *bulkInput) ([]admin.DeadLetter,
 		}
 		add(l)
 	}
-	for filtered && len(chosen) < maxBulk {
+	for filtered && len(chosen) <= maxBulk {
 		page, err := s.Reader.DeadLetters(ctx, f)
 		if err != nil {
 			return nil, err
@@ -224,6 +240,24 @@ func (s *server) chosen(ctx context.Context, in *bulkInput) ([]admin.DeadLetter,
 		f.After, filtered = page.Next, page.Next != ""
 	}
 	return chosen, nil
+}
+
+// lettersNamed returns the letters with the IDs, in their order.
+func (s *server) lettersNamed(ctx context.Context, ids []string) ([]admin.DeadLetter, error) {
+	page, err := s.Reader.DeadLetters(ctx, admin.DeadFilter{IDs: ids})
+	if err != nil {
+		return nil, err
+	}
+	byID, letters := map[string]admin.DeadLetter{}, make([]admin.DeadLetter, len(ids))
+	for _, l := range page.Letters {
+		byID[l.ID] = l
+	}
+	for i, id := range ids {
+		if letters[i] = byID[id]; letters[i].ID == "" {
+			return nil, huma.Error404NotFound(fmt.Sprintf("there is no dead letter %.100q", id))
+		}
+	}
+	return letters, nil
 }
 
 // deadRun returns the letter of a dead run.

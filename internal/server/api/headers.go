@@ -3,6 +3,7 @@ package api
 import (
 	"net/http"
 	"slices"
+	"strconv"
 
 	"github.com/danielgtaylor/huma/v2"
 )
@@ -21,7 +22,10 @@ func checkHeaders(op *huma.Operation, w http.ResponseWriter, r *http.Request) er
 		}
 	}
 	if ignored("Idempotency-Key") { // many clients send one with every request, so it is no error
-		w.Header().Set("Warning", `299 - "this operation takes no Idempotency-Key; a repetition is carried out again"`)
+		w.Header().Set("Warning", warningHeader("this operation takes no Idempotency-Key; a repetition is carried out again"))
 	}
 	return nil
 }
+
+// warningHeader returns the value of a Warning header.
+func warningHeader(text string) string { return "299 - " + strconv.Quote(text) }

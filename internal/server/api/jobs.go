@@ -196,12 +196,20 @@ func (s *server) putJob(ctx context.Context, who access.Principal, in *putInput)
 	return out, nil
 }
 
-func (s *server) deleteJob(ctx context.Context, who access.Principal, in *deleteInput) (*struct{}, error) {
+type deleteOutput struct {
+	Warning string `header:"Warning" doc:"Says how many pending timers become dead letters."`
+}
+
+func (s *server) deleteJob(ctx context.Context, who access.Principal, in *deleteInput) (*deleteOutput, error) {
 	seen, err := precondition(in.IfMatch, "")
 	if err != nil {
 		return nil, err
 	}
-	return nil, s.Writer(who).DeleteJob(ctx, in.Job, seen)
+	out := &deleteOutput{}
+	if n, err := s.History.PendingTimers(ctx, in.Job); err == nil && n > 0 {
+		out.Warning = warningHeader(admin.LostTimersText(in.Job, n))
+	}
+	return out, s.Writer(who).DeleteJob(ctx, in.Job, seen)
 }
 
 // precondition returns the version that the client has seen. Without it, a

@@ -39,6 +39,7 @@ type runsInput struct {
 	Job      string `query:"job" maxLength:"200" doc:"Only runs of this job."`
 	Cluster  string `query:"cluster" maxLength:"100" doc:"Only runs of this cluster."`
 	Worker   string `query:"worker" maxLength:"256" doc:"Only runs whose last attempt was on this worker."`
+	TimerKey string `query:"timer_key" maxLength:"200" doc:"Only those of the timer with this key."`
 	Host     string `query:"host" maxLength:"256" doc:"Only the runs on this host of jobs with each. Otherwise such a job has one run for all hosts."`
 	Trigger  string `query:"trigger" enum:"schedule,catch_up,manual,requeue,replay,backfill" doc:"Only runs with this trigger."`
 	ExitCode string `query:"exit_code" pattern:"^-?[0-9]{1,9}$" doc:"Only runs whose last attempt ended with this code."`
@@ -158,7 +159,7 @@ func (s *server) listRuns(ctx context.Context, _ access.Principal, in *runsInput
 func (in *runsInput) filter() (history.RunSearch, error) {
 	f := history.RunSearch{
 		Job: in.Job, Cluster: in.Cluster, Worker: in.Worker, Host: in.Host, Trigger: run.Trigger(in.Trigger),
-		Text: in.Text, WithSkips: in.Skips, After: in.After, Limit: in.Limit,
+		TimerKey: in.TimerKey, Text: in.Text, WithSkips: in.Skips, After: in.After, Limit: in.Limit,
 	}
 	var err error
 	if f.States, err = in.states(); err != nil {

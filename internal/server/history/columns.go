@@ -101,7 +101,7 @@ func rowOf(r *ledger.Run) RunRow {
 	row := RunRow{
 		ID: r.ID, Job: r.Job, Cluster: r.Cluster, Due: r.Due, Trigger: r.Trigger, State: r.State, Reason: r.Reason,
 		NotBefore: r.NotBefore, EndedAt: r.EndedAt, Duration: c.duration, Lateness: c.lateness,
-		Attempts: len(r.Attempts), ExitCode: c.exit, Worker: c.worker, Params: r.Params, Marked: r.Marked != nil,
+		Attempts: len(r.Attempts), ExitCode: c.exit, Worker: c.worker, Params: r.Params, TimerKey: r.TimerKey, Marked: r.Marked != nil,
 		Parent: r.Parent, Host: r.Host, Hosts: len(r.Hosts), HostResults: r.HostResults,
 	}
 	if r.AwaitsNeeds() {

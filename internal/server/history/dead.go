@@ -24,9 +24,9 @@ func (d *DB) DeadLetters(ctx context.Context, f admin.DeadFilter) (page admin.De
 		}
 		where := deadConditions(&f)
 		where.and("(d.at, d.id) < (?, ?)", start.Micros, start.ID)
-		err := q.eachLetter(where, f.Rows()+1, func(l admin.DeadLetter) { letters = append(letters, l) })
+		err := q.eachLetter(where, f.TimerKey, f.Rows()+1, func(l admin.DeadLetter) { letters = append(letters, l) })
 		for i := range letters {
-			if err == nil && letters[i].Run != nil {
+			if err == nil {
 				err = q.mark(&letters[i])
 			}
 		}
@@ -38,12 +38,15 @@ func (d *DB) DeadLetters(ctx context.Context, f admin.DeadFilter) (page admin.De
 	return page, err
 }
 
-// eachLetter calls f for the newest visible letters d that match the conditions.
-func (q *snapshot) eachLetter(where *conditions, most int, f func(admin.DeadLetter)) error {
+// eachLetter calls f for the newest visible letters d that match the conditions, and timerKey unless it is empty.
+func (q *snapshot) eachLetter(where *conditions, timerKey string, most int, f func(admin.DeadLetter)) error {
 	q.everVisible(where, "d.job")
-	n := 0
+	n, limit := 0, q.sqlLimit(most)
+	if timerKey != "" {
+		limit = -1
+	}
 	return q.each("SELECT d.id, d.cluster, d.job, d.body, "+expired+" FROM dead d WHERE "+where.String()+" ORDER BY d.at DESC, d.id DESC LIMIT ?",
-		append(where.args, q.sqlLimit(most)), func(scan func(...any) error) error {
+		append(where.args, limit), func(scan func(...any) error) error {
 			var l admin.DeadLetter
 			var body []byte
 			err := scan(&l.ID, &l.Cluster, &l.Job, &body, &l.Expired)
@@ -53,7 +56,8 @@ func (q *snapshot) eachLetter(where *conditions, most int, f func(admin.DeadLett
 			if err != nil {
 				return err
 			}
-			if visible, err := q.letterVisible(&l); !visible {
+			l.Identify()
+			if visible, err := q.letterVisible(&l); !visible || timerKey != "" && l.TimerKey() != timerKey {
 				return err
 			}
 			f(l)
@@ -65,18 +69,18 @@ func (q *snapshot) eachLetter(where *conditions, most int, f func(admin.DeadLett
 // countDead counts the matching letters up to admin.MaxTotal.
 func (q *snapshot) countDead(f *admin.DeadFilter) (n int, err error) {
 	where := deadConditions(f)
-	if q.visibility != nil {
-		err = q.eachLetter(where, admin.MaxTotal, func(admin.DeadLetter) { n++ })
+	if q.visibility != nil || f.TimerKey != "" {
+		err = q.eachLetter(where, f.TimerKey, admin.MaxTotal, func(admin.DeadLetter) { n++ })
 		return n, err
 	}
 	_, err = q.first("SELECT count(*) FROM (SELECT 1 FROM dead d WHERE "+where.String()+" LIMIT ?)", append(where.args, admin.MaxTotal), &n)
 	return n, err
 }
 
-// mark sets the marks of a letter about a run.
+// mark sets the marks of a letter.
 func (q *snapshot) mark(l *admin.DeadLetter) error {
 	var all []ledger.Settlement
-	err := q.each("SELECT how FROM settled WHERE run = ?", []any{keyOf(l.Run.ID).column()}, func(scan func(...any) error) error {
+	err := q.each("SELECT how FROM settled WHERE run = ?", []any{keyOf(l.Subject()).column()}, func(scan func(...any) error) error {
 		var how string
 		err := scan(&how)
 		decision, repeat, _ := strings.Cut(how, " ")
@@ -87,11 +91,11 @@ func (q *snapshot) mark(l *admin.DeadLetter) error {
 	return err
 }
 
-// Conditions on dead letters d. The run of a settled one was requeued, discarded or marked. An
+// Conditions on dead letters d. The Subject of a settled one was requeued, discarded or marked. An
 // expired one is not settled, but Kafka had deleted the events of its run before the file
 // read them (batch.horizon).
 const (
-	settled = "EXISTS (SELECT 1 FROM settled s WHERE s.run = d.run AND s.how NOT GLOB '" + string(ledger.Skipped) + "*')"
+	settled = "EXISTS (SELECT 1 FROM settled s WHERE s.run = coalesce(d.run, d.id || '@' || d.at) AND s.how NOT GLOB '" + string(ledger.Skipped) + "*')"
 	expired = `(d.run IS NOT NULL AND EXISTS (SELECT 1 FROM sums WHERE name = 'horizon' AND n > d.at)
 		AND NOT EXISTS (SELECT 1 FROM runs WHERE run = d.run) AND NOT ` + settled + ")"
 )
@@ -102,6 +106,15 @@ func deadConditions(f *admin.DeadFilter) *conditions {
 	where.equal("d.cluster", f.Cluster)
 	if f.Run != "" {
 		where.and("d.run = ?", keyOf(f.Run).column())
+	}
+	if f.IDs != nil {
+		where.and("d.id IN (SELECT value FROM json_each(?))", jsonText(f.IDs))
+	}
+	if f.OnlyRuns {
+		where.and("+d.run IS NOT NULL")
+	}
+	if f.TimerKey != "" { // the key of a request is within its value, so eachLetter checks that
+		where.and("(d.run IS NULL OR CAST(d.body AS TEXT) ->> '$.run_record.timer_key' = ?)", f.TimerKey)
 	}
 	if f.Reason != "" {
 		where.and("instr(lower(d.reason), lower(?)) > 0", f.Reason)
@@ -131,15 +144,15 @@ func (f *jobFold) settle(ctx context.Context, e *run.Event) error {
 
 // storeSettlement replaces the row about the same runs. Its column how has the decision,
 // and then the ID of the new run if that is known.
-func (f *jobFold) storeSettlement(ctx context.Context, s ledger.Settlement, at time.Time) error {
+func (b *batch) storeSettlement(ctx context.Context, s ledger.Settlement, at time.Time) error {
 	dead := keyOf(s.Dead).column()
 	how := func(d ledger.Decision) string { return strings.TrimSpace(string(d) + " " + string(s.Repeat)) }
 	if s.Repeat != "" {
-		if err := f.w.exec(ctx, "DELETE FROM settled WHERE run = ? AND how IN (?, ?)", dead, how(ledger.Requeued), how(ledger.Skipped)); err != nil {
+		if err := b.w.exec(ctx, "DELETE FROM settled WHERE run = ? AND how IN (?, ?)", dead, how(ledger.Requeued), how(ledger.Skipped)); err != nil {
 			return err
 		}
 	}
-	return f.w.exec(ctx, "REPLACE INTO settled (run, how, at) VALUES (?, ?, ?)", dead, how(s.Decision), micros(at))
+	return b.w.exec(ctx, "REPLACE INTO settled (run, how, at) VALUES (?, ?, ?)", dead, how(s.Decision), micros(at))
 }
 
 // loadDead adds the job's dead runs with that due time to the ledger.

@@ -35,6 +35,12 @@ func (b *batch) writeLetters(ctx context.Context) error {
 			return fmt.Errorf("storing a dead letter: %w", err)
 		}
 		letter := admin.NewDeadLetter(b.d.o.Names, l.at.place(), l.value)
+		if letter.Closes != nil {
+			if err := b.storeSettlement(ctx, letter.Settlement(), letter.At); err != nil {
+				return fmt.Errorf("closing a dead letter: %w", err)
+			}
+			continue
+		}
 		change, about := Change{Kind: KindDead, Job: letter.Job, Cluster: letter.Cluster, Dead: &letter}, any(nil)
 		if r := letter.Run; r != nil {
 			change.Run, about = r.ID, keyOf(r.ID).column()

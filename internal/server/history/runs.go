@@ -19,6 +19,7 @@ type RunSearch struct {
 	ExitCode     *int      // of the last attempt
 	From, To     time.Time // due at From or later, and before To, in microseconds
 	Text         string    // a substring of the stored output; ignores case
+	TimerKey     string
 	// Host selects the children on that host. Otherwise only Worker, ExitCode and Text find children.
 	Host string
 	// WithSkips includes due times that were skipped together, unless the
@@ -59,6 +60,8 @@ type RunRow struct {
 
 	// Params are the values of the job's parameters.
 	Params map[string]string `json:"params,omitempty"`
+	// TimerKey is the key of the timer that has made the run.
+	TimerKey string `json:"timer_key,omitempty"`
 
 	// Parent and Host are set on the part of a run that is on one host. That parent has the number
 	// of its Hosts and, at its end, HostResults.

@@ -270,6 +270,9 @@ func (f *RunSearch) more(where *conditions) {
 	if f.Host != "" {
 		where.and("r.worker = ? AND "+isChild, f.Host)
 	}
+	if f.TimerKey != "" { // as packNeeds writes it
+		where.and("instr(r.body, ?) > 0", []byte(`"timer":`+jsonText(f.TimerKey)))
+	}
 	where.equal("r.trigger", string(f.Trigger))
 	if f.ExitCode != nil {
 		where.and("r.exit = ?", *f.ExitCode)

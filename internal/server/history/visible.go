@@ -72,7 +72,7 @@ func (q *snapshot) rowVisible(name string, id, due int64) (bool, error) {
 // letterVisible checks a dead letter. Those about unreadable records can contain any job.
 func (q *snapshot) letterVisible(l *admin.DeadLetter) (bool, error) {
 	if q.visibility == nil || l.Run == nil {
-		return q.visibility == nil, nil
+		return q.visibility == nil || l.Timer != nil && q.visibility.At(l.Job, l.At), nil
 	}
 	at := startOf(l.Outcome, cmp.Or(l.Run.StagedAt, l.At))
 	if !q.visibility.At(l.Job, at) || !q.visibility.cluster(l.Run.Cluster) {

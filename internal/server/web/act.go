@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,12 +14,15 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
 const (
 	// maxTargets is the number of jobs or runs that one form may change.
 	maxTargets = 1000
-	// maxForm is the size limit of a form in bytes. It leaves room for maxTargets
+	// maxLetters is that number for dead letters, which are changed together.
+	maxLetters = 5000
+	// maxForm is the size limit of a form in bytes. It leaves room for maxLetters
 	// names or a job file.
 	maxForm = 1 << 20
 	// namedTargets is how many jobs or runs a confirmation lists by name.
@@ -69,6 +73,7 @@ func (s *Site) act(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if f.confirm != len(f.targets) && (f.confirm >= 0 || f.action.asks || len(f.targets) > 1 || r.PostForm.Has("ask")) {
+		f.action.note += s.lostTimers(r.Context(), &f)
 		s.show(w, r, rd, http.StatusOK, frame{Page: "confirm", Title: f.action.label(), Body: confirmOf(&f)})
 		return
 	}
@@ -79,6 +84,17 @@ func (s *Site) act(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	goTo(w, r, f.next)
+}
+
+// lostTimers returns a sentence for each job whose pending timers a form deletes.
+func (s *Site) lostTimers(ctx context.Context, f *form) (text string) {
+	for i := 0; f.action.name == "delete" && i < len(f.targets); i++ {
+		name := f.targets[i].job
+		if n, err := s.o.History.PendingTimers(ctx, name); err == nil && n > 0 {
+			text += fmt.Sprintf(" %s has %s.", name, counted(n, "pending timer"))
+		}
+	}
+	return text
 }
 
 // htmxRequest is the header that htmx sends with its requests.
@@ -120,6 +136,10 @@ func (s *Site) form(r *http.Request, rd reader) (form, error) {
 		}
 		f.confirm = n
 	}
+	most := maxTargets
+	if f.action.settles != nil {
+		most = maxLetters
+	}
 	var err error
 	switch {
 	case f.action.noun == "job":
@@ -127,13 +147,13 @@ func (s *Site) form(r *http.Request, rd reader) (form, error) {
 	case v.Get("letters") != "":
 		f.targets, err = s.deadTargets(r.Context(), v)
 	default:
-		f.targets, err = s.runTargets(r.Context(), v["run"])
+		f.targets, err = s.runTargets(r.Context(), v["run"], most)
 	}
 	if err == nil && len(f.targets) == 0 {
 		err = &badRequestError{"Nothing is selected. Select at least one row."}
 	}
-	if err == nil && len(f.targets) > maxTargets {
-		err = &badRequestError{fmt.Sprintf("%d are selected, but at most %d can be changed at once.", len(f.targets), maxTargets)}
+	if err == nil && len(f.targets) > most {
+		err = &badRequestError{fmt.Sprintf("%d are selected, but at most %d can be changed at once.", len(f.targets), most)}
 	}
 	return f, err
 }
@@ -167,10 +187,10 @@ func (s *Site) jobTargets(ctx context.Context, rd reader, v url.Values) ([]targe
 }
 
 // runTargets returns the runs with these IDs.
-func (s *Site) runTargets(ctx context.Context, ids []string) ([]target, error) {
+func (s *Site) runTargets(ctx context.Context, ids []string, most int) ([]target, error) {
 	targets := make([]target, 0, len(ids))
-	if len(ids) > maxTargets {
-		return nil, &badRequestError{fmt.Sprintf("%d are selected, but at most %d can be changed at once.", len(ids), maxTargets)}
+	if len(ids) > most {
+		return nil, &badRequestError{fmt.Sprintf("%d are selected, but at most %d can be changed at once.", len(ids), most)}
 	}
 	for _, id := range ids {
 		one, err := s.runTarget(ctx, id)
@@ -183,9 +203,12 @@ func (s *Site) runTargets(ctx context.Context, ids []string) ([]target, error) {
 }
 
 func (s *Site) runTarget(ctx context.Context, id string) (target, error) {
+	if _, isLetter := topic.ParsePosition(id); isLetter {
+		return s.letterTarget(ctx, admin.DeadFilter{IDs: []string{id}}, &admin.NoRunError{Prefix: id})
+	}
 	d, err := s.detail(ctx, id)
 	if errors.As(err, new(*admin.NoRunError)) {
-		return s.letterTarget(ctx, id, err)
+		return s.letterTarget(ctx, admin.DeadFilter{Run: run.ID(id), OnlyRuns: true}, err)
 	}
 	if err != nil {
 		return target{}, err
@@ -199,38 +222,39 @@ func (s *Site) runTarget(ctx context.Context, id string) (target, error) {
 
 // letterTarget returns the run of a dead letter, or the error missing if there is
 // none. Letters are kept longer than the runs of a job that has many.
-func (s *Site) letterTarget(ctx context.Context, id string, missing error) (target, error) {
-	page, err := s.o.Reader.DeadLetters(ctx, admin.DeadFilter{Run: run.ID(id), Page: admin.Page{Limit: 1}})
+func (s *Site) letterTarget(ctx context.Context, f admin.DeadFilter, missing error) (target, error) {
+	f.Limit = 1
+	page, err := s.o.Reader.DeadLetters(ctx, f)
 	if err != nil {
-		return target{}, fmt.Errorf("reading the dead letter of run %.60s: %w", id, err)
+		return target{}, fmt.Errorf("reading a dead letter: %w", err)
 	}
-	if len(page.Letters) == 0 || page.Letters[0].Run == nil {
+	if len(page.Letters) == 0 {
 		return target{}, missing
 	}
 	return targetOf(&page.Letters[0]), nil
 }
 
-func targetOf(l *admin.DeadLetter) target { return target{job: l.Job, find: l.Ref()} }
-
-// deadTargets returns the runs of all waiting dead letters that match the filter.
-func (s *Site) deadTargets(ctx context.Context, v url.Values) ([]target, error) {
-	var targets []target
-	filter := deadFilterOf(v)
-	filter.Waiting, filter.After, filter.Limit = true, "", 500
-	for {
-		page, err := s.o.Reader.DeadLetters(ctx, filter)
-		if err != nil {
-			return nil, fmt.Errorf("reading the dead letters: %w", err)
-		}
-		for i := range page.Letters {
-			if page.Letters[i].Run != nil {
-				targets = append(targets, targetOf(&page.Letters[i]))
-			}
-		}
-		if filter.After = page.Next; filter.After == "" || len(targets) > maxTargets {
-			return targets, nil
-		}
+func targetOf(l *admin.DeadLetter) target {
+	t := target{job: l.Job, letter: *l}
+	if l.Run != nil {
+		t.find = l.Ref()
 	}
+	return t
+}
+
+// deadTargets returns the latest maxLetters open dead letters that match the filter.
+func (s *Site) deadTargets(ctx context.Context, v url.Values) ([]target, error) {
+	filter := deadFilterOf(v)
+	filter.Waiting, filter.After, filter.Limit = true, "", maxLetters
+	page, err := s.o.Reader.DeadLetters(ctx, filter)
+	if err != nil {
+		return nil, fmt.Errorf("reading the dead letters: %w", err)
+	}
+	targets := make([]target, len(page.Letters))
+	for i := range targets {
+		targets[i] = targetOf(&page.Letters[i])
+	}
+	return targets, nil
 }
 
 // localPath returns next if it is a path on this site, and "/" otherwise.
@@ -257,11 +281,7 @@ func confirmOf(f *form) confirmBody {
 		if i < namedTargets {
 			b.Names = append(b.Names, t.Name())
 		}
-		value := t.job
-		if t.find.ID != "" {
-			value = string(t.find.ID)
-		}
-		b.Values = append(b.Values, value)
+		b.Values = append(b.Values, cmp.Or(string(t.find.ID), t.letter.ID, t.job))
 	}
 	return b
 }
@@ -269,25 +289,15 @@ func confirmOf(f *form) confirmBody {
 // do applies the action to each target and continues after errors. It returns the
 // ID of the last run that the action created.
 func (s *Site) do(ctx context.Context, rd reader, f *form) (run.ID, []error) {
-	w := s.writer(rd)
+	results, err := s.send(ctx, s.writer(rd), f)
+	if err != nil {
+		results = slices.Repeat([]admin.Settled{{Err: err}}, len(f.targets))
+	}
 	var failures []error
 	var made run.ID
-	for _, t := range f.targets {
-		seen := f.seen
-		t.reason = f.reason
-		if f.action.name == "delete" && seen == "" {
-			seen = admin.AnyVersion
-		}
-		var sent admin.Receipt
-		var err error
-		if f.action.name == requeueDead {
-			t.letter, err = admin.LetterOf(ctx, s.o.Reader, t.find)
-		}
-		if err == nil {
-			sent, err = f.action.do(ctx, w, t, seen)
-		}
-		if err != nil {
-			failures = append(failures, fmt.Errorf("%s: %w", t.Name(), err))
+	for i, sent := range results {
+		if sent.Err != nil {
+			failures = append(failures, fmt.Errorf("%s: %w", f.targets[i].Name(), sent.Err))
 		}
 		if len(sent.Hosts) > 0 {
 			f.warnings = append(f.warnings, sent.Job+" runs only on "+ledger.HostList(sent.Hosts))
@@ -295,6 +305,38 @@ func (s *Site) do(ctx context.Context, rd reader, f *form) (run.ID, []error) {
 		made, f.stopped, f.warnings = sent.Run, f.stopped+sent.Stopped, append(f.warnings, sent.Warnings...)
 	}
 	return made, failures
+}
+
+// send returns the result of the action for each target.
+func (s *Site) send(ctx context.Context, w admin.Writer, f *form) ([]admin.Settled, error) {
+	if f.action.settles != nil {
+		return s.settle(ctx, w, f)
+	}
+	results, seen := make([]admin.Settled, len(f.targets)), f.seen
+	if f.action.name == "delete" && seen == "" {
+		seen = admin.AnyVersion
+	}
+	for i, t := range f.targets {
+		if t.reason = f.reason; f.action.noun == "run" && t.find.ID == "" {
+			results[i].Err = errors.New("it has no run")
+			continue
+		}
+		results[i].Receipt, results[i].Err = f.action.do(ctx, w, t, seen)
+	}
+	return results, nil
+}
+
+func (s *Site) settle(ctx context.Context, w admin.Writer, f *form) (_ []admin.Settled, err error) {
+	letters := make([]admin.DeadLetter, len(f.targets))
+	for i := range f.targets {
+		if letters[i] = f.targets[i].letter; letters[i].ID != "" {
+			continue
+		}
+		if letters[i], err = admin.LetterOf(ctx, s.o.Reader, f.targets[i].find); err != nil {
+			return nil, err
+		}
+	}
+	return w.SettleDead(ctx, letters, *f.action.settles)
 }
 
 // outcomeOf describes the result of an action.
@@ -320,5 +362,5 @@ func outcomeOf(f *form, failures []error) flash {
 
 // deadFilterOf reads the filter of the dead letters.
 func deadFilterOf(v url.Values) admin.DeadFilter {
-	return admin.DeadFilter{Job: v.Get("job"), Cluster: v.Get("cluster"), Reason: v.Get("reason"), Waiting: v.Get("all") == "", Page: admin.Page{After: v.Get("after"), Limit: pageRows}}
+	return admin.DeadFilter{Job: v.Get("job"), Cluster: v.Get("cluster"), Reason: v.Get("reason"), TimerKey: v.Get("timer_key"), Waiting: v.Get("all") == "", Page: admin.Page{After: v.Get("after"), Limit: pageRows}}
 }

@@ -178,12 +178,13 @@ func TestALetterOutlivesItsRun(t *testing.T) {
 	s := w.site(Options{})
 	for cluster, sees := range map[string]bool{"cluster-a": true, "cluster-b": false} {
 		who := access.Principal{Role: access.Operator, Scope: access.Scope{Clusters: []string{cluster}}}
-		targets, err := s.runTargets(access.With(t.Context(), who), []string{string(id)})
+		targets, err := s.runTargets(access.With(t.Context(), who), []string{string(id)}, maxTargets)
 		if !sees {
 			require.ErrorAs(t, err, new(*admin.NoRunError))
 			continue
 		}
 		require.NoError(t, err)
-		require.Equal(t, []target{{job: "a", find: admin.RunRef{ID: id, Job: "a", Due: w.now, Cluster: "cluster-a"}}}, targets)
+		require.Equal(t, id, targets[0].letter.Run.ID)
+		require.Equal(t, []target{{job: "a", find: admin.RunRef{ID: id, Job: "a", Due: w.now, Cluster: "cluster-a"}, letter: targets[0].letter}}, targets)
 	}
 }

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -21,6 +22,8 @@ type action struct {
 	role   access.Role
 	note   string // what the reader should know before confirming
 	do     func(ctx context.Context, w admin.Writer, t target, seen string) (admin.Receipt, error)
+	// settles, in place of do, says what becomes of the targets' dead letters.
+	settles *admin.SettleOptions
 }
 
 // label returns the verb for places where no name follows it.
@@ -31,12 +34,15 @@ type target struct {
 	job    string
 	reason string // of a pause
 	find   admin.RunRef
-	letter admin.DeadLetter // only for requeueDead
+	letter admin.DeadLetter // if it was looked up
 	then   *job.Job         // the definition that a run ran by, if it is known
 }
 
 // Name returns the job's name, with the short ID of the run if there is one.
 func (t target) Name() string {
+	if t.find.ID == "" && t.letter.ID != "" {
+		return strings.TrimSpace(t.job + " " + cmp.Or(t.letter.TimerKey(), t.letter.ID))
+	}
 	if t.find.ID == "" {
 		return t.job
 	}
@@ -78,7 +84,7 @@ func jobActions() []action {
 		},
 		{
 			name: "delete", verb: "Delete", done: "Deleted", noun: "job", role: access.Editor, danger: true, asks: true,
-			note: "A command that has started runs to its end, unless you cancel it under Runs. The job's other runs do not start, and its timers are lost. Its history stays. A job that comes from a file comes back when the file is applied.",
+			note: "A command that has started runs to its end, unless you cancel it under Runs. The job's other runs do not start, and its pending timers become dead letters. Its history stays. A job that comes from a file comes back when the file is applied.",
 			do: func(ctx context.Context, w admin.Writer, t target, seen string) (admin.Receipt, error) {
 				return admin.Receipt{}, w.DeleteJob(ctx, t.job, seen)
 			},
@@ -104,10 +110,8 @@ func runActions() []action {
 		},
 		{
 			name: requeueDead, verb: "Requeue", done: "Requeueing", noun: "run", role: access.Operator,
-			note: "Each runs once more, " + requeueKeeps + " If the job has no room for it, it stays in this list.",
-			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
-				return w.RequeueDead(ctx, &t.letter, admin.RerunOptions{})
-			},
+			note:    "Each runs once more, " + requeueKeeps + " If the job has no room for it, it stays in this list, unless it can wait as a timer. A refused or deleted timer is set again.",
+			settles: &admin.SettleOptions{},
 		},
 		{
 			name: "requeue", verb: "Requeue", done: "Requeueing", noun: "run", role: access.Operator,
@@ -137,10 +141,8 @@ func runActions() []action {
 		},
 		{
 			name: "discard", verb: "Discard", done: "Discarded", noun: "run", role: access.Operator, danger: true, asks: true,
-			note: "A discarded run leaves this list, but stays in the history of its job.",
-			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
-				return w.Discard(ctx, t.find)
-			},
+			note:    "A discarded run leaves this list, but stays in the history of its job.",
+			settles: &admin.SettleOptions{Discard: true},
 		},
 	}
 }

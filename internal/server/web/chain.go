@@ -118,7 +118,7 @@ func (s *Site) offersRepair(ctx context.Context, b *jobBody) (bool, error) {
 	if !b.Operates || !dueTimesMatter {
 		return false, nil
 	}
-	dead, err := s.o.Reader.DeadLetters(ctx, admin.DeadFilter{Job: def.Name, Waiting: true, Page: admin.Page{Limit: 1}})
+	dead, err := s.o.Reader.DeadLetters(ctx, admin.DeadFilter{Job: def.Name, OnlyRuns: true, Waiting: true, Page: admin.Page{Limit: 1}})
 	return b.Row.FailuresInRow > 0 || b.Row.Blocked != nil || len(dead.Letters) > 0, err
 }
 

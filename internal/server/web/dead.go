@@ -14,32 +14,34 @@ import (
 
 // deadBody is the list of dead letters.
 type deadBody struct {
-	Job, Cluster, Reason string
-	All                  bool // also those that were requeued or discarded
-	List                 listing
-	Rows                 []deadRow
-	Total                int
-	More                 bool // there are more than Total
-	Choices              []choice
-	Clusters, Reasons    picker
-	Unreadable           history.UnreadablePage
-	Latest               []unreadableRow
+	Job, Cluster, Reason, TimerKey string
+	All                            bool // also those that were requeued or discarded
+	List                           listing
+	Rows                           []deadRow
+	Total                          int
+	More                           bool // there are more than Total
+	Choices                        []choice
+	Clusters, Reasons              picker
+	Unreadable                     history.UnreadablePage
+	Latest                         []unreadableRow
 }
 
 // deadRow is a dead letter.
 type deadRow struct {
-	Run     run.ID // empty of a record that could not be read
-	Job     string
-	Cluster string
-	At      moment
-	Due     moment
-	Why     string
-	Action  string // empty for a plain command
-	Params  string
-	Cause   string // the line of output that says why
-	Place   string // of a record
-	Waits   bool
-	Fate    string // such as "requeued" or "discarded"
+	Run      run.ID // empty of a record that could not be read
+	Name     string // for forms
+	TimerKey string
+	Job      string
+	Cluster  string
+	At       moment
+	Due      moment
+	Why      string
+	Action   string // empty for a plain command
+	Params   string
+	Cause    string // the line of output that says why
+	Place    string // of a record
+	Waits    bool
+	Fate     string // such as "requeued" or "discarded"
 }
 
 // unreadableRow is a record that could not be read.
@@ -50,7 +52,7 @@ type unreadableRow struct {
 
 func (s *Site) dead(ctx context.Context, r *http.Request, rd reader) (frame, error) {
 	f := deadFilterOf(r.URL.Query())
-	b := deadBody{Job: f.Job, Cluster: f.Cluster, Reason: f.Reason, All: !f.Waiting, List: listingOf(r, "-failed")}
+	b := deadBody{Job: f.Job, Cluster: f.Cluster, Reason: f.Reason, TimerKey: f.TimerKey, All: !f.Waiting, List: listingOf(r, "-failed")}
 	b.Choices = b.List.choices("all", option{"", "open"}, option{"1", "all"})
 	err := s.listDead(ctx, rd, &b, f)
 	if err == nil {
@@ -123,12 +125,14 @@ func recordPosition(topic string, partition int32, offset int64) string {
 }
 
 func deadRowOf(l *admin.DeadLetter, c clock) deadRow {
-	row := deadRow{Job: l.Job, Cluster: l.Cluster, At: c.moment(l.At), Why: deadWhy(l), Cause: l.Outcome.Cause(), Waits: l.Open()}
+	row := deadRow{Name: l.Name(), TimerKey: l.TimerKey(), Job: l.Job, Cluster: l.Cluster, At: c.moment(l.At), Why: deadWhy(l), Cause: l.Outcome.Cause(), Waits: l.Open()}
 	if l.Run != nil {
 		row.Run, row.Due = l.Run.ID, c.moment(l.Run.Due)
 		row.Action, row.Params = admin.ActionText(&l.Run.Action), admin.PairsText(l.Run.ParamValues)
+	} else if l.Timer != nil {
+		row.Action, row.Due, row.Params = string(l.Timer.Type), c.moment(l.Timer.At), admin.PairsText(l.Timer.Params)
 	} else {
-		row.Place, row.Waits = recordPosition(l.Topic, l.Partition, l.Offset), false
+		row.Place = recordPosition(l.Topic, l.Partition, l.Offset)
 	}
 	switch {
 	case l.Requeued:

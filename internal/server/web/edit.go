@@ -236,13 +236,17 @@ func (s *Site) save(w http.ResponseWriter, r *http.Request) {
 
 // put saves the job and shows the result.
 func (s *Site) put(w http.ResponseWriter, r *http.Request, rd reader, b *editBody, j job.Job) {
-	_, err := s.writer(rd).PutJob(r.Context(), j, b.Seen)
+	put, err := s.writer(rd).PutJob(r.Context(), j, b.Seen)
 	var version *admin.VersionError
 	var invalid *admin.InvalidError
 	status := http.StatusUnprocessableEntity
 	switch {
 	case err == nil:
-		setFlash(w, flash{good, "Saved " + j.Name + "."})
+		saved := flash{good, "Saved " + j.Name + "."}
+		if put.Warning != "" {
+			saved = withWarnings(saved, []string{put.Warning})
+		}
+		setFlash(w, saved)
 		http.Redirect(w, r, jobPath(j.Name), http.StatusSeeOther)
 		return
 	case errors.As(err, &version) && b.Name == "":

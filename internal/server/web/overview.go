@@ -145,7 +145,7 @@ func (s *Site) problemJobs(ctx context.Context, rd reader, troubles []admin.JobT
 		}
 		if c == admin.ConditionFailing {
 			t.Since, t.Why = rd.clock.moment(j.LastSuccess), failingWhy(&j)
-			letters, err := s.o.Reader.DeadLetters(ctx, admin.DeadFilter{Job: t.Name, Page: admin.Page{Limit: 1}})
+			letters, err := s.o.Reader.DeadLetters(ctx, admin.DeadFilter{Job: t.Name, OnlyRuns: true, Page: admin.Page{Limit: 1}})
 			if err != nil {
 				return nil, fmt.Errorf("reading why %s fails: %w", t.Name, err)
 			}

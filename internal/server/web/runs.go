@@ -33,6 +33,7 @@ type runRow struct {
 	Exit     string
 	Worker   string
 	Cluster  string
+	TimerKey string
 	Hosts    string // of a parent, which has no worker
 
 	// The actions in the row's menu.
@@ -44,7 +45,10 @@ type runRow struct {
 func runRowOf(r *history.RunRow, c clock) runRow {
 	row := runRow{
 		ID: r.ID, Job: r.Job, Due: c.moment(r.Due), Mark: markAt(r, c.now), Worker: r.Worker, Cluster: r.Cluster,
-		Attempts: r.Attempts, Hosts: admin.HostsText(r.Hosts), Trigger: triggerWords(r.Trigger),
+		Attempts: r.Attempts, Hosts: admin.HostsText(r.Hosts), Trigger: triggerWords(r.Trigger), TimerKey: r.TimerKey,
+	}
+	if r.TimerKey != "" && r.Trigger == run.TriggerManual {
+		row.Trigger = "" // nobody has requested it
 	}
 	if s := r.Skip; s != nil {
 		row.Count, row.Why = s.Count, run.Words(s.Reason)
@@ -113,12 +117,12 @@ func triggerWords(t run.Trigger) string {
 
 // runQuery is a filter of runs as it appears in the address.
 type runQuery struct {
-	Job, Cluster, Worker, Host, Label, State, Exit, Trigger, Text, From, To, After string
+	Job, Cluster, Worker, Host, Label, State, Exit, Trigger, TimerKey, Text, From, To, After string
 }
 
 func runQueryOf(v url.Values) runQuery {
 	return runQuery{
-		Job: v.Get("job"), Cluster: v.Get("cluster"), Worker: v.Get("worker"), Host: v.Get("host"), Label: v.Get("label"), State: v.Get("state"),
+		Job: v.Get("job"), Cluster: v.Get("cluster"), Worker: v.Get("worker"), Host: v.Get("host"), TimerKey: v.Get("timer_key"), Label: v.Get("label"), State: v.Get("state"),
 		Exit: v.Get("exit"), Trigger: v.Get("trigger"), Text: v.Get("text"), From: v.Get("from"), To: v.Get("to"), After: v.Get("after"),
 	}
 }
@@ -126,7 +130,7 @@ func runQueryOf(v url.Values) runQuery {
 // address returns the address of the list with that filter.
 func (q runQuery) address() string {
 	return address("/runs", url.Values{
-		"job": {q.Job}, "cluster": {q.Cluster}, "worker": {q.Worker}, "host": {q.Host}, "label": {q.Label}, "state": {q.State}, "exit": {q.Exit},
+		"job": {q.Job}, "cluster": {q.Cluster}, "worker": {q.Worker}, "host": {q.Host}, "timer_key": {q.TimerKey}, "label": {q.Label}, "state": {q.State}, "exit": {q.Exit},
 		"trigger": {q.Trigger}, "text": {q.Text}, "from": {q.From}, "to": {q.To}, "after": {q.After},
 	})
 }
@@ -134,7 +138,7 @@ func (q runQuery) address() string {
 // filter converts the query for history. Days are in the reader's zone.
 func (q runQuery) filter(c clock) (history.RunSearch, error) {
 	f := history.RunSearch{
-		Job: q.Job, Cluster: q.Cluster, Worker: q.Worker, Host: q.Host, Trigger: run.Trigger(q.Trigger), Text: q.Text, After: q.After, Limit: pageRows,
+		Job: q.Job, Cluster: q.Cluster, Worker: q.Worker, Host: q.Host, TimerKey: q.TimerKey, Trigger: run.Trigger(q.Trigger), Text: q.Text, After: q.After, Limit: pageRows,
 		WithSkips: q.State == "" || q.State == "skipped",
 	}
 	var err error
@@ -193,7 +197,7 @@ type runsBody struct {
 
 func (s *Site) runs(ctx context.Context, r *http.Request, rd reader) (frame, error) {
 	q := runQueryOf(r.URL.Query())
-	b := runsBody{Filter: q, List: listingOf(r, "-due"), Wide: q.Worker+q.Host+q.Label+q.Exit+q.Trigger+q.From+q.To+q.Cluster != ""}
+	b := runsBody{Filter: q, List: listingOf(r, "-due"), Wide: q.Worker+q.Host+q.TimerKey+q.Label+q.Exit+q.Trigger+q.From+q.To+q.Cluster != ""}
 	filter, err := q.filter(rd.clock)
 	if err == nil {
 		err = s.matchJob(ctx, &filter)

@@ -1,0 +1,167 @@
+package mutate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/audit"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/timer"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+)
+
+// settling gathers what is written for many dead letters. The shard's events close those about
+// runs. The others are closed by a record beside them.
+type settling struct {
+	*writer
+	o     admin.SettleOptions
+	later laterRequests
+	// resent has the timers whose letters are requeued.
+	resent map[timer.Name]bool
+
+	drafts []draft
+	timers []run.TimerRequest
+	// notes are audit records, and closings the records that close letters.
+	notes, closings []*kgo.Record
+}
+
+// SettleDead implements admin.Writer.
+func (s *writer) SettleDead(ctx context.Context, letters []admin.DeadLetter, o admin.SettleOptions) (results []admin.Settled, err error) {
+	if err := s.who.May(access.Operator); err != nil {
+		return nil, err
+	}
+	b := settling{writer: new(*s), o: o, resent: map[timer.Name]bool{}}
+	if len(letters) > 1 {
+		b.jobs, err = s.topics.Definitions(ctx)
+	}
+	if err == nil && !o.Discard {
+		b.later, err = s.laterRequests(ctx, letters, o.To)
+	}
+	if err != nil {
+		return nil, err
+	}
+	results = make([]admin.Settled, len(letters))
+	for i := range letters {
+		r := &results[i]
+		if r.Receipt, r.Err = b.add(ctx, &letters[i]); r.Err != nil && !admin.ConcernsOneLetter(r.Err) {
+			return nil, r.Err
+		}
+		if len(b.drafts)+len(b.closings) >= admin.MaxSettled || i == len(letters)-1 {
+			if err := b.flush(ctx); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if len(results) > 0 && s.resultWarnsOfPassive(ctx) {
+		results[0].Warnings = append(results[0].Warnings, nothingRunsHere)
+	}
+	return results, nil
+}
+
+func refuseLetter(l *admin.DeadLetter, why string) (admin.Receipt, error) {
+	return admin.Receipt{}, &admin.RerunError{Run: run.ID(l.Name()), Reason: why}
+}
+
+func (b *settling) add(ctx context.Context, l *admin.DeadLetter) (admin.Receipt, error) {
+	switch superseded := b.later.whySuperseded(l); {
+	case b.o.Discard && l.Run != nil:
+		return b.addRequest(ctx, discardOf(l.Ref()))
+	case b.o.Discard:
+		return b.discardRecord(ctx, l)
+	case !l.Open():
+		return admin.Receipt{}, &admin.SettledError{Letter: l}
+	case superseded != "" && l.Run != nil:
+		return refuseLetter(l, fmt.Sprintf(`%s; "belfry dead requeue %.8s --again" runs it even so`, superseded, l.Run.ID))
+	case superseded != "":
+		return refuseLetter(l, superseded)
+	case l.Timer != nil:
+		return b.resendTimer(ctx, l)
+	case l.Run == nil:
+		return refuseLetter(l, "it has neither a run nor a readable request for a timer, so it can only be discarded")
+	case b.o.To != "" && b.o.To != l.Job:
+		return refuseLetter(l, "only a timer that has not fired can go to another job")
+	}
+	r := l.Run
+	return b.addRequest(ctx, draft{action: audit.RunRequeue, dead: r, request: run.Request{
+		Type: run.RequestRequeue, ID: run.RequeueID(r.ID, l.SkippedRequeues), Once: true, Job: r.Job, Run: r.ID, Due: r.Due, IgnoreNeeds: b.o.IgnoreNeeds,
+	}})
+}
+
+func (b *settling) addRequest(ctx context.Context, q draft) (admin.Receipt, error) {
+	j, sent, err := b.complete(ctx, &q)
+	if err != nil {
+		return sent, err
+	}
+	if b.drafts = append(b.drafts, q); j.Waits() || j.Each != "" { // the checks of the next letter must see this request
+		err = b.flush(ctx)
+	}
+	sent.Warnings = append(sent.Warnings, b.stranded(ctx, &q.request)...)
+	return sent, err
+}
+
+func (b *settling) discardRecord(ctx context.Context, l *admin.DeadLetter) (admin.Receipt, error) {
+	if !b.who.Scope.Whole() {
+		if _, err := b.allowed(ctx, l.Job); err != nil {
+			return admin.Receipt{}, err
+		}
+	}
+	return admin.Receipt{Job: l.Job}, b.addClosing(l, audit.LetterDiscard)
+}
+
+// resendTimer sends the request of a letter again. If the shard refuses it, it writes another letter.
+func (b *settling) resendTimer(ctx context.Context, l *admin.DeadLetter) (admin.Receipt, error) {
+	r := *l.Timer
+	r.Job, r.ID = cmp.Or(b.o.To, r.Job), cmp.Or(r.ID, string(run.NewID(l.Job, l.At, l.ID)))
+	n := timer.Name{Job: r.Job, Key: r.Key}
+	_, err := b.prepareTimers(ctx, r.Job, []run.TimerRequest{r})
+	switch wrong, isInvalid := errors.AsType[*admin.InvalidError](err); {
+	case isInvalid:
+		return refuseLetter(l, strings.ReplaceAll(wrong.Problems.Error(), "\n", "; "))
+	case errors.As(err, new(*admin.NoJobError)):
+		return refuseLetter(l, fmt.Sprintf(`there is no job %q; apply it, or name another with "belfry dead requeue --to JOB"`, r.Job))
+	case err != nil:
+		return admin.Receipt{}, err
+	case b.resent[n]:
+		return refuseLetter(l, "another letter with the same key was just requeued")
+	}
+	b.timers, b.resent[n] = append(b.timers, r), true
+	sent := admin.Receipt{Job: r.Job, Request: r.ID, Params: r.Params, Timer: &admin.TimerResult{Key: r.Key, Result: admin.TimerAccepted, At: r.At}}
+	return sent, b.addClosing(l, audit.LetterRequeue)
+}
+
+func (b *settling) addClosing(l *admin.DeadLetter, action audit.Action) error {
+	place, _ := topic.ParsePosition(l.ID)                                                         // every ID is one
+	at := slices.MaxFunc([]time.Time{b.instant(), l.At.Add(time.Millisecond)}, time.Time.Compare) // of letters with one ID, the earliest counts
+	value, errValue := topic.EncodeDeadLetter(run.DeadLetter{
+		At: at, By: b.who.Name, Reason: string(action), Topic: place.Topic, Partition: place.Partition, Offset: place.Offset,
+		Closes: &run.Closing{Written: l.At, Requeued: action == audit.LetterRequeue},
+	})
+	fields, errFields := auditFields(map[string]any{"letter": l.ID})
+	note, err := b.auditRecord(b.who, at, audit.Record{Action: action, Job: cmp.Or(b.o.To, l.Job), After: fields})
+	b.notes, b.closings = append(b.notes, note), append(b.closings, &kgo.Record{Topic: b.topics.Names.Dead(), Key: []byte(l.ID), Value: value})
+	return cmp.Or(errValue, errFields, err)
+}
+
+// flush writes what was gathered. A letter is closed only once Kafka has its timer.
+func (b *settling) flush(ctx context.Context) error {
+	defer func() { b.drafts, b.timers, b.notes, b.closings = nil, nil, nil, nil }()
+	if err := b.writeRequests(ctx, b.drafts...); err != nil || len(b.closings) == 0 {
+		return err
+	}
+	if err := b.write(ctx, b.notes...); err != nil {
+		return err
+	}
+	if err := b.writeTimers(ctx, b.timers); err != nil {
+		return err
+	}
+	return b.write(ctx, b.closings...)
+}

@@ -1,0 +1,55 @@
+package shard
+
+import (
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/timer"
+)
+
+// Timers fail in thousands, and a job's state has no room for as many requeues. The others wait as the
+// timers of their keys. To the ledger they are deferred runs, so each must fire or be skipped.
+
+// requeueAsTimer reports whether the run of r waits as a timer, or has done so.
+func (s *Shard) requeueAsTimer(j *shardJob, r *run.Request, now time.Time) bool {
+	if !r.OnlyRequeuesTimer() || s.timers.store == nil || j.st.Timers == nil || j.def.Waits() || j.st.HasSeen(discardOf(r.Run)) {
+		return false
+	}
+	id, due, trigger := r.NewRun()
+	table := s.tableOf(j)
+	t := table.Get(r.TimerKey)
+	if t.HasRun(id) {
+		return true
+	}
+	fits := t.State() != timer.StatePending && table.Pending() < j.def.Timers.Limit() && !s.timers.store.Full()
+	if !fits || j.st.RoomForRequeue(j.def, now) && !j.st.ForgetsRequests(now) { // a story, too, makes a request count once
+		return false
+	}
+	t.Requeue(id, due, r.Params, now)
+	s.out.Timers = append(s.out.Timers, table.Put(&t))
+	s.event(run.Event{
+		Type: run.EventDeferred, Job: j.name, Run: id, Cluster: j.def.Cluster, Due: due, Trigger: trigger, Reason: run.ReasonOverlap,
+		Original: r.Run, AskedBy: r.By, TimerKey: r.TimerKey, Params: r.Params,
+	}, now)
+	s.write(j) // or a new owner would take the run from the event into the state
+	return true
+}
+
+// skipRequeue ends the requeue that a timer was set for, if it was. That opens its dead letter again.
+func (s *Shard) skipRequeue(j *shardJob, set timer.Change, reason string, now time.Time) {
+	if set.Requeues() {
+		s.skipRun(j, jobstate.Deferred{ID: set.Run, Due: set.At, Trigger: run.TriggerRequeue}, reason, now)
+		s.write(j)
+	}
+}
+
+// cancelRequeue cancels a run if it waits as a timer.
+func (s *Shard) cancelRequeue(j *shardJob, id run.ID, now time.Time) {
+	if s.timers.store == nil || j.st.Timers == nil {
+		return
+	}
+	if t, found := s.tableOf(j).FindRequeue(id); found {
+		s.applyTimer(&timer.Record{Request: run.TimerRequest{Job: j.name, Type: run.TimerCancel, Key: t.Key}, Timestamp: now.UnixMilli()}, true, now)
+	}
+}
