@@ -80,6 +80,7 @@ type Notice struct {
 // delivery, oldest first. It leaves out unreadable records.
 func JoinNotices(entries []Entry) []Notice {
 	all := []Notice{}
+	listed := map[string]bool{}                   // two servers can write the same notice about a host
 	settled := map[string]map[string]run.Notice{} // by notice and target
 	for _, e := range slices.Backward(entries) {
 		n, err := topic.DecodeNotice(e.Record)
@@ -89,10 +90,10 @@ func JoinNotices(entries []Entry) []Notice {
 		if settled[n.ID] == nil {
 			settled[n.ID] = map[string]run.Notice{}
 		}
-		if n.Type == run.NoticeTold {
-			all = append(all, Notice{Notice: n, Text: run.NoticeWords(&n), Settled: settled[n.ID]})
-		} else {
+		if n.Type != run.NoticeTold {
 			settled[n.ID][n.Target] = n
+		} else if !listed[n.ID] {
+			all, listed[n.ID] = append(all, Notice{Notice: n, Text: run.NoticeWords(&n), Settled: settled[n.ID]}), n.AboutHost()
 		}
 	}
 	return all

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -16,8 +17,8 @@ import (
 const LateAfter = time.Minute
 
 // Health says in which conditions a job is. Commands, the API, pages and metrics all get it from the
-// same rules: FailuresInRow, jobstate.Links.Blocked and StartBy.
-type Health struct{ Suspended, Failing, Blocked, Late, Paused, Running bool }
+// same rules: FailuresInRow, jobstate.Links.Blocked, StartBy and jobstate.Watch.NotInTime.
+type Health struct{ Suspended, Failing, Blocked, Late, NotInTime, Paused, Running bool }
 
 // Words returns the conditions, the most urgent first. The last is "ok" if there is none but "running".
 func (h Health) Words() (words []string) {
@@ -29,6 +30,7 @@ func (h Health) Words() (words []string) {
 		{"failing", h.Failing},
 		{"blocked", h.Blocked},
 		{"late", h.Late},
+		{"not in time", h.NotInTime},
 		{"paused", h.Paused},
 		{"running", h.Running},
 		{"ok", h == Health{Running: h.Running}},
@@ -42,12 +44,12 @@ func (h Health) Words() (words []string) {
 
 // Is reports whether a word of a filter applies. "aside" is the same as "suspended".
 func (h Health) Is(word string) bool {
-	return slices.Contains(h.Words(), word) || word == "aside" && h.Suspended
+	return slices.Contains(h.Words(), strings.ReplaceAll(word, "_", " ")) || word == "aside" && h.Suspended
 }
 
 // Health returns the conditions of the job.
 func (j *JobState) Health() Health {
-	return Health{Suspended: j.Aside != "", Failing: j.Failing(), Blocked: j.Blocked != nil, Late: j.Late, Paused: j.Paused, Running: j.Running() > 0}
+	return Health{Suspended: j.Aside != "", Failing: j.Failing(), Blocked: j.Blocked != nil, Late: j.Late, NotInTime: j.NotInTime, Paused: j.Paused, Running: j.Running() > 0}
 }
 
 // RunResult is the state of a run. One that is marked as succeeded has that state.
@@ -113,17 +115,15 @@ func (j *JobState) Failing() bool {
 
 func failed(s run.State) bool { return StateWord(s) == string(PhaseFailed) }
 
-// Judge sets Failed, Blocked, Hosts, Starved, Late and LastSuccess from the job's state in its shard. c is the compiler
+// Judge sets Failed, Blocked, Hosts, Starved, Late and NotInTime from the job's state in its shard. c is the compiler
 // of NewJobStatus.
 func (j *JobState) Judge(c *job.Compiler, st *jobstate.JobState, now time.Time) {
 	results, lastSucceeded := make([]RunResult, 0, len(st.Recent)), false
-	if st.Watch != nil {
-		j.LastSuccess = st.Watch.Success
-	}
+	j.NotInTime = !j.Paused && st.Watch.NotInTime()
 	for _, r := range st.Recent {
 		results = append(results, RunResult{r.Due, r.State})
 		if r.State == run.StateSucceeded {
-			j.LastSuccess, lastSucceeded = slices.MaxFunc([]time.Time{j.LastSuccess, r.EndedAt}, time.Time.Compare), true
+			lastSucceeded = true
 		} else if failed(r.State) {
 			lastSucceeded = false
 		}

@@ -61,9 +61,9 @@ type JobState struct {
 	// Wait is that of its earliest run whose phase is waiting, or nil.
 	Wait *Wait `json:"wait,omitempty"`
 
-	Failed      *bool     `json:"failing,omitzero" doc:"Its last run failed, not counting skipped and cancelled ones."`
-	Late        bool      `json:"late,omitzero" doc:"A run or a due time is more than a minute overdue."`
-	LastSuccess time.Time `json:"-"` // zero unless it is among the last few results
+	Failed    *bool `json:"failing,omitzero" doc:"Its last run failed, not counting skipped and cancelled ones."`
+	Late      bool  `json:"late,omitzero" doc:"A run or a due time is more than a minute overdue."`
+	NotInTime bool  `json:"not_in_time,omitzero" doc:"It has missed expect_success_within or done_by, and not succeeded since."`
 }
 
 // Phase returns the phase of the job's most advanced unfinished run, or "" if it has none. With each, a job is

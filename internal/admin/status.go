@@ -2,9 +2,10 @@ package admin
 
 import (
 	"cmp"
+	"context"
 	"fmt"
+	"slices"
 	"strings"
-	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -37,17 +38,18 @@ const MaxTroubled = 8
 
 // Counts are the figures from which Summary makes its sentence.
 type Counts struct {
-	Jobs    int `json:"jobs"`
-	Failing int `json:"failing" doc:"Jobs whose last run failed."`
-	Blocked int `json:"blocked" doc:"Jobs with a run that is blocked, or a due time that was lost, by a need."`
-	Late    int `json:"late" doc:"Jobs with a run that is more than a minute overdue."`
-	Unmet   int `json:"not_in_time" doc:"Jobs that miss done_by or expect_success_within, up to 8."`
-	Paused  int `json:"paused"`
-	Aside   int `json:"set_aside"`
-	Running int `json:"running" doc:"Runs that have started and not ended."`
-	Dead    int `json:"dead" doc:"Open dead letters of the last 24 hours."`
-	Hosts   int `json:"hosts_to_renew,omitzero" required:"false" doc:"Hosts whose join files do not work, or expire within 30 days."`
-	Partial int `json:"partial,omitzero" required:"false" doc:"Jobs whose last run failed on a host, or did not get its turn or its lock."`
+	Jobs        int `json:"jobs"`
+	Failing     int `json:"failing" doc:"Jobs whose last run failed."`
+	Blocked     int `json:"blocked" doc:"Jobs with a run that is blocked, or a due time that was lost, by a need."`
+	Late        int `json:"late" doc:"Jobs with a run that is more than a minute overdue."`
+	Unmet       int `json:"not_in_time" doc:"Jobs that miss done_by or expect_success_within."`
+	Paused      int `json:"paused"`
+	Aside       int `json:"set_aside"`
+	Running     int `json:"running" doc:"Runs that have started and not ended."`
+	Dead        int `json:"dead" doc:"Open dead letters of the last 24 hours."`
+	Hosts       int `json:"hosts_to_renew,omitzero" required:"false" doc:"Hosts whose join files do not work, or expire within 30 days."`
+	Partial     int `json:"partial,omitzero" required:"false" doc:"Jobs whose last run failed on a host, or did not get its turn or its lock."`
+	Undelivered int `json:"notice_problems,omitzero" required:"false" doc:"Problems that keep notices from arriving."`
 
 	Unserved  []string `json:"clusters_without_worker,omitempty"`
 	HostsDown []string `json:"hosts_down,omitempty" doc:"Hosts that are down, and that a job with each expects."`
@@ -88,7 +90,7 @@ func (c *Counts) Summary(stopped bool) (Level, string) {
 		return LevelError, sentence(append(worse, warn...))
 	case stopped:
 		return LevelError, "Something keeps jobs from running or changing."
-	case c.Jobs == 0 && c.Hosts > 0:
+	case c.Jobs == 0 && c.Hosts+c.Undelivered > 0:
 		return LevelWarning, sentence(warn)
 	case c.Jobs == 0:
 		return LevelEmpty, "There are no jobs yet."
@@ -132,6 +134,9 @@ func (c *Counts) clauses() (worse, warn []string) {
 	if c.Hosts > 0 {
 		warn = append(warn, fmt.Sprintf("the access of %s needs attention", counted(c.Hosts, "host")))
 	}
+	if c.Undelivered > 0 {
+		warn = append(warn, "notices may not arrive")
+	}
 	return worse, warn
 }
 
@@ -159,14 +164,18 @@ func sentence(clauses []string) string {
 	return strings.ToUpper(text[:1]) + text[1:] + "."
 }
 
-// RecentNotices is the number of records in which the overview looks for jobs that do not succeed
-// in time.
-const RecentNotices = 100
-
-// Unmet reports whether a notice of the kind when, written at the time at, says that its job does not
-// succeed in time, and the job has not succeeded since.
-func Unmet(when job.When, at, lastSuccess time.Time) bool {
-	return (when == job.WhenNotDone || when == job.WhenNoSuccess) && lastSuccess.Before(at)
+// WhyNotInTime returns the text of the latest notice that a job does not succeed in time.
+func WhyNotInTime(ctx context.Context, from Reader, name string, words func(*run.Notice) string) (string, error) {
+	page, err := from.Notices(ctx, EntryFilter{Job: name, Page: Page{Limit: 100}})
+	if err != nil {
+		return "", fmt.Errorf("reading the notices of %s: %w", name, err)
+	}
+	for _, n := range slices.Backward(JoinNotices(page.Entries)) {
+		if n.When == job.WhenNotDone || n.When == job.WhenNoSuccess {
+			return words(&n.Notice), nil
+		}
+	}
+	return "has not succeeded in time", nil
 }
 
 // FailureText joins how a run ended and the line of its output that says why. Either may be empty.

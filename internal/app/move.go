@@ -158,7 +158,7 @@ func (m *move) tombstones(ctx context.Context, records []*kgo.Record) (all []*kg
 		}
 		for _, r := range present {
 			key := string(r.Key)
-			if isHost := name == m.to.Names.Access() && host.IsKey(key); topic.IsJobKey(key) && !isHost && !replaced[[2]string{name, key}] {
+			if isHost := name == m.to.Names.Access() && host.IsKey(key); topic.IsJobKey(key) && !isHost && !isDeliveryReport(r) && !replaced[[2]string{name, key}] {
 				all = append(all, &kgo.Record{Topic: name, Key: r.Key})
 			}
 		}
@@ -206,6 +206,7 @@ func (m *move) records(ctx context.Context, states []jobstate.JobState) ([]*kgo.
 		tokens, errTokens = latest(ctx, m.from, m.from.Names.Access(), m.to.Names.Access())
 	}
 	tokens = slices.DeleteFunc(tokens, func(r *kgo.Record) bool { return host.IsKey(string(r.Key)) }) // their files only work with the old Kafka
+	tokens = slices.DeleteFunc(tokens, isDeliveryReport)
 	clusters := map[string]bool{}
 	m.done.Jobs = 0
 	for _, r := range jobs {

@@ -135,7 +135,7 @@ func (n *process) startServer(ctx context.Context, o serving) (string, error) {
 	broker.IgnoreInGit(o.data)
 	db, err := history.Open(ctx, history.Options{
 		Path: filepath.Join(o.data, "history.db"), Names: n.Names, Shards: n.topics.Shards, Log: n.Log, Yield: n.bursts.yield,
-		KeepFor: n.HistoryRetention, KafkaProblems: n.topics.KafkaProblems(n.Log),
+		KeepFor: n.HistoryRetention, KafkaProblems: n.topics.KafkaProblems(n.Log), Delivery: n.topics.CachedDelivery(n.Log),
 	})
 	if err != nil {
 		return "", err
@@ -151,15 +151,15 @@ func (n *process) startServer(ctx context.Context, o serving) (string, error) {
 	if n.metricsMux != nil {
 		n.metricsMux.Handle("GET "+jobMetricsPath, jobMetricsHandler(db, n.Log))
 	}
-	mutator := mutate.New(mutate.Options{
-		Topics: n.topics, Ensure: o.ensure, Job: jobFrom(db, n.topics), History: db.RanBy, MaxPlanned: maxPlanned, Targets: o.notices.Names(),
-	})
 	listener, url, err := o.listen(ctx)
 	if err != nil {
 		return "", err
 	}
 	n.stack.push("address", func(context.Context) error { _ = listener.Close(); return nil }) // the HTTP server closes it first
-	notices := n.deliver(ctx, o.notices, withHostName(url), o.data)
+	notices := n.deliver(ctx, o.notices, withHostName(url), o.data, db)
+	mutator := mutate.New(mutate.Options{
+		Topics: n.topics, Ensure: o.ensure, Job: jobFrom(db, n.topics), History: db.RanBy, MaxPlanned: maxPlanned, Targets: notices.Names,
+	})
 	authn, err := n.authenticator(ctx, o, listener)
 	if err != nil {
 		return "", err
@@ -184,19 +184,6 @@ func (n *process) startServer(ctx context.Context, o serving) (string, error) {
 	}
 	n.serveHTTP(ctx, o.HTTPOptions, listener, basepath.Mount(o.basePath(), metrics.count(routes)))
 	return url, nil
-}
-
-// deliver starts the delivery of notices, if there are settings for it. They link to
-// the pages at url.
-func (n *process) deliver(ctx context.Context, settings *notify.Settings, url, data string) *notify.Service {
-	if settings == nil {
-		return nil
-	}
-	service := notify.New(notify.Options{
-		Name: n.Name, URL: url, Data: data, Kafka: n.Kafka, Names: n.Names, Settings: *settings, Registry: n.Registry, Log: n.Log,
-	})
-	n.roles.start(ctx, "notices", service.Run)
-	return service
 }
 
 // addHooks serves the incoming webhooks of a file, if there is one.

@@ -157,6 +157,8 @@ func (o *UpOptions) runActive(ctx context.Context, n *process, b *broker.Broker,
 		if err := o.serve(ctx, n, b, w.ensure); err != nil {
 			return unlessEnded(ctx, err)
 		}
+	} else {
+		n.deliver(ctx, o.Notices, "", o.serverData(), nil)
 	}
 	o.startCleaner(ctx, n, b)
 	return o.wait(ctx, n)
@@ -195,7 +197,7 @@ const addressFile = "http"
 // serve starts the web interface and the API. The session key is derived from
 // the broker's secret, which everybody who can read the data folder knows.
 func (o *UpOptions) serve(ctx context.Context, n *process, b *broker.Broker, ensure func(context.Context, []string) error) error {
-	key, data := upKey(b.Secret()), filepath.Join(o.Dir, serverFolder)
+	key, data := upKey(b.Secret()), o.serverData()
 	if o.Dir == "" { // everything is in memory except the history
 		var err error
 		if data, err = os.MkdirTemp("", "belfry-server-"); err != nil {
@@ -218,6 +220,14 @@ func (o *UpOptions) serve(ctx context.Context, n *process, b *broker.Broker, ens
 	}
 	n.stack.push("address of the pages", func(context.Context) error { return os.Remove(path) })
 	return nil
+}
+
+// serverData returns the server's data folder, or "" if everything is in memory.
+func (o *UpOptions) serverData() string {
+	if o.Dir == "" {
+		return ""
+	}
+	return filepath.Join(o.Dir, serverFolder)
 }
 
 // upKey derives the session key from the broker's secret.

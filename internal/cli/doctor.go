@@ -48,7 +48,7 @@ type doctorCmd struct {
 }
 
 func (doctorCmd) Help() string {
-	return "Checks brokers and their disks, topics and their settings, members, shards, watched job files, a worker for each job, overdue runs, clocks, queues, the certificate and crashes " +
+	return "Checks brokers and their disks, topics and their settings, members, shards, watched job files, a worker for each job, overdue runs, notices, clocks, queues, the certificate and crashes " +
 		"on this host, and says how to fix each problem. With --server it also asks servers whether they are ready. On the host " +
 		"of a worker, give it the worker's --limits and --microvm: it then tries whether commands can be limited, and boots a virtual machine. " +
 		"A terminal shows only the problems; -o wide lists every check. The exit code is 1 if it finds any problem or cannot make a check, and 3 if no broker answers.\n\n" +
@@ -162,7 +162,7 @@ func (c *doctorCmd) examineWork(ctx context.Context, k *connected) []kafka.Findi
 	}
 	facts := diagnosis.Facts{Now: time.Now(), WantStandby: !c.embedded()}
 	var states admin.JobStates
-	var membersErr, jobsErr, kafkaErr error
+	var membersErr, jobsErr, kafkaErr, deliveryErr error
 	var read time.Time
 	var wg sync.WaitGroup
 	wg.Go(func() {
@@ -173,6 +173,7 @@ func (c *doctorCmd) examineWork(ctx context.Context, k *connected) []kafka.Findi
 	wg.Go(func() { hosts = k.CheckHosts(ctx) })
 	wg.Go(func() { states, jobsErr = k.JobStates(ctx, admin.JobFilter{}) })
 	wg.Go(func() { facts.Kafka, kafkaErr = k.admin.Blockers(ctx) })
+	wg.Go(func() { facts.Delivery, deliveryErr = k.Delivery(ctx) })
 	wg.Wait()
 	var definitions []*job.Job
 	for i := range states.Jobs {
@@ -191,6 +192,9 @@ func (c *doctorCmd) examineWork(ctx context.Context, k *connected) []kafka.Findi
 	}
 	if facts.JobsUnknown = jobsErr != nil; facts.JobsUnknown {
 		findings = append(findings, kafka.Unchecked("jobs", jobsErr))
+	}
+	if deliveryErr != nil {
+		findings = append(findings, kafka.Unchecked(diagnosis.NoticesCheck, deliveryErr))
 	}
 	return slices.Concat(diagnosis.Check(&facts), findings, hosts)
 }

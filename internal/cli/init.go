@@ -12,10 +12,14 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/cli/settings"
 	"github.com/belfry-cron/belfry/internal/core/jobschema"
+	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 //go:embed init.yaml
 var firstJobs string
+
+//go:embed init_targets.yaml
+var firstTargets string
 
 // firstJobsFile is the name of the file that init writes if it gets none.
 const firstJobsFile = "jobs.yaml"
@@ -29,7 +33,7 @@ type initCmd struct {
 }
 
 func (initCmd) Help() string {
-	return "It also writes a JSON Schema, " + schemaFile + ", with which editors complete and check the file. An existing file is never overwritten.\n\n" +
+	return "It also writes a JSON Schema, " + schemaFile + ", with which editors complete and check the file, and " + run.DefaultTargetsFile + " for the targets of notices. An existing file is never overwritten.\n\n" +
 		"Examples:\n\n    belfry init\n    belfry up --jobs jobs.yaml"
 }
 
@@ -45,7 +49,7 @@ func (c *initCmd) Run(s *session) error {
 	case filepath.Base(path) == settings.DefaultFile:
 		return usageError(fmt.Errorf("%s is the name of the settings file; choose another, such as %s", settings.DefaultFile, firstJobsFile))
 	}
-	err := createFile(path, []byte("# yaml-language-server: $schema=./"+schemaFile+"\n"+firstJobs))
+	err := createFile(path, []byte("# yaml-language-server: $schema=./"+schemaFile+"\n"+firstJobs), 0o666)
 	if errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("%s exists and was not changed; name another file, as in \"belfry init more.yaml\"", path)
 	}
@@ -54,18 +58,29 @@ func (c *initCmd) Run(s *session) error {
 	}
 	schema := filepath.Join(filepath.Dir(path), schemaFile)
 	if err = os.MkdirAll(filepath.Dir(schema), 0o777); err == nil {
-		err = createFile(schema, jobschema.File())
+		err = createFile(schema, jobschema.File(), 0o666)
 	}
 	if err != nil && !errors.Is(err, fs.ErrExist) {
 		s.note("editors will not find the file's schema: %v", err)
+	}
+	if err := createTargets(filepath.Join(filepath.Dir(path), run.DefaultTargetsFile)); err != nil && !errors.Is(err, fs.ErrExist) {
+		s.note("writing the file for the targets of notices: %v", err)
 	}
 	s.printf("Wrote %s. To run its jobs:\n\n    belfry up --jobs %s\n", path, path)
 	return nil
 }
 
+// createTargets writes a file of targets that other users and Git do not get, because the addresses of chats are secret.
+func createTargets(path string) error {
+	if err := createFile(path, []byte(firstTargets), 0o600); err != nil {
+		return err
+	}
+	return createFile(filepath.Join(filepath.Dir(path), ".gitignore"), []byte("*\n!.gitignore\n!"+filepath.Base(schemaFile)+"\n"), 0o666)
+}
+
 // createFile writes a file that must not exist, not even as a link. It leaves no partial file.
-func createFile(path string, data []byte) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
+func createFile(path string, data []byte, mode fs.FileMode) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
 		return err
 	}

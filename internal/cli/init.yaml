@@ -1,4 +1,8 @@
 # "belfry validate FILE" checks this file, and "belfry up --jobs FILE" runs its jobs.
+
+# To be told of failures, define the target "team" in .belfry/targets.yaml, and remove the # below.
+# defaults: {notify: {when: [failing, recovered], to: team}}
+
 jobs:
   - name: hello
     schedule: "* * * * *" # minute hour day-of-month month day-of-week

@@ -22,7 +22,7 @@ type jobsCmd struct {
 	Host    string   `placeholder:"NAME" help:"Only jobs that are bound to this host, by each or by its label in runs_on."`
 	labelFlag
 	Text   string   `placeholder:"TEXT" help:"Only jobs with this text in their name, description or command."`
-	Health []string `enum:"failing,late,running,paused,suspended,aside,ok,blocked" placeholder:"WORD" help:"Only jobs that are any of these: ${enum}. Suspended and aside are the same; ok is not failing, blocked, late, paused or suspended."`
+	Health []string `enum:"failing,late,running,paused,suspended,aside,ok,blocked,not_in_time" placeholder:"WORD" help:"Only jobs that are any of these: ${enum}. Suspended and aside are the same; ok excludes all others but running."`
 }
 
 func (jobsCmd) Help() string {
@@ -114,10 +114,13 @@ func (c *jobsCmd) matches(j *admin.JobState) bool {
 
 // jobsTable gives a pipe the column ACTION only if a job does something other than run a command on any worker.
 func (s *session) jobsTable(jobs []jobAnswer, now time.Time) *render.Table {
-	t := render.NewTable("JOB", "CLUSTER", "SCHEDULE…", "ZONE", "NEXT", "NOW", "LAST", "ENDED", "ACTION…", "LABELS…", "WHY…")
-	t.Minor("ACTION", "CLUSTER", "ENDED", "ZONE", "SCHEDULE")
+	t := render.NewTable("JOB", "CLUSTER", "SCHEDULE…", "ZONE", "NEXT", "NOW", "LAST", "ENDED", "ACTION…", "LABELS…", "WHY…", "NOTIFIES…")
+	t.Minor("ACTION", "CLUSTER", "ENDED", "ZONE", "NOTIFIES", "SCHEDULE")
 	t.WideOnly("LABELS")
-	t.Extra("LABELS", "WHY")
+	t.Extra("LABELS", "WHY", "NOTIFIES")
+	if !slices.ContainsFunc(jobs, func(j jobAnswer) bool { return len(j.Job.Job.Notify) > 0 }) {
+		t.WideOnly("NOTIFIES")
+	}
 	if !slices.ContainsFunc(jobs, func(j jobAnswer) bool { return admin.ActionText(&j.Job.Job.Action) != "" }) {
 		t.Extra("ACTION")
 	}
@@ -140,7 +143,8 @@ func (s *session) jobsTable(jobs []jobAnswer, now time.Time) *render.Table {
 			last, ended = render.StateCell(j.Last.State), render.Wording{Piped: j.Last.EndedAt, Shown: render.InZone{At: j.Last.EndedAt, Zone: zones[zone]}}
 		}
 		t.Add(def.Name, def.Cluster, render.OrDash(admin.ScheduleText(def)), zone, next, doing(j, now), last, ended,
-			render.OrDash(admin.ActionText(&def.Action)), render.OrDash(admin.PairsText(def.Labels)), render.OrDash(cmp.Or(j.Pause.Text(clockIn(zones[zone])), admin.BlockedText(j.Blocked), j.Wait.String())))
+			render.OrDash(admin.ActionText(&def.Action)), render.OrDash(admin.PairsText(def.Labels)), render.OrDash(cmp.Or(j.Pause.Text(clockIn(zones[zone])), admin.BlockedText(j.Blocked), j.Wait.String())),
+			render.OrDash(strings.Join(def.Targets(), ",")))
 	}
 	return t
 }
@@ -166,6 +170,8 @@ func doing(j *admin.JobState, now time.Time) any {
 		return "paused"
 	case j.Blocked != nil:
 		return "blocked"
+	case len(j.Active) == 0 && j.NotInTime:
+		return render.Wording{Piped: "-", Shown: "not in time"}
 	case len(j.Active) == 0:
 		return render.Wording{Piped: "-", Shown: render.OrDash(string(phase))}
 	case j.Active[0].FanOut != nil:

@@ -1,13 +1,17 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/notify"
@@ -57,7 +61,20 @@ func (c *noticesListCmd) Run(ctx context.Context, s *session) error {
 	for i := range all {
 		t.Add(all[i].At, all[i].Job, string(all[i].When), whom(&all[i]), all[i].Text)
 	}
+	if slices.ContainsFunc(all, func(n admin.Notice) bool { return len(n.Settled) < len(n.To) }) {
+		defer noteUndelivered(ctx, s, k)
+	}
 	return s.table(t, "there are no notices")
+}
+
+// noteUndelivered says what holds up the notices that are on their way.
+func noteUndelivered(ctx context.Context, s *session, from admin.Reader) {
+	status, _ := from.Status(ctx) // the list is complete without it
+	for _, p := range status.Problems {
+		if p.Check == diagnosis.NoticesCheck {
+			s.note("%s; %s", p.Problem, p.Remedy)
+		}
+	}
 }
 
 // whom lists the targets of a notice with the result of the delivery.
@@ -95,9 +112,21 @@ func (t *targets) load() (*notify.Settings, error) {
 	return &settings, nil
 }
 
+// loadBeside is like load. If no file is named, it uses the default file beside the first of the job files or folders.
+func (t *targets) loadBeside(jobs []string) (*notify.Settings, error) {
+	if t.Notices != "" || len(jobs) == 0 {
+		return t.load()
+	}
+	folder := jobs[0]
+	if info, err := os.Stat(folder); err == nil && !info.IsDir() {
+		folder = filepath.Dir(folder)
+	}
+	return notify.Optional(filepath.Join(folder, run.DefaultTargetsFile)), nil
+}
+
 type noticesTestCmd struct {
 	Target  string `arg:"" help:"Name of the target."`
-	Notices string `required:"" placeholder:"FILE" predictor:"file" env:"BELFRY_NOTICES" help:"File with the targets of notices."`
+	Notices string `placeholder:"FILE" predictor:"file" env:"BELFRY_NOTICES" help:"File with the targets of notices (default: .belfry/targets.yaml)."`
 }
 
 func (noticesTestCmd) Help() string {
@@ -107,7 +136,7 @@ func (noticesTestCmd) Help() string {
 
 // Run sends a test notice.
 func (c *noticesTestCmd) Run(ctx context.Context, s *session) error {
-	settings, err := notify.Load(c.Notices)
+	settings, err := notify.Load(cmp.Or(c.Notices, run.DefaultTargetsFile))
 	if err != nil {
 		return usageError(err)
 	}

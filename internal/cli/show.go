@@ -161,6 +161,7 @@ func (a *showAnswer) condition() string {
 		{"failing", a.health.Failing},
 		{"blocked", a.health.Blocked},
 		{"late", a.health.Late},
+		{"not in time", a.health.NotInTime},
 		{"running", a.Running > 0},
 		{"waiting", a.Waiting != nil},
 	} {

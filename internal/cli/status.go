@@ -22,7 +22,7 @@ type statusCmd struct {
 
 func (statusCmd) Help() string {
 	return "Prints the sentence of the overview page, what keeps jobs from running, and the first jobs that are failing, blocked or late. " +
-		"The exit code is 7 if a job is failing, is blocked by a need or cannot run, 8 if jobs are only late, a host is down, dead letters wait or a join file expires, and otherwise 0.\n\n" +
+		"The exit code is 7 if a job is failing, is blocked by a need or cannot run, 8 if jobs are only late, a host is down, dead letters wait, notices do not arrive or a join file expires, and otherwise 0.\n\n" +
 		"Examples:\n\n    belfry status\n    belfry status --watch\n    belfry status -o json"
 }
 
@@ -152,6 +152,9 @@ func printStatus(s *session, status *admin.Status) error {
 	}
 	if more := status.Counts.Late - admin.MaxTroubled; more > 0 {
 		s.printf("… and %d more that are late: belfry jobs --health late\n", more)
+	}
+	if more := status.Counts.Unmet - admin.MaxTroubled; more > 0 {
+		s.printf("… and %d more that are not in time: belfry jobs --health not_in_time\n", more)
 	}
 	if i := slices.IndexFunc(status.Jobs, func(j admin.JobTrouble) bool { return j.Condition == admin.ConditionBlocked && j.Run != "" }); i >= 0 {
 		s.note("\"belfry explain %s\" says what blocks %s, and what to do", render.Short(status.Jobs[i].Run), status.Jobs[i].Job)

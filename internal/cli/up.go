@@ -82,7 +82,7 @@ func (c *upCmd) Run(ctx context.Context, s *session) error {
 	if err != nil {
 		return usageError(err)
 	}
-	notices, err := c.load()
+	notices, err := c.loadBeside(c.Jobs)
 	if err != nil {
 		return err
 	}

@@ -26,6 +26,8 @@ type Facts struct {
 	// Graph has the jobs that the caller may see, or at least those that have needs or are needed. If
 	// it is nil, needs are not checked.
 	Graph *job.Graph
+	// Delivery is nil if it is not known. Notices are then not checked.
+	Delivery *Delivery
 	// Limited says that the caller has a scope. The findings then name no files, and only the
 	// clusters of Jobs.
 	Limited bool
@@ -60,13 +62,15 @@ type Job struct {
 	// Each says that it runs on every worker that matches, or on those of OnlyHosts.
 	Each      bool
 	OnlyHosts []string
+	// Targets are its NeededTargets.
+	Targets []string
 }
 
 // JobOf returns the facts that follow from a definition.
 func JobOf(j *job.Job, paused bool) Job {
 	return Job{
 		Name: j.Name, Cluster: j.Cluster, Need: member.NeedOfJob(j), Paused: paused, Lock: j.Lock, Each: j.Each != "", OnlyHosts: j.Hosts,
-		Retries: j.Retries > 0 || j.OnLost == job.LostRetry, Heavy: j.Class == job.ClassHeavy,
+		Retries: j.Retries > 0 || j.OnLost == job.LostRetry, Heavy: j.Class == job.ClassHeavy, Targets: NeededTargets(j),
 	}
 }
 
@@ -111,7 +115,7 @@ func Check(f *Facts) []kafka.Finding {
 			findings = append(findings, kafka.Finding{Check: c.name, Problem: p.what, Remedy: p.remedy})
 		}
 	}
-	return findings
+	return append(findings, f.Notices()...)
 }
 
 type problem struct{ what, remedy string }

@@ -31,7 +31,7 @@ type Mutator struct {
 	now        func() time.Time
 	recent     *recent
 	maxPlanned int
-	targets    []string
+	targets    func() []string
 	onStall    func(cause string)
 	onPassive  func(warning string)
 	firstWrite sync.Once
@@ -60,8 +60,8 @@ type Options struct {
 	History func(ctx context.Context, id run.ID) (ledger.Run, *job.Job, error)
 	// MaxPlanned limits how many due times a plan may look at; 0 means no limit.
 	MaxPlanned int
-	// Targets are the names of the targets of notices, or nil if they are not known. Only servers know them.
-	Targets []string
+	// Targets returns the names of the targets of notices. It is nil if they are not known. Only servers know them.
+	Targets func() []string
 	// OnStall is called when a change waits for Kafka. It may be nil.
 	OnStall func(cause string)
 	// OnPassive is called after the first change if the Kafka is passive. If it is nil, the results of

@@ -57,7 +57,7 @@ func (s *writer) unchecked(have map[string]topic.Job, set admin.JobSet, changes 
 	var targets []string
 	for i := range changes {
 		if c := &changes[i]; s.targets == nil && (c.Kind == admin.Added || slices.Contains(c.Fields, "notify")) {
-			targets = append(targets, targetsOf(&c.Job)...)
+			targets = append(targets, c.Job.Targets()...)
 		}
 	}
 	if len(targets) > 0 {
@@ -81,22 +81,19 @@ func hasSensitive(j *job.Job) bool {
 	return false
 }
 
-func targetsOf(j *job.Job) (names []string) {
-	for _, rule := range j.Notify {
-		names = append(names, rule.To...)
-	}
-	return names
-}
-
 // missingTargets warns of targets that the server lacks. They are no errors, because its settings may get them later.
 func (s *Mutator) missingTargets(c *admin.Change) string {
-	missing := slices.DeleteFunc(targetsOf(&c.Job), func(name string) bool { return slices.Contains(s.targets, name) })
-	if s.targets == nil || c.Kind == admin.Removed || len(missing) == 0 {
+	if s.targets == nil || c.Kind == admin.Removed || len(c.Job.Notify) == 0 {
+		return ""
+	}
+	have := s.targets()
+	missing := slices.DeleteFunc(c.Job.Targets(), func(name string) bool { return slices.Contains(have, name) })
+	if len(missing) == 0 {
 		return ""
 	}
 	known := "--notices names the file that defines targets"
-	if len(s.targets) > 0 {
-		known = "it has " + someOf(s.targets)
+	if len(have) > 0 {
+		known = "it has " + someOf(have)
 	}
 	return fmt.Sprintf("the server has no target %s, so its notices become dead letters (%s)", someOf(missing), known)
 }

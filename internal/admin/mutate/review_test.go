@@ -14,7 +14,7 @@ import (
 )
 
 func TestMissingTargetsAreNamed(t *testing.T) {
-	ann := mutate.New(mutate.Options{Topics: newWorld(t).Topics, Targets: []string{"chat"}}).As(editor("ann"))
+	ann := mutate.New(mutate.Options{Topics: newWorld(t).Topics, Targets: func() []string { return []string{"chat"} }}).As(editor("ann"))
 	parsed, err := job.Parse([]job.File{{Name: "a.yaml", Data: []byte("jobs: [{name: a, command: x, notify: [{when: failed, to: [chat, pager]}]}]")}})
 	require.NoError(t, err)
 	const want = "the server has no target pager, so its notices become dead letters (it has chat)"

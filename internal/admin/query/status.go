@@ -41,12 +41,7 @@ func (t *Topics) Status(ctx context.Context) (admin.Status, error) {
 	if err != nil {
 		return admin.Status{}, err
 	}
-	v := status.Survey{Jobs: states.Jobs, Job: func(name string) (admin.JobState, error) {
-		if i := slices.IndexFunc(states.Jobs, func(j admin.JobState) bool { return j.Job.Job.Name == name }); i >= 0 {
-			return states.Jobs[i], nil
-		}
-		return admin.JobState{}, &admin.NoJobError{Job: name}
-	}}
+	v := status.Survey{Jobs: states.Jobs}
 	v.Facts.Now, v.Locks = t.now(), states.Locks
 	letters, err := t.DeadLetters(ctx, admin.DeadFilter{Since: v.Facts.Now.Add(-24 * time.Hour), Waiting: true})
 	if err != nil {
@@ -59,6 +54,7 @@ func (t *Topics) Status(ctx context.Context) (admin.Status, error) {
 	if v.Kafka, err = t.blockers(ctx); err != nil {
 		return admin.Status{}, err
 	}
+	v.Facts.Delivery, _ = t.Delivery(ctx) // a group without a coordinator must not hide the jobs; doctor reports it
 	survey(&v)
 	return status.Of(ctx, t, &v)
 }
@@ -86,6 +82,7 @@ func survey(v *status.Survey) {
 		}
 	}
 	c.Failing, c.Blocked, c.Late, c.Paused, c.Aside = words["failing"], words["blocked"], words["late"], words["paused"], c.Aside+words["suspended"]
+	c.Unmet = words["not in time"]
 	slices.Sort(c.Unserved)
 	v.Facts.Graph = job.NewGraph(slices.Values(definitions))
 }
@@ -104,26 +101,31 @@ func (t *Topics) blockers(ctx context.Context) (problems []admin.Problem, err er
 	return problems, nil
 }
 
-// KafkaProblems returns a function that tells a server what keeps Kafka from taking records. It waits two
-// seconds for Kafka's answer, and reuses that for five.
+// KafkaProblems returns a function that tells a server what keeps Kafka from taking records.
 func (t *Topics) KafkaProblems(log *slog.Logger) func(context.Context) []admin.Problem {
+	return cached(func(ctx context.Context) []admin.Problem {
+		problems, err := t.blockers(ctx)
+		if err != nil {
+			log.Warn("asking Kafka for the status failed", "error", err)
+			return []admin.Problem{{Check: "Kafka", Problem: "Kafka does not answer this server", Remedy: "belfry doctor"}}
+		}
+		return problems
+	})
+}
+
+// cached returns a function that waits two seconds for the answer of ask, and reuses that for five.
+func cached[T any](ask func(context.Context) T) func(context.Context) T {
 	var mu sync.Mutex
 	var at time.Time
-	var problems []admin.Problem
-	return func(ctx context.Context) []admin.Problem {
+	var answer T
+	return func(ctx context.Context) T {
 		mu.Lock()
 		defer mu.Unlock()
-		if time.Since(at) < 5*time.Second {
-			return problems
+		if time.Since(at) >= 5*time.Second {
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second) // other readers share the answer
+			defer cancel()
+			answer, at = ask(ctx), time.Now()
 		}
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second) // other readers share the answer
-		defer cancel()
-		var err error
-		if problems, err = t.blockers(ctx); err != nil {
-			log.Warn("asking Kafka for the status failed", "error", err)
-			problems = []admin.Problem{{Check: "Kafka", Problem: "Kafka does not answer this server", Remedy: "belfry doctor"}}
-		}
-		at = time.Now()
-		return problems
+		return answer
 	}
 }

@@ -3,10 +3,7 @@ package status
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"slices"
-	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
@@ -14,12 +11,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka"
 )
 
-// noticesFor is how far back Of looks for notices about jobs that do not succeed in time.
-const noticesFor = 7 * 24 * time.Hour
-
 // Survey is what a reader knows about the jobs that the caller may see.
 type Survey struct {
-	// Counts lacks Unmet, and Facts lacks Kafka.
+	// Facts lacks Kafka.
 	Counts admin.Counts
 	Facts  diagnosis.Facts
 	// Kafka is what keeps Kafka from taking records, and hosts from connecting.
@@ -27,14 +21,12 @@ type Survey struct {
 	Locks []admin.Lock
 	// Jobs has at least the first admin.MaxTroubled jobs of each condition, by name.
 	Jobs []admin.JobState
-	// Job returns any job, or an *admin.NoJobError.
-	Job func(name string) (admin.JobState, error)
 }
 
 // Of returns the status.
 func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error) {
 	s := admin.Status{Counts: v.Counts, Problems: []admin.Problem{}, Jobs: []admin.JobTrouble{}}
-	for _, c := range []admin.Condition{admin.ConditionFailing, admin.ConditionBlocked, admin.ConditionLate} {
+	for _, c := range []admin.Condition{admin.ConditionFailing, admin.ConditionBlocked, admin.ConditionLate, admin.ConditionUnmet} {
 		for i, n := 0, 0; i < len(v.Jobs) && n < admin.MaxTroubled; i++ {
 			if !v.Jobs[i].Health().Is(string(c)) {
 				continue
@@ -46,11 +38,6 @@ func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error)
 			s.Jobs, n = append(s.Jobs, t), n+1
 		}
 	}
-	unmet, err := v.unmet(ctx, from)
-	if err != nil {
-		return admin.Status{}, err
-	}
-	s.Jobs, s.Counts.Unmet = append(s.Jobs, unmet...), len(unmet)
 	s.Locks, s.Counts.HostsDown, s.Counts.Partial = v.Locks, v.Facts.HostsDown(), v.Facts.Partial()
 	stopped := false
 	for _, p := range v.Kafka {
@@ -66,6 +53,9 @@ func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error)
 	for _, f := range diagnosis.Check(&v.Facts) {
 		if f.Problem != "" {
 			s.Problems, stopped = append(s.Problems, admin.Problem(f)), stopped || diagnosis.Blocks(f)
+			if f.Check == diagnosis.NoticesCheck {
+				s.Counts.Undelivered++
+			}
 		}
 	}
 	s.Level, s.Sentence = s.Counts.Summary(stopped)
@@ -101,29 +91,9 @@ func troubleOf(ctx context.Context, from admin.Reader, j *admin.JobState, c admi
 			}
 		}
 	case admin.ConditionUnmet:
+		var err error
+		t.Why, err = admin.WhyNotInTime(ctx, from, t.Job, run.NoticeWords)
+		return t, err
 	}
 	return t, nil
-}
-
-// unmet returns the jobs whose latest notices say that they do not succeed in time.
-func (v *Survey) unmet(ctx context.Context, from admin.Reader) (all []admin.JobTrouble, err error) {
-	page, err := from.Notices(ctx, admin.EntryFilter{Since: v.Facts.Now.Add(-noticesFor), Page: admin.Page{Limit: admin.RecentNotices}})
-	if err != nil {
-		return nil, fmt.Errorf("reading the notices: %w", err)
-	}
-	seen := map[string]bool{}
-	for _, n := range slices.Backward(admin.JoinNotices(page.Entries)) {
-		if seen[n.Job] || !admin.Unmet(n.When, n.At, time.Time{}) || len(all) == admin.MaxTroubled {
-			continue
-		}
-		seen[n.Job] = true
-		switch j, err := v.Job(n.Job); {
-		case errors.As(err, new(*admin.NoJobError)):
-		case err != nil:
-			return nil, err
-		case !j.Paused && admin.Unmet(n.When, n.At, j.LastSuccess):
-			all = append(all, admin.JobTrouble{Job: n.Job, Condition: admin.ConditionUnmet, Why: n.Text})
-		}
-	}
-	return all, nil
 }

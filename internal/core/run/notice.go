@@ -76,6 +76,9 @@ type Notice struct {
 	// Held counts similar notices that were held back since the last one.
 	Held int `json:"held,omitzero"`
 
+	// Repeats is the ID of a notice that was given up, and that a server sends again as this one.
+	Repeats string `json:"repeats,omitempty"`
+
 	// Target, Attempts and Error are set on NoticeDelivered and NoticeGivenUp.
 	Target   string `json:"target,omitempty"`
 	Attempts int    `json:"attempts,omitzero"`
@@ -83,6 +86,12 @@ type Notice struct {
 
 	Unknown map[string]any `json:",embed"`
 }
+
+// HostSubject returns the Job of notices about a host itself. No job has such a name.
+func HostSubject(host string) string { return "host " + host }
+
+// AboutHost reports whether n is about a host and not about a job. Its Reason is then its text.
+func (n *Notice) AboutHost() bool { return n.Job == HostSubject(n.Host) }
 
 // NoticeID derives an ID from the parts that identify a cause: the job, the
 // occasion, and the run or the instant.

@@ -14,6 +14,12 @@ const WhenTest job.When = "test"
 // WhenUnknown is the occasion of a run whose host has fallen silent. It goes to the targets of failed and failing.
 const WhenUnknown job.When = "unknown"
 
+// The occasions of notices about a host: it is down, or its join file does not work or soon will not.
+const (
+	WhenHostDown job.When = "host_down"
+	WhenJoinFile job.When = "join_file"
+)
+
 // NoticeWords returns the notice as a sentence without the job's name. Times are in
 // UTC.
 func NoticeWords(n *Notice) string {
@@ -22,6 +28,9 @@ func NoticeWords(n *Notice) string {
 
 // NoticeWordsWith does the same and lets the caller write the times.
 func NoticeWordsWith(n *Notice, clock func(time.Time) string) string {
+	if n.AboutHost() {
+		return n.Reason
+	}
 	text := occasion(n, clock)
 	if n.TimerKey != "" {
 		text += fmt.Sprintf("; its timer is %q", n.TimerKey)

@@ -285,6 +285,7 @@ func (b *bounds) notice(n *run.Notice) {
 	b.text("by", n.By, maxWho)
 	b.word("when", string(n.When))
 	b.id("incident", n.Incident)
+	b.id("repeats", n.Repeats)
 	b.length("closes", len(n.Closes), maxNotify)
 	for _, incident := range n.Closes {
 		b.id("closes", incident)

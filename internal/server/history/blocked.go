@@ -24,9 +24,14 @@ func (b *batch) storeBlocked(ctx context.Context, blocked *jobstate.Blocked, at 
 	if blocked != nil {
 		query, args = "INSERT INTO blocked VALUES (?1, ?2) ON CONFLICT DO UPDATE SET body = ?2 WHERE body <> ?2", append(args, jsonText(blocked))
 	}
+	return b.changeJob(ctx, at, query, args...)
+}
+
+// changeJob stores a part of the state at, and tells the listeners if that has changed.
+func (b *batch) changeJob(ctx context.Context, at *Record, query string, args ...any) error {
 	changed, err := b.w.change(ctx, query, args...)
 	if err != nil {
-		return fmt.Errorf("storing what blocks job %s: %w", at.Key, err)
+		return fmt.Errorf("storing the state of job %s: %w", at.Key, err)
 	}
 	if n, err := changed.RowsAffected(); err == nil && n > 0 {
 		b.publish(Change{Kind: KindJob, Job: string(at.Key)}, at)

@@ -17,6 +17,7 @@ import (
 	sqlite3 "modernc.org/sqlite/lib"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -43,6 +44,8 @@ type Options struct {
 	Log *slog.Logger // nil discards messages
 	// KafkaProblems, if set, tells Status what keeps Kafka from taking records.
 	KafkaProblems func(context.Context) []admin.Problem
+	// Delivery answers for DB.Delivery. It may be nil.
+	Delivery func(context.Context) *diagnosis.Delivery
 	// Yield, if set, is called before the events of each job are folded. It may wait while the
 	// processors have more urgent work. Queries go on meanwhile.
 	Yield func()

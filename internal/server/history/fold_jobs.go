@@ -176,6 +176,7 @@ type stateRecord struct {
 	timers     *jobstate.TimerState
 	lock       *jobstate.LockState
 	paused     bool
+	notInTime  bool
 	unreadable bool      // schedulers set the job aside
 	through    time.Time // the newest decided due time
 	blocked    *jobstate.Blocked
@@ -216,7 +217,7 @@ func (b *batch) jobState(r *Record, name string) error {
 	}
 	s, err := topic.DecodeState(r.Value)
 	b.states = append(b.states, logged[stateRecord]{stateRecord{
-		paused: s.Paused, unreadable: err != nil, through: s.Through, blocked: s.Links.Blocked(), roster: rosterRowOf(&s), lock: s.Lock, timers: s.Timers,
+		paused: s.Paused, notInTime: s.Watch.NotInTime(), unreadable: err != nil, through: s.Through, blocked: s.Links.Blocked(), roster: rosterRowOf(&s), lock: s.Lock, timers: s.Timers,
 	}, r})
 	return err
 }
@@ -249,7 +250,7 @@ func (b *batch) writeStates(ctx context.Context) error {
 		if n, err := changed.RowsAffected(); err == nil && n > 0 {
 			b.publish(Change{Kind: KindJob, Job: string(s.at.Key)}, s.at)
 		}
-		if err := cmp.Or(b.w.decided(ctx, id, s.value.through), b.storeBlocked(ctx, s.value.blocked, s.at),
+		if err := cmp.Or(b.w.decided(ctx, id, s.value.through), b.storeBlocked(ctx, s.value.blocked, s.at), b.storeNotInTime(ctx, s.value.notInTime, s.at),
 			b.storeRoster(ctx, s.value.roster, s.at), b.storeTimers(ctx, s.value.timers, s.at)); err != nil {
 			return err
 		}

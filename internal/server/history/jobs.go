@@ -25,13 +25,14 @@ type Health string
 // The values of Health. A job can have several, except for HealthOK, which
 // excludes the others.
 const (
-	HealthFailing Health = "failing" // its last finished run failed
-	HealthBlocked Health = "blocked" // needs block a run or have lost it a due time
-	HealthLate    Health = "late"    // a run has not started, or a due time is undecided, LateAfter its time
-	HealthRunning Health = "running" // a run is in progress
-	HealthPaused  Health = "paused"
-	HealthAside   Health = "aside" // it is set aside and does not run
-	HealthOK      Health = "ok"    // not failing, blocked, late, paused or set aside
+	HealthFailing   Health = "failing"     // its last finished run failed
+	HealthBlocked   Health = "blocked"     // needs block a run or have lost it a due time
+	HealthLate      Health = "late"        // a run has not started, or a due time is undecided, LateAfter its time
+	HealthNotInTime Health = "not_in_time" // it has missed expect_success_within or done_by
+	HealthRunning   Health = "running"     // a run is in progress
+	HealthPaused    Health = "paused"
+	HealthAside     Health = "aside" // it is set aside and does not run
+	HealthOK        Health = "ok"    // none of the others, except running
 )
 
 // LateAfter is how late a run must be for its job to count as late.
@@ -86,6 +87,8 @@ type JobRow struct {
 	Blocked *jobstate.Blocked `json:"blocked,omitzero"`
 	// Late reports whether the job is late; see HealthLate.
 	Late bool `json:"late,omitzero"`
+	// NotInTime is as in admin.JobState.
+	NotInTime bool `json:"not_in_time,omitzero"`
 	// Next is the next due time that no calendar or blackout excludes. It is zero
 	// if the job is never due again, is paused or has an invalid definition.
 	Next time.Time `json:"next,omitzero"`
@@ -97,7 +100,7 @@ type JobRow struct {
 func (r *JobRow) state() admin.JobState {
 	return admin.JobState{
 		JobStatus: admin.JobStatus{Job: r.Job, Next: r.Next, Paused: r.Paused, Pause: r.Pause, Aside: r.Aside, Inherited: r.Inherited, Blocked: r.Blocked},
-		Wait:      r.Wait, Failed: new(r.FailuresInRow > 0), Late: r.Late, LastSuccess: r.LastSuccess,
+		Wait:      r.Wait, Failed: new(r.FailuresInRow > 0), Late: r.Late, NotInTime: r.NotInTime,
 	}
 }
 
@@ -222,6 +225,8 @@ func (f *JobSearch) where(now time.Time) *conditions {
 		where.and(isBlocked)
 	case HealthLate:
 		where.and(isLate, late, late)
+	case HealthNotInTime:
+		where.and(isNotInTime)
 	case HealthRunning:
 		where.and("s.running > 0 AND j.id IN (SELECT job FROM runs WHERE state = ? AND state <> 5 AND worker <> '')", stateColumn(run.StateStarted)) // a parent has no worker
 	case HealthPaused:
@@ -229,7 +234,7 @@ func (f *JobSearch) where(now time.Time) *conditions {
 	case HealthAside:
 		where.and("j.aside <> ''")
 	case HealthOK:
-		where.and("s.failures = 0 AND j.paused = 0 AND j.aside = '' AND NOT "+isBlocked+" AND NOT "+isLate, late, late)
+		where.and("s.failures = 0 AND j.paused = 0 AND j.aside = '' AND NOT "+isNotInTime+" AND NOT "+isBlocked+" AND NOT "+isLate, late, late)
 	}
 	return where
 }
@@ -245,7 +250,7 @@ func (q *snapshot) jobs(stands summaries, where *conditions, limit int, now time
 	args := slices.Concat([]any{late, late}, stands.args, where.args)
 	var rows []JobRow
 	err := q.each(`SELECT j.digest, j.paused, j.aside, j.applied, coalesce((SELECT by FROM definitions WHERE job = j.id ORDER BY offset DESC LIMIT 1), ''),
-		c.body, s.strip, s.failures, s.running, s.queued, coalesce(s.last_success, 0), coalesce(s.last_end, 0), `+isLate+`,
+		c.body, s.strip, s.failures, s.running, s.queued, coalesce(s.last_success, 0), coalesce(s.last_end, 0), `+isLate+`, `+isNotInTime+`,
 		(SELECT body FROM blocked WHERE name = j.name)
 		FROM jobs j JOIN `+stands.table+` s ON s.job = j.id JOIN contents c ON c.digest = j.digest
 		WHERE `+where.String()+" ORDER BY j.name LIMIT ?", append(args, limit),
@@ -255,7 +260,7 @@ func (q *snapshot) jobs(stands summaries, where *conditions, limit int, now time
 			var paused int
 			var body, strip, blocked []byte
 			if err := scan(&r.Version, &paused, &r.Aside, &applied, &r.Job.AppliedBy, &body, &strip, &r.FailuresInRow,
-				&r.Running, &r.Queued, &lastSuccess, &lastEnd, &r.Late, &blocked); err != nil {
+				&r.Running, &r.Queued, &lastSuccess, &lastEnd, &r.Late, &r.NotInTime, &blocked); err != nil {
 				return err
 			}
 			def, err := topic.DecodeJob(body)

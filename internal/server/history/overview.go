@@ -12,14 +12,15 @@ import (
 
 // Overview summarises the state of all jobs.
 type Overview struct {
-	Jobs    int `json:"jobs"` // all jobs
-	Running int `json:"running"`
-	Queued  int `json:"queued"`
-	Failing int `json:"failing"` // jobs, as are Blocked, Late, Paused and Aside
-	Blocked int `json:"blocked"`
-	Late    int `json:"late"`
-	Paused  int `json:"paused"`
-	Aside   int `json:"set_aside"`
+	Jobs      int `json:"jobs"` // all jobs
+	Running   int `json:"running"`
+	Queued    int `json:"queued"`
+	Failing   int `json:"failing"` // jobs, as are Blocked, Late, Paused and Aside
+	Blocked   int `json:"blocked"`
+	NotInTime int `json:"not_in_time,omitzero"`
+	Late      int `json:"late"`
+	Paused    int `json:"paused"`
+	Aside     int `json:"set_aside"`
 	// Dead is the number of dead letters of the last 24 hours that were neither
 	// requeued nor discarded, up to 10,000.
 	Dead       int   `json:"dead"`
@@ -65,9 +66,9 @@ func (d *DB) Overview(ctx context.Context, now time.Time) (Overview, error) {
 		}
 		jobs := "FROM jobs j JOIN " + stands.table + " s ON s.job = j.id WHERE j.digest IS NOT NULL"
 		if _, err := q.first(`SELECT count(*), coalesce(sum(s.running), 0), coalesce(sum(s.queued), 0), coalesce(sum(s.failures > 0), 0),
-			coalesce(sum(`+isLate+`), 0), coalesce(sum(j.paused <> 0), 0), coalesce(sum(j.aside <> ''), 0), coalesce(sum(`+isBlocked+`), 0) `+jobs,
+			coalesce(sum(`+isLate+`), 0), coalesce(sum(j.paused <> 0), 0), coalesce(sum(j.aside <> ''), 0), coalesce(sum(`+isBlocked+`), 0), coalesce(sum(`+isNotInTime+`), 0) `+jobs,
 			append([]any{late, late}, stands.args...),
-			&o.Jobs, &o.Running, &o.Queued, &o.Failing, &o.Late, &o.Paused, &o.Aside, &o.Blocked); err != nil {
+			&o.Jobs, &o.Running, &o.Queued, &o.Failing, &o.Late, &o.Paused, &o.Aside, &o.Blocked, &o.NotInTime); err != nil {
 			return err
 		}
 		if err := q.each("SELECT DISTINCT j.cluster "+jobs+" AND j.paused = 0", stands.args, func(scan func(...any) error) error {

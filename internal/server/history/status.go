@@ -33,12 +33,8 @@ func (d *DB) Status(ctx context.Context) (admin.Status, error) {
 func (d *DB) StatusOf(ctx context.Context, o *Overview, now time.Time) (admin.Status, error) {
 	scope := access.Of(ctx).Scope
 	v := status.Survey{
-		Counts: admin.Counts{Jobs: o.Jobs, Failing: o.Failing, Blocked: o.Blocked, Late: o.Late, Paused: o.Paused, Aside: o.Aside, Running: o.Running, Dead: o.Dead},
-		Facts:  diagnosis.Facts{Now: now, Limited: !scope.Whole()},
-		Job: func(name string) (admin.JobState, error) {
-			row, err := d.JobRow(ctx, name, now)
-			return row.state(), err
-		},
+		Counts: admin.Counts{Jobs: o.Jobs, Failing: o.Failing, Blocked: o.Blocked, Late: o.Late, Unmet: o.NotInTime, Paused: o.Paused, Aside: o.Aside, Running: o.Running, Dead: o.Dead},
+		Facts:  diagnosis.Facts{Now: now, Limited: !scope.Whole(), Delivery: d.Delivery(ctx)},
 	}
 	for _, slots := range o.Slots {
 		if slots.Workers == 0 {
@@ -57,6 +53,14 @@ func (d *DB) StatusOf(ctx context.Context, o *Overview, now time.Time) (admin.St
 	return status.Of(ctx, d, &v)
 }
 
+// Delivery describes the servers that deliver notices, whatever the caller's scope. It is nil if that is not known.
+func (d *DB) Delivery(ctx context.Context) *diagnosis.Delivery {
+	if d.o.Delivery == nil {
+		return nil
+	}
+	return d.o.Delivery(ctx)
+}
+
 // surveyTroubled adds the jobs that may need attention. Reading all would be too slow, so the counts
 // say where to look.
 func (d *DB) surveyTroubled(ctx context.Context, v *status.Survey) error {
@@ -69,6 +73,7 @@ func (d *DB) surveyTroubled(ctx context.Context, v *status.Survey) error {
 	c := &v.Counts
 	look(c.Failing, HealthFailing, admin.MaxTroubled)
 	look(c.Blocked, HealthBlocked, admin.MaxTroubled)
+	look(c.Unmet, HealthNotInTime, admin.MaxTroubled)
 	look(c.Aside, HealthAside, diagnosedJobs)
 	look(c.Late, HealthLate, diagnosedJobs)
 	look(c.Late, HealthRunning, diagnosedJobs) // they may have the slots
@@ -94,7 +99,7 @@ func (d *DB) surveyTroubled(ctx context.Context, v *status.Survey) error {
 	return nil
 }
 
-// surveyDemanding adds the jobs that not every worker can run, or that every worker must.
+// surveyDemanding adds the jobs that not every worker can run, that every worker must, or that need targets.
 func (d *DB) surveyDemanding(ctx context.Context, v *status.Survey) error {
 	visible, err := d.Visibility(ctx)
 	if err != nil {
@@ -102,7 +107,7 @@ func (d *DB) surveyDemanding(ctx context.Context, v *status.Survey) error {
 	}
 	all, err := d.Catalog(access.With(ctx, access.Principal{}), nil, CatalogJobs) // only the one without a scope is kept
 	for _, j := range all.Jobs {
-		demanding := member.NeedOfJob(j.Job) != member.Need{Kind: job.KindExec} || j.Job.Each != ""
+		demanding := member.NeedOfJob(j.Job) != member.Need{Kind: job.KindExec} || j.Job.Each != "" || len(j.Job.Notify) > 0
 		if demanding && visible.Job(j.Job.Name) {
 			v.Facts.Jobs = append(v.Facts.Jobs, diagnosis.JobOf(j.Job, j.Stopped))
 		}

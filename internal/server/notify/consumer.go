@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,6 +25,8 @@ const (
 	maxHeld      = 10_000
 	maxWrites    = 2000
 	maxCompleted = 50_000
+	// maxWaiting is the number of unfinished deliveries at which reading pauses. Further notices wait in Kafka.
+	maxWaiting = 50_000
 	// pollTimeout is the timeout of a poll, and commitInterval the interval between
 	// commits of offsets.
 	pollTimeout    = time.Second
@@ -40,12 +43,14 @@ type consumer struct {
 	mu         sync.Mutex
 	partitions map[int32]*partition
 	// completed contains the deliveries recorded in the log, by notice and
-	// target.
-	completed map[string]bool
-	committed time.Time
+	// target, and the incidents that are over. When it is full, it becomes completedBefore.
+	completed, completedBefore map[string]bool
+	committed                  time.Time
 	// writing waits for the goroutines that write results, and writes counts them.
 	writing sync.WaitGroup
 	writes  atomic.Int64
+	// background waits for the outboxes and the reloading.
+	background sync.WaitGroup
 }
 
 // partition is the state of an assigned partition.
@@ -54,6 +59,8 @@ type partition struct {
 	// of targets that are not completed yet, by the offset of their notice.
 	next        int64
 	outstanding map[int64]int
+	// waiting contains the deliveries that are in an outbox, by notice and target.
+	waiting map[string]bool
 	// assignedEnd is the end of the partition when it was assigned. Until it is
 	// reached, waiting notices stay in held.
 	assignedEnd int64
@@ -80,10 +87,13 @@ func (d *consumer) consume(ctx context.Context) error {
 			}
 		})
 		fetches.EachRecord(func(r *kgo.Record) { d.handleRecord(ctx, r) })
+		if d.lacksTarget() { // it may have been added a moment ago
+			d.reload(ctx)
+		}
 		d.release(ctx)
 		d.cl.AllowRebalance()
 		d.commit(ctx)
-		for ctx.Err() == nil && d.writes.Load() >= maxWrites {
+		for ctx.Err() == nil && d.full() {
 			sleep(ctx, commitInterval)
 			d.commit(ctx)
 		}
@@ -91,13 +101,48 @@ func (d *consumer) consume(ctx context.Context) error {
 	return nil
 }
 
+// lacksTarget reports whether a held notice names an unknown target.
+func (d *consumer) lacksTarget() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, p := range d.partitions {
+		for i := range p.held {
+			if slices.ContainsFunc(p.held[i].notice.To, func(name string) bool { return d.outboxOf(name) == nil }) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// full reports whether reading must pause.
+func (d *consumer) full() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	waiting := 0
+	for _, p := range d.partitions {
+		waiting += len(p.waiting)
+	}
+	return waiting >= maxWaiting || d.writes.Load() >= maxWrites
+}
+
+// remember adds a key to completed. The caller holds mu.
+func (d *consumer) remember(key string) {
+	if len(d.completed) >= maxCompleted {
+		d.completedBefore, d.completed = d.completed, map[string]bool{}
+	}
+	d.completed[key] = true
+}
+
+func (d *consumer) remembers(key string) bool { return d.completed[key] || d.completedBefore[key] }
+
 // handleRecord handles a record.
 func (d *consumer) handleRecord(ctx context.Context, r *kgo.Record) {
 	d.mu.Lock()
 	p := d.partitions[r.Partition]
 	d.mu.Unlock()
 	if p == nil {
-		p = &partition{outstanding: map[int64]int{}, assignedEnd: d.endOffset(ctx, r.Partition)}
+		p = &partition{outstanding: map[int64]int{}, waiting: map[string]bool{}, assignedEnd: d.endOffset(ctx, r.Partition)}
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -114,14 +159,15 @@ func (d *consumer) handleRecord(ctx context.Context, r *kgo.Record) {
 	case err != nil:
 		d.metrics.unreadable.Inc()
 		d.o.Log.Warn("unreadable notice", "partition", r.Partition, "offset", r.Offset, "error", err)
+	case n.Type == run.NoticeTold && n.Repeats != "" && d.remembers(n.Incident): // the job has recovered meanwhile
 	case n.Type == run.NoticeTold:
+		for _, incident := range n.Closes {
+			d.remember(incident)
+		}
 		p.held = append(p.held, heldNotice{n, r.Offset})
 		p.outstanding[r.Offset] = 1 // until it is released
 	case n.Type == run.NoticeDelivered || n.Type == run.NoticeGivenUp:
-		if len(d.completed) >= maxCompleted {
-			clear(d.completed)
-		}
-		d.completed[n.ID+" "+n.Target] = true
+		d.remember(n.ID + " " + n.Target)
 	}
 }
 
@@ -164,31 +210,48 @@ func (d *consumer) release(ctx context.Context) {
 func (d *consumer) dispatch(ctx context.Context, number int32, p *partition, h heldNotice) {
 	targets := slices.Concat(h.notice.To, h.notice.Resolve)
 	for _, name := range targets {
-		b := d.outbox[name]
-		if d.completed[h.notice.ID+" "+name] || b != nil && !b.target.wants(&h.notice) {
+		b, key, h := d.outboxOf(name), h.notice.ID+" "+name, h
+		if d.remembers(key) || p.waiting[key] || !slices.Contains(h.notice.To, name) && !b.tracksIncidents() {
 			continue
 		}
+		if b != nil && b.backlog() >= maxWithOutput {
+			h.notice.Outcome = onlyCause(h.notice.Outcome)
+		}
+		p.waiting[key] = true
 		p.outstanding[h.offset]++
 		done := func(attempts int, err error) {
 			d.writes.Add(1)
 			d.writing.Go(func() {
 				defer d.writes.Add(-1)
 				d.writeResult(ctx, h, topic.Position{Topic: d.o.Names.Notices(), Partition: number, Offset: h.offset}, name, attempts, err)
-				d.complete(p, h.offset)
+				d.complete(p, h.offset, key)
 			})
 		}
 		if b == nil {
 			done(0, errNoTarget)
 			continue
 		}
+		b.started.Do(func() { d.background.Go(func() { b.run(ctx) }) })
 		b.put(&item{notice: h.notice, queuedAt: time.Now(), revoked: &p.revoked, done: done})
 	}
 	d.completeLocked(p, h.offset)
 }
 
-func (d *consumer) complete(p *partition, offset int64) {
+// onlyCause returns an outcome whose output is only the line with the cause.
+func onlyCause(o *run.Outcome) *run.Outcome {
+	if o == nil {
+		return nil
+	}
+	short := *o
+	short.Tail, short.Outputs = strings.Clone(o.Cause()), nil
+	return &short
+}
+
+func (d *consumer) complete(p *partition, offset int64, key string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.remember(key)
+	delete(p.waiting, key)
 	d.completeLocked(p, offset)
 }
 
@@ -212,7 +275,10 @@ func (d *consumer) writeResult(ctx context.Context, h heldNotice, at topic.Posit
 		d.metrics.delivered.WithLabelValues(name).Inc()
 	} else {
 		n.Type, n.Error = run.NoticeGivenUp, why.Error()
-		if d.outbox[name] != nil {
+		if sent, ok := errors.AsType[*sendError](why); ok && sent.partial {
+			n.Reason = reasonPartial
+		}
+		if d.outboxOf(name) != nil {
 			d.metrics.givenUp.WithLabelValues(name).Inc()
 		}
 		d.o.Log.Error("notice delivery failed permanently", "job", n.Job, "when", n.When, "target", name, "attempts", attempts, "error", why)

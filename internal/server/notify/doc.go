@@ -1,6 +1,7 @@
 // Package notify delivers the notices that shards write to the topic notices:
 // to webhooks, to chats that accept Slack messages, to PagerDuty and by e-mail. Package
-// shard decides when to send which notice.
+// shard decides when to send which notice about a job. A Monitor adds those about hosts,
+// and reports what keeps notices from arriving.
 //
 // # Delivery
 //
@@ -20,13 +21,12 @@
 //
 // # Limits
 //
-//	waiting notices of a target          500; then the oldest is given up
-//	waiting recoveries of a target       2,000 more; then the oldest is given up
+//	waiting notices of all targets       50,000; then reading pauses
 //	mails with deferred recipients       100 of a target; then new ones are not tried again
 //	notices held while catching up       10,000; then the oldest is dispatched
 //	results that wait for Kafka          2,000; then reading pauses
-//	notices in a message                 20, or one if each is an incident
-//	the age of a message                 an hour; then it is given up
+//	notices in a message                 20, one if each is an incident, or 10,000 in a summary
+//	the time for which a target fails    an hour; then notices of that age are given up
 //	the delay between two attempts       5 minutes, or up to 15 if the target asks for it
 //	the size of a response               16 KiB; the rest is ignored
 //	a session with a mail server         30 s, and 1 MiB of replies

@@ -137,15 +137,15 @@ func (t *Target) emailOf(notices []run.Notice, from origin, now time.Time) *mail
 
 // worst returns the first of the notices with the highest severity.
 func worst(notices []run.Notice) run.Notice {
-	rank := func(n *run.Notice) int {
-		return slices.Index([]string{"info", "warning", "error", "critical"}, severity(n.When))
-	}
 	return slices.MaxFunc(notices, func(a, b run.Notice) int { return rank(&a) - rank(&b) })
 }
 
 // emailText returns the body of a mail. Output is indented, which sets it apart from
 // Belfry's own words and links.
 func emailText(notices []run.Notice, from origin) string {
+	if isSummary(notices) {
+		return summary(notices, from) + "\n"
+	}
 	var b strings.Builder
 	for _, n := range notices {
 		output := outputOf(n.Outcome)

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -35,6 +36,8 @@ func (o origin) link(n *run.Notice) (href, text string) {
 	switch {
 	case o.url == "":
 		return "", ""
+	case n.AboutHost():
+		return o.url + "/members", "Open the members"
 	case n.Run != "":
 		return o.url + "/runs/" + url.PathEscape(string(n.Run)), "Open the run"
 	case n.When == run.WhenTest:
@@ -62,31 +65,43 @@ func (t *Target) requests(notices []run.Notice, from origin, now time.Time) ([]r
 	return t.webhook(notices, from, now)
 }
 
-// batchSize returns the maximum number of notices in a message to the target.
+// batchSize returns the maximum number of notices in a message to the target, other than a summary.
 func (t *Target) batchSize() int {
-	if t.Kind == KindPagerDuty {
+	if t.Kind == KindPagerDuty || t.custom.single {
 		return 1
 	}
 	return maxBatch
 }
 
-// wants reports whether there is anything to send. Recoveries are only sent to
-// targets that asked for them or that track incidents.
-func (t *Target) wants(n *run.Notice) bool {
-	if t.Kind == KindPagerDuty {
-		return true
+func (t *Target) webhook(notices []run.Notice, from origin, now time.Time) ([]request, error) {
+	content := standardBody
+	if t.custom.body != nil {
+		content = t.custom.content
 	}
-	return slices.Contains(n.To, t.Name)
+	body, err := topic.Marshal(content(notices, from))
+	if err != nil {
+		return nil, err
+	}
+	var ids []string
+	for i := range min(len(notices), maxBatch) {
+		ids = append(ids, notices[i].ID)
+	}
+	header := http.Header{NoticesHeader: {strings.Join(ids, ",")}}
+	maps.Copy(header, t.custom.header)
+	if len(t.Secret) > 0 {
+		header.Set(SignatureHeader, Sign(t.Secret, now, body))
+	}
+	return []request{{header, body}}, nil
 }
 
-func (t *Target) webhook(notices []run.Notice, from origin, now time.Time) ([]request, error) {
+// standardBody returns the body for a webhook that has none of its own.
+func standardBody(notices []run.Notice, from origin) any {
 	type webhookNotice struct {
 		run.Notice
 		Text string `json:"text"`
 		URL  string `json:"url,omitempty"`
 	}
 	all := make([]webhookNotice, len(notices))
-	ids := make([]string, len(notices))
 	for i, n := range notices {
 		n.To, n.Resolve, n.V = nil, nil, topic.Version
 		if n.Outcome != nil {
@@ -95,17 +110,9 @@ func (t *Target) webhook(notices []run.Notice, from origin, now time.Time) ([]re
 			n.Outcome = &plain
 		}
 		href, _ := from.link(&n)
-		all[i], ids[i] = webhookNotice{n, plainWords(&n), href}, n.ID
+		all[i] = webhookNotice{n, plainWords(&n), href}
 	}
-	body, err := topic.Marshal(map[string]any{"belfry": from.prefix, "notices": all})
-	if err != nil {
-		return nil, err
-	}
-	header := http.Header{NoticesHeader: {strings.Join(ids, ",")}}
-	if len(t.Secret) > 0 {
-		header.Set(SignatureHeader, Sign(t.Secret, now, body))
-	}
-	return []request{{header, body}}, nil
+	return map[string]any{"belfry": from.prefix, "notices": all}
 }
 
 // Sign returns the signature of a body.
@@ -146,6 +153,10 @@ const maxSlackOutput = 1000
 func (t *Target) slack(notices []run.Notice, from origin) ([]request, error) {
 	escape := strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", "```", "'''")
 	var b strings.Builder
+	if isSummary(notices) {
+		b.WriteString(escape.Replace(summary(notices, from)))
+		notices = nil
+	}
 	for _, n := range notices {
 		output := n.Outcome.Cause()
 		if len(notices) == 1 {
@@ -240,9 +251,9 @@ func severity(when job.When) string {
 	switch when {
 	case job.WhenNoSuccess, job.WhenNotDone:
 		return "critical"
-	case job.WhenFailed, job.WhenFailing, job.WhenMissed:
+	case job.WhenFailed, job.WhenFailing, job.WhenMissed, run.WhenHostDown:
 		return "error"
-	case job.WhenLate, job.WhenLong, job.WhenSkipped:
+	case job.WhenLate, job.WhenLong, job.WhenSkipped, run.WhenJoinFile:
 		return "warning"
 	case job.WhenRecovered, job.WhenSucceeded:
 	}

@@ -32,3 +32,10 @@ func newMetrics(reg prometheus.Registerer, targets []string) *metrics {
 			"Unreadable records in the topic notices."),
 	}
 }
+
+// addTarget starts the series of a target at 0, so that an alert sees their first increase.
+func (m *metrics) addTarget(name string) {
+	for _, counters := range []*prometheus.CounterVec{m.delivered, m.failed, m.givenUp} {
+		counters.WithLabelValues(name)
+	}
+}

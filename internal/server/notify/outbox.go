@@ -11,17 +11,14 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 const (
 	// maxBatch is the maximum number of notices in a message.
 	maxBatch = 20
-	// maxWaiting is the maximum number of waiting notices of a target. Recoveries have
-	// a limit of their own, because incidents stay open without them.
-	maxWaiting    = 500
-	maxRecoveries = 2000
+	// maxWithOutput is the number of waiting notices of a target that keep their output. Further ones keep the cause.
+	maxWithOutput = 500
 	// maxDeferred is the maximum number of a target's mails that wait for some of their recipients.
 	maxDeferred = 100
 	// maxRetryAfter is the maximum delay that a target can ask for.
@@ -34,7 +31,7 @@ type timing struct {
 	// message. minInterval is the minimum time between messages.
 	batchWait, minInterval time.Duration
 	// initialBackoff is the delay after the first failed attempt. It doubles up to maxBackoff.
-	// Notices older than maxAge are not retried.
+	// A notice is given up when it has waited for maxAge, and the target has failed all that time.
 	initialBackoff, maxBackoff, maxAge time.Duration
 	// requestTimeout is the timeout of a request, including the connection and the
 	// response.
@@ -64,15 +61,21 @@ type item struct {
 
 // outbox contains the waiting notices of a target.
 type outbox struct {
-	target  Target
 	origin  origin
-	sender  sender
 	timing  timing
 	metrics *metrics
+	started sync.Once
+	// wake announces an item, and retryNow ends a backoff. mended is that of the Service.
+	wake, retryNow, mended chan struct{}
 
 	mu      sync.Mutex
+	target  *Target
+	sender  sender
+	removed bool
 	waiting []*item
-	wake    chan struct{}
+	// failure is the error of the last message. failingSince is when messages began to fail.
+	failure      error
+	failingSince time.Time
 
 	// retries has a goroutine for each mail with deferred recipients, and deferred counts them.
 	retries  sync.WaitGroup
@@ -81,33 +84,109 @@ type outbox struct {
 
 var errTooMany = errors.New("too many notices are waiting for the target")
 
-// put adds an item without blocking. If too many of its class are waiting, recoveries or
-// others, it gives up the oldest of them.
-func (o *outbox) put(it *item) {
-	recovery, limit := it.notice.When == job.WhenRecovered, maxWaiting
-	if recovery {
-		limit = maxRecoveries
-	}
-	o.mu.Lock()
-	o.waiting = append(withoutRevoked(o.waiting), it)
-	oldest, count := 0, 0
-	for i, other := range slices.Backward(o.waiting) {
-		if (other.notice.When == job.WhenRecovered) == recovery {
-			oldest, count = i, count+1
-		}
-	}
-	var over *item
-	if count > limit {
-		over = o.waiting[oldest] // before Delete, which moves the others
-		o.waiting = slices.Delete(o.waiting, oldest, oldest+1)
-	}
-	o.mu.Unlock()
-	if over != nil {
-		over.done(over.attempts, errTooMany)
-	}
+// newOutbox returns an outbox that still needs setRoute.
+func newOutbox(from origin, p timing, m *metrics, mended chan struct{}) *outbox {
+	return &outbox{origin: from, timing: p, metrics: m, wake: make(chan struct{}, 1), retryNow: make(chan struct{}, 1), mended: mended}
+}
+
+// signal fills a channel without blocking.
+func signal(c chan struct{}) {
 	select {
-	case o.wake <- struct{}{}:
+	case c <- struct{}{}:
 	default:
+	}
+}
+
+func (o *outbox) route() (*Target, sender) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.target, o.sender
+}
+
+// setRoute changes where the messages go, also the one that waits for its retry.
+func (o *outbox) setRoute(t *Target, s sender) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.target, o.sender, o.failure, o.failingSince = t, s, s.precheck(t), time.Time{}
+	signal(o.retryNow)
+	signal(o.mended)
+}
+
+// remove gives up all notices, and ends run.
+func (o *outbox) remove() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	finish(withoutRevoked(o.waiting), errNoTarget)
+	o.removed, o.waiting = true, nil
+	signal(o.retryNow)
+	signal(o.wake)
+}
+
+func (o *outbox) isRemoved() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.removed
+}
+
+func (o *outbox) lastError() error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.failure
+}
+
+// noteResult records how a message to t has ended.
+func (o *outbox) noteResult(t *Target, err error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	switch why, _ := errors.AsType[*sendError](err); {
+	case t != o.target:
+	case why != nil && (why.permanent || why.partial): // the target works, so the next message has the whole maxAge
+		o.failure, o.failingSince = err, time.Time{}
+	case err != nil:
+		o.failure, o.failingSince = err, cmp.Or(o.failingSince, time.Now())
+	case o.failure != nil:
+		if !o.failingSince.IsZero() && time.Since(o.failingSince) >= o.timing.maxAge {
+			signal(o.mended)
+		}
+		o.failure, o.failingSince = nil, time.Time{}
+	}
+}
+
+// tracksIncidents reports whether the target needs recoveries that no rule sends to it. o may be nil.
+func (o *outbox) tracksIncidents() bool {
+	if o == nil {
+		return false
+	}
+	t, _ := o.route()
+	return t.Kind == KindPagerDuty
+}
+
+func (o *outbox) backlog() int {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return len(o.waiting)
+}
+
+// put adds an item without blocking.
+func (o *outbox) put(it *item) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.removed {
+		it.done(0, errNoTarget)
+		return
+	}
+	o.waiting = append(o.waiting, it)
+	signal(o.wake)
+}
+
+// putBack returns a batch to the front of the queue.
+func (o *outbox) putBack(batch []*item) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.removed {
+		finish(batch, errNoTarget)
+	} else {
+		o.waiting = slices.Concat(batch, o.waiting)
 	}
 }
 
@@ -117,9 +196,23 @@ func (o *outbox) take() []*item {
 	defer o.mu.Unlock()
 	o.waiting = withoutRevoked(o.waiting)
 	n := min(len(o.waiting), o.target.batchSize())
-	batch := append([]*item(nil), o.waiting[:n]...)
+	for n > 1 && !o.target.custom.fits(noticesOf(o.waiting[:n]), o.origin) {
+		n--
+	}
+	if len(o.waiting) >= summaryFrom && o.target.takesSummaries() {
+		n = min(len(o.waiting), maxSummarized)
+	}
+	batch := slices.Clone(o.waiting[:n])
 	o.waiting = slices.Delete(o.waiting, 0, n)
 	return batch
+}
+
+func noticesOf(batch []*item) []run.Notice {
+	notices := make([]run.Notice, len(batch))
+	for i, it := range batch {
+		notices[i] = it.notice
+	}
+	return notices
 }
 
 // withoutRevoked deletes the items that another server has taken over.
@@ -130,17 +223,22 @@ func withoutRevoked(items []*item) []*item {
 // run sends messages until ctx ends.
 func (o *outbox) run(ctx context.Context) {
 	defer o.retries.Wait()
-	for {
+	for !o.isRemoved() {
 		select {
 		case <-ctx.Done():
 			return
 		case <-o.wake:
 		}
-		if o.target.batchSize() > 1 && !sleep(ctx, o.timing.batchWait) {
+		t, _ := o.route()
+		if t.Kind != KindPagerDuty && !sleep(ctx, o.timing.batchWait) {
 			return
 		}
 		for batch := o.take(); len(batch) > 0; batch = o.take() {
-			if !o.deliver(ctx, batch) || !sleep(ctx, o.timing.minInterval) {
+			pause := o.timing.minInterval
+			if t.takesSummaries() && len(batch) >= maxBatch { // a flood, of which the next message sums up more
+				pause = o.timing.batchWait
+			}
+			if !o.deliver(ctx, batch) || !sleep(ctx, pause) {
 				return
 			}
 		}
@@ -151,9 +249,22 @@ func (o *outbox) run(ctx context.Context) {
 // before.
 func (o *outbox) deliver(ctx context.Context, batch []*item) bool {
 	wait := o.timing.initialBackoff
+	target, _ := o.route()
 	for {
 		// Another server may have taken them over during the wait.
 		if batch = withoutRevoked(batch); len(batch) == 0 {
+			return true
+		}
+		select {
+		case <-o.retryNow: // this is that attempt
+		default:
+		}
+		if o.isRemoved() {
+			finish(batch, errNoTarget)
+			return true
+		}
+		if now, _ := o.route(); now != target && len(batch) > 1 && batch[0].deferred == nil { // it may take fewer at once
+			o.putBack(batch)
 			return true
 		}
 		err := o.send(ctx, batch)
@@ -167,6 +278,7 @@ func (o *outbox) deliver(ctx context.Context, batch []*item) bool {
 		switch refused := err != nil && (why == nil || why.permanent); {
 		case why != nil && len(why.deferred) > 0:
 			if o.deferRecipients(ctx, batch, why) {
+				o.metrics.failed.WithLabelValues(target.Name).Inc()
 				return true
 			}
 		case refused && len(batch) > 1:
@@ -175,12 +287,15 @@ func (o *outbox) deliver(ctx context.Context, batch []*item) bool {
 			finish(batch, err)
 			return true
 		}
-		o.metrics.failed.WithLabelValues(o.target.Name).Inc()
+		o.metrics.failed.WithLabelValues(target.Name).Inc()
 		if batch = o.dropExpired(batch, err); len(batch) == 0 {
 			return sleep(ctx, why.retryAfter) // it also applies to the next message
 		}
-		if !sleep(ctx, max(wait, why.retryAfter)) {
+		select {
+		case <-ctx.Done():
 			return false
+		case <-o.retryNow:
+		case <-time.After(max(wait, why.retryAfter)):
 		}
 		wait = min(2*wait, o.timing.maxBackoff)
 	}
@@ -199,7 +314,6 @@ func (o *outbox) deferRecipients(ctx context.Context, batch []*item, why *sendEr
 	if !first {
 		return false
 	}
-	o.metrics.failed.WithLabelValues(o.target.Name).Inc()
 	if o.deferred.Load() >= maxDeferred {
 		finish(batch, both(why, errTooMany))
 		return true
@@ -225,7 +339,12 @@ func both(a, b error) error {
 // deliverEach delivers each notice of a refused message alone, because the target
 // may only refuse one of them, or the length of the message.
 func (o *outbox) deliverEach(ctx context.Context, batch []*item) bool {
+	target, _ := o.route()
 	for i := range batch {
+		if now, _ := o.route(); now != target && batch[i].deferred == nil {
+			o.putBack(batch[i:])
+			break
+		}
 		if !sleep(ctx, o.timing.minInterval) || !o.deliver(ctx, []*item{batch[i]}) {
 			return false
 		}
@@ -233,11 +352,14 @@ func (o *outbox) deliverEach(ctx context.Context, batch []*item) bool {
 	return true
 }
 
-// dropExpired gives up notices that are too old, and returns the others.
+// dropExpired gives up notices that are too old, and returns the others. The wait behind other notices does not count.
 func (o *outbox) dropExpired(batch []*item, err error) []*item {
+	o.mu.Lock()
+	down := !o.failingSince.IsZero() && time.Since(o.failingSince) >= o.timing.maxAge
+	o.mu.Unlock()
 	var fresh, expired []*item
 	for _, it := range batch {
-		if time.Since(it.queuedAt) < o.timing.maxAge {
+		if time.Since(it.queuedAt) < o.timing.maxAge || !down && it.deferred == nil {
 			fresh = append(fresh, it)
 		} else {
 			expired = append(expired, it)
@@ -254,21 +376,23 @@ func finish(batch []*item, err error) {
 }
 
 // send sends the messages for a batch.
-func (o *outbox) send(ctx context.Context, batch []*item) error {
-	notices := make([]run.Notice, len(batch))
-	for i, it := range batch {
-		notices[i] = it.notice
+func (o *outbox) send(ctx context.Context, batch []*item) (err error) {
+	t, sender := o.route()
+	defer func() {
+		if ctx.Err() == nil {
+			o.noteResult(t, err)
+		}
+	}()
+	if t.Kind == KindEmail {
+		return sender.sendEmail(ctx, t, t.emailOf(noticesOf(batch), o.origin, time.Now()), batch[0].deferred)
 	}
-	if o.target.Kind == KindEmail {
-		return o.sender.sendEmail(ctx, &o.target, o.target.emailOf(notices, o.origin, time.Now()), batch[0].deferred)
-	}
-	requests, err := o.target.requests(notices, o.origin, time.Now())
+	requests, err := t.requests(noticesOf(batch), o.origin, time.Now())
 	if err != nil {
 		return err
 	}
 	var refused error // an incident that cannot be closed must not keep the others open
 	for _, r := range requests {
-		err := o.sender.send(ctx, &o.target, r.header, r.body)
+		err := sender.send(ctx, t, r.header, r.body)
 		if why, ok := errors.AsType[*sendError](err); ok && !why.permanent {
 			return err
 		}

@@ -7,14 +7,12 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/go-json-experiment/json"
 	"github.com/stretchr/testify/require"
 
-	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -94,35 +92,14 @@ func TestOutboxGivesUp(t *testing.T) {
 		require.EqualError(t, next(t, settled), "answered 500 Internal Server Error")
 		require.Greater(t, len(s.all()), 1)
 	})
-	t.Run("the oldest, if too many wait", func(t *testing.T) {
-		s := newReceiver(t, status(500))
-		o, settled := startOutbox(t, s.target(t, "hook", KindWebhook), timing{batchWait: time.Hour, requestTimeout: time.Second})
-		for i := range maxWaiting + 3 {
-			o.put(newItem(fmt.Sprint(i), settled))
-		}
-		require.Len(t, settled, 3)
-		require.ErrorIs(t, next(t, settled), errTooMany)
+	t.Run("not after a wait behind other notices", func(t *testing.T) {
+		s := newReceiver(t, status(500), status(200))
+		o, settled := startOutbox(t, s.target(t, "pager", KindPagerDuty), fastTiming())
+		old := newItem("n1", settled)
+		old.queuedAt = old.queuedAt.Add(-time.Hour)
+		o.put(old)
+		require.NoError(t, next(t, settled))
 	})
-}
-
-// TestOutboxLimitsRecoveriesApart checks that neither class of notices pushes out the other,
-// and that notices of another server do not count.
-func TestOutboxLimitsRecoveriesApart(t *testing.T) {
-	o := &outbox{wake: make(chan struct{}, 1)}
-	var givenUp []string
-	put := func(when job.When, n int, revoked *atomic.Bool) {
-		for i := range n {
-			done := func(int, error) { givenUp = append(givenUp, fmt.Sprint(when, " ", i)) }
-			o.put(&item{notice: run.Notice{When: when}, revoked: revoked, done: done})
-		}
-	}
-	var revoked atomic.Bool
-	put(job.WhenLate, maxWaiting, &revoked)
-	revoked.Store(true)
-	put(job.WhenRecovered, maxRecoveries+1, nil)
-	put(job.WhenFailed, maxWaiting+2, nil)
-	require.Equal(t, []string{"recovered 0", "failed 0", "failed 1"}, givenUp)
-	require.Len(t, o.waiting, maxWaiting+maxRecoveries)
 }
 
 // TestOutboxBatchesNotices checks targets that accept several
@@ -196,19 +173,6 @@ func TestSlackGetsTextWithoutMarkup(t *testing.T) {
 	require.NoError(t, json.Unmarshal(all[0].body, &body))
 	require.Contains(t, body.Text, "'''last line")
 	require.Less(t, len(body.Text), 1500)
-}
-
-// TestRecoveryRecipients checks that recoveries also reach targets that
-// track incidents.
-func TestRecoveryRecipients(t *testing.T) {
-	n := run.Notice{When: job.WhenRecovered, Closes: []string{"a"}, To: []string{"chat"}, Resolve: []string{"hook", "pager"}}
-	for name, c := range map[string]struct {
-		kind  Kind
-		wants bool
-	}{"chat": {KindSlack, true}, "hook": {KindWebhook, false}, "pager": {KindPagerDuty, true}} {
-		target := Target{Name: name, Kind: c.kind}
-		require.Equal(t, c.wants, target.wants(&n), name)
-	}
 }
 
 // TestOutboxSplitsRefusedBatch checks that a target which refuses long

@@ -52,14 +52,28 @@ func newSender(settings Settings, wait time.Duration) sender {
 // change.
 func (s sender) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	host, _, _ := net.SplitHostPort(address) // the dialer reports the error
-	d := net.Dialer{Control: func(_, resolved string, _ syscall.RawConn) error {
-		err := s.rule.Check(host, resolved)
-		if refused, ok := errors.AsType[*egress.RefusedError](err); ok {
-			return fmt.Errorf("%s is not a public address; add it to \"allow\" in the settings of the targets", refused.Address)
-		}
-		return err
-	}}
+	d := net.Dialer{Control: func(_, resolved string, _ syscall.RawConn) error { return s.check(host, resolved) }}
 	return d.DialContext(ctx, network, address)
+}
+
+func (s sender) check(host, resolved string) error {
+	err := s.rule.Check(host, resolved)
+	if refused, ok := errors.AsType[*egress.RefusedError](err); ok {
+		return fmt.Errorf("%s is not a public address; add it to \"allow\" in the settings of the targets", refused.Address)
+	}
+	return err
+}
+
+// precheck returns the error that dial will have for t, if that is certain without asking the DNS.
+func (s sender) precheck(t *Target) error {
+	host := t.URL.Hostname()
+	switch {
+	case net.ParseIP(host) != nil:
+		return s.check(host, net.JoinHostPort(host, "1"))
+	case host == "localhost" && s.check(host, "[::1]:1") != nil:
+		return s.check(host, "127.0.0.1:1")
+	}
+	return nil
 }
 
 // sendError is the reason why a target did not accept a message.
@@ -84,9 +98,9 @@ func (s sender) send(ctx context.Context, t *Target, header http.Header, body []
 	if err != nil {
 		return &sendError{message: "the URL is invalid", permanent: true}
 	}
-	maps.Copy(req.Header, header)
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("User-Agent", "belfry")
+	maps.Copy(req.Header, header)
 	response, err := s.http.Do(req)
 	if err != nil {
 		return &sendError{message: redactURL(err)}
@@ -104,7 +118,7 @@ func (t *Target) secrets() *redact.Secrets {
 		parts = append(parts, values...)
 	}
 	parts = slices.DeleteFunc(parts, func(part string) bool { return len(part) < shortestToken })
-	return redact.New(append(parts, string(t.Secret), t.URL.RawQuery)...)
+	return redact.New(slices.Concat(parts, t.custom.secrets, []string{string(t.Secret), t.URL.RawQuery})...)
 }
 
 // redactURL removes the address from an error, because it can be secret.

@@ -1,14 +1,14 @@
 package notify
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
+	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -16,6 +16,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/terminal"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 )
@@ -36,9 +37,18 @@ type Options struct {
 // Service delivers notices as a member of the servers' consumer group.
 type Service struct {
 	o       Options
-	sender  sender
-	outbox  map[string]*outbox
+	timing  timing
 	metrics *metrics
+	// mended gets a value when a target has changed, or takes notices again.
+	mended chan struct{}
+	// client is nil until the service joins the group.
+	client    atomic.Pointer[kgo.Client]
+	reloading sync.Mutex
+
+	mu        sync.Mutex
+	settings  *Settings
+	fileError error
+	outbox    map[string]*outbox
 }
 
 // Info describes a target without its address, which can be secret.
@@ -58,25 +68,67 @@ func newService(o Options, p timing) *Service {
 	if o.Registry == nil {
 		o.Registry = prometheus.NewRegistry()
 	}
-	s := &Service{o: o, sender: newSender(o.Settings, p.requestTimeout), outbox: map[string]*outbox{}, metrics: newMetrics(o.Registry, o.Settings.Names())}
-	s.sender.refreshTokens = refreshTokens{o.Data, o.Log}
-	for name, t := range o.Settings.Targets {
-		s.outbox[name] = &outbox{
-			target: t, origin: origin{prefix: o.Names.Prefix, url: o.URL}, sender: s.sender, metrics: s.metrics, timing: p,
-			wake: make(chan struct{}, 1),
-		}
-	}
+	s := &Service{o: o, timing: p, outbox: map[string]*outbox{}, metrics: newMetrics(o.Registry, o.Settings.Names()), mended: make(chan struct{}, 1)}
+	s.apply(&o.Settings)
 	return s
 }
 
-// Targets returns the targets in the order of their names.
-func (s *Service) Targets() []Info {
-	var all []Info
-	for _, b := range s.outbox {
-		all = append(all, Info{Name: b.target.Name, Kind: b.target.Kind, Host: b.target.URL.Host})
+// File returns the path of the file that defines the targets.
+func (s *Service) File() string { return s.o.Settings.path }
+
+func (s *Service) current() *Settings {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.settings
+}
+
+// outboxOf returns nil if there is no such target.
+func (s *Service) outboxOf(name string) *outbox {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.outbox[name]
+}
+
+// Names returns the names of the targets, sorted. s may be nil.
+func (s *Service) Names() []string {
+	if s == nil {
+		return nil
 	}
-	slices.SortFunc(all, func(a, b Info) int { return cmp.Compare(a.Name, b.Name) })
+	return s.current().Names()
+}
+
+// Targets returns the targets in the order of their names.
+func (s *Service) Targets() (all []Info) {
+	settings := s.current()
+	for _, name := range settings.Names() {
+		t := settings.Targets[name]
+		all = append(all, Info{Name: name, Kind: t.Kind, Host: t.URL.Host})
+	}
 	return all
+}
+
+// report says how the targets are. It returns nil if s is nil or waits for its file.
+func (s *Service) report() *run.DeliveryReport {
+	if s == nil || s.client.Load() == nil {
+		return nil
+	}
+	r := &run.DeliveryReport{Server: s.o.Name, File: s.File(), Targets: map[string]string{}}
+	r.Member, _ = s.client.Load().GroupMetadata()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r.FileError = errorText(s.fileError)
+	for name, b := range s.outbox {
+		r.Targets[name] = errorText(b.lastError())
+	}
+	return r
+}
+
+func errorText(err error) string {
+	const most = 1000
+	if err == nil {
+		return ""
+	}
+	return truncate(oneLine(terminal.Plain(err.Error())), most)
 }
 
 // NoTargetError means that the settings contain no such target.
@@ -96,13 +148,10 @@ func (e *NoTargetError) Error() string {
 // NoTargetError or the error of the target. For PagerDuty, it opens and closes
 // an incident.
 func (s *Service) Test(ctx context.Context, name string) error {
-	b := s.outbox[name]
+	s.reload(ctx)
+	b := s.outboxOf(name)
 	if b == nil {
-		e := &NoTargetError{Name: name}
-		for _, t := range s.Targets() {
-			e.Known = append(e.Known, t.Name)
-		}
-		return e
+		return &NoTargetError{Name: name, Known: s.Names()}
 	}
 	now := time.Now().UTC()
 	incident := run.NoticeID("test", s.o.Name, name, now.Format(time.RFC3339Nano))
@@ -113,7 +162,7 @@ func (s *Service) Test(ctx context.Context, name string) error {
 	resolve := n
 	resolve.ID, resolve.When, resolve.Incident, resolve.Closes = run.NoticeID("test over", incident), job.WhenRecovered, "", []string{incident}
 	notices := []run.Notice{n}
-	if b.target.Kind == KindPagerDuty {
+	if t, _ := b.route(); t.Kind == KindPagerDuty {
 		notices = append(notices, resolve)
 	}
 	for _, n := range notices {
@@ -121,11 +170,19 @@ func (s *Service) Test(ctx context.Context, name string) error {
 			return fmt.Errorf("target %s: %w", name, err)
 		}
 	}
+	signal(b.retryNow)
+	signal(s.mended)
 	return nil
 }
 
 // Run delivers notices until ctx ends.
 func (s *Service) Run(ctx context.Context) error {
+	for s.o.Settings.optional && !exists(s.File()) {
+		if !sleep(ctx, reloadInterval) {
+			return nil
+		}
+	}
+	s.reload(ctx)
 	d := &consumer{Service: s, partitions: map[int32]*partition{}, completed: map[string]bool{}}
 	cl, err := s.o.Kafka.Client(
 		kgo.ConsumerGroup(s.o.Names.NoticesGroup()), kgo.ConsumeTopics(s.o.Names.Notices()),
@@ -137,16 +194,26 @@ func (s *Service) Run(ctx context.Context) error {
 		return fmt.Errorf("delivering notices: %w", err)
 	}
 	d.cl = cl
+	s.client.Store(cl)
 	defer cl.Close()
 	defer d.writing.Wait()
-	var outboxes sync.WaitGroup
-	defer outboxes.Wait()
+	defer d.background.Wait()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	for _, b := range s.outbox {
-		outboxes.Go(func() { b.run(ctx) })
+	d.background.Go(func() {
+		for sleep(ctx, reloadInterval) {
+			s.reload(ctx)
+		}
+	})
+	for s.o.Settings.optional && len(s.Names()) == 0 && ctx.Err() == nil {
+		sleep(ctx, pollTimeout)
 	}
 	return d.consume(ctx)
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
 }
 
 var errNoTarget = errors.New("no server has a target with this name; add it to their settings")

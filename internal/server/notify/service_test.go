@@ -1,9 +1,14 @@
 package notify
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -13,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -142,7 +148,7 @@ func TestServiceIsolatesTargets(t *testing.T) {
 	for chat := range 6 {
 		name := fmt.Sprint("chat", chat)
 		targets = append(targets, ill.target(t, name, KindSlack))
-		for i := range maxWaiting + 2*maxBatch {
+		for i := range maxWithOutput + 2*maxBatch {
 			notices = append(notices, noticeFor(fmt.Sprint(name, "-", i), name))
 		}
 	}
@@ -233,4 +239,66 @@ func TestServiceTestNotice(t *testing.T) {
 	require.Contains(t, well.all()[0].body, "this is a test: notices reach this target")
 	require.EqualError(t, s.Test(t.Context(), "chat"), "target chat: answered 403 Forbidden")
 	require.EqualError(t, s.Test(t.Context(), "mail"), `there is no target "mail"; known targets: chat, hook`)
+}
+
+// TestRecoveryRecipients checks that recoveries also reach targets that track incidents, and no others.
+func TestRecoveryRecipients(t *testing.T) {
+	w := newWorld(t)
+	chat, hook, pager := newReceiver(t, status(200)), newReceiver(t, status(200)), newReceiver(t, status(202))
+	w.serve(localSettings(chat.target(t, "chat", KindSlack), hook.target(t, "hook", KindWebhook), pager.target(t, "pager", KindPagerDuty)), fastTiming())
+	n := failing("n1")
+	n.When, n.Closes, n.To, n.Resolve = job.WhenRecovered, []string{"a"}, []string{"chat"}, []string{"hook", "pager"}
+	w.write(n, failing("n2"))
+	require.Contains(t, chat.wait(t, 1)[0].body, "succeeded")
+	require.Contains(t, pager.wait(t, 1)[0].body, "resolve")
+	require.Equal(t, "n2", hook.wait(t, 1)[0].header.Get(NoticesHeader))
+}
+
+func TestThousandsOfFailuresMakeASummary(t *testing.T) {
+	const failures = 3000
+	w := newWorld(t)
+	chat, hook := newReceiver(t, status(503), status(200)), newReceiver(t, status(503), status(200))
+	notices := make([]run.Notice, failures)
+	for i := range notices {
+		notices[i] = failing(fmt.Sprint("n", i))
+		notices[i].Job, notices[i].To = fmt.Sprint("job-", i%100), []string{"chat", "hook"}
+	}
+	w.write(notices...)
+	w.serve(localSettings(chat.target(t, "chat", KindSlack), hook.target(t, "hook", KindWebhook)), fastTiming())
+	require.Len(t, w.records(w.names.Notices(), 2*failures, outcome(run.NoticeDelivered)), 2*failures)
+	require.Less(t, len(chat.all()), 30)
+	require.True(t, slices.ContainsFunc(chat.all(), func(r received) bool { return strings.Contains(r.body, "Summary of") }))
+	require.Greater(t, len(hook.all()), failures/maxBatch, "a program gets each notice")
+}
+
+func TestReloadRedirectsWaitingNotices(t *testing.T) {
+	old, mended := newReceiver(t, status(404)), newReceiver(t, status(200))
+	path := writeSettings(t, map[string]string{"targets.yaml": "{allow: [127.0.0.1], targets: {chat: {kind: slack, url_file: url}}}", "url": old.URL})
+	settings, err := Load(path)
+	require.NoError(t, err)
+	p := fastTiming()
+	p.initialBackoff = time.Hour
+	s, settled := newService(Options{Settings: settings}, p), make(chan error, 1)
+	o := s.outboxOf("chat")
+	var running sync.WaitGroup
+	running.Go(func() { o.run(t.Context()) })
+	edit := func(name, text string) {
+		require.NoError(t, os.WriteFile(filepath.Join(filepath.Dir(path), name), []byte(text), 0o600))
+		s.reload(t.Context())
+	}
+	o.put(newItem("n1", settled))
+	old.wait(t, 1)
+	edit("url", "no address")
+	require.ErrorContains(t, s.fileError, "url must begin with")
+	require.Equal(t, []string{"chat"}, s.Names())
+	edit("url", mended.URL)
+	require.NoError(t, next(t, settled))
+	require.NoError(t, cmp.Or(s.fileError, o.lastError()))
+
+	edit("targets.yaml", "targets: {chat: {kind: slack, url_file: url}}")
+	require.ErrorContains(t, o.lastError(), "is not a public address", "before any notice")
+	o.put(newItem("n2", settled))
+	edit("targets.yaml", "targets:")
+	require.ErrorIs(t, next(t, settled), errNoTarget)
+	running.Wait()
 }

@@ -42,7 +42,10 @@ type Target struct {
 	// PagerDuty or the password of a mail server. It is empty for other targets.
 	Secret []byte
 
-	email emailSettings
+	email  emailSettings
+	custom customRequest
+	// digest changes with the settings of the target, its files and the allowed addresses.
+	digest string
 }
 
 // Settings contains the targets by name, and the allowed addresses.
@@ -51,12 +54,19 @@ type Settings struct {
 	// Allowed contains addresses that can be reached in addition to public
 	// ones. Its hosts can have any address.
 	Allowed egress.List
+	// Hosts lists the targets that are told about hosts. If it is nil, the jobs of each host decide.
+	Hosts []string
+
+	// path is the file. fixed says that it cannot be read again, as with a pipe, and optional that it need not exist.
+	path            string
+	fixed, optional bool
 }
 
 // file is the format of the settings.
 type file struct {
 	Targets map[string]fileTarget `yaml:"targets"`
 	Allow   []string              `yaml:"allow"`
+	Hosts   *[]string             `yaml:"notify_hosts"`
 }
 
 // fileTarget is the format of a target.
@@ -65,6 +75,11 @@ type fileTarget struct {
 	URL        string `yaml:"url"`
 	URLFile    string `yaml:"url_file"`
 	SecretFile string `yaml:"secret_file"`
+
+	// These are only for KindWebhook. The value of a header is a text or {file: PATH}.
+	Body    any            `yaml:"body"`
+	Headers map[string]any `yaml:"headers"`
+	MaxText *int           `yaml:"max_text"`
 
 	// These are only for KindEmail. To is a text or a list.
 	From   string `yaml:"from"`
@@ -112,17 +127,25 @@ func Load(path string) (Settings, error) {
 	if len(f.Targets) > maxTargets {
 		return Settings{}, fmt.Errorf("%s names %d targets of notices; there may be %d", path, len(f.Targets), maxTargets)
 	}
-	s := Settings{Targets: map[string]Target{}}
+	s := Settings{Targets: map[string]Target{}, path: absolute(path), fixed: isPipe(path)}
 	for _, name := range slices.Sorted(maps.Keys(f.Targets)) {
 		if len(name) > job.MaxTarget || strings.Trim(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-") != "" {
 			return Settings{}, fmt.Errorf("%s: target number %d: the name can only contain letters, digits and . _ -, at most %d characters",
 				path, 1+slices.Index(root.Get("targets").Keys(), name), job.MaxTarget)
 		}
+		digest, fixed := digestOf(f.Targets[name], f.Allow, filepath.Dir(path))
 		t, err := parseTarget(name, f.Targets[name], filepath.Dir(path))
 		if err != nil {
 			return Settings{}, fmt.Errorf("%s: target %q: %w", path, name, err)
 		}
+		t.digest, s.fixed = digest, s.fixed || fixed
 		s.Targets[name] = t
+	}
+	if f.Hosts != nil {
+		s.Hosts = append([]string{}, *f.Hosts...)
+	}
+	if i := slices.IndexFunc(s.Hosts, func(name string) bool { return s.Targets[name].Name == "" }); i >= 0 {
+		return Settings{}, fmt.Errorf("%s: notify_hosts: entry %d is not the name of a target", path, i+1)
 	}
 	if s.Allowed, err = egress.ParseList(f.Allow); err != nil {
 		return Settings{}, fmt.Errorf("%s: allow: %w", path, err)
@@ -141,6 +164,9 @@ func (s *Settings) Names() []string {
 func parseTarget(name string, f fileTarget, folder string) (Target, error) {
 	kind, address, addressFile, secretFile := Kind(strings.ToLower(string(f.Kind))), f.URL, f.URLFile, f.SecretFile
 	t := Target{Name: name, Kind: kind}
+	if kind != KindWebhook && (f.Body != nil || f.Headers != nil || f.MaxText != nil) {
+		return t, errors.New("body, headers and max_text are only for the kind webhook")
+	}
 	switch kind {
 	case KindEmail:
 		return parseEmailTarget(name, f, folder)
@@ -169,8 +195,8 @@ func parseTarget(name string, f fileTarget, folder string) (Target, error) {
 	if t.URL.User != nil {
 		return t, errors.New("url must not contain a user name or password; use secret_file to sign requests")
 	}
-	if secretFile == "" {
-		return t, nil
+	if t.custom, err = parseCustom(&f, folder); err != nil || secretFile == "" {
+		return t, err
 	}
 	if t.Secret, err = readSecret("secret_file", folder, secretFile, kind != KindWebhook); err == nil && kind == KindWebhook && len(t.Secret) < minSecret {
 		err = fmt.Errorf("secret_file: %s contains %d bytes, but at least %d are required; create a secret with \"openssl rand -hex 32\"", secretFile, len(t.Secret), minSecret)

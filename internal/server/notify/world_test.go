@@ -115,10 +115,8 @@ func fastTiming() timing {
 // startOutbox runs an outbox for the stand and returns the results.
 func startOutbox(t *testing.T, target Target, p timing) (*outbox, chan error) {
 	t.Helper()
-	o := &outbox{
-		target: target, origin: origin{"belfry.", "https://example.org/cron"}, sender: newSender(localSettings(), p.requestTimeout), timing: p,
-		metrics: newMetrics(prometheus.NewRegistry(), []string{"test"}), wake: make(chan struct{}, 1),
-	}
+	o := newOutbox(origin{"belfry.", "https://example.org/cron"}, p, newMetrics(prometheus.NewRegistry(), []string{"test"}), nil)
+	o.setRoute(&target, newSender(localSettings(), p.requestTimeout))
 	done := make(chan struct{})
 	ctx := t.Context()
 	go func() {

@@ -140,7 +140,7 @@ func (s *Site) targetNames() (names []string) {
 // because the settings may get them later.
 func (s *Site) unknownTargets(set *job.Set, j *job.Job) (found []finding) {
 	names := s.targetNames()
-	hint := "it has none; --notices names the file that defines them"
+	hint := "it has none; the Notices page says where to define them"
 	if len(names) > 0 {
 		hint = "it has " + strings.Join(names, ", ")
 	}

@@ -51,10 +51,10 @@ func fold(jobs []history.JobBrief, within string) []jobEntry {
 
 func (e *jobEntry) line(l *listing) folderLine {
 	line := folderLine{Name: e.folder, Href: l.with("folder", e.folder), Jobs: len(e.jobs), Acts: len(e.jobs) <= maxTargets}
-	var aside, failing, blocked, overdue int
+	var aside, failing, blocked, overdue, notInTime int
 	for i := range e.jobs {
 		j := &e.jobs[i]
-		blocked += oneIf(j.Blocked)
+		blocked, notInTime = blocked+oneIf(j.Blocked), notInTime+oneIf(j.NotInTime)
 		aside, failing, overdue, line.Paused = aside+oneIf(j.Aside), failing+oneIf(j.FailuresInRow > 0), overdue+oneIf(j.Late), line.Paused+oneIf(j.Paused)
 	}
 	add := func(n int, t tone, word string) {
@@ -66,6 +66,7 @@ func (e *jobEntry) line(l *listing) folderLine {
 	add(failing, bad, "failing")
 	add(blocked, bad, "blocked")
 	add(overdue, late, "late")
+	add(notInTime, late, "not in time")
 	add(line.Paused, none, "paused")
 	if len(line.Marks) == 0 {
 		line.Marks = []mark{{good, "ok"}}
@@ -160,12 +161,14 @@ func (b *jobsBody) sortedPage(briefs []history.JobBrief, ahead *forecast, now ti
 func urgency(j *history.JobBrief) int {
 	switch {
 	case j.Aside:
-		return 4 + stripRuns
+		return 5 + stripRuns
 	case j.FailuresInRow > 0:
-		return 3 + j.FailuresInRow
+		return 4 + j.FailuresInRow
 	case j.Blocked:
-		return 3
+		return 4
 	case j.Late:
+		return 3
+	case j.NotInTime:
 		return 2
 	}
 	return oneIf(j.Paused)

@@ -125,8 +125,10 @@ func (s *Site) job(ctx context.Context, r *http.Request, rd reader) (frame, erro
 		return frame{}, err
 	}
 	b.Notices = b.Notices[:min(jobNotices, len(b.Notices))]
-	if i := slices.IndexFunc(b.Notices, func(n noticeRow) bool { return n.unmet(&row) }); i >= 0 && b.Current {
-		b.Unmet = b.Notices[i].Text
+	if row.NotInTime && b.Current {
+		if b.Unmet, err = s.whyNotInTime(ctx, rd, name); err != nil {
+			return frame{}, err
+		}
 	}
 	backfills, err := s.o.History.Backfills(ctx, name)
 	if err != nil {

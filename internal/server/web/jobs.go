@@ -41,6 +41,7 @@ type jobLine struct {
 	Schedule, Words   string
 	Zone              string
 	Needs             string // empty for a follower with one need, which Words names
+	Notifies          string // the targets of its notices
 	Mark              mark
 	Note              string // more about the mark
 	Wait              string // what an overdue run waits for
@@ -69,7 +70,7 @@ func jobQueryOf(v url.Values) jobQuery {
 func (q jobQuery) filter() (history.JobSearch, error) {
 	f := history.JobSearch{Text: strings.TrimSpace(q.Text), Folder: q.Folder, Cluster: q.Cluster, Health: history.Health(q.Health), After: q.After, Limit: pageRows}
 	if f.Health != "" && !slices.Contains(healths(), f.Health) {
-		return f, &badRequestError{fmt.Sprintf("There is no health %q: there are failing, blocked, late, running, paused, aside and ok.", q.Health)}
+		return f, &badRequestError{fmt.Sprintf("There is no health %q: there are failing, blocked, late, not_in_time, running, paused, aside and ok.", q.Health)}
 	}
 	labels, err := labelsOf(q.Label)
 	f.Labels = labels
@@ -77,7 +78,7 @@ func (q jobQuery) filter() (history.JobSearch, error) {
 }
 
 func healths() []history.Health {
-	return []history.Health{history.HealthFailing, history.HealthBlocked, history.HealthLate, history.HealthRunning, history.HealthPaused, history.HealthAside, history.HealthOK}
+	return []history.Health{history.HealthFailing, history.HealthBlocked, history.HealthLate, history.HealthNotInTime, history.HealthRunning, history.HealthPaused, history.HealthAside, history.HealthOK}
 }
 
 // labelsOf reads "team=web, tier=1".
@@ -145,7 +146,7 @@ func jobsBodyOf(r *http.Request, q *jobQuery, total int, ahead *forecast) jobsBo
 		Clusters: ahead.clusterPicker(q.Cluster), Labels: ahead.labelPicker(q.Label),
 		Hidden: map[string]string{"text": q.Text, "cluster": q.Cluster, "label": q.Label, "health": q.Health},
 		Group:  q.Folder+q.Label != "" && total > 1 && total <= maxTargets,
-		Healths: l.choices("health", option{"", "all"}, option{Value: "failing"}, option{Value: "blocked"}, option{Value: "late"}, option{Value: "running"},
+		Healths: l.choices("health", option{"", "all"}, option{Value: "failing"}, option{Value: "blocked"}, option{Value: "late"}, option{"not_in_time", "not in time"}, option{Value: "running"},
 			option{Value: "paused"}, option{"aside", "suspended"}, option{Value: "ok"}),
 		Views: []choice{{"folders", l.with("view", "folders", "sort", ""), folded}, {"list", l.with("view", "list"), !folded}},
 	}
@@ -156,7 +157,7 @@ func jobLineOf(j *history.JobRow, c clock) jobLine {
 	l := jobLine{
 		Name: def.Name, Description: def.Description, Cluster: def.Cluster, Schedule: def.Schedule, Zone: def.Timezone,
 		Mark: healthOf(j), Strip: stripOf(j.Strip, c), Next: c.moment(j.Next), LastSuccess: c.moment(j.LastSuccess), Paused: j.Paused,
-		InFile: def.Paused, Asks: len(def.Params) > 0, Wait: j.Wait.String(), Blocked: admin.BlockedText(j.Blocked),
+		InFile: def.Paused, Asks: len(def.Params) > 0, Wait: j.Wait.String(), Blocked: admin.BlockedText(j.Blocked), Notifies: run.JobList(def.Targets()),
 	}
 	for _, key := range slices.Sorted(maps.Keys(def.Labels)) {
 		l.Labels = append(l.Labels, key+"="+def.Labels[key])

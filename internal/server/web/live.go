@@ -124,7 +124,7 @@ func changesFilter(v url.Values) ingest.Filter {
 // to its stream: it cannot follow heartbeats, which are too many, and a member that dies sends none.
 func (s *Site) membersDigest(ctx context.Context) string {
 	roster, _ := s.o.Reader.Members(ctx, admin.MemberFilter{}) // after an error, the digest differs too
-	text := fmt.Append(nil, roster.Unowned, len(roster.Closed))
+	text := fmt.Append(nil, roster.Unowned, len(roster.Closed), s.o.History.Delivery(ctx))
 	for i := range roster.Members {
 		m := &roster.Members[i]
 		text = fmt.Appendln(text, m.ID, m.Status, m.Runs.Total)

@@ -6,12 +6,12 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
+	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/server/history"
 	"github.com/belfry-cron/belfry/internal/server/notify"
 )
 
@@ -21,18 +21,20 @@ const noticeRecords = 2000
 
 // noticesBody lists notices and the targets that they go to.
 type noticesBody struct {
-	Job     string
-	List    listing
-	Rows    []noticeRow
-	Targets []notify.Info
-	Tests   bool // the reader may send tests
+	Job      string
+	List     listing
+	Rows     []noticeRow
+	Targets  []notify.Info
+	Tests    bool // the reader may send tests
+	Problems []admin.Problem
+	File     string // defines the targets; empty if the reader has a scope
 }
 
 // noticeRow is a notice.
 type noticeRow struct {
 	At   moment
 	Job  string
-	When job.When
+	Host bool   // Job names a host
 	Run  run.ID // empty if the notice is not about a run
 	Mark mark
 	Text string
@@ -63,8 +65,17 @@ func (s *Site) notices(ctx context.Context, r *http.Request, rd reader) (frame, 
 	}
 	if s.o.Notices != nil {
 		b.Targets, b.Tests = s.o.Notices.Targets(), rd.Operates()
+		if access.Of(ctx).Scope.Whole() {
+			b.File = s.o.Notices.File()
+		}
 	}
-	return frame{Page: "notices", Title: "Notices", Nav: "/notices", Live: "kind=notice", Body: b}, nil
+	members := s.membersDigest(ctx)
+	status, err := s.o.Reader.Status(ctx)
+	if err != nil {
+		return frame{}, err
+	}
+	b.Problems = slices.DeleteFunc(status.Problems, func(p admin.Problem) bool { return p.Check != diagnosis.NoticesCheck })
+	return frame{Page: "notices", Title: "Notices", Nav: "/notices", Live: "kind=notice&members=" + members, Body: b}, nil
 }
 
 // noticeRows returns the latest notices of a job, or of all jobs if name is empty,
@@ -81,7 +92,7 @@ func (s *Site) noticeRows(ctx context.Context, rd reader, name string, records i
 }
 
 func noticeRowOf(n *run.Notice, settled map[string]run.Notice, c clock) noticeRow {
-	row := noticeRow{At: c.moment(n.At), Job: n.Job, When: n.When, Run: n.Run, Mark: whenMark(n.When), Text: run.NoticeWordsWith(n, c.short)}
+	row := noticeRow{At: c.moment(n.At), Job: n.Job, Host: n.AboutHost(), Run: n.Run, Mark: whenMark(n.When), Text: run.NoticeWordsWith(n, c.short)}
 	for _, target := range slices.Sorted(slices.Values(n.To)) {
 		one := delivery{Target: target, Mark: mark{wait, "sending"}}
 		switch became := settled[target]; became.Type {
@@ -96,23 +107,15 @@ func noticeRowOf(n *run.Notice, settled map[string]run.Notice, c clock) noticeRo
 	return row
 }
 
-// unmet reports whether the notice says that the job does not succeed in time, and
-// it has not succeeded since.
-func (n *noticeRow) unmet(j *history.JobRow) bool {
-	return !j.Paused && admin.Unmet(n.When, n.At.At, j.LastSuccess)
+func (s *Site) whyNotInTime(ctx context.Context, rd reader, name string) (string, error) {
+	return admin.WhyNotInTime(ctx, s.o.Reader, name, func(n *run.Notice) string { return run.NoticeWordsWith(n, rd.clock.short) })
 }
 
 // unmet returns the jobs of a status that do not succeed in time, with their notices in the reader's zone.
 func (s *Site) unmet(ctx context.Context, rd reader, troubles []admin.JobTrouble) ([]problemJob, error) {
 	jobs, err := s.problemJobs(ctx, rd, troubles, admin.ConditionUnmet)
-	if len(jobs) == 0 {
-		return nil, err
-	}
-	rows, _, err := s.noticeRows(ctx, rd, "", admin.RecentNotices)
-	for i := range jobs {
-		if at := slices.IndexFunc(rows, func(n noticeRow) bool { return n.Job == jobs[i].Name && admin.Unmet(n.When, n.At.At, time.Time{}) }); at >= 0 {
-			jobs[i].Why = rows[at].Text
-		}
+	for i := 0; err == nil && i < len(jobs); i++ {
+		jobs[i].Why, err = s.whyNotInTime(ctx, rd, jobs[i].Name)
 	}
 	return jobs, err
 }

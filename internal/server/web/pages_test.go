@@ -112,7 +112,7 @@ func TestJobs(t *testing.T) {
 	require.Contains(t, words(get(t, h, "/jobs?text=zzz").one(".empty")), "No job matches")
 	wrong := get(t, h, "/jobs?health=ill")
 	require.Equal(t, http.StatusBadRequest, wrong.status)
-	require.Contains(t, wrong.text, "there are failing, blocked, late, running")
+	require.Contains(t, wrong.text, "there are failing, blocked, late, not_in_time, running")
 }
 
 func TestEmptyPagesSayWhatToDo(t *testing.T) {

@@ -2,10 +2,14 @@ package web
 
 import (
 	"bufio"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -101,4 +105,42 @@ func startUp(t *testing.T, jobs string) string {
 		require.FailNow(t, "belfry up did not say where its pages are")
 		return ""
 	}
+}
+
+// TestBrokenTargetInABrowser mends each fault of a target as the page says, without a reload or a restart.
+func TestBrokenTargetInABrowser(t *testing.T) {
+	b := newBrowser(t)
+	mux := http.NewServeMux()
+	mux.HandleFunc("/right", func(http.ResponseWriter, *http.Request) {})
+	chat := httptest.NewServer(mux)
+	t.Cleanup(chat.Close)
+	once := startUp(t, `jobs: [{name: backup, command: exit 3, notify: {when: failing, to: chat}}]`)
+	p := b.open(t, "", looks()[0])
+	p.to(once)
+	says := func(text string) {
+		p.until(`document.querySelector("#problems")?.innerText.includes(` + strconv.Quote(text) + `)`)
+	}
+	says("no server delivers notices")
+	p.base = value[string](p, "location.origin")
+	p.to("/jobs")
+	require.Contains(t, p.text("#job-backup"), "notifies chat")
+	p.to("/jobs/backup")
+	p.click("button[value=run]")
+	p.until(`location.pathname.startsWith("/runs/")`)
+
+	p.to("/notices")
+	file := p.text("[aria-labelledby=h-to] code")
+	require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o700))
+	write := func(name, path, allow string) {
+		require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, "targets: {%s: {kind: slack, url: %q}}\nallow: [%s]", name, chat.URL+path, allow), 0o600))
+	}
+	write("chta", "/wrong", "")
+	says("has no target chat")
+	says(`127.0.0.1 is not a public address; add it to "allow"`)
+	write("chat", "/wrong", "127.0.0.1")
+	says("chat: answered 404 Not Found")
+	says("correct " + file)
+	require.Empty(t, p.axe())
+	write("chat", "/right", "127.0.0.1")
+	p.until(`!document.querySelector("#problems") && document.querySelector("main").innerText.includes("chat delivered")`)
 }

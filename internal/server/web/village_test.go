@@ -13,7 +13,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
 func queryEscape(text string) string { return url.QueryEscape(text) }
@@ -61,6 +63,8 @@ func unfolded(t testing.TB, now time.Time) *town {
 	w.told(notice)
 	notice.Type, notice.Target, notice.Error = run.NoticeGivenUp, "pager", "402 Payment Required"
 	w.told(notice)
+	notDone, errNotDone := topic.EncodeState(jobstate.JobState{Job: "billing/invoices", Watch: &jobstate.Watch{Open: []jobstate.Incident{{ID: "3", When: job.WhenNotDone}}}})
+	w.add(w.names.State(), w.shard("billing/invoices"), "billing/invoices", notDone, errNotDone, now)
 	w.told(run.Notice{Type: run.NoticeTold, ID: "3", Job: "billing/invoices", At: now.Add(-time.Minute), When: job.WhenNotDone, To: []string{"chat"}, Until: now.Add(5 * time.Minute), Expected: now.Add(9 * time.Minute)})
 	w.audited(audit.Record{ID: "2", At: now.Add(-10 * time.Minute), By: "alice@example.org", Role: access.Operator, Via: access.CLI, Action: audit.JobRun, Job: "billing/invoices"})
 	return w

@@ -195,6 +195,7 @@ func (w *world) serve() {
 	out, err := w.as("operator").Run(w.t.Context(), "doctor", "--server", url)
 	require.ErrorContains(w.t, err, "checks found a problem") // there is one of each
 	require.Contains(w.t, out, "ok     server "+url)
+	require.Contains(w.t, out, "ok     notices")
 }
 
 func (w *world) until(what string, try func() error) {

@@ -1,0 +1,88 @@
+package diagnosis
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/kafka"
+)
+
+// NoticesCheck is the name of the check of Notices.
+const NoticesCheck = "notices"
+
+// Delivery describes the servers that deliver notices.
+type Delivery struct {
+	// Servers is their number. One that starts, or is of an earlier release, has no report.
+	Servers int
+	Reports []run.DeliveryReport
+}
+
+// NeededTargets returns the targets that j needs. A definition that is paused may wait for them to be set up.
+func NeededTargets(j *job.Job) []string {
+	if j.Paused {
+		return nil
+	}
+	return j.Targets()
+}
+
+// Notices finds what keeps notices from arriving. It needs only Delivery, Limited, and the names and targets of Jobs.
+func (f *Facts) Notices() (findings []kafka.Finding) {
+	if f.Delivery == nil {
+		return nil
+	}
+	jobsOf := map[string][]string{} // by target
+	for i := range f.Jobs {
+		for _, target := range f.Jobs[i].Targets {
+			jobsOf[target] = append(jobsOf[target], f.Jobs[i].Name)
+		}
+	}
+	var all []problem
+	if f.Delivery.Servers == 0 && len(jobsOf) > 0 {
+		all = withNames(map[problem][]string{{
+			"no server delivers notices, so " + firstNames(slices.Sorted(maps.Keys(jobsOf))) + " will hear nothing of these jobs",
+			"define the targets in " + run.DefaultTargetsFile + " beside the job files of belfry up, or start it or a server with --notices FILE; see docs/notices.md",
+		}: slices.Concat(slices.Collect(maps.Values(jobsOf))...)})
+	}
+	for i := range f.Delivery.Reports {
+		all = append(all, f.undelivered(&f.Delivery.Reports[i], jobsOf)...)
+	}
+	for _, p := range all {
+		findings = append(findings, kafka.Finding{Check: NoticesCheck, Problem: p.what, Remedy: p.remedy})
+	}
+	if len(findings) == 0 && len(f.Delivery.Reports) > 0 {
+		return []kafka.Finding{{Check: NoticesCheck}}
+	}
+	return findings
+}
+
+// undelivered returns the problems of one server. A target's answer can quote the notice of any job, so a scope hides it.
+func (f *Facts) undelivered(r *run.DeliveryReport, jobsOf map[string][]string) (all []problem) {
+	const askAdmin, reloaded = "ask an administrator to run belfry doctor", "; the change applies without a restart"
+	if r.FileError != "" && !f.Limited {
+		all = append(all, problem{"server " + r.Server + " keeps its previous targets: " + r.FileError, "correct " + r.File + reloaded})
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.Targets)) {
+		what := "notices from server " + r.Server + " do not reach the target " + name
+		switch why := r.Targets[name]; {
+		case why == "":
+		case !f.Limited:
+			all = append(all, problem{what + ": " + why, "correct " + r.File + reloaded + ". If the fault was at the target, send a test from the Notices page"})
+		case jobsOf[name] != nil:
+			all = append(all, problem{what, askAdmin})
+		}
+	}
+	missing := map[problem][]string{}
+	for name, jobs := range jobsOf {
+		if _, ok := r.Targets[name]; ok {
+			continue
+		}
+		p := problem{"server " + r.Server + " has no target " + name + ", so it cannot deliver the notices of these jobs", askAdmin}
+		if !f.Limited {
+			p.remedy = "correct the name in the jobs' notify, or add the target to " + r.File + reloaded
+		}
+		missing[p] = jobs
+	}
+	return append(all, withNames(missing)...)
+}

@@ -1,0 +1,242 @@
+package notify
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+
+	"golang.org/x/net/http/httpguts"
+
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+)
+
+const (
+	// defaultMaxText and minMaxText are in bytes, so that they also hold for targets that count characters.
+	defaultMaxText = 4000
+	minMaxText     = 100
+	maxHeaders     = 32
+	// minMasked is the length from which a header that is not from a file counts as a secret.
+	minMasked = 8
+)
+
+// customRequest contains the body, headers and max_text of a webhook.
+type customRequest struct {
+	// body is nil for the standard one. maxText limits each of its strings that has a placeholder.
+	body    any
+	maxText int
+	// single says that body has a placeholder of which each notice has its own value, and separateOutput that it has {output}.
+	single, separateOutput bool
+
+	header  http.Header
+	secrets []string
+}
+
+func parseCustom(f *fileTarget, folder string) (c customRequest, err error) {
+	c = customRequest{body: f.Body, maxText: *cmp.Or(f.MaxText, new(defaultMaxText))}
+	switch {
+	case f.Body == nil && f.MaxText != nil:
+		return c, errors.New("max_text limits the strings of body, which is missing")
+	case c.maxText < minMaxText:
+		return c, fmt.Errorf("max_text must be at least %d", minMaxText)
+	}
+	err = cmp.Or(c.parseBody(), c.parseHeaders(f.Headers, folder))
+	return c, err
+}
+
+func (c *customRequest) parseBody() error {
+	switch c.body.(type) {
+	case nil:
+		return nil
+	case map[string]any, []any:
+	default:
+		return errors.New(`body must be a mapping or a list, such as {text: "{text}"}; Belfry sends it as JSON`)
+	}
+	encoded, err := topic.Marshal(c.body)
+	if err != nil {
+		return errors.New("body has a value that JSON cannot hold")
+	}
+	if regexp.MustCompile(`\{"(text|job|when|url|output)":null\}`).Match(encoded) {
+		return errors.New(`body: a placeholder needs quotes, as in "{text}"`)
+	}
+	for _, placeholder := range regexp.MustCompile(`\{[A-Za-z_]{1,12}\}`).FindAllString(string(encoded), -1) {
+		switch placeholder {
+		case "{text}":
+		case "{output}":
+			c.separateOutput = true
+		case "{job}", "{when}", "{url}":
+			c.single = true
+		default:
+			return fmt.Errorf("body: there is no %s; the placeholders are {text}, {output}, {job}, {when} and {url}", placeholder)
+		}
+	}
+	if _, over := c.fill(&placeholders{text: strings.Repeat(" ", minMaxText/4)}); over > 0 {
+		return errors.New("a string of body leaves no room for its placeholders; shorten it, or raise max_text")
+	}
+	return nil
+}
+
+// headerFile returns the PATH of {file: PATH}, or "".
+func headerFile(value any) (path string) {
+	if m, _ := value.(map[string]any); len(m) == 1 {
+		path, _ = m["file"].(string)
+	}
+	return path
+}
+
+func (c *customRequest) parseHeaders(headers map[string]any, folder string) error {
+	if len(headers) > maxHeaders {
+		return fmt.Errorf("headers has more than %d entries", maxHeaders)
+	}
+	c.header = http.Header{}
+	for _, name := range slices.Sorted(maps.Keys(headers)) {
+		key := http.CanonicalHeaderKey(name)
+		switch {
+		case !httpguts.ValidHeaderFieldName(name):
+			return errors.New("headers: a name has a blank or another character that HTTP forbids")
+		case c.header[key] != nil || slices.Contains([]string{"Host", "Content-Length", "Transfer-Encoding", SignatureHeader, NoticesHeader}, key):
+			return fmt.Errorf("headers: %s is there twice, or Belfry sets it; remove it", key)
+		}
+		value, err := headerValue(headers[name], folder)
+		if err != nil {
+			return fmt.Errorf("headers: %s: %w", key, err)
+		}
+		c.header.Set(key, value)
+		if headerFile(headers[name]) != "" || len(value) >= minMasked {
+			c.secrets = append(c.secrets, value, value[strings.LastIndexByte(value, ' ')+1:]) // also without "Bearer"
+		}
+	}
+	return nil
+}
+
+func headerValue(setting any, folder string) (value string, err error) {
+	switch setting.(type) {
+	case string, bool, int64, uint64:
+		value = fmt.Sprint(setting)
+	default:
+		if headerFile(setting) == "" {
+			return "", errors.New("the value must be a text or {file: PATH}")
+		}
+		var text []byte
+		text, err = readSecret("file", folder, headerFile(setting), true)
+		value = string(text)
+	}
+	if !httpguts.ValidHeaderFieldValue(value) {
+		return "", errors.New("the value must be one line")
+	}
+	return value, err
+}
+
+// placeholders contains what replaces them in a body.
+type placeholders struct{ text, output, job, when, url string }
+
+// placeholdersOf returns the values for a message: the end of the output for one notice, and the causes for several.
+func placeholdersOf(notices []run.Notice, from origin) *placeholders {
+	first := worst(notices)
+	p := &placeholders{job: first.Job, when: string(first.When)}
+	p.url, _ = from.link(&first)
+	if isSummary(notices) {
+		p.text = inert(summary(notices, from))
+		return p
+	}
+	var texts, outputs []string
+	for _, n := range notices {
+		if len(notices) == 1 {
+			outputs = append(outputs, outputOf(n.Outcome))
+		} else if cause := n.Outcome.Cause(); cause != "" {
+			outputs = append(outputs, n.Job+": "+cause)
+		}
+		n.Outcome = n.Outcome.WithoutOutput()
+		href, _ := from.link(&n)
+		texts = append(texts, strings.TrimSpace(inert(n.Job+": "+plainWords(&n))+"\n"+href))
+	}
+	p.text, p.output = strings.Join(texts, "\n"), inert(strings.Join(outputs, "\n"))
+	return p
+}
+
+// inert returns a text that mentions nobody and ends no code block. Some chats find mentions even in
+// plain text, so a zero-width space breaks them.
+func inert(text string) string {
+	return strings.NewReplacer("@", "@\u200b", "<!", "<\u200b!", "<at", "<\u200bat", "<users/", "<\u200busers/", "```", "'''").Replace(text)
+}
+
+// fits reports whether the notices fit into one message without a cut.
+func (c *customRequest) fits(notices []run.Notice, from origin) bool {
+	if c.body == nil {
+		return true
+	}
+	_, over := c.fill(placeholdersOf(notices, from))
+	return over == 0
+}
+
+// content returns the body for the notices. If it is too long, it first loses the beginning of the output, and then the end of the text.
+func (c *customRequest) content(notices []run.Notice, from origin) any {
+	for p := placeholdersOf(notices, from); ; {
+		body, over := c.fill(p)
+		switch most := max(0, len(p.output)-over); {
+		case over == 0 || p.text == "":
+			return body
+		case p.output != "":
+			p.output = headOf(tailOf(p.output, most), most)
+		default:
+			p.text = headOf(p.text, len(p.text)-over)
+		}
+	}
+}
+
+// fill replaces the placeholders in one pass, so that their values stay text. It also returns by how many
+// bytes the longest string had to be cut.
+func (c *customRequest) fill(p *placeholders) (body any, over int) {
+	text := p.text
+	if !c.separateOutput && p.output != "" {
+		text += "\n\n" + p.output
+	}
+	replacer := strings.NewReplacer("{text}", text, "{output}", p.output, "{job}", p.job, "{when}", p.when, "{url}", p.url)
+	body = mapStrings(c.body, func(template string) string {
+		filled := replacer.Replace(template)
+		if filled == template {
+			return template
+		}
+		over = max(over, len(filled)-c.maxText)
+		return headOf(filled, c.maxText)
+	})
+	return body, over
+}
+
+// mapStrings returns a copy of a JSON value in which f has changed each string but the keys.
+func mapStrings(value any, f func(string) string) any {
+	switch v := value.(type) {
+	case string:
+		return f(v)
+	case []any:
+		list := make([]any, len(v))
+		for i := range v {
+			list[i] = mapStrings(v[i], f)
+		}
+		return list
+	case map[string]any:
+		object := make(map[string]any, len(v))
+		for key := range v {
+			object[key] = mapStrings(v[key], f)
+		}
+		return object
+	}
+	return value
+}
+
+// headOf cuts a text to at most so many bytes, and marks the cut.
+func headOf(text string, most int) string {
+	const mark = "…"
+	switch {
+	case len(text) <= most:
+		return text
+	case most <= len(mark):
+		return ""
+	}
+	return strings.ToValidUTF8(text[:most-len(mark)], "") + mark
+}

@@ -1,0 +1,99 @@
+package notify
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/host"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// hostDownAfter is how long a host must be without a heartbeat, so that a reboot sends no notice.
+const hostDownAfter = 2 * time.Minute
+
+// hostFacts are what decides the notices about hosts.
+type hostFacts struct {
+	now time.Time
+	// watchedSince is from when hosts could have been heard: they need time to come back after an outage of the centre.
+	watchedSince time.Time
+	joined       host.Registry
+	// workers has the gone ones too. missed names the hosts that are down and that a job with each expects.
+	workers map[string]member.Listed
+	missed  []string
+	// targets returns who is told about a host.
+	targets func(name, cluster string) []string
+}
+
+// notices returns the notices that open and close incidents of hosts. All servers give them the same IDs.
+func (f *hostFacts) notices(known *incidents) (all []run.Notice) {
+	open := map[[2]string]*incident{} // by host and occasion
+	for id, in := range known.open {
+		if n := &in.latest; !n.AboutHost() {
+			continue
+		} else if text := f.recovery(n); text == "" {
+			open[[2]string{n.Host, string(n.When)}] = in
+		} else {
+			all = append(all, run.Notice{
+				ID: run.NoticeID("over", id), Job: n.Job, Host: n.Host, Cluster: n.Cluster, When: job.WhenRecovered,
+				Reason: text, Closes: []string{id}, To: slices.Sorted(maps.Keys(in.lost)),
+			})
+		}
+	}
+	for _, n := range f.problems() {
+		n.Job, n.To = run.HostSubject(n.Host), f.targets(n.Host, n.Cluster)
+		n.Incident = run.NoticeID("incident", n.Job, n.Reason)
+		if in := open[[2]string{n.Host, string(n.When)}]; in != nil {
+			if n.Incident = in.latest.Incident; n.When == run.WhenHostDown || n.Reason == in.latest.Reason { // unless the file has expired since
+				n.To = slices.DeleteFunc(slices.Clone(n.To), func(target string) bool { _, told := in.lost[target]; return told })
+			}
+		}
+		if len(n.To) > 0 {
+			n.ID = run.NoticeID(append([]string{n.Job, n.Reason}, n.To...)...)
+			all = append(all, n)
+		}
+	}
+	return all
+}
+
+func (f *hostFacts) problems() (all []run.Notice) {
+	for _, h := range f.joined.Sorted() {
+		if what, remedy := f.joined.Problem(&h, f.now); what != "" {
+			all = append(all, run.Notice{When: run.WhenJoinFile, Host: h.Name, Cluster: h.Cluster, Until: h.EndsAt, Reason: what + "; to fix it: " + remedy})
+		}
+	}
+	for name, w := range f.workers {
+		silence := min(f.now.Sub(w.At), f.now.Sub(f.watchedSince))
+		if f.expects(name) && !w.Temporary && w.Status != member.StatusLive && silence >= hostDownAfter {
+			all = append(all, run.Notice{
+				When: run.WhenHostDown, Host: name, Cluster: w.Cluster, Since: w.At.UTC(),
+				Reason: "has been down since " + w.At.UTC().Format("2006-01-02 15:04:05 UTC") + ", and starts no job; start its worker",
+			})
+		}
+	}
+	return all
+}
+
+func (f *hostFacts) expects(name string) bool {
+	_, joined := f.joined.Hosts[name]
+	return joined || slices.Contains(f.missed, name)
+}
+
+// recovery says why the problem of n is over, or returns "" if it lasts.
+func (f *hostFacts) recovery(n *run.Notice) string {
+	h, joined := f.joined.Hosts[n.Host]
+	switch problem, _ := f.joined.Problem(&h, f.now); {
+	case n.When == run.WhenJoinFile && !joined:
+		return "was removed"
+	case n.When == run.WhenJoinFile && problem == "":
+		return "its join file is in order again"
+	case n.When == run.WhenJoinFile:
+	case f.workers[n.Host].Status == member.StatusLive && f.workers[n.Host].At.After(n.Since):
+		return "is back"
+	case !f.expects(n.Host) && f.now.Sub(f.watchedSince) >= hostDownAfter:
+		return "is no longer expected"
+	}
+	return ""
+}

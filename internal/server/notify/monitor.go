@@ -1,0 +1,219 @@
+package notify
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"reflect"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
+	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/server/history"
+)
+
+const (
+	// reportInterval is how often a Monitor looks at its Service, and hostsInterval how often at the hosts.
+	reportInterval = time.Second
+	hostsInterval  = 30 * time.Second
+)
+
+// Monitor makes known what keeps notices from arriving: in the log, and in the report that status and doctor read.
+// It also writes the notices that no shard can: those about hosts, and those for a target that works again.
+type Monitor struct {
+	// Service is nil if this server delivers nothing, and History if it has none.
+	Service *Service
+	History *history.DB
+	Topics  *query.Topics
+	Log     *slog.Logger
+
+	rules jobRules
+}
+
+// Run works until ctx ends.
+func (m *Monitor) Run(ctx context.Context) error {
+	m.rules.jobs = map[string]jobRule{}
+	var wg sync.WaitGroup
+	wg.Go(func() { m.logProblems(ctx) })
+	if m.Service != nil {
+		wg.Go(func() { m.publishReports(ctx) })
+		wg.Go(func() { m.writeNotices(ctx) })
+	}
+	for again := true; again; again = sleep(ctx, hostsInterval) {
+		m.warn(ctx, "reading whom the jobs notify", kafka.Follow(ctx, m.Topics.Kafka, m.Topics.Names.Jobs(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+			m.rules.fold(r, m.Log)
+			return nil
+		}))
+	}
+	wg.Wait()
+	return nil
+}
+
+func (m *Monitor) warn(ctx context.Context, doing string, err error) {
+	if err != nil && ctx.Err() == nil {
+		m.Log.Warn(doing+" failed; trying again", "error", err)
+	}
+}
+
+// logProblems logs each problem when it appears.
+func (m *Monitor) logProblems(ctx context.Context) {
+	var logged []kafka.Finding
+	var checked *run.DeliveryReport
+	for version := int64(0); sleep(ctx, reportInterval); {
+		report := m.Service.report()
+		if version == m.rules.version.Load() && reflect.DeepEqual(report, checked) {
+			continue
+		}
+		version, checked = m.rules.version.Load(), report
+		facts := diagnosis.Facts{Jobs: m.rules.facts()}
+		if report != nil {
+			facts.Delivery = &diagnosis.Delivery{Servers: 1, Reports: []run.DeliveryReport{*report}}
+		} else if len(facts.Jobs) > 0 {
+			facts.Delivery, _ = m.Topics.Delivery(ctx) // others log that Kafka does not answer
+		}
+		found := facts.Notices()
+		for _, f := range found {
+			if f.Problem != "" && !slices.Contains(logged, f) {
+				m.Log.Warn(f.Problem, "do", f.Remedy)
+			}
+		}
+		logged = found
+	}
+}
+
+// publishReports writes the report whenever it changes. It first removes those of servers that have ended.
+func (m *Monitor) publishReports(ctx context.Context) {
+	var published *run.DeliveryReport
+	for sleep(ctx, reportInterval) {
+		report := m.Service.report()
+		if report == nil || report.Member == "" || reflect.DeepEqual(report, published) {
+			continue
+		}
+		if published == nil {
+			stale, _ := m.Topics.StaleDeliveryReports(ctx) // they do no harm until the next start
+			for _, r := range stale {
+				_ = m.writeReport(ctx, r.Server, nil)
+			}
+		}
+		value, err := topic.Marshal(report)
+		if err == nil {
+			err = m.writeReport(ctx, report.Server, value)
+		}
+		if m.warn(ctx, "reporting the targets of notices", err); err != nil {
+			sleep(ctx, hostsInterval)
+			continue
+		}
+		published = report
+	}
+}
+
+func (m *Monitor) writeReport(ctx context.Context, server string, value []byte) error {
+	return m.produce(ctx, &kgo.Record{Topic: m.Topics.Names.Access(), Key: []byte(run.DeliveryKeyPrefix + server), Value: value})
+}
+
+// produce uses the client of the service, which fails the records when that stops.
+func (m *Monitor) produce(ctx context.Context, records ...*kgo.Record) error {
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	defer cancel()
+	return m.Service.client.Load().ProduceSync(ctx, records...).FirstErr()
+}
+
+// writeNotices keeps writing the notices about hosts, and the repeated ones.
+func (m *Monitor) writeNotices(ctx context.Context) {
+	known, hosts, mended := newIncidents(), hostFacts{watchedSince: time.Now(), targets: m.hostTargets}, false
+	for sleep(ctx, reloadInterval) {
+		if m.Service.client.Load() == nil || len(m.Service.Names()) == 0 {
+			continue
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-m.Service.mended:
+			mended = true
+		case <-time.After(hostsInterval):
+		}
+		err := m.readHosts(ctx, &hosts)
+		if err == nil && (mended || known.read == nil || len(hosts.notices(known)) > 0) { // another server may have written them
+			err = m.catchUp(ctx, known, &hosts, mended)
+		}
+		mended = mended && err != nil
+		m.warn(ctx, "looking for hosts that are down and for lost notices", err)
+	}
+}
+
+func (m *Monitor) hostTargets(name, cluster string) []string {
+	settings := m.Service.current()
+	if settings.Hosts != nil {
+		return settings.Hosts
+	}
+	return slices.DeleteFunc(settings.Names(), func(target string) bool { return !m.rules.alarms(target, name, cluster) })
+}
+
+func (m *Monitor) readHosts(ctx context.Context, f *hostFacts) (err error) {
+	var from admin.Reader = m.Topics
+	if f.joined, err = m.Topics.Hosts(ctx); err == nil && m.History != nil {
+		from = m.History
+		f.missed, _, err = m.History.HostsAndLocks(ctx)
+	}
+	roster, errMembers := from.Members(ctx, admin.MemberFilter{All: true})
+	f.now, f.workers = time.Now(), map[string]member.Listed{}
+	hearing := false
+	for _, one := range roster.Members {
+		if one.Role == member.RoleWorker {
+			f.workers[one.ID] = one
+		}
+		hearing = hearing || one.Status == member.StatusLive
+	}
+	if err = cmp.Or(err, errMembers); err != nil || !hearing {
+		f.watchedSince = f.now
+	}
+	return err
+}
+
+// catchUp reads the topic into known, and writes the notices that it lacks.
+func (m *Monitor) catchUp(ctx context.Context, known *incidents, hosts *hostFacts, repeat bool) error {
+	name := m.Topics.Names.Notices()
+	var err error
+	known.read, err = kafka.ReadFrom(ctx, m.Topics.Kafka, name, known.read, kafka.ReadCommitted, func(r *kgo.Record) error {
+		if n, err := topic.DecodeNotice(r.Value); err == nil {
+			known.fold(n)
+		}
+		return nil
+	})
+	if err != nil {
+		*known = *newIncidents()
+		return err
+	}
+	notices := hosts.notices(known)
+	if repeat {
+		if known.cut {
+			m.Log.Warn("too many incidents are open to repeat all lost notices", "limit", maxIncidents)
+		}
+		notices = append(notices, known.repeats(func(n *run.Notice, target string) bool {
+			return m.Service.outboxOf(target) != nil && !m.rules.dropped(n.Job, target)
+		})...)
+	}
+	var records []*kgo.Record
+	for _, n := range notices {
+		n.Type, n.At, n.By = run.NoticeTold, time.Now().UTC(), m.Service.o.Name
+		value, err := topic.EncodeNotice(n)
+		if err != nil {
+			return err
+		}
+		records = append(records, &kgo.Record{Topic: name, Partition: topic.Partition(n.Job, int32(len(known.read))), Key: []byte(n.Job), Value: value})
+		known.fold(n)
+	}
+	if err = m.produce(ctx, records...); err != nil {
+		*known = *newIncidents()
+	}
+	return err
+}
