@@ -74,10 +74,11 @@ type upHosts struct {
 	n        *process
 	workers  *upWorkers
 	listener *broker.HostListener
-	users    map[string]string // the mechanisms of those that it has made
-	said     map[string]string // the last problem that was logged, by host
-	removed  map[string]bool   // the clusters whose jobs no longer expect its worker
-	reserved []string          // the clusters that have hosts, or the jobs of earlier ones
+	users    map[string]string    // the mechanisms of those that it has made
+	said     map[string]string    // the last problem that was logged, by host
+	removed  map[string]bool      // the clusters whose jobs no longer expect its worker
+	drained  map[string]time.Time // by cluster, when its worker has surely gone
+	reserved []string             // the clusters that have hosts, or the jobs of earlier ones
 }
 
 // serveHosts lets hosts in, if the options say so. It must be called before the first worker starts.
@@ -91,7 +92,7 @@ func (o *UpOptions) serveHosts(ctx context.Context, n *process, b *broker.Broker
 	if err != nil {
 		return fmt.Errorf("reading the hosts: %w", err)
 	}
-	u := &upHosts{n: n, workers: w, users: map[string]string{}, said: map[string]string{}, removed: map[string]bool{}}
+	u := &upHosts{n: n, workers: w, users: map[string]string{}, said: map[string]string{}, removed: map[string]bool{}, drained: map[string]time.Time{}}
 	for _, c := range r.Reserved.Clusters {
 		if !slices.Contains(used, c) || slices.Contains(o.Clusters, c) {
 			continue
@@ -242,14 +243,17 @@ func (u *upHosts) store(ctx context.Context, r *host.Registry, key string, value
 }
 
 // removeOwnWorkers tells the jobs with each not to wait for up's workers of the clusters that are left to hosts.
+// It does so again after the drain, because a job that is applied meanwhile still sees the worker.
 func (u *upHosts) removeOwnWorkers(ctx context.Context, clusters []string) error {
 	for _, c := range clusters {
-		if !u.removed[c] && u.workers.leftToHosts(c) {
-			if err := removeUpWorker(ctx, u.n.topics, c); err != nil {
-				return err
-			}
-			u.removed[c] = true
+		drained, again := u.drained[c]
+		if u.removed[c] || !u.workers.leftToHosts(c) || time.Now().Before(drained) {
+			continue
 		}
+		if err := removeUpWorker(ctx, u.n.topics, c); err != nil {
+			return err
+		}
+		u.removed[c], u.drained[c] = again, time.Now().Add(u.workers.o.Drain+stopMargin)
 	}
 	return nil
 }

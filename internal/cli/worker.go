@@ -12,7 +12,7 @@ import (
 type workerCmd struct {
 	Cluster    string `placeholder:"NAME" env:"BELFRY_CLUSTER" help:"Cluster whose runs the worker executes; required without --join."`
 	Join       string `placeholder:"FILE" predictor:"file" env:"BELFRY_JOIN" help:"Take the name, the cluster and the connection from this file of \"belfry host add\"; - is the standard input."`
-	Temporary  bool   `env:"BELFRY_TEMPORARY" help:"Let no job with each wait for this worker once it is gone, as for an autoscaled machine."`
+	Temporary  bool   `env:"BELFRY_TEMPORARY" help:"For an autoscaled machine: no job waits for this worker once it is gone, and its join file also works on clones."`
 	Queue      string `enum:"runs,retries,both" default:"both" env:"BELFRY_QUEUE" help:"Which runs to execute: runs (first attempts), retries or both."`
 	connection `set:"wait=2m"`
 	role

@@ -88,7 +88,7 @@ func removeCommand(name string) string {
 }
 
 // startHosts takes the place of "belfry worker", which would run the jobs of hosts wherever it is typed.
-const startHosts = "start the worker on each host that is down; see belfry host list"
+const startHosts = "start the worker on each host that is down, or add a host; see belfry host list"
 
 // startWorker says how to get a live worker for a cluster, or for any if cluster is "".
 func (f *Facts) startWorker(cluster string) string {

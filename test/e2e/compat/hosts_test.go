@@ -51,6 +51,10 @@ func TestUpgradeWithHosts(t *testing.T) {
 			}
 			c.join(old, "web1")
 			c.join(old, "web2")
+			c.await("up to leave the cluster to the hosts", func() bool { // or the release's job would expect up's worker too
+				return !strings.Contains(c.belfry("members"), "up-cluster-a")
+			})
+			c.await("the hosts", func() bool { return strings.Count(c.belfry("host", "list"), " live ") == 2 })
 			apply := []string{"apply", "-f", c.jobFile(hostJobs)}
 			c.belfry(apply...)
 			c.requireBothHosts()
