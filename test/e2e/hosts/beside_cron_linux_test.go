@@ -59,7 +59,7 @@ func TestBesideCron(t *testing.T) {
 	w.await("belfry host list", `web1 +cluster-a +live`)
 
 	first := time.Now().Add(80 * time.Second).UTC().Truncate(time.Minute)
-	minute := func(n time.Duration) time.Time { return first.Add(n * time.Minute) }
+	minute := func(n int) time.Time { return first.Add(time.Duration(n) * time.Minute) }
 	site.Until(t, minute(-1).Add(time.Second))
 	w.installCrontab(first)
 	w.awaitStarts(first, "tick", "hang", "backup", "dump", "daemon")
@@ -125,9 +125,10 @@ func (w *world) awaitStarts(due time.Time, scripts ...string) {
 // exception is the due time missed, which the next one has overtaken during the cut. Belfry must name that.
 func (w *world) compareJournals(last, missed time.Time) {
 	type result struct {
-		Job, Reason string
-		State       run.State
-		Due         time.Time
+		Job    string    `json:"job"`
+		Reason string    `json:"reason"`
+		State  run.State `json:"state"`
+		Due    time.Time `json:"due"`
 	}
 	var runs []result
 	site.Await(w.t, patience, "the ends of all commands", func() bool {
