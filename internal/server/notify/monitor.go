@@ -60,7 +60,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 
 func (m *Monitor) warn(ctx context.Context, doing string, err error) {
 	if err != nil && ctx.Err() == nil {
-		m.Log.Warn(doing+" failed; trying again", "error", err)
+		m.Log.Warn("the monitor of notices failed; trying again", "while", doing, "error", err)
 	}
 }
 
@@ -83,7 +83,7 @@ func (m *Monitor) logProblems(ctx context.Context) {
 		found := facts.Notices()
 		for _, f := range found {
 			if f.Problem != "" && !slices.Contains(logged, f) {
-				m.Log.Warn(f.Problem, "do", f.Remedy)
+				m.Log.Warn("notices may not arrive", "why", f.Problem, "do", f.Remedy)
 			}
 		}
 		logged = found

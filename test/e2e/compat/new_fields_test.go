@@ -58,3 +58,20 @@ func TestReleaseRefusesNewFields(t *testing.T) {
 	c.requireNoRepeat("params")
 	c.requireNoRepeat("tick")
 }
+
+// TestReleaseRefusesVersion6 checks the newest release that knows neither exit_codes nor when: succeeded.
+func TestReleaseRefusesVersion6(t *testing.T) {
+	t.Parallel()
+	old, c := released(t, Releases()[3]), newTopics(t)
+	with := func(name, fields string) string { return strings.Replace(everySecond(name), "{", "{"+fields+", ", 1) }
+	c.version = current()
+	c.belfry("topics", "create")
+	c.belfry("apply", "-f", c.jobFile(everySecond("tick")+with("codes", "exit_codes: {succeed: 24}")+with("told", "notify: {when: succeeded, to: hook}")))
+	c.startWorker(old, "worker")
+	c.startScheduler(old, "scheduler")
+	c.awaitRunning("tick")
+	c.awaitRunning("tick")
+	require.True(t, slices.ContainsFunc(c.unreadable(), func(reason string) bool { return strings.Contains(reason, "unknown record version 6") }))
+	require.Empty(t, c.journal("codes"))
+	require.Empty(t, c.journal("told"))
+}

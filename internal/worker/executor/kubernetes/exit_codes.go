@@ -19,9 +19,9 @@ func applyExitCodes(codes job.ExitCodes, j *jobObject, pods []pod, o *run.Outcom
 		o.State = run.StateSucceeded
 		return
 	}
-	for i := range pods {
-		for _, c := range pods[i].containers() {
-			o.Permanent = o.Permanent || c.exitedWith(codes.NoRetry...) && !pods[i].isSidecar(c.Name)
+	for _, p := range pods {
+		for _, c := range p.containers() {
+			o.Permanent = o.Permanent || c.exitedWith(codes.NoRetry...) && !p.isSidecar(c.Name)
 		}
 	}
 }
