@@ -26,11 +26,11 @@ func AuditWords(r *audit.Record) string {
 		return "started a backfill"
 	case audit.RunCancel:
 		return "cancelled"
-	case audit.RunRequeue:
+	case audit.RunRequeue, audit.LetterRequeue:
 		return "requeued"
 	case audit.RunReplay:
 		return "replayed"
-	case audit.RunDiscard:
+	case audit.RunDiscard, audit.LetterDiscard:
 		return "discarded"
 	case audit.RunMarkSucceeded:
 		return "marked as succeeded"

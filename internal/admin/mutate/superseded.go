@@ -28,8 +28,9 @@ func (s *Mutator) laterRequests(ctx context.Context, letters []admin.DeadLetter,
 	later.to = to
 	names, unfired := map[timer.Name]bool{}, map[timer.Name]bool{}
 	for i := range letters {
-		for _, n := range later.timersOf(&letters[i]) {
-			names[n], unfired[n] = true, unfired[n] || letters[i].Run == nil
+		l := &letters[i]
+		for _, n := range later.timersOf(l) {
+			names[n], unfired[n] = true, unfired[n] || l.Run == nil
 		}
 	}
 	if later.stored, err = s.topics.TimersNamed(ctx, names); err != nil {

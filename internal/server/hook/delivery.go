@@ -78,7 +78,7 @@ func child(of jsontext.Value, token string) jsontext.Value {
 
 // whyIgnored returns why a delivery starts nothing, or "".
 func (d *definition) whyIgnored(in *delivery) (string, error) {
-	if d.Scheme == gitHub && in.header.Get("X-GitHub-Event") == "ping" {
+	if d.Scheme == gitHub && in.header.Get("X-Github-Event") == "ping" {
 		return "it is a ping", nil
 	}
 	for _, source := range slices.Backward(slices.Sorted(maps.Keys(d.Match))) { // headers first: they need no JSON

@@ -11,11 +11,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/go-json-experiment/json"
 	"golang.org/x/time/rate"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
 // Pattern is the route of a Handler.
@@ -91,17 +91,16 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	switch name := fmt.Sprintf("%.63s", r.PathValue("name")); {
 	case a.cause == nil:
-		h.o.Log.Info("a webhook is "+a.Result, "hook", name, "what", cmp.Or(a.Key, a.Why))
+		h.o.Log.Info("a webhook has arrived", "hook", name, "result", a.Result, "what", cmp.Or(a.Key, a.Why))
 	case h.logged.AllowN(h.o.Now(), 1):
 		h.o.Log.Warn("a webhook is refused", "hook", name, "from", r.RemoteAddr, "status", a.status, "why", a.cause)
 	}
 	if a.status == http.StatusTooManyRequests || a.status == http.StatusServiceUnavailable {
 		w.Header().Set("Retry-After", "1")
 	}
-	body, _ := topic.Marshal(a) // never fails for texts
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(a.status)
-	_, _ = w.Write(append(body, '\n')) // the sender may have disconnected
+	_ = json.MarshalWrite(w, a) // the sender may have disconnected
 }
 
 // receive reads and verifies a delivery. Until it is verified, no answer depends on whether its hook exists.

@@ -126,12 +126,13 @@ func recordPosition(topic string, partition int32, offset int64) string {
 
 func deadRowOf(l *admin.DeadLetter, c clock) deadRow {
 	row := deadRow{Name: l.Name(), TimerKey: l.TimerKey(), Job: l.Job, Cluster: l.Cluster, At: c.moment(l.At), Why: deadWhy(l), Cause: l.Outcome.Cause(), Waits: l.Open()}
-	if l.Run != nil {
+	switch {
+	case l.Run != nil:
 		row.Run, row.Due = l.Run.ID, c.moment(l.Run.Due)
 		row.Action, row.Params = admin.ActionText(&l.Run.Action), admin.PairsText(l.Run.ParamValues)
-	} else if l.Timer != nil {
+	case l.Timer != nil:
 		row.Action, row.Due, row.Params = string(l.Timer.Type), c.moment(l.Timer.At), admin.PairsText(l.Timer.Params)
-	} else {
+	default:
 		row.Place = recordPosition(l.Topic, l.Partition, l.Offset)
 	}
 	switch {
