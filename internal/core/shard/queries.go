@@ -89,7 +89,7 @@ func (s *Shard) answered(j *shardJob, sig *run.Signal, now time.Time) {
 	}
 	inherited := j.def.Follows() == sig.From && !w.Trigger.Manual() && !w.Confirmed
 	switch reason := j.whySkip(w, sig, inherited); {
-	case inherited && a.Undecided(): // it does not say whether the due time counts
+	case inherited && l.Unconfirmed(w) && a.Undecided(): // it does not say whether the due time counts
 		l.RetryAt = cmp.Or(l.RetryAt, now.Add(retryEvery).UTC())
 	case inherited && w.Skip != "" && !jobstate.Excluded(reason):
 		if reason != "" {
