@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/member"
@@ -278,7 +279,9 @@ func (s *Situation) onWorker(r *ledger.Run, id string) *Wait {
 // keepsSlotsFrom reports whether w is a host whose only free slots are kept for other jobs than that of r.
 func (s *Situation) keepsSlotsFrom(r *ledger.Run, w *member.Heartbeat) bool {
 	slots, pool := s.poolOf(r, w)
-	if isHost := r.IsChild() || w.Joined(); !isHost || slots.Unused > 0 {
+	j := s.Job(r.Job)
+	named := j != nil && j.RunsOn[host.Label] == w.ID && !w.Temporary
+	if isHost := r.IsChild() || w.Joined() || named; !isHost || slots.Unused > 0 {
 		return false
 	}
 	free, own := slots.Total, false // the heartbeat also counts the runs that wait

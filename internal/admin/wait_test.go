@@ -235,9 +235,10 @@ func TestWaitOnAHost(t *testing.T) {
 	child := func(name string, attempt int) ledger.Run {
 		return ledger.Run{Job: name, Parent: "p", Host: "w1", State: run.StateClaimed, Attempts: []ledger.Attempt{{Number: attempt, Worker: "w1"}}}
 	}
+	var def *job.Job
 	wait := func(r ledger.Run, hanging int) string {
 		s := admin.Situation{
-			Now: waitNoon(), Job: func(string) *job.Job { return nil },
+			Now: waitNoon(), Job: func(string) *job.Job { return def },
 			Members: func() []member.Listed { return []member.Listed{w} },
 			Running: func() []ledger.Run { return slices.Repeat([]ledger.Run{child("hang", 1)}, hanging) },
 		}
@@ -247,6 +248,13 @@ func TestWaitOnAHost(t *testing.T) {
 	require.NotContains(t, wait(child("hang", 1), 5), "keeps")
 	require.NotContains(t, wait(child("other", 1), 6), "keeps")
 	require.Equal(t, "waiting for a slot: all 8 of w1 are busy with hang", wait(child("hang", 2), 8))
+
+	plain := child("hang", 1)
+	plain.Parent, plain.Host = "", ""
+	require.NotContains(t, wait(plain, 6), "keeps")
+	w.Labels = map[string]string{"host": "w1"}
+	def = &job.Job{Action: job.Action{RunsOn: w.Labels}}
+	require.Contains(t, wait(plain, 6), "w1 keeps its last free ones")
 }
 
 func TestPhaseOfAJobIsThatOfItsHosts(t *testing.T) {

@@ -49,7 +49,7 @@ func (w *world) beginOverload(o *Overload) {
 	slots := 0
 	for _, k := range w.workers {
 		k.slots *= pick(w, 1, 1, 2)
-		k.labels = map[string]string{"host": k.name}
+		k.labels = map[string]string{"name": k.name} // the label host would keep slots from the blocker
 		slots += k.slots
 	}
 	define := func(j job.Job, mean time.Duration) {
