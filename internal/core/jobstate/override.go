@@ -69,15 +69,15 @@ func (st *JobState) HasOverride() bool {
 // RecordVersion returns the version of jobs and runs that a release must read to carry out what
 // the runs and backfills of st have of their own.
 func (st *JobState) RecordVersion() int {
-	if st.HasHostsOrLocks() || st.Timers.inUse() {
-		return job.Version5
-	}
 	version := job.Version1
 	if st.Links != nil {
 		version = job.Version4
 		if slices.ContainsFunc(st.Links.Needs, func(n job.Need) bool { return n.Job == st.Job || n.On == job.OnAnyFailure }) {
 			version = job.Version5
 		}
+	}
+	if st.HasHostsOrLocks() || st.Timers.inUse() {
+		version = job.Version5
 	}
 	for i := range st.Active {
 		version = max(version, st.Active[i].Override.recordVersion())
@@ -105,7 +105,7 @@ func (o *Override) recordVersion() int {
 		version = max(version, job.Version4)
 	}
 	if o != nil && len(o.Hosts)+len(o.TimerKey) > 0 {
-		version = job.Version5
+		version = max(version, job.Version5)
 	}
 	return version
 }

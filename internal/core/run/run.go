@@ -159,7 +159,7 @@ type Run struct {
 // RecordVersion returns the lowest version of a record that can hold r.
 func (r *Run) RecordVersion() int {
 	if r.Host != "" || r.LockFence > 0 {
-		return job.Version5
+		return max(job.Version5, r.Action.RecordVersion())
 	}
 	if len(r.Inputs) > 0 {
 		return max(job.Version4, r.Action.RecordVersion())

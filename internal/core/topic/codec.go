@@ -135,12 +135,15 @@ const (
 	paramsVersion     = 5 // parameters, or a definition of job.Version3
 	needsVersion      = 6 // what concerns needs, or a definition of job.Version4
 	hostsVersion      = 7 // hosts, or a timer
+	exitCodesVersion  = 8 // a definition of job.Version6
 )
 
 // EncodeRequest returns the value of a record in the commands topic.
 func EncodeRequest(r run.Request) ([]byte, error) {
 	r.V, r.By = Version, cut(r.By, maxWho)
 	switch {
+	case r.Definition != nil && r.Definition.RecordVersion() >= job.Version6:
+		r.V = exitCodesVersion
 	case len(r.Hosts)+len(r.TimerKey) > 0, r.Timer != nil:
 		r.V = hostsVersion
 	case r.Type == run.RequestMarkSucceeded, r.Chain != nil, r.IgnoreNeeds, r.Definition != nil && r.Definition.RecordVersion() >= job.Version4:
@@ -160,7 +163,7 @@ func EncodeRequest(r run.Request) ([]byte, error) {
 // DecodeRequest reads a record in the commands topic.
 func DecodeRequest(value []byte) (run.Request, error) {
 	var r run.Request
-	if err := decodeUpTo(hostsVersion, value, &r, &r.V); err != nil {
+	if err := decodeUpTo(exitCodesVersion, value, &r, &r.V); err != nil {
 		return run.Request{}, err
 	}
 	if r.Type == "" || r.Job == "" || r.ID == "" {

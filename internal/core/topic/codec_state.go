@@ -66,7 +66,8 @@ type Aside struct {
 // these is written as version 2. Version 4 adds runs with a definition of their own
 // of job.Version2, and version 5 those of job.Version3 and values of parameters.
 // Version 6 adds needs, outputs and dependants, and version 7 what needs job.Version5.
-const StateVersion, needsStateVersion, paramsStateVersion, guardedVersion, ownVersion, plainVersion = 7, 6, 5, 4, 3, 2
+// Version 8 adds runs with a definition of their own of job.Version6.
+const StateVersion, hostsStateVersion, needsStateVersion, paramsStateVersion, guardedVersion, ownVersion, plainVersion = 8, 7, 6, 5, 4, 3, 2
 
 // EncodeShard returns the value of the shard record in the state topic.
 func EncodeShard(r ShardRecord) ([]byte, error) { r.V = plainVersion; return encode(r) }
@@ -92,8 +93,10 @@ func DecodeShard(value []byte) (ShardRecord, error) {
 func EncodeState(st jobstate.JobState) ([]byte, error) {
 	st.V = plainVersion
 	switch needs := st.RecordVersion(); {
-	case needs >= job.Version5:
+	case needs >= job.Version6:
 		st.V = StateVersion
+	case needs == job.Version5:
+		st.V = hostsStateVersion
 	case needs == job.Version4:
 		st.V = needsStateVersion
 	case needs == job.Version3:
