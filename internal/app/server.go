@@ -158,7 +158,8 @@ func (n *process) startServer(ctx context.Context, o serving) (string, error) {
 	n.stack.push("address", func(context.Context) error { _ = listener.Close(); return nil }) // the HTTP server closes it first
 	notices := n.deliver(ctx, o.notices, withHostName(url), o.data, db)
 	mutator := mutate.New(mutate.Options{
-		Topics: n.topics, Ensure: o.ensure, Job: jobFrom(db, n.topics), History: db.RanBy, MaxPlanned: maxPlanned, Targets: notices.Names,
+		Topics: n.topics, Ensure: o.ensure, Job: jobFrom(db, n.topics), History: db.RanBy, HiddenSkip: db.HiddenSkip,
+		MaxPlanned: maxPlanned, Targets: notices.Names,
 	})
 	authn, err := n.authenticator(ctx, o, listener)
 	if err != nil {

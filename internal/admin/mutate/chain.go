@@ -129,6 +129,9 @@ func (s *writer) facts(ctx context.Context) (*chain.Facts, error) {
 	if !s.who.Scope.Whole() && s.history != nil { // a job may have been outside of the scope when it ran
 		f.HiddenRun = func(id run.ID) bool { _, _, err := s.history(ctx, id); return err != nil }
 	}
+	if !s.who.Scope.Whole() && s.hiddenSkip != nil {
+		f.HiddenSkip = func(skip *ledger.Skip) bool { return s.hiddenSkip(ctx, skip) }
+	}
 	return f, err
 }
 

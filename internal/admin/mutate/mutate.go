@@ -28,6 +28,7 @@ type Mutator struct {
 	ensure     func(ctx context.Context, clusters []string) error
 	job        func(ctx context.Context, name string) (topic.Job, error)
 	history    func(ctx context.Context, id run.ID) (ledger.Run, *job.Job, error)
+	hiddenSkip func(ctx context.Context, s *ledger.Skip) bool
 	now        func() time.Time
 	recent     *recent
 	maxPlanned int
@@ -58,6 +59,8 @@ type Options struct {
 	// *admin.NoRunError. Servers set it, because their history reaches further back than
 	// Kafka and has old definitions. It may be nil.
 	History func(ctx context.Context, id run.ID) (ledger.Run, *job.Job, error)
+	// HiddenSkip reports whether due times were skipped while their job was outside of the principal's scope. It may be nil.
+	HiddenSkip func(ctx context.Context, s *ledger.Skip) bool
 	// MaxPlanned limits how many due times a plan may look at; 0 means no limit.
 	MaxPlanned int
 	// Targets returns the names of the targets of notices. It is nil if they are not known. Only servers know them.
@@ -75,7 +78,7 @@ type Options struct {
 func New(o Options) *Mutator {
 	s := &Mutator{
 		topics: o.Topics, ensure: o.Ensure, job: o.Job, history: o.History, now: o.Now, maxPlanned: cmp.Or(o.MaxPlanned, math.MaxInt),
-		targets: o.Targets, onStall: o.OnStall, onPassive: o.OnPassive,
+		hiddenSkip: o.HiddenSkip, targets: o.Targets, onStall: o.OnStall, onPassive: o.OnPassive,
 		recent: newRecent(), editing: map[int32]chan struct{}{}, answers: timerAnswers{topics: o.Topics},
 	}
 	if s.job == nil {

@@ -25,9 +25,10 @@ type Facts struct {
 	Backfills map[string]run.Event
 	// Requests has the requests about each job, in order.
 	Requests map[string][]run.Request
-	// Hidden selects the jobs that must be neither named nor run, and HiddenRun such runs. Both may be nil.
-	Hidden    func(*job.Job) bool
-	HiddenRun func(run.ID) bool
+	// Hidden selects the jobs that must be neither named nor run, and the others such runs and skips. Each may be nil.
+	Hidden     func(*job.Job) bool
+	HiddenRun  func(run.ID) bool
+	HiddenSkip func(*ledger.Skip) bool
 
 	compiler *job.Compiler
 	times    map[string]needs.DueTimes

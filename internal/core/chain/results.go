@@ -125,6 +125,9 @@ func (f *Facts) resultsOf(name string) *results {
 	f.results[name] = rs
 	ordered := cmp.Or(f.Graph.Job(name), &job.Job{}).DependsOnPast
 	for _, e := range f.Ledger.Entries(name, time.Time{}, f.Now) { // those of one due time are in the order of the log
+		if e.Skip != nil && f.HiddenSkip != nil && f.HiddenSkip(e.Skip) {
+			continue
+		}
 		if e.Run == nil || e.Run.Trigger != run.TriggerManual {
 			rs.first = earliest(rs.first, e.Due)
 		}

@@ -154,7 +154,7 @@ func (w *world) seenBy(who access.Principal, p probe) string {
 // jobs and to one without. A principal with a scope must get the same answers from both. It takes
 // the routes from the handlers, so it includes new ones.
 func TestHiddenLooksLikeMissingOnEveryRoute(t *testing.T) {
-	now := time.Now().UTC().Truncate(time.Minute)
+	now := time.Now().UTC().Truncate(30 * time.Minute).Add(-10 * time.Minute) // then the hidden skip is of a due time
 	for name, c := range scopeCases() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -70,7 +70,7 @@ func newWorldAt(t *testing.T, now func() time.Time) *world {
 	go func() { _ = follower.Run(ctx); close(done) }()
 	w.history, w.ingester, w.stopHistory = db, follower, func() { cancel(); <-done }
 	t.Cleanup(w.stopHistory)
-	mutator := mutate.New(mutate.Options{Topics: w.topics, History: db.RanBy, Now: now, Ensure: func(ctx context.Context, clusters []string) error {
+	mutator := mutate.New(mutate.Options{Topics: w.topics, History: db.RanBy, HiddenSkip: db.HiddenSkip, Now: now, Ensure: func(ctx context.Context, clusters []string) error {
 		_, err := brokers.EnsureTopics(ctx, clusters, 0, kafka.EnsureOptions{})
 		return err
 	}})

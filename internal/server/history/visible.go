@@ -184,6 +184,12 @@ func (d *DB) VisibleChange(ctx context.Context, c *Change) (*Change, error) {
 	return c, nil
 }
 
+// HiddenSkip reports whether s is hidden from the principal in the context, or may be.
+func (d *DB) HiddenSkip(ctx context.Context, s *ledger.Skip) bool {
+	v, err := d.Visibility(ctx)
+	return err != nil || !v.Skip(s)
+}
+
 // summaries is the table stands, or a query with its arguments that replaces it.
 type summaries struct {
 	table string
