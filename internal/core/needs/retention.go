@@ -115,7 +115,7 @@ func (u *Upstream) demands(now time.Time) []demand {
 func (r Results) surelyDue(t time.Time) int {
 	i := r.counting(t)
 	for i > 0 && r[i].Result == run.ResultPending {
-		i = r.counting(r[i].Due.Add(-1))
+		i = min(r.counting(r[i].Due.Add(-1)), i-1) // a damaged state may be out of order
 	}
 	return i
 }
