@@ -72,3 +72,13 @@ func TestHomeIsTheWorkingDirectory(t *testing.T) {
 		require.Equal(t, tt.want+"\n", r.stdout.String())
 	}
 }
+
+// A process that lingers may write more than a pipe holds after its run has ended.
+func TestLingeringProcessMayWrite(t *testing.T) {
+	e, dir := newExecutor(t, exec.Options{WaitDelay: 50 * time.Millisecond}), t.TempDir()
+	const daemon = `(until [ -e go ]; do sleep 0.01; done; seq 50000 && seq 50000 >&2; echo $? >new; mv new code) &`
+	r := begin(t, e, executor.Attempt{Action: job.Action{Command: shell(daemon), WorkingDir: dir, Linger: true}})
+	require.Equal(t, run.StateSucceeded, r.end(t).State)
+	r = begin(t, e, executor.Attempt{Action: job.Action{Command: shell(`: >go; until [ -e code ]; do sleep 0.01; done; exit $(cat code)`), WorkingDir: dir}})
+	require.Zero(t, r.end(t).ExitCode)
+}

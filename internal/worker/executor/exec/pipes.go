@@ -1,9 +1,11 @@
 package exec
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"syscall"
 	"time"
 
@@ -107,7 +109,7 @@ func (p *pipes) write(stdin string) {
 	p.copied <- struct{}{}
 }
 
-// read passes on the output from f until every writer has closed it, or f is closed.
+// read passes on the output from f until every writer has closed it, or drain gives up.
 func (p *pipes) read(f *os.File, stream string, out executor.Output) {
 	defer func() { p.copied <- struct{}{} }()
 	buf := make([]byte, firstRead)
@@ -139,9 +141,29 @@ func (p *pipes) drain(delay time.Duration) (cut bool) {
 			p.copying--
 		case <-timer.C:
 			cut = true
-			p.closeOwn() // ends the copying goroutines
+			for _, f := range []*os.File{p.stdout, p.stderr} {
+				if f.SetReadDeadline(time.Now()) != nil { // either ends the copying goroutine
+					_ = f.Close()
+				}
+			}
 		}
 	}
-	p.closeOwn()
 	return cut
+}
+
+// discardRest leaves each output to a cat, which outlives this process and ends with the last writer.
+// Without a reader, a process that lingers would die of SIGPIPE when it writes.
+func (p *pipes) discardRest() error {
+	for _, f := range []*os.File{p.stdout, p.stderr} {
+		if err := syscall.SetNonblock(int(f.Fd()), false); err != nil {
+			return os.NewSyscallError("fcntl", err)
+		}
+		cat := exec.CommandContext(context.Background(), "cat")
+		cat.Stdin, cat.Dir, cat.Env, cat.SysProcAttr = f, "/", []string{}, &syscall.SysProcAttr{Setsid: true}
+		if err := cat.Start(); err != nil {
+			return fmt.Errorf("starting a reader of the output: %w", err)
+		}
+		go func() { _ = cat.Wait() }()
+	}
+	return nil
 }

@@ -124,10 +124,15 @@ func (p *process) settle(end keeper.End, why ending) run.Outcome {
 	if p.cgroup != nil {
 		p.cgroup.kill()
 	}
-	if p.pipes.drain(p.options.WaitDelay) && !p.linger {
+	if held := p.pipes.drain(p.options.WaitDelay); held && p.linger {
+		if err := p.pipes.discardRest(); err != nil {
+			p.options.Log.Warn("a process that lingers gets SIGPIPE when it writes; redirect its output", "pid", p.pid, "error", err)
+		}
+	} else if held {
 		p.options.Log.Warn("a process that got away from its command held its output; the rest of it is lost",
 			"pid", p.pid)
 	}
+	p.pipes.closeOwn()
 	if end.Left > 0 {
 		p.options.Log.Warn("processes of a command could not be killed", "pid", p.pid, "processes", end.Left)
 	}
