@@ -69,6 +69,7 @@ type Active struct {
 	Long    bool          `json:"long,omitzero"`
 
 	// PinnedTo is the host that the runs_on of a job without each has named at the latest dispatch, unless it was removed since.
+	// A child has it once an edit has dropped its host.
 	PinnedTo string `json:"pinned_to,omitempty"`
 	// Silent is since when the result of a started run is unknown, because its host is silent.
 	Silent time.Time `json:"silent,omitzero"`

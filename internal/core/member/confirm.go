@@ -73,8 +73,12 @@ func (m Member) Confirmed(r Reader) Member {
 	if seq, ok := r.missing(m.lanes, atLeast(WorkerGone), StatusGone); ok && said == StatusGone {
 		m.Status, m.Behind = StatusGone, m.Seq-seq
 	}
+	m.Unheard = m.Status == StatusLive && !slices.ContainsFunc(m.lanes, func(l seen) bool { return l.heard != 0 })
 	return m
 }
+
+// Available reports whether m is known to be live, so that it may get runs.
+func (m Member) Available() bool { return m.Status == StatusLive && !m.Unheard }
 
 // missing reports whether the lanes say that a worker has one of those statuses, and whether
 // r knows of a moment at which no lane had brought a heartbeat for at least that long. seq is the

@@ -41,7 +41,9 @@ func TestConfirmed(t *testing.T) {
 	} {
 		t.Run(tt.what, func(t *testing.T) {
 			m, now := member.Said(tt.role, tt.said, member.InLane{tt.said, tt.heard, 1}), tt.heard+tt.unheard
-			require.Equal(t, tt.want, m.Confirmed(member.Reader{Now: now, LastEcho: []time.Duration{now}}).Status)
+			m = m.Confirmed(member.Reader{Now: now, LastEcho: []time.Duration{now}})
+			require.Equal(t, tt.want, m.Status)
+			require.Equal(t, tt.want == live && tt.heard != 0, m.Available())
 		})
 	}
 }

@@ -63,6 +63,9 @@ type Member struct {
 	// it was judged silent or gone. The judgement says nothing of runs claimed since
 	// those heartbeats.
 	Behind int64
+	// Unheard says that a worker is live only because the reader has just begun. By the log it is silent
+	// or gone, and the reader has not heard it since. It keeps its runs, but is not back.
+	Unheard bool
 
 	lanes         []seen
 	previousHeard []time.Duration

@@ -93,7 +93,7 @@ func (s *Shard) learnRoom() {
 	s.placement = placement{byQueue: map[queueKey][]*placeable{}, unserved: map[queueKey]string{}, callKinds: map[job.Kind]bool{}}
 	for _, id := range slices.Sorted(maps.Keys(s.workers)) {
 		w := s.workers[id]
-		if w.Status != member.StatusLive {
+		if !w.Available() {
 			continue
 		}
 		s.addRoom(queueKey{cluster: w.Cluster, queue: run.QueueRuns}, w, w.Runs)

@@ -22,7 +22,9 @@ const (
 // updateRosters updates the hosts of all jobs if a worker has come or gone since the snapshot before.
 // Otherwise it only updates the jobs of which a host has outlived its removal.
 func (s *Shard) updateRosters(before map[string]*worker, first bool, now time.Time) {
-	same := func(a, b *worker) bool { return a.Status == b.Status && a.Incarnation == b.Incarnation }
+	same := func(a, b *worker) bool {
+		return a.Status == b.Status && a.Unheard == b.Unheard && a.Incarnation == b.Incarnation
+	}
 	if len(s.rostered) == 0 {
 		return
 	}
@@ -41,7 +43,7 @@ func (s *Shard) outlivesRemoval(r *jobstate.Roster, now time.Time) bool {
 			return false
 		}
 		w := s.workers[h.Name]
-		return w != nil && w.Status == member.StatusLive
+		return w != nil && w.Available()
 	})
 }
 
@@ -61,6 +63,9 @@ func (s *Shard) updateRoster(j *shardJob, now time.Time) {
 	}
 	if j.st.Roster == old {
 		return
+	}
+	if j.def != nil {
+		j.pinDropped(old)
 	}
 	if s.write(j); j.st.Roster != nil {
 		s.rostered[j.name] = j // a snapshot may follow in this Step
@@ -85,7 +90,7 @@ func (s *Shard) hostsOf(j *shardJob, now time.Time) (hosts []jobstate.Host) {
 		w, known := s.workers[name], old.Find(name)
 		h, live, matches := *cmp.Or(known, &jobstate.Host{Name: name}), false, stillMatch
 		if w != nil {
-			live, h.Temporary = w.Status == member.StatusLive, w.Temporary
+			live, h.Temporary = w.Available(), w.Temporary
 			suits := need.MetBy(&w.Heartbeat) || need.UnhealthyOn(&w.Heartbeat)
 			takesRuns := w.Cluster == j.def.Cluster && !readsOnly(w.Retries, w.Runs)
 			matches = suits && takesRuns || !live && stillMatch
@@ -93,7 +98,7 @@ func (s *Shard) hostsOf(j *shardJob, now time.Time) (hosts []jobstate.Host) {
 		switch removing := now.Sub(h.Removed) < RemovalTakes; {
 		case !named && (!matches || !live && (known == nil || !h.Removed.IsZero() && !removing)):
 			continue
-		case !live && h.Temporary && (w == nil || w.Status != member.StatusSilent):
+		case !live && h.Temporary && (w == nil || w.Status != member.StatusSilent && !w.Unheard):
 			h.Removed = cmp.Or(h.Removed, now.UTC())
 		case !live:
 			h.Down = cmp.Or(h.Down, now.UTC())
@@ -130,7 +135,7 @@ func (s *Shard) forgetIfGone(j *shardJob, name string, now time.Time) string {
 // whyHostHeld returns why the host of q cannot take a run now.
 func (s *Shard) whyHostHeld(q queueKey) string {
 	switch w := s.workers[q.host]; {
-	case w == nil || w.Status != member.StatusLive:
+	case w == nil || !w.Available():
 		return run.ReasonHostDown
 	case w.Cluster != q.cluster:
 		return run.Detailed(run.ReasonNoWorker, "its host is in another cluster than the job")

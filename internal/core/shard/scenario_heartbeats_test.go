@@ -44,6 +44,8 @@ func (p *player) heartbeatField(m *member.Member, field string) {
 		}
 	case "temporary":
 		m.Temporary = true
+	case "unheard":
+		m.Unheard = true
 	case "reads":
 		p.scan(value, &m.Reads)
 	case "unlisted":

@@ -45,7 +45,17 @@ func (j *shardJob) pinned(a *jobstate.Active) bool {
 	if h := j.st.Roster.Find(a.Host); h != nil {
 		return !h.Temporary && h.Removed.IsZero()
 	}
-	return a.Permit != nil // an edit or a deletion has dropped the host, whose command may still use the lock
+	return a.PinnedTo != "" || a.Permit != nil // an edit or a deletion has dropped the host, whose command may still use the lock
+}
+
+// pinDropped keeps the runs of the hosts pinned that an edit has dropped from the roster old, because their commands go on.
+func (j *shardJob) pinDropped(old *jobstate.Roster) {
+	for i := range j.st.Active {
+		a := &j.st.Active[i]
+		if h := old.Find(a.Host); h != nil && a.Held() && !h.Temporary && h.Removed.IsZero() && j.st.Roster.Find(a.Host) == nil {
+			a.PinnedTo = a.Host
+		}
+	}
 }
 
 // silent reports whether nothing is known of the process that holds a. One that has said goodbye has
@@ -54,7 +64,7 @@ func (s *Shard) silent(j *shardJob, a *jobstate.Active) bool {
 	switch w := s.workers[a.Holder]; {
 	case w == nil:
 		return true
-	case w.Incarnation > a.Incarnation, w.Status == member.StatusLive:
+	case w.Incarnation > a.Incarnation, w.Available():
 		return false
 	case w.Status == member.StatusLeft || w.Died:
 		return j.def != nil && j.rulesFor(a).OnWorkerExit == job.ExitKeep
