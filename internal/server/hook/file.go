@@ -45,6 +45,9 @@ func Check(path string) error {
 
 // load returns the hooks of a file by name.
 func load(path string) (map[string]*definition, error) {
+	if path == "" {
+		return map[string]*definition{}, nil
+	}
 	data, err := textfile.Load(os.Open, path)
 	if err != nil {
 		return nil, err

@@ -18,8 +18,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// Pattern is the route of a Handler.
-const Pattern = "POST /hooks/{name}"
+// Pattern is the route of a Handler. It covers mistyped paths, because a sender that follows a redirect
+// to the login page takes that for a success.
+const Pattern = "POST /hooks/{name...}"
 
 const (
 	// maxBody bounds a body in bytes, and maxOpen the deliveries that are handled at a time.
@@ -36,7 +37,7 @@ const (
 
 // Options are the dependencies of a Handler.
 type Options struct {
-	// File defines the hooks.
+	// File defines the hooks. Without it, all deliveries are refused.
 	File string
 	// Send returns once Kafka has the request.
 	Send func(context.Context, run.TimerRequest) error
@@ -122,13 +123,16 @@ func (h *Handler) receive(w http.ResponseWriter, r *http.Request) answer {
 	name, in := r.PathValue("name"), &delivery{r.Header, body}
 	d, limiter := h.find(name)
 	if d == nil {
-		return refusal(http.StatusUnauthorized, unauthorized, errors.New(h.o.File+" has no such hook"))
+		return refusal(http.StatusUnauthorized, unauthorized, errors.New(cmp.Or(h.o.File, "a server without --hooks")+" has no such hook"))
 	}
 	if err := d.verify(in, h.o.Now()); err != nil {
 		return refusal(http.StatusUnauthorized, unauthorized, err)
 	}
 	if !limiter.AllowN(h.o.Now(), 1) {
 		return refusal(http.StatusTooManyRequests, fmt.Sprintf("the hook takes %d deliveries a second; raise its rate", d.Rate), nil)
+	}
+	if r.Header.Get("If-Match")+r.Header.Get("If-None-Match")+r.Header.Get("If-Unmodified-Since") != "" {
+		return refusal(http.StatusUnprocessableEntity, "a hook cannot check If-Match, If-None-Match or If-Unmodified-Since", nil)
 	}
 	return h.start(ctx, name, d, in)
 }
@@ -143,13 +147,25 @@ func (h *Handler) start(ctx context.Context, name string, d *definition, in *del
 	if err = cmp.Or(errMatch, err); err != nil {
 		return refusal(http.StatusUnprocessableEntity, err.Error(), nil)
 	}
-	switch err := h.o.Send(ctx, request); {
+	switch err := h.send(ctx, request); {
 	case errors.As(err, new(*admin.InvalidError)), errors.As(err, new(*admin.NoJobError)):
 		return refusal(http.StatusUnprocessableEntity, err.Error(), nil)
 	case err != nil:
 		return refusal(http.StatusServiceUnavailable, "Kafka has not confirmed the delivery; send it again", err)
 	}
 	return answer{Result: "accepted", Key: request.Key, status: http.StatusAccepted}
+}
+
+// send returns when ctx ends at the latest. The Kafka client may take seconds longer to give up on a frozen broker.
+func (h *Handler) send(ctx context.Context, r run.TimerRequest) error {
+	result := make(chan error, 1)
+	go func() { result <- h.o.Send(ctx, r) }()
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 // find returns a hook as its file has it now, or nil. While the file is broken, the earlier hooks stay.

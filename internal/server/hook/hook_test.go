@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
@@ -25,12 +26,13 @@ import (
 const gitHubSecret, standardSecret = "It's a Secret to Everybody", "whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3"
 
 type receiver struct {
-	t    *testing.T
-	file string
-	now  time.Time
-	mux  http.ServeMux
-	sent []run.TimerRequest
-	fail error
+	frozen bool
+	t      *testing.T
+	file   string
+	now    time.Time
+	mux    http.ServeMux
+	sent   []run.TimerRequest
+	fail   error
 }
 
 // define writes the hook h, as an editor on Windows would.
@@ -45,7 +47,12 @@ func newReceiver(t *testing.T, fields, secret string) *receiver {
 	r.define(fields, secret)
 	h, err := hook.New(hook.Options{
 		File: r.file, Now: func() time.Time { return r.now }, Log: slog.New(slog.DiscardHandler),
-		Send: func(_ context.Context, one run.TimerRequest) error { r.sent = append(r.sent, one); return r.fail },
+		Send: func(_ context.Context, one run.TimerRequest) error {
+			if r.sent = append(r.sent, one); r.frozen {
+				<-t.Context().Done()
+			}
+			return r.fail
+		},
 	})
 	require.NoError(t, err)
 	r.mux.Handle(hook.Pattern, h)
@@ -127,5 +134,35 @@ func TestTheFileIsReloadedUnlessItIsBroken(t *testing.T) {
 		require.Equal(t, http.StatusAccepted, r.withToken(""))
 	}
 	r.define("scheme: token", standardSecret)
+	require.Equal(t, http.StatusUnauthorized, r.withToken(""))
+}
+
+func TestAMistypedPathIsAnUnknownHook(t *testing.T) {
+	r := newReceiver(t, "scheme: token", gitHubSecret)
+	for _, name := range []string{"h/", "h/x", ""} {
+		require.Equal(t, http.StatusUnauthorized, r.post(name, "", "X-Gitlab-Token", gitHubSecret).Code, name)
+	}
+}
+
+func TestAConditionIsRefused(t *testing.T) {
+	r := newReceiver(t, "scheme: token", gitHubSecret)
+	require.Equal(t, http.StatusUnprocessableEntity, r.post("h", "", "X-Gitlab-Token", gitHubSecret, "If-Match", `"1"`).Code)
+}
+
+func TestTheAnswerDoesNotWaitForAFrozenKafka(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newReceiver(t, "scheme: token", gitHubSecret)
+		r.frozen = true
+		began := time.Now()
+		require.Equal(t, http.StatusServiceUnavailable, r.withToken(""))
+		require.Equal(t, 9*time.Second, time.Since(began))
+	})
+}
+
+func TestAServerWithoutHooksRefusesDeliveries(t *testing.T) {
+	h, err := hook.New(hook.Options{Now: time.Now, Log: slog.New(slog.DiscardHandler)})
+	require.NoError(t, err)
+	r := &receiver{t: t}
+	r.mux.Handle(hook.Pattern, h)
 	require.Equal(t, http.StatusUnauthorized, r.withToken(""))
 }
