@@ -246,7 +246,7 @@ func (s *server) admit(o *operation, described *huma.Operation, w http.ResponseW
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(checkQuery(described, r), checkHeaders(described, w, r)); err != nil {
+	if err := cmp.Or(checkQuery(described, r), s.checkHeaders(o, described, w, r)); err != nil {
 		return err
 	}
 	if o.set {

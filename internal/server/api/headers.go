@@ -1,30 +1,113 @@
 package api
 
 import (
+	"context"
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
+	"time"
 
 	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/timer"
 )
 
-// checkHeaders sees to it that no change ignores a protecting header in silence.
-func checkHeaders(op *huma.Operation, w http.ResponseWriter, r *http.Request) error {
-	ignored := func(name string) bool {
-		declared := slices.ContainsFunc(op.Parameters, func(p *huma.Param) bool { return p.In == "header" && p.Name == name })
-		return r.Method != http.MethodGet && r.Method != http.MethodHead && !declared && r.Header.Get(name) != ""
-	}
-	for _, name := range []string{"If-Match", "If-None-Match", "If-Unmodified-Since"} {
-		// Only a PUT creates what its path names, so all others obey this one.
-		mustExist := name == "If-Match" && r.Header.Get(name) == "*" && r.Method != http.MethodPut
-		if ignored(name) && !mustExist {
-			return field("header."+name, "is a condition that this operation cannot check, so nothing was done", "")
+const ifMatch, ifNoneMatch, ifUnmodifiedSince = "If-Match", "If-None-Match", "If-Unmodified-Since"
+
+// conditions has the conditional headers that an operation does not declare, by name.
+type conditions map[string]string
+
+func conditionsOf(op *huma.Operation, method string, header func(string) string) conditions {
+	c := conditions{}
+	for _, name := range []string{ifMatch, ifNoneMatch, ifUnmodifiedSince} {
+		if value := header(name); value != "" && undeclared(op, method, name) {
+			c[name] = value
 		}
 	}
-	if ignored("Idempotency-Key") { // many clients send one with every request, so it is no error
-		w.Header().Set("Warning", warningHeader("this operation takes no Idempotency-Key; a repetition is carried out again"))
+	return c
+}
+
+// undeclared reports whether op is a change that does not read a header itself.
+func undeclared(op *huma.Operation, method, name string) bool {
+	declared := slices.ContainsFunc(op.Parameters, func(p *huma.Param) bool { return p.In == "header" && p.Name == name })
+	return method != http.MethodGet && method != http.MethodHead && !declared
+}
+
+// check returns a 412 unless the conditions hold for something. tags has its ETag, and * if it exists.
+func (c conditions) check(what string, modified time.Time, tags ...string) error {
+	matches := func(name string) bool {
+		return slices.ContainsFunc(strings.Split(c[name], ","), func(tag string) bool { return slices.Contains(tags, strings.TrimSpace(tag)) })
 	}
-	return nil
+	var failed string
+	switch since, err := http.ParseTime(c[ifUnmodifiedSince]); {
+	case c[ifMatch] != "" && !matches(ifMatch):
+		failed = ifMatch
+	case matches(ifNoneMatch):
+		failed = ifNoneMatch
+	case err == nil && modified.Truncate(time.Second).After(since):
+		failed = ifUnmodifiedSince
+	default:
+		return nil
+	}
+	return huma.Error412PreconditionFailed(failed + " does not hold for " + what + ", so nothing was done")
+}
+
+// checkHeaders sees to it that no change ignores a protecting header in silence.
+func (s *server) checkHeaders(o *operation, op *huma.Operation, w http.ResponseWriter, r *http.Request) error {
+	if r.Header.Get("Idempotency-Key") != "" && undeclared(op, r.Method, "Idempotency-Key") { // many clients send one with every request
+		w.Header().Add("Warning", warningHeader("this operation takes no Idempotency-Key; a repetition is carried out again"))
+	}
+	c := conditionsOf(op, r.Method, r.Header.Get)
+	switch name, key := r.PathValue("job"), r.PathValue("key"); {
+	case len(c) == 0, o.timers && key == "": // changeTimers checks each key of a batch
+		return nil
+	case o.timers:
+		return s.checkTimer(r.Context(), c, name, key)
+	case name != "" && r.Header.Get(ifNoneMatch) != "*", name != "" && r.Method == http.MethodDelete:
+		return s.checkJob(r.Context(), c, name)
+	}
+	for _, name := range []string{ifNoneMatch, ifUnmodifiedSince} { // by RFC 9110, they hold for a target without versions
+		if c[name] != "" {
+			w.Header().Add("Warning", warningHeader(name+" has no effect on this operation"))
+		}
+	}
+	return conditions{ifMatch: c[ifMatch]}.check("an operation without an ETag", time.Time{}, "*")
+}
+
+func (s *server) checkJob(ctx context.Context, c conditions, name string) error {
+	if err := s.Ingester.CatchUp(ctx, s.Client); err != nil {
+		return err
+	}
+	row, err := s.History.JobRow(ctx, name, s.Now())
+	if err != nil {
+		return err
+	}
+	return c.check("the job", row.Job.AppliedAt, "*", quoted(row.Version))
+}
+
+// checkTimer holds conditions against a timer, which exists while it is pending.
+func (s *server) checkTimer(ctx context.Context, c conditions, name, key string) error {
+	if len(c) == 0 {
+		return nil
+	}
+	list, err := s.readTimers(ctx, access.Of(ctx), admin.TimerFilter{Job: name, Key: key, Limit: 1})
+	if err != nil {
+		return err
+	}
+	var modified time.Time
+	var tags []string
+	for _, t := range list.Timers {
+		if len(t.Story) > 0 {
+			modified = t.Story[len(t.Story)-1].Time
+		}
+		if t.State == timer.StatePending {
+			tags = []string{"*"}
+		}
+	}
+	return c.check("the timer "+strconv.Quote(key), modified, tags...)
 }
 
 // warningHeader returns the value of a Warning header.

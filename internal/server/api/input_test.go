@@ -60,13 +60,19 @@ func TestNoProtectingHeaderIsIgnored(t *testing.T) {
 	ask := func(method, path, body, header string) answer {
 		return w.ask(as(access.Admin), method, "/api/v1/jobs/a"+path, body, header)
 	}
-	require.Equal(t, http.StatusCreated, ask("PUT", "", `{"command":["true"]}`, "If-None-Match: *").status)
-	for _, got := range []answer{
-		ask("PUT", "/timers/k", `{"in":"1h"}`, "If-None-Match: *"), ask("PUT", "/timers/k", `{"in":"1h"}`, "If-Match: *"), ask("POST", "/run", "", `If-Match: "1"`),
+	tag := ask("PUT", "", `{"command":["true"]}`, "If-None-Match: *").header.Get("ETag")
+	w.problem(ask("PUT", "/timers/k", `{"in":"1h"}`, "If-Match: *"), http.StatusPreconditionFailed)
+	for header, status := range map[string]int{
+		"If-Match: " + tag: 202, `If-Match: "1", ` + tag: 202, "If-Match: *": 202, `If-Match: "1"`: 412, `If-None-Match: "1"`: 202, "If-None-Match: " + tag: 412,
+		"If-Unmodified-Since: Fri, 01 Jan 2100 00:00:00 GMT": 202, "If-Unmodified-Since: Sat, 01 Jan 2000 00:00:00 GMT": 412,
 	} {
-		_, fields := w.problem(got, http.StatusUnprocessableEntity)
-		require.Contains(t, fields[0], "header.If-")
+		require.Equal(t, status, ask("POST", "/run", "", header).status, header)
 	}
+	apply := func(name, header string) answer {
+		return w.ask(as(access.Admin), "POST", "/api/v1/apply", `{"jobs":[{"name":"`+name+`","command":["true"]}]}`, header)
+	}
+	w.problem(apply("a", `If-Match: "1"`), http.StatusPreconditionFailed)
+	require.Contains(t, apply("b", "If-None-Match: *").header.Get("Warning"), "If-None-Match")
 	for _, path := range []string{"/pause", "/resume"} {
 		require.Contains(t, ask("POST", path, "", "Idempotency-Key: 1").body, `"again":false`)
 		require.Contains(t, ask("POST", path, "", "Idempotency-Key: 1").body, `"again":true`)

@@ -57,6 +57,16 @@ type changeTimersInput struct {
 	Body struct {
 		Requests []timerRequest `json:"requests" minItems:"1" maxItems:"1000"`
 	}
+	conditions conditions
+}
+
+// Resolve implements huma.Resolver.
+func (in *changeTimersInput) Resolve(ctx huma.Context) []error {
+	in.conditions = conditionsOf(ctx.Operation(), ctx.Method(), ctx.Header)
+	if in.conditions[ifMatch] == "*" { // the path names the list of timers, which exists
+		delete(in.conditions, ifMatch)
+	}
+	return nil
 }
 
 type timersInput struct {
@@ -166,6 +176,9 @@ func (s *server) changeTimers(ctx context.Context, who access.Principal, in *cha
 			return nil, err
 		}
 		r := &requests[i]
+		if err := s.checkTimer(ctx, in.conditions, in.Job, r.Key); err != nil {
+			return nil, err
+		}
 		r.ID = cmp.Or(r.ID, in.requestID(earlier[r.Key]))
 		earlier[r.Key]++
 	}
