@@ -29,5 +29,5 @@ func HostsLeftOf(ctx context.Context, from Inspector, r RunRef) (ledger.HostsLef
 			l.Put(v.Hosts[i].Run)
 		}
 	}
-	return l.HostsLeft(r.Job, r.Due), err
+	return l.HostsLeftOf(r.ID, r.Job, r.Due), err
 }

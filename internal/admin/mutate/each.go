@@ -109,7 +109,7 @@ func (s *Mutator) limitHosts(ctx context.Context, q *draft) error {
 	id, _, _ := r.NewRun()
 	earlier, sent := l.Run(id)
 	was, known := l.Run(r.Run)
-	left := l.HostsLeft(r.Job, r.Due).Among(states.Jobs[r.Job].Roster.Expected())
+	left := l.HostsLeftOf(r.Run, r.Job, r.Due).Among(states.Jobs[r.Job].Roster.Expected())
 	switch {
 	case sent && len(earlier.Hosts) > 0: // somebody else has found the same letter open
 		r.Hosts = earlier.Hosts

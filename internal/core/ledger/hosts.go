@@ -77,10 +77,17 @@ func (h HostsLeft) Among(expected []string) HostsLeft {
 
 // HostsLeft goes through all runs of a due time. A host that has succeeded is only left if somebody
 // ran it again on purpose, and that run failed.
-func (l *Ledger) HostsLeft(job string, due time.Time) (left HostsLeft) {
+func (l *Ledger) HostsLeft(job string, due time.Time) HostsLeft { return l.HostsLeftOf("", job, due) }
+
+// HostsLeftOf is like HostsLeft for one run. If that is a timer's, only the runs of its key count.
+func (l *Ledger) HostsLeftOf(id run.ID, job string, due time.Time) (left HostsLeft) {
+	own, _ := l.Run(id)
+	if own.IsChild() {
+		own, _ = l.Run(own.Parent)
+	}
 	states := map[string]run.State{}
 	for _, e := range l.Entries(job, due, due) {
-		if e.Run == nil || !e.Run.IsParent() {
+		if e.Run == nil || !e.Run.IsParent() || e.Run.TimerKey != own.TimerKey {
 			continue
 		}
 		children := l.Children(e.Run)
