@@ -23,6 +23,8 @@ type deadRuns struct {
 	Job      string   `placeholder:"NAME" help:"The job of --all."`
 	TimerKey string   `placeholder:"KEY" help:"Only those of the timer with this key."`
 	bulkFlags
+
+	resends bool // whether the name of a job also requeues its refused and deleted timers
 }
 
 // Validate is called by kong.
@@ -43,13 +45,14 @@ type deadRequeueCmd struct {
 	Again bool   `help:"Requeue runs that you name by ID even if they were requeued or discarded before, or their timers were set again or cancelled since." xor:"again"`
 	To    string `placeholder:"JOB" help:"Give refused or deleted timers to this job, as after a rename." xor:"again"`
 
-	IgnoreNeeds bool `help:"Do not wait for the jobs that the run's job needs; their outputs are not set."`
+	ResendTimers bool `help:"Also set the refused and deleted timers of the named jobs again; --to and --timer-key imply it."`
+	IgnoreNeeds  bool `help:"Do not wait for the jobs that the run's job needs; their outputs are not set."`
 }
 
 func (deadRequeueCmd) Help() string {
 	return "Requeueing creates a new run with the old due time and all attempts. It uses the job's current definition, unless the dead run was a replay. " +
 		"It keeps the run's parameters. It keeps the variables of \"belfry run --env\"; that needs the role editor, and is refused once Kafka has deleted the request, after 7 days. " +
-		"A timer that was refused, or deleted with its job, is set again if you name that job or its letter; a pattern leaves it out. " +
+		"A timer that was refused, or deleted with its job, is set again if you name its letter, or its job with --resend-timers; a pattern leaves it out. " +
 		"Each dead run is requeued once, also if several people ask. " +
 		"If the scheduler skips the new run, for example because the job has its maximum of unfinished runs, " +
 		"the letter stays open and the exit code is 1; repeat the command later. " + bulkHelp + "\n\n" +
@@ -63,6 +66,7 @@ func (c *deadRequeueCmd) Run(ctx context.Context, s *session) error {
 		return err
 	}
 	defer k.Close()
+	c.resends = c.ResendTimers || c.To != "" || c.TimerKey != ""
 	requests, err := c.choose(ctx, s, k, "requeue")
 	if err != nil {
 		return err
@@ -152,6 +156,9 @@ func (c *deadDiscardCmd) Run(ctx context.Context, s *session) error {
 	began := time.Now()
 	if err := settleAll(ctx, s, k, requests, admin.SettleOptions{Discard: true}); err != nil {
 		return err
+	}
+	if requests = withoutDenied(s, requests); len(requests) == 0 {
+		return notFound("no dead run is selected, so nothing was done")
 	}
 	err = awaitDecisions(ctx, s, k, requests, began, func(r *ledger.Run) bool { return !r.DiscardedAt.IsZero() })
 	if slices.ContainsFunc(requests, func(r deadRequest) bool { return r.Err != nil }) {
@@ -347,16 +354,19 @@ func (c *deadRuns) choose(ctx context.Context, s *session, from admin.Reader, ve
 		found := false
 		for i := range all {
 			r := &all[i]
-			if id := r.letter.Name(); id == string(named) || named == "" && selects(arg, verb, r.letter) {
+			if id := r.letter.Name(); id == string(named) || named == "" && c.selects(arg, verb, r.letter) {
 				chosen[id], r.named, found = true, r.named || id == string(named), true
 			}
 		}
-		if !found {
+		if c.noteUnsent(s, arg, verb, all); !found {
 			return nil, c.noneOpen(arg)
 		}
 		asks = asks || named == "" && (!c.All || admin.IsPattern(arg)) // --all --job NAME confirms itself
 	}
 	all = slices.DeleteFunc(all, func(r deadRequest) bool { return !chosen[r.letter.Name()] })
+	if asks && verb == "discard" {
+		all = c.withoutUnconfirmed(s, all)
+	}
 	var jobs []string
 	for i := 0; asks && i < len(all); i++ {
 		jobs = append(jobs, cmp.Or(all[i].letter.Job, "no job"))
@@ -364,11 +374,54 @@ func (c *deadRuns) choose(ctx context.Context, s *session, from admin.Reader, ve
 	return all, c.approve(ctx, s, verb, "dead run", jobs)
 }
 
+// noteUnsent says how many letters of a job its name does not select.
+func (c *deadRuns) noteUnsent(s *session, name, verb string, all []deadRequest) {
+	n := 0
+	for i := range all {
+		if l := all[i].letter; l.Job == name && l.Open() && !c.selects(name, verb, l) {
+			n++
+		}
+	}
+	if n > 0 {
+		s.note("%s has %s, which --resend-timers sets again", name, counted(n, "refused or deleted timer"))
+	}
+}
+
+// incidental reports whether the letter has no run, and only its job or a pattern has selected it. Such a
+// letter must not fail a script that discards runs.
+func (r *deadRequest) incidental() bool { return r.letter.Run == nil && !r.named }
+
+// withoutUnconfirmed leaves out the incidental letters if only they need a confirmation that nobody can give.
+func (c *deadRuns) withoutUnconfirmed(s *session, all []deadRequest) []deadRequest {
+	runs := slices.DeleteFunc(slices.Clone(all), func(r deadRequest) bool { return r.incidental() })
+	if c.Yes || c.DryRun || s.canAsk() || len(all) <= maxUnconfirmed || len(runs) == 0 || len(runs) > maxUnconfirmed {
+		return all
+	}
+	s.note("left out %s without a run; --yes discards them too", counted(len(all)-len(runs), "letter"))
+	return runs
+}
+
+// withoutDenied leaves out the incidental letters that Kafka's ACLs have kept open.
+func withoutDenied(s *session, all []deadRequest) []deadRequest {
+	why := ""
+	rest := slices.DeleteFunc(all, func(r deadRequest) bool {
+		refused, ok := errors.AsType[*admin.RerunError](r.Err)
+		if ok = ok && refused.Denied && r.incidental(); ok {
+			why = refused.Reason
+		}
+		return ok
+	})
+	if why != "" {
+		s.note("left out %s without a run: %s", counted(len(all)-len(rest), "letter"), why)
+	}
+	return rest
+}
+
 // selects reports whether a job's name or a pattern selects a letter. No pattern requeues timers, which may
 // have been deleted on purpose.
-func selects(arg, verb string, l *admin.DeadLetter) bool {
+func (c *deadRuns) selects(arg, verb string, l *admin.DeadLetter) bool {
 	if l.Run == nil && verb == "requeue" {
-		return l.Open() && arg == l.Job
+		return c.resends && l.Open() && arg == l.Job
 	}
 	return l.Open() && (arg == "*" || l.Job != "" && admin.MatchName(arg, l.Job))
 }

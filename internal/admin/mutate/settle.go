@@ -17,6 +17,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/timer"
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka"
 )
 
 // settling gathers what is written for many dead letters. The shard's events close those about
@@ -27,6 +28,8 @@ type settling struct {
 	later laterRequests
 	// resent has the timers whose letters are requeued.
 	resent map[timer.Name]bool
+	// cannotClose says that Kafka's ACLs forbid closing the letters without a run.
+	cannotClose bool
 
 	drafts []draft
 	timers []run.TimerRequest
@@ -40,6 +43,8 @@ func (s *writer) SettleDead(ctx context.Context, letters []admin.DeadLetter, o a
 		return nil, err
 	}
 	b := settling{writer: new(*s), o: o, resent: map[timer.Name]bool{}}
+	b.cannotClose = slices.ContainsFunc(letters, func(l admin.DeadLetter) bool { return l.Run == nil }) &&
+		kafka.NewAdmin(s.topics.Client, s.topics.Names).WriteDenied(ctx, s.topics.Names.Dead())
 	if len(letters) > 1 {
 		b.jobs, err = s.topics.Definitions(ctx)
 	}
@@ -75,6 +80,9 @@ func (b *settling) add(ctx context.Context, l *admin.DeadLetter) (admin.Receipt,
 	switch superseded := b.later.whySuperseded(l); {
 	case b.o.Discard && l.Run != nil:
 		return b.addRequest(ctx, discardOf(l.Ref()))
+	case l.Run == nil && b.cannotClose:
+		why := fmt.Sprintf(`closing such a letter needs the right to write to the topic %s, which "belfry acls" grants`, b.topics.Names.Dead())
+		return admin.Receipt{}, &admin.RerunError{Run: run.ID(l.Name()), Denied: true, Reason: why}
 	case b.o.Discard:
 		return b.discardRecord(ctx, l)
 	case !l.Open():

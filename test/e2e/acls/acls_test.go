@@ -116,6 +116,7 @@ func leastRights(t *testing.T, bin, version string) {
 		w.messages()
 	}
 	w.timers(operator, "of-the-operator")
+	w.discardsWithEarlierRights(operator)
 	w.serve()
 	_, err = operator.Run(t.Context(), "delete", "edited")
 	require.NoError(t, err)
