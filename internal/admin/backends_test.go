@@ -93,7 +93,7 @@ func (b *backends) serve() {
 	served.Claimed = b.history.ClaimedRuns
 	routes, err := api.New(api.Options{Reader: b.history, Kafka: &served, Client: k.Client, Writer: b.served.As, History: b.history, Ingester: follower, Shards: k.Shards, Now: now, Log: log})
 	require.NoError(t, err)
-	pages, err := web.New(web.Options{Reader: b.history, History: b.history, Topics: b.kafka, Writer: b.served.As, Now: now})
+	pages, err := web.New(web.Options{Reader: b.history, History: b.history, Topics: b.kafka, Writer: b.served.As, TimerWarning: b.served.TimerWarningOf, Now: now})
 	require.NoError(t, err)
 	mux := http.NewServeMux()
 	mux.Handle(api.Prefix+"/", routes)

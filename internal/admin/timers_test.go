@@ -3,6 +3,8 @@ package admin_test
 import (
 	"fmt"
 	"net/http"
+	"net/url"
+	"strings"
 	"testing"
 	"time"
 
@@ -11,6 +13,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -100,4 +103,52 @@ func TestScopeHidesWhatTimersDidBeforeIt(t *testing.T) {
 	require.False(t, f.Match(&one))
 	one.Apply(&run.TimerRequest{Type: run.TimerSet, At: after}, after)
 	require.Len(t, f.Show(&one).Story, 2)
+}
+
+func TestEditorWarnsOfTimersBeforeSaving(t *testing.T) {
+	b := newBackends(t)
+	b.withTimers()
+	text := "jobs: [{name: expire, command: x, timers: {}, params: {id: {required: true}}}]"
+	_, page := b.send(http.MethodPost, "/edit/preview", url.Values{"job": {"expire"}, "text": {text}}.Encode())
+	require.Contains(t, page, "5 of its pending timers will end among the dead letters")
+}
+
+func TestRequeueYieldsToRequestsThatWaitForAScheduler(t *testing.T) {
+	b := newBackends(t)
+	b.withTimers()
+	set, fired := run.TimerRequest{Job: "expire", Type: run.TimerSet, Key: "k", At: b.ago(10)}, timer.Timer{}
+	fired.Apply(&set, b.ago(60))
+	fired.Fire("r", set.At)
+	b.putAt(b.kafka.Names.TimerState(), topic.Partition("expire", b.kafka.Shards), "expire k", fired.Encode(1), nil)
+	dead := &run.Run{ID: "r", Job: "expire", Due: fired.Last().At, Trigger: run.TriggerManual, Values: run.Values{TimerKey: "k"}}
+	refusalAfter := func(r run.TimerRequest) string {
+		value, err := topic.EncodeTimerRequest(r)
+		b.put(b.kafka.Names.Timers(), "", value, err)
+		letters := []admin.DeadLetter{{Job: "expire", DeadLetter: run.DeadLetter{Run: dead}}}
+		results, err := b.served.As(access.Principal{Name: "ann", Role: access.Admin}).SettleDead(t.Context(), letters, admin.SettleOptions{})
+		require.NoError(t, err)
+		return results[0].Why()
+	}
+	require.Empty(t, refusalAfter(set), "it repeats the one that has fired")
+	set.At = b.now.Add(time.Hour)
+	require.Contains(t, refusalAfter(set), "was set again")
+	set.Type = run.TimerCancel
+	require.Contains(t, refusalAfter(set), "was cancelled")
+}
+
+func TestConditionsOnTimersAreObeyed(t *testing.T) {
+	b := newBackends(t)
+	b.withTimers()
+	for request, body := range map[string]string{
+		"PUT /timers/%3Cb%3E1": `{"in":"1h"}`, "POST /timers": `{"requests":[{"type":"set","key":"new","in":"1h"},{"type":"set","key":"<b>1","in":"1h"}]}`,
+	} {
+		method, path, _ := strings.Cut(request, " ")
+		r, err := http.NewRequestWithContext(t.Context(), method, b.url+"/api/v1/jobs/expire"+path, strings.NewReader(body))
+		require.NoError(t, err)
+		r.Header = http.Header{"If-None-Match": {"*"}, "Content-Type": {"application/json"}}
+		got, err := new(http.Client).Do(r)
+		require.NoError(t, err)
+		require.NoError(t, got.Body.Close())
+		require.Equal(t, http.StatusPreconditionFailed, got.StatusCode, request)
+	}
 }

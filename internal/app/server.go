@@ -168,7 +168,9 @@ func (n *process) startServer(ctx context.Context, o serving) (string, error) {
 	topics := *n.topics
 	topics.Claimed, topics.TimerCache = db.ClaimedRuns, &query.TimerCache{}
 	n.stack.push("cache of timers", func(context.Context) error { topics.TimerCache.Close(); return nil })
-	pages, err := web.New(web.Options{Reader: db, History: db, Ingester: ingester, Topics: &topics, Writer: mutator.As, Notices: notices, Auth: authn, Log: n.Log})
+	pages, err := web.New(web.Options{
+		Reader: db, History: db, Ingester: ingester, Topics: &topics, Writer: mutator.As, TimerWarning: mutator.TimerWarningOf, Notices: notices, Auth: authn, Log: n.Log,
+	})
 	if err != nil {
 		return "", err
 	}
@@ -187,11 +189,8 @@ func (n *process) startServer(ctx context.Context, o serving) (string, error) {
 	return url, nil
 }
 
-// addHooks serves the incoming webhooks of a file, if there is one.
+// addHooks serves the incoming webhooks of a file, which may be "".
 func (n *process) addHooks(routes *http.ServeMux, file string, authn *auth.Authenticator, to *mutate.Mutator) error {
-	if file == "" {
-		return nil
-	}
 	hooks, err := hook.New(hook.Options{File: file, Send: to.SendTimer, Now: time.Now, Log: n.Log})
 	if err == nil {
 		routes.Handle(hook.Pattern, authn.WithoutLogin(hooks))

@@ -376,6 +376,9 @@ func (c *explainCmd) explainOne(ctx context.Context, s *session, from admin.Read
 		}
 		if v.Entry.Run != nil {
 			s.printf("  run %s (%s) on %s\n", v.Entry.Run.ID, render.OrDash(string(v.Entry.Run.Trigger)), render.OrDash(v.Entry.Run.Cluster))
+			if key := v.Entry.Run.TimerKey; key != "" {
+				s.printf("  for the timer %q\n", key)
+			}
 			if params := v.Entry.Run.Params; len(params) > 0 {
 				s.printf("  with %s\n", admin.PairsText(params))
 			}

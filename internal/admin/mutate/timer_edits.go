@@ -50,6 +50,12 @@ func (s *Mutator) TimerWarnings(ctx context.Context, changes ...admin.Change) ma
 	return warnings
 }
 
+// TimerWarningOf is like TimerWarnings for the edit of one job.
+func (s *Mutator) TimerWarningOf(ctx context.Context, before, after job.Job) string {
+	c := admin.Change{Kind: admin.Changed, Name: before.Name, Fields: differing(before, after), Before: &before, Job: after}
+	return s.TimerWarnings(ctx, c)[c.Name]
+}
+
 func (s *Mutator) timerWarning(ctx context.Context, c *admin.Change, st *jobstate.TimerState) (warning string, err error) {
 	if c.Kind == admin.Removed && st.Count() > 0 {
 		return admin.LostTimersText(c.Name, st.Count()), nil

@@ -142,7 +142,8 @@ func (t *Topics) CountTimers(ctx context.Context, name string, firstEpoch int64,
 	return counts, unlessTopicGone(err)
 }
 
-// TimersNamed returns those of the named timers that their shards remember.
+// TimersNamed returns those of the named timers that their shards remember, as they will be after the
+// requests that still wait for a scheduler.
 func (t *Topics) TimersNamed(ctx context.Context, names map[timer.Name]bool) (map[timer.Name]timer.Timer, error) {
 	found, shards := map[timer.Name]timer.Timer{}, map[int32]bool{}
 	for n := range names {
@@ -151,12 +152,39 @@ func (t *Topics) TimersNamed(ctx context.Context, names map[timer.Name]bool) (ma
 	if len(names) == 0 {
 		return found, nil
 	}
-	return found, unlessTopicGone(t.readAll(ctx, t.Names.TimerState(), slices.Collect(maps.Keys(shards)), func(r *kgo.Record) error {
+	cursors := map[int32]timer.Cursor{}
+	err := t.readAll(ctx, t.Names.TimerState(), slices.Collect(maps.Keys(shards)), func(r *kgo.Record) error {
 		if n, _ := timer.NameOf(string(r.Key)); names[n] {
 			found[n], _, _ = timer.Decode(n.Key, string(r.Value)) // a tombstone has no story
+		} else if string(r.Key) == timer.CursorKey {
+			progress, _ := topic.DecodeTimerProgress(r.Value) // without it, all requests count as waiting
+			cursors[r.Partition] = progress.Cursor
 		}
 		return nil
-	}))
+	})
+	maps.DeleteFunc(found, func(_ timer.Name, one timer.Timer) bool { return one.State() == "" })
+	if err == nil && len(found) > 0 {
+		err = t.applyWaiting(ctx, found, cursors)
+	}
+	return found, unlessTopicGone(err)
+}
+
+// applyWaiting applies the requests for some timers that lie behind the cursors of their shards.
+func (t *Topics) applyWaiting(ctx context.Context, timers map[timer.Name]timer.Timer, cursors map[int32]timer.Cursor) error {
+	since := t.now()
+	for _, one := range timers {
+		since = slices.MinFunc([]time.Time{since, one.Last().Time}, time.Time.Compare)
+	}
+	return t.readSince(ctx, t.Names.Timers(), nil, since.Add(-beforeDue), func(r *kgo.Record) error {
+		request, _ := topic.DecodeTimerRequest(r.Value) // an unreadable one names no timer
+		n := timer.Name{Job: request.Job, Key: request.Key}
+		next := cursors[topic.Partition(n.Job, t.Shards)][r.Partition]
+		if one, ok := timers[n]; ok && r.Offset >= max(next.From, next.Offset) {
+			one.Apply(&request, slices.MaxFunc([]time.Time{r.Timestamp, one.Last().Time.Add(time.Millisecond)}, time.Time.Compare))
+			timers[n] = one
+		}
+		return nil
+	})
 }
 
 // SentTimerRequest describes a record in the timers topic.

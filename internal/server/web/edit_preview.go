@@ -102,8 +102,20 @@ func (s *Site) previewOf(ctx context.Context, text string, have *history.JobRow,
 	if have != nil && !p.Broken {
 		p.Diff = changedOnly(diffLines(have.Job.Job.YAML(), j.YAML()))
 		p.Plan = planOf(have, s.compilerFor(ctx, &have.Job.Job), j, compiler, rd.clock)
+		p.Findings = append(p.Findings, s.timerFindings(ctx, rd, have.Job.Job, j)...)
 	}
 	return p
+}
+
+// timerFindings warns of what saving would do to the pending timers.
+func (s *Site) timerFindings(ctx context.Context, rd reader, before, after job.Job) []finding {
+	if s.o.TimerWarning == nil || !rd.Edits() {
+		return nil
+	}
+	if warning := s.o.TimerWarning(ctx, before, after); warning != "" {
+		return []finding{{Tone: late, Field: "timers", Message: warning}}
+	}
+	return nil
 }
 
 // withoutWrongLines reads a text without the lines that have problems, so that a mistake in another

@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/query"
 	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/server/auth"
 	"github.com/belfry-cron/belfry/internal/server/history"
 	"github.com/belfry-cron/belfry/internal/server/ingest"
@@ -31,6 +32,8 @@ type Options struct {
 	Ingester *ingest.Ingester
 	// Writer returns the writer of a principal. Without it, pages have no buttons.
 	Writer func(access.Principal) admin.Writer
+	// TimerWarning says what an edit would do to pending timers. It may be nil.
+	TimerWarning func(ctx context.Context, before, after job.Job) string
 	// Notices delivers notices. Without it, no target can be tested.
 	Notices *notify.Service
 	// Topics reads the whole output of runs, and the state of Kafka. Without it,
