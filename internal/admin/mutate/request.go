@@ -191,6 +191,9 @@ func (s *writer) addKnown(ctx context.Context, r *run.Request, j *job.Job) ([]st
 		return nil, err
 	}
 	warnings := chain.Single(f, r, due)
+	if r.OnlyRequeuesTimer(j) { // without room, it waits as a timer
+		return warnings, nil
+	}
 	return warnings, refusalOf(r, f.CheckLimits(*r))
 }
 

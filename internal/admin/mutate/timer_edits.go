@@ -16,7 +16,7 @@ import (
 // What an edit does to a pending timer, as the end of a sentence.
 const (
 	timerDies        = "will end among the dead letters when due, because the parameters no longer fit; set them again, or undo the edit"
-	timerOtherValues = "will fire with other values, because a default has changed or a parameter is gone"
+	timerOtherValues = "will fire with other values, because a parameter is gone or has a default that they did not have"
 	timerLosesKey    = "will send neither key nor parameters in the body, because the field timers is gone"
 )
 
@@ -63,22 +63,26 @@ func (s *Mutator) timerWarning(ctx context.Context, c *admin.Change, st *jobstat
 	if c.Kind == admin.Removed || st == nil {
 		return "", nil
 	}
-	counts, err := s.topics.CountTimers(ctx, c.Name, st.Epoch, func(t *timer.Timer) string { return effectOnTimer(c.Before, &c.Job, t.Params) })
+	was, will := st.Defaults.Edited(c.Before.Params, s.now()), st.Defaults.Edited(c.Job.Params, s.now())
+	counts, err := s.topics.CountTimers(ctx, c.Name, st.Epoch, func(t *timer.Timer) string {
+		set := t.Last().Time
+		return effectOnTimer(c.Before, &c.Job, was.Keep(t.Params, set, c.Before.Params), will.Keep(t.Params, set, c.Job.Params))
+	})
 	for _, effect := range slices.Sorted(maps.Keys(counts)) {
 		warning = joinWarnings(warning, fmt.Sprintf("%d of its pending timers %s", counts[effect], effect))
 	}
 	return warning, err
 }
 
-// effectOnTimer returns what an edit does to a timer with the given values, or "".
-func effectOnTimer(before, after *job.Job, given map[string]string) string {
-	was, _ := before.Params.CarryTimer(given) // one that did not fit has no meaning to lose
-	now, err := after.Params.CarryTimer(given)
+// effectOnTimer returns what an edit does to a timer with those values before and after it, or "".
+func effectOnTimer(before, after *job.Job, valuesBefore, valuesAfter map[string]string) string {
+	was, errBefore := before.Params.CarryTimer(valuesBefore) // one that did not fit has no meaning to lose
+	now, err := after.Params.CarryTimer(valuesAfter)
 	if err != nil {
 		return timerDies
 	}
-	for name, value := range was {
-		if now[name] != value {
+	for name := range before.Params {
+		if errBefore == nil && now[name] != was[name] {
 			return timerOtherValues
 		}
 	}

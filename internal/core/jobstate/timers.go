@@ -20,6 +20,8 @@ type TimerState struct {
 	JobDeleted bool `json:"job_deleted,omitzero"`
 	// Doubt is when records were lost. A timer that was due by then may have fired, so its run is dead at once.
 	Doubt time.Time `json:"doubt,omitzero"`
+	// Defaults has those of the job's parameters.
+	Defaults TimerDefaults `json:"defaults,omitempty"`
 	// Commands has the requests from the commands topic until the timers are loaded.
 	Commands []run.TimerRequest `json:"commands,omitempty"`
 }
@@ -86,5 +88,5 @@ func (t *TimerState) Deleted(now time.Time) *TimerState {
 	if t == nil {
 		return nil
 	}
-	return &TimerState{Epoch: max(t.Epoch+1, now.Unix())}
+	return &TimerState{Epoch: max(t.Epoch+1, now.Unix()), Defaults: t.Defaults}
 }

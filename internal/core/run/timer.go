@@ -3,6 +3,7 @@ package run
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -94,8 +95,11 @@ func (r *TimerRequest) Check(declared job.Params, now time.Time) error {
 	return err
 }
 
-// OnlyRequeuesTimer reports whether r requeues the dead run of a timer, with nothing that a timer cannot hold.
-func (r *Request) OnlyRequeuesTimer() bool {
+// OnlyRequeuesTimer reports whether r requeues the dead run of a timer of j, with nothing but hosts that a timer cannot hold.
+func (r *Request) OnlyRequeuesTimer(j *job.Job) bool {
+	if r.IgnoreNeeds && j.Waits() || slices.ContainsFunc(r.Known, func(k Known) bool { return len(k.Outputs) > 0 }) {
+		return false
+	}
 	set := TimerRequest{Job: r.Job, Type: TimerSet, Key: r.TimerKey, At: r.Due, Params: r.Params}
-	return r.Type == RequestRequeue && r.Once && r.Chain == nil && len(r.Env)+len(r.Hosts) == 0 && set.CheckForm() == nil
+	return r.Type == RequestRequeue && r.Once && r.Chain == nil && len(r.Env) == 0 && set.CheckForm() == nil
 }

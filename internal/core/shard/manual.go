@@ -27,10 +27,11 @@ func (s *Shard) repeat(j *shardJob, r run.Request, now time.Time) {
 	var d jobstate.Deferred
 	d.ID, d.Due, d.Trigger = r.NewRun()
 	before := len(s.out.Events)
+	same := func(w *jobstate.Waiting) bool { return w.Due.Equal(d.Due) && w.Override.Timer() == r.TimerKey }
 	switch {
 	case r.Once && j.st.HasSeen(discardOf(r.Run)):
 		s.skipRun(j, d, run.ReasonDiscarded, now)
-	case r.Type == run.RequestRequeue && j.st.Links.FirstWaiting(func(w *jobstate.Waiting) bool { return w.Due.Equal(d.Due) }) != nil:
+	case r.Type == run.RequestRequeue && j.st.Links.FirstWaiting(same) != nil:
 		s.skipRun(j, d, run.ReasonOverlap, now) // the due time has its next run already
 	case r.Chain != nil && (j.st.Links == nil || j.st.Links.ChainedAt(d.Due) == nil) && !s.chainRun(j, d, r.Chain, now):
 	case r.Type == run.RequestRequeue:

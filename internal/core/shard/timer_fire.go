@@ -110,6 +110,7 @@ func (s *Shard) fire(j *shardJob, t *timer.Timer, now time.Time) (bytes int) {
 	d := jobstate.Deferred{Due: t.Due(), Trigger: run.TriggerManual, Override: &jobstate.Override{TimerKey: t.Key, Params: t.Params}}
 	d.ID = run.NewID(j.name, d.Due, "timer "+strconv.FormatInt(j.st.Fence, 10))
 	doubtful := !d.Due.After(j.st.Timers.Doubt)
+	d.Override.Params = j.st.Timers.Defaults.Keep(t.Params, t.Last().Time, j.def.Params)
 	if set := t.Last(); set.Requeues() {
 		d.ID, d.Due, d.Trigger = set.Run, set.At, run.TriggerRequeue
 	}

@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
@@ -13,7 +14,8 @@ import (
 
 // requeueAsTimer reports whether the run of r waits as a timer, or has done so.
 func (s *Shard) requeueAsTimer(j *shardJob, r *run.Request, now time.Time) bool {
-	if !r.OnlyRequeuesTimer() || s.timers.store == nil || j.st.Timers == nil || j.def.Waits() || j.st.HasSeen(discardOf(r.Run)) {
+	allHosts := len(r.Hosts) == 0 || slices.Equal(sortedSet(r.Hosts), sortedSet(j.st.Roster.Expected()))
+	if j.def == nil || !r.OnlyRequeuesTimer(j.def) || !allHosts || s.timers.store == nil || j.st.Timers == nil || j.st.HasSeen(discardOf(r.Run)) {
 		return false
 	}
 	id, due, trigger := r.NewRun()
@@ -23,7 +25,8 @@ func (s *Shard) requeueAsTimer(j *shardJob, r *run.Request, now time.Time) bool 
 		return true
 	}
 	fits := t.State() != timer.StatePending && table.Pending() < j.def.Timers.Limit() && !s.timers.store.Full()
-	if !fits || j.st.RoomForRequeue(j.def, now) && !j.st.ForgetsRequests(now) { // a story, too, makes a request count once
+	room := j.st.RoomForRequeue(j.def, now) && (j.st.Links == nil || len(j.st.Links.Waiting) < s.cfg.Limits.Waiting)
+	if !fits || room && !j.st.ForgetsRequests(now) { // a story, too, makes a request count once
 		return false
 	}
 	t.Requeue(id, due, r.Params, now)

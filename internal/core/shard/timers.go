@@ -81,6 +81,19 @@ func (s *Shard) tableOf(j *shardJob) *timer.Table {
 	return s.timers.store.Current(j.name, j.st.Timers.Epoch)
 }
 
+// noteDefaults keeps the defaults that an edit has replaced, if timers may need them.
+func (s *Shard) noteDefaults(j *shardJob, now time.Time) {
+	if j.def == nil || j.st.Timers.Defaults.Current(j.def.Params) {
+		return
+	}
+	st := *j.st.Timers
+	if !slices.ContainsFunc(s.timers.store.Tables(j.name), func(t *timer.Table) bool { return t.Pending() > 0 }) {
+		st.Defaults = nil
+	}
+	st.Defaults, j.st.Timers = st.Defaults.Edited(j.def.Params, now), &st
+	s.write(j)
+}
+
 func (s *Shard) loadTimers(in TimersLoaded, now time.Time) {
 	s.timers = timers{store: in.Store, inbox: timer.NewInbox(in.Cursor), jobs: s.timers.jobs, next: s.timers.next, queued: s.timers.queued}
 	for _, name := range in.Store.Jobs() {
@@ -129,6 +142,7 @@ func (s *Shard) applyCommands(j *shardJob, now time.Time) {
 	for _, r := range st.Commands {
 		s.handleTimer(&timer.Record{Request: r, Letter: run.DeadLetter{Key: []byte(j.name)}}, true, now)
 	}
+	st = *j.st.Timers
 	st.Commands, j.st.Timers = nil, &st
 	s.write(j)
 }
@@ -161,6 +175,7 @@ func (s *Shard) advanceTimers(now time.Time) {
 	summarise := now.Sub(t.summaryAt).Abs() >= summaryEvery
 	for _, j := range jobs {
 		if s.decides(j) {
+			s.noteDefaults(j, now)
 			s.applyCommands(j, now)
 			s.fireTimers(j, now)
 		}
@@ -202,6 +217,7 @@ func (s *Shard) applyTimer(record *timer.Record, command bool, now time.Time) ti
 		return timer.Answer{Result: timer.Invalid, Why: why}
 	}
 	s.openTimers(j)
+	s.noteDefaults(j, now)
 	table := s.tableOf(j)
 	t := table.Get(r.Key)
 	if doubt := j.st.Timers.Doubt; record.Timestamp > 0 && record.Timestamp <= doubt.UnixMilli() {
@@ -267,7 +283,8 @@ func (s *Shard) clearTimers(j *shardJob, table *timer.Table, most int, now time.
 	removed, pending := table.Clear(most)
 	for _, t := range pending {
 		if s.skipRequeue(j, t.Last(), run.ReasonDeleted, now); j.st.Timers.JobDeleted && !t.Last().Requeues() {
-			s.out.Dead = append(s.out.Dead, Dead{Letter: t.Letter(j.name, s.cfg.By, now)})
+			values := j.st.Timers.Defaults.Fill(t.Params, t.Last().Time, nil)
+			s.out.Dead = append(s.out.Dead, Dead{Letter: t.Letter(j.name, s.cfg.By, values, now)})
 		}
 	}
 	return removed

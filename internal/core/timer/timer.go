@@ -187,9 +187,13 @@ func (t *Timer) RequestedAfter(at time.Time) Change {
 	return Change{}
 }
 
-// Letter returns the dead letter of a pending timer whose job is deleted. Its value is the request that sets it again.
-func (t *Timer) Letter(job, by string, now time.Time) run.DeadLetter {
-	request := run.TimerRequest{Job: job, Type: run.TimerSet, Key: t.Key, At: t.Last().At, Params: t.Params}
+// Letter returns the dead letter of a pending timer whose job is deleted. Its value is the request that sets it
+// again, with the values that include its defaults if a request has room for them.
+func (t *Timer) Letter(job, by string, values map[string]string, now time.Time) run.DeadLetter {
+	request := run.TimerRequest{Job: job, Type: run.TimerSet, Key: t.Key, At: t.Last().At, Params: values}
+	if request.CheckForm() != nil {
+		request.Params = t.Params
+	}
 	value, _ := json.Marshal(request, json.Deterministic(true)) // it was read from JSON
 	return run.DeadLetter{At: now.UTC(), By: by, Reason: run.ReasonTimerDeleted, Key: []byte(job), Value: value}
 }

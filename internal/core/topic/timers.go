@@ -10,6 +10,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
@@ -176,6 +177,12 @@ func (b *bounds) timerState(t *jobstate.TimerState) {
 	b.instant("timers.next", t.Next)
 	b.count("timers.epoch", t.Epoch)
 	b.instant("timers.doubt", t.Doubt)
+	b.length("timers.defaults", len(t.Defaults), jobstate.MaxTimerDefaults)
+	for _, d := range t.Defaults {
+		b.text("timers.defaults.name", d.Name, job.MaxParamBytes)
+		b.text("timers.defaults.value", d.Value, job.MaxRecord)
+		b.instant("timers.defaults.until", d.Until)
+	}
 	b.length("timers.commands", len(t.Commands), jobstate.MaxTimerCommands)
 	for i := range t.Commands {
 		b.timerRequest(&t.Commands[i])
