@@ -68,8 +68,25 @@ func (c *checker) origins(s *subject) {
 	if s.NeedsTimeout > 0 && !s.Waits() {
 		report("needs_timeout", "needs_timeout has no effect without needs", "start_deadline limits how late a run starts")
 	}
+	occasions(s.Job, report)
 	if scheduled {
 		c.deadline(s)
+	}
+}
+
+// occasions finds the notices that a job can never send.
+func occasions(j *job.Job, report func(field, message, hint string)) {
+	if j.NotifiesOn(job.WhenNoSuccess) && j.ExpectSuccessWithin == 0 {
+		report("notify", "no_success is never sent without expect_success_within", "add it, as in expect_success_within: 26h")
+	}
+	if j.NotifiesOn(job.WhenNotDone) && j.DoneBy == "" {
+		report("notify", "not_done is never sent without done_by", `add it, as in done_by: "06:00"`)
+	}
+	trouble := func(when job.When) bool {
+		return when != job.WhenRecovered && when != job.WhenSucceeded && j.NotifiesOn(when)
+	}
+	if j.NotifiesOn(job.WhenRecovered) && !slices.ContainsFunc(job.Whens(), trouble) {
+		report("notify", "recovered only follows a notice of trouble, and the job asks for none", "add failing")
 	}
 }
 
