@@ -14,6 +14,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/core/yamlfile"
 )
 
 const (
@@ -64,7 +65,7 @@ func (c *customRequest) parseBody() error {
 	if regexp.MustCompile(`\{"(text|job|when|url|output)":null\}`).Match(encoded) {
 		return errors.New(`body: a placeholder needs quotes, as in "{text}"`)
 	}
-	for _, placeholder := range regexp.MustCompile(`\{[A-Za-z_]{1,12}\}`).FindAllString(string(encoded), -1) {
+	for _, placeholder := range regexp.MustCompile(`\{\{[ .]*[A-Za-z_]{1,12} *\}\}|\{[ .]*[A-Za-z_]{1,12} *\}`).FindAllString(string(encoded), -1) {
 		switch placeholder {
 		case "{text}":
 		case "{output}":
@@ -79,6 +80,26 @@ func (c *customRequest) parseBody() error {
 		return errors.New("a string of body leaves no room for its placeholders; shorten it, or raise max_text")
 	}
 	return nil
+}
+
+// keepSpelling replaces the numbers that JSON would spell differently, such as 0123 or the
+// phone number +4930123, by their text. It changes mappings and lists in place.
+func keepSpelling(value any, written *yamlfile.Node) any {
+	switch v := value.(type) {
+	case map[string]any:
+		for key := range v {
+			v[key] = keepSpelling(v[key], written.Get(key))
+		}
+	case []any:
+		for i := range min(len(v), len(written.List())) {
+			v[i] = keepSpelling(v[i], written.Items[i])
+		}
+	case int64, uint64:
+		if written != nil && written.Text != fmt.Sprint(v) {
+			return written.Text
+		}
+	}
+	return value
 }
 
 // headerFile returns the PATH of {file: PATH}, or "".
@@ -117,7 +138,9 @@ func (c *customRequest) parseHeaders(headers map[string]any, folder string) erro
 func headerValue(setting any, folder string) (value string, err error) {
 	switch setting.(type) {
 	case string, bool, int64, uint64:
-		value = fmt.Sprint(setting)
+		if value = fmt.Sprint(setting); regexp.MustCompile(`\{(text|job|when|url|output)\}`).MatchString(value) {
+			return "", errors.New("placeholders work only in body")
+		}
 	default:
 		if headerFile(setting) == "" {
 			return "", errors.New("the value must be a text or {file: PATH}")

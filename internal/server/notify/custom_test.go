@@ -120,6 +120,10 @@ func TestMistakesInCustomRequests(t *testing.T) {
 		`kind: webhook, body: '{"a": "{text}"}'`:           "must be a mapping",
 		`kind: webhook, body: {a: {text}}`:                 "needs quotes",
 		`kind: webhook, body: {a: "{txt}"}`:                "there is no {txt}",
+		`kind: webhook, body: {a: "{{ text }}"}`:           "there is no {{ text }}",
+		`kind: webhook, body: {a: "{{.Text}}"}`:            "there is no {{.Text}}",
+		`kind: webhook, headers: {Title: "{job} failed"}`:  "only in body",
+		`kind: discord`:                                    "kind: webhook and a body",
 		`kind: webhook, max_text: 500`:                     "which is missing",
 		`kind: webhook, body: {a: b}, max_text: 0`:         "at least 100",
 		`kind: webhook, headers: {a: "x\ny"}`:              "one line",
@@ -130,4 +134,13 @@ func TestMistakesInCustomRequests(t *testing.T) {
 		_, err := Load(writeSettings(t, map[string]string{"targets.yaml": "targets: {a: {url: 'https://example.org', " + fields + "}}"}))
 		require.ErrorContains(t, err, want, fields)
 	}
+}
+
+func TestCustomValuesStayAsWritten(t *testing.T) {
+	s, err := Load(writeSettings(t, map[string]string{
+		"targets.yaml": "targets: {a: {kind: webhook, url: 'https://example.org', headers: {Pin: 0123}, body: {to: [+4917012345, 0170], chat: -100}}}",
+	}))
+	require.NoError(t, err)
+	require.Equal(t, map[string]any{"to": []any{"+4917012345", "0170"}, "chat": int64(-100)}, s.Targets["a"].custom.body)
+	require.Equal(t, "0123", s.Targets["a"].custom.header.Get("Pin"))
 }

@@ -133,6 +133,8 @@ func Load(path string) (Settings, error) {
 			return Settings{}, fmt.Errorf("%s: target number %d: the name can only contain letters, digits and . _ -, at most %d characters",
 				path, 1+slices.Index(root.Get("targets").Keys(), name), job.MaxTarget)
 		}
+		keepSpelling(f.Targets[name].Body, root.Get("targets", name, "body"))
+		keepSpelling(f.Targets[name].Headers, root.Get("targets", name, "headers"))
 		digest, fixed := digestOf(f.Targets[name], f.Allow, filepath.Dir(path))
 		t, err := parseTarget(name, f.Targets[name], filepath.Dir(path))
 		if err != nil {
@@ -164,6 +166,9 @@ func (s *Settings) Names() []string {
 func parseTarget(name string, f fileTarget, folder string) (Target, error) {
 	kind, address, addressFile, secretFile := Kind(strings.ToLower(string(f.Kind))), f.URL, f.URLFile, f.SecretFile
 	t := Target{Name: name, Kind: kind}
+	if slices.Contains([]Kind{"teams", "discord", "telegram", "ntfy"}, kind) {
+		return t, errors.New("this service needs kind: webhook and a body; docs/notices.md has the recipe")
+	}
 	if kind != KindWebhook && (f.Body != nil || f.Headers != nil || f.MaxText != nil) {
 		return t, errors.New("body, headers and max_text are only for the kind webhook")
 	}
