@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/kafka/broker"
 )
 
 // maxSkipped limits how many skipped entries of folders are named.
@@ -136,7 +137,7 @@ func (f *Files) jobFilesAt(path string) ([]string, error) {
 			switch read, why := classify(e); {
 			case read:
 				names = append(names, filepath.Join(path, e.Name()))
-			case why == "":
+			case why == "", e.IsDir() && broker.IsDataFolder(filepath.Join(path, e.Name())):
 			case len(f.Skipped) < maxSkipped:
 				f.Skipped = append(f.Skipped, Skipped{filepath.Join(path, e.Name()), why})
 			default:

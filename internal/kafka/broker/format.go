@@ -23,6 +23,9 @@ var errLaterFormat = errors.New("the data folder was written by a later release 
 // errNoFormat means that formatFile is damaged.
 var errNoFormat = errors.New("must contain the format of the data folder")
 
+// IsDataFolder reports whether dir is the data folder of a broker.
+func IsDataFolder(dir string) bool { return checkFormat(dir) == nil }
+
 // checkFormat returns nil if this release can read the folder, and
 // fs.ErrNotExist if the folder does not state its format. It changes nothing.
 func checkFormat(dir string) error {
