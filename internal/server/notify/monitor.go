@@ -150,12 +150,17 @@ func (m *Monitor) writeNotices(ctx context.Context) {
 	}
 }
 
+// hostTargets returns who is told about a host. A program that gets the standard body may know only the
+// occasions of its jobs, so it must be named in notify_hosts.
 func (m *Monitor) hostTargets(name, cluster string) []string {
 	settings := m.Service.current()
 	if settings.Hosts != nil {
 		return settings.Hosts
 	}
-	return slices.DeleteFunc(settings.Names(), func(target string) bool { return !m.rules.alarms(target, name, cluster) })
+	return slices.DeleteFunc(settings.Names(), func(target string) bool {
+		t := settings.Targets[target]
+		return t.Kind == KindWebhook && t.custom.body == nil || !m.rules.alarms(target, name, cluster)
+	})
 }
 
 func (m *Monitor) readHosts(ctx context.Context, f *hostFacts) (err error) {
@@ -199,7 +204,8 @@ func (m *Monitor) catchUp(ctx context.Context, known *incidents, hosts *hostFact
 			m.Log.Warn("too many incidents are open to repeat all lost notices", "limit", maxIncidents)
 		}
 		notices = append(notices, known.repeats(func(n *run.Notice, target string) bool {
-			return m.Service.outboxOf(target) != nil && !m.rules.dropped(n.Job, target)
+			_, defined := m.Service.current().Targets[target]
+			return defined && !m.rules.dropped(n.Job, target)
 		})...)
 	}
 	var records []*kgo.Record

@@ -30,6 +30,8 @@ type timing struct {
 	// batchWait is how long to wait for further notices to combine them in a
 	// message. minInterval is the minimum time between messages.
 	batchWait, minInterval time.Duration
+	// floodWait is the time between summaries. A flood is summaryFrom notices within floodWindow.
+	floodWait, floodWindow time.Duration
 	// initialBackoff is the delay after the first failed attempt. It doubles up to maxBackoff.
 	// A notice is given up when it has waited for maxAge, and the target has failed all that time.
 	initialBackoff, maxBackoff, maxAge time.Duration
@@ -39,7 +41,10 @@ type timing struct {
 }
 
 func defaultTiming() timing {
-	return timing{batchWait: 5 * time.Second, minInterval: time.Second, initialBackoff: time.Second, maxBackoff: 5 * time.Minute, maxAge: time.Hour, requestTimeout: 10 * time.Second}
+	return timing{
+		batchWait: 5 * time.Second, minInterval: time.Second, floodWait: 30 * time.Second, floodWindow: time.Minute,
+		initialBackoff: time.Second, maxBackoff: 5 * time.Minute, maxAge: time.Hour, requestTimeout: 10 * time.Second,
+	}
 }
 
 // item is a notice for a target.
@@ -73,6 +78,8 @@ type outbox struct {
 	sender  sender
 	removed bool
 	waiting []*item
+	// missingSince is when the target left the settings. Its notices wait, because the file may be half written.
+	missingSince time.Time
 	// failure is the error of the last message. failingSince is when messages began to fail.
 	failure      error
 	failingSince time.Time
@@ -108,8 +115,23 @@ func (o *outbox) setRoute(t *Target, s sender) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.target, o.sender, o.failure, o.failingSince = t, s, s.precheck(t), time.Time{}
+	o.missingSince = time.Time{}
 	signal(o.retryNow)
 	signal(o.mended)
+}
+
+// setMissing makes all attempts fail until the next setRoute.
+func (o *outbox) setMissing() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.missingSince = cmp.Or(o.missingSince, time.Now())
+}
+
+// missingFor reports whether the settings have lacked the target for at least d.
+func (o *outbox) missingFor(d time.Duration) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return !o.missingSince.IsZero() && time.Since(o.missingSince) >= d
 }
 
 // remove gives up all notices, and ends run.
@@ -190,8 +212,8 @@ func (o *outbox) putBack(batch []*item) {
 	}
 }
 
-// take returns the notices for the next message, or none.
-func (o *outbox) take() []*item {
+// take returns the notices for the next message, or none. In a flood, fewer make a summary.
+func (o *outbox) take(flood bool) []*item {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.waiting = withoutRevoked(o.waiting)
@@ -199,7 +221,7 @@ func (o *outbox) take() []*item {
 	for n > 1 && !o.target.custom.fits(noticesOf(o.waiting[:n]), o.origin) {
 		n--
 	}
-	if len(o.waiting) >= summaryFrom && o.target.takesSummaries() {
+	if (len(o.waiting) >= summaryFrom || flood && isSummary(o.waiting)) && o.target.takesSummaries() {
 		n = min(len(o.waiting), maxSummarized)
 	}
 	batch := slices.Clone(o.waiting[:n])
@@ -223,6 +245,7 @@ func withoutRevoked(items []*item) []*item {
 // run sends messages until ctx ends.
 func (o *outbox) run(ctx context.Context) {
 	defer o.retries.Wait()
+	var sent floodCounter
 	for !o.isRemoved() {
 		select {
 		case <-ctx.Done():
@@ -233,9 +256,13 @@ func (o *outbox) run(ctx context.Context) {
 		if t.Kind != KindPagerDuty && !sleep(ctx, o.timing.batchWait) {
 			return
 		}
-		for batch := o.take(); len(batch) > 0; batch = o.take() {
+		for batch := o.take(sent.flood()); len(batch) > 0; batch = o.take(sent.flood()) {
 			pause := o.timing.minInterval
-			if t.takesSummaries() && len(batch) >= maxBatch { // a flood, of which the next message sums up more
+			switch sent.add(len(batch), o.timing.floodWindow); {
+			case !t.takesSummaries():
+			case sent.flood():
+				pause = o.timing.floodWait
+			case len(batch) >= maxBatch: // a flood may begin
 				pause = o.timing.batchWait
 			}
 			if !o.deliver(ctx, batch) || !sleep(ctx, pause) {
@@ -383,6 +410,9 @@ func (o *outbox) send(ctx context.Context, batch []*item) (err error) {
 			o.noteResult(t, err)
 		}
 	}()
+	if o.missingFor(0) {
+		return errNoTarget
+	}
 	if t.Kind == KindEmail {
 		return sender.sendEmail(ctx, t, t.emailOf(noticesOf(batch), o.origin, time.Now()), batch[0].deferred)
 	}

@@ -199,3 +199,24 @@ func TestOutboxSplitsRefusedBatch(t *testing.T) {
 	}
 	require.Equal(t, maxBatch, taken)
 }
+
+// TestSteadyFloodMakesSummaries sends notices so that fewer than summaryFrom wait at any time.
+func TestSteadyFloodMakesSummaries(t *testing.T) {
+	s := newReceiver(t, status(200))
+	o, settled := startOutbox(t, s.target(t, "chat", KindSlack), fastTiming())
+	const wave = summaryFrom / 2
+	for range 3 {
+		var items []*item
+		for i := range wave {
+			items = append(items, newItem(fmt.Sprint(i), settled))
+		}
+		o.putBack(items) // all at once
+		signal(o.wake)
+		for range wave {
+			require.NoError(t, next(t, settled))
+		}
+	}
+	got := s.all()
+	require.NotContains(t, got[0].body, "Summary")
+	require.Contains(t, got[len(got)-1].body, "Summary of 30 notices")
+}

@@ -81,6 +81,12 @@ func (s *Service) reload(ctx context.Context) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.fileError = err
+	for name, b := range s.outbox {
+		if b.missingFor(s.timing.maxAge) {
+			b.remove()
+			delete(s.outbox, name)
+		}
+	}
 }
 
 // apply makes the outboxes match the settings. Waiting notices go to the new address of their target.
@@ -92,8 +98,7 @@ func (s *Service) apply(next *Settings) {
 	s.settings = next
 	for name, b := range s.outbox {
 		if _, kept := next.Targets[name]; !kept {
-			b.remove()
-			delete(s.outbox, name)
+			b.setMissing()
 		}
 	}
 	for name, t := range next.Targets {
@@ -102,7 +107,7 @@ func (s *Service) apply(next *Settings) {
 			b = newOutbox(origin{prefix: s.o.Names.Prefix, url: s.o.URL}, s.timing, s.metrics, s.mended)
 			s.outbox[name] = b
 			s.metrics.addTarget(name)
-		} else if was, _ := b.route(); was.digest == t.digest {
+		} else if was, _ := b.route(); was.digest == t.digest && !b.missingFor(0) {
 			continue
 		}
 		b.setRoute(&t, sender)

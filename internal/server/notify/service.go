@@ -2,10 +2,10 @@ package notify
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -82,7 +82,7 @@ func (s *Service) current() *Settings {
 	return s.settings
 }
 
-// outboxOf returns nil if there is no such target.
+// outboxOf returns nil if there is no such target, and was none within maxAge.
 func (s *Service) outboxOf(name string) *outbox {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -117,8 +117,8 @@ func (s *Service) report() *run.DeliveryReport {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r.FileError = errorText(s.fileError)
-	for name, b := range s.outbox {
-		r.Targets[name] = errorText(b.lastError())
+	for name := range s.settings.Targets {
+		r.Targets[name] = errorText(s.outbox[name].lastError())
 	}
 	return r
 }
@@ -134,12 +134,13 @@ func errorText(err error) string {
 // NoTargetError means that the settings contain no such target.
 type NoTargetError struct {
 	Name  string
+	File  string
 	Known []string
 }
 
 func (e *NoTargetError) Error() string {
 	if len(e.Known) == 0 {
-		return fmt.Sprintf("there is no target %q; the server's settings contain no targets", e.Name)
+		return fmt.Sprintf("there is no target %q; %s defines none", e.Name, e.File)
 	}
 	return fmt.Sprintf("there is no target %q; known targets: %s", e.Name, strings.Join(e.Known, ", "))
 }
@@ -150,8 +151,8 @@ func (e *NoTargetError) Error() string {
 func (s *Service) Test(ctx context.Context, name string) error {
 	s.reload(ctx)
 	b := s.outboxOf(name)
-	if b == nil {
-		return &NoTargetError{Name: name, Known: s.Names()}
+	if b == nil || b.missingFor(0) {
+		return &NoTargetError{Name: name, File: filepath.Base(s.File()), Known: s.Names()}
 	}
 	now := time.Now().UTC()
 	incident := run.NoticeID("test", s.o.Name, name, now.Format(time.RFC3339Nano))
@@ -216,4 +217,4 @@ func exists(path string) bool {
 	return err == nil
 }
 
-var errNoTarget = errors.New("no server has a target with this name; add it to their settings")
+var errNoTarget error = &sendError{message: "no server has a target with this name; add it to their settings"}

@@ -298,7 +298,27 @@ func TestReloadRedirectsWaitingNotices(t *testing.T) {
 	edit("targets.yaml", "targets: {chat: {kind: slack, url_file: url}}")
 	require.ErrorContains(t, o.lastError(), "is not a public address", "before any notice")
 	o.put(newItem("n2", settled))
+	edit("targets.yaml", "targets:") // half written
+	require.ErrorAs(t, s.Test(t.Context(), "chat"), new(*NoTargetError))
+	edit("targets.yaml", "{allow: [127.0.0.1], targets: {chat: {kind: slack, url_file: url}}}")
+	require.NoError(t, next(t, settled), "the notice has waited for its target")
+
 	edit("targets.yaml", "targets:")
+	o.put(newItem("n3", settled))
+	s.timing.maxAge = 0
+	s.reload(t.Context())
 	require.ErrorIs(t, next(t, settled), errNoTarget)
 	running.Wait()
+}
+
+// TestProgramsHearOfHostsOnlyOnRequest protects receivers that know only the occasions of their jobs.
+func TestProgramsHearOfHostsOnlyOnRequest(t *testing.T) {
+	r := newReceiver(t, status(200))
+	settings := localSettings(r.target(t, "chat", KindSlack), r.target(t, "hook", KindWebhook), r.target(t, "pager", KindPagerDuty), recipe(t, "ntfy", r.URL))
+	m := Monitor{Service: New(Options{Settings: settings})}
+	m.rules.jobs = map[string]jobRule{"backup": {cluster: "a", alarmed: settings.Names()}}
+	require.Equal(t, []string{"chat", "ntfy", "pager"}, m.hostTargets("web1", "a"))
+	settings.Hosts = []string{"hook"}
+	m.Service.apply(&settings)
+	require.Equal(t, []string{"hook"}, m.hostTargets("web1", "a"))
 }

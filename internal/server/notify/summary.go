@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -20,6 +21,21 @@ const (
 	// summaryLines is the number of jobs that a summary names.
 	summaryLines = 15
 )
+
+// floodCounter counts the notices that a target has got lately.
+type floodCounter struct {
+	since   time.Time
+	notices int
+}
+
+func (c *floodCounter) add(notices int, window time.Duration) {
+	if time.Since(c.since) > window {
+		*c = floodCounter{since: time.Now()}
+	}
+	c.notices += notices
+}
+
+func (c *floodCounter) flood() bool { return c.notices >= summaryFrom }
 
 // takesSummaries reports whether people read the target. Programs get each notice.
 func (t *Target) takesSummaries() bool {

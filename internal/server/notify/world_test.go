@@ -108,7 +108,7 @@ func localSettings(targets ...Target) Settings {
 func fastTiming() timing {
 	return timing{
 		batchWait: 20 * time.Millisecond, minInterval: time.Millisecond, initialBackoff: 10 * time.Millisecond, maxBackoff: 50 * time.Millisecond,
-		maxAge: 10 * time.Second, requestTimeout: 5 * time.Second,
+		floodWait: 20 * time.Millisecond, floodWindow: time.Hour, maxAge: 10 * time.Second, requestTimeout: 5 * time.Second,
 	}
 }
 
