@@ -90,7 +90,7 @@ func (c *Counts) Summary(stopped bool) (Level, string) {
 		return LevelError, sentence(append(worse, warn...))
 	case stopped:
 		return LevelError, "Something keeps jobs from running or changing."
-	case c.Jobs == 0 && c.Hosts+c.Undelivered > 0:
+	case c.Jobs == 0 && c.Hosts > 0:
 		return LevelWarning, sentence(warn)
 	case c.Jobs == 0:
 		return LevelEmpty, "There are no jobs yet."
@@ -133,9 +133,6 @@ func (c *Counts) clauses() (worse, warn []string) {
 	}
 	if c.Hosts > 0 {
 		warn = append(warn, fmt.Sprintf("the access of %s needs attention", counted(c.Hosts, "host")))
-	}
-	if c.Undelivered > 0 {
-		warn = append(warn, "notices may not arrive")
 	}
 	return worse, warn
 }

@@ -132,3 +132,19 @@ func ambiguous(e *admin.AmbiguousError) error {
 	}
 	return notFound("%v; type more characters of one of them:\n%s", e, strings.Join(lines, "\n"))
 }
+
+// withUsageHint says what to type instead of an unexpected argument.
+func withUsageHint(err error, args []string) error {
+	wrong, ok := errors.AsType[*kong.ParseError](err)
+	if !ok || wrong.Context == nil || !strings.HasPrefix(err.Error(), "unexpected argument") {
+		return err
+	}
+	synonyms := map[string]string{"list": "jobs", "ls": "jobs", "start": "up", "add": "apply", "rm": "delete", "remove": "delete"}
+	if meant := synonyms[args[0]]; meant != "" {
+		return fmt.Errorf("unexpected argument %s, did you mean %q?", args[0], meant)
+	}
+	if command := wrong.Context.Selected(); command != nil && !strings.HasSuffix(err.Error(), "?") {
+		return fmt.Errorf("%w; \"%s --help\" has examples", err, command.FullPath())
+	}
+	return err
+}

@@ -117,7 +117,7 @@ func (s *session) jobsTable(jobs []jobAnswer, now time.Time) *render.Table {
 	t := render.NewTable("JOB", "CLUSTER", "SCHEDULE…", "ZONE", "NEXT", "NOW", "LAST", "ENDED", "ACTION…", "LABELS…", "WHY…", "NOTIFIES…")
 	t.Minor("ACTION", "CLUSTER", "ENDED", "ZONE", "NOTIFIES", "SCHEDULE")
 	t.WideOnly("LABELS")
-	t.Extra("LABELS", "WHY", "NOTIFIES")
+	t.Extra("LABELS", "WHY")
 	if !slices.ContainsFunc(jobs, func(j jobAnswer) bool { return len(j.Job.Job.Notify) > 0 }) {
 		t.WideOnly("NOTIFIES")
 	}
@@ -145,6 +145,9 @@ func (s *session) jobsTable(jobs []jobAnswer, now time.Time) *render.Table {
 		t.Add(def.Name, def.Cluster, render.OrDash(admin.ScheduleText(def)), zone, next, doing(j, now), last, ended,
 			render.OrDash(admin.ActionText(&def.Action)), render.OrDash(admin.PairsText(def.Labels)), render.OrDash(cmp.Or(j.Pause.Text(clockIn(zones[zone])), admin.BlockedText(j.Blocked), j.Wait.String())),
 			render.OrDash(strings.Join(def.Targets(), ",")))
+	}
+	if !s.outTTY { // scripts rely on WHY being the last column
+		t.Remove("NOTIFIES")
 	}
 	return t
 }

@@ -172,7 +172,7 @@ func execute(all any, g *general, args []string, stdout, stderr io.Writer) int {
 		return exited
 	}
 	if err != nil {
-		return complain(render.NewScreen(stderr), usageError(err))
+		return complain(render.NewScreen(stderr), usageError(withUsageHint(err, args)))
 	}
 	ctx, stop := interruptible()
 	defer stop()

@@ -22,7 +22,8 @@ type statusCmd struct {
 
 func (statusCmd) Help() string {
 	return "Prints the sentence of the overview page, what keeps jobs from running, and the first jobs that are failing, blocked or late. " +
-		"The exit code is 7 if a job is failing, is blocked by a need or cannot run, 8 if jobs are only late, a host is down, dead letters wait, notices do not arrive or a join file expires, and otherwise 0.\n\n" +
+		"The exit code is 7 if a job is failing, is blocked by a need or cannot run, 8 if jobs are only late, a host is down, dead letters wait or a join file expires, and otherwise 0. " +
+		"What keeps notices from arriving is printed too, but only \"belfry doctor\" fails for it.\n\n" +
 		"Examples:\n\n    belfry status\n    belfry status --watch\n    belfry status -o json"
 }
 

@@ -42,7 +42,8 @@ func (f *Facts) Notices() (findings []kafka.Finding) {
 	if f.Delivery.Servers == 0 && len(jobsOf) > 0 {
 		all = withNames(map[problem][]string{{
 			"no server delivers notices, so " + firstNames(slices.Sorted(maps.Keys(jobsOf))) + " will hear nothing of these jobs",
-			"define the targets in " + run.DefaultTargetsFile + " beside the job files of belfry up, or start it or a server with --notices FILE; see docs/notices.md",
+			"define the targets in " + run.DefaultTargetsFile + " beside the job files of belfry up, or start it or a server with --notices FILE; see docs/notices.md. " +
+				"If such a server runs, see its log: it may lack a right of belfry acls server",
 		}: slices.Concat(slices.Collect(maps.Values(jobsOf))...)})
 	}
 	for i := range f.Delivery.Reports {
@@ -61,6 +62,9 @@ func (f *Facts) Notices() (findings []kafka.Finding) {
 func (f *Facts) undelivered(r *run.DeliveryReport, jobsOf map[string][]string) (all []problem) {
 	const askAdmin, reloaded = "ask an administrator to run belfry doctor", "; the change applies without a restart"
 	if r.FileError != "" && !f.Limited {
+		if len(r.Targets) == 0 { // the file may well have those that the jobs name
+			return []problem{{"server " + r.Server + " has no targets: " + r.FileError, "correct " + r.File + reloaded}}
+		}
 		all = append(all, problem{"server " + r.Server + " keeps its previous targets: " + r.FileError, "correct " + r.File + reloaded})
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Targets)) {

@@ -23,3 +23,12 @@ func TestNotices(t *testing.T) {
 	require.Len(t, f.Notices(), 2)
 	require.NotContains(t, fmt.Sprint(f.Notices()), "hidden")
 }
+
+func TestBrokenFileAtTheStartIsOneProblem(t *testing.T) {
+	f := Facts{
+		Jobs:     []Job{{Name: "backup", Targets: []string{"chat", "pager"}}},
+		Delivery: &Delivery{Servers: 1, Reports: []run.DeliveryReport{{Server: "up", FileError: "not YAML"}}},
+	}
+	require.Len(t, f.Notices(), 1)
+	require.Equal(t, "server up has no targets: not YAML", f.Notices()[0].Problem)
+}

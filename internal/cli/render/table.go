@@ -52,6 +52,12 @@ func (t *Table) ExtraIfUsed(head string) {
 	if t.Extra(head); slices.ContainsFunc(t.rows, func(row []any) bool { return row[i] != "-" }) {
 		return
 	}
+	t.Remove(head)
+}
+
+// Remove removes a column. It comes after the last Add.
+func (t *Table) Remove(head string) {
+	i := slices.IndexFunc(t.columns, func(c column) bool { return c.head == head })
 	t.columns = slices.Delete(t.columns, i, i+1)
 	for r := range t.rows {
 		t.rows[r] = slices.Delete(t.rows[r], i, i+1)
