@@ -128,7 +128,7 @@ long-waiting:
 	$(WITH_BINARY) $(GOTEST) $(LONG_TIMED); \
 	exit $${failed:-0}
 long-computing:
-	nice $(GOTEST) -p 2 -timeout 60m $(LONG_COMPUTING)
+	nice $(GOTEST) -p 2 $(LONG_COMPUTING)
 long-virtual:
 	nice $(GOTEST) -tags synctests $(LONG_VIRTUAL)
 
