@@ -152,7 +152,7 @@ func (f *Facts) resultsOf(name string) *results {
 		next := result{stateOf(e.Run), e.Run, e.Run.Outputs(), run.BareReason(e.Run.Reason), chained, nil}
 		if old := rs.byDue[e.Due.UTC()]; overrules(next, old) {
 			rs.byDue[e.Due.UTC()] = next
-		} else if next.chained && old.state.in(Lost, Skipped, Cancelled) {
+		} else if next.chained && old.state.in(Lost, Skipped, Cancelled, NotNeeded) {
 			old.skippedAgain = new(next)
 			rs.byDue[e.Due.UTC()] = old
 		}

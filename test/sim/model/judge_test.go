@@ -137,7 +137,7 @@ func (w *world) judgeSkip(r *modelRun, ev *run.Event) {
 	}
 	never := slices.ContainsFunc(r.needs(), func(n job.Need) bool { v, _ := w.verdict(r, n); return v == run.VerdictNever })
 	timedOut := w.now.Sub(r.since) >= j.def.NeedsTimeout && len(r.needs()) > 0
-	followed := j.every == 0 && r.due > 0 && w.jobs[j.def.Follows()].results[r.due].state == run.ResultSkipped && r.trigger == run.TriggerCatchUp
+	followed := j.every == 0 && r.due > 0 && w.jobs[j.def.Follows()].results[r.due].state == run.ResultSkipped && r.caughtUp
 	inWay := func(o *modelRun) bool {
 		return o.since.Before(dayAt(r.due)) || r.due < 0
 	}

@@ -47,6 +47,9 @@ func TestRareHistoriesAgreeWithTheModel(t *testing.T) {
 		"a due time fans out when a repair could start":      1798,
 		"a plain backfill adopts a chained run":              1385,
 		"a need was not needed, and is forgotten":            1589,
+		"a chain cancels a run that was not needed":          3153,
+		"a chain skips a handler for another cause":          3191,
+		"a teardown without room misses with its need":       3643,
 	} {
 		t.Run(name, func(t *testing.T) { newWorld(t, seed, withAdmission(seed)).play() })
 	}
