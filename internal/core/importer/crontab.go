@@ -3,6 +3,7 @@ package importer
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -21,6 +22,15 @@ func (r *reader) crontab(f File) {
 			return
 		}
 	}
+	if t.malformed && !f.cronie {
+		r.notes = append(r.notes, f.Name+": Debian's cron ignores a whole table that has a malformed line, so its other jobs may not have run")
+	}
+	if len(f.inherits) > 0 {
+		note := "/etc/environment: cron gives its jobs these variables, and Belfry does not; add those that a job needs to env: " + strings.Join(f.inherits, ", ")
+		if !slices.Contains(r.notes, note) {
+			r.notes = append(r.notes, note)
+		}
+	}
 }
 
 // table is the state of reading a table of cron or anacron.
@@ -28,6 +38,8 @@ type table struct {
 	r      *reader
 	file   File
 	number int
+	// malformed says that cron cannot read one of the lines.
+	malformed bool
 
 	// base contains the settings for the next job.
 	base    job.Job
@@ -38,7 +50,7 @@ type table struct {
 }
 
 func newTable(r *reader, f File) *table {
-	t := &table{r: r, file: f, base: r.tableJob(), shell: "/bin/sh", own: map[string]string{}}
+	t := &table{r: r, file: f, base: r.tableJob(), shell: "/bin/sh", own: map[string]string{"SHELL": "/bin/sh"}}
 	t.base.User = f.User
 	if f.Kind == UserTable || f.Kind == SystemTable {
 		t.base.WorkingDir = job.Home // where cron starts commands
@@ -74,7 +86,13 @@ func (t *table) unreadable(line string) {
 	if at := strings.IndexAny(line, "=:"); at >= 0 {
 		line = line[:at+1] + "…"
 	}
-	t.r.remark(t.at(), "Left out: "+line, "  the line is neither a job nor a setting")
+	t.refuse(line, "the line is neither a job nor a setting")
+}
+
+// refuse leaves out a line that cron cannot read either.
+func (t *table) refuse(line, why string) {
+	t.r.remark(t.at(), "Left out: "+line, "  "+why)
+	t.malformed, t.r.notes = true, append(t.r.notes, t.at()+": left out: "+why)
 }
 
 // checkQuotes remarks on a setting whose quotes do not enclose its value.
@@ -123,7 +141,10 @@ func (t *table) setting(name, value string) {
 		if value == "" {
 			t.base.Timezone = t.r.options.Zone
 		} else if value != t.r.options.Zone {
-			t.r.remark(t.at(), "CRON_TZ applies to the jobs below, as with cronie. Debian's cron ignores it.")
+			const differs = "CRON_TZ applies to the jobs below, as with cronie. Debian's cron ignores it."
+			if t.r.remark(t.at(), differs); t.file.found && !t.file.cronie {
+				t.r.notes = append(t.r.notes, t.at()+": "+differs)
+			}
 		}
 		t.own[name] = value
 		return
@@ -137,6 +158,7 @@ func (t *table) setting(name, value string) {
 		t.r.remark(t.at(), "RANDOM_DELAY becomes jitter, which differs for each run. Only cronie knows this setting.")
 		return
 	case "SHELL":
+		delete(t.own, name)
 		if strings.HasPrefix(value, "/") {
 			t.shell = value
 		} else {
@@ -169,7 +191,7 @@ func (t *table) job(line string) {
 	}
 	when, rest, ok := job.CutSchedule(text)
 	if ok && when[0] != '@' && job.IsSixthField(rest) {
-		t.r.remark(t.at(), "Left out: "+line, "  it has a sixth field, which cron refuses")
+		t.refuse(line, "it has a sixth field, which cron refuses")
 		return
 	}
 	j := t.next(rest)
@@ -182,7 +204,7 @@ func (t *table) job(line string) {
 		return
 	}
 	if strings.Contains(j.User, "/") && t.file.Kind == SystemTable {
-		t.r.remark(t.at(), "Left out: "+line, "  the column for the user is missing; if this is a user's table, import it with --as user")
+		t.refuse(line, "the column for the user is missing; if this is a user's table, import it with --as user")
 		return
 	}
 	t.checkUser(j.User)
@@ -209,6 +231,9 @@ func (t *table) job(line string) {
 	j.Name = t.name(command)
 	if leftOut, remarks := t.r.stepsAside(t.file, t.at(), command); !leftOut {
 		t.r.add(Entry{From: t.at(), Job: &j, Kept: people(t.kept), Remarks: append(t.remarks, remarks...)}, line)
+		if t.r.entries[len(t.r.entries)-1].Job == nil {
+			t.malformed = t.malformed || slices.ContainsFunc(check(j.WithDefaults()), func(p job.Problem) bool { return p.Field == "schedule" })
+		}
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/tzdata"
 )
 
@@ -221,7 +222,7 @@ func (h *Host) file(name string, kind Kind) File {
 		f.LeftOut = "root does not own it, so cron ignores it. To import it all the same, name the file."
 	default:
 		f.Data, err = h.read(name)
-		f.private = !h.public(resolved)
+		f.private, f.inherits = !h.public(resolved), h.environment()
 	}
 	if err != nil {
 		f.LeftOut = cannotRead(err)
@@ -233,6 +234,21 @@ func (h *Host) file(name string, kind Kind) File {
 		f.doubt = "Everybody may write to this file. If that is so on the host, cron has not run these jobs."
 	}
 	return f
+}
+
+// environment returns the names of the variables in /etc/environment but PATH, which the head of a job file covers.
+func (h *Host) environment() (names []string) {
+	resolved, _, err := h.resolve("/etc/environment")
+	if err != nil || !h.public(resolved) { // what is read is also packed
+		return nil
+	}
+	text, _ := h.read(resolved)
+	for _, m := range regexp.MustCompile(`(?m)^[ \t]*(?:export )?(\w{1,100})=`).FindAllSubmatch(text, job.MaxEnv) {
+		if name := string(m[1]); name != "PATH" {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // cronie reports whether the host is of a family whose cron is cronie.

@@ -312,3 +312,21 @@ func TestNotesNameDifferences(t *testing.T) {
 		require.Contains(t, strings.Join(service("ExecStart=/bin/a").add(files...).table(t, "UTC").Notes, "\n"), says)
 	}
 }
+
+func TestDifferencesOfAHostHaveNotes(t *testing.T) {
+	const good = "0 1 * * * root a\n"
+	notes := func(files ...string) string { return strings.Join(host{}.add(files...).table(t, "UTC").Notes, "\n") }
+	for _, bad := range []string{"61 1 * * * root b", "nonsense"} {
+		require.Contains(t, notes("etc/cron.d/a", good+bad), "ignores a whole table", bad)
+		require.NotContains(t, notes("etc/cron.d/a", good+bad, "etc/redhat-release", ""), "ignores a whole table", bad)
+	}
+	require.Contains(t, notes("etc/cron.d/a", good+"nonsense"), "a:2: left out")
+	require.Contains(t, notes("etc/cron.d/a", good+"CRON_TZ=Asia/Tokyo"), "Debian's cron ignores it")
+	require.Equal(t, "/etc/environment: cron gives its jobs these variables, and Belfry does not; add those that a job needs to env: LANG, http_proxy",
+		notes("etc/cron.d/a", good, "etc/cron.d/b", good, "etc/environment", "# A=b\nPATH=/bin\nLANG=de\nexport http_proxy=secret"))
+}
+
+func TestCommandThatNamesShellGetsIt(t *testing.T) {
+	require.Equal(t, "/bin/sh", host{}.add("etc/cron.d/a", "0 1 * * * root $SHELL a").only(t).Env["SHELL"])
+	require.Equal(t, "/bin/bash", host{}.add("etc/cron.d/a", "SHELL=/bin/bash\n0 1 * * * root $SHELL a").only(t).Env["SHELL"])
+}

@@ -48,12 +48,13 @@ type File struct {
 
 	Data []byte
 
-	timer   *unit
-	found   bool              // whether a Host found it; if it is no text, it is then left out
-	cronie  bool              // whether cron and run-parts accept dots in names
-	doubt   string            // why cron may have ignored it
-	private bool              // whether the host keeps it from its users
-	users   map[string]string // those of /etc/passwd, if that is known
+	timer    *unit
+	found    bool              // whether a Host found it; if it is no text, it is then left out
+	cronie   bool              // whether cron and run-parts accept dots in names
+	doubt    string            // why cron may have ignored it
+	private  bool              // whether the host keeps it from its users
+	inherits []string          // the variables that PAM gives its jobs
+	users    map[string]string // those of /etc/passwd, if that is known
 }
 
 // Options contains what the files do not say.
