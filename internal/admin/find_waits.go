@@ -32,7 +32,7 @@ func (w Waits) With(runs []ledger.Run) []WaitingRun {
 	return all
 }
 
-// FindWaits returns what the runs wait for. It asks the reader only if one of them is overdue.
+// FindWaits returns what the runs wait for. It asks the reader only if one of them is overdue or has started.
 func FindWaits(ctx context.Context, from Reader, runs []ledger.Run, now time.Time) (Waits, error) {
 	var failed error
 	s, waits := ReadSituation(ctx, from, now, &failed), Waits{}

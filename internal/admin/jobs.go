@@ -58,7 +58,7 @@ type JobState struct {
 	Starved bool              `json:"starved,omitzero" doc:"A run has ended while it waited for the lock, and none has run since."`
 
 	PendingTimers int `json:"pending_timers,omitzero"`
-	// Wait is that of its earliest run whose phase is waiting, or nil.
+	// Wait is that of its started runs if all are unknown, or else of its earliest run whose phase is waiting, or nil.
 	Wait *Wait `json:"wait,omitempty"`
 
 	Failed    *bool `json:"failing,omitzero" doc:"Its last run failed, not counting skipped and cancelled ones."`
@@ -70,7 +70,9 @@ type JobState struct {
 // running only while a host runs it.
 func (j *JobState) Phase(now time.Time) Phase {
 	switch {
-	case slices.ContainsFunc(j.Active, func(a jobstate.Active) bool { return a.State == run.StateStarted && a.FanOut == nil }):
+	case j.Wait.Unknown():
+		return PhaseUnknown
+	case j.SlotsTaken() > 0:
 		return PhaseRunning
 	case j.Wait != nil || slices.ContainsFunc(j.Active, func(a jobstate.Active) bool { return !a.NotBefore.After(now) }):
 		return PhaseWaiting
@@ -84,6 +86,31 @@ func (j *JobState) Phase(now time.Time) Phase {
 func (j *JobState) BoundTo(name string) bool {
 	def := &j.Job.Job
 	return def.RunsOn[host.Label] == name || slices.Contains(def.Hosts, name) || slices.Contains((&jobstate.Roster{Hosts: j.Hosts}).Expected(), name)
+}
+
+// OnHost returns j with only the unfinished runs of one of its hosts.
+func (j *JobState) OnHost(name string) *JobState {
+	if j.Job.Job.Each == "" {
+		return j
+	}
+	own := *j
+	own.Active = slices.DeleteFunc(slices.Clone(j.Active), func(a jobstate.Active) bool { return a.Host != name })
+	if own.Wait = nil; slices.ContainsFunc(own.Active, func(a jobstate.Active) bool { return !a.Silent.IsZero() }) {
+		own.Wait = silentHosts(name)
+	} else if len(own.Active) == len(slices.DeleteFunc(slices.Clone(j.Active), func(a jobstate.Active) bool { return !a.IsChild() })) {
+		own.Wait = j.Wait // no other host has a run
+	}
+	return &own
+}
+
+// SlotsTaken returns how many of the job's runs have started on a worker.
+func (j *JobState) SlotsTaken() (n int) {
+	for i := range j.Active {
+		if j.Active[i].State == run.StateStarted && j.Active[i].FanOut == nil {
+			n++
+		}
+	}
+	return n
 }
 
 // JobStates contains jobs by name. Unlisted counts jobs that are set aside but do not

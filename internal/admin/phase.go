@@ -16,6 +16,7 @@ const (
 	PhaseScheduled Phase = "scheduled"
 	PhaseWaiting   Phase = "waiting"
 	PhaseRunning   Phase = "running"
+	PhaseUnknown   Phase = "unknown" // it has started, and its host is silent
 	PhaseSucceeded Phase = "succeeded"
 	PhaseFailed    Phase = "failed"
 	PhaseSkipped   Phase = "skipped"
@@ -47,6 +48,9 @@ func RunPhase(r *ledger.Run, now time.Time) Phase { return PhaseOf(r.State, r.No
 
 // Given returns the phase of a run with the wait w, which may be nil. Only that tells whether a parent is running.
 func (p Phase) Given(w *Wait) Phase {
+	if p == PhaseRunning && w.Unknown() {
+		return PhaseUnknown
+	}
 	if p == PhaseRunning && w != nil {
 		return PhaseWaiting
 	}

@@ -34,11 +34,12 @@ const (
 	WaitPause      WaitKind = "pause"
 	WaitRate       WaitKind = "rate"
 	WaitOtherHosts WaitKind = "other_hosts"
+	WaitSilentHost WaitKind = "silent_host" // the run has started
 )
 
-// Wait says what a run that has not started waits for.
+// Wait says what a run that has not started waits for, or that a started one is unknown.
 type Wait struct {
-	For WaitKind `json:"for" doc:"time, backoff, needs, blackout, earlier_run, worker, label, slot, resources, scheduler, lock, host, pause, rate or other_hosts."`
+	For WaitKind `json:"for" doc:"time, backoff, needs, blackout, earlier_run, worker, label, slot, resources, scheduler, lock, host, pause, rate or other_hosts; silent_host for a started run whose result is unknown."`
 	// Text contains no time of day, so that it suits every time zone.
 	Text  string    `json:"text" doc:"The same in words, with the cause."`
 	Until time.Time `json:"until,omitzero" doc:"When the wait ends, if that is known."`
@@ -56,6 +57,9 @@ func (w *Wait) String() string {
 func (w *Wait) ForWorker() bool {
 	return w != nil && slices.Contains([]WaitKind{WaitWorker, WaitLabel, WaitSlot, WaitResources}, w.For)
 }
+
+// Unknown reports whether the run has started on a host that is silent. w may be nil.
+func (w *Wait) Unknown() bool { return w != nil && w.For == WaitSilentHost }
 
 func waitingFor(kind WaitKind, what string) *Wait {
 	return &Wait{For: kind, Text: "waiting for " + what}
@@ -82,11 +86,14 @@ const (
 	namedInWait = 3
 )
 
-// WaitOf returns what r waits for. It returns nil if, and only if, r is running or has ended,
+// WaitOf returns what r waits for. It returns nil if, and only if, r is known to run or has ended,
 // or its attempt has. A parent is running only while one of its hosts is.
 func (s *Situation) WaitOf(r *ledger.Run) *Wait {
 	if r.IsParent() && r.State == run.StateStarted {
 		return s.forHosts(r)
+	}
+	if r.State == run.StateStarted {
+		return s.AllUnknown([]ledger.Run{*r}, r.Job)
 	}
 	if phase := RunPhase(r, s.Now); phase != PhaseScheduled && phase != PhaseWaiting {
 		return nil
@@ -112,12 +119,55 @@ func (s *Situation) WaitOf(r *ledger.Run) *Wait {
 	return s.onQueue(r, back)
 }
 
+// AllUnknown returns the wait of a job's started runs among runs if all of them belong to silent hosts, and otherwise nil.
+func (s *Situation) AllUnknown(runs []ledger.Run, name string) *Wait {
+	var silent []string
+	for i := range runs {
+		r := &runs[i]
+		if r.Job != name || r.State != run.StateStarted {
+			continue
+		}
+		last, _ := r.Last()
+		if last.Worker == "" { // a parent
+			continue
+		}
+		isLive := func(m member.Listed) bool { return m.ID == last.Worker && m.Status == member.StatusLive }
+		if !s.belongsToHost(r) || slices.ContainsFunc(s.Members(), isLive) {
+			return nil
+		}
+		silent = append(silent, last.Worker)
+	}
+	if len(silent) == 0 {
+		return nil
+	}
+	slices.Sort(silent)
+	return silentHosts(slices.Compact(silent)...)
+}
+
+func silentHosts(names ...string) *Wait {
+	return &Wait{For: WaitSilentHost, Text: "unknown, because nothing is heard from " + ledger.HostList(names)}
+}
+
+func (s *Situation) belongsToHost(r *ledger.Run) bool {
+	if r.IsChild() {
+		return true
+	}
+	j := s.Job(r.Job)
+	return j != nil && j.RunsOn[host.Label] != ""
+}
+
 // forHosts returns the wait of a parent, or nil if one of its children is running.
 func (s *Situation) forHosts(r *ledger.Run) *Wait {
 	running := s.Running()
 	listed := slices.ContainsFunc(running, func(other ledger.Run) bool { return other.ID == r.ID }) // the list has a limit
-	if !listed || slices.ContainsFunc(running, func(other ledger.Run) bool { return other.Parent == r.ID }) {
-		return nil
+	var children []ledger.Run
+	for i := range running {
+		if running[i].Parent == r.ID {
+			children = append(children, running[i])
+		}
+	}
+	if !listed || len(children) > 0 {
+		return s.AllUnknown(children, r.Job)
 	}
 	w, live := waitingFor(WaitHost, "its start on a host"), s.live(member.RoleWorker, "")
 	down := slices.DeleteFunc(slices.Clone(r.Hosts), func(name string) bool {

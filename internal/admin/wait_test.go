@@ -263,3 +263,46 @@ func TestPhaseOfAJobIsThatOfItsHosts(t *testing.T) {
 	j.Active[1].State = run.StateStarted
 	require.Equal(t, admin.PhaseRunning, j.Phase(waitNoon()))
 }
+
+func TestRunOfSilentHostIsUnknown(t *testing.T) {
+	started := func(name, on string, parent run.ID) ledger.Run {
+		r := ledger.Run{Job: name, State: run.StateStarted, Parent: parent, Attempts: []ledger.Attempt{{Number: 1, Worker: on}}}
+		if parent != "" {
+			r.Host = on
+		}
+		return r
+	}
+	parent := func(id run.ID) ledger.Run {
+		return ledger.Run{ID: id, Job: "each", State: run.StateStarted, Hosts: []string{"live", "cut"}}
+	}
+	unknown := []ledger.Run{started("pinned", "cut", ""), parent("p"), started("each", "cut", "p"), started("each", "cut", "q")}
+	running := []ledger.Run{started("pinned", "live", ""), started("movable", "cut", ""), parent("q"), started("each", "live", "q")}
+	jobs := map[string]*job.Job{"pinned": {Action: job.Action{RunsOn: map[string]string{"host": "cut"}}}}
+	s := admin.Situation{
+		Members: func() []member.Listed { return []member.Listed{worker("live", 1)} },
+		Running: func() []ledger.Run { return slices.Concat(unknown, running) },
+		Job:     func(name string) *job.Job { return jobs[name] },
+	}
+	for want, runs := range map[admin.Phase][]ledger.Run{admin.PhaseUnknown: unknown, admin.PhaseRunning: running} {
+		for i, r := range runs {
+			require.Equal(t, want, admin.RunPhase(&r, s.Now).Given(s.WaitOf(&r)), i)
+		}
+	}
+	state := jobstate.JobState{Job: "each", Active: []jobstate.Active{
+		{State: run.StateStarted, FanOut: &jobstate.FanOut{}}, {State: run.StateStarted, Parent: "p", Host: "cut", Holder: "cut"},
+	}}
+	require.True(t, s.AllUnknown(admin.Unfinished(&state), "each").Unknown())
+}
+
+func TestJobOnHost(t *testing.T) {
+	j := admin.JobState{Active: []jobstate.Active{
+		{State: run.StateStarted, FanOut: &jobstate.FanOut{}},
+		{State: run.StateStarted, Parent: "p", Host: "busy"},
+		{State: run.StateStarted, Parent: "p", Host: "cut", Silent: waitNoon()},
+	}}
+	j.Job.Job.Each = "worker"
+	require.Equal(t, 2, j.SlotsTaken())
+	for name, want := range map[string]admin.Phase{"busy": admin.PhaseRunning, "cut": admin.PhaseUnknown, "done": ""} {
+		require.Equal(t, want, j.OnHost(name).Phase(waitNoon()), name)
+	}
+}

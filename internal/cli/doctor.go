@@ -207,7 +207,7 @@ func jobFacts(s *admin.JobState, now time.Time) diagnosis.Job {
 	})
 	facts := diagnosis.JobOf(j, s.Paused)
 	facts.Hosts, facts.Starved, facts.Unknown = s.Hosts, s.Starved, diagnosis.UnknownRuns(s.Active)
-	facts.Aside, facts.Late, facts.Running, facts.Blocked = s.Aside, late, s.Running(), s.Health().Blocked
+	facts.Aside, facts.Late, facts.Running, facts.Blocked = s.Aside, late, s.SlotsTaken(), s.Health().Blocked
 	return facts
 }
 

@@ -87,7 +87,7 @@ func (c *jobsCmd) Run(ctx context.Context, s *session) error {
 	} else if c.Cluster != "" {
 		none = "there are no jobs of cluster " + c.Cluster
 	}
-	if err := s.table(s.jobsTable(jobs, time.Now()), none); err != nil {
+	if err := s.table(s.jobsTable(jobs, c.Host, time.Now()), none); err != nil {
 		return err
 	}
 	for _, j := range jobs {
@@ -113,15 +113,20 @@ func (c *jobsCmd) matches(j *admin.JobState) bool {
 }
 
 // jobsTable gives a pipe the column ACTION only if a job does something other than run a command on any worker.
-func (s *session) jobsTable(jobs []jobAnswer, now time.Time) *render.Table {
+// The table of a host has the state there, and all commands.
+func (s *session) jobsTable(jobs []jobAnswer, host string, now time.Time) *render.Table {
 	t := render.NewTable("JOB", "CLUSTER", "SCHEDULE…", "ZONE", "NEXT", "NOW", "LAST", "ENDED", "ACTION…", "LABELS…", "WHY…", "NOTIFIES…")
-	t.Minor("ACTION", "CLUSTER", "ENDED", "ZONE", "NOTIFIES", "SCHEDULE")
+	if host == "" {
+		t.Minor("ACTION", "CLUSTER", "ENDED", "ZONE", "NOTIFIES", "SCHEDULE")
+	} else {
+		t.Minor("CLUSTER", "ENDED", "ZONE", "NOTIFIES", "NEXT")
+	}
 	t.WideOnly("LABELS")
 	t.Extra("LABELS", "WHY")
 	if !slices.ContainsFunc(jobs, func(j jobAnswer) bool { return len(j.Job.Job.Notify) > 0 }) {
 		t.WideOnly("NOTIFIES")
 	}
-	if !slices.ContainsFunc(jobs, func(j jobAnswer) bool { return admin.ActionText(&j.Job.Job.Action) != "" }) {
+	if host == "" && !slices.ContainsFunc(jobs, func(j jobAnswer) bool { return admin.ActionText(&j.Job.Job.Action) != "" }) {
 		t.Extra("ACTION")
 	}
 	t.Rename("NOW", "STATE")
@@ -130,6 +135,10 @@ func (s *session) jobsTable(jobs []jobAnswer, now time.Time) *render.Table {
 	for i := range jobs {
 		j := &jobs[i].JobState
 		def, zone := &j.Job.Job, j.Job.Job.Timezone
+		action := admin.ActionText(&def.Action)
+		if host != "" {
+			j, action = j.OnHost(host), cmp.Or(def.Detail(), def.Summary())
+		}
 		if j.Inherited != nil {
 			zone = j.Inherited.Timezone
 		}
@@ -143,7 +152,7 @@ func (s *session) jobsTable(jobs []jobAnswer, now time.Time) *render.Table {
 			last, ended = render.StateCell(j.Last.State), render.Wording{Piped: j.Last.EndedAt, Shown: render.InZone{At: j.Last.EndedAt, Zone: zones[zone]}}
 		}
 		t.Add(def.Name, def.Cluster, render.OrDash(admin.ScheduleText(def)), zone, next, doing(j, now), last, ended,
-			render.OrDash(admin.ActionText(&def.Action)), render.OrDash(admin.PairsText(def.Labels)), render.OrDash(cmp.Or(j.Pause.Text(clockIn(zones[zone])), admin.BlockedText(j.Blocked), j.Wait.String())),
+			render.OrDash(action), render.OrDash(admin.PairsText(def.Labels)), render.OrDash(cmp.Or(j.Pause.Text(clockIn(zones[zone])), admin.BlockedText(j.Blocked), j.Wait.String())),
 			render.OrDash(strings.Join(def.Targets(), ",")))
 	}
 	if !s.outTTY { // scripts rely on WHY being the last column
@@ -167,6 +176,8 @@ func doing(j *admin.JobState, now time.Time) any {
 	switch {
 	case phase == admin.PhaseRunning:
 		return "running"
+	case phase == admin.PhaseUnknown:
+		return render.Wording{Piped: "running", Shown: phase}
 	case j.Aside != "":
 		return render.Wording{Piped: "set aside", Shown: "suspended"}
 	case j.Paused:

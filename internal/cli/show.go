@@ -40,7 +40,8 @@ type showAnswer struct {
 	PendingTimers int                `json:"pending_timers,omitzero"`
 	Runs          []admin.WaitingRun `json:"runs"`
 
-	health admin.Health
+	health  admin.Health
+	unknown bool // all runs that have started are
 }
 
 // Run describes a job.
@@ -60,7 +61,7 @@ func (c *showCmd) Run(ctx context.Context, s *session) error {
 	}
 	now := time.Now()
 	a, shown := showAnswer{JobStatus: j.JobStatus, health: j.Health(), Version: j.Job.Job.Version()}, runs[:min(len(runs), max(c.Limit, 0))]
-	a.PendingTimers = j.PendingTimers
+	a.PendingTimers, a.unknown = j.PendingTimers, j.Wait.Unknown()
 	waits, err := admin.FindWaits(ctx, k, runs, now)
 	if err != nil {
 		return err
@@ -68,7 +69,7 @@ func (c *showCmd) Run(ctx context.Context, s *session) error {
 	var waiting []ledger.Run
 	for i := range runs { // newest first
 		r := &runs[i]
-		if phase := admin.RunPhase(r, now).Given(waits[r.ID]); phase == admin.PhaseRunning {
+		if phase := admin.RunPhase(r, now).Given(waits[r.ID]); phase == admin.PhaseRunning || phase == admin.PhaseUnknown {
 			a.Running++
 		} else if phase == admin.PhaseWaiting {
 			waiting = runs[i : i+1]
@@ -162,7 +163,8 @@ func (a *showAnswer) condition() string {
 		{"blocked", a.health.Blocked},
 		{"late", a.health.Late},
 		{"not in time", a.health.NotInTime},
-		{"running", a.Running > 0},
+		{"running", a.Running > 0 && !a.unknown},
+		{"unknown", a.unknown},
 		{"waiting", a.Waiting != nil},
 	} {
 		if c.is {

@@ -75,8 +75,8 @@ func survey(v *status.Survey) {
 		}
 		one := diagnosis.JobOf(&j.Job.Job, j.Paused)
 		one.Hosts, one.Starved, one.Unknown = j.Hosts, j.Starved, diagnosis.UnknownRuns(j.Active)
-		one.Running, one.Aside, one.Late = j.Running(), j.Aside, j.Late && j.Wait.ForWorker()
-		v.Facts.Jobs, definitions[i], c.Running = append(v.Facts.Jobs, one), &j.Job.Job, c.Running+one.Running
+		one.Running, one.Aside, one.Late = j.SlotsTaken(), j.Aside, j.Late && j.Wait.ForWorker()
+		v.Facts.Jobs, definitions[i], c.Running = append(v.Facts.Jobs, one), &j.Job.Job, c.Running+j.Running()
 		if !j.Paused && !served[one.Cluster] && !slices.Contains(c.Unserved, one.Cluster) {
 			c.Unserved = append(c.Unserved, one.Cluster)
 		}

@@ -33,7 +33,8 @@ func (t *Topics) addWaits(ctx context.Context, jobs []admin.JobState, states Sta
 	for i := range jobs {
 		name := jobs[i].Job.Job.Name
 		st := states.Jobs[name]
-		jobs[i].Wait = s.OldestWait(admin.Unfinished(&st))
+		runs := admin.Unfinished(&st)
+		jobs[i].Wait = cmp.Or(s.AllUnknown(runs, name), s.OldestWait(runs))
 	}
 	return failed
 }

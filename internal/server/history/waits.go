@@ -68,7 +68,7 @@ func (q *snapshot) currentDefinition(name string) (*job.Job, error) {
 func (q *snapshot) addWaits(rows []JobRow, now time.Time) (failed error) {
 	s := q.situation(now, &failed)
 	for i := range rows {
-		if rows[i].Queued == 0 && (rows[i].Running == 0 || rows[i].Job.Job.Each == "") {
+		if rows[i].Queued == 0 && (rows[i].Running == 0 || rows[i].Job.Job.Each == "" && len(rows[i].Job.Job.RunsOn) == 0) {
 			continue
 		}
 		where := &conditions{}
@@ -77,12 +77,14 @@ func (q *snapshot) addWaits(rows []JobRow, now time.Time) (failed error) {
 		if err != nil {
 			return err
 		}
-		rows[i].Wait = s.OldestWait(runs)
+		if rows[i].Wait = s.OldestWait(runs); rows[i].Running > 0 {
+			rows[i].Wait = cmp.Or(s.AllUnknown(s.Running(), rows[i].Job.Job.Name), rows[i].Wait)
+		}
 		if rows[i].Job.Job.Each == "" {
 			continue
 		}
 		for _, r := range s.Running() {
-			if r.Job == rows[i].Job.Job.Name && s.WaitOf(&r) != nil { // a parent whose hosts all wait
+			if r.Job == rows[i].Job.Job.Name && admin.PhaseRunning.Given(s.WaitOf(&r)) == admin.PhaseWaiting { // a parent whose hosts all wait
 				rows[i].Running--
 				rows[i].Queued++
 			}

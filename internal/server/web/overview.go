@@ -186,7 +186,7 @@ func (s *Site) running(ctx context.Context, rd reader) ([]runLine, error) {
 	var lines []runLine
 	for i := range page.Runs {
 		r := &page.Runs[i]
-		if r.Wait != nil { // for its hosts
+		if r.Wait != nil { // for its hosts, or unknown
 			continue
 		}
 		lines = append(lines, runLine{ID: r.ID, Job: r.Job, Worker: cmp.Or(r.Worker, admin.HostsText(r.Hosts)), Started: rd.clock.moment(r.StartedAt)})

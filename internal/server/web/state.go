@@ -52,12 +52,18 @@ func markAt(r *history.RunRow, now time.Time) mark {
 	if phase == admin.PhaseWaiting {
 		return mark{wait, string(phase)}
 	}
+	if phase == admin.PhaseUnknown {
+		return mark{late, string(phase)}
+	}
 	return mark{toneOf(r.State), string(phase)}
 }
 
 // healthOf returns the most urgent condition of a job.
 func healthOf(j *history.JobRow) mark {
 	word := j.Health().Words()[0]
+	if word == "running" && j.Wait.Unknown() {
+		return mark{late, string(admin.PhaseUnknown)}
+	}
 	if word == "ok" && j.LastSuccess.IsZero() && j.LastEnd.IsZero() {
 		return mark{none, "no runs yet"}
 	}
