@@ -18,6 +18,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/query"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/host"
+	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
@@ -93,13 +94,8 @@ func (o *UpOptions) serveHosts(ctx context.Context, n *process, b *broker.Broker
 		return fmt.Errorf("reading the hosts: %w", err)
 	}
 	u := &upHosts{n: n, workers: w, users: map[string]string{}, said: map[string]string{}, removed: map[string]bool{}, drained: map[string]time.Time{}}
-	for _, c := range r.Reserved.Clusters {
-		if !slices.Contains(used, c) || slices.Contains(o.Clusters, c) {
-			continue
-		}
-		if u.reserved = append(u.reserved, c); !slices.Contains(r.Clusters(), c) {
-			o.Log.Warn("the hosts of a cluster were removed, and its jobs wait; add a host, or name it in --clusters to run them here", "cluster", c)
-		}
+	if u.reserved, err = o.stillReserved(ctx, n.topics, &r, used); err != nil {
+		return err
 	}
 	var value []byte
 	if o.Hosts.Listen != "" {
@@ -121,6 +117,30 @@ func (o *UpOptions) serveHosts(ctx context.Context, n *process, b *broker.Broker
 	}
 	u.follow(ctx, r, after)
 	return nil
+}
+
+// stillReserved returns the clusters that have lost their last host, and have a job that would take up's worker for one.
+func (o *UpOptions) stillReserved(ctx context.Context, t *query.Topics, r *host.Registry, used []string) (reserved []string, err error) {
+	for _, c := range r.Reserved.Clusters {
+		if !slices.Contains(used, c) || slices.Contains(o.Clusters, c) || slices.Contains(r.Clusters(), c) {
+			continue
+		}
+		jobs, err := t.Definitions(ctx)
+		if err != nil {
+			return nil, err
+		}
+		onEveryHost := false
+		for _, j := range jobs {
+			onEveryHost = onEveryHost || j.Job.Cluster == c && j.Job.Each != "" && len(j.Job.Hosts) == 0 && member.NeedOfJob(&j.Job).RunsOn.Matches(o.Labels)
+		}
+		if onEveryHost {
+			reserved = append(reserved, c)
+			o.Log.Warn("the hosts of a cluster were removed, and its jobs wait; add a host, or name it in --clusters to run them here", "cluster", c)
+		} else if len(o.Clusters) == 0 {
+			o.Log.Warn("the hosts of a cluster were removed, so its jobs run here again; to prevent that, name only other clusters in --clusters", "cluster", c)
+		}
+	}
+	return reserved, nil
 }
 
 // listen opens the listener and returns its record. Its key follows from the broker's secret, and so is in every backup.

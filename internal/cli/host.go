@@ -183,7 +183,8 @@ func (c *hostRemoveCmd) Run(ctx context.Context, s *session) error {
 		case h.Certificate == "" && (c.KeepUser || h.External):
 			s.note("its Kafka user %s is left to Kafka's administrator", h.User)
 		case h.Certificate != "" && (l == nil || len(l.Clusters) == 0) && !slices.Contains(hosts.Registry.Clusters(), h.Cluster):
-			s.note(`%s has no host any more, so its jobs wait; add a host, or name it in the --clusters of "belfry up" to run them there`, h.Cluster)
+			s.note(`%s has no host any more, so "belfry up" runs its jobs from its next start; to prevent that, add a host or pause them`, h.Cluster)
+			s.note(`if one of them would run there because of each, they all wait until the --clusters of "belfry up" names %s`, h.Cluster)
 		}
 		return nil
 	})
