@@ -376,12 +376,7 @@ func (c *explainCmd) explainOne(ctx context.Context, s *session, from admin.Read
 		}
 		if v.Entry.Run != nil {
 			s.printf("  run %s (%s) on %s\n", v.Entry.Run.ID, render.OrDash(string(v.Entry.Run.Trigger)), render.OrDash(v.Entry.Run.Cluster))
-			if key := v.Entry.Run.TimerKey; key != "" {
-				s.printf("  for the timer %q\n", key)
-			}
-			if params := v.Entry.Run.Params; len(params) > 0 {
-				s.printf("  with %s\n", admin.PairsText(params))
-			}
+			printRunValues(s, v.Entry.Run)
 			if r := v.Entry.Run; r.Backfill != "" && r.Trigger != run.TriggerBackfill {
 				s.printf("  adopted by backfill %s while it waited\n", r.Backfill)
 			}
@@ -456,4 +451,14 @@ func (s *session) timeline(r *ledger.Run, zone *time.Location) []turn {
 	add(r.EndedAt, "ended: %s", stateWord(r.State, s.outTTY))
 	slices.SortStableFunc(turns, func(a, b turn) int { return a.at.Compare(b.at) })
 	return turns
+}
+
+// printRunValues prints the key of a run's timer and its parameters, if it has any.
+func printRunValues(s *session, r *ledger.Run) {
+	if r.TimerKey != "" {
+		s.printf("  for the timer %q\n", r.TimerKey)
+	}
+	if len(r.Params) > 0 {
+		s.printf("  with %s\n", admin.PairsText(r.Params))
+	}
 }
