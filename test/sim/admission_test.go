@@ -30,6 +30,8 @@ func TestRareAdmissionSeeds(t *testing.T) {
 		"a job that a timer needs is deleted in its blackout": 1617,
 		"a job with a dependant is deleted in its blackout":   1675,
 		"Kafka is away while timers are paused":               1876,
+		"skips of an earlier schedule are repaired":           2783,
+		"a follower gets a schedule and match: all":           2890,
 	} {
 		r, err := sim.Run(sim.WithAdmission(seed))
 		require.NoError(t, err)

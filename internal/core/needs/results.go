@@ -19,6 +19,8 @@ type Entry struct {
 	Chain string `json:"chain,omitempty"`
 	// At is when the entry was recorded. The oldest are forgotten first.
 	At time.Time `json:"at"`
+	// Rescheduled marks a skip under an earlier schedule. It is not joined, because Put could not part it again.
+	Rescheduled bool `json:"rescheduled,omitzero"`
 
 	// Reason, Cause and Failure are as in run.NeedStatus. Hold is that of a pending run.
 	Cause   string            `json:"cause,omitempty"`
@@ -125,6 +127,23 @@ func (r Results) resume(i int, rest Entry, times DueTimes, decided time.Time) Re
 	return slices.Insert(r, i+1, rest)
 }
 
+// Reschedule gives the skipped due times of the schedule old an entry each, the newest first, until there are
+// most entries. Then the repair of one is not taken for that of its neighbours.
+func (r Results) Reschedule(old DueTimes, most int) Results {
+	for i := len(r) - 1; i >= 0; i-- {
+		if r[i].Result != run.ResultSkipped || r[i].Rescheduled {
+			continue
+		}
+		for r[i].Rescheduled = true; len(r) < most && r[i].Through.After(r[i].Due); {
+			last := r[i]
+			last.Due, last.Through = last.Through, time.Time{}
+			r[i].Through, r[i].Run = latest(r[i].Due, old.Previous(last.Due)), ""
+			r = slices.Insert(r, i+1, last)
+		}
+	}
+	return r
+}
+
 // Ahead counts the entries of a chain after an instant.
 func (r Results) Ahead(chain string, after time.Time) (n int) {
 	for _, e := range r[r.index(after)+1:] {
@@ -152,7 +171,9 @@ func (r Results) join(now time.Time) Results {
 }
 
 func joinable(a, b *Entry) bool {
-	plain := func(e *Entry) bool { return e.Result != run.ResultPending && e.Failure == nil && len(e.Outputs) == 0 }
+	plain := func(e *Entry) bool {
+		return e.Result != run.ResultPending && e.Failure == nil && len(e.Outputs) == 0 && !e.Rescheduled
+	}
 	return plain(a) && plain(b) && a.Result == b.Result && a.Reason == b.Reason && a.Cause == b.Cause && a.Chain == b.Chain
 }
 

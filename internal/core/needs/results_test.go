@@ -144,3 +144,14 @@ func TestPutKeepsTheLastDueTimeOfAnEarlierSchedule(t *testing.T) {
 	r = r.Put(needs.Entry{Due: hour(1), Result: run.ResultFailed}, dueTimes(t, "0 6 * * *"), hour(3))
 	require.Equal(t, &needs.Entry{Due: hour(2), Result: run.ResultSkipped}, r.Find(hour(2)))
 }
+
+func TestARepairAfterRescheduleLeavesTheNeighboursSkipped(t *testing.T) {
+	r := needs.Results{{Due: hour(1), Through: hour(3), Result: run.ResultSkipped}}
+	r = compact(r.Reschedule(dueTimes(t, "0 * * * *"), 10), hour(4))
+	r = r.Put(needs.Entry{Due: hour(1), Result: run.ResultSucceeded}, dueTimes(t, "0 6 * * *"), hour(4))
+	require.Equal(t, &needs.Entry{Due: hour(2), Result: run.ResultSkipped, Rescheduled: true}, r.Find(hour(2)))
+
+	long := needs.Results{{Due: hour(1), Through: hour(20), Result: run.ResultSkipped}}.Reschedule(dueTimes(t, "0 * * * *"), 3)
+	require.Len(t, long, 3)
+	require.Equal(t, hour(18), long[0].Through)
+}

@@ -48,7 +48,7 @@ func (s *Shard) applyJob(in JobChanged, d definition, now time.Time) {
 	j.define(d)
 	s.inherit(j)
 	if changed {
-		j.noteRescheduled(old, since)
+		s.noteRescheduled(j, old, since)
 	}
 	s.link(j, now)
 	s.watch(j, wasPaused, now)
@@ -330,7 +330,7 @@ func (s *Shard) deleteJob(j *shardJob, now time.Time) {
 	s.closeIncidents(j, now)
 	old := j.sched
 	j.undefine()
-	j.noteRescheduled(old, now)
+	s.noteRescheduled(j, old, now)
 	s.link(j, now)
 	if l := j.st.Links; l != nil {
 		l.ForgetFuture(now)

@@ -62,7 +62,7 @@ func (s *Shard) retime(j *shardJob, sig *run.Signal, now time.Time) {
 	old := j.sched
 	l.Timing = timing
 	s.inherit(j)
-	j.noteRescheduled(old, since)
+	s.noteRescheduled(j, old, since)
 	s.revise(j, now)
 	s.publishTiming(j, since, now)
 	s.subscribe(j, now)

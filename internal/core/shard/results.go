@@ -44,7 +44,10 @@ func (j *shardJob) putResult(e needs.Entry) {
 }
 
 // noteRescheduled records that the schedule of j has replaced old at an instant, if they differ.
-func (j *shardJob) noteRescheduled(old *schedule.Schedule, at time.Time) {
+func (s *Shard) noteRescheduled(j *shardJob, old *schedule.Schedule, at time.Time) {
+	if l := j.st.Links; l != nil && old != nil && job.TimingOf(old) != job.TimingOf(j.sched) {
+		l.Results = l.Results.Reschedule(needs.DueTimes{Schedule: old, Except: j.except}, s.cfg.Limits.Results)
+	}
 	if len(j.st.Recent)+len(j.st.Active)+len(j.st.Deferred) > 0 && job.TimingOf(old) != job.TimingOf(j.sched) {
 		j.st.Rescheduled = at.UTC()
 	}

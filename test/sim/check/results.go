@@ -258,6 +258,10 @@ func (j *judge) previous(b *jobRecord, w *wait) (previous time.Time, known bool)
 			previous = due
 		}
 	}
+	// The job had no such due time while it followed another one, which may have excluded the period.
+	if then := j.certain(b, previous); then != nil && then.follows() != "" && then != j.certain(b, w.first.At) {
+		return time.Time{}, false
+	}
 	return previous, w.first.Due.After(j.e.From)
 }
 
