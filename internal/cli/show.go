@@ -41,7 +41,7 @@ type showAnswer struct {
 	Runs          []admin.WaitingRun `json:"runs"`
 
 	health  admin.Health
-	unknown bool // all runs that have started are
+	unknown int // among Running
 }
 
 // Run describes a job.
@@ -61,7 +61,7 @@ func (c *showCmd) Run(ctx context.Context, s *session) error {
 	}
 	now := time.Now()
 	a, shown := showAnswer{JobStatus: j.JobStatus, health: j.Health(), Version: j.Job.Job.Version()}, runs[:min(len(runs), max(c.Limit, 0))]
-	a.PendingTimers, a.unknown = j.PendingTimers, j.Wait.Unknown()
+	a.PendingTimers = j.PendingTimers
 	waits, err := admin.FindWaits(ctx, k, runs, now)
 	if err != nil {
 		return err
@@ -73,6 +73,9 @@ func (c *showCmd) Run(ctx context.Context, s *session) error {
 			a.Running++
 		} else if phase == admin.PhaseWaiting {
 			waiting = runs[i : i+1]
+		}
+		if waits[r.ID].Unknown() {
+			a.unknown++
 		}
 		if a.health.Failing && r.State == run.StateDead && (a.Failure == nil || r.EndedAt.After(a.Failure.EndedAt)) {
 			a.Failure = r
@@ -163,8 +166,8 @@ func (a *showAnswer) condition() string {
 		{"blocked", a.health.Blocked},
 		{"late", a.health.Late},
 		{"not in time", a.health.NotInTime},
-		{"running", a.Running > 0 && !a.unknown},
-		{"unknown", a.unknown},
+		{"running", a.Running > a.unknown},
+		{"unknown", a.unknown > 0},
 		{"waiting", a.Waiting != nil},
 	} {
 		if c.is {
