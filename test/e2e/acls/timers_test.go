@@ -59,7 +59,7 @@ func (w *world) discardsWithEarlierRights(operator *site.Site) {
 		}
 		return err
 	})
-	out, err := operator.Run(t.Context(), "dead", "discard", "*")
+	out, err := operator.Run(t.Context(), "dead", "discard", "*", "--yes")
 	require.NoError(t, err)
 	require.Contains(t, out, "of fails is discarded")
 }
