@@ -53,6 +53,9 @@ func (s *session) table(t *render.Table, nothing string) error {
 	var l render.Layout
 	switch {
 	case s.output == "wide":
+		if !s.outTTY {
+			t.FixColumns()
+		}
 		l = t.Wide()
 	case s.outTTY:
 		l = t.Fit(s.width, time.Now())

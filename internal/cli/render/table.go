@@ -1,6 +1,7 @@
 package render
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -23,7 +24,7 @@ type column struct {
 	head  string // in a pipe
 	title string // on a terminal and with -o wide
 
-	prose, wideOnly, extra bool
+	prose, wideOnly, extra, ifUsed bool
 }
 
 // NewTable returns a table with the given headings. A heading that ends in … marks prose,
@@ -50,9 +51,24 @@ func (t *Table) Extra(heads ...string) { t.change(heads, func(c *column) { c.ext
 func (t *Table) ExtraIfUsed(head string) {
 	i := slices.IndexFunc(t.columns, func(c column) bool { return c.head == head })
 	if t.Extra(head); slices.ContainsFunc(t.rows, func(row []any) bool { return row[i] != "-" }) {
+		t.columns[i].ifUsed = true
 		return
 	}
 	t.Remove(head)
+}
+
+// FixColumns moves the column of ExtraIfUsed to the end of the last one, which is free text. Scripts need columns that do not come and go.
+func (t *Table) FixColumns() {
+	i := slices.IndexFunc(t.columns, func(c column) bool { return c.ifUsed })
+	if i < 0 {
+		return
+	}
+	for _, row := range t.rows {
+		if last := &row[len(row)-1]; row[i] != "-" {
+			*last = fmt.Sprintf("%s (%s %q)", *last, strings.ToLower(t.columns[i].head), row[i])
+		}
+	}
+	t.Remove(t.columns[i].head)
 }
 
 // Remove removes a column. It comes after the last Add.
