@@ -59,8 +59,12 @@ func launch(argv []string, socket *os.File) (*os.Process, error) {
 		return nil, err
 	}
 	defer func() { _ = null.Close() }()
+	stderr := os.Stderr
+	if info, err := stderr.Stat(); err != nil || info.Mode()&(os.ModeCharDevice|os.ModeNamedPipe) != 0 {
+		stderr = null // the reader of a terminal or a pipe would wait for the shim, which outlives the worker
+	}
 	return os.StartProcess("/proc/self/exe", argv, &os.ProcAttr{
-		Files: []*os.File{null, null, os.Stderr, socket},
+		Files: []*os.File{null, null, stderr, socket},
 		Sys:   &syscall.SysProcAttr{Setsid: true},
 	})
 }
