@@ -45,16 +45,15 @@ func TestUpgradeWithHosts(t *testing.T) {
 			t.Parallel()
 			old, c := released(t, r), newFolder(t)
 			c.hostsListen = freeAddress(t)
+			// In 0.4, a job that is applied just as up's worker makes way for the hosts expects that worker too.
+			c.workerFlags = []string{"--clusters", "cluster-b"}
 			c.start(old)
+			c.workerFlags = nil
 			for _, name := range []string{"web1", "web2"} {
 				c.write(name+".join", c.belfry("host", "add", name, "--cluster", "cluster-a")+"\n")
 			}
 			c.join(old, "web1")
 			c.join(old, "web2")
-			c.await("up to leave the cluster to the hosts", func() bool { // or the release's job would expect up's worker too
-				return !strings.Contains(c.belfry("members"), "up-cluster-a")
-			})
-			c.await("the hosts", func() bool { return strings.Count(c.belfry("host", "list"), " live ") == 2 })
 			apply := []string{"apply", "-f", c.jobFile(hostJobs)}
 			c.belfry(apply...)
 			c.requireBothHosts()
