@@ -116,9 +116,6 @@ func (c *Counts) clauses() (worse, warn []string) {
 	for _, cluster := range c.Unserved {
 		worse = append(worse, cluster+" has no worker")
 	}
-	if n := len(c.HostsDown); n > 0 {
-		warn = append(warn, fmt.Sprintf("%s %s down", counted(n, "host"), isOrAre(n)))
-	}
 	if c.Partial > 0 {
 		warn = append(warn, counted(c.Partial, "job")+" failed on a host or missed a turn")
 	}
@@ -127,6 +124,9 @@ func (c *Counts) clauses() (worse, warn []string) {
 	}
 	if c.Unmet > 0 {
 		warn = append(warn, fmt.Sprintf("%d will not succeed in time", c.Unmet))
+	}
+	if n := len(c.HostsDown); n > 0 {
+		warn = append(warn, fmt.Sprintf("%s %s down", counted(n, "host"), isOrAre(n)))
 	}
 	if c.Dead > 0 {
 		warn = append(warn, fmt.Sprintf("%s from the last day %s waiting", counted(c.Dead, "dead letter"), isOrAre(c.Dead)))

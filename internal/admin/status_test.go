@@ -29,6 +29,7 @@ func TestSummary(t *testing.T) {
 			"None of 7 jobs is failing, 1 is late, 1 will not succeed in time and 2 dead letters from the last day are waiting.",
 		},
 		{admin.Counts{Jobs: 7, Failing: 1, Aside: 1, Unserved: []string{"b"}}, true, admin.LevelError, "1 of 7 jobs is failing, 1 is suspended and b has no worker."},
+		{admin.Counts{Jobs: 7, Late: 1, HostsDown: []string{"web1"}}, false, admin.LevelWarning, "None of 7 jobs is failing, 1 is late and 1 host is down."},
 		{admin.Counts{Jobs: 7, Late: 1}, true, admin.LevelError, "Something keeps jobs from running or changing."},
 	} {
 		level, text := c.counts.Summary(c.blocked)
