@@ -60,10 +60,14 @@ func (o *Outcome) WithoutOutput() *Outcome {
 	return &bare
 }
 
-// causeClause returns the end of a sentence that quotes the Cause, or "".
-func (o *Outcome) causeClause() string {
-	if cause := o.Cause(); cause != "" {
-		return "; it wrote: " + cause
+// causeClause returns the end of a sentence that quotes the Cause of a run that has ended for reason, or "".
+func (o *Outcome) causeClause(reason string) string {
+	cause := o.Cause()
+	switch {
+	case cause == "":
+		return ""
+	case BareReason(reason) == ReasonHostsFailed: // the cause begins with its host, and may be no output
+		return "; " + cause
 	}
-	return ""
+	return "; it wrote: " + cause
 }

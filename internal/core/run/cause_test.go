@@ -39,6 +39,14 @@ func TestSentencesEndWithCause(t *testing.T) {
 	require.Regexp(t, `no attempts were left \(2 in a row\); 3 more since the last notice; it wrote: disk full$`, text)
 }
 
+func TestCauseOfAHostIsNotCalledOutput(t *testing.T) {
+	o := &run.Outcome{State: run.StateFailed, StderrLine: "web1: the worker's heartbeats stopped"}
+	reason := run.Detailed(run.ReasonHostsFailed, "failed on web1")
+	const want = "failed on web1; web1: the worker's heartbeats stopped"
+	require.Equal(t, want, run.Why(reason, o))
+	require.Contains(t, run.NoticeWords(&run.Notice{When: job.WhenFailed, Reason: reason, Outcome: o}), want)
+}
+
 func TestPlainTailDropsCutLine(t *testing.T) {
 	require.Equal(t, "[31ma\nb\n", (&run.Outcome{Tail: "[31ma\n\x1b[0mb\n", OutputBytes: 12}).PlainTail())
 	require.Equal(t, "b\n", (&run.Outcome{Tail: "[31ma\n\x1b[0mb\n", OutputBytes: 5000}).PlainTail())

@@ -41,7 +41,7 @@ func NoticeWordsWith(n *Notice, clock func(time.Time) string) string {
 	if n.Held > 0 {
 		text += fmt.Sprintf("; %d more since the last notice", n.Held)
 	}
-	return text + n.Outcome.causeClause()
+	return text + n.Outcome.causeClause(n.Reason)
 }
 
 func occasion(n *Notice, clock func(time.Time) string) string {

@@ -20,16 +20,14 @@ func Why(because string, last *Outcome) string {
 
 func whyEnded(because string, last *Outcome) string {
 	switch {
-	case BareReason(because) == ReasonHostsFailed && last.Cause() != "": // the cause begins with its host
-		return Words(because) + "; " + last.Cause()
-	case last != nil && because == ReasonUnknownOutcome:
-		return Words(because) + last.causeClause()
+	case BareReason(because) == ReasonHostsFailed, because == ReasonUnknownOutcome:
+		return Words(because) + last.causeClause(because)
 	case last == nil || last.State == StateSucceeded || because != "" && because != ReasonAttemptsUsed && because != ReasonPermanent:
 		return Words(because)
 	case because == "":
-		return Ending(last) + last.causeClause()
+		return Ending(last) + last.causeClause(because)
 	}
-	return Ending(last) + "; " + Words(because) + last.causeClause()
+	return Ending(last) + "; " + Words(because) + last.causeClause(because)
 }
 
 // Ending says how an attempt ended.
