@@ -67,6 +67,12 @@ func (f *Facts) undelivered(r *run.DeliveryReport, jobsOf map[string][]string) (
 		}
 		all = append(all, problem{"server " + r.Server + " keeps its previous targets: " + r.FileError, "correct " + r.File + reloaded})
 	}
+	if r.WriteDenied && !f.Limited {
+		all = append(all, problem{
+			"server " + r.Server + " may not write to the topic of notices, so it cannot record deliveries or tell of hosts that are down",
+			"grant the rights that belfry acls server prints",
+		})
+	}
 	for _, name := range slices.Sorted(maps.Keys(r.Targets)) {
 		what := "notices from server " + r.Server + " do not reach the target " + name
 		switch why := r.Targets[name]; {

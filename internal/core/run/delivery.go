@@ -13,6 +13,8 @@ type DeliveryReport struct {
 	FileError string `json:"file_error,omitempty"`
 	// Targets says for each name why the target takes no notices, or has "".
 	Targets map[string]string `json:"targets"`
+	// WriteDenied says that the server may not write to the topic of notices.
+	WriteDenied bool `json:"write_denied,omitzero"`
 }
 
 // DefaultTargetsFile is where `belfry up` looks for targets without --notices, relative to the folder of its job files.

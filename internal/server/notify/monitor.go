@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	// reportInterval is how often a Monitor looks at its Service, and hostsInterval how often at the hosts.
+	// reportInterval is how often a Monitor looks at its Service, and hostsInterval how often at the hosts and its rights.
 	reportInterval = time.Second
 	hostsInterval  = 30 * time.Second
 )
@@ -46,6 +46,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 	wg.Go(func() { m.logProblems(ctx) })
 	if m.Service != nil {
 		wg.Go(func() { m.publishReports(ctx) })
+		wg.Go(func() { m.checkRights(ctx) })
 		wg.Go(func() { m.writeNotices(ctx) })
 	}
 	for again := true; again; again = sleep(ctx, hostsInterval) {
@@ -87,6 +88,14 @@ func (m *Monitor) logProblems(ctx context.Context) {
 			}
 		}
 		logged = found
+	}
+}
+
+// checkRights keeps asking Kafka whether the server may write to the topic of notices.
+func (m *Monitor) checkRights(ctx context.Context) {
+	cluster := kafka.NewAdmin(m.Topics.Client, m.Topics.Names)
+	for again := true; again; again = sleep(ctx, hostsInterval) {
+		m.Service.writeDenied.Store(len(m.Service.Names()) > 0 && cluster.WriteDenied(ctx, m.Topics.Names.Notices()))
 	}
 }
 

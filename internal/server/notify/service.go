@@ -44,6 +44,8 @@ type Service struct {
 	// client is nil until the service joins the group.
 	client    atomic.Pointer[kgo.Client]
 	reloading sync.Mutex
+	// writeDenied says that Kafka's ACLs forbid writing to the topic of notices. A Monitor sets it.
+	writeDenied atomic.Bool
 
 	mu        sync.Mutex
 	settings  *Settings
@@ -112,7 +114,7 @@ func (s *Service) report() *run.DeliveryReport {
 	if s == nil || s.client.Load() == nil {
 		return nil
 	}
-	r := &run.DeliveryReport{Server: s.o.Name, File: s.File(), Targets: map[string]string{}}
+	r := &run.DeliveryReport{Server: s.o.Name, File: s.File(), Targets: map[string]string{}, WriteDenied: s.writeDenied.Load()}
 	r.Member, _ = s.client.Load().GroupMetadata()
 	s.mu.Lock()
 	defer s.mu.Unlock()

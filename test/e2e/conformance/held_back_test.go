@@ -5,6 +5,9 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -15,6 +18,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/test/harness/repo"
+	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
 // TestAJobSetAsideIsSeen checks a job whose runs are larger than their topic
@@ -120,4 +124,20 @@ jobs:
   - {name: fails, schedule: "* * * * * *", seconds: true, command: [/bin/false]}
 `)
 	w.await("a dead run", func() bool { return strings.Contains(w.belfry("dead", "list"), "fails") })
+}
+
+// TestNoticesThatCannotBeWritten checks that doctor names the missing right before the first notice.
+func TestNoticesThatCannotBeWritten(t *testing.T) {
+	t.Parallel()
+	w := newDenyingWorld(t, topic.Names.Notices)
+	address, targets := fmt.Sprintf("127.0.0.1:%d", site.FreePort(t)), filepath.Join(w.dir, "targets.yaml")
+	require.NoError(t, os.WriteFile(filepath.Join(w.dir, "url"), []byte("http://"+address), 0o600))
+	require.NoError(t, os.WriteFile(targets, []byte("{allow: [127.0.0.1], targets: {chat: {kind: slack, url_file: url}}}"), 0o600))
+	w.start("server", "server", "--name", "s1", "--http", address, "--data", filepath.Join(w.dir, "server"), "--notices", targets)
+	w.await("doctor to name the right", func() bool {
+		doctor := exec.CommandContext(t.Context(), w.bin, "doctor", "--output", "json")
+		doctor.Env = w.env()
+		out, err := doctor.Output()
+		return err != nil && strings.Contains(string(out), "server s1 may not write to the topic of notices")
+	})
 }
