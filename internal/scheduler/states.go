@@ -23,7 +23,7 @@ const manyStates = 10_000
 // stateRecord is a decoded record of the state topic.
 type stateRecord struct {
 	at    *kgo.Record
-	job   jobstate.JobState  // if the key names a job
+	job   *jobstate.JobState // if the key names a job
 	shard *topic.ShardRecord // if it is the record of the shard or a barrier
 	err   error              // why it cannot be read
 }
@@ -35,7 +35,8 @@ func (t *term) decodeState(r *kgo.Record) stateRecord {
 		own, err := topic.DecodeShard(r.Value)
 		rec.shard, rec.err = &own, err
 	case len(r.Value) > 0:
-		if rec.job, rec.err = topic.DecodeState(r.Value); rec.err == nil {
+		rec.job = new(jobstate.JobState)
+		if rec.err = topic.DecodeStateInto(rec.job, r.Value); rec.err == nil {
 			rec.err = topic.CheckJobPartition(kafka.PlaceOf(r), r.Key, rec.job.Job, t.o.Shards)
 		}
 	}
@@ -120,7 +121,7 @@ func (l *stateLoad) take(rec *stateRecord) error {
 		}
 		if rec.job.Read > l.ended.Events {
 			rec.job.Read = l.ended.Events
-			l.clamped[key] = rec.job
+			l.clamped[key] = *rec.job
 		}
 		l.core.Restore(rec.job)
 	}

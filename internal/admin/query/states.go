@@ -93,7 +93,7 @@ func restore(core *shard.Shard, jobName string, value []byte) {
 		return
 	}
 	if st, err := topic.DecodeState(value); err == nil {
-		core.Restore(st)
+		core.Restore(&st)
 	} else {
 		core.Step([]shard.Input{shard.SetAside{Job: jobName, Reason: run.ReasonUnreadableState}}, time.Now())
 	}

@@ -23,7 +23,7 @@ import (
 func (s *Shard) setAside(in SetAside, now time.Time) {
 	j := s.job(in.Job)
 	if j == nil {
-		j = s.add(jobstate.JobState{Job: in.Job})
+		j = s.add(&jobstate.JobState{Job: in.Job})
 	}
 	s.aside[in.Job] = in.Reason
 	if in.Reason != run.ReasonUnreadableState { // for these, the shell writes a dead letter

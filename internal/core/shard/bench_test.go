@@ -37,9 +37,9 @@ func BenchmarkLoad(b *testing.B) {
 	for b.Loop() {
 		core := shard.New(shard.Config{Shard: 3, By: "s1"}, nil)
 		for _, value := range states {
-			st, err := topic.DecodeState(value)
-			require.NoError(b, err)
-			core.Restore(st)
+			var st jobstate.JobState
+			require.NoError(b, topic.DecodeStateInto(&st, value))
+			core.Restore(&st)
 		}
 		for _, value := range definitions {
 			j, err := topic.DecodeJobWith(&table, value)

@@ -114,7 +114,7 @@ func (s *Shard) jobOrNew(name string, now time.Time) *shardJob {
 	}
 	// A deleted job of the same name also had fences. There was less than
 	// one start per microsecond, so they are below this number.
-	return s.add(jobstate.JobState{Job: name, Fence: now.UnixMicro()})
+	return s.add(&jobstate.JobState{Job: name, Fence: now.UnixMicro()})
 }
 
 // removeJob handles a tombstone. If it is replayed, the state already contains

@@ -74,7 +74,7 @@ func TestEveryFieldOfAJobIsKept(t *testing.T) {
 			if _, ok := inRun.FieldByName(f.Name); !ok {
 				return
 			}
-			j := s.add(jobstate.JobState{Job: "j"})
+			j := s.add(&jobstate.JobState{Job: "j"})
 			j.define(s.definitionOf(&other, nil, nil))
 			now := time.Unix(1_795_000_000, 0)
 			if other.RunsOn != nil || other.Timers != nil { // such a run waits until a worker matches

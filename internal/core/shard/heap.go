@@ -91,3 +91,12 @@ func latest(a, b time.Time) time.Time {
 	}
 	return b
 }
+
+// countDue counts the jobs at and below index i whose time has come, up to limit.
+func (h wakeHeap) countDue(i, limit int, now time.Time) int {
+	if limit == 0 || i >= len(h) || !h[i].wake.reached(now) {
+		return 0
+	}
+	n := 1 + h.countDue(2*i+1, limit-1, now)
+	return n + h.countDue(2*i+2, limit-n, now)
+}

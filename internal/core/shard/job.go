@@ -52,8 +52,8 @@ type definition struct {
 const separator = "\x00" // no argument can hold it
 
 // add adds the job to which a state belongs.
-func (s *Shard) add(st jobstate.JobState) *shardJob {
-	j := &shardJob{name: st.Job, st: &st, index: -1}
+func (s *Shard) add(st *jobstate.JobState) *shardJob {
+	j := &shardJob{name: st.Job, st: st, index: -1}
 	s.jobs[j.name] = j
 	s.opened = append(s.opened, j)
 	return j

@@ -33,7 +33,7 @@ func BenchmarkLead(b *testing.B) {
 				for _, value := range states {
 					st, err := topic.DecodeState(value)
 					require.NoError(b, err)
-					next.Restore(st)
+					next.Restore(&st)
 				}
 			}
 			b.ReportMetric(float64(b.Elapsed().Milliseconds())/float64(b.N), "ms/load")

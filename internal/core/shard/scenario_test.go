@@ -484,7 +484,7 @@ func (p *player) takeOver() {
 func (p *player) requireReplay(states []jobstate.JobState) {
 	next := shard.New(p.cfg, nil)
 	for _, st := range states {
-		next.Restore(clone(st))
+		next.Restore(new(clone(st)))
 	}
 	for _, r := range p.log[p.from:] {
 		next.Replay(r)

@@ -116,14 +116,14 @@ func New(cfg Config, states []jobstate.JobState) *Shard {
 	s.timers = timers{jobs: map[string]*shardJob{}, next: map[string]time.Time{}, queued: map[string]bool{}}
 	s.nextAdmission = map[string]time.Time{}
 	for _, st := range states {
-		s.Restore(st)
+		s.Restore(&st)
 	}
 	return s
 }
 
 // Restore adds a job's state from the state topic, or replaces an earlier one.
-// All states must come before the first Step.
-func (s *Shard) Restore(st jobstate.JobState) {
+// The shard keeps st. All states must come before the first Step.
+func (s *Shard) Restore(st *jobstate.JobState) {
 	s.Discard(st.Job)
 	slices.SortFunc(st.Active, func(a, b jobstate.Active) int { return cmp.Compare(a.ID, b.ID) }) // version 1 did not sort them
 	st.Links.SortWaiting()
@@ -271,6 +271,9 @@ func (s *Shard) decideDue(now time.Time) {
 	if !s.loaded {
 		return
 	}
+	// Most due jobs add a run and an event. In a burst, append alone would allocate five times their size.
+	due := s.wakes.countDue(0, maxEffects/2, now)
+	s.out.Enqueue, s.out.Events = slices.Grow(s.out.Enqueue, due), slices.Grow(s.out.Events, due)
 	var unfinished []*shardJob
 	for len(s.wakes) > 0 && s.wakes[0].wake.reached(now) && s.out.Records() < maxEffects {
 		j := s.wakes[0]

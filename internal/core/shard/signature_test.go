@@ -44,7 +44,7 @@ func TestRunsOfASignedJobAreAccepted(t *testing.T) {
 		{"with a variable", signed, &jobstate.Override{Env: map[string]string{"A": "c"}}, "another definition"},
 	} {
 		s := New(Config{}, nil)
-		e := s.add(jobstate.JobState{Job: "j"})
+		e := s.add(&jobstate.JobState{Job: "j"})
 		e.define(s.definitionOf(&c.def, nil, nil))
 		s.dispatch(e, &jobstate.Active{ID: "r", Due: now, NotBefore: now, Attempt: 1, Override: c.own}, &admission.Decision{Run: &admission.Run{}}, now)
 		require.Len(t, s.out.Enqueue, 1, c.name)

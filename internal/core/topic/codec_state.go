@@ -113,16 +113,21 @@ func EncodeState(st jobstate.JobState) ([]byte, error) {
 // DecodeState reads a job's state in the state topic.
 func DecodeState(value []byte) (jobstate.JobState, error) {
 	var st jobstate.JobState
-	if err := decodeUpTo(StateVersion, value, &st, &st.V); err != nil {
-		return jobstate.JobState{}, err
-	}
-	if st.Job == "" {
-		return jobstate.JobState{}, errors.New("state without a job")
-	}
-	var b bounds
-	b.state(&st)
-	if err := within(&b, value, &st); err != nil {
+	if err := DecodeStateInto(&st, value); err != nil {
 		return jobstate.JobState{}, err
 	}
 	return st, nil
+}
+
+// DecodeStateInto is like DecodeState, but saves a copy. st must be zero, and is undefined after an error.
+func DecodeStateInto(st *jobstate.JobState, value []byte) error {
+	if err := decodeUpTo(StateVersion, value, st, &st.V); err != nil {
+		return err
+	}
+	if st.Job == "" {
+		return errors.New("state without a job")
+	}
+	var b bounds
+	b.state(st)
+	return within(&b, value, st)
 }

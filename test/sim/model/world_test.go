@@ -198,7 +198,7 @@ func (w *world) takeOver(o *owner) {
 	for _, name := range slices.Sorted(maps.Keys(o.states)) {
 		st, err := topic.DecodeState(o.states[name])
 		require.NoError(w.t, err)
-		o.core.Restore(st)
+		o.core.Restore(&st)
 		if j := w.jobs[name]; j != nil {
 			o.inbox = append(o.inbox, shard.JobChanged{Name: name, Job: new(j.def), Replayed: true})
 		}
