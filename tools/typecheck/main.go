@@ -1,4 +1,4 @@
-// Typecheck reports the compile errors of packages and their tests for another platform.
+// Command typecheck reports the compile errors of packages and their tests for another platform.
 //
 //	go run ./tools/typecheck darwin/arm64 ./...
 //
