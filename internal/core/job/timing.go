@@ -25,14 +25,15 @@ func TimingOf(s *schedule.Schedule) Timing {
 }
 
 // Inherit returns the schedule of a timing, and the exclusions that the calendars and blackouts
-// of j give in its zone. Both are nil if the timing has no schedule.
+// of j give in its zone. If the timing has no schedule, only the blackouts remain, which timers obey.
 func (c *Compiler) Inherit(j *Job, t Timing) (*schedule.Schedule, *Exclusions, error) {
-	if t.Schedule == "" {
-		return nil, nil, nil
-	}
 	zone := c.checker.Zone(t.Timezone)
 	if zone.Message != "" {
 		return nil, nil, errors.New(zone.Message)
+	}
+	if t.Schedule == "" {
+		x, err := c.exclusions(&Job{Blackouts: j.Blackouts}, zone.location)
+		return nil, x, err
 	}
 	s, err := c.checker.compile(&Job{Schedule: t.Schedule, Seconds: true}, zone.location)
 	if err != nil {
