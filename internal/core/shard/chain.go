@@ -133,7 +133,8 @@ func (s *Shard) adopt(j *shardJob, b *jobstate.Backfill, w *jobstate.Waiting, no
 
 // forgetInputs takes from w the outputs of the needs that the chain of b repeats. Their next results may have none.
 func (j *shardJob) forgetInputs(w *jobstate.Waiting, b *jobstate.Backfill) {
-	if w.Override == nil || b.Progress.IgnoreNeeds {
+	repeatsNeeds := b.Progress.Chain != nil && !b.Progress.IgnoreNeeds
+	if w.Override == nil || !repeatsNeeds {
 		return
 	}
 	own := *w.Override
