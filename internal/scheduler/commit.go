@@ -221,7 +221,6 @@ func (t *term) recordEffects(effects shard.Effects) {
 	}
 }
 
-// describeDeadLetter describes the subject of a dead letter.
 // logDeadLetter leaves out what the command wrote, because other people may read the log.
 func (t *term) logDeadLetter(l run.DeadLetter) {
 	attrs := []any{"what", describeDeadLetter(l), "reason", l.Reason}
@@ -231,6 +230,7 @@ func (t *term) logDeadLetter(l run.DeadLetter) {
 	t.o.Log.Warn("dead letter", attrs...)
 }
 
+// describeDeadLetter describes the subject of a dead letter.
 func describeDeadLetter(l run.DeadLetter) string {
 	switch {
 	case l.Run != nil:

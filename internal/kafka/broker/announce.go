@@ -81,7 +81,7 @@ func SecretFile(folders []string, addr string) (path string, ok bool) {
 // replaced reports whether the broker of a secret is dead, and another program listens at its address.
 // While nothing listens there, the broker may be restarting, and a command that waits for it needs the secret.
 func replaced(addr, secret string) bool {
-	lockPath := filepath.Join(filepath.Dir(secret), "LOCK")
+	lockPath := filepath.Join(filepath.Dir(secret), lockFile)
 	lockFile, err := os.OpenFile(lockPath, os.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
 	if err != nil {
 		return false

@@ -13,12 +13,15 @@ import (
 // ErrInUse means that another process uses the data folder.
 var ErrInUse = errors.New("the data folder is in use")
 
+// lockFile is the name of the locked file in a data folder.
+const lockFile = "LOCK"
+
 // lock is the lock on a data folder. The kernel releases it when the process
 // ends in any way.
 type lock struct{ file *os.File }
 
 func lockFolder(dir string) (*lock, error) {
-	path := filepath.Join(dir, "LOCK")
+	path := filepath.Join(dir, lockFile)
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR|unix.O_NOFOLLOW, 0o600)
 	if errors.Is(err, unix.ELOOP) {
 		return nil, linkError(path)
