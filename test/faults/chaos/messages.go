@@ -17,7 +17,8 @@ const (
 	// messagesRate is how many jobs are due each second beside the messages. These experiments
 	// measure Kafka, and on two cores the usual load would take the processors from the brokers.
 	// For the same reason, they have one shard, one scheduler and one worker.
-	messagesRate = 2
+	// With fewer jobs, jitter leaves some seconds without a run, which fails the probe on-time.
+	messagesRate = 8
 	// messagesWarmFor is for how many seconds in a row Kafka must keep up before an arm begins.
 	messagesWarmFor = 20
 )
