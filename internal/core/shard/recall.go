@@ -86,13 +86,7 @@ func (s *Shard) revise(j *shardJob, now time.Time) {
 // still covers it. Otherwise it ends.
 func (s *Shard) reconsider(j *shardJob, a *jobstate.Active, reason string, now time.Time) {
 	if !j.schedules(a.Due) || s.admissionJob(j).Missed(a.NotBefore, false, now) {
-		if reason == run.ReasonEdited && j.schedules(a.Due) && a.Due.After(j.st.Through) { // as edited, it would be decided again
-			reason = run.ReasonMissed
-			if j.paused() {
-				reason = run.ReasonPaused
-			}
-		}
-		s.endUnstarted(j, a, reason, now)
+		s.endUnstarted(j, a, j.whyGivenUp(a, reason), now)
 		return
 	}
 	s.write(j)
@@ -112,6 +106,20 @@ func (s *Shard) reconsider(j *shardJob, a *jobstate.Active, reason string, now t
 	if reason == run.ReasonOverlap && a.Reason != run.ReasonMissed {
 		a.Displace()
 	}
+}
+
+// whyGivenUp returns the reason with which a recalled run ends if reconsider does not let it wait.
+func (j *shardJob) whyGivenUp(a *jobstate.Active, recall string) string {
+	madeWay := recall == run.ReasonOverlap
+	reopened := recall == run.ReasonEdited && a.Due.After(j.st.Through)
+	wouldBeDecidedAgain := j.schedules(a.Due) && (madeWay || reopened)
+	switch {
+	case !wouldBeDecidedAgain:
+		return recall
+	case j.paused():
+		return run.ReasonPaused
+	}
+	return run.ReasonMissed
 }
 
 // schedules reports whether the job's schedule contains the due time.
