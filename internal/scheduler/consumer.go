@@ -48,9 +48,10 @@ func (t *term) consume(ctx context.Context, read shard.Offsets, into chan<- batc
 	})
 	commands, jobs := make(chan batch, maxCommandBatches), make(chan int64, 1)
 	go t.delayCommands(ctx, read.Jobs, commands, jobs, into)
+	next := positions{names.Jobs(): read.Jobs, names.Commands(): read.Commands, names.Events(): read.Events}
 	var signalled time.Time
 	for ctx.Err() == nil {
-		b, asked := t.convert(t.cl.PollFetches(ctx))
+		b, asked := t.convert(t.cl.PollFetches(ctx), next)
 		if slices.ContainsFunc(b.inputs, isSignal) {
 			signalled = time.Now()
 		}
@@ -92,15 +93,34 @@ func sendOrCancel[T any](ctx context.Context, into chan<- T, what T) bool {
 	}
 }
 
+// positions contains, for each topic, the lowest offset that the shard has not read.
+type positions map[string]int64
+
+// advance moves past the records of a poll, and fails if one of them was read before. The client
+// rewinds when a broker says that its offset is out of range. A stale leader says so too, because it
+// lacks the newest records. Only a new load can tell whether the log was really cut.
+func (p positions) advance(fetches kgo.Fetches) error {
+	for r := range fetches.RecordsAll() {
+		if r.Offset < p[r.Topic] {
+			return fmt.Errorf("following %s/%d: the consumer went back from offset %d to %d", r.Topic, r.Partition, p[r.Topic], r.Offset)
+		}
+		p[r.Topic] = r.Offset + 1
+	}
+	return nil
+}
+
 // convert decodes the records of a poll. The core may use b at once. It may
 // only use the commands in asked after the definitions that were written before
 // them.
-func (t *term) convert(fetches kgo.Fetches) (b, asked batch) {
+func (t *term) convert(fetches kgo.Fetches, expected positions) (b, asked batch) {
 	fetches.EachError(func(name string, p int32, err error) {
 		if b.err == nil {
 			b.err = fmt.Errorf("following %s/%d: %w", name, p, err)
 		}
 	})
+	if b.err == nil {
+		b.err = expected.advance(fetches)
+	}
 	if b.err != nil {
 		return b, asked
 	}
