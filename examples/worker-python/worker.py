@@ -489,7 +489,7 @@ class Session:
                 raise KafkaException(tp.error)
             first, end = consumer.get_watermark_offsets(tp, timeout=5)
             forgot = not first <= tp.offset <= end
-            self.doubted[tp.partition] = end if forgot else tp.offset
+            self.doubted[tp.partition] = max(end, tp.offset) if forgot else tp.offset
             offset = min(self.w.since(consumer, tp, LOOK_BACK), end) if forgot else tp.offset
             consumer.incremental_assign([TopicPartition(tp.topic, tp.partition, end if offset < 0 else offset)])
         self.own(lambda now: now | {tp.partition for tp in partitions})

@@ -4,12 +4,11 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/test/harness/repo"
+	"github.com/belfry-cron/belfry/test/harness/staleleader"
 )
 
 // TestAStaleLeaderRepeatsNoRequest refuses the position of a new owner, as a broker does that was cut
@@ -29,12 +28,7 @@ func TestAStaleLeaderRepeatsNoRequest(t *testing.T) {
 	require.Equal(t, second, w.receive("asked", 1)[0].ID)
 	stop()
 
-	stale := c.Fault(kfake.Fault{
-		Keys:       []kmsg.Key{kmsg.Fetch},
-		Topic:      w.names.Commands(),
-		Partitions: []int32{topic.Partition("asked", shards)},
-		Err:        kerr.OffsetOutOfRange,
-	})
+	stale := staleleader.RefuseFetch(c, w.names.Commands(), topic.Partition("asked", shards))
 	w.start("two")
 	require.NoError(t, stale.Wait(t.Context(), 1))
 	third := w.ask("third", "asked")

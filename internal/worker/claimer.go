@@ -263,7 +263,7 @@ func (c *claimer) poll(ctx context.Context, session *kgo.GroupTransactSession, l
 		if errors.Is(e.Err, context.DeadlineExceeded) || errors.Is(e.Err, context.Canceled) {
 			continue
 		}
-		if class == kafka.ClassTopicGone || errors.Is(e.Err, kgo.ErrClientClosed) || errors.Is(e.Err, kerr.FencedInstanceID) {
+		if endsSession(e.Err) {
 			return nil, fmt.Errorf("polling %s: %w", e.Topic, e.Err)
 		}
 		c.pollFails = true
@@ -275,4 +275,12 @@ func (c *claimer) poll(ctx context.Context, session *kgo.GroupTransactSession, l
 		}
 	}
 	return fetches.Records(), nil
+}
+
+// endsSession reports whether only a new session can recover from an error of a poll.
+func endsSession(err error) bool {
+	return kafka.Classify(err) == kafka.ClassTopicGone ||
+		errors.Is(err, kgo.ErrClientClosed) ||
+		errors.Is(err, kerr.FencedInstanceID) ||
+		errors.Is(err, kerr.OffsetOutOfRange)
 }

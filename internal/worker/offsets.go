@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/core/claim"
+	"github.com/belfry-cron/belfry/internal/kafka"
 )
 
 const (
@@ -33,7 +34,9 @@ type startOffsets struct {
 func (b startOffsets) options() []kgo.Opt {
 	return []kgo.Opt{
 		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()),
-		kgo.ConsumeResetOffset(kgo.NewOffset().AfterMilli(time.Now().Add(-lookBack).UnixMilli())),
+		// A stale leader calls a valid offset out of range. A reset would then repeat runs that
+		// other workers have claimed, so the session ends, and loadOffsets checks the offset.
+		kgo.ConsumeResetOffset(kgo.NoResetOffset()),
 		kgo.AdjustFetchOffsetsFn(func(_ context.Context, offsets map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
 			for p, o := range offsets[b.topic] {
 				// A partition that is newer than b is read from its start.
@@ -69,9 +72,9 @@ func (c *claimer) loadOffsets(ctx context.Context) (startOffsets, error) {
 	if err != nil {
 		return begin, fmt.Errorf("asking where %s starts: %w", c.topic, err)
 	}
-	ends, err := listed(admin.ListEndOffsets(ctx, c.topic))
-	if err != nil {
-		return begin, fmt.Errorf("asking where %s ends: %w", c.topic, err)
+	ends, err := kafka.EndOffsets(ctx, c.w.queries, c.topic)
+	if err != nil && len(ends) == 0 {
+		return begin, err
 	}
 	recent, err := listed(admin.ListOffsetsAfterMilli(ctx, time.Now().Add(-lookBack).UnixMilli(), c.topic))
 	if err != nil {
@@ -80,7 +83,7 @@ func (c *claimer) loadOffsets(ctx context.Context) (startOffsets, error) {
 	c.claimed = claim.ClaimedOffsets{}
 	var lost []int32
 	skipped, doubted := int64(0), int64(0)
-	for p, end := range ends[c.topic] {
+	for p, end := range ends {
 		_, started := starts[c.topic][p]
 		if _, ok := recent[c.topic][p]; !ok || !started {
 			continue // it has no leader
@@ -89,13 +92,13 @@ func (c *claimer) loadOffsets(ctx context.Context) (startOffsets, error) {
 		if o, ok := committed.Lookup(c.topic, p); ok && o.At >= 0 {
 			at = o.At
 		}
-		begin.at[p] = min(recent[c.topic][p].Offset, end.Offset)
-		if at != claim.None && (at < start || at > end.Offset) {
+		begin.at[p] = min(recent[c.topic][p].Offset, end)
+		if at != claim.None && (at < start || at > end) {
 			begin.wrong[p] = at
 		}
-		if c.claimed.Load(p, at, start, end.Offset) {
+		if c.claimed.Load(p, at, start, end) {
 			lost = append(lost, p)
-			skipped, doubted = skipped+begin.at[p]-start, doubted+end.Offset-begin.at[p]
+			skipped, doubted = skipped+begin.at[p]-start, doubted+end-begin.at[p]
 		}
 	}
 	if len(lost) > 0 {

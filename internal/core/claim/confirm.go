@@ -13,7 +13,7 @@ type Polled struct {
 	// its value in bytes.
 	At   time.Time
 	Size int
-	// Doubted says that the run may have been claimed before: see Memory.
+	// Doubted says that the run may have been claimed before: see ClaimedOffsets.
 	Doubted bool
 	// Stale says that it was queued before an outage of its scheduler, during which its job may have changed.
 	Stale bool
