@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"modernc.org/sqlite"
@@ -19,6 +20,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/server/history"
 	"github.com/belfry-cron/belfry/internal/server/ingest"
+	"github.com/belfry-cron/belfry/test/harness/staleleader"
 )
 
 // patience is how long a test waits for a condition.
@@ -27,6 +29,7 @@ const patience = time.Minute
 // world contains the topics of a new broker.
 type world struct {
 	t      *testing.T
+	broker *kfake.Cluster
 	kafka  kafka.Options
 	client *kgo.Client
 	names  topic.Names
@@ -38,7 +41,7 @@ func newWorld(t *testing.T) *world {
 	broker, err := kfake.NewCluster(kfake.NumBrokers(1))
 	require.NoError(t, err)
 	t.Cleanup(broker.Close)
-	w := &world{t: t, kafka: kafka.Options{Brokers: broker.ListenAddrs()}, names: topic.Names{Prefix: topic.DefaultPrefix}, due: time.Now().UTC().Truncate(time.Second)}
+	w := &world{t: t, broker: broker, kafka: kafka.Options{Brokers: broker.ListenAddrs()}, names: topic.Names{Prefix: topic.DefaultPrefix}, due: time.Now().UTC().Truncate(time.Second)}
 	w.client, err = w.kafka.Client()
 	require.NoError(t, err)
 	t.Cleanup(w.client.Close)
@@ -416,6 +419,31 @@ func TestAnotherKafka(t *testing.T) {
 	require.NoError(t, d.Close())
 	id := run.NewID("a", w.due, "")
 	w.event(w.client, "a", id, run.EventEnqueued)
+	s := w.serverAt(path)
+	w.ready(s, ingest.Filter{})
+	page, err := s.history.SearchRuns(t.Context(), history.RunSearch{})
+	require.NoError(t, err)
+	require.Len(t, page.Runs, 1)
+}
+
+// TestAStaleLeaderKeepsTheHistory starts a server whose history has a run that Kafka no longer has.
+func TestAStaleLeaderKeepsTheHistory(t *testing.T) {
+	w := newWorld(t)
+	w.event(w.client, "a", run.NewID("a", w.due, ""), run.EventEnqueued)
+	path := filepath.Join(t.TempDir(), "history.db")
+	d, err := history.Open(t.Context(), history.Options{Path: path, Shards: 2})
+	require.NoError(t, err)
+	var read kadm.Offsets
+	require.NoError(t, kafka.ReadAll(t.Context(), w.kafka, w.names.Events(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+		read.AddOffset(r.Topic, r.Partition, r.Offset+1, -1)
+		_, err := d.Fold(t.Context(), []history.Record{{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, At: r.Timestamp, Key: r.Key, Value: r.Value}})
+		return err
+	}))
+	require.NoError(t, d.Close())
+	_, err = kadm.NewClient(w.client).DeleteRecords(t.Context(), read)
+	require.NoError(t, err)
+
+	staleleader.ListEmpty(w.broker)
 	s := w.serverAt(path)
 	w.ready(s, ingest.Filter{})
 	page, err := s.history.SearchRuns(t.Context(), history.RunSearch{})

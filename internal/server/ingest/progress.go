@@ -172,11 +172,20 @@ func (w *watch) run(ctx context.Context) {
 var errBeyond = errors.New("it belongs to another Kafka, or this one has lost records")
 
 // beyond returns errBeyond if the history continues after the end of a partition.
-func (w *watch) beyond(ends kadm.ListedOffsets) error {
+func (w *watch) beyond(ctx context.Context, ends kadm.ListedOffsets) error {
 	for name, partitions := range w.from {
 		for partition, at := range partitions {
-			if end, ok := ends.Lookup(name, partition); ok && end.Err == nil && at > end.Offset {
-				return fmt.Errorf("%w: it has read %s/%d to offset %d, and that ends at %d", errBeyond, name, partition, at, end.Offset)
+			listed, ok := ends.Lookup(name, partition)
+			if !ok || listed.Err != nil || at <= listed.Offset {
+				continue
+			}
+			// That end may be a stale leader's, and a rebuild loses what Kafka has deleted.
+			current, err := kafka.EndOffsets(ctx, w.cl, name, partition)
+			if err != nil {
+				return err
+			}
+			if end := current[partition]; at > end {
+				return fmt.Errorf("%w: it has read %s/%d to offset %d, and that ends at %d", errBeyond, name, partition, at, end)
 			}
 		}
 	}
@@ -219,7 +228,7 @@ func (w *watch) refresh(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("looking for the ends of the topics: %w", err)
 	}
-	if err := w.beyond(ends); err != nil {
+	if err := w.beyond(ctx, ends); err != nil {
 		return err
 	}
 	begin, err := w.begin(ctx, starts)

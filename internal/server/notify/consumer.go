@@ -166,7 +166,7 @@ func (d *consumer) handleRecord(ctx context.Context, r *kgo.Record) {
 			d.remember(incident)
 		}
 		p.held = append(p.held, heldNotice{n, r.Offset})
-		p.outstanding[r.Offset] = 1 // until it is released
+		p.outstanding[r.Offset]++ // until it is released; after a rewind, deliveries may be under way
 	case n.Type == run.NoticeDelivered || n.Type == run.NoticeGivenUp:
 		d.remember(n.ID + " " + n.Target)
 	}

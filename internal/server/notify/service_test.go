@@ -22,15 +22,17 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/test/harness/staleleader"
 )
 
 // world is a Kafka with the topics for notices, and its servers.
 type world struct {
-	t     *testing.T
-	kafka kafka.Options
-	names topic.Names
-	cl    *kgo.Client
-	n     int
+	t      *testing.T
+	broker *kfake.Cluster
+	kafka  kafka.Options
+	names  topic.Names
+	cl     *kgo.Client
+	n      int
 }
 
 func newWorld(t *testing.T) *world {
@@ -38,7 +40,7 @@ func newWorld(t *testing.T) *world {
 	c, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SleepOutOfOrder())
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
-	w := &world{t: t, kafka: kafka.Options{Brokers: c.ListenAddrs()}, names: topic.Names{Prefix: "x."}}
+	w := &world{t: t, broker: c, kafka: kafka.Options{Brokers: c.ListenAddrs()}, names: topic.Names{Prefix: "x."}}
 	w.cl, err = w.kafka.Client()
 	require.NoError(t, err)
 	t.Cleanup(w.cl.Close)
@@ -321,4 +323,29 @@ func TestProgramsHearOfHostsOnlyOnRequest(t *testing.T) {
 	settings.Hosts = []string{"hook"}
 	m.Service.apply(&settings)
 	require.Equal(t, []string{"hook"}, m.hostTargets("web1", "a"))
+}
+
+// TestAStaleLeaderRepeatsNoNotice rewinds the consumer while a delivery is under way.
+func TestAStaleLeaderRepeatsNoNotice(t *testing.T) {
+	w := newWorld(t)
+	answer := make(chan struct{})
+	hook := newReceiver(t, status(200))
+	chat := newReceiver(t, func(http.ResponseWriter, *http.Request) { <-answer })
+	w.serve(localSettings(hook.target(t, "hook", KindWebhook), chat.target(t, "chat", KindSlack)), fastTiming())
+	first, second := failing("n1"), failing("n2")
+	first.To, second.To = []string{"hook", "chat"}, []string{"hook"}
+	partition := topic.Partition(first.Job, 2)
+	w.write(first)
+	w.records(w.names.Notices(), 1, outcome(run.NoticeDelivered))
+
+	require.NoError(t, staleleader.RefuseFetch(w.broker, w.names.Notices(), partition).Wait(t.Context(), 1))
+	w.write(second)
+	w.records(w.names.Notices(), 2, outcome(run.NoticeDelivered))
+	close(answer)
+	require.Eventually(t, func() bool {
+		offsets, _ := kadm.NewClient(w.cl).FetchOffsets(t.Context(), w.names.NoticesGroup())
+		committed, _ := offsets.Lookup(w.names.Notices(), partition)
+		return committed.At == 5
+	}, time.Minute, 50*time.Millisecond, "two notices and three deliveries are committed")
+	require.Len(t, hook.all(), 2)
 }
