@@ -20,6 +20,9 @@ import (
 // answered who leads the partitions.
 const stragglerWait = 300 * time.Millisecond
 
+// newLeaderWait is how long a broker may take to open a partition that it now leads.
+const newLeaderWait = 5 * time.Second
+
 // leader is the leader of a partition and the epoch of its election.
 type leader struct{ id, epoch int32 }
 
@@ -202,8 +205,30 @@ func EndOffsets(ctx context.Context, cl *kgo.Client, name string, partitions ...
 }
 
 // HighWatermark returns the end of a partition. It costs less than EndOffsets, because it asks only
-// one broker who the leader is.
+// one broker who the leader is. It waits briefly for a leader that was just elected.
 func HighWatermark(ctx context.Context, cl *kgo.Client, name string, partition int32) (int64, error) {
+	since := time.Now()
+	for {
+		end, err := askHighWatermark(ctx, cl, name, partition)
+		if !leaderChanges(err) || time.Since(since) > newLeaderWait {
+			return end, err
+		}
+		if sleep(ctx, retryBackoff) != nil {
+			return 0, err
+		}
+	}
+}
+
+// leaderChanges reports whether err means that the brokers do not agree on a partition's leader yet.
+func leaderChanges(err error) bool {
+	return errors.Is(err, kerr.NotLeaderForPartition) ||
+		errors.Is(err, kerr.LeaderNotAvailable) ||
+		errors.Is(err, kerr.OffsetNotAvailable) ||
+		errors.Is(err, kerr.FencedLeaderEpoch) ||
+		errors.Is(err, kerr.UnknownLeaderEpoch)
+}
+
+func askHighWatermark(ctx context.Context, cl *kgo.Client, name string, partition int32) (int64, error) {
 	t, err := topicMetadata(ctx, anyBroker{cl}, name)
 	if err != nil {
 		return 0, fmt.Errorf("finding the leader of %s/%d: %w", name, partition, err)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -181,4 +182,19 @@ func TestEndsOfSelectedPartitions(t *testing.T) {
 	one, err := kafka.EndOffsets(limited(t), cl, "t", 2)
 	require.NoError(t, err)
 	require.Equal(t, map[int32]int64{2: 2}, one)
+}
+
+// The metadata names the leader of a new partition before that broker has opened it.
+func TestHighWatermarkWaitsForANewLeader(t *testing.T) {
+	repo.SkipOnRealKafka(t)
+	c, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "t"))
+	require.NoError(t, err)
+	t.Cleanup(c.Close)
+	cl := client(t, kafka.Options{Brokers: c.ListenAddrs()})
+	require.NoError(t, cl.ProduceSync(limited(t), record("t", 0, "a")).FirstErr())
+	c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Err: kerr.NotLeaderForPartition, Count: 2})
+
+	end, err := kafka.HighWatermark(limited(t), cl, "t", 0)
+	require.NoError(t, err)
+	require.EqualValues(t, 1, end)
 }
