@@ -20,8 +20,15 @@ const maxListed = 5
 
 // mayStrand reports whether a change can leave runs waiting, or lose waiting ones.
 func mayStrand(c admin.Change) bool {
-	return c.Before != nil && (slices.Contains(c.Fields, "needs") || slices.Contains(c.Fields, "outputs") ||
-		c.Kind == admin.Removed || c.Before.Waits() && c.Job.Paused && !c.Before.Paused)
+	if c.Before == nil {
+		return false
+	}
+	if slices.Contains(c.Fields, "needs") || slices.Contains(c.Fields, "outputs") {
+		return true
+	}
+	pauses := c.Job.Paused && !c.Before.Paused
+	stops := pauses || c.Kind == admin.Removed
+	return stops && c.Before.Waits()
 }
 
 // warnOfStranded sets the warnings of changes, and removes hidden jobs from have. An apply does not
@@ -31,7 +38,7 @@ func (s *writer) warnOfStranded(ctx context.Context, have map[string]topic.Job, 
 		return
 	}
 	maps.DeleteFunc(have, func(_ string, j topic.Job) bool { return !s.who.Scope.Covers(j.Job.Cluster, j.Job.Labels) })
-	states, err := s.topics.States(ctx, "")
+	states, err := admin.AdvisoryRead(ctx, s.topics.States, "")
 	warnings := strandedRuns(have, states.Jobs, changes, s.now())
 	for i := range changes {
 		c := &changes[i]

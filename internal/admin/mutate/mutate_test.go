@@ -26,6 +26,7 @@ import (
 
 // world is a broker with topics.
 type world struct {
+	broker *kfake.Cluster
 	*query.Topics
 	t *testing.T
 }
@@ -35,7 +36,7 @@ func newWorld(t *testing.T) *world {
 	broker, err := kfake.NewCluster(kfake.NumBrokers(1))
 	require.NoError(t, err)
 	t.Cleanup(broker.Close)
-	w := &world{t: t, Topics: &query.Topics{
+	w := &world{t: t, broker: broker, Topics: &query.Topics{
 		Kafka: kafka.Options{Brokers: broker.ListenAddrs()},
 		Names: topic.Names{Prefix: topic.DefaultPrefix}, Shards: 4,
 	}}

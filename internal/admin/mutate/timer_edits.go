@@ -3,6 +3,7 @@ package mutate
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -35,12 +36,14 @@ func (s *Mutator) TimerWarnings(ctx context.Context, changes ...admin.Change) ma
 	if len(changes) == 1 {
 		only = changes[0].Name
 	}
-	states, errStates := s.topics.States(ctx, only)
+	states, errStates := admin.AdvisoryRead(ctx, s.topics.States, only)
 	warnings := map[string]string{}
 	for i := range changes {
 		c := &changes[i]
 		warning, err := s.timerWarning(ctx, c, new(states.Jobs[c.Name]))
-		if err = cmp.Or(errStates, err); err != nil && c.Before.Timers != nil { // an edit needs no right to read them
+		err = cmp.Or(errStates, err)
+		unread := err != nil && c.Before.Timers != nil // an edit needs no right to read them
+		if unread || errors.Is(err, admin.ErrAdvisoryTimeout) {
 			warning = "its pending timers were not checked: " + err.Error()
 		}
 		if warning != "" {

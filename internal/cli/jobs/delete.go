@@ -39,9 +39,7 @@ func (c *DeleteCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if err != nil {
 		return err
 	}
-	if st, err := k.JobStatus(ctx, c.Job); err == nil && st.PendingTimers+st.UnstartedTimers > 0 { // deleting needs no right to read the state
-		s.Note("%s: %s", c.Job, admin.LostTimersText(c.Job, st.PendingTimers+st.UnstartedTimers))
-	}
+	noteLostTimers(ctx, s, k, c.Job)
 	if !c.Yes && s.TypedAtPrompt() {
 		if ok, err := s.Confirm(ctx, "Delete job "+c.Job+"?", false); !ok {
 			return cmp.Or(err, errors.New("nothing was deleted"))
@@ -60,6 +58,18 @@ func (c *DeleteCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	return nil
 }
 
+// noteLostTimers says how many timers go with a job. Deleting needs no right to read them.
+func noteLostTimers(ctx context.Context, s *cmdutil.Session, from admin.Inspector, name string) {
+	st, err := admin.AdvisoryRead(ctx, from.JobStatus, name)
+	lost := st.PendingTimers + st.UnstartedTimers
+	switch {
+	case errors.Is(err, admin.ErrAdvisoryTimeout):
+		s.Note("%s: its pending timers were not checked: %v", name, err)
+	case err == nil && lost > 0:
+		s.Note("%s: %s", name, admin.LostTimersText(name, lost))
+	}
+}
+
 // noteRunning names the started runs of deleted jobs. The jobs are deleted whether or not
 // it can read them, so an error is only a note.
 func noteRunning(ctx context.Context, s *cmdutil.Session, from admin.Reader, jobs ...string) {
@@ -70,7 +80,7 @@ func noteRunning(ctx context.Context, s *cmdutil.Session, from admin.Reader, job
 	case 1:
 		f.Job = jobs[0]
 	}
-	list, err := from.Runs(ctx, f)
+	list, err := admin.AdvisoryRead(ctx, from.Runs, f)
 	if err != nil && !errors.As(err, new(*admin.NoJobError)) {
 		s.Note("commands that have started go on; listing them failed: %v", err)
 	}

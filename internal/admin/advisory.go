@@ -1,0 +1,25 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"time"
+)
+
+// advisoryTimeout bounds a read that only serves a warning about an edit. In an overload, reading the
+// state can take minutes, and the edit may be what ends the overload.
+const advisoryTimeout = 10 * time.Second
+
+// ErrAdvisoryTimeout means that such a read was given up.
+var ErrAdvisoryTimeout = fmt.Errorf("reading them takes more than %s", advisoryTimeout)
+
+// AdvisoryRead returns the result of read, or ErrAdvisoryTimeout.
+func AdvisoryRead[In, Out any](ctx context.Context, read func(context.Context, In) (Out, error), in In) (Out, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, advisoryTimeout, ErrAdvisoryTimeout)
+	defer cancel()
+	out, err := read(ctx, in)
+	if err != nil && ctx.Err() != nil {
+		return out, context.Cause(ctx)
+	}
+	return out, err
+}
