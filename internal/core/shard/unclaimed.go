@@ -25,6 +25,11 @@ func (s *Shard) Unclaimed(before time.Time) (n int, oldest time.Time) {
 		if a.Phase != phase.Dispatched || !hasRoom(s.queueOf(j, a)) {
 			continue
 		}
+		// A run of a backlog is overdue before any worker could claim it.
+		justDispatched := s.moves[a.ID] == 0 && a.Staged.After(before)
+		if justDispatched {
+			continue
+		}
 		if n++; oldest.IsZero() || a.NotBefore.Before(oldest) {
 			oldest = a.NotBefore
 		}

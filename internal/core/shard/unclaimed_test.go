@@ -68,3 +68,24 @@ func TestASnapshotCoversTheClaimsBeforeIt(t *testing.T) {
 	require.NotEmpty(t, events)
 	require.Equal(t, run.EventLost, events[0].Type)
 }
+
+func TestALateRunIsNotUnclaimedAsSoonAsItIsDispatched(t *testing.T) {
+	start := time.Date(2026, 11, 21, 10, 0, 0, 0, time.UTC)
+	now := start.Add(10 * time.Minute)
+	s := shard.New(shard.Config{By: "s", Lead: 5 * time.Second}, nil)
+	j := job.Default()
+	j.Name, j.Cluster, j.Schedule, j.Command = "a", "cluster-a", "1 * * * *", []string{"true"}
+	j.CatchUp.Policy = job.CatchUpAll
+	j = j.WithDefaults()
+	idle := shard.Heartbeats{Workers: []member.Member{{Status: member.StatusLive, Heartbeat: member.Heartbeat{
+		ID: "w", Role: member.RoleWorker, Incarnation: 1, Cluster: "cluster-a",
+		Runs: member.Slots{Total: 2, Free: 2, Partitions: []int32{0}},
+	}}}}
+	s.Step([]shard.Input{shard.JobChanged{Name: "a", Job: &j, AppliedAt: start}, shard.JobsLoaded{}, idle}, start)
+	require.Len(t, s.Step([]shard.Input{idle}, now).Enqueue, 1)
+
+	n, _ := s.Unclaimed(now.Add(-time.Second))
+	require.Zero(t, n)
+	n, _ = s.Unclaimed(now.Add(time.Second))
+	require.Equal(t, 1, n)
+}
