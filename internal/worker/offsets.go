@@ -102,7 +102,7 @@ func (c *claimer) loadOffsets(ctx context.Context) (startOffsets, error) {
 		}
 	}
 	if len(lost) > 0 {
-		c.w.o.Log.Warn("the group has lost its committed offsets: runs of the last hour start once their shard has confirmed them, shards place older ones again",
+		c.w.o.Log.Warn("the group has lost its committed offsets, or their records were deleted: runs of the last hour start once their shard has confirmed them, shards place older ones again",
 			"group", c.group(), "partitions", lost, "asked_offsets", doubted, "left_offsets", skipped)
 	}
 	return begin, nil
