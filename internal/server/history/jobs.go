@@ -142,6 +142,10 @@ func (d *DB) Jobs(ctx context.Context, f admin.JobFilter) ([]admin.JobStatus, er
 	return all, err
 }
 
+// fewMatches is the number of matching jobs up to which sorting them is faster than
+// going through all jobs in the order of their names.
+const fewMatches = 1000
+
 // SearchJobs returns the matching jobs in the order of their names. An invalid cursor
 // causes a CursorError.
 func (d *DB) SearchJobs(ctx context.Context, f JobSearch, now time.Time) (JobPage, error) {
@@ -158,9 +162,13 @@ func (d *DB) SearchJobs(ctx context.Context, f JobSearch, now time.Time) (JobPag
 		if err != nil {
 			return err
 		}
-		if _, err := q.first("SELECT count(*) FROM jobs j JOIN "+stands.table+" s ON s.job = j.id WHERE "+where.String(),
-			slices.Concat(stands.args, where.args), &page.Total); err != nil {
+		var ids string
+		if _, err := q.first("SELECT count(*), json_group_array(j.id) FROM jobs j JOIN "+stands.table+" s ON s.job = j.id WHERE "+where.String(),
+			slices.Concat(stands.args, where.args), &page.Total, &ids); err != nil {
 			return err
+		}
+		if page.Total <= fewMatches {
+			where.and("j.id IN (SELECT value FROM json_each(?))", ids)
 		}
 		where.and("j.name > ?", after)
 		limit := limited(f.Limit)
