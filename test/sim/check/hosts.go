@@ -106,14 +106,20 @@ func (j *judge) trackChild(b *jobRecord, h *history, ev *run.Event) {
 	}
 }
 
+// sharesHost reports whether another run of h's job is unfinished on its host.
+func (j *judge) sharesHost(b *jobRecord, h *history, at time.Time) bool {
+	return slices.ContainsFunc(j.order, func(o *history) bool {
+		if o == h || o.job != h.job || o.host != h.host {
+			return false
+		}
+		endsNow := o.final != nil && o.final.At.Equal(at) // the decisions of one step come in any order
+		return b.open[o.id] || b.waits[o.id] || endsNow
+	})
+}
+
 // whyNoHostReason is whyImpossible for the reasons that each and locks give. It returns false for others.
 func (j *judge) whyNoHostReason(b *jobRecord, h *history, ev *run.Event) (why string, known bool) {
 	waited := slices.ContainsFunc(h.events, func(e *run.Event) bool { return e.Type == run.EventDeferred && e.Reason == ev.Reason })
-	onHost := false
-	for _, o := range j.order { // the decisions of one step come in any order
-		unfinished := b.open[o.id] || b.waits[o.id] || o.final != nil && o.final.At.Equal(ev.At)
-		onHost = onHost || o != h && o.job == h.job && o.host == h.host && unfinished
-	}
 	switch {
 	case ev.HostResults != nil:
 		return "", true // judgeParent knows
@@ -126,7 +132,7 @@ func (j *judge) whyNoHostReason(b *jobRecord, h *history, ev *run.Event) (why st
 	case ev.Reason == run.ReasonStopped:
 		return unless(h.parent.hostFailed, "no host had failed"), true
 	case ev.Reason == run.ReasonOverlap, ev.Reason == run.ReasonQueueFull, ev.Reason == run.ReasonHostBusy:
-		return unless(onHost, "its host had no other run"), true
+		return unless(j.sharesHost(b, h, ev.At), "its host had no other run"), true
 	case ev.Reason == run.ReasonJitter:
 		return unless(b.each().Jitter > 0, "the job has none"), true
 	case ev.Reason == run.ReasonHostRemoved:
