@@ -24,7 +24,7 @@ func TestAStaleLeaderRepeatsNoRunAfterARebalance(t *testing.T) {
 		stopFirst()
 
 		stale := staleleader.RefuseFetch(w.broker, w.names.Runs(cluster), 0)
-		require.NoError(t, stale.Wait(t.Context(), 1))
+		require.NoError(t, stale.Wait(w.t.Context(), 1))
 		fresh := newRun("fresh", 0)
 		w.stage(fresh)
 		w.awaitEvent(run.EventFinished, fresh)
