@@ -93,7 +93,8 @@ func (c *claimer) loadOffsets(ctx context.Context) (startOffsets, error) {
 			at = o.At
 		}
 		begin.at[p] = min(recent[c.topic][p].Offset, end)
-		if at != claim.None && (at < start || at > end) {
+		outOfRange := at < start || at > end
+		if at != claim.None && outOfRange {
 			begin.wrong[p] = at
 		}
 		if c.claimed.Load(p, at, start, end) {
