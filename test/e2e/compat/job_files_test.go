@@ -118,7 +118,7 @@ func collectJobFiles(t *testing.T, source string) (names []string) {
 		write(name, content)
 		names = append(names, name)
 	}
-	notJobFiles := []string{"values.yaml", "invalid.yaml"}
+	notJobFiles := []string{"values.yaml", "invalid.yaml", "integrations.yaml"} // the last is a template
 	yamlBlock := regexp.MustCompile("(?ms)^```yaml\n(.*?)^```")
 	require.NoError(t, fs.WalkDir(tree, ".", func(name string, _ fs.DirEntry, err error) error {
 		switch {
@@ -133,6 +133,7 @@ func collectJobFiles(t *testing.T, source string) (names []string) {
 			for i, block := range yamlBlock.FindAllStringSubmatch(read(name), -1) {
 				if definesJob(block[1]) {
 					add(fmt.Sprintf("%s.%d.yaml", name, i+1), block[1])
+					write(filepath.Join(filepath.Dir(name), "holidays.ics"), holidays)
 				}
 			}
 		}
@@ -140,7 +141,6 @@ func collectJobFiles(t *testing.T, source string) (names []string) {
 	}))
 	require.Contains(t, names, "examples/jobs.yaml")
 	add("deadline-alone.yaml", deadlineAlone)
-	write("docs/holidays.ics", holidays)
 	return names
 }
 

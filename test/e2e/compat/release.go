@@ -37,6 +37,8 @@ type Release struct {
 	Hosts bool
 	// Hooks says that it has incoming webhooks, and with them exit_codes, timers.rate and targets with a body.
 	Hooks bool
+	// EnvFiles says that it has env_file, and with it placeholders, lists of schedules and parked retries.
+	EnvFiles bool
 }
 
 // Releases returns all releases, oldest first. Add each new one here.
@@ -47,6 +49,7 @@ func Releases() []Release {
 		{Commit: "f42e4ee", Server: true, Rollback: true, Needs: true},
 		{Commit: "1ed7b45", Server: true, Rollback: true, Needs: true, Hosts: true},
 		{Commit: "18a2ff0", Server: true, Rollback: true, Needs: true, Hosts: true, Hooks: true},
+		{Commit: "207085a3", Server: true, Rollback: true, Needs: true, Hosts: true, Hooks: true, EnvFiles: true},
 	}
 }
 

@@ -219,6 +219,19 @@ func (c *cluster) awaitLog(member, text string) {
 // that has one.
 func (c *cluster) lastRecords(topic, key string) []*kgo.Record {
 	c.t.Helper()
+	last := map[int32]*kgo.Record{}
+	for _, r := range c.records(topic) {
+		if string(r.Key) == key {
+			last[r.Partition] = r
+		}
+	}
+	require.NotEmpty(c.t, last, "records of %s in %s", key, topic)
+	return slices.Collect(maps.Values(last))
+}
+
+// records returns the committed records of a topic, in the order of each partition.
+func (c *cluster) records(topic string) (all []*kgo.Record) {
+	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), patience)
 	defer cancel()
 	cl := c.kafka(kgo.ConsumeTopics(c.prefix+topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords())
@@ -226,21 +239,19 @@ func (c *cluster) lastRecords(topic, key string) []*kgo.Record {
 	require.NoError(c.t, err)
 	unread := ends[c.prefix+topic]
 	maps.DeleteFunc(unread, func(_ int32, end kadm.ListedOffset) bool { return end.Offset == 0 })
-	last := map[int32]*kgo.Record{}
 	for len(unread) > 0 {
 		fetches := cl.PollFetches(ctx)
 		require.NoError(c.t, fetches.Err())
 		fetches.EachRecord(func(r *kgo.Record) {
-			if string(r.Key) == key {
-				last[r.Partition] = r
+			if !r.Attrs.IsControl() {
+				all = append(all, r)
 			}
 			if r.Offset+1 >= unread[r.Partition].Offset {
 				delete(unread, r.Partition)
 			}
 		})
 	}
-	require.NotEmpty(c.t, last, "records of %s in %s", key, topic)
-	return slices.Collect(maps.Values(last))
+	return all
 }
 
 // withLaterVersion returns a copy of a record that says it is of a later version.

@@ -26,7 +26,7 @@ func folders() []folder {
 		{"internal/core/admission/testdata", "internal/core/admission/testdata", "TestDecide"},
 		{"internal/core/claim/testdata/scenarios", "internal/core/claim/testdata/scenarios", "TestScenarios"},
 		{"internal/core/importer/testdata/golden", "internal/core/importer/testdata/golden", "TestGolden"},
-		{"internal/core/job/testdata/golden", "internal/core/jobfile/testdata/golden", "TestGolden"},
+		{"internal/core/jobfile/testdata/golden", "internal/core/jobfile/testdata/golden", "TestGolden"},
 		{"internal/core/ledger/testdata", "internal/core/ledger/testdata", "TestScenarios"},
 		{"internal/core/lint/testdata", "internal/core/lint/testdata", "TestGolden"},
 		{"internal/core/shard/testdata", "internal/core/shard/testdata", "TestScenarios"},
