@@ -46,6 +46,12 @@ variable "message_topics" {
   default     = []
 }
 
+variable "kafka_version" {
+  description = "Version of MSK; null for 3.9.x with ZooKeeper. Give a new cluster 4.1.x.kraft (docs/operating/aws.md). Lowering it replaces the cluster."
+  type        = string
+  default     = null
+}
+
 variable "kafka_auth" {
   description = "How Belfry logs in to Kafka: scram or iam."
   type        = string
@@ -101,6 +107,7 @@ module "msk" {
   vpc_id        = module.network.vpc_id
   subnets       = module.network.private_subnets
   client_cidr   = module.network.cidr
+  kafka_version = var.kafka_version
   instance_type = local.broker_type
   log_group     = module.observability.log_groups["kafka"]
   iam_pods      = var.kafka_auth == "iam" ? { eks_cluster = module.eks.name, message_topics = var.message_topics } : null

@@ -102,3 +102,53 @@ run "iam_replaces_the_password" {
     error_message = "the role has rights on the names with Belfry's prefix"
   }
 }
+
+run "existing_clusters_keep_their_version" {
+  assert {
+    condition     = module.msk.kafka_version == "3.9.x"
+    error_message = "without kafka_version, the cluster has the version that earlier releases created"
+  }
+}
+
+run "the_version_is_passed_on" {
+  variables {
+    kafka_version = "3.9.x.kraft"
+  }
+  assert {
+    condition     = module.msk.kafka_version == "3.9.x.kraft"
+    error_message = "the cluster has the version in kafka_version"
+  }
+}
+
+run "kafka_4_runs_on_large_brokers" {
+  command = plan
+  module { source = "../../modules/msk" }
+  variables {
+    name          = "new"
+    vpc_id        = "vpc-1"
+    subnets       = ["a", "b", "c"]
+    client_cidr   = "10.0.0.0/16"
+    log_group     = "kafka"
+    kafka_version = "4.1.x.kraft"
+    instance_type = "kafka.m7g.large"
+  }
+  assert {
+    condition     = aws_msk_cluster.this.kafka_version == "4.1.x.kraft"
+    error_message = "the module accepts the version that the manual recommends"
+  }
+}
+
+run "kafka_4_is_refused_on_small_brokers" {
+  command = plan
+  module { source = "../../modules/msk" }
+  variables {
+    name          = "new"
+    vpc_id        = "vpc-1"
+    subnets       = ["a", "b", "c"]
+    client_cidr   = "10.0.0.0/16"
+    log_group     = "kafka"
+    kafka_version = "4.1.x.kraft"
+    instance_type = "kafka.t3.small"
+  }
+  expect_failures = [var.instance_type]
+}

@@ -24,10 +24,12 @@ variable "client_cidr" {
   type        = string
 }
 
+# Clusters that were created without this variable run the default, so another default would change them.
 variable "kafka_version" {
   description = "Version of Kafka, as MSK spells it: 3.9.x or later; transactions need no setting."
   type        = string
   default     = "3.9.x"
+  nullable    = false
   validation {
     condition     = can(regex("^(3\\.9|[4-9]\\.[0-9]+)\\.(x|[0-9]+)(\\.kraft)?$", var.kafka_version))
     error_message = "kafka_version must be 3.9 or later as MSK spells it, such as 3.9.x or 4.0.x.kraft."
@@ -41,6 +43,10 @@ variable "instance_type" {
   validation {
     condition     = startswith(var.instance_type, "kafka.")
     error_message = "instance_type must be one of MSK's, such as kafka.m7g.large."
+  }
+  validation {
+    condition     = startswith(var.kafka_version, "3.") || !startswith(var.instance_type, "kafka.t3.")
+    error_message = "MSK does not run Kafka 4 on t3 brokers. Set broker_type in settings.tf to kafka.m7g.large."
   }
 }
 
@@ -183,6 +189,11 @@ output "brokers" {
 output "cluster_name" {
   description = "Name of the cluster, as CloudWatch has it."
   value       = aws_msk_cluster.this.cluster_name
+}
+
+output "kafka_version" {
+  description = "Version of Kafka that the cluster runs."
+  value       = aws_msk_cluster.this.kafka_version
 }
 
 output "secret" {
