@@ -90,9 +90,10 @@ func (s *Shard) apply(j *shardJob, d *admission.Decision, now time.Time) bool {
 	case admission.Skip:
 		s.endUnstarted(j, a, string(d.Reason), now)
 	case admission.Cancel:
-		if a.Cancel == "" {
-			s.cancelActive(j, a, string(d.Reason), now)
+		if a.Cancel != "" { // a displaced run asks for this in every round, until its own time has come
+			return false
 		}
+		s.cancelActive(j, a, string(d.Reason), now)
 	case admission.Wait:
 		return s.wait(j, a, d, now)
 	}
