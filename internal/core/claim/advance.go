@@ -201,6 +201,9 @@ func (s *State) forget(h *held) {
 	}
 	q.remove(h)
 	s.listing.remove(h)
+	if h.announced {
+		s.started.add(h.run.Key())
+	}
 	s.n--
 	first := s.byRun[h.run.ID]
 	switch {

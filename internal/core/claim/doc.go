@@ -61,6 +61,8 @@
 //
 //   - A dispatch is known by its run.Key. Each that was claimed ends in exactly one of
 //     SendFinished, SendReturned and SendDropped, or in Committed, or is left to the next process.
+//   - A dispatch that is polled again does not start again. If its first claim seemed to fail, and the
+//     shard may have dispatched the run again without a recall, it needs a confirmation (repeat.go).
 //   - A command starts only after its start was announced.
 //   - It starts only while the worker has a fresh heartbeat: some lane has acknowledged a heartbeat that
 //     is younger than HeartbeatFresh. Package member proves that one lane is enough.
@@ -90,6 +92,7 @@
 //	slots of a queue           10,000
 //	rows in a heartbeat             8,000; other runs are counted, not listed
 //	recalls and cancels known  100,000 of the last 25 hours
+//	started dispatches known   the last 10,000
 //	a run's wait for a slot    250 ms if other workers have a free slot, on three
 //	                           workers; after that its shard moves it
 //	the wait for a shard that  20 s, then the run goes back

@@ -49,7 +49,8 @@ func (s *State) limit(q *queue, now Now) int {
 // Unclaimed must tell how the transaction ended.
 func (s *State) Decide(name run.Queue, polled []Polled, now Now) Claim {
 	q := s.queue(name)
-	s.supersede(q)
+	s.supersede(q, now)
+	s.failed.expire(now)
 	q.prune(now)
 	c := Claim{Queue: name, Number: q.open.number, Verdicts: make([]Verdict, 0, len(polled))}
 	silent, known := s.silence(now)
@@ -68,12 +69,15 @@ func (s *State) Decide(name run.Queue, polled []Polled, now Now) Claim {
 			c.Verdicts[i].Number = h.number
 			q.open.keys = append(q.open.keys, h.run.Key())
 		}
+		if verdict.Event == run.EventReturned {
+			q.open.returned = append(q.open.returned, p.Run.Key())
+		}
 	}
 	return c
 }
 
 func (s *State) decide(q *queue, p *Polled, now Now) Verdict {
-	if s.find(p.Run.Key()) != nil {
+	if s.find(p.Run.Key()) != nil || s.started.keys[p.Run.Key()] {
 		return Verdict{}
 	}
 	if reason, asked := s.recalls.reasonFor(p.Run.Key()); asked {
@@ -97,7 +101,9 @@ func (s *State) decide(q *queue, p *Polled, now Now) Verdict {
 	if p.Doubted && q.unconfirmed >= q.mostUnconfirmed() {
 		return Verdict{Event: run.EventReturned, Reason: run.ReasonUnconfirmed}
 	}
-	return Verdict{Event: run.EventClaimed, Confirm: p.Doubted || p.Stale || p.late() || p.aged(now) || s.recalls.forgets(now)}
+	old := p.Doubted || p.Stale || p.late() || p.aged(now)
+	mayMissRecall := s.recalls.forgets(now) || s.failed.mayBeReplaced(p.Run.Key())
+	return Verdict{Event: run.EventClaimed, Confirm: old || mayMissRecall}
 }
 
 // freeElsewhere returns how many slots other workers have free.

@@ -67,6 +67,9 @@ func (s *State) noticeSilence(now Now, out *effects) {
 	if !ok {
 		return
 	}
+	if d > HeartbeatStale {
+		s.failed.silentAt.note(now.Mono)
+	}
 	if d > HeartbeatStale || s.controlAge(now) > ControlLost {
 		for _, q := range s.queues() {
 			s.returnAll(q, run.ReasonOutOfTouch, out)

@@ -56,6 +56,8 @@ type State struct {
 	n       int
 	listing listing
 	recalls recallLog
+	started startedLog
+	failed  failedClaims
 
 	// heartbeat is when the latest heartbeat was sent that some lane has acknowledged.
 	// control is when the latest end of control was looked up that was reached.
@@ -99,6 +101,8 @@ func New(cfg Config) *State {
 		byRun:   map[run.ID]*held{},
 		listing: listing{announced: map[int64]*held{}},
 		recalls: recallLog{byRun: map[run.ID]recall{}},
+		started: startedLog{keys: map[run.Key]bool{}},
+		failed:  failedClaims{polledAt: map[run.Key]time.Duration{}},
 		acks:    NewHeartbeatAcks(cfg.Lanes),
 	}
 }

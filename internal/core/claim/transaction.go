@@ -12,7 +12,7 @@ type Claim struct {
 }
 
 // Verdict is the event that the transaction writes about a polled run: claimed,
-// returned or dropped. It has no Event if the worker holds the run already.
+// returned or dropped. It has no Event if the worker holds the run or has started it.
 type Verdict struct {
 	Event   run.EventType
 	Reason  string
@@ -35,25 +35,30 @@ func (c *Claim) Claims() int {
 // time.
 type open struct {
 	number int64
-	keys   []run.Key
+	// keys are the runs that it claims, and returned those that it returns.
+	keys, returned []run.Key
 }
 
 // supersede forgets the runs of a claim whose end was not reported before the next
 // Decide: they are polled again, or are not ours. A later report about that claim is
 // ignored.
-func (s *State) supersede(q *queue) {
-	s.forgetOpen(q)
+func (s *State) supersede(q *queue, now Now) {
+	s.forgetOpen(q, now)
 	q.open = open{number: q.open.number + 1}
 }
 
-// forgetOpen forgets the runs of the open claim.
-func (s *State) forgetOpen(q *queue) {
+// forgetOpen forgets the runs of the open claim, which has failed.
+func (s *State) forgetOpen(q *queue, now Now) {
 	for _, k := range q.open.keys {
 		if h := s.find(k); h != nil && h.stage == claiming {
+			s.failed.add(k, h.polledAt, now)
 			s.forget(h)
 		}
 	}
-	q.open.keys = nil
+	for _, k := range q.open.returned {
+		s.failed.add(k, returnedInClaim, now)
+	}
+	q.open.keys, q.open.returned = nil, nil
 }
 
 // committed takes over the runs of a committed claim.
@@ -65,9 +70,11 @@ func (s *State) committed(in Claimed, now Now, out *effects) {
 	q.failed = mark{}
 	q.claimerAlive.note(now.Mono)
 	for _, k := range q.open.keys {
+		delete(s.failed.polledAt, k)
 		s.claimed(k, now, out)
 	}
-	q.open.keys, q.scanAt = nil, now.Mono
+	q.open.keys, q.open.returned = nil, nil
+	q.scanAt = now.Mono
 }
 
 // uncommitted forgets the runs of a claim that was not committed.
@@ -77,7 +84,7 @@ func (s *State) uncommitted(in Unclaimed, now Now) {
 		return
 	}
 	q.failed.note(now.Mono)
-	s.forgetOpen(q)
+	s.forgetOpen(q, now)
 }
 
 // claimed takes over one run, or settles it at once if it must not start here.

@@ -89,12 +89,19 @@ func (a *Active) claim(ev *run.Event) bool {
 		a.Phase, a.Recall = phase.Running, ""
 	case a.Phase == phase.Dispatched:
 		a.Phase = phase.Claimed
+	case a.Phase == phase.Claimed && a.heldBy(ev):
+		// The holder took its first claim for failed. Its heartbeats only list the new number.
 	default:
 		return false
 	}
-	a.Holder, a.Incarnation = ev.By, ev.Incarnation
-	a.Heartbeat, a.Claim = ev.Heartbeat, ev.Claim
+	a.HoldBy(ev)
 	return true
+}
+
+// HoldBy records that the worker that has reported the claim holds a.
+func (a *Active) HoldBy(claimed *run.Event) {
+	a.Holder, a.Incarnation = claimed.By, claimed.Incarnation
+	a.Heartbeat, a.Claim = claimed.Heartbeat, claimed.Claim
 }
 
 // start counts also if another worker than the holder announces it: the command may be running,

@@ -49,6 +49,10 @@ func (r *Run) decide(e *run.Event) {
 	case run.EventEnded:
 		r.ended(e)
 	case run.EventSkipped:
+		if r.State == run.StateSucceeded { // its dispatch was committed without its event
+			r.note(e)
+			break
+		}
 		r.State, r.Reason, r.EndedAt = run.StateSkipped, e.Reason, e.At
 		r.takeNeed(e)
 	case run.EventMarked:
@@ -83,9 +87,6 @@ func (r *Run) enqueued(e *run.Event) {
 	if r.EnqueuedAt.IsZero() {
 		r.EnqueuedAt = e.At
 	}
-	// This also applies to a run that had ended: a later edit can bring back
-	// what an edit removed.
-	r.State, r.Reason, r.EndedAt = run.StateQueued, "", time.Time{}
 	r.Hops = max(r.Hops, e.Hops)
 	r.Version, r.EnvNames, r.Backfill = cmp.Or(e.Version, r.Version), e.EnvNames, e.Backfill
 	r.Fence = max(r.Fence, e.Fence)
@@ -95,6 +96,14 @@ func (r *Run) enqueued(e *run.Event) {
 		r.NotBefore = e.Due
 	}
 	a := r.attempt(e.Attempt)
+	// The shard records a dispatch after its worker's reports if Kafka had committed only the queue's record.
+	if e.Fence != 0 && a.Fence == e.Fence && !a.StartedAt.IsZero() {
+		a.EnqueuedAt, a.NotBefore = e.At, r.NotBefore
+		return
+	}
+	// This also applies to a run that had ended: a later edit can bring back
+	// what an edit removed.
+	r.State, r.Reason, r.EndedAt = run.StateQueued, "", time.Time{}
 	// An attempt that is placed again starts over, because its former worker is
 	// gone.
 	*a = Attempt{
@@ -125,6 +134,10 @@ func (r *Run) report(e *run.Event) {
 			r.adopted(a, e)
 			break
 		}
+		if a.State == run.StateStarted || a.Outcome != nil { // a second claim, which the shard refuses
+			r.note(e)
+			break
+		}
 		a.State, a.Worker, a.ClaimedAt = run.StateClaimed, e.By, e.At
 		r.advance(run.StateClaimed)
 	case run.EventStarting:
@@ -137,7 +150,9 @@ func (r *Run) report(e *run.Event) {
 		a.Worker = e.By
 		a.takeOutcome(e.Outcome)
 		r.advance(a.State)
-		if s, ok := e.Final(); ok && !r.Ended() {
+		skippedUnaware := r.State == run.StateSkipped && r.EnqueuedAt.IsZero() // as with EventSkipped in decide
+		open := !r.Ended() || skippedUnaware
+		if s, ok := e.Final(); ok && open {
 			r.State, r.Reason, r.EndedAt = s, "", e.At
 		}
 	case run.EventReturned:

@@ -21,12 +21,13 @@
 // run; the shard then answers with a recall or notes it as late.
 //
 //	             waiting      queued           claimed     started
-//	claimed      -            claimed          -           -
+//	claimed      -            claimed          renumbered  -
 //	starting     -            started          started     -
 //	finished     -            by its outcome ¹ the same    the same
 //	returned     -            again ²           again        again
 //	dropped      -            ended, or again ³ the same    the same
 //	holder lost  -            -                again        retried, or dead ⁴
+//	not listed   -            -                asked back  retried, or dead ⁴
 //	cancelled    cancelled    asked back       asked back  asked to end
 //	edited ⁵     reconsidered asked back       asked back  -
 //	deleted      cancelled    asked back       asked back  -
@@ -46,7 +47,9 @@
 //
 //   - A run ID and a fence name one dispatch.
 //   - A run gets a new fence only when no worker can start it under the old one:
-//     its holder gave it back or is gone, or the run was withdrawn (withdraw.go).
+//     its holder gave it back or is gone, or every worker must have read its recall (withdraw.go, recallNotHeld).
+//   - A second claim of a dispatch does not start the attempt again (second_claim.go). Neither does a
+//     transaction that Kafka committed in part, if its worker's claim is read in time (unrecorded.go).
 //   - A run has one end. The exception is a due time skipped because of an edit:
 //     a later edit may bring it back.
 //   - No attempt is dispatched unless package admission has said so in the same Step (admit.go).

@@ -34,8 +34,12 @@ func (s *Shard) dispatch(j *shardJob, a *jobstate.Active, d *admission.Decision,
 	}
 	s.takeTicket(j, a, now)
 	r.Deadline = s.admissionJob(j).Deadline(d.Run).UTC()
-	j.st.Fence++
-	r.Fence, r.NotBefore = j.st.Fence, a.NotBefore.UTC()
+	r.Fence, r.NotBefore = j.st.Fence+1, a.NotBefore.UTC()
+	existing := s.unrecorded.take(a)
+	if existing != nil {
+		r.Fence = existing.claimed.Fence
+	}
+	j.st.Fence = max(j.st.Fence, r.Fence)
 	if a.Permit != nil {
 		r.LockFence = a.Permit.Fence
 	}
@@ -44,10 +48,14 @@ func (s *Shard) dispatch(j *shardJob, a *jobstate.Active, d *admission.Decision,
 	var partition int32
 	a.Placed, partition = s.place(place, r.Key(), a.Holder)
 	s.pin(j, a, &r, place)
-	s.out.Enqueue = append(s.out.Enqueue, Enqueue{Run: r, Queue: place.queue, Partition: partition})
-	s.announceCalls(place, now)
 	a.Dispatch(now)
 	s.event(s.enqueuedEvent(j, a, &r, envNames), now)
+	if existing != nil {
+		s.applyReports(j, a, existing, now)
+		return
+	}
+	s.out.Enqueue = append(s.out.Enqueue, Enqueue{Run: r, Queue: place.queue, Partition: partition})
+	s.announceCalls(place, now)
 }
 
 // recordFor returns the record for the attempt of a, without its fences, and the variables that its

@@ -36,17 +36,18 @@ func (s *Shard) observe(in Heartbeats, now time.Time) {
 	s.wakeWaiting(first)
 	s.wakeBackfills(now)
 	s.withdraw(in, now)
-	s.takeFromLost(in.Deaf, now)
+	s.forgetSecondClaims()
+	s.takeFromLost(in, now)
 	s.recallOnHold(last, now)
 	s.rebalance(now)
 }
 
-// takeFromLost takes runs from workers that do not hold them any more. If deaf
+// takeFromLost takes runs from workers that do not hold them any more. If in.Deaf
 // is set, this scheduler has not read every heartbeat, so a missing heartbeat proves
 // nothing.
-func (s *Shard) takeFromLost(deaf bool, now time.Time) {
-	unseen, heard := s.unseen, s.heard
-	s.unseen, s.heard = map[run.Key]int{}, map[run.Key]time.Time{}
+func (s *Shard) takeFromLost(in Heartbeats, now time.Time) {
+	unseen, heard, notHeldSince := s.unseen, s.heard, s.notHeldSince
+	s.unseen, s.heard, s.notHeldSince = map[run.Key]int{}, map[run.Key]time.Time{}, map[run.Key]time.Duration{}
 	for _, j := range s.held() {
 		for _, id := range unfinished(j.st, s.snapshotConcerns) {
 			a := j.st.Find(id)
@@ -60,7 +61,7 @@ func (s *Shard) takeFromLost(deaf bool, now time.Time) {
 			}
 			var reason string
 			if patience := s.doubt(a); patience > 0 {
-				s.unseen[a.Key()] = s.doubted(a, unseen[a.Key()], deaf)
+				s.unseen[a.Key()] = s.doubted(a, unseen[a.Key()], in.Deaf)
 				if s.unseen[a.Key()] >= patience {
 					reason = run.ReasonWorkerLost
 				}
@@ -69,12 +70,34 @@ func (s *Shard) takeFromLost(deaf bool, now time.Time) {
 			}
 			switch {
 			case reason == "":
+			case s.hasSecondClaim(a):
+				s.passToSecondClaim(j, a, 0)
+			case reason == run.ReasonNotHeld && a.Phase == phase.Claimed:
+				s.recallNotHeld(j, a, notHeldSince, in, now)
 			case s.staysUnknown(j, a, now):
 				s.markUnknown(j, a, now)
 			default:
 				s.lose(j, a, reason, now)
 			}
 		}
+	}
+}
+
+// recallNotHeld recalls a, which its holder does not list, and gives it up once no worker can have missed
+// the recall. The holder took its claim for failed, so it or another worker may be claiming the same
+// record again. before is notHeldSince as of the last membership snapshot.
+func (s *Shard) recallNotHeld(j *shardJob, a *jobstate.Active, before map[run.Key]time.Duration, in Heartbeats, now time.Time) {
+	since, known := before[a.Key()]
+	switch {
+	case !a.Recalled():
+		s.touch(j)
+		s.recall(j, a, run.ReasonUnclaimed, now) // with this reason, every release dispatches the run again
+	case !known:
+		s.notHeldSince[a.Key()] = in.Now
+	case in.Asked < since+recallTakes:
+		s.notHeldSince[a.Key()] = since
+	default:
+		s.lose(j, a, run.ReasonNotHeld, now)
 	}
 }
 

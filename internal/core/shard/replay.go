@@ -74,6 +74,7 @@ func (s *Shard) playReports(until int64) {
 func (s *Shard) play(j *shardJob, ev *run.Event) {
 	a := j.st.Concerns(ev)
 	if a == nil {
+		s.noteRefused(j, ev)
 		return
 	}
 	if _, ok := ev.Final(); ok {

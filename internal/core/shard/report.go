@@ -47,6 +47,7 @@ func (s *Shard) report(in Reported, now time.Time) {
 	}
 	a := j.st.Concerns(&ev)
 	if a == nil {
+		s.noteRefused(j, &ev)
 		s.stray(ev, now)
 		s.takeLateSuccess(j, &ev, now)
 		return
@@ -57,6 +58,9 @@ func (s *Shard) report(in Reported, now time.Time) {
 		s.settled(a)
 	}
 	s.touch(j)
+	if ev.Type == run.EventStarting {
+		s.followStart(j, a, &ev, now)
+	}
 	a.Note(&ev)
 	switch ev.Type {
 	case run.EventClaimed:
@@ -77,6 +81,12 @@ func (s *Shard) report(in Reported, now time.Time) {
 	case run.EventEnqueued, run.EventSkipped, run.EventRecalling, run.EventRetrying,
 		run.EventLost, run.EventEnded, run.EventLate, run.EventWithdrawn, run.EventDiscarded, run.EventMarked, run.EventSignal, run.EventBackfill, run.EventDeferred:
 	}
+}
+
+// noteRefused keeps a report that does not count now, but may count later.
+func (s *Shard) noteRefused(j *shardJob, ev *run.Event) {
+	s.secondClaims.note(j.st, ev)
+	s.unrecorded.note(j.st, *ev)
 }
 
 // refused handles a run that the shell could not enqueue.
@@ -150,7 +160,7 @@ func (s *Shard) answerClaim(j *shardJob, a *jobstate.Active, ev *run.Event, now 
 	case ev.Confirm && s.outdated(j, a, now):
 		s.recall(j, a, run.ReasonUnclaimed, now)
 		return
-	case ev.Confirm:
+	case ev.Confirm && a.Phase == phase.Claimed: // one that has started must not start again
 		c.Type, c.Member = run.ControlConfirm, ev.By
 	default:
 		return
@@ -322,7 +332,10 @@ func (s *Shard) dropped(j *shardJob, a *jobstate.Active, reason string, now time
 	if a.Takeovers > 0 && a.Cancel != "" && s.handOver(j, a, now) {
 		return
 	}
-	if a.Cancel == "" && dispatchesAgain(a.Recall) {
+	// The worker got a recall for itself alone, while its claim did not count. Nothing speaks against the run.
+	claimWasRefused := a.Recall == "" && reason == run.ReasonNotHeld
+	stillWanted := dispatchesAgain(a.Recall) || claimWasRefused
+	if a.Cancel == "" && stillWanted {
 		s.takeBack(j, a, time.Time{}, now)
 		return
 	}

@@ -3,6 +3,7 @@ package shard_test
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -29,8 +30,17 @@ func (p *player) heartbeats() {
 	times := 1
 	p.d.MaybeScanArgs(p.t, "times", &times)
 	for range times {
-		p.step(shard.Heartbeats{Workers: members, Asked: p.now.Sub(midnight()), Now: p.now.Sub(midnight())})
+		p.snapshot(members)
 	}
+	for range duration(p.t, p.arg("for", "0s")) / time.Second {
+		p.monoAhead += time.Second
+		p.snapshot(members)
+	}
+}
+
+func (p *player) snapshot(members []member.Member) {
+	mono := p.now.Sub(midnight()) + p.monoAhead
+	p.step(shard.Heartbeats{Workers: members, Asked: mono, Now: mono})
 }
 
 func (p *player) heartbeatField(m *member.Member, field string) {

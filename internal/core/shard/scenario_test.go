@@ -45,7 +45,10 @@ import (
 //	backfill_pause JOB id=ID of=ID       also _resume and _cancel
 //	claim|start|finish|return|drop RUN   reports [by= fence= beat= number= state= reason= took=];
 //	                                     claimed first, unless `unclaimed`
-//	heartbeats                                what the heartbeats say, a worker each line
+//	beats [times=] [for=]                what the heartbeats say, a worker each line; with for=,
+//	                                     again each second of the monotonic clock
+//	tear                                 of the next transaction that enqueues a run, only the
+//	                                     queue's record is committed; takeover must follow
 //	aside JOB [reason=]                  its records can never be committed
 //	close|open CLUSTER                   nothing can be written to its queues
 //	asleep TIME | once TIME              nobody decides until then; one step
@@ -110,6 +113,10 @@ type player struct {
 	rounds   int
 	timers   timerTopics
 	trace    strings.Builder
+	// monoAhead is how far the monotonic clock has moved while the wall clock has not.
+	monoAhead time.Duration
+	// tearing means that the next transaction with a run is committed in part, and torn that one was.
+	tearing, torn bool
 }
 
 func midnight() time.Time { return time.Date(2026, 11, 21, 0, 0, 0, 0, time.UTC) }
@@ -174,6 +181,8 @@ func (p *player) play() {
 		p.inFlight, p.holding = nil, false
 	case "restored":
 		p.core.SetGaps(run.Gaps{{To: p.now, Reason: run.ReasonRestored}})
+	case "tear":
+		p.tearing = true
 	case "takeover":
 		p.takeOver()
 	case "state":
@@ -195,7 +204,7 @@ func (p *player) advance(to time.Time) {
 	require.False(p.t, to.Before(p.now), "time passes forward; use jump")
 	for {
 		wake, ok := p.core.Wake()
-		if !ok || wake.After(to) {
+		if !ok || wake.After(to) || p.torn {
 			break
 		}
 		if wake.After(p.now) {
@@ -211,7 +220,7 @@ func (p *player) advance(to time.Time) {
 func (p *player) settle() {
 	for range 1000 {
 		p.step()
-		if wake, ok := p.core.Wake(); !ok || wake.After(p.now) {
+		if wake, ok := p.core.Wake(); !ok || wake.After(p.now) || p.torn {
 			return
 		}
 	}
@@ -219,8 +228,15 @@ func (p *player) settle() {
 }
 
 func (p *player) step(inputs ...shard.Input) {
+	if p.torn {
+		return // the shard has no owner
+	}
 	read := int64(len(p.log))
 	effects := p.core.Step(append(inputs, shard.EventsRead{Next: read}), p.now)
+	if p.tearing && len(effects.Enqueue) > 0 {
+		p.tear(effects)
+		return
+	}
 	if !effects.Positioned() {
 		p.read, p.from = read, p.core.ReplayFrom()
 	}
@@ -239,6 +255,15 @@ func (p *player) step(inputs ...shard.Input) {
 	p.takeTimers(&effects)
 	p.print(effects)
 	p.deliver(effects.Signals)
+}
+
+// tear commits only the records of the queues.
+func (p *player) tear(effects shard.Effects) {
+	p.tearing, p.torn = false, true
+	for _, q := range effects.Enqueue {
+		p.queue[q.Run.ID] = q.Run
+	}
+	p.print(shard.Effects{Enqueue: effects.Enqueue})
 }
 
 // define reads "backup overlap=skip retries=2 catch-up=all window=1h" and the
@@ -454,7 +479,10 @@ func (p *player) takeOver() {
 		require.Empty(p.t, cmp.Diff(p.states[name], st, cmpopts.EquateEmpty()), "the state of %s does not survive its codec", name)
 		states = append(states, st)
 	}
-	p.requireReplay(states)
+	if !p.torn {
+		p.requireReplay(states)
+	}
+	p.torn = false
 	p.core = shard.New(p.cfg, states)
 	for _, r := range p.log[p.from:] {
 		p.core.Replay(r)

@@ -73,7 +73,12 @@ type Shard struct {
 	// strayStarts contains the starts that were announced too late to count, until
 	// the member reports again. A new owner learns of those that it replays.
 	strayStarts map[run.Key]bool
-	active      activeJobs
+	// notHeldSince contains, for each claimed run that its holder does not list, since when its recall is
+	// known to be written.
+	notHeldSince map[run.Key]time.Duration
+	secondClaims secondClaims
+	unrecorded   unrecordedDispatches
+	active       activeJobs
 	// backfilling contains the jobs with backfills, by name, and rostered those with hosts.
 	backfilling, rostered map[string]*shardJob
 	placement
@@ -113,6 +118,7 @@ func New(cfg Config, states []jobstate.JobState) *Shard {
 		workers: map[string]*worker{}, active: activeJobs{index: map[*shardJob]int{}}, backfilling: map[string]*shardJob{}, withdrawals: newWithdrawals(),
 		aside: map[string]string{}, closed: map[string]string{}, strayStarts: map[run.Key]bool{}, callsAnnounced: map[string]time.Time{},
 	}
+	s.secondClaims, s.unrecorded = secondClaims{}, unrecordedDispatches{}
 	s.timers = newTimers()
 	s.nextAdmission = map[string]time.Time{}
 	for _, st := range states {
