@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -319,12 +320,40 @@ func (c *claimer) end(s *session, id *transactional, epoch int, offsets []offset
 		if commit && epoch == id.epoch {
 			commit = c.addOffsets(s, id, offsets)
 		}
+		if commit && c.k.w.misreportsClaim() {
+			c.commitAsFailed(id, epoch, answer, once)
+			return
+		}
 		id.end(epoch, commit, func(err error) {
 			if lost {
 				c.k.w.trace(c.k.name, "", "", "a claim ended, but the answer is lost")
 				return
 			}
 			answer(func() { once(commit && err == nil, err) })
+		})
+	})
+}
+
+// misreportsClaim reports whether the next claim is committed although it seems to fail.
+func (w *world) misreportsClaim() bool {
+	share := w.cfg.RepeatedClaims
+	return share > 0 && w.now < w.cfg.Span && w.chance(share)
+}
+
+// commitAsFailed commits the open transaction, and tells the worker that it has failed.
+func (c *claimer) commitAsFailed(id *transactional, epoch int, answer func(func()), once func(bool, error)) {
+	w := c.k.w
+	var failure error
+	if w.cfg.TornClaims {
+		id.dropOffsets()
+		failure = errUnknown
+	}
+	w.trace("fault", "", "", "a claim of %s is committed, but seems to fail", c.k.name)
+	w.recordFault("misreported claim", 0)
+	id.end(epoch, true, func(err error) {
+		// A client may learn of the failure only after it has repeated the request.
+		w.after(w.upTo(4*time.Second), func() {
+			answer(func() { once(false, cmp.Or(err, failure)) })
 		})
 	})
 }

@@ -37,6 +37,18 @@ func WithMessages(seed uint64) Config {
 	return c
 }
 
+// WithRepeatedClaims returns a world like Small in which workers claim dispatches again. In every
+// second world, another worker may do so. Those worlds have no other faults: nothing recalls the
+// claims of a worker that dies, so only the shells can keep its torn claim from being repeated.
+func WithRepeatedClaims(seed uint64) Config {
+	c := Small(seed)
+	c.RepeatedClaims = 0.125
+	if seed%2 == 0 {
+		c.TornClaims, c.FaultEvery = true, 0
+	}
+	return c
+}
+
 // Day returns a world of a day with many jobs and a fault every half hour.
 func Day(seed uint64) Config {
 	c := Small(seed)

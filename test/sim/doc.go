@@ -24,6 +24,11 @@
 // decide when a shard steps, which steps need a transaction, and which runs a worker
 // claims and starts.
 //
+// # Repeated claims
+//
+// In the worlds of WithRepeatedClaims, Kafka commits some claims and reports them as failed. The
+// simulated worker believes that, which the real one must not do. These worlds test the cores alone.
+//
 // # Graphs
 //
 // In the worlds of WithGraph, jobs need each other, and users repair runs and request chains

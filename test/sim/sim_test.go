@@ -70,6 +70,21 @@ func TestMessageSeeds(t *testing.T) {
 	require.Greater(t, resent, 20)
 }
 
+// TestRepeatedClaimSeeds runs worlds in which dispatches are claimed twice. `go run ./test/sim/run -repeats`
+// runs more.
+func TestRepeatedClaimSeeds(t *testing.T) {
+	t.Parallel()
+	var repeated int
+	for seed := uint64(1); seed <= 40; seed++ {
+		r, err := sim.Run(sim.WithRepeatedClaims(seed))
+		require.NoError(t, err)
+		require.NotEqual(t, check.Fail, r.Report.Verdict, "again with: go run ./test/sim/run -repeats -seed %d\n%s", seed, r.Report)
+		repeated += r.RepeatedClaims
+	}
+	t.Logf("%d repeated claims", repeated)
+	require.Greater(t, repeated, 200)
+}
+
 // fail prints the story of a seed that broke a promise.
 func fail(t *testing.T, c sim.Config) {
 	c.Trace = true

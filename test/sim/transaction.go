@@ -151,6 +151,17 @@ func (t *transactional) end(epoch int, commit bool, answer func(error)) {
 	decide()
 }
 
+// dropOffsets takes the offsets out of the open transaction, as if a late commit had come before them.
+func (t *transactional) dropOffsets() {
+	if t.cur == nil {
+		return
+	}
+	for _, o := range t.cur.offsets {
+		o.q.resolve(t.cur, o.next)
+	}
+	t.cur.offsets = nil
+}
+
 func (t *transactional) ended(epoch int, commit bool, answer func(error)) {
 	if epoch != t.epoch {
 		answer(errFenced)

@@ -47,6 +47,10 @@ type Config struct {
 	Timers bool
 	// Admission adds blackouts, max_unfinished, long queues and repairs.
 	Admission bool
+	// RepeatedClaims is the share of claims that Kafka commits but reports as aborted. With TornClaims,
+	// it commits only their events, and the worker's session ends.
+	RepeatedClaims float64
+	TornClaims     bool
 	// Overload, if set, replaces random jobs and faults by its own.
 	Overload *Overload
 	Mutant   Mutant
@@ -101,6 +105,8 @@ type Result struct {
 	Faults int // number of faults
 	// Adopted is how many commands a worker took over from its former process.
 	Adopted int
+	// RepeatedClaims is how many claims were about a dispatch that had been claimed before.
+	RepeatedClaims int
 	// Hash is a hash of everything that happened. It is the same for each run
 	// of a seed.
 	Hash uint64
@@ -123,10 +129,28 @@ func Run(cfg Config) (Result, error) {
 		return Result{}, fmt.Errorf("seed %d: %w", cfg.Seed, err)
 	}
 	r := Result{Config: cfg, Report: report, Steps: w.steps, Faults: len(w.faults) - 1, Adopted: w.adopted, Hash: hashOf(evidence, w.steps)}
+	if cfg.RepeatedClaims > 0 {
+		r.RepeatedClaims = repeatedClaims(evidence.Events)
+	}
 	if cfg.Trace {
 		r.Trace = w.explain(report)
 	}
 	return r, nil
+}
+
+func repeatedClaims(events []run.Event) (n int) {
+	claimed := map[run.Key]bool{}
+	for i := range events {
+		ev := &events[i]
+		if ev.Type != run.EventClaimed || ev.Adopts {
+			continue
+		}
+		if claimed[ev.Key()] {
+			n++
+		}
+		claimed[ev.Key()] = true
+	}
+	return n
 }
 
 // end returns when the world ends. Nothing can settle while Kafka is away.

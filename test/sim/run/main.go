@@ -27,6 +27,7 @@ func run() int {
 		seed    = flag.Uint64("seed", 0, "only this one, with its trace")
 		day     = flag.Bool("day", false, "a day of 1,000 jobs instead of a few minutes of a few")
 		message = flag.Bool("messages", false, "with jobs that send Kafka messages")
+		repeat  = flag.Bool("repeats", false, "with claims that are committed although they seem to fail")
 		mutant  = flag.String("mutant", "", "with this planted fault; \"list\" lists them")
 		workers = flag.Int("parallel", runtime.NumCPU(), "how many at a time")
 		whole   = flag.Bool("whole", false, "with -seed: the whole trace, whatever it shows")
@@ -52,6 +53,8 @@ func run() int {
 			c = sim.WithTimers(s)
 		case *mixed || planted.Admission.Breaks != "":
 			c = sim.WithAdmission(s)
+		case *repeat:
+			c = sim.WithRepeatedClaims(s)
 		case *day:
 			c = sim.Day(s)
 		case *message || planted.Messages:
@@ -86,7 +89,7 @@ func run() int {
 // worldFlags returns the given flags that choose the kind of world.
 func worldFlags() (s string) {
 	flag.Visit(func(f *flag.Flag) {
-		if slices.Contains([]string{"day", "messages", "graph", "hosts", "timers", "admission", "overload", "mutant"}, f.Name) {
+		if slices.Contains([]string{"day", "messages", "repeats", "graph", "hosts", "timers", "admission", "overload", "mutant"}, f.Name) {
 			s += fmt.Sprintf(" -%s=%s", f.Name, f.Value)
 		}
 	})
