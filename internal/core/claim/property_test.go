@@ -57,6 +57,9 @@ type witness struct {
 	claiming map[run.Queue][]run.Key
 	open     map[run.Queue]claim.Claim
 	lost     []run.Run // runs of claims that were not committed
+	// lostAt says when each of those was first polled, and silentAt when heartbeats were last overdue.
+	lostAt   map[run.Key]time.Duration
+	silentAt time.Duration
 	words    map[run.ID]int64
 	number   int64 // the number of the latest claim
 }
@@ -95,6 +98,7 @@ func newWitness(t *rapid.T) *witness {
 		all:      map[run.Key]*watched{},
 		claiming: map[run.Queue][]run.Key{},
 		open:     map[run.Queue]claim.Claim{},
+		lostAt:   map[run.Key]time.Duration{},
 		words:    map[run.ID]int64{},
 	}
 	w.lanes = make([]laneAck, rapid.SampledFrom([]int{1, 3}).Draw(t, "lanes"))
@@ -160,7 +164,9 @@ func (w *witness) decide(queue run.Queue, polled []claim.Polled) {
 		case run.EventClaimed:
 			w.must(r.Fence > w.words[r.ID], "claimed what was asked back", k)
 			w.must(r.RunsOn["disk"] != "hdd", "claimed without its label", k)
-			w.must(v.Confirm == old, "asked for a word about a young run, or not about an old one", k)
+			lostAt, repeated := w.lostAt[k]
+			mayBeReplaced := repeated && w.silentAt >= lostAt
+			w.must(v.Confirm == (old || mayBeReplaced), "asked for a word about a young run, or not about an old one", k)
 			w.number++
 			w.must(v.Number == w.number, "has not the next number", k)
 			w.all[k] = &watched{run: r, queue: w.slotsOf(&r, queue), polledAt: w.now.Mono, unconfirmed: v.Confirm, number: v.Number}
@@ -235,6 +241,9 @@ func (w *witness) lose(queue run.Queue, keys []run.Key) {
 	for _, k := range keys {
 		if queue == run.QueueRuns {
 			w.lost = append(w.lost, w.all[k].run)
+		}
+		if _, known := w.lostAt[k]; !known {
+			w.lostAt[k] = w.all[k].polledAt
 		}
 		delete(w.all, k)
 	}
@@ -489,6 +498,9 @@ func (w *witness) step(in claim.Input) {
 
 // noteGap marks the runs that a shard may have placed again.
 func (w *witness) noteGap() {
+	if last := w.lastHeartbeat(); last > 0 && w.now.Mono-last > claim.HeartbeatStale {
+		w.silentAt = w.now.Mono
+	}
 	if w.now.Mono-w.lastHeartbeat() > claim.HeartbeatStale || w.now.Mono-w.lastRead > claim.ControlLost {
 		for _, x := range w.all {
 			x.gapSeen = true
