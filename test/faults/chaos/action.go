@@ -45,6 +45,7 @@ func verbs() map[string]verb {
 		"cut":       {network: true, attack: cut},
 		"deafen":    {network: true, attack: deafen},
 		"mute":      {network: true, attack: mute},
+		"depose":    {network: true, attack: depose},
 		"lose":      {network: true, settings: []string{aPercent}, attack: lose},
 		"slow":      {network: true, settings: []string{aRate}, attack: slow},
 		"delay":     {network: true, settings: []string{aDuration, aDuration}, attack: delay},

@@ -54,11 +54,12 @@ type arm struct {
 	attacked  bool
 	deeds     []*deed
 	desk      *pagerduty.Server
-	pagerduty *httptest.Server  // shows desk
-	watch     *observe.Stack    // nil if Prometheus is not installed
-	verifier  *verify.Verifier  // nil unless a probe counts messages
-	exporter  *httptest.Server  // shows the metrics of verifier
-	ports     map[string]string // where members show their metrics
+	pagerduty *httptest.Server     // shows desk
+	watch     *observe.Stack       // nil if Prometheus is not installed
+	verifier  *verify.Verifier     // nil unless a probe counts messages
+	exporter  *httptest.Server     // shows the metrics of verifier
+	timers    []check.TimerRequest // those that were sent
+	ports     map[string]string    // where members show their metrics
 	began     time.Time
 	skews     map[string]time.Duration // by member, in its second life
 
@@ -185,6 +186,11 @@ func (a *arm) begin(ctx context.Context) error {
 	if err := a.startWatch(ctx, free[len(free)-2], free[len(free)-1]); err != nil {
 		return err
 	}
+	if a.e.tagged(timers) {
+		if err := a.applyTimerJobs(ctx); err != nil {
+			return err
+		}
+	}
 	return a.Apply(ctx, "jobs.yaml", jobs(a.o.rate, a.Journal, a.e.tagged(diamond)))
 }
 
@@ -193,7 +199,11 @@ func (a *arm) makeTopics(ctx context.Context) error {
 	if a.e.tagged(up) {
 		return nil
 	}
-	if _, err := a.Run(ctx, "topics", "create", "--shards", strconv.Itoa(a.o.shards)); err != nil {
+	create := []string{"topics", "create", "--shards", strconv.Itoa(a.o.shards)}
+	if a.e.tagged(timers) {
+		create = append(create, "--timers")
+	}
+	if _, err := a.Run(ctx, create...); err != nil {
 		return err
 	}
 	// An earlier arm may have left all partitions to few brokers.
@@ -294,6 +304,8 @@ func (a *arm) method(ctx context.Context, f *figures) (err error) {
 	// An interrupted attack is undone as well.
 	defer func() { err = errors.Join(err, a.lab.heal(context.WithoutCancel(ctx))) }()
 	f.Began = now()
+	stopTimers := a.startTimers(ctx)
+	defer func() { err = errors.Join(err, stopTimers()) }()
 	if err := site.Wait(ctx, a.o.calm); err != nil {
 		return err
 	}
@@ -380,12 +392,16 @@ func (a *arm) end(ctx context.Context, f *figures) (check.Evidence, error) {
 		t := a.verifier.Close(settle)
 		f.Messages = &t
 	}
+	if err := a.awaitTimers(ctx); err != nil {
+		return check.Evidence{}, err
+	}
 	drained := drain(func() int { return a.Progress(f.Ended).Open }, func() error { return a.Settle(ctx, f.Ended, settle) })
 	if err := errors.Join(drained, a.Leave(a.members())); err != nil {
 		return check.Evidence{}, err
 	}
 	e, err := a.evidence(ctx, f)
 	a.unskew(e.Events)
+	e.Timers = a.timers
 	e.Limits.MinStarts = a.o.rate * int(f.Ended.Sub(f.Began)/time.Second) / 2
 	if a.e.tagged(diamond) {
 		e.Limits.MinNeeds = diamonds * int(f.Ended.Sub(f.Began)/time.Second) // half of them

@@ -94,6 +94,7 @@ func (f *figures) add(a *arm, e *check.Evidence, r check.Report) {
 	f.Seconds = a.seconds
 	a.mu.Unlock()
 	addRuns(f.Seconds, site.Starts(e, func(job string) bool { return strings.HasPrefix(job, tick) }))
+	addTimers(f.Seconds, timerStarts(e))
 	for _, d := range a.deeds {
 		f.Attacks = append(f.Attacks, attack{Name: d.name, From: d.from, Until: d.until, Took: d.took})
 	}

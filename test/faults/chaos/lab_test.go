@@ -39,6 +39,7 @@ func TestEachAttackTakesEffectAndIsUndone(t *testing.T) {
 		"kill scheduler-1", "terminate worker-2", "freeze worker-1", "freeze broker-2", "cut scheduler-2", "deafen worker-3", "mute worker-3",
 		"lose 20 broker-1", "slow 64kbit broker-1", "throttle 2 scheduler-3", "kill prometheus", "kill alertmanager",
 		"delay 100ms 50ms worker-1", "burn 2 worker-2", "exhaust worker-3", "fill disk", "damage disk", "cut coordinator",
+		"depose broker-3",
 		"kill controller-leader", "kill beats-leader", "kill broker-1 broker-2 broker-3", "cut zone-1",
 	} {
 		t.Run(attack, func(t *testing.T) {

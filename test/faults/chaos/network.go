@@ -6,9 +6,15 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
 )
 
 func cut(v *victim, _ []string) action {
@@ -32,6 +38,57 @@ const eth0 = "eth0"
 func deafen(v *victim, _ []string) action { return rule(v, "INPUT", "DROP", "-i", eth0) }
 
 func mute(v *victim, _ []string) action { return rule(v, "OUTPUT", "DROP", "-o", eth0) }
+
+// depose cuts a broker off from the controllers, while clients and the other brokers still reach it.
+// It took effect if the controller has fenced the broker, and the broker does not know that.
+func depose(v *victim, _ []string) action {
+	number, isBroker := strings.CutPrefix(v.name, "broker-")
+	if !isBroker || v.lab.kafka.Version() == kafkatest.ZooKeeper {
+		return action{
+			do:   func(context.Context) error { return errors.New("only a broker with KRaft can be deposed") },
+			undo: func(context.Context) error { return nil },
+			took: func(context.Context) bool { return false },
+		}
+	}
+	var controllers []string
+	for i := range zones {
+		controllers = append(controllers, v.lab.kafka.Host(fmt.Sprintf("controller-%d", i+1)).Address)
+	}
+	id, _ := strconv.Atoi(number) // the lab has named the broker
+	deposed, neighbour := int32(id), int32(id%zones+1)
+	a := rule(v, "OUTPUT", "DROP", "-d", strings.Join(controllers, ","))
+	a.took = func(ctx context.Context) bool {
+		own, ownErr := liveBrokers(ctx, v.lab.client.Brokers[deposed-1])
+		others, othersErr := liveBrokers(ctx, v.lab.client.Brokers[neighbour-1])
+		if ownErr != nil || othersErr != nil {
+			return false
+		}
+		return slices.Contains(own, deposed) && !slices.Contains(others, deposed)
+	}
+	return a
+}
+
+// liveBrokers returns the IDs of the brokers that the broker at an address lists. It uses a client of its own,
+// because a client forgets a broker as soon as another broker no longer lists it.
+func liveBrokers(ctx context.Context, address string) (ids []int32, err error) {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	cl, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.DisableClientMetrics())
+	if err != nil {
+		return nil, err
+	}
+	defer cl.Close()
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics = []kmsg.MetadataRequestTopic{} // nil would ask for all topics
+	resp, err := req.RequestWith(ctx, cl.SeedBrokers()[0])
+	if err != nil {
+		return nil, err
+	}
+	for _, b := range resp.Brokers {
+		ids = append(ids, b.NodeID)
+	}
+	return ids, nil
+}
 
 func lose(v *victim, settings []string) action {
 	return rule(v, "INPUT", "DROP", "-i", eth0, "-m", "statistic", "--mode", "random", "--probability", fmt.Sprintf("%.4f", number(settings[0])/100))

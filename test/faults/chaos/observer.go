@@ -203,10 +203,7 @@ func isPage(i *pagerduty.Incident) bool { return i.Latest.Payload.Severity != "w
 func addRuns(seconds []second, starts []site.Start) {
 	for i := range seconds {
 		s := &seconds[i]
-		until := s.At.Add(time.Second)
-		if i+1 < len(seconds) {
-			until = seconds[i+1].At
-		}
+		until := endOf(seconds, i)
 		s.addRuns(site.Between(starts, s.At, until))
 		for _, one := range site.Between(starts, seconds[0].At, s.At) {
 			if one.Never || one.At.Add(one.Late).After(until) {
@@ -214,6 +211,14 @@ func addRuns(seconds []second, starts []site.Start) {
 			}
 		}
 	}
+}
+
+// endOf returns when one of the seconds ended. On a busy machine, some of them last longer.
+func endOf(seconds []second, i int) time.Time {
+	if i+1 < len(seconds) {
+		return seconds[i+1].At
+	}
+	return seconds[i].At.Add(time.Second)
 }
 
 func (s *second) addRuns(starts []site.Start) {

@@ -22,6 +22,9 @@ type second struct {
 	// Backlog counts the runs of earlier seconds that had not started at its end.
 	Backlog int `json:"backlog"`
 
+	// TimerLate is the lateness of the latest timer that was due in it, in seconds.
+	TimerLate float64 `json:"timer_late,omitempty"`
+
 	// Messages counts those that Kafka acknowledged to test/faults/verify.
 	Messages int `json:"messages"`
 
@@ -78,6 +81,7 @@ func probes() map[string]probe {
 	return map[string]probe{
 		"on-time":     {of: func(s *second) float64 { return 100 * float64(s.OnTime) / float64(max(1, s.Due)) }, worst: least},
 		"lateness":    {of: func(s *second) float64 { return s.Worst }, worst: most},
+		"timer-late":  {of: func(s *second) float64 { return s.TimerLate }, worst: most},
 		"backlog":     {of: func(s *second) float64 { return float64(s.Backlog) }, worst: most},
 		"earliness":   {of: func(s *second) float64 { return s.Early }, worst: most},
 		"servers":     {of: func(s *second) float64 { return float64(s.Servers) }, worst: least},

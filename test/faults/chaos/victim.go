@@ -62,6 +62,7 @@ func extras() []string { return []string{dnsOf, diskOf, clocksOf, server, up} }
 // The victims that are chosen when they are attacked.
 const (
 	heartbeatsLeader = "beats-leader"      // the broker that leads the heartbeats
+	timersLeader     = "timers-leader"     // the broker that leads the requests for timers
 	controllerLeader = "controller-leader" // the active controller, a broker if there are ZooKeepers
 	coordinator      = "coordinator"       // the broker that coordinates the transactions of the first shard
 	keeperLeader     = "zookeeper-leader"
@@ -76,7 +77,7 @@ func kinds() []string { return []string{"broker", "controller", "scheduler", "wo
 
 // victimNames lists all that an attack may name.
 func victimNames() []string {
-	all := append(things(), heartbeatsLeader, controllerLeader, coordinator, keeperLeader, "prometheus", "alertmanager", server, up)
+	all := append(things(), heartbeatsLeader, timersLeader, controllerLeader, coordinator, keeperLeader, "prometheus", "alertmanager", server, up)
 	for _, kind := range append(kinds(), keeper, "zone") {
 		for i := range zones {
 			all = append(all, fmt.Sprintf("%s-%d", kind, i+1))
@@ -89,11 +90,9 @@ func victimNames() []string {
 func (l *lab) victims(ctx context.Context, name string) ([]*victim, error) {
 	switch kind, number, _ := strings.Cut(name, "-"); {
 	case name == heartbeatsLeader:
-		leader, err := l.overseer.Leader(ctx, l.arm.Names.Members(), 0)
-		if err != nil {
-			return nil, err
-		}
-		return []*victim{l.node(fmt.Sprintf("broker-%d", leader))}, nil
+		return l.leaderOf(ctx, l.arm.Names.Members())
+	case name == timersLeader:
+		return l.leaderOf(ctx, l.arm.Names.Timers())
 	case name == controllerLeader:
 		id := l.overseer.Controller(ctx)
 		switch {
@@ -138,6 +137,15 @@ func (l *lab) victims(ctx context.Context, name string) ([]*victim, error) {
 	default:
 		return l.watcher(name)
 	}
+}
+
+// leaderOf returns the broker that leads the first partition of a topic.
+func (l *lab) leaderOf(ctx context.Context, topic string) ([]*victim, error) {
+	leader, err := l.overseer.Leader(ctx, topic, 0)
+	if err != nil {
+		return nil, err
+	}
+	return []*victim{l.node(fmt.Sprintf("broker-%d", leader))}, nil
 }
 
 func (l *lab) node(name string) *victim {
