@@ -22,6 +22,14 @@ func TestOverloadSeeds(t *testing.T) {
 	t.Logf("figure: an overload ended in at most %.2f times what its backlog needed", worst)
 }
 
+// In this world, a job has six of its host's eight slots, and its next run waits beside the two kept ones.
+func TestKeptSlotsAreNotIdle(t *testing.T) {
+	t.Parallel()
+	r, err := sim.Run(sim.WithOverload(747598395))
+	require.NoError(t, err)
+	require.Equal(t, check.Pass, r.Report.Verdict, r.Report)
+}
+
 // withoutKeptSlots returns a world in which long runs can take every slot of a worker.
 func withoutKeptSlots(seed uint64) sim.Config {
 	c := sim.WithOverload(seed)

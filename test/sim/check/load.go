@@ -126,7 +126,11 @@ func (j *judge) judgeIdle(w *Worker, slots int, own, all []*attempt) {
 		}
 		for _, a := range all {
 			since := later(from, a.ready)
-			idle := j.calmFor(since, since.Add(min(until.Sub(since), a.start.Sub(since))))
+			waitEnd := since.Add(min(until.Sub(since), a.start.Sub(since)))
+			idle := j.calmFor(since, waitEnd)
+			if idle > j.e.Load.Dispatch && a.action.RunsOn[host.Label] != "" {
+				idle = j.idleBeyondKept(a, own, slots, since, waitEnd)
+			}
 			if idle > j.e.Load.Dispatch && a.fits(w) {
 				j.addViolation(RuleIdleSlot, a.h, since, "waited for %s while %s had a free slot", idle, w.Name)
 				return
@@ -144,6 +148,41 @@ func (j *judge) judgeIdle(w *Worker, slots int, own, all []*attempt) {
 	}
 	judgeGap(freeFrom, j.e.Collected)
 }
+
+// idleBeyondKept returns the longest time without a fault between from and until in which a, whose job names its
+// host, could have had a free slot. The host keeps its last quarter from a job that runs there already.
+func (j *judge) idleBeyondKept(a *attempt, own []*attempt, slots int, from, until time.Time) (longest time.Duration) {
+	changes := []time.Time{from}
+	for _, o := range own {
+		changes = append(changes, o.start, o.end)
+	}
+	changes = slices.DeleteFunc(changes, func(at time.Time) bool { return at.Before(from) || !at.Before(until) })
+	slices.SortFunc(changes, time.Time.Compare)
+	changes = append(changes, until)
+	since := from
+	for i, at := range changes[:len(changes)-1] {
+		next := changes[i+1]
+		if keptFrom(a, own, slots, at) {
+			since = next
+		}
+		longest = max(longest, j.calmFor(since, next))
+	}
+	return longest
+}
+
+// keptFrom reports whether the job of a runs on the host at that time, and only kept slots are free.
+func keptFrom(a *attempt, own []*attempt, slots int, at time.Time) bool {
+	free, jobRuns := slots, false
+	for _, o := range own {
+		if !o.start.After(at) && o.end.After(at) {
+			free--
+			jobRuns = jobRuns || a.sameShare(o)
+		}
+	}
+	return jobRuns && free <= keptSlots(slots)
+}
+
+func keptSlots(slots int) int { return max(slots/4, 1) }
 
 // waitedFor reports whether a was due and claimed when its worker gave a slot to winner.
 func (j *judge) waitedFor(a, winner *attempt) bool {
@@ -240,7 +279,7 @@ func tookKeptSlot(winner *attempt, own []*attempt, slots int) bool {
 			free--
 		}
 	}
-	return free <= max(slots/4, 1)
+	return free <= keptSlots(slots)
 }
 
 // judgePassedOver requires that a job is not left without any slot while w keeps giving its slots
