@@ -116,6 +116,13 @@ func (s *Shard) notifySucceeded(j *shardJob, a *jobstate.Active, was *jobstate.W
 	if was == nil || !j.watched() || a.IsChild() {
 		return
 	}
+	// A backfill with other parameters, such as a dry run, makes up for no failure. The state cannot
+	// tell without the job's defaults, so it has closed the incidents.
+	if a.Trigger == run.TriggerBackfill && was.Failures > 0 && !j.makesUpForDueTime(a) {
+		j.st.Watch = was
+		s.write(j)
+		return
+	}
 	n := noticeOf(a, ev)
 	n.State = run.StateSucceeded
 	if a.Trigger != run.TriggerBackfill {
