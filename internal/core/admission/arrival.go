@@ -81,7 +81,8 @@ func (p *pass) leftByOutage(o, r *Run) bool {
 		return o.Doubtful && r.Origin == CaughtUp
 	}
 	duringMove := !r.Stranded.IsZero()
-	lacksWorker := o.expires() && o.Reason.LacksWorker()
+	noWorker := o.Reason.LacksWorker() || o.QueueLacksWorker
+	lacksWorker := o.expires() && noWorker
 	mayStillRun := o.dispatched() || p.Def.CatchUp.Policy == job.CatchUpAll
 	catchesUp := lacksWorker && mayStillRun
 	return duringMove || catchesUp

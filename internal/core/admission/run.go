@@ -24,6 +24,8 @@ type Run struct {
 	NeedsAsked time.Time
 	// Doubtful means that it has started, and its worker is not known to be alive.
 	Doubtful bool
+	// QueueLacksWorker means that it is due, and lies on a queue without a worker. It keeps its places.
+	QueueLacksWorker bool
 	// Permit means that it has a permit of the job's lock. LockAsked is when it asked for one, or zero.
 	Permit    bool
 	LockAsked time.Time

@@ -113,6 +113,7 @@ func (s *Shard) candidate(j *shardJob, a *jobstate.Active, rooms backfillRooms, 
 		return r
 	}
 	if !a.Phase.InShard() {
+		r.QueueLacksWorker = s.lostItsWorkers(j, a, now)
 		if a.NotBefore.Before(s.outage.resumedAt) && s.outage.covers(a, now) {
 			r.Reason = run.ReasonNoWorker // it is about to come back, and must not cost the due times that catch up
 		}
@@ -133,6 +134,13 @@ func (s *Shard) candidate(j *shardJob, a *jobstate.Active, rooms backfillRooms, 
 		r.Starved = h.Starved
 	}
 	return r
+}
+
+// lostItsWorkers reports whether a is due and lies on a queue that has no worker. The shard takes such a
+// run back only after some 13 s, and the job's next due time may come before that.
+func (s *Shard) lostItsWorkers(j *shardJob, a *jobstate.Active, now time.Time) bool {
+	due := a.Phase == phase.Dispatched && !now.Before(a.NotBefore)
+	return due && s.snapshotted && len(s.workersFor(s.queueOf(j, a))) == 0
 }
 
 // inactive describes a run that is ready, and not in Active.
