@@ -555,10 +555,14 @@ func (p *player) runID(name string) run.ID {
 	if jobName, due, ok := strings.Cut(name, "~"); ok {
 		name = jobName + "~" + p.stamp(p.clock(due))
 	}
+	var named []run.ID
 	for id, known := range p.names {
 		if known == name {
-			return id
+			named = append(named, id)
 		}
+	}
+	if len(named) > 0 { // two backfills of a due time give their runs the same name
+		return slices.MaxFunc(named, func(a, b run.ID) int { return int(p.queue[a].Fence - p.queue[b].Fence) })
 	}
 	jobName, due, ok := strings.Cut(name, "@")
 	require.True(p.t, ok, "no run is known as %s", name)
