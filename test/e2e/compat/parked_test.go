@@ -110,7 +110,9 @@ func (c *cluster) post(token, path, body string) {
 // lastVersion returns the version of the last record with a key.
 func (c *cluster) lastVersion(topic, key string) int {
 	c.t.Helper()
-	var record struct{ V int }
+	var record struct {
+		V int `json:"v"`
+	}
 	require.NoError(c.t, json.Unmarshal(c.lastRecords(topic, key)[0].Value, &record))
 	return record.V
 }

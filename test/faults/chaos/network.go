@@ -54,7 +54,7 @@ func depose(v *victim, _ []string) action {
 	for i := range zones {
 		controllers = append(controllers, v.lab.kafka.Host(fmt.Sprintf("controller-%d", i+1)).Address)
 	}
-	id, _ := strconv.Atoi(number) // the lab has named the broker
+	id, _ := strconv.ParseInt(number, 10, 32) // the lab has named the broker
 	deposed, neighbour := int32(id), int32(id%zones+1)
 	a := rule(v, "OUTPUT", "DROP", "-d", strings.Join(controllers, ","))
 	a.took = func(ctx context.Context) bool {
