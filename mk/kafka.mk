@@ -1,7 +1,7 @@
 ##@ Test on real Kafka
 
 # The tests that can use real brokers.
-ON_KAFKA := ./internal/kafka ./internal/scheduler ./test/e2e/conformance ./test/e2e/api ./test/e2e/compat
+ON_KAFKA := ./internal/kafka $(addprefix ./internal/kafka/,metadata fetch txn heartbeat topicadmin acl) ./internal/scheduler ./test/e2e/conformance ./test/e2e/api ./test/e2e/compat
 
 .PHONY: test-kafka
 test-kafka: build ## Run tests on real Kafka; KAFKAS="4.3.1 3.9.2", or BELFRY_TEST_BROKERS.

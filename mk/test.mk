@@ -6,7 +6,7 @@ UNCACHED := ./docs
 
 # The packages with tests in virtual time. The tag synctests makes the Kafka client and
 # the fake broker support testing/synctest.
-QUICK_VIRTUAL := ./internal/kafka ./internal/worker
+QUICK_VIRTUAL := ./internal/kafka/txn ./internal/worker
 LONG_VIRTUAL  := ./test/sim/virtual
 VIRTUAL       := $(QUICK_VIRTUAL) $(LONG_VIRTUAL)
 
@@ -85,7 +85,7 @@ race: build ## Run the quick and the slow tests with the race detector (slow; ne
 
 # The packages that start goroutines. The tests of server/ingest also cover concurrent use of the history.
 # Only `race` tests cli, server/api and the executors exec and microvm, which take minutes each.
-RACED := $(addprefix ./internal/,app recovery kafka/broker kafka scheduler worker worker/keeper worker/image worker/executor) \
+RACED := $(addprefix ./internal/,app recovery kafka/broker kafka kafka/metadata kafka/fetch kafka/txn kafka/heartbeat kafka/topicadmin scheduler worker worker/keeper worker/image worker/executor) \
   $(addprefix ./internal/worker/executor/,container kubernetes message shim) \
   $(addprefix ./internal/server/,auth hook ingest notify) \
   $(addprefix ./internal/admin/,mutate query)

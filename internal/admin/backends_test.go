@@ -25,6 +25,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/internal/server/api"
 	"github.com/belfry-cron/belfry/internal/server/history"
 	"github.com/belfry-cron/belfry/internal/server/ingest"
@@ -68,7 +70,7 @@ func newBroker(t *testing.T) *backends {
 	k.Client, err = k.Kafka.Client()
 	require.NoError(t, err)
 	t.Cleanup(k.Close)
-	_, err = kafka.NewAdmin(k.Client, k.Names).EnsureTopics(t.Context(), []string{"east", "west"}, k.Shards, kafka.EnsureOptions{})
+	_, err = topicadmin.NewAdmin(k.Client, k.Names).EnsureTopics(t.Context(), []string{"east", "west"}, k.Shards, topicadmin.EnsureOptions{})
 	require.NoError(t, err)
 	b.kafka, b.steer = k, mutate.New(mutate.Options{Topics: k})
 	return b
@@ -255,7 +257,7 @@ func (b *backends) letter(name string, d run.DeadLetter) {
 func (b *backends) requests(name string) []run.Request {
 	b.t.Helper()
 	var all []run.Request
-	require.NoError(b.t, kafka.ReadAll(b.t.Context(), b.kafka.Kafka, b.kafka.Names.Commands(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	require.NoError(b.t, fetch.ReadAll(b.t.Context(), b.kafka.Kafka, b.kafka.Names.Commands(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		q, err := topic.DecodeRequest(r.Value)
 		if q.Job == name {
 			all = append(all, q)

@@ -19,7 +19,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/timer"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 // withTimers gives the job expire five overdue timers, of which <b>4 is the earliest, and one of before its deletion.
@@ -28,7 +28,7 @@ func (b *backends) withTimers() {
 	b.define(j)
 	value, err := topic.EncodeState(jobstate.JobState{Job: j.Name, Through: b.now, Timers: &jobstate.TimerState{Pending: 5, Next: b.ago(14), Epoch: 1}})
 	b.put(b.kafka.Names.State(), j.Name, value, err)
-	_, err = kafka.NewAdmin(b.kafka.Client, b.kafka.Names).EnsureTopics(b.t.Context(), nil, 0, kafka.EnsureOptions{Timers: true})
+	_, err = topicadmin.NewAdmin(b.kafka.Client, b.kafka.Names).EnsureTopics(b.t.Context(), nil, 0, topicadmin.EnsureOptions{Timers: true})
 	require.NoError(b.t, err)
 	for i, epoch := range []int64{1, 1, 1, 1, 1, 0} {
 		var one timer.Timer

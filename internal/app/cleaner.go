@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/internal/recovery"
 	"github.com/belfry-cron/belfry/internal/server/history"
 )
@@ -67,7 +68,7 @@ func (r *readers) pin(ctx context.Context, names topic.Names, into broker.Offset
 	jobs, commands, events := map[int32]int64{}, map[int32]int64{}, map[int32]int64{}
 	into[names.Jobs()], into[names.Commands()], into[names.Events()] = jobs, commands, events
 	last := map[int32][]byte{}
-	err := kafka.ReadAll(ctx, r.kafka, names.State(), nil, kafka.ReadCommitted, func(record *kgo.Record) error {
+	err := fetch.ReadAll(ctx, r.kafka, names.State(), nil, fetch.ReadCommitted, func(record *kgo.Record) error {
 		if string(record.Key) == topic.ShardKey {
 			last[record.Partition] = record.Value
 		}

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/internal/server/history"
 )
 
@@ -18,7 +18,7 @@ func TestCleanerKeepsWhatIsUnread(t *testing.T) {
 	s := newStore(t)
 	ctx, names, other, admin := t.Context(), s.Names, topic.Names{Prefix: "other."}, kadm.NewClient(s.Client)
 	for _, n := range []topic.Names{names, other} {
-		_, err := kafka.NewAdmin(s.Client, n).EnsureTopics(ctx, []string{"a"}, s.Shards, kafka.EnsureOptions{})
+		_, err := topicadmin.NewAdmin(s.Client, n).EnsureTopics(ctx, []string{"a"}, s.Shards, topicadmin.EnsureOptions{})
 		require.NoError(t, err)
 	}
 	records := []*kgo.Record{{Topic: names.Output("a")}, {Topic: names.Output("a")}, {Topic: names.Output("a"), Partition: 1}}

@@ -16,6 +16,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/heartbeat"
 )
 
 const (
@@ -61,13 +63,13 @@ func (n *process) checkNameFree(ctx context.Context) (usedOn string, err error) 
 
 // lastHeartbeat returns what the recent heartbeats say of this member's name, or the zero value.
 func (n *process) lastHeartbeat(ctx context.Context) (member.Member, error) {
-	partitions, err := kafka.Leaders(ctx, n.client, n.Names.Members())
+	partitions, err := fetch.Leaders(ctx, n.client, n.Names.Members())
 	if err != nil {
 		return member.Member{}, err
 	}
 	var view member.View
-	window := kafka.Window{Since: time.Now().Add(-twoHeartbeats), MinRecords: 500, MaxRecords: 10_000}
-	_, err = kafka.ReadLanes(ctx, n.client, n.Kafka, n.Names.Members(), min(len(partitions), member.LanesMost), window, func(r *kgo.Record) error {
+	window := fetch.Window{Since: time.Now().Add(-twoHeartbeats), MinRecords: 500, MaxRecords: 10_000}
+	_, err = heartbeat.ReadLanes(ctx, n.client, n.Kafka, n.Names.Members(), min(len(partitions), member.LanesMost), window, func(r *kgo.Record) error {
 		if string(r.Key) != n.Name {
 			return nil
 		}

@@ -19,7 +19,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/acl"
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 )
 
@@ -87,7 +89,8 @@ type process struct {
 	// startup counts as starting until all roles have been started.
 	startup *component
 	client  *kgo.Client
-	admin   *kafka.Admin
+	admin   *topicadmin.Admin
+	acls    *acl.Admin
 	topics  *query.Topics
 	// executors are shared by the workers of this process.
 	executors executor.Table
@@ -128,7 +131,8 @@ func (o Node) open(ctx context.Context, st *stack, clusters []string) (*process,
 	if about, err := kadm.NewClient(client).BrokerMetadata(ctx); err == nil && about.Cluster == broker.ClusterID && len(about.Brokers) == 1 {
 		n.Kafka.FetchWait = embeddedFetchWait
 	}
-	n.client, n.admin = client, kafka.NewAdmin(client, o.Names)
+	n.client, n.admin = client, topicadmin.NewAdmin(client, o.Names)
+	n.acls = acl.NewAdmin(client, o.Names)
 	if err := n.refuseCopy(ctx); err != nil {
 		return nil, err
 	}
@@ -155,7 +159,7 @@ func (n *process) ensure(ctx context.Context, clusters []string) error {
 	if !n.CreateTopics {
 		return nil
 	}
-	made, err := n.admin.EnsureTopics(ctx, clusters, n.Shards, kafka.EnsureOptions{SkipHidden: true, Warn: n.warnSetting})
+	made, err := n.admin.EnsureTopics(ctx, clusters, n.Shards, topicadmin.EnsureOptions{SkipHidden: true, Warn: n.warnSetting})
 	if err != nil {
 		return fmt.Errorf("making the topics: %w", err)
 	}
@@ -174,7 +178,7 @@ const settingsWait = 3 * time.Second
 func (n *process) checkSettings(ctx context.Context, clusters []string) {
 	ctx, cancel := context.WithTimeout(ctx, settingsWait)
 	defer cancel()
-	if err := n.admin.CheckSettings(ctx, clusters, n.warnSetting); errors.Is(err, kafka.ErrCleanupPolicy) {
+	if err := n.admin.CheckSettings(ctx, clusters, n.warnSetting); errors.Is(err, topicadmin.ErrCleanupPolicy) {
 		n.Log.Error("Kafka will delete records that are needed", "error", err)
 	} else if err != nil { // the minimum rights do not include it
 		n.Log.Debug("the settings of the topics were not checked", "error", err)

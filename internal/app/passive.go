@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/internal/recovery"
 	"github.com/belfry-cron/belfry/internal/scheduler"
 	"github.com/belfry-cron/belfry/internal/telemetry/readiness"
@@ -38,7 +39,7 @@ func (n *process) awaitActive(ctx context.Context) error {
 // announceWaiting lets status see this scheduler until ctx ends. A heartbeat would give it shards.
 func (n *process) announceWaiting(ctx context.Context) {
 	for ctx.Err() == nil {
-		n.client.ProduceSync(ctx, &kgo.Record{Topic: n.Names.Members(), Key: []byte(kafka.WaitingKeyPrefix + n.Name)}) // status shows if it fails
+		n.client.ProduceSync(ctx, &kgo.Record{Topic: n.Names.Members(), Key: []byte(topicadmin.WaitingKeyPrefix + n.Name)}) // status shows if it fails
 		clock.Sleep(ctx, passivePollInterval)
 	}
 }

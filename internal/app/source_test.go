@@ -25,6 +25,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 const twoJobs = `
@@ -50,7 +52,7 @@ func newStore(t *testing.T) *query.Topics {
 	s.Client, err = s.Kafka.Client()
 	require.NoError(t, err)
 	t.Cleanup(s.Client.Close)
-	_, err = kafka.NewAdmin(s.Client, s.Names).EnsureTopics(t.Context(), nil, s.Shards, kafka.EnsureOptions{})
+	_, err = topicadmin.NewAdmin(s.Client, s.Names).EnsureTopics(t.Context(), nil, s.Shards, topicadmin.EnsureOptions{})
 	require.NoError(t, err)
 	return s
 }
@@ -74,7 +76,7 @@ func newSource(t *testing.T, s *query.Topics, paths ...string) (src *source, clu
 func records(t *testing.T, s *query.Topics) int {
 	t.Helper()
 	n := 0
-	require.NoError(t, kafka.ReadAll(t.Context(), s.Kafka, s.Names.Jobs(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	require.NoError(t, fetch.ReadAll(t.Context(), s.Kafka, s.Names.Jobs(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		require.Equal(t, topic.Partition(string(r.Key), s.Shards), r.Partition)
 		n++
 		return nil

@@ -23,6 +23,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/internal/recovery"
 	"github.com/belfry-cron/belfry/internal/server/auth"
 	"github.com/belfry-cron/belfry/internal/server/notify"
@@ -126,7 +127,7 @@ func Up(ctx context.Context, o UpOptions) (err error) {
 
 // runActive starts the roles, and returns when ctx ends or one of them fails.
 func (o *UpOptions) runActive(ctx context.Context, n *process, b *broker.Broker, clusters []string) error {
-	after, err := kafka.EndOffsets(ctx, n.client, n.Names.Jobs())
+	after, err := fetch.EndOffsets(ctx, n.client, n.Names.Jobs())
 	if err != nil {
 		return unlessEnded(ctx, err)
 	}
@@ -389,7 +390,7 @@ func (w *upWorkers) follow(ctx context.Context, after map[int32]int64) error {
 }
 
 func (w *upWorkers) followJobs(ctx context.Context, after map[int32]int64) error {
-	return kafka.Follow(ctx, w.n.Kafka, w.n.Names.Jobs(), after, kafka.ReadCommitted, func(r *kgo.Record) error {
+	return fetch.Follow(ctx, w.n.Kafka, w.n.Names.Jobs(), after, fetch.ReadCommitted, func(r *kgo.Record) error {
 		if r.Value == nil {
 			return nil // the job was deleted
 		}

@@ -21,8 +21,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/acl"
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
 // HostsOptions say how hosts reach an Up.
@@ -87,7 +88,7 @@ type upHosts struct {
 // used are the clusters that have jobs.
 func (o *UpOptions) serveHosts(ctx context.Context, n *process, b *broker.Broker, w *upWorkers, used []string) error {
 	var r host.Registry
-	after, err := kafka.ReadFrom(ctx, n.Kafka, n.Names.Access(), nil, kafka.ReadCommitted, func(record *kgo.Record) error {
+	after, err := fetch.ReadFrom(ctx, n.Kafka, n.Names.Access(), nil, fetch.ReadCommitted, func(record *kgo.Record) error {
 		topic.ApplyHost(&r, string(record.Key), record.Value)
 		return nil
 	})
@@ -173,7 +174,7 @@ func (u *upHosts) follow(ctx context.Context, r host.Registry, after map[int32]i
 	records := make(chan *kgo.Record)
 	u.n.roles.start(ctx, "records of hosts", func(ctx context.Context) error {
 		for ctx.Err() == nil {
-			err := kafka.Follow(ctx, u.n.Kafka, u.n.Names.Access(), maps.Clone(after), kafka.ReadCommitted, func(record *kgo.Record) error {
+			err := fetch.Follow(ctx, u.n.Kafka, u.n.Names.Access(), maps.Clone(after), fetch.ReadCommitted, func(record *kgo.Record) error {
 				select {
 				case records <- record:
 					after[record.Partition] = record.Offset + 1
@@ -212,7 +213,7 @@ func (u *upHosts) apply(ctx context.Context, r *host.Registry) (err error) {
 			u.n.Log.Warn("a host needs attention", "what", what, "do", remedy)
 		}
 		known := broker.Host{Name: h.Name, User: h.User, Addresses: h.Addresses}
-		known.Groups, known.Transactions = kafka.Coordinated(kafka.WorkerRights(u.n.Names, h.Cluster))
+		known.Groups, known.Transactions = acl.Coordinated(acl.WorkerRights(u.n.Names, h.Cluster))
 		if h.Expired(now) {
 			known.Refusal = what + "; where Belfry runs: " + remedy
 		}
@@ -224,7 +225,7 @@ func (u *upHosts) apply(ctx context.Context, r *host.Registry) (err error) {
 	u.listener.Set(hosts)
 	for user, mechanism := range u.users {
 		if !wanted[user] {
-			if err := u.n.admin.DeleteUser(ctx, mechanism, user); err != nil {
+			if err := u.n.acls.DeleteUser(ctx, mechanism, user); err != nil {
 				return err
 			}
 			delete(u.users, user)
@@ -285,12 +286,12 @@ func removeUpWorker(ctx context.Context, t *query.Topics, cluster string) error 
 }
 
 func (u *upHosts) createUser(ctx context.Context, h *host.Host) error {
-	rights, err := kafka.HostRights(u.n.Names, h)
+	rights, err := acl.HostRights(u.n.Names, h)
 	if err == nil {
-		err = u.n.admin.Grant(ctx, "User:"+h.User, rights)
+		err = u.n.acls.Grant(ctx, "User:"+h.User, rights)
 	}
 	if err == nil {
-		err = u.n.admin.CreateUser(ctx, h.Mechanism, h.User, h.Certificate)
+		err = u.n.acls.CreateUser(ctx, h.Mechanism, h.User, h.Certificate)
 	}
 	if err != nil {
 		return fmt.Errorf("host %s: %w", h.Name, err)

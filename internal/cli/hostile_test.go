@@ -21,6 +21,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 // hostile contains characters that a terminal interprets: colours in two
@@ -47,7 +48,7 @@ func plantedKafka(t *testing.T) (kafka.Options, putRecord) {
 	cl, err := o.Client()
 	require.NoError(t, err)
 	t.Cleanup(cl.Close)
-	_, err = kafka.NewAdmin(cl, topic.Names{Prefix: topic.DefaultPrefix}).EnsureTopics(t.Context(), []string{"cluster-a"}, plantedShards, kafka.EnsureOptions{})
+	_, err = topicadmin.NewAdmin(cl, topic.Names{Prefix: topic.DefaultPrefix}).EnsureTopics(t.Context(), []string{"cluster-a"}, plantedShards, topicadmin.EnsureOptions{})
 	require.NoError(t, err)
 	return o, func(name string, partition int32, key string) func(value []byte, err error) {
 		return func(value []byte, err error) {

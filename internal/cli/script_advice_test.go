@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
 // follow lets a shell run the commands that the last one has printed and that begin with some words. Such
@@ -92,7 +93,7 @@ func mirror(ts *testscript.TestScript, neg bool, args []string) {
 	for name, details := range topics {
 		_, err := kadm.NewClient(to).CreateTopic(ctx, int32(len(details.Partitions)), 1, nil, "east."+name)
 		ts.Check(err)
-		ts.Check(kafka.ReadAll(ctx, source, name, nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+		ts.Check(fetch.ReadAll(ctx, source, name, nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 			copies = append(copies, &kgo.Record{Topic: "east." + name, Partition: r.Partition, Key: r.Key, Value: r.Value, Headers: r.Headers, Timestamp: r.Timestamp})
 			return nil
 		}))

@@ -68,7 +68,7 @@ func AwaitSeed(ctx context.Context, o Options, limit time.Duration, log *slog.Lo
 			}
 			return "", fmt.Errorf("no Kafka broker answered at %s within %s (is the address right, and Kafka running?): %w",
 				brokers, limit, last)
-		case <-time.After(retryBackoff):
+		case <-time.After(RetryBackoff):
 		}
 	}
 }
@@ -127,7 +127,8 @@ func features() []feature {
 	}
 }
 
-var errTooOld = errors.New("this Kafka is too old for Belfry, which needs 2.5 or later")
+// ErrTooOld means that a broker lacks a feature that Belfry needs.
+var ErrTooOld = errors.New("this Kafka is too old for Belfry, which needs 2.5 or later")
 
 // CheckFeatures asks every broker for its features. If some are missing, the
 // error names the brokers and the features.
@@ -152,7 +153,7 @@ func CheckFeatures(ctx context.Context, cl *kgo.Client) error {
 		return errors.New("asking the brokers what they support: none answered")
 	}
 	if len(refused) > 0 {
-		return fmt.Errorf("%w: %w", errTooOld, errors.Join(refused...))
+		return fmt.Errorf("%w: %w", ErrTooOld, errors.Join(refused...))
 	}
 	return nil
 }

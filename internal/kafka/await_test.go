@@ -24,6 +24,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/test/harness/kafkatest"
 	"github.com/belfry-cron/belfry/test/harness/repo"
 )
 
@@ -104,7 +105,7 @@ func (n notify) Write(p []byte) (int, error) {
 func TestSASL(t *testing.T) {
 	for _, mechanism := range []string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"} {
 		t.Run(mechanism, func(t *testing.T) {
-			o := inProcess(t, kfake.EnableSASL(), kfake.Superuser(mechanism, "belfry", "right"))
+			o := kafkatest.InProcess(t, kfake.EnableSASL(), kfake.Superuser(mechanism, "belfry", "right"))
 			file := filepath.Join(t.TempDir(), "password")
 			require.NoError(t, os.WriteFile(file, []byte("right\n"), 0o600))
 			o.SASL = kafka.SASL{Mechanism: mechanism, User: "belfry", PasswordFile: file}
@@ -176,7 +177,7 @@ func TestTLS(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			o.TLS = settings
-			require.ErrorContains(t, kafka.Await(limited(t), o, time.Hour, discard()), "certificate")
+			require.ErrorContains(t, kafka.Await(kafkatest.Limited(t), o, time.Hour, discard()), "certificate")
 		})
 	}
 	o.TLS = kafka.TLS{Enabled: true, Insecure: true}

@@ -3,9 +3,11 @@ package kafka
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"net"
 	"os"
+	"strings"
 	"syscall"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -104,4 +106,21 @@ func classOfCode(code *kerr.Error) Class {
 		return ClassUnreachable
 	}
 	return ClassOther
+}
+
+// NeedsRight adds the missing right to an error of authorization, because Kafka does not name it.
+func NeedsRight(err error, right string) error {
+	if !errors.Is(err, kerr.TopicAuthorizationFailed) && !errors.Is(err, kerr.ClusterAuthorizationFailed) {
+		return err
+	}
+	return fmt.Errorf("%w; this user needs the right %s", err, right)
+}
+
+// Abbreviate lists the first names for a message, and counts the others.
+func Abbreviate(names []string) string {
+	const named = 3
+	if len(names) <= named {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:named-1], ", "), len(names)-named+1)
 }

@@ -10,6 +10,8 @@ import (
 	"os"
 	"sync"
 	"time"
+
+	"github.com/belfry-cron/belfry/internal/clock"
 )
 
 const (
@@ -47,8 +49,8 @@ func (l *DialLimiter) wrap(dial dialFunc, timeout time.Duration) dialFunc {
 				return nil, fmt.Errorf("%s is slow to answer new connections: %w", address,
 					&net.OpError{Op: "dial", Net: network, Err: os.ErrDeadlineExceeded})
 			}
-			if err := sleep(ctx, limiterPoll); err != nil {
-				return nil, err
+			if !clock.Sleep(ctx, limiterPoll) {
+				return nil, ctx.Err()
 			}
 		}
 		conn, err := dial(ctx, network, address)

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/belfry-cron/belfry/internal/clock"
 )
 
 // quotaBroker returns the dialer of a broker that answers four connections a second in their
@@ -17,7 +19,7 @@ import (
 func quotaBroker(ctx context.Context) dialFunc {
 	queue := make(chan net.Conn, 10_000)
 	go func() {
-		for sleep(ctx, 250*time.Millisecond) == nil {
+		for clock.Sleep(ctx, 250*time.Millisecond) {
 			select {
 			case conn := <-queue:
 				_, _ = conn.Write([]byte{0})
@@ -46,7 +48,7 @@ func TestClientsGetThroughAConnectionQuota(t *testing.T) {
 				dial, err := o.dialer()
 				require.NoError(t, err)
 				all.Go(func() {
-					for sleep(ctx, retryBackoff) == nil {
+					for clock.Sleep(ctx, RetryBackoff) {
 						if isAnswered(ctx, dial) {
 							connected.Add(1)
 							return
@@ -66,7 +68,7 @@ func isAnswered(ctx context.Context, dial dialFunc) bool {
 		return false
 	}
 	defer func() { _ = conn.Close() }()
-	_ = conn.SetReadDeadline(time.Now().Add(defaultRequestTimeout))
+	_ = conn.SetReadDeadline(time.Now().Add(DefaultRequestTimeout))
 	_, err = conn.Read(make([]byte, 1))
 	return err == nil
 }

@@ -1,10 +1,17 @@
-// Package kafka contains everything that all of Belfry's Kafka clients share:
-// their settings, TLS and SASL, waiting for a broker, checking its features,
-// creating topics, reading a topic to its end, and classifying errors.
+// Package kafka connects to Kafka. It has what all of Belfry's clients share: their
+// settings, TLS and SASL, waiting for a broker, checking its features, and classifying errors.
 //
-// It knows the names and settings of topics (package topic), but not the
-// meaning of records. It must never import the packages of schedulers, workers
-// or servers.
+// The packages below it do the rest:
+//
+//	metadata    which topics exist, and who leads their partitions
+//	fetch       offsets, and reading topics
+//	txn         transactions
+//	heartbeat   sending and reading heartbeats
+//	topicadmin  creating, resizing and checking Belfry's topics
+//	acl         rights and users
+//	broker      the embedded broker
+//
+// They must never import the packages of schedulers, workers or servers.
 //
 // # What you might not expect
 //
@@ -14,6 +21,4 @@
 //     they share one backoff for brokers that are slow to accept connections (DialLimiter). Heartbeats,
 //     events and output keep separate connections, because a broker answers the requests of a
 //     connection in order.
-//   - A transaction is written to one broker after the other (ProduceByLeader). Its coordinator would
-//     refuse all but one of them anyway.
 package kafka

@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/belfry-cron/belfry/internal/core/host"
-	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
 // Joined returns o with the brokers, the trust and the credential of a join file in place of its own.
@@ -20,12 +19,6 @@ func (o Options) Joined(f *host.File) Options {
 	o.TLS = TLS{Enabled: f.TLS, ServerName: f.ServerName, Pin: f.Trusts, CA: f.CA, Cert: f.Certificate, Key: f.Key}
 	o.SASL = SASL{Mechanism: f.Mechanism, User: f.User, Password: f.Password}
 	return o
-}
-
-// HostRights returns the rights of a host that has joined.
-func HostRights(n topic.Names, h *host.Host) ([]ACL, error) {
-	messages, err := MessageRights(n, h.Topics)
-	return append(WorkerRights(n, h.Cluster), messages...), err
 }
 
 // verifyPin accepts only the server whose key has the fingerprint t.Pin.

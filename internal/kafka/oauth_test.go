@@ -18,6 +18,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/test/harness/kafkaauth"
+	"github.com/belfry-cron/belfry/test/harness/kafkatest"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
@@ -140,7 +141,7 @@ func TestOAuthTokenFile(t *testing.T) {
 
 	// A running client keeps its record until the file is renewed.
 	before, written := b.Logins.Load(), make(chan error, 1)
-	client(t, o).Produce(limited(t), &kgo.Record{Topic: kafkaauth.Topic}, func(_ *kgo.Record, err error) { written <- err })
+	kafkatest.Client(t, o).Produce(kafkatest.Limited(t), &kgo.Record{Topic: kafkaauth.Topic}, func(_ *kgo.Record, err error) { written <- err })
 	site.Await(t, time.Minute, "refused logins", func() bool { return b.Logins.Load() >= before+8 || len(written) > 0 })
 	write("\uFEFF" + valid + "\r\n")
 	require.NoError(t, <-written)

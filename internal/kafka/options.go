@@ -22,32 +22,40 @@ import (
 // The defaults and bounds of Options.ConnectTimeout and RequestTimeout. With the
 // defaults, a client recovers from an unreachable broker in about three seconds,
 // as measured with killed and frozen brokers. Transactions have separate limits
-// (transaction.go).
+// (package txn).
 const (
 	defaultConnectTimeout = time.Second
-	defaultRequestTimeout = 1500 * time.Millisecond
+	// DefaultRequestTimeout and MaxTimeout are the basis of the limits of transactions.
+	DefaultRequestTimeout = 1500 * time.Millisecond
 
 	minTimeout = time.Second
-	maxTimeout = 30 * time.Second // a request must end before its transaction is given up
+	MaxTimeout = 30 * time.Second // a request must end before its transaction is given up
 )
 
 const (
 	// handshakeTrips is how many times the connect timeout a TLS handshake may take.
 	handshakeTrips = 3
 
-	retryBackoff = 100 * time.Millisecond
+	// RetryBackoff is the pause before a request is repeated.
+	RetryBackoff = 100 * time.Millisecond
 
-	// metadataMinAge limits how long a transaction waits when the broker
+	// TransactionalExtra is how much longer a transactional client waits for an
+	// answer than other clients, because a late answer closes the connection and
+	// thereby fails all its other requests. The price is that a frozen broker
+	// is also noticed later.
+	TransactionalExtra = 1500 * time.Millisecond
+
+	// MetadataMinAge limits how long a transaction waits when the broker
 	// answers CONCURRENT_TRANSACTIONS. In that case franz-go waits for new
 	// metadata, and its default would delay that by five seconds.
-	metadataMinAge = 50 * time.Millisecond
+	MetadataMinAge = 50 * time.Millisecond
 
 	// metadataMaxAge is how long it takes at most to notice that a topic was
 	// resized.
 	metadataMaxAge = 10 * time.Second
 
 	// unknownTopicRetries allows writing to a new topic before every broker
-	// knows it (about 5 s with retryBackoff).
+	// knows it (about 5 s with RetryBackoff).
 	unknownTopicRetries = 50
 )
 
@@ -121,8 +129,8 @@ func (o Options) Check() error {
 		name  string
 		value time.Duration
 	}{{"connect_timeout", o.connectTimeout()}, {"request_timeout", o.requestTimeout()}} {
-		if t.value < minTimeout || t.value > maxTimeout {
-			return fmt.Errorf("%s must be between %s and %s", t.name, minTimeout, maxTimeout)
+		if t.value < minTimeout || t.value > MaxTimeout {
+			return fmt.Errorf("%s must be between %s and %s", t.name, minTimeout, MaxTimeout)
 		}
 	}
 	if _, known := o.codec(); !known {
@@ -152,7 +160,7 @@ func (o Options) connectTimeout() time.Duration {
 }
 
 func (o Options) requestTimeout() time.Duration {
-	return cmp.Or(o.RequestTimeout, defaultRequestTimeout)
+	return cmp.Or(o.RequestTimeout, DefaultRequestTimeout)
 }
 
 // PasswordInClear reports whether the password or token is sent to other hosts without
@@ -189,21 +197,21 @@ func loopback(broker string) bool {
 // Client returns an idempotent client without transactions. It does not choose
 // partitions; every record must contain its own (topic.Partition).
 func (o Options) Client(extra ...kgo.Opt) (*kgo.Client, error) {
-	return o.client(false, extra...)
-}
-
-func (o Options) client(transactional bool, extra ...kgo.Opt) (*kgo.Client, error) {
-	base, err := o.base(transactional)
+	base, err := o.base(false)
 	if err != nil {
 		return nil, err
 	}
-	watch := &metadataWatch{via: o.MetadataClient}
-	cl, err := kgo.NewClient(slices.Concat(base, watch.options(), extra)...)
+	cl, err := kgo.NewClient(append(base, extra...)...)
 	if err != nil {
 		return nil, fmt.Errorf("setting up the Kafka client: %w", err)
 	}
-	go watch.run(cl)
 	return cl, nil
+}
+
+// TransactionalOptions returns the settings on which package txn builds its clients.
+func (o Options) TransactionalOptions() ([]kgo.Opt, error) {
+	base, err := o.base(true)
+	return append(base, kgo.RequestTimeoutOverhead(o.requestTimeout()+TransactionalExtra)), err
 }
 
 // base returns the settings that all clients share.
@@ -229,8 +237,8 @@ func (o Options) base(transactional bool) ([]kgo.Opt, error) {
 		kgo.Dialer(dial),
 		kgo.ProduceRequestTimeout(o.requestTimeout()),
 		kgo.RequestTimeoutOverhead(o.requestTimeout()),
-		kgo.RetryBackoffFn(func(int) time.Duration { return retryBackoff }),
-		kgo.MetadataMinAge(metadataMinAge),
+		kgo.RetryBackoffFn(func(int) time.Duration { return RetryBackoff }),
+		kgo.MetadataMinAge(MetadataMinAge),
 		kgo.MetadataMaxAge(metadataMaxAge),
 		kgo.UnknownTopicRetries(unknownTopicRetries),
 		kgo.RequiredAcks(kgo.AllISRAcks()),
@@ -241,6 +249,8 @@ func (o Options) base(transactional bool) ([]kgo.Opt, error) {
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.FetchMaxWait(cmp.Or(o.FetchWait, 500*time.Millisecond)),
 	}
+	watch := &metadataWatch{via: o.MetadataClient}
+	opts = append(opts, watch.options()...)
 	if o.Metrics != nil {
 		opts = append(opts, kgo.WithHooks(o.Metrics.hook(transactional)))
 	}

@@ -51,7 +51,9 @@ func TestRequestTimeoutAppliesToAllClients(t *testing.T) {
 		o := Options{Brokers: broker.ListenAddrs(), RequestTimeout: given}
 		plain, err := o.Client()
 		require.NoError(t, err)
-		transactional, err := o.Transactional("id")
+		opts, err := o.TransactionalOptions()
+		require.NoError(t, err)
+		transactional, err := kgo.NewClient(opts...)
 		require.NoError(t, err)
 		var got []any
 		for _, cl := range []*kgo.Client{plain, transactional} {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin/query"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/internal/scheduler"
 )
 
@@ -20,7 +20,7 @@ func Activate(ctx context.Context, t *query.Topics, warn func(text string)) erro
 	switch err := noteAbsence(ctx, t); {
 	case errors.Is(err, scheduler.ErrCopy):
 		return err
-	case err != nil && !errors.Is(err, kafka.ErrNoTopics):
+	case err != nil && !errors.Is(err, topicadmin.ErrNoTopics):
 		warn("if the jobs have run on another Kafka, fences may go backwards, and --only-missed may repeat runs: " + err.Error())
 	}
 	return t.Admin().SetPassive(ctx, false)

@@ -12,6 +12,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/txn"
 	"github.com/belfry-cron/belfry/internal/scheduler"
 )
 
@@ -33,7 +35,7 @@ func (o *ImportOptions) markKey() string { return "~moved/" + o.Mark }
 
 // fence ends the open transaction of a shard, and returns a client for the next.
 func (o *ImportOptions) fence(ctx context.Context, number int32) (*kgo.Client, error) {
-	cl, err := o.Kafka.Transactional(scheduler.TransactionalID(o.Names, number), kgo.TransactionTimeout(kafka.ShardTimeout))
+	cl, err := txn.NewClient(o.Kafka, scheduler.TransactionalID(o.Names, number), kgo.TransactionTimeout(txn.ShardTimeout))
 	if err != nil {
 		return nil, err
 	}
@@ -52,7 +54,7 @@ func Imported(ctx context.Context, o ImportOptions) (found bool, err error) {
 		return false, err
 	}
 	cl.Close()
-	err = kafka.ReadAll(ctx, o.Kafka, o.Names.State(), []int32{0}, kafka.ReadCommitted, func(r *kgo.Record) error {
+	err = fetch.ReadAll(ctx, o.Kafka, o.Names.State(), []int32{0}, fetch.ReadCommitted, func(r *kgo.Record) error {
 		found = found || string(r.Key) == o.markKey()
 		return nil
 	})

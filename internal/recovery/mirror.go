@@ -16,6 +16,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/internal/scheduler"
 )
 
@@ -66,7 +67,7 @@ func (m *Mirror) read(ctx context.Context, name string, partitions []int32, each
 	if !slices.Contains(m.Topics, name) {
 		return nil
 	}
-	return kafka.ReadAll(ctx, m.Kafka, name, partitions, kafka.ReadCommitted, each)
+	return fetch.ReadAll(ctx, m.Kafka, name, partitions, fetch.ReadCommitted, each)
 }
 
 // Recover is like Reset, but only reads the topics and returns what it would write. requests are

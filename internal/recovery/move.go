@@ -22,7 +22,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/metadata"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/internal/scheduler"
 )
 
@@ -61,9 +63,9 @@ type move struct {
 	topics       []string // those that from has
 	mirrored     bool     // from is a mirror's copy
 	// left is the record with which the jobs have left to, if they now return there.
-	left *kafka.MoveRecord
+	left *topicadmin.MoveRecord
 
-	read   map[string]map[int32]int64 // see kafka.Copy
+	read   map[string]map[int32]int64 // see Copy
 	starts map[int32]time.Time        // see ledgerStarts
 	done   Moved
 }
@@ -92,8 +94,8 @@ func digest(text string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]byt
 
 // identify sets fromID and toID. They are the same in every move, until the topics are deleted.
 func (m *move) identify(ctx context.Context) error {
-	from, errFrom := kafka.LookUpOrigin(ctx, m.from.Client, m.from.Names.Events())
-	to, errTo := kafka.LookUpOrigin(ctx, m.to.Client, m.to.Names.Events())
+	from, errFrom := metadata.LookUpOrigin(ctx, m.from.Client, m.from.Names.Events())
+	to, errTo := metadata.LookUpOrigin(ctx, m.to.Client, m.to.Names.Events())
 	if err := cmp.Or(errFrom, errTo); err != nil {
 		return err
 	}
@@ -226,7 +228,7 @@ func (m *move) records(ctx context.Context, states []jobstate.JobState) ([]*kgo.
 // tombstones with headers, which stop a watched file from bringing its deleted job back.
 func latest(ctx context.Context, t *query.Topics, from, to string) ([]*kgo.Record, error) {
 	byKey := map[string]*kgo.Record{}
-	err := kafka.ReadAll(ctx, t.Kafka, from, nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	err := fetch.ReadAll(ctx, t.Kafka, from, nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		if byKey[string(r.Key)] = (&kgo.Record{Topic: to, Key: r.Key, Value: r.Value, Headers: r.Headers}); len(r.Value)+len(r.Headers) == 0 {
 			delete(byKey, string(r.Key))
 		}
@@ -245,7 +247,7 @@ func (m *move) prepareLike(ctx context.Context) error {
 		return err
 	}
 	shards, err := m.to.Admin().Shards(ctx)
-	if errors.Is(err, kafka.ErrNoTopics) {
+	if errors.Is(err, topicadmin.ErrNoTopics) {
 		shards = m.from.Shards
 	}
 	if m.left, err = m.to.MarkedMove(ctx); err != nil {
@@ -264,7 +266,7 @@ func (m *move) prepareLike(ctx context.Context) error {
 // jobs nor working schedulers. It marks no Kafka that has jobs.
 func (m *move) prepare(ctx context.Context, clusters []string, shards int32) (err error) {
 	to := m.to.Admin()
-	if _, err := to.EnsureTopics(ctx, clusters, shards, kafka.EnsureOptions{Timers: m.has(m.from.Names.Timers())}); err != nil {
+	if _, err := to.EnsureTopics(ctx, clusters, shards, topicadmin.EnsureOptions{Timers: m.has(m.from.Names.Timers())}); err != nil {
 		return fmt.Errorf("making the topics: %w", err)
 	}
 	if m.to.Shards, err = to.Shards(ctx); err != nil {

@@ -19,22 +19,22 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/internal/scheduler"
 )
 
-// moveFile is the file in the data folder that contains a kafka.MoveRecord.
+// moveFile is the file in the data folder that contains a topicadmin.MoveRecord.
 const moveFile = "MOVED"
 
 // ReadMove returns the record of a data folder, or nil if no move has begun.
-func ReadMove(dir string) (*kafka.MoveRecord, error) {
+func ReadMove(dir string) (*topicadmin.MoveRecord, error) {
 	path := filepath.Join(dir, moveFile)
 	raw, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	var m kafka.MoveRecord
+	var m topicadmin.MoveRecord
 	if err == nil {
 		err = json.Unmarshal(raw, &m)
 	}
@@ -44,7 +44,7 @@ func ReadMove(dir string) (*kafka.MoveRecord, error) {
 	return &m, nil
 }
 
-func writeMove(m *kafka.MoveRecord, dir string) error {
+func writeMove(m *topicadmin.MoveRecord, dir string) error {
 	path := filepath.Join(dir, moveFile)
 	f, remove, err := partial(path)
 	if err != nil {
@@ -104,13 +104,13 @@ func Move(ctx context.Context, dir string, to *query.Topics) (done Moved, err er
 type folderMove struct {
 	move
 	dir    string
-	record *kafka.MoveRecord // nil if there is none yet
-	begun  bool              // the folder is passive because of an incomplete move
+	record *topicadmin.MoveRecord // nil if there is none yet
+	begun  bool                   // the folder is passive because of an incomplete move
 }
 
 func (m *folderMove) run(ctx context.Context) (err error) {
 	// A folder of an earlier release may lack some topics.
-	if _, err = m.from.Admin().EnsureTopics(ctx, nil, 0, kafka.EnsureOptions{}); err != nil {
+	if _, err = m.from.Admin().EnsureTopics(ctx, nil, 0, topicadmin.EnsureOptions{}); err != nil {
 		return err
 	}
 	if err := m.survey(ctx); err != nil {
@@ -150,7 +150,7 @@ func (m *folderMove) run(ctx context.Context) (err error) {
 
 // noteMoved tells the commands that reach the folder's broker that their changes would stay behind.
 func (m *folderMove) noteMoved(ctx context.Context) error {
-	note, err := json.Marshal(kafka.MoveRecord{To: m.record.To, Done: true, Folder: true})
+	note, err := json.Marshal(topicadmin.MoveRecord{To: m.record.To, Done: true, Folder: true})
 	if err != nil {
 		return err
 	}
@@ -211,7 +211,7 @@ func (m *folderMove) copy(ctx context.Context) error {
 		return err
 	}
 	if m.record == nil {
-		m.record = &kafka.MoveRecord{To: describeKafka(m.to), Mark: rand.Text()}
+		m.record = &topicadmin.MoveRecord{To: describeKafka(m.to), Mark: rand.Text()}
 		m.mark, m.fromID = m.record.Mark, m.record.Mark
 	}
 	m.record.OutputLeft, m.record.AwaySince = true, began

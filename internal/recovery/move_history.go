@@ -17,6 +17,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/txn"
 )
 
 // LeftBehind is what a move leaves in the folder or on the old Kafka, beside the server's history and the list of notices.
@@ -90,7 +92,7 @@ func (m *move) surveyHosts(ctx context.Context) error {
 
 func (m *move) surveyNotices(ctx context.Context) error {
 	undelivered := map[string]bool{}
-	err := kafka.ReadAll(ctx, m.from.Kafka, m.from.Names.Notices(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	err := fetch.ReadAll(ctx, m.from.Kafka, m.from.Names.Notices(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		if n, err := topic.DecodeNotice(r.Value); err == nil && n.Type == run.NoticeTold {
 			undelivered[n.ID] = true
 		} else {
@@ -122,7 +124,7 @@ func (m *move) ledgerStarts(ctx context.Context) (map[int32]time.Time, error) {
 			continue
 		}
 		first[p] = time.Now().UTC()
-		if err := kafka.ReadAll(ctx, m.from.Kafka, name, []int32{p}, kafka.ReadCommitted, func(r *kgo.Record) error {
+		if err := fetch.ReadAll(ctx, m.from.Kafka, name, []int32{p}, fetch.ReadCommitted, func(r *kgo.Record) error {
 			first[p] = r.Timestamp.UTC()
 			return errFound
 		}); err != nil && !errors.Is(err, errFound) {
@@ -196,7 +198,7 @@ func (m *move) copyLedger(ctx context.Context) (err error) {
 // isThere reports whether a Kafka to which the jobs return has a record already. A Copy knows what it has
 // written there by offsets, which a mirror does not keep.
 func (m *move) isThere(r *kgo.Record) bool {
-	return m.toID != "" && kafka.MovedFrom(r, m.toID) || m.mirrored && m.left != nil && r.Timestamp.Before(m.left.AwaySince)
+	return m.toID != "" && MovedFrom(r, m.toID) || m.mirrored && m.left != nil && r.Timestamp.Before(m.left.AwaySince)
 }
 
 // copyOutput copies the logs. They are the largest part, so the jobs do not wait for them.
@@ -213,14 +215,14 @@ func (m *move) copyOutput(ctx context.Context) error {
 }
 
 // newCopy returns a copy without topics. The caller must close its producer.
-func (m *move) newCopy() (kafka.Copy, error) {
+func (m *move) newCopy() (Copy, error) {
 	// A delivery timeout would count from the old times of the records.
-	cl, err := m.to.Kafka.Transactional(m.to.Names.Prefix+"scheduler.move", kgo.TransactionTimeout(kafka.ShardTimeout), kgo.RecordDeliveryTimeout(0))
-	return kafka.Copy{From: m.from.Kafka, To: m.to.Kafka, Producer: cl, Source: m.fromID, Read: m.read, Skip: m.isThere}, err
+	cl, err := txn.NewClient(m.to.Kafka, m.to.Names.Prefix+"scheduler.move", kgo.TransactionTimeout(txn.ShardTimeout), kgo.RecordDeliveryTimeout(0))
+	return Copy{From: m.from.Kafka, To: m.to.Kafka, Producer: cl, Source: m.fromID, Read: m.read, Skip: m.isThere}, err
 }
 
 // copyTopics copies those of the topics that the source has. ofCluster, unless it is nil, names one more for each cluster.
-func (m *move) copyTopics(ctx context.Context, c kafka.Copy, ofCluster func(string) string, topics ...string) error {
+func (m *move) copyTopics(ctx context.Context, c Copy, ofCluster func(string) string, topics ...string) error {
 	if ofCluster != nil {
 		clusters, err := m.usedClusters(ctx)
 		if err != nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/query"
 	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/internal/scheduler"
 )
 
@@ -39,7 +39,7 @@ func MoveKafka(ctx context.Context, from, to *query.Topics, drain time.Duration)
 type kafkaMove struct {
 	move
 	drain  time.Duration
-	record *kafka.MoveRecord // nil until the old Kafka is marked
+	record *topicadmin.MoveRecord // nil until the old Kafka is marked
 }
 
 func (m *kafkaMove) writeRecord(ctx context.Context) error {
@@ -151,7 +151,7 @@ func (m *kafkaMove) stop(ctx context.Context) (states []jobstate.JobState, err e
 		return nil, err
 	}
 	if m.record == nil {
-		m.record = &kafka.MoveRecord{To: describeKafka(m.to), TopicID: m.toID, Mark: rand.Text(), AwaySince: time.Now().UTC()}
+		m.record = &topicadmin.MoveRecord{To: describeKafka(m.to), TopicID: m.toID, Mark: rand.Text(), AwaySince: time.Now().UTC()}
 		m.mark = m.record.Mark
 		if err := m.writeRecord(ctx); err != nil {
 			return nil, err

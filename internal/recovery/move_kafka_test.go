@@ -21,7 +21,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/phase"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/internal/recovery"
 	"github.com/belfry-cron/belfry/internal/scheduler"
 	"github.com/belfry-cron/belfry/test/harness/site"
@@ -46,7 +47,7 @@ func busyKafka(t *testing.T) (topics *query.Topics, stop func()) {
 
 func valuesIn(t *testing.T, topics *query.Topics, name string) (values []string) {
 	t.Helper()
-	require.NoError(t, kafka.ReadAll(t.Context(), topics.Kafka, name, nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	require.NoError(t, fetch.ReadAll(t.Context(), topics.Kafka, name, nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		values = append(values, string(r.Value))
 		return nil
 	}))
@@ -130,10 +131,10 @@ func TestMoveGivesUpIfARunStaysHeld(t *testing.T) {
 func mirrorOf(t *testing.T, from, on *query.Topics, behind string) *query.Topics {
 	t.Helper()
 	mirror := &query.Topics{Kafka: on.Kafka, Client: on.Client, Names: topic.Names{Prefix: "east." + from.Names.Prefix}}
-	made, err := mirror.Admin().EnsureTopics(t.Context(), []string{"cluster-a"}, 1, kafka.EnsureOptions{Timers: true})
+	made, err := mirror.Admin().EnsureTopics(t.Context(), []string{"cluster-a"}, 1, topicadmin.EnsureOptions{Timers: true})
 	require.NoError(t, err)
 	for _, name := range slices.DeleteFunc(made, func(name string) bool { return name == mirror.Names.Prefix+behind }) {
-		require.NoError(t, kafka.ReadAll(t.Context(), from.Kafka, strings.TrimPrefix(name, "east."), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+		require.NoError(t, fetch.ReadAll(t.Context(), from.Kafka, strings.TrimPrefix(name, "east."), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 			return on.Client.ProduceSync(t.Context(), &kgo.Record{
 				Topic: name, Partition: r.Partition, Key: r.Key, Value: r.Value, Headers: r.Headers, Timestamp: r.Timestamp,
 			}).FirstErr()

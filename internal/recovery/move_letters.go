@@ -10,7 +10,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/query"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
 // The ID of a dead letter without a run is a position: that of the record which it is about, or else its own.
@@ -86,7 +86,7 @@ func (m *move) readLetters(ctx context.Context, t *query.Topics) (*letterLog, er
 		if !m.has(inSource) {
 			continue
 		}
-		err := kafka.ReadAll(ctx, t.Kafka, name, nil, kafka.ReadResolved, func(r *kgo.Record) error {
+		err := fetch.ReadAll(ctx, t.Kafka, name, nil, fetch.ReadResolved, func(r *kgo.Record) error {
 			found.add(t.Names, r)
 			return nil
 		})

@@ -22,6 +22,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/internal/recovery"
 )
 
@@ -32,7 +34,7 @@ func topicsOn(t *testing.T, o kafka.Options) *query.Topics {
 	require.NoError(t, err)
 	t.Cleanup(cl.Close)
 	topics := &query.Topics{Kafka: o, Client: cl, Names: topic.Names{Prefix: "t."}, Shards: 1}
-	_, err = topics.Admin().EnsureTopics(t.Context(), []string{"cluster-a"}, 1, kafka.EnsureOptions{})
+	_, err = topics.Admin().EnsureTopics(t.Context(), []string{"cluster-a"}, 1, topicadmin.EnsureOptions{})
 	require.NoError(t, err)
 	return topics
 }
@@ -203,7 +205,7 @@ func TestMoveCopiesALongLedgerOnce(t *testing.T) {
 	require.ErrorContains(t, err, "run this command again")
 	_, err = recovery.Move(t.Context(), dir, to)
 	require.NoError(t, err)
-	require.NoError(t, kafka.ReadAll(t.Context(), to.Kafka, to.Names.Events(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	require.NoError(t, fetch.ReadAll(t.Context(), to.Kafka, to.Names.Events(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		got = append(got, line(r))
 		return nil
 	}))

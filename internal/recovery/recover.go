@@ -12,7 +12,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/query"
 	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 // mirrorQuiet is how long a copy must have got no record. Members send several heartbeats in that time.
@@ -71,7 +72,7 @@ func (r *recoverer) checkCopy(ctx context.Context) error {
 func (r *recoverer) ends(ctx context.Context) (text string, err error) {
 	for _, name := range []string{r.from.Names.State(), r.from.Names.Events(), r.from.Names.Members()} {
 		if r.has(name) {
-			ends, failed := kafka.EndOffsets(ctx, r.from.Client, name)
+			ends, failed := fetch.EndOffsets(ctx, r.from.Client, name)
 			text, err = fmt.Sprint(text, ends), cmp.Or(err, failed)
 		}
 	}
@@ -110,7 +111,7 @@ func (r *recoverer) copy(ctx context.Context) error {
 
 // resume finds out whether an earlier call has written the jobs, and where its doubt has ended.
 func (r *recoverer) resume(ctx context.Context) (err error) {
-	if r.to.Shards, err = r.to.Admin().Shards(ctx); errors.Is(err, kafka.ErrNoTopics) {
+	if r.to.Shards, err = r.to.Admin().Shards(ctx); errors.Is(err, topicadmin.ErrNoTopics) {
 		return nil
 	} else if err != nil {
 		return err
@@ -147,7 +148,7 @@ func (r *recoverer) copyAllButJobs(ctx context.Context, requests []*kgo.Record) 
 }
 
 func (r *recoverer) importRecovery(ctx context.Context, v *MirrorReport, records []*kgo.Record) error {
-	if _, err := r.to.Admin().EnsureTopics(ctx, r.done.Clusters, 0, kafka.EnsureOptions{}); err != nil {
+	if _, err := r.to.Admin().EnsureTopics(ctx, r.done.Clusters, 0, topicadmin.EnsureOptions{}); err != nil {
 		return fmt.Errorf("making the topics: %w", err)
 	}
 	for _, end := range v.Records {

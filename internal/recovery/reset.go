@@ -17,6 +17,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/metadata"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/internal/scheduler"
 )
 
@@ -91,7 +94,7 @@ func Reset(ctx context.Context, o ResetOptions, report *ResetReport) error {
 		return err
 	}
 	defer cl.Close()
-	shards, err := kafka.NewAdmin(cl, o.Names).Shards(ctx)
+	shards, err := topicadmin.NewAdmin(cl, o.Names).Shards(ctx)
 	if err != nil {
 		return err
 	}
@@ -119,7 +122,7 @@ type shardReset struct {
 	mirror *Mirror // nil unless the topics are a copy
 
 	record      topic.ShardRecord // the last one that is left
-	origin      kafka.Origin      // of record
+	origin      metadata.Origin   // of record
 	states      map[string]jobstate.JobState
 	definitions map[string][]byte    // the values of their records; nil for a tombstone
 	stored      map[string]time.Time // when each state was written
@@ -170,7 +173,7 @@ func (r *shardReset) read(ctx context.Context, name string, each func(*kgo.Recor
 	if r.mirror != nil {
 		return r.mirror.read(ctx, name, []int32{r.shard}, each)
 	}
-	return kafka.ReadAll(ctx, r.Kafka, name, []int32{r.shard}, kafka.ReadCommitted, each)
+	return fetch.ReadAll(ctx, r.Kafka, name, []int32{r.shard}, fetch.ReadCommitted, each)
 }
 
 func (r *shardReset) recordOf(name, key string, value []byte) *kgo.Record {
@@ -178,7 +181,7 @@ func (r *shardReset) recordOf(name, key string, value []byte) *kgo.Record {
 }
 
 func (r *shardReset) end(ctx context.Context, name string) (int64, error) {
-	ends, err := kafka.EndOffsets(ctx, r.cl, name, r.shard)
+	ends, err := fetch.EndOffsets(ctx, r.cl, name, r.shard)
 	return ends[r.shard], err
 }
 
@@ -188,7 +191,7 @@ func (r *shardReset) readStates(ctx context.Context) error {
 		switch {
 		case key == topic.ShardKey:
 			r.record, err = topic.DecodeShard(rec.Value)
-			r.origin = kafka.OriginOf(rec)
+			r.origin = metadata.OriginOf(rec)
 		case topic.IsJobKey(key):
 			if r.states[key], err = topic.DecodeState(rec.Value); err != nil {
 				delete(r.states, key) // a tombstone, or unreadable
@@ -240,7 +243,7 @@ func (r *shardReset) handled(rec *kgo.Record, req *run.Request) bool {
 // uses no offsets, because those of a copy differ. The steps of moved events are those of another shard.
 func (r *shardReset) replay(rec *kgo.Record, ev *run.Event) {
 	st, known := r.states[ev.Job]
-	if !known || kafka.IsMoved(rec) || rec.Timestamp.Before(r.stored[ev.Job].Add(-clockMargin)) && !ev.Type.FromWorker() {
+	if !known || IsMoved(rec) || rec.Timestamp.Before(r.stored[ev.Job].Add(-clockMargin)) && !ev.Type.FromWorker() {
 		return
 	}
 	a := st.Find(ev.Run)

@@ -15,6 +15,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 // Salvaged says what Salvage has found and done.
@@ -108,7 +110,7 @@ func (s *Salvaged) settle(ctx context.Context, b *broker.Broker, damage []broker
 	now := time.Now().UTC()
 	for _, names := range all {
 		// Topics without records leave no trace if their list is lost.
-		if _, err := kafka.NewAdmin(cl, names).EnsureTopics(ctx, nil, 0, kafka.EnsureOptions{}); err != nil {
+		if _, err := topicadmin.NewAdmin(cl, names).EnsureTopics(ctx, nil, 0, topicadmin.EnsureOptions{}); err != nil {
 			return err
 		}
 		reset, lostJobs, lostTokens := false, map[int32]bool{}, int64(0)
@@ -171,7 +173,7 @@ func decidesRuns(names topic.Names, name string) bool {
 // revokeTokens revokes the tokens that were created before an offset.
 func (s *Salvaged) revokeTokens(ctx context.Context, o kafka.Options, cl *kgo.Client, names topic.Names, before int64) error {
 	doubtful := map[string]bool{}
-	if err := kafka.ReadAll(ctx, o, names.Access(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	if err := fetch.ReadAll(ctx, o, names.Access(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		delete(doubtful, string(r.Key))
 		if len(r.Value) > 0 && r.Offset < before && !isServerReport(r) {
 			doubtful[string(r.Key)] = true

@@ -11,7 +11,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/timer"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/metadata"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/internal/scheduler"
 )
 
@@ -31,7 +33,7 @@ type TimerCopy struct {
 // CopyTimers replaces the timers of the target, on which no scheduler may work. It comes before Import,
 // because millions of timers do not fit into a transaction.
 func (c *TimerCopy) CopyTimers(ctx context.Context) error {
-	if _, err := kafka.NewAdmin(c.Target, c.To).EnsureTopics(ctx, nil, 0, kafka.EnsureOptions{Timers: true}); err != nil {
+	if _, err := topicadmin.NewAdmin(c.Target, c.To).EnsureTopics(ctx, nil, 0, topicadmin.EnsureOptions{Timers: true}); err != nil {
 		return err
 	}
 	written := kgo.AbortingFirstErrPromise(c.Target)
@@ -41,14 +43,14 @@ func (c *TimerCopy) CopyTimers(ctx context.Context) error {
 		}
 	}
 	// Delete the timers that an earlier or interrupted move left on the target: the source may have fired them since.
-	_, err := kafka.ReadWith(ctx, c.Target, nil, c.To.TimerState(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	_, err := fetch.ReadWith(ctx, c.Target, nil, c.To.TimerState(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		if r.Value != nil {
 			write(r.Key, nil)
 		}
 		return nil
 	})
 	if err == nil {
-		_, err = kafka.ReadWith(ctx, c.Source, nil, c.From.TimerState(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+		_, err = fetch.ReadWith(ctx, c.Source, nil, c.From.TimerState(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 			write(r.Key, r.Value)
 			return nil
 		})
@@ -62,13 +64,13 @@ func (c *TimerCopy) CopyTimers(ctx context.Context) error {
 // ForwardRequests sends the target the requests that the source has not applied, and returns their number.
 // They then count as applied there, so it comes after Import, and a further call sends only later ones.
 func (c *TimerCopy) ForwardRequests(ctx context.Context) (forwarded int, err error) {
-	origin, err := kafka.LookUpOrigin(ctx, c.Source, c.From.TimerState(), c.From.Timers())
+	origin, err := metadata.LookUpOrigin(ctx, c.Source, c.From.TimerState(), c.From.Timers())
 	if err != nil {
 		return 0, err
 	}
 	cursors, began := make([]timer.Cursor, c.FromShards), time.Now()
-	_, err = kafka.ReadWith(ctx, c.Source, nil, c.From.TimerState(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
-		if string(r.Key) != timer.CursorKey || origin.Recreated(kafka.OriginOf(r), 0) {
+	_, err = fetch.ReadWith(ctx, c.Source, nil, c.From.TimerState(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
+		if string(r.Key) != timer.CursorKey || origin.Recreated(metadata.OriginOf(r), 0) {
 			return nil
 		}
 		progress, err := topic.DecodeTimerProgress(r.Value)
@@ -107,7 +109,7 @@ func (c *TimerCopy) forward(ctx context.Context, number int32, inbox *timer.Inbo
 	for p, position := range inbox.Cursor() {
 		from[p] = position.From
 	}
-	poller, err := kafka.NewPoller(ctx, c.Source, c.From.Timers(), from)
+	poller, err := fetch.NewPoller(ctx, c.Source, c.From.Timers(), from)
 	for err == nil && poller.AsOf.IsZero() {
 		var records []*kgo.Record
 		records, err = poller.Poll(ctx, 0)
@@ -127,7 +129,7 @@ func (c *TimerCopy) forward(ctx context.Context, number int32, inbox *timer.Inbo
 	return n, cmp.Or(err, written.Err())
 }
 
-func (c *TimerCopy) writeCursor(ctx context.Context, number int32, cursor timer.Cursor, origin kafka.Origin) (err error) {
+func (c *TimerCopy) writeCursor(ctx context.Context, number int32, cursor timer.Cursor, origin metadata.Origin) (err error) {
 	r := &kgo.Record{Topic: c.From.TimerState(), Partition: number, Headers: origin.Headers()}
 	topic.EncodeTimers(&shard.Effects{TimerCursor: cursor}, func(key string, value []byte, failed error) {
 		r.Key, r.Value, err = []byte(key), value, failed

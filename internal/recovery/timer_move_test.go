@@ -11,6 +11,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/timer"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/internal/recovery"
 )
 
@@ -23,7 +25,7 @@ func TestCopyTimersTakesUnappliedRequestsAlong(t *testing.T) {
 	require.NoError(t, err)
 	defer cl.Close()
 	for _, names := range []topic.Names{from, to} {
-		_, err := kafka.NewAdmin(cl, names).EnsureTopics(t.Context(), nil, 1, kafka.EnsureOptions{Timers: true})
+		_, err := topicadmin.NewAdmin(cl, names).EnsureTopics(t.Context(), nil, 1, topicadmin.EnsureOptions{Timers: true})
 		require.NoError(t, err)
 	}
 	const request = `{"job":"a","type":"cancel","key":"k"}`
@@ -45,7 +47,7 @@ func TestCopyTimersTakesUnappliedRequestsAlong(t *testing.T) {
 	}
 	var got []string
 	for _, name := range []string{to.TimerState(), to.Timers()} {
-		require.NoError(t, kafka.ReadAll(t.Context(), o, name, nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+		require.NoError(t, fetch.ReadAll(t.Context(), o, name, nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 			got = append(got, fmt.Sprintf("%s=%s", r.Key, r.Value))
 			return nil
 		}))

@@ -23,7 +23,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/app"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
@@ -63,7 +63,7 @@ func applyJobs(t *testing.T, topics *query.Topics, file string) {
 
 func createTimerTopics(t *testing.T, topics *query.Topics) {
 	t.Helper()
-	_, err := topics.Admin().EnsureTopics(t.Context(), nil, 0, kafka.EnsureOptions{Timers: true})
+	_, err := topics.Admin().EnsureTopics(t.Context(), nil, 0, topicadmin.EnsureOptions{Timers: true})
 	require.NoError(t, err)
 }
 
@@ -174,7 +174,7 @@ func TestUnusedClustersNeedNoTopics(t *testing.T) {
 	t.Parallel()
 	c, topics := newKafka(t)
 	named := []string{"used", "unused"}
-	require.NoError(t, topics.Admin().EnsureUsedTopics(t.Context(), named[:1], nil, kafka.EnsureOptions{}))
+	require.NoError(t, topics.Admin().EnsureUsedTopics(t.Context(), named[:1], nil, topicadmin.EnsureOptions{}))
 	c.ControlKey(kmsg.CreateTopics.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
 		refusal := &kmsg.CreateTopicsResponse{Version: r.GetVersion()}
@@ -185,8 +185,8 @@ func TestUnusedClustersNeedNoTopics(t *testing.T) {
 		}
 		return refusal, nil, true
 	})
-	require.NoError(t, topics.Admin().EnsureUsedTopics(t.Context(), named, named[:1], kafka.EnsureOptions{}))
-	require.ErrorIs(t, topics.Admin().EnsureUsedTopics(t.Context(), named, named, kafka.EnsureOptions{}), kerr.TopicAuthorizationFailed)
+	require.NoError(t, topics.Admin().EnsureUsedTopics(t.Context(), named, named[:1], topicadmin.EnsureOptions{}))
+	require.ErrorIs(t, topics.Admin().EnsureUsedTopics(t.Context(), named, named, topicadmin.EnsureOptions{}), kerr.TopicAuthorizationFailed)
 }
 
 func TestChangesOnAPassiveKafkaAreWarnedOf(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/txn"
 )
 
 // endClaimsWait limits an attempt to end the open claims of a worker. The broker that
@@ -73,12 +74,12 @@ func (w *watcher) endClaimsOf(ctx context.Context, worker *member.Heartbeat) err
 	defer cancel()
 	ids := []string{w.o.Names.Claims(worker.ID, string(run.QueueRuns)), w.o.Names.Claims(worker.ID, string(run.QueueRetries))}
 	if slices.ContainsFunc(worker.Kinds(), job.Kind.Transactional) {
-		ids = append(ids, kafka.MessageIDs(w.o.Names, worker.ID)...)
+		ids = append(ids, txn.MessageIDs(w.o.Names, worker.ID)...)
 	}
 	errs := make([]error, len(ids))
 	var aborts sync.WaitGroup
 	for i, id := range ids {
-		aborts.Go(func() { errs[i] = kafka.AbortOpenTransaction(ctx, w.plain, id) })
+		aborts.Go(func() { errs[i] = txn.AbortOpenTransaction(ctx, w.plain, id) })
 	}
 	aborts.Wait()
 	return cmp.Or(errs...)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
 const (
@@ -54,7 +55,7 @@ func (t *term) delayCommands(ctx context.Context, read int64, commands <-chan ba
 // jobsEnd looks up the end of the shard's jobs topic, until there is an answer.
 func (t *term) jobsEnd(ctx context.Context) (int64, error) {
 	for {
-		ends, err := kafka.EndOffsets(ctx, t.plain, t.o.Names.Jobs(), t.shard)
+		ends, err := fetch.EndOffsets(ctx, t.plain, t.o.Names.Jobs(), t.shard)
 		if end, ok := ends[t.shard]; ok {
 			return end, nil
 		}

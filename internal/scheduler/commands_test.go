@@ -16,7 +16,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/test/harness/repo"
 )
 
@@ -63,7 +63,7 @@ func (w *world) slowJobs(c *kfake.Cluster) (hold, release func()) {
 func (w *world) awaitHeartbeats(n int) {
 	w.t.Helper()
 	since, enough := time.Now(), errors.New("enough")
-	err := kafka.Follow(w.t.Context(), w.kafka, w.names.Members(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	err := fetch.Follow(w.t.Context(), w.kafka, w.names.Members(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		b, err := topic.DecodeHeartbeat(r.Value)
 		if err == nil && b.Role == member.RoleScheduler && b.At.After(since) {
 			n--

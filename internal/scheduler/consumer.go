@@ -13,7 +13,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/metadata"
 )
 
 // batch contains the inputs of a poll, and the next offset of each topic.
@@ -22,7 +23,7 @@ type batch struct {
 	read   shard.Offsets
 	err    error
 	// timers is set if the timerFeed waits for the batch to be applied. It says where its offsets are valid.
-	timers *kafka.Origin
+	timers *metadata.Origin
 }
 
 const (
@@ -159,7 +160,7 @@ func (t *term) jobInput(r *kgo.Record) shard.Input {
 	defer t.fieldTables.Put(table)
 	j, err := topic.DecodeJobWith(table, r.Value)
 	if err == nil {
-		err = topic.CheckJobPartition(kafka.PlaceOf(r), r.Key, j.Job.Name, t.o.Shards)
+		err = topic.CheckJobPartition(fetch.PlaceOf(r), r.Key, j.Job.Name, t.o.Shards)
 	}
 	if err != nil {
 		u := t.unreadable(r, err)
@@ -172,7 +173,7 @@ func (t *term) jobInput(r *kgo.Record) shard.Input {
 func (t *term) commandInput(r *kgo.Record) shard.Input {
 	req, err := topic.DecodeRequest(r.Value)
 	if err == nil {
-		err = topic.CheckJobPartition(kafka.PlaceOf(r), r.Key, req.Job, t.o.Shards)
+		err = topic.CheckJobPartition(fetch.PlaceOf(r), r.Key, req.Job, t.o.Shards)
 	}
 	if err != nil {
 		return t.unreadable(r, err)
@@ -196,7 +197,7 @@ func (t *term) appendEvent(inputs []shard.Input, r *kgo.Record) []shard.Input {
 func (t *term) event(r *kgo.Record) (run.Event, error) {
 	ev, err := topic.DecodeEvent(r.Value)
 	if err == nil {
-		err = topic.CheckJobPartition(kafka.PlaceOf(r), r.Key, ev.Job, t.o.Shards)
+		err = topic.CheckJobPartition(fetch.PlaceOf(r), r.Key, ev.Job, t.o.Shards)
 	}
 	return ev, err
 }
@@ -208,5 +209,5 @@ func (t *term) unreadable(r *kgo.Record, why error) shard.Unreadable {
 }
 
 func deadLetter(r *kgo.Record, why error, by string) run.DeadLetter {
-	return topic.Unreadable(time.Now().UTC(), by, why, kafka.PlaceOf(r), r.Key, r.Value)
+	return topic.Unreadable(time.Now().UTC(), by, why, fetch.PlaceOf(r), r.Key, r.Value)
 }

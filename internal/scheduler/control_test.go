@@ -18,7 +18,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
+	"github.com/belfry-cron/belfry/internal/kafka/txn"
 	"github.com/belfry-cron/belfry/test/harness/repo"
 )
 
@@ -42,7 +44,7 @@ func (w *world) told(which func(run.Control) bool) int32 {
 	ctx, cancel := context.WithTimeout(w.t.Context(), 30*time.Second)
 	defer cancel()
 	found := int32(-1)
-	err := kafka.Follow(ctx, w.kafka, w.names.Control(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	err := fetch.Follow(ctx, w.kafka, w.names.Control(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		if c, err := topic.DecodeControl(r.Value); err == nil && which(c) {
 			found = r.Partition
 			return context.Canceled
@@ -72,7 +74,7 @@ func TestAWorkersOlderProcessIsTold(t *testing.T) {
 			<-tick.C
 			w.heartbeat(member.Heartbeat{ID: "w1", Incarnation: 1, Seq: 78}) // it has not heard
 			times = 0
-			require.NoError(t, kafka.ReadAll(t.Context(), w.kafka, w.names.Control(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+			require.NoError(t, fetch.ReadAll(t.Context(), w.kafka, w.names.Control(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 				c, err := topic.DecodeControl(r.Value)
 				if replaced(c) {
 					times++
@@ -112,7 +114,7 @@ func TestControlOfOnePartition(t *testing.T) {
 		w.names.Prefix += "old."
 		_, err := kadm.NewClient(w.cl).CreateTopic(t.Context(), 1, -1, nil, w.names.Control())
 		require.NoError(t, err)
-		_, err = kafka.NewAdmin(w.cl, w.names).EnsureTopics(t.Context(), []string{"cluster-a"}, shards, kafka.EnsureOptions{QueuePartitions: 1})
+		_, err = topicadmin.NewAdmin(w.cl, w.names).EnsureTopics(t.Context(), []string{"cluster-a"}, shards, topicadmin.EnsureOptions{QueuePartitions: 1})
 		require.NoError(t, err)
 		w.start("one")
 		w.heartbeat(member.Heartbeat{ID: "w1", Incarnation: 1, Seq: 1, Runs: member.Slots{Total: 3, Free: 3, Partitions: []int32{0}}})
@@ -165,7 +167,7 @@ func TestEachSchedulerKeepsAHeartbeatItCannotRead(t *testing.T) {
 		by := map[string]int{}
 		for limit := time.Now().Add(30 * time.Second); len(by) < 2 && time.Now().Before(limit); {
 			clear(by)
-			require.NoError(t, kafka.ReadAll(t.Context(), w.kafka, w.names.Dead(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+			require.NoError(t, fetch.ReadAll(t.Context(), w.kafka, w.names.Dead(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 				d, err := topic.DecodeDeadLetter(r.Value)
 				by[d.By]++
 				return err
@@ -180,7 +182,7 @@ func TestEachSchedulerKeepsAHeartbeatItCannotRead(t *testing.T) {
 func TestWhatADeadWorkerLeftOpenIsEnded(t *testing.T) {
 	conform(t, func(w *world) {
 		w.start("one")
-		cl, err := w.kafka.Transactional(w.names.Claims("w9", "runs"), kgo.TransactionTimeout(5*time.Minute))
+		cl, err := txn.NewClient(w.kafka, w.names.Claims("w9", "runs"), kgo.TransactionTimeout(5*time.Minute))
 		require.NoError(t, err)
 		defer cl.Close()
 		require.NoError(t, cl.BeginTransaction())
@@ -190,7 +192,7 @@ func TestWhatADeadWorkerLeftOpenIsEnded(t *testing.T) {
 		w.heartbeat(member.Heartbeat{ID: "w9", Incarnation: 1, Seq: 1})
 		require.Eventually(t, func() bool {
 			var seen []string
-			require.NoError(t, kafka.ReadAll(t.Context(), w.kafka, w.names.Audit(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+			require.NoError(t, fetch.ReadAll(t.Context(), w.kafka, w.names.Audit(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 				seen = append(seen, string(r.Value))
 				return nil
 			}))

@@ -17,6 +17,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
 // ErrHeld means that a worker holds a run, whose command may therefore be running.
@@ -183,9 +184,9 @@ func EventOn(job string, a *jobstate.Active) run.Event {
 func (s *scheduler) awaitStableEvents(ctx context.Context) error {
 	name := s.o.Names.Events()
 	for number := range s.o.Shards {
-		end, err := kafka.HighWatermark(ctx, s.plain, name, number)
+		end, err := fetch.HighWatermark(ctx, s.plain, name, number)
 		for stable := int64(0); err == nil && stable < end; {
-			if stable, err = kafka.LastStableOffset(ctx, s.plain, name, number); stable < end {
+			if stable, err = fetch.LastStableOffset(ctx, s.plain, name, number); stable < end {
 				clock.Sleep(ctx, firstRetry)
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/metadata"
 )
 
 const (
@@ -124,7 +125,7 @@ type term struct {
 	written  topic.ShardRecord
 	replayed int64
 	// origin is that of the shard's record, and timersOrigin that of the cursor of its timers.
-	origin, timersOrigin kafka.Origin
+	origin, timersOrigin metadata.Origin
 	lostJobs             lostJobs
 	// holdsLoadSlot says that the load has one of the turns.
 	holdsLoadSlot bool

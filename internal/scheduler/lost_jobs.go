@@ -12,7 +12,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/metadata"
 )
 
 const (
@@ -36,7 +36,7 @@ func (t *term) findLostJobs(record *kgo.Record) (lost lostJobs) {
 			lost.reported = lost.since.UnmarshalText(h.Value) == nil
 		}
 	}
-	if t.origin.Recreated(kafka.OriginOf(record), 0) {
+	if t.origin.Recreated(metadata.OriginOf(record), 0) {
 		lost = lostJobs{since: time.Now().UTC()}
 	}
 	if lost.since.AddDate(0, 0, keepLostDays).Before(time.Now()) {

@@ -8,12 +8,13 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/timer"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/metadata"
 )
 
 // LookUpOrigin returns the origin of the shards' records.
-func LookUpOrigin(ctx context.Context, cl *kgo.Client, names topic.Names) (kafka.Origin, error) {
-	return kafka.LookUpOrigin(ctx, cl, names.State(), names.Jobs(), names.Commands())
+func LookUpOrigin(ctx context.Context, cl *kgo.Client, names topic.Names) (metadata.Origin, error) {
+	return metadata.LookUpOrigin(ctx, cl, names.State(), names.Jobs(), names.Commands())
 }
 
 // stamp gives the records that hold offsets their origin.
@@ -29,7 +30,7 @@ func (t *term) stamp(records []*kgo.Record) {
 }
 
 // rewindRecreated lets the shard read the topics from their start that are newer than its record.
-func (t *term) rewindRecreated(written kafka.Origin) {
+func (t *term) rewindRecreated(written metadata.Origin) {
 	names := []string{t.o.Names.Jobs(), t.o.Names.Commands()}
 	for i, offset := range []*int64{&t.written.Jobs, &t.written.Commands} {
 		if t.origin.Recreated(written, i) {
@@ -45,8 +46,8 @@ var ErrCopy = errors.New(`these topics are a copy, such as MirrorMaker's, on whi
 
 // isCopy reports whether a shard's record was written somewhere else than here. Releases up to 0.4 name
 // no origin, but their owners write in transactions, which a mirror does not keep. Nor does a restore of up.
-func isCopy(r *kgo.Record, here kafka.Origin) bool {
-	if written := kafka.OriginOf(r); written.Topic != "" {
+func isCopy(r *kgo.Record, here metadata.Origin) bool {
+	if written := metadata.OriginOf(r); written.Topic != "" {
 		return written.Topic != here.Topic || written.Cluster != here.Cluster
 	}
 	record, err := topic.DecodeShard(r.Value)
@@ -61,7 +62,7 @@ func CheckOriginal(ctx context.Context, cl *kgo.Client, names topic.Names) error
 	if err != nil {
 		return err
 	}
-	from, err := kafka.EndOffsets(ctx, cl, names.State())
+	from, err := fetch.EndOffsets(ctx, cl, names.State())
 	if err != nil {
 		return err
 	}
@@ -69,7 +70,7 @@ func CheckOriginal(ctx context.Context, cl *kgo.Client, names topic.Names) error
 		from[p] = max(end-tail, 0)
 	}
 	latest := map[int32]*kgo.Record{}
-	_, err = kafka.ReadWith(ctx, cl, nil, names.State(), from, kafka.ReadUncommitted, func(r *kgo.Record) error {
+	_, err = fetch.ReadWith(ctx, cl, nil, names.State(), from, fetch.ReadUncommitted, func(r *kgo.Record) error {
 		if string(r.Key) == topic.ShardKey {
 			latest[r.Partition] = r
 		}

@@ -12,14 +12,15 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/txn"
 )
 
 // copies copies every record of a topic into the next partition.
 func (w *world) copies(name string) {
 	w.t.Helper()
 	var all []*kgo.Record
-	require.NoError(w.t, kafka.ReadAll(w.t.Context(), w.kafka, name, nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	require.NoError(w.t, fetch.ReadAll(w.t.Context(), w.kafka, name, nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		all = append(all, &kgo.Record{Topic: name, Partition: (r.Partition + 1) % shards, Key: r.Key, Value: r.Value})
 		return nil
 	}))
@@ -60,7 +61,7 @@ func TestRecordsElsewhereAreNotActedOn(t *testing.T) {
 		}
 		require.LessOrEqual(t, manual, 1)
 		reasons := map[string]string{}
-		require.NoError(t, kafka.ReadAll(t.Context(), w.kafka, w.names.Dead(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+		require.NoError(t, fetch.ReadAll(t.Context(), w.kafka, w.names.Dead(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 			d, err := topic.DecodeDeadLetter(r.Value)
 			reasons[d.Topic] += d.Reason + "\n"
 			return err
@@ -90,7 +91,7 @@ func TestTheLargestRecordFits(t *testing.T) {
 		value := make([]byte, topic.MaxRecord)
 		_, err := rand.Read(value)
 		require.NoError(t, err)
-		tx, err := w.kafka.Transactional("largest")
+		tx, err := txn.NewClient(w.kafka, "largest")
 		require.NoError(t, err)
 		t.Cleanup(tx.Close)
 		require.NoError(t, tx.BeginTransaction())
@@ -101,7 +102,7 @@ func TestTheLargestRecordFits(t *testing.T) {
 		}
 		require.NoError(t, tx.EndTransaction(t.Context(), kgo.TryCommit))
 		read := 0
-		require.NoError(t, kafka.ReadAll(t.Context(), w.kafka, w.names.State(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+		require.NoError(t, fetch.ReadAll(t.Context(), w.kafka, w.names.State(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 			require.Len(t, r.Value, topic.MaxRecord)
 			read++
 			return nil
@@ -124,7 +125,7 @@ func TestAHeartbeatUnderAnotherNameIsNobodys(t *testing.T) {
 		w.receive("ticking", 2)
 		stop()
 		found := false
-		require.NoError(t, kafka.ReadAll(t.Context(), w.kafka, w.names.Dead(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+		require.NoError(t, fetch.ReadAll(t.Context(), w.kafka, w.names.Dead(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 			d, err := topic.DecodeDeadLetter(r.Value)
 			found = found || d.Topic == w.names.Members()
 			return err

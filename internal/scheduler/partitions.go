@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 const (
@@ -37,7 +37,7 @@ type queues struct {
 	o      Options
 	client *kgo.Client
 	adm    *kadm.Client
-	admin  *kafka.Admin
+	admin  *topicadmin.Admin
 	// fetching contains a token while a goroutine asks Kafka.
 	fetching chan struct{}
 	growth   growth
@@ -53,7 +53,7 @@ type queues struct {
 
 func newQueues(cl *kgo.Client, o Options) *queues {
 	return &queues{
-		o: o, client: cl, adm: kadm.NewClient(cl), admin: kafka.NewAdmin(cl, o.Names),
+		o: o, client: cl, adm: kadm.NewClient(cl), admin: topicadmin.NewAdmin(cl, o.Names),
 		fetching: make(chan struct{}, 1), counts: map[string]int32{}, lastUsed: map[string]time.Time{},
 		growth: growth{attempts: map[queueTarget]growAttempt{}},
 	}
@@ -135,7 +135,7 @@ func (q *queues) find(name, cluster string) {
 	defer cancel()
 	q.fetchCounts(ctx)
 	if n, answered := q.known(name); n == 0 && answered && q.o.CreateTopics {
-		made, err := q.admin.EnsureTopics(ctx, []string{cluster}, q.o.Shards, kafka.EnsureOptions{
+		made, err := q.admin.EnsureTopics(ctx, []string{cluster}, q.o.Shards, topicadmin.EnsureOptions{
 			Warn: func(text string) { q.o.Log.Warn("topic setting", "what", text) },
 		})
 		if err != nil {

@@ -23,6 +23,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/internal/scheduler"
 	"github.com/belfry-cron/belfry/test/harness/repo"
 )
@@ -73,7 +75,7 @@ func newWorld(t *testing.T, brokers []string) *world {
 	require.NoError(t, err)
 	t.Cleanup(cl.Close)
 	w.cl = cl
-	_, err = kafka.NewAdmin(cl, w.names).EnsureTopics(t.Context(), []string{"cluster-a"}, shards, kafka.EnsureOptions{QueuePartitions: 1})
+	_, err = topicadmin.NewAdmin(cl, w.names).EnsureTopics(t.Context(), []string{"cluster-a"}, shards, topicadmin.EnsureOptions{QueuePartitions: 1})
 	require.NoError(t, err)
 	return w
 }
@@ -83,7 +85,7 @@ func (w *world) follow() {
 	ctx, cancel := context.WithCancel(context.Background())
 	var done sync.WaitGroup
 	done.Go(func() {
-		_ = kafka.Follow(ctx, w.kafka, w.names.Runs("cluster-a"), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+		_ = fetch.Follow(ctx, w.kafka, w.names.Runs("cluster-a"), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 			decoded, err := topic.DecodeRun(r.Value, "cluster-a")
 			if err == nil {
 				w.runs <- decoded
@@ -332,7 +334,7 @@ func TestWhatKafkaDoesNotTakeSetsItsJobAside(t *testing.T) {
 		w.produce(w.names.Jobs(), "big", value)
 		requireRow(t, w.receive("ticking", 15))
 		var reasons []string
-		require.NoError(t, kafka.ReadAll(t.Context(), w.kafka, w.names.Dead(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+		require.NoError(t, fetch.ReadAll(t.Context(), w.kafka, w.names.Dead(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 			d, err := topic.DecodeDeadLetter(r.Value)
 			reasons = append(reasons, string(d.Key)+": "+d.Reason)
 			return err
@@ -356,7 +358,7 @@ func TestUnreadableRecordsGoToDeadLettersAndTheShardGoesOn(t *testing.T) {
 		w.start("two")
 		requireRow(t, append(runs, w.receive("ticking", 6)...))
 		reasons := map[string][]string{}
-		require.NoError(t, kafka.ReadAll(t.Context(), w.kafka, w.names.Dead(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+		require.NoError(t, fetch.ReadAll(t.Context(), w.kafka, w.names.Dead(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 			d, err := topic.DecodeDeadLetter(r.Value)
 			from := strings.TrimPrefix(d.Topic, w.names.Prefix)
 			reasons[from] = append(reasons[from], d.Reason)

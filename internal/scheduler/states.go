@@ -13,7 +13,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/metadata"
 )
 
 // manyStates is the number of states from which shards take turns in loading. All at once, each
@@ -37,7 +38,7 @@ func (t *term) decodeState(r *kgo.Record) stateRecord {
 	case len(r.Value) > 0:
 		rec.job = new(jobstate.JobState)
 		if rec.err = topic.DecodeStateInto(rec.job, r.Value); rec.err == nil {
-			rec.err = topic.CheckJobPartition(kafka.PlaceOf(r), r.Key, rec.job.Job, t.o.Shards)
+			rec.err = topic.CheckJobPartition(fetch.PlaceOf(r), r.Key, rec.job.Job, t.o.Shards)
 		}
 	}
 	return rec
@@ -61,7 +62,7 @@ type stateLoad struct {
 func (t *term) loadStates(ctx context.Context) ([]shard.Input, error) {
 	load := stateLoad{term: t, unreadable: map[string]shard.Unreadable{}}
 	read := func(ctx context.Context, each func(*kgo.Record) error) error {
-		_, err := t.read(ctx, t.o.Names.State(), kafka.FromStart, kafka.ReadCommitted, each)
+		_, err := t.read(ctx, t.o.Names.State(), fetch.FromStart, fetch.ReadCommitted, each)
 		return err
 	}
 	err := decodeAhead(ctx, read, t.decodeState, func(chunk []stateRecord) error {
@@ -87,7 +88,7 @@ func (t *term) loadStates(ctx context.Context) ([]shard.Input, error) {
 		return nil, ErrCopy
 	}
 	if load.known {
-		t.rewindRecreated(kafka.OriginOf(load.record))
+		t.rewindRecreated(metadata.OriginOf(load.record))
 		t.lostJobs = t.findLostJobs(load.record)
 	} else if load.states > 0 {
 		t.skipBacklog()
@@ -106,7 +107,7 @@ func (l *stateLoad) take(rec *stateRecord) error {
 			return fmt.Errorf("shard %d belongs to a later release: %w", l.shard, rec.err)
 		}
 		if rec.err == nil {
-			if rec.err = topic.CheckShardPartition(kafka.PlaceOf(rec.at), *rec.shard); rec.err != nil {
+			if rec.err = topic.CheckShardPartition(fetch.PlaceOf(rec.at), *rec.shard); rec.err != nil {
 				break // the earlier record remains valid
 			}
 		}

@@ -17,13 +17,14 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/txn"
 )
 
 // takeOver makes this scheduler the only one that can commit for the shard.
 // Requesting a producer ID fences the last owner and ends its open transaction.
 func (l *loop) takeOver(ctx context.Context) (*term, error) {
-	cl, err := l.o.Kafka.Transactional(TransactionalID(l.o.Names, l.shard), kgo.TransactionTimeout(kafka.ShardTimeout), kgo.KeepControlRecords(),
+	cl, err := txn.NewClient(l.o.Kafka, TransactionalID(l.o.Names, l.shard), kgo.TransactionTimeout(txn.ShardTimeout), kgo.KeepControlRecords(),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	if err != nil {
 		return nil, err
@@ -82,8 +83,8 @@ func (t *term) load(ctx context.Context) error {
 
 // read reads the shard's partition of a topic from an offset to its end, and returns where to
 // continue. The consumer will use the same connections.
-func (t *term) read(ctx context.Context, name string, from int64, isolation kafka.Isolation, each func(*kgo.Record) error) (int64, error) {
-	next, err := kafka.ReadWith(ctx, t.cl, t.o.Kafka.Log, name, map[int32]int64{t.shard: from}, isolation, each)
+func (t *term) read(ctx context.Context, name string, from int64, isolation fetch.Isolation, each func(*kgo.Record) error) (int64, error) {
+	next, err := fetch.ReadWith(ctx, t.cl, t.o.Kafka.Log, name, map[int32]int64{t.shard: from}, isolation, each)
 	return next[t.shard], err
 }
 
@@ -106,7 +107,7 @@ func (t *term) ends(ctx context.Context) (ends shard.Offsets, err error) {
 		t.o.Names.Jobs(): &ends.Jobs, t.o.Names.Commands(): &ends.Commands, t.o.Names.Events(): &ends.Events,
 	} {
 		asking.Go(func() {
-			all, failed := kafka.EndOffsets(ctx, t.plain, name, t.shard)
+			all, failed := fetch.EndOffsets(ctx, t.plain, name, t.shard)
 			end, ok := all[t.shard]
 			mu.Lock()
 			defer mu.Unlock()
@@ -168,7 +169,7 @@ func (t *term) skipBacklog() {
 // It keeps the records that the last owner has not handled, up to the first open
 // transaction. The first decisions need them: a run that has ended is in nobody's way.
 func (t *term) replay(ctx context.Context) error {
-	stable, err := kafka.LastStableOffset(ctx, t.plain, t.o.Names.Events(), t.shard)
+	stable, err := fetch.LastStableOffset(ctx, t.plain, t.o.Names.Events(), t.shard)
 	if err != nil {
 		return err
 	}
@@ -176,7 +177,7 @@ func (t *term) replay(ctx context.Context) error {
 		if max(stable, t.ended.Events) <= t.written.Replay {
 			return nil
 		}
-		_, err := t.read(ctx, t.o.Names.Events(), t.written.Replay, kafka.ReadResolved, each)
+		_, err := t.read(ctx, t.o.Names.Events(), t.written.Replay, fetch.ReadResolved, each)
 		return err
 	}
 	decode := func(r *kgo.Record) replayed {
@@ -227,7 +228,7 @@ func (t *term) loadCommands(ctx context.Context) (asked []shard.Input, err error
 	if *next >= t.ended.Commands {
 		return nil, nil
 	}
-	_, err = t.read(ctx, t.o.Names.Commands(), *next, kafka.ReadCommitted, func(r *kgo.Record) error {
+	_, err = t.read(ctx, t.o.Names.Commands(), *next, fetch.ReadCommitted, func(r *kgo.Record) error {
 		if t.moreCommands = len(asked) == maxEarly; !t.moreCommands {
 			asked, *next = append(asked, t.commandInput(r)), r.Offset+1
 		}
@@ -255,7 +256,7 @@ func (t *term) decodeJob(r *kgo.Record) definition {
 func (t *term) loadJobs(ctx context.Context, inputs, asked []shard.Input) error {
 	var next int64
 	read := func(ctx context.Context, each func(*kgo.Record) error) (err error) {
-		next, err = t.read(ctx, t.o.Names.Jobs(), kafka.FromStart, kafka.ReadCommitted, each)
+		next, err = t.read(ctx, t.o.Names.Jobs(), fetch.FromStart, fetch.ReadCommitted, each)
 		return err
 	}
 	err := decodeAhead(ctx, read, t.decodeJob, func(chunk []definition) error {

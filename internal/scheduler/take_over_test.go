@@ -9,7 +9,8 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/txn"
 )
 
 // ask sends a request to run a job, and returns the ID of its run.
@@ -33,7 +34,7 @@ func (w *world) answered(id run.ID) {
 	w.t.Helper()
 	require.Eventually(w.t, func() bool {
 		found := false
-		require.NoError(w.t, kafka.ReadAll(w.t.Context(), w.kafka, w.names.Events(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+		require.NoError(w.t, fetch.ReadAll(w.t.Context(), w.kafka, w.names.Events(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 			ev, err := topic.DecodeEvent(r.Value)
 			found = found || ev.Run == id && ev.Type == run.EventSkipped
 			return err
@@ -96,7 +97,7 @@ func TestALogThatWasCut(t *testing.T) {
 			Shard: p, Owner: "gone", Incarnation: 1, At: time.Now().UTC(), Jobs: beyond, Commands: beyond, Events: beyond, Replay: beyond,
 		})
 		require.NoError(t, err)
-		tx, err := w.kafka.Transactional(w.names.State() + ".gone") // as an owner does; anything else is a copy
+		tx, err := txn.NewClient(w.kafka, w.names.State()+".gone") // as an owner does; anything else is a copy
 		require.NoError(t, err)
 		t.Cleanup(tx.Close)
 		require.NoError(t, tx.BeginTransaction())

@@ -19,6 +19,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/timer"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/metadata"
 )
 
 const (
@@ -53,7 +55,7 @@ type timerFeed struct {
 	// next is where the feed goes on in the timers topic, or nil until the timers are loaded.
 	next map[int32]int64
 	// source is where those offsets are valid, or those of the stored cursor.
-	source kafka.Origin
+	source metadata.Origin
 }
 
 func (t *term) newTimerFeed(into chan<- batch) *timerFeed {
@@ -153,7 +155,7 @@ func (f *timerFeed) follow(ctx context.Context) (err error) {
 }
 
 // open returns a poller at the shard's position. It loads the timers first, unless the shard has them.
-func (f *timerFeed) open(ctx context.Context) (poller *kafka.Poller, err error) {
+func (f *timerFeed) open(ctx context.Context) (poller *fetch.Poller, err error) {
 	name, from := f.o.Names.Timers(), map[int32]int64{}
 	loaded, inputs := shard.TimersLoaded{}, []shard.Input(nil)
 	lost := func(p int32, why string) {
@@ -161,7 +163,7 @@ func (f *timerFeed) open(ctx context.Context) (poller *kafka.Poller, err error) 
 		inputs = append(inputs, shard.Unreadable{Letter: letter})
 	}
 	partitions, errCount := f.queues.count(ctx, name)
-	origin, err := kafka.LookUpOrigin(ctx, f.reader, f.o.Names.TimerState(), name)
+	origin, err := metadata.LookUpOrigin(ctx, f.reader, f.o.Names.TimerState(), name)
 	if origin.Recreated(f.source, 0) {
 		f.next = nil
 	}
@@ -179,7 +181,7 @@ func (f *timerFeed) open(ctx context.Context) (poller *kafka.Poller, err error) 
 	for p := range partitions {
 		from[p] = max(f.next[p], loaded.Cursor[p].From)
 	}
-	if poller, err = kafka.NewPoller(ctx, f.reader, name, from); err != nil {
+	if poller, err = fetch.NewPoller(ctx, f.reader, name, from); err != nil {
 		return nil, err
 	}
 	for p, next := range poller.Next() {
@@ -219,7 +221,7 @@ func (f *timerFeed) own(records []*kgo.Record) (own []*timer.Record, requests bo
 func TimerRecord(r *kgo.Record, by string) *timer.Record {
 	next := &timer.Record{Partition: r.Partition, Offset: r.Offset, Producer: r.ProducerID, Timestamp: r.Timestamp.UnixMilli()}
 	if r.Attrs.IsControl() {
-		if next.Kind = timer.Abort; kafka.IsCommitMarker(r) {
+		if next.Kind = timer.Abort; fetch.IsCommitMarker(r) {
 			next.Kind = timer.Commit
 		}
 		return next
@@ -236,7 +238,7 @@ func TimerRecord(r *kgo.Record, by string) *timer.Record {
 // awaitJobs waits until the loop has read the definitions that were written before now. A request may
 // concern a job that was applied just before it.
 func (f *timerFeed) awaitJobs(ctx context.Context) error {
-	end, err := kafka.HighWatermark(ctx, f.plain, f.o.Names.Jobs(), f.shard)
+	end, err := fetch.HighWatermark(ctx, f.plain, f.o.Names.Jobs(), f.shard)
 	for ; err == nil && f.jobsRead.Load() < end; err = ctx.Err() {
 		clock.Sleep(ctx, jobsReadEvery)
 	}

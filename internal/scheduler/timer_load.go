@@ -12,7 +12,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/timer"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/metadata"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 // timerTopicsEvery is how often a scheduler without timers looks whether their topics exist. Its shards
@@ -44,7 +46,7 @@ func (f *timerFeed) awaitTopics(ctx context.Context) error {
 			if !f.o.CreateTopics {
 				return fmt.Errorf("%s and %s do not exist or may not be read; `belfry topics create --timers` and `belfry acls` help", names.Timers(), names.TimerState())
 			}
-			_, err := f.queues.admin.EnsureTopics(ctx, nil, f.o.Shards, kafka.EnsureOptions{Timers: true, SkipHidden: true})
+			_, err := f.queues.admin.EnsureTopics(ctx, nil, f.o.Shards, topicadmin.EnsureOptions{Timers: true, SkipHidden: true})
 			return err
 		}
 	}
@@ -53,15 +55,15 @@ func (f *timerFeed) awaitTopics(ctx context.Context) error {
 // load reads the shard's timers. It also returns the dead letters for damaged ones.
 func (f *timerFeed) load(ctx context.Context) (loaded shard.TimersLoaded, damaged []shard.Input, err error) {
 	name := f.o.Names.TimerState()
-	end, err := kafka.HighWatermark(ctx, f.reader, name, f.shard)
+	end, err := fetch.HighWatermark(ctx, f.reader, name, f.shard)
 	if err != nil {
 		return loaded, nil, err
 	}
 	loaded = shard.NoTimers()
 	var cursor []byte
-	next, err := kafka.ReadWith(ctx, f.reader, f.o.Log, name, map[int32]int64{f.shard: kafka.FromStart}, kafka.ReadCommitted, func(r *kgo.Record) error {
+	next, err := fetch.ReadWith(ctx, f.reader, f.o.Log, name, map[int32]int64{f.shard: fetch.FromStart}, fetch.ReadCommitted, func(r *kgo.Record) error {
 		if string(r.Key) == timer.CursorKey {
-			cursor, f.source = r.Value, kafka.OriginOf(r)
+			cursor, f.source = r.Value, metadata.OriginOf(r)
 		}
 		err := topic.RestoreTimerState(&loaded, string(r.Key), r.Value)
 		if !errors.Is(err, timer.ErrDamaged) {

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/txn"
 )
 
 // finalCommitTimeout limits the last transaction when the shard moves to another
@@ -31,7 +32,7 @@ func (x *transaction) add(name string, p int32, job, key string, value []byte) {
 // transact commits a transaction. After an error, only the log shows whether it was
 // committed, and the client must not be used again.
 func (t *term) transact(ctx context.Context, x *transaction) error {
-	ctx, cancel := kafka.TransactionContext(ctx, finalCommitTimeout)
+	ctx, cancel := txn.TransactionContext(ctx, finalCommitTimeout)
 	defer cancel()
 	t.stamp(x.records)
 	t.intake.Begin(t.clock())
@@ -53,7 +54,7 @@ func (t *term) transact(ctx context.Context, x *transaction) error {
 
 // produce writes the records. Its error names a record that Kafka will never take.
 func (t *term) produce(ctx context.Context, x *transaction) error {
-	r, err := kafka.ProduceByLeader(ctx, t.cl, x.records)
+	r, err := txn.ProduceByLeader(ctx, t.cl, x.records)
 	if kafka.Classify(err) == kafka.ClassTooLarge || kafka.Denied(err) {
 		return &refusedError{record: r, job: x.jobs[slices.Index(x.records, r)], err: err}
 	}

@@ -14,6 +14,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/heartbeat"
 )
 
 const (
@@ -62,8 +64,8 @@ func newWatcher(s *scheduler) *watcher {
 // catchUp reads the recent heartbeats. It returns the next offset of each lane that
 // it could read.
 func (w *watcher) catchUp(ctx context.Context) (map[int32]int64, error) {
-	window := kafka.Window{Since: time.Now().Add(-heartbeatsSince), MinRecords: heartbeatsLeast, MaxRecords: heartbeatsMost}
-	return kafka.ReadLanes(ctx, w.plain, w.o.Kafka, w.o.Names.Members(), w.heartbeater.Lanes(), window, func(r *kgo.Record) error {
+	window := fetch.Window{Since: time.Now().Add(-heartbeatsSince), MinRecords: heartbeatsLeast, MaxRecords: heartbeatsMost}
+	return heartbeat.ReadLanes(ctx, w.plain, w.o.Kafka, w.o.Names.Members(), w.heartbeater.Lanes(), window, func(r *kgo.Record) error {
 		if b, ok := w.decode(r); ok {
 			w.view.Observe(r.Partition, b)
 		}
@@ -318,7 +320,7 @@ func (w *watcher) snapshotter(ctx context.Context, requests <-chan snapshot, ans
 		}
 		sv.asked = time.Since(w.born)
 		bounded, cancel := context.WithTimeout(ctx, snapshotEvery)
-		ends, err := kafka.EndOffsets(bounded, w.plain, w.o.Names.Events())
+		ends, err := fetch.EndOffsets(bounded, w.plain, w.o.Names.Events())
 		cancel()
 		if err != nil && ctx.Err() == nil {
 			w.metrics.errors.WithLabelValues(whatSnapshot, string(kafka.Classify(err))).Inc()

@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/claim"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/txn"
 )
 
 const (
@@ -96,8 +97,8 @@ func (c *claimer) session(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	session, err := o.Kafka.GroupSession(
-		c.group(), o.Name,
+	session, err := txn.GroupSession(
+		o.Kafka, c.group(), o.Name,
 		o.Names.Claims(o.Name, string(c.queue)),
 		[]string{c.topic}, append(c.watch(), begin.options()...)...)
 	if err != nil {
@@ -167,7 +168,7 @@ func (w wakeUp) OnFetchRecordBuffered(*kgo.Record) { w.signal() }
 // fence aborts a transaction that an earlier incarnation of this worker left open. It would hide
 // all records behind it from readers.
 func fence(ctx context.Context, cl *kgo.Client) error {
-	ctx, cancel := context.WithTimeout(ctx, kafka.MaxStall)
+	ctx, cancel := context.WithTimeout(ctx, txn.MaxStall)
 	defer cancel()
 	if _, _, err := cl.ProducerID(ctx); err != nil {
 		return fmt.Errorf("taking over the transactional ID: %w", err)
@@ -189,7 +190,7 @@ func (c *claimer) leave(session *kgo.GroupTransactSession, forGood bool) {
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), leaveWait)
 		defer cancel()
-		if err := kafka.LeaveGroup(ctx, c.w.reports, c.group(), c.w.o.Name, member); err != nil {
+		if err := txn.LeaveGroup(ctx, c.w.reports, c.group(), c.w.o.Name, member); err != nil {
 			c.w.o.Log.Warn("other workers get this one's partitions only after its session", "queue", c.queue, "error", err)
 		}
 	}()

@@ -14,7 +14,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/txn"
 	"github.com/belfry-cron/belfry/internal/worker"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 	"github.com/belfry-cron/belfry/internal/worker/executor/message"
@@ -43,7 +43,7 @@ func TestMessageIsReportedOnce(t *testing.T) {
 		require.Equal(t, "partition 0, offset 0", w.awaitEvent(run.EventFinished, sent).Outcome.Exit())
 		require.Contains(t, w.awaitEvent(run.EventFinished, send("refused", "missing")).Outcome.StartFailure, "does not exist")
 
-		for _, id := range kafka.MessageIDs(w.names, "w1") {
+		for _, id := range txn.MessageIDs(w.names, "w1") {
 			w.broker.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.EndTxn}, TxnID: id, Err: kerr.ProducerFenced})
 		}
 		unknown := send("unknown", "ticks")

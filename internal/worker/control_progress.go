@@ -13,6 +13,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/claim"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
 // followRetry is the pause before control is followed again after an error.
@@ -60,7 +61,7 @@ func (w *worker) followControl(ctx context.Context, from map[int32]int64) {
 	}
 	reached(partition, from[partition])
 	for {
-		err := kafka.FollowWith(ctx, w.queries, w.o.Kafka, w.o.Names.Control(), from, kafka.ReadCommitted, func(r *kgo.Record) error {
+		err := fetch.FollowWith(ctx, w.queries, w.o.Kafka, w.o.Names.Control(), from, fetch.ReadCommitted, func(r *kgo.Record) error {
 			from[r.Partition] = r.Offset + 1
 			w.takeControl(r)
 			return nil
@@ -71,7 +72,7 @@ func (w *worker) followControl(ctx context.Context, from map[int32]int64) {
 		w.metrics.errors.WithLabelValues(whatControl, string(kafka.Classify(err))).Inc()
 		w.o.Log.Warn("reading the control topic failed; trying again", "error", err)
 		if errors.Is(err, kerr.OffsetOutOfRange) { // the log was cut, or the topic made again
-			from[partition] = kafka.FromStart
+			from[partition] = fetch.FromStart
 			w.progress.mu.Lock()
 			w.progress.of = claim.ControlProgress{}
 			w.progress.mu.Unlock()
@@ -115,5 +116,5 @@ func (w *worker) lookUpControl(ctx context.Context) {
 func (w *worker) endOfControl(ctx context.Context) (int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, member.ControlFresh)
 	defer cancel()
-	return kafka.HighWatermark(ctx, w.queries, w.o.Names.Control(), w.partitions.ofControl(w.o.Cluster))
+	return fetch.HighWatermark(ctx, w.queries, w.o.Names.Control(), w.partitions.ofControl(w.o.Cluster))
 }

@@ -9,14 +9,15 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
 // readControl reads the recalls and cancels that the control topic holds for our cluster,
 // and returns the offset from which to follow it. The topic keeps the latest record
 // about each run for a day, which bounds the work.
 func (w *worker) readControl(ctx context.Context) (map[int32]int64, error) {
-	from := map[int32]int64{w.partitions.ofControl(w.o.Cluster): kafka.FromStart}
-	return kafka.ReadWith(ctx, w.queries, w.o.Kafka.Log, w.o.Names.Control(), from, kafka.ReadCommitted, func(r *kgo.Record) error {
+	from := map[int32]int64{w.partitions.ofControl(w.o.Cluster): fetch.FromStart}
+	return fetch.ReadWith(ctx, w.queries, w.o.Kafka.Log, w.o.Names.Control(), from, fetch.ReadCommitted, func(r *kgo.Record) error {
 		// The workers that ran when an unreadable record was written have kept it.
 		if c, err := w.control(r); len(r.Value) > 0 && err == nil && w.concerns(c) {
 			w.remember(c)

@@ -11,7 +11,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/heartbeat"
 )
 
 // The window of heartbeats in which a worker looks for earlier incarnations under its name: the
@@ -34,8 +35,8 @@ func (w *worker) loadIncarnation(ctx context.Context) error {
 // for which schedulers write dead letters.
 func (w *worker) readIncarnations(ctx context.Context) (*member.View, error) {
 	v := &member.View{}
-	window := kafka.Window{Since: time.Now().Add(-incarnationsSince), MinRecords: incarnationsLeast, MaxRecords: incarnationsMost}
-	_, err := kafka.ReadLanes(ctx, w.queries, w.o.Kafka, w.o.Names.Members(), w.heartbeater.Lanes(), window, func(r *kgo.Record) error {
+	window := fetch.Window{Since: time.Now().Add(-incarnationsSince), MinRecords: incarnationsLeast, MaxRecords: incarnationsMost}
+	_, err := heartbeat.ReadLanes(ctx, w.queries, w.o.Kafka, w.o.Names.Members(), w.heartbeater.Lanes(), window, func(r *kgo.Record) error {
 		if string(r.Key) != w.o.Name {
 			return nil
 		}

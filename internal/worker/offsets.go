@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/core/claim"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
 const (
@@ -72,7 +72,7 @@ func (c *claimer) loadOffsets(ctx context.Context) (startOffsets, error) {
 	if err != nil {
 		return begin, fmt.Errorf("asking where %s starts: %w", c.topic, err)
 	}
-	ends, err := kafka.EndOffsets(ctx, c.w.queries, c.topic)
+	ends, err := fetch.EndOffsets(ctx, c.w.queries, c.topic)
 	if err != nil && len(ends) == 0 {
 		return begin, err
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
 // reportRetry is the pause before an event that Kafka refused is sent again. While Kafka
@@ -132,7 +133,7 @@ func (w *worker) reportFailed(what run.EventType, id run.ID, err error) {
 
 // deadLetter returns the dead letter for r, which could not be read.
 func (w *worker) deadLetter(r *kgo.Record, why error) *kgo.Record {
-	letter := topic.Unreadable(time.Now().UTC(), w.o.Name, why, kafka.PlaceOf(r), r.Key, r.Value)
+	letter := topic.Unreadable(time.Now().UTC(), w.o.Name, why, fetch.PlaceOf(r), r.Key, r.Value)
 	value, err := topic.EncodeDeadLetter(letter)
 	if err != nil {
 		w.o.Log.Error("encoding a dead letter", "error", err)

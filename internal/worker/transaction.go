@@ -11,7 +11,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/claim"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/txn"
 )
 
 // claim claims the polled runs: it commits their offsets in one transaction with a
@@ -40,7 +40,7 @@ func (c *claimer) claim(ctx context.Context, session *kgo.GroupTransactSession, 
 		}
 	}
 	// A drain must not cancel the end of a transaction: it would be unknown how it ended.
-	lasting, cancel := kafka.TransactionContext(ctx, lastWait)
+	lasting, cancel := txn.TransactionContext(ctx, lastWait)
 	defer cancel()
 	committed, err := c.commit(lasting, session, records)
 	c.w.metrics.claimSeconds.Observe(time.Since(begin).Seconds())
@@ -68,7 +68,7 @@ func (c *claimer) commit(ctx context.Context, session *kgo.GroupTransactSession,
 	if err := session.Begin(); err != nil {
 		return false, fmt.Errorf("beginning a claim: %w", err)
 	}
-	if _, err := kafka.ProduceByLeader(ctx, session.Client(), records); err != nil {
+	if _, err := txn.ProduceByLeader(ctx, session.Client(), records); err != nil {
 		_, abortErr := session.End(ctx, kgo.TryAbort)
 		return false, fmt.Errorf("writing a claim: %w", errors.Join(err, abortErr))
 	}

@@ -19,6 +19,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/internal/worker"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 	"github.com/belfry-cron/belfry/internal/worker/executor/exec"
@@ -56,8 +58,8 @@ func newWorld(t *testing.T, c *kfake.Cluster, o kafka.Options) *world {
 	cl, err := o.Client()
 	require.NoError(t, err)
 	w.cl = cl
-	_, err = kafka.NewAdmin(cl, w.names).EnsureTopics(t.Context(), []string{cluster}, shards,
-		kafka.EnsureOptions{QueuePartitions: 1})
+	_, err = topicadmin.NewAdmin(cl, w.names).EnsureTopics(t.Context(), []string{cluster}, shards,
+		topicadmin.EnsureOptions{QueuePartitions: 1})
 	require.NoError(t, err)
 	ctx, stop := context.WithCancel(context.Background())
 	w.stop = stop
@@ -81,7 +83,7 @@ func newWorld(t *testing.T, c *kfake.Cluster, o kafka.Options) *world {
 
 func (w *world) follow(ctx context.Context, name string, take func(*kgo.Record) error) {
 	w.roles.Go(func() {
-		_ = kafka.Follow(ctx, w.kafka, name, nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+		_ = fetch.Follow(ctx, w.kafka, name, nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 			w.mu.Lock()
 			defer w.mu.Unlock()
 			close(w.changed)
@@ -187,7 +189,7 @@ func (w *world) produce(name, key string, value []byte) {
 func (w *world) read(name string) [][]byte {
 	w.t.Helper()
 	var values [][]byte
-	err := kafka.ReadAll(w.t.Context(), w.kafka, name, nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	err := fetch.ReadAll(w.t.Context(), w.kafka, name, nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		values = append(values, r.Value)
 		return nil
 	})

@@ -13,7 +13,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
 const (
@@ -69,7 +69,7 @@ func (b *bench) burstRound(ctx context.Context, bin string) (time.Duration, erro
 	defer cancel()
 	var last time.Duration
 	seen := make(map[run.ID]bool, b.burst)
-	err = kafka.Follow(reading, in.kafka, in.names.Runs("cluster-a"), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	err = fetch.Follow(reading, in.kafka, in.names.Runs("cluster-a"), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		id := run.ID(r.Key)
 		if seen[id] {
 			return fmt.Errorf("run %s was enqueued again before the last of the burst; nobody claims it", id)

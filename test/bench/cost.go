@@ -14,7 +14,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
@@ -85,7 +85,7 @@ func (in *installation) usage(ctx context.Context) (u usage, err error) {
 		if t.Name == in.names.Members() {
 			continue
 		}
-		if u.ends[t.Name], err = kafka.EndOffsets(ctx, in.client, t.Name); err != nil {
+		if u.ends[t.Name], err = fetch.EndOffsets(ctx, in.client, t.Name); err != nil {
 			return u, err
 		}
 	}
@@ -96,7 +96,7 @@ func (in *installation) usage(ctx context.Context) (u usage, err error) {
 // runsBetween returns the number of runs that finished between two ends of the events.
 func (in *installation) runsBetween(ctx context.Context, from, to map[int32]int64) (float64, error) {
 	count := map[run.EventType]float64{}
-	_, err := kafka.ReadFrom(ctx, in.kafka, in.names.Events(), from, kafka.ReadUncommitted, func(r *kgo.Record) error {
+	_, err := fetch.ReadFrom(ctx, in.kafka, in.names.Events(), from, fetch.ReadUncommitted, func(r *kgo.Record) error {
 		ev, err := topic.DecodeEvent(r.Value)
 		if r.Offset < to[r.Partition] {
 			count[ev.Type]++

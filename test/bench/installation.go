@@ -17,6 +17,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
@@ -105,7 +106,7 @@ func (b *bench) onKafka(ctx context.Context) (*installation, error) {
 		return nil, err
 	}
 	for range attempts {
-		if _, err = kafka.NewAdmin(in.client, in.names).EnsureTopics(ctx, []string{"cluster-a"}, shards, kafka.EnsureOptions{}); err == nil {
+		if _, err = topicadmin.NewAdmin(in.client, in.names).EnsureTopics(ctx, []string{"cluster-a"}, shards, topicadmin.EnsureOptions{}); err == nil {
 			return in, nil
 		}
 	}

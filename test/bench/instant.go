@@ -11,7 +11,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
@@ -105,7 +105,7 @@ func (in *installation) finished(ctx context.Context, n int, from, to time.Time)
 	ctx, cancel := context.WithDeadline(ctx, to.Add(instantLimit))
 	defer cancel()
 	events := make(map[run.ID]run.Event, n)
-	err := kafka.Follow(ctx, in.kafka, in.names.Events(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	err := fetch.Follow(ctx, in.kafka, in.names.Events(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		ev, err := topic.DecodeEvent(r.Value)
 		if err != nil || ev.Type != run.EventFinished || ev.Due.Before(from) || !ev.Due.Before(to) {
 			return err

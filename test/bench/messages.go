@@ -12,7 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 const (
@@ -43,7 +44,7 @@ func (b *bench) messagePolicy() (string, error) {
 
 func openTopic(ctx context.Context, in *installation, arrived func(time.Time)) (receiver, error) {
 	messageTopic := messageTopics + strconv.FormatInt(time.Now().UnixNano(), 10)
-	_, err := kafka.NewAdmin(in.client, in.names).CreateMessageTopic(ctx, messageTopic, 1, 0)
+	_, err := topicadmin.NewAdmin(in.client, in.names).CreateMessageTopic(ctx, messageTopic, 1, 0)
 	producer, errProducer := in.kafka.Client()
 	if err := errors.Join(err, errProducer); err != nil {
 		return receiver{}, err
@@ -51,7 +52,7 @@ func openTopic(ctx context.Context, in *installation, arrived func(time.Time)) (
 	ctx, stop := context.WithCancel(ctx)
 	var consumer sync.WaitGroup
 	consumer.Go(func() { // if it fails, too few messages arrive
-		_ = kafka.Follow(ctx, in.kafka, messageTopic, nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+		_ = fetch.Follow(ctx, in.kafka, messageTopic, nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 			for _, h := range r.Headers {
 				if h.Key != dueHeader {
 					continue

@@ -12,15 +12,15 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 // Facts are what Check judges.
 type Facts struct {
 	Now     time.Time
 	Members member.Roster
-	// Kafka is the result of kafka.Admin.Blockers.
-	Kafka []kafka.Finding
+	// Kafka is the result of topicadmin.Admin.Blockers.
+	Kafka []topicadmin.Finding
 	// Jobs are the jobs that the caller may see. Those that are fine may be left out.
 	Jobs []Job
 	// Graph has the jobs that the caller may see, or at least those that have needs or are needed. If
@@ -85,10 +85,10 @@ const namedJobs = 3
 
 // Check returns a finding for each problem, causes before their effects, and one without a
 // problem for each check that found none.
-func Check(f *Facts) []kafka.Finding {
+func Check(f *Facts) []topicadmin.Finding {
 	findings := slices.Clone(f.Kafka)
 	if f.ExplainsMark() {
-		findings = slices.DeleteFunc(findings, func(one kafka.Finding) bool { return one.Check == kafka.PassiveCheck })
+		findings = slices.DeleteFunc(findings, func(one topicadmin.Finding) bool { return one.Check == topicadmin.PassiveCheck })
 	}
 	active := f.Standby == nil
 	members, jobs := !f.MembersUnknown, !f.JobsUnknown
@@ -98,7 +98,7 @@ func Check(f *Facts) []kafka.Finding {
 		known    bool
 		problems []problem
 	}{
-		{kafka.PassiveCheck, f.ExplainsMark(), f.standby()},
+		{topicadmin.PassiveCheck, f.ExplainsMark(), f.standby()},
 		{"schedulers and workers", members && active, f.living()},
 		{"shards", members && active, f.shards()},
 		{"job files", members, f.jobFiles()},
@@ -116,10 +116,10 @@ func Check(f *Facts) []kafka.Finding {
 			continue
 		}
 		if len(c.problems) == 0 {
-			findings = append(findings, kafka.Finding{Check: c.name})
+			findings = append(findings, topicadmin.Finding{Check: c.name})
 		}
 		for _, p := range c.problems {
-			findings = append(findings, kafka.Finding{Check: c.name, Problem: p.what, Remedy: p.remedy})
+			findings = append(findings, topicadmin.Finding{Check: c.name, Problem: p.what, Remedy: p.remedy})
 		}
 	}
 	return append(findings, f.Notices()...)

@@ -10,7 +10,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 func healthy() *Facts {
@@ -50,7 +50,7 @@ func TestCheckFindsEachProblem(t *testing.T) {
 		want   string
 		change func(*Facts)
 	}{
-		{"the disk is full", func(f *Facts) { f.Kafka = []kafka.Finding{{Problem: "the disk is full", Remedy: "free it"}} }},
+		{"the disk is full", func(f *Facts) { f.Kafka = []topicadmin.Finding{{Problem: "the disk is full", Remedy: "free it"}} }},
 		{"there is no live scheduler", func(f *Facts) { f.Members.Members = f.Members.Members[2:] }},
 		{"no scheduler has sent a heartbeat for 15s", func(f *Facts) { f.Now = f.Now.Add(20 * time.Second) }},
 		{"there is only one scheduler", func(f *Facts) { f.Members.Members = f.Members.Members[1:] }},
@@ -112,10 +112,10 @@ func TestCheckHidesFilesAndOtherClustersFromLimitedCallers(t *testing.T) {
 }
 
 func TestCheckLeavesOutWhatItCannotKnow(t *testing.T) {
-	require.Equal(t, []kafka.Finding{{Check: "jobs set aside"}}, Check(&Facts{MembersUnknown: true}))
+	require.Equal(t, []topicadmin.Finding{{Check: "jobs set aside"}}, Check(&Facts{MembersUnknown: true}))
 	f := healthy()
 	f.JobsUnknown = true
-	require.Equal(t, []kafka.Finding{{Check: "schedulers and workers"}, {Check: "shards"}, {Check: "job files"}, {Check: "clusters"}, {Check: partitionsCheck}, {Check: executorsCheck}}, Check(f))
+	require.Equal(t, []topicadmin.Finding{{Check: "schedulers and workers"}, {Check: "shards"}, {Check: "job files"}, {Check: "clusters"}, {Check: partitionsCheck}, {Check: executorsCheck}}, Check(f))
 }
 
 func TestCheckGivesOneCommandForBothQueues(t *testing.T) {
@@ -130,13 +130,13 @@ func TestCheckGivesOneCommandForBothQueues(t *testing.T) {
 
 	const command = "belfry topics resize runs.prod retries.prod --partitions 2"
 	db.StartedAt = f.Now.Add(-time.Minute)
-	require.Contains(t, Check(f), kafka.Finding{
+	require.Contains(t, Check(f), topicadmin.Finding{
 		Check: partitionsCheck, Problem: "cluster prod has more workers than partitions of retries, so these workers get none: db", Remedy: command,
 	})
 	require.False(t, slices.ContainsFunc(Check(f), Blocks), "no job needs that partition")
 
 	f.Jobs[0].Retries = true
-	require.Contains(t, Check(f), kafka.Finding{
+	require.Contains(t, Check(f), topicadmin.Finding{
 		Check: "a worker for each job", Remedy: command,
 		Problem: "no worker of cluster prod that matches owns a partition of the queue retries, which these jobs need: a",
 	})

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 // HooksCheck is the name of the check of Hooks.
@@ -15,15 +15,15 @@ const HooksCheck = "hooks"
 const HooksRemedy = "correct the hook, its secret or its job; the change applies without a restart"
 
 // Hooks returns the findings in a server's report.
-func Hooks(r *run.HookReport, now time.Time) (findings []kafka.Finding) {
+func Hooks(r *run.HookReport, now time.Time) (findings []topicadmin.Finding) {
 	if now.Sub(r.At) > run.HookReportValid {
 		return nil
 	}
 	for _, fault := range r.Faults {
-		findings = append(findings, kafka.Finding{Check: HooksCheck, Problem: "the hooks of server " + r.Server + " have a fault: " + fault, Remedy: HooksRemedy})
+		findings = append(findings, topicadmin.Finding{Check: HooksCheck, Problem: "the hooks of server " + r.Server + " have a fault: " + fault, Remedy: HooksRemedy})
 	}
 	if r.More > 0 {
-		findings = append(findings, kafka.Finding{Check: HooksCheck, Problem: fmt.Sprintf("the hooks of server %s have %d more faults", r.Server, r.More), Remedy: "see its log"})
+		findings = append(findings, topicadmin.Finding{Check: HooksCheck, Problem: fmt.Sprintf("the hooks of server %s have %d more faults", r.Server, r.More), Remedy: "see its log"})
 	}
 	return findings
 }

@@ -4,21 +4,21 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/host"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 // HostsCheck is the name of the check of Hosts.
 const HostsCheck = "joined hosts"
 
 // Hosts finds the hosts that cannot connect, or soon cannot. Without hosts it checks nothing.
-func Hosts(r *host.Registry, now time.Time) (findings []kafka.Finding) {
+func Hosts(r *host.Registry, now time.Time) (findings []topicadmin.Finding) {
 	for _, h := range r.Sorted() {
 		if what, remedy := r.Problem(&h, now); what != "" {
-			findings = append(findings, kafka.Finding{Check: HostsCheck, Problem: what, Remedy: remedy})
+			findings = append(findings, topicadmin.Finding{Check: HostsCheck, Problem: what, Remedy: remedy})
 		}
 	}
 	if len(findings) == 0 && len(r.Hosts) > 0 {
-		return []kafka.Finding{{Check: HostsCheck}}
+		return []topicadmin.Finding{{Check: HostsCheck}}
 	}
 	return findings
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 // NoticesCheck is the name of the check of Notices.
@@ -28,7 +28,7 @@ func NeededTargets(j *job.Job) []string {
 }
 
 // Notices finds what keeps notices from arriving. It needs only Delivery, Limited, and the names and targets of Jobs.
-func (f *Facts) Notices() (findings []kafka.Finding) {
+func (f *Facts) Notices() (findings []topicadmin.Finding) {
 	if f.Delivery == nil {
 		return nil
 	}
@@ -50,10 +50,10 @@ func (f *Facts) Notices() (findings []kafka.Finding) {
 		all = append(all, f.undelivered(&f.Delivery.Reports[i], jobsOf)...)
 	}
 	for _, p := range all {
-		findings = append(findings, kafka.Finding{Check: NoticesCheck, Problem: p.what, Remedy: p.remedy})
+		findings = append(findings, topicadmin.Finding{Check: NoticesCheck, Problem: p.what, Remedy: p.remedy})
 	}
 	if len(findings) == 0 && len(f.Delivery.Reports) > 0 {
-		return []kafka.Finding{{Check: NoticesCheck}}
+		return []topicadmin.Finding{{Check: NoticesCheck}}
 	}
 	return findings
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 const (
@@ -22,7 +22,7 @@ const (
 
 // Blocks reports whether a finding keeps jobs from running or changing. A worker without a partition
 // or with an unhealthy executor does not: the jobs that need just that worker have a finding of their own.
-func Blocks(f kafka.Finding) bool {
+func Blocks(f topicadmin.Finding) bool {
 	return f.Problem != "" && !slices.Contains([]string{partitionsCheck, executorsCheck, expectedCheck, NoticesCheck}, f.Check)
 }
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 // maxCopyLag is the age of its last record from which a copy counts as stopped. Members write twice a second.
@@ -15,7 +15,7 @@ const maxCopyLag = 30 * time.Second
 // Standby describes a Kafka that is marked passive.
 type Standby struct {
 	// Move is the one with which its jobs have left, and Copy that of the Kafka in use. Each may be nil.
-	Move *kafka.MoveRecord
+	Move *topicadmin.MoveRecord
 	Copy *Copy
 	// Schedulers are those that wait for the end of the mark.
 	Schedulers []string
@@ -72,7 +72,7 @@ func (f *Facts) standby() (all []problem) {
 	case !f.ExplainsMark():
 		return nil
 	case s.Move == nil && s.Copy == nil:
-		mark := kafka.PassiveFinding(s.Flags)
+		mark := topicadmin.PassiveFinding(s.Flags)
 		return []problem{{mark.Problem, mark.Remedy}}
 	case s.Move != nil && !s.Move.Done:
 		return []problem{{

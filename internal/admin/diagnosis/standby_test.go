@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 func TestAStandbyLeadsToRecover(t *testing.T) {
@@ -17,11 +17,11 @@ func TestAStandbyLeadsToRecover(t *testing.T) {
 		"lags by 1m2s.*" + command:                      func(f *diagnosis.Facts) { f.Now = f.Now.Add(time.Minute) },
 		"no scheduler waits":                            func(f *diagnosis.Facts) { f.Standby.Schedulers = nil },
 		"no worker of cluster-b":                        func(f *diagnosis.Facts) { f.Standby.Copy.Clusters = []string{"cluster-b"} },
-		`the same "belfry move" again`:                  func(f *diagnosis.Facts) { f.Standby.Move = &kafka.MoveRecord{} },
+		`the same "belfry move" again`:                  func(f *diagnosis.Facts) { f.Standby.Move = &topicadmin.MoveRecord{} },
 		"^passive; for all$":                            func(f *diagnosis.Facts) { f.Limited = true },
 	} {
 		end := time.Date(2026, 11, 1, 3, 0, 0, 0, time.UTC)
-		f := diagnosis.Facts{Now: end.Add(2 * time.Second), Kafka: []kafka.Finding{{Check: kafka.PassiveCheck, Problem: "passive", Remedy: "for all"}}}
+		f := diagnosis.Facts{Now: end.Add(2 * time.Second), Kafka: []topicadmin.Finding{{Check: topicadmin.PassiveCheck, Problem: "passive", Remedy: "for all"}}}
 		f.Standby = &diagnosis.Standby{Copy: &diagnosis.Copy{Prefix: "east.belfry.", End: end}, Schedulers: []string{"s"}, Flags: "--brokers west:9092"}
 		change(&f)
 		said := f.StandbyReady()

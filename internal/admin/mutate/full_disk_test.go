@@ -16,6 +16,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 // fillDisk lets a broker answer as the embedded one does while its disk is full.
@@ -62,8 +63,8 @@ func TestChangesFailOnAFullDisk(t *testing.T) {
 			topics.Client, err = topics.Kafka.Client()
 			require.NoError(t, err)
 			t.Cleanup(topics.Close)
-			brokers := kafka.NewAdmin(topics.Client, topics.Names)
-			_, err = brokers.EnsureTopics(t.Context(), nil, 1, kafka.EnsureOptions{})
+			brokers := topicadmin.NewAdmin(topics.Client, topics.Names)
+			_, err = brokers.EnsureTopics(t.Context(), nil, 1, topicadmin.EnsureOptions{})
 			require.NoError(t, err)
 			w := mutate.New(mutate.Options{Topics: topics}).As(access.Principal{Name: "alice", Role: access.Admin, Via: access.CLI})
 			_, err = w.PutJob(t.Context(), j, admin.NoVersion)

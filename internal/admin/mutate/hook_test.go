@@ -16,7 +16,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 // On a passive Kafka, a webhook gets a warning if it has waited in vain.
@@ -25,7 +26,7 @@ func TestNotAllWebhooksWaitForAnAbsentScheduler(t *testing.T) {
 	w, j := newWorld(t), backup()
 	s := w.mutator()
 	j.Schedule, j.Timers = "", &job.Timers{}
-	_, err := w.Admin().EnsureTopics(t.Context(), nil, 0, kafka.EnsureOptions{Timers: true})
+	_, err := w.Admin().EnsureTopics(t.Context(), nil, 0, topicadmin.EnsureOptions{Timers: true})
 	require.NoError(t, err)
 	_, err = s.As(editor("ann")).PutJob(t.Context(), j, admin.NoVersion)
 	require.NoError(t, err)
@@ -41,7 +42,7 @@ func TestNotAllWebhooksWaitForAnAbsentScheduler(t *testing.T) {
 	wg.Wait()
 	require.NoError(t, errors.Join(errs...))
 	require.True(t, slices.ContainsFunc(results, func(r admin.TimerResult) bool { return r.Warning == "" }), "all have waited")
-	written, err := kafka.HighWatermark(t.Context(), w.Client, w.Names.Timers(), 0)
+	written, err := fetch.HighWatermark(t.Context(), w.Client, w.Names.Timers(), 0)
 	require.NoError(t, err)
 	require.EqualValues(t, places, written)
 }

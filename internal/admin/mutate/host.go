@@ -17,7 +17,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/acl"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 // ErrNoHost means that no host of a name has joined.
@@ -31,7 +32,8 @@ type Hosts struct {
 	Warnings []string
 
 	writer *writer
-	kafka  *kafka.Admin
+	kafka  *topicadmin.Admin
+	acls   *acl.Admin
 }
 
 // Hosts reads the hosts for a principal, who must be an admin without a scope.
@@ -40,7 +42,11 @@ func (s *Mutator) Hosts(ctx context.Context, who access.Principal) (*Hosts, erro
 		return nil, err
 	}
 	r, err := s.topics.Hosts(ctx)
-	return &Hosts{Registry: r, writer: &writer{Mutator: s, who: who}, kafka: kafka.NewAdmin(s.topics.Client, s.topics.Names)}, err
+	return &Hosts{
+		Registry: r, writer: &writer{Mutator: s, who: who},
+		kafka: topicadmin.NewAdmin(s.topics.Client, s.topics.Names),
+		acls:  acl.NewAdmin(s.topics.Client, s.topics.Names),
+	}, err
 }
 
 // NewHost says which host to add.
@@ -76,7 +82,7 @@ func (s *Hosts) Add(ctx context.Context, o NewHost) (host.File, error) {
 		return f, err
 	}
 	_, errRecord := topic.EncodeHost(h)
-	rights, errRights := kafka.HostRights(s.writer.topics.Names, &h)
+	rights, errRights := acl.HostRights(s.writer.topics.Names, &h)
 	if err := errors.Join(errRecord, errRights); err != nil {
 		return f, invalidHost("%v", err)
 	}
@@ -150,7 +156,7 @@ func (s *Hosts) checkNew(ctx context.Context, o *NewHost) error {
 
 // finishAdd ends the earlier file of the name only when the new one is known to work.
 func (s *Hosts) finishAdd(ctx context.Context, h *host.Host, f *host.File) error {
-	if _, err := s.kafka.EnsureTopics(ctx, []string{h.Cluster}, 0, kafka.EnsureOptions{SkipHidden: true}); err != nil {
+	if _, err := s.kafka.EnsureTopics(ctx, []string{h.Cluster}, 0, topicadmin.EnsureOptions{SkipHidden: true}); err != nil {
 		return fmt.Errorf("making the topics of %s: %w", h.Cluster, err)
 	}
 	if err := s.tryLogin(ctx, h, f); err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/acl"
 )
 
 // accessWait is how long a change of users and ACLs may take to have its effect.
@@ -39,30 +40,30 @@ func (s *Hosts) newCredential(h *host.Host, f *host.File) (err error) {
 }
 
 // grant makes the user and the ACLs of a host on a Kafka. Up makes its own from the record.
-func (s *Hosts) grant(ctx context.Context, h *host.Host, f *host.File, rights []kafka.ACL) error {
+func (s *Hosts) grant(ctx context.Context, h *host.Host, f *host.File, rights []acl.ACL) error {
 	if h.Certificate != "" || h.External {
 		return nil
 	}
-	err := s.kafka.GrantSafely(ctx, "User:"+h.User, rights, kafka.GrantOptions{Connection: s.writer.topics.Kafka, Warn: s.warn})
+	err := s.acls.GrantSafely(ctx, "User:"+h.User, rights, acl.GrantOptions{Connection: s.writer.topics.Kafka, Warn: s.warn})
 	if errors.Is(err, kerr.SecurityDisabled) {
 		return fmt.Errorf("this Kafka has no authorizer, so a host could neither be limited nor removed; turn on SASL and ACLs (docs/operating/kafka.md), "+
 			"or do without a join file: belfry worker --name %[1]s --label %[2]s=%[1]s --cluster %[3]s --brokers %[4]s", h.Name, host.Label, h.Cluster, strings.Join(h.Addresses, ","))
 	}
 	if err == nil {
-		if err = s.kafka.CreateUser(ctx, h.Mechanism, h.User, f.Password); err != nil {
-			err = errors.Join(err, s.kafka.Revoke(ctx, "User:"+h.User, rights))
+		if err = s.acls.CreateUser(ctx, h.Mechanism, h.User, f.Password); err != nil {
+			err = errors.Join(err, s.acls.Revoke(ctx, "User:"+h.User, rights))
 		}
 	}
-	if err == nil || errors.As(err, new(*kafka.LockOutError)) {
+	if err == nil || errors.As(err, new(*acl.LockOutError)) {
 		return err
 	}
 	user := host.UserPrefix + h.Name
 	return fmt.Errorf("%w\nAsk Kafka's administrator for this user and these rights:\n"+
 		"kafka-configs.sh --alter --entity-type users --entity-name %s --add-config '%s=[password=PASSWORD]'\n%s\nCaution: %s.\n"+
-		"Then repeat this command with: --user %[2]s --password-file FILE", err, user, h.Mechanism, aclCommands(user, rights), kafka.FirstACLCaution)
+		"Then repeat this command with: --user %[2]s --password-file FILE", err, user, h.Mechanism, aclCommands(user, rights), acl.FirstACLCaution)
 }
 
-func aclCommands(user string, rights []kafka.ACL) string {
+func aclCommands(user string, rights []acl.ACL) string {
 	var lines []string
 	for _, r := range rights {
 		lines = append(lines, r.Command("User:"+user))
@@ -75,11 +76,11 @@ func (s *Hosts) revoke(ctx context.Context, h *host.Host) error {
 	if h.Certificate != "" {
 		return nil
 	}
-	rights, err := kafka.HostRights(s.writer.topics.Names, h)
+	rights, err := acl.HostRights(s.writer.topics.Names, h)
 	if !h.External {
-		err = s.kafka.DeleteUser(ctx, h.Mechanism, h.User)
+		err = s.acls.DeleteUser(ctx, h.Mechanism, h.User)
 	} else if err == nil {
-		err = s.kafka.Revoke(ctx, "User:"+h.User, rights)
+		err = s.acls.Revoke(ctx, "User:"+h.User, rights)
 	}
 	if err == nil {
 		return nil
@@ -120,7 +121,7 @@ func (s *Hosts) awaitUp(ctx context.Context, h *host.Host, joined bool) error {
 		return nil
 	}
 	return eventually(ctx, func(ctx context.Context) error {
-		has, err := s.kafka.HasUser(ctx, h.User)
+		has, err := s.acls.HasUser(ctx, h.User)
 		if err == nil && has != joined {
 			err = fmt.Errorf(`the change of host %s is stored, but "belfry up" has not acted on it; see its log`, h.Name)
 		}
@@ -153,7 +154,7 @@ func (s *Hosts) RevokeUnlisted(ctx context.Context, name string) ([]string, erro
 	users := s.writer.topics.UnlistedHosts(ctx, &s.Registry)[name]
 	for _, user := range users {
 		for _, mechanism := range []string{"SCRAM-SHA-256", "SCRAM-SHA-512"} { // only the record has said which
-			if err := s.kafka.DeleteUser(ctx, mechanism, user); err != nil {
+			if err := s.acls.DeleteUser(ctx, mechanism, user); err != nil {
 				return nil, fmt.Errorf("host %s may still have access: %w", name, err)
 			}
 		}

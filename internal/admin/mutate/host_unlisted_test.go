@@ -12,6 +12,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/acl"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 func TestAHostWhoseRecordIsGoneCanBeRevoked(t *testing.T) {
@@ -23,12 +25,12 @@ func TestAHostWhoseRecordIsGoneCanBeRevoked(t *testing.T) {
 	topics.Client, err = topics.Kafka.Client()
 	require.NoError(t, err)
 	defer topics.Client.Close()
-	ctx, cluster := t.Context(), topics.Admin()
-	_, err = cluster.EnsureTopics(ctx, nil, 1, kafka.EnsureOptions{})
+	ctx, cluster := t.Context(), acl.NewAdmin(topics.Client, topics.Names)
+	_, err = topics.Admin().EnsureTopics(ctx, nil, 1, topicadmin.EnsureOptions{})
 	require.NoError(t, err)
 	require.NoError(t, cluster.CreateUser(ctx, "SCRAM-SHA-512", user, "password"))
-	require.NoError(t, cluster.Grant(ctx, "User:"+user, kafka.WorkerRights(topics.Names, "cluster-a")))
-	require.NoError(t, cluster.Grant(ctx, "User:"+host.UserPrefix+"web.1.ofothers", kafka.WorkerRights(topic.Names{Prefix: "other."}, "cluster-a")))
+	require.NoError(t, cluster.Grant(ctx, "User:"+user, acl.WorkerRights(topics.Names, "cluster-a")))
+	require.NoError(t, cluster.Grant(ctx, "User:"+host.UserPrefix+"web.1.ofothers", acl.WorkerRights(topic.Names{Prefix: "other."}, "cluster-a")))
 
 	hosts, err := mutate.New(mutate.Options{Topics: topics}).Hosts(ctx, access.Principal{Name: "ann", Role: access.Admin})
 	require.NoError(t, err)

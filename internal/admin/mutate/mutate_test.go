@@ -22,6 +22,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 // world is a broker with topics.
@@ -43,7 +45,7 @@ func newWorld(t *testing.T) *world {
 	w.Client, err = w.Kafka.Client()
 	require.NoError(t, err)
 	t.Cleanup(w.Client.Close)
-	_, err = kafka.NewAdmin(w.Client, w.Names).EnsureTopics(t.Context(), nil, w.Shards, kafka.EnsureOptions{})
+	_, err = topicadmin.NewAdmin(w.Client, w.Names).EnsureTopics(t.Context(), nil, w.Shards, topicadmin.EnsureOptions{})
 	require.NoError(t, err)
 	return w
 }
@@ -55,7 +57,7 @@ func (w *world) mutator() *mutate.Mutator { return mutate.New(mutate.Options{Top
 func (w *world) audits() []audit.Record {
 	w.t.Helper()
 	var all []audit.Record
-	require.NoError(w.t, kafka.ReadAll(w.t.Context(), w.Kafka, w.Names.Audit(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	require.NoError(w.t, fetch.ReadAll(w.t.Context(), w.Kafka, w.Names.Audit(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		a, err := topic.DecodeAudit(r.Value)
 		require.NoError(w.t, err)
 		require.Equal(w.t, a.Key(), string(r.Key))
@@ -69,7 +71,7 @@ func (w *world) audits() []audit.Record {
 func (w *world) requests() []run.Request {
 	w.t.Helper()
 	var all []run.Request
-	require.NoError(w.t, kafka.ReadAll(w.t.Context(), w.Kafka, w.Names.Commands(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	require.NoError(w.t, fetch.ReadAll(w.t.Context(), w.Kafka, w.Names.Commands(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		q, err := topic.DecodeRequest(r.Value)
 		require.NoError(w.t, err)
 		require.Equal(w.t, topic.Partition(q.Job, w.Shards), r.Partition)

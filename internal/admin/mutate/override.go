@@ -10,7 +10,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
 // An override is an edit or a deletion of a job that came from a file. Its record in the jobs
@@ -60,7 +60,7 @@ type Override struct {
 // Overrides returns the overrides by job name, of the given shards or else of all.
 func (s *Mutator) Overrides(ctx context.Context, shards ...int32) (map[string]Override, error) {
 	all := map[string]Override{}
-	err := kafka.ReadAll(ctx, s.topics.Kafka, s.topics.Names.Jobs(), shards, kafka.ReadCommitted, func(r *kgo.Record) error {
+	err := fetch.ReadAll(ctx, s.topics.Kafka, s.topics.Names.Jobs(), shards, fetch.ReadCommitted, func(r *kgo.Record) error {
 		name := string(r.Key)
 		if r.Partition != topic.Partition(name, s.topics.Shards) {
 			return nil

@@ -7,16 +7,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 // produce writes records with cl. It returns when all are acknowledged, or with a
-// *kafka.StallError when Kafka does not take them.
+// *topicadmin.StallError when Kafka does not take them.
 func (s *Mutator) produce(ctx context.Context, cl *kgo.Client, records []*kgo.Record) error {
 	if err := s.refuseIfMoved(ctx, records); err != nil {
 		return err
 	}
-	failed, err := kafka.NewAdmin(s.topics.Client, s.topics.Names).Produce(ctx, cl, records, s.onStall)
+	failed, err := topicadmin.NewAdmin(s.topics.Client, s.topics.Names).Produce(ctx, cl, records, s.onStall)
 	if failed != nil {
 		return unwritten(failed, err)
 	}
@@ -46,7 +46,7 @@ const nothingRunsHere = "this Kafka is passive, so nothing runs here; if the job
 
 // passive reports whether the Kafka is known to be passive.
 func (s *Mutator) passive(ctx context.Context) bool {
-	passive, err := kafka.NewAdmin(s.topics.Client, s.topics.Names).Passive(ctx)
+	passive, err := topicadmin.NewAdmin(s.topics.Client, s.topics.Names).Passive(ctx)
 	return err == nil && passive
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/txn"
 )
 
 const (
@@ -148,7 +149,7 @@ type edit struct {
 // change. If it is fenced itself, nothing has changed.
 func (e *edit) try(ctx context.Context) error {
 	id := e.s.topics.Names.Prefix + "editor." + strconv.Itoa(int(e.shard))
-	cl, err := e.s.topics.Kafka.Transactional(id)
+	cl, err := txn.NewClient(e.s.topics.Kafka, id)
 	if err != nil {
 		return err
 	}

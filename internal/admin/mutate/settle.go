@@ -18,7 +18,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/timer"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 // settling gathers what is written for many dead letters. The shard's events close those about
@@ -49,7 +49,7 @@ func (s *writer) SettleDead(ctx context.Context, letters []admin.DeadLetter, o a
 	}
 	b := settling{writer: new(*s), o: o, batches: s.timerBatches(ctx, letters), resent: map[timer.Name]*run.TimerRequest{}, pauseChecked: map[string]bool{}}
 	b.cannotClose = slices.ContainsFunc(letters, func(l admin.DeadLetter) bool { return l.Run == nil }) &&
-		kafka.NewAdmin(s.topics.Client, s.topics.Names).WriteDenied(ctx, s.topics.Names.Dead())
+		topicadmin.NewAdmin(s.topics.Client, s.topics.Names).WriteDenied(ctx, s.topics.Names.Dead())
 	if len(letters) > 1 {
 		b.jobs, err = s.topics.Definitions(ctx)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/timer"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
 const (
@@ -34,7 +35,7 @@ type timerAnswers struct {
 func (a *timerAnswers) subscribe(ctx context.Context, shard int32, caller string, into chan<- timer.Answer) (unsubscribe func(), err error) {
 	var from int64
 	if !a.keepFollowing(shard) {
-		from, err = kafka.HighWatermark(ctx, a.topics.Client, a.topics.Names.TimerState(), shard)
+		from, err = fetch.HighWatermark(ctx, a.topics.Client, a.topics.Names.TimerState(), shard)
 		if err != nil && kafka.Classify(err) != kafka.ClassTopicGone {
 			return nil, err
 		}
@@ -70,7 +71,7 @@ func (a *timerAnswers) keepFollowing(shard int32) bool {
 // follow runs until ctx ends. While it fails, callers get no answers and report their requests as accepted.
 func (a *timerAnswers) follow(ctx context.Context, shard int32, from int64) {
 	for again := true; again; again = pause(ctx) {
-		_ = kafka.Follow(ctx, a.topics.Kafka, a.topics.Names.TimerState(), map[int32]int64{shard: from}, kafka.ReadResolved, func(r *kgo.Record) error {
+		_ = fetch.Follow(ctx, a.topics.Kafka, a.topics.Names.TimerState(), map[int32]int64{shard: from}, fetch.ReadResolved, func(r *kgo.Record) error {
 			if from = r.Offset + 1; string(r.Key) != timer.AnswersKey {
 				return nil
 			}

@@ -24,6 +24,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/timer"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
 // ChangeTimers implements admin.Writer.
@@ -158,7 +159,7 @@ func (s *writer) checkTimers(ctx context.Context, find func(context.Context, str
 // scheduler has created them, or fails.
 func (s *Mutator) awaitTimerTopics(ctx context.Context, j *job.Job) (bool, error) {
 	for limit := time.Now().Add(answerWait); !s.timerTopics.Load(); {
-		_, err := kafka.HighWatermark(ctx, s.topics.Client, s.topics.Names.Timers(), 0)
+		_, err := fetch.HighWatermark(ctx, s.topics.Client, s.topics.Names.Timers(), 0)
 		switch {
 		case err == nil:
 			s.timerTopics.Store(true)
@@ -173,7 +174,7 @@ func (s *Mutator) awaitTimerTopics(ctx context.Context, j *job.Job) (bool, error
 
 // checkTimersWork returns an error if the topics for timers are missing, and the schedulers cannot create them.
 func (s *Mutator) checkTimersWork(ctx context.Context) error {
-	if _, err := kafka.HighWatermark(ctx, s.topics.Client, s.topics.Names.Timers(), 0); kafka.Classify(err) != kafka.ClassTopicGone {
+	if _, err := fetch.HighWatermark(ctx, s.topics.Client, s.topics.Names.Timers(), 0); kafka.Classify(err) != kafka.ClassTopicGone {
 		return nil
 	}
 	roster, err := s.topics.Members(ctx, admin.MemberFilter{})

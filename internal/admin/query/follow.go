@@ -12,7 +12,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
 // errEnded stops following a log.
@@ -64,7 +64,7 @@ func patienceFor(r *ledger.Run, now time.Time) time.Duration {
 // followEvents folds the events of a run until it has ended.
 func (t *Topics) followEvents(ctx context.Context, id run.ID, from map[int32]int64) (ledger.Run, error) {
 	l := ledger.New(ledger.Options{})
-	err := kafka.Follow(ctx, t.Kafka, t.Names.Events(), from, kafka.ReadCommitted, func(r *kgo.Record) error {
+	err := fetch.Follow(ctx, t.Kafka, t.Names.Events(), from, fetch.ReadCommitted, func(r *kgo.Record) error {
 		if e, err := topic.DecodeEvent(r.Value); err == nil && e.Run == id {
 			l.Fold(e)
 		}

@@ -12,10 +12,11 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 // CheckHooks returns the faults that servers report of their hooks. A caller who may not read the reports gets none.
-func (t *Topics) CheckHooks(ctx context.Context) (findings []kafka.Finding) {
+func (t *Topics) CheckHooks(ctx context.Context) (findings []topicadmin.Finding) {
 	reports := map[string]run.HookReport{}
 	err := t.readAll(ctx, t.Names.Access(), nil, func(record *kgo.Record) error {
 		if server, ok := strings.CutPrefix(string(record.Key), run.HookReportKeyPrefix); ok {
@@ -26,7 +27,7 @@ func (t *Topics) CheckHooks(ctx context.Context) (findings []kafka.Finding) {
 		return nil
 	})
 	if unlessTopicGone(err) != nil && !kafka.Denied(err) {
-		return []kafka.Finding{kafka.Unchecked(diagnosis.HooksCheck, err)}
+		return []topicadmin.Finding{topicadmin.Unchecked(diagnosis.HooksCheck, err)}
 	}
 	for _, server := range slices.Sorted(maps.Keys(reports)) {
 		findings = append(findings, diagnosis.Hooks(new(reports[server]), t.now())...)

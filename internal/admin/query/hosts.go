@@ -12,6 +12,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/acl"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 // Hosts returns the hosts that have joined.
@@ -27,10 +29,10 @@ func (t *Topics) Hosts(ctx context.Context) (r host.Registry, err error) {
 }
 
 // CheckHosts returns the findings about hosts that have joined. A caller who may not read their topic gets none.
-func (t *Topics) CheckHosts(ctx context.Context) []kafka.Finding {
+func (t *Topics) CheckHosts(ctx context.Context) []topicadmin.Finding {
 	r, err := t.Hosts(ctx)
 	if err != nil && !kafka.Denied(err) && kafka.Classify(err) != kafka.ClassTopicGone {
-		return []kafka.Finding{kafka.Unchecked(diagnosis.HostsCheck, err)}
+		return []topicadmin.Finding{topicadmin.Unchecked(diagnosis.HostsCheck, err)}
 	}
 	return diagnosis.Hosts(&r, t.now())
 }
@@ -42,7 +44,7 @@ func (t *Topics) UnlistedHosts(ctx context.Context, r *host.Registry) map[string
 	if r.Listener != nil { // up makes its users from the records
 		return unlisted
 	}
-	users, _ := t.Admin().UsersWithRights(ctx, t.Names.Control())
+	users, _ := acl.NewAdmin(t.Client, t.Names).UsersWithRights(ctx, t.Names.Control())
 	for _, h := range r.Hosts {
 		users = slices.DeleteFunc(users, func(user string) bool { return user == h.User })
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
 // beforeDue is how long before a run's due time its first records may have been
@@ -48,7 +48,7 @@ func (t *Topics) readOutput(ctx context.Context, f admin.RunRef, o *output) erro
 				from[partition] = at
 			}
 		}
-		if _, err := kafka.ReadFrom(ctx, t.Kafka, name, from, kafka.ReadCommitted, t.counted(name, o.take)); err != nil {
+		if _, err := fetch.ReadFrom(ctx, t.Kafka, name, from, fetch.ReadCommitted, t.counted(name, o.take)); err != nil {
 			return fmt.Errorf("reading the output: %w", err)
 		}
 		if o.chunks > 0 {
@@ -65,7 +65,7 @@ func (t *Topics) followOutput(ctx context.Context, f admin.RunRef, o *output) er
 	if err != nil {
 		return err
 	}
-	return kafka.Follow(ctx, t.Kafka, name, from, kafka.ReadCommitted, o.take)
+	return fetch.Follow(ctx, t.Kafka, name, from, fetch.ReadCommitted, o.take)
 }
 
 // output selects the output of a run from an output topic.

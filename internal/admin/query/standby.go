@@ -15,13 +15,16 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/metadata"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 // waitingSilent is how long after its last sign a scheduler no longer counts as waiting.
 const waitingSilent = 15 * time.Second
 
 // MarkedMove returns the record of the move between Kafkas for which this one is passive, or nil.
-func (t *Topics) MarkedMove(ctx context.Context) (*kafka.MoveRecord, error) {
+func (t *Topics) MarkedMove(ctx context.Context) (*topicadmin.MoveRecord, error) {
 	record, err := t.passiveNote(ctx)
 	if record != nil && record.Folder {
 		return nil, err
@@ -37,12 +40,12 @@ func (t *Topics) CachedFolderMoved() func(context.Context) bool {
 	})
 }
 
-func (t *Topics) passiveNote(ctx context.Context) (record *kafka.MoveRecord, err error) {
+func (t *Topics) passiveNote(ctx context.Context) (record *topicadmin.MoveRecord, err error) {
 	if passive, err := t.Admin().Passive(ctx); err != nil || !passive {
 		return nil, err
 	}
-	err = kafka.ReadAll(ctx, t.Kafka, t.Names.Passive(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
-		record = &kafka.MoveRecord{}
+	err = fetch.ReadAll(ctx, t.Kafka, t.Names.Passive(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
+		record = &topicadmin.MoveRecord{}
 		return topic.Unmarshal(r.Value, record)
 	})
 	return record, err
@@ -97,7 +100,7 @@ func (t *Topics) WaitingSchedulers(ctx context.Context) ([]string, error) {
 	names := map[string]bool{}
 	since := t.now().Add(-waitingSilent)
 	err := t.readSince(ctx, t.Names.Members(), nil, since, func(r *kgo.Record) error {
-		if name, ok := strings.CutPrefix(string(r.Key), kafka.WaitingKeyPrefix); ok && r.Timestamp.After(since) {
+		if name, ok := strings.CutPrefix(string(r.Key), topicadmin.WaitingKeyPrefix); ok && r.Timestamp.After(since) {
 			names[name] = true
 		}
 		return nil
@@ -141,7 +144,7 @@ func (t *Topics) findCopy(ctx context.Context) (*diagnosis.Copy, error) {
 
 // readCopy returns nil if the topics are an installation of their own.
 func (t *Topics) readCopy(ctx context.Context, names topic.Names, hasMembers bool) (*diagnosis.Copy, error) {
-	here, err := kafka.LookUpOrigin(ctx, t.Client, names.State())
+	here, err := metadata.LookUpOrigin(ctx, t.Client, names.State())
 	if err != nil {
 		return nil, err
 	}
@@ -153,7 +156,7 @@ func (t *Topics) readCopy(ctx context.Context, names topic.Names, hasMembers boo
 	}
 	err = t.readTail(ctx, names.State(), func(r *kgo.Record) {
 		extend(r)
-		if written := kafka.OriginOf(r); written.Topic != "" {
+		if written := metadata.OriginOf(r); written.Topic != "" {
 			copied = written.Topic != here.Topic || written.Cluster != here.Cluster
 		}
 	})
@@ -175,14 +178,14 @@ func (t *Topics) readCopy(ctx context.Context, names topic.Names, hasMembers boo
 // readTail reads the last records of each partition.
 func (t *Topics) readTail(ctx context.Context, name string, each func(*kgo.Record)) error {
 	const tail = 200
-	from, err := kafka.EndOffsets(ctx, t.Client, name)
+	from, err := fetch.EndOffsets(ctx, t.Client, name)
 	if err != nil {
 		return err
 	}
 	for p, end := range from {
 		from[p] = max(end-tail, 0)
 	}
-	_, err = kafka.ReadFrom(ctx, t.Kafka, name, from, kafka.ReadUncommitted, func(r *kgo.Record) error {
+	_, err = fetch.ReadFrom(ctx, t.Kafka, name, from, fetch.ReadUncommitted, func(r *kgo.Record) error {
 		each(r)
 		return nil
 	})

@@ -15,7 +15,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
 // States contains the states of jobs by name. Unlisted counts jobs that are set
@@ -105,7 +105,7 @@ func (t *Topics) replay(ctx context.Context, shards map[int32]*shard.Shard, from
 	if len(from) == 0 {
 		return nil // there was never a scheduler
 	}
-	_, err := kafka.ReadFrom(ctx, t.Kafka, t.Names.Events(), from, kafka.ReadResolved, func(r *kgo.Record) error {
+	_, err := fetch.ReadFrom(ctx, t.Kafka, t.Names.Events(), from, fetch.ReadResolved, func(r *kgo.Record) error {
 		if ev, err := topic.DecodeEvent(r.Value); err == nil && wanted(ev.Job) {
 			shards[r.Partition].Replay(run.Logged{Event: ev, Offset: r.Offset})
 		}

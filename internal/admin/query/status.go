@@ -14,7 +14,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/status"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 // JobStatus implements admin.Inspector.
@@ -91,7 +91,7 @@ func survey(v *status.Survey) {
 
 // blockers returns what keeps Kafka from taking records, and hosts from connecting.
 func (t *Topics) blockers(ctx context.Context) (problems []admin.Problem, err error) {
-	findings, err := kafka.NewAdmin(t.Client, t.Names).Blockers(ctx)
+	findings, err := topicadmin.NewAdmin(t.Client, t.Names).Blockers(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("asking whether Kafka takes records: %w", err)
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/timer"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
 const (
@@ -71,7 +71,7 @@ func (c *TimerCache) get(ctx context.Context, t *Topics, n timer.Name) (timer.Ti
 
 // epochOf returns the first epoch that counts for a job, or an *admin.NoJobError.
 func (s *cachedShard) epochOf(ctx context.Context, t *Topics, shard int32, name string) (int64, error) {
-	end, err := kafka.HighWatermark(ctx, t.Client, t.Names.Jobs(), shard)
+	end, err := fetch.HighWatermark(ctx, t.Client, t.Names.Jobs(), shard)
 	if end != s.jobsEnd || s.epochs == nil {
 		s.epochs, s.jobsEnd = map[string]int64{}, end
 	}
@@ -89,7 +89,7 @@ func (s *cachedShard) catchUp(ctx context.Context, t *Topics, shard int32) error
 	if time.Since(s.fullAt) < cacheIdle {
 		return errCacheFull
 	}
-	end, err := kafka.HighWatermark(ctx, t.Client, t.Names.TimerState(), shard)
+	end, err := fetch.HighWatermark(ctx, t.Client, t.Names.TimerState(), shard)
 	if err != nil {
 		return err
 	}
@@ -100,7 +100,7 @@ func (s *cachedShard) catchUp(ctx context.Context, t *Topics, shard int32) error
 		if s.client, err = t.Kafka.Client(); err != nil {
 			return err
 		}
-		s.records, s.next = map[string]string{}, kafka.FromStart
+		s.records, s.next = map[string]string{}, fetch.FromStart
 		s.idle = time.AfterFunc(cacheIdle, func() {
 			s.mu.Lock()
 			defer s.mu.Unlock()
@@ -110,7 +110,7 @@ func (s *cachedShard) catchUp(ctx context.Context, t *Topics, shard int32) error
 	if s.idle.Reset(cacheIdle); end == s.next {
 		return nil
 	}
-	next, err := kafka.ReadWith(ctx, s.client, nil, t.Names.TimerState(), map[int32]int64{shard: s.next}, kafka.ReadCommitted, s.keep)
+	next, err := fetch.ReadWith(ctx, s.client, nil, t.Names.TimerState(), map[int32]int64{shard: s.next}, fetch.ReadCommitted, s.keep)
 	if s.next = max(s.next, next[shard]); errors.Is(err, errCacheFull) {
 		s.fullAt = time.Now()
 		s.clear()

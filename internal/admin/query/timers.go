@@ -19,6 +19,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/timer"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
 // timerPosition is the place of a timer in a list, and that of its latest record.
@@ -89,7 +90,7 @@ func (t *Topics) timerPositions(ctx context.Context, f *admin.TimerFilter) ([]ti
 		return nil, err
 	}
 	all := map[uint64]timerPosition{}
-	err = t.readTimers(ctx, f, kafka.FromStart, func(p timerPosition, one *timer.Timer, epoch int64) {
+	err = t.readTimers(ctx, f, fetch.FromStart, func(p timerPosition, one *timer.Timer, epoch int64) {
 		if delete(all, p.hash); one != nil && epoch >= st.Epoch {
 			all[p.hash] = p
 		}
@@ -107,7 +108,7 @@ func (t *Topics) timerPositions(ctx context.Context, f *admin.TimerFilter) ([]ti
 // f does not match it.
 func (t *Topics) readTimers(ctx context.Context, f *admin.TimerFilter, from int64, each func(p timerPosition, one *timer.Timer, epoch int64)) error {
 	name, prefix := t.Names.TimerState(), []byte(timer.Name{Job: f.Job, Key: cmp.Or(f.Key, f.Prefix)}.RecordKey())
-	_, err := kafka.ReadFrom(ctx, t.Kafka, name, map[int32]int64{topic.Partition(f.Job, t.Shards): from}, kafka.ReadCommitted, t.counted(name, func(r *kgo.Record) error {
+	_, err := fetch.ReadFrom(ctx, t.Kafka, name, map[int32]int64{topic.Partition(f.Job, t.Shards): from}, fetch.ReadCommitted, t.counted(name, func(r *kgo.Record) error {
 		if !bytes.HasPrefix(r.Key, prefix) || f.Key != "" && len(r.Key) > len(prefix) {
 			return nil
 		}
@@ -128,7 +129,7 @@ func (t *Topics) readTimers(ctx context.Context, f *admin.TimerFilter, from int6
 // CountTimers counts the pending timers of a job by the kind that classify gives each. It leaves out the kind "".
 func (t *Topics) CountTimers(ctx context.Context, name string, firstEpoch int64, classify func(*timer.Timer) string) (map[string]int, error) {
 	kinds, counts := map[uint64]string{}, map[string]int{}
-	err := t.readTimers(ctx, &admin.TimerFilter{Job: name, State: timer.StatePending}, kafka.FromStart, func(p timerPosition, one *timer.Timer, epoch int64) {
+	err := t.readTimers(ctx, &admin.TimerFilter{Job: name, State: timer.StatePending}, fetch.FromStart, func(p timerPosition, one *timer.Timer, epoch int64) {
 		if delete(kinds, p.hash); one == nil || epoch < firstEpoch {
 			return
 		}

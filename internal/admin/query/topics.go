@@ -13,6 +13,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 // Topics reads the topics of a Belfry installation. It implements admin.Inspector,
@@ -51,14 +53,14 @@ func (t *Topics) shardOf(jobName string) []int32 {
 
 // readAll reads partitions of a topic from beginning to end.
 func (t *Topics) readAll(ctx context.Context, name string, partitions []int32, each func(*kgo.Record) error) error {
-	return kafka.ReadAll(ctx, t.Kafka, name, partitions, kafka.ReadCommitted, t.counted(name, each))
+	return fetch.ReadAll(ctx, t.Kafka, name, partitions, fetch.ReadCommitted, t.counted(name, each))
 }
 
 // readSince reads the records of partitions that were written since the given time.
 func (t *Topics) readSince(ctx context.Context, name string, partitions []int32, since time.Time, each func(*kgo.Record) error) error {
 	from, err := t.offsetsAt(ctx, name, partitions, since)
 	if err == nil {
-		_, err = kafka.ReadFrom(ctx, t.Kafka, name, from, kafka.ReadCommitted, t.counted(name, each))
+		_, err = fetch.ReadFrom(ctx, t.Kafka, name, from, fetch.ReadCommitted, t.counted(name, each))
 	}
 	return err
 }
@@ -144,19 +146,19 @@ func (t *Topics) offsetsAt(ctx context.Context, name string, partitions []int32,
 
 // clusters returns the clusters that have topics.
 func (t *Topics) clusters(ctx context.Context) ([]string, error) {
-	return kafka.NewAdmin(t.Client, t.Names).Clusters(ctx)
+	return topicadmin.NewAdmin(t.Client, t.Names).Clusters(ctx)
 }
 
 // ListTopics implements admin.Inspector.
 func (t *Topics) ListTopics(ctx context.Context) ([]admin.Topic, error) {
-	brokers := kafka.NewAdmin(t.Client, t.Names)
+	brokers := topicadmin.NewAdmin(t.Client, t.Names)
 	listed, err := brokers.ListTopics(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var claimed []admin.ClaimedRun
 	now := t.now() // runs that come due during the read are no backlog
-	if slices.ContainsFunc(listed, func(l kafka.Topic) bool { return l.Name == t.Names.State() }) {
+	if slices.ContainsFunc(listed, func(l topicadmin.Topic) bool { return l.Name == t.Names.State() }) {
 		// A user who may read only the queues still gets their lag.
 		if claimed, err = t.claimedRuns(ctx); err != nil && !kafka.Denied(err) {
 			return nil, err
@@ -179,4 +181,4 @@ func (t *Topics) ListTopics(ctx context.Context) ([]admin.Topic, error) {
 }
 
 // Admin returns an admin client for the topics.
-func (t *Topics) Admin() *kafka.Admin { return kafka.NewAdmin(t.Client, t.Names) }
+func (t *Topics) Admin() *topicadmin.Admin { return topicadmin.NewAdmin(t.Client, t.Names) }

@@ -20,6 +20,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 // world contains the topics of a new broker and the records that a test writes.
@@ -41,7 +42,7 @@ func newWorld(t *testing.T) *world {
 	w.Client, err = w.Kafka.Client()
 	require.NoError(t, err)
 	t.Cleanup(w.Client.Close)
-	_, err = kafka.NewAdmin(w.Client, w.Names).EnsureTopics(t.Context(), []string{"east"}, w.Shards, kafka.EnsureOptions{})
+	_, err = topicadmin.NewAdmin(w.Client, w.Names).EnsureTopics(t.Context(), []string{"east"}, w.Shards, topicadmin.EnsureOptions{})
 	require.NoError(t, err)
 	return w
 }
@@ -226,7 +227,7 @@ func (o *output) add(c run.Output) error { o.text += string(c.Data); return nil 
 
 func TestOutputIsReadWhereverItStands(t *testing.T) {
 	w := newWorld(t)
-	listed, err := kafka.NewAdmin(w.Client, w.Names).ListTopics(t.Context())
+	listed, err := topicadmin.NewAdmin(w.Client, w.Names).ListTopics(t.Context())
 	require.NoError(t, err)
 	var partitions int32
 	for _, l := range listed {

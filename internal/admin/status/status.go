@@ -8,7 +8,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 // Survey is what a reader knows about the jobs that the caller may see.
@@ -42,12 +42,12 @@ func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error)
 	stopped := false
 	for _, p := range v.Kafka {
 		switch {
-		case p.Check == kafka.PassiveCheck && v.Facts.ExplainsMark():
+		case p.Check == topicadmin.PassiveCheck && v.Facts.ExplainsMark():
 		case p.Check != diagnosis.HostsCheck && p.Check != diagnosis.HooksCheck:
 			s.Problems, stopped = append(s.Problems, p), true
 		case !v.Facts.Limited:
 			s.Problems = append(s.Problems, p)
-			if p.Check == diagnosis.HostsCheck && !kafka.Finding(p).IsUnchecked() {
+			if p.Check == diagnosis.HostsCheck && !topicadmin.Finding(p).IsUnchecked() {
 				s.Counts.Hosts++
 			}
 		}

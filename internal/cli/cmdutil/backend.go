@@ -17,7 +17,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/textfile"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/txn"
 )
 
 // BackendFlags contains the settings of commands that can use either Kafka or a
@@ -43,7 +43,7 @@ func (c *BackendFlags) OpenWith(ctx context.Context, s *Session, connect func(co
 		if err != nil {
 			return nil, err
 		}
-		stalled := func(cause string) { s.Note("waiting up to %s for Kafka: %s", kafka.MaxStall, cause) }
+		stalled := func(cause string) { s.Note("waiting up to %s for Kafka: %s", txn.MaxStall, cause) }
 		b := &kafkaBackend{Topics: &k.Topics, listed: map[string]topic.Job{}, states: query.NewStateCache(&k.Topics)}
 		b.Writer = mutate.New(mutate.Options{
 			Topics: b.Topics, Job: b.listedJob, State: b.listedState, OnStall: stalled, OnPassive: s.Warn, Moved: b.CachedFolderMoved(),

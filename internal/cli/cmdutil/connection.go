@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/cli/settings"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 // DefaultListen is the address of up's broker, and the default broker of all
@@ -48,7 +49,7 @@ func (c *Connection) Names() topic.Names { return topic.Names{Prefix: c.Prefix} 
 // Connected is a connection to Kafka for commands that print an answer.
 type Connected struct {
 	query.Topics
-	Admin *kafka.Admin
+	Admin *topicadmin.Admin
 }
 
 // Connect connects to Kafka and checks that the topics exist.
@@ -60,7 +61,7 @@ func (c *Connection) Connect(ctx context.Context, s *Session) (*Connected, error
 	k.Shards, err = k.Admin.Shards(ctx)
 	if err != nil {
 		k.Close()
-		if errors.Is(err, kafka.ErrNoTopics) {
+		if errors.Is(err, topicadmin.ErrNoTopics) {
 			return nil, &exitError{ExitNotFound, err}
 		}
 		return nil, fmt.Errorf("looking for the topics: %w", err)
@@ -91,6 +92,6 @@ func (c *Connection) Dial(ctx context.Context, s *Session) (*Connected, error) {
 			OnTopic:  func(name string) { s.Progress.Say("reading " + name) },
 			OnRecord: s.Progress.Count,
 		},
-		Admin: kafka.NewAdmin(cl, c.Names()),
+		Admin: topicadmin.NewAdmin(cl, c.Names()),
 	}, nil
 }

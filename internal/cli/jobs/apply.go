@@ -11,7 +11,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 // ApplyCmd is "belfry apply".
@@ -107,7 +107,7 @@ func (c *ApplyCmd) connectCreating(ctx context.Context, s *cmdutil.Session, set 
 	used := slices.DeleteFunc(slices.Clone(set.Clusters), func(cluster string) bool {
 		return !slices.ContainsFunc(set.Jobs, func(j job.Job) bool { return j.Cluster == cluster })
 	})
-	if err = k.Admin.EnsureUsedTopics(ctx, set.Clusters, used, kafka.EnsureOptions{Warn: s.Warn}); err == nil {
+	if err = k.Admin.EnsureUsedTopics(ctx, set.Clusters, used, topicadmin.EnsureOptions{Warn: s.Warn}); err == nil {
 		k.Shards, err = k.Admin.Shards(ctx)
 	}
 	if err != nil {

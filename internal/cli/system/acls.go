@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/acl"
 )
 
 // ACLsCmd is "belfry acls".
@@ -49,18 +49,18 @@ func (c *ACLsCmd) Validate() error {
 	return nil
 }
 
-func (c *ACLsCmd) rights() []kafka.ACL {
+func (c *ACLsCmd) rights() []acl.ACL {
 	switch c.Role {
 	case "scheduler":
-		return kafka.SchedulerRights(c.Names(), c.JobFiles)
+		return acl.SchedulerRights(c.Names(), c.JobFiles)
 	case "worker":
-		return kafka.WorkerRights(c.Names(), c.Cluster)
+		return acl.WorkerRights(c.Names(), c.Cluster)
 	case "admin":
-		return kafka.AdminRights(c.Names())
+		return acl.AdminRights(c.Names())
 	case "server":
-		return kafka.ServerRights(c.Names())
+		return acl.ServerRights(c.Names())
 	}
-	return kafka.OperatorRights(c.Names())
+	return acl.OperatorRights(c.Names())
 }
 
 // Run prints or grants the ACLs.
@@ -71,7 +71,7 @@ func (c *ACLsCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		if err != nil {
 			return err
 		}
-		messages, err := kafka.MessageRights(c.Names(), p.Topics)
+		messages, err := acl.MessageRights(c.Names(), p.Topics)
 		if err != nil {
 			return fmt.Errorf("%s: %w", c.Policy, err)
 		}
@@ -83,12 +83,12 @@ func (c *ACLsCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 			return err
 		}
 		defer k.Close()
-		o := kafka.GrantOptions{Connection: k.Kafka, Force: c.Force, Warn: func(text string) { s.Note("%s", text) }}
-		if err := k.Admin.GrantSafely(ctx, c.Principal, rights, o); err != nil {
+		o := acl.GrantOptions{Connection: k.Kafka, Force: c.Force, Warn: func(text string) { s.Note("%s", text) }}
+		if err := acl.NewAdmin(k.Client, k.Names).GrantSafely(ctx, c.Principal, rights, o); err != nil {
 			return err
 		}
 	} else {
-		defer s.Note("%s; --apply checks that first", kafka.FirstACLCaution)
+		defer s.Note("%s; --apply checks that first", acl.FirstACLCaution)
 	}
 	if c.Output == "json" {
 		return s.PrintJSON(rights)

@@ -21,6 +21,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/phase"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/internal/telemetry/crash"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 	"github.com/belfry-cron/belfry/internal/worker/executor/exec"
@@ -61,7 +62,7 @@ func (DoctorCmd) Help() string {
 
 // Run examines the installation. A check that fails is a finding and stops no other.
 func (c *DoctorCmd) Run(ctx context.Context, s *cmdutil.Session) error {
-	var findings []kafka.Finding
+	var findings []topicadmin.Finding
 	k, unreached := c.Dial(ctx, s)
 	switch {
 	case unreached == nil:
@@ -70,12 +71,12 @@ func (c *DoctorCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	case cmdutil.ExitCode(unreached) == cmdutil.ExitUsage:
 		return unreached
 	default:
-		findings = []kafka.Finding{{
+		findings = []topicadmin.Finding{{
 			Check: "connection to Kafka", Problem: unreached.Error(),
 			Remedy: "start Kafka, or correct --brokers and the credentials; topics, members and jobs could not be checked. " + cmdutil.IfKafkaIsLost,
 		}}
 	}
-	findings = slices.Concat(findings, []kafka.Finding{c.certificate(time.Now()), crashes(time.Now())}, c.checkServers(ctx))
+	findings = slices.Concat(findings, []topicadmin.Finding{c.certificate(time.Now()), crashes(time.Now())}, c.checkServers(ctx))
 	if c.Limits == "required" {
 		findings = append(findings, canLimit(s))
 	}
@@ -89,7 +90,7 @@ func (c *DoctorCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	return nil
 }
 
-func (c *DoctorCmd) print(s *cmdutil.Session, findings []kafka.Finding) error {
+func (c *DoctorCmd) print(s *cmdutil.Session, findings []topicadmin.Finding) error {
 	if c.Output == "json" {
 		return s.PrintJSON(findings)
 	}
@@ -109,7 +110,7 @@ func (c *DoctorCmd) print(s *cmdutil.Session, findings []kafka.Finding) error {
 }
 
 // printProblems prints only what a person must act on. The command's error counts the problems.
-func printProblems(s *cmdutil.Session, findings []kafka.Finding) {
+func printProblems(s *cmdutil.Session, findings []topicadmin.Finding) {
 	paragraph := func(text string) {
 		for _, line := range render.Wrap(render.OneLine(text), s.Width-render.Gap) {
 			s.Printf("  %s\n", line)
@@ -127,12 +128,12 @@ func printProblems(s *cmdutil.Session, findings []kafka.Finding) {
 	}
 }
 
-func wrongChecks(findings []kafka.Finding) (wrong []kafka.Finding) {
-	return slices.DeleteFunc(slices.Clone(findings), func(f kafka.Finding) bool { return f.Problem == "" })
+func wrongChecks(findings []topicadmin.Finding) (wrong []topicadmin.Finding) {
+	return slices.DeleteFunc(slices.Clone(findings), func(f topicadmin.Finding) bool { return f.Problem == "" })
 }
 
 // summary repeats the first problem, because causes come before their effects.
-func summary(findings []kafka.Finding) string {
+func summary(findings []topicadmin.Finding) string {
 	wrong := wrongChecks(findings)
 	if len(wrong) == 0 {
 		return fmt.Sprintf("summary: all %d checks are ok", len(findings))
@@ -142,27 +143,27 @@ func summary(findings []kafka.Finding) string {
 
 // examine lists the findings about Kafka first, because a problem there explains the others. It
 // asks all questions at once: each may have to wait until Kafka has replaced a broker.
-func (c *DoctorCmd) examine(ctx context.Context, s *cmdutil.Session, k *cmdutil.Connected) []kafka.Finding {
-	var brokers, work []kafka.Finding
-	var waiting kafka.Finding
+func (c *DoctorCmd) examine(ctx context.Context, s *cmdutil.Session, k *cmdutil.Connected) []topicadmin.Finding {
+	var brokers, work []topicadmin.Finding
+	var waiting topicadmin.Finding
 	var wg sync.WaitGroup
 	wg.Go(func() { brokers = k.Admin.Inspect(ctx, c.Clusters) })
 	wg.Go(func() { waiting = queues(k.ListTopics(ctx)) })
 	wg.Go(func() { work = c.examineWork(ctx, s, k) })
 	wg.Wait()
 	if c.embedded() {
-		brokers = slices.DeleteFunc(brokers, func(f kafka.Finding) bool { return strings.HasPrefix(f.Check, "brokers: ") })
+		brokers = slices.DeleteFunc(brokers, func(f topicadmin.Finding) bool { return strings.HasPrefix(f.Check, "brokers: ") })
 	}
-	return slices.Concat(brokers, []kafka.Finding{waiting}, work)
+	return slices.Concat(brokers, []topicadmin.Finding{waiting}, work)
 }
 
 // examineWork checks members and jobs.
-func (c *DoctorCmd) examineWork(ctx context.Context, s *cmdutil.Session, k *cmdutil.Connected) []kafka.Finding {
+func (c *DoctorCmd) examineWork(ctx context.Context, s *cmdutil.Session, k *cmdutil.Connected) []topicadmin.Finding {
 	var err error
-	if k.Shards, err = k.Admin.Shards(ctx); errors.Is(err, kafka.ErrNoTopics) {
+	if k.Shards, err = k.Admin.Shards(ctx); errors.Is(err, topicadmin.ErrNoTopics) {
 		return nil // Inspect reports it
 	} else if err != nil {
-		return []kafka.Finding{kafka.Unchecked("members and jobs", err)}
+		return []topicadmin.Finding{topicadmin.Unchecked("members and jobs", err)}
 	}
 	facts := diagnosis.Facts{Now: time.Now(), WantStandby: !c.embedded()}
 	var states admin.JobStates
@@ -173,7 +174,7 @@ func (c *DoctorCmd) examineWork(ctx context.Context, s *cmdutil.Session, k *cmdu
 		facts.Members, membersErr = k.Members(ctx, admin.MemberFilter{})
 		read = time.Now()
 	})
-	var hosts, hooks []kafka.Finding
+	var hosts, hooks []topicadmin.Finding
 	wg.Go(func() { hosts = k.CheckHosts(ctx) })
 	wg.Go(func() { hooks = k.CheckHooks(ctx) })
 	wg.Go(func() { facts.Standby, _ = k.Standby(ctx) }) // without it, the passive mark is still reported
@@ -187,20 +188,20 @@ func (c *DoctorCmd) examineWork(ctx context.Context, s *cmdutil.Session, k *cmdu
 		definitions = append(definitions, &states.Jobs[i].Job.Job)
 	}
 	facts.Graph = job.NewGraph(slices.Values(definitions))
-	var findings []kafka.Finding
+	var findings []topicadmin.Finding
 	if kafkaErr != nil {
-		facts.Kafka = []kafka.Finding{kafka.Unchecked("writing to Kafka", kafkaErr)}
+		facts.Kafka = []topicadmin.Finding{topicadmin.Unchecked("writing to Kafka", kafkaErr)}
 	}
 	if facts.MembersUnknown = membersErr != nil; facts.MembersUnknown {
-		findings = append(findings, kafka.Unchecked("schedulers and workers", membersErr))
+		findings = append(findings, topicadmin.Unchecked("schedulers and workers", membersErr))
 	} else {
 		findings = judgeMembers(facts.Members, facts.Now, read)
 	}
 	if facts.JobsUnknown = jobsErr != nil; facts.JobsUnknown {
-		findings = append(findings, kafka.Unchecked("jobs", jobsErr))
+		findings = append(findings, topicadmin.Unchecked("jobs", jobsErr))
 	}
 	if deliveryErr != nil {
-		findings = append(findings, kafka.Unchecked(diagnosis.NoticesCheck, deliveryErr))
+		findings = append(findings, topicadmin.Unchecked(diagnosis.NoticesCheck, deliveryErr))
 	}
 	if ready := facts.StandbyReady(); ready != "" {
 		s.Note("%s", ready)
@@ -220,8 +221,8 @@ func jobFacts(s *admin.JobState, now time.Time) diagnosis.Job {
 	return facts
 }
 
-func (c *DoctorCmd) certificate(now time.Time) kafka.Finding {
-	f := kafka.Finding{Check: "client certificate"}
+func (c *DoctorCmd) certificate(now time.Time) topicadmin.Finding {
+	f := topicadmin.Finding{Check: "client certificate"}
 	end, err := kafka.TLS{CertFile: c.TLSCert, KeyFile: c.TLSKey}.CertificateExpiry()
 	switch {
 	case err != nil:
@@ -233,10 +234,10 @@ func (c *DoctorCmd) certificate(now time.Time) kafka.Finding {
 }
 
 // checkServers asks each server whether it is ready.
-func (c *DoctorCmd) checkServers(ctx context.Context) []kafka.Finding {
-	var findings []kafka.Finding
+func (c *DoctorCmd) checkServers(ctx context.Context) []topicadmin.Finding {
+	var findings []topicadmin.Finding
 	for _, url := range c.Server {
-		f := kafka.Finding{Check: "server " + url}
+		f := topicadmin.Finding{Check: "server " + url}
 		ctx, cancel := context.WithTimeout(ctx, healthLimit)
 		a, err := fetchHealth(ctx, strings.TrimSuffix(url, "/"), false)
 		cancel()
@@ -256,8 +257,8 @@ func (c *DoctorCmd) checkServers(ctx context.Context) []kafka.Finding {
 }
 
 // canLimit tries what a worker needs to limit commands: the kernel's cgroups.
-func canLimit(s *cmdutil.Session) kafka.Finding {
-	f := kafka.Finding{Check: "limits of commands on this host"}
+func canLimit(s *cmdutil.Session) topicadmin.Finding {
+	f := topicadmin.Finding{Check: "limits of commands on this host"}
 	e := exec.New(exec.Options{Name: fmt.Sprintf("doctor-%d", os.Getpid()), Cgroup: true, Log: s.QuietLog()})
 	if err := errors.Join(e.Limits(), e.Close()); err != nil {
 		f.Problem, f.Remedy = err.Error(), "see docs/jobs/resources.md; in a systemd unit: Delegate=yes"
@@ -266,8 +267,8 @@ func canLimit(s *cmdutil.Session) kafka.Finding {
 }
 
 // crashes looks for crash records of this host's members that are younger than a day.
-func crashes(now time.Time) kafka.Finding {
-	f := kafka.Finding{Check: "crashes on this host"}
+func crashes(now time.Time) topicadmin.Finding {
+	f := topicadmin.Finding{Check: "crashes on this host"}
 	for _, file := range crash.Records(cmdutil.CrashFolder()) {
 		if info, err := os.Stat(file); err == nil && now.Sub(info.ModTime()) < 24*time.Hour {
 			f.Problem, f.Remedy = "a member crashed: "+file, "see docs/runbooks/MemberCrashed.md"
@@ -276,10 +277,10 @@ func crashes(now time.Time) kafka.Finding {
 	return f
 }
 
-func queues(topics []admin.Topic, err error) kafka.Finding {
-	f := kafka.Finding{Check: "queues"}
+func queues(topics []admin.Topic, err error) topicadmin.Finding {
+	f := topicadmin.Finding{Check: "queues"}
 	if err != nil {
-		return kafka.Unchecked(f.Check, err)
+		return topicadmin.Unchecked(f.Check, err)
 	}
 	for _, t := range topics {
 		if t.Waiting > waitingMany {
@@ -298,8 +299,8 @@ func (c *DoctorCmd) embedded() bool {
 
 // judgeMembers checks the clocks and the time zone data of members, whose heartbeats were read
 // at some moment between from and to.
-func judgeMembers(m member.Roster, from, to time.Time) []kafka.Finding {
-	clocks := kafka.Finding{Check: "clocks"}
+func judgeMembers(m member.Roster, from, to time.Time) []topicadmin.Finding {
+	clocks := topicadmin.Finding{Check: "clocks"}
 	for i := range m.Members {
 		b := &m.Members[i]
 		if apart := max(from.Sub(b.At), 0) + min(to.Sub(b.At), 0); b.Status == member.StatusLive && apart.Abs() > clockApart {
@@ -311,16 +312,16 @@ func judgeMembers(m member.Roster, from, to time.Time) []kafka.Finding {
 			clocks.Remedy = "synchronize both hosts (chronyc tracking)"
 		}
 	}
-	zones := kafka.Finding{Check: "time zone data"}
+	zones := topicadmin.Finding{Check: "time zone data"}
 	if len(m.Zones) > 1 {
 		zones.Problem, zones.Remedy = "members read "+strings.Join(m.Zones, " and "), "use the same release or the same --zones everywhere"
 	}
-	return []kafka.Finding{clocks, zones}
+	return []topicadmin.Finding{clocks, zones}
 }
 
 // tryMachine boots a virtual machine, if there are to be any, and adds what it
 // finds.
-func (c *DoctorCmd) tryMachine(ctx context.Context, s *cmdutil.Session, findings []kafka.Finding) ([]kafka.Finding, error) {
+func (c *DoctorCmd) tryMachine(ctx context.Context, s *cmdutil.Session, findings []topicadmin.Finding) ([]topicadmin.Finding, error) {
 	o, err := c.Machines()
 	if o == nil || err != nil {
 		return findings, err
@@ -328,7 +329,7 @@ func (c *DoctorCmd) tryMachine(ctx context.Context, s *cmdutil.Session, findings
 	s.Progress.Say("booting a virtual machine")
 	host := executor.Host{Name: fmt.Sprintf("doctor-%d", os.Getpid()), Keeper: []string{"belfry", cmdutil.KeeperWord}, Log: s.QuietLog()}
 	host.Settings.MicroVM = o
-	f := kafka.Finding{Check: "virtual machines"}
+	f := topicadmin.Finding{Check: "virtual machines"}
 	machines, err := microvm.New(microvm.OptionsOf(host))
 	if err == nil {
 		var t microvm.Times

@@ -10,7 +10,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/phase"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 // TestJudgeMembers checks each problem of members separately.
@@ -32,7 +32,7 @@ func TestJudgeMembers(t *testing.T) {
 	} {
 		m := well()
 		change(&m)
-		var wrong []kafka.Finding
+		var wrong []topicadmin.Finding
 		for _, f := range judgeMembers(m, now, now) {
 			if f.Problem != "" {
 				wrong = append(wrong, f)

@@ -11,7 +11,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/query"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/internal/recovery"
 )
 
@@ -104,7 +104,7 @@ func describeState(ctx context.Context, t *query.Topics) string {
 		states, err = t.States(ctx, "")
 	}
 	switch {
-	case err != nil && !errors.Is(err, kafka.ErrNoTopics):
+	case err != nil && !errors.Is(err, topicadmin.ErrNoTopics):
 		return "pauses, timers, locks, unfinished runs and the ledger"
 	case len(states.Jobs) == 0:
 		return ""

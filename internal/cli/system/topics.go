@@ -9,6 +9,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 // TopicsCmd is "belfry topics".
@@ -30,8 +31,8 @@ type topicsFlags struct {
 	PlaceLanes  bool     `env:"BELFRY_PLACE_LANES" help:"With --replication: members keeps two replicas that Belfry places, so that runs start while a broker dies."`
 }
 
-func (c *topicsFlags) ensureOptions(s *cmdutil.Session) kafka.EnsureOptions {
-	return kafka.EnsureOptions{QueuePartitions: c.Partitions, Replication: c.Replication, PlaceLanes: c.PlaceLanes, Timers: c.Timers, Warn: s.Warn}
+func (c *topicsFlags) ensureOptions(s *cmdutil.Session) topicadmin.EnsureOptions {
+	return topicadmin.EnsureOptions{QueuePartitions: c.Partitions, Replication: c.Replication, PlaceLanes: c.PlaceLanes, Timers: c.Timers, Warn: s.Warn}
 }
 
 type topicsCreateCmd struct {
@@ -78,14 +79,14 @@ func (c *topicsCreateCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if f, err := k.Admin.Lanes(ctx); err == nil && f.Problem != "" {
 		s.Note("%s: %s; do: %s", f.Check, f.Problem, f.Remedy)
 	}
-	if err = k.Admin.CheckSettings(ctx, c.Clusters, s.Warn); err != nil && !errors.Is(err, kafka.ErrCleanupPolicy) {
+	if err = k.Admin.CheckSettings(ctx, c.Clusters, s.Warn); err != nil && !errors.Is(err, topicadmin.ErrCleanupPolicy) {
 		s.Note("the settings were not checked: %v", err)
 		return nil
 	}
 	return err
 }
 
-func (c *topicsCreateCmd) createForMessages(ctx context.Context, s *cmdutil.Session, a *kafka.Admin) error {
+func (c *topicsCreateCmd) createForMessages(ctx context.Context, s *cmdutil.Session, a *topicadmin.Admin) error {
 	created, err := a.CreateMessageTopic(ctx, c.Topic, c.Partitions, c.Replication)
 	switch {
 	case err != nil:
@@ -122,7 +123,7 @@ func (c *topicsPlanCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	if c.Output == "json" {
-		return s.PrintJSON(append([]kafka.NewTopic{}, topics...))
+		return s.PrintJSON(append([]topicadmin.NewTopic{}, topics...))
 	}
 	var partitions int32
 	for _, t := range topics {
@@ -235,7 +236,7 @@ func (c *topicsResizeCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	var unchanged []error
 	for _, name := range c.Topics {
 		switch err := k.Admin.Resize(ctx, name, c.Partitions); {
-		case errors.Is(err, kafka.ErrLargeEnough):
+		case errors.Is(err, topicadmin.ErrLargeEnough):
 			unchanged = append(unchanged, err)
 		case err != nil:
 			return err

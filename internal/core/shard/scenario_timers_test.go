@@ -31,7 +31,7 @@ func (p *player) defineTimers(j *job.Job) {
 	}
 }
 
-// playTimers plays "timer JOB key=K [at=] [txn=N] [count=N] [command]", which is a cancel without at, "commit txn=N",
+// playTimers plays "timer JOB key=K [at=] [id=] [txn=N] [count=N] [command]", which is a cancel without at, "commit txn=N",
 // "abort txn=N", "load" and "poll". With `unread`, the shard does not see the record before the next poll.
 func (p *player) playTimers() {
 	t, r := &p.timers, timer.Record{Producer: int64(p.number("txn"))}
@@ -49,7 +49,7 @@ func (p *player) playTimers() {
 		t.requests = append(t.requests, r)
 	case "timer":
 		key := p.arg("key", "")
-		r.Request = run.TimerRequest{Job: p.subject(), Type: run.TimerCancel, Key: key, Params: p.givenParams(), Reply: key}
+		r.Request = run.TimerRequest{Job: p.subject(), Type: run.TimerCancel, Key: key, ID: p.arg("id", ""), Params: p.givenParams(), Reply: key}
 		if p.d.HasArg("at") {
 			r.Request.Type, r.Request.At = run.TimerSet, p.clock(p.arg("at", ""))
 		}

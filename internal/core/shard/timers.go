@@ -212,6 +212,7 @@ func (s *Shard) advanceTimers(now time.Time) {
 		if s.aside[j.name] == "" {
 			s.unparkRetries(j, now)
 			s.removeTimers(j, now)
+			s.forgetResults(j, now)
 			s.summariseTimers(j, summarise, now)
 			s.notifyLateTimers(j, now)
 		}
@@ -253,6 +254,9 @@ func (s *Shard) applyTimer(record *timer.Record, command bool, now time.Time) ti
 	s.noteDefaults(j, now)
 	table := s.tableOf(j)
 	t := table.Get(r.Key)
+	if t.State() == "" && r.Type == run.TimerSet && j.st.Timers.JobDeleted {
+		t = s.timers.store.Recall(timer.Name{Job: j.name, Key: r.Key})
+	}
 	if doubt := j.st.Timers.Doubt; record.Timestamp > 0 && record.Timestamp <= doubt.UnixMilli() {
 		now = doubt // the request may have been applied after the backup, and its timer may have fired
 	}
@@ -290,31 +294,47 @@ func (s *Shard) whyNoTimer(j *shardJob, r *run.TimerRequest, command bool, now t
 	return ""
 }
 
-// removeTimers removes the timers that j had before it was deleted, and those that ended long ago.
+// removeTimers removes the timers that were pending when j was deleted, and those that ended long ago.
+// The others outlast a deletion, or a webhook that is repeated after "delete" and "apply" would run twice.
 func (s *Shard) removeTimers(j *shardJob, now time.Time) {
 	keep, current := job.DefaultMaxPending, s.tableOf(j)
 	if j.def != nil {
 		keep = max(keep, j.def.Timers.Limit())
 	}
-	for _, table := range s.timers.store.Tables(j.name) {
+	// All epochs share the limit, and the latest comes first.
+	for _, table := range slices.Backward(s.timers.store.Tables(j.name)) {
 		room := min(maxTimerWrites, maxEffects-s.out.Records())
-		var removed []timer.Write
-		if table == current {
-			removed = table.Expire(keep, room, now)
-		} else {
+		var writes []timer.Write
+		if table != current {
 			room /= 2 // each may take a dead letter too
-			removed = s.clearTimers(j, table, room, now)
+			writes = s.clearTimers(j, table, room, now)
+			if !j.st.Timers.JobDeleted { // they have moved to another Kafka
+				keep = 0
+			}
 		}
-		s.out.Timers = append(s.out.Timers, removed...)
-		if len(removed) >= room {
+		writes = append(writes, table.Expire(keep, room-len(writes), now)...)
+		keep = max(keep-table.Ended(), 0)
+		s.out.Timers = append(s.out.Timers, writes...)
+		if len(writes) >= room {
 			s.timers.wakeAt(now)
 		}
 	}
 }
 
-// clearTimers removes up to most timers of an earlier epoch, and leaves a record of the pending ones.
+// forgetResults drops the results of a deleted job whose state only stays for its timers. A job that
+// gets the same name hours later would otherwise start as failing.
+func (s *Shard) forgetResults(j *shardJob, now time.Time) {
+	deleted := j.def == nil && !j.unreadable
+	unused := len(j.st.Active) == 0 && j.st.Links == nil
+	if deleted && unused && len(j.st.Recent) > 0 && !now.Before(j.forgetAt()) {
+		j.st.Recent = nil
+		s.write(j)
+	}
+}
+
+// clearTimers withdraws up to most pending timers of an earlier epoch, and leaves a record of them.
 func (s *Shard) clearTimers(j *shardJob, table *timer.Table, most int, now time.Time) []timer.Write {
-	removed, pending := table.Clear(most)
+	writes, pending := table.Clear(most)
 	for _, t := range pending {
 		s.skipRequeue(j, t.Last(), run.ReasonDeleted, now)
 		if j.st.Timers.JobDeleted && !t.Last().Requeues() {
@@ -322,7 +342,7 @@ func (s *Shard) clearTimers(j *shardJob, table *timer.Table, most int, now time.
 			s.out.Dead = append(s.out.Dead, Dead{Letter: t.Letter(j.name, s.cfg.By, values, now)})
 		}
 	}
-	return removed
+	return writes
 }
 
 // keepDeletedTimer writes a dead letter for a timer that has fired, but whose run the deletion of its job

@@ -71,6 +71,26 @@ func (s *Store) Tables(job string) []*Table {
 	return all
 }
 
+// Recall returns the ended timer that a job had for a key before it was deleted. Its story is empty if
+// there is none. It only counts a request as repeated by its ID: the requeue of a dead letter may set
+// the same time and values again.
+func (s *Store) Recall(n Name) Timer {
+	for _, tb := range s.tables[n.Job] {
+		e := tb.byKey[n.Key]
+		if e == nil || !e.ended {
+			continue
+		}
+		t := tb.Get(n.Key)
+		for i := range t.Story {
+			if t.Story[i].Result == Fired {
+				t.Story[i].request = 0
+			}
+		}
+		return t
+	}
+	return Timer{Key: n.Key}
+}
+
 // Jobs returns the names of the jobs with tables, sorted.
 func (s *Store) Jobs() []string { return slices.Sorted(maps.Keys(s.tables)) }
 

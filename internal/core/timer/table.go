@@ -11,7 +11,8 @@ import (
 // Table has the timers of one job: those that are pending, and those that have ended lately.
 type Table struct {
 	Job string
-	// Epoch rises when the job is deleted. The timers of an earlier epoch only wait to be removed.
+	// Epoch rises when the job is deleted. The timers of an earlier epoch do not fire, and readers
+	// ignore them. Those that have ended only remember the IDs of their requests until they expire.
 	Epoch int64
 
 	byKey          map[string]*entry
@@ -37,6 +38,9 @@ func (e *entry) key() string { return e.data[:e.keySize] }
 
 // Pending returns the number of pending timers.
 func (tb *Table) Pending() int { return len(tb.pending) }
+
+// Ended returns the number of timers that have fired or were cancelled.
+func (tb *Table) Ended() int { return len(tb.ended) }
 
 // Get returns the timer of a key. Its story is empty if there is none.
 func (tb *Table) Get(key string) Timer {
@@ -104,18 +108,20 @@ func (tb *Table) Expire(keep, most int, now time.Time) (removed []Write) {
 	return removed
 }
 
-// Clear removes up to most timers, and also returns the pending ones among them.
-func (tb *Table) Clear(most int) (removed []Write, pending []Timer) {
-	for _, q := range []*queue{&tb.pending, &tb.ended} {
-		for len(removed) < most && len(*q) > 0 {
-			e := (*q)[len(*q)-1]
-			if !e.ended {
-				pending = append(pending, tb.Get(e.key()))
-			}
-			removed = append(removed, tb.remove(e))
+// Clear withdraws up to most pending timers, and returns them. A key that had ended before it was
+// set again goes back to that end.
+func (tb *Table) Clear(most int) (writes []Write, pending []Timer) {
+	for len(writes) < most && len(tb.pending) > 0 {
+		e := tb.pending[len(tb.pending)-1]
+		t := tb.Get(e.key())
+		pending = append(pending, t)
+		if ended := t.beforeSet(); ended.State() != "" {
+			writes = append(writes, tb.Put(&ended))
+		} else {
+			writes = append(writes, tb.remove(e))
 		}
 	}
-	return removed, pending
+	return writes, pending
 }
 
 // FindRequeue returns the pending timer as which a requeue waits.

@@ -119,6 +119,15 @@ func (t *Timer) EndedAt() (at time.Time) {
 	return at
 }
 
+// beforeSet returns t as it was when it last ended. Its story is empty if it never has.
+func (t *Timer) beforeSet() Timer {
+	before := Timer{Key: t.Key, Story: t.Story, origin: t.origin}
+	for before.State() == StatePending {
+		before.Story = before.Story[:len(before.Story)-1]
+	}
+	return before
+}
+
 // ApplyFrom is like Apply, but lets a request give way to a later one that was read first from another
 // partition. For that, it also remembers the cancel of an unknown key.
 func (t *Timer) ApplyFrom(from Origin, r *run.TimerRequest, now time.Time) (result Result, changed bool) {
@@ -193,6 +202,11 @@ func (t *Timer) Letter(job, by string, values map[string]string, now time.Time) 
 	request := run.TimerRequest{Job: job, Type: run.TimerSet, Key: t.Key, At: t.Last().At, Params: values}
 	if request.CheckForm() != nil {
 		request.Params = t.Params
+	}
+	// The ID of a webhook's request is its key. Without it, a delivery that was
+	// requeued would run again when its sender repeats it.
+	if t.Last().request == hash(run.TimerSet, t.Key) {
+		request.ID = t.Key
 	}
 	return DeletedLetter(request, by, now)
 }

@@ -16,6 +16,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/belfry-cron/belfry/internal/kafka/txn"
 )
 
 func settleNever(context.Context, *Broker, time.Time) error { return errors.New("settled") }
@@ -57,20 +59,20 @@ func TestBackupShowsOneInstant(t *testing.T) {
 	b := start(t, Options{Dir: t.TempDir()})
 	cl := client(t, b)
 	names := []string{"x", "y", "z"}
-	txn, err := options(b).Transactional("open")
+	producer, err := txn.NewClient(options(b), "open")
 	require.NoError(t, err)
-	defer txn.Close()
-	require.NoError(t, txn.BeginTransaction())
+	defer producer.Close()
+	require.NoError(t, producer.BeginTransaction())
 	for _, name := range names {
 		create(t, cl, name, 1, nil)
 		produce(t, cl, name, "a="+strings.Repeat("1", 100_000))
-		produce(t, txn, name, "open=1")
+		produce(t, producer, name, "open=1")
 		produce(t, cl, name, "b=2")
 	}
 	// The first bytes are written before the last topic is fetched.
 	var file bytes.Buffer
 	_, err = Backup(limited(t), cl, b.o.Dir, "", &onFirstWrite{&file, func() {
-		require.NoError(t, txn.EndTransaction(limited(t), kgo.TryCommit))
+		require.NoError(t, producer.EndTransaction(limited(t), kgo.TryCommit))
 		for _, name := range names {
 			produce(t, cl, name, "later=3")
 		}

@@ -17,6 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/txn"
 	"github.com/belfry-cron/belfry/test/harness/platform"
 	"github.com/belfry-cron/belfry/test/harness/repo"
 )
@@ -74,7 +76,7 @@ func produce(t *testing.T, cl *kgo.Client, name string, values ...string) {
 func contents(t *testing.T, b *Broker, name string) []string {
 	t.Helper()
 	var all []string
-	require.NoError(t, kafka.ReadAll(limited(t), options(b), name, nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	require.NoError(t, fetch.ReadAll(limited(t), options(b), name, nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		all = append(all, fmt.Sprintf("%d:%s=%s", r.Offset, r.Key, r.Value))
 		return nil
 	}))
@@ -135,11 +137,11 @@ func TestFullDiskRefusesButLosesNothing(t *testing.T) {
 	b := start(t, Options{Dir: dir, Reserve: 4 << 20})
 	cl := client(t, b)
 	create(t, cl, "x", 2, nil)
-	txn, err := options(b).Transactional("shard", kgo.RecordDeliveryTimeout(2*time.Second))
+	producer, err := txn.NewClient(options(b), "shard", kgo.RecordDeliveryTimeout(2*time.Second))
 	require.NoError(t, err)
-	defer txn.Close()
-	require.NoError(t, txn.BeginTransaction())
-	require.NoError(t, txn.ProduceSync(limited(t), &kgo.Record{Topic: "x", Partition: 1, Key: []byte("t"), Value: []byte("begun")}).FirstErr())
+	defer producer.Close()
+	require.NoError(t, producer.BeginTransaction())
+	require.NoError(t, producer.ProduceSync(limited(t), &kgo.Record{Topic: "x", Partition: 1, Key: []byte("t"), Value: []byte("begun")}).FirstErr())
 
 	ctx := limited(t)
 	acked := 0
@@ -156,7 +158,7 @@ func TestFullDiskRefusesButLosesNothing(t *testing.T) {
 	full, failing := b.WriteFailures()
 	require.WithinDuration(t, time.Now(), full, time.Minute)
 	require.Zero(t, failing)
-	require.NoError(t, txn.EndTransaction(ctx, kgo.TryCommit), "what was accepted can be committed")
+	require.NoError(t, producer.EndTransaction(ctx, kgo.TryCommit), "what was accepted can be committed")
 	require.NoError(t, b.Close())
 
 	b = start(t, Options{Dir: dir, Reserve: 1 << 20})
@@ -216,7 +218,7 @@ func TestStartCompacts(t *testing.T) {
 // transact writes records to the topic state in one transaction.
 func transact(t *testing.T, b *Broker, end kgo.TransactionEndTry, values ...string) {
 	t.Helper()
-	cl, err := options(b).Transactional("shard")
+	cl, err := txn.NewClient(options(b), "shard")
 	require.NoError(t, err)
 	defer cl.Close()
 	require.NoError(t, cl.BeginTransaction())

@@ -20,7 +20,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/txn"
 	"github.com/belfry-cron/belfry/test/harness/repo"
 )
 
@@ -76,7 +77,7 @@ func TestCleanerKeepsWhatReadersSee(t *testing.T) {
 	create(t, plain, "state", 1, map[string]string{"segment.bytes": "900", "cleanup.policy": "compact"})
 	clients, open := []*kgo.Client{plain, nil, nil}, make([][]*kgo.Record, 3)
 	for i := 1; i < len(clients); i++ {
-		cl, err := options(b).Transactional(strconv.Itoa(i), kgo.TransactionTimeout(time.Minute))
+		cl, err := txn.NewClient(options(b), strconv.Itoa(i), kgo.TransactionTimeout(time.Minute))
 		require.NoError(t, err)
 		defer cl.Close()
 		require.NoError(t, cl.BeginTransaction())
@@ -145,7 +146,7 @@ func requireRecords(t *testing.T, b *Broker, committed []*kgo.Record) {
 	}
 	var read []*kgo.Record
 	for _, name := range []string{"log", "state"} {
-		_, err := kafka.ReadWith(limited(t), cl, nil, name, nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+		_, err := fetch.ReadWith(limited(t), cl, nil, name, nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 			read = append(read, r)
 			return nil
 		})

@@ -25,6 +25,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/txn"
 	"github.com/belfry-cron/belfry/test/harness/repo"
 )
 
@@ -183,7 +185,7 @@ func setUp(t *testing.T, o kafka.Options) {
 func commitUntil(ctx context.Context, stop <-chan struct{}, busy chan<- struct{}, o kafka.Options, next int, acked map[int]bool) int {
 	first, tell := next, sync.OnceFunc(func() { close(busy) })
 	defer tell()
-	cl, err := o.Transactional("shard")
+	cl, err := txn.NewClient(o, "shard")
 	if err != nil {
 		return next
 	}
@@ -258,7 +260,7 @@ func commitOffset(ctx context.Context, cl *kgo.Client, offset int64) error {
 func check(t *testing.T, o kafka.Options, round, next int, acked map[int]bool) {
 	t.Helper()
 	seen := map[int]int{}
-	require.NoError(t, kafka.ReadAll(limited(t), o, "out", nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	require.NoError(t, fetch.ReadAll(limited(t), o, "out", nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		n, err := strconv.Atoi(string(r.Value))
 		seen[n]++
 		return err
@@ -319,7 +321,7 @@ func (p *plainProducer) check(t *testing.T, o kafka.Options) {
 	<-p.done
 	require.NoError(t, p.err)
 	times := map[string]int{}
-	require.NoError(t, kafka.ReadAll(limited(t), o, "plain", nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	require.NoError(t, fetch.ReadAll(limited(t), o, "plain", nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		times[string(r.Value)]++
 		return nil
 	}))
@@ -382,12 +384,12 @@ func imagesAroundACommit(t *testing.T) (open, ended string) {
 	create(t, cl, "out", 2, nil)
 	create(t, cl, "in", 1, nil)
 	commit(t, b, 1)
-	txn, err := options(b).Transactional("shard")
+	producer, err := txn.NewClient(options(b), "shard")
 	require.NoError(t, err)
-	defer txn.Close()
-	fill(t, txn, 2)
+	defer producer.Close()
+	fill(t, producer, 2)
 	open = image(t, dir)
-	require.NoError(t, txn.EndTransaction(limited(t), kgo.TryCommit))
+	require.NoError(t, producer.EndTransaction(limited(t), kgo.TryCommit))
 	return open, image(t, dir)
 }
 
@@ -402,29 +404,29 @@ func image(t *testing.T, dir string) string {
 
 func commit(t *testing.T, b *Broker, n int) {
 	t.Helper()
-	txn, err := options(b).Transactional("shard")
+	producer, err := txn.NewClient(options(b), "shard")
 	require.NoError(t, err)
-	defer txn.Close()
-	fill(t, txn, n)
-	require.NoError(t, txn.EndTransaction(limited(t), kgo.TryCommit))
+	defer producer.Close()
+	fill(t, producer, n)
+	require.NoError(t, producer.EndTransaction(limited(t), kgo.TryCommit))
 }
 
 // fill begins transaction n with a record in each of two partitions and an
 // offset.
-func fill(t *testing.T, txn *kgo.Client, n int) {
+func fill(t *testing.T, producer *kgo.Client, n int) {
 	t.Helper()
-	require.NoError(t, txn.BeginTransaction())
+	require.NoError(t, producer.BeginTransaction())
 	for p := range int32(2) {
 		r := &kgo.Record{Topic: "out", Partition: p, Value: fmt.Append(nil, n)}
-		require.NoError(t, txn.ProduceSync(limited(t), r).FirstErr())
+		require.NoError(t, producer.ProduceSync(limited(t), r).FirstErr())
 	}
-	require.NoError(t, commitOffset(limited(t), txn, int64(n)))
+	require.NoError(t, commitOffset(limited(t), producer, int64(n)))
 }
 
 func valuesOf(t *testing.T, b *Broker, p int32) []string {
 	t.Helper()
 	var values []string
-	require.NoError(t, kafka.ReadAll(limited(t), options(b), "out", []int32{p}, kafka.ReadCommitted, func(r *kgo.Record) error {
+	require.NoError(t, fetch.ReadAll(limited(t), options(b), "out", []int32{p}, fetch.ReadCommitted, func(r *kgo.Record) error {
 		values = append(values, string(r.Value))
 		return nil
 	}))
@@ -492,12 +494,12 @@ func TestRestartFencesOpenTransactions(t *testing.T) {
 	o := kafka.Options{Brokers: []string{listen}, SASL: kafka.SASL{Mechanism: Mechanism, User: User, PasswordFile: filepath.Join(dir, secretFile)}}
 	c := spawn(t, dir, listen)
 	setUp(t, o)
-	txn, err := o.Transactional("shard")
+	producer, err := txn.NewClient(o, "shard")
 	require.NoError(t, err)
-	defer txn.Close()
-	require.NoError(t, txn.BeginTransaction())
+	defer producer.Close()
+	require.NoError(t, producer.BeginTransaction())
 	half := func(n int32) error {
-		return txn.ProduceSync(limited(t), &kgo.Record{Topic: "out", Partition: n, Value: []byte("half")}).FirstErr()
+		return producer.ProduceSync(limited(t), &kgo.Record{Topic: "out", Partition: n, Value: []byte("half")}).FirstErr()
 	}
 	require.NoError(t, half(0))
 	c.kill9(t)
@@ -505,10 +507,10 @@ func TestRestartFencesOpenTransactions(t *testing.T) {
 	defer c.kill9(t)
 	err = half(1)
 	if err == nil {
-		err = txn.EndTransaction(limited(t), kgo.TryCommit)
+		err = producer.EndTransaction(limited(t), kgo.TryCommit)
 	}
 	require.Equal(t, kafka.ClassFenced, kafka.Classify(err), "%v", err)
-	require.NoError(t, kafka.ReadAll(limited(t), o, "out", nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	require.NoError(t, fetch.ReadAll(limited(t), o, "out", nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		return fmt.Errorf("read %s", r.Value)
 	}))
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/test/harness/repo"
 )
 
@@ -143,7 +143,7 @@ func recordsOf(t *testing.T, b *Broker) (all []*kgo.Record) {
 	t.Helper()
 	cl := client(t, b)
 	for _, name := range []string{"in", "out", "state"} {
-		_, err := kafka.ReadWith(limited(t), cl, nil, name, nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+		_, err := fetch.ReadWith(limited(t), cl, nil, name, nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 			all = append(all, r)
 			return nil
 		})

@@ -36,13 +36,13 @@ type Options struct {
 // Sender sends the heartbeats of one member.
 type Sender struct {
 	o     Options
-	lanes *kafka.Lanes
+	lanes *Lanes
 	soon  chan struct{}
 }
 
 // New connects a Beater to Kafka. Close closes it.
 func New(o Options) (*Sender, error) {
-	lanes, err := kafka.NewLanes(o.Kafka, o.Topic, o.Lanes)
+	lanes, err := NewLanes(o.Kafka, o.Topic, o.Lanes)
 	if err != nil {
 		return nil, err
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/internal/kafka/heartbeat"
 )
 
@@ -61,7 +62,7 @@ func TestEachLaneGetsTheHeartbeats(t *testing.T) {
 	// Last does not wait for a slow lane.
 	require.Eventually(t, func() bool {
 		var read []got
-		err := kafka.ReadAll(t.Context(), o, "members", nil, kafka.ReadUncommitted, func(r *kgo.Record) error {
+		err := fetch.ReadAll(t.Context(), o, "members", nil, fetch.ReadUncommitted, func(r *kgo.Record) error {
 			b, err := topic.DecodeHeartbeat(r.Value)
 			read = append(read, got{r.Partition, b.Seq, b.Leaving})
 			return err

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/access"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 // TestSwaggerUIIsUnchanged holds the viewer to the files of npm's package, with and without gzip.
@@ -33,7 +33,7 @@ func TestSwaggerUIIsUnchanged(t *testing.T) {
 func TestExampleBodiesAreAccepted(t *testing.T) {
 	w := newWorld(t)
 	w.ask(as(access.Admin), "PUT", "/api/v1/jobs/reports%2Fnightly", `{"cluster":"cluster-a","command":["true"],"schedule":"0 3 * * *","timers":{}}`, "If-None-Match: *")
-	_, err := kafka.NewAdmin(w.topics.Client, w.topics.Names).EnsureTopics(t.Context(), nil, 0, kafka.EnsureOptions{Timers: true})
+	_, err := topicadmin.NewAdmin(w.topics.Client, w.topics.Names).EnsureTopics(t.Context(), nil, 0, topicadmin.EnsureOptions{Timers: true})
 	require.NoError(t, err)
 	var doc struct {
 		Paths map[string]map[string]struct {

@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/internal/server/auth"
 	"github.com/belfry-cron/belfry/internal/server/ingest"
 )
@@ -67,7 +68,7 @@ func (s *server) failed(err error) error {
 		return huma.NewError(499, "the client has disconnected")
 	}
 	s.Log.Error("a request failed", "error", err)
-	if stall, ok := errors.AsType[*kafka.StallError](err); ok {
+	if stall, ok := errors.AsType[*topicadmin.StallError](err); ok {
 		return huma.Error503ServiceUnavailable(stall.Error())
 	}
 	switch kafka.Classify(err) {

@@ -21,6 +21,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/internal/server/api"
 	"github.com/belfry-cron/belfry/internal/server/history"
 	"github.com/belfry-cron/belfry/internal/server/ingest"
@@ -59,8 +60,8 @@ func newWorldAt(t *testing.T, now func() time.Time) *world {
 	w.topics.Client, err = w.topics.Kafka.Client()
 	require.NoError(t, err)
 	t.Cleanup(w.topics.Client.Close)
-	brokers := kafka.NewAdmin(w.topics.Client, w.topics.Names)
-	_, err = brokers.EnsureTopics(t.Context(), []string{"cluster-a", "cluster-b"}, w.topics.Shards, kafka.EnsureOptions{})
+	brokers := topicadmin.NewAdmin(w.topics.Client, w.topics.Names)
+	_, err = brokers.EnsureTopics(t.Context(), []string{"cluster-a", "cluster-b"}, w.topics.Shards, topicadmin.EnsureOptions{})
 	require.NoError(t, err)
 	db, err := history.Open(t.Context(), history.Options{Path: filepath.Join(t.TempDir(), "history.db"), Names: w.topics.Names, Shards: w.topics.Shards, Log: log, Now: now})
 	require.NoError(t, err)
@@ -73,7 +74,7 @@ func newWorldAt(t *testing.T, now func() time.Time) *world {
 	t.Cleanup(w.stopHistory)
 	noteWrites := func(_ context.Context, records []*kgo.Record) { follower.NoteWrites(records) }
 	mutator := mutate.New(mutate.Options{Topics: w.topics, OnWritten: noteWrites, History: db.RanBy, HiddenSkip: db.HiddenSkip, Now: now, Ensure: func(ctx context.Context, clusters []string) error {
-		_, err := brokers.EnsureTopics(ctx, clusters, 0, kafka.EnsureOptions{})
+		_, err := brokers.EnsureTopics(ctx, clusters, 0, topicadmin.EnsureOptions{})
 		return err
 	}})
 	w.pages, err = web.New(web.Options{Reader: db, History: db, Ingester: follower, Topics: w.topics, Writer: mutator.As, Now: now})

@@ -16,6 +16,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
 // session returns the Cookie header of a new session.
@@ -68,7 +69,7 @@ func TestLogoutReachesOtherServersAndRestarts(t *testing.T) {
 		require.False(t, start().accepts(cookie), "not even in the first request")
 	}
 	require.True(t, there.accepts(kept))
-	require.NoError(t, kafka.ReadAll(t.Context(), o, names.Access(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	require.NoError(t, fetch.ReadAll(t.Context(), o, names.Access(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		_, err := topic.DecodeToken(r.Value)
 		require.Error(t, err, "earlier releases must not take it for a token")
 		return nil

@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
 // Tokens contains the tokens and logouts of the topic "access" and follows changes.
@@ -47,13 +48,13 @@ func (t *Tokens) Follow(ctx context.Context, o kafka.Options, names topic.Names)
 	for loaded := false; ; {
 		var err error
 		if !loaded {
-			from, err = kafka.ReadFrom(ctx, o, names.Access(), from, kafka.ReadCommitted, apply)
+			from, err = fetch.ReadFrom(ctx, o, names.Access(), from, fetch.ReadCommitted, apply)
 			if loaded = err == nil; loaded {
 				close(t.loaded)
 			}
 		}
 		if loaded {
-			err = kafka.FollowTo(ctx, o, names.Access(), from, kafka.ReadCommitted, apply, func(partition int32, next int64) { from[partition] = next })
+			err = fetch.FollowTo(ctx, o, names.Access(), from, fetch.ReadCommitted, apply, func(partition int32, next int64) { from[partition] = next })
 		}
 		if ctx.Err() != nil {
 			return ctx.Err()

@@ -18,6 +18,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/internal/server/history"
 	"github.com/belfry-cron/belfry/internal/server/ingest"
 	"github.com/belfry-cron/belfry/test/harness/staleleader"
@@ -51,7 +53,7 @@ func newWorld(t *testing.T) *world {
 
 func (w *world) cluster(name string) {
 	w.t.Helper()
-	_, err := kafka.NewAdmin(w.client, w.names).EnsureTopics(w.t.Context(), []string{name}, 2, kafka.EnsureOptions{})
+	_, err := topicadmin.NewAdmin(w.client, w.names).EnsureTopics(w.t.Context(), []string{name}, 2, topicadmin.EnsureOptions{})
 	require.NoError(w.t, err)
 }
 
@@ -434,7 +436,7 @@ func TestAStaleLeaderKeepsTheHistory(t *testing.T) {
 	d, err := history.Open(t.Context(), history.Options{Path: path, Shards: 2})
 	require.NoError(t, err)
 	var read kadm.Offsets
-	require.NoError(t, kafka.ReadAll(t.Context(), w.kafka, w.names.Events(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	require.NoError(t, fetch.ReadAll(t.Context(), w.kafka, w.names.Events(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		read.AddOffset(r.Topic, r.Partition, r.Offset+1, -1)
 		_, err := d.Fold(t.Context(), []history.Record{{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, At: r.Timestamp, Key: r.Key, Value: r.Value}})
 		return err

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/internal/server/history"
 )
 
@@ -20,8 +20,8 @@ const refreshEvery = 2 * time.Second
 
 // recentHeartbeats returns where a new history begins to read heartbeats. Members are
 // forgotten after an hour, but their topic keeps a day.
-func recentHeartbeats(now time.Time) kafka.Window {
-	return kafka.Window{Since: now.Add(-time.Hour), MinRecords: 10_000, MaxRecords: 200_000}
+func recentHeartbeats(now time.Time) fetch.Window {
+	return fetch.Window{Since: now.Add(-time.Hour), MinRecords: 10_000, MaxRecords: 200_000}
 }
 
 // Progress says how far the history has read.
@@ -180,7 +180,7 @@ func (w *watch) beyond(ctx context.Context, ends kadm.ListedOffsets) error {
 				continue
 			}
 			// That end may be a stale leader's, and a rebuild loses what Kafka has deleted.
-			current, err := kafka.EndOffsets(ctx, w.cl, name, partition)
+			current, err := fetch.EndOffsets(ctx, w.cl, name, partition)
 			if err != nil {
 				return err
 			}
@@ -252,7 +252,7 @@ func (w *watch) begin(ctx context.Context, starts kadm.ListedOffsets) (map[strin
 			if name == w.o.Names.Members() {
 				if heartbeats == nil {
 					var err error
-					if heartbeats, err = kafka.WindowOffsets(ctx, w.cl, name, recentHeartbeats(time.Now())); err != nil {
+					if heartbeats, err = fetch.WindowOffsets(ctx, w.cl, name, recentHeartbeats(time.Now())); err != nil {
 						return nil, err
 					}
 				}

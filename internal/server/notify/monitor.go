@@ -18,7 +18,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/internal/server/history"
 )
 
@@ -51,7 +52,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 		wg.Go(func() { m.writeNotices(ctx) })
 	}
 	for again := true; again; again = clock.Sleep(ctx, hostsInterval) {
-		m.warn(ctx, "reading whom the jobs notify", kafka.Follow(ctx, m.Topics.Kafka, m.Topics.Names.Jobs(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+		m.warn(ctx, "reading whom the jobs notify", fetch.Follow(ctx, m.Topics.Kafka, m.Topics.Names.Jobs(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 			m.rules.fold(r, m.Log)
 			return nil
 		}))
@@ -68,7 +69,7 @@ func (m *Monitor) warn(ctx context.Context, doing string, err error) {
 
 // logProblems logs each problem when it appears.
 func (m *Monitor) logProblems(ctx context.Context) {
-	var logged []kafka.Finding
+	var logged []topicadmin.Finding
 	var checked *run.DeliveryReport
 	for version := int64(0); clock.Sleep(ctx, reportInterval); {
 		report := m.Service.report()
@@ -94,7 +95,7 @@ func (m *Monitor) logProblems(ctx context.Context) {
 
 // checkRights keeps asking Kafka whether the server may write to the topic of notices.
 func (m *Monitor) checkRights(ctx context.Context) {
-	cluster := kafka.NewAdmin(m.Topics.Client, m.Topics.Names)
+	cluster := topicadmin.NewAdmin(m.Topics.Client, m.Topics.Names)
 	for again := true; again; again = clock.Sleep(ctx, hostsInterval) {
 		m.Service.writeDenied.Store(len(m.Service.Names()) > 0 && cluster.WriteDenied(ctx, m.Topics.Names.Notices()))
 	}
@@ -197,7 +198,7 @@ func (m *Monitor) readHosts(ctx context.Context, f *hostFacts) (err error) {
 func (m *Monitor) catchUp(ctx context.Context, known *incidents, hosts *hostFacts, repeat bool) error {
 	name := m.Topics.Names.Notices()
 	var err error
-	known.read, err = kafka.ReadFrom(ctx, m.Topics.Kafka, name, known.read, kafka.ReadCommitted, func(r *kgo.Record) error {
+	known.read, err = fetch.ReadFrom(ctx, m.Topics.Kafka, name, known.read, fetch.ReadCommitted, func(r *kgo.Record) error {
 		if n, err := topic.DecodeNotice(r.Value); err == nil {
 			known.fold(n)
 		}

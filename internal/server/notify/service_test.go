@@ -22,6 +22,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/test/harness/staleleader"
 )
 
@@ -82,7 +83,7 @@ func (w *world) records(name string, n int, fits func(value []byte) bool) [][]by
 	var found [][]byte
 	require.Eventually(w.t, func() bool {
 		found = nil
-		require.NoError(w.t, kafka.ReadAll(w.t.Context(), w.kafka, name, nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+		require.NoError(w.t, fetch.ReadAll(w.t.Context(), w.kafka, name, nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 			if fits(r.Value) {
 				found = append(found, r.Value)
 			}

@@ -21,6 +21,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/internal/server/history"
 	"github.com/belfry-cron/belfry/internal/server/ingest"
 )
@@ -62,8 +64,8 @@ func liveOf(t testing.TB, w *town) *liveTown {
 	l.topics.Client, err = l.topics.Kafka.Client()
 	require.NoError(t, err)
 	t.Cleanup(l.topics.Client.Close)
-	admin1 := kafka.NewAdmin(l.topics.Client, l.names)
-	_, err = admin1.EnsureTopics(t.Context(), []string{"cluster-a", "cluster-b"}, townShards, kafka.EnsureOptions{})
+	admin1 := topicadmin.NewAdmin(l.topics.Client, l.names)
+	_, err = admin1.EnsureTopics(t.Context(), []string{"cluster-a", "cluster-b"}, townShards, topicadmin.EnsureOptions{})
 	require.NoError(t, err)
 	l.client, err = kgo.NewClient(kgo.SeedBrokers(broker.ListenAddrs()...), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	require.NoError(t, err)
@@ -121,7 +123,7 @@ func (l *liveTown) heartbeat(t testing.TB) {
 func (l *liveTown) requests(t testing.TB) []run.Request {
 	t.Helper()
 	var all []run.Request
-	require.NoError(t, kafka.ReadAll(t.Context(), l.topics.Kafka, l.names.Commands(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	require.NoError(t, fetch.ReadAll(t.Context(), l.topics.Kafka, l.names.Commands(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		q, err := topic.DecodeRequest(r.Value)
 		require.NoError(t, err)
 		all = append(all, q)

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
 // way is how old lines are on their way to a browser, in milliseconds.
@@ -40,7 +40,7 @@ func (b *belfry) watchWay(ctx context.Context, run string) (*way, error) {
 	}()
 	go func() {
 		// It ends with ctx, and what it saw is printed.
-		_ = kafka.Follow(ctx, b.kafka, b.names.Output("cluster-a"), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+		_ = fetch.Follow(ctx, b.kafka, b.names.Output("cluster-a"), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 			o, err := topic.DecodeOutput(r.Value)
 			w.note(&w.closed, string(o.Data), r.Timestamp)
 			return err

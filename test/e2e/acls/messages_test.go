@@ -12,6 +12,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/acl"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/txn"
 	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
 )
 
@@ -41,8 +44,8 @@ func (w *world) messages() {
 		_, err := w.as(kafkatest.Admin).Run(t.Context(), "topics", "create", "--topic", name)
 		require.NoError(t, err)
 	}
-	require.NoError(t, kafka.NewAdmin(cl, names).Grant(t.Context(), "User:sender",
-		[]kafka.ACL{{Resource: "topic", Name: "other.visible", Operations: []string{"describe"}}}))
+	require.NoError(t, acl.NewAdmin(cl, names).Grant(t.Context(), "User:sender",
+		[]acl.ACL{{Resource: "topic", Name: "other.visible", Operations: []string{"describe"}}}))
 	w.grant("worker", "sender", "--cluster", "cluster-a", "--policy", write("granted.yaml", "topics: [billing.*]"))
 	worker, err := w.as("sender").Start("w-2", "worker", "--cluster", "cluster-a", "--policy", write("policy.yaml", "topics: [billing.*, other.*]"))
 	require.NoError(t, err)
@@ -50,11 +53,11 @@ func (w *world) messages() {
 	require.NoError(t, err)
 
 	// More runs fail than the worker has transactional IDs, so each ID that a refusal uses up is missed.
-	const runs = kafka.MessageProducers + 4
+	const runs = txn.MessageProducers + 4
 	var outcomes map[string][]run.Outcome
 	w.until("the runs of all three jobs", func() error {
 		outcomes = map[string][]run.Outcome{}
-		err := kafka.ReadAll(t.Context(), admin, names.Events(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+		err := fetch.ReadAll(t.Context(), admin, names.Events(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 			ev, err := topic.DecodeEvent(r.Value)
 			if err == nil && ev.Type == run.EventFinished {
 				outcomes[ev.Job] = append(outcomes[ev.Job], *ev.Outcome)
@@ -77,7 +80,7 @@ func (w *world) messages() {
 	}
 
 	sent := map[string]int{}
-	require.NoError(t, kafka.ReadAll(t.Context(), admin, "billing.ticks", nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	require.NoError(t, fetch.ReadAll(t.Context(), admin, "billing.ticks", nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		for _, h := range r.Headers {
 			if h.Key == "Belfry-Due" {
 				sent[string(h.Value)]++

@@ -14,6 +14,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/txn"
 	"github.com/belfry-cron/belfry/test/harness/faults"
 	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
 )
@@ -44,7 +46,7 @@ func TestTimersOnRealKafka(t *testing.T) {
 	w.awaitMessages(len(standing))
 	scenario.Leave()
 
-	require.NoError(t, kafka.ReadAll(t.Context(), w.Kafka, ticks, nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	require.NoError(t, fetch.ReadAll(t.Context(), w.Kafka, ticks, nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		want, stands := standing[string(r.Key)]
 		require.True(t, stands, "%s was cancelled, or has fired before", r.Key)
 		require.False(t, r.Timestamp.Before(want.At), "%s is early", r.Key)
@@ -60,7 +62,7 @@ const timerJobs = 4
 // setTimers returns the requests that stand, by key. Some of its transactions abort.
 func (w *world) setTimers(n int) map[string]run.TimerRequest {
 	const batch = 10_000
-	cl, err := w.Kafka.Transactional("shop", kgo.TransactionTimeout(time.Minute))
+	cl, err := txn.NewClient(w.Kafka, "shop", kgo.TransactionTimeout(time.Minute))
 	require.NoError(w.t, err)
 	defer cl.Close()
 	standing := map[string]run.TimerRequest{}
@@ -107,7 +109,7 @@ func (w *world) awaitMessages(n int) {
 	defer cancel()
 	idle := time.AfterFunc(patience, cancel)
 	defer idle.Stop()
-	require.ErrorIs(w.t, kafka.Follow(ctx, w.Kafka, ticks, nil, kafka.ReadCommitted, func(*kgo.Record) error {
+	require.ErrorIs(w.t, fetch.Follow(ctx, w.Kafka, ticks, nil, fetch.ReadCommitted, func(*kgo.Record) error {
 		if n--; n == 0 {
 			w.t.Logf("the last message came after %s", time.Since(w.from))
 			idle.Reset(5 * time.Second)

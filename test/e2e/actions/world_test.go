@@ -16,6 +16,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
@@ -137,7 +138,7 @@ func (w *world) eachDueTime(seconds int, each func(job string, due time.Time)) {
 // times, and at most one call for each attempt. It returns how many messages were sent again.
 func (w *world) judge(seconds int) (resent int) {
 	messages := map[string]int{}
-	require.NoError(w.t, kafka.ReadAll(w.t.Context(), w.Kafka, ticks, nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	require.NoError(w.t, fetch.ReadAll(w.t.Context(), w.Kafka, ticks, nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		messages[header(r, "Belfry-Job")+" "+header(r, "Belfry-Due")]++
 		if header(r, "Belfry-Attempt") != "1" {
 			resent++

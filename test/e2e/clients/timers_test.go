@@ -14,6 +14,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
@@ -179,7 +180,7 @@ func (s *shop) check(what string) {
 }
 
 func (s *shop) read(name string, each func(*kgo.Record)) {
-	require.NoError(s.t, kafka.ReadAll(s.t.Context(), s.Kafka, name, nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	require.NoError(s.t, fetch.ReadAll(s.t.Context(), s.Kafka, name, nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		each(r)
 		return nil
 	}))

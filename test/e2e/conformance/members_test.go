@@ -6,14 +6,14 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
 // members returns all members according to their heartbeats.
 func (w *world) members() []member.Member {
 	w.t.Helper()
 	var v member.View
-	require.NoError(w.t, kafka.ReadAll(w.t.Context(), w.kafka, w.names.Members(), nil, kafka.ReadUncommitted, func(r *kgo.Record) error {
+	require.NoError(w.t, fetch.ReadAll(w.t.Context(), w.kafka, w.names.Members(), nil, fetch.ReadUncommitted, func(r *kgo.Record) error {
 		if b, err := topic.DecodeHeartbeat(r.Value); err == nil {
 			v.Observe(r.Partition, b)
 		}

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
 // origin is a `belfry up` from which jobs move.
@@ -75,7 +75,7 @@ func TestKilledMoveKeepsChains(t *testing.T) {
 		written := errors.New("an event was written")
 		ctx, cancel := context.WithTimeout(w.t.Context(), 5*time.Minute)
 		defer cancel()
-		require.ErrorIs(w.t, kafka.Follow(ctx, w.kafka, w.names.Events(), nil, kafka.ReadUncommitted, func(*kgo.Record) error { return written }), written)
+		require.ErrorIs(w.t, fetch.Follow(ctx, w.kafka, w.names.Events(), nil, fetch.ReadUncommitted, func(*kgo.Record) error { return written }), written)
 		_ = move.cmd.Process.Kill() // it may have been faster
 		<-move.done
 		said := w.belfry("move", "--dir", old.data)

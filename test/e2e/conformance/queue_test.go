@@ -12,7 +12,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
 func TestLongRunsKeepNobodyWaitingWhileASlotIsFree(t *testing.T) {
@@ -105,7 +105,7 @@ jobs:
 func (w *world) dead(cluster string) []run.DeadLetter {
 	w.t.Helper()
 	var all []run.DeadLetter
-	require.NoError(w.t, kafka.ReadAll(w.t.Context(), w.kafka, w.names.DeadOf(cluster), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	require.NoError(w.t, fetch.ReadAll(w.t.Context(), w.kafka, w.names.DeadOf(cluster), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		d, err := topic.DecodeDeadLetter(r.Value)
 		all = append(all, d)
 		return err

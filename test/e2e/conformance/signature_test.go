@@ -18,7 +18,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/signature"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
 const guarded = "cluster-a"
@@ -27,7 +27,7 @@ const guarded = "cluster-a"
 func read[T any](w *world, name string, decode func([]byte) (T, error)) []T {
 	w.t.Helper()
 	var all []T
-	require.NoError(w.t, kafka.ReadAll(w.t.Context(), w.kafka, name, nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	require.NoError(w.t, fetch.ReadAll(w.t.Context(), w.kafka, name, nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		value, err := decode(r.Value)
 		all = append(all, value)
 		return err

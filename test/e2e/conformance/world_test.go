@@ -20,6 +20,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
 	"github.com/belfry-cron/belfry/test/harness/platform"
 	"github.com/belfry-cron/belfry/test/harness/repo"
@@ -239,7 +240,7 @@ func (w *world) apply(yaml string, args ...string) {
 func (w *world) events() []run.Event {
 	w.t.Helper()
 	var all []run.Event
-	require.NoError(w.t, kafka.ReadAll(context.WithoutCancel(w.t.Context()), w.kafka, w.names.Events(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	require.NoError(w.t, fetch.ReadAll(context.WithoutCancel(w.t.Context()), w.kafka, w.names.Events(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		if e, err := topic.DecodeEvent(r.Value); err == nil {
 			all = append(all, e)
 		}

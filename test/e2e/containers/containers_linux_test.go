@@ -19,6 +19,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/internal/worker/keeper"
 	"github.com/belfry-cron/belfry/test/harness/docker"
 	"github.com/belfry-cron/belfry/test/harness/site"
@@ -100,7 +101,7 @@ func (w *world) containersOf(worker string) (n int) {
 
 // hasRecord reports whether a topic has a record for which found returns true.
 func (w *world) hasRecord(name string, found func(value []byte) bool) (yes bool) {
-	require.NoError(w.t, kafka.ReadAll(w.t.Context(), w.Kafka, name, nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	require.NoError(w.t, fetch.ReadAll(w.t.Context(), w.Kafka, name, nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		yes = yes || found(r.Value)
 		return nil
 	}))

@@ -11,7 +11,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/test/harness/site"
 	"github.com/belfry-cron/belfry/test/sim/check"
 )
@@ -30,7 +30,7 @@ func (w *world) follow() {
 		w.names.Runs(home), w.names.Retries(home), w.names.Output(home), w.names.DeadOf(home),
 	} {
 		done.Go(func() {
-			_ = kafka.Follow(ctx, w.kafka, name, nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+			_ = fetch.Follow(ctx, w.kafka, name, nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 				w.mu.Lock()
 				defer w.mu.Unlock()
 				w.observe(r)

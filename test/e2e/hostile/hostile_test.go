@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/core/topic"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/test/sim/check"
 )
 
@@ -131,7 +131,7 @@ func (w *world) letters() map[topic.Position]int {
 	w.t.Helper()
 	found := map[topic.Position]int{}
 	for _, name := range []string{w.names.Dead(), w.names.DeadOf(home), w.names.DeadOf(away)} {
-		require.NoError(w.t, kafka.ReadAll(w.t.Context(), w.kafka, name, nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+		require.NoError(w.t, fetch.ReadAll(w.t.Context(), w.kafka, name, nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 			if planted(r) {
 				return nil
 			}

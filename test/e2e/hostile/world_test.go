@@ -18,6 +18,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/internal/scheduler"
 	"github.com/belfry-cron/belfry/internal/worker"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
@@ -71,7 +72,7 @@ func newWorld(t *testing.T, seed uint64) *world {
 	w.cl, err = w.kafka.Client()
 	require.NoError(t, err)
 	t.Cleanup(w.cl.Close)
-	_, err = kafka.NewAdmin(w.cl, w.names).EnsureTopics(t.Context(), []string{home, away}, shards, kafka.EnsureOptions{})
+	_, err = topicadmin.NewAdmin(w.cl, w.names).EnsureTopics(t.Context(), []string{home, away}, shards, topicadmin.EnsureOptions{})
 	require.NoError(t, err)
 	w.follow()
 	return w

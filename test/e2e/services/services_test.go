@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
@@ -115,7 +116,7 @@ func doctor(t *testing.T, s *site.Site) map[string]string {
 	t.Helper()
 	out, err := s.Run(t.Context(), "doctor", "-o", "json")
 	require.ErrorContains(t, err, "exit status 1") // there is only one scheduler
-	var findings []kafka.Finding
+	var findings []topicadmin.Finding
 	require.NoError(t, json.Unmarshal([]byte(out), &findings))
 	problems := map[string]string{}
 	for _, f := range findings {
@@ -167,7 +168,7 @@ func (w *world) administrator(t *testing.T) {
 		return err != nil && strings.Contains(err.Error(), "grant this user Create on the topics")
 	})
 
-	var plan []kafka.NewTopic
+	var plan []topicadmin.NewTopic
 	require.NoError(t, json.Unmarshal([]byte(belfry(t, operator, "topics", "plan", "--minimal", "--shards", "1", "--partitions", "1", "-o", "json")), &plan))
 	cl, err := kafka.Options{Brokers: w.kafka.Brokers(), SASL: kafka.SASL{Mechanism: "PLAIN", User: kafkatest.Admin, Password: kafkatest.Admin}}.Client()
 	require.NoError(t, err)

@@ -19,6 +19,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/test/harness/repo"
 	"github.com/belfry-cron/belfry/test/harness/site"
 	"github.com/belfry-cron/belfry/test/sim/check"
@@ -184,7 +185,7 @@ func (w *world) until(at time.Time) {
 // read calls each for all committed records of a topic.
 func (w *world) read(name string, each func(*kgo.Record)) {
 	w.t.Helper()
-	require.NoError(w.t, kafka.ReadAll(context.WithoutCancel(w.t.Context()), w.kafka, name, nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	require.NoError(w.t, fetch.ReadAll(context.WithoutCancel(w.t.Context()), w.kafka, name, nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		each(r)
 		return nil
 	}))

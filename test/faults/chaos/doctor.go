@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
@@ -38,7 +38,7 @@ func (a *arm) doctor(ctx context.Context, step activity) expectation {
 // diagnosed reports whether doctor's output has a problem in a check, and a finding for
 // each kind of its other checks. On a busy machine, those may say that they got no answer.
 func diagnosed(out, check, topic string) bool {
-	var findings []kafka.Finding
+	var findings []topicadmin.Finding
 	if json.Unmarshal([]byte(out), &findings) != nil {
 		return false
 	}
@@ -49,13 +49,13 @@ func diagnosed(out, check, topic string) bool {
 		{"schedulers and workers", "members and jobs"},
 		{"crashes on this host"},
 	} {
-		if !slices.ContainsFunc(findings, func(f kafka.Finding) bool {
+		if !slices.ContainsFunc(findings, func(f topicadmin.Finding) bool {
 			return slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(f.Check, name) })
 		}) {
 			return false
 		}
 	}
-	return slices.ContainsFunc(findings, func(f kafka.Finding) bool { return strings.HasPrefix(f.Check, check) && f.Problem != "" })
+	return slices.ContainsFunc(findings, func(f topicadmin.Finding) bool { return strings.HasPrefix(f.Check, check) && f.Problem != "" })
 }
 
 // missedUntimed reports whether an expectation failed that a busy machine does not excuse.

@@ -6,7 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/txn"
 )
 
 // hangLimit is when Kafka itself would abort a transaction that hangs. No arm lasts that long.
@@ -19,7 +20,7 @@ func hang(v *victim, _ []string) action {
 	var cl *kgo.Client
 	return action{
 		do: func(ctx context.Context) (err error) {
-			if cl, err = v.lab.client.Transactional(a.Names.Prefix+"hanging", kgo.TransactionTimeout(hangLimit)); err != nil {
+			if cl, err = txn.NewClient(v.lab.client, a.Names.Prefix+"hanging", kgo.TransactionTimeout(hangLimit)); err != nil {
 				return err
 			}
 			if err := cl.BeginTransaction(); err != nil {
@@ -39,11 +40,11 @@ func hang(v *victim, _ []string) action {
 			return cl.EndTransaction(ctx, kgo.TryAbort)
 		},
 		took: func(ctx context.Context) bool {
-			stable, err := kafka.LastStableOffset(ctx, cl, a.Names.State(), 0)
+			stable, err := fetch.LastStableOffset(ctx, cl, a.Names.State(), 0)
 			if err != nil {
 				return false
 			}
-			ends, err := kafka.EndOffsets(ctx, cl, a.Names.State(), 0)
+			ends, err := fetch.EndOffsets(ctx, cl, a.Names.State(), 0)
 			return err == nil && ends[0] > stable
 		},
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
 	"github.com/belfry-cron/belfry/test/harness/site"
 	"github.com/belfry-cron/belfry/test/sim/check"
@@ -78,7 +79,7 @@ func follow(ctx context.Context, o kafka.Options, names topic.Names) ([]site.Sta
 	defer cancel()
 	begun := now()
 	var e check.Evidence
-	err := kafka.Follow(ctx, o, names.Events(), nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	err := fetch.Follow(ctx, o, names.Events(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		if r.Timestamp.Before(begun) {
 			return nil
 		}

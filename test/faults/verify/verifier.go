@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
 const (
@@ -212,7 +213,7 @@ func (v *Verifier) Close(limit time.Duration) Tally {
 	defer cancel()
 	_ = v.writer.Flush(ctx) // what is not acknowledged by then is not counted
 	if v.o.Readers == 0 {
-		err := kafka.ReadAll(ctx, v.o.Kafka, v.o.Topic, nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+		err := fetch.ReadAll(ctx, v.o.Kafka, v.o.Topic, nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 			v.see(r)
 			return nil
 		})

@@ -14,6 +14,8 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
 // TestClusters starts both kinds of clusters, stops a broker and starts it
@@ -34,7 +36,7 @@ func TestClusters(t *testing.T) {
 			defer cl.Close()
 			require.NoError(t, kafka.CheckFeatures(ctx, cl))
 			names := topic.Names{Prefix: topic.DefaultPrefix}
-			_, err = kafka.NewAdmin(cl, names).EnsureTopics(ctx, []string{"cluster-a"}, 0, kafka.EnsureOptions{})
+			_, err = topicadmin.NewAdmin(cl, names).EnsureTopics(ctx, []string{"cluster-a"}, 0, topicadmin.EnsureOptions{})
 			require.NoError(t, err)
 
 			count := 0
@@ -52,7 +54,7 @@ func TestClusters(t *testing.T) {
 			require.NoError(t, c.Freeze(2))
 			produce("one frozen")
 			require.NoError(t, c.Thaw(2))
-			require.NoError(t, kafka.ReadAll(ctx, o, names.Events(), nil, kafka.ReadCommitted, func(*kgo.Record) error { count--; return nil }))
+			require.NoError(t, fetch.ReadAll(ctx, o, names.Events(), nil, fetch.ReadCommitted, func(*kgo.Record) error { count--; return nil }))
 			require.Zero(t, count)
 
 			pids := c.Pids()

@@ -46,12 +46,12 @@ func Jars(ctx context.Context, version string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return fetch(ctx, filepath.Join(root, folder), filepath.Join(root, folder, pom), version)
+	return download(ctx, filepath.Join(root, folder), filepath.Join(root, folder, pom), version)
 }
 
-// fetch returns a folder in home with the jars that a POM names. If it is
+// download returns a folder in home with the jars that a POM names. If it is
 // missing, Maven fetches them.
-func fetch(ctx context.Context, home, pom, name string) (string, error) {
+func download(ctx context.Context, home, pom, name string) (string, error) {
 	libs := filepath.Join(home, "libs", name)
 	unlock, err := lock(filepath.Join(home, "libs"))
 	if err != nil {
@@ -83,7 +83,7 @@ func Agent(ctx context.Context) (string, error) {
 		return "", err
 	}
 	deploy := filepath.Join(root, "deploy/jmx")
-	libs, err := fetch(ctx, filepath.Join(root, folder), filepath.Join(deploy, "pom.xml"), "jmx")
+	libs, err := download(ctx, filepath.Join(root, folder), filepath.Join(deploy, "pom.xml"), "jmx")
 	if err != nil {
 		return "", err
 	}

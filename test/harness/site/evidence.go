@@ -13,6 +13,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/test/sim/check"
 )
 
@@ -23,7 +24,7 @@ type Reader func(name string, each func(*kgo.Record) error) error
 // Read returns a Reader for the current records in Kafka.
 func Read(ctx context.Context, o kafka.Options) Reader {
 	return func(name string, each func(*kgo.Record) error) error {
-		return kafka.ReadAll(ctx, o, name, nil, kafka.ReadCommitted, each)
+		return fetch.ReadAll(ctx, o, name, nil, fetch.ReadCommitted, each)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/test/sim/check"
 )
 
@@ -99,7 +100,7 @@ func (i *Installation) Follow(ctx context.Context, seen func(*run.Event)) {
 		return nil
 	}
 	for {
-		err := kafka.Follow(ctx, i.Kafka, i.Names.Events(), nil, kafka.ReadCommitted, each)
+		err := fetch.Follow(ctx, i.Kafka, i.Names.Events(), nil, fetch.ReadCommitted, each)
 		if Wait(ctx, time.Second) != nil {
 			return
 		}

@@ -19,6 +19,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/test/harness/site"
 	"github.com/belfry-cron/belfry/test/sim/check"
 )
@@ -71,7 +73,7 @@ func newWorld(t *testing.T, seed uint64, brokers int) *world {
 	w.cl, err = w.kafka.Client()
 	require.NoError(t, err)
 	t.Cleanup(w.cl.Close)
-	_, err = kafka.NewAdmin(w.cl, w.names).EnsureTopics(t.Context(), []string{cluster}, shards, kafka.EnsureOptions{})
+	_, err = topicadmin.NewAdmin(w.cl, w.names).EnsureTopics(t.Context(), []string{cluster}, shards, topicadmin.EnsureOptions{})
 	require.NoError(t, err)
 	w.assignHeartbeatLeaders()
 	w.follow()
@@ -86,7 +88,7 @@ func (w *world) follow() {
 	var done sync.WaitGroup
 	following := func(name string, each func(*kgo.Record) error) {
 		done.Go(func() {
-			_ = kafka.Follow(ctx, w.kafka, name, nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+			_ = fetch.Follow(ctx, w.kafka, name, nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 				w.mu.Lock()
 				defer w.mu.Unlock()
 				return each(r)

@@ -13,6 +13,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/txn"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 )
 
@@ -60,7 +61,7 @@ func Open(_ context.Context, h executor.Host) (executor.Executor, error) {
 	ctx, stop := context.WithCancel(context.Background())
 	e := &Executor{names: names, metadata: metadata, metrics: newMetrics(h.Registry), log: h.Log, stop: stop, queues: map[string]*queue{}}
 	e.pool = newPool(k, metadata, h.Log, ctx.Done())
-	for _, id := range kafka.MessageIDs(names, h.Name) {
+	for _, id := range txn.MessageIDs(names, h.Name) {
 		e.running.Go(func() {
 			if !h.Up { // the embedded broker aborts open transactions when it starts
 				e.pool.fence(ctx, id)

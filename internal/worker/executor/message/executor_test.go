@@ -23,6 +23,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/txn"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 )
 
@@ -110,7 +112,7 @@ func (w *world) awaitWaiting(n int) {
 }
 
 func (w *world) records(name string) (all []*kgo.Record) {
-	require.NoError(w.t, kafka.ReadAll(w.t.Context(), w.host.Kafka, name, nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	require.NoError(w.t, fetch.ReadAll(w.t.Context(), w.host.Kafka, name, nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		all = append(all, r)
 		return nil
 	}))
@@ -283,8 +285,8 @@ func TestOfflinePartitionTakesNoProducer(t *testing.T) {
 func TestFencedCommitIsLeftToTheShard(t *testing.T) {
 	w := newWorld(t)
 	answer, done := w.hold(t.Context(), attempt("ticks", "a"))
-	for _, id := range kafka.MessageIDs(w.host.Names, "w1") {
-		require.NoError(t, kafka.AbortOpenTransaction(t.Context(), w.e.metadata, id))
+	for _, id := range txn.MessageIDs(w.host.Names, "w1") {
+		require.NoError(t, txn.AbortOpenTransaction(t.Context(), w.e.metadata, id))
 	}
 	answer <- true
 	e := <-done
@@ -302,7 +304,7 @@ func TestNextProcessAbortsOpenTransaction(t *testing.T) {
 	w.open()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	require.NoError(t, aborts.Wait(ctx, kafka.MessageProducers))
+	require.NoError(t, aborts.Wait(ctx, txn.MessageProducers))
 }
 
 func TestRepeatedCommitRaisesTheEpoch(t *testing.T) {
@@ -326,7 +328,7 @@ func TestRepeatedCommitRaisesTheEpoch(t *testing.T) {
 
 func TestManyTopicsShareThePool(t *testing.T) {
 	w := newWorld(t)
-	const n = 2 * kafka.MessageProducers
+	const n = 2 * txn.MessageProducers
 	for i := range n {
 		require.NoError(t, w.broker.CreateTopic(fmt.Sprint("topic-", i), 1, nil))
 	}

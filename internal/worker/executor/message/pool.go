@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/txn"
 )
 
 const (
@@ -47,7 +48,7 @@ type producer struct {
 func newPool(k kafka.Options, plain *kgo.Client, log *slog.Logger, closed <-chan struct{}) *pool {
 	return &pool{
 		kafka: k, plain: plain, log: log, closed: closed,
-		ready: make(chan *producer, kafka.MessageProducers), wanted: make(chan struct{}, kafka.MessageProducers),
+		ready: make(chan *producer, txn.MessageProducers), wanted: make(chan struct{}, txn.MessageProducers),
 	}
 }
 
@@ -100,7 +101,7 @@ func (l *pool) open(ctx context.Context, id string) (*producer, error) {
 	p := &producer{discarded: make(chan func(), 1)}
 	var err error
 	// Consumers that lack a codec stop at the first batch that has it.
-	if p.Client, err = l.kafka.Transactional(id, kgo.WithHooks(p), kgo.ProducerBatchCompression(kgo.NoCompression())); err != nil {
+	if p.Client, err = txn.NewClient(l.kafka, id, kgo.WithHooks(p), kgo.ProducerBatchCompression(kgo.NoCompression())); err != nil {
 		return nil, err
 	}
 	if _, _, err := p.ProducerID(ctx); err != nil {
@@ -124,7 +125,7 @@ func (l *pool) pause(ctx context.Context, id string, err error) {
 func (l *pool) fence(ctx context.Context, id string) {
 	ctx, cancel := context.WithTimeout(ctx, fenceTimeout)
 	defer cancel()
-	if err := kafka.AbortOpenTransaction(ctx, l.plain, id); err != nil {
+	if err := txn.AbortOpenTransaction(ctx, l.plain, id); err != nil {
 		l.log.Debug("a transactional ID was not fenced", "error", err)
 	}
 }

@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/txn"
 )
 
 const (
@@ -71,7 +73,7 @@ func finish(batch []*message, r result) {
 func (e *Executor) address(name string, batch []*message) []*message {
 	ctx, cancel := context.WithTimeout(context.Background(), lookUpTimeout)
 	defer cancel()
-	leaders, err := kafka.Leaders(ctx, e.metadata, name)
+	leaders, err := fetch.Leaders(ctx, e.metadata, name)
 	switch {
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
 		err = fmt.Errorf("topic %s does not exist; create it, for example with \"belfry topics create --topic %[1]s\"", name)
@@ -100,7 +102,7 @@ func (e *Executor) write(ctx context.Context, p *producer, batch []*message) boo
 	}
 	err := p.BeginTransaction()
 	if err == nil {
-		_, err = kafka.ProduceByLeader(ctx, p.Client, records)
+		_, err = txn.ProduceByLeader(ctx, p.Client, records)
 	}
 	if err != nil {
 		r := e.failure(batch[0].record.Topic, err, len(batch))
@@ -112,7 +114,7 @@ func (e *Executor) write(ctx context.Context, p *producer, batch []*message) boo
 	for i, m := range batch {
 		records[i] = m.finished()
 	}
-	if _, err := kafka.ProduceByLeader(ctx, p.Client, records); err != nil {
+	if _, err := txn.ProduceByLeader(ctx, p.Client, records); err != nil {
 		finish(batch, notSent(fmt.Errorf("writing the result: %w", err)))
 		return false
 	}

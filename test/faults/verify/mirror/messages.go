@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
@@ -123,7 +124,7 @@ func (f *flow) tell() {
 // missing prints how many of the acknowledged messages the copy lacks.
 func missing(ctx context.Context, west *kafkatest.Cluster, acknowledged map[string]int, when string) error {
 	left := maps.Clone(acknowledged)
-	err := kafka.ReadAll(ctx, kafka.Options{Brokers: west.Brokers()}, copied, nil, kafka.ReadCommitted, func(r *kgo.Record) error {
+	err := fetch.ReadAll(ctx, kafka.Options{Brokers: west.Brokers()}, copied, nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		delete(left, string(r.Value))
 		return nil
 	})

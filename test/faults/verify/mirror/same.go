@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
@@ -146,13 +147,13 @@ func look(ctx context.Context, o kafka.Options) (seen, error) {
 		return s, err
 	}
 	s.partitions = len(topics[copied].Partitions)
-	if err := kafka.ReadAll(ctx, o, copied, nil, kafka.ReadUncommitted, func(r *kgo.Record) error {
+	if err := fetch.ReadAll(ctx, o, copied, nil, fetch.ReadUncommitted, func(r *kgo.Record) error {
 		s.records = append(s.records, r)
 		return nil
 	}); err != nil {
 		return s, err
 	}
-	if err := kafka.ReadAll(ctx, o, copied, nil, kafka.ReadCommitted, func(*kgo.Record) error {
+	if err := fetch.ReadAll(ctx, o, copied, nil, fetch.ReadCommitted, func(*kgo.Record) error {
 		s.committed++
 		return nil
 	}); err != nil {

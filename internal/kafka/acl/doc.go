@@ -1,0 +1,2 @@
+// Package acl says which rights each role needs in Kafka, and manages ACLs and SCRAM users.
+package acl

@@ -1,0 +1,3 @@
+// Package fetch looks up offsets and reads topics, without a consumer group. It does not know
+// the meaning of records.
+package fetch

@@ -1,0 +1,363 @@
+package fetch
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/belfry-cron/belfry/internal/clock"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka"
+)
+
+const (
+	fetchWait      = 200 * time.Millisecond
+	fetchBytes     = 16 << 20  // per answer
+	partitionBytes = 256 << 10 // per partition in an answer; unpacked it may be ten times that
+
+	// openTransactionWait is how long a read-committed read waits for
+	// transactions that were open when it began. Most end within tens of
+	// milliseconds. If the producer has died, it may take transactionTimeout.
+	openTransactionWait = 3 * time.Second
+
+	// IdleTimeout is how long a read continues without any answer.
+	IdleTimeout = 30 * time.Second
+)
+
+// Isolation determines whether a read returns the records of open and aborted
+// transactions.
+type Isolation int8
+
+// The isolation levels. A resolved read returns the records of a transaction
+// when it reaches the commit marker. An open transaction then does not block
+// the read, but records are not returned in the order of the log.
+const (
+	ReadUncommitted Isolation = iota
+	ReadCommitted
+	ReadResolved
+)
+
+func (i Isolation) level() kgo.IsolationLevel {
+	if i == ReadCommitted {
+		return kgo.ReadCommitted()
+	}
+	return kgo.ReadUncommitted()
+}
+
+// ReadAll calls each for every record of the partitions (nil: all), from the
+// beginning to the current end of the topic, in the order of each partition. A
+// read-committed read waits up to three seconds for transactions that are open
+// when it begins, and stops before the first one that remains open. ReadAll
+// joins no group. If each returns an error, ReadAll returns it.
+func ReadAll(ctx context.Context, o kafka.Options, topic string, partitions []int32, isolation Isolation, each func(*kgo.Record) error) error {
+	_, err := ReadFrom(ctx, o, topic, fromStart(partitions), isolation, each)
+	return err
+}
+
+// FromStart is the offset that stands for the first available record.
+const FromStart int64 = -2
+
+func fromStart(partitions []int32) map[int32]int64 {
+	if partitions == nil {
+		return nil
+	}
+	from := make(map[int32]int64, len(partitions))
+	for _, p := range partitions {
+		from[p] = FromStart
+	}
+	return from
+}
+
+// ReadFrom is like ReadAll, but starts at the given offsets (nil: the start of
+// all partitions). It returns the offsets at which to continue, even if there
+// is an error.
+func ReadFrom(ctx context.Context, o kafka.Options, topic string, from map[int32]int64, isolation Isolation, each func(*kgo.Record) error) (map[int32]int64, error) {
+	cl, err := o.Client()
+	if err != nil {
+		return from, err
+	}
+	defer cl.Close()
+	return ReadWith(ctx, cl, o.Log, topic, from, isolation, each)
+}
+
+// ReadWith is like ReadFrom, but uses the connections of a client that does not fetch otherwise
+// meanwhile. log may be nil.
+func ReadWith(ctx context.Context, cl *kgo.Client, log *slog.Logger, topic string, from map[int32]int64, isolation Isolation, each func(*kgo.Record) error) (map[int32]int64, error) {
+	return read(ctx, cl, reader{topic: topic, from: from, isolation: isolation, log: log}, each)
+}
+
+// Follow is like ReadFrom, but continues with new records until ctx ends. It
+// then returns the error of ctx.
+func Follow(ctx context.Context, o kafka.Options, topic string, from map[int32]int64, isolation Isolation, each func(*kgo.Record) error) error {
+	return FollowTo(ctx, o, topic, from, isolation, each, nil)
+}
+
+// FollowTo is like Follow, but also calls reached after each answer with the
+// offset up to which a partition was read. That offset includes transaction
+// markers and compacted records.
+func FollowTo(ctx context.Context, o kafka.Options, topic string, from map[int32]int64, isolation Isolation, each func(*kgo.Record) error, reached func(partition int32, next int64)) error {
+	cl, err := o.Client()
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	return FollowWith(ctx, cl, o, topic, from, isolation, each, reached)
+}
+
+// FollowWith is like FollowTo, but uses the connections of a client that does not fetch otherwise.
+func FollowWith(ctx context.Context, cl *kgo.Client, o kafka.Options, topic string, from map[int32]int64, isolation Isolation, each func(*kgo.Record) error, reached func(partition int32, next int64)) error {
+	_, err := read(ctx, cl, reader{topic: topic, from: from, isolation: isolation, follow: true, wait: o.FetchWait, log: o.Log, reached: reached}, each)
+	return err
+}
+
+// reader is a read of a topic. One goroutine fetches the next answer while
+// another handles the records of the last. It sends its own fetch requests,
+// because only their answers say how far a partition was read if its last offsets
+// contain no records.
+type reader struct {
+	topic     string
+	from      map[int32]int64
+	isolation Isolation
+	follow    bool
+	wait      time.Duration // replaces fetchWait, unless it is zero
+	log       *slog.Logger
+	reached   func(partition int32, next int64) // may be nil
+
+	cl           *kgo.Client
+	decompressor kgo.Decompressor // keeps its decoders from one answer to the next
+	topicLeaders
+	next         map[int32]int64 // the next offset to fetch of each partition
+	until        map[int32]int64 // the end offsets; partitions that have reached theirs are removed, unless follow is set
+	blockedSince time.Time       // since when an open transaction blocks the read
+}
+
+func read(ctx context.Context, cl *kgo.Client, r reader, each func(*kgo.Record) error) (map[int32]int64, error) {
+	r.cl, r.decompressor = cl, kgo.DefaultDecompressor()
+	r.from = maps.Clone(r.from) // callers may change theirs in each
+	if err := r.begin(ctx); err != nil {
+		return r.from, fmt.Errorf("reading topic %s: %w", r.topic, err)
+	}
+	next := maps.Clone(r.next)
+	fetching, stop := context.WithCancel(ctx)
+	answers, ended := make(chan partitionFetch), make(chan error, 1)
+	go func() {
+		defer close(answers)
+		ended <- r.fetchAll(fetching, answers)
+	}()
+	err := r.handle(answers, next, each)
+	stop()
+	if failed := <-ended; err == nil {
+		err = failed
+	}
+	return next, err
+}
+
+// handle calls each for the records of all answers, and notes in next how far
+// each partition was read.
+func (r *reader) handle(answers <-chan partitionFetch, next map[int32]int64, each func(*kgo.Record) error) error {
+	var held txnBuffer
+	if r.isolation == ReadResolved {
+		held.open = map[producer][]*kgo.Record{}
+	}
+	for a := range answers {
+		for _, record := range held.committed(a.records) {
+			if err := each(record); err != nil {
+				return err
+			}
+			next[record.Partition] = max(next[record.Partition], record.Offset+1)
+		}
+		next[a.partition] = max(next[a.partition], a.next)
+		if r.reached != nil {
+			r.reached(a.partition, next[a.partition])
+		}
+	}
+	return nil
+}
+
+// fetchAll sends what the leaders answer until every partition is read to its
+// end. It follows the partitions to other leaders, and gives up after IdleTimeout.
+func (r *reader) fetchAll(ctx context.Context, into chan<- partitionFetch) error {
+	answered := time.Now()
+	for len(r.until) > 0 {
+		answers, err := r.fetch(ctx)
+		if err == nil {
+			answered = time.Now()
+		}
+		for _, a := range answers {
+			select {
+			case into <- a:
+			case <-ctx.Done():
+				return ctx.Err()
+			}
+			r.advance(a)
+		}
+		switch {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case err == nil:
+			continue
+		case !transient(err) || time.Since(answered) > IdleTimeout:
+			return fmt.Errorf("reading topic %s: %w", r.topic, err)
+		}
+		if !clock.Sleep(ctx, kafka.RetryBackoff) {
+			return ctx.Err()
+		}
+		switch place, err := findLeaders(ctx, r.cl, r.topic); {
+		case err == nil:
+			if place = place.only(r.from); place.checkLeaders() == nil {
+				r.topicLeaders = place // otherwise the former leader is asked again
+			}
+		case !transient(err):
+			return fmt.Errorf("reading topic %s: %w", r.topic, err)
+		}
+	}
+	return nil
+}
+
+// transient reports whether a retry may help.
+func transient(err error) bool {
+	class := kafka.Classify(err)
+	return class == kafka.ClassUnreachable || class == kafka.ClassTimeout || kerr.IsRetriable(err) && class != kafka.ClassTopicGone
+}
+
+// partitionFetch is the part of a fetch response about a partition.
+type partitionFetch struct {
+	partition int32
+	records   []*kgo.Record
+	next      int64
+	stable    int64 // the last stable offset
+	high      int64 // the high watermark
+}
+
+// fetch sends a request to each leader at the same time. It returns all answers
+// and the first error.
+func (r *reader) fetch(ctx context.Context) ([]partitionFetch, error) {
+	requests := map[int32]*kmsg.FetchRequest{}
+	for p := range r.until {
+		leader := r.leaders[p].id
+		if requests[leader] == nil {
+			requests[leader] = r.request()
+		}
+		partition := kmsg.NewFetchRequestTopicPartition()
+		partition.Partition, partition.FetchOffset, partition.PartitionMaxBytes = p, r.next[p], partitionBytes
+		partition.CurrentLeaderEpoch = r.leaders[p].epoch
+		t := &requests[leader].Topics[0]
+		t.Partitions = append(t.Partitions, partition)
+	}
+	var (
+		mu       sync.Mutex
+		wg       sync.WaitGroup
+		answers  []partitionFetch
+		failures []error
+	)
+	for leader, req := range requests {
+		wg.Go(func() {
+			got, err := r.fetchFrom(ctx, leader, req)
+			mu.Lock()
+			defer mu.Unlock()
+			answers = append(answers, got...)
+			if err != nil {
+				failures = append(failures, err)
+			}
+		})
+	}
+	wg.Wait()
+	return answers, errors.Join(failures...)
+}
+
+func (r *reader) request() *kmsg.FetchRequest {
+	req := kmsg.NewPtrFetchRequest()
+	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = int32(cmp.Or(r.wait, fetchWait).Milliseconds()), 1, fetchBytes
+	if r.isolation == ReadCommitted {
+		req.IsolationLevel = 1
+	}
+	t := kmsg.NewFetchRequestTopic()
+	t.Topic, t.TopicID = r.topic, r.id
+	req.Topics = append(req.Topics, t)
+	return req
+}
+
+func (r *reader) fetchFrom(ctx context.Context, leader int32, req *kmsg.FetchRequest) ([]partitionFetch, error) {
+	resp, err := req.RequestWith(ctx, r.cl.Broker(int(leader)))
+	if err != nil {
+		return nil, err
+	}
+	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
+		return nil, err
+	}
+	var answers []partitionFetch
+	var failures []error
+	for _, t := range resp.Topics {
+		for i := range t.Partitions {
+			a, err := r.decode(&t.Partitions[i])
+			if err != nil {
+				failures = append(failures, err)
+				continue
+			}
+			answers = append(answers, a)
+		}
+	}
+	return answers, errors.Join(failures...)
+}
+
+func (r *reader) decode(p *kmsg.FetchResponseTopicPartition) (partitionFetch, error) {
+	fetched, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
+		Offset:         r.next[p.Partition],
+		IsolationLevel: r.isolation.level(),
+		Topic:          r.topic,
+		Partition:      p.Partition,
+
+		KeepControlRecords: r.isolation == ReadResolved,
+	}, p, r.decompressor, nil)
+	if errors.Is(fetched.Err, kerr.OffsetOutOfRange) && fetched.LogStartOffset > r.next[p.Partition] {
+		// The retention has deleted records, so continue at the first available
+		// one.
+		return partitionFetch{partition: p.Partition, next: fetched.LogStartOffset, stable: fetched.LogStartOffset, high: fetched.LogStartOffset + 1}, nil
+	}
+	if fetched.Err != nil {
+		return partitionFetch{}, fmt.Errorf("partition %d: %w", p.Partition, fetched.Err)
+	}
+	return partitionFetch{p.Partition, fetched.Records, next, fetched.LastStableOffset, fetched.HighWatermark}, nil
+}
+
+// advance updates the offset of a partition. It removes the partition when the
+// read has reached the end, or when an open transaction has blocked it for too
+// long.
+func (r *reader) advance(a partitionFetch) {
+	r.next[a.partition] = max(r.next[a.partition], a.next)
+	if r.follow {
+		return
+	}
+	if r.next[a.partition] >= r.until[a.partition] {
+		delete(r.until, a.partition)
+		return
+	}
+	if r.isolation != ReadCommitted || r.next[a.partition] < a.stable {
+		return
+	}
+	if r.blockedSince.IsZero() {
+		r.blockedSince = time.Now()
+	}
+	if time.Since(r.blockedSince) < openTransactionWait {
+		return
+	}
+	if r.log != nil {
+		r.log.Warn("an open transaction blocks the end of a topic", "topic", r.topic, "partition", a.partition,
+			"offset", a.stable, "end", r.until[a.partition])
+	}
+	delete(r.until, a.partition)
+}
+
+// PlaceOf returns the place of a record.
+func PlaceOf(r *kgo.Record) topic.Position {
+	return topic.Position{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset}
+}

@@ -1,0 +1,174 @@
+package topicadmin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/txn"
+)
+
+// stallProbe is how long Produce waits for an acknowledgement before it looks for a cause, and
+// how long it looks.
+const stallProbe = 2 * time.Second
+
+// StallError means that Kafka does not acknowledge records.
+type StallError struct {
+	// Cause says why, as far as Kafka's metadata shows it.
+	Cause string
+	// Waited is how long no record was acknowledged.
+	Waited time.Duration
+	// DiskFull says that the brokers refuse all records for lack of space.
+	DiskFull bool
+}
+
+// Error implements error.
+func (e *StallError) Error() string {
+	if e.DiskFull {
+		return "Kafka accepts no records: " + e.Cause + "; free some space and try again"
+	}
+	return fmt.Sprintf("Kafka has acknowledged no record for %s: %s; the change may still be made", e.Waited, e.Cause)
+}
+
+// Produce writes records with cl on behalf of somebody who waits for the answer. The client
+// would retry them for ever, so Produce gives up with a *StallError as soon as the disks are
+// full, or when nothing was acknowledged for MaxStall. It calls onStall, unless that is nil, once
+// when it begins to wait. If Kafka refuses a record, Produce returns that record.
+func (a *Admin) Produce(ctx context.Context, cl *kgo.Client, records []*kgo.Record, onStall func(cause string)) (*kgo.Record, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel() // the client drops the records that have not reached a broker
+	results := make(chan kgo.ProduceResult, len(records))
+	go func() { // the client blocks while its buffer is full
+		for _, r := range records {
+			cl.Produce(ctx, r, func(r *kgo.Record, err error) { results <- kgo.ProduceResult{Record: r, Err: err} })
+		}
+	}()
+	acked := time.Now()
+	probe := time.NewTimer(stallProbe)
+	defer probe.Stop()
+	for left := len(records); left > 0; {
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case result := <-results:
+			// A transactional client has a limit of its own, and another call may give up a shared batch.
+			if errors.Is(result.Err, kgo.ErrRecordTimeout) || errors.Is(result.Err, context.Canceled) && ctx.Err() == nil {
+				return nil, a.stall(ctx, result.Record.Topic, acked)
+			}
+			if result.Err != nil {
+				return result.Record, result.Err
+			}
+			left, acked = left-1, time.Now()
+		case <-probe.C:
+			stall := a.stall(ctx, records[len(records)-1].Topic, acked)
+			if len(results) == 0 && (stall.DiskFull || stall.Waited >= txn.MaxStall) {
+				cancel()
+				drain(results, left)
+				return nil, stall
+			}
+			if onStall != nil {
+				onStall(stall.Cause)
+				onStall = nil
+			}
+		}
+		probe.Reset(stallProbe)
+	}
+	return nil, nil
+}
+
+// drain waits briefly until the client has dropped n cancelled records. Later ones would join
+// their batch and be dropped with it.
+func drain(results <-chan kgo.ProduceResult, n int) {
+	limit := time.After(time.Second)
+	for range n {
+		select {
+		case <-results:
+		case <-limit:
+			return
+		}
+	}
+}
+
+// stall looks for the reason why no record for a topic was acknowledged since the given time.
+func (a *Admin) stall(ctx context.Context, name string, since time.Time) *StallError {
+	waited := time.Since(since).Round(time.Second)
+	ctx, cancel := context.WithTimeout(ctx, stallProbe)
+	defer cancel()
+	if cause, all := a.fullDisk(ctx); all {
+		return &StallError{Cause: cause, Waited: waited, DiskFull: true}
+	}
+	cause, err := a.unwritable(ctx, name)
+	switch {
+	case err != nil:
+		cause = "the brokers do not answer"
+	case cause == "":
+		cause = "a broker is down or overloaded"
+	}
+	return &StallError{Cause: cause, Waited: waited}
+}
+
+// fullDisk describes a disk of a broker that has no room, or returns "". all says that no disk
+// has any. A user who may not describe the cluster sees none.
+func (a *Admin) fullDisk(ctx context.Context) (cause string, all bool) {
+	dirs, err := a.logDirs(ctx)
+	all = err == nil
+	for _, d := range dirs.Sorted() {
+		if d.Err == nil && d.TotalBytes > 0 && d.UsableBytes == 0 {
+			cause = fmt.Sprintf("the disk of broker %d is full", d.Broker)
+		} else {
+			all = false
+		}
+	}
+	return cause, all && cause != ""
+}
+
+func (a *Admin) logDirs(ctx context.Context) (kadm.DescribedAllLogDirs, error) {
+	return a.adm.DescribeAllLogDirs(ctx, kadm.TopicsSet{a.names.Jobs(): {0: {}}}) // one partition keeps the answer short
+}
+
+// unwritable describes a partition of the topics that takes no records, or returns "". Topics
+// with three replicas need two of them (topic.Settings).
+func (a *Admin) unwritable(ctx context.Context, names ...string) (string, error) {
+	details, err := a.topics(ctx, names...)
+	for _, d := range details.Sorted() {
+		for _, p := range d.Partitions.Sorted() {
+			partition := "partition " + strconv.Itoa(int(p.Partition)) + " of " + d.Topic
+			switch {
+			case p.Leader < 0:
+				return partition + " has no leader", nil
+			case len(p.Replicas) >= 3 && len(p.ISR) < 2:
+				return partition + " has too few replicas in sync", nil
+			}
+		}
+	}
+	return "", err
+}
+
+// Blockers checks what in Kafka keeps all jobs from running or changing. The findings name no
+// job, cluster or path, so every user may see them.
+func (a *Admin) Blockers(ctx context.Context) ([]Finding, error) {
+	writes, mark := Finding{Check: "writing to Kafka"}, Finding{Check: PassiveCheck}
+	cause, err := a.unwritable(ctx, a.names.Sharded()...)
+	if err != nil {
+		return nil, err
+	}
+	if full, _ := a.fullDisk(ctx); full != "" {
+		writes.Problem, writes.Remedy = full+", so jobs neither run nor change", "free some space; see docs/runbooks/DiskFilling.md"
+	} else if cause != "" {
+		writes.Problem, writes.Remedy = cause+", so its jobs neither run nor change", "start the brokers that are down"
+	}
+	passive, err := a.Passive(ctx)
+	if passive {
+		mark = PassiveFinding("--brokers THIS_KAFKA")
+	}
+	if errors.As(err, new(*kadm.AuthError)) || kafka.Classify(err) == kafka.ClassAuthorization {
+		err = nil
+	}
+	return []Finding{writes, mark}, err
+}
