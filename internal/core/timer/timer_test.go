@@ -120,3 +120,12 @@ func TestLatestRequestWinsAcrossPartitions(t *testing.T) {
 		require.Equal(t, types[3] == run.TimerSet, one.Last().At.Unix() == 2003)
 	})
 }
+
+func TestTheLetterOfAWebhookKeepsItsID(t *testing.T) {
+	for id, kept := range map[string]bool{"push:1": true, "another": false} {
+		pending := timer.Timer{Key: "push:1"}
+		pending.Apply(&run.TimerRequest{Type: run.TimerSet, ID: id, At: noon()}, noon())
+		letter := pending.Letter("a", "s1", nil, noon())
+		require.Equal(t, kept, strings.Contains(string(letter.Value), `"id":"push:1"`), "%s", letter.Value)
+	}
+}
