@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 )
 
-// maxLine is the length in bytes after which a line goes on in the next.
+// maxLine is how many bytes of a line are gathered before it goes on in the next. Log cuts it further to fit maxRecord.
 const maxLine = 16 << 10
 
 // Attempt cuts the output of one attempt into lines. A nil one discards it.

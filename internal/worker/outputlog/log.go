@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"sync"
 	"time"
+	"unicode/utf8"
 
 	"github.com/belfry-cron/belfry/internal/core/terminal"
 )
@@ -21,6 +22,9 @@ const (
 	entryCost = 256
 	// linger is how long lines gather, so that a burst of runs costs few writes.
 	linger = 20 * time.Millisecond
+	// maxRecord bounds a formatted line of output, with its newline. Docker splits longer ones,
+	// and a collector that does not join them again gets broken JSON.
+	maxRecord = 16 << 10
 )
 
 // entry holds lines of an attempt's output or, without attrs, a formatted line of the process.
@@ -34,7 +38,8 @@ type entry struct {
 // Log is a queue in front of a writer. It is safe for concurrent use.
 type Log struct {
 	out    *bufio.Writer
-	format slog.Handler // writes to out
+	format slog.Handler // writes to record
+	record bytes.Buffer
 	wake   chan struct{}
 	done   chan struct{}
 
@@ -48,7 +53,7 @@ type Log struct {
 // New returns a log that writes to out, in the format of the handler that newFormat returns. The caller must close it.
 func New(out io.Writer, newFormat func(io.Writer) slog.Handler) *Log {
 	l := &Log{out: bufio.NewWriterSize(out, 64<<10), wake: make(chan struct{}, 1), done: make(chan struct{})}
-	l.format = newFormat(l.out)
+	l.format = newFormat(&l.record)
 	go l.drain(out)
 	return l
 }
@@ -100,6 +105,7 @@ func (l *Log) drain(out io.Writer) {
 		}
 		if dropped := l.takeDropped(); dropped > 0 {
 			slog.New(l.format).Warn("lines were dropped, because this log was read too slowly", "lines", dropped)
+			_, _ = l.record.WriteTo(l.out) // Flush reports the error
 		}
 		if err := l.out.Flush(); err != nil {
 			l.out.Reset(out) // a full disk may have room again
@@ -135,9 +141,33 @@ func (l *Log) write(e entry) {
 	}
 	for line := range bytes.Lines(e.text) {
 		text := terminal.Plain(string(bytes.TrimRight(line, "\r\n")))
+		for more := true; more; more = text != "" {
+			text = text[l.formatStart(e, text):]
+			_, _ = l.record.WriteTo(l.out)
+		}
+	}
+}
+
+// formatStart puts as much of text into l.record as fits maxRecord, and returns that length. Only the
+// handler knows how long it becomes: in JSON, a line of quotes doubles.
+func (l *Log) formatStart(e entry, text string) (length int) {
+	length = len(text)
+	for {
 		record := slog.NewRecord(e.at, slog.LevelInfo, "output", 0)
 		record.AddAttrs(e.attrs...)
-		record.AddAttrs(slog.String("stream", e.stream), slog.String("line", text))
-		_ = l.format.Handle(context.Background(), record)
+		record.AddAttrs(slog.String("stream", e.stream), slog.String("line", text[:length]))
+		l.record.Reset()
+		_ = l.format.Handle(context.Background(), record) // a buffer does not fail
+		if l.record.Len() <= maxRecord {
+			return length
+		}
+		shorter := length * maxRecord / l.record.Len()
+		for shorter > 0 && !utf8.RuneStart(text[shorter]) {
+			shorter--
+		}
+		if shorter == 0 { // the attributes alone are too long
+			return length
+		}
+		length = shorter
 	}
 }

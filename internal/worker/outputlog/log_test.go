@@ -33,7 +33,7 @@ func TestLinesAreWholeAndStayText(t *testing.T) {
 	var out bytes.Buffer
 	l := New(&out, asJSON)
 	a := l.Attempt([]slog.Attr{slog.String("job", "a")}, nil)
-	long := strings.Repeat("x", maxLine-1)
+	long := strings.Repeat("\x00", maxLine-2) + "x" // NULs are not shown, so it fits one record
 	a.Output("stdout", []byte("one "))
 	a.Output("stderr", []byte("\x1b[31m{\"job\":\"b\"}\r\n"))
 	a.Output("stdout", []byte("line\n"+long+"über"))
@@ -42,19 +42,20 @@ func TestLinesAreWholeAndStayText(t *testing.T) {
 	require.Equal(t, []record{
 		{"a", "stderr", `{"job":"b"}`, 0},
 		{"a", "stdout", "one line", 0},
-		{"a", "stdout", long, 0},
+		{"a", "stdout", "x", 0},
 		{"a", "stdout", "über", 0},
 	}, records(t, out.Bytes()))
 }
 
 func TestStalledReaderCostsOnlyCountedLines(t *testing.T) {
-	const lines = 2 * maxQueued / maxLine
+	const length = maxLine / 2
+	const lines = 2 * maxQueued / length
 	reader, writer := io.Pipe()
 	l := New(writer, asJSON)
 	dropped := 0
 	a := l.Attempt([]slog.Attr{slog.String("job", "flood")}, func(n int) { dropped += n })
 	for range lines {
-		a.Output("stdout", []byte(strings.Repeat("x", maxLine)+"\n"))
+		a.Output("stdout", []byte(strings.Repeat("x", length)+"\n"))
 	}
 	slog.New(asJSON(l)).Info("run", "job", "own")
 	require.Positive(t, dropped)
@@ -73,4 +74,22 @@ func TestStalledReaderCostsOnlyCountedLines(t *testing.T) {
 	require.Equal(t, lines-dropped, written["flood"])
 	require.Equal(t, dropped, announced)
 	require.Equal(t, 1, written["own"])
+}
+
+func TestAFormattedLineFitsDockersLimit(t *testing.T) {
+	for _, unit := range []string{"x", `"`, `ü\`, "\t€"} {
+		var out bytes.Buffer
+		l := New(&out, asJSON)
+		long := strings.Repeat(unit, 40_000)
+		l.Attempt([]slog.Attr{slog.String("job", "a")}, nil).Output("stdout", []byte(long+"\n"))
+		l.Close(t.Context())
+		for line := range bytes.Lines(out.Bytes()) {
+			require.LessOrEqual(t, len(line), 16<<10, unit)
+		}
+		var joined strings.Builder
+		for _, r := range records(t, out.Bytes()) {
+			joined.WriteString(r.Line)
+		}
+		require.Equal(t, long, joined.String())
+	}
 }
