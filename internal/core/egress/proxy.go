@@ -1,6 +1,7 @@
 package egress
 
 import (
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -61,6 +62,21 @@ func (p Proxy) For(host string) *url.URL {
 		return nil
 	}
 	return p.url
+}
+
+// Secrets returns the forms of the proxy's login that must be masked, because the error page of a
+// proxy may quote the request with its Proxy-Authorization header.
+func (p Proxy) Secrets() []string {
+	if p.url == nil || p.url.User == nil {
+		return nil
+	}
+	user := p.url.User.Username()
+	password, _ := p.url.User.Password()
+	header := base64.StdEncoding.EncodeToString([]byte(user + ":" + password))
+	if password == "" { // the user name is then a key
+		return []string{header, user}
+	}
+	return []string{header, password}
 }
 
 // CheckProxied is Check for a host to which a proxy connects. resolved are the addresses that this

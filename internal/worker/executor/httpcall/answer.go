@@ -83,8 +83,12 @@ func newOutput(secrets map[string]string, out executor.Output) *output {
 	return &output{secrets: all, out: out}
 }
 
-// maskToken adds the call's OAuth token to the secrets.
-func (o *output) maskToken(token string) { o.secrets["(token)"] = token }
+// addSecrets adds values that are not the job's own secrets, such as an OAuth token.
+func (o *output) addSecrets(values ...string) {
+	for _, value := range values {
+		o.secrets["(added) "+value] = value
+	}
+}
 
 // note writes a line to stderr. The last one is the cause that lists and notices show.
 func (o *output) note(text string) {

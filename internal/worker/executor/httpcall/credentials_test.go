@@ -3,6 +3,7 @@ package httpcall
 import (
 	"crypto/tls"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -112,4 +113,52 @@ func TestARetryWaitsAsLongAsTheProviderAsks(t *testing.T) {
 	call := withOAuth(busy.URL, kafkaauth.NewProvider(t, "jobs", time.Hour), kafkaauth.ClientSecret)
 	call.HTTP.OAuth.TokenURL = busy.URL
 	require.Equal(t, 40*time.Second, do(t.Context(), local(t), call).RetryAfter)
+}
+
+func TestAForbiddenTokenIsReplacedSoon(t *testing.T) {
+	e, p := local(t), kafkaauth.NewProvider(t, "jobs", time.Hour)
+	a := withOAuth(serve(t, answers(403, "")).URL, p, kafkaauth.ClientSecret)
+	require.True(t, do(t.Context(), e, a).Permanent)
+	cached := e.tokens.load(tokenKey(&a))
+	require.Equal(t, 5*time.Second, cached.renewAt.Sub(cached.fetchedAt))
+}
+
+func TestTheErrorIsThatOfTheLoginWhichTheProviderTakes(t *testing.T) {
+	type answer struct {
+		status int
+		code   string
+	}
+	noLogin, wrongScope := answer{401, "invalid_client"}, answer{400, "invalid_scope"}
+	for _, c := range []struct {
+		basic, form answer
+		want        string
+	}{
+		{wrongScope, noLogin, "check scopes"},
+		{noLogin, wrongScope, "check scopes"},
+		{answer{403, "access_denied"}, noLogin, "check scopes"},
+		{answer{429, ""}, noLogin, "HTTP 429"},
+		{answer{400, "invalid_request"}, noLogin, "check client_id and client_secret"},
+		{noLogin, noLogin, "check client_id and client_secret"},
+	} {
+		provider := serve(t, func(w http.ResponseWriter, r *http.Request) {
+			a := c.form
+			if r.Header.Get("Authorization") != "" {
+				a = c.basic
+			}
+			answers(a.status, `{"error": "`+a.code+`"}`, "Content-Type", "application/json")(w, r)
+		})
+		call := withOAuth(provider.URL, &kafkaauth.Provider{TokenURL: provider.URL}, "hush")
+		require.Contains(t, do(t.Context(), local(t), call).StartFailure, c.want, c)
+	}
+}
+
+func TestTheLoginOfTheProxyIsMasked(t *testing.T) {
+	quoting := serve(t, func(w http.ResponseWriter, r *http.Request) {
+		answers(503, r.Header.Get("Proxy-Authorization")+" for worker:hunter@2")(w, r)
+	})
+	proxy, err := egress.ParseProxy(strings.Replace(quoting.URL, "//", "//worker:hunter%402@", 1), nil)
+	require.NoError(t, err)
+	r := do(t.Context(), open(t, executor.Host{Up: true, Settings: executor.Settings{CallProxy: proxy}}), get(quoting.URL))
+	require.Equal(t, "HTTP 503 Service Unavailable\nBasic *** for worker:***\n", r.stdout)
+	require.Equal(t, "Basic *** for worker:***\n", r.stderr)
 }

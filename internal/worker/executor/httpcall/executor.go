@@ -46,9 +46,15 @@ func Open(_ context.Context, h executor.Host) (executor.Executor, error) {
 		return nil, fmt.Errorf("the policy's addresses: %w", err)
 	}
 	e := &Executor{rule: rule, proxy: h.Settings.CallProxy, metrics: newMetrics(h.Registry)}
+	tlsConfig := &tls.Config{
+		RootCAs: h.Settings.CallRoots, MinVersion: tls.VersionTLS12, ClientSessionCache: tls.NewLRUClientSessionCache(0),
+		// IIS and Apache ask for a client certificate only after they have read the request, also
+		// where it is optional. A connection carries one request, so once is enough.
+		Renegotiation: tls.RenegotiateOnceAsClient,
+	}
 	e.transport = &http.Transport{
 		DialContext:            e.dial,
-		TLSClientConfig:        &tls.Config{RootCAs: h.Settings.CallRoots, MinVersion: tls.VersionTLS12, ClientSessionCache: tls.NewLRUClientSessionCache(0)},
+		TLSClientConfig:        tlsConfig,
 		Protocols:              &http.Protocols{},
 		DisableKeepAlives:      true,
 		DisableCompression:     true,
@@ -88,7 +94,9 @@ func (e *Executor) Run(ctx context.Context, a executor.Attempt, out executor.Out
 	e.metrics.inFlight.Inc()
 	defer e.metrics.inFlight.Dec()
 
-	o, result := e.call(ctx, &a, newOutput(a.SecretValues, out))
+	masked := newOutput(a.SecretValues, out)
+	masked.addSecrets(e.proxy.Secrets()...)
+	o, result := e.call(ctx, &a, masked)
 	o.ExitCode, o.EndedAt = run.NoExitCode, time.Now().UTC()
 	if o.StartFailure == "" {
 		o.StartedAt = started.UTC()
@@ -127,13 +135,16 @@ func (e *Executor) call(ctx context.Context, a *executor.Attempt, out *output) (
 		}
 		return o, result
 	}
-	out.maskToken(token)
+	out.addSecrets(token)
 	req.Header.Set("Authorization", "Bearer "+token)
 	o, result := e.send(ctx, transport, req, out)
-	if o.Status == statusOf(http.StatusUnauthorized) { // the token may have been revoked, so a new one can help
-		e.tokens.forget(key)
+	switch o.Status {
+	case statusOf(http.StatusUnauthorized): // the token may have been revoked, so a new one can help
+		e.tokens.limitAge(key, 0)
 		o.Permanent = false
 		return o, resultRetryable
+	case statusOf(http.StatusForbidden): // a role that is granted now will only be in a new token
+		e.tokens.limitAge(key, forbiddenAge)
 	}
 	return o, result
 }

@@ -29,6 +29,9 @@ const (
 	tokenTimeout = 30 * time.Second
 	// unknownLifetime is assumed for a token without expires_in.
 	unknownLifetime = 2 * time.Minute
+	// forbiddenAge is how long a token is used that gets 403. Thousands of timers may get that
+	// status, and a token for each would exceed the provider's rate limit.
+	forbiddenAge = 5 * time.Second
 )
 
 // tokenKey identifies all that a token depends on. So a job gets no token without knowing the secrets for it.
@@ -46,8 +49,8 @@ type tokenCache struct {
 }
 
 type cachedToken struct {
-	text    string
-	renewAt time.Time
+	text               string
+	fetchedAt, renewAt time.Time
 }
 
 // get returns a token. Calls that start together share one fetch, which outlasts the cancellation of any.
@@ -90,13 +93,18 @@ func (c *tokenCache) store(key string, token *oauth2.Token) {
 	if c.tokens == nil || len(c.tokens) >= maxTokens {
 		c.tokens = map[string]cachedToken{}
 	}
-	c.tokens[key] = cachedToken{token.AccessToken, now.Add(lifetime / 2)}
+	c.tokens[key] = cachedToken{text: token.AccessToken, fetchedAt: now, renewAt: now.Add(lifetime / 2)}
 }
 
-func (c *tokenCache) forget(key string) {
+// limitAge makes get replace the present token once it has that age.
+func (c *tokenCache) limitAge(key string, age time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	delete(c.tokens, key)
+	cached := c.tokens[key]
+	if limit := cached.fetchedAt.Add(age); limit.Before(cached.renewAt) {
+		cached.renewAt = limit
+		c.tokens[key] = cached
+	}
 }
 
 type roundTripFunc func(*http.Request) (*http.Response, error)
@@ -123,7 +131,7 @@ func (e *Executor) fetchToken(ctx context.Context, transport *http.Transport, a 
 	if o.Audience != "" {
 		grant.EndpointParams = url.Values{"audience": {o.Audience}}
 	}
-	token, err := grant.Token(context.WithValue(ctx, oauth2.HTTPClient, client))
+	token, err := requestToken(context.WithValue(ctx, oauth2.HTTPClient, client), grant)
 	if err != nil {
 		return nil, explainTokenError(err)
 	}
@@ -131,6 +139,41 @@ func (e *Executor) fetchToken(ctx context.Context, transport *http.Transport, a 
 		return nil, errors.New("the token does not fit into a header")
 	}
 	return token, nil
+}
+
+// requestToken sends the client's login by HTTP Basic, and then in the form. The library does that too,
+// but always returns the second error. A provider that only takes Basic answers the form with
+// invalid_client, which hides that the first request had a wrong scope or met a rate limit.
+func requestToken(ctx context.Context, grant clientcredentials.Config) (*oauth2.Token, error) {
+	grant.AuthStyle = oauth2.AuthStyleInHeader
+	token, errBasic := grant.Token(ctx)
+	if errBasic == nil {
+		return token, nil
+	}
+	grant.AuthStyle = oauth2.AuthStyleInParams
+	token, errForm := grant.Token(ctx)
+	if mayRefuseLogin(errForm) && !mayRefuseLogin(errBasic) {
+		return nil, errBasic
+	}
+	return token, errForm
+}
+
+// mayRefuseLogin reports whether a provider may give that answer because it has not found or accepted the client's login.
+func mayRefuseLogin(err error) bool {
+	answer, ok := errors.AsType[*oauth2.RetrieveError](err)
+	if !ok {
+		return false
+	}
+	switch status := answer.Response.StatusCode; answer.ErrorCode {
+	case "invalid_scope", "invalid_target", "invalid_resource", "unsupported_grant_type":
+		return false
+	case "invalid_client", "invalid_grant", "invalid_request":
+		return true
+	case "access_denied", "unauthorized_client":
+		return status == http.StatusUnauthorized
+	default:
+		return status < http.StatusInternalServerError && status != http.StatusTooManyRequests
+	}
 }
 
 // explainTokenError quotes only known codes from an answer, because some providers repeat the secret.
