@@ -22,6 +22,9 @@ func (w *worker) execute(ctx context.Context, e claim.Exec, decided claim.Now) {
 		Job: r.Job, RunID: string(r.ID), Attempt: r.Attempt, Due: r.Due, DueOffset: r.DueOffset, Fence: r.Fence, Cluster: r.Cluster, Worker: w.o.Name,
 	}}
 	a.TraceParent = w.traceParent(&r)
+	if p := w.o.Commands.Rules.Policy; p != nil {
+		a.AllowedEnvFiles = p.EnvFiles
+	}
 	if w.mayOutliveKeeper(&r) {
 		w.lastHeartbeat.withhold(r.Key())
 	}

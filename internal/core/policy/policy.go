@@ -172,12 +172,15 @@ func (p *Policy) refusesEnvFiles(a *job.Action) string {
 		return ""
 	}
 	for _, name := range a.EnvFilePaths() {
-		if !matchesAny(p.EnvFiles, name) {
+		if !p.ListsEnvFile(name) {
 			return unlisted("env_files", name, false)
 		}
 	}
 	return ""
 }
+
+// ListsEnvFile reports whether EnvFiles has a pattern for a clean, absolute path.
+func (p *Policy) ListsEnvFile(name string) bool { return matchesAny(p.EnvFiles, name) }
 
 // starts reports whether the program of a command is allowed. A name without a
 // folder is not, because the job chooses the PATH. A path with .. could lead

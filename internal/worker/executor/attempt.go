@@ -26,6 +26,10 @@ type Attempt struct {
 	// OutputFile is the value of $BELFRY_OUTPUT. The executor sets it if the job declares outputs.
 	OutputFile string
 
+	// AllowedEnvFiles has the env_files of the worker's policy, if it has any. The worker has checked the paths
+	// in the job, but only the executor learns where their links lead.
+	AllowedEnvFiles []string
+
 	Identity Identity
 
 	// TraceParent names the attempt's span as in W3C Trace Context, if the worker exports traces.

@@ -11,21 +11,23 @@ import (
 
 // environment returns the whole environment of the command. It takes only PATH and LANG
 // from the worker's own, which may hold secrets.
-func environment(ctx context.Context, c *executor.Attempt, a account) ([]string, error) {
+func environment(ctx context.Context, c *executor.Attempt, a account, out executor.Output) ([]string, error) {
 	env := []string{
-		"PATH=" + valueOr(os.Getenv("PATH"), "/usr/local/bin:/usr/bin:/bin"),
+		"PATH=" + workerPath(),
 		"LANG=" + valueOr(os.Getenv("LANG"), "C.UTF-8"),
 		"HOME=" + a.home,
 	}
 	if a.name != "" {
 		env = append(env, "USER="+a.name, "LOGNAME="+a.name)
 	}
-	env, err := withEnvFiles(ctx, env, c.EnvFilePaths(), a)
+	env, err := withEnvFiles(ctx, env, c, a, out)
 	if err != nil {
 		return nil, err
 	}
 	return c.Environment(env)
 }
+
+func workerPath() string { return valueOr(os.Getenv("PATH"), "/usr/local/bin:/usr/bin:/bin") }
 
 func valueOr(value, fallback string) string {
 	if value == "" {

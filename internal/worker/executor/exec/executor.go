@@ -266,7 +266,7 @@ func (e *Executor) Run(ctx context.Context, c executor.Attempt, out executor.Out
 
 // start starts c. The error is for the user: it becomes the StartFailure.
 func (e *Executor) start(ctx context.Context, c executor.Attempt, who account, out executor.Output) (*process, error) {
-	env, err := environment(ctx, &c, who)
+	env, err := environment(ctx, &c, who, out)
 	if err != nil {
 		return nil, err
 	}
