@@ -33,7 +33,16 @@ func (n *process) openExecutors(ctx context.Context, rules Rules, up *UpOptions)
 	return err
 }
 
-// installation returns executor.Host.Installation. Kafka gives each new topic a random ID.
+// identifyTraces tells the tracer, if there is one, which installation its runs belong to.
+func (n *process) identifyTraces(ctx context.Context, c Commands) (err error) {
+	if c.Tracer != nil {
+		c.Tracer.Installation, err = n.installation(ctx)
+	}
+	return err
+}
+
+// installation returns executor.Host.Installation, which also goes into the IDs of traces.
+// Kafka gives each new topic a random ID.
 func (n *process) installation(ctx context.Context) (string, error) {
 	name := n.Names.Members()
 	topics, err := kadm.NewClient(n.client).ListTopics(ctx, name)

@@ -171,8 +171,13 @@ func (n *process) startServer(ctx context.Context, o serving) (string, error) {
 	topics := *n.topics
 	topics.Claimed, topics.TimerCache = db.ClaimedRuns, &query.TimerCache{}
 	n.stack.push("cache of timers", func(context.Context) error { topics.TimerCache.Close(); return nil })
+	installation, err := n.installation(ctx)
+	if err != nil {
+		n.Log.Warn("the pages of runs will not show trace IDs", "error", err)
+	}
 	pages, err := web.New(web.Options{
-		Reader: db, History: db, Ingester: ingester, Topics: &topics, Writer: mutator.As, TimerWarning: mutator.TimerWarningOf, Notices: notices, Auth: authn, Log: n.Log,
+		Installation: installation,
+		Reader:       db, History: db, Ingester: ingester, Topics: &topics, Writer: mutator.As, TimerWarning: mutator.TimerWarningOf, Notices: notices, Auth: authn, Log: n.Log,
 	})
 	if err != nil {
 		return "", err

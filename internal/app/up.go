@@ -135,6 +135,9 @@ func (o *UpOptions) runActive(ctx context.Context, n *process, b *broker.Broker,
 	if err != nil {
 		return unlessEnded(ctx, err)
 	}
+	if err := n.identifyTraces(ctx, o.Commands); err != nil { // the scheduler's lines name traces too
+		return unlessEnded(ctx, err)
+	}
 	so := SchedulerOptions{Lead: o.Lead, MaxQueuePartitions: o.MaxQueuePartitions, OnEvent: o.OnSchedule}
 	if len(used) > 0 { // without stored jobs, it need not wait for the files
 		so.Jobs = o.Jobs

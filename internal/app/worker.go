@@ -65,7 +65,7 @@ func Worker(ctx context.Context, o WorkerOptions) (err error) {
 	if err != nil {
 		return unlessEnded(ctx, err)
 	}
-	err = n.openExecutors(ctx, o.Commands.Rules, nil)
+	err = cmp.Or(n.openExecutors(ctx, o.Commands.Rules, nil), n.identifyTraces(ctx, o.Commands))
 	n.client.Close() // a worker has clients of its own
 	if err != nil {
 		return unlessEnded(ctx, err)

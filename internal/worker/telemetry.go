@@ -12,6 +12,9 @@ import (
 // Tracer exports a span for each attempt. Package tracing makes one; it comes from main, so that
 // the scheduler's program does not link OpenTelemetry.
 type Tracer struct {
+	// Installation goes into all IDs. It is set once Kafka has answered, before the first run.
+	Installation string
+
 	// TraceParent returns the W3C traceparent of the attempt's span.
 	TraceParent func(r *run.Run) string
 	// Export queues the span of an attempt that has ended. It never waits.
@@ -19,6 +22,9 @@ type Tracer struct {
 	// Close sends the spans that are queued.
 	Close func(ctx context.Context) error
 }
+
+// TraceID returns the ID of a run's trace, as logs show it.
+func (t *Tracer) TraceID(id run.ID) string { return id.TraceID(t.Installation).String() }
 
 // TracerOpener returns the tracer that the OTEL_ variables describe, or nil if they turn it off.
 type TracerOpener func(ctx context.Context, version string, log *slog.Logger) (*Tracer, error)
@@ -49,7 +55,7 @@ func (w *worker) outputLog(r *run.Run) *outputlog.Attempt {
 	}
 	attrs := []slog.Attr{slog.String("job", r.Job), slog.String("run", string(r.ID)), slog.Int("attempt", r.Attempt)}
 	if w.o.Commands.Tracer != nil {
-		attrs = append(attrs, slog.String("trace_id", r.ID.TraceID().String()))
+		attrs = append(attrs, slog.String("trace_id", w.o.Commands.Tracer.TraceID(r.ID)))
 	}
 	return w.o.Commands.OutputLog.Attempt(attrs, func(lines int) { w.metrics.linesDropped.Add(float64(lines)) })
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/worker"
 )
 
 // lines prints a line for each event of a run: aligned columns for people, or
@@ -17,7 +18,7 @@ import (
 type lines struct {
 	s      *cmdutil.Session
 	quiet  bool
-	traced bool // whether lines name the trace of their run
+	tracer *worker.Tracer // if it is not nil, lines name the trace of their run
 	json   *slog.Logger
 
 	mu    sync.Mutex
@@ -149,8 +150,8 @@ func (l *lines) write(n line) {
 	if n.why != "" {
 		text += "  (" + run.Words(n.why) + ")"
 	}
-	if l.traced && n.run != "" {
-		text += "  trace " + n.run.TraceID().String()
+	if l.tracer != nil && n.run != "" {
+		text += "  trace " + l.tracer.TraceID(n.run)
 	}
 	_, _ = fmt.Fprintln(l.s.Out, render.OneLine(text)) // ignored: the runs must continue if nobody reads the output
 }
@@ -169,8 +170,8 @@ func (l *lines) writeJSON(n line) {
 	if n.why != "" {
 		attrs = append(attrs, "why", n.why)
 	}
-	if l.traced && n.run != "" {
-		attrs = append(attrs, "trace_id", n.run.TraceID().String())
+	if l.tracer != nil && n.run != "" {
+		attrs = append(attrs, "trace_id", l.tracer.TraceID(n.run))
 	}
 	l.json.Info("run", attrs...)
 }

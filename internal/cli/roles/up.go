@@ -105,7 +105,7 @@ func (c *UpCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	lines := newLines(s, c.Quiet || calm)
-	lines.traced = telemetry.tracer != nil
+	lines.tracer = telemetry.tracer
 	var brokers, pages string
 	err = app.Up(ctx, app.UpOptions{
 		Node: node, Hosts: c.hosts(),

@@ -84,7 +84,7 @@ func (c *WorkerCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	lines := newLines(s, c.Quiet)
-	lines.traced = telemetry.tracer != nil
+	lines.tracer = telemetry.tracer
 	err = app.Worker(ctx, app.WorkerOptions{
 		Node: node, Cluster: c.Cluster, Queues: c.queues(),
 		Slots: c.Slots, RetrySlots: c.RetrySlots, HeavySlots: c.HeavySlots, CallSlots: c.CallSlots,

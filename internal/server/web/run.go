@@ -67,6 +67,7 @@ type runBody struct {
 	Follows   bool // more may come
 	LogWanted bool // there is output, or there may be
 
+	TraceID  string
 	Text     string // of the definition it ran by
 	Cancels  bool
 	Again    bool
@@ -111,6 +112,9 @@ func (s *Site) run(ctx context.Context, r *http.Request, rd reader) (frame, erro
 	if d.Definition != nil {
 		b.Text = jobfile.YAML(rd.shown(d.Definition.Job.Job))
 		b.Action = admin.ActionText(&d.Definition.Job.Job.Action)
+	}
+	if s.o.Installation != "" {
+		b.TraceID = d.Row.ID.TraceID(s.o.Installation).String()
 	}
 	operates := s.o.Writer != nil && rd.Operates()
 	b.Cancels = operates && !d.Row.State.Final()

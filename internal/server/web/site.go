@@ -39,6 +39,8 @@ type Options struct {
 	// Topics reads the whole output of runs, and the state of Kafka. Without it,
 	// pages show neither.
 	Topics *query.Topics
+	// Installation goes into the IDs of traces. Without it, pages do not show them.
+	Installation string
 	// Auth says which ways to log in the login page offers.
 	Auth *auth.Authenticator
 	// Now returns the time: time.Now, if nil.

@@ -16,21 +16,23 @@ import (
 )
 
 func newTracer(options ...sdktrace.TracerProviderOption) *worker.Tracer {
-	provider := sdktrace.NewTracerProvider(append(options, sdktrace.WithIDGenerator(derivedIDs{}))...)
+	t := &worker.Tracer{}
+	provider := sdktrace.NewTracerProvider(append(options, sdktrace.WithIDGenerator(derivedIDs{t}))...)
 	s := spans{provider.Tracer("github.com/belfry-cron/belfry")}
-	return &worker.Tracer{TraceParent: s.traceParent, Export: s.export, Close: provider.Shutdown}
+	t.TraceParent, t.Export, t.Close = s.traceParent, s.export, provider.Shutdown
+	return t
 }
 
 // runKey is the context key of the *run.Run whose span is started.
 type runKey struct{}
 
 // derivedIDs is the SDK's generator of IDs.
-type derivedIDs struct{}
+type derivedIDs struct{ tracer *worker.Tracer }
 
 // NewIDs implements sdktrace.IDGenerator.
-func (derivedIDs) NewIDs(ctx context.Context) (trace.TraceID, trace.SpanID) {
+func (d derivedIDs) NewIDs(ctx context.Context) (trace.TraceID, trace.SpanID) {
 	r := ctx.Value(runKey{}).(*run.Run)
-	return trace.TraceID(r.ID.TraceID()), r.ID.SpanID(r.Attempt)
+	return trace.TraceID(r.ID.TraceID(d.tracer.Installation)), r.ID.SpanID(d.tracer.Installation, r.Attempt)
 }
 
 // NewSpanID implements sdktrace.IDGenerator.

@@ -35,3 +35,18 @@ func TestCommandsLearnWhatIsSampled(t *testing.T) {
 	require.Equal(t, sampled, exported)
 	require.InDelta(t, 100, len(sampled), 25)
 }
+
+func TestInstallationsShareNoIDs(t *testing.T) {
+	r := &run.Run{ID: run.NewID("a", time.Unix(0, 0), ""), Attempt: 1}
+	idsIn := func(installation string) (trace, span string) {
+		tracer := newTracer()
+		tracer.Installation = installation
+		parts := strings.Split(tracer.TraceParent(r), "-")
+		require.Equal(t, tracer.TraceID(r.ID), parts[1])
+		return parts[1], parts[2]
+	}
+	stagingTrace, stagingSpan := idsIn("staging")
+	productionTrace, productionSpan := idsIn("production")
+	require.NotEqual(t, stagingTrace, productionTrace)
+	require.NotEqual(t, stagingSpan, productionSpan)
+}

@@ -13,7 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
 	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
@@ -79,7 +78,16 @@ func awaitLines(t *testing.T, file string, n int, parts ...string) (lines []stri
 	return lines
 }
 
-func (r listedRun) trace() string { return run.ID(r.ID).TraceID().String() }
+// trace returns the ID that the worker's log gives the trace of a run.
+func (i integrated) trace(t *testing.T, r listedRun) string {
+	var line struct {
+		Trace string `json:"trace_id"`
+	}
+	logged := awaitLines(t, i.workerLog, 1, `"msg":"run"`, `"run":"`+r.ID+`"`)
+	require.NoError(t, json.Unmarshal([]byte(logged[0]), &line))
+	require.Len(t, line.Trace, 32)
+	return line.Trace
+}
 
 func (i integrated) callAndNotice(t *testing.T) {
 	for n := range 2 {
@@ -90,7 +98,7 @@ func (i integrated) callAndNotice(t *testing.T) {
 		require.Regexp(t, `POST /orders/eu%2F\d/expire\?why=not%20%22paid%22%20%26%20late HTTP`, request)
 		require.Contains(t, request, `{"why":"not \"paid\" & late"}`)
 		require.Contains(t, request, "Authorization: Bearer ***")
-		require.Contains(t, request, "Traceparent: 00-"+r.trace())
+		require.Contains(t, request, "Traceparent: 00-"+i.trace(t, r))
 		require.Contains(t, request, "verified certificates: 1")
 		require.NotContains(t, request, "Proxy-Authorization")
 	}
@@ -141,7 +149,7 @@ func (i integrated) span(t *testing.T, parts ...string) (s span) {
 
 func (i integrated) spans(t *testing.T) {
 	belfry(t, i.user, "run", "report")
-	trace := i.succeeded(t, "report", 1)[0].trace()
+	trace := i.trace(t, i.succeeded(t, "report", 1)[0])
 	first, second := i.span(t, trace, `"belfry.attempt":1`), i.span(t, trace, `"belfry.attempt":2`)
 	require.NotEqual(t, first.ID, second.ID)
 	require.Equal(t, "Error", first.Status)
@@ -154,7 +162,7 @@ func (i integrated) output(t *testing.T) {
 	for _, job := range []string{"talk", "talk-kept"} {
 		belfry(t, i.user, "run", job)
 		r := i.succeeded(t, job, 1)[0]
-		head := fmt.Sprintf(`"msg":"output","job":%q,"run":%q,"attempt":1,"trace_id":%q,`, job, r.ID, r.trace())
+		head := fmt.Sprintf(`"msg":"output","job":%q,"run":%q,"attempt":1,"trace_id":%q,`, job, r.ID, i.trace(t, r))
 		awaitLines(t, i.workerLog, 1, head+`"stream":"stdout","line":"the secret is ***"}`)
 		awaitLines(t, i.workerLog, 1, head+`"stream":"stderr","line":"{\"msg\":\"forged\"}"}`)
 	}
