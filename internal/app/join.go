@@ -32,7 +32,8 @@ const (
 // await waits until a broker answers. A host of up keeps only the address at which it did.
 func (o *Node) await(ctx context.Context) error {
 	if o.Join == nil {
-		return kafka.Await(ctx, o.Kafka, o.Wait, o.Log)
+		_, err := AwaitKafka(ctx, &o.Kafka, o.FindLogin, o.Wait, o.Log)
+		return err
 	}
 	quiet := o.Kafka
 	quiet.Log = nil // its advice is about flags

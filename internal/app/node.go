@@ -57,6 +57,8 @@ type Node struct {
 	Join *host.File
 
 	Kafka kafka.Options
+	// FindLogin returns Kafka.SASL anew while the process waits for a broker. It may be nil.
+	FindLogin func() kafka.SASL
 	// Wait is how long to wait for a broker at startup.
 	Wait  time.Duration
 	Names topic.Names

@@ -100,6 +100,7 @@ func Up(ctx context.Context, o UpOptions) (err error) {
 	// the lock on the data folder knows that they are dead.
 	o.ReportDeath, o.successor = false, true
 	o.Kafka.SASL = kafka.SASL{Mechanism: broker.Mechanism, User: broker.User, Password: b.Secret()}
+	o.FindLogin = nil
 	o.Kafka.FetchWait = embeddedFetchWait
 	o.announce(st, b)
 	o.OnListen(b.Addrs())

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/app"
 	"github.com/belfry-cron/belfry/internal/cli/settings"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -32,6 +33,9 @@ func (c *Connection) Options(s *Session) (kafka.Options, error) {
 	}
 	return o, nil
 }
+
+// FindLogin returns the credentials that Options would have now.
+func (c *Connection) FindLogin() kafka.SASL { return c.Login(SecretFolders()) }
 
 // SecretFolders returns where up stores its broker's secret for other commands:
 // in the user's settings folder, or else in a temporary one.
@@ -77,7 +81,7 @@ func (c *Connection) Dial(ctx context.Context, s *Session) (*Connected, error) {
 	}
 	o.Log = s.QuietLog()
 	s.Progress.Say("reaching Kafka")
-	seed, err := kafka.AwaitSeed(ctx, o, c.Wait, o.Log)
+	seed, err := app.AwaitKafka(ctx, &o, c.FindLogin, c.Wait, o.Log)
 	if err != nil {
 		return nil, err
 	}

@@ -44,7 +44,7 @@ func (r *role) node(s *cmdutil.Session, c *cmdutil.Connection, process string) (
 	return app.Node{
 		Name: r.Name, Host: cmdutil.Hostname(), Version: cmdutil.CurrentVersion().Belfry, Zones: tzdata.Version(),
 		Keeper: []string{"belfry", cmdutil.KeeperWord}, Shim: []string{"belfry", cmdutil.ShimWord}, ReportDeath: true, Drivers: s.Drivers,
-		Kafka: o, Wait: c.Wait, Names: c.Names(),
+		Kafka: o, FindLogin: c.FindLogin, Wait: c.Wait, Names: c.Names(),
 		CreateTopics: r.CreateTopics, Shards: r.Shards,
 		MetricsAddr: r.MetricsAddr, Registry: registry, Log: s.Log, Crashed: crashed,
 	}, nil

@@ -60,7 +60,7 @@ func (c *Connection) Options(secretFolders []string, log *slog.Logger) (kafka.Op
 			Enabled: secure, CAFile: c.TLSCA, CertFile: c.TLSCert, KeyFile: c.TLSKey,
 			ServerName: c.TLSServerName, Insecure: c.TLSInsecure,
 		},
-		SASL: c.sasl(secretFolders), Credentials: new(kafka.CredentialCache),
+		SASL: c.Login(secretFolders), Credentials: new(kafka.CredentialCache),
 		ConnectTimeout: c.ConnectTimeout, RequestTimeout: c.RequestTimeout, Compression: c.Compression,
 		Log: log,
 	}
@@ -127,9 +127,9 @@ func (c *Connection) doubts(o kafka.Options) []string {
 	return doubts
 }
 
-// sasl returns the credentials from the settings, or else those of the embedded
+// Login returns the credentials from the settings, or else those of the embedded
 // broker at the address.
-func (c *Connection) sasl(secretFolders []string) kafka.SASL {
+func (c *Connection) Login(secretFolders []string) kafka.SASL {
 	set := kafka.SASL{
 		Mechanism: c.SASLMechanism, User: c.SASLUser,
 		Password: c.SASLPassword, PasswordFile: c.SASLPasswordFile, Plaintext: c.SASLPlaintext,
