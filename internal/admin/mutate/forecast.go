@@ -2,6 +2,7 @@ package mutate
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -21,9 +22,9 @@ func (s *writer) Plan(ctx context.Context, set admin.JobSet, w plan.Window) (adm
 	if err != nil {
 		return admin.Forecast{}, err
 	}
-	states, err := s.topics.States(ctx, "")
-	if err != nil {
-		return admin.Forecast{}, err
+	states, errStates := admin.AdvisoryRead(ctx, s.topics.States, "")
+	if errStates != nil && !errors.Is(errStates, admin.ErrAdvisoryTimeout) {
+		return admin.Forecast{}, errStates
 	}
 	maps.DeleteFunc(states.Jobs, func(name string, _ jobstate.JobState) bool { return have[name].Job.Name == "" })
 	f, err := NewForecast(have, states.Jobs, changes, w, s.maxPlanned)
@@ -32,6 +33,9 @@ func (s *writer) Plan(ctx context.Context, set admin.JobSet, w plan.Window) (adm
 	}
 	warnOfRenames(f.Jobs, have, set.Jobs, changes)
 	s.review(&f, have, set, changes)
+	if errStates != nil {
+		f.Warnings = append(f.Warnings, "pauses and waiting runs were not checked: "+errStates.Error())
+	}
 	why, err := s.unreadable(ctx, s.inScope(changes))
 	stranded := strandedRuns(have, states.Jobs, changes, s.now())
 	timers := s.TimerWarnings(ctx, changes...)

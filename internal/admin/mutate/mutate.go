@@ -107,6 +107,7 @@ func New(o Options) *Mutator {
 	if s.now == nil {
 		s.now = time.Now
 	}
+	s.state = unlessSlow(s.state, s.now)
 	return s
 }
 

@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/client"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -49,6 +51,38 @@ func SelectJobs(ctx context.Context, s *Session, from admin.Reader, sel admin.Se
 	if err != nil {
 		return nil, err
 	}
+	return Select(jobs, sel)
+}
+
+// ListForChange returns all jobs for a command that changes something. In an overload, reading their state can
+// take minutes, and the change may be what ends the overload. The jobs then only have their definitions.
+func ListForChange(ctx context.Context, s *Session, from admin.Inspector) (jobs []admin.JobStatus, withState bool, err error) {
+	s.Progress.Say("reading the jobs")
+	if _, isServer := from.(*client.Client); isServer { // it answers from its history
+		jobs, err = from.Jobs(ctx, admin.JobFilter{})
+		return jobs, true, err
+	}
+	jobs, err = admin.AdvisoryRead(ctx, from.Jobs, admin.JobFilter{})
+	if !errors.Is(err, admin.ErrAdvisoryTimeout) {
+		return jobs, true, err
+	}
+	s.Note("warning: the states of the jobs were not checked: %v", err)
+	definitions, err := from.Definitions(ctx)
+	if err != nil {
+		return nil, false, err
+	}
+	if direct, ok := from.(*kafkaBackend); ok {
+		maps.Copy(direct.listed, definitions)
+	}
+	jobs = nil
+	for _, name := range slices.Sorted(maps.Keys(definitions)) {
+		jobs = append(jobs, admin.JobStatus{Job: definitions[name]})
+	}
+	return jobs, false, nil
+}
+
+// Select is like SelectJobs for a list of all jobs, which it changes.
+func Select(jobs []admin.JobStatus, sel admin.Selector) ([]admin.JobStatus, error) {
 	jobs = slices.DeleteFunc(jobs, func(j admin.JobStatus) bool { return !sel.Match(&j.Job.Job) })
 	for _, name := range sel.Names {
 		if slices.ContainsFunc(jobs, func(j admin.JobStatus) bool { return admin.MatchName(name, j.Job.Job.Name) }) {
@@ -112,7 +146,12 @@ type JobTargets struct {
 	BackendFlags
 	Jobs []string `arg:"" optional:"" name:"job" help:"Names of jobs, or patterns such as 'etl/*'."`
 	BulkFlags
+
+	withState bool
 }
+
+// KnowsState reports whether the jobs that Choose has returned have their state, such as a pause.
+func (c *JobTargets) KnowsState() bool { return c.withState }
 
 // Validate is called by kong.
 func (c *JobTargets) Validate() error {
@@ -129,14 +168,19 @@ func (c *JobTargets) Single() bool {
 
 // Choose returns the selected jobs, once the user has approved of them. Of a single job it only
 // knows the name: the request itself finds that job, even if a server's history does not have it yet.
-func (c *JobTargets) Choose(ctx context.Context, s *Session, from admin.Reader, verb string) ([]admin.JobStatus, error) {
+func (c *JobTargets) Choose(ctx context.Context, s *Session, from admin.Inspector, verb string) ([]admin.JobStatus, error) {
 	if c.Single() && !c.DryRun {
 		var j admin.JobStatus
 		j.Job.Job.Name = c.Jobs[0]
 		return []admin.JobStatus{j}, nil
 	}
+	all, withState, err := ListForChange(ctx, s, from)
+	if err != nil {
+		return nil, err
+	}
+	c.withState = withState
 	sel, _ := c.Selector(c.Jobs...) // Validate has checked it
-	jobs, err := SelectJobs(ctx, s, from, sel)
+	jobs, err := Select(all, sel)
 	if err != nil || len(c.Jobs) > 0 && !slices.ContainsFunc(c.Jobs, admin.IsPattern) { // the user has named each one
 		return jobs, err
 	}

@@ -68,7 +68,7 @@ func (c *ApplyCmd) apply(ctx context.Context, s *cmdutil.Session, set admin.JobS
 		return nil, err
 	}
 	defer k.Close()
-	if err := c.checkPrune(ctx, k, set); err != nil {
+	if err := c.checkPrune(ctx, s, k, set); err != nil {
 		return nil, err
 	}
 	if err := c.keepLegacyWindows(ctx, s, k); err != nil {

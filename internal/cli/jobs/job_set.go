@@ -99,11 +99,11 @@ func (f *jobSetFlags) owned() (paths []string, err error) {
 }
 
 // checkPrune refuses to prune the jobs of a file that is still there but was skipped, as for a misspelt "jobs".
-func (f *jobSetFlags) checkPrune(ctx context.Context, from admin.Reader, set admin.JobSet) error {
+func (f *jobSetFlags) checkPrune(ctx context.Context, s *cmdutil.Session, from admin.Inspector, set admin.JobSet) error {
 	if !f.Prune || len(f.skipped) == 0 {
 		return nil
 	}
-	jobs, err := from.Jobs(ctx, admin.JobFilter{})
+	jobs, _, err := cmdutil.ListForChange(ctx, s, from)
 	for i := range jobs {
 		j := &jobs[i].Job.Job
 		at := slices.IndexFunc(f.skipped, func(e app.Skipped) bool { return filepath.Base(e.Name) == filepath.Base(j.Source) })

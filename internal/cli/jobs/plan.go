@@ -74,7 +74,7 @@ func (c *PlanCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	}
 	defer k.Close()
 	s.Progress.Say("reading the jobs")
-	if err := c.checkPrune(ctx, k, set); err != nil {
+	if err := c.checkPrune(ctx, s, k, set); err != nil {
 		return err
 	}
 	if err := c.keepLegacyWindows(ctx, s, k); err != nil {

@@ -2,6 +2,7 @@ package jobs
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/belfry-cron/belfry/internal/admin"
@@ -20,9 +21,10 @@ func (ResumeCmd) Help() string {
 // Run sends the requests.
 func (c *ResumeCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	return c.Act(ctx, s, "resume", func(k admin.Backend, j *admin.JobStatus) (_ cmdutil.JobResult, err error) {
+		withState := c.KnowsState()
 		if c.Single() {
-			found, err := k.JobStatus(ctx, c.Jobs[0])
-			if *j = found.JobStatus; err != nil {
+			*j, withState, err = statusInTime(ctx, k, c.Jobs[0])
+			if err != nil {
 				return cmdutil.JobResult{}, err
 			}
 		}
@@ -32,9 +34,19 @@ func (c *ResumeCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		switch {
 		case def.Paused:
 			return cmdutil.JobResult{Result: "unchanged", Text: fmt.Sprintf("%s stays paused, because it is paused in its definition (%s)", def.Name, render.OrDash(def.Source))}, err
-		case !j.Paused:
+		case withState && !j.Paused:
 			return cmdutil.JobResult{Result: "unchanged", Text: def.Name + " was not paused"}, err
 		}
 		return cmdutil.JobResult{Result: "resumed", Text: def.Name + " is resumed"}, err
 	})
+}
+
+// statusInTime returns only the definition of a job if its state takes too long to read.
+func statusInTime(ctx context.Context, from admin.Inspector, name string) (j admin.JobStatus, withState bool, err error) {
+	found, err := admin.AdvisoryRead(ctx, from.JobStatus, name)
+	if !errors.Is(err, admin.ErrAdvisoryTimeout) {
+		return found.JobStatus, true, err
+	}
+	j.Job, err = from.Job(ctx, name)
+	return j, false, err
 }

@@ -39,7 +39,7 @@ func (c *deadRuns) Validate() error {
 
 // choose returns a request for each selected run, oldest first, once the user has approved of them.
 // There is at least one.
-func (c *deadRuns) choose(ctx context.Context, s *cmdutil.Session, from admin.Reader, verb string) ([]admin.DeadRequest, error) {
+func (c *deadRuns) choose(ctx context.Context, s *cmdutil.Session, from admin.Inspector, verb string) ([]admin.DeadRequest, error) {
 	all, err := c.candidates(ctx, s, from)
 	if err != nil {
 		return nil, err
@@ -101,11 +101,15 @@ func (c *deadRuns) chooseBy(ctx context.Context, s *cmdutil.Session, from admin.
 }
 
 // candidates returns a request for each letter of the jobs with the labels, oldest first.
-func (c *deadRuns) candidates(ctx context.Context, s *cmdutil.Session, from admin.Reader) ([]admin.DeadRequest, error) {
+func (c *deadRuns) candidates(ctx context.Context, s *cmdutil.Session, from admin.Inspector) ([]admin.DeadRequest, error) {
 	labelled := map[string]bool{}
 	if len(c.Label) > 0 {
+		all, _, err := cmdutil.ListForChange(ctx, s, from)
+		if err != nil {
+			return nil, err
+		}
 		sel, _ := c.Selector() // Validate has checked it
-		jobs, err := cmdutil.SelectJobs(ctx, s, from, sel)
+		jobs, err := cmdutil.Select(all, sel)
 		if err != nil {
 			return nil, err
 		}
