@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
+	"github.com/belfry-cron/belfry/internal/admin/mutate"
 	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -86,4 +88,15 @@ func (m *hookMonitor) report(ctx context.Context, faults []string) (err error) {
 	defer cancel()
 	_, err = m.admin.Produce(ctx, m.client, []*kgo.Record{record}, nil)
 	return err
+}
+
+// closeRepeatedHooks closes the dead letters of deliveries that their senders have repeated, until ctx ends.
+func (n *process) closeRepeatedHooks(ctx context.Context, mutator *mutate.Mutator) error {
+	for clock.Sleep(ctx, hooksInterval) {
+		err := mutator.CloseRepeatedHooks(ctx)
+		if err != nil && ctx.Err() == nil && !errors.Is(err, ingest.ErrBehind) {
+			n.Log.Warn("closing the dead letters of repeated webhooks failed", "error", err)
+		}
+	}
+	return nil
 }

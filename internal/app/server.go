@@ -194,6 +194,7 @@ func (n *process) startServer(ctx context.Context, o serving) (string, error) {
 	routes.Handle(hook.Pattern, authn.WithoutLogin(hooks))
 	if o.Hooks != "" {
 		n.roles.start(ctx, "hooks", (&hookMonitor{n, hooks, db, ingester}).run)
+		n.roles.start(ctx, "repeated hooks", func(ctx context.Context) error { return n.closeRepeatedHooks(ctx, mutator) })
 	}
 	n.serveHTTP(ctx, o.HTTPOptions, listener, basepath.Mount(o.basePath(), metrics.count(routes)))
 	return url, nil

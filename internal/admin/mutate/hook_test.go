@@ -46,3 +46,33 @@ func TestNotAllWebhooksWaitForAnAbsentScheduler(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, places, written)
 }
+
+func TestAnAcceptedRepetitionClosesTheLetterOfAWebhook(t *testing.T) {
+	t.Parallel()
+	w, j, now := newWorld(t), backup(), time.Now()
+	j.Schedule, j.Timers = "", &job.Timers{}
+	_, err := w.Admin().EnsureTopics(t.Context(), nil, 0, topicadmin.EnsureOptions{Timers: true})
+	require.NoError(t, err)
+	s := mutate.New(mutate.Options{Topics: w.Topics, Letters: w.DeadLetters})
+	_, err = s.As(editor("ann")).PutJob(t.Context(), j, admin.NoVersion)
+	require.NoError(t, err)
+	delivery := func(key string, at time.Time) run.TimerRequest {
+		return run.TimerRequest{Job: j.Name, Type: run.TimerSet, Key: key, ID: key, At: at}
+	}
+	refuse := func(r run.TimerRequest, why string) { require.NoError(t, s.RefuseTimer(t.Context(), j.Name, &r, why)) }
+
+	refuse(delivery("h:1", now.Add(-time.Second)), "repeated later")
+	refuse(delivery("h:2", now.Add(-time.Second)), "not repeated")
+	_, err = s.SendTimer(t.Context(), delivery("h:1", now))
+	require.NoError(t, err)
+	refuse(delivery("h:1", now), "refused after it was accepted")
+	require.NoError(t, s.CloseRepeatedHooks(t.Context()))
+
+	page, err := w.DeadLetters(t.Context(), admin.DeadFilter{Waiting: true})
+	require.NoError(t, err)
+	var open []string
+	for _, l := range page.Letters {
+		open = append(open, l.Reason)
+	}
+	require.ElementsMatch(t, []string{"timer refused: not repeated", "timer refused: refused after it was accepted"}, open)
+}

@@ -25,6 +25,7 @@ import (
 // Mutator changes jobs and sends requests.
 type Mutator struct {
 	hooksUnderWay atomic.Int32
+	accepted      acceptedHooks
 
 	topics     *query.Topics
 	ensure     func(ctx context.Context, clusters []string) error

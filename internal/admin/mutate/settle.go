@@ -186,16 +186,22 @@ func (b *settling) resendTimer(ctx context.Context, l *admin.DeadLetter) (admin.
 }
 
 func (b *settling) addClosing(l *admin.DeadLetter, action audit.Action) error {
-	place, _ := topic.ParsePosition(l.ID)                                                         // every ID is one
-	at := slices.MaxFunc([]time.Time{b.instant(), l.At.Add(time.Millisecond)}, time.Time.Compare) // of letters with one ID, the earliest counts
-	value, errValue := topic.EncodeDeadLetter(run.DeadLetter{
-		At: at, By: b.who.Name, Reason: string(action), Topic: place.Topic, Partition: place.Partition, Offset: place.Offset,
-		Closes: &run.Closing{Written: l.At, Requeued: action == audit.LetterRequeue, Digest: topic.DeadDigest(&l.DeadLetter)},
-	})
+	closing, at, errClosing := b.closingOf(l, b.who.Name, action)
 	fields, errFields := auditFields(map[string]any{"letter": l.ID})
 	note, err := b.auditRecord(b.who, at, audit.Record{Action: action, Job: cmp.Or(b.o.To, l.Job), After: fields})
-	b.notes, b.closings = append(b.notes, note), append(b.closings, &kgo.Record{Topic: b.topics.Names.Dead(), Key: []byte(l.ID), Value: value})
-	return cmp.Or(errValue, errFields, err)
+	b.notes, b.closings = append(b.notes, note), append(b.closings, closing)
+	return cmp.Or(errClosing, errFields, err)
+}
+
+// closingOf returns the record that closes a letter without a run, and the time in it.
+func (s *Mutator) closingOf(l *admin.DeadLetter, by string, action audit.Action) (closing *kgo.Record, at time.Time, err error) {
+	place, _ := topic.ParsePosition(l.ID)                                                        // every ID is one
+	at = slices.MaxFunc([]time.Time{s.instant(), l.At.Add(time.Millisecond)}, time.Time.Compare) // of letters with one ID, the earliest counts
+	value, err := topic.EncodeDeadLetter(run.DeadLetter{
+		At: at, By: by, Reason: string(action), Topic: place.Topic, Partition: place.Partition, Offset: place.Offset,
+		Closes: &run.Closing{Written: l.At, Requeued: action == audit.LetterRequeue, Digest: topic.DeadDigest(&l.DeadLetter)},
+	})
+	return &kgo.Record{Topic: s.topics.Names.Dead(), Key: []byte(l.ID), Value: value}, at, err
 }
 
 // flush writes what was gathered. A letter is closed only once Kafka has its timer.

@@ -55,7 +55,11 @@ func (s *Mutator) SendTimer(ctx context.Context, r run.TimerRequest) (admin.Time
 	written := false
 	write := func(sent []run.TimerRequest) error {
 		written = true
-		return s.writeTimers(ctx, sent)
+		if err := s.writeTimers(ctx, sent); err != nil {
+			return err
+		}
+		s.accepted.note(&r)
+		return nil
 	}
 	underWay := s.hooksUnderWay.Add(1)
 	defer s.hooksUnderWay.Add(-1)
