@@ -163,10 +163,11 @@ func TestJob(t *testing.T) {
 
 func TestRun(t *testing.T) {
 	w := village(t, noon())
-	h := as(root(), w.site(Options{}))
+	h := as(root(), w.site(Options{Installation: "staging"}))
 	id := string(run.NewID("etl/partners", w.now.Truncate(20*time.Minute).Add(-20*time.Minute), ""))
 	p := get(t, h, "/runs/"+id[:13])
 	require.Equal(t, http.StatusOK, p.status)
+	require.Equal(t, run.ID(id).TraceID("staging").String(), words(p.one("#trace")))
 	require.Contains(t, words(p.one(".note")), "exit code 7; no attempts were left")
 	way := words(p.one(".steps"))
 	for _, step := range []string{"due", "scheduled", "assigned", "to worker-a1", "started", "attempt 1", "attempt 2, to start 41 s after the due time", "command ended", "failed"} {
