@@ -10,9 +10,15 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
+// askingRuns describes the runs that have asked their needs, and may be about to take places.
+type askingRuns struct {
+	count    int
+	hasTimer bool
+}
+
 // assignPlaces decides about the runs that no rule has held back or ended so far.
 func (p *pass) assignPlaces(turns []*Run) {
-	asking := 0
+	var asking askingRuns
 	for _, r := range turns {
 		if r.present() && r.keepsPlace() {
 			p.takePlace(r)
@@ -24,7 +30,8 @@ func (p *pass) assignPlaces(turns []*Run) {
 			p.noteClogged(r)
 		}
 		if p.expectsAnswer(r) {
-			asking++
+			asking.count++
+			asking.hasTimer = asking.hasTimer || r.Origin == Timer
 		}
 	}
 	for _, r := range turns {
@@ -45,8 +52,16 @@ func (p *pass) expectsAnswer(r *Run) bool {
 	return r.Phase == phase.Asking && !overdue
 }
 
-// answerOverdue returns from when no place is kept for a due time whose needs have not answered.
-func (r *Run) answerOverdue() time.Time { return latest(r.NeedsAsked, r.Due).Add(time.Minute) }
+// answerOverdue returns from when no place is kept for a due time whose needs have not answered. That is
+// at most half of the time to the next due time. A job that is due every 10 s, and whose need answers
+// after 15 s, always has a run that is asking. Its backfills and timers would never get a turn.
+func (r *Run) answerOverdue() time.Time {
+	patience := time.Minute
+	if !r.NextDue.IsZero() {
+		patience = min(patience, r.NextDue.Sub(r.Due)/2)
+	}
+	return latest(r.NeedsAsked, r.Due).Add(patience)
+}
 
 // turn decides about a waiting run. It asks for a place, a worker and a permit in this order. A run
 // without a worker takes neither a place nor a permit, so it holds up no other.
@@ -107,10 +122,13 @@ func (p *pass) start(r *Run) Decision {
 
 // offer decides whether a backfill or a timer makes its next run. Until then that can be paused or
 // cancelled, so the answer is Start only if the run could start. If other runs fill the host, one
-// timer queues among them, so that they take turns. asking runs may be about to take places.
-func (p *pass) offer(r *Run, asking int) Decision {
-	rolloutFull := r.Child && p.rollout+asking >= p.rolloutPlaces(r)
-	free := p.hasPlace(r, asking) && !rolloutFull
+// timer queues among them, so that they take turns.
+func (p *pass) offer(r *Run, asking askingRuns) Decision {
+	freeBeside := func(more int) bool {
+		rolloutFull := r.Child && p.rollout+more >= p.rolloutPlaces(r)
+		return p.hasPlace(r, more) && !rolloutFull
+	}
+	free := freeBeside(asking.count)
 	fired := func(o *Run) bool {
 		firstAttempt := o.Origin == Timer && !o.Retry
 		hasTurn := firstAttempt || p.retriesInOrder(o)
@@ -123,7 +141,9 @@ func (p *pass) offer(r *Run, asking int) Decision {
 		return wait(run.ReasonQueueFull)
 	case r.rights.Last && !free, r.rights.Last && r.host.waiting:
 		return wait(run.ReasonOverlap)
-	case !free && asking > 0, !free && slices.ContainsFunc(r.host.runs, fired):
+	case !free && freeBeside(0): // a timer that fired now could take the place of a run that came first
+		return wait(run.ReasonOverlap)
+	case !free && asking.hasTimer, !free && slices.ContainsFunc(r.host.runs, fired):
 		return wait(run.ReasonOverlap)
 	}
 	return p.pace(r)

@@ -170,8 +170,8 @@ func (s *Shard) withNeeds(j *shardJob, w *jobstate.Waiting, rooms backfillRooms,
 		origin := j.st.Origin(w.Trigger, w.Override, w.Backfill)
 		r := admission.Run{ID: w.ID, Origin: origin, Phase: p, Backfill: rooms[w.Backfill], Due: w.Due, Stop: run.Reason(w.Skip)}
 		placeWanted := len(j.st.Backfills) > 0 || j.def.Timers != nil
-		if placeWanted && !w.Trigger.Manual() {
-			r.NeedsAsked = w.Since
+		if placeWanted && p == phase.Asking && !w.Trigger.Manual() {
+			r.NeedsAsked, r.NextDue = w.Since, j.dueTimes().Next(w.Due)
 		}
 		return r
 	}
