@@ -36,7 +36,6 @@ func (s *Shard) decideMissed(j *shardJob, until time.Time, burst int, now time.T
 			break
 		}
 	}
-	j.st.Through = missed[len(missed)-1]
 	s.settleMissed(j, missed, first, now)
 	return more
 }
@@ -68,6 +67,9 @@ func (s *Shard) settleMissed(j *shardJob, missed []time.Time, first int, now tim
 			s.skip(j, row, why, now)
 			row, why = span{}, reason
 		}
+		// A query tells the upstream job that the results up to Through are no longer wanted. If Through
+		// were the last missed due time already, that job could forget them before it reads the next query.
+		j.st.Through = due
 		switch {
 		case single:
 			s.decideAs(j, due, run.TriggerCatchUp, reason, now)
