@@ -86,13 +86,10 @@ func (l *Ledger) HostsLeftOf(id run.ID, job string, due time.Time) (left HostsLe
 		own, _ = l.Run(own.Parent)
 	}
 	states := map[string]run.State{}
-	for _, e := range l.Entries(job, due, due) {
-		if e.Run == nil || !e.Run.IsParent() || e.Run.TimerKey != own.TimerKey {
-			continue
-		}
-		children := l.Children(e.Run)
-		left.FannedOut, left.Unfinished = true, left.Unfinished || !e.Run.Ended()
-		left.Unknown = left.Unknown || len(children) < max(len(e.Run.Hosts), 1)
+	for _, parent := range l.parentsByEnd(job, due, own.TimerKey) {
+		children := l.Children(parent)
+		left.FannedOut, left.Unfinished = true, left.Unfinished || !parent.Ended()
+		left.Unknown = left.Unknown || len(children) < max(len(parent.Hosts), 1)
 		for i := range children {
 			switch c := &children[i]; {
 			case c.State == run.StateSucceeded:
@@ -112,6 +109,24 @@ func (l *Ledger) HostsLeftOf(id run.ID, job string, due time.Time) (left HostsLe
 	}
 	left.Failed, left.Missed = in(run.StateDead), in(run.StateSkipped)
 	return left
+}
+
+// parentsByEnd returns the parents of a due time and a timer key in the order of their ends, and then the
+// unfinished ones. Two backfills can run a due time at once. If the one that began first fails after the
+// other has succeeded, the due time may count as failed, and a repair needs the hosts of that failure.
+func (l *Ledger) parentsByEnd(job string, due time.Time, timerKey string) []*Run {
+	var ended, unfinished []*Run
+	for _, e := range l.Entries(job, due, due) {
+		switch {
+		case e.Run == nil, !e.Run.IsParent(), e.Run.TimerKey != timerKey:
+		case e.Run.Ended():
+			ended = append(ended, e.Run)
+		default:
+			unfinished = append(unfinished, e.Run)
+		}
+	}
+	slices.SortStableFunc(ended, func(a, b *Run) int { return a.EndedAt.Compare(b.EndedAt) })
+	return append(ended, unfinished...)
 }
 
 // HostList names the first hosts, and counts the others.

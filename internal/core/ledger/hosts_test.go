@@ -21,3 +21,20 @@ func TestTimersWithOneTimeHaveTheirOwnHostsLeft(t *testing.T) {
 	require.Empty(t, l.HostsLeftOf(run.NewID("j", due, "good"), "j", due).Failed)
 	require.False(t, l.HostsLeft("j", due).FannedOut, "a timer's run is not that of the schedule")
 }
+
+func TestTheRunThatEndsLastSaysWhichHostsAreLeft(t *testing.T) {
+	due := time.Unix(1e9, 0).UTC()
+	failedHosts := func(failureEnds, successEnds time.Duration) []string {
+		l := ledger.New(ledger.Options{})
+		put := func(state run.State, ends time.Duration) {
+			id := run.NewID("j", due, string(state))
+			l.Put(ledger.Run{ID: id, Job: "j", Due: due, State: state, Hosts: []string{"h"}, EndedAt: due.Add(ends)})
+			l.Put(ledger.Run{ID: run.ChildID(id, "h"), Job: "j", Due: due, State: state, Parent: id, Host: "h"})
+		}
+		put(run.StateDead, failureEnds)
+		put(run.StateSucceeded, successEnds)
+		return l.HostsLeft("j", due).Failed
+	}
+	require.Empty(t, failedHosts(time.Minute, time.Hour))
+	require.Equal(t, []string{"h"}, failedHosts(time.Hour, time.Minute))
+}
