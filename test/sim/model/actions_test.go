@@ -286,13 +286,14 @@ func (w *world) backfill(first *modelJob) {
 	from := max(w.rescheduled+1, w.today-w.IntN(8))
 	to, parts := min(w.today, from+w.IntN(6)), pick(w, w.chainOf(first.def.Name, pick(w, w.names...)), map[string]*run.Chain{first.def.Name: nil})
 	for name := range parts {
-		if j := w.jobs[name]; from > to || len(j.owed) > 0 || w.lags(j) || j.tooBusyForBackfill() {
+		if j := w.jobs[name]; len(w.periods(j, from, to)) == 0 || len(j.owed) > 0 || w.lags(j) || j.tooBusyForBackfill() {
 			return
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(parts)) {
 		j := w.jobs[name]
 		req := run.Request{Type: run.RequestBackfill, ID: w.newID(), From: dayAt(from), To: dayAt(to), Parallel: run.MaxParallel, Chain: parts[name]}
+		req.Ranges = w.periods(j, from, to)
 		for day := from; day <= to; day++ {
 			if j.results[day] != nil {
 				req.Known = append(req.Known, w.known(w.repeat(j, day, &req))...)
@@ -300,6 +301,28 @@ func (w *world) backfill(first *modelJob) {
 		}
 		w.request(j, req)
 	}
+}
+
+// periods returns the periods of a backfill. Like the planner, it leaves out the days that a calendar two or more jobs
+// further up excludes: the job in between may have forgotten that they do not count. The shards leave out the others.
+func (w *world) periods(j *modelJob, from, to int) (all []run.Range) {
+	followed := w.jobs[j.def.Follows()]
+	excludedFurtherUp := func(day int) bool {
+		if followed == nil || followed.every > 0 {
+			return false
+		}
+		return w.scheduled(j, day) && w.scheduled(followed, day) && !w.counts(followed, day)
+	}
+	for day := from; day <= to; day++ {
+		switch last := len(all) - 1; {
+		case excludedFurtherUp(day):
+		case last >= 0 && all[last].To.Equal(dayAt(day-1)):
+			all[last].To = dayAt(day)
+		default:
+			all = append(all, run.Range{From: dayAt(day), To: dayAt(day)})
+		}
+	}
+	return all
 }
 
 // tooBusyForBackfill reports whether a further backfill would meet limits that the model does not have.

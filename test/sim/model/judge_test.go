@@ -220,8 +220,6 @@ func (w *world) judgeWait(r *modelRun, n job.Need) {
 	up, told := w.jobs[n.Job], r.told[n.Job]
 	// A backfill passes over due times that do not count only when its job has room.
 	unreached := r.inChain[n.Job] != "" && w.holdsBackfills(up) && told.Result == run.ResultPending && told.Due.IsZero()
-	// Unlike the planner, the model backfills due times that a job further up excludes. The one in between may have forgotten that.
-	unreached = unreached || r.inChain[n.Job] != "" && w.uncounted[told.Run] != nil && told.Blocked
 	if unreached || w.forgotten(r, &told) || w.lags(up) || r.job.every == 0 && w.lags(w.jobs[r.job.def.Follows()]) {
 		return
 	}

@@ -65,6 +65,9 @@ func TestRareHistoriesAgreeWithTheModel(t *testing.T) {
 		"a missed teardown becomes an ordinary dependant":    810759,
 		"the due time before the previous one is repeated":   920035,
 		"a repair loses a run to a plain backfill":           920435,
+		"a backfill leaves out a holiday further up":         700292,
+		"the older of two backfills fails on a host":         920460,
+		"a need reads the first query after an outage alone": 920682,
 	} {
 		t.Run(name, func(t *testing.T) { newWorld(t, seed, withAdmission(seed)).play() })
 	}
