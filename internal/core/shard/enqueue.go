@@ -35,7 +35,7 @@ func (s *Shard) dispatch(j *shardJob, a *jobstate.Active, d *admission.Decision,
 	s.takeTicket(j, a, now)
 	r.Deadline = s.admissionJob(j).Deadline(d.Run).UTC()
 	r.Fence, r.NotBefore = j.st.Fence+1, a.NotBefore.UTC()
-	existing := s.unrecorded.take(a)
+	existing := s.unrecorded.take(j.name, a)
 	if existing != nil {
 		r.Fence = existing.claimed.Fence
 	}

@@ -21,7 +21,10 @@ const maxUnrecorded = maxEffects
 // A new owner learns of those that it replays.
 type unrecordedDispatches map[attemptKey]*unrecorded
 
+// attemptKey has the job, because note checks a fence against the job that the report names. A report
+// that names one job and a run of another must not move the fence of the second.
 type attemptKey struct {
+	job     string
 	id      run.ID
 	attempt int
 }
@@ -34,7 +37,7 @@ type unrecorded struct {
 
 // note handles a report that Concerns has refused.
 func (all unrecordedDispatches) note(st *jobstate.JobState, ev run.Event) {
-	key := attemptKey{ev.Run, ev.Attempt}
+	key := attemptKey{st.Job, ev.Run, ev.Attempt}
 	u := all[key]
 	if ev.Type == run.EventClaimed {
 		// A fence far ahead is from no transaction of this shard, and must not move the job's fence.
@@ -68,8 +71,8 @@ func (all unrecordedDispatches) add(key attemptKey, claimed run.Event) {
 }
 
 // take removes and returns the dispatch of the attempt of a, or nil if there is none.
-func (all unrecordedDispatches) take(a *jobstate.Active) *unrecorded {
-	key := attemptKey{a.ID, a.Attempt}
+func (all unrecordedDispatches) take(job string, a *jobstate.Active) *unrecorded {
+	key := attemptKey{job, a.ID, a.Attempt}
 	u := all[key]
 	delete(all, key)
 	if u == nil || u.claimed.Fence <= a.Fence { // the attempt was dispatched again since
