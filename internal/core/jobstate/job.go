@@ -224,7 +224,7 @@ func (st *JobState) Remember(sum Summary, reason string) {
 	if a != nil {
 		st.ranOne(a.Backfill, sum.State)
 	}
-	watched := a == nil || a.Trigger != run.TriggerBackfill || st.recoversBy(sum)
+	watched := a == nil || a.Trigger != run.TriggerBackfill
 	if st.Watch != nil && watched {
 		st.Watch.ended(sum)
 	}

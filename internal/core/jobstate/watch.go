@@ -149,26 +149,31 @@ func Union(a, b []string) []string {
 	return a
 }
 
-// recoversBy reports whether the result of a backfill's run makes up for a due time by which the job is failing.
-func (st *JobState) recoversBy(sum Summary) bool {
+// FailsBy reports whether the job is failing, and the run of this due time is one of the failures.
+func (st *JobState) FailsBy(due time.Time) bool {
 	failing := st.Watch != nil && st.Watch.Failures > 0
-	if !failing || sum.State != run.StateSucceeded || sum.Due.Before(st.Watch.SuccessDue) {
+	if !failing || due.Before(st.Watch.SuccessDue) {
 		return false
 	}
-	return slices.ContainsFunc(st.Recent, func(r Summary) bool { return r.State == run.StateDead && r.Due.Equal(sum.Due) })
+	return slices.ContainsFunc(st.Recent, func(r Summary) bool { return r.State == run.StateDead && r.Due.Equal(due) })
 }
 
-// ended handles the end of a run that belongs to no backfill, or by which the job recovers.
+// ended handles the end of a run that belongs to no backfill.
 func (w *Watch) ended(sum Summary) {
 	switch sum.State {
 	case run.StateSucceeded:
-		w.Success, w.SuccessDue = latest(w.Success, sum.EndedAt), latest(w.SuccessDue, sum.Due)
-		w.Failures, w.Skips, w.SkipsFrom, w.Open = 0, 0, time.Time{}, nil
+		w.NoteSuccess(sum.Due, sum.EndedAt)
 	case run.StateDead:
 		w.Failures++
 	case run.StateQueued, run.StateClaimed, run.StateStarted, run.StateWaiting, run.StateFailed, run.StateTimedOut,
 		run.StateCancelled, run.StateLost, run.StateSkipped:
 	}
+}
+
+// NoteSuccess handles a success that ends the job's failures and incidents.
+func (w *Watch) NoteSuccess(due, endedAt time.Time) {
+	w.Success, w.SuccessDue = latest(w.Success, endedAt), latest(w.SuccessDue, due)
+	w.Failures, w.Skips, w.SkipsFrom, w.Open = 0, 0, time.Time{}, nil
 }
 
 // NoteBegun handles the beginning of a run.

@@ -174,6 +174,9 @@ func (s *Shard) end(j *shardJob, a *jobstate.Active, fin run.Event, now time.Tim
 	s.event(ev, now)
 	s.settled(a)
 	delete(s.unfit, a.ID)
+	if fin.State == run.StateSucceeded {
+		s.recoverByBackfill(j, a, now)
+	}
 	j.st.Remember(jobstate.Summary{
 		ID: a.ID, Due: a.Due, State: fin.State, Attempts: a.Attempt, EndedAt: now.UTC(), Took: jobstate.Took(fin.Outcome),
 	}, ev.Reason)

@@ -111,16 +111,18 @@ func (s *Shard) notifySkipped(j *shardJob, ev *run.Event, now time.Time) {
 
 func keyOf(at time.Time) string { return at.UTC().Format(time.RFC3339Nano) }
 
+// recoverByBackfill ends the failures of j if a, which has just succeeded, is a backfill that makes up for one. A dry
+// run with other parameters does not. A new owner replays without the job's defaults, so the state is written.
+func (s *Shard) recoverByBackfill(j *shardJob, a *jobstate.Active, endedAt time.Time) {
+	if !a.IsChild() && j.makesUpForDueTime(a) && j.st.FailsBy(a.Due) {
+		j.st.Watch.NoteSuccess(a.Due, endedAt.UTC())
+		s.write(j)
+	}
+}
+
 // notifySucceeded writes the notices about a success, and about the incidents that it ends.
 func (s *Shard) notifySucceeded(j *shardJob, a *jobstate.Active, was *jobstate.Watch, ev *run.Event, now time.Time) {
 	if was == nil || !j.watched() || a.IsChild() {
-		return
-	}
-	// A backfill with other parameters, such as a dry run, makes up for no failure. The state cannot
-	// tell without the job's defaults, so it has closed the incidents.
-	if a.Trigger == run.TriggerBackfill && was.Failures > 0 && !j.makesUpForDueTime(a) {
-		j.st.Watch = was
-		s.write(j)
 		return
 	}
 	n := noticeOf(a, ev)

@@ -183,6 +183,7 @@ func (s *Shard) finished(j *shardJob, a *jobstate.Active, ev run.Event, now time
 		s.settled(a)
 		delete(s.unfit, a.ID)
 		was, succeeded := j.st.Watch.Clone(), *a
+		s.recoverByBackfill(j, a, ev.At)
 		j.st.Succeed(a, &ev)
 		s.notifySucceeded(j, &succeeded, was, &ev, now)
 	case a.Cancel != "":
