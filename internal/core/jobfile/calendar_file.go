@@ -70,14 +70,14 @@ func (y *yamlFile) references() []string {
 			continue
 		}
 		seen[items] = true
-		for _, item := range items.items {
+		for _, item := range items.Items {
 			if seen[item] {
 				continue
 			}
 			seen[item] = true
-			for _, kv := range item.pairs {
-				if kv.key == "ical" && kv.value != nil && kv.value.kind == scalar && kv.value.text != "" {
-					names = append(names, beside(y.source.name, kv.value.text))
+			for _, kv := range item.Pairs {
+				if kv.Key.Text == "ical" && kv.Value != nil && kv.Value.Kind == scalar && kv.Value.Text != "" {
+					names = append(names, beside(y.source.name, kv.Value.Text))
 				}
 			}
 		}
@@ -88,13 +88,13 @@ func (y *yamlFile) references() []string {
 // calendarItems returns the lists under the key calendars of a file.
 func calendarItems(root *node) []*node {
 	var lists []*node
-	for _, kv := range root.pairs {
-		if kv.key != "calendars" || kv.value == nil {
+	for _, kv := range root.Pairs {
+		if kv.Key.Text != "calendars" || kv.Value == nil {
 			continue
 		}
-		for _, c := range kv.value.pairs {
-			if c.value != nil {
-				lists = append(lists, c.value)
+		for _, c := range kv.Value.Pairs {
+			if c.Value != nil {
+				lists = append(lists, c.Value)
 			}
 		}
 	}
@@ -115,23 +115,23 @@ func (p *parse) openCalendars(y *yamlFile) {
 	if y.calendars == nil {
 		return
 	}
-	for _, kv := range y.calendars.pairs {
-		field := "calendars." + kv.key
-		fail := func(message, hint string) { p.fail(y.source.problem(kv.at, field, message, hint)) }
-		first, taken := p.calendars[kv.key]
+	for _, kv := range y.calendars.Pairs {
+		field := "calendars." + kv.Key.Text
+		fail := func(message, hint string) { p.fail(y.source.problem(y.source.at(kv.Key), field, message, hint)) }
+		first, taken := p.calendars[kv.Key.Text]
 		switch {
-		case kv.value == nil: // already reported
-			p.calendars[kv.key] = &definition{broken: true}
-		case !job.OnlyAlphanumeric(kv.key, "._-") || len(kv.key) > job.MaxCalendarName:
-			fail(fmt.Sprintf("%q is not a name for a calendar", kv.key), fmt.Sprintf("letters, digits and . _ -, at most %d", job.MaxCalendarName))
+		case kv.Value == nil: // already reported
+			p.calendars[kv.Key.Text] = &definition{broken: true}
+		case !job.OnlyAlphanumeric(kv.Key.Text, "._-") || len(kv.Key.Text) > job.MaxCalendarName:
+			fail(fmt.Sprintf("%q is not a name for a calendar", kv.Key.Text), fmt.Sprintf("letters, digits and . _ -, at most %d", job.MaxCalendarName))
 		case taken:
-			fail(fmt.Sprintf("a second calendar is named %q", kv.key), fmt.Sprintf("the first is at %s:%s", first.source.name, first.at))
-		case kv.value.kind != list:
-			fail("expected a list of days, found "+kv.value.found(), "dates, ranges of dates, rrule: or ical: entries")
-			p.calendars[kv.key] = &definition{broken: true, source: y.source, at: kv.at}
+			fail(fmt.Sprintf("a second calendar is named %q", kv.Key.Text), fmt.Sprintf("the first is at %s:%s", first.source.name, first.at))
+		case kv.Value.Kind != list:
+			fail("expected a list of days, found "+found(kv.Value), "dates, ranges of dates, rrule: or ical: entries")
+			p.calendars[kv.Key.Text] = &definition{broken: true, source: y.source, at: y.source.at(kv.Key)}
 		default:
-			p.calendars[kv.key] = &definition{source: y.source, at: kv.at, items: kv.value, calendar: job.Calendar{Name: kv.key}}
-			p.order = append(p.order, kv.key)
+			p.calendars[kv.Key.Text] = &definition{source: y.source, at: y.source.at(kv.Key), items: kv.Value, calendar: job.Calendar{Name: kv.Key.Text}}
+			p.order = append(p.order, kv.Key.Text)
 		}
 	}
 }
@@ -141,18 +141,18 @@ func (p *parse) readCalendars() {
 	for _, name := range p.order {
 		d := p.calendars[name]
 		r := calendarReader{p: p, definition: d, field: "calendars." + name, before: p.failures()}
-		for i, n := range d.items.items {
+		for i, n := range d.items.Items {
 			if n == nil {
 				d.broken = true
 				continue
 			}
 			p.dates++
 			if p.dates > maxDates {
-				r.fail(n.at, r.field, fmt.Sprintf("the calendars hold more than %d entries", maxDates), "")
+				r.fail(r.source.at(n), r.field, fmt.Sprintf("the calendars hold more than %d entries", maxDates), "")
 				break
 			}
 			if r.item(job.IndexPath(r.field, i), n); p.days > maxDays {
-				r.fail(n.at, r.field, fmt.Sprintf("the calendars expand to more than %d days and exceptions", maxDays), "")
+				r.fail(r.source.at(n), r.field, fmt.Sprintf("the calendars expand to more than %d days and exceptions", maxDays), "")
 				break
 			}
 			if p.failures()-r.before > job.MaxProblems {
@@ -188,19 +188,19 @@ func (r *calendarReader) fail(at span, field, message, hint string) {
 }
 
 func (r *calendarReader) item(field string, n *node) {
-	r.p.days += len(n.pairs)
-	switch n.kind {
+	r.p.days += len(n.Pairs)
+	switch n.Kind {
 	case scalar:
-		s, message, hint := dates.ParseRange(respellDays(n.text))
+		s, message, hint := dates.ParseRange(respellDays(n.Text))
 		if message != "" {
-			r.fail(n.at, field, message, hint)
+			r.fail(r.source.at(n), field, message, hint)
 			return
 		}
 		r.fixed = append(r.fixed, s)
 	case mapping:
 		r.mapped(field, n)
 	case list, nothing:
-		r.fail(n.at, field, "expected a date, a range of dates, or a mapping with rrule or ical, found "+n.found(), "")
+		r.fail(r.source.at(n), field, "expected a date, a range of dates, or a mapping with rrule or ical, found "+found(n), "")
 	}
 }
 
@@ -209,30 +209,30 @@ func (r *calendarReader) mapped(field string, n *node) {
 	known := []string{"rrule", "from", "except", "ical"}
 	values := map[string]*node{}
 	before := r.p.failures()
-	for _, kv := range n.pairs {
-		at := field + "." + kv.key
+	for _, kv := range n.Pairs {
+		at := field + "." + kv.Key.Text
 		switch {
-		case !slices.Contains(known, kv.key):
-			r.fail(kv.at, at, "unknown field", suggest.DidYouMean(kv.key, known))
-		case kv.value == nil: // already reported
+		case !slices.Contains(known, kv.Key.Text):
+			r.fail(r.source.at(kv.Key), at, "unknown field", suggest.DidYouMean(kv.Key.Text, known))
+		case kv.Value == nil: // already reported
 			r.broken = true
 			return
-		case kv.value.kind != scalar && kv.key != "except":
-			r.fail(kv.value.at, at, "expected a string, found "+kv.value.found(), "")
+		case kv.Value.Kind != scalar && kv.Key.Text != "except":
+			r.fail(r.source.at(kv.Value), at, "expected a string, found "+found(kv.Value), "")
 		default:
-			values[kv.key] = kv.value
+			values[kv.Key.Text] = kv.Value
 		}
 	}
 	switch {
 	case r.p.failures() > before:
 	case values["ical"] != nil && len(values) > 1:
-		r.fail(n.at, field, "ical goes with no other field", "write two entries")
+		r.fail(r.source.at(n), field, "ical goes with no other field", "write two entries")
 	case values["ical"] != nil:
 		r.file(field+".ical", values["ical"])
 	case values["rrule"] != nil:
 		r.rule(field, values)
 	default:
-		r.fail(n.at, field, "has neither rrule nor ical", "a date stands alone: 2026-12-24")
+		r.fail(r.source.at(n), field, "has neither rrule nor ical", "a date stands alone: 2026-12-24")
 	}
 }
 
@@ -240,21 +240,21 @@ func (r *calendarReader) rule(field string, values map[string]*node) {
 	n, rule := values["rrule"], job.Rule{}
 	from := dates.Day(0)
 	if begin := values["from"]; begin != nil {
-		s, message, hint := dates.ParseRange(respellDays(begin.text))
+		s, message, hint := dates.ParseRange(respellDays(begin.Text))
 		if message == "" && s.First != s.Last {
 			message, hint = "is a range, not a day", "for example 2026-01-02"
 		}
 		if from = s.First; message != "" {
-			r.fail(begin.at, field+".from", message, hint)
+			r.fail(r.source.at(begin), field+".from", message, hint)
 			return
 		}
 		rule.From = from.String()
 	}
-	made, wrong := dates.ParseRule(n.text, from, rule.From != "")
+	made, wrong := dates.ParseRule(n.Text, from, rule.From != "")
 	if wrong != nil {
-		at := n.at
-		if at.verbatim && wrong.Offset <= len(n.text) {
-			at.column += len([]rune(n.text[:wrong.Offset]))
+		at := r.source.at(n)
+		if at.verbatim && wrong.Offset <= len(n.Text) {
+			at.column += len([]rune(n.Text[:wrong.Offset]))
 			at.length = wrong.Length
 		}
 		r.fail(at, field+".rrule", wrong.Message, wrong.Hint)
@@ -268,7 +268,7 @@ func (r *calendarReader) rule(field string, values map[string]*node) {
 		r.p.days += made.Count
 	case r.p.barren < maxBarren && !made.Comes():
 		r.p.barren++
-		r.fail(n.at, field+".rrule", "no day ever matches this rule", "")
+		r.fail(r.source.at(n), field+".rrule", "no day ever matches this rule", "")
 	default:
 		r.calendar.Rules = append(r.calendar.Rules, rule)
 	}
@@ -283,8 +283,8 @@ func (r *calendarReader) exceptions(field string, n *node) []dates.Range {
 		return nil
 	}
 	items := []*node{n}
-	if n.kind == list {
-		items = n.items
+	if n.Kind == list {
+		items = n.Items
 	}
 	if r.p.days += len(items); r.p.days > maxDays {
 		return nil
@@ -294,12 +294,12 @@ func (r *calendarReader) exceptions(field string, n *node) []dates.Range {
 		switch {
 		case item == nil:
 			r.broken = true
-		case item.kind != scalar:
-			r.fail(item.at, field, "expected a date or a range of dates, found "+item.found(), "")
+		case item.Kind != scalar:
+			r.fail(r.source.at(item), field, "expected a date or a range of dates, found "+found(item), "")
 		default:
-			s, message, hint := dates.ParseRange(respellDays(item.text))
+			s, message, hint := dates.ParseRange(respellDays(item.Text))
 			if message != "" {
-				r.fail(item.at, field, message, hint)
+				r.fail(r.source.at(item), field, message, hint)
 			}
 			all = append(all, s)
 		}
@@ -310,14 +310,14 @@ func (r *calendarReader) exceptions(field string, n *node) []dates.Range {
 // file reads an iCalendar file. It reads each file once, even if several
 // calendars refer to it.
 func (r *calendarReader) file(field string, n *node) {
-	name := beside(r.source.name, n.text)
+	name := beside(r.source.name, n.Text)
 	f, ok := r.p.icals[name]
 	if !ok {
 		message, hint := fmt.Sprintf("there is no file %s that can be read", name), "the path is relative to the job file"
-		if strings.Contains(n.text, "://") { // the address of a private calendar is its password
+		if strings.Contains(n.Text, "://") { // the address of a private calendar is its password
 			message, hint = "is an address, not a path", "download the calendar, and name that file"
 		}
-		r.fail(n.at, field, message, hint)
+		r.fail(r.source.at(n), field, message, hint)
 		return
 	}
 	if !f.read {
@@ -370,11 +370,11 @@ func (p *parse) openBlackouts(y *yamlFile) {
 	if y.blackouts == nil {
 		return
 	}
-	d := newDraft(y.source, y.blackouts.at)
+	d := newDraft(y.source, y.source.at(y.blackouts))
 	r := &reader{source: y.source, room: maxExpanded, zone: p.checker.Zone}
 	var all []job.Blackout
-	clusters := make([][]string, len(y.blackouts.items))
-	for i, n := range y.blackouts.items {
+	clusters := make([][]string, len(y.blackouts.Items))
+	for i, n := range y.blackouts.Items {
 		var w windows
 		r.entry(d, job.IndexPath("blackouts", i), n, &w)
 		b, names := w.blackout, w.clusters
@@ -384,7 +384,7 @@ func (p *parse) openBlackouts(y *yamlFile) {
 		all, clusters[i] = append(all, b), names
 	}
 	if p.fail(r.problems...); r.spent > r.room {
-		p.fail(y.source.problem(y.blackouts.at, "blackouts", fmt.Sprintf("with their aliases written out, they are longer than %d MiB", maxExpanded>>20), ""))
+		p.fail(y.source.problem(y.source.at(y.blackouts), "blackouts", fmt.Sprintf("with their aliases written out, they are longer than %d MiB", maxExpanded>>20), ""))
 		return
 	}
 	findings := p.checker.CheckBlackouts(all)
@@ -423,8 +423,8 @@ func (p *parse) blackoutsOf(cluster string) []job.Blackout {
 // calendars reads a job's field that names one or more calendars.
 func (r *reader) calendars(d *draft, field string, n *node, into *[]job.Calendar) {
 	items := []*node{n}
-	if n.kind == list {
-		items = n.items
+	if n.Kind == list {
+		items = n.Items
 	}
 	*into = nil
 	for i, item := range items {
@@ -433,10 +433,10 @@ func (r *reader) calendars(d *draft, field string, n *node, into *[]job.Calendar
 			d.broke(field)
 			continue
 		}
-		d.places.set(at, item.at)
-		c, message, hint, ok := r.lookup(item.text)
+		d.places.set(at, r.source.at(item))
+		c, message, hint, ok := r.lookup(item.Text)
 		if message != "" {
-			r.fail(d, item.at, field, message, hint)
+			r.fail(d, r.source.at(item), field, message, hint)
 		}
 		if !ok {
 			d.broke(field)
@@ -448,12 +448,12 @@ func (r *reader) calendars(d *draft, field string, n *node, into *[]job.Calendar
 
 // windows reads the blackouts of a job.
 func (r *reader) windows(d *draft, field string, n *node) {
-	if n.kind != list {
-		r.fail(d, n.at, field, "expected a list of windows, found "+n.found(), `each with a name and weekly, or from and to`)
+	if n.Kind != list {
+		r.fail(d, r.source.at(n), field, "expected a list of windows, found "+found(n), `each with a name and weekly, or from and to`)
 		return
 	}
 	d.job.Blackouts = nil
-	for i, item := range n.items {
+	for i, item := range n.Items {
 		d.job.Blackouts = append(d.job.Blackouts, job.Blackout{})
 		r.entry(d, job.IndexPath(field, i), item, &d.job.Blackouts[i])
 	}
@@ -461,18 +461,18 @@ func (r *reader) windows(d *draft, field string, n *node) {
 
 func (r *reader) names(d *draft, field string, n *node) []string {
 	names := []string{}
-	if n == nil || n.kind != list || len(n.items) == 0 {
+	if n == nil || n.Kind != list || len(n.Items) == 0 {
 		if n != nil {
-			r.fail(d, n.at, field, "expected a list of clusters", "leave the key out for all of them")
+			r.fail(d, r.source.at(n), field, "expected a list of clusters", "leave the key out for all of them")
 		}
 		return names
 	}
-	for i, item := range n.items {
+	for i, item := range n.Items {
 		at := job.IndexPath(field, i)
 		var name string
 		r.text(d, at, item, &name)
 		if item != nil {
-			d.places.set(at, item.at)
+			d.places.set(at, r.source.at(item))
 		}
 		names = append(names, name)
 	}
@@ -484,9 +484,9 @@ func (r *reader) instant(d *draft, field string, n *node, into *time.Time) {
 	if !r.scalar(d, field, n, form) {
 		return
 	}
-	at, ok := schedule.SpeltInstant(n.text)
+	at, ok := schedule.SpeltInstant(n.Text)
 	if !ok || at.Nanosecond() != 0 || at.Unix() <= 0 {
-		r.fail(d, n.at, field, "expected "+form+", found "+job.Quote(n.text), "")
+		r.fail(d, r.source.at(n), field, "expected "+form+", found "+job.Quote(n.Text), "")
 		return
 	}
 	*into = at.UTC()

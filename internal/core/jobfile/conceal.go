@@ -20,15 +20,15 @@ func keyName(key string) string {
 	return "the key"
 }
 
-// path returns the field of a pair that is unknown or empty. A key without a
-// value may be the rest of a value, as in {PASSWORD: a,b7}; path leaves it out
+// pathOf returns the field of a pair that is unknown or empty. A key without a
+// value may be the rest of a value, as in {PASSWORD: a,b7}; pathOf leaves it out
 // unless it looks like a name.
-func (kv pair) path(parent string) string {
-	isName := yamlfile.IsName(kv.key) && (parent != "env" || strings.ToUpper(kv.key) == kv.key)
-	if kv.value != nil && kv.value.kind == nothing && !isName {
+func pathOf(kv pair, parent string) string {
+	isName := yamlfile.IsName(kv.Key.Text) && (parent != "env" || strings.ToUpper(kv.Key.Text) == kv.Key.Text)
+	if kv.Value != nil && kv.Value.Kind == nothing && !isName {
 		return parent
 	}
-	return strings.TrimPrefix(parent+"."+kv.key, ".")
+	return strings.TrimPrefix(parent+"."+kv.Key.Text, ".")
 }
 
 // conceal removes what looks like NAME=value, an address or credentials: from

@@ -59,31 +59,31 @@ func TestExampleUsesEveryField(t *testing.T) {
 	require.Nil(t, problem)
 	docs, wrong := yamlfile.Documents(s.text)
 	require.Nil(t, wrong)
-	root, problems, _ := newTree(s).read(docs[0])
+	root, problems, _ := s.build(s.newBuilder(), docs[0])
 	require.Empty(t, problems)
 	used := map[string]bool{}
 	var mark func(prefix string, n *node)
 	mark = func(prefix string, n *node) {
-		for _, kv := range n.pairs {
-			used[prefix+kv.key] = true
+		for _, kv := range n.Pairs {
+			used[prefix+kv.Key.Text] = true
 			if prefix == "params." {
-				mark("params.NAME.", kv.value)
-			} else if kv.value.kind == mapping {
-				mark(prefix+kv.key+".", kv.value)
+				mark("params.NAME.", kv.Value)
+			} else if kv.Value.Kind == mapping {
+				mark(prefix+kv.Key.Text+".", kv.Value)
 			}
 		}
 	}
 	mark("", root)
-	for _, kv := range root.pairs {
-		if kv.key == "jobs" {
-			for _, n := range kv.value.items {
+	for _, kv := range root.Pairs {
+		if kv.Key.Text == "jobs" {
+			for _, n := range kv.Value.Items {
 				mark("", n)
 			}
 		}
 	}
-	for _, kv := range root.pairs {
-		if kv.key == "defaults" {
-			mark("", kv.value)
+	for _, kv := range root.Pairs {
+		if kv.Key.Text == "defaults" {
+			mark("", kv.Value)
 		}
 	}
 	want := []string{"clusters", "calendars", "blackouts", "defaults", "jobs"}

@@ -12,8 +12,8 @@ import (
 // integers reads one whole number or a list of them.
 func (r *reader) integers(d *draft, field string, n *node, into *[]int) {
 	items := []*node{n}
-	if n != nil && n.kind == list {
-		items = n.items
+	if n != nil && n.Kind == list {
+		items = n.Items
 	}
 	*into = nil
 	for i, item := range items {
@@ -25,18 +25,18 @@ func (r *reader) integers(d *draft, field string, n *node, into *[]int) {
 // http reads a request. The fields that may name secrets have forms of their own.
 func (r *reader) http(d *draft, path string, n *node, h *job.HTTP) {
 	for _, kv := range r.parts(d, path, n, keysOf(h, false)) {
-		switch at := path + "." + kv.key; {
-		case kv.value == nil: // already reported
+		switch at := path + "." + kv.Key.Text; {
+		case kv.Value == nil: // already reported
 			d.broke(at)
-		case kv.key == "headers":
-			r.textsAndSecrets(d, at, kv.value, &h.Headers, &h.SecretHeaders)
-		case kv.key == "body" && isJSONTemplate(n, kv.value):
-			h.Body = r.json(d, at, kv.value)
-		case kv.key == "body" && kv.value.kind != scalar:
-			r.fail(d, kv.value.at, at, "expected a string, found "+kv.value.found(), `JSON needs quotes, as in '{"a": 1}'`)
+		case kv.Key.Text == "headers":
+			r.textsAndSecrets(d, at, kv.Value, &h.Headers, &h.SecretHeaders)
+		case kv.Key.Text == "body" && isJSONTemplate(n, kv.Value):
+			h.Body = r.json(d, at, kv.Value)
+		case kv.Key.Text == "body" && kv.Value.Kind != scalar:
+			r.fail(d, r.source.at(kv.Value), at, "expected a string, found "+found(kv.Value), `JSON needs quotes, as in '{"a": 1}'`)
 		default:
-			f, _ := lookup(h, kv.key)
-			r.value(d, at, &f, kv.value)
+			f, _ := lookup(h, kv.Key.Text)
+			r.value(d, at, &f, kv.Value)
 		}
 	}
 }
@@ -44,13 +44,13 @@ func (r *reader) http(d *draft, path string, n *node, h *job.HTTP) {
 // message reads a Kafka message.
 func (r *reader) message(d *draft, path string, n *node, m *job.Message) {
 	for _, kv := range r.parts(d, path, n, keysOf(m, false)) {
-		at := path + "." + kv.key
-		if kv.key == "value" && isJSONTemplate(n, kv.value) {
-			m.Value = r.json(d, at, kv.value)
+		at := path + "." + kv.Key.Text
+		if kv.Key.Text == "value" && isJSONTemplate(n, kv.Value) {
+			m.Value = r.json(d, at, kv.Value)
 			continue
 		}
-		f, _ := lookup(m, kv.key)
-		r.value(d, at, &f, kv.value)
+		f, _ := lookup(m, kv.Key.Text)
+		r.value(d, at, &f, kv.Value)
 	}
 }
 
@@ -61,13 +61,13 @@ func (r *reader) onlySecret(d *draft, path string, n *node) string {
 		d.broke(path)
 		return ""
 	}
-	if n.kind != mapping {
-		r.fail(d, n.at, path, "expected a secret, found "+n.found(), example)
+	if n.Kind != mapping {
+		r.fail(d, r.source.at(n), path, "expected a secret, found "+found(n), example)
 		return ""
 	}
 	name := r.secret(d, path, n)
 	if name == "" && !d.broken[path] {
-		r.fail(d, n.at, path, "names no secret", example)
+		r.fail(d, r.source.at(n), path, "names no secret", example)
 	}
 	return name
 }
@@ -76,23 +76,23 @@ const emptyScheduleHint = "leave the field out if the job should only run on req
 
 // schedule reads one expression or a list of them.
 func (r *reader) schedule(d *draft, field string, n *node) string {
-	if n.kind != list {
+	if n.Kind != list {
 		return r.expression(d, field, n)
 	}
-	if len(n.items) == 0 {
-		r.fail(d, n.at, field, "is empty", emptyScheduleHint)
+	if len(n.Items) == 0 {
+		r.fail(d, r.source.at(n), field, "is empty", emptyScheduleHint)
 	}
-	entries := make([]string, len(n.items))
-	for i, item := range n.items {
+	entries := make([]string, len(n.Items))
+	for i, item := range n.Items {
 		path := job.IndexPath(field, i)
 		entries[i] = r.expression(d, path, item)
 		if d.broken[path] {
 			d.broke(field)
 			continue
 		}
-		d.places.set(path, item.at)
-		if len(n.items) == 1 {
-			d.places.set(field, item.at)
+		d.places.set(path, r.source.at(item))
+		if len(n.Items) == 1 {
+			d.places.set(field, r.source.at(item))
 		}
 	}
 	return schedule.Join(entries)
@@ -103,12 +103,12 @@ func (r *reader) expression(d *draft, path string, n *node) (text string) {
 	if d.broken[path] {
 		return ""
 	}
-	if n.tabbed != "" && len(strings.Fields(n.tabbed)) != len(strings.Fields(n.text)) {
-		text = n.tabbed
+	if n.Tabbed != "" && len(strings.Fields(n.Tabbed)) != len(strings.Fields(n.Text)) {
+		text = n.Tabbed
 	}
 	text = schedule.Normalise(strings.TrimRight(text, "\n"))
 	if text == "" {
-		r.fail(d, n.at, path, "is empty", emptyScheduleHint)
+		r.fail(d, r.source.at(n), path, "is empty", emptyScheduleHint)
 	}
 	return text
 }
@@ -116,20 +116,20 @@ func (r *reader) expression(d *draft, path string, n *node) (text string) {
 // needs reads one need or a list of them. A need is a name, or a mapping.
 func (r *reader) needs(d *draft, field string, n *node) {
 	items := []*node{n}
-	if n.kind == list {
-		items = n.items
+	if n.Kind == list {
+		items = n.Items
 	}
 	d.job.Needs = nil
 	for i, item := range items {
 		d.job.Needs = append(d.job.Needs, job.Need{})
 		path, need := job.IndexPath(field, i), &d.job.Needs[i]
-		if item == nil || item.kind != scalar {
+		if item == nil || item.Kind != scalar {
 			r.entry(d, path, item, need)
 			job.ClearImplied(need) // a default that is written out does not change the version
 			continue
 		}
-		d.places.set(path, item.at)
-		d.places.set(path+".job", item.at)
+		d.places.set(path, r.source.at(item))
+		d.places.set(path+".job", r.source.at(item))
 		r.text(d, path+".job", item, &need.Job)
 	}
 }
@@ -138,12 +138,12 @@ func (r *reader) needs(d *draft, field string, n *node) {
 func (r *reader) params(d *draft, path string, n *node, into *job.Params) {
 	for _, kv := range r.parts(d, path, n, nil) {
 		var p job.Param
-		r.entry(d, path+"."+kv.key, kv.value, &p)
+		r.entry(d, path+"."+kv.Key.Text, kv.Value, &p)
 		job.ClearImplied(&p)
 		if *into == nil {
 			*into = job.Params{}
 		}
-		(*into)[kv.key] = p
+		(*into)[kv.Key.Text] = p
 	}
 }
 
@@ -203,12 +203,12 @@ func cloneMaps(g job.Group) {
 // notify reads one rule or a list of them.
 func (r *reader) notify(d *draft, field string, n *node) {
 	items := []*node{n}
-	switch n.kind {
+	switch n.Kind {
 	case list:
-		items = n.items
+		items = n.Items
 	case mapping:
 	case scalar, nothing:
-		r.fail(d, n.at, field, "expected a list of rules, found "+n.found(), "each with when and to")
+		r.fail(d, r.source.at(n), field, "expected a list of rules, found "+found(n), "each with when and to")
 		return
 	}
 	d.job.Notify = nil

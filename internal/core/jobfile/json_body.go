@@ -11,11 +11,11 @@ import (
 // isJSONTemplate reports whether a call or a message has placeholders, and a mapping or a list as
 // its body. That is sent as JSON, like the body of a notice.
 func isJSONTemplate(action, body *node) bool {
-	setting := action.get("placeholders")
-	if setting == nil || body == nil || body.kind == scalar {
+	setting := valueOf(action, "placeholders")
+	if setting == nil || body == nil || body.Kind == scalar {
 		return false
 	}
-	on, _ := job.ParseBool(setting.text)
+	on, _ := job.ParseBool(setting.Text)
 	return on
 }
 
@@ -25,41 +25,41 @@ func (r *reader) json(d *draft, path string, n *node) string {
 		d.broke(path)
 		return ""
 	}
-	r.spent += nodeCost + len(n.text)
+	r.spent += nodeCost + len(n.Text)
 	var parts []string
-	switch n.kind {
+	switch n.Kind {
 	case list:
-		for _, item := range n.items {
+		for _, item := range n.Items {
 			parts = append(parts, r.json(d, path, item))
 		}
 		return "[" + strings.Join(parts, ",") + "]"
 	case mapping:
 		r.checkJSONObject(d, path, n)
-		for _, kv := range n.pairs {
-			r.spent += len(kv.key)
-			parts = append(parts, jsonString(kv.key)+":"+r.json(d, path, kv.value))
+		for _, kv := range n.Pairs {
+			r.spent += len(kv.Key.Text)
+			parts = append(parts, jsonString(kv.Key.Text)+":"+r.json(d, path, kv.Value))
 		}
 		return "{" + strings.Join(parts, ",") + "}"
 	case nothing:
 		return "null"
 	case scalar:
 	}
-	if n.bare && jsontext.Value(n.text).IsValid() {
-		return n.text
+	if n.Plain && jsontext.Value(n.Text).IsValid() {
+		return n.Text
 	}
-	return jsonString(n.text)
+	return jsonString(n.Text)
 }
 
 // checkJSONObject refuses the mappings that were not meant as objects: {run_id} and {secret: NAME}.
 func (r *reader) checkJSONObject(d *draft, path string, n *node) {
-	if len(n.pairs) != 1 || n.pairs[0].value == nil {
+	if len(n.Pairs) != 1 || n.Pairs[0].Value == nil {
 		return
 	}
-	switch only := n.pairs[0]; {
-	case only.key == "secret":
-		r.fail(d, n.at, path, "cannot name a secret", "to send this object as it stands, write the JSON as a string")
-	case only.value.kind == nothing && job.PlaceholderVariable(only.key) != "":
-		r.fail(d, n.at, path, "a placeholder needs quotes", `as in "{run_id}"`)
+	switch only := n.Pairs[0]; {
+	case only.Key.Text == "secret":
+		r.fail(d, r.source.at(n), path, "cannot name a secret", "to send this object as it stands, write the JSON as a string")
+	case only.Value.Kind == nothing && job.PlaceholderVariable(only.Key.Text) != "":
+		r.fail(d, r.source.at(n), path, "a placeholder needs quotes", `as in "{run_id}"`)
 	}
 }
 

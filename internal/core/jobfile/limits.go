@@ -1,5 +1,7 @@
 package jobfile
 
+import "github.com/belfry-cron/belfry/internal/core/yamlfile"
+
 // The limits of job files. Those of one job are in package job.
 const (
 	// maxDates limits the dates in all calendars of the files together. With
@@ -23,6 +25,6 @@ const (
 	maxSettingUses = 5_000_000
 	// maxExpanded limits the size of a file after its aliases and defaults have
 	// been expanded, in bytes. nodeCost is what each node counts for.
-	maxExpanded = 128 << 20
-	nodeCost    = 64
+	maxExpanded = yamlfile.MaxExpanded
+	nodeCost    = yamlfile.NodeBytes
 )

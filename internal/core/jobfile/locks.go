@@ -16,19 +16,21 @@ type lockDefinition struct {
 
 // openLocks reads the locks of a file. Several files may define a lock if they agree.
 func (p *parse) openLocks(y *yamlFile) {
-	for i := 0; y.locks != nil && i < len(y.locks.pairs); i++ {
-		kv, permits := y.locks.pairs[i], 0
-		fail := func(message, hint string) { p.fail(y.source.problem(kv.at, kv.path("locks"), message, hint)) }
-		if kv.value != nil && kv.value.kind == scalar {
-			permits, _ = strconv.Atoi(strings.TrimSuffix(kv.value.text, ".0"))
+	for i := 0; y.locks != nil && i < len(y.locks.Pairs); i++ {
+		kv, permits := y.locks.Pairs[i], 0
+		fail := func(message, hint string) {
+			p.fail(y.source.problem(y.source.at(kv.Key), pathOf(kv, "locks"), message, hint))
 		}
-		first, taken := p.locks[kv.key]
+		if kv.Value != nil && kv.Value.Kind == scalar {
+			permits, _ = strconv.Atoi(strings.TrimSuffix(kv.Value.Text, ".0"))
+		}
+		first, taken := p.locks[kv.Key.Text]
 		switch {
 		case !taken && len(p.locks) == job.MaxLocks:
 			fail(fmt.Sprintf("the files define more than %d locks", job.MaxLocks), "")
 			return
-		case kv.value == nil: // already reported
-		case !job.IsLockName(kv.key):
+		case kv.Value == nil: // already reported
+		case !job.IsLockName(kv.Key.Text):
 			fail("this is not a name for a lock", job.LockNameHint())
 		case permits < 1 || permits > job.MaxPermits:
 			fail(fmt.Sprintf("expected a number of permits from 1 to %d", job.MaxPermits), "with 1, one run holds the lock at a time")
@@ -37,7 +39,7 @@ func (p *parse) openLocks(y *yamlFile) {
 		}
 		if !taken {
 			permits = min(max(permits, 1), job.MaxPermits)
-			p.locks[kv.key] = lockDefinition{permits, named{y.source.name, kv.at}}
+			p.locks[kv.Key.Text] = lockDefinition{permits, named{y.source.name, y.source.at(kv.Key)}}
 		}
 	}
 }

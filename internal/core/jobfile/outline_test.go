@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/stretchr/testify/require"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/yamlfile"
 	"github.com/belfry-cron/belfry/test/harness/garble"
 	"github.com/belfry-cron/belfry/test/harness/repo"
@@ -69,17 +70,26 @@ jobs: # all
 func TestItemsAreAsTheWholeFile(t *testing.T) {
 	repo.Slow(t, "it needs many generated files")
 	seeds := itemSeeds(t)
-	exact := cmp.AllowUnexported(node{}, pair{}, span{})
+	var s *source
+	exact := cmp.AllowUnexported(node{})
 	// The position of empty values and of texts with several lines depends on
 	// what follows them.
-	alike := cmp.Comparer(func(a, b span) bool { return a == b || a.length+b.length == 0 })
+	alike := cmp.FilterPath(func(path cmp.Path) bool {
+		field := path.Last().String()
+		if field != ".Line" && field != ".Column" {
+			return false
+		}
+		a, b := path.Index(-2).Values()
+		return s.at(new(a.Interface().(node))).length+s.at(new(b.Interface().(node))).length == 0
+	}, cmp.Ignore())
 	parsed := 0
 	for i := range 20_000 {
 		text := seeds[i%len(seeds)]
 		if i >= len(seeds) {
 			text = garble.Text(text, uint64(i))
 		}
-		s, problem := newSource(File{Name: "jobs.yaml", Data: []byte(text)})
+		var problem *job.Problem
+		s, problem = newSource(File{Name: "jobs.yaml", Data: []byte(text)})
 		if problem != nil {
 			continue
 		}
@@ -91,18 +101,18 @@ func TestItemsAreAsTheWholeFile(t *testing.T) {
 		if y == nil {
 			continue
 		}
-		root, problems, _ := newTree(s).read(docs[0])
+		root, problems, _ := s.build(s.newBuilder(), docs[0])
 		for k, item := range y.items {
-			alone, _, _ := y.tree.read(item)
-			if alone == nil || len(alone.items) != 1 || alone.items[0] != nil && alone.items[0].kind == nothing {
+			alone, _, _ := y.source.build(y.builder, item)
+			if alone == nil || len(alone.Items) != 1 || alone.Items[0] != nil && alone.Items[0].Kind == nothing {
 				break // from here on, the whole file is read at once
 			}
-			job := alone.items[0]
+			job := alone.Items[0]
 			if root == nil || len(problems) > 0 {
 				continue // a later item is invalid
 			}
-			require.Greater(t, len(root.pairs[len(root.pairs)-1].value.items), k, s.text)
-			whole := root.pairs[len(root.pairs)-1].value.items[k]
+			require.Greater(t, len(root.Pairs[len(root.Pairs)-1].Value.Items), k, s.text)
+			whole := root.Pairs[len(root.Pairs)-1].Value.Items[k]
 			parsed++
 			require.Empty(t, cmp.Diff(whole, job, exact, alike), s.text)
 		}

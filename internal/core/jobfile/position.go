@@ -96,7 +96,7 @@ func (r *reader) checkIgnored(d *draft, field string, n *node) {
 		if message, hint := checkIgnored(code, d.ignored[code]); message != "" {
 			place, ok := d.places.of(at)
 			if !ok {
-				place = n.at
+				place = r.source.at(n)
 			}
 			r.fail(d, place, at, message, hint)
 		}

@@ -40,49 +40,49 @@ func (r *reader) fail(d *draft, at span, field, message, hint string) {
 // readJob reads a job into d, which already contains the defaults. It returns
 // false if the file exceeds its limit.
 func (r *reader) readJob(d *draft, n *node) bool {
-	for _, kv := range n.pairs {
+	for _, kv := range n.Pairs {
 		r.readPair(d, kv, false)
 		if r.spent > r.room {
 			return false
 		}
 	}
-	d.job.DropUnused(func(key string) bool { return n.get(key) != nil })
+	d.job.DropUnused(func(key string) bool { return valueOf(n, key) != nil })
 	return r.spent <= r.room
 }
 
 func (r *reader) readDefaults(d *draft, n *node) {
-	for _, kv := range n.pairs {
-		if f, _ := lookup(d, kv.key); !f.PerJob {
+	for _, kv := range n.Pairs {
+		if f, _ := lookup(d, kv.Key.Text); !f.PerJob {
 			r.readPair(d, kv, true)
-		} else if !kv.merged {
-			r.fail(d, kv.at, kv.key, "belongs to one job and cannot be a default", "")
-			delete(d.broken, kv.key) // a job's own value is still checked
+		} else if !kv.Merged {
+			r.fail(d, r.source.at(kv.Key), kv.Key.Text, "belongs to one job and cannot be a default", "")
+			delete(d.broken, kv.Key.Text) // a job's own value is still checked
 		}
 	}
 }
 
 func (r *reader) readPair(d *draft, kv pair, inDefaults bool) {
-	f, known := lookup(d, kv.key)
+	f, known := lookup(d, kv.Key.Text)
 	if !known {
-		if !isExtension(kv.key) && len(r.problems) <= job.MaxProblems {
-			r.fail(d, kv.at, kv.path(""), "unknown field", suggest.DidYouMean(kv.key, keysOf(d, inDefaults)))
+		if !isExtension(kv.Key.Text) && len(r.problems) <= job.MaxProblems {
+			r.fail(d, r.source.at(kv.Key), pathOf(kv, ""), "unknown field", suggest.DidYouMean(kv.Key.Text, keysOf(d, inDefaults)))
 		}
 		return
 	}
 	d.forget(&f)
 	switch {
-	case kv.value == nil: // already reported
-		d.broke(kv.key)
-	case kv.value.kind == nothing && kv.key == "working_dir" && kv.value.text == job.Home:
-		d.places.set(kv.key, kv.value.at)
+	case kv.Value == nil: // already reported
+		d.broke(kv.Key.Text)
+	case kv.Value.Kind == nothing && kv.Key.Text == "working_dir" && kv.Value.Text == job.Home:
+		d.places.set(kv.Key.Text, r.source.at(kv.Value))
 		d.job.WorkingDir = job.Home // in YAML, ~ means null
-	case kv.value.kind == nothing:
-		r.fail(d, kv.at, kv.key, "has no value", "remove the line, or write one")
-	case r.tooLong(d, kv.key, &f, kv.value):
+	case kv.Value.Kind == nothing:
+		r.fail(d, r.source.at(kv.Key), kv.Key.Text, "has no value", "remove the line, or write one")
+	case r.tooLong(d, kv.Key.Text, &f, kv.Value):
 	default:
-		d.places.set(kv.key, kv.value.at)
+		d.places.set(kv.Key.Text, r.source.at(kv.Value))
 		unlimited := IsLimit(f.Name) && f.IsZero()
-		r.field(d, &f, kv.value)
+		r.field(d, &f, kv.Value)
 		if unlimited {
 			d.doubts = slices.DeleteFunc(d.doubts, func(earlier Doubt) bool { return earlier == Doubt{f.Name, EmptyLimit} })
 		}
@@ -103,10 +103,10 @@ func IsLimit(field string) bool {
 
 // tooLong reports a list that is far beyond its limit, before it is read.
 func (r *reader) tooLong(d *draft, path string, f *job.Field, n *node) bool {
-	if n == nil || f.RecordLimit == 0 || len(n.items) <= f.RecordLimit {
+	if n == nil || f.RecordLimit == 0 || len(n.Items) <= f.RecordLimit {
 		return false
 	}
-	r.fail(d, n.at, path, fmt.Sprintf("has %d entries, more than %d", len(n.items), cmp.Or(int(f.Max), f.RecordLimit)), "")
+	r.fail(d, r.source.at(n), path, fmt.Sprintf("has %d entries, more than %d", len(n.Items), cmp.Or(int(f.Max), f.RecordLimit)), "")
 	return true
 }
 
@@ -162,7 +162,7 @@ func (r *reader) value(d *draft, path string, f *job.Field, n *node) {
 	case *int:
 		r.integer(d, path, n, into)
 		if f.NotEmpty && n != nil && *into == 0 && !d.broken[path] {
-			r.fail(d, n.at, path, fmt.Sprintf("0 is not between %s and %s", f.Bound(f.Min), f.Bound(f.Max)), "leave it out for the default")
+			r.fail(d, r.source.at(n), path, fmt.Sprintf("0 is not between %s and %s", f.Bound(f.Min), f.Bound(f.Max)), "leave it out for the default")
 		}
 	case *[]int:
 		r.integers(d, path, n, into)
@@ -202,7 +202,7 @@ func (r *reader) strings(d *draft, path string, f *job.Field, n *node) {
 		r.text(d, path, n, &text)
 		into.SetString(r.respell(f, text))
 		if text == "" && (f.NotEmpty || f.Words() != nil) && !d.broken[path] {
-			r.fail(d, n.at, path, "is empty", "leave the field out for the default")
+			r.fail(d, r.source.at(n), path, "is empty", "leave the field out for the default")
 		}
 	case f.Name == "clusters":
 		into.Set(reflect.ValueOf(r.names(d, path, n)))
@@ -217,9 +217,9 @@ func (r *reader) strings(d *draft, path string, f *job.Field, n *node) {
 // group reads a mapping into the fields of g. Those that it does not name keep their values.
 func (r *reader) group(d *draft, path string, n *node, g job.Group) {
 	for _, kv := range r.parts(d, path, n, keysOf(g, false)) {
-		f, _ := lookup(g, kv.key)
-		if at := path + "." + kv.key; !r.tooLong(d, at, &f, kv.value) {
-			r.value(d, at, &f, kv.value)
+		f, _ := lookup(g, kv.Key.Text)
+		if at := path + "." + kv.Key.Text; !r.tooLong(d, at, &f, kv.Value) {
+			r.value(d, at, &f, kv.Value)
 		}
 	}
 }
@@ -230,7 +230,7 @@ func (r *reader) entry(d *draft, path string, n *node, g job.Group) {
 		d.broke(path)
 		return
 	}
-	d.places.set(path, n.at)
+	d.places.set(path, r.source.at(n))
 	before := len(r.problems)
 	if r.group(d, path, n, g); len(r.problems) > before {
 		d.broke(path) // do not report missing parts as well
@@ -244,18 +244,18 @@ func (r *reader) words(d *draft, field string, n *node) []string {
 		return nil
 	}
 	items := []*node{n}
-	if n.kind == list {
-		items = n.items
+	if n.Kind == list {
+		items = n.Items
 	}
 	words := make([]string, len(items))
 	for i, item := range items {
 		at := field
-		if n.kind == list {
+		if n.Kind == list {
 			at = job.IndexPath(field, i)
 		}
 		r.text(d, at, item, &words[i])
 		if item != nil {
-			d.places.set(at, item.at)
+			d.places.set(at, r.source.at(item))
 		}
 	}
 	return words
@@ -267,9 +267,9 @@ func (r *reader) scalar(d *draft, field string, n *node, wanted string) bool {
 		d.broke(field)
 		return false
 	}
-	r.spent += nodeCost + len(n.text)
-	if n.kind != scalar {
-		r.fail(d, n.at, field, fmt.Sprintf("expected %s, found %s", wanted, n.found()), "")
+	r.spent += nodeCost + len(n.Text)
+	if n.Kind != scalar {
+		r.fail(d, r.source.at(n), field, fmt.Sprintf("expected %s, found %s", wanted, found(n)), "")
 		return false
 	}
 	return true
@@ -277,20 +277,20 @@ func (r *reader) scalar(d *draft, field string, n *node, wanted string) bool {
 
 func (r *reader) text(d *draft, field string, n *node, into *string) {
 	if r.scalar(d, field, n, "a string") {
-		*into = n.text
+		*into = n.Text
 		r.doubt(d, field, n)
 	}
 }
 
 // doubt notes that a text may not be what its author meant.
 func (r *reader) doubt(d *draft, field string, n *node) {
-	if n.tabbed != "" && !strings.HasPrefix(field, "schedule") {
+	if n.Tabbed != "" && !strings.HasPrefix(field, "schedule") {
 		d.doubts = append(d.doubts, Doubt{field, LostTab})
 	}
-	if !n.hash {
+	if !n.Plain || !r.source.hasHash(n.Line) {
 		return
 	}
-	if comment, found := strings.CutPrefix(strings.TrimLeft(r.source.behind(n.at), " \t"), "#"); found {
+	if comment, found := strings.CutPrefix(strings.TrimLeft(r.source.behind(r.source.at(n)), " \t"), "#"); found {
 		cause := CutAtHash
 		if comment == "" || comment[0] <= ' ' || comment[0] == '#' {
 			cause = CutAtComment
@@ -303,9 +303,9 @@ func (r *reader) boolean(d *draft, field string, n *node, into *bool) {
 	if !r.scalar(d, field, n, "true or false") {
 		return
 	}
-	value, ok := job.ParseBool(n.text)
+	value, ok := job.ParseBool(n.Text)
 	if !ok {
-		r.fail(d, n.at, field, "expected true or false, found "+job.Quote(n.text), "")
+		r.fail(d, r.source.at(n), field, "expected true or false, found "+job.Quote(n.Text), "")
 		return
 	}
 	*into = value
@@ -315,9 +315,9 @@ func (r *reader) integer(d *draft, field string, n *node, into *int) {
 	if !r.scalar(d, field, n, "a whole number") {
 		return
 	}
-	value, err := strconv.Atoi(strings.TrimSuffix(n.text, ".0")) // as programs write JSON
-	if err != nil || strings.HasPrefix(n.text, "+") {
-		r.fail(d, n.at, field, "expected a whole number, found "+job.Quote(n.text), "")
+	value, err := strconv.Atoi(strings.TrimSuffix(n.Text, ".0")) // as programs write JSON
+	if err != nil || strings.HasPrefix(n.Text, "+") {
+		r.fail(d, r.source.at(n), field, "expected a whole number, found "+job.Quote(n.Text), "")
 		return
 	}
 	*into = value
@@ -328,13 +328,13 @@ func (r *reader) number(d *draft, field string, n *node, into *float64, milli bo
 	if !r.scalar(d, field, n, "a number") {
 		return
 	}
-	text := n.text
+	text := n.Text
 	if digits, found := strings.CutSuffix(text, "m"); found && milli {
 		text = digits + "e-3"
 	}
 	value, err := strconv.ParseFloat(text, 64)
 	if err != nil || strings.Trim(text, "+-.0123456789eE") != "" {
-		r.fail(d, n.at, field, "expected a number, found "+job.Quote(n.text), job.CommaHint(text))
+		r.fail(d, r.source.at(n), field, "expected a number, found "+job.Quote(n.Text), job.CommaHint(text))
 		return
 	}
 	*into = value
@@ -344,9 +344,9 @@ func (r *reader) duration(d *draft, field string, n *node, into *time.Duration) 
 	if !r.scalar(d, field, n, `a duration such as "90s"`) {
 		return
 	}
-	value, message, hint := job.ParseDuration(n.text)
+	value, message, hint := job.ParseDuration(n.Text)
 	if message != "" {
-		r.fail(d, n.at, field, message+", found "+job.Quote(n.text), hint)
+		r.fail(d, r.source.at(n), field, message+", found "+job.Quote(n.Text), hint)
 		return
 	}
 	*into = value
@@ -355,29 +355,29 @@ func (r *reader) duration(d *draft, field string, n *node, into *time.Duration) 
 // command reads a command, which is a string for the shell or a list of
 // arguments.
 func (r *reader) command(d *draft, field string, n *node) []string {
-	if n.kind == scalar {
-		r.spent += nodeCost + len(n.text)
-		if strings.TrimSpace(n.text) == "" {
-			r.fail(d, n.at, field, "is empty", "")
+	if n.Kind == scalar {
+		r.spent += nodeCost + len(n.Text)
+		if strings.TrimSpace(n.Text) == "" {
+			r.fail(d, r.source.at(n), field, "is empty", "")
 		}
-		d.places.set(field+"[2]", n.at)
+		d.places.set(field+"[2]", r.source.at(n))
 		r.doubt(d, field, n)
-		return []string{"/bin/sh", "-c", n.text}
+		return []string{"/bin/sh", "-c", n.Text}
 	}
-	if n.kind != list {
-		r.fail(d, n.at, field, "expected a string or a list of arguments, found "+n.found(), "")
+	if n.Kind != list {
+		r.fail(d, r.source.at(n), field, "expected a string or a list of arguments, found "+found(n), "")
 		return nil
 	}
-	command := make([]string, len(n.items))
-	for i, item := range n.items {
+	command := make([]string, len(n.Items))
+	for i, item := range n.Items {
 		path := job.IndexPath(field, i)
 		if !r.scalar(d, path, item, "a string") {
 			d.broke(field)
 			continue
 		}
-		d.places.set(path, item.at)
+		d.places.set(path, r.source.at(item))
 		r.doubt(d, path, item)
-		command[i] = item.text
+		command[i] = item.Text
 	}
 	return command
 }
@@ -385,50 +385,50 @@ func (r *reader) command(d *draft, field string, n *node) []string {
 // texts reads a mapping of strings and adds it to the defaults.
 func (r *reader) texts(d *draft, field string, n *node, into *map[string]string) {
 	for _, kv := range r.parts(d, field, n, nil) {
-		path := field + "." + kv.key
+		path := field + "." + kv.Key.Text
 		var value string
-		r.text(d, path, kv.value, &value)
+		r.text(d, path, kv.Value, &value)
 		if *into == nil {
 			*into = map[string]string{}
 		}
-		(*into)[kv.key] = value
+		(*into)[kv.Key.Text] = value
 	}
 }
 
 // textsAndSecrets reads a mapping whose values are strings or name secrets. They are
 // added to those of the defaults.
 func (r *reader) textsAndSecrets(d *draft, field string, n *node, texts, secrets *map[string]string) {
-	if n.kind != mapping {
-		r.fail(d, n.at, field, "expected a mapping, found "+n.found(), "write NAME: value on each line, with a blank after the colon")
+	if n.Kind != mapping {
+		r.fail(d, r.source.at(n), field, "expected a mapping, found "+found(n), "write NAME: value on each line, with a blank after the colon")
 		return
 	}
 	plain := *n
-	plain.pairs = nil
-	for _, kv := range n.pairs {
-		if kv.value == nil || kv.value.kind != mapping {
-			plain.pairs = append(plain.pairs, kv)
-			delete(*secrets, kv.key)
+	plain.Pairs = nil
+	for _, kv := range n.Pairs {
+		if kv.Value == nil || kv.Value.Kind != mapping {
+			plain.Pairs = append(plain.Pairs, kv)
+			delete(*secrets, kv.Key.Text)
 			continue
 		}
-		delete(*texts, kv.key)
-		path := field + "." + kv.key
-		d.places.set(path, kv.at)
+		delete(*texts, kv.Key.Text)
+		path := field + "." + kv.Key.Text
+		d.places.set(path, r.source.at(kv.Key))
 		if *secrets == nil {
 			*secrets = map[string]string{}
 		}
-		(*secrets)[kv.key] = r.secret(d, path, kv.value)
+		(*secrets)[kv.Key.Text] = r.secret(d, path, kv.Value)
 	}
 	r.texts(d, field, &plain, texts)
 }
 
 // secret reads the mapping {secret: NAME} and returns the name.
 func (r *reader) secret(d *draft, path string, n *node) (name string) {
-	if len(n.pairs) != 1 || n.pairs[0].key != "secret" {
-		r.fail(d, n.at, path, "expected a string or a secret, found another mapping", "as in {secret: database/password}; a value that begins with { needs quotes")
+	if len(n.Pairs) != 1 || n.Pairs[0].Key.Text != "secret" {
+		r.fail(d, r.source.at(n), path, "expected a string or a secret, found another mapping", "as in {secret: database/password}; a value that begins with { needs quotes")
 		return ""
 	}
 	for _, part := range r.parts(d, path, n, []string{"secret"}) {
-		r.text(d, path+"."+part.key, part.value, &name)
+		r.text(d, path+"."+part.Key.Text, part.Value, &name)
 	}
 	return name
 }
@@ -441,33 +441,33 @@ func (r *reader) parts(d *draft, field string, n *node, known []string) []pair {
 		return nil
 	}
 	r.spent += nodeCost
-	if n.kind != mapping {
+	if n.Kind != mapping {
 		wanted := "a mapping"
 		if known != nil {
 			wanted += " with the keys " + strings.Join(known, ", ")
 		}
-		r.fail(d, n.at, field, fmt.Sprintf("expected %s, found %s", wanted, n.found()), "")
+		r.fail(d, r.source.at(n), field, fmt.Sprintf("expected %s, found %s", wanted, found(n)), "")
 		return nil
 	}
 	var good []pair
-	for _, kv := range n.pairs {
+	for _, kv := range n.Pairs {
 		if len(r.problems) > job.MaxProblems {
 			break
 		}
-		path := field + "." + kv.key
+		path := field + "." + kv.Key.Text
 		delete(d.broken, path)
 		switch {
-		case known != nil && !slices.Contains(known, kv.key):
-			r.fail(d, kv.at, kv.path(field), "unknown field", suggest.DidYouMean(kv.key, known))
-		case kv.value != nil && kv.value.kind == nothing:
+		case known != nil && !slices.Contains(known, kv.Key.Text):
+			r.fail(d, r.source.at(kv.Key), pathOf(kv, field), "unknown field", suggest.DidYouMean(kv.Key.Text, known))
+		case kv.Value != nil && kv.Value.Kind == nothing:
 			d.broke(path)
-			r.fail(d, kv.at, kv.path(field), "has no value", `remove it, or write "" for an empty one`)
+			r.fail(d, r.source.at(kv.Key), pathOf(kv, field), "has no value", `remove it, or write "" for an empty one`)
 		default:
-			d.places.set(path, kv.at)
-			if kv.value != nil && known != nil {
-				d.places.set(path, kv.value.at)
+			d.places.set(path, r.source.at(kv.Key))
+			if kv.Value != nil && known != nil {
+				d.places.set(path, r.source.at(kv.Value))
 			}
-			r.spent += nodeCost + len(kv.key)
+			r.spent += nodeCost + len(kv.Key.Text)
 			good = append(good, kv)
 		}
 	}
@@ -478,9 +478,9 @@ func (r *reader) size(d *draft, field string, n *node, into *job.Size) {
 	if !r.scalar(d, field, n, "a size such as 512Mi") {
 		return
 	}
-	value, err := job.ParseSize(n.text)
+	value, err := job.ParseSize(n.Text)
 	if err != nil {
-		r.fail(d, n.at, field, err.Error(), "")
+		r.fail(d, r.source.at(n), field, err.Error(), "")
 		return
 	}
 	*into = value

@@ -107,6 +107,11 @@ func (s *source) find(line, column int, value string) span {
 	return span{line: line, column: column}
 }
 
+// hasHash reports whether a line has a #.
+func (s *source) hasHash(line int) bool {
+	return line >= 1 && line <= len(s.lines) && strings.IndexByte(s.lines[line-1], '#') >= 0
+}
+
 // behind returns what follows a value on its line, or "" if that is not known.
 func (s *source) behind(at span) string {
 	if !at.verbatim {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"iter"
-	"maps"
 	"slices"
 	"strings"
 
@@ -26,9 +25,9 @@ type yamlFile struct {
 	jobs      *node
 
 	// items is set if the jobs can be read one at a time. Otherwise jobs is.
-	items []yamlfile.Part
-	whole yamlfile.Part
-	tree  *tree
+	items   []yamlfile.Part
+	whole   yamlfile.Part
+	builder *yamlfile.Builder
 }
 
 // openYAML yields the documents of a file with their problems. A document is nil
@@ -47,7 +46,7 @@ func openYAML(s *source) iter.Seq2[*yamlFile, []job.Problem] {
 			if !yield(y, problems) || y == nil {
 				return
 			}
-			if nodes += y.tree.nodes; nodes > 2*yamlfile.MaxTokens {
+			if nodes += y.builder.Nodes; nodes > 2*yamlfile.MaxTokens {
 				yield(nil, []job.Problem{s.problem(span{line: doc.Line(), column: 1}, "",
 					fmt.Sprintf("the documents have more than %d values outside of indented lists of jobs", 2*yamlfile.MaxTokens),
 					`end each with "jobs:", and begin each job with "- " on a new line`)})
@@ -60,39 +59,39 @@ func openYAML(s *source) iter.Seq2[*yamlFile, []job.Problem] {
 // newYAML reads a document without its jobs if they can be read one at a time,
 // and otherwise all of it. It returns nil if the document is invalid YAML.
 func newYAML(s *source, doc yamlfile.Part) (*yamlFile, []job.Problem) {
-	y := &yamlFile{source: s, whole: doc, tree: newTree(s)}
+	y := &yamlFile{source: s, whole: doc, builder: s.newBuilder()}
 	head, items, wrong := doc.Split("jobs", MaxJobs)
 	if wrong != nil {
 		return nil, []job.Problem{s.yamlProblem(wrong)}
 	}
 	if items != nil {
-		root, problems, beyond := y.tree.read(head)
+		root, problems, beyond := y.source.build(y.builder, head)
 		if beyond {
 			return nil, problems
 		}
 		// An alias after the list may refer to an anchor in it.
 		dangling := slices.ContainsFunc(problems, func(p job.Problem) bool { return p.Message == yamlfile.NoAnchor && p.Line > items[0].Line() })
-		if jobs := root.own("jobs"); jobs != nil && (jobs.kind == nothing || jobs.kind == list && len(jobs.items) == 0) && !dangling {
-			jobs.kind, y.root, y.items = list, root, items
+		if jobs := ownValue(root, "jobs"); jobs != nil && (jobs.Kind == nothing || jobs.Kind == list && len(jobs.Items) == 0) && !dangling {
+			jobs.Kind, y.root, y.items = list, root, items
 			return y, problems
 		}
-		y.tree = newTree(s)
+		y.builder = s.newBuilder()
 	}
-	root, problems, _ := y.tree.read(doc)
+	root, problems, _ := y.source.build(y.builder, doc)
 	if y.root = root; root == nil {
 		return nil, problems
 	}
 	return y, problems
 }
 
-// own returns the value of a key that is written in the mapping n, or nil.
-func (n *node) own(key string) *node {
+// ownValue returns the value of a key that is written in the mapping n, or nil.
+func ownValue(n *node, key string) *node {
 	if n == nil {
 		return nil
 	}
-	for _, kv := range n.pairs {
-		if kv.key == key && !kv.merged {
-			return kv.value
+	for _, kv := range n.Pairs {
+		if kv.Key.Text == key && !kv.Merged {
+			return kv.Value
 		}
 	}
 	return nil
@@ -109,82 +108,82 @@ func (y *yamlFile) open() []job.Problem {
 		ps = append(ps, y.source.problem(at, field, message, hint))
 	}
 	keys := []string{"clusters", "calendars", "blackouts", "locks", "defaults", "jobs"}
-	if y.root.kind != mapping {
-		fail(y.root.at, "", "expected a mapping with the keys "+strings.Join(keys, ", ")+", found "+y.root.found(), "")
+	if y.root.Kind != mapping {
+		fail(y.source.at(y.root), "", "expected a mapping with the keys "+strings.Join(keys, ", ")+", found "+found(y.root), "")
 		return ps
 	}
 	hasJobs, hasOthers := false, false
-	for _, kv := range y.root.pairs {
-		switch kv.key {
+	for _, kv := range y.root.Pairs {
+		switch kv.Key.Text {
 		case "clusters":
 			hasOthers = true
 			y.openClusters(kv, fail)
 		case "calendars":
 			hasOthers = true
-			y.calendars = expect(kv, mapping, "names of calendars, each with a list of days", fail)
+			y.calendars = y.expect(kv, mapping, "names of calendars, each with a list of days", fail)
 		case "blackouts":
 			hasOthers = true
-			y.blackouts = expect(kv, list, "write [] for none", fail)
+			y.blackouts = y.expect(kv, list, "write [] for none", fail)
 		case "locks":
 			hasOthers = true
-			y.locks = expect(kv, mapping, "names of locks, each with its permits, as in {mysql: 1}", fail)
+			y.locks = y.expect(kv, mapping, "names of locks, each with its permits, as in {mysql: 1}", fail)
 		case "defaults":
-			y.defaults = expect(kv, mapping, "write {} for none", fail)
+			y.defaults = y.expect(kv, mapping, "write {} for none", fail)
 		case "jobs":
 			hasJobs = true
-			y.jobs = expect(kv, list, "write [] for none", fail)
+			y.jobs = y.expect(kv, list, "write [] for none", fail)
 		default:
-			if isExtension(kv.key) || kv.key == "$schema" {
+			if isExtension(kv.Key.Text) || kv.Key.Text == "$schema" {
 				continue
 			}
-			hint := suggest.DidYouMean(kv.key, keys)
-			if _, ok := lookup(new(draft), kv.key); ok {
+			hint := suggest.DidYouMean(kv.Key.Text, keys)
+			if _, ok := lookup(new(draft), kv.Key.Text); ok {
 				hint = "put the fields of a job into an entry of jobs or into defaults"
 			}
-			fail(kv.at, kv.path(""), "unknown key", hint)
+			fail(y.source.at(kv.Key), pathOf(kv, ""), "unknown key", hint)
 		}
 	}
 	if !hasJobs && !hasOthers && len(ps) == 0 {
-		fail(y.root.at, "jobs", "is missing", "for a file without jobs, write jobs: []")
+		fail(y.source.at(y.root), "jobs", "is missing", "for a file without jobs, write jobs: []")
 	}
 	return ps
 }
 
 // expect returns the value of kv if it has the given kind. Otherwise it reports
 // a problem.
-func expect(kv pair, k kind, hint string, fail func(at span, field, message, hint string)) *node {
+func (y *yamlFile) expect(kv pair, k yamlfile.Kind, hint string, fail func(at span, field, message, hint string)) *node {
 	switch {
-	case kv.value == nil: // already reported
+	case kv.Value == nil: // already reported
 		return nil
-	case kv.value.kind != k:
-		fail(kv.value.at, kv.key, fmt.Sprintf("expected %s, found %s", k, kv.value.found()), hint)
+	case kv.Value.Kind != k:
+		fail(y.source.at(kv.Value), kv.Key.Text, fmt.Sprintf("expected %s, found %s", kindName(k), found(kv.Value)), hint)
 		return nil
 	}
-	return kv.value
+	return kv.Value
 }
 
 func (y *yamlFile) openClusters(kv pair, fail func(at span, field, message, hint string)) {
-	names := expect(kv, list, "leave the key out for "+strings.Join(job.DefaultClusters(), " and "), fail)
+	names := y.expect(kv, list, "leave the key out for "+strings.Join(job.DefaultClusters(), " and "), fail)
 	if names == nil {
 		return
 	}
-	if len(names.items) == 0 {
-		fail(names.at, "clusters", "no cluster is named", "leave the key out for "+strings.Join(job.DefaultClusters(), " and "))
+	if len(names.Items) == 0 {
+		fail(y.source.at(names), "clusters", "no cluster is named", "leave the key out for "+strings.Join(job.DefaultClusters(), " and "))
 	}
-	for i, n := range names.items {
+	for i, n := range names.Items {
 		field := fmt.Sprintf("clusters[%d]", i)
 		if n == nil {
 			continue
 		}
-		if n.kind != scalar {
-			fail(n.at, field, "expected the name of a cluster, found "+n.found(), "")
+		if n.Kind != scalar {
+			fail(y.source.at(n), field, "expected the name of a cluster, found "+found(n), "")
 			continue
 		}
-		if message, hint := job.CheckClusterName(n.text, y.clusters); message != "" {
-			fail(n.at, field, message, hint)
+		if message, hint := job.CheckClusterName(n.Text, y.clusters); message != "" {
+			fail(y.source.at(n), field, message, hint)
 			continue
 		}
-		y.clusters = append(y.clusters, n.text)
+		y.clusters = append(y.clusters, n.Text)
 	}
 }
 
@@ -198,7 +197,7 @@ func (y *yamlFile) starts() iter.Seq[int] {
 			}
 		}
 		if y.jobs != nil {
-			yieldFrom(0, y.jobs.items, func(_ int, n *node) bool { return yield(n.at.line) })
+			yieldFrom(0, y.jobs.Items, func(_ int, n *node) bool { return yield(n.Line) })
 		}
 	}
 }
@@ -216,30 +215,30 @@ func (y *yamlFile) read(p *parse) {
 		p.fail(base.checkDefaults(p.checker)...)
 	}
 	inherited := r.spent - p.spent
-	count := len(y.items) + len(cmp.Or(y.jobs, &node{}).items)
+	count := len(y.items) + len(cmp.Or(y.jobs, &node{}).Items)
 	r.spent += inherited * count
 	measured := false
 	for i, n := range y.eachJob(p) {
 		if p.stopped() {
 			break
 		}
-		if n.kind != mapping {
-			p.fail(y.source.problem(n.at, job.IndexPath("jobs", i), "expected a mapping with the fields of a job, found "+n.found(), ""))
+		if n.Kind != mapping {
+			p.fail(y.source.problem(y.source.at(n), job.IndexPath("jobs", i), "expected a mapping with the fields of a job, found "+found(n), ""))
 			continue
 		}
 		// If the other jobs are like this one, the file is too long. Measuring them is
 		// much cheaper than reading them up to the limit.
-		if !measured && y.tree.aliased*(count-i) > r.room-r.spent {
+		if !measured && y.builder.AliasedBytes*(count-i) > r.room-r.spent {
 			if measured = true; y.exceeds(i, r.room-r.spent) {
 				r.spent = r.room + 1
 			}
 		}
-		d := base.child(n.at)
+		d := base.child(y.source.at(n))
 		room := r.readJob(d, n)
 		p.fail(r.problems...)
 		r.problems, p.spent = r.problems[:0], r.spent
 		if !room {
-			p.fail(y.source.problem(n.at, job.IndexPath("jobs", i),
+			p.fail(y.source.problem(y.source.at(n), job.IndexPath("jobs", i),
 				fmt.Sprintf("with its aliases and defaults written out, the file is longer than %d MiB", maxExpanded>>20),
 				"split it into several files"))
 			break
@@ -252,23 +251,23 @@ func (y *yamlFile) read(p *parse) {
 // exceeds reports whether the jobs from number n on are larger than room.
 func (y *yamlFile) exceeds(n, room int) bool {
 	fits := func(_ int, job *node) bool {
-		for _, kv := range job.pairs {
-			if kv.value != nil && !isExtension(kv.key) {
-				room -= kv.value.size
+		for _, kv := range job.Pairs {
+			if kv.Value != nil && !isExtension(kv.Key.Text) {
+				room -= kv.Value.Bytes
 			}
 		}
 		return room >= 0
 	}
 	if y.jobs != nil {
-		yieldFrom(n, y.jobs.items, fits)
+		yieldFrom(n, y.jobs.Items, fits)
 	}
-	ahead := &tree{source: y.source, anchors: maps.Clone(y.tree.anchors)}
+	ahead := y.builder.Fork()
 	for i := n + 1; i < len(y.items) && room >= 0; i++ {
-		root, _, _ := ahead.read(y.items[i])
+		root, _, _ := y.source.build(ahead, y.items[i])
 		if root == nil {
 			break
 		}
-		yieldFrom(0, root.items, fits)
+		yieldFrom(0, root.Items, fits)
 	}
 	return room < 0
 }
@@ -278,20 +277,20 @@ func (y *yamlFile) exceeds(n, room int) bool {
 func (y *yamlFile) eachJob(p *parse) iter.Seq2[int, *node] {
 	return func(yield func(int, *node) bool) {
 		if y.jobs != nil {
-			yieldFrom(0, y.jobs.items, yield)
+			yieldFrom(0, y.jobs.Items, yield)
 		}
 		for i, item := range y.items {
-			root, problems, beyond := y.tree.read(item)
+			root, problems, beyond := y.source.build(y.builder, item)
 			switch {
 			case beyond:
 				p.fail(problems...)
 				return
-			case root == nil || len(root.items) != 1 || root.items[0] != nil && root.items[0].kind == nothing:
+			case root == nil || len(root.Items) != 1 || root.Items[0] != nil && root.Items[0].Kind == nothing:
 				y.rest(p, i, problems, yield)
 				return
 			}
 			// A nil job has been reported.
-			if p.fail(problems...); p.stopped() || root.items[0] != nil && !yield(i, root.items[0]) {
+			if p.fail(problems...); p.stopped() || root.Items[0] != nil && !yield(i, root.Items[0]) {
 				return
 			}
 		}
@@ -311,7 +310,7 @@ func yieldFrom(n int, jobs []*node, yield func(int, *node) bool) {
 // is invalid, this gives the best error message. If it is too long for that, rest
 // reports the problems of item n.
 func (y *yamlFile) rest(p *parse, n int, ofItem []job.Problem, yield func(int, *node) bool) {
-	root, problems, beyond := newTree(y.source).read(y.whole)
+	root, problems, beyond := y.source.build(y.source.newBuilder(), y.whole)
 	if beyond && len(ofItem) > 0 {
 		problems = ofItem
 	} else if beyond {
@@ -320,9 +319,9 @@ func (y *yamlFile) rest(p *parse, n int, ofItem []job.Problem, yield func(int, *
 	if p.fail(problems...); root == nil {
 		return
 	}
-	for _, kv := range root.pairs {
-		if kv.key == "jobs" && kv.value != nil {
-			yieldFrom(n, kv.value.items, yield)
+	for _, kv := range root.Pairs {
+		if kv.Key.Text == "jobs" && kv.Value != nil {
+			yieldFrom(n, kv.Value.Items, yield)
 		}
 	}
 }

@@ -1,11 +1,6 @@
 package yamlfile
 
-import (
-	"slices"
-
-	"github.com/goccy/go-yaml/ast"
-	"github.com/goccy/go-yaml/token"
-)
+import "slices"
 
 // Kind is the kind of a node.
 type Kind uint8
@@ -23,20 +18,31 @@ const (
 type Node struct {
 	Kind         Kind
 	Line, Column int
+	// Token is the value of the word at Line and Column as the parser gives it, or "" if there is none.
+	Token string
 
 	// Text is a scalar as it is written, without quotes. Plain says that it has
 	// neither quotes nor a tag, so that it may be a number or a boolean.
 	Text  string
 	Plain bool
+	// Tabbed is Text with its tabs, if a strict Builder has dropped any.
+	Tabbed string
 
 	Pairs []Pair
 	Items []*Node
 
-	size int // how many values it stands for; a long text counts as several
+	// Bytes is the least that it takes to read the node with its aliases written out.
+	// It is at most MaxExpanded+1, and only complete if the Builder is strict.
+	Bytes int
+	// values is how many values the node stands for. A long text counts as several. It is 0 if the Builder is strict.
+	values int
 }
 
-// Pair is a key of a mapping with its value.
-type Pair struct{ Key, Value *Node }
+// Pair is a key of a mapping with its value. A strict Builder sets Merged if a merge key has brought it.
+type Pair struct {
+	Key, Value *Node
+	Merged     bool
+}
 
 // Get follows the keys and returns the node, or nil if it is missing or null.
 func (n *Node) Get(keys ...string) *Node {
@@ -81,126 +87,4 @@ func (n *Node) Keys(except ...string) []string {
 		}
 	}
 	return keys
-}
-
-// Builder makes nodes of the parts of one file. The zero value is ready.
-type Builder struct {
-	// Repeated contains the keys that replaced an earlier one of their mapping.
-	Repeated []*Node
-
-	part    Part
-	anchors map[string]*Node
-	aliased int
-	wrong   *Error
-}
-
-// Build parses a part. An alias may refer to an anchor of an earlier part.
-func (b *Builder) Build(p Part) (*Node, *Error) {
-	body, wrong := p.Parse()
-	if wrong != nil {
-		return nil, wrong
-	}
-	if b.anchors == nil {
-		b.anchors = map[string]*Node{}
-	}
-	b.part, b.wrong = p, nil
-	root := b.node(body)
-	if b.wrong != nil {
-		return nil, b.wrong
-	}
-	return root, nil
-}
-
-func (b *Builder) node(n ast.Node) *Node {
-	const bytesPerValue = 64
-	out := &Node{Line: b.part.Line(), Column: 1}
-	if n == nil || b.wrong != nil {
-		return out
-	}
-	tk := n.GetToken()
-	out.Line, out.Column = b.part.Position(tk)
-	switch v := n.(type) {
-	case *ast.StringNode:
-		out.Kind, out.Text, out.Plain = Scalar, WithTabs(tk), tk.Type == token.StringType
-	case *ast.IntegerNode, *ast.FloatNode, *ast.BoolNode, *ast.InfinityNode, *ast.NanNode:
-		out.Kind, out.Text, out.Plain = Scalar, tk.Value, true
-	case *ast.LiteralNode:
-		out.Kind, out.Text = Scalar, v.Value.Value
-	case *ast.MappingNode:
-		b.mapping(out, v.Values)
-	case *ast.MappingValueNode:
-		b.mapping(out, []*ast.MappingValueNode{v})
-	case *ast.MappingKeyNode:
-		return b.node(v.Value)
-	case *ast.SequenceNode:
-		out.Kind, out.Items = List, make([]*Node, len(v.Values))
-		for i, item := range v.Values {
-			out.Items[i] = b.node(item)
-			out.size += out.Items[i].size
-		}
-	case *ast.AnchorNode:
-		out = b.node(v.Value)
-		b.anchors[v.Name.GetToken().Value] = out
-		return out
-	case *ast.AliasNode:
-		if value := b.alias(v); value != nil {
-			return value
-		}
-	case *ast.TagNode:
-		*out = *b.node(v.Value)
-		out.Plain = out.Plain && tk.Value != "!!str"
-	}
-	out.size += 1 + len(out.Text)/bytesPerValue
-	return out
-}
-
-// NoAnchor is the message about an alias without an anchor. It does not name the
-// alias, which may be a password that begins with a star.
-const NoAnchor = "the alias has no anchor above it; a value that begins with * needs quotes"
-
-func (b *Builder) alias(v *ast.AliasNode) *Node {
-	value, known := b.anchors[v.Value.GetToken().Value]
-	if !known {
-		b.wrong = b.part.fail(v.GetToken(), NoAnchor)
-		return nil
-	}
-	if b.aliased += value.size; b.aliased > maxAliased {
-		b.wrong = b.part.beyond(v.GetToken(), "the aliases stand for more than %d values", maxAliased)
-		return nil
-	}
-	return value
-}
-
-// mapping converts a mapping as Kubernetes does: in order, so that the last of
-// repeated keys counts, even if a merge key brings it.
-func (b *Builder) mapping(out *Node, values []*ast.MappingValueNode) {
-	out.Kind = Mapping
-	if len(values) > 0 {
-		out.Line, out.Column = b.part.Position(values[0].Key.GetToken())
-	}
-	index, own := map[string]int{}, map[string]bool{}
-	set := func(p Pair, at *Node) {
-		if own[p.Key.Text] {
-			b.Repeated = append(b.Repeated, &Node{Kind: Scalar, Line: at.Line, Column: at.Column, Text: p.Key.Text})
-		}
-		if i, ok := index[p.Key.Text]; ok {
-			out.Pairs[i] = p
-			return
-		}
-		index[p.Key.Text], out.Pairs = len(out.Pairs), append(out.Pairs, p)
-	}
-	for _, v := range values {
-		key, value := b.node(v.Key), b.node(v.Value)
-		out.size += key.size + value.size
-		if !v.Key.IsMergeKey() {
-			set(Pair{key, value}, key)
-			own[key.Text] = true
-			continue
-		}
-		for _, from := range slices.Backward(append([]*Node{value}, value.Items...)) {
-			for _, p := range from.Pairs {
-				set(p, key)
-			}
-		}
-	}
 }

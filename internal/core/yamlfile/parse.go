@@ -69,9 +69,9 @@ func (p Part) fail(tk *token.Token, message string) *Error {
 	return &Error{Line: line, Column: column, Message: message}
 }
 
-// Parse returns the syntax tree of the part, or nil if it is empty. The tree of
+// parse returns the syntax tree of the part, or nil if it is empty. The tree of
 // an item is a list that contains it. Keys may be repeated.
-func (p Part) Parse() (body ast.Node, wrong *Error) {
+func (p Part) parse() (body ast.Node, wrong *Error) {
 	if wrong = p.checkSize(); wrong != nil {
 		return nil, wrong
 	}
@@ -178,9 +178,9 @@ func IsName(key string) bool {
 	})
 }
 
-// WithTabs returns the value of a token without quotes. The parser drops the
-// tabs inside such a value; WithTabs keeps them if the value has one line.
-func WithTabs(tk *token.Token) string {
+// withTabs returns the value of a token without quotes. The parser drops the
+// tabs inside such a value; withTabs keeps them if the value has one line.
+func withTabs(tk *token.Token) string {
 	if strings.IndexByte(tk.Origin, '\t') < 0 {
 		return tk.Value
 	}
@@ -190,9 +190,9 @@ func WithTabs(tk *token.Token) string {
 	return tk.Value
 }
 
-// WithBlanks returns the value of a block. The parser drops the blanks at the end
-// of a block that has no final line break (|-); WithBlanks keeps them.
-func WithBlanks(block *ast.LiteralNode) string {
+// withBlanks returns the value of a block. The parser drops the blanks at the end
+// of a block that has no final line break (|-); withBlanks keeps them.
+func withBlanks(block *ast.LiteralNode) string {
 	text, written := block.Value.Value, block.Value.Token.Origin
 	if text == "" || !strings.Contains(block.Start.Value, "-") {
 		return text
