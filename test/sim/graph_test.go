@@ -52,3 +52,11 @@ func TestGraphMutantsAreFound(t *testing.T) {
 		})
 	}
 }
+
+// In this world, a job is due every 10 s and its need answers later than that, so one of its runs is always asking.
+func TestBackfillBesideASlowNeedEnds(t *testing.T) {
+	t.Parallel()
+	r, err := sim.Run(sim.WithGraph(747598382))
+	require.NoError(t, err)
+	require.Equal(t, check.Pass, r.Report.Verdict, r.Report)
+}
