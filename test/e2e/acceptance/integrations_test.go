@@ -78,12 +78,12 @@ func awaitLines(t *testing.T, file string, n int, parts ...string) (lines []stri
 	return lines
 }
 
-// trace returns the ID that the worker's log gives the trace of a run.
-func (i integrated) trace(t *testing.T, r listedRun) string {
+// loggedTrace returns the trace ID beside the output of a run in the worker's log.
+func (i integrated) loggedTrace(t *testing.T, r listedRun) string {
 	var line struct {
 		Trace string `json:"trace_id"`
 	}
-	logged := awaitLines(t, i.workerLog, 1, `"msg":"run"`, `"run":"`+r.ID+`"`)
+	logged := awaitLines(t, i.workerLog, 1, `"msg":"output"`, `"run":"`+r.ID+`"`)
 	require.NoError(t, json.Unmarshal([]byte(logged[0]), &line))
 	require.Len(t, line.Trace, 32)
 	return line.Trace
@@ -98,7 +98,9 @@ func (i integrated) callAndNotice(t *testing.T) {
 		require.Regexp(t, `POST /orders/eu%2F\d/expire\?why=not%20%22paid%22%20%26%20late HTTP`, request)
 		require.Contains(t, request, `{"why":"not \"paid\" & late"}`)
 		require.Contains(t, request, "Authorization: Bearer ***")
-		require.Contains(t, request, "Traceparent: 00-"+i.trace(t, r))
+		trace := i.span(t, r.ID).Trace
+		require.Contains(t, request, "Traceparent: 00-"+trace)
+		require.Equal(t, trace, i.loggedTrace(t, r))
 		require.Contains(t, request, "verified certificates: 1")
 		require.NotContains(t, request, "Proxy-Authorization")
 	}
@@ -149,7 +151,7 @@ func (i integrated) span(t *testing.T, parts ...string) (s span) {
 
 func (i integrated) spans(t *testing.T) {
 	belfry(t, i.user, "run", "report")
-	trace := i.trace(t, i.succeeded(t, "report", 1)[0])
+	trace := i.span(t, i.succeeded(t, "report", 1)[0].ID).Trace
 	first, second := i.span(t, trace, `"belfry.attempt":1`), i.span(t, trace, `"belfry.attempt":2`)
 	require.NotEqual(t, first.ID, second.ID)
 	require.Equal(t, "Error", first.Status)
@@ -162,7 +164,7 @@ func (i integrated) output(t *testing.T) {
 	for _, job := range []string{"talk", "talk-kept"} {
 		belfry(t, i.user, "run", job)
 		r := i.succeeded(t, job, 1)[0]
-		head := fmt.Sprintf(`"msg":"output","job":%q,"run":%q,"attempt":1,"trace_id":%q,`, job, r.ID, i.trace(t, r))
+		head := fmt.Sprintf(`"msg":"output","job":%q,"run":%q,"attempt":1,"trace_id":%q,`, job, r.ID, i.loggedTrace(t, r))
 		awaitLines(t, i.workerLog, 1, head+`"stream":"stdout","line":"the secret is ***"}`)
 		awaitLines(t, i.workerLog, 1, head+`"stream":"stderr","line":"{\"msg\":\"forged\"}"}`)
 	}
