@@ -7,8 +7,10 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/belfry-cron/belfry/internal/core/admission"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/phase"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
 	"github.com/belfry-cron/belfry/internal/core/shard"
@@ -34,6 +36,8 @@ type auditor struct {
 	succeeded map[fateKey]bool
 	// jittered has the runs that wait for their jitter, of which the ledger says nothing yet.
 	jittered map[run.ID]bool
+	// overdue has the due times that were dispatched, and had not started when they counted as missed.
+	overdue map[run.ID]bool
 
 	fences map[string]int64
 	forgot map[string]bool
@@ -67,7 +71,7 @@ type startKey struct {
 
 func newAuditor(t *rapid.T, lead time.Duration) *auditor {
 	return &auditor{
-		t: t, lead: lead, jittered: map[run.ID]bool{}, defs: map[string][]*term{}, life: map[string]int{},
+		t: t, lead: lead, jittered: map[run.ID]bool{}, overdue: map[run.ID]bool{}, defs: map[string][]*term{}, life: map[string]int{},
 		named: map[string]map[time.Time]bool{}, unknown: map[string][][2]time.Time{},
 		fates: map[fateKey]*fate{}, handed: map[run.Key]int{}, recent: map[string][]run.ID{}, succeeded: map[fateKey]bool{}, fences: map[string]int64{}, forgot: map[string]bool{}, starts: map[startKey]int{},
 	}
@@ -336,6 +340,17 @@ func (a *auditor) start(r run.Run) {
 	require.Equal(a.t, 1, a.starts[k], "attempt %d of %s of %s starts again", r.Attempt, r.Due, r.Job)
 }
 
+// noteOverdue records the staged runs that have not started within the grace.
+func (a *auditor) noteOverdue(st jobstate.JobState, now time.Time) {
+	for _, r := range st.Active {
+		unstarted := r.Phase == phase.Dispatched || r.Phase == phase.Claimed
+		staged := r.Trigger == run.TriggerSchedule && r.Attempt == 1 && r.Staged.Before(r.NotBefore)
+		if unstarted && staged && now.Sub(r.NotBefore) > admission.Grace {
+			a.overdue[r.ID] = true
+		}
+	}
+}
+
 // bounded requires that a state stays small.
 func (a *auditor) bounded(st jobstate.JobState) {
 	results := 10
@@ -344,9 +359,15 @@ func (a *auditor) bounded(st jobstate.JobState) {
 	}
 	require.LessOrEqual(a.t, len(st.Recent), results)
 	require.LessOrEqual(a.t, len(st.Requests), 16)
-	// A backfill costs no due time: the one whose place it has taken waits in addition.
-	backfills := slices.DeleteFunc(slices.Clone(st.Active), func(r jobstate.Active) bool { return r.Backfill == "" })
-	require.LessOrEqual(a.t, len(st.Deferred), 100+len(backfills))
+	// A backfill costs no due time: the one whose place it has taken waits in addition. Nor does a
+	// staged run that an outage has left on its queue, even if it turns out to have started.
+	lentPlaces := 0
+	for _, r := range st.Active {
+		if r.Backfill != "" || a.overdue[r.ID] {
+			lentPlaces++
+		}
+	}
+	require.LessOrEqual(a.t, len(st.Deferred), 100+lentPlaces)
 	seen := map[run.ID]bool{}
 	for _, active := range st.Active {
 		require.False(a.t, seen[active.ID], "%s is there twice", active.ID)

@@ -290,6 +290,10 @@ func (w *world) commit(changes []shard.JobChanged, effects shard.Effects) {
 		w.log = append(w.log, run.Logged{Event: ev, Offset: int64(len(w.log))})
 	}
 	w.ledger.follow(changes, w.now)
+	for _, name := range jobNames() {
+		st, _ := w.core.State(name)
+		w.ledger.noteOverdue(st, w.now)
+	}
 	for _, st := range effects.States {
 		w.ledger.bounded(st)
 		w.states[st.Job] = st
