@@ -60,3 +60,11 @@ func TestBackfillBesideASlowNeedEnds(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, check.Pass, r.Report.Verdict, r.Report)
 }
+
+// In this world, a backfill adopts a scheduled run of a job with overlap: allow, and is paused before the need is met.
+func TestRunOfAPausedBackfillIsExplained(t *testing.T) {
+	t.Parallel()
+	r, err := sim.Run(sim.WithGraph(3010006))
+	require.NoError(t, err)
+	require.Equal(t, check.Pass, r.Report.Verdict, r.Report)
+}

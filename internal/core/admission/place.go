@@ -76,6 +76,8 @@ func (p *pass) turn(r *Run) Decision {
 		return waitUntil("", from)
 	case p.wouldBlockTimers(r):
 		return wait(run.ReasonNoSlot)
+	case r.Backfill != nil && r.Backfill.Paused && !r.Active:
+		return wait(run.ReasonBackfillPaused)
 	case p.outOfOrder(r):
 		return wait(run.ReasonOverlap)
 	case queues && !p.hasPlace(r, 0):

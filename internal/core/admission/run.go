@@ -64,7 +64,9 @@ type Run struct {
 type BackfillRoom struct {
 	// Index is the backfill's position among those of its job, oldest first.
 	Index int
-	// Free is how many more runs may begin. Decide counts it down.
+	// Paused means that none may begin.
+	Paused bool
+	// Free is how many more runs may begin otherwise. Decide counts it down.
 	Free int
 	// Next is the first due time that the backfill has not reached, or zero.
 	Next time.Time

@@ -83,6 +83,9 @@ func (st *JobState) Others() int {
 	return n
 }
 
+// Paused reports whether b is paused. b may be nil.
+func (b *Backfill) Paused() bool { return b != nil && b.Progress.Phase == run.PhasePaused }
+
 // Repairs reports whether b, which may be nil, is part of a repair.
 func (b *Backfill) Repairs() bool {
 	return b != nil && b.Progress.Repairs()

@@ -132,16 +132,21 @@ func (l *Links) Reset(now time.Time) {
 }
 
 // HeldUp yields the waiting due times that can be late, each also as a run. One that is blocked counts
-// from its due time, and one that waits for its turn from when its needs were met. l may be nil.
-func (l *Links) HeldUp(yield func(*Waiting, *Active) bool) {
+// from its due time, and one that waits for its turn from when its needs were met.
+func (st *JobState) HeldUp(yield func(*Waiting, *Active) bool) {
+	l := st.Links
 	for i := 0; l != nil && i < len(l.Waiting); i++ {
 		w := &l.Waiting[i]
 		if w.Trigger.Manual() || w.Met.IsZero() && !w.Blocked() {
 			continue
 		}
 		a := (&Deferred{ID: w.ID, Due: w.Due, Trigger: w.Trigger, Late: w.Late}).AsActive()
-		if a.NotBefore = latest(w.Due, w.Met); w.Blocked() {
+		a.NotBefore = latest(w.Due, w.Met)
+		switch {
+		case w.Blocked():
 			a.Reason = run.ReasonNeeds
+		case st.FindBackfill(w.Backfill).Paused():
+			a.Reason = run.ReasonBackfillPaused
 		}
 		if !yield(w, a) {
 			return

@@ -24,9 +24,11 @@ const maxNeeds = 2 * job.MaxNeeds
 // AwaitsNeeds reports whether r waits for the results of other jobs.
 func (r *Run) AwaitsNeeds() bool { return r.State == run.StateWaiting && r.Reason == run.ReasonNeeds }
 
-// AwaitsTurn reports whether the needs of r are met, and it waits for other runs or the end of a blackout.
+// AwaitsTurn reports whether the needs of r are met, and it waits for other runs, for its paused
+// backfill or for the end of a blackout.
 func (r *Run) AwaitsTurn() bool {
-	return r.State == run.StateWaiting && !r.NeedsUntil.IsZero() && (r.Reason == run.ReasonOverlap || strings.HasPrefix(r.Reason, job.ReasonBlackout))
+	heldBack := r.Reason == run.ReasonOverlap || r.Reason == run.ReasonBackfillPaused || strings.HasPrefix(r.Reason, job.ReasonBlackout)
+	return r.State == run.StateWaiting && !r.NeedsUntil.IsZero() && heldBack
 }
 
 // Blocked reports whether r waits for a need that is not met unless somebody acts.

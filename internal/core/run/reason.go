@@ -105,6 +105,10 @@ const (
 	ReasonUnreadableState = "unreadable_state"
 )
 
+// ReasonBackfillPaused holds back a run whose needs are met while its backfill is paused. It is a detail
+// of ReasonPaused, so that older releases know its word.
+const ReasonBackfillPaused = ReasonPaused + ": backfill"
+
 // ReasonInfo is a row of ReasonTable.
 type ReasonInfo struct {
 	Word string
@@ -189,7 +193,12 @@ func (r Reason) Word() string {
 func (r Reason) Is(words ...string) bool { return slices.Contains(words, r.Word()) }
 
 // Info returns the row of r. It is zero if r is empty, or comes from a later release.
-func (r Reason) Info() ReasonInfo { return reasons[r.Word()] }
+func (r Reason) Info() ReasonInfo {
+	if r == ReasonBackfillPaused {
+		return backfillPausedRow()
+	}
+	return reasons[r.Word()]
+}
 
 // LacksWorker reports whether r says that no worker can take the run for now.
 func (r Reason) LacksWorker() bool {

@@ -6,6 +6,18 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 )
 
+// backfillPausedRow returns the row of ReasonBackfillPaused. The row of its word speaks of a paused job.
+func backfillPausedRow() ReasonInfo {
+	return ReasonInfo{
+		Word:     ReasonPaused,
+		Sentence: "its backfill was paused",
+		Remedy:   "Resume or cancel the backfill.",
+		Wait:     WaitPause,
+		WaitsFor: "its backfill to be resumed",
+		Lateness: LateForNotices,
+	}
+}
+
 // ReasonTable returns all reasons, in the groups in which the manual lists them.
 // After a change, "REWRITE=1 go test ./internal/admin -run StatesPage" writes that page again.
 func ReasonTable() []ReasonGroup {

@@ -36,3 +36,10 @@ func TestWhyNamesWhatHappened(t *testing.T) {
 		require.Equal(t, want, run.Why(tt.because, tt.last))
 	}
 }
+
+func TestPauseOfABackfillIsNotBlamedOnItsJob(t *testing.T) {
+	const stored = "paused: backfill"
+	require.Equal(t, "its backfill was paused", run.Words(stored))
+	require.Equal(t, "its backfill to be resumed", run.Reason(stored).Info().WaitsFor)
+	require.Equal(t, "paused", run.ReasonLabel(stored))
+}

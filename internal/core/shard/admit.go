@@ -20,6 +20,9 @@ type admissions struct {
 	arrivals []jobstate.Deferred
 	// nextAdmission says for each job with waiting runs when time alone changes an answer, or has zero.
 	nextAdmission map[string]time.Time
+	// staleReasons has the runs of Links.Waiting whose last event may no longer say what they wait for.
+	// Each Step begins without any.
+	staleReasons map[run.ID]bool
 	// candidates is reused, to save an allocation for each run.
 	candidates []admission.Run
 }
@@ -118,12 +121,29 @@ func (s *Shard) applyInactive(j *shardJob, d *admission.Decision, now time.Time)
 		return true, true
 	case w != nil:
 		return s.keepWaiting(j, w, d, now), false
-	case !d.Reason.Is(run.ReasonOverlap, run.ReasonReplaced), arrival && d.Run.Backfill != nil:
+	case !waitsOutsideActive(d.Reason), arrival && d.Run.Backfill != nil:
 		return false, false
 	case arrival:
 		s.deferRun(j, s.takeOut(j, id), string(d.Reason), now)
 	}
 	return true, false
+}
+
+// waitsOutsideActive reports whether a run that waits for this reason has not begun, and stays in its list.
+func waitsOutsideActive(reason run.Reason) bool {
+	return reason.Is(run.ReasonOverlap, run.ReasonReplaced) || reason == run.ReasonBackfillPaused
+}
+
+// explainAgain lets the next admit write an event about w, if that still waits for its turn. The state does
+// not store the reason, so admit cannot see that a pause of the backfill has replaced overlap, or has ended.
+func (s *Shard) explainAgain(w *jobstate.Waiting) {
+	if !w.NotBefore.IsZero() { // a blackout goes first, and admit notices its end
+		return
+	}
+	if s.staleReasons == nil {
+		s.staleReasons = map[run.ID]bool{}
+	}
+	s.staleReasons[w.ID] = true
 }
 
 // keepWaiting leaves a run with needs in Links.Waiting, if that can say what it waits for.
@@ -136,10 +156,11 @@ func (s *Shard) keepWaiting(j *shardJob, w *jobstate.Waiting, d *admission.Decis
 		return true
 	case d.Reason.Is(run.ReasonBlackout):
 		until = d.Until.UTC()
-	case !d.Reason.Is(run.ReasonOverlap, run.ReasonReplaced):
+	case !waitsOutsideActive(d.Reason):
 		return false
 	}
-	if w.Met.IsZero() || !until.Equal(w.NotBefore) {
+	if w.Met.IsZero() || !until.Equal(w.NotBefore) || s.staleReasons[w.ID] {
+		delete(s.staleReasons, w.ID)
 		w.Met, w.NotBefore = d.Run.Ready, until
 		ev := j.eventOnWaiting(w, nil)
 		ev.Reason, ev.Until, ev.NotBefore = string(d.Reason), time.Time{}, until

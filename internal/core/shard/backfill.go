@@ -94,7 +94,17 @@ func (s *Shard) controlBackfill(j *shardJob, r run.Request, now time.Time) {
 		s.cancelBackfill(j, b, r.By, "", now)
 	} else {
 		b.Progress.Phase = phase
+		s.explainRunsAgain(j, b)
 		s.reportBackfill(j, b, r.By, "", now)
+	}
+}
+
+// explainRunsAgain calls explainAgain for the runs of b, whose pause begins or ends.
+func (s *Shard) explainRunsAgain(j *shardJob, b *jobstate.Backfill) {
+	for i := 0; j.st.Links != nil && i < len(j.st.Links.Waiting); i++ {
+		if w := &j.st.Links.Waiting[i]; w.Backfill == b.Progress.ID {
+			s.explainAgain(w)
+		}
 	}
 }
 
@@ -102,6 +112,9 @@ func (s *Shard) controlBackfill(j *shardJob, r run.Request, now time.Time) {
 func (s *Shard) cancelBackfill(j *shardJob, b *jobstate.Backfill, by, reason string, now time.Time) {
 	if due, more := j.nextOf(b); more {
 		s.chainBackfill(j, b, due, now)
+	}
+	if b.Paused() {
+		s.explainRunsAgain(j, b)
 	}
 	b.Progress.Phase = run.PhaseCancelled
 	s.disown(j, b, now)

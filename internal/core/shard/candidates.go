@@ -73,9 +73,8 @@ func (j *shardJob) backfillRooms() backfillRooms {
 	for i := range j.st.Backfills {
 		b, room := &j.st.Backfills[i], &admission.BackfillRoom{Index: i}
 		room.Next, _ = j.nextOf(b)
-		if b.Progress.Phase != run.PhasePaused {
-			room.Free = b.Progress.Parallel - b.Progress.Unfinished()
-		}
+		room.Paused = b.Paused()
+		room.Free = b.Progress.Parallel - b.Progress.Unfinished()
 		rooms[b.Progress.ID] = room
 	}
 	return rooms

@@ -117,6 +117,9 @@ func (s *Shard) adopt(j *shardJob, b *jobstate.Backfill, w *jobstate.Waiting, no
 		former.Progress.Begun++
 		former.Progress.Other++
 	}
+	if former.Paused() {
+		s.explainAgain(w)
+	}
 	for i := range w.Unmet {
 		w.Unmet[i].Chain = cmp.Or(former.ChainWith(w.Unmet[i].Job), w.Unmet[i].Chain)
 	}

@@ -37,7 +37,7 @@ func (j *shardJob) nextNoticeAt() time.Time {
 		sooner(j.longAt(a))
 		sooner(failureNoticeAt(a))
 	}
-	for _, a := range j.st.Links.HeldUp {
+	for _, a := range j.st.HeldUp {
 		sooner(j.lateAt(a))
 	}
 	if at, _, _, ok := j.notDoneAt(); ok {
@@ -75,7 +75,7 @@ func (s *Shard) notifyTimed(j *shardJob, now time.Time) {
 			s.notify(j, job.WhenLong, string(a.ID)+" "+strconv.FormatInt(a.Fence, 10), n, now)
 		}
 	}
-	for w, a := range j.st.Links.HeldUp {
+	for w, a := range j.st.HeldUp {
 		s.notifyLate(j, a, w.Failure, now)
 		w.Late = a.Late
 	}

@@ -179,6 +179,7 @@ func (s *Shard) States(each func(jobstate.JobState)) {
 func (s *Shard) Step(inputs []Input, now time.Time) Effects {
 	s.out = Effects{}
 	s.step++
+	s.staleReasons = nil
 	for _, in := range inputs {
 		s.take(in, now)
 	}

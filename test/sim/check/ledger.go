@@ -334,6 +334,8 @@ func (j *judge) whyImpossible(b *jobRecord, h *history, ev *run.Event, due time.
 	switch ev.Reason {
 	case run.ReasonOverlap, run.ReasonReplaced, run.ReasonQueueFull:
 		return j.noOverlap(b, h, ev)
+	case run.ReasonBackfillPaused:
+		return unless(j.backfills[ev.Backfill] == run.PhasePaused, "the run has no paused backfill")
 	case run.ReasonPaused:
 		if !j.wasPaused(b, h, ev.At) {
 			return "the job was not paused"
