@@ -157,18 +157,19 @@ func (s sender) send(ctx context.Context, t *Target, header http.Header, body []
 	}
 	defer func() { _ = response.Body.Close() }()
 	text, _ := io.ReadAll(io.LimitReader(response.Body, maxResponse))
-	return checkResponse(response, []byte(t.secrets().Mask(string(text))))
+	return checkResponse(response, []byte(t.secrets(s.proxy).Mask(string(text))))
 }
 
-// secrets returns what a target's answer must not pass on. The addresses of chats hold tokens.
-func (t *Target) secrets() *redact.Secrets {
+// secrets returns what a target's answer must not pass on. The addresses of chats hold tokens, and
+// the error page of a proxy may quote the request with the proxy's login.
+func (t *Target) secrets(proxy egress.Proxy) *redact.Secrets {
 	const shortestToken = 16
 	parts := strings.Split(t.URL.Path, "/")
 	for _, values := range t.URL.Query() {
 		parts = append(parts, values...)
 	}
 	parts = slices.DeleteFunc(parts, func(part string) bool { return len(part) < shortestToken })
-	return redact.New(slices.Concat(parts, t.custom.secrets, []string{string(t.Secret), t.URL.RawQuery})...)
+	return redact.New(slices.Concat(parts, t.custom.secrets, proxy.Secrets(), []string{string(t.Secret), t.URL.RawQuery})...)
 }
 
 // redactURL removes the address from an error, because it can be secret.

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -87,4 +88,16 @@ func TestRefusedIncidentDoesNotKeepOthersOpen(t *testing.T) {
 	})
 	require.ErrorContains(t, o.send(t.Context(), []*item{{notice: run.Notice{When: job.WhenRecovered, Closes: []string{"a", "b"}}}}), "400")
 	require.EqualValues(t, 2, requests.Load())
+}
+
+func TestTheLoginOfTheProxyIsMasked(t *testing.T) {
+	quoting := newReceiver(t, func(w http.ResponseWriter, r *http.Request) {
+		http.Error(w, r.Header.Get("Proxy-Authorization"), http.StatusServiceUnavailable)
+	})
+	proxy, err := egress.ParseProxy(strings.Replace(quoting.URL, "//", "//server:hunter2@", 1), nil)
+	require.NoError(t, err)
+	settings, target := localSettings(), quoting.target(t, "hook", KindWebhook)
+	settings.Proxy = proxy
+	err = newSender(settings, time.Minute).send(t.Context(), &target, nil, []byte("{}"))
+	require.EqualError(t, err, "answered 503 Service Unavailable: Basic ***")
 }
