@@ -161,7 +161,7 @@ func (a OAuth) fetchWith(ctx context.Context, transport *http.Transport, refresh
 	if a.RefreshTokenFile != "" {
 		grant.EndpointParams = url.Values{"grant_type": {"refresh_token"}, "refresh_token": {refresh}}
 	}
-	token, err := grant.Token(context.WithValue(ctx, oauth2.HTTPClient, client))
+	token, err := RequestToken(context.WithValue(ctx, oauth2.HTTPClient, client), grant)
 	if err != nil || !isToken(token.AccessToken) {
 		return oauth2.Token{}, a.fetchError(err)
 	}
