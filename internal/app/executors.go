@@ -1,15 +1,13 @@
 package app
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
 	"path/filepath"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
+	"github.com/belfry-cron/belfry/internal/kafka/metadata"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 )
 
@@ -45,10 +43,10 @@ func (n *process) identifyTraces(ctx context.Context, c Commands) (err error) {
 // Kafka gives each new topic a random ID.
 func (n *process) installation(ctx context.Context) (string, error) {
 	name := n.Names.Members()
-	topics, err := kadm.NewClient(n.client).ListTopics(ctx, name)
-	if err := cmp.Or(err, topics[name].Err); err != nil {
+	members, err := metadata.DescribeTopic(ctx, n.client, name)
+	if err != nil {
 		return "", fmt.Errorf("looking up topic %s: %w", name, err)
 	}
-	sum := sha256.Sum256([]byte(name + topics[name].ID.String()))
+	sum := sha256.Sum256([]byte(name + members.ID.String()))
 	return hex.EncodeToString(sum[:4]), nil
 }

@@ -86,7 +86,7 @@ func (m *hookMonitor) report(ctx context.Context, faults []string) (err error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, hooksInterval)
 	defer cancel()
-	_, err = m.admin.Produce(ctx, m.client, []*kgo.Record{record}, nil)
+	_, err = m.admin.Produce(ctx, m.writer, []*kgo.Record{record}, nil)
 	return err
 }
 

@@ -99,8 +99,26 @@ func joinRefusal(f *host.File, err error) error {
 	return fmt.Errorf("%s refuses the join file: host %s was removed, has got a newer file, or belongs to another Kafka: %s\n%s", at, f.Name, err.Error(), replace)
 }
 
-// errRestored ends a worker whose clients would go on asking for the topics that they knew.
+// errRestored ends a worker whose runs belong to the installation that was replaced.
 var errRestored = errors.New("the topics were restored from a backup or made anew; start the worker again, as its systemd unit does")
+
+// installationIDs are the IDs of two topics, or zero where one is missing.
+type installationIDs struct{ members, events [16]byte }
+
+func (n *process) installationIDs(ctx context.Context, cl *kgo.Client) (ids installationIDs, err error) {
+	ids.members, err = kafka.TopicID(ctx, cl, n.Names.Members())
+	if err == nil {
+		ids.events, err = kafka.TopicID(ctx, cl, n.Names.Events())
+	}
+	return ids, err
+}
+
+// replace reports whether both topics are new. If only one is, an operator has emptied it, and the worker goes on.
+func (ids installationIDs) replace(old installationIDs) bool {
+	var none [16]byte
+	exist := ids.members != none && ids.events != none
+	return exist && ids.members != old.members && ids.events != old.events
+}
 
 // failWhenRefused fails when the topics are no longer the same, or the join file f, which may be nil, no longer
 // works. The worker alone would take that for an outage.
@@ -112,14 +130,15 @@ func (n *process) failWhenRefused(ctx context.Context, f *host.File) error {
 		return err
 	}
 	defer cl.Close()
-	var first, none [16]byte
+	var first installationIDs
 	for wait, refusals := time.Duration(0), 0; clock.Sleep(ctx, wait); {
-		id, err := kafka.TopicID(ctx, cl, n.Names.Members())
+		ids, err := n.installationIDs(ctx, cl)
 		var refusal error
 		if f != nil {
 			refusal = joinRefusal(f, err)
 		}
-		if first = cmp.Or(first, id); id != none && id != first {
+		first = installationIDs{cmp.Or(first.members, ids.members), cmp.Or(first.events, ids.events)}
+		if ids.replace(first) {
 			refusal = errRestored
 		}
 		if wait, refusals = time.Second, refusals+1; refusal == nil {

@@ -22,6 +22,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka/acl"
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
+	"github.com/belfry-cron/belfry/internal/telemetry/readiness"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 )
 
@@ -91,6 +92,7 @@ type process struct {
 	// startup counts as starting until all roles have been started.
 	startup *component
 	client  *kgo.Client
+	writer  *kafka.Writer // writes with client
 	admin   *topicadmin.Admin
 	acls    *acl.Admin
 	topics  *query.Topics
@@ -112,9 +114,13 @@ type process struct {
 // onto the stack.
 func (o Node) open(ctx context.Context, st *stack, clusters []string) (*process, error) {
 	o.Kafka.Metrics, o.Kafka.DialLimiter = kafka.NewMetrics(o.Registry), new(kafka.DialLimiter)
+	o.Kafka.Refusals = new(kafka.Refusals)
 	n := &process{Node: o, stack: st, roles: newRoles(st), health: &health{}, filesSettled: make(chan struct{})}
 	n.registerMetrics()
 	n.startup = n.health.begin(o.Name)
+	n.health.begin(o.Name).observe(func(now time.Time) []readiness.Reason {
+		return readiness.Writes{Name: o.Name, Refusals: o.Kafka.Refusals.List()}.Reasons(now)
+	})
 	if err := n.serveMetrics(ctx); err != nil {
 		return nil, err
 	}
@@ -134,6 +140,7 @@ func (o Node) open(ctx context.Context, st *stack, clusters []string) (*process,
 		n.Kafka.FetchWait = embeddedFetchWait
 	}
 	n.client, n.admin = client, topicadmin.NewAdmin(client, o.Names)
+	n.writer = o.Kafka.Writer(client)
 	n.acls = acl.NewAdmin(client, o.Names)
 	if err := n.refuseCopy(ctx); err != nil {
 		return nil, err
@@ -148,7 +155,7 @@ func (o Node) open(ctx context.Context, st *stack, clusters []string) (*process,
 	if o.Join == nil { // a host may not ask
 		n.checkSettings(ctx, clusters)
 	}
-	n.topics = &query.Topics{Kafka: o.Kafka, Client: client, Names: o.Names, Shards: shards}
+	n.topics = &query.Topics{Kafka: o.Kafka, Client: client, Writer: n.writer, Names: o.Names, Shards: shards}
 	return n, nil
 }
 

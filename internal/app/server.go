@@ -217,7 +217,7 @@ func (n *process) authenticator(ctx context.Context, o serving, at net.Listener,
 	_, port, _ := net.SplitHostPort(at.Addr().String()) // cannot fail
 	g := auth.Options{
 		Key: o.key, Local: o.local, Tokens: tokens, Hosts: o.names(), Proxies: o.Proxies, Encrypted: o.encrypted(), Port: port, Log: n.Log,
-		Kafka: n.topics.Client, Names: n.Names, UnderPath: o.basePath() != "", Rate: o.Rate,
+		Kafka: n.writer, Names: n.Names, UnderPath: o.basePath() != "", Rate: o.Rate,
 	}
 	n.roles.start(ctx, "tokens", func(ctx context.Context) error { return g.Tokens.Follow(ctx, n.Kafka, n.Names) })
 	if o.oidc != nil {

@@ -386,6 +386,9 @@ func (w *upWorkers) follow(ctx context.Context, after map[int32]int64) error {
 			return ctx.Err()
 		}
 		w.n.Log.Warn("following the jobs failed; trying again", "error", err)
+		if fetch.OffsetsInvalid(err) {
+			after = nil
+		}
 		select {
 		case <-ctx.Done():
 		case <-time.After(untilFollowing):

@@ -182,6 +182,9 @@ func (u *upHosts) follow(ctx context.Context, r host.Registry, after map[int32]i
 				}
 				return nil
 			})
+			if fetch.OffsetsInvalid(err) {
+				after = map[int32]int64{0: fetch.FromStart} // the topic has one partition
+			}
 			if clock.Sleep(ctx, untilFollowing) {
 				u.n.Log.Warn("following the hosts failed; trying again", "error", err)
 			}
@@ -257,7 +260,7 @@ func (u *upHosts) reserve(ctx context.Context, r *host.Registry) error {
 
 // store writes a record, and applies it to r.
 func (u *upHosts) store(ctx context.Context, r *host.Registry, key string, value []byte) error {
-	err := u.n.client.ProduceSync(ctx, &kgo.Record{Topic: u.n.Names.Access(), Key: []byte(key), Value: value}).FirstErr()
+	err := u.n.writer.ProduceSync(ctx, &kgo.Record{Topic: u.n.Names.Access(), Key: []byte(key), Value: value})
 	if err == nil {
 		topic.ApplyHost(r, key, value)
 	}

@@ -101,6 +101,9 @@ type Options struct {
 	// saves each of them a connection to every broker. If it is nil, each looks for itself.
 	MetadataClient *kgo.Client `json:"-"`
 
+	// Refusals is told by all Writers what Kafka refuses. It may be nil.
+	Refusals *Refusals `json:"-"`
+
 	// Metrics counts for all clients. It may be nil.
 	Metrics *Metrics `json:"-"`
 

@@ -1,12 +1,13 @@
 package kafka
 
 import (
+	"context"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/kafka/metadata"
@@ -41,31 +42,46 @@ func (w *metadataWatch) OnProduceRecordBuffered(r *kgo.Record) {
 // run has cl refresh its metadata whenever that is out of date, until cl is closed.
 func (w *metadataWatch) run(cl *kgo.Client) {
 	for clock.Sleep(cl.Context(), metadataMaxAge) {
-		if w.outdated(cl) {
+		names := w.topics(cl)
+		if len(names) == 0 {
+			continue
+		}
+		about, err := metadata.Describe(cl.Context(), w.via, names...)
+		if err != nil || about.Topics.Error() != nil {
 			cl.ForceMetadataRefresh()
 		}
+		refresh(cl.Context(), cl, about.Topics)
 	}
 }
 
-// outdated reports whether a broker knows other partitions or leaders of cl's topics than cl does.
-func (w *metadataWatch) outdated(cl *kgo.Client) bool {
+// topics returns the topics that cl reads or writes.
+func (w *metadataWatch) topics(cl *kgo.Client) []string {
 	names := cl.GetConsumeTopics()
 	for name := range w.produced.Range {
 		names = append(names, name.(string))
 	}
-	if len(names) == 0 {
-		return false
-	}
 	slices.Sort(names)
-	req := kmsg.NewPtrMetadataRequest()
-	for _, name := range slices.Compact(names) {
-		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	return slices.Compact(names)
+}
+
+// refresh has a client refresh its metadata if it knows other leaders than those of the topics. It
+// tries several times, because the client may ask the very broker that has missed an election.
+func refresh(ctx context.Context, cl *kgo.Client, topics kadm.TopicDetails) {
+	const tries, pause = 3, 500 * time.Millisecond
+	for try := 0; try < tries && outdated(cl, topics); try++ {
+		cl.ForceMetadataRefresh()
+		clock.Sleep(ctx, pause)
 	}
-	resp, err := req.RequestWith(cl.Context(), metadata.AnyBroker{Client: w.via})
-	return err != nil || slices.ContainsFunc(resp.Topics, func(t kmsg.MetadataResponseTopic) bool {
-		return t.ErrorCode != 0 || t.Topic == nil || slices.ContainsFunc(t.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool {
-			id, epoch, _ := cl.PartitionLeader(*t.Topic, p.Partition)
-			return id != p.Leader || epoch != p.LeaderEpoch
-		})
-	})
+}
+
+func outdated(cl *kgo.Client, topics kadm.TopicDetails) bool {
+	for name, t := range topics {
+		for number, p := range t.Partitions {
+			id, epoch, _ := cl.PartitionLeader(name, number)
+			if id != p.Leader || epoch != p.LeaderEpoch {
+				return true
+			}
+		}
+	}
+	return false
 }

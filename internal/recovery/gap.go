@@ -7,11 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/txn"
 	"github.com/belfry-cron/belfry/internal/scheduler"
 )
 
@@ -35,19 +34,20 @@ func (r *shardReset) gap() run.Gap {
 // decision. If the jobs may have run in it, their fences rise above those that were given there.
 func AddGap(ctx context.Context, k kafka.Options, names topic.Names, shards int32, gap run.Gap) error {
 	return scheduler.InParallel(shards, func(number int32) error {
-		cl, err := (&ImportOptions{Kafka: k, Names: names}).fence(ctx, number)
+		producer, err := (&ImportOptions{Kafka: k, Names: names}).fence(ctx, number)
 		if err != nil {
 			return err
 		}
-		defer cl.Close()
-		if err := newShardReset(ResetOptions{Kafka: k, Names: names, Now: gap.To}, cl, number).addGap(ctx, gap); err != nil {
+		defer producer.Close()
+		reset := newShardReset(ResetOptions{Kafka: k, Names: names, Now: gap.To}, producer.Client(), number)
+		if err := reset.addGap(ctx, producer, gap); err != nil {
 			return fmt.Errorf("noting a gap in the ledger of shard %d: %w", number, err)
 		}
 		return nil
 	})
 }
 
-func (r *shardReset) addGap(ctx context.Context, gap run.Gap) error {
+func (r *shardReset) addGap(ctx context.Context, producer *txn.Producer, gap run.Gap) error {
 	if err := r.readStates(ctx); err != nil {
 		return err
 	}
@@ -60,11 +60,5 @@ func (r *shardReset) addGap(ctx context.Context, gap run.Gap) error {
 		clear(r.states)
 	}
 	r.raiseFences()
-	if err := r.cl.BeginTransaction(); err != nil {
-		return err
-	}
-	if err := r.write(ctx); err != nil {
-		return err
-	}
-	return r.cl.EndTransaction(ctx, kgo.TryCommit)
+	return transact(ctx, producer, func() error { return r.write(ctx) })
 }

@@ -33,27 +33,33 @@ type ImportOptions struct {
 // committed. Schedulers of all releases pass over it.
 func (o *ImportOptions) markKey() string { return "~moved/" + o.Mark }
 
-// fence ends the open transaction of a shard, and returns a client for the next.
-func (o *ImportOptions) fence(ctx context.Context, number int32) (*kgo.Client, error) {
-	cl, err := txn.NewClient(o.Kafka, scheduler.TransactionalID(o.Names, number), kgo.TransactionTimeout(txn.ShardTimeout))
+// fence ends the open transaction of a shard, and returns a producer for the next.
+func (o *ImportOptions) fence(ctx context.Context, number int32) (*txn.Producer, error) {
+	producer, err := txn.Open(ctx, o.Kafka, scheduler.TransactionalID(o.Names, number), kgo.TransactionTimeout(txn.ShardTimeout))
 	if err != nil {
-		return nil, err
-	}
-	if _, _, err := cl.ProducerID(ctx); err != nil {
-		cl.Close()
 		return nil, fmt.Errorf("fencing the last owner of shard %d: %w", number, err)
 	}
-	return cl, nil
+	return producer, nil
+}
+
+// transact commits what write writes. Each step of a move or recovery can be repeated, and then
+// finds out from the log whether that has happened.
+func transact(ctx context.Context, producer *txn.Producer, write func() error) error {
+	outcome, err := producer.Transact(ctx, write)
+	if outcome == txn.Unknown {
+		return fmt.Errorf("%w; it is unknown whether Kafka has committed it, and safe to run this command again", err)
+	}
+	return err
 }
 
 // Imported reports whether an earlier Import with this mark was committed. It ends the transaction
 // of one that was interrupted.
 func Imported(ctx context.Context, o ImportOptions) (found bool, err error) {
-	cl, err := o.fence(ctx, 0)
+	producer, err := o.fence(ctx, 0)
 	if err != nil {
 		return false, err
 	}
-	cl.Close()
+	producer.Close()
 	err = fetch.ReadAll(ctx, o.Kafka, o.Names.State(), []int32{0}, fetch.ReadCommitted, func(r *kgo.Record) error {
 		found = found || string(r.Key) == o.markKey()
 		return nil
@@ -65,33 +71,30 @@ func Imported(ctx context.Context, o ImportOptions) (found bool, err error) {
 // transaction. No scheduler may work on this Kafka.
 func Import(ctx context.Context, o ImportOptions, records []*kgo.Record, states []jobstate.JobState) error {
 	for number := int32(1); number < o.Shards; number++ {
-		cl, err := o.fence(ctx, number)
+		producer, err := o.fence(ctx, number)
 		if err != nil {
 			return err
 		}
-		cl.Close()
+		producer.Close()
 	}
-	cl, err := o.fence(ctx, 0)
+	producer, err := o.fence(ctx, 0)
 	if err != nil {
 		return err
 	}
-	defer cl.Close()
-	if err := cl.BeginTransaction(); err != nil {
-		return err
-	}
+	defer producer.Close()
 	for _, r := range records {
 		if slices.Contains(o.Names.Sharded(), r.Topic) {
 			r.Partition = topic.Partition(string(r.Key), o.Shards)
 		}
 	}
 	mark := &kgo.Record{Topic: o.Names.State(), Key: []byte(o.markKey())}
-	if err := cl.ProduceSync(ctx, append(slices.Clone(records), mark)...).FirstErr(); err != nil {
-		return fmt.Errorf("writing the jobs and tokens: %w", err)
-	}
-	if err := o.WriteStates(ctx, cl, states); err != nil {
-		return err
-	}
-	return cl.EndTransaction(ctx, kgo.TryCommit)
+	return transact(ctx, producer, func() error {
+		cl := producer.Client()
+		if err := cl.ProduceSync(ctx, append(slices.Clone(records), mark)...).FirstErr(); err != nil {
+			return fmt.Errorf("writing the jobs and tokens: %w", err)
+		}
+		return o.WriteStates(ctx, cl, states)
+	})
 }
 
 // WriteStates writes states, and records by which all shards have handled what their topics contain.

@@ -18,6 +18,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/metadata"
 	"github.com/belfry-cron/belfry/internal/kafka/txn"
 )
 
@@ -39,14 +40,12 @@ type LeftBehind struct {
 // survey finds out what the source has beside jobs and tokens.
 func (m *move) survey(ctx context.Context) error {
 	names := m.from.Names
-	listed, err := kadm.NewClient(m.from.Client).ListTopics(ctx)
+	about, err := metadata.Describe(ctx, m.from.Client)
 	if err != nil {
 		return fmt.Errorf("listing the old topics: %w", err)
 	}
-	m.topics = slices.DeleteFunc(listed.Names(), func(name string) bool {
-		absent := errors.Is(listed[name].Err, kerr.UnknownTopicOrPartition) // the client's cache also lists what it was asked about
-		return absent || !names.Owns(name)
-	})
+	listed := about.Topics
+	m.topics = slices.DeleteFunc(listed.Names(), func(name string) bool { return !names.Owns(name) })
 	for _, name := range []string{names.Jobs(), names.State(), names.Events()} {
 		if !m.has(name) {
 			return m.whyUnlisted(ctx, name)
@@ -165,14 +164,14 @@ func (m *move) copyLedger(ctx context.Context) (err error) {
 	if m.starts, err = m.ledgerStarts(ctx); err != nil {
 		return err
 	}
-	c, err := m.newCopy()
+	c, err := m.newCopy(ctx)
 	if err != nil {
 		return err
 	}
 	defer c.Producer.Close()
 	from, o := m.from.Names, m.importOptions()
 	// No scheduler may carry out the old requests, even if this move is never completed.
-	c.BeforeCommit = func() error { return o.WriteStates(ctx, c.Producer, nil) }
+	c.BeforeCommit = func() error { return o.WriteStates(ctx, c.Producer.Client(), nil) }
 	if err := m.copyTopics(ctx, c, nil, from.Events(), from.Commands()); err != nil {
 		return err
 	}
@@ -203,7 +202,7 @@ func (m *move) isThere(r *kgo.Record) bool {
 
 // copyOutput copies the logs. They are the largest part, so the jobs do not wait for them.
 func (m *move) copyOutput(ctx context.Context) error {
-	c, err := m.newCopy()
+	c, err := m.newCopy(ctx)
 	if err == nil {
 		defer c.Producer.Close()
 		err = m.copyTopics(ctx, c, m.from.Names.Output)
@@ -215,10 +214,10 @@ func (m *move) copyOutput(ctx context.Context) error {
 }
 
 // newCopy returns a copy without topics. The caller must close its producer.
-func (m *move) newCopy() (Copy, error) {
+func (m *move) newCopy(ctx context.Context) (Copy, error) {
 	// A delivery timeout would count from the old times of the records.
-	cl, err := txn.NewClient(m.to.Kafka, m.to.Names.Prefix+"scheduler.move", kgo.TransactionTimeout(txn.ShardTimeout), kgo.RecordDeliveryTimeout(0))
-	return Copy{From: m.from.Kafka, To: m.to.Kafka, Producer: cl, Source: m.fromID, Read: m.read, Skip: m.isThere}, err
+	producer, err := txn.Open(ctx, m.to.Kafka, m.to.Names.Prefix+"scheduler.move", kgo.TransactionTimeout(txn.ShardTimeout), kgo.RecordDeliveryTimeout(0))
+	return Copy{From: m.from.Kafka, To: m.to.Kafka, Producer: producer, Source: m.fromID, Read: m.read, Skip: m.isThere}, err
 }
 
 // copyTopics copies those of the topics that the source has. ofCluster, unless it is nil, names one more for each cluster.

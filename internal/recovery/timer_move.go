@@ -110,7 +110,7 @@ func (c *TimerCopy) forward(ctx context.Context, number int32, inbox *timer.Inbo
 		from[p] = position.From
 	}
 	poller, err := fetch.NewPoller(ctx, c.Source, c.From.Timers(), from)
-	for err == nil && poller.AsOf.IsZero() {
+	for began := time.Now(); err == nil && !poller.MayHaveReached(began); {
 		var records []*kgo.Record
 		records, err = poller.Poll(ctx, 0)
 		for _, r := range records {
@@ -125,6 +125,9 @@ func (c *TimerCopy) forward(ctx context.Context, number int32, inbox *timer.Inbo
 			original := inbox.Pop().Letter
 			c.Target.Produce(ctx, &kgo.Record{Topic: c.To.Timers(), Key: original.Key, Value: original.Value}, written.Promise())
 		}
+	}
+	if err == nil {
+		_, err = poller.AsOf(ctx)
 	}
 	return n, cmp.Or(err, written.Err())
 }

@@ -40,8 +40,8 @@ func MovedFrom(r *kgo.Record, source string) bool {
 type Copy struct {
 	From, To           kafka.Options
 	FromTopic, ToTopic string
-	// Producer is a transactional client of To. Repetitions must use the same ID and the same Source.
-	Producer *kgo.Client
+	// Producer writes to To. Repetitions must use the same ID and the same Source.
+	Producer *txn.Producer
 	Source   string
 	// Read remembers how far the partitions of each topic were read, so that a further Run need not search the destination.
 	Read map[string]map[int32]int64
@@ -54,10 +54,7 @@ type Copy struct {
 
 // Run copies the records that the destination lacks. After an error, Read must not be used again.
 func (c *Copy) Run(ctx context.Context) error {
-	if _, _, err := c.Producer.ProducerID(ctx); err != nil { // ends the transaction of an earlier call
-		return err
-	}
-	leaders, err := fetch.Leaders(ctx, c.Producer, c.ToTopic)
+	leaders, err := fetch.Leaders(ctx, c.Producer.Client(), c.ToTopic)
 	if err != nil {
 		return err
 	}
@@ -134,17 +131,13 @@ func (c *Copy) copied(ctx context.Context) (map[int32]int64, error) {
 func (c *Copy) commit(ctx context.Context, records []*kgo.Record) error {
 	ctx, cancel := context.WithTimeout(ctx, txn.ShardTimeout)
 	defer cancel()
-	if err := c.Producer.BeginTransaction(); err != nil {
-		return err
-	}
-	err := c.Producer.ProduceSync(ctx, records...).FirstErr()
-	if err == nil && c.BeforeCommit != nil {
-		err = c.BeforeCommit()
-	}
-	if err != nil {
-		return err
-	}
-	return c.Producer.EndTransaction(ctx, kgo.TryCommit)
+	return transact(ctx, c.Producer, func() error {
+		err := c.Producer.Client().ProduceSync(ctx, records...).FirstErr()
+		if err != nil || c.BeforeCommit == nil {
+			return err
+		}
+		return c.BeforeCommit()
+	})
 }
 
 // readByTime merges partitions by the times of their records. Readers rely on retention to

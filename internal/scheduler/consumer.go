@@ -142,7 +142,7 @@ func (t *term) convert(fetches kgo.Fetches, expected positions) (b, asked batch)
 			}
 		case events:
 			b.read.Events = next
-			if !control && (r.ProducerID != t.producer || len(r.Headers) > 0) { // see signalHeader
+			if !control && (r.ProducerID != t.producerID.Load() || len(r.Headers) > 0) { // see signalHeader
 				b.inputs = t.appendEvent(b.inputs, r)
 			}
 		}

@@ -2,11 +2,16 @@ package scheduler_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/test/harness/kafkatest"
 	"github.com/belfry-cron/belfry/test/harness/repo"
 	"github.com/belfry-cron/belfry/test/harness/staleleader"
 )
@@ -33,4 +38,46 @@ func TestAStaleLeaderRepeatsNoRequest(t *testing.T) {
 	require.NoError(t, stale.Wait(t.Context(), 1))
 	third := w.ask("third", "asked")
 	require.Equal(t, third, w.receive("asked", 1)[0].ID)
+}
+
+// TestAStaleLeaderRepeatsNoEventOrDefinition refuses the position of a shard that is working. It must
+// load again, and not take the old records for new ones.
+func TestAStaleLeaderRepeatsNoEventOrDefinition(t *testing.T) {
+	t.Parallel()
+	c, o := kafkatest.Fake(t, 1, 1)
+	w := newWorld(t, o.Brokers)
+	w.follow()
+	w.start("one")
+	w.define("asked", "")
+	barriers := func() (n int) {
+		for _, record := range w.readShard(w.names.State(), "asked") {
+			if string(record.Key) == topic.BarrierKey {
+				n++
+			}
+		}
+		return n
+	}
+
+	for _, name := range []string{w.names.Events(), w.names.Jobs()} {
+		id := w.ask("before-"+name, "asked")
+		require.Equal(t, id, w.receive("asked", 1)[0].ID)
+		loads := barriers()
+		staleleader.RefuseFetch(c, name, topic.Partition("asked", shards))
+		require.Eventually(t, func() bool { return barriers() > loads }, time.Minute, 50*time.Millisecond, name)
+	}
+	for _, record := range w.readShard(w.names.Events(), "asked") {
+		ev, err := topic.DecodeEvent(record.Value)
+		require.NoError(t, err)
+		require.NotEqual(t, run.EventLate, ev.Type)
+	}
+}
+
+// readShard returns the records in the partition of a job's shard.
+func (w *world) readShard(name, job string) (all []*kgo.Record) {
+	w.t.Helper()
+	require.NoError(w.t, fetch.ReadAll(w.t.Context(), w.kafka, name, []int32{topic.Partition(job, shards)}, fetch.ReadResolved, func(r *kgo.Record) error {
+		all = append(all, r)
+		return nil
+	}))
+	return all
 }

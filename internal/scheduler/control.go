@@ -56,7 +56,7 @@ func (w *watcher) unreadableHeartbeat(r *kgo.Record, why error) {
 
 // send produces a record without a transaction. Losing it does no harm.
 func (w *watcher) send(r *kgo.Record, what string) {
-	w.plain.TryProduce(context.Background(), r, func(_ *kgo.Record, err error) {
+	w.writer.TryProduce(context.Background(), r, func(_ *kgo.Record, err error) {
 		if err != nil {
 			w.metrics.errors.WithLabelValues(what, string(kafka.Classify(err))).Inc()
 			w.o.Log.Warn("could not send", "what", what, "error", err)

@@ -16,6 +16,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/metadata"
+	"github.com/belfry-cron/belfry/internal/kafka/txn"
 )
 
 const (
@@ -114,12 +115,15 @@ func (l *loop) serve(ctx context.Context) (jobs int64, err error) {
 // term is the time from a take-over to the next error or owner.
 type term struct {
 	*loop
-	cl *kgo.Client
-	// producer is the producer ID that all owners of the shard have in Kafka.
-	producer int64
-	core     *shard.Shard
-	intake   *shard.Intake
-	timers   *timerFeed
+	producer *txn.Producer
+	cl       *kgo.Client // the producer's
+	// producerID is the ID that the producer has now. owners contains those under which the shard's
+	// states were written: Kafka 4 changes the ID every 32,767 transactions.
+	producerID atomic.Int64
+	owners     map[int64]bool
+	core       *shard.Shard
+	intake     *shard.Intake
+	timers     *timerFeed
 	// written is the shard's record in the log. An earlier owner has handled
 	// the definitions before the offset replayed.
 	written  topic.ShardRecord
@@ -184,6 +188,9 @@ func (t *term) step(ctx context.Context, inputs []shard.Input) error {
 			effects.Enqueue = nil
 		}
 		if err := t.commit(ctx, effects); err != nil {
+			return err
+		}
+		if err := t.producer.Spent(); err != nil {
 			return err
 		}
 		t.updateGauges()

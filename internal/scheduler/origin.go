@@ -62,8 +62,9 @@ func CheckOriginal(ctx context.Context, cl *kgo.Client, names topic.Names) error
 	if err != nil {
 		return err
 	}
-	from, err := fetch.EndOffsets(ctx, cl, names.State())
-	if err != nil {
+	// A partition without a leader is left out. Its shard checks its own record when it loads.
+	from, err := fetch.AwaitOffsets(ctx, cl, names.State(), fetch.End())
+	if len(from) == 0 {
 		return err
 	}
 	for p, end := range from {

@@ -9,11 +9,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/metadata"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
 
@@ -36,7 +36,6 @@ const (
 type queues struct {
 	o      Options
 	client *kgo.Client
-	adm    *kadm.Client
 	admin  *topicadmin.Admin
 	// fetching contains a token while a goroutine asks Kafka.
 	fetching chan struct{}
@@ -53,7 +52,7 @@ type queues struct {
 
 func newQueues(cl *kgo.Client, o Options) *queues {
 	return &queues{
-		o: o, client: cl, adm: kadm.NewClient(cl), admin: topicadmin.NewAdmin(cl, o.Names),
+		o: o, client: cl, admin: topicadmin.NewAdmin(cl, o.Names),
 		fetching: make(chan struct{}, 1), counts: map[string]int32{}, lastUsed: map[string]time.Time{},
 		growth: growth{attempts: map[queueTarget]growAttempt{}},
 	}
@@ -65,12 +64,9 @@ func (q *queues) count(ctx context.Context, name string) (int32, error) {
 	ctx, cancel := context.WithTimeout(ctx, createTimeout)
 	defer cancel()
 	for {
-		topics, err := q.adm.ListTopics(ctx, name)
+		t, err := metadata.DescribeTopic(ctx, q.client, name)
 		if err == nil {
-			err = topics[name].Err
-		}
-		if err == nil {
-			return int32(len(topics[name].Partitions)), nil
+			return int32(len(t.Partitions)), nil
 		}
 		select {
 		case <-ctx.Done():
@@ -194,11 +190,7 @@ func (q *queues) fetchCounts(ctx context.Context) {
 	if len(names) == 0 {
 		return // Kafka would list all topics
 	}
-	req := kmsg.NewPtrMetadataRequest() // kadm would fail for all topics if one of them is denied
-	for _, name := range names {
-		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
-	}
-	resp, err := req.RequestWith(ctx, q.client)
+	about, err := metadata.Describe(ctx, q.client, names...)
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if err != nil {
@@ -207,14 +199,14 @@ func (q *queues) fetchCounts(ctx context.Context) {
 		return
 	}
 	q.fetchedAt = time.Now()
-	counts := make(map[string]int32, len(resp.Topics))
-	for _, t := range resp.Topics {
-		switch name, err := *t.Topic, kerr.ErrorForCode(t.ErrorCode); {
-		case err == nil:
+	counts := make(map[string]int32, len(about.Topics))
+	for name, t := range about.Topics {
+		switch {
+		case t.Err == nil:
 			counts[name] = int32(len(t.Partitions))
-		case errors.Is(err, kerr.UnknownTopicOrPartition):
+		case metadata.Missing(t.Err):
 			counts[name] = 0
-		case q.counts[name] > 0 || !kerr.IsRetriable(err):
+		case q.counts[name] > 0 || kafka.Denied(t.Err) || errors.Is(t.Err, kerr.InvalidTopicException):
 			counts[name] = q.counts[name]
 		}
 	}

@@ -72,6 +72,7 @@ type scheduler struct {
 	incarnation int64 // set after the members topic was read
 	metrics     *metrics
 	plain       *kgo.Client
+	writer      *kafka.Writer // writes with plain
 	queues      *queues
 	controls    int32 // number of partitions of control
 	heartbeater *heartbeat.Sender
@@ -121,7 +122,7 @@ func newScheduler(o Options) (*scheduler, error) {
 	}
 	o.Kafka.MetadataClient = plain
 	s := &scheduler{
-		o: o, born: time.Now(), metrics: newMetrics(o.Registry), plain: plain,
+		o: o, born: time.Now(), metrics: newMetrics(o.Registry), plain: plain, writer: o.Kafka.Writer(plain),
 		queues: newQueues(plain, o), loadSlots: make(chan struct{}, max(2, runtime.GOMAXPROCS(0)/2)),
 	}
 	s.fieldTables.New = func() any { return new(job.FieldTable) }

@@ -99,6 +99,9 @@ func (t *term) loadStates(ctx context.Context) ([]shard.Input, error) {
 func (l *stateLoad) take(rec *stateRecord) error {
 	key := string(rec.at.Key)
 	delete(l.clamped, key)
+	if rec.at.Attrs.IsTransactional() {
+		l.owners[rec.at.ProducerID] = true
+	}
 	switch {
 	case key == topic.BarrierKey:
 		l.ours = rec.err == nil && rec.shard.Shard == l.shard && rec.shard.Incarnation == l.incarnation

@@ -21,20 +21,17 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka/txn"
 )
 
-// takeOver makes this scheduler the only one that can commit for the shard.
-// Requesting a producer ID fences the last owner and ends its open transaction.
+// takeOver makes this scheduler the only one that can commit for the shard. It fences the last
+// owner and ends its open transaction.
 func (l *loop) takeOver(ctx context.Context) (*term, error) {
-	cl, err := txn.NewClient(l.o.Kafka, TransactionalID(l.o.Names, l.shard), kgo.TransactionTimeout(txn.ShardTimeout), kgo.KeepControlRecords(),
-		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	producer, err := txn.Open(ctx, l.o.Kafka, TransactionalID(l.o.Names, l.shard),
+		kgo.TransactionTimeout(txn.ShardTimeout), kgo.KeepControlRecords(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	if err != nil {
-		return nil, err
-	}
-	producer, _, err := cl.ProducerID(ctx)
-	if err != nil {
-		cl.Close()
 		return nil, fmt.Errorf("fencing the shard's last owner: %w", err)
 	}
-	return &term{loop: l, cl: cl, producer: producer, intake: shard.NewIntake(l.o.Lead)}, nil
+	t := &term{loop: l, producer: producer, cl: producer.Client(), owners: map[int64]bool{}, intake: shard.NewIntake(l.o.Lead)}
+	t.producerID.Store(producer.ID())
+	return t, nil
 }
 
 // TransactionalID returns the ID with which a shard's owner fences the previous one.
@@ -42,7 +39,7 @@ func TransactionalID(names topic.Names, shard int32) string {
 	return names.Prefix + "scheduler." + strconv.Itoa(int(shard))
 }
 
-func (t *term) close() { t.cl.Close() }
+func (t *term) close() { t.producer.Close() }
 
 // load builds the core from the log.
 func (t *term) load(ctx context.Context) error {
@@ -187,7 +184,7 @@ func (t *term) replay(ctx context.Context) error {
 	err = decodeAhead(ctx, read, decode, func(chunk []replayed) error {
 		for _, r := range chunk {
 			// Without an owner's decision, its due times would be decided again.
-			if errors.Is(r.err, topic.ErrVersion) && r.at.ProducerID == t.producer {
+			if errors.Is(r.err, topic.ErrVersion) && t.owners[r.at.ProducerID] {
 				return fmt.Errorf("shard %d belongs to a later release: event at offset %d: %w", t.shard, r.at.Offset, r.err)
 			}
 			if r.err == nil {

@@ -135,23 +135,35 @@ func (f *timerFeed) follow(ctx context.Context) (err error) {
 		}
 		f.status.timersFailing.Clear()
 		own, requests := f.own(records)
-		in := shard.TimersRead{Records: own, Next: poller.Next(), AsOf: poller.AsOf}
-		if requests {
-			err = f.awaitJobs(ctx)
+		timerDue := !due.IsZero() && poller.MayHaveReached(due)
+		if len(own) > 0 || timerDue || time.Since(sent) > timerIdleEvery {
+			sent = time.Now()
+			if err := f.pass(ctx, poller, own, requests); err != nil {
+				return err
+			}
 		}
-		if err == nil && (len(in.Records) > 0 || !due.IsZero() && !in.AsOf.Before(due) || time.Since(sent) > timerIdleEvery) {
-			sent, err = time.Now(), f.send(ctx, in)
-		}
-		if err != nil {
-			return err
-		}
-		if f.next = in.Next; int(f.queues.existing(ctx, f.o.Names.Timers())) > len(f.next) {
+		f.next = poller.Next()
+		if int(f.queues.existing(ctx, f.o.Names.Timers())) > len(f.next) {
 			return errTimersChanged
 		}
 		if !requests && due.IsZero() && len(records) < loadChunk {
 			clock.Sleep(ctx, pollPause) // or each request would cost a fetch of every shard
 		}
 	}
+}
+
+// pass gives the loop the records of a poll, and tells it as of when the topic was read.
+func (f *timerFeed) pass(ctx context.Context, poller *fetch.Poller, records []*timer.Record, requests bool) error {
+	asOf, err := poller.AsOf(ctx)
+	if err != nil {
+		return err
+	}
+	if requests {
+		if err := f.awaitJobs(ctx); err != nil {
+			return err
+		}
+	}
+	return f.send(ctx, shard.TimersRead{Records: records, Next: poller.Next(), AsOf: asOf})
 }
 
 // open returns a poller at the shard's position. It loads the timers first, unless the shard has them.

@@ -2,10 +2,12 @@ package scheduler
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -29,8 +31,8 @@ func (x *transaction) add(name string, p int32, job, key string, value []byte) {
 	x.jobs = append(x.jobs, job)
 }
 
-// transact commits a transaction. After an error, only the log shows whether it was
-// committed, and the client must not be used again.
+// transact commits a transaction. After an error the term must end, whether the outcome is
+// aborted or unknown: the core has moved on, and the next load reads what was committed.
 func (t *term) transact(ctx context.Context, x *transaction) error {
 	ctx, cancel := txn.TransactionContext(ctx, finalCommitTimeout)
 	defer cancel()
@@ -38,25 +40,23 @@ func (t *term) transact(ctx context.Context, x *transaction) error {
 	t.intake.Begin(t.clock())
 	t.status.committing.Set(time.Now())
 	defer t.status.committing.Clear()
-	if err := t.cl.BeginTransaction(); err != nil {
-		return fmt.Errorf("beginning a transaction: %w", err)
+	outcome, err := t.producer.Transact(ctx, func() error { return t.produce(ctx, x) })
+	if outcome != txn.Committed {
+		return err
 	}
-	// If this client was fenced while producing, ending the transaction can
-	// succeed without committing anything. So check the result of every record.
-	if err := t.produce(ctx, x); err != nil {
-		return fmt.Errorf("producing in a transaction: %w", err)
-	}
-	if err := t.cl.EndTransaction(ctx, kgo.TryCommit); err != nil {
-		return fmt.Errorf("ending a transaction: %w", err)
-	}
+	t.producerID.Store(t.producer.ID())
 	return nil
 }
 
 // produce writes the records. Its error names a record that Kafka will never take.
 func (t *term) produce(ctx context.Context, x *transaction) error {
 	r, err := txn.ProduceByLeader(ctx, t.cl, x.records)
-	if kafka.Classify(err) == kafka.ClassTooLarge || kafka.Denied(err) {
-		return &refusedError{record: r, job: x.jobs[slices.Index(x.records, r)], err: err}
+	if err == nil {
+		return nil
 	}
-	return err
+	// Other missing rights, such as that for the transactional ID, say nothing about the record's topic.
+	if kafka.Classify(err) == kafka.ClassTooLarge || errors.Is(err, kerr.TopicAuthorizationFailed) {
+		err = &refusedError{record: r, job: x.jobs[slices.Index(x.records, r)], err: err}
+	}
+	return fmt.Errorf("producing in a transaction: %w", err)
 }

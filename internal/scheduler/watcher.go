@@ -174,7 +174,7 @@ func (w *watcher) watch(ctx context.Context, next map[int32]int64) error {
 	requests, answers := make(chan snapshot), make(chan snapshot)
 	go w.snapshotter(snapshots, requests, answers)
 	fetched := make(chan kgo.Fetches)
-	go poll(snapshots, cl, fetched)
+	go w.poll(snapshots, cl, fetched)
 	tick := time.NewTicker(snapshotEvery)
 	defer tick.Stop()
 	for {
@@ -214,9 +214,13 @@ func (w *watcher) watch(ctx context.Context, next map[int32]int64) error {
 	}
 }
 
-func poll(ctx context.Context, cl *kgo.Client, into chan<- kgo.Fetches) {
+func (w *watcher) poll(ctx context.Context, cl *kgo.Client, into chan<- kgo.Fetches) {
 	for ctx.Err() == nil {
 		fetches := cl.PollFetches(ctx)
+		if kafka.Recreated(fetches) {
+			cl.PurgeTopicsFromConsuming(w.o.Names.Members())
+			cl.AddConsumePartitions(map[string]map[int32]kgo.Offset{w.o.Names.Members(): w.offsets(nil)})
+		}
 		select {
 		case into <- fetches:
 		case <-ctx.Done():

@@ -89,15 +89,15 @@ func (c *claimer) run(ctx context.Context) {
 	}
 }
 
-// session claims runs until ctx ends or an error occurs. After an error it is unknown how
-// the transaction ended, so the session must not go on.
+// session claims runs until ctx ends or an error occurs. The next session begins at the
+// committed offsets, with a new epoch.
 func (c *claimer) session(ctx context.Context) error {
 	o := c.w.o
 	begin, err := c.loadOffsets(ctx)
 	if err != nil {
 		return err
 	}
-	session, err := txn.GroupSession(
+	session, err := txn.Join(
 		o.Kafka, c.group(), o.Name,
 		o.Names.Claims(o.Name, string(c.queue)),
 		[]string{c.topic}, append(c.watch(), begin.options()...)...)
@@ -105,7 +105,7 @@ func (c *claimer) session(ctx context.Context) error {
 		return err
 	}
 	defer func() { c.leave(session, ctx.Err() != nil && !errors.Is(context.Cause(ctx), ErrReplaced)) }()
-	if err := fence(ctx, session.Client()); err != nil {
+	if err := session.Fence(ctx); err != nil {
 		return err
 	}
 	began := time.Now()
@@ -113,6 +113,9 @@ func (c *claimer) session(ctx context.Context) error {
 		c.checkMembership(session.Client())
 		c.clearFailure(began)
 		if err := c.reset(ctx, session); err != nil {
+			return err
+		}
+		if err := session.Spent(); err != nil {
 			return err
 		}
 		limit, ok := c.limit()
@@ -133,7 +136,7 @@ func (c *claimer) session(ctx context.Context) error {
 			continue
 		}
 		if err := c.claim(ctx, session, polled); err != nil {
-			return err
+			return fmt.Errorf("committing a claim: %w", err)
 		}
 	}
 	return nil
@@ -165,21 +168,10 @@ func (w wakeUp) signal() {
 // OnFetchRecordBuffered implements kgo.HookFetchRecordBuffered.
 func (w wakeUp) OnFetchRecordBuffered(*kgo.Record) { w.signal() }
 
-// fence aborts a transaction that an earlier incarnation of this worker left open. It would hide
-// all records behind it from readers.
-func fence(ctx context.Context, cl *kgo.Client) error {
-	ctx, cancel := context.WithTimeout(ctx, txn.MaxStall)
-	defer cancel()
-	if _, _, err := cl.ProducerID(ctx); err != nil {
-		return fmt.Errorf("taking over the transactional ID: %w", err)
-	}
-	return nil
-}
-
 // leave ends the session, and the membership in the consumer group if the worker stops.
 // Otherwise the next session takes its place in the group, and has its partitions at once.
 // After leaveWait it goes on in the background.
-func (c *claimer) leave(session *kgo.GroupTransactSession, forGood bool) {
+func (c *claimer) leave(session *txn.Session, forGood bool) {
 	member, _ := session.Client().GroupMetadata()
 	left := make(chan struct{})
 	go func() {
@@ -190,7 +182,7 @@ func (c *claimer) leave(session *kgo.GroupTransactSession, forGood bool) {
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), leaveWait)
 		defer cancel()
-		if err := txn.LeaveGroup(ctx, c.w.reports, c.group(), c.w.o.Name, member); err != nil {
+		if err := txn.LeaveGroup(ctx, c.w.reports.Client(), c.group(), c.w.o.Name, member); err != nil {
 			c.w.o.Log.Warn("other workers get this one's partitions only after its session", "queue", c.queue, "error", err)
 		}
 	}()
@@ -218,17 +210,14 @@ func (c *claimer) checkMembership(cl *kgo.Client) {
 	}
 }
 
-// reset ends an empty transaction if partitions were revoked. Otherwise the session
-// would report no further revocation, and abort the next claim.
-func (c *claimer) reset(ctx context.Context, session *kgo.GroupTransactSession) error {
-	if !c.revoked.Swap(false) {
+// reset prepares the session for the next claim if partitions were revoked.
+func (c *claimer) reset(ctx context.Context, session *txn.Session) error {
+	revoked := c.revoked.Swap(false)
+	if !revoked {
 		return nil
 	}
-	if err := session.Begin(); err != nil {
-		return fmt.Errorf("beginning a transaction after partitions were revoked: %w", err)
-	}
-	if _, err := session.End(context.WithoutCancel(ctx), kgo.TryAbort); err != nil {
-		return fmt.Errorf("ending a transaction after partitions were revoked: %w", err)
+	if err := session.Reset(context.WithoutCancel(ctx)); err != nil {
+		return fmt.Errorf("after partitions were revoked: %w", err)
 	}
 	return nil
 }
@@ -254,10 +243,10 @@ func (c *claimer) limit() (int, bool) {
 }
 
 // poll returns the next records of the queue, at most limit.
-func (c *claimer) poll(ctx context.Context, session *kgo.GroupTransactSession, limit int) ([]*kgo.Record, error) {
+func (c *claimer) poll(ctx context.Context, session *txn.Session, limit int) ([]*kgo.Record, error) {
 	bounded, cancel := context.WithTimeout(ctx, pollWait)
 	defer cancel()
-	fetches := session.PollRecords(bounded, limit)
+	fetches := session.Client().PollRecords(bounded, limit)
 	c.pollFails = false
 	for _, e := range fetches.Errors() {
 		class := kafka.Classify(e.Err)

@@ -2,12 +2,10 @@ package worker
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/core/claim"
@@ -71,7 +69,7 @@ func (w *worker) followControl(ctx context.Context, from map[int32]int64) {
 		}
 		w.metrics.errors.WithLabelValues(whatControl, string(kafka.Classify(err))).Inc()
 		w.o.Log.Warn("reading the control topic failed; trying again", "error", err)
-		if errors.Is(err, kerr.OffsetOutOfRange) { // the log was cut, or the topic made again
+		if fetch.OffsetsInvalid(err) {
 			from[partition] = fetch.FromStart
 			w.progress.mu.Lock()
 			w.progress.of = claim.ControlProgress{}

@@ -76,7 +76,7 @@ func (w *worker) adopt(ctx context.Context) {
 // write writes an event, as often as it takes. It returns false if ctx ends before that.
 func (w *worker) write(ctx context.Context, ev run.Event, shard int32) bool {
 	for {
-		err := w.reports.ProduceSync(ctx, w.record(ev, shard)).FirstErr()
+		err := w.reports.ProduceSync(ctx, w.record(ev, shard))
 		if err == nil {
 			return true
 		}

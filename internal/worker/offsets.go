@@ -63,36 +63,40 @@ func (c *claimer) loadOffsets(ctx context.Context) (startOffsets, error) {
 	defer cancel()
 	// Committed offsets come first: other workers go on claiming, and so the ends
 	// that are looked up later cannot be below them.
-	admin := kadm.NewClient(c.w.queries)
-	committed, err := admin.FetchOffsets(ctx, c.group())
+	committed, err := kadm.NewClient(c.w.queries).FetchOffsets(ctx, c.group())
 	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
 		return begin, fmt.Errorf("asking what group %s has committed: %w", c.group(), err)
 	}
-	starts, err := listed(admin.ListStartOffsets(ctx, c.topic))
-	if err != nil {
-		return begin, fmt.Errorf("asking where %s starts: %w", c.topic, err)
-	}
-	ends, err := fetch.EndOffsets(ctx, c.w.queries, c.topic)
-	if err != nil && len(ends) == 0 {
+	// Partitions without a leader are left out, so that runs are claimed from the others.
+	starts, err := fetch.Offsets(ctx, c.w.queries, c.topic, fetch.Start())
+	if len(starts) == 0 {
 		return begin, err
 	}
-	recent, err := listed(admin.ListOffsetsAfterMilli(ctx, time.Now().Add(-lookBack).UnixMilli(), c.topic))
-	if err != nil {
-		return begin, fmt.Errorf("asking where the last hour of %s begins: %w", c.topic, err)
+	ends, err := fetch.EndOffsets(ctx, c.w.queries, c.topic)
+	if len(ends) == 0 {
+		return begin, err
+	}
+	recent, err := fetch.Offsets(ctx, c.w.queries, c.topic, fetch.After(time.Now().Add(-lookBack)))
+	if len(recent) == 0 {
+		return begin, err
 	}
 	c.claimed = claim.ClaimedOffsets{}
 	var lost []int32
 	skipped, doubted := int64(0), int64(0)
 	for p, end := range ends {
-		_, started := starts[c.topic][p]
-		if _, ok := recent[c.topic][p]; !ok || !started {
-			continue // it has no leader
+		start, hasStart := starts[p]
+		firstRecent, hasRecent := recent[p]
+		if !hasStart || !hasRecent {
+			continue
 		}
-		at, start := claim.None, starts[c.topic][p].Offset
+		at := claim.None
 		if o, ok := committed.Lookup(c.topic, p); ok && o.At >= 0 {
 			at = o.At
 		}
-		begin.at[p] = min(recent[c.topic][p].Offset, end)
+		begin.at[p] = end
+		if firstRecent >= 0 {
+			begin.at[p] = min(firstRecent, end)
+		}
 		outOfRange := at < start || at > end
 		if at != claim.None && outOfRange {
 			begin.wrong[p] = at
@@ -107,24 +111,4 @@ func (c *claimer) loadOffsets(ctx context.Context) (startOffsets, error) {
 			"group", c.group(), "partitions", lost, "asked_offsets", doubted, "left_offsets", skipped)
 	}
 	return begin, nil
-}
-
-// listed returns the offsets that are known. Partitions without a leader are
-// missing. It returns an error if all are.
-func listed(offsets kadm.ListedOffsets, err error) (kadm.ListedOffsets, error) {
-	known := kadm.ListedOffsets{}
-	offsets.Each(func(o kadm.ListedOffset) {
-		if o.Err != nil {
-			err = o.Err
-			return
-		}
-		if known[o.Topic] == nil {
-			known[o.Topic] = map[int32]kadm.ListedOffset{}
-		}
-		known[o.Topic][o.Partition] = o
-	})
-	if len(known) > 0 {
-		return known, nil
-	}
-	return known, err
 }

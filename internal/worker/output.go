@@ -48,7 +48,8 @@ func (w *worker) newOutput(r run.Run) *output { return &output{w: w, r: r} }
 // send writes one chunk. The last chunk is always written, if only to say how many bytes
 // are missing. Calls must not overlap.
 func (o *output) send(chunk run.Output) {
-	room := o.w.outputs.BufferedProduceBytes() <= maxOutputBytes && o.w.outputs.BufferedProduceRecords() <= maxOutputChunks
+	cl := o.w.outputs.Client()
+	room := cl.BufferedProduceBytes() <= maxOutputBytes && cl.BufferedProduceRecords() <= maxOutputChunks
 	if !room {
 		n := int64(len(chunk.Data))
 		o.missing += n + chunk.CutBytes // the outcome counts the latter already

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka/metadata"
 )
 
 // partitionsEvery is how often the numbers of partitions are looked up again: the output
@@ -44,10 +45,11 @@ func (p *partitions) ofControl(cluster string) int32 {
 
 // learn looks the numbers up.
 func (p *partitions) learn(ctx context.Context, cl *kgo.Client) error {
-	details, err := kadm.NewClient(cl).ListTopics(ctx, p.output, p.dead, p.control, p.members)
+	about, err := metadata.Describe(ctx, cl, p.output, p.dead, p.control, p.members)
 	if err != nil {
 		return fmt.Errorf("listing topics: %w", err)
 	}
+	details := about.Topics
 	if p.installation == "" {
 		p.installation = details[p.members].ID.String()
 	}

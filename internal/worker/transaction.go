@@ -2,8 +2,6 @@ package worker
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -17,7 +15,7 @@ import (
 // claim claims the polled runs: it commits their offsets in one transaction with a
 // `claimed`, `returned` or `dropped` event for each run, and a dead letter for each
 // record that is unreadable or refused.
-func (c *claimer) claim(ctx context.Context, session *kgo.GroupTransactSession, polled []*kgo.Record) error {
+func (c *claimer) claim(ctx context.Context, session *txn.Session, polled []*kgo.Record) error {
 	begin := time.Now()
 	c.readiness.claiming.Set(begin)
 	defer c.readiness.claiming.Clear()
@@ -42,9 +40,11 @@ func (c *claimer) claim(ctx context.Context, session *kgo.GroupTransactSession, 
 	// A drain must not cancel the end of a transaction: it would be unknown how it ended.
 	lasting, cancel := txn.TransactionContext(ctx, lastWait)
 	defer cancel()
-	committed, err := c.commit(lasting, session, records)
+	outcome, err := session.Commit(lasting, records)
 	c.w.metrics.claimSeconds.Observe(time.Since(begin).Seconds())
-	if err != nil || !committed {
+	// The runs do not start after an unknown outcome either. If the claim was committed, their shard
+	// sees that no heartbeat lists them, and dispatches them again.
+	if outcome != txn.Committed {
 		c.w.metrics.claimsAborted.Inc()
 		c.w.send(claim.Unclaimed{Queue: said.Queue, Number: said.Number})
 		return err
@@ -59,24 +59,6 @@ func (c *claimer) claim(ctx context.Context, session *kgo.GroupTransactSession, 
 	c.w.send(claim.Claimed{Queue: said.Queue, Number: said.Number})
 	c.announce(events, runs, unfit)
 	return nil
-}
-
-// commit writes the records and ends the transaction. It waits for the acknowledgement
-// of all records first, because an end without error does not prove that they were
-// written.
-func (c *claimer) commit(ctx context.Context, session *kgo.GroupTransactSession, records []*kgo.Record) (bool, error) {
-	if err := session.Begin(); err != nil {
-		return false, fmt.Errorf("beginning a claim: %w", err)
-	}
-	if _, err := txn.ProduceByLeader(ctx, session.Client(), records); err != nil {
-		_, abortErr := session.End(ctx, kgo.TryAbort)
-		return false, fmt.Errorf("writing a claim: %w", errors.Join(err, abortErr))
-	}
-	committed, err := session.End(ctx, kgo.TryCommit)
-	if err != nil {
-		return false, fmt.Errorf("ending a claim: %w", err)
-	}
-	return committed, nil
 }
 
 // decode returns the runs of the polled records, those that the worker refuses, and a

@@ -159,8 +159,9 @@ type worker struct {
 
 	// reports, outputs and each lane have clients of their own, so that none waits behind the
 	// records of another. queries does all reading but that of the queues.
-	reports, outputs, queries *kgo.Client
-	partitions                partitions
+	reports, outputs *kafka.Writer
+	queries          *kgo.Client
+	partitions       partitions
 
 	// state, clock and stepped belong to the loop. Other goroutines send it inputs and calls in asks,
 	// and the loop takes them in order: a call sees every input sent before it.
@@ -302,8 +303,8 @@ func newWorker(o Options) (*worker, error) {
 	var errs [3]error
 	w.queries, errs[0] = o.Kafka.Client()
 	w.o.Kafka.MetadataClient = w.queries
-	w.reports, errs[1] = w.o.Kafka.Client(kgo.MaxBufferedRecords(maxReports), kgo.ProducerLinger(reportLinger))
-	w.outputs, errs[2] = w.o.Kafka.Client(outputLimits()...)
+	w.reports, errs[1] = w.o.Kafka.NewWriter(kgo.MaxBufferedRecords(maxReports), kgo.ProducerLinger(reportLinger))
+	w.outputs, errs[2] = w.o.Kafka.NewWriter(outputLimits()...)
 	if err := errors.Join(errs[:]...); err != nil {
 		w.close()
 		return nil, err
@@ -387,14 +388,17 @@ func (w *worker) close() {
 	flush, cancel := context.WithTimeout(context.Background(), leaveWait)
 	defer cancel()
 	if w.outputs != nil {
-		if err := w.outputs.Flush(flush); err != nil {
+		if err := w.outputs.Client().Flush(flush); err != nil {
 			w.o.Log.Warn("some output was not written", "error", err)
 		}
 	}
-	for _, cl := range []*kgo.Client{w.reports, w.outputs, w.queries} {
-		if cl != nil {
-			cl.Close()
+	for _, writer := range []*kafka.Writer{w.reports, w.outputs} {
+		if writer != nil {
+			writer.Close()
 		}
+	}
+	if w.queries != nil {
+		w.queries.Close()
 	}
 	if w.heartbeater != nil {
 		w.heartbeater.Close()

@@ -28,6 +28,7 @@ type Mutator struct {
 	accepted      acceptedHooks
 
 	topics     *query.Topics
+	writer     *kafka.Writer
 	ensure     func(ctx context.Context, clusters []string) error
 	job        func(ctx context.Context, name string) (topic.Job, error)
 	state      func(ctx context.Context, name string) (query.StateAt, error)
@@ -92,7 +93,8 @@ type Options struct {
 // New returns a Mutator.
 func New(o Options) *Mutator {
 	s := &Mutator{
-		topics: o.Topics, ensure: o.Ensure, job: o.Job, state: o.State, history: o.History, now: o.Now, maxPlanned: cmp.Or(o.MaxPlanned, math.MaxInt),
+		topics: o.Topics, writer: cmp.Or(o.Topics.Writer, o.Topics.Kafka.Writer(o.Topics.Client)),
+		ensure: o.Ensure, job: o.Job, state: o.State, history: o.History, now: o.Now, maxPlanned: cmp.Or(o.MaxPlanned, math.MaxInt),
 		hiddenSkip: o.HiddenSkip, targets: o.Targets, onStall: o.OnStall, onPassive: o.OnPassive, onWritten: o.OnWritten,
 		moved: o.Moved, letters: o.Letters, recent: newRecent(), editing: map[int32]chan struct{}{}, answers: timerAnswers{topics: o.Topics},
 	}
@@ -162,7 +164,7 @@ func (s *Mutator) write(ctx context.Context, records ...*kgo.Record) error {
 	notes := slices.DeleteFunc(slices.Clone(records), func(r *kgo.Record) bool { return !ofAudit(r) })
 	changes := slices.DeleteFunc(records, ofAudit)
 	for _, part := range [][]*kgo.Record{notes, changes} {
-		if err := s.produce(ctx, s.topics.Client, part); err != nil {
+		if err := s.produce(ctx, s.writer, part); err != nil {
 			return err
 		}
 		s.onWritten(ctx, part)

@@ -12,11 +12,11 @@ import (
 
 // produce writes records with cl. It returns when all are acknowledged, or with a
 // *topicadmin.StallError when Kafka does not take them.
-func (s *Mutator) produce(ctx context.Context, cl *kgo.Client, records []*kgo.Record) error {
+func (s *Mutator) produce(ctx context.Context, with topicadmin.Producer, records []*kgo.Record) error {
 	if err := s.refuseIfMoved(ctx, records); err != nil {
 		return err
 	}
-	failed, err := topicadmin.NewAdmin(s.topics.Client, s.topics.Names).Produce(ctx, cl, records, s.onStall)
+	failed, err := topicadmin.NewAdmin(s.topics.Client, s.topics.Names).Produce(ctx, with, records, s.onStall)
 	if failed != nil {
 		return unwritten(failed, err)
 	}

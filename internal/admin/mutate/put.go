@@ -102,17 +102,18 @@ func (s *Mutator) edit(ctx context.Context, who access.Principal, name, seen str
 	e := &edit{s: s, who: who, name: name, seen: seen, shard: shard, at: s.instant(), change: change}
 	wait := editPause
 	for range editTries {
-		if err = e.try(ctx); kafka.Classify(err) != kafka.ClassFenced {
-			return err
+		err = e.try(ctx)
+		if kafka.Classify(err) != kafka.ClassFenced {
+			return e.explain(err)
 		}
 		select {
 		case <-ctx.Done():
-			return ctx.Err()
+			return e.explain(ctx.Err())
 		case <-time.After(rand.N(wait)):
 			wait *= 2
 		}
 	}
-	return fmt.Errorf("changing job %s: too many other changes at the same time: %w", name, err)
+	return e.explain(fmt.Errorf("changing job %s: too many other changes at the same time: %w", name, err))
 }
 
 // holdShard waits until no other editor in this process edits the shard.
@@ -141,26 +142,28 @@ type edit struct {
 	shard      int32
 	at         time.Time
 	change     func(have *topic.Job) *admin.Change
-	// made is the version that the last try attempted to write.
-	made string
+	// made is the version that the last try attempted to write. unsure says that it may have been committed.
+	made   string
+	unsure bool
 }
 
 // try fences all other editors of the shard, reads the job and commits the
-// change. If it is fenced itself, nothing has changed.
+// change. If it is fenced itself, the next try finds out whether the change was made.
 func (e *edit) try(ctx context.Context) error {
 	id := e.s.topics.Names.Prefix + "editor." + strconv.Itoa(int(e.shard))
-	cl, err := txn.NewClient(e.s.topics.Kafka, id)
+	producer, err := txn.Open(ctx, e.s.topics.Kafka, id)
 	if err != nil {
-		return err
-	}
-	defer cl.Close()
-	if _, _, err := cl.ProducerID(ctx); err != nil {
 		return fmt.Errorf("becoming the editor of shard %d: %w", e.shard, err)
 	}
+	defer producer.Close()
 	have, err := e.current(ctx)
 	if err != nil {
 		return err
 	}
+	if e.unsure && e.tookEffect(have) {
+		return nil
+	}
+	e.unsure = false
 	// A hidden job counts as missing, except that its name is taken.
 	hidden := have != nil && !e.who.Scope.Covers(have.Job.Cluster, have.Job.Labels)
 	if hidden {
@@ -173,7 +176,7 @@ func (e *edit) try(ctx context.Context) error {
 	if err := mayMake(e.who, c); err != nil {
 		return err
 	}
-	if done, err := e.check(have); done || err != nil {
+	if err := e.check(have); err != nil {
 		return err
 	}
 	if hidden {
@@ -200,7 +203,7 @@ func (e *edit) try(ctx context.Context) error {
 	if c.Kind != admin.Removed {
 		e.made = c.Job.Digest()
 	}
-	return e.commit(ctx, cl, records)
+	return e.commit(ctx, producer, records)
 }
 
 // current returns the current job, or nil.
@@ -215,42 +218,47 @@ func (e *edit) current(ctx context.Context) (*topic.Job, error) {
 	return &have, nil
 }
 
-// check compares the current version with the expected one. done is true if the
-// current version was written by an earlier try whose outcome was unknown.
-func (e *edit) check(have *topic.Job) (done bool, err error) {
+// tookEffect reports whether the current version is the one that the last try has written.
+func (e *edit) tookEffect(have *topic.Job) bool {
+	if have == nil {
+		return e.made == admin.NoVersion
+	}
+	return have.Job.Digest() == e.made && have.AppliedAt.Equal(e.at) && have.AppliedBy == e.who.Name
+}
+
+// explain adds to an error that the change may have been made, if that is so.
+func (e *edit) explain(err error) error {
+	if err != nil && e.unsure {
+		return &admin.UnsureError{Job: e.name, Cause: err}
+	}
+	return err
+}
+
+// check compares the current version with the expected one.
+func (e *edit) check(have *topic.Job) error {
 	current, by := admin.NoVersion, ""
 	if have != nil {
 		current, by = have.Job.Digest(), have.AppliedBy
-		if current == e.made && have.AppliedAt.Equal(e.at) && by == e.who.Name {
-			return true, nil
-		}
 	}
 	if e.seen != admin.AnyVersion && e.seen != current {
-		return false, &admin.VersionError{Job: e.name, Seen: e.seen, Current: current, By: by}
+		return &admin.VersionError{Job: e.name, Seen: e.seen, Current: current, By: by}
 	}
-	return false, nil
+	return nil
 }
 
-// commit writes all records in one transaction.
-func (e *edit) commit(ctx context.Context, cl *kgo.Client, records []*kgo.Record) error {
-	if err := cl.BeginTransaction(); err != nil {
-		return err
-	}
-	if err := e.s.produce(ctx, cl, records); err != nil {
-		// If this fails, the next editor aborts the transaction.
-		ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortWait)
-		defer cancel()
-		if cl.AbortBufferedRecords(ending) == nil {
-			_ = cl.EndTransaction(ending, kgo.TryAbort)
-		}
-		return err
-	}
-	err := cl.EndTransaction(context.WithoutCancel(ctx), kgo.TryCommit)
-	if err != nil && kafka.Classify(err) != kafka.ClassFenced {
-		return &admin.UnsureError{Job: e.name, Cause: err}
-	}
-	if err == nil {
+// commit writes all records in one transaction. A caller that goes away does not interrupt its end.
+func (e *edit) commit(ctx context.Context, producer *txn.Producer, records []*kgo.Record) error {
+	lasting := context.WithoutCancel(ctx)
+	outcome, err := producer.Transact(lasting, func() error { return e.s.produce(ctx, producer.Client(), records) })
+	switch outcome {
+	case txn.Committed:
 		e.s.onWritten(ctx, records)
+	case txn.Aborted:
+		ending, cancel := context.WithTimeout(lasting, abortWait)
+		defer cancel()
+		producer.Abort(ending)
+	case txn.Unknown:
+		e.unsure = true
 	}
 	return err
 }

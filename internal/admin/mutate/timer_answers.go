@@ -71,7 +71,7 @@ func (a *timerAnswers) keepFollowing(shard int32) bool {
 // follow runs until ctx ends. While it fails, callers get no answers and report their requests as accepted.
 func (a *timerAnswers) follow(ctx context.Context, shard int32, from int64) {
 	for again := true; again; again = pause(ctx) {
-		_ = fetch.Follow(ctx, a.topics.Kafka, a.topics.Names.TimerState(), map[int32]int64{shard: from}, fetch.ReadResolved, func(r *kgo.Record) error {
+		err := fetch.Follow(ctx, a.topics.Kafka, a.topics.Names.TimerState(), map[int32]int64{shard: from}, fetch.ReadResolved, func(r *kgo.Record) error {
 			if from = r.Offset + 1; string(r.Key) != timer.AnswersKey {
 				return nil
 			}
@@ -87,6 +87,9 @@ func (a *timerAnswers) follow(ctx context.Context, shard int32, from int64) {
 			}
 			return err
 		})
+		if fetch.OffsetsInvalid(err) {
+			from = fetch.FromStart
+		}
 	}
 }
 

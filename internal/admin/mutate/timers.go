@@ -136,7 +136,7 @@ func (s *Mutator) writeTimers(ctx context.Context, requests []run.TimerRequest) 
 		}
 		records[i] = &kgo.Record{Topic: s.topics.Names.Timers(), Key: []byte(r.Job), Value: value}
 	}
-	return s.produce(ctx, s.topics.Client, records)
+	return s.produce(ctx, s.writer, records)
 }
 
 // checkTimers holds requests against the definition that find returns.

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
@@ -111,10 +110,11 @@ func (t *Topics) WaitingSchedulers(ctx context.Context) ([]string, error) {
 // findCopy returns the most recent copy that a mirror has made on this Kafka, or nil. MirrorMaker usually puts the
 // name of the source before the prefix. A copy under another name counts only if there is no other.
 func (t *Topics) findCopy(ctx context.Context) (*diagnosis.Copy, error) {
-	listed, err := kadm.NewClient(t.Client).ListTopics(ctx)
+	about, err := metadata.Describe(ctx, t.Client)
 	if err != nil {
 		return nil, err
 	}
+	listed := about.Topics
 	var ours, others []*diagnosis.Copy
 	for _, name := range listed.Names() {
 		prefix, isState := strings.CutSuffix(name, topic.Names{}.State())

@@ -1,13 +1,11 @@
 package query
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin"
@@ -25,6 +23,9 @@ type Topics struct {
 	Kafka kafka.Options
 	// Client is used for everything else.
 	Client *kgo.Client
+	// Writer writes on behalf of Client. It may be nil in a command, which does not live long
+	// enough to share one.
+	Writer *kafka.Writer
 	Names  topic.Names
 	Shards int32 // number of shards
 	// Now returns the time. The default is time.Now.
@@ -103,17 +104,14 @@ func (t *Topics) LedgerReaches(ctx context.Context, jobName string, at time.Time
 // written since the given time.
 func (t *Topics) truncated(ctx context.Context, partitions []int32, since time.Time) ([]int32, error) {
 	name := t.Names.Events()
-	starts, err := kadm.NewClient(t.Client).ListStartOffsets(ctx, name)
-	if err == nil {
-		err = starts.Error()
-	}
+	starts, err := fetch.AwaitOffsets(ctx, t.Client, name, fetch.Start(), partitions...)
 	if err != nil {
 		return nil, fmt.Errorf("looking for the beginning of the ledger: %w", err)
 	}
 	from, err := t.offsetsAt(ctx, name, partitions, since)
 	var cut []int32
 	for p, offset := range from {
-		if start, _ := starts.Lookup(name, p); start.Offset > 0 && offset <= start.Offset {
+		if starts[p] > 0 && offset <= starts[p] {
 			cut = append(cut, p)
 		}
 	}
@@ -123,22 +121,18 @@ func (t *Topics) truncated(ctx context.Context, partitions []int32, since time.T
 // offsetsAt returns the offset of the first record written since the given
 // time, for each of the partitions (nil: all).
 func (t *Topics) offsetsAt(ctx context.Context, name string, partitions []int32, since time.Time) (map[int32]int64, error) {
-	// If a partition has no such record, kadm asks for its end afterwards, and so passes over
-	// what was written in between. The earlier ends do not.
-	brokers := kadm.NewClient(t.Client)
-	ends, err := brokers.ListEndOffsets(ctx, name)
-	var listed kadm.ListedOffsets
+	// The ends come first, so that a record that is written in between is not passed over.
+	from, err := fetch.AwaitOffsets(ctx, t.Client, name, fetch.End(), partitions...)
+	var recent map[int32]int64
 	if err == nil {
-		listed, err = brokers.ListOffsetsAfterMilli(ctx, max(since.UnixMilli(), 0), name)
+		recent, err = fetch.AwaitOffsets(ctx, t.Client, name, fetch.After(since), partitions...)
 	}
-	err = cmp.Or(err, ends.Error(), listed.Error())
 	if err != nil {
 		return nil, fmt.Errorf("looking for the records since %s: %w", since.Local().Format(time.DateTime), err)
 	}
-	from := map[int32]int64{}
-	for p, o := range listed[name] {
-		if partitions == nil || slices.Contains(partitions, p) {
-			from[p] = min(o.Offset, ends[name][p].Offset)
+	for p, offset := range recent {
+		if offset >= 0 {
+			from[p] = min(offset, from[p])
 		}
 	}
 	return from, nil

@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/metadata"
 )
 
 const (
@@ -96,7 +96,7 @@ func ReadWith(ctx context.Context, cl *kgo.Client, log *slog.Logger, topic strin
 }
 
 // Follow is like ReadFrom, but continues with new records until ctx ends. It
-// then returns the error of ctx.
+// then returns the error of ctx. Callers that go on after another error must check OffsetsInvalid.
 func Follow(ctx context.Context, o kafka.Options, topic string, from map[int32]int64, isolation Isolation, each func(*kgo.Record) error) error {
 	return FollowTo(ctx, o, topic, from, isolation, each, nil)
 }
@@ -134,7 +134,8 @@ type reader struct {
 
 	cl           *kgo.Client
 	decompressor kgo.Decompressor // keeps its decoders from one answer to the next
-	topicLeaders
+	at           metadata.Location
+	checked      time.Time       // when the leaders were last looked up
 	next         map[int32]int64 // the next offset to fetch of each partition
 	until        map[int32]int64 // the end offsets; partitions that have reached theirs are removed, unless follow is set
 	blockedSince time.Time       // since when an open transaction blocks the read
@@ -201,32 +202,19 @@ func (r *reader) fetchAll(ctx context.Context, into chan<- partitionFetch) error
 			r.advance(a)
 		}
 		switch {
-		case ctx.Err() != nil:
-			return ctx.Err()
-		case err == nil:
-			continue
-		case !transient(err) || time.Since(answered) > IdleTimeout:
-			return fmt.Errorf("reading topic %s: %w", r.topic, err)
+		case err != nil && time.Since(answered) <= IdleTimeout:
+			err = r.recoverFrom(ctx, err)
+		case err == nil && r.leaderCheckDue():
+			err = unlessTransient(r.followLeaders(ctx))
 		}
-		if !clock.Sleep(ctx, kafka.RetryBackoff) {
+		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		switch place, err := findLeaders(ctx, r.cl, r.topic); {
-		case err == nil:
-			if place = place.only(r.from); place.checkLeaders() == nil {
-				r.topicLeaders = place // otherwise the former leader is asked again
-			}
-		case !transient(err):
+		if err != nil {
 			return fmt.Errorf("reading topic %s: %w", r.topic, err)
 		}
 	}
 	return nil
-}
-
-// transient reports whether a retry may help.
-func transient(err error) bool {
-	class := kafka.Classify(err)
-	return class == kafka.ClassUnreachable || class == kafka.ClassTimeout || kerr.IsRetriable(err) && class != kafka.ClassTopicGone
 }
 
 // partitionFetch is the part of a fetch response about a partition.
@@ -243,13 +231,13 @@ type partitionFetch struct {
 func (r *reader) fetch(ctx context.Context) ([]partitionFetch, error) {
 	requests := map[int32]*kmsg.FetchRequest{}
 	for p := range r.until {
-		leader := r.leaders[p].id
+		leader := r.at.Leaders[p].ID
 		if requests[leader] == nil {
 			requests[leader] = r.request()
 		}
 		partition := kmsg.NewFetchRequestTopicPartition()
 		partition.Partition, partition.FetchOffset, partition.PartitionMaxBytes = p, r.next[p], partitionBytes
-		partition.CurrentLeaderEpoch = r.leaders[p].epoch
+		partition.CurrentLeaderEpoch = r.at.Leaders[p].Epoch
 		t := &requests[leader].Topics[0]
 		t.Partitions = append(t.Partitions, partition)
 	}
@@ -281,7 +269,7 @@ func (r *reader) request() *kmsg.FetchRequest {
 		req.IsolationLevel = 1
 	}
 	t := kmsg.NewFetchRequestTopic()
-	t.Topic, t.TopicID = r.topic, r.id
+	t.Topic, t.TopicID = r.topic, r.at.ID
 	req.Topics = append(req.Topics, t)
 	return req
 }
@@ -318,13 +306,8 @@ func (r *reader) decode(p *kmsg.FetchResponseTopicPartition) (partitionFetch, er
 
 		KeepControlRecords: r.isolation == ReadResolved,
 	}, p, r.decompressor, nil)
-	if errors.Is(fetched.Err, kerr.OffsetOutOfRange) && fetched.LogStartOffset > r.next[p.Partition] {
-		// The retention has deleted records, so continue at the first available
-		// one.
-		return partitionFetch{partition: p.Partition, next: fetched.LogStartOffset, stable: fetched.LogStartOffset, high: fetched.LogStartOffset + 1}, nil
-	}
 	if fetched.Err != nil {
-		return partitionFetch{}, fmt.Errorf("partition %d: %w", p.Partition, fetched.Err)
+		return partitionFetch{}, leaderError(p.Partition, fetched.Err)
 	}
 	return partitionFetch{p.Partition, fetched.Records, next, fetched.LastStableOffset, fetched.HighWatermark}, nil
 }

@@ -3,9 +3,12 @@ package fetch
 import (
 	"context"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/belfry-cron/belfry/internal/kafka/metadata"
 )
 
 // Window determines where to begin in a topic: at the first record that is as
@@ -21,16 +24,20 @@ type Window struct {
 // leader.
 func WindowOffsets(ctx context.Context, cl *kgo.Client, name string, w Window) (map[int32]int64, error) {
 	var since, ends map[int32]int64
-	err := retryTransient(ctx, func() error {
-		at, err := findLeaders(ctx, cl, name)
+	err := retry(ctx, IdleTimeout, func() error {
+		at, err := metadata.Locate(ctx, cl, name)
 		if err != nil {
 			return err
 		}
-		if ends, err = at.offsets(ctx, cl, name, latest); len(ends) == 0 {
+		ends, err = listOffsets(ctx, cl, name, at.Leaders, End())
+		if len(ends) == 0 {
 			return err
 		}
-		led := at.only(ends)
-		since, err = led.offsets(ctx, cl, name, w.Since.UnixMilli())
+		maps.DeleteFunc(at.Leaders, func(p int32, _ metadata.Leader) bool {
+			_, answered := ends[p]
+			return !answered
+		})
+		since, err = listOffsets(ctx, cl, name, at.Leaders, After(w.Since))
 		return err
 	})
 	if err != nil {

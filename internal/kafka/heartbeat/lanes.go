@@ -25,7 +25,7 @@ const laneWait = 500 * time.Millisecond
 // laneWait.
 type Lanes struct {
 	topic   string
-	clients []*kgo.Client
+	writers []*kafka.Writer
 
 	mu    sync.Mutex
 	lanes []laneState
@@ -41,20 +41,20 @@ type laneState struct {
 func NewLanes(o kafka.Options, topic string, n int) (*Lanes, error) {
 	l := &Lanes{topic: topic, lanes: make([]laneState, n)}
 	for range n {
-		cl, err := o.Client()
+		w, err := o.NewWriter()
 		if err != nil {
 			l.Close()
 			return nil, err
 		}
-		l.clients = append(l.clients, cl)
+		l.writers = append(l.writers, w)
 	}
 	return l, nil
 }
 
 // Close closes the clients.
 func (l *Lanes) Close() {
-	for _, cl := range l.clients {
-		cl.Close()
+	for _, w := range l.writers {
+		w.Close()
 	}
 }
 
@@ -68,7 +68,7 @@ func (l *Lanes) Len() int { return len(l.lanes) }
 func (l *Lanes) Send(ctx context.Context, key, value []byte, done func(lane int, err error)) (busy int) {
 	write := func(lane int) {
 		r := &kgo.Record{Topic: l.topic, Partition: int32(lane), Key: key, Value: value}
-		l.clients[lane].Produce(ctx, r, func(_ *kgo.Record, err error) {
+		l.writers[lane].Produce(ctx, r, func(_ *kgo.Record, err error) {
 			done(lane, err)
 			if next := l.takeNext(lane); next != nil {
 				next(lane)

@@ -1,15 +1,14 @@
 package metadata
 
 import (
-	"cmp"
 	"context"
 	"encoding/hex"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const (
@@ -32,19 +31,19 @@ type Origin struct {
 
 // LookUpOrigin returns the origin of a record in the topic own, with offsets of the topics read.
 func LookUpOrigin(ctx context.Context, cl *kgo.Client, own string, read ...string) (Origin, error) {
-	names, req := append([]string{own}, read...), kmsg.NewPtrMetadataRequest()
-	for _, name := range names {
-		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
-	}
-	resp, err := req.RequestWith(ctx, cl)
+	names := append([]string{own}, read...)
+	about, err := Describe(ctx, cl, names...)
 	if err != nil {
 		return Origin{}, fmt.Errorf("looking up the ID of topic %s: %w", own, err)
 	}
-	o := Origin{Cluster: *cmp.Or(resp.ClusterID, new("")), Topic: own, IDs: slices.Repeat([]string{noTopicID}, len(names))}
-	for _, t := range resp.Topics {
-		if i := slices.Index(names, *cmp.Or(t.Topic, new(""))); i >= 0 {
-			o.IDs[i] = hex.EncodeToString(t.TopicID[:len(noTopicID)/2])
+	o := Origin{Cluster: about.Cluster, Topic: own}
+	for _, name := range names {
+		t := about.Topics[name]
+		// Without its ID, a shard would not notice that a topic was created again.
+		if kerr.IsRetriable(t.Err) && !Missing(t.Err) {
+			return Origin{}, fmt.Errorf("looking up the ID of topic %s: %w", name, t.Err)
 		}
+		o.IDs = append(o.IDs, hex.EncodeToString(t.ID[:len(noTopicID)/2]))
 	}
 	return o, nil
 }

@@ -169,16 +169,19 @@ func (a *Admin) commonShards(partitions map[string]int) (int32, error) {
 
 // topics returns the details of the topics that exist.
 func (a *Admin) topics(ctx context.Context, names ...string) (kadm.TopicDetails, error) {
-	details, err := a.adm.ListTopics(ctx, names...)
+	about, err := metadata.Describe(ctx, a.cl, names...)
+	details := about.Topics
 	if err != nil {
-		return nil, kafka.NeedsRight(fmt.Errorf("listing topics: %w", err), "Describe on "+kafka.Abbreviate(names))
+		return nil, fmt.Errorf("listing topics: %w", err)
 	}
 	for name, d := range details {
 		switch {
-		case errors.Is(d.Err, kerr.UnknownTopicOrPartition):
+		case metadata.Missing(d.Err):
 			delete(details, name)
+		case kafka.Denied(d.Err):
+			return nil, kafka.NeedsRight(fmt.Errorf("listing topics: %w", d.Err), "Describe on "+kafka.Abbreviate(names))
 		case d.Err != nil && !errors.Is(d.Err, kerr.LeaderNotAvailable):
-			return nil, kafka.NeedsRight(fmt.Errorf("describing topic %s: %w", name, d.Err), "Describe on it")
+			return nil, fmt.Errorf("describing topic %s: %w", name, d.Err)
 		}
 	}
 	return details, nil
@@ -186,12 +189,12 @@ func (a *Admin) topics(ctx context.Context, names ...string) (kadm.TopicDetails,
 
 // Clusters returns the clusters that have topics, sorted.
 func (a *Admin) Clusters(ctx context.Context) ([]string, error) {
-	details, err := a.adm.ListTopics(ctx)
+	about, err := metadata.Describe(ctx, a.cl)
 	if err != nil {
 		return nil, fmt.Errorf("listing topics: %w", err)
 	}
 	var names []string
-	for name := range details {
+	for name := range about.Topics {
 		if c, ok := a.names.Cluster(name); ok {
 			names = append(names, c)
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/metadata"
 )
 
 // EnsureOptions contains settings for new topics. Zero values mean the defaults
@@ -142,24 +143,18 @@ type inventory struct {
 // survey looks for the topics of the clusters. shards is as in EnsureTopics. If the sharded
 // topics differ in their partitions, it returns the inventory with an error.
 func (a *Admin) survey(ctx context.Context, clusters []string, shards int32, o EnsureOptions) (inventory, error) {
-	// kadm would fail as a whole if one topic is hidden.
-	req := kmsg.NewPtrMetadataRequest()
+	var names []string
 	for _, s := range o.settings(a.names, clusters, 1, 1) {
-		t := kmsg.NewMetadataRequestTopic()
-		t.Topic = &s.Name
-		req.Topics = append(req.Topics, t)
+		names = append(names, s.Name)
 	}
-	resp, err := req.RequestWith(ctx, a.cl)
+	about, err := metadata.Describe(ctx, a.cl, names...)
 	if err != nil {
 		return inventory{}, fmt.Errorf("listing topics: %w", err)
 	}
-	var f inventory
-	for _, b := range resp.Brokers {
-		f.brokers = append(f.brokers, brokerOf(b.NodeID, b.Rack))
-	}
-	errs, counts := map[string]error{}, map[string]int{}
-	for _, t := range resp.Topics {
-		errs[*t.Topic], counts[*t.Topic] = kerr.ErrorForCode(t.ErrorCode), len(t.Partitions)
+	f := inventory{brokers: brokersOf(about.Brokers)}
+	counts := map[string]int{}
+	for name, t := range about.Topics {
+		counts[name] = len(t.Partitions)
 	}
 	existing, mismatch := a.commonShards(counts)
 	if existing != 0 && shards != 0 && shards != existing {
@@ -167,10 +162,10 @@ func (a *Admin) survey(ctx context.Context, clusters []string, shards int32, o E
 			existing, shards)
 	}
 	for _, s := range o.settings(a.names, clusters, cmp.Or(existing, shards, topic.DefaultShards), len(f.brokers)) {
-		switch s, err := o.apply(s, a.names), errs[s.Name]; {
+		switch s, err := o.apply(s, a.names), about.Topics[s.Name].Err; {
 		case err == nil, errors.Is(err, kerr.LeaderNotAvailable):
 			f.existing = append(f.existing, s)
-		case errors.Is(err, kerr.UnknownTopicOrPartition):
+		case metadata.Missing(err):
 			f.missing = append(f.missing, s)
 		case errors.Is(err, kerr.TopicAuthorizationFailed):
 			f.hidden = append(f.hidden, s)

@@ -210,7 +210,7 @@ func (a *Admin) askBrokers(ctx context.Context, name string) (map[int32]error, e
 	var wg sync.WaitGroup
 	for _, id := range brokers.NodeIDs() {
 		wg.Go(func() {
-			_, err := metadata.FromBroker(ctx, a.cl.Broker(int(id)), name)
+			err := metadata.Ping(ctx, a.cl.Broker(int(id)), name)
 			mu.Lock()
 			defer mu.Unlock()
 			answers[id] = err

@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/metadata"
 )
 
 // exactLag is the largest difference of offsets for which waiting records are
@@ -38,10 +39,11 @@ type Topic struct {
 
 // ListTopics returns all topics with the prefix, sorted by name.
 func (a *Admin) ListTopics(ctx context.Context) ([]Topic, error) {
-	details, err := a.adm.ListTopics(ctx)
+	about, err := metadata.Describe(ctx, a.cl)
 	if err != nil {
 		return nil, fmt.Errorf("listing topics: %w", err)
 	}
+	details := about.Topics
 	var names []string
 	for name := range details {
 		if strings.HasPrefix(name, a.names.Prefix) {

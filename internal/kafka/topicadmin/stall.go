@@ -36,17 +36,22 @@ func (e *StallError) Error() string {
 	return fmt.Sprintf("Kafka has acknowledged no record for %s: %s; the change may still be made", e.Waited, e.Cause)
 }
 
-// Produce writes records with cl on behalf of somebody who waits for the answer. The client
+// Producer is a kafka.Writer, or the client of a transaction.
+type Producer interface {
+	Produce(ctx context.Context, r *kgo.Record, promise func(*kgo.Record, error))
+}
+
+// Produce writes records on behalf of somebody who waits for the answer. The client
 // would retry them for ever, so Produce gives up with a *StallError as soon as the disks are
 // full, or when nothing was acknowledged for MaxStall. It calls onStall, unless that is nil, once
 // when it begins to wait. If Kafka refuses a record, Produce returns that record.
-func (a *Admin) Produce(ctx context.Context, cl *kgo.Client, records []*kgo.Record, onStall func(cause string)) (*kgo.Record, error) {
+func (a *Admin) Produce(ctx context.Context, with Producer, records []*kgo.Record, onStall func(cause string)) (*kgo.Record, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // the client drops the records that have not reached a broker
 	results := make(chan kgo.ProduceResult, len(records))
 	go func() { // the client blocks while its buffer is full
 		for _, r := range records {
-			cl.Produce(ctx, r, func(r *kgo.Record, err error) { results <- kgo.ProduceResult{Record: r, Err: err} })
+			with.Produce(ctx, r, func(r *kgo.Record, err error) { results <- kgo.ProduceResult{Record: r, Err: err} })
 		}
 	}()
 	acked := time.Now()

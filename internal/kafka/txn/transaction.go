@@ -45,25 +45,10 @@ const (
 	// transactionLinger keeps the first record of a transaction from leaving in a request of its own.
 	// ProduceSync ends it with the last record.
 	transactionLinger = 10 * time.Millisecond
-
-	// queueFetch is how much is fetched from a partition of a queue at once, in bytes: the usual runs
-	// of a worker's largest claim.
-	queueFetch = 2 << 20
-
-	// The timers of a classic consumer group. Six seconds is the shortest
-	// session that a broker allows by default. Members learn of a rebalance
-	// through a heartbeat. A member that asks a frozen coordinator to join waits
-	// for the rebalance timeout before it asks the next one; claiming must go on
-	// before the lead of the schedulers is used up.
-	sessionTimeout    = 6 * time.Second
-	heartbeatInterval = 2 * time.Second
-	rebalanceTimeout  = 6 * time.Second
 )
 
-// NewClient returns a client for transactions with the transactional ID.
-// Brokers abort them after 15 s, unless extra changes that. The first call of
-// ProducerID fences all earlier clients with this ID. After any error, close
-// the client and create a new one.
+// NewClient returns a client for transactions with the transactional ID. Brokers abort them after
+// 15 s, unless extra changes that. Only tests use it directly; see Open.
 func NewClient(o kafka.Options, id string, extra ...kgo.Opt) (*kgo.Client, error) {
 	base, err := o.TransactionalOptions()
 	if err != nil {
@@ -74,59 +59,6 @@ func NewClient(o kafka.Options, id string, extra ...kgo.Opt) (*kgo.Client, error
 		return nil, fmt.Errorf("setting up the Kafka client: %w", err)
 	}
 	return cl, nil
-}
-
-// GroupSession joins the group as a consumer of topics. It takes the place of an
-// earlier session of the same instance, whose partitions it gets without a
-// rebalance (KIP-345); only LeaveGroup gives them to others. Its End commits the
-// polled offsets and the records produced since Begin in one transaction. It
-// starts at the beginning of partitions for which the group has no offset. End
-// returns (true, nil) if the transaction was committed, (false, nil) if it was
-// aborted, and an error if the outcome is unknown.
-func GroupSession(o kafka.Options, group, instance, txnID string, topics []string, extra ...kgo.Opt) (*kgo.GroupTransactSession, error) {
-	base, err := o.TransactionalOptions()
-	if err != nil {
-		return nil, err
-	}
-	opts := slices.Concat(base, options(txnID))
-	opts = append(opts,
-		kgo.ConsumerGroup(group),
-		kgo.InstanceID(instance),
-		kgo.ConsumeTopics(topics...),
-		kgo.FetchMaxPartitionBytes(queueFetch),
-		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()),
-		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
-		kgo.Balancers(kgo.CooperativeStickyBalancer()),
-		kgo.SessionTimeout(sessionTimeout),
-		kgo.HeartbeatInterval(heartbeatInterval),
-		kgo.RebalanceTimeout(rebalanceTimeout),
-	)
-	session, err := kgo.NewGroupTransactSession(append(opts, extra...)...)
-	if err != nil {
-		return nil, fmt.Errorf("joining consumer group %s: %w", group, err)
-	}
-	return session, nil
-}
-
-// LeaveGroup ends the membership of an instance after its session. member is the ID
-// that the group gave to the session; a later session of the instance stays.
-func LeaveGroup(ctx context.Context, cl *kgo.Client, group, instance, member string) error {
-	leaving := kmsg.NewLeaveGroupRequestMember()
-	leaving.MemberID, leaving.InstanceID = member, &instance
-	req := kmsg.NewPtrLeaveGroupRequest()
-	req.Group, req.MemberID = group, member
-	req.Members = append(req.Members, leaving)
-	resp, err := req.RequestWith(ctx, cl)
-	if err == nil {
-		err = kerr.ErrorForCode(resp.ErrorCode)
-	}
-	for i := 0; err == nil && i < len(resp.Members); i++ {
-		err = kerr.ErrorForCode(resp.Members[i].ErrorCode)
-	}
-	if err != nil {
-		return fmt.Errorf("leaving group %s: %w", group, err)
-	}
-	return nil
 }
 
 // AbortOpenTransaction has Kafka abort the transaction that a dead client has left open under a

@@ -52,20 +52,21 @@ func TestGroupSessionCommitsOffsetsAndRecordsTogether(t *testing.T) {
 		require.NoError(t, cl.ProduceSync(ctx, kafkatest.Record(names.Runs("cluster-a"), 0, "a"), kafkatest.Record(names.Runs("cluster-a"), 1, "b")).FirstErr())
 		require.EqualValues(t, 2, waiting(t, admin, names.Runs("cluster-a")))
 
-		session, err := txn.GroupSession(o, names.Group("cluster-a", "runs"), "worker", names.Prefix+"worker", []string{names.Runs("cluster-a")})
+		session, err := txn.Join(o, names.Group("cluster-a", "runs"), "worker", names.Prefix+"worker", []string{names.Runs("cluster-a")})
 		require.NoError(t, err)
 		defer session.Close()
+		require.NoError(t, session.Fence(ctx))
 		var claimed []string
 		for len(claimed) < 2 {
 			require.NoError(t, ctx.Err())
-			polled := session.PollRecords(ctx, 10).Records()
-			require.NoError(t, session.Begin())
+			polled := session.Client().PollRecords(ctx, 10).Records()
+			var claims []*kgo.Record
 			for _, r := range polled {
-				session.Produce(ctx, kafkatest.Record(names.Events(), 0, "claimed "+string(r.Value)), nil)
+				claims = append(claims, kafkatest.Record(names.Events(), 0, "claimed "+string(r.Value)))
 			}
-			ok, err := session.End(ctx, kgo.TryCommit)
+			outcome, err := session.Commit(ctx, claims)
 			require.NoError(t, err)
-			if ok {
+			if outcome == txn.Committed {
 				for _, r := range polled {
 					claimed = append(claimed, string(r.Value))
 				}
@@ -84,13 +85,13 @@ func TestGroupSessionStaticMembership(t *testing.T) {
 		cl, _ := kafkatest.WithTopics(t, o, names)
 		ctx, group := kafkatest.Limited(t), names.Group("cluster-a", "runs")
 		join := func() (member string) {
-			session, err := txn.GroupSession(o, group, "worker", names.Prefix+"worker", []string{names.Runs("cluster-a")})
+			session, err := txn.Join(o, group, "worker", names.Prefix+"worker", []string{names.Runs("cluster-a")})
 			require.NoError(t, err)
 			defer session.Close()
 			for generation := int32(-1); generation <= 0; member, generation = session.Client().GroupMetadata() {
 				require.NoError(t, ctx.Err())
 				poll, cancel := context.WithTimeout(ctx, 50*time.Millisecond)
-				session.PollRecords(poll, 1)
+				session.Client().PollRecords(poll, 1)
 				cancel()
 			}
 			return member

@@ -12,10 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka"
 )
 
 // Paths that Authenticator serves itself or that need no login. GET LoginPath is the
@@ -41,7 +40,7 @@ type Options struct {
 	Tokens *Tokens
 	// Kafka writes logouts to the topic "access" of Names. If it is nil, only this process
 	// knows them.
-	Kafka *kgo.Client
+	Kafka *kafka.Writer
 	Names topic.Names
 	// OIDC is the provider for logins.
 	OIDC *Provider

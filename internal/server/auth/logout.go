@@ -129,7 +129,7 @@ func (g *Authenticator) storeLogout(ctx context.Context, s *session) error {
 	}
 	// The client keeps trying after the wait, or after the browser has gone.
 	written := make(chan error, 1)
-	go func() { written <- g.o.Kafka.ProduceSync(context.WithoutCancel(ctx), records...).FirstErr() }()
+	go func() { written <- g.o.Kafka.ProduceSync(context.WithoutCancel(ctx), records...) }()
 	select {
 	case err := <-written:
 		return err

@@ -50,7 +50,7 @@ func TestLogoutReachesOtherServersAndRestarts(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(cl.Close)
 	start := func() *world {
-		w := newWorld(t, Options{Tokens: NewTokens(), Kafka: cl, Names: names})
+		w := newWorld(t, Options{Tokens: NewTokens(), Kafka: kafka.Options{}.Writer(cl), Names: names})
 		ended := make(chan error)
 		go func() { ended <- w.gate.o.Tokens.Follow(t.Context(), o, names) }()
 		t.Cleanup(func() { require.ErrorIs(t, <-ended, context.Canceled) })

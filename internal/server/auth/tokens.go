@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -39,33 +40,54 @@ const retryDelay = 2 * time.Second
 // fails, the tokens that it has read remain valid. An unreadable record
 // revokes the token that it replaces.
 func (t *Tokens) Follow(ctx context.Context, o kafka.Options, names topic.Names) error {
-	from := map[int32]int64{0: 0} // the topic has one partition
-	apply := func(r *kgo.Record) error {
-		t.apply(string(r.Key), r.Value)
-		t.next.Store(r.Offset + 1)
-		return nil
-	}
-	for loaded := false; ; {
+	var from map[int32]int64 // nil until the topic is loaded
+	markLoaded := sync.OnceFunc(func() { close(t.loaded) })
+	for {
 		var err error
-		if !loaded {
-			from, err = fetch.ReadFrom(ctx, o, names.Access(), from, fetch.ReadCommitted, apply)
-			if loaded = err == nil; loaded {
-				close(t.loaded)
-			}
+		if from == nil {
+			from, err = t.load(ctx, o, names)
 		}
-		if loaded {
-			err = fetch.FollowTo(ctx, o, names.Access(), from, fetch.ReadCommitted, apply, func(partition int32, next int64) { from[partition] = next })
+		if err == nil {
+			markLoaded()
+			err = fetch.FollowTo(ctx, o, names.Access(), from, fetch.ReadCommitted, t.take, func(partition int32, next int64) { from[partition] = next })
 		}
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
+		if fetch.OffsetsInvalid(err) {
+			from = nil
+		}
 		o.Log.Warn("reading the tokens failed; trying again", "error", err)
-		select {
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, retryDelay) {
 			return ctx.Err()
-		case <-time.After(retryDelay):
 		}
 	}
+}
+
+// load replaces all tokens with those in the topic, and returns where to go on reading. A topic
+// that was created again has no tombstones for the old ones. Ended sessions stay ended.
+func (t *Tokens) load(ctx context.Context, o kafka.Options, names topic.Names) (map[int32]int64, error) {
+	fresh := NewTokens()
+	from, err := fetch.ReadFrom(ctx, o, names.Access(), map[int32]int64{0: 0}, fetch.ReadCommitted, func(r *kgo.Record) error {
+		if strings.HasPrefix(string(r.Key), logoutPrefix) {
+			t.apply(string(r.Key), r.Value)
+		}
+		return fresh.take(r)
+	})
+	if err != nil {
+		return nil, err
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.byID = fresh.byID
+	t.next.Store(fresh.next.Load())
+	return from, nil
+}
+
+func (t *Tokens) take(r *kgo.Record) error {
+	t.apply(string(r.Key), r.Value)
+	t.next.Store(r.Offset + 1)
+	return nil
 }
 
 // loadWait is how long a request waits for the topic to be read.

@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/internal/server/history"
 )
 
@@ -34,9 +34,12 @@ func (t *Ingester) CatchUp(ctx context.Context, cl *kgo.Client) error {
 	limited, cancel := context.WithTimeout(ctx, catchUpWait)
 	defer cancel()
 	// The last stable offset can still lack an edit whose commit was acknowledged.
-	ends, err := kadm.NewClient(cl).ListEndOffsets(limited, t.o.Names.Jobs(), t.o.Names.Audit())
-	if err == nil {
-		err = ends.Error()
+	ends := offsets{}
+	var err error
+	for _, name := range []string{t.o.Names.Jobs(), t.o.Names.Audit()} {
+		if err == nil {
+			ends[name], err = fetch.AwaitOffsets(limited, cl, name, fetch.End())
+		}
 	}
 	for err == nil && !t.reached(ends) {
 		err = pause(limited, catchUpPoll)
@@ -49,14 +52,17 @@ func (t *Ingester) CatchUp(ctx context.Context, cl *kgo.Client) error {
 }
 
 // reached reports whether the history has all records before the offsets.
-func (t *Ingester) reached(ends kadm.ListedOffsets) bool {
+func (t *Ingester) reached(ends offsets) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	reached := true
-	ends.Each(func(e kadm.ListedOffset) {
-		reached = reached && t.next[topicPartition{e.Topic, e.Partition}] >= e.Offset
-	})
-	return reached
+	for name, partitions := range ends {
+		for partition, end := range partitions {
+			if t.next[topicPartition{name, partition}] < end {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // CheckRun returns an error if the principal in the context may no longer see a run. Streams of

@@ -1,6 +1,7 @@
 package ingest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -75,6 +76,8 @@ func (t *Ingester) Run(ctx context.Context) error {
 		case errors.Is(err, history.ErrRebuilt):
 			t.o.Log.Warn("the history is being rebuilt from Kafka")
 			continue
+		case errors.Is(err, errRecreated):
+			continue
 		}
 		t.fail(err)
 		if err := pause(ctx, retryAfter); err != nil {
@@ -110,10 +113,6 @@ func (t *Ingester) fail(err error) {
 
 // session reads with a single client, starting where the history ends.
 func (t *Ingester) session(ctx context.Context) error {
-	offsets, err := t.o.History.Offsets(ctx)
-	if err != nil {
-		return err
-	}
 	cl, err := t.o.Kafka.Client(
 		kgo.KeepControlRecords(), // transaction markers advance the offsets
 		kgo.FetchMaxBytes(fetchBytes), kgo.FetchMaxPartitionBytes(partitionBytes),
@@ -123,22 +122,30 @@ func (t *Ingester) session(ctx context.Context) error {
 		return err
 	}
 	defer cl.Close()
+	w := &watch{Ingester: t, cl: cl}
+	if err := w.adoptTopics(ctx); err != nil {
+		return err
+	}
+	w.from, err = t.o.History.Offsets(ctx)
+	if err != nil {
+		return err
+	}
 	t.mu.Lock()
-	t.rewind(offsets)
+	t.rewind(w.from)
 	t.mu.Unlock()
 
-	ctx, stop := context.WithCancel(ctx)
+	ctx, stop := context.WithCancelCause(ctx)
 	var watching sync.WaitGroup
 	defer watching.Wait()
-	defer stop()
-	w := &watch{Ingester: t, cl: cl, from: offsets}
+	defer stop(nil)
 	if err := w.refresh(ctx); errors.Is(err, errBeyond) {
 		return t.o.History.Rebuild(ctx, err)
 	} else if err != nil {
 		return err
 	}
-	watching.Go(func() { w.run(ctx) })
-	return t.read(ctx, cl)
+	watching.Go(func() { stop(w.run(ctx)) })
+	err = t.read(ctx, cl)
+	return cmp.Or(context.Cause(ctx), err)
 }
 
 // read folds records until something fails.

@@ -22,6 +22,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/internal/server/history"
 	"github.com/belfry-cron/belfry/internal/server/ingest"
+	"github.com/belfry-cron/belfry/test/harness/kafkatest"
 	"github.com/belfry-cron/belfry/test/harness/staleleader"
 )
 
@@ -448,6 +449,30 @@ func TestAStaleLeaderKeepsTheHistory(t *testing.T) {
 	staleleader.ListEmpty(w.broker)
 	s := w.serverAt(path)
 	w.ready(s, ingest.Filter{})
+	page, err := s.history.SearchRuns(t.Context(), history.RunSearch{})
+	require.NoError(t, err)
+	require.Len(t, page.Runs, 1)
+}
+
+func TestARecreatedTopicKeepsTheHistory(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	id := run.NewID("a", w.due, "")
+	w.event(w.client, "a", id, run.EventEnqueued)
+	kafkatest.Write(t, w.broker, w.names.Audit(), "old", "old", "old")
+	s := w.server()
+	w.ready(s, ingest.Filter{})
+	// Only the history has the run from here on.
+	for _, p := range w.broker.PartitionInfos(w.names.Events()) {
+		require.NoError(t, w.broker.DeleteRecords(w.names.Events(), p.Partition, p.HighWatermark))
+	}
+
+	kafkatest.Recreate(t, w.broker, w.names.Audit())
+	kafkatest.Write(t, w.broker, w.names.Audit(), "new")
+	require.Eventually(t, func() bool {
+		read, _ := s.history.Offsets(t.Context())
+		return read[w.names.Audit()][0] == 1
+	}, time.Minute, 10*time.Millisecond)
 	page, err := s.history.SearchRuns(t.Context(), history.RunSearch{})
 	require.NoError(t, err)
 	require.Len(t, page.Runs, 1)

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/internal/server/history"
 )
 
@@ -167,14 +167,17 @@ func (t *Ingester) awaitEvents(ctx context.Context, cl *kgo.Client, requests map
 	}
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	ends, err := kadm.NewClient(cl).ListEndOffsets(ctx, t.o.Names.Events())
+	shards := make([]int32, 0, len(requests))
+	for p := range requests {
+		shards = append(shards, p.partition)
+	}
+	ends, err := fetch.AwaitOffsets(ctx, cl, t.o.Names.Events(), fetch.End(), shards...)
 	if err != nil {
 		return false
 	}
 	events := map[topicPartition]ownWrite{}
-	for p := range requests {
-		end, _ := ends.Lookup(t.o.Names.Events(), p.partition)
-		events[topicPartition{end.Topic, end.Partition}] = ownWrite{offset: end.Offset - 1, deadline: deadline}
+	for shard, end := range ends {
+		events[topicPartition{t.o.Names.Events(), shard}] = ownWrite{offset: end - 1, deadline: deadline}
 	}
 	return t.awaitWrites(ctx, events)
 }

@@ -11,13 +11,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
 const (
@@ -62,7 +62,7 @@ type partition struct {
 	outstanding map[int64]int
 	// waiting contains the deliveries that are in an outbox, by notice and target.
 	waiting map[string]bool
-	// assignedEnd is the end of the partition when it was assigned. Until it is
+	// assignedEnd is the end of the partition when it was assigned or rewound. Until it is
 	// reached, waiting notices stay in held.
 	assignedEnd int64
 	held        []heldNotice
@@ -93,6 +93,9 @@ func (d *consumer) consume(ctx context.Context) error {
 		}
 		d.release(ctx)
 		d.cl.AllowRebalance()
+		if kafka.Recreated(fetches) {
+			d.startOver(ctx)
+		}
 		d.commit(ctx)
 		for ctx.Err() == nil && d.full() {
 			clock.Sleep(ctx, commitInterval)
@@ -100,6 +103,24 @@ func (d *consumer) consume(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// startOver reads the topic from its start if it was deleted and created again. The notices that
+// were read from the old one are still delivered.
+func (d *consumer) startOver(ctx context.Context) {
+	name := d.o.Names.Notices()
+	d.mu.Lock()
+	// Kafka has deleted the group's offsets with the topic, but old ones may have been committed since.
+	start := map[int32]kgo.EpochOffset{}
+	for number := range d.partitions {
+		start[number] = kgo.EpochOffset{Epoch: -1}
+	}
+	clear(d.partitions)
+	d.mu.Unlock()
+
+	d.commitAt(ctx, start)
+	d.cl.PurgeTopicsFromConsuming(name)
+	d.cl.AddConsumeTopics(name)
 }
 
 // lacksTarget reports whether a held notice names an unknown target.
@@ -137,14 +158,25 @@ func (d *consumer) remember(key string) {
 
 func (d *consumer) remembers(key string) bool { return d.completed[key] || d.completedBefore[key] }
 
-// handleRecord handles a record.
-func (d *consumer) handleRecord(ctx context.Context, r *kgo.Record) {
+// partitionOf returns the state of a record's partition. The client goes back to the start when a
+// broker calls its offset out of range, as a replaced leader does. Notices are then held as after
+// an assignment, until their results have been read.
+func (d *consumer) partitionOf(ctx context.Context, r *kgo.Record) *partition {
 	d.mu.Lock()
 	p := d.partitions[r.Partition]
 	d.mu.Unlock()
 	if p == nil {
-		p = &partition{outstanding: map[int64]int{}, waiting: map[string]bool{}, assignedEnd: d.endOffset(ctx, r.Partition)}
+		p = &partition{outstanding: map[int64]int{}, waiting: map[string]bool{}}
 	}
+	if p.next == 0 || r.Offset < p.next {
+		p.assignedEnd = d.endOffset(ctx, r.Partition)
+	}
+	return p
+}
+
+// handleRecord handles a record.
+func (d *consumer) handleRecord(ctx context.Context, r *kgo.Record) {
+	p := d.partitionOf(ctx, r)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.partitions[r.Partition] = p
@@ -177,10 +209,10 @@ func (d *consumer) handleRecord(ctx context.Context, r *kgo.Record) {
 func (d *consumer) endOffset(ctx context.Context, p int32) int64 {
 	for ctx.Err() == nil {
 		listing, cancel := context.WithTimeout(ctx, pollTimeout)
-		ends, _ := kadm.NewClient(d.cl).ListCommittedOffsets(listing, d.o.Names.Notices()) // other partitions may fail
+		end, err := fetch.LastStableOffset(listing, d.cl, d.o.Names.Notices(), p)
 		cancel()
-		if end, ok := ends.Lookup(d.o.Names.Notices(), p); ok && end.Err == nil {
-			return end.Offset
+		if err == nil {
+			return end
 		}
 		clock.Sleep(ctx, commitInterval)
 	}
@@ -290,7 +322,7 @@ func (d *consumer) writeResult(ctx context.Context, h heldNotice, at topic.Posit
 		records = append(records, &kgo.Record{Topic: at.Topic, Partition: at.Partition, Key: []byte(n.Job), Value: value})
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeTimeout)
 		defer cancel()
-		err = d.cl.ProduceSync(ctx, records...).FirstErr()
+		err = d.writer.ProduceSync(ctx, records...)
 	}
 	if err != nil {
 		d.o.Log.Warn("writing the result of a notice failed", "class", kafka.Classify(err), "error", err)

@@ -131,11 +131,11 @@ func (m *Monitor) writeReport(ctx context.Context, server string, value []byte) 
 	return m.produce(ctx, &kgo.Record{Topic: m.Topics.Names.Access(), Key: []byte(run.DeliveryKeyPrefix + server), Value: value})
 }
 
-// produce uses the client of the service, which fails the records when that stops.
+// produce uses the writer of the service, which fails the records when that stops.
 func (m *Monitor) produce(ctx context.Context, records ...*kgo.Record) error {
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
-	return m.Service.client.Load().ProduceSync(ctx, records...).FirstErr()
+	return m.Service.writer.ProduceSync(ctx, records...)
 }
 
 // writeNotices keeps writing the notices about hosts, and the repeated ones.

@@ -44,6 +44,7 @@ type Service struct {
 	mended chan struct{}
 	// client is nil until the service joins the group.
 	client    atomic.Pointer[kgo.Client]
+	writer    *kafka.Writer // set before client
 	reloading sync.Mutex
 	// writeDenied says that Kafka's ACLs forbid writing to the topic of notices. A Monitor sets it.
 	writeDenied atomic.Bool
@@ -197,9 +198,14 @@ func (s *Service) Run(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("delivering notices: %w", err)
 	}
-	d.cl = cl
-	s.client.Store(cl)
 	defer cl.Close()
+	d.cl = cl
+	s.writer, err = s.o.Kafka.NewWriter()
+	if err != nil {
+		return fmt.Errorf("delivering notices: %w", err)
+	}
+	defer s.writer.Close()
+	s.client.Store(cl)
 	defer d.writing.Wait()
 	defer d.background.Wait()
 	ctx, stop := context.WithCancel(ctx)

@@ -24,6 +24,8 @@ const (
 	// KafkaSilent: Kafka has not acknowledged a heartbeat recently, so nothing can
 	// be committed.
 	KafkaSilent Code = "kafka_silent"
+	// WritesRefused: Kafka refuses the records that the process writes to a topic.
+	WritesRefused Code = "writes_refused"
 
 	// ClockWrong: the scheduler leaves its shards to others, because most clocks differ
 	// from its own.
@@ -64,7 +66,7 @@ const (
 // Codes returns all codes of schedulers, workers and the embedded broker.
 func Codes() []Code {
 	return []Code{
-		Starting, Leaving, KafkaSilent, ClockWrong, MembersUnread, ShardNotLoaded, CommitStuck, RunsUnclaimed,
+		Starting, Leaving, KafkaSilent, WritesRefused, ClockWrong, MembersUnread, ShardNotLoaded, CommitStuck, RunsUnclaimed,
 		NotInGroup, ClaimsFailing, ClaimStuck, RunsOverdue, ExecutorUnhealthy, BrokerNotAccepting, DiskFull, DiskErrors,
 	}
 }

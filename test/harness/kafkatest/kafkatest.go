@@ -98,3 +98,32 @@ func Transact(t *testing.T, cl *kgo.Client, end kgo.TransactionEndTry, records .
 	require.NoError(t, cl.ProduceSync(Limited(t), records...).FirstErr())
 	require.NoError(t, cl.EndTransaction(Limited(t), end))
 }
+
+// Fake starts brokers in this process, for a test that makes them misbehave. They have the topic "t".
+func Fake(t *testing.T, brokers int, partitions int32, opts ...kfake.Opt) (*kfake.Cluster, kafka.Options) {
+	t.Helper()
+	repo.SkipOnRealKafka(t)
+	c, err := kfake.NewCluster(append(opts, kfake.NumBrokers(brokers), kfake.SeedTopics(partitions, "t"), kfake.SleepOutOfOrder())...)
+	require.NoError(t, err)
+	t.Cleanup(c.Close)
+	return c, kafka.Options{Brokers: c.ListenAddrs()}
+}
+
+// Write writes values to partition 0 of a topic, with a client that knows the current leader.
+func Write(t *testing.T, c *kfake.Cluster, name string, values ...string) {
+	t.Helper()
+	cl, err := kafka.Options{Brokers: []string{c.ListenAddrs()[c.LeaderFor(name, 0)]}}.Client()
+	require.NoError(t, err)
+	defer cl.Close()
+	for _, value := range values {
+		require.NoError(t, cl.ProduceSync(Limited(t), Record(name, 0, value)).FirstErr())
+	}
+}
+
+// Recreate deletes a topic and creates it again.
+func Recreate(t *testing.T, c *kfake.Cluster, name string) {
+	t.Helper()
+	partitions := len(c.PartitionInfos(name))
+	require.NoError(t, c.DeleteTopic(name))
+	require.NoError(t, c.CreateTopic(name, int32(partitions), nil))
+}

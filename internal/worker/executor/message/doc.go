@@ -47,8 +47,8 @@
 //
 // Without KIP-890 all transactions of a producer have the same epoch, so a delayed write or commit
 // can take effect in the next one. The executor therefore aborts by initialising the
-// transactional ID again, which raises the epoch, and does the same after a commit that it had to
-// send twice. With KIP-890 that is only redundant.
+// transactional ID again, which raises the epoch, and does the same whenever package txn
+// says that the producer is spent.
 //
 // # What an attempt holds up
 //

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/policy"
@@ -39,9 +40,9 @@ type world struct {
 	e      *Executor
 }
 
-func newWorld(t *testing.T) *world {
+func newWorld(t *testing.T, opts ...kfake.Opt) *world {
 	t.Parallel()
-	c, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(3, "ticks", "other", events), kfake.AllowAutoTopicCreation())
+	c, err := kfake.NewCluster(append(opts, kfake.NumBrokers(1), kfake.SeedTopics(3, "ticks", "other", events), kfake.AllowAutoTopicCreation())...)
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	w := &world{t: t, broker: c, host: executor.Host{
@@ -270,6 +271,7 @@ func TestOfflinePartitionTakesNoProducer(t *testing.T) {
 			return nil, nil, false
 		}
 		answer := r.ResponseKind().(*kmsg.MetadataResponse)
+		answer.Brokers = []kmsg.MetadataResponseBroker{{NodeID: 0}}
 		answer.Topics = []kmsg.MetadataResponseTopic{{
 			Topic: new("ticks"), Partitions: []kmsg.MetadataResponseTopicPartition{{ErrorCode: kerr.LeaderNotAvailable.Code, Leader: -1}},
 		}}
@@ -307,8 +309,9 @@ func TestNextProcessAbortsOpenTransaction(t *testing.T) {
 	require.NoError(t, aborts.Wait(ctx, txn.MessageProducers))
 }
 
+// From Kafka 4 on, the commit itself raises it.
 func TestRepeatedCommitRaisesTheEpoch(t *testing.T) {
-	w := newWorld(t)
+	w := newWorld(t, kfake.MaxVersions(kversion.V3_9_0()))
 	answer, done := w.hold(t.Context(), attempt("ticks", "a"))
 	var id atomic.Pointer[string]
 	w.broker.ControlKey(int16(kmsg.EndTxn), func(r kmsg.Request) (kmsg.Response, error, bool) {

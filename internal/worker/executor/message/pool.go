@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/txn"
@@ -36,13 +34,11 @@ type pool struct {
 	wanted chan struct{} // each value has one more ID used
 }
 
-// producer is a client with an initialised transactional ID.
+// producer is a producer of the pool.
 type producer struct {
-	*kgo.Client
+	*txn.Producer
 	// discarded takes a function to call when the ID has a new producer.
 	discarded chan func()
-	// ends counts the EndTxn requests that the client has written.
-	ends atomic.Int64
 }
 
 func newPool(k kafka.Options, plain *kgo.Client, log *slog.Logger, closed <-chan struct{}) *pool {
@@ -98,17 +94,12 @@ func (l *pool) maintain(ctx context.Context, id string) {
 
 // open returns a new producer. It waits until the last transaction of the ID has ended.
 func (l *pool) open(ctx context.Context, id string) (*producer, error) {
-	p := &producer{discarded: make(chan func(), 1)}
-	var err error
 	// Consumers that lack a codec stop at the first batch that has it.
-	if p.Client, err = txn.NewClient(l.kafka, id, kgo.WithHooks(p), kgo.ProducerBatchCompression(kgo.NoCompression())); err != nil {
+	p, err := txn.Open(ctx, l.kafka, id, kgo.ProducerBatchCompression(kgo.NoCompression()))
+	if err != nil {
 		return nil, err
 	}
-	if _, _, err := p.ProducerID(ctx); err != nil {
-		p.Close()
-		return nil, err
-	}
-	return p, nil
+	return &producer{Producer: p, discarded: make(chan func(), 1)}, nil
 }
 
 func (l *pool) pause(ctx context.Context, id string, err error) {
@@ -127,22 +118,5 @@ func (l *pool) fence(ctx context.Context, id string) {
 	defer cancel()
 	if err := txn.AbortOpenTransaction(ctx, l.plain, id); err != nil {
 		l.log.Debug("a transactional ID was not fenced", "error", err)
-	}
-}
-
-// commit commits the transaction. repeated says that the request was sent more than once, so that
-// a copy may still arrive.
-func (p *producer) commit() (repeated bool, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), writeTimeout)
-	defer cancel()
-	p.ends.Store(0)
-	err = p.EndTransaction(ctx, kgo.TryCommit)
-	return p.ends.Load() > 1, err
-}
-
-// OnBrokerWrite implements kgo.HookBrokerWrite.
-func (p *producer) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
-	if kmsg.Key(key) == kmsg.EndTxn {
-		p.ends.Add(1)
 	}
 }

@@ -12,18 +12,23 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/kafka/metadata"
 	"github.com/belfry-cron/belfry/internal/kafka/txn"
 )
 
 const (
 	// lookUpTimeout limits the look-up of a topic's partitions.
 	lookUpTimeout = 5 * time.Second
-	// writeTimeout limits the wait for a producer together with the writes of its transaction,
-	// and then the wait for the answer to the commit.
+	// writeTimeout limits the wait for a producer together with the writes of its transaction.
+	// The answer to the commit gets at least as long again.
 	writeTimeout = 12 * time.Second
 )
 
-var errNotHeld = errors.New("the worker was out of touch, so the run may belong to another")
+var (
+	errNotHeld = errors.New("the worker was out of touch, so the run may belong to another")
+	// errFinished aborts a transaction whose messages have their results already.
+	errFinished = errors.New("the messages were not sent")
+)
 
 // send takes messages of one topic through the steps in the package's documentation, and gives
 // each its result.
@@ -39,26 +44,35 @@ func (e *Executor) send(q *queue, batch []*message) {
 		finish(batch, notSent(err))
 		return
 	}
-	if !e.write(ctx, p, batch) || !confirm(batch) {
-		e.discard(q, p)
-		return
-	}
-	repeated, err := p.commit()
-	if err != nil || repeated {
+	committing, cancel := context.WithTimeout(context.Background(), 2*writeTimeout)
+	defer cancel()
+	outcome, err := p.Transact(committing, func() error {
+		if !e.write(ctx, p, batch) || !confirm(batch) {
+			return errFinished
+		}
+		return nil
+	})
+	if p.Spent() != nil {
 		e.discard(q, p)
 	} else {
 		e.pool.release(p)
 	}
-	if err != nil {
+
+	switch outcome {
+	case txn.Committed:
+		e.progressed(q)
+		e.metrics.seconds.Observe(time.Since(began).Seconds())
+		for _, m := range batch {
+			m.result <- result{status: statusCommitted, outcome: m.outcome}
+		}
+	case txn.Aborted:
+		if !errors.Is(err, errFinished) {
+			e.failAll(batch, err)
+		}
+	case txn.Unknown:
 		e.log.Warn("the commit of messages has no known outcome; their shards send them again unless they were committed",
 			"topic", q.topic, "messages", len(batch), "error", err)
 		finish(batch, result{status: statusUnknown, err: err})
-		return
-	}
-	e.progressed(q)
-	e.metrics.seconds.Observe(time.Since(began).Seconds())
-	for _, m := range batch {
-		m.result <- result{status: statusCommitted, outcome: m.outcome}
 	}
 }
 
@@ -75,7 +89,7 @@ func (e *Executor) address(name string, batch []*message) []*message {
 	defer cancel()
 	leaders, err := fetch.Leaders(ctx, e.metadata, name)
 	switch {
-	case errors.Is(err, kerr.UnknownTopicOrPartition):
+	case metadata.Missing(err):
 		err = fmt.Errorf("topic %s does not exist; create it, for example with \"belfry topics create --topic %[1]s\"", name)
 		finish(batch, result{status: statusRefused, err: err})
 		return nil
@@ -93,32 +107,33 @@ func (e *Executor) address(name string, batch []*message) []*message {
 	})
 }
 
-// write begins a transaction and writes the messages, and then their `finished` events. If it
+// write writes the messages, and then their `finished` events. If it
 // returns false, all messages have their results.
 func (e *Executor) write(ctx context.Context, p *producer, batch []*message) bool {
 	records := make([]*kgo.Record, len(batch))
 	for i, m := range batch {
 		records[i] = m.record
 	}
-	err := p.BeginTransaction()
-	if err == nil {
-		_, err = txn.ProduceByLeader(ctx, p.Client, records)
-	}
-	if err != nil {
-		r := e.failure(batch[0].record.Topic, err, len(batch))
-		// A producer that was fenced while it was idle learns it here.
-		r.again = r.again || kafka.Classify(err) == kafka.ClassFenced
-		finish(batch, r)
+	if _, err := txn.ProduceByLeader(ctx, p.Client(), records); err != nil {
+		e.failAll(batch, err)
 		return false
 	}
 	for i, m := range batch {
 		records[i] = m.finished()
 	}
-	if _, err := txn.ProduceByLeader(ctx, p.Client, records); err != nil {
+	if _, err := txn.ProduceByLeader(ctx, p.Client(), records); err != nil {
 		finish(batch, notSent(fmt.Errorf("writing the result: %w", err)))
 		return false
 	}
 	return true
+}
+
+// failAll gives their results to messages that could not be written.
+func (e *Executor) failAll(batch []*message, err error) {
+	r := e.failure(batch[0].record.Topic, err, len(batch))
+	// A producer that was fenced while it was idle learns it here.
+	r.again = r.again || kafka.Classify(err) == kafka.ClassFenced
+	finish(batch, r)
 }
 
 // failure returns the result of that many messages for which a topic has answered with err.
