@@ -36,6 +36,11 @@ sim-day: ## Simulate 1,000 jobs for a day.
 sim-traffic: ## Measure the traffic of a worker and a scheduler among 20 to 2,000 workers.
 	$(GO) test -count=1 -v -run Traffic ./test/sim/traffic/
 
+.PHONY: virtual-answers
+virtual-answers: SEEDS = 20
+virtual-answers: ## Give real processes every answer that Kafka allows, in virtual time, with SEEDS (20) seeds.
+	$(GOTEST) -tags synctests -timeout 3h ./test/sim/virtual/ -run EveryAnswer -seeds $(SEEDS)
+
 .PHONY: virtual-day
 virtual-day: ## Run real schedulers and workers with faults for a day of virtual time (9 minutes); SEED=7.
 	SPAN=24h $(GO) test -count=1 -tags synctests -timeout 1h -v -run Hours ./test/sim/virtual/ | grep -E 'seed|^(---|ok|FAIL|panic)'

@@ -48,6 +48,8 @@ type HTTPOptions struct {
 	Rate int
 	// Hooks is the file that defines incoming webhooks, or "".
 	Hooks string
+	// Listen replaces the network in tests.
+	Listen func(network, address string) (net.Listener, error)
 }
 
 // Check returns an error if options contradict each other, or if passwords
@@ -131,10 +133,16 @@ func (o *HTTPOptions) listen(ctx context.Context) (net.Listener, string, error) 
 			return nil, "", fmt.Errorf("reading --http-cert and --http-key: %w", err)
 		}
 	}
-	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", o.Addr)
+	listen := o.Listen
+	if listen == nil {
+		listen = func(network, address string) (net.Listener, error) {
+			return new(net.ListenConfig).Listen(ctx, network, address)
+		}
+	}
+	listener, err := listen("tcp", o.Addr)
 	if o.AnyPort && errors.Is(err, syscall.EADDRINUSE) {
 		host, _, _ := net.SplitHostPort(o.Addr) // cannot fail: listening succeeded with it
-		listener, err = new(net.ListenConfig).Listen(ctx, "tcp", net.JoinHostPort(host, "0"))
+		listener, err = listen("tcp", net.JoinHostPort(host, "0"))
 		o.PublicURL = "" // it leads to whatever has the port
 	}
 	if err != nil {

@@ -46,6 +46,9 @@ func newSender(settings Settings, wait time.Duration) sender {
 		DialContext: s.dial, ForceAttemptHTTP2: true,
 		MaxIdleConnsPerHost: 1, IdleConnTimeout: time.Minute, MaxResponseHeaderBytes: maxResponse,
 	}
+	if settings.Dialer != nil {
+		s.transport.DialContext = settings.Dialer
+	}
 	return s
 }
 

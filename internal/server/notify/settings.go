@@ -2,12 +2,14 @@ package notify
 
 import (
 	"bytes"
+	"context"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"maps"
+	"net"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -72,6 +74,8 @@ type Settings struct {
 	Proxy egress.Proxy
 	// Hosts lists the targets that are told about hosts. If it is nil, the jobs of each host decide.
 	Hosts []string
+	// Dialer replaces the network of webhooks in tests.
+	Dialer func(ctx context.Context, network, address string) (net.Conn, error)
 
 	// path is the file. fixed says that it cannot be read again, as with a pipe, and optional that it need not exist.
 	path            string

@@ -16,17 +16,18 @@ import (
 )
 
 // startKafka starts n brokers, each on a host of its own.
-func (w *world) startKafka(n int) {
+func (w *world) startKafka(n int, options ...kfake.Opt) {
 	w.t.Helper()
 	listen := func(network, address string) (net.Listener, error) {
 		l, err := w.network.Listen(network, address)
-		h := newHost(&w.network)
+		h := newHost(w.network.DialContext)
 		w.brokers = append(w.brokers, h)
 		return listener{l, h}, err
 	}
-	var err error
-	w.fake, err = kfake.NewCluster(kfake.NumBrokers(n), kfake.SleepOutOfOrder(), kfake.ListenFn(listen),
+	options = append(options, kfake.NumBrokers(n), kfake.SleepOutOfOrder(), kfake.ListenFn(listen),
 		kfake.Ports([]int{9092, 9093, 9094}[:n]...), kfake.BrokerConfigs(map[string]string{"log.cleaner.backoff.ms": "60000"}))
+	var err error
+	w.fake, err = kfake.NewCluster(options...)
 	require.NoError(w.t, err)
 	w.t.Cleanup(w.fake.Close)
 }

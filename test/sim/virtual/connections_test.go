@@ -34,7 +34,7 @@ func TestMembersKeepFewConnections(t *testing.T) {
 func TestAClientLearnsOfNewPartitionsThroughAnother(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, 3)
-		o, h, name := w.kafka, newHost(&w.network), w.names.Output(cluster)
+		o, h, name := w.kafka, newHost(w.network.DialContext), w.names.Output(cluster)
 		o.Dialer, o.MetadataClient = h.dial, w.cl
 		cl, err := o.Client()
 		require.NoError(t, err)

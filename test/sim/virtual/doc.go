@@ -7,5 +7,13 @@
 // It cannot show everything: a frozen process keeps its clock here, and
 // transactions take no time. Use test/faults/soak for that.
 //
-//	SPAN=24h SEED=7 go test -tags synctests ./test/sim/virtual/
+//	SPAN=24h SEED=7 go test -tags synctests ./test/sim/virtual/ -run Hours
+//
+// # Every answer of Kafka
+//
+// TestEveryAnswer runs whole processes, including a server, behind a relay that replaces
+// the brokers' answers. Start with table_test.go, which lists the errors and the other
+// faults. trial_test.go has the course of one world, and judge_test.go what must hold.
+//
+//	go test -tags synctests ./test/sim/virtual/ -run EveryAnswer -rows EndTxn-after -alone -logs
 package virtual

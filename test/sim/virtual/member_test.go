@@ -20,7 +20,7 @@ import (
 	"github.com/belfry-cron/belfry/test/sim/check"
 )
 
-// member is a running scheduler or worker.
+// member is a running scheduler, worker or server.
 type member struct {
 	name string
 	host *host
@@ -28,28 +28,33 @@ type member struct {
 	done chan error
 }
 
-// start starts a member.
-func (w *world) start(name string) *member {
+// program is what a member runs until ctx ends.
+type program func(ctx context.Context, m *member, k kafka.Options) error
+
+// launch runs a program on a new host.
+func (w *world) launch(name string, network dialFunc, p program) *member {
 	ctx, stop := context.WithCancel(context.Background())
-	m := &member{name: name, host: newHost(&w.network), stop: stop, done: make(chan error, 1)}
+	m := &member{name: name, host: newHost(network), stop: stop, done: make(chan error, 1)}
 	k := w.kafka
 	k.Dialer, k.DialLimiter = m.host.dial, new(kafka.DialLimiter)
 	w.members[name] = m
-	if strings.HasPrefix(name, "scheduler") {
-		go func() {
-			m.done <- scheduler.Run(ctx, scheduler.Options{
-				Name: name, Kafka: k, Names: w.names, Shards: shards, Lead: scheduler.DefaultLead,
-			})
-		}()
-		return m
-	}
-	go func() {
-		m.done <- worker.Run(ctx, worker.Options{
-			Name: name, Cluster: cluster, Queues: []run.Queue{run.QueueRuns, run.QueueRetries}, Slots: w.slots, RetrySlots: w.retrySlots,
-			Drain: time.Second, Kafka: k, Names: w.names, Shards: shards, Executors: executor.Table{job.KindExec: &commands{world: w, member: m}},
-		})
-	}()
+	go func() { m.done <- p(ctx, m, k) }()
 	return m
+}
+
+// start starts a scheduler or a worker.
+func (w *world) start(name string) *member {
+	return w.launch(name, w.network.DialContext, func(ctx context.Context, m *member, k kafka.Options) error {
+		if strings.HasPrefix(name, "scheduler") {
+			return scheduler.Run(ctx, scheduler.Options{
+				Name: name, Kafka: k, Names: w.names, Shards: w.shards, Lead: scheduler.DefaultLead,
+			})
+		}
+		return worker.Run(ctx, worker.Options{
+			Name: name, Cluster: cluster, Queues: []run.Queue{run.QueueRuns, run.QueueRetries}, Slots: w.slots, RetrySlots: w.retrySlots,
+			Drain: time.Second, Kafka: k, Names: w.names, Shards: w.shards, Executors: executor.Table{job.KindExec: &commands{world: w, member: m}},
+		})
+	})
 }
 
 // kill simulates kill -9: the member cannot send anything any more. Its
@@ -85,13 +90,15 @@ func (w *world) stopAll() {
 type commands struct {
 	world  *world
 	member *member
+	// output is what each command prints.
+	output string
 }
 
 // Capabilities implements executor.Executor.
 func (*commands) Capabilities() run.Capabilities { return run.Capabilities{} }
 
 // Run implements executor.Executor.
-func (c *commands) Run(ctx context.Context, cmd executor.Attempt, _ executor.Output) run.Outcome {
+func (c *commands) Run(ctx context.Context, cmd executor.Attempt, out executor.Output) run.Outcome {
 	begin := time.Now()
 	o := run.Outcome{State: run.StateSucceeded, StartedAt: begin.UTC().Round(0)}
 	if c.member.host.dead() {
@@ -102,7 +109,13 @@ func (c *commands) Run(ctx context.Context, cmd executor.Attempt, _ executor.Out
 		Fence: cmd.Identity.Fence, Host: c.member.name, At: begin.UTC().Round(0),
 	}
 	c.world.write(line)
-	c.world.noteStart(start{job: line.Job, worker: line.Host, attempt: line.Attempt, due: cmd.Identity.Due, at: begin})
+	c.world.noteStart(start{
+		job: line.Job, worker: line.Host, attempt: line.Attempt, due: cmd.Identity.Due, at: begin,
+		run: line.Run, order: cmd.ParamValues[check.TimerParam],
+	})
+	if c.output != "" {
+		out(executor.Stdout, []byte(c.output))
+	}
 	length, exit := behaviour(cmd)
 	var timeout <-chan time.Time
 	if cmd.Timeout > 0 {
@@ -163,7 +176,9 @@ func (w *world) bury() error {
 		select {
 		case err := <-m.done:
 			// It could not report its end, so an error is expected.
-			w.t.Logf("killed: %s left with %v", m.name, err)
+			if err != nil {
+				w.t.Logf("killed: %s left with %v", m.name, err)
+			}
 		case <-time.After(10 * time.Minute):
 			errs = append(errs, errors.New(m.name+" does not end, though its network is gone"))
 		}

@@ -7,15 +7,16 @@ import (
 	"errors"
 	"net"
 	"sync"
-
-	"github.com/twmb/franz-go/pkg/kfake"
 )
 
 var errDead = errors.New("the host is dead")
 
+// dialFunc opens a connection.
+type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
+
 // host is the connection of a member to the network.
 type host struct {
-	network *kfake.VirtualNetwork
+	network dialFunc
 
 	mu    sync.Mutex
 	conns map[*conn]bool
@@ -24,7 +25,7 @@ type host struct {
 	open chan struct{}
 }
 
-func newHost(n *kfake.VirtualNetwork) *host {
+func newHost(n dialFunc) *host {
 	h := &host{network: n, conns: map[*conn]bool{}, died: make(chan struct{}), open: make(chan struct{})}
 	close(h.open)
 	return h
@@ -80,7 +81,7 @@ func (h *host) dial(ctx context.Context, network, address string) (net.Conn, err
 	if h.dead() {
 		return nil, errDead
 	}
-	inner, err := h.network.DialContext(ctx, network, address)
+	inner, err := h.network(ctx, network, address)
 	if err != nil {
 		return nil, err
 	}

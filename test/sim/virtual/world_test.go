@@ -40,6 +40,7 @@ type world struct {
 	brokers []*host
 	kafka   kafka.Options
 	names   topic.Names
+	shards  int32
 	cl      *kgo.Client
 
 	// slots and retrySlots are those of the workers that start next.
@@ -51,23 +52,30 @@ type world struct {
 	paused  string
 	faults  []check.Fault
 
-	mu     sync.Mutex
-	lines  []check.Line
-	starts []start
-	ledger site.Ledger
-	recent []run.Event
-	kept   map[string][]*kgo.Record // by topic
+	mu        sync.Mutex
+	lines     []check.Line
+	starts    []start
+	ledger    site.Ledger
+	recent    []run.Event
+	dead      []run.Event              // the last events of the runs that were given up
+	oversized []run.ID                 // the runs that were skipped or ended because Kafka refused their job's records
+	kept      map[string][]*kgo.Record // by topic
 	// lastEnqueuer is the scheduler that has enqueued the latest run.
 	lastEnqueuer string
 }
 
 func newWorld(t *testing.T, seed uint64, brokers int) *world {
 	t.Helper()
+	return newSizedWorld(t, seed, brokers, shards)
+}
+
+func newSizedWorld(t *testing.T, seed uint64, brokers int, shards int32, options ...kfake.Opt) *world {
+	t.Helper()
 	w := &world{
-		t: t, dice: rand.New(rand.NewPCG(seed, 0)), names: topic.Names{Prefix: "v."}, slots: 16, retrySlots: 4,
+		t: t, dice: rand.New(rand.NewPCG(seed, 0)), names: topic.Names{Prefix: "v."}, shards: shards, slots: 16, retrySlots: 4,
 		members: map[string]*member{}, jobs: map[string]job.Job{}, kept: map[string][]*kgo.Record{},
 	}
-	w.startKafka(brokers)
+	w.startKafka(brokers, options...)
 	w.kafka = kafka.Options{Brokers: w.fake.ListenAddrs(), Dialer: w.network.DialContext}
 	var err error
 	w.cl, err = w.kafka.Client()
@@ -88,11 +96,19 @@ func (w *world) follow() {
 	var done sync.WaitGroup
 	following := func(name string, each func(*kgo.Record) error) {
 		done.Go(func() {
-			_ = fetch.Follow(ctx, w.kafka, name, nil, fetch.ReadCommitted, func(r *kgo.Record) error {
+			next := map[int32]int64{}
+			once := func(r *kgo.Record) error {
+				if r.Offset < next[r.Partition] {
+					return nil
+				}
+				next[r.Partition] = r.Offset + 1
 				w.mu.Lock()
 				defer w.mu.Unlock()
 				return each(r)
-			})
+			}
+			for wait := time.Duration(0); sleep(ctx, wait); wait = time.Second { // an offline partition ends the read
+				_ = fetch.Follow(ctx, w.kafka, name, nil, fetch.ReadCommitted, once)
+			}
 		})
 	}
 	keep := func(r *kgo.Record) error {
@@ -108,6 +124,12 @@ func (w *world) follow() {
 		w.ledger.Observe(&ev)
 		if ev.Type == run.EventEnqueued {
 			w.lastEnqueuer = ev.By
+		}
+		if ev.Type == run.EventEnded && ev.State == run.StateDead {
+			w.dead = append(w.dead, ev)
+		}
+		if ev.Reason == run.ReasonOversized && ev.Run != "" {
+			w.oversized = append(w.oversized, ev.Run)
 		}
 		w.recent = append(w.recent[max(0, len(w.recent)-20):], ev)
 		return err
@@ -142,6 +164,9 @@ type start struct {
 	job, worker string
 	attempt     int
 	due, at     time.Time
+	run         run.ID
+	// order is the value of the parameter check.TimerParam, which tells requests and timers apart.
+	order string
 }
 
 func (w *world) noteStart(s start) {
@@ -159,14 +184,17 @@ func (w *world) startsOf(name string) []start {
 
 func (w *world) produce(name, key string, value []byte) {
 	w.t.Helper()
-	r := &kgo.Record{Topic: name, Partition: topic.Partition(key, shards), Key: []byte(key), Value: value}
+	r := &kgo.Record{Topic: name, Partition: topic.Partition(key, w.shards), Key: []byte(key), Value: value}
 	require.NoError(w.t, w.cl.ProduceSync(w.t.Context(), r).FirstErr())
 }
 
 func (w *world) apply(j job.Job) {
 	w.t.Helper()
 	j = j.WithDefaults()
-	j.Timezone, j.Cluster, j.Command = "UTC", cluster, []string{"pass", "time"}
+	j.Timezone, j.Cluster = "UTC", cluster
+	if j.Kafka == nil {
+		j.Command = []string{"pass", "time"}
+	}
 	value, err := topic.EncodeJob(topic.Job{AppliedAt: time.Now().UTC(), Job: j})
 	require.NoError(w.t, err)
 	w.jobs[j.Name] = j

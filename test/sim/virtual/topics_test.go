@@ -1,0 +1,103 @@
+//go:build synctests
+
+package virtual
+
+import (
+	"slices"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// recreate returns a scene in which an operator empties a topic by deleting it and creating it again.
+// The running processes must write to the new one.
+func recreate(name string) func(*trial) {
+	return func(t *trial) {
+		name := t.names.Prefix + name
+		partitions, configs := len(t.fake.PartitionInfos(name)), map[string]string{}
+		for key, value := range t.fake.TopicInfo(name).Configs {
+			configs[key] = *value
+		}
+		// Requests that no shard has read would be deleted with the topic.
+		t.users.pause(2 * time.Second)
+		t.pass(2 * time.Second)
+		exits := t.exits.Load()
+		require.NoError(t.t, t.fake.DeleteTopic(name))
+		require.NoError(t.t, t.fake.CreateTopic(name, int32(partitions), configs))
+		t.recreated[name] = time.Now()
+
+		written := func() bool {
+			return slices.ContainsFunc(t.fake.PartitionInfos(name), func(p *kfake.PartitionInfo) bool { return p.HighWatermark > 0 })
+		}
+		if !t.await(30*time.Second, written) {
+			t.failf("nothing was written to %s in the 30 s after it was created again", name)
+		}
+		t.await(30*time.Second, t.users.answered)
+		t.pass(2 * time.Second)
+		if t.exits.Load() > exits {
+			t.failf("a process exited after %s was created again", name)
+		}
+	}
+}
+
+// takeOffline returns a scene in which one shard's partition of a topic has no leader. The schedulers
+// restart meanwhile, and must load and run the other shards.
+func takeOffline(name string) func(*trial) {
+	return func(t *trial) {
+		name, offline := t.names.Prefix+name, t.dice.Int32N(t.shards)
+		leader := t.fake.LeaderFor(name, offline)
+		require.NoError(t.t, t.fake.MoveTopicPartition(name, offline, leader)) // each change has a new epoch
+		refusal := t.fake.Fault(kfake.Fault{
+			Keys:  []kmsg.Key{kmsg.Produce, kmsg.Fetch, kmsg.ListOffsets, kmsg.OffsetForLeaderEpoch},
+			Topic: name, Partitions: []int32{offline}, Err: kerr.NotLeaderForPartition, Count: -1,
+		})
+		stop := t.relay.play(func(c *call) (kmsg.Response, error) {
+			resp, err := t.relay.forward(c)
+			if metadata, ok := resp.(*kmsg.MetadataResponse); ok {
+				removeLeader(metadata, partition{name, offline})
+			}
+			return resp, err
+		})
+		t.pass(3 * time.Second)
+		t.crash("scheduler-1", "scheduler-2")
+		t.requireShardsRun(offline)
+		stop()
+		refusal.Remove()
+		require.NoError(t.t, t.fake.MoveTopicPartition(name, offline, leader))
+		t.requireHits(int64(refusal.Hits()))
+		t.await(time.Minute, t.users.answered)
+		t.pass(3 * time.Second)
+	}
+}
+
+func removeLeader(resp *kmsg.MetadataResponse, of partition) {
+	for _, t := range resp.Topics {
+		for i := range t.Partitions {
+			if p := &t.Partitions[i]; *t.Topic == of.topic && p.Partition == of.number {
+				p.ErrorCode, p.Leader, p.ISR, p.OfflineReplicas = kerr.LeaderNotAvailable.Code, -1, nil, p.Replicas
+			}
+		}
+	}
+}
+
+// requireShardsRun requires that every shard but one decides and starts a run that is requested now.
+// Scheduled runs would prove nothing, because they were staged before.
+func (t *trial) requireShardsRun(except int32) {
+	const limit = time.Minute
+	var waiting []string
+	for shard := range t.shards {
+		if shard != except {
+			waiting = append(waiting, t.probe(shard))
+		}
+	}
+	t.await(limit, func() bool {
+		waiting = slices.DeleteFunc(waiting, func(job string) bool { return len(t.startsOf(job)) > 0 })
+		return len(waiting) == 0
+	})
+	for _, job := range waiting {
+		t.failf("shard %d started no new run for %s while shard %d had an offline partition", shardOf(job), limit, except)
+	}
+}
