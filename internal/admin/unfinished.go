@@ -61,6 +61,8 @@ func runWithNeeds(st *jobstate.JobState, w *jobstate.Waiting) ledger.Run {
 		r.Reason = run.ReasonNeeds
 	case !w.NotBefore.IsZero():
 		r.Reason, r.NotBefore = job.ReasonBlackout, w.NotBefore
+	case st.FindBackfill(w.Backfill).Paused():
+		r.Reason = run.ReasonBackfillPaused
 	}
 	for _, need := range w.Unmet {
 		r.Needs = append(r.Needs, run.NeedStatus{Job: need.Job, Verdict: run.VerdictWait, Failure: w.Failure, Blocked: need.Hold.Depth > 0})
