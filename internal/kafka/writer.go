@@ -145,13 +145,3 @@ func (w *Writer) replace(old *kgo.Client, minAge time.Duration) {
 		old.Close()
 	}()
 }
-
-// Recreated reports whether a consumer has found that one of its topics was deleted, and perhaps
-// created again. It reads nothing more of that topic until it is purged and added again.
-func Recreated(fetches kgo.Fetches) bool {
-	found := false
-	fetches.EachError(func(_ string, _ int32, err error) {
-		found = found || errors.Is(err, kerr.UnknownTopicID)
-	})
-	return found
-}

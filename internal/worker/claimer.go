@@ -29,6 +29,9 @@ const (
 	pollLogEvery = 10 * time.Second
 	// sessionRetry is the pause before a new session after an error.
 	sessionRetry = 500 * time.Millisecond
+	// rejoinAfter is how long a session goes on after an error about a partition. If that came from
+	// OffsetFetch, the client has dropped the partition, and would own it without ever reading it.
+	rejoinAfter = 10 * time.Second
 	// maxPartitions bounds the partitions of a queue that a heartbeat lists.
 	maxPartitions = 10_000
 	// lastWait bounds the time to end a claim that is under way when the worker stops.
@@ -47,6 +50,9 @@ type claimer struct {
 	pollClass    kafka.Class
 	pollLoggedAt time.Time
 	pollFails    bool
+	// partitionFailure is the session's first error about a partition, at partitionFailedAt.
+	partitionFailure  error
+	partitionFailedAt time.Time
 	// revoked says that partitions were revoked since the session last ended a
 	// transaction.
 	revoked atomic.Bool
@@ -109,6 +115,7 @@ func (c *claimer) session(ctx context.Context) error {
 		return err
 	}
 	began := time.Now()
+	c.partitionFailure = nil
 	for ctx.Err() == nil {
 		c.checkMembership(session.Client())
 		c.clearFailure(began)
@@ -244,6 +251,9 @@ func (c *claimer) limit() (int, bool) {
 
 // poll returns the next records of the queue, at most limit.
 func (c *claimer) poll(ctx context.Context, session *txn.Session, limit int) ([]*kgo.Record, error) {
+	if c.partitionFailure != nil && time.Since(c.partitionFailedAt) > rejoinAfter {
+		return nil, fmt.Errorf("polling %s: %w", c.topic, c.partitionFailure)
+	}
 	bounded, cancel := context.WithTimeout(ctx, pollWait)
 	defer cancel()
 	fetches := session.Client().PollRecords(bounded, limit)
@@ -255,6 +265,9 @@ func (c *claimer) poll(ctx context.Context, session *txn.Session, limit int) ([]
 		}
 		if endsSession(e.Err) {
 			return nil, fmt.Errorf("polling %s: %w", e.Topic, e.Err)
+		}
+		if kafka.MayDropPartition(e) && c.partitionFailure == nil {
+			c.partitionFailure, c.partitionFailedAt = e.Err, time.Now()
 		}
 		c.pollFails = true
 		c.readiness.failing.SetIfZero(time.Now())

@@ -32,6 +32,8 @@ const (
 	// commits of offsets.
 	pollTimeout    = time.Second
 	commitInterval = time.Second
+	// resubscribeEvery limits the rebalances while Kafka keeps refusing a partition.
+	resubscribeEvery = 5 * time.Second
 	// writeTimeout is the timeout for writing the result of a notice.
 	writeTimeout = 30 * time.Second
 )
@@ -40,6 +42,9 @@ const (
 type consumer struct {
 	*Service
 	cl *kgo.Client
+	// dropped says that the client may have stopped reading a partition since it was resubscribed.
+	dropped      bool
+	resubscribed time.Time
 
 	mu         sync.Mutex
 	partitions map[int32]*partition
@@ -93,9 +98,7 @@ func (d *consumer) consume(ctx context.Context) error {
 		}
 		d.release(ctx)
 		d.cl.AllowRebalance()
-		if kafka.Recreated(fetches) {
-			d.startOver(ctx)
-		}
+		d.recoverFrom(ctx, fetches)
 		d.commit(ctx)
 		for ctx.Err() == nil && d.full() {
 			clock.Sleep(ctx, commitInterval)
@@ -105,10 +108,23 @@ func (d *consumer) consume(ctx context.Context) error {
 	return nil
 }
 
-// startOver reads the topic from its start if it was deleted and created again. The notices that
+// recoverFrom subscribes to the topic again after errors from which the client does not recover.
+func (d *consumer) recoverFrom(ctx context.Context, fetches kgo.Fetches) {
+	if kafka.Recreated(fetches) {
+		d.forgetOffsets(ctx)
+	}
+	d.dropped = d.dropped || slices.ContainsFunc(fetches.Errors(), kafka.MayDropPartition)
+	if !d.dropped || time.Since(d.resubscribed) < resubscribeEvery {
+		return
+	}
+	d.dropped, d.resubscribed = false, time.Now()
+	d.cl.PurgeTopicsFromConsuming(d.o.Names.Notices())
+	d.cl.AddConsumeTopics(d.o.Names.Notices())
+}
+
+// forgetOffsets has the group read a topic that was created again from its start. The notices that
 // were read from the old one are still delivered.
-func (d *consumer) startOver(ctx context.Context) {
-	name := d.o.Names.Notices()
+func (d *consumer) forgetOffsets(ctx context.Context) {
 	d.mu.Lock()
 	// Kafka has deleted the group's offsets with the topic, but old ones may have been committed since.
 	start := map[int32]kgo.EpochOffset{}
@@ -119,8 +135,6 @@ func (d *consumer) startOver(ctx context.Context) {
 	d.mu.Unlock()
 
 	d.commitAt(ctx, start)
-	d.cl.PurgeTopicsFromConsuming(name)
-	d.cl.AddConsumeTopics(name)
 }
 
 // lacksTarget reports whether a held notice names an unknown target.
