@@ -48,7 +48,9 @@ func (t *Ingester) NoteWrites(records []*kgo.Record) {
 		p := topicPartition{r.Topic, r.Partition}
 		write := ownWrite{offset: r.Offset, position: t.position(p), deadline: deadline}
 		if earlier, ok := t.own.pending[p]; ok {
-			write.offset = max(write.offset, earlier.offset)
+			if time.Now().Before(earlier.deadline) { // the acknowledgements of concurrent writes come in any order
+				write.offset = max(write.offset, earlier.offset)
+			}
 			// While a partition stands still, further writes must not make every read slow.
 			stalled := write.position == earlier.position && write.position <= earlier.offset
 			if stalled {
@@ -65,8 +67,18 @@ func (t *Ingester) noteDecisions(r *history.Record) {
 		return
 	}
 	if shard, err := topic.DecodeShard(r.Value); err == nil {
+		if shard.Commands < t.own.decided[r.Partition] { // the topic was created again, so the old offset is never reached
+			delete(t.own.pending, topicPartition{t.o.Names.Commands(), r.Partition})
+		}
 		t.own.decided[r.Partition] = shard.Commands
 	}
+}
+
+// forgetWritesTo ends the wait for writes to topics that were deleted since.
+func (t *Ingester) forgetWritesTo(names []string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	maps.DeleteFunc(t.own.pending, func(p topicPartition, _ ownWrite) bool { return slices.Contains(names, p.topic) })
 }
 
 // position returns the first offset of p that has not been handled. The caller holds t.mu.

@@ -43,6 +43,7 @@ func (w *watch) adoptTopics(ctx context.Context) error {
 		return nil
 	}
 
+	w.forgetWritesTo(changed)
 	unchanged := func(name string) bool { return ids[name] != 0 && ids[name] == w.ids[name] }
 	switch {
 	case !unchanged(names.Events()) || !unchanged(names.State()):
