@@ -13,11 +13,18 @@ import (
 	"github.com/belfry-cron/belfry/internal/telemetry/readiness"
 )
 
-// Refusals remembers to which topics the Writers of a process cannot write. It only counts
+var errDropped = errors.New("it is missing or may not be written, so records are lost")
+
+// Refusals remembers to which topics a process cannot write. It only counts
 // errors with which Kafka has answered. Its zero value is ready to use, and nil remembers nothing.
 type Refusals struct {
 	mu      sync.Mutex
 	byTopic map[string]readiness.Refusal
+}
+
+// Dropped notes that the process has given up a record for a topic that is missing or may not be written.
+func (r *Refusals) Dropped(name string) {
+	r.note(name, time.Now(), errDropped)
 }
 
 // note takes the result of a record that was given to a client at began.
@@ -31,8 +38,9 @@ func (r *Refusals) note(name string, began time.Time, err error) {
 		delete(r.byTopic, name)
 		return
 	}
-	answered := errors.As(err, new(*kerr.Error))
-	if !answered || Classify(err) == ClassTooLarge {
+	certain := errors.Is(err, errDropped) || Classify(err) == ClassTopicGone
+	refused := errors.As(err, new(*kerr.Error)) && Classify(err) != ClassTooLarge
+	if !certain && !refused {
 		return
 	}
 
@@ -42,7 +50,7 @@ func (r *Refusals) note(name string, began time.Time, err error) {
 		r.byTopic = map[string]readiness.Refusal{}
 	}
 	r.byTopic[name] = readiness.Refusal{
-		Topic: name, Error: err.Error(), Missing: Classify(err) == ClassTopicGone,
+		Topic: name, Error: err.Error(), Certain: certain,
 		Since: cmp.Or(r.byTopic[name].Since, began), Last: now,
 	}
 }

@@ -191,7 +191,7 @@ func TestRecoverNamesAMissingRight(t *testing.T) {
 	mirror := &query.Topics{Kafka: west.Kafka, Client: west.Client, Names: topic.Names{Prefix: "east."}}
 	c.ControlKey(kmsg.Metadata.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
-		refusal := &kmsg.MetadataResponse{Version: r.GetVersion()}
+		refusal := &kmsg.MetadataResponse{Version: r.GetVersion(), Brokers: []kmsg.MetadataResponseBroker{{NodeID: 0}}}
 		if describe, ok := r.(*kmsg.MetadataRequest); ok {
 			for _, asked := range describe.Topics {
 				refusal.Topics = append(refusal.Topics, kmsg.MetadataResponseTopic{Topic: asked.Topic, ErrorCode: kerr.TopicAuthorizationFailed.Code})

@@ -81,6 +81,7 @@ func (t *term) encode(x *transaction, effects *shard.Effects, record *topic.Shar
 	for _, d := range effects.Dead {
 		name, p, key := t.deadLetterTarget(d)
 		if t.refused.isMuted(name) {
+			t.o.Kafka.Refusals.Dropped(name)
 			t.o.Log.Error("a dead letter is lost", "what", describeDeadLetter(d.Letter), "reason", d.Letter.Reason)
 			continue
 		}
@@ -94,6 +95,7 @@ func (t *term) encode(x *transaction, effects *shard.Effects, record *topic.Shar
 		}
 		if count == 0 || t.refused.isMuted(names.Notices()) {
 			t.metrics.noticesLost.Inc()
+			t.o.Kafka.Refusals.Dropped(names.Notices())
 			t.o.Log.Error("a notice is lost, because the topic of notices does not exist or may not be written; `belfry topics create` and `belfry acls` help",
 				"job", n.Job, "when", n.When, "topic", names.Notices())
 			continue

@@ -71,6 +71,9 @@ func (l *loop) run(ctx context.Context) {
 			return
 		}
 		class := kafka.Classify(err)
+		if errors.Is(err, errRetryLocks) {
+			l.refused.releaseLocks()
+		}
 		if l.recordRefusal(err, jobs) {
 			wait = firstRetry
 		}
@@ -162,7 +165,15 @@ func (t *term) steps(ctx context.Context) error {
 	defer stop()
 	defer t.resetGauges()
 	defer t.turns.leave(t)
+	retryLocks := time.After(tryClosedAgain)
 	for {
+		select {
+		case <-retryLocks:
+			if t.refused.hasLocks() {
+				return errRetryLocks
+			}
+		default:
+		}
 		inputs, err := t.gather(ctx, batches)
 		if err != nil || ctx.Err() != nil {
 			return err

@@ -27,6 +27,9 @@ const (
 	tryClosedAgain = time.Minute
 )
 
+// errRetryLocks ends a term. A lock that is set aside has no definition that a user could change.
+var errRetryLocks = errors.New("trying again to write the locks whose records Kafka has refused")
+
 // refusedError means that Kafka refused a record because of its content or
 // topic. Repeating the decision would fail again.
 type refusedError struct {
@@ -73,6 +76,20 @@ func (r *refusals) aside(job string, until int64) {
 		delete(r.until, r.jobs[0])
 		r.jobs = r.jobs[1:]
 	}
+}
+
+func isLock(name string) bool {
+	_, ok := run.LockOf(name)
+	return ok
+}
+
+// hasLocks reports whether a lock is set aside.
+func (r *refusals) hasLocks() bool { return slices.ContainsFunc(r.jobs, isLock) }
+
+// releaseLocks forgets the locks that are set aside.
+func (r *refusals) releaseLocks() {
+	r.jobs = slices.DeleteFunc(r.jobs, isLock)
+	maps.DeleteFunc(r.until, func(name string, _ int64) bool { return isLock(name) })
 }
 
 // known reports whether the definition at the offset is the one with which its

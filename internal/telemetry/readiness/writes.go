@@ -9,8 +9,8 @@ const refusalExpiry = 30 * time.Second
 // Refusal says that Kafka has refused all records for a topic from Since to Last.
 type Refusal struct {
 	Topic, Error string
-	// Missing says that the topic does not exist. The client has waited for it before it gave up.
-	Missing     bool
+	// Certain says that this is no single wrong answer: the topic does not exist, or records were given up.
+	Certain     bool
 	Since, Last time.Time
 }
 
@@ -23,10 +23,10 @@ type Writes struct {
 	Refusals []Refusal
 }
 
-// Reasons returns why the process is not ready. A single refusal is no reason, unless the topic is missing.
+// Reasons returns why the process is not ready. A single refusal is no reason, unless it is certain.
 func (w Writes) Reasons(now time.Time) (reasons []Reason) {
 	for _, r := range w.Refusals {
-		lasting := r.Missing || overdue(r.Since, r.Last)
+		lasting := r.Certain || overdue(r.Since, r.Last)
 		if lasting && !r.Expired(now) {
 			reasons = append(reasons, Role{Name: w.Name}.reason(WritesRefused, r.Since, "it cannot write to topic %s: %s", r.Topic, r.Error))
 		}

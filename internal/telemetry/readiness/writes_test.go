@@ -18,8 +18,8 @@ func TestRefusedWrites(t *testing.T) {
 	}{
 		"one refusal":                 {readiness.Refusal{Since: ago(10), Last: ago(10)}, 0},
 		"refusals for a while":        {readiness.Refusal{Since: ago(10), Last: ago(1)}, 1},
-		"a missing topic":             {readiness.Refusal{Missing: true, Since: ago(1), Last: ago(1)}, 1},
-		"nothing was written of late": {readiness.Refusal{Missing: true, Since: ago(60), Last: ago(31)}, 0},
+		"a missing topic":             {readiness.Refusal{Certain: true, Since: ago(1), Last: ago(1)}, 1},
+		"nothing was written of late": {readiness.Refusal{Certain: true, Since: ago(60), Last: ago(31)}, 0},
 	} {
 		require.Len(t, readiness.Writes{Refusals: []readiness.Refusal{c.refusal}}.Reasons(now), c.reasons, name)
 	}
