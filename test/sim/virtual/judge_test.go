@@ -52,13 +52,15 @@ func (t *trial) unfinished(until time.Time) (all []string) {
 	return all
 }
 
-// refusedAsOversized reports whether the ledger says that the run of an order does not start because
-// its job is set aside. That is the documented result of MESSAGE_TOO_LARGE, and of no other answer.
+// refusedAsOversized reports whether the ledger or a dead letter says that an order does not start
+// because its job is set aside. That is the documented result of MESSAGE_TOO_LARGE, and of no other answer.
 func (t *trial) refusedAsOversized(order string) bool {
 	answer := t.users.answer(order)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.refusals && slices.ContainsFunc(t.oversized, func(id run.ID) bool { return strings.Contains(answer, string(id)) })
+	skipped := slices.ContainsFunc(t.oversized, func(id run.ID) bool { return strings.Contains(answer, string(id)) })
+	rejected := slices.ContainsFunc(t.rejected, func(request string) bool { return strings.Contains(request, strconv.Quote(order)) })
+	return t.refusals && (skipped || rejected)
 }
 
 // deletedWithNotices reports whether a notice of that time may have been in its topic, undelivered, when
@@ -186,7 +188,7 @@ func (t *trial) notices() (all []run.Notice) {
 // timers returns the acknowledged requests for timers.
 func (t *trial) timers() (all []check.TimerRequest) {
 	for _, o := range t.users.sent() {
-		if o.job != timerJob || o.accepted.IsZero() {
+		if o.job != timerJob || o.accepted.IsZero() || t.refusedAsOversized(o.id) {
 			continue
 		}
 		set := run.TimerRequest{Job: o.job, Type: run.TimerSet, Key: o.id, At: o.at, Params: map[string]string{check.TimerParam: o.id}}

@@ -47,7 +47,10 @@ func (r *relay) delay(c *call) error {
 	r.delayed.copies = append(r.delayed.copies, held)
 	r.delayed.mu.Unlock()
 	if r.dealer.oneIn(2) {
-		<-c.abandoned
+		select {
+		case <-c.abandoned:
+		case <-time.After(longestDelay):
+		}
 	}
 	return errHangUp
 }

@@ -30,8 +30,16 @@ const (
 
 func shardOf(job string) int32 { return topic.Partition(job, trialShards) }
 
-// applyLoad applies a job for each feature that has a way of its own through Kafka.
-func (t *trial) applyLoad() {
+// applyLoad applies a job for each feature that has a way of its own through Kafka. If apart is set, the
+// shards do not depend on each other. Needs and locks are written to the events of the other shard, so
+// they make a shard wait for that partition (docs/operating/failures.md).
+func (t *trial) applyLoad(apart bool) {
+	linked := func(name string) string {
+		for apart && shardOf(name) != shardOf(run.LockKey("database")) {
+			name += "x"
+		}
+		return name
+	}
 	require.NoError(t.t, t.fake.CreateTopic(messageTopic, 1, nil))
 	every := func(seconds int) string { return fmt.Sprintf("*/%d * * * * *", seconds) }
 	ordered := job.Action{Params: job.Params{check.TimerParam: {}}}
@@ -39,10 +47,10 @@ func (t *trial) applyLoad() {
 	for _, j := range []job.Job{
 		{Name: "tick-1", Schedule: every(5)},
 		{Name: "flaky-1", Schedule: every(10), Retries: 3},
-		{Name: "quick-upstream", Schedule: every(10)},
-		{Name: "quick-downstream", Needs: []job.Need{{Job: "quick-upstream"}}},
-		{Name: "locked-1", Schedule: every(15), Lock: "database", LockPermits: 1},
-		{Name: "locked-2", Schedule: every(15), Lock: "database", LockPermits: 1},
+		{Name: linked("quick-upstream"), Schedule: every(10)},
+		{Name: linked("quick-downstream"), Needs: []job.Need{{Job: linked("quick-upstream")}}},
+		{Name: linked("locked-1"), Schedule: every(15), Lock: "database", LockPermits: 1},
+		{Name: linked("locked-2"), Schedule: every(15), Lock: "database", LockPermits: 1},
 		{Name: "message-1", Schedule: every(5), Action: job.Action{Kafka: &job.Message{Topic: messageTopic, Value: "due"}}},
 		{Name: failingJob, Schedule: every(6), Notify: []job.Notify{{When: []job.When{job.WhenFailed}, To: []string{noticeTarget}}}},
 		{Name: requestJob, Action: ordered, Retries: 3},

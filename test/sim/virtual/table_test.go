@@ -176,6 +176,8 @@ func isRefusal(err *kerr.Error) bool {
 	}, err)
 }
 
+const offlineEvents = "offline-partition-of-events"
+
 // scenes returns the faults that error codes cannot express. Those of one list share a world, in turn.
 func scenes() [][]scene {
 	return [][]scene{
@@ -199,7 +201,7 @@ func scenes() [][]scene {
 			{"recreated-output", recreate("output." + cluster)},
 		},
 		{
-			{"offline-partition-of-events", takeOffline("events")},
+			{offlineEvents, takeOffline("events")},
 			{"offline-partition-of-state", takeOffline("state")},
 			{"offline-partition-of-commands", takeOffline("commands")},
 		},

@@ -62,7 +62,7 @@ func runTrial(test *testing.T, h hand, log *slog.Logger) {
 	t.relay = newRelay(t.network.DialContext, h.seed, log)
 	t.users = t.newUsers()
 	t.writeHooks()
-	t.applyLoad()
+	t.applyLoad(slices.ContainsFunc(h.scenes, func(s scene) bool { return s.name == offlineEvents }))
 	t.spreadLeaders()
 	from := time.Now()
 	defer t.stopAll() // also after a failure: goroutines that stay would hide it behind a deadlock
@@ -143,6 +143,10 @@ func (t *trial) provoke(rows []row) {
 		stall := t.fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Topic: t.names.Audit(), Err: kerr.NotEnoughReplicas, Count: -1})
 		t.pass(5 * time.Second)
 		stall.Remove()
+	}
+	if waits(kmsg.DescribeGroups) { // a new server looks for the reports of those that have ended
+		t.restart("server")
+		t.pass(10 * time.Second)
 	}
 	if waits(kmsg.CreateTopics, kmsg.DescribeConfigs) {
 		t.deleteSpareTopic()

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -59,6 +60,7 @@ type world struct {
 	recent    []run.Event
 	dead      []run.Event              // the last events of the runs that were given up
 	oversized []run.ID                 // the runs that were skipped or ended because Kafka refused their job's records
+	rejected  []string                 // the requests for timers that became dead letters because their job was set aside
 	kept      map[string][]*kgo.Record // by topic
 	// lastEnqueuer is the scheduler that has enqueued the latest run.
 	lastEnqueuer string
@@ -118,6 +120,13 @@ func (w *world) follow() {
 		return nil
 	}
 	following(w.names.Jobs(), keep)
+	following(w.names.Dead(), func(r *kgo.Record) error {
+		letter, err := topic.DecodeDeadLetter(r.Value)
+		if err == nil && strings.Contains(letter.Reason, "is set aside") {
+			w.rejected = append(w.rejected, string(letter.Value))
+		}
+		return nil
+	})
 	following(w.names.State(), keep)
 	following(w.names.Events(), func(r *kgo.Record) error {
 		ev, err := topic.DecodeEvent(r.Value)
