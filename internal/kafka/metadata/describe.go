@@ -26,7 +26,7 @@ var (
 // An error about a topic, such as a missing right, is in that topic's Err. It is
 // UnknownTopicOrPartition only if a majority of the brokers says so, and none knows the topic.
 func Describe(ctx context.Context, cl *kgo.Client, names ...string) (kadm.Metadata, error) {
-	s := newSurvey(ctx, cl, names)
+	s := newSurvey(cl, names)
 	defer s.close()
 	return s.describe(ctx)
 }

@@ -36,7 +36,7 @@ type Location struct {
 // majority of the replicas together with the leader. With two in-sync replicas of three, one of
 // those would have known of a later election.
 func Locate(ctx context.Context, cl *kgo.Client, name string, partitions ...int32) (Location, error) {
-	s := newSurvey(ctx, cl, []string{name})
+	s := newSurvey(cl, []string{name})
 	defer s.close()
 	about, err := s.describe(ctx)
 	if err != nil {

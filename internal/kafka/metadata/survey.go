@@ -36,11 +36,10 @@ type survey struct {
 	cl *kgo.Client
 	// names are the topics in question, or none for all.
 	names []string
-	// requests is the context of the requests. It outlives the survey, because cancelling a request
+	// cancels end the requests. Those outlive the survey for a moment, because cancelling a request
 	// closes its connection and thereby fails all others on it.
-	requests context.Context
-	cancel   context.CancelFunc
-	results  chan result
+	cancels []context.CancelFunc
+	results chan result
 
 	asked, pending map[int32]bool
 	answers        map[int32]*kmsg.MetadataResponse
@@ -54,11 +53,16 @@ type result struct {
 	err    error
 }
 
-func newSurvey(ctx context.Context, cl *kgo.Client, names []string) *survey {
-	requests, cancel := context.WithCancel(context.WithoutCancel(ctx))
+func newSurvey(cl *kgo.Client, names []string) *survey {
 	return &survey{
-		cl: cl, names: names, requests: requests, cancel: cancel, results: make(chan result),
+		cl: cl, names: names, results: make(chan result),
 		asked: map[int32]bool{}, pending: map[int32]bool{}, answers: map[int32]*kmsg.MetadataResponse{},
+	}
+}
+
+func (s *survey) cancel() {
+	for _, cancel := range s.cancels {
+		cancel()
 	}
 }
 
@@ -108,8 +112,8 @@ func (s *survey) askFirst(ctx context.Context) error {
 }
 
 // ask returns when wanted of the brokers have answered, or stragglerWait after needed have, or
-// when the others have failed. Earlier answers count. It reports whether needed have answered.
-func (s *survey) ask(ctx context.Context, brokers []int32, wanted, needed int) (enough bool) {
+// when the others have failed. Earlier answers count.
+func (s *survey) ask(ctx context.Context, brokers []int32, wanted, needed int) {
 	unasked := slices.DeleteFunc(slices.Clone(brokers), func(broker int32) bool { return s.asked[broker] })
 	rand.Shuffle(len(unasked), func(i, j int) { unasked[i], unasked[j] = unasked[j], unasked[i] })
 	askNext := time.NewTicker(askNextAfter)
@@ -118,19 +122,18 @@ func (s *survey) ask(ctx context.Context, brokers []int32, wanted, needed int) (
 	var stragglers <-chan time.Time
 	for extra := 0; ; {
 		answered, pending := s.count(brokers)
-		enough = answered >= needed
 		if answered >= wanted {
-			return enough
+			return
 		}
-		if enough && stragglers == nil {
+		if answered >= needed && stragglers == nil {
 			stragglers = time.After(stragglerWait)
 		}
 		for ; answered+pending < wanted+extra && len(unasked) > 0; pending++ {
-			s.send(unasked[0])
+			s.send(ctx, unasked[0])
 			unasked = unasked[1:]
 		}
 		if pending == 0 {
-			return enough
+			return
 		}
 
 		select {
@@ -139,10 +142,10 @@ func (s *survey) ask(ctx context.Context, brokers []int32, wanted, needed int) (
 		case <-askNext.C:
 			extra++
 		case <-stragglers:
-			return enough
+			return
 		case <-ctx.Done():
 			s.failure = ctx.Err()
-			return enough
+			return
 		}
 	}
 }
@@ -159,13 +162,15 @@ func (s *survey) count(brokers []int32) (answered, pending int) {
 	return answered, pending
 }
 
-func (s *survey) send(broker int32) {
+func (s *survey) send(ctx context.Context, broker int32) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	s.cancels = append(s.cancels, cancel)
 	s.asked[broker], s.pending[broker] = true, true
 	go func() {
-		answer, err := request(s.requests, s.cl.Broker(int(broker)), s.names)
+		answer, err := request(ctx, s.cl.Broker(int(broker)), s.names)
 		select {
 		case s.results <- result{broker, answer, err}:
-		case <-s.requests.Done():
+		case <-ctx.Done():
 		}
 	}()
 }
