@@ -3,13 +3,16 @@
 # The tests that can use real brokers.
 ON_KAFKA := ./internal/kafka $(addprefix ./internal/kafka/,metadata fetch txn heartbeat topicadmin acl) ./internal/scheduler ./test/e2e/conformance ./test/e2e/api ./test/e2e/compat
 
+# The releases to upgrade from on real Kafka: all or latest. test-long tests all on the broker in its process.
+RELEASES ?= all
+
 .PHONY: test-kafka
-test-kafka: build ## Run tests on real Kafka; KAFKAS="4.3.1 3.9.2", or BELFRY_TEST_BROKERS.
-	@$(WITH_BINARY) tools/test-kafka "$(KAFKAS)" $(ON_KAFKA)
+test-kafka: build ## Run tests on real Kafka; KAFKAS="4.3.1 3.9.2", or BELFRY_TEST_BROKERS; RELEASES=latest.
+	@$(WITH_BINARY) BELFRY_TEST_RELEASES=$(RELEASES) tools/test-kafka "$(KAFKAS)" $(ON_KAFKA)
 
 .PHONY: test-kafka-latest
-test-kafka-latest: ## The same on the latest Kafka only.
-	@$(MAKE) --no-print-directory test-kafka KAFKAS=$(firstword $(KAFKAS))
+test-kafka-latest: ## The same on the latest Kafka, and with the latest release.
+	@$(MAKE) --no-print-directory test-kafka KAFKAS=$(firstword $(KAFKAS)) RELEASES=latest
 
 INTEGRATIONS := $(CURDIR)/bin/integrations
 

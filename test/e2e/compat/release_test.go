@@ -70,6 +70,9 @@ func current() version {
 // the test, except in CI.
 func released(t *testing.T, r Release) version {
 	t.Helper()
+	if os.Getenv("BELFRY_TEST_RELEASES") == "latest" && r != Latest() {
+		t.Skip("BELFRY_TEST_RELEASES leaves out this release")
+	}
 	path, err := r.Binary(t.Context())
 	skipWithoutHistory(t, err)
 	require.NoError(t, err)
