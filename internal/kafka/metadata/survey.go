@@ -40,6 +40,7 @@ type survey struct {
 	// closes its connection and thereby fails all others on it.
 	cancels []context.CancelFunc
 	results chan result
+	closed  chan struct{}
 
 	asked, pending map[int32]bool
 	answers        map[int32]*kmsg.MetadataResponse
@@ -55,7 +56,7 @@ type result struct {
 
 func newSurvey(cl *kgo.Client, names []string) *survey {
 	return &survey{
-		cl: cl, names: names, results: make(chan result),
+		cl: cl, names: names, results: make(chan result), closed: make(chan struct{}),
 		asked: map[int32]bool{}, pending: map[int32]bool{}, answers: map[int32]*kmsg.MetadataResponse{},
 	}
 }
@@ -67,6 +68,7 @@ func (s *survey) cancel() {
 }
 
 func (s *survey) close() {
+	close(s.closed)
 	if len(s.pending) == 0 {
 		s.cancel()
 		return
@@ -170,7 +172,7 @@ func (s *survey) send(ctx context.Context, broker int32) {
 		answer, err := request(ctx, s.cl.Broker(int(broker)), s.names)
 		select {
 		case s.results <- result{broker, answer, err}:
-		case <-ctx.Done():
+		case <-s.closed:
 		}
 	}()
 }
