@@ -89,6 +89,7 @@ func (t *trial) judge(from, until time.Time) {
 	require.NoError(t.t, err)
 	e.From, e.Until, e.Lines = from.UTC().Round(0), until.UTC().Round(0), t.lines
 	e.Messages, e.Notices, e.Timers = t.messages(), t.notices(), t.timers()
+	e.Requests = withoutRepetitions(e.Requests)
 	e.Faults = []check.Fault{{Name: "wrong answers", From: e.From, Until: e.Collected, Landed: true}}
 	e.Limits = check.Limits{MinStarts: 20, MinNeeds: 1, Skew: 50 * time.Millisecond, Kill: time.Second}
 	r, err := check.Judge(e)
@@ -114,6 +115,17 @@ func (t *trial) judge(from, until time.Time) {
 			t.failf("run %s of %s ended at %s as %s, although its queue exists", ev.Run, ev.Job, clock(ev.At), ev.Reason)
 		}
 	}
+}
+
+// withoutRepetitions keeps the first request of each ID. Users repeat a request whose answer was an
+// error, although it may have been written, and the shard then rightly ignores the second.
+func withoutRepetitions(requests []check.Request) []check.Request {
+	seen := map[string]bool{}
+	return slices.DeleteFunc(requests, func(r check.Request) bool {
+		repeated := seen[r.ID]
+		seen[r.ID] = true
+		return repeated
+	})
 }
 
 // lostToRefusal reports whether a violation is a dead letter or a notice that is missing. A shard drops those

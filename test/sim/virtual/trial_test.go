@@ -141,6 +141,7 @@ func (t *trial) provoke(rows []row) {
 	}
 	if waits(kmsg.DescribeLogDirs) { // the server looks for a full disk when its records are not acknowledged
 		stall := t.fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Topic: t.names.Audit(), Err: kerr.NotEnoughReplicas, Count: -1})
+		go t.users.request("stalled-at-" + clock(time.Now())) // all other requests may be refused before they are written
 		t.pass(5 * time.Second)
 		stall.Remove()
 	}
