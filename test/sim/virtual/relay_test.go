@@ -91,7 +91,8 @@ func (r *relay) serve(client *clientConn, answers net.Conn, base call) {
 			}
 			c := base
 			c.req = req
-			if c.key() == kmsg.Fetch && pace.spins() {
+			maySpin := c.key() == kmsg.Fetch || c.key() == kmsg.InitProducerID
+			if maySpin && pace.spins() {
 				r.log.Warn("busy loop", "process", c.process, "request", c.key().Name(), "subject", c.subject())
 				<-time.After(spinDelay)
 			}
@@ -113,7 +114,8 @@ type pace struct {
 }
 
 // spins counts a request, and reports whether the client is in a busy loop. A consumer is in one while
-// a broker refuses one of its partitions, and without a delay virtual time would never advance.
+// a broker refuses one of its partitions, and a producer can be while it asks for a new epoch.
+// Without a delay, virtual time would never advance.
 func (p *pace) spins() bool {
 	if time.Since(p.last) > spinDelay || p.count < spinLimit && time.Since(p.last) > 0 {
 		p.count = 0
