@@ -23,7 +23,11 @@ import (
 // unfinished describes what must still happen after the faults, which ended at until.
 func (t *trial) unfinished(until time.Time) (all []string) {
 	for _, request := range t.users.pending() {
-		all = append(all, "the server never acknowledged "+request)
+		// A timer that was refused does not exist, so its cancellation gets 404.
+		order, _, _ := strings.Cut(strings.TrimPrefix(request, "cancel-"), ":")
+		if !t.refusedAsOversized(order) {
+			all = append(all, "the server never acknowledged "+request)
+		}
 	}
 	runs := t.runsByOrder()
 	for _, o := range t.users.sent() {
