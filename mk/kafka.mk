@@ -8,7 +8,7 @@ RELEASES ?= all
 
 .PHONY: test-kafka
 test-kafka: build ## Run tests on real Kafka; KAFKAS="4.3.1 3.9.2", or BELFRY_TEST_BROKERS; RELEASES=latest.
-	@$(WITH_BINARY) BELFRY_TEST_RELEASES=$(RELEASES) tools/test-kafka "$(KAFKAS)" $(ON_KAFKA)
+	@$(WITH_BINARY) BELFRY_TEST_UPGRADE_FROM=$(RELEASES) tools/test-kafka "$(KAFKAS)" $(ON_KAFKA)
 
 .PHONY: test-kafka-latest
 test-kafka-latest: ## The same on the latest Kafka, and with the latest release.

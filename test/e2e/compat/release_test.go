@@ -70,8 +70,8 @@ func current() version {
 // the test, except in CI.
 func released(t *testing.T, r Release) version {
 	t.Helper()
-	if os.Getenv("BELFRY_TEST_RELEASES") == "latest" && r != Latest() {
-		t.Skip("BELFRY_TEST_RELEASES leaves out this release")
+	if os.Getenv("BELFRY_TEST_UPGRADE_FROM") == "latest" && r != Latest() {
+		t.Skip("BELFRY_TEST_UPGRADE_FROM leaves out this release")
 	}
 	path, err := r.Binary(t.Context())
 	skipWithoutHistory(t, err)
