@@ -135,13 +135,13 @@ func (s *shim) serve(l *connection) {
 			return
 		}
 		switch {
+		case o.Taken > 0: // the output is in Kafka, even if a later worker has replaced this one
+			s.drop(o.Taken)
 		case closed(l.replaced): // what it says does not count any more
 		case o.Contact != nil:
 			s.noteContact(l, time.Now(), *o.Contact)
 		case o.End != "":
 			s.stop(errors.New(o.End))
-		case o.Taken > 0:
-			s.drop(o.Taken)
 		case o.Settled:
 			s.once.Do(func() { close(s.settled) })
 		}

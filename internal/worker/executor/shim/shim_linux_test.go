@@ -124,9 +124,14 @@ func TestACommandOutlivesItsWorker(t *testing.T) {
 	require.Empty(t, elsewhere)
 	require.Equal(t, "the run", string(s.Memo))
 	require.NoError(t, os.WriteFile(gate, nil, 0o600))
+	// Until the shim has read the killed worker's last message, it still offers the first chunk.
 	var out output
-	end, err := s.Attend(t.Context(), soon, out.take)
-	require.NoError(t, err)
+	var end run.Outcome
+	for deadline := time.Now().Add(time.Minute); out.first == 0 && time.Now().Before(deadline); {
+		out, s = output{}, find(t, t.Name())
+		end, err = s.Attend(t.Context(), soon, func(chunk run.Output, _ func()) { out.take(chunk, func() {}) })
+		require.NoError(t, err)
+	}
 	require.Equal(t, run.StateFailed, end.State)
 	require.Equal(t, 7, end.ExitCode)
 	require.Equal(t, "two ***\n", out.text.String())
