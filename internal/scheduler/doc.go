@@ -39,7 +39,7 @@
 //     were read are one transaction.
 //   - After an error nobody knows whether a transaction was committed. The loop
 //     then drops the core and builds it again from the log.
-//   - A record that Kafka refuses for good sets its job aside, or closes its
+//   - A record that Kafka keeps refusing sets its job aside, or closes its
 //     cluster, so that the next term does not fail in the same way (refusal.go).
 //   - A shard learns what the heartbeats say of workers only after it has read every
 //     event that was written before (shard.Intake).

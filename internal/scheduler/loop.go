@@ -111,7 +111,11 @@ func (l *loop) serve(ctx context.Context) (jobs int64, err error) {
 	l.o.Log.Info("shard loaded", "shard", l.shard, "jobs", t.core.Jobs(), "took", time.Since(began).Round(time.Millisecond))
 	l.loaded.Store(true)
 	l.status.unloaded.Clear()
+	loadedAt := time.Now()
 	err = t.steps(ctx)
+	if time.Since(loadedAt) > tryClosedAgain {
+		l.refused.forgetUnconfirmed()
+	}
 	return t.intake.Read.Jobs, err
 }
 

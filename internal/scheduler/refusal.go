@@ -25,6 +25,10 @@ const (
 	// tries to write to it again. An administrator may have granted the rights
 	// in the meantime.
 	tryClosedAgain = time.Minute
+	// confirmations is how often Kafka must refuse the records of a job or a topic before the shard
+	// gives them up. Brokers learn of a new permission or limit one after the other, and one outdated
+	// answer must not stop a job until it is edited, or lose a minute of notices.
+	confirmations = 5
 )
 
 // errRetryLocks ends a term. A lock that is set aside has no definition that a user could change.
@@ -48,12 +52,31 @@ func (r *refusedError) Unwrap() error { return r.err }
 // contains the jobs that are set aside, oldest first. until contains, for each
 // of them, the offset in the jobs topic from which a definition is new. closed
 // contains the clusters that cannot be written, and muted the topics of dead
-// letters and notices, with the time of the last attempt.
+// letters and notices, with the time of the last attempt. counts contains how
+// often Kafka has refused the records of each job or topic.
 type refusals struct {
 	jobs   []string
 	until  map[string]int64
 	closed map[string]time.Time
 	muted  map[string]time.Time
+	counts map[refusal]int
+}
+
+// refusal is a job whose records are too large, or a topic that may not be written.
+type refusal struct{ job, topic string }
+
+// count counts a refusal, and reports whether Kafka has repeated it often enough.
+func (r *refusals) count(of refusal) (confirmed bool) {
+	if r.counts == nil {
+		r.counts = map[refusal]int{}
+	}
+	r.counts[of]++
+	return r.counts[of] >= confirmations
+}
+
+// forgetUnconfirmed forgets the refusals that Kafka has not repeated.
+func (r *refusals) forgetUnconfirmed() {
+	maps.DeleteFunc(r.counts, func(_ refusal, n int) bool { return n < confirmations })
 }
 
 // isMuted reports whether dead letters or notices cannot be written to the topic.
@@ -97,9 +120,9 @@ func (r *refusals) releaseLocks() {
 func (r *refusals) known(job string, offset int64) bool { return offset < r.until[job] }
 
 // recordRefusal records what must not be tried again after err. It returns false if the
-// error says nothing about this. The definitions before the offset jobs had
-// been read.
-func (l *loop) recordRefusal(err error, jobs int64) bool {
+// error says nothing about this, or is not confirmed yet. The definitions before the offset
+// jobs had been read.
+func (l *loop) recordRefusal(err error, jobs int64) (recorded bool) {
 	var refused *refusedError
 	if !errors.As(err, &refused) {
 		return false
@@ -110,12 +133,21 @@ func (l *loop) recordRefusal(err error, jobs int64) bool {
 		if job == "" {
 			return false
 		}
+		// A lower limit can affect hundreds of jobs, and each confirmation reloads the shard.
+		confirmed := len(l.refused.jobs) > 0 || l.refused.count(refusal{job: job})
+		if !confirmed {
+			return false
+		}
 		l.refused.aside(job, jobs)
 		l.metrics.setAside.WithLabelValues(run.ReasonOversized).Inc()
 		l.o.Log.Error("set a job aside: Kafka refuses its records; change its definition to run it again",
 			"job", job, "topic", refused.record.Topic, "bytes", len(refused.record.Value), "error", refused.err)
 		return true
 	case kafka.ClassAuthorization:
+		confirmed := l.refused.count(refusal{topic: refused.record.Topic})
+		if !confirmed {
+			return false
+		}
 		if l.mute(refused.record.Topic) {
 			return true
 		}

@@ -89,7 +89,7 @@ type hand struct {
 }
 
 // rowWorlds is the number of worlds that share the rows. A world for each row would take hours.
-const rowWorlds = 3
+const rowWorlds = 4
 
 // dealHands shuffles the chosen rows and scenes, and deals them to worlds.
 func dealHands(seed uint64, v version, chosen *regexp.Regexp) (hands []hand) {
@@ -120,15 +120,9 @@ func dealHands(seed uint64, v version, chosen *regexp.Regexp) (hands []hand) {
 		return hands
 	}
 	var dealt [rowWorlds][]row
-	var refusals []row
 	for i, r := range rows {
-		if isRefusal(r.err) {
-			refusals = append(refusals, r)
-		} else {
-			dealt[i%rowWorlds] = append(dealt[i%rowWorlds], r)
-		}
+		dealt[i%rowWorlds] = append(dealt[i%rowWorlds], r)
 	}
-	add("refusals", refusals, nil)
 	for i, rows := range dealt {
 		add(fmt.Sprint("rows-", i+1), rows, nil)
 	}

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -23,16 +22,12 @@ import (
 // unfinished describes what must still happen after the faults, which ended at until.
 func (t *trial) unfinished(until time.Time) (all []string) {
 	for _, request := range t.users.pending() {
-		// A timer that was refused does not exist, so its cancellation gets 404.
-		order, _, _ := strings.Cut(strings.TrimPrefix(request, "cancel-"), ":")
-		if !t.refusedAsOversized(order) {
-			all = append(all, "the server never acknowledged "+request)
-		}
+		all = append(all, "the server never acknowledged "+request)
 	}
 	runs := t.runsByOrder()
 	for _, o := range t.users.sent() {
 		wanted := !o.accepted.IsZero() && o.cancelled.IsZero()
-		if wanted && len(runs[o.id]) == 0 && !t.refusedAsOversized(o.id) {
+		if wanted && len(runs[o.id]) == 0 {
 			all = append(all, fmt.Sprintf("%s of %s was acknowledged at %s, and never started", o.id, o.job, clock(o.accepted)))
 		}
 	}
@@ -48,23 +43,12 @@ func (t *trial) unfinished(until time.Time) (all []string) {
 		all = append(all, fmt.Sprintf("%d runs have not ended", n))
 	}
 	for _, ev := range t.dead {
-		wanted := ev.Job == failingJob && !ev.At.After(until) && !t.deletedWithNotices(ev.At) && !t.refusals
+		wanted := ev.Job == failingJob && !ev.At.After(until) && !t.deletedWithNotices(ev.At)
 		if wanted && !t.users.notified(string(ev.Run)) {
 			all = append(all, fmt.Sprintf("run %s failed at %s, and no notice arrived", ev.Run, clock(ev.At)))
 		}
 	}
 	return all
-}
-
-// refusedAsOversized reports whether the ledger or a dead letter says that an order does not start
-// because its job is set aside. That is the documented result of MESSAGE_TOO_LARGE, and of no other answer.
-func (t *trial) refusedAsOversized(order string) bool {
-	answer := t.users.answer(order)
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	skipped := slices.ContainsFunc(t.oversized, func(id run.ID) bool { return strings.Contains(answer, string(id)) })
-	rejected := slices.ContainsFunc(t.rejected, func(request string) bool { return strings.Contains(request, strconv.Quote(order)) })
-	return t.refusals && (skipped || rejected)
 }
 
 // deletedWithNotices reports whether a notice of that time may have been in its topic, undelivered, when
@@ -99,9 +83,7 @@ func (t *trial) judge(from, until time.Time) {
 	r, err := check.Judge(e)
 	require.NoError(t.t, err)
 	for _, v := range r.Violations {
-		if !t.refusals || !lostToRefusal(v) {
-			t.failf("%s", v)
-		}
+		t.failf("%s", v)
 	}
 	for _, why := range r.Why {
 		t.failf("%s", why)
@@ -130,13 +112,6 @@ func withoutRepetitions(requests []check.Request) []check.Request {
 		seen[r.ID] = true
 		return repeated
 	})
-}
-
-// lostToRefusal reports whether a violation is a dead letter or a notice that is missing. A shard drops those
-// while it may not write to their topics, so that its runs go on.
-func lostToRefusal(v check.Violation) bool {
-	return v.Rule == check.RuleDead && strings.HasPrefix(v.Detail, "0 dead letters") ||
-		v.Rule == check.RuleNotices && strings.HasSuffix(v.Detail, "there is no notice")
 }
 
 // judgeOrders requires that no order starts two runs, and that a timer that was cancelled in time starts none.
@@ -204,7 +179,7 @@ func (t *trial) notices() (all []run.Notice) {
 // timers returns the acknowledged requests for timers.
 func (t *trial) timers() (all []check.TimerRequest) {
 	for _, o := range t.users.sent() {
-		if o.job != timerJob || o.accepted.IsZero() || t.refusedAsOversized(o.id) {
+		if o.job != timerJob || o.accepted.IsZero() {
 			continue
 		}
 		set := run.TimerRequest{Job: o.job, Type: run.TimerSet, Key: o.id, At: o.at, Params: map[string]string{check.TimerParam: o.id}}

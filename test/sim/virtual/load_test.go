@@ -4,8 +4,6 @@ package virtual
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -61,21 +59,9 @@ func (t *trial) applyLoad(apart bool) {
 		if j.Schedule != "" || j.Needs != nil {
 			j.CatchUp = job.CatchUp{Policy: job.CatchUpAll, Window: time.Hour}
 		}
-		if j.Needs != nil && t.refusals { // a job that is set aside answers no dependant, so those runs end by their timeout
-			j.NeedsTimeout = time.Minute
-		}
 		if j.Retries > 0 {
 			j.RetryBackoff = job.Backoff{Initial: time.Second, Factor: 2, Max: time.Minute}
 		}
-		t.apply(j)
-	}
-}
-
-// editJobs changes every job. That is the remedy for one that was set aside because of a refused record.
-func (t *trial) editJobs() {
-	for _, name := range slices.Sorted(maps.Keys(t.jobs)) {
-		j := t.jobs[name]
-		j.Description = "edited"
 		t.apply(j)
 	}
 }

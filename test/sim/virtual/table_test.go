@@ -166,16 +166,6 @@ func onlyInKafka4(key kmsg.Key, err *kerr.Error) bool {
 	return false
 }
 
-// isRefusal reports whether an error says that an administrator has revoked a permission or lowered a limit.
-// Belfry believes that, and gives up records instead of repeating them (docs/operating/failures.md).
-// These rows share a world, so that no other row can hide behind those losses.
-func isRefusal(err *kerr.Error) bool {
-	return slices.Contains(errs{
-		kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.ClusterAuthorizationFailed, kerr.TransactionalIDAuthorizationFailed,
-		kerr.MessageTooLarge, kerr.RecordListTooLarge,
-	}, err)
-}
-
 const offlineEvents = "offline-partition-of-events"
 
 // scenes returns the faults that error codes cannot express. Those of one list share a world, in turn.

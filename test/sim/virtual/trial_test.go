@@ -42,8 +42,6 @@ type trial struct {
 	recreated map[string]time.Time
 	playing   string // the name of the current scene
 	failures  int
-	// refusals says that Kafka refuses records for good: see isRefusal.
-	refusals bool
 }
 
 // scene is a fault that takes its own time, and ends itself.
@@ -57,7 +55,6 @@ func runTrial(test *testing.T, h hand, log *slog.Logger) {
 	t := &trial{
 		world:   newSizedWorld(test, h.seed, trialBrokers, trialShards, kfake.MaxVersions(h.version.requests())),
 		version: h.version, log: log, data: test.TempDir(), recreated: map[string]time.Time{},
-		refusals: slices.ContainsFunc(h.rows, func(r row) bool { return isRefusal(r.err) }),
 	}
 	t.relay = newRelay(t.network.DialContext, h.seed, log)
 	t.users = t.newUsers()
@@ -83,9 +80,6 @@ func runTrial(test *testing.T, h hand, log *slog.Logger) {
 	}
 	if len(h.rows) > 0 {
 		t.playRows(h.rows)
-	}
-	if t.refusals {
-		t.editJobs()
 	}
 
 	stopOrders()

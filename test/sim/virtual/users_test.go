@@ -49,7 +49,6 @@ type users struct {
 	mu          sync.Mutex
 	orders      []*order
 	unanswered  map[string]string // the last error of each request that is being repeated
-	answers     map[string]string // to each request that was acknowledged
 	pausedUntil time.Time
 	notices     []string // the bodies
 }
@@ -63,7 +62,7 @@ func (t *trial) newUsers() *users {
 
 	u := &users{
 		client: &http.Client{Transport: &http.Transport{DialContext: t.network.DialContext}, Timeout: time.Minute},
-		token:  text, log: t.log, unanswered: map[string]string{}, answers: map[string]string{},
+		token:  text, log: t.log, unanswered: map[string]string{},
 	}
 	u.ctx, u.giveUp = context.WithCancel(t.t.Context())
 	t.t.Cleanup(u.client.CloseIdleConnections)
@@ -148,7 +147,6 @@ func (u *users) send(acknowledged *time.Time, key, secret, route, body string) {
 		u.mu.Lock()
 		if err == nil {
 			*acknowledged = time.Now()
-			u.answers[key] = answer
 			delete(u.unanswered, key)
 			u.mu.Unlock()
 			return
@@ -176,13 +174,6 @@ func (u *users) do(key, secret, route, body string) (answer string, err error) {
 		return "", fmt.Errorf("%s: %s: %s", route, resp.Status, text)
 	}
 	return string(text), err
-}
-
-// answer returns the body with which a request was acknowledged.
-func (u *users) answer(key string) string {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	return u.answers[key]
 }
 
 // pause holds back all requests for a while.

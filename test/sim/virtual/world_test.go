@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -53,15 +52,13 @@ type world struct {
 	paused  string
 	faults  []check.Fault
 
-	mu        sync.Mutex
-	lines     []check.Line
-	starts    []start
-	ledger    site.Ledger
-	recent    []run.Event
-	dead      []run.Event              // the last events of the runs that were given up
-	oversized []run.ID                 // the runs that were skipped or ended because Kafka refused their job's records
-	rejected  []string                 // the requests for timers that became dead letters because their job was set aside
-	kept      map[string][]*kgo.Record // by topic
+	mu     sync.Mutex
+	lines  []check.Line
+	starts []start
+	ledger site.Ledger
+	recent []run.Event
+	dead   []run.Event              // the last events of the runs that were given up
+	kept   map[string][]*kgo.Record // by topic
 	// lastEnqueuer is the scheduler that has enqueued the latest run.
 	lastEnqueuer string
 }
@@ -120,13 +117,6 @@ func (w *world) follow() {
 		return nil
 	}
 	following(w.names.Jobs(), keep)
-	following(w.names.Dead(), func(r *kgo.Record) error {
-		letter, err := topic.DecodeDeadLetter(r.Value)
-		if err == nil && strings.Contains(letter.Reason, "is set aside") {
-			w.rejected = append(w.rejected, string(letter.Value))
-		}
-		return nil
-	})
 	following(w.names.State(), keep)
 	following(w.names.Events(), func(r *kgo.Record) error {
 		ev, err := topic.DecodeEvent(r.Value)
@@ -136,9 +126,6 @@ func (w *world) follow() {
 		}
 		if ev.Type == run.EventEnded && ev.State == run.StateDead {
 			w.dead = append(w.dead, ev)
-		}
-		if ev.Reason == run.ReasonOversized && ev.Run != "" {
-			w.oversized = append(w.oversized, ev.Run)
 		}
 		w.recent = append(w.recent[max(0, len(w.recent)-20):], ev)
 		return err
