@@ -17,6 +17,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -149,7 +150,24 @@ func (r *relay) answer(c *call) (kmsg.Response, error) {
 	if row.err == nil {
 		return nil, errHangUp
 	}
+	// A broker says this only of records that it has. Clients take it as a success.
+	if row.err == kerr.DuplicateSequenceNumber && !appended(genuine) {
+		r.log.Info("the records were not appended", "process", c.process)
+		return genuine, nil
+	}
 	return failure(c.req, genuine, row.err), nil
+}
+
+// appended reports whether the broker has taken all records of a Produce request.
+func appended(resp kmsg.Response) bool {
+	for _, t := range resp.(*kmsg.ProduceResponse).Topics {
+		for _, p := range t.Partitions {
+			if p.ErrorCode != 0 {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // forward returns the answer of a healthy broker.
