@@ -6,8 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -21,23 +19,31 @@ const signalHeader = "signal"
 // the topics were read, unless the intake carries them into a later one.
 func (t *term) commit(ctx context.Context, effects shard.Effects) error {
 	record, news := t.record()
-	if !t.intake.Commits(&effects, news, t.clock()) {
+	commits := t.intake.Commits(&effects, news || t.canSendUnsent(ctx), t.clock())
+	if !commits {
 		t.recordEffects(effects)
 		return nil
 	}
-	if !news && !t.intake.Positions(&effects) {
-		record = nil
-	}
 	var x transaction
-	if err := t.encode(&x, &effects, record); err != nil {
+	if err := t.encode(&x, &effects); err != nil {
 		return err
+	}
+	unsentChanged, err := t.sendSignals(ctx, &x, effects.Signals)
+	if err != nil {
+		return err
+	}
+	writesRecord := news || unsentChanged || t.intake.Positions(&effects)
+	if writesRecord {
+		if err := t.encodeRecord(&x, record); err != nil {
+			return err
+		}
 	}
 	began := time.Now()
 	if err := t.transact(ctx, &x); err != nil {
 		return err
 	}
 	t.intake.Committed()
-	if record != nil {
+	if writesRecord {
 		t.written = *record
 	}
 	t.metrics.committed.SetToCurrentTime()
@@ -47,10 +53,9 @@ func (t *term) commit(ctx context.Context, effects shard.Effects) error {
 	return nil
 }
 
-// encode fills x with the effects, and with the shard's record if it is not nil. It
-// marks runs that cannot be enqueued as refused. The core learns of these after
-// the commit.
-func (t *term) encode(x *transaction, effects *shard.Effects, record *topic.ShardRecord) error {
+// encode fills x with the effects other than signals. It marks runs that cannot be enqueued as
+// refused. The core learns of these after the commit.
+func (t *term) encode(x *transaction, effects *shard.Effects) error {
 	if err := t.encodeRuns(x, effects.Enqueue); err != nil {
 		return err
 	}
@@ -67,12 +72,6 @@ func (t *term) encode(x *transaction, effects *shard.Effects, record *topic.Shar
 		ev := &effects.Events[i]
 		value, err := topic.EncodeEvent(*ev)
 		add(events, t.shard, ev.Job, ev.Job, value, err)
-	}
-	for i := range effects.Signals {
-		ev := &effects.Signals[i]
-		value, err := topic.EncodeEvent(*ev)
-		add(events, topic.Partition(ev.Job, t.o.Shards), ev.Signal.From, ev.Job, value, err)
-		x.records[len(x.records)-1].Headers = []kgo.RecordHeader{{Key: signalHeader}}
 	}
 	for _, c := range effects.Control {
 		value, err := topic.EncodeControl(c)
@@ -112,11 +111,17 @@ func (t *term) encode(x *transaction, effects *shard.Effects, record *topic.Shar
 	}
 	timers := names.TimerState()
 	topic.EncodeTimers(effects, func(key string, value []byte, err error) { add(timers, t.shard, "", key, value, err) })
-	if record != nil {
-		value, err := topic.EncodeShard(*record)
-		add(state, t.shard, "", topic.ShardKey, value, err)
-	}
 	return failed
+}
+
+// encodeRecord adds the shard's record to x.
+func (t *term) encodeRecord(x *transaction, record *topic.ShardRecord) error {
+	value, err := topic.EncodeShard(*record)
+	if err != nil {
+		return fmt.Errorf("encoding the shard's record: %w", err)
+	}
+	x.add(t.o.Names.State(), t.shard, "", topic.ShardKey, value)
+	return nil
 }
 
 // encodeRuns adds the records that put runs on their queues. It notes in each other run why
@@ -124,6 +129,7 @@ func (t *term) encode(x *transaction, effects *shard.Effects, record *topic.Shar
 func (t *term) encodeRuns(x *transaction, runs []shard.Enqueue) (err error) {
 	var name string
 	var partitions int32
+	var offline []int32
 	for i := range runs {
 		q := &runs[i]
 		if i == 0 || q.Queue != runs[i-1].Queue || q.Run.Cluster != runs[i-1].Run.Cluster {
@@ -133,6 +139,7 @@ func (t *term) encodeRuns(x *transaction, runs []shard.Enqueue) (err error) {
 			if partitions, err = t.queues.partitions(name, q.Run.Cluster); err != nil {
 				return err
 			}
+			offline = t.queues.offlinePartitions(name)
 		}
 		if partitions == 0 {
 			q.Refused = run.ReasonNoQueue
@@ -147,7 +154,7 @@ func (t *term) encodeRuns(x *transaction, runs []shard.Enqueue) (err error) {
 		if p == shard.AnyPartition || p >= partitions {
 			p = topic.Partition(string(q.Run.ID), partitions)
 		}
-		x.add(name, p, q.Run.Job, string(q.Run.ID), value)
+		x.add(name, nextOnline(p, partitions, offline), q.Run.Job, string(q.Run.ID), value)
 	}
 	return nil
 }

@@ -52,6 +52,7 @@
 //	jobs that stay set aside for size     1,000 a shard; beyond it the oldest is tried once more
 //	shards in an urgent step              2; others wait for at most 1 s
 //	effects carried, uncommitted          1,000 records a shard, for 1 s
+//	signals for offline partitions        256 KiB a shard, then the shard waits
 //	a transaction                         45 s; 3 s once the loop is stopped
 //	heartbeats read at the start               those of 5 minutes, 10,000 to 200,000
 //

@@ -138,6 +138,8 @@ type term struct {
 	// origin is that of the shard's record, and timersOrigin that of the cursor of its timers.
 	origin, timersOrigin metadata.Origin
 	lostJobs             lostJobs
+	// unsent contains the signals that wait for an offline partition, oldest first.
+	unsent []signal
 	// holdsLoadSlot says that the load has one of the turns.
 	holdsLoadSlot bool
 	// ended is where the topics ended when this term began.

@@ -3,6 +3,7 @@ package scheduler
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -22,7 +23,7 @@ func (t *term) stamp(records []*kgo.Record) {
 	for _, r := range records {
 		switch {
 		case string(r.Key) == topic.ShardKey && r.Topic == t.origin.Topic:
-			r.Headers = append(t.origin.Headers(), t.lostJobs.headers()...)
+			r.Headers = slices.Concat(t.origin.Headers(), t.lostJobs.headers(), t.unsentHeaders())
 		case string(r.Key) == timer.CursorKey && r.Topic == t.timersOrigin.Topic:
 			r.Headers = t.timersOrigin.Headers()
 		}

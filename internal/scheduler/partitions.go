@@ -45,6 +45,8 @@ type queues struct {
 	// counts contains the number of partitions by topic, or 0 for a missing
 	// topic.
 	counts map[string]int32
+	// offline contains the partitions without a leader, by topic.
+	offline map[string][]int32
 	// lastUsed is when each topic was last used.
 	lastUsed  map[string]time.Time
 	fetchedAt time.Time
@@ -150,7 +152,10 @@ func (q *queues) known(name string) (n int32, current bool) {
 	q.lastUsed[name] = time.Now()
 	n, asked := q.counts[name]
 	age := time.Since(q.fetchedAt)
-	return n, n > 0 && age < refreshInterval || asked && age < missingTopicInterval
+	if n == 0 {
+		return 0, asked && age < missingTopicInterval
+	}
+	return n, age < refreshInterval
 }
 
 // refresh reads the numbers again in the background.
@@ -210,13 +215,15 @@ func (q *queues) fetchCounts(ctx context.Context) {
 			counts[name] = q.counts[name]
 		}
 	}
-	q.counts = counts
+	q.counts, q.offline = counts, leaderless(about.Topics)
 }
 
 // names returns the topics in use and forgets the others.
 func (q *queues) names() []string {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	maps.DeleteFunc(q.lastUsed, func(_ string, at time.Time) bool { return time.Since(at) > topicIdleLimit })
+	maps.DeleteFunc(q.lastUsed, func(name string, at time.Time) bool {
+		return time.Since(at) > topicIdleLimit && len(q.offline[name]) == 0
+	})
 	return slices.Collect(maps.Keys(q.lastUsed))
 }

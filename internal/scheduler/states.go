@@ -90,6 +90,7 @@ func (t *term) loadStates(ctx context.Context) ([]shard.Input, error) {
 	if load.known {
 		t.rewindRecreated(metadata.OriginOf(load.record))
 		t.lostJobs = t.findLostJobs(load.record)
+		t.unsent = t.loadUnsent(load.record)
 	} else if load.states > 0 {
 		t.skipBacklog()
 	}

@@ -129,7 +129,10 @@ func (t *term) clampOffsets(ctx context.Context, ends shard.Offsets) error {
 	w.Events, w.Replay = min(w.Events, ends.Events), min(w.Replay, ends.Events)
 	w.Shard, w.Owner, w.Incarnation, w.At = t.shard, t.o.Name, t.incarnation, time.Now().UTC()
 	var x transaction
-	if err := t.encode(&x, &shard.Effects{States: slices.Collect(maps.Values(t.clamped))}, w); err != nil {
+	if err := t.encode(&x, &shard.Effects{States: slices.Collect(maps.Values(t.clamped))}); err != nil {
+		return err
+	}
+	if err := t.encodeRecord(&x, w); err != nil {
 		return err
 	}
 	t.clamped = nil

@@ -204,11 +204,13 @@ func (w *watcher) watch(ctx context.Context, next map[int32]int64) error {
 			w.publishCapacity(members)
 			w.endOpenClaims(ctx, members)
 			w.growQueues(ctx, members)
+			w.queues.recheckOffline()
 			select {
 			case requests <- snapshot{members: members, deaf: len(w.stalled) > 0}:
 			default: // the last membership snapshot is not complete yet
 			}
 		case sv := <-answers:
+			w.queues.hideOffline(sv.members)
 			w.deliver(sv)
 		}
 	}

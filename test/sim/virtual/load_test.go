@@ -28,16 +28,19 @@ const (
 
 func shardOf(job string) int32 { return topic.Partition(job, trialShards) }
 
-// applyLoad applies a job for each feature that has a way of its own through Kafka. If apart is set, the
-// shards do not depend on each other. Needs and locks are written to the events of the other shard, so
-// they make a shard wait for that partition (docs/operating/failures.md).
-func (t *trial) applyLoad(apart bool) {
-	linked := func(name string) string {
-		for apart && shardOf(name) != shardOf(run.LockKey("database")) {
-			name += "x"
+// inShard returns a name that begins with prefix and belongs to the shard.
+func inShard(prefix string, shard int32) string {
+	for i := 0; ; i++ {
+		name := fmt.Sprint(prefix, "-", i)
+		if shardOf(name) == shard {
+			return name
 		}
-		return name
 	}
+}
+
+// applyLoad applies a job for each feature that has a way of its own through Kafka. Needs and locks
+// cross the shards in both directions.
+func (t *trial) applyLoad() {
 	require.NoError(t.t, t.fake.CreateTopic(messageTopic, 1, nil))
 	every := func(seconds int) string { return fmt.Sprintf("*/%d * * * * *", seconds) }
 	ordered := job.Action{Params: job.Params{check.TimerParam: {}}}
@@ -45,10 +48,11 @@ func (t *trial) applyLoad(apart bool) {
 	for _, j := range []job.Job{
 		{Name: "tick-1", Schedule: every(5)},
 		{Name: "flaky-1", Schedule: every(10), Retries: 3},
-		{Name: linked("quick-upstream"), Schedule: every(10)},
-		{Name: linked("quick-downstream"), Needs: []job.Need{{Job: linked("quick-upstream")}}},
-		{Name: linked("locked-1"), Schedule: every(15), Lock: "database", LockPermits: 1},
-		{Name: linked("locked-2"), Schedule: every(15), Lock: "database", LockPermits: 1},
+		{Name: inShard("quick-first", 0), Schedule: every(10)},
+		{Name: inShard("quick-second", 1), Needs: []job.Need{{Job: inShard("quick-first", 0)}}},
+		{Name: inShard("quick-third", 0), Needs: []job.Need{{Job: inShard("quick-second", 1)}}},
+		{Name: inShard("locked", 0), Schedule: every(15), Lock: "database", LockPermits: 1},
+		{Name: inShard("locked", 1), Schedule: every(15), Lock: "database", LockPermits: 1},
 		{Name: "message-1", Schedule: every(5), Action: job.Action{Kafka: &job.Message{Topic: messageTopic, Value: "due"}}},
 		{Name: failingJob, Schedule: every(6), Notify: []job.Notify{{When: []job.When{job.WhenFailed}, To: []string{noticeTarget}}}},
 		{Name: requestJob, Action: ordered, Retries: 3},

@@ -166,8 +166,6 @@ func onlyInKafka4(key kmsg.Key, err *kerr.Error) bool {
 	return false
 }
 
-const offlineEvents = "offline-partition-of-events"
-
 // scenes returns the faults that error codes cannot express. Those of one list share a world, in turn.
 func scenes() [][]scene {
 	return [][]scene{
@@ -191,9 +189,10 @@ func scenes() [][]scene {
 			{"recreated-output", recreate("output." + cluster)},
 		},
 		{
-			{offlineEvents, takeOffline("events")},
-			{"offline-partition-of-state", takeOffline("state")},
-			{"offline-partition-of-commands", takeOffline("commands")},
+			{"offline-partition-of-events", takeOffline("events", stopsItsShard)},
+			{"offline-partition-of-runs", takeOffline("runs."+cluster, stopsNoShard)},
+			{"offline-partition-of-state", takeOffline("state", stopsItsShard)},
+			{"offline-partition-of-commands", takeOffline("commands", stopsItsShard)},
 		},
 	}
 }

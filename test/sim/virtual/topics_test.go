@@ -43,9 +43,17 @@ func recreate(name string) func(*trial) {
 	}
 }
 
-// takeOffline returns a scene in which one shard's partition of a topic has no leader. The schedulers
-// restart meanwhile, and must load and run the other shards.
-func takeOffline(name string) func(*trial) {
+// outage says what an offline partition may stop.
+type outage int
+
+const (
+	stopsNoShard outage = iota
+	stopsItsShard
+)
+
+// takeOffline returns a scene in which one partition of a topic has no leader. The schedulers
+// restart meanwhile, and must load and run the shards that do not depend on it.
+func takeOffline(name string, allowed outage) func(*trial) {
 	return func(t *trial) {
 		name, offline := t.names.Prefix+name, t.dice.Int32N(t.shards)
 		leader := t.fake.LeaderFor(name, offline)
@@ -63,7 +71,13 @@ func takeOffline(name string) func(*trial) {
 		})
 		t.pass(3 * time.Second)
 		t.crash("scheduler-1", "scheduler-2")
-		t.requireShardsRun(offline)
+		t.pass(16 * time.Second) // each need and lock has its turn
+		t.crash("scheduler-1", "scheduler-2")
+		running := []int32{0, 1}
+		if allowed == stopsItsShard {
+			running = slices.Delete(running, int(offline), int(offline)+1)
+		}
+		t.requireShardsRun(running)
 		stop()
 		refusal.Remove()
 		require.NoError(t.t, t.fake.MoveTopicPartition(name, offline, leader))
@@ -83,21 +97,19 @@ func removeLeader(resp *kmsg.MetadataResponse, of partition) {
 	}
 }
 
-// requireShardsRun requires that every shard but one decides and starts a run that is requested now.
+// requireShardsRun requires that each of the shards decides and starts a run that is requested now.
 // Scheduled runs would prove nothing, because they were staged before.
-func (t *trial) requireShardsRun(except int32) {
+func (t *trial) requireShardsRun(shards []int32) {
 	const limit = time.Minute
 	var waiting []string
-	for shard := range t.shards {
-		if shard != except {
-			waiting = append(waiting, t.probe(shard))
-		}
+	for _, shard := range shards {
+		waiting = append(waiting, t.probe(shard))
 	}
 	t.await(limit, func() bool {
 		waiting = slices.DeleteFunc(waiting, func(job string) bool { return len(t.startsOf(job)) > 0 })
 		return len(waiting) == 0
 	})
 	for _, job := range waiting {
-		t.failf("shard %d started no new run for %s while shard %d had an offline partition", shardOf(job), limit, except)
+		t.failf("shard %d started no new run for %s", shardOf(job), limit)
 	}
 }

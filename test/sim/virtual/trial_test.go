@@ -59,7 +59,7 @@ func runTrial(test *testing.T, h hand, log *slog.Logger) {
 	t.relay = newRelay(t.network.DialContext, h.seed, log)
 	t.users = t.newUsers()
 	t.writeHooks()
-	t.applyLoad(slices.ContainsFunc(h.scenes, func(s scene) bool { return s.name == offlineEvents }))
+	t.applyLoad()
 	t.spreadLeaders()
 	from := time.Now()
 	defer t.stopAll() // also after a failure: goroutines that stay would hide it behind a deadlock
