@@ -54,7 +54,7 @@ func (d *DB) fold(ctx context.Context, records []Record) (Folded, error) {
 		return Folded{}, ErrClosed
 	}
 	w := d.file.w
-	b := &batch{d: d, w: w, offsets: map[topicPartition]int64{}, jobs: map[string]*jobBatch{}, output: map[run.ID][]logged[run.Output]{}, counts: newCounts()}
+	b := d.newBatch()
 	for i := range records {
 		b.take(&records[i])
 	}
@@ -101,6 +101,12 @@ type batch struct {
 
 	counts *counts
 	folded Folded
+}
+
+func (d *DB) newBatch() *batch {
+	return &batch{
+		d: d, w: d.file.w, offsets: map[topicPartition]int64{}, jobs: map[string]*jobBatch{}, output: map[run.ID][]logged[run.Output]{}, counts: newCounts(),
+	}
 }
 
 // take adds a record to the batch, unless it was folded before.

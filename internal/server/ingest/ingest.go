@@ -143,6 +143,10 @@ func (t *Ingester) session(ctx context.Context) error {
 	} else if err != nil {
 		return err
 	}
+	// Neither an offline partition nor a full disk may keep the server from reading and pruning.
+	if err := t.removeMissedDeletions(ctx); err != nil && ctx.Err() == nil {
+		t.o.Log.Warn("cannot check for jobs that were deleted while the server was stopped; if it lists any, delete them through this server", "error", err)
+	}
 	watching.Go(func() { stop(w.run(ctx)) })
 	err = t.read(ctx, cl)
 	return cmp.Or(context.Cause(ctx), err)
