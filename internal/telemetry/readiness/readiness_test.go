@@ -54,6 +54,7 @@ func TestReasons(t *testing.T) {
 		"a worker without partitions":   {state: worker(func(w *readiness.Worker) { w.Queues = []readiness.Queue{{Name: "runs"}} })},
 		"a broker that is well":         {state: readiness.Broker{Accepting: true}},
 		"starting":                      {worker(func(w *readiness.Worker) { w.Working, w.LastHeartbeat = false, time.Time{} }), readiness.Starting, "waiting for Kafka"},
+		"starting, with a stuck shard":  {scheduler(func(s *readiness.Scheduler) { s.Working, s.Shards[1].Unloaded = false, long }), readiness.Starting, "shard 7 has not finished loading"},
 		"leaving":                       {worker(func(w *readiness.Worker) { w.Leaving = at }), readiness.Leaving, "takes no new work"},
 		"heartbeats not acknowledged":   {worker(func(w *readiness.Worker) { w.LastHeartbeat = long }), readiness.KafkaSilent, "not acknowledged a heartbeat for 6s"},
 		"none was ever":                 {worker(func(w *readiness.Worker) { w.LastHeartbeat, w.StartedAt = time.Time{}, long }), readiness.KafkaSilent, "not acknowledged a heartbeat for 6s"},

@@ -1,6 +1,9 @@
 package readiness
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Scheduler contains the facts about a scheduler.
 type Scheduler struct {
@@ -34,6 +37,11 @@ func (s Scheduler) Reasons(now time.Time) []Reason {
 		return []Reason{s.reason(ClockWrong, s.lastContact(), "its clock differs by %s from most others", s.ClockOffset.Abs().Round(time.Second))}
 	}
 	reasons := s.Role.Reasons(now)
+	stuck := slices.IndexFunc(s.Shards, func(shard Shard) bool { return overdue(shard.Unloaded, now) })
+	if stuck >= 0 && len(reasons) > 0 && reasons[0].Code == Starting {
+		shard := s.Shards[stuck]
+		return []Reason{s.reason(Starting, s.StartedAt, "shard %d has not finished loading after %s", shard.Number, elapsed(shard.Unloaded, now))}
+	}
 	if !s.running(now) {
 		return reasons
 	}
