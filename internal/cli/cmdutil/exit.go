@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/alecthomas/kong"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin"
@@ -159,9 +160,8 @@ func Complain(stderr io.Writer, err error) int {
 	err = Explain(err)
 	code := ExitCode(err)
 	message := err.Error()
-	if code == ExitUnreachable && !errors.As(err, new(*client.UnreachableError)) && !errors.As(err, new(*client.ProblemError)) &&
-		!errors.As(err, new(*kafka.CredentialError)) && !errors.Is(err, ErrJoinAddress) {
-		message += "\n  Set the address with --brokers or BELFRY_BROKERS, or start \"belfry up\", which includes a broker."
+	if code == ExitUnreachable {
+		message += unreachableAdvice(err)
 	}
 	if errors.As(err, new(*kgo.ErrFirstReadEOF)) {
 		message += "\n  The broker probably requires SASL. For the service belfry-up, use sudo. The secret of the one in \"belfry up\" is in its data folder: " +
@@ -174,6 +174,21 @@ func Complain(stderr io.Writer, err error) int {
 		_, _ = fmt.Fprintln(stderr, "belfry: "+strings.TrimSpace(message))
 	}
 	return code
+}
+
+// unreachableAdvice returns a further line for an error with ExitUnreachable, or "".
+func unreachableAdvice(err error) string {
+	ofServer := errors.As(err, new(*client.UnreachableError)) || errors.As(err, new(*client.ProblemError))
+	hasAdvice := errors.As(err, new(*kafka.CredentialError)) || errors.Is(err, ErrJoinAddress)
+	switch {
+	case ofServer, hasAdvice:
+		return ""
+	case errors.Is(err, kerr.LeaderNotAvailable):
+		return "\n  Start the brokers that hold this partition. Until then, commands with --server show what is known of the other shards."
+	case errors.As(err, new(*kerr.Error)): // a broker has answered, so the address is right
+		return ""
+	}
+	return "\n  Set the address with --brokers or BELFRY_BROKERS, or start \"belfry up\", which includes a broker."
 }
 
 // indented indents all lines except the first. Text quoted in an error may

@@ -1,0 +1,23 @@
+package cmdutil
+
+import (
+	"fmt"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+func TestOnlyAnUnreachableBrokerGetsAdviceAboutItsAddress(t *testing.T) {
+	t.Parallel()
+	complaint := func(cause error) string {
+		var said strings.Builder
+		require.Equal(t, ExitUnreachable, Complain(&said, fmt.Errorf("reading topic events: %w", cause)))
+		return said.String()
+	}
+	require.Contains(t, complaint(syscall.ECONNREFUSED), "--brokers")
+	require.NotContains(t, complaint(kerr.LeaderNotAvailable), "--brokers")
+	require.Contains(t, complaint(kerr.LeaderNotAvailable), "Start the brokers that hold this partition")
+}
