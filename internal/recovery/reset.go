@@ -110,7 +110,7 @@ func Reset(ctx context.Context, o ResetOptions, report *ResetReport) error {
 	if o.OnlyStates {
 		return nil
 	}
-	return skipQueues(ctx, kadm.NewClient(cl), o.Names)
+	return skipQueues(ctx, cl, o.Names)
 }
 
 // shardReset is the reset of one shard.
@@ -456,21 +456,26 @@ func (r *shardReset) write(ctx context.Context) error {
 }
 
 // skipQueues moves the workers' groups to the ends of their queues.
-func skipQueues(ctx context.Context, admin *kadm.Client, names topic.Names) error {
-	ends, err := admin.ListEndOffsets(ctx)
-	if err == nil {
-		err = ends.Error()
-	}
+func skipQueues(ctx context.Context, cl *kgo.Client, names topic.Names) error {
+	about, err := metadata.Describe(ctx, cl)
 	if err != nil {
-		return fmt.Errorf("finding the ends of the queues: %w", err)
+		return fmt.Errorf("listing the queues: %w", err)
 	}
-	for name, offsets := range ends.Offsets() {
+	for name := range about.Topics {
 		cluster, _ := names.Cluster(name)
 		queue, ok := map[string]run.Queue{names.Runs(cluster): run.QueueRuns, names.Retries(cluster): run.QueueRetries}[name]
 		if !ok {
 			continue
 		}
-		if err := admin.CommitAllOffsets(ctx, names.Group(cluster, string(queue)), kadm.Offsets{name: offsets}); err != nil {
+		ends, err := fetch.AwaitOffsets(ctx, cl, name, fetch.End())
+		if err != nil {
+			return err
+		}
+		var offsets kadm.Offsets
+		for p, end := range ends {
+			offsets.AddOffset(name, p, end, -1)
+		}
+		if err := kadm.NewClient(cl).CommitAllOffsets(ctx, names.Group(cluster, string(queue)), offsets); err != nil {
 			return fmt.Errorf("skipping the runs of %s: %w", name, err)
 		}
 	}
