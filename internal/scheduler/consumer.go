@@ -142,7 +142,8 @@ func (t *term) convert(fetches kgo.Fetches, expected positions) (b, asked batch)
 			}
 		case events:
 			b.read.Events = next
-			if !control && (r.ProducerID != t.producerID.Load() || len(r.Headers) > 0) { // see signalHeader
+			ownDecision := r.ProducerID == t.producerID.Load() && len(r.Headers) == 0 // see signalHeader
+			if !control && !ownDecision {
 				b.inputs = t.appendEvent(b.inputs, r)
 			}
 		}

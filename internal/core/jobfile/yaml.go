@@ -71,7 +71,11 @@ func newYAML(s *source, doc yamlfile.Part) (*yamlFile, []job.Problem) {
 		}
 		// An alias after the list may refer to an anchor in it.
 		dangling := slices.ContainsFunc(problems, func(p job.Problem) bool { return p.Message == yamlfile.NoAnchor && p.Line > items[0].Line() })
-		if jobs := ownValue(root, "jobs"); jobs != nil && (jobs.Kind == nothing || jobs.Kind == list && len(jobs.Items) == 0) && !dangling {
+		jobs := ownValue(root, "jobs")
+		emptyList := jobs != nil && jobs.Kind == list && len(jobs.Items) == 0
+		noValue := jobs != nil && jobs.Kind == nothing
+		noJobsLeft := emptyList || noValue
+		if noJobsLeft && !dangling {
 			jobs.Kind, y.root, y.items = list, root, items
 			return y, problems
 		}
@@ -285,12 +289,18 @@ func (y *yamlFile) eachJob(p *parse) iter.Seq2[int, *node] {
 			case beyond:
 				p.fail(problems...)
 				return
-			case root == nil || len(root.Items) != 1 || root.Items[0] != nil && root.Items[0].Kind == nothing:
+			case root == nil, len(root.Items) != 1, root.Items[0] != nil && root.Items[0].Kind == nothing:
 				y.rest(p, i, problems, yield)
 				return
 			}
-			// A nil job has been reported.
-			if p.fail(problems...); p.stopped() || root.Items[0] != nil && !yield(i, root.Items[0]) {
+			p.fail(problems...)
+			if p.stopped() {
+				return
+			}
+			if root.Items[0] == nil { // it has been reported
+				continue
+			}
+			if !yield(i, root.Items[0]) {
 				return
 			}
 		}

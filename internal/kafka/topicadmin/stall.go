@@ -41,7 +41,7 @@ type Producer interface {
 	Produce(ctx context.Context, r *kgo.Record, promise func(*kgo.Record, error))
 }
 
-// Produce writes records on behalf of somebody who waits for the answer. The client
+// Produce writes records for a user who waits for the answer. The client
 // would retry them for ever, so Produce gives up with a *StallError as soon as the disks are
 // full, or when nothing was acknowledged for MaxStall. It calls onStall, unless that is nil, once
 // when it begins to wait. If Kafka refuses a record, Produce returns that record.
@@ -72,7 +72,8 @@ func (a *Admin) Produce(ctx context.Context, with Producer, records []*kgo.Recor
 			left, acked = left-1, time.Now()
 		case <-probe.C:
 			stall := a.stall(ctx, records[len(records)-1].Topic, acked)
-			if len(results) == 0 && (stall.DiskFull || stall.Waited >= txn.MaxStall) {
+			hopeless := stall.DiskFull || stall.Waited >= txn.MaxStall
+			if len(results) == 0 && hopeless {
 				cancel()
 				drain(results, left)
 				return nil, stall
