@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
@@ -120,12 +119,12 @@ const statusReuse = 5 * time.Second
 
 // cached returns a function that waits two seconds for the answer of ask, and reuses that for a time.
 func cached[T any](reuse time.Duration, ask func(context.Context) T) func(context.Context) T {
-	var mu sync.Mutex
+	busy := make(chan struct{}, 1) // virtual time does not advance while a goroutine waits for a mutex
 	var at time.Time
 	var answer T
 	return func(ctx context.Context) T {
-		mu.Lock()
-		defer mu.Unlock()
+		busy <- struct{}{}
+		defer func() { <-busy }()
 		if time.Since(at) >= reuse {
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second) // other readers share the answer
 			defer cancel()

@@ -36,7 +36,9 @@ type TimerCache struct {
 type cachedShard struct {
 	cache *TimerCache
 
-	mu      sync.Mutex
+	// busy guards the fields below. Unlike with a mutex, a request can stop waiting for it while
+	// another one waits for Kafka.
+	busy    chan struct{}
 	idle    *time.Timer
 	client  *kgo.Client // nil while nothing is kept
 	records map[string]string
@@ -51,10 +53,14 @@ type cachedShard struct {
 // get returns a timer, whose story is empty if there is none.
 func (c *TimerCache) get(ctx context.Context, t *Topics, n timer.Name) (timer.Timer, error) {
 	shard := topic.Partition(n.Job, t.Shards)
-	entry, _ := c.shards.LoadOrStore(shard, &cachedShard{cache: c})
+	entry, _ := c.shards.LoadOrStore(shard, &cachedShard{cache: c, busy: make(chan struct{}, 1)})
 	s := entry.(*cachedShard)
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	select {
+	case s.busy <- struct{}{}:
+		defer func() { <-s.busy }()
+	case <-ctx.Done():
+		return timer.Timer{}, ctx.Err()
+	}
 	first, err := s.epochOf(ctx, t, shard, n.Job)
 	if err != nil {
 		return timer.Timer{}, err
@@ -101,11 +107,7 @@ func (s *cachedShard) catchUp(ctx context.Context, t *Topics, shard int32) error
 			return err
 		}
 		s.records, s.next = map[string]string{}, fetch.FromStart
-		s.idle = time.AfterFunc(cacheIdle, func() {
-			s.mu.Lock()
-			defer s.mu.Unlock()
-			s.clear()
-		})
+		s.idle = time.AfterFunc(cacheIdle, s.clearWhenFree)
 	}
 	if s.idle.Reset(cacheIdle); end == s.next {
 		return nil
@@ -133,6 +135,12 @@ func (s *cachedShard) keep(r *kgo.Record) error {
 	return nil
 }
 
+func (s *cachedShard) clearWhenFree() {
+	s.busy <- struct{}{}
+	defer func() { <-s.busy }()
+	s.clear()
+}
+
 func (s *cachedShard) clear() {
 	if s.client != nil {
 		s.idle.Stop()
@@ -145,9 +153,6 @@ func (s *cachedShard) clear() {
 // Close releases the connections.
 func (c *TimerCache) Close() {
 	for _, entry := range c.shards.Range {
-		s := entry.(*cachedShard)
-		s.mu.Lock()
-		s.clear()
-		s.mu.Unlock()
+		entry.(*cachedShard).clearWhenFree()
 	}
 }
