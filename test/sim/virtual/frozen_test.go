@@ -50,37 +50,72 @@ func deposeLeaderOf(name string) func(*trial) {
 		// The shard has read this timer, and only the new leader will have its cancellation.
 		timer := t.users.timer("timer-of-"+name, 22*time.Second)
 
-		// A fetch that waits in the fake broker would learn of the election, so those must end first.
-		var d *deposed
-		frozen := make(chan struct{})
-		stop := t.relay.play(func(c *call) (kmsg.Response, error) {
-			if c.broker != broker {
-				return t.relay.forward(c)
-			}
+		t.whileDeposed(broker, 0, func() {
+			go t.users.cancel(timer)
+			t.pass(25 * time.Second)
+		})
+	}
+}
+
+// whileDeposed calls meanwhile when another broker has taken over the partitions of this one, which does
+// not know that. The other brokers take the time of lag to answer Metadata.
+func (t *trial) whileDeposed(broker int32, lag time.Duration, meanwhile func()) {
+	// A fetch that waits in the fake broker would learn of the election, so those must end first.
+	var d *deposed
+	frozen := make(chan struct{})
+	stop := t.relay.play(func(c *call) (kmsg.Response, error) {
+		if c.broker == broker {
 			<-frozen
 			return d.answer(c)
-		})
-		t.pass(1100 * time.Millisecond)
-		d = t.freeze(broker)
-		t.moveAll(d.led, d.heir)
-		close(frozen)
-		go t.users.cancel(timer)
-		t.pass(25 * time.Second)
-		stop()
-		t.moveAll(d.led, broker)
-		t.pass(3 * time.Second)
-		t.requireHits(d.answers.Load())
-	}
+		}
+		if c.key() == kmsg.Metadata {
+			<-time.After(lag)
+		}
+		return t.relay.forward(c)
+	})
+	t.pass(1100 * time.Millisecond)
+	d = t.freeze(broker)
+	t.moveAll(d.led, d.heir)
+	close(frozen)
+	meanwhile()
+	stop()
+	t.moveAll(d.led, broker)
+	t.pass(3 * time.Second)
+	t.requireHits(d.answers.Load())
 }
 
 // deposeLeaderOfTimersOnly deposes a broker that leads nothing else. Otherwise the shard's own writes
 // would mostly wait for that broker, and so keep the timer from firing.
 func (t *trial) deposeLeaderOfTimersOnly() {
-	d := t.freeze(t.fake.LeaderFor(t.names.Timers(), 0))
-	delete(d.led, partition{t.names.Timers(), 0})
+	t.leadOnly(partition{t.names.Timers(), 0})
+	deposeLeaderOf("timers")(t)
+	t.restoreLeaders()
+}
+
+// restartBesideDeposedLeader restarts the processes that load the events while a former leader still
+// tells the end that its partition once had. It is the first to answer who leads.
+func (t *trial) restartBesideDeposedLeader() {
+	broker := t.leadOnly(partition{t.names.Events(), shardOf(requestJob)})
+	t.whileDeposed(broker, 100*time.Millisecond, func() {
+		t.pass(8 * time.Second)
+		t.restart("server")
+		t.crash("scheduler-1", "scheduler-2")
+		t.pass(8 * time.Second)
+	})
+	t.restoreLeaders()
+}
+
+// leadOnly moves all other partitions away from the leader of p, and returns that broker.
+func (t *trial) leadOnly(p partition) int32 {
+	broker := t.fake.LeaderFor(p.topic, p.number)
+	d := t.freeze(broker)
+	delete(d.led, p)
 	t.moveAll(d.led, d.heir)
 	t.pass(3 * time.Second)
-	deposeLeaderOf("timers")(t)
+	return broker
+}
+
+func (t *trial) restoreLeaders() {
 	t.spreadLeaders()
 	t.assignHeartbeatLeaders()
 	t.pass(3 * time.Second)

@@ -176,6 +176,7 @@ func scenes() [][]scene {
 		},
 		{
 			{"deposed-leader-of-timers-only", (*trial).deposeLeaderOfTimersOnly},
+			{"deposed-leader-and-restarts", (*trial).restartBesideDeposedLeader},
 			{"deposed-leader-of-events", deposeLeaderOf("events")},
 			{"deposed-leader-of-runs", deposeLeaderOf("runs." + cluster)},
 		},
