@@ -255,6 +255,7 @@ func (t *term) decodeJob(r *kgo.Record) definition {
 // owner has handled the definitions before the saved offset.
 func (t *term) loadJobs(ctx context.Context, inputs, asked []shard.Input) error {
 	var next int64
+	wasAside := t.written.Aside // the first commit replaces it
 	read := func(ctx context.Context, each func(*kgo.Record) error) (err error) {
 		next, err = t.read(ctx, t.o.Names.Jobs(), fetch.FromStart, fetch.ReadCommitted, each)
 		return err
@@ -277,6 +278,9 @@ func (t *term) loadJobs(ctx context.Context, inputs, asked []shard.Input) error 
 	t.intake.Read.Jobs = max(t.intake.Read.Jobs, next)
 	inputs = append(inputs, t.lostJobs.inputs(t.o.Name)...)
 	inputs = append(inputs, shard.JobsLoaded{})
+	for _, a := range wasAside {
+		inputs = append(inputs, shard.WasAside{Job: a.Job})
+	}
 	for _, r := range t.unhandled {
 		inputs = t.appendEvent(inputs, r)
 	}

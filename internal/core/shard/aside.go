@@ -34,6 +34,16 @@ func (s *Shard) setAside(in SetAside, now time.Time) {
 	s.scheduleWake(j, now)
 }
 
+// askAgain has a job that was set aside repeat its subscriptions and queries. It has dropped the answers.
+func (s *Shard) askAgain(name string, now time.Time) {
+	j := s.job(name)
+	if j == nil || j.st.Links == nil || len(j.st.Links.Needs) == 0 {
+		return
+	}
+	j.st.Links.RetryAt = now.UTC()
+	s.write(j)
+}
+
 // decides reports whether the shard can decide about runs of j: the job has a
 // definition and is not set aside.
 func (s *Shard) decides(j *shardJob) bool { return j.def != nil && s.aside[j.name] == "" }

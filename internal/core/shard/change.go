@@ -27,8 +27,12 @@ func (s *Shard) changeJob(in JobChanged, now time.Time) {
 	case in.Replayed:
 		s.replayJob(in, d, now)
 	case s.aside[in.Name] != run.ReasonUnreadableState:
+		wasAside := s.aside[in.Name] != ""
 		delete(s.aside, in.Name) // it has a new definition
 		s.applyJob(in, d, now)
+		if wasAside {
+			s.askAgain(in.Name, now)
+		}
 	}
 }
 

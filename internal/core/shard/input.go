@@ -49,6 +49,9 @@ type Refused struct {
 // SetAside sets a job aside, with the reason.
 type SetAside struct{ Job, Reason string }
 
+// WasAside means that the last owner had set a job aside. It follows JobsLoaded.
+type WasAside struct{ Job string }
+
 // ClusterClosed means that runs cannot be put on the queues of a cluster, with
 // the reason. Without a reason, it means that they can again.
 type ClusterClosed struct{ Cluster, Reason string }
@@ -82,6 +85,7 @@ func (Reported) input()      {}
 func (EventsRead) input()    {}
 func (Refused) input()       {}
 func (SetAside) input()      {}
+func (WasAside) input()      {}
 func (ClusterClosed) input() {}
 func (Heartbeats) input()    {}
 func (Unreadable) input()    {}

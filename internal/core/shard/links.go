@@ -40,8 +40,7 @@ func (s *Shard) signal(j *shardJob, to string, sig run.Signal, now time.Time) {
 	s.out.Signals = append(s.out.Signals, run.Event{Type: run.EventSignal, Job: to, At: now.UTC(), By: s.cfg.By, Signal: &sig})
 }
 
-// receive handles a signal. One for a job that is set aside is dropped; the runs that wait for that
-// job end by their timeout.
+// receive handles a signal. A job that is set aside cannot keep one, so it has queries repeated.
 func (s *Shard) receive(in Reported, now time.Time) {
 	s.read = max(s.read, in.Offset+1)
 	sig, j := in.Event.Signal, s.job(in.Event.Job)
@@ -53,6 +52,10 @@ func (s *Shard) receive(in Reported, now time.Time) {
 		s.receiveGrants(in.Event.Job, sig, now)
 	case s.aside[in.Event.Job] == "":
 		s.receiveLink(in.Event.Job, sig, now)
+	case sig.Query != nil && j != nil:
+		undecided := run.NeedStatus{Job: j.name, Result: run.ResultPending, Verdict: run.VerdictWait}
+		answer := &run.Answer{Run: sig.Query.Run, Asked: new(sig.Query.Chain), Status: undecided, Retry: true}
+		s.signal(j, sig.From, run.Signal{Kind: run.SignalAnswer, Need: sig.Need, Answer: answer}, now)
 	}
 }
 

@@ -233,6 +233,8 @@ func (s *Shard) take(in Input, now time.Time) {
 		s.read = max(s.read, in.Next)
 	case SetAside:
 		s.setAside(in, now)
+	case WasAside:
+		s.askAgain(in.Job, now)
 	case ClusterClosed:
 		s.closeCluster(in)
 	case Refused:

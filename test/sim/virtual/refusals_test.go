@@ -94,3 +94,50 @@ func TestADroppedNoticeCountsAsARefusal(t *testing.T) {
 		require.Equal(t, w.names.Notices(), refused[0].Topic)
 	})
 }
+
+func TestDependantsGoOnWhenTheirNeedIsNoLongerSetAside(t *testing.T) {
+	withTwoShards(t, func(t *testing.T, w *world) {
+		up, down := inShard("quick-up", 0), inShard("quick-down", 1)
+		all := job.CatchUp{Policy: job.CatchUpAll, Window: time.Hour}
+		w.apply(job.Job{Name: up, Schedule: "0 1 0 * * *", Seconds: true, CatchUp: all})
+		w.apply(job.Job{Name: down, Schedule: "0 1 0 * * *", Seconds: true, Needs: []job.Need{{Job: up}}})
+		w.pass(time.Second)
+		w.refuseEvents(0, 5)
+		w.pass(time.Minute)
+		require.Empty(t, w.startsOf(up))
+
+		w.stop(w.members["scheduler-1"])
+		w.start("scheduler-1")
+		w.pass(70 * time.Second)
+		require.Len(t, w.startsOf(down), 1)
+	})
+}
+
+func TestAJobThatWasSetAsideAsksForTheAnswersThatItHasMissed(t *testing.T) {
+	up, down := inShard("hung-up", 0), inShard("quick-down", 1)
+	for name, remedy := range map[string]func(*world){
+		"edit": func(w *world) {
+			edited := w.jobs[down]
+			edited.Description = "edited"
+			w.apply(edited)
+		},
+		"restart": func(w *world) {
+			w.stop(w.members["scheduler-1"])
+			w.start("scheduler-1")
+		},
+	} {
+		withTwoShards(t, func(t *testing.T, w *world) {
+			w.apply(job.Job{Name: up, Schedule: "15 0 0 * * *", Seconds: true, Action: job.Action{Timeout: 20 * time.Second}})
+			w.apply(job.Job{Name: down, Schedule: "15 0 0 * * *", Seconds: true, Needs: []job.Need{{Job: up, On: job.OnAlways}}})
+			w.pass(10 * time.Second)
+			w.refuseEvents(1, 5)
+			w.ask(run.Request{Type: run.RequestRun, Job: down})
+			w.pass(30 * time.Second)
+			require.Empty(t, w.startsOf(down))
+
+			remedy(w)
+			w.pass(10 * time.Second)
+			require.Len(t, w.startsOf(down), 1, "after the %s", name)
+		})
+	}
+}
