@@ -184,7 +184,7 @@ func unreachableAdvice(err error) string {
 	case ofServer, hasAdvice:
 		return ""
 	case errors.Is(err, kerr.LeaderNotAvailable):
-		return "\n  Start the brokers that hold this partition. Until then, commands with --server show what is known of the other shards."
+		return "\n  Start the brokers that hold this partition. Until then, \"belfry status --server URL\" still answers."
 	case errors.As(err, new(*kerr.Error)): // a broker has answered, so the address is right
 		return ""
 	}
