@@ -51,8 +51,8 @@ const (
 	stopsItsShard
 )
 
-// takeOffline returns a scene in which one partition of a topic has no leader. The schedulers
-// restart meanwhile, and must load and run the shards that do not depend on it.
+// takeOffline returns a scene in which one partition of a topic has no leader. The shards that
+// do not depend on it must go on, also after the schedulers have restarted.
 func takeOffline(name string, allowed outage) func(*trial) {
 	return func(t *trial) {
 		name, offline := t.names.Prefix+name, t.dice.Int32N(t.shards)
@@ -69,15 +69,14 @@ func takeOffline(name string, allowed outage) func(*trial) {
 			}
 			return resp, err
 		})
-		t.pass(3 * time.Second)
-		t.crash("scheduler-1", "scheduler-2")
-		t.pass(16 * time.Second) // each need and lock has its turn
-		t.crash("scheduler-1", "scheduler-2")
 		running := []int32{0, 1}
 		if allowed == stopsItsShard {
 			running = slices.Delete(running, int(offline), int(offline)+1)
 		}
-		t.requireShardsRun(running)
+		t.pass(16 * time.Second) // each need and lock has its turn
+		t.requireShardsRun(running, 10*time.Second)
+		t.crash("scheduler-1", "scheduler-2")
+		t.requireShardsRun(running, time.Minute)
 		stop()
 		refusal.Remove()
 		require.NoError(t.t, t.fake.MoveTopicPartition(name, offline, leader))
@@ -99,8 +98,7 @@ func removeLeader(resp *kmsg.MetadataResponse, of partition) {
 
 // requireShardsRun requires that each of the shards decides and starts a run that is requested now.
 // Scheduled runs would prove nothing, because they were staged before.
-func (t *trial) requireShardsRun(shards []int32) {
-	const limit = time.Minute
+func (t *trial) requireShardsRun(shards []int32, limit time.Duration) {
 	var waiting []string
 	for _, shard := range shards {
 		waiting = append(waiting, t.probe(shard))
