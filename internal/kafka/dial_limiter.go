@@ -22,6 +22,9 @@ const (
 	limitFor = 10 * time.Second
 	// limiterPoll is how often a waiting dial looks whether it may go on.
 	limiterPoll = 10 * time.Millisecond
+	// failedDialPause is the least time that a refused dial takes. It is short, because the requests for a
+	// dead broker fail one after the other.
+	failedDialPause = 2 * time.Millisecond
 )
 
 // DialLimiter slows the new connections of a process to a broker that leaves them unanswered.
@@ -56,6 +59,10 @@ func (l *DialLimiter) wrap(dial dialFunc, timeout time.Duration) dialFunc {
 		conn, err := dial(ctx, network, address)
 		if err != nil {
 			l.settle(address, held, false, false)
+			// A producer that needs an ID dials again without a pause if it has no other broker to try.
+			if Classify(err) != ClassTimeout {
+				clock.Sleep(ctx, failedDialPause)
+			}
 			return nil, err
 		}
 		opened := time.Now()

@@ -5,6 +5,7 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -71,4 +72,18 @@ func isAnswered(ctx context.Context, dial dialFunc) bool {
 	_ = conn.SetReadDeadline(time.Now().Add(DefaultRequestTimeout))
 	_, err = conn.Read(make([]byte, 1))
 	return err == nil
+}
+
+func TestRefusedDialsAreNoBusyLoop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		refuse := func(context.Context, string, string) (net.Conn, error) { return nil, syscall.ECONNREFUSED }
+		dial, err := Options{Dialer: refuse}.dialer()
+		require.NoError(t, err)
+		began := time.Now()
+		for range 500 {
+			_, err := dial(t.Context(), "tcp", "localhost:9092")
+			require.ErrorIs(t, err, syscall.ECONNREFUSED)
+		}
+		require.GreaterOrEqual(t, time.Since(began), time.Second)
+	})
 }
