@@ -154,11 +154,7 @@ func (t *term) encodeRuns(x *transaction, runs []shard.Enqueue) (err error) {
 		if p == shard.AnyPartition || p >= partitions {
 			p = topic.Partition(string(q.Run.ID), partitions)
 		}
-		p = nextOnline(p, partitions, offline)
-		x.add(name, p, q.Run.Job, string(q.Run.ID), value)
-		if !slices.Contains(offline, p) {
-			x.markAvoidable(name, p)
-		}
+		x.add(name, nextOnline(p, partitions, offline), q.Run.Job, string(q.Run.ID), value)
 	}
 	return nil
 }

@@ -1,29 +1,15 @@
 package scheduler
 
 import (
-	"context"
-	"fmt"
 	"slices"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/member"
 )
 
 // One record for a partition without a leader keeps a whole transaction from committing. So shards
 // put runs on the other partitions of a queue, and let signals wait (unsent.go).
-
-// slowWrite is how long a write may take before the shard asks whether its partition still has a leader.
-const slowWrite = 2 * time.Second
-
-// partition identifies a partition of a topic.
-type partition struct {
-	topic  string
-	number int32
-}
 
 // leaderless returns the offline partitions of each topic that has some.
 func leaderless(topics kadm.TopicDetails) map[string][]int32 {
@@ -54,20 +40,6 @@ func (q *queues) recheckOffline() {
 	if waiting {
 		q.refresh()
 	}
-}
-
-// awaitOffline returns an error when one of the partitions has no leader, or nil when ctx ends. A write
-// to such a partition would otherwise hold up its shard until the transaction times out.
-func (q *queues) awaitOffline(ctx context.Context, partitions map[partition]bool) error {
-	for clock.Sleep(ctx, slowWrite) {
-		for p := range partitions {
-			if slices.Contains(q.offlinePartitions(p.topic), p.number) {
-				return fmt.Errorf("partition %d of %s: %w", p.number, p.topic, kerr.LeaderNotAvailable)
-			}
-		}
-		q.refresh()
-	}
-	return nil
 }
 
 // hideOffline removes the offline partitions from those that the workers read. A worker that has no

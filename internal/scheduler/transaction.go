@@ -23,22 +23,12 @@ type transaction struct {
 	records []*kgo.Record
 	// jobs contains the job to which each record belongs, or "". The keys of runs do not tell.
 	jobs []string
-	// avoidable contains the partitions that the shard can do without if they go offline.
-	avoidable map[partition]bool
 }
 
 // add adds a record about a job. A nil value deletes the key.
 func (x *transaction) add(name string, p int32, job, key string, value []byte) {
 	x.records = append(x.records, &kgo.Record{Topic: name, Partition: p, Key: []byte(key), Value: value})
 	x.jobs = append(x.jobs, job)
-}
-
-// markAvoidable notes that the next term would not write to a partition if it has lost its leader.
-func (x *transaction) markAvoidable(name string, p int32) {
-	if x.avoidable == nil {
-		x.avoidable = map[partition]bool{}
-	}
-	x.avoidable[partition{name, p}] = true
 }
 
 // transact commits a transaction. After an error the term must end, whether the outcome is
@@ -50,7 +40,12 @@ func (t *term) transact(ctx context.Context, x *transaction) error {
 	t.intake.Begin(t.clock())
 	t.status.committing.Set(time.Now())
 	defer t.status.committing.Clear()
-	outcome, err := t.producer.Transact(ctx, func() error { return t.produce(ctx, x) })
+	outcome, err := t.producer.Transact(ctx, func() error {
+		return txn.WhileOnline(ctx, t.plain, x.records, func(ctx context.Context) error { return t.produce(ctx, x) })
+	})
+	if errors.Is(err, txn.ErrOffline) {
+		t.queues.refresh() // so that the next term avoids that partition
+	}
 	if outcome != txn.Committed {
 		return err
 	}
@@ -60,17 +55,9 @@ func (t *term) transact(ctx context.Context, x *transaction) error {
 
 // produce writes the records. Its error names a record that Kafka will never take.
 func (t *term) produce(ctx context.Context, x *transaction) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	if len(x.avoidable) > 0 {
-		go func() { cancel(t.queues.awaitOffline(ctx, x.avoidable)) }()
-	}
 	r, err := txn.ProduceByLeader(ctx, t.cl, x.records)
 	if err == nil {
 		return nil
-	}
-	if errors.Is(context.Cause(ctx), kerr.LeaderNotAvailable) {
-		err = context.Cause(ctx)
 	}
 	// Other missing rights, such as that for the transactional ID, say nothing about the record's topic.
 	if kafka.Classify(err) == kafka.ClassTooLarge || errors.Is(err, kerr.TopicAuthorizationFailed) {

@@ -89,9 +89,6 @@ func (t *term) sendSignals(ctx context.Context, x *transaction, fresh []run.Even
 		}
 		x.add(t.o.Names.Events(), p, s.from, s.to, s.value)
 		x.records[len(x.records)-1].Headers = []kgo.RecordHeader{{Key: signalHeader}}
-		if p != t.shard {
-			x.markAvoidable(t.o.Names.Events(), p)
-		}
 	}
 	if size > maxUnsentBytes {
 		return false, fmt.Errorf("partitions %v of %s have no leader, and more than %d KiB of signals for their needs and locks are waiting",

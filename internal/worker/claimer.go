@@ -53,6 +53,8 @@ type claimer struct {
 	// partitionFailure is the session's first error about a partition, at partitionFailedAt.
 	partitionFailure  error
 	partitionFailedAt time.Time
+	// metOffline says that a claim has failed because of an offline partition, and that some may still be.
+	metOffline bool
 	// revoked says that partitions were revoked since the session last ended a
 	// transaction.
 	revoked atomic.Bool

@@ -2,6 +2,8 @@ package worker
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -9,6 +11,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/claim"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/internal/kafka/txn"
 )
 
@@ -21,6 +24,9 @@ func (c *claimer) claim(ctx context.Context, session *txn.Session, polled []*kgo
 	defer c.readiness.claiming.Clear()
 	runs, unfit, records := c.decode(polled)
 	unreadable := len(records)
+	offline := c.offlineShards(ctx)
+	runs = slices.DeleteFunc(runs, func(p claim.Polled) bool { return slices.Contains(offline, p.Run.Shard) })
+	unfit = slices.DeleteFunc(unfit, func(r refused) bool { return slices.Contains(offline, r.run.Shard) })
 	said, heartbeat, ok := c.decide(runs)
 	if !ok {
 		return nil
@@ -40,7 +46,14 @@ func (c *claimer) claim(ctx context.Context, session *txn.Session, polled []*kgo
 	// A drain must not cancel the end of a transaction: it would be unknown how it ended.
 	lasting, cancel := txn.TransactionContext(ctx, lastWait)
 	defer cancel()
-	outcome, err := session.Commit(lasting, records)
+	var outcome txn.Outcome
+	err := txn.WhileOnline(lasting, c.w.queries, records, func(ctx context.Context) (err error) {
+		outcome, err = session.Commit(ctx, records)
+		return err
+	})
+	if errors.Is(err, txn.ErrOffline) {
+		c.metOffline = true
+	}
 	c.w.metrics.claimSeconds.Observe(time.Since(begin).Seconds())
 	// The runs do not start after an unknown outcome either. If the claim was committed, their shard
 	// sees that no heartbeat lists them, and dispatches them again.
@@ -59,6 +72,26 @@ func (c *claimer) claim(ctx context.Context, session *txn.Session, polled []*kgo
 	c.w.send(claim.Claimed{Queue: said.Queue, Number: said.Number})
 	c.announce(events, runs, unfit)
 	return nil
+}
+
+// offlineShards returns the shards whose partition of the events has no leader. Their runs cannot be
+// claimed, and would hold up those of all other shards behind them on the queue. So the claimer passes over
+// them. When such a shard is back, it finds that nobody has claimed them, and dispatches them again.
+func (c *claimer) offlineShards(ctx context.Context) (offline []int32) {
+	if !c.metOffline {
+		return nil
+	}
+	leaders, err := fetch.Leaders(ctx, c.w.queries, c.w.o.Names.Events())
+	if err != nil {
+		return nil
+	}
+	for shard, leader := range leaders {
+		if leader < 0 {
+			offline = append(offline, int32(shard))
+		}
+	}
+	c.metOffline = len(offline) > 0
+	return offline
 }
 
 // decode returns the runs of the polled records, those that the worker refuses, and a

@@ -4,6 +4,7 @@ package virtual
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -56,6 +57,7 @@ const (
 func takeOffline(name string, allowed outage) func(*trial) {
 	return func(t *trial) {
 		name, offline := t.names.Prefix+name, t.dice.Int32N(t.shards)
+		t.leaveUnclaimed(offline)
 		leader := t.fake.LeaderFor(name, offline)
 		require.NoError(t.t, t.fake.MoveTopicPartition(name, offline, leader)) // each change has a new epoch
 		refusal := t.fake.Fault(kfake.Fault{
@@ -84,6 +86,23 @@ func takeOffline(name string, allowed outage) func(*trial) {
 		t.await(time.Minute, t.users.answered)
 		t.pass(3 * time.Second)
 	}
+}
+
+// leaveUnclaimed has a shard put runs on their queue, which the workers only read in a second.
+func (t *trial) leaveUnclaimed(shard int32) {
+	readable := time.Now().Add(time.Second)
+	t.relay.play(func(c *call) (kmsg.Response, error) {
+		resp, err := t.relay.forward(c)
+		if c.key() == kmsg.Fetch && strings.HasPrefix(c.process, "worker") {
+			<-time.After(time.Until(readable))
+		}
+		return resp, err
+	})
+	t.pass(600 * time.Millisecond) // the fetches that were waiting have ended
+	for range 4 {
+		t.probe(shard)
+	}
+	t.pass(300 * time.Millisecond)
 }
 
 func removeLeader(resp *kmsg.MetadataResponse, of partition) {
