@@ -88,9 +88,13 @@ func (w *worker) followControl(ctx context.Context, from map[int32]int64) {
 func (w *worker) lookUpControl(ctx context.Context) {
 	tick := time.NewTicker(claim.ControlEvery)
 	defer tick.Stop()
+	// All committed records are below the high watermark, and so are those of open transactions.
+	finder := fetch.NewEndFinder(w.queries, w.o.Names.Control(), w.partitions.ofControl(w.o.Cluster))
 	for {
 		asked := w.mono()
-		end, err := w.endOfControl(ctx)
+		limited, cancel := context.WithTimeout(ctx, member.ControlFresh)
+		end, err := finder.Find(limited)
+		cancel()
 		switch {
 		case ctx.Err() != nil:
 			return
@@ -107,12 +111,4 @@ func (w *worker) lookUpControl(ctx context.Context) {
 		case <-w.progress.soon:
 		}
 	}
-}
-
-// endOfControl returns the high watermark of our cluster's partition of the control
-// topic. All committed records are below it, and so are those of open transactions.
-func (w *worker) endOfControl(ctx context.Context) (int64, error) {
-	ctx, cancel := context.WithTimeout(ctx, member.ControlFresh)
-	defer cancel()
-	return fetch.HighWatermark(ctx, w.queries, w.o.Names.Control(), w.partitions.ofControl(w.o.Cluster))
 }

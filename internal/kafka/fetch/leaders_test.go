@@ -33,6 +33,26 @@ func TestEndComesFromTheCurrentLeader(t *testing.T) {
 	}
 }
 
+func TestEndFinderLeavesADeposedLeader(t *testing.T) {
+	c, o := kafkatest.Fake(t, 3, 1)
+	cl := kafkatest.Client(t, o)
+	finder := fetch.NewEndFinder(cl, "t", 0)
+	for range 2 {
+		end, err := finder.Find(t.Context())
+		require.NoError(t, err)
+		require.Zero(t, end)
+	}
+	_, err := staleleader.Depose(t.Context(), c, cl, "t")
+	require.NoError(t, err)
+	kafkatest.Write(t, c, "t", "recall")
+
+	for range 2 {
+		end, err := finder.Find(t.Context())
+		require.NoError(t, err)
+		require.EqualValues(t, 1, end)
+	}
+}
+
 func TestPollerDoesNotBelieveADeposedLeader(t *testing.T) {
 	c, o := kafkatest.Fake(t, 3, 1)
 	cl := kafkatest.Client(t, o)
