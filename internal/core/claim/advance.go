@@ -57,6 +57,7 @@ func (s *State) execute(q *queue, free int, now Now, out *effects) {
 		if h.stage == ready && h.due(now) <= 0 && s.informed(h, now) && !h.awaitsStarting() {
 			free--
 			h.stage = running
+			q.executed.note(now.Mono)
 			out.add(Exec{Run: h.run, Cleared: s.cleared(h), Keep: s.keeps(&h.run), TooLarge: !s.fits(&h.run)})
 		}
 	}

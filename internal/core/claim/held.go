@@ -175,6 +175,8 @@ type queue struct {
 	// claim; failed is when a claim failed, if none has succeeded since.
 	open                 open
 	claimerAlive, failed mark
+	// executed is when a command was last started.
+	executed mark
 
 	// others is the number of slots that other workers had free at othersAt.
 	others      int

@@ -9,11 +9,14 @@ import (
 // always a little late.
 const overdueAfter = time.Second
 
+// stuckAfter is how long a queue may start no command although runs have slots, before these count as idle.
+const stuckAfter = 5 * time.Second
+
 // Overdue returns how many runs are late and have not started although slots are idle,
 // and how long the first of them has waited here.
 func (s *State) Overdue(now Now) (n int, longest time.Duration) {
 	for _, q := range s.queues() {
-		if q.slotted().executing >= q.slots {
+		if q.allSlotsInUse(now) {
 			continue
 		}
 		for _, h := range slices.Concat(q.taken, q.pending()) {
@@ -24,4 +27,15 @@ func (s *State) Overdue(now Now) (n int, longest time.Duration) {
 		}
 	}
 	return n, longest
+}
+
+// allSlotsInUse reports whether all slots of q are in use. With a backlog of short commands, some slots always
+// belong to runs that wait for Kafka to acknowledge their start. They are in use as long as commands start.
+func (q *queue) allSlotsInUse(now Now) bool {
+	slots := q.slotted()
+	startsCommands := q.executed.set && now.Mono-q.executed.at < stuckAfter
+	if startsCommands {
+		return slots.taken >= q.slots
+	}
+	return slots.executing >= q.slots
 }

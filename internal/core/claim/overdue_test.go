@@ -46,3 +46,31 @@ func TestOverdue(t *testing.T) {
 		require.Equal(t, 1, n)
 	}
 }
+
+// TestBacklogIsNotOverdue checks that a worker that keeps starting commands is full, also while the next
+// run waits for its acknowledgement, and that it is stuck once that takes too long.
+func TestBacklogIsNotOverdue(t *testing.T) {
+	s := claim.New(claim.Config{Cluster: "cluster-a", Slots: 1})
+	wall := time.Date(2026, 11, 21, 10, 0, 0, 0, time.UTC)
+	mono := time.Minute
+	now := func() claim.Now { return claim.Now{Wall: wall.Add(mono), Mono: mono} }
+	overdueAfter := func(d time.Duration) int {
+		mono += d
+		s.Steps([]claim.Input{claim.HeartbeatAcked{Sent: mono}, claim.ControlRead{Asked: mono}}, now())
+		n, _ := s.Overdue(now())
+		return n
+	}
+	var runs []claim.Polled
+	for _, id := range []run.ID{"1", "2", "3"} {
+		runs = append(runs, claim.Polled{Run: run.Run{ID: id, Fence: 1, NotBefore: wall.Add(mono), Cluster: "cluster-a"}})
+	}
+	require.Zero(t, overdueAfter(0))
+	c := s.Decide(run.QueueRuns, runs, now())
+	s.Step(claim.Claimed{Queue: c.Queue, Number: c.Number}, now())
+	first := runs[0].Run.Key()
+	s.Step(claim.StartingAcked{Key: first}, now())
+	s.Step(claim.Exited{Key: first, Outcome: run.Outcome{State: run.StateSucceeded}}, now())
+
+	require.Zero(t, overdueAfter(2*time.Second))
+	require.Equal(t, 2, overdueAfter(3*time.Second))
+}
