@@ -12,13 +12,13 @@ VIRTUAL       := $(QUICK_VIRTUAL) $(LONG_VIRTUAL)
 
 # `test` runs a sample of these packages, and test-long all of their tests. The sample has a tenth of
 # the generated inputs and a few scripts. It leaves out the tests that call repo.Slow.
-SAMPLED := $(addprefix ./internal/,cli kafka/broker server/history $(addprefix core/,claim importer job jobfile lint member schedule shard))
+SAMPLED := $(addprefix ./internal/,admin cli kafka/broker recovery server/history $(addprefix core/,claim importer job jobfile lint member schedule shard))
 # `make test SAMPLE=` leaves the sample out, for when test-long follows.
 SAMPLE ?= quick-sample
 
 # Only test-long runs these. The tests of internal/worker run there in real time, on real sockets and with real commands.
 LONG := ./test/... ./tools/... ./deploy ./examples/... ./cmd/... \
-  $(addprefix ./internal/,admin app recovery server/web worker worker/executor/exec worker/executor/microvm)
+  $(addprefix ./internal/,app server/web worker worker/executor/exec worker/executor/microvm)
 # Of those, these judge lateness, so they run after the others.
 LONG_TIMED     := ./test/e2e/hostile
 LONG_COMPUTING := ./test/sim ./test/sim/model $(filter ./internal/core/%,$(SAMPLED))

@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/recovery"
+	"github.com/belfry-cron/belfry/test/harness/repo"
 )
 
 func sendLetter(t *testing.T, to *query.Topics, d run.DeadLetter) {
@@ -42,6 +43,7 @@ func requireOpenLetters(t *testing.T, on *query.Topics, want ...string) {
 }
 
 func TestLettersWithoutARunSurviveAMoveAndBack(t *testing.T) {
+	repo.Slow(t, "it waits for schedulers, or copies between brokers several times")
 	t.Parallel()
 	_, east := newKafka(t)
 	_, west := newKafka(t)
@@ -66,6 +68,7 @@ func TestLettersWithoutARunSurviveAMoveAndBack(t *testing.T) {
 }
 
 func TestRecoverReopensNoLetter(t *testing.T) {
+	repo.Slow(t, "it waits for schedulers, or copies between brokers several times")
 	t.Parallel()
 	_, east := newKafka(t)
 	_, mirror := newKafka(t)

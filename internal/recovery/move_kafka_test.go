@@ -25,6 +25,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/internal/recovery"
 	"github.com/belfry-cron/belfry/internal/scheduler"
+	"github.com/belfry-cron/belfry/test/harness/repo"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
@@ -55,6 +56,7 @@ func valuesIn(t *testing.T, topics *query.Topics, name string) (values []string)
 }
 
 func TestMoveBetweenKafkasAndBack(t *testing.T) {
+	repo.Slow(t, "it waits for schedulers, or copies between brokers several times")
 	t.Parallel()
 	east, _ := busyKafka(t)
 	c, west := newKafka(t)
@@ -114,6 +116,7 @@ func TestMoveBetweenKafkasAndBack(t *testing.T) {
 }
 
 func TestMoveGivesUpIfARunStaysHeld(t *testing.T) {
+	repo.Slow(t, "it waits for schedulers, or copies between brokers several times")
 	t.Parallel()
 	_, east := newKafka(t)
 	_, west := newKafka(t)
@@ -240,6 +243,7 @@ func TestActivationRaisesFencesAndLeavesAGap(t *testing.T) {
 }
 
 func TestNoDueTimeOfAMoveIsMissed(t *testing.T) {
+	repo.Slow(t, "it waits for schedulers, or copies between brokers several times")
 	t.Parallel()
 	_, east := newKafka(t)
 	_, west := newKafka(t)

@@ -25,6 +25,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 	"github.com/belfry-cron/belfry/internal/recovery"
+	"github.com/belfry-cron/belfry/test/harness/repo"
 )
 
 // topicsOn returns the topics of an installation with one shard.
@@ -173,6 +174,7 @@ func TestRefusedMoveMarksNothing(t *testing.T) {
 
 // TestMoveCopiesALongLedgerOnce interrupts the second transaction of a ledger whose beginning has expired.
 func TestMoveCopiesALongLedgerOnce(t *testing.T) {
+	repo.Slow(t, "it waits for schedulers, or copies between brokers several times")
 	t.Parallel()
 	dir, begin := t.TempDir(), time.Now().Add(-48*time.Hour).Truncate(time.Second).UTC()
 	var want, got []string

@@ -15,6 +15,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/recovery"
 	"github.com/belfry-cron/belfry/internal/scheduler"
+	"github.com/belfry-cron/belfry/test/harness/repo"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
@@ -75,6 +76,7 @@ func TestRecoverAfterAMoveCancelsNoSuccess(t *testing.T) {
 }
 
 func TestMoveDoesNotWaitForADeadWorker(t *testing.T) {
+	repo.Slow(t, "it waits for schedulers, or copies between brokers several times")
 	t.Parallel()
 	_, east := newKafka(t)
 	_, west := newKafka(t)
