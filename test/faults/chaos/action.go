@@ -1,24 +1,22 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
-	"github.com/belfry-cron/belfry/test/harness/site"
+	"github.com/belfry-cron/belfry/test/faults/testbed"
 )
 
-// action is an attack on one victim: how it is done and undone, and whether it took
-// effect, which is asked while it lasts.
-type action struct {
-	name     string
-	do, undo func(context.Context) error
-	took     func(context.Context) bool
+// action is an attack on one victim.
+type action = testbed.Attack
+
+// onProcess makes a verb's attack of one that has no settings.
+func onProcess(attack func(*testbed.Process) action) func(*victim, []string) action {
+	return func(v *victim, _ []string) action { return attack(v.Process) }
 }
 
 // verb is the first word of an attack. Its settings come before its victims.
@@ -39,10 +37,10 @@ const (
 
 func verbs() map[string]verb {
 	return map[string]verb{
-		"kill":      {attack: kill},
-		"terminate": {attack: terminate},
-		"freeze":    {attack: freeze},
-		"cut":       {network: true, attack: cut},
+		"kill":      {attack: onProcess(testbed.Kill)},
+		"terminate": {attack: onProcess(testbed.Terminate)},
+		"freeze":    {attack: onProcess(testbed.Freeze)},
+		"cut":       {network: true, attack: onProcess(testbed.Cut)},
 		"deafen":    {network: true, attack: deafen},
 		"mute":      {network: true, attack: mute},
 		"depose":    {network: true, attack: depose},
@@ -54,6 +52,7 @@ func verbs() map[string]verb {
 		"burn":      {settings: []string{aNumber}, attack: burn},
 		"exhaust":   {attack: exhaust},
 		"surge":     {only: jobsOf, settings: []string{aNumber}, attack: surge},
+		"exceed":    {only: jobsOf, settings: []string{aNumber}, attack: exceed},
 		"flood":     {only: jobsOf, settings: []string{aNumber}, attack: flood},
 		"fail":      {only: jobsOf, settings: []string{aPercent}, attack: fail},
 		"grow":      {only: queueOf, settings: []string{aNumber}, attack: grow},
@@ -116,22 +115,4 @@ func parseAction(words []string) (v verb, settings, victims []string, err error)
 		}
 	}
 	return v, settings, victims, nil
-}
-
-func kill(v *victim, _ []string) action {
-	return action{do: func(context.Context) error { return v.kill() }, undo: v.start, took: v.gone}
-}
-
-func terminate(v *victim, _ []string) action {
-	return action{do: func(context.Context) error { return v.terminate() }, undo: v.start, took: v.gone}
-}
-
-func freeze(v *victim, _ []string) action {
-	signal := func(s syscall.Signal) func(context.Context) error {
-		return func(context.Context) error { return syscall.Kill(v.pid(), s) }
-	}
-	return action{
-		do: signal(syscall.SIGSTOP), undo: signal(syscall.SIGCONT),
-		took: func(context.Context) bool { return site.Stopped(v.pid()) },
-	}
 }

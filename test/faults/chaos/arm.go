@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/test/faults/testbed"
 	"github.com/belfry-cron/belfry/test/faults/verify"
 	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
 	"github.com/belfry-cron/belfry/test/harness/observe"
@@ -24,20 +25,10 @@ import (
 )
 
 const (
-	// warmLimit is how long the load goes on at the most before it is measured: a
-	// cold Kafka takes seconds for a transaction.
-	warmLimit = 90 * time.Second
-	// warmFor is for how many seconds in a row runs must end in time before an arm begins.
-	warmFor = 3
 	// wellFor is for how many seconds in a row all must be well before an attacked arm ends.
 	wellFor = 4
-	// onTime is how long after its time a run has ended if all is well. The longest takes 2 s.
-	onTime = 4 * time.Second
 	// settle bounds each wait for the last runs to end.
 	settle = 2 * time.Minute
-	// nice has members and their commands go before the brokers, which have machines
-	// of their own in life.
-	nice = -10
 )
 
 func workers() []string { return []string{"worker-1", "worker-2", "worker-3"} }
@@ -79,7 +70,7 @@ func (l *lab) newArm(e *experiment, o options, pair int, attacked bool) (*arm, e
 	if err != nil {
 		return nil, err
 	}
-	l.arm = &arm{Installation: i, lab: l, e: e, o: o, attacked: attacked, desk: &pagerduty.Server{}, ports: map[string]string{}, began: now()}
+	l.arm = &arm{Installation: i, lab: l, e: e, o: o, attacked: attacked, desk: &pagerduty.Server{}, ports: map[string]string{}, began: testbed.Now()}
 	l.arm.pagerduty = httptest.NewServer(l.arm.desk)
 	return l.arm, nil
 }
@@ -114,38 +105,50 @@ func (l *lab) live(ctx context.Context, e *experiment, o options, pair int, atta
 	if err := a.begin(ctx); err != nil {
 		return nil, err
 	}
+	f := &figures{Experiment: e.name, Title: e.Title, Pair: pair, Attacked: attacked, Short: o.short, Rate: o.rate, Shards: o.shards, Kafka: o.version}
+	if e.tagged(kafkaOnly) {
+		err = a.measureMessages(ctx, f)
+	} else {
+		err = a.measureRuns(ctx, f)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if l.kafka == nil {
+		return f, nil
+	}
+	return f, l.kafka.Overseer.Forget(ctx, a.Names.Prefix)
+}
+
+// measureRuns carries the experiment out, and has the runs judged.
+func (a *arm) measureRuns(ctx context.Context, f *figures) error {
 	following, unfollow := context.WithCancel(context.WithoutCancel(ctx))
 	var follower sync.WaitGroup
 	follower.Go(func() { a.Follow(following, nil) })
 	defer follower.Wait()
 	defer unfollow()
-	if err := a.warmUp(ctx); err != nil {
-		return nil, err
+	if err := testbed.WarmUp(ctx, a.Installation); err != nil {
+		return err
 	}
 	if err := a.warmUpMessages(ctx); err != nil {
-		return nil, err
+		return err
 	}
-	f := &figures{Experiment: e.name, Title: e.Title, Pair: pair, Attacked: attacked, Short: o.short, Rate: o.rate, Shards: o.shards, Kafka: o.version, Load: load()}
 	if err := a.method(ctx, f); err != nil {
-		return nil, err
+		return err
 	}
 	evidence, err := a.end(ctx, f)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	judged, err := check.Judge(evidence)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if evidence.Load != nil {
 		site.Logf("the backlog needed %s, and runs were late for %s", judged.Backlog.Round(time.Second), judged.Recovery.Round(time.Second))
 	}
 	f.add(a, &evidence, judged)
-	unfollow()
-	if l.kafka == nil {
-		return f, nil
-	}
-	return f, l.overseer.Forget(ctx, a.Names.Prefix)
+	return nil
 }
 
 // group names the arms of a pair.
@@ -159,8 +162,12 @@ func group(attacked bool) string {
 // begin starts everything and puts the jobs into force.
 func (a *arm) begin(ctx context.Context) error {
 	a.Wrappers, a.Binaries, a.skews = map[string][]string{}, map[string]string{}, map[string]time.Duration{}
-	if a.lab.apart == nil {
-		a.Nice = nice
+	if a.e.tagged(kafkaOnly) {
+		return a.startVerifier(ctx)
+	}
+	// With priority, the commands of an overload would leave the brokers no processor time at all.
+	if a.lab.apart == nil && !a.e.uses("exceed") {
+		a.Nice = testbed.Nice
 	}
 	if err := a.makeTopics(ctx); err != nil {
 		return err
@@ -207,7 +214,7 @@ func (a *arm) makeTopics(ctx context.Context) error {
 		return err
 	}
 	// An earlier arm may have left all partitions to few brokers.
-	return a.lab.overseer.Balance(ctx)
+	return a.lab.kafka.Overseer.Balance(ctx)
 }
 
 func (a *arm) start(name string) error {
@@ -230,6 +237,9 @@ func (a *arm) start(name string) error {
 
 // members returns those of this arm.
 func (a *arm) members() []string {
+	if a.e.tagged(kafkaOnly) {
+		return nil
+	}
 	if a.e.tagged(up) {
 		return []string{up}
 	}
@@ -278,21 +288,6 @@ func (a *arm) startWatch(ctx context.Context, prometheus, alertmanager string) e
 	return err
 }
 
-// warmUp has the load go on until runs have ended in time for some seconds.
-func (a *arm) warmUp(ctx context.Context) error {
-	inTime := 0
-	for limit := time.Now().Add(warmLimit); time.Now().Before(limit) && inTime < warmFor; {
-		inTime++
-		if done := a.Progress(time.Now().Add(-onTime)); done.Ended == 0 || done.Open > 0 {
-			inTime = 0
-		}
-		if err := site.Wait(ctx, time.Second); err != nil {
-			return err
-		}
-	}
-	return nil // the steady state tells
-}
-
 // method measures the load undisturbed, does what the experiment says, undoes it, and
 // measures on. The control arm does the same and leaves the attacks out.
 func (a *arm) method(ctx context.Context, f *figures) (err error) {
@@ -303,15 +298,18 @@ func (a *arm) method(ctx context.Context, f *figures) (err error) {
 	defer stop()
 	// An interrupted attack is undone as well.
 	defer func() { err = errors.Join(err, a.lab.heal(context.WithoutCancel(ctx))) }()
-	f.Began = now()
+	f.Began, f.Load = testbed.Now(), testbed.Load()
 	stopTimers := a.startTimers(ctx)
 	defer func() { err = errors.Join(err, stopTimers()) }()
 	if err := site.Wait(ctx, a.o.calm); err != nil {
 		return err
 	}
-	f.Struck = now()
+	f.Struck = testbed.Now()
 	since, whole := f.Struck, true
 	for _, step := range a.e.Method {
+		if a.e.limit > 0 && time.Since(f.Struck) > a.e.limit {
+			break
+		}
 		if step.words()[0] == doctorFinds {
 			f.Expected = append(f.Expected, a.doctor(ctx, step))
 			continue
@@ -321,10 +319,10 @@ func (a *arm) method(ctx context.Context, f *figures) (err error) {
 			if parseGoal(step.words()) != nil || !whole && step.Tolerance.Range[0] > 0 {
 				continue
 			}
-			f.Expected = append(f.Expected, expectation{What: step.Name, Tolerance: step.Tolerance.String(), From: since, Until: now(), activity: step})
+			f.Expected = append(f.Expected, expectation{What: step.Name, Tolerance: step.Tolerance.String(), From: since, Until: testbed.Now(), activity: step})
 			continue
 		}
-		since, whole = now(), step.pause() <= a.o.pause
+		since, whole = testbed.Now(), step.pause() <= a.o.pause
 		if err := a.act(ctx, &step); err != nil {
 			return err
 		}
@@ -334,16 +332,16 @@ func (a *arm) method(ctx context.Context, f *figures) (err error) {
 			return err
 		}
 	}
-	f.Healed = now()
+	f.Healed = testbed.Now()
 	if err := site.Wait(ctx, a.o.after); err != nil {
 		return err
 	}
-	for limit := f.Healed.Add(a.o.mend); a.attacked && a.unwell() && now().Before(limit); {
+	for limit := f.Healed.Add(a.o.mend); a.attacked && a.unwell() && testbed.Now().Before(limit); {
 		if err := site.Wait(ctx, time.Second); err != nil {
 			return err
 		}
 	}
-	f.Ended = now()
+	f.Ended = testbed.Now()
 	return nil
 }
 
@@ -351,7 +349,7 @@ func (a *arm) method(ctx context.Context, f *figures) (err error) {
 func (a *arm) unwell() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.Progress(time.Now().Add(-onTime)).Open > 0 {
+	if a.overdue() > 0 {
 		a.behind = len(a.seconds)
 	}
 	var need needs
@@ -437,14 +435,4 @@ func (a *arm) keep(events []run.Event) error {
 		return err
 	}
 	return os.WriteFile(filepath.Join(a.Dir, "events.json"), text, 0o600)
-}
-
-// load is the load average of the machine over the last minute.
-func load() string {
-	text, err := os.ReadFile("/proc/loadavg")
-	if err != nil {
-		return "unknown"
-	}
-	one, _, _ := strings.Cut(string(text), " ")
-	return one
 }

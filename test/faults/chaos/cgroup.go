@@ -9,19 +9,20 @@ import (
 	"os/exec"
 	"strconv"
 
+	"github.com/belfry-cron/belfry/test/faults/testbed"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
 // cgroup returns the group of a victim and its neighbours. It stays, without a bound, until the lab
 // ends.
 func (v *victim) cgroup(controller string) site.Cgroup {
-	return site.NewCgroup(controller, fmt.Sprintf("%s-%s-%d", v.lab.mark(), v.name, v.pid()))
+	return site.NewCgroup(controller, fmt.Sprintf("%s-%s-%d", v.lab.mark(), v.Name, v.Pid()))
 }
 
 // neighbour starts a script in a group. The script is killed when the returned pipe is closed,
 // which also happens if this program dies.
 func neighbour(g site.Cgroup, script string) (io.Closer, error) {
-	cmd := exec.Command("nice", "-n", strconv.Itoa(nice), "sh", "-c",
+	cmd := exec.Command("nice", "-n", strconv.Itoa(testbed.Nice), "sh", "-c",
 		`echo $$ >"$0/cgroup.procs" || exit; `+script+` & read -r _; kill -9 $!`, g.Dir)
 	life, err := cmd.StdinPipe()
 	if err == nil {
@@ -38,11 +39,11 @@ func neighbour(g site.Cgroup, script string) (io.Closer, error) {
 func throttle(v *victim, settings []string) action {
 	g := v.cgroup("cpu")
 	return action{
-		do: func(context.Context) error {
-			return errors.Join(g.Throttle(number(settings[0])), g.Adopt(v.pid()))
+		Do: func(context.Context) error {
+			return errors.Join(g.Throttle(number(settings[0])), g.Adopt(v.Pid()))
 		},
-		undo: func(context.Context) error { return g.Throttle(0) },
-		took: func(context.Context) bool { return g.Throttled() },
+		Undo: func(context.Context) error { return g.Throttle(0) },
+		Took: func(context.Context) bool { return g.Throttled() },
 	}
 }
 
@@ -51,8 +52,8 @@ func burn(v *victim, settings []string) action {
 	host := throttle(v, []string{"33"})
 	var loops []io.Closer
 	return action{
-		do: func(ctx context.Context) error {
-			if err := host.do(ctx); err != nil {
+		Do: func(ctx context.Context) error {
+			if err := host.Do(ctx); err != nil {
 				return err
 			}
 			for range int(number(settings[0])) {
@@ -64,13 +65,13 @@ func burn(v *victim, settings []string) action {
 			}
 			return nil
 		},
-		undo: func(ctx context.Context) error {
+		Undo: func(ctx context.Context) error {
 			for _, loop := range loops {
 				_ = loop.Close()
 			}
-			return host.undo(ctx)
+			return host.Undo(ctx)
 		},
-		took: host.took,
+		Took: host.Took,
 	}
 }
 
@@ -81,20 +82,20 @@ func exhaust(v *victim, _ []string) action {
 	g := v.cgroup("memory")
 	var hog io.Closer
 	return action{
-		do: func(context.Context) error {
-			err := errors.Join(g.LimitMemory(memory), g.Adopt(v.pid()),
-				os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", v.pid()), []byte("1000"), 0o644))
+		Do: func(context.Context) error {
+			err := errors.Join(g.LimitMemory(memory), g.Adopt(v.Pid()),
+				os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", v.Pid()), []byte("1000"), 0o644))
 			if err == nil {
 				hog, err = neighbour(g, "tail /dev/zero")
 			}
 			return err
 		},
-		undo: func(ctx context.Context) error {
+		Undo: func(ctx context.Context) error {
 			if hog != nil {
 				_ = hog.Close()
 			}
-			return errors.Join(v.end(ctx), v.start(ctx))
+			return errors.Join(v.end(ctx), v.Start(ctx))
 		},
-		took: v.gone,
+		Took: v.Gone,
 	}
 }

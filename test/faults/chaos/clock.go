@@ -34,29 +34,29 @@ func clock(v *victim, settings []string) action {
 	others := func(program string) func(context.Context) error {
 		return func(ctx context.Context) error {
 			if v.skew == nil {
-				return fmt.Errorf("%s has no clock of its own: schedulers and workers have", v.name)
+				return fmt.Errorf("%s has no clock of its own: schedulers and workers have", v.Name)
 			}
-			if err := v.terminate(); err != nil {
+			if err := v.Terminate(); err != nil {
 				return err
 			}
 			v.skew(program)
-			return v.start(ctx)
+			return v.Start(ctx)
 		}
 	}
-	program := filepath.Join(v.lab.dir, "skewed-"+v.name)
+	program := filepath.Join(v.lab.dir, "skewed-"+v.Name)
 	return action{
-		do: func(ctx context.Context) error {
+		Do: func(ctx context.Context) error {
 			bin, err := v.lab.skewedBinary(ctx)
 			if err != nil {
 				return err
 			}
-			v.lab.arm.skews[v.name] = duration(settings[0])
+			v.lab.arm.skews[v.Name] = duration(settings[0])
 			script := fmt.Sprintf("#!/bin/sh\nBELFRY_TEST_SKEW=%s exec %s \"$@\"\n", settings[0], bin)
 			return errors.Join(os.WriteFile(program, []byte(script), 0o700), others(program)(ctx))
 		},
-		undo: others(""),
-		took: func(context.Context) bool {
-			off, err := v.lab.clockOf(v.name)
+		Undo: others(""),
+		Took: func(context.Context) bool {
+			off, err := v.lab.clockOf(v.Name)
 			return err == nil && off.Abs() > 2*time.Second
 		},
 	}
@@ -163,9 +163,9 @@ func (l *lab) offsetBrokers(by time.Duration) error {
 func setClocks(v *victim, settings []string) action {
 	by := duration(settings[0])
 	return action{
-		do:   func(context.Context) error { return v.lab.offsetBrokers(by) },
-		undo: func(context.Context) error { return v.lab.offsetBrokers(0) },
-		took: func(ctx context.Context) bool {
+		Do:   func(context.Context) error { return v.lab.offsetBrokers(by) },
+		Undo: func(context.Context) error { return v.lab.offsetBrokers(0) },
+		Took: func(ctx context.Context) bool {
 			exporters, _ := v.lab.kafka.Exporters()
 			header, _, err := get(ctx, exporters[len(exporters)-1], "/-/healthy")
 			if err != nil {

@@ -26,25 +26,25 @@ const (
 // give or take the second.
 func delay(v *victim, settings []string) action {
 	mean, jitter := duration(settings[0]), duration(settings[1])
-	divert := rule(v, "INPUT", "NFQUEUE", "-s", strings.Join(v.lab.beyondZoneOf(v.name), ","))
+	divert := rule(v, "INPUT", "NFQUEUE", "-s", strings.Join(v.lab.beyondZoneOf(v.Name), ","))
 	var queue *netlink.Conn
 	return action{
-		do: func(ctx context.Context) (err error) {
-			if queue, err = openQueue(v.host.Space); err != nil {
+		Do: func(ctx context.Context) (err error) {
+			if queue, err = openQueue(v.Host.Space); err != nil {
 				return fmt.Errorf("opening the queue of packets: %w", err)
 			}
 			go hold(queue, func() time.Duration { return mean - jitter + rand.N(2*jitter) })
-			return divert.do(ctx)
+			return divert.Do(ctx)
 		},
-		undo: func(ctx context.Context) error {
+		Undo: func(ctx context.Context) error {
 			if queue == nil {
 				return nil
 			}
-			err := divert.undo(ctx)
+			err := divert.Undo(ctx)
 			time.AfterFunc(mean+jitter, func() { _ = queue.Close() }) // closing drops what it holds
 			return err
 		},
-		took: divert.took,
+		Took: divert.Took,
 	}
 }
 

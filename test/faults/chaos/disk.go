@@ -52,14 +52,14 @@ func damage(v *victim, _ []string) action {
 func spoil(l *lab, harm, repair string, with error) action {
 	d, owner := l.disk(), l.node(diskOwner)
 	return action{
-		do: func(ctx context.Context) error {
+		Do: func(ctx context.Context) error {
 			l.struck = true
 			return d.run(ctx, harm)
 		},
-		undo: func(ctx context.Context) error {
-			return errors.Join(owner.end(ctx), d.run(ctx, repair), owner.start(ctx))
+		Undo: func(ctx context.Context) error {
+			return errors.Join(owner.end(ctx), d.run(ctx, repair), owner.Start(ctx))
 		},
-		took: func(context.Context) bool {
+		Took: func(context.Context) bool {
 			probe := filepath.Join(d.dir, "probe")
 			defer func() { _ = os.Remove(probe) }()
 			return errors.Is(os.WriteFile(probe, make([]byte, 1<<20), 0o600), with)

@@ -104,5 +104,5 @@ func (s *nameServer) attack(wait time.Duration, broken bool) action {
 			return nil
 		}
 	}
-	return action{do: set(wait, broken), undo: set(0, false), took: func(context.Context) bool { return s.asked.Load() > 0 }}
+	return action{Do: set(wait, broken), Undo: set(0, false), Took: func(context.Context) bool { return s.asked.Load() > 0 }}
 }

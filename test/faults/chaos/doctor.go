@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
+	"github.com/belfry-cron/belfry/test/faults/testbed"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
@@ -23,12 +24,12 @@ func isDoctor(words []string) bool { return len(words) == 2 && words[0] == docto
 // doctor runs the probe in both arms, so that they bear the same load, and keeps
 // the output beside the logs.
 func (a *arm) doctor(ctx context.Context, step activity) expectation {
-	x := expectation{What: step.Name, Tolerance: step.Tolerance.String(), From: now(), Untimed: true, activity: step}
+	x := expectation{What: step.Name, Tolerance: step.Tolerance.String(), From: testbed.Now(), Untimed: true, activity: step}
 	out, failed := a.Run(ctx, "doctor", "-o", "json")
 	if failed != nil && diagnosed(out, step.words()[1], a.Names.Events()) {
 		x.Worst = 1
 	}
-	x.Until, x.Held = now(), step.Tolerance.holds(x.Worst)
+	x.Until, x.Held = testbed.Now(), step.Tolerance.holds(x.Worst)
 	if err := os.WriteFile(filepath.Join(a.Dir, "doctor.json"), []byte(out), 0o600); err != nil || a.attacked && !x.Held {
 		site.Logf("  doctor: %v", errors.Join(err, failed))
 	}

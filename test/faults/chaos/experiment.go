@@ -30,6 +30,8 @@ type experiment struct {
 	} `yaml:"configuration"`
 
 	name string // of its file
+	// limit is the time after which the rest of the method is left out, or 0.
+	limit time.Duration
 }
 
 type hypothesis struct {

@@ -19,7 +19,7 @@ func hang(v *victim, _ []string) action {
 	a := v.lab.arm
 	var cl *kgo.Client
 	return action{
-		do: func(ctx context.Context) (err error) {
+		Do: func(ctx context.Context) (err error) {
 			if cl, err = txn.NewClient(v.lab.client, a.Names.Prefix+"hanging", kgo.TransactionTimeout(hangLimit)); err != nil {
 				return err
 			}
@@ -32,14 +32,14 @@ func hang(v *victim, _ []string) action {
 			}
 			return cl.ProduceSync(ctx, records...).FirstErr()
 		},
-		undo: func(ctx context.Context) error {
+		Undo: func(ctx context.Context) error {
 			if cl == nil {
 				return nil
 			}
 			defer cl.Close()
 			return cl.EndTransaction(ctx, kgo.TryAbort)
 		},
-		took: func(ctx context.Context) bool {
+		Took: func(ctx context.Context) bool {
 			stable, err := fetch.LastStableOffset(ctx, cl, a.Names.State(), 0)
 			if err != nil {
 				return false

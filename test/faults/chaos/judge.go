@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/test/faults/testbed"
 	"github.com/belfry-cron/belfry/test/harness/site"
 	"github.com/belfry-cron/belfry/test/sim/check"
 )
@@ -30,7 +31,7 @@ func judgeOutside(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	until := now().Add(-undecided)
+	until := testbed.Now().Add(-undecided)
 	from := until.Add(-duration(args[0]))
 	e, err := site.Collect(func(name string, each func(*kgo.Record) error) error {
 		return site.Read(ctx, o)(name, func(r *kgo.Record) error {

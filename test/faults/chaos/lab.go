@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"golang.org/x/sys/unix"
 
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/test/faults/testbed"
 	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
@@ -27,14 +27,13 @@ const zones = 3
 // ZooKeepers, which outlives the arms. Each process has a host of its own, as far as the
 // network goes, but for ZooKeepers.
 type lab struct {
-	dir      string
-	bin      string
-	kafka    *kafkatest.Cluster // nil in the lab of `belfry up`
-	client   kafka.Options
-	overseer *kafkatest.Overseer
-	apart    error       // why there are no hosts; nil if there are
-	tags     []string    // of the experiments for which it was made
-	names    *nameServer // nil unless they ask for one
+	dir    string
+	bin    string
+	kafka  *testbed.Kafka // nil in the lab of `belfry up`
+	client kafka.Options
+	apart  error       // why there are no hosts; nil if there are
+	tags   []string    // of the experiments for which it was made
+	names  *nameServer // nil unless they ask for one
 
 	arm    *arm // the one that lives
 	deeds  []*deed
@@ -47,6 +46,7 @@ type lab struct {
 type deed struct {
 	action
 
+	name        string
 	from, until time.Time
 	took        bool
 }
@@ -90,12 +90,14 @@ func (l *lab) start(ctx context.Context, e *experiment, o options) error {
 }
 
 func (l *lab) startKafka(ctx context.Context, e *experiment, o options) (err error) {
-	site.Logf("starting Kafka %s", o.version)
 	with := kafkatest.Options{
 		Version: o.version, Dir: filepath.Join(l.dir, "kafka"), Watched: true, DefaultTimeouts: true, Apart: true, Spare: 2 * zones,
 	}
 	if o.version != kafkatest.ZooKeeper {
 		with.Controllers = zones
+	}
+	if e.tagged(kafkaOnly) {
+		with.Controllers, with.Watched = 0, false
 	}
 	if e.tagged(dnsOf) {
 		with.Domain = domain
@@ -109,19 +111,15 @@ func (l *lab) startKafka(ctx context.Context, e *experiment, o options) (err err
 	if err != nil {
 		return err
 	}
-	if l.kafka, err = kafkatest.Start(ctx, with); errors.Is(err, kafkatest.ErrNotApart) && !e.tagged(dnsOf) {
-		l.apart, with.Apart = err, false
-		l.kafka, err = kafkatest.Start(ctx, with)
-	}
-	if err == nil && e.tagged(dnsOf) {
-		err = l.startNames()
-	}
+	l.kafka, err = testbed.StartKafka(ctx, with)
 	if err != nil {
 		return err
 	}
-	l.client = kafka.Options{Brokers: l.kafka.Brokers()}
-	l.overseer, err = kafkatest.NewOverseer(l.client.Brokers)
-	return err
+	l.client, l.apart = l.kafka.Client, l.kafka.NotApart
+	if e.tagged(dnsOf) {
+		return l.startNames()
+	}
+	return nil
 }
 
 // stop ends all processes and removes the lab, so that it can be started again. If keep is set,
@@ -133,9 +131,6 @@ func (l *lab) stop() error {
 	defer func() { *l = lab{} }()
 	if l.names != nil {
 		_ = l.names.conn.Close()
-	}
-	if l.overseer != nil {
-		l.overseer.Close()
 	}
 	if l.kafka != nil {
 		l.kafka.Stop()
@@ -177,19 +172,19 @@ func (l *lab) do(ctx context.Context, words []string) error {
 			return err
 		}
 		for _, v := range victims {
-			if verb.network && v.host == nil {
-				return fmt.Errorf("%s: %w", v.name, cmp.Or(l.apart, errHere))
+			if verb.network && v.Host == nil {
+				return fmt.Errorf("%s: %w", v.Name, cmp.Or(l.apart, errHere))
 			}
-			d := &deed{action: verb.attack(v, settings), from: now()}
-			d.name = strings.Join(slices.Concat(words[:1], settings, []string{v.name}), " ")
+			d := &deed{action: verb.attack(v, settings), from: testbed.Now()}
+			d.name = strings.Join(slices.Concat(words[:1], settings, []string{v.Name}), " ")
 			if _, err := fmt.Fprintf(l.diary, "%s %s\n", d.from.Format(time.TimeOnly), d.name); err != nil {
 				return err
 			}
 			l.deeds = append(l.deeds, d)
 			l.arm.deeds = append(l.arm.deeds, d)
-			l.struck = l.struck || l.nodes()[v.name] > 0
+			l.struck = l.struck || l.nodes()[v.Name] > 0
 			site.Logf("  %s", d.name)
-			if err := d.do(ctx); err != nil {
+			if err := d.Do(ctx); err != nil {
 				return fmt.Errorf("%s: %w", d.name, err)
 			}
 		}
@@ -201,9 +196,9 @@ func (l *lab) do(ctx context.Context, words []string) error {
 func (l *lab) heal(ctx context.Context) error {
 	var errs []error
 	for _, d := range slices.Backward(l.deeds) {
-		d.took = d.action.took(ctx)
-		errs = append(errs, d.undo(ctx))
-		d.until = now()
+		d.took = d.action.Took(ctx)
+		errs = append(errs, d.Undo(ctx))
+		d.until = testbed.Now()
 		_, err := fmt.Fprintf(l.diary, "%s undone: %s\n", d.until.Format(time.TimeOnly), d.name)
 		errs = append(errs, err)
 	}
@@ -215,10 +210,6 @@ func (l *lab) heal(ctx context.Context) error {
 		return nil
 	}
 	l.struck = false
-	_, err := l.overseer.Await(ctx, kafkatest.WholeLimit, func(all []kadm.PartitionDetail) bool {
-		return kafkatest.Whole(all) && l.overseer.Answer(ctx, []int32{1, 2, 3})
-	})
+	_, err := l.kafka.AwaitWhole(ctx)
 	return err
 }
-
-func now() time.Time { return time.Now().UTC().Round(0) }

@@ -47,7 +47,7 @@ func TestEachAttackTakesEffectAndIsUndone(t *testing.T) {
 			deeds := l.deeds
 			require.NotEmpty(t, deeds)
 			for _, d := range deeds {
-				site.Await(t, patience, "an effect of "+d.name, func() bool { return d.action.took(t.Context()) })
+				site.Await(t, patience, "an effect of "+d.name, func() bool { return d.action.Took(t.Context()) })
 			}
 			require.NoError(t, l.heal(t.Context()))
 			require.Empty(t, l.deeds)
@@ -55,7 +55,7 @@ func TestEachAttackTakesEffectAndIsUndone(t *testing.T) {
 				require.True(t, d.took, d.name)
 				// The kernel's count of what it has throttled stays.
 				if !strings.HasPrefix(d.name, "throttle") && !strings.HasPrefix(d.name, "burn") {
-					site.Await(t, patience, "the end of "+d.name, func() bool { return !d.action.took(t.Context()) })
+					site.Await(t, patience, "the end of "+d.name, func() bool { return !d.action.Took(t.Context()) })
 				}
 			}
 		})

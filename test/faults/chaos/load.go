@@ -61,9 +61,11 @@ func addTicks(f *site.JobFile, name string, n int) {
 }
 
 // surge has so many times as many jobs due each second.
-func surge(v *victim, settings []string) action {
+func surge(v *victim, settings []string) action { return surgeBy(v, number(settings[0])) }
+
+func surgeBy(v *victim, factor float64) action {
 	const name = tick + "more-"
-	return burden(v, name, func(f *site.JobFile, rate int, factor float64) { addTicks(f, name, int(float64(rate)*(factor-1))) }, settings[0])
+	return burden(v, name, func(f *site.JobFile, rate int, factor float64) { addTicks(f, name, int(float64(rate)*(factor-1))) }, factor)
 }
 
 // fail adds jobs that always fail, until they are so many percent of all runs.
@@ -73,11 +75,11 @@ func fail(v *victim, settings []string) action {
 		for i := range int(float64(rate) * percent / (100 - percent)) {
 			f.Add(name+strconv.Itoa(i), "* * * * * *", "", 1, "overlap: allow, jitter: 1s")
 		}
-	}, settings[0])
+	}, number(settings[0]))
 }
 
 // burden puts more jobs into force. It took effect if one of them has started.
-func burden(v *victim, name string, add func(f *site.JobFile, rate int, size float64), setting string) action {
+func burden(v *victim, name string, add func(f *site.JobFile, rate int, size float64), size float64) action {
 	apply := func(size float64) func(context.Context) error {
 		return func(ctx context.Context) error {
 			a := v.lab.arm
@@ -92,7 +94,7 @@ func burden(v *victim, name string, add func(f *site.JobFile, rate int, size flo
 			return a.Apply(ctx, name+"jobs.yaml", text)
 		}
 	}
-	return action{do: apply(number(setting)), undo: apply(0), took: v.lab.arm.hasStarted(name)}
+	return action{Do: apply(size), Undo: apply(0), Took: v.lab.arm.hasStarted(name)}
 }
 
 // hasStarted returns a function that reports whether a job has started whose name begins so.
@@ -109,13 +111,13 @@ func grow(v *victim, settings []string) action {
 	a := v.lab.arm
 	queue := a.Names.Runs(a.Cluster)
 	return action{
-		do: func(ctx context.Context) error {
+		Do: func(ctx context.Context) error {
 			_, err := a.Run(ctx, "topics", "resize", queue, "--partitions", settings[0])
 			return err
 		},
-		undo: func(context.Context) error { return nil },
-		took: func(ctx context.Context) bool {
-			ends, err := v.lab.overseer.ListEndOffsets(ctx, queue)
+		Undo: func(context.Context) error { return nil },
+		Took: func(ctx context.Context) bool {
+			ends, err := v.lab.kafka.Overseer.ListEndOffsets(ctx, queue)
 			return err == nil && ends[queue][int32(number(settings[0]))-1].Offset > 0
 		},
 	}

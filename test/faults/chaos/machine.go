@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/belfry-cron/belfry/test/faults/testbed"
 	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
 )
 
@@ -86,7 +87,7 @@ func (l *lab) roundTrip(ctx context.Context) (seconds float64) {
 	}
 	_ = l.hostOf("worker-2").Do(func() { // 0 if the host cannot be entered
 		begun := time.Now()
-		reachable(ctx, l.kafka.Host("broker-1").Address)
+		testbed.Reachable(ctx, l.kafka.Host("broker-1").Address)
 		seconds = time.Since(begun).Seconds()
 	})
 	return seconds

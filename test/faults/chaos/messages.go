@@ -6,9 +6,15 @@ import (
 	"net/http/httptest"
 	"time"
 
+	"github.com/belfry-cron/belfry/test/faults/testbed"
 	"github.com/belfry-cron/belfry/test/faults/verify"
 	"github.com/belfry-cron/belfry/test/harness/site"
+	"github.com/belfry-cron/belfry/test/sim/check"
 )
+
+// kafkaOnly is the tag of experiments that only count messages. Their lab has no Belfry and no alerts, and
+// its brokers are also the controllers. On two cores, all that would take the processors from the brokers.
+const kafkaOnly = "kafka-only"
 
 const (
 	// offered is how many messages are written each second where a probe counts
@@ -25,7 +31,7 @@ const (
 
 func (a *arm) startVerifier(ctx context.Context) (err error) {
 	name := a.Names.Prefix + "verify"
-	if err := a.lab.overseer.Create(ctx, name, verify.Lanes(), nil); err != nil {
+	if err := a.lab.kafka.Overseer.Create(ctx, name, verify.Lanes(), nil); err != nil {
 		return err
 	}
 	a.verifier, err = verify.Start(ctx, verify.Options{
@@ -45,7 +51,7 @@ func (a *arm) warmUpMessages(ctx context.Context) error {
 	if a.verifier == nil {
 		return nil
 	}
-	deadline := time.Now().Add(warmLimit)
+	deadline := time.Now().Add(testbed.WarmLimit)
 	for steady := 0; steady < messagesWarmFor && time.Now().Before(deadline); {
 		if err := site.Wait(ctx, time.Second); err != nil {
 			return err
@@ -56,4 +62,17 @@ func (a *arm) warmUpMessages(ctx context.Context) error {
 		}
 	}
 	return nil // if it never was steady, the pair will be invalid
+}
+
+// measureMessages carries out an experiment that has no runs. The pair judges the tally of the messages.
+func (a *arm) measureMessages(ctx context.Context, f *figures) error {
+	if err := a.warmUpMessages(ctx); err != nil {
+		return err
+	}
+	if err := a.method(ctx, f); err != nil {
+		return err
+	}
+	f.Messages = new(a.verifier.Close(settle))
+	f.add(a, &check.Evidence{}, check.Report{Verdict: check.Pass})
+	return nil
 }

@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -16,21 +14,6 @@ import (
 
 	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
 )
-
-func cut(v *victim, _ []string) action {
-	return action{do: v.host.Cut, undo: v.host.Join, took: func(ctx context.Context) bool { return !reachable(ctx, v.host.Address) }}
-}
-
-// reachable reports whether a host answers, if only that nobody listens there.
-func reachable(ctx context.Context, address string) bool {
-	ctx, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
-	defer cancel()
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address+":9")
-	if err == nil {
-		_ = conn.Close()
-	}
-	return err == nil || errors.Is(err, syscall.ECONNREFUSED)
-}
 
 // eth0 is the interface of each host.
 const eth0 = "eth0"
@@ -42,12 +25,12 @@ func mute(v *victim, _ []string) action { return rule(v, "OUTPUT", "DROP", "-o",
 // depose cuts a broker off from the controllers, while clients and the other brokers still reach it.
 // It took effect if the controller has fenced the broker, and the broker does not know that.
 func depose(v *victim, _ []string) action {
-	number, isBroker := strings.CutPrefix(v.name, "broker-")
+	number, isBroker := strings.CutPrefix(v.Name, "broker-")
 	if !isBroker || v.lab.kafka.Version() == kafkatest.ZooKeeper {
 		return action{
-			do:   func(context.Context) error { return errors.New("only a broker with KRaft can be deposed") },
-			undo: func(context.Context) error { return nil },
-			took: func(context.Context) bool { return false },
+			Do:   func(context.Context) error { return errors.New("only a broker with KRaft can be deposed") },
+			Undo: func(context.Context) error { return nil },
+			Took: func(context.Context) bool { return false },
 		}
 	}
 	var controllers []string
@@ -57,7 +40,7 @@ func depose(v *victim, _ []string) action {
 	id, _ := strconv.ParseInt(number, 10, 32) // the lab has named the broker
 	deposed, neighbour := int32(id), int32(id%zones+1)
 	a := rule(v, "OUTPUT", "DROP", "-d", strings.Join(controllers, ","))
-	a.took = func(ctx context.Context) bool {
+	a.Took = func(ctx context.Context) bool {
 		own, ownErr := liveBrokers(ctx, v.lab.client.Brokers[deposed-1])
 		others, othersErr := liveBrokers(ctx, v.lab.client.Brokers[neighbour-1])
 		if ownErr != nil || othersErr != nil {
@@ -99,12 +82,12 @@ func lose(v *victim, settings []string) action {
 func rule(v *victim, chain, target string, match ...string) action {
 	run := func(do string) func(context.Context) error {
 		return func(ctx context.Context) error {
-			_, err := v.host.Run(ctx, slices.Concat([]string{"iptables", "-w", do, chain}, match, []string{"-j", target})...)
+			_, err := v.Host.Run(ctx, slices.Concat([]string{"iptables", "-w", do, chain}, match, []string{"-j", target})...)
 			return err
 		}
 	}
-	return action{do: run("-A"), undo: run("-D"), took: func(ctx context.Context) bool {
-		listed, err := v.host.Run(ctx, "iptables", "-w", "-L", chain, "-v", "-x", "-n")
+	return action{Do: run("-A"), Undo: run("-D"), Took: func(ctx context.Context) bool {
+		listed, err := v.Host.Run(ctx, "iptables", "-w", "-L", chain, "-v", "-x", "-n")
 		return err == nil && slices.ContainsFunc(strings.Split(listed, "\n"), func(line string) bool {
 			f := strings.Fields(line)
 			return len(f) > 2 && f[2] == target && f[0] != "0"
@@ -114,16 +97,16 @@ func rule(v *victim, chain, target string, match ...string) action {
 
 func slow(v *victim, settings []string) action {
 	return action{
-		do: func(ctx context.Context) error {
-			_, err := v.host.Run(ctx, "tc", "qdisc", "add", "dev", eth0, "root", "tbf", "rate", settings[0], "burst", "32kbit", "latency", "400ms")
+		Do: func(ctx context.Context) error {
+			_, err := v.Host.Run(ctx, "tc", "qdisc", "add", "dev", eth0, "root", "tbf", "rate", settings[0], "burst", "32kbit", "latency", "400ms")
 			return err
 		},
-		undo: func(ctx context.Context) error {
-			_, err := v.host.Run(ctx, "tc", "qdisc", "del", "dev", eth0, "root")
+		Undo: func(ctx context.Context) error {
+			_, err := v.Host.Run(ctx, "tc", "qdisc", "del", "dev", eth0, "root")
 			return err
 		},
-		took: func(ctx context.Context) bool {
-			listed, err := v.host.Run(ctx, "tc", "-s", "qdisc", "show", "dev", eth0)
+		Took: func(ctx context.Context) bool {
+			listed, err := v.Host.Run(ctx, "tc", "-s", "qdisc", "show", "dev", eth0)
 			return err == nil && strings.Contains(listed, "overlimits") && !strings.Contains(listed, "overlimits 0 ")
 		},
 	}

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/belfry-cron/belfry/test/faults/testbed"
 	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
 	"github.com/belfry-cron/belfry/test/harness/pagerduty"
 	"github.com/belfry-cron/belfry/test/harness/site"
@@ -27,7 +28,7 @@ func (a *arm) observe(ctx context.Context) {
 	if a.verifier != nil {
 		a.verifier.Since() // those of the warm-up
 	}
-	before, from := a.lab.readHost(), now()
+	before, from := a.lab.readHost(), testbed.Now()
 	alive := a.processes()
 	for {
 		select {
@@ -36,7 +37,7 @@ func (a *arm) observe(ctx context.Context) {
 		case <-tick.C:
 		}
 		s := second{At: from}
-		from = now()
+		from = testbed.Now()
 		if a.verifier != nil {
 			s.Messages = int(float64(a.verifier.Since()) / from.Sub(s.At).Seconds())
 		}
@@ -78,7 +79,7 @@ func (a *arm) ask(ctx context.Context, s *second) {
 
 func (a *arm) lookAtKafka(ctx context.Context, s *second) {
 	begun := time.Now()
-	err := s.lookAtKafka(ctx, a.lab.overseer)
+	err := s.lookAtKafka(ctx, a.lab.kafka.Overseer)
 	s.Answer = time.Since(begun).Seconds()
 	a.noteAnswer(s, err, ctx.Err() != nil)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/test/faults/testbed"
 	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
 	"github.com/belfry-cron/belfry/test/harness/site"
 	"github.com/belfry-cron/belfry/test/sim/check"
@@ -77,7 +78,7 @@ func doOutside(ctx context.Context, words []string) error {
 func follow(ctx context.Context, o kafka.Options, names topic.Names) ([]site.Start, error) {
 	ctx, cancel := context.WithTimeout(ctx, listen)
 	defer cancel()
-	begun := now()
+	begun := testbed.Now()
 	var e check.Evidence
 	err := fetch.Follow(ctx, o, names.Events(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		if r.Timestamp.Before(begun) {
@@ -93,5 +94,5 @@ func follow(ctx context.Context, o kafka.Options, names topic.Names) ([]site.Sta
 		return nil, err
 	}
 	// What is due at the end may not have ended yet.
-	return site.Between(site.Starts(&e, nil), begun, now().Add(-onTime)), nil
+	return site.Between(site.Starts(&e, nil), begun, testbed.Now().Add(-testbed.OnTime)), nil
 }

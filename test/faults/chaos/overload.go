@@ -34,7 +34,7 @@ func flood(v *victim, settings []string) action {
 			return a.Apply(ctx, greedy+"jobs.yaml", f.String())
 		}
 	}
-	return action{do: apply("* * * * * *"), undo: apply(""), took: a.hasStarted(greedy)}
+	return action{Do: apply("* * * * * *"), Undo: apply(""), Took: a.hasStarted(greedy)}
 }
 
 // addLoad has the rules for overload judged. They hold throughout the flood and while a broker

@@ -11,6 +11,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/test/faults/testbed"
 	"github.com/belfry-cron/belfry/test/harness/site"
 	"github.com/belfry-cron/belfry/test/sim/check"
 )
@@ -83,7 +84,7 @@ func (a *arm) sendTimers(ctx context.Context, stopped <-chan struct{}) error {
 		return err
 	}
 	defer cl.Close()
-	began := now()
+	began := testbed.Now()
 	for n := 0; ; n++ {
 		select {
 		case <-stopped:
@@ -116,7 +117,7 @@ func (a *arm) produceTimers(ctx context.Context, cl *kgo.Client, requests []run.
 		return fmt.Errorf("sending requests for timers: %w", err)
 	}
 	for _, r := range requests {
-		a.timers = append(a.timers, check.TimerRequest{TimerRequest: r, Committed: now()})
+		a.timers = append(a.timers, check.TimerRequest{TimerRequest: r, Committed: testbed.Now()})
 	}
 	return nil
 }

@@ -4,41 +4,30 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
+	"github.com/belfry-cron/belfry/test/faults/testbed"
 	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
 	"github.com/belfry-cron/belfry/test/harness/observe"
 )
 
-// victim is a process that can be attacked.
+// victim is a process or a thing that can be attacked. A thing only has a name.
 type victim struct {
-	name string
-	lab  *lab
-	host *kafkatest.Host // nil if it has none of its own
-	pid  func() int
+	*testbed.Process
 
-	kill, terminate func() error
-	start           func(context.Context) error
+	lab *lab
 	// skew has the next process be another program; nil if that cannot be.
 	skew func(program string)
 }
 
-// gone reports whether the process is no more.
-func (v *victim) gone(context.Context) bool {
-	_, err := os.Stat("/proc/" + strconv.Itoa(v.pid()))
-	return errors.Is(err, os.ErrNotExist)
-}
-
 // end kills the process unless it has died already.
 func (v *victim) end(ctx context.Context) error {
-	if v.gone(ctx) {
+	if v.Gone(ctx) {
 		return nil
 	}
-	return v.kill()
+	return v.Kill()
 }
 
 // The victims that are no processes.
@@ -94,7 +83,7 @@ func (l *lab) victims(ctx context.Context, name string) ([]*victim, error) {
 	case name == timersLeader:
 		return l.leaderOf(ctx, l.arm.Names.Timers())
 	case name == controllerLeader:
-		id := l.overseer.Controller(ctx)
+		id := l.kafka.Overseer.Controller(ctx)
 		switch {
 		case id < 1:
 			return nil, errors.New("no controller is active")
@@ -110,13 +99,13 @@ func (l *lab) victims(ctx context.Context, name string) ([]*victim, error) {
 		return []*victim{l.node(leader)}, nil
 	case name == coordinator:
 		id := l.arm.Names.Prefix + "scheduler.0"
-		found := l.overseer.FindTxnCoordinators(ctx, id)[id]
+		found := l.kafka.Overseer.FindTxnCoordinators(ctx, id)[id]
 		if found.Err != nil {
 			return nil, found.Err
 		}
 		return []*victim{l.node(fmt.Sprintf("broker-%d", found.NodeID))}, nil
 	case slices.Contains(things(), name):
-		return []*victim{{name: name, lab: l}}, nil
+		return []*victim{{Process: &testbed.Process{Name: name}, lab: l}}, nil
 	case kind == "zone":
 		var all []*victim
 		for _, kind := range kinds() {
@@ -141,34 +130,19 @@ func (l *lab) victims(ctx context.Context, name string) ([]*victim, error) {
 
 // leaderOf returns the broker that leads the first partition of a topic.
 func (l *lab) leaderOf(ctx context.Context, topic string) ([]*victim, error) {
-	leader, err := l.overseer.Leader(ctx, topic, 0)
+	leader, err := l.kafka.Overseer.Leader(ctx, topic, 0)
 	if err != nil {
 		return nil, err
 	}
 	return []*victim{l.node(fmt.Sprintf("broker-%d", leader))}, nil
 }
 
-func (l *lab) node(name string) *victim {
-	v := &victim{
-		name: name, lab: l, pid: func() int { return l.kafka.Pids()[name] },
-		kill:      func() error { return l.kafka.KillNode(name) },
-		terminate: func() error { return l.kafka.TerminateNode(name) },
-		start:     func(context.Context) error { return l.kafka.ResumeNode(name) },
-	}
-	if l.apart == nil && !strings.HasPrefix(name, keeper) {
-		v.host = l.kafka.Host(name)
-	}
-	return v
-}
+func (l *lab) node(name string) *victim { return &victim{Process: l.kafka.Node(name), lab: l} }
 
 func (l *lab) member(name string) *victim {
-	return &victim{
-		name: name, lab: l, host: l.hostOf(name), pid: func() int { return l.arm.Members[name].Pid() },
-		kill:      func() error { l.arm.Members[name].Kill(); return nil },
-		terminate: func() error { return l.arm.Members[name].Leave(time.Minute) },
-		start:     func(context.Context) error { return l.arm.start(name) },
-		skew:      func(program string) { l.arm.Binaries[name] = program },
-	}
+	p := testbed.Member(l.arm.Installation, name, l.arm.start)
+	p.Host = l.hostOf(name)
+	return &victim{Process: p, lab: l, skew: func(program string) { l.arm.Binaries[name] = program }}
 }
 
 // hostOf returns the host of a scheduler or worker, if it has one of its own.
@@ -201,8 +175,9 @@ func (l *lab) watcher(name string) ([]*victim, error) {
 	}
 	program := map[string]string{"prometheus": observe.Prometheus, "alertmanager": observe.Alertmanager}[name]
 	stop := func() error { return watch.Kill(program) }
-	return []*victim{{
-		name: name, lab: l, pid: func() int { return watch.Pid(program) }, kill: stop, terminate: stop,
-		start: func(ctx context.Context) error { return watch.Resume(ctx, program) },
-	}}, nil
+	p := &testbed.Process{
+		Name: name, Pid: func() int { return watch.Pid(program) }, Kill: stop, Terminate: stop,
+		Start: func(ctx context.Context) error { return watch.Resume(ctx, program) },
+	}
+	return []*victim{{Process: p, lab: l}}, nil
 }

@@ -1,11 +1,10 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"time"
 
-	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
+	"github.com/belfry-cron/belfry/test/faults/testbed"
 )
 
 // brokers is the number of brokers.
@@ -14,8 +13,7 @@ const brokers = 3
 // kind is a kind of fault: a way to take a broker away and to bring it back.
 type kind struct {
 	name   string
-	strike func(context.Context, *kafkatest.Cluster, int) error
-	undo   func(context.Context, *kafkatest.Cluster, int) error
+	attack func(*testbed.Process) testbed.Attack
 	// brief means that the broker is brought back as soon as it is gone.
 	brief bool
 	// apart means that each broker needs a network of its own.
@@ -30,30 +28,15 @@ type kind struct {
 }
 
 func kinds() []kind {
-	kill := func(_ context.Context, c *kafkatest.Cluster, i int) error { return c.Kill(i) }
-	resume := func(_ context.Context, c *kafkatest.Cluster, i int) error { return c.Resume(i) }
 	return []kind{
-		{name: "kill", strike: kill, undo: resume, victims: 1, goal: goalBeyond},
-		{
-			name: "freeze", victims: 1, goal: goalBeyond,
-			strike: func(_ context.Context, c *kafkatest.Cluster, i int) error { return c.Freeze(i) },
-			undo:   func(_ context.Context, c *kafkatest.Cluster, i int) error { return c.Thaw(i) },
-		},
-		{
-			name: "cut", victims: 1, goal: goalBeyond, apart: true,
-			strike: func(ctx context.Context, c *kafkatest.Cluster, i int) error { return c.Cut(ctx, i) },
-			undo: func(_ context.Context, c *kafkatest.Cluster, i int) error {
-				return c.Join(context.Background(), i) // also after an interruption
-			},
-		},
-		{
-			name: "restart", victims: 1, goal: goalBeyond, brief: true, undo: resume,
-			strike: func(_ context.Context, c *kafkatest.Cluster, i int) error { return c.Terminate(i) },
-		},
+		{name: "kill", attack: testbed.Kill, victims: 1, goal: goalBeyond},
+		{name: "freeze", attack: testbed.Freeze, victims: 1, goal: goalBeyond},
+		{name: "cut", attack: testbed.Cut, victims: 1, goal: goalBeyond, apart: true},
+		{name: "restart", attack: testbed.Terminate, victims: 1, goal: goalBeyond, brief: true},
 		{name: "scheduler", member: "scheduler", goal: goalBeyond},
-		{name: "kill+scheduler", strike: kill, undo: resume, victims: 1, member: "scheduler", goal: goalBeyond},
-		{name: "kill+worker", strike: kill, undo: resume, victims: 1, member: "worker", goal: goalWorker},
-		{name: "two", strike: kill, undo: resume, victims: 2},
+		{name: "kill+scheduler", attack: testbed.Kill, victims: 1, member: "scheduler", goal: goalBeyond},
+		{name: "kill+worker", attack: testbed.Kill, victims: 1, member: "worker", goal: goalWorker},
+		{name: "two", attack: testbed.Kill, victims: 2},
 	}
 }
 

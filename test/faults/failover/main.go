@@ -27,6 +27,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/belfry-cron/belfry/test/faults/testbed"
 	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
 	"github.com/belfry-cron/belfry/test/sim/check"
 )
@@ -55,15 +56,7 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	verdict, err := bench(ctx, o)
 	stop()
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "failover:", err)
-	}
-	switch {
-	case err != nil || verdict == check.Fail:
-		os.Exit(1)
-	case verdict == check.Invalid:
-		os.Exit(3) // a panic gives 2
-	}
+	os.Exit(testbed.ExitCode("failover", verdict, err))
 }
 
 func parse(args []string) (options, error) {

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/test/faults/testbed"
 	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
 	"github.com/belfry-cron/belfry/test/harness/site"
 	"github.com/belfry-cron/belfry/test/sim/check"
@@ -25,11 +25,8 @@ type on struct {
 	o        options
 	dir      string
 	binaries []binary
-	brokers  *kafkatest.Cluster
-	overseer *kafkatest.Overseer
-	kafka    kafka.Options
+	brokers  *testbed.Kafka
 	plain    *plain
-	apart    error // why brokers cannot be cut off, or nil
 }
 
 // benchOn starts a Kafka, runs all sessions on it and adds them to the report.
@@ -55,8 +52,8 @@ func benchOn(ctx context.Context, o options, version string, r *report) (err err
 		if err != nil {
 			return err
 		}
-		if k.apart && b.apart != nil {
-			r.leftOut(version, name, b.apart)
+		if k.apart && b.brokers.NotApart != nil {
+			r.leftOut(version, name, b.brokers.NotApart)
 			continue
 		}
 		for round := range o.rounds {
@@ -81,31 +78,19 @@ func (b *on) start(ctx context.Context, version string) error {
 		b.binaries = []binary{{baseline, b.o.baseline}}
 	}
 	b.binaries = append(b.binaries, binary{current, bin})
-	site.Logf("starting Kafka %s, three brokers", version)
 	o := kafkatest.Options{Version: version, Dir: filepath.Join(b.dir, "kafka"), DefaultTimeouts: true}
 	o.Apart = slices.ContainsFunc(kinds(), func(k kind) bool { return k.apart && slices.Contains(b.o.kinds, k.name) })
-	b.brokers, err = kafkatest.Start(ctx, o)
-	if errors.Is(err, kafkatest.ErrNotApart) {
-		b.apart, o.Apart = err, false
-		b.brokers, err = kafkatest.Start(ctx, o)
-	}
+	b.brokers, err = testbed.StartKafka(ctx, o)
 	if err != nil {
 		return err
 	}
-	b.kafka = kafka.Options{Brokers: b.brokers.Brokers()}
-	if b.overseer, err = kafkatest.NewOverseer(b.kafka.Brokers); err != nil {
-		return err
-	}
-	b.plain, err = newPlain(ctx, b.kafka, b.overseer)
+	b.plain, err = newPlain(ctx, b.brokers.Client, b.brokers.Overseer)
 	return err
 }
 
 func (b *on) stop() {
 	if b.plain != nil {
 		b.plain.close()
-	}
-	if b.overseer != nil {
-		b.overseer.Close()
 	}
 	if b.brokers != nil {
 		b.brokers.Stop()
@@ -131,5 +116,5 @@ func (b *on) session(ctx context.Context, k kind, bin binary, round int, r *repo
 		return err
 	}
 	// Their topics would slow the next session.
-	return errors.Join(r.add(s, b.plain, &e, judged), b.overseer.Forget(ctx, s.Names.Prefix))
+	return errors.Join(r.add(s, b.plain, &e, judged), b.brokers.Overseer.Forget(ctx, s.Names.Prefix))
 }

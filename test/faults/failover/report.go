@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"time"
 
+	"github.com/belfry-cron/belfry/test/faults/testbed"
 	"github.com/belfry-cron/belfry/test/harness/site"
 	"github.com/belfry-cron/belfry/test/sim/check"
 )
@@ -64,7 +65,7 @@ type besides struct {
 func newReport(o options) *report {
 	return &report{
 		Machine: fmt.Sprintf("%s/%s, %d CPUs, %s", runtime.GOOS, runtime.GOARCH, runtime.NumCPU(), runtime.Version()),
-		Rate:    o.rate, Began: now(),
+		Rate:    o.rate, Began: testbed.Now(),
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/test/faults/testbed"
 	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
 	"github.com/belfry-cron/belfry/test/sim/check"
 )
@@ -114,7 +115,7 @@ func TestTheReportSaysWhetherGoalsAreMetAndNeverFailsByThem(t *testing.T) {
 }
 
 func TestARunThatNeverEndedIsLostAndOtherViolationsAreNot(t *testing.T) {
-	s := &session{kind: kind{name: "kill"}, brokers: &kafkatest.Cluster{}}
+	s := &session{kind: kind{name: "kill"}, brokers: &testbed.Kafka{Cluster: &kafkatest.Cluster{}}}
 	r := newReport(options{})
 	require.NoError(t, r.add(s, &plain{}, &check.Evidence{}, check.Report{Verdict: check.Fail, Violations: []check.Violation{
 		{Rule: check.RuleFinal, Detail: "it never ended"},

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
+	"github.com/belfry-cron/belfry/test/faults/testbed"
 	"github.com/belfry-cron/belfry/test/harness/site"
 	"github.com/belfry-cron/belfry/test/sim/check"
 )
@@ -19,16 +19,6 @@ const (
 	rest = 5 * time.Second
 	// memberAway is how long a killed member stays away.
 	memberAway = 10 * time.Second
-	// warm and warmLimit are the minimum and the maximum time before the first
-	// measurement. Transactions take seconds on a Kafka that was just started.
-	warm, warmLimit = 10 * time.Second, 90 * time.Second
-	// nice gives members and their commands priority over the brokers. In
-	// production, brokers have their own hosts; here, a starting broker would
-	// use all processors for seconds.
-	nice = -10
-	// onTime is the time after its planned start by which a run has normally
-	// ended.
-	onTime = 3 * time.Second
 	// settle limits the wait for the last runs.
 	settle = 5 * time.Minute
 )
@@ -42,13 +32,12 @@ func members() []string {
 type session struct {
 	*site.Installation
 
-	o        options
-	kind     kind
-	binary   string
-	brokers  *kafkatest.Cluster
-	overseer *kafkatest.Overseer
-	strikes  []*strike
-	deeds    []deed
+	o       options
+	kind    kind
+	binary  string
+	brokers *testbed.Kafka
+	strikes []*strike
+	deeds   []deed
 }
 
 // begin starts the members and applies the jobs.
@@ -83,10 +72,10 @@ func (s *session) live(ctx context.Context, round int) (check.Evidence, error) {
 	defer ledger.Wait()
 	defer stop()
 	ledger.Go(func() { s.Follow(following, nil) })
-	if err := s.warmUp(ctx); err != nil {
+	if err := testbed.WarmUp(ctx, s.Installation); err != nil {
 		return check.Evidence{}, err
 	}
-	from := now()
+	from := testbed.Now()
 	disturbed, calm := context.WithCancel(ctx)
 	people.Go(func() { s.disturb(disturbed) })
 	err := s.strikeAll(ctx, round)
@@ -95,7 +84,7 @@ func (s *session) live(ctx context.Context, round int) (check.Evidence, error) {
 	if err != nil {
 		return check.Evidence{}, err
 	}
-	until := now()
+	until := testbed.Now()
 	site.Logf("waiting for the last runs")
 	if err := s.Settle(ctx, until, settle); err != nil {
 		return check.Evidence{}, err
@@ -105,22 +94,6 @@ func (s *session) live(ctx context.Context, round int) (check.Evidence, error) {
 	}
 	return s.evidence(ctx, from, until)
 }
-
-// warmUp waits until runs end in time.
-func (s *session) warmUp(ctx context.Context) error {
-	site.Logf("warming up")
-	if err := site.Wait(ctx, warm); err != nil {
-		return err
-	}
-	for limit := time.Now().Add(warmLimit - warm); s.open(time.Now().Add(-onTime)) > 0 && time.Now().Before(limit); {
-		if err := site.Wait(ctx, time.Second); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (s *session) open(at time.Time) int { return s.Progress(at).Open }
 
 func (s *session) evidence(ctx context.Context, from, until time.Time) (check.Evidence, error) {
 	e, err := s.Evidence(ctx, from, until)
@@ -135,10 +108,10 @@ func (s *session) evidence(ctx context.Context, from, until time.Time) (check.Ev
 // newSession prepares a session, which begin starts.
 func newSession(b *on, k kind, bin binary, round int) (*session, error) {
 	name := fmt.Sprintf("%s-%s-%d", k.name, bin.name, round)
-	i, err := site.NewInstallation(filepath.Join(b.dir, name), bin.path, b.kafka, strings.ReplaceAll(name, "+", "-")+".")
+	i, err := site.NewInstallation(filepath.Join(b.dir, name), bin.path, b.brokers.Client, strings.ReplaceAll(name, "+", "-")+".")
 	if err != nil {
 		return nil, err
 	}
-	i.Nice = nice
-	return &session{Installation: i, o: b.o, kind: k, binary: bin.name, brokers: b.brokers, overseer: b.overseer}, nil
+	i.Nice = testbed.Nice
+	return &session{Installation: i, o: b.o, kind: k, binary: bin.name, brokers: b.brokers}, nil
 }

@@ -4,14 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"github.com/belfry-cron/belfry/internal/scheduler"
-	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
+	"github.com/belfry-cron/belfry/test/faults/testbed"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
@@ -68,11 +64,11 @@ func (s *session) strikeAll(ctx context.Context, round int) error {
 	first := -1
 	for n := range s.o.brokers {
 		site.Logf("partitions are given to their first replicas")
-		if err := s.overseer.Balance(ctx); err != nil {
+		if err := s.brokers.Overseer.Balance(ctx); err != nil {
 			return err
 		}
 		if first < 0 {
-			leader, err := s.overseer.Leader(ctx, s.Names.Members(), 0)
+			leader, err := s.brokers.Overseer.Leader(ctx, s.Names.Members(), 0)
 			if err != nil {
 				return err
 			}
@@ -81,7 +77,7 @@ func (s *session) strikeAll(ctx context.Context, round int) error {
 		if err := site.Wait(ctx, rest); err != nil {
 			return err
 		}
-		k := &strike{Kafka: s.brokers.Version(), Kind: s.kind.name, Binary: s.binary, Calm: now()}
+		k := &strike{Kafka: s.brokers.Version(), Kind: s.kind.name, Binary: s.binary, Calm: testbed.Now()}
 		if s.kind.victims > 0 {
 			k.Broker = (first+n)%brokers + 1
 		}
@@ -104,21 +100,28 @@ func (s *session) strike(ctx context.Context, k *strike) error {
 		return err
 	}
 	var err error
-	if k.Held, err = holdingsOf(ctx, s.overseer, s.Names, int32(k.Broker)); err != nil {
+	if k.Held, err = holdingsOf(ctx, s.brokers.Overseer, s.Names, int32(k.Broker)); err != nil {
 		return err
 	}
 	var gone []int32
+	var attacks []testbed.Attack
 	for n := range s.kind.victims {
-		gone = append(gone, int32((k.Broker-1+n)%brokers+1))
+		id := int32((k.Broker-1+n)%brokers + 1)
+		gone, attacks = append(gone, id), append(attacks, s.kind.attack(s.brokers.Broker(id)))
 	}
-	k.Load, k.At = load(), now()
+	k.Load, k.At = testbed.Load(), testbed.Now()
 	site.Logf("%s, at a load of %s", k.name(), k.Load)
-	w := watchFrom(ctx, s.overseer, gone)
-	err = errors.Join(s.hit(ctx, k, gone), s.giveBack(ctx, k, gone, w))
+	w := watchFrom(ctx, s.brokers.Overseer, gone)
+	err = s.hit(ctx, k, attacks)
+	k.landed = true
+	for _, a := range attacks {
+		k.landed = k.landed && a.Took(ctx)
+		err = errors.Join(err, a.Undo(context.WithoutCancel(ctx)))
+	}
+	k.Undone = testbed.Now()
+	w.back()
 	if err == nil {
-		k.Whole, err = s.overseer.Await(ctx, kafkatest.WholeLimit, func(all []kadm.PartitionDetail) bool {
-			return kafkatest.Whole(all) && s.overseer.Answer(ctx, gone)
-		})
+		k.Whole, err = s.brokers.AwaitWhole(ctx)
 	}
 	without, serving := w.end()
 	if err != nil {
@@ -133,19 +136,18 @@ func (s *session) strike(ctx context.Context, k *strike) error {
 	if err := site.Wait(ctx, rest); err != nil {
 		return err
 	}
-	k.End = now()
+	k.End = testbed.Now()
 	return nil
 }
 
 // hit stops the brokers and, for some kinds of faults, a member. It waits until
 // they are gone.
-func (s *session) hit(ctx context.Context, k *strike, gone []int32) error {
-	for _, id := range gone {
-		if err := s.kind.strike(ctx, s.brokers, int(id)-1); err != nil {
+func (s *session) hit(ctx context.Context, k *strike, attacks []testbed.Attack) error {
+	for _, a := range attacks {
+		if err := a.Do(ctx); err != nil {
 			return err
 		}
 	}
-	k.landed = true
 	away := s.o.away
 	if k.Broker == 0 {
 		// Runs that a scheduler fails to stage are only due a lead later.
@@ -164,34 +166,5 @@ func (s *session) hit(ctx context.Context, k *strike, gone []int32) error {
 	if s.kind.brief {
 		return nil
 	}
-	if err := site.Wait(ctx, away); err != nil {
-		return err
-	}
-	if s.kind.name == "freeze" {
-		k.landed = site.Stopped(s.brokers.Pids()[fmt.Sprintf("broker-%d", k.Broker)])
-	}
-	return nil
-}
-
-// giveBack undoes hit, also after an interruption.
-func (s *session) giveBack(ctx context.Context, k *strike, gone []int32, w *watch) error {
-	var errs []error
-	for _, id := range gone {
-		errs = append(errs, s.kind.undo(ctx, s.brokers, int(id)-1))
-	}
-	k.Undone = now()
-	w.back()
-	return errors.Join(errs...)
-}
-
-func now() time.Time { return time.Now().UTC().Round(0) }
-
-// load returns the load average of the last minute.
-func load() string {
-	text, err := os.ReadFile("/proc/loadavg")
-	if err != nil {
-		return "unknown"
-	}
-	one, _, _ := strings.Cut(string(text), " ")
-	return one
+	return site.Wait(ctx, away)
 }

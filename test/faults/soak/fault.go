@@ -2,10 +2,13 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/test/faults/testbed"
 	"github.com/belfry-cron/belfry/test/harness/site"
 	"github.com/belfry-cron/belfry/test/sim/check"
 )
@@ -70,75 +73,36 @@ func (w *world) faultsUntil(ctx context.Context, from, until time.Time) error {
 
 // fault causes a fault, waits, and ends it.
 func (w *world) fault(ctx context.Context, kind string, turn int) (fault, error) {
-	broker := w.dice.IntN(3)
-	scheduler, worker := fmt.Sprintf("scheduler-%d", 1+w.dice.IntN(2)), fmt.Sprintf("worker-%d", 1+w.dice.IntN(3))
-	brief := min(w.o.every/2, 6*time.Second+time.Duration(w.dice.Int64N(int64(6*time.Second))))
-	f := fault{From: time.Now().UTC().Round(0)}
-	var err error
-	switch kind {
-	case "kill scheduler":
-		f.Victim = scheduler
-		err = w.kill(ctx, &f, brief)
-	case "kill worker":
-		f.Victim = worker
-		err = w.kill(ctx, &f, brief)
-	case "freeze scheduler":
-		f.Victim = scheduler
-		err = w.freeze(ctx, &f, brief)
-	case "freeze worker":
-		if turn%2 == 1 {
-			brief = longFreeze
-		}
-		f.Victim = worker
-		err = w.freeze(ctx, &f, brief)
-	case "kill broker":
-		f.Name = fmt.Sprintf("kill broker-%d", broker+1)
-		if err = w.brokers.Kill(broker); err == nil {
-			f.worked = true
-			err = site.Wait(ctx, brief)
-		}
-		if err == nil {
-			err = w.brokers.Restart(ctx, broker)
-		}
-	case "freeze broker":
-		f.Name = fmt.Sprintf("freeze broker-%d", broker+1)
-		if err = w.brokers.Freeze(broker); err == nil {
-			err = site.Wait(ctx, brief)
-			f.worked = site.Stopped(w.brokers.Pids()[fmt.Sprintf("broker-%d", broker+1)])
-			err = w.thaw(broker, err)
-		}
+	victims := map[string]*testbed.Process{
+		"broker":    w.brokers.Broker(int32(1 + w.dice.IntN(3))),
+		"scheduler": testbed.Member(w.Installation, fmt.Sprintf("scheduler-%d", 1+w.dice.IntN(2)), w.start),
+		"worker":    testbed.Member(w.Installation, fmt.Sprintf("worker-%d", 1+w.dice.IntN(3)), w.start),
 	}
-	f.Until = time.Now().UTC().Round(0)
+	lasts := min(w.o.every/2, 6*time.Second+time.Duration(w.dice.Int64N(int64(6*time.Second))))
+	if kind == "freeze worker" && turn%2 == 1 {
+		lasts = longFreeze
+	}
+	verb, role, _ := strings.Cut(kind, " ")
+	victim := victims[role]
+	attack := testbed.Freeze(victim)
+	if verb == "kill" {
+		attack = testbed.Kill(victim)
+	}
+
+	f := fault{Name: verb + " " + victim.Name, From: testbed.Now()}
+	if role != "broker" {
+		f.Victim = victim.Name
+	}
+	wasAlive := !victim.Gone(ctx)
+	if err := attack.Do(ctx); err != nil {
+		return f, err
+	}
+	err := site.Wait(ctx, lasts)
+	f.worked = wasAlive && attack.Took(ctx)
+	err = errors.Join(err, attack.Undo(ctx))
+	if err == nil && kind == "kill broker" {
+		_, err = w.brokers.AwaitWhole(ctx)
+	}
+	f.Until = testbed.Now()
 	return f, err
-}
-
-func (w *world) thaw(broker int, before error) error {
-	if err := w.brokers.Thaw(broker); err != nil {
-		return err
-	}
-	return before
-}
-
-func (w *world) kill(ctx context.Context, f *fault, d time.Duration) error {
-	p := w.Members[f.Victim]
-	f.Name, f.worked = "kill "+f.Victim, p.Alive()
-	p.Kill()
-	if err := site.Wait(ctx, d); err != nil {
-		return err
-	}
-	return w.start(f.Victim)
-}
-
-func (w *world) freeze(ctx context.Context, f *fault, d time.Duration) error {
-	p := w.Members[f.Victim]
-	f.Name = "freeze " + f.Victim
-	if err := p.Freeze(); err != nil {
-		return err
-	}
-	err := site.Wait(ctx, d)
-	f.worked = p.Frozen()
-	if thawed := p.Thaw(); thawed != nil {
-		return thawed
-	}
-	return err
 }

@@ -23,6 +23,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/belfry-cron/belfry/test/faults/testbed"
 	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
 	"github.com/belfry-cron/belfry/test/harness/site"
 	"github.com/belfry-cron/belfry/test/sim/check"
@@ -55,16 +56,7 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	verdict, err := soak(ctx, o)
 	stop()
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "soak:", err)
-	}
-	switch {
-	case err == nil && verdict == check.Pass:
-	case err == nil && verdict == check.Invalid:
-		os.Exit(3) // a panic and an unknown flag give 2
-	default:
-		os.Exit(1)
-	}
+	os.Exit(testbed.ExitCode("soak", verdict, err))
 }
 
 // soak runs the whole test.

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/belfry-cron/belfry/test/faults/testbed"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
@@ -48,7 +49,7 @@ func (w *world) disturb(ctx context.Context) {
 			site.Logf("%s: %v", what, err)
 			what += " (failed)"
 		}
-		w.marks = append(w.marks, mark{At: time.Now().UTC().Round(0), What: what})
+		w.marks = append(w.marks, mark{At: testbed.Now(), What: what})
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/test/faults/testbed"
 	kafkatest "github.com/belfry-cron/belfry/test/harness/kafka"
 	"github.com/belfry-cron/belfry/test/harness/site"
 	"github.com/belfry-cron/belfry/test/sim/check"
@@ -29,7 +29,7 @@ type world struct {
 
 	o       options
 	dice    *rand.Rand
-	brokers *kafkatest.Cluster
+	brokers *testbed.Kafka
 
 	faults []fault
 	edits  int
@@ -55,12 +55,12 @@ func newWorld(ctx context.Context, dir string, o options) (*world, error) {
 	if err != nil {
 		return nil, err
 	}
-	brokers, err := kafkatest.Start(ctx, kafkatest.Options{Version: o.version, Dir: filepath.Join(dir, "kafka")})
+	brokers, err := testbed.StartKafka(ctx, kafkatest.Options{Version: o.version, Dir: filepath.Join(dir, "kafka")})
 	if err != nil {
 		return nil, err
 	}
 	w := &world{o: o, dice: rand.New(rand.NewPCG(o.seed, 0)), brokers: brokers, grown: map[string]int{"runs": 3, "retries": 3}}
-	w.Installation, err = site.NewInstallation(dir, bin, kafka.Options{Brokers: brokers.Brokers()}, "soak.")
+	w.Installation, err = site.NewInstallation(dir, bin, brokers.Client, "soak.")
 	if err != nil {
 		brokers.Stop()
 		return nil, err
@@ -124,14 +124,14 @@ func (w *world) live(ctx context.Context) (check.Evidence, error) {
 	if err := site.Wait(ctx, warmUp); err != nil {
 		return check.Evidence{}, err
 	}
-	from := time.Now().UTC().Round(0)
+	from := testbed.Now()
 	var people sync.WaitGroup
 	people.Go(func() { w.disturb(following) })
 	err := w.faultsUntil(ctx, from, from.Add(w.o.span))
 	if err == nil {
 		err = site.Wait(ctx, time.Until(from.Add(w.o.span)))
 	}
-	until := time.Now().UTC().Round(0)
+	until := testbed.Now()
 	if err == nil {
 		site.Logf("settling")
 		err = w.Settle(ctx, until, settle)

@@ -1,7 +1,8 @@
 title: More and more jobs are due
 description: >-
-  The load doubles until a small machine cannot keep up. The timeline shows the knee and the
-  backlog. Runs are late beyond the knee, but none is lost or doubled, and no shard is given up.
+  The load doubles until the machine cannot keep up, and is then set to twice the capacity that
+  was measured. The timeline shows the knee and the backlog.
+  Runs are late beyond the knee, but none is lost or doubled, and no shard is given up.
 
 steady-state-hypothesis:
   title: Nobody feels anything
@@ -33,20 +34,8 @@ steady-state-hypothesis:
 
 method:
   - type: action
-    name: 5 times as many jobs are due
-    provider: {type: process, path: test/faults/chaos/do, arguments: surge 5 jobs}
-    pauses: {after: 15}
-  - type: action
-    name: 10 times as many jobs are due
-    provider: {type: process, path: test/faults/chaos/do, arguments: surge 10 jobs}
-    pauses: {after: 15}
-  - type: action
-    name: 20 times as many jobs are due
-    provider: {type: process, path: test/faults/chaos/do, arguments: surge 20 jobs}
-    pauses: {after: 15}
-  - type: action
-    name: 40 times as many jobs are due
-    provider: {type: process, path: test/faults/chaos/do, arguments: surge 40 jobs}
+    name: twice as many jobs are due as the machine can run
+    provider: {type: process, path: test/faults/chaos/do, arguments: exceed 2 jobs}
     pauses: {after: 15}
   - type: probe
     name: no alert fires but those for late runs and full slots

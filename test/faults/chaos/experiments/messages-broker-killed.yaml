@@ -3,14 +3,11 @@ description: >-
   1200 messages a second are offered with Belfry's client settings to three partitions,
   each on another pair of brokers. Each message goes where the fewest wait for an
   acknowledgement, so all go to the pair that is left. The rate stays above 1000.
+tags: [kafka-only]
 
 steady-state-hypothesis:
   title: Nobody feels anything
   probes:
-    - type: probe
-      name: at least 99.9 % of the runs start within a second
-      tolerance: {type: range, target: stdout, range: [99.9, 100]}
-      provider: {type: process, path: test/faults/chaos/do, arguments: on-time}
     - type: probe
       name: every partition has a leader
       tolerance: {type: range, target: stdout, range: [0, 0]}
@@ -19,18 +16,6 @@ steady-state-hypothesis:
       name: a controller is active
       tolerance: {type: range, target: stdout, range: [1, 1]}
       provider: {type: process, path: test/faults/chaos/do, arguments: controllers}
-    - type: probe
-      name: every shard has an owner
-      tolerance: {type: range, target: stdout, range: [0, 0]}
-      provider: {type: process, path: test/faults/chaos/do, arguments: unowned}
-    - type: probe
-      name: nobody is woken
-      tolerance: {type: range, target: stdout, range: [0, 0]}
-      provider: {type: process, path: test/faults/chaos/do, arguments: pages}
-    - type: probe
-      name: the watchdog is heard
-      tolerance: {type: range, target: stdout, range: [0, 120]}
-      provider: {type: process, path: test/faults/chaos/do, arguments: watchdog}
     - type: probe
       name: Kafka acknowledges at least 1000 messages a second
       tolerance: {type: range, target: stdout, range: [1000, 100000]}
@@ -45,10 +30,6 @@ method:
     name: Kafka acknowledges at least 1000 messages a second
     tolerance: {type: range, target: stdout, range: [1000, 100000]}
     provider: {type: process, path: test/faults/chaos/do, arguments: messages}
-  - type: probe
-    name: nobody is woken
-    tolerance: {type: range, target: stdout, range: [0, 0]}
-    provider: {type: process, path: test/faults/chaos/do, arguments: pages}
 
 rollbacks:
   - type: action

@@ -1,0 +1,56 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/belfry-cron/belfry/test/faults/testbed"
+	"github.com/belfry-cron/belfry/test/harness/site"
+)
+
+const (
+	// Each load gets stagingTime to stage its runs, and is then measured for measuringTime.
+	stagingTime, measuringTime = 10 * time.Second, 5 * time.Second
+	// firstFactor and lastFactor bound the load at which the capacity is looked for, as multiples of the usual one.
+	firstFactor, lastFactor = 2, 512
+)
+
+// exceed offers so many times the runs that the machine can finish. It took effect if runs are behind.
+func exceed(v *victim, settings []string) action {
+	a := v.lab.arm
+	do := func(ctx context.Context) error {
+		capacity, err := a.measureCapacity(ctx, v)
+		if err != nil {
+			return err
+		}
+		offered := number(settings[0]) * capacity
+		site.Logf("  the machine finishes %.0f runs a second, and gets %.0f", capacity, offered)
+		return surgeBy(v, offered/float64(a.o.rate)).Do(ctx)
+	}
+	return action{Do: do, Undo: surgeBy(v, 1).Undo, Took: func(context.Context) bool { return a.overdue() > a.o.rate }}
+}
+
+// measureCapacity doubles the load until the backlog grows. It returns how many runs a second ended then.
+func (a *arm) measureCapacity(ctx context.Context, v *victim) (float64, error) {
+	for factor := firstFactor; factor <= lastFactor; factor *= 2 {
+		site.Logf("  %d runs a second", factor*a.o.rate)
+		if err := surgeBy(v, float64(factor)).Do(ctx); err != nil {
+			return 0, err
+		}
+		if err := site.Wait(ctx, stagingTime); err != nil {
+			return 0, err
+		}
+		ended, overdue := a.Progress(time.Now()).Ended, a.overdue()
+		if err := site.Wait(ctx, measuringTime); err != nil {
+			return 0, err
+		}
+		if a.overdue() > overdue+a.o.rate {
+			return float64(a.Progress(time.Now()).Ended-ended) / measuringTime.Seconds(), nil
+		}
+	}
+	return 0, errors.New("the machine keeps up with the highest load: raise -rate")
+}
+
+// overdue returns how many runs should have ended by now, and have not.
+func (a *arm) overdue() int { return a.Progress(time.Now().Add(-testbed.OnTime)).Open }
