@@ -48,7 +48,7 @@ func (f *EndFinder) findOnce(ctx context.Context) (int64, error) {
 	var asking sync.WaitGroup
 	asking.Go(func() { ends, failure = listOffsets(early, f.cl, f.topic, last.Leaders, End()) })
 
-	at, err := metadata.Locate(ctx, f.cl, f.topic, f.partition)
+	at, err := metadata.Relocate(ctx, f.cl, f.topic, f.partition, last)
 	f.last = at
 	leader := at.Leaders[f.partition]
 	confirmed := err == nil && leader.Err == nil && at.ID == last.ID && maps.Equal(at.Leaders, last.Leaders)

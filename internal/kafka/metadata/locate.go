@@ -26,6 +26,9 @@ type Leader struct {
 type Location struct {
 	ID      kadm.TopicID
 	Leaders map[int32]Leader
+
+	// about is what the brokers have answered.
+	about kadm.Metadata
 }
 
 // Locate returns the leaders of some partitions of a topic (none: all). A partition that has
@@ -58,11 +61,46 @@ func Locate(ctx context.Context, cl *kgo.Client, name string, partitions ...int3
 
 	about = s.merge()
 	topic := about.Topics[name]
-	at := Location{ID: topic.ID, Leaders: make(map[int32]Leader, len(partitions))}
+	at := Location{ID: topic.ID, Leaders: make(map[int32]Leader, len(partitions)), about: about}
 	for _, p := range partitions {
 		at.Leaders[p] = s.leader(topic, p, about.Brokers.NodeIDs())
 	}
 	return at, topic.Err
+}
+
+// Relocate is Locate for a caller that has located the partition before. While the leader stays the
+// same, it asks only the followers, which with three replicas is one request instead of two.
+func Relocate(ctx context.Context, cl *kgo.Client, name string, partition int32, last Location) (Location, error) {
+	confirmed := followersConfirm(ctx, cl, name, partition, last)
+	if confirmed {
+		return last, nil
+	}
+	return Locate(ctx, cl, name, partition)
+}
+
+func followersConfirm(ctx context.Context, cl *kgo.Client, name string, partition int32, last Location) bool {
+	was := last.about.Topics[name].Partitions[partition]
+	followers, needed := quorum(was, last.about.Brokers.NodeIDs())
+	// A follower that was down may be the leader by now.
+	allLive := len(followers) == len(was.Replicas)-1
+	if needed == 0 || !allLive || last.Leaders[partition].Err != nil {
+		return false
+	}
+
+	s := newSurvey(cl, []string{name})
+	defer s.close()
+	waiting, cancel := context.WithTimeout(ctx, stragglerWait)
+	defer cancel()
+	s.ask(waiting, followers, needed, needed)
+	answered, _ := s.count(followers)
+	if answered < needed {
+		return false
+	}
+
+	topic := s.merge().Topics[name]
+	is := topic.Partitions[partition]
+	sameLeader := is.Leader == was.Leader && is.LeaderEpoch == was.LeaderEpoch
+	return topic.Err == nil && topic.ID == last.ID && sameLeader && slices.Equal(is.Replicas, was.Replicas)
 }
 
 // quorum returns the live followers of a partition, and how many of them must be asked.
