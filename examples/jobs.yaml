@@ -186,6 +186,7 @@ jobs:
     expect_success_within: 26h
     expected_duration: 20m # longer than that, a run may be stuck
     done_by: "06:00"
+    pause_after_failures: 5 # until somebody resumes it
     notify:
       - when: [failing, recovered, missed]
         to: chat

@@ -86,7 +86,7 @@ func (p *users) randomJob(name string) job.Job {
 	j.Jitter = pick(w, 0, 0, 0, 3*time.Second, 12*time.Second)
 	j.Timeout = pick(w, 0, 0, 3*time.Second, 10*time.Second)
 	// A notice of each success would make every step write its state, and hide the faults of replays.
-	whens := slices.DeleteFunc(job.Whens(), func(when job.When) bool { return when == job.WhenSucceeded })
+	whens := slices.DeleteFunc(job.Whens(), func(when job.When) bool { return when == job.WhenSucceeded || when == job.WhenOutput })
 	j.Notify = []job.Notify{{When: whens, To: []string{"chat"}, LateAfter: 5 * time.Second, InARow: 2}}
 	j.ExpectSuccessWithin = 2 * time.Minute
 	p.lengths[name] = pick(w, time.Second, time.Second, time.Second, 5*time.Second, 20*time.Second)

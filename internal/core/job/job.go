@@ -34,6 +34,7 @@ type Job struct {
 	ExpectSuccessWithin time.Duration     `json:"expect_success_within_ms,omitzero"`
 	ExpectedDuration    time.Duration     `json:"expected_duration_ms,omitzero"`
 	DoneBy              string            `json:"done_by,omitempty"`
+	PauseAfterFailures  int               `json:"pause_after_failures,omitzero"`
 	Needs               []Need            `json:"needs,omitempty"`
 	NeedsTimeout        time.Duration     `json:"needs_timeout_ms,omitzero"`
 	DependsOnPast       bool              `json:"depends_on_past,omitzero"`
@@ -109,6 +110,10 @@ func (j *Job) Fields(yield func(Field) bool) {
 		{
 			Name: "done_by", Value: &j.DoneBy, NotEmpty: true, Max: float64(len(DoneByForm)), RecordLimit: 64,
 			Help: "The time of day in `timezone`, such as `06:00`, by which the previous due run must have succeeded.",
+		},
+		{
+			Name: "pause_after_failures", Value: &j.PauseAfterFailures, NotEmpty: true, Min: 1, Max: MaxInARow, Unset: "never", Page: "operating/pausing.md#pause-after-failures",
+			Help: "The job is paused after this many failed runs in a row.",
 		},
 		{Name: "labels", Value: &j.Labels, Max: MaxLabels, Help: "Keys and values for filters and metrics."},
 		{Name: "paused", Value: &j.Paused, Help: "All due times are skipped."},

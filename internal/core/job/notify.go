@@ -8,7 +8,7 @@ import (
 // When is an occasion for telling people about a job.
 type When string
 
-// The occasions. All except WhenRecovered and WhenSucceeded last until the job next succeeds.
+// The occasions. See When.Lasts.
 const (
 	// WhenFailed: a run has no attempts left. Each such run causes a notice.
 	WhenFailed When = "failed"
@@ -32,12 +32,17 @@ const (
 	WhenNotDone When = "not_done"
 	// WhenSucceeded: a run has succeeded. Each such run causes a notice.
 	WhenSucceeded When = "succeeded"
+	// WhenOutput: an attempt has printed something. Each such attempt causes a notice.
+	WhenOutput When = "output"
 )
+
+// Lasts reports whether the occasion opens an incident, which ends when the job next succeeds.
+func (w When) Lasts() bool { return w != WhenRecovered && w != WhenSucceeded && w != WhenOutput }
 
 // Whens returns all occasions in the order of the documentation.
 func Whens() []When {
 	return []When{
-		WhenFailed, WhenFailing, WhenRecovered, WhenLate, WhenMissed, WhenLong, WhenSkipped, WhenNoSuccess, WhenNotDone, WhenSucceeded,
+		WhenFailed, WhenFailing, WhenRecovered, WhenLate, WhenMissed, WhenLong, WhenSkipped, WhenNoSuccess, WhenNotDone, WhenSucceeded, WhenOutput,
 	}
 }
 

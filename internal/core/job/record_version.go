@@ -16,9 +16,10 @@ const (
 	Version5 = 5 // release 0.4
 	Version6 = 6 // release 0.5
 	Version7 = 7 // release 0.6
+	Version8 = 8 // release 0.7
 
 	// NewestVersion is the newest that this release reads.
-	NewestVersion = Version7
+	NewestVersion = Version8
 )
 
 // RunFeatures says what the record of a run has besides its Action.
@@ -32,6 +33,7 @@ type RunFeatures struct {
 type schedulerFeatures struct {
 	needs, dependsOnPast, onAnyFailure, timerRate, notifiesOfSuccess bool
 	scheduleList, failuresInARow                                     bool
+	pausesAfterFailures, notifiesOfOutput                            bool
 }
 
 // recordVersion has the table of the features that older releases must not ignore. It returns the
@@ -73,6 +75,9 @@ func recordVersion(a *Action, r RunFeatures, s schedulerFeatures) int {
 		{Version7, len(a.EnvFile) > 0},
 		{Version7, s.scheduleList},
 		{Version7, s.failuresInARow},
+
+		{Version8, s.pausesAfterFailures},
+		{Version8, s.notifiesOfOutput},
 	}
 	version := Version1
 	for _, row := range table {
@@ -93,6 +98,9 @@ func (j *Job) RecordVersion() int {
 		notifiesOfSuccess: j.NotifiesOn(WhenSucceeded),
 		scheduleList:      schedule.IsList(j.Schedule),
 		failuresInARow:    slices.ContainsFunc(j.Notify, func(n Notify) bool { return n.FailuresInARow() > 1 }),
+
+		pausesAfterFailures: j.PauseAfterFailures > 0,
+		notifiesOfOutput:    j.NotifiesOn(WhenOutput),
 	})
 }
 

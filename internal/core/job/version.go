@@ -15,7 +15,7 @@ import (
 // every process and in every release that knows the same fields.
 func (j Job) Version() string {
 	j.Description, j.Labels, j.Source, j.Signature = "", nil, "", ""
-	j.Notify, j.ExpectSuccessWithin, j.ExpectedDuration, j.DoneBy = nil, 0, 0, ""
+	j.Notify, j.ExpectSuccessWithin, j.ExpectedDuration, j.DoneBy, j.PauseAfterFailures = nil, 0, 0, "", 0
 	sum := j.sum()
 	return hex.EncodeToString(sum[:6])
 }

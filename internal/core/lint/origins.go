@@ -83,7 +83,7 @@ func occasions(j *job.Job, report func(field, message, hint string)) {
 		report("notify", "not_done is never sent without done_by", `add it, as in done_by: "06:00"`)
 	}
 	trouble := func(when job.When) bool {
-		return when != job.WhenRecovered && when != job.WhenSucceeded && j.NotifiesOn(when)
+		return when.Lasts() && j.NotifiesOn(when)
 	}
 	if j.NotifiesOn(job.WhenRecovered) && !slices.ContainsFunc(job.Whens(), trouble) {
 		report("notify", "recovered only follows a notice of trouble, and the job asks for none", "add failing")

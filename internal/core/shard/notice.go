@@ -135,6 +135,16 @@ func (s *Shard) notifySucceeded(j *shardJob, a *jobstate.Active, was *jobstate.W
 	s.notifyRecovered(j, was, n, string(a.ID), now)
 }
 
+// notifyOutput writes the notice about an attempt that has printed something.
+func (s *Shard) notifyOutput(j *shardJob, a *jobstate.Active, outcome *run.Outcome, now time.Time) {
+	if outcome.OutputBytes == 0 || !j.watched() || j.st.Watch == nil || a.Trigger == run.TriggerBackfill {
+		return
+	}
+	n := noticeOf(a, &run.Event{State: outcome.State, Outcome: outcome})
+	n.Host = a.Host
+	s.notify(j, job.WhenOutput, a.Key().String(), n, now)
+}
+
 // notifyRecovered writes the notice that ends the open incidents of was. n describes the success.
 func (s *Shard) notifyRecovered(j *shardJob, was *jobstate.Watch, n run.Notice, key string, now time.Time) {
 	if len(was.Open) == 0 {
@@ -212,7 +222,8 @@ func (s *Shard) notifyIf(j *shardJob, when job.When, key string, n run.Notice, n
 	if len(n.To) == 0 {
 		return
 	}
-	if n.When = when; when != job.WhenSucceeded {
+	n.When = when
+	if when.Lasts() {
 		n.Incident = j.st.Watch.OpenIncident(j.st.Job, when, n.To, now)
 	}
 	s.send(j, n, key, now)

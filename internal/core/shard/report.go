@@ -174,6 +174,7 @@ func (s *Shard) finished(j *shardJob, a *jobstate.Active, ev run.Event, now time
 	if outcome == nil {
 		outcome = &run.Outcome{State: run.StateFailed, Reason: "reported without an outcome"}
 	}
+	s.notifyOutput(j, a, outcome, now)
 	switch {
 	case s.handOverUnfinished(j, a, outcome, now):
 	case outcome.State == run.StateSucceeded:

@@ -131,14 +131,15 @@ func DecodeEvent(value []byte) (run.Event, error) {
 
 // The versions of requests with fields that a release must know before it acts on them.
 const (
-	envVersion          = 2 // a run with an environment of its own
-	definitionVersion   = 3 // a definition of job.Version2
-	rerunEnvVersion     = 4 // a requeue or a replay with an environment of its own
-	paramsVersion       = 5 // parameters, or a definition of job.Version3
-	needsVersion        = 6 // what concerns needs, or a definition of job.Version4
-	hostsVersion        = 7 // hosts, a timer, or a definition of job.Version5
-	exitCodesVersion    = 8 // a definition of job.Version6
-	placeholdersVersion = 9 // a definition of job.Version7
+	envVersion          = 2  // a run with an environment of its own
+	definitionVersion   = 3  // a definition of job.Version2
+	rerunEnvVersion     = 4  // a requeue or a replay with an environment of its own
+	paramsVersion       = 5  // parameters, or a definition of job.Version3
+	needsVersion        = 6  // what concerns needs, or a definition of job.Version4
+	hostsVersion        = 7  // hosts, a timer, or a definition of job.Version5
+	exitCodesVersion    = 8  // a definition of job.Version6
+	placeholdersVersion = 9  // a definition of job.Version7
+	holdsVersion        = 10 // a request that needs job.Version8, or such a definition
 )
 
 // EncodeRequest returns the value of a record in the commands topic.
@@ -154,7 +155,9 @@ func requestVersion(r *run.Request) int {
 		definition = r.Definition.RecordVersion()
 	}
 	switch {
-	case definition >= job.Version7:
+	case definition >= job.Version8:
+		return holdsVersion
+	case definition == job.Version7:
 		return placeholdersVersion
 	case definition == job.Version6:
 		return exitCodesVersion
@@ -177,7 +180,7 @@ func requestVersion(r *run.Request) int {
 // DecodeRequest reads a record in the commands topic.
 func DecodeRequest(value []byte) (run.Request, error) {
 	var r run.Request
-	if err := decodeUpTo(placeholdersVersion, value, &r, &r.V); err != nil {
+	if err := decodeUpTo(holdsVersion, value, &r, &r.V); err != nil {
 		return run.Request{}, err
 	}
 	if r.Type == "" || r.Job == "" || r.ID == "" {

@@ -67,15 +67,17 @@ type Aside struct {
 // of job.Version2, and version 5 those of job.Version3 and values of parameters.
 // Version 6 adds needs, outputs and dependants, and version 7 what needs job.Version5.
 // Version 8 adds runs with a definition of their own of job.Version6, and version 9 what needs job.Version7.
+// Version 10 adds what needs job.Version8.
 const (
-	StateVersion          = 9
-	exitCodesStateVersion = 8
-	hostsStateVersion     = 7
-	needsStateVersion     = 6
-	paramsStateVersion    = 5
-	guardedVersion        = 4
-	ownVersion            = 3
-	plainVersion          = 2
+	StateVersion             = 10
+	scheduleListStateVersion = 9
+	exitCodesStateVersion    = 8
+	hostsStateVersion        = 7
+	needsStateVersion        = 6
+	paramsStateVersion       = 5
+	guardedVersion           = 4
+	ownVersion               = 3
+	plainVersion             = 2
 )
 
 // EncodeShard returns the value of the shard record in the state topic.
@@ -102,8 +104,10 @@ func DecodeShard(value []byte) (ShardRecord, error) {
 func EncodeState(st jobstate.JobState) ([]byte, error) {
 	st.V = plainVersion
 	switch needs := st.RecordVersion(); {
-	case needs >= job.Version7:
+	case needs >= job.Version8:
 		st.V = StateVersion
+	case needs == job.Version7:
+		st.V = scheduleListStateVersion
 	case needs == job.Version6:
 		st.V = exitCodesStateVersion
 	case needs == job.Version5:
