@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/chain"
@@ -101,8 +102,19 @@ type Requester interface {
 	// Pause makes a job skip its due times, also those that wait to start.
 	// The reason, which may be empty, goes into the audit record.
 	Pause(ctx context.Context, name, reason string) (Receipt, error)
-	// Resume ends a requested pause.
+	// PauseUntil is like Pause, but the job resumes by itself at until, unless that is zero.
+	PauseUntil(ctx context.Context, name, reason string, until time.Time) (Receipt, error)
+	// Resume ends a requested pause, or one after failures.
 	Resume(ctx context.Context, name string) (Receipt, error)
+	// Skip skips the job's next due time, and Unskip undoes that. The receipt has that time.
+	Skip(ctx context.Context, name string) (Receipt, error)
+	Unskip(ctx context.Context, name string) (Receipt, error)
+	// Mute holds back the job's notices until then. Unmute ends that early.
+	Mute(ctx context.Context, name string, until time.Time) (Receipt, error)
+	Unmute(ctx context.Context, name string) (Receipt, error)
+	// Drain has a worker start no more runs, and Undrain ends that. They return a *NoWorkerError.
+	Drain(ctx context.Context, worker string) error
+	Undrain(ctx context.Context, worker string) error
 	// Trigger runs a job now.
 	Trigger(ctx context.Context, name string, o RunOptions) (Receipt, error)
 	// Cancel ends a run, whether it has started or not. Its job may have been deleted.

@@ -20,6 +20,18 @@ func AuditWords(r *audit.Record) string {
 		return "paused"
 	case audit.JobResume:
 		return "resumed"
+	case audit.JobSkip:
+		return "skipped the next due time"
+	case audit.JobUnskip:
+		return "undid a skip"
+	case audit.JobMute:
+		return "muted"
+	case audit.JobUnmute:
+		return "unmuted"
+	case audit.WorkerDrain:
+		return "drained worker " + hostIn(r.After)
+	case audit.WorkerUndrain:
+		return "undrained worker " + hostIn(r.After)
 	case audit.JobRun:
 		return "started a run"
 	case audit.JobBackfill:

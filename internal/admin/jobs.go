@@ -20,12 +20,14 @@ type JobFilter struct {
 // JobStatus is a job's definition, and whether and when it runs.
 type JobStatus struct {
 	topic.Job
-	// Next is the next due time that no calendar or blackout excludes. It is zero if
-	// the job is paused, set aside, invalid or never due again.
+	// Next is the next due time that no calendar or blackout excludes, and that is not skipped. It is zero if
+	// the job is paused without an end, set aside, invalid or never due again.
 	Next   time.Time `json:"next,omitzero"`
 	Paused bool      `json:"paused,omitzero"`
 	// Pause is nil unless the job is paused.
 	Pause *Pause `json:"pause,omitempty"`
+	// Holds are the end of its pause, the due time to skip and the end of a mute.
+	Holds jobstate.Holds `json:"holds,omitzero"`
 	// Aside is the reason why the job is set aside, or empty.
 	Aside string `json:"set_aside,omitempty"`
 	// Inherited is the schedule and zone of a job that has the due times of another, or nil.
@@ -47,6 +49,32 @@ func NewJobStatus(c *job.Compiler, j topic.Job, paused bool, aside string, now t
 		s.Next, _ = c.Due(&j.Job, now)
 	}
 	return s
+}
+
+// ApplyHolds adds the holds of the job's state to a result of NewJobStatus.
+func (s *JobStatus) ApplyHolds(c *job.Compiler, h jobstate.Holds, now time.Time) {
+	s.Holds = h
+	if h.IsZero() {
+		return
+	}
+	s.Next = s.NextIgnoringSkip(c, now)
+	if !h.Skip.IsZero() && s.Next.Equal(h.Skip) {
+		s.Next, _ = c.Due(&s.Job.Job, h.Skip)
+	}
+}
+
+// NextIgnoringSkip returns the next due time that would run if none were skipped on request, or zero.
+func (s *JobStatus) NextIgnoringSkip(c *job.Compiler, now time.Time) time.Time {
+	until := s.Holds.PausedUntil
+	pausedForGood := s.Paused && until.IsZero()
+	if pausedForGood || s.Job.Job.Paused || s.Aside != "" {
+		return time.Time{}
+	}
+	if until.After(now) {
+		now = until.Add(-time.Nanosecond)
+	}
+	next, _ := c.Due(&s.Job.Job, now)
+	return next
 }
 
 // JobState is a job with the runs that its scheduler remembers.

@@ -1,10 +1,12 @@
 package admin
 
 import (
+	"fmt"
 	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/audit"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/terminal"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
@@ -18,23 +20,29 @@ type Pause struct {
 	At           time.Time `json:"at,omitzero"`
 	Reason       string    `json:"reason,omitempty"`
 	InDefinition bool      `json:"in_definition,omitzero" doc:"True if the definition has paused: true. by and at then say who applied it."`
+
+	Until         time.Time `json:"until,omitzero" doc:"When the job resumes by itself."`
+	AfterFailures int       `json:"after_failures,omitzero" doc:"The number of failed runs in a row, if pause_after_failures has paused the job."`
 }
 
 // PauseOf returns the Pause of a paused job. last is the job's latest audit record for which
 // PausesOrResumes is true, or zero.
-func PauseOf(j *topic.Job, last *audit.Record) *Pause {
+func PauseOf(j *topic.Job, holds jobstate.Holds, last *audit.Record) *Pause {
 	if j.Job.Paused {
 		return &Pause{By: j.AppliedBy, At: j.AppliedAt.UTC().Truncate(time.Microsecond), InDefinition: true}
 	}
+	if holds.PausedAfterFailures > 0 {
+		return &Pause{At: holds.PausedAt, AfterFailures: holds.PausedAfterFailures}
+	}
 	if last.Action != audit.JobPause {
-		return &Pause{}
+		return &Pause{Until: holds.PausedUntil}
 	}
 	var after struct {
 		Reason string `json:"reason"`
 	}
 	_ = topic.Unmarshal(last.After, &after) // a pause without a reason has no fields
 	reason := after.Reason[:min(len(after.Reason), MaxPauseReason)]
-	return &Pause{By: last.By, At: last.At.UTC(), Reason: strings.ToValidUTF8(reason, "")}
+	return &Pause{By: last.By, At: last.At.UTC(), Reason: strings.ToValidUTF8(reason, ""), Until: holds.PausedUntil}
 }
 
 // PausesOrResumes reports whether an audit record is about a requested pause or its end.
@@ -49,10 +57,18 @@ func (p *Pause) Text(clock func(time.Time) string) string {
 		return ""
 	}
 	text := "paused"
-	if p.InDefinition {
+	if !p.Until.IsZero() {
+		text = "paused until " + clock(p.Until) + ","
+	}
+	switch {
+	case p.InDefinition:
 		text = "paused in its definition, applied"
-	} else if p.At.IsZero() {
-		return "paused; the audit log does not say by whom"
+	case p.AfterFailures == 1:
+		text = "paused after a failed run,"
+	case p.AfterFailures > 1:
+		text = fmt.Sprintf("paused after %d failed runs in a row,", p.AfterFailures)
+	case p.At.IsZero():
+		return strings.TrimSuffix(text, ",") + "; the audit log does not say by whom"
 	}
 	if p.By != "" {
 		text += " by " + p.By

@@ -69,8 +69,13 @@ func ParseBound(text string, zone *time.Location, now time.Time) (Bound, error) 
 }
 
 // ParseNext is like ParseBound for something that is to happen. As with at(1), a time of day that has
-// passed is that of tomorrow, and a day without a year is today or the next such day.
+// passed is that of tomorrow, and a day without a year is today or the next such day. It also
+// takes a day of the week, as in "monday 08:00".
 func ParseNext(text string, zone *time.Location, now time.Time) (time.Time, error) {
+	first, clock, _ := strings.Cut(strings.TrimSpace(text), " ")
+	if day, ok := parseWeekday(first); ok {
+		return nextOnWeekday(day, clock, zone, now)
+	}
 	b, err := ParseBound(text, zone, now)
 	switch {
 	case err != nil || !b.First.Before(now):
@@ -84,6 +89,30 @@ func ParseNext(text string, zone *time.Location, now time.Time) (time.Time, erro
 		b, err = ParseBound(text, zone, b.First.AddDate(years, 0, 0))
 	}
 	return b.First, err
+}
+
+// parseWeekday reads "monday" or "mon".
+func parseWeekday(word string) (time.Weekday, bool) {
+	for day := time.Sunday; day <= time.Saturday; day++ {
+		if strings.EqualFold(word, day.String()) || strings.EqualFold(word, day.String()[:3]) {
+			return day, true
+		}
+	}
+	return 0, false
+}
+
+// nextOnWeekday returns the first such time after now on that day of the week. clock may be empty.
+func nextOnWeekday(day time.Weekday, clock string, zone *time.Location, now time.Time) (time.Time, error) {
+	const week = 7
+	y, m, d := now.In(zone).Date()
+	d += int(day+week-now.In(zone).Weekday()) % week
+	for ; ; d += week {
+		date := time.Date(y, m, d, 0, 0, 0, 0, time.UTC).Format(time.DateOnly)
+		b, err := ParseBound(strings.TrimSpace(date+" "+clock), zone, now)
+		if err != nil || b.First.After(now) {
+			return b.First, err
+		}
+	}
 }
 
 // lacksYear reports whether a bound begins with a day such as Mar 29.

@@ -24,7 +24,8 @@ type Receipt struct {
 	Chain      string    `json:"chain,omitempty" doc:"ID of the chain of a run with its downstream jobs."`
 	Warnings   []string  `json:"warnings,omitempty" doc:"Which jobs are left out, and which runs are left waiting."`
 	// Stopped is counted before the request is sent, so it can be off by the runs of that moment.
-	Stopped int `json:"stopped,omitzero" doc:"For a pause or the cancellation of a job's backlog, the number of waiting runs that it stops."`
+	Stopped int       `json:"stopped,omitzero" doc:"For a pause or the cancellation of a job's backlog, the number of waiting runs that it stops."`
+	Skip    time.Time `json:"skip,omitzero" doc:"The due time that is skipped, or that runs after all."`
 	// Due and Cluster are those of a new run. A server leaves them out.
 	Due     time.Time `json:"-"`
 	Cluster string    `json:"-"`

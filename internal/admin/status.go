@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -31,6 +32,8 @@ type Status struct {
 	Problems []Problem    `json:"problems" doc:"What keeps jobs from running or changing, and workers from getting runs."`
 	Jobs     []JobTrouble `json:"jobs" doc:"The first 8 jobs of each condition."`
 	Locks    []Lock       `json:"locks,omitempty" doc:"The locks that are held."`
+	// Drained workers do not change the level.
+	Drained []member.Drain `json:"drained,omitempty" doc:"The workers that start no runs until they are undrained."`
 }
 
 // MaxTroubled is how many jobs of each condition a Status lists.

@@ -458,13 +458,17 @@ func (s *Situation) busyWith(workers []*member.Heartbeat, pool string) string {
 
 // Full reports whether a member is a live worker whose slots are all busy.
 func Full(m *member.Listed) bool {
-	return m.Status == member.StatusLive && m.Runs.Total > 0 && m.Runs.Free <= 0
+	return m.Status == member.StatusLive && m.TakesRuns() && m.Runs.Total > 0 && m.Runs.Free <= 0
 }
 
-// Load says how busy the slots of a worker are: "full", "3 of 8 busy" or "idle". It returns ""
+// Load says how busy the slots of a worker are: "full", "3 of 8 busy", "idle", "stopping" or "drained". It returns ""
 // for a member without slots.
 func Load(w *member.Heartbeat) string {
 	switch slots := w.Runs; {
+	case w.Stopping:
+		return "stopping"
+	case w.Drained:
+		return "drained"
 	case slots.Total == 0:
 		return ""
 	case slots.Free <= 0:

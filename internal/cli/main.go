@@ -86,6 +86,8 @@ type operation struct {
 	Export jobs.ExportCmd `cmd:"" group:"jobs" help:"Print jobs as a job file."`
 	Pause  jobs.PauseCmd  `cmd:"" group:"jobs" help:"Pause jobs."`
 	Resume jobs.ResumeCmd `cmd:"" group:"jobs" help:"Resume paused jobs."`
+	Skip   jobs.SkipCmd   `cmd:"" group:"jobs" help:"Skip the next due time of jobs."`
+	Mute   jobs.MuteCmd   `cmd:"" group:"jobs" help:"Hold back the notices of jobs for a while."`
 	Delete jobs.DeleteCmd `cmd:"" group:"jobs" help:"Delete a job."`
 	Audit  jobs.AuditCmd  `cmd:"" group:"jobs" help:"List who changed what."`
 
@@ -105,6 +107,8 @@ type operation struct {
 	Dismiss       runs.DismissCmd       `cmd:"" group:"runs" help:"Give up the due times that jobs lost by a need."`
 
 	Members system.MembersCmd `cmd:"" group:"kafka" help:"List schedulers and workers, and which shards they own."`
+	Drain   system.DrainCmd   `cmd:"" group:"kafka" help:"Have a worker start no new runs, as before a reboot."`
+	Undrain system.UndrainCmd `cmd:"" group:"kafka" help:"Let a drained worker start runs again."`
 	Topics  system.TopicsCmd  `cmd:"" group:"kafka" help:"Create, list or resize Belfry's topics."`
 	Passive system.PassiveCmd `cmd:"" group:"kafka" help:"Keep schedulers from working on this Kafka while another one is in use."`
 	Health  system.HealthCmd  `cmd:"" group:"kafka" help:"Check whether a role on this host is ready."`

@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/settings"
+	"github.com/belfry-cron/belfry/internal/cli/system"
 )
 
 // parser returns the parser of the grammar all. If command is one of its commands, the parser knows
@@ -22,6 +23,7 @@ func parser(all any, command string, stdout, stderr io.Writer, exit func(int)) (
 		kong.Bind(settings.FullParser(func() (*kong.Kong, error) {
 			return parser(reflect.New(root).Interface(), "", stdout, stderr, exit)
 		})),
+		kong.PostBuild(system.ShadowWait),
 		kong.Name("belfry"),
 		kong.Description(description),
 		kong.Writers(stdout, stderr),

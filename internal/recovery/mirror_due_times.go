@@ -69,7 +69,7 @@ func (s *schedules) addShard(ctx context.Context, r *shardReset) (run.Gap, error
 		}
 		decided := slices.MinFunc([]time.Time{known, cmp.Or(st.Through, known)}, time.Time.Compare)
 		d := &doubt{after: slices.MaxFunc([]time.Time{decided, s.since[name]}, time.Time.Compare), settled: map[time.Time]bool{}}
-		s.doubts[name], s.paused[name] = d, st.Paused || j.Paused
+		s.doubts[name], s.paused[name] = d, st.PausedThrough(r.Now) || j.Paused
 		for _, recent := range st.Recent {
 			if recent.State == run.StateSucceeded {
 				d.settle(recent.Due)

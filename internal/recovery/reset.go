@@ -213,16 +213,17 @@ func (r *shardReset) readDefinitions(ctx context.Context) error {
 	})
 }
 
-// readRequests counts the requests that may not have been handled. It carries out pauses
-// and resumes, which can be repeated.
+// readRequests counts the requests that may not have been handled. It carries out pauses,
+// resumes, skips and mutes, which can be repeated.
 func (r *shardReset) readRequests(ctx context.Context) error {
 	return r.read(ctx, r.Names.Commands(), func(rec *kgo.Record) error {
 		req, _ := topic.DecodeRequest(rec.Value) // an unreadable one is dropped like the others
 		switch {
 		case r.handled(rec, &req):
-		case (req.Type == run.RequestPause || req.Type == run.RequestResume) && r.definitions[req.Job] != nil:
+		case req.IsHold() && r.definitions[req.Job] != nil:
 			st := r.states[req.Job]
-			st.Job, st.Paused = req.Job, req.Type == run.RequestPause
+			st.Job = req.Job
+			st.ApplyHold(&req)
 			r.states[req.Job] = st
 		default:
 			r.report.Requests++
@@ -308,7 +309,8 @@ func (r *shardReset) succeeded(ev *run.Event) bool {
 }
 
 func (r *shardReset) pausedBefore(ev *run.Event) bool {
-	return r.states[ev.Job].Paused && ev.Trigger == run.TriggerSchedule && ev.Due.After(r.stored[ev.Job])
+	st := r.states[ev.Job]
+	return st.PausedThrough(ev.Due) && ev.Trigger == run.TriggerSchedule && ev.Due.After(r.stored[ev.Job])
 }
 
 func (r *shardReset) cancelledBackfill(ev *run.Event) CancelledBackfill {
@@ -381,7 +383,7 @@ func (r *shardReset) reconcile() (repeat []*kgo.Record) {
 		}
 		st, version := r.states[name], j.Job.Version()
 		if st.Version != version && r.LostJobs[r.shard] {
-			st.Paused = true
+			st.SetPaused(true)
 			r.report.PausedJobs = append(r.report.PausedJobs, name)
 			repeat = append(repeat, r.recordOf(r.Names.Jobs(), name, value))
 		}
@@ -403,7 +405,10 @@ func (r *shardReset) clearStates() {
 		} else if st.Timers != nil {
 			st.Timers.Doubt = r.Now
 		}
-		st.Through, st.Step, st.Paused = r.Now, r.step, st.Paused || r.Cause == CauseMoved
+		if r.Cause == CauseMoved {
+			st.SetPaused(true) // a pause with an end would let the job run on both Kafkas
+		}
+		st.Through, st.Step = r.Now, r.step
 		r.states[name] = st
 	}
 	r.raiseFences()

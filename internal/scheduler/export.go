@@ -97,6 +97,9 @@ func detach(st *jobstate.JobState) error {
 		st.Lock = new(*st.Lock)
 		st.Lock.RepeatAt = time.Now().UTC()
 	}
+	if st.Drain != nil { // the new Kafka's control does not have the record
+		st.Drain = &jobstate.Drain{Cluster: st.Drain.Cluster, Since: st.Drain.Since, RepeatAt: time.Now().UTC()}
+	}
 	for i := range st.Active {
 		switch a := &st.Active[i]; {
 		case a.Held():

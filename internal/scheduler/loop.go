@@ -211,6 +211,7 @@ func (t *term) step(ctx context.Context, inputs []shard.Input) error {
 			return err
 		}
 		t.updateGauges()
+		t.status.drains.Store(new(t.core.Drains()))
 		inputs = t.refusals(effects)
 		wake, ok := t.core.Wake()
 		if len(inputs) == 0 && (!ok || wake.After(now) || effects.Empty()) {

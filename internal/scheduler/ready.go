@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/telemetry/readiness"
 )
@@ -27,6 +28,7 @@ type loopStatus struct {
 	busiest                  atomic.Pointer[map[string]shard.Busiest] // by cluster
 	timers                   atomic.Pointer[shard.TimerCounts]
 	hasTimers, noTimerTopics atomic.Bool
+	drains                   atomic.Pointer[[]member.Drain]
 	timersFailing            readiness.AtomicTime
 	waiting                  atomic.Pointer[map[string]int] // by the label of the reason
 	closed                   atomic.Pointer[[]string]       // clusters

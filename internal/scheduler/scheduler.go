@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -175,6 +176,16 @@ func (s *scheduler) run(ctx context.Context) error {
 	return err
 }
 
+// drains returns the drained workers that the shards of this scheduler remember.
+func (s *scheduler) drains() (all []member.Drain) {
+	for _, l := range *cmp.Or(s.status.loops.Load(), new([]*loop)) {
+		if drains := l.status.drains.Load(); drains != nil {
+			all = append(all, *drains...)
+		}
+	}
+	return member.FitDrains(member.SortDrains(all))
+}
+
 // self returns the next heartbeat of this scheduler.
 func (s *scheduler) self(seq int64) member.Heartbeat {
 	closed, more := s.closed()
@@ -186,7 +197,7 @@ func (s *scheduler) self(seq int64) member.Heartbeat {
 		ID: s.o.Name, Role: member.RoleScheduler, Incarnation: s.incarnation, Seq: seq,
 		At: time.Now().UTC(), Host: s.o.Host, Version: s.o.Version, Zones: s.o.Zones, Reads: job.NewestVersion,
 		StartedAt: s.born.UTC().Round(0), Lanes: s.heartbeater.Lanes(), Shards: *s.owned.Load(),
-		Closed: closed, ClosedMore: more, JobFiles: files,
+		Closed: closed, ClosedMore: more, JobFiles: files, Drains: s.drains(),
 		NoTimerTopics: s.anyShard(func(l *loop) bool { return l.status.noTimerTopics.Load() }),
 		TimersWait:    s.anyShard((*loop).timersWait),
 	}

@@ -210,12 +210,19 @@ func (c *claimer) checkMembership(cl *kgo.Client) {
 		return
 	}
 	c.readiness.outside.Clear()
-	if !c.inGroup {
-		c.inGroup = true
-		if int(c.w.joined.Add(1)) == len(c.w.claimers) {
-			c.w.readiness.working.Store(true)
-			c.w.o.Ready()
-		}
+	c.markReady()
+}
+
+// markReady notes that the claimer has done what it must do at the start.
+func (c *claimer) markReady() {
+	if c.inGroup {
+		return
+	}
+	c.inGroup = true
+	ready := int(c.w.joined.Add(1))
+	if ready == len(c.w.claimers) {
+		c.w.readiness.working.Store(true)
+		c.w.o.Ready()
 	}
 }
 

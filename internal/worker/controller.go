@@ -32,7 +32,7 @@ func (w *worker) remember(c run.Control) {
 	case run.ControlFree, run.ControlCalls, run.ControlConfirm: // out of date
 	case run.ControlReplaced:
 		w.raiseIncarnation(c)
-	case run.ControlRecall, run.ControlCancel:
+	case run.ControlRecall, run.ControlCancel, run.ControlDrain, run.ControlUndrain:
 		w.step(claim.Controlled{Control: c})
 	}
 }

@@ -120,6 +120,7 @@ func (w *worker) step(inputs ...claim.Input) {
 	for _, e := range w.state.Steps(inputs, w.stepped) {
 		w.perform(e)
 	}
+	w.followDrain()
 	if w.batch.urgent {
 		w.flushEvents()
 	}

@@ -39,6 +39,9 @@ func (w *worker) warnUnassigned(ctx context.Context) {
 
 // shortQueues returns the queues that have no partition left for this worker, and how many they need.
 func (w *worker) shortQueues(ctx context.Context) (queues []run.Queue, needed int, err error) {
+	if drained, _ := w.drain.get(); drained {
+		return nil, 0, nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, unassignedEvery)
 	defer cancel()
 	admin := kadm.NewClient(w.queries)

@@ -183,6 +183,7 @@ type worker struct {
 	heartbeatSeq  atomic.Int64  // number of the latest heartbeat
 	acks          heartbeatAcks // which heartbeats were acknowledged
 	progress      controlProgress
+	drain         drainState
 	joined        atomic.Int32 // number of claimers that have joined their groups
 	runners       sync.WaitGroup
 	readiness     readyState
@@ -368,7 +369,7 @@ func (w *worker) serve(ctx context.Context, control map[int32]int64) error {
 	roles.Go(func() { w.followPressure(background) })
 	roles.Go(func() { w.partitions.follow(background, w.queries) })
 	for _, c := range w.claimers {
-		claimers.Go(func() { c.run(ctx) })
+		claimers.Go(func() { c.runUnlessDrained(ctx) })
 	}
 	err := w.loop(ctx)
 	w.runners.Wait()

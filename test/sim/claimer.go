@@ -53,6 +53,9 @@ func (c *claimer) begin() {
 	c.k.request(c.txn().at, func(answer func(func())) {
 		c.txn().init(func(epoch int) {
 			answer(func() {
+				if c.stopped {
+					return
+				}
 				c.epoch, c.busy = epoch, false
 				c.memory = c.group().recall()
 				c.k.request(c.group().at, func(func(func())) { c.group().join(s) })

@@ -174,6 +174,7 @@ func (w *world) reread(st jobstate.JobState) jobstate.JobState {
 		w.err = fmt.Errorf("reading a state again: %w", err)
 	}
 	w.mutant.Hosts.state(&st)
+	w.mutant.Holds.state(&st)
 	return w.mutant.links(st)
 }
 

@@ -27,13 +27,14 @@ func TestHostSeeds(t *testing.T) {
 
 func TestFeatureMutantsAreFound(t *testing.T) {
 	t.Parallel()
-	for _, m := range slices.Concat(sim.HostMutants(), sim.TimerMutants(), sim.AdmissionMutants()) {
+	for _, m := range slices.Concat(sim.HostMutants(), sim.TimerMutants(), sim.AdmissionMutants(), sim.HoldMutants()) {
 		t.Run(m.Name, func(t *testing.T) {
 			t.Parallel()
 			for seed := max(m.FirstSeed, 1); seed <= m.FirstSeed+30; seed++ {
 				r, err := sim.Run(m.World(seed))
 				require.NoError(t, err)
-				if slices.ContainsFunc(r.Report.Violations, func(v check.Violation) bool { return v.Rule == m.Hosts.Breaks+m.Timers.Breaks+m.Admission.Breaks }) {
+				breaks := m.Hosts.Breaks + m.Timers.Breaks + m.Admission.Breaks + m.Holds.Breaks
+				if slices.ContainsFunc(r.Report.Violations, func(v check.Violation) bool { return v.Rule == breaks }) {
 					t.Logf("%s: seed %d", m.What, seed)
 					return
 				}

@@ -57,6 +57,7 @@ type Mutant struct {
 	Hosts     HostFault
 	Admission AdmissionFault
 	Timers    TimerFault
+	Holds     HoldFault
 
 	w *world
 	// incarnations contains the latest claims of each worker's current and previous
@@ -147,6 +148,9 @@ func (m Mutant) World(seed uint64) Config {
 	}
 	if m.Admission.Breaks != "" {
 		c = WithAdmission(seed)
+	}
+	if m.Holds.Breaks != "" {
+		c = WithHolds(seed)
 	}
 	if m.Trap != nil {
 		c = withTrap(seed)
@@ -342,6 +346,7 @@ func (m *Mutant) snapshotTime(at time.Duration) time.Duration {
 func (m *Mutant) effects(t *term, f *shard.Effects) {
 	m.spring(f)
 	m.signals(f)
+	m.Holds.effects(f)
 	m.Hosts.effects(f, m.w.cfg.Start)
 	if m.IgnoreFence || m.TakeReturnedTwice {
 		for _, q := range f.Enqueue {

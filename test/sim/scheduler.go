@@ -138,7 +138,7 @@ func (s *scheduler) leave() {
 func (s *scheduler) self() member.Heartbeat {
 	return member.Heartbeat{
 		ID: s.name, Role: member.RoleScheduler, Incarnation: s.incarnation, Seq: s.seq, At: s.wall(), Shards: s.owned(),
-		Lanes: s.w.cfg.Lanes,
+		Lanes: s.w.cfg.Lanes, Drains: s.drains(),
 	}
 }
 

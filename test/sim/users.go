@@ -61,6 +61,9 @@ func newUsers(w *world) *users {
 	if w.cfg.Timers {
 		p.beginTimers()
 	}
+	if w.cfg.Holds {
+		w.after(10*time.Second, p.hold)
+	}
 	if w.cfg.ChangeEvery > 0 {
 		w.after(10*time.Second, p.change)
 	}

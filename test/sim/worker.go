@@ -21,31 +21,32 @@ const (
 // worker contains the state of a worker, its claimers, and its commands.
 type worker struct {
 	*node
-	cluster     string
-	labels      map[string]string
-	slots       int
-	retrySlots  int
-	heavySlots  int
-	st          *claim.State
-	incarnation int64
-	born        time.Duration
-	inTouch     time.Duration // when it started, or its last silence ended
-	seq         int64
-	contact     claim.HeartbeatAcks
-	inFlight    []bool
-	control     *reader
-	hearing     claim.ControlProgress
-	heard       time.Duration // the time up to which it has read all control messages
-	deaf        time.Duration // until then, it gets no control messages
-	missed      []missed      // control messages from that time, in order
-	mute        time.Duration // until then, its heartbeats are lost
-	claimers    []*claimer
-	running     map[run.Key]*process
-	left        map[run.Key]*process // commands that go on without a worker
-	wakeAt      time.Duration
-	draining    bool
-	said        run.Claims // in its latest heartbeat
-	sending     []bool     // which transactional IDs for messages are in use
+	cluster        string
+	labels         map[string]string
+	slots          int
+	retrySlots     int
+	heavySlots     int
+	st             *claim.State
+	incarnation    int64
+	born           time.Duration
+	inTouch        time.Duration // when it started, or its last silence ended
+	seq            int64
+	contact        claim.HeartbeatAcks
+	inFlight       []bool
+	control        *reader
+	hearing        claim.ControlProgress
+	heard          time.Duration // the time up to which it has read all control messages
+	deaf           time.Duration // until then, it gets no control messages
+	missed         []missed      // control messages from that time, in order
+	mute           time.Duration // until then, its heartbeats are lost
+	claimers       []*claimer
+	running        map[run.Key]*process
+	left           map[run.Key]*process // commands that go on without a worker
+	wakeAt         time.Duration
+	draining       bool
+	began, drained bool       // it has begun to send heartbeats; its claimers have left because of a drain
+	said           run.Claims // in its latest heartbeat
+	sending        []bool     // which transactional IDs for messages are in use
 }
 
 // missed contains control messages that a deaf worker has not read yet.
@@ -76,6 +77,7 @@ func (k *worker) start() {
 		Executors: k.executors(), CallSlots: k.callSlots(), Labels: k.labels,
 	})
 	k.sending = make([]bool, k.callSlots())
+	k.began, k.drained = false, false
 	k.running = map[run.Key]*process{}
 	k.w.trace(k.name, "", "", "starts, boot %d", k.bootID)
 	control := k.w.control(k.cluster)
@@ -97,6 +99,8 @@ func (k *worker) run() {
 	k.claimers = []*claimer{{k: k, queue: run.QueueRuns}, {k: k, queue: run.QueueRetries}}
 	k.tick(member.WorkerEvery, func() bool { k.heartbeat(); return k.alive })
 	k.tick(claim.ControlEvery, func() bool { k.lookUpControl(); return k.alive })
+	k.began = true
+	k.followDrain()
 	for _, c := range k.claimers {
 		c.begin()
 	}
@@ -260,6 +264,7 @@ func (k *worker) describe() member.Heartbeat {
 		Lanes: k.w.cfg.Lanes, ID: k.name, Role: member.RoleWorker, Incarnation: k.incarnation, Seq: k.seq, Cluster: k.cluster,
 		Claims: k.w.mutant.claims(said.Claims), Unlisted: said.Runs, Reads: job.NewestVersion,
 		Runs: said.Slots, Retries: said.RetrySlots, Heavy: said.HeavySlots, Labels: k.labels,
+		Drained: said.Drained, Stopping: said.Stopping,
 	}
 	if k.callSlots() > 0 {
 		b.Offer([]job.Kind{job.KindExec, job.KindKafka})
@@ -288,6 +293,7 @@ func (k *worker) step(in claim.Input) {
 		k.sendLastHeartbeat()
 		return
 	}
+	k.followDrain()
 	for _, c := range k.claimers {
 		c.wake()
 	}

@@ -47,6 +47,8 @@ type Config struct {
 	Timers bool
 	// Admission adds blackouts, max_unfinished, long queues and repairs.
 	Admission bool
+	// Holds adds drains, timed pauses, skips and mutes.
+	Holds bool
 	// RepeatedClaims is the share of claims that Kafka commits but reports as aborted. With TornClaims,
 	// it commits only their events, and the worker's session ends.
 	RepeatedClaims float64

@@ -34,6 +34,7 @@ type jobRow struct {
 	Next       time.Time         `json:"next"`
 	Paused     bool              `json:"paused"`
 	Pause      *admin.Pause      `json:"pause"`
+	Holds      jobstate.Holds    `json:"holds"`
 	Aside      string            `json:"set_aside"`
 	Inherited  *job.Timing       `json:"inherited"`
 	Blocked    *jobstate.Blocked `json:"blocked"`
@@ -44,7 +45,7 @@ type jobRow struct {
 }
 
 func (j *jobRow) status() admin.JobStatus {
-	return admin.JobStatus{Job: j.Definition, Next: j.Next, Paused: j.Paused, Pause: j.Pause, Aside: j.Aside, Inherited: j.Inherited, Blocked: j.Blocked}
+	return admin.JobStatus{Job: j.Definition, Next: j.Next, Paused: j.Paused, Pause: j.Pause, Holds: j.Holds, Aside: j.Aside, Inherited: j.Inherited, Blocked: j.Blocked}
 }
 
 // Jobs implements admin.Reader.

@@ -72,20 +72,6 @@ func (c *Client) Plan(ctx context.Context, s admin.JobSet, w plan.Window) (admin
 	return f, err
 }
 
-// Pause implements admin.Writer.
-func (c *Client) Pause(ctx context.Context, name, reason string) (admin.Receipt, error) {
-	var body any
-	if reason != "" {
-		body = map[string]string{"reason": reason}
-	}
-	return c.postJob(ctx, name, "/pause", "", body)
-}
-
-// Resume implements admin.Writer.
-func (c *Client) Resume(ctx context.Context, name string) (admin.Receipt, error) {
-	return c.postJob(ctx, name, "/resume", "", nil)
-}
-
 // Trigger implements admin.Writer.
 func (c *Client) Trigger(ctx context.Context, name string, o admin.RunOptions) (admin.Receipt, error) {
 	var body any

@@ -151,7 +151,7 @@ func (f *Facts) living() []problem {
 		return []problem{{"there is no live scheduler", start}}
 	case !slices.ContainsFunc(schedulers, func(m member.Listed) bool { return f.Now.Sub(m.At) < schedulerSilent }):
 		return []problem{{fmt.Sprintf("no scheduler has sent a heartbeat for %s, or their clocks are behind", schedulerSilent), start}}
-	case len(f.live(member.RoleWorker)) == 0:
+	case len(f.live(member.RoleWorker))+len(f.Members.Drained) == 0:
 		return []problem{{"there is no live worker", f.startWorker("")}}
 	case len(schedulers) == 1 && f.WantStandby:
 		return []problem{{"there is only one scheduler; if its host fails, no job runs", "start another, on another host"}}
@@ -232,17 +232,21 @@ func (f *Facts) unserved() []problem {
 	workers := f.workers()
 	return f.byProblem(func(j *Job) problem {
 		switch {
-		case j.Paused:
+		case j.Paused, f.waitsForDrained(workers[j.Cluster], j):
 			return problem{}
 		case j.lostItsHosts():
 			return problem{"all hosts of these jobs were removed, so they run nowhere", "change their hosts in the job file, or delete them"}
 		case len(workers[j.Cluster]) == 0:
 			return problem{"cluster " + j.Cluster + " has no live worker, so these jobs wait", f.startWorker(j.Cluster)}
 		}
-		if m := mismatch(workers[j.Cluster], j); m != nil {
+		switch m := mismatch(workers[j.Cluster], j); {
+		case m == nil:
+			return f.hostsWithoutPartition(workers[j.Cluster], j)
+		case m.Reason == run.ReasonNoWorker:
+			return problem{"the only workers of cluster " + j.Cluster + " that can run these jobs are shutting down", "start them again when they have stopped"}
+		default:
 			return problem{fmt.Sprintf("no worker of cluster %s %s, which these jobs need", j.Cluster, m.Lack), m.Remedy}
 		}
-		return f.hostsWithoutPartition(workers[j.Cluster], j)
 	})
 }
 

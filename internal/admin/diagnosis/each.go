@@ -18,7 +18,7 @@ const expectedCheck = "hosts and locks"
 func (f *Facts) HostsDown() (names []string) {
 	for i := range f.Jobs {
 		if !f.Jobs[i].Paused {
-			names = append(names, f.Jobs[i].hostsDown()...)
+			names = append(names, f.hostsDown(&f.Jobs[i])...)
 		}
 	}
 	slices.Sort(names)
@@ -27,20 +27,18 @@ func (f *Facts) HostsDown() (names []string) {
 
 func (f *Facts) hosts() []problem {
 	return f.byProblem(func(j *Job) problem {
-		switch down := j.hostsDown(); {
+		switch down := f.hostsDown(j); {
 		case j.Paused || len(down) == 0:
 			return problem{}
 		case len(down) == 1:
 			return problem{"host " + down[0] + " is down, and misses these jobs", "start its worker, or if it is gone for good: " + removeCommand(down[0])}
 		}
 		return problem{
-			"the hosts " + ledger.HostList(j.hostsDown()) + " are down, and miss these jobs",
+			"the hosts " + ledger.HostList(f.hostsDown(j)) + " are down, and miss these jobs",
 			"start their workers, or for each that is gone for good: belfry host remove NAME",
 		}
 	})
 }
-
-func (j *Job) hostsDown() []string { return (&jobstate.Roster{Hosts: j.Hosts}).Down() }
 
 // Partial returns the number of jobs that fail on a host, or whose turn does not come.
 func (f *Facts) Partial() (n int) {

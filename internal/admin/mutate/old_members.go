@@ -78,26 +78,40 @@ func (s *Mutator) liveMembers(ctx context.Context) (member.Roster, error) {
 	return roster, err
 }
 
-// refuseOldSchedulers returns an error if r concerns needs or a timer, and a live scheduler cannot read that.
-// It would make a dead letter of the request.
+// refuseOldSchedulers returns an error if a live scheduler cannot read r. It would make a dead letter of the request.
 func (s *Mutator) refuseOldSchedulers(ctx context.Context, r *run.Request) error {
-	if r.Type != run.RequestMarkSucceeded && r.Type != run.RequestTimer && r.Chain == nil && !r.IgnoreNeeds {
+	version, lacks := versionFor(r)
+	if lacks == "" {
 		return nil
 	}
 	roster, err := s.liveMembers(ctx)
 	if err != nil {
 		return fmt.Errorf("checking that all schedulers can read the request: %w", err)
 	}
-	version, lacks := job.Version4, "know nothing of needs"
-	if r.Repair != "" || r.Chain != nil && r.OnlyMissed {
-		version, lacks = job.Version5, "cannot repair a chain"
-	} else if r.Type == run.RequestTimer {
-		version, lacks = job.Version5, "know nothing of timers"
-	}
 	if old := oldMembers(&roster, "", version); old != "" {
 		return oldMembersError{&admin.InvalidError{Problems: job.Problems{{Message: "older schedulers " + lacks + "; first upgrade " + old}}}}
 	}
 	return nil
+}
+
+// versionFor returns the version of jobs that a scheduler must read to carry out r, and what older ones
+// cannot do. lacks is empty if there is nothing to check.
+func versionFor(r *run.Request) (version int, lacks string) {
+	needsChains := r.Type == run.RequestMarkSucceeded || r.Chain != nil || r.IgnoreNeeds
+	repairs := r.Repair != "" || r.Chain != nil && r.OnlyMissed
+	switch {
+	case r.Type == run.RequestPause && r.NeedsVersion8():
+		return job.Version8, "cannot end a pause by themselves"
+	case r.NeedsVersion8():
+		return job.Version8, "do not know the request \"" + string(r.Type) + "\""
+	case r.Type == run.RequestTimer:
+		return job.Version5, "know nothing of timers"
+	case needsChains && repairs:
+		return job.Version5, "cannot repair a chain"
+	case needsChains:
+		return job.Version4, "know nothing of needs"
+	}
+	return 0, ""
 }
 
 // oldMembers lists the schedulers, and the workers of a cluster, that cannot read a version.

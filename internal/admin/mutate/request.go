@@ -23,23 +23,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
-// Pause implements admin.Writer.
-func (s *writer) Pause(ctx context.Context, name, reason string) (admin.Receipt, error) {
-	q := draft{action: audit.JobPause, request: run.Request{Type: run.RequestPause, Job: name}}
-	if reason = strings.ToValidUTF8(strings.TrimSpace(reason), "\uFFFD"); len(reason) > admin.MaxPauseReason {
-		return admin.Receipt{}, invalid("", "reason", fmt.Sprintf("has %d bytes", len(reason)), fmt.Sprintf("at most %d", admin.MaxPauseReason))
-	}
-	if reason != "" {
-		q.fields = map[string]any{"reason": reason}
-	}
-	return s.send(ctx, q)
-}
-
-// Resume implements admin.Writer.
-func (s *writer) Resume(ctx context.Context, name string) (admin.Receipt, error) {
-	return s.send(ctx, draft{action: audit.JobResume, request: run.Request{Type: run.RequestResume, Job: name}})
-}
-
 // Trigger implements admin.Writer. Variables need the role editor; parameters do not.
 func (s *writer) Trigger(ctx context.Context, name string, o admin.RunOptions) (admin.Receipt, error) {
 	if !o.At.IsZero() {
@@ -184,7 +167,7 @@ func asksTheSame(a, b *run.Request) bool {
 	sameValues := maps.Equal(a.Params, b.Params) && maps.Equal(a.Env, b.Env) && a.IgnoreNeeds == b.IgnoreNeeds
 	samePeriod := a.From.Equal(b.From) && a.To.Equal(b.To) && a.OnlyMissed == b.OnlyMissed && a.Parallel == b.Parallel
 	sameHosts := a.Type != run.RequestRun || slices.Equal(a.Hosts, b.Hosts) // the ledger chooses those of a rerun
-	return sameValues && samePeriod && sameHosts && (a.Chain == nil) == (b.Chain == nil)
+	return sameValues && samePeriod && sameHosts && a.Until.Equal(b.Until) && (a.Chain == nil) == (b.Chain == nil)
 }
 
 // addKnown tells a request for a new run of j what the ledger knows of its needs, and returns warnings
@@ -253,6 +236,9 @@ func (s *writer) writeRequests(ctx context.Context, drafts ...draft) error {
 			return fmt.Errorf("encoding the request: %w", err)
 		}
 		note := audit.Record{Action: q.action, Job: r.Job, Run: receipt(r, "", false).Run}
+		if r.Type == run.RequestDrain {
+			note.Job = ""
+		}
 		if note.After, err = auditFields(q.audited(r)); err != nil {
 			return err
 		}
@@ -280,6 +266,9 @@ func (s *writer) writeRequests(ctx context.Context, drafts ...draft) error {
 func (q *draft) audited(r *run.Request) map[string]any {
 	fields := map[string]any{}
 	maps.Copy(fields, q.fields)
+	if !r.Until.IsZero() {
+		fields["until"] = r.Until
+	}
 	if len(r.Env) > 0 {
 		fields["env"] = envNames(r.Env)
 	}
@@ -321,7 +310,11 @@ func (s *writer) mayEndOrphan(ctx context.Context, r *run.Request) bool {
 
 func receipt(r *run.Request, cluster string, again bool) admin.Receipt {
 	id, due, _ := r.NewRun()
-	return admin.Receipt{Job: r.Job, Request: r.ID, Run: cmp.Or(id, r.Run), Again: again, EnvNames: envNames(r.Env), Params: r.Params, Hosts: r.Hosts, Due: due, Cluster: cluster}
+	sent := admin.Receipt{Job: r.Job, Request: r.ID, Run: cmp.Or(id, r.Run), Again: again, EnvNames: envNames(r.Env), Params: r.Params, Hosts: r.Hosts, Due: due, Cluster: cluster}
+	if r.Type == run.RequestSkip {
+		sent.Skip = r.Due
+	}
+	return sent
 }
 
 // keyed returns the ID of a request with an idempotency key. It is the same for

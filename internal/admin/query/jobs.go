@@ -101,6 +101,7 @@ func (t *Topics) jobStates(ctx context.Context, f admin.JobFilter, waits bool) (
 		if n := len(st.Recent); n > 0 {
 			s.Last = &st.Recent[n-1]
 		}
+		s.ApplyHolds(compiler, st.Holds, now)
 		s.Judge(compiler, &st, now)
 		all.Jobs = append(all.Jobs, s)
 	}

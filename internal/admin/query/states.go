@@ -81,6 +81,9 @@ func (t *Topics) statesOf(ctx context.Context, partitions []int32, wanted func(s
 			queues[name] = cmp.Or(st.Lock, &jobstate.LockState{}).Queue
 			delete(states.Jobs, key)
 		}
+		if _, isWorker := run.WorkerOf(key); isWorker {
+			delete(states.Jobs, key)
+		}
 	}
 	states.Locks = admin.LocksOf(queues, func(string) bool { return true })
 	return states, nil

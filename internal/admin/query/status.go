@@ -29,6 +29,7 @@ func (t *Topics) JobStatus(ctx context.Context, name string) (admin.JobState, er
 	st, now := states.Jobs[name], t.now()
 	compiler := job.NewCompiler().Among(admin.ReadSituation(ctx, t, now, &err).Job)
 	one := []admin.JobState{{JobStatus: admin.NewJobStatus(compiler, j, st.Paused, st.Aside, now)}}
+	one[0].ApplyHolds(compiler, st.Holds, now)
 	one[0].Judge(compiler, &st, now)
 	one[0].Wait = admin.WaitOfTimers(st.Timers.WhyDueWait()) // those of runs take the states of all jobs
 	err = cmp.Or(err, t.addPauses(ctx, one))

@@ -90,7 +90,7 @@ func (t *Topics) addPauses(ctx context.Context, jobs []admin.JobState) error {
 		if err != nil {
 			return err
 		}
-		j.Pause = admin.PauseOf(&j.Job, new(latest[j.Job.Job.Name]))
+		j.Pause = admin.PauseOf(&j.Job, j.Holds, new(latest[j.Job.Job.Name]))
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
@@ -39,6 +40,8 @@ func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error)
 		}
 	}
 	s.Locks, s.Counts.HostsDown, s.Counts.Partial = v.Locks, v.Facts.HostsDown(), v.Facts.Partial()
+	s.Drained = v.Facts.Drains()
+	s.Counts.Unserved = slices.DeleteFunc(slices.Clone(s.Counts.Unserved), v.Facts.HasDrained)
 	stopped := false
 	for _, p := range v.Kafka {
 		switch {

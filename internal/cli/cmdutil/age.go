@@ -87,7 +87,7 @@ type TimeFlag struct{ Text string }
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (f *TimeFlag) UnmarshalText(text []byte) error {
 	f.Text = string(text)
-	if _, err := admin.ParseBound(f.Text, time.UTC, time.Now()); !errors.Is(err, admin.ErrUnknownZone) {
+	if _, err := admin.ParseNext(f.Text, time.UTC, time.Now()); !errors.Is(err, admin.ErrUnknownZone) {
 		return err
 	}
 	return nil

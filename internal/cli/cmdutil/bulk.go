@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/client"
@@ -128,7 +129,7 @@ func (f *BulkFlags) Approve(ctx context.Context, s *Session, verb, noun string, 
 // JobResult is what a command has done with one job.
 type JobResult struct {
 	Job string `json:"job"`
-	// Result is paused, resumed, requested, unchanged, failed, or selected for a dry run.
+	// Result is paused, resumed, skipped, unskipped, muted, unmuted, requested, unchanged, failed, or selected for a dry run.
 	Result     string             `json:"result"`
 	Run        run.ID             `json:"run,omitempty"`
 	Timer      *admin.TimerResult `json:"timer,omitzero"`
@@ -136,12 +137,14 @@ type JobResult struct {
 	Chain      string             `json:"chain,omitempty"`
 	Warnings   []string           `json:"warnings,omitempty"`
 	Stopped    int                `json:"stopped,omitzero"` // waiting runs
+	Until      time.Time          `json:"until,omitzero"`   // the end of a pause or a mute
+	Due        time.Time          `json:"due,omitzero"`     // of a skip
 	Error      string             `json:"error,omitempty"`
 
 	Text string // the line for people
 }
 
-// JobTargets are the arguments of pause, resume and run.
+// JobTargets are the arguments of pause, resume, skip, mute and run.
 type JobTargets struct {
 	BackendFlags
 	Jobs []string `arg:"" optional:"" name:"job" help:"Names of jobs, or patterns such as 'etl/*'."`

@@ -102,6 +102,8 @@ func Explain(err error) error {
 		return err
 	case errors.As(err, &token):
 		return NotFound("there is no token %q; \"belfry token list\" shows them", token.ID)
+	case errors.As(err, new(*admin.NoWorkerError)):
+		return NotFound("%v; \"belfry members --all\" lists them", err)
 	case errors.Is(err, mutate.ErrNoHost):
 		return NotFound("%v; \"belfry host list\" shows them", err)
 	case errors.As(err, &invalid):

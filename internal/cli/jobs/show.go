@@ -176,6 +176,9 @@ func (a *showAnswer) facts(s *cmdutil.Session) [][2]string {
 	if a.Pause != nil {
 		add("Paused", "%s", strings.TrimPrefix(a.Pause.Text(render.When), "paused "))
 	}
+	if a.Holds.Muted() {
+		add("Muted", "until %s", render.When(a.Holds.MutedUntil))
+	}
 	if r := a.Failure; r != nil {
 		last, _ := r.Last()
 		add("Failed", "%s", render.WhyCell(r.Reason, last.Outcome))
@@ -192,6 +195,9 @@ func (a *showAnswer) facts(s *cmdutil.Session) [][2]string {
 	}
 	schedule, zone := a.schedule()
 	add("Schedule", "%s", schedule)
+	if !a.Holds.Skip.IsZero() {
+		add("Skips", "%s", render.WhenIn(a.Holds.Skip, s.ShownZone(zone)))
+	}
 	if !a.Next.IsZero() {
 		add("Next", "%s", render.WhenIn(a.Next, s.ShownZone(zone)))
 	}

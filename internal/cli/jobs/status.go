@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
+	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -100,7 +101,7 @@ func (c *StatusCmd) watch(ctx context.Context, s *cmdutil.Session, from admin.In
 // fingerprint differs between statuses unless only runs have begun or ended.
 func fingerprint(status *admin.Status) string {
 	var text strings.Builder
-	fmt.Fprint(&text, status.Sentence, status.Problems, status.Counts.Paused)
+	fmt.Fprint(&text, status.Sentence, status.Problems, status.Counts.Paused, status.Drained)
 	for _, j := range status.Jobs {
 		fmt.Fprintln(&text, j.Job, j.Condition)
 	}
@@ -136,6 +137,9 @@ func printStatus(s *cmdutil.Session, status *admin.Status) error {
 	}
 	for _, l := range status.Locks {
 		s.Printf("Lock %s is held by %s, with %s waiting.\n", l.Name, l.HeldBy(), cmdutil.Counted(len(l.Waiting), "run"))
+	}
+	for _, d := range status.Drained {
+		s.Printf("Worker %s is drained; \"%s\" ends that.\n", d.Worker, member.UndrainCommand(d.Worker))
 	}
 	for _, p := range status.Problems {
 		s.Printf("\nProblem: %s\n     do: %s\n", p.Problem, p.Remedy)

@@ -98,6 +98,9 @@ func whom(n *admin.Notice) string {
 		}
 		all = append(all, fmt.Sprintf("%s (%s)", name, became))
 	}
+	for _, name := range n.Muted {
+		all = append(all, name+" (muted)")
+	}
 	slices.Sort(all)
 	return strings.Join(all, ", ")
 }

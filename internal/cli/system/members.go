@@ -57,7 +57,12 @@ func (c *MembersCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	for i := range a.Members {
 		if m := &a.Members[i]; admin.Full(m) {
 			s.Note("%[1]s is full; \"belfry runs --worker %[1]s --state running\" lists its runs", m.ID)
+		} else if m.Stopping {
+			s.Note("%s is stopping, and waits for %s to end", m.ID, cmdutil.Counted(m.Running(), "run"))
 		}
+	}
+	for _, d := range a.Drained {
+		s.Note("%s is drained; \"%s\" ends that", d.Worker, member.UndrainCommand(d.Worker))
 	}
 	for _, c := range a.Closed {
 		s.Note("%s cannot dispatch runs of %s, so they wait: %s", c.By, c.Cluster, c.Why)

@@ -9,7 +9,7 @@ import (
 // Role determines what a principal may do. Each role includes the lower ones.
 type Role string
 
-// The roles. A viewer may read. An operator may also run, pause, resume,
+// The roles. A viewer may read. An operator may also run, pause, resume, skip, mute, drain,
 // cancel, requeue, discard and backfill. An editor may also write and delete
 // jobs. An admin may also create and revoke tokens.
 const (

@@ -28,6 +28,11 @@ type Job struct {
 	// Except has its calendars and blackouts, and may be nil.
 	Except *job.Exclusions
 	Paused bool
+	// PausedUntil is the first due time that the pause does not skip, or zero. A shard may learn of
+	// a pause after its end, if the request has waited for a scheduler.
+	PausedUntil time.Time
+	// Skip is a due time that is treated as if the job were paused, or zero.
+	Skip time.Time
 	// Active is how many of job.MaxUnfinished its runs have taken.
 	Active int
 	// LastRan is the newest due time that has run to its end. It matters only while a run has no worker.

@@ -16,7 +16,7 @@ func (p *pass) ownRules(r *Run) Decision {
 	case r.Phase == phase.Offered:
 		return p.hold(r)
 	case r.Phase.LacksNeeds() && p.pause(r) == Skip && r.Stop == "": // with Stop, it only asks whether its due time counts
-		return skip(run.ReasonPaused)
+		return skip(p.pauseReason(r))
 	case !r.NeedsAsked.IsZero() && p.expectsAnswer(r):
 		return waitUntil(run.ReasonNeeds, r.answerOverdue())
 	case r.Phase.LacksNeeds():
@@ -29,7 +29,7 @@ func (p *pass) ownRules(r *Run) Decision {
 	case p.pause(r) == Skip && p.now.Before(r.Planned): // the job may be resumed before then
 		return waitUntil("", r.Planned)
 	case p.pause(r) == Skip:
-		return skip(run.ReasonPaused)
+		return skip(p.pauseReason(r))
 	case p.lacksNeeds(r):
 		return wait(run.ReasonNeeds)
 	}
@@ -60,10 +60,28 @@ func (j *Job) Hold(o Origin, start time.Time) Decision {
 
 // pause returns what the job's pause does to r.
 func (p *pass) pause(r *Run) Verb {
-	if !p.Paused || r.Retry {
+	held := p.Paused
+	if r.rights.Pause == Skip {
+		skipRequested := !p.Skip.IsZero() && r.Due.Equal(p.Skip)
+		held = skipRequested || p.pausedAt(r.Due)
+	}
+	if !held || r.Retry {
 		return Start
 	}
 	return r.rights.Pause
+}
+
+func (j *Job) pausedAt(due time.Time) bool {
+	ended := !j.PausedUntil.IsZero() && !due.Before(j.PausedUntil)
+	return j.Paused && !ended
+}
+
+// pauseReason returns the reason of a run for which pause returns Skip.
+func (p *pass) pauseReason(r *Run) run.Reason {
+	if p.pausedAt(r.Due) {
+		return run.ReasonPaused
+	}
+	return run.ReasonSkipRequested
 }
 
 // whyExcluded returns the calendar or the blackout that excludes the due time of r, or "".

@@ -34,6 +34,13 @@ const (
 
 	RunMarkSucceeded Action = "run.mark_succeeded"
 	JobRemoveHost    Action = "job.remove_host"
+
+	JobSkip       Action = "job.skip"
+	JobUnskip     Action = "job.unskip"
+	JobMute       Action = "job.mute"
+	JobUnmute     Action = "job.unmute"
+	WorkerDrain   Action = "worker.drain"
+	WorkerUndrain Action = "worker.undrain"
 )
 
 // AccessKey is the key of records about tokens and hosts. Job names never begin with a

@@ -13,7 +13,7 @@ import (
 // skippedByPause returns those of a job's due times that its pause has skipped, in order.
 func (r *repairer) skippedByPause(name string, among dueSet) []time.Time {
 	return slices.DeleteFunc(among.sorted(), func(due time.Time) bool {
-		return r.resultOf(name, due).reason != run.ReasonPaused
+		return !run.Reason(r.resultOf(name, due).reason).Is(run.ReasonPaused)
 	})
 }
 

@@ -94,6 +94,13 @@ func (s *State) controlled(c run.Control, now Now, out *effects) {
 		}
 		s.recalls.add(c, reason, now)
 		s.each(c, func(h *held) { s.cancel(h, reason, out) })
+	case run.ControlDrain:
+		s.drained = true
+		for _, q := range s.queues() {
+			s.returnAll(q, run.ReasonDraining, out)
+		}
+	case run.ControlUndrain:
+		s.drained = false
 	case run.ControlReplaced: // the shell handles it
 	}
 }

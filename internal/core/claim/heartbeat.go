@@ -19,6 +19,8 @@ type Heartbeat struct {
 	Slots, RetrySlots, HeavySlots, CallSlots member.Slots
 	// UnderPressure says that commands are held back because the host is short of memory.
 	UnderPressure bool
+	// Drained and Stopping are as in member.Heartbeat.
+	Drained, Stopping bool
 	// ClaimsRuns and ClaimsRetries report whether the worker is able to claim
 	// from the partitions it owns.
 	ClaimsRuns    bool
@@ -35,7 +37,7 @@ type Heartbeat struct {
 func (s *State) Heartbeat(now Now) Heartbeat {
 	s.heartbeats++
 	s.noticeStall(now)
-	b := Heartbeat{Number: s.heartbeats, Claims: s.claims(), Runs: s.n, UnderPressure: s.underPressure}
+	b := Heartbeat{Number: s.heartbeats, Claims: s.claims(), Runs: s.n, UnderPressure: s.underPressure, Drained: s.drained, Stopping: s.draining}
 	for _, q := range s.queues() {
 		q.prune(now)
 		b.Ahead = max(b.Ahead, q.ahead(now))
@@ -51,7 +53,7 @@ func (s *State) reportSlots(q *queue, now Now) member.Slots {
 	slots := member.Slots{Total: q.slots}
 	if q.lacksRoom() {
 		slots.Unused = max(0, q.slots-q.slotted().taken)
-	} else if !s.draining {
+	} else if s.takesRuns() {
 		slots.Free = q.freeSoon(now)
 	}
 	if slots.Free == 0 && q.slots > 0 {

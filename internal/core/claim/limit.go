@@ -29,7 +29,7 @@ func (s *State) CanPoll(name run.Queue, now Now) bool { return s.limit(s.queue(n
 // limit returns how many runs to poll: as many as may be held, whether slots are free or not.
 // A queue is in the order of dispatch, so the run that deserves the next slot may be its last.
 func (s *State) limit(q *queue, now Now) int {
-	if s.draining || q.slots == 0 || !s.mayClaim(now) {
+	if !s.takesRuns() || q.slots == 0 || !s.mayClaim(now) {
 		return 0
 	}
 	q.arrange(now)

@@ -192,6 +192,10 @@ func (p *player) playInput(d *datadriven.TestData) {
 		d.MaybeScanArgs(p.t, "heavy-slots", &c.FreeHeavySlots)
 		d.MaybeScanArgs(p.t, "call-slots", &c.FreeCallSlots)
 		p.step(claim.Controlled{Control: c})
+	case "drained":
+		p.step(claim.Controlled{Control: run.Control{Type: run.ControlDrain}})
+	case "undrained":
+		p.step(claim.Controlled{Control: run.Control{Type: run.ControlUndrain}})
 	case "pressure":
 		var memory, io int
 		d.MaybeScanArgs(p.t, "memory", &memory)

@@ -66,6 +66,8 @@ type State struct {
 	// took is when a run was claimed last.
 	took     mark
 	draining bool
+	// drained says that an operator has drained the worker. Unlike draining, it ends no command and can be undone.
+	drained bool
 	// leaving says that commands may go on without this process, left that some do.
 	leaving, left bool
 	// underPressure says that the host is short of memory, so that no run
@@ -130,6 +132,11 @@ func (s *State) Steps(inputs []Input, now Now) []Effect {
 // Done reports whether a draining worker has finished: every run has ended, and the
 // last event of each is in the log.
 func (s *State) Done() bool { return s.draining && s.n == 0 }
+
+// Drained reports whether an operator has drained the worker.
+func (s *State) Drained() bool { return s.drained }
+
+func (s *State) takesRuns() bool { return !s.draining && !s.drained }
 
 func (s *State) apply(in Input, now Now, out *effects) {
 	switch in := in.(type) {
@@ -224,7 +231,7 @@ func (s *State) refused(h *held, out *effects) {
 		s.returnRun(h, h.killReason, out)
 	case h.stale:
 		s.returnRun(h, run.ReasonOutOfTouch, out)
-	case s.draining:
+	case !s.takesRuns():
 		s.returnRun(h, run.ReasonDraining, out)
 	}
 }

@@ -101,7 +101,7 @@ func (s *State) claimed(k run.Key, now Now, out *effects) {
 		s.drop(h, reason, out)
 	case h.stale, s.controlAge(now) > HeartbeatStale:
 		s.returnRun(h, run.ReasonOutOfTouch, out)
-	case s.draining:
+	case !s.takesRuns():
 		s.returnRun(h, run.ReasonDraining, out)
 	}
 }

@@ -32,8 +32,9 @@ type JobState struct {
 	// deletion. Which due times it had before that is not known.
 	Rescheduled time.Time `json:"rescheduled,omitzero"`
 
-	// Paused means that a request has paused the job.
-	Paused bool `json:"paused,omitzero"`
+	// Paused means that a request or pause_after_failures has paused the job.
+	Paused bool  `json:"paused,omitzero"`
+	Holds  Holds `json:"holds,omitzero"`
 
 	// Fence is the highest fence so far. The fences of a new job start at the
 	// time at which the shard first saw it, in microseconds since 1970.
@@ -66,6 +67,9 @@ type JobState struct {
 	Roster *Roster    `json:"roster,omitzero"`
 	Lock   *LockState `json:"lock,omitzero"`
 
+	// Drain is nil unless this is the state of a drained worker (run.WorkerKey). It is never changed in place.
+	Drain *Drain `json:"drain,omitzero"`
+
 	// Timers is nil unless the job has timers, or lets applications set some.
 	Timers *TimerState `json:"timers,omitzero"`
 
@@ -87,6 +91,14 @@ type JobState struct {
 
 	// Unknown contains fields from a later version.
 	Unknown map[string]any `json:",embed"`
+}
+
+// Drain says that a worker takes no runs.
+type Drain struct {
+	Cluster string    `json:"cluster"`
+	Since   time.Time `json:"since"`
+	// RepeatAt is when the worker is told again.
+	RepeatAt time.Time `json:"repeat_at"`
 }
 
 // Summary is the result of a run.

@@ -93,6 +93,9 @@ func (st *JobState) activate(ev *run.Event) *Active {
 // They take other reasons for a new due time, and older ones do so if the reason has a detail.
 // If not, the shard must write the whole state.
 func (a *Active) ReplaysWait(reason run.Reason) bool {
+	if reason.Is(run.ReasonDrained) { // it is newer than release 0.6
+		return false
+	}
 	known := reason.LacksWorker() || reason.AwaitsTurn()
 	understood := a.Unseen() || string(reason) == reason.Word()
 	return known && understood

@@ -30,6 +30,9 @@ type Watch struct {
 	Skips     int       `json:"skips,omitzero"`
 	SkipsFrom time.Time `json:"skips_from,omitzero"`
 
+	// FailuresBeforeResume is how many of Failures do not count for pause_after_failures any more.
+	FailuresBeforeResume int `json:"failures_before_resume,omitzero"`
+
 	// Open contains the incidents that have had a notice and are not over. Held
 	// contains the notices that were held back recently, at most maxThrottles.
 	// NotDone is the latest done_by with a notice. NoSuccess is the latest time
@@ -174,6 +177,7 @@ func (w *Watch) ended(sum Summary) {
 func (w *Watch) NoteSuccess(due, endedAt time.Time) {
 	w.Success, w.SuccessDue = latest(w.Success, endedAt), latest(w.SuccessDue, due)
 	w.Failures, w.Skips, w.SkipsFrom, w.Open = 0, 0, time.Time{}, nil
+	w.FailuresBeforeResume = 0
 }
 
 // NoteBegun handles the beginning of a run.

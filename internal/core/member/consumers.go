@@ -14,7 +14,7 @@ func (b *Heartbeat) SlotsOf(queue run.Queue) Slots {
 func Consumers(workers []*Heartbeat, queue run.Queue) (n int, unassigned []*Heartbeat) {
 	for _, w := range workers {
 		slots := w.SlotsOf(queue)
-		if slots.Total == 0 {
+		if slots.Total == 0 || !w.TakesRuns() {
 			continue
 		}
 		if n++; len(slots.Partitions) == 0 {

@@ -78,6 +78,8 @@ type Heartbeat struct {
 	// ClosedMore is the number of those that are not listed.
 	Closed     []Closed `json:"closed,omitempty"`
 	ClosedMore int      `json:"closed_more,omitzero"`
+	// Drains lists the drained workers that the shards of this scheduler remember.
+	Drains []Drain `json:"drains,omitempty"`
 	// JobFiles is nil unless this scheduler watches job files that it does not apply.
 	JobFiles *JobFiles `json:"job_files,omitempty"`
 	// NoTimerTopics says that this scheduler finds no topics for timers, and may not create them.
@@ -90,6 +92,10 @@ type Heartbeat struct {
 	Cluster string `json:"cluster,omitempty"`
 	// Temporary says that jobs with each do not wait for this worker once it is gone.
 	Temporary bool `json:"temporary,omitzero" required:"false"`
+	// Drained says that the worker knows that it is drained, and Stopping that it was told to stop. In both
+	// cases it starts no further run, and its commands go on.
+	Drained  bool `json:"drained,omitzero" required:"false"`
+	Stopping bool `json:"stopping,omitzero" required:"false"`
 	// Executors are the kinds of actions that the worker carries out. Isolations says the same
 	// for releases that know only commands. Offer writes both, and Kinds reads them.
 	Executors  []job.Kind      `json:"executors,omitempty"`

@@ -93,7 +93,7 @@ func (b *Heartbeat) ExecutorList() string {
 
 // Mismatch says why no worker of a cluster takes the runs of a job.
 type Mismatch struct {
-	// Reason is run.ReasonOldWorker, run.ReasonNoExecutor, run.ReasonNoLabel or run.ReasonNoPartition.
+	// Reason is a reason for which run.Reason.LacksWorker is true.
 	Reason string
 	// Lack continues a sentence that begins with "no worker". Remedy says what to do.
 	Lack, Remedy string
@@ -112,6 +112,9 @@ func NoHealthyExecutor(kind job.Kind) *Mismatch {
 // FindMismatch returns why none of the workers can take runs with that need from a
 // queue, or nil. workers are the live ones of a cluster. Shards and the diagnosis both call it.
 func FindMismatch(workers []*Heartbeat, queue run.Queue, need Need) *Mismatch {
+	if m := whyIdle(workers, need); m != nil {
+		return m
+	}
 	if !slices.ContainsFunc(workers, func(w *Heartbeat) bool { return w.CanRead(need.Version) }) {
 		return &Mismatch{run.ReasonOldWorker, fmt.Sprintf("reads runs of version %d", need.Version), "upgrade the workers"}
 	}

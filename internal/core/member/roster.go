@@ -19,6 +19,8 @@ type Roster struct {
 	// Zones are the versions of time zone data that living members read, in
 	// order. Several are a fault: jobs may be due at other times.
 	Zones []string `json:"zones,omitempty"`
+	// Drained are the drained workers. Those that are down stay among Members while their last heartbeat is known.
+	Drained []Drain `json:"drained,omitempty"`
 	// HostClusters are the clusters that a joined host has served, even if it is not listed.
 	HostClusters []string `json:"-"`
 }
@@ -46,33 +48,56 @@ const QuietAfter = time.Minute
 // the number of shards.
 func (v *View) Roster(shards int32, all bool, now time.Time) Roster {
 	r := Roster{Members: []Listed{}}
-	owned := map[int32]bool{}
-	for _, m := range v.Members() {
+	members, owned := v.Members(), map[int32]bool{}
+	for i := range members {
+		m := &members[i]
 		if m.Status == StatusLive && now.Sub(m.At) > QuietAfter {
 			m.Status = StatusSilent
-		}
-		alive := m.Status == StatusLive || m.Status == StatusSilent
-		if alive || all {
-			r.Members = append(r.Members, Listed{m.Heartbeat, m.Status})
-		}
-		if m.Joined() && !slices.Contains(r.HostClusters, m.Cluster) {
-			r.HostClusters = append(r.HostClusters, m.Cluster)
-		}
-		if alive && m.Zones != "" && !slices.Contains(r.Zones, m.Zones) {
-			r.Zones = append(r.Zones, m.Zones)
 		}
 		if m.Status == StatusLive {
 			r.takeIn(&m.Heartbeat, owned)
 		}
 	}
-	slices.Sort(r.Zones)
-	slices.SortStableFunc(r.Members, func(x, y Listed) int { return strings.Compare(string(x.Role), string(y.Role)) })
 	for shard := range shards {
 		if !owned[shard] {
 			r.Unowned = append(r.Unowned, shard)
 		}
 	}
+	r.Drained = DrainsOf(members, len(r.Unowned) == 0)
+	for i := range members {
+		r.add(&members[i], all)
+	}
+	slices.Sort(r.Zones)
+	slices.SortStableFunc(r.Members, func(x, y Listed) int { return strings.Compare(string(x.Role), string(y.Role)) })
 	return r
+}
+
+// add lists a member if it lives or is drained, or if all are wanted.
+func (r *Roster) add(m *Member, all bool) {
+	listed := Listed{m.Heartbeat, m.Status}
+	listed.Drains = nil
+	if m.Role == RoleWorker && m.Status != StatusLive { // it may have been drained or undrained since its last heartbeat
+		listed.Drained, listed.Stopping = FindDrain(r.Drained, m.ID) != nil, false
+	}
+	alive := m.Status == StatusLive || m.Status == StatusSilent
+	if alive || all || listed.Drained {
+		r.Members = append(r.Members, listed)
+	}
+	if m.Joined() && !slices.Contains(r.HostClusters, m.Cluster) {
+		r.HostClusters = append(r.HostClusters, m.Cluster)
+	}
+	if alive && m.Zones != "" && !slices.Contains(r.Zones, m.Zones) {
+		r.Zones = append(r.Zones, m.Zones)
+	}
+}
+
+// Worker returns the listed worker of that name, or nil.
+func (r *Roster) Worker(name string) *Listed {
+	i := slices.IndexFunc(r.Members, func(m Listed) bool { return m.Role == RoleWorker && m.ID == name })
+	if i < 0 {
+		return nil
+	}
+	return &r.Members[i]
 }
 
 // takeIn adds the shards and the closed clusters that a living member names.

@@ -44,6 +44,11 @@ type Notice struct {
 	To      []string `json:"to,omitempty"`
 	Resolve []string `json:"resolve,omitempty"`
 
+	// Muted lists the targets that do not get the notice, because the job is muted. AfterMute
+	// marks the notice that a job is still failing when that ends.
+	Muted     []string `json:"muted,omitempty"`
+	AfterMute bool     `json:"after_mute,omitzero"`
+
 	// The run that the notice is about, if any, and its last outcome.
 	Run     ID        `json:"run,omitempty"`
 	Due     time.Time `json:"due,omitzero"`

@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -13,6 +14,9 @@ const WhenTest job.When = "test"
 
 // WhenUnknown is the occasion of a run whose host has fallen silent. It goes to the targets of failed and failing.
 const WhenUnknown job.When = "unknown"
+
+// WhenPaused is the occasion of a pause by pause_after_failures. It goes to the targets of failed and failing.
+const WhenPaused job.When = "paused"
 
 // The occasions of notices about a host: it is down, or its join file does not work or soon will not.
 const (
@@ -31,7 +35,7 @@ func NoticeWordsWith(n *Notice, clock func(time.Time) string) string {
 	if n.AboutHost() {
 		return n.Reason
 	}
-	text := occasion(n, clock)
+	text := cmp.Or(holdWords(n, clock), occasion(n, clock))
 	if n.TimerKey != "" {
 		text += fmt.Sprintf("; its timer is %q", n.TimerKey)
 	}
@@ -109,6 +113,17 @@ func occasion(n *Notice, clock func(time.Time) string) string {
 		return "this is a test: notices reach this target"
 	}
 	return string(n.When)
+}
+
+// holdWords returns the text of a notice about an automatic pause or the end of a mute, or "" for others.
+func holdWords(n *Notice, clock func(time.Time) string) string {
+	switch {
+	case n.When == WhenPaused:
+		return fmt.Sprintf(`paused after %s in a row. It will not run on its schedule until you run "belfry resume %s"`, failures(n.Count), n.Job)
+	case n.AfterMute:
+		return fmt.Sprintf("no longer muted, and still failing: %s in a row, most recently the run due at %s", failures(n.Count), clock(n.Due))
+	}
+	return ""
 }
 
 func whyNotDone(n *Notice, clock func(time.Time) string) (text string) {

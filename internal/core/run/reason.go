@@ -38,6 +38,7 @@ const (
 	ReasonBackfillsFull  = "backfills_full"
 
 	ReasonNoWorker      = "no_worker"
+	ReasonDrained       = "drained"
 	ReasonNoLabel       = "no_label"
 	ReasonNoIsolation   = "no_isolation"
 	ReasonNoExecutor    = "no_executor"
@@ -108,6 +109,10 @@ const (
 // ReasonBackfillPaused holds back a run whose needs are met while its backfill is paused. It is a detail
 // of ReasonPaused, so that older releases know its word.
 const ReasonBackfillPaused = ReasonPaused + ": backfill"
+
+// ReasonSkipRequested skips the one due time that somebody has asked to skip. It is a detail of
+// ReasonPaused, because dependants and repairs treat both alike.
+const ReasonSkipRequested = ReasonPaused + ": skip"
 
 // ReasonInfo is a row of ReasonTable.
 type ReasonInfo struct {
@@ -194,8 +199,11 @@ func (r Reason) Is(words ...string) bool { return slices.Contains(words, r.Word(
 
 // Info returns the row of r. It is zero if r is empty, or comes from a later release.
 func (r Reason) Info() ReasonInfo {
-	if r == ReasonBackfillPaused {
+	switch r {
+	case ReasonBackfillPaused:
 		return backfillPausedRow()
+	case ReasonSkipRequested:
+		return ReasonInfo{Word: ReasonPaused, Sentence: "it was skipped on request", Remedy: "Nothing. To run it after all, backfill the due time.", Lateness: NeverLate}
 	}
 	return reasons[r.Word()]
 }

@@ -164,6 +164,13 @@ func ReasonTable() []ReasonGroup {
 				Lateness: Late,
 			},
 			{
+				Word:     ReasonDrained,
+				Sentence: "the only workers that can run it are drained",
+				Remedy:   "Undrain one of them when its maintenance is over.",
+				Wait:     WaitWorker,
+				Lateness: LateForNotices,
+			},
+			{
 				Word:     ReasonNoLabel,
 				Sentence: "it needs a worker with the labels of its runs_on",
 				Remedy:   "Give a worker those labels, or correct `runs_on`.",
@@ -242,7 +249,7 @@ func ReasonTable() []ReasonGroup {
 			},
 			{
 				Word:     ReasonDraining,
-				Sentence: "the worker was shutting down",
+				Sentence: "the worker was shutting down, or was drained",
 				Remedy:   "Nothing. The run is dispatched again.",
 			},
 			{

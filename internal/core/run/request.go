@@ -31,6 +31,12 @@ const (
 	RequestRemoveHost RequestType = "remove_host"
 	// RequestTimer sets or cancels a Timer of any job, also of one that does not let applications do so.
 	RequestTimer RequestType = "timer"
+	// RequestSkip skips the due time Due, and RequestMute holds back the job's notices until Until.
+	// Without that time, each undoes an earlier one.
+	RequestSkip RequestType = "skip"
+	RequestMute RequestType = "mute"
+	// RequestDrain drains the worker whose WorkerKey is Job, or ends that with Undo.
+	RequestDrain RequestType = "drain"
 )
 
 // Limits for requests. A job's state contains its backfills and the
@@ -69,6 +75,12 @@ type Request struct {
 	// time, which the new run keeps.
 	Run ID        `json:"run,omitempty"`
 	Due time.Time `json:"due,omitzero"`
+
+	// Until is when a pause or a mute ends by itself.
+	Until time.Time `json:"until,omitzero"`
+	// Undo and the worker's Cluster belong to RequestDrain.
+	Undo    bool   `json:"undo,omitzero"`
+	Cluster string `json:"cluster,omitempty"`
 
 	// Once, on a requeue, asks the shard to refuse it if Run was discarded. The ID of
 	// such a request is a RequeueID.
@@ -135,9 +147,20 @@ func (r *Request) NewRun() (ID, time.Time, Trigger) {
 	case RequestReplay:
 		return NewID(r.Job, r.Due, r.ID), r.Due.UTC(), TriggerReplay
 	case RequestPause, RequestResume, RequestCancel, RequestDiscard, RequestMarkSucceeded,
-		RequestBackfill, RequestBackfillPause, RequestBackfillResume, RequestBackfillCancel, RequestRemoveHost, RequestTimer:
+		RequestBackfill, RequestBackfillPause, RequestBackfillResume, RequestBackfillCancel, RequestRemoveHost, RequestTimer,
+		RequestSkip, RequestMute, RequestDrain:
 	}
 	return "", time.Time{}, ""
+}
+
+// IsHold reports whether JobState.ApplyHold stores r.
+func (r *Request) IsHold() bool {
+	return r.Type == RequestPause || r.Type == RequestResume || r.Type == RequestSkip || r.Type == RequestMute
+}
+
+// NeedsVersion8 reports whether a scheduler that only reads job.Version7 would not carry out r.
+func (r *Request) NeedsVersion8() bool {
+	return r.Type == RequestSkip || r.Type == RequestMute || r.Type == RequestDrain || !r.Until.IsZero()
 }
 
 // RequeueID returns the ID of the request that requeues a dead run, after the shard
@@ -165,6 +188,7 @@ type ControlType string
 //   - ControlCalls tells them that calls are on their queues, so that they poll past the
 //     commands for which they have no slot.
 //   - ControlReplaced tells a worker that a newer process uses its name.
+//   - ControlDrain tells a worker to take no more runs, until ControlUndrain.
 const (
 	ControlRecall   ControlType = "recall"
 	ControlCancel   ControlType = "cancel"
@@ -172,6 +196,8 @@ const (
 	ControlFree     ControlType = "free"
 	ControlCalls    ControlType = "calls"
 	ControlReplaced ControlType = "replaced"
+	ControlDrain    ControlType = "drain"
+	ControlUndrain  ControlType = "undrain"
 )
 
 // Control is a record in the control topic, in the partition of its cluster,
@@ -199,7 +225,7 @@ type Control struct {
 
 	// Member and Incarnation are set on ControlReplaced: all earlier
 	// incarnations of that worker must end. On ControlConfirm, Member is the
-	// worker whose claim is answered.
+	// worker whose claim is answered, and on ControlDrain and ControlUndrain the one that is meant.
 	Member      string `json:"member,omitempty"`
 	Incarnation int64  `json:"incarnation,omitzero"`
 

@@ -53,8 +53,8 @@ func Words(reason string) string {
 	words := reasons[bare].Sentence
 	detailSaysAll := Reason(bare).LacksWorker() || bare == ReasonHostsFailed || bare == ReasonHostsMissed
 	switch {
-	case reason == ReasonBackfillPaused:
-		return backfillPausedRow().Sentence
+	case reason == ReasonBackfillPaused, reason == ReasonSkipRequested:
+		return Reason(reason).Info().Sentence
 	case detailed && bare == ReasonRefused:
 		return "its worker refused it: " + detail
 	case detailed && bare == ReasonLock:

@@ -94,12 +94,15 @@ func (s *Shard) whyHeld(q queueKey) string {
 
 // whyUnserved returns the reason why no worker can take the runs of q.
 func (s *Shard) whyUnserved(q queueKey) string {
+	if reason := s.whyDrained(q); reason != "" {
+		return reason
+	}
 	if len(s.byQueue[queueKey{cluster: q.cluster, queue: q.queue}]) == 0 {
 		return run.ReasonNoWorker
 	}
 	var live []*member.Heartbeat
 	for _, w := range s.workers {
-		if w.Status == member.StatusLive && w.Cluster == q.cluster {
+		if w.Status == member.StatusLive && w.TakesRuns() && w.Cluster == q.cluster {
 			live = append(live, &w.Heartbeat)
 		}
 	}

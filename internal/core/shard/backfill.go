@@ -85,7 +85,8 @@ func (s *Shard) controlBackfill(j *shardJob, r run.Request, now time.Time) {
 	case run.RequestBackfillCancel:
 		phase = run.PhaseCancelled
 	case run.RequestBackfillResume, run.RequestRun, run.RequestPause, run.RequestResume, run.RequestCancel,
-		run.RequestRequeue, run.RequestReplay, run.RequestDiscard, run.RequestMarkSucceeded, run.RequestBackfill, run.RequestRemoveHost, run.RequestTimer:
+		run.RequestRequeue, run.RequestReplay, run.RequestDiscard, run.RequestMarkSucceeded, run.RequestBackfill, run.RequestRemoveHost, run.RequestTimer,
+		run.RequestSkip, run.RequestMute, run.RequestDrain:
 	}
 	if b.Progress.Phase == phase {
 		return

@@ -13,7 +13,10 @@ import (
 
 // admissionJob returns j, which has a definition, for the questions that need none of its runs.
 func (s *Shard) admissionJob(j *shardJob) *admission.Job {
-	return &admission.Job{Def: j.def, Except: j.except, Paused: j.paused(), Lead: s.cfg.Lead, BatchWindow: s.cfg.BatchWindow}
+	return &admission.Job{
+		Def: j.def, Except: j.except, Paused: j.paused(), PausedUntil: j.pausedUntil(), Skip: j.st.Holds.Skip,
+		Lead: s.cfg.Lead, BatchWindow: s.cfg.BatchWindow,
+	}
 }
 
 // describe returns j and its unfinished runs for admission.Decide, whichever list they are in.

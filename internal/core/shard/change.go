@@ -234,6 +234,7 @@ func (s *Shard) staysBehind(j *shardJob, d definition, since time.Time) bool {
 func (s *Shard) leaveOld(j *shardJob, since, now time.Time) {
 	switch {
 	case j.def != nil:
+		s.endTimedPause(j, since, now)
 		s.decidePast(j, since, now)
 	case j.st.Version != "":
 		// The old definition was removed by compaction, so its due times are
@@ -311,7 +312,7 @@ const forgetAfter = 5 * time.Minute
 
 // over reports whether j is deleted and has no unfinished run and no dependant.
 func (j *shardJob) over() bool {
-	return j.def == nil && !j.unreadable && len(j.st.Active) == 0 && j.st.Links == nil && j.st.Lock == nil && j.st.Timers == nil
+	return j.def == nil && !j.unreadable && len(j.st.Active) == 0 && j.st.Links == nil && j.st.Lock == nil && j.st.Timers == nil && j.st.Drain == nil
 }
 
 // forgetAt returns the time at which the state of such a job is deleted.
@@ -340,6 +341,7 @@ func (s *Shard) deleteJob(j *shardJob, now time.Time) {
 		l.ForgetFuture(now)
 	}
 	j.st.Version, j.st.Paused, j.st.Starved, j.st.Watch, j.st.Roster = "", false, false, nil, nil
+	j.st.Holds = jobstate.Holds{}
 	j.st.Timers = j.st.Timers.Deleted(now)
 	if j.st.Timers != nil {
 		j.st.Timers.JobDeleted = true

@@ -17,9 +17,6 @@ const (
 	maxBurst = 500
 )
 
-// paused reports whether the job is paused.
-func (j *shardJob) paused() bool { return j.st.Paused || j.def.Paused }
-
 // next returns the first undecided due time.
 func (j *shardJob) next() (time.Time, bool) {
 	if j.sched == nil {
@@ -73,7 +70,11 @@ func (s *Shard) scheduleWake(j *shardJob, now time.Time) {
 	if j.st.Lock != nil {
 		earlier(j.st.Lock.RepeatAt)
 	}
+	if j.st.Drain != nil {
+		earlier(j.st.Drain.RepeatAt)
+	}
 	earlier(j.nextNoticeAt())
+	earlier(j.nextHoldEnd())
 	next, admitted := s.nextAdmission[j.name]
 	earlier(next)
 	if !admitted && j.st.HasWaiting() {
@@ -93,6 +94,8 @@ func (s *Shard) scheduleWake(j *shardJob, now time.Time) {
 // stage the runs of a second batch window, because other jobs may have earlier runs. Workers claim in
 // the order of the queue, and after an outage a late run must not stand behind a lead of others.
 func (s *Shard) advance(j *shardJob, now time.Time) (more bool) {
+	s.endHolds(j, now)
+	s.repeatDrain(j, now)
 	s.noteLate(j, now)
 	s.advanceLinks(j, now)
 	behind := j.def != nil && s.decideCome(j, now)
@@ -167,10 +170,15 @@ func (j *shardJob) skips(due time.Time) string {
 	// Dependants must see that an excluded due time does not count, paused or not.
 	reason := j.except.Reason(due)
 	dependantsMustSee := reason != "" && j.st.Links != nil
-	if !j.paused() || dependantsMustSee {
+	switch {
+	case dependantsMustSee:
 		return reason
+	case j.pausedAt(due):
+		return run.ReasonPaused
+	case reason == "" && due.Equal(j.st.Holds.Skip):
+		return run.ReasonSkipRequested
 	}
-	return run.ReasonPaused
+	return reason
 }
 
 // span is a series of consecutive due times of a job.
@@ -204,7 +212,7 @@ func (s *Shard) skip(j *shardJob, sp span, reason string, now time.Time) {
 	}
 	s.event(ev, now)
 	s.notifyPassedOver(j, &ev, now)
-	if reason == run.ReasonPaused {
+	if run.Reason(reason).Is(run.ReasonPaused) {
 		s.subscribe(j, now)
 	}
 }

@@ -181,7 +181,11 @@ func (s *Shard) end(j *shardJob, a *jobstate.Active, fin run.Event, now time.Tim
 		ID: a.ID, Due: a.Due, State: fin.State, Attempts: a.Attempt, EndedAt: now.UTC(), Took: jobstate.Took(fin.Outcome),
 	}, ev.Reason)
 	s.notifyEnded(j, a, &ev, now)
+	failed := fin.State == run.StateDead && a.Trigger != run.TriggerBackfill && !a.IsChild()
 	j.st.Remove(a.ID)
+	if failed {
+		s.pauseAfterFailures(j, now)
+	}
 }
 
 // queueOf returns the queue for the attempt of that number.

@@ -31,6 +31,7 @@ func (s *Shard) observe(in Heartbeats, now time.Time) {
 	}
 	maps.DeleteFunc(s.claimed, func(id string, _ lastClaim) bool { return s.workers[id] == nil })
 	maps.DeleteFunc(s.stuck, func(id string, _ bool) bool { return s.workers[id] == nil })
+	s.followDrains(in.Workers, now)
 	s.learnRoom()
 	s.updateRosters(before, first, now)
 	s.wakeWaiting(first)

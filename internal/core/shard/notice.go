@@ -50,26 +50,43 @@ func (s *Shard) notifyDead(j *shardJob, a *jobstate.Active, ev *run.Event, failu
 
 // notifyUntold writes a notice of a lasting condition to the targets that an edit has added since it began.
 func (s *Shard) notifyUntold(j *shardJob, when job.When, key string, n run.Notice, now time.Time) {
-	if n.When, n.To = when, j.st.Watch.Untold(j.def.Notify, when); len(n.To) > 0 {
-		n.Incident = j.st.Watch.OpenIncident(j.st.Job, when, n.To, now)
-		s.send(j, n, key+" to "+n.To[0], now)
+	n.When, n.To = when, j.st.Watch.Untold(j.def.Notify, when)
+	if len(n.To) > 0 && !j.st.Holds.Muted() {
+		s.raise(j, when, n, key+" to "+n.To[0], now)
 	}
 }
 
-// toldOfFailure returns the targets that learn of the next failure of a run of j.
-func (j *shardJob) toldOfFailure(trigger run.Trigger) (targets []string) {
+// targetsOfNextFailure returns the targets of the next failure of a run of j.
+func (j *shardJob) targetsOfNextFailure(trigger run.Trigger) []string {
+	if !j.watched() || trigger == run.TriggerBackfill {
+		return nil
+	}
 	failures := 1
 	if j.st.Watch != nil {
 		failures += j.st.Watch.Failures
 	}
-	for i := 0; j.watched() && trigger != run.TriggerBackfill && i < len(j.def.Notify); i++ {
+	targets := j.targetsOfFailure(failures)
+	return targets[:min(len(targets), jobstate.MaxTold)]
+}
+
+// toldOfFailure is like targetsOfNextFailure, but returns none for a muted job. Its dependants then send their own notices.
+func (j *shardJob) toldOfFailure(trigger run.Trigger) []string {
+	if j.st.Holds.Muted() {
+		return nil
+	}
+	return j.targetsOfNextFailure(trigger)
+}
+
+// targetsOfFailure returns the targets that want to know of that many failures in a row.
+func (j *shardJob) targetsOfFailure(failures int) (targets []string) {
+	for i := range j.def.Notify {
 		rule := &j.def.Notify[i]
 		failing := slices.Contains(rule.When, job.WhenFailing) && failures >= rule.FailuresInARow()
 		if failing || slices.Contains(rule.When, job.WhenFailed) {
 			targets = jobstate.Union(targets, rule.To)
 		}
 	}
-	return targets[:min(len(targets), jobstate.MaxTold)]
+	return targets
 }
 
 // notifyPassedOver writes the notices about due times that did not become a run.
@@ -173,6 +190,9 @@ func (s *Shard) notifyRecovered(j *shardJob, was *jobstate.Watch, n run.Notice, 
 			n.Resolve = append(n.Resolve, target)
 		}
 	}
+	if len(told) == 0 { // the job was muted since the incidents began
+		n.Muted = wanted
+	}
 	s.send(j, n, key, now)
 }
 
@@ -219,12 +239,21 @@ func (s *Shard) notifyIf(j *shardJob, when job.When, key string, n run.Notice, n
 	if n.Failure != nil && when != job.WhenNotDone { // one notice for the cause is enough
 		n.To = slices.DeleteFunc(n.To, func(target string) bool { return slices.Contains(n.Failure.Told, target) })
 	}
+	n.When = when
+	s.raise(j, when, n, key, now)
+}
+
+// raise writes a notice if it has targets, as part of the incident of that kind. The incident of a
+// muted job is opened too, but without targets, so that they hear nothing of its end.
+func (s *Shard) raise(j *shardJob, kind job.When, n run.Notice, key string, now time.Time) {
 	if len(n.To) == 0 {
 		return
 	}
-	n.When = when
-	if when.Lasts() {
-		n.Incident = j.st.Watch.OpenIncident(j.st.Job, when, n.To, now)
+	if j.st.Holds.Muted() {
+		n.To, n.Muted = nil, n.To
+	}
+	if kind.Lasts() {
+		n.Incident = j.st.Watch.OpenIncident(j.st.Job, kind, n.To, now)
 	}
 	s.send(j, n, key, now)
 }

@@ -87,7 +87,9 @@ func (s *Shard) notifyTimed(j *shardJob, now time.Time) {
 	if at, by, due, ok := j.notDoneAt(); reached(at, ok) {
 		j.st.Watch.NotDone = by
 		s.write(j)
-		s.notify(j, job.WhenNotDone, keyOf(by), j.notDone(by, due, now), now)
+		if !due.Equal(j.st.Holds.Skip) {
+			s.notify(j, job.WhenNotDone, keyOf(by), j.notDone(by, due, now), now)
+		}
 	}
 }
 

@@ -218,6 +218,7 @@ func (p *packer) watch(w *jobstate.Watch) {
 	p.time(w.Success)
 	p.time(w.SuccessDue)
 	p.int(int64(w.Failures))
+	p.int(int64(w.FailuresBeforeResume))
 	p.int(int64(w.Skips))
 	p.time(w.SkipsFrom)
 	p.time(w.NotDone)
@@ -246,8 +247,8 @@ func (u *unpacker) watch() *jobstate.Watch {
 		return nil
 	}
 	w := &jobstate.Watch{
-		Since: u.time(), Success: u.time(), SuccessDue: u.time(), Failures: int(u.int()), Skips: int(u.int()),
-		SkipsFrom: u.time(), NotDone: u.time(), NoSuccess: u.time(),
+		Since: u.time(), Success: u.time(), SuccessDue: u.time(), Failures: int(u.int()), FailuresBeforeResume: int(u.int()),
+		Skips: int(u.int()), SkipsFrom: u.time(), NotDone: u.time(), NoSuccess: u.time(),
 	}
 	if n := u.int(); n > 0 {
 		w.Open = make([]jobstate.Incident, n)

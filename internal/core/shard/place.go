@@ -103,7 +103,7 @@ func (s *Shard) learnRoom() {
 	s.placement = placement{byQueue: map[queueKey][]*placeable{}, unserved: map[queueKey]string{}, callKinds: map[job.Kind]bool{}}
 	for _, id := range slices.Sorted(maps.Keys(s.workers)) {
 		w := s.workers[id]
-		if !w.Available() {
+		if !w.Available() || !w.TakesRuns() {
 			continue
 		}
 		s.addRoom(queueKey{cluster: w.Cluster, queue: run.QueueRuns}, w, w.Runs)

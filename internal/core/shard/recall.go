@@ -116,7 +116,7 @@ func (j *shardJob) whyGivenUp(a *jobstate.Active, recall string) string {
 	switch {
 	case !wouldBeDecidedAgain:
 		return recall
-	case j.paused():
+	case j.pausedAt(a.Due):
 		return run.ReasonPaused
 	}
 	return run.ReasonMissed

@@ -7,14 +7,14 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// wrongClock is how far ahead due times are decided only by a scheduler with a wrong
-// clock. The job would stand still for as long. Resuming it corrects that.
-const wrongClock = 24 * time.Hour
-
 // request carries out a request once, or records why it cannot.
 func (s *Shard) request(r run.Request, now time.Time) {
 	if r.Type == run.RequestDiscard {
 		s.discard(r, now)
+		return
+	}
+	if r.Type == run.RequestDrain {
+		s.requestDrain(&r, now)
 		return
 	}
 	j := s.job(r.Job)
@@ -37,20 +37,8 @@ func (s *Shard) request(r run.Request, now time.Time) {
 		s.requestRun(j, r, now)
 	case run.RequestRequeue, run.RequestReplay:
 		s.repeat(j, r, now)
-	case run.RequestPause:
-		j.st.Paused = true
-		s.recallAll(j, run.ReasonPaused, now)
-		s.admit(j, now) // a resume may follow in this Step
-	case run.RequestResume:
-		wasPaused := j.paused()
-		if wasPaused && r.At.Before(now) { // the request may have waited for a scheduler
-			s.decidePast(j, r.At, now)
-		}
-		j.st.Paused = false
-		if j.st.Through.Sub(now) > wrongClock {
-			j.st.Through, j.st.Floor = now.UTC(), time.Time{}
-		}
-		s.watch(j, wasPaused, now)
+	case run.RequestPause, run.RequestResume, run.RequestSkip, run.RequestMute:
+		s.requestHold(j, &r, now)
 	case run.RequestCancel:
 		s.cancel(j, r.Run, now)
 	case run.RequestMarkSucceeded:
@@ -63,7 +51,7 @@ func (s *Shard) request(r run.Request, now time.Time) {
 		s.requestTimer(j, r, now)
 	case run.RequestRemoveHost:
 		s.removeHosts(j, r.Hosts, now)
-	case run.RequestDiscard: // handled above
+	case run.RequestDiscard, run.RequestDrain: // handled above
 	}
 }
 

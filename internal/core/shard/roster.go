@@ -135,7 +135,9 @@ func (s *Shard) forgetIfGone(j *shardJob, name string, now time.Time) string {
 // whyHostHeld returns why the host of q cannot take a run now.
 func (s *Shard) whyHostHeld(q queueKey) string {
 	switch w := s.workers[q.host]; {
-	case w == nil || !w.Available():
+	case w != nil && w.Drained:
+		return member.DrainedMismatch(w.ID).String()
+	case w == nil || !w.Available() || w.Stopping:
 		return run.ReasonHostDown
 	case w.Cluster != q.cluster:
 		return run.Detailed(run.ReasonNoWorker, "its host is in another cluster than the job")

@@ -57,6 +57,12 @@ func (p *player) heartbeatField(m *member.Member, field string) {
 		p.scan(value, &m.Retries.Free)
 	case "temporary":
 		m.Temporary = true
+	case "drained":
+		m.Drained = true
+	case "stopping":
+		m.Stopping = true
+	case "drains": // of a scheduler
+		m.Role, m.Drains = member.RoleScheduler, []member.Drain{{Worker: value, Cluster: m.Cluster}}
 	case "unheard":
 		m.Unheard = true
 	case "reads":

@@ -41,6 +41,9 @@ import (
 //	run|pause|resume JOB id=ID           requests; also cancel RUN, requeue RUN,
 //	                                     discard RUN, replay RUN [command=], run
 //	                                     JOB env=NAME:VALUE
+//	pause|mute JOB until=TIME            a mute without until= ends; job … pause-after=N
+//	skip JOB due=TIME                    without due=, it is undone
+//	drain WORKER [undo]                  [cluster=]
 //	backfill JOB id=ID from= to=         [parallel= only-missed ranges=FROM..TO,…]
 //	backfill_pause JOB id=ID of=ID       also _resume and _cancel
 //	claim|start|finish|return|drop RUN   reports [by= fence= beat= number= state= reason= took=];
@@ -165,7 +168,7 @@ func (p *player) play() {
 	case "open":
 		p.step(shard.ClusterClosed{Cluster: p.subject()})
 		p.settle()
-	case "run", "pause", "resume", "cancel", "requeue", "replay", "discard", "mark_succeeded", "remove_host",
+	case "run", "pause", "resume", "cancel", "requeue", "replay", "discard", "mark_succeeded", "remove_host", "skip", "mute", "drain",
 		"backfill", "backfill_pause", "backfill_resume", "backfill_cancel":
 		p.request()
 	case "claim", "start", "finish", "return", "drop":
@@ -284,7 +287,7 @@ func (p *player) define() {
 	j.RetryBackoff.Jitter = 0
 	p.d.MaybeScanArgs(p.t, "max", &j.MaxUnfinished)
 	p.d.MaybeScanArgs(p.t, "parallel", &j.MaxParallel)
-	j.Paused = p.d.HasArg("paused")
+	j.Paused, j.PauseAfterFailures = p.d.HasArg("paused"), p.number("pause-after")
 	p.definePlacement(&j)
 	j.OnlyOn, j.ExceptOn = p.calendar("only"), p.calendar("except")
 	if name, weekly, ok := strings.Cut(p.arg("blackout", ""), ":"); ok {
@@ -370,7 +373,9 @@ func (p *player) request() {
 		req.Backfill = p.arg("of", "")
 	case run.RequestRequeue:
 		p.requeue(&req)
-	case run.RequestPause, run.RequestResume, run.RequestMarkSucceeded, run.RequestRemoveHost, run.RequestTimer:
+	case run.RequestPause, run.RequestSkip, run.RequestMute, run.RequestDrain:
+		p.hold(&req)
+	case run.RequestResume, run.RequestMarkSucceeded, run.RequestRemoveHost, run.RequestTimer:
 	}
 	p.requestHosts(&req)
 	defer p.settle()

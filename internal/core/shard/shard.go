@@ -81,6 +81,8 @@ type Shard struct {
 	active       activeJobs
 	// backfilling contains the jobs with backfills, by name, and rostered those with hosts.
 	backfilling, rostered map[string]*shardJob
+	// drains contains the states of drained workers, by their keys.
+	drains map[string]*shardJob
 	placement
 	timers timers
 	// callsAnnounced contains when the workers of each cluster were last told of calls.
@@ -119,7 +121,7 @@ func New(cfg Config, states []jobstate.JobState) *Shard {
 		aside: map[string]string{}, closed: map[string]string{}, strayStarts: map[run.Key]bool{}, callsAnnounced: map[string]time.Time{},
 	}
 	s.secondClaims, s.unrecorded = secondClaims{}, unrecordedDispatches{}
-	s.timers = newTimers()
+	s.timers, s.drains = newTimers(), map[string]*shardJob{}
 	s.nextAdmission = map[string]time.Time{}
 	for _, st := range states {
 		s.Restore(&st)
@@ -150,6 +152,7 @@ func (s *Shard) Discard(name string) {
 	delete(s.jobs, name)
 	delete(s.backfilling, name)
 	delete(s.rostered, name)
+	delete(s.drains, name)
 	delete(s.timers.jobs, name)
 	delete(s.recalled, name)
 	delete(s.waiting, name)
@@ -362,6 +365,10 @@ func (s *Shard) indexActive(j *shardJob) {
 	delete(s.rostered, j.name)
 	if j.st.Roster != nil {
 		s.rostered[j.name] = j
+	}
+	delete(s.drains, j.name)
+	if j.st.Drain != nil {
+		s.drains[j.name] = j
 	}
 	if j.st.Timers != nil {
 		s.timers.jobs[j.name] = j

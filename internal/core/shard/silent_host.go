@@ -94,14 +94,11 @@ func (s *Shard) markUnknown(j *shardJob, a *jobstate.Active, now time.Time) {
 		return
 	}
 	n := noticeOf(a, &run.Event{State: a.State()})
-	if n.When, n.Host, n.To = run.WhenUnknown, a.Holder, j.toldOfFailure(a.Trigger); len(n.To) == 0 {
-		return
-	}
+	n.When, n.Host, n.To = run.WhenUnknown, a.Holder, j.targetsOfNextFailure(a.Trigger)
 	if a.Permit != nil {
 		n.Reason = run.Detailed(run.ReasonLock, a.Permit.Lock)
 	}
-	n.Incident = j.st.Watch.OpenIncident(j.name, n.When, n.To, now)
-	s.send(j, n, string(a.ID)+" "+keyOf(now), now)
+	s.raise(j, n.When, n, string(a.ID)+" "+keyOf(now), now)
 }
 
 // followUnknown applies a membership snapshot to a run that is unknown.

@@ -113,7 +113,9 @@ func (s *Shard) timerRoom(j *shardJob) int {
 		slots *= firedPerSlot
 	}
 	room := slots - j.count(func(a *jobstate.Active) bool {
-		return a.Attempt == 1 && !a.HasStarted() && j.st.ByTimer(a) && a.Reason != run.ReasonHostDown && a.Reason != run.ReasonHostBusy
+		hostDrained := a.IsChild() && a.Reason.Is(run.ReasonDrained)
+		awaitsHost := hostDrained || a.Reason == run.ReasonHostDown || a.Reason == run.ReasonHostBusy
+		return a.Attempt == 1 && !a.HasStarted() && j.st.ByTimer(a) && !awaitsHost
 	})
 	if l := j.st.Links; l != nil && j.def.Waits() { // half of the waiting runs are for the schedule
 		room = min(room, max(s.cfg.Limits.Waiting/2, 1)-len(l.Waiting))

@@ -42,6 +42,10 @@ func (p *player) print(effects shard.Effects) {
 			p.say("tell      calls in %s", c.Cluster)
 			continue
 		}
+		if c.Type == run.ControlDrain || c.Type == run.ControlUndrain {
+			p.say("tell      %s to %s in %s", c.Type, c.Member, c.Cluster)
+			continue
+		}
 		whom := ""
 		if c.Member != "" {
 			whom = " to " + c.Member
@@ -108,6 +112,12 @@ func (p *player) printNotice(n run.Notice) {
 	}
 	if len(n.Resolve) > 0 {
 		add("resolve=%s", strings.Join(n.Resolve, ","))
+	}
+	if len(n.Muted) > 0 {
+		add("muted=%s", strings.Join(n.Muted, ","))
+	}
+	if n.AfterMute {
+		add("after the mute")
 	}
 	require.False(p.t, p.told[n.ID], "told twice")
 	p.told[n.ID] = true

@@ -155,7 +155,7 @@ func requestVersion(r *run.Request) int {
 		definition = r.Definition.RecordVersion()
 	}
 	switch {
-	case definition >= job.Version8:
+	case definition >= job.Version8, r.NeedsVersion8():
 		return holdsVersion
 	case definition == job.Version7:
 		return placeholdersVersion

@@ -209,6 +209,8 @@ func (b *bounds) request(r *run.Request) {
 	b.text("by", r.By, maxWho)
 	b.id("run", string(r.Run))
 	b.instant("due", r.Due)
+	b.instant("until", r.Until)
+	b.text("cluster", r.Cluster, job.MaxCluster)
 	b.ownEnv("env", r.Env)
 	b.params("params", r.Params)
 	if r.Definition != nil {
@@ -292,6 +294,7 @@ func (b *bounds) notice(n *run.Notice) {
 	}
 	b.targets("to", n.To)
 	b.targets("resolve", n.Resolve)
+	b.targets("muted", n.Muted)
 	b.id("run", string(n.Run))
 	b.instant("due", n.Due)
 	b.word("trigger", string(n.Trigger))
@@ -382,6 +385,12 @@ func (b *bounds) heartbeat(m *member.Heartbeat) {
 	b.small("reads", m.Reads)
 	b.small("lanes", m.Lanes)
 	b.partitions("shards", m.Shards)
+	b.length("drains", len(m.Drains), member.MaxDrains)
+	for _, d := range m.Drains {
+		b.text("drains.worker", d.Worker, maxWho)
+		b.text("drains.cluster", d.Cluster, job.MaxCluster)
+		b.instant("drains.since", d.Since)
+	}
 	b.text("cluster", m.Cluster, job.MaxCluster)
 	b.kinds("executors", m.Executors)
 	b.pairs("unhealthy", m.Unhealthy, maxExecutors, maxExecutors*member.MaxHealthText)

@@ -40,6 +40,11 @@ func (b *bounds) state(st *jobstate.JobState) {
 	b.instant("through", st.Through)
 	b.instant("floor", st.Floor)
 	b.instant("rescheduled", st.Rescheduled)
+	b.instant("holds.paused_until", st.Holds.PausedUntil)
+	b.count("holds.paused_after_failures", int64(st.Holds.PausedAfterFailures))
+	b.instant("holds.paused_at", st.Holds.PausedAt)
+	b.instant("holds.skip", st.Holds.Skip)
+	b.instant("holds.muted_until", st.Holds.MutedUntil)
 	b.number("fence", st.Fence, 0, maxCount/2)
 	b.length("active", len(st.Active), maxActive)
 	for i := range st.Active {
@@ -54,6 +59,11 @@ func (b *bounds) state(st *jobstate.JobState) {
 		b.word("deferred.trigger", string(d.Trigger))
 		b.own("deferred.own", d.Override)
 		b.duration("deferred.late_ms", d.Late)
+	}
+	if d := st.Drain; d != nil {
+		b.text("drain.cluster", d.Cluster, job.MaxCluster)
+		b.instant("drain.since", d.Since)
+		b.instant("drain.repeat_at", d.RepeatAt)
 	}
 	b.links(st.Links)
 	b.roster(st.Roster)
@@ -135,6 +145,7 @@ func (b *bounds) watch(w *jobstate.Watch) {
 	b.instant("watch.success", w.Success)
 	b.instant("watch.success_due", w.SuccessDue)
 	b.count("watch.failures", int64(w.Failures))
+	b.count("watch.failures_before_resume", int64(w.FailuresBeforeResume))
 	b.count("watch.skips", int64(w.Skips))
 	b.instant("watch.skips_from", w.SkipsFrom)
 	b.instant("watch.not_done", w.NotDone)

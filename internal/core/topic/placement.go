@@ -65,6 +65,8 @@ func ControlKey(c *run.Control) string {
 		return c.Cluster
 	case run.ControlReplaced:
 		return "member/" + c.Member
+	case run.ControlDrain, run.ControlUndrain:
+		return "drain/" + c.Member
 	}
 	return ""
 }

@@ -41,7 +41,7 @@ func (s *server) problem(err error) error {
 		return unprocessable(invalid.Problems)
 	case errors.As(err, &unsure):
 		return huma.Error503ServiceUnavailable(unsure.Error())
-	case errors.As(err, new(*admin.NoJobError)), errors.As(err, new(*admin.NoRunError)), errors.As(err, new(*access.NoTokenError)),
+	case errors.As(err, new(*admin.NoJobError)), errors.As(err, new(*admin.NoRunError)), errors.As(err, new(*access.NoTokenError)), errors.As(err, new(*admin.NoWorkerError)),
 		errors.As(err, new(*admin.NoChainError)), errors.As(err, new(*admin.NoTimerError)):
 		return huma.Error404NotFound(err.Error())
 	case errors.As(err, &several):

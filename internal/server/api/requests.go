@@ -23,21 +23,6 @@ func receiptResponse(a admin.Receipt, err error) (*receiptOutput, error) {
 	return &receiptOutput{a}, err
 }
 
-type resumeInput struct {
-	Named
-	Keyed
-}
-
-type pauseInput struct {
-	Named
-	Keyed
-	Body *pauseBody
-}
-
-type pauseBody struct {
-	Reason string `json:"reason,omitempty" doc:"Why, in at most 500 bytes. It is shown with the job and kept in the audit log." example:"the disk is being replaced"`
-}
-
 type runInput struct {
 	Named
 	Keyed
@@ -54,23 +39,7 @@ type runInput struct {
 func (s *server) requests() {
 	const tag = "Jobs"
 	missing := []int{http.StatusNotFound}
-	route(s, operation{
-		id: "pause-job", method: http.MethodPost, path: "/jobs/{job}/pause", tag: tag, role: access.Operator, status: http.StatusAccepted, noHistory: true,
-		summary: "Pause a job: skip its due times until it is resumed", errors: missing,
-		about: "Scheduled runs that wait to start are skipped too. Started runs, their retries, requested runs and backfills go on.",
-	}, func(ctx context.Context, who access.Principal, in *pauseInput) (*receiptOutput, error) {
-		reason := ""
-		if in.Body != nil {
-			reason = in.Body.Reason
-		}
-		return receiptResponse(s.Writer(who).Pause(admin.WithKey(ctx, in.Key), in.Job, reason))
-	})
-	route(s, operation{
-		id: "resume-job", method: http.MethodPost, path: "/jobs/{job}/resume", tag: tag, role: access.Operator, status: http.StatusAccepted, noHistory: true,
-		summary: "Resume a paused job", errors: missing,
-	}, func(ctx context.Context, who access.Principal, in *resumeInput) (*receiptOutput, error) {
-		return receiptResponse(s.Writer(who).Resume(admin.WithKey(ctx, in.Key), in.Job))
-	})
+	s.holds()
 	route(s, operation{
 		id: "cancel-backlog", method: http.MethodPost, path: "/jobs/{job}/cancel", tag: tag, role: access.Operator, status: http.StatusAccepted, noHistory: true,
 		summary: "Cancel the waiting runs of a job", errors: missing,

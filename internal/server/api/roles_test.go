@@ -25,6 +25,8 @@ func needs() map[string]access.Role {
 		"list-states": access.Viewer, "list-ledger": access.Viewer, "list-backfills": access.Viewer,
 
 		"pause-job": access.Operator, "resume-job": access.Operator, "run-job": access.Operator, "cancel-backlog": access.Operator,
+		"skip-job": access.Operator, "unskip-job": access.Operator, "mute-job": access.Operator, "unmute-job": access.Operator,
+		"drain-worker": access.Operator, "undrain-worker": access.Operator,
 		"backfill-job": access.Operator, "steer-backfill": access.Operator,
 		"start-chain": access.Operator, "change-chain": access.Operator, "get-chain": access.Viewer,
 		"cancel-run": access.Operator, "requeue-run": access.Operator, "replay-run": access.Operator, "discard-run": access.Operator,
@@ -46,6 +48,7 @@ func needs() map[string]access.Role {
 func bodies() map[string]string {
 	return map[string]string{
 		"backfill-job": `{"from":"2026-11-01T00:00:00Z","to":"2026-11-02T00:00:00Z","dry_run":true}`,
+		"mute-job": `{"until":"2026-12-01T00:00:00Z"}`,
 		"start-chain":  `{"kind":"repair","jobs":["absent"]}`,
 		"requeue-dead": `{"job":"absent","dry_run":true}`,
 		"discard-dead": `{"job":"absent","dry_run":true}`,
@@ -67,7 +70,7 @@ func TestEachRoleOnEachRoute(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, json.Unmarshal(document, &doc))
 	wanted, seen := needs(), map[string]bool{}
-	fill := strings.NewReplacer("{job}", "absent", "{key}", "k", "{run}", "00000000", "{token}", "absent", "{target}", "absent", "{backfill}", "b", "{chain}", "backfill", "{step}", "pause")
+	fill := strings.NewReplacer("{job}", "absent", "{worker}", "absent", "{key}", "k", "{run}", "00000000", "{token}", "absent", "{target}", "absent", "{backfill}", "b", "{chain}", "backfill", "{step}", "pause")
 	for path, methods := range doc.Paths {
 		for method, op := range methods {
 			id, _ := op["operationId"].(string)

@@ -89,6 +89,7 @@ func variants(now time.Time) map[string][]string {
 		"POST /api/v1/jobs/{job}/backfills":   {bodies()["backfill-job"]},
 		"PUT /api/v1/jobs/{job}/timers/{key}": {`{"in":"1h"}`},
 		"POST /api/v1/jobs/{job}/timers":      {`{"requests":[{"type":"cancel","key":"k"}]}`},
+		"POST /api/v1/jobs/{job}/mute": {`{"until":"` + now.Add(time.Hour).Format(time.RFC3339) + `"}`},
 		"POST /api/v1/chains":                 {`{"kind":"repair","jobs":["{job}"],"dry_run":true}`},
 		"POST /api/v1/plan":                   {`{"jobs":[` + definition + `],"prune":["a.yaml"],"hours":1}`},
 		"POST /api/v1/apply":                  {`{"jobs":[` + definition + `],"dry_run":true}`},
@@ -105,7 +106,7 @@ func variants(now time.Time) map[string][]string {
 // probes returns the requests for all routes. Changes only name what is hidden.
 func (w *world) probes(now time.Time, hidden []run.ID) []probe {
 	fill := strings.NewReplacer("{name...}", "{job}", "{id}", "{run}", "{$}", "", "{backfill}", "b", "{chain}", "backfill", "{step}", "pause",
-		"{key}", "k", "{token}", "t", "{target}", "t", "{hash}/{name}", "h/n")
+		"{key}", "k", "{worker}", "w", "{token}", "t", "{target}", "t", "{hash}/{name}", "h/n")
 	listed := variants(now)
 	var all []probe
 	for _, route := range w.routes() {

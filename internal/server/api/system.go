@@ -58,6 +58,7 @@ func (s *server) system() {
 		id: "list-members", method: http.MethodGet, path: "/members", tag: tag, role: access.Viewer,
 		summary: "List schedulers and workers",
 	}, s.members)
+	s.workers()
 	route(s, operation{
 		id: "list-shards", method: http.MethodGet, path: "/shards", tag: tag, role: access.Viewer, noHistory: true,
 		summary: "List the shards and their owners",

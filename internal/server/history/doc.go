@@ -27,8 +27,8 @@
 //	              names, current definitions, and all that were ever applied
 //	stands        the state of each job, derived from its runs: strip and counts
 //	blocked       what needs keep from running, copied from the states of jobs
-//	rosters, locks, timers
-//	              the hosts of jobs, the queues of locks and the counts of timers, copied likewise
+//	rosters, locks, timers, holds
+//	              the hosts of jobs, the queues of locks, the counts of timers and the holds, copied likewise
 //	minutes, quarters, hours
 //	              counts per cluster and minute, and per job and quarter of an hour;
 //	              histograms per cluster and hour

@@ -179,7 +179,7 @@ func migrate(ctx context.Context, conn *sql.Conn) error {
 			return errors.Join(fmt.Errorf("applying the migration %s: %w", name, err), undone)
 		}
 	}
-	if _, err := conn.ExecContext(ctx, blockedTable+";"+notInTimeTable+";"+hostTables+";"+timersTable); err != nil {
+	if _, err := conn.ExecContext(ctx, blockedTable+";"+notInTimeTable+";"+hostTables+";"+timersTable+";"+holdsTable); err != nil {
 		return fmt.Errorf("creating the tables of blocked jobs, hosts, locks and timers: %w", err)
 	}
 	return nil

@@ -177,6 +177,7 @@ type stateRecord struct {
 	backlog    timerBacklog
 	lock       *jobstate.LockState
 	paused     bool
+	holds      jobstate.Holds
 	notInTime  bool
 	unreadable bool      // schedulers set the job aside
 	through    time.Time // the newest decided due time
@@ -218,7 +219,7 @@ func (b *batch) jobState(r *Record, name string) error {
 	}
 	s, err := topic.DecodeState(r.Value)
 	b.states = append(b.states, logged[stateRecord]{stateRecord{
-		paused: s.Paused, notInTime: s.Watch.NotInTime(), unreadable: err != nil, through: s.Through, blocked: s.Links.Blocked(), roster: rosterRowOf(&s), lock: s.Lock, timers: s.Timers,
+		paused: s.Paused, holds: s.Holds, notInTime: s.Watch.NotInTime(), unreadable: err != nil, through: s.Through, blocked: s.Links.Blocked(), roster: rosterRowOf(&s), lock: s.Lock, timers: s.Timers,
 		backlog: timerBacklog{s.UnstartedTimers(), s.Timers.WhyDueWait()},
 	}, r})
 	return err
@@ -230,6 +231,9 @@ func (b *batch) writeStates(ctx context.Context) error {
 			if err := b.storeLock(ctx, name, s.value.lock); err != nil {
 				return err
 			}
+			continue
+		}
+		if _, isWorker := run.WorkerOf(string(s.at.Key)); isWorker {
 			continue
 		}
 		id, err := b.w.jobID(ctx, string(s.at.Key))
@@ -254,7 +258,7 @@ func (b *batch) writeStates(ctx context.Context) error {
 		}
 		if err := cmp.Or(b.w.decided(ctx, id, s.value.through), b.storeBlocked(ctx, s.value.blocked, s.at), b.storeNotInTime(ctx, s.value.notInTime, s.at),
 			b.storeRoster(ctx, s.value.roster, s.at), b.storeTimers(ctx, s.value.timers, s.at),
-			b.storeTimerBacklog(ctx, s.value.backlog, s.at)); err != nil {
+			b.storeTimerBacklog(ctx, s.value.backlog, s.at), b.storeHolds(ctx, s.value.holds, s.at)); err != nil {
 			return err
 		}
 	}

@@ -71,6 +71,8 @@ type JobRow struct {
 	// waiting, or nil.
 	Pause *admin.Pause `json:"pause,omitempty"`
 	Wait  *admin.Wait  `json:"wait,omitempty"`
+	// Holds is as in admin.JobStatus.
+	Holds jobstate.Holds `json:"holds,omitzero"`
 
 	// Strip contains the last 30 runs by due time, oldest first.
 	Strip []StripRun `json:"strip"`
@@ -99,7 +101,7 @@ type JobRow struct {
 // state returns the row without its runs.
 func (r *JobRow) state() admin.JobState {
 	return admin.JobState{
-		JobStatus: admin.JobStatus{Job: r.Job, Next: r.Next, Paused: r.Paused, Pause: r.Pause, Aside: r.Aside, Inherited: r.Inherited, Blocked: r.Blocked},
+		JobStatus: admin.JobStatus{Job: r.Job, Next: r.Next, Paused: r.Paused, Pause: r.Pause, Holds: r.Holds, Aside: r.Aside, Inherited: r.Inherited, Blocked: r.Blocked},
 		Wait:      r.Wait, Failed: new(r.FailuresInRow > 0), Late: r.Late, NotInTime: r.NotInTime,
 	}
 }
@@ -259,16 +261,16 @@ func (q *snapshot) jobs(stands summaries, where *conditions, limit int, now time
 	var rows []JobRow
 	err := q.each(`SELECT j.digest, j.paused, j.aside, j.applied, coalesce((SELECT by FROM definitions WHERE job = j.id ORDER BY offset DESC LIMIT 1), ''),
 		c.body, s.strip, s.failures, s.running, s.queued, coalesce(s.last_success, 0), coalesce(s.last_end, 0), `+isLate+`, `+isNotInTime+`,
-		(SELECT body FROM blocked WHERE name = j.name)
+		(SELECT body FROM blocked WHERE name = j.name), (SELECT body FROM holds WHERE name = j.name)
 		FROM jobs j JOIN `+stands.table+` s ON s.job = j.id JOIN contents c ON c.digest = j.digest
 		WHERE `+where.String()+" ORDER BY j.name LIMIT ?", append(args, limit),
 		func(scan func(...any) error) error {
 			var r JobRow
 			var applied, lastSuccess, lastEnd int64
 			var paused int
-			var body, strip, blocked []byte
+			var body, strip, blocked, holds []byte
 			if err := scan(&r.Version, &paused, &r.Aside, &applied, &r.Job.AppliedBy, &body, &strip, &r.FailuresInRow,
-				&r.Running, &r.Queued, &lastSuccess, &lastEnd, &r.Late, &r.NotInTime, &blocked); err != nil {
+				&r.Running, &r.Queued, &lastSuccess, &lastEnd, &r.Late, &r.NotInTime, &blocked, &holds); err != nil {
 				return err
 			}
 			def, err := topic.DecodeJob(body)
@@ -276,6 +278,9 @@ func (q *snapshot) jobs(stands summaries, where *conditions, limit int, now time
 				return err
 			}
 			if r.Strip, err = unpackStrip(strip); err != nil {
+				return err
+			}
+			if r.Holds, err = decodeHolds(holds); err != nil {
 				return err
 			}
 			slices.Reverse(r.Strip)
@@ -305,6 +310,7 @@ func (q *snapshot) addDueTimes(rows []JobRow, now time.Time) (failed error) {
 	for i := range rows {
 		r := &rows[i]
 		status := admin.NewJobStatus(compiler, r.Job, r.Paused, r.Aside, now)
+		status.ApplyHolds(compiler, r.Holds, now)
 		r.Paused, r.Next, r.Inherited = status.Paused, status.Next, status.Inherited
 	}
 	return failed

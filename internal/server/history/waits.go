@@ -126,7 +126,7 @@ func (q *snapshot) addPauses(rows []JobRow) error {
 		if err != nil {
 			return err
 		}
-		r.Pause = admin.PauseOf(&r.Job, &last)
+		r.Pause = admin.PauseOf(&r.Job, r.Holds, &last)
 	}
 	return nil
 }

@@ -66,7 +66,7 @@ func (f *hostFacts) problems() (all []run.Notice) {
 	}
 	for name, w := range f.workers {
 		silence := min(f.now.Sub(w.At), f.now.Sub(f.watchedSince))
-		if f.expects(name) && !w.Temporary && w.Status != member.StatusLive && silence >= hostDownAfter {
+		if f.expects(name) && !w.Temporary && !w.Drained && w.Status != member.StatusLive && silence >= hostDownAfter {
 			all = append(all, run.Notice{
 				When: run.WhenHostDown, Host: name, Cluster: w.Cluster, Since: w.At.UTC(),
 				Reason: "has been down since " + w.At.UTC().Format("2006-01-02 15:04:05 UTC") + ", and starts no job; start its worker",
@@ -92,6 +92,8 @@ func (f *hostFacts) recovery(n *run.Notice) string {
 	case n.When == run.WhenJoinFile:
 	case f.workers[n.Host].Status == member.StatusLive && f.workers[n.Host].At.After(n.Since):
 		return "is back"
+	case f.workers[n.Host].Drained:
+		return "is drained, and may stay down"
 	case !f.expects(n.Host) && f.now.Sub(f.watchedSince) >= hostDownAfter:
 		return "is no longer expected"
 	}

@@ -42,6 +42,10 @@ func (i installation) accept(t *testing.T) {
 		{"status", func(t *testing.T) { retry(t, i.user, "status") }},
 		{"notice", i.notice},
 		{"failures in a row", i.failuresInARow},
+		{"timed pause", i.timedPause},
+		{"skip", i.skip},
+		{"mute and pause after failures", i.muteAndPauseAfterFailures},
+		{"drain", i.drain},
 	} {
 		t.Run(feature.name, feature.test)
 	}

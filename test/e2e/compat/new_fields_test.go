@@ -86,3 +86,35 @@ func requireRefused(t *testing.T, release Release, version, forWorkers, forSched
 	require.Empty(t, c.journal("first"))
 	require.Empty(t, c.journal("second"))
 }
+
+// TestReleaseRefusesVersion8 checks release 0.6.
+func TestReleaseRefusesVersion8(t *testing.T) {
+	t.Parallel()
+	requireRefused(t, Releases()[5], "8", "pause_after_failures: 2", "notify: {when: output, to: hook}")
+}
+
+// TestHoldsNeedNewerMembers checks that nothing is sent that release 0.6 would ignore.
+func TestHoldsNeedNewerMembers(t *testing.T) {
+	t.Parallel()
+	old, c := released(t, Releases()[5]), newTopics(t)
+	c.version = current()
+	c.belfry("topics", "create")
+	c.belfry("apply", "-f", c.jobFile(everySecond("tick")))
+	c.startWorker(old, "worker")
+	scheduler := c.startScheduler(old, "scheduler")
+	c.awaitRunning("tick")
+	refused := func(why string, args ...string) {
+		_, err := c.site(current()).Run(t.Context(), args...)
+		require.ErrorContains(t, err, why)
+	}
+	refused("first upgrade scheduler scheduler", "pause", "tick", "--for", "1h")
+	refused("first upgrade scheduler scheduler", "skip", "tick")
+	refused("first upgrade scheduler scheduler", "mute", "tick", "--for", "1h")
+
+	require.NoError(t, scheduler.Leave(patience))
+	c.startScheduler(current(), "scheduler")
+	refused("worker worker is too old to be drained", "drain", "worker")
+	c.belfry("skip", "tick")
+	c.awaitRunning("tick")
+	require.Empty(t, c.unreadable())
+}

@@ -57,7 +57,7 @@ func (o origin) competes() bool { return o == bySchedule || o == byRequest }
 func (j *judge) judgeRights(b *jobRecord, h *history, ev *run.Event) {
 	o, allowed := j.originOf(h, ev), true
 	switch ev.Reason {
-	case run.ReasonPaused, run.ReasonMissed, run.ReasonStartDeadline:
+	case run.ReasonPaused, run.ReasonSkipRequested, run.ReasonMissed, run.ReasonStartDeadline:
 		allowed = o == bySchedule
 	case run.ReasonOverlap:
 		allowed = o == byRequeue && h.wait != nil || o.competes() && j.hasRivals(b, h, ev, 1) // a requeue may find its due time waiting

@@ -183,7 +183,8 @@ func (j *judge) judgeRequests() {
 				j.addViolation(RuleAcked, &history{job: r.Job, due: r.At}, r.At, "somebody asked for a backfill, and nothing came of it")
 			}
 		case run.RequestPause, run.RequestResume, run.RequestRequeue, run.RequestReplay, run.RequestDiscard, run.RequestMarkSucceeded,
-			run.RequestBackfillPause, run.RequestBackfillResume, run.RequestBackfillCancel, run.RequestRemoveHost, run.RequestTimer:
+			run.RequestBackfillPause, run.RequestBackfillResume, run.RequestBackfillCancel, run.RequestRemoveHost, run.RequestTimer,
+			run.RequestSkip, run.RequestMute, run.RequestDrain:
 		}
 	}
 }

@@ -337,9 +337,11 @@ func (j *judge) whyImpossible(b *jobRecord, h *history, ev *run.Event, due time.
 	case run.ReasonBackfillPaused:
 		return unless(j.backfills[ev.Backfill] == run.PhasePaused, "the run has no paused backfill")
 	case run.ReasonPaused:
-		if !j.wasPaused(b, h, ev.At) {
+		if !j.wasPaused(b, h, due, ev.At) {
 			return "the job was not paused"
 		}
+	case run.ReasonSkipRequested:
+		return unless(j.skipRequested(h.job, due), "nobody asked for that")
 	case run.ReasonMissed:
 		if later(ev.At, h.events[0].At).Sub(due) <= grace { // a follower decides first, and then asks
 			return "it was decided in time"
@@ -385,10 +387,12 @@ func (j *judge) whyImpossible(b *jobRecord, h *history, ev *run.Event, due time.
 
 // wasPaused reports whether the job can have been paused when the run was skipped, or when it was
 // recalled for a pause: its worker may answer after the pause has ended.
-func (j *judge) wasPaused(b *jobRecord, h *history, skipped time.Time) bool {
+func (j *judge) wasPaused(b *jobRecord, h *history, due, skipped time.Time) bool {
 	paused := func(d *job.Job) bool { return d.Paused }
 	for _, p := range b.pauses {
-		if !p.At.After(skipped.Add(j.e.Limits.Skew)) {
+		begun := !p.At.After(skipped.Add(j.e.Limits.Skew))
+		over := !p.Until.IsZero() && !due.Before(p.Until)
+		if begun && !over {
 			return true
 		}
 	}

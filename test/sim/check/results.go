@@ -127,7 +127,7 @@ func superseded(ev *run.Event) bool {
 	}
 	return slices.Contains([]string{
 		run.ReasonMissed, run.ReasonOverlap, run.ReasonReplaced, run.ReasonQueueFull, run.ReasonStartDeadline, run.ReasonNoWorker,
-		run.ReasonNoLabel, run.ReasonHostsMissed, run.ReasonLock,
+		run.ReasonNoLabel, run.ReasonDrained, run.ReasonHostsMissed, run.ReasonLock,
 	}, reason)
 }
 

@@ -25,51 +25,53 @@ type Rule string
 
 // The rules.
 const (
-	RuleLostDue     Rule = "lost due time"         // a due time is not in the ledger
-	RuleNotDue      Rule = "not a due time"        // no definition contains it
-	RuleExplanation Rule = "false explanation"     // the reason in an event cannot be true
-	RuleDoubled     Rule = "doubled"               // dispatched again without a cause
-	RuleTwice       Rule = "started twice"         // an attempt started more than once
-	RuleGhost       Rule = "ghost start"           // the ledger does not know the start
-	RuleUnannounced Rule = "start unannounced"     // there is no starting event
-	RuleZombie      Rule = "zombie start"          // started after it was taken away
-	RuleEarly       Rule = "started early"         // before its planned start
-	RuleLate        Rule = "started late"          // without a reason
-	RuleNeeds       Rule = "before its needs"      // dispatched though one was not met
-	RuleInputs      Rule = "wrong outputs"         // not those of the result that met the need
-	RuleStuck       Rule = "waits in vain"         // though its needs were decided
-	RuleDeadline    Rule = "start deadline"        // started after its deadline
-	RuleBlackout    Rule = "blackout"              // started in one
-	RuleRights      Rule = "rights"                // ended by a rule, or for a run, that does not apply to it
-	RuleStarved     Rule = "starved backfill"      // it never got its turn
-	RuleTimeout     Rule = "timeout"               // ran longer, or was ended too early
-	RuleOverlap     Rule = "overlap"               // two runs at the same time
-	RuleSlots       Rule = "slots"                 // more runs on a worker than it has slots for
-	RuleAttempts    Rule = "attempts"              // more than the job allows, or out of order
-	RuleBackoff     Rule = "backoff"               // the wait before a retry is wrong
-	RuleFinal       Rule = "final state"           // none, or more than one
-	RuleFence       Rule = "fences"                // they do not grow
-	RuleAcked       Rule = "acknowledged but lost" // a report or request without effect
-	RuleLie         Rule = "ledger and reality"    // they disagree
-	RuleAtomic      Rule = "torn decision"         // a record and the ledger disagree
-	RuleRecall      Rule = "recall ignored"        // started long after it was recalled
-	RuleDead        Rule = "dead letters"          // missing, or too many
-	RuleNotices     Rule = "notices"               // missing, or sent twice
-	RuleMessage     Rule = "one message"           // none or several for a run that sends one
-	RuleIdleSlot    Rule = "idle slot"             // free while a run that fits it was due
-	RuleOrder       Rule = "lost its place"        // later due times of the job started first
-	RuleFairShare   Rule = "fair share"            // a slot went to the wrong job
-	RuleRecovery    Rule = "slow recovery"         // runs were late long after an overload
-	RuleHost        Rule = "wrong host"            // a child ran where, or when, it must not
-	RuleSilentHost  Rule = "silent host"           // its started run was given up or killed
-	RuleEveryHost   Rule = "host unaccounted for"  // a due time says nothing of one
-	RuleOneResult   Rule = "one result"            // a parent and its children disagree
-	RulePermits     Rule = "permits"               // more holders than a lock allows
-	RuleLockOrder   Rule = "lock out of order"     // a later ticket was served first
-	RuleLockIdle    Rule = "leaked permit"         // nobody held it, and a run waited
-	RuleTimerLost   Rule = "timer lost"            // it stood, and did not run
-	RuleTimerTwice  Rule = "timer fired twice"     // for one request, or a repeated one
-	RuleTimerGone   Rule = "timer fired in vain"   // it was aborted, or cancelled or replaced in time
+	RuleLostDue     Rule = "lost due time"          // a due time is not in the ledger
+	RuleNotDue      Rule = "not a due time"         // no definition contains it
+	RuleExplanation Rule = "false explanation"      // the reason in an event cannot be true
+	RuleDoubled     Rule = "doubled"                // dispatched again without a cause
+	RuleTwice       Rule = "started twice"          // an attempt started more than once
+	RuleGhost       Rule = "ghost start"            // the ledger does not know the start
+	RuleUnannounced Rule = "start unannounced"      // there is no starting event
+	RuleZombie      Rule = "zombie start"           // started after it was taken away
+	RuleEarly       Rule = "started early"          // before its planned start
+	RuleLate        Rule = "started late"           // without a reason
+	RuleNeeds       Rule = "before its needs"       // dispatched though one was not met
+	RuleInputs      Rule = "wrong outputs"          // not those of the result that met the need
+	RuleStuck       Rule = "waits in vain"          // though its needs were decided
+	RuleDeadline    Rule = "start deadline"         // started after its deadline
+	RuleBlackout    Rule = "blackout"               // started in one
+	RuleRights      Rule = "rights"                 // ended by a rule, or for a run, that does not apply to it
+	RuleStarved     Rule = "starved backfill"       // it never got its turn
+	RuleTimeout     Rule = "timeout"                // ran longer, or was ended too early
+	RuleOverlap     Rule = "overlap"                // two runs at the same time
+	RuleSlots       Rule = "slots"                  // more runs on a worker than it has slots for
+	RuleAttempts    Rule = "attempts"               // more than the job allows, or out of order
+	RuleBackoff     Rule = "backoff"                // the wait before a retry is wrong
+	RuleFinal       Rule = "final state"            // none, or more than one
+	RuleFence       Rule = "fences"                 // they do not grow
+	RuleAcked       Rule = "acknowledged but lost"  // a report or request without effect
+	RuleLie         Rule = "ledger and reality"     // they disagree
+	RuleAtomic      Rule = "torn decision"          // a record and the ledger disagree
+	RuleRecall      Rule = "recall ignored"         // started long after it was recalled
+	RuleDead        Rule = "dead letters"           // missing, or too many
+	RuleNotices     Rule = "notices"                // missing, or sent twice
+	RuleMessage     Rule = "one message"            // none or several for a run that sends one
+	RuleIdleSlot    Rule = "idle slot"              // free while a run that fits it was due
+	RuleOrder       Rule = "lost its place"         // later due times of the job started first
+	RuleFairShare   Rule = "fair share"             // a slot went to the wrong job
+	RuleRecovery    Rule = "slow recovery"          // runs were late long after an overload
+	RuleHost        Rule = "wrong host"             // a child ran where, or when, it must not
+	RuleSilentHost  Rule = "silent host"            // its started run was given up or killed
+	RuleEveryHost   Rule = "host unaccounted for"   // a due time says nothing of one
+	RuleOneResult   Rule = "one result"             // a parent and its children disagree
+	RulePermits     Rule = "permits"                // more holders than a lock allows
+	RuleLockOrder   Rule = "lock out of order"      // a later ticket was served first
+	RuleLockIdle    Rule = "leaked permit"          // nobody held it, and a run waited
+	RuleHeld        Rule = "started though held"    // it was skipped on request, or due in a timed pause
+	RuleDrained     Rule = "started though drained" // on a worker that must know of its drain
+	RuleTimerLost   Rule = "timer lost"             // it stood, and did not run
+	RuleTimerTwice  Rule = "timer fired twice"      // for one request, or a repeated one
+	RuleTimerGone   Rule = "timer fired in vain"    // it was aborted, or cancelled or replaced in time
 )
 
 // Violation is a broken promise with its evidence.
@@ -116,6 +118,8 @@ type Report struct {
 	Parents, Permits int
 	// Timers is the number of timers that have fired.
 	Timers int
+	// Held is the number of due times that a skip or a timed pause had to keep from starting.
+	Held int
 	// Repaired is the number of runs that repairs have started.
 	Repaired int
 
@@ -157,6 +161,7 @@ func Judge(e Evidence) (Report, error) {
 	j.judgeHosts()
 	j.judgeLocks()
 	j.judgeTimers()
+	j.judgeHolds()
 	j.judgeLoad()
 	j.judgeNotices()
 	j.judgeEnds()

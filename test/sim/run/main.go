@@ -36,6 +36,7 @@ func run() int {
 		hosts   = flag.Bool("hosts", false, "with jobs that run on each worker and take locks")
 		timers  = flag.Bool("timers", false, "with an application that uses timers")
 		mixed   = flag.Bool("admission", false, "with needs, each, locks, timers, blackouts, limits and repairs together")
+		holds   = flag.Bool("holds", false, "with drains, timed pauses, skips and mutes")
 		load    = flag.Bool("overload", false, "with too few slots, slow commits and an outage")
 	)
 	flag.Parse()
@@ -53,6 +54,8 @@ func run() int {
 			c = sim.WithTimers(s)
 		case *mixed || planted.Admission.Breaks != "":
 			c = sim.WithAdmission(s)
+		case *holds || planted.Holds.Breaks != "":
+			c = sim.WithHolds(s)
 		case *repeat:
 			c = sim.WithRepeatedClaims(s)
 		case *day:
@@ -89,7 +92,7 @@ func run() int {
 // worldFlags returns the given flags that choose the kind of world.
 func worldFlags() (s string) {
 	flag.Visit(func(f *flag.Flag) {
-		if slices.Contains([]string{"day", "messages", "repeats", "graph", "hosts", "timers", "admission", "overload", "mutant"}, f.Name) {
+		if slices.Contains([]string{"day", "messages", "repeats", "graph", "hosts", "timers", "admission", "holds", "overload", "mutant"}, f.Name) {
 			s += fmt.Sprintf(" -%s=%s", f.Name, f.Value)
 		}
 	})
@@ -97,7 +100,7 @@ func worldFlags() (s string) {
 }
 
 func find(name string) (sim.Mutant, bool) {
-	for _, m := range slices.Concat(sim.Mutants(), sim.GraphMutants(), sim.HostMutants(), sim.TimerMutants(), sim.AdmissionMutants(), sim.OverloadMutants()) {
+	for _, m := range slices.Concat(sim.Mutants(), sim.GraphMutants(), sim.HostMutants(), sim.TimerMutants(), sim.AdmissionMutants(), sim.HoldMutants(), sim.OverloadMutants()) {
 		if m.Name == name {
 			return m, true
 		}

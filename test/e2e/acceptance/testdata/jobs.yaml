@@ -42,3 +42,7 @@ jobs:
     timers: {}
     params: {commit: {required: true}}
     command: echo "$BELFRY_PARAM_COMMIT"
+  - name: fragile
+    command: exit 1
+    pause_after_failures: 1
+    notify: {when: failed, to: hook}

@@ -1,0 +1,38 @@
+package diagnosis
+
+import (
+	"slices"
+
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/member"
+)
+
+// An operator who drains a worker knows that its jobs wait, and that it may go down. Neither is a problem.
+
+// Drains returns the drained workers that the caller may see.
+func (f *Facts) Drains() []member.Drain {
+	return slices.DeleteFunc(slices.Clone(f.Members.Drained), func(d member.Drain) bool { return !f.sees(d.Cluster) })
+}
+
+// HasDrained reports whether a cluster has a drained worker.
+func (f *Facts) HasDrained(cluster string) bool {
+	return slices.ContainsFunc(f.Members.Drained, func(d member.Drain) bool { return d.Cluster == cluster })
+}
+
+// waitsForDrained reports whether a drained worker could run j, and no other live one.
+func (f *Facts) waitsForDrained(live []*member.Heartbeat, j *Job) bool {
+	if slices.ContainsFunc(live, func(w *member.Heartbeat) bool { return w.TakesRuns() && j.Need.MetBy(w) }) {
+		return false
+	}
+	return slices.ContainsFunc(f.Members.Drained, func(d member.Drain) bool {
+		w := f.Members.Worker(d.Worker) // nil once its last heartbeat has expired
+		mayMatch := w == nil || j.Need.MetBy(&w.Heartbeat)
+		return d.Cluster == j.Cluster && mayMatch
+	})
+}
+
+// hostsDown returns the hosts of j that are down, except for drained ones.
+func (f *Facts) hostsDown(j *Job) []string {
+	down := (&jobstate.Roster{Hosts: j.Hosts}).Down()
+	return slices.DeleteFunc(down, func(name string) bool { return member.FindDrain(f.Members.Drained, name) != nil })
+}

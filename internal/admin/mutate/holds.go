@@ -1,0 +1,110 @@
+package mutate
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/audit"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// maxHoldDays limits how far ahead a pause or a mute may end.
+const maxHoldDays = 366
+
+// Pause implements admin.Writer.
+func (s *writer) Pause(ctx context.Context, name, reason string) (admin.Receipt, error) {
+	return s.PauseUntil(ctx, name, reason, time.Time{})
+}
+
+// PauseUntil implements admin.Writer.
+func (s *writer) PauseUntil(ctx context.Context, name, reason string, until time.Time) (admin.Receipt, error) {
+	q := draft{action: audit.JobPause, request: run.Request{Type: run.RequestPause, Job: name, Until: until.UTC()}}
+	reason = strings.ToValidUTF8(strings.TrimSpace(reason), "\uFFFD")
+	if len(reason) > admin.MaxPauseReason {
+		return admin.Receipt{}, invalid("", "reason", fmt.Sprintf("has %d bytes", len(reason)), fmt.Sprintf("at most %d", admin.MaxPauseReason))
+	}
+	if reason != "" {
+		q.fields = map[string]any{"reason": reason}
+	}
+	if err := s.checkUntil(until); err != nil && !until.IsZero() {
+		return admin.Receipt{}, err
+	}
+	return s.send(ctx, q)
+}
+
+// Resume implements admin.Writer.
+func (s *writer) Resume(ctx context.Context, name string) (admin.Receipt, error) {
+	return s.send(ctx, draft{action: audit.JobResume, request: run.Request{Type: run.RequestResume, Job: name}})
+}
+
+// Skip implements admin.Writer. Until that due time has passed, repeating it skips no further one.
+func (s *writer) Skip(ctx context.Context, name string) (admin.Receipt, error) {
+	j, err := s.statusForHold(ctx, name)
+	if err != nil {
+		return admin.Receipt{}, err
+	}
+	now := s.now()
+	compiler := job.NewCompiler().Among(admin.ReadSituation(ctx, s.topics, now, &err).Job)
+	due := j.NextIgnoringSkip(compiler, now)
+	switch {
+	case err != nil:
+		return admin.Receipt{}, err
+	case due.IsZero() && j.Paused:
+		return admin.Receipt{}, invalid("", "", "job "+name+" is paused, so all its due times are skipped already", "")
+	case due.IsZero():
+		return admin.Receipt{}, invalid("", "", "job "+name+" has no next due time to skip", "")
+	}
+	q := draft{action: audit.JobSkip, request: run.Request{Type: run.RequestSkip, Job: name, Due: due.UTC()}}
+	q.fields = map[string]any{"due": due.UTC()}
+	return s.send(ctx, q)
+}
+
+// Unskip implements admin.Writer.
+func (s *writer) Unskip(ctx context.Context, name string) (admin.Receipt, error) {
+	j, err := s.statusForHold(ctx, name)
+	if err != nil {
+		return admin.Receipt{}, err
+	}
+	// The request is sent whatever the state says, because a skip may be on its way.
+	sent, err := s.send(ctx, draft{action: audit.JobUnskip, request: run.Request{Type: run.RequestSkip, Job: name}})
+	if j.Holds.Skip.After(s.now()) {
+		sent.Skip = j.Holds.Skip
+	}
+	return sent, err
+}
+
+// statusForHold returns the status of a job that the principal may change.
+func (s *writer) statusForHold(ctx context.Context, name string) (admin.JobState, error) {
+	if _, err := s.allowed(ctx, name); err != nil {
+		return admin.JobState{}, err
+	}
+	return s.topics.JobStatus(ctx, name)
+}
+
+// Mute implements admin.Writer.
+func (s *writer) Mute(ctx context.Context, name string, until time.Time) (admin.Receipt, error) {
+	if err := s.checkUntil(until); err != nil {
+		return admin.Receipt{}, err
+	}
+	return s.send(ctx, draft{action: audit.JobMute, request: run.Request{Type: run.RequestMute, Job: name, Until: until.UTC()}})
+}
+
+// Unmute implements admin.Writer.
+func (s *writer) Unmute(ctx context.Context, name string) (admin.Receipt, error) {
+	return s.send(ctx, draft{action: audit.JobUnmute, request: run.Request{Type: run.RequestMute, Job: name}})
+}
+
+func (s *writer) checkUntil(until time.Time) error {
+	now, text := s.now(), until.UTC().Format(time.RFC3339)
+	switch {
+	case !until.After(now):
+		return invalid("", "until", text+" is in the past", "choose a later time")
+	case until.After(now.AddDate(0, 0, maxHoldDays)):
+		return invalid("", "until", text+" is too far ahead", fmt.Sprintf("at most %d days", maxHoldDays))
+	}
+	return nil
+}

@@ -1,0 +1,50 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
+	"github.com/belfry-cron/belfry/internal/cli/render"
+)
+
+// MuteCmd is "belfry mute".
+type MuteCmd struct {
+	cmdutil.JobTargets
+	untilFlags
+	Undo bool `help:"End the mute now."`
+}
+
+func (MuteCmd) Help() string {
+	return "A muted job keeps running, but its notices are only recorded. If it is still failing when the mute ends, its targets are told. " +
+		"An incident that was open before the mute is still resolved. " + cmdutil.BulkHelp + "\n\n" +
+		"Examples:\n\n    belfry mute backup --for 2h\n    belfry mute 'reports/*' --until monday\n    belfry mute backup --undo"
+}
+
+// Run sends the requests.
+func (c *MuteCmd) Run(ctx context.Context, s *cmdutil.Session) error {
+	until, err := c.end(time.Now())
+	switch {
+	case err != nil:
+		return err
+	case c.Undo && !until.IsZero():
+		return cmdutil.UsageError(errors.New("--undo cannot be combined with --until or --for"))
+	case c.Undo:
+		return c.Act(ctx, s, "unmute", func(k admin.Backend, j *admin.JobStatus) (cmdutil.JobResult, error) {
+			name := j.Job.Job.Name
+			sent, err := k.Unmute(ctx, name)
+			s.NoteAll(sent.Warnings)
+			return cmdutil.JobResult{Result: "unmuted", Warnings: sent.Warnings, Text: name + " is not muted any more"}, err
+		})
+	case until.IsZero():
+		return cmdutil.UsageError(errors.New("a mute needs an end; use --for or --until"))
+	}
+	return c.Act(ctx, s, "mute", func(k admin.Backend, j *admin.JobStatus) (cmdutil.JobResult, error) {
+		name := j.Job.Job.Name
+		sent, err := k.Mute(ctx, name, until)
+		s.NoteAll(sent.Warnings)
+		return cmdutil.JobResult{Result: "muted", Until: until.UTC(), Warnings: sent.Warnings, Text: name + " is muted until " + render.When(until)}, err
+	})
+}

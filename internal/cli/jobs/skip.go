@@ -1,0 +1,50 @@
+package jobs
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
+	"github.com/belfry-cron/belfry/internal/cli/render"
+)
+
+// SkipCmd is "belfry skip".
+type SkipCmd struct {
+	cmdutil.JobTargets
+	Undo bool `help:"Let the due time run after all."`
+}
+
+func (SkipCmd) Help() string {
+	return "Skips only the next due time, and prints it. Until that time has passed, repeating the command skips no further one. " +
+		"Jobs that need this one treat it like a due time during a pause. " + cmdutil.BulkHelp + "\n\n" +
+		"Examples:\n\n    belfry skip backup\n    belfry skip backup --undo\n    belfry skip 'reports/*'"
+}
+
+// Run sends the requests.
+func (c *SkipCmd) Run(ctx context.Context, s *cmdutil.Session) error {
+	verb, act := "skip", skip
+	if c.Undo {
+		verb, act = "unskip", unskip
+	}
+	return c.Act(ctx, s, verb, func(k admin.Backend, j *admin.JobStatus) (cmdutil.JobResult, error) {
+		r, err := act(ctx, k, j.Job.Job.Name)
+		s.NoteAll(r.Warnings)
+		return r, err
+	})
+}
+
+func skip(ctx context.Context, k admin.Writer, name string) (cmdutil.JobResult, error) {
+	sent, err := k.Skip(ctx, name)
+	text := fmt.Sprintf("%s will skip its run at %s", name, render.When(sent.Skip))
+	return cmdutil.JobResult{Result: "skipped", Due: sent.Skip, Warnings: sent.Warnings, Text: text}, err
+}
+
+func unskip(ctx context.Context, k admin.Writer, name string) (cmdutil.JobResult, error) {
+	sent, err := k.Unskip(ctx, name)
+	r := cmdutil.JobResult{Result: "unskipped", Due: sent.Skip, Warnings: sent.Warnings, Text: name + " will not skip its next run"}
+	if !sent.Skip.IsZero() {
+		r.Text = fmt.Sprintf("%s will not skip its run at %s", name, render.When(sent.Skip))
+	}
+	return r, err
+}

@@ -1,0 +1,132 @@
+package system
+
+import (
+	"context"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
+	"github.com/belfry-cron/belfry/internal/clock"
+	"github.com/belfry-cron/belfry/internal/core/member"
+)
+
+// drainPollEvery is how often "drain --wait" reads the heartbeats.
+const drainPollEvery = time.Second
+
+// DrainCmd is "belfry drain".
+type DrainCmd struct {
+	Worker string `arg:"" help:"Name of the worker or host."`
+	// WaitIdle is --wait. It must come before the connection's flag of that name; see ShadowWait.
+	WaitIdle bool `help:"Return when nothing runs on the worker any more."`
+	cmdutil.BackendFlags
+}
+
+// ShadowWait gives "belfry drain" its own --wait. kong refuses two flags of one name in a grammar, and takes
+// the first when it parses. BELFRY_WAIT and the settings file still say how long to wait for a broker.
+func ShadowWait(k *kong.Kong) error {
+	for _, command := range k.Model.Children {
+		if command.Name != "drain" {
+			continue
+		}
+		for _, flag := range command.Flags {
+			switch flag.Name {
+			case "wait":
+				flag.Hidden = true
+			case "wait-idle":
+				flag.Name = "wait"
+			}
+		}
+	}
+	return nil
+}
+
+func (DrainCmd) Help() string {
+	return "The worker starts no new runs, and its running commands finish without a time limit. It stays drained through restarts, until \"belfry undrain\". " +
+		"Runs that no other worker can take are treated as during its outage.\n\n" +
+		"Examples:\n\n    belfry drain web1\n    belfry drain web1 --wait && ssh web1 reboot"
+}
+
+// Run sends the request.
+func (c *DrainCmd) Run(ctx context.Context, s *cmdutil.Session) error {
+	k, err := c.Open(ctx, s)
+	if err != nil {
+		return err
+	}
+	defer k.Close()
+	if err := k.Drain(ctx, c.Worker); err != nil {
+		return err
+	}
+	s.Printf("%s is drained; \"%s\" ends that\n", c.Worker, member.UndrainCommand(c.Worker))
+	if !c.WaitIdle {
+		return nil
+	}
+	return c.awaitIdle(ctx, s, k)
+}
+
+// awaitIdle waits until nothing runs on the worker. It outlasts errors, because the wait may take hours.
+func (c *DrainCmd) awaitIdle(ctx context.Context, s *cmdutil.Session, from admin.Reader) error {
+	s.Progress.Stop()
+	for last, again := "", true; again; again = clock.Sleep(ctx, drainPollEvery) {
+		roster, err := from.Members(ctx, admin.MemberFilter{})
+		waitsFor := whyNotIdle(&roster, c.Worker)
+		switch {
+		case err != nil:
+			waitsFor = "an answer: " + cmdutil.Explain(err).Error()
+		case waitsFor == "":
+			s.Printf("nothing runs on %s\n", c.Worker)
+			return nil
+		}
+		if waitsFor != last && ctx.Err() == nil {
+			s.Note("waiting for %s", waitsFor)
+		}
+		last = waitsFor
+	}
+	return ctx.Err()
+}
+
+// whyNotIdle returns what to wait for until a worker is drained and idle, or "".
+func whyNotIdle(roster *member.Roster, name string) string {
+	w := roster.Worker(name)
+	switch {
+	case member.FindDrain(roster.Drained, name) == nil:
+		return "a scheduler to handle the request"
+	case w == nil, w.Status == member.StatusLeft:
+		return ""
+	case w.Status != member.StatusLive && w.Unlisted > 0:
+		return name + ", which stopped sending heartbeats while it had runs"
+	case w.Status == member.StatusSilent:
+		return name + " to send a heartbeat"
+	case !w.Drained:
+		return name + " to learn that it is drained"
+	case w.Unlisted > 0:
+		return cmdutil.Counted(w.Unlisted, "run") + " to end"
+	}
+	return ""
+}
+
+// UndrainCmd is "belfry undrain".
+type UndrainCmd struct {
+	cmdutil.BackendFlags
+	Worker string `arg:"" help:"Name of the worker or host."`
+}
+
+func (UndrainCmd) Help() string {
+	return "Runs that have waited for the worker start as far as their jobs' catch_up allows.\n\n" +
+		"Examples:\n\n    belfry undrain web1"
+}
+
+// Run sends the request.
+func (c *UndrainCmd) Run(ctx context.Context, s *cmdutil.Session) error {
+	k, err := c.Open(ctx, s)
+	if err != nil {
+		return err
+	}
+	defer k.Close()
+	if err := k.Undrain(ctx, c.Worker); err != nil {
+		return err
+	}
+	s.Printf("%s is not drained any more\n", c.Worker)
+	return nil
+}

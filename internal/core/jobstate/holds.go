@@ -1,0 +1,55 @@
+package jobstate
+
+import (
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// Holds are the temporary changes to a job that are not part of its definition. The shard clears
+// each field when its time has passed.
+type Holds struct {
+	PausedUntil time.Time `json:"paused_until,omitzero" doc:"When the pause ends by itself."`
+	// PausedAt is only set with PausedAfterFailures. The audit log has the time of a requested pause.
+	PausedAfterFailures int       `json:"paused_after_failures,omitzero" doc:"The number of failed runs in a row that have paused the job."`
+	PausedAt            time.Time `json:"paused_at,omitzero" doc:"When these failures paused the job."`
+
+	Skip       time.Time `json:"skip,omitzero" doc:"The due time that is skipped on request."`
+	MutedUntil time.Time `json:"muted_until,omitzero" doc:"Until when the job's notices are not sent."`
+}
+
+// IsZero reports whether there are no holds.
+func (h Holds) IsZero() bool { return h == Holds{} }
+
+// Muted reports whether the job's notices are held back.
+func (h Holds) Muted() bool { return !h.MutedUntil.IsZero() }
+
+// SetPaused begins or ends a pause without an end. It replaces any earlier pause.
+func (st *JobState) SetPaused(paused bool) {
+	st.Paused = paused
+	st.Holds = Holds{Skip: st.Holds.Skip, MutedUntil: st.Holds.MutedUntil}
+}
+
+// PausedThrough reports whether st is paused, and that has not ended by itself at an instant.
+func (st *JobState) PausedThrough(at time.Time) bool {
+	until := st.Holds.PausedUntil
+	ended := !until.IsZero() && !at.Before(until)
+	return st.Paused && !ended
+}
+
+// ApplyHold stores a request to pause, resume, skip or mute, which are all safe to repeat. It ignores other requests.
+func (st *JobState) ApplyHold(r *run.Request) {
+	switch r.Type {
+	case run.RequestPause:
+		st.SetPaused(true)
+		st.Holds.PausedUntil = r.Until.UTC()
+	case run.RequestResume:
+		st.SetPaused(false)
+	case run.RequestSkip:
+		st.Holds.Skip = r.Due.UTC()
+	case run.RequestMute:
+		st.Holds.MutedUntil = r.Until.UTC()
+	case run.RequestRun, run.RequestCancel, run.RequestRequeue, run.RequestReplay, run.RequestDiscard, run.RequestMarkSucceeded, run.RequestBackfill,
+		run.RequestBackfillPause, run.RequestBackfillResume, run.RequestBackfillCancel, run.RequestRemoveHost, run.RequestTimer, run.RequestDrain:
+	}
+}

@@ -1,0 +1,99 @@
+package member
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/terminal"
+)
+
+const (
+	// MaxDrains is how many workers can be drained at a time.
+	MaxDrains = 100
+	// maxDrainBytes limits the drains in a heartbeat. Release 0.6 cannot read one with more than
+	// 16 KiB of fields that it does not know. drainBytes is the size of one without its names.
+	maxDrainBytes, drainBytes = 14 << 10, 70
+)
+
+// Drain is a drained worker, which may be down.
+type Drain struct {
+	Worker  string    `json:"worker"`
+	Cluster string    `json:"cluster"`
+	Since   time.Time `json:"since,omitzero" required:"false"`
+}
+
+// SortDrains orders drains by worker, and keeps the first of each worker.
+func SortDrains(drains []Drain) []Drain {
+	slices.SortStableFunc(drains, func(a, b Drain) int { return strings.Compare(a.Worker, b.Worker) })
+	return slices.CompactFunc(drains, func(a, b Drain) bool { return a.Worker == b.Worker })
+}
+
+// FitDrains returns as many of the first drains as fit into a heartbeat.
+func FitDrains(drains []Drain) []Drain {
+	size := 0
+	for i, d := range drains {
+		size += drainBytes + len(d.Worker) + len(d.Cluster)
+		if i == MaxDrains || size > maxDrainBytes {
+			return drains[:i]
+		}
+	}
+	return drains
+}
+
+// DrainsOf returns the drained workers among the members, in order. Schedulers list them. What a worker
+// says of itself also counts while it lives, and while a shard that may know better has no owner.
+func DrainsOf(members []Member, allShardsOwned bool) []Drain {
+	var listed, own []Drain
+	for i := range members {
+		m := &members[i]
+		live := m.Status == StatusLive
+		if live {
+			listed = append(listed, m.Drains...)
+		}
+		believed := live || !allShardsOwned
+		if m.Drained && believed {
+			own = append(own, Drain{Worker: m.ID, Cluster: m.Cluster})
+		}
+	}
+	return SortDrains(append(listed, own...))
+}
+
+// FindDrain returns the drain of a worker, or nil.
+func FindDrain(drains []Drain, worker string) *Drain {
+	i := slices.IndexFunc(drains, func(d Drain) bool { return d.Worker == worker })
+	if i < 0 {
+		return nil
+	}
+	return &drains[i]
+}
+
+// TakesRuns reports whether the worker is neither drained nor stopping.
+func (b *Heartbeat) TakesRuns() bool { return !b.Drained && !b.Stopping }
+
+// UndrainCommand returns the command that ends the drain of a worker, which may have any name.
+func UndrainCommand(worker string) string {
+	if strings.HasPrefix(worker, "-") {
+		return "belfry undrain -- " + terminal.ShellWords(worker)
+	}
+	return "belfry undrain " + terminal.ShellWords(worker)
+}
+
+// DrainedMismatch returns the mismatch of runs that only drained workers can take, such as the named one.
+func DrainedMismatch(worker string) *Mismatch {
+	return &Mismatch{run.ReasonDrained, "can take it while " + worker + " is drained", UndrainCommand(worker) + " ends that"}
+}
+
+// whyIdle returns the mismatch of runs that only drained or stopping workers could take, or nil.
+func whyIdle(workers []*Heartbeat, need Need) *Mismatch {
+	matching := slices.DeleteFunc(slices.Clone(workers), func(w *Heartbeat) bool { return !need.MetBy(w) })
+	if len(matching) == 0 || slices.ContainsFunc(matching, (*Heartbeat).TakesRuns) {
+		return nil
+	}
+	slices.SortFunc(matching, func(a, b *Heartbeat) int { return strings.Compare(a.ID, b.ID) })
+	if i := slices.IndexFunc(matching, func(w *Heartbeat) bool { return w.Drained }); i >= 0 {
+		return DrainedMismatch(matching[i].ID)
+	}
+	return &Mismatch{run.ReasonNoWorker, "can take it while " + matching[0].ID + " is shutting down", "start that worker again when it has stopped"}
+}

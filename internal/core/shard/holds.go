@@ -1,0 +1,147 @@
+package shard
+
+import (
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// wrongClock is how far ahead due times are decided only by a scheduler with a wrong
+// clock. The job would stand still for as long. Resuming it corrects that.
+const wrongClock = 24 * time.Hour
+
+// paused reports whether the job is paused.
+func (j *shardJob) paused() bool { return j.st.Paused || j.def.Paused }
+
+// pausedAt reports whether the job is paused, and that does not end before a due time.
+func (j *shardJob) pausedAt(due time.Time) bool { return j.def.Paused || j.st.PausedThrough(due) }
+
+// pausedUntil returns when the job resumes by itself, or zero.
+func (j *shardJob) pausedUntil() time.Time {
+	if j.def.Paused {
+		return time.Time{}
+	}
+	return j.st.Holds.PausedUntil
+}
+
+// requestHold carries out a request to pause, resume, skip or mute.
+func (s *Shard) requestHold(j *shardJob, r *run.Request, now time.Time) {
+	// The request may have waited for a scheduler. An earlier pause may have ended before it was sent.
+	sent := earliest(r.At, now)
+	s.endTimedPause(j, sent, now)
+	switch {
+	case r.Type == run.RequestResume:
+		s.resume(j, r.At, now)
+	case r.Type == run.RequestPause:
+		j.st.ApplyHold(r)
+		s.recallAll(j, run.ReasonPaused, now)
+		s.admit(j, now) // a resume may follow in this Step
+	case r.Type == run.RequestSkip:
+		s.skipEarlierRequest(j, sent, now)
+		j.st.ApplyHold(r)
+		s.recallSkipped(j, now)
+	case r.Until.IsZero():
+		s.endMute(j, now)
+	default:
+		j.st.ApplyHold(r)
+	}
+}
+
+// resume ends the pause of j. It still skips the due times up to lastPaused.
+func (s *Shard) resume(j *shardJob, lastPaused, now time.Time) {
+	s.write(j)
+	wasPaused := j.paused()
+	if wasPaused && lastPaused.Before(now) {
+		s.decidePast(j, lastPaused, now)
+	}
+	j.st.SetPaused(false)
+	if j.st.Through.Sub(now) > wrongClock {
+		j.st.Through, j.st.Floor = now.UTC(), time.Time{}
+	}
+	s.watch(j, wasPaused, now)
+}
+
+// endTimedPause resumes j if its pause has ended by at. A due time at the very end of the pause runs.
+func (s *Shard) endTimedPause(j *shardJob, at, now time.Time) {
+	until := j.st.Holds.PausedUntil
+	if !until.IsZero() && !at.Before(until) {
+		s.resume(j, until.Add(-time.Nanosecond), now)
+	}
+}
+
+// pauseAfterFailures pauses j if its latest failure is one too many.
+func (s *Shard) pauseAfterFailures(j *shardJob, now time.Time) {
+	if !j.watched() || j.st.Watch == nil {
+		return
+	}
+	limit, w := j.def.PauseAfterFailures, j.st.Watch
+	if limit == 0 || j.paused() || w.Failures-w.FailuresBeforeResume < limit {
+		return
+	}
+	s.write(j)
+	j.st.SetPaused(true)
+	j.st.Holds.PausedAfterFailures, j.st.Holds.PausedAt = w.Failures, now.UTC()
+	s.recallAll(j, run.ReasonPaused, now)
+	s.notifyPaused(j, keyOf(now), now)
+}
+
+// skipEarlierRequest skips the due time of an earlier request if that had passed when another one was
+// sent. Both may have waited for a scheduler, and a job remembers only one.
+func (s *Shard) skipEarlierRequest(j *shardJob, sent, now time.Time) {
+	skip := j.st.Holds.Skip
+	if !skip.IsZero() && skip.Before(sent) {
+		s.decidePast(j, skip, now)
+		s.admit(j, now)
+	}
+}
+
+// recallSkipped takes back the run of the due time to skip, if it is staged.
+func (s *Shard) recallSkipped(j *shardJob, now time.Time) {
+	for _, id := range unfinished(j.st, func(a *jobstate.Active) bool { return j.skipsRun(a, now) && !a.Phase.InShard() }) {
+		s.recall(j, j.st.Find(id), run.ReasonSkipRequested, now)
+	}
+}
+
+func (j *shardJob) skipsRun(a *jobstate.Active, now time.Time) bool {
+	return a.Due.Equal(j.st.Holds.Skip) && j.affects(run.ReasonPaused, a, now)
+}
+
+// skipEndsAt returns from when j may forget the due time to skip. It is zero while a decision or a
+// run of that due time still needs it.
+func (j *shardJob) skipEndsAt() time.Time {
+	skip := j.st.Holds.Skip
+	next, hasNext := j.next()
+	undecided := hasNext && !next.After(skip)
+	id := run.NewID(j.name, skip, "")
+	unfinished := j.st.Find(id) != nil || j.st.Defers(id) || j.st.Links.FindWaiting(id) != nil
+	if undecided || unfinished {
+		return time.Time{}
+	}
+	return skip
+}
+
+// nextHoldEnd returns when the first hold of j ends, or zero.
+func (j *shardJob) nextHoldEnd() time.Time {
+	h := &j.st.Holds
+	if j.def == nil || h.IsZero() {
+		return time.Time{}
+	}
+	return sooner(sooner(h.PausedUntil, h.MutedUntil), j.skipEndsAt())
+}
+
+// endHolds ends the holds of j whose time has passed.
+func (s *Shard) endHolds(j *shardJob, now time.Time) {
+	if j.def == nil || j.st.Holds.IsZero() {
+		return
+	}
+	s.endTimedPause(j, now, now)
+	if at := j.skipEndsAt(); !at.IsZero() && !now.Before(at) {
+		j.st.Holds.Skip = time.Time{}
+		s.write(j)
+		s.restartDeadlines(j, now)
+	}
+	if j.st.Holds.Muted() && !now.Before(j.st.Holds.MutedUntil) {
+		s.endMute(j, now)
+	}
+}

@@ -1,0 +1,73 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/access"
+)
+
+type resumeInput struct {
+	Named
+	Keyed
+}
+
+type pauseInput struct {
+	Named
+	Keyed
+	Body *pauseBody
+}
+
+type pauseBody struct {
+	Reason string    `json:"reason,omitempty" doc:"Why, in at most 500 bytes. It is shown with the job and kept in the audit log." example:"the disk is being replaced"`
+	Until  time.Time `json:"until,omitzero" required:"false" doc:"Resume the job at this time, at most 366 days ahead. A due time at that instant runs."`
+}
+
+type muteInput struct {
+	Named
+	Keyed
+	Body muteBody
+}
+
+type muteBody struct {
+	Until time.Time `json:"until" doc:"When the mute ends, at most 366 days ahead."`
+}
+
+// holdOperation returns the operation of POST /jobs/{job}/VERB.
+func holdOperation(verb, summary, about string) operation {
+	return operation{
+		id: verb + "-job", method: http.MethodPost, path: "/jobs/{job}/" + verb, tag: "Jobs", role: access.Operator, status: http.StatusAccepted, noHistory: true,
+		summary: summary, about: about, errors: []int{http.StatusNotFound},
+	}
+}
+
+// holds adds the routes that pause, skip and mute, and those that undo that.
+func (s *server) holds() {
+	withoutBody := func(op operation, send func(admin.Writer, context.Context, string) (admin.Receipt, error)) {
+		route(s, op, func(ctx context.Context, who access.Principal, in *resumeInput) (*receiptOutput, error) {
+			return receiptResponse(send(s.Writer(who), admin.WithKey(ctx, in.Key), in.Job))
+		})
+	}
+
+	pause := holdOperation("pause", "Pause a job: skip its due times until it is resumed",
+		"Scheduled runs that wait to start are skipped too. Started runs, their retries, requested runs and backfills go on.")
+	route(s, pause, func(ctx context.Context, who access.Principal, in *pauseInput) (*receiptOutput, error) {
+		body := cmp.Or(in.Body, &pauseBody{})
+		return receiptResponse(s.Writer(who).PauseUntil(admin.WithKey(ctx, in.Key), in.Job, body.Reason, body.Until))
+	})
+	withoutBody(holdOperation("resume", "Resume a paused job", ""), admin.Writer.Resume)
+
+	withoutBody(holdOperation("skip", "Skip the next due time of a job",
+		"The response has that time. Until it has passed, a repeated request skips no further one."), admin.Writer.Skip)
+	withoutBody(holdOperation("unskip", "Let a due time run that was to be skipped", ""), admin.Writer.Unskip)
+
+	mute := holdOperation("mute", "Hold back the notices of a job",
+		"The notices are recorded as muted. If the job is still failing when the mute ends, its targets are told.")
+	route(s, mute, func(ctx context.Context, who access.Principal, in *muteInput) (*receiptOutput, error) {
+		return receiptResponse(s.Writer(who).Mute(admin.WithKey(ctx, in.Key), in.Job, in.Body.Until))
+	})
+	withoutBody(holdOperation("unmute", "End the mute of a job", ""), admin.Writer.Unmute)
+}

@@ -1,0 +1,32 @@
+package api
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/belfry-cron/belfry/internal/core/access"
+)
+
+type workerInput struct {
+	Worker string `path:"worker" maxLength:"256" doc:"Name of the worker." example:"web1"`
+}
+
+// workers adds the routes that drain and undrain a worker.
+func (s *server) workers() {
+	const tag = "System"
+	missing := []int{http.StatusNotFound}
+	route(s, operation{
+		id: "drain-worker", method: http.MethodPost, path: "/workers/{worker}/drain", tag: tag, role: access.Operator, status: http.StatusAccepted, noHistory: true,
+		summary: "Have a worker start no new runs", errors: missing,
+		about: "Its running commands go on. The worker stays drained through restarts. The token's scope must cover the worker's whole cluster. " +
+			"Nothing runs there once /members shows it with drained and without unlisted.",
+	}, func(ctx context.Context, who access.Principal, in *workerInput) (*nothing, error) {
+		return nil, s.Writer(who).Drain(ctx, in.Worker)
+	})
+	route(s, operation{
+		id: "undrain-worker", method: http.MethodPost, path: "/workers/{worker}/undrain", tag: tag, role: access.Operator, status: http.StatusAccepted, noHistory: true,
+		summary: "Let a drained worker start runs again", errors: missing,
+	}, func(ctx context.Context, who access.Principal, in *workerInput) (*nothing, error) {
+		return nil, s.Writer(who).Undrain(ctx, in.Worker)
+	})
+}

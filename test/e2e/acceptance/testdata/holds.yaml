@@ -1,0 +1,2 @@
+jobs:
+  - {name: held, cluster: cluster-a, schedule: "@every 4s", command: "true"}

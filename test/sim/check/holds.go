@@ -1,0 +1,90 @@
+package check
+
+import (
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/claim"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// FaultDrain is the name of the Fault that stands for a drain, during which runs can be late.
+const FaultDrain = "drain"
+
+const (
+	// heardWithin is how long a worker takes to read control without a fault.
+	heardWithin = 3 * time.Second
+	// heardAtLast is how long a worker starts runs at most without having read control.
+	heardAtLast = claim.HeartbeatStale + tellsWithin
+)
+
+// judgeHolds requires that no run starts in spite of a skip, a timed pause or a drain.
+func (j *judge) judgeHolds() {
+	for _, h := range j.order {
+		j.judgeHeld(h)
+		for _, l := range h.lines {
+			if l.Word == WordStart {
+				j.judgeDrained(h, l)
+			}
+		}
+	}
+}
+
+// judgeHeld requires that a scheduled run does not start if its due time was held in time.
+func (j *judge) judgeHeld(h *history) {
+	b := j.jobs[h.job]
+	scheduled := h.id == run.NewID(h.job, h.due, "")
+	if b == nil || !scheduled || j.wasDeleted(b) { // a deletion ends all holds
+		return
+	}
+	skip := j.lastRequest(h.job, h.due, run.RequestSkip)
+	pause := j.lastRequest(h.job, h.due, run.RequestPause, run.RequestResume)
+	skipped := skip != nil && skip.Due.Equal(h.due) && j.heard(skip, h.due)
+	// Jitter may put the start after the end of the pause.
+	paused := pause != nil && pause.Until.Sub(h.due) > ahead/4+j.e.Limits.Skew && j.heard(pause, h.due)
+	if !skipped && !paused {
+		return
+	}
+	j.counts.Held++
+	for _, l := range h.lines {
+		handed := h.first(run.EventEnqueued, l.Fence)
+		if l.Word == WordStart && handed != nil && j.originOf(h, handed) == bySchedule {
+			j.addViolation(RuleHeld, h, l.At, "it started on %s", l.Host)
+		}
+	}
+}
+
+// judgeDrained requires that a worker starts nothing once it has heard of its drain.
+func (j *judge) judgeDrained(h *history, l *Line) {
+	r := j.lastRequest(run.WorkerKey(l.Host), l.At, run.RequestDrain)
+	if r != nil && !r.Undo && j.heard(r, l.At) {
+		j.addViolation(RuleDrained, h, l.At, "it started on %s, which was drained at %s", l.Host, stamp(r.Acted))
+	}
+}
+
+// lastRequest returns the latest request of these types that a shard may have handled by an instant, or nil.
+func (j *judge) lastRequest(name string, by time.Time, types ...run.RequestType) *Request {
+	for i := range slices.Backward(j.e.Requests) {
+		r := &j.e.Requests[i]
+		if r.Job == name && slices.Contains(types, r.Type) && !r.At.After(by.Add(j.e.Limits.Skew)) {
+			return r
+		}
+	}
+	return nil
+}
+
+// heard reports whether, at an instant, every worker that starts runs knows what followed from r.
+func (j *judge) heard(r *Request, at time.Time) bool {
+	since := at.Sub(r.Acted) - j.e.Limits.Skew
+	disturbed := slices.ContainsFunc(j.e.Faults, func(f Fault) bool {
+		return f.Name != FaultDrain && f.From.Before(at) && f.Until.After(r.Acted)
+	})
+	if disturbed {
+		return since > heardAtLast
+	}
+	return since > heardWithin
+}
+
+func (j *judge) skipRequested(name string, due time.Time) bool {
+	return slices.ContainsFunc(j.e.Requests, func(r Request) bool { return r.Type == run.RequestSkip && r.Job == name && r.Due.Equal(due) })
+}
