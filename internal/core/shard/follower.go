@@ -8,6 +8,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/schedule"
 )
 
 // A follower is a job without a schedule, which has the due times of its first need. It inherits only
@@ -58,14 +59,44 @@ func (s *Shard) retime(j *shardJob, sig *run.Signal, now time.Time) {
 		return
 	}
 	since := earliest(latest(sig.Since, j.st.Through), now)
+	// Up to Floor, j may have had other schedules than the old one, so it does not know what it has decided.
+	changedAt := latest(sig.Since, j.st.Floor)
 	s.leaveOld(j, since, now)
 	old := j.sched
 	l.Timing = timing
 	s.inherit(j)
 	s.noteRescheduled(j, old, since)
+	if !sig.Since.IsZero() && changedAt.Before(since) {
+		s.skipUnheard(j, old, changedAt, since, now)
+		since = changedAt
+	}
 	s.revise(j, now)
 	s.publishTiming(j, since, now)
 	s.subscribe(j, now)
+}
+
+// skipUnheard records as missed the due times after from and up to until that only the new schedule of j has.
+// The shard of the job that it follows was down during the edit, so j went on with the old schedule. They
+// cannot run now, because j has told that job that it needs no results from before its later due times.
+func (s *Shard) skipUnheard(j *shardJob, old *schedule.Schedule, from, until, now time.Time) {
+	if old == nil || j.sched == nil {
+		return
+	}
+	var unheard []time.Time
+	due, ok := j.sched.Next(from)
+	for walked := 0; ok && !due.After(until) && walked < maxWalk && s.out.Records() < maxEffects; walked++ {
+		switch {
+		case hasDueTime(old, due):
+			s.skipAll(j, unheard, run.ReasonMissed, now)
+			unheard = nil
+		case now.Sub(due) <= grace: // the edit came just before it, so there was no outage to report
+			s.skipAll(j, []time.Time{due}, run.ReasonEdited, now)
+		default:
+			unheard = append(unheard, due)
+		}
+		due, ok = j.sched.Next(due)
+	}
+	s.skipAll(j, unheard, run.ReasonMissed, now)
 }
 
 // publishTiming tells the jobs that follow j which schedule it has since an instant.

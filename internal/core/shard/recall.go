@@ -6,6 +6,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/admission"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/schedule"
 )
 
 // recallAll recalls the runs of j that a change of the job affects.
@@ -124,10 +125,11 @@ func (j *shardJob) whyGivenUp(a *jobstate.Active, recall string) string {
 
 // schedules reports whether the job's schedule contains the due time.
 func (j *shardJob) schedules(due time.Time) bool {
-	if j.sched == nil {
-		return false
-	}
-	named, ok := j.sched.Next(due.Add(-time.Nanosecond))
+	return j.sched != nil && hasDueTime(j.sched, due)
+}
+
+func hasDueTime(s *schedule.Schedule, due time.Time) bool {
+	named, ok := s.Next(due.Add(-time.Nanosecond))
 	return ok && named.Equal(due)
 }
 
