@@ -45,6 +45,8 @@ func (b editBody) helpOf(f *job.Field) fieldHelp {
 	_, byName := f.Value.(*[]job.Calendar)
 	switch kind := f.Elem().Kind(); {
 	case byName:
+	case f.Name == "cluster":
+		row.Words = strings.Join(b.Clusters, " ")
 	case f.Name == "notify[].to":
 		row.Words = strings.Join(b.targets, " ")
 	case kind == reflect.Bool:

@@ -36,6 +36,8 @@ type editBody struct {
 	CopyOf   string // the job that a new one is a copy of
 	Restores string // the earlier version that the text is
 
+	Clusters []string // those that the reader may use
+
 	targets []string // of notices, for completion
 }
 
@@ -68,8 +70,12 @@ type conflict struct {
 // fileName is the file name that the parser and the lints see.
 const fileName = "job.yaml"
 
-func newJobText(zone *time.Location) string {
-	return "jobs:\n  - name: my/job\n    schedule: \"0 3 * * *\"\n    timezone: " + zone.String() + "\n    command: echo hello\n"
+func newJobText(zone *time.Location, clusters clusterList) string {
+	text := "jobs:\n  - name: my/job\n    schedule: \"0 3 * * *\"\n    timezone: " + zone.String() + "\n"
+	if len(clusters) > 0 {
+		text += "    cluster: " + clusters[0] + "\n"
+	}
+	return text + "    command: echo hello\n"
 }
 
 // edit opens the editor: empty, with a job, with a copy of one (?copy=NAME), or with an earlier
@@ -82,7 +88,7 @@ func (s *Site) edit(ctx context.Context, r *http.Request, rd reader) (frame, err
 		return frame{}, err
 	}
 	name, v := r.PathValue("name"), r.URL.Query()
-	b := s.newEditBody(newJobText(rd.clock.zone))
+	b := s.newEditBody("")
 	if name == "" {
 		b.CopyOf = v.Get("copy")
 	}
@@ -104,7 +110,13 @@ func (s *Site) edit(ctx context.Context, r *http.Request, rd reader) (frame, err
 		def.Schedule = cmp.Or(v.Get("schedule"), def.Schedule)
 		b.Text, b.Signed = jobfile.YAML(def), b.Signed || def.Signature != ""
 	}
-	b.Preview = s.previewOf(ctx, b.Text, have, rd)
+	clusters, err := s.clustersInUse(ctx, rd, have)
+	if err != nil {
+		return frame{}, err
+	}
+	b.Text = cmp.Or(b.Text, newJobText(rd.clock.zone, clusters))
+	b.Clusters = clusters.offered(rd)
+	b.Preview = s.previewOf(ctx, b.Text, clusters, have, rd)
 	return b.frame(), s.checkName(ctx, rd, b.Name, &b.Preview)
 }
 
@@ -173,11 +185,6 @@ func (s *Site) fileEditOf(ctx context.Context, rd reader, current *topic.Job) (*
 	return nil, nil
 }
 
-// parseText reads the text of the editor.
-func parseText(text string) (jobfile.Set, job.Problems) {
-	return jobfile.ParseAll([]jobfile.File{{Name: fileName, Data: []byte(text), Exact: true}})
-}
-
 // currentJob returns the job with that name, or nil if there is none that the
 // reader may see.
 func (s *Site) currentJob(ctx context.Context, rd reader, name string) (*history.JobRow, error) {
@@ -210,21 +217,27 @@ func (s *Site) save(w http.ResponseWriter, r *http.Request) {
 	if have != nil {
 		b.warnOf(&have.Job.Job)
 	}
+	var clusters clusterList
 	if err == nil {
-		b.Preview = s.previewOf(r.Context(), b.Text, have, rd)
+		clusters, err = s.clustersInUse(r.Context(), rd, have)
+	}
+	if err == nil {
+		b.Clusters = clusters.offered(rd)
+		b.Preview = s.previewOf(r.Context(), b.Text, clusters, have, rd)
 		err = s.checkName(r.Context(), rd, name, &b.Preview)
 	}
 	if err != nil {
 		s.refuse(w, r, err)
 		return
 	}
-	j, problems := admin.ReadJob(fileName, []byte(b.Text))
+	set, problems := clusters.parse(b.Text)
 	switch {
-	case len(problems) > 0:
+	case len(problems) > 0 || len(set.Jobs) != 1:
 		b.Problem = "It is not saved: something in it is wrong."
-	case name != "" && j.Name != name:
-		b.Problem = "It is not saved: " + renamedText(j.Name)
+	case name != "" && set.Jobs[0].Name != name:
+		b.Problem = "It is not saved: " + renamedText(set.Jobs[0].Name)
 	default:
+		j := set.Jobs[0]
 		j.Source = ""
 		if have != nil { // the text cannot say these
 			j.Source, j.Unknown = have.Job.Job.Source, have.Job.Job.Unknown

@@ -64,8 +64,8 @@ type plannedFire struct {
 }
 
 // previewOf explains a text and compares it with the current job.
-func (s *Site) previewOf(ctx context.Context, text string, have *history.JobRow, rd reader) previewBody {
-	set, problems := parseText(text)
+func (s *Site) previewOf(ctx context.Context, text string, clusters clusterList, have *history.JobRow, rd reader) previewBody {
+	set, problems := clusters.parse(text)
 	p := previewBody{Broken: len(problems) > 0 || len(set.Jobs) != 1}
 	for _, one := range problems {
 		at := jobfile.Position{Line: one.Line, Column: one.Column, EndColumn: one.EndColumn}
@@ -85,7 +85,7 @@ func (s *Site) previewOf(ctx context.Context, text string, have *history.JobRow,
 		p.Findings = append(p.Findings, finding{Position: one.Position, Tone: t, Code: string(one.Code), Field: one.Field, Message: one.Message, Hint: one.Hint})
 	}
 	if len(set.Jobs) == 0 {
-		set = withoutWrongLines(text, problems)
+		set = withoutWrongLines(text, clusters, problems)
 	}
 	if len(set.Jobs) == 0 {
 		return p
@@ -121,7 +121,7 @@ func (s *Site) timerFindings(ctx context.Context, rd reader, before, after job.J
 
 // withoutWrongLines reads a text without the lines that have problems, so that a mistake in another
 // field does not hide the due times. It returns no job if such a line may bear on them.
-func withoutWrongLines(text string, problems job.Problems) (set jobfile.Set) {
+func withoutWrongLines(text string, clusters clusterList, problems job.Problems) (set jobfile.Set) {
 	timing := regexp.MustCompile(`schedule|seconds|timezone|needs|only_on|except_on|blackouts|calendars`)
 	lines := strings.Split(text, "\n")
 	for range 2 { // a syntax error hides the other problems
@@ -131,7 +131,7 @@ func withoutWrongLines(text string, problems job.Problems) (set jobfile.Set) {
 			}
 			lines[one.Line-1] = ""
 		}
-		if set, problems = parseText(strings.Join(lines, "\n")); len(set.Jobs) > 0 {
+		if set, problems = clusters.parse(strings.Join(lines, "\n")); len(set.Jobs) > 0 {
 			break
 		}
 	}
@@ -256,7 +256,12 @@ func (s *Site) preview(w http.ResponseWriter, r *http.Request) {
 		s.refuse(w, r, err)
 		return
 	}
-	p := s.previewOf(r.Context(), unixLines(v.Get("text")), have, rd)
+	clusters, err := s.clustersInUse(r.Context(), rd, have)
+	if err != nil {
+		s.refuse(w, r, err)
+		return
+	}
+	p := s.previewOf(r.Context(), unixLines(v.Get("text")), clusters, have, rd)
 	if err := s.checkName(r.Context(), rd, v.Get("job"), &p); err != nil {
 		s.refuse(w, r, err)
 		return

@@ -86,6 +86,7 @@ func TestEditorSavesWhatWasWritten(t *testing.T) {
 		}
 		l.remove(want.Name, w.now) // an earlier case may have had the name
 		l.produce(t)
+		w.worker("in-"+want.Cluster, want.Cluster, nil)
 		saved(submit(t, h, get(t, h, "/edit"), typed(jobfile.YAML(want))))
 
 		w.job(want, w.now, "alice")

@@ -235,6 +235,18 @@ func (w *town) alive() {
 	}
 }
 
+// worker lets a further worker send a heartbeat, and folds it.
+func (w *town) worker(id, cluster string, labels map[string]string) {
+	w.t.Helper()
+	w.heartbeats++
+	value, err := topic.EncodeHeartbeat(member.Heartbeat{
+		ID: id, Role: member.RoleWorker, Cluster: cluster, Labels: labels, Incarnation: 1, Seq: w.heartbeats, At: w.now,
+		Reads: job.NewestVersion, Runs: member.Slots{Total: 4, Free: 4},
+	})
+	w.add(w.names.Members(), 0, id, value, err, w.now)
+	w.fold()
+}
+
 func (w *town) audited(r audit.Record) {
 	w.t.Helper()
 	r.V = topic.Version
