@@ -3,6 +3,7 @@ package jobs
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -21,6 +22,7 @@ type ListCmd struct {
 	Names   []string `arg:"" optional:"" name:"job" help:"Only these jobs: names, or patterns such as 'etl/*'."`
 	Cluster string   `placeholder:"NAME" help:"Only jobs of this cluster."`
 	Host    string   `placeholder:"NAME" help:"Only jobs that are bound to this host, by each or by its label in runs_on."`
+	All     bool     `help:"With --host, also list the other jobs that the host can run."`
 	cmdutil.LabelFlag
 	Text   string   `placeholder:"TEXT" help:"Only jobs with this text in their name, description or command."`
 	Health []string `enum:"failing,late,running,paused,suspended,aside,ok,blocked,not_in_time" placeholder:"WORD" help:"Only jobs that are any of these: ${enum}. Suspended and aside are the same; ok excludes all others but running."`
@@ -28,7 +30,7 @@ type ListCmd struct {
 
 func (ListCmd) Help() string {
 	return "On a terminal, NEXT is in the job's time zone.\n\n" +
-		"Examples:\n\n    belfry jobs\n    belfry jobs --health failing,late\n    belfry jobs 'reports/*' --label team=data -o wide\n    belfry jobs --cluster cluster-b -o json"
+		"Examples:\n\n    belfry jobs\n    belfry jobs --health failing,late\n    belfry jobs 'reports/*' --label team=data -o wide\n    belfry jobs --host web1 --all\n    belfry jobs --cluster cluster-b -o json"
 }
 
 // jobAnswer is the answer of jobs about one job.
@@ -40,6 +42,9 @@ type jobAnswer struct {
 
 // Run lists jobs.
 func (c *ListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
+	if c.All && c.Host == "" {
+		return cmdutil.UsageError(errors.New("--all requires --host"))
+	}
 	selector, err := c.Selector(c.Names...)
 	if err != nil {
 		return err
@@ -54,9 +59,18 @@ func (c *ListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if err != nil {
 		return err
 	}
+	onHost, err := newHostFilter(ctx, k, c.Host, c.All)
+	if err != nil {
+		return err
+	}
+	defer onHost.note(s)
 	jobs := make([]jobAnswer, 0, len(found.Jobs))
 	for _, j := range found.Jobs {
 		if !selector.Match(&j.Job.Job) || !c.matches(&j) {
+			continue
+		}
+		onHost.count(&j)
+		if !onHost.selects(&j) {
 			continue
 		}
 		a := jobAnswer{JobState: j}
@@ -69,9 +83,12 @@ func (c *ListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return s.PrintJSON(jobs)
 	}
 	none := "there are no jobs; \"belfry apply -f FILE\" adds some"
-	if len(found.Jobs) > 0 {
+	switch {
+	case onHost.unbound > 0:
+		none = "no job is bound to " + c.Host
+	case len(found.Jobs) > 0:
 		none = "no job matches, of " + cmdutil.Counted(len(found.Jobs), "job")
-	} else if c.Cluster != "" {
+	case c.Cluster != "":
 		none = "there are no jobs of cluster " + c.Cluster
 	}
 	if err := s.Table(jobsTable(s, jobs, c.Host, time.Now()), none); err != nil {
@@ -90,9 +107,6 @@ func (c *ListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 
 // matches applies the filters that a selector does not have.
 func (c *ListCmd) matches(j *admin.JobState) bool {
-	if c.Host != "" && !j.BoundTo(c.Host) {
-		return false
-	}
 	if len(c.Health) > 0 && !slices.ContainsFunc(c.Health, j.Health().Is) {
 		return false
 	}

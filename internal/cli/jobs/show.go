@@ -43,6 +43,9 @@ type showAnswer struct {
 	wait          *admin.Wait
 	Runs          []admin.WaitingRun `json:"runs"`
 
+	// Workers are the live workers that can run the job.
+	Workers []string `json:"workers"`
+
 	health  admin.Health
 	unknown int // among Running
 }
@@ -66,6 +69,10 @@ func (c *ShowCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	a, shown := showAnswer{JobStatus: j.JobStatus, health: j.Health(), Version: j.Job.Job.Version()}, runs[:min(len(runs), max(c.Limit, 0))]
 	a.PendingTimers, a.wait = j.PendingTimers, j.Wait
 	waits, err := admin.FindWaits(ctx, k, runs, now)
+	if err != nil {
+		return err
+	}
+	a.Workers, err = workersOf(ctx, k, &j.Job.Job)
 	if err != nil {
 		return err
 	}
@@ -207,6 +214,7 @@ func (a *showAnswer) facts(s *cmdutil.Session) [][2]string {
 			add("", "%s", a.wait)
 		}
 	}
+	add("Workers", "%s", workersText(a.Workers, def.Cluster))
 	add("Changed", "%s by %s", render.When(a.AppliedAt), render.OrDash(a.AppliedBy))
 	add("File", "%s", def.Source)
 	return facts

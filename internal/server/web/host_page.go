@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"slices"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/member"
@@ -21,6 +20,7 @@ type hostBody struct {
 	Heartbeat     moment
 	Jobs          []hostJobLine
 	MoreJobs      int
+	Cut           bool // not all jobs were examined
 	Runs          []runRow
 }
 
@@ -29,6 +29,8 @@ type hostJobLine struct {
 	jobLine
 	User, Command string
 	Failing       bool // on this host
+	OnlyHere      bool // no other live worker can run the job
+	Each          bool
 }
 
 func (s *Site) host(ctx context.Context, r *http.Request, rd reader) (frame, error) {
@@ -37,20 +39,73 @@ func (s *Site) host(ctx context.Context, r *http.Request, rd reader) (frame, err
 	if err != nil {
 		return frame{}, fmt.Errorf("reading the members: %w", err)
 	}
-	jobs, err := s.o.History.JobsOfHost(ctx, b.Name, rd.clock.now)
+	bound, err := s.o.History.JobsOfHost(ctx, b.Name, rd.clock.now)
 	if err != nil {
 		return frame{}, fmt.Errorf("reading the jobs of the host: %w", err)
 	}
-	if i := slices.IndexFunc(all.Members, func(m member.Listed) bool { return m.ID == b.Name && m.Role == member.RoleWorker }); i >= 0 {
-		m := &all.Members[i]
-		b.Cluster, b.Mark, b.Heartbeat = m.Cluster, memberMark(m.Status), rd.clock.moment(m.At)
-	} else if len(jobs) == 0 {
+	worker := admin.FindWorker(b.Name, all.Members)
+	if worker == nil && len(bound) == 0 {
 		return frame{}, &missingError{fmt.Sprintf("There is no host %q.", b.Name)}
 	}
-	for _, j := range jobs[:min(len(jobs), hostPageJobs)] {
-		b.Jobs = append(b.Jobs, hostJobLine{jobLineOf(&j.JobRow, rd.clock), j.Job.Job.User, j.Job.Job.Summary(), j.FailsHere})
+	for i := range bound[:min(len(bound), hostPageJobs)] {
+		b.addJob(&bound[i].JobRow, bound[i].FailsHere, all.Members, rd.clock)
+	}
+	b.MoreJobs = len(bound) - len(b.Jobs)
+	if worker != nil {
+		b.Cluster, b.Mark, b.Heartbeat = worker.Cluster, memberMark(worker.Status), rd.clock.moment(worker.At)
+		if err := s.addUnboundJobs(ctx, rd, &b, bound, all.Members); err != nil {
+			return frame{}, err
+		}
 	}
 	page, err := s.runPage(ctx, history.RunSearch{Worker: b.Name, Limit: hostPageRuns})
-	b.MoreJobs, b.Runs = len(jobs)-len(b.Jobs), s.runRows(page.Runs, rd)
+	b.Runs = s.runRows(page.Runs, rd)
 	return frame{Page: "host", Title: b.Name, Nav: "/members", Live: "all=1", Body: b}, err
+}
+
+func (b *hostBody) addJob(j *history.JobRow, failing bool, members []member.Listed, c clock) {
+	def := &j.Job.Job
+	b.Jobs = append(b.Jobs, hostJobLine{
+		jobLine: jobLineOf(j, c), User: def.User, Command: def.Summary(), Failing: failing,
+		OnlyHere: admin.OnlyOn(b.Name, def, members), Each: def.Each != "",
+	})
+}
+
+// addUnboundJobs adds the other jobs that the host can run. Those that only it can run come first, so
+// that the limit of the page does not hide them.
+func (s *Site) addUnboundJobs(ctx context.Context, rd reader, b *hostBody, bound []history.HostJob, members []member.Listed) error {
+	ahead, err := s.forecast(ctx)
+	if err != nil {
+		return err
+	}
+	b.Cut = ahead.Cut
+	isBound := map[string]bool{}
+	for i := range bound {
+		isBound[bound[i].Job.Job.Name] = true
+	}
+	worker := admin.FindWorker(b.Name, members)
+	var onlyHere, shared []string
+	for _, j := range ahead.Jobs {
+		switch {
+		case isBound[j.Job.Name] || !admin.CanRun(&worker.Heartbeat, j.Job):
+		case admin.OnlyOn(b.Name, j.Job, members):
+			onlyHere = append(onlyHere, j.Job.Name)
+		default:
+			shared = append(shared, j.Job.Name)
+		}
+	}
+	for _, names := range [][]string{onlyHere, shared} {
+		shown := names[:min(len(names), hostPageJobs-len(b.Jobs))]
+		b.MoreJobs += len(names) - len(shown)
+		if len(shown) == 0 {
+			continue
+		}
+		page, err := s.jobPage(ctx, rd, history.JobSearch{Names: shown, Limit: len(shown)})
+		if err != nil {
+			return err
+		}
+		for i := range page.Jobs {
+			b.addJob(&page.Jobs[i], page.Jobs[i].FailuresInRow > 0, members, rd.clock)
+		}
+	}
+	return nil
 }

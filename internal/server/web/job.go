@@ -49,7 +49,8 @@ type jobBody struct {
 	Chart    columns
 	Grid     heat
 	Hosts    hostGrid
-	Timers   int // pending
+	Workers  []string // the live ones that can run it
+	Timers   int      // pending
 	Runs     []runRow
 	MoreRuns string
 	Upcoming []dueRow
@@ -122,6 +123,11 @@ func (s *Site) job(ctx context.Context, r *http.Request, rd reader) (frame, erro
 	if b.Repairs, err = s.offersRepair(ctx, &b); err != nil {
 		return frame{}, err
 	}
+	roster, err := s.o.Reader.Members(ctx, admin.MemberFilter{})
+	if err != nil {
+		return frame{}, fmt.Errorf("reading the workers: %w", err)
+	}
+	b.Workers = admin.WorkersOf(def, roster.Members)
 	b.Rules = ruleRows(def.Notify)
 	if b.Notices, _, err = s.noticeRows(ctx, rd, name, 3*jobNotices); err != nil {
 		return frame{}, err

@@ -50,3 +50,25 @@ func TestPageOfAHostListsItsJobs(t *testing.T) {
 	require.NotContains(t, words(page.one("[aria-labelledby=h-jobs]")), "other")
 	require.Contains(t, words(get(t, h, "/hosts/worker-b1").one("#state")), "live in cluster-b")
 }
+
+func TestPagesSayWhichWorkersCanRunAJob(t *testing.T) {
+	w := newTown(t, noon())
+	for name, runsOn := range map[string]map[string]string{"any": nil, "fast": {"disk": "ssd"}, "huge": {"disk": "tape"}} {
+		w.job(job.Job{Name: name, Cluster: "web", Action: job.Action{Command: shell("true"), RunsOn: runsOn}}, w.now, "ci")
+	}
+	w.worker("web1", "web", map[string]string{"disk": "ssd"})
+	w.worker("web2", "web", nil)
+	w.worker("db1", "db", nil)
+	h := as(root(), w.site(Options{}))
+
+	for name, want := range map[string]string{"any": "web1 web2", "fast": "web1", "huge": "No live worker can run this job."} {
+		require.Equal(t, want, words(get(t, h, "/jobs/"+name).one("#workers")), name)
+	}
+	for host, want := range map[string][]string{"web1": {"fast only here", "any"}, "web2": {"any"}, "db1": nil} {
+		var listed []string
+		for _, cell := range get(t, h, "/hosts/"+host).all("td.name") {
+			listed = append(listed, words(cell))
+		}
+		require.Equal(t, want, listed, host)
+	}
+}
