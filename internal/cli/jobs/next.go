@@ -333,8 +333,10 @@ func wallClock(at time.Time) string { return at.UTC().Format("2006-01-02T15:04:0
 // noteOf describes the peculiarities of a due time.
 func noteOf(u plan.Upcoming) string {
 	var notes []string
-	if u.Skipped > 0 {
-		notes = append(notes, fmt.Sprintf("%d earlier ones are skipped (%s)", u.Skipped, strings.Join(u.Reasons, ", ")))
+	if reasons := strings.Join(u.Reasons, ", "); u.Skipped == 1 {
+		notes = append(notes, fmt.Sprintf("1 earlier one is skipped (%s)", reasons))
+	} else if u.Skipped > 1 {
+		notes = append(notes, fmt.Sprintf("%d earlier ones are skipped (%s)", u.Skipped, reasons))
 	}
 	for _, change := range u.Changes {
 		notes = append(notes, changeNote(change, u.At))

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
+	"github.com/belfry-cron/belfry/internal/core/plan"
 )
 
 func TestWindowOfNext(t *testing.T) {
@@ -35,4 +36,8 @@ func TestWindowOfNext(t *testing.T) {
 		require.ErrorContains(t, err, says)
 		require.Equal(t, cmdutil.ExitUsage, cmdutil.ExitCode(err))
 	}
+}
+
+func TestNoteOfOneSkippedDueTime(t *testing.T) {
+	require.Equal(t, "1 earlier one is skipped (blackout)", noteOf(plan.Upcoming{Skipped: 1, Reasons: []string{"blackout"}}))
 }

@@ -168,7 +168,7 @@ func (s *spec) dowPhrase() string {
 	}
 	var out []string
 	if s.dow != 0 {
-		out = append(out, named(join(plain(uint64(s.dow)), nil), dayWord))
+		out = append(out, named(sundayLast(join(plain(uint64(s.dow)), nil)), dayWord))
 	}
 	for _, word := range s.dowWords() {
 		day := dayWord(int(word[0] - '0'))
@@ -180,6 +180,15 @@ func (s *spec) dowPhrase() string {
 		out = append(out, "the "+place+" "+day)
 	}
 	return strings.Join(out, " or ")
+}
+
+// sundayLast moves a single Sunday to the end of a list of weekdays, so that a weekend reads
+// "Saturday, Sunday".
+func sundayLast(list string) string {
+	if rest, ok := strings.CutPrefix(list, "0,"); ok {
+		return rest + ",0"
+	}
+	return list
 }
 
 func dayWord(v int) string   { return time.Weekday(v).String() }

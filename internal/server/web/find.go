@@ -13,6 +13,7 @@ type findBody struct {
 	Jobs  []string
 	Total int
 	All   string // the address of all matching jobs, if there are more
+	Text  string // what was typed, for a search of the manual
 	Run   string // the address of a run whose ID begins as was typed
 }
 
@@ -26,7 +27,7 @@ func (s *Site) find(w http.ResponseWriter, r *http.Request) {
 		s.refuse(w, r, err)
 		return
 	}
-	b := findBody{Total: page.Total}
+	b := findBody{Total: page.Total, Text: text}
 	if page.Next != "" {
 		b.All = address("/jobs", url.Values{"text": {text}})
 	}

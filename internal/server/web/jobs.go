@@ -36,6 +36,7 @@ type jobsBody struct {
 type jobLine struct {
 	Name, Description string
 	Action            string // empty for a plain command
+	RunsOn            string // only for a command, which the list does not show
 	Cluster           string
 	Labels            []string
 	Schedule, Words   string
@@ -163,6 +164,9 @@ func jobLineOf(j *history.JobRow, c clock) jobLine {
 		l.Labels = append(l.Labels, key+"="+def.Labels[key])
 	}
 	l.Words, l.Action = inWords(j), admin.ActionText(&def.Action)
+	if def.Detail() == "" {
+		l.RunsOn = admin.PairsText(def.RunsOn)
+	}
 	if j.Inherited != nil {
 		l.Schedule, l.Zone = j.Inherited.Schedule, j.Inherited.Timezone
 	}

@@ -150,18 +150,17 @@ func (s *Site) testTarget(w http.ResponseWriter, r *http.Request) {
 
 // ruleRow is a rule of a job's notify.
 type ruleRow struct {
-	When []mark
-	To   string
+	When, To string
 }
 
 func ruleRows(rules []job.Notify) []ruleRow {
 	var rows []ruleRow
 	for i := range rules {
-		row := ruleRow{To: strings.Join(rules[i].To, ", ")}
+		var when []string
 		for _, w := range rules[i].When {
-			row.When = append(row.When, whenMark(w))
+			when = append(when, whenMark(w).Word)
 		}
-		rows = append(rows, row)
+		rows = append(rows, ruleRow{When: strings.Join(when, ", "), To: strings.Join(rules[i].To, ", ")})
 	}
 	return rows
 }

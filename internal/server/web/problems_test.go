@@ -64,3 +64,22 @@ func TestRenewedTombstoneIsNoNewVersion(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, versions, 2)
 }
+
+func TestPagesUsePlainWords(t *testing.T) {
+	w := newTown(t, noon())
+	w.alive()
+	w.job(job.Job{
+		Name: "weekly", Cluster: "finance", Schedule: "0 11 * * sat,sun", Action: job.Action{Command: shell("true"), RunsOn: map[string]string{"host": "web1"}},
+		Notify: []job.Notify{{When: []job.When{job.WhenFailing}, To: []string{"chat"}}},
+	}, w.now, "ci")
+	w.fold()
+	h := as(root(), w.site(Options{}))
+
+	require.Regexp(t, "^cluster finance has no live worker", words(get(t, h, "/").one("#problems")), "the name of the check does not come first")
+	page := get(t, h, "/jobs/weekly")
+	require.Equal(t, "Notify chat when: failing", words(page.one("#rules")))
+	require.Empty(t, page.all(".state.bad"), "the job is healthy")
+	require.Contains(t, page.text, "at 11:00 on Saturday, Sunday")
+	require.Equal(t, "weekly finance with host=web1 notifies chat", words(get(t, h, "/jobs").one("td.name")))
+	require.Equal(t, "/docs/?q=rotate%20a%20token", attr(get(t, h, "/find?q=rotate+a+token").one("li"), "data-href"))
+}

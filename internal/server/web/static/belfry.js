@@ -214,6 +214,11 @@
 
   // The palette.
   const places = [["Overview", "/"], ["Jobs", "/jobs"], ["Failing jobs", "/jobs?health=failing"], ["Late jobs", "/jobs?health=late"], ["Paused jobs", "/jobs?health=paused"], ["Runs", "/runs"], ["Running now", "/runs?state=running"], ["Failed runs", "/runs?state=failed"], ["Dead letters", "/dead"], ["Notices", "/notices"], ["Calendar", "/calendar"], ["Load", "/load"], ["Workers and schedulers", "/members"], ["Kafka", "/kafka"], ["Audit log", "/audit"]];
+  // The navigation has further pages, some of which depend on the reader's role.
+  for (const link of $$(".side a")) {
+    const path = link.pathname.slice(base.length);
+    if (!places.some(([, href]) => href === path)) places.push([link.textContent, path]);
+  }
   let asked = 0;
   function openPalette() {
     if ($("dialog[open]")) return;
