@@ -212,6 +212,19 @@
     if (e.target.matches("dialog") && e.target === pressed) e.target.close();
   });
 
+  // Copy buttons. Over plain HTTP a browser has no clipboard API, so the text is selected instead.
+  addEventListener("click", async (e) => {
+    const from = e.target.closest("[data-copy]")?.dataset.copy;
+    if (!from) return;
+    try {
+      await navigator.clipboard.writeText($(from).textContent);
+      say("Copied.");
+    } catch {
+      getSelection().selectAllChildren($(from));
+      say("Press Ctrl C to copy the selected text.");
+    }
+  });
+
   // The palette.
   const places = [["Overview", "/"], ["Jobs", "/jobs"], ["Failing jobs", "/jobs?health=failing"], ["Late jobs", "/jobs?health=late"], ["Paused jobs", "/jobs?health=paused"], ["Runs", "/runs"], ["Running now", "/runs?state=running"], ["Failed runs", "/runs?state=failed"], ["Dead letters", "/dead"], ["Notices", "/notices"], ["Calendar", "/calendar"], ["Load", "/load"], ["Workers and schedulers", "/members"], ["Kafka", "/kafka"], ["Audit log", "/audit"]];
   // The navigation has further pages, some of which depend on the reader's role.
