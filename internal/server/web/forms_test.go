@@ -71,10 +71,11 @@ func TestWhoMayAsk(t *testing.T) {
 	elsewhere := access.Principal{Name: "e", Role: access.Admin, Scope: access.Scope{Clusters: []string{"nowhere"}}}
 	for status, who := range map[int]access.Principal{http.StatusForbidden: viewer, http.StatusNotFound: elsewhere} {
 		h := as(who, l.site)
-		for _, path := range []string{"/ask/run/crm/sync", "/ask/backfill/crm/sync"} {
+		for _, path := range []string{"/ask/run/crm/sync", "/ask/backfill/crm/sync", "/ask/timer/crm/sync"} {
 			require.Equal(t, status, get(t, h, path).status, path)
 			require.Equal(t, status, post(t, h, path, nil).status, path)
 		}
+		require.Equal(t, status, post(t, h, "/timers/crm/sync", url.Values{"cancel": {"k"}, "confirm": {"1"}}).status)
 		require.Equal(t, status, post(t, h, "/backfills/cancel/crm/sync", nil).status)
 	}
 	require.Equal(t, http.StatusForbidden, post(t, as(viewer, l.site), "/notices/test", url.Values{"target": {"chat"}}).status)

@@ -139,6 +139,7 @@ func (s *Site) routes() {
 		"/ask/run/{name...}":      s.askRun,
 		"/ask/backfill/{name...}": s.askBackfill,
 		"/ask/repair/{name...}":   s.askRepair,
+		"/ask/timer/{name...}":    s.askTimer,
 		"/ask/mark/{id}":          s.askMark,
 	} {
 		s.handle("GET "+path, s.read(page))
@@ -152,6 +153,8 @@ func (s *Site) routes() {
 	s.handle("POST /act", s.posting(access.Operator, s.act))
 	s.handle("POST /ask/run/{name...}", s.posting(access.Operator, s.runWith))
 	s.handle("POST /ask/backfill/{name...}", s.posting(access.Operator, s.backfill))
+	s.handle("POST /ask/timer/{name...}", s.posting(access.Operator, s.setTimer))
+	s.handle("POST /timers/{name...}", s.posting(access.Operator, s.cancelTimer))
 	s.handle("POST /ask/mark/{id}", s.posting(access.Operator, s.markSucceeded))
 	s.handle("POST /backfills/{step}/{name...}", s.posting(access.Operator, s.changeBackfill))
 	s.handle("POST /ask/repair/{name...}", s.posting(access.Operator, s.repair))

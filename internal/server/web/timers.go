@@ -18,12 +18,15 @@ type timersBody struct {
 	Job, Key string
 	Total    int
 	Rows     []timerRow
+	List     listing
+	Keyed    bool // the job takes timers with keys of the reader's choice
 }
 
 type timerRow struct {
 	Key, State, Params string
 	At                 moment
 	Story              []timerStep
+	Pending            bool
 }
 
 type timerStep struct {
@@ -34,16 +37,18 @@ type timerStep struct {
 
 // timers lists the pending timers of a job, or all whose keys begin with the query's key.
 func (s *Site) timers(ctx context.Context, r *http.Request, rd reader) (frame, error) {
-	b := timersBody{Job: r.PathValue("name"), Key: r.URL.Query().Get("key")}
+	b := timersBody{Job: r.PathValue("name"), Key: r.URL.Query().Get("key"), List: listingOf(r, "")}
 	page := frame{Page: "timers", Title: "Timers of " + b.Job, Nav: "/jobs", Body: &b}
-	if _, err := s.o.History.JobRow(ctx, b.Job, rd.clock.now); err != nil || s.o.Topics == nil { // it checks the scope
+	j, err := s.o.History.JobRow(ctx, b.Job, rd.clock.now) // it checks the scope
+	if err != nil || s.o.Topics == nil {
 		return page, err
 	}
+	b.Keyed = j.Job.Job.Timers != nil
 	v, err := s.o.History.Visibility(ctx)
 	if err != nil {
 		return page, err
 	}
-	f := admin.TimerFilter{Job: b.Job, Prefix: b.Key, Limit: listedTimers, Visible: v.At}
+	f := admin.TimerFilter{Job: b.Job, Prefix: b.Key, After: r.URL.Query().Get("after"), Limit: listedTimers, Visible: v.At}
 	if b.Key == "" {
 		f.State = timer.StatePending
 	} else if r.URL.Query().Has("exact") {
@@ -54,8 +59,9 @@ func (s *Site) timers(ctx context.Context, r *http.Request, rd reader) (frame, e
 		return page, fmt.Errorf("reading the timers of %s: %w", b.Job, err)
 	}
 	b.Total = list.Total
+	b.List.continues(list.Next)
 	for _, t := range list.Timers {
-		row := timerRow{Key: t.Key, State: string(t.State), Params: admin.PairsText(t.Params), At: rd.clock.moment(t.At)}
+		row := timerRow{Key: t.Key, State: string(t.State), Params: admin.PairsText(t.Params), At: rd.clock.moment(t.At), Pending: t.State == timer.StatePending}
 		for _, c := range t.Story {
 			row.Story = append(row.Story, timerStep{rd.clock.moment(c.Time), c.Text(rd.clock.short), c.Run})
 		}

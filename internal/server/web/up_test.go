@@ -73,7 +73,7 @@ jobs:
 }
 
 // startUp starts "belfry up" with a job file, and returns the URL that lets in.
-func startUp(t *testing.T, jobs string) string {
+func startUp(t *testing.T, jobs string, flags ...string) string {
 	t.Helper()
 	folder := t.TempDir()
 	file := filepath.Join(folder, "jobs.yaml")
@@ -81,6 +81,7 @@ func startUp(t *testing.T, jobs string) string {
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(file, []byte(jobs), 0o644))
 	up := exec.Command(program, "up", "--jobs", file, "--dir", filepath.Join(folder, "data"), "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0")
+	up.Args = append(up.Args, flags...)
 	said, err := up.StderrPipe()
 	require.NoError(t, err)
 	require.NoError(t, up.Start())
