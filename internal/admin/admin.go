@@ -61,7 +61,7 @@ type Inspector interface {
 	// Timers lists timers of a job, or returns a *NoJobError. It reads all timers of the job's shard.
 	Timers(ctx context.Context, f TimerFilter) (TimerList, error)
 	// Tokens returns the tokens that are not revoked, by name and ID.
-	Tokens(ctx context.Context) ([]access.Token, error)
+	Tokens(ctx context.Context) ([]Token, error)
 	// ListTopics returns Belfry's topics.
 	ListTopics(ctx context.Context) ([]Topic, error)
 }

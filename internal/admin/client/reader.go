@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -179,9 +178,9 @@ func (c *Client) Backfills(ctx context.Context, name string) ([]admin.Backfill, 
 }
 
 // Tokens implements admin.Inspector.
-func (c *Client) Tokens(ctx context.Context) ([]access.Token, error) {
+func (c *Client) Tokens(ctx context.Context) ([]admin.Token, error) {
 	var all struct {
-		Tokens []access.Token `json:"tokens"`
+		Tokens []admin.Token `json:"tokens"`
 	}
 	err := c.get(ctx, "/tokens", nil, &all)
 	return all.Tokens, err

@@ -53,7 +53,7 @@ func (s *writer) RevokeToken(ctx context.Context, id string) error {
 	}
 	for _, t := range have {
 		if t.ID == id {
-			return s.writeToken(ctx, s.who, audit.TokenRevoke, t, nil)
+			return s.writeToken(ctx, s.who, audit.TokenRevoke, t.Token, nil)
 		}
 	}
 	return &access.NoTokenError{ID: id}
@@ -74,5 +74,9 @@ func (s *Mutator) writeToken(ctx context.Context, who access.Principal, action a
 	if err != nil {
 		return err
 	}
-	return s.write(ctx, &kgo.Record{Topic: s.topics.Names.Access(), Key: []byte(t.ID), Value: value}, noted)
+	records := []*kgo.Record{noted, {Topic: s.topics.Names.Access(), Key: []byte(t.ID), Value: value}}
+	if value == nil {
+		records = append(records, &kgo.Record{Topic: s.topics.Names.Access(), Key: []byte(access.UseKeyPrefix + t.ID)})
+	}
+	return s.write(ctx, records...)
 }

@@ -3,20 +3,27 @@ package query
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
 // Tokens implements admin.Inspector.
-func (t *Topics) Tokens(ctx context.Context) ([]access.Token, error) {
-	tokens := map[string]access.Token{}
+func (t *Topics) Tokens(ctx context.Context) ([]admin.Token, error) {
+	tokens, used := map[string]access.Token{}, map[string]time.Time{}
 	err := t.readAll(ctx, t.Names.Access(), nil, func(r *kgo.Record) error {
+		if id, ok := strings.CutPrefix(string(r.Key), access.UseKeyPrefix); ok {
+			var use access.Use
+			_ = topic.Unmarshal(r.Value, &use) // a tombstone has no time
+			used[id] = use.At
+			return nil
+		}
 		delete(tokens, string(r.Key))
 		if k, err := topic.DecodeToken(r.Value); r.Value != nil && err == nil && k.ID == string(r.Key) {
 			tokens[k.ID] = k
@@ -26,7 +33,12 @@ func (t *Topics) Tokens(ctx context.Context) ([]access.Token, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reading the tokens: %w", err)
 	}
-	return slices.SortedFunc(maps.Values(tokens), func(a, b access.Token) int {
+	var all []admin.Token
+	for id, k := range tokens {
+		all = append(all, admin.Token{Token: k, LastUsedAt: used[id]})
+	}
+	slices.SortFunc(all, func(a, b admin.Token) int {
 		return strings.Compare(a.Name+"\x00"+a.ID, b.Name+"\x00"+b.ID)
-	}), nil
+	})
+	return all, nil
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -106,7 +105,8 @@ func (c *tokenCreateCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		}{t, text})
 	}
 	s.Printf("%s\n", text)
-	s.Note("token %s of %s, %s%s, is valid %s; it is not shown again", t.ID, t.Name, t.Role, limits(t.Scope), until(t.EndsAt))
+	rights := strings.TrimSpace(string(t.Role) + " " + admin.ScopeText(t.Scope))
+	s.Note("token %s of %s, %s, is valid %s; it is not shown again", t.ID, t.Name, rights, until(t.EndsAt))
 	return nil
 }
 
@@ -117,31 +117,13 @@ func until(at time.Time) string {
 	return "until " + render.When(at)
 }
 
-// limits describes a scope.
-func limits(s access.Scope) string {
-	var parts []string
-	if len(s.Timers) > 0 {
-		parts = append(parts, "for "+strings.Join(s.Timers, ", "))
-	}
-	if len(s.Clusters) > 0 {
-		parts = append(parts, "of "+strings.Join(s.Clusters, ", "))
-	}
-	for _, name := range slices.Sorted(maps.Keys(s.Labels)) {
-		parts = append(parts, "with "+name+"="+s.Labels[name])
-	}
-	if len(parts) == 0 {
-		return ""
-	}
-	return " " + strings.Join(parts, " ")
-}
-
 type tokenListCmd struct {
 	cmdutil.BackendFlags
 	cmdutil.OutputFlag
 }
 
 func (tokenListCmd) Help() string {
-	return "Shows names, roles, limits and expiry times. The tokens themselves cannot be shown.\n\n" +
+	return "Shows names, roles, scopes, expiry times and the last use, which servers record at most once an hour. The tokens themselves cannot be shown.\n\n" +
 		"Examples:\n\n    belfry token list"
 }
 
@@ -162,7 +144,8 @@ func (c *tokenListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if c.Output == "json" {
 		return s.PrintJSON(all)
 	}
-	t := render.NewTable("TOKEN", "NAME", "ROLE", "LIMITS…", "MADE", "BY", "ENDS")
+	t := render.NewTable("TOKEN", "NAME", "ROLE", "LIMITS…", "MADE", "BY", "ENDS", "LAST USED")
+	t.Extra("LAST USED")
 	t.Minor("BY", "MADE")
 	t.Rename("LIMITS", "SCOPE")
 	t.Rename("MADE", "CREATED")
@@ -172,7 +155,11 @@ func (c *tokenListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		if !k.EndsAt.IsZero() {
 			ends = k.EndsAt
 		}
-		t.Add(k.ID, k.Name, string(k.Role), render.OrDash(strings.TrimSpace(limits(k.Scope))), k.MadeAt, render.OrDash(k.MadeBy), ends)
+		var used any = "-"
+		if !k.LastUsedAt.IsZero() {
+			used = k.LastUsedAt
+		}
+		t.Add(k.ID, k.Name, string(k.Role), render.OrDash(admin.ScopeText(k.Scope)), k.MadeAt, render.OrDash(k.MadeBy), ends, used)
 	}
 	return s.Table(t, "there are no tokens; \"belfry token create NAME --role ROLE\" creates one")
 }

@@ -51,6 +51,21 @@ type Token struct {
 	Unknown map[string]any `json:",embed"`
 }
 
+const (
+	// UseKeyPrefix and the ID of a token are the key of its Use. Earlier releases take such a record for an
+	// unreadable token, which they ignore.
+	UseKeyPrefix = "~used/"
+	// UseEvery is how often the use of a token is recorded at most.
+	UseEvery = time.Hour
+)
+
+// Use is the record of when a server last accepted a token. It is not part of the token's record, because
+// writing that again could undo a revocation.
+type Use struct {
+	V  int       `json:"v"`
+	At time.Time `json:"at"`
+}
+
 // NoTokenError means that there is no token with the ID.
 type NoTokenError struct{ ID string }
 

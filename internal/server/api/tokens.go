@@ -24,6 +24,8 @@ type TokenBody struct {
 	MadeAt time.Time    `json:"made_at"`
 	MadeBy string       `json:"made_by,omitempty"`
 	EndsAt time.Time    `json:"ends_at,omitzero"`
+
+	LastUsedAt time.Time `json:"last_used_at,omitzero" doc:"When a server last accepted the token. It is updated at most once an hour."`
 }
 
 func shown(t access.Token) TokenBody {
@@ -67,7 +69,9 @@ func (s *server) tokens() {
 		out := &tokensOutput{}
 		out.Body.Tokens = []TokenBody{}
 		for _, t := range all {
-			out.Body.Tokens = append(out.Body.Tokens, shown(t))
+			body := shown(t.Token)
+			body.LastUsedAt = t.LastUsedAt
+			out.Body.Tokens = append(out.Body.Tokens, body)
 		}
 		return out, nil
 	})

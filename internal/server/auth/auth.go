@@ -258,15 +258,17 @@ func (g *Authenticator) principal(r *http.Request, from remote) (access.Principa
 		if err != nil {
 			return access.Principal{}, err
 		}
+		g.noteUse(r.Context(), t.ID)
 		p := t.Principal()
 		p.Via = access.API
 		return p, nil
 	}
-	p, ok := g.sessions.principal(r, g.o.Now())
+	one, ok := g.sessions.read(r, g.o.Now())
 	if !ok {
 		return access.Principal{}, &httpError{http.StatusUnauthorized, "you are not logged in; programs send a token from \"belfry token create\" as Authorization: Bearer TOKEN"}
 	}
-	return p, nil
+	g.noteUse(r.Context(), one.Token)
+	return one.principal(r), nil
 }
 
 // token returns the token with the text. Failed logins from the same address do

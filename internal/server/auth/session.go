@@ -116,18 +116,13 @@ func (s *sessions) read(r *http.Request, now time.Time) (session, bool) {
 	return one, !s.tokens.loggedOut(&one) && (one.Token == "" || s.tokens.Has(one.Token, now))
 }
 
-// principal returns the principal of the request's session, or false if there
-// is none.
-func (s *sessions) principal(r *http.Request, now time.Time) (access.Principal, bool) {
-	one, ok := s.read(r, now)
-	if !ok {
-		return access.Principal{}, false
-	}
-	p := access.Principal{Name: one.Name, Role: one.Role, Scope: one.Scope, Via: access.Web}
+// principal returns the principal of a request in this session.
+func (s *session) principal(r *http.Request) access.Principal {
+	p := access.Principal{Name: s.Name, Role: s.Role, Scope: s.Scope, Via: access.Web}
 	if strings.HasPrefix(r.URL.Path, APIPrefix) {
 		p.Via = access.API
 	}
-	return p, true
+	return p
 }
 
 // errBadSignature means that a text was not signed with the key.

@@ -20,6 +20,8 @@ import (
 type Tokens struct {
 	mu   sync.RWMutex
 	byID map[string]access.Token
+	// used has the last recorded use of each token, by ID.
+	used map[string]time.Time
 	// logouts are by owner and session.
 	logouts map[string]map[string]logout
 	// loaded is closed when the topic has been read to its end once.
@@ -30,7 +32,9 @@ type Tokens struct {
 
 // NewTokens returns a Tokens without any token. Follow reads them.
 func NewTokens() *Tokens {
-	return &Tokens{byID: map[string]access.Token{}, logouts: map[string]map[string]logout{}, loaded: make(chan struct{})}
+	return &Tokens{
+		byID: map[string]access.Token{}, used: map[string]time.Time{}, logouts: map[string]map[string]logout{}, loaded: make(chan struct{}),
+	}
 }
 
 // retryDelay is the pause before the topic is read again after an error.
@@ -79,7 +83,7 @@ func (t *Tokens) load(ctx context.Context, o kafka.Options, names topic.Names) (
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.byID = fresh.byID
+	t.byID, t.used = fresh.byID, fresh.used
 	t.next.Store(fresh.next.Load())
 	return from, nil
 }
@@ -123,6 +127,10 @@ func (t *Tokens) apply(key string, value []byte) {
 	defer t.mu.Unlock()
 	if rest, ok := strings.CutPrefix(key, logoutPrefix); ok {
 		t.applyLogout(rest, value)
+		return
+	}
+	if id, ok := strings.CutPrefix(key, access.UseKeyPrefix); ok {
+		t.applyUse(id, value)
 		return
 	}
 	delete(t.byID, key)
