@@ -176,8 +176,8 @@ func (n *process) startServer(ctx context.Context, o serving) (string, error) {
 		n.Log.Warn("the pages of runs will not show trace IDs", "error", err)
 	}
 	pages, err := web.New(web.Options{
-		Installation: installation,
-		Reader:       db, History: db, Ingester: ingester, Topics: &topics, Writer: mutator.As, TimerWarning: mutator.TimerWarningOf, Notices: notices, Auth: authn, Log: n.Log,
+		Installation: installation, Hosts: mutator,
+		Reader: db, History: db, Ingester: ingester, Topics: &topics, Writer: mutator.As, TimerWarning: mutator.TimerWarningOf, Notices: notices, Auth: authn, Log: n.Log,
 	})
 	if err != nil {
 		return "", err

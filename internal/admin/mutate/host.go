@@ -24,7 +24,7 @@ import (
 // ErrNoHost means that no host of a name has joined.
 var ErrNoHost = errors.New("there is no host")
 
-// Hosts adds and removes hosts. Servers do not offer it, because they have no right to make Kafka users.
+// Hosts adds and removes hosts. On a Kafka, that needs the right to make users, which servers normally lack.
 type Hosts struct {
 	// Registry was read by Mutator.Hosts, and has the changes made here.
 	Registry host.Registry

@@ -164,10 +164,13 @@ func andDownstream(jobs int) string {
 }
 
 // writer returns the reader's writer, whose changes are marked as coming from the pages.
-func (s *Site) writer(rd reader) admin.Writer {
+func (s *Site) writer(rd reader) admin.Writer { return s.o.Writer(rd.author()) }
+
+// author returns the reader as the audit log names them.
+func (rd reader) author() access.Principal {
 	who := rd.Who
 	who.Via = access.Web
-	return s.o.Writer(who)
+	return who
 }
 
 // variables reads lines of NAME=value.

@@ -87,5 +87,8 @@ func (rd reader) seen(all []history.Definition) []history.Definition {
 // Operates reports whether the reader's role includes operator.
 func (rd reader) Operates() bool { return rd.Who.Role.Includes(access.Operator) }
 
+// Administers reports whether the reader may manage tokens and hosts.
+func (rd reader) Administers() bool { return rd.Who.MayAll(access.Admin) == nil }
+
 // Edits reports whether the reader's role includes editor.
 func (rd reader) Edits() bool { return rd.Who.Role.Includes(access.Editor) }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/mutate"
 	"github.com/belfry-cron/belfry/internal/admin/query"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -32,6 +33,8 @@ type Options struct {
 	Ingester *ingest.Ingester
 	// Writer returns the writer of a principal. Without it, pages have no buttons.
 	Writer func(access.Principal) admin.Writer
+	// Hosts adds and removes hosts. Without it, the pages only list them.
+	Hosts *mutate.Mutator
 	// TimerWarning says what an edit would do to pending timers. It may be nil.
 	TimerWarning func(ctx context.Context, before, after job.Job) string
 	// Notices delivers notices. Without it, no target can be tested.
@@ -128,6 +131,8 @@ func (s *Site) routes() {
 		"/dead":             s.dead,
 		"/members":          s.members,
 		"/hosts/{name...}":  s.host,
+		"/hosts":            s.joinedHosts,
+		"/tokens":           s.tokens,
 		"/calendar":         s.calendar,
 		"/load":             s.load,
 		"/kafka":            s.kafka,
@@ -162,6 +167,10 @@ func (s *Site) routes() {
 	s.handle("POST /notices/test", s.posting(access.Operator, s.testTarget))
 	s.handle("POST /edit/preview", s.posting(access.Editor, s.preview))
 	s.handle("POST /edit/{name...}", s.posting(access.Editor, s.save))
+	s.handle("POST /tokens", s.administering(s.createToken))
+	s.handle("POST /tokens/revoke", s.administering(s.revokeToken))
+	s.handle("POST /hosts", s.administering(s.addHost))
+	s.handle("POST /hosts/{step}", s.administering(s.changeHost))
 	s.handle("GET /", s.reading(func(w http.ResponseWriter, r *http.Request) {
 		s.refuse(w, r, &missingError{"There is no such page."})
 	}))
@@ -221,6 +230,22 @@ func (s *Site) posting(role access.Role, h http.HandlerFunc) http.HandlerFunc {
 		}
 		s.reading(h)(w, r)
 	}
+}
+
+// administering is like posting, for changes that need an admin without a scope.
+func (s *Site) administering(h http.HandlerFunc) http.HandlerFunc {
+	return s.posting(access.Admin, func(w http.ResponseWriter, r *http.Request) {
+		err := access.Of(r.Context()).MayAll(access.Admin)
+		readOnly := s.o.Writer == nil || s.o.Topics == nil || s.o.Hosts == nil
+		if err == nil && readOnly {
+			err = &missingError{"This server is read-only."}
+		}
+		if err != nil {
+			s.refuse(w, r, err)
+			return
+		}
+		h(w, r)
+	})
 }
 
 // readForm parses a form of at most maxForm bytes. Package url allows 10,000 fields.

@@ -7,10 +7,13 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/net/html"
 
+	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
@@ -108,4 +111,86 @@ func TestTimerForms(t *testing.T) {
 	u.await("/timers/expire", "No timers")
 	unknown := u.agree(u.post("/timers/expire", url.Values{"cancel": {"other"}}))
 	require.Contains(t, words(unknown.one("#toast")), `expire has no timer "other"`)
+}
+
+func TestTokenForms(t *testing.T) {
+	t.Parallel()
+	u := newUpPages(t, "jobs: []")
+	form := url.Values{"name": {"deploy"}, "role": {"editor"}, "clusters": {"web, db"}, "labels": {"team=data"}, "expires": {"soon"}}
+	wrong := u.post("/tokens", form)
+	require.Equal(t, http.StatusUnprocessableEntity, wrong.status)
+	require.Contains(t, words(wrong.one("[role=alert]")), `"soon" is not a duration`)
+	require.Equal(t, "editor", words(wrong.one("option[selected]")))
+
+	form.Set("expires", "30d")
+	made := u.post("/tokens", form)
+	require.Equal(t, "no-store", made.header.Get("Cache-Control"))
+	secret := words(made.one("#secret"))
+	id, ok := access.IDOf(secret)
+	require.True(t, ok, secret)
+	list := u.get("/tokens")
+	require.NotContains(t, list.text, secret)
+	require.Regexp(t, `editor of web, db with team=data not recorded .* in (29 d 23 h|30 d)`, words(list.one("#token-"+id)))
+
+	jar, err := cookiejar.New(nil)
+	require.NoError(t, err)
+	user := &upPages{t: t, base: u.base, client: &http.Client{Jar: jar}}
+	require.Contains(t, words(user.post("/login", url.Values{"token": {secret}}).one("#who")), "token:deploy")
+	site.Await(t, patience, "the last use", func() bool { return !strings.Contains(u.get("/tokens").text, "not recorded") })
+
+	asked := u.post("/tokens/revoke", url.Values{"token": {id}})
+	require.Equal(t, http.StatusOK, user.get("/api/v1/jobs").status, "nothing is revoked before the answer")
+	require.Empty(t, u.agree(asked).all("#token-"+id))
+	require.Equal(t, http.StatusUnauthorized, user.get("/api/v1/jobs").status)
+	require.Regexp(t, "via web.* revoked a token .*via web.* created a token", words(u.await("/audit", "revoked a token").one("tbody")))
+}
+
+func TestHostForms(t *testing.T) {
+	t.Parallel()
+	u := newUpPages(t, "jobs: []", "--hosts-listen", "127.0.0.1:0")
+	form := url.Values{"host": {"web 1"}, "cluster": {"web"}, "labels": {"role=web"}, "expires": {"10d"}}
+	require.Contains(t, words(u.post("/hosts", form).one("[role=alert]")), "is no name for a host")
+
+	joinFile := func(page fetched) host.File {
+		f, err := host.ParseFile([]byte(page.one("#secret").FirstChild.Data))
+		require.NoError(t, err)
+		return f
+	}
+	form.Set("host", "web1")
+	first := joinFile(u.post("/hosts", form))
+	require.Equal(t, []string{"web1", "web", "web"}, []string{first.Name, first.Cluster, first.Labels["role"]})
+	require.Contains(t, words(u.get("/hosts").one("#host-web1")), "the join file of host web1 expires at")
+	require.Regexp(t, `^web1 down web .* in 36[45] d`, words(u.post("/hosts/renew", url.Values{"host": {"web1"}}).one("#host-web1")))
+
+	second := joinFile(u.agree(u.post("/hosts", form)))
+	require.NotEqual(t, first.Key, second.Key)
+
+	asked := u.post("/hosts/remove", url.Values{"host": {"web1"}})
+	require.Contains(t, words(asked.one("#confirm")), "This is the last host of web.")
+	require.Len(t, u.get("/hosts").all("#host-web1"), 1, "nothing is removed before the answer")
+	require.Empty(t, u.agree(asked).all("#host-web1"))
+	require.Contains(t, words(u.agree(asked).one("#toast")), `there is no host "web1"`)
+	require.Regexp(t, "via web.* removed host web1 .*renewed host web1 .*added host web1", words(u.await("/audit", "removed host").one("tbody")))
+}
+
+func TestOnlyAdminsManageTokensAndHosts(t *testing.T) {
+	t.Parallel()
+	l := liveOf(t, newTown(t, time.Now().UTC()))
+	form := url.Values{"name": {"x"}, "role": {"admin"}, "expires": {"never"}, "host": {"x"}, "cluster": {"x"}, "confirm": {"1"}}
+	for _, who := range []access.Principal{
+		{Name: "editor", Role: access.Editor},
+		{Name: "scoped", Role: access.Admin, Scope: access.Scope{Clusters: []string{"x"}}},
+	} {
+		h := as(who, l.site)
+		for _, path := range []string{"/tokens", "/hosts"} {
+			require.Equal(t, http.StatusForbidden, get(t, h, path).status, path)
+			require.Empty(t, get(t, h, "/").all("a[href="+path+"]"))
+		}
+		for _, path := range []string{"/tokens", "/tokens/revoke", "/hosts", "/hosts/renew", "/hosts/remove"} {
+			require.Equal(t, http.StatusForbidden, post(t, h, path, form).status, path)
+		}
+	}
+	onKafka := post(t, as(root(), l.site), "/hosts", form)
+	require.Equal(t, http.StatusUnprocessableEntity, onKafka.status)
+	require.Contains(t, words(onKafka.one("#no-form")), "On a Kafka, use belfry host add")
 }

@@ -225,6 +225,17 @@
     }
   });
 
+  // A secret is only in the answer to its form. A refresh would remove it from the page, and a
+  // reload would send the form again.
+  if ($("#secret")) {
+    history.replaceState(null, "", location.href);
+    document.addEventListener("htmx:before:swap", (e) => e.preventDefault());
+    $("[data-save]")?.addEventListener("click", (e) => {
+      const href = URL.createObjectURL(new Blob([$("#secret").textContent], { type: "application/octet-stream" }));
+      Object.assign(document.createElement("a"), { href, download: e.target.dataset.save }).click();
+    });
+  }
+
   // The palette.
   const places = [["Overview", "/"], ["Jobs", "/jobs"], ["Failing jobs", "/jobs?health=failing"], ["Late jobs", "/jobs?health=late"], ["Paused jobs", "/jobs?health=paused"], ["Runs", "/runs"], ["Running now", "/runs?state=running"], ["Failed runs", "/runs?state=failed"], ["Dead letters", "/dead"], ["Notices", "/notices"], ["Calendar", "/calendar"], ["Load", "/load"], ["Workers and schedulers", "/members"], ["Kafka", "/kafka"], ["Audit log", "/audit"]];
   // The navigation has further pages, some of which depend on the reader's role.
