@@ -149,6 +149,9 @@ func (s *Site) form(r *http.Request, rd reader) (form, error) {
 	default:
 		f.targets, err = s.runTargets(r.Context(), v["run"], most)
 	}
+	if err == nil && f.action.name == "dismiss" {
+		err = s.findLost(r.Context(), rd, f.targets[:min(most, len(f.targets))])
+	}
 	if err == nil && len(f.targets) == 0 {
 		err = &badRequestError{"Nothing is selected. Select at least one row."}
 	}
@@ -184,6 +187,21 @@ func (s *Site) jobTargets(ctx context.Context, rd reader, v url.Values) ([]targe
 			return targets, nil
 		}
 	}
+}
+
+// findLost adds the last lost due time to each job that has one.
+func (s *Site) findLost(ctx context.Context, rd reader, targets []target) error {
+	for i := range targets {
+		t := &targets[i]
+		row, err := s.o.History.JobRow(ctx, t.job, rd.clock.now)
+		if err != nil {
+			return err
+		}
+		if b := row.Blocked; b != nil {
+			t.lost = admin.RunRef{ID: b.LastLost, Job: t.job, Due: b.LastLostDue}
+		}
+	}
+	return nil
 }
 
 // runTargets returns the runs with these IDs.

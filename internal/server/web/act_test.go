@@ -37,7 +37,7 @@ func TestWhichRoleMayDoWhat(t *testing.T) {
 		page := get(t, h, "/jobs/etl/partners")
 		for _, a := range actions() {
 			may := role.Includes(a.role)
-			if a.noun == "job" && a.name != "resume" { // it is not paused
+			if a.noun == "job" && a.name != "resume" && a.name != "dismiss" { // it is not paused, and has lost no due time
 				require.Equal(t, may, len(page.all("button[name=action][value="+a.name+"]")) == 1, "%s has a button for %s", role, a.name)
 			}
 			values := url.Values{"action": {a.name}, "job": {"etl/partners"}, "run": {dead}, "next": {"/jobs"}}

@@ -35,6 +35,7 @@ type target struct {
 	reason string // of a pause
 	find   admin.RunRef
 	letter admin.DeadLetter // if it was looked up
+	lost   admin.RunRef     // the job's last due time that a need has lost, for "dismiss"
 	then   *job.Job         // the definition that a run ran by, if it is known
 }
 
@@ -80,6 +81,16 @@ func jobActions() []action {
 			note: "This includes requested runs and retries. Running commands, backfills and later due times go on.",
 			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
 				return w.CancelBacklog(ctx, t.job)
+			},
+		},
+		{
+			name: "dismiss", verb: "Dismiss the lost due times of", done: "Dismissing the lost due times of", noun: "job", role: access.Operator, danger: true, asks: true,
+			note: "These due times will not run, and the job no longer counts as blocked because of them.",
+			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
+				if t.lost.ID == "" {
+					return admin.Receipt{}, errors.New("no due time is lost")
+				}
+				return w.Discard(ctx, t.lost)
 			},
 		},
 		{

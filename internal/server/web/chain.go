@@ -27,6 +27,7 @@ type chainStep struct {
 	Job, Text string
 	Mark      mark
 	Runs      []chainRun
+	Missed    bool // some of its hosts missed runs, and Text advises a backfill
 }
 
 type chainRun struct {
@@ -77,7 +78,7 @@ func (s *Site) chainPage(ctx context.Context, r *http.Request, rd reader) (frame
 	b.Open = status.Done() < status.Total
 	for i := range status.Steps {
 		step := &status.Steps[i]
-		row := chainStep{Job: step.Job, Text: step.Text(), Mark: chainMark(step.State)}
+		row := chainStep{Job: step.Job, Text: step.Text(), Mark: chainMark(step.State), Missed: len(step.MissedHosts) > 0}
 		for _, one := range slices.SortedFunc(slices.Values(step.Latest), func(a, b chain.StepRun) int { return a.Due.Compare(b.Due) }) {
 			if (one.State != chain.Succeeded || len(step.Latest) <= askedFirst) && len(row.Runs) < askedFirst {
 				row.Runs = append(row.Runs, chainRun{one.ID, rd.clock.moment(one.Due), chainMark(one.State)})
@@ -127,7 +128,7 @@ type repairForm struct {
 	Job, Since, Problem string
 	Parts               []repairPart
 	Total               int
-	Warnings            []string
+	Warnings            []advice
 }
 
 type repairPart struct {
@@ -156,7 +157,10 @@ func (s *Site) planRepair(ctx context.Context, r *http.Request, rd reader) (*rep
 	if f.Problem = problemOf(err); f.Problem != "" {
 		return f, o, nil
 	}
-	f.Total, f.Warnings = plan.Total(), plan.Warnings
+	f.Total = plan.Total()
+	for _, warning := range plan.Warnings {
+		f.Warnings = append(f.Warnings, s.adviceOf(warning, rd, jobPath(f.Job)))
+	}
 	for i := range plan.Parts {
 		part := &plan.Parts[i]
 		row := repairPart{Job: part.Job, Params: admin.PairsText(part.Params), More: max(0, part.DueTimes-askedFirst)}

@@ -108,6 +108,7 @@ func (s *Site) askBackfill(ctx context.Context, r *http.Request, rd reader) (fra
 	return askPage("ask-backfill", "Backfill "+name, backfillForm{
 		Job: name, Zone: zone.String(), From: addDays(today, -1).Format(time.DateOnly), To: today.Format(time.DateOnly),
 		Parallel: strconv.Itoa(run.DefaultParallel), Most: run.MaxParallel, Params: asked.Params, Needs: asked.Needs,
+		Missed: r.URL.Query().Has("missed"),
 	}), nil
 }
 

@@ -101,7 +101,7 @@ func needsFieldsOf(g *job.Graph, j *job.Job, v url.Values) needsFields {
 type chainNote struct {
 	Text   string
 	Until  moment
-	Advice []string
+	Advice []advice
 	Cause  admin.Blocker
 	Rerun  *rerun // may be nil
 }
@@ -119,7 +119,11 @@ func (s *Site) chainOf(ctx context.Context, r *ledger.Run, rd reader) (chainNote
 		return chainNote{}, nil
 	}
 	c := rd.clock
-	return chainNote{Text: chain.Text(c.short), Until: c.moment(chain.Until), Advice: chain.Advice(), Cause: chain.Blockers[len(chain.Blockers)-1], Rerun: rerunOfChain(&chain)}, nil
+	note := chainNote{Text: chain.Text(c.short), Until: c.moment(chain.Until), Cause: chain.Blockers[len(chain.Blockers)-1], Rerun: rerunOfChain(&chain)}
+	for _, text := range chain.Advice() {
+		note.Advice = append(note.Advice, s.adviceOf(text, rd, "/runs/"+string(r.ID)))
+	}
+	return note, nil
 }
 
 // needSteps returns the steps of a run that waited for its needs: the start of the wait, and the

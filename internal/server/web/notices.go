@@ -26,7 +26,7 @@ type noticesBody struct {
 	Rows     []noticeRow
 	Targets  []notify.Info
 	Tests    bool // the reader may send tests
-	Problems []admin.Problem
+	Problems []problemRow
 	File     string // defines the targets; empty if the reader has a scope
 }
 
@@ -74,7 +74,8 @@ func (s *Site) notices(ctx context.Context, r *http.Request, rd reader) (frame, 
 	if err != nil {
 		return frame{}, err
 	}
-	b.Problems = slices.DeleteFunc(status.Problems, func(p admin.Problem) bool { return p.Check != diagnosis.NoticesCheck })
+	problems := slices.DeleteFunc(status.Problems, func(p admin.Problem) bool { return p.Check != diagnosis.NoticesCheck })
+	b.Problems = s.problemRows(problems, rd, "/notices")
 	return frame{Page: "notices", Title: "Notices", Nav: "/notices", Live: "kind=notice&members=" + members, Body: b}, nil
 }
 

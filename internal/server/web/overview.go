@@ -22,7 +22,7 @@ type overviewBody struct {
 	Tone       tone
 	Sentence   string
 	Overview   history.Overview
-	Problems   []admin.Problem // what keeps jobs from running or changing
+	Problems   []problemRow // what keeps jobs from running or changing
 	Locks      []admin.Lock
 	Fires      columns
 	Hour       columns
@@ -120,7 +120,7 @@ func (s *Site) addStatus(ctx context.Context, rd reader, b *overviewBody) error 
 		return err
 	}
 	b.Tone = map[admin.Level]tone{admin.LevelEmpty: none, admin.LevelOK: good, admin.LevelWarning: late, admin.LevelError: bad}[status.Level]
-	b.Sentence, b.Problems, b.Locks = status.Sentence, status.Problems, status.Locks
+	b.Sentence, b.Problems, b.Locks = status.Sentence, s.problemRows(status.Problems, rd, "/"), status.Locks
 	var errs [4]error
 	b.Failing, errs[0] = s.problemJobs(ctx, rd, status.Jobs, admin.ConditionFailing)
 	b.Blocked, errs[1] = s.problemJobs(ctx, rd, status.Jobs, admin.ConditionBlocked)

@@ -163,6 +163,7 @@ func (s *Site) routes() {
 	s.handle("POST /ask/mark/{id}", s.posting(access.Operator, s.markSucceeded))
 	s.handle("POST /backfills/{step}/{name...}", s.posting(access.Operator, s.changeBackfill))
 	s.handle("POST /ask/repair/{name...}", s.posting(access.Operator, s.repair))
+	s.handle("POST /ask/chain", s.posting(access.Operator, s.startChain))
 	s.handle("POST /chains/{chain}/{step}", s.posting(access.Operator, s.changeChain))
 	s.handle("POST /notices/test", s.posting(access.Operator, s.testTarget))
 	s.handle("POST /edit/preview", s.posting(access.Editor, s.preview))

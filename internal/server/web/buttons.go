@@ -1,0 +1,138 @@
+package web
+
+import (
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/chain"
+)
+
+// button does what a command in a piece of advice does. It leads to a page or a question, so that
+// one click changes nothing that cannot be undone.
+type button struct {
+	Label, Path string
+	Form        url.Values // what is posted to Path; nil for a link
+	Dialog      bool       // the link opens a form
+	role        access.Role
+}
+
+// advice is a sentence that names commands, with their buttons.
+type advice struct {
+	Text    string
+	Buttons []button
+}
+
+// problemRow is a problem of the installation, with its remedy.
+type problemRow struct {
+	Problem string
+	Remedy  advice
+}
+
+func (s *Site) problemRows(problems []admin.Problem, rd reader, next string) (rows []problemRow) {
+	for _, p := range problems {
+		rows = append(rows, problemRow{p.Problem, s.adviceOf(p.Remedy, rd, next)})
+	}
+	return rows
+}
+
+// adviceOf finds the commands in a text, and adds the buttons that the reader may use. The text is the
+// one that the command line prints, so the two cannot give different advice. After an action, the
+// reader returns to next.
+func (s *Site) adviceOf(text string, rd reader, next string) advice {
+	a := advice{Text: text}
+	for _, found := range regexp.MustCompile(`belfry ([^",;>]+)`).FindAllStringSubmatch(text, -1) {
+		b := buttonFor(strings.Fields(found[1]), next)
+		allowed := rd.Who.May(b.role) == nil
+		if b.role == access.Admin {
+			allowed = rd.Administers()
+		}
+		possible := s.o.Writer != nil || b.role == access.Viewer
+		if allowed && possible {
+			a.Buttons = append(a.Buttons, b)
+		}
+	}
+	return a
+}
+
+// buttonFor returns the button for the words of a command. The button has no role if the pages cannot do that.
+// JOB, RUN and NAME stand for names that the reader must choose, so their buttons lead to a list.
+func buttonFor(words []string, next string) button {
+	if len(words) < 2 {
+		return button{}
+	}
+	act := func(label, action, field, value string) button {
+		form := url.Values{"action": {action}, field: {value}, "ask": {"1"}, "next": {next}}
+		return button{Label: label, Path: "/act", Form: form, role: access.Operator}
+	}
+	link := func(label, path string) button { return button{Label: label, Path: path, role: access.Viewer} }
+	switch verb, name, last := words[0], words[1], words[len(words)-1]; {
+	case verb == "host":
+		return hostButton(words[1:])
+	case slices.Contains([]chain.Kind{chain.Run, chain.Backfill, chain.Repair}, chain.Kind(verb)):
+		return chainButton(words)
+	case verb == "dead" && last == "JOB":
+		return link("Show dead letters", "/dead")
+	case verb == "dead" && last == "--again":
+		return act("Requeue…", "requeue", "run", words[len(words)-2])
+	case verb == "dead" && name == "requeue":
+		return act("Requeue…", requeueDead, "run", last)
+	case verb == "cancel" && name == "RUN":
+		return link("Show unfinished runs", runQuery{State: "unfinished"}.address())
+	case verb == "cancel" && name == "--job":
+		return link("Show unfinished runs", runQuery{Job: last, State: "unfinished"}.address())
+	case verb == "cancel":
+		return act("Cancel the run…", "cancel", "run", name)
+	case verb == "pause", verb == "resume":
+		return act(capital(verb)+" "+name+"…", verb, "job", name)
+	case verb == "dismiss":
+		return act("Dismiss…", verb, "job", name)
+	case verb == "mark-succeeded":
+		return button{Label: "Mark succeeded…", Path: "/ask/mark/" + url.PathEscape(name), Dialog: true, role: access.Operator}
+	case verb == "graph":
+		return link("Show the graph", (&url.URL{Path: "/graph/" + name}).EscapedPath())
+	case verb == "explain" && name != "JOB":
+		return link("Open that run", "/runs/"+url.PathEscape(name))
+	}
+	return button{}
+}
+
+// hostButton returns the button for the words after "host". The list of hosts has the other actions, and
+// is for names that the shell must quote.
+func hostButton(words []string) button {
+	named := len(words) == 2 && words[1] != "NAME" && !strings.ContainsAny(words[1], `'\`)
+	if named && slices.Contains([]string{"renew", "remove"}, words[0]) {
+		label := capital(words[0]) + " " + words[1]
+		if words[0] == "remove" {
+			label += "…"
+		}
+		return button{Label: label, Path: "/hosts/" + words[0], Form: url.Values{"host": {words[1]}}, role: access.Admin}
+	}
+	return button{Label: "Manage hosts", Path: "/hosts", role: access.Admin}
+}
+
+// chainButton returns the button for the result of chain.Spec.Command.
+func chainButton(words []string) button {
+	b := button{Label: capital(words[0]) + "…", Path: "/ask/chain", Form: url.Values{"kind": {words[0]}}, role: access.Operator}
+	field := "job"
+	for _, word := range words[1:] {
+		flag, isFlag := strings.CutPrefix(word, "--")
+		switch {
+		case !isFlag:
+			b.Form.Add(field, word)
+		case slices.Contains([]string{"from", "to", "since"}, flag):
+			field = flag
+		case slices.Contains([]string{"only-missed", "include-unknown", "include-missed", "exclude-paused", "downstream"}, flag):
+			b.Form.Set(flag, "1")
+		default:
+			return button{} // the button would do something other than the command
+		}
+	}
+	if !b.Form.Has("job") {
+		return button{}
+	}
+	return b
+}
