@@ -82,6 +82,8 @@ func variants(now time.Time) map[string][]string {
 		"GET /api/v1/stats": {"job={job}", "cluster=cluster-a"}, "GET /api/v1/calendar": {"job={job}", "cluster=cluster-a"},
 		"GET /calendar": {"", day, "job={job}", day + "&job={job}"}, "GET /find": {"q={job}", "q={run}"}, "GET /changes": {"job={job}", "run={run}"},
 		"GET /runs/{id}/lines": {"", "text=e&stderr=1"},
+		"GET /timeline":        {"", "from=7d+ago", "cluster=cluster-b"},
+		"GET /jobs/{name...}":  {"", "period=24h"},
 		"GET /graph/{name...}": {"", "due=" + now.Add(-3*time.Hour).Format(time.RFC3339)},
 		"GET /api/v1/ledger":   {since, since + "&job={job}"}, "GET /api/v1/jobs/{job}/explain": {period},
 

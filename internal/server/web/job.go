@@ -47,6 +47,8 @@ type jobBody struct {
 	Success  string // the rate over the chart
 	Rate     string
 	Chart    columns
+	Periods  []choice
+	ByPeriod bool // Chart has a column for each part of a period, not for each run
 	Grid     heat
 	Hosts    hostGrid
 	Workers  []string // the live ones that can run it
@@ -111,6 +113,9 @@ func (s *Site) job(ctx context.Context, r *http.Request, rd reader) (frame, erro
 		b.Aside = run.Words(row.Aside)
 	}
 	if err := s.past(ctx, rd, name, &b); err != nil {
+		return frame{}, err
+	}
+	if err := s.choosePeriod(ctx, r, rd, &b); err != nil {
 		return frame{}, err
 	}
 	links, err := s.links(ctx)

@@ -133,6 +133,7 @@ func (s *Site) routes() {
 		"/hosts/{name...}":  s.host,
 		"/hosts":            s.joinedHosts,
 		"/tokens":           s.tokens,
+		"/timeline":         s.timeline,
 		"/calendar":         s.calendar,
 		"/load":             s.load,
 		"/kafka":            s.kafka,
