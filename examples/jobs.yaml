@@ -284,6 +284,8 @@ jobs:
         Authorization: {secret: billing/token}
       body: '{"all": true}'
       sign: {secret: billing/hook} # as a Standard Webhook
+      require_body: '"closed": *\d+' # a 200 without this fails
+      forbid_body: (?i)error # and so does one with this
     paused: true
 
   # Each due time gives exactly one message.

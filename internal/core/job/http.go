@@ -32,6 +32,10 @@ type HTTP struct {
 	ClientCert string `json:"client_cert,omitempty"`
 	ClientKey  string `json:"client_key,omitempty"`
 	OAuth      *OAuth `json:"oauth,omitzero"`
+
+	// RequireBody and ForbidBody are regular expressions for the body of a 2xx response.
+	RequireBody string `json:"require_body,omitempty"`
+	ForbidBody  string `json:"forbid_body,omitempty"`
 }
 
 // Fields declares the fields of a request.
@@ -47,6 +51,14 @@ func (h *HTTP) Fields(yield func(Field) bool) {
 		{Name: "client_cert", Value: &h.ClientCert, Secret: true, Help: "The secret with a client certificate and its chain, as PEM. In a job file, `{secret: NAME}`."},
 		{Name: "client_key", Value: &h.ClientKey, Secret: true, Unset: "the key in `client_cert`", Help: "The secret with that certificate's private key."},
 		{Name: "oauth", Value: &h.OAuth, Help: "OAuth 2 client credentials, whose token is sent as `Authorization`."},
+		{
+			Name: "require_body", Value: &h.RequireBody, NotEmpty: true, Max: maxBodyPattern, Page: "jobs/http.md#check-the-response",
+			Help: "A regular expression (RE2). The attempt fails unless the response body contains a match.",
+		},
+		{
+			Name: "forbid_body", Value: &h.ForbidBody, NotEmpty: true, Max: maxBodyPattern, Page: "jobs/http.md#check-the-response",
+			Help: "A regular expression (RE2). The attempt fails if the response body contains a match.",
+		},
 	})
 }
 
@@ -120,6 +132,8 @@ func (c *Checker) http(j *Job) {
 	if h.OAuth != nil {
 		c.oauth(h.OAuth)
 	}
+	c.bodyPattern("http.require_body", h.RequireBody, h.Method)
+	c.bodyPattern("http.forbid_body", h.ForbidBody, h.Method)
 }
 
 // reservedHeader reports whether a header, in lower case, names the run or frames the request.

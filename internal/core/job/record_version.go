@@ -78,6 +78,7 @@ func recordVersion(a *Action, r RunFeatures, s schedulerFeatures) int {
 
 		{Version8, s.pausesAfterFailures},
 		{Version8, s.notifiesOfOutput},
+		{Version8, a.HTTP.ChecksBody()},
 	}
 	version := Version1
 	for _, row := range table {

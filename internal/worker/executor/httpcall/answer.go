@@ -39,7 +39,13 @@ func gatewayTimeout(code int) bool {
 
 func statusOf(code int) string { return "HTTP " + strconv.Itoa(code) }
 
-// outcomeOf decides by the status and Retry-After. What happens to the body changes nothing.
+// isPlain reports whether the body of an answer is not compressed.
+func isPlain(answer *http.Response) bool {
+	encoding := answer.Header.Get("Content-Encoding")
+	return encoding == "" || encoding == "identity"
+}
+
+// outcomeOf decides by the status and Retry-After.
 func outcomeOf(answer *http.Response, now time.Time) (run.Outcome, result) {
 	code, wait := answer.StatusCode, answer.Header.Get("Retry-After")
 	o := run.Outcome{State: run.StateFailed, Status: statusOf(code)}
@@ -98,17 +104,15 @@ func (o *output) note(text string) {
 }
 
 // answer writes an answer, and reads it to its end or to the bounds.
-func (o *output) answer(ctx context.Context, answer *http.Response, succeeded bool) {
-	status := strings.TrimSpace(fmt.Sprintf("HTTP %d %s", answer.StatusCode, http.StatusText(answer.StatusCode)))
-	o.out(executor.Stdout, []byte(status+"\n"))
+func (o *output) answer(ctx context.Context, answer *http.Response) {
+	o.out(executor.Stdout, []byte(statusLine(answer)+"\n"))
 	var err error
-	encoding := answer.Header.Get("Content-Encoding")
-	plain := encoding == "" || encoding == "identity"
+	plain := isPlain(answer)
 	if plain {
 		err = o.body(answer.Body)
 	} else {
 		// Nothing is decompressed, so nothing can expand. Secrets in it could not be masked.
-		o.note("the body is left out, because it is encoded with " + encoding)
+		o.note("the body is left out, because it is encoded with " + answer.Header.Get("Content-Encoding"))
 	}
 	var drained int64
 	if err == nil {
@@ -122,7 +126,14 @@ func (o *output) answer(ctx context.Context, answer *http.Response, succeeded bo
 	case plain && drained > 0:
 		o.note(fmt.Sprintf("%d bytes of the body are left out", drained))
 	}
+}
 
+func statusLine(answer *http.Response) string {
+	return strings.TrimSpace(fmt.Sprintf("HTTP %d %s", answer.StatusCode, http.StatusText(answer.StatusCode)))
+}
+
+// cause writes the last line for an answer that has failed the attempt.
+func (o *output) cause(answer *http.Response) {
 	quoted := strings.Join(strings.Fields(strings.ToValidUTF8(string(o.quoted), "")), " ")
 	location := answer.Header.Get("Location")
 	if i := strings.IndexAny(location, "?#"); i >= 0 { // the rest may hold tokens, also the service's own
@@ -130,10 +141,10 @@ func (o *output) answer(ctx context.Context, answer *http.Response, succeeded bo
 	}
 	switch {
 	case gatewayTimeout(answer.StatusCode):
-		o.note(status + ": a gateway stopped waiting, and the service may go on with the request")
+		o.note(statusLine(answer) + ": a gateway stopped waiting, and the service may go on with the request")
 	case answer.StatusCode/100 == 3 && location != "":
 		o.note("redirects are not followed; if this is the right address, make it the url: " + location)
-	case !succeeded && quoted != "": // the last line of JSON or HTML says nothing
+	case quoted != "": // the last line of JSON or HTML says nothing
 		o.note(quoted)
 	}
 }

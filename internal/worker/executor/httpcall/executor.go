@@ -123,7 +123,7 @@ func (e *Executor) call(ctx context.Context, a *executor.Attempt, out *output) (
 		return executor.NotStarted(err), resultNotSent
 	}
 	if call.OAuth == nil {
-		return e.send(ctx, transport, req, out)
+		return e.send(ctx, transport, req, &call, out)
 	}
 
 	key := tokenKey(a)
@@ -137,7 +137,7 @@ func (e *Executor) call(ctx context.Context, a *executor.Attempt, out *output) (
 	}
 	out.addSecrets(token)
 	req.Header.Set("Authorization", "Bearer "+token)
-	o, result := e.send(ctx, transport, req, out)
+	o, result := e.send(ctx, transport, req, &call, out)
 	switch o.Status {
 	case statusOf(http.StatusUnauthorized): // the token may have been revoked, so a new one can help
 		e.tokens.limitAge(key, 0)
@@ -150,7 +150,7 @@ func (e *Executor) call(ctx context.Context, a *executor.Attempt, out *output) (
 }
 
 // send sends a request on a connection of its own, and reads the answer.
-func (e *Executor) send(ctx context.Context, transport *http.Transport, req *http.Request, out *output) (run.Outcome, result) {
+func (e *Executor) send(ctx context.Context, transport *http.Transport, req *http.Request, call *job.HTTP, out *output) (run.Outcome, result) {
 	conn, err := e.connect(ctx, transport, req)
 	if err != nil {
 		return notSent(ctx, err, out)
@@ -175,10 +175,34 @@ func (e *Executor) send(ctx context.Context, transport *http.Transport, req *htt
 	if answer.StatusCode == http.StatusProxyAuthRequired && e.proxy.For(req.URL.Hostname()) != nil {
 		return notSent(ctx, egress.ProxyRefusal(answer.StatusCode), out)
 	}
-	// The body of a 101 is the connection itself, whose Read ignores ctx.
-	defer context.AfterFunc(ctx, func() { _ = answer.Body.Close() })()
+	return receive(ctx, answer, call, out)
+}
+
+// receive reads an answer, and decides the attempt by its status and by the patterns of call.
+func receive(ctx context.Context, answer *http.Response, call *job.HTTP, out *output) (run.Outcome, result) {
 	o, result := outcomeOf(answer, time.Now())
-	out.answer(ctx, answer, o.State == run.StateSucceeded)
+	body := &searchedBody{ReadCloser: answer.Body}
+	checksBody := o.State == run.StateSucceeded && call.ChecksBody()
+	if checksBody {
+		answer.Body = body
+	}
+	// The body of a 101 is the connection itself, whose Read ignores ctx.
+	defer context.AfterFunc(ctx, func() { _ = body.Close() })()
+	out.answer(ctx, answer)
+
+	if checksBody {
+		switch failure := body.failure(call, answer); {
+		case failure != "" && cancelled(ctx):
+			return executor.Cancelled(ctx), resultCancelled
+		case failure != "":
+			o.State, o.Reason, result = run.StateFailed, failure, resultRetryable
+		case body.truncated:
+			out.note(fmt.Sprintf("only the first %d MiB of the body was checked", maxSearched>>20))
+		}
+	}
+	if o.State != run.StateSucceeded {
+		out.cause(answer)
+	}
 	return o, result
 }
 

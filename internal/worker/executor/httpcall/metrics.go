@@ -11,7 +11,7 @@ type result string
 
 const (
 	resultSucceeded result = "succeeded"
-	resultRetryable result = "retryable" // 408, 429 or 5xx
+	resultRetryable result = "retryable" // 408, 429, 5xx, or a body that fails its check
 	resultPermanent result = "permanent" // any other status
 	resultUnknown   result = "unknown"
 	resultNotSent   result = "not_sent"

@@ -1,0 +1,59 @@
+package httpcall
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"regexp"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+)
+
+// maxSearched is how much of a body require_body and forbid_body search, in bytes.
+const maxSearched = 1 << 20
+
+// searchedBody keeps the first maxSearched bytes of a body while it is read.
+type searchedBody struct {
+	io.ReadCloser
+	data []byte
+	// truncated means that the body is longer than data.
+	truncated bool
+	err       error
+}
+
+// Read implements io.Reader.
+func (b *searchedBody) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	kept := min(n, maxSearched-len(b.data))
+	b.data = append(b.data, p[:kept]...)
+	b.truncated = b.truncated || kept < n
+	b.err = err
+	return n, err
+}
+
+// failure returns why the body fails the patterns of call, or "" if it passes. Call it after the body was read.
+func (b *searchedBody) failure(call *job.HTTP, answer *http.Response) string {
+	if !isPlain(answer) {
+		return "the response body cannot be checked, because it is compressed"
+	}
+	// The part that never came may have had the error that forbid_body is for.
+	if !b.truncated && !errors.Is(b.err, io.EOF) {
+		return "the response body cannot be checked, because it is incomplete"
+	}
+	searched := "the response body"
+	if b.truncated {
+		searched = fmt.Sprintf("the first %d MiB of the response body", maxSearched>>20)
+	}
+	forbidden, forbidErr := regexp.Compile(call.ForbidBody)
+	required, requireErr := regexp.Compile(call.RequireBody)
+	switch err := errors.Join(forbidErr, requireErr); {
+	case err != nil: // another program wrote the job's record
+		return "the response body cannot be checked: " + err.Error()
+	case call.ForbidBody != "" && forbidden.Match(b.data):
+		return fmt.Sprintf("%s matches forbid_body %#q", searched, call.ForbidBody)
+	case !required.Match(b.data):
+		return fmt.Sprintf("%s does not match require_body %#q", searched, call.RequireBody)
+	}
+	return ""
+}

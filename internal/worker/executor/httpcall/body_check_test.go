@@ -1,0 +1,63 @@
+package httpcall
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+func TestBodyPatterns(t *testing.T) {
+	padding := strings.Repeat(" ", maxSearched-len("done"))
+	for name, c := range map[string]struct {
+		service http.HandlerFunc
+		failure string
+		note    string
+	}{
+		"passes":            {service: answers(200, "all done")},
+		"forbidden":         {answers(200, "done, with an ERROR"), "the response body matches forbid_body `(?i)error`", "done, with an ERROR\n"},
+		"not found":         {answers(200, "busy"), "the response body does not match require_body `do?ne`", "busy\n"},
+		"empty":             {service: answers(204, ""), failure: "the response body does not match require_body `do?ne`"},
+		"at the limit":      {service: answers(200, padding+"done")},
+		"beyond the limit":  {service: answers(200, padding+" done"), failure: "the first 1 MiB of the response body does not match require_body `do?ne`"},
+		"error beyond that": {service: answers(200, padding+"done error"), note: "only the first 1 MiB of the body was checked\n"},
+		"compressed":        {service: answers(200, "done", "Content-Encoding", "gzip"), failure: "the response body cannot be checked, because it is compressed"},
+		"breaks off":        {service: answers(200, "done", "Content-Length", "100"), failure: "the response body cannot be checked, because it is incomplete"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a := get(serve(t, c.service).URL)
+			a.HTTP.RequireBody, a.HTTP.ForbidBody = "do?ne", "(?i)error"
+			r := do(t.Context(), local(t), a)
+			require.Equal(t, c.failure, r.Reason)
+			require.Equal(t, c.failure == "", r.State == run.StateSucceeded)
+			require.False(t, r.Permanent, "retries apply")
+			require.True(t, strings.HasSuffix(r.stderr, c.note), r.stderr)
+		})
+	}
+}
+
+func TestStatusDecidesBeforeTheBody(t *testing.T) {
+	a := get(serve(t, answers(404, "error")).URL)
+	a.HTTP.ForbidBody = "error"
+	r := do(t.Context(), local(t), a)
+	require.Equal(t, "it ended with HTTP 404", run.Ending(&r.Outcome))
+	require.True(t, r.Permanent)
+}
+
+func TestCancelDuringACheckedBody(t *testing.T) {
+	a := get(serve(t, func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.WriteString(w, "working")
+		_ = http.NewResponseController(w).Flush()
+		<-r.Context().Done()
+	}).URL)
+	a.HTTP.RequireBody = "done"
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	o := local(t).Run(ctx, a, func(string, []byte) { cancel() })
+	require.Equal(t, run.StateCancelled, o.State)
+}
