@@ -208,7 +208,7 @@ jobs:
     except_on: [holidays]
     blackouts:
       - name: year-end
-        from: 2026-12-31T12:00:00+01:00
+        from: 2026-12-31 12:00 # in the job's time zone
         to: 2027-01-04T08:00:00+01:00
 
   # This job has no schedule, so it only runs on request (belfry run cleanup).

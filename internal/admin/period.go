@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/localtime"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
 	"github.com/belfry-cron/belfry/internal/core/tzdata"
 )
@@ -61,7 +62,7 @@ func ParseBound(text string, zone *time.Location, now time.Time) (Bound, error) 
 	if !ok || name[0] >= '0' && name[0] <= '9' {
 		return Bound{}, wrong
 	}
-	if zone = namedZone(name, zone, near.First); zone == nil {
+	if zone = localtime.NamedZone(name, near.First, zone, time.Local); zone == nil {
 		return Bound{}, fmt.Errorf("%.60q is not a time, because the zone %q is unknown: %w", text, name, ErrUnknownZone)
 	}
 	b, _ := parseWall(words, zone, now) // the words are valid in every zone
@@ -155,8 +156,8 @@ func parseWall(words []string, zone *time.Location, now time.Time) (Bound, bool)
 		return Bound{StartOfDay(y, m, d, zone), next.Add(-time.Millisecond), next}, true
 	}
 	day, dayOK := parseDay(cmp.Or(strings.Join(words[:len(words)-1], " "), "today"), today)
-	clock, clockOK := parseClock(words[len(words)-1])
-	first, last := instantsOf(day.Add(clock), zone)
+	clock, clockOK := localtime.ParseClock(words[len(words)-1])
+	first, last := localtime.Instants(day.Add(clock), zone)
 	return Bound{first, last, first}, dayOK && clockOK
 }
 
@@ -166,10 +167,8 @@ func parseDay(text string, today time.Time) (time.Time, bool) {
 	if i := slices.Index([]string{"yesterday", "today", "tomorrow"}, strings.ToLower(text)); i >= 0 {
 		return time.Date(y, m, d+i-1, 0, 0, 0, 0, time.UTC), true
 	}
-	for _, layout := range []string{time.DateOnly, "2006/1/2"} {
-		if day, err := time.Parse(layout, text); err == nil {
-			return day, true
-		}
+	if day, ok := localtime.ParseDate(text); ok {
+		return day, true
 	}
 	var nearest time.Time
 	for year := y - 1; year <= y+1; year++ {
@@ -181,40 +180,10 @@ func parseDay(text string, today time.Time) (time.Time, bool) {
 	return nearest, !nearest.IsZero()
 }
 
-// parseClock returns the time since midnight that a clock shows.
-func parseClock(text string) (time.Duration, bool) {
-	for _, layout := range []string{time.TimeOnly, "15:04", "3:04PM", "3PM"} {
-		if at, err := time.Parse(layout, strings.ToUpper(text)); err == nil {
-			return at.Sub(time.Date(0, 1, 1, 0, 0, 0, 0, time.UTC)), true
-		}
-	}
-	return 0, false
-}
-
-// namedZone returns the zone that an offset or a name stands for, or nil. Abbreviations are not
-// unique, so it knows only those that usual or this host's zone has within a day of near.
-func namedZone(name string, usual *time.Location, near time.Time) *time.Location {
-	for _, layout := range []string{"Z07:00", "-0700", "-07"} {
-		if at, err := time.Parse(layout, name); err == nil {
-			_, offset := at.Zone()
-			return time.FixedZone(name, offset)
-		}
-	}
-	for _, zone := range []*time.Location{time.UTC, usual, time.Local} {
-		for _, days := range []int{-1, 1} {
-			if short, offset := near.AddDate(0, 0, days).In(zone).Zone(); strings.EqualFold(short, name) {
-				return time.FixedZone(short, offset)
-			}
-		}
-	}
-	zone, _ := tzdata.Load(cmp.Or(tzdata.Spelling(name), name)) // nil after an error
-	return zone
-}
-
 // IsClock reports whether a bound is a time without a day.
 func IsClock(text string) bool {
 	first, _, _ := strings.Cut(strings.TrimSpace(text), " ")
-	_, ok := parseClock(first)
+	_, ok := localtime.ParseClock(first)
 	return ok
 }
 
@@ -230,32 +199,8 @@ func ZoneOf(j *job.Job) (*time.Location, error) {
 // StartOfDay returns the first instant of a day, also in zones whose clocks skip or repeat
 // midnight. It normalises the date as time.Date does.
 func StartOfDay(year int, month time.Month, day int, zone *time.Location) time.Time {
-	first, _ := instantsOf(time.Date(year, month, day, 0, 0, 0, 0, time.UTC), zone)
+	first, _ := localtime.Instants(time.Date(year, month, day, 0, 0, 0, 0, time.UTC), zone)
 	return first
-}
-
-// instantsOf returns the first and the last instant at which clocks in zone show wall, which
-// is given in UTC. If they skip it, both are the end of the gap, as in schedules. time.Date
-// leaves both cases unspecified.
-func instantsOf(wall time.Time, zone *time.Location) (first, last time.Time) {
-	withOffsetAt := func(at time.Time) (time.Time, bool) {
-		_, offset := at.In(zone).Zone()
-		candidate := wall.Add(-time.Duration(offset) * time.Second).In(zone)
-		_, actual := candidate.Zone()
-		return candidate, actual == offset
-	}
-	first, early := withOffsetAt(wall.AddDate(0, 0, -1))
-	last, late := withOffsetAt(wall.AddDate(0, 0, 1))
-	switch {
-	case early && late:
-		return first, last
-	case early:
-		return first, first
-	case late:
-		return last, last
-	}
-	change, _ := first.ZoneBounds()
-	return change, change
 }
 
 // Period tells users which instants their bounds stand for.

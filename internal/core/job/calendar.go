@@ -60,10 +60,10 @@ type Blackout struct {
 func (b *Blackout) Fields(yield func(Field) bool) {
 	Declare(yield, []Field{
 		{Name: "name", Value: &b.Name, Required: true, Max: MaxCalendarName, RecordLimit: 256, Help: "The reason of a skipped due time is `blackout:` and this name."},
-		{Name: "from", Value: &b.From, Help: "The first instant of the window."},
+		{Name: "from", Value: &b.From, Help: "The first instant of the window. A job file can give a local time, such as `2026-12-31 02:00`."},
 		{Name: "to", Value: &b.To, Help: "The first instant after it."},
 		{Name: "weekly", Value: &b.Weekly, NotEmpty: true, RecordLimit: 4096, Help: "Instead of `from` and `to`: " + weeklyForm + "."},
-		{Name: "timezone", Value: &b.Timezone, NotEmpty: true, RecordLimit: 256, Unset: "the job's", Help: "The IANA time zone of `weekly`."},
+		{Name: "timezone", Value: &b.Timezone, NotEmpty: true, RecordLimit: 256, Unset: "the job's", Help: "The IANA time zone of `weekly`. In a job file, also that of local times in `from` and `to`."},
 	})
 }
 

@@ -64,6 +64,9 @@ type ZoneResult struct {
 	Hint     string
 }
 
+// Location returns the time zone, or UTC if its name is wrong.
+func (z ZoneResult) Location() *time.Location { return z.location }
+
 // NewChecker returns a Checker that knows the clusters. With nil, it accepts any.
 func NewChecker(clusters []string) *Checker {
 	return &Checker{clusters: clusters, zones: map[string]ZoneResult{}, schedules: map[expression]*schedule.Schedule{}}

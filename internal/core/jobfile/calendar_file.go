@@ -7,11 +7,9 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/dates"
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/schedule"
 	"github.com/belfry-cron/belfry/internal/core/suggest"
 	"github.com/belfry-cron/belfry/internal/core/textfile"
 )
@@ -383,6 +381,7 @@ func (p *parse) openBlackouts(y *yamlFile) {
 		}
 		all, clusters[i] = append(all, b), names
 	}
+	r.problems = append(r.problems, d.resolveLocalTimes(all, "", p.checker)...)
 	if p.fail(r.problems...); r.spent > r.room {
 		p.fail(y.source.problem(y.source.at(y.blackouts), "blackouts", fmt.Sprintf("with their aliases written out, they are longer than %d MiB", maxExpanded>>20), ""))
 		return
@@ -452,7 +451,7 @@ func (r *reader) windows(d *draft, field string, n *node) {
 		r.fail(d, r.source.at(n), field, "expected a list of windows, found "+found(n), `each with a name and weekly, or from and to`)
 		return
 	}
-	d.job.Blackouts = nil
+	d.job.Blackouts, d.localTimes = nil, nil
 	for i, item := range n.Items {
 		d.job.Blackouts = append(d.job.Blackouts, job.Blackout{})
 		r.entry(d, job.IndexPath(field, i), item, &d.job.Blackouts[i])
@@ -477,19 +476,6 @@ func (r *reader) names(d *draft, field string, n *node) []string {
 		names = append(names, name)
 	}
 	return names
-}
-
-func (r *reader) instant(d *draft, field string, n *node, into *time.Time) {
-	const form = "an instant with its offset, as 2026-12-24T18:00:00+01:00"
-	if !r.scalar(d, field, n, form) {
-		return
-	}
-	at, ok := schedule.SpeltInstant(n.Text)
-	if !ok || at.Nanosecond() != 0 || at.Unix() <= 0 {
-		r.fail(d, r.source.at(n), field, "expected "+form+", found "+job.Quote(n.Text), "")
-		return
-	}
-	*into = at.UTC()
 }
 
 // joinSplit removes folds within a character (RFC 5545, section 3.1).

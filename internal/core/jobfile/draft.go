@@ -23,6 +23,8 @@ type draft struct {
 	doubts  []Doubt
 	// impliesWindow is for Set.ImpliesWindow.
 	impliesWindow bool
+	// localTimes has the texts of blackouts that still need a time zone, by field.
+	localTimes map[string]string
 }
 
 // Fields declares the fields of the job, and those that only its file has.
@@ -36,7 +38,7 @@ func (d *draft) Fields(yield func(job.Field) bool) {
 // child returns a copy of d for a job that begins at at.
 func (d *draft) child(at span) *draft {
 	c := &draft{job: d.job, source: d.source, at: at, places: slices.Clone(d.places), broken: maps.Clone(d.broken), ignored: d.ignored, doubts: slices.Clone(d.doubts)}
-	c.defaults = d.places
+	c.defaults, c.localTimes = d.places, d.localTimes
 	cloneMaps(c)
 	return c
 }

@@ -229,6 +229,7 @@ func (p *parse) stopped() bool {
 
 // add checks a draft and adds it to the set.
 func (p *parse) add(d *draft) {
+	p.fail(d.resolveJobTimes(p.checker)...)
 	if extra := p.blackoutsOf(d.job.Cluster); len(extra) > 0 {
 		d.job.Blackouts = slices.Concat(d.job.Blackouts, extra)
 	}

@@ -216,7 +216,9 @@ func (y *yamlFile) read(p *parse) {
 	}
 	if y.defaults != nil {
 		r.readDefaults(base, y.defaults)
-		p.fail(base.checkDefaults(p.checker)...)
+		defaults := base.child(base.at) // each job reads the local times in its own zone
+		p.fail(defaults.resolveJobTimes(p.checker)...)
+		p.fail(defaults.checkDefaults(p.checker)...)
 	}
 	inherited := r.spent - p.spent
 	count := len(y.items) + len(cmp.Or(y.jobs, &node{}).Items)
