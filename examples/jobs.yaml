@@ -197,6 +197,8 @@ jobs:
         in_a_row: 5
       - when: [no_success, not_done]
         to: [chat, pager]
+      - when: output # whatever a run prints, as with cron's MAILTO
+        to: chat
     paused: true
 
   # Runs on working days, except on holidays and while the books are closed.

@@ -68,6 +68,8 @@ func occasion(n *Notice, clock func(time.Time) string) string {
 		return text
 	case job.WhenSucceeded:
 		return "the run due at " + due + " has succeeded"
+	case job.WhenOutput:
+		return printed(n, due)
 	case job.WhenLate:
 		if n.Failure != nil {
 			return "the run due at " + due + " " + n.Failure.Words("waits", clock)
@@ -124,6 +126,21 @@ func holdWords(n *Notice, clock func(time.Time) string) string {
 		return fmt.Sprintf("no longer muted, and still failing: %s in a row, most recently the run due at %s", failures(n.Count), clock(n.Due))
 	}
 	return ""
+}
+
+// printed describes an attempt with output. It mentions a failure, because a job may have no other rule.
+func printed(n *Notice, due string) string {
+	text := "the run due at " + due + " printed output"
+	if n.Host != "" {
+		text += " on " + n.Host
+	}
+	if n.Attempt > 1 {
+		text += fmt.Sprintf(" in attempt %d", n.Attempt)
+	}
+	if n.Outcome != nil && n.Outcome.State != StateSucceeded {
+		text += "; " + Ending(n.Outcome)
+	}
+	return text
 }
 
 func whyNotDone(n *Notice, clock func(time.Time) string) (text string) {

@@ -175,8 +175,8 @@ func placeholdersOf(notices []run.Notice, from origin) *placeholders {
 	for _, n := range notices {
 		if len(notices) == 1 {
 			outputs = append(outputs, outputOf(n.Outcome))
-		} else if cause := n.Outcome.Cause(); cause != "" {
-			outputs = append(outputs, n.Job+": "+cause)
+		} else if line := excerpt(&n); line != "" {
+			outputs = append(outputs, n.Job+": "+line)
 		}
 		n.Outcome = n.Outcome.WithoutOutput()
 		href, _ := from.link(&n)

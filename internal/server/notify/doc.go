@@ -26,6 +26,7 @@
 //	notices held while catching up       10,000; then the oldest is dispatched
 //	results that wait for Kafka          2,000; then reading pauses
 //	notices in a message                 20, one if each is an incident, or 10,000 in a summary
+//	output of an attempt in a mail       256 KiB, which the mail waits 10 s for
 //	the time for which a target fails    an hour; then notices of that age are given up
 //	the delay between two attempts       5 minutes, or up to 15 if the target asks for it
 //	the size of a response               16 KiB; the rest is ignored

@@ -104,7 +104,7 @@ func parseRecipients(to any) ([]*netmail.Address, error) {
 
 // emailOf returns the mail for notices. Of a job's text, only its name is in a header. The
 // same notices get the same Message-ID, by which mail programs detect a second delivery.
-func (t *Target) emailOf(notices []run.Notice, from origin, now time.Time) *mail.Msg {
+func (t *Target) emailOf(notices []run.Notice, outputs mailOutputs, from origin, now time.Time) *mail.Msg {
 	ids := []string{from.prefix, t.Name}
 	for i := range notices {
 		ids = append(ids, notices[i].ID)
@@ -122,7 +122,7 @@ func (t *Target) emailOf(notices []run.Notice, from origin, now time.Time) *mail
 	m.SetDateWithValue(now)
 	m.SetMessageIDWithValue(run.NoticeID(ids...) + sender[strings.LastIndexByte(sender, '@'):])
 	m.SetGenHeader("Auto-Submitted", "auto-generated") // RFC 3834: no out-of-office replies
-	m.SetBodyString(mail.TypeTextPlain, emailText(notices, from))
+	m.SetBodyString(mail.TypeTextPlain, emailText(notices, outputs, from))
 	return m
 }
 
@@ -133,22 +133,19 @@ func worst(notices []run.Notice) run.Notice {
 
 // emailText returns the body of a mail. Output is indented, which sets it apart from
 // Belfry's own words and links.
-func emailText(notices []run.Notice, from origin) string {
+func emailText(notices []run.Notice, outputs mailOutputs, from origin) string {
 	if isSummary(notices) {
 		return summary(notices, from) + "\n"
 	}
 	var b strings.Builder
 	for _, n := range notices {
-		output := outputOf(n.Outcome)
+		output := outputs.of(&n)
 		n.Outcome = n.Outcome.WithoutOutput()
 		fmt.Fprintf(&b, "%s: %s\n", oneLine(terminal.Plain(n.Job)), plainWords(&n))
 		if href, _ := from.link(&n); href != "" {
 			b.WriteString(href + "\n")
 		}
-		if output != "" {
-			b.WriteString("\n    " + strings.ReplaceAll(output, "\n", "\n    ") + "\n")
-		}
-		b.WriteString("\n")
+		b.WriteString(output + "\n")
 	}
 	return b.String()
 }

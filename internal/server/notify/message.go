@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
@@ -145,6 +146,14 @@ func outputOf(o *run.Outcome) string {
 	return strings.Trim(strings.Join(lines, "\n")+"\n"+last, "\n")
 }
 
+// excerpt returns the one line of output that a message with several notices has room for.
+func excerpt(n *run.Notice) string {
+	if n.When == job.WhenOutput && n.Outcome != nil {
+		return cmp.Or(n.Outcome.Cause(), run.LastLine(n.Outcome.Tail))
+	}
+	return n.Outcome.Cause()
+}
+
 // maxSlackOutput is the maximum size of the output in a message, in bytes.
 const maxSlackOutput = 1000
 
@@ -158,7 +167,7 @@ func (t *Target) slack(notices []run.Notice, from origin) ([]request, error) {
 		notices = nil
 	}
 	for _, n := range notices {
-		output := n.Outcome.Cause()
+		output := excerpt(&n)
 		if len(notices) == 1 {
 			output = tailOf(outputOf(n.Outcome), maxSlackOutput)
 		}
@@ -176,14 +185,14 @@ func (t *Target) slack(notices []run.Notice, from origin) ([]request, error) {
 	return []request{{nil, body}}, err
 }
 
-// isGoodNews reports whether an occasion opens no incident.
-func isGoodNews(when job.When) bool { return when == job.WhenRecovered || when == job.WhenSucceeded }
-
 func emoji(when job.When) string {
-	if isGoodNews(when) {
-		return "✅"
+	switch {
+	case when.Lasts():
+		return "❗"
+	case when == job.WhenOutput:
+		return "📄"
 	}
-	return "❗"
+	return "✅"
 }
 
 // tailOf returns the whole lines at the end of a text that fit into most bytes. If not even
@@ -211,7 +220,7 @@ func (t *Target) pagerDuty(notices []run.Notice, from origin) ([]request, error)
 		for _, incident := range n.Closes {
 			events = append(events, map[string]any{"event_action": "resolve", "dedup_key": incident})
 		}
-		if !isGoodNews(n.When) {
+		if n.When.Lasts() {
 			trigger := map[string]any{
 				"event_action": "trigger", "dedup_key": n.Incident, "client": "Belfry",
 				"payload": map[string]any{
@@ -256,7 +265,7 @@ func severity(when job.When) string {
 		return "error"
 	case job.WhenLate, job.WhenLong, job.WhenSkipped, run.WhenJoinFile:
 		return "warning"
-	case job.WhenRecovered, job.WhenSucceeded:
+	case job.WhenRecovered, job.WhenSucceeded, job.WhenOutput:
 	}
 	return "info"
 }

@@ -86,6 +86,6 @@ func TestEveryNoticeHasALink(t *testing.T) {
 			require.NoError(t, err)
 			require.Contains(t, string(all[0].body), fmt.Sprintf(form, want), kind)
 		}
-		require.Contains(t, emailText([]run.Notice{n}, from), "\n"+want+"\n")
+		require.Contains(t, emailText([]run.Notice{n}, nil, from), "\n"+want+"\n")
 	}
 }

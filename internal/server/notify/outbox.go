@@ -70,6 +70,7 @@ type outbox struct {
 	origin  origin
 	timing  timing
 	metrics *metrics
+	output  outputSource
 	started sync.Once
 	// wake announces an item, and retryNow ends a backoff. mended is that of the Service.
 	wake, retryNow, mended chan struct{}
@@ -415,7 +416,11 @@ func (o *outbox) send(ctx context.Context, batch []*item) (err error) {
 		return errNoTarget
 	}
 	if t.Kind == KindEmail {
-		return sender.sendEmail(ctx, t, t.emailOf(noticesOf(batch), o.origin, time.Now()), batch[0].deferred)
+		notices := noticesOf(batch)
+		reading, cancel := context.WithTimeout(ctx, o.timing.requestTimeout)
+		defer cancel()
+		outputs := o.output.forMail(reading, notices)
+		return sender.sendEmail(ctx, t, t.emailOf(notices, outputs, o.origin, time.Now()), batch[0].deferred)
 	}
 	requests, err := t.requests(noticesOf(batch), o.origin, time.Now())
 	if err != nil {

@@ -96,14 +96,14 @@ func TestPagerDutyOpensAndClosesIncidents(t *testing.T) {
 		tell(n)
 		tell(n) // delivered twice, it is the same incident
 	}
-	require.Len(t, p.incidents, len(job.Whens())-2, "a success opens none")
+	require.Len(t, p.incidents, len(job.Whens())-3, "a recovery, a success and output open none")
 	over := run.Notice{When: job.WhenRecovered, ID: "y", Job: "a"}
 	for incident := range p.incidents {
 		over.Closes = append(over.Closes, incident)
 	}
 	tell(over)
 	require.Empty(t, p.incidents)
-	require.Equal(t, 3*(len(job.Whens())-2), p.events)
+	require.Equal(t, 3*(len(job.Whens())-3), p.events)
 }
 
 // TestPagerDutyRefusesAnotherKey checks that the notice is given up with a

@@ -31,6 +31,7 @@ type Options struct {
 	Kafka    kafka.Options
 	Names    topic.Names
 	Settings Settings
+	Output   OutputReader // without it, mail only has the end of an output
 	Registry prometheus.Registerer
 	Log      *slog.Logger
 }

@@ -76,6 +76,9 @@ func summary(notices []run.Notice, from origin) string {
 	if more := len(jobs) - summaryLines; more > 0 {
 		lines = append(lines, fmt.Sprintf("… and %d more, which \"belfry notices\" lists.", more))
 	}
+	if byWhen[job.WhenOutput] > 0 {
+		lines = append(lines, "A summary does not include output. Each run's log has it.")
+	}
 	return strings.Join(lines, "\n")
 }
 

@@ -127,6 +127,8 @@ func whenMark(w job.When) mark {
 	switch w {
 	case job.WhenRecovered, job.WhenSucceeded:
 		return mark{good, word}
+	case job.WhenOutput:
+		return mark{none, word}
 	case job.WhenLate, job.WhenLong, job.WhenSkipped:
 		return mark{late, word}
 	case job.WhenFailed, job.WhenFailing, job.WhenMissed, job.WhenNoSuccess, job.WhenNotDone:
