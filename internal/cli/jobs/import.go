@@ -28,6 +28,7 @@ type ImportCmd struct {
 	User           string   `placeholder:"NAME" help:"User of the jobs, for tables without a column for it."`
 	Timezone       string   `placeholder:"ZONE" help:"Time zone of the tables (default: this host's)."`
 	Cluster        string   `placeholder:"NAME" help:"Cluster of all jobs (default: the first one of the job file)."`
+	Recommended    bool     `help:"Use the newer conversions: --script-names, a mail of the output for MAILTO, and one job for a timer with several OnCalendar lines. Use it for every import of a source, or for none."`
 	ScriptNames    bool     `help:"Name each job after its script, such as backup, and not after its first program, such as bash. Use it for every import of a table, or for none."`
 	KubernetesJobs bool     `help:"Let the job of a CronJob run as a Kubernetes Job from the CronJob's template, not as a command on a worker."`
 	Root           string   `default:"/" placeholder:"DIR" predictor:"file" help:"Folder with the files of another host, such as an image or a backup."`
@@ -40,9 +41,9 @@ type ImportCmd struct {
 
 func (ImportCmd) Help() string {
 	return "Writes a job file with the same due times. Comments in it say what Belfry cannot do. The command does not need Kafka and changes nothing on this host.\n\n" +
-		"Examples:\n\n    belfry import > host.yaml\n    belfry import /etc/crontab /etc/cron.d /etc/cron.daily -o host.yaml\n" +
-		"    ssh root@web1 belfry import --pack > web1.tgz\n    belfry import web1.tgz web2.tgz -o hosts.yaml\n" +
-		"    crontab -l | belfry import - --user alice\n    kubectl get cronjobs -A -o yaml | belfry import - --kubernetes-jobs"
+		"Examples:\n\n    belfry import --recommended > host.yaml\n    belfry import --recommended /etc/crontab /etc/cron.d /etc/cron.daily -o host.yaml\n" +
+		"    ssh root@web1 belfry import --pack > web1.tgz\n    belfry import --recommended web1.tgz web2.tgz -o hosts.yaml\n" +
+		"    crontab -l | belfry import --recommended - --user alice\n    kubectl get cronjobs -A -o yaml | belfry import - --kubernetes-jobs"
 }
 
 // Validate is called by kong.
@@ -111,7 +112,10 @@ func (c *ImportCmd) options(s *cmdutil.Session, host, zone string, known bool) i
 	if !known && c.Timezone == "" {
 		s.Note("%s's time zone is unknown, so the tables are read in %s; --timezone sets another one", host, zone)
 	}
-	return importer.Options{Zone: cmp.Or(c.Timezone, zone), Cluster: c.Cluster, KubernetesJobs: c.KubernetesJobs, ScriptNames: c.ScriptNames}
+	return importer.Options{
+		Zone: cmp.Or(c.Timezone, zone), Cluster: c.Cluster, KubernetesJobs: c.KubernetesJobs,
+		ScriptNames: c.ScriptNames || c.Recommended, MailOutput: c.Recommended, ScheduleLists: c.Recommended,
+	}
 }
 
 // write prints the result, or writes it to --out, which must not exist yet.

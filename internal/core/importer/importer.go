@@ -74,6 +74,12 @@ type Options struct {
 
 	// ScriptNames names the job of a line after its script, not after an interpreter or a preparing command.
 	ScriptNames bool
+
+	// MailOutput makes MAILTO notify of output too, not only of failed runs.
+	MailOutput bool
+
+	// ScheduleLists makes one job with a list of schedules of a timer with several OnCalendar lines.
+	ScheduleLists bool
 }
 
 // Table is the result: jobs, and remarks about lines that could not become

@@ -10,7 +10,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 )
 
-// mailTo handles MAILTO: the jobs below it notify an email target of failed runs. Only
+// mailTo handles MAILTO: the jobs below it notify an email target. Only
 // servers know addresses, so a comment says which target to add to their settings.
 func (t *table) mailTo(value string) {
 	recipients := strings.FieldsFunc(value, func(r rune) bool { return r == ',' || r == ' ' || r == '\t' })
@@ -20,13 +20,19 @@ func (t *table) mailTo(value string) {
 		return
 	}
 	name := mailTarget(strings.Join(recipients, ","))
-	t.base.Notify = []job.Notify{{When: []job.When{job.WhenFailed}, To: []string{name}}}
+	when := []job.When{job.WhenFailed}
+	meaning := "MAILTO becomes notify: a mail for each failed run, where cron sends one for any output."
+	if t.r.options.MailOutput {
+		when = append(when, job.WhenOutput)
+		meaning = "MAILTO becomes notify: a mail for any output, as with cron, and for each failed run."
+	}
+	t.base.Notify = []job.Notify{{When: when, To: []string{name}}}
 	quoted := make([]string, len(recipients))
 	for i, to := range recipients {
 		quoted[i] = strconv.Quote(to)
 	}
 	remarks := []string{
-		"MAILTO becomes notify: a mail for each failed run, where cron sends one for any output.",
+		meaning,
 		"Add this to the targets of --notices, with your mail server and sender:",
 		fmt.Sprintf(`  %s: {kind: email, url: "smtp://HOST", from: SENDER, to: [%s]}`, name, strings.Join(quoted, ", ")),
 	}

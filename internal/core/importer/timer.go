@@ -22,6 +22,7 @@ type conversion struct {
 	remarks  []string
 	warnings []string // the remarks that are also notes
 	service  string   // the one that a timer starts
+	lists    bool     // Options.ScheduleLists
 }
 
 func (t *conversion) remark(format string, args ...any) {
@@ -36,7 +37,7 @@ func (t *conversion) warn(format string, args ...any) {
 
 // timer converts a timer, either whole or not at all: it can only be switched off as a whole.
 func (r *reader) timer(f File) {
-	t := &conversion{unit: f.timer, owner: f.User}
+	t := &conversion{unit: f.timer, owner: f.User, lists: r.options.ScheduleLists}
 	if r.seen[f.Name+" "+t.name] {
 		return
 	}
@@ -92,7 +93,7 @@ func (r *reader) switchOff(t *conversion, name string) {
 }
 
 func (t *conversion) jobs(j job.Job) (jobs []job.Job, err error) {
-	var events []event
+	var events []eventList
 	every := t.interval()
 	if every > 0 {
 		t.warn("The timer counts from its last start. The job has the same interval at fixed times, and no extra start after a boot.")
@@ -164,8 +165,8 @@ func (t *conversion) interval() (every time.Duration) {
 	return every
 }
 
-// events returns when the timer elapses.
-func (t *conversion) events(zone string) ([]event, error) {
+// events returns when the timer elapses, with a list for each job.
+func (t *conversion) events(zone string) ([]eventList, error) {
 	var events []event
 	var monotonic []string
 	known := t.specifiers(t.owner)
@@ -187,24 +188,24 @@ func (t *conversion) events(zone string) ([]event, error) {
 		t.remark("OnCalendar=%s", value)
 		events = append(events, e)
 	}
-	events, exact := disjoint(events)
+	lists, exact := splitIntoJobs(events, t.lists)
 	switch counts := strings.Join(monotonic, ", "); {
-	case len(events) > maxEvents:
+	case len(lists) > maxEvents:
 		return nil, tooMany
-	case len(events) == 0 && counts == "":
+	case len(lists) == 0 && counts == "":
 		return nil, errors.New("the timer " + t.name + " never elapses.")
-	case len(events) == 0:
+	case len(lists) == 0:
 		return nil, errors.New("the timer is monotonic (" + counts + "), so it has no due times. Keep it, or write a job with @every.")
 	case counts != "":
 		t.warn("Not converted: the further, monotonic starts by %s.", counts)
 	}
-	if len(events) > 1 {
-		t.warn("These times take %d jobs. Unlike with systemd, one can start while another still runs.", len(events))
+	if len(lists) > 1 {
+		t.warn("These times take %d jobs. Unlike with systemd, one can start while another still runs.", len(lists))
 	}
 	if !exact {
 		t.warn("If two of the lines match the same instant, the command runs twice; systemd runs it once.")
 	}
-	return events, nil
+	return lists, nil
 }
 
 // span returns a setting that is a time span, or 0.
