@@ -369,6 +369,7 @@ jobs:
     schedule: ["30 7 * * 1-5", "0 10 * * 6,0"]
     command: /srv/shop/export
     env_file: /srv/shop/.env
+    output_limit: 16Mi # keeps more than the first MiB of its output
     paused: true
 
   # Long or compute-heavy runs take slots of their own (--heavy-slots), so that the

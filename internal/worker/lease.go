@@ -54,7 +54,7 @@ func (w *worker) executeAdoptable(ctx context.Context, r run.Run, a executor.Att
 	}
 	out, goesOn := w.newOutput(r), false
 	out.seq = r.Takeovers * takeoverSeq
-	stream := executor.NewStream(executor.Limits{}, func(chunk run.Output) {
+	stream := executor.NewStream(a.OutputLimits(), func(chunk run.Output) {
 		chunk.Last = chunk.Last && !goesOn
 		out.send(chunk)
 	})

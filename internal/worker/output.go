@@ -1,11 +1,14 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/belfry-cron/belfry/internal/clock"
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -21,7 +24,25 @@ const (
 	// outputLinger is how long chunks of several runs gather before they are sent. It
 	// is too short to be noticed by people who follow a run.
 	outputLinger = 20 * time.Millisecond
+
+	// largeOutputBytes is the part of the buffer that output beyond job.DefaultOutputLimit
+	// may fill. The rest stays free for other runs.
+	largeOutputBytes = 8 << 20
+	// largeOutputWait is how long such output waits for room before Kafka counts as stalled.
+	largeOutputWait = 5 * time.Second
 )
+
+// DefaultMaxOutput is the default of Commands.MaxOutput.
+const DefaultMaxOutput = 64 * job.MiB
+
+// outputLimit returns the output_limit of r, or this worker's maximum if that is lower.
+func (w *worker) outputLimit(r *run.Run) job.Size {
+	most := cmp.Or(w.o.Commands.MaxOutput, DefaultMaxOutput)
+	if r.OutputLimit > most {
+		w.o.Log.Warn("output_limit is above --max-output, which applies instead", "job", r.Job, "output_limit", r.OutputLimit.String(), "max_output", most.String())
+	}
+	return min(r.OutputLimit, most)
+}
 
 func outputLimits() []kgo.Opt {
 	return []kgo.Opt{
@@ -32,7 +53,7 @@ func outputLimits() []kgo.Opt {
 	}
 }
 
-// output writes the output of one attempt. It never waits for Kafka: a chunk that does
+// output writes the output of one attempt. A chunk that does
 // not fit the buffer is dropped, and the next one says how many bytes are missing.
 type output struct {
 	w        *worker
@@ -40,6 +61,8 @@ type output struct {
 	seq      int
 	missing  int64  // cut since the last chunk that was taken
 	cutBytes int64  // cut in all
+	sent     int64  // passed to send in all
+	stalled  bool   // a wait for room has timed out, and there has been no room since
 	taken    func() // called when Kafka has the present chunk; may be nil
 }
 
@@ -48,8 +71,11 @@ func (w *worker) newOutput(r run.Run) *output { return &output{w: w, r: r} }
 // send writes one chunk. The last chunk is always written, if only to say how many bytes
 // are missing. Calls must not overlap.
 func (o *output) send(chunk run.Output) {
-	cl := o.w.outputs.Client()
-	room := cl.BufferedProduceBytes() <= maxOutputBytes && cl.BufferedProduceRecords() <= maxOutputChunks
+	o.sent += int64(len(chunk.Data))
+	room := o.hasRoom(maxOutputBytes)
+	if o.r.OutputLimit > job.DefaultOutputLimit && o.sent > int64(job.DefaultOutputLimit) {
+		room = o.awaitRoom()
+	}
 	if !room {
 		n := int64(len(chunk.Data))
 		o.missing += n + chunk.CutBytes // the outcome counts the latter already
@@ -63,6 +89,27 @@ func (o *output) send(chunk run.Output) {
 	if room {
 		o.produce(chunk)
 	}
+}
+
+func (o *output) hasRoom(bufferBytes int64) bool {
+	cl := o.w.outputs.Client()
+	return cl.BufferedProduceBytes() <= bufferBytes && cl.BufferedProduceRecords() <= maxOutputChunks
+}
+
+// awaitRoom slows a command down to Kafka's pace, and reports whether there is room for its next chunk.
+// A command that prints a large file outruns any Kafka, and would lose most of what its output_limit
+// asks for. During an outage the command waits only once.
+func (o *output) awaitRoom() bool {
+	ctx, cancel := context.WithTimeout(context.Background(), largeOutputWait)
+	defer cancel()
+	for !o.hasRoom(largeOutputBytes) {
+		if o.stalled || !clock.Sleep(ctx, outputLinger) {
+			o.stalled = true
+			return false
+		}
+	}
+	o.stalled = false
+	return true
 }
 
 func (o *output) produce(chunk run.Output) {

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/worker"
@@ -87,5 +88,54 @@ func TestOutputWithoutKafka(t *testing.T) {
 			require.EqualValues(t, floodBytes+len("the end"), written[id]+cut[id])
 			require.Equal(t, cutSaid[id], cut[id], "the outcome and the chunks agree")
 		}
+	})
+}
+
+// largeFlood prints 48 MiB at once, which is more than the worker buffers.
+type largeFlood struct{ began, letGo, written chan struct{} }
+
+const largeFloodBytes = 48 << 20
+
+func (*largeFlood) Capabilities() run.Capabilities { return run.Capabilities{} }
+
+func (f *largeFlood) Run(_ context.Context, _ executor.Attempt, out executor.Output) run.Outcome {
+	close(f.began)
+	<-f.letGo
+	started := time.Now().UTC()
+	out(executor.Stdout, bytes.Repeat([]byte("x"), largeFloodBytes))
+	close(f.written)
+	return run.Outcome{State: run.StateSucceeded, StartedAt: started, EndedAt: time.Now().UTC()}
+}
+
+// startLargeFlood starts a run with an output_limit of 64 MiB, on a worker that keeps 40.
+func startLargeFlood(w *world) (*largeFlood, run.Run) {
+	f := &largeFlood{began: make(chan struct{}), letGo: make(chan struct{}), written: make(chan struct{})}
+	w.start(f, func(o *worker.Options) { o.Commands.MaxOutput = 40 * job.MiB })
+	r := newRun("large", 0)
+	r.OutputLimit = 64 * job.MiB
+	w.stage(r)
+	<-f.began
+	return f, r
+}
+
+func TestOutputLimitIsKeptUpToTheMaximum(t *testing.T) {
+	inWorld(t, func(w *world) {
+		f, r := startLargeFlood(w)
+		close(f.letGo)
+		const tail = 64 << 10
+		require.EqualValues(t, largeFloodBytes-40<<20-tail, w.awaitEvent(run.EventFinished, r).Outcome.OutputCutBytes)
+	})
+}
+
+func TestLargeOutputDoesNotWaitOutAnOutage(t *testing.T) {
+	inWorld(t, func(w *world) {
+		f, r := startLargeFlood(w)
+		heal := w.fault(kmsg.Produce.Int16())
+		close(f.letGo)
+		<-f.written
+		require.NotZero(t, heal(), "the fault did not land")
+		outcome := w.awaitEvent(run.EventFinished, r).Outcome
+		require.Less(t, outcome.EndedAt.Sub(outcome.StartedAt), time.Minute)
+		require.Greater(t, outcome.OutputCutBytes, int64(40<<20), "most of the buffer stays free for other runs")
 	})
 }

@@ -22,6 +22,7 @@ func (w *worker) execute(ctx context.Context, e claim.Exec, decided claim.Now) {
 		Job: r.Job, RunID: string(r.ID), Attempt: r.Attempt, Due: r.Due, DueOffset: r.DueOffset, Fence: r.Fence, Cluster: r.Cluster, Worker: w.o.Name,
 	}}
 	a.TraceParent = w.traceParent(&r)
+	a.OutputLimit = w.outputLimit(&r)
 	if p := w.o.Commands.Rules.Policy; p != nil {
 		a.AllowedEnvFiles = p.EnvFiles
 	}
@@ -58,7 +59,7 @@ func (w *worker) execute(ctx context.Context, e claim.Exec, decided claim.Now) {
 	default:
 		a.TimeLeft = w.timeLeft(&r)
 		out := w.newOutput(r)
-		stream := executor.NewStream(executor.Limits{}, out.send)
+		stream := executor.NewStream(a.OutputLimits(), out.send)
 		outcome := w.run(ctx, &r, a, stream.Output)
 		if w.returnUnavailable(&r, &outcome) {
 			return

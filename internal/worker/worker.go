@@ -120,6 +120,9 @@ type Commands struct {
 	// job names a user. Setuid: programs such as sudo can give commands privileges.
 	Privileged, Setuid bool
 
+	// MaxOutput caps the output_limit of jobs. Zero means DefaultMaxOutput.
+	MaxOutput job.Size
+
 	// OutputLog gets their output too, and Tracer their spans. Either may be nil.
 	OutputLog *outputlog.Log
 	Tracer    *Tracer

@@ -87,6 +87,10 @@ func newOutput(id run.ID, attempt int, each func(run.Output) error) *output {
 
 // take handles a record of the topic, unless it has done so before.
 func (o *output) take(r *kgo.Record) error {
+	// Another run in the partition may have printed 64 MiB, which would take seconds to decode.
+	if len(r.Key) > 0 && string(r.Key) != string(o.id) {
+		return nil
+	}
 	chunk, err := topic.DecodeOutput(r.Value)
 	wanted := err == nil && chunk.Run == o.id && (o.attempt == 0 || chunk.Attempt == o.attempt)
 	if !wanted || r.Offset < o.next[r.Partition] {

@@ -22,6 +22,7 @@ type commandFlags struct {
 	RunMemory     string   `placeholder:"SIZE" env:"BELFRY_RUN_MEMORY" help:"Most memory of a run, such as 512Mi, if its job sets none."`
 	RunPids       int      `placeholder:"N" env:"BELFRY_RUN_PIDS" help:"Most processes of a run, if its job sets none."`
 	RunDisk       string   `placeholder:"SIZE" env:"BELFRY_RUN_DISK" help:"Largest file that a run may write, if its job sets none."`
+	MaxOutput     string   `placeholder:"SIZE" env:"BELFRY_MAX_OUTPUT" help:"Most output that an attempt keeps, whatever its job's output_limit says (default: 64Mi)."`
 	SecretsDir    string   `placeholder:"DIR" env:"BELFRY_SECRETS_DIR" help:"Folder with the values of secrets: that of db/password is in DIR/db/password."`
 	SecretsHelper []string `placeholder:"ARG" env:"BELFRY_SECRETS_HELPER" help:"Program, with arguments, that gets the name of a secret and prints its value."`
 }
@@ -40,6 +41,7 @@ func (f *commandFlags) commands(s *cmdutil.Session) (app.Commands, error) {
 		{"--memory", f.Memory, &c.Room.Memory},
 		{"--run-memory", f.RunMemory, &c.Room.Run.Memory},
 		{"--run-disk", f.RunDisk, &c.Room.Run.Disk},
+		{"--max-output", f.MaxOutput, &c.MaxOutput},
 	} {
 		if size.text == "" {
 			continue
@@ -48,6 +50,9 @@ func (f *commandFlags) commands(s *cmdutil.Session) (app.Commands, error) {
 		if *size.into, err = job.ParseSize(size.text); err != nil {
 			return c, fmt.Errorf("%s: %w", size.flag, err)
 		}
+	}
+	if f.MaxOutput != "" && c.MaxOutput < job.DefaultOutputLimit {
+		return c, fmt.Errorf("--max-output: %s is less than %s, which every job keeps", f.MaxOutput, job.DefaultOutputLimit)
 	}
 	if min(f.CPUs, f.RunCPU, float64(f.RunPids)) < 0 {
 		return c, fmt.Errorf("--cpus %v, --run-cpu %v and --run-pids %d: none may be negative", f.CPUs, f.RunCPU, f.RunPids)

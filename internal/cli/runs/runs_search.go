@@ -179,31 +179,41 @@ func withOutput(ctx context.Context, s *cmdutil.Session, k admin.Inspector, runs
 	})
 	s.Progress.Say("searching the output")
 	found := []ledger.Run{}
+	var cut []string
 	for i := 0; i < len(runs) && (limit <= 0 || len(found) < limit); i++ {
 		if i == maxOutputsSearched {
 			s.Note("--text searched the latest %d of %d runs; other filters select which", i, len(runs))
 			break
 		}
-		has, err := outputContains(ctx, k, admin.RefOf(&runs[i]), text)
+		result, err := searchOutput(ctx, k, admin.RefOf(&runs[i]), text)
 		if err != nil {
 			return nil, err
 		}
-		if has {
+		if result.found {
 			found = append(found, runs[i])
+		} else if result.cut {
+			cut = append(cut, render.Short(runs[i].ID))
 		}
+	}
+	if len(cut) > 0 {
+		s.Note("the output of %s is cut, so --text could not search all of it", run.JobList(cut))
 	}
 	return found, nil
 }
 
-// outputContains reports whether the output of a run contains text, ignoring case.
-func outputContains(ctx context.Context, k admin.Inspector, r admin.RunRef, text string) (has bool, err error) {
+// searchResult says whether an output contains a text, and whether a part of the output was not kept.
+type searchResult struct{ found, cut bool }
+
+// searchOutput looks for text in the output of a run, ignoring case.
+func searchOutput(ctx context.Context, k admin.Inspector, r admin.RunRef, text string) (result searchResult, err error) {
 	want := bytes.ToLower([]byte(text))
 	tails := map[string][]byte{} // by stream, for a text that spans records
 	err = k.Output(ctx, r, 0, func(o run.Output) error {
 		data := append(tails[o.Stream], o.Data...)
-		has = has || bytes.Contains(bytes.ToLower(data), want)
+		result.found = result.found || bytes.Contains(bytes.ToLower(data), want)
+		result.cut = result.cut || o.CutBytes > 0
 		tails[o.Stream] = data[max(0, len(data)-len(text)):]
 		return nil
 	})
-	return has, err
+	return result, err
 }

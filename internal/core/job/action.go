@@ -37,7 +37,12 @@ type Action struct {
 
 	ExitCodes ExitCodes `json:"exit_codes,omitzero"`
 	EnvFile   []string  `json:"env_file,omitempty"`
+
+	OutputLimit Size `json:"output_limit_bytes,omitzero"`
 }
+
+// DefaultOutputLimit is how much of the beginning of its output an attempt keeps, unless its job asks for more.
+const DefaultOutputLimit = MiB
 
 // Fields declares the fields of an action.
 func (a *Action) Fields(yield func(Field) bool) {
@@ -77,6 +82,10 @@ func (a *Action) Fields(yield func(Field) bool) {
 		},
 		{Name: "timeout", Value: &a.Timeout, Unset: "no limit; `" + FormatDuration(DefaultHTTPTimeout) + "` for `http`", Help: "How long an attempt may run."},
 		{Name: "exit_codes", Value: &a.ExitCodes, Page: "jobs/jobs.md#exit-codes", Help: "What exit codes other than 0 mean."},
+		{
+			Name: "output_limit", Value: &a.OutputLimit, Default: DefaultOutputLimit, Implied: true, Min: float64(DefaultOutputLimit), Max: float64(GiB),
+			Page: "jobs/output.md#how-much-is-kept", Help: "How much of the beginning of an attempt's output is kept, up to the worker's `--max-output`.",
+		},
 	})
 }
 

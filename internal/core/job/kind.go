@@ -42,7 +42,7 @@ type Properties struct {
 func (k Kind) Properties() Properties {
 	const ofCommands = "stdin env_file working_dir user linger isolation image volumes network resources class on_worker_exit"
 	command := Properties{unused: "volumes network", unusedWhy: "is only for a container", unusedHint: "add isolation: container"}
-	call := Properties{Call: true, unused: ofCommands + " env secrets outputs exit_codes", unusedHint: "remove it; it is for commands"}
+	call := Properties{Call: true, unused: ofCommands + " env secrets outputs exit_codes output_limit", unusedHint: "remove it; it is for commands"}
 	switch k {
 	case KindExec:
 	case KindMicroVM:

@@ -79,6 +79,7 @@ func recordVersion(a *Action, r RunFeatures, s schedulerFeatures) int {
 		{Version8, s.pausesAfterFailures},
 		{Version8, s.notifiesOfOutput},
 		{Version8, a.HTTP.ChecksBody()},
+		{Version8, a.OutputLimit > 0},
 	}
 	version := Version1
 	for _, row := range table {

@@ -13,6 +13,7 @@ func TestWorkersMustReadVersion8(t *testing.T) {
 	for _, fields := range []string{
 		`http: {url: 'https://shop', require_body: '"ok":\s*true'}`,
 		`http: {url: 'https://shop', forbid_body: '(?i)error', placeholders: true}`,
+		"command: x\noutput_limit: 16Mi",
 	} {
 		j, err := parseJob("", fields)
 		require.NoError(t, err, fields)
@@ -31,6 +32,8 @@ func TestVersion8Problems(t *testing.T) {
 		{call("forbid_body: ''"), "is empty"},
 		{call("forbid_body: " + strings.Repeat("x", 501)), "more than 500"},
 		{call("method: HEAD, require_body: ok"), "the response to HEAD has no body"},
+		{"command: x\noutput_limit: 4Ki", "4Ki is not between 1Mi and 1Gi"},
+		{"http: {url: 'https://shop'}\noutput_limit: 16Mi", "output_limit: means nothing with http"},
 	} {
 		_, err := parseJob("", c.fields)
 		require.ErrorContains(t, err, c.want, c.fields)

@@ -85,8 +85,8 @@ func (r *Renderer) Flush() (Line, bool) {
 // character handles a character outside of any sequence.
 func (r *Renderer) character(lines []Line, c rune, raw []byte) []Line {
 	switch {
-	case c == '\t':
-		r.plain("\t", 1)
+	case needsNoEscape(c):
+		r.plain(string(raw), 1)
 	case c == utf8.RuneError && len(raw) == 1:
 		r.sign(fmt.Sprintf(`\x%02X`, raw[0]), 1)
 	case c < 0x20:
@@ -103,6 +103,18 @@ func (r *Renderer) character(lines []Line, c rune, raw []byte) []Line {
 		r.continues = true
 	}
 	return lines
+}
+
+// needsNoEscape reports whether c is ASCII that HTML shows as it is. A search renders the whole
+// log, and looking up each character of 64 MiB in Unicode's tables would take most of its time.
+func needsNoEscape(c rune) bool {
+	switch c {
+	case '<', '>', '&', '\'', '"':
+		return false
+	case '\t':
+		return true
+	}
+	return c >= ' ' && c <= '~'
 }
 
 // hidden reports whether a character is invisible or moves other characters:

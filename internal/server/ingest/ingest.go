@@ -20,6 +20,8 @@ import (
 const (
 	// batchRecords is the maximum number of records that are folded at once.
 	batchRecords = 10_000
+	// batchBytes ends a batch early. A run with a large output_limit would otherwise have all its output in one.
+	batchBytes = 4 << 20
 	// pollWait is how long to wait for records before the history may delete
 	// old data. prunePoll is the wait between two steps of that.
 	pollWait  = time.Second
@@ -167,7 +169,7 @@ func (t *Ingester) read(ctx context.Context, cl *kgo.Client) error {
 			if err := t.fold(ctx, records); err != nil {
 				return err
 			}
-			next = throttleAfter(began, len(records) < batchRecords && t.Progress().Ready)
+			next = throttleAfter(began, !isFull(records) && t.Progress().Ready)
 		}
 		more, err := t.prune(ctx)
 		if err != nil {
@@ -214,10 +216,19 @@ func (t *Ingester) gather(ctx context.Context, cl *kgo.Client, wait time.Duratio
 			next = throttle{time.Now().Add(maxThrottle)}
 		}
 		records = append(records, fresh...)
-		if wait = next.remaining(); wait <= 0 || len(records) >= batchRecords {
+		if wait = next.remaining(); wait <= 0 || isFull(records) {
 			return records, nil
 		}
 	}
+}
+
+// isFull reports whether a batch has reached one of its limits.
+func isFull(batch []history.Record) bool {
+	bytes := 0
+	for i := range batch {
+		bytes += len(batch[i].Value)
+	}
+	return len(batch) >= batchRecords || bytes >= batchBytes
 }
 
 // poll waits at most wait for records, and returns no more than most.

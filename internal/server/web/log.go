@@ -42,7 +42,7 @@ func (l *logRenderer) add(o run.Output) []logLine {
 	}
 	if o.CutBytes > 0 {
 		out = append(out, l.flush()...)
-		out = append(out, said(size(o.CutBytes)+" are left out here: the command wrote more than is kept"))
+		out = append(out, cutLine(o.CutBytes))
 	}
 	if len(o.Data) > 0 {
 		out = append(out, linesOf(o.Stream, l.stream(o.Stream).Write(o.Data))...)
@@ -94,6 +94,13 @@ func linesOf(stream string, lines []terminal.Line) []logLine {
 
 func said(text string) logLine {
 	return logLine{Class: noteLine, HTML: template.HTML(template.HTMLEscapeString(text))}
+}
+
+// cutLine stands for output that was not kept. The page's script leaves the search of such a log to the server.
+func cutLine(bytes int64) logLine {
+	line := said(size(bytes) + " are left out here: the command wrote more than is kept")
+	line.HTML = "<span data-cut>" + line.HTML + "</span>"
+	return line
 }
 
 // earlierLine stands for the part of a log that a page leaves out.

@@ -31,6 +31,7 @@ type logPage struct {
 	bytes            int
 	matches          int // in the whole log
 	earlier, later   bool
+	missing          int64 // bytes of output that the log lacks
 }
 
 // placedLine is a line with its place in the whole log.
@@ -101,7 +102,7 @@ func (p *logPage) markup() []byte {
 }
 
 // logLines answers with a page of the whole log of a run, for the script of the run's page. Headers
-// say how many lines match, and whether some of them come after the page.
+// say how many lines match, and whether some of them come after the page, and how much of the output was not kept.
 func (s *Site) logLines(w http.ResponseWriter, r *http.Request) {
 	d, err := s.detail(r.Context(), r.PathValue("id"))
 	var page *logPage
@@ -119,6 +120,9 @@ func (s *Site) logLines(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("Belfry-Matches", strconv.Itoa(page.matches))
 	w.Header().Set("Belfry-Later", strconv.FormatBool(page.later))
+	if page.missing > 0 {
+		w.Header().Set("Belfry-Missing", size(page.missing))
+	}
 	s.write(w, r, http.StatusOK, page.markup())
 }
 
@@ -131,7 +135,9 @@ func (s *Site) readLog(ctx context.Context, d *history.RunDetail, page *logPage)
 	if s.o.Topics != nil && d.Row.Cluster != "" {
 		last, _ := d.Run.Last()
 		err := s.o.Topics.Output(ctx, admin.RefOf(&d.Run), 0, func(o run.Output) error {
-			if page.add(lines.add(o)); o.Last && o.Attempt == last.Number && o.Fence == last.Fence {
+			page.missing += o.CutBytes
+			page.add(lines.add(o))
+			if o.Last && o.Attempt == last.Number && o.Fence == last.Fence {
 				return errLogEnd
 			}
 			return nil
@@ -142,6 +148,10 @@ func (s *Site) readLog(ctx context.Context, d *history.RunDetail, page *logPage)
 	}
 	if page.add(lines.flush()); page.position > 0 {
 		return nil
+	}
+	page.missing = d.Tail.Before
+	for i := range d.Tail.Chunks {
+		page.missing += d.Tail.Chunks[i].CutBytes
 	}
 	if d.Tail.Before > 0 {
 		page.add([]logLine{said("the first " + size(d.Tail.Before) + " are no longer kept")})

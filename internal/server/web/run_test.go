@@ -162,6 +162,25 @@ func TestLogPagesCoverTheWholeLog(t *testing.T) {
 	require.Equal(t, http.StatusBadRequest, get(t, h, path+"/lines?before=x").status)
 }
 
+func TestSearchSaysThatTheLogIsCut(t *testing.T) {
+	l := newLive(t)
+	h, whole := as(root(), l.site), l.failsLoudly(t)
+	require.Empty(t, get(t, h, whole+"/lines?text=x").header.Get("Belfry-Missing"))
+	require.Equal(t, size(3<<20), get(t, h, l.cutLog(t)+"/lines?text=x").header.Get("Belfry-Missing"))
+}
+
+// cutLog returns the path of a run that has lost 3 MiB of its output.
+func (l *liveTown) cutLog(t testing.TB) string {
+	t.Helper()
+	how := way{state: run.StateDead, took: time.Second, exit: 1, output: []run.Output{
+		chunk("stdout", "first\n"), {CutBytes: 3 << 20}, chunk("stdout", "the very end\n"), {Last: true},
+	}}
+	path := "/runs/" + string(l.run(l.current(t, "crm/sync"), l.now.Add(-9*time.Second), how))
+	l.produce(t)
+	require.Eventually(t, func() bool { return strings.Contains(get(t, as(root(), l.site), path).text, "are left out here") }, patience, 50*time.Millisecond)
+	return path
+}
+
 func TestLogPageWithoutKafka(t *testing.T) {
 	w := newTown(t, noon())
 	j := w.job(job.Job{Name: "a", Cluster: "cluster-a", Action: job.Action{Command: shell("true")}}, w.now.Add(-time.Hour), "ci")
@@ -173,6 +192,7 @@ func TestLogPageWithoutKafka(t *testing.T) {
 	require.Equal(t, []string{"Load earlier lines", "no space left"}, []string{words(shown[0]), words(shown[logPageLines])})
 	require.Contains(t, get(t, h, path).text, "no space left")
 	require.Contains(t, get(t, h, path+"?before=2").text, "are no longer kept")
+	require.NotEmpty(t, get(t, h, path+"?text=disk").header.Get("Belfry-Missing"))
 }
 
 func TestLongLogInABrowser(t *testing.T) {
@@ -196,4 +216,8 @@ func TestLongLogInABrowser(t *testing.T) {
 	p.until(`document.querySelector('#log [data-n="30001"]') && document.querySelector("#log-end").hidden`)
 	p.click("#log-stderr")
 	p.until(`document.querySelector("#log-found").textContent === "2 lines" && document.querySelectorAll("#log > .e").length === 2`)
+
+	p.to(l.cutLog(t))
+	p.do(chromedp.SendKeys("#log-text", "middle", chromedp.ByQuery))
+	p.until(`document.querySelector("#log-found").textContent.startsWith("0 lines. The log is cut: 3")`)
 }

@@ -14,7 +14,7 @@ import (
 
 // Attempt is what an executor gets: one attempt of a run.
 type Attempt struct {
-	// Action is the run's, whole.
+	// Action is the run's, whole. The worker has lowered OutputLimit to its maximum.
 	job.Action
 
 	// SecretValues holds the values of Action.SecretNames, under the same keys. The worker
@@ -55,6 +55,9 @@ func (a *Attempt) Variables() []string {
 	}
 	return entries
 }
+
+// OutputLimits returns how much of the attempt's output is kept.
+func (a *Attempt) OutputLimits() Limits { return Limits{HeadBytes: int(a.OutputLimit)} }
 
 // Placeholders returns the values for a call or a message. One that the run lacks is empty, as its
 // variable would be in a shell.

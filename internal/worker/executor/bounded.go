@@ -6,6 +6,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -16,7 +17,7 @@ const stderrBytes = 16 << 10
 // zero value of a field means its default.
 type Limits struct {
 	// HeadBytes is how much is kept from the beginning of both streams together; the
-	// default is 1 MiB.
+	// default is job.DefaultOutputLimit.
 	HeadBytes int
 
 	// TailBytes is how much is kept from the end of each stream, after the head; the
@@ -38,7 +39,7 @@ func (l Limits) withDefaults() Limits {
 			*n = d
 		}
 	}
-	orDefault(&l.HeadBytes, 1<<20)
+	orDefault(&l.HeadBytes, int(job.DefaultOutputLimit))
 	orDefault(&l.TailBytes, 64<<10)
 	orDefault(&l.ChunkBytes, 64<<10)
 	if l.FlushEvery <= 0 {

@@ -328,7 +328,10 @@
     let paged = false; // the lines come from the server's pages, not from the feed
     const toEnd = () => { log.scrollTop = log.scrollHeight; };
     const filters = () => text.value !== "" || stderr.checked;
-    const tell = (n) => { told.textContent = filters() ? `${n.toLocaleString("en")} ${n === 1 ? "line" : "lines"}` : ""; };
+    function tell(n, missing) {
+      const cut = missing ? `. The log is cut: ${missing} could not be searched.` : "";
+      told.textContent = filters() ? `${n.toLocaleString("en")} ${n === 1 ? "line" : "lines"}${cut}` : "";
+    }
     function follow(on) {
       follows = on;
       button?.setAttribute("aria-pressed", String(on));
@@ -390,7 +393,7 @@
         log.toggleAttribute("data-found", filters());
         only.parentElement.hidden = true; // the server sends only matches
         only.checked = false;
-        tell(Number(answer.headers.get("Belfry-Matches")));
+        tell(Number(answer.headers.get("Belfry-Matches")), answer.headers.get("Belfry-Missing"));
         return true;
       } catch {
         if (!signal.aborted) told.textContent = "The log could not be loaded.";
@@ -430,7 +433,7 @@
     let typing = 0;
     function filter() {
       clearTimeout(typing);
-      if (paged || $("[data-before]", log)) { typing = setTimeout(() => filters() ? load("") : showEnd(), 250); return; }
+      if (paged || $("[data-before], [data-cut]", log)) { typing = setTimeout(() => filters() ? load("") : showEnd(), 250); return; }
       count = 0;
       search([...log.children]);
       const first = $("mark", log);

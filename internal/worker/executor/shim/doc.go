@@ -30,7 +30,7 @@
 //
 // # Bounds
 //
-//	output kept             what executor.Limits allow, some 1.2 MB
+//	output kept             the attempt's OutputLimit (1 MiB by default), and 128 KiB
 //	wait for a worker to    endWait or Spec.Alone after the last contact, unless one is connected
 //	take the end
 //	a message               1 GB, the bound of encoding/gob

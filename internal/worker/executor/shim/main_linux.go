@@ -244,7 +244,7 @@ func (s *shim) execute(ctx context.Context, log *slog.Logger) {
 		Resources: s.spec.Resources, RequireLimits: s.spec.RequireLimits, DropRoot: s.spec.DropRoot, Sealed: s.spec.Sealed,
 		MayBeStopping: func() bool { return true }, // a shim may hear of it after its command
 	})
-	stream := executor.NewStream(executor.Limits{}, func(chunk run.Output) {
+	stream := executor.NewStream(s.spec.Attempt.OutputLimits(), func(chunk run.Output) {
 		s.change(func() { s.chunks = append(s.chunks, chunk) })
 	})
 	mask := secret.NewMask(s.spec.Attempt.SecretValues, stream.Output)
