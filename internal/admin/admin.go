@@ -74,6 +74,8 @@ type Writer interface {
 	// ChangeTimers sets and cancels timers of a job, in order and without audit records, and waits for the
 	// results. If one request is invalid, none is sent.
 	ChangeTimers(ctx context.Context, name string, requests []run.TimerRequest) ([]TimerResult, error)
+	// DeleteOutput hides the output of a run that has ended, and all excerpts of it, from every reader. Its job may have been deleted.
+	DeleteOutput(ctx context.Context, r RunRef) (OutputDeleted, error)
 	// CreateToken creates a token with the name, role, scope and end of t. It also
 	// returns the token's text, which is not stored.
 	CreateToken(ctx context.Context, t access.Token) (access.Token, string, error)

@@ -46,6 +46,8 @@ func AuditWords(r *audit.Record) string {
 		return "discarded"
 	case audit.RunMarkSucceeded:
 		return "marked as succeeded"
+	case audit.RunDeleteOutput:
+		return "deleted the output"
 	case audit.JobRemoveHost:
 		return "removed a host"
 	case audit.TokenMake:

@@ -13,7 +13,7 @@ func (n *process) deliver(ctx context.Context, settings *notify.Settings, url, d
 	if settings != nil {
 		service = notify.New(notify.Options{
 			Name: n.Name, URL: url, Data: data, Kafka: n.Kafka, Names: n.Names, Settings: *settings, Registry: n.Registry, Log: n.Log,
-			Output: n.topics.Output,
+			Output: n.topics.Output, Deletions: n.topics.Deletions,
 		})
 		n.roles.start(ctx, "notices", service.Run)
 	}

@@ -121,6 +121,13 @@ func (c *Client) MarkSucceeded(ctx context.Context, r admin.RunRef, outputs map[
 	}{outputs})
 }
 
+// DeleteOutput implements admin.Writer.
+func (c *Client) DeleteOutput(ctx context.Context, r admin.RunRef) (admin.OutputDeleted, error) {
+	var deleted admin.OutputDeleted
+	err := c.do(ctx, http.MethodDelete, runPath(r.ID)+"/logs", nil, nil, &deleted)
+	return deleted, ifMissing(err, &admin.NoRunError{Prefix: string(r.ID)})
+}
+
 // Discard implements admin.Writer.
 func (c *Client) Discard(ctx context.Context, r admin.RunRef) (admin.Receipt, error) {
 	return c.postRun(ctx, r, "/discard", "", nil)

@@ -296,16 +296,20 @@ func (q *draft) audited(r *run.Request) map[string]any {
 // mayEndOrphan reports whether r cancels or discards a run of a deleted job, and the
 // principal's scope covers the definition that the run had.
 func (s *writer) mayEndOrphan(ctx context.Context, r *run.Request) bool {
+	ends := r.Type == run.RequestCancel || r.Type == run.RequestDiscard
+	return ends && s.coversOrphan(ctx, r.Job, r.Run)
+}
+
+// coversOrphan reports whether the principal's scope covers the definition that a run of a deleted job had.
+func (s *writer) coversOrphan(ctx context.Context, jobName string, id run.ID) bool {
 	switch {
-	case r.Type != run.RequestCancel && r.Type != run.RequestDiscard:
-		return false
 	case s.who.Scope.Whole():
 		return true
 	case s.history == nil:
 		return false
 	}
-	was, then, err := s.history(ctx, r.Run)
-	return err == nil && was.Job == r.Job && then != nil && s.who.Scope.Covers(then.Cluster, then.Labels)
+	was, then, err := s.history(ctx, id)
+	return err == nil && was.Job == jobName && then != nil && s.who.Scope.Covers(then.Cluster, then.Labels)
 }
 
 func receipt(r *run.Request, cluster string, again bool) admin.Receipt {

@@ -31,7 +31,13 @@ func (t *Topics) DeadLetters(ctx context.Context, f admin.DeadFilter) (admin.Dea
 	letters = slices.DeleteFunc(letters, other) // Waiting depends on the marks
 	page := admin.DeadPage{Total: min(len(letters), admin.MaxTotal)}
 	page.Letters, page.Next, err = admin.Cut(letters, f.Page)
-	return page, err
+	if err == nil {
+		err = t.hideInLetters(ctx, page.Letters)
+	}
+	if err != nil {
+		return admin.DeadPage{}, err
+	}
+	return page, nil
 }
 
 // letters returns the dead letters of a cluster, or all of them (""). Those about runs have no marks yet.

@@ -13,7 +13,14 @@ import (
 
 // Notices implements admin.Reader.
 func (t *Topics) Notices(ctx context.Context, f admin.EntryFilter) (admin.EntryPage, error) {
-	return t.entries(ctx, t.Names.Notices(), &f)
+	page, err := t.entries(ctx, t.Names.Notices(), &f)
+	if err == nil {
+		err = t.hideInNotices(ctx, page.Entries)
+	}
+	if err != nil {
+		return admin.EntryPage{}, err
+	}
+	return page, nil
 }
 
 // Audit implements admin.Reader.

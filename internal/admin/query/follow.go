@@ -21,6 +21,16 @@ var errEnded = errors.New("ended")
 // Follow implements admin.Inspector. It calls each from a single goroutine, and never
 // after it has returned.
 func (t *Topics) Follow(ctx context.Context, f admin.RunRef, attempt int, each func(run.Output) error) (ledger.Run, error) {
+	deleted, err := t.Deletions(ctx, f.Due)
+	if err != nil {
+		return ledger.Run{}, err
+	}
+	if _, ok := deleted[f.ID]; ok { // only the output of a run that has ended can be deleted
+		if err := t.Output(ctx, f, attempt, each); err != nil {
+			return ledger.Run{}, err
+		}
+		return t.RunOf(ctx, f)
+	}
 	from, err := t.offsetsAt(ctx, t.Names.Events(), t.shardOf(f.Job), f.Due.Add(-beforeDue))
 	if err != nil {
 		return ledger.Run{}, err

@@ -29,8 +29,15 @@ const (
 // attempt is not 0, it only covers that attempt. If each returns an error,
 // Output stops and returns it, wrapped. It first reads the partition of the
 // run's ID, and then the others, because the topic may have had fewer
-// partitions when the run wrote.
+// partitions when the run wrote. For deleted output it passes on one placeholder.
 func (t *Topics) Output(ctx context.Context, f admin.RunRef, attempt int, each func(run.Output) error) error {
+	deleted, err := t.Deletions(ctx, f.Due)
+	if err != nil {
+		return err
+	}
+	if d, ok := deleted[f.ID]; ok && !d.IsParent {
+		return each(d.Placeholder(f.ID, attempt))
+	}
 	return t.readOutput(ctx, f, newOutput(f.ID, attempt, each))
 }
 

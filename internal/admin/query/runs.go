@@ -35,7 +35,7 @@ func (t *Topics) ledger(ctx context.Context, jobName string, since time.Time) (*
 	if err != nil {
 		return nil, fmt.Errorf("reading the ledger: %w", err)
 	}
-	return l, nil
+	return l, t.hideInLedger(ctx, l)
 }
 
 // Runs implements admin.Reader. A run lacks the events from more than beforeDue before
@@ -80,6 +80,9 @@ func (t *Topics) RunOf(ctx context.Context, ref admin.RunRef) (ledger.Run, error
 	if err != nil {
 		return ledger.Run{}, fmt.Errorf("reading the ledger: %w", err)
 	}
+	if err := t.hideInLedger(ctx, l); err != nil {
+		return ledger.Run{}, err
+	}
 	if r, ok := l.Run(ref.ID); ok {
 		return r, nil
 	}
@@ -106,7 +109,7 @@ func (t *Topics) LedgerOf(ctx context.Context, jobName string, due []time.Time) 
 	if err != nil {
 		return nil, fmt.Errorf("reading the ledger: %w", err)
 	}
-	return l, nil
+	return l, t.hideInLedger(ctx, l)
 }
 
 // uniquePrefix is the length from which a prefix is taken to name one run, as in lists.

@@ -23,6 +23,8 @@ type LogsCmd struct {
 	Follow  bool   `short:"f" help:"Follow the output until the run has ended."`
 	Attempt int    `placeholder:"N" help:"Show only this attempt."`
 	Host    string `placeholder:"NAME" help:"For a job with each, show only this host. Otherwise the output of each host follows its name."`
+	Delete  bool   `help:"Delete the output of a run that has ended, with all excerpts of it."`
+	Yes     bool   `short:"y" help:"With --delete, do not ask. Scripts need it."`
 	rawFlag
 }
 
@@ -30,7 +32,19 @@ func (LogsCmd) Help() string {
 	return "Prints the command's standard output to standard output, and its standard error " +
 		"to standard error. If Belfry only kept the beginning and the end, a line says how much is missing. " +
 		"With -o json, each line is a part of the output. On a terminal, control characters are printed as \\uXXXX; --raw prints them unchanged.\n\n" +
-		"Examples:\n\n    belfry logs backup\n    belfry logs backup --failed\n    belfry logs 3f2a9c1e -f"
+		"Examples:\n\n    belfry logs backup\n    belfry logs backup --failed\n    belfry logs 3f2a9c1e -f\n    belfry logs 3f2a9c1e --delete"
+}
+
+// Validate is called by kong.
+func (c *LogsCmd) Validate() error {
+	selectsPart := c.Follow || c.Attempt != 0
+	switch {
+	case c.Delete && selectsPart:
+		return errors.New("--delete removes the output of all attempts, and cannot be combined with --follow or --attempt")
+	case c.Yes && !c.Delete:
+		return errors.New("--yes only applies to --delete")
+	}
+	return nil
 }
 
 // Run prints the output of a run.
@@ -50,6 +64,9 @@ func (c *LogsCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	f := admin.RefOf(&r)
 	if f.Cluster == "" {
 		return fmt.Errorf("%s of %s never started, so it has no output", render.Short(f.ID), render.OneLine(f.Job))
+	}
+	if c.Delete {
+		return c.delete(ctx, s, k, &r)
 	}
 	p := &outputPrinter{s: s, json: c.Output == "json", raw: c.Raw}
 	if c.Follow && !r.Ended() {

@@ -41,6 +41,9 @@ const (
 	JobUnmute     Action = "job.unmute"
 	WorkerDrain   Action = "worker.drain"
 	WorkerUndrain Action = "worker.undrain"
+
+	// RunDeleteOutput is more than a note: readers hide the output because of this record.
+	RunDeleteOutput Action = "run.delete_output"
 )
 
 // AccessKey is the key of records about tokens and hosts. Job names never begin with a

@@ -77,6 +77,16 @@ func (l *Ledger) Find(prefix string) []Run {
 // Runs returns all runs, newest due time first.
 func (l *Ledger) Runs() []Run { return l.Find("") }
 
+// DueWithExcerpts returns the due times of the runs that quote output, in no order.
+func (l *Ledger) DueWithExcerpts() (due []time.Time) {
+	for _, r := range l.runs {
+		if slices.ContainsFunc(r.Attempts, func(a Attempt) bool { return a.Outcome.HasExcerpt() }) {
+			due = append(due, r.Due)
+		}
+	}
+	return due
+}
+
 // Skips returns all skips, newest due time first.
 func (l *Ledger) Skips() []Skip {
 	var all []Skip

@@ -62,6 +62,11 @@ func (o *Outcome) PlainTail() string {
 	return terminal.Plain(o.Tail)
 }
 
+// HasExcerpt reports whether o quotes output. o may be nil.
+func (o *Outcome) HasExcerpt() bool {
+	return o != nil && (o.Tail != "" || o.StderrLine != "")
+}
+
 // WithoutOutput returns a copy of o that has no Cause, for callers of Why that show
 // the cause in a place of its own. It returns nil if o is nil.
 func (o *Outcome) WithoutOutput() *Outcome {

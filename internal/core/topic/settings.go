@@ -15,6 +15,14 @@ const (
 	ControlPartitions      int32 = 8
 )
 
+// How long Kafka keeps output, the records that quote its end, and the audit log, unless its operator changes that.
+// The audit log must outlast the others, because it says whose output is deleted.
+const (
+	OutputRetention = 7 * day
+	LedgerRetention = 30 * day
+	AuditRetention  = 90 * day
+)
+
 // LaneCopies is the number of replicas of a placed lane. It must be smaller than the
 // number of brokers.
 const LaneCopies = 2
@@ -40,21 +48,21 @@ func Settings(names Names, clusters []string, shards int32, brokers int) []Setti
 	all := []Setting{
 		{Name: names.Jobs(), Partitions: shards, Config: compacted(7 * day)},
 		{Name: names.Commands(), Partitions: shards, Config: kept(7 * day)},
-		{Name: names.Events(), Partitions: shards, Config: kept(30 * day)},
+		{Name: names.Events(), Partitions: shards, Config: kept(LedgerRetention)},
 		{Name: names.State(), Partitions: shards, Config: changelog()},
 		{Name: names.Members(), Partitions: Lanes(brokers), Lanes: Lanes(brokers) > 1, Config: recent()},
 		{Name: names.Control(), Partitions: ControlPartitions, Config: recent()},
-		{Name: names.Notices(), Partitions: shards, Config: kept(30 * day)},
-		{Name: names.Dead(), Partitions: 1, Config: kept(30 * day)},
-		{Name: names.Audit(), Partitions: 1, Config: kept(90 * day)},
+		{Name: names.Notices(), Partitions: shards, Config: kept(LedgerRetention)},
+		{Name: names.Dead(), Partitions: 1, Config: kept(LedgerRetention)},
+		{Name: names.Audit(), Partitions: 1, Config: kept(AuditRetention)},
 		{Name: names.Access(), Partitions: 1, Config: compacted(7 * day)},
 	}
 	for _, cluster := range slices.Compact(slices.Sorted(slices.Values(clusters))) {
 		all = append(all,
 			Setting{Name: names.Runs(cluster), Partitions: DefaultQueuePartitions, Config: kept(7 * day)},
 			Setting{Name: names.Retries(cluster), Partitions: DefaultQueuePartitions, Config: kept(7 * day)},
-			Setting{Name: names.DeadOf(cluster), Partitions: 1, Config: kept(30 * day)},
-			Setting{Name: names.Output(cluster), Partitions: DefaultQueuePartitions, Config: kept(7 * day)},
+			Setting{Name: names.DeadOf(cluster), Partitions: 1, Config: kept(LedgerRetention)},
+			Setting{Name: names.Output(cluster), Partitions: DefaultQueuePartitions, Config: kept(OutputRetention)},
 		)
 	}
 	for i := range all {

@@ -43,6 +43,22 @@ func (s *server) logs() {
 		id: "get-logs", method: http.MethodGet, path: "/runs/{run}/logs", tag: "Runs", role: access.Viewer, errors: []int{http.StatusNotFound, http.StatusConflict},
 		summary: "Get or follow the output of a run",
 	}, s.log)
+	route(s, operation{
+		id: "delete-logs", method: http.MethodDelete, path: "/runs/{run}/logs", tag: "Runs", role: access.Operator, errors: []int{http.StatusNotFound},
+		summary: "Delete the output of a run",
+		about:   "The run must have ended. Its output and all excerpts are no longer shown or sent. The response says what remains.",
+	}, s.deleteLog)
+}
+
+type deleteLogOutput struct{ Body admin.OutputDeleted }
+
+func (s *server) deleteLog(ctx context.Context, who access.Principal, in *RunNamed) (*deleteLogOutput, error) {
+	r, err := s.Reader.Run(ctx, in.Run)
+	if err != nil {
+		return nil, err
+	}
+	deleted, err := s.Writer(who).DeleteOutput(ctx, admin.RefOf(&r))
+	return &deleteLogOutput{deleted}, err
 }
 
 func (s *server) log(ctx context.Context, _ access.Principal, in *logsInput) (*huma.StreamResponse, error) {

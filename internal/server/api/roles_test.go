@@ -30,6 +30,7 @@ func needs() map[string]access.Role {
 		"backfill-job": access.Operator, "steer-backfill": access.Operator,
 		"start-chain": access.Operator, "change-chain": access.Operator, "get-chain": access.Viewer,
 		"cancel-run": access.Operator, "requeue-run": access.Operator, "replay-run": access.Operator, "discard-run": access.Operator,
+		"delete-logs":        access.Operator,
 		"mark-run-succeeded": access.Operator, "explain-run": access.Viewer,
 		"test-target":  access.Operator,
 		"requeue-dead": access.Operator, "discard-dead": access.Operator,

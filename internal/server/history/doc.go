@@ -33,6 +33,7 @@
 //	              counts per cluster and minute, and per job and quarter of an hour;
 //	              histograms per cluster and hour
 //	tails, chunks the end of the output of runs
+//	deletions     the runs whose output is deleted, and is in no other table
 //	dead, settled dead letters, and what shards decided about their runs
 //	heartbeats         the latest heartbeats of each member, to restore their view
 //	entries       audit log and notices, as written

@@ -179,8 +179,9 @@ func migrate(ctx context.Context, conn *sql.Conn) error {
 			return errors.Join(fmt.Errorf("applying the migration %s: %w", name, err), undone)
 		}
 	}
-	if _, err := conn.ExecContext(ctx, blockedTable+";"+notInTimeTable+";"+hostTables+";"+timersTable+";"+holdsTable); err != nil {
-		return fmt.Errorf("creating the tables of blocked jobs, hosts, locks and timers: %w", err)
+	tables := []string{blockedTable, notInTimeTable, hostTables, timersTable, holdsTable, deletionsTable}
+	if _, err := conn.ExecContext(ctx, strings.Join(tables, ";")); err != nil {
+		return fmt.Errorf("creating the tables that no migration has: %w", err)
 	}
 	return nil
 }

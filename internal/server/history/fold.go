@@ -93,6 +93,7 @@ type batch struct {
 	heartbeats []logged[member.Heartbeat]
 	output     map[run.ID][]logged[run.Output]
 	outputs    []run.ID // in the order of their first record
+	deletions  admin.Deletions
 	unreadable []logged[error]
 
 	// horizon is the latest time, in microseconds, at which a partition of events begins
@@ -106,6 +107,7 @@ type batch struct {
 func (d *DB) newBatch() *batch {
 	return &batch{
 		d: d, w: d.file.w, offsets: map[topicPartition]int64{}, jobs: map[string]*jobBatch{}, output: map[run.ID][]logged[run.Output]{}, counts: newCounts(),
+		deletions: admin.Deletions{},
 	}
 }
 
@@ -152,7 +154,10 @@ func (b *batch) decode(r *Record) error {
 		return b.state(r)
 	case "members":
 		return b.heartbeat(r)
-	case "audit", "notices":
+	case "audit":
+		b.deletions.Add(r.Value)
+		return b.entry(r)
+	case "notices":
 		return b.entry(r)
 	}
 	return nil
@@ -172,6 +177,7 @@ func (b *batch) checkPartition(r *Record, job string) error {
 // write writes the batch within a transaction.
 func (b *batch) write(ctx context.Context) error {
 	for _, step := range []func(context.Context) error{
+		b.writeDeletions, b.dropDeletedOutput,
 		b.writeDefinitions, b.writeStates, b.writeEvents, b.writeOutput, b.writeLetters, b.writeEntries,
 		b.writeHeartbeats, b.w.writeSummaries, b.writeCounts, b.writeUnreadable, b.writeOffsets,
 	} {

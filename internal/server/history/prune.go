@@ -8,6 +8,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
 const (
@@ -306,6 +307,7 @@ func (d *DB) pruneRest(ctx context.Context, w *writer, now time.Time) (bool, err
 		{"DELETE FROM settled WHERE (run, how) IN (SELECT run, how FROM settled WHERE at < ? LIMIT ?)", micros(before)},
 		{"DELETE FROM entries WHERE kind = 'audit' AND (at, id) IN (SELECT at, id FROM entries WHERE kind = 'audit' AND at < ? LIMIT ?)", micros(before)},
 		{"DELETE FROM entries WHERE kind = 'notice' AND (at, id) IN (SELECT at, id FROM entries WHERE kind = 'notice' AND at < ? LIMIT ?)", micros(before)},
+		{"DELETE FROM deletions WHERE run IN (SELECT run FROM deletions WHERE at < ? LIMIT ?)", micros(now.Add(-max(d.o.KeepFor, topic.AuditRetention)))},
 		{"DELETE FROM backfills WHERE (job, id) IN (SELECT job, id FROM backfills WHERE at < ? LIMIT ?)", micros(before)},
 		{"DELETE FROM contents WHERE ? AND digest IN (SELECT digest FROM contents c WHERE NOT EXISTS (SELECT 1 FROM definitions d WHERE d.digest = c.digest) LIMIT ?)", 1},
 	} {

@@ -63,6 +63,8 @@ type Folded struct {
 	Records    int // records that were not folded before
 	Unreadable int // how many of these were unreadable
 	Changes    []Change
+	// DeletesOutput means that changes of earlier batches may quote output that is now deleted.
+	DeletesOutput bool
 }
 
 // Unreadable is a record that could not be read.

@@ -266,7 +266,11 @@ func (q *snapshot) tailOf(id run.ID) (Tail, error) {
 	tail := Tail{Chunks: []run.Output{}}
 	var number int64
 	known, err := q.first("SELECT id, bytes FROM tails WHERE run = ?", []any{keyOf(id).column()}, &number, &tail.Before)
-	if err != nil || !known {
+	if err != nil {
+		return tail, err
+	}
+	if !known {
+		tail.Chunks, err = q.placeholderOf(id)
 		return tail, err
 	}
 	room := TailBytes

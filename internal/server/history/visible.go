@@ -5,6 +5,7 @@ import (
 	"context"
 	"database/sql"
 	"encoding/hex"
+	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
@@ -97,7 +98,8 @@ func (q *snapshot) entryVisible(kind Kind, e *admin.Entry) (bool, error) {
 		return q.visibility.At(r.Job, r.At), nil
 	}
 	named := ledger.Run{ID: r.Run, Job: r.Job, Due: r.At, EndedAt: r.At}
-	if r.Action == audit.RunCancel || r.Action == audit.RunDiscard || r.Action == audit.RunMarkSucceeded { // the others name a new run
+	aboutOldRun := []audit.Action{audit.RunCancel, audit.RunDiscard, audit.RunMarkSucceeded, audit.RunDeleteOutput}
+	if slices.Contains(aboutOldRun, r.Action) { // the others name a new run
 		named.EndedAt = r.At.Add(-aftermath)
 	}
 	return q.runVisible(named)

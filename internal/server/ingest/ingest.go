@@ -149,6 +149,9 @@ func (t *Ingester) session(ctx context.Context) error {
 	if err := t.removeMissedDeletions(ctx); err != nil && ctx.Err() == nil {
 		t.o.Log.Warn("cannot check for jobs that were deleted while the server was stopped; if it lists any, delete them through this server", "error", err)
 	}
+	if err := t.applyOutputDeletions(ctx); err != nil && ctx.Err() == nil {
+		t.o.Log.Warn("cannot check for deleted output; this server may show it until it has read the audit log", "error", err)
+	}
 	watching.Go(func() { stop(w.run(ctx)) })
 	err = t.read(ctx, cl)
 	return cmp.Or(context.Cause(ctx), err)
@@ -268,7 +271,7 @@ func (t *Ingester) fold(ctx context.Context, records []history.Record) error {
 		folded, err := t.o.History.Fold(ctx, records)
 		if err == nil {
 			t.fail(nil)
-			t.publish(records, folded.Changes)
+			t.publish(records, &folded)
 			return nil
 		}
 		if endsSession(ctx, err) {
@@ -295,19 +298,22 @@ func (t *Ingester) polled(records int, waited time.Duration) {
 }
 
 // publish records the consumed offsets and sends the changes of a batch to listeners.
-func (t *Ingester) publish(records []history.Record, changes []history.Change) {
+func (t *Ingester) publish(records []history.Record, folded *history.Folded) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for i := range records {
 		t.passed(&records[i])
 		t.noteDecisions(&records[i])
 	}
-	t.output(changes)
+	t.output(folded.Changes)
 	switch {
 	case t.ready:
-		t.broadcast(changes)
+		t.broadcast(folded.Changes)
 	case t.settle():
 		t.resync()
+	}
+	if folded.DeletesOutput { // a listener that reconnects would get the excerpts from the ring
+		t.forget(t.next)
 	}
 }
 

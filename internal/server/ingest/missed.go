@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
@@ -41,4 +43,22 @@ func (t *Ingester) removeMissedDeletions(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// applyOutputDeletions gives the history all deletions of output before any other record. Otherwise a
+// history that is being rebuilt would show such output for a while, and one that release 0.6 has
+// written, which ignores deletions, would show it for good.
+func (t *Ingester) applyOutputDeletions(ctx context.Context) error {
+	deletions := admin.Deletions{}
+	err := fetch.ReadAll(ctx, t.o.Kafka, t.o.Names.Audit(), nil, fetch.ReadUncommitted, func(r *kgo.Record) error {
+		deletions.Add(r.Value)
+		return nil
+	})
+	if err != nil && kafka.Classify(err) != kafka.ClassTopicGone {
+		return err
+	}
+	if len(deletions) == 0 {
+		return nil
+	}
+	return t.o.History.FoldDeletions(ctx, deletions)
 }

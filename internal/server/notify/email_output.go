@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -19,10 +20,12 @@ const maxMailOutput = 256 << 10
 // OutputReader calls each for the output records of an attempt, like query.Topics.Output.
 type OutputReader func(ctx context.Context, ref admin.RunRef, attempt int, each func(run.Output) error) error
 
-// outputSource reads the output that a notice of job.WhenOutput is too small for. read may be nil.
+// outputSource reads the output that a notice of job.WhenOutput is too small for, and knows which output
+// is deleted. Its functions may be nil.
 type outputSource struct {
-	read OutputReader
-	log  *slog.Logger
+	read      OutputReader
+	deletions func(ctx context.Context, due time.Time) (admin.Deletions, error)
+	log       *slog.Logger
 }
 
 // mailOutputs has the part of a mail that shows the output, for each attempt with a notice of job.WhenOutput.

@@ -415,14 +415,15 @@ func (o *outbox) send(ctx context.Context, batch []*item) (err error) {
 	if o.missingFor(0) {
 		return errNoTarget
 	}
+	notices := noticesOf(batch)
+	reading, cancel := context.WithTimeout(ctx, o.timing.requestTimeout)
+	defer cancel()
+	o.output.hideDeleted(reading, notices)
 	if t.Kind == KindEmail {
-		notices := noticesOf(batch)
-		reading, cancel := context.WithTimeout(ctx, o.timing.requestTimeout)
-		defer cancel()
 		outputs := o.output.forMail(reading, notices)
 		return sender.sendEmail(ctx, t, t.emailOf(notices, outputs, o.origin, time.Now()), batch[0].deferred)
 	}
-	requests, err := t.requests(noticesOf(batch), o.origin, time.Now())
+	requests, err := t.requests(notices, o.origin, time.Now())
 	if err != nil {
 		return err
 	}

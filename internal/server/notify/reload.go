@@ -106,7 +106,7 @@ func (s *Service) apply(next *Settings) {
 		b := s.outbox[name]
 		if b == nil {
 			b = newOutbox(origin{prefix: s.o.Names.Prefix, url: s.o.URL}, s.timing, s.metrics, s.mended)
-			b.output = outputSource{read: s.o.Output, log: s.o.Log}
+			b.output = outputSource{read: s.o.Output, deletions: s.o.Deletions, log: s.o.Log}
 			s.outbox[name] = b
 			s.metrics.addTarget(name)
 		} else if was, _ := b.route(); was.digest == t.digest && !b.missingFor(0) {

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -32,8 +33,10 @@ type Options struct {
 	Names    topic.Names
 	Settings Settings
 	Output   OutputReader // without it, mail only has the end of an output
-	Registry prometheus.Registerer
-	Log      *slog.Logger
+	// Deletions is like query.Topics.Deletions. It may be nil.
+	Deletions func(ctx context.Context, due time.Time) (admin.Deletions, error)
+	Registry  prometheus.Registerer
+	Log       *slog.Logger
 }
 
 // Service delivers notices as a member of the servers' consumer group.

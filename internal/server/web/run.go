@@ -63,9 +63,10 @@ type runBody struct {
 	Steps    []step
 	StepsCut int
 
-	Log       []logLine
-	Follows   bool // more may come
-	LogWanted bool // there is output, or there may be
+	Log           []logLine
+	Follows       bool // more may come
+	LogWanted     bool // there is output, or there may be
+	DeletesOutput bool
 
 	TraceID  string
 	Text     string // of the definition it ran by
@@ -119,6 +120,7 @@ func (s *Site) run(ctx context.Context, r *http.Request, rd reader) (frame, erro
 	operates := s.o.Writer != nil && rd.Operates()
 	b.Cancels = operates && !d.Row.State.Final()
 	b.Again = operates
+	b.DeletesOutput = operates && d.Run.Ended() && !d.Row.StartedAt.IsZero()
 	b.Replay = operates && d.Row.State.Final() && d.Definition != nil
 	if err := s.addNeeds(ctx, rd, &d.Run, &b); err != nil {
 		return frame{}, err

@@ -221,3 +221,18 @@ func TestLongLogInABrowser(t *testing.T) {
 	p.do(chromedp.SendKeys("#log-text", "middle", chromedp.ByQuery))
 	p.until(`document.querySelector("#log-found").textContent.startsWith("0 lines. The log is cut: 3")`)
 }
+
+func TestDeleteOutputInABrowser(t *testing.T) {
+	b := newBrowser(t)
+	l := newLive(t)
+	path := l.failsLoudly(t)
+	p := b.open(t, l.url, looks()[2])
+	p.to(path)
+	p.click("#delete-output")
+	p.until(`document.querySelector("#dialog").open`)
+	require.Empty(t, p.axe())
+	require.True(t, value[bool](p, `document.documentElement.scrollWidth <= innerWidth`), "the page fits a phone")
+	p.click("#confirm button")
+	p.until(`document.querySelector("#log")?.textContent.includes("deleted the output of this run")`)
+	require.NotContains(t, value[string](p, `document.body.textContent`), "no space left")
+}

@@ -147,6 +147,7 @@ func (s *Site) routes() {
 		"/ask/repair/{name...}":   s.askRepair,
 		"/ask/timer/{name...}":    s.askTimer,
 		"/ask/mark/{id}":          s.askMark,
+		"/ask/delete-output/{id}": s.askDeleteOutput,
 	} {
 		s.handle("GET "+path, s.read(page))
 	}
@@ -162,6 +163,7 @@ func (s *Site) routes() {
 	s.handle("POST /ask/timer/{name...}", s.posting(access.Operator, s.setTimer))
 	s.handle("POST /timers/{name...}", s.posting(access.Operator, s.cancelTimer))
 	s.handle("POST /ask/mark/{id}", s.posting(access.Operator, s.markSucceeded))
+	s.handle("POST /ask/delete-output/{id}", s.posting(access.Operator, s.deleteOutput))
 	s.handle("POST /backfills/{step}/{name...}", s.posting(access.Operator, s.changeBackfill))
 	s.handle("POST /ask/repair/{name...}", s.posting(access.Operator, s.repair))
 	s.handle("POST /ask/chain", s.posting(access.Operator, s.startChain))
