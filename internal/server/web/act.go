@@ -36,6 +36,7 @@ type form struct {
 	confirm int    // the number that the reader confirmed; -1 if not asked yet
 	seen    string // the version that was seen, or the key of the form
 	reason  string // of a pause
+	until time.Time // of a pause or a mute
 	next    string // where to go on
 	stopped int    // the waiting runs that the action has stopped
 
@@ -55,6 +56,7 @@ type confirmBody struct {
 	Values            []string
 	Seen, Next        string
 	Reason            string // of a pause
+	Until, Zone string // of a pause or a mute
 }
 
 // act runs the action of a form. An action on several targets, or one that cannot
@@ -74,7 +76,9 @@ func (s *Site) act(w http.ResponseWriter, r *http.Request) {
 	}
 	if f.confirm != len(f.targets) && (f.confirm >= 0 || f.action.asks || len(f.targets) > 1 || r.PostForm.Has("ask")) {
 		f.action.note += s.lostTimers(r.Context(), &f)
-		s.show(w, r, rd, http.StatusOK, frame{Page: "confirm", Title: f.action.label(), Body: confirmOf(&f)})
+		b := confirmOf(&f)
+		b.Until, b.Zone = r.PostFormValue("until"), rd.clock.zone.String()
+		s.show(w, r, rd, http.StatusOK, frame{Page: "confirm", Title: f.action.label(), Body: b})
 		return
 	}
 	at, failures := s.do(r.Context(), rd, &f)
@@ -141,14 +145,11 @@ func (s *Site) form(r *http.Request, rd reader) (form, error) {
 		most = maxLetters
 	}
 	var err error
-	switch {
-	case f.action.noun == "job":
-		f.targets, err = s.jobTargets(r.Context(), rd, v)
-	case v.Get("letters") != "":
-		f.targets, err = s.deadTargets(r.Context(), v)
-	default:
-		f.targets, err = s.runTargets(r.Context(), v["run"], most)
+	f.until, err = readUntil(v.Get("until"), rd.clock)
+	if err != nil {
+		return f, err
 	}
+	f.targets, err = s.targets(r.Context(), rd, f.action.noun, v, most)
 	if err == nil && f.action.name == "dismiss" {
 		err = s.findLost(r.Context(), rd, f.targets[:min(most, len(f.targets))])
 	}
@@ -159,6 +160,22 @@ func (s *Site) form(r *http.Request, rd reader) (form, error) {
 		err = &badRequestError{fmt.Sprintf("%d are selected, but at most %d can be changed at once.", len(f.targets), most)}
 	}
 	return f, err
+}
+
+// targets returns the jobs, workers or runs that a form names.
+func (s *Site) targets(ctx context.Context, rd reader, noun string, v url.Values, most int) (targets []target, err error) {
+	switch {
+	case noun == "job":
+		return s.jobTargets(ctx, rd, v)
+	case noun == "worker":
+		for _, name := range v["worker"] {
+			targets = append(targets, target{worker: name})
+		}
+		return targets, nil
+	case v.Get("letters") != "":
+		return s.deadTargets(ctx, v)
+	}
+	return s.runTargets(ctx, v["run"], most)
 }
 
 // jobTargets returns the jobs that were selected, or all jobs that match the filter.
@@ -299,7 +316,7 @@ func confirmOf(f *form) confirmBody {
 		if i < namedTargets {
 			b.Names = append(b.Names, t.Name())
 		}
-		b.Values = append(b.Values, cmp.Or(string(t.find.ID), t.letter.ID, t.job))
+		b.Values = append(b.Values, cmp.Or(string(t.find.ID), t.letter.ID, t.job, t.worker))
 	}
 	return b
 }
@@ -335,7 +352,8 @@ func (s *Site) send(ctx context.Context, w admin.Writer, f *form) ([]admin.Settl
 		seen = admin.AnyVersion
 	}
 	for i, t := range f.targets {
-		if t.reason = f.reason; f.action.noun == "run" && t.find.ID == "" {
+		t.reason, t.until = f.reason, f.until
+		if f.action.noun == "run" && t.find.ID == "" {
 			results[i].Err = errors.New("it has no run")
 			continue
 		}

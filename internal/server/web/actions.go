@@ -16,7 +16,7 @@ type action struct {
 	name   string
 	verb   string // "Pause"
 	done   string // "Paused"
-	noun   string // "job" or "run"
+	noun   string // "job", "run" or "worker"
 	danger bool
 	asks   bool // asks for confirmation even for one target
 	role   access.Role
@@ -29,10 +29,11 @@ type action struct {
 // label returns the verb for places where no name follows it.
 func (a *action) label() string { return strings.TrimSuffix(a.verb, " of") }
 
-// target is a job or one of its runs.
+// target is a job, one of its runs, or a worker.
 type target struct {
-	job    string
+	job, worker string
 	reason string // of a pause
+	until time.Time // of a pause or a mute
 	find   admin.RunRef
 	letter admin.DeadLetter // if it was looked up
 	lost   admin.RunRef     // the job's last due time that a need has lost, for "dismiss"
@@ -45,21 +46,21 @@ func (t target) Name() string {
 		return strings.TrimSpace(t.job + " " + cmp.Or(t.letter.TimerKey(), t.letter.ID))
 	}
 	if t.find.ID == "" {
-		return t.job
+		return cmp.Or(t.job, t.worker)
 	}
 	return t.job + " " + shortID(t.find.ID)
 }
 
 // actions returns all actions.
-func actions() []action { return append(jobActions(), runActions()...) }
+func actions() []action { return slices.Concat(jobActions(), holdActions(), runActions()) }
 
 func jobActions() []action {
 	return []action{
 		{
 			name: "pause", verb: "Pause", done: "Paused", noun: "job", role: access.Operator,
-			note: "A paused job skips its runs until it is resumed. Scheduled runs that wait to start are skipped too.",
+			note: "A paused job skips its runs until it is resumed, or until the time that you enter. Scheduled runs that wait to start are skipped too.",
 			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
-				return w.Pause(ctx, t.job, t.reason)
+				return w.PauseUntil(ctx, t.job, t.reason, t.until)
 			},
 		},
 		{

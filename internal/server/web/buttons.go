@@ -88,6 +88,8 @@ func buttonFor(words []string, next string) button {
 		return act("Cancel the run…", "cancel", "run", name)
 	case verb == "pause", verb == "resume":
 		return act(capital(verb)+" "+name+"…", verb, "job", name)
+	case verb == "undrain" && name != "--" && !strings.ContainsAny(name, `'\`):
+		return act("Undrain "+name+"…", verb, "worker", name)
 	case verb == "dismiss":
 		return act("Dismiss…", verb, "job", name)
 	case verb == "mark-succeeded":

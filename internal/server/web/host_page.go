@@ -18,6 +18,8 @@ type hostBody struct {
 	Name, Cluster string
 	Mark          mark
 	Heartbeat     moment
+	Drained []advice
+	Actions []button
 	Jobs          []hostJobLine
 	MoreJobs      int
 	Cut           bool // not all jobs were examined
@@ -52,10 +54,16 @@ func (s *Site) host(ctx context.Context, r *http.Request, rd reader) (frame, err
 	}
 	b.MoreJobs = len(bound) - len(b.Jobs)
 	if worker != nil {
-		b.Cluster, b.Mark, b.Heartbeat = worker.Cluster, memberMark(worker.Status), rd.clock.moment(worker.At)
+		b.Cluster, b.Mark, b.Heartbeat = worker.Cluster, workerMark(worker), rd.clock.moment(worker.At)
 		if err := s.addUnboundJobs(ctx, rd, &b, bound, all.Members); err != nil {
 			return frame{}, err
 		}
+	}
+	drain := member.FindDrain(all.Drained, b.Name)
+	if drain != nil {
+		b.Drained = s.drainNotes([]member.Drain{*drain}, rd, r.URL.EscapedPath())
+	} else if worker != nil {
+		b.Actions = s.actionButton(rd, "Drain…", "drain", "worker", b.Name, r.URL.EscapedPath())
 	}
 	page, err := s.runPage(ctx, history.RunSearch{Worker: b.Name, Limit: hostPageRuns})
 	b.Runs = s.runRows(page.Runs, rd)

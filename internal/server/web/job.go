@@ -42,6 +42,7 @@ type jobBody struct {
 	Edits    bool
 	Repairs  bool   // its first button is Repair
 	Pause    string // who paused it, when and why
+	Holds []advice
 	Aside    string
 	Unmet    string // why it does not succeed in time
 	Success  string // the rate over the chart
@@ -109,6 +110,7 @@ func (s *Site) job(ctx context.Context, r *http.Request, rd reader) (frame, erro
 	if row.Pause != nil {
 		b.Pause = row.Pause.Text(rd.clock.short)
 	}
+	b.Holds = s.holdNotes(name, row.Holds, rd)
 	if row.Aside != "" {
 		b.Aside = run.Words(row.Aside)
 	}
@@ -124,6 +126,7 @@ func (s *Site) job(ctx context.Context, r *http.Request, rd reader) (frame, erro
 	}
 	if b.Current {
 		b.Upcoming, b.Links = upcoming(links.Compiler(), def, rd.clock), neighboursOf(links.Graph, def, rd)
+		markHeld(b.Upcoming, row.Holds)
 	}
 	if b.Repairs, err = s.offersRepair(ctx, &b); err != nil {
 		return frame{}, err

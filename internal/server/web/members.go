@@ -18,6 +18,7 @@ type membersBody struct {
 	Schedulers []memberRow
 	Workers    []memberRow
 	Warnings   []string
+	Drained []advice
 }
 
 // memberRow is a member.
@@ -50,7 +51,7 @@ func (s *Site) members(ctx context.Context, _ *http.Request, rd reader) (frame, 
 	if err != nil {
 		return frame{}, fmt.Errorf("reading the members: %w", err)
 	}
-	var b membersBody
+	b := membersBody{Drained: s.drainNotes(all.Drained, rd, "/members")}
 	for i := range all.Members {
 		m := new(all.Members[i])
 		row := memberRow{
@@ -62,12 +63,13 @@ func (s *Site) members(ctx context.Context, _ *http.Request, rd reader) (frame, 
 			continue
 		}
 		row.Cluster, row.Held, row.Started = m.Cluster, m.Staged()+m.Claims.Unlisted, m.Running()
-		if m.Status == member.StatusLeft { // it offered no slots while it stopped
+		if m.Status == member.StatusLeft || !m.TakesRuns() { // it offers no slots, though they are not busy
 			for _, slots := range []*member.Slots{&m.Runs, &m.Retries, &m.Heavy, &m.Calls} {
 				slots.Free = slots.Total
 			}
+			m.Runs.Free = max(0, m.Runs.Total-m.Running())
 		}
-		row.Full = admin.Full(m)
+		row.Mark, row.Full = workerMark(m), admin.Full(m)
 		row.Runs = meterOf(m.Runs.Total-m.Runs.Free, m.Runs.Total, fmt.Sprintf("%d of %s taken", m.Runs.Total-m.Runs.Free, counted(m.Runs.Total, "slot")))
 		row.Retries = meterOf(m.Retries.Total-m.Retries.Free, m.Retries.Total, fmt.Sprintf("%d of %s for retries taken", m.Retries.Total-m.Retries.Free, counted(m.Retries.Total, "slot")))
 		if taken := m.Heavy.Total - m.Heavy.Free; taken > 0 {

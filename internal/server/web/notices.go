@@ -105,6 +105,9 @@ func noticeRowOf(n *run.Notice, settled map[string]run.Notice, c clock) noticeRo
 		}
 		row.Told = append(row.Told, one)
 	}
+	for _, target := range n.Muted {
+		row.Told = append(row.Told, delivery{Target: target, Mark: mark{none, "muted"}})
+	}
 	return row
 }
 

@@ -23,6 +23,7 @@ type overviewBody struct {
 	Sentence   string
 	Overview   history.Overview
 	Problems   []problemRow // what keeps jobs from running or changing
+	Drained []advice
 	Locks      []admin.Lock
 	Fires      columns
 	Hour       columns
@@ -121,6 +122,7 @@ func (s *Site) addStatus(ctx context.Context, rd reader, b *overviewBody) error 
 	}
 	b.Tone = map[admin.Level]tone{admin.LevelEmpty: none, admin.LevelOK: good, admin.LevelWarning: late, admin.LevelError: bad}[status.Level]
 	b.Sentence, b.Problems, b.Locks = status.Sentence, s.problemRows(status.Problems, rd, "/"), status.Locks
+	b.Drained = s.drainNotes(status.Drained, rd, "/")
 	var errs [4]error
 	b.Failing, errs[0] = s.problemJobs(ctx, rd, status.Jobs, admin.ConditionFailing)
 	b.Blocked, errs[1] = s.problemJobs(ctx, rd, status.Jobs, admin.ConditionBlocked)

@@ -1,0 +1,42 @@
+package web
+
+import (
+	"net/url"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestHoldForms(t *testing.T) {
+	t.Parallel()
+	u := newUpPages(t, `jobs: [{name: yearly, schedule: "0 3 1 7 *", command: "true"}]`)
+	const page = "/jobs/yearly"
+	u.await(page, "Skip the next run")
+	act := func(action, until string) string {
+		form := url.Values{"action": {action}, "job": {"yearly"}, "until": {until}, "confirm": {"1"}, "next": {page}}
+		return words(u.post("/act", form).root)
+	}
+
+	require.Contains(t, act("skip", ""), "Skipping the next run of yearly")
+	u.post(formOf(u.await(page, "is skipped on request").one(".held form")))
+	u.await(page, "Skip the next run")
+
+	require.Contains(t, act("mute", "2020-01-01"), "in the past")
+	require.Contains(t, act("mute", "in 2h"), "Muted yearly")
+	u.await(page, "This job is muted until")
+
+	require.Contains(t, act("pause", "monday"), "Paused yearly")
+	u.await(page, "Its runs are skipped until then")
+}
+
+func TestDrainForms(t *testing.T) {
+	t.Parallel()
+	u := newUpPages(t, `jobs: [{name: plain, command: "true"}]`)
+	const note = "Worker up-cluster-a is drained"
+	host := u.await("/hosts/up-cluster-a", "Drain…")
+	u.agree(u.post(formOf(host.one(".actions form"))))
+	u.await("/members", note)
+
+	u.post(formOf(u.await("/", note).one(".held form")))
+	u.await("/hosts/up-cluster-a", "Drain…")
+}
