@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -98,22 +99,17 @@ func ReadWith(ctx context.Context, cl *kgo.Client, log *slog.Logger, topic strin
 // Follow is like ReadFrom, but continues with new records until ctx ends. It
 // then returns the error of ctx. Callers that go on after another error must check OffsetsInvalid.
 func Follow(ctx context.Context, o kafka.Options, topic string, from map[int32]int64, isolation Isolation, each func(*kgo.Record) error) error {
-	return FollowTo(ctx, o, topic, from, isolation, each, nil)
-}
-
-// FollowTo is like Follow, but also calls reached after each answer with the
-// offset up to which a partition was read. That offset includes transaction
-// markers and compacted records.
-func FollowTo(ctx context.Context, o kafka.Options, topic string, from map[int32]int64, isolation Isolation, each func(*kgo.Record) error, reached func(partition int32, next int64)) error {
 	cl, err := o.Client()
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
-	return FollowWith(ctx, cl, o, topic, from, isolation, each, reached)
+	return FollowWith(ctx, cl, o, topic, from, isolation, each, nil)
 }
 
-// FollowWith is like FollowTo, but uses the connections of a client that does not fetch otherwise.
+// FollowWith is like Follow, but uses the connections of a client that does not fetch otherwise. Unless
+// reached is nil, it is called after each answer with the offset up to which a partition was read. That
+// offset includes transaction markers and compacted records.
 func FollowWith(ctx context.Context, cl *kgo.Client, o kafka.Options, topic string, from map[int32]int64, isolation Isolation, each func(*kgo.Record) error, reached func(partition int32, next int64)) error {
 	_, err := read(ctx, cl, reader{topic: topic, from: from, isolation: isolation, follow: true, wait: o.FetchWait, log: o.Log, reached: reached}, each)
 	return err
@@ -126,6 +122,7 @@ func FollowWith(ctx context.Context, cl *kgo.Client, o kafka.Options, topic stri
 type reader struct {
 	topic     string
 	from      map[int32]int64
+	topicID kadm.TopicID // the topic to which from belongs, or zero if that is not known
 	isolation Isolation
 	follow    bool
 	wait      time.Duration // replaces fetchWait, unless it is zero
@@ -146,6 +143,9 @@ func read(ctx context.Context, cl *kgo.Client, r reader, each func(*kgo.Record) 
 	r.from = maps.Clone(r.from) // callers may change theirs in each
 	if err := r.begin(ctx); err != nil {
 		return r.from, fmt.Errorf("reading topic %s: %w", r.topic, err)
+	}
+	if r.topicID != (kadm.TopicID{}) && r.topicID != r.at.ID {
+		return r.from, fmt.Errorf("reading topic %s: %w", r.topic, errRecreated)
 	}
 	next := maps.Clone(r.next)
 	fetching, stop := context.WithCancel(ctx)

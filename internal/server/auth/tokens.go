@@ -44,7 +44,7 @@ const retryDelay = 2 * time.Second
 // fails, the tokens that it has read remain valid. An unreadable record
 // revokes the token that it replaces.
 func (t *Tokens) Follow(ctx context.Context, o kafka.Options, names topic.Names) error {
-	var from map[int32]int64 // nil until the topic is loaded
+	var from *fetch.Cursor // nil until the topic is loaded
 	markLoaded := sync.OnceFunc(func() { close(t.loaded) })
 	for {
 		var err error
@@ -53,7 +53,7 @@ func (t *Tokens) Follow(ctx context.Context, o kafka.Options, names topic.Names)
 		}
 		if err == nil {
 			markLoaded()
-			err = fetch.FollowTo(ctx, o, names.Access(), from, fetch.ReadCommitted, t.take, func(partition int32, next int64) { from[partition] = next })
+			err = from.Follow(ctx, o, t.take)
 		}
 		if ctx.Err() != nil {
 			return ctx.Err()
@@ -70,9 +70,9 @@ func (t *Tokens) Follow(ctx context.Context, o kafka.Options, names topic.Names)
 
 // load replaces all tokens with those in the topic, and returns where to go on reading. A topic
 // that was created again has no tombstones for the old ones. Ended sessions stay ended.
-func (t *Tokens) load(ctx context.Context, o kafka.Options, names topic.Names) (map[int32]int64, error) {
+func (t *Tokens) load(ctx context.Context, o kafka.Options, names topic.Names) (*fetch.Cursor, error) {
 	fresh := NewTokens()
-	from, err := fetch.ReadFrom(ctx, o, names.Access(), map[int32]int64{0: 0}, fetch.ReadCommitted, func(r *kgo.Record) error {
+	from, err := fetch.Load(ctx, o, names.Access(), func(r *kgo.Record) error {
 		if strings.HasPrefix(string(r.Key), logoutPrefix) {
 			t.apply(string(r.Key), r.Value)
 		}
