@@ -19,12 +19,16 @@ func CanRun(w *member.Heartbeat, j *job.Job) bool {
 	return !onlyRetries && member.NeedOfJob(j).MetBy(w)
 }
 
-// WorkersOf returns the names of the live workers that can run a job.
+func canRunNow(m *member.Listed, j *job.Job) bool {
+	return m.Status == member.StatusLive && m.TakesRuns() && CanRun(&m.Heartbeat, j)
+}
+
+// WorkersOf returns the names of the live workers that can run a job, and are not drained or stopping.
 func WorkersOf(j *job.Job, members []member.Listed) []string {
 	names := []string{}
 	for i := range members {
-		if m := &members[i]; m.Status == member.StatusLive && CanRun(&m.Heartbeat, j) {
-			names = append(names, m.ID)
+		if canRunNow(&members[i], j) {
+			names = append(names, members[i].ID)
 		}
 	}
 	return names
@@ -33,7 +37,7 @@ func WorkersOf(j *job.Job, members []member.Listed) []string {
 // OnlyOn reports whether no live worker other than the named one can run a job.
 func OnlyOn(name string, j *job.Job, members []member.Listed) bool {
 	return !slices.ContainsFunc(members, func(m member.Listed) bool {
-		return m.ID != name && m.Status == member.StatusLive && CanRun(&m.Heartbeat, j)
+		return m.ID != name && canRunNow(&m, j)
 	})
 }
 

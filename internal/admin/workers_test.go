@@ -18,7 +18,10 @@ func TestWorkersOf(t *testing.T) {
 	ssd := map[string]string{"disk": "ssd"}
 	retries := worker("retries", "web", member.StatusLive, ssd)
 	retries.Runs, retries.Retries = member.Slots{}, member.Slots{Total: 1}
+	drained := worker("web4", "web", member.StatusLive, ssd)
+	drained.Drained = true
 	members := []member.Listed{
+		drained,
 		worker("db1", "db", member.StatusLive, ssd),
 		worker("web1", "web", member.StatusLive, ssd),
 		worker("web2", "web", member.StatusLive, nil),

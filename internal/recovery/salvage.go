@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
@@ -175,7 +176,8 @@ func (s *Salvaged) revokeTokens(ctx context.Context, o kafka.Options, cl *kgo.Cl
 	doubtful := map[string]bool{}
 	if err := fetch.ReadAll(ctx, o, names.Access(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 		delete(doubtful, string(r.Key))
-		if len(r.Value) > 0 && r.Offset < before && !isServerReport(r) {
+		grantsNothing := isServerReport(r) || strings.HasPrefix(string(r.Key), access.UseKeyPrefix)
+		if len(r.Value) > 0 && r.Offset < before && !grantsNothing {
 			doubtful[string(r.Key)] = true
 		}
 		return nil

@@ -11,7 +11,7 @@ import (
 // TestVersionSeesEveryFieldThatMatters changes each field in turn, so that new
 // fields cannot be forgotten.
 func TestVersionSeesEveryFieldThatMatters(t *testing.T) {
-	silent := map[string]bool{"Description": true, "Labels": true, "Source": true, "Notify": true, "ExpectSuccessWithin": true, "ExpectedDuration": true, "DoneBy": true, "Signature": true}
+	silent := map[string]bool{"Description": true, "Labels": true, "Source": true, "Notify": true, "ExpectSuccessWithin": true, "ExpectedDuration": true, "DoneBy": true, "PauseAfterFailures": true, "Signature": true}
 	base := Default().WithDefaults()
 	base.Name, base.Cluster, base.Command = "a", "cluster-a", []string{"true"}
 	seen := map[string]string{base.Version(): "base"}

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -33,12 +34,12 @@ const (
 type form struct {
 	action  action
 	targets []target
-	confirm int    // the number that the reader confirmed; -1 if not asked yet
-	seen    string // the version that was seen, or the key of the form
-	reason  string // of a pause
-	until time.Time // of a pause or a mute
-	next    string // where to go on
-	stopped int    // the waiting runs that the action has stopped
+	confirm int       // the number that the reader confirmed; -1 if not asked yet
+	seen    string    // the version that was seen, or the key of the form
+	reason  string    // of a pause
+	until   time.Time // of a pause or a mute
+	next    string    // where to go on
+	stopped int       // the waiting runs that the action has stopped
 
 	warnings []string
 }
@@ -56,7 +57,7 @@ type confirmBody struct {
 	Values            []string
 	Seen, Next        string
 	Reason            string // of a pause
-	Until, Zone string // of a pause or a mute
+	Until, Zone       string // of a pause or a mute
 }
 
 // act runs the action of a form. An action on several targets, or one that cannot

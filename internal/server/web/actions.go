@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/access"
@@ -32,12 +34,12 @@ func (a *action) label() string { return strings.TrimSuffix(a.verb, " of") }
 // target is a job, one of its runs, or a worker.
 type target struct {
 	job, worker string
-	reason string // of a pause
-	until time.Time // of a pause or a mute
-	find   admin.RunRef
-	letter admin.DeadLetter // if it was looked up
-	lost   admin.RunRef     // the job's last due time that a need has lost, for "dismiss"
-	then   *job.Job         // the definition that a run ran by, if it is known
+	reason      string    // of a pause
+	until       time.Time // of a pause or a mute
+	find        admin.RunRef
+	letter      admin.DeadLetter // if it was looked up
+	lost        admin.RunRef     // the job's last due time that a need has lost, for "dismiss"
+	then        *job.Job         // the definition that a run ran by, if it is known
 }
 
 // Name returns the job's name, with the short ID of the run if there is one.

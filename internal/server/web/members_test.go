@@ -61,7 +61,7 @@ func TestPagesSayWhichWorkersCanRunAJob(t *testing.T) {
 	w.worker("db1", "db", nil)
 	h := as(root(), w.site(Options{}))
 
-	for name, want := range map[string]string{"any": "web1 web2", "fast": "web1", "huge": "No live worker can run this job."} {
+	for name, want := range map[string]string{"any": "web1 web2", "fast": "web1", "huge": "No worker can run this job at present."} {
 		require.Equal(t, want, words(get(t, h, "/jobs/"+name).one("#workers")), name)
 	}
 	for host, want := range map[string][]string{"web1": {"fast only here", "any"}, "web2": {"any"}, "db1": nil} {

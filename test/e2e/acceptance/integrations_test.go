@@ -54,6 +54,7 @@ func (i integrated) accept(t *testing.T) {
 	retry(t, i.user, "topics", "create", "--topic", "orders")
 	retry(t, i.user, "apply", "-f", i.path("jobs.yaml"))
 	t.Run("call and notice", i.callAndNotice)
+	t.Run("pattern in a response", i.bodyCheck)
 	t.Run("message", i.message)
 	t.Run("spans", i.spans)
 	i.stopCollector()
@@ -113,6 +114,12 @@ func (i integrated) callAndNotice(t *testing.T) {
 	const callsAndNotice = 3
 	awaitLines(t, i.path("tinyproxy.log"), callsAndNotice, "CONNECT "+i.shop.Listener.Addr().String())
 	require.Len(t, awaitLines(t, i.path("tinyproxy.log"), 1, "POST "+i.provider.URL), 1, "the calls share a token")
+}
+
+// bodyCheck calls the shop, which answers 200 with the request as its body.
+func (i integrated) bodyCheck(t *testing.T) {
+	_, err := i.user.Run(t.Context(), "run", "checked", "--follow")
+	require.ErrorContains(t, err, "matches forbid_body")
 }
 
 func (i integrated) message(t *testing.T) {

@@ -2,6 +2,7 @@ package acceptance
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -82,4 +83,29 @@ func (i installation) drain(t *testing.T) {
 
 	belfry(t, i.user, "undrain", host)
 	i.succeeded(t, "everywhere", 2)
+}
+
+func (i installation) noticeOfOutput(t *testing.T) {
+	belfry(t, i.user, "run", "chatty")
+	site.Await(t, patience, "the notice of the output", func() bool { return strings.Contains(i.received(), "a warning in chatty") })
+}
+
+func (i installation) largeOutput(t *testing.T) {
+	const secret = "pass42word"
+	belfry(t, i.user, "run", "verbose")
+	id := i.succeeded(t, "verbose", 1)[0].ID
+	require.Equal(t, 2, strings.Count(belfry(t, i.user, "logs", id), secret), "the first one is beyond the default limit")
+
+	belfry(t, i.user, "logs", id, "--delete", "--yes")
+	await(t, func() error {
+		shown := belfry(t, i.user, "logs", id) + belfry(t, i.user, "runs", "--job", "verbose", "-o", "json")
+		if strings.Contains(shown, secret) {
+			return errors.New("the output is still shown")
+		}
+		return nil
+	})
+}
+
+func (i installation) localBlackout(t *testing.T) {
+	i.prints(t, `"to": "2090-07-01T01:00:00Z"`, "show", "closed", "-o", "json")
 }

@@ -46,6 +46,9 @@ func (i installation) accept(t *testing.T) {
 		{"skip", i.skip},
 		{"mute and pause after failures", i.muteAndPauseAfterFailures},
 		{"drain", i.drain},
+		{"notice of output", i.noticeOfOutput},
+		{"output_limit and logs --delete", i.largeOutput},
+		{"local blackout", i.localBlackout},
 	} {
 		t.Run(feature.name, feature.test)
 	}

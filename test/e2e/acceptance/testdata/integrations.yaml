@@ -11,6 +11,8 @@ jobs:
       client_cert: {secret: cert}
       oauth: {token_url: "%PROVIDER%/oauth/token", client_id: sid1, client_secret: {secret: client}, scopes: [openid]}
     notify: {when: succeeded, to: shop}
+  - name: checked
+    http: {url: "%SHOP%/health", method: GET, forbid_body: GET /health}
   - name: count
     command: echo rows=42 >>"$BELFRY_OUTPUT"
     outputs: [rows]

@@ -46,3 +46,14 @@ jobs:
     command: exit 1
     pause_after_failures: 1
     notify: {when: failed, to: hook}
+  - name: chatty
+    command: echo "a warning in $BELFRY_JOB"
+    notify: {when: output, to: hook}
+  - name: verbose
+    command: yes 123456789 | head -n 150000; echo "pass$((6*7))word"; yes 123456789 | head -n 50000; echo "pass$((6*7))word"
+    output_limit: 4Mi
+  - name: closed
+    schedule: "0 3 1 7 *"
+    timezone: Europe/Berlin
+    command: "true"
+    blackouts: [{name: move, from: 2026-01-01 00:00, to: 2090-07-01 03:00}]
