@@ -34,7 +34,7 @@ func NewOutputDeleted(r *ledger.Run) OutputDeleted {
 		OutputKeptUntil: r.EndedAt.Add(topic.OutputRetention).UTC(), ExcerptsKeptUntil: r.EndedAt.Add(topic.LedgerRetention).UTC(),
 	}
 	d.Remains = []string{
-		"Belfry cannot remove mail and other notices that were sent, logs of workers, backups, or bytes in unused parts of a history file.",
+		"Belfry cannot remove mail and other notices that were sent, logs of schedulers and workers, backups, or bytes in unused parts of a history file.",
 		fmt.Sprintf("With the default retention, Kafka keeps the output at least until %s, and its last 4 KiB until %s.",
 			d.OutputKeptUntil.Format(layout), d.ExcerptsKeptUntil.Format(layout)),
 		"Until then, Kafka clients and Belfry 0.6 or older can read it. If it has a secret, change that secret.",

@@ -52,28 +52,35 @@ func NewJobStatus(c *job.Compiler, j topic.Job, paused bool, aside string, now t
 }
 
 // ApplyHolds adds the holds of the job's state to a result of NewJobStatus.
-func (s *JobStatus) ApplyHolds(c *job.Compiler, h jobstate.Holds, now time.Time) {
-	s.Holds = h
+func (j *JobStatus) ApplyHolds(c *job.Compiler, h jobstate.Holds, now time.Time) {
+	j.Holds = h
 	if h.IsZero() {
 		return
 	}
-	s.Next = s.NextIgnoringSkip(c, now)
-	if !h.Skip.IsZero() && s.Next.Equal(h.Skip) {
-		s.Next, _ = c.Due(&s.Job.Job, h.Skip)
+	j.Next = j.NextIgnoringSkip(c, now)
+	if h.Skip.IsZero() {
+		return
+	}
+	due, _ := c.Due(&j.Job.Job, h.Skip.Add(-time.Nanosecond))
+	switch {
+	case !due.Equal(h.Skip): // the schedule was edited since, so nothing will be skipped
+		j.Holds.Skip = time.Time{}
+	case j.Next.Equal(h.Skip):
+		j.Next, _ = c.Due(&j.Job.Job, h.Skip)
 	}
 }
 
 // NextIgnoringSkip returns the next due time that would run if none were skipped on request, or zero.
-func (s *JobStatus) NextIgnoringSkip(c *job.Compiler, now time.Time) time.Time {
-	until := s.Holds.PausedUntil
-	pausedForGood := s.Paused && until.IsZero()
-	if pausedForGood || s.Job.Job.Paused || s.Aside != "" {
+func (j *JobStatus) NextIgnoringSkip(c *job.Compiler, now time.Time) time.Time {
+	until := j.Holds.PausedUntil
+	pausedForGood := j.Paused && until.IsZero()
+	if pausedForGood || j.Job.Job.Paused || j.Aside != "" {
 		return time.Time{}
 	}
 	if until.After(now) {
 		now = until.Add(-time.Nanosecond)
 	}
-	next, _ := c.Due(&s.Job.Job, now)
+	next, _ := c.Due(&j.Job.Job, now)
 	return next
 }
 

@@ -1,12 +1,12 @@
 package admin
 
 import (
-	"fmt"
 	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/terminal"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
@@ -63,10 +63,8 @@ func (p *Pause) Text(clock func(time.Time) string) string {
 	switch {
 	case p.InDefinition:
 		text = "paused in its definition, applied"
-	case p.AfterFailures == 1:
-		text = "paused after a failed run,"
-	case p.AfterFailures > 1:
-		text = fmt.Sprintf("paused after %d failed runs in a row,", p.AfterFailures)
+	case p.AfterFailures > 0:
+		text = "paused after " + run.FailedRuns(p.AfterFailures) + ","
 	case p.At.IsZero():
 		return strings.TrimSuffix(text, ",") + "; the audit log does not say by whom"
 	}

@@ -98,9 +98,32 @@ func (s *writer) Unmute(ctx context.Context, name string) (admin.Receipt, error)
 	return s.send(ctx, draft{action: audit.JobUnmute, request: run.Request{Type: run.RequestMute, Job: name}})
 }
 
+// holdWarnings says when a timed pause or a skip does not do what its sender expects.
+func (s *writer) holdWarnings(ctx context.Context, r *run.Request, j *job.Job) (warnings []string) {
+	timedPause := r.Type == run.RequestPause && !r.Until.IsZero()
+	skip := r.Type == run.RequestSkip && !r.Due.IsZero()
+	if !timedPause && !skip {
+		return nil
+	}
+	if timedPause && j.Paused {
+		warnings = append(warnings, j.Name+" has paused: true in its definition, so it stays paused after that time")
+	}
+	if j.DependsOnPast {
+		warnings = append(warnings, j.Name+" has depends_on_past, so its later runs are blocked until you repair what is skipped")
+	}
+	roster, err := s.liveMembers(ctx)
+	warning := admin.NoSchedulerWarning(&roster, s.now())
+	if err == nil && warning != "" {
+		warnings = append(warnings, warning)
+	}
+	return warnings
+}
+
 func (s *writer) checkUntil(until time.Time) error {
 	now, text := s.now(), until.UTC().Format(time.RFC3339)
 	switch {
+	case until.IsZero():
+		return invalid("", "until", "is required", "enter the time at which the mute ends")
 	case !until.After(now):
 		return invalid("", "until", text+" is in the past", "choose a later time")
 	case until.After(now.AddDate(0, 0, maxHoldDays)):

@@ -115,7 +115,7 @@ func (s *writer) send(ctx context.Context, q draft) (admin.Receipt, error) {
 	if s.resultWarnsOfPassive(ctx) {
 		sent.Warnings = append(sent.Warnings, nothingRunsHere)
 	}
-	sent.Warnings = slices.Concat(sent.Warnings, s.stranded(ctx, r), s.warnOfSuperseded(ctx, r))
+	sent.Warnings = slices.Concat(sent.Warnings, s.holdWarnings(ctx, r, &j), s.stranded(ctx, r), s.warnOfSuperseded(ctx, r))
 	return sent, nil
 }
 

@@ -36,7 +36,7 @@ func (c *MuteCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 			name := j.Job.Job.Name
 			sent, err := k.Unmute(ctx, name)
 			s.NoteAll(sent.Warnings)
-			return cmdutil.JobResult{Result: "unmuted", Warnings: sent.Warnings, Text: name + " is not muted any more"}, err
+			return cmdutil.JobResult{Result: "unmuted", Warnings: sent.Warnings, Text: name + " is not muted"}, err
 		})
 	case until.IsZero():
 		return cmdutil.UsageError(errors.New("a mute needs an end; use --for or --until"))

@@ -213,6 +213,7 @@ func (c *NextCmd) jobs(ctx context.Context, s *cmdutil.Session) (jobs, known []j
 		}
 		known, name = append(known, j.Job), j.Job.Follows()
 	}
+	noteHolds(ctx, s, k, c.What)
 	return known[:1], known, nil
 }
 

@@ -1,7 +1,9 @@
 package system
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/alecthomas/kong"
@@ -59,21 +61,31 @@ func (c *DrainCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	s.Printf("%s is drained; \"%s\" ends that\n", c.Worker, member.UndrainCommand(c.Worker))
-	if !c.WaitIdle {
-		return nil
+	if c.WaitIdle {
+		return c.awaitIdle(ctx, s, k)
 	}
-	return c.awaitIdle(ctx, s, k)
+	roster, err := k.Members(ctx, admin.MemberFilter{})
+	warning := admin.NoSchedulerWarning(&roster, time.Now())
+	if err == nil && warning != "" { // the request is stored whether or not the members can be read
+		s.Note("%s", warning)
+	}
+	return nil
 }
 
 // awaitIdle waits until nothing runs on the worker. It outlasts errors, because the wait may take hours.
 func (c *DrainCmd) awaitIdle(ctx context.Context, s *cmdutil.Session, from admin.Reader) error {
 	s.Progress.Stop()
+	wasDrained := false
 	for last, again := "", true; again; again = clock.Sleep(ctx, drainPollEvery) {
 		roster, err := from.Members(ctx, admin.MemberFilter{})
 		waitsFor := whyNotIdle(&roster, c.Worker)
+		drained := member.FindDrain(roster.Drained, c.Worker) != nil
+		wasDrained = wasDrained || drained
 		switch {
 		case err != nil:
 			waitsFor = "an answer: " + cmdutil.Explain(err).Error()
+		case wasDrained && !drained && len(roster.Unowned) == 0: // a shard without an owner lists no drains
+			return fmt.Errorf("%s was undrained before its runs had ended", c.Worker)
 		case waitsFor == "":
 			s.Printf("nothing runs on %s\n", c.Worker)
 			return nil
@@ -100,8 +112,8 @@ func whyNotIdle(roster *member.Roster, name string) string {
 		return name + " to send a heartbeat"
 	case !w.Drained:
 		return name + " to learn that it is drained"
-	case w.Unlisted > 0:
-		return cmdutil.Counted(w.Unlisted, "run") + " to end"
+	case w.Unlisted > 0: // that includes the runs that it is giving back
+		return cmdutil.Counted(cmp.Or(w.Running(), w.Unlisted), "run") + " to end"
 	}
 	return ""
 }
@@ -127,6 +139,6 @@ func (c *UndrainCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if err := k.Undrain(ctx, c.Worker); err != nil {
 		return err
 	}
-	s.Printf("%s is not drained any more\n", c.Worker)
+	s.Printf("%s is not drained\n", c.Worker)
 	return nil
 }

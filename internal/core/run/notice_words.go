@@ -117,13 +117,21 @@ func occasion(n *Notice, clock func(time.Time) string) string {
 	return string(n.When)
 }
 
+// FailedRuns returns "a failed run" or "3 failed runs in a row".
+func FailedRuns(n int) string {
+	if n == 1 {
+		return "a failed run"
+	}
+	return fmt.Sprintf("%d failed runs in a row", n)
+}
+
 // holdWords returns the text of a notice about an automatic pause or the end of a mute, or "" for others.
 func holdWords(n *Notice, clock func(time.Time) string) string {
 	switch {
 	case n.When == WhenPaused:
-		return fmt.Sprintf(`paused after %s in a row. It will not run on its schedule until you run "belfry resume %s"`, failures(n.Count), n.Job)
+		return fmt.Sprintf(`paused after %s. It will not run on its schedule until you run "belfry resume %s"`, FailedRuns(n.Count), n.Job)
 	case n.AfterMute:
-		return fmt.Sprintf("no longer muted, and still failing: %s in a row, most recently the run due at %s", failures(n.Count), clock(n.Due))
+		return fmt.Sprintf("no longer muted, and still failing after %s. The latest was due at %s", FailedRuns(n.Count), clock(n.Due))
 	}
 	return ""
 }

@@ -94,7 +94,7 @@ func ReasonTable() []ReasonGroup {
 			},
 			{
 				Word:     ReasonMissed,
-				Sentence: "no scheduler or no worker was running at that time, and the catch-up policy does not cover it",
+				Sentence: "no scheduler or no worker was available at that time, and the catch-up policy does not cover it",
 				Remedy:   "Backfill the due time, unless that has been done. To have that done for you, widen `catch_up`.",
 			},
 			{

@@ -10,9 +10,9 @@ import (
 
 func TestShortWhyQuotesOnlyCommandsThatEndedByThemselves(t *testing.T) {
 	for want, o := range map[string]run.Outcome{
-		"last words":                     {State: run.StateFailed, ExitCode: 1},
-		"it ran longer than its timeout": {State: run.StateTimedOut},
-		"the worker was shutting down, or was drained":   {State: run.StateLost, Reason: run.ReasonDraining},
+		"last words":                                   {State: run.StateFailed, ExitCode: 1},
+		"it ran longer than its timeout":               {State: run.StateTimedOut},
+		"the worker was shutting down, or was drained": {State: run.StateLost, Reason: run.ReasonDraining},
 	} {
 		o.StderrLine = "last words"
 		require.Equal(t, want, run.ShortWhy(run.ReasonAttemptsUsed, &o))

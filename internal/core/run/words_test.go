@@ -21,7 +21,7 @@ func TestWhyNamesWhatHappened(t *testing.T) {
 		because string
 		last    *run.Outcome
 	}{
-		"":                             {"", &run.Outcome{State: run.StateSucceeded}},
+		"": {"", &run.Outcome{State: run.StateSucceeded}},
 		"the worker was shutting down, or was drained": {run.ReasonDraining, &run.Outcome{State: run.StateLost, Reason: run.ReasonDraining}},
 		"it ran longer than its timeout; no attempts were left": {
 			run.ReasonAttemptsUsed, &run.Outcome{State: run.StateTimedOut, Signal: "SIGTERM"},

@@ -75,13 +75,14 @@ func (s *Shard) pauseAfterFailures(j *shardJob, now time.Time) {
 	if !j.watched() || j.st.Watch == nil {
 		return
 	}
-	limit, w := j.def.PauseAfterFailures, j.st.Watch
-	if limit == 0 || j.paused() || w.Failures-w.FailuresBeforeResume < limit {
+	limit, failures := j.def.PauseAfterFailures, j.st.Watch.Failures-j.st.Watch.FailuresBeforeResume
+	staysPaused := j.paused() && j.pausedUntil().IsZero()
+	if limit == 0 || staysPaused || failures < limit {
 		return
 	}
 	s.write(j)
 	j.st.SetPaused(true)
-	j.st.Holds.PausedAfterFailures, j.st.Holds.PausedAt = w.Failures, now.UTC()
+	j.st.Holds.PausedAfterFailures, j.st.Holds.PausedAt = failures, now.UTC()
 	s.recallAll(j, run.ReasonPaused, now)
 	s.notifyPaused(j, keyOf(now), now)
 }

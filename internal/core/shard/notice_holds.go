@@ -13,7 +13,7 @@ import (
 // that wait for more failures in a row, because there will be none.
 func (s *Shard) notifyPaused(j *shardJob, key string, now time.Time) {
 	n := j.lastFailure()
-	n.When, n.To = run.WhenPaused, j.targetsOfFailure(math.MaxInt)
+	n.When, n.To, n.Count = run.WhenPaused, j.targetsOfFailure(math.MaxInt), j.st.Holds.PausedAfterFailures
 	s.raise(j, job.WhenFailing, n, key, now)
 }
 

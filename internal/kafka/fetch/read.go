@@ -122,7 +122,7 @@ func FollowWith(ctx context.Context, cl *kgo.Client, o kafka.Options, topic stri
 type reader struct {
 	topic     string
 	from      map[int32]int64
-	topicID kadm.TopicID // the topic to which from belongs, or zero if that is not known
+	topicID   kadm.TopicID // the topic to which from belongs, or zero if that is not known
 	isolation Isolation
 	follow    bool
 	wait      time.Duration // replaces fetchWait, unless it is zero

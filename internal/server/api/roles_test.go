@@ -49,7 +49,7 @@ func needs() map[string]access.Role {
 func bodies() map[string]string {
 	return map[string]string{
 		"backfill-job": `{"from":"2026-11-01T00:00:00Z","to":"2026-11-02T00:00:00Z","dry_run":true}`,
-		"mute-job": `{"until":"2026-12-01T00:00:00Z"}`,
+		"mute-job":     `{"until":"2026-12-01T00:00:00Z"}`,
 		"start-chain":  `{"kind":"repair","jobs":["absent"]}`,
 		"requeue-dead": `{"job":"absent","dry_run":true}`,
 		"discard-dead": `{"job":"absent","dry_run":true}`,

@@ -41,7 +41,9 @@ type form struct {
 	next    string    // where to go on
 	stopped int       // the waiting runs that the action has stopped
 
-	warnings []string
+	// untilText and skipped are the end of a pause or a mute and the skipped due time, as the reader sees them.
+	untilText, skipped string
+	warnings           []string
 }
 
 // confirmBody is the page that asks for confirmation.
@@ -149,6 +151,9 @@ func (s *Site) form(r *http.Request, rd reader) (form, error) {
 	f.until, err = readUntil(v.Get("until"), rd.clock)
 	if err != nil {
 		return f, err
+	}
+	if !f.until.IsZero() {
+		f.untilText = rd.clock.moment(f.until).Full
 	}
 	f.targets, err = s.targets(r.Context(), rd, f.action.noun, v, most)
 	if err == nil && f.action.name == "dismiss" {
@@ -338,6 +343,9 @@ func (s *Site) do(ctx context.Context, rd reader, f *form) (run.ID, []error) {
 		if len(sent.Hosts) > 0 {
 			f.warnings = append(f.warnings, sent.Job+" runs only on "+ledger.HostList(sent.Hosts))
 		}
+		if !sent.Skip.IsZero() {
+			f.skipped = rd.clock.moment(sent.Skip).Full
+		}
 		made, f.stopped, f.warnings = sent.Run, f.stopped+sent.Stopped, append(f.warnings, sent.Warnings...)
 	}
 	return made, failures
@@ -382,6 +390,12 @@ func outcomeOf(f *form, failures []error) flash {
 	what := counted(n-len(failures), f.action.noun)
 	if n == 1 {
 		what = f.targets[0].Name()
+	}
+	if n == 1 && f.skipped != "" {
+		what += " (" + f.skipped + ")"
+	}
+	if f.untilText != "" {
+		what += " until " + f.untilText
 	}
 	if f.stopped > 0 {
 		what += ", which stops " + counted(f.stopped, "waiting run")

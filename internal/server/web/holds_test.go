@@ -17,12 +17,12 @@ func TestHoldForms(t *testing.T) {
 		return words(u.post("/act", form).root)
 	}
 
-	require.Contains(t, act("skip", ""), "Skipping the next run of yearly")
+	require.Contains(t, act("skip", ""), "Skipping the next run of yearly (")
 	u.post(formOf(u.await(page, "is skipped on request").one(".held form")))
 	u.await(page, "Skip the next run")
 
 	require.Contains(t, act("mute", "2020-01-01"), "in the past")
-	require.Contains(t, act("mute", "in 2h"), "Muted yearly")
+	require.Contains(t, act("mute", "in 2h"), "Muted yearly until ")
 	u.await(page, "This job is muted until")
 
 	require.Contains(t, act("pause", "monday"), "Paused yearly")

@@ -18,8 +18,8 @@ type hostBody struct {
 	Name, Cluster string
 	Mark          mark
 	Heartbeat     moment
-	Drained []advice
-	Actions []button
+	Drained       []advice
+	Actions       []button
 	Jobs          []hostJobLine
 	MoreJobs      int
 	Cut           bool // not all jobs were examined

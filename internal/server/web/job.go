@@ -42,7 +42,7 @@ type jobBody struct {
 	Edits    bool
 	Repairs  bool   // its first button is Repair
 	Pause    string // who paused it, when and why
-	Holds []advice
+	Holds    []advice
 	Aside    string
 	Unmet    string // why it does not succeed in time
 	Success  string // the rate over the chart

@@ -18,7 +18,7 @@ type membersBody struct {
 	Schedulers []memberRow
 	Workers    []memberRow
 	Warnings   []string
-	Drained []advice
+	Drained    []advice
 }
 
 // memberRow is a member.

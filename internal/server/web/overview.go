@@ -23,7 +23,7 @@ type overviewBody struct {
 	Sentence   string
 	Overview   history.Overview
 	Problems   []problemRow // what keeps jobs from running or changing
-	Drained []advice
+	Drained    []advice
 	Locks      []admin.Lock
 	Fires      columns
 	Hour       columns

@@ -133,7 +133,7 @@ func TestJob(t *testing.T) {
 	h := as(root(), w.site(Options{}))
 	p := get(t, h, "/jobs/crm/sync")
 	list := words(p.one("[aria-labelledby=h-runs]"))
-	require.Contains(t, list, "skipped ×3 no scheduler or no worker was running at that time")
+	require.Contains(t, list, "skipped ×3 no scheduler or no worker was available at that time")
 	require.Contains(t, list, "succeeded")
 	require.Contains(t, words(p.one("[aria-labelledby=h-up]")), "12:05 13:05 CET in 2 min 13:05 14:05 CET in 1 h 2 min", "the reader's clock, and the job's")
 	require.Contains(t, words(p.one("[aria-labelledby=h-def]")), `schedule: "5 * * * *"`)

@@ -22,15 +22,20 @@ func (i installation) prints(t *testing.T, pattern string, args ...string) {
 	await(t, func() error {
 		out, err := i.user.Run(t.Context(), args...)
 		if !regexp.MustCompile(pattern).MatchString(out) {
-			return fmt.Errorf("%q has no %q in %q: %v", args, pattern, out, err)
+			return errors.Join(fmt.Errorf("%q has no %q in %q", args, pattern, out), err)
 		}
 		return nil
 	})
 }
 
-// hold runs pause or skip for one job, and returns the time in its answer.
-func (i installation) hold(t *testing.T, args ...string) (answer struct{ Until, Due time.Time }) {
-	var answers []struct{ Until, Due time.Time }
+type holdAnswer struct {
+	Until time.Time `json:"until"`
+	Due   time.Time `json:"due"`
+}
+
+// hold runs pause or skip for one job.
+func (i installation) hold(t *testing.T, args ...string) holdAnswer {
+	var answers []holdAnswer
 	require.NoError(t, json.Unmarshal([]byte(belfry(t, i.user, append(args, "-o", "json")...)), &answers))
 	require.Len(t, answers, 1)
 	return answers[0]
@@ -63,7 +68,7 @@ func (i installation) skip(t *testing.T) {
 }
 
 func (i installation) muteAndPauseAfterFailures(t *testing.T) {
-	const notice = "paused after 1 failure"
+	const notice = "paused after a failed run"
 	belfry(t, i.user, "mute", "fragile", "--for", "1h")
 	belfry(t, i.user, "run", "fragile")
 	i.prints(t, "after a failed run", "show", "fragile")
