@@ -221,6 +221,7 @@ func (d *DB) Close() error {
 	if d.file == nil {
 		return nil
 	}
+	d.flushHeartbeats()
 	err := d.file.close()
 	d.file = nil
 	return errors.Join(err, d.lock.Close())

@@ -35,7 +35,8 @@
 //	tails, chunks the end of the output of runs
 //	deletions     the runs whose output is deleted, and is in no other table
 //	dead, settled dead letters, and what shards decided about their runs
-//	heartbeats         the latest heartbeats of each member, to restore their view
+//	beats         the latest heartbeats of each member, to restore their view; they
+//	              wait for the transaction of other records (fold_heartbeats.go)
 //	entries       audit log and notices, as written
 //	backfills, unreadable, sums
 //
@@ -82,7 +83,7 @@
 //	                       of 500 runs, and its cursor continues from there
 //	Stats, Calendar        MaxBuckets, MaxDays
 //	a step of Prune        200 rows
-//	in memory              cached data of 50,000 jobs; the Visibility of 64 scopes
+//	in memory              cached data of 50,000 jobs; the Visibility of 64 scopes; 2,000 heartbeats
 //
 // The package has no Kafka client and starts no goroutines; package ingest passes
 // records to it. It must never import kafka or higher layers.

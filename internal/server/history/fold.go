@@ -15,8 +15,8 @@ import (
 
 // Fold adds records, which must be in the order of their partition. Records
 // that were folded before have no effect. A batch and its offsets are written
-// in one transaction. After an error nothing has changed, and the caller can
-// retry with the same records. After ErrRebuilt it must continue from Offsets.
+// in one transaction; a batch of heartbeats waits for the next one. After an error nothing has changed,
+// and the caller can retry with the same records. After ErrRebuilt it must continue from Offsets.
 // Batches work best with a few thousand records.
 func (d *DB) Fold(ctx context.Context, records []Record) (Folded, error) {
 	d.folding.Lock()
@@ -61,7 +61,10 @@ func (d *DB) fold(ctx context.Context, records []Record) (Folded, error) {
 	if len(b.offsets) == 0 {
 		return Folded{}, nil
 	}
-	if err := w.within(ctx, b.write); err != nil {
+	b.selectHeartbeats()
+	if b.canWait() {
+		w.unwritten.add(b)
+	} else if err := b.commit(ctx); err != nil {
 		return Folded{}, fmt.Errorf("folding %d records into history: %w", len(records), err)
 	}
 	maps.Copy(w.offsets, b.offsets)
@@ -95,6 +98,8 @@ type batch struct {
 	outputs    []run.ID // in the order of their first record
 	deletions  admin.Deletions
 	unreadable []logged[error]
+
+	heartbeatRows map[heartbeatRow]*Record // those of heartbeats that the file keeps
 
 	// horizon is the latest time, in microseconds, at which a partition of events begins
 	// that Kafka had shortened before the file read it.
@@ -174,6 +179,15 @@ func (b *batch) checkPartition(r *Record, job string) error {
 	return topic.CheckJobPartition(r.place(), r.Key, job, b.d.o.Shards)
 }
 
+// commit writes the batch in a transaction, with the heartbeats that have waited for one.
+func (b *batch) commit(ctx context.Context) error {
+	if err := b.w.within(ctx, b.write); err != nil {
+		return err
+	}
+	b.w.unwritten = newUnwritten()
+	return nil
+}
+
 // write writes the batch within a transaction.
 func (b *batch) write(ctx context.Context) error {
 	for _, step := range []func(context.Context) error{
@@ -189,7 +203,9 @@ func (b *batch) write(ctx context.Context) error {
 }
 
 func (b *batch) writeOffsets(ctx context.Context) error {
-	for p, next := range b.offsets {
+	offsets := maps.Clone(b.w.unwritten.offsets)
+	maps.Copy(offsets, b.offsets)
+	for p, next := range offsets {
 		if err := b.w.exec(ctx, "REPLACE INTO offsets (topic, partition, next) VALUES (?, ?, ?)", p.topic, p.partition, next); err != nil {
 			return fmt.Errorf("writing the offsets: %w", err)
 		}
@@ -234,23 +250,14 @@ func (d *DB) Offsets(ctx context.Context) (map[string]map[int32]int64, error) {
 	if d.damaged.Load() {
 		return nil, d.Rebuild(ctx, errors.New("it is damaged"))
 	}
-	all := map[string]map[int32]int64{}
-	err := d.view(ctx, func(q *snapshot) error {
-		return q.each("SELECT topic, partition, next FROM offsets", nil, func(scan func(...any) error) error {
-			var name string
-			var partition int32
-			var next int64
-			if err := scan(&name, &partition, &next); err != nil {
-				return err
-			}
-			if all[name] == nil {
-				all[name] = map[int32]int64{}
-			}
-			all[name][partition] = next
-			return nil
-		})
-	})
-	return all, err
+	d.folding.Lock()
+	defer d.folding.Unlock()
+	d.using.RLock()
+	defer d.using.RUnlock()
+	if d.file == nil {
+		return nil, ErrClosed
+	}
+	return byTopic(d.file.w.offsets), nil
 }
 
 // Unreadable returns the records that could not be read.

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
@@ -81,66 +80,6 @@ func (b *batch) writeEntries(ctx context.Context) error {
 			return fmt.Errorf("storing a record of %s: %w", e.at.Topic, err)
 		}
 		b.publish(Change{Kind: kind, Job: e.value.Job, Entry: &e.value}, e.at)
-	}
-	return nil
-}
-
-// ringHeartbeats is how many of the latest heartbeats of a scheduler are kept:
-// enough to decide that a member is gone, and a few more in case they arrived
-// in a burst.
-const ringHeartbeats = 2 * member.WorkerGone
-
-// heartbeat stores a heartbeat. Tombstones are ignored.
-func (b *batch) heartbeat(r *Record) error {
-	if r.Value == nil {
-		return nil
-	}
-	m, err := topic.DecodeHeartbeat(r.Value)
-	if err == nil {
-		err = topic.CheckHeartbeatPlace(r.Key, &m)
-	}
-	if err != nil {
-		return err
-	}
-	b.heartbeats = append(b.heartbeats, logged[member.Heartbeat]{m, r})
-	return nil
-}
-
-func (b *batch) writeHeartbeats(ctx context.Context) error {
-	type cell struct {
-		lane int32
-		slot int64
-	}
-	latest := map[string]map[cell]*logged[member.Heartbeat]{} // by member
-	news := b.d.members.news()
-	for i := range b.heartbeats {
-		m := &b.heartbeats[i]
-		if !news.follows(m.at.Partition, &m.value) {
-			continue
-		}
-		cells := latest[m.value.ID]
-		if cells == nil {
-			cells = map[cell]*logged[member.Heartbeat]{}
-			latest[m.value.ID] = cells
-		}
-		here := cell{lane: m.at.Partition}
-		if m.value.Role == member.RoleScheduler {
-			here.slot = m.value.Seq % ringHeartbeats
-		}
-		cells[here] = m
-	}
-	for id, cells := range latest {
-		var newest *logged[member.Heartbeat]
-		for at, m := range cells {
-			if err := b.w.exec(ctx, "REPLACE INTO beats (member, lane, slot, offset, body) VALUES (?, ?, ?, ?, ?)",
-				id, at.lane, at.slot, m.at.Offset, m.at.Value); err != nil {
-				return fmt.Errorf("storing a heartbeat of %s: %w", id, err)
-			}
-			if newest == nil || sequenceOf(&m.value).after(sequenceOf(&newest.value)) {
-				newest = m
-			}
-		}
-		b.publish(Change{Kind: KindMember, Cluster: newest.value.Cluster, Heartbeat: &newest.value}, newest.at)
 	}
 	return nil
 }

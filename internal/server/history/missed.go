@@ -58,7 +58,7 @@ func (d *DB) FoldMissedTombstones(ctx context.Context, name string, keys []strin
 			return err
 		}
 	}
-	if err := b.w.within(ctx, b.write); err != nil {
+	if err := b.commit(ctx); err != nil {
 		return fmt.Errorf("removing what was deleted from %s: %w", name, err)
 	}
 	return nil

@@ -74,6 +74,8 @@ func (d *DB) SetTopicIDs(ctx context.Context, ids TopicIDs, restart []string) er
 	if err != nil {
 		return fmt.Errorf("storing the IDs of topics: %w", err)
 	}
-	maps.DeleteFunc(w.offsets, func(p topicPartition, _ int64) bool { return slices.Contains(restart, p.topic) })
+	restarts := func(p topicPartition, _ int64) bool { return slices.Contains(restart, p.topic) }
+	maps.DeleteFunc(w.offsets, restarts)
+	maps.DeleteFunc(w.unwritten.offsets, restarts)
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 
 // writer is the only connection that writes, with a cache of the file's
 // content. After a failed transaction it drops the cache except for the
-// offsets, which only change when a transaction is committed.
+// offsets and the unwritten heartbeats, which only change when a batch is folded.
 type writer struct {
 	conn  *sql.Conn
 	stmts map[string]*sql.Stmt // by their text; their number is fixed
@@ -20,7 +20,8 @@ type writer struct {
 	path    string
 	limited bool // whether fitDisk has limited the size of the file
 
-	offsets   map[topicPartition]int64
+	offsets   map[topicPartition]int64 // including those of unwritten
+	unwritten unwritten
 	jobs      map[string]int64   // IDs by name
 	summaries map[int64]*summary // by job
 	changed   map[int64]*summary // changed in the current transaction
@@ -41,17 +42,10 @@ type topicPartition struct {
 func newWriter(ctx context.Context, conn *sql.Conn, path string) (*writer, error) {
 	w := &writer{
 		conn: conn, stmts: map[string]*sql.Stmt{}, times: job.NewCompiler(), path: path,
-		offsets: map[topicPartition]int64{},
+		offsets: map[topicPartition]int64{}, unwritten: newUnwritten(),
 	}
 	w.forget()
-	err := w.each(ctx, "SELECT topic, partition, next FROM offsets", nil, func(scan func(...any) error) error {
-		var p topicPartition
-		var next int64
-		err := scan(&p.topic, &p.partition, &next)
-		w.offsets[p] = next
-		return err
-	})
-	if err != nil {
+	if err := w.each(ctx, selectOffsets, nil, scanOffsetsInto(w.offsets)); err != nil {
 		return nil, fmt.Errorf("reading the offsets: %w", err)
 	}
 	return w, nil

@@ -1,0 +1,121 @@
+package history
+
+import (
+	"context"
+	"fmt"
+	"maps"
+
+	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+)
+
+const (
+	// ringHeartbeats is how many of the latest heartbeats of a scheduler are kept:
+	// enough to decide that a member is gone, and a few more in case they arrived
+	// in a burst.
+	ringHeartbeats = 2 * member.WorkerGone
+
+	// maxUnwritten is how many heartbeats may wait for a transaction. An idle `belfry up` sends that many
+	// in 11 minutes. With a transaction for each, it wrote 3 GB a day.
+	maxUnwritten = 2000
+)
+
+// heartbeatRow identifies a row of the table beats.
+type heartbeatRow struct {
+	member string
+	lane   int32
+	slot   int64
+}
+
+// unwritten contains the heartbeats that the view of the members has and the file lacks. The next
+// transaction writes them with their offsets. After a crash, they are read from Kafka again.
+type unwritten struct {
+	rows    map[heartbeatRow]*Record
+	offsets map[topicPartition]int64
+	count   int
+}
+
+func newUnwritten() unwritten {
+	return unwritten{rows: map[heartbeatRow]*Record{}, offsets: map[topicPartition]int64{}}
+}
+
+// add takes a batch that contains only heartbeats.
+func (u *unwritten) add(b *batch) {
+	for row, r := range b.heartbeatRows {
+		u.rows[row] = new(*r) // copy it, so that the batch can be freed
+	}
+	maps.Copy(u.offsets, b.offsets)
+	u.count += len(b.heartbeats)
+}
+
+// heartbeat stores a heartbeat. Tombstones are ignored.
+func (b *batch) heartbeat(r *Record) error {
+	if r.Value == nil {
+		return nil
+	}
+	m, err := topic.DecodeHeartbeat(r.Value)
+	if err == nil {
+		err = topic.CheckHeartbeatPlace(r.Key, &m)
+	}
+	if err != nil {
+		return err
+	}
+	b.heartbeats = append(b.heartbeats, logged[member.Heartbeat]{m, r})
+	return nil
+}
+
+// selectHeartbeats finds the heartbeats that the file keeps, and publishes the newest of each member.
+func (b *batch) selectHeartbeats() {
+	b.heartbeatRows = map[heartbeatRow]*Record{}
+	newest := map[string]*logged[member.Heartbeat]{} // by member
+	news := b.d.members.news()
+	for i := range b.heartbeats {
+		m := &b.heartbeats[i]
+		if !news.follows(m.at.Partition, &m.value) {
+			continue
+		}
+		row := heartbeatRow{member: m.value.ID, lane: m.at.Partition}
+		if m.value.Role == member.RoleScheduler {
+			row.slot = m.value.Seq % ringHeartbeats
+		}
+		b.heartbeatRows[row] = m.at
+		if last := newest[row.member]; last == nil || sequenceOf(&m.value).after(sequenceOf(&last.value)) {
+			newest[row.member] = m
+		}
+	}
+	for _, m := range newest {
+		b.publish(Change{Kind: KindMember, Cluster: m.value.Cluster, Heartbeat: &m.value}, m.at)
+	}
+}
+
+// canWait reports whether the batch contains only heartbeats, which can wait for a later transaction.
+func (b *batch) canWait() bool {
+	for p := range b.offsets {
+		if p.topic != b.d.o.Names.Members() {
+			return false
+		}
+	}
+	return len(b.unreadable) == 0 && b.w.unwritten.count+len(b.heartbeats) < maxUnwritten
+}
+
+func (b *batch) writeHeartbeats(ctx context.Context) error {
+	rows := maps.Clone(b.w.unwritten.rows)
+	maps.Copy(rows, b.heartbeatRows)
+	for row, r := range rows {
+		if err := b.w.exec(ctx, "REPLACE INTO beats (member, lane, slot, offset, body) VALUES (?, ?, ?, ?, ?)",
+			row.member, row.lane, row.slot, r.Offset, r.Value); err != nil {
+			return fmt.Errorf("storing a heartbeat of %s: %w", row.member, err)
+		}
+	}
+	return nil
+}
+
+// flushHeartbeats writes the unwritten heartbeats before the file is closed. A failure loses nothing.
+func (d *DB) flushHeartbeats() {
+	if len(d.file.w.unwritten.offsets) == 0 {
+		return
+	}
+	if err := d.newBatch().commit(context.Background()); err != nil {
+		d.o.Log.Debug("storing the latest heartbeats failed", "error", err)
+	}
+}
