@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -52,6 +53,8 @@ type consumer struct {
 	// target, and the incidents that are over. When it is full, it becomes completedBefore.
 	completed, completedBefore map[string]bool
 	committed                  time.Time
+	// stored contains the offsets of the last commit, if Kafka has accepted it.
+	stored map[int32]kgo.EpochOffset
 	// writing waits for the goroutines that write results, and writes counts them.
 	writing sync.WaitGroup
 	writes  atomic.Int64
@@ -358,7 +361,7 @@ func (d *consumer) deadLetter(h heldNotice, at topic.Position, result *run.Notic
 	return []*kgo.Record{{Topic: d.o.Names.Dead(), Key: []byte(topic.DeadKey(&letter)), Value: value}}
 }
 
-// commit commits the offsets of completed notices from time to time.
+// commit commits the offsets of completed notices from time to time, if they have changed.
 func (d *consumer) commit(ctx context.Context) {
 	d.mu.Lock()
 	if time.Since(d.committed) < commitInterval && ctx.Err() == nil {
@@ -367,8 +370,11 @@ func (d *consumer) commit(ctx context.Context) {
 	}
 	d.committed = time.Now()
 	offsets := d.offsets(slices.Collect(maps.Keys(d.partitions)))
+	changed := !maps.Equal(offsets, d.stored)
 	d.mu.Unlock()
-	d.commitAt(ctx, offsets)
+	if changed {
+		d.commitAt(ctx, offsets)
+	}
 }
 
 // offsets returns the positions up to which partitions are completed. The caller
@@ -395,7 +401,24 @@ func (d *consumer) commitAt(ctx context.Context, offsets map[int32]kgo.EpochOffs
 	}
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
-	d.cl.CommitOffsetsSync(ctx, map[string]map[int32]kgo.EpochOffset{d.o.Names.Notices(): offsets}, nil)
+	d.cl.CommitOffsetsSync(ctx, map[string]map[int32]kgo.EpochOffset{d.o.Names.Notices(): offsets},
+		func(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse, err error) {
+			d.mu.Lock()
+			defer d.mu.Unlock()
+			d.stored = nil
+			if err == nil && accepted(resp) {
+				d.stored = offsets
+			}
+		})
+}
+
+func accepted(resp *kmsg.OffsetCommitResponse) bool {
+	for _, t := range resp.Topics {
+		if slices.ContainsFunc(t.Partitions, func(p kmsg.OffsetCommitResponseTopicPartition) bool { return p.ErrorCode != 0 }) {
+			return false
+		}
+	}
+	return true
 }
 
 // revoked gives up partitions and their notices in outboxes. The next owner

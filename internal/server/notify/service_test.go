@@ -10,13 +10,16 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -349,4 +352,32 @@ func TestAStaleLeaderRepeatsNoNotice(t *testing.T) {
 		return committed.At == 5
 	}, time.Minute, 50*time.Millisecond, "two notices and three deliveries are committed")
 	require.Len(t, hook.all(), 2)
+}
+
+func TestOffsetsAreCommittedUntilKafkaHasThem(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	var commits, fetches atomic.Int64
+	for key, n := range map[kmsg.Key]*atomic.Int64{kmsg.OffsetCommit: &commits, kmsg.Fetch: &fetches} {
+		w.broker.ControlKey(key.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+			w.broker.KeepControl()
+			n.Add(1)
+			return nil, nil, false
+		})
+	}
+	refused := w.broker.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetCommit}, Err: kerr.OffsetMetadataTooLarge, Count: 3})
+	w.serve(localSettings(newReceiver(t, status(200)).target(t, "hook", KindWebhook)), fastTiming())
+	notice := failing("n1")
+	notice.To = []string{"hook"}
+	w.write(notice)
+	require.Eventually(t, func() bool {
+		offsets, _ := kadm.NewClient(w.cl).FetchOffsets(t.Context(), w.names.NoticesGroup())
+		committed, _ := offsets.Lookup(w.names.Notices(), topic.Partition(notice.Job, 2))
+		return committed.At == 2
+	}, time.Minute, 50*time.Millisecond, "the notice and its delivery are committed")
+	require.Positive(t, refused.Hits())
+
+	before, later := commits.Load(), fetches.Load()+6 // empty fetches for three times commitInterval
+	require.Eventually(t, func() bool { return fetches.Load() >= later }, time.Minute, 50*time.Millisecond)
+	require.Equal(t, before, commits.Load())
 }
