@@ -108,19 +108,20 @@ func (f *largeFlood) Run(_ context.Context, _ executor.Attempt, out executor.Out
 }
 
 // startLargeFlood starts a run with an output_limit of 64 MiB, on a worker that keeps 40.
-func startLargeFlood(w *world) (*largeFlood, run.Run) {
-	f := &largeFlood{began: make(chan struct{}), letGo: make(chan struct{}), written: make(chan struct{})}
-	w.start(f, func(o *worker.Options) { o.Commands.MaxOutput = 40 * job.MiB })
-	r := newRun("large", 0)
+func startLargeFlood(w *world) (f *largeFlood, r run.Run, stop func()) {
+	f = &largeFlood{began: make(chan struct{}), letGo: make(chan struct{}), written: make(chan struct{})}
+	stop = w.start(f, func(o *worker.Options) { o.Commands.MaxOutput = 40 * job.MiB })
+	r = newRun("large", 0)
 	r.OutputLimit = 64 * job.MiB
 	w.stage(r)
 	<-f.began
-	return f, r
+	return f, r, stop
 }
 
 func TestOutputLimitIsKeptUpToTheMaximum(t *testing.T) {
 	inWorld(t, func(w *world) {
-		f, r := startLargeFlood(w)
+		f, r, stop := startLargeFlood(w)
+		defer stop()
 		close(f.letGo)
 		const tail = 64 << 10
 		require.EqualValues(t, largeFloodBytes-40<<20-tail, w.awaitEvent(run.EventFinished, r).Outcome.OutputCutBytes)
@@ -129,7 +130,8 @@ func TestOutputLimitIsKeptUpToTheMaximum(t *testing.T) {
 
 func TestLargeOutputDoesNotWaitOutAnOutage(t *testing.T) {
 	inWorld(t, func(w *world) {
-		f, r := startLargeFlood(w)
+		f, r, stop := startLargeFlood(w)
+		defer stop()
 		heal := w.fault(kmsg.Produce.Int16())
 		close(f.letGo)
 		<-f.written

@@ -167,7 +167,8 @@ func asksTheSame(a, b *run.Request) bool {
 	sameValues := maps.Equal(a.Params, b.Params) && maps.Equal(a.Env, b.Env) && a.IgnoreNeeds == b.IgnoreNeeds
 	samePeriod := a.From.Equal(b.From) && a.To.Equal(b.To) && a.OnlyMissed == b.OnlyMissed && a.Parallel == b.Parallel
 	sameHosts := a.Type != run.RequestRun || slices.Equal(a.Hosts, b.Hosts) // the ledger chooses those of a rerun
-	return sameValues && samePeriod && sameHosts && a.Until.Equal(b.Until) && (a.Chain == nil) == (b.Chain == nil)
+	bothEnd := a.Until.IsZero() == b.Until.IsZero()                         // a repeated "for 2h" has a later end
+	return sameValues && samePeriod && sameHosts && bothEnd && (a.Chain == nil) == (b.Chain == nil)
 }
 
 // addKnown tells a request for a new run of j what the ledger knows of its needs, and returns warnings

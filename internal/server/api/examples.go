@@ -78,6 +78,7 @@ func exampleBodies() map[string]object {
 	jobs := []object{exampleJob()}
 	return map[string]object{
 		"put-job":       exampleJob(),
+		"mute-job":      {"for": "2h"},
 		"plan-jobs":     {"jobs": jobs, "hours": 48},
 		"apply-jobs":    {"jobs": jobs, "dry_run": true},
 		"run-job":       {"env": object{"MODE": "full"}},

@@ -8,6 +8,8 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/schedule"
 )
 
 type resumeInput struct {
@@ -22,18 +24,35 @@ type pauseInput struct {
 }
 
 type pauseBody struct {
-	Reason string    `json:"reason,omitempty" doc:"Why, in at most 500 bytes. It is shown with the job and kept in the audit log." example:"the disk is being replaced"`
-	Until  time.Time `json:"until,omitzero" required:"false" doc:"Resume the job at this time, at most 366 days ahead. A due time at that instant runs."`
+	Reason string `json:"reason,omitempty" doc:"Why, in at most 500 bytes. It is shown with the job and kept in the audit log." example:"the disk is being replaced"`
+	HoldEnd
+}
+
+// HoldEnd says when a pause or a mute ends.
+type HoldEnd struct {
+	Until time.Time `json:"until,omitzero" required:"false" doc:"When it ends, at most 366 days ahead. A mute needs this or for."`
+	For   string    `json:"for,omitempty" maxLength:"100" doc:"Instead of until, a duration from now, such as 90m or 2d."`
+}
+
+// at returns the end, or zero if there is none.
+func (e *HoldEnd) at(now time.Time) (time.Time, error) {
+	if e.For == "" {
+		return e.Until, nil
+	}
+	d, ok := schedule.SpeltDuration(e.For)
+	switch {
+	case !e.Until.IsZero():
+		return time.Time{}, &admin.InvalidError{Problems: job.Problems{{Field: "for", Message: "cannot be combined with until"}}}
+	case !ok || d <= 0:
+		return time.Time{}, &admin.InvalidError{Problems: job.Problems{{Field: "for", Message: "is not a duration above zero", Hint: "such as 90m or 2d"}}}
+	}
+	return now.Add(d).Round(time.Second), nil
 }
 
 type muteInput struct {
 	Named
 	Keyed
-	Body muteBody
-}
-
-type muteBody struct {
-	Until time.Time `json:"until" doc:"When the mute ends, at most 366 days ahead."`
+	Body HoldEnd
 }
 
 // holdOperation returns the operation of POST /jobs/{job}/VERB.
@@ -56,7 +75,11 @@ func (s *server) holds() {
 		"Scheduled runs that wait to start are skipped too. Started runs, their retries, requested runs and backfills go on.")
 	route(s, pause, func(ctx context.Context, who access.Principal, in *pauseInput) (*receiptOutput, error) {
 		body := cmp.Or(in.Body, &pauseBody{})
-		return receiptResponse(s.Writer(who).PauseUntil(admin.WithKey(ctx, in.Key), in.Job, body.Reason, body.Until))
+		until, err := body.at(s.Now())
+		if err != nil {
+			return nil, err
+		}
+		return receiptResponse(s.Writer(who).PauseUntil(admin.WithKey(ctx, in.Key), in.Job, body.Reason, until))
 	})
 	withoutBody(holdOperation("resume", "Resume a paused job", ""), admin.Writer.Resume)
 
@@ -67,7 +90,11 @@ func (s *server) holds() {
 	mute := holdOperation("mute", "Hold back the notices of a job",
 		"The notices are recorded as muted. If the job is still failing when the mute ends, its targets are told.")
 	route(s, mute, func(ctx context.Context, who access.Principal, in *muteInput) (*receiptOutput, error) {
-		return receiptResponse(s.Writer(who).Mute(admin.WithKey(ctx, in.Key), in.Job, in.Body.Until))
+		until, err := in.Body.at(s.Now())
+		if err != nil {
+			return nil, err
+		}
+		return receiptResponse(s.Writer(who).Mute(admin.WithKey(ctx, in.Key), in.Job, until))
 	})
 	withoutBody(holdOperation("unmute", "End the mute of a job", ""), admin.Writer.Unmute)
 }
