@@ -82,9 +82,9 @@ func (i installation) muteAndPauseAfterFailures(t *testing.T) {
 func (i installation) drain(t *testing.T) {
 	host := i.succeeded(t, "everywhere", 1)[0].Hosts[0]
 	belfry(t, i.user, "drain", host, "--wait")
-	belfry(t, i.user, "run", "everywhere", "--host", host)
-	i.prints(t, `"drained`, "explain", "everywhere", "-o", "json")
 	i.prints(t, "Worker "+host+" is drained", "status")
+	belfry(t, i.user, "run", "everywhere", "--host", host)
+	i.prints(t, "while "+host+" is drained", "explain", "everywhere")
 
 	belfry(t, i.user, "undrain", host)
 	i.succeeded(t, "everywhere", 2)
