@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -37,10 +38,12 @@ func TestWhichRoleMayDoWhat(t *testing.T) {
 		page := get(t, h, "/jobs/etl/partners")
 		for _, a := range actions() {
 			may := role.Includes(a.role)
-			if a.noun == "job" && a.name != "resume" && a.name != "dismiss" { // it is not paused, and has lost no due time
+			// The job is not paused, skipped or muted, has no notices, and has lost no due time.
+			applies := !slices.Contains([]string{"resume", "unskip", "mute", "unmute", "dismiss"}, a.name)
+			if a.noun == "job" && applies {
 				require.Equal(t, may, len(page.all("button[name=action][value="+a.name+"]")) == 1, "%s has a button for %s", role, a.name)
 			}
-			values := url.Values{"action": {a.name}, "job": {"etl/partners"}, "run": {dead}, "next": {"/jobs"}}
+			values := url.Values{"action": {a.name}, "job": {"etl/partners"}, "run": {dead}, "worker": {"w"}, "next": {"/jobs"}}
 			answer := post(t, h, "/act", values)
 			switch {
 			case !may:

@@ -5,11 +5,18 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/net/html"
 )
+
+// press sends the form of the only action within an element.
+func (u *upPages) press(within *html.Node) fetched {
+	_, fields := formOf(within)
+	return u.post("/act", fields)
+}
 
 func TestHoldForms(t *testing.T) {
 	t.Parallel()
-	u := newUpPages(t, `jobs: [{name: yearly, schedule: "0 3 1 7 *", command: "true"}]`)
+	u := newUpPages(t, `jobs: [{name: yearly, schedule: "0 3 1 7 *", command: "true", notify: {when: failed, to: chat}}]`)
 	const page = "/jobs/yearly"
 	u.await(page, "Skip the next run")
 	act := func(action, until string) string {
@@ -18,9 +25,10 @@ func TestHoldForms(t *testing.T) {
 	}
 
 	require.Contains(t, act("skip", ""), "Skipping the next run of yearly (")
-	u.post(formOf(u.await(page, "is skipped on request").one(".held form")))
+	u.press(u.await(page, "is skipped on request").one(".held"))
 	u.await(page, "Skip the next run")
 
+	u.await(page, "Mute…")
 	require.Contains(t, act("mute", "2020-01-01"), "in the past")
 	require.Contains(t, act("mute", "in 2h"), "Muted yearly until ")
 	u.await(page, "This job is muted until")
@@ -34,9 +42,9 @@ func TestDrainForms(t *testing.T) {
 	u := newUpPages(t, `jobs: [{name: plain, command: "true"}]`)
 	const note = "Worker up-cluster-a is drained"
 	host := u.await("/hosts/up-cluster-a", "Drain…")
-	u.agree(u.post(formOf(host.one(".actions form"))))
+	u.agree(u.press(host.one(".actions")))
 	u.await("/members", note)
 
-	u.post(formOf(u.await("/", note).one(".held form")))
+	u.press(u.await("/", note).one(".held"))
 	u.await("/hosts/up-cluster-a", "Drain…")
 }
