@@ -28,7 +28,7 @@ func (p *users) hold() {
 	}
 	w.after(time.Second+w.upTo(20*time.Second), p.hold)
 
-	name, soon := pick(w, p.names...), w.real(w.now+time.Second+w.upTo(time.Minute))
+	name, soon := pick(w, p.names...), w.real(w.now+time.Second+w.upTo(90*time.Second))
 	switch w.rng.IntN(8) {
 	case 0, 1:
 		p.request(run.Request{Type: run.RequestPause, Job: name, Until: soon})

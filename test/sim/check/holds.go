@@ -39,9 +39,9 @@ func (j *judge) judgeHeld(h *history) {
 	}
 	skip := j.lastRequest(h.job, h.due, run.RequestSkip)
 	pause := j.lastRequest(h.job, h.due, run.RequestPause, run.RequestResume)
-	skipped := skip != nil && skip.Due.Equal(h.due) && j.heard(skip, h.due)
+	skipped := skip != nil && skip.Due.Equal(h.due) && j.cameInTime(skip, h)
 	// Jitter may put the start after the end of the pause.
-	paused := pause != nil && pause.Until.Sub(h.due) > ahead/4+j.e.Limits.Skew && j.heard(pause, h.due)
+	paused := pause != nil && pause.Until.Sub(h.due) > ahead/4+j.e.Limits.Skew && j.cameInTime(pause, h)
 	if !skipped && !paused {
 		return
 	}
@@ -52,6 +52,17 @@ func (j *judge) judgeHeld(h *history) {
 			j.addViolation(RuleHeld, h, l.At, "it started on %s", l.Host)
 		}
 	}
+}
+
+// cameInTime reports whether a shard handled r before the due time of h, and either had not
+// dispatched the run yet or could take it back.
+func (j *judge) cameInTime(r *Request, h *history) bool {
+	handled := r.Acted.Add(j.e.Limits.Skew)
+	dispatched := slices.ContainsFunc(h.events, func(ev *run.Event) bool { return ev.Type == run.EventEnqueued && !ev.At.After(handled) })
+	if dispatched {
+		return j.heard(r, h.due)
+	}
+	return handled.Before(h.due)
 }
 
 // judgeDrained requires that a worker starts nothing once it has heard of its drain.
