@@ -88,12 +88,17 @@ func (s *Shard) pauseAfterFailures(j *shardJob, now time.Time) {
 }
 
 // skipEarlierRequest skips the due time of an earlier request if that had passed when another one was
-// sent. Both may have waited for a scheduler, and a job remembers only one.
+// sent, because a job remembers only one. Both may have waited for a scheduler, or jitter may have put
+// off the run.
 func (s *Shard) skipEarlierRequest(j *shardJob, sent, now time.Time) {
 	skip := j.st.Holds.Skip
-	if !skip.IsZero() && skip.Before(sent) {
-		s.decidePast(j, skip, now)
-		s.admit(j, now)
+	if skip.IsZero() || !skip.Before(sent) {
+		return
+	}
+	s.decidePast(j, skip, now)
+	s.admit(j, now)
+	for _, id := range unfinished(j.st, func(a *jobstate.Active) bool { return j.skipsRun(a, now) && a.Phase.InShard() }) {
+		s.endUnstarted(j, j.st.Find(id), run.ReasonSkipRequested, now)
 	}
 }
 
