@@ -12,7 +12,9 @@ import (
 // recallAll recalls the runs of j that a change of the job affects.
 func (s *Shard) recallAll(j *shardJob, reason string, now time.Time) {
 	for _, id := range unfinished(j.st, func(a *jobstate.Active) bool { return j.affects(reason, a, now) }) {
-		if a := j.st.Find(id); !a.Phase.InShard() {
+		a := j.st.Find(id)
+		dueAfterPause := reason == run.ReasonPaused && !j.pausedAt(a.Due)
+		if !a.Phase.InShard() && !dueAfterPause {
 			s.recall(j, a, reason, now)
 		}
 	}
