@@ -174,6 +174,7 @@ func (s *Shard) end(j *shardJob, a *jobstate.Active, fin run.Event, now time.Tim
 	s.event(ev, now)
 	s.settled(a)
 	delete(s.unfit, a.ID)
+	delete(s.cancelledUnknown, a.ID)
 	if fin.State == run.StateSucceeded {
 		s.recoverByBackfill(j, a, now)
 	}

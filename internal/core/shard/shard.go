@@ -81,6 +81,8 @@ type Shard struct {
 	active       activeJobs
 	// backfilling contains the jobs with backfills, by name, and rostered those with hosts.
 	backfilling, rostered map[string]*shardJob
+	// cancelledUnknown is filled by noteCancelOfUnknown.
+	cancelledUnknown map[run.ID]bool
 	// drains contains the states of drained workers, by their keys.
 	drains map[string]*shardJob
 	placement
@@ -122,7 +124,7 @@ func New(cfg Config, states []jobstate.JobState) *Shard {
 	}
 	s.secondClaims, s.unrecorded = secondClaims{}, unrecordedDispatches{}
 	s.timers, s.drains = newTimers(), map[string]*shardJob{}
-	s.nextAdmission = map[string]time.Time{}
+	s.nextAdmission, s.cancelledUnknown = map[string]time.Time{}, map[run.ID]bool{}
 	for _, st := range states {
 		s.Restore(&st)
 	}

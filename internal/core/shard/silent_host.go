@@ -76,7 +76,7 @@ func (s *Shard) silent(j *shardJob, a *jobstate.Active) bool {
 // staysUnknown reports whether the started run a outlasts the silence of its worker. A person's cancel
 // ends it, but not overlap: replace, whose new run would start beside it.
 func (s *Shard) staysUnknown(j *shardJob, a *jobstate.Active, now time.Time) bool {
-	if a.Phase != phase.Running || !j.pinned(a) || !s.silent(j, a) || a.Cancel == run.ReasonCancelled {
+	if a.Phase != phase.Running || !j.pinned(a) || !s.silent(j, a) || s.cancelEnds(a) {
 		return false
 	}
 	if j.def == nil {
@@ -84,6 +84,24 @@ func (s *Shard) staysUnknown(j *shardJob, a *jobstate.Active, now time.Time) boo
 	}
 	timeout, started := j.rulesFor(a).Timeout, cmp.Or(a.Started, a.Silent, now)
 	return timeout == 0 || now.Before(started.Add(timeout+killTakes))
+}
+
+// cancelEnds reports whether a cancel ends a although its host does not confirm that. A lock must not pass
+// on while the command may go on, so for its holder only a cancel counts that was sent while a was unknown.
+func (s *Shard) cancelEnds(a *jobstate.Active) bool {
+	return a.Cancel == run.ReasonCancelled && (a.Permit == nil || s.cancelledUnknown[a.ID])
+}
+
+// noteCancelOfUnknown remembers which holders of locks were unknown when somebody cancelled the run id. The
+// next membership snapshot ends them, so the state need not have this.
+func (s *Shard) noteCancelOfUnknown(j *shardJob, id run.ID) {
+	for i := range j.st.Active {
+		a := &j.st.Active[i]
+		meant := a.ID == id || a.Parent == id
+		if meant && a.Permit != nil && !a.Silent.IsZero() {
+			s.cancelledUnknown[a.ID] = true
+		}
+	}
 }
 
 // markUnknown records the silence. Those who would hear of a failure hear of it once for the job, and for each permit.

@@ -94,7 +94,8 @@ func (j *judge) judgeHolders(tickets []*ticket, permits int) {
 	sortIntervals(all)
 	for i, s := range all {
 		open = slices.DeleteFunc(open, func(o interval) bool {
-			return !o.known || !o.until.Add(-j.e.Limits.Skew).After(s.start.At) || o.hasAbandon && j.frozenAt(o.abandoned)
+			excused := o.hasAbandon && (j.frozenAt(o.abandoned) || j.cancelledWhileUnknown(o.h))
+			return !o.known || !o.until.Add(-j.e.Limits.Skew).After(s.start.At) || excused
 		})
 		if len(open) >= permits {
 			j.addViolation(RulePermits, s.h, s.start.At, "it started while run %s of %s held the lock, until %s", open[0].h.id, open[0].h.job, stamp(open[0].until))
@@ -103,6 +104,16 @@ func (j *judge) judgeHolders(tickets []*ticket, permits int) {
 			j.addViolation(RuleFence, s.h, s.start.At, "its lock has the fence %d after %d", fences[s.start], fences[all[i-1].start])
 		}
 	}
+}
+
+// cancelledWhileUnknown reports whether somebody has cancelled a run after the notice that its host is
+// silent. That is how a person says that its command has ended.
+func (j *judge) cancelledWhileUnknown(h *history) bool {
+	i := slices.IndexFunc(j.e.Notices, func(n run.Notice) bool { return n.When == run.WhenUnknown && n.Run == h.id })
+	return i >= 0 && slices.ContainsFunc(j.e.Requests, func(r Request) bool {
+		meant := r.Run == h.id || h.parent != nil && r.Run == h.parent.id
+		return r.Type == run.RequestCancel && meant && !r.Acted.Add(j.e.Limits.Skew).Before(j.e.Notices[i].At)
+	})
 }
 
 // judgeWaits requires that, without a fault, permits go in order and none stays free while a run waits.
