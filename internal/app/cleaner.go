@@ -40,7 +40,7 @@ func (r *readers) positions(ctx context.Context) (broker.Positions, error) {
 	}
 	for _, names := range recovery.Installations(topics) {
 		if err := r.pin(ctx, names, p.Pinned); err != nil {
-			return p, fmt.Errorf("reading how far the shards are: %w", err)
+			return p, fmt.Errorf("reading the schedulers' offsets: %w", err)
 		}
 	}
 	folded := r.folded(ctx)

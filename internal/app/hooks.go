@@ -38,7 +38,7 @@ func (m *hookMonitor) run(ctx context.Context) error {
 		faults := m.faults(ctx)
 		for _, fault := range faults {
 			if !slices.Contains(logged, fault) {
-				m.Log.Error("the file of hooks has a fault", "error", fault, "do", diagnosis.HooksRemedy)
+				m.Log.Error("the webhooks file (--hooks) has an error", "error", fault, "do", diagnosis.HooksRemedy)
 			}
 		}
 		logged = faults

@@ -57,10 +57,10 @@ type HTTPOptions struct {
 func (o *HTTPOptions) Check() error {
 	host, _, err := net.SplitHostPort(o.Addr)
 	if err != nil {
-		return fmt.Errorf("--http: %w; it is HOST:PORT, such as 127.0.0.1:8080", err)
+		return fmt.Errorf("--http: %w. Use HOST:PORT, such as 127.0.0.1:8080", err)
 	}
 	if (o.CertFile == "") != (o.KeyOfCert == "") {
-		return errors.New("--http-cert and --http-key belong together")
+		return errors.New("--http-cert and --http-key must be used together")
 	}
 	if o.PublicURL != "" {
 		u, err := url.Parse(o.PublicURL)
@@ -146,7 +146,7 @@ func (o *HTTPOptions) listen(ctx context.Context) (net.Listener, string, error) 
 		o.PublicURL = "" // it leads to whatever has the port
 	}
 	if err != nil {
-		return nil, "", fmt.Errorf("serving pages and the API: %w; choose another --http", err)
+		return nil, "", fmt.Errorf("serving the web interface and the API: %w; choose another --http", err)
 	}
 	if o.PublicURL != "" {
 		return listener, strings.TrimSuffix(o.PublicURL, "/"), nil

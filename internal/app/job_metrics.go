@@ -46,15 +46,15 @@ func newJobMetrics(reg prometheus.Registerer) *jobMetrics {
 		nextDue:       gauges(metric.Traffic, "belfry_job_next_due_timestamp_seconds", "When the job is due next; 0 if never, or while it is paused."),
 		successWithin: gauges(metric.Fact, "belfry_job_success_within_seconds", "The job's expect_success_within; 0 if it has none."),
 		failures:      gauges(metric.Errors, "belfry_job_failures_in_row", "Runs that failed since the last success, of the last 30."),
-		blocked:       gauges(metric.Errors, "belfry_job_blocked", "1 if a due time of the job is blocked or lost by a need, else 0. Only for jobs with needs or depends_on_past."),
+		blocked:       gauges(metric.Errors, "belfry_job_blocked", "1 if a due time of the job is blocked or was skipped because of a dependency, else 0. Only for jobs with needs or depends_on_past."),
 		late:          gauges(metric.Latency, "belfry_job_late", "1 if a run of the job should have started and has not, else 0."),
 		paused:        gauges(metric.Fact, "belfry_job_paused", "1 if the job is paused, else 0."),
 		running:       gauges(metric.Saturation, "belfry_job_running_runs", "Runs of the job that have started and not ended."),
 		runningFor:    gauges(metric.Latency, "belfry_job_running_seconds", "Age of the oldest running run among the job's last 30 runs, or 0."),
 		queued:        gauges(metric.Saturation, "belfry_job_queued_runs", "Runs of the job that are neither started nor ended."),
-		allBlocked:    k.Gauge(metric.Errors, "belfry_jobs_blocked", "Selected jobs with a due time that is blocked or lost by a need, including those that are not shown."),
+		allBlocked:    k.Gauge(metric.Errors, "belfry_jobs_blocked", "Selected jobs with a due time that is blocked or was skipped because of a dependency, including those that are not shown."),
 		leftOut:       k.Gauge(metric.Errors, "belfry_jobs_left_out", "Selected jobs that are not shown, because there are more than 5,000."),
-		hostsDown:     k.Gauge(metric.Errors, "belfry_hosts_down", "Hosts that are down, and that a job with each expects which is not paused."),
+		hostsDown:     k.Gauge(metric.Errors, "belfry_hosts_down", "Hosts that are down although an unpaused job with each expects them."),
 		locks:         newLockMetrics(k),
 	}
 }
@@ -109,7 +109,7 @@ func jobMetricsHandler(db *history.DB, log *slog.Logger) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		patterns := r.URL.Query()["job"]
 		if len(patterns) > maxPatterns {
-			http.Error(w, "job may be given 100 times", http.StatusBadRequest)
+			http.Error(w, "the job parameter can be given at most 100 times", http.StatusBadRequest)
 			return
 		}
 		if len(patterns) == 0 {
@@ -119,7 +119,7 @@ func jobMetricsHandler(db *history.DB, log *slog.Logger) http.Handler {
 		m := newJobMetrics(reg)
 		if err := m.find(r.Context(), db, patterns, r.URL.Query().Get("cluster")); err != nil {
 			log.Warn("collecting the metrics of jobs failed", "error", err)
-			http.Error(w, "the history does not answer", http.StatusServiceUnavailable)
+			http.Error(w, "cannot read the run history", http.StatusServiceUnavailable)
 			return
 		}
 		metricsHandler(reg).ServeHTTP(w, r)

@@ -85,22 +85,22 @@ func (n *process) lastHeartbeat(ctx context.Context) (member.Member, error) {
 
 // joinRefusal explains an error that says that a join file does not work. It returns nil for others.
 func joinRefusal(f *host.File, err error) error {
-	at, replace := strings.Join(f.Brokers, ", "), "For a new file, run this where Belfry runs: "+host.ReplaceCommand(f.Name, f.Cluster)
+	at, replace := strings.Join(f.Brokers, ", "), "For a new file, run this on the Belfry server: "+host.ReplaceCommand(f.Name, f.Cluster)
 	switch {
 	case errors.As(err, new(*tls.CertificateVerificationError)):
-		return fmt.Errorf("the server at %s is not the one that the join file of host %s trusts, and was sent no credential: %s\n%s", at, f.Name, err.Error(), replace)
+		return fmt.Errorf("the server at %s is not the one that the join file of host %s trusts, so no credentials were sent: %s\n%s", at, f.Name, err.Error(), replace)
 	case kafka.CertificateRefused(err):
-		return fmt.Errorf("%s refuses the join file: host %s was removed, or has got a newer file\n%s", at, f.Name, replace)
+		return fmt.Errorf("%s refuses the join file: host %s was removed, or its join file was replaced\n%s", at, f.Name, replace)
 	case kafka.Classify(err) != kafka.ClassAuthorization:
 		return nil
 	case f.Trusts != "": // up gives the reason
 		return fmt.Errorf("%s refuses the join file: %s", at, err.Error())
 	}
-	return fmt.Errorf("%s refuses the join file: host %s was removed, has got a newer file, or belongs to another Kafka: %s\n%s", at, f.Name, err.Error(), replace)
+	return fmt.Errorf("%s refuses the join file: host %s was removed, has a newer join file, or belongs to another Kafka: %s\n%s", at, f.Name, err.Error(), replace)
 }
 
 // errRestored ends a worker whose runs belong to the installation that was replaced.
-var errRestored = errors.New("the topics were restored from a backup or made anew; start the worker again, as its systemd unit does")
+var errRestored = errors.New("the topics were restored from a backup or recreated. Restart the worker (its systemd unit does so automatically)")
 
 // installationIDs are the IDs of two topics, or zero where one is missing.
 type installationIDs struct{ members, events [16]byte }
@@ -145,7 +145,7 @@ func (n *process) failWhenRefused(ctx context.Context, f *host.File) error {
 			wait, refusals = accessEvery, 0
 		}
 		if refusals == refusalsToStop {
-			n.Log.Error("the worker stops", "error", refusal)
+			n.Log.Error("the worker is stopping", "error", refusal)
 			n.lockedOut.Store(true)
 			return refusal
 		}

@@ -55,8 +55,8 @@ func (f *machineFile) claim(checkFree func() (usedOn string, err error)) error {
 	text, err := os.ReadFile(f.path)
 	known := err == nil && json.Unmarshal(text, &noted) == nil
 	if known && !f.own.Is(noted) {
-		return fmt.Errorf("the join file of host %s belongs to the machine %q, and this is another one, such as a clone\n"+
-			"Give it a file of its own with \"belfry host add\". If it is to take over the jobs of %[1]s instead, run: %[3]s",
+		return fmt.Errorf("the join file of host %s belongs to the machine %q, but this is a different machine, perhaps a clone\n"+
+			"Give this machine its own file with \"belfry host add\". To let it take over the jobs of %[1]s instead, run: %[3]s",
 			f.join.Name, noted.Hostname, terminal.ShellWords("rm", f.path))
 	}
 	usedOn, err := checkFree()

@@ -170,7 +170,7 @@ func (n *process) ensure(ctx context.Context, clusters []string) error {
 	}
 	made, err := n.admin.EnsureTopics(ctx, clusters, n.Shards, topicadmin.EnsureOptions{SkipHidden: true, Warn: n.warnSetting})
 	if err != nil {
-		return fmt.Errorf("making the topics: %w", err)
+		return fmt.Errorf("creating the topics: %w", err)
 	}
 	if len(made) > 0 {
 		n.Log.Info("topics created", "count", len(made))
@@ -188,7 +188,7 @@ func (n *process) checkSettings(ctx context.Context, clusters []string) {
 	ctx, cancel := context.WithTimeout(ctx, settingsWait)
 	defer cancel()
 	if err := n.admin.CheckSettings(ctx, clusters, n.warnSetting); errors.Is(err, topicadmin.ErrCleanupPolicy) {
-		n.Log.Error("Kafka will delete records that are needed", "error", err)
+		n.Log.Error("a topic is misconfigured: Kafka will delete records that Belfry needs", "error", err)
 	} else if err != nil { // the minimum rights do not include it
 		n.Log.Debug("the settings of the topics were not checked", "error", err)
 	}

@@ -22,7 +22,7 @@ const passivePollInterval = 3 * time.Second
 
 // ErrPassive ends a scheduler whose Kafka is marked while it works. Whatever starts it
 // again starts one that waits.
-var ErrPassive = errors.New("this Kafka was marked passive, because another one is in use; `belfry status` says more")
+var ErrPassive = errors.New("this Kafka was marked passive, because another one is in use. Run `belfry status` for details")
 
 // awaitActive returns when this Kafka is not marked passive. A scheduler that waits for
 // that is ready: there is nothing to repair.
@@ -69,7 +69,7 @@ func (o *UpOptions) runPassive(ctx context.Context, n *process, b *broker.Broker
 		n.folderMoved = true
 		what = []any{"moving_to", m.To, "do", "stop it, and run belfry move again"}
 	}
-	o.Log.Warn("no job runs, because this data folder is marked passive", what...)
+	o.Log.Warn("jobs are not running because this data folder is marked passive", what...)
 	if o.HTTP.Addr != "" {
 		if err := o.serve(ctx, n, b, n.ensure); err != nil {
 			return err
@@ -97,7 +97,7 @@ func (n *process) awaitPassive(ctx context.Context, passive bool, waiting func()
 		}
 		if kafka.Denied(err) {
 			if first {
-				n.Log.Warn("this scheduler does not see whether its Kafka is marked passive", "error", err, "do", "belfry acls scheduler")
+				n.Log.Warn("this scheduler cannot check whether its Kafka is marked passive", "error", err, "do", "belfry acls scheduler")
 			}
 			marked, err = false, nil
 		}

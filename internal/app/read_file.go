@@ -77,7 +77,7 @@ func checkFile(name string, info fs.FileInfo, most int64) error {
 }
 
 func tooLong(name string, size, most int64) error {
-	return fmt.Errorf("%s is %s long, more than the %s that are read of it", name, mebibytes(size), mebibytes(most))
+	return fmt.Errorf("%s is too large: %s, and the limit is %s", name, mebibytes(size), mebibytes(most))
 }
 
 // mebibytes formats a size, rounded up.

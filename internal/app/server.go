@@ -87,13 +87,13 @@ func (o *ServerOptions) key() ([]byte, error) {
 			err = fmt.Errorf("%s contains %d bytes, but needs at least %d random ones; create it with \"openssl rand -out FILE 32\"", o.KeyFile, len(key), keyBytes)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("reading the key of sessions: %w", err)
+			return nil, fmt.Errorf("reading the session key: %w", err)
 		}
 		sum := sha256.Sum256(key)
 		return sum[:], nil
 	}
 	if err := os.MkdirAll(o.Data, 0o700); err != nil {
-		return nil, fmt.Errorf("making the data folder: %w", err)
+		return nil, fmt.Errorf("creating the data folder: %w", err)
 	}
 	path := filepath.Join(o.Data, "session-key")
 	key, err := os.ReadFile(path)
@@ -101,12 +101,12 @@ func (o *ServerOptions) key() ([]byte, error) {
 		return key, nil
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("reading the key of sessions: %w", err)
+		return nil, fmt.Errorf("reading the session key: %w", err)
 	}
 	key = make([]byte, keyBytes)
 	_, _ = rand.Read(key) // never fails
 	if err := os.WriteFile(path, key, 0o600); err != nil {
-		return nil, fmt.Errorf("writing the key of sessions: %w", err)
+		return nil, fmt.Errorf("writing the session key: %w", err)
 	}
 	return key, nil
 }
@@ -131,7 +131,7 @@ func (n *process) startServer(ctx context.Context, o serving) (string, error) {
 	health := n.health.begin(n.Name + "-server")
 	n.exportHosts(ctx)
 	if err := os.MkdirAll(o.data, 0o700); err != nil {
-		return "", fmt.Errorf("making the data folder: %w", err)
+		return "", fmt.Errorf("creating the data folder: %w", err)
 	}
 	broker.IgnoreInGit(o.data)
 	db, err := history.Open(ctx, history.Options{

@@ -218,7 +218,7 @@ func (s *source) note(sum [sha256.Size]byte) {
 	}
 	s.seen, s.stood, s.restful, s.held, s.waiting, s.renewAt = sum, 1, false, false, "", untilGone
 	if s.moved++; s.moved == untilSaid {
-		s.failed(member.JobFiles{Reason: member.FilesChanging}, errors.New("the content was different each time"))
+		s.failed(member.JobFiles{Reason: member.FilesChanging}, errors.New("the files kept changing while they were read"))
 	}
 }
 
@@ -244,12 +244,12 @@ func (s *source) logSkipped(files *Files) {
 	skipped := map[string]bool{}
 	for _, e := range files.Skipped {
 		if skipped[e.Name] = true; !s.skipped[e.Name] {
-			s.log.Warn("an entry of the jobs folder is skipped", "name", e.Name, "why", e.Why)
+			s.log.Warn("skipped a file in the jobs folder", "name", e.Name, "why", e.Why)
 		}
 	}
 	if files.MoreSkipped > 0 {
 		if skipped[s.name()] = true; !s.skipped[s.name()] {
-			s.log.Warn("more entries of the jobs folder are skipped", "path", s.name(), "entries", files.MoreSkipped)
+			s.log.Warn("skipped more files in the jobs folder", "path", s.name(), "entries", files.MoreSkipped)
 		}
 	}
 	s.skipped = skipped
@@ -264,7 +264,7 @@ func (s *source) failed(status member.JobFiles, err error) {
 	s.status.Store(&status)
 	s.metrics.errors.Inc()
 	s.metrics.valid.Set(0)
-	s.log.Error("job files were not applied; their jobs stay as they are",
+	s.log.Error("job files were not applied. The previous jobs keep running",
 		"why", status.Reason, "others_applied", status.Partial, "path", s.name(), "error", err)
 }
 
@@ -297,7 +297,7 @@ func (s *source) apply(ctx context.Context, set jobfile.Set, skipped []Skipped, 
 	})
 	changes, refused, missing := wanted, checkNeeds(have, wanted), countKinds(wanted)[admin.Removed]
 	if s.held = missing > 0 && !remove && len(refused) == 0; s.held {
-		s.log.Info("jobs are missing from the job files; they will be deleted if they do not come back and no file is broken", "path", s.name(),
+		s.log.Info("jobs are missing from the job files. They will be deleted unless they reappear or a file has an error", "path", s.name(),
 			"jobs", missing, "seconds", int(time.Duration(max(untilGone-s.stood, 0))*sourceEvery/time.Second))
 	}
 	if s.held || len(refused) > 0 {
@@ -311,7 +311,7 @@ func (s *source) apply(ctx context.Context, set jobfile.Set, skipped []Skipped, 
 		return nil, err
 	}
 	for name, warning := range timers {
-		s.log.Warn("an edit concerns pending timers", "job", name, "what", warning)
+		s.log.Warn("a job change affects pending timers", "job", name, "what", warning)
 	}
 	s.applied = origins
 	s.metrics.writes.Add(float64(len(changes)))
@@ -321,7 +321,7 @@ func (s *source) apply(ctx context.Context, set jobfile.Set, skipped []Skipped, 
 		}
 	}
 	if counts := countKinds(changes); len(refused) == 0 || len(changes) > 0 {
-		s.log.Info("job files are in force", "path", s.name(), "jobs", len(set.Jobs),
+		s.log.Info("job files applied", "path", s.name(), "jobs", len(set.Jobs),
 			"added", counts[admin.Added], "changed", counts[admin.Changed], "removed", counts[admin.Removed])
 	}
 	return refused, nil
@@ -363,7 +363,7 @@ func (s *source) changes(
 		case origin == s.applied[c.Name]:
 			return true
 		case origin.Digest == overrides[c.Name].Digest:
-			s.log.Info("a job stays edited or deleted until its definition in the file changes", "job", c.Name, "file", origin.File)
+			s.log.Info("a job was edited or deleted outside its file. That change stays until the job's entry in the file changes", "job", c.Name, "file", origin.File)
 			return true
 		}
 		return false

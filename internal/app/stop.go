@@ -104,7 +104,7 @@ func (r *roles) run(ctx context.Context, name string, body func(context.Context)
 		case err := <-done:
 			return err
 		case <-limit.Done():
-			return errors.New("did not end in time")
+			return errors.New("timed out while stopping")
 		}
 	}
 }

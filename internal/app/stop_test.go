@@ -66,7 +66,7 @@ func TestRolesEndInOrderAndInTime(t *testing.T) {
 		release := make(chan struct{})
 		r.start(t.Context(), "deaf", func(context.Context) error { <-release; return nil })
 		begin := time.Now()
-		require.ErrorContains(t, st.close(time.Minute), "stopping deaf: did not end in time")
+		require.ErrorContains(t, st.close(time.Minute), "stopping deaf: timed out while stopping")
 		require.Equal(t, time.Minute, time.Since(begin))
 		close(release)
 	})

@@ -208,7 +208,7 @@ func (o *UpOptions) serve(ctx context.Context, n *process, b *broker.Broker, ens
 	if o.Dir == "" { // everything is in memory except the history
 		var err error
 		if data, err = os.MkdirTemp("", "belfry-server-"); err != nil {
-			return fmt.Errorf("making a folder for the history: %w", err)
+			return fmt.Errorf("creating a folder for the history: %w", err)
 		}
 		n.stack.push("folder of the history", func(context.Context) error { return os.RemoveAll(data) })
 	}
@@ -263,7 +263,7 @@ func (o *UpOptions) announce(st *stack, b *broker.Broker) {
 	for _, addr := range b.Addrs() {
 		withdraw, err := broker.Announce(o.SecretFolders, addr, b.SecretFile())
 		if err != nil {
-			o.Log.Warn("other commands need to be told the broker's secret", "error", err, "sasl_mechanism", broker.Mechanism,
+			o.Log.Warn("other belfry commands cannot find the broker's password automatically. Pass it with --sasl-password-file", "error", err, "sasl_mechanism", broker.Mechanism,
 				"sasl_user", broker.User, "sasl_password_file", b.SecretFile())
 			continue
 		}
@@ -334,7 +334,7 @@ func (w *upWorkers) warnExcluded(clusters ...string) {
 	for _, c := range clusters {
 		if w.excluded(c) && !w.warned[c] {
 			w.warned[c] = true
-			w.n.Log.Warn("no worker starts for a cluster that is not in --clusters; the runs of its jobs wait for another worker", "cluster", c)
+			w.n.Log.Warn("not starting a worker for this cluster because it is not in --clusters. Its jobs wait for another worker", "cluster", c)
 		}
 	}
 }
@@ -385,7 +385,7 @@ func (w *upWorkers) follow(ctx context.Context, after map[int32]int64) error {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		w.n.Log.Warn("following the jobs failed; trying again", "error", err)
+		w.n.Log.Warn("cannot watch for job changes; retrying", "error", err)
 		if fetch.OffsetsInvalid(err) {
 			after = nil
 		}

@@ -137,7 +137,7 @@ func (o *UpOptions) stillReserved(ctx context.Context, t *query.Topics, r *host.
 		}
 		if onEveryHost {
 			reserved = append(reserved, c)
-			o.Log.Warn("the hosts of a cluster were removed, and its jobs wait; add a host, or name it in --clusters to run them here", "cluster", c)
+			o.Log.Warn("the hosts of a cluster were removed, so its jobs are waiting. Add a host, or list the cluster in --clusters to run them here", "cluster", c)
 		} else if len(o.Clusters) == 0 {
 			o.Log.Warn("the hosts of a cluster were removed, so its jobs run here again; to prevent that, name only other clusters in --clusters", "cluster", c)
 		}
@@ -186,7 +186,7 @@ func (u *upHosts) follow(ctx context.Context, r host.Registry, after map[int32]i
 				after = map[int32]int64{0: fetch.FromStart} // the topic has one partition
 			}
 			if clock.Sleep(ctx, untilFollowing) {
-				u.n.Log.Warn("following the hosts failed; trying again", "error", err)
+				u.n.Log.Warn("cannot watch for host changes; retrying", "error", err)
 			}
 		}
 		return ctx.Err()
@@ -201,7 +201,7 @@ func (u *upHosts) follow(ctx context.Context, r host.Registry, after map[int32]i
 			case <-time.After(time.Second):
 			}
 			if err := u.apply(ctx, &r); err != nil && ctx.Err() == nil {
-				u.n.Log.Warn("changing the users of hosts failed; trying again", "error", err)
+				u.n.Log.Warn("cannot update the hosts' broker accounts; retrying", "error", err)
 			}
 		}
 	})
@@ -218,7 +218,7 @@ func (u *upHosts) apply(ctx context.Context, r *host.Registry) (err error) {
 		known := broker.Host{Name: h.Name, User: h.User, Addresses: h.Addresses}
 		known.Groups, known.Transactions = acl.Coordinated(acl.WorkerRights(u.n.Names, h.Cluster))
 		if h.Expired(now) {
-			known.Refusal = what + "; where Belfry runs: " + remedy
+			known.Refusal = what + ". To fix it on the Belfry server: " + remedy
 		}
 		hosts[h.Certificate], wanted[h.User] = known, true
 	}
@@ -312,7 +312,7 @@ func (w *upWorkers) leaveToHosts(clusters []string) {
 			continue
 		}
 		w.ofHosts[c] = true
-		w.n.Log.Info("up runs no jobs of a cluster that has hosts, unless --clusters names it", "cluster", c)
+		w.n.Log.Info("jobs in this cluster run only on its hosts. To run them here too, list the cluster in --clusters", "cluster", c)
 		if stop := w.running[c]; stop != nil {
 			stopped := make(chan error, 1)
 			w.running[c] = func(context.Context) error { return <-stopped }

@@ -140,11 +140,11 @@ func TestHostLogsInOnlyAsItself(t *testing.T) {
 	h := newHosting(t)
 	other := h.add(t, "db1", "b")
 	for want, change := range map[string]func(*host.File){
-		"not that of host web1":    func(f *host.File) { f.User, f.Password = other.User, other.Password },
-		"user is not that of host": func(f *host.File) { f.User, f.Password = broker.User, h.Kafka.SASL.Password },
+		"mechanism for host web1":  func(f *host.File) { f.User, f.Password = other.User, other.Password },
+		"wrong SASL user for host": func(f *host.File) { f.User, f.Password = broker.User, h.Kafka.SASL.Password },
 		"hosts must connect to":    func(f *host.File) { f.TLS, f.Brokers = false, h.Kafka.Brokers },
 		"bad certificate":          func(f *host.File) { f.Certificate, f.Key, _ = host.NewCertificate("web1", "guessed") },
-		"another key":              func(f *host.File) { f.Trusts = other.Password },
+		"TLS key does not match":   func(f *host.File) { f.Trusts = other.Password },
 	} {
 		f := h.file
 		change(&f)
@@ -185,7 +185,7 @@ func TestEndOfAccessActsOnOpenConnections(t *testing.T) {
 
 	newer := h.add(t, "web1", "a")
 	require.Error(t, check())
-	require.ErrorContains(t, refusal(), "newer file")
+	require.ErrorContains(t, refusal(), "join file was replaced")
 	cl = clientOf(t, newer)
 	require.NoError(t, check())
 	_, err := h.hosts.Remove(t.Context(), "web1", false)

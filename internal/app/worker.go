@@ -89,6 +89,7 @@ func (n *process) runWorker(ctx context.Context, o WorkerOptions) (stop func(con
 		Kafka: n.Kafka, Names: n.Names, Shards: n.topics.Shards, Keeper: n.Keeper, Shim: n.Shim,
 		ReportDeath: n.ReportDeath, Successor: n.successor, LockedOut: n.lockedOut.Load, Executors: n.executors, Drivers: n.Drivers, Commands: o.Commands,
 		Registry: reg, Log: n.Log, OnEvent: o.OnEvent, MemoryPressure: worker.HostMemoryPressure,
+		Ready: func() { n.Log.Info("worker connected", "worker", o.Name, "cluster", o.Cluster) },
 		Observe: func(state func() readiness.Worker) {
 			health.observe(func(now time.Time) []readiness.Reason { return state().Reasons(now) })
 		},

@@ -49,7 +49,7 @@ func (l *DialLimiter) wrap(dial dialFunc, timeout time.Duration) dialFunc {
 		held, ok := l.admit(address)
 		for began := time.Now(); !ok; held, ok = l.admit(address) {
 			if time.Since(began) >= timeout {
-				return nil, fmt.Errorf("%s is slow to answer new connections: %w", address,
+				return nil, fmt.Errorf("%s is slow to accept new connections: %w", address,
 					&net.OpError{Op: "dial", Net: network, Err: os.ErrDeadlineExceeded})
 			}
 			if !clock.Sleep(ctx, limiterPoll) {

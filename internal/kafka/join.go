@@ -26,7 +26,7 @@ func (t TLS) verifyPin(s tls.ConnectionState) error {
 	if host.FingerprintOf(s.PeerCertificates[0]) == t.Pin {
 		return nil
 	}
-	return &tls.CertificateVerificationError{UnverifiedCertificates: s.PeerCertificates, Err: errors.New("the server has another key")}
+	return &tls.CertificateVerificationError{UnverifiedCertificates: s.PeerCertificates, Err: errors.New("the server's TLS key does not match")}
 }
 
 // CheckAccess returns nil if a broker lets the client log in and see a topic, which need not exist.

@@ -13,7 +13,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/telemetry/readiness"
 )
 
-var errDropped = errors.New("it is missing or may not be written, so records are lost")
+var errDropped = errors.New("the topic is missing or write access is denied, so records are lost")
 
 // Refusals remembers to which topics a process cannot write. It only counts
 // errors with which Kafka has answered. Its zero value is ready to use, and nil remembers nothing.

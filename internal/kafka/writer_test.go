@@ -68,7 +68,7 @@ func TestRefusalLastsUntilTheTopicTakesARecord(t *testing.T) {
 	require.Error(t, w.ProduceSync(t.Context(), kafkatest.Record("other", 0, "a")))
 	require.NoError(t, w.ProduceSync(t.Context(), kafkatest.Record("t", 0, "a")))
 	require.Len(t, reasons(), 1)
-	require.Contains(t, reasons()[0].Detail, "it cannot write to topic other")
+	require.Contains(t, reasons()[0].Detail, "cannot write to topic other")
 
 	require.NoError(t, c.CreateTopic("other", 1, nil))
 	require.NoError(t, w.ProduceSync(t.Context(), kafkatest.Record("other", 0, "a")))

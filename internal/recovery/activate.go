@@ -21,7 +21,7 @@ func Activate(ctx context.Context, t *query.Topics, warn func(text string)) erro
 	case errors.Is(err, scheduler.ErrCopy):
 		return err
 	case err != nil && !errors.Is(err, topicadmin.ErrNoTopics):
-		warn("if the jobs have run on another Kafka, fences may go backwards, and --only-missed may repeat runs: " + err.Error())
+		warn("if the jobs have run on another Kafka, BELFRY_FENCE may go backwards, and --only-missed may repeat runs: " + err.Error())
 	}
 	return t.Admin().SetPassive(ctx, false)
 }

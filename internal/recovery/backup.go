@@ -69,7 +69,7 @@ func checkReplaceable(file string) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("%s exists and is no backup; choose another name", file)
+	return fmt.Errorf("%s exists and is not a backup; choose another name", file)
 }
 
 // partial creates a private file beside file. remove closes and removes it.

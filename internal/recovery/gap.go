@@ -41,7 +41,7 @@ func AddGap(ctx context.Context, k kafka.Options, names topic.Names, shards int3
 		defer producer.Close()
 		reset := newShardReset(ResetOptions{Kafka: k, Names: names, Now: gap.To}, producer.Client(), number)
 		if err := reset.addGap(ctx, producer, gap); err != nil {
-			return fmt.Errorf("noting a gap in the ledger of shard %d: %w", number, err)
+			return fmt.Errorf("recording a gap in the run history of shard %d: %w", number, err)
 		}
 		return nil
 	})

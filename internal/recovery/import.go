@@ -47,7 +47,7 @@ func (o *ImportOptions) fence(ctx context.Context, number int32) (*txn.Producer,
 func transact(ctx context.Context, producer *txn.Producer, write func() error) error {
 	outcome, err := producer.Transact(ctx, write)
 	if outcome == txn.Unknown {
-		return fmt.Errorf("%w; it is unknown whether Kafka has committed it, and safe to run this command again", err)
+		return fmt.Errorf("%w. Kafka may or may not have committed the change. It is safe to run this command again", err)
 	}
 	return err
 }

@@ -76,7 +76,7 @@ func describeKafka(t *query.Topics) string {
 
 // incomplete explains an error after the jobs were stopped. Without the cause's type, also an interruption is explained.
 func incomplete(err error) error {
-	return fmt.Errorf("%s\nThe move is not complete, and the jobs may run nowhere; run this command again", err.Error())
+	return fmt.Errorf("%s\nThe move is not complete, and the jobs may not be running anywhere. Run this command again", err.Error())
 }
 
 func (m *move) has(name string) bool { return slices.Contains(m.topics, name) }
@@ -267,7 +267,7 @@ func (m *move) prepareLike(ctx context.Context) error {
 func (m *move) prepare(ctx context.Context, clusters []string, shards int32) (err error) {
 	to := m.to.Admin()
 	if _, err := to.EnsureTopics(ctx, clusters, shards, topicadmin.EnsureOptions{Timers: m.has(m.from.Names.Timers())}); err != nil {
-		return fmt.Errorf("making the topics: %w", err)
+		return fmt.Errorf("creating the topics: %w", err)
 	}
 	if m.to.Shards, err = to.Shards(ctx); err != nil {
 		return err
@@ -295,7 +295,7 @@ func liveScheduler(ctx context.Context, t *query.Topics) (string, error) {
 	return "", err
 }
 
-var errStillScheduling = errors.New("although that is marked passive; stop it")
+var errStillScheduling = errors.New("although that Kafka is marked passive. Stop the scheduler")
 
 // awaitNoScheduler waits until the schedulers of a passive Kafka have ended. which is "old" or "new".
 func awaitNoScheduler(ctx context.Context, t *query.Topics, which string) error {
@@ -304,9 +304,10 @@ func awaitNoScheduler(ctx context.Context, t *query.Topics, which string) error 
 		case name == "":
 			return err
 		case name == upScheduler && time.Since(began) > upLeaves:
-			return errors.New(`a "belfry up" serves the new Kafka, and only notices at its start that this is now passive; restart it, run this command again, and then restart it once more`)
+			return errors.New(`the new Kafka is served by a "belfry up", which only checks the passive mark at startup. ` +
+				"Restart it, run this command again, and then restart it once more")
 		case time.Since(began) > schedulersWait:
-			return fmt.Errorf("scheduler %s works on the %s Kafka %w", name, which, errStillScheduling)
+			return fmt.Errorf("scheduler %s is active on the %s Kafka %w", name, which, errStillScheduling)
 		case !clock.Sleep(ctx, time.Second):
 			return ctx.Err()
 		}

@@ -46,7 +46,7 @@ func (m *kafkaMove) checkHolders(ctx context.Context, before map[string]heartbea
 			last := after[a.Holder]
 			dead := last.at.Equal(before[a.Holder].at) || last.incarnation > a.Incarnation
 			if a.Held() && dead {
-				return fmt.Errorf("%w: %s has died or lost contact with run %s of %s; move again once a scheduler has dealt with that", scheduler.ErrHeld, a.Holder, a.ID, name)
+				return fmt.Errorf("%w: %s has died or lost contact with run %s of %s. Retry the move after a scheduler has resolved that run", scheduler.ErrHeld, a.Holder, a.ID, name)
 			}
 		}
 	}

@@ -170,5 +170,5 @@ func (m *kafkaMove) stop(ctx context.Context) (states []jobstate.JobState, err e
 		return nil, errors.Join(err, failed)
 	}
 	m.record = nil
-	return nil, fmt.Errorf("%w\nThe move is given up, and the old Kafka is active again; start its schedulers if nothing restarts them", err)
+	return nil, fmt.Errorf("%w\nThe move was aborted, and the old Kafka is active again. Start its schedulers if nothing restarts them", err)
 }

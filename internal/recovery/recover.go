@@ -62,7 +62,7 @@ func (r *recoverer) checkCopy(ctx context.Context) error {
 	}
 	after, err := r.ends(ctx)
 	if err == nil && after != before {
-		err = errors.New(`the copy still gets records; wait until the mirror has caught up, or if the old Kafka works, use "belfry move", which loses nothing`)
+		err = errors.New(`the copy is still receiving records. Wait until the mirror has caught up. If the old Kafka works, use "belfry move", which loses nothing`)
 	}
 	r.mark = digest(r.fromID + after)
 	return err
@@ -149,7 +149,7 @@ func (r *recoverer) copyAllButJobs(ctx context.Context, requests []*kgo.Record) 
 
 func (r *recoverer) importRecovery(ctx context.Context, v *MirrorReport, records []*kgo.Record) error {
 	if _, err := r.to.Admin().EnsureTopics(ctx, r.done.Clusters, 0, topicadmin.EnsureOptions{}); err != nil {
-		return fmt.Errorf("making the topics: %w", err)
+		return fmt.Errorf("creating the topics: %w", err)
 	}
 	for _, end := range v.Records {
 		records = append(records, &kgo.Record{Topic: r.counterpart(end.Topic), Key: end.Key, Value: end.Value})

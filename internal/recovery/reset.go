@@ -200,7 +200,7 @@ func (r *shardReset) readStates(ctx context.Context) error {
 			r.step, r.stored[key] = max(r.step, r.states[key].Step), rec.Timestamp
 		}
 		if errors.Is(err, topic.ErrVersion) {
-			return fmt.Errorf("the state of %s belongs to a later release; use that: %w", key, err)
+			return fmt.Errorf("the state of %s was written by a later release, so use that release: %w", key, err)
 		}
 		return nil
 	})

@@ -61,7 +61,7 @@ func (w *watcher) endClaims(ctx context.Context, silent map[string]member.Heartb
 		c.mu.Unlock()
 		if err != nil && ctx.Err() == nil {
 			w.metrics.errors.WithLabelValues(whatOpenClaims, string(kafka.Classify(err))).Inc()
-			w.o.Log.Warn("the open claims of a silent worker were not ended", "worker", id, "error", err)
+			w.o.Log.Warn("cannot abort the open transactions of an unresponsive worker", "worker", id, "error", err)
 		}
 	}
 	c.mu.Lock()

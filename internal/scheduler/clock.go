@@ -19,9 +19,9 @@ func (w *watcher) checkClockQuorum() (aside bool) {
 	off := w.clocks.Aside(now, now.Sub(w.born))
 	switch was := w.status.clockOff.Swap(int64(off)); {
 	case off != 0 && was == 0:
-		w.o.Log.Warn("this scheduler owns no shards while its clock differs from most others", "ahead", off.Round(time.Second).String())
+		w.o.Log.Warn("this scheduler has stopped scheduling because its clock differs from most other hosts. Check time synchronization (NTP)", "ahead", off.Round(time.Second).String())
 	case off == 0 && was != 0:
-		w.o.Log.Info("this scheduler's clock is not outvoted any more")
+		w.o.Log.Info("this scheduler's clock is accepted again")
 	}
 	if off == 0 {
 		w.acceptedDrift.Store(int64(w.drift(now)))

@@ -81,7 +81,7 @@ func (t *term) encode(x *transaction, effects *shard.Effects) error {
 		name, p, key := t.deadLetterTarget(d)
 		if t.refused.isMuted(name) {
 			t.o.Kafka.Refusals.Dropped(name)
-			t.o.Log.Error("a dead letter is lost", "what", describeDeadLetter(d.Letter), "reason", d.Letter.Reason)
+			t.o.Log.Error("a dead letter could not be written and is lost", "what", describeDeadLetter(d.Letter), "reason", d.Letter.Reason)
 			continue
 		}
 		value, err := topic.EncodeDeadLetter(d.Letter)
@@ -95,7 +95,7 @@ func (t *term) encode(x *transaction, effects *shard.Effects) error {
 		if count == 0 || t.refused.isMuted(names.Notices()) {
 			t.metrics.noticesLost.Inc()
 			t.o.Kafka.Refusals.Dropped(names.Notices())
-			t.o.Log.Error("a notice is lost, because the topic of notices does not exist or may not be written; `belfry topics create` and `belfry acls` help",
+			t.o.Log.Error("a notice is lost because the notices topic is missing or not writable. Run `belfry topics create`, or check the rights with `belfry acls`",
 				"job", n.Job, "when", n.When, "topic", names.Notices())
 			continue
 		}
@@ -236,7 +236,7 @@ func (t *term) logDeadLetter(l run.DeadLetter) {
 	if l.Run != nil {
 		attrs = append(attrs, "why", run.Why(l.Reason, l.Outcome.WithoutOutput()), "see", fmt.Sprintf("belfry explain %.8s", l.Run.ID))
 	}
-	t.o.Log.Warn("dead letter", attrs...)
+	t.o.Log.Warn("failure recorded as a dead letter", attrs...)
 }
 
 // describeDeadLetter describes the subject of a dead letter.

@@ -29,7 +29,7 @@ func (w *watcher) sendControl(c run.Control, what string) {
 	c.At = time.Now().UTC()
 	value, err := topic.EncodeControl(c)
 	if err != nil {
-		w.o.Log.Error("encoding a control record", "what", what, "error", err)
+		w.o.Log.Error("cannot encode a control record", "what", what, "error", err)
 		return
 	}
 	p := topic.ControlPartition(c.Cluster, w.controls)
@@ -48,7 +48,7 @@ func (w *watcher) unreadableHeartbeat(r *kgo.Record, why error) {
 	letter := deadLetter(r, why, w.o.Name)
 	value, err := topic.EncodeDeadLetter(letter)
 	if err != nil {
-		w.o.Log.Error("encoding a dead letter", "error", err)
+		w.o.Log.Error("cannot encode a dead letter", "error", err)
 		return
 	}
 	w.send(&kgo.Record{Topic: w.o.Names.Dead(), Partition: 0, Key: []byte(topic.DeadKey(&letter)), Value: value}, whatDeadLetter)
@@ -59,7 +59,7 @@ func (w *watcher) send(r *kgo.Record, what string) {
 	w.writer.TryProduce(context.Background(), r, func(_ *kgo.Record, err error) {
 		if err != nil {
 			w.metrics.errors.WithLabelValues(what, string(kafka.Classify(err))).Inc()
-			w.o.Log.Warn("could not send", "what", what, "error", err)
+			w.o.Log.Warn("cannot write a record to Kafka", "what", what, "error", err)
 		}
 	})
 }

@@ -21,7 +21,7 @@ import (
 )
 
 // ErrHeld means that a worker holds a run, whose command may therefore be running.
-var ErrHeld = errors.New("a worker holds a run")
+var ErrHeld = errors.New("a worker still has an unfinished run")
 
 // Export returns the states of all jobs for Import. It takes each shard over once, as a scheduler
 // would, so the states contain all reports and requests, and the due times of the next lead. Runs

@@ -82,10 +82,10 @@ func (q *queues) grow(ctx context.Context, t queueTarget, last growAttempt) grow
 	grown, err := q.admin.GrowQueue(bounded, t.topic, t.partitions)
 	switch {
 	case grown:
-		q.o.Log.Info("a queue has grown with its workers", "topic", t.topic, "partitions", t.partitions)
+		q.o.Log.Info("added partitions to a queue for new workers", "topic", t.topic, "partitions", t.partitions)
 		q.refresh()
 	case err != nil && ctx.Err() == nil && !last.failed:
-		q.o.Log.Warn("a queue does not grow with its workers", "topic", t.topic, "reason", err, "do", t.command)
+		q.o.Log.Warn("cannot add partitions to a queue, so some workers may stay idle", "topic", t.topic, "reason", err, "do", t.command)
 	}
 	return growAttempt{time.Now(), err != nil}
 }

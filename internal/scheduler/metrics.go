@@ -115,7 +115,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		heartbeats:     k.Counter(metric.Traffic, "belfry_scheduler_beats_total", "Heartbeats acknowledged."),
 		heartbeatsLate: k.Counter(metric.Errors, "belfry_scheduler_beats_late_total", "Heartbeats that a lane got late or not at all, because it had not acknowledged the previous one."),
 		laneAge: k.Gauges(metric.Saturation, "belfry_scheduler_lane_seconds",
-			"Age of the latest own heartbeat that the scheduler has read in a lane of members. While a lane stands still, no worker is declared lost.",
+			"Age of the latest own heartbeat that the scheduler has read in a lane of members. While a lane is stalled, no worker is declared lost.",
 			metric.AtMost("lane", member.LanesMost)),
 		shards:     k.Gauge(metric.Traffic, "belfry_scheduler_shards", "Shards owned and loaded."),
 		jobs:       k.Gauge(metric.Traffic, "belfry_scheduler_jobs", "Jobs in the owned shards."),
@@ -151,7 +151,7 @@ func (m *metrics) countRuns(k *metric.Factory) {
 	m.retries = k.Counter(metric.Errors, "belfry_scheduler_retries_total", "Failed attempts that are retried.")
 	m.lost = k.Counter(metric.Errors, "belfry_scheduler_lost_total", "Runs taken from workers that are gone.")
 	m.deadLetters = k.Counter(metric.Errors, "belfry_scheduler_dead_letters_total",
-		"Runs given up and records that could not be read.")
+		"Runs that failed for good, and records that could not be read.")
 	m.notices = k.Counters(metric.Traffic, "belfry_scheduler_notices_total", "Notices written.", metric.OneOf("when", job.Whens()...))
 	m.timers = k.Counters(metric.Traffic, "belfry_scheduler_timers_total", "Requests about timers, and firings.", metric.OneOf("result", timer.Results()...))
 	m.noticesLost = k.Counter(metric.Errors, "belfry_scheduler_notices_lost_total", "Notices that were not written because their topic does not exist.")
@@ -164,7 +164,7 @@ func (m *metrics) countRuns(k *metric.Factory) {
 		"Time between dispatching a run and its planned start. Late runs are in the first bucket.",
 		[]float64{0, 0.5, 1, 2, 3, 4, 5, 7.5, 10, 20, 30, 60})
 	m.setAside = k.Counters(metric.Errors, "belfry_scheduler_set_aside_total",
-		"Jobs and clusters that were set aside because Kafka refuses their records.",
+		"Jobs and clusters that were stopped because Kafka refuses their records.",
 		metric.OneOf("reason", run.ReasonOversized, run.ReasonNotAuthorized, run.ReasonUnreadableState))
 }
 
@@ -176,7 +176,7 @@ func (m *metrics) countTransactions(k *metric.Factory) {
 		prometheus.ExponentialBuckets(1, 4, 8))
 	m.takeOvers = k.Histogram(metric.Latency, "belfry_scheduler_take_over_seconds",
 		"Time from fencing to the first step of a shard.", seconds)
-	m.givenUp = k.Counters(metric.Errors, "belfry_scheduler_given_up_total", "Shards given up after an error.",
+	m.givenUp = k.Counters(metric.Errors, "belfry_scheduler_given_up_total", "Shards released after an error.",
 		metric.OneOf("class", kafka.Classes()...))
 	m.errors = k.Counters(metric.Errors, "belfry_scheduler_errors_total", "Errors outside transactions.",
 		metric.OneOf("what", whatSnapshot, whatHeartbeat, whatJobsEnd, whatFreeSlots, whatReplaced, whatOpenClaims, whatDeadLetter, whatTimers),

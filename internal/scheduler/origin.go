@@ -42,8 +42,8 @@ func (t *term) rewindRecreated(written metadata.Origin) {
 }
 
 // ErrCopy means that the topics are a copy of those of another installation.
-var ErrCopy = errors.New(`these topics are a copy, such as MirrorMaker's, on which members would repeat runs; ` +
-	`"belfry recover" makes an installation from it (docs/operating/recovery.md)`)
+var ErrCopy = errors.New("these topics are a copy, such as MirrorMaker's, and using them directly would repeat runs. " +
+	`Run "belfry recover" to create an installation from the copy (docs/operating/recovery.md)`)
 
 // isCopy reports whether a shard's record was written somewhere else than here. Releases up to 0.4 name
 // no origin, but their owners write in transactions, which a mirror does not keep. Nor does a restore of up.

@@ -140,7 +140,7 @@ func (l *loop) recordRefusal(err error, jobs int64) (recorded bool) {
 		}
 		l.refused.aside(job, jobs)
 		l.metrics.setAside.WithLabelValues(run.ReasonOversized).Inc()
-		l.o.Log.Error("set a job aside: Kafka refuses its records; change its definition to run it again",
+		l.o.Log.Error("stopped a job because Kafka rejects its records. Change the job's definition to run it again",
 			"job", job, "topic", refused.record.Topic, "bytes", len(refused.record.Value), "error", refused.err)
 		return true
 	case kafka.ClassAuthorization:
@@ -161,7 +161,7 @@ func (l *loop) recordRefusal(err error, jobs int64) (recorded bool) {
 		l.refused.closed[cluster] = time.Now()
 		l.publishClosed()
 		l.metrics.setAside.WithLabelValues(run.ReasonNotAuthorized).Inc()
-		l.o.Log.Error("a cluster's runs wait: its topics may not be written; they are tried again each minute",
+		l.o.Log.Error("a cluster's runs are waiting because Kafka denies writes to its topics. Retrying every minute",
 			"cluster", cluster, "topic", refused.record.Topic, "error", refused.err)
 		return true
 	case kafka.ClassNone, kafka.ClassFenced, kafka.ClassTimeout, kafka.ClassTopicGone, kafka.ClassUnreachable,
@@ -182,7 +182,7 @@ func (l *loop) mute(topic string) bool {
 	}
 	l.refused.muted[topic] = time.Now()
 	l.metrics.setAside.WithLabelValues(run.ReasonNotAuthorized).Inc()
-	l.o.Log.Error("dead letters, notices or timers cannot be written to their topic; it is tried again each minute", "topic", topic)
+	l.o.Log.Error("dead letters, notices or timers cannot be written to their topic. Retrying every minute", "topic", topic)
 	return true
 }
 

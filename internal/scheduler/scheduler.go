@@ -148,7 +148,7 @@ func (s *scheduler) run(ctx context.Context) error {
 	}
 	defer s.heartbeater.Close()
 	if f, err := s.queues.admin.Lanes(ctx); err == nil && f.Problem != "" {
-		s.o.Log.Warn("the death of one broker can delay runs", "reason", f.Check+": "+f.Problem, "do", f.Remedy)
+		s.o.Log.Warn("a single broker failure can delay runs", "reason", f.Check+": "+f.Problem, "do", f.Remedy)
 	}
 	next, err := w.catchUp(ctx)
 	if errors.Is(err, context.Canceled) {

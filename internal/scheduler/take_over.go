@@ -124,7 +124,7 @@ func (t *term) clampOffsets(ctx context.Context, ends shard.Offsets) error {
 	if len(t.clamped) == 0 && w.Jobs <= ends.Jobs && w.Commands <= ends.Commands && max(w.Events, w.Replay) <= ends.Events {
 		return nil
 	}
-	t.o.Log.Warn("the log ends before what the last owner had read; was there a power cut?", "shard", t.shard)
+	t.o.Log.Warn("Kafka has lost records that the previous scheduler had already read, possibly after a power failure", "shard", t.shard)
 	w.Jobs, w.Commands = min(w.Jobs, ends.Jobs), min(w.Commands, ends.Commands)
 	w.Events, w.Replay = min(w.Events, ends.Events), min(w.Replay, ends.Events)
 	w.Shard, w.Owner, w.Incarnation, w.At = t.shard, t.o.Name, t.incarnation, time.Now().UTC()
@@ -158,7 +158,7 @@ func (t *term) barrier(ctx context.Context) error {
 // it is unknown which of them were handled, and handling them twice would be
 // worse than not at all.
 func (t *term) skipBacklog() {
-	t.o.Log.Error("the shard's record is lost: existing commands and reports in the log are ignored", "shard", t.shard)
+	t.o.Log.Error("the shard's saved position is lost, so earlier requests and worker reports in Kafka are ignored", "shard", t.shard)
 	t.written.Commands, t.written.Events = t.ended.Commands, t.ended.Events
 }
 

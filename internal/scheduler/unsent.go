@@ -37,7 +37,7 @@ func (t *term) loadUnsent(record *kgo.Record) (unsent []signal) {
 		}
 		ev, err := topic.DecodeEvent(h.Value)
 		if err != nil || ev.Signal == nil {
-			t.o.Log.Error("cannot read an unsent signal in the shard's record; skipping it", "shard", t.shard, "error", err)
+			t.o.Log.Error("skipping an unreadable dependency or lock update in the shard's saved state", "shard", t.shard, "error", err)
 			continue
 		}
 		unsent = append(unsent, signal{from: ev.Signal.From, to: ev.Job, value: h.Value})
@@ -91,7 +91,7 @@ func (t *term) sendSignals(ctx context.Context, x *transaction, fresh []run.Even
 		x.records[len(x.records)-1].Headers = []kgo.RecordHeader{{Key: signalHeader}}
 	}
 	if size > maxUnsentBytes {
-		return false, fmt.Errorf("partitions %v of %s have no leader, and more than %d KiB of signals for their needs and locks are waiting",
+		return false, fmt.Errorf("partitions %v of %s have no leader, and more than %d KiB of dependency and lock updates are waiting",
 			offline, t.o.Names.Events(), maxUnsentBytes>>10)
 	}
 	changed = len(t.unsent)+len(unsent) > 0

@@ -43,7 +43,7 @@ func handleDeath(drivers executor.Drivers, message []byte, send func(last []byte
 		return fmt.Errorf("reading the worker's death message: %w", err)
 	}
 	if err := cleanUp(drivers, m.Cleanups); err != nil {
-		return fmt.Errorf("the worker died, and its runs may go on, so schedulers were not told: %w", err)
+		return fmt.Errorf("the worker died, and its runs may still be running, so schedulers were not told: %w", err)
 	}
 	var err error
 	if len(m.Heartbeat) > 0 {

@@ -49,16 +49,16 @@ func (w *worker) owner() shim.Owner {
 func (w *worker) adopt(ctx context.Context) {
 	found, err := shim.Find(w.owner())
 	if err != nil {
-		w.o.Log.Warn("commands that an earlier worker of this name has left are lost", "error", err)
+		w.o.Log.Warn("cannot reattach to the commands that the previous worker process started. Their runs are marked as lost", "error", err)
 	}
 	for _, s := range found {
 		r, err := topic.DecodeRun(s.Memo, w.o.Cluster)
 		if err != nil {
-			w.o.Log.Warn("a command that an earlier worker has left is lost", "error", err)
+			w.o.Log.Warn("cannot reattach to a command that the previous worker process started. Its run is marked as lost", "error", err)
 			continue
 		}
 		ev := w.state.Adopt(r, w.author(), w.now())
-		w.o.Log.Info("adopted a running command", "job", r.Job, "run", r.ID, "fence", r.Fence)
+		w.o.Log.Info("reattached to a running command", "job", r.Job, "run", r.ID, "fence", r.Fence)
 		if !w.write(ctx, ev, r.Shard) {
 			return
 		}
@@ -139,7 +139,7 @@ func (w *worker) followDetached(ctx context.Context, r run.Run, s *shim.Session)
 	case errors.Is(err, shim.ErrLeft):
 		return
 	case err != nil:
-		w.o.Log.Error("a command is lost", "run", r.ID, "error", err)
+		w.o.Log.Error("lost contact with a running command", "run", r.ID, "error", err)
 		end = run.Outcome{State: run.StateLost, ExitCode: -1, Reason: run.ReasonKeeperLost, EndedAt: time.Now().UTC()}
 	}
 	end.OutputCutBytes += out.cutBytes

@@ -43,7 +43,7 @@ func (w *worker) followDrain() {
 	switch {
 	case !changed:
 	case drained:
-		w.o.Log.Info("this worker is drained and starts no new runs")
+		w.o.Log.Info("this worker is drained and does not start new runs")
 	default:
 		w.o.Log.Info("this worker is no longer drained")
 	}

@@ -73,7 +73,7 @@ func (w *worker) executeAdoptable(ctx context.Context, r run.Run, a executor.Att
 				return
 			}
 			if err := e.Release(context.Background(), a); err != nil {
-				w.o.Log.Warn("what is left of an attempt stays until it expires", "run", r.ID, "error", err)
+				w.o.Log.Warn("cannot clean up after an attempt. Its resources remain until they expire", "run", r.ID, "error", err)
 			}
 		})
 	}

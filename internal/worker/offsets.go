@@ -107,7 +107,8 @@ func (c *claimer) loadOffsets(ctx context.Context) (startOffsets, error) {
 		}
 	}
 	if len(lost) > 0 {
-		c.w.o.Log.Warn("the group has lost its committed offsets, or their records were deleted: runs of the last hour start once their shard has confirmed them, shards place older ones again",
+		c.w.o.Log.Warn("the consumer group's offsets or their records were deleted. "+
+			"Runs from the last hour start once a scheduler confirms them, and older runs are queued again",
 			"group", c.group(), "partitions", lost, "asked_offsets", doubted, "left_offsets", skipped)
 	}
 	return begin, nil

@@ -22,9 +22,9 @@ func (c *claimer) claimable(able bool) []int32 {
 	if stuck := !able && len(c.owned) > 0; stuck != c.stuck {
 		c.stuck = stuck
 		if stuck {
-			c.w.o.Log.Warn("no run can be claimed: heartbeats list no partitions until one can", "queue", c.queue, "partitions", c.owned)
+			c.w.o.Log.Debug("no run can be claimed: heartbeats list no partitions until one can", "queue", c.queue, "partitions", c.owned)
 		} else {
-			c.w.o.Log.Info("runs can be claimed again", "queue", c.queue, "partitions", c.owned)
+			c.w.o.Log.Debug("runs can be claimed again", "queue", c.queue, "partitions", c.owned)
 		}
 	}
 	if c.stuck {
@@ -62,6 +62,6 @@ func (c *claimer) own(gained, lost []int32) {
 	owned := slices.Clone(c.owned)
 	c.mu.Unlock()
 	c.w.metrics.partitions.WithLabelValues(string(c.queue)).Set(float64(len(owned)))
-	c.w.o.Log.Info("partitions changed", "queue", c.queue, "partitions", owned)
+	c.w.o.Log.Debug("partitions changed", "queue", c.queue, "partitions", owned)
 	c.w.heartbeater.Soon()
 }

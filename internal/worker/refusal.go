@@ -38,7 +38,7 @@ const farthest = 10 * time.Minute
 func (u *Rules) why(r *run.Run, now time.Time, taken *perMinute) string {
 	if u.Policy != nil {
 		if rule := u.Policy.RefusesRun(r); rule != "" {
-			return "the worker's policy says " + rule
+			return "the worker's policy rejects the job: " + rule
 		}
 	}
 	if err := r.Check(r.Params); err != nil {
@@ -55,10 +55,10 @@ func (u *Rules) why(r *run.Run, now time.Time, taken *perMinute) string {
 		return err.Error()
 	}
 	if start.Sub(now) > farthest {
-		return "it is on its queue long before its start, where no scheduler puts it"
+		return "the run was queued too long before its start to have come from a scheduler"
 	}
 	if !taken.add(minute{r.Job, start.Unix() / 60}, now, u.PerMinute) {
-		return fmt.Sprintf("the worker takes only %d runs of a signed job for one minute", u.PerMinute)
+		return fmt.Sprintf("the worker accepts only %d runs of a signed job per minute (--signed-per-minute)", u.PerMinute)
 	}
 	return ""
 }
@@ -115,7 +115,7 @@ func (w *worker) refusal(r *refused) (run.Event, *kgo.Record) {
 	}
 	value, err := topic.EncodeDeadLetter(letter)
 	if err != nil {
-		w.o.Log.Error("encoding a dead letter", "error", err)
+		w.o.Log.Error("cannot encode a dead letter", "error", err)
 	}
 	name, partition := w.partitions.ofDead(string(kept.ID))
 	return ev, &kgo.Record{Topic: name, Partition: partition, Key: []byte(kept.ID), Value: value}

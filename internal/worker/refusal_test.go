@@ -56,7 +56,7 @@ func TestPolicyAppliesToRuns(t *testing.T) {
 	rules := Rules{Policy: p}
 	require.Empty(t, rules.why(&r, now, nil))
 	r.Labels = nil
-	require.Equal(t, "the worker's policy says labels: team must be a", rules.why(&r, now, nil))
+	require.Equal(t, "the worker's policy rejects the job: labels: team must be a", rules.why(&r, now, nil))
 	r.Command = []string{"/bin/false"}
 	require.Contains(t, rules.why(&r, now, nil), "commands: ")
 	require.Empty(t, (&Rules{}).why(&r, now, nil), "without rules, everything runs")

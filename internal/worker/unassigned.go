@@ -31,7 +31,7 @@ func (w *worker) warnUnassigned(ctx context.Context) {
 			continue
 		}
 		if logged = needed; needed > 0 {
-			w.o.Log.Warn("this worker gets no runs from queues that have fewer partitions than workers",
+			w.o.Log.Warn("this worker gets no runs from some queues because they have fewer partitions than workers",
 				"queues", queues, "do", topic.ResizeCommand(w.o.Cluster, needed))
 		}
 	}

@@ -218,7 +218,7 @@ func Run(ctx context.Context, o Options) error {
 	}
 	defer func() {
 		if err := own.Close(); err != nil {
-			w.o.Log.Warn("closing the executor", "error", err)
+			w.o.Log.Warn("cannot close the executor", "error", err)
 		}
 	}()
 	control, err := w.prepare(ctx)
@@ -393,7 +393,7 @@ func (w *worker) close() {
 	defer cancel()
 	if w.outputs != nil {
 		if err := w.outputs.Client().Flush(flush); err != nil {
-			w.o.Log.Warn("some output was not written", "error", err)
+			w.o.Log.Warn("some run output could not be written to Kafka", "error", err)
 		}
 	}
 	for _, writer := range []*kafka.Writer{w.reports, w.outputs} {

@@ -585,7 +585,7 @@ func TestSecretsReachOnlyTheCommand(t *testing.T) {
 		o := w.awaitEvent(run.EventFinished, missing).Outcome
 		stop()
 		require.Equal(t, run.StateFailed, o.State)
-		require.Equal(t, "secret b for TOKEN: this worker does not have it", o.StartFailure)
+		require.Equal(t, "secret b for TOKEN: not found on this worker", o.StartFailure)
 		require.Empty(t, s.started)
 		for _, value := range w.read(w.names.Output(cluster)) {
 			chunk, err := topic.DecodeOutput(value)

@@ -17,8 +17,8 @@ import (
 const allowEveryone = "allow.everyone.if.no.acl.found"
 
 // FirstACLCaution goes with commands that others run, and with grants whose effect Belfry could not find out.
-const FirstACLCaution = "on a Kafka with " + allowEveryone + "=true, as MSK is by default, the first ACL on a resource shuts out " +
-	`all other users; there, begin with "belfry acls admin" (docs/operating/kafka.md)`
+const FirstACLCaution = "on a Kafka with " + allowEveryone + "=true, as MSK is by default, the first ACL on a resource locks out all other users. " +
+	`On such a Kafka, begin with "belfry acls admin" (docs/operating/kafka.md)`
 
 // LockOutError says that rights were not granted, because other users would have lost theirs.
 type LockOutError struct {
@@ -33,10 +33,10 @@ type LockOutError struct {
 // Error implements error.
 func (e *LockOutError) Error() string {
 	return fmt.Sprintf("nothing was granted: this Kafka lets everybody use what has no ACL (%s=true), "+
-		"so the first ACLs on %s would shut out all who use them now. The safe order is:\n"+
-		"1. Make sure that the brokers are in super.users. Stop the members that log in as another user than %[3]s.\n"+
+		"so the first ACLs on %s would lock out their current users. The safe order is:\n"+
+		"1. Make sure that the brokers are in super.users. Stop the Belfry processes that do not log in as %[3]s.\n"+
 		"2. belfry acls admin --principal %[3]s --apply --force --prefix %[4]s\n"+
-		"3. Give the other users their rights (belfry acls ROLE --apply --prefix %[4]s), and start their members. For your own topics, use kafka-acls.sh.\n"+
+		"3. Give the other users their rights (belfry acls ROLE --apply --prefix %[4]s), and start their processes. For your own topics, use kafka-acls.sh.\n"+
 		"4. Repeat this command. Once all applications on this Kafka have ACLs, set %[1]s=false.",
 		allowEveryone, kafka.Abbreviate(e.Resources), e.Caller, e.Prefix)
 }
@@ -81,7 +81,7 @@ func (a *Admin) GrantSafely(ctx context.Context, principal string, rights []ACL,
 func (p *accessProbe) checkOthersStay(ctx context.Context, first []ACL, warn func(string)) error {
 	open, err := p.allowsEveryone(ctx, first[0].Resource)
 	if errors.Is(err, errDefaultUnknown) {
-		warn("Kafka does not tell whether it denies by default, so check that your members still work: " + FirstACLCaution)
+		warn("cannot tell whether Kafka denies access by default, so check that your schedulers and workers still work: " + FirstACLCaution)
 		return nil
 	}
 	if err != nil || !open {

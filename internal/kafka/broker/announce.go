@@ -141,7 +141,7 @@ func checkPrivate(dir string) error {
 		return err
 	}
 	if !info.IsDir() || owner(info) != os.Geteuid() || info.Mode().Perm()&0o077 != 0 {
-		return fmt.Errorf("%s must be a folder of this user that nobody else may enter (mode 0700)", dir)
+		return fmt.Errorf("%s must be a folder that only this user owns and can access (mode 0700)", dir)
 	}
 	return nil
 }

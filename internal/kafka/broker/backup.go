@@ -48,7 +48,7 @@ type backupHeader struct {
 // CheckFolder returns an error that wraps fs.ErrNotExist unless a broker has used dir.
 func CheckFolder(dir string) error {
 	if !exists(dataIn(dir)) && !exists(salvagingIn(dir)) {
-		return fmt.Errorf("%s is no data folder of \"belfry up\": %w", dir, fs.ErrNotExist)
+		return fmt.Errorf("%s is not a data folder of \"belfry up\": %w", dir, fs.ErrNotExist)
 	}
 	return nil
 }

@@ -186,7 +186,7 @@ func (b *Broker) login(addr net.Addr) string {
 	if path := b.SecretFile(); path != "" {
 		at = "which its owner can read in " + path
 	}
-	return fmt.Sprintf("the broker at %s belongs to \"belfry up\"; the password is its secret, %s, the user is %s and the mechanism %s",
+	return fmt.Sprintf("the broker at %s belongs to \"belfry up\". The password is its secret, %s, the user is %s and the mechanism %s",
 		addr, at, User, Mechanism)
 }
 
@@ -307,7 +307,7 @@ func (b *Broker) guard() {
 		resp, err := b.journal.end(req, time.Now())
 		if err != nil {
 			b.unjournaled.begin(time.Now())
-			b.o.Log.Error("a transaction cannot end, because the journal cannot be written", "error", err)
+			b.o.Log.Error("cannot finish a transaction because the journal in the data folder cannot be written", "error", err)
 		} else {
 			b.unjournaled.end()
 		}

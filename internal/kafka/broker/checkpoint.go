@@ -50,7 +50,7 @@ func (b *Broker) checkpoints(ctx context.Context) {
 // checkpoint writes a checkpoint. If that fails, the last one remains true.
 func (b *Broker) checkpoint() {
 	if err := b.writeCheckpoint(); err != nil {
-		b.o.Log.Warn("syncing the data folder to disk", "error", err)
+		b.o.Log.Warn("cannot sync the data folder to disk", "error", err)
 	}
 }
 

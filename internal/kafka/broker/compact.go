@@ -48,7 +48,7 @@ func compact(data string, now time.Time, log *slog.Logger) error {
 		return errors.Join(r.commit(data), finishPlan(data))
 	})
 	if err != nil {
-		log.Warn("compacting topics", "error", err)
+		log.Warn("cannot compact topics", "error", err)
 	}
 	return finishPlan(data)
 }

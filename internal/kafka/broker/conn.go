@@ -96,7 +96,7 @@ func (c *conn) next() error {
 	}
 	size := int64(binary.BigEndian.Uint32(length))
 	if size < minFrame || size > int64(most) {
-		return c.front.refuse(refusedFrame, c, fmt.Errorf("a request of %d bytes: it must have %d to %d", size, minFrame, most))
+		return c.front.refuse(refusedFrame, c, fmt.Errorf("invalid request size of %d bytes: must be %d to %d", size, minFrame, most))
 	}
 	frame, err := c.r.Peek(int(min(4+size, 4+maxWindow)))
 	if err != nil {
@@ -226,7 +226,7 @@ func (c *conn) Close() error {
 // deny tells the client that the secret is wrong.
 func (c *conn) deny(h header) {
 	if c.host != nil {
-		_ = c.denyWith(h, "the password or the mechanism is not that of host "+c.host.Name)
+		_ = c.denyWith(h, "wrong password or SASL mechanism for host "+c.host.Name)
 		return
 	}
 	c.failLogin(h, c.front.login)

@@ -17,7 +17,7 @@ import (
 // would write to their targets.
 func secure(dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return fmt.Errorf("making the data folder: %w", err)
+		return fmt.Errorf("creating the data folder: %w", err)
 	}
 	if err := secureRoot(dir); err != nil {
 		return err

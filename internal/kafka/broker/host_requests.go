@@ -59,7 +59,7 @@ func (c *conn) checkLogin(h header, body []byte) error {
 	case c.host.Refusal != "":
 		return c.denyWith(h, c.host.Refusal)
 	case !bytes.HasPrefix(req.SASLAuthBytes, []byte("n,,n="+c.host.User+",")):
-		return c.denyWith(h, "the user is not that of host "+c.host.Name)
+		return c.denyWith(h, "wrong SASL user for host "+c.host.Name)
 	}
 	return nil
 }
@@ -99,7 +99,7 @@ func (c *hostConn) check(h header, body []byte) error {
 		}
 		return c.checkFields(req)
 	}
-	return errors.New("a worker does not need this request")
+	return errors.New("hosts are not allowed to send this request")
 }
 
 func (c *hostConn) checkFields(request kmsg.Request) error {
@@ -132,7 +132,7 @@ func (c *hostConn) checkFields(request kmsg.Request) error {
 // checkGroup is needed because groups are created, and offsets go into the journal, before kfake looks at its ACLs.
 func (c *hostConn) checkGroup(group string) error {
 	if !slices.Contains(c.Groups, group) {
-		return fmt.Errorf("group %.100q is not of its cluster", group)
+		return fmt.Errorf("group %.100q does not belong to the host's cluster", group)
 	}
 	return nil
 }
@@ -157,7 +157,7 @@ func (c *hostConn) checkProducer(p producerID) error {
 
 func (c *hostConn) checkProduce(req *kmsg.ProduceRequest) error {
 	if req.Acks == 0 {
-		return errors.New("a worker waits for acknowledgements")
+		return errors.New("hosts are not allowed to produce with acks=0")
 	}
 	var transaction string
 	if req.TransactionID != nil {

@@ -143,7 +143,7 @@ func (l *HostListener) endHandshake(from netip.Addr) {
 	l.handshakes = slices.Delete(l.handshakes, i, i+1)
 }
 
-var errUnknownHost = errors.New("the certificate belongs to no host that has joined")
+var errUnknownHost = errors.New("the certificate does not belong to a registered host")
 
 func (l *HostListener) verify(s tls.ConnectionState) error {
 	l.mu.Lock()

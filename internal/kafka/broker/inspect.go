@@ -56,7 +56,7 @@ func damaged(dir string, damage []Damage) error {
 	if len(damage) > maxListed {
 		fmt.Fprintln(&list, "and", len(damage)-maxListed, "more")
 	}
-	return fmt.Errorf("%w, and nothing in it was changed:\n%sRun \"belfry salvage --dir %s\". It keeps a copy, saves what is sound and says what is lost",
+	return fmt.Errorf("%w, and nothing in it was changed:\n%sRun \"belfry salvage --dir %s\". It keeps a copy, recovers the undamaged data and reports what is lost",
 		ErrDamaged, &list, dir)
 }
 

@@ -33,7 +33,7 @@ func (c *cleaner) limit(size int64) (int64, error) {
 	if limit == stored {
 		return limit, nil
 	}
-	c.b.o.Log.Info("the data folder has a new limit; --max-size changes it", "max_bytes", limit, "bytes", size)
+	c.b.o.Log.Info("the data folder now has a size limit. Use --max-size to change it", "max_bytes", limit, "bytes", size)
 	return limit, writeEntry(path, limit)
 }
 
@@ -53,7 +53,7 @@ func (c *cleaner) shrink(ctx context.Context, now time.Time, positions func() (P
 	}
 	if size+beside > limit && ctx.Err() == nil && now.Sub(c.warned) >= time.Hour {
 		c.warned = now
-		c.b.o.Log.Warn("the data folder is larger than --max-size, and nothing more may be deleted; raise it, or lower --history-retention",
+		c.b.o.Log.Warn("the data folder is larger than --max-size, and nothing more can be deleted. Raise --max-size, or lower --history-retention",
 			"max_bytes", limit, "topics_bytes", size, "history_bytes", beside)
 	}
 	return err

@@ -20,7 +20,7 @@ import (
 )
 
 // ErrBadBackup means that a file is no backup, or is cut off or damaged.
-var ErrBadBackup = errors.New("the file is cut off, damaged, or no backup of Belfry")
+var ErrBadBackup = errors.New("the file is truncated, damaged, or not a Belfry backup")
 
 // ErrHasData means that a restore would replace the data of a folder.
 var ErrHasData = errors.New("the data folder already has data")
@@ -54,7 +54,7 @@ func Restore(ctx context.Context, backup io.Reader, o RestoreOptions) (kept stri
 	work := filepath.Join(o.Dir, "restoring")
 	defer func() { err = errors.Join(err, os.RemoveAll(work), l.release()) }()
 	if exists(dataIn(o.Dir)) && !o.Replace {
-		return "", fmt.Errorf("%w: choose another than %s with --dir, or add --replace", ErrHasData, o.Dir)
+		return "", fmt.Errorf("%w: choose a folder other than %s with --dir, or add --replace", ErrHasData, o.Dir)
 	}
 	if err := errors.Join(l.sign(), os.RemoveAll(work)); err != nil {
 		return "", err
@@ -68,7 +68,7 @@ func Restore(ctx context.Context, backup io.Reader, o RestoreOptions) (kept stri
 	}
 	b, err := Start(ctx, Options{Dir: work})
 	if errors.Is(err, ErrDamaged) {
-		return "", fmt.Errorf("%w: its segments are not sound", ErrBadBackup)
+		return "", fmt.Errorf("%w: its segments are damaged", ErrBadBackup)
 	}
 	if err != nil {
 		return "", err

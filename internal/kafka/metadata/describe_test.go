@@ -100,7 +100,7 @@ func TestLeaderDoesNotConfirmItself(t *testing.T) {
 
 	at, err := metadata.Locate(t.Context(), cl, "t", 0)
 	require.NoError(t, err)
-	require.ErrorContains(t, at.Leaders[0].Err, "no follower confirms its leader")
+	require.ErrorContains(t, at.Leaders[0].Err, "no follower confirms the partition's leader")
 }
 
 func TestOldIDOfARecreatedTopicIsOutvoted(t *testing.T) {

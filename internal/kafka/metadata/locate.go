@@ -125,7 +125,7 @@ func (s *survey) leader(topic kadm.TopicDetail, number int32, live []int32) Lead
 	case p.Leader < 0:
 		err = kerr.LeaderNotAvailable
 	case answered < needed:
-		err = fmt.Errorf("no follower confirms its leader: %w", cmp.Or[error](s.failure, kerr.BrokerNotAvailable))
+		err = fmt.Errorf("no follower confirms the partition's leader: %w", cmp.Or[error](s.failure, kerr.BrokerNotAvailable))
 	default:
 		return Leader{ID: p.Leader, Epoch: p.LeaderEpoch}
 	}

@@ -25,7 +25,7 @@ func (a *Admin) addLanes(ctx context.Context, n int32) error {
 	name := a.names.Members()
 	switch lanes := topic.Lanes(len(details)); {
 	case lanes == 1:
-		return fmt.Errorf("topic %s can only have one lane, because more lanes need three brokers and only %d answer", name, len(details))
+		return fmt.Errorf("topic %s can only have one lane (heartbeat partition), because more need three brokers and only %d answer", name, len(details))
 	case n != lanes:
 		return fmt.Errorf("topic %s can have %d lanes on %d brokers, not %d", name, lanes, len(details), n)
 	}
@@ -38,7 +38,7 @@ func (a *Admin) addLanes(ctx context.Context, n int32) error {
 	case has == 0:
 		return ErrNoTopics
 	case has > int(n):
-		return fmt.Errorf("topic %s has %d partitions already; Kafka can only add some", name, has)
+		return fmt.Errorf("topic %s has %d partitions already, and Kafka cannot remove partitions", name, has)
 	}
 	replicas := topic.LaneReplicas(brokersOf(details), int(n), topic.LaneCopies)
 	if err := a.setMinISROne(ctx, name); err != nil {

@@ -271,7 +271,7 @@ func (a *Admin) requestTopics(ctx context.Context, settings []topic.Setting, bro
 			t.Configs = append(t.Configs, c)
 		}
 		req.Topics = append(req.Topics, t)
-		answers[s.Name] = errors.New("Kafka's answer does not mention it")
+		answers[s.Name] = errors.New("the topic is missing from Kafka's response")
 	}
 	resp, err := req.RequestWith(ctx, a.cl)
 	if err != nil {

@@ -89,7 +89,7 @@ func (a *Admin) checkTopics(ctx context.Context, clusters []string) (findings []
 		findings = append(findings, Unchecked("topics", kafka.NeedsRight(kerr.TopicAuthorizationFailed, "Describe on "+kafka.Abbreviate(namesOf(f.hidden)))))
 	}
 	for _, s := range f.missing {
-		findings = append(findings, Finding{"topic " + s.Name, "it does not exist", "belfry topics create"})
+		findings = append(findings, Finding{"topic " + s.Name, "the topic does not exist", "belfry topics create"})
 	}
 	if len(f.existing) == 0 {
 		return findings, nil
@@ -152,7 +152,7 @@ func (a *Admin) checkTimerStamps(ctx context.Context, stamps string, warn func(t
 		return
 	}
 	if embedded, err := a.Embedded(ctx); err == nil && !embedded {
-		warn(fmt.Sprintf("Kafka may delete a request with an old timestamp before it is read; do: kafka-configs.sh --alter --topic %s --add-config %s=%s",
+		warn(fmt.Sprintf("Kafka may delete a request with an old timestamp before it is read. To fix it, run: kafka-configs.sh --alter --topic %s --add-config %s=%s",
 			a.names.Timers(), topic.TimestampType, topic.LogAppendTime))
 	}
 }
@@ -182,8 +182,8 @@ func checkLanes(d kadm.TopicDetail) Finding {
 		all = append(all, p.Replicas)
 	}
 	if on := topic.OnAll(all); len(on) > 0 {
-		f.Problem = "all have a copy on the same broker (" + joinIDs(on) + "): when it dies, no run starts until Kafka goes on without it"
-		f.Remedy = fmt.Sprintf("if Kafka allows two replicas: update all members, then belfry topics resize members --partitions %d", topic.DefaultLanes)
+		f.Problem = "all heartbeat partitions have a replica on the same broker (" + joinIDs(on) + "). If that broker fails, runs cannot start until Kafka fails over"
+		f.Remedy = fmt.Sprintf("if Kafka allows two replicas: upgrade all schedulers and workers, then run belfry topics resize members --partitions %d", topic.DefaultLanes)
 	}
 	return f
 }
@@ -243,7 +243,7 @@ func (a *Admin) checkBrokers(ctx context.Context, topics kadm.TopicDetails) (f F
 
 const (
 	replicasCheck   = "replicas of "
-	outOfSyncRemedy = "start the others, or find out why they are slow"
+	outOfSyncRemedy = "start the other brokers, or find out why they are slow"
 )
 
 // blameBrokers turns the findings about replicas into remarks if only those on brokers that are down
@@ -265,7 +265,7 @@ func judgeBrokers(listed int, down []int32) Finding {
 	case len(down) > 0:
 		f.Problem, f.Remedy = "the brokers with these IDs are down or unreachable: "+joinIDs(down), "start them; see docs/runbooks/BrokerDown.md"
 	case listed < 3:
-		f.Problem, f.Remedy = "if one fails, Belfry stops or loses data", "run three or more, each on a separate host"
+		f.Problem, f.Remedy = "if one broker fails, Belfry stops or loses data", "run three or more brokers, each on a separate host"
 	}
 	return f
 }

@@ -115,7 +115,7 @@ const PassiveCheck = "passive mark"
 func PassiveFinding(flags string) Finding {
 	return Finding{
 		Check:   PassiveCheck,
-		Problem: "this Kafka is marked passive, so no scheduler works",
+		Problem: "this Kafka is marked passive, so its schedulers do not start jobs",
 		Remedy: `if a move or a recovery was interrupted, run it again. "belfry move" brings the jobs from a Kafka that works, ` +
 			`and "belfry recover" from the copy of a lost one. ` +
 			`Only if no other Kafka has them, use "belfry passive off ` + flags + `"; see docs/operating/recovery.md`,

@@ -16,7 +16,7 @@ import (
 
 var (
 	// ErrLargeEnough means that a topic has at least as many partitions as were asked for.
-	ErrLargeEnough = errors.New("their number cannot decrease")
+	ErrLargeEnough = errors.New("the number of partitions cannot decrease")
 	// ErrManualSize means that a queue does not grow, because somebody has chosen its size.
 	ErrManualSize = errors.New("its size was set by hand")
 )

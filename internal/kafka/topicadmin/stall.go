@@ -31,9 +31,9 @@ type StallError struct {
 // Error implements error.
 func (e *StallError) Error() string {
 	if e.DiskFull {
-		return "Kafka accepts no records: " + e.Cause + "; free some space and try again"
+		return "Kafka is rejecting writes: " + e.Cause + "; free some space and try again"
 	}
-	return fmt.Sprintf("Kafka has acknowledged no record for %s: %s; the change may still be made", e.Waited, e.Cause)
+	return fmt.Sprintf("Kafka has not acknowledged a write for %s: %s. The change may still be applied", e.Waited, e.Cause)
 }
 
 // Producer is a kafka.Writer, or the client of a transaction.
@@ -165,9 +165,9 @@ func (a *Admin) Blockers(ctx context.Context) ([]Finding, error) {
 		return nil, err
 	}
 	if full, _ := a.fullDisk(ctx); full != "" {
-		writes.Problem, writes.Remedy = full+", so jobs neither run nor change", "free some space; see docs/runbooks/DiskFilling.md"
+		writes.Problem, writes.Remedy = full+", so jobs cannot run or be changed", "free some space; see docs/runbooks/DiskFilling.md"
 	} else if cause != "" {
-		writes.Problem, writes.Remedy = cause+", so its jobs neither run nor change", "start the brokers that are down"
+		writes.Problem, writes.Remedy = cause+", so its jobs cannot run or be changed", "start the brokers that are down"
 	}
 	passive, err := a.Passive(ctx)
 	if passive {

@@ -19,7 +19,7 @@ import (
 const slowWrite = time.Second
 
 // ErrOffline means that a transaction was given up because one of its partitions has no leader.
-var ErrOffline = fmt.Errorf("it is offline: %w", kerr.LeaderNotAvailable)
+var ErrOffline = fmt.Errorf("the partition is offline: %w", kerr.LeaderNotAvailable)
 
 // WhileOnline calls write, and cancels that with ErrOffline if the partition of a record has no leader.
 // The client would wait for one until the transaction times out. Meanwhile, the open transaction would

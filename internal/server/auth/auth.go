@@ -203,12 +203,12 @@ func (g *Authenticator) authenticate(w http.ResponseWriter, r *http.Request, fro
 	}
 	p.From = from.address
 	if wait, ok := g.requests.allow(string(p.Via)+" "+p.Name, g.o.Now()); !ok {
-		writeError(w, r, &httpError{http.StatusTooManyRequests, "too many requests of " + p.Name + "; try again in " + setRetryAfter(w, wait)})
+		writeError(w, r, &httpError{http.StatusTooManyRequests, "too many requests from " + p.Name + "; try again in " + setRetryAfter(w, wait)})
 		return
 	}
 	if most := min(max(maxOpen, g.o.Rate), maxOpenAtAnyRate); !g.open.enter(p.Name, most, math.MaxInt) {
 		w.Header().Set("Connection", "close")
-		why := fmt.Sprintf("%s has %d requests that have not ended; try again in %s", p.Name, most, setRetryAfter(w, time.Second))
+		why := fmt.Sprintf("%s has %d requests in progress; try again in %s", p.Name, most, setRetryAfter(w, time.Second))
 		writeError(w, r, &httpError{http.StatusTooManyRequests, why})
 		return
 	}

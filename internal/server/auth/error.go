@@ -44,7 +44,7 @@ const apiPage = APIPrefix + "v1/"
 // writeError sends the response to a refused request: a page to browsers, and otherwise
 // a problem document. It redirects people without a session to the login page.
 func writeError(w http.ResponseWriter, r *http.Request, err error) {
-	status, why := http.StatusInternalServerError, "the server failed"
+	status, why := http.StatusInternalServerError, "internal server error"
 	if known := new(httpError); errors.As(err, &known) {
 		status, why = known.status, known.message
 	}

@@ -61,10 +61,10 @@ func (p *Provider) principal(subject string, claims map[string]any) (access.Prin
 	case first < 0 && claims[p.o.GroupsClaim] == nil:
 		return access.Principal{}, &httpError{
 			http.StatusForbidden,
-			name + " is in no group that has access: the provider sent no claim \"" + p.o.GroupsClaim + "\"; check --oidc-grant, --oidc-groups and --oidc-scopes",
+			name + " is not in a group that has access: the provider sent no claim \"" + p.o.GroupsClaim + "\"; check --oidc-grant, --oidc-groups and --oidc-scopes",
 		}
 	case first < 0:
-		return access.Principal{}, &httpError{http.StatusForbidden, name + " is in no group that has access"}
+		return access.Principal{}, &httpError{http.StatusForbidden, name + " is not in a group that has access"}
 	}
 	grant := p.o.Grants[first]
 	if overage && first > 0 {

@@ -54,7 +54,7 @@ type TooManyStreamsError struct{ Name string }
 
 // Error implements error.
 func (e *TooManyStreamsError) Error() string {
-	return fmt.Sprintf("%s may have %d streams open, and the server %d; close some, or try again later", e.Name, maxStreams, maxAllStreams)
+	return fmt.Sprintf("too many open streams: the limit for %s is %d, and %d for the server. Close some, or try again later", e.Name, maxStreams, maxAllStreams)
 }
 
 // streamSlot is a request's place among the streams of its principal.

@@ -21,7 +21,7 @@ func (g *Authenticator) login(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if !r.PostForm.Has("token") && postedByProgram(r) {
-		writeError(w, r, &httpError{http.StatusBadRequest, "this is the login, whose form has the field token; webhooks go to /hooks/NAME"})
+		writeError(w, r, &httpError{http.StatusBadRequest, "this is the login URL, which expects the form field token. Send webhooks to /hooks/NAME"})
 		return
 	}
 	next := localPath(r.PostForm.Get("next"))

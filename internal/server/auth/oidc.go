@@ -150,7 +150,7 @@ func (g *Authenticator) redirectToProvider(w http.ResponseWriter, r *http.Reques
 	}
 	value := sign(deriveKey(g.o.Key, "oidc"), payload)
 	if len(value) > maxCookie {
-		writeError(w, r, &httpError{http.StatusBadRequest, "next is too long"})
+		writeError(w, r, &httpError{http.StatusBadRequest, "the redirect URL (next) is too long"})
 		return
 	}
 	http.SetCookie(w, g.pendingLoginCookie(value, int(loginTimeout.Seconds())))
@@ -186,7 +186,7 @@ func (g *Authenticator) callback(w http.ResponseWriter, r *http.Request) {
 		g.failures.allow(from.address, g.o.Now())
 		g.o.Log.Warn("login failed", "from", from.address, "why", err)
 		if !errors.As(err, new(*httpError)) {
-			err = &httpError{http.StatusForbidden, "the login failed; the log of the server says why"}
+			err = &httpError{http.StatusForbidden, "the login failed. See the server's log for the reason"}
 		}
 		writeError(w, r, err)
 		return

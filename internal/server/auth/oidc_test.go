@@ -227,7 +227,7 @@ func TestGroupsGrantRoles(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []string{"cluster-a"}, who.Scope.Clusters)
 	_, err = o.principal("id1", claims([]any{"*", 7, "op"}))
-	require.ErrorContains(t, err, "in no group")
+	require.ErrorContains(t, err, "not in a group")
 	unverified := claims("ops")
 	unverified["email_verified"] = false
 	_, err = o.principal("id1", unverified)

@@ -89,7 +89,7 @@ func (g *Authenticator) loginOneTime(w http.ResponseWriter, r *http.Request) {
 		writeError(w, r, g.tooManyFailures())
 	case !g.oneTime.redeem(r.URL.Query().Get("code"), now):
 		g.failures.allow(from.address, now)
-		writeError(w, r, &httpError{http.StatusForbidden, "this URL has already been used, or is older than a day or than this process; \"belfry open\" prints another"})
+		writeError(w, r, &httpError{http.StatusForbidden, `this URL has already been used or has expired (after a day, or a restart). Run "belfry open" for a new one`})
 	default:
 		p := *g.o.Local
 		g.startSession(w, r, session{Name: p.Name, Role: p.Role, Scope: p.Scope, Ends: now.Add(localSessionTTL)}, "/")

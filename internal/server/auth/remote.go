@@ -31,7 +31,7 @@ func (g *Authenticator) checkRemote(r *http.Request) (remote, error) {
 	if !g.allowsHost(r.Host) {
 		return remote{}, &httpError{
 			http.StatusMisdirectedRequest,
-			"this server is not " + printable(r.Host) + "; set its names with --public-url or --host",
+			"this server does not accept the host name " + printable(r.Host) + ". Allow it with --public-url or --host",
 		}
 	}
 	peer, err := netip.ParseAddrPort(r.RemoteAddr)

@@ -82,7 +82,7 @@ func (s *sessions) begin(w http.ResponseWriter, one session, now time.Time) erro
 	}
 	value := sign(s.key, payload)
 	if len(value) > maxCookie {
-		return &httpError{http.StatusForbidden, "the limits of this login do not fit into a cookie"}
+		return &httpError{http.StatusForbidden, "this login has too many cluster and label restrictions to fit into a cookie"}
 	}
 	http.SetCookie(w, s.cookie(value, int(one.Ends.Sub(now).Seconds())))
 	return nil

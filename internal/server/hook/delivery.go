@@ -116,7 +116,7 @@ func child(of jsontext.Value, token string) (found jsontext.Value, err error) {
 // whyIgnored returns why a delivery starts nothing, or "".
 func (d *definition) whyIgnored(in *delivery) (string, error) {
 	if d.Scheme == gitHub && in.header.Get("X-Github-Event") == "ping" {
-		return "it is a ping", nil
+		return "the delivery is a ping", nil
 	}
 	for _, source := range slices.Backward(slices.Sorted(maps.Keys(d.Match))) { // headers first: they need no JSON
 		if text, found, err := in.text(source); err != nil || !found || text != d.Match[source] {

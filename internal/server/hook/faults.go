@@ -37,7 +37,7 @@ func (h *Handler) Faults(find func(name string) (topic.Job, error)) []string {
 // mismatch returns why j would refuse the deliveries of d, or "".
 func (d *definition) mismatch(j *job.Job) string {
 	if j.Timers == nil {
-		return "the job " + j.Name + " lacks the field timers: {}"
+		return "the job " + j.Name + " needs the field timers: {} to accept webhooks"
 	}
 	for _, name := range slices.Sorted(maps.Keys(d.Params)) {
 		if _, declared := j.Params[name]; !declared {

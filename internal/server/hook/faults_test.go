@@ -68,7 +68,7 @@ func TestAVerifiedDeliveryThatCannotRunBecomesADeadLetter(t *testing.T) {
 		}
 		require.Len(t, r.letters, 2)
 		require.Contains(t, r.letters[0], letter)
-		require.Contains(t, r.letters[1], "raise its rate, request: true")
+		require.Contains(t, r.letters[1], "Raise its rate to allow more, request: true")
 	}
 }
 

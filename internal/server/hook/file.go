@@ -76,7 +76,7 @@ func load(path string, previous map[string]*definition) (hooks map[string]*defin
 		e := entries[name]
 		e.hook.place = fmt.Sprintf("%s:%d: hook %.63q", path, pair.Key.Line, name)
 		if !validName.MatchString(name) {
-			e.err = errors.New("a name has up to 63 letters, digits and . _ -")
+			e.err = errors.New("a name must consist of up to 63 letters, digits and . _ -")
 		}
 		if e.err == nil {
 			e.err = e.hook.complete(pair.Value, filepath.Dir(path))

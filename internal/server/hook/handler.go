@@ -100,13 +100,13 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		defer func() { <-h.open }()
 		a = h.receive(w, r)
 	default:
-		a = refusal(http.StatusTooManyRequests, fmt.Sprintf("%d deliveries are under way", maxOpen), nil)
+		a = refusal(http.StatusTooManyRequests, fmt.Sprintf("too many deliveries are in progress (%d). Try again later", maxOpen), nil)
 	}
 	switch name := fmt.Sprintf("%.63s", r.PathValue("name")); {
 	case a.cause == nil:
-		h.o.Log.Info("a webhook has arrived", "hook", name, "result", a.Result, "what", cmp.Or(a.Key, a.Why))
+		h.o.Log.Info("webhook received", "hook", name, "result", a.Result, "what", cmp.Or(a.Key, a.Why))
 	case h.logged.AllowN(h.o.Now(), 1):
-		h.o.Log.Warn("a webhook is refused", "hook", name, "from", r.RemoteAddr, "status", a.status, "why", a.cause)
+		h.o.Log.Warn("webhook rejected", "hook", name, "from", r.RemoteAddr, "status", a.status, "why", a.cause)
 	}
 	if a.status == http.StatusTooManyRequests || a.status == http.StatusServiceUnavailable {
 		w.Header().Set("Retry-After", "1")
@@ -133,7 +133,7 @@ func (h *Handler) receive(w http.ResponseWriter, r *http.Request) answer {
 		case h.large <- struct{}{}:
 			defer func() { <-h.large }()
 		case <-ctx.Done():
-			return refusal(http.StatusTooManyRequests, fmt.Sprintf("%d large deliveries are under way", maxLarge), nil)
+			return refusal(http.StatusTooManyRequests, fmt.Sprintf("too many large deliveries are in progress (%d). Try again later", maxLarge), nil)
 		}
 		body, err = io.ReadAll(io.MultiReader(bytes.NewReader(body), from))
 	}

@@ -30,11 +30,11 @@ const clockTolerance = 5 * time.Minute
 // verify returns why a delivery does not come from the hook's sender, or nil.
 func (d *definition) verify(in *delivery, now time.Time) error {
 	if !slices.ContainsFunc(d.secrets, func(secret []byte) bool { return d.Scheme.proves(in, secret) }) {
-		return fmt.Errorf("it does not prove the secret by the scheme %s", d.Scheme)
+		return fmt.Errorf("the signature or token does not match the secret (scheme %s)", d.Scheme)
 	}
 	seconds, _ := strconv.ParseInt(in.header.Get("Webhook-Timestamp"), 10, 64) // a wrong one is too old
 	if d.Scheme == standardWebhooks && now.Sub(time.Unix(seconds, 0)).Abs() > clockTolerance {
-		return fmt.Errorf("its timestamp is more than %s from this server's time", clockTolerance)
+		return fmt.Errorf("the delivery's timestamp is more than %s from this server's time", clockTolerance)
 	}
 	return nil
 }

@@ -26,7 +26,7 @@ func (h *Handler) start(ctx context.Context, name string, d *definition, in *del
 	var a answer
 	switch {
 	case !withinRate:
-		a = refusal(http.StatusTooManyRequests, fmt.Sprintf("the hook takes %d deliveries a second; raise its rate", d.Rate), nil)
+		a = refusal(http.StatusTooManyRequests, fmt.Sprintf("the hook is limited to %d deliveries a second. Raise its rate to allow more", d.Rate), nil)
 		if wanted {
 			wanted = h.overRate.AllowN(h.o.Now(), 1)
 		}
@@ -69,7 +69,7 @@ func (h *Handler) send(ctx context.Context, request run.TimerRequest) answer {
 		a = refusal(http.StatusAccepted, sent.Why+"; the delivery is kept as a dead letter", nil)
 		a.Key = request.Key
 	case sent.Result == timer.Repeated:
-		a.Result, a.Why = "repeated", "a delivery with this ID has come before, so this one starts nothing"
+		a.Result, a.Why = "repeated", "a delivery with this ID was already received, so this duplicate is ignored"
 		if sent.Run != "" {
 			a.Why += fmt.Sprintf("; if its run has failed: belfry dead requeue %s", sent.Run)
 		}

@@ -123,9 +123,9 @@ func (c *customRequest) parseHeaders(headers map[string]any, folder string) erro
 		key := http.CanonicalHeaderKey(name)
 		switch {
 		case !httpguts.ValidHeaderFieldName(name):
-			return errors.New("headers: a name has a blank or another character that HTTP forbids")
+			return errors.New("headers: a name has a space or another character that HTTP forbids")
 		case c.header[key] != nil || slices.Contains([]string{"Host", "Content-Length", "Transfer-Encoding", SignatureHeader, NoticesHeader}, key):
-			return fmt.Errorf("headers: %s is there twice, or Belfry sets it; remove it", key)
+			return fmt.Errorf("headers: %s is listed twice, or Belfry sets it; remove it", key)
 		}
 		value, err := headerValue(headers[name], folder)
 		if err != nil {
@@ -147,7 +147,7 @@ func headerValue(setting any, folder string) (value string, err error) {
 		}
 	default:
 		if headerFile(setting) == "" {
-			return "", errors.New("the value must be a text or {file: PATH}")
+			return "", errors.New("the value must be a string or {file: PATH}")
 		}
 		var text []byte
 		text, err = readSecret("file", folder, headerFile(setting), true)

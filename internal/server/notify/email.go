@@ -53,7 +53,7 @@ func parseEmailTarget(name string, f fileTarget, folder string) (Target, error) 
 	case !regexp.MustCompile(`^([A-Za-z0-9._-]{0,255}|\[[A-Za-z0-9.:]{2,50}\])$`).MatchString(f.Helo):
 		return t, errors.New("helo must be a host's name, such as cron.example.org, or an address in brackets")
 	case (f.User == "") != (f.SecretFile == "") && !f.hasOAuth():
-		return t, errors.New("user and secret_file, the file with the password, belong together")
+		return t, errors.New("user and secret_file, the file with the password, must be set together")
 	case f.Plain && (t.URL.Scheme == "smtps" || f.User != "" || f.CAFile != ""):
 		return t, errors.New("plain turns encryption off, so it cannot be used with smtps://, user or ca_file")
 	case t.URL.Port() != "":

@@ -289,8 +289,8 @@ func TestRefusedEmailNamesSetting(t *testing.T) {
 		"unknown CA":        {&mailServer{}, `url: "smtp://ADDR", ` + addresses, "check ca_file"},
 		"unknown CA of TLS": {&mailServer{implicit: true}, `url: "smtps://ADDR", ` + addresses, "check ca_file"},
 		"wrong scheme":      {&mailServer{}, `url: "smtps://ADDR", ` + addresses, "smtp:// for 587"},
-		"sender":            {&mailServer{}, starttls + "from: rejected@example.org, to: ops@example.org", "check from"},
-		"recipient":         {&mailServer{}, starttls + "from: a@example.org, to: rejected@example.org", "refused rejected@example.org; check to"},
+		"sender":            {&mailServer{}, starttls + "from: rejected@example.org, to: ops@example.org", "check the \"from\" setting"},
+		"recipient":         {&mailServer{}, starttls + "from: a@example.org, to: rejected@example.org", "refused rejected@example.org; check the \"to\" setting"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := c.server.start(t)
@@ -324,7 +324,7 @@ func TestOtherRecipientsGetEmailOnce(t *testing.T) {
 	m := new(mailServer).start(t)
 	to := `from: a@example.org, to: ["ops@example.org, rejected@example.org", greylisted@example.org]`
 	for _, err := range deliverMail(t, m, starttls+to, failing("a"), failing("b")) {
-		require.ErrorContains(t, err, "refused rejected@example.org, but the others have the mail")
+		require.ErrorContains(t, err, "refused rejected@example.org, but the other recipients got the mail")
 	}
 	got := m.all()
 	require.Len(t, got, 2)
@@ -336,7 +336,7 @@ func TestOtherRecipientsGetEmailOnce(t *testing.T) {
 func TestHangingUpOverARecipientCostsNobodyElse(t *testing.T) {
 	m := new(mailServer).start(t)
 	to := "from: a@example.org, to: [one@example.org, slam@example.org, two@example.org, surplus@example.org]"
-	require.ErrorContains(t, deliverMail(t, m, starttls+to, failing("a"))[0], "refused slam@example.org, but the others have the mail")
+	require.ErrorContains(t, deliverMail(t, m, starttls+to, failing("a"))[0], "refused slam@example.org, but the other recipients got the mail")
 	got := m.all()
 	require.Len(t, got, 2)
 	require.Equal(t, []string{"one@example.org", "two@example.org"}, got[0].to)
@@ -356,7 +356,7 @@ func TestFullMailboxDelaysNobodyElse(t *testing.T) {
 	require.Len(t, m.all(), maxDeferred+1)
 	require.Len(t, results, 1)
 	require.ErrorIs(t, results[0], errTooMany)
-	require.ErrorContains(t, results[0], "full@example.org for now, but the others have the mail: 452")
+	require.ErrorContains(t, results[0], "full@example.org for now, but the other recipients got the mail: 452")
 }
 
 func TestSubjectNamesWorstNotice(t *testing.T) {
@@ -394,7 +394,7 @@ func TestEmailSettings(t *testing.T) {
 		server + "helo: a b":                                        "helo must be",
 		server + addresses + ", oauth_token_file: password":         "needs user",
 		server + addresses + ", user: me, oauth_client_id: a":       "XOAUTH2 needs",
-		server + "user: me":                                         "belong together",
+		server + "user: me":                                         "must be set together",
 		server + withLogin + "plain: true":                          "plain turns encryption off",
 		server + "to: a@e.org":                                      "from must be one address",
 		server + "from: a@e.org":                                    "to must list 1 to 100",

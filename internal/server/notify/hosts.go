@@ -69,7 +69,7 @@ func (f *hostFacts) problems() (all []run.Notice) {
 		if f.expects(name) && !w.Temporary && !w.Drained && w.Status != member.StatusLive && silence >= hostDownAfter {
 			all = append(all, run.Notice{
 				When: run.WhenHostDown, Host: name, Cluster: w.Cluster, Since: w.At.UTC(),
-				Reason: "has been down since " + w.At.UTC().Format("2006-01-02 15:04:05 UTC") + ", and starts no job; start its worker",
+				Reason: "has been down since " + w.At.UTC().Format("2006-01-02 15:04:05 UTC") + " and cannot run jobs. Start its worker",
 			})
 		}
 	}
@@ -88,7 +88,7 @@ func (f *hostFacts) recovery(n *run.Notice) string {
 	case n.When == run.WhenJoinFile && !joined:
 		return "was removed"
 	case n.When == run.WhenJoinFile && problem == "":
-		return "its join file is in order again"
+		return "its join file is valid again"
 	case n.When == run.WhenJoinFile:
 	case f.workers[n.Host].Status == member.StatusLive && f.workers[n.Host].At.After(n.Since):
 		return "is back"

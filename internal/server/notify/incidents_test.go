@@ -54,11 +54,11 @@ func TestOneNoticeForEachProblemOfAHost(t *testing.T) {
 		return texts
 	}
 	require.Empty(t, after(time.Minute), "the centre has only just come back")
-	require.Equal(t, "[ops] host web1 has been down since 2026-10-31 23:00:00 UTC, and starts no job; start its worker\n", after(hostDownAfter))
+	require.Equal(t, "[ops] host web1 has been down since 2026-10-31 23:00:00 UTC and cannot run jobs. Start its worker\n", after(hostDownAfter))
 	f.workers["web1"] = member.Listed{Status: member.StatusLive, Heartbeat: member.Heartbeat{At: f.now}}
 	require.Equal(t, "[ops] host web1 is back\n", after(time.Hour))
 	require.Contains(t, after(11*day), "expires at 2026-12-11")
 	require.Contains(t, after(41*day), "expired at 2026-12-11")
 	f.joined.Hosts["web1"] = host.Host{Name: "web1"}
-	require.Equal(t, "[ops] host web1 its join file is in order again\n", after(42*day))
+	require.Equal(t, "[ops] host web1 its join file is valid again\n", after(42*day))
 }

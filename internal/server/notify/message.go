@@ -38,7 +38,7 @@ func (o origin) link(n *run.Notice) (href, text string) {
 	case o.url == "":
 		return "", ""
 	case n.AboutHost():
-		return o.url + "/members", "Open the members"
+		return o.url + "/members", "View schedulers and workers"
 	case n.Run != "":
 		return o.url + "/runs/" + url.PathEscape(string(n.Run)), "Open the run"
 	case n.When == run.WhenTest:

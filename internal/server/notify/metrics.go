@@ -27,7 +27,7 @@ func newMetrics(reg prometheus.Registerer, targets []string) *metrics {
 		maker:     k,
 		delivered: k.Counters(metric.Traffic, "belfry_notices_delivered_total", "Notices delivered to a target.", target),
 		failed:    k.Counters(metric.Errors, "belfry_notices_failed_tries_total", "Messages that were not delivered to a target and are retried.", target),
-		givenUp:   k.Counters(metric.Errors, "belfry_notices_given_up_total", "Notices that were given up for a target.", target),
+		givenUp:   k.Counters(metric.Errors, "belfry_notices_given_up_total", "Notices that could not be delivered to a target.", target),
 		unreadable: k.Counter(metric.Errors, "belfry_notices_unreadable_total",
 			"Unreadable records in the topic notices."),
 	}

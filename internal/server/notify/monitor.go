@@ -52,7 +52,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 		wg.Go(func() { m.writeNotices(ctx) })
 	}
 	for again := true; again; again = clock.Sleep(ctx, hostsInterval) {
-		m.warn(ctx, "reading whom the jobs notify", fetch.Follow(ctx, m.Topics.Kafka, m.Topics.Names.Jobs(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
+		m.warn(ctx, "reading the jobs' notify rules", fetch.Follow(ctx, m.Topics.Kafka, m.Topics.Names.Jobs(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 			m.rules.fold(r, m.Log)
 			return nil
 		}))
@@ -63,7 +63,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 
 func (m *Monitor) warn(ctx context.Context, doing string, err error) {
 	if err != nil && ctx.Err() == nil {
-		m.Log.Warn("the monitor of notices failed; trying again", "while", doing, "error", err)
+		m.Log.Warn("cannot check the delivery of notices; retrying", "while", doing, "error", err)
 	}
 }
 
@@ -211,7 +211,7 @@ func (m *Monitor) catchUp(ctx context.Context, known *incidents, hosts *hostFact
 	notices := hosts.notices(known)
 	if repeat {
 		if known.cut {
-			m.Log.Warn("too many incidents are open to repeat all lost notices", "limit", maxIncidents)
+			m.Log.Warn("cannot resend all undelivered notices because too many incidents are open", "limit", maxIncidents)
 		}
 		notices = append(notices, known.repeats(func(n *run.Notice, target string) bool {
 			_, defined := m.Service.current().Targets[target]

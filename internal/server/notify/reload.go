@@ -76,7 +76,7 @@ func (s *Service) reload(ctx context.Context) {
 		clock.Sleep(ctx, reloadSettle)
 		if again, err := Load(s.File()); err == nil && again.equal(&next) {
 			s.apply(&next)
-			s.o.Log.Info("applied the targets of notices", "file", s.File(), "targets", len(next.Targets))
+			s.o.Log.Info("notice targets reloaded", "file", s.File(), "targets", len(next.Targets))
 		}
 	}
 	s.mu.Lock()

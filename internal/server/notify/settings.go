@@ -149,7 +149,7 @@ func Load(path string) (Settings, error) {
 		return Settings{}, fmt.Errorf("reading the notice targets: %s: %w", path, err)
 	}
 	if len(f.Targets) > maxTargets {
-		return Settings{}, fmt.Errorf("%s names %d targets of notices; there may be %d", path, len(f.Targets), maxTargets)
+		return Settings{}, fmt.Errorf("%s defines %d notice targets, but the limit is %d", path, len(f.Targets), maxTargets)
 	}
 	s := Settings{Targets: map[string]Target{}, path: absolute(path), fixed: isPipe(path)}
 	for _, name := range slices.Sorted(maps.Keys(f.Targets)) {

@@ -53,7 +53,7 @@ func (s sender) sendEmail(ctx context.Context, t *Target, m *mail.Msg, deferred 
 }
 
 // errHungUp means that the server has closed the connection over a recipient, before it got the mail.
-var errHungUp = errors.New("the server hung up")
+var errHungUp = errors.New("the server closed the connection")
 
 // session connects, logs in and submits the mail.
 func (s sender) session(ctx context.Context, t *Target, secret string, m *mail.Msg, r *recipients) error {
@@ -143,7 +143,7 @@ func (t *Target) login(c *smtp.Client, secret string) error {
 	case slices.Contains(mechanisms, "LOGIN"):
 		auth = smtp.LoginAuth(user, secret, t.URL.Hostname(), false)
 	case offersOAuth:
-		return &sendError{message: "the server takes no passwords but XOAUTH2; use oauth_token_url in place of secret_file"}
+		return &sendError{message: "the server only accepts XOAUTH2, not passwords; use oauth_token_url in place of secret_file"}
 	default:
 		return &sendError{message: "the server offers neither AUTH PLAIN nor AUTH LOGIN; remove user and secret_file, or check the port in url"}
 	}
@@ -159,7 +159,7 @@ func (t *Target) login(c *smtp.Client, secret string) error {
 	case t.email.tokens != nil:
 		t.email.tokens.cached.Store(nil)
 	case slices.Contains(mechanisms, "XOAUTH2"):
-		advice += ", or use oauth_token_url if it takes no passwords"
+		advice += ", or use oauth_token_url if it does not accept passwords"
 	}
 	// A server may repeat what it got.
 	reason := redact.New(secret, base64.RawStdEncoding.EncodeToString([]byte(sent))).Mask(reply.Msg)
@@ -228,9 +228,9 @@ func isTooMany(err error) bool {
 func (t *Target) submit(c *smtp.Client, m *mail.Msg, r *recipients) error {
 	c.SkipSMTPUTF8(true) // headers are encoded, and relays bounce such mail if the next hop lacks the extension
 	if err := c.Mail(envelope(t.email.from)); isRejection(err) {
-		return smtpError("the server refused the sender; check from, and whether it needs user and secret_file", err)
+		return smtpError(`the server refused the sender; check the "from" setting, and whether it needs user and secret_file`, err)
 	} else if err != nil {
-		return smtpError("the server takes no mail for now", err)
+		return smtpError("the server is temporarily not accepting mail", err)
 	}
 	all := r.only
 	if all == nil {
@@ -242,16 +242,16 @@ func (t *Target) submit(c *smtp.Client, m *mail.Msg, r *recipients) error {
 	rejected, deferred := r.rejected, r.deferred
 	if len(rejected.to)+len(deferred.to) < len(all) {
 		if err := writeData(c, m); err != nil {
-			e := smtpError("the server did not accept the mail; check from, and the server's filters", err)
+			e := smtpError(`the server did not accept the mail; check the "from" setting, and the server's filters`, err)
 			e.permanent = isRejection(err)
 			return e
 		}
 	} else if r.only == nil {
 		return cmp.Or(deferred.describe("the server did not accept %s for now"),
-			rejected.describe("the server refused %s; check to, and whether it needs user and secret_file"))
+			rejected.describe(`the server refused %s; check the "to" setting, and whether it needs user and secret_file`))
 	}
-	final := rejected.describe("the server refused %s, but the others have the mail; check to")
-	e := cmp.Or(deferred.describe("the server did not accept %s for now, but the others have the mail"), final)
+	final := rejected.describe(`the server refused %s, but the other recipients got the mail; check the "to" setting`)
+	e := cmp.Or(deferred.describe("the server did not accept %s for now, but the other recipients got the mail"), final)
 	if e == nil {
 		return nil
 	}

@@ -108,9 +108,9 @@ type Role struct {
 func (r Role) Reasons(now time.Time) []Reason {
 	switch {
 	case !r.Leaving.IsZero():
-		return []Reason{r.reason(Leaving, r.Leaving, "it is shutting down and takes no new work")}
+		return []Reason{r.reason(Leaving, r.Leaving, "shutting down and not accepting new work")}
 	case !r.Working:
-		return []Reason{r.reason(Starting, r.StartedAt, "it is waiting for Kafka or reading its records")}
+		return []Reason{r.reason(Starting, r.StartedAt, "waiting for Kafka or loading data from it")}
 	case overdue(r.lastContact(), now):
 		return []Reason{r.reason(KafkaSilent, r.lastContact(), "Kafka has not acknowledged a heartbeat for %s", elapsed(r.lastContact(), now))}
 	}

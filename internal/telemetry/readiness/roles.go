@@ -34,7 +34,7 @@ type Shard struct {
 // Reasons returns why the scheduler is not ready.
 func (s Scheduler) Reasons(now time.Time) []Reason {
 	if s.ClockOffset != 0 && s.Leaving.IsZero() {
-		return []Reason{s.reason(ClockWrong, s.lastContact(), "its clock differs by %s from most others", s.ClockOffset.Abs().Round(time.Second))}
+		return []Reason{s.reason(ClockWrong, s.lastContact(), "the clock differs by %s from most other hosts", s.ClockOffset.Abs().Round(time.Second))}
 	}
 	reasons := s.Role.Reasons(now)
 	stuck := slices.IndexFunc(s.Shards, func(shard Shard) bool { return overdue(shard.Unloaded, now) })
@@ -46,12 +46,12 @@ func (s Scheduler) Reasons(now time.Time) []Reason {
 		return reasons
 	}
 	if overdue(s.LastReceived, now) {
-		reasons = append(reasons, s.reason(MembersUnread, s.LastReceived, "it has received no heartbeat for %s", elapsed(s.LastReceived, now)))
+		reasons = append(reasons, s.reason(MembersUnread, s.LastReceived, "no heartbeats received from Kafka for %s", elapsed(s.LastReceived, now)))
 	}
 	for _, shard := range s.Shards {
 		if overdue(shard.Unloaded, now) {
 			reasons = append(reasons, s.reason(ShardNotLoaded, shard.Unloaded,
-				"it owns shard %d but has not taken it over for %s", shard.Number, elapsed(shard.Unloaded, now)))
+				"shard %d is assigned to this scheduler but has not been loaded for %s", shard.Number, elapsed(shard.Unloaded, now)))
 		}
 		if overdue(shard.Committing, now) {
 			reasons = append(reasons, s.reason(CommitStuck, shard.Committing,
@@ -102,7 +102,7 @@ func (w Worker) Reasons(now time.Time) []Reason {
 	for _, q := range w.Queues {
 		if overdue(q.Outside, now) {
 			reasons = append(reasons, w.reason(NotInGroup, q.Outside,
-				"it has not been in the consumer group of queue %s for %s", q.Name, elapsed(q.Outside, now)))
+				"the worker has not been in the consumer group of queue %s for %s", q.Name, elapsed(q.Outside, now)))
 		}
 		if overdue(q.Failing, now) {
 			reasons = append(reasons, w.reason(ClaimsFailing, q.Failing,
@@ -114,11 +114,11 @@ func (w Worker) Reasons(now time.Time) []Reason {
 		}
 	}
 	for _, e := range w.Unhealthy {
-		reasons = append(reasons, w.reason(ExecutorUnhealthy, e.Since, "its executor %s takes no runs: %s", e.Kind, e.Problem))
+		reasons = append(reasons, w.reason(ExecutorUnhealthy, e.Since, "executor %s cannot start runs: %s", e.Kind, e.Problem))
 	}
 	if w.Overdue > 0 && overdue(w.Oldest, now) {
 		reasons = append(reasons, w.reason(RunsOverdue, w.Oldest,
-			"it holds %d runs that are late and do not start, although slots are free", w.Overdue))
+			"%d runs on this worker are late and not starting, although slots are free", w.Overdue))
 	}
 	return reasons
 }
@@ -142,7 +142,7 @@ func (b Broker) Reasons(time.Time) []Reason {
 		add(BrokerNotAccepting, time.Time{}, "the embedded broker cannot accept connections; the log says why")
 	}
 	if !b.Full.IsZero() {
-		add(DiskFull, b.Full, "the disk of the data folder is full: no record is accepted until there is room")
+		add(DiskFull, b.Full, "the disk of the data folder is full: writes are rejected until you free some space")
 	}
 	if !b.Failing.IsZero() {
 		add(DiskErrors, b.Failing, "the embedded broker cannot write its data; the log says why")

@@ -21,9 +21,9 @@ func (s Server) Reasons(time.Time) []Reason {
 	role := Role{Name: s.Name}
 	switch {
 	case s.LastError != "":
-		return []Reason{role.reason(HistoryBehind, s.StartedAt, "its history does not advance: %s", s.LastError)}
+		return []Reason{role.reason(HistoryBehind, s.StartedAt, "the run history is not being updated: %s", s.LastError)}
 	case !s.Complete:
-		return []Reason{role.reason(Starting, s.StartedAt, "it is reading Kafka's records into its history")}
+		return []Reason{role.reason(Starting, s.StartedAt, "loading the run history from Kafka")}
 	}
 	return nil
 }

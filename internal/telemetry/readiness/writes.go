@@ -28,7 +28,7 @@ func (w Writes) Reasons(now time.Time) (reasons []Reason) {
 	for _, r := range w.Refusals {
 		lasting := r.Certain || overdue(r.Since, r.Last)
 		if lasting && !r.Expired(now) {
-			reasons = append(reasons, Role{Name: w.Name}.reason(WritesRefused, r.Since, "it cannot write to topic %s: %s", r.Topic, r.Error))
+			reasons = append(reasons, Role{Name: w.Name}.reason(WritesRefused, r.Since, "cannot write to topic %s: %s", r.Topic, r.Error))
 		}
 	}
 	return reasons

@@ -36,7 +36,7 @@ func (a *Attempt) Environment(base []string) ([]string, error) {
 	for _, entry := range env {
 		if strings.ContainsRune(entry, 0) {
 			name, _, _ := strings.Cut(entry, "=")
-			return nil, fmt.Errorf("environment variable %q holds a NUL byte", name)
+			return nil, fmt.Errorf("environment variable %q contains a NUL byte", name)
 		}
 	}
 	return env, nil

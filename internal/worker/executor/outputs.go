@@ -107,7 +107,7 @@ func (a *Attempt) checkOutputLine(line string) error {
 	case !utf8.ValidString(line):
 		return errors.New("is not valid UTF-8: write UTF-8, and encode binary data")
 	case !found || name == "" || strings.ContainsAny(name, " \t"):
-		return errors.New("is not name=value: write each output on one line, without a blank before the =")
+		return errors.New("is not name=value: write each output on one line, without a space before the =")
 	case !slices.Contains(a.Outputs, name):
 		what := "a name"
 		if len(a.SecretValues) == 0 && len(name) <= maxQuotedName { // it could be a part of a secret, which no mask finds

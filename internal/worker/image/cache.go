@@ -296,7 +296,7 @@ func (c *Cache) makeRoom(bytes int64) error {
 		}
 	}
 	if held > c.limit {
-		return fmt.Errorf("%w: %d bytes more than its %d are needed; --image-cache says how large it may be", ErrFull, held-c.limit, c.limit)
+		return fmt.Errorf("%w: %d more bytes are needed beyond its limit of %d. Raise --image-cache", ErrFull, held-c.limit, c.limit)
 	}
 	return nil
 }

@@ -187,10 +187,10 @@ func TestLayers(t *testing.T) {
 		require.Contains(t, debugfs(t, root.Path, "stat /usr/bin/perl5"), "Links: 2")
 	})
 	for want, layer := range map[string][]file{
-		`"a": it is a hard link to "b", which is no file`:   {entry(tar.TypeLink, "a", "b")},
-		`"a": it is a hard link to "usr", which is no file`: {entry(tar.TypeLink, "a", "usr")},
-		`"a/b": its path leads through more than 40`:        {entry(tar.TypeSymlink, "a", "a"), regular("a/b", "")},
-		`a path is longer than 4096 bytes`:                  {regular(strings.Repeat("a/", 2048)+"b", "")},
+		`"a": it is a hard link to "b", which is not a file`:   {entry(tar.TypeLink, "a", "b")},
+		`"a": it is a hard link to "usr", which is not a file`: {entry(tar.TypeLink, "a", "usr")},
+		`"a/b": its path leads through more than 40`:           {entry(tar.TypeSymlink, "a", "a"), regular("a/b", "")},
+		`a path is longer than 4096 bytes`:                     {regular(strings.Repeat("a/", 2048)+"b", "")},
 	} {
 		_, ref := s.push(t, "layers:1", base, layer)
 		_, err := c.Get(t.Context(), ref)

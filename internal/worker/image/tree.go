@@ -168,7 +168,7 @@ func (t *tree) add(n *inode) error {
 			return err
 		}
 		if n = from.children[target]; n == nil || n.children != nil {
-			return fmt.Errorf("it is a hard link to %q, which is no file", h.Linkname)
+			return fmt.Errorf("it is a hard link to %q, which is not a file", h.Linkname)
 		}
 	}
 	folder.children[name] = n

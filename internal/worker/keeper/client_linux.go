@@ -33,7 +33,7 @@ const (
 )
 
 // errNoKeeper is the error of a command that waited too long for a keeper.
-var errNoKeeper = errors.New("the worker's keeper died and could not be started again yet; the worker's log says why")
+var errNoKeeper = errors.New("the worker's process supervisor (keeper) died and has not restarted yet. See the worker's log")
 
 // Client starts commands through a keeper. It is safe for concurrent use.
 type Client struct {
@@ -198,7 +198,7 @@ func (c *Client) supervise(l *instance) {
 		}
 		c.metrics.deaths.Inc()
 		swept := l.sweep()
-		c.o.Log.Error("the keeper died; its commands are killed and lost",
+		c.o.Log.Error("the process supervisor (keeper) died. Its commands are killed and their runs are marked as lost",
 			"commands", len(l.lost()), "left_running", swept, "error", err)
 		l.lose(ErrLost)
 		if time.Since(born) > mostWait {
@@ -228,7 +228,7 @@ func (c *Client) restart(wait time.Duration) (*instance, time.Duration) {
 			}
 			return l, wait
 		}
-		c.o.Log.Error("starting a keeper; commands wait for it", "error", err, "again_in", wait)
+		c.o.Log.Error("cannot start the process supervisor (keeper). Commands wait until it starts", "error", err, "again_in", wait)
 	}
 }
 

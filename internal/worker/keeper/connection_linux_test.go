@@ -84,5 +84,5 @@ func TestFramesAreBounded(t *testing.T) {
 func TestMainByHand(t *testing.T) {
 	var stderr bytes.Buffer
 	require.Equal(t, 2, Main(nil, &stderr, nil))
-	require.Contains(t, stderr.String(), "started by a worker")
+	require.Contains(t, stderr.String(), "an internal process that workers start")
 }

@@ -213,7 +213,7 @@ func (l *instance) await() error {
 	case <-over:
 		return nil
 	case <-timer.C:
-		return fmt.Errorf("keeper %d does not end: it waits for processes that SIGKILL does not end", l.host.Pid)
+		return fmt.Errorf("keeper %d cannot exit: it is waiting for processes that survive SIGKILL", l.host.Pid)
 	}
 }
 

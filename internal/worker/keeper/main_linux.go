@@ -34,7 +34,7 @@ const (
 // returns the exit code. The only argument is the keeper's mark, which Client appends.
 func Main(args []string, stderr io.Writer, onDeath DeathHandler) int {
 	if len(args) != 1 {
-		_, _ = fmt.Fprintln(stderr, "belfry: a keeper is started by a worker, for its commands; there is nothing to run by hand")
+		_, _ = fmt.Fprintln(stderr, "belfry: the keeper is an internal process that workers start. Do not run it by hand")
 		return 2
 	}
 	// The main goroutine holds the first thread and starts no command from it. Orphans

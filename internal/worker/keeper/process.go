@@ -13,7 +13,7 @@ import (
 var (
 	// ErrLost says that the keeper died while the command ran. The command was killed,
 	// and its outcome is unknown.
-	ErrLost = errors.New("the keeper of the command died, and the command was killed")
+	ErrLost = errors.New("the command was killed because its supervisor process (keeper) died")
 	// ErrClosed says that the client is closed and starts no command any more.
 	ErrClosed = errors.New("the keeper is closed")
 )

@@ -70,7 +70,7 @@ func (s *Source) find(ctx context.Context, name string) (string, error) {
 	if len(s.Helper) > 0 {
 		return s.runHelper(ctx, name)
 	}
-	return "", errors.New("this worker does not have it")
+	return "", errors.New("not found on this worker")
 }
 
 // read reads a file below the folder, and none outside of it.

@@ -42,7 +42,7 @@ func TestWhereSecretsComeFrom(t *testing.T) {
 		require.NotContains(t, err.Error(), "loud")
 	}
 	_, err := (&secret.Source{}).Resolve(t.Context(), map[string]string{"V": "a"})
-	require.EqualError(t, err, "secret a for V: this worker does not have it")
+	require.EqualError(t, err, "secret a for V: not found on this worker")
 
 	write("secrets/db/password", "rotated")
 	values, err := s.Resolve(t.Context(), map[string]string{"V": "db/password"})

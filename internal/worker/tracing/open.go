@@ -70,7 +70,7 @@ func exporterOptions() ([]otlptracehttp.Option, error) {
 func logErrorsTo(log *slog.Logger) {
 	warnings := &rate.Sometimes{Interval: time.Minute}
 	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) {
-		warnings.Do(func() { log.Warn("exporting spans; runs are not affected", "error", err) })
+		warnings.Do(func() { log.Warn("cannot export spans. Runs are not affected", "error", err) })
 	}))
 	otel.SetLogger(logr.FromSlogHandler(log.Handler()))
 }

@@ -30,7 +30,7 @@ func TestGrantingTakesNoRightAway(t *testing.T) {
 	require.NoError(t, try("belfry", "topics create --shards 1 --clusters cluster-a"))
 	for _, user := range []string{"belfry", kafkatest.Admin} {
 		require.ErrorContains(t, try(user, addHost), "belfry acls admin --principal User:"+user+" --apply --force --prefix ")
-		require.ErrorContains(t, try(user, grantWorker), "would shut out")
+		require.ErrorContains(t, try(user, grantWorker), "would lock out")
 	}
 	require.ErrorContains(t, try("belfry", "acls admin --principal User:misspelt --apply --force"), "could never change ACLs again")
 	require.NoError(t, try("other", "jobs"))

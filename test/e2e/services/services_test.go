@@ -272,7 +272,7 @@ func requests(t *testing.T, address string) (sum float64) {
 // none runs twice.
 func (w *world) brokerDies(t *testing.T) {
 	s := w.as(t, kafkatest.Admin, "three.")
-	require.Contains(t, belfry(t, s, "topics", "create", "--shards", "1", "--replication", "3"), "all have a copy on the same broker (1, 2, 3)")
+	require.Contains(t, belfry(t, s, "topics", "create", "--shards", "1", "--replication", "3"), "all heartbeat partitions have a replica on the same broker (1, 2, 3)")
 	ran := runJob(t, s, s, s)
 	require.NoError(t, w.kafka.Kill(1))
 	killed := time.Now()

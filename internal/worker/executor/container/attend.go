@@ -102,14 +102,14 @@ func (e *Executor) start(ctx context.Context, name string) error {
 // refuses the attach already.
 func (e *Executor) startFailure(a *executor.Attempt, err error) error {
 	if a.User != "" && strings.Contains(err.Error(), "unable to find user") {
-		return fmt.Errorf("user %q is unknown on this host, which is the image %s", a.User, a.Image)
+		return fmt.Errorf("user %q is unknown on this host (the container image %s)", a.User, a.Image)
 	}
 	return e.engine.explain("starting the container", err)
 }
 
 // lost returns the outcome of an attempt whose end the engine did not report.
 func (e *Executor) lost(o run.Outcome, a *executor.Attempt, err error) run.Outcome {
-	e.host.Log.Error("the container engine went away during a run", "run", a.Identity.RunID, "error", err)
+	e.host.Log.Error("lost the connection to the container engine during a run", "run", a.Identity.RunID, "error", err)
 	e.setHealth(e.engine.explain("following a container", err))
 	o.ExitCode, o.EndedAt = run.NoExitCode, time.Now().UTC()
 	if o.State != run.StateCancelled { // such a run must not be retried

@@ -104,7 +104,7 @@ func New(ctx context.Context, o Options, h executor.Host) (*Executor, error) {
 	if err := e.sweep(ctx, labelWorker, h.Name); err != nil {
 		return nil, errors.Join(err, engine.Close())
 	}
-	h.Log.Info("containers run", "socket", o.Socket, "api", engine.ClientVersion())
+	h.Log.Info("connected to the container engine", "socket", o.Socket, "api", engine.ClientVersion())
 
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	var goroutines sync.WaitGroup
@@ -123,7 +123,7 @@ func (e *Executor) Close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), removeLimit)
 	defer cancel()
 	if err := e.sweep(ctx, labelInstance, e.instance); err != nil {
-		e.host.Log.Warn("containers may be left; the next worker of this name removes them", "error", err)
+		e.host.Log.Warn("containers may be left behind. The next worker with this name will remove them", "error", err)
 	}
 	return e.engine.Close()
 }
@@ -142,7 +142,7 @@ func (e *Executor) keepSweeping(ctx context.Context) {
 		err := e.sweep(bounded, labelInstance, e.instance)
 		cancel()
 		if err != nil && !failed && ctx.Err() == nil {
-			e.host.Log.Warn("looking for containers that are left failed; trying again", "error", err)
+			e.host.Log.Warn("cannot list leftover containers; retrying", "error", err)
 		}
 		failed = err != nil
 	}
@@ -299,7 +299,7 @@ func (e *Executor) checkLimits(warnings []string) error {
 		case e.o.RequireLimits:
 			return fmt.Errorf("the container engine cannot set a limit: %s", warning)
 		default:
-			e.warned.Do(func() { e.host.Log.Warn("containers run without some of their limits", "warning", warning) })
+			e.warned.Do(func() { e.host.Log.Warn("some resource limits cannot be enforced for containers", "warning", warning) })
 		}
 	}
 	return nil
@@ -313,6 +313,6 @@ func (e *Executor) remove(name string) {
 	if err := e.engine.remove(ctx, name); err != nil {
 		e.inUse.Delete(name)
 		e.setHealth(err) // until a sweep has had its turn, so that the next attempt does not run beside it
-		e.host.Log.Warn("a container is left until the engine answers", "error", err)
+		e.host.Log.Warn("cannot remove a container. Retrying when the container engine responds", "error", err)
 	}
 }

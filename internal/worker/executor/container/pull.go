@@ -105,7 +105,7 @@ func (e *Executor) pull(ctx context.Context, ref string) (err error) {
 	defer cancel()
 	defer func() {
 		if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			err = fmt.Errorf("it took more than %s", pullLimit)
+			err = fmt.Errorf("timed out after %s", pullLimit)
 		}
 	}()
 	select {

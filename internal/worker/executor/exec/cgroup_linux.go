@@ -95,7 +95,7 @@ func (g *cgroups) prepare(h host) error {
 		return fmt.Errorf("cgroups that can be killed need Linux 5.14: %w", err)
 	}
 	if err := g.clear(); err != nil {
-		return fmt.Errorf("ending what an earlier worker left running: %w", err)
+		return fmt.Errorf("killing processes left by an earlier worker: %w", err)
 	}
 	_ = enable(g.path) // limiter reports the controllers that are missing
 	return g.probe(h)
@@ -229,7 +229,7 @@ func ownCgroup() (string, error) {
 	}
 	mine, err := os.ReadFile("/proc/self/cgroup")
 	if err != nil {
-		return "", fmt.Errorf("looking for the own cgroup: %w", err)
+		return "", fmt.Errorf("looking for this process's cgroup: %w", err)
 	}
 	own, err := locateCgroup(string(mounts), string(mine))
 	if filepath.Base(own) == selfGroup {
@@ -253,7 +253,7 @@ func locateCgroup(mounts, mine string) (string, error) {
 		// A path that begins with /.. is above what this process may see.
 		below, err := filepath.Rel(root, path)
 		if err != nil || !filepath.IsLocal(below) || strings.HasPrefix(path, "/..") {
-			return "", fmt.Errorf("the own cgroup %s is outside of the tree mounted at %s", path, point)
+			return "", fmt.Errorf("this process's cgroup %s is outside of the tree mounted at %s", path, point)
 		}
 		return filepath.Join(point, below), nil
 	}

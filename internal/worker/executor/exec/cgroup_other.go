@@ -15,7 +15,7 @@ type (
 )
 
 func openCgroups(string, host) (*cgroups, error) {
-	return nil, errors.New("cgroups are a thing of Linux")
+	return nil, errors.New("cgroups are only available on Linux")
 }
 
 func (*cgroups) take() (*leaf, error) { return nil, errors.ErrUnsupported }

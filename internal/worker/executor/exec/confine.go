@@ -38,7 +38,7 @@ func (e *Executor) limit(c *executor.Attempt, cgroup *leaf) (*limited, error) {
 		return nil, cgroup.limit(nil)
 	}
 	var m *limited
-	err := errors.New("a command that lingers has no limits")
+	err := errors.New("resource limits cannot be applied with linger: true")
 	if !c.Linger {
 		m, err = e.limiter.limit(r, cgroup)
 	}
@@ -69,7 +69,7 @@ func (e *Executor) unlimited(err error) error {
 	if err == nil || e.options.RequireLimits {
 		return err
 	}
-	e.lax.Do(func() { e.options.Log.Warn("commands run without some of their limits", "error", err) })
+	e.lax.Do(func() { e.options.Log.Warn("some resource limits cannot be enforced for commands", "error", err) })
 	return nil
 }
 

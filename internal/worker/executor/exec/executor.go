@@ -140,7 +140,7 @@ func (e *Executor) openHost() host {
 		if err == nil {
 			return keeperHost{k}
 		}
-		o.Log.Warn("commands run without a keeper: what they start may outlive them, and the worker", "error", err)
+		o.Log.Warn("cannot start the process supervisor (keeper), so child processes may outlive their command and the worker", "error", err)
 	}
 	return e.openDirect()
 }
@@ -148,7 +148,7 @@ func (e *Executor) openHost() host {
 // openDirect returns the host that is this process.
 func (e *Executor) openDirect() directHost {
 	if err := keeper.Seal(); err != nil {
-		e.options.Log.Warn("descriptors that this process inherited may reach commands", "error", err)
+		e.options.Log.Warn("file descriptors that this process inherited may leak to commands", "error", err)
 	}
 	return directHost{starter: newStarter(), log: e.options.Log}
 }
@@ -171,7 +171,7 @@ func (e *Executor) hostOf(c *executor.Attempt) (host, *leaf) {
 func (e *Executor) warnWithoutCgroup(err error) {
 	e.warned.Do(func() {
 		if _, ok := e.host.(keeperHost); ok {
-			e.options.Log.Info("commands run without a cgroup: only the command itself is measured", "error", err)
+			e.options.Log.Debug("commands run without a cgroup: only the command itself is measured", "error", err)
 			return
 		}
 		e.options.Log.Warn("commands run without a cgroup: a process that leaves its command's process group outlives it",
@@ -230,7 +230,7 @@ func (e *Executor) Run(ctx context.Context, c executor.Attempt, out executor.Out
 		return executor.NotStarted(err)
 	}
 	if who.groupsErr != nil {
-		e.options.Log.Warn("a command has only the groups of /etc/group", "job", c.Identity.Job, "user", who.name, "error", who.groupsErr)
+		e.options.Log.Warn("group lookup failed, so a command runs with only the groups of /etc/group", "job", c.Identity.Job, "user", who.name, "error", who.groupsErr)
 		out(executor.Stderr, fmt.Appendf(nil, "belfry: user %s has only the groups of /etc/group: %v\n", who.name, who.groupsErr))
 	}
 	var folder *outputFolder
@@ -240,7 +240,7 @@ func (e *Executor) Run(ctx context.Context, c executor.Attempt, out executor.Out
 		}
 		defer func() {
 			if err := folder.remove(); err != nil {
-				e.options.Log.Warn("the folder of a run's outputs is left behind", "error", err)
+				e.options.Log.Warn("cannot remove a run's temporary outputs folder", "error", err)
 			}
 		}()
 		c.OutputFile = folder.path()
@@ -349,7 +349,7 @@ func (e *Executor) giveBack(cgroup *leaf, limits *limited) {
 		err = errors.Join(err, e.cgroups.giveBack(cgroup))
 	}
 	if err != nil {
-		e.options.Log.Warn("a run's cgroup is left behind", "error", err)
+		e.options.Log.Warn("cannot remove a run's cgroup", "error", err)
 	}
 }
 

@@ -61,7 +61,7 @@ func ownLegacy(controller string) (string, error) {
 	}
 	mine, err := os.ReadFile("/proc/self/cgroup")
 	if err != nil {
-		return "", fmt.Errorf("looking for the own cgroup: %w", err)
+		return "", fmt.Errorf("looking for this process's cgroup: %w", err)
 	}
 	root, point, ok := legacyMount(string(mounts), controller)
 	if !ok {
@@ -74,7 +74,7 @@ func ownLegacy(controller string) (string, error) {
 		}
 		below, err := filepath.Rel(root, fields[2])
 		if err != nil || !filepath.IsLocal(below) {
-			return "", fmt.Errorf("the own cgroup %s is outside of the tree mounted at %s", fields[2], point)
+			return "", fmt.Errorf("this process's cgroup %s is outside of the tree mounted at %s", fields[2], point)
 		}
 		return filepath.Join(point, below), nil
 	}

@@ -95,7 +95,7 @@ func (l *limiter) limit(r job.Resources, c *leaf) (*limited, error) {
 		case l.missing[name] != nil:
 			err = l.missing[name]
 		default:
-			err = errors.New("the command's cgroup could not be made")
+			err = errors.New("the command's cgroup could not be created")
 		}
 		if err != nil {
 			errs = append(errs, fmt.Errorf("limiting %s: %w", name, err))

@@ -175,7 +175,7 @@ func inEachWay(t *testing.T, o exec.Options, test func(t *testing.T, e *exec.Exe
 			}
 			e := exec.New(o)
 			t.Cleanup(func() { require.NoError(t, e.Close()) })
-			require.NotContains(t, log.String(), "without a keeper")
+			require.NotContains(t, log.String(), "cannot start the process supervisor")
 			test(t, e, way.keeper || way.cgroup && !strings.Contains(log.String(), "without a cgroup"))
 		})
 	}

@@ -19,7 +19,7 @@ func Open(_ context.Context, h executor.Host) (executor.Executor, error) {
 		e.options.MayBeStopping = watchSIGTERM() // systemd signals the main process first
 	}
 	if err := e.Limits(); err != nil && s.RequireLimits {
-		return nil, errors.Join(fmt.Errorf("worker %s must limit commands, and this host does not let it: %w", h.Name, err), e.Close())
+		return nil, errors.Join(fmt.Errorf("worker %s is required to enforce resource limits, but cannot on this host: %w", h.Name, err), e.Close())
 	}
 	return e, nil
 }

@@ -65,7 +65,7 @@ func (p *process) attend(ctx context.Context, timeout time.Duration, timeLeft fu
 			continue
 		case <-p.options.Restore:
 			if err := p.cgroup.restore(); err != nil {
-				p.options.Log.Warn("a command goes on without its limits", "pid", p.pid, "error", err)
+				p.options.Log.Warn("a command is running without its resource limits", "pid", p.pid, "error", err)
 			}
 			continue
 		case <-overdue:
@@ -126,10 +126,10 @@ func (p *process) settle(end keeper.End, why ending) run.Outcome {
 	}
 	if held := p.pipes.drain(p.options.WaitDelay); held && p.linger {
 		if err := p.pipes.discardRest(); err != nil {
-			p.options.Log.Warn("a process that lingers gets SIGPIPE when it writes; redirect its output", "pid", p.pid, "error", err)
+			p.options.Log.Warn("a background process (linger) will get SIGPIPE if it writes output. Redirect its output", "pid", p.pid, "error", err)
 		}
 	} else if held {
-		p.options.Log.Warn("a process that got away from its command held its output; the rest of it is lost",
+		p.options.Log.Warn("a detached child process kept the command's output open. The rest of the output is lost",
 			"pid", p.pid)
 	}
 	p.pipes.closeOwn()

@@ -120,7 +120,7 @@ func (o *output) answer(ctx context.Context, answer *http.Response) {
 	}
 	switch {
 	case err == nil:
-		o.note("the body goes on; the connection was closed after " + strconv.Itoa(maxDrained>>20) + " MiB")
+		o.note("the body is truncated: the connection was closed after " + strconv.Itoa(maxDrained>>20) + " MiB")
 	case !errors.Is(err, io.EOF):
 		o.note("the body is incomplete: " + cmp.Or(context.Cause(ctx), err).Error())
 	case plain && drained > 0:
@@ -141,7 +141,7 @@ func (o *output) cause(answer *http.Response) {
 	}
 	switch {
 	case gatewayTimeout(answer.StatusCode):
-		o.note(statusLine(answer) + ": a gateway stopped waiting, and the service may go on with the request")
+		o.note(statusLine(answer) + ": a gateway timed out, but the service may still be processing the request")
 	case answer.StatusCode/100 == 3 && location != "":
 		o.note("redirects are not followed; if this is the right address, make it the url: " + location)
 	case quoted != "": // the last line of JSON or HTML says nothing

@@ -70,7 +70,7 @@ func (e *Executor) connect(ctx context.Context, transport *http.Transport, req *
 	}
 	conn, err := transport.NewClientConn(ctx, req.URL.Scheme, net.JoinHostPort(host, req.URL.Port()))
 	if err != nil && ctx.Err() != nil {
-		return nil, fmt.Errorf("connecting to %s took too long", req.URL.Host)
+		return nil, fmt.Errorf("connecting to %s timed out", req.URL.Host)
 	}
 	return conn, err
 }

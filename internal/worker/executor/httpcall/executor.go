@@ -28,7 +28,7 @@ const (
 	maxHeaderBytes = 64 << 10
 )
 
-var errTimeout = errors.New("the timeout has passed")
+var errTimeout = errors.New("timed out")
 
 // Executor makes HTTP calls.
 type Executor struct {
@@ -165,10 +165,10 @@ func (e *Executor) send(ctx context.Context, transport *http.Transport, req *htt
 	case err != nil && !sent.Load(), err != nil && refusesCertificate(err):
 		return notSent(ctx, err, out)
 	case err != nil && cancelled(ctx):
-		out.note("the request was sent, so the service may go on with it")
+		out.note("the request was sent, so the service may still be processing it")
 		return executor.Cancelled(ctx), resultCancelled
 	case err != nil:
-		out.note("the request was sent, and no answer came: " + cmp.Or(context.Cause(ctx), err).Error())
+		out.note("the request was sent, but there was no response: " + cmp.Or(context.Cause(ctx), err).Error())
 		return run.Outcome{State: run.StateLost, Reason: run.ReasonUnknownOutcome, Status: "no answer"}, resultUnknown
 	}
 	defer func() { _ = answer.Body.Close() }()

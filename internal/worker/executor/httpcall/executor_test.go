@@ -387,7 +387,7 @@ func TestOutput(t *testing.T) {
 					_, err = io.WriteString(w, almostAll)
 				}
 			},
-			"HTTP 200 OK\n" + strings.Repeat("x", maxKept) + "\n", "the body goes on; the connection was closed after 16 MiB\n",
+			"HTTP 200 OK\n" + strings.Repeat("x", maxKept) + "\n", "the body is truncated: the connection was closed after 16 MiB\n",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -421,6 +421,6 @@ func TestTimeoutEndsStalledBody(t *testing.T) {
 			cancel(errTimeout)
 		})
 		require.Equal(t, want, o.State)
-		require.Equal(t, "the body is incomplete: the timeout has passed\n", last)
+		require.Equal(t, "the body is incomplete: timed out\n", last)
 	}
 }

@@ -115,7 +115,7 @@ func (*Executor) Capabilities() run.Capabilities {
 // that run.HandsOver, it leaves the Job running and reports state lost.
 func (e *Executor) Run(ctx context.Context, a executor.Attempt, out executor.Output) run.Outcome {
 	if rule := e.policy.RefusesAction(&a.Action); rule != "" {
-		return executor.NotStarted(errors.New("the worker's policy says " + rule))
+		return executor.NotStarted(errors.New("the worker's policy rejects the job: " + rule))
 	}
 	e.metrics.followed.Inc()
 	defer e.metrics.followed.Dec()

@@ -94,7 +94,7 @@ func (s *session) result(pods []pod) (o run.Outcome, note string) {
 	case o.State == run.StateSucceeded && s.interrupted && end.Reason != "SuccessPolicy": // which deletes the other pods
 		return evicted(), podDeleted
 	case o.StartFailure != "" && s.started && o.StartFailure == s.job.stopped().failure:
-		o.StartFailure, note = "", "a container had started when the Job was stopped for this: "+o.StartFailure
+		o.StartFailure, note = "", "a container had already started when the Job was stopped: "+o.StartFailure
 	}
 	return o, note
 }

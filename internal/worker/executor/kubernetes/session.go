@@ -108,7 +108,7 @@ func (s *session) noteError(err error) *run.Outcome {
 	s.metrics.errors.Inc()
 	if s.failingSince.IsZero() {
 		s.failingSince = time.Now()
-		s.log.Warn("a request to Kubernetes failed; it is sent again", "run", s.a.Identity.RunID, "error", err)
+		s.log.Warn("a request to Kubernetes failed; retrying", "run", s.a.Identity.RunID, "error", err)
 	}
 	if time.Since(s.failingSince) < s.patience {
 		return nil

@@ -156,7 +156,7 @@ func (s stop) outcome() run.Outcome {
 // pending returns what keeps a Job from running, or zero. final says that waiting does not help.
 func pending(name string, pods []pod) (why stop, final bool) {
 	if len(pods) == 0 {
-		return stop{run.ReasonPodPending, "Job " + name + " got no pod"}, false
+		return stop{run.ReasonPodPending, "Job " + name + " did not get a pod"}, false
 	}
 	for i := range pods {
 		p := &pods[i]

@@ -70,7 +70,7 @@ func TestPending(t *testing.T) {
 		want  stop
 		final bool
 	}{
-		"no pod": {pods: `[]`, want: stop{"pod_pending", "Job j got no pod"}},
+		"no pod": {pods: `[]`, want: stop{"pod_pending", "Job j did not get a pod"}},
 		"no node": {
 			pods: `[{"metadata": {"name": "p"}, "status": {"phase": "Pending",
 				"conditions": [{"type": "PodScheduled", "status": "False", "reason": "Unschedulable", "message": "0/1 nodes"}]}}]`,

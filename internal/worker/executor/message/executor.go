@@ -26,8 +26,8 @@ const (
 
 // The causes with which the context of an attempt ends by itself.
 var (
-	errTimedOut = errors.New("the job's timeout has passed")
-	errTooSlow  = errors.New("Kafka has not taken the message in time")
+	errTimedOut = errors.New("the job timed out")
+	errTooSlow  = errors.New("timed out waiting for Kafka to accept the message")
 )
 
 // Executor sends the messages of jobs.

@@ -177,7 +177,7 @@ func TestWorkerIsAskedAfterFinishedIsWritten(t *testing.T) {
 	e := <-done
 	require.False(t, e.submitted)
 	require.Equal(t, []any{run.StateLost, run.ReasonNotSent, 2 * time.Second}, []any{e.State, e.Reason, e.RetryAfter})
-	require.Contains(t, e.output, "out of touch")
+	require.Contains(t, e.output, "lost contact with Kafka")
 	w.send(attempt("ticks", "b"))
 	w.requireCommitted("b")
 }

@@ -104,7 +104,7 @@ func (l *pool) open(ctx context.Context, id string) (*producer, error) {
 
 func (l *pool) pause(ctx context.Context, id string, err error) {
 	if ctx.Err() == nil {
-		l.log.Warn("a producer of messages cannot be opened; trying again", "transactional_id", id, "error", err)
+		l.log.Warn("cannot open a Kafka producer for job messages; retrying", "transactional_id", id, "error", err)
 	}
 	select {
 	case <-time.After(reopenWait):

@@ -18,7 +18,7 @@ const (
 	stallAfter, maxStalled = 3 * time.Second, 16
 )
 
-var errStalled = errors.New("earlier messages still wait for it")
+var errStalled = errors.New("earlier messages are still waiting to be sent")
 
 // queue holds the messages that wait for one topic. Executor.mu guards it.
 type queue struct {

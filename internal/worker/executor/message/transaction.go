@@ -25,7 +25,7 @@ const (
 )
 
 var (
-	errNotHeld = errors.New("the worker was out of touch, so the run may belong to another")
+	errNotHeld = errors.New("the worker lost contact with Kafka, so the run may have been reassigned")
 	// errFinished aborts a transaction whose messages have their results already.
 	errFinished = errors.New("the messages were not sent")
 )
@@ -70,7 +70,7 @@ func (e *Executor) send(q *queue, batch []*message) {
 			e.failAll(batch, err)
 		}
 	case txn.Unknown:
-		e.log.Warn("the commit of messages has no known outcome; their shards send them again unless they were committed",
+		e.log.Warn("Kafka did not confirm a commit of job messages. They are sent again unless the commit succeeded",
 			"topic", q.topic, "messages", len(batch), "error", err)
 		finish(batch, result{status: statusUnknown, err: err})
 	}

@@ -114,7 +114,7 @@ func New(o Options) (*Executor, error) {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
 	if runtime.GOARCH != "amd64" {
-		return nil, fmt.Errorf("virtual machines are for x86-64 hosts; this one is %s", runtime.GOARCH)
+		return nil, fmt.Errorf("virtual machines need an x86-64 host; this one is %s", runtime.GOARCH)
 	}
 	e := &Executor{o: o, dir: folder(o.Name), boots: make(chan struct{}, 2*runtime.NumCPU())}
 	e.machines = e.dir
@@ -148,7 +148,7 @@ func New(o Options) (*Executor, error) {
 		os.WriteFile(e.kernel, kernel, 0o600), os.WriteFile(e.initramfs, files, 0o600), e.hold(),
 	)
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("making the virtual machines' folder: %w", err), e.host.Close())
+		return nil, errors.Join(fmt.Errorf("creating the virtual machines' folder: %w", err), e.host.Close())
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	e.broke, e.stopWatch = make(chan struct{}, 1), stop
@@ -179,7 +179,7 @@ func Open(ctx context.Context, h executor.Host) (executor.Executor, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("trying a virtual machine: %w", err), e.Close())
 	}
-	e.o.Log.Info("virtual machines boot", "by", e.o.VMM, "seconds", times.Boot.Seconds())
+	e.o.Log.Info("test virtual machine booted", "by", e.o.VMM, "seconds", times.Boot.Seconds())
 	return e, nil
 }
 

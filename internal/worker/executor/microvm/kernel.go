@@ -43,7 +43,7 @@ func unpackKernel(file string) ([]byte, error) {
 	case bytes.HasPrefix(packed, []byte("\x02\x21\x4c\x18")):
 		r = lz4.NewReader(bytes.NewReader(packed))
 	default:
-		err = errors.New("it is packed in a way other than gzip, zstd or lz4: give an unpacked vmlinux")
+		err = errors.New("unsupported compression (not gzip, zstd or lz4): use an uncompressed vmlinux")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("the virtual machines' kernel %s: %w", file, err)
@@ -53,7 +53,7 @@ func unpackKernel(file string) ([]byte, error) {
 		return nil, fmt.Errorf("unpacking the virtual machines' kernel %s: %w", file, err)
 	}
 	if !bytes.HasPrefix(kernel, []byte("\x7fELF")) {
-		return nil, fmt.Errorf("unpacking the virtual machines' kernel %s: no program is in it", file)
+		return nil, fmt.Errorf("unpacking the virtual machines' kernel %s: no executable found", file)
 	}
 	return kernel, nil
 }
@@ -63,13 +63,13 @@ func unpackKernel(file string) ([]byte, error) {
 func payload(image []byte) ([]byte, error) {
 	const header = 0x250
 	if len(image) < header || string(image[0x202:0x206]) != "HdrS" || binary.LittleEndian.Uint16(image[0x206:]) < 0x208 {
-		return nil, errors.New("it is no Linux kernel for x86")
+		return nil, errors.New("not an x86 Linux kernel")
 	}
 	sectors := uint64(image[0x1f1])
 	begin := (sectors+1)*512 + uint64(binary.LittleEndian.Uint32(image[0x248:]))
 	end := begin + uint64(binary.LittleEndian.Uint32(image[0x24c:]))
 	if end > uint64(len(image)) || begin+4 > end {
-		return nil, errors.New("it is cut off")
+		return nil, errors.New("the file is truncated")
 	}
 	// The last 4 bytes are the unpacked length. They are part of a gzip stream; to all other
 	// formats, the kernel's build appends them.

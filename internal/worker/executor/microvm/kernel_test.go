@@ -57,9 +57,9 @@ func TestUnpackKernel(t *testing.T) {
 		"gzip":      {good, ""},
 		"zstd":      {bzImage(packedBy(t, zw, &zs)), ""},
 		"lz4":       {bzImage(packedBy(t, lw, &l4)), ""},
-		"xz":        {bzImage([]byte("\xfd7zXZ")), "give an unpacked vmlinux"},
-		"text":      {[]byte("#!/bin/sh"), "no Linux kernel"},
-		"empty":     {nil, "no Linux kernel"},
+		"xz":        {bzImage([]byte("\xfd7zXZ")), "use an uncompressed vmlinux"},
+		"text":      {[]byte("#!/bin/sh"), "not an x86 Linux kernel"},
+		"empty":     {nil, "not an x86 Linux kernel"},
 		"cut off":   {good[:len(good)-10], "cut off"},
 		"no kernel": {bzImage([]byte("\x1f\x8b garbage")), "kernel"},
 	} {

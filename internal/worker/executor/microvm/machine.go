@@ -48,7 +48,7 @@ type guestMessage struct {
 func (e *Executor) boot(ctx context.Context, h hardware, out executor.Output) (*machine, error) {
 	dir, err := os.MkdirTemp(e.machines, "")
 	if err != nil {
-		return nil, fmt.Errorf("making a folder for a virtual machine: %w", err)
+		return nil, fmt.Errorf("creating a folder for a virtual machine: %w", err)
 	}
 	m := &machine{dir: dir, out: out, silence: cmp.Or(e.o.Silence, silenceLimit), ended: make(chan struct{}), messages: make(chan guestMessage, 1)}
 	root, args, err := e.layOut(dir, h)
@@ -119,7 +119,7 @@ func listen(ctx context.Context, dir, name string) (net.Listener, error) {
 
 // await waits until the guest has reported that it is ready.
 func (m *machine) await(ctx context.Context, listener net.Listener, limit time.Duration) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it did not within %v", limit))
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("timed out after %v", limit))
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { _ = listener.Close() })()
 	conn, err := listener.Accept()
@@ -198,7 +198,7 @@ func (m *machine) start(c wire.Command) (lost, refused error) {
 	c.Now = time.Now()
 	text, err := json.Marshal(c)
 	if err != nil {
-		return nil, fmt.Errorf("writing the command down: %w", err)
+		return nil, fmt.Errorf("encoding the command: %w", err)
 	}
 	m.order(wire.Start, text)
 	limit := time.NewTimer(startLimit)

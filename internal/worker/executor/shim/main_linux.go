@@ -57,7 +57,7 @@ type shim struct {
 // the exit code.
 func Main(args []string, stderr io.Writer) int {
 	if len(args) > 0 {
-		_, _ = fmt.Fprintln(stderr, "belfry: a shim is started by a worker, for a command; there is nothing to run by hand")
+		_, _ = fmt.Fprintln(stderr, "belfry: the shim is an internal process that workers start. Do not run it by hand")
 		return 2
 	}
 	// The terminal's signals and those for the worker are not for the command.
@@ -77,7 +77,7 @@ func serveShim(log *slog.Logger) error {
 	l := newConnection(conn)
 	var first order
 	if err := l.in.Decode(&first); err != nil || first.Spec == nil {
-		return errors.New("the worker has ended before it said what to execute")
+		return errors.New("the worker exited before sending the command")
 	}
 	if len(first.Spec.Attempt.SecretValues) > 0 { // keep them out of core dumps, and from other processes of this user
 		if err := unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0); err != nil {
@@ -255,7 +255,7 @@ func (s *shim) execute(ctx context.Context, log *slog.Logger) {
 	}
 	stream.Close(&end)
 	if err := e.Close(); err != nil {
-		log.Warn("closing the executor", "error", err)
+		log.Warn("cannot close the executor", "error", err)
 	}
 	s.change(func() { s.end = &end })
 }

@@ -114,7 +114,7 @@ func (s *Session) Attend(ctx context.Context, contact func() time.Duration, take
 			if errors.Is(context.Cause(ctx), ErrLeft) {
 				return run.Outcome{}, ErrLeft
 			}
-			return run.Outcome{}, fmt.Errorf("the shim of the command has ended: %w", err)
+			return run.Outcome{}, fmt.Errorf("the command's supervisor process (shim) exited: %w", err)
 		}
 		switch {
 		case r.Replaced:

@@ -146,7 +146,7 @@ func TestWhatCannotStart(t *testing.T) {
 		{w.begin("unknown", nil), "", "there is no cronjob/unknown"},
 		{w.begin("active", nil), "", "is not suspended"},
 		{w.begin("no-node", soon), run.ReasonPodPending, "Unschedulable"},
-		{w.begin("no-account", soon), run.ReasonPodPending, "got no pod"},
+		{w.begin("no-account", soon), run.ReasonPodPending, "did not get a pod"},
 		{w.begin("no-secret", func(a *executor.Attempt) { a.SecretValues = map[string]string{"TOKEN": "hush"} }), "", "forbidden"},
 		{noImage, run.ReasonImagePull, "127.0.0.1:1/none:1"},
 	} {

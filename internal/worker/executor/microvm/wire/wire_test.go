@@ -88,7 +88,7 @@ func TestEndHasNoNegativeFigures(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, wire.End{Status: 9}, end)
 	_, err = wire.ParseEnd([]byte("bye"))
-	require.ErrorContains(t, err, "in no known way")
+	require.ErrorContains(t, err, "cannot decode the command's result")
 }
 
 // FuzzGuest: whatever a guest sends, reading ends, and nothing longer than
