@@ -56,8 +56,8 @@ func TestReadFilesBeside(t *testing.T) {
 	require.Equal(t, filepath.Join(dir, "days.ics"), files.Read[2].Name)
 	require.True(t, files.Read[2].Beside)
 	_, err = jobfile.Parse(files.Read)
-	require.ErrorContains(t, err, "gone.ics that can be read")
-	require.ErrorContains(t, err, "sub that can be read")
+	require.ErrorContains(t, err, "gone.ics does not exist or cannot be read")
+	require.ErrorContains(t, err, "sub does not exist or cannot be read")
 	require.NotContains(t, err.Error(), "days.ics")
 }
 

@@ -121,7 +121,7 @@ func TestListFilters(t *testing.T) {
 		"runs --exit 0 -l team=ops":                 {rows: "4d5e6f70"},
 		"runs --trigger manual":                     {rows: "3c4d5e6f"},
 		"runs --text refused":                       {rows: "3c4d5e6f"},
-		"runs --cluster cluster-b":                  {says: "there are no such runs in the last 72h"},
+		"runs --cluster cluster-b":                  {says: "no matching runs in the last 72h"},
 		"runs --from " + at(2) + " --to " + at(4):   {rows: "3c4d5e6f 2b3c4d5e"},
 		"runs --since " + at(4):                     {rows: "4d5e6f70", says: "only the last counts"},
 	} {

@@ -31,7 +31,7 @@ type general struct {
 	Config    configPath `group:"common" placeholder:"FILE" env:"BELFRY_CONFIG" predictor:"file" help:"Read settings from FILE (belfry.yaml in the current folder if there is one)."`
 	LogLevel  string     `group:"common" enum:"debug,info,warn,error" default:"info" env:"BELFRY_LOG_LEVEL" help:"Minimum level of log messages: ${enum}."`
 	LogFormat string     `group:"common" enum:"auto,text,json" default:"auto" env:"BELFRY_LOG_FORMAT" help:"Log format: ${enum}; auto means text on a terminal and json otherwise."`
-	Zones     string     `group:"common" placeholder:"FILE|DIR" predictor:"file" env:"BELFRY_ZONES" help:"Read time zones from a zoneinfo.zip or a folder such as /usr/share/zoneinfo instead of the built-in data. Use the same for all members and commands."`
+	Zones     string     `group:"common" placeholder:"FILE|DIR" predictor:"file" env:"BELFRY_ZONES" help:"Read time zones from a zoneinfo.zip or a folder such as /usr/share/zoneinfo instead of the built-in data. Use the same for all Belfry processes."`
 
 	HelpAll helpAllFlag `group:"common" help:"Show the help with all commands and flags."`
 
@@ -50,11 +50,11 @@ type grammar struct {
 	Server    roles.ServerCmd    `cmd:"" group:"roles" help:"Run a server with the web interface and the API."`
 
 	Init     jobs.InitCmd     `cmd:"" group:"jobs" help:"Write a small job file to start from."`
-	Apply    jobs.ApplyCmd    `cmd:"" group:"jobs" help:"Add, change and delete jobs as job files say."`
+	Apply    jobs.ApplyCmd    `cmd:"" group:"jobs" help:"Add, change and delete jobs to match job files."`
 	Validate jobs.ValidateCmd `cmd:"" group:"jobs" help:"Check job files."`
 	Next     jobs.NextCmd     `cmd:"" group:"jobs" help:"Show the next due times of jobs."`
 	Plan     jobs.PlanCmd     `cmd:"" group:"jobs" help:"Show which due times a file would add, move or remove."`
-	Graph    jobs.GraphCmd    `cmd:"" group:"jobs" help:"Show which jobs need which, as text or Mermaid."`
+	Graph    jobs.GraphCmd    `cmd:"" group:"jobs" help:"Show job dependencies, as text or Mermaid."`
 	Import   jobs.ImportCmd   `cmd:"" group:"jobs" help:"Convert crontabs, systemd timers or CronJobs into a job file."`
 
 	operation
@@ -67,10 +67,10 @@ type grammar struct {
 	ACLs       system.ACLsCmd            `cmd:"" name:"acls" group:"kafka" help:"Print or grant the minimum Kafka rights of a role."`
 	Image      system.ImageCmd           `cmd:"" group:"kafka" help:"Pull, list or remove the images for virtual machines on this host."`
 	Doctor     system.DoctorCmd          `cmd:"" group:"kafka" help:"Find problems and say how to fix them."`
-	Salvage    system.SalvageCmd         `cmd:"" group:"kafka" help:"Save what is sound in a damaged data folder of \"belfry up\"."`
-	Backup     system.BackupCmd          `cmd:"" group:"kafka" help:"Write the data of \"belfry up\" into one file, also while it runs."`
-	Restore    system.RestoreCmd         `cmd:"" group:"kafka" help:"Make a data folder of \"belfry up\" from a backup."`
-	Move       system.MoveCmd            `cmd:"" group:"kafka" help:"Move the jobs of a Kafka or a stopped \"belfry up\" to a Kafka."`
+	Salvage    system.SalvageCmd         `cmd:"" group:"kafka" help:"Recover what is intact in a damaged data folder of \"belfry up\"."`
+	Backup     system.BackupCmd          `cmd:"" group:"kafka" help:"Back up the data of \"belfry up\" to a file, even while it runs."`
+	Restore    system.RestoreCmd         `cmd:"" group:"kafka" help:"Restore the data folder of \"belfry up\" from a backup."`
+	Move       system.MoveCmd            `cmd:"" group:"kafka" help:"Move jobs to Kafka from another Kafka or a stopped \"belfry up\"."`
 	Recover    system.RecoverCmd         `cmd:"" group:"kafka" help:"Recover the jobs of a lost Kafka from MirrorMaker's copy."`
 	Manual     manualCmd                 `cmd:"" group:"kafka" help:"Print or search the manual."`
 	Completion kongcompletion.Completion `cmd:"" group:"kafka" help:"Show how to set up completion for a shell."`
@@ -79,7 +79,7 @@ type grammar struct {
 // operation contains the commands that only need a connection: they show and change
 // what is in Kafka.
 type operation struct {
-	Status jobs.StatusCmd `cmd:"" group:"jobs" help:"Say whether all jobs are well, also by the exit code."`
+	Status jobs.StatusCmd `cmd:"" group:"jobs" help:"Show a summary of job health."`
 	Jobs   jobs.ListCmd   `cmd:"" group:"jobs" help:"List the jobs."`
 	Show   jobs.ShowCmd   `cmd:"" group:"jobs" help:"Show a job, and why it fails, waits or is paused."`
 	Edit   jobs.EditCmd   `cmd:"" group:"jobs" help:"Change a job in your editor."`
@@ -87,7 +87,7 @@ type operation struct {
 	Pause  jobs.PauseCmd  `cmd:"" group:"jobs" help:"Pause jobs."`
 	Resume jobs.ResumeCmd `cmd:"" group:"jobs" help:"Resume paused jobs."`
 	Skip   jobs.SkipCmd   `cmd:"" group:"jobs" help:"Skip the next due time of jobs."`
-	Mute   jobs.MuteCmd   `cmd:"" group:"jobs" help:"Hold back the notices of jobs for a while."`
+	Mute   jobs.MuteCmd   `cmd:"" group:"jobs" help:"Mute the notifications of jobs for a while."`
 	Delete jobs.DeleteCmd `cmd:"" group:"jobs" help:"Delete a job."`
 	Audit  jobs.AuditCmd  `cmd:"" group:"jobs" help:"List who changed what."`
 
@@ -97,21 +97,21 @@ type operation struct {
 	Runs     runs.ListCmd     `cmd:"" group:"runs" help:"List runs and how they ended."`
 	Logs     runs.LogsCmd     `cmd:"" group:"runs" help:"Print the output of a run, or of a job's last run."`
 	Explain  runs.ExplainCmd  `cmd:"" group:"runs" help:"Show what happened to each due time of a job, and why."`
-	Dead     runs.DeadCmd     `cmd:"" group:"runs" help:"List, requeue or discard the dead letters of failed runs."`
-	Backfill runs.BackfillCmd `cmd:"" group:"runs" help:"Run due times of the past."`
-	Repair   runs.RepairCmd   `cmd:"" group:"runs" help:"Run what failed or was lost in a job and downstream of it."`
+	Dead     runs.DeadCmd     `cmd:"" group:"runs" help:"List, requeue or discard dead letters (runs that failed for good)."`
+	Backfill runs.BackfillCmd `cmd:"" group:"runs" help:"Run a job for a period in the past."`
+	Repair   runs.RepairCmd   `cmd:"" group:"runs" help:"Rerun the failed or lost runs of a job and its downstream jobs."`
 	Chain    runs.ChainCmd    `cmd:"" group:"runs" help:"Show or follow the steps of a chain, a backfill or a repair."`
-	Notices  runs.NoticesCmd  `cmd:"" group:"runs" help:"List notices about jobs, or send a test."`
+	Notices  runs.NoticesCmd  `cmd:"" group:"runs" help:"List notices (notifications about jobs), or send a test."`
 
-	MarkSucceeded runs.MarkSucceededCmd `cmd:"" group:"runs" help:"Let a run count as a success for the jobs that need it."`
-	Dismiss       runs.DismissCmd       `cmd:"" group:"runs" help:"Give up the due times that jobs lost by a need."`
+	MarkSucceeded runs.MarkSucceededCmd `cmd:"" group:"runs" help:"Treat a run as successful for the jobs that depend on it."`
+	Dismiss       runs.DismissCmd       `cmd:"" group:"runs" help:"Dismiss runs that were skipped because of a dependency."`
 
-	Members system.MembersCmd `cmd:"" group:"kafka" help:"List schedulers and workers, and which shards they own."`
-	Drain   system.DrainCmd   `cmd:"" group:"kafka" help:"Have a worker start no new runs, as before a reboot."`
+	Members system.MembersCmd `cmd:"" group:"kafka" help:"List schedulers and workers."`
+	Drain   system.DrainCmd   `cmd:"" group:"kafka" help:"Stop a worker from starting new runs, for example before a reboot."`
 	Undrain system.UndrainCmd `cmd:"" group:"kafka" help:"Let a drained worker start runs again."`
 	Topics  system.TopicsCmd  `cmd:"" group:"kafka" help:"Create, list or resize Belfry's topics."`
-	Passive system.PassiveCmd `cmd:"" group:"kafka" help:"Keep schedulers from working on this Kafka while another one is in use."`
-	Health  system.HealthCmd  `cmd:"" group:"kafka" help:"Check whether a role on this host is ready."`
+	Passive system.PassiveCmd `cmd:"" group:"kafka" help:"Mark this Kafka as a standby, on which jobs are not scheduled."`
+	Health  system.HealthCmd  `cmd:"" group:"kafka" help:"Check whether a Belfry process on this host is ready."`
 	Version system.VersionCmd `cmd:"" group:"kafka" help:"Show the version; --version does the same."`
 	Help    helpCmd           `cmd:"" group:"kafka" help:"Show the help of a command."`
 }
@@ -209,7 +209,7 @@ func execute(all any, g *general, args []string, stdout, stderr io.Writer) int {
 	s.Secrets = cmdutil.JobSecrets()
 	s.Drivers, s.OpenTracer = g.linked.Drivers, g.linked.OpenTracer
 	if err := cmdutil.HideSecrets(args); err != nil {
-		s.Log.Warn("the commands of this user can read the password", "error", err)
+		s.Log.Warn("jobs that run as this user can read the password", "error", err)
 	}
 	parsed.BindTo(ctx, (*context.Context)(nil))
 	err = parsed.Run(s)

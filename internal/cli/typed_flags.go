@@ -33,9 +33,9 @@ func checkTypedFlags(s *cmdutil.Session, parsed *kong.Context) error {
 		switch n := typed[f]; {
 		case n == 0, f.IsBool(), f.IsCounter():
 		case emptyLimit && widens:
-			return fmt.Errorf("--%s is empty, and would limit nothing; leave it out if you mean that", f.Name)
+			return fmt.Errorf("--%s is empty, so it would not restrict anything. Give it a value, or leave it out", f.Name)
 		case emptyLimit:
-			s.Log.Warn("a flag is empty, and limits nothing", "flag", "--"+f.Name)
+			s.Log.Warn("a flag is empty, so it does not restrict anything", "flag", "--"+f.Name)
 		case f.Name == "brokers" && usesServer(parsed):
 			s.Log.Warn("--brokers is ignored, because a server is set", "do", "add --server= to use these brokers")
 		case n > 1 && !f.IsCumulative():

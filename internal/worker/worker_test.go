@@ -160,7 +160,7 @@ func TestUnreadableRecordsGoToDeadLetters(t *testing.T) {
 		require.Len(t, reasons, 5)
 		require.Contains(t, reasons[1], "unknown record version 99")
 		require.Contains(t, reasons[2], "the run names shard 2, but those of job")
-		require.Contains(t, reasons[3], `belongs in a queue of it, not of "`+cluster+`"`)
+		require.Contains(t, reasons[3], `belongs in that cluster's queue, not in that of "`+cluster+`"`)
 		require.Contains(t, reasons[4], "belongs under its run's ID")
 	})
 }

@@ -69,7 +69,7 @@ func TestNeedsAcrossScopes(t *testing.T) {
 
 	own.Outputs = nil
 	_, err = bob.Plan(ctx, admin.JobSet{Jobs: []job.Job{own}}, plan.Window{})
-	require.ErrorContains(t, err, "a job outside of your scope needs copy as it is")
+	require.ErrorContains(t, err, "a job outside of your scope depends on the current definition of copy")
 
 	who.Scope.Clusters, own.Cluster, own.Needs = []string{"cluster-c"}, "cluster-c", nil
 	_, err = w.mutator().As(who).Plan(ctx, admin.JobSet{Jobs: []job.Job{own}}, plan.Window{})

@@ -19,7 +19,7 @@ import (
 
 // OutputFlag contains the flag --output, for commands that print an answer.
 type OutputFlag struct {
-	Output string `short:"o" enum:"table,wide,json" default:"table" env:"BELFRY_OUTPUT" help:"Output format: ${enum}; wide leaves out nothing."`
+	Output string `short:"o" enum:"table,wide,json" default:"table" env:"BELFRY_OUTPUT" help:"Output format: ${enum}; wide shows all columns."`
 }
 
 // PrintJSON prints v as Belfry's JSON, in which durations are whole milliseconds.
@@ -27,11 +27,11 @@ func (s *Session) PrintJSON(v any) error {
 	s.Progress.Stop()
 	data, err := topic.Marshal(v)
 	if err != nil {
-		return fmt.Errorf("writing the answer: %w", err)
+		return fmt.Errorf("writing the output: %w", err)
 	}
 	text := jsontext.Value(data)
 	if err := text.Indent(); err != nil {
-		return fmt.Errorf("writing the answer: %w", err)
+		return fmt.Errorf("writing the output: %w", err)
 	}
 	_, err = fmt.Fprintln(s.Out, string(text))
 	return err

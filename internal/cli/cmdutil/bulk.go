@@ -30,7 +30,7 @@ const BulkHelp = "In a pattern, * stands for any text; quote it. If a name or a 
 type BulkFlags struct {
 	LabelFlag
 	DryRun bool `help:"Only list what is selected."`
-	Yes    bool `short:"y" help:"Do not ask, however many are selected."`
+	Yes    bool `short:"y" help:"Do not ask for confirmation."`
 	// BELFRY_OUTPUT does not apply: scripts that set it read the text of these commands.
 	Output string `short:"o" enum:"table,json" default:"table" help:"Output format: ${enum}."`
 }
@@ -117,7 +117,7 @@ func (f *BulkFlags) Approve(ctx context.Context, s *Session, verb, noun string, 
 	}
 	selected := fmt.Sprintf("this would %s %s (%s)", verb, Counted(len(jobs), noun), list)
 	if !s.CanAsk() {
-		return UsageError(errors.New(selected + "; --yes does it, and --dry-run lists them"))
+		return UsageError(errors.New(selected + ". Pass --yes to confirm, or --dry-run to list them"))
 	}
 	s.Note("%s", selected)
 	if ok, err := s.Confirm(ctx, "Continue?", false); ok || err != nil {

@@ -121,7 +121,7 @@ func Explain(err error) error {
 	case errors.As(err, &several):
 		return ambiguous(several)
 	case errors.As(err, new(*admin.SettledError)):
-		return UsageError(fmt.Errorf("%w; --again requeues it nevertheless", err))
+		return UsageError(fmt.Errorf("%w. Use --again to requeue it anyway", err))
 	}
 	return err
 }
@@ -166,7 +166,7 @@ func Complain(stderr io.Writer, err error) int {
 		message += unreachableAdvice(err)
 	}
 	if errors.As(err, new(*kgo.ErrFirstReadEOF)) {
-		message += "\n  The broker probably requires SASL. For the service belfry-up, use sudo. The secret of the one in \"belfry up\" is in its data folder: " +
+		message += "\n  The broker probably requires SASL. For the service belfry-up, use sudo. The password of the broker in \"belfry up\" is in its data folder: " +
 			"--sasl-mechanism SCRAM-SHA-256 --sasl-user belfry --sasl-password-file belfry-data/secret"
 	}
 	if _, list := AsProblems(err); !list {
@@ -211,4 +211,4 @@ var ErrJoinAddress = errors.New(`The address is from the join file. Check the fi
 func WithExitCode(code int, err error) error { return &exitError{code, err} }
 
 // IfKafkaIsLost is what status and doctor add when no broker answers.
-const IfKafkaIsLost = `If this Kafka is lost and a standby has a copy, "belfry status --brokers STANDBY" prints the "belfry recover" that takes over`
+const IfKafkaIsLost = `If this Kafka is lost and a standby has a copy, "belfry status --brokers STANDBY" prints the "belfry recover" command to run`

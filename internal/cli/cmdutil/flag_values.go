@@ -49,7 +49,7 @@ func ParseLabels(pairs []string) (map[string]string, error) {
 			return nil, fmt.Errorf("--label %.80q: %w", pair, err)
 		}
 		if earlier, twice := labels[name]; twice && earlier != value {
-			return nil, fmt.Errorf("--label %s: it is both %q and %q, but a label has one value", name, earlier, value)
+			return nil, fmt.Errorf("--label %s: set to both %q and %q, but a label can have only one value", name, earlier, value)
 		}
 		if labels[name] = value; len(labels) > job.MaxWorkerLabels {
 			return nil, fmt.Errorf("--label: a worker may have at most %d labels", job.MaxWorkerLabels)

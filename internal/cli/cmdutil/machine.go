@@ -14,10 +14,10 @@ import (
 // MachineFlags say how a worker runs virtual machines.
 type MachineFlags struct {
 	ImageFlags
-	MicroVM       string `name:"microvm" enum:",firecracker,qemu,emulation" default:"" placeholder:"HOW" env:"BELFRY_MICROVM" help:"Take jobs with \"isolation: microvm\", and run their virtual machines by firecracker or qemu, which need KVM, or by emulation: QEMU without it, some twenty times slower."`
+	MicroVM       string `name:"microvm" enum:",firecracker,qemu,emulation" default:"" placeholder:"HOW" env:"BELFRY_MICROVM" help:"Run jobs with \"isolation: microvm\" using firecracker or qemu (both need KVM), or emulation (QEMU without KVM, about 20 times slower)."`
 	MicroVMJailer string `name:"microvm-jailer" placeholder:"FILE" predictor:"file" env:"BELFRY_MICROVM_JAILER" help:"Firecracker's jailer, which runs each virtual machine as a user of its own that sees no other files. The worker must run as root."`
 	MicroVMKernel string `name:"microvm-kernel" placeholder:"FILE" predictor:"file" env:"BELFRY_MICROVM_KERNEL" help:"Kernel of the virtual machines, such as a distribution's /boot/vmlinuz-6.1.0-58-cloud-amd64."`
-	MicroVMImage  string `name:"microvm-image" placeholder:"IMAGE" env:"BELFRY_MICROVM_IMAGE" help:"Image for jobs that name none."`
+	MicroVMImage  string `name:"microvm-image" placeholder:"IMAGE" env:"BELFRY_MICROVM_IMAGE" help:"Default image for jobs that do not set one."`
 }
 
 // Machines returns how to run virtual machines; nil: not at all.
@@ -26,7 +26,7 @@ func (f *MachineFlags) Machines() (*executor.MicroVMSettings, error) {
 		return nil, nil
 	}
 	if f.MicroVMKernel == "" {
-		return nil, UsageError(errors.New("--microvm wants --microvm-kernel too: docs/jobs/isolation.md says where to get one"))
+		return nil, UsageError(errors.New("--microvm requires --microvm-kernel. See docs/jobs/isolation.md for where to get one"))
 	}
 	images, err := f.Open()
 	if err != nil {
@@ -38,7 +38,7 @@ func (f *MachineFlags) Machines() (*executor.MicroVMSettings, error) {
 // ImageFlags say where a host keeps the images of virtual machines.
 type ImageFlags struct {
 	ImageDir   string `placeholder:"DIR" env:"BELFRY_IMAGE_DIR" help:"Where images are kept (default: belfry/images in the user's cache folder)."`
-	ImageCache string `default:"10Gi" placeholder:"SIZE" env:"BELFRY_IMAGE_CACHE" help:"How large images may be together; the ones used longest ago make room."`
+	ImageCache string `default:"10Gi" placeholder:"SIZE" env:"BELFRY_IMAGE_CACHE" help:"Maximum total size of cached images. The least recently used ones are removed first."`
 }
 
 // Open opens the cache of images.

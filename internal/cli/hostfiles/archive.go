@@ -145,7 +145,7 @@ func Unpack(from io.Reader) (a Archive, err error) {
 			err = a.unpack(h, r)
 		}
 	}
-	return nil, fmt.Errorf("it is cut, or not a tar archive (%w); copy it again", err)
+	return nil, fmt.Errorf("the file is truncated or not a tar archive (%w); copy it again", err)
 }
 
 func (a Archive) unpack(h *tar.Header, from io.Reader) (err error) {

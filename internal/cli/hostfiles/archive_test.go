@@ -42,6 +42,6 @@ func TestPackKeepsOnlyWhatWasSeen(t *testing.T) {
 
 	for n := 1; n < packed.Len(); n++ {
 		_, err := Unpack(bytes.NewReader(packed.Bytes()[:n]))
-		require.ErrorContains(t, err, "it is cut", n)
+		require.ErrorContains(t, err, "the file is truncated", n)
 	}
 }

@@ -22,7 +22,7 @@ type ApplyCmd struct {
 	Commit       string `placeholder:"ID" help:"Record this revision of the files in the audit log."`
 	DryRun       bool   `help:"Only show what would change."`
 	Sign         string `placeholder:"KEY" predictor:"file" help:"Sign the jobs with this private key, for workers that only run signed jobs."`
-	SignFor      string `default:"90d" placeholder:"TIME" help:"How long the signatures count, such as 12h or 90d."`
+	SignFor      string `default:"90d" placeholder:"TIME" help:"How long the signatures are valid, such as 12h or 90d."`
 	CreateTopics bool   `negatable:"" default:"true" env:"BELFRY_CREATE_TOPICS" help:"Create missing topics."`
 }
 
@@ -35,7 +35,7 @@ func (ApplyCmd) Help() string {
 // Run applies job files.
 func (c *ApplyCmd) Run(ctx context.Context, s *cmdutil.Session, parsed *kong.Context) error {
 	if c.Sign == "" && slices.ContainsFunc(parsed.Path, func(p *kong.Path) bool { return p.Flag != nil && strings.HasPrefix(p.Flag.Name, "sign") }) {
-		s.Note("warning: --sign names no key, so the jobs are not signed")
+		s.Note("warning: --sign is empty, so the jobs are not signed")
 	}
 	s.Progress.Say("reading the job files")
 	set, files, err := c.read(ctx, s)
@@ -146,8 +146,30 @@ func (c *ApplyCmd) report(s *cmdutil.Session, changes []admin.Change, jobs int) 
 		s.Printf("%s to %s would be made (dry run)\n", cmdutil.Counted(len(changes), "change"), cmdutil.Counted(jobs, "job"))
 		return nil
 	}
-	s.Printf("%s made; %s of these files in force\n", cmdutil.Counted(len(changes), "change"), cmdutil.Counted(jobs, "job"))
+	s.Printf("%s made: %s\n", cmdutil.Counted(len(changes), "change"), countChanges(changes, jobs))
 	return nil
+}
+
+// countChanges returns a text such as "2 jobs created, 3 jobs unchanged". jobs is the number of jobs in the files.
+func countChanges(changes []admin.Change, jobs int) string {
+	count := map[admin.ChangeKind]int{}
+	for i := range changes {
+		count[changes[i].Kind]++
+	}
+	var parts []string
+	add := func(n int, what string) {
+		if n > 0 {
+			parts = append(parts, cmdutil.Counted(n, "job")+" "+what)
+		}
+	}
+	add(count[admin.Added], "created")
+	add(count[admin.Changed], "updated")
+	add(count[admin.Removed], "deleted")
+	add(jobs-count[admin.Added]-count[admin.Changed], "unchanged")
+	if len(parts) == 0 {
+		return "the files contain no jobs"
+	}
+	return strings.Join(parts, ", ")
 }
 
 // warnUnsigned says which jobs lose their signature.
@@ -157,7 +179,7 @@ func (c *ApplyCmd) warnUnsigned(s *cmdutil.Session, changes []admin.Change) {
 	}
 	for _, change := range changes {
 		if change.Kind == admin.Changed && slices.Contains(change.Fields, "signature") {
-			s.Note("the signature of %s was for the old definition: workers that only run signed jobs refuse it until you apply it with --sign", change.Name)
+			s.Note("the signature of %s was for the old definition. Workers that require signed jobs will refuse the job until you apply it with --sign", change.Name)
 		}
 	}
 }

@@ -23,7 +23,7 @@ type AuditCmd struct {
 	cmdutil.BackendFlags
 	cmdutil.OutputFlag
 	Job   string      `arg:"" optional:"" help:"Only changes of this job, or of those that match a pattern such as 'etl/*'."`
-	By    string      `placeholder:"NAME" help:"Only changes by this user or token, as the column BY names them."`
+	By    string      `placeholder:"NAME" help:"Only changes by this user or token, as shown in the BY column."`
 	Since cmdutil.Age `default:"30d" help:"How far back to look."`
 	Limit int         `short:"n" default:"30" help:"Show at most this many changes, the latest ones; 0 shows all."`
 }
@@ -65,7 +65,7 @@ func (c *AuditCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if c.Output == "json" {
 		err = s.PrintJSON(entries)
 	} else {
-		err = s.Table(auditTable(entries), "there are no such changes "+c.Since.Phrase())
+		err = s.Table(auditTable(entries), "no matching changes "+c.Since.Phrase())
 	}
 	if cut {
 		s.CutNote(len(entries), "changes", "use -n, a job or --by to see others")

@@ -18,12 +18,12 @@ import (
 type DeleteCmd struct {
 	cmdutil.BackendFlags
 	Job string `arg:"" help:"Name of the job."`
-	Yes bool   `short:"y" help:"Do not ask. Only a command that is typed at a prompt asks, never one in a script."`
+	Yes bool   `short:"y" help:"Do not ask for confirmation. Scripts are never asked."`
 }
 
 func (DeleteCmd) Help() string {
-	return "A command that has started runs to its end, without retries; \"belfry cancel\" ends it sooner. " +
-		"The job's other runs do not start. Its old runs stay in the ledger. A job that others need cannot be deleted. " +
+	return "A command that has started runs to its end, without retries; \"belfry cancel\" stops it sooner. " +
+		"The job's other runs do not start. Its old runs stay in the history. A job that others depend on cannot be deleted. " +
 		"\"belfry apply --prune\" deletes all jobs that are no longer in a file.\n\n" +
 		"Examples:\n\n    belfry delete backup"
 }
@@ -52,7 +52,7 @@ func (c *DeleteCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	noteRunning(ctx, s, k, c.Job)
 	if source := j.Job.Source; source != "" {
 		if _, err := os.Stat(source); err == nil {
-			s.Note("it came from %s: remove it there, too, or it comes back when its entry changes or with \"belfry apply\"", source)
+			s.Note(`the job came from %s. Remove it there too, or it will come back when its entry changes or on the next "belfry apply"`, source)
 		}
 	}
 	return nil
@@ -82,11 +82,11 @@ func noteRunning(ctx context.Context, s *cmdutil.Session, from admin.Reader, job
 	}
 	list, err := admin.AdvisoryRead(ctx, from.Runs, f)
 	if err != nil && !errors.As(err, new(*admin.NoJobError)) {
-		s.Note("commands that have started go on; listing them failed: %v", err)
+		s.Note("running commands continue, but could not be listed: %v", err)
 	}
 	for i := range list.Runs {
 		if r := &list.Runs[i]; slices.Contains(jobs, r.Job) {
-			s.Note("%[1]s of %[2]s is still running; \"belfry cancel %[1]s\" ends it", render.Short(r.ID), r.Job)
+			s.Note("%[1]s of %[2]s is still running; \"belfry cancel %[1]s\" stops it", render.Short(r.ID), r.Job)
 		}
 	}
 }

@@ -27,8 +27,8 @@ type EditCmd struct {
 }
 
 func (EditCmd) Help() string {
-	return "Opens the job in the editor that VISUAL or EDITOR names, or else in vi, and saves it when the editor ends. An empty file cancels. " +
-		"If the text is wrong or somebody else has changed the job meanwhile, nothing is saved, and your text is kept in a file. Comments are not stored.\n\n" +
+	return "Opens the job in the editor that VISUAL or EDITOR names, or else in vi, and saves it when the editor exits. An empty file cancels. " +
+		"If the text is invalid or somebody else has changed the job meanwhile, nothing is saved, and your text is kept in a file. Comments are not stored.\n\n" +
 		"Examples:\n\n    belfry edit backup\n    EDITOR='code --wait' belfry edit backup"
 }
 
@@ -129,7 +129,7 @@ func saveDraft(ctx context.Context, to admin.JobWriter, was *job.Job, path strin
 	}
 	j, problems := admin.ReadJob(path, text)
 	if len(problems) == 0 && j.Name != was.Name {
-		problems = job.Problems{{File: path, Field: "name", Message: "a job keeps its name", Hint: "\"belfry apply\" makes a new job"}}
+		problems = job.Problems{{File: path, Field: "name", Message: "a job cannot be renamed", Hint: `use "belfry apply" to create a new job`}}
 	}
 	if len(problems) > 0 {
 		return admin.Put{}, &cmdutil.ProblemsError{Problems: problems}
@@ -145,7 +145,7 @@ func saveDraft(ctx context.Context, to admin.JobWriter, was *job.Job, path strin
 func (c *EditCmd) keep(ctx context.Context, s *cmdutil.Session, path string, err error) error {
 	advice := fmt.Sprintf("your text is kept; continue with: belfry edit %s --from %s", c.Job, path)
 	if errors.As(err, new(*admin.VersionError)) {
-		advice += fmt.Sprintf("\nsaving it then replaces the other change, which \"belfry audit %s\" shows", c.Job)
+		advice += fmt.Sprintf("\nsaving will overwrite the other change, which \"belfry audit %s\" shows", c.Job)
 	}
 	if ctx.Err() != nil { // the error of an interrupted command is not printed
 		s.Note("%s", advice)
@@ -157,13 +157,13 @@ func (c *EditCmd) keep(ctx context.Context, s *cmdutil.Session, path string, err
 
 func (c *EditCmd) report(s *cmdutil.Session, was *job.Job, put admin.Put) error {
 	if len(put.Fields) > 0 && was.Source != "" {
-		s.Note("%s came from %s: change it there too, or the edit is lost when its entry changes or with \"belfry apply\"", c.Job, was.Source)
+		s.Note("%s came from %s. Change it there too, or the edit will be lost when its entry changes or on the next \"belfry apply\"", c.Job, was.Source)
 	}
 	if put.Warning != "" {
 		s.Note("warning: %s", put.Warning)
 	}
 	if slices.Contains(put.Fields, "signature") {
-		s.Note("the signature was for the old definition: workers that only run signed jobs refuse %s until you apply it with --sign", c.Job)
+		s.Note("the signature was for the old definition. Workers that require signed jobs will refuse %s until you apply it with --sign", c.Job)
 	}
 	switch {
 	case c.Output == "json":

@@ -31,9 +31,10 @@ type ExportCmd struct {
 }
 
 func (ExportCmd) Help() string {
-	return "Prints a job file from which \"belfry apply\" makes the same jobs. It has the values of variables, so a server needs the role editor. " +
-		"It has no comments, no signatures, and no pauses of \"belfry pause\".\n\n" +
-		"Examples:\n\n    belfry export > jobs.yaml\n    belfry export backup\n    belfry export --label team=data -o json"
+	return `Prints a job file from which "belfry apply" makes the same jobs. ` +
+		"The file includes the values of variables, so --server requires the editor role. " +
+		"It does not include comments, signatures, or pauses set with \"belfry pause\".\n\nExamples:\n\n    belfry export > jobs.yaml\n" +
+		"    belfry export backup\n    belfry export --label team=data -o json"
 }
 
 // Run prints a job file.
@@ -61,7 +62,7 @@ func (c *ExportCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 			return hiddenValues(j.Name)
 		}
 		if found[i].Paused && !j.Paused {
-			s.Note("%s was paused by a command, which the file does not say; add paused: true to keep it paused elsewhere", j.Name)
+			s.Note("%s was paused by a command, and that pause is not exported. Add paused: true to keep it paused elsewhere", j.Name)
 		}
 		jobs = append(jobs, *j)
 	}
@@ -121,7 +122,7 @@ func unwritable(j *job.Job) string {
 	if len(j.Unknown) > 0 {
 		return "it has fields of a newer release: " + strings.Join(slices.Sorted(maps.Keys(j.Unknown)), ", ")
 	}
-	return "a job file cannot express all of it"
+	return "the definition cannot be fully expressed in a job file"
 }
 
 // exportText returns a job file in the format yaml or json. It reads the file back, and fails unless that
@@ -138,7 +139,7 @@ func exportText(jobs []job.Job, format string) (text []byte, err error) {
 		return nil, errors.New(problems[0].Message) // its position is in a file that nobody sees
 	}
 	if !slices.EqualFunc(jobs, set.Jobs, admin.SameJob) {
-		return nil, errors.New("the file would give other jobs")
+		return nil, errors.New("the exported file would not reproduce the same jobs")
 	}
 	return text, nil
 }

@@ -20,11 +20,11 @@ type GraphCmd struct {
 	cmdutil.BackendFlags
 	Output string   `short:"o" enum:"table,wide,text,mermaid,json" default:"table" env:"BELFRY_OUTPUT" help:"Output format: ${enum}; text is the same as table."`
 	Files  []string `short:"f" name:"file" placeholder:"FILE|DIR" predictor:"file" help:"Read the jobs from these files or folders instead of the installation."`
-	Job    string   `arg:"" optional:"" help:"Only this job, the jobs above and below it, and the other needs of those below."`
+	Job    string   `arg:"" optional:"" help:"Only this job, its upstream and downstream jobs, and the other dependencies of those downstream."`
 }
 
 func (GraphCmd) Help() string {
-	return "Lists the jobs that have needs or are needed, each after its needs. Jobs of one step do not wait for each other. " +
+	return "Lists jobs in the order of their dependencies (the needs field). Jobs in the same step do not wait for each other. " +
 		"-o mermaid prints a flowchart, which GitHub and GitLab draw. With files, the command does not need Kafka.\n\n" +
 		"Examples:\n\n    belfry graph\n    belfry graph load\n    belfry graph -f jobs.d/ -o mermaid"
 }
@@ -59,7 +59,7 @@ func (c *GraphCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	names := g.Linked()
 	if c.Job != "" {
 		if g.Job(c.Job) == nil && len(g.Dependants(c.Job)) == 0 {
-			return cmdutil.NotFound("there is no job %q; \"belfry graph\" without a job shows all that have needs or are needed", c.Job)
+			return cmdutil.NotFound("there is no job %q; \"belfry graph\" without a job shows all dependencies", c.Job)
 		}
 		names, _ = g.Around(c.Job, math.MaxInt)
 	}
@@ -71,7 +71,7 @@ func (c *GraphCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		s.Progress.Stop()
 		_, err = fmt.Fprint(s.Out, a.mermaid())
 	default:
-		err = s.Table(a.table(g), "no job needs another")
+		err = s.Table(a.table(g), "no jobs have dependencies")
 	}
 	for _, cycle := range a.Cycles {
 		s.Note("a cycle: %s", strings.Join(cycle, " needs "))

@@ -77,7 +77,7 @@ func (c *ImportCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		s.Note("%s", note)
 	}
 	if len(c.Sources) == 0 && !c.UserCrontab {
-		s.Note("any worker of the cluster may run these jobs; with several hosts, bind them to theirs: belfry import --hosts NAME=/")
+		s.Note("any worker of the cluster may run these jobs. To tie them to the host that they came from, use: belfry import --hosts NAME=/")
 	}
 	left := 0
 	for _, e := range table.Entries {

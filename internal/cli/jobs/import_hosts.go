@@ -49,7 +49,7 @@ func (c *ImportCmd) wholeHost(s *cmdutil.Session, name string, tree importer.Tre
 	host := importer.NewHost(tree)
 	files := host.Files()
 	if _, err := tree.Stat("/etc"); err != nil && len(files) == 0 {
-		return importer.Table{}, 0, errors.New("it has no folder etc, so it is not the root of a host")
+		return importer.Table{}, 0, errors.New("no etc folder found, so this is not the root of a host")
 	}
 	zone, known := host.Zone()
 	table, err := importer.Read(files, c.options(s, name, zone, known))
@@ -62,7 +62,7 @@ func (c *ImportCmd) hosts(ctx context.Context, s *cmdutil.Session) (importer.Tab
 	for _, source := range c.Sources {
 		name, path := hostOf(source)
 		if _, twice := tables[name]; twice {
-			return importer.Table{}, 0, fmt.Errorf("two sources are the host %s; name them as in web1=%s", name, path)
+			return importer.Table{}, 0, fmt.Errorf("two sources have the same host name %s; name them as in web1=%s", name, path)
 		}
 		c.fileCount, c.byteCount = 0, 0
 		tree, err := c.openHost(ctx, path)
@@ -136,7 +136,7 @@ func (c *ImportCmd) timers(ctx context.Context, path string) (files []importer.F
 	for _, p := range paths {
 		f := host.Timer(p[len(root):])
 		if f.User = c.User; f.User == "" && strings.Contains(p, "/systemd/user/") {
-			f.LeftOut = "it is a timer of a user's own systemd; say whose with --user."
+			f.LeftOut = "it is a systemd user timer. Name its owner with --user."
 		}
 		files = append(files, f)
 	}

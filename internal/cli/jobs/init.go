@@ -47,7 +47,7 @@ func (c *InitCmd) Run(s *cmdutil.Session) error {
 	}
 	switch {
 	case !slices.Contains([]string{".yaml", ".yml"}, strings.ToLower(filepath.Ext(path))):
-		return cmdutil.UsageError(fmt.Errorf("%q is no folder, and the name of a job file ends in .yaml", path))
+		return cmdutil.UsageError(fmt.Errorf("%q is not a folder, and the name of a job file must end in .yaml", path))
 	case filepath.Base(path) == settings.DefaultFile:
 		return cmdutil.UsageError(fmt.Errorf("%s is the name of the settings file; choose another, such as %s", settings.DefaultFile, firstJobsFile))
 	}

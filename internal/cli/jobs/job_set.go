@@ -23,7 +23,7 @@ import (
 type jobSetFlags struct {
 	Files []string `short:"f" name:"file" required:"" placeholder:"FILE|DIR" predictor:"file" help:"Job files, or folders of them; - reads YAML or JSON from the standard input."`
 	Set   *string  `placeholder:"NAME" help:"Name these jobs as a set, so that --prune finds them from any folder. Use it in CI."`
-	Prune bool     `help:"Jobs of the set that are no longer in the files are deleted. Without --set, the absolute paths of the files and folders decide."`
+	Prune bool     `help:"Delete jobs of the set that are no longer in the files. Without --set, jobs are matched by the absolute paths of the files and folders."`
 
 	// skipped are the entries of the folders that read has left out.
 	skipped []app.Skipped
@@ -72,7 +72,7 @@ func (f *jobSetFlags) keepLegacyWindows(ctx context.Context, s *cmdutil.Session,
 	if len(kept) > 1 {
 		jobs += " and " + cmdutil.Counted(len(kept)-1, "other job")
 	}
-	s.Note("the stored catch_up.window of %s stays 1h, which is longer than start_deadline; state catch_up to choose it", jobs)
+	s.Note("the stored catch_up.window of %s stays 1h, which is longer than start_deadline. Set catch_up explicitly to choose the window", jobs)
 	return nil
 }
 
@@ -117,7 +117,7 @@ func (f *jobSetFlags) checkPrune(ctx context.Context, s *cmdutil.Session, from a
 // warnOfPaths says so if the paths decide what is pruned.
 func (f *jobSetFlags) warnOfPaths(s *cmdutil.Session) {
 	if f.Prune && f.Set == nil {
-		s.Note("warning: --prune goes by the absolute path; if that changes or other projects use it too, as in CI, add --set NAME")
+		s.Note("warning: --prune matches jobs by absolute path. If the path changes or other projects use it too, as in CI, add --set NAME")
 	}
 }
 
@@ -127,7 +127,7 @@ func ownerWords(o *admin.Owner) string {
 	if set := job.SetOf(o.Source); set != "" {
 		words = "the job of set " + set + " (" + filepath.Base(o.Source) + ")"
 	} else if o.Source == "" {
-		words = "a job that came from no file"
+		words = "a job that was not created from a file"
 	}
 	if o.AppliedBy != "" {
 		words += ", last written by " + o.AppliedBy
@@ -169,7 +169,7 @@ func noteEmptyLimits(s *cmdutil.Session, set *jobfile.Set) {
 	for i := range set.Jobs {
 		for _, d := range set.Doubts(&set.Jobs[i]) {
 			if d.Cause == jobfile.EmptyLimit {
-				s.Note(`warning: %s of %s is empty or zero, and limits nothing; "belfry validate" lists all such fields`, d.Field, set.Jobs[i].Name)
+				s.Note(`warning: %s of %s is empty or zero, so it has no effect; "belfry validate" lists all such fields`, d.Field, set.Jobs[i].Name)
 				return
 			}
 		}

@@ -18,7 +18,7 @@ type MuteCmd struct {
 }
 
 func (MuteCmd) Help() string {
-	return "A muted job keeps running, but its notices are only recorded. If it is still failing when the mute ends, its targets are told. " +
+	return "A muted job keeps running, but its notices are recorded instead of sent. If it is still failing when the mute ends, its targets are notified. " +
 		"An incident that was open before the mute is still resolved. " + cmdutil.BulkHelp + "\n\n" +
 		"Examples:\n\n    belfry mute backup --for 2h\n    belfry mute 'reports/*' --until monday\n    belfry mute backup --undo"
 }
@@ -39,7 +39,7 @@ func (c *MuteCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 			return cmdutil.JobResult{Result: "unmuted", Warnings: sent.Warnings, Text: name + " is not muted"}, err
 		})
 	case until.IsZero():
-		return cmdutil.UsageError(errors.New("a mute needs an end; use --for or --until"))
+		return cmdutil.UsageError(errors.New("a mute needs an end time; use --for or --until"))
 	}
 	return c.Act(ctx, s, "mute", func(k admin.Backend, j *admin.JobStatus) (cmdutil.JobResult, error) {
 		name := j.Job.Job.Name

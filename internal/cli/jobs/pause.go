@@ -13,7 +13,7 @@ import (
 // PauseCmd is "belfry pause".
 type PauseCmd struct {
 	cmdutil.JobTargets
-	Reason string `placeholder:"TEXT" help:"Say why; \"belfry show\" and the job's page show it."`
+	Reason string `placeholder:"TEXT" help:"Reason for the pause, shown by \"belfry show\" and on the job's page."`
 	untilFlags
 }
 

@@ -35,10 +35,10 @@ type PlanCmd struct {
 func (PlanCmd) Help() string {
 	return "Shows the old and new values of changed jobs, except those that may be secret, and whose jobs they would replace. " +
 		"It also shows how the due times would change: + for an added one, - for a removed one, ~ for a moved one, " +
-		"and the number per minute before and after. It warns if a renamed job could run beside its old self, " +
-		"and of runs that would be left waiting or lost. The command changes nothing. " +
-		"The exit code is 0 if nothing would change, and 6 otherwise.\n\n" +
-		"Examples:\n\n    belfry plan -f jobs.yaml\n    belfry plan -f jobs.d/ --set shop --prune --hours 168 -o json"
+		"and the number per minute before and after. It warns if a renamed job could overlap with a run under its old name, " +
+		"and about runs that would be left waiting or lost. The command changes nothing. " +
+		"The exit code is 0 if nothing would change, and 6 otherwise.\n\nExamples:\n\n    belfry plan -f jobs.yaml\n" +
+		"    belfry plan -f jobs.d/ --set shop --prune --hours 168 -o json"
 }
 
 // Validate is called by kong.
@@ -48,7 +48,7 @@ func (c *PlanCmd) Validate() error {
 		return fmt.Errorf("--hours must be from 1 to %d", most)
 	}
 	if c.Count < 0 {
-		return errors.New("-n must not be less than 0")
+		return errors.New("-n must not be negative")
 	}
 	c.Timezone = cmp.Or(tzdata.Spelling(c.Timezone), c.Timezone)
 	return checkZone(c.Timezone)
@@ -270,7 +270,7 @@ func (c *PlanCmd) showLoad(s *cmdutil.Session, a admin.Forecast, zone *time.Loca
 		at, n := side.load.Peak()
 		peak := "none"
 		if n > 0 {
-			peak = fmt.Sprintf("most %d at %s, %d in all", n, at.In(zone).Format("15:04"), side.load.Total())
+			peak = fmt.Sprintf("peak %d at %s, %d in total", n, at.In(zone).Format("15:04"), side.load.Total())
 		}
 		s.Printf("%s %s\n       %s\n", side.name, sparkline(side.load.Columns(minutes), highest), peak)
 	}

@@ -20,7 +20,7 @@ type policyCheckCmd struct {
 }
 
 func (policyCheckCmd) Help() string {
-	return "Says what a worker with --policy POLICY would do. The exit code is 1 if it would refuse a job. The command does not need Kafka.\n\n" +
+	return "Shows what a worker with --policy POLICY would do. The exit code is 1 if it would refuse a job. The command does not need Kafka.\n\n" +
 		"Examples:\n\n    belfry policy check worker-policy.yaml jobs.d/"
 }
 

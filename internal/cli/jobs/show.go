@@ -25,7 +25,7 @@ type ShowCmd struct {
 }
 
 func (ShowCmd) Help() string {
-	return "Says when the job runs, why its last run failed, what a run waits for and who paused it. " +
+	return "Shows when the job runs, why its last run failed, what a run waits for and who paused it. " +
 		"The definition and the latest runs follow.\n\n" +
 		"Examples:\n\n    belfry show backup\n    belfry show backup -o json"
 }

@@ -13,12 +13,12 @@ import (
 // SkipCmd is "belfry skip".
 type SkipCmd struct {
 	cmdutil.JobTargets
-	Undo bool `help:"Let the due time run after all."`
+	Undo bool `help:"Undo the skip, so that the job runs as scheduled."`
 }
 
 func (SkipCmd) Help() string {
-	return "Skips only the next due time, and prints it. Until that time has passed, repeating the command skips no further one. " +
-		"Jobs that need this one treat it like a due time during a pause. " + cmdutil.BulkHelp + "\n\n" +
+	return "Skips only the next due time, and prints it. Until that time has passed, repeating the command does not skip another. " +
+		"Jobs that depend on this one treat it like a due time during a pause. " + cmdutil.BulkHelp + "\n\n" +
 		"Examples:\n\n    belfry skip backup\n    belfry skip backup --undo\n    belfry skip 'reports/*'"
 }
 

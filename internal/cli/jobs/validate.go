@@ -22,17 +22,18 @@ type ValidateCmd struct {
 	Strict   bool             `help:"Treat lints as errors, except for the advisory ones that docs/reference/lints.md lists."`
 	FailOn   []lint.Code      `placeholder:"CODE" help:"Treat these lints as errors, such as BF026,BF028."`
 	At       cmdutil.TimeFlag `placeholder:"TIME" help:"Check as of this local time instead of now, such as 2026-03-29."`
-	External []string         `placeholder:"NAME" help:"Jobs outside of these files that they may need. * stands for any text."`
+	External []string         `placeholder:"NAME" help:"Jobs defined elsewhere that these files may depend on. * matches any text."`
 	Files    []string         `arg:"" name:"file" predictor:"file" help:"Job files or folders of job files. They are checked together."`
 }
 
 func (ValidateCmd) Help() string {
-	return "Reports every error in every file with its line and column. Lints warn about valid jobs that are probably not meant: traps in cron's language, " +
-		"effects of clock changes, limits that contradict each other. docs/reference/lints.md explains each lint by its code. A job can silence one " +
-		"with lint_ignore and a reason. The exit code is 2 if there is an error, or a lint that --strict or --fail-on covers. The command does not need Kafka, " +
-		"so a need must name a job of the files or of --external; plan and apply also know the installation's jobs.\n\n" +
-		"Examples:\n\n    belfry validate jobs.yaml\n    belfry validate jobs.d/ --strict -o json\n    belfry validate jobs.d/ --external 'etl/*'\n" +
-		"    belfry validate jobs.yaml -o sarif > belfry.sarif"
+	return "Reports every error in every file with its line and column. " +
+		"Lints warn about likely mistakes in valid jobs: pitfalls of cron syntax, daylight saving time changes, " +
+		"and limits that contradict each other. docs/reference/lints.md explains each lint by its code. " +
+		"A job can silence one with lint_ignore and a reason. The exit code is 2 if there is an error, or a lint that --strict or --fail-on covers. " +
+		"The command does not need Kafka, so each dependency must name a job of the files or of --external; " +
+		"plan and apply also know the installation's jobs.\n\nExamples:\n\n    belfry validate jobs.yaml\n    belfry validate jobs.d/ --strict -o json\n" +
+		"    belfry validate jobs.d/ --external 'etl/*'\n    belfry validate jobs.yaml -o sarif > belfry.sarif"
 }
 
 // heapGrowth is how much the heap may grow before the next garbage collection,
@@ -153,7 +154,7 @@ func readFiles(ctx context.Context, s *cmdutil.Session, paths []string) (app.Fil
 		s.Note("skipped %s: %s", e.Name, e.Why)
 	}
 	if files.MoreSkipped > 0 {
-		s.Note("skipped %d more that are no job files", files.MoreSkipped)
+		s.Note("skipped %d more that are not job files", files.MoreSkipped)
 	}
 	if err != nil && ctx.Err() == nil {
 		err = cmdutil.UsageError(err)

@@ -16,14 +16,14 @@ import (
 type commandFlags struct {
 	ruleFlags
 	Limits        string   `enum:"required,best_effort" default:"best_effort" env:"BELFRY_LIMITS" help:"What to do on a host that cannot limit commands: required refuses to start, best_effort runs them without limits."`
-	CPUs          float64  `name:"cpus" placeholder:"N" env:"BELFRY_CPUS" help:"Processors that runs may count for together (default: those of the host)."`
-	Memory        string   `placeholder:"SIZE" env:"BELFRY_MEMORY" help:"Memory that runs may count for together, such as 12Gi (default: no limit)."`
-	RunCPU        float64  `name:"run-cpu" placeholder:"N" env:"BELFRY_RUN_CPU" help:"Share of a run, in processors, if its job sets none."`
-	RunMemory     string   `placeholder:"SIZE" env:"BELFRY_RUN_MEMORY" help:"Most memory of a run, such as 512Mi, if its job sets none."`
-	RunPids       int      `placeholder:"N" env:"BELFRY_RUN_PIDS" help:"Most processes of a run, if its job sets none."`
-	RunDisk       string   `placeholder:"SIZE" env:"BELFRY_RUN_DISK" help:"Largest file that a run may write, if its job sets none."`
-	MaxOutput     string   `placeholder:"SIZE" env:"BELFRY_MAX_OUTPUT" help:"Most output that an attempt keeps, whatever its job's output_limit says (default: 64Mi)."`
-	SecretsDir    string   `placeholder:"DIR" env:"BELFRY_SECRETS_DIR" help:"Folder with the values of secrets: that of db/password is in DIR/db/password."`
+	CPUs          float64  `name:"cpus" placeholder:"N" env:"BELFRY_CPUS" help:"Total CPUs that runs can reserve (default: all CPUs of the host)."`
+	Memory        string   `placeholder:"SIZE" env:"BELFRY_MEMORY" help:"Total memory that runs can reserve, such as 12Gi (default: no limit)."`
+	RunCPU        float64  `name:"run-cpu" placeholder:"N" env:"BELFRY_RUN_CPU" help:"Default CPU share of a run, in CPUs."`
+	RunMemory     string   `placeholder:"SIZE" env:"BELFRY_RUN_MEMORY" help:"Default memory limit of a run, such as 512Mi."`
+	RunPids       int      `placeholder:"N" env:"BELFRY_RUN_PIDS" help:"Default limit on the number of processes of a run."`
+	RunDisk       string   `placeholder:"SIZE" env:"BELFRY_RUN_DISK" help:"Default limit on the size of a file that a run writes."`
+	MaxOutput     string   `placeholder:"SIZE" env:"BELFRY_MAX_OUTPUT" help:"Maximum output kept per attempt, even if the job's output_limit is higher (default: 64Mi)."`
+	SecretsDir    string   `placeholder:"DIR" env:"BELFRY_SECRETS_DIR" help:"Folder with secrets. The secret db/password is read from DIR/db/password."`
 	SecretsHelper []string `placeholder:"ARG" env:"BELFRY_SECRETS_HELPER" help:"Program, with arguments, that gets the name of a secret and prints its value."`
 }
 
@@ -52,7 +52,7 @@ func (f *commandFlags) commands(s *cmdutil.Session) (app.Commands, error) {
 		}
 	}
 	if f.MaxOutput != "" && c.MaxOutput < job.DefaultOutputLimit {
-		return c, fmt.Errorf("--max-output: %s is less than %s, which every job keeps", f.MaxOutput, job.DefaultOutputLimit)
+		return c, fmt.Errorf("--max-output: %s is less than the minimum of %s", f.MaxOutput, job.DefaultOutputLimit)
 	}
 	if min(f.CPUs, f.RunCPU, float64(f.RunPids)) < 0 {
 		return c, fmt.Errorf("--cpus %v, --run-cpu %v and --run-pids %d: none may be negative", f.CPUs, f.RunCPU, f.RunPids)

@@ -12,7 +12,7 @@ import (
 
 // containerFlags say how a worker runs containers.
 type containerFlags struct {
-	ContainerSocket string `placeholder:"FILE" predictor:"file" env:"BELFRY_CONTAINER_SOCKET" help:"Take jobs with \"isolation: container\", and run them through this socket of Docker or Podman, such as /run/docker.sock."`
+	ContainerSocket string `placeholder:"FILE" predictor:"file" env:"BELFRY_CONTAINER_SOCKET" help:"Run jobs with \"isolation: container\" through this Docker or Podman socket, such as /run/docker.sock."`
 }
 
 // containers returns the settings of containers, which have the defaults and rights of commands.

@@ -23,7 +23,7 @@ import (
 // hostsFlags are the flags with which up lets hosts join.
 type hostsFlags struct {
 	HostsListen    string   `placeholder:"HOST:PORT" env:"BELFRY_HOSTS_LISTEN" help:"Let the hosts of \"belfry host add\" connect here, with mutual TLS, such as :9397."`
-	HostsAdvertise []string `placeholder:"HOST[:PORT]" env:"BELFRY_HOSTS_ADVERTISE" help:"Address by which hosts reach --hosts-listen (default: that one, or this host's name and addresses)."`
+	HostsAdvertise []string `placeholder:"HOST[:PORT]" env:"BELFRY_HOSTS_ADVERTISE" help:"Address by which hosts reach --hosts-listen (default: the listen address, or this host's name and addresses)."`
 }
 
 func (f *hostsFlags) hosts() app.HostsOptions {
@@ -92,16 +92,16 @@ func (c *WorkerCmd) join(s *cmdutil.Session) (*host.File, error) {
 		return nil, err
 	}
 	if c.Cluster != "" && c.Cluster != f.Cluster {
-		return nil, fmt.Errorf("--cluster is %s, but the join file is for %s; leave it out", c.Cluster, f.Cluster)
+		return nil, fmt.Errorf("--cluster is %s, but the join file is for %s; remove --cluster", c.Cluster, f.Cluster)
 	}
 	if c.Name != "" && c.Name != f.Name {
-		s.Log.Info("the join file decides the worker's name", "name", f.Name, "ignored", c.Name)
+		s.Log.Info("--name is ignored, because the join file sets the worker's name", "name", f.Name, "ignored", c.Name)
 	}
 	if why := settings.Readable(c.Join); why != "" {
 		s.Log.Warn("unsafe setting", "what", fmt.Sprintf("join: %[1]s %[2]s: chmod 600 %[1]s", c.Join, why))
 	}
 	if err := cmdutil.LockMemory(); err != nil {
-		s.Log.Warn("the commands of this user can read the credential", "error", err)
+		s.Log.Warn("jobs that run as this user can read the credential", "error", err)
 	}
 	labels := map[string]string{host.Label: f.Name}
 	maps.Copy(labels, f.Labels)

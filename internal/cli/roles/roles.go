@@ -22,7 +22,7 @@ import (
 
 // role contains the settings that schedulers and workers share.
 type role struct {
-	Name         string `placeholder:"NAME" env:"BELFRY_NAME" help:"Name of this member; it must be unique and the same after a restart (default: derived from the host's name)."`
+	Name         string `placeholder:"NAME" env:"BELFRY_NAME" help:"Name of this process. It must be unique and stay the same after a restart (default: derived from the host's name)."`
 	CreateTopics bool   `negatable:"" default:"true" env:"BELFRY_CREATE_TOPICS" help:"Create missing topics."`
 	Shards       int32  `placeholder:"N" env:"BELFRY_SHARDS" help:"Number of shards for new topics; it cannot change later (default 8)."`
 	MetricsAddr  string `placeholder:"HOST:PORT" env:"BELFRY_METRICS_ADDR" help:"Serve /metrics, /healthz and /readyz at this address."`
@@ -77,7 +77,7 @@ func (r *role) claimName(base string) (release func(), err error) {
 		}
 		_ = f.Close() // nothing was written to it
 	}
-	return nil, fmt.Errorf("choosing a name: %d members already run on this host; set one with --name", most)
+	return nil, fmt.Errorf("choosing a name: %d Belfry processes are already running on this host; set one with --name", most)
 }
 
 // jobPaths are the values of --jobs.
@@ -116,9 +116,9 @@ func (f *leadFlag) Validate() error {
 // slotFlags contains the flags that say how many runs a worker takes, and which.
 type slotFlags struct {
 	Slots      int           `default:"${slots=8}" env:"BELFRY_SLOTS" help:"How many first attempts may run at a time."`
-	RetrySlots int           `default:"${retry_slots=2}" env:"BELFRY_RETRY_SLOTS" help:"How many retries may run at a time, in addition."`
-	HeavySlots int           `default:"${heavy_slots=2}" env:"BELFRY_HEAVY_SLOTS" help:"How many runs of jobs with \"class: heavy\" may run at a time, in addition; with 0 they take the other slots."`
-	CallSlots  int           `default:"${call_slots=2000}" env:"BELFRY_CALL_SLOTS" help:"How many HTTP calls, Kafka messages and Kubernetes Jobs may be under way at a time, in addition; with 0 they take the other slots."`
+	RetrySlots int           `default:"${retry_slots=2}" env:"BELFRY_RETRY_SLOTS" help:"How many retries may run at a time, in addition to --slots."`
+	HeavySlots int           `default:"${heavy_slots=2}" env:"BELFRY_HEAVY_SLOTS" help:"How many runs of jobs with \"class: heavy\" may run at a time, in addition to --slots. With 0, they share the other slots."`
+	CallSlots  int           `default:"${call_slots=2000}" env:"BELFRY_CALL_SLOTS" help:"How many HTTP calls, Kafka messages and Kubernetes Jobs may run at a time, in addition to --slots. With 0, they share the other slots."`
 	Label      []string      `placeholder:"NAME=VALUE" env:"BELFRY_LABEL" help:"Label for the runs_on of jobs; repeat the flag or use commas for several."`
 	Drain      time.Duration `default:"30s" env:"BELFRY_DRAIN" help:"How long running commands may continue when the worker is stopped."`
 

@@ -15,7 +15,7 @@ import (
 // ruleFlags say which runs a worker refuses.
 type ruleFlags struct {
 	TrustedKeys     []string `placeholder:"FILE" env:"BELFRY_TRUSTED_KEYS" help:"Only run jobs that the holder of one of these public keys has signed. FILE@2027-06-30 trusts a key until that day."`
-	SignedPerMinute int      `default:"600" placeholder:"N" env:"BELFRY_SIGNED_PER_MINUTE" help:"With trusted keys: most runs of a job that may start within a minute (default: 600)."`
+	SignedPerMinute int      `default:"600" placeholder:"N" env:"BELFRY_SIGNED_PER_MINUTE" help:"With trusted keys: maximum number of runs of a job that may start within a minute (default: 600)."`
 	Policy          string   `placeholder:"FILE" predictor:"file" env:"BELFRY_POLICY" help:"Only run jobs that the rules in this file allow."`
 }
 

@@ -29,7 +29,7 @@ type SchedulerCmd struct {
 }
 
 func (SchedulerCmd) Help() string {
-	return "Any number of schedulers share the work. When one ends, the others take over its shards.\n\n" +
+	return "Any number of schedulers share the work. When one stops, the others take over its jobs.\n\n" +
 		"Examples:\n\n    belfry scheduler --brokers kafka-1:9092,kafka-2:9092 --jobs /etc/belfry/jobs.d"
 }
 

@@ -17,7 +17,7 @@ import (
 
 // BackfillCmd is "belfry backfill".
 type BackfillCmd struct {
-	Start  backfillStartCmd  `cmd:"" default:"withargs" help:"Run due times of the past."`
+	Start  backfillStartCmd  `cmd:"" default:"withargs" help:"Run a job for a period in the past."`
 	List   backfillListCmd   `cmd:"" help:"List the backfills in progress."`
 	Pause  backfillPauseCmd  `cmd:"" help:"Pause a backfill."`
 	Resume backfillResumeCmd `cmd:"" help:"Resume a backfill."`
@@ -27,8 +27,8 @@ type BackfillCmd struct {
 func (BackfillCmd) Help() string {
 	return "The word start can be left out. \"belfry help backfill start\" says more about its flags:\n\n" +
 		"    --from TIME, --to TIME   the period; both ends are included\n" +
-		"    --only-missed            leave out what has succeeded or is under way\n" +
-		"    --downstream             also run the due times of other jobs that need these\n" +
+		"    --only-missed            leave out what has succeeded or is in progress\n" +
+		"    --downstream             also run the due times of other jobs that depend on these\n" +
 		"    --ignore-needs           do not wait for other jobs\n" +
 		"    --param NAME=VALUE       set a parameter\n" +
 		"    --parallel N             unfinished runs of each job (4)\n" +
@@ -39,10 +39,10 @@ type backfillStartCmd struct {
 	cmdutil.BackendFlags
 	cmdutil.OutputFlag
 	Jobs       []string `arg:"" name:"job" help:"Names of the jobs. Times are read in the zone of the first."`
-	From       string   `required:"" placeholder:"TIME" help:"The first day or instant: 2026-11-01, \"2026-11-01 06:00\" or yesterday in the job's time zone, \"6h ago\", or 2026-11-01T06:00:00Z."`
-	To         string   `required:"" placeholder:"TIME" help:"The last day or instant, which is included, or now."`
+	From       string   `required:"" placeholder:"TIME" help:"The first day or time: 2026-11-01, \"2026-11-01 06:00\" or yesterday in the job's time zone, \"6h ago\", or 2026-11-01T06:00:00Z."`
+	To         string   `required:"" placeholder:"TIME" help:"The last day or time, which is included, or now."`
 	OnlyMissed bool     `name:"only-missed" help:"Leave out due times that have a successful or unfinished run."`
-	Parallel   int      `default:"4" help:"How many of its runs may be unfinished at a time, at most 20."`
+	Parallel   int      `default:"4" help:"How many runs may be unfinished at a time, at most 20."`
 	DryRun     bool     `name:"dry-run" help:"Only show what would run."`
 	Follow     bool     `short:"f" help:"Show each run as it ends; the exit code is 5 unless all succeed."`
 
@@ -179,7 +179,7 @@ func (c *backfillListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		id, done := cmp.Or(b.Chain, &run.Chain{ID: b.ID}).ID, fmt.Sprintf("%d of %d", b.Begun-b.Unfinished(), b.Total)
 		t.Add(b.ID, b.Job, b.From, b.To, b.Parallel, b.Phase, b.Through, b.Begun, b.Succeeded, b.Failed, b.Other, b.By, done, render.Abbreviate(fmt.Sprintf("%.8s", id), id))
 		if b.Blocked > 0 {
-			blocked = append(blocked, fmt.Sprintf(`%s has done %s, and has %s blocked by %s; "belfry explain %[1]s" says why, and "belfry cancel %.8[5]s" ends the chain`,
+			blocked = append(blocked, fmt.Sprintf(`%s has finished %s, and has %s blocked by %s; "belfry explain %[1]s" says why, and "belfry cancel %.8[5]s" cancels the chain`,
 				b.Job, done, cmdutil.Counted(b.Blocked, "run"), cmp.Or(strings.Join(b.BlockedBy, ", "), "another job"), id))
 		}
 	}
@@ -190,7 +190,7 @@ func (c *backfillListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 // backfillStep contains what pause, resume and cancel have in common.
 type backfillStep struct {
 	cmdutil.BackendFlags
-	Job string `arg:"" name:"job-or-chain" help:"Name of the job; or by itself the ID of a chain, for all its steps."`
+	Job string `arg:"" name:"job-or-chain" help:"Name of the job, or only the ID of a chain to select all its steps."`
 	ID  string `arg:"" optional:"" name:"backfill" help:"ID of the backfill, or its first characters."`
 }
 
@@ -224,7 +224,7 @@ func (c *backfillStep) do(ctx context.Context, s *cmdutil.Session, step admin.Ba
 	}
 	s.Printf("backfill %s of %s %s\n", id, c.Job, said)
 	for i := range sent.Downstream {
-		s.Note("that includes %s, which is part of its chain", sent.Downstream[i].Job)
+		s.Note("this includes %s, which is part of the same chain", sent.Downstream[i].Job)
 	}
 	return nil
 }

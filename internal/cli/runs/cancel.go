@@ -26,9 +26,9 @@ type CancelCmd struct {
 
 func (CancelCmd) Help() string {
 	return "If the run has started, its command gets SIGTERM, and SIGKILL after 10 s. If it has not, it will not start. " +
-		"This also works after its job was deleted. The ID of a chain, a backfill or a repair ends all its steps.\n\n" +
-		"--job ends a backlog: it cancels the job's runs that are waiting to start, including requested runs and retries. " +
-		"Running commands, backfills and later due times go on.\n\n" +
+		"This also works after its job was deleted. The ID of a chain, a backfill or a repair cancels all its steps.\n\n" +
+		"--job clears a backlog: it cancels the job's runs that are waiting to start, including requested runs and retries. " +
+		"Running commands, backfills and later due times are not affected.\n\n" +
 		"Examples:\n\n    belfry cancel 3f2a9c1e\n    belfry cancel --job import"
 }
 
@@ -94,12 +94,12 @@ func cancelNote(r *ledger.Run, a *job.Action) string {
 	switch {
 	case stop == nil:
 	case r.State == run.StateStarted && again:
-		return "it ends when its worker has stopped it; if that worker is gone, the next one does"
+		return "the run ends when its worker has stopped it. If that worker is gone, the next worker stops it"
 	case r.State != run.StateWaiting || len(r.Attempts) == 0 || !run.Reason(r.Reason).LacksWorker():
 	case again:
-		return "the run ends now, but no worker has stopped its work; do that with: " + stop(a, string(r.ID))
+		return "the run is cancelled, but its work may still be running. Stop it with: " + stop(a, string(r.ID))
 	default:
-		return "if it has started, it goes on until a worker of " + r.Cluster + " is there to stop it; a second cancel ends the run without stopping its work"
+		return "if the run has started, it continues until a worker of " + r.Cluster + " is available to stop it. Cancel again to end the run without stopping its work"
 	}
 	return ""
 }

@@ -16,7 +16,7 @@ func TestCancelNote(t *testing.T) {
 	require.Empty(t, cancelNote(r, pod), "it has never started")
 	r.Attempts = []ledger.Attempt{{Number: 1, State: run.StateQueued}}
 	require.Empty(t, cancelNote(r, &job.Action{}))
-	require.Contains(t, cancelNote(r, pod), "until a worker of a is there")
+	require.Contains(t, cancelNote(r, pod), "until a worker of a is available")
 	r.Notes = []ledger.Note{{Type: run.EventRecalling, Reason: run.ReasonCancelled}}
 	require.Contains(t, cancelNote(r, pod), "kubectl delete job --namespace db --selector belfry/run=r1")
 }

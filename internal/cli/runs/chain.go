@@ -14,8 +14,8 @@ import (
 
 // needsFlags are the flags for admin.NeedsOptions.
 type needsFlags struct {
-	Downstream  bool `help:"Include all jobs that need this one, directly or not. They wait for the new results."`
-	IgnoreNeeds bool `help:"Do not wait for the jobs that this one needs; their outputs are not set."`
+	Downstream  bool `help:"Include all jobs that depend on this one, directly or indirectly. They wait for the new results."`
+	IgnoreNeeds bool `help:"Do not wait for the job's dependencies. Their outputs are not set."`
 }
 
 // latestHeld returns the latest verdict whose run is blocked, or is lost and not repaired, or else the latest

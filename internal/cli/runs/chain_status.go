@@ -25,7 +25,7 @@ type ChainCmd struct {
 
 func (ChainCmd) Help() string {
 	return "\"belfry run --downstream\", \"belfry backfill\" and \"belfry repair\" print the ID of their chain. " +
-		"\"belfry cancel\" with that ID ends all its steps. See docs/jobs/chains.md.\n\n" +
+		"\"belfry cancel\" with that ID cancels all its steps. See docs/jobs/chains.md.\n\n" +
 		"Examples:\n\n    belfry chain 7c0e41d2\n    belfry chain 7c0e41d2 --follow"
 }
 
@@ -52,7 +52,7 @@ func (c *ChainCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		t.Add(step.Job, render.Wording{Piped: step.State, Shown: step.State.Words()}, step.Text())
 	}
 	defer s.Note("%s", chainLine(&status))
-	return s.Table(t, "it has no steps")
+	return s.Table(t, "the chain has no steps")
 }
 
 func chainLine(status *chain.Status) string {
@@ -75,7 +75,7 @@ func watchChain(ctx context.Context, from admin.Backend, id string, out outputPr
 	w, s := chainWatcher{from, out, map[run.ID]bool{}}, out.s
 	defer func() {
 		if ctx.Err() != nil {
-			s.Note(`the chain goes on; "belfry chain %.8[1]s --follow" follows it, "belfry cancel %.8[1]s" ends it`, id)
+			s.Note(`the chain is still running. Follow it with "belfry chain %.8[1]s --follow", or stop it with "belfry cancel %.8[1]s"`, id)
 		}
 	}()
 	line, changed := "", time.Now()

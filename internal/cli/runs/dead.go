@@ -47,7 +47,7 @@ func (c *deadListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	if page.Next != "" {
-		defer s.CutNote(len(page.Letters), "dead letters", "--job and --cluster select fewer")
+		defer s.CutNote(len(page.Letters), "dead letters", "use --job or --cluster to narrow the list")
 	}
 	letters := page.Letters
 	slices.Reverse(letters)

@@ -14,9 +14,9 @@ import (
 // deadRuns selects dead runs by their IDs or their jobs.
 type deadRuns struct {
 	cmdutil.BackendFlags
-	Runs     []string `arg:"" optional:"" name:"run-or-job" help:"IDs of runs or their first characters; IDs of other letters; or names of jobs or patterns, for all their open dead letters."`
+	Runs     []string `arg:"" optional:"" name:"run-or-job" help:"IDs of runs or their first characters; IDs of other dead letters; or names of jobs or patterns, for all their open dead letters."`
 	All      bool     `help:"With --job: the same as naming the job."`
-	Job      string   `placeholder:"NAME" help:"The job of --all."`
+	Job      string   `placeholder:"NAME" help:"The job that --all applies to."`
 	TimerKey string   `placeholder:"KEY" help:"Only those of the timer with this key."`
 	Reason   string   `placeholder:"TEXT" help:"Only those whose reason contains this text."`
 	cmdutil.BulkFlags
@@ -154,5 +154,5 @@ func (c *deadRuns) noneOpen(arg string) error {
 	if c.Reason != "" {
 		return cmdutil.NotFound(`%s no open dead letters with the reason %q, so nothing was done; "belfry dead list -o json" shows the reasons`, whose, c.Reason)
 	}
-	return cmdutil.NotFound("%s no dead runs that were neither requeued nor discarded, so nothing was done; \"belfry dead list\" shows those of all jobs", whose)
+	return cmdutil.NotFound("%s no open dead letters, so nothing was done; \"belfry dead list\" shows those of all jobs", whose)
 }

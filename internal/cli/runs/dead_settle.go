@@ -22,16 +22,16 @@ type deadRequeueCmd struct {
 	To    string `placeholder:"JOB" help:"Give refused or deleted timers to this job, as after a rename." xor:"again"`
 
 	ResendTimers bool `help:"Also set the refused and deleted timers of the named jobs again; --to and --timer-key imply it."`
-	IgnoreNeeds  bool `help:"Do not wait for the jobs that the run's job needs; their outputs are not set."`
+	IgnoreNeeds  bool `help:"Do not wait for the job's dependencies. Their outputs are not set."`
 }
 
 func (deadRequeueCmd) Help() string {
-	return "Requeueing creates a new run with the old due time and all attempts. It uses the job's current definition, unless the dead run was a replay. " +
+	return "Requeueing creates a new run with the old due time and a fresh set of attempts. It uses the job's current definition, unless the dead run was a replay. " +
 		"It keeps the run's parameters. It keeps the variables of \"belfry run --env\"; that needs the role editor, and is refused once Kafka has deleted the request, after 7 days. " +
-		"A timer that was refused, or deleted with its job, is set again if you name its letter, or its job with --resend-timers; a pattern leaves it out. " +
-		"Each dead run is requeued once, also if several people ask. " +
+		"A timer that was refused, or deleted with its job, is set again if you name its dead letter, or its job with --resend-timers; a pattern leaves it out. " +
+		"Each dead run is requeued once, even if several people ask. " +
 		"If the scheduler skips the new run, for example because the job has its maximum of unfinished runs, " +
-		"the letter stays open and the exit code is 1; repeat the command later. " + cmdutil.BulkHelp + "\n\n" +
+		"the dead letter stays open and the exit code is 1; repeat the command later. " + cmdutil.BulkHelp + "\n\n" +
 		"Examples:\n\n    belfry dead requeue 3f2a9c1e\n    belfry dead requeue backup\n    belfry dead requeue --label team=data --dry-run"
 }
 
@@ -97,7 +97,7 @@ func requeueResult(r *admin.DeadRequest) (result, text string) {
 	case r.Decided.State == run.StateSkipped:
 		return "skipped", "is not requeued: " + run.Words(r.Decided.Reason)
 	case r.Decided.AwaitsNeeds():
-		return "requeued", fmt.Sprintf("is requeued as %s%s, which waits for its needs", r.Run, inherited(r))
+		return "requeued", fmt.Sprintf("is requeued as %s%s, which waits for its dependencies", r.Run, inherited(r))
 	}
 	return "requeued", fmt.Sprintf("is queued again as %s%s", r.Run, inherited(r))
 }
@@ -105,7 +105,7 @@ func requeueResult(r *admin.DeadRequest) (result, text string) {
 type deadDiscardCmd struct{ deadRuns }
 
 func (deadDiscardCmd) Help() string {
-	return "The run stays in the ledger, marked as discarded, but \"belfry dead list\" no longer shows it. " + cmdutil.BulkHelp + "\n\n" +
+	return "The run stays in the history, marked as discarded, but \"belfry dead list\" no longer shows it. " + cmdutil.BulkHelp + "\n\n" +
 		"Examples:\n\n    belfry dead discard 3f2a9c1e\n    belfry dead discard backup\n    belfry dead discard 'reports/*'"
 }
 
@@ -141,7 +141,7 @@ func (c *deadDiscardCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		case r.Err != nil:
 			return "refused", "is not discarded: " + r.Why()
 		case r.Decided == nil && r.Letter.Run != nil:
-			return "requested", "is to be discarded; " + undecided
+			return "requested", "will be discarded; " + undecided
 		}
 		return "discarded", "is discarded"
 	}))
@@ -151,7 +151,7 @@ const (
 	// decisionWait is how long to wait for a shard's decision. It covers a take-over.
 	decisionWait = 10 * time.Second
 	// undecided is printed about a request when that time is up.
-	undecided = "no scheduler has decided yet"
+	undecided = "no scheduler has processed the request yet"
 )
 
 // inherited says what the new run keeps of the dead one, or returns "".

@@ -17,9 +17,9 @@ type DismissCmd struct {
 }
 
 func (DismissCmd) Help() string {
-	return "A due time that was lost by a need keeps its job blocked until it is repaired. Dismiss the lost due times if you do not want them to run. " +
-		"They stay skipped and release no other job, and a repair or a backfill can still run them. Runs that still wait are ended by \"belfry cancel\".\n\n" +
-		"Examples:\n\n    belfry dismiss report\n    belfry dismiss 'etl/*'"
+	return "A run that was skipped because of a dependency is a lost due time. Its job shows as blocked until you repair or dismiss it. " +
+		"Dismiss it if you do not want it to run. It stays skipped and does not unblock other jobs, and a repair or a backfill can still run it. " +
+		"Use \"belfry cancel\" for runs that are still waiting.\n\nExamples:\n\n    belfry dismiss report\n    belfry dismiss 'etl/*'"
 }
 
 // Run dismisses the lost due times of each job.
@@ -42,7 +42,7 @@ func (c *DismissCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return j.Blocked == nil || !admin.Selector{Names: c.Jobs}.Match(&j.Job.Job)
 	})
 	if len(jobs) == 0 {
-		s.Printf("no due time is lost\n")
+		s.Printf("there are no lost due times to dismiss\n")
 	}
 	for i := range jobs {
 		if err := dismiss(ctx, s, k, jobs[i].Job.Job.Name, jobs[i].Blocked); err != nil {
@@ -55,7 +55,7 @@ func (c *DismissCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 // dismiss sends the request for one job, and waits for the shard's decision.
 func dismiss(ctx context.Context, s *cmdutil.Session, k admin.Backend, name string, b *jobstate.Blocked) error {
 	if b.Waiting > 0 {
-		s.Note("%s still has %s; \"belfry cancel --job %[1]s\" ends those that wait", name, cmdutil.Counted(b.Waiting, "blocked run"))
+		s.Note("%s still has %s; \"belfry cancel --job %[1]s\" cancels the waiting ones", name, cmdutil.Counted(b.Waiting, "blocked run"))
 	}
 	if b.LastLost == "" {
 		return nil

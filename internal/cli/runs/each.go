@@ -103,7 +103,7 @@ func (p *outputPrinter) showHost(ctx context.Context, from admin.Inspector, c *a
 func (p *outputPrinter) showHosts(ctx context.Context, from admin.Inspector, r admin.RunRef, attempt int) error {
 	v, err := verdictOf(ctx, from, r)
 	if err == nil && len(v.Hosts) == 0 {
-		return cmdutil.NotFound("the ledger no longer has the hosts of %s", render.Short(r.ID))
+		return cmdutil.NotFound("the history no longer has the hosts of %s", render.Short(r.ID))
 	}
 	for i := 0; err == nil && i < len(v.Hosts); i++ {
 		err = p.showHost(ctx, from, &v.Hosts[i], attempt, false)

@@ -29,15 +29,15 @@ type ExplainCmd struct {
 
 func (ExplainCmd) Help() string {
 	return "Lists each due time with its run, or with the reason why there is none. A run that has not started says what it waits for. " +
-		"If a run waits for its needs or was skipped because of one, explain follows the chain to the cause and says what you can do; " +
-		"a list does so for the latest such run.\n\n" +
-		"Examples:\n\n    belfry explain backup\n    belfry explain 3f9a2c41\n    belfry explain backup --at 03:00\n    belfry explain backup --since 168h -o json"
+		"If a run waits for its dependencies or was skipped because of one, explain follows the chain to the cause and says what you can do. " +
+		"In a list, it does so for the latest such run.\n\nExamples:\n\n    belfry explain backup\n    belfry explain 3f9a2c41\n" +
+		"    belfry explain backup --at 03:00\n    belfry explain backup --since 168h -o json"
 }
 
 // Validate is called by kong.
 func (c *ExplainCmd) Validate() error {
 	if c.Limit < 0 {
-		return errors.New("--limit must not be less than 0")
+		return errors.New("--limit must not be negative")
 	}
 	return nil
 }
@@ -273,7 +273,7 @@ func words(v *admin.Verdict, x *admin.Explained, zone *time.Location) (became, b
 		case v.Wait != nil:
 			return became, v.Wait.Text
 		case v.Entry.Run.IsParent() && !v.Entry.Run.Ended():
-			return became, "it ends with the last of its hosts: " + ledger.HostList(v.Entry.Run.Hosts)
+			return became, "waiting for all its hosts to finish: " + ledger.HostList(v.Entry.Run.Hosts)
 		case because != "":
 			return became, because
 		case v.Entry.Run.TimerKey != "" && v.Entry.Run.Trigger == run.TriggerManual:
@@ -281,8 +281,8 @@ func words(v *admin.Verdict, x *admin.Explained, zone *time.Location) (became, b
 		}
 		return became, map[run.Trigger]string{
 			run.TriggerCatchUp: "caught up later, because no scheduler was running at that time",
-			run.TriggerManual:  "somebody requested it",
-			run.TriggerRequeue: "somebody requeued it",
+			run.TriggerManual:  "started on request",
+			run.TriggerRequeue: "requeued from a dead letter",
 		}[v.Entry.Run.Trigger]
 	}
 	switch v.Fate {
@@ -294,9 +294,9 @@ func words(v *admin.Verdict, x *admin.Explained, zone *time.Location) (became, b
 		return "unrecorded", whyForgotten(v.Gap)
 	case admin.Undecided:
 		if x.Postponed {
-			return became, "postponed until fewer of the job's runs wait"
+			return became, "postponed until the job has fewer waiting runs"
 		}
-		return became, "no scheduler has decided it yet; \"belfry members\" shows the live ones"
+		return became, `no scheduler has processed this due time yet. Check that one is running with "belfry members"`
 	case admin.SetAside:
 		return "undecided", cmdutil.SetAside(x.Job, x.Aside)
 	case admin.Skipped:
@@ -307,11 +307,11 @@ func words(v *admin.Verdict, x *admin.Explained, zone *time.Location) (became, b
 func whyForgotten(gap *run.Gap) string {
 	switch {
 	case gap == nil || gap.Reason == run.GapExpired:
-		return "decided, but its events have been deleted"
+		return "processed, but its events have since been deleted"
 	case gap.NothingRan:
 		return "not caught up, because " + gap.Words()
 	}
-	return "it may have run; that is not known, because " + gap.Words()
+	return "may have run, but the result is unknown because " + gap.Words()
 }
 
 func verdictRow(v *verdict, zone *time.Location) []any {

@@ -19,12 +19,12 @@ type LogsCmd struct {
 	cmdutil.BackendFlags
 	cmdutil.OutputFlag
 	ID      string `arg:"" name:"job-or-run" help:"Name of a job, for its last run; or ID of a run, or its first characters."`
-	Failed  bool   `help:"Take the job's last run that failed."`
+	Failed  bool   `help:"Show the job's last run that failed."`
 	Follow  bool   `short:"f" help:"Follow the output until the run has ended."`
 	Attempt int    `placeholder:"N" help:"Show only this attempt."`
 	Host    string `placeholder:"NAME" help:"For a job with each, show only this host. Otherwise the output of each host follows its name."`
 	Delete  bool   `help:"Delete the output of a run that has ended, with all excerpts of it."`
-	Yes     bool   `short:"y" help:"With --delete, do not ask. Scripts need it."`
+	Yes     bool   `short:"y" help:"With --delete, do not ask for confirmation. Required in scripts."`
 	rawFlag
 }
 
@@ -137,9 +137,9 @@ func (c *LogsCmd) lastOfJob(ctx context.Context, s *cmdutil.Session, from admin.
 	case err != nil:
 		return ledger.Run{}, err
 	case len(runs) == 0 && c.Failed:
-		return ledger.Run{}, cmdutil.NotFound("no run of %s has failed, as far as the ledger reaches", c.ID)
+		return ledger.Run{}, cmdutil.NotFound("no run of %s has failed in the retained history", c.ID)
 	case len(runs) == 0:
-		return ledger.Run{}, cmdutil.NotFound("no run of %[1]s has started, as far as the ledger reaches; \"belfry show %[1]s\" says when one will", c.ID)
+		return ledger.Run{}, cmdutil.NotFound("no run of %[1]s has started in the retained history; \"belfry show %[1]s\" says when one will", c.ID)
 	}
 	r := slices.MaxFunc(runs, func(a, b ledger.Run) int {
 		if c.Follow && a.Ended() != b.Ended() {

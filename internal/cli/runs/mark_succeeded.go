@@ -17,8 +17,8 @@ type MarkSucceededCmd struct {
 
 func (MarkSucceededCmd) Help() string {
 	return "Use it after you have done the work of a failed or skipped run by hand. The runs that wait for its due time start; those that were skipped do not. " +
-		"The run keeps its state, and \"belfry explain\" and the audit log show who marked it. Its dead letter is settled. " +
-		"The dependants get the outputs that the run has written; they stay blocked until each other declared output has a value from --output.\n\n" +
+		"The run keeps its state, and \"belfry explain\" and the audit log show who marked it. Its dead letter is closed. " +
+		"Dependent jobs get the outputs that the run has written; they stay blocked until each other declared output has a value from --output.\n\n" +
 		"Examples:\n\n    belfry mark-succeeded 3f2a9c1e\n    belfry mark-succeeded 3f2a9c1e --output rows=0"
 }
 
@@ -51,7 +51,7 @@ func (c *MarkSucceededCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if marked {
 		s.Printf("%s of %s is marked as succeeded\n", render.Short(r.ID), r.Job)
 	} else {
-		s.Printf("%s of %s is to be marked as succeeded; %s\n", render.Short(r.ID), r.Job, undecided)
+		s.Printf("%s of %s will be marked as succeeded; %s\n", render.Short(r.ID), r.Job, undecided)
 	}
 	return err
 }

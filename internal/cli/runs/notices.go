@@ -30,8 +30,8 @@ type noticesListCmd struct {
 }
 
 func (noticesListCmd) Help() string {
-	return "Each job's \"notify\" says who is told about what. See docs/jobs/notices.md.\n\n" +
-		"Examples:\n\n    belfry notices\n    belfry notices list backup --since 168h -o json"
+	return "A notice is a notification about a job. The job's \"notify\" field sets who is notified, and when. See docs/jobs/notices.md.\n\nExamples:\n\n" +
+		"    belfry notices\n    belfry notices list backup --since 168h -o json"
 }
 
 // Run lists notices.

@@ -24,7 +24,7 @@ type RunCmd struct {
 	paramFlag
 	needsFlags
 	Follow      bool `short:"f" help:"Print the output until the run has ended; for one job, or for all steps with --downstream."`
-	FollowFirst bool `help:"Like --follow, but only for the job that you name; with --downstream, the other steps go on."`
+	FollowFirst bool `help:"Like --follow, but only for the job that you name; with --downstream, the other steps continue."`
 	rawFlag
 }
 
@@ -36,7 +36,7 @@ type paramFlag struct {
 func (RunCmd) Help() string {
 	return "The job's overlap policy, retries and cluster apply as for every run. " +
 		"With --follow, the exit code is 0 if the run succeeds and 5 if it does not. " +
-		"A job with needs waits for their latest due times. With --downstream, the selected jobs and all that need them are one chain (docs/jobs/chains.md): --follow ends with its result, " +
+		"A job with dependencies waits for their latest due times. With --downstream, the selected jobs and all that depend on them form one chain (docs/jobs/chains.md): --follow ends with its result, " +
 		"--param goes to each job that declares it, and --env and --ignore-needs apply to the selected jobs only. " +
 		"The command prints the ID of each run, followed by its job unless you name just one. " + cmdutil.BulkHelp + "\n\n" +
 		"Examples:\n\n    belfry run backup\n    belfry run backup --follow\n    belfry run export --param region=us\n    belfry run orders customers --downstream --follow\n    belfry run backup --env REGION=us --env DRY_RUN=1\n    belfry run 'reports/*' -o json"
@@ -149,7 +149,7 @@ func (c *RunCmd) noteSigned(ctx context.Context, s *cmdutil.Session, k admin.Rea
 		}
 	}
 	if len(c.Env) > 0 && j.Signature != "" {
-		s.Note("%s is signed without these variables: workers that only run signed jobs refuse this run", j.Name)
+		s.Note("%s is signed without these variables. Workers that require signed jobs will refuse this run", j.Name)
 	}
 }
 
@@ -185,7 +185,7 @@ func (c *RunCmd) follow(ctx context.Context, s *cmdutil.Session, k admin.Backend
 	out.onOutput = func() { hint.Stop() }
 	end, err := out.follow(ctx, k, began.Ref(), 0)
 	if ctx.Err() != nil {
-		s.Note("the run goes on; \"belfry logs -f %[1]s\" follows it, \"belfry cancel %[1]s\" ends it", render.Short(began.Run))
+		s.Note(`the run continues. Follow it with "belfry logs -f %[1]s", or stop it with "belfry cancel %[1]s"`, render.Short(began.Run))
 	}
 	if err != nil {
 		return err

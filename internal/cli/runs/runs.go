@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
@@ -57,7 +58,7 @@ func (c *ListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if s.OutTTY && slices.Contains(c.State, string(run.StateWaiting)) {
 		defer s.Note("--state unstarted also shows the runs that wait for a slot")
 	}
-	return s.Table(runsTable(runs, waits, now), "there are no such runs "+search.period)
+	return s.Table(runsTable(runs, waits, now), "no matching runs "+search.period)
 }
 
 func runsTable(runs []ledger.Run, waits admin.Waits, now time.Time) *render.Table {
@@ -83,22 +84,38 @@ func runsTable(runs []ledger.Run, waits admin.Waits, now time.Time) *render.Tabl
 	return t
 }
 
-// fate says in a few words how a run ended.
+// fate says how a run ended, as in "report failed (run 2c375471, 2 attempts): exit code 1".
 func fate(s *cmdutil.Session, r *ledger.Run) string {
-	text := fmt.Sprintf("%s of %s ended: %s", render.Short(r.ID), r.Job, cmdutil.StateWord(r.State, s.ErrTTY))
-	a, ok := r.Last()
+	details := []string{"run " + render.Short(r.ID)}
+	result := admin.StateWord(r.State)
+	if state := cmdutil.StateWord(r.State, s.ErrTTY); state != result {
+		details = append(details, "state "+state)
+	}
+	last, _ := r.Last()
+	because := run.Why(r.Reason, last.Outcome)
 	switch {
 	case r.HostResults != nil:
-		text += fmt.Sprintf(", with success on %d of %s", r.HostResults.Succeeded, cmdutil.Counted(r.HostResults.Total(), "host"))
-	case ok && a.Outcome != nil && a.Outcome.StartFailure == "":
-		text += fmt.Sprintf(", %s after %s", exitPhrase(a.Outcome), attempts(len(r.Attempts)))
-	case ok:
-		text += ", after " + attempts(len(r.Attempts))
+		details = append(details, fmt.Sprintf("success on %d of %s", r.HostResults.Succeeded, cmdutil.Counted(r.HostResults.Total(), "host")))
+	case omitsExit(because, last.Outcome):
+		details = append(details, exitPhrase(last.Outcome))
 	}
-	if because := run.Why(r.Reason, a.Outcome); because != "" {
-		text += " (" + because + ")"
+	if len(r.Attempts) > 1 {
+		details = append(details, cmdutil.Counted(len(r.Attempts), "attempt"))
+	}
+	text := fmt.Sprintf("%s %s (%s)", r.Job, result, strings.Join(details, ", "))
+	if because != "" {
+		text += ": " + because
 	}
 	return render.OneLine(text)
+}
+
+// omitsExit reports whether o has an exit code or a status that the explanation does not name.
+func omitsExit(explanation string, o *run.Outcome) bool {
+	if o == nil || o.StartFailure != "" {
+		return false
+	}
+	ending := run.Ending(o)
+	return !strings.Contains(explanation, ending) || !strings.Contains(ending, o.Exit())
 }
 
 // exitPhrase returns "exit 1", or a status such as "HTTP 503".
@@ -107,11 +124,4 @@ func exitPhrase(o *run.Outcome) string {
 		return render.Exit(o)
 	}
 	return "exit " + render.Exit(o)
-}
-
-func attempts(n int) string {
-	if n == 1 {
-		return "1 attempt"
-	}
-	return fmt.Sprintf("%d attempts", n)
 }

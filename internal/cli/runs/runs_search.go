@@ -182,7 +182,7 @@ func withOutput(ctx context.Context, s *cmdutil.Session, k admin.Inspector, runs
 	var cut []string
 	for i := 0; i < len(runs) && (limit <= 0 || len(found) < limit); i++ {
 		if i == maxOutputsSearched {
-			s.Note("--text searched the latest %d of %d runs; other filters select which", i, len(runs))
+			s.Note("--text searched the latest %d of %d runs; add filters to search others", i, len(runs))
 			break
 		}
 		result, err := searchOutput(ctx, k, admin.RefOf(&runs[i]), text)
@@ -196,7 +196,7 @@ func withOutput(ctx context.Context, s *cmdutil.Session, k admin.Inspector, runs
 		}
 	}
 	if len(cut) > 0 {
-		s.Note("the output of %s is cut, so --text could not search all of it", run.JobList(cut))
+		s.Note("the output of %s was truncated, so --text could not search all of it", run.JobList(cut))
 	}
 	return found, nil
 }

@@ -19,7 +19,7 @@ import (
 
 // TimerCmd is "belfry timer".
 type TimerCmd struct {
-	Set    timerSetCmd    `cmd:"" help:"Set a timer, or replace that of the same key."`
+	Set    timerSetCmd    `cmd:"" help:"Set a timer, or replace the one with the same key."`
 	Cancel timerCancelCmd `cmd:"" help:"Cancel a timer."`
 	List   timerListCmd   `cmd:"" help:"List the timers of a job."`
 	Show   timerShowCmd   `cmd:"" help:"Show what has happened to a timer."`
@@ -61,13 +61,13 @@ func timerText(job string, r *admin.TimerResult) string {
 	name := fmt.Sprintf("timer %q of %s", r.Key, job)
 	switch {
 	case r.Result == admin.TimerAccepted:
-		return "the request for " + name + ` is stored, but no scheduler has answered yet; "belfry timer show" tells its result`
+		return "the request for " + name + ` is stored, but no scheduler has answered yet; "belfry timer show" shows its result`
 	case r.State == timer.StateFired:
 		return name + " has already fired, as run " + render.Short(r.Run)
 	case r.State == timer.StateCancelled:
 		return name + " is cancelled"
 	case r.Paused:
-		return name + " is set to " + render.When(r.At) + `, but waits while the job is paused; "belfry resume ` + job + `" ends that`
+		return name + " is set to " + render.When(r.At) + `, but waits while the job is paused; "belfry resume ` + job + `" resumes it`
 	case r.Result == timer.Replaced:
 		return name + " is replaced, and fires at " + render.When(r.At)
 	}
@@ -105,7 +105,7 @@ func (c *timerSetCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 type timerCancelCmd struct{ timerArgs }
 
 func (timerCancelCmd) Help() string {
-	return "The exit code is 1 if the timer has already fired, and 4 if the job does not know it.\n\n" +
+	return "The exit code is 1 if the timer has already fired, and 4 if there is no such timer.\n\n" +
 		"Examples:\n\n    belfry timer cancel expire order-17"
 }
 
@@ -152,7 +152,7 @@ func (c *timerListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	for _, one := range list.Timers {
 		t.Add(one.Key, string(one.State), one.At, render.OrDash(render.Short(one.Run)))
 	}
-	return s.Table(t, c.Job+" has no such timers")
+	return s.Table(t, c.Job+" has no matching timers")
 }
 
 type timerShowCmd struct{ timerArgs }
@@ -181,7 +181,7 @@ func (c *timerShowCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		s.Printf("  %s=%q\n", name, one.Params[name])
 	}
 	if one.State == timer.StatePending && time.Since(one.At) > silence {
-		defer s.Note(`it is due, and waits while its job is paused, in a blackout, busy or without a worker; see "belfry show %s"`, one.Job)
+		defer s.Note(`the timer is due, but waits while its job is paused, in a blackout, busy or without a worker; see "belfry show %s"`, one.Job)
 	}
 	if one.State == timer.StateFired {
 		if r, err := k.Run(ctx, string(one.Run)); err == nil && r.Ended() { // a token for timers may not read runs

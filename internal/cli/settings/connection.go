@@ -20,7 +20,7 @@ type Connection struct {
 
 	ConnectTimeout time.Duration `group:"connection" default:"1s" env:"BELFRY_CONNECT_TIMEOUT" help:"How long one attempt to connect to a broker may take."`
 	RequestTimeout time.Duration `group:"connection" default:"1.5s" env:"BELFRY_REQUEST_TIMEOUT" help:"How long a broker may take for a request before it is sent again."`
-	Compression    string        `group:"connection" default:"snappy" placeholder:"CODEC" env:"BELFRY_COMPRESSION" help:"Codec of Belfry's own records: none, gzip, snappy (the default), lz4 or zstd."`
+	Compression    string        `group:"connection" default:"snappy" placeholder:"CODEC" env:"BELFRY_COMPRESSION" help:"Compression for Belfry's own records: none, gzip, snappy (the default), lz4 or zstd."`
 
 	TLS           *bool  `group:"connection" name:"tls" env:"BELFRY_TLS" help:"Use TLS; all other --tls-… flags imply it."`
 	TLSCA         string `group:"connection" name:"tls-ca" placeholder:"FILE" predictor:"file" env:"BELFRY_TLS_CA" help:"Trust these CA certificates (PEM) instead of the system's."`

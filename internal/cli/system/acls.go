@@ -20,7 +20,7 @@ type ACLsCmd struct {
 	Policy    string `placeholder:"FILE" predictor:"file" help:"Also let a worker write to the topics that this policy lists."`
 	JobFiles  bool   `help:"Also allow what a scheduler with --jobs needs."`
 	Apply     bool   `help:"Grant the rights instead of printing them. It refuses if other users would lose their access."`
-	Force     bool   `help:"With --apply, accept that the first ACL on a resource shuts out users without one."`
+	Force     bool   `help:"With --apply, accept that the first ACL on a resource locks out users without one."`
 }
 
 func (ACLsCmd) Help() string {
@@ -36,13 +36,13 @@ func (c *ACLsCmd) Validate() error {
 	case c.Role == "worker" && c.Cluster == "":
 		return errors.New("--cluster is missing: a worker's rights are for one cluster")
 	case c.Role != "worker" && c.Cluster != "":
-		return errors.New("--cluster is for a worker")
+		return errors.New("--cluster only applies to the worker role")
 	case c.Role != "worker" && c.Policy != "":
-		return errors.New("--policy is for a worker")
+		return errors.New("--policy only applies to the worker role")
 	case c.Role != "scheduler" && c.JobFiles:
-		return errors.New("--job-files is for a scheduler")
+		return errors.New("--job-files only applies to the scheduler role")
 	case c.Force && !c.Apply:
-		return errors.New("--force is for --apply")
+		return errors.New("--force requires --apply")
 	case !strings.Contains(c.Principal, ":"):
 		return errors.New("--principal must have the form TYPE:NAME, such as User:belfry")
 	}

@@ -21,7 +21,7 @@ const drainPollEvery = time.Second
 type DrainCmd struct {
 	Worker string `arg:"" help:"Name of the worker or host."`
 	// WaitIdle is --wait. It must come before the connection's flag of that name; see ShadowWait.
-	WaitIdle bool `help:"Return when nothing runs on the worker any more."`
+	WaitIdle bool `help:"Wait until the worker's running commands have finished."`
 	cmdutil.BackendFlags
 }
 
@@ -45,8 +45,8 @@ func ShadowWait(k *kong.Kong) error {
 }
 
 func (DrainCmd) Help() string {
-	return "The worker starts no new runs, and its running commands finish without a time limit. It stays drained through restarts, until \"belfry undrain\". " +
-		"Runs that no other worker can take are treated as during its outage.\n\n" +
+	return "The worker does not start new runs, and its running commands finish without a time limit. It stays drained through restarts, until \"belfry undrain\". " +
+		"Runs that no other worker can run are treated as if the worker were down.\n\n" +
 		"Examples:\n\n    belfry drain web1\n    belfry drain web1 --wait && ssh web1 reboot"
 }
 
@@ -60,7 +60,7 @@ func (c *DrainCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if err := k.Drain(ctx, c.Worker); err != nil {
 		return err
 	}
-	s.Printf("%s is drained; \"%s\" ends that\n", c.Worker, member.UndrainCommand(c.Worker))
+	s.Printf("%s is drained and will not start new runs. Undo this with \"%s\"\n", c.Worker, member.UndrainCommand(c.Worker))
 	if c.WaitIdle {
 		return c.awaitIdle(ctx, s, k)
 	}
@@ -87,7 +87,7 @@ func (c *DrainCmd) awaitIdle(ctx context.Context, s *cmdutil.Session, from admin
 		case wasDrained && !drained && len(roster.Unowned) == 0: // a shard without an owner lists no drains
 			return fmt.Errorf("%s was undrained before its runs had ended", c.Worker)
 		case waitsFor == "":
-			s.Printf("nothing runs on %s\n", c.Worker)
+			s.Printf("nothing is running on %s\n", c.Worker)
 			return nil
 		}
 		if waitsFor != last && ctx.Err() == nil {

@@ -23,13 +23,13 @@ const healthLimit = 3 * time.Second
 // HealthCmd is "belfry health".
 type HealthCmd struct {
 	cmdutil.OutputFlag
-	MetricsAddr string `placeholder:"HOST:PORT" env:"BELFRY_METRICS_ADDR" help:"Address of the role to check: its --metrics-addr."`
+	MetricsAddr string `placeholder:"HOST:PORT" env:"BELFRY_METRICS_ADDR" help:"Address of the process to check: its --metrics-addr."`
 	Live        bool   `help:"Only check whether the process is alive, whatever the state of Kafka."`
 }
 
 func (HealthCmd) Help() string {
-	return "Requests /readyz from a role on this host, or /healthz with --live. It is meant for health checks of containers without a shell. " +
-		"The exit code is 0 if the role is ready, 1 if it is not or does not answer, and 2 if there is no address.\n\n" +
+	return "Requests /readyz from a Belfry process on this host, or /healthz with --live. It is meant for health checks of containers without a shell. " +
+		"The exit code is 0 if the process is ready, 1 if it is not or does not answer, and 2 if there is no address.\n\n" +
 		"Examples:\n\n    belfry health --metrics-addr 127.0.0.1:9393\n    BELFRY_METRICS_ADDR=:9393 belfry health --live -o json"
 }
 
@@ -37,7 +37,7 @@ func (HealthCmd) Help() string {
 func (c *HealthCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	host, port, err := net.SplitHostPort(c.MetricsAddr)
 	if err != nil {
-		return cmdutil.UsageError(fmt.Errorf("--metrics-addr %q must have the form HOST:PORT; it is the address at which the role serves its metrics (or use BELFRY_METRICS_ADDR)", c.MetricsAddr))
+		return cmdutil.UsageError(fmt.Errorf("--metrics-addr %q must have the form HOST:PORT; it is the address at which the process serves its metrics (or use BELFRY_METRICS_ADDR)", c.MetricsAddr))
 	}
 	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
 		host = "localhost" // the address of a role that listens on all interfaces
@@ -86,7 +86,7 @@ func fetchHealth(ctx context.Context, base string, live bool) (readiness.Answer,
 	}
 	var a readiness.Answer
 	if err := json.Unmarshal(body, &a); live || err != nil {
-		return readiness.Answer{}, fmt.Errorf("%s answered %s, which Belfry does not; is the address right?", url, response.Status)
+		return readiness.Answer{}, fmt.Errorf("%s answered %s, which is not a Belfry response. Is the address right?", url, response.Status)
 	}
 	return a, nil
 }

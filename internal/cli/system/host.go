@@ -20,8 +20,8 @@ import (
 type HostCmd struct {
 	Add    hostAddCmd    `cmd:"" help:"Let a host join, and print its join file."`
 	List   hostListCmd   `cmd:"" help:"List the hosts that have joined."`
-	Renew  hostRenewCmd  `cmd:"" help:"Extend the join files of hosts of \"belfry up\"."`
-	Remove hostRemoveCmd `cmd:"" help:"End the access of a host."`
+	Renew  hostRenewCmd  `cmd:"" help:"Extend the validity of join files for hosts of \"belfry up\"."`
+	Remove hostRemoveCmd `cmd:"" help:"Revoke the access of a host."`
 }
 
 // changeHosts connects to Kafka and calls change.
@@ -99,7 +99,7 @@ func (c *hostListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	for _, name := range slices.Sorted(maps.Keys(k.UnlistedHosts(ctx, &r))) {
-		s.Note(`host %[1]s has a join file that works, although its record is gone; "belfry host remove %[1]s" ends all its access`, name)
+		s.Note(`host %[1]s has a join file that works, although its record is gone; "belfry host remove %[1]s" revokes all its access`, name)
 	}
 	all := listHosts(&r, roster.Members, time.Now())
 	if c.Output == "json" {
@@ -130,7 +130,7 @@ type hostRenewCmd struct {
 }
 
 func (hostRenewCmd) Help() string {
-	return "The hosts keep their files, also expired ones. A worker whose file had expired must be started again. For a new key, use \"belfry host add --replace\".\n\n" +
+	return "The hosts keep their files, even expired ones. A worker whose file had expired must be started again. For a new key, use \"belfry host add --replace\".\n\n" +
 		"Examples:\n\n    belfry host renew web1 web2"
 }
 
@@ -158,7 +158,7 @@ type hostRemoveCmd struct {
 }
 
 func (hostRemoveCmd) Help() string {
-	return "It acts at once, also on open connections. Runs that the host has started count as lost, so stop its worker first if you can.\n\n" +
+	return "Access is revoked at once, including open connections. Runs that the host has started count as lost, so stop its worker first if you can.\n\n" +
 		"Examples:\n\n    belfry host remove web1"
 }
 
@@ -188,16 +188,16 @@ func (c *hostRemoveCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 			return err
 		case !joined:
 			s.Printf("host %s is removed from %s\n", c.Name, cmdutil.Counted(len(jobs), "job"))
-			s.Note("it has no join file to revoke; if its worker runs, the jobs will expect it again")
+			s.Note("the host has no join file to revoke. If its worker is still running, jobs will expect the host again")
 			return nil
 		}
 		s.Printf("host %s is removed\n", h.Name)
 		switch l := hosts.Registry.Listener; {
 		case h.Certificate == "" && (c.KeepUser || h.External):
-			s.Note("its Kafka user %s is left to Kafka's administrator", h.User)
+			s.Note("ask Kafka's administrator to remove the host's Kafka user %s", h.User)
 		case h.Certificate != "" && (l == nil || len(l.Clusters) == 0) && !slices.Contains(hosts.Registry.Clusters(), h.Cluster):
-			s.Note(`%s has no host any more, so "belfry up" runs its jobs from its next start; to prevent that, add a host or pause them`, h.Cluster)
-			s.Note(`if one of them would run there because of each, they all wait until the --clusters of "belfry up" names %s`, h.Cluster)
+			s.Note(`%s has no hosts left, so "belfry up" will run its jobs locally after the next restart. To prevent that, add a host or pause them`, h.Cluster)
+			s.Note(`if one of those jobs would run locally because of each, they all wait until the --clusters of "belfry up" includes %s`, h.Cluster)
 		}
 		return nil
 	})

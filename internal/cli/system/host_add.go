@@ -18,7 +18,7 @@ import (
 
 type hostAddCmd struct {
 	cmdutil.Connection
-	Name    string   `arg:"" name:"host" help:"Name of the host, which its worker gets."`
+	Name    string   `arg:"" name:"host" help:"Name of the host and its worker."`
 	Cluster string   `required:"" placeholder:"NAME" help:"Cluster whose runs the host executes."`
 	Label   []string `placeholder:"NAME=VALUE" help:"Label of its worker, in addition to host=NAME."`
 	Address []string `placeholder:"HOST:PORT" help:"Where the host connects to (default: what \"belfry up\" advertises, or else --brokers)."`
@@ -32,8 +32,8 @@ type hostAddCmd struct {
 }
 
 func (hostAddCmd) Help() string {
-	return "The file holds the address, whom to trust, and a credential with the rights of a worker of the cluster. It cannot be printed again. " +
-		"\"belfry up\" needs --hosts-listen, and leaves a cluster that has hosts to them. On a Kafka it makes a SCRAM user with ACLs, or prints what to ask for.\n\n" +
+	return "The file contains the address, the trusted certificates, and a credential with the rights of a worker of the cluster. It cannot be printed again. " +
+		"\"belfry up\" needs --hosts-listen, and does not run the jobs of a cluster that has hosts. On a Kafka the command creates a SCRAM user with ACLs, or prints what to ask the administrator for.\n\n" +
 		"Examples:\n\n    belfry host add web1 --cluster cluster-a > web1.join\n    belfry worker --join web1.join --label role=web    # on web1"
 }
 
@@ -111,7 +111,7 @@ func (c *hostAddCmd) forKafka(o *mutate.NewHost, secure bool) error {
 	case c.Expires != "" && c.Expires != "never":
 		return errors.New(`--expires is for "belfry up"; users of a Kafka do not expire`)
 	case c.TLSInsecure:
-		return errors.New("a join file says whom to trust, so use --tls-ca instead of --tls-insecure")
+		return errors.New("a join file must name the trusted certificates, so use --tls-ca instead of --tls-insecure")
 	case c.User != "" && c.User == c.SASLUser:
 		return errors.New("--user is your own; a host needs one with only a worker's rights")
 	}
@@ -159,8 +159,8 @@ func noteJoined(s *cmdutil.Session, f *host.File, endsAt time.Time, l *host.List
 		s.Note("without --tls, the host's runs and their output cross the network unencrypted")
 	case l == nil:
 	case slices.Contains(l.Clusters, f.Cluster):
-		s.Note(`"belfry up" also runs jobs of %s itself, because its --clusters names it`, f.Cluster)
+		s.Note(`"belfry up" also runs jobs of %s itself, because its --clusters includes that cluster`, f.Cluster)
 	default:
-		s.Note(`"belfry up" leaves the jobs of %s to its hosts, also while they are down, unless its --clusters names it`, f.Cluster)
+		s.Note(`jobs in %s now run only on its hosts, and wait while those are down. To run them on "belfry up" too, add the cluster to its --clusters`, f.Cluster)
 	}
 }

@@ -18,13 +18,13 @@ type ImageCmd struct {
 type imagePullCmd struct {
 	cmdutil.ImageFlags
 	cmdutil.OutputFlag
-	Images []string `arg:"" name:"image" help:"Names of images, best with their digest."`
+	Images []string `arg:"" name:"image" help:"Names of images, preferably with their digest."`
 }
 
 func (imagePullCmd) Help() string {
-	return "Workers pull an image when a job first needs it, and from then on use what they have: a tag stands for what it stood for " +
-		"when it was pulled, until it is pulled again by this command. For a registry that asks who you are, use \"docker login\" before.\n\n" +
-		"Examples:\n\n    belfry image pull registry.example.com/tools@sha256:…\n    belfry image pull debian:12"
+	return "Workers pull an image when a job first needs it, and then use the cached copy. " +
+		"A tag is not updated until you pull it again with this command. For a private registry, run \"docker login\" first.\n\nExamples:\n\n" +
+		"    belfry image pull registry.example.com/tools@sha256:…\n    belfry image pull debian:12"
 }
 
 // Run pulls images.
@@ -51,7 +51,7 @@ type imageListCmd struct {
 }
 
 func (imageListCmd) Help() string {
-	return "Shows the images used last first.\n\nExamples:\n\n    belfry image list\n    belfry image list -o json"
+	return "Lists the most recently used images first.\n\nExamples:\n\n    belfry image list\n    belfry image list -o json"
 }
 
 // Run lists images.
@@ -70,7 +70,7 @@ func (c *imageListCmd) Run(s *cmdutil.Session) error {
 type imagePruneCmd struct {
 	cmdutil.ImageFlags
 	cmdutil.OutputFlag
-	Unused time.Duration `default:"0s" placeholder:"TIME" help:"Only those that nobody has used for so long, such as 720h."`
+	Unused time.Duration `default:"0s" placeholder:"TIME" help:"Only images that have not been used for this long, such as 720h."`
 }
 
 func (imagePruneCmd) Help() string {

@@ -25,11 +25,11 @@ type MoveCmd struct {
 }
 
 func (MoveCmd) Help() string {
-	return "It moves the jobs, pauses, tokens, runs, chains, dead letters, logs and the audit log to the Kafka of --brokers, which must have no jobs. " +
-		"No due time runs twice, and the jobs go on as after a restart. If it is interrupted, run it again.\n\n" +
+	return "Moves the jobs, pauses, tokens, runs, chains, dead letters, logs and the audit log to the Kafka of --brokers, which must have no jobs. " +
+		"No due time runs twice, and the jobs continue as after a restart. If it is interrupted, run it again.\n\n" +
 		"Start the new schedulers and workers beforehand, after \"belfry passive on\"; this command removes that mark. " +
 		"It lists what stays in the folder, such as your own topics. \"belfry up\" still serves that, but runs nothing.\n\n" +
-		"With --from-…, the jobs come from a Kafka whose members still run. It marks that passive and waits for the running commands; " +
+		"With --from-…, the jobs come from a Kafka whose schedulers and workers are still running. The command marks that Kafka passive and waits for the running commands; " +
 		"the due times in between run on the new Kafka. The same command moves them back.\n\n" +
 		"Examples:\n\n    belfry move --dir /var/lib/belfry --brokers kafka-1:9092\n    belfry move --from-brokers east-1:9092 --brokers west-1:9092"
 }
@@ -47,9 +47,9 @@ func (c *MoveCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	case c.Output == "json":
 		return s.PrintJSON(done)
 	case done.Earlier:
-		s.Printf("The move is complete; an earlier call had written the jobs.\n")
+		s.Printf("The move is complete; an earlier run of this command had already written the jobs.\n")
 	default:
-		s.Printf("Moved jobs: %d. Tokens: %d. Unfinished runs, with those that are due soon: %d.\n", done.Jobs, done.Tokens, done.Runs)
+		s.Printf("Moved jobs: %d. Tokens: %d. Unfinished runs, including those that are due soon: %d.\n", done.Jobs, done.Tokens, done.Runs)
 		if done.Timers > 0 {
 			s.Printf("Pending timers: %d. Applications must now send their requests to the new Kafka.\n", done.Timers)
 		}
@@ -103,7 +103,7 @@ func leftBehind(left *recovery.LeftBehind, also, flags string) []string {
 		lines = append(lines, fmt.Sprintf("requests that came during the move (%d); repeat them", left.Requests))
 	}
 	if left.DeadLetters > 0 {
-		lines = append(lines, fmt.Sprintf("dead letters that are older than the ledger (%d)", left.DeadLetters))
+		lines = append(lines, fmt.Sprintf("dead letters that are older than the run history (%d)", left.DeadLetters))
 	}
 	for _, name := range left.Topics {
 		lines = append(lines, "topic "+name+" with its messages; jobs that send to it fail until the new Kafka has it")
@@ -112,7 +112,7 @@ func leftBehind(left *recovery.LeftBehind, also, flags string) []string {
 		lines = append(lines, "the offsets of consumer group "+name)
 	}
 	for _, name := range slices.Sorted(maps.Keys(left.Hosts)) {
-		lines = append(lines, "host "+name+", which runs nothing until it has a file for the new Kafka: "+joinCommand(name, left.Hosts[name], flags))
+		lines = append(lines, "host "+name+", which cannot run jobs until it has a join file for the new Kafka: "+joinCommand(name, left.Hosts[name], flags))
 	}
 	return lines
 }

@@ -14,7 +14,7 @@ type OpenCmd struct {
 }
 
 func (OpenCmd) Help() string {
-	return "The URL works once, for a day. Whoever opens it may do everything. It is derived from the secret in the data folder, " +
+	return "The URL works once, for a day. Whoever opens it gets full admin access. It is derived from the secret in the data folder, " +
 		"which only its owner can read.\n\nExamples:\n\n    xdg-open \"$(belfry open)\""
 }
 

@@ -19,14 +19,14 @@ import (
 type PassiveCmd struct {
 	cmdutil.Connection
 	Mark string `arg:"" optional:"" enum:"on,off,show" default:"show" help:"on, off or show."`
-	Yes  bool   `short:"y" help:"With off, do not ask although a copy or a move has the state of the jobs."`
+	Yes  bool   `short:"y" help:"With off, do not ask for confirmation, even if job state in a mirror copy or an unfinished move would be lost."`
 }
 
 func (PassiveCmd) Help() string {
-	return "Use this if you have a second Kafka for emergencies. Schedulers on a passive Kafka wait; working ones end within seconds. " +
-		"Runs that workers already have still start, up to one lead (35 s) later. " +
+	return "Use this if you have a second Kafka for emergencies. Schedulers on a passive Kafka wait; active ones exit within seconds. " +
+		"Runs that workers already have still start, up to --lead (35 s) later. " +
 		"Each Kafka has its own mark, and nothing checks that only one of them is active. " +
-		"The mark carries no state over; \"belfry move\" and \"belfry recover\" do.\n\n" +
+		"The mark does not transfer any state; \"belfry move\" and \"belfry recover\" do.\n\n" +
 		"Examples:\n\n    belfry passive on\n    belfry passive off"
 }
 
@@ -55,9 +55,9 @@ func (c *PassiveCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	if passive {
-		s.Printf("passive: no scheduler works on this Kafka\n")
+		s.Printf("passive: jobs are not scheduled on this Kafka\n")
 	} else {
-		s.Printf("active: schedulers work on this Kafka\n")
+		s.Printf("active: jobs are scheduled on this Kafka\n")
 	}
 	return nil
 }
@@ -74,16 +74,16 @@ func (c *PassiveCmd) approveOff(ctx context.Context, s *cmdutil.Session, k *cmdu
 		s.Warn("the move to " + standby.Move.To + ` is not complete, so the jobs could run on both Kafkas; run the same "belfry move" again instead`)
 	case standby.Copy != nil:
 		mirror := &query.Topics{Kafka: k.Kafka, Client: k.Client, Names: topic.Names{Prefix: standby.Copy.Prefix}}
-		s.Warn(fmt.Sprintf("this would lose what the copy %s* has: %s. Paused jobs would run, and a Kafka with jobs cannot be recovered to. To keep it all, run instead: %s",
+		s.Warn(fmt.Sprintf("this would lose what the copy %s* has: %s. Paused jobs would run, and you cannot recover into a Kafka that has jobs. To keep it all, run instead: %s",
 			standby.Copy.Prefix, cmp.Or(describeState(ctx, mirror), "its ledger"), standby.RecoverCommand()))
 	default:
-		s.Note(`this brings no pauses or timers from another Kafka; "belfry move" and "belfry recover" do, while this one has no jobs`)
+		s.Note(`this does not copy pauses or timers from another Kafka; "belfry move" and "belfry recover" do, as long as this Kafka has no jobs`)
 		return nil
 	}
 	if c.Yes || !s.CanAsk() {
 		return nil
 	}
-	if ok, err := s.Confirm(ctx, "Remove the mark nevertheless?", false); ok || err != nil {
+	if ok, err := s.Confirm(ctx, "Remove the mark anyway?", false); ok || err != nil {
 		return err
 	}
 	return errors.New("nothing was done")
@@ -105,7 +105,7 @@ func describeState(ctx context.Context, t *query.Topics) string {
 	}
 	switch {
 	case err != nil && !errors.Is(err, topicadmin.ErrNoTopics):
-		return "pauses, timers, locks, unfinished runs and the ledger"
+		return "pauses, timers, locks, unfinished runs and the run history"
 	case len(states.Jobs) == 0:
 		return ""
 	}
@@ -119,5 +119,5 @@ func describeState(ctx context.Context, t *query.Topics) string {
 	}
 	return strings.Join([]string{
 		cmdutil.Counted(paused, "pause"), cmdutil.Counted(timers, "pending timer"), cmdutil.Counted(len(states.Locks), "held lock"), cmdutil.Counted(runs, "unfinished run"),
-	}, ", ") + " and the ledger"
+	}, ", ") + " and the run history"
 }

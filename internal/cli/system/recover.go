@@ -17,11 +17,11 @@ type RecoverCmd struct {
 }
 
 func (RecoverCmd) Help() string {
-	return "Use this if a Kafka is lost, and MirrorMaker has copied Belfry's topics. Stop the old members and MirrorMaker first. " +
-		"It makes an installation under --prefix, which must have no jobs, and removes its passive mark. The copy is not changed.\n\n" +
-		"As after \"belfry restore\", no run is repeated: the due times since the end of the copy may have run, so they are named and not caught up. " +
+	return "Use this if a Kafka is lost, and MirrorMaker has copied Belfry's topics. Stop the old Belfry processes and MirrorMaker first. " +
+		"The command creates an installation under --prefix, which must have no jobs, and removes its passive mark. The copy is not changed.\n\n" +
+		"As after \"belfry restore\", no run is repeated: the due times since the end of the copy may have run, so they are listed and not caught up. " +
 		"Unfinished runs are cancelled, and timers that may have fired become dead letters. If it is interrupted, run it again. " +
-		"It prints what needs a decision; a further call with -o wide changes nothing, and lists everything.\n\n" +
+		"It prints what needs a decision. Running it again with -o wide changes nothing, and lists everything.\n\n" +
 		"Examples:\n\n    belfry recover --brokers west-1:9092 --from-prefix east.belfry."
 }
 
@@ -44,7 +44,7 @@ func (c *RecoverCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	case c.Output == "json":
 		return s.PrintJSON(done)
 	case done.Earlier:
-		s.Printf("An earlier call has recovered this copy, with this result.\n")
+		s.Printf("This copy was already recovered, with this result.\n")
 	}
 	printRecovered(s, &done, diagnosis.Flags(c.Brokers, c.Prefix))
 	return nil

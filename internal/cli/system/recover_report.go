@@ -41,9 +41,9 @@ func printRecovered(s *cmdutil.Session, done *recovery.Recovered, flags string) 
 	}
 	list("Lost jobs; apply them again", done.LostJobs, screenItems)
 	list("Paused jobs, whose last change or deletion may be lost. After checking them", resumes, screenItems)
-	list("Hosts that run nothing until they have a new file", joins, screenItems)
+	list("Hosts that cannot run jobs until they have a new join file", joins, screenItems)
 	list("Due times without a result in the copy may have run. To run them, in this order", backfills, screenCommands)
-	list("To run what the cancelled backfills had not begun in the copy, type once", restOfBackfills(done.CutShort, flags), screenItems)
+	list("To run the rest of the cancelled backfills, run these commands once", restOfBackfills(done.CutShort, flags), screenItems)
 	active, paused := timersByPause(done)
 	list("Timers that may have fired become dead letters. To run them", requeueCommands(active, flags, wide), screenItems)
 	list("Due timers of paused jobs become dead letters. A requeue ignores the pause, so run them after the resume", requeueCommands(paused, flags, wide), screenItems)
@@ -57,7 +57,7 @@ func printRecovered(s *cmdutil.Session, done *recovery.Recovered, flags string) 
 		printList(s, "Not recovered", leftBehind(&done.LeftBehind, "your own topics", flags))
 	}
 	s.Printf("Changes that the mirror had not copied are undone: check edits, deletions, pauses, timers, requested runs and revoked tokens.\n")
-	s.Printf("If the old Kafka comes back, keep its members stopped, and run \"belfry passive on --brokers OLD\" with its address.\n")
+	s.Printf("If the old Kafka comes back, keep its Belfry processes stopped, and run \"belfry passive on --brokers OLD\" with its address.\n")
 }
 
 // restOfBackfills returns a command for each backfill with due times left. The part of a chain gets none,

@@ -12,13 +12,13 @@ import (
 // RestoreCmd is "belfry restore".
 type RestoreCmd struct {
 	cmdutil.OutputFlag
-	File    string `arg:"" predictor:"file" help:"A file of \"belfry backup\"."`
-	Dir     string `default:"belfry-data" placeholder:"DIR" env:"BELFRY_DIR" help:"Data folder to make."`
-	Replace bool   `help:"Move the data that is there to DIR/replaced-TIME."`
+	File    string `arg:"" predictor:"file" help:"A file written by \"belfry backup\"."`
+	Dir     string `default:"belfry-data" placeholder:"DIR" env:"BELFRY_DIR" help:"Data folder to create."`
+	Replace bool   `help:"Move existing data to DIR/replaced-TIME."`
 }
 
 func (RestoreCmd) Help() string {
-	return "Stop the \"belfry up\" that the backup comes from first. A backup that is cut off or damaged is refused, and no data is changed.\n\n" +
+	return "Stop the \"belfry up\" that the backup comes from first. A backup that is truncated or damaged is refused, and no data is changed.\n\n" +
 		"No run is repeated. Due times since the backup may have run, so they are not caught up; " +
 		"waiting requests are dropped, and unfinished runs and backfills are cancelled.\n\n" +
 		"Examples:\n\n    belfry restore --dir /var/lib/belfry /backups/belfry.tar.zst"
@@ -37,10 +37,10 @@ func (c *RestoreCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	s.Printf("%s has the data as of %s. Later changes are undone: check edits, deletions, pauses, removed hosts and revoked tokens.\n", c.Dir, render.When(done.At))
 	listCancelled(s, done.Cancelled)
 	s.Printf("Dropped requests: %d. Cancelled backfills: %d.\n", done.Requests, done.Backfills)
-	s.Printf("The due times from then to %s may have run, so they are not caught up; \"belfry backfill\" with --only-missed --include-unknown runs those that you miss.\n", render.When(done.ResetAt))
-	printList(s, "Consumer groups, which go on from their offsets in the backup", done.Groups)
+	s.Printf("The due times from then to %s may have run, so they are not caught up. To run them, use \"belfry backfill\" with --only-missed --include-unknown.\n", render.When(done.ResetAt))
+	printList(s, "Consumer groups, which resume from their offsets in the backup", done.Groups)
 	if len(done.Groups) == 0 {
-		printList(s, "Topics for which the backup has no offsets of consumer groups; auto.offset.reset decides where those go on", done.Topics)
+		printList(s, "Topics for which the backup has no offsets of consumer groups; auto.offset.reset decides where those resume", done.Topics)
 	}
 	if done.MaxSize > 0 {
 		s.Printf("Its --max-size is %s.\n", job.Size(done.MaxSize))
@@ -50,6 +50,6 @@ func (c *RestoreCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if done.Copy != "" {
 		s.Printf("The replaced data is kept in %s; delete it when you no longer need it.\n", done.Copy)
 	}
-	s.Printf("\"belfry up\" can start, unless another one still runs these jobs.\n")
+	s.Printf("You can now start \"belfry up\", unless another instance still runs these jobs.\n")
 	return nil
 }

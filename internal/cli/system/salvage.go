@@ -16,7 +16,7 @@ type SalvageCmd struct {
 
 func (SalvageCmd) Help() string {
 	return "Use this if \"belfry up\" says that its data folder is damaged. It moves the damaged data to DIR/kafka.damaged-TIME, " +
-		"writes a new copy of what is sound, and says what is lost. The disk needs room for that copy. A sound folder is not changed.\n\n" +
+		"writes a new copy of what is intact, and says what is lost. The disk needs room for that copy. An undamaged folder is not changed.\n\n" +
 		"No run is repeated. If the damage leaves in doubt what has run, past due times are not caught up, " +
 		"waiting requests are dropped, and unfinished runs and backfills are cancelled.\n\n" +
 		"Examples:\n\n    belfry salvage --dir /var/lib/belfry"
@@ -41,14 +41,14 @@ func (c *SalvageCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	}
 	listChangedJobs(s, done.LostJobs, done.PausedJobs)
 	listCancelled(s, done.Cancelled)
-	printList(s, "Revoked tokens, whose revocation may be lost; create new ones", done.RevokedTokens)
+	printList(s, "Tokens revoked as a precaution, because an earlier revocation may be lost; create new ones", done.RevokedTokens)
 	printList(s, "Topics whose consumer groups may have lost their offsets; check them before the consumers start", done.LostOffsets)
 	if done.DamagedTimers {
 		s.Printf("Some timers, or their cancellations, may be lost; compare \"belfry timer list\" with your applications.\n")
 	}
 	if !done.ResetAt.IsZero() {
 		s.Printf("Dropped requests: %d. Cancelled backfills: %d. A pause may be lost too; check \"belfry jobs\".\n", done.Requests, done.Backfills)
-		s.Printf("No due time up to %s runs any more; \"belfry backfill\" with --only-missed --include-unknown runs those that you miss.\n", render.When(done.ResetAt))
+		s.Printf("Due times up to %s are not caught up. To run them, use \"belfry backfill\" with --only-missed --include-unknown.\n", render.When(done.ResetAt))
 	}
 	s.Printf("The damaged data is kept in %s; delete it when you no longer need it.\n\"belfry up\" can start again.\n", done.Copy)
 	return nil
@@ -74,5 +74,5 @@ func listCancelled(s *cmdutil.Session, runs []recovery.CancelledRun) {
 	for _, r := range runs {
 		lines = append(lines, describeCancelled(r))
 	}
-	printList(s, "Cancelled runs, which have no end in the log and may have run", lines)
+	printList(s, "Cancelled runs, which have no recorded result and may have run", lines)
 }

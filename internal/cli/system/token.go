@@ -53,7 +53,7 @@ func (l *scopeLabels) Decode(ctx *kong.DecodeContext) (err error) {
 
 func (tokenCreateCmd) Help() string {
 	return "A viewer can read. An operator can also run, pause, cancel and requeue. An editor can also write jobs. An admin can also create tokens. " +
-		"An editor can use all secrets of a worker, also with --label, unless the worker's policy ties them to jobs. " +
+		"An editor can use all secrets of a worker, even with --label, unless the worker's policy ties them to jobs. " +
 		"The token works at once. It cannot be printed again.\n\n" +
 		"Examples:\n\n    belfry token create ann --role admin\n    belfry token create deploy --role editor --cluster cluster-a --label team=data --expires 30d"
 }
@@ -112,7 +112,7 @@ func (c *tokenCreateCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 
 func until(at time.Time) string {
 	if at.IsZero() {
-		return "without an end"
+		return "indefinitely"
 	}
 	return "until " + render.When(at)
 }

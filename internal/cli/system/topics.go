@@ -17,7 +17,7 @@ type TopicsCmd struct {
 	Create topicsCreateCmd `cmd:"" help:"Create missing topics."`
 	Plan   topicsPlanCmd   `cmd:"" help:"Print the commands with which an administrator creates the missing topics."`
 	List   topicsListCmd   `cmd:"" default:"1" help:"List the topics, and how many runs are waiting."`
-	Resize topicsResizeCmd `cmd:"" help:"Add partitions to a topic of a cluster, or lanes to members."`
+	Resize topicsResizeCmd `cmd:"" help:"Add partitions to a cluster's topic or to the heartbeat topic (members)."`
 }
 
 // topicsFlags says which topics there should be.
@@ -26,9 +26,9 @@ type topicsFlags struct {
 	Clusters    []string `placeholder:"NAME" default:"cluster-a,cluster-b" env:"BELFRY_CLUSTERS" help:"Clusters to create topics for."`
 	Shards      int32    `placeholder:"N" env:"BELFRY_SHARDS" help:"Number of shards; it cannot change later (default 8)."`
 	Partitions  int32    `placeholder:"N" help:"Partitions of each queue, which then does not grow with its workers (default 3)."`
-	Replication int16    `placeholder:"N" help:"Number of replicas (default: 3 with three or more brokers, and 2 for members)."`
+	Replication int16    `placeholder:"N" help:"Number of replicas (default: 3 with three or more brokers, and 2 for the members topic)."`
 	Timers      bool     `help:"Include the two topics for timers."`
-	PlaceLanes  bool     `env:"BELFRY_PLACE_LANES" help:"With --replication: members keeps two replicas that Belfry places, so that runs start while a broker dies."`
+	PlaceLanes  bool     `env:"BELFRY_PLACE_LANES" help:"With --replication: keep two replicas of the heartbeat topic (members), placed by Belfry, so that runs still start when a broker fails."`
 }
 
 func (c *topicsFlags) ensureOptions(s *cmdutil.Session) topicadmin.EnsureOptions {
@@ -63,7 +63,7 @@ func (c *topicsCreateCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	}
 	if c.TimersIfAllowed && !c.Timers {
 		if c.Timers = !k.Admin.CreationDenied(ctx, k.Names.Timers()); !c.Timers {
-			s.Note(`this user may not create the topics for timers; if they are missing, let another run "belfry topics create --timers"`)
+			s.Note(`this user may not create the topics for timers; if they are missing, ask an administrator to run "belfry topics create --timers"`)
 		}
 	}
 	made, err := k.Admin.EnsureTopics(ctx, c.Clusters, c.Shards, c.ensureOptions(s))
@@ -106,7 +106,7 @@ type topicsPlanCmd struct {
 }
 
 func (topicsPlanCmd) Help() string {
-	return "It changes nothing and needs no rights. The output is a shell script, which passes its arguments to each kafka-topics.sh. " +
+	return "The command does not change anything or need any rights. The output is a shell script, which passes its arguments to each kafka-topics.sh. " +
 		"Afterwards, \"belfry topics create\" checks the result.\n\n" +
 		"Examples:\n\n    belfry topics plan --clusters prod > topics.sh\n    sh topics.sh --bootstrap-server kafka:9092\n    belfry topics plan --minimal -o json"
 }

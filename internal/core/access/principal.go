@@ -45,7 +45,7 @@ func (e *DeniedError) Error() string {
 		return fmt.Sprintf("%s may not do this with job %s, which is outside of its scope", e.Principal.Name, e.Job)
 	}
 	if e.Limited {
-		return fmt.Sprintf("%s is %s for some jobs only; this needs the role for all jobs", e.Principal.Name, e.Principal.Role)
+		return fmt.Sprintf("%s has the role %s for some jobs only, but this action needs it for all jobs", e.Principal.Name, e.Principal.Role)
 	}
 	return fmt.Sprintf("%s has the role %s; this needs the role %s", e.Principal.Name, e.Principal.Role, e.Needed)
 }

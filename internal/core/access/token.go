@@ -75,7 +75,7 @@ func (e *NoTokenError) Error() string {
 }
 
 // ErrToken means that a text is not a valid token. It does not say why.
-var ErrToken = errors.New("the token is not valid: it was revoked, has ended, or was mistyped")
+var ErrToken = errors.New("the token is not valid: it was revoked, has expired, or was mistyped")
 
 // NewToken returns a token and its text, made from random bytes. It returns an
 // error if the name, the role or the scope is invalid.
@@ -84,7 +84,7 @@ func NewToken(t Token, chance [TokenBytes]byte) (Token, string, error) {
 	case err != nil && t.Role != Timers:
 		return Token{}, "", err
 	case (t.Role == Timers) != (len(t.Scope.Timers) > 0) || len(t.Scope.Timers) > MaxScope:
-		return Token{}, "", fmt.Errorf("the role timers needs the names of 1 to %d jobs, and no other role takes any", MaxScope)
+		return Token{}, "", fmt.Errorf("the timers role needs the names of 1 to %d jobs. Other roles do not accept job names", MaxScope)
 	case slices.ContainsFunc(t.Scope.Timers, func(job string) bool { return job == "" || len(job) > maxJobName || strings.ContainsAny(job, "*? ") }):
 		return Token{}, "", errors.New("the role timers needs the exact names of its jobs")
 	case t.Name == "" || len(t.Name) > MaxName || strings.ContainsFunc(t.Name, func(r rune) bool { return r < ' ' || r == 0x7f }):

@@ -77,13 +77,13 @@ func ParseRange(text string) (s Range, message, hint string) {
 		case ok:
 			*end.into = d
 		case err == nil:
-			return s, fmt.Sprintf("%q is not written as a calendar's dates are", end.text), fmt.Sprintf("four digits for the year, from %d on, and two each for month and day", FirstYear)
+			return s, fmt.Sprintf("%q is not a valid date or date range", end.text), fmt.Sprintf("four digits for the year, from %d on, and two each for month and day", FirstYear)
 		case yearIsLast(end.text):
 			return s, fmt.Sprintf("%q is ambiguous: some countries put the day first, others the month", end.text), "write year-month-day, as 2026-12-24"
 		case strings.Contains(err.Error(), "out of range"):
 			return s, fmt.Sprintf("there is no day %s", end.text), ""
 		default:
-			return s, fmt.Sprintf("%q is not a day", text), form
+			return s, fmt.Sprintf("%q is not a valid date", text), form
 		}
 	}
 	if s.Last < s.First {

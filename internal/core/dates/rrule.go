@@ -100,7 +100,7 @@ func (p *ruleParser) part(t piece) *RuleError {
 	case t.text == "":
 		return t.fail("remove the extra semicolon, or write a rule such as FREQ=YEARLY;BYMONTH=12;BYMONTHDAY=25", "an empty part of the rule")
 	case !found || value == "":
-		return t.fail("a rule is parts NAME=VALUE with semicolons between, as FREQ=WEEKLY;BYDAY=SA,SU", "%q is not a part of a rule", t.text)
+		return t.fail("a rule consists of NAME=VALUE parts separated by semicolons, such as FREQ=WEEKLY;BYDAY=SA,SU", "%q is not a part of a rule", t.text)
 	}
 	if _, twice := p.seen[name]; twice {
 		return t.fail("", "%s is written twice", name)
@@ -139,7 +139,7 @@ func (p *ruleParser) part(t piece) *RuleError {
 		p.option.Byweekday = days
 		return wrong
 	case "BYHOUR", "BYMINUTE", "BYSECOND":
-		return t.fail("the schedule says at what time", "%s is not allowed in a calendar, which contains whole days", name)
+		return t.fail("set the time of day in the job's schedule", "%s is not allowed in a calendar, which contains whole days", name)
 	case "BYWEEKNO":
 		return t.fail("write the dates, or BYYEARDAY", "Belfry does not support %s", name)
 	}
@@ -158,7 +158,7 @@ func (p *ruleParser) frequency(v piece) *RuleError {
 	case "YEARLY":
 		p.option.Freq = rrule.YEARLY
 	case "HOURLY", "MINUTELY", "SECONDLY":
-		return v.fail("the schedule says at what time", "%s is not allowed in a calendar, which contains whole days", v.text)
+		return v.fail("set the time of day in the job's schedule", "%s is not allowed in a calendar, which contains whole days", v.text)
 	default:
 		return v.fail(suggest.DidYouMean(v.text, known), "%q is not a frequency", v.text)
 	}
@@ -173,7 +173,7 @@ func (p *ruleParser) readUntil(v piece) *RuleError {
 		_, err = time.Parse("20060102T150405", strings.TrimSuffix(v.text, "Z"))
 	}
 	if err != nil || at.Year() < FirstYear {
-		return v.fail("for example UNTIL=20301231", "%q is not a day", v.text)
+		return v.fail("for example UNTIL=20301231", "%q is not a valid date", v.text)
 	}
 	p.Until = DayOf(at.Date())
 	return nil
@@ -278,7 +278,7 @@ func (p *ruleParser) fit(whole piece, given bool) *RuleError {
 		{len(o.Bymonthday) > 0 && o.Freq == rrule.WEEKLY, "BYMONTHDAY", "cannot be combined with FREQ=WEEKLY", "use FREQ=MONTHLY"},
 		{len(o.Byyearday) > 0 && o.Freq != rrule.YEARLY, "BYYEARDAY", "needs FREQ=YEARLY", ""},
 		{len(o.Byeaster) > 0 && o.Freq != rrule.YEARLY, "BYEASTER", "needs FREQ=YEARLY", ""},
-		{len(o.Bysetpos) > 0 && len(o.Bymonth)+len(o.Bymonthday)+len(o.Byweekday)+len(o.Byyearday)+len(o.Byeaster) == 0, "BYSETPOS", "picks from the days of another part", "for example BYDAY=MO,TU,WE,TH,FR;BYSETPOS=-1"},
+		{len(o.Bysetpos) > 0 && len(o.Bymonth)+len(o.Bymonthday)+len(o.Byweekday)+len(o.Byyearday)+len(o.Byeaster) == 0, "BYSETPOS", "needs another BY… part to select days from", "for example BYDAY=MO,TU,WE,TH,FR;BYSETPOS=-1"},
 		{p.Count > 0 && p.seen["UNTIL"].text != "", "UNTIL", "cannot be combined with COUNT", "keep one of them"},
 	} {
 		if c.wrong {

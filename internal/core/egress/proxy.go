@@ -31,7 +31,7 @@ func ParseProxy(address string, exceptions []string) (Proxy, error) {
 	}
 	u, err := url.Parse(address)
 	if err != nil || !isProxyURL(u) {
-		return Proxy{}, errors.New("the proxy must be a URL such as http://proxy.internal:3128; percent-encode the marks in a password")
+		return Proxy{}, errors.New("the proxy must be a URL such as http://proxy.internal:3128; percent-encode special characters in a password")
 	}
 	p := Proxy{url: u}
 	for i, entry := range strings.Fields(strings.ReplaceAll(strings.Join(exceptions, " "), ",", " ")) {
@@ -101,7 +101,7 @@ func (r Rule) CheckProxied(host string, resolved []netip.Addr) error {
 	case slices.Contains(r.Open, Public):
 		return nil
 	}
-	return fmt.Errorf("%s has no address on this machine, so it must be allowed by its name", host)
+	return fmt.Errorf("%s cannot be resolved on this machine, so it must be allowed by its name", host)
 }
 
 // ProxyRefusal returns the error for a status with which a proxy has refused to connect.

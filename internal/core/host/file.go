@@ -59,15 +59,15 @@ func ParseFile(text []byte) (File, error) {
 	var f File
 	switch err := json.Unmarshal(text, &f); {
 	case len(bytes.TrimSpace(text)) == 0:
-		return File{}, errors.New(`it is empty, as after a "belfry host add" that has failed`)
+		return File{}, errors.New(`the file is empty. The "belfry host add" that wrote it may have failed`)
 	case !bytes.Contains(text, []byte(`"belfry_join"`)):
-		return File{}, errors.New(`it is no join file, or is cut off; "belfry host add" prints one`)
+		return File{}, errors.New(`not a join file, or truncated. Create one with "belfry host add"`)
 	case f.Format > fileFormat:
-		return File{}, fmt.Errorf("it has format %d, and this release reads up to %d; upgrade Belfry on this host", f.Format, fileFormat)
+		return File{}, fmt.Errorf("the file has format %d, and this release reads up to %d; upgrade Belfry on this host", f.Format, fileFormat)
 	case err != nil:
-		return File{}, errors.New("it is cut off or damaged; copy it again")
+		return File{}, errors.New("the file is truncated or damaged; copy it again")
 	case f.Checksum != f.sum():
-		return File{}, errors.New(`it is damaged or was edited; copy it again, or make another with "belfry host add --replace"`)
+		return File{}, errors.New(`the file is damaged or was edited; copy it again, or make another with "belfry host add --replace"`)
 	}
 	return f, nil
 }

@@ -114,7 +114,7 @@ func (r *Registry) Clusters() (all []string) {
 func (r *Registry) CheckRoom() error {
 	switch {
 	case r.Listener != nil && len(r.Hosts) >= MaxOnUp:
-		return fmt.Errorf(`"belfry up" takes at most %d hosts; remove one, or go to a Kafka with "belfry move" (docs/operating/hosts.md)`, MaxOnUp)
+		return fmt.Errorf(`"belfry up" supports at most %d hosts; remove one, or move to Kafka with "belfry move" (docs/operating/hosts.md)`, MaxOnUp)
 	case len(r.Hosts) >= Max:
 		return fmt.Errorf("at most %d hosts can join; remove one", Max)
 	}
@@ -145,10 +145,10 @@ func (r *Registry) Problem(h *Host, now time.Time) (what, remedy string) {
 // CheckName returns an error unless a host may have the name. It becomes that of a worker, and a label's value.
 func CheckName(name string) error {
 	if !regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$`).MatchString(name) {
-		return fmt.Errorf("%.80q is no name for a host: use up to 63 letters and digits, with . _ - between them", name)
+		return fmt.Errorf("%.80q is not a valid host name: use up to 63 letters and digits, with . _ - between them", name)
 	}
 	if name == "up" || strings.HasPrefix(name, "up-") {
-		return fmt.Errorf(`%q is no name for a host: up and up-… are the members of "belfry up"`, name)
+		return fmt.Errorf(`%q is not a valid host name: up and up-… are reserved for "belfry up"`, name)
 	}
 	return nil
 }

@@ -64,7 +64,7 @@ func (t *table) at() string { return at(t.file.Name, t.number) }
 func (t *table) line(line string) {
 	text := strings.TrimLeftFunc(line, unicode.IsSpace)
 	if strings.Contains(text, "\r") {
-		t.r.remark(t.at(), "The line contains a carriage return. As for cron, it does not end the line.")
+		t.r.remark(t.at(), "The line contains a carriage return. As in cron, it does not end the line.")
 	}
 	switch {
 	case strings.HasPrefix(text, "#"):
@@ -175,7 +175,7 @@ func (t *table) setting(name, value string) {
 		return
 	}
 	if _, set := t.base.Env[name]; !set && len(t.base.Env) == job.MaxEnv {
-		t.r.remark(t.at(), fmt.Sprintf("Left out: a variable: a job may have %d.", job.MaxEnv))
+		t.r.remark(t.at(), fmt.Sprintf("Left out: a variable: a job can have at most %d.", job.MaxEnv))
 		return
 	}
 	t.base.Env = with(t.base.Env, name, value)

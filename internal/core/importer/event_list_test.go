@@ -30,7 +30,7 @@ func TestTimerBecomesOneJob(t *testing.T) {
 		require.Equal(t, dueTimes(t, timerJobs(t, c.lines, "UTC"), after), dueTimes(t, jobs, after), c.lines)
 		if c.schedule == "" {
 			require.Len(t, jobs, 2, c.lines)
-			require.Contains(t, table.Notes[0], "These times take 2 jobs")
+			require.Contains(t, table.Notes[0], "These times need 2 jobs")
 			continue
 		}
 		require.Len(t, jobs, 1, c.lines)

@@ -112,7 +112,7 @@ func TestLimits(t *testing.T) {
 		doubled += fmt.Sprintf("\n            - {name: A%d, value: $(A%d)$(A%d)}", i+1, i, i)
 	}
 	_, err := read(importer.Manifest, aliases+"items: [*a60]\n")
-	require.ErrorContains(t, err, "the aliases stand for more than")
+	require.ErrorContains(t, err, "the aliases expand to more than")
 	_, err = read(importer.Manifest, `{"items":[`+strings.Repeat("0,", 1<<20)+"0]}")
 	require.ErrorContains(t, err, "file:1: the list has more than 250000 items")
 	_, err = read(importer.UserTable, strings.Repeat("x\n", 1<<20))

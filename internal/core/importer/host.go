@@ -219,7 +219,7 @@ func (h *Host) file(name string, kind Kind) File {
 	case isLeftover(base(name)) || kind == UserTable && strings.HasPrefix(base(name), "tmp."):
 		f.LeftOut = "cron does not read a file with this name."
 	case kind == SystemTable && !h.ownedByRoot(resolved) && h.ownedByRoot("/etc"): // a copy may have lost all owners
-		f.LeftOut = "root does not own it, so cron ignores it. To import it all the same, name the file."
+		f.LeftOut = "root does not own it, so cron ignores it. To import it anyway, name the file."
 	default:
 		f.Data, err = h.read(name)
 		f.private, f.inherits = !h.public(resolved), h.environment()
@@ -283,14 +283,14 @@ func (h *Host) others() (files []File) {
 			}
 		}
 	}
-	leave("it is a job of at, which runs once. Keep atd until it has run.", "[^.]*", "/var/spool/cron/atjobs", "/var/spool/at", "/var/spool/atjobs")
-	leave("it is a table of fcron.", "[^.]*", "/var/spool/fcron")
-	leave("it is a table of incron, which has no due times.", "[^.]*", "/var/spool/incron", "/etc/incron.d")
+	leave(`it is an "at" job, which runs once. Keep atd until it has run.`, "[^.]*", "/var/spool/cron/atjobs", "/var/spool/at", "/var/spool/atjobs")
+	leave("it is an fcron table.", "[^.]*", "/var/spool/fcron")
+	leave("it is an incron table, which has no due times.", "[^.]*", "/var/spool/incron", "/etc/incron.d")
 	dirs := []string{"/etc/systemd/user", "/usr/lib/systemd/user"}
 	homes := slices.Concat(slices.Collect(maps.Values(h.users())), h.list("/home", "*"), []string{"/root"})
 	for _, home := range slices.Compact(slices.Sorted(slices.Values(homes))) {
 		dirs = append(dirs, path.Join(home, ".config/systemd/user"), path.Join(home, ".local/share/systemd/user"))
 	}
-	leave("it is a timer of a user's own systemd. To import it, name the file, with --user.", "*.timer", dirs...)
+	leave("it is a systemd user timer. To import it, name the file, with --user.", "*.timer", dirs...)
 	return files
 }

@@ -190,7 +190,7 @@ func (r *reader) decode(f File) ([]byte, error) {
 	}
 	text := textfile.Decode(f.Data)
 	if before, _, found := bytes.Cut(text, []byte{0}); found {
-		return nil, fmt.Errorf("%s:%d: a NUL byte: this is no text (%s)", f.Name, 1+bytes.Count(before, []byte("\n")), textfile.NULHint)
+		return nil, fmt.Errorf("%s:%d: found a NUL byte, so this is not a text file (%s)", f.Name, 1+bytes.Count(before, []byte("\n")), textfile.NULHint)
 	}
 	switch {
 	case len(text) == 0 && !f.Unread:
@@ -201,7 +201,7 @@ func (r *reader) decode(f File) ([]byte, error) {
 	case !bytes.Equal(text, f.Data):
 		r.notes = append(r.notes, f.Name+": cron does not understand this file's byte order mark or carriage returns, so these jobs may not have run as they will here")
 	case text[len(text)-1] != '\n':
-		r.notes = append(r.notes, f.Name+": the last line has no line end, for which cron may have ignored it or the whole file")
+		r.notes = append(r.notes, f.Name+": the last line does not end with a newline, so cron may have ignored it or the whole file")
 	}
 	return text, nil
 }
@@ -340,7 +340,7 @@ func (r *reader) add(e Entry, origin string) {
 	if len(problems) > 0 {
 		r.names[j.Name]--
 		e.Job = nil
-		r.notes = append(r.notes, e.From+": left out: it gives no valid job; a comment says why")
+		r.notes = append(r.notes, e.From+": left out: cannot be converted to a valid job. See the comment in the output")
 		e.Remarks = append([]string{"Left out: " + origin}, e.Remarks...)
 		for _, p := range problems {
 			e.Remarks = append(e.Remarks, "  "+p.String())

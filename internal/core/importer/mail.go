@@ -37,7 +37,7 @@ func (t *table) mailTo(value string) {
 		fmt.Sprintf(`  %s: {kind: email, url: "smtp://HOST", from: SENDER, to: [%s]}`, name, strings.Join(quoted, ", ")),
 	}
 	if slices.ContainsFunc(recipients, func(to string) bool { return !strings.Contains(to, "@") }) {
-		remarks = append(remarks, "Replace the names of local users by whole addresses.")
+		remarks = append(remarks, "Replace the names of local users with full email addresses.")
 	}
 	t.r.remark(t.at(), remarks...)
 }

@@ -93,11 +93,11 @@ func (r *reader) noteScriptList(f File) {
 // switchedOff returns why jobs.deny or jobs.allow keeps a script from running, or "".
 func (r *reader) switchedOff(script string) string {
 	if slices.Contains(r.scriptLists[folder(script)+"/jobs.deny"], base(script)) {
-		return "jobs.deny names it, so run-parts skips it."
+		return "jobs.deny lists it, so run-parts skips it."
 	}
 	allowed, restricted := r.scriptLists[folder(script)+"/jobs.allow"]
 	if restricted && !slices.Contains(allowed, base(script)) {
-		return "jobs.allow does not name it, so run-parts skips it."
+		return "jobs.allow does not list it, so run-parts skips it."
 	}
 	return ""
 }

@@ -209,7 +209,7 @@ func (s *service) environmentFile(file string, optional bool) {
 		s.remark("The optional EnvironmentFile %s was not found.", file)
 		return
 	case err == nil && !h.public(resolved):
-		s.needsSystemd(file + ", which not everybody may read")
+		s.needsSystemd(file + ", which is not world-readable")
 		return
 	}
 	data, err := h.read(file)
@@ -247,7 +247,7 @@ func (s *service) variable(name string) string {
 	case slices.Contains([]string{"HOME", "SHELL", "LANG", "MAINPID", "INVOCATION_ID", "TRIGGER_UNIT", "XDG_RUNTIME_DIR"}, name):
 		s.needsSystemd("$" + name)
 	default:
-		s.remark("$%s is not set, so the command gets nothing in its place.", word(name))
+		s.remark("$%s is not set, so it expands to an empty string.", word(name))
 	}
 	if s.expanded += len(value); s.expanded > MaxFile {
 		s.needsSystemd("a command of this length")

@@ -200,7 +200,7 @@ func (t *conversion) events(zone string) ([]eventList, error) {
 		t.warn("Not converted: the further, monotonic starts by %s.", counts)
 	}
 	if len(lists) > 1 {
-		t.warn("These times take %d jobs. Unlike with systemd, one can start while another still runs.", len(lists))
+		t.warn("These times need %d jobs. Unlike with systemd, one can start while another still runs.", len(lists))
 	}
 	if !exact {
 		t.warn("If two of the lines match the same instant, the command runs twice; systemd runs it once.")
@@ -221,7 +221,7 @@ func (t *conversion) span(names ...string) time.Duration {
 func (t *conversion) remarkUnused() {
 	names := t.unused()
 	if len(names) > 0 {
-		t.remark("The job does without these settings of %s:", t.name)
+		t.remark("The job does not use these settings of %s:", t.name)
 	}
 	for line := range slices.Chunk(names, 5) {
 		t.remark("  %s", strings.Join(line, " "))

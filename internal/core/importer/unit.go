@@ -70,7 +70,7 @@ func (h *Host) Timers() (files []File) {
 		case !s.startsAtBoot(name, map[string]bool{}):
 			f.LeftOut = "the timer only starts with " + s.wantedBy[name][0] + ", which is not enabled. To import it anyway, name the file."
 		case seen[same] != "":
-			f.LeftOut = "it is another name of " + seen[same] + "."
+			f.LeftOut = "it is an alias of " + seen[same] + "."
 		default:
 			seen[same] = name
 		}

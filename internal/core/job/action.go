@@ -47,14 +47,14 @@ const DefaultOutputLimit = MiB
 // Fields declares the fields of an action.
 func (a *Action) Fields(yield func(Field) bool) {
 	Declare(yield, []Field{
-		{Name: "command", Value: &a.Command, PerJob: true, Max: MaxArgs, RecordLimit: MaxArgs, Help: "The program and its arguments. In a job file, a single text runs with `/bin/sh -c`."},
+		{Name: "command", Value: &a.Command, PerJob: true, Max: MaxArgs, RecordLimit: MaxArgs, Help: "The program and its arguments. In a job file, a single string runs with `/bin/sh -c`."},
 		{Name: "http", Value: &a.HTTP, PerJob: true, Page: "jobs/http.md", Help: "An HTTP request, in place of `command`."},
 		{Name: "kafka", Value: &a.Kafka, PerJob: true, Page: "jobs/kafka-messages.md", Help: "A Kafka message, in place of `command`."},
 		{Name: "kubernetes", Value: &a.Kubernetes, PerJob: true, Page: "jobs/kubernetes-jobs.md", Help: "A Kubernetes Job, in place of `command`."},
 		{Name: "params", Value: &a.Params, Max: MaxParams, Page: "jobs/parameters.md", Help: "Parameters by name, which a requested run may set."},
 		{
 			Name: "outputs", Value: &a.Outputs, PerJob: true, Max: MaxOutputs, MaxEntry: maxOutputName, RecordLimit: 100, Page: "jobs/needs.md#outputs",
-			Help: "The names of the values that a run writes to `$BELFRY_OUTPUT` for the jobs that need it.",
+			Help: "The names of the values that a run writes to `$BELFRY_OUTPUT` for the jobs that depend on it.",
 		},
 		{Name: "timers", Value: &a.Timers, PerJob: true, Page: "jobs/timers.md", Help: "Applications may set timers, each of which runs the job once."},
 		{Name: "runs_on", Value: &a.RunsOn, Max: MaxWorkerLabels, Page: "jobs/resources.md#which-worker-takes-a-job", Help: "The labels that a worker must have."},

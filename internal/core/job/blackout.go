@@ -56,7 +56,7 @@ func parseWeekly(text string) (week []weekSpan, message, hint string) {
 	words := strings.Fields(strings.ReplaceAll(strings.ToLower(text), "..", " .. "))
 	mark := slices.Index(words, "..")
 	if mark != 2 || len(words) < 4 || len(words) > 5 {
-		return nil, fmt.Sprintf("%q is not a window of the week", text), weeklyForm
+		return nil, fmt.Sprintf("%q is not a valid weekly window", text), weeklyForm
 	}
 	first, message := weekdays(words[0])
 	if message != "" {
@@ -73,7 +73,7 @@ func parseWeekly(text string) (week []weekSpan, message, hint string) {
 	if len(words) == 5 {
 		last, message := weekdays(words[3])
 		if message != "" || len(first) != 1 || len(last) != 1 {
-			return nil, fmt.Sprintf("%q is not a window of the week", text), "one day on each side: " + weeklyForm
+			return nil, fmt.Sprintf("%q is not a valid weekly window", text), "one day on each side: " + weeklyForm
 		}
 		begin, end := first[0]*dates.SecondsPerDay+from, last[0]*dates.SecondsPerDay+to
 		if begin == end {
@@ -149,7 +149,7 @@ func clock(text string) (seconds int, ok bool) {
 // contains them.
 func (c *Checker) blackouts(field string, all []Blackout) {
 	if len(all) > MaxBlackouts {
-		c.fail(field, fmt.Sprintf("has %d windows, more than %d", len(all), MaxBlackouts), "a calendar holds whole days")
+		c.fail(field, fmt.Sprintf("has %d windows, more than %d", len(all), MaxBlackouts), "use a calendar to exclude whole days")
 	}
 	for i, b := range all {
 		at := IndexPath(field, i)
@@ -162,21 +162,21 @@ func (c *Checker) blackouts(field string, all []Blackout) {
 		instants := !b.From.IsZero() || !b.To.IsZero()
 		switch {
 		case instants && b.Weekly != "":
-			c.fail(at, "has both instants and a weekly window", "write two blackouts; they may have one name")
+			c.fail(at, "has both from/to and a weekly window", "write two blackouts; they can share a name")
 		case b.Weekly != "":
 			if _, message, hint := parseWeekly(b.Weekly); message != "" {
 				c.fail(at+".weekly", message, hint)
 			}
 		case !instants:
-			c.fail(at, "says neither from and to nor weekly", `weekly: `+weeklyForm)
+			c.fail(at, "needs either from and to, or weekly", `weekly: `+weeklyForm)
 		case b.From.IsZero():
-			c.fail(at, "has no from", "a window has both ends")
+			c.fail(at, "has no from", "a window needs both from and to")
 		case b.To.IsZero():
-			c.fail(at, "has no to", "a window has both ends; to stop a job for good, pause it")
+			c.fail(at, "has no to", "a window needs both from and to; to stop a job for good, pause it")
 		case !b.To.After(b.From):
 			c.fail(at+".to", "is not after from", "")
 		case b.Timezone != "":
-			c.fail(at+".timezone", "is not allowed with instants, which have their own offset", "remove it")
+			c.fail(at+".timezone", "is not allowed when from and to have their own UTC offset", "remove it")
 		}
 	}
 }

@@ -156,7 +156,7 @@ func (r Rule) compile() (*dates.Rule, error) {
 	if r.From != "" {
 		var ok bool
 		if from, ok = dates.ParseDay(r.From); !ok {
-			return nil, fmt.Errorf("%q is not a day", r.From)
+			return nil, fmt.Errorf("%q is not a valid date", r.From)
 		}
 	}
 	made, wrong := dates.ParseRule(r.RRule, from, r.From != "")

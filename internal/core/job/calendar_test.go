@@ -436,8 +436,8 @@ func TestRecordsWithBadCalendars(t *testing.T) {
 		{func(j *Job) { j.ExceptOn = []Calendar{{Name: "a", Rules: []Rule{{RRule: "FREQ=DAILY", Length: 900}}}} }, "900 days"},
 		{func(j *Job) {
 			j.ExceptOn = []Calendar{{Name: "a", Rules: []Rule{{RRule: "FREQ=DAILY", From: "today"}}}}
-		}, `"today" is not a day`},
-		{func(j *Job) { j.ExceptOn = []Calendar{{Name: "a", Rules: []Rule{{RRule: "FREQ=DAILY", Except: "x"}}}} }, `"x" is not a day`},
+		}, `"today" is not a valid date`},
+		{func(j *Job) { j.ExceptOn = []Calendar{{Name: "a", Rules: []Rule{{RRule: "FREQ=DAILY", Except: "x"}}}} }, `"x" is not a valid date`},
 		{func(j *Job) { j.ExceptOn = make([]Calendar, maxCalendars+1) }, "names 17 calendars"},
 		{func(j *Job) { j.ExceptOn = []Calendar{{Days: "2026-01-01"}} }, "except_on[0]: is missing"},
 		{func(j *Job) { j.Blackouts = []Blackout{{Name: "a", Weekly: "never"}} }, "blackouts[0].weekly"},

@@ -115,7 +115,7 @@ func (c *Checker) name(name string) {
 	default:
 		for part := range strings.SplitSeq(name, "/") {
 			if !OnlyAlphanumeric(part, "._-") || strings.ContainsAny(part[:1], ".-") {
-				c.fail("name", fmt.Sprintf("%q is not a name for a job", name), hint)
+				c.fail("name", fmt.Sprintf("%q is not a valid job name", name), hint)
 				return
 			}
 		}
@@ -183,7 +183,7 @@ func (c *Checker) cluster(name string) {
 	if c.clusters != nil && !slices.Contains(c.clusters, name) {
 		hint := suggest.DidYouMean(name, c.clusters)
 		if suggest.Nearest(name, c.clusters) == "" {
-			hint += "; list others beside jobs, as in clusters: [web, db]"
+			hint += "; declare other clusters at the top level of the file, as in clusters: [web, db]"
 		}
 		c.fail("cluster", fmt.Sprintf("there is no cluster %q", name), hint)
 		return
@@ -196,7 +196,7 @@ func (c *Checker) cluster(name string) {
 // CheckCluster returns an error unless a cluster can have the name.
 func CheckCluster(name string) error {
 	if message, _ := CheckClusterName(name, nil); message != "" || name == "" {
-		return fmt.Errorf("%.80q is no name for a cluster: use up to %d letters, digits and . _ -", name, MaxCluster)
+		return fmt.Errorf("%.80q is not a valid cluster name: use up to %d letters, digits and . _ -", name, MaxCluster)
 	}
 	return nil
 }
@@ -206,11 +206,11 @@ func CheckCluster(name string) error {
 func CheckClusterName(name string, others []string) (message, hint string) {
 	switch {
 	case !OnlyAlphanumeric(name, "._-"):
-		return fmt.Sprintf("%q is not a name for a cluster", name), "letters, digits and . _ - only, as in the names of Kafka topics"
+		return fmt.Sprintf("%q is not a valid cluster name", name), "letters, digits and . _ - only, as in the names of Kafka topics"
 	case len(name) > MaxCluster:
 		return fmt.Sprintf("is %d characters long, more than %d", len(name), MaxCluster), ""
 	case slices.Contains(others, name):
-		return fmt.Sprintf("%q is named twice", name), ""
+		return fmt.Sprintf("%q is listed twice", name), ""
 	}
 	for _, other := range others {
 		if strings.ReplaceAll(other, ".", "_") == strings.ReplaceAll(name, ".", "_") {
@@ -229,14 +229,14 @@ func (c *Checker) command(j *Job) {
 	c.number("command", "arguments", len(j.Command), MaxArgs)
 	for i, arg := range j.Command {
 		if strings.Contains(arg, "\x00") {
-			c.fail(fmt.Sprintf("command[%d]", i), "holds a NUL character", "")
+			c.fail(fmt.Sprintf("command[%d]", i), "contains a NUL character", "")
 		}
 	}
 	if j.WorkingDir != "" && j.WorkingDir != Home && (j.WorkingDir[0] != '/' || strings.Contains(j.WorkingDir, "\x00")) {
 		c.fail("working_dir", fmt.Sprintf("%q is not an absolute path", j.WorkingDir), "it must begin with /, because the job may run on several hosts, or be ~ for the user's home")
 	}
 	if strings.ContainsAny(j.User, " \t\r\n\x00") {
-		c.fail("user", "is not the name of a user", "")
+		c.fail("user", "is not a valid user name", "")
 	}
 	c.isolation(j)
 	c.envFiles(j)
@@ -275,7 +275,7 @@ func (c *Checker) secrets(j *Job) {
 func (c *Checker) secretName(field, name string) {
 	for part := range strings.SplitSeq(name, "/") {
 		if !OnlyAlphanumeric(part, "._-") || part[0] == '.' || len(name) > MaxName {
-			c.fail(field, "is not the name of a secret", "as in database/password: letters, digits and . _ - between slashes")
+			c.fail(field, "is not a valid secret name", "as in database/password: letters, digits and . _ - between slashes")
 			return
 		}
 	}
@@ -296,11 +296,11 @@ func CheckEnv(env map[string]string) []Problem {
 func CheckVariable(name, value string) (message, hint string) {
 	switch {
 	case !OnlyAlphanumeric(name, "_") || name[0] >= '0' && name[0] <= '9':
-		return "is not the name of an environment variable", "letters, digits and _, not beginning with a digit"
+		return "is not a valid environment variable name", "letters, digits and _, not beginning with a digit"
 	case strings.HasPrefix(name, "BELFRY_"):
 		return "names that begin with BELFRY_ are set by Belfry", "choose another name"
 	case strings.Contains(value, "\x00"):
-		return "holds a NUL character", ""
+		return "contains a NUL character", ""
 	}
 	return "", ""
 }
@@ -312,7 +312,7 @@ func (c *Checker) labels(labels map[string]string) {
 	for _, key := range SortedKeys(labels) {
 		switch value := labels[key]; {
 		case !OnlyAlphanumeric(key, "._-/") || len(key) > MaxLabel:
-			c.fail("labels."+key, fmt.Sprintf("%q is not a label", key), fmt.Sprintf("letters, digits and . _ - /, at most %d", MaxLabel))
+			c.fail("labels."+key, fmt.Sprintf("%q is not a valid label", key), fmt.Sprintf("letters, digits and . _ - /, at most %d", MaxLabel))
 		case len(value) > MaxLabelValue || strings.ContainsFunc(value, isControl):
 			c.fail("labels."+key, "has a value that is too long or not one line", fmt.Sprintf("at most %d bytes; put longer text into description", MaxLabelValue))
 		}

@@ -38,9 +38,9 @@ func TestValidate(t *testing.T) {
 	require.Equal(t, []string{
 		`timezone: there is no time zone "Local" (use an IANA name such as Europe/Berlin, which means the same on every host)`,
 		`schedule: ` + wrong.Msg + ` at character 9 (` + wrong.Hint + `)`,
-		`cluster: "a/b" is not a name for a cluster (letters, digits and . _ - only, as in the names of Kafka topics)`,
-		`command[0]: holds a NUL character`,
-		`env.A: holds a NUL character`,
+		`cluster: "a/b" is not a valid cluster name (letters, digits and . _ - only, as in the names of Kafka topics)`,
+		`command[0]: contains a NUL character`,
+		`env.A: contains a NUL character`,
 		`timeout: is negative`,
 		`retries: -1 is not between 0 and 1000`,
 		`on_lost: expected one of retry, fail, found "maybe"`,

@@ -21,7 +21,7 @@ func (a *Action) EnvFilePaths() (paths []string) {
 
 func (c *Checker) envFiles(j *Job) {
 	if len(j.EnvFile) > 0 && j.Kind() != KindExec {
-		c.fail("env_file", "an isolated command may not read the worker's files", "use env and secrets; env_file: [] takes back a default")
+		c.fail("env_file", "an isolated command may not read the worker's files", "use env and secrets; env_file: [] clears a default")
 		return
 	}
 	for i, resolved := range j.EnvFilePaths() {
@@ -30,7 +30,7 @@ func (c *Checker) envFiles(j *Job) {
 		case name == "" || strings.ContainsFunc(name, isControl):
 			c.fail(field, "is not the path of a file", "as in /srv/shop/.env")
 		case strings.IndexAny(name, "~$") == 0:
-			c.fail(field, "begins with ~ or $, which nothing expands", "write the whole path")
+			c.fail(field, "begins with ~ or $, which is not expanded here", "write the whole path")
 		case !path.IsAbs(resolved):
 			c.fail(field, "is not an absolute path", "begin it with /, or give the job an absolute working_dir")
 		}

@@ -269,7 +269,7 @@ func (c *Checker) calendarsOf(j *Job) {
 			}
 			same := func(other Calendar) bool { return other.Name == cal.Name }
 			if slices.ContainsFunc(list.all[:i], same) {
-				c.fail(field, fmt.Sprintf("%q is named twice", cal.Name), "")
+				c.fail(field, fmt.Sprintf("%q is listed twice", cal.Name), "")
 			}
 			if list.field == "except_on" && slices.ContainsFunc(j.OnlyOn, same) {
 				c.fail(field, fmt.Sprintf("%q is also in only_on, so the job would never run", cal.Name), "keep one of them")
@@ -283,9 +283,9 @@ func (c *Checker) calendarsOf(j *Job) {
 func (c *Checker) calendarName(field, name, what string) {
 	switch {
 	case name == "":
-		c.fail(field, "is missing", "the ledger shows it as the reason for skipped due times")
+		c.fail(field, "is missing", "the name is shown as the reason for skipped runs")
 	case !OnlyAlphanumeric(name, "._-") || len(name) > MaxCalendarName:
-		c.fail(field, fmt.Sprintf("%q is not a name for a %s", name, what), fmt.Sprintf("letters, digits and . _ -, at most %d", MaxCalendarName))
+		c.fail(field, fmt.Sprintf("%q is not a valid name for a %s", name, what), fmt.Sprintf("letters, digits and . _ -, at most %d", MaxCalendarName))
 	}
 }
 

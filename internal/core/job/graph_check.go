@@ -110,7 +110,7 @@ func (c *graphChecker) report(name string, f flaw) {
 	}
 	p := EditProblem{Problem: Problem{Field: "jobs." + name + "." + f.field, Message: f.message, Hint: f.hint}, Cause: involved[i]}
 	if c.visible(name) == nil {
-		p.Problem = Problem{Message: fmt.Sprintf("a job outside of your scope needs %s as it is", p.Cause), Hint: "ask an administrator"}
+		p.Problem = Problem{Message: fmt.Sprintf("a job outside of your scope depends on the current definition of %s", p.Cause), Hint: "ask an administrator"}
 	} else if near := c.suggest(name, f.word); near != "" {
 		p.Hint = "did you mean " + near + "?"
 	}
@@ -157,7 +157,7 @@ func (c *graphChecker) checkCycles() {
 		if len(path) > longest {
 			path = append(path[:longest-2], "…", name)
 		}
-		c.report(name, flaw{field: field, message: "makes a cycle: " + strings.Join(slices.Compact(path), " needs "), hint: "remove one of these needs"})
+		c.report(name, flaw{field: field, message: "makes a cycle: " + strings.Join(slices.Compact(path), " needs "), hint: "remove one of these dependencies"})
 	}
 }
 
@@ -171,8 +171,8 @@ func (c *graphChecker) checkDependants(before *Graph) {
 		added := slices.DeleteFunc(slices.Clone(all), func(name string) bool { return slices.Contains(before.upstream(name), upstream) })
 		for _, name := range added[max(len(added)-(len(all)-MaxDependants), 0):] {
 			c.report(name, flaw{
-				field: c.needField(name, upstream), message: fmt.Sprintf("more than %d jobs would need %s", MaxDependants, upstream),
-				hint: "let some of them need a job that needs " + upstream,
+				field: c.needField(name, upstream), message: fmt.Sprintf("more than %d jobs would depend on %s", MaxDependants, upstream),
+				hint: "let some of them depend on an intermediate job that needs " + upstream,
 			})
 		}
 	}
@@ -186,7 +186,7 @@ func (c *graphChecker) flaws(j *Job) (all []flaw) {
 		case c.mayNeed(j.Name, need.Job), c.edit.External != nil && c.edit.External(need.Job):
 			continue
 		case c.removed[need.Job]:
-			f.message, f.hint = fmt.Sprintf("%s would be deleted, but %s needs it", need.Job, j.Name), "first remove this need, or delete "+j.Name
+			f.message, f.hint = fmt.Sprintf("%s would be deleted, but %s needs it", need.Job, j.Name), "first remove this dependency, or delete "+j.Name
 		default:
 			f.message, f.word = fmt.Sprintf("there is no job %q", need.Job), need.Job
 		}
@@ -232,7 +232,7 @@ func (c *graphChecker) timingFlaws(j *Job) (all []flaw) {
 			if o, above := c.origin(upstream); o != nil && o.Schedule == "" {
 				all = append(all, flaw{
 					field: IndexPath("needs", i), involved: slices.Concat(above, chain), hint: "give " + need.Job + " a schedule",
-					message: fmt.Sprintf("%s runs only on request, so the due times of %s would wait in vain", need.Job, j.Name),
+					message: fmt.Sprintf("%s runs only on request, so the scheduled runs of %s would never start", need.Job, j.Name),
 				})
 			}
 		}
@@ -274,14 +274,14 @@ func (c *graphChecker) inputFlaws(j *Job) (all []flaw) {
 			continue
 		}
 		f := flaw{
-			field: in.field, involved: c.upstream(j.Name), message: "no need declares an output for $" + in.variable,
+			field: in.field, involved: c.upstream(j.Name), message: "no dependency declares an output for $" + in.variable,
 			hint: "the variable is " + InputPrefix + "JOB_OUTPUT: list the job in needs, and the output in that job's outputs",
 		}
 		if near := NearestVariable(InputPrefix, in.variable, SortedKeys(givers)); near != "" {
 			f.hint = "did you mean $" + near + "? If not, add it to the outputs of that job"
 		}
 		if upstream, output := cutNeedPlaceholder(in.placeholder); output != "" {
-			f.message = "no need declares an output for {" + in.placeholder + "}"
+			f.message = "no dependency declares an output for {" + in.placeholder + "}"
 			f.hint = fmt.Sprintf("list %s in needs, and %s in that job's outputs", upstream, output)
 		}
 		all = append(all, f)

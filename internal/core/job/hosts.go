@@ -38,26 +38,26 @@ func (j *hostFields) Fields(yield func(Field) bool) {
 func (c *Checker) each(j *Job) {
 	if j.Each == "" {
 		if len(j.Hosts) > 0 {
-			c.fail("hosts", "means nothing without each", "add each: worker to run on all of them, or use runs_on to run on one")
+			c.fail("hosts", "has no effect without each", "add each: worker to run on all of them, or use runs_on to run on one")
 		}
 		if j.StopOnFailure {
-			c.fail("stop_on_failure", "means nothing without each", "add each: worker and max_parallel, or remove it")
+			c.fail("stop_on_failure", "has no effect without each", "add each: worker and max_parallel, or remove it")
 		}
 		return
 	}
 	for i, name := range j.Hosts[:min(len(j.Hosts), MaxHosts)] {
 		if !OnlyAlphanumeric(name, "._-") || len(name) > MaxName {
-			c.fail(IndexPath("hosts", i), "is not the name of a worker", "belfry members lists the names; use runs_on to choose by labels")
+			c.fail(IndexPath("hosts", i), "is not a valid worker name", "belfry members lists the names; use runs_on to choose by labels")
 		} else if slices.Contains(j.Hosts[:i], name) {
 			c.fail(IndexPath("hosts", i), fmt.Sprintf("names %q twice", name), "")
 		}
 	}
 	kind := j.Kind().Properties()
 	if kind.Location != nil {
-		c.fail("each", "means nothing with "+string(j.Kind())+", which does not run on the worker's host", "remove it")
+		c.fail("each", "has no effect with "+string(j.Kind())+", which does not run on the worker's host", "remove it")
 	}
 	if len(j.Outputs) > 0 {
-		c.fail("outputs", "with each, every host would write its own", "let a job without each write them")
+		c.fail("outputs", "with each, every host would write its own outputs", "let a job without each write them")
 	}
 	if j.MaxParallel > 0 && j.Timeout == 0 && !kind.Call {
 		c.fail("max_parallel", "with each, a host that hangs would hold up the others for ever", "give the job a timeout")

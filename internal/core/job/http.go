@@ -101,7 +101,7 @@ func (h *HTTP) secretNames() map[string]string {
 func (c *Checker) http(j *Job) {
 	h := j.HTTP
 	if origin, _ := placeholder.CutOrigin(h.URL); h.Placeholders && placeholder.Count(origin) > 0 {
-		c.fail("http.url", "has a placeholder before its path", "a value may not choose the host; write a job for each")
+		c.fail("http.url", "has a placeholder before its path", "a placeholder cannot set the host; write one job per host")
 	} else if message, hint := checkURL(h.URL); message != "" {
 		c.fail("http.url", message, hint)
 	}
@@ -110,7 +110,7 @@ func (c *Checker) http(j *Job) {
 		field, lower := "http.headers."+name, strings.ToLower(name)
 		switch {
 		case !OnlyAlphanumeric(name, "!#$%&'*+-.^_`|~"):
-			c.fail(field, "is not the name of a header", "letters, digits and -, without blanks or line breaks")
+			c.fail(field, "is not a valid header name", "letters, digits and -, without spaces or line breaks")
 		case seen[lower]:
 			c.fail(field, "is given twice", "the case of a header's name does not matter")
 		case reservedHeader(lower), h.Sign != "" && slices.Contains([]string{"webhook-id", "webhook-timestamp", "webhook-signature"}, lower):

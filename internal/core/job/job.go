@@ -56,17 +56,17 @@ type Job struct {
 func (j *Job) Fields(yield func(Field) bool) {
 	Declare(yield, []Field{
 		{Name: "name", Value: &j.Name, Required: true, PerJob: true, Max: MaxName, RecordLimit: MaxName, Help: "A unique name of letters, digits and `. _ - /`."},
-		{Name: "description", Value: &j.Description, Help: "A text for people."},
-		{Name: "schedule", Value: &j.Schedule, PerJob: true, Unset: "only on request", Page: "jobs/schedules.md", Help: "A cron expression that says when the job is due. A job file may list several, which JSON joins with a semicolon and a blank."},
+		{Name: "description", Value: &j.Description, Help: "A description of the job."},
+		{Name: "schedule", Value: &j.Schedule, PerJob: true, Unset: "only on request", Page: "jobs/schedules.md", Help: "A cron expression that says when the job is due. A job file may list several, which JSON joins with a semicolon and a space."},
 		{Name: "seconds", Value: &j.Seconds, Help: "The expression begins with a sixth field, for the second."},
 		{Name: "timezone", Value: &j.Timezone, Default: DefaultZone, NotEmpty: true, Help: "The IANA time zone of the schedule."},
 		{
 			Name: "needs", Value: &j.Needs, PerJob: true, Max: MaxNeeds, RecordLimit: 100, Page: "jobs/needs.md",
-			Help: "The jobs whose results a due time waits for. Without `schedule`, the job has the due times of the first.",
+			Help: "The job's dependencies: the jobs whose results each run waits for. Without `schedule`, the job has the due times of the first.",
 		},
 		{
 			Name: "needs_timeout", Value: &j.NeedsTimeout, Default: DefaultNeedsTimeout, Implied: true, Page: "jobs/needs.md#which-due-time-counts",
-			Help: "How long a due time waits for its needs before it is skipped.",
+			Help: "How long a due time waits for its dependencies before it is skipped.",
 		},
 		{
 			Name: "depends_on_past", Value: &j.DependsOnPast, Unset: "`false`", Page: "jobs/needs.md#order",
@@ -102,7 +102,7 @@ func (j *Job) Fields(yield func(Field) bool) {
 		},
 		{
 			Name: "on_worker_exit", Value: &j.OnWorkerExit, Default: ExitEnd, Implied: true, Page: "operating/operations.md#commands-that-outlive-their-worker",
-			Help: "With `keep`, the command goes on when its worker ends, and the worker's next process takes it over.",
+			Help: "With `keep`, the command keeps running when its worker exits, and the worker's next process reattaches to it.",
 		},
 		{Name: "notify", Value: &j.Notify, Max: MaxNotify, RecordLimit: 100, Page: "jobs/notices.md", Help: "Rules that say who is notified of what."},
 		{Name: "expect_success_within", Value: &j.ExpectSuccessWithin, Help: "The longest time without a success before `no_success` is notified."},

@@ -50,7 +50,7 @@ func (k Kind) Properties() Properties {
 	case KindContainer:
 		return Properties{
 			WorkerNeeds: "--container-socket",
-			unused:      "linger on_worker_exit", unusedWhy: "nothing of a container outlives its run or its worker", unusedHint: "remove it",
+			unused:      "linger on_worker_exit", unusedWhy: "a container is removed when its run ends or its worker exits", unusedHint: "remove it",
 		}
 	case KindHTTP:
 		call.DefaultTimeout = DefaultHTTPTimeout

@@ -38,7 +38,7 @@ func (c *Checker) kubernetes(j *Job) {
 	case k.Namespace == "":
 		c.fail("kubernetes.namespace", "is missing", "")
 	case !isDNSName(k.Namespace, "-"):
-		c.fail("kubernetes.namespace", "is not the name of a namespace", "lower-case letters, digits and -")
+		c.fail("kubernetes.namespace", "is not a valid namespace name", "lower-case letters, digits and -")
 	}
 	switch {
 	case k.From == "":

@@ -25,20 +25,20 @@ func (c *Checker) lock(j *Job) {
 	case j.Lock == "":
 		return
 	case !IsLockName(j.Lock):
-		c.fail("lock", "is not a name for a lock", LockNameHint())
+		c.fail("lock", "is not a valid lock name", LockNameHint())
 	case j.LockPermits == 0 && c.Locks == nil:
 		c.fail("lock_permits", "is missing", "the number of runs that may hold the lock at a time")
 	case j.LockPermits == 0:
-		hint := "define it beside jobs, as in locks: {" + j.Lock + ": 1}"
+		hint := "define it at the top level of the file, as in locks: {" + j.Lock + ": 1}"
 		if near := suggest.Nearest(j.Lock, SortedKeys(c.Locks)); near != "" {
 			hint = "did you mean " + near + "?"
 		}
 		c.fail("lock", fmt.Sprintf("there is no lock %q", j.Lock), hint)
 	}
 	if j.Linger {
-		c.fail("linger", "the background processes would go on without the lock", "remove linger or lock")
+		c.fail("linger", "the background processes would keep running without the lock", "remove linger or lock")
 	}
 	if j.OnWorkerExit == ExitKeep {
-		c.fail("on_worker_exit", "with keep, the command would go on without the lock", "remove on_worker_exit or lock")
+		c.fail("on_worker_exit", "with keep, the command would keep running without the lock", "remove on_worker_exit or lock")
 	}
 }

@@ -28,14 +28,14 @@ func (c *Checker) message(j *Job) {
 	case topic == "":
 		c.fail("kafka.topic", "is missing", "")
 	case !OnlyAlphanumeric(topic, "._-") || topic == "." || topic == "..":
-		c.fail("kafka.topic", "is not the name of a topic", "letters, digits and . _ - only")
+		c.fail("kafka.topic", "is not a valid topic name", "letters, digits and . _ - only")
 	case strings.HasPrefix(topic, "__"):
 		c.fail("kafka.topic", "names that begin with __ belong to Kafka", "choose another topic")
 	}
 	for _, name := range SortedKeys(j.Kafka.Headers) {
 		switch field := "kafka.headers." + name; {
 		case name == "" || strings.ContainsFunc(name, isControl):
-			c.fail(field, "is not the name of a header", "write it on one line")
+			c.fail(field, "is not a valid header name", "write it on one line")
 		case strings.HasPrefix(strings.ReplaceAll(strings.ToLower(name), "_", "-"), "belfry-"):
 			c.fail(field, "is set by Belfry", "remove it")
 		case strings.ContainsFunc(j.Kafka.Headers[name], func(r rune) bool { return isControl(r) && r != '\t' }):

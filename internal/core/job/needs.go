@@ -100,7 +100,7 @@ func (c *Checker) needs(j *Job) {
 		case need.Job == "":
 			c.fail(field, "is missing", "the name of another job")
 		case !OnlyAlphanumeric(need.Job, "._-/"):
-			c.fail(field, Quote(need.Job)+" is not the name of a job", "")
+			c.fail(field, Quote(need.Job)+" is not a valid job name", "")
 		case need.Job == j.Name:
 			c.fail(field, "a job cannot need itself", "depends_on_past: true makes a due time wait until the previous one has succeeded")
 		case slices.ContainsFunc(j.Needs[:i], func(n Need) bool { return n.Job == need.Job }):
@@ -111,7 +111,7 @@ func (c *Checker) needs(j *Job) {
 		field := IndexPath("outputs", i)
 		switch {
 		case !OnlyAlphanumeric(name, "_") || len(name) > maxOutputName:
-			c.fail(field, Quote(name)+" is not the name of an output", fmt.Sprintf("letters, digits and _, at most %d", maxOutputName))
+			c.fail(field, Quote(name)+" is not a valid output name", fmt.Sprintf("letters, digits and _, at most %d", maxOutputName))
 		case slices.ContainsFunc(j.Outputs[:i], func(other string) bool { return strings.EqualFold(other, name) }):
 			c.fail(field, fmt.Sprintf("names %q twice", name), "upper and lower case give the same variable")
 		}

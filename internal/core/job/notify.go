@@ -62,7 +62,7 @@ func (n *Notify) Fields(yield func(Field) bool) {
 	Declare(yield, []Field{
 		{Name: "when", Value: &n.When, Required: true, RecordLimit: 100, Help: "The occasions."},
 		{Name: "to", Value: &n.To, Required: true, Max: MaxTargets, MaxEntry: MaxTarget, RecordLimit: 100, Help: "The names of targets in the servers' settings."},
-		{Name: "every", Value: &n.Every, Help: "The least time between two notices for the same occasion. The next notice counts those that were held back."},
+		{Name: "every", Value: &n.Every, Help: "The minimum time between two notices for the same occasion. The next notice counts those that were held back."},
 		{Name: "late_after", Value: &n.LateAfter, Default: DefaultLateAfter, Implied: true, Help: "How late a run must be to count as `late`."},
 		{
 			Name: "in_a_row", Value: &n.InARow, Default: DefaultInARow, Implied: true, NotEmpty: true, Min: 1, Max: MaxInARow,

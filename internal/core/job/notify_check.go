@@ -43,7 +43,7 @@ func (c *Checker) targets(field string, to []string) {
 		at := IndexPath(field, i)
 		switch {
 		case !OnlyAlphanumeric(name, "._-") || len(name) > MaxTarget:
-			c.fail(at, "is not the name of a target",
+			c.fail(at, "is not a valid target name",
 				fmt.Sprintf("letters, digits and . _ -, at most %d; addresses are in the settings of the servers", MaxTarget))
 		case slices.Contains(to[:i], name):
 			c.fail(at, fmt.Sprintf("names %q twice", name), "")
@@ -58,6 +58,6 @@ func (c *Checker) doneBy(j *Job) {
 		return
 	}
 	if j.Schedule == "" && len(j.Needs) == 0 {
-		c.fail("done_by", "belongs to a job with a schedule", "give the job a schedule, or use expect_success_within")
+		c.fail("done_by", "requires a job with a schedule", "give the job a schedule, or use expect_success_within")
 	}
 }

@@ -36,7 +36,7 @@ func (p *Param) Fields(yield func(Field) bool) {
 		{Name: "default", Value: &p.Default, Help: "The value if a run is given none."},
 		{Name: "required", Value: &p.Required, Help: "A run needs a value."},
 		{Name: "pattern", Value: &p.Pattern, Max: maxPattern, Help: "A regular expression (RE2) that all of a string or an integer must match."},
-		{Name: "help", Value: &p.Help, Max: MaxLabelValue, Help: "A text for the form."},
+		{Name: "help", Value: &p.Help, Max: MaxLabelValue, Help: "Help text for the run form."},
 	})
 }
 
@@ -178,7 +178,7 @@ func (c *Checker) params(j *Job) {
 	for _, name := range j.Params.Names() {
 		p, field, variable := j.Params[name], "params."+name, ParamVariable(name)
 		if !OnlyAlphanumeric(name, "_-") || strings.ContainsAny(name[:1], "_-0123456789") || len(name) > maxParamName {
-			c.fail(field, "is not the name of a parameter", fmt.Sprintf("a letter, then letters, digits, _ and -, at most %d", maxParamName))
+			c.fail(field, "is not a valid parameter name", fmt.Sprintf("a letter, then letters, digits, _ and -, at most %d", maxParamName))
 			continue
 		}
 		if other, taken := variables[variable]; taken {
@@ -209,7 +209,7 @@ func (c *Checker) param(field string, p *Param) {
 	}
 	for i, option := range p.Options {
 		if option == "" || strings.ContainsFunc(option, isControl) || len(option) > MaxLabelValue || slices.Contains(p.Options[:i], option) {
-			c.fail(IndexPath(field+".options", i), "is empty, too long, not one line or there twice", "")
+			c.fail(IndexPath(field+".options", i), "is empty, too long, not one line or listed twice", "")
 		}
 	}
 	if p.Pattern != "" && (p.Type == ParamChoice || p.Type == ParamBoolean) {

@@ -126,7 +126,7 @@ func (c *Checker) placeholders(j *Job) {
 		field := strings.ToLower(t.Field)
 		isFixed := field == "http.headers.host" || strings.HasSuffix(field, ".headers.content-type")
 		if isFixed && placeholder.Count(t.Text) > 0 {
-			c.fail(t.Field, "cannot have a placeholder", "a value may not choose the host or the type of the body")
+			c.fail(t.Field, "cannot have a placeholder", "a placeholder cannot set the host or the content type")
 		}
 	}
 	if j.HTTP != nil {
@@ -152,7 +152,7 @@ func (c *Checker) placeholderNames(j *Job, t Template) {
 		}
 		hint := suggest.DidYouMean(name, slices.Concat(known, []string{needPlaceholder + "JOB.OUTPUT"}))
 		if name == timerPlaceholder {
-			hint = "only a job with timers has it"
+			hint = "only jobs with timers have this placeholder"
 		}
 		c.fail(t.Field, fmt.Sprintf("there is no placeholder {%.80s}", name), hint)
 	}
@@ -167,7 +167,7 @@ func (c *Checker) foreignPlaceholders(t Template) {
 		doubled := i > 1 && parts[i-1] == ""
 		foreign := doubled || name != inside
 		if closed && foreign && PlaceholderVariable(name) != "" {
-			c.fail(t.Field, "a placeholder has single braces and no blanks", fmt.Sprintf("write {%.80s}", name))
+			c.fail(t.Field, "a placeholder has single braces and no spaces", fmt.Sprintf("write {%.80s}", name))
 			return
 		}
 	}

@@ -23,10 +23,10 @@ func (r *Resources) Fields(yield func(Field) bool) {
 	Declare(yield, []Field{
 		{
 			Name: "cpu", Value: &r.CPU, Min: MinCPU, Max: MaxCPU, Hint: "0.5 is half a processor",
-			Help: "The run's share while processors are short, in processors. It may use more while they are idle.",
+			Help: "The run's CPU share under contention, in CPUs. It may use more while CPUs are idle.",
 		},
-		{Name: "memory", Value: &r.Memory, Min: float64(MinSize), Max: float64(MaxSize), Help: "The most memory that all its processes may use together."},
-		{Name: "pids", Value: &r.Pids, Min: 1, Max: MaxPids, Hint: "leave it out for the worker's default", Help: "The most processes and threads at a time."},
+		{Name: "memory", Value: &r.Memory, Min: float64(MinSize), Max: float64(MaxSize), Help: "The memory limit for all the run's processes together."},
+		{Name: "pids", Value: &r.Pids, Min: 1, Max: MaxPids, Hint: "leave it out for the worker's default", Help: "The maximum number of processes and threads."},
 		{
 			Name: "disk", Value: &r.Disk, Min: float64(MinSize), Max: float64(MaxSize),
 			Help: "The largest file that a process may write. In a virtual machine, all that the run may write.",
@@ -116,16 +116,16 @@ func (c *Checker) isolation(j *Job) {
 	const byName = "the worker's policy gives it a name of letters, digits and . _ -"
 	for i, name := range j.Volumes {
 		if !OnlyAlphanumeric(name, "._-") || len(name) > MaxLabel {
-			c.fail(IndexPath("volumes", i), "is not the name of a volume", byName)
+			c.fail(IndexPath("volumes", i), "is not a valid volume name", byName)
 		} else if slices.Contains(j.Volumes[:i], name) {
 			c.fail(IndexPath("volumes", i), fmt.Sprintf("names %q twice", name), "")
 		}
 	}
 	if j.Network != "" && !OnlyAlphanumeric(j.Network, "._-") {
-		c.fail("network", "is not the name of a network", byName)
+		c.fail("network", "is not a valid network name", byName)
 	}
 	if j.Isolation == IsolationMicroVM && j.Linger {
-		c.fail("linger", "nothing outlives a virtual machine", "remove linger, or isolation: microvm")
+		c.fail("linger", "background processes cannot outlive a virtual machine", "remove linger, or isolation: microvm")
 	}
 	if j.Isolation == IsolationMicroVM && j.OnWorkerExit == ExitKeep {
 		c.fail("on_worker_exit", "a virtual machine ends with its worker", "remove on_worker_exit, or isolation: microvm")

@@ -28,7 +28,7 @@ func (c *Checker) size(j *Job) {
 		add("", encodedSize(string(unknown)))
 	}
 	if total > MaxRecord {
-		c.fail(worst, fmt.Sprintf("takes %d KiB of the job's record, which may be %d KiB in all", (most+1023)>>10, MaxRecord>>10),
+		c.fail(worst, fmt.Sprintf("takes %d KiB of the job's record, which is limited to %d KiB", (most+1023)>>10, MaxRecord>>10),
 			"keep it in a file that the command reads")
 	}
 }

@@ -48,6 +48,6 @@ func (c *Checker) unused(j *Job) {
 			continue // env has been reported
 		}
 		kind := j.Kind().Properties()
-		c.fail(fileKey(f.Name), cmp.Or(kind.unusedWhy, "means nothing with "+string(j.Kind())), kind.unusedHint)
+		c.fail(fileKey(f.Name), cmp.Or(kind.unusedWhy, "has no effect with "+string(j.Kind())), kind.unusedHint)
 	}
 }

@@ -121,7 +121,7 @@ func (p *parse) openCalendars(y *yamlFile) {
 		case kv.Value == nil: // already reported
 			p.calendars[kv.Key.Text] = &definition{broken: true}
 		case !job.OnlyAlphanumeric(kv.Key.Text, "._-") || len(kv.Key.Text) > job.MaxCalendarName:
-			fail(fmt.Sprintf("%q is not a name for a calendar", kv.Key.Text), fmt.Sprintf("letters, digits and . _ -, at most %d", job.MaxCalendarName))
+			fail(fmt.Sprintf("%q is not a valid calendar name", kv.Key.Text), fmt.Sprintf("letters, digits and . _ -, at most %d", job.MaxCalendarName))
 		case taken:
 			fail(fmt.Sprintf("a second calendar is named %q", kv.Key.Text), fmt.Sprintf("the first is at %s:%s", first.source.name, first.at))
 		case kv.Value.Kind != list:
@@ -224,13 +224,13 @@ func (r *calendarReader) mapped(field string, n *node) {
 	switch {
 	case r.p.failures() > before:
 	case values["ical"] != nil && len(values) > 1:
-		r.fail(r.source.at(n), field, "ical goes with no other field", "write two entries")
+		r.fail(r.source.at(n), field, "ical cannot be combined with other fields", "write two entries")
 	case values["ical"] != nil:
 		r.file(field+".ical", values["ical"])
 	case values["rrule"] != nil:
 		r.rule(field, values)
 	default:
-		r.fail(r.source.at(n), field, "has neither rrule nor ical", "a date stands alone: 2026-12-24")
+		r.fail(r.source.at(n), field, "has neither rrule nor ical", "write a date without a key, as in 2026-12-24")
 	}
 }
 
@@ -311,9 +311,9 @@ func (r *calendarReader) file(field string, n *node) {
 	name := beside(r.source.name, n.Text)
 	f, ok := r.p.icals[name]
 	if !ok {
-		message, hint := fmt.Sprintf("there is no file %s that can be read", name), "the path is relative to the job file"
+		message, hint := fmt.Sprintf("file %s does not exist or cannot be read", name), "the path is relative to the job file"
 		if strings.Contains(n.Text, "://") { // the address of a private calendar is its password
-			message, hint = "is an address, not a path", "download the calendar, and name that file"
+			message, hint = "is a URL, not a path", "download the calendar, and name that file"
 		}
 		r.fail(r.source.at(n), field, message, hint)
 		return

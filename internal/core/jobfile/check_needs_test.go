@@ -47,16 +47,16 @@ func TestCheckNeedsOfFiles(t *testing.T) {
 		{`f.yaml:3:36: needs[1]: there is no job "rates"`, []string{extract, "a, needs: [extract, {job: rates}]"}},
 		{"f.yaml:2:20: needs[0]: makes a cycle: a needs b needs c needs a", []string{"a, needs: b", "b, needs: c", "c, needs: a", "d, needs: c"}},
 		{"f.yaml:53:22: needs[0]: more than 50 jobs without a schedule", numberedJobs(job.MaxFollowers+5, chain)},
-		{"needs[0]: more than 100 jobs would need j0", numberedJobs(job.MaxDependants+1, fan)},
+		{"needs[0]: more than 100 jobs would depend on j0", numberedJobs(job.MaxDependants+1, fan)},
 		{"f.yaml:4:20: needs[0]: b runs only on request", []string{"a", "b, needs: a", "c, needs: b, schedule: '@daily'"}},
 		{"needs[1]: a runs only on request", []string{extract, "a", "c, needs: [extract, a]"}},
 		{"params: a scheduled run would have no value for p", []string{extract, "a, needs: extract, params: {p: {required: true}}"}},
 		{"needs[1]: outputs of both a and a-b would be the variable BELFRY_NEEDS_A_B_C", []string{"a, outputs: b_c", "a-b, outputs: c", "d, needs: [a, a-b]"}},
 		{
-			"f.yaml:3:38: command: no need declares an output for $BELFRY_NEEDS_EXTRACT_ROW (did you mean $BELFRY_NEEDS_EXTRACT_ROWS?",
+			"f.yaml:3:38: command: no dependency declares an output for $BELFRY_NEEDS_EXTRACT_ROW (did you mean $BELFRY_NEEDS_EXTRACT_ROWS?",
 			[]string{extract, "a, needs: extract, command: x $BELFRY_NEEDS_EXTRACT_ROW $BELFRY_NEEDS_EXTRACT_ROW"},
 		},
-		{"stdin: no need declares an output for $BELFRY_NEEDS_EXTRACT_ROWS", []string{extract, "a, stdin: '${BELFRY_NEEDS_EXTRACT_ROWS}'"}},
+		{"stdin: no dependency declares an output for $BELFRY_NEEDS_EXTRACT_ROWS", []string{extract, "a, stdin: '${BELFRY_NEEDS_EXTRACT_ROWS}'"}},
 	} {
 		set, _ := ParseAll(flow(c.jobs...))
 		require.NotEmpty(t, set.Jobs, c.jobs)
@@ -84,14 +84,14 @@ func TestCheckOfAnEdit(t *testing.T) {
 		{removed: "report load"},
 		{put: "load, schedule: '@daily'", removed: "extract ping pong orphan"},
 		{removed: "load", want: "jobs.report.needs[0]: load would be deleted, but report needs it"},
-		{put: "extract, schedule: '@daily'", want: "jobs.load.command: no need declares"},
+		{put: "extract, schedule: '@daily'", want: "jobs.load.command: no dependency declares"},
 		{put: "load", want: "jobs.report.needs[0]: load runs only on request"},
 		{put: "load, needs: [extract, report]", want: "jobs.load.needs[1]: makes a cycle: load needs report needs load"},
 		{put: "new, needs: payroll", want: `jobs.new.needs[0]: there is no job "payroll"` + "\n"},
 		{put: "new, needs: payrol", want: `jobs.new.needs[0]: there is no job "payrol"` + "\n"},
 		{put: "feed, schedule: '@daily', needs: payroll", want: `there is no job "payroll"`},
 		{put: "feed, schedule: '@daily', needs: slips", want: "feed needs slips needs … needs feed"},
-		{removed: "feed", want: "a job outside of your scope needs feed as it is"},
+		{removed: "feed", want: "a job outside of your scope depends on the current definition of feed as it is"},
 	} {
 		e := job.Edit{Removed: strings.Fields(c.removed), Hidden: func(j *job.Job) bool { return j.Cluster == "cluster-b" }}
 		if c.put != "" {

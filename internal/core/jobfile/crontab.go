@@ -83,7 +83,7 @@ func (c *crontab) read(p *parse) {
 	for line, settings := range c.jobLines {
 		if uses += settings; uses > maxSettingUses {
 			p.fail(c.source.problem(span{line: line, column: 1}, "",
-				fmt.Sprintf("counted for each job below them, the file has more than %d settings", maxSettingUses), "split it into several files"))
+				fmt.Sprintf("the file has more than %d settings, counting each once per job that it applies to", maxSettingUses), "split it into several files"))
 			return
 		}
 	}
@@ -183,7 +183,7 @@ func (r *crontabReader) setting(at span, name, value string) {
 	if value != "" && (value[0] == '"' || value[0] == '\'') {
 		end := strings.IndexByte(value[1:], value[0])
 		if end < 0 || end != len(value)-2 {
-			r.fail(at, "env."+name, "the quotes of the value do not match", "a value in quotes ends with the line")
+			r.fail(at, "env."+name, "the quotes of the value do not match", "the closing quote must be at the end of the line")
 			return
 		}
 		value = value[1 : 1+end]
@@ -241,7 +241,7 @@ func (r *crontabReader) job(at span, text string) {
 		return
 	}
 	if when[0] != '@' && IsSixthField(rest) {
-		r.fail(behind, "schedule", "a sixth field", "a crontab has five; seconds need a YAML file with seconds: true")
+		r.fail(behind, "schedule", "a sixth field", "a crontab has five time fields; seconds need a YAML file with seconds: true")
 		return
 	}
 	command, stdin := CutStdin(rest)

@@ -19,7 +19,7 @@ func TestExitCodes(t *testing.T) {
 		"command: x\nexit_codes: {no_retry: [0]}":                        "0 always succeeds",
 		"command: x\nexit_codes: {no_retry: [SIGTERM]}":                  "expected a whole number",
 		"command: x\nexit_codes: {succeed: [3], no_retry: [3]}":          "names 3 twice",
-		"http: {url: 'https://example.org'}\nexit_codes: {succeed: [3]}": "means nothing with http",
+		"http: {url: 'https://example.org'}\nexit_codes: {succeed: [3]}": "has no effect with http",
 	} {
 		_, err := parseJob("", text)
 		require.ErrorContains(t, err, want, text)

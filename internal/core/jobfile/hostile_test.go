@@ -146,7 +146,7 @@ func TestRecordTooLong(t *testing.T) {
 	long := strings.Repeat("x", job.MaxRecord-2048)
 	for _, c := range []struct{ fields, want string }{
 		{"command: x, stdin: " + long, ""},
-		{"command: x, env: {A: aaa, B: " + long + "}, stdin: " + long[:4096], "jobs.yaml:1:44: env.B: takes 255 KiB of the job's record, which may be 256 KiB in all"},
+		{"command: x, env: {A: aaa, B: " + long + "}, stdin: " + long[:4096], "jobs.yaml:1:44: env.B: takes 255 KiB of the job's record, which is limited to 256 KiB"},
 		{"command: [a, b, " + long + long + "]", "jobs.yaml:1:34: command[2]: takes 509 KiB of the job's record"},
 		{"command: " + long + long, "jobs.yaml:1:27: command[2]: takes 509 KiB"},
 		// Escaped characters take more space in the record than in the file.

@@ -68,7 +68,7 @@ func readICal(s *source) (fixed []dates.Range, rules []job.Rule, problems []job.
 		c.fail(len(s.lines), "the file ends inside "+c.inside[len(c.inside)-1], "is it cut off?")
 	}
 	if len(c.events) == 0 && len(c.problems) == 0 {
-		c.fail(1, "the calendar has no events", "each VEVENT gives days")
+		c.fail(1, "the calendar has no events", "add a VEVENT for each day or period")
 	}
 	if len(c.problems) > 0 {
 		return nil, nil, c.problems
@@ -91,7 +91,7 @@ func (c *ical) fail(line int, message, hint string) {
 func (c *ical) line(number int, text string) {
 	name, params, value, ok := cutProperty(text)
 	if !ok {
-		c.fail(number, "the line is not a property", "write NAME:value; continuation lines begin with a blank")
+		c.fail(number, "the line is not a property", "write NAME:value; continuation lines begin with a space")
 		return
 	}
 	value = strings.TrimSpace(value)
@@ -211,7 +211,7 @@ func (c *ical) date(number int, value string) (dates.Day, bool) {
 	case len(value) > 8 && value[8] == 'T':
 		c.fail(number, fmt.Sprintf("%q is a time, but a calendar contains whole days", value), "write VALUE=DATE:20261225; use a blackout for times")
 	default:
-		c.fail(number, fmt.Sprintf("%q is not a day", value), "for example VALUE=DATE:20261225")
+		c.fail(number, fmt.Sprintf("%q is not a valid date", value), "for example VALUE=DATE:20261225")
 	}
 	return 0, false
 }

@@ -57,7 +57,7 @@ func (r *reader) checkJSONObject(d *draft, path string, n *node) {
 	}
 	switch only := n.Pairs[0]; {
 	case only.Key.Text == "secret":
-		r.fail(d, r.source.at(n), path, "cannot name a secret", "to send this object as it stands, write the JSON as a string")
+		r.fail(d, r.source.at(n), path, "cannot name a secret", "to send this object literally, write the JSON as a string")
 	case only.Value.Kind == nothing && job.PlaceholderVariable(only.Key.Text) != "":
 		r.fail(d, r.source.at(n), path, "a placeholder needs quotes", `as in "{run_id}"`)
 	}

@@ -31,7 +31,7 @@ func (p *parse) openLocks(y *yamlFile) {
 			return
 		case kv.Value == nil: // already reported
 		case !job.IsLockName(kv.Key.Text):
-			fail("this is not a name for a lock", job.LockNameHint())
+			fail("this is not a valid lock name", job.LockNameHint())
 		case permits < 1 || permits > job.MaxPermits:
 			fail(fmt.Sprintf("expected a number of permits from 1 to %d", job.MaxPermits), "with 1, one run holds the lock at a time")
 		case taken && first.permits != permits:

@@ -35,7 +35,7 @@ func TestBadNeedsAreRefused(t *testing.T) {
 		"needs: [a]":                        "4:13: needs[0].job: a job cannot need itself",
 		"needs: [b, {job: b, on: failure}]": `4:22: needs[1].job: names "b" twice`,
 		"needs: [{on: failure}]":            "needs[0].job: is missing",
-		"needs: ['b, c']":                   "is not the name of a job",
+		"needs: ['b, c']":                   "is not a valid job name",
 		"needs: [[b]]":                      "needs[0]: expected a mapping",
 		"needs: [{job: b, on: failur}]":     "needs[0].on: expected one of success, failure, always",
 		"needs: [{job: b, match: any}]":     "needs[0].match: expected one of latest, all",

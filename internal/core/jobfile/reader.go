@@ -77,7 +77,7 @@ func (r *reader) readPair(d *draft, kv pair, inDefaults bool) {
 		d.places.set(kv.Key.Text, r.source.at(kv.Value))
 		d.job.WorkingDir = job.Home // in YAML, ~ means null
 	case kv.Value.Kind == nothing:
-		r.fail(d, r.source.at(kv.Key), kv.Key.Text, "has no value", "remove the line, or write one")
+		r.fail(d, r.source.at(kv.Key), kv.Key.Text, "has no value", "remove the line, or give it a value")
 	case r.tooLong(d, kv.Key.Text, &f, kv.Value):
 	default:
 		d.places.set(kv.Key.Text, r.source.at(kv.Value))
@@ -399,7 +399,7 @@ func (r *reader) texts(d *draft, field string, n *node, into *map[string]string)
 // added to those of the defaults.
 func (r *reader) textsAndSecrets(d *draft, field string, n *node, texts, secrets *map[string]string) {
 	if n.Kind != mapping {
-		r.fail(d, r.source.at(n), field, "expected a mapping, found "+found(n), "write NAME: value on each line, with a blank after the colon")
+		r.fail(d, r.source.at(n), field, "expected a mapping, found "+found(n), "write NAME: value on each line, with a space after the colon")
 		return
 	}
 	plain := *n

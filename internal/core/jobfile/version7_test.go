@@ -46,11 +46,11 @@ func TestVersion7Problems(t *testing.T) {
 		{"command: x\nschedule: []", "is empty"},
 		{"command: x\nenv_file: .env", "is not an absolute path"},
 		{"command: x\nenv_file: /e\nisolation: microvm", "may not read the worker's files"},
-		{"http: {placeholders: true, url: 'https://shop{job}/'}", "may not choose the host"},
+		{"http: {placeholders: true, url: 'https://shop{job}/'}", "placeholder cannot set the host"},
 		{call("headers: {host: '{job}'}"), "cannot have a placeholder"},
 		{call("body: '{runid}'"), "did you mean run_id?"},
 		{call("body: '{params.a}'"), "there is no placeholder {params.a}"},
-		{call("body: '{timer_key}'"), "only a job with timers"},
+		{call("body: '{timer_key}'"), "only jobs with timers"},
 		{call("body: '{{ due }}'"), "write {due}"},
 		{call(`body: '{"a": {due}}'`), "needs quotes"},
 		{call("body: {a: {due}}"), "needs quotes"},
@@ -71,5 +71,5 @@ func TestPlaceholderNeedsADeclaredOutput(t *testing.T) {
 	require.NoError(t, err)
 	problems := set.CheckNeeds(func(string) bool { return false })
 	require.Len(t, problems, 1)
-	require.Equal(t, "no need declares an output for {needs.etl/v1.2.cols}", problems[0].Message)
+	require.Equal(t, "no dependency declares an output for {needs.etl/v1.2.cols}", problems[0].Message)
 }

@@ -33,7 +33,7 @@ func TestVersion8Problems(t *testing.T) {
 		{call("forbid_body: " + strings.Repeat("x", 501)), "more than 500"},
 		{call("method: HEAD, require_body: ok"), "the response to HEAD has no body"},
 		{"command: x\noutput_limit: 4Ki", "4Ki is not between 1Mi and 1Gi"},
-		{"http: {url: 'https://shop'}\noutput_limit: 16Mi", "output_limit: means nothing with http"},
+		{"http: {url: 'https://shop'}\noutput_limit: 16Mi", "output_limit: has no effect with http"},
 	} {
 		_, err := parseJob("", c.fields)
 		require.ErrorContains(t, err, c.want, c.fields)

@@ -21,14 +21,14 @@ func (c *checker) suggestAction(s *subject, words []string, text string) {
 		switch program := path.Base(word); {
 		case i > 0 && words[i-1] == "echo":
 		case program == "curl" && i == 0 && !strings.ContainsAny(strings.TrimSpace(text), ";|&<>`(\n") && !slices.ContainsFunc(rest, usesFile):
-			c.found(s, LikeAction, "command", "the command only sends an HTTP request", "http: does that without a process, and retries by the status")
+			c.found(s, LikeAction, "command", "the command only sends an HTTP request", "use the http field instead, which needs no process and retries based on the status code")
 			return
 		case program == "podman" && subcommand(rest, "run"):
 			c.found(s, LikeAction, "command", "the command starts a container, which may outlive a timeout or a cancellation", "use isolation: container with an image")
 			return
 		case program == "kubectl" && subcommand(rest, "create", "job"):
-			c.found(s, LikeAction, "command", "the run ends when the Kubernetes Job is created, whatever becomes of it",
-				"kubernetes: {namespace: NAME, from: cronjob/NAME} follows it to its end")
+			c.found(s, LikeAction, "command", "the run ends when the Kubernetes Job is created, even if that Job later fails",
+				"kubernetes: {namespace: NAME, from: cronjob/NAME} waits for the Job's result")
 			return
 		}
 	}
@@ -70,7 +70,7 @@ func (c *checker) request(s *subject) {
 		}
 		isFilled := s.HTTP.Placeholders && placeholder.Count(s.HTTP.Headers[name]) > 0
 		if isCredential(name) && s.HTTP.Headers[name] != "" && !isFilled {
-			c.found(s, LiteralCredential, "http.headers."+name, "this looks like a credential, and is stored in Kafka as it is written",
+			c.found(s, LiteralCredential, "http.headers."+name, "this looks like a credential, and is stored in Kafka as plain text",
 				"write {secret: NAME}, and keep the value on the workers")
 		}
 	}

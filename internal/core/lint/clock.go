@@ -32,8 +32,8 @@ func (c *checker) clock(s *subject) {
 	if m, ok := s.column(minute); ok {
 		w = word{s.Schedule[m.offset : w.offset+len(w.text)], m.offset}
 	}
-	c.foundIn(s, ClockChange, "schedule", w, fmt.Sprintf("inside a clock change of %s: %s", s.Timezone, strings.Join(s.changes, "; ")),
-		"choose a time that no change touches, or timezone: UTC")
+	c.foundIn(s, ClockChange, "schedule", w, fmt.Sprintf("daylight saving time in %s affects this schedule. %s", s.Timezone, strings.Join(s.changes, ". ")),
+		"choose a time outside the clock change, or use timezone: UTC")
 }
 
 // clockChanges describes the next changes that affect the schedule.
@@ -76,9 +76,9 @@ func (f *facts) skipped(old *schedule.Schedule, end time.Time, shift time.Durati
 	if !ok || !lost.Before(end.Add(shift)) {
 		return nil
 	}
-	what := fmt.Sprintf("on %s there is no %s, so that it is not due then", end.Format(time.DateOnly), clockOf(lost))
+	what := fmt.Sprintf("On %s, clocks skip %s and the job does not run at that time", end.Format(time.DateOnly), clockOf(lost))
 	if due, ok := f.in().Next(end.Add(-time.Second)); ok && due.Equal(end) {
-		what = fmt.Sprintf("on %s there is no %s, so that it is due at %s", end.Format(time.DateOnly), clockOf(lost), clockOf(end))
+		what = fmt.Sprintf("On %s, clocks skip %s and the job runs at %s", end.Format(time.DateOnly), clockOf(lost), clockOf(end))
 	}
 	return []string{what}
 }
@@ -89,11 +89,11 @@ func (f *facts) repeated(old *schedule.Schedule, end time.Time, shift time.Durat
 	if !ok || !first.Before(end) {
 		return nil
 	}
-	what := "it is due only the first time"
+	what := "the job runs only the first time"
 	if again, ok := f.in().Next(end.Add(-time.Second)); ok && again.Before(end.Add(shift)) {
-		what = "it is due both times"
+		what = "the job runs both times"
 	}
-	return []string{fmt.Sprintf("on %s it is %s twice, and %s", end.Format(time.DateOnly), clockOf(first), what)}
+	return []string{fmt.Sprintf("On %s, %s occurs twice and %s", end.Format(time.DateOnly), clockOf(first), what)}
 }
 
 // in returns the schedule in its own time zone.

@@ -53,7 +53,7 @@ func (c *checker) doubts(s *subject, text string, sh script) (explained bool) {
 			if inQuotes || isText && d.Cause == jobfile.CutAtHash {
 				explained = explained || inQuotes
 				c.found(s, CutAtHash, d.Field, `YAML ends the value at " #", and takes the rest of the line for a comment`,
-					"put the whole value in quotes, or below | on a line of its own; begin a comment with # and a blank")
+					"put the whole value in quotes, or below | on a line of its own; begin a comment with # and a space")
 			}
 		case jobfile.CutAtPercent:
 			if inQuotes || s.Stdin == "" || !readsInput(text) {
@@ -63,7 +63,7 @@ func (c *checker) doubts(s *subject, text string, sh script) (explained bool) {
 		case jobfile.EmptyLimit:
 			c.found(s, EmptyLimit, d.Field, "this is empty or zero, so the job runs as it would without "+d.Field, "fill it in, or remove it; paused: true keeps a job from running")
 		case jobfile.LostTab:
-			c.found(s, LostTab, d.Field, "the tab in this value is dropped", `write a blank, or \t in double quotes`)
+			c.found(s, LostTab, d.Field, "the tab in this value is dropped", `write a space, or \t in double quotes`)
 		}
 	}
 	return explained
@@ -94,7 +94,7 @@ func (c *checker) typography(s *subject, words []string, isShell bool) {
 			what := ""
 			switch {
 			case strings.ContainsRune("“”„‘’", r) && isShell && (previous == 0 || previous == '='):
-				what = fmt.Sprintf("the typographic quote %c quotes nothing", r)
+				what = fmt.Sprintf("the typographic quote %c is not treated as a quote", r)
 			case strings.ContainsRune("‐‑–—−", r) && (previous == 0 || previous == '-') && (unicode.IsLetter(next) || next == '-'):
 				what = fmt.Sprintf("the dash %c (U+%04X) does not begin an option", r, r)
 			case isShell && (unicode.IsSpace(r) || r == '\u200B'):
@@ -116,7 +116,7 @@ func (c *checker) docker(s *subject, words []string) {
 		}
 		for k, next := range words[i+1:] {
 			if next == "run" || next == "exec" {
-				c.found(s, DockerRun, "command", "a timeout or a cancellation kills only Docker's client: the container runs on, and resources do not limit it",
+				c.found(s, DockerRun, "command", "a timeout or a cancellation kills only Docker's client: the container keeps running, and resources do not limit it",
 					"use isolation: container with an image, or limit the time inside the container")
 				return
 			}
@@ -132,7 +132,7 @@ func (c *checker) docker(s *subject, words []string) {
 // it with the command.
 func (c *checker) background(s *subject) {
 	if word := job.Background(s.Command); word != "" && !s.Linger {
-		c.found(s, Backgrounds, "command", fmt.Sprintf("%s leaves a process in the background, which ends with the command", word),
+		c.found(s, Backgrounds, "command", fmt.Sprintf("%s leaves a process in the background, which is killed when the command exits", word),
 			"let the command wait for it, or let it survive with linger: true")
 	}
 }

@@ -46,7 +46,7 @@ func (c *checker) never(s *subject) {
 	case len(s.OnlyOn) > 0:
 		field = "only_on"
 	}
-	c.found(s, Never, field, "no due time is left: each one is skipped by "+strings.Replace(reason, ":", " ", 1), "")
+	c.found(s, Never, field, "the job never runs: every due time is skipped by "+strings.Replace(reason, ":", " ", 1), "")
 }
 
 // often is the longest gap between due times that does not count as rare: a
@@ -109,7 +109,7 @@ func (c *checker) limits(s *subject) {
 		at := int((s.Timeout + s.gap - 1) / s.gap)
 		// Report it at the schedule, because the timeout is often a default.
 		c.found(s, Overlapping, "schedule", fmt.Sprintf("due every %s, and a run may take %s: up to %d of them at once", plain(s.gap), plain(s.Timeout), at),
-			"overlap: skip, queue or replace keeps them apart; or a shorter timeout")
+			"use overlap: skip, queue or replace to prevent that, or set a shorter timeout")
 	}
 	if s.Jitter > s.gap {
 		c.found(s, WideJitter, "schedule", fmt.Sprintf("jitter is wider than the %s between due times: runs may start in a different order than they are due", plain(s.gap)), "")
@@ -147,7 +147,7 @@ func (c *checker) catchUp(s *subject) {
 	}
 	n := int(s.CatchUp.Window / (from.Sub(c.now) / many))
 	c.found(s, LongCatchUp, "catch_up", fmt.Sprintf("the window of %s holds about %d due times, and after an outage all of them would run", plain(s.CatchUp.Window), n),
-		"policy: last runs one; or shorten the window")
+		"use policy: last to run only one, or shorten the window")
 }
 
 // ahead is how long before its last day a calendar is reported.

@@ -48,7 +48,7 @@ func (c *checker) everyMinute(s *subject) {
 	}
 	at := bits.TrailingZeros64(hours)
 	c.foundIn(s, EveryMinute, "schedule", w, fmt.Sprintf("due 60 times, every minute from %02d:00 to %02d:59", at, at),
-		"write 0 as the minute for once, or */5 for every five")
+		"write 0 as the minute to run once, or */5 to run every five minutes")
 }
 
 // eitherDay finds two day fields that are joined by or.
@@ -59,7 +59,7 @@ func (c *checker) eitherDay(s *subject) {
 	if !ok || !both || starred(s.fields[dayOfMonth]) || starred(s.fields[dayOfWeek]) {
 		return
 	}
-	hint := "for a weekday of a place in the month write 5#2; if both must match, check one in the command"
+	hint := "write 5#2 for the second Friday of the month. If both fields must match, check one in the command"
 	words := strings.TrimPrefix(s.plain.Describe(), "at ")
 	if _, days, found := strings.Cut(words, " on "); found {
 		words = "on " + days
@@ -154,7 +154,7 @@ func (c *checker) uneven(s *subject, part word, n int, unit, next string, which,
 	}
 	hint := fmt.Sprintf("@every %d%s keeps the interval", n, unit[:1])
 	if slices.ContainsFunc(s.fields[which+1:], func(field string) bool { return field != "*" }) {
-		hint = "list the values that are meant" // @every has no fixed hours and days
+		hint = "list the values explicitly" // @every has no fixed hours and days
 	}
 	switch which {
 	case dayOfMonth:

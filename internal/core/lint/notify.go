@@ -17,7 +17,7 @@ func (c *checker) inARow(s *subject) {
 		skipped := slices.Contains(rule.When, job.WhenSkipped)
 		switch {
 		case failing && skipped:
-			c.found(s, NoEffect, field, "counts only skips here, so the first failure is notified", "to count failures, give failing a rule of its own")
+			c.found(s, NoEffect, field, "counts only skipped runs in this rule, so the first failure already sends a notice", "to count failures, give failing a rule of its own")
 		case !failing && !skipped:
 			c.found(s, NoEffect, field, "applies only to failing and skipped", "when: failing waits for that many failures")
 		}

@@ -22,14 +22,14 @@ func dueTimeFields(j *job.Job) []dueTimeField {
 	notifiesOfSkips := slices.ContainsFunc(j.Notify, func(rule job.Notify) bool {
 		return !slices.ContainsFunc(rule.When, func(when job.When) bool { return when != job.WhenMissed && when != job.WhenSkipped })
 	})
-	const blackouts, late = "blackouts hold timers back", "a late timer always fires; the action gets its time, and can check it"
+	const blackouts, late = "use blackouts to delay timers", "a late timer always fires; the action gets its time, and can check it"
 	return []dueTimeField{
 		{name: "jitter", set: j.Jitter > 0, forTimers: "timers.rate spreads their runs"},
 		{name: "only_on", set: len(j.OnlyOn) > 0, forTimers: blackouts},
 		{name: "except_on", set: len(j.ExceptOn) > 0, forTimers: blackouts},
 		{name: "start_deadline", set: j.StartDeadline > 0, forTimers: late},
 		{name: "catch_up", set: true, forTimers: late},
-		{name: "done_by", set: j.DoneBy != "", forTimers: "the notice late covers their runs"},
+		{name: "done_by", set: j.DoneBy != "", forTimers: "use notify with when: late for the runs of timers"},
 		{name: "notify", set: notifiesOfSkips, forTimers: "a timer is never missed or skipped, but its run can be late or fail"},
 	}
 }
@@ -86,7 +86,7 @@ func occasions(j *job.Job, report func(field, message, hint string)) {
 		return when.Lasts() && j.NotifiesOn(when)
 	}
 	if j.NotifiesOn(job.WhenRecovered) && !slices.ContainsFunc(job.Whens(), trouble) {
-		report("notify", "recovered only follows a notice of trouble, and the job asks for none", "add failing")
+		report("notify", "recovered is never sent, because it only follows a notice about a problem and the job has no rule for one", "add failing")
 	}
 }
 
@@ -100,7 +100,7 @@ func (c *checker) mayHaveDueTimes(j *job.Job) bool {
 func (c *checker) deadline(s *subject) {
 	if c.set.ImpliesWindow(s.Job) {
 		c.found(s, ImpliedWindow, "start_deadline",
-			fmt.Sprintf("start_deadline also holds after an outage: a due time that is more than %s late does not catch up", plain(s.CatchUp.Window)),
+			fmt.Sprintf("start_deadline also applies after an outage: a due time that is more than %s late does not catch up", plain(s.CatchUp.Window)),
 			"to catch up for an hour, write catch_up: {policy: last}")
 	}
 	if s.StartDeadline > 0 && s.CatchUp.Window > s.StartDeadline+s.Jitter {
@@ -116,15 +116,15 @@ func (c *checker) timersInPipeline(s *subject) {
 		switch up := c.graph.Job(need.Job); {
 		case up == nil:
 		case up.Timers != nil:
-			c.found(s, NeedsTimers, needField(i), "the run of a timer meets no need, so this job does not run after a timer of "+up.Name,
+			c.found(s, NeedsTimers, needField(i), "a run started by a timer does not satisfy a dependency, so this job does not run after a timer of "+up.Name,
 				"let "+up.Name+" set a timer for the next step, or use notify for its failures")
 		case s.Timers != nil && !c.mayHaveDueTimes(up):
-			c.found(s, TimersWithNeeds, needField(i), "a timer waits for the latest due time of "+up.Name+", which has none",
-				"give "+c.origin(up).Name+" a schedule, or remove the need")
+			c.found(s, TimersWithNeeds, needField(i), "a timer waits for the latest due time of "+up.Name+", which has no schedule",
+				"give "+c.origin(up).Name+" a schedule, or remove the dependency")
 		}
 	}
 	if s.Timers != nil && s.Follows() != "" && c.mayHaveDueTimes(s.Job) {
 		c.found(s, TimersWithNeeds, needField(0), "besides its timers, the job runs at every due time of "+s.Follows()+", with an empty key",
-			"let the action ignore an empty key, or remove the need")
+			"let the action ignore an empty key, or remove the dependency")
 	}
 }

@@ -59,7 +59,7 @@ func (c *checker) unfilled(s *subject, t job.Template) {
 	}
 	for _, name := range placeholder.All(t.Text) {
 		if job.PlaceholderVariable(name) != "" {
-			c.found(s, Unexpanded, t.Field, "nothing fills in {"+name+"} here, so it is passed on as text", "set "+setting)
+			c.found(s, Unexpanded, t.Field, "{"+name+"} is not filled in here, so it is passed on as literal text", "set "+setting)
 			return
 		}
 	}
@@ -85,7 +85,7 @@ func (c *checker) shellVariablesInEnv(s *subject) {
 			_, inEnv := s.Env[used]
 			_, isSecret := s.Secrets[used]
 			if inEnv || isSecret || slices.Contains([]string{"PATH", "HOME", "USER", "LOGNAME", "LANG", "PWD"}, used) {
-				c.found(s, Unexpanded, "env."+name, "nothing expands $"+used+" here, so it is passed on as text",
+				c.found(s, Unexpanded, "env."+name, "$"+used+" is not expanded here, so it is passed on as literal text",
 					"write the whole value, or export "+name+" in the command")
 				break
 			}
@@ -110,7 +110,7 @@ func (c *checker) commandVariables(s *subject) {
 		c.unexpanded(s, "command", string(sh.literal), "a shell expands it in double quotes, but not in single ones")
 		c.unexpanded(s, "command", strings.Join(s.Command[3:], " "), "use it in the shell's text, not in its arguments")
 	} else {
-		c.unexpanded(s, "command", whole, "a list runs without a shell; write the command as one text")
+		c.unexpanded(s, "command", whole, "a list runs without a shell; write the command as one string")
 	}
 }
 
@@ -123,7 +123,7 @@ func expands(word string) bool {
 
 func (c *checker) unexpanded(s *subject, field, text, hint string) {
 	if names := references(text); len(names) > 0 {
-		c.found(s, Unexpanded, field, "nothing expands $"+names[0]+" here, so it is passed on as text", hint)
+		c.found(s, Unexpanded, field, "$"+names[0]+" is not expanded here, so it is passed on as literal text", hint)
 	}
 }
 

@@ -85,7 +85,7 @@ func (s *Schedule) parseEvery(name token, rest []token) *Error {
 func (s *Schedule) parseInstant(name token, rest []token) *Error {
 	const hint = "as RFC 3339 with its offset, for example @at 2026-12-31T23:00:00Z"
 	if len(rest) == 0 {
-		return &Error{Pos: name.pos + len(name.text), Msg: "@at needs an instant", Hint: hint}
+		return &Error{Pos: name.pos + len(name.text), Msg: "@at needs a date and time", Hint: hint}
 	}
 	if len(rest) > 1 {
 		return trailing(rest[1:], "the instant")
@@ -93,7 +93,7 @@ func (s *Schedule) parseInstant(name token, rest []token) *Error {
 	at, err := time.Parse(time.RFC3339, rest[0].text)
 	switch {
 	case err != nil:
-		return rest[0].fail(hint, "%q is not an instant", rest[0].text)
+		return rest[0].fail(hint, "%q is not a valid date and time", rest[0].text)
 	case at.Nanosecond() != 0:
 		return rest[0].fail("whole seconds", "%q is more precise than a second", rest[0].text)
 	case at.Unix() <= minUnix || at.Unix() > maxUnix:

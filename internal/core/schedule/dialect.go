@@ -63,7 +63,7 @@ func dialect(f []string, o Options) (name, translation, why string) {
 		translation, why = quartz(append([]string{"0"}, f...), o)
 		return "an AWS cron expression", translation, why
 	case systemdWord(whole) != "":
-		return "a word of systemd's OnCalendar", systemdWord(whole), ""
+		return "a systemd OnCalendar keyword", systemdWord(whole), ""
 	case (strings.Contains(whole, "..") || strings.Contains(whole, ":")) && !slices.Contains(f, "*"):
 		translation, why = systemd(f)
 		return "a systemd OnCalendar expression", translation, why
@@ -123,7 +123,7 @@ func quartz(f []string, o Options) (translation, why string) {
 	}
 	dow := quartzField(quartzWeekdays(f[5]), fieldDow())
 	if out[len(out)-2] != "*" && dow != "*" {
-		return "", "one of the two day fields must be *, because cron joins them by or"
+		return "", "one of the two day fields must be *, because cron runs when either one matches"
 	}
 	return strings.Join(append(out, dow), " "), ""
 }

@@ -116,9 +116,9 @@ func (s *spec) normalise() {
 
 func errNeverDue(fields []token) *Error {
 	first, last := fields[2], fields[4]
-	hint := "there is no such day in these months, as 30 February; L is the last day of any month"
+	hint := "there is no such day in these months, such as 30 February; L is the last day of any month"
 	if strings.ContainsAny(first.text, "Ww") {
-		hint = "there is no such day in these months, as 31 April; LW is the last day from Monday to Friday of any month"
+		hint = "there is no such day in these months, such as 31 April; LW is the last day from Monday to Friday of any month"
 	}
 	return &Error{
 		Pos: first.pos, Len: last.pos + len(last.text) - first.pos,
@@ -147,7 +147,7 @@ func tooMany(fields []token, o Options) *Error {
 		err.Hint = "second minute hour day-of-month month day-of-week"
 	case isYear(fields[5].text):
 		err.Msg = "a sixth field for the year"
-		err.Hint = "cron has none; use @at for a single run, or only_on with a calendar"
+		err.Hint = "cron has no year field; use @at for a single run, or only_on with a calendar"
 	case (&parser{field: fieldDow(), spec: &spec{}}).list(fields[5]) != nil:
 		err.Msg = strconv.Quote(fields[5].text) + " after the five fields"
 		err.Hint = "the user and the command are separate fields of the job"
@@ -222,7 +222,7 @@ func (p *parser) step(t token) (body token, step int, err *Error) {
 		return t, 1, nil
 	}
 	if i == 0 {
-		return t, 0, t.fail("write */n for every n-th", "a step of the %s without what it steps through", p.name)
+		return t, 0, t.fail("write */n for every n-th", "a step in the %s needs a range or * before the /", p.name)
 	}
 	n := t.sub(i+1, len(t.text))
 	step, ok := number(n.text)

@@ -112,7 +112,7 @@ func TestDialects(t *testing.T) {
 		"0 15 10 ? * 6L *":          "write 15 10 * * 5L",
 		"0 15 10 ? * 6#3 2027":      "no field for the year",
 		"30 15 10 ? * 6#3":          "seconds: true",
-		"0 0 0 1 * 2 *":             "joins them by or",
+		"0 0 0 1 * 2 *":             "runs when either one matches",
 		"cron(0 10 * * ? *)":        "write 0 10 * * *",
 		"cron(15 12 ? * 2-6 *)":     "write 15 12 * * 1-5",
 		"rate(5 minutes)":           "write @every 5m",

@@ -64,7 +64,7 @@ func (p *parser) specialDow(t token) (bool, *Error) {
 		}
 		n, ok := number(t.text[i+1:])
 		if !ok || n < 1 || n > 5 {
-			return true, t.fail("5#3 is the third Friday; a month has at most five", "%q is not a day with its place in the month", t.text)
+			return true, t.fail("5#3 is the third Friday; a month has at most five", "%q is not a valid nth weekday of the month", t.text)
 		}
 		p.spec.nth |= 1 << (dow%7*5 + n - 1)
 		return true, nil
@@ -99,7 +99,7 @@ func (p *parser) hashed(t token, step int, stepped bool) *Error {
 		n := len(t.text)
 		dash := strings.IndexByte(t.text, '-')
 		if t.text[1] != '(' || t.text[n-1] != ')' || dash < 0 {
-			return t.fail(fmt.Sprintf("H, H(%d-%d), H/2 or H(%[1]d-%[2]d)/2", p.lo, p.lo+p.count/2-1), "%q is not a hashed %s", t.text, p.name)
+			return t.fail(fmt.Sprintf("H, H(%d-%d), H/2 or H(%[1]d-%[2]d)/2", p.lo, p.lo+p.count/2-1), "%q is not a valid H expression for the %s", t.text, p.name)
 		}
 		var err *Error
 		if lo, err = p.value(t.sub(2, dash)); err != nil {

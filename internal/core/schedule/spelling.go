@@ -54,7 +54,7 @@ func errPastedBlank(expr string) *Error {
 		return nil
 	}
 	r, size := utf8.DecodeRuneInString(expr[at:])
-	return &Error{Pos: at, Len: size, Msg: fmt.Sprintf("a no-break space or an invisible character, U+%04X", r), Hint: "separate the fields by ordinary blanks"}
+	return &Error{Pos: at, Len: size, Msg: fmt.Sprintf("a no-break space or an invisible character, U+%04X", r), Hint: "separate the fields by ordinary spaces"}
 }
 
 // SpeltDuration parses numbers with units from the longest to the shortest, as

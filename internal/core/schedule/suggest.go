@@ -75,7 +75,7 @@ func fixBlanks(fields []token, _ Options) (msg, write string) {
 		}
 		words = append(words, f.text)
 	}
-	return "a field must not contain blanks", strings.Join(words, " ")
+	return "a field must not contain spaces", strings.Join(words, " ")
 }
 
 // fixSeparators replaces other separators by commas and dashes.
@@ -141,9 +141,9 @@ func formatEvery(interval time.Duration) string {
 // fixInstant recognises a date and a time, with or without @at, and AWS's at(…).
 // Without an offset, it uses the job's time zone.
 func fixInstant(fields []token, o Options) (msg, write string) {
-	words, msg := texts(fields), "this is an instant"
+	words, msg := texts(fields), "this is a single date and time"
 	if strings.EqualFold(words[0], "@at") {
-		words, msg = words[1:], "an instant must have the form of RFC 3339, with an offset"
+		words, msg = words[1:], "a date and time must be in RFC 3339 format, with an offset"
 	}
 	text, loc := strings.Join(words, " "), o.Location
 	if inner, found := strings.CutPrefix(text, "at("); found && strings.HasSuffix(inner, ")") {

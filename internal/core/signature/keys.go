@@ -31,11 +31,11 @@ func (k Keys) Check(r *run.Run, at time.Time) error {
 	i := slices.IndexFunc(k, func(k Key) bool { return k.Public.Equal(s.Key) })
 	switch {
 	case i < 0:
-		return errors.New("its signature is by a key that this worker does not trust")
+		return errors.New("the job is signed with a key that this worker does not trust")
 	case !at.Before(s.Until):
-		return fmt.Errorf("its signature ended on %s", s.Until.Format(time.DateOnly))
+		return fmt.Errorf("the job's signature expired on %s", s.Until.Format(time.DateOnly))
 	case !k[i].Until.IsZero() && !at.Before(k[i].Until):
-		return fmt.Errorf("this worker trusted the key of its signature until %s", k[i].Until.Format(time.DateOnly))
+		return fmt.Errorf("this worker's trust in the job's signing key expired on %s", k[i].Until.Format(time.DateOnly))
 	}
 	return nil
 }

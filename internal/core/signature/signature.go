@@ -78,9 +78,9 @@ func ofRun(r *run.Run) (Signature, error) {
 }
 
 var (
-	errNone  = errors.New("it is not signed")
-	errForm  = errors.New("its signature cannot be read")
-	errOther = errors.New("its signature is for another definition")
+	errNone  = errors.New("the job is not signed")
+	errForm  = errors.New("the job's signature cannot be read")
+	errOther = errors.New("the job's signature is for another definition")
 )
 
 // message returns what is signed.

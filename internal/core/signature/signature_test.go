@@ -148,12 +148,12 @@ func TestWhoseSignatureCountsAndUntilWhen(t *testing.T) {
 		why        string
 	}{
 		{"valid", good.Signature, trusting(key(2), key(1)), noon(), ""},
-		{"none", "", trusting(key(1)), noon(), "it is not signed"},
+		{"none", "", trusting(key(1)), noon(), "the job is not signed"},
 		{"of another key", good.Signature, trusting(key(2)), noon(), "a key that this worker does not trust"},
 		{"no keys", good.Signature, nil, noon(), "a key that this worker does not trust"},
 		{"about to end", good.Signature, trusting(key(1)), noon().Add(24*time.Hour - time.Nanosecond), ""},
-		{"ended", good.Signature, trusting(key(1)), noon().Add(24 * time.Hour), "its signature ended on 2026-12-19"},
-		{"key ended", good.Signature, ending, noon(), "trusted the key of its signature until 2026-12-18"},
+		{"ended", good.Signature, trusting(key(1)), noon().Add(24 * time.Hour), "the job's signature expired on 2026-12-19"},
+		{"key ended", good.Signature, ending, noon(), "trust in the job's signing key expired on 2026-12-18"},
 		{"longer end", replaced(good.Signature, "2026-12-19", "2027-12-19"), trusting(key(1)), noon(), "another definition"},
 		{"no rest", j.Signature, trusting(key(1)), noon(), "another definition"},
 		{"cut", good.Signature[:100], trusting(key(1)), noon(), "cannot be read"},

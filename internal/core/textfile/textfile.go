@@ -115,7 +115,7 @@ func PastedHint(line string) string {
 		case r == '#':
 			return ""
 		case strings.ContainsRune("“”„‘’", r):
-			return fmt.Sprintf("the line has the typographic quote %c, which quotes nothing", r)
+			return fmt.Sprintf("the line has the typographic quote %c, which is not treated as a quote", r)
 		case r > unicode.MaxASCII && (unicode.IsSpace(r) || unicode.Is(unicode.Cf, r)):
 			return fmt.Sprintf("the line has a no-break space or an invisible character, U+%04X", r)
 		}

@@ -70,7 +70,7 @@ type bounds struct {
 
 func (b *bounds) text(field, value string, most int) {
 	if len(value) > most {
-		b.fail("%s is %d bytes long; at most %d are read", field, len(value), most)
+		b.fail("%s is %d bytes long; the limit is %d", field, len(value), most)
 	}
 }
 
@@ -86,7 +86,7 @@ func (b *bounds) plain(field, value string, most int) {
 	b.text(field, value, most)
 	for i := range len(value) {
 		if c := value[i]; c <= ' ' || c >= 0x7f || c == '"' || c == '\\' {
-			b.fail("%s holds byte %#x; it is letters, digits and marks", field, c)
+			b.fail("%s contains byte %#x; only letters, digits and punctuation are allowed", field, c)
 			return
 		}
 	}
@@ -94,7 +94,7 @@ func (b *bounds) plain(field, value string, most int) {
 
 func (b *bounds) number(field string, value, least, most int64) {
 	if value < least || value > most {
-		b.fail("%s is %d; it is between %d and %d", field, value, least, most)
+		b.fail("%s is %d; it must be between %d and %d", field, value, least, most)
 	}
 }
 
@@ -114,26 +114,26 @@ func (b *bounds) partitions(field string, values []int32) {
 
 func (b *bounds) length(field string, n, most int) {
 	if n > most {
-		b.fail("%s has %d entries; at most %d are read", field, n, most)
+		b.fail("%s has %d entries; the limit is %d", field, n, most)
 	}
 }
 
 // instant checks that a time can be written in UTC.
 func (b *bounds) instant(field string, value time.Time) {
 	if s := value.Unix(); s < firstInstant || s > lastInstant {
-		b.fail("%s is in the year %d by UTC; it is between 0 and 9999", field, value.UTC().Year())
+		b.fail("%s is in the year %d by UTC; it must be between 0 and 9999", field, value.UTC().Year())
 	}
 }
 
 func (b *bounds) duration(field string, value time.Duration) {
 	if value < -job.MaxDuration || value > job.MaxDuration {
-		b.fail("%s is %v; it is at most %v", field, value, job.MaxDuration)
+		b.fail("%s is %v; it must be at most %v", field, value, job.MaxDuration)
 	}
 }
 
 func (b *bounds) factor(field string, value float64) {
 	if !(value >= -maxSmall && value <= maxSmall) {
-		b.fail("%s is %v; it is at most %d", field, value, maxSmall)
+		b.fail("%s is %v; it must be at most %d", field, value, maxSmall)
 	}
 }
 
@@ -191,7 +191,7 @@ func within[T any](b *bounds, value []byte, record *T) error {
 	}
 	again, err := encode(new(*record)) // a copy, so that short records need not move to the heap
 	if err == nil && len(again) > MaxRecord {
-		err = fmt.Errorf("the record takes %d bytes when it is written again; at most %d are read", len(again), MaxRecord)
+		err = fmt.Errorf("the record takes %d bytes when it is written again; the limit is %d", len(again), MaxRecord)
 	}
 	return err
 }

@@ -164,7 +164,7 @@ func TestBounds(t *testing.T) {
 		takes, refuses any
 		says           string
 	}{
-		"a name": {&run.Event{Job: text(200)}, &run.Event{Job: text(201)}, "job is 201 bytes long; at most 200 are read"},
+		"a name": {&run.Event{Job: text(200)}, &run.Event{Job: text(201)}, "job is 201 bytes long; the limit is 200"},
 		"a cluster": {
 			&run.Control{Cluster: text(100)}, &run.Control{Cluster: text(101)}, "cluster is 101 bytes long",
 		},
@@ -173,9 +173,9 @@ func TestBounds(t *testing.T) {
 		"a run's ID": {
 			&run.Run{ID: run.ID(strings.Repeat("x", 64))}, &run.Run{ID: run.ID(strings.Repeat("x", 65))}, "run is 65 bytes long",
 		},
-		"a run's ID that is not one word": {&run.Run{ID: "!~"}, &run.Run{ID: "a b"}, "run holds byte 0x20"},
-		"a run's ID that JSON escapes":    {&run.Run{ID: "'"}, &run.Run{ID: `a"b`}, "run holds byte 0x22"},
-		"a run's ID beyond ASCII":         {&run.Run{ID: "a"}, &run.Run{ID: "ä"}, "run holds byte 0xc3"},
+		"a run's ID that is not one word": {&run.Run{ID: "!~"}, &run.Run{ID: "a b"}, "run contains byte 0x20"},
+		"a run's ID that JSON escapes":    {&run.Run{ID: "'"}, &run.Run{ID: `a"b`}, "run contains byte 0x22"},
+		"a run's ID beyond ASCII":         {&run.Run{ID: "a"}, &run.Run{ID: "ä"}, "run contains byte 0xc3"},
 		"a reason":                        {&run.Event{Reason: text(2048)}, &run.Event{Reason: text(2049)}, "reason is 2049 bytes long"},
 		"the end of the output": {
 			&run.Event{Outcome: &run.Outcome{Tail: text(8 << 10)}},
@@ -189,7 +189,7 @@ func TestBounds(t *testing.T) {
 			&run.Event{Due: at("9999-12-31T23:59:59.999999999Z")}, &run.Event{Due: at("9999-12-31T23:59:59-00:01")}, "due is in the year 10000 by UTC",
 		},
 		"an incarnation": {&member.Heartbeat{Incarnation: member.MaxIncarnation}, &member.Heartbeat{Incarnation: member.MaxIncarnation + 1}, "incarnation is 4611686018427387905"},
-		"a fence":        {&run.Run{Fence: 0}, &run.Run{Fence: -1}, "fence is -1; it is between 0 and"},
+		"a fence":        {&run.Run{Fence: 0}, &run.Run{Fence: -1}, "fence is -1; it must be between 0 and"},
 		"a fence to count up from": {
 			&jobstate.JobState{Fence: 1 << 61}, &jobstate.JobState{Fence: 1<<61 + 1}, "fence is 2305843009213693953",
 		},
@@ -218,11 +218,11 @@ func TestBounds(t *testing.T) {
 		},
 		"rows in order": {
 			&member.Heartbeat{Claims: run.Claims{Started: []run.Row{{4, 7}, {8, 8}}}},
-			&member.Heartbeat{Claims: run.Claims{Started: []run.Row{{4, 7}, {7, 8}}}}, "claims.started holds the row [7 8] behind 7",
+			&member.Heartbeat{Claims: run.Claims{Started: []run.Row{{4, 7}, {7, 8}}}}, "claims.started has the range [7 8] behind 7",
 		},
 		"a row that begins behind its end": {
 			&member.Heartbeat{Claims: run.Claims{Held: []run.Row{{4, 4}}}},
-			&member.Heartbeat{Claims: run.Claims{Held: []run.Row{{4, 3}}}}, "claims.held holds the row [4 3]",
+			&member.Heartbeat{Claims: run.Claims{Held: []run.Row{{4, 3}}}}, "claims.held has the range [4 3]",
 		},
 		"as many rows": {
 			&member.Heartbeat{Claims: run.Claims{Held: ascending(10_000)}},
@@ -286,9 +286,9 @@ func TestDecodersHoldRecordsAgainstTheirBounds(t *testing.T) {
 		"shard":   `{"owner":"` + long + `"}`,
 	} {
 		_, err := recode(kind, []byte(value))
-		require.ErrorContains(t, err, "is 600000 bytes long; at most ", kind)
+		require.ErrorContains(t, err, "is 600000 bytes long; the limit is ", kind)
 		_, err = recode(kind, []byte(`{"later":"`+long+long+`"}`))
-		require.ErrorContains(t, err, "the record is 1200012 bytes long; at most 950000 are read", kind)
+		require.ErrorContains(t, err, "the record is 1200012 bytes long; the limit is 950000", kind)
 	}
 }
 
@@ -313,7 +313,7 @@ func TestWhatIsReadCanBeWritten(t *testing.T) {
 	require.NoError(t, err, "just below the most")
 	_, err = recode("state", []byte(`{"job":"a","active":[{}`+strings.Repeat(",{}", 1099)+`],"requests":["`+
 		strings.Repeat("x", 4000)+`"`+strings.Repeat(`,"`+strings.Repeat("x", 4000)+`"`, 220)+`]}`))
-	require.ErrorContains(t, err, "bytes when it is written again; at most 950000 are read")
+	require.ErrorContains(t, err, "bytes when it is written again; the limit is 950000")
 }
 
 // TestWhateverIsReadCanBeWritten uses random records, most of which violate a

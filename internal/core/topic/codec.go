@@ -95,7 +95,7 @@ func DecodeRun(value []byte, cluster string) (run.Run, error) {
 		return run.Run{}, errors.New("run without an ID, a job, a command or an attempt")
 	}
 	if job.Kind(r.Isolation).IsCall() { // the executor would get an action without its settings
-		return run.Run{}, fmt.Errorf("run with the isolation %s, which is none", r.Isolation)
+		return run.Run{}, fmt.Errorf("run with the unknown isolation %s", r.Isolation)
 	}
 	var b bounds
 	b.run(&r)
@@ -363,7 +363,7 @@ func decodeUpTo(newest int, value []byte, into any, version *int) error {
 
 func checkLength(value []byte) error {
 	if len(value) > MaxRecord {
-		return fmt.Errorf("the record is %d bytes long; at most %d are read", len(value), MaxRecord)
+		return fmt.Errorf("the record is %d bytes long; the limit is %d", len(value), MaxRecord)
 	}
 	return nil
 }

@@ -249,7 +249,7 @@ func (b *bounds) pairs(field string, values map[string]string, entries, bytes in
 		n += len(name) + len(value)
 	}
 	if n > bytes {
-		b.fail("%s takes %d bytes; at most %d are read", field, n, bytes)
+		b.fail("%s takes %d bytes; the limit is %d", field, n, bytes)
 	}
 }
 
@@ -471,7 +471,7 @@ func (b *bounds) rows(field string, rows []run.Row) {
 	before := int64(0)
 	for _, r := range rows {
 		if r[0] <= before || r[1] < r[0] {
-			b.fail("%s holds the row %v behind %d; rows ascend, and each has its first number and its last", field, r, before)
+			b.fail("%s has the range %v after %d; ranges must ascend, and each needs a first and a last number", field, r, before)
 			return
 		}
 		b.count(field, r[1])

@@ -21,7 +21,7 @@ func (b *bounds) values(field string, all map[string]string, entries, name, byte
 		n += len(value)
 	}
 	if n > bytes {
-		b.fail("%s takes %d bytes; at most %d are read", field, n, bytes)
+		b.fail("%s takes %d bytes; the limit is %d", field, n, bytes)
 	}
 }
 
@@ -73,7 +73,7 @@ func (b *bounds) period(field string, r run.Range) {
 
 func (b *bounds) known(all []run.Known) {
 	if n := run.KnownBytes(all); n > run.MaxKnownBytes {
-		b.fail("known takes %d bytes; at most %d are read", n, run.MaxKnownBytes)
+		b.fail("known takes %d bytes; the limit is %d", n, run.MaxKnownBytes)
 		return
 	}
 	for _, k := range all {

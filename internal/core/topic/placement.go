@@ -38,7 +38,7 @@ func CheckRunPartition(key []byte, r *run.Run, cluster string, shards int32) err
 		return fmt.Errorf("the record's key is %.60q, but it belongs under its run's ID, %s", key, r.ID)
 	}
 	if r.Cluster != cluster {
-		return fmt.Errorf("the run is of cluster %.60q and belongs in a queue of it, not of %q", r.Cluster, cluster)
+		return fmt.Errorf("the run is for cluster %.60q and belongs in that cluster's queue, not in that of %q", r.Cluster, cluster)
 	}
 	if home := Partition(r.Job, shards); r.Shard != home {
 		return fmt.Errorf("the run names shard %d, but those of job %.60q belong to shard %d of %d", r.Shard, r.Job, home, shards)

@@ -29,7 +29,7 @@ func TestRecordsElsewhereAreRefused(t *testing.T) {
 		"another shard's record":         {topic.CheckShardPartition(jobs(3), topic.ShardRecord{Shard: 4}), "belongs in belfry.jobs/4"},
 		"a run":                          {topic.CheckRunPartition([]byte("66a0"), r("a", 5), "a", 8), ""},
 		"a run under another's ID":       {topic.CheckRunPartition([]byte("77"), r("a", 5), "a", 8), "belongs under its run's ID, 66a0"},
-		"a run of another cluster":       {topic.CheckRunPartition([]byte("66a0"), r("b", 5), "a", 8), `cluster "b" and belongs in a queue of it, not of "a"`},
+		"a run of another cluster":       {topic.CheckRunPartition([]byte("66a0"), r("b", 5), "a", 8), `cluster "b" and belongs in that cluster's queue, not in that of "a"`},
 		"a run of another shard":         {topic.CheckRunPartition([]byte("66a0"), r("a", 4), "a", 8), "belong to shard 5 of 8"},
 		"a recall":                       {topic.CheckControlPlace([]byte("66a0"), &run.Control{Type: run.ControlRecall, Run: "66a0"}), ""},
 		"a recall of another run":        {topic.CheckControlPlace([]byte("66a1"), &run.Control{Type: run.ControlRecall, Run: "66a0"}), `belongs under "66a0"`},

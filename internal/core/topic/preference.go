@@ -42,7 +42,7 @@ const placement = "replica placement"
 // preferences lists all without their values, the least important first.
 func preferences() []Preference {
 	const (
-		compaction = "Kafka compacts later, so take-overs and `belfry members` read more"
+		compaction = "Kafka compacts later, so scheduler failovers and `belfry members` read more"
 		durability = "the brokers' default applies; `belfry doctor` reports it if it can lose records"
 	)
 	return []Preference{
@@ -51,7 +51,7 @@ func preferences() []Preference {
 		{Name: "segment.ms", Cost: compaction},
 		{Name: "max.compaction.lag.ms", Cost: compaction},
 		{Name: "min.compaction.lag.ms", Cost: compaction},
-		{Name: placement, Cost: "Kafka places the replicas, and a dying broker can stall all heartbeats: no run starts until Kafka goes on without it"},
+		{Name: placement, Cost: "Kafka places the replicas, and a failing broker can stall all heartbeats: runs cannot start until Kafka fails over"},
 		{Name: UncleanLeader, Cost: durability},
 		{Name: "delete.retention.ms", Cost: "tombstones expire after the brokers' default, usually a day; a server that is down for longer may miss a deletion"},
 		{Name: TimestampType, Cost: "the brokers' default decides whose clock stamps the records, and so when they expire"},

@@ -44,7 +44,7 @@ func (b *Builder) Build(p Part) (*Node, *Error) {
 	}
 	root := b.node(body)
 	if b.merges > MaxTokens {
-		return nil, p.beyond(nil, "the merge keys stand for more than %d keys", MaxTokens)
+		return nil, p.beyond(nil, "the merge keys expand to more than %d keys", MaxTokens)
 	}
 	if b.wrong != nil {
 		return nil, b.wrong
@@ -182,7 +182,7 @@ func (b *Builder) alias(v *ast.AliasNode) *Node {
 	b.AliasedBytes += value.Bytes
 	b.aliasedValues += value.values
 	if b.aliasedValues > maxAliased {
-		b.wrong = b.part.beyond(v.GetToken(), "the aliases stand for more than %d values", maxAliased)
+		b.wrong = b.part.beyond(v.GetToken(), "the aliases expand to more than %d values", maxAliased)
 		return b.at(v.GetToken())
 	}
 	return value

@@ -90,7 +90,7 @@ func TestLimits(t *testing.T) {
 		"more than 5000 keys":            keys.String(),
 		"5000 keys and items have no":    strings.Repeat("- # none\n", 2*maxEmpty),
 		"with their keys written out":    strings.Repeat("k", 100_000) + ": [" + strings.Repeat("0,", 1000) + "]",
-		"stand for more than 1000000":    aliases.String(),
+		"expand to more than 1000000":    aliases.String(),
 		"has more than 20000 documents":  strings.Repeat("---\na\n", maxDocuments+1),
 		"[65:1] nested more than 64 lev": strings.Repeat("&a\n", 100),
 	} {

@@ -98,7 +98,7 @@ func TestEnsureTopicsDropsOnlyWhatIsRefused(t *testing.T) {
 	all := strings.Join(s.warnings, "\n")
 	require.Contains(t, all, "Kafka refuses unclean.leader.election.enable=false for b.access, b.audit and 12 more: the brokers' default applies")
 	require.Contains(t, all, "Kafka refuses segment.bytes=16777216 for b.control, b.members: Kafka compacts later")
-	require.Contains(t, all, "Kafka refuses replica placement for b.members: Kafka places the replicas, and a dying broker can stall all heartbeats")
+	require.Contains(t, all, "Kafka refuses replica placement for b.members: Kafka places the replicas, and a failing broker can stall all heartbeats")
 }
 
 // TestLanesOfTwoReplicasNeedMinInSync checks the service that would take two replicas,

@@ -149,7 +149,7 @@ func TestHostForms(t *testing.T) {
 	t.Parallel()
 	u := newUpPages(t, "jobs: []", "--hosts-listen", "127.0.0.1:0")
 	form := url.Values{"host": {"web 1"}, "cluster": {"web"}, "labels": {"role=web"}, "expires": {"10d"}}
-	require.Contains(t, words(u.post("/hosts", form).one("[role=alert]")), "is no name for a host")
+	require.Contains(t, words(u.post("/hosts", form).one("[role=alert]")), "is not a valid host name")
 
 	joinFile := func(page fetched) host.File {
 		f, err := host.ParseFile([]byte(page.one("#secret").FirstChild.Data))

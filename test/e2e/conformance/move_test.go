@@ -117,7 +117,7 @@ func TestMoveRunsEachDueTimeOnce(t *testing.T) {
 		require.Contains(w.t, w.belfry("token", "list"), "reader")
 		w.requireOnce("tick-0", time.Now(), time.Now().Add(2*time.Second))
 		up.leave()
-		require.Contains(w.t, w.belfry("move", "--dir", data), "an earlier call")
+		require.Contains(w.t, w.belfry("move", "--dir", data), "an earlier run of this command")
 		last := time.Now().Add(time.Second)
 		w.requireOnce("tick-0", time.Now(), last)
 

@@ -77,9 +77,9 @@ func TestForgedRunsAreNotExecuted(t *testing.T) {
 		require.NoFileExists(t, bad)
 
 		// An edit without a signature, and variables for one run, are refused too.
-		require.Contains(t, w.fails("run", "good", "--follow", "--env", "A=b"), "its worker refused it: its signature is for another definition")
+		require.Contains(t, w.fails("run", "good", "--follow", "--env", "A=b"), "its worker refused it: the job's signature is for another definition")
 		w.apply(fmt.Sprintf("clusters: [%s]\njobs:\n  - {name: good, command: [touch, %q]}\n", guarded, bad))
-		require.Contains(t, w.fails("run", "good", "--follow"), "its worker refused it: it is not signed")
+		require.Contains(t, w.fails("run", "good", "--follow"), "its worker refused it: the job is not signed")
 		require.NoFileExists(t, bad)
 	})
 }
@@ -113,14 +113,14 @@ func forgeries(w *world, keyFile, bad string) []forgery {
 	ended := *jobs["good"]
 	ended.Signature, err = signature.Sign(&ended, key, time.Now().Add(-time.Minute))
 	require.NoError(w.t, err)
-	const another = "its signature is for another definition"
+	const another = "the job's signature is for another definition"
 	return []forgery{
-		{"no signature", "it is not signed", func(r *run.Run) { r.Signature, r.Command = "", []string{"touch", bad} }},
+		{"no signature", "the job is not signed", func(r *run.Run) { r.Signature, r.Command = "", []string{"touch", bad} }},
 		{"another command", another, func(r *run.Run) { r.Command = []string{"touch", bad} }},
 		{"the signature of another job", another, func(r *run.Run) {
 			r.Command, r.Signature = []string{"touch", bad}, signature.ForRuns(jobs["other"])
 		}},
-		{"ended", "its signature ended on", func(r *run.Run) { r.Signature = signature.ForRuns(&ended) }},
+		{"ended", "the job's signature expired on", func(r *run.Run) { r.Signature = signature.ForRuns(&ended) }},
 		{"one byte of the signature", another, func(r *run.Run) {
 			i := strings.LastIndexByte(r.Signature, '.') + 1
 			r.Signature = r.Signature[:i] + swapped(r.Signature[i]) + r.Signature[i+1:]
