@@ -75,7 +75,7 @@ func TestRerunKeepsEnv(t *testing.T) {
 			before := len(b.requests("a"))
 			_, err = reruns(t)[name](as(access.Operator), dead)
 			require.Equal(t, &admin.RerunError{
-				Run: dead.ID, Denied: true, Reason: "it had variables of its own (REGION), and bob has the role operator; this needs the role editor",
+				Run: dead.ID, Denied: true, Reason: "it had custom environment variables (REGION), and bob has the role operator; this needs the role editor",
 			}, err, name)
 			require.Len(t, b.requests("a"), before, name)
 
@@ -123,7 +123,7 @@ func TestRerunOfExpiredRequest(t *testing.T) {
 		skipped := admin.RunRef{ID: run.NewID("a", b.now, "skipped"), Job: "a", Due: b.now}
 		b.events(skipped, run.Event{Type: run.EventSkipped, Trigger: run.TriggerManual, State: run.StateSkipped, Reason: run.ReasonOverlap})
 		_, err := as(access.Admin).Requeue(t.Context(), skipped, admin.RerunOptions{})
-		require.ErrorContains(t, err, "not known whether it had variables")
+		require.ErrorContains(t, err, "not known whether it had custom environment variables")
 		for name, rerun := range reruns(t) {
 			_, err := rerun(as(access.Admin), withEnv)
 			require.ErrorAs(t, err, new(*admin.RerunError), name)
@@ -150,7 +150,7 @@ func TestBulkRequeueNamesRefusedRuns(t *testing.T) {
 	b.readers()
 	status, body := b.send(http.MethodPost, api.Prefix+"/dead/requeue", `{"job":"a"}`)
 	require.Equal(t, http.StatusAccepted, status, body)
-	require.Contains(t, body, fmt.Sprintf(`"refused":[{"run":%q,"reason":"it had variables`, refused.ID))
+	require.Contains(t, body, fmt.Sprintf(`"refused":[{"run":%q,"reason":"it had custom environment variables`, refused.ID))
 	require.Len(t, b.requests("a"), 1)
 
 	b.send(http.MethodPost, "/act", url.Values{"action": {"requeue-dead"}, "letters": {"1"}, "confirm": {"2"}}.Encode())

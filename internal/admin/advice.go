@@ -210,7 +210,7 @@ func (c *Chain) Advice() []string {
 	case len(c.Blockers) == 0:
 		return nil
 	case len(c.Cycle) > 0:
-		return []string{"remove one of these needs from its job; until then, their runs end at needs_timeout"}
+		return []string{"remove one of these dependencies from needs. Until then, the runs are skipped after needs_timeout"}
 	case c.Repeat != nil:
 		return []string{c.Repeat.words("there is nothing to do: this due time")}
 	}
@@ -219,9 +219,9 @@ func (c *Chain) Advice() []string {
 		advice[0] = c.facts.objection
 	}
 	if c.facts.lost {
-		advice = append(advice, fmt.Sprintf(`"belfry dismiss %s" gives up its lost due times`, c.Job))
+		advice = append(advice, fmt.Sprintf(`"belfry dismiss %s" dismisses the skipped runs without running them`, c.Job))
 	} else if first := &c.Blockers[0]; first.Skip == "" && first.Blocked {
-		advice = append(advice, fmt.Sprintf(`"belfry cancel %.8s" gives up the run that waits`, c.Run))
+		advice = append(advice, fmt.Sprintf(`"belfry cancel %.8s" cancels the waiting run`, c.Run))
 	}
 	return advice
 }
@@ -235,11 +235,11 @@ func (c *Chain) remedies(b *Blocker) []string {
 	case b.Job == "", b.Result == run.ResultNotDue, b.Skip == run.ReasonUpstreamSucceeded, c.Blockers[0].Skip != "" && !f.lost && !f.requested:
 		return nil
 	case b.Skip == run.ReasonMissingOutput:
-		return []string{"let " + b.Job + " write its outputs before it can fail, or write ${NAME:-} where the command can do without the value"}
+		return []string{"make " + b.Job + " write its outputs before it can fail, or write ${NAME:-} where the command can do without the value"}
 	case b.Result == run.ResultNoJob:
-		return []string{"create " + b.Job + ", or remove the need"}
+		return []string{"create " + b.Job + ", or remove it from needs"}
 	case b.Result == run.ResultRefused:
-		return []string{"let some dependants of " + b.Job + " need a job in between"}
+		return []string{"make some dependants of " + b.Job + " depend on an intermediate job"}
 	case !c.skipped() && (b.Result == run.ResultPending || b.Result == "" || b.Repeat != nil && !b.Repeat.Succeeded):
 		return nil // it is under way
 	case f.hostsGone && b.Repeat == nil && c.skipped():
@@ -281,7 +281,7 @@ func (c *Chain) reruns(b *Blocker) []string {
 	backfill, does := c.backfillSpec(b)
 	leavesCauseOut := c.facts.paused && !slices.Contains(c.repairSpec(b).Jobs, b.Job) && b.Repeat == nil
 	if does == "" && leavesCauseOut {
-		return []string{fmt.Sprintf(`"belfry resume %s" ends its pause, during which a repair leaves it out`, b.Job), "then " + c.repair(b)[0]}
+		return []string{fmt.Sprintf(`"belfry resume %s" resumes the job, because a repair leaves out paused jobs`, b.Job), "then " + c.repair(b)[0]}
 	}
 	if does == "" {
 		return c.repair(b)
@@ -294,5 +294,5 @@ func (c *Chain) reruns(b *Blocker) []string {
 }
 
 func (c *Chain) repair(b *Blocker) []string {
-	return []string{advise(c.repairSpec(b), "runs what failed or was lost, in the order of the needs")}
+	return []string{advise(c.repairSpec(b), "reruns what failed or was skipped, in dependency order")}
 }

@@ -55,13 +55,13 @@ func (c *Chain) backfillSpec(b *Blocker) (s chain.Spec, does string) {
 	switch {
 	case len(f.lacking) > 0, b.Result == run.ResultExpired && b.Repeat == nil:
 		s.Jobs, s.From, s.OnlyMissed = []string{b.Job}, s.To, false
-		does = "runs it again, for its outputs"
+		does = "runs the job again to recreate its outputs"
 	case b.Repeat != nil:
 	case b.Result == run.ResultUnknown:
 		s.IncludeUnknown = true
-		does = "runs what has no known result, although that may have run before"
+		does = "runs the due times without a known result, which may have run before"
 	case b.Result == run.ResultNone:
-		does = "runs its due time"
+		does = "runs the missing due time"
 	}
 	return s, does
 }

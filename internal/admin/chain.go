@@ -24,8 +24,8 @@ type Chain struct {
 	Due time.Time `json:"due"`
 	// Until is when a waiting run is skipped.
 	Until    time.Time `json:"until,omitzero" doc:"When the waiting run is skipped."`
-	Blockers []Blocker `json:"blockers" doc:"The first holds up the run, and each further one the one before it. The last is the cause."`
-	Cycle    []string  `json:"cycle,omitempty" doc:"Jobs that need each other, each the next one. The first is also the last."`
+	Blockers []Blocker `json:"blockers" doc:"The dependencies that block the run. Each entry is blocked by the next, and the last is the root cause."`
+	Cycle    []string  `json:"cycle,omitempty" doc:"A dependency cycle. Each job needs the next, and the first job is repeated at the end."`
 	Cut      bool      `json:"cut,omitzero" doc:"True if the chain is longer than the list."`
 	// Repeat is another run for the due time of a skipped one.
 	Repeat *Repeat `json:"repeat,omitzero"`

@@ -11,7 +11,7 @@ import (
 // ChainOptions ask for a run, a backfill or a repair of jobs that belong together.
 type ChainOptions struct {
 	Kind chain.Kind `json:"kind" enum:"run,backfill,repair" doc:"A repair runs what failed or was lost in these jobs and downstream of them."`
-	Jobs []string   `json:"jobs" minItems:"1" maxItems:"1000" doc:"The first jobs."`
+	Jobs []string   `json:"jobs" minItems:"1" maxItems:"1000" doc:"The jobs at which the chain starts."`
 	// Env is as in RunOptions. From is the earliest due time of a repair, or zero.
 	Env map[string]string `json:"env,omitempty" doc:"For a run, environment variables of the first jobs. They need the role editor."`
 
@@ -25,7 +25,7 @@ type ChainPlan struct {
 	Chain    string      `json:"chain,omitempty" doc:"ID of the chain; missing for a dry run, and if there is nothing to run."`
 	Again    bool        `json:"again,omitzero" doc:"True if this repeats an earlier request, so that it has no further effect."`
 	Parts    []ChainPart `json:"parts" doc:"Each part comes after those that it needs."`
-	Warnings []string    `json:"warnings,omitempty" doc:"What is left out, and what would wait in vain."`
+	Warnings []string    `json:"warnings,omitempty" doc:"Warnings about runs that are left out or would be blocked."`
 	Period   Period      `json:"period,omitzero" doc:"The time range of a backfill, which includes its end."`
 
 	IncludesPaused bool `json:"includes_paused,omitzero" doc:"True if a repair has due times that a pause has skipped."`
@@ -83,5 +83,5 @@ type NoChainError struct{ Prefix string }
 
 // Error implements error.
 func (e *NoChainError) Error() string {
-	return fmt.Sprintf("there is no chain %.60q, or there are several", e.Prefix)
+	return fmt.Sprintf("there is no chain %.60q, or the prefix matches several chains", e.Prefix)
 }

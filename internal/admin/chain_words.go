@@ -60,7 +60,7 @@ func (c *Chain) Text(clock func(time.Time) string) string {
 	if last.Result == run.ResultExpired && len(c.facts.lacking) > 0 {
 		return text + ", which succeeded without the output " + run.JobList(c.facts.lacking)
 	}
-	return text + ", which " + last.cause(clock) + last.Repeat.words("; it")
+	return text + ", which " + last.cause(clock) + last.Repeat.words(". That due time")
 }
 
 // words says what r, which may be nil, has done for the due time that subject names.
@@ -69,7 +69,7 @@ func (r *Repeat) words(subject string) string {
 	case r == nil:
 		return ""
 	case r.Succeeded:
-		return fmt.Sprintf("%s counts as succeeded by run %.8s", subject, r.Run)
+		return fmt.Sprintf("%s has since succeeded in run %.8s", subject, r.Run)
 	}
 	return fmt.Sprintf("%s is being run again as %.8s", subject, r.Run)
 }
@@ -78,9 +78,9 @@ func (r *Repeat) words(subject string) string {
 func (b *Blocker) step(dependant string, due time.Time, clock func(time.Time) string) string {
 	name := cmp.Or(b.Job, hiddenJob)
 	if b.Job == dependant {
-		name = "an earlier due time of its own"
+		name = "one of its own earlier runs"
 	} else if b.Due.After(due) && !due.IsZero() {
-		name += " (its run of " + clock(b.Due) + " stands in for one that it missed)"
+		name += " (its run of " + clock(b.Due) + " replaces a missed run)"
 	}
 	var others []string
 	for _, other := range b.Others {
@@ -94,7 +94,7 @@ func (b *Blocker) step(dependant string, due time.Time, clock func(time.Time) st
 	case b.Skip == run.ReasonNeedsFull:
 		return "was skipped to make room for later due times, waiting for " + name
 	case b.Skip == run.ReasonUpstreamSucceeded:
-		return "was skipped because it needs a failure of " + name
+		return "was skipped because it runs only after a failure of " + name
 	case b.Skip != "":
 		return "was skipped because of " + name
 	case len(b.Others) > 0:
@@ -139,9 +139,9 @@ func (b *Blocker) cause(clock func(time.Time) string) string {
 	case run.ResultNoJob:
 		return "does not exist"
 	case run.ResultRefused:
-		return "already has its maximum of dependants"
+		return "already has the maximum number of dependants"
 	}
-	return "has not answered; its shard may have no scheduler, or it may be set aside"
+	return "has not reported a result (it may have no scheduler, or be stopped by an error)"
 }
 
 // progress says how far an upstream run is whose end the dependant has not learned of.

@@ -70,7 +70,7 @@ func TestHostsHaveOneResult(t *testing.T) {
 	require.Equal(t, []string{"c"}, answer(b, func(from admin.Reader) ([]string, error) {
 		s, err := from.Status(t.Context())
 		require.Equal(t, 1, s.Counts.Partial)
-		require.Regexp(t, "failed on b: rotate.*the turn of a did not come", s.Problems)
+		require.Regexp(t, "failed on b: rotate.*skipped on a while they waited", s.Problems)
 		return s.Counts.HostsDown, err
 	}))
 	row, err := b.history.JobRow(t.Context(), r.Job, b.now)
@@ -109,7 +109,7 @@ func TestHostsThatAreLeftAreRepeated(t *testing.T) {
 		old := b.scheduled(r.Job, 300)
 		b.fansOut(old, run.StateDead, map[string]run.State{"a": "", "b": run.StateDead})
 		_, err = w.Requeue(t.Context(), old, admin.RerunOptions{})
-		require.ErrorContains(t, err, "no longer says on which hosts")
+		require.ErrorContains(t, err, "no longer shows on which hosts")
 	})
 }
 
@@ -182,7 +182,7 @@ func TestLocksNameVisibleHolders(t *testing.T) {
 		waits, err := admin.FindWaits(t.Context(), from, []ledger.Run{waiting}, b.now)
 		return waits[r.ID].String(), err
 	}
-	require.Equal(t, "waiting for the lock db, held by dump (run holder); it is number 1 of 1 in the queue", answer(b, wait))
+	require.Equal(t, "waiting for the lock db, held by dump (run holder) (number 1 of 1 in the queue)", answer(b, wait))
 	b.who.Store(&access.Principal{Name: "bob", Role: access.Viewer, Scope: access.Scope{Clusters: []string{"east"}}})
 	for _, path := range []string{"/", "/runs/" + string(r.ID), "/api/v1/jobs/load/explain?from=yesterday&to=today"} {
 		_, page := b.send(http.MethodGet, path, "")

@@ -53,7 +53,7 @@ func (e *SettledError) Error() string {
 	case l.Requeued:
 		return fmt.Sprintf("run %s was already requeued", l.Run.ID)
 	}
-	return fmt.Sprintf("run %s is older than the ledger and may have been requeued", e.Letter.Run.ID)
+	return fmt.Sprintf("run %s is older than the retained history and may have been requeued", e.Letter.Run.ID)
 }
 
 // CursorError means that a cursor does not belong to the query.
@@ -115,14 +115,14 @@ type UnsureError struct {
 
 // Error implements error.
 func (e *UnsureError) Error() string {
-	return fmt.Sprintf("it is not known whether job %s was changed, because Kafka did not answer; check it before you try again: %v", e.Job, e.Cause)
+	return fmt.Sprintf("job %s may or may not have been changed, because Kafka did not answer. Check the job before you try again: %v", e.Job, e.Cause)
 }
 
 // Unwrap returns the cause.
 func (e *UnsureError) Unwrap() error { return e.Cause }
 
 // ErrMoved is the answer to a change that would stay behind on a Kafka whose jobs have left.
-var ErrMoved = errors.New("the jobs have moved to another Kafka, or are moving there, so nothing was done; send this to a server of that Kafka")
+var ErrMoved = errors.New("the jobs have moved to another Kafka, or are moving there, so nothing was done. Send the request to a server of the new Kafka")
 
 // NoWorkerError means that no worker of that name is known, or that the principal's scope does not cover its cluster.
 type NoWorkerError struct{ Worker string }

@@ -123,11 +123,11 @@ func BlockedText(b *jobstate.Blocked) string {
 	case b == nil:
 		return ""
 	case b.Lost == 0:
-		return fmt.Sprintf("%s %s blocked by a need", counted(b.Waiting, "run"), isOrAre(b.Waiting))
+		return fmt.Sprintf("%s %s blocked by a dependency", counted(b.Waiting, "run"), isOrAre(b.Waiting))
 	case b.Waiting == 0:
-		return fmt.Sprintf("%s %s lost by a need", counted(b.Lost, "due time"), isOrAre(b.Lost))
+		return fmt.Sprintf("%s skipped because of a dependency", counted(b.Lost, "run"))
 	}
-	return fmt.Sprintf("%s %s blocked and %s lost by a need", counted(b.Waiting, "run"), isOrAre(b.Waiting), counted(b.Lost, "due time"))
+	return fmt.Sprintf("%s blocked and %d skipped because of a dependency", counted(b.Waiting, "run"), b.Lost)
 }
 
 // Failing reports whether the job's last run failed.

@@ -120,8 +120,8 @@ func (p *pipeline) expect(want ...string) {
 }
 
 const (
-	extractFails = "extract: its last run failed"
-	loadBlocked  = "load: 1 run is blocked by a need"
+	extractFails = "extract: the last run failed"
+	loadBlocked  = "load: 1 run is blocked by a dependency"
 	loadLost     = "load: 1 due time is lost by a need"
 )
 
@@ -200,7 +200,7 @@ func TestDependsOnPastIsNoCycle(t *testing.T) {
 	p.fails = true
 	first := p.hours(1)
 	c := p.chain(admin.RunRef{ID: run.NewID("load", p.hours(3), "")})
-	require.Contains(t, c.Sentence, "load waits for extract, which waits for an earlier due time of its own, which failed at 3h0m0s")
+	require.Contains(t, c.Sentence, "load waits for extract, which waits for one of its own earlier runs, which failed at 3h0m0s")
 	require.Contains(t, c.Steps[0], "belfry repair extract --since "+first.Format(time.RFC3339))
 }
 
@@ -227,7 +227,7 @@ func TestChainOfAStandInThatIsBeingRequeued(t *testing.T) {
 	dead.ID = "0123456789"
 	b.events(dead, run.Event{Type: run.EventEnqueued, Trigger: run.TriggerRequeue})
 	c := b.chain(nightly)
-	require.Equal(t, "nightly waits for sync (its run of 5m0s stands in for one that it missed), which failed at 5m0s: no; it is being run again as 01234567", c.Sentence)
+	require.Equal(t, "nightly waits for sync (its run of 5m0s replaces a missed run), which failed at 5m0s: no; it is being run again as 01234567", c.Sentence)
 	require.Empty(t, c.Steps)
 
 	eve := ann()

@@ -18,7 +18,7 @@ func ReadJob(file string, text []byte) (job.Job, job.Problems) {
 	set, problems := jobfile.ParseAll([]jobfile.File{{Name: file, Data: text, Exact: true}})
 	if len(problems) == 0 && len(set.Jobs) != 1 {
 		problems = job.Problems{{
-			File: file, Message: fmt.Sprintf("there are %s in the text", counted(len(set.Jobs), "job")), Hint: "the editor saves one: use belfry apply for more",
+			File: file, Message: fmt.Sprintf("there are %s in the text", counted(len(set.Jobs), "job")), Hint: "the editor saves one job at a time, so use belfry apply for several",
 		}}
 	}
 	if len(problems) > 0 {

@@ -89,7 +89,7 @@ type JobState struct {
 	JobStatus
 	Active  []jobstate.Active `json:"active,omitempty"`
 	Last    *jobstate.Summary `json:"last,omitempty"`
-	Hosts   []jobstate.Host   `json:"hosts,omitempty" doc:"The hosts of a job with each."`
+	Hosts   []jobstate.Host   `json:"hosts,omitempty" doc:"The hosts of a job that runs on every worker (each: worker)."`
 	Starved bool              `json:"starved,omitzero" doc:"A run has ended while it waited for the lock, and none has run since."`
 
 	PendingTimers   int `json:"pending_timers,omitzero"`

@@ -24,7 +24,7 @@ func LabelsOf(pairs []string) (labels map[string]string, err error) {
 	for _, pair := range pairs {
 		key, value, ok := strings.Cut(strings.TrimSpace(pair), "=")
 		if !ok || key == "" {
-			return nil, fmt.Errorf("a label is written key=value; %.60q is not", strings.TrimSpace(pair))
+			return nil, fmt.Errorf("%.60q is not a label: write key=value", strings.TrimSpace(pair))
 		}
 		if earlier, twice := labels[key]; twice && earlier != value {
 			return nil, fmt.Errorf("the label %.63s is both %.60q and %.60q, but a job must match all labels; use one value at a time", key, earlier, value)

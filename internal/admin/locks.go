@@ -16,9 +16,9 @@ import (
 // Lock is a lock that runs hold or wait for.
 type Lock struct {
 	Name    string    `json:"name"`
-	Permits int       `json:"permits" doc:"The lowest number that the jobs of these runs allow."`
+	Permits int       `json:"permits" doc:"How many runs may hold the lock at once. If jobs disagree, the lowest number applies."`
 	Holders []LockRun `json:"holders"`
-	Waiting []LockRun `json:"waiting" doc:"In the order of their turns. Each job has its next 10 runs in the queue."`
+	Waiting []LockRun `json:"waiting" doc:"The waiting runs, in queue order. Only the next 10 runs of each job are listed."`
 }
 
 // LockRun is a run in the queue of a lock. It is zero if its job is hidden from the reader.
@@ -64,7 +64,7 @@ func (l Lock) HeldBy() string {
 		names = append(names, fmt.Sprintf("%d more", more))
 	}
 	if len(names) == 0 {
-		return "nobody for now (a restore keeps it closed for 30 s)"
+		return "nobody for now (locks are unavailable for 30 s after a restore)"
 	}
 	return run.JobList(names)
 }
@@ -79,7 +79,7 @@ func (s *Situation) forLock(r *ledger.Run) *Wait {
 		}
 		w.Text += ", held by " + l.HeldBy()
 		if i := slices.IndexFunc(l.Waiting, own); i >= 0 {
-			w.Text += fmt.Sprintf("; it is number %d of %d in the queue", i+1, len(l.Waiting))
+			w.Text += fmt.Sprintf(" (number %d of %d in the queue)", i+1, len(l.Waiting))
 		}
 	}
 	return w

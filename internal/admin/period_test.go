@@ -85,7 +85,7 @@ func TestParseLabels(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, map[string]string{"team": "web", "tier": "1", "note": ""}, labels)
 	_, err = admin.ParseLabels("team=web,tier")
-	require.EqualError(t, err, `a label is written key=value; "tier" is not`)
+	require.EqualError(t, err, `"tier" is not a label: write key=value`)
 }
 
 func TestParseNext(t *testing.T) {

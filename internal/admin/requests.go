@@ -14,10 +14,10 @@ type Receipt struct {
 	Run     run.ID `json:"run,omitempty" doc:"The affected run, or the run that the request creates."`
 	Again   bool   `json:"again" doc:"True if this repeats an earlier request, so that it has no further effect."`
 	// EnvNames never contains values, which may be secret.
-	EnvNames []string `json:"env_names,omitempty" doc:"Names of the variables that the new run has of its own."`
+	EnvNames []string `json:"env_names,omitempty" doc:"Names of the environment variables that are set only for this run."`
 	// Params are those of a new run or backfill.
 	Params map[string]string `json:"params,omitempty" doc:"Values of the job's parameters, including defaults."`
-	Hosts  []string          `json:"hosts,omitempty" doc:"The only hosts of the new run."`
+	Hosts  []string          `json:"hosts,omitempty" doc:"The hosts to which the new run is limited."`
 	Timer  *TimerResult      `json:"timer,omitzero" doc:"The timer of a run that was requested for later."`
 	// Downstream has the requests for the other jobs of a chain.
 	Downstream []Receipt `json:"downstream,omitempty" doc:"The runs of the downstream jobs."`
@@ -93,11 +93,11 @@ type BackfillResult struct {
 	Backfill string      `json:"backfill,omitempty" doc:"ID of the backfill and of its chain; missing for a dry run."`
 	Again    bool        `json:"again,omitempty" doc:"True if this repeats an earlier request with the same key, which has no further effect."`
 	DueTimes int         `json:"due_times" doc:"Number of due times to run."`
-	First    []time.Time `json:"first" doc:"The first 100 of them."`
+	First    []time.Time `json:"first" doc:"The first 100 due times."`
 	Period   Period      `json:"period,omitzero" doc:"The time range, which includes its end."`
 
 	Downstream []DownstreamBackfill `json:"downstream,omitempty" doc:"The backfills of the downstream jobs whose due times need these."`
-	Warnings   []string             `json:"warnings,omitempty" doc:"What is left out, and what would wait in vain."`
+	Warnings   []string             `json:"warnings,omitempty" doc:"Warnings about runs that are left out or would be blocked."`
 }
 
 // DownstreamBackfill is the part of a chain's backfill that belongs to a downstream job.
@@ -105,7 +105,7 @@ type DownstreamBackfill struct {
 	Job      string      `json:"job"`
 	Backfill string      `json:"backfill,omitempty" doc:"ID of its backfill; missing for a dry run."`
 	DueTimes int         `json:"due_times" doc:"Number of its due times to run."`
-	First    []time.Time `json:"first,omitempty" doc:"The first 100 of them."`
+	First    []time.Time `json:"first,omitempty" doc:"The first 100 due times."`
 }
 
 // BackfillStep is a change to an unfinished backfill.
@@ -123,8 +123,8 @@ type Backfill struct {
 	Job string `json:"job"`
 	run.Progress
 	Total     int      `json:"total,omitzero" doc:"Number of its runs, including those that have yet to begin."`
-	Blocked   int      `json:"blocked,omitzero" doc:"Number of its runs that wait until somebody acts."`
-	BlockedBy []string `json:"blocked_by,omitempty" doc:"The jobs that those wait for."`
+	Blocked   int      `json:"blocked,omitzero" doc:"Number of runs that are blocked until a user intervenes."`
+	BlockedBy []string `json:"blocked_by,omitempty" doc:"The jobs that the blocked runs wait for."`
 }
 
 type keyInContext struct{}
@@ -141,4 +141,4 @@ func KeyOf(ctx context.Context) string {
 }
 
 // KeyReused is the warning about a request under the idempotency key of a different one.
-const KeyReused = "an earlier request with this idempotency key has asked for something else, and that stands; send this one with a new key"
+const KeyReused = "this idempotency key was already used for a different request, which remains in effect. Send this request with a new key"

@@ -29,11 +29,11 @@ type Status struct {
 	Sentence string `json:"sentence"`
 	Counts   Counts `json:"counts"`
 
-	Problems []Problem    `json:"problems" doc:"What keeps jobs from running or changing, and workers from getting runs."`
-	Jobs     []JobTrouble `json:"jobs" doc:"The first 8 jobs of each condition."`
+	Problems []Problem    `json:"problems" doc:"Problems that prevent jobs from running or being updated, or workers from receiving runs."`
+	Jobs     []JobTrouble `json:"jobs" doc:"The first 8 jobs of each condition. The totals are in counts."`
 	Locks    []Lock       `json:"locks,omitempty" doc:"The locks that are held."`
 	// Drained workers do not change the level.
-	Drained []member.Drain `json:"drained,omitempty" doc:"The workers that start no runs until they are undrained."`
+	Drained []member.Drain `json:"drained,omitempty" doc:"Workers that do not start runs until they are undrained."`
 }
 
 // MaxTroubled is how many jobs of each condition a Status lists.
@@ -43,7 +43,7 @@ const MaxTroubled = 8
 type Counts struct {
 	Jobs        int `json:"jobs"`
 	Failing     int `json:"failing" doc:"Jobs whose last run failed."`
-	Blocked     int `json:"blocked" doc:"Jobs with a run that is blocked, or a due time that was lost, by a need."`
+	Blocked     int `json:"blocked" doc:"Jobs with a run that is blocked, or was skipped, because of a dependency."`
 	Late        int `json:"late" doc:"Jobs with a run that is more than a minute overdue."`
 	Unmet       int `json:"not_in_time" doc:"Jobs that miss done_by or expect_success_within."`
 	Paused      int `json:"paused"`
@@ -51,11 +51,11 @@ type Counts struct {
 	Running     int `json:"running" doc:"Runs that have started and not ended."`
 	Dead        int `json:"dead" doc:"Open dead letters of the last 24 hours."`
 	Hosts       int `json:"hosts_to_renew,omitzero" required:"false" doc:"Hosts whose join files do not work, or expire within 30 days."`
-	Partial     int `json:"partial,omitzero" required:"false" doc:"Jobs whose last run failed on a host, or did not get its turn or its lock."`
+	Partial     int `json:"partial,omitzero" required:"false" doc:"Jobs whose last run failed on a host, or was skipped while it waited for other hosts or a lock."`
 	Undelivered int `json:"notice_problems,omitzero" required:"false" doc:"Problems that keep notices from arriving."`
 
 	Unserved  []string `json:"clusters_without_worker,omitempty"`
-	HostsDown []string `json:"hosts_down,omitempty" doc:"Hosts that are down, and that a job with each expects."`
+	HostsDown []string `json:"hosts_down,omitempty" doc:"Hosts that are down, and on which a job with each: worker should run."`
 }
 
 // Problem is a finding of package diagnosis.
@@ -84,60 +84,62 @@ type JobTrouble struct {
 	Why       string    `json:"why"`
 }
 
-// Summary returns the level and one sentence about all jobs. stopped says that a problem keeps jobs
+// Summary returns the level and a headline about all jobs. stopped says that a problem keeps jobs
 // from running or changing.
 func (c *Counts) Summary(stopped bool) (Level, string) {
-	worse, warn := c.clauses()
+	worse, warn := c.sentences()
 	switch {
 	case c.Jobs > 0 && len(worse) > 0:
-		return LevelError, sentence(append(worse, warn...))
+		return LevelError, strings.Join(append(worse, warn...), " ")
 	case stopped:
-		return LevelError, "Something keeps jobs from running or changing."
+		return LevelError, "A problem prevents jobs from running or being updated."
 	case c.Jobs == 0 && c.Hosts+c.Dead > 0:
-		return LevelWarning, sentence(warn)
+		return LevelWarning, strings.Join(warn, " ")
 	case c.Jobs == 0:
 		return LevelEmpty, "There are no jobs yet."
 	case len(warn) > 0:
-		return LevelWarning, sentence(append([]string{"none of " + counted(c.Jobs, "job") + " is failing"}, warn...))
+		return LevelWarning, "No jobs are failing. " + strings.Join(warn, " ")
 	case c.Jobs == 1:
 		return LevelOK, "The job is fine: it is neither failing nor late."
 	}
 	return LevelOK, fmt.Sprintf("All %s are fine: none is failing or late.", counted(c.Jobs, "job"))
 }
 
-// clauses returns what makes the level an error, and what a warning.
-func (c *Counts) clauses() (worse, warn []string) {
-	if c.Failing > 0 {
-		worse = append(worse, fmt.Sprintf("%d of %s %s failing", c.Failing, counted(c.Jobs, "job"), isOrAre(c.Failing)))
+// sentences returns what makes the level an error, and what a warning.
+func (c *Counts) sentences() (worse, warn []string) {
+	switch {
+	case c.Failing == 1 && c.Jobs == 1:
+		worse = append(worse, "1 job is failing.")
+	case c.Failing > 0:
+		worse = append(worse, fmt.Sprintf("%d of %d jobs %s failing.", c.Failing, c.Jobs, isOrAre(c.Failing)))
 	}
-	if c.Blocked > 0 {
-		worse = append(worse, fmt.Sprintf("%s %s blocked", counted(c.Blocked, "job"), isOrAre(c.Blocked)))
-	}
-	if c.Aside > 0 {
-		worse = append(worse, fmt.Sprintf("%d %s suspended", c.Aside, isOrAre(c.Aside)))
-	}
+	worse = appendCount(worse, c.Blocked, "1 job is blocked by a dependency.", "%d jobs are blocked by dependencies.")
+	worse = appendCount(worse, c.Aside, "1 job is stopped by an error.", "%d jobs are stopped by errors.")
 	for _, cluster := range c.Unserved {
-		worse = append(worse, cluster+" has no worker")
+		worse = append(worse, "Cluster "+cluster+" has no worker.")
 	}
-	if c.Partial > 0 {
-		warn = append(warn, counted(c.Partial, "job")+" failed on a host or missed a turn")
+	failures := "%d failures from the last 24 hours need attention (belfry dead list)."
+	if c.Dead >= MaxTotal {
+		failures = "At least " + failures
 	}
-	if c.Late > 0 {
-		warn = append(warn, fmt.Sprintf("%d %s late", c.Late, isOrAre(c.Late)))
-	}
-	if c.Unmet > 0 {
-		warn = append(warn, fmt.Sprintf("%d will not succeed in time", c.Unmet))
-	}
-	if n := len(c.HostsDown); n > 0 {
-		warn = append(warn, fmt.Sprintf("%s %s down", counted(n, "host"), isOrAre(n)))
-	}
-	if c.Dead > 0 {
-		warn = append(warn, fmt.Sprintf("%s from the last day %s waiting", counted(c.Dead, "dead letter"), isOrAre(c.Dead)))
-	}
-	if c.Hosts > 0 {
-		warn = append(warn, fmt.Sprintf("the access of %s needs attention", counted(c.Hosts, "host")))
-	}
+	warn = appendCount(warn, c.Partial, "1 job failed on a host or was skipped while waiting.", "%d jobs failed on a host or were skipped while waiting.")
+	warn = appendCount(warn, c.Late, "1 job is late.", "%d jobs are late.")
+	warn = appendCount(warn, c.Unmet, "1 job will not succeed in time.", "%d jobs will not succeed in time.")
+	warn = appendCount(warn, len(c.HostsDown), "1 host is down.", "%d hosts are down.")
+	warn = appendCount(warn, c.Dead, "1 failure from the last 24 hours needs attention (belfry dead list).", failures)
+	warn = appendCount(warn, c.Hosts, "The join file of 1 host needs attention.", "The join files of %d hosts need attention.")
 	return worse, warn
+}
+
+// appendCount appends the sentence for n things, unless n is 0. plural is a format for n.
+func appendCount(sentences []string, n int, singular, plural string) []string {
+	switch n {
+	case 0:
+		return sentences
+	case 1:
+		return append(sentences, singular)
+	}
+	return append(sentences, fmt.Sprintf(plural, n))
 }
 
 // counted returns "1 job" or "2 jobs".
@@ -153,15 +155,6 @@ func isOrAre(n int) string {
 		return "is"
 	}
 	return "are"
-}
-
-// sentence joins clauses, and begins with a capital.
-func sentence(clauses []string) string {
-	text := strings.Join(clauses, ", ")
-	if i := len(clauses) - 1; i > 0 {
-		text = strings.Join(clauses[:i], ", ") + " and " + clauses[i]
-	}
-	return strings.ToUpper(text[:1]) + text[1:] + "."
 }
 
 // WhyNotInTime returns the text of the latest notice that a job does not succeed in time.
@@ -181,7 +174,7 @@ func WhyNotInTime(ctx context.Context, from Reader, name string, words func(*run
 // FailureText joins how a run ended and the line of its output that says why. Either may be empty.
 func FailureText(ending, cause string) string {
 	if ending == "" || cause == "" {
-		return cmp.Or(cause, ending, "its last run failed")
+		return cmp.Or(cause, ending, "the last run failed")
 	}
 	return cause + " (" + ending + ")"
 }

@@ -113,13 +113,13 @@ func triggerNote(t run.Trigger) string {
 	case run.TriggerCatchUp:
 		return "caught up later, because no scheduler was running"
 	case run.TriggerManual:
-		return "somebody requested it, or set a timer"
+		return "started manually or by a timer"
 	case run.TriggerRequeue:
-		return "somebody requeued it"
+		return "requeued by a user"
 	case run.TriggerReplay:
-		return "somebody replayed it with its original definition"
+		return "replayed with the original job definition"
 	case run.TriggerBackfill:
-		return "a backfill requested it"
+		return "requested by a backfill"
 	}
 	return string(t)
 }
@@ -145,7 +145,7 @@ func noteWord(t run.EventType) string {
 	case run.EventDiscarded:
 		return "discarded"
 	case run.EventClaimed:
-		return "taken over by the worker's next process"
+		return "reattached after a worker restart"
 	case run.EventMarked:
 		return "marked as succeeded"
 	case run.EventEnqueued, run.EventSkipped, run.EventEnded, run.EventSignal, run.EventBackfill, run.EventStarting, run.EventFinished:

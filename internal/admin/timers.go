@@ -25,7 +25,7 @@ type TimerResult struct {
 	Key    string       `json:"key"`
 	Result timer.Result `json:"result" enum:"set,replaced,cancelled,too_late,repeated,not_found,full,invalid,accepted" doc:"What the request has done. An accepted one is stored and will be applied, but no scheduler has answered yet."`
 	Why    string       `json:"why,omitempty" doc:"Explains the results full and invalid."`
-	State  timer.State  `json:"state,omitempty" enum:"pending,fired,cancelled" doc:"Where the timer stands now."`
+	State  timer.State  `json:"state,omitempty" enum:"pending,fired,cancelled" doc:"The current state of the timer."`
 	At     time.Time    `json:"at,omitzero"`
 	Run    run.ID       `json:"run,omitempty" doc:"The run of a timer that has fired."`
 	Paused bool         `json:"paused,omitzero" doc:"The job is paused, so its timers wait."`
@@ -54,7 +54,7 @@ type Timer struct {
 	Key    string            `json:"key"`
 	State  timer.State       `json:"state" enum:"pending,fired,cancelled"`
 	At     time.Time         `json:"at"`
-	Params map[string]string `json:"params,omitempty" doc:"Those of a pending timer, without the defaults."`
+	Params map[string]string `json:"params,omitempty" doc:"The parameters of a pending timer, without the defaults."`
 	Run    run.ID            `json:"run,omitempty"`
 	Story  []TimerChange     `json:"story" doc:"The latest ten changes, oldest first."`
 }
@@ -128,7 +128,7 @@ type NoTimerError struct{ Job, Key string }
 
 // Error implements error.
 func (e *NoTimerError) Error() string {
-	return fmt.Sprintf("%s has no timer %q; one that has fired or was cancelled is forgotten after a day", e.Job, e.Key)
+	return fmt.Sprintf("%s has no timer %q. Timers are forgotten a day after they fire or are cancelled", e.Job, e.Key)
 }
 
 // FindTimer returns one timer, or a *NoTimerError.
@@ -145,7 +145,7 @@ func FindTimer(ctx context.Context, from Inspector, name, key string) (Timer, er
 
 // LostTimersText says what the deletion of a job with n pending timers costs.
 func LostTimersText(name string, n int) string {
-	return fmt.Sprintf(`%s %s lost with it, and kept among the dead letters; "belfry dead requeue %s --to JOB" gives such timers to a job`,
+	return fmt.Sprintf(`%s %s deleted with the job, and kept as dead letters. "belfry dead requeue %s --to JOB" moves them to another job`,
 		counted(n, "pending timer"), isOrAre(n), name)
 }
 

@@ -110,7 +110,7 @@ func TestEditorWarnsOfTimersBeforeSaving(t *testing.T) {
 	b.withTimers()
 	text := "jobs: [{name: expire, command: x, timers: {}, params: {id: {required: true}}}]"
 	_, page := b.send(http.MethodPost, "/edit/preview", url.Values{"job": {"expire"}, "text": {text}}.Encode())
-	require.Contains(t, page, "5 of its pending timers will end among the dead letters")
+	require.Contains(t, page, "5 of its pending timers will become dead letters")
 }
 
 func TestRequeueYieldsToRequestsThatWaitForAScheduler(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 type Wait struct {
 	For run.WaitKind `json:"for" doc:"time, backoff, needs, blackout, earlier_run, worker, label, slot, resources, scheduler, lock, host, pause, rate or other_hosts; silent_host for a started run whose result is unknown."`
 	// Text contains no time of day, so that it suits every time zone.
-	Text  string    `json:"text" doc:"The same in words, with the cause."`
+	Text  string    `json:"text" doc:"A description of the wait and its cause."`
 	Until time.Time `json:"until,omitzero" doc:"When the wait ends, if that is known."`
 }
 
@@ -87,7 +87,7 @@ func (s *Situation) WaitOf(r *ledger.Run) *Wait {
 	back := lastSetback(r)
 	switch last, _ := r.Last(); {
 	case (r.State == run.StateWaiting || back != nil) && len(s.live(member.RoleScheduler, "")) == 0:
-		return waitingFor(run.WaitScheduler, "a scheduler: none is live")
+		return waitingFor(run.WaitScheduler, "a scheduler: none is running")
 	case mayBeParked(r):
 		return waitingFor(run.WaitEarlierRun, "its turn among the retries of the job")
 	case r.State == run.StateWaiting:
@@ -124,7 +124,7 @@ func (s *Situation) AllUnknown(runs []ledger.Run, name string) *Wait {
 }
 
 func silentHosts(names ...string) *Wait {
-	return &Wait{For: run.WaitSilentHost, Text: "unknown, because nothing is heard from " + ledger.HostList(names)}
+	return &Wait{For: run.WaitSilentHost, Text: "result unknown: no heartbeat from " + ledger.HostList(names)}
 }
 
 func (s *Situation) belongsToHost(r *ledger.Run) bool {
@@ -148,12 +148,12 @@ func (s *Situation) forHosts(r *ledger.Run) *Wait {
 	if !listed || len(children) > 0 {
 		return s.AllUnknown(children, r.Job)
 	}
-	w, live := waitingFor(run.WaitHost, "its start on a host"), s.live(member.RoleWorker, "")
+	w, live := waitingFor(run.WaitHost, "a host to start the run"), s.live(member.RoleWorker, "")
 	down := slices.DeleteFunc(slices.Clone(r.Hosts), func(name string) bool {
 		return slices.ContainsFunc(live, func(w *member.Heartbeat) bool { return w.ID == name })
 	})
 	if len(down) > 0 {
-		w.Text += "; down: " + ledger.HostList(down)
+		w.Text += ". Hosts that are down: " + ledger.HostList(down)
 	}
 	return w
 }
@@ -237,7 +237,7 @@ func WaitOfTimers(reason run.Reason) *Wait {
 
 func neededText(name string, unmet []run.NeedStatus) string {
 	if len(unmet) == 0 {
-		return "the jobs that it needs"
+		return "its dependencies"
 	}
 	if unmet[0].Job == name {
 		return ownPast + " to succeed"
@@ -249,7 +249,7 @@ func neededText(name string, unmet []run.NeedStatus) string {
 	for i := range unmet {
 		names = append(names, needName(name, unmet[i].Job))
 	}
-	return run.JobList(names) + ", which it needs"
+	return run.JobList(names) + ", which it depends on"
 }
 
 // lastSetback returns the latest note that took the current dispatch of r back, or nil.
@@ -304,13 +304,13 @@ func (s *Situation) live(role member.Role, cluster string) []*member.Heartbeat {
 func (s *Situation) onWorker(r *ledger.Run, id string) *Wait {
 	workers := slices.DeleteFunc(s.live(member.RoleWorker, ""), func(w *member.Heartbeat) bool { return w.ID != id })
 	if len(workers) == 0 {
-		return waitingFor(run.WaitWorker, "another worker: "+id+" holds it, but does not answer")
+		return waitingFor(run.WaitWorker, "another worker: "+id+" accepted the run, but is not responding")
 	}
 	if j := s.Job(r.Job); workers[0].MemoryPressure && (j == nil || !workers[0].HasCallSlots(j.Kind())) {
-		return waitingFor(run.WaitResources, id+" to start it: its host is short of memory")
+		return waitingFor(run.WaitResources, id+" to start it: the host is low on memory")
 	}
 	if s.keepsSlotsFrom(r, workers[0]) {
-		return waitingFor(run.WaitSlot, "a slot: "+id+" keeps its last free ones for other jobs, because this job is running there already")
+		return waitingFor(run.WaitSlot, "a slot: "+id+" reserves its last free slots for other jobs, because this job is already running there")
 	}
 	if w := s.noSlot(r, workers); w != nil {
 		return w
@@ -318,7 +318,7 @@ func (s *Situation) onWorker(r *ledger.Run, id string) *Wait {
 	if s.Now.Sub(r.NotBefore) < startGrace {
 		return waitingFor(run.WaitWorker, id+" to start it")
 	}
-	return waitingFor(run.WaitResources, id+" to start it: it has a free slot, but may be short of memory or processors")
+	return waitingFor(run.WaitResources, id+" to start it: the worker has a free slot, but may be low on memory or CPUs")
 }
 
 // keepsSlotsFrom reports whether w is a host whose only free slots are kept for other jobs than that of r.
@@ -352,7 +352,7 @@ func (s *Situation) onQueue(r *ledger.Run, back *ledger.Note) *Wait {
 	workers := s.live(member.RoleWorker, r.Cluster)
 	if r.IsChild() {
 		if workers = slices.DeleteFunc(workers, func(w *member.Heartbeat) bool { return w.ID != r.Host }); len(workers) == 0 {
-			return waitingFor(run.WaitHost, "its host "+r.Host+", which does not answer")
+			return waitingFor(run.WaitHost, "its host "+r.Host+", which is not responding")
 		}
 	}
 	if len(workers) == 0 {
@@ -370,11 +370,11 @@ func (s *Situation) onQueue(r *ledger.Run, back *ledger.Note) *Wait {
 	}
 	switch {
 	case r.IsChild():
-		return waitingFor(run.WaitWorker, r.Host+" to take it")
+		return waitingFor(run.WaitWorker, r.Host+" to pick it up")
 	case back == nil:
-		return waitingFor(run.WaitWorker, "a worker of "+r.Cluster+" to take it")
+		return waitingFor(run.WaitWorker, "a worker of "+r.Cluster+" to pick it up")
 	case back.Reason == run.ReasonNoRoom:
-		return waitingFor(run.WaitResources, "a worker with enough free memory and processors")
+		return waitingFor(run.WaitResources, "a worker with enough free memory and CPUs")
 	}
 	return waitingFor(run.WaitWorker, "another worker: "+run.Words(back.Reason))
 }
@@ -412,7 +412,7 @@ func (s *Situation) noSlot(r *ledger.Run, workers []*member.Heartbeat) *Wait {
 		ids, total, unused, pool = append(ids, w.ID), total+slots.Total, unused+slots.Unused, name
 	}
 	if unused > 0 {
-		return waitingFor(run.WaitResources, "a worker with enough free memory and processors")
+		return waitingFor(run.WaitResources, "a worker with enough free memory and CPUs")
 	}
 	owners := run.JobList(ids)
 	if len(ids) > namedInWait {
@@ -422,9 +422,9 @@ func (s *Situation) noSlot(r *ledger.Run, workers []*member.Heartbeat) *Wait {
 	case 0:
 		return waitingFor(run.WaitSlot, fmt.Sprintf("a %s: there is none on %s", pool, owners))
 	case 1:
-		return waitingFor(run.WaitSlot, fmt.Sprintf("a %s: the only one of %s is busy%s", pool, owners, s.busyWith(workers, pool)))
+		return waitingFor(run.WaitSlot, fmt.Sprintf("a %s: the only one on %s is busy%s", pool, owners, s.busyWith(workers, pool)))
 	}
-	return waitingFor(run.WaitSlot, fmt.Sprintf("a %s: all %d of %s are busy%s", pool, total, owners, s.busyWith(workers, pool)))
+	return waitingFor(run.WaitSlot, fmt.Sprintf("a %s: all %d on %s are busy%s", pool, total, owners, s.busyWith(workers, pool)))
 }
 
 // busyWith names the jobs that run in a pool of the workers, as " with a, b, c and others", those

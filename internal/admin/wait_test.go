@@ -51,22 +51,22 @@ func waitsInShards() []waitCase {
 		failed := &run.Outcome{State: run.StateFailed, ExitCode: 3}
 		return append([]run.Event{{Type: run.EventEnqueued}, {Type: run.EventFinished, Outcome: failed}, {Type: run.EventRetrying, NotBefore: at}}, more...)
 	}
-	const backoff = "the backoff before attempt 2: its command ended with exit code 3"
+	const backoff = "the backoff before attempt 2: exit code 3"
 	return []waitCase{
 		{"a", []run.Event{{Type: run.EventEnqueued, Due: later}}, nil, run.WaitTime, "its due time"},
-		{"a", []run.Event{{Type: run.EventEnqueued, NotBefore: later}, {Type: run.EventClaimed}}, nil, run.WaitTime, "its start time, which jitter puts after its due time"},
+		{"a", []run.Event{{Type: run.EventEnqueued, NotBefore: later}, {Type: run.EventClaimed}}, nil, run.WaitTime, "its start time, which is delayed by jitter"},
 		{"a", retrying(later), nil, run.WaitBackoff, backoff},
 		{"a", retrying(later, run.Event{Type: run.EventEnqueued, Attempt: 2}), nil, run.WaitBackoff, backoff},
-		{"a", retrying(waitNoon()), nil, run.WaitScheduler, "a scheduler: none is live"},
+		{"a", retrying(waitNoon()), nil, run.WaitScheduler, "a scheduler: none is running"},
 		{"a", retrying(waitNoon()), []member.Listed{scheduler}, run.WaitScheduler, "its scheduler to dispatch it"},
-		{"a", []run.Event{{Type: run.EventEnqueued}, {Type: run.EventReturned, Reason: run.ReasonDraining}}, nil, run.WaitScheduler, "a scheduler: none is live"},
+		{"a", []run.Event{{Type: run.EventEnqueued}, {Type: run.EventReturned, Reason: run.ReasonDraining}}, nil, run.WaitScheduler, "a scheduler: none is running"},
 		{"a", deferred(run.ReasonOverlap), nil, run.WaitEarlierRun, "an earlier run of the job to end"},
 		{"a", []run.Event{{Type: run.EventEnqueued}, {Type: run.EventRecalling, Reason: run.ReasonOverlap}}, nil, run.WaitEarlierRun, "an earlier run of the job to end"},
 		{"a", deferred(run.ReasonReplaced), nil, run.WaitEarlierRun, "the earlier run that it replaces to stop"},
-		{"a", deferred(run.ReasonNeeds), nil, run.WaitNeeds, "the jobs that it needs"},
-		{"a", needs(run.NeedStatus{Job: "load"}), nil, run.WaitNeeds, "load, which it needs"},
+		{"a", deferred(run.ReasonNeeds), nil, run.WaitNeeds, "its dependencies"},
+		{"a", needs(run.NeedStatus{Job: "load"}), nil, run.WaitNeeds, "load, which it depends on"},
 		{"a", needs(run.NeedStatus{Job: "load", Failure: &run.Failure{Job: "extract", Via: []string{"load"}}}), nil, run.WaitNeeds, "load, which waits for extract, which failed"},
-		{"a", deferred(run.ReasonNoWorker), nil, run.WaitWorker, "a worker: its cluster has no live worker"},
+		{"a", deferred(run.ReasonNoWorker), nil, run.WaitWorker, "a worker: the job's cluster has no live worker"},
 		{"a", deferred(run.Detailed(run.ReasonNoLabel, "no worker has the label disk=ssd")), nil, run.WaitLabel, "a worker: no worker has the label disk=ssd"},
 		{"a", deferred(run.ReasonNoExecutor), nil, run.WaitWorker, "a worker: " + run.Words(run.ReasonNoExecutor)},
 		{"a", deferred(run.ReasonNoIsolation), nil, run.WaitWorker, "a worker: " + run.Words(run.ReasonNoIsolation)},
@@ -91,21 +91,21 @@ func waitsOnWorkers() []waitCase {
 	noRoom[0].Runs.Unused = 3
 	justDue := []run.Event{{Type: run.EventEnqueued, Due: waitNoon().Add(3 * time.Minute)}, claimed[1]}
 	return []waitCase{
-		{"a", claimed, with(worker("w1", 0), worker("w2", 8)), run.WaitSlot, "a slot: all 8 of w1 are busy with b, c, d and others"},
-		{"a", claimed, noRoom, run.WaitResources, "a worker with enough free memory and processors"},
-		{"heavy", claimed, free, run.WaitSlot, "a heavy slot: the only one of w1 is busy with heavy"},
-		{"call", claimed, free, run.WaitSlot, "a call slot: all 50 of w1 are busy with call"},
-		{"a", []run.Event{{Type: run.EventEnqueued, Attempt: 2}}, free, run.WaitSlot, "a retry slot: all 2 of w1 are busy"},
-		{"a", queued, with(worker("w2", 0), worker("w3", 0)), run.WaitSlot, "a slot: all 16 of w2 and w3 are busy"},
-		{"a", queued, with(worker("w2", 0), worker("w3", 0), worker("w4", 0), worker("w5", 0)), run.WaitSlot, "a slot: all 32 of the 4 workers of east are busy"},
-		{"deleted", back(run.EventReturned, run.ReasonNoSlot), full, run.WaitSlot, "a slot: all 8 of w1 are busy with b, c, d and others"},
+		{"a", claimed, with(worker("w1", 0), worker("w2", 8)), run.WaitSlot, "a slot: all 8 on w1 are busy with b, c, d and others"},
+		{"a", claimed, noRoom, run.WaitResources, "a worker with enough free memory and CPUs"},
+		{"heavy", claimed, free, run.WaitSlot, "a heavy slot: the only one on w1 is busy with heavy"},
+		{"call", claimed, free, run.WaitSlot, "a call slot: all 50 on w1 are busy with call"},
+		{"a", []run.Event{{Type: run.EventEnqueued, Attempt: 2}}, free, run.WaitSlot, "a retry slot: all 2 on w1 are busy"},
+		{"a", queued, with(worker("w2", 0), worker("w3", 0)), run.WaitSlot, "a slot: all 16 on w2 and w3 are busy"},
+		{"a", queued, with(worker("w2", 0), worker("w3", 0), worker("w4", 0), worker("w5", 0)), run.WaitSlot, "a slot: all 32 on the 4 workers of east are busy"},
+		{"deleted", back(run.EventReturned, run.ReasonNoSlot), full, run.WaitSlot, "a slot: all 8 on w1 are busy with b, c, d and others"},
 		{"a", justDue, free, run.WaitWorker, "w1 to start it"},
-		{"a", claimed, free, run.WaitResources, "w1 to start it: it has a free slot, but may be short of memory or processors"},
-		{"a", claimed, silent, run.WaitWorker, "another worker: w1 holds it, but does not answer"},
-		{"a", queued, silent, run.WaitWorker, "a worker: its cluster has no live worker"},
-		{"a", queued, free, run.WaitWorker, "a worker of east to take it"},
+		{"a", claimed, free, run.WaitResources, "w1 to start it: the worker has a free slot, but may be low on memory or CPUs"},
+		{"a", claimed, silent, run.WaitWorker, "another worker: w1 accepted the run, but is not responding"},
+		{"a", queued, silent, run.WaitWorker, "a worker: the job's cluster has no live worker"},
+		{"a", queued, free, run.WaitWorker, "a worker of east to pick it up"},
 		{"ssd", queued, free, run.WaitLabel, "a worker: no worker has the label disk=ssd; start one with --label"},
-		{"a", back(run.EventReturned, run.ReasonNoRoom), free, run.WaitResources, "a worker with enough free memory and processors"},
+		{"a", back(run.EventReturned, run.ReasonNoRoom), free, run.WaitResources, "a worker with enough free memory and CPUs"},
 		{"a", back(run.EventLost, run.ReasonWorkerLost), free, run.WaitWorker, "another worker: the worker's heartbeats stopped"},
 	}
 }
@@ -181,7 +181,7 @@ func TestWaitInEveryBackend(t *testing.T) {
 	value, err := topic.EncodeHeartbeat(full)
 	b.put(b.kafka.Names.Members(), full.ID, value, err)
 
-	const text = "waiting for a slot: all 8 of w1 are busy"
+	const text = "waiting for a slot: all 8 on w1 are busy"
 	waits := answer(b, func(r admin.Reader) (admin.Waits, error) {
 		list, err := r.Runs(t.Context(), admin.RunFilter{})
 		require.NoError(t, err)
@@ -245,17 +245,17 @@ func TestWaitOnAHost(t *testing.T) {
 		}
 		return s.WaitOf(&r).String()
 	}
-	require.Contains(t, wait(child("hang", 1), 6), "w1 keeps its last free ones")
+	require.Contains(t, wait(child("hang", 1), 6), "w1 reserves its last free slots")
 	require.NotContains(t, wait(child("hang", 1), 5), "keeps")
 	require.NotContains(t, wait(child("other", 1), 6), "keeps")
-	require.Equal(t, "waiting for a slot: all 8 of w1 are busy with hang", wait(child("hang", 2), 8))
+	require.Equal(t, "waiting for a slot: all 8 on w1 are busy with hang", wait(child("hang", 2), 8))
 
 	plain := child("hang", 1)
 	plain.Parent, plain.Host = "", ""
 	require.NotContains(t, wait(plain, 6), "keeps")
 	w.Labels = map[string]string{"host": "w1"}
 	def = &job.Job{Action: job.Action{RunsOn: w.Labels}}
-	require.Contains(t, wait(plain, 6), "w1 keeps its last free ones")
+	require.Contains(t, wait(plain, 6), "w1 reserves its last free slots")
 }
 
 func TestPhaseOfAJobIsThatOfItsHosts(t *testing.T) {

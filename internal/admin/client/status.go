@@ -11,7 +11,7 @@ import (
 func (c *Client) Status(ctx context.Context) (admin.Status, error) {
 	var s admin.Status
 	err := c.get(ctx, "/status", nil, &s)
-	return s, ifMissing(err, errors.New("the server is too old to tell its status; upgrade it, or leave out --server"))
+	return s, ifMissing(err, errors.New("the server is too old to report its status; upgrade it, or leave out --server"))
 }
 
 // JobStatus implements admin.Inspector.

@@ -154,7 +154,7 @@ func (f *Facts) living() []problem {
 	case len(f.live(member.RoleWorker))+len(f.Members.Drained) == 0:
 		return []problem{{"there is no live worker", f.startWorker("")}}
 	case len(schedulers) == 1 && f.WantStandby:
-		return []problem{{"there is only one scheduler; if its host fails, no job runs", "start another, on another host"}}
+		return []problem{{"there is only one scheduler, so jobs will stop running if its host fails", "start a second scheduler on another host"}}
 	}
 	return nil
 }
@@ -163,7 +163,7 @@ func (f *Facts) shards() []problem {
 	if len(f.Members.Unowned) == 0 {
 		return nil
 	}
-	return []problem{{fmt.Sprintf("no scheduler owns %d of the shards, so their jobs do not run", len(f.Members.Unowned)), "see docs/runbooks/ShardsWithoutOwner.md"}}
+	return []problem{{fmt.Sprintf("some jobs are not being scheduled: no scheduler owns %d of the shards (groups of jobs)", len(f.Members.Unowned)), "see docs/runbooks/ShardsWithoutOwner.md"}}
 }
 
 func (f *Facts) jobFiles() []problem {
@@ -172,7 +172,7 @@ func (f *Facts) jobFiles() []problem {
 		switch {
 		case m.JobFiles == nil:
 		case f.Limited:
-			return []problem{{"some changes of job files are not applied", "ask an administrator to run belfry doctor"}}
+			return []problem{{"some changes to job files are not applied", "ask an administrator to run belfry doctor"}}
 		default:
 			all = append(all, jobFilesProblem(&m.Heartbeat))
 		}
@@ -183,7 +183,7 @@ func (f *Facts) jobFiles() []problem {
 func jobFilesProblem(b *member.Heartbeat) problem {
 	files := b.JobFiles
 	p := problem{remedy: fmt.Sprintf("belfry validate %s, on host %s", files.Path, b.Host)}
-	why, effect := string(files.Reason), "no change of the job files in %s is applied by %s: %s"
+	why, effect := string(files.Reason), "the job files in %[1]s are not applied: %[3]s. Scheduler %[2]s keeps running the previous jobs"
 	switch files.Reason {
 	case member.FilesBroken:
 		var places []string
@@ -197,16 +197,16 @@ func jobFilesProblem(b *member.Heartbeat) problem {
 			why += fmt.Sprintf(" and %d more files", files.More)
 		}
 		if files.Partial {
-			effect = "broken job files in %s are not applied by %s, and no job is removed: %s"
+			effect = "some job files in %[1]s are not applied: %[3]s. Scheduler %[2]s keeps running their previous jobs, and does not remove any job"
 		}
 	case member.FilesUnreadable:
 		why = "the path cannot be read, contains no job file or exceeds a limit"
 	case member.FilesChanging:
-		why, p.remedy = "they keep changing", "stop what rewrites them"
+		why, p.remedy = "the files keep changing", "stop the program that rewrites the files"
 	case member.FilesOldMembers:
-		why, p.remedy = "a job has fields that older members cannot read", "upgrade the members that the log of "+b.ID+" names"
+		why, p.remedy = "a job has fields that older schedulers or workers cannot read", "upgrade the schedulers and workers that are named in the log of "+b.ID
 	case member.FilesUnwritten:
-		why, p.remedy = "Kafka does not take the jobs or their topics", "see the log of "+b.ID
+		why, p.remedy = "the jobs or their topics cannot be written to Kafka", "see the log of "+b.ID
 	}
 	p.what = fmt.Sprintf(effect, files.Path, b.ID, why)
 	return p
@@ -220,7 +220,7 @@ func (f *Facts) sees(cluster string) bool {
 func (f *Facts) closed() []problem {
 	var all []problem
 	for _, c := range f.Members.Closed {
-		p := problem{fmt.Sprintf("runs of %s wait: %s", c.Cluster, c.Why), "belfry acls scheduler"}
+		p := problem{fmt.Sprintf("runs of %s wait: %s", c.Cluster, c.Why), "grant the rights that belfry acls scheduler prints"}
 		if !slices.Contains(all, p) && f.sees(c.Cluster) {
 			all = append(all, p)
 		}
@@ -235,15 +235,17 @@ func (f *Facts) unserved() []problem {
 		case j.Paused, f.waitsForDrained(workers[j.Cluster], j):
 			return problem{}
 		case j.lostItsHosts():
-			return problem{"all hosts of these jobs were removed, so they run nowhere", "change their hosts in the job file, or delete them"}
+			return problem{"all hosts of these jobs were removed, so they cannot run", "change their hosts in the job file, or delete them"}
 		case len(workers[j.Cluster]) == 0:
 			return problem{"cluster " + j.Cluster + " has no live worker, so these jobs wait", f.startWorker(j.Cluster)}
 		}
-		switch m := mismatch(workers[j.Cluster], j); {
+		switch m, queue := mismatch(workers[j.Cluster], j); {
 		case m == nil:
 			return f.hostsWithoutPartition(workers[j.Cluster], j)
 		case m.Reason == run.ReasonNoWorker:
 			return problem{"the only workers of cluster " + j.Cluster + " that can run these jobs are shutting down", "start them again when they have stopped"}
+		case m.Reason == run.ReasonNoPartition:
+			return problem{"the matching workers of cluster " + j.Cluster + " are not assigned a partition of the queue " + string(queue) + ", so these jobs wait", m.Remedy}
 		default:
 			return problem{fmt.Sprintf("no worker of cluster %s %s, which these jobs need", j.Cluster, m.Lack), m.Remedy}
 		}
@@ -253,7 +255,7 @@ func (f *Facts) unserved() []problem {
 // busy finds the late jobs of clusters that have workers. A heartbeat may show a free slot although
 // runs queue for them, or the run may need other slots or resources, so those are reported too.
 func (f *Facts) busy() []problem {
-	const remedy = "more workers or slots; see docs/runbooks/NoFreeSlot.md"
+	const remedy = "add workers or slots; see docs/runbooks/NoFreeSlot.md"
 	workers := f.workers()
 	running := slices.DeleteFunc(slices.Clone(f.Jobs), func(j Job) bool { return j.Running == 0 })
 	slices.SortFunc(running, func(a, b Job) int { return cmp.Or(b.Running-a.Running, strings.Compare(a.Name, b.Name)) })
@@ -263,21 +265,21 @@ func (f *Facts) busy() []problem {
 			return problem{}
 		case slices.ContainsFunc(workers[j.Cluster], func(w *member.Heartbeat) bool { return j.Need.MetBy(w) && w.Runs.Unused+w.Heavy.Unused > 0 }):
 			return problem{
-				"the workers of cluster " + j.Cluster + " have slots but no memory or processors left, and these jobs are late",
-				"more workers, a higher --cpus or --memory, or smaller resources in the jobs",
+				"the workers of cluster " + j.Cluster + " have free slots but no memory or CPUs left, and these jobs are late",
+				"add workers, raise their --cpus or --memory, or lower the jobs' resources",
 			}
 		case outOfSlots(workers[j.Cluster], j):
 			p := problem{"the workers of cluster " + j.Cluster + " have run out of slots", remedy}
 			if i := slices.IndexFunc(running, func(other Job) bool { return shareSlots(workers[j.Cluster], j, &other) }); i >= 0 {
-				p.what += fmt.Sprintf(" (%s takes the most: %d)", running[i].Name, running[i].Running)
+				p.what += fmt.Sprintf(" (%s uses the most: %d)", running[i].Name, running[i].Running)
 				p.remedy = fmt.Sprintf("belfry pause %[1]s, belfry cancel --job %[1]s, or %s", running[i].Name, remedy)
 			}
 			p.what += ", and these jobs are late"
 			return p
 		case j.Retries && outOfRetrySlots(workers[j.Cluster], j):
-			return problem{"the workers of cluster " + j.Cluster + " have run out of retry slots, and these jobs are late", "mend the failing jobs, or raise --retry-slots"}
+			return problem{"the workers of cluster " + j.Cluster + " have run out of retry slots, and these jobs are late", "fix the failing jobs, or raise --retry-slots"}
 		}
-		return problem{"runs of cluster " + j.Cluster + " are overdue, although its workers report free slots", "belfry explain JOB; if workers are busy: " + remedy}
+		return problem{"runs of cluster " + j.Cluster + " are overdue, although its workers report free slots. Affected jobs", "belfry explain JOB; if workers are busy: " + remedy}
 	})
 }
 
@@ -309,7 +311,7 @@ func (f *Facts) aside() []problem {
 		if j.Aside == "" {
 			return problem{}
 		}
-		return problem{"these jobs are set aside (" + run.Words(j.Aside) + ")", "belfry explain JOB; see docs/jobs/troubleshooting.md"}
+		return problem{"these jobs are stopped by an error (" + run.Words(j.Aside) + ")", "belfry explain JOB; see docs/jobs/troubleshooting.md"}
 	})
 }
 

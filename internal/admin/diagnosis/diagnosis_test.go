@@ -67,18 +67,18 @@ func TestCheckFindsEachProblem(t *testing.T) {
 		}},
 		{"no worker of cluster prod has the executor microvm, which these jobs need: a", func(f *Facts) { f.Jobs[0].Need.Kind = job.KindMicroVM }},
 		{"no worker of cluster prod has the label disk=ssd, which these jobs need: a", func(f *Facts) { f.Jobs[0].Need.RunsOn = "disk=ssd" }},
-		{"report free slots: a", func(f *Facts) { // a call does not wait for the slots of commands
+		{"report free slots. Affected jobs: a", func(f *Facts) { // a call does not wait for the slots of commands
 			w := &f.Members.Members[2]
 			w.Runs.Free, w.Calls, w.Executors, w.CallExecutors = 0, member.Slots{Total: 9, Free: 9}, []job.Kind{job.KindHTTP}, []job.Kind{job.KindHTTP}
 			f.Jobs[0].Late, f.Jobs[0].Need.Kind = true, job.KindHTTP
 		}},
 		{"have run out of slots, and these jobs are late: a", func(f *Facts) { f.Jobs[0].Late, f.Members.Members[2].Runs.Free = true, 0 }},
-		{"have run out of slots (greedy takes the most: 7), and these jobs are late: a", func(f *Facts) {
+		{"have run out of slots (greedy uses the most: 7), and these jobs are late: a", func(f *Facts) {
 			w, need := &f.Members.Members[2], f.Jobs[0].Need
 			w.Runs.Free, w.Heavy.Total, f.Jobs[0].Late, f.Jobs[0].Running, f.Jobs[1].Running = 0, 9, true, 1, 20
 			f.Jobs = append(f.Jobs, Job{Name: "greedy", Cluster: "prod", Need: need, Running: 7}, Job{Name: "heavy", Cluster: "prod", Need: need, Running: 9, Heavy: true})
 		}},
-		{"have slots but no memory or processors left, and these jobs are late: a", func(f *Facts) {
+		{"have free slots but no memory or CPUs left, and these jobs are late: a", func(f *Facts) {
 			w := &f.Members.Members[2]
 			f.Jobs[0].Late, w.Runs.Free, w.Runs.Unused = true, 0, 3
 		}},
@@ -86,13 +86,13 @@ func TestCheckFindsEachProblem(t *testing.T) {
 			w := &f.Members.Members[2]
 			f.Jobs[0].Late, f.Jobs[0].Retries, w.Retries.Total, w.Retries.Free = true, true, 2, 0
 		}},
-		{"runs of cluster prod are overdue, although its workers report free slots: a", func(f *Facts) { f.Jobs[0].Late = true }},
-		{"set aside (" + run.Words(run.ReasonUnreadableState) + "): a", func(f *Facts) { f.Jobs[0].Aside = run.ReasonUnreadableState }},
+		{"runs of cluster prod are overdue, although its workers report free slots. Affected jobs: a", func(f *Facts) { f.Jobs[0].Late = true }},
+		{"stopped by an error (" + run.Words(run.ReasonUnreadableState) + "): a", func(f *Facts) { f.Jobs[0].Aside = run.ReasonUnreadableState }},
 		{
-			"no change of the job files in /jobs is applied by s-2: there is an error in a.yaml:3:5, b.yaml and 2 more files",
+			"the job files in /jobs are not applied: there is an error in a.yaml:3:5, b.yaml and 2 more files. Scheduler s-2 keeps",
 			func(f *Facts) { f.Members.Members[1].JobFiles = broken(false) },
 		},
-		{"broken job files in /jobs are not applied by s-2", func(f *Facts) { f.Members.Members[1].JobFiles = broken(true) }},
+		{"some job files in /jobs are not applied", func(f *Facts) { f.Members.Members[1].JobFiles = broken(true) }},
 		{"the path cannot be read", func(f *Facts) { f.Members.Members[1].JobFiles = &member.JobFiles{Reason: member.FilesUnreadable} }},
 	} {
 		f := healthy()
@@ -108,7 +108,7 @@ func TestCheckHidesFilesAndOtherClustersFromLimitedCallers(t *testing.T) {
 	f.Limited = true
 	f.Members.Members[0].JobFiles = &member.JobFiles{Path: "/jobs", Reason: member.FilesBroken, Errors: []member.FileError{{File: "payroll.yaml"}}}
 	f.Members.Closed = []member.ClosedBy{{Cluster: "hidden", Why: "no rights"}, {Cluster: "prod", Why: "no rights"}}
-	require.Equal(t, []string{"some changes of job files are not applied", "runs of prod wait: no rights"}, problems(t, f))
+	require.Equal(t, []string{"some changes to job files are not applied", "runs of prod wait: no rights"}, problems(t, f))
 }
 
 func TestCheckLeavesOutWhatItCannotKnow(t *testing.T) {
@@ -131,14 +131,14 @@ func TestCheckGivesOneCommandForBothQueues(t *testing.T) {
 	const command = "belfry topics resize runs.prod retries.prod --partitions 2"
 	db.StartedAt = f.Now.Add(-time.Minute)
 	require.Contains(t, Check(f), topicadmin.Finding{
-		Check: partitionsCheck, Problem: "cluster prod has more workers than partitions of retries, so these workers get none: db", Remedy: command,
+		Check: partitionsCheck, Problem: "cluster prod has more workers than partitions of retries, so these workers have no partition to get runs from: db", Remedy: command,
 	})
 	require.False(t, slices.ContainsFunc(Check(f), Blocks), "no job needs that partition")
 
 	f.Jobs[0].Retries = true
 	require.Contains(t, Check(f), topicadmin.Finding{
 		Check: "a worker for each job", Remedy: command,
-		Problem: "no worker of cluster prod that matches owns a partition of the queue retries, which these jobs need: a",
+		Problem: "the matching workers of cluster prod are not assigned a partition of the queue retries, so these jobs wait: a",
 	})
 
 	f.Jobs, web.Retries = nil, owning(0, 1)
@@ -150,7 +150,7 @@ func TestHostWithoutPartitionBlocksAJobWithEach(t *testing.T) {
 	f.Members.Members = append(f.Members.Members, f.Members.Members[2])
 	f.Members.Members[2].Runs.Partitions, f.Members.Members[3].ID = []int32{0}, "w-2"
 	f.Jobs[0].Each = true
-	require.Contains(t, problems(t, f), "host w-2 has no partition, so it misses these jobs: a")
+	require.Contains(t, problems(t, f), "host w-2 has no partition of the queue, so these jobs do not run there: a")
 	require.True(t, slices.ContainsFunc(Check(f), Blocks))
 	f.Jobs[0].OnlyHosts = []string{"w-1"}
 	require.False(t, slices.ContainsFunc(Check(f), Blocks))

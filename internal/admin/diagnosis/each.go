@@ -31,10 +31,10 @@ func (f *Facts) hosts() []problem {
 		case j.Paused || len(down) == 0:
 			return problem{}
 		case len(down) == 1:
-			return problem{"host " + down[0] + " is down, and misses these jobs", "start its worker, or if it is gone for good: " + removeCommand(down[0])}
+			return problem{"host " + down[0] + " is down, so these jobs do not run there", "start its worker, or if it is gone for good: " + removeCommand(down[0])}
 		}
 		return problem{
-			"the hosts " + ledger.HostList(f.hostsDown(j)) + " are down, and miss these jobs",
+			"the hosts " + ledger.HostList(f.hostsDown(j)) + " are down, so these jobs do not run there",
 			"start their workers, or for each that is gone for good: belfry host remove NAME",
 		}
 	})
@@ -67,12 +67,12 @@ func (j *Job) failedHosts() problem {
 }
 
 func (j *Job) starvation() problem {
-	const remedy = "a later start_deadline, another overlap policy, or a higher max_parallel or more permits"
+	const remedy = "raise start_deadline, max_parallel or the lock's permits, or change overlap"
 	if names := j.hostsWhere(func(h *jobstate.Host) bool { return !h.Starved.IsZero() }); len(names) > 0 {
-		return problem{"the turn of " + ledger.HostList(names) + " did not come in time for these jobs", remedy}
+		return problem{"these jobs were skipped on " + ledger.HostList(names) + " while they waited for other hosts or a lock", remedy}
 	}
 	if j.Starved && j.Lock != "" && !j.Paused {
-		return problem{"these jobs were skipped while they waited for the lock " + j.Lock, "a later start_deadline, more permits, or a timeout for the holder"}
+		return problem{"these jobs were skipped while they waited for the lock " + j.Lock, "raise start_deadline or the lock's permits, or set a timeout on the job that holds the lock"}
 	}
 	return problem{}
 }
@@ -127,9 +127,9 @@ func (f *Facts) unknown() []problem {
 	runs := map[problem][]string{}
 	for i := range f.Jobs {
 		for _, r := range f.Jobs[i].Unknown {
-			p := problem{"host " + r.Host + " is silent, so it is unknown whether these runs go on", "bring the host back, or if the command has surely ended: belfry cancel RUN"}
+			p := problem{"host " + r.Host + " is not responding, so the state of these runs is unknown", "bring the host back, or if you are sure that the command has ended: belfry cancel RUN"}
 			if r.Lock != "" {
-				p.what += ", and they keep their permits of the lock " + r.Lock
+				p.what += ", and they still hold the lock " + r.Lock
 			}
 			runs[p] = append(runs[p], fmt.Sprintf("%s (run %.8s)", f.Jobs[i].Name, r.ID))
 		}

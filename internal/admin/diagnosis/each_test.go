@@ -16,7 +16,7 @@ func TestUnknownRunsAreNamedWithTheirPermits(t *testing.T) {
 		{ID: "heard", Host: "db2"},
 	})
 	require.Equal(t, []string{
-		"host db1 is silent, so it is unknown whether these runs go on, and they keep their permits of the lock disk: b (run 01234567)",
+		"host db1 is not responding, so the state of these runs is unknown, and they still hold the lock disk: b (run 01234567)",
 	}, problems(t, f))
 }
 
@@ -25,7 +25,7 @@ func TestAdviceAboutHosts(t *testing.T) {
 		"belfry host remove 'web 1 (old)'": func(f *Facts, j *Job) { j.Hosts = []jobstate.Host{{Name: "web 1 (old)", Down: f.Now}} },
 		"belfry host remove -- -a":         func(f *Facts, j *Job) { j.Hosts = []jobstate.Host{{Name: "-a", Down: f.Now}} },
 		"start that host's worker":         func(_ *Facts, j *Job) { j.Need.RunsOn = "host=web1" },
-		"so they run nowhere: a": func(f *Facts, j *Job) {
+		"so they cannot run: a": func(f *Facts, j *Job) {
 			j.OnlyHosts, j.Hosts = []string{"web1"}, []jobstate.Host{{Name: "web1", Removed: f.Now}}
 		},
 		startHosts: func(f *Facts, _ *Job) {

@@ -26,7 +26,7 @@ func (f *Facts) executors() []problem {
 	var all []problem
 	for _, kind := range slices.Sorted(maps.Keys(workers)) {
 		all = append(all, problem{
-			fmt.Sprintf("the executor %s is unhealthy and takes no runs on %s%s", kind, firstNames(workers[kind]), first[kind]),
+			fmt.Sprintf("the executor %s is unhealthy and cannot run jobs on %s%s", kind, firstNames(workers[kind]), first[kind]),
 			"see docs/runbooks/ExecutorUnhealthy.md",
 		})
 	}

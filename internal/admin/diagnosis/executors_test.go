@@ -18,7 +18,7 @@ func TestUnhealthyExecutors(t *testing.T) {
 		f.Members.Members = append(f.Members.Members, m)
 	}
 	require.Len(t, f.executors(), 1)
-	require.Equal(t, "the executor container is unhealthy and takes no runs on w1, w2: no /run/d.sock", f.executors()[0].what)
+	require.Equal(t, "the executor container is unhealthy and cannot run jobs on w1, w2: no /run/d.sock", f.executors()[0].what)
 	require.Equal(t, "no worker of cluster a has a healthy executor container, which these jobs need: thumbs", f.unserved()[0].what)
 
 	f.Limited = true

@@ -22,7 +22,7 @@ func (f *Facts) needs() []problem {
 		if len(cycle) > namedInCycle {
 			cycle = append(cycle[:namedInCycle-2], "…", first)
 		}
-		all = append(all, problem{"these jobs need each other and never run: " + strings.Join(cycle, " needs "), "remove one of these needs; belfry graph " + first})
+		all = append(all, problem{"these jobs form a dependency cycle and cannot run: " + strings.Join(cycle, " needs "), "remove one of these needs; belfry graph " + first})
 	}
 	for _, name := range f.Graph.Linked() {
 		switch dependants := f.Graph.Dependants(name); {
@@ -32,8 +32,8 @@ func (f *Facts) needs() []problem {
 			})
 		case len(dependants) > job.MaxDependants:
 			all = append(all, problem{
-				fmt.Sprintf("%d jobs need %s, and those that came after the first %d do not run", len(dependants), name, job.MaxDependants),
-				"let some of them need a job that needs " + name + "; belfry graph " + name,
+				fmt.Sprintf("%d jobs depend on %s, but only the first %d can run", len(dependants), name, job.MaxDependants),
+				"make some of them depend on an intermediate job that needs " + name + "; belfry graph " + name,
 			})
 		}
 	}
@@ -45,6 +45,6 @@ func (f *Facts) blocked() []problem {
 		if !j.Blocked {
 			return problem{}
 		}
-		return problem{"these jobs have due times that are blocked or lost by a need", "belfry explain JOB; see docs/runbooks/JobsBlocked.md"}
+		return problem{"these jobs have runs that are blocked or were skipped because of a dependency", "belfry explain JOB; see docs/runbooks/JobsBlocked.md"}
 	})
 }

@@ -20,8 +20,8 @@ func TestCheckFindsBrokenNeeds(t *testing.T) {
 	require.Empty(t, problems(t, f))
 
 	f.Graph = job.GraphOf(append(jobs, needing("a", "b"), needing("b", "a"), needing("c", "gone"), needing("d", "hub")))
-	const cycle = "these jobs need each other and never run: a needs b needs a"
-	const full = "101 jobs need hub, and those that came after the first 100 do not run"
+	const cycle = "these jobs form a dependency cycle and cannot run: a needs b needs a"
+	const full = "101 jobs depend on hub, but only the first 100 can run"
 	require.Equal(t, []string{cycle, "there is no job gone, which these jobs need: c", full}, problems(t, f))
 	f.Limited = true
 	require.Equal(t, []string{cycle, full}, problems(t, f))

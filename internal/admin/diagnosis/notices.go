@@ -41,9 +41,9 @@ func (f *Facts) Notices() (findings []topicadmin.Finding) {
 	var all []problem
 	if f.Delivery.Servers == 0 && len(jobsOf) > 0 {
 		all = withNames(map[problem][]string{{
-			"no server delivers notices, so " + firstNames(slices.Sorted(maps.Keys(jobsOf))) + " will hear nothing of these jobs",
+			"no server delivers notices, so " + firstNames(slices.Sorted(maps.Keys(jobsOf))) + " will not be notified about these jobs",
 			"define the targets in " + run.DefaultTargetsFile + " beside the job files of belfry up, or start it or a server with --notices FILE; see docs/jobs/notices.md. " +
-				"If such a server runs, see its log: it may lack a right of belfry acls server",
+				"If such a server is running, check its log. It may lack a right that belfry acls server prints",
 		}: slices.Concat(slices.Collect(maps.Values(jobsOf))...)})
 	}
 	for i := range f.Delivery.Reports {
@@ -69,7 +69,7 @@ func (f *Facts) undelivered(r *run.DeliveryReport, jobsOf map[string][]string) (
 	}
 	if r.WriteDenied && !f.Limited {
 		all = append(all, problem{
-			"server " + r.Server + " may not write to the topic of notices, so it cannot record deliveries or tell of hosts that are down",
+			"server " + r.Server + " may not write to the topic of notices, so it cannot record deliveries or report hosts that are down",
 			"grant the rights that belfry acls server prints",
 		})
 	}

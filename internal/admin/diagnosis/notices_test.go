@@ -11,7 +11,7 @@ import (
 
 func TestNotices(t *testing.T) {
 	f := Facts{Jobs: []Job{{Name: "backup", Targets: []string{"chat", "pagr"}}}, Delivery: &Delivery{}}
-	require.Equal(t, "no server delivers notices, so chat, pagr will hear nothing of these jobs: backup", f.Notices()[0].Problem)
+	require.Equal(t, "no server delivers notices, so chat, pagr will not be notified about these jobs: backup", f.Notices()[0].Problem)
 	f.Delivery.Servers = 1
 	require.Empty(t, f.Notices(), "a server of an earlier release has no report")
 

@@ -42,7 +42,7 @@ func (f *Facts) partitions() []problem {
 		}
 		slices.Sort(names)
 		all = append(all, problem{
-			fmt.Sprintf("cluster %s has more workers than partitions of %s, so these workers get none: %s",
+			fmt.Sprintf("cluster %s has more workers than partitions of %s, so these workers have no partition to get runs from: %s",
 				cluster, strings.Join(queues, " and "), firstNames(slices.Compact(names))),
 			topic.ResizeCommand(cluster, member.PartitionsNeeded(clusters[cluster])),
 		})
@@ -58,7 +58,7 @@ func (f *Facts) hostsWithoutPartition(workers []*member.Heartbeat, j *Job) probl
 	spares := f.spares(workers, run.QueueRuns)
 	for _, w := range workers {
 		if slices.Contains(spares, w.ID) && j.Need.MetBy(w) && (len(j.OnlyHosts) == 0 || slices.Contains(j.OnlyHosts, w.ID)) {
-			return problem{"host " + w.ID + " has no partition, so it misses these jobs", topic.ResizeCommand(j.Cluster, member.PartitionsNeeded(workers))}
+			return problem{"host " + w.ID + " has no partition of the queue, so these jobs do not run there", topic.ResizeCommand(j.Cluster, member.PartitionsNeeded(workers))}
 		}
 	}
 	return problem{}
@@ -83,7 +83,8 @@ func (f *Facts) spares(workers []*member.Heartbeat, queue run.Queue) (names []st
 }
 
 // mismatch returns why none of a cluster's workers takes the first attempts or the retries of j, or nil.
-func mismatch(workers []*member.Heartbeat, j *Job) *member.Mismatch {
+// It also returns the queue of those attempts.
+func mismatch(workers []*member.Heartbeat, j *Job) (*member.Mismatch, run.Queue) {
 	queue := run.QueueRuns
 	m := member.FindMismatch(workers, queue, j.Need)
 	if m == nil && j.Retries {
@@ -100,5 +101,5 @@ func mismatch(workers []*member.Heartbeat, j *Job) *member.Mismatch {
 			}
 		}
 	}
-	return m
+	return m, queue
 }

@@ -76,8 +76,8 @@ func (f *Facts) standby() (all []problem) {
 		return []problem{{mark.Problem, mark.Remedy}}
 	case s.Move != nil && !s.Move.Done:
 		return []problem{{
-			"this Kafka is marked passive for a move to " + s.Move.To + " that is not complete, so the jobs may run nowhere",
-			`unless it is still at work, run the same "belfry move" again`,
+			"this Kafka is marked passive for a move to " + s.Move.To + " that is not complete, so the jobs may not be running anywhere",
+			`if the move is no longer running, run the same "belfry move" again`,
 		}}
 	case s.Copy == nil:
 		return []problem{{

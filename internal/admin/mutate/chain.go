@@ -79,7 +79,7 @@ func (s *writer) StartChain(ctx context.Context, o admin.ChainOptions) (admin.Ch
 	}
 	slices.Reverse(drafts) // so that waiting runs are adopted before their needs can release them
 	if err = s.writeRequests(ctx, drafts...); err != nil && len(drafts) > 1 {
-		err = fmt.Errorf("chain %s may be requested in part; cancel it before you try again: %w", id, err)
+		err = fmt.Errorf("chain %s may have been only partly submitted. Cancel it before you try again: %w", id, err)
 	}
 	for i := range drafts {
 		if r := &drafts[i].request; err == nil && o.Kind == chain.Run && slices.Contains(o.Jobs, r.Job) {
@@ -92,9 +92,9 @@ func (s *writer) StartChain(ctx context.Context, o admin.ChainOptions) (admin.Ch
 // pausedAdvice says how to do without the due times that a pause has skipped. Once a repair has started, it is too late for a flag.
 func pausedAdvice(plan *chain.Plan, id string, dryRun bool) string {
 	if dryRun {
-		return fmt.Sprintf(`"%s" leaves out what a pause has skipped`, plan.WithoutPaused)
+		return fmt.Sprintf(`"%s" leaves out the runs that were skipped during a pause`, plan.WithoutPaused)
 	}
-	return fmt.Sprintf(`if the pause has called that work off, "belfry cancel %.8s" ends this repair`, id)
+	return fmt.Sprintf(`if the runs that were skipped during the pause should not run, "belfry cancel %.8s" cancels this repair`, id)
 }
 
 // checkChain returns what is wrong with the options, whatever the jobs are.
@@ -197,7 +197,7 @@ func (s *writer) checkMembers(ctx context.Context, f *chain.Facts, spec *chain.S
 	needsLedger := spec.Kind == chain.Backfill && spec.OnlyMissed && !spec.IncludeUnknown
 	for i := 0; needsLedger && i < len(members); i++ {
 		if reaches, err := s.topics.LedgerReaches(ctx, members[i], spec.From); err != nil || !reaches {
-			return cmp.Or(err, invalid("", "from", "is before the beginning of the ledger, so it is not known what has run", "choose a later time, or run all due times"))
+			return cmp.Or(err, invalid("", "from", "is older than the retained history, so it is not known what has run", "choose a later time, or run all due times"))
 		}
 	}
 	return nil

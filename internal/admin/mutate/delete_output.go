@@ -58,7 +58,7 @@ func (s *writer) deletableRun(ctx context.Context, ref admin.RunRef) (ledger.Run
 		return r, err
 	case !whole.Ended() || !r.Ended():
 		return r, &admin.InvalidError{Problems: job.Problems{{
-			Message: fmt.Sprintf("run %.8s has not ended", whole.ID), Hint: "wait for its end, or cancel it first",
+			Message: fmt.Sprintf("run %.8s has not ended", whole.ID), Hint: "wait for it to finish, or cancel it first",
 		}}}
 	case r.IsParent() && len(r.Hosts) == 0:
 		return r, &admin.InvalidError{Problems: job.Problems{{

@@ -65,7 +65,7 @@ func (s *Mutator) checkHosts(ctx context.Context, r *run.Request, j *job.Job) er
 	r.Hosts = slices.Compact(slices.Sorted(slices.Values(r.Hosts)))
 	for _, host := range r.Hosts {
 		if !slices.Contains(known, host) {
-			return invalid("", "hosts", fmt.Sprintf("%.64q is no host of %s", host, j.Name), hint)
+			return invalid("", "hosts", fmt.Sprintf("%.64q is not a host of %s", host, j.Name), hint)
 		}
 	}
 	return nil
@@ -74,7 +74,7 @@ func (s *Mutator) checkHosts(ctx context.Context, r *run.Request, j *job.Job) er
 func refOf(r *run.Request) admin.RunRef { return admin.RunRef{ID: r.Run, Job: r.Job, Due: r.Due} }
 
 func hostsUnknown(r *run.Request) error {
-	return &admin.RerunError{Run: r.Run, Reason: `the ledger no longer says on which hosts it has succeeded; use "belfry run --host", or a backfill for all hosts`}
+	return &admin.RerunError{Run: r.Run, Reason: `the history no longer shows on which hosts it succeeded. Use "belfry run --host", or a backfill for all hosts`}
 }
 
 // useParent makes a requeue or a replay of a child one of its parent, because only that is a result.

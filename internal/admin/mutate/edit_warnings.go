@@ -94,21 +94,21 @@ func (e *pipelineEdit) waitingRuns(c *admin.Change) (warnings []string) {
 	case c.Kind == admin.Removed:
 		return []string{runs + "are lost"}
 	case c.Job.Paused && !c.Before.Paused:
-		return []string{runs + "are lost, except for those that were requested"}
+		return []string{runs + "will be skipped, except for those that were started manually"}
 	}
 	for _, need := range c.Job.Needs {
 		switch {
 		case slices.Contains(c.Before.Needs, need):
 		case e.before.Job(need.Job) == nil:
-			warnings = append(warnings, fmt.Sprintf("%sare left waiting or lost, because the new job %[2]s has no results for them: backfill %[2]s with --downstream",
+			warnings = append(warnings, fmt.Sprintf("%swill be blocked or skipped, because the new job %[2]s has no results for them: backfill %[2]s with --downstream",
 				runs, need.Job))
 		default:
-			warnings = append(warnings, fmt.Sprintf("%swait for %s (on: %s), and are lost if that is not met", runs, need.Job, need.Result()))
+			warnings = append(warnings, fmt.Sprintf("%swait for %s (on: %s), and are skipped if that condition is not met", runs, need.Job, need.Result()))
 		}
 	}
 	for _, old := range c.Before.Needs {
 		if len(warnings) == 0 && !slices.Contains(c.Job.Needs, old) {
-			warnings = append(warnings, runs+"may start at once, without a need that they had")
+			warnings = append(warnings, runs+"may start at once, because a dependency was removed")
 		}
 	}
 	return warnings
@@ -164,10 +164,10 @@ func (e *pipelineEdit) newOutputs(c *admin.Change) []string {
 			}
 		}
 	}
-	warnings := []string{fmt.Sprintf("its earlier results lack the output %s, so a run of %s that takes one waits until you backfill that due time of %s",
+	warnings := []string{fmt.Sprintf("its earlier results lack the output %s, so a run of %s that uses one waits until you backfill that due time of %s",
 		shortList(added), shortList(dependants), c.Name)}
 	if len(runs) > 0 {
-		warnings = append(warnings, "this may hold up "+shortList(runs))
+		warnings = append(warnings, "this may block "+shortList(runs))
 	}
 	return warnings
 }

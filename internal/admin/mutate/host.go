@@ -142,7 +142,7 @@ func (s *Hosts) checkNew(ctx context.Context, o *NewHost) error {
 	if _, taken := s.Registry.Hosts[f.Name]; taken && o.Replace {
 		return nil
 	} else if taken {
-		return invalidHost("host %s has already joined; --replace makes a new join file, and ends the earlier one", f.Name)
+		return invalidHost("host %s has already joined; --replace creates a new join file and revokes the old one", f.Name)
 	}
 	if err := s.Registry.CheckRoom(); err != nil {
 		return invalidHost("%v", err)
@@ -185,7 +185,7 @@ func (s *Hosts) Renew(ctx context.Context, name string, endsAt time.Time) error 
 		return err
 	}
 	if h.Certificate == "" {
-		return invalidHost("users of a Kafka do not expire; for a new password or CA, run: %s", host.ReplaceCommand(name, h.Cluster))
+		return invalidHost("Kafka users do not expire; for a new password or CA, run: %s", host.ReplaceCommand(name, h.Cluster))
 	}
 	h.EndsAt = endsAt
 	return s.write(ctx, audit.HostRenew, name, &h)

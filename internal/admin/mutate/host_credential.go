@@ -85,7 +85,7 @@ func (s *Hosts) revoke(ctx context.Context, h *host.Host) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("host %s may still have access: %w\nAsk Kafka's administrator to delete these rights, which acts on open connections, and user %s:\n%s\n"+
+	return fmt.Errorf("host %s may still have access: %w\nAsk Kafka's administrator to delete these rights, which also affects open connections, and user %s:\n%s\n"+
 		"Then run: belfry host remove %[1]s --keep-user", h.Name, err, h.User, strings.ReplaceAll(aclCommands(h.User, rights), " --add ", " --remove "))
 }
 
@@ -110,7 +110,7 @@ func (s *Hosts) tryLogin(ctx context.Context, h *host.Host, f *host.File) error 
 			"without a client certificate; --mechanism and --address choose others", h.User, h.Cluster, err.Error(), h.Mechanism)
 	}
 	if kafka.CheckAccess(ctx, cl, "no-topic-of-"+h.Name) == nil {
-		s.warn("Kafka also lets this host use topics for which it has got no right; make Kafka deny by default (docs/operating/kafka.md)")
+		s.warn("Kafka also lets this host use topics that it was not granted. Make Kafka deny by default (docs/operating/kafka.md)")
 	}
 	return nil
 }

@@ -39,18 +39,18 @@ func (s *Mutator) checkMark(ctx context.Context, q *draft) error {
 		return err
 	}
 	if missing := completeOutputs(r, &current.Job, was.Outputs()); len(missing) > 0 {
-		q.warnings = append(q.warnings, fmt.Sprintf(`the run has not written %s, so a job that needs its success stays blocked; "belfry mark-succeeded %.8s --output %s=VALUE" releases that`,
+		q.warnings = append(q.warnings, fmt.Sprintf(`the run has not written %s, so a job that needs its success stays blocked; "belfry mark-succeeded %.8s --output %s=VALUE" unblocks it`,
 			strings.Join(missing, ", "), r.Run, strings.Join(missing, "=VALUE --output ")))
 	}
 	problems := outputProblems(&current.Job, r.Outputs)
 	switch {
 	case !was.Ended():
 		problems = append(problems, job.Problem{
-			Message: fmt.Sprintf("run %s has not ended but is %s", was.ID, was.State), Hint: "wait for its end, or cancel it first",
+			Message: fmt.Sprintf("run %s has not ended but is %s", was.ID, was.State), Hint: "wait for it to finish, or cancel it first",
 		})
 	case was.State == run.StateSucceeded:
 		problems = append(problems, job.Problem{
-			Message: fmt.Sprintf("run %s has already succeeded", was.ID), Hint: "explain a run that waits to see what it lacks",
+			Message: fmt.Sprintf("run %s has already succeeded", was.ID), Hint: "use belfry explain on the waiting run to see what blocks it",
 		})
 	}
 	if len(problems) > 0 {
@@ -93,7 +93,7 @@ func outputProblems(j *job.Job, outputs map[string]string) (ps job.Problems) {
 	for _, name := range slices.Sorted(maps.Keys(outputs)) {
 		switch value := outputs[name]; {
 		case !slices.Contains(j.Outputs, name):
-			ps = append(ps, job.Problem{Field: "outputs", Message: fmt.Sprintf("%.63q is no output of %s", name, j.Name), Hint: declared})
+			ps = append(ps, job.Problem{Field: "outputs", Message: fmt.Sprintf("%.63q is not an output of %s", name, j.Name), Hint: declared})
 		case !utf8.ValidString(value) || strings.ContainsAny(value, "\x00\r\n"):
 			ps = append(ps, job.Problem{Field: "outputs." + name, Message: "is not one line of UTF-8 text"})
 		}

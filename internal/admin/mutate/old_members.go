@@ -15,7 +15,7 @@ import (
 
 // ErrOldMembers is wrapped, with an *admin.InvalidError, by the error about jobs that live
 // members cannot read.
-var ErrOldMembers = errors.New("older members are live")
+var ErrOldMembers = errors.New("older schedulers or workers are running")
 
 // maxNamed is how many members, and how many jobs, such an error names.
 const maxNamed = 20
@@ -63,7 +63,7 @@ func (s *Mutator) unreadable(ctx context.Context, changes []admin.Change) (map[s
 			roster = &read
 		}
 		if old := oldMembers(roster, c.Job.Cluster, version); old != "" {
-			why[c.Name] = "has fields that older members cannot read; first upgrade " + old
+			why[c.Name] = "has fields that older schedulers or workers cannot read; first upgrade " + old
 		}
 	}
 	return why, nil
@@ -101,15 +101,15 @@ func versionFor(r *run.Request) (version int, lacks string) {
 	repairs := r.Repair != "" || r.Chain != nil && r.OnlyMissed
 	switch {
 	case r.Type == run.RequestPause && r.NeedsVersion8():
-		return job.Version8, "cannot end a pause by themselves"
+		return job.Version8, "do not support a pause with an end time"
 	case r.NeedsVersion8():
 		return job.Version8, "do not know the request \"" + string(r.Type) + "\""
 	case r.Type == run.RequestTimer:
-		return job.Version5, "know nothing of timers"
+		return job.Version5, "do not support timers"
 	case needsChains && repairs:
 		return job.Version5, "cannot repair a chain"
 	case needsChains:
-		return job.Version4, "know nothing of needs"
+		return job.Version4, "do not support dependencies (needs)"
 	}
 	return 0, ""
 }

@@ -44,7 +44,7 @@ func TestOldMembersBlockNewFields(t *testing.T) {
 		w.heartbeat(b)
 	}
 	ann, set := w.mutator().As(editor("ann")), admin.JobSet{Jobs: []job.Job{backup().WithDefaults(), call()}}
-	const why = "has fields that older members cannot read; first upgrade scheduler s, worker w"
+	const why = "has fields that older schedulers or workers cannot read; first upgrade scheduler s, worker w"
 
 	for _, dryRun := range []bool{true, false} {
 		_, err := ann.Apply(t.Context(), set, dryRun)

@@ -181,7 +181,7 @@ func (s *writer) addKnown(ctx context.Context, q *draft, j *job.Job) ([]string, 
 	}
 	f, err := s.needsOf(ctx, q, due)
 	if errors.Is(err, query.ErrTooManyRuns) {
-		return []string{"only the results that the schedulers remember count, because " + query.ErrTooManyRuns.Error()}, nil
+		return []string{"only the recent results that the schedulers keep are used, because " + query.ErrTooManyRuns.Error()}, nil
 	} else if err != nil {
 		return nil, err
 	}

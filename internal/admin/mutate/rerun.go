@@ -126,7 +126,7 @@ func (s *Mutator) originalRequest(ctx context.Context, q *draft, current *job.Jo
 	case len(was.EnvNames) > 0:
 		reason = "it had " + ownVariables(was.EnvNames) + ", and Kafka has deleted the request with their values; request a new run with them"
 	case was.EnqueuedAt.IsZero(): // only that event names the variables
-		reason = "Kafka has deleted its request, so it is not known whether it had variables of its own; request a new run or a backfill"
+		reason = "Kafka has deleted its request, so it is not known whether it had custom environment variables; request a new run or a backfill"
 	case was.Trigger == run.TriggerReplay && r.Definition == nil:
 		reason = "it was a replay, and Kafka has deleted the request with its definition; replay it in the web interface or the API"
 	default:
@@ -167,5 +167,5 @@ func ownVariables(names []string) string {
 	if len(names) > most {
 		list += fmt.Sprintf(" and %d more", len(names)-most)
 	}
-	return "variables of its own (" + list + ")"
+	return "custom environment variables (" + list + ")"
 }

@@ -44,7 +44,7 @@ func (s *writer) review(f *admin.Forecast, have map[string]topic.Job, set admin.
 	f.Warnings = slices.Sorted(maps.Values(s.leftBehind(have, set, changes)))
 	f.Warnings = append(f.Warnings, slices.Sorted(maps.Values(s.lockWarnings(have, changes)))...)
 	if len(taken) > 0 {
-		f.Warnings = append(f.Warnings, "these jobs would be taken from their sets: "+someOf(taken))
+		f.Warnings = append(f.Warnings, "these jobs would be taken over from other job sets: "+someOf(taken))
 	}
 	if room <= 0 {
 		f.Warnings = append(f.Warnings, "the values exceed 1 MiB, so later jobs only have the names of their changed fields")
@@ -61,7 +61,7 @@ func (s *writer) unchecked(have map[string]topic.Job, set admin.JobSet, changes 
 		}
 	}
 	if len(targets) > 0 {
-		warnings = append(warnings, "only with --server is it checked that these targets of notices exist: "+someOf(targets))
+		warnings = append(warnings, "use --server to check that these notice targets exist: "+someOf(targets))
 	}
 	if !s.who.Role.Includes(access.Editor) && slices.ContainsFunc(set.Jobs, func(j job.Job) bool {
 		was, ok := have[j.Name]

@@ -86,14 +86,14 @@ func (b *settling) add(ctx context.Context, l *admin.DeadLetter) (admin.Receipt,
 	case b.o.Discard && l.Run != nil:
 		return b.addRequest(ctx, discardOf(l.Ref()))
 	case l.Run == nil && b.cannotClose:
-		why := fmt.Sprintf(`closing such a letter needs the right to write to the topic %s, which "belfry acls" grants`, b.topics.Names.Dead())
+		why := fmt.Sprintf(`closing this dead letter needs the right to write to the topic %s, which "belfry acls" grants`, b.topics.Names.Dead())
 		return admin.Receipt{}, &admin.RerunError{Run: run.ID(l.Name()), Denied: true, Reason: why}
 	case b.o.Discard:
 		return b.discardRecord(ctx, l)
 	case !l.Open():
 		return admin.Receipt{}, &admin.SettledError{Letter: l}
 	case superseded != "" && l.Run != nil:
-		return refuseLetter(l, fmt.Sprintf(`%s; "belfry dead requeue %.8s --again" runs it even so`, superseded, l.Run.ID))
+		return refuseLetter(l, fmt.Sprintf(`%s; "belfry dead requeue %.8s --again" runs it anyway`, superseded, l.Run.ID))
 	case superseded != "":
 		return refuseLetter(l, superseded)
 	case l.Timer != nil:
@@ -140,7 +140,7 @@ func (b *settling) warnOfPause(ctx context.Context, dead *run.Run) []string {
 	if !st.Paused {
 		return nil
 	}
-	return []string{dead.Job + " is paused, but its requeued timers start even so, as far as it has room"}
+	return []string{dead.Job + " is paused, but its requeued timers start anyway, within the job's limits"}
 }
 
 // sameDelivery reports whether a letter is about a repetition of a webhook's request, whose ID is its key.
@@ -179,7 +179,7 @@ func (b *settling) resendTimer(ctx context.Context, l *admin.DeadLetter) (admin.
 		b.timers = append(b.timers, r)
 		b.resent[n] = &r
 	case !sameDelivery(l, first):
-		return refuseLetter(l, "another letter with the same key was just requeued")
+		return refuseLetter(l, "another dead letter with the same key was just requeued")
 	}
 	sent := admin.Receipt{Job: r.Job, Request: r.ID, Params: r.Params, Timer: &admin.TimerResult{Key: r.Key, Result: admin.TimerAccepted, At: r.At}}
 	return sent, b.addClosing(l, audit.LetterRequeue)

@@ -16,7 +16,7 @@ import (
 
 // What an edit does to a pending timer, as the end of a sentence.
 const (
-	timerDies        = "will end among the dead letters when due, because the parameters no longer fit; set them again, or undo the edit"
+	timerDies        = "will become dead letters when due, because the parameters no longer fit; set them again, or undo the edit"
 	timerOtherValues = "will fire with other values, because a parameter is gone or has a default that they did not have"
 	timerLosesKey    = "will send neither key nor parameters in the body, because the field timers is gone"
 )

@@ -148,7 +148,7 @@ func (s *writer) checkTimers(ctx context.Context, find func(context.Context, str
 	}
 	for i, r := range requests {
 		if r.Job = name; r.Type == run.TimerSet && j.Timers == nil {
-			return nil, invalid("", "", name+" takes no timers", `give it the field timers: {}, or use "belfry run --at"`)
+			return nil, invalid("", "", name+" does not accept timers", `give it the field timers: {}, or use "belfry run --at"`)
 		}
 		if err := r.Check(j.Params, s.now()); err != nil && len(requests) > 1 {
 			return nil, invalid("", fmt.Sprintf("requests[%d]", i), err.Error(), "")
@@ -170,7 +170,7 @@ func (s *Mutator) awaitTimerTopics(ctx context.Context, j *job.Job) (bool, error
 		case j.Timers == nil && kafka.Classify(err) == kafka.ClassTopicGone:
 			return false, nil
 		case time.Now().After(limit) || !pause(ctx):
-			return false, fmt.Errorf(`%w; a scheduler creates that topic if it may, and so does "belfry topics create --timers"`, err)
+			return false, fmt.Errorf(`%w; a scheduler creates the topic if it is authorized to, or you can run "belfry topics create --timers"`, err)
 		}
 	}
 	return true, nil

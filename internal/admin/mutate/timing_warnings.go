@@ -25,7 +25,7 @@ func shortenedWindow(c *admin.Change) string {
 	if j.CatchUp == was.CatchUp || j.CatchUp.Window != was.StartDeadline+was.Jitter {
 		return ""
 	}
-	return fmt.Sprintf("its start_deadline now also holds after an outage; to catch up as before, write catch_up: {policy: last, window: %s}",
+	return fmt.Sprintf("start_deadline now also applies after an outage; to catch up as before, write catch_up: {policy: last, window: %s}",
 		job.FormatDuration(was.CatchUp.Window))
 }
 
@@ -39,9 +39,9 @@ func passedAt(c *admin.Change, now time.Time) string {
 	case !once || at.After(now):
 		return ""
 	case now.Sub(at) > shard.PastAtWindow:
-		return "its time has passed, so it will not run; give it a later time, or use belfry run"
+		return "the scheduled time has passed, so the job will not run. Give it a later time, or use belfry run"
 	}
-	return "its time has just passed; it runs now, unless its catch_up forbids that or it may have run already"
+	return "the scheduled time has just passed. The job runs now, unless catch_up forbids that or it may have run already"
 }
 
 // warnOfTiming adds those warnings to changes.

@@ -78,7 +78,7 @@ func troubleOf(ctx context.Context, from admin.Reader, j *admin.JobState, c admi
 	case admin.ConditionBlocked:
 		t.Run, t.Why = j.Blocked.Run, admin.BlockedText(j.Blocked)
 	case admin.ConditionLate:
-		if t.Why = "no scheduler has decided a due time"; j.Next.IsZero() {
+		if t.Why = "a run is due, but no scheduler has created it"; j.Next.IsZero() {
 			t.Why = "a timer is due and has not fired"
 		} else if j.Job.Job.Timers != nil {
 			t.Why = "a timer has not fired, or " + t.Why

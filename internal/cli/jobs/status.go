@@ -19,14 +19,14 @@ import (
 type StatusCmd struct {
 	cmdutil.BackendFlags
 	cmdutil.OutputFlag
-	Watch    bool          `short:"w" help:"Keep watching. A terminal is redrawn; a pipe gets each change."`
-	Interval time.Duration `default:"5s" help:"How long --watch waits between two looks."`
+	Watch    bool          `short:"w" help:"Keep watching. Redraws a terminal, or prints each change to a pipe."`
+	Interval time.Duration `default:"5s" help:"Time between updates with --watch."`
 }
 
 func (StatusCmd) Help() string {
-	return "Prints the sentence of the overview page, what keeps jobs from running, and the first jobs that are failing, blocked or late. " +
-		"The exit code is 7 if a job is failing, is blocked by a need or cannot run, 8 if jobs are only late, a host is down, dead letters wait or a join file expires, and otherwise 0. " +
-		"Faults of notices and hooks are printed too, but only \"belfry doctor\" fails for them.\n\n" +
+	return "Show a summary of job health, any problems that prevent jobs from running, and the jobs that are failing, blocked or late. " +
+		"The exit code is 7 if a job is failing, is blocked by a dependency or cannot run. It is 8 for warnings: a job is late, a host is down, failed runs need attention or a join file is about to expire. Otherwise it is 0. " +
+		"Problems with notices and hooks are printed too, but only \"belfry doctor\" fails for them.\n\n" +
 		"Examples:\n\n    belfry status\n    belfry status --watch\n    belfry status -o json"
 }
 
@@ -123,7 +123,7 @@ func (c *StatusCmd) frame(s *cmdutil.Session, status *admin.Status, redraws bool
 	}
 	if redraws {
 		_, _ = fmt.Fprint(s.RawOut, "\x1b[H\x1b[2J")
-		s.Printf("%s, every %s; Ctrl-C ends\n\n", render.When(time.Now()), c.Interval)
+		s.Printf("%s, every %s. Press Ctrl-C to stop.\n\n", render.When(time.Now()), c.Interval)
 		return printStatus(s, status)
 	}
 	s.Printf("%s  ", render.When(time.Now()))
@@ -139,7 +139,7 @@ func printStatus(s *cmdutil.Session, status *admin.Status) error {
 		s.Printf("Lock %s is held by %s, with %s waiting.\n", l.Name, l.HeldBy(), cmdutil.Counted(len(l.Waiting), "run"))
 	}
 	for _, d := range status.Drained {
-		s.Printf("Worker %s is drained; \"%s\" ends that.\n", d.Worker, member.UndrainCommand(d.Worker))
+		s.Printf("Worker %s is drained. Run \"%s\" to put it back in service.\n", d.Worker, member.UndrainCommand(d.Worker))
 	}
 	for _, p := range status.Problems {
 		s.Printf("\nProblem: %s\n     do: %s\n", p.Problem, p.Remedy)

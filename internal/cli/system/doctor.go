@@ -53,9 +53,9 @@ type DoctorCmd struct {
 }
 
 func (DoctorCmd) Help() string {
-	return "Checks brokers and their disks, topics and their settings, members, shards, watched job files, a worker for each job, overdue runs, notices, hooks, a standby, clocks, queues, the certificate and crashes " +
+	return "Checks brokers and their disks, topics and their settings, schedulers and workers, watched job files, jobs without a worker, late jobs, notices, hooks, a standby, clocks, queues, the certificate and crashes " +
 		"on this host, and says how to fix each problem. With --server it also asks servers whether they are ready. On the host " +
-		"of a worker, give it the worker's --limits and --microvm: it then tries whether commands can be limited, and boots a virtual machine. " +
+		"of a worker, pass the worker's --limits and --microvm to test resource limits and boot a virtual machine. " +
 		"A terminal shows only the problems; -o wide lists every check. The exit code is 1 if it finds any problem or cannot make a check, and 3 if no broker answers.\n\n" +
 		"Examples:\n\n    belfry doctor\n    belfry doctor -o json\n    belfry doctor --server http://127.0.0.1:8080 --limits required\n    belfry doctor --microvm firecracker --microvm-kernel /boot/vmlinuz-6.1.0-58-cloud-amd64"
 }
@@ -228,7 +228,7 @@ func (c *DoctorCmd) certificate(now time.Time) topicadmin.Finding {
 	case err != nil:
 		f.Problem, f.Remedy = err.Error(), "correct --tls-cert and --tls-key"
 	case !end.IsZero() && end.Sub(now) < certificateSoon:
-		f.Problem, f.Remedy = "it expires at "+end.UTC().Format(time.RFC3339), "renew it, then restart the members one after the other"
+		f.Problem, f.Remedy = "the certificate expires at "+end.UTC().Format(time.RFC3339), "renew it, then restart the schedulers and workers one at a time"
 	}
 	return f
 }
@@ -243,13 +243,13 @@ func (c *DoctorCmd) checkServers(ctx context.Context) []topicadmin.Finding {
 		cancel()
 		switch {
 		case err != nil:
-			f.Problem, f.Remedy = err.Error(), "start it, or correct --server"
+			f.Problem, f.Remedy = err.Error(), "start the server, or correct --server"
 		case !a.Ready:
 			words := make([]string, 0, len(a.Reasons))
 			for _, r := range a.Reasons {
 				words = append(words, r.Detail)
 			}
-			f.Problem, f.Remedy = "it is not ready: "+strings.Join(words, "; "), "see docs/runbooks/MemberUnready.md"
+			f.Problem, f.Remedy = "the server is not ready: "+strings.Join(words, "; "), "see docs/runbooks/MemberUnready.md"
 		}
 		findings = append(findings, f)
 	}
@@ -271,7 +271,7 @@ func crashes(now time.Time) topicadmin.Finding {
 	f := topicadmin.Finding{Check: "crashes on this host"}
 	for _, file := range crash.Records(cmdutil.CrashFolder()) {
 		if info, err := os.Stat(file); err == nil && now.Sub(info.ModTime()) < 24*time.Hour {
-			f.Problem, f.Remedy = "a member crashed: "+file, "see docs/runbooks/MemberCrashed.md"
+			f.Problem, f.Remedy = "a Belfry process crashed: "+file, "see docs/runbooks/MemberCrashed.md"
 		}
 	}
 	return f
@@ -285,7 +285,7 @@ func queues(topics []admin.Topic, err error) topicadmin.Finding {
 	for _, t := range topics {
 		if t.Waiting > waitingMany {
 			f.Problem = fmt.Sprintf("%d runs wait on %s", t.Waiting, t.Name)
-			f.Remedy = "more workers or slots for " + t.Cluster + "; see docs/runbooks/NoFreeSlot.md"
+			f.Remedy = "add workers or slots for " + t.Cluster + "; see docs/runbooks/NoFreeSlot.md"
 		}
 	}
 	return f
@@ -314,7 +314,7 @@ func judgeMembers(m member.Roster, from, to time.Time) []topicadmin.Finding {
 	}
 	zones := topicadmin.Finding{Check: "time zone data"}
 	if len(m.Zones) > 1 {
-		zones.Problem, zones.Remedy = "members read "+strings.Join(m.Zones, " and "), "use the same release or the same --zones everywhere"
+		zones.Problem, zones.Remedy = "schedulers and workers use different time zone data: "+strings.Join(m.Zones, " and "), "use the same release or the same --zones everywhere"
 	}
 	return []topicadmin.Finding{clocks, zones}
 }

@@ -28,7 +28,7 @@ func TestJudgeMembers(t *testing.T) {
 		"":                          func(*member.Roster) {},
 		"w-1 on h is 1m0s behind":   func(m *member.Roster) { m.Members[2].At = now.Add(-time.Minute) },
 		"w-1 on h is 1m0s ahead of": func(m *member.Roster) { m.Members[2].At = now.Add(time.Minute) },
-		"members read a and b":      func(m *member.Roster) { m.Zones = []string{"a", "b"} },
+		"time zone data: a and b":   func(m *member.Roster) { m.Zones = []string{"a", "b"} },
 	} {
 		m := well()
 		change(&m)

@@ -84,7 +84,7 @@ func TestAdviceIsPlanned(t *testing.T) {
 }
 
 func TestRunFromTheMiddleTakesTheLastResult(t *testing.T) {
-	for last, warning := range map[run.State]string{run.StateSucceeded: "takes the result of the last run of build", run.StateDead: `"belfry run build --downstream"`} {
+	for last, warning := range map[run.State]string{run.StateSucceeded: "uses the result of the last run of build", run.StateDead: `"belfry run build --downstream"`} {
 		p := newPast(t)
 		p.requested("build", 1, run.StateSucceeded)
 		p.requested("build", 2, last)
@@ -106,5 +106,5 @@ func TestALateRunTakesALaterStandIn(t *testing.T) {
 	p.ended("sync", run.StateSucceeded, 7)
 	require.Empty(t, chain.Single(p.Facts, &run.Request{Type: run.RequestRequeue, Job: "digest"}, hour(4)))
 	_, warnings := p.planned(t, backfill("digest", 4, 4))
-	require.Contains(t, warnings, "would wait in vain for sync (due 2026-11-01 04:00:00 UTC), which was skipped")
+	require.Contains(t, warnings, "would be blocked by sync (due 2026-11-01 04:00:00 UTC), which was skipped")
 }

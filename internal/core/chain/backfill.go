@@ -35,7 +35,7 @@ func (p *planner) backfillDue(r *run.Request) ([]time.Time, error) {
 		}
 	}
 	if p.covered[name] = covered; reached && len(covered) == 0 {
-		p.warn("%s is left out, because none of its past due times needs one of these", name)
+		p.warn("%s is left out, because none of its past runs depends on the selected runs", name)
 	}
 	if !p.OnlyMissed {
 		return covered.sorted(), nil
@@ -70,7 +70,7 @@ func (p *planner) inPeriod(j *job.Job) ([]time.Time, error) {
 		return nil, problem("from", "there is no due time to run",
 			fmt.Sprintf("the schedule of %s has none from %s to %s that has passed, or calendars exclude them", j.Name, p.clock(j.Name, p.From), p.clock(j.Name, p.To)))
 	case j.Follows() != "":
-		return nil, problem("needs", "the first one gives "+j.Name+" no due times", hint)
+		return nil, problem("needs", j.Name+" has no due times, because its first dependency has none", hint)
 	}
 	return nil, problem("schedule", "is missing, and so "+j.Name+" has no due times", hint)
 }

@@ -65,10 +65,10 @@ func (p *planner) withoutUnknown(name string, due []time.Time) (kept []time.Time
 		backfill := backfillOf(name, left)
 		backfill.OnlyMissed, backfill.IncludeUnknown = true, true
 		p.warn("%s is left out: it is not known what has run, because %s%s",
-			p.describe(name, left), why, p.advise(backfill, name, left[0], "runs that nevertheless"))
+			p.describe(name, left), why, p.advise(backfill, name, left[0], "runs it anyway"))
 	}
 	if len(earlier) > 0 {
-		p.warn("%s had not succeeded before %s; if somebody has run it in between, there is no record of that", p.describe(name, earlier), whyEarlier)
+		p.warn("%s had not succeeded before %s. There is no record of whether it has run since", p.describe(name, earlier), whyEarlier)
 	}
 	return kept
 }

@@ -44,7 +44,7 @@ func (p *planner) limitHosts(r *run.Request, due []time.Time) (kept []time.Time,
 		takenBack := len(hosts) == 0 && was.chained && was.state != Succeeded && !was.run.IsParent()
 		switch repairs := p.Kind == Repair || p.OnlyMissed || p.Downstream && p.first(r.Job) && was.state == Failed; {
 		case repairs && (left.Unknown || was.state == Failed && was.run == nil):
-			return nil, problem("from", "the ledger no longer says on which hosts "+p.describe(r.Job, []time.Time{at})+" has succeeded",
+			return nil, problem("from", "the history no longer shows on which hosts "+p.describe(r.Job, []time.Time{at})+" has succeeded",
 				"choose a later time; a plain backfill runs it on all hosts")
 		case !repairs || !left.FannedOut || takenBack:
 			kept, previous = append(kept, at), nil
@@ -74,7 +74,7 @@ func (p *planner) warnOfHosts(name string, byHosts map[string][]time.Time) {
 			p.warn("further due times of %s also run only on the hosts that are left", name)
 			return
 		case list == "":
-			p.warn(`%s is left out, because none of its present hosts lacks a success; "belfry mark-succeeded" settles it`, p.describe(name, byHosts[list]))
+			p.warn(`%s is left out, because it has succeeded on all current hosts. Use "belfry mark-succeeded" to close it`, p.describe(name, byHosts[list]))
 		default:
 			p.warn("%s runs only on %s", p.describe(name, byHosts[list]), list)
 		}

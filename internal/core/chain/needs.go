@@ -59,7 +59,7 @@ func (p *planner) checkNeeds(r *run.Request, candidates []time.Time) (kept []tim
 		}
 		for i, o := range outlooks {
 			if o.lastRun != nil && p.Kind == Run && !p.hidden(all[i].Job) {
-				p.warn("%s takes the result of the last run of %s, which was requested at %s", name, all[i].Job, p.clock(name, o.lastRun.Due))
+				p.warn("%s uses the result of the last run of %s, which was requested at %s", name, all[i].Job, p.clock(name, o.lastRun.Due))
 			}
 			switch last := len(known[i]) - 1; {
 			case o.why != "":
@@ -96,7 +96,7 @@ func addShortfall(all []shortfall, s shortfall, due time.Time, unmet []time.Time
 }
 
 func (p *planner) warnOf(name string, s *shortfall) {
-	subject, verb := p.describe(name, s.due), "would wait in vain for"
+	subject, verb := p.describe(name, s.due), "would be blocked by"
 	if p.Kind == Run {
 		subject = name
 	}
@@ -123,7 +123,7 @@ func (p *planner) remedy(name string, s *shortfall, unmet []time.Time) string {
 	if was.state.in(Failed, Blocked, Lost) {
 		advice := p.advise(repairOf(s.need), s.need, unmet[0], "runs that")
 		if advice == "" && was.state == Failed && was.run != nil {
-			return fmt.Sprintf(`; "belfry mark-succeeded %.8s" settles that`, was.run.ID)
+			return fmt.Sprintf(`; "belfry mark-succeeded %.8s" unblocks it`, was.run.ID)
 		}
 		return advice
 	}

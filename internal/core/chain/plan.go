@@ -242,7 +242,7 @@ func (p *planner) link() error {
 	if len(p.Parts) == 1 && p.Kind != Repair && p.Parts[0].Request.Job == p.Jobs[0] && (!p.Downstream || !p.OnlyMissed) {
 		r := &p.Parts[0].Request
 		if needed := len(p.Graph.Dependants(r.Job)) > 0 || p.Graph.Job(r.Job).DependsOnPast; needed && p.Kind == Backfill && !p.counts(r.Job, nil, r.Params) {
-			p.warn("with other parameters than the defaults, this backfill releases no run that needs %s", r.Job)
+			p.warn("this backfill does not use the default parameters, so it does not unblock runs that need %s", r.Job)
 		}
 		return nil
 	}

@@ -128,9 +128,9 @@ func TestBackfill(t *testing.T) {
 		"a later report":      {past.lostNight, backfill("extract", 2, 2), "extract 2 load 2 alarm 2 report 3", ""},
 		"an unknown window":   {nil, backfill("extract", 2, 2), "extract 2 load 2 alarm 2", "report (due 2026-11-01 03:00:00 UTC) is left out"},
 		"a frequent one":      {nil, backfill("rates", 3, 5), "rates 4 price 4 5 6 7", ""},
-		"a need never ran":    {nil, backfill("price", 5, 5), "price 5", "would wait in vain for rates (due 2026-11-01 04:00:00 UTC)"},
+		"a need never ran":    {nil, backfill("price", 5, 5), "price 5", "would be blocked by rates (due 2026-11-01 04:00:00 UTC)"},
 		"only what is missed": {past.lostNight, missed, "extract 2 load 2 alarm 1 2 3 report 3", ""},
-		"other parameters":    {nil, trial, "extract 1", "releases no run"},
+		"other parameters":    {nil, trial, "extract 1", "does not unblock runs"},
 		"a paused job": {
 			func(p past) { p.States = map[string]jobstate.JobState{"load": {Paused: true}} },
 			backfill("extract", 1, 3), "extract 1 2 3", "load is paused, so it is left out\nalarm is left out, because it needs load",
@@ -150,7 +150,7 @@ func TestRepair(t *testing.T) {
 		"after a success":   {after(func(p past) { p.ended("extract", run.StateSucceeded, 2) }), repair("extract"), "load 2 report 3", ""},
 		"after a discard":   {discarded, repair("extract"), "", `"belfry repair load"`},
 		"despite a discard": {discarded, repair("load"), "extract 2 load 2 report 3", ""},
-		"an outage":         {past.outage, repair("extract"), "extract 1 2 load 1 2 report 3", "load (due 2026-11-01 04:00:00 UTC) was lost"},
+		"an outage":         {past.outage, repair("extract"), "extract 1 2 load 1 2 report 3", "load (due 2026-11-01 04:00:00 UTC) was skipped for another reason"},
 		"a hidden need": {
 			after(func(p past) { p.Hidden = func(j *job.Job) bool { return j.Name == "extract" } }), repair("load"), "", "needs a job outside of your scope",
 		},
@@ -231,7 +231,7 @@ func TestRepairNamesATeardownThatHasRun(t *testing.T) {
 	p.ended("alarm", run.StateSucceeded, 1, 2)
 	runs, warnings := p.planned(t, repair("load"))
 	require.Equal(t, "load 2", runs)
-	require.Contains(t, warnings, "the teardown alarm (due 2026-11-01 02:00:00 UTC) has run")
+	require.Contains(t, warnings, "the teardown alarm (due 2026-11-01 02:00:00 UTC) has already run")
 }
 
 func TestStatusHasARunThatWasReleasedBeforeItsRequestArrived(t *testing.T) {

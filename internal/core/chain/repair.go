@@ -55,7 +55,7 @@ func (p *planner) repair() error {
 			}
 		}
 		if len(others) > 0 {
-			p.warn("%s was lost for another reason and is left out%s", p.describe(name, others), p.advise(repairOf(name), name, others[0], "runs that"))
+			p.warn("%s was skipped for another reason and is left out%s", p.describe(name, others), p.advise(repairOf(name), name, others[0], "runs that"))
 		}
 		r.wantDropped(name)
 		r.excludePaused(name)
@@ -232,7 +232,7 @@ func (r *repairer) addParts(name string) error {
 		}
 	}
 	if len(later) > 0 {
-		r.warn("%s had other parameters and is left out; repeat the repair for that", r.describe(name, later))
+		r.warn("%s had different parameters and is left out. Repeat the repair to include it", r.describe(name, later))
 	}
 	due, err := r.limitHosts(&backfill, due)
 	if err != nil {
@@ -283,7 +283,7 @@ func (r *repairer) warnOfRequested() {
 		byDue := r.resultsOf(name).byDue
 		due := slices.MaxFunc(append(slices.Collect(maps.Keys(byDue)), time.Time{}), time.Time.Compare)
 		if was := byDue[due]; was.state == Failed && was.run.DiscardedAt.IsZero() && r.standsAlone(name, due) {
-			r.warn(`the failed run %.8[1]s of %[2]s was requested by itself and is no due time; "belfry dead requeue %.8[1]s" runs it again`, was.run.ID, name)
+			r.warn(`the failed run %.8[1]s of %[2]s was started manually, so the repair leaves it out. "belfry dead requeue %.8[1]s" runs it again`, was.run.ID, name)
 		}
 	}
 }
@@ -293,7 +293,7 @@ func (r *repairer) warnOfRequested() {
 func (r *repairer) warnOfTheRest() {
 	for _, name := range slices.DeleteFunc(slices.Clone(r.members), r.hidden) {
 		if b := r.States[name].Links.Blocked(); b != nil && b.Since.Before(r.From) {
-			r.warn(`%s has earlier due times that stay blocked or lost; "belfry repair %[1]s" includes them`, name)
+			r.warn(`%s has earlier due times that stay blocked or skipped. "belfry repair %[1]s" includes them`, name)
 		}
 		r.warnOfMissedHosts(name)
 		r.warnOfDropped(name)
@@ -312,7 +312,7 @@ func (r *repairer) warnOfTheRest() {
 			if !r.isDue(name, due) {
 				again, due = Spec{Kind: Run, Jobs: []string{name}}, r.Now
 			}
-			r.warn("the teardown %s has run, and the repair repeats neither it nor a set-up that has succeeded%s",
+			r.warn("the teardown %s has already run. The repair does not repeat the teardown or a successful set-up%s",
 				r.describe(name, done), r.advise(again, name, due, "repeats the teardown after the repair"))
 		}
 	}
@@ -349,10 +349,10 @@ func Stranded(f *Facts, name string, period run.Range, waiting bool) (warnings [
 		}
 		if len(due[Blocked]) > 0 && waiting {
 			warnings = append(warnings, fmt.Sprintf("%s still waits for a failed run of %s%s", f.describe(below, due[Blocked]), name,
-				p.advise(repairOf(name), below, due[Blocked][0], "runs that again and releases it")))
+				p.advise(repairOf(name), below, due[Blocked][0], "repeats the failed run and unblocks it")))
 		}
 		if len(due[Lost]) > 0 {
-			warnings = append(warnings, fmt.Sprintf("%s was lost to a failure of %s and does not run%s", f.describe(below, due[Lost]), name,
+			warnings = append(warnings, fmt.Sprintf("%s was skipped after a failure of %s and does not run%s", f.describe(below, due[Lost]), name,
 				p.advise(repairOf(below), below, due[Lost][0], "runs it")))
 		}
 	}

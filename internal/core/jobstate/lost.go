@@ -20,9 +20,9 @@ type Lost struct {
 
 // Blocked counts what the needs of a job keep from running until somebody acts.
 type Blocked struct {
-	Waiting int       `json:"waiting" doc:"Runs that do not start unless somebody acts."`
-	Lost    int       `json:"lost" doc:"Due times that were skipped because of a need, and were neither repaired nor dismissed."`
-	Since   time.Time `json:"since,omitzero" doc:"The first due time of them all."`
+	Waiting int       `json:"waiting" doc:"Runs that are blocked until a user intervenes."`
+	Lost    int       `json:"lost" doc:"Due times that were skipped because of a dependency, and were neither repaired nor dismissed."`
+	Since   time.Time `json:"since,omitzero" doc:"The earliest blocked or skipped due time."`
 	Run     run.ID    `json:"run,omitempty" doc:"One of the first of these runs. Its chain leads to the cause."`
 
 	LastLost    run.ID    `json:"last_lost,omitempty" doc:"The run of the newest lost due time. Discarding it dismisses all."`

@@ -82,7 +82,7 @@ func UndrainCommand(worker string) string {
 
 // DrainedMismatch returns the mismatch of runs that only drained workers can take, such as the named one.
 func DrainedMismatch(worker string) *Mismatch {
-	return &Mismatch{run.ReasonDrained, "can take it while " + worker + " is drained", UndrainCommand(worker) + " ends that"}
+	return &Mismatch{run.ReasonDrained, "can run the job while " + worker + " is drained", "To put it back in service, run " + UndrainCommand(worker)}
 }
 
 // whyIdle returns the mismatch of runs that only drained or stopping workers could take, or nil.
@@ -95,5 +95,5 @@ func whyIdle(workers []*Heartbeat, need Need) *Mismatch {
 	if i := slices.IndexFunc(matching, func(w *Heartbeat) bool { return w.Drained }); i >= 0 {
 		return DrainedMismatch(matching[i].ID)
 	}
-	return &Mismatch{run.ReasonNoWorker, "can take it while " + matching[0].ID + " is shutting down", "start that worker again when it has stopped"}
+	return &Mismatch{run.ReasonNoWorker, "can run the job while " + matching[0].ID + " is shutting down", "start that worker again when it has stopped"}
 }

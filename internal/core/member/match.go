@@ -101,6 +101,9 @@ type Mismatch struct {
 
 // String returns the reason of a run that waits because of m.
 func (m *Mismatch) String() string {
+	if m.Reason == run.ReasonDrained { // its remedy is a sentence
+		return run.Detailed(m.Reason, "no worker "+m.Lack+". "+m.Remedy)
+	}
 	return run.Detailed(m.Reason, "no worker "+m.Lack+"; "+m.Remedy)
 }
 

@@ -87,5 +87,5 @@ func (o *Outcome) causeClause(reason string) string {
 	case BareReason(reason) == ReasonHostsFailed: // the cause begins with its host, and may be no output
 		return "; " + cause
 	}
-	return "; it wrote: " + cause
+	return ". Last output: " + cause
 }

@@ -31,12 +31,12 @@ func TestCause(t *testing.T) {
 
 func TestSentencesEndWithCause(t *testing.T) {
 	o := &run.Outcome{State: run.StateFailed, ExitCode: 1, StderrLine: "disk full", Tail: "step 1 done\n"}
-	require.Equal(t, "its command ended with exit code 1; it wrote: disk full", run.Why("", o))
-	require.Equal(t, "its command ended with exit code 1; no attempts were left; it wrote: disk full", run.Why(run.ReasonAttemptsUsed, o))
-	require.Equal(t, "its command ended with exit code 1", run.Why("", o.WithoutOutput()))
-	require.Equal(t, "somebody cancelled it", run.Why(run.ReasonCancelled, o))
+	require.Equal(t, "exit code 1. Last output: disk full", run.Why("", o))
+	require.Equal(t, "exit code 1, no attempts left. Last output: disk full", run.Why(run.ReasonAttemptsUsed, o))
+	require.Equal(t, "exit code 1", run.Why("", o.WithoutOutput()))
+	require.Equal(t, "cancelled by a user", run.Why(run.ReasonCancelled, o))
 	text := run.NoticeWords(&run.Notice{When: job.WhenFailed, Reason: run.ReasonAttemptsUsed, Outcome: o, Count: 2, Held: 3})
-	require.Regexp(t, `no attempts were left \(2 in a row\); 3 more since the last notice; it wrote: disk full$`, text)
+	require.Regexp(t, `no attempts left \(2 in a row\)\. This happened 3 more times since the last notice\. Last output: disk full$`, text)
 }
 
 func TestCauseOfAHostIsNotCalledOutput(t *testing.T) {

@@ -15,16 +15,16 @@ func TestNoticeWordsAboutNeeds(t *testing.T) {
 	at := func(hour int) time.Time { return time.Date(2026, 11, 1, hour, 0, 0, 0, time.UTC) }
 	failure := &run.Failure{Job: "extract", At: at(2), Via: []string{"load"}}
 	for want, n := range map[string]run.Notice{
-		"the run due at 01:00 was given up: its command ended with exit code 1; it holds up a, b and c; it wrote: refused": {
+		"the run due at 01:00 failed: exit code 1. This blocks a, b and c. Last output: refused": {
 			When: job.WhenFailed, Due: at(1), HoldsUp: []string{"a", "b", "c"}, Outcome: &run.Outcome{State: run.StateFailed, ExitCode: 1, Tail: "refused"},
 		},
-		"the due time 01:00 was missed: it waited for load, which waited for extract, which failed at 02:00": {
+		"the run due at 01:00 was missed: it waited for load, which waited for extract, which failed at 02:00": {
 			When: job.WhenMissed, Due: at(1), Failure: failure,
 		},
 		"will not be done by 06:00: it waits for load, which waits for extract, which failed at 02:00": {
 			When: job.WhenNotDone, Until: at(6), Reason: run.ReasonNeeds, Failure: failure,
 		},
-		"will not be done by 06:00: it waits for the jobs that it needs; it will probably be done at 07:00": {
+		"will not be done by 06:00: the job is waiting for its dependencies. The estimated finish time is 07:00": {
 			When: job.WhenNotDone, Until: at(6), Reason: run.ReasonNeeds, Expected: at(7),
 		},
 	} {

@@ -37,13 +37,16 @@ func NoticeWordsWith(n *Notice, clock func(time.Time) string) string {
 	}
 	text := cmp.Or(holdWords(n, clock), occasion(n, clock))
 	if n.TimerKey != "" {
-		text += fmt.Sprintf("; its timer is %q", n.TimerKey)
+		text += fmt.Sprintf(". The timer is %q", n.TimerKey)
 	}
 	if len(n.HoldsUp) > 0 {
-		text += "; it holds up " + JobList(n.HoldsUp)
+		text += ". This blocks " + JobList(n.HoldsUp)
 	}
-	if n.Held > 0 {
-		text += fmt.Sprintf("; %d more since the last notice", n.Held)
+	switch {
+	case n.Held == 1:
+		text += ". This happened once more since the last notice"
+	case n.Held > 1:
+		text += fmt.Sprintf(". This happened %d more times since the last notice", n.Held)
 	}
 	return text + n.Outcome.causeClause(n.Reason)
 }
@@ -52,14 +55,14 @@ func occasion(n *Notice, clock func(time.Time) string) string {
 	due := clock(n.Due)
 	switch n.When {
 	case job.WhenFailed, job.WhenFailing:
-		text := "the run due at " + due + " was given up: " + Why(n.Reason, n.Outcome.WithoutOutput())
+		text := "the run due at " + due + " failed: " + Why(n.Reason, n.Outcome.WithoutOutput())
 		if n.Count > 1 {
 			text += fmt.Sprintf(" (%d in a row)", n.Count)
 		}
 		return text
 	case job.WhenRecovered:
 		if n.Due.IsZero() {
-			return "the job has no notices any more, or was deleted"
+			return "the alert is closed, because the job or its notify rules were deleted"
 		}
 		text := "succeeded with the run due at " + due
 		if n.Count > 0 {
@@ -67,14 +70,14 @@ func occasion(n *Notice, clock func(time.Time) string) string {
 		}
 		return text
 	case job.WhenSucceeded:
-		return "the run due at " + due + " has succeeded"
+		return "the run due at " + due + " succeeded"
 	case job.WhenOutput:
 		return printed(n, due)
 	case job.WhenLate:
 		if n.Failure != nil {
 			return "the run due at " + due + " " + n.Failure.Words("waits", clock)
 		}
-		text := "the run due at " + due + " has not started " + n.Until.Sub(n.Since).String() + " after its time"
+		text := "the run due at " + due + " has not started after " + n.Until.Sub(n.Since).String()
 		if n.Host != "" {
 			text += " on " + n.Host
 		}
@@ -84,15 +87,15 @@ func occasion(n *Notice, clock func(time.Time) string) string {
 		return text
 	case job.WhenMissed:
 		if n.Failure != nil {
-			return "the due time " + due + " was missed: it " + n.Failure.Words("waited", clock)
+			return "the run due at " + due + " was missed: it " + n.Failure.Words("waited", clock)
 		}
 		if BareReason(n.Reason) == ReasonHostsMissed {
-			return "the due time " + due + " was " + Words(n.Reason)
+			return "the run due at " + due + " was " + Words(n.Reason)
 		}
 		if n.Count > 1 {
-			return fmt.Sprintf("%d due times from %s on were missed: %s", n.Count, due, Words(n.Reason))
+			return fmt.Sprintf("%d runs due since %s were missed: %s", n.Count, due, Words(n.Reason))
 		}
-		return "the due time " + due + " was missed: " + Words(n.Reason)
+		return "the run due at " + due + " was missed: " + Words(n.Reason)
 	case job.WhenLong:
 		if n.Host != "" {
 			due += " on " + n.Host
@@ -100,9 +103,9 @@ func occasion(n *Notice, clock func(time.Time) string) string {
 		return "the run due at " + due + " is taking longer than expected: it started at " + clock(n.Since)
 	case job.WhenSkipped:
 		if n.Count == 1 {
-			return "the due time " + clock(n.Since) + " was skipped: " + Words(n.Reason)
+			return "the run due at " + clock(n.Since) + " was skipped: " + Words(n.Reason)
 		}
-		return fmt.Sprintf("%d due times in a row were skipped since %s: %s", n.Count, clock(n.Since), Words(n.Reason))
+		return fmt.Sprintf("%d runs in a row were skipped since %s: %s", n.Count, clock(n.Since), Words(n.Reason))
 	case job.WhenNoSuccess:
 		return noSuccess(n, clock)
 	case job.WhenNotDone:
@@ -146,7 +149,7 @@ func printed(n *Notice, due string) string {
 		text += fmt.Sprintf(" in attempt %d", n.Attempt)
 	}
 	if n.Outcome != nil && n.Outcome.State != StateSucceeded {
-		text += "; " + Ending(n.Outcome)
+		text += " (" + Ending(n.Outcome) + ")"
 	}
 	return text
 }
@@ -156,12 +159,12 @@ func whyNotDone(n *Notice, clock func(time.Time) string) (text string) {
 	case n.Failure != nil:
 		return ": it " + n.Failure.Words("waits", clock)
 	case n.Reason == ReasonNeeds:
-		text = ": it waits for the jobs that it needs"
+		text = ": the job is waiting for its dependencies"
 	case n.Expected.IsZero():
-		return ": no run is left"
+		return ": no more runs are scheduled before then"
 	}
 	if !n.Expected.IsZero() {
-		text += "; it will probably be done at " + clock(n.Expected)
+		text += ". The estimated finish time is " + clock(n.Expected)
 	}
 	return text
 }
@@ -200,15 +203,15 @@ func noSuccess(n *Notice, clock func(time.Time) string) string {
 		text += " on " + n.Host
 	}
 	if n.Since.IsZero() {
-		return text + ", which was expected by " + clock(n.Until)
+		return text + ". A success was expected by " + clock(n.Until)
 	}
-	return text + " since " + clock(n.Since) + "; it was expected by " + clock(n.Until)
+	return text + " since " + clock(n.Since) + ". A success was expected by " + clock(n.Until)
 }
 
 func unknown(n *Notice, due string) string {
-	text := "the result of the run due at " + due + " is unknown, because its host " + n.Host + " is silent"
+	text := "the result of the run due at " + due + " is unknown, because its host " + n.Host + " is not responding"
 	if lock, holds := strings.CutPrefix(n.Reason, ReasonLock+": "); holds {
-		text += "; it keeps the lock " + lock + " until the host is back, its timeout has passed or you cancel it"
+		text += ". The run keeps the lock " + lock + " until the host is back, the run times out or you cancel it"
 	}
 	return text
 }

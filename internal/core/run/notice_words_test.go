@@ -25,12 +25,12 @@ func TestEveryOccasionHasWords(t *testing.T) {
 	}{
 		{
 			run.Notice{When: job.WhenFailing, Due: at("03:00"), Reason: run.ReasonAttemptsUsed, Outcome: failed, Count: 1},
-			"the run due at 2026-11-21 03:00:00 UTC was given up: its command ended with exit code 2; no attempts were left",
+			"the run due at 2026-11-21 03:00:00 UTC failed: exit code 2, no attempts left",
 		},
 		{
 			run.Notice{When: job.WhenFailed, Due: at("03:00"), Reason: run.ReasonAttemptsUsed, Outcome: failed, Count: 4, Held: 2},
-			"the run due at 2026-11-21 03:00:00 UTC was given up: its command ended with exit code 2; no attempts were left (4 in a row); " +
-				"2 more since the last notice",
+			"the run due at 2026-11-21 03:00:00 UTC failed: exit code 2, no attempts left (4 in a row). " +
+				"This happened 2 more times since the last notice",
 		},
 		{
 			run.Notice{When: job.WhenRecovered, Due: at("04:00"), Count: 4, Since: at("01:00")},
@@ -39,15 +39,15 @@ func TestEveryOccasionHasWords(t *testing.T) {
 		{run.Notice{When: job.WhenRecovered, Due: at("04:00")}, "succeeded with the run due at 2026-11-21 04:00:00 UTC"},
 		{
 			run.Notice{When: job.WhenLate, Due: at("03:00"), Since: at("03:00"), Until: at("03:10")},
-			"the run due at 2026-11-21 03:00:00 UTC has not started 10m0s after its time",
+			"the run due at 2026-11-21 03:00:00 UTC has not started after 10m0s",
 		},
 		{
 			run.Notice{When: job.WhenMissed, Due: at("03:00"), Reason: run.ReasonNoWorker, Count: 1},
-			"the due time 2026-11-21 03:00:00 UTC was missed: its cluster has no live worker",
+			"the run due at 2026-11-21 03:00:00 UTC was missed: the job's cluster has no live worker",
 		},
 		{
 			run.Notice{When: job.WhenMissed, Due: at("03:00"), Reason: run.ReasonNoWorker, Count: 7},
-			"7 due times from 2026-11-21 03:00:00 UTC on were missed: its cluster has no live worker",
+			"7 runs due since 2026-11-21 03:00:00 UTC were missed: the job's cluster has no live worker",
 		},
 		{
 			run.Notice{When: job.WhenLong, Due: at("03:00"), Since: at("03:01")},
@@ -55,18 +55,18 @@ func TestEveryOccasionHasWords(t *testing.T) {
 		},
 		{
 			run.Notice{When: job.WhenSkipped, Count: 3, Since: at("03:00"), Reason: run.ReasonReplaced},
-			"3 due times in a row were skipped since 2026-11-21 03:00:00 UTC: a newer due time replaced it",
+			"3 runs in a row were skipped since 2026-11-21 03:00:00 UTC: replaced by a newer run",
 		},
-		{run.Notice{When: job.WhenNoSuccess, Until: at("05:00")}, "has not succeeded, which was expected by 2026-11-21 05:00:00 UTC"},
+		{run.Notice{When: job.WhenNoSuccess, Until: at("05:00")}, "has not succeeded. A success was expected by 2026-11-21 05:00:00 UTC"},
 		{
 			run.Notice{When: job.WhenNoSuccess, Since: at("02:00"), Until: at("05:00")},
-			"has not succeeded since 2026-11-21 02:00:00 UTC; it was expected by 2026-11-21 05:00:00 UTC",
+			"has not succeeded since 2026-11-21 02:00:00 UTC. A success was expected by 2026-11-21 05:00:00 UTC",
 		},
 		{
 			run.Notice{When: job.WhenNotDone, Until: at("06:00"), Expected: at("06:20")},
-			"will not be done by 2026-11-21 06:00:00 UTC; it will probably be done at 2026-11-21 06:20:00 UTC",
+			"will not be done by 2026-11-21 06:00:00 UTC. The estimated finish time is 2026-11-21 06:20:00 UTC",
 		},
-		{run.Notice{When: job.WhenNotDone, Until: at("06:00")}, "will not be done by 2026-11-21 06:00:00 UTC: no run is left"},
+		{run.Notice{When: job.WhenNotDone, Until: at("06:00")}, "will not be done by 2026-11-21 06:00:00 UTC: no more runs are scheduled before then"},
 		{run.Notice{When: run.WhenTest}, "this is a test: notices reach this target"},
 		{run.Notice{When: "of_a_later_release"}, "of_a_later_release"},
 	} {

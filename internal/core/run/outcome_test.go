@@ -13,10 +13,10 @@ func TestOutcomeWords(t *testing.T) {
 		outcome      run.Outcome
 		exit, ending string
 	}{
-		{run.Outcome{ExitCode: 3}, "3", "its command ended with exit code 3"},
-		{run.Outcome{ExitCode: run.NoExitCode, Signal: "SIGSEGV"}, "SIGSEGV", "it was ended by SIGSEGV"},
-		{run.Outcome{ExitCode: run.NoExitCode, Status: "HTTP 503"}, "HTTP 503", "it ended with HTTP 503"},
-		{run.Outcome{ExitCode: run.NoExitCode, StartFailure: "no such user"}, "", "it could not be started: no such user"},
+		{run.Outcome{ExitCode: 3}, "3", "exit code 3"},
+		{run.Outcome{ExitCode: run.NoExitCode, Signal: "SIGSEGV"}, "SIGSEGV", "killed by SIGSEGV"},
+		{run.Outcome{ExitCode: run.NoExitCode, Status: "HTTP 503"}, "HTTP 503", "HTTP 503"},
+		{run.Outcome{ExitCode: run.NoExitCode, StartFailure: "no such user"}, "", "could not start: no such user"},
 	} {
 		require.Equal(t, c.exit, c.outcome.Exit())
 		require.Equal(t, c.ending, run.Ending(&c.outcome))

@@ -117,7 +117,7 @@ const ReasonSkipRequested = ReasonPaused + ": skip"
 // ReasonInfo is a row of ReasonTable.
 type ReasonInfo struct {
 	Word string
-	// Sentence completes "The run did not start or succeed, because …". Remedy says what to do.
+	// Sentence says why the run did not start or succeed. Remedy says what to do.
 	Sentence, Remedy string
 
 	// Wait is set if a run can wait for this reason.
@@ -203,7 +203,7 @@ func (r Reason) Info() ReasonInfo {
 	case ReasonBackfillPaused:
 		return backfillPausedRow()
 	case ReasonSkipRequested:
-		return ReasonInfo{Word: ReasonPaused, Sentence: "it was skipped on request", Remedy: "Nothing. To run it after all, backfill the due time.", Lateness: NeverLate}
+		return ReasonInfo{Word: ReasonPaused, Sentence: "skipped on request", Remedy: "Nothing. To run it after all, backfill the due time.", Lateness: NeverLate}
 	}
 	return reasons[r.Word()]
 }

@@ -10,7 +10,7 @@ import (
 func backfillPausedRow() ReasonInfo {
 	return ReasonInfo{
 		Word:     ReasonPaused,
-		Sentence: "its backfill was paused",
+		Sentence: "the backfill was paused",
 		Remedy:   "Resume or cancel the backfill.",
 		Wait:     WaitPause,
 		WaitsFor: "its backfill to be resumed",
@@ -22,19 +22,19 @@ func backfillPausedRow() ReasonInfo {
 // After a change, "REWRITE=1 go test ./internal/admin -run StatesPage" writes that page again.
 func ReasonTable() []ReasonGroup {
 	return []ReasonGroup{
-		{"A rule of its job", []ReasonInfo{
+		{"The job's settings", []ReasonInfo{
 			{
 				Word:     ReasonOverlap,
-				Sentence: "earlier runs of the job had not ended",
-				Remedy:   "End the earlier run if it hangs, and give the job a `timeout`.",
+				Sentence: "an earlier run of the job had not finished",
+				Remedy:   "Cancel the earlier run if it hangs, and give the job a `timeout`.",
 				Wait:     WaitEarlierRun,
 				WaitsFor: "an earlier run of the job to end",
 				Lateness: Late,
 			},
 			{
 				Word:     ReasonReplaced,
-				Sentence: "a newer due time replaced it",
-				Remedy:   "Nothing, unless the runs should finish. Then choose another `overlap`.",
+				Sentence: "replaced by a newer run",
+				Remedy:   "Nothing. To let runs finish, change `overlap`.",
 				Wait:     WaitEarlierRun,
 				WaitsFor: "the earlier run that it replaces to stop",
 				Lateness: Late,
@@ -44,7 +44,7 @@ func ReasonTable() []ReasonGroup {
 				Sentence: "the job already had its maximum number of unfinished runs",
 				Remedy:   "Find out why the earlier runs do not end, or raise `max_unfinished`.",
 				Wait:     WaitEarlierRun,
-				WaitsFor: "room among the unfinished runs of the job",
+				WaitsFor: "earlier runs to finish, because the job has too many unfinished runs",
 				Lateness: Late,
 			},
 			{
@@ -57,12 +57,12 @@ func ReasonTable() []ReasonGroup {
 			},
 			{
 				Word:     ReasonCalendar,
-				Sentence: "a calendar excludes its day",
+				Sentence: "a calendar excludes the day",
 				Remedy:   "Nothing, unless the job's `only_on` or `except_on` is wrong.",
 			},
 			{
 				Word:     ReasonBlackout,
-				Sentence: "it is within a blackout",
+				Sentence: "the run was due during a blackout",
 				Remedy:   "Nothing, unless the blackout is wrong.",
 				Wait:     WaitBlackout,
 				WaitsFor: "the end of a blackout",
@@ -70,36 +70,36 @@ func ReasonTable() []ReasonGroup {
 			},
 			{
 				Word:     ReasonJitter,
-				Sentence: "the job's jitter lets its host start later",
+				Sentence: "jitter delays the start on this host",
 				Remedy:   "Nothing.",
 				Wait:     WaitTime,
-				WaitsFor: "its start time, which jitter puts after its due time",
+				WaitsFor: "its start time, which is delayed by jitter",
 				Lateness: LateAfterItsEnd,
 			},
 			{
 				Word:     ReasonRate,
-				Sentence: "timers.rate lets it start later",
-				Remedy:   "Nothing, unless the timers come faster than the rate lets them start. Then raise it.",
+				Sentence: "delayed by the rate limit (timers.rate)",
+				Remedy:   "Nothing. If the backlog keeps growing, raise `timers.rate`.",
 				Wait:     WaitRate,
 				WaitsFor: "its turn, because of timers.rate",
 				Lateness: NeverLate,
 			},
 			{
 				Word:     ReasonLock,
-				Sentence: "it needs a permit of its lock",
+				Sentence: "the run has to acquire its lock",
 				Remedy:   "See who holds the lock with `belfry status`.",
 				Wait:     WaitLock,
-				WaitsFor: "a permit of its lock",
+				WaitsFor: "its lock",
 				Lateness: LateForNotices,
 			},
 			{
 				Word:     ReasonMissed,
-				Sentence: "no scheduler or no worker was available at that time, and the catch-up policy does not cover it",
-				Remedy:   "Backfill the due time, unless that has been done. To have that done for you, widen `catch_up`.",
+				Sentence: "a scheduler or worker was unavailable at that time, and catch_up does not allow a late run",
+				Remedy:   "Backfill the due time if it still needs to run. To catch up automatically, widen `catch_up`.",
 			},
 			{
 				Word:     ReasonStartDeadline,
-				Sentence: "it could not start before its start deadline",
+				Sentence: "the run could not start before its start deadline",
 				Remedy:   "Add slots, or raise `start_deadline`.",
 			},
 		}},
@@ -107,21 +107,21 @@ func ReasonTable() []ReasonGroup {
 			{
 				Word:     ReasonEdited,
 				Sentence: "the job was changed",
-				Remedy:   "Nothing. The new definition decides.",
+				Remedy:   "Nothing. The new definition applies.",
 			},
 			{
 				Word:     ReasonDeleted,
 				Sentence: "the job was deleted",
-				Remedy:   "Nothing. The job's timers are among the dead letters.",
+				Remedy:   "Nothing. The job's timers are kept in `belfry dead list`.",
 			},
 			{
 				Word:     ReasonCancelled,
-				Sentence: "somebody cancelled it",
+				Sentence: "cancelled by a user",
 				Remedy:   "See who did it with `belfry audit`.",
 			},
 			{
 				Word:     ReasonDiscarded,
-				Sentence: "the dead run that it was to repeat had been discarded",
+				Sentence: "the failed run was discarded before it could be repeated",
 				Remedy:   "Nothing.",
 			},
 			{
@@ -136,7 +136,7 @@ func ReasonTable() []ReasonGroup {
 			},
 			{
 				Word:     ReasonInvalidParams,
-				Sentence: "its parameters are not valid",
+				Sentence: "the run's parameters are not valid",
 				Remedy:   "Request the run again with values that the job's `params` allow.",
 			},
 			{
@@ -155,88 +155,88 @@ func ReasonTable() []ReasonGroup {
 				Remedy:   "Wait for a backfill of the job to end, or cancel one.",
 			},
 		}},
-		{"No worker can take it", []ReasonInfo{
+		{"No worker is available", []ReasonInfo{
 			{
 				Word:     ReasonNoWorker,
-				Sentence: "its cluster has no live worker",
+				Sentence: "the job's cluster has no live worker",
 				Remedy:   "Start a worker in the job's cluster.",
 				Wait:     WaitWorker,
 				Lateness: Late,
 			},
 			{
 				Word:     ReasonDrained,
-				Sentence: "the only workers that can run it are drained",
+				Sentence: "all workers that can run the job are drained",
 				Remedy:   "Undrain one of them when its maintenance is over.",
 				Wait:     WaitWorker,
 				Lateness: LateForNotices,
 			},
 			{
 				Word:     ReasonNoLabel,
-				Sentence: "it needs a worker with the labels of its runs_on",
+				Sentence: "no worker has the labels that runs_on requires",
 				Remedy:   "Give a worker those labels, or correct `runs_on`.",
 				Wait:     WaitLabel,
 				Lateness: Late,
 			},
 			{
 				Word:     ReasonNoIsolation,
-				Sentence: "the worker or its whole cluster lacks the job's executor; for a virtual machine, start a worker with --microvm",
+				Sentence: "the worker or its cluster does not support the job's isolation (virtual machines need a worker with --microvm)",
 				Remedy:   "Start a worker that offers the job's `isolation`.",
 				Wait:     WaitWorker,
 				Lateness: Late,
 			},
 			{
 				Word:     ReasonNoExecutor,
-				Sentence: "no worker of its cluster has the executor for its action",
+				Sentence: "no worker in the cluster supports this type of job",
 				Remedy:   "Start a worker that offers the job's action.",
 				Wait:     WaitWorker,
 				Lateness: Late,
 			},
 			{
 				Word:     ReasonNoPartition,
-				Sentence: "the workers that could run it read no partition of its queue",
+				Sentence: "the matching workers are not assigned a partition of the queue",
 				Remedy:   "Give the cluster's queues a partition for each worker.",
 				Wait:     WaitWorker,
 				Lateness: Late,
 			},
 			{
 				Word:     ReasonOldWorker,
-				Sentence: "the workers of its cluster are too old for the job and must be upgraded",
+				Sentence: "the cluster's workers are too old for the job and must be upgraded",
 				Remedy:   "Upgrade the workers.",
 				Wait:     WaitWorker,
 				Lateness: Late,
 			},
 			{
 				Word:     ReasonNotAuthorized,
-				Sentence: "Belfry may not write to the topics of its cluster",
+				Sentence: "Belfry is not authorized to write to the cluster's Kafka topics",
 				Remedy:   "Grant the rights that `belfry acls scheduler` prints.",
 				Wait:     WaitWorker,
 				Lateness: Late,
 			},
 			{
 				Word:     ReasonNoQueue,
-				Sentence: "its cluster has no topics, and creating them failed",
+				Sentence: "the cluster's Kafka topics do not exist and could not be created",
 				Remedy:   "Create the topics of the cluster.",
 			},
 			{
 				Word:     ReasonNeverFits,
-				Sentence: "it needs more memory or processors than the workers have that it was offered to",
+				Sentence: "the job needs more memory or CPUs than the workers have",
 				Remedy:   "Lower the job's `resources`, or start a larger worker.",
 			},
 			{
 				Word:     ReasonOversized,
-				Sentence: "its record is larger than Kafka accepts",
+				Sentence: "the run exceeds Kafka's maximum message size",
 				Remedy:   "Shorten the job's command, input or variables.",
 			},
 			{
 				Word:     ReasonRefused,
-				Sentence: "its worker may not run it",
+				Sentence: "the worker's policy does not allow the job",
 				Remedy:   "Sign the job, or change the worker's policy.",
 			},
 		}},
-		{"A worker gave it back", []ReasonInfo{
+		{"A worker returned the run", []ReasonInfo{
 			{
 				Word:     ReasonNoSlot,
-				Sentence: "the worker had no free slot while others had",
+				Sentence: "the worker had no free slot, but another worker did",
 				Remedy:   "Add slots or workers if it happens often.",
 				Wait:     WaitSlot,
 				WaitsFor: "a free slot",
@@ -244,8 +244,8 @@ func ReasonTable() []ReasonGroup {
 			},
 			{
 				Word:     ReasonNoRoom,
-				Sentence: "the worker had too little memory or processors left for it",
-				Remedy:   "Add memory, processors or workers if it happens often.",
+				Sentence: "the worker did not have enough free memory or CPUs",
+				Remedy:   "Add memory, CPUs or workers if it happens often.",
 			},
 			{
 				Word:     ReasonDraining,
@@ -254,7 +254,7 @@ func ReasonTable() []ReasonGroup {
 			},
 			{
 				Word:     ReasonUnclaimed,
-				Sentence: "its worker did not get to it in time",
+				Sentence: "the worker did not pick up the run in time",
 				Remedy:   "Nothing. The run is dispatched again.",
 			},
 			{
@@ -264,53 +264,53 @@ func ReasonTable() []ReasonGroup {
 			},
 			{
 				Word:     ReasonUnhealthy,
-				Sentence: "the worker's executor for its action was unhealthy",
+				Sentence: "the worker's executor for this type of job was unhealthy",
 				Remedy:   "See what is wrong with the executor in the worker's log.",
 			},
 		}},
-		{"Its attempt failed", []ReasonInfo{
+		{"The attempt failed", []ReasonInfo{
 			{
 				Word:     ReasonAttemptsUsed,
-				Sentence: "no attempts were left",
-				Remedy:   "Read the run's output, mend the cause, and requeue it.",
+				Sentence: "no attempts left",
+				Remedy:   "Read the run's output, fix the cause, and requeue the run.",
 			},
 			{
 				Word:     ReasonPermanent,
-				Sentence: "a retry would not help",
-				Remedy:   "Read the run's output, mend the cause, and requeue it.",
+				Sentence: "not retried because the error is permanent",
+				Remedy:   "Read the run's output, fix the cause, and requeue the run.",
 			},
 			{
 				Word:     ReasonOutOfMemory,
-				Sentence: "it needed more memory than its limit, so the kernel killed it",
+				Sentence: "killed for exceeding the memory limit",
 				Remedy:   "Raise `resources.memory`.",
 			},
 			{
 				Word:     ReasonFileTooLarge,
-				Sentence: "it wrote a larger file than its disk limit allows, so the kernel killed it",
+				Sentence: "killed for writing a file larger than the disk limit",
 				Remedy:   "Raise `resources.disk`.",
 			},
 			{
 				Word:     ReasonImagePull,
-				Sentence: "its image could not be pulled",
+				Sentence: "the image could not be pulled",
 				Remedy:   "Check the name of the image, and the login to its registry.",
 			},
 			{
 				Word:     ReasonPodPending,
-				Sentence: "its pod stayed pending for too long",
+				Sentence: "the pod stayed pending for too long",
 				Remedy:   "Read the pod's events, or raise `pending_timeout`.",
 			},
 			{
 				Word:     ReasonNotSent,
-				Sentence: "Kafka did not take the message",
+				Sentence: "Kafka did not accept the message",
 				Remedy:   "Check that the topic exists, and that the worker may write to it.",
 			},
 			{
 				Word:     ReasonInvalidOutputs,
-				Sentence: "its outputs are not valid",
+				Sentence: "the run's outputs are not valid",
 				Remedy:   "Correct what the command writes, and repair the job.",
 			},
 		}},
-		{"Its result is not known", []ReasonInfo{
+		{"The result is unknown", []ReasonInfo{
 			{
 				Word:     ReasonWorkerLost,
 				Sentence: "the worker's heartbeats stopped",
@@ -318,7 +318,7 @@ func ReasonTable() []ReasonGroup {
 			},
 			{
 				Word:     ReasonAnnounced,
-				Sentence: "the worker was lost around the start, so it is not known whether the run began",
+				Sentence: "the worker was lost as the run was starting, so the run may or may not have started",
 				Remedy:   "Check whether the work was done, and requeue the run if it was not.",
 			},
 			{
@@ -329,22 +329,22 @@ func ReasonTable() []ReasonGroup {
 			{
 				Word:     ReasonNameTaken,
 				Sentence: "another process took the worker's name",
-				Remedy:   "Give each worker a name of its own.",
+				Remedy:   "Give each worker a unique name.",
 			},
 			{
 				Word:     ReasonNotHeld,
-				Sentence: "the worker does not hold the run",
-				Remedy:   "See in the worker's log why it let go of the run.",
+				Sentence: "the worker no longer reports the run",
+				Remedy:   "Check the worker's log for the cause.",
 			},
 			{
 				Word:     ReasonKeeperLost,
-				Sentence: "the worker's keeper died, so its commands were killed",
-				Remedy:   "See in the worker's log why the keeper died.",
+				Sentence: "the process that supervises the worker's commands (the keeper) died, so the commands were killed",
+				Remedy:   "Check the worker's log for the cause.",
 			},
 			{
 				Word:     ReasonMachineLost,
-				Sentence: "its virtual machine failed or sent an invalid message",
-				Remedy:   "See in the worker's log why the machine failed.",
+				Sentence: "the virtual machine failed or sent an invalid message",
+				Remedy:   "Check the worker's log for the cause.",
 			},
 			{
 				Word:     ReasonEngineLost,
@@ -353,84 +353,84 @@ func ReasonTable() []ReasonGroup {
 			},
 			{
 				Word:     ReasonEvicted,
-				Sentence: "Kubernetes evicted its pod",
+				Sentence: "Kubernetes evicted the pod",
 				Remedy:   "Check whether the work was done, and requeue the run if it was not.",
 			},
 			{
 				Word:     ReasonJobDeleted,
-				Sentence: "somebody deleted the Kubernetes Job before its result was known",
+				Sentence: "the Kubernetes Job was deleted before its result was known",
 				Remedy:   "Check whether the work was done, and requeue the run if it was not.",
 			},
 			{
 				Word:     ReasonInterrupted,
-				Sentence: "something other than Belfry stopped it before its end",
+				Sentence: "interrupted by something other than Belfry",
 				Remedy:   "Check whether the work was done, and requeue the run if it was not.",
 			},
 			{
 				Word:     ReasonUnknownOutcome,
-				Sentence: "it is not known whether the action happened",
+				Sentence: "the action may or may not have been carried out",
 				Remedy:   "Check whether the work was done, and requeue the run if it was not.",
 			},
 		}},
-		{"Its needs", []ReasonInfo{
+		{"Dependencies", []ReasonInfo{
 			{
 				Word:     ReasonNeeds,
-				Sentence: "it needs the results of other jobs",
+				Sentence: "the run depends on other jobs",
 				Remedy:   "Wait. If the run is blocked, `belfry explain` names the cause and the repair.",
 				Wait:     WaitNeeds,
-				WaitsFor: "the jobs that it needs",
+				WaitsFor: "its dependencies",
 				Lateness: LateForNotices,
 			},
 			{
 				Word:     ReasonNeedsTimeout,
-				Sentence: "needs_timeout passed without the result of a job that it needs",
+				Sentence: "timed out waiting for a dependency (needs_timeout)",
 				Remedy:   "Repair the job, and raise `needs_timeout`.",
 			},
 			{
 				Word:     ReasonNeedsFull,
-				Sentence: "too many later due times of the job were waiting for their needs",
-				Remedy:   "Repair what the runs wait for.",
+				Sentence: "too many newer runs of the job were waiting for dependencies",
+				Remedy:   "Repair the job that the runs are waiting for.",
 			},
 			{
 				Word:     ReasonUpstreamFailed,
-				Sentence: "a failed run held up a job that it needs",
+				Sentence: "an upstream job failed",
 				Remedy:   "Repair the job that failed.",
 			},
 			{
 				Word:     ReasonUpstreamSkipped,
-				Sentence: "a job that it needs was skipped or cancelled",
+				Sentence: "a dependency was skipped or cancelled",
 				Remedy:   "Repair this job, or dismiss the due time.",
 			},
 			{
 				Word:     ReasonUpstreamSucceeded,
-				Sentence: "it only runs after a failure of a job that succeeded",
+				Sentence: "the job runs only if its dependency fails, and the dependency succeeded",
 				Remedy:   "Nothing.",
 			},
 			{
 				Word:     ReasonUpstreamNotDue,
-				Sentence: "the job whose due times it has was not due",
+				Sentence: "the job follows the schedule of a dependency that was not due",
 				Remedy:   "Nothing.",
 			},
 			{
 				Word:     ReasonDependantsFull,
-				Sentence: "a job that it needs already has its maximum of dependants",
-				Remedy:   "Put a job in between.",
+				Sentence: "too many jobs depend on the same job",
+				Remedy:   "Make some of them depend on an intermediate job.",
 			},
 			{
 				Word:     ReasonMissingOutput,
-				Sentence: "its command uses an output that was not written",
-				Remedy:   "Let the upstream job write the output, or use `${NAME:-}`.",
+				Sentence: "the command uses an output that a dependency did not write",
+				Remedy:   "Make the upstream job write the output, or use `${NAME:-}`.",
 			},
 			{
 				Word:     ReasonChainStopped,
-				Sentence: "its part of the chain was cancelled or refused",
+				Sentence: "this step of the chain was cancelled or refused",
 				Remedy:   "Request the chain again.",
 			},
 		}},
-		{"Its hosts", []ReasonInfo{
+		{"Hosts", []ReasonInfo{
 			{
 				Word:     ReasonHostDown,
-				Sentence: "its host is down",
+				Sentence: "the host is down",
 				Remedy:   "Start the host's worker, or remove the host.",
 				Wait:     WaitHost,
 				WaitsFor: "its host HOST, which is down",
@@ -438,38 +438,38 @@ func ReasonTable() []ReasonGroup {
 			},
 			{
 				Word:     ReasonHostBusy,
-				Sentence: "an earlier run on its host had not ended",
-				Remedy:   "End the earlier run if it hangs, and give the job a `timeout`.",
+				Sentence: "an earlier run on the host had not finished",
+				Remedy:   "Cancel the earlier run if it hangs, and give the job a `timeout`.",
 				Wait:     WaitEarlierRun,
 				WaitsFor: "an earlier run on HOST to end",
 				Lateness: Late,
 			},
 			{
 				Word:     ReasonMaxParallel,
-				Sentence: "as many other hosts were in progress as max_parallel allows",
+				Sentence: "the job was already running on max_parallel other hosts",
 				Remedy:   "Nothing.",
 				Wait:     WaitOtherHosts,
-				WaitsFor: "other hosts to end, because of max_parallel",
+				WaitsFor: "other hosts to finish, because of max_parallel",
 				Lateness: NeverLate,
 			},
 			{
 				Word:     ReasonHostRemoved,
-				Sentence: "its worker is not one of the job's hosts",
+				Sentence: "the worker is not one of the job's hosts",
 				Remedy:   "Nothing.",
 			},
 			{
 				Word:     ReasonStopped,
 				Sentence: "another host failed, and the job has stop_on_failure",
-				Remedy:   "Mend the host that failed, and requeue the run.",
+				Remedy:   "Fix the host that failed, and requeue the run.",
 			},
 			{
 				Word:     ReasonHostsFailed,
-				Sentence: "it failed on some hosts",
+				Sentence: "failed on some hosts",
 				Remedy:   "Read the output of those hosts, and requeue the run.",
 			},
 			{
 				Word:     ReasonHostsMissed,
-				Sentence: "it did not run on some hosts",
+				Sentence: "did not run on some hosts",
 				Remedy:   "Run the job on those hosts when they are back.",
 			},
 			{
@@ -481,23 +481,23 @@ func ReasonTable() []ReasonGroup {
 		{"The stored data", []ReasonInfo{
 			{
 				Word:     ReasonMayHaveFired,
-				Sentence: "its timer was due before the data were restored or salvaged, so it may have fired; requeue it if it has not",
+				Sentence: "the timer was due before a restore or salvage, so it may have fired. Requeue it if it has not",
 				Remedy:   "Check whether the work was done, and requeue the run if it was not.",
 			},
 			{
 				Word:     ReasonRestored,
-				Sentence: "it was unfinished in the backup that was restored",
+				Sentence: "the run was unfinished in the backup that was restored",
 				Remedy:   "Check whether the work was done, and backfill the due time if it was not.",
 			},
 			{
 				Word:     ReasonSalvaged,
-				Sentence: "it was unfinished when the damaged data folder was salvaged",
+				Sentence: "the run was unfinished when the damaged data folder was salvaged",
 				Remedy:   "Check whether the work was done, and backfill the due time if it was not.",
 			},
 			{
 				Word:     ReasonMoved,
-				Sentence: "it was unfinished when the installation moved to another Kafka",
-				Remedy:   "Nothing. The run goes on in the other Kafka.",
+				Sentence: "the run was unfinished when the installation moved to another Kafka",
+				Remedy:   "Nothing. The run continues on the other Kafka.",
 			},
 			{
 				Word:     ReasonUnreadableState,

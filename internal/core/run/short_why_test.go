@@ -10,8 +10,8 @@ import (
 
 func TestShortWhyQuotesOnlyCommandsThatEndedByThemselves(t *testing.T) {
 	for want, o := range map[string]run.Outcome{
-		"last words":                                   {State: run.StateFailed, ExitCode: 1},
-		"it ran longer than its timeout":               {State: run.StateTimedOut},
+		"last words": {State: run.StateFailed, ExitCode: 1},
+		"timed out":  {State: run.StateTimedOut},
 		"the worker was shutting down, or was drained": {State: run.StateLost, Reason: run.ReasonDraining},
 	} {
 		o.StderrLine = "last words"

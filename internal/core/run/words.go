@@ -14,7 +14,7 @@ func Why(because string, last *Outcome) string {
 	if last == nil || last.Killed == "" {
 		return why
 	}
-	return strings.TrimPrefix(why+"; Belfry killed what the command left running ("+last.Killed+"), which linger: true would keep", "; ")
+	return strings.TrimPrefix(why+". Belfry killed what the command left running ("+last.Killed+"). Set linger: true to keep background processes", ". ")
 }
 
 func whyEnded(because string, last *Outcome) string {
@@ -26,24 +26,24 @@ func whyEnded(because string, last *Outcome) string {
 	case because == "":
 		return Ending(last) + last.causeClause(because)
 	}
-	return Ending(last) + "; " + Words(because) + last.causeClause(because)
+	return Ending(last) + ", " + Words(because) + last.causeClause(because)
 }
 
 // Ending says how an attempt ended.
 func Ending(o *Outcome) string {
 	switch {
 	case o.StartFailure != "":
-		return "it could not be started: " + o.StartFailure
+		return "could not start: " + o.StartFailure
 	case o.State == StateTimedOut:
-		return "it ran longer than its timeout"
+		return "timed out"
 	case o.Reason != "":
 		return Words(o.Reason)
 	case o.Status != "":
-		return "it ended with " + o.Status
+		return o.Status
 	case o.Signal != "":
-		return "it was ended by " + o.Signal
+		return "killed by " + o.Signal
 	}
-	return fmt.Sprintf("its command ended with exit code %d", o.ExitCode)
+	return fmt.Sprintf("exit code %d", o.ExitCode)
 }
 
 // Words explains a reason from the ledger. It returns reasons of later releases
@@ -56,9 +56,9 @@ func Words(reason string) string {
 	case reason == ReasonBackfillPaused, reason == ReasonSkipRequested:
 		return Reason(reason).Info().Sentence
 	case detailed && bare == ReasonRefused:
-		return "its worker refused it: " + detail
+		return "refused by the worker: " + detail
 	case detailed && bare == ReasonLock:
-		return "it needs a permit of the lock " + detail
+		return "the run has to acquire the lock " + detail
 	case detailed && detailSaysAll:
 		return detail
 	case detailed && words != "":
@@ -67,10 +67,10 @@ func Words(reason string) string {
 		return words
 	}
 	if name, found := strings.CutPrefix(reason, job.ReasonCalendar); found {
-		return "its day is excluded by calendar " + name
+		return "the day is excluded by calendar " + name
 	}
 	if name, found := strings.CutPrefix(reason, job.ReasonBlackout); found {
-		return "it is within blackout " + name
+		return "the run was due during blackout " + name
 	}
 	return reason
 }

@@ -23,15 +23,15 @@ func TestWhyNamesWhatHappened(t *testing.T) {
 	}{
 		"": {"", &run.Outcome{State: run.StateSucceeded}},
 		"the worker was shutting down, or was drained": {run.ReasonDraining, &run.Outcome{State: run.StateLost, Reason: run.ReasonDraining}},
-		"it ran longer than its timeout; no attempts were left": {
+		"timed out, no attempts left": {
 			run.ReasonAttemptsUsed, &run.Outcome{State: run.StateTimedOut, Signal: "SIGTERM"},
 		},
-		"it could not be started: command \"x\" was not found; no attempts were left": {
+		"could not start: command \"x\" was not found, no attempts left": {
 			run.ReasonAttemptsUsed, &run.Outcome{State: run.StateFailed, StartFailure: `command "x" was not found`},
 		},
-		"its command ended with exit code 3": {"", &run.Outcome{State: run.StateFailed, ExitCode: 3}},
-		"it was ended by SIGKILL":            {"", &run.Outcome{State: run.StateFailed, Signal: "SIGKILL"}},
-		"its cluster has no live worker":     {run.ReasonNoWorker, nil},
+		"exit code 3":                          {"", &run.Outcome{State: run.StateFailed, ExitCode: 3}},
+		"killed by SIGKILL":                    {"", &run.Outcome{State: run.StateFailed, Signal: "SIGKILL"}},
+		"the job's cluster has no live worker": {run.ReasonNoWorker, nil},
 	} {
 		require.Equal(t, want, run.Why(tt.because, tt.last))
 	}
@@ -39,7 +39,7 @@ func TestWhyNamesWhatHappened(t *testing.T) {
 
 func TestPauseOfABackfillIsNotBlamedOnItsJob(t *testing.T) {
 	const stored = "paused: backfill"
-	require.Equal(t, "its backfill was paused", run.Words(stored))
+	require.Equal(t, "the backfill was paused", run.Words(stored))
 	require.Equal(t, "its backfill to be resumed", run.Reason(stored).Info().WaitsFor)
 	require.Equal(t, "paused", run.ReasonLabel(stored))
 }

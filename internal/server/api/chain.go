@@ -31,13 +31,13 @@ func (s *server) chains() {
 	missing := []int{http.StatusNotFound}
 	route(s, operation{
 		id: "explain-run", method: http.MethodGet, path: "/runs/{run}/chain", tag: tag, role: access.Viewer, errors: missing,
-		summary: "Follow the needs that hold up a run to their cause",
-		about:   "There are no blockers unless the run waits for its needs or was skipped because of one.",
+		summary: "Find the dependency that blocks a run",
+		about:   "The list of blockers is empty unless the run is waiting for a dependency or was skipped because of one.",
 	}, s.chain)
 	route(s, operation{
 		id: "mark-run-succeeded", method: http.MethodPost, path: "/runs/{run}/mark-succeeded", tag: tag, role: access.Operator, status: http.StatusAccepted,
-		summary: "Let a run count as a success for the jobs that need it", errors: missing,
-		about: "The run must have ended without success. It keeps its state, and its dead letter is settled.",
+		summary: "Mark a run as succeeded, to unblock the jobs that depend on it", errors: missing,
+		about: "The run must have ended without success. It keeps its state, and its dead letter is closed.",
 	}, func(ctx context.Context, who access.Principal, in *markInput) (*receiptOutput, error) {
 		r, err := s.Reader.Run(ctx, in.Run)
 		if err != nil {

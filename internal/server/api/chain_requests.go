@@ -35,7 +35,7 @@ type ChainNamed struct {
 
 type chainStepInput struct {
 	ChainNamed
-	Step string `path:"step" enum:"pause,resume,cancel,stop" doc:"The action. After cancel, the dispatched runs of a backfill go on; stop ends them too."`
+	Step string `path:"step" enum:"pause,resume,cancel,stop" doc:"The action. cancel lets the dispatched runs of a backfill finish. stop cancels them too."`
 }
 
 type chainStatusOutput struct{ Body chain.Status }
@@ -50,7 +50,7 @@ func (s *server) chainRequests() {
 	}, s.startChain)
 	route(s, operation{
 		id: "get-chain", method: http.MethodGet, path: "/chains/{chain}", tag: tag, role: access.Viewer, errors: missing,
-		summary: "Show how far a chain has come", about: "Each request reads from Kafka. The scope must cover all jobs of the chain.",
+		summary: "Get the progress of a chain", about: "Each request reads from Kafka. The scope must cover all jobs of the chain.",
 	}, func(ctx context.Context, _ access.Principal, in *ChainNamed) (*chainStatusOutput, error) {
 		return s.visibleChain(ctx, in.Chain)
 	})

@@ -24,10 +24,10 @@ const maxBulk = admin.MaxSettled
 type deadInput struct {
 	Page
 	Job      string `query:"job" maxLength:"200" doc:"Only runs of this job."`
-	Run      string `query:"run" maxLength:"64" doc:"Only the letter of the run with this ID."`
+	Run      string `query:"run" maxLength:"64" doc:"Only the dead letter of the run with this ID."`
 	Cluster  string `query:"cluster" maxLength:"100" doc:"Only dead letters of this cluster."`
 	Reason   string `query:"reason" maxLength:"200" doc:"Only dead letters with this reason."`
-	TimerKey string `query:"timer_key" maxLength:"200" doc:"Only those of the timer with this key."`
+	TimerKey string `query:"timer_key" maxLength:"200" doc:"Only entries for the timer with this key."`
 	Since    string `query:"since" format:"date-time" doc:"Only dead letters written at this time or later."`
 	Waiting  bool   `query:"waiting" doc:"Omit those that were requeued or discarded."`
 }
@@ -38,12 +38,12 @@ type bulkInput struct {
 	Keyed
 	Body struct {
 		Runs    []string  `json:"runs,omitempty" maxItems:"1000" doc:"IDs of dead runs. Alternatively, use the filter fields."`
-		Letters []string  `json:"letters,omitempty" maxItems:"1000" doc:"Instead of runs, IDs of dead letters, also of those without a run. Each is then in asked or in refused, in this order."`
+		Letters []string  `json:"letters,omitempty" maxItems:"1000" doc:"IDs of dead letters, as an alternative to runs. A dead letter need not have a run. The response lists each in asked or refused, in the same order."`
 		To      string    `json:"to,omitempty" maxLength:"200" doc:"For a requeue, the job that gets the timers which have not fired."`
 		Job     *string   `json:"job,omitempty" maxLength:"200" doc:"Dead runs of this job."`
 		Cluster *string   `json:"cluster,omitempty" maxLength:"100" doc:"Dead runs of this cluster."`
-		Reason  *string   `json:"reason,omitempty" maxLength:"200" doc:"Runs given up for this reason."`
-		Since   time.Time `json:"since,omitzero" doc:"Runs given up at this time or later."`
+		Reason  *string   `json:"reason,omitempty" maxLength:"200" doc:"Runs that failed for this reason."`
+		Since   time.Time `json:"since,omitzero" doc:"Runs that failed at this time or later."`
 		DryRun  bool      `json:"dry_run,omitempty" doc:"Only return the number of matching runs."`
 		Expect  *int      `json:"expect,omitempty" minimum:"0" doc:"The count from a dry run. If it has changed since, nothing is done."`
 
@@ -61,7 +61,7 @@ type bulkBody struct {
 	More    bool            `json:"more,omitzero" doc:"The filter matches more runs than one request takes. Repeat it for the others."`
 	Asked   []admin.Receipt `json:"asked" doc:"The result for each run; empty for a dry run."`
 	LeftOut int             `json:"left_out,omitempty" doc:"Number of runs that were left out because their job was deleted."`
-	Refused []refusedRun    `json:"refused,omitempty" doc:"Runs that cannot be repeated with the variables or the definition that they had of their own, or whose timers were set again or cancelled since."`
+	Refused []refusedRun    `json:"refused,omitempty" doc:"Runs that cannot be repeated with their custom variables or definition, or whose timers were set again or cancelled since."`
 }
 
 type refusedRun struct {
@@ -80,9 +80,9 @@ func (s *server) dead() {
 	conflict := []int{http.StatusConflict, http.StatusNotFound}
 	route(s, operation{
 		id: "requeue-dead", method: http.MethodPost, path: "/dead/requeue", tag: tag, role: access.Operator, status: http.StatusAccepted,
-		summary: "Run dead runs again, once each", errors: conflict,
-		about: "A filter selects at most 1,000 runs that were neither requeued nor discarded yet. If the shard skips a new run, " +
-			"its letter stays open. POST /runs/{run}/requeue repeats a run that was requeued or discarded before. " + keepsEnv +
+		summary: "Requeue failed runs", errors: conflict,
+		about: "A filter selects at most 1,000 runs that were neither requeued nor discarded yet. If the scheduler skips a new run, " +
+			"the dead letter stays open. POST /runs/{run}/requeue repeats a run that was requeued or discarded before. " + keepsEnv +
 			" Such runs are listed in refused if others were requeued.",
 	}, func(ctx context.Context, who access.Principal, in *bulkInput) (*bulkOutput, error) {
 		return s.bulk(ctx, who, in, admin.SettleOptions{IgnoreNeeds: in.Body.IgnoreNeeds, To: in.Body.To})
@@ -93,7 +93,7 @@ func (s *server) dead() {
 		about: "A filter selects at most 1,000 runs that were neither requeued nor discarded yet.",
 	}, func(ctx context.Context, who access.Principal, in *bulkInput) (*bulkOutput, error) {
 		if in.Body.To != "" {
-			return nil, field("body.to", "only belongs to a requeue", "")
+			return nil, field("body.to", "only applies to a requeue", "")
 		}
 		return s.bulk(ctx, who, in, admin.SettleOptions{Discard: true})
 	})

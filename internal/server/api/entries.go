@@ -20,7 +20,7 @@ type auditOutput struct{ Body admin.EntryPage }
 type noticesInput struct {
 	Page
 	Job   string `query:"job" maxLength:"200" doc:"Only notices about this job."`
-	By    string `query:"by" maxLength:"256" doc:"Only records that this member wrote."`
+	By    string `query:"by" maxLength:"256" doc:"Only records that this scheduler or server wrote."`
 	Since string `query:"since" format:"date-time" doc:"Only notices at this time or later."`
 }
 

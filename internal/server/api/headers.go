@@ -68,7 +68,7 @@ func (c conditions) check(what string, modified time.Time, tags ...string) error
 // checkHeaders sees to it that no change ignores a protecting header in silence.
 func (s *server) checkHeaders(o *operation, op *huma.Operation, w http.ResponseWriter, r *http.Request) error {
 	if r.Header.Get("Idempotency-Key") != "" && undeclared(op, r.Method, "Idempotency-Key") { // many clients send one with every request
-		w.Header().Add("Warning", warningHeader("this operation takes no Idempotency-Key; a repetition is carried out again"))
+		w.Header().Add("Warning", warningHeader("this operation does not support Idempotency-Key, so a repeated request is carried out again"))
 	}
 	for _, name := range []string{ifMatch, ifNoneMatch} { // several lines are one list
 		if lines := r.Header.Values(name); len(lines) > 1 {

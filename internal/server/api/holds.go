@@ -30,7 +30,7 @@ type pauseBody struct {
 
 // HoldEnd says when a pause or a mute ends.
 type HoldEnd struct {
-	Until time.Time `json:"until,omitzero" required:"false" doc:"When it ends, at most 366 days ahead. A mute needs this or for."`
+	Until time.Time `json:"until,omitzero" required:"false" doc:"When the pause or mute ends, at most 366 days ahead. A mute requires the field until or the field for."`
 	For   string    `json:"for,omitempty" maxLength:"100" doc:"Instead of until, a duration from now, such as 90m or 2d."`
 }
 
@@ -72,7 +72,7 @@ func (s *server) holds() {
 	}
 
 	pause := holdOperation("pause", "Pause a job: skip its due times until it is resumed",
-		"Scheduled runs that wait to start are skipped too. Started runs, their retries, requested runs and backfills go on.")
+		"Scheduled runs that wait to start are skipped too. Started runs, their retries, requested runs and backfills continue.")
 	route(s, pause, func(ctx context.Context, who access.Principal, in *pauseInput) (*receiptOutput, error) {
 		body := cmp.Or(in.Body, &pauseBody{})
 		until, err := body.at(s.Now())
@@ -84,11 +84,11 @@ func (s *server) holds() {
 	withoutBody(holdOperation("resume", "Resume a paused job", ""), admin.Writer.Resume)
 
 	withoutBody(holdOperation("skip", "Skip the next due time of a job",
-		"The response has that time. Until it has passed, a repeated request skips no further one."), admin.Writer.Skip)
-	withoutBody(holdOperation("unskip", "Let a due time run that was to be skipped", ""), admin.Writer.Unskip)
+		"The response has that time. Until it has passed, repeating the request does not skip another run."), admin.Writer.Skip)
+	withoutBody(holdOperation("unskip", "Undo the skip of a job's next run", ""), admin.Writer.Unskip)
 
-	mute := holdOperation("mute", "Hold back the notices of a job",
-		"The notices are recorded as muted. If the job is still failing when the mute ends, its targets are told.")
+	mute := holdOperation("mute", "Mute the notices of a job",
+		"The notices are recorded as muted. If the job is still failing when the mute ends, a notice is sent.")
 	route(s, mute, func(ctx context.Context, who access.Principal, in *muteInput) (*receiptOutput, error) {
 		until, err := in.Body.at(s.Now())
 		if err != nil {
@@ -96,5 +96,5 @@ func (s *server) holds() {
 		}
 		return receiptResponse(s.Writer(who).Mute(admin.WithKey(ctx, in.Key), in.Job, until))
 	})
-	withoutBody(holdOperation("unmute", "End the mute of a job", ""), admin.Writer.Unmute)
+	withoutBody(holdOperation("unmute", "Unmute a job", ""), admin.Writer.Unmute)
 }

@@ -85,5 +85,5 @@ func TestNoProtectingHeaderIsIgnored(t *testing.T) {
 		require.Contains(t, ask("POST", path, "", "Idempotency-Key: 1").body, `"again":false`)
 		require.Contains(t, ask("POST", path, "", "Idempotency-Key: 1").body, `"again":true`)
 	}
-	require.Contains(t, ask("POST", "/cancel", "", "Idempotency-Key: 1").header.Get("Warning"), "takes no Idempotency-Key")
+	require.Contains(t, ask("POST", "/cancel", "", "Idempotency-Key: 1").header.Get("Warning"), "does not support Idempotency-Key")
 }

@@ -125,7 +125,7 @@ func (s *server) jobs() {
 		summary: "Create or replace a job", errors: []int{http.StatusBadRequest, http.StatusPreconditionFailed, http.StatusPreconditionRequired, http.StatusRequestEntityTooLarge},
 		about: "The body is a definition, as in definition.job of GET; missing fields have their defaults, and the name is that of the path. " +
 			"If-Match replaces the given version, and If-None-Match: * creates a new job. " +
-			"A change ends the signature of a signed job, unless the body has a new one.",
+			"A change removes the signature of a signed job, unless the body has a new one.",
 	}
 	route(s, put, s.putJob)
 	route(s, operation{

@@ -76,7 +76,7 @@ func (s *server) log(ctx context.Context, _ access.Principal, in *logsInput) (*h
 		return nil, err
 	}
 	if d.Run.IsParent() && !in.Follow {
-		return nil, huma.Error409Conflict("run " + string(d.Run.ID) + " has no output of its own; ask for that of a run in its list hosts")
+		return nil, huma.Error409Conflict("run " + string(d.Run.ID) + " has no output of its own. Request the output of one of the runs in its field hosts")
 	}
 	if in.Follow {
 		return &huma.StreamResponse{Body: func(hc huma.Context) { s.followLog(hc, in, d, after) }}, nil

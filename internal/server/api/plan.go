@@ -218,7 +218,7 @@ type nextBody struct {
 type nextDue struct {
 	At  time.Time     `json:"at"`
 	Gap time.Duration `json:"gap_ms,omitzero" doc:"Time since the previous due time."`
-	Why string        `json:"why,omitempty" doc:"Why the first of the due times before it is skipped, if any is."`
+	Why string        `json:"why,omitempty" doc:"If due times before this one are skipped, the reason for the first of them."`
 }
 
 func (s *server) next(ctx context.Context, who access.Principal, in *nextInput) (*nextOutput, error) {

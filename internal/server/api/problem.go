@@ -51,7 +51,7 @@ func (s *server) problem(err error) error {
 		}
 		return huma.Error404NotFound(err.Error(), details...)
 	case errors.As(err, new(*admin.SettledError)):
-		return huma.Error409Conflict(err.Error() + "; POST /runs/{run}/requeue repeats it nevertheless")
+		return huma.Error409Conflict(err.Error() + "; POST /runs/{run}/requeue repeats it anyway")
 	case errors.As(err, new(*auth.TooManyStreamsError)):
 		return huma.ErrorWithHeaders(huma.Error429TooManyRequests(err.Error()), http.Header{"Connection": {"close"}})
 	case errors.Is(err, ingest.ErrBehind), errors.Is(err, admin.ErrMoved):

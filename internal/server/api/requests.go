@@ -30,7 +30,7 @@ type runInput struct {
 		Env map[string]string `json:"env,omitempty" doc:"Environment variables that are added to those of the job or replace them; at most 100 with 16 KiB. They break the signature of a signed job, so workers that only run signed jobs refuse the run."`
 
 		Params paramValues `json:"params,omitempty" doc:"Values for the parameters that the job declares. The role operator is enough, also for signed jobs. They are not secret."`
-		Hosts  []string    `json:"hosts,omitempty" maxItems:"300" doc:"For a job with each, run only on these hosts. The run must succeed on all of them."`
+		Hosts  []string    `json:"hosts,omitempty" maxItems:"300" doc:"For a job that runs on every worker (each: worker), run only on these hosts. The run must succeed on all of them."`
 		At     time.Time   `json:"at,omitzero" doc:"Run at this time instead of now, by a timer. It can only be combined with params."`
 		admin.NeedsOptions
 	}
@@ -43,7 +43,7 @@ func (s *server) requests() {
 	route(s, operation{
 		id: "cancel-backlog", method: http.MethodPost, path: "/jobs/{job}/cancel", tag: tag, role: access.Operator, status: http.StatusAccepted, noHistory: true,
 		summary: "Cancel the waiting runs of a job", errors: missing,
-		about: "This includes requested runs and retries. Running commands, backfills and later due times go on.",
+		about: "This includes requested runs and retries. Running commands, backfills and later runs are not affected.",
 	}, func(ctx context.Context, who access.Principal, in *Named) (*receiptOutput, error) {
 		return receiptResponse(s.Writer(who).CancelBacklog(ctx, in.Job))
 	})

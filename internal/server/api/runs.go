@@ -39,8 +39,8 @@ type runsInput struct {
 	Job      string `query:"job" maxLength:"200" doc:"Only runs of this job."`
 	Cluster  string `query:"cluster" maxLength:"100" doc:"Only runs of this cluster."`
 	Worker   string `query:"worker" maxLength:"256" doc:"Only runs whose last attempt was on this worker."`
-	TimerKey string `query:"timer_key" maxLength:"200" doc:"Only those of the timer with this key."`
-	Host     string `query:"host" maxLength:"256" doc:"Only the runs on this host of jobs with each. Otherwise such a job has one run for all hosts."`
+	TimerKey string `query:"timer_key" maxLength:"200" doc:"Only entries for the timer with this key."`
+	Host     string `query:"host" maxLength:"256" doc:"Only the runs on this host, for jobs that run on every worker (each: worker). Otherwise such a job has one run for all hosts."`
 	Trigger  string `query:"trigger" enum:"schedule,catch_up,manual,requeue,replay,backfill" doc:"Only runs with this trigger."`
 	ExitCode string `query:"exit_code" pattern:"^-?[0-9]{1,9}$" doc:"Only runs whose last attempt ended with this code."`
 	From     bound  `query:"from" doc:"Only runs due at this time or later."`
@@ -82,7 +82,7 @@ func (s *server) runs() {
 	}, s.getRun)
 	route(s, operation{
 		id: "cancel-run", method: http.MethodPost, path: "/runs/{run}/cancel", tag: tag, role: access.Operator, status: http.StatusAccepted,
-		summary: "Cancel a run, also of a deleted job", errors: []int{http.StatusNotFound, http.StatusConflict},
+		summary: "Cancel a run, even if its job was deleted", errors: []int{http.StatusNotFound, http.StatusConflict},
 	}, func(ctx context.Context, who access.Principal, in *RunNamed) (*receiptOutput, error) {
 		d, err := s.History.RunDetail(ctx, in.Run)
 		if err != nil {
@@ -96,7 +96,7 @@ func (s *server) runs() {
 	route(s, operation{
 		id: "requeue-run", method: http.MethodPost, path: "/runs/{run}/requeue", tag: tag, role: access.Operator, status: http.StatusAccepted,
 		summary: "Repeat a run with the current definition of its job", errors: []int{http.StatusNotFound, http.StatusConflict},
-		about: "The new run has the same due time, also if the run was requeued or discarded before. A signed definition keeps its signature until that ends. " +
+		about: "The new run has the same due time, even if the run was requeued or discarded before. A signed definition keeps its signature until the signature expires. " +
 			"A replay keeps its definition. " + keepsEnv,
 	}, func(ctx context.Context, who access.Principal, in *replayInput) (*receiptOutput, error) {
 		d, err := s.ended(ctx, in.Run)
@@ -120,7 +120,7 @@ func (s *server) runs() {
 	route(s, operation{
 		id: "discard-run", method: http.MethodPost, path: "/runs/{run}/discard", tag: tag, role: access.Operator, status: http.StatusAccepted,
 		summary: "Discard a dead run", errors: []int{http.StatusNotFound, http.StatusConflict},
-		about: "Given the run of a due time that was lost by a need, it dismisses that due time and the lost ones before it.",
+		about: "If the run was skipped because of a dependency, this dismisses it and all earlier such runs.",
 	}, s.discardRun)
 }
 

@@ -21,7 +21,7 @@ type statesOutput struct{ Body admin.JobStates }
 type ledgerInput struct {
 	InStates
 	Job   string `query:"job" maxLength:"200" doc:"Only runs of this job."`
-	Host  string `query:"host" maxLength:"256" doc:"Only the runs on this host of jobs with each. * adds those on all hosts to the other runs."`
+	Host  string `query:"host" maxLength:"256" doc:"Only the runs on this host, for jobs that run on every worker (each: worker). * adds those on all hosts to the other runs."`
 	Since string `query:"since" format:"date-time" doc:"Only events at this time or later." required:"true"`
 	Limit int    `query:"limit" minimum:"0" maximum:"100000" default:"20" doc:"Maximum number, newest first; 0 means no limit."`
 }

@@ -57,7 +57,7 @@ func (s *server) statistics() {
 	})
 	route(s, operation{
 		id: "get-status", method: http.MethodGet, path: "/status", tag: tag, role: access.Viewer,
-		summary: "Get the overview's sentence, with the problems and jobs behind it",
+		summary: "Get a health summary, with problems and the jobs that need attention",
 	}, func(ctx context.Context, _ access.Principal, _ *nothing) (*statusOutput, error) {
 		status, err := s.Reader.Status(ctx)
 		return &statusOutput{status}, err

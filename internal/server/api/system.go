@@ -14,7 +14,7 @@ import (
 type nothing struct{}
 
 type membersInput struct {
-	All bool `query:"all" doc:"Include members that are gone."`
+	All bool `query:"all" doc:"Include schedulers and workers that are gone."`
 }
 
 type membersOutput struct{ Body member.Roster }

@@ -36,7 +36,7 @@ type TimerBody struct {
 type timerRequest struct {
 	Type run.TimerRequestType `json:"type" enum:"set,cancel"`
 	Key  string               `json:"key"`
-	ID   string               `json:"id,omitempty" doc:"The request has no effect if an earlier one for this key had the same."`
+	ID   string               `json:"id,omitempty" doc:"The request has no effect if an earlier one for this key had the same ID."`
 	TimerBody
 }
 
@@ -96,7 +96,7 @@ func (s *server) timers() {
 	missing, conflict := []int{http.StatusNotFound}, []int{http.StatusNotFound, http.StatusConflict}
 	route(s, operation{
 		id: "set-timer", method: http.MethodPut, path: one, tag: tag, role: access.Operator, timers: true, noHistory: true, errors: conflict,
-		summary: "Set or replace a timer", about: "The status is 409 if the job is full.",
+		summary: "Set or replace a timer", about: "The status is 409 if the job has too many pending timers.",
 	}, func(ctx context.Context, who access.Principal, in *setTimerInput) (*timerResultOutput, error) {
 		now := s.Now()
 		r, err := (&timerRequest{run.TimerSet, in.Timer, in.Key, in.Body}).resolve("body", now)
@@ -121,7 +121,7 @@ func (s *server) timers() {
 	}, s.changeTimers)
 	route(s, operation{
 		id: "get-timer", method: http.MethodGet, path: one, tag: tag, role: access.Viewer, timers: true, noHistory: true, errors: missing,
-		summary: "Get a timer with its story",
+		summary: "Get a timer with its recent changes",
 	}, func(ctx context.Context, who access.Principal, in *TimerNamed) (*timerOutput, error) {
 		list, err := s.readTimers(ctx, who, admin.TimerFilter{Job: in.Job, Key: in.Timer, Limit: 1})
 		if err != nil || len(list.Timers) == 0 {

@@ -17,9 +17,9 @@ func (s *server) workers() {
 	missing := []int{http.StatusNotFound}
 	route(s, operation{
 		id: "drain-worker", method: http.MethodPost, path: "/workers/{worker}/drain", tag: tag, role: access.Operator, status: http.StatusAccepted, noHistory: true,
-		summary: "Have a worker start no new runs", errors: missing,
-		about: "Its running commands go on. The worker stays drained through restarts. The token's scope must cover the worker's whole cluster. " +
-			"Nothing runs there once /members shows it with drained and without unlisted.",
+		summary: "Drain a worker, so that it does not start new runs", errors: missing,
+		about: "Its running commands continue. The worker stays drained through restarts. The token's scope must cover the worker's whole cluster. " +
+			"The worker is idle once its entry in /members has the field drained and no field unlisted.",
 	}, func(ctx context.Context, who access.Principal, in *workerInput) (*nothing, error) {
 		return nil, s.Writer(who).Drain(ctx, in.Worker)
 	})

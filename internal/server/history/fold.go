@@ -42,7 +42,7 @@ func (d *DB) setLastError(err error) {
 		d.lastError.Store(nil)
 		return
 	case isFull(err):
-		words = fmt.Sprintf("the disk of the history file %s is full; the history continues when there is space: free some, or lower --history-retention", d.o.Path)
+		words = fmt.Sprintf("the disk of the history file %s is full. The history continues when there is space. Free some, or lower --history-retention", d.o.Path)
 	default:
 		words = fmt.Sprintf("the history file %s cannot be written: %v", d.o.Path, err)
 	}

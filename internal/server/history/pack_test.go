@@ -60,7 +60,7 @@ func TestPackedStderrLine(t *testing.T) {
 	var got ledger.Run
 	require.NoError(t, p.unpack(body, &got))
 	require.Equal(t, want, got)
-	require.Equal(t, "it needed more memory than its limit, so the kernel killed it; no attempts were left; it wrote: Killed", rowOf(&got).Why)
+	require.Equal(t, "killed for exceeding the memory limit, no attempts left. Last output: Killed", rowOf(&got).Why)
 }
 
 // TestPackedParams checks the same for parameters, also of a run without attempts, and for

@@ -250,7 +250,7 @@ func TestEmailIsDelivered(t *testing.T) {
 			require.Equal(t, acceptedMail{"belfry@example.org", got[0].text, []string{"ops@example.org"}, !c.server.noTLS}, got[0])
 			header, body := readMail(t, got[0].text)
 			require.Equal(t, "[Belfry] reports/nightly: failing", header.Get("Subject"))
-			require.Contains(t, body, "exit code 2; no attempts were left\nhttps://example.org/cron/runs/"+string(failing("n").Run)+"\n\n    make: <b>")
+			require.Contains(t, body, "exit code 2, no attempts left\nhttps://example.org/cron/runs/"+string(failing("n").Run)+"\n\n    make: <b>")
 		})
 	}
 }

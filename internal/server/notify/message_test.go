@@ -44,14 +44,14 @@ func TestMessagesArePlainText(t *testing.T) {
 
 func TestPagerDutyShowsCause(t *testing.T) {
 	body := string(bodyFor(t, KindPagerDuty, run.Outcome{StderrLine: "disk full", Tail: "disk full\nstep 1 done\n"}))
-	require.Contains(t, body, `no attempts were left; it wrote: disk full"`)
+	require.Contains(t, body, `no attempts left. Last output: disk full"`)
 	require.Contains(t, body, `"output":"step 1 done\ndisk full"`)
 }
 
 // TestSlackCodeBlocks checks that fences have lines of their own, as Mattermost needs, and
 // that each block ends with the cause.
 func TestSlackCodeBlocks(t *testing.T) {
-	const head = "❗ *reports/nightly*: the run due at 2026-11-21 03:00:00 UTC was given up: its command ended with exit code 1; no attempts were left"
+	const head = "❗ *reports/nightly*: the run due at 2026-11-21 03:00:00 UTC failed: exit code 1, no attempts left"
 	block := func(text string) string { return head + "\n```\n" + text + "\n```" }
 	raced := run.Outcome{StderrLine: "disk full", Tail: "disk full\nstep 1 done\n"}
 	for name, c := range map[string]struct {

@@ -148,7 +148,7 @@ func TestWebhooksAreSigned(t *testing.T) {
 	require.Len(t, body.Notices, 1)
 	require.Equal(t, "n1", body.Notices[0].ID)
 	require.Equal(t, "failing", body.Notices[0].When)
-	require.Contains(t, body.Notices[0].Text, "was given up: its command ended with exit code 2")
+	require.Contains(t, body.Notices[0].Text, "failed: exit code 2")
 	require.Empty(t, body.Notices[0].To, "who else is told is nobody's business")
 }
 
@@ -164,7 +164,7 @@ func TestSlackGetsTextWithoutMarkup(t *testing.T) {
 		Text string `json:"text"`
 	}
 	require.NoError(t, json.Unmarshal(all[0].body, &body))
-	require.Contains(t, body.Text, "*reports/nightly*: the run due at 2026-11-21 03:00:00 UTC was given up")
+	require.Contains(t, body.Text, "*reports/nightly*: the run due at 2026-11-21 03:00:00 UTC failed")
 	require.NotContains(t, body.Text, "<")
 	require.Contains(t, body.Text, "&lt;!channel&gt; &amp; ")
 	n.Outcome.Tail = strings.Repeat("x", 2000) + "\n```last line"

@@ -133,10 +133,10 @@ func TestWhatCannotBeSavedIsNot(t *testing.T) {
 	l := newLive(t)
 	h := as(root(), l.site)
 	for text, want := range map[string]string{
-		"jobs: [":  "something in it is wrong",
-		"jobs: []": "something in it is wrong",
+		"jobs: [":  "the definition has errors",
+		"jobs: []": "the definition has errors",
 		"jobs:\n  - {name: other, schedule: \"@daily\", command: x, cluster: cluster-a}\n":            "A job keeps its name",
-		"jobs:\n  - {name: etl/partners, schedule: \"61 * * * *\", command: x, cluster: cluster-a}\n": "something in it is wrong",
+		"jobs:\n  - {name: etl/partners, schedule: \"61 * * * *\", command: x, cluster: cluster-a}\n": "the definition has errors",
 	} {
 		p := post(t, h, "/edit/etl/partners", url.Values{"text": {text}, "seen": {admin.AnyVersion}})
 		require.Equal(t, http.StatusUnprocessableEntity, p.status)

@@ -67,7 +67,7 @@ func jobActions() []action {
 		},
 		{
 			name: "resume", verb: "Resume", done: "Resumed", noun: "job", role: access.Operator,
-			note: "Runs that were skipped during the pause are not made up for.",
+			note: "Runs that were skipped during the pause are not caught up.",
 			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
 				return w.Resume(ctx, t.job)
 			},
@@ -81,17 +81,17 @@ func jobActions() []action {
 		},
 		{
 			name: "cancel-backlog", verb: "Cancel the waiting runs of", done: "Cancelled the backlog of", noun: "job", role: access.Operator, danger: true, asks: true,
-			note: "This includes requested runs and retries. Running commands, backfills and later due times go on.",
+			note: "This includes requested runs and retries. Running commands, backfills and later runs are not affected.",
 			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
 				return w.CancelBacklog(ctx, t.job)
 			},
 		},
 		{
-			name: "dismiss", verb: "Dismiss the lost due times of", done: "Dismissing the lost due times of", noun: "job", role: access.Operator, danger: true, asks: true,
-			note: "These due times will not run, and the job no longer counts as blocked because of them.",
+			name: "dismiss", verb: "Dismiss the skipped runs of", done: "Dismissing the skipped runs of", noun: "job", role: access.Operator, danger: true, asks: true,
+			note: "These runs were skipped because of a dependency. They will not be repeated, and the job no longer counts as blocked because of them.",
 			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
 				if t.lost.ID == "" {
-					return admin.Receipt{}, errors.New("no due time is lost")
+					return admin.Receipt{}, errors.New("no run was skipped because of a dependency")
 				}
 				return w.Discard(ctx, t.lost)
 			},
@@ -136,7 +136,7 @@ func runActions() []action {
 		},
 		{
 			name: rerunDownstream, verb: "Run again", done: "Running again, with the jobs downstream:", noun: "run", role: access.Operator,
-			note: "Each due time runs again, and so does that of every job downstream.",
+			note: "Each run is repeated for the same due time, followed by all downstream jobs.",
 			do: func(ctx context.Context, w admin.Writer, t target, key string) (admin.Receipt, error) {
 				o := admin.BackfillOptions{From: t.find.Due, To: t.find.Due, Key: key, NeedsOptions: admin.NeedsOptions{Downstream: true}}
 				sent, err := w.Backfill(ctx, t.job, o)

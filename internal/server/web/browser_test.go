@@ -347,7 +347,7 @@ func TestAnEditThatIsTooLate(t *testing.T) {
 	p.click("form.card button.primary")
 	p.waitFor("#conflict")
 	p.forgive("409")
-	require.Contains(t, value[string](p, `document.querySelector("#conflict").innerText`), "Somebody else changed this job meanwhile")
+	require.Contains(t, value[string](p, `document.querySelector("#conflict").innerText`), "This job was changed while you were editing it")
 	require.Contains(t, value[string](p, `document.querySelector("#text").value`), "15 4 * * mon-fri", "what was typed is not lost")
 	p.click("form.card button.primary")
 	p.until(`document.querySelector("#toast")?.innerText.includes("Saved etl/partners.")`)

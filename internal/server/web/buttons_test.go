@@ -29,17 +29,17 @@ func TestAdviceGetsButtons(t *testing.T) {
 		return all
 	}
 	for text, want := range map[string][]string{
-		`"belfry dead requeue 0123abcd" runs a again`:            {"/act?action=requeue-dead&run=0123abcd"},
-		`"belfry dead requeue 0123abcd --again" runs a again`:    {"/act?action=requeue&run=0123abcd"},
-		`"belfry mark-succeeded 0123abcd --output rows=VALUE" `:  {"/ask/mark/0123abcd"},
-		`"belfry cancel 0123abcd" gives up the run that waits`:   {"/act?action=cancel&run=0123abcd"},
-		`"belfry dismiss etl/load" gives up its lost due times`:  {"/act?action=dismiss&job=etl%2Fload"},
-		"belfry pause a, belfry cancel --job a, or add a worker": {"/act?action=pause&job=a", "/runs?job=a&state=unfinished"},
-		"if it is gone for good: belfry host remove web1":        {"/hosts/remove?host=web1"},
-		"belfry host remove 'a;b'":                               {"/hosts"},
-		"belfry host remove NAME":                                {"/hosts"},
-		"belfry worker --cluster web":                            nil,
-		"belfry run a --host web1":                               nil,
+		`"belfry dead requeue 0123abcd" runs a again`:                               {"/act?action=requeue-dead&run=0123abcd"},
+		`"belfry dead requeue 0123abcd --again" runs a again`:                       {"/act?action=requeue&run=0123abcd"},
+		`"belfry mark-succeeded 0123abcd --output rows=VALUE" `:                     {"/ask/mark/0123abcd"},
+		`"belfry cancel 0123abcd" cancels the waiting run`:                          {"/act?action=cancel&run=0123abcd"},
+		`"belfry dismiss etl/load" dismisses the skipped runs without running them`: {"/act?action=dismiss&job=etl%2Fload"},
+		"belfry pause a, belfry cancel --job a, or add a worker":                    {"/act?action=pause&job=a", "/runs?job=a&state=unfinished"},
+		"if it is gone for good: belfry host remove web1":                           {"/hosts/remove?host=web1"},
+		"belfry host remove 'a;b'":                                                  {"/hosts"},
+		"belfry host remove NAME":                                                   {"/hosts"},
+		"belfry worker --cluster web":                                               nil,
+		"belfry run a --host web1":                                                  nil,
 	} {
 		require.Equal(t, want, buttons(root(), text), text)
 	}

@@ -233,9 +233,9 @@ func (s *Site) save(w http.ResponseWriter, r *http.Request) {
 	set, problems := clusters.parse(b.Text)
 	switch {
 	case len(problems) > 0 || len(set.Jobs) != 1:
-		b.Problem = "It is not saved: something in it is wrong."
+		b.Problem = "The job was not saved: the definition has errors."
 	case name != "" && set.Jobs[0].Name != name:
-		b.Problem = "It is not saved: " + renamedText(set.Jobs[0].Name)
+		b.Problem = "The job was not saved: " + renamedText(set.Jobs[0].Name)
 	default:
 		j := set.Jobs[0]
 		j.Source = ""
@@ -264,16 +264,16 @@ func (s *Site) put(w http.ResponseWriter, r *http.Request, rd reader, b *editBod
 		http.Redirect(w, r, jobPath(j.Name), http.StatusSeeOther)
 		return
 	case errors.As(err, &version) && b.Name == "":
-		status, b.Problem = http.StatusConflict, "It is not saved: "+takenText(j.Name)
+		status, b.Problem = http.StatusConflict, "The job was not saved: "+takenText(j.Name)
 		b.Preview.refuseName(takenText(j.Name))
 	case errors.As(err, &version):
 		status = http.StatusConflict
 		b.Conflict = s.conflictOf(r.Context(), rd, j.Name, version)
 		b.Seen = version.Current
 	case errors.As(err, &invalid):
-		b.Problem = "It is not saved: " + strings.ReplaceAll(invalid.Problems.Error(), "\n", "; ")
+		b.Problem = "The job was not saved: " + strings.ReplaceAll(invalid.Problems.Error(), "\n", "; ")
 	default:
-		status, b.Problem = statusOf(err), "It is not saved: "+err.Error()
+		status, b.Problem = statusOf(err), "The job was not saved: "+err.Error()
 		s.log.Warn("a job could not be saved", "job", j.Name, "error", err)
 	}
 	s.show(w, r, rd, status, b.frame())

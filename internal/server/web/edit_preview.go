@@ -153,7 +153,7 @@ func (s *Site) targetNames() (names []string) {
 // because the settings may get them later.
 func (s *Site) unknownTargets(set *jobfile.Set, j *job.Job) (found []finding) {
 	names := s.targetNames()
-	hint := "it has none; the Notices page says where to define them"
+	hint := "no targets are defined; the Notices page says where to define them"
 	if len(names) > 0 {
 		hint = "it has " + strings.Join(names, ", ")
 	}

@@ -156,7 +156,7 @@ func TestEditorKeepsFieldsOfLaterReleases(t *testing.T) {
 	require.Equal(t, j.Unknown, l.current(t, "preview").Unknown)
 
 	require.NoError(t, l.steer.As(root()).DeleteJob(t.Context(), "preview", admin.AnyVersion))
-	require.Contains(t, words(submit(t, h, page, strings.Clone).one("#conflict")), "Somebody deleted this job")
+	require.Contains(t, words(submit(t, h, page, strings.Clone).one("#conflict")), "This job was deleted while")
 }
 
 func TestCopyIsANewJob(t *testing.T) {

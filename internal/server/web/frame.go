@@ -113,8 +113,8 @@ func (s *Site) show(w http.ResponseWriter, r *http.Request, rd reader, status in
 	}
 	var b bytes.Buffer
 	if err := s.pages[f.Page].ExecuteTemplate(&b, "frame", &v); err != nil {
-		s.log.Error("a page could not be made", "page", f.Page, "error", err)
-		http.Error(w, "This page could not be made: "+err.Error(), http.StatusInternalServerError)
+		s.log.Error("a page could not be rendered", "page", f.Page, "error", err)
+		http.Error(w, "This page could not be rendered: "+err.Error(), http.StatusInternalServerError)
 		return
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")

@@ -31,21 +31,21 @@ func holdActions() []action {
 		},
 		{
 			name: "mute", verb: "Mute", done: "Muted", noun: "job", role: access.Operator, asks: true,
-			note: "A muted job keeps running, but its notices are not sent. If it is still failing when the mute ends, its targets are told.",
+			note: "A muted job keeps running, but its notices are not sent. If it is still failing when the mute ends, a notice is sent.",
 			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
 				return w.Mute(ctx, t.job, t.until)
 			},
 		},
 		{
 			name: "unmute", verb: "Unmute", done: "Unmuted", noun: "job", role: access.Operator,
-			note: "If the job is still failing, its targets are told.",
+			note: "If the job is still failing, a notice is sent.",
 			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
 				return w.Unmute(ctx, t.job)
 			},
 		},
 		{
 			name: "drain", verb: "Drain", done: "Draining", noun: "worker", role: access.Operator, asks: true,
-			note: "The worker starts no new runs, and its running commands finish. It stays drained through restarts, until you undrain it.",
+			note: "The worker stops starting new runs, and lets running commands finish. It stays drained through restarts, until you undrain it.",
 			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
 				return admin.Receipt{}, w.Drain(ctx, t.worker)
 			},
@@ -96,7 +96,7 @@ func (s *Site) holdNotes(name string, h jobstate.Holds, rd reader) (notes []advi
 // drainNotes says that workers are drained.
 func (s *Site) drainNotes(drains []member.Drain, rd reader, next string) (notes []advice) {
 	for _, d := range drains {
-		text := "Worker " + d.Worker + " is drained, and starts no new runs."
+		text := "Worker " + d.Worker + " is drained, and does not start new runs."
 		notes = append(notes, advice{text, s.actionButton(rd, "Undrain", "undrain", "worker", d.Worker, next)})
 	}
 	return notes

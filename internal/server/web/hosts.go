@@ -71,7 +71,7 @@ func (s *Site) addHosts(d *history.RunDetail, rd reader, b *runBody) {
 	}
 	b.Worker, b.Why = admin.HostsText(d.Row.Hosts), cmp.Or(b.Why, run.Words(d.Run.Reason))
 	if b.Again && d.Run.Ended() && d.Run.Reason != "" && (b.Rerun == nil || b.Rerun.Action != rerunDownstream) {
-		b.Rerun = &rerun{d.Run.ID, "requeue", "Run on the hosts that are left", "Runs the same due time on the hosts that failed, or else on those that missed it."}
+		b.Rerun = &rerun{d.Run.ID, "requeue", "Run on the remaining hosts", "Runs the same due time on the hosts that failed, or else on those that missed it."}
 	}
 }
 

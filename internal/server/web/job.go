@@ -292,13 +292,13 @@ func dueNote(u plan.Upcoming) string {
 		if change.Forward() {
 			word = "forward"
 		}
-		notes = append(notes, fmt.Sprintf("before it the clock goes %s, from %s to %s", word, change.Before().Format("15:04"), change.After().Format("15:04")))
+		notes = append(notes, fmt.Sprintf("before this run, the clocks go %s, from %s to %s", word, change.Before().Format("15:04"), change.After().Format("15:04")))
 	}
 	if !u.MovedFrom.IsZero() {
-		notes = append(notes, u.MovedFrom.Format("15:04")+" is skipped by the clock: due at the end of the gap")
+		notes = append(notes, u.MovedFrom.Format("15:04")+" is skipped by daylight saving time, so the job runs right after the change")
 	}
 	if !u.Lost.IsZero() {
-		notes = append(notes, u.Lost.Format("15:04")+" is skipped by the clock")
+		notes = append(notes, u.Lost.Format("15:04")+" is skipped by daylight saving time")
 	}
 	switch {
 	case u.Repeat == 0:

@@ -71,7 +71,7 @@ func jobQueryOf(v url.Values) jobQuery {
 func (q jobQuery) filter() (history.JobSearch, error) {
 	f := history.JobSearch{Text: strings.TrimSpace(q.Text), Folder: q.Folder, Cluster: q.Cluster, Health: history.Health(q.Health), After: q.After, Limit: pageRows}
 	if f.Health != "" && !slices.Contains(healths(), f.Health) {
-		return f, &badRequestError{fmt.Sprintf("There is no health %q: there are failing, blocked, late, not_in_time, running, paused, aside and ok.", q.Health)}
+		return f, &badRequestError{fmt.Sprintf("There is no health filter %q. Use failing, blocked, late, not_in_time, running, paused, aside or ok.", q.Health)}
 	}
 	labels, err := labelsOf(q.Label)
 	f.Labels = labels
@@ -121,7 +121,7 @@ func (s *Site) jobs(ctx context.Context, r *http.Request, rd reader) (frame, err
 			return frame{}, err
 		}
 	case arranged:
-		b.List.Cut = fmt.Sprintf("This list is in the order of names. To sort it or see its folders, filter it to at most %s.", counted(maxSortedJobs, "job"))
+		b.List.Cut = fmt.Sprintf("This list is sorted by name. To change the order or see its folders, filter it to at most %s.", counted(maxSortedJobs, "job"))
 		b.List.order = b.List.standard
 		fallthrough
 	default:

@@ -116,7 +116,7 @@ func (s *Site) addHost(w http.ResponseWriter, r *http.Request) {
 	}
 	o, err := newHostOf(r.PostForm, rd.clock)
 	if hosts.Registry.Listener == nil {
-		err = &badRequestError{"Hosts can only be added here if Belfry runs as up with --hosts-listen."}
+		err = &badRequestError{"Hosts can only be added here if belfry up was started with --hosts-listen."}
 	}
 	if earlier, taken := hosts.Registry.Hosts[o.File.Name]; taken && err == nil {
 		if q := replaceQuestion(&o.File); !q.confirmed(r) {

@@ -77,7 +77,7 @@ func TestCalendarListsEveryDueJob(t *testing.T) {
 	require.ElementsMatch(t, names, allRows(t, h, hour))
 	p := get(t, h, hour)
 	require.Contains(t, words(p.one("[aria-labelledby=h-agenda]")), fmt.Sprintf("%d jobs due %d runs", len(names), runs))
-	require.Contains(t, words(p.one("[aria-labelledby=h-agenda]")), "skipped: it is within blackout sundays")
+	require.Contains(t, words(p.one("[aria-labelledby=h-agenda]")), "skipped: the run was due during blackout sundays")
 	require.Equal(t, "Sunday 29 November 2026, 02:00–03:00 UTC", words(p.one("h1")))
 
 	names, _ = due(sunday, 24*time.Hour)
@@ -190,7 +190,7 @@ func TestFiltersOfferValues(t *testing.T) {
 	require.Equal(t, "all cluster-a cluster-b gone", words(get(t, h, "/jobs?cluster=gone").one("select[name=cluster]")))
 	require.Equal(t, "6 jobs", attr(get(t, h, "/jobs").one("option[value=team=web]"), "label"))
 	require.Contains(t, words(get(t, h, "/runs").one("select[name=worker]")), "worker-a1 worker-a2 worker-b1")
-	require.Equal(t, "no attempts were left", words(get(t, h, "/dead").one("option[value=attempts_used]")))
+	require.Equal(t, "no attempts left", words(get(t, h, "/dead").one("option[value=attempts_used]")))
 	require.Len(t, get(t, h, "/audit").all("option[value=bob@example.org]"), 1)
 	require.Equal(t, "All 21 matching jobs page", texts(get(t, h, "/find").all("li"))[12])
 

@@ -90,7 +90,7 @@ func (s *Site) members(ctx context.Context, _ *http.Request, rd reader) (frame, 
 		b.Warnings = append(b.Warnings, fmt.Sprintf("Runs of %s are waiting: %s (reported by %s).", c.Cluster, run.Words(c.Reason), c.By))
 	}
 	if len(all.Zones) > 1 {
-		b.Warnings = append(b.Warnings, "Members read time zone data of different releases ("+strings.Join(all.Zones, ", ")+"): jobs may be due at other times after a take-over. Bring all to one release.")
+		b.Warnings = append(b.Warnings, "Schedulers and workers use different time zone data ("+strings.Join(all.Zones, ", ")+"). Jobs may run at different times after a failover. Upgrade all of them to the same release.")
 	}
 	return frame{Page: "members", Title: "Workers and schedulers", Nav: "/members", Live: "kind=member", Body: b}, nil
 }

@@ -134,7 +134,7 @@ func (s *Site) needSteps(ctx context.Context, r *ledger.Run, c clock) ([]step, e
 	began, ended := cmp.Or(r.EndedAt, r.Due), cmp.Or(r.EnqueuedAt, r.EndedAt, c.now)
 	if i := slices.IndexFunc(r.Notes, beginsWait); i >= 0 {
 		began = r.Notes[i].At
-		all = append(all, step{At: c.moment(began), Tone: wait, Word: "waits for its needs"})
+		all = append(all, step{At: c.moment(began), Tone: wait, Word: "waits for dependencies"})
 	}
 	for _, need := range r.Needs {
 		one, at := step{Tone: verdictTone(need.Verdict), Word: "needs " + cmp.Or(need.Job, "a job that is missing or hidden"), Note: needNews(&need, c)}, began
@@ -176,7 +176,7 @@ func needNews(s *run.NeedStatus, c clock) string {
 	result := map[run.Result]string{
 		run.ResultPending: "has no result", run.ResultSkipped: "was skipped", run.ResultNotDue: "is excluded",
 		run.ResultExpired: "succeeded, and its outputs are no longer kept", run.ResultUnknown: "has no recorded result",
-		run.ResultNone: "has no due time that early", run.ResultNoJob: "does not exist", run.ResultRefused: "has its maximum of dependants",
+		run.ResultNone: "has no due time that early", run.ResultNoJob: "does not exist", run.ResultRefused: "has too many dependants",
 	}[s.Result]
 	return verdict + ": " + subject + " " + cmp.Or(result, string(s.Result))
 }

@@ -143,7 +143,7 @@ func whenMark(w job.When) mark {
 func (s *Site) testTarget(w http.ResponseWriter, r *http.Request) {
 	name := r.PostFormValue("target")
 	if s.o.Notices == nil {
-		s.refuse(w, r, &missingError{"This server delivers no notices: it was started without --notices."})
+		s.refuse(w, r, &missingError{"This server does not deliver notices, because it was started without --notices."})
 		return
 	}
 	f := flash{good, "Sent a test to " + name + "."}

@@ -164,11 +164,11 @@ func failingWhy(j *history.JobRow) string {
 	n := j.FailuresInRow
 	switch {
 	case n >= stripRuns:
-		return fmt.Sprintf("its last %d runs failed", n)
+		return fmt.Sprintf("the last %d runs failed", n)
 	case n > 1:
 		return fmt.Sprintf("%d failures in a row", n)
 	}
-	return "its last run failed"
+	return "the last run failed"
 }
 
 // runLine is a run in a short list.

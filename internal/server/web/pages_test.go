@@ -80,10 +80,10 @@ func TestOverview(t *testing.T) {
 	require.Equal(t, http.StatusOK, p.status)
 	health := words(p.one(".health"))
 	require.Contains(t, health, "failing")
-	require.Contains(t, health, "1 is late")
+	require.Contains(t, health, "1 job is late")
 	require.Contains(t, words(p.one("[aria-labelledby=h-fail]")), "etl/partners 4 failures in a row; last success")
 	require.Contains(t, words(p.one("[aria-labelledby=h-fail]")), "connection refused", "the end of what the last run wrote")
-	require.Contains(t, words(p.one("[aria-labelledby=h-late]")), "ml/train waiting for a worker of cluster-b to take it")
+	require.Contains(t, words(p.one("[aria-labelledby=h-late]")), "ml/train waiting for a worker of cluster-b to pick it up")
 	require.Contains(t, words(p.one("[aria-labelledby=h-unmet]")), "billing/invoices will not be done by")
 	require.Contains(t, words(get(t, as(root(), w.site(Options{})), "/jobs/billing/invoices").one(".note")), "This job will not be done by")
 	require.Contains(t, words(p.one("[aria-labelledby=h-running]")), "billing/invoices on worker-b1")
@@ -112,7 +112,7 @@ func TestJobs(t *testing.T) {
 	require.Contains(t, words(get(t, h, "/jobs?text=zzz").one(".empty")), "No job matches")
 	wrong := get(t, h, "/jobs?health=ill")
 	require.Equal(t, http.StatusBadRequest, wrong.status)
-	require.Contains(t, wrong.text, "there are failing, blocked, late, not_in_time, running")
+	require.Contains(t, wrong.text, "Use failing, blocked, late, not_in_time, running")
 }
 
 func TestEmptyPagesSayWhatToDo(t *testing.T) {
@@ -133,7 +133,7 @@ func TestJob(t *testing.T) {
 	h := as(root(), w.site(Options{}))
 	p := get(t, h, "/jobs/crm/sync")
 	list := words(p.one("[aria-labelledby=h-runs]"))
-	require.Contains(t, list, "skipped ×3 no scheduler or no worker was available at that time")
+	require.Contains(t, list, "skipped ×3 a scheduler or worker was unavailable at that time")
 	require.Contains(t, list, "succeeded")
 	require.Contains(t, words(p.one("[aria-labelledby=h-up]")), "12:05 13:05 CET in 2 min 13:05 14:05 CET in 1 h 2 min", "the reader's clock, and the job's")
 	require.Contains(t, words(p.one("[aria-labelledby=h-def]")), `schedule: "5 * * * *"`)
@@ -168,7 +168,7 @@ func TestRun(t *testing.T) {
 	p := get(t, h, "/runs/"+id[:13])
 	require.Equal(t, http.StatusOK, p.status)
 	require.Equal(t, run.ID(id).TraceID("staging").String(), words(p.one("#trace")))
-	require.Contains(t, words(p.one(".note")), "exit code 7; no attempts were left")
+	require.Contains(t, words(p.one(".note")), "exit code 7, no attempts left")
 	way := words(p.one(".steps"))
 	for _, step := range []string{"due", "scheduled", "assigned", "to worker-a1", "started", "attempt 1", "attempt 2, to start 41 s after the due time", "command ended", "failed"} {
 		require.Contains(t, way, step)

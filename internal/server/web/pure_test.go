@@ -292,6 +292,6 @@ func TestDeadRowShowsCause(t *testing.T) {
 	l.Run, l.Reason = &run.Run{ID: "a"}, run.ReasonAttemptsUsed
 	l.Outcome = &run.Outcome{State: run.StateFailed, ExitCode: 1, StderrLine: "disk full", Tail: "disk full\nstep 1 done\n"}
 	row := deadRowOf(&l, clock{zone: time.UTC})
-	require.Equal(t, "its command ended with exit code 1", row.Why)
+	require.Equal(t, "exit code 1", row.Why)
 	require.Equal(t, "disk full", row.Cause)
 }

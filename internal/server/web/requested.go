@@ -46,7 +46,7 @@ func (s *Site) requestedRun(ctx context.Context, r *http.Request, missing error)
 	}
 	b := runBody{ID: run.ID(r.PathValue("id")), Job: name, Mark: mark{wait, "starting"}, Requested: true, Wait: "The run was requested and starts in a moment."}
 	if !slices.ContainsFunc(roster.Members, func(m member.Listed) bool { return m.Role == member.RoleScheduler && m.Status == member.StatusLive }) {
-		b.Wait = "Waiting for a scheduler: none is live."
+		b.Wait = "Waiting for a scheduler: none is running."
 	}
 	return frame{Page: "run", Title: name, Nav: "/runs", Body: b}, nil
 }

@@ -36,7 +36,7 @@ func TestRunPageSaysWhatItWaitsFor(t *testing.T) {
 	p := get(t, h, overdue)
 	require.Equal(t, "team/late Wed 25 Nov 2026 12:00:00 UTC", words(p.one("h1")))
 	require.Equal(t, "waiting", words(p.one(".state")))
-	require.Equal(t, "Waiting for a slot: all 8 of worker-c1 are busy with hog. Show workers", words(p.one("#wait")))
+	require.Equal(t, "Waiting for a slot: all 8 on worker-c1 are busy with hog. Show workers", words(p.one("#wait")))
 	require.NotRegexp(t, "staged|claimed|Run again", words(p.one(".run-page")))
 	p = get(t, h, coming)
 	require.Equal(t, "scheduled", words(p.one(".state")))

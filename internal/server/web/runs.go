@@ -279,7 +279,7 @@ func (s *Site) addRunFilters(ctx context.Context, b *runsBody) error {
 		workers = append(workers, b.Rows[i].Worker)
 	}
 	b.Clusters, b.Labels = ahead.clusterPicker(b.Filter.Cluster), ahead.labelPicker(b.Filter.Label)
-	b.Hosts = pickerOf("Host of a job with each", "host", b.Filter.Host, slices.Clone(workers))
+	b.Hosts = pickerOf("Host (for jobs that run on every worker)", "host", b.Filter.Host, slices.Clone(workers))
 	b.Workers = pickerOf("Worker", "worker", b.Filter.Worker, workers)
 	b.States = b.List.choices("state", option{"", "all"}, option{"unstarted", "not started"}, option{Value: "running"},
 		option{Value: "failed"}, option{Value: "succeeded"}, option{Value: "skipped"}, option{Value: "cancelled"})

@@ -91,7 +91,7 @@ func TestEverydayTasksInABrowser(t *testing.T) {
 	}, `[aria-labelledby=h-fail] li:has(a[href="/jobs/etl/partners"]) .words a`)
 
 	task("why has it not started", func(t *testing.T, p *tab) {
-		require.Contains(t, p.text("#wait"), "for a slot: all 8 of worker-b1 are busy with billing/invoices")
+		require.Contains(t, p.text("#wait"), "for a slot: all 8 on worker-b1 are busy with billing/invoices")
 	}, `[aria-labelledby=h-late] li:has(a[href="/jobs/ml/train"]) .words a`, `[data-page=runs] td.name a`)
 
 	task("what runs at 02:00", func(t *testing.T, p *tab) {

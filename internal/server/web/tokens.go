@@ -91,7 +91,7 @@ func tokenOf(form url.Values, now time.Time) (t access.Token, err error) {
 	t.Scope = access.Scope{Clusters: namesOf(form.Get("clusters")), Timers: namesOf(form.Get("timers"))}
 	if len(t.Scope.Clusters) == 0 && strings.TrimSpace(form.Get("clusters")) != "" {
 		// A lone comma would otherwise give a token for all clusters.
-		return t, &badRequestError{"Clusters has no name. Write web, db or leave it empty."}
+		return t, &badRequestError{"Enter cluster names separated by commas, or leave the field empty."}
 	}
 	if t.Scope.Labels, err = labelsOf(form.Get("labels")); err != nil {
 		return t, err

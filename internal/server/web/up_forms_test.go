@@ -192,5 +192,5 @@ func TestOnlyAdminsManageTokensAndHosts(t *testing.T) {
 	}
 	onKafka := post(t, as(root(), l.site), "/hosts", form)
 	require.Equal(t, http.StatusUnprocessableEntity, onKafka.status)
-	require.Contains(t, words(onKafka.one("#no-form")), "On a Kafka, use belfry host add")
+	require.Contains(t, words(onKafka.one("#no-form")), "With an external Kafka, use belfry host add")
 }

@@ -30,7 +30,7 @@ func TestReleaseRefusesNewFields(t *testing.T) {
 	})
 	_, err := c.site(current()).Run(t.Context(), "apply", "-f", file)
 	require.ErrorContains(t, err, "exit status 2")
-	require.ErrorContains(t, err, "job params has fields that older members cannot read")
+	require.ErrorContains(t, err, "job params has fields that older schedulers or workers cannot read")
 	viaServer := c.site(current())
 	viaServer.Env = append(viaServer.Env, "BELFRY_TOKEN="+token)
 	_, err = viaServer.Run(t.Context(), "apply", "-f", file, "--server", "http://"+c.http)

@@ -40,7 +40,7 @@ jobs:
   - {name: big, schedule: "* * * * * *", seconds: true, command: [cat], stdin: %q}
 `
 		w.apply(fmt.Sprintf(big, base64.StdEncoding.EncodeToString(noise)))
-		const words = "its record is larger than Kafka accepts"
+		const words = "the run exceeds Kafka's maximum message size"
 		w.await("the job to be shown as set aside", func() bool { return strings.Contains(w.belfry("jobs"), "set aside") })
 		var jobs []struct {
 			Aside string `json:"set_aside"`
@@ -109,7 +109,7 @@ jobs:
 		require.NoError(t, json.Unmarshal([]byte(w.belfry("members", "--output", "json")), &answer))
 		return len(answer.Closed) > 0
 	})
-	require.Equal(t, []closed{{"cluster-a", "s1", "not_authorized", "Belfry may not write to the topics of its cluster"}}, answer.Closed)
+	require.Equal(t, []closed{{"cluster-a", "s1", "not_authorized", "Belfry is not authorized to write to the cluster's Kafka topics"}}, answer.Closed)
 	w.await("the runs to be explained", func() bool { return strings.Contains(w.belfry("explain", "tick"), answer.Closed[0].Why) })
 }
 

@@ -77,9 +77,9 @@ func TestForgedRunsAreNotExecuted(t *testing.T) {
 		require.NoFileExists(t, bad)
 
 		// An edit without a signature, and variables for one run, are refused too.
-		require.Contains(t, w.fails("run", "good", "--follow", "--env", "A=b"), "its worker refused it: the job's signature is for another definition")
+		require.Contains(t, w.fails("run", "good", "--follow", "--env", "A=b"), "refused by the worker: the job's signature is for another definition")
 		w.apply(fmt.Sprintf("clusters: [%s]\njobs:\n  - {name: good, command: [touch, %q]}\n", guarded, bad))
-		require.Contains(t, w.fails("run", "good", "--follow"), "its worker refused it: the job is not signed")
+		require.Contains(t, w.fails("run", "good", "--follow"), "refused by the worker: the job is not signed")
 		require.NoFileExists(t, bad)
 	})
 }

@@ -67,7 +67,7 @@ func TestBesideCron(t *testing.T) {
 	t.Log("cutting the host off")
 	require.NoError(t, w.machines[withBelfry].Cut(t.Context()))
 	mended := time.Now().Add(2 * time.Minute)
-	w.await("belfry status", "host web1 is silent")
+	w.await("belfry status", "host web1 is not responding")
 	w.write("cut", "")
 	site.Until(t, mended)
 	require.NoError(t, w.machines[withBelfry].Join(t.Context()))

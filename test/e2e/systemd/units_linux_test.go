@@ -21,7 +21,7 @@ const (
 	// patience limits each wait, on the guest's clock.
 	patience = 30 * time.Second
 	// outOfMemory is how the command line words the reason oom.
-	outOfMemory = "more memory than its limit"
+	outOfMemory = "exceeding the memory limit"
 )
 
 // The job kept waits for a command on the pipe /tmp/orders.
@@ -122,7 +122,7 @@ func upgrade(t *testing.T) {
 func limits(t *testing.T) {
 	require.Contains(t, start(t, "greedy")(), outOfMemory)
 	require.Contains(t, start(t, "forks")(), "Cannot fork")
-	require.Contains(t, start(t, "writes")(), "larger file than its disk limit")
+	require.Contains(t, start(t, "writes")(), "larger than the disk limit")
 	require.Contains(t, start(t, "host")(), "succeeded")
 	// With any entry, systemd denies all other devices.
 	require.Empty(t, property(t, worker, "DeviceAllow"))

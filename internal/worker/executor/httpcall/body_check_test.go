@@ -45,7 +45,7 @@ func TestStatusDecidesBeforeTheBody(t *testing.T) {
 	a := get(serve(t, answers(404, "error")).URL)
 	a.HTTP.ForbidBody = "error"
 	r := do(t.Context(), local(t), a)
-	require.Equal(t, "it ended with HTTP 404", run.Ending(&r.Outcome))
+	require.Equal(t, "HTTP 404", run.Ending(&r.Outcome))
 	require.True(t, r.Permanent)
 }
 
