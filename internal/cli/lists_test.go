@@ -123,7 +123,7 @@ func TestListFilters(t *testing.T) {
 		"runs --text refused":                       {rows: "3c4d5e6f"},
 		"runs --cluster cluster-b":                  {says: "no matching runs in the last 72h"},
 		"runs --from " + at(2) + " --to " + at(4):   {rows: "3c4d5e6f 2b3c4d5e"},
-		"runs --since " + at(4):                     {rows: "4d5e6f70", says: "only the last counts"},
+		"runs --since " + at(4):                     {rows: "4d5e6f70", says: "only the last value is used"},
 	} {
 		args := strings.Fields(line)
 		if args[0] == "runs" {

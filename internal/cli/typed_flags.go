@@ -39,9 +39,9 @@ func checkTypedFlags(s *cmdutil.Session, parsed *kong.Context) error {
 		case f.Name == "brokers" && usesServer(parsed):
 			s.Log.Warn("--brokers is ignored, because a server is set", "do", "add --server= to use these brokers")
 		case n > 1 && !f.IsCumulative():
-			s.Log.Warn("a flag that takes one value is repeated, and only the last counts", "flag", "--"+f.Name)
+			s.Log.Warn("a flag that takes one value is repeated, and only the last value is used", "flag", "--"+f.Name)
 		case f.IsMap() && n > f.Target.Len():
-			s.Log.Warn("a name is given twice, and only its last value counts", "flag", "--"+f.Name)
+			s.Log.Warn("a name is given twice, and only its last value is used", "flag", "--"+f.Name)
 		}
 	}
 	return nil

@@ -83,7 +83,7 @@ func TestAWorkersOlderProcessIsTold(t *testing.T) {
 			}))
 		}
 		require.Equal(t, topic.ControlPartition(elsewhere, topic.ControlPartitions), p)
-		require.NoError(t, testutil.GatherAndCompare(w.metrics, strings.NewReader(`# HELP belfry_scheduler_replaced_total Workers whose name another process took before they had left. Two schedulers count each.
+		require.NoError(t, testutil.GatherAndCompare(w.metrics, strings.NewReader(`# HELP belfry_scheduler_replaced_total Workers replaced by another process of the same name before they shut down. Each is counted by two schedulers.
 # TYPE belfry_scheduler_replaced_total counter
 belfry_scheduler_replaced_total 2
 `), "belfry_scheduler_replaced_total"))

@@ -113,24 +113,24 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		clusters: clusters{seen: map[string]bool{}},
 
 		heartbeats:     k.Counter(metric.Traffic, "belfry_scheduler_beats_total", "Heartbeats acknowledged."),
-		heartbeatsLate: k.Counter(metric.Errors, "belfry_scheduler_beats_late_total", "Heartbeats that a lane got late or not at all, because it had not acknowledged the previous one."),
+		heartbeatsLate: k.Counter(metric.Errors, "belfry_scheduler_beats_late_total", "Heartbeats that were delayed or dropped on a heartbeat partition (lane) because Kafka had not acknowledged the previous one."),
 		laneAge: k.Gauges(metric.Saturation, "belfry_scheduler_lane_seconds",
-			"Age of the latest own heartbeat that the scheduler has read in a lane of members. While a lane is stalled, no worker is declared lost.",
+			"Age of the scheduler's latest heartbeat as read back from a heartbeat partition (lane). While a lane is stalled, no worker is declared lost.",
 			metric.AtMost("lane", member.LanesMost)),
 		shards:     k.Gauge(metric.Traffic, "belfry_scheduler_shards", "Shards owned and loaded."),
 		jobs:       k.Gauge(metric.Traffic, "belfry_scheduler_jobs", "Jobs in the owned shards."),
 		unfinished: k.Gauge(metric.Saturation, "belfry_scheduler_unfinished_runs", "Unfinished runs in the owned shards."),
 		lag: k.Gauges(metric.Saturation, "belfry_scheduler_events_lag_records",
-			"Records of the events topic between the shard and its end.", metric.AtMost("shard", maxShards)),
+			"Records in the events topic that the shard has not processed yet.", metric.AtMost("shard", maxShards)),
 		committed: k.Gauge(metric.Errors, "belfry_scheduler_last_commit_timestamp_seconds",
 			"When the latest transaction of any owned shard was committed. An idle shard commits once an hour."),
 		skew: k.Gauge(metric.Errors, "belfry_scheduler_clock_offset_seconds",
 			"Largest difference between the clock of a member and that of this host. It is positive if the member's clock is behind."),
 		clockJumps: k.Counter(metric.Errors, "belfry_scheduler_clock_jumps_total", "Jumps of this host's clock by more than two seconds."),
-		members:    k.Gauge(metric.Saturation, "belfry_scheduler_members", "Known members, including those that died within the last hour."),
+		members:    k.Gauge(metric.Saturation, "belfry_scheduler_members", "Known schedulers and workers, including those that died within the last hour."),
 		membersDropped: k.Counter(metric.Errors, "belfry_scheduler_members_dropped_total",
-			"Members that were forgotten early because there were too many."),
-		replaced: k.Counter(metric.Errors, "belfry_scheduler_replaced_total", "Workers whose name another process took before they had left. Two schedulers count each."),
+			"Schedulers and workers that were dropped from the member list early because it was full."),
+		replaced: k.Counter(metric.Errors, "belfry_scheduler_replaced_total", "Workers replaced by another process of the same name before they shut down. Each is counted by two schedulers."),
 	}
 	k.Gauge(metric.Fact, "belfry_scheduler_standby_shards", "Always 0: a scheduler loads only the shards that it owns. The metric is kept for queries that name it.")
 	m.countRuns(k)
@@ -153,9 +153,9 @@ func (m *metrics) countRuns(k *metric.Factory) {
 	m.deadLetters = k.Counter(metric.Errors, "belfry_scheduler_dead_letters_total",
 		"Runs that failed for good, and records that could not be read.")
 	m.notices = k.Counters(metric.Traffic, "belfry_scheduler_notices_total", "Notices written.", metric.OneOf("when", job.Whens()...))
-	m.timers = k.Counters(metric.Traffic, "belfry_scheduler_timers_total", "Requests about timers, and firings.", metric.OneOf("result", timer.Results()...))
+	m.timers = k.Counters(metric.Traffic, "belfry_scheduler_timers_total", "Timer requests handled, and timers fired.", metric.OneOf("result", timer.Results()...))
 	m.noticesLost = k.Counter(metric.Errors, "belfry_scheduler_notices_lost_total", "Notices that were not written because their topic does not exist.")
-	m.recalls = k.Counter(metric.Traffic, "belfry_scheduler_recalls_total", "Staged runs that were recalled.")
+	m.recalls = k.Counter(metric.Traffic, "belfry_scheduler_recalls_total", "Runs that were sent to a worker ahead of time and then taken back.")
 	m.placedAnew = k.Counter(metric.Errors, "belfry_scheduler_placed_anew_total", "Runs enqueued again for the same attempt.")
 	m.lateReports = k.Counters(metric.Errors, "belfry_scheduler_late_reports_total",
 		"Reports about runs that another worker had received. After a start that is neither returned nor dropped, the run may have run twice.",
@@ -175,7 +175,7 @@ func (m *metrics) countTransactions(k *metric.Factory) {
 	m.transactionRecords = k.Histogram(metric.Traffic, "belfry_scheduler_transaction_records", "Records in a transaction.",
 		prometheus.ExponentialBuckets(1, 4, 8))
 	m.takeOvers = k.Histogram(metric.Latency, "belfry_scheduler_take_over_seconds",
-		"Time from fencing to the first step of a shard.", seconds)
+		"Time that the scheduler took to take over and load a shard.", seconds)
 	m.givenUp = k.Counters(metric.Errors, "belfry_scheduler_given_up_total", "Shards released after an error.",
 		metric.OneOf("class", kafka.Classes()...))
 	m.errors = k.Counters(metric.Errors, "belfry_scheduler_errors_total", "Errors outside transactions.",

@@ -71,7 +71,7 @@ func jobs() board {
 		{title: "Late reports", unit: "short", query: `sum by (report) (increase(belfry_scheduler_late_reports_total[10m]))`, legend: "{{report}}", says: "Reports about runs that another worker had received."},
 
 		{title: "Pending timers", unit: "short", query: `sum(belfry_scheduler_pending_timers)`, legend: "pending", says: "Timers that have not fired yet."},
-		{title: "Timers a second", unit: "ops", query: `sum by (result) (rate(belfry_scheduler_timers_total[5m]))`, legend: "{{result}}", says: "Requests about timers, and firings."},
+		{title: "Timers a second", unit: "ops", query: `sum by (result) (rate(belfry_scheduler_timers_total[5m]))`, legend: "{{result}}", says: "Timer requests handled, and timers fired."},
 		{title: "Oldest timer that waits", unit: "s", query: `max(belfry_scheduler_timer_overdue_seconds)`, legend: "overdue", says: "Age of the oldest timer that is due and has not started."},
 		{title: "Holders of locks", unit: "short", query: `max by (lock) (belfry_lock_holding_runs)`, legend: "{{lock}}", says: "Runs that hold a permit. A free lock has no line."},
 		{title: "Wait for locks", unit: "s", query: `max by (lock) (belfry_lock_wait_seconds)`, legend: "{{lock}}", says: "How long the first run in the queue of each lock has waited."},

@@ -67,7 +67,7 @@ func ListForChange(ctx context.Context, s *Session, from admin.Inspector) (jobs 
 	if !errors.Is(err, admin.ErrAdvisoryTimeout) {
 		return jobs, true, err
 	}
-	s.Note("warning: the states of the jobs were not checked: %v", err)
+	s.Note("warning: could not check the state of the jobs: %v", err)
 	definitions, err := from.Definitions(ctx)
 	if err != nil {
 		return nil, false, err

@@ -34,6 +34,6 @@ func TestAPatternDoesNotWaitForASlowState(t *testing.T) {
 		require.Len(t, jobs, 1)
 		require.Equal(t, "bulk/a", jobs[0].Job.Job.Name)
 		require.False(t, targets.KnowsState())
-		require.Contains(t, said.String(), "the states of the jobs were not checked")
+		require.Contains(t, said.String(), "could not check the state of the jobs")
 	})
 }

@@ -25,7 +25,7 @@ type AuditCmd struct {
 	Job   string      `arg:"" optional:"" help:"Only changes of this job, or of those that match a pattern such as 'etl/*'."`
 	By    string      `placeholder:"NAME" help:"Only changes by this user or token, as shown in the BY column."`
 	Since cmdutil.Age `default:"30d" help:"How far back to look."`
-	Limit int         `short:"n" default:"30" help:"Show at most this many changes, the latest ones; 0 shows all."`
+	Limit int         `short:"n" default:"30" help:"Show at most this many changes (the most recent); 0 shows all."`
 }
 
 func (AuditCmd) Help() string {

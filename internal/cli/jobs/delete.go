@@ -64,7 +64,7 @@ func noteLostTimers(ctx context.Context, s *cmdutil.Session, from admin.Inspecto
 	lost := st.PendingTimers + st.UnstartedTimers
 	switch {
 	case errors.Is(err, admin.ErrAdvisoryTimeout):
-		s.Note("%s: its pending timers were not checked: %v", name, err)
+		s.Note("%s: could not check for pending timers: %v", name, err)
 	case err == nil && lost > 0:
 		s.Note("%s: %s", name, admin.LostTimersText(name, lost))
 	}

@@ -67,7 +67,7 @@ func (c *ExportCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		jobs = append(jobs, *j)
 	}
 	if len(jobs) == 0 && c.Cluster != "" {
-		return cmdutil.NotFound("cluster %s has no such jobs", c.Cluster)
+		return cmdutil.NotFound("cluster %s has no matching jobs", c.Cluster)
 	}
 	s.Progress.Say("writing the job file")
 	return c.write(s, jobs)
@@ -107,7 +107,7 @@ func (c *ExportCmd) write(s *cmdutil.Session, jobs []job.Job) error {
 		s.Note("some of the jobs are signed; apply the file with --sign")
 	}
 	if len(jobs) < all {
-		return fmt.Errorf("the file lacks %d of %s", all-len(jobs), cmdutil.Counted(all, "job"))
+		return fmt.Errorf("the exported file is missing %d of %s", all-len(jobs), cmdutil.Counted(all, "job"))
 	}
 	return nil
 }

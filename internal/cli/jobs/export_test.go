@@ -94,7 +94,7 @@ func TestExportNamesTheJobsThatItLeavesOut(t *testing.T) {
 	newer.Name, newer.Unknown = "newer", map[string]any{"nice": 5.0}
 	holidays.Name, holidays.ExceptOn = "holidays", []job.Calendar{{Name: "c", Rules: []job.Rule{{RRule: "FREQ=YEARLY", From: "2026-12-24", Length: 3}}}}
 	back, notes, err := exported(t, []job.Job{holidays, newer, plain}, "yaml")
-	require.EqualError(t, err, "the file lacks 2 of 3 jobs")
+	require.EqualError(t, err, "the exported file is missing 2 of 3 jobs")
 	require.Regexp(t, `(?s)holidays is left out: its calendar c has a recurring event.*newer is left out: .* newer release: nice`, notes)
 	require.Len(t, back, 1)
 	require.Equal(t, plain.Version(), back[0].Version())

@@ -28,8 +28,8 @@ type ImportCmd struct {
 	User           string   `placeholder:"NAME" help:"User of the jobs, for tables without a column for it."`
 	Timezone       string   `placeholder:"ZONE" help:"Time zone of the tables (default: this host's)."`
 	Cluster        string   `placeholder:"NAME" help:"Cluster of all jobs (default: the first one of the job file)."`
-	Recommended    bool     `help:"Use the newer conversions: --script-names, a mail of the output for MAILTO, and one job for a timer with several OnCalendar lines. Use it for every import of a source, or for none."`
-	ScriptNames    bool     `help:"Name each job after its script, such as backup, and not after its first program, such as bash. Use it for every import of a table, or for none."`
+	Recommended    bool     `help:"Use the newer conversions: --script-names, a mail of the output for MAILTO, and one job for a timer with several OnCalendar lines. Use it for every import of a source, or never."`
+	ScriptNames    bool     `help:"Name each job after its script, such as backup, and not after its first program, such as bash. Use it for every import of a table, or never."`
 	KubernetesJobs bool     `help:"Let the job of a CronJob run as a Kubernetes Job from the CronJob's template, not as a command on a worker."`
 	Root           string   `default:"/" placeholder:"DIR" predictor:"file" help:"Folder with the files of another host, such as an image or a backup."`
 	Hosts          bool     `help:"Each source is the root folder or the archive of a host, and is named like its worker, or given as NAME=PATH. Each job runs on the hosts that have it. Archives imply this."`

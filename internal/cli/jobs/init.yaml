@@ -1,6 +1,6 @@
 # "belfry validate FILE" checks this file, and "belfry up --jobs FILE" runs its jobs.
 
-# To be told of failures, define the target "team" in .belfry/targets.yaml, and remove the # below.
+# To be notified of failures, define the target "team" in .belfry/targets.yaml, and remove the # below.
 #defaults: {notify: {when: [failing, recovered], to: team}}
 
 jobs:

@@ -115,7 +115,7 @@ func (c *PlanCmd) show(s *cmdutil.Session, a admin.Forecast, zone *time.Location
 	}
 	c.showLoad(s, a, zone)
 	if a.Resourced > 0 {
-		s.Printf("\n%s would come from another file, without other changes\n", cmdutil.Counted(a.Resourced, "job"))
+		s.Printf("\n%s would move to another file, without other changes\n", cmdutil.Counted(a.Resourced, "job"))
 	}
 	for _, warning := range a.Warnings {
 		s.Printf("\nwarning: %s\n", render.OneLine(warning))

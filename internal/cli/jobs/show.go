@@ -21,7 +21,7 @@ type ShowCmd struct {
 	cmdutil.BackendFlags
 	cmdutil.OutputFlag
 	Job   string `arg:"" help:"Name of the job."`
-	Limit int    `short:"n" default:"5" help:"Show this many of its runs, the latest ones."`
+	Limit int    `short:"n" default:"5" help:"Show this many of its runs (the most recent)."`
 }
 
 func (ShowCmd) Help() string {

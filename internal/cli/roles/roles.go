@@ -119,7 +119,7 @@ type slotFlags struct {
 	RetrySlots int           `default:"${retry_slots=2}" env:"BELFRY_RETRY_SLOTS" help:"How many retries may run at a time, in addition to --slots."`
 	HeavySlots int           `default:"${heavy_slots=2}" env:"BELFRY_HEAVY_SLOTS" help:"How many runs of jobs with \"class: heavy\" may run at a time, in addition to --slots. With 0, they share the other slots."`
 	CallSlots  int           `default:"${call_slots=2000}" env:"BELFRY_CALL_SLOTS" help:"How many HTTP calls, Kafka messages and Kubernetes Jobs may run at a time, in addition to --slots. With 0, they share the other slots."`
-	Label      []string      `placeholder:"NAME=VALUE" env:"BELFRY_LABEL" help:"Label for the runs_on of jobs; repeat the flag or use commas for several."`
+	Label      []string      `placeholder:"NAME=VALUE" env:"BELFRY_LABEL" help:"Worker label that jobs can select with runs_on. Repeat the flag or use commas for several."`
 	Drain      time.Duration `default:"30s" env:"BELFRY_DRAIN" help:"How long running commands may continue when the worker is stopped."`
 
 	labels map[string]string // set by Validate

@@ -41,7 +41,7 @@ type webFlags struct {
 	HTTPKey   string   `name:"http-key" placeholder:"FILE" predictor:"file" env:"BELFRY_HTTP_KEY" help:"Key of the TLS certificate (PEM)."`
 	HTTPPlain bool     `name:"http-plain" env:"BELFRY_HTTP_PLAIN" help:"Allow connections from other hosts without encryption."`
 	Proxy     []string `placeholder:"ADDRESS" env:"BELFRY_PROXY" help:"Addresses or networks of reverse proxies that handle TLS. Other hosts then cannot connect."`
-	PublicURL string   `name:"public-url" placeholder:"URL" env:"BELFRY_PUBLIC_URL" help:"URL by which people reach the server, such as https://belfry.example.org or https://example.org/cron."`
+	PublicURL string   `name:"public-url" placeholder:"URL" env:"BELFRY_PUBLIC_URL" help:"URL at which users reach the server, such as https://belfry.example.org or https://example.org/cron."`
 	Host      []string `placeholder:"NAME" env:"BELFRY_HOST" help:"Additional host names of the server."`
 	APIRate   int      `name:"api-rate" placeholder:"N" env:"BELFRY_API_RATE" help:"Requests a second that each token or person may send (default: 50)."`
 	Hooks     string   `placeholder:"FILE" predictor:"file" env:"BELFRY_HOOKS" help:"File that defines incoming webhooks (docs/jobs/webhooks.md)."`

@@ -145,7 +145,7 @@ func firstDueTimes(first []time.Time, all int, zone *time.Location) (lines []str
 type backfillListCmd struct {
 	cmdutil.BackendFlags
 	cmdutil.OutputFlag
-	Job string `arg:"" optional:"" help:"Only those of this job."`
+	Job string `arg:"" optional:"" help:"Only backfills of this job."`
 }
 
 func (backfillListCmd) Help() string {

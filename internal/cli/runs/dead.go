@@ -24,7 +24,7 @@ type deadListCmd struct {
 	cmdutil.OutputFlag
 	Job      string      `placeholder:"NAME" help:"Only dead letters of this job."`
 	Cluster  string      `placeholder:"NAME" help:"Only dead letters of this cluster."`
-	TimerKey string      `placeholder:"KEY" help:"Only those of the timer with this key."`
+	TimerKey string      `placeholder:"KEY" help:"Only dead letters of the timer with this key."`
 	Since    cmdutil.Age `default:"720h" help:"How far back to look: a duration, or a local time such as yesterday."`
 	All      bool        `help:"Include runs that were discarded or marked as succeeded."`
 }

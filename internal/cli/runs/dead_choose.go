@@ -17,8 +17,8 @@ type deadRuns struct {
 	Runs     []string `arg:"" optional:"" name:"run-or-job" help:"IDs of runs or their first characters; IDs of other dead letters; or names of jobs or patterns, for all their open dead letters."`
 	All      bool     `help:"With --job: the same as naming the job."`
 	Job      string   `placeholder:"NAME" help:"The job that --all applies to."`
-	TimerKey string   `placeholder:"KEY" help:"Only those of the timer with this key."`
-	Reason   string   `placeholder:"TEXT" help:"Only those whose reason contains this text."`
+	TimerKey string   `placeholder:"KEY" help:"Only dead letters of the timer with this key."`
+	Reason   string   `placeholder:"TEXT" help:"Only dead letters whose reason contains this text."`
 	cmdutil.BulkFlags
 
 	selector admin.DeadSelector
@@ -141,7 +141,7 @@ func (c *deadRuns) withoutUnconfirmed(s *cmdutil.Session, all []admin.DeadReques
 	if c.Yes || c.DryRun || s.CanAsk() || len(all) <= cmdutil.MaxUnconfirmed || len(runs) == 0 || len(runs) > cmdutil.MaxUnconfirmed {
 		return all
 	}
-	s.Note("left out %s without a run; --yes discards them too", cmdutil.Counted(len(all)-len(runs), "letter"))
+	s.Note("left out %s without a run; --yes discards them too", cmdutil.Counted(len(all)-len(runs), "dead letter"))
 	return runs
 }
 

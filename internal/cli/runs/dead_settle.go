@@ -261,7 +261,7 @@ func withoutDenied(s *cmdutil.Session, all []admin.DeadRequest) []admin.DeadRequ
 		return ok
 	})
 	if why != "" {
-		s.Note("left out %s without a run: %s", cmdutil.Counted(len(all)-len(rest), "letter"), why)
+		s.Note("left out %s without a run: %s", cmdutil.Counted(len(all)-len(rest), "dead letter"), why)
 	}
 	return rest
 }

@@ -24,7 +24,7 @@ type ExplainCmd struct {
 	Job   string      `arg:"" name:"job-or-run" help:"Name of the job, or ID of one of its runs."`
 	At    string      `placeholder:"TIME" help:"Explain this due time in detail: 03:00, \"yesterday 03:00\" or \"2026-03-29 03:00\" in the job's time zone, or RFC 3339."`
 	Since cmdutil.Age `default:"24h" help:"How far back to look: a duration, or a local time such as yesterday."`
-	Limit int         `short:"n" default:"50" help:"Show at most this many due times, the latest ones; 0 shows all."`
+	Limit int         `short:"n" default:"50" help:"Show at most this many due times (the most recent); 0 shows all."`
 }
 
 func (ExplainCmd) Help() string {

@@ -20,7 +20,7 @@ type ListCmd struct {
 	cmdutil.BackendFlags
 	cmdutil.OutputFlag
 	runFilters
-	Limit int `short:"n" default:"20" help:"Show at most this many runs, the latest ones; 0 shows all."`
+	Limit int `short:"n" default:"20" help:"Show at most this many runs (the most recent); 0 shows all."`
 }
 
 func (ListCmd) Help() string {
@@ -118,9 +118,9 @@ func omitsExit(explanation string, o *run.Outcome) bool {
 	return !strings.Contains(explanation, ending) || !strings.Contains(ending, o.Exit())
 }
 
-// exitPhrase returns "exit 1", or a status such as "HTTP 503".
+// exitPhrase returns "exit 1", a signal, or a status such as "HTTP 503".
 func exitPhrase(o *run.Outcome) string {
-	if o.Status != "" {
+	if o.Status != "" || o.Signal != "" {
 		return render.Exit(o)
 	}
 	return "exit " + render.Exit(o)

@@ -31,7 +31,7 @@ type runFilters struct {
 	Host     string           `placeholder:"NAME" help:"Only the runs on this host of jobs with each. Otherwise such a job has one row for all hosts."`
 	Exit     *int             `placeholder:"CODE" help:"Only runs whose last attempt ended with this exit code."`
 	Trigger  string           `enum:",schedule,catch_up,manual,requeue,replay,backfill" default:"" placeholder:"KIND" help:"Only runs with this trigger: schedule, catch_up, manual, requeue, replay or backfill."`
-	TimerKey string           `placeholder:"KEY" help:"Only those of the timer with this key."`
+	TimerKey string           `placeholder:"KEY" help:"Only runs of the timer with this key."`
 	Text     string           `placeholder:"TEXT" help:"Only runs with this text in their output."`
 	Since    cmdutil.Age      `default:"24h" help:"How far back to look: a duration, or a local time such as yesterday. With a job or --state running, runs that are still running are shown however old they are."`
 	From     cmdutil.TimeFlag `placeholder:"TIME" help:"Only runs due at this local time or later, instead of --since."`

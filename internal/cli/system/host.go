@@ -117,7 +117,7 @@ func (c *hostListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	err = s.Table(t, `no host has joined; "belfry host add NAME --cluster NAME > FILE" adds one`)
 	for _, h := range all {
 		if h.Problem != "" {
-			s.Note("%s; do: %s", h.Problem, h.Remedy)
+			s.Note("%s. To fix it: %s", h.Problem, h.Remedy)
 		}
 	}
 	return err

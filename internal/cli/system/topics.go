@@ -25,7 +25,7 @@ type topicsFlags struct {
 	cmdutil.Connection
 	Clusters    []string `placeholder:"NAME" default:"cluster-a,cluster-b" env:"BELFRY_CLUSTERS" help:"Clusters to create topics for."`
 	Shards      int32    `placeholder:"N" env:"BELFRY_SHARDS" help:"Number of shards; it cannot change later (default 8)."`
-	Partitions  int32    `placeholder:"N" help:"Partitions of each queue, which then does not grow with its workers (default 3)."`
+	Partitions  int32    `placeholder:"N" help:"Fixed number of partitions for each queue. By default, a queue starts with 3 and grows with its workers."`
 	Replication int16    `placeholder:"N" help:"Number of replicas (default: 3 with three or more brokers, and 2 for the members topic)."`
 	Timers      bool     `help:"Include the two topics for timers."`
 	PlaceLanes  bool     `env:"BELFRY_PLACE_LANES" help:"With --replication: keep two replicas of the heartbeat topic (members), placed by Belfry, so that runs still start when a broker fails."`
@@ -77,10 +77,10 @@ func (c *topicsCreateCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		s.Printf("all topics already exist\n")
 	}
 	if f, err := k.Admin.Lanes(ctx); err == nil && f.Problem != "" {
-		s.Note("%s: %s; do: %s", f.Check, f.Problem, f.Remedy)
+		s.Note("%s: %s. To fix it: %s", f.Check, f.Problem, f.Remedy)
 	}
 	if err = k.Admin.CheckSettings(ctx, c.Clusters, s.Warn); err != nil && !errors.Is(err, topicadmin.ErrCleanupPolicy) {
-		s.Note("the settings were not checked: %v", err)
+		s.Note("could not check the topic settings: %v", err)
 		return nil
 	}
 	return err

@@ -66,7 +66,7 @@ func (t *anacrontab) hours(value string) {
 		return
 	}
 	t.hour = hour
-	t.r.remark(t.at(), fmt.Sprintf("START_HOURS_RANGE=%s: jobs start in the first of these hours; the others are for hosts that were off.", value))
+	t.r.remark(t.at(), fmt.Sprintf("START_HOURS_RANGE=%s: jobs start in the first of these hours; anacron uses the others only for hosts that were off.", value))
 }
 
 func (t *anacrontab) job(line string) {

@@ -188,7 +188,7 @@ func (t *table) job(line string) {
 	text := line
 	if strings.HasPrefix(text, "-") {
 		text = text[1:]
-		t.remarks = append(t.remarks, "The leading - kept the start out of the system log.")
+		t.remarks = append(t.remarks, "The leading - (no syslog entry for the start) is ignored.")
 	}
 	when, rest, ok := jobfile.CutSchedule(text)
 	if ok && when[0] != '@' && jobfile.IsSixthField(rest) {
@@ -269,7 +269,7 @@ func (t *table) flags(j *job.Job, rest string) string {
 			case 'n':
 				t.remarks = append(t.remarks, "-n prevents mail about successful runs; Belfry sends none.")
 			case 'q':
-				t.remarks = append(t.remarks, "-q kept the start out of the system log.")
+				t.remarks = append(t.remarks, "The option -q (no syslog entry for the start) is ignored.")
 			}
 		}
 	}

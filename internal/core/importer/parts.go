@@ -165,12 +165,12 @@ func (r *reader) script(f File) {
 	if !known {
 		expression, ok := stockTimes(base(dir))
 		if !ok {
-			r.remark(f.Name, fmt.Sprintf("Left out: no table says when the scripts of %s run.", dir))
+			r.remark(f.Name, fmt.Sprintf("Left out: no crontab says when the scripts of %s run.", dir))
 			return
 		}
 		p.job = r.tableJob()
 		p.job.Schedule, p.job.User, p.job.WorkingDir = expression, "root", "/"
-		p.remarks = []string{"No table says when this script runs; the time is that of Debian's /etc/crontab."}
+		p.remarks = []string{"No crontab says when this script runs; the time is that of Debian's /etc/crontab."}
 	}
 	j := p.job
 	j.Name = word(base(dir)) + "/" + word(base(f.Name))

@@ -69,11 +69,11 @@ func (w *writer) header(t Table) {
 		w.comment(0, "cron runs none of them; catch_up: {policy: none} does the same.")
 	}
 	if late && t.kubernetes {
-		w.comment(0, "Kubernetes runs it however old it is; a longer window in catch_up comes closer.")
+		w.comment(0, "Kubernetes runs the last missed one however old it is. A longer catch_up window comes closer to that.")
 	}
 	if t.cron {
 		w.comment(0, "A job without PATH gets the worker's, not cron's. A job without user runs as the worker's user.")
-		w.comment(0, "Programs such as sudo gain their rights only on a worker with --allow-sudo.")
+		w.comment(0, "Programs such as sudo gain privileges only on a worker with --allow-sudo.")
 	}
 	if host {
 		w.comment(0, "The default time zone of the imported tables is "+t.options.Zone+".")

@@ -214,7 +214,7 @@ func CheckClusterName(name string, others []string) (message, hint string) {
 	}
 	for _, other := range others {
 		if strings.ReplaceAll(other, ".", "_") == strings.ReplaceAll(name, ".", "_") {
-			return fmt.Sprintf("%q collides with %q", name, other), "Kafka refuses topics that differ in . and _ alone"
+			return fmt.Sprintf("%q collides with %q", name, other), "Kafka does not allow topic names that differ only in . and _"
 		}
 	}
 	return "", ""

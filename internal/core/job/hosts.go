@@ -63,6 +63,6 @@ func (c *Checker) each(j *Job) {
 		c.fail("max_parallel", "with each, a host that hangs would hold up the others for ever", "give the job a timeout")
 	}
 	if j.StopOnFailure && j.MaxParallel == 0 && j.Lock == "" {
-		c.fail("stop_on_failure", "all hosts start at once, so none is left to stop", "add max_parallel")
+		c.fail("stop_on_failure", "all hosts start at once, so a failure cannot stop later ones", "add max_parallel")
 	}
 }

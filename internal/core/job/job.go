@@ -265,6 +265,6 @@ func (b *Backoff) Fields(yield func(Field) bool) {
 			Help: "The wait grows by this factor with each attempt.",
 		},
 		{Name: "max", Value: &b.Max, Default: time.Hour, Help: "The longest wait."},
-		{Name: "jitter", Value: &b.Jitter, Default: 0.2, Max: 1, Hint: "0.2 spreads the wait by 20 %", Help: "The share by which a wait may be shorter or longer."},
+		{Name: "jitter", Value: &b.Jitter, Default: 0.2, Max: 1, Hint: "0.2 spreads the wait by 20 %", Help: "The fraction by which a wait is randomly shortened or lengthened."},
 	})
 }

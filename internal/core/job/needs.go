@@ -113,7 +113,7 @@ func (c *Checker) needs(j *Job) {
 		case !OnlyAlphanumeric(name, "_") || len(name) > maxOutputName:
 			c.fail(field, Quote(name)+" is not a valid output name", fmt.Sprintf("letters, digits and _, at most %d", maxOutputName))
 		case slices.ContainsFunc(j.Outputs[:i], func(other string) bool { return strings.EqualFold(other, name) }):
-			c.fail(field, fmt.Sprintf("names %q twice", name), "upper and lower case give the same variable")
+			c.fail(field, fmt.Sprintf("names %q twice", name), "names that differ only in case map to the same variable")
 		}
 	}
 }

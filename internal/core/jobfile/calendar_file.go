@@ -383,7 +383,7 @@ func (p *parse) openBlackouts(y *yamlFile) {
 	}
 	r.problems = append(r.problems, d.resolveLocalTimes(all, "", p.checker)...)
 	if p.fail(r.problems...); r.spent > r.room {
-		p.fail(y.source.problem(y.source.at(y.blackouts), "blackouts", fmt.Sprintf("with their aliases written out, they are longer than %d MiB", maxExpanded>>20), ""))
+		p.fail(y.source.problem(y.source.at(y.blackouts), "blackouts", fmt.Sprintf("with YAML aliases expanded, they are larger than %d MiB", maxExpanded>>20), ""))
 		return
 	}
 	findings := p.checker.CheckBlackouts(all)

@@ -91,7 +91,7 @@ func TestCheckOfAnEdit(t *testing.T) {
 		{put: "new, needs: payrol", want: `jobs.new.needs[0]: there is no job "payrol"` + "\n"},
 		{put: "feed, schedule: '@daily', needs: payroll", want: `there is no job "payroll"`},
 		{put: "feed, schedule: '@daily', needs: slips", want: "feed needs slips needs … needs feed"},
-		{removed: "feed", want: "a job outside of your scope depends on the current definition of feed as it is"},
+		{removed: "feed", want: "a job outside of your scope depends on the current definition of feed"},
 	} {
 		e := job.Edit{Removed: strings.Fields(c.removed), Hidden: func(j *job.Job) bool { return j.Cluster == "cluster-b" }}
 		if c.put != "" {

@@ -28,7 +28,7 @@ func TestHostileFiles(t *testing.T) {
 	for name, c := range map[string]struct{ data, want string }{
 		"aliases of aliases":  {bomb.String(), "jobs[59]: expected a mapping with the fields of a job, found a list"},
 		"merges of merges":    {merges.String(), ""},
-		"long default":        {big + numbered("x"), "with its aliases and defaults written out, the file is longer than 128 MiB"},
+		"long default":        {big + numbered("x"), "with its aliases and defaults expanded, the file is longer than 128 MiB"},
 		"measured aliases":    {"x-c: &c " + strings.Repeat("x", job.MaxRecord/2) + "\njobs:\n" + numbered("*c"), "3:5: jobs[0]: with its aliases"},
 		"many arguments":      {"jobs:\n- command: [" + strings.Repeat("0,", many) + "]", "more than 50000 values"},
 		"long alias":          {"jobs:\n  - {name: a, command: &c " + strings.Repeat("x", job.MaxRecord/2) + "}\n" + numbered("*c"), "written out"},
@@ -129,7 +129,7 @@ func TestManyProblems(t *testing.T) {
 	var ps job.Problems
 	require.ErrorAs(t, err, &ps)
 	require.Len(t, ps, job.MaxProblems+1)
-	require.Equal(t, "there are more problems than these", ps[job.MaxProblems].Message)
+	require.Equal(t, "too many problems; the rest are not shown", ps[job.MaxProblems].Message)
 }
 
 // TestTooManyJobs checks that reading stops at the first job beyond the limit.

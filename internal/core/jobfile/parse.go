@@ -161,7 +161,7 @@ func (p *parse) found() job.Problems {
 		last := p.problems[len(p.problems)-1]
 		p.problems = append(p.problems, job.Problem{
 			File: last.File, Line: last.Line, Column: last.Column,
-			Message: "there are more problems than these", Hint: "correct these first",
+			Message: "too many problems; the rest are not shown", Hint: "correct these first",
 		})
 	}
 	return p.problems

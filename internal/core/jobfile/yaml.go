@@ -245,7 +245,7 @@ func (y *yamlFile) read(p *parse) {
 		r.problems, p.spent = r.problems[:0], r.spent
 		if !room {
 			p.fail(y.source.problem(y.source.at(n), job.IndexPath("jobs", i),
-				fmt.Sprintf("with its aliases and defaults written out, the file is longer than %d MiB", maxExpanded>>20),
+				fmt.Sprintf("with its aliases and defaults expanded, the file is longer than %d MiB", maxExpanded>>20),
 				"split it into several files"))
 			break
 		}

@@ -152,15 +152,15 @@ func (c *checker) uneven(s *subject, part word, n int, unit, next string, which,
 	case part.text[0] != 'H' && part.text[0] != 'h':
 		message += fmt.Sprintf(", %d after the last", count%n)
 	}
-	hint := fmt.Sprintf("@every %d%s keeps the interval", n, unit[:1])
+	hint := fmt.Sprintf("use @every %d%s for an even interval", n, unit[:1])
 	if slices.ContainsFunc(s.fields[which+1:], func(field string) bool { return field != "*" }) {
 		hint = "list the values explicitly" // @every has no fixed hours and days
 	}
 	switch which {
 	case dayOfMonth:
-		hint = fmt.Sprintf("only_on a calendar with FREQ=DAILY;INTERVAL=%d keeps the interval", n)
+		hint = fmt.Sprintf("use only_on with the calendar rule FREQ=DAILY;INTERVAL=%d for an even interval", n)
 	case month:
-		hint = fmt.Sprintf("only_on a calendar with FREQ=MONTHLY;INTERVAL=%d keeps the interval", n)
+		hint = fmt.Sprintf("use only_on with the calendar rule FREQ=MONTHLY;INTERVAL=%d for an even interval", n)
 	case dayOfWeek:
 		hint = "name the days"
 	}

@@ -109,7 +109,7 @@ func (c *checker) past(s *subject, origin *job.Job) {
 	if origin.Schedule == "" {
 		c.found(s, NoPast, "depends_on_past", "has no effect: the job only runs on request", "give "+origin.Name+" a schedule, or write overlap: queue")
 	} else if by := c.catchesUpBy(s.Job); by.CatchUp.Policy != job.CatchUpAll {
-		c.found(s, OutageBlocks, "depends_on_past", "a due time that an outage skips blocks all later ones", "write catch_up: {policy: all} in "+by.Name)
+		c.found(s, OutageBlocks, "depends_on_past", "after an outage, one skipped run blocks all later runs", "write catch_up: {policy: all} in "+by.Name)
 	}
 }
 
@@ -128,7 +128,7 @@ func (c *checker) handler(s *subject, i int, up *job.Job) {
 		return
 	}
 	if k := slices.IndexFunc(earlier, func(name string) bool { return !c.neededOn(name, job.OnFailure, job.OnAnyFailure) }); k >= 0 {
-		c.found(s, LastStepOnly, needField(i), fmt.Sprintf("does not run when %s fails, because %s then waits and does not fail", earlier[k], up.Name),
+		c.found(s, LastStepOnly, needField(i), fmt.Sprintf("this job does not run when %s fails, because %s then waits and does not fail", earlier[k], up.Name),
 			"write on: any_failure")
 	}
 }

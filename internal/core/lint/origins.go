@@ -22,7 +22,7 @@ func dueTimeFields(j *job.Job) []dueTimeField {
 	notifiesOfSkips := slices.ContainsFunc(j.Notify, func(rule job.Notify) bool {
 		return !slices.ContainsFunc(rule.When, func(when job.When) bool { return when != job.WhenMissed && when != job.WhenSkipped })
 	})
-	const blackouts, late = "use blackouts to delay timers", "a late timer always fires; the action gets its time, and can check it"
+	const blackouts, late = "use blackouts to delay timers", "a late timer always fires; the job receives the timer's due time, and can check how late it is"
 	return []dueTimeField{
 		{name: "jitter", set: j.Jitter > 0, forTimers: "timers.rate spreads their runs"},
 		{name: "only_on", set: len(j.OnlyOn) > 0, forTimers: blackouts},
@@ -63,7 +63,7 @@ func (c *checker) origins(s *subject) {
 		report("depends_on_past", "depends_on_past has no effect on timers", "with overlap: queue, they run one at a time")
 	}
 	if s.Timers == nil && len(s.Blackouts) > 0 && !scheduled {
-		report("blackouts", "blackouts do not hold back a requested run, and the job only runs on request", `they do hold back "belfry run --at"`)
+		report("blackouts", "blackouts do not hold back a requested run, and the job only runs on request", `blackouts do hold back "belfry run --at"`)
 	}
 	if s.NeedsTimeout > 0 && !s.Waits() {
 		report("needs_timeout", "needs_timeout has no effect without needs", "start_deadline limits how late a run starts")

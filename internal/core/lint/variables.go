@@ -41,7 +41,7 @@ func (c *checker) variables(s *subject) {
 	c.unexpanded(s, "working_dir", s.WorkingDir, "use cd in the command")
 	c.unexpanded(s, "image", s.Image, "write a job for each image")
 	for name, p := range s.Params {
-		c.unexpanded(s, "params."+name+".default", p.Default, "let the command use it when the parameter is empty")
+		c.unexpanded(s, "params."+name+".default", p.Default, "apply the default in the command when the parameter is empty")
 	}
 	if mentions := func(text string) bool { return strings.Contains(text, job.VariablePrefix) }; mentions(s.Stdin) || slices.ContainsFunc(s.Command, mentions) {
 		c.commandVariables(s)

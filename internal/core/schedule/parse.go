@@ -208,7 +208,7 @@ func (p *parser) parseItem(t token) *Error {
 	}
 	if i := strings.IndexByte(body.text, '~'); i >= 0 {
 		if stepped {
-			return t.fail("H/15 is a step that begins at a random place", "~ takes no step")
+			return t.fail("use H/15 for a step with a random offset", "~ takes no step")
 		}
 		return p.random(body, i)
 	}
@@ -230,7 +230,7 @@ func (p *parser) step(t token) (body token, step int, err *Error) {
 		return t, 0, n.fail("a whole number from 1", "%q is not a step", n.text)
 	}
 	if step > p.count {
-		hint := "write the one value that is meant, or use @every for an interval longer than the field"
+		hint := "write a single value, or use @every for an interval longer than the field"
 		return t, 0, n.fail(hint, "a step of %d is more than the %d values of the %s", step, p.count, p.name)
 	}
 	return t.sub(0, i), step, nil

@@ -89,7 +89,7 @@ func TestSuggestCorrection(t *testing.T) {
 // for the wrong part.
 func accepted(t require.TestingT, expr string, wrong *Error, o Options) {
 	_, write, found := strings.Cut(wrong.Hint, "write ")
-	if !found || strings.HasPrefix(write, "the one value") || strings.HasPrefix(write, "*/n") || strings.HasPrefix(write, "the day") {
+	if !found || strings.HasPrefix(write, "a single value") || strings.HasPrefix(write, "*/n") || strings.HasPrefix(write, "the day") {
 		return
 	}
 	if !strings.ContainsAny(write, " @") {

@@ -218,7 +218,7 @@ func TestBounds(t *testing.T) {
 		},
 		"rows in order": {
 			&member.Heartbeat{Claims: run.Claims{Started: []run.Row{{4, 7}, {8, 8}}}},
-			&member.Heartbeat{Claims: run.Claims{Started: []run.Row{{4, 7}, {7, 8}}}}, "claims.started has the range [7 8] behind 7",
+			&member.Heartbeat{Claims: run.Claims{Started: []run.Row{{4, 7}, {7, 8}}}}, "claims.started has the range [7 8] after 7",
 		},
 		"a row that begins behind its end": {
 			&member.Heartbeat{Claims: run.Claims{Held: []run.Row{{4, 4}}}},

@@ -76,13 +76,13 @@ func restoreParked(into jobstate.ParkedByJob, key string, value []byte) error {
 
 func checkParked(r *jobstate.ParkedRetry, key string) error {
 	if parkedKey(r) != key || len(r.Active) == 0 || r.Active[0].ID != r.Run {
-		return errors.New("the parked retry does not fit its key")
+		return errors.New("invalid record: a timer's stored retry does not match the record's key")
 	}
 	var b bounds
 	b.length("active", len(r.Active), job.MaxHosts+1)
 	for i := range r.Active {
 		if a := &r.Active[i]; i > 0 && a.ID != run.ChildID(r.Run, a.Host) {
-			return errors.New("the parked retry has a child of another run")
+			return errors.New("invalid record: a timer's stored retry includes a host run that belongs to another run")
 		}
 		b.active(&r.Active[i])
 	}

@@ -110,7 +110,7 @@ func (p Part) checkShape(tokens token.Tokens) *Error {
 		case s.empty > maxEmpty:
 			return p.beyond(tk, "more than %d keys and items have no value", maxEmpty)
 		case s.paths > maxPaths:
-			return p.beyond(tk, "with their keys written out for each value, the values are longer than %d MiB", maxPaths>>20)
+			return p.beyond(tk, "the YAML is too large: its values and their full key paths exceed %d MiB", maxPaths>>20)
 		}
 	}
 	return nil

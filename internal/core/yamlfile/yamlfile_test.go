@@ -89,7 +89,7 @@ func TestLimits(t *testing.T) {
 		"[65:66] nested more than 64":    indented.String(),
 		"more than 5000 keys":            keys.String(),
 		"5000 keys and items have no":    strings.Repeat("- # none\n", 2*maxEmpty),
-		"with their keys written out":    strings.Repeat("k", 100_000) + ": [" + strings.Repeat("0,", 1000) + "]",
+		"their full key paths exceed":    strings.Repeat("k", 100_000) + ": [" + strings.Repeat("0,", 1000) + "]",
 		"expand to more than 1000000":    aliases.String(),
 		"has more than 20000 documents":  strings.Repeat("---\na\n", maxDocuments+1),
 		"[65:1] nested more than 64 lev": strings.Repeat("&a\n", 100),

@@ -179,8 +179,8 @@ func TestCheckSettingsOfAnAdministratorsTopics(t *testing.T) {
 	err = s.admin.CheckSettings(kafkatest.Limited(t), []string{"a"}, s.warn)
 	require.ErrorIs(t, err, topicadmin.ErrCleanupPolicy)
 	require.ErrorContains(t, err, "of b.jobs;")
-	require.Equal(t, []string{"settings of b.jobs: cleanup.policy is delete, not compact; " +
-		"do: kafka-configs.sh --alter --entity-type topics --entity-name b.jobs --add-config cleanup.policy=compact"}, s.warnings)
+	require.Equal(t, []string{"settings of b.jobs: cleanup.policy is delete, not compact. " +
+		"To fix it: kafka-configs.sh --alter --entity-type topics --entity-name b.jobs --add-config cleanup.policy=compact"}, s.warnings)
 }
 
 func TestPlanTopicsListsWhatIsMissing(t *testing.T) {

@@ -133,7 +133,7 @@ func (a *Admin) CheckSettings(ctx context.Context, clusters []string, warn func(
 	var losing []string
 	for _, s := range f.existing {
 		if c := a.checkConfig(s, details[s.Name].Partitions.NumReplicas(), configs[s.Name]); c.Problem != "" {
-			warn(fmt.Sprintf("%s: %s; do: %s", c.Check, c.Problem, c.Remedy))
+			warn(fmt.Sprintf("%s: %s. To fix it: %s", c.Check, c.Problem, c.Remedy))
 		}
 		if policy, ok := configs[s.Name][topic.CleanupPolicy]; ok && s.LosesRecords(policy) {
 			losing = append(losing, s.Name)

@@ -155,7 +155,7 @@ func (t *Target) login(c *smtp.Client, secret string) error {
 	case !refused:
 		return &sendError{message: "the server at url did not complete the login"}
 	case !isRejection(err):
-		advice = "it asks to try again later"
+		advice = "the server asks to try again later"
 	case t.email.tokens != nil:
 		t.email.tokens.cached.Store(nil)
 	case slices.Contains(mechanisms, "XOAUTH2"):

@@ -8,7 +8,7 @@ import (
 
 func TestEditorHelpComesFromTheDeclarations(t *testing.T) {
 	rows := editBody{}.Fields()
-	require.Contains(t, rows, fieldHelp{Name: "retry_backoff.jitter", Help: "The share by which a wait may be shorter or longer.", Values: "0 to 1", Default: "0.2"})
+	require.Contains(t, rows, fieldHelp{Name: "retry_backoff.jitter", Help: "The fraction by which a wait is randomly shortened or lengthened.", Values: "0 to 1", Default: "0.2"})
 	byPath := map[string]fieldHelp{}
 	for _, row := range (editBody{targets: []string{"chat", "pager"}}).Fields() {
 		byPath[row.Path()] = row

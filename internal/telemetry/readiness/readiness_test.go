@@ -66,7 +66,7 @@ func TestReasons(t *testing.T) {
 		"not in the group":              {worker(func(w *readiness.Worker) { w.Queues[0].Outside = long }), readiness.NotInGroup, "queue runs for 6s"},
 		"claims that fail":              {worker(func(w *readiness.Worker) { w.Queues[1].Failing = long }), readiness.ClaimsFailing, "queue retries has failed for 6s"},
 		"a claim that hangs":            {worker(func(w *readiness.Worker) { w.Queues[0].Claiming = long }), readiness.ClaimStuck, "a claim from queue runs"},
-		"runs that do not start":        {worker(func(w *readiness.Worker) { w.Oldest = long }), readiness.RunsOverdue, "it holds 3 runs"},
+		"runs that do not start":        {worker(func(w *readiness.Worker) { w.Oldest = long }), readiness.RunsOverdue, "3 runs on this worker are late"},
 		"a broker that accepts nobody":  {readiness.Broker{}, readiness.BrokerNotAccepting, "accept connections"},
 		"a disk that is full":           {readiness.Broker{Accepting: true, Full: just}, readiness.DiskFull, "until you free some space"},
 		"a disk that cannot be written": {readiness.Broker{Accepting: true, Failing: just}, readiness.DiskErrors, "cannot write"},

@@ -215,7 +215,7 @@ func (l *logs) read(ctx context.Context, f *follower, mode string, at *logCursor
 }
 
 // errNoLog is returned for a line without a timestamp, which is the kubelet's way to say so.
-var errNoLog = errors.New("the node no longer has it")
+var errNoLog = errors.New("the Kubernetes node no longer has the log")
 
 // logCursor is a position in a log. The API can only resume at a whole second, and lines of stdout and
 // stderr are not quite in the order of their timestamps. So the position is the newest

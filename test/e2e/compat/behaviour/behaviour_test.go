@@ -57,16 +57,16 @@ func (r *runner) requireNoOtherDifference(t *testing.T, name, content string, ed
 	}
 }
 
-// requireEachEditNeeded requires that a file of the release fails if any one of its edits is left out.
+// requireEachEditNeeded requires that a file of the release fails if any one group of its edits is left out.
 func (r *runner) requireEachEditNeeded(t *testing.T, name, content string, edits []*edit) {
 	t.Helper()
-	for i, e := range edits {
-		others := slices.Concat(edits[:i], edits[i+1:])
+	for _, group := range groupEdits(edits) {
+		others := slices.DeleteFunc(slices.Clone(edits), func(e *edit) bool { return slices.Contains(group, e) })
 		edited, err := applyEdits(content, others)
 		require.NoError(t, err)
 		passed, _ := r.run(t, name, edited)
 		if passed {
-			t.Error(errorAt(e.line, "the file passes without this edit; remove it"))
+			t.Error(errorAt(group[0].line, "the file passes without this edit; remove it"))
 		}
 	}
 }

@@ -15,13 +15,14 @@ const differencesFile = "differences.txt"
 type edit struct {
 	line          int // in differencesFile
 	before, after string
+	prose         bool
 }
 
 // parseDifferences returns the edits by the path of their file. differencesFile describes the format.
 func parseDifferences(text string) (map[string][]*edit, error) {
 	isReason := regexp.MustCompile(`^(corrected|addition|prose): \S`).MatchString
 	edits := map[string][]*edit{}
-	var hasReason bool
+	var hasReason, prose bool
 	var current *edit
 	for i, line := range strings.Split(text, "\n") {
 		path, isPath := strings.CutPrefix(line, "@ ")
@@ -31,10 +32,11 @@ func parseDifferences(text string) (map[string][]*edit, error) {
 			hasReason, current = false, nil
 		case isReason(line):
 			hasReason, current = true, nil
+			prose = strings.HasPrefix(line, "prose:")
 		case !hasReason:
 			return nil, errorAt(i+1, `start the entry with "corrected:", "addition:" or "prose:" and the reason`)
 		case isPath:
-			current = &edit{line: i + 1}
+			current = &edit{line: i + 1, prose: prose}
 			edits[path] = append(edits[path], current)
 		case current == nil:
 			return nil, errorAt(i+1, `start the edit with "@" and the path of its file`)
@@ -70,8 +72,33 @@ func applyEdits(text string, edits []*edit) (string, error) {
 	return text[1:], nil
 }
 
+// groupEdits returns the groups of edits that must each be needed. Checking a group takes one run of
+// the file, so its many edits of prose are one group. Every other edit is a group of its own.
+func groupEdits(edits []*edit) [][]*edit {
+	var groups [][]*edit
+	var prose []*edit
+	for _, e := range edits {
+		if e.prose {
+			prose = append(prose, e)
+		} else {
+			groups = append(groups, []*edit{e})
+		}
+	}
+	if len(prose) > 0 {
+		groups = append(groups, prose)
+	}
+	return groups
+}
+
 func errorAt(line int, problem string) error {
 	return fmt.Errorf("%s:%d: %s", differencesFile, line, problem)
+}
+
+func TestOnlyProseIsGrouped(t *testing.T) {
+	edits, err := parseDifferences("prose: why\n@ file\n-a\n\ncorrected: why\n@ file\n-b\n@ file\n-c\n\nprose: why\n@ file\n-d")
+	require.NoError(t, err)
+	e := edits["file"]
+	require.Equal(t, [][]*edit{{e[1]}, {e[2]}, {e[0], e[3]}}, groupEdits(e))
 }
 
 func TestEdits(t *testing.T) {

@@ -18,7 +18,7 @@ func (d *Dialog) Take(kind Kind) error {
 		Started: {Stdout, Stderr, Alive, Ended},
 	}
 	if !slices.Contains(next[d.last], kind) {
-		return fmt.Errorf("the guest sent a frame of kind %d after one of kind %d", kind, d.last)
+		return fmt.Errorf("protocol error: the guest sent a frame of kind %d after one of kind %d", kind, d.last)
 	}
 	if kind != Stdout && kind != Stderr && kind != Alive {
 		d.last = kind
