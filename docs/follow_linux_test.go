@@ -217,7 +217,7 @@ func (r *reader) interrupt() {
 func (r *reader) follow(console string) {
 	rewrite := os.Getenv("REWRITE") != ""
 	// Timers and requeues wait only seconds for their answer, and a repetition would get another.
-	unanswered := regexp.MustCompile(`no scheduler has (answered|decided) yet`)
+	unanswered := regexp.MustCompile(`no scheduler has (answered|decided|processed the request) yet`)
 	for _, e := range exchanges(console) {
 		if variable, ok := strings.CutPrefix(e.command, "export "); ok {
 			r.env = append(r.env, r.local.Replace(variable))
