@@ -124,7 +124,7 @@ func (e *UnsureError) Unwrap() error { return e.Cause }
 // ErrMoved is the answer to a change that would stay behind on a Kafka whose jobs have left.
 var ErrMoved = errors.New("the jobs have moved to another Kafka, or are moving there, so nothing was done. Send the request to a server of the new Kafka")
 
-// NoWorkerError means that no worker of that name is known, or that the principal's scope does not cover its cluster.
+// NoWorkerError means that no worker of that name is known.
 type NoWorkerError struct{ Worker string }
 
 func (e *NoWorkerError) Error() string { return fmt.Sprintf("there is no worker %q", e.Worker) }

@@ -171,10 +171,11 @@ func WhyNotInTime(ctx context.Context, from Reader, name string, words func(*run
 	return "has not succeeded in time", nil
 }
 
-// FailureText joins how a run ended and the line of its output that says why. Either may be empty.
-func FailureText(ending, cause string) string {
-	if ending == "" || cause == "" {
-		return cmp.Or(cause, ending, "the last run failed")
+// FailureText says why an attempt failed. The last line of output comes first only if the command
+// ended by itself, because it is not the cause of a timeout or a kill. o may be nil.
+func FailureText(o *run.Outcome) string {
+	if o.Cause() == "" || run.ShortWhy("", o) != o.Cause() {
+		return cmp.Or(run.Why("", o), "the last run failed")
 	}
-	return cause + " (" + ending + ")"
+	return o.Cause() + " (" + run.Why("", o.WithoutOutput()) + ")"
 }

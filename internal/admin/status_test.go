@@ -81,3 +81,14 @@ func TestSelector(t *testing.T) {
 	require.True(t, admin.Selector{Labels: map[string]string{"team": "data"}}.Match(j))
 	require.False(t, admin.Selector{Names: []string{"*"}, Labels: map[string]string{"tier": ""}}.Match(j))
 }
+
+func TestFailureTextDoesNotBlameOutputForAKill(t *testing.T) {
+	for want, o := range map[string]*run.Outcome{
+		"the last run failed":                  nil,
+		"disk full (exit code 1)":              {State: run.StateFailed, ExitCode: 1, Tail: "disk full"},
+		"timed out. Last output: fine":         {State: run.StateTimedOut, Tail: "fine"},
+		"killed by SIGKILL. Last output: fine": {State: run.StateFailed, Signal: "SIGKILL", Tail: "fine"},
+	} {
+		require.Equal(t, want, admin.FailureText(o))
+	}
+}

@@ -189,6 +189,12 @@ func TestWaitInEveryBackend(t *testing.T) {
 	})
 	require.Equal(t, admin.Waits{late.ID: {For: run.WaitSlot, Text: text + " with hog"}}, waits)
 
+	problems := answer(b, func(r admin.Reader) ([]admin.Problem, error) {
+		status, err := r.Status(t.Context())
+		return status.Problems, err
+	})
+	require.Regexp(t, `out of slots \(hog uses the most: 1\), so these jobs are waiting: late`, problems)
+
 	scoped := access.Principal{Name: "bob", Role: access.Viewer, Via: access.API, Scope: access.Scope{Labels: map[string]string{"team": "late"}}}
 	period := "?from=" + b.ago(10).Format(time.RFC3339) + "&to=" + b.now.Format(time.RFC3339)
 	for want, who := range map[string]access.Principal{text + " with hog": ann(), text: scoped} {

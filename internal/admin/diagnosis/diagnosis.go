@@ -1,7 +1,6 @@
 package diagnosis
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -53,9 +52,11 @@ type Job struct {
 	Late bool
 	// Blocked says that needs block a run or have lost a due time. A status lists such jobs itself, and leaves it unset.
 	Blocked bool
-	// Running is the number of its started runs, and Heavy says that its class is heavy.
-	Running int
-	Heavy   bool
+	// Running has its started attempts, and Next is the dispatched one that should start first.
+	Running []Attempt
+	Next    Attempt
+	// Heavy says that its class is heavy.
+	Heavy bool
 	// Hosts are those of a job with each. Lock is the name of its lock, and Starved is as in its state.
 	Hosts   []jobstate.Host
 	Lock    string
@@ -79,6 +80,14 @@ func JobOf(j *job.Job, paused bool) Job {
 // schedulerSilent is the age of its last heartbeat at which a scheduler counts as missing. The
 // roster would call the last scheduler live for a minute, since no other one counts the time.
 const schedulerSilent = 15 * time.Second
+
+// Names of checks.
+const (
+	unservedCheck = "a worker for each job"
+	slotsCheck    = "free slots"
+	asideCheck    = "jobs set aside"
+	needsCheck    = "needs"
+)
 
 // namedJobs is how many jobs a finding names.
 const namedJobs = 3
@@ -106,11 +115,11 @@ func Check(f *Facts) []topicadmin.Finding {
 		{"timers", members && f.timers() != nil, f.timers()},
 		{partitionsCheck, members, f.partitions()},
 		{executorsCheck, members, f.executors()},
-		{"a worker for each job", members && jobs && active, f.unserved()},
+		{unservedCheck, members && jobs && active, f.unserved()},
 		{expectedCheck, jobs && len(onHosts) > 0, onHosts},
-		{"free slots", members && jobs, f.busy()},
-		{"jobs set aside", jobs, f.aside()},
-		{"needs", jobs && f.Graph != nil, append(f.needs(), f.blocked()...)},
+		{slotsCheck, members && jobs && !f.kafkaDelaysRuns(), f.busy()},
+		{asideCheck, jobs, f.aside()},
+		{needsCheck, jobs && f.Graph != nil, append(f.needs(), f.blocked()...)},
 	} {
 		if !c.known {
 			continue
@@ -123,6 +132,31 @@ func Check(f *Facts) []topicadmin.Finding {
 		}
 	}
 	return append(findings, f.Notices()...)
+}
+
+// kafkaDelaysRuns reports whether Kafka has a problem that makes runs overdue, however many slots there are.
+func (f *Facts) kafkaDelaysRuns() bool {
+	return slices.ContainsFunc(f.Kafka, func(one topicadmin.Finding) bool {
+		aboutWrites := one.Check == topicadmin.WritesCheck || one.Check == topicadmin.QueuesCheck
+		return aboutWrites && one.Problem != "" && !one.IsUnchecked()
+	})
+}
+
+// Title returns a heading for a problem that a check has found. Programs get the name of the check.
+func Title(check string) string {
+	switch check {
+	case unservedCheck:
+		return "jobs without a worker"
+	case partitionsCheck:
+		return "workers without a queue partition"
+	case slotsCheck:
+		return "overdue runs"
+	case asideCheck:
+		return "jobs stopped by an error"
+	case needsCheck:
+		return "dependencies"
+	}
+	return check
 }
 
 type problem struct{ what, remedy string }
@@ -252,60 +286,6 @@ func (f *Facts) unserved() []problem {
 	})
 }
 
-// busy finds the late jobs of clusters that have workers. A heartbeat may show a free slot although
-// runs queue for them, or the run may need other slots or resources, so those are reported too.
-func (f *Facts) busy() []problem {
-	const remedy = "add workers or slots; see docs/runbooks/NoFreeSlot.md"
-	workers := f.workers()
-	running := slices.DeleteFunc(slices.Clone(f.Jobs), func(j Job) bool { return j.Running == 0 })
-	slices.SortFunc(running, func(a, b Job) int { return cmp.Or(b.Running-a.Running, strings.Compare(a.Name, b.Name)) })
-	return f.byProblem(func(j *Job) problem {
-		switch {
-		case !j.Late || !slices.ContainsFunc(workers[j.Cluster], j.Need.MetBy):
-			return problem{}
-		case slices.ContainsFunc(workers[j.Cluster], func(w *member.Heartbeat) bool { return j.Need.MetBy(w) && w.Runs.Unused+w.Heavy.Unused > 0 }):
-			return problem{
-				"the workers of cluster " + j.Cluster + " have free slots but no memory or CPUs left, and these jobs are late",
-				"add workers, raise their --cpus or --memory, or lower the jobs' resources",
-			}
-		case outOfSlots(workers[j.Cluster], j):
-			p := problem{"the workers of cluster " + j.Cluster + " have run out of slots", remedy}
-			if i := slices.IndexFunc(running, func(other Job) bool { return shareSlots(workers[j.Cluster], j, &other) }); i >= 0 {
-				p.what += fmt.Sprintf(" (%s uses the most: %d)", running[i].Name, running[i].Running)
-				p.remedy = fmt.Sprintf("belfry pause %[1]s, belfry cancel --job %[1]s, or %s", running[i].Name, remedy)
-			}
-			p.what += ", and these jobs are late"
-			return p
-		case j.Retries && outOfRetrySlots(workers[j.Cluster], j):
-			return problem{"the workers of cluster " + j.Cluster + " have run out of retry slots, and these jobs are late", "fix the failing jobs, or raise --retry-slots"}
-		}
-		return problem{"runs of cluster " + j.Cluster + " are overdue, although its workers report free slots. Affected jobs", "belfry explain JOB; if workers are busy: " + remedy}
-	})
-}
-
-// shareSlots reports whether one of the workers of a's cluster runs both jobs in the same slots.
-func shareSlots(workers []*member.Heartbeat, a, b *Job) bool {
-	return a.Cluster == b.Cluster && slices.ContainsFunc(workers, func(w *member.Heartbeat) bool {
-		return a.Need.MetBy(w) && b.Need.MetBy(w) &&
-			w.HasCallSlots(a.Need.Kind) == w.HasCallSlots(b.Need.Kind) && (a.Heavy == b.Heavy || w.Heavy.Total == 0)
-	})
-}
-
-// outOfSlots reports whether the workers that can take the runs of j lack slots that it may need.
-func outOfSlots(workers []*member.Heartbeat, j *Job) bool {
-	var free, heavy, freeHeavy int
-	for _, w := range workers {
-		switch {
-		case !j.Need.MetBy(w):
-		case w.HasCallSlots(j.Need.Kind):
-			free += w.Calls.Free
-		default:
-			free, heavy, freeHeavy = free+w.Runs.Free, heavy+w.Heavy.Total, freeHeavy+w.Heavy.Free
-		}
-	}
-	return free == 0 || heavy > 0 && freeHeavy == 0
-}
-
 func (f *Facts) aside() []problem {
 	return f.byProblem(func(j *Job) problem {
 		if j.Aside == "" {
@@ -341,16 +321,4 @@ func firstNames(names []string) string {
 		return strings.Join(names[:namedJobs], ", ") + " and more"
 	}
 	return strings.Join(names, ", ")
-}
-
-// outOfRetrySlots reports whether the workers that can run j have retry slots, and all are busy.
-func outOfRetrySlots(workers []*member.Heartbeat, j *Job) bool {
-	var total, free int
-	for _, w := range workers {
-		if j.Need.MetBy(w) && !w.HasCallSlots(j.Need.Kind) {
-			total += w.Retries.Total
-			free += w.Retries.Free
-		}
-	}
-	return total > 0 && free <= 0
 }

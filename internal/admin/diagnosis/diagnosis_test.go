@@ -72,19 +72,14 @@ func TestCheckFindsEachProblem(t *testing.T) {
 			w.Runs.Free, w.Calls, w.Executors, w.CallExecutors = 0, member.Slots{Total: 9, Free: 9}, []job.Kind{job.KindHTTP}, []job.Kind{job.KindHTTP}
 			f.Jobs[0].Late, f.Jobs[0].Need.Kind = true, job.KindHTTP
 		}},
-		{"have run out of slots, and these jobs are late: a", func(f *Facts) { f.Jobs[0].Late, f.Members.Members[2].Runs.Free = true, 0 }},
-		{"have run out of slots (greedy uses the most: 7), and these jobs are late: a", func(f *Facts) {
-			w, need := &f.Members.Members[2], f.Jobs[0].Need
-			w.Runs.Free, w.Heavy.Total, f.Jobs[0].Late, f.Jobs[0].Running, f.Jobs[1].Running = 0, 9, true, 1, 20
-			f.Jobs = append(f.Jobs, Job{Name: "greedy", Cluster: "prod", Need: need, Running: 7}, Job{Name: "heavy", Cluster: "prod", Need: need, Running: 9, Heavy: true})
-		}},
-		{"have free slots but no memory or CPUs left, and these jobs are late: a", func(f *Facts) {
+		{"have run out of slots, so these jobs are waiting: a", func(f *Facts) { f.Jobs[0].Late, f.Members.Members[2].Runs.Free = true, 0 }},
+		{"have free slots but no memory or CPUs left, so these jobs are waiting: a", func(f *Facts) {
 			w := &f.Members.Members[2]
 			f.Jobs[0].Late, w.Runs.Free, w.Runs.Unused = true, 0, 3
 		}},
-		{"have run out of retry slots, and these jobs are late: a", func(f *Facts) {
+		{"have run out of retry slots, so these jobs are waiting: a", func(f *Facts) {
 			w := &f.Members.Members[2]
-			f.Jobs[0].Late, f.Jobs[0].Retries, w.Retries.Total, w.Retries.Free = true, true, 2, 0
+			f.Jobs[0].Late, f.Jobs[0].Next.Retry, w.Retries.Total, w.Retries.Free = true, true, 2, 0
 		}},
 		{"runs of cluster prod are overdue, although its workers report free slots. Affected jobs: a", func(f *Facts) { f.Jobs[0].Late = true }},
 		{"stopped by an error (" + run.Words(run.ReasonUnreadableState) + "): a", func(f *Facts) { f.Jobs[0].Aside = run.ReasonUnreadableState }},

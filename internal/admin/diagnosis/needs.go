@@ -37,7 +37,11 @@ func (f *Facts) needs() []problem {
 			})
 		}
 	}
-	return all[:min(len(all), maxNeedProblems)]
+	if len(all) > maxNeedProblems {
+		rest := problem{fmt.Sprintf("only %d of %d dependency problems are listed", maxNeedProblems, len(all)), "fix these, then check again"}
+		return append(all[:maxNeedProblems], rest)
+	}
+	return all
 }
 
 func (f *Facts) blocked() []problem {

@@ -56,7 +56,11 @@ func (s *writer) findWorker(ctx context.Context, name string) (roster member.Ros
 	if w := roster.Worker(name); w != nil {
 		cluster = w.Cluster
 	}
-	if cluster == "" || !s.who.Scope.Covers(cluster, nil) {
+	if !s.who.Scope.Covers(cluster, nil) { // the answer is the same for a worker that does not exist
+		denied := &access.DeniedError{Principal: s.who, Needed: access.Operator, Limited: true}
+		return roster, "", fmt.Errorf("worker %q is not in a cluster that your scope fully covers: %w of the worker's cluster", name, denied)
+	}
+	if cluster == "" {
 		return roster, "", &admin.NoWorkerError{Worker: name}
 	}
 	return roster, cluster, nil

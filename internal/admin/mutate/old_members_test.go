@@ -107,3 +107,17 @@ func TestOldMembersBlockVersion5(t *testing.T) {
 	require.ErrorIs(t, apply(past), mutate.ErrOldMembers)
 	require.ErrorIs(t, apply(handler), mutate.ErrOldMembers)
 }
+
+func TestDrainOutsideOfTheScopeIsDenied(t *testing.T) {
+	w := newWorld(t)
+	w.heartbeat(member.Heartbeat{ID: "w", Role: member.RoleWorker, Cluster: "web", Incarnation: 1, Seq: 1, At: time.Now(), Reads: job.NewestVersion})
+	drain := func(name string, scope access.Scope) error {
+		who := editor("ann")
+		who.Scope = scope
+		return w.mutator().As(who).Drain(t.Context(), name)
+	}
+	require.ErrorAs(t, drain("w", access.Scope{Clusters: []string{"db"}}), new(*access.DeniedError))
+	require.ErrorContains(t, drain("w", access.Scope{Labels: map[string]string{"team": "a"}}), "for all jobs of the worker's cluster")
+	require.ErrorAs(t, drain("nobody", access.Scope{}), new(*admin.NoWorkerError))
+	require.NoError(t, drain("w", access.Scope{Clusters: []string{"web"}}))
+}

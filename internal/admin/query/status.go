@@ -77,7 +77,8 @@ func survey(v *status.Survey) {
 		}
 		one := diagnosis.JobOf(&j.Job.Job, j.Paused)
 		one.Hosts, one.Starved, one.Unknown = j.Hosts, j.Starved, diagnosis.UnknownRuns(j.Active)
-		one.Running, one.Aside, one.Late = j.SlotsTaken(), j.Aside, j.Late && j.Wait.ForWorker()
+		one.SetAttempts(j.Active)
+		one.Aside, one.Late = j.Aside, j.Late && j.Wait.ForWorker()
 		v.Facts.Jobs, definitions[i], c.Running = append(v.Facts.Jobs, one), &j.Job.Job, c.Running+j.Running()
 		if !j.Paused && !served[one.Cluster] && !slices.Contains(c.Unserved, one.Cluster) {
 			c.Unserved = append(c.Unserved, one.Cluster)
@@ -91,11 +92,12 @@ func survey(v *status.Survey) {
 
 // blockers returns what keeps Kafka from taking records, and hosts from connecting.
 func (t *Topics) blockers(ctx context.Context) (problems []admin.Problem, err error) {
-	findings, err := topicadmin.NewAdmin(t.Client, t.Names).Blockers(ctx)
+	brokers := topicadmin.NewAdmin(t.Client, t.Names)
+	findings, err := brokers.Blockers(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("asking whether Kafka takes records: %w", err)
 	}
-	for _, f := range slices.Concat(findings, t.CheckHosts(ctx), t.CheckHooks(ctx)) {
+	for _, f := range slices.Concat(findings, brokers.CheckQueues(ctx, nil), t.CheckHosts(ctx), t.CheckHooks(ctx)) {
 		if f.Problem != "" {
 			problems = append(problems, admin.Problem(f))
 		}

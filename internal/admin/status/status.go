@@ -1,7 +1,6 @@
 package status
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -42,19 +41,22 @@ func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error)
 	s.Locks, s.Counts.HostsDown, s.Counts.Partial = v.Locks, v.Facts.HostsDown(), v.Facts.Partial()
 	s.Drained = v.Facts.Drains()
 	s.Counts.Unserved = slices.DeleteFunc(slices.Clone(s.Counts.Unserved), v.Facts.HasDrained)
-	stopped := false
+	var aboutAccess []admin.Problem
 	for _, p := range v.Kafka {
+		if p.Check == topicadmin.QueuesCheck && v.Facts.Limited { // the topic's name has that of a cluster
+			p.Problem = "a partition of a run queue is unavailable in Kafka, so some runs cannot start"
+		}
 		switch {
-		case p.Check == topicadmin.PassiveCheck && v.Facts.ExplainsMark():
 		case p.Check != diagnosis.HostsCheck && p.Check != diagnosis.HooksCheck:
-			s.Problems, stopped = append(s.Problems, p), true
+			v.Facts.Kafka = append(v.Facts.Kafka, topicadmin.Finding(p))
 		case !v.Facts.Limited:
-			s.Problems = append(s.Problems, p)
+			aboutAccess = append(aboutAccess, p)
 			if p.Check == diagnosis.HostsCheck && !topicadmin.Finding(p).IsUnchecked() {
 				s.Counts.Hosts++
 			}
 		}
 	}
+	stopped := false
 	for _, f := range diagnosis.Check(&v.Facts) {
 		if f.Problem != "" {
 			s.Problems, stopped = append(s.Problems, admin.Problem(f)), stopped || diagnosis.Blocks(f)
@@ -63,6 +65,8 @@ func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error)
 			}
 		}
 	}
+	afterKafka := min(len(v.Facts.Kafka), len(s.Problems))
+	s.Problems = slices.Insert(s.Problems, afterKafka, aboutAccess...)
 	s.Level, s.Sentence = s.Counts.Summary(stopped)
 	if ready := v.Facts.StandbyReady(); ready != "" && !stopped {
 		s.Level, s.Sentence = admin.LevelOK, ready
@@ -78,20 +82,16 @@ func troubleOf(ctx context.Context, from admin.Reader, j *admin.JobState, c admi
 	case admin.ConditionBlocked:
 		t.Run, t.Why = j.Blocked.Run, admin.BlockedText(j.Blocked)
 	case admin.ConditionLate:
-		if t.Why = "a run is due, but no scheduler has created it"; j.Next.IsZero() {
-			t.Why = "a timer is due and has not fired"
-		} else if j.Job.Job.Timers != nil {
-			t.Why = "a timer has not fired, or " + t.Why
-		}
-		t.Why = cmp.Or(j.Wait.String(), t.Why)
+		t.Why = WhyLate(j)
 	case admin.ConditionFailing:
 		page, err := from.DeadLetters(ctx, admin.DeadFilter{Job: t.Job, OnlyRuns: true, Page: admin.Page{Limit: 1}})
 		if err != nil {
 			return t, fmt.Errorf("reading why %s fails: %w", t.Job, err)
 		}
-		if t.Why = admin.FailureText("", ""); len(page.Letters) > 0 && page.Letters[0].Run != nil {
+		t.Why = admin.FailureText(nil)
+		if len(page.Letters) > 0 && page.Letters[0].Run != nil {
 			l := &page.Letters[0]
-			t.Run, t.Why = l.Run.ID, admin.FailureText(run.Why("", l.Outcome.WithoutOutput()), l.Outcome.Cause())
+			t.Run, t.Why = l.Run.ID, admin.FailureText(l.Outcome)
 			if run.BareReason(l.Reason) == run.ReasonHostsFailed {
 				t.Why = run.Why(l.Reason, l.Outcome)
 			}
@@ -105,4 +105,17 @@ func troubleOf(ctx context.Context, from admin.Reader, j *admin.JobState, c admi
 		return t, err
 	}
 	return t, nil
+}
+
+// WhyLate says why a late job has not started.
+func WhyLate(j *admin.JobState) string {
+	switch {
+	case j.Wait != nil:
+		return j.Wait.Text
+	case j.Next.IsZero():
+		return "a timer is due and has not fired"
+	case j.Job.Job.Timers != nil:
+		return "a run or a timer is due, but no scheduler has handled it"
+	}
+	return "a run is due, but no scheduler has created it"
 }

@@ -53,9 +53,10 @@ type DoctorCmd struct {
 }
 
 func (DoctorCmd) Help() string {
-	return "Checks brokers and their disks, topics and their settings, schedulers and workers, watched job files, jobs without a worker, late jobs, notices, hooks, a standby, clocks, queues, the certificate and crashes " +
+	return "Checks brokers and their disks, topics and their settings, schedulers and workers, watched job files, jobs without a worker, overdue runs, notices, hooks, a standby, clocks, queues, the certificate and crashes " +
 		"on this host, and says how to fix each problem. With --server it also asks servers whether they are ready. On the host " +
 		"of a worker, pass the worker's --limits and --microvm to test resource limits and boot a virtual machine. " +
+		"Jobs that are failing or late are named on stderr, and do not change the exit code by themselves. " +
 		"A terminal shows only the problems; -o wide lists every check. The exit code is 1 if it finds any problem or cannot make a check, and 3 if no broker answers.\n\n" +
 		"Examples:\n\n    belfry doctor\n    belfry doctor -o json\n    belfry doctor --server http://127.0.0.1:8080 --limits required\n    belfry doctor --microvm firecracker --microvm-kernel /boot/vmlinuz-6.1.0-58-cloud-amd64"
 }
@@ -118,7 +119,7 @@ func printProblems(s *cmdutil.Session, findings []topicadmin.Finding) {
 	}
 	wrong := wrongChecks(findings)
 	for _, f := range wrong {
-		s.Printf("Problem: %s\n", f.Check)
+		s.Printf("Problem: %s\n", diagnosis.Title(f.Check))
 		paragraph(f.Problem)
 		paragraph("To fix it: " + f.Remedy)
 		s.Printf("\n")
@@ -174,7 +175,8 @@ func (c *DoctorCmd) examineWork(ctx context.Context, s *cmdutil.Session, k *cmdu
 		facts.Members, membersErr = k.Members(ctx, admin.MemberFilter{})
 		read = time.Now()
 	})
-	var hosts, hooks []topicadmin.Finding
+	var hosts, hooks, offline []topicadmin.Finding
+	wg.Go(func() { offline = k.Admin.CheckQueues(ctx, c.Clusters) })
 	wg.Go(func() { hosts = k.CheckHosts(ctx) })
 	wg.Go(func() { hooks = k.CheckHooks(ctx) })
 	wg.Go(func() { facts.Standby, _ = k.Standby(ctx) }) // without it, the passive mark is still reported
@@ -190,8 +192,9 @@ func (c *DoctorCmd) examineWork(ctx context.Context, s *cmdutil.Session, k *cmdu
 	facts.Graph = job.NewGraph(slices.Values(definitions))
 	var findings []topicadmin.Finding
 	if kafkaErr != nil {
-		facts.Kafka = []topicadmin.Finding{topicadmin.Unchecked("writing to Kafka", kafkaErr)}
+		facts.Kafka = []topicadmin.Finding{topicadmin.Unchecked(topicadmin.WritesCheck, kafkaErr)}
 	}
+	facts.Kafka = append(facts.Kafka, offline...)
 	if facts.MembersUnknown = membersErr != nil; facts.MembersUnknown {
 		findings = append(findings, topicadmin.Unchecked("schedulers and workers", membersErr))
 	} else {
@@ -203,6 +206,9 @@ func (c *DoctorCmd) examineWork(ctx context.Context, s *cmdutil.Session, k *cmdu
 	if deliveryErr != nil {
 		findings = append(findings, topicadmin.Unchecked(diagnosis.NoticesCheck, deliveryErr))
 	}
+	for _, note := range jobNotes(states.Jobs) {
+		s.Note("%s", note)
+	}
 	if ready := facts.StandbyReady(); ready != "" {
 		s.Note("%s", ready)
 	}
@@ -211,13 +217,14 @@ func (c *DoctorCmd) examineWork(ctx context.Context, s *cmdutil.Session, k *cmdu
 
 func jobFacts(s *admin.JobState, now time.Time) diagnosis.Job {
 	j := &s.Job.Job
-	late := slices.ContainsFunc(s.Active, func(a jobstate.Active) bool {
+	overdue := slices.ContainsFunc(s.Active, func(a jobstate.Active) bool {
 		dispatched := a.Phase == phase.Dispatched || a.Phase == phase.Claimed
 		return dispatched && now.Sub(a.NotBefore) > overdueAfter
 	})
 	facts := diagnosis.JobOf(j, s.Paused)
 	facts.Hosts, facts.Starved, facts.Unknown = s.Hosts, s.Starved, diagnosis.UnknownRuns(s.Active)
-	facts.Aside, facts.Late, facts.Running, facts.Blocked = s.Aside, late, s.SlotsTaken(), s.Health().Blocked
+	facts.Aside, facts.Late, facts.Blocked = s.Aside, overdue, s.Health().Blocked
+	facts.SetAttempts(s.Active)
 	return facts
 }
 

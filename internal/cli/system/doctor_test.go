@@ -1,6 +1,7 @@
 package system
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -63,4 +64,23 @@ func TestJobFactsFindOverdueRuns(t *testing.T) {
 	require.True(t, late(phase.Dispatched, 15*time.Second))
 	require.False(t, late(phase.Claimed, time.Second))
 	require.False(t, late(phase.Running, time.Hour))
+}
+
+func TestDoctorNamesTheJobsThatStatusLists(t *testing.T) {
+	jobs := make([]admin.JobState, 4)
+	for i, name := range []string{"fine", "stuck", "broken", "slow"} {
+		jobs[i].Job.Job.Name = name
+	}
+	jobs[1].Late, jobs[1].Wait = true, &admin.Wait{Text: "waiting for an earlier run"}
+	jobs[2].Failed = new(true)
+	jobs[3].NotInTime = true
+	require.Equal(t, []string{
+		"job stuck is late: waiting for an earlier run",
+		`failing jobs: broken. Run "belfry status" for details`,
+		`jobs whose success is overdue: slow. Run "belfry status" for details`,
+	}, jobNotes(jobs))
+
+	notes := jobNotes(slices.Repeat(jobs[1:2], 20))
+	require.Len(t, notes, admin.MaxTroubled+1)
+	require.Contains(t, notes[admin.MaxTroubled], "20 jobs are late")
 }

@@ -1,11 +1,17 @@
 package broker
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"errors"
+	"os"
 
-// describeLogDirs reports a disk without usable bytes while records are refused, which is how
-// clients learn why. Otherwise it returns nil, and kfake reports a disk with room.
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sys/unix"
+)
+
+// describeLogDirs reports a disk without usable bytes while records are refused or files cannot be created,
+// which is how clients learn why. Otherwise it returns nil, and kfake reports a disk with room.
 func (s *space) describeLogDirs(request kmsg.Request) kmsg.Response {
-	if s.hasRoom(0) {
+	if s.hasRoom(0) && !outOfInodes(s.dir) {
 		return nil
 	}
 	resp := request.ResponseKind().(*kmsg.DescribeLogDirsResponse)
@@ -13,4 +19,21 @@ func (s *space) describeLogDirs(request kmsg.Request) kmsg.Response {
 	dir.Dir, dir.TotalBytes, dir.UsableBytes = s.dir, int64(s.reserve), 0
 	resp.Dirs = append(resp.Dirs, dir)
 	return resp
+}
+
+// outOfInodes reports whether the file system of dir has no inode left. Some file systems never report
+// free inodes, so it confirms that by creating a file.
+func outOfInodes(dir string) bool {
+	var stat unix.Statfs_t
+	err := unix.Statfs(dir, &stat)
+	if err != nil || stat.Files == 0 || stat.Ffree > 0 {
+		return false
+	}
+	probe, err := os.CreateTemp(dir, ".probe-*")
+	if err != nil {
+		return errors.Is(err, unix.ENOSPC)
+	}
+	_ = probe.Close()
+	_ = os.Remove(probe.Name())
+	return false
 }

@@ -79,3 +79,17 @@ func TestCheckLanesOnOneBroker(t *testing.T) {
 	require.Contains(t, f.Problem, "(1, 2, 3)")
 	require.Contains(t, f.Remedy, "belfry topics resize members --partitions 3")
 }
+
+func TestCheckQueues(t *testing.T) {
+	a := &Admin{names: topic.Names{Prefix: "b."}}
+	offline := func(name string) kadm.TopicDetails {
+		return kadm.TopicDetails{name: {Topic: name, Partitions: kadm.PartitionDetails{0: {Leader: -1}}}}
+	}
+	for _, name := range []string{"b.runs.web", "b.retries.web"} {
+		found := a.checkQueues(offline(name), nil)
+		require.Len(t, found, 1)
+		require.Contains(t, found[0].Problem, "partition 0 of "+name+" has no leader")
+	}
+	require.Empty(t, a.checkQueues(offline("b.runs.web"), []string{"db"}))
+	require.Empty(t, a.checkQueues(offline("other.runs.web"), nil))
+}

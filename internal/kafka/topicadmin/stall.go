@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/kafka/metadata"
 	"github.com/belfry-cron/belfry/internal/kafka/txn"
 )
 
@@ -142,30 +144,63 @@ func (a *Admin) logDirs(ctx context.Context) (kadm.DescribedAllLogDirs, error) {
 // with three replicas need two of them (topic.Settings).
 func (a *Admin) unwritable(ctx context.Context, names ...string) (string, error) {
 	details, err := a.topics(ctx, names...)
+	return firstUnwritable(details), err
+}
+
+func firstUnwritable(details kadm.TopicDetails) string {
 	for _, d := range details.Sorted() {
 		for _, p := range d.Partitions.Sorted() {
 			partition := "partition " + strconv.Itoa(int(p.Partition)) + " of " + d.Topic
 			switch {
 			case p.Leader < 0:
-				return partition + " has no leader", nil
+				return partition + " has no leader"
 			case len(p.Replicas) >= 3 && len(p.ISR) < 2:
-				return partition + " has too few replicas in sync", nil
+				return partition + " has too few replicas in sync"
 			}
 		}
 	}
-	return "", err
+	return ""
+}
+
+// The names of the checks of Blockers and CheckQueues.
+const (
+	WritesCheck = "writing to Kafka"
+	QueuesCheck = "queue partitions"
+)
+
+// CheckQueues returns a finding if a queue of the clusters (none: all) has a partition that takes no
+// runs. It returns none if Kafka does not answer, which Blockers reports.
+func (a *Admin) CheckQueues(ctx context.Context, clusters []string) []Finding {
+	about, _ := metadata.Describe(ctx, a.cl)
+	return a.checkQueues(about.Topics, clusters)
+}
+
+func (a *Admin) checkQueues(all kadm.TopicDetails, clusters []string) []Finding {
+	queues := kadm.TopicDetails{}
+	for name, d := range all {
+		cluster, _ := a.names.Cluster(name)
+		wanted := len(clusters) == 0 || slices.Contains(clusters, cluster)
+		if wanted && a.groupOf(name, cluster) != "" {
+			queues[name] = d
+		}
+	}
+	cause := firstUnwritable(queues)
+	if cause == "" {
+		return nil
+	}
+	return []Finding{{Check: QueuesCheck, Problem: cause + ", so the runs on it cannot start", Remedy: "start the brokers that are down"}}
 }
 
 // Blockers checks what in Kafka keeps all jobs from running or changing. The findings name no
 // job, cluster or path, so every user may see them.
 func (a *Admin) Blockers(ctx context.Context) ([]Finding, error) {
-	writes, mark := Finding{Check: "writing to Kafka"}, Finding{Check: PassiveCheck}
+	writes, mark := Finding{Check: WritesCheck}, Finding{Check: PassiveCheck}
 	cause, err := a.unwritable(ctx, a.names.Sharded()...)
 	if err != nil {
 		return nil, err
 	}
 	if full, _ := a.fullDisk(ctx); full != "" {
-		writes.Problem, writes.Remedy = full+", so jobs cannot run or be changed", "free some space; see docs/runbooks/DiskFilling.md"
+		writes.Problem, writes.Remedy = full+", so jobs cannot run or be changed", "free some space (check both df -h and, for inodes, df -i); see docs/runbooks/DiskFilling.md"
 	} else if cause != "" {
 		writes.Problem, writes.Remedy = cause+", so its jobs cannot run or be changed", "start the brokers that are down"
 	}

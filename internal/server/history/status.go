@@ -14,10 +14,14 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 // diagnosedJobs is how many jobs of each search are diagnosed.
 const diagnosedJobs = 100
+
+// diagnosedRuns is how many started runs are searched for the job that uses the most slots.
+const diagnosedRuns = 10_000
 
 // Status implements admin.Reader.
 func (d *DB) Status(ctx context.Context) (admin.Status, error) {
@@ -96,10 +100,53 @@ func (d *DB) surveyTroubled(ctx context.Context, v *status.Survey) error {
 	for _, name := range slices.Sorted(maps.Keys(rows)) {
 		row := rows[name]
 		j := diagnosis.JobOf(&row.Job.Job, row.Paused)
-		j.Running, j.Aside, j.Late = row.Running, row.Aside, row.Late && row.Wait.ForWorker()
+		j.Aside, j.Late = row.Aside, row.Late && row.Wait.ForWorker()
 		v.Jobs, v.Facts.Jobs = append(v.Jobs, row.state()), append(v.Facts.Jobs, j)
 	}
+	if c.Late == 0 {
+		return nil
+	}
+	return d.view(ctx, func(q *snapshot) error { return q.addAttempts(v.Facts.Jobs) })
+}
+
+// addAttempts sets Running of the jobs, and Next of the late ones.
+func (q *snapshot) addAttempts(jobs []diagnosis.Job) error {
+	where := &conditions{}
+	where.and("r.state = ? AND r.state <> 5", stateColumn(run.StateStarted)) // as in Holdings
+	started, err := q.runs(where, "r.due", diagnosedRuns)
+	if err != nil {
+		return err
+	}
+	running := map[string][]diagnosis.Attempt{}
+	for i := range started {
+		r := &started[i]
+		last, _ := r.Last()
+		running[r.Job] = append(running[r.Job], diagnosis.Attempt{Worker: last.Worker, Retry: last.Number > 1})
+	}
+	for i := range jobs {
+		j := &jobs[i]
+		j.Running = running[j.Name]
+		if !j.Late {
+			continue
+		}
+		j.Next, err = q.nextAttempt(j.Name)
+		if err != nil {
+			return err
+		}
+	}
 	return nil
+}
+
+// nextAttempt returns the dispatched attempt of a job that should start first.
+func (q *snapshot) nextAttempt(name string) (diagnosis.Attempt, error) {
+	where := &conditions{}
+	where.and("j.name = ? AND r.waits IS NOT NULL AND r.state IN (?, ?)", name, stateColumn(run.StateQueued), stateColumn(run.StateClaimed))
+	runs, err := q.runs(where, "r.waits", 1)
+	if len(runs) == 0 {
+		return diagnosis.Attempt{}, err
+	}
+	last, _ := runs[0].Last()
+	return diagnosis.Attempt{Worker: runs[0].Host, Retry: last.Number > 1}, err
 }
 
 // surveyDemanding adds the jobs that not every worker can run, that every worker must, or that need targets.

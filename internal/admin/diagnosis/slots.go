@@ -1,0 +1,140 @@
+package diagnosis
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/phase"
+)
+
+const slotsRunbook = "see docs/runbooks/NoFreeSlot.md"
+
+// Attempt says which slots an attempt uses. Worker is empty if any matching worker may start it.
+type Attempt struct {
+	Worker string
+	Retry  bool
+}
+
+// SetAttempts sets Running and Next from the unfinished runs of the job.
+func (j *Job) SetAttempts(active []jobstate.Active) {
+	var earliest time.Time
+	for i := range active {
+		a := &active[i]
+		dispatched := a.Phase == phase.Dispatched || a.Phase == phase.Claimed
+		isEarliest := earliest.IsZero() || a.NotBefore.Before(earliest)
+		switch {
+		case a.FanOut != nil: // only its children use slots
+		case a.Phase == phase.Running:
+			j.Running = append(j.Running, Attempt{Worker: a.Holder, Retry: a.Attempt > 1})
+		case dispatched && isEarliest:
+			earliest = a.NotBefore
+			j.Next = Attempt{Worker: a.Host, Retry: a.Attempt > 1}
+		}
+	}
+}
+
+// pool is one kind of slots of a worker, with the flag that sets their number.
+type pool struct {
+	member.Slots
+	name, flag string
+}
+
+// poolOf returns the slots of w that an attempt of j uses. A host without retry slots runs its retries in the others.
+func poolOf(w *member.Heartbeat, j *Job, a Attempt) pool {
+	usesRetrySlots := !j.Each || w.Retries.Total > 0
+	switch {
+	case w.HasCallSlots(j.Need.Kind):
+		return pool{w.Calls, "call slots", "--call-slots"}
+	case j.Heavy && w.Heavy.Total > 0:
+		return pool{w.Heavy, "heavy slots", "--heavy-slots"}
+	case a.Retry && usesRetrySlots:
+		return pool{w.Retries, "retry slots", "--retry-slots"}
+	}
+	return pool{w.Runs, "slots", "--slots"}
+}
+
+// busy finds the jobs whose dispatched runs are overdue although a worker could start them.
+func (f *Facts) busy() []problem {
+	workers := f.workers()
+	running := slices.DeleteFunc(slices.Clone(f.Jobs), func(j Job) bool { return len(j.Running) == 0 })
+	return f.byProblem(func(j *Job) problem {
+		if !j.Late {
+			return problem{}
+		}
+		able := slices.DeleteFunc(slices.Clone(workers[j.Cluster]), func(w *member.Heartbeat) bool {
+			otherHost := j.Next.Worker != "" && j.Next.Worker != w.ID
+			return otherHost || !w.TakesRuns() || !j.Need.MetBy(w)
+		})
+		if len(able) == 0 { // another check has the cause
+			return problem{}
+		}
+		return whyOverdue(j, able, running)
+	})
+}
+
+// whyOverdue explains why none of the workers starts the next attempt of j. A heartbeat may show a free
+// slot although runs queue for them, so that is reported too.
+func whyOverdue(j *Job, workers []*member.Heartbeat, running []Job) problem {
+	var free, unused int
+	for _, w := range workers {
+		slots := poolOf(w, j, j.Next)
+		free += max(slots.Free, 0)
+		unused += slots.Unused
+	}
+	subject := "the workers of cluster " + j.Cluster
+	hasMemory := func(w *member.Heartbeat) bool { return !w.MemoryPressure || w.HasCallSlots(j.Need.Kind) }
+	switch {
+	case !slices.ContainsFunc(workers, hasMemory):
+		return problem{subject + " are low on memory, so these jobs are waiting", "free memory on their hosts, or add workers on other hosts"}
+	case unused > 0:
+		return problem{
+			subject + " have free slots but no memory or CPUs left, so these jobs are waiting",
+			"add workers, raise their --cpus or --memory, or lower the jobs' resources",
+		}
+	case free > 0:
+		return problem{
+			"runs of cluster " + j.Cluster + " are overdue, although its workers report free slots. Affected jobs",
+			"check the workers' logs, and run belfry explain JOB; if the workers are busy, " + slotsRunbook,
+		}
+	}
+	return outOfSlots(j, workers, running)
+}
+
+func outOfSlots(j *Job, workers []*member.Heartbeat, running []Job) problem {
+	slots := poolOf(workers[0], j, j.Next)
+	what := "the workers of cluster " + j.Cluster + " have run out of " + slots.name
+	remedy := "add workers or raise " + slots.flag
+	if j.Next.Worker != "" {
+		what = "host " + j.Next.Worker + " has run out of " + slots.name
+		remedy = "raise its " + slots.flag
+	}
+	if name, n := topUser(j, workers, running); n > 0 {
+		what += fmt.Sprintf(" (%s uses the most: %d)", name, n)
+		remedy = fmt.Sprintf("belfry pause %[1]s, belfry cancel --job %[1]s, or %s. If a run of %[1]s hangs: belfry cancel RUN", name, remedy)
+	}
+	return problem{what + ", so these jobs are waiting", remedy + "; " + slotsRunbook}
+}
+
+// topUser returns the job with the most attempts in the slots for which j waits, and their number.
+func topUser(j *Job, workers []*member.Heartbeat, running []Job) (name string, most int) {
+	byID := map[string]*member.Heartbeat{}
+	for _, w := range workers {
+		byID[w.ID] = w
+	}
+	for i := range running {
+		other, n := &running[i], 0
+		for _, a := range other.Running {
+			if w := byID[a.Worker]; w != nil && poolOf(w, other, a).name == poolOf(w, j, j.Next).name {
+				n++
+			}
+		}
+		winsTie := n == most && other.Name < name
+		if n > most || winsTie {
+			name, most = other.Name, n
+		}
+	}
+	return name, most
+}
