@@ -113,7 +113,7 @@ func outOfSlots(j *Job, workers []*member.Heartbeat, running []Job) problem {
 	}
 	if name, n := topUser(j, workers, running); n > 0 {
 		what += fmt.Sprintf(" (%s uses the most: %d)", name, n)
-		remedy = fmt.Sprintf("belfry pause %[1]s, belfry cancel --job %[1]s, or %s. If a run of %[1]s hangs: belfry cancel RUN", name, remedy)
+		remedy = fmt.Sprintf("belfry pause %[1]s, belfry cancel --job %[1]s, or %s. Also cancel any run of %[1]s that hangs", name, remedy)
 	}
 	return problem{what + ", so these jobs are waiting", remedy + "; " + slotsRunbook}
 }

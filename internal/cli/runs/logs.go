@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 // LogsCmd is "belfry logs".
@@ -76,8 +77,16 @@ func (c *LogsCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if r.IsParent() {
 		return p.showHosts(ctx, k, f, c.Attempt)
 	}
-	if err := k.Output(ctx, f, c.Attempt, p.show); err != nil {
+	var start admin.LogStart
+	err = k.Output(ctx, f, c.Attempt, func(o run.Output) error {
+		start.Add(&o)
+		return p.show(o)
+	})
+	if err != nil {
 		return err
+	}
+	if start.Expired {
+		s.Note("%s", admin.StartExpired)
 	}
 	if p.chunks == 0 {
 		return c.noOutput(&r)

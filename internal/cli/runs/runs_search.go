@@ -179,7 +179,7 @@ func withOutput(ctx context.Context, s *cmdutil.Session, k admin.Inspector, runs
 	})
 	s.Progress.Say("searching the output")
 	found := []ledger.Run{}
-	var cut []string
+	var cut, expired []string
 	for i := 0; i < len(runs) && (limit <= 0 || len(found) < limit); i++ {
 		if i == maxOutputsSearched {
 			s.Note("--text searched the latest %d of %d runs; add filters to search others", i, len(runs))
@@ -189,11 +189,18 @@ func withOutput(ctx context.Context, s *cmdutil.Session, k admin.Inspector, runs
 		if err != nil {
 			return nil, err
 		}
-		if result.found {
+		allExpired := !result.start.Seen && admin.WroteOutput(&runs[i])
+		switch {
+		case result.found:
 			found = append(found, runs[i])
-		} else if result.cut {
+		case allExpired, result.start.Expired:
+			expired = append(expired, render.Short(runs[i].ID))
+		case result.cut:
 			cut = append(cut, render.Short(runs[i].ID))
 		}
+	}
+	if len(expired) > 0 {
+		s.Note("Kafka no longer has all the output of %s, so --text could not search all of it", run.JobList(expired))
 	}
 	if len(cut) > 0 {
 		s.Note("the output of %s was truncated, so --text could not search all of it", run.JobList(cut))
@@ -202,13 +209,17 @@ func withOutput(ctx context.Context, s *cmdutil.Session, k admin.Inspector, runs
 }
 
 // searchResult says whether an output contains a text, and whether a part of the output was not kept.
-type searchResult struct{ found, cut bool }
+type searchResult struct {
+	found, cut bool
+	start      admin.LogStart
+}
 
 // searchOutput looks for text in the output of a run, ignoring case.
 func searchOutput(ctx context.Context, k admin.Inspector, r admin.RunRef, text string) (result searchResult, err error) {
 	want := bytes.ToLower([]byte(text))
 	tails := map[string][]byte{} // by stream, for a text that spans records
 	err = k.Output(ctx, r, 0, func(o run.Output) error {
+		result.start.Add(&o)
 		data := append(tails[o.Stream], o.Data...)
 		result.found = result.found || bytes.Contains(bytes.ToLower(data), want)
 		result.cut = result.cut || o.CutBytes > 0

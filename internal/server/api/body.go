@@ -2,6 +2,7 @@ package api
 
 import (
 	"errors"
+	"fmt"
 	"hash/crc32"
 	"io"
 	"net/http"
@@ -105,7 +106,10 @@ const maxDetails, maxQuoted = 1000, 10
 // so a body with thousands of them would get a response of gigabytes.
 func shortenProblem(_ huma.Context, _ string, v any) (any, error) {
 	if p, ok := v.(*huma.ErrorModel); ok && len(p.Errors) > maxQuoted {
-		p.Errors = p.Errors[:min(len(p.Errors), maxDetails)]
+		if len(p.Errors) > maxDetails {
+			p.Detail += fmt.Sprintf(" (only the first %d of %d errors are listed)", maxDetails, len(p.Errors))
+			p.Errors = p.Errors[:maxDetails]
+		}
 		for _, e := range p.Errors[maxQuoted:] {
 			e.Value = nil
 		}

@@ -120,7 +120,12 @@ func (s *server) wholeLog(hc huma.Context, in *logsInput, d history.RunDetail) {
 	if d.Run.Cluster == "" {
 		return // it was never enqueued and wrote nothing
 	}
+	var start admin.LogStart
 	err := s.Kafka.Output(r.Context(), admin.RefOf(&d.Run), in.Attempt, func(o run.Output) error {
+		afterGap := start.Add(&o)
+		if afterGap && in.Format != "chunks" { // chunks have their numbers
+			w.Header().Add("Warning", warningHeader(admin.StartExpired))
+		}
 		_ = rc.SetWriteDeadline(time.Now().Add(streamWait)) // as in stream.write
 		if in.Format == "chunks" {
 			line, err := topic.Marshal(o)
@@ -140,6 +145,9 @@ func (s *server) wholeLog(hc huma.Context, in *logsInput, d history.RunDetail) {
 	if err != nil {
 		s.Log.Warn("the output of a run was not sent completely", "run", d.Run.ID, "error", err)
 		panic(http.ErrAbortHandler) // so that the reader notices
+	}
+	if !start.Seen && in.Attempt == 0 && in.Format != "chunks" && admin.WroteOutput(&d.Run) {
+		w.Header().Add("Warning", warningHeader(admin.OutputExpired))
 	}
 }
 

@@ -45,7 +45,7 @@ type runsInput struct {
 	ExitCode string `query:"exit_code" pattern:"^-?[0-9]{1,9}$" doc:"Only runs whose last attempt ended with this code."`
 	From     bound  `query:"from" doc:"Only runs due at this time or later."`
 	To       bound  `query:"to" doc:"Only runs due before this time, or until the end of this day."`
-	Text     string `query:"text" maxLength:"200" doc:"Only runs whose stored output contains this text."`
+	Text     string `query:"text" maxLength:"200" doc:"Only runs with this text in the last 64 KiB of their output. Older successful runs are not searched."`
 	Skips    bool   `query:"skips" doc:"Include due times that were skipped."`
 }
 
@@ -152,6 +152,9 @@ func (s *server) listRuns(ctx context.Context, _ access.Principal, in *runsInput
 	page, err := s.History.SearchRuns(ctx, f)
 	if in.From != "" || in.To != "" {
 		page.Period = admin.NewPeriod(f.From, f.To, zone)
+	}
+	if f.Text != "" {
+		page.Warning = history.TextSearchLimits()
 	}
 	return &runsOutput{page}, err
 }

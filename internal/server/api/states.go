@@ -26,7 +26,27 @@ type ledgerInput struct {
 	Limit int    `query:"limit" minimum:"0" maximum:"100000" default:"20" doc:"Maximum number, newest first; 0 means no limit."`
 }
 
-type ledgerOutput struct{ Body admin.RunList }
+type ledgerOutput struct {
+	More bool `header:"Belfry-More" doc:"True if the limit leaves out older entries."`
+	Body admin.RunList
+}
+
+// limitedLedger returns at most limit runs of a list that was read with oneMore.
+func limitedLedger(list admin.RunList, limit int) *ledgerOutput {
+	more := limit > 0 && len(list.Runs) > limit
+	if more {
+		list.Runs = list.Runs[:limit]
+	}
+	return &ledgerOutput{More: more, Body: list}
+}
+
+// oneMore returns the limit with which to read a list in order to learn whether it is longer. 0 is no limit.
+func oneMore(limit int) int {
+	if limit == 0 {
+		return 0
+	}
+	return limit + 1
+}
 
 type explainInput struct {
 	Named
@@ -35,7 +55,10 @@ type explainInput struct {
 	Limit int   `query:"limit" minimum:"0" maximum:"100000" default:"50" doc:"Maximum number, newest first; 0 means no limit."`
 }
 
-type explainOutput struct{ Body admin.Explained }
+type explainOutput struct {
+	More bool `header:"Belfry-More" doc:"True if the limit leaves out older entries."`
+	Body admin.Explained
+}
 
 // states adds the operations that read from Kafka.
 func (s *server) states() {
@@ -93,13 +116,13 @@ func (s *server) ledger(ctx context.Context, who access.Principal, in *ledgerInp
 	if err != nil {
 		return nil, err
 	}
-	f := admin.RunFilter{Job: in.Job, Host: in.Host, Since: since, Limit: in.Limit}
+	f := admin.RunFilter{Job: in.Job, Host: in.Host, Since: since, Limit: oneMore(in.Limit)}
 	if f.States, err = in.states(); err != nil {
 		return nil, err
 	}
 	if who.Scope.Whole() {
 		all, err := s.Kafka.Runs(ctx, f)
-		return &ledgerOutput{all}, err
+		return limitedLedger(all, in.Limit), err
 	}
 	if in.Job != "" {
 		if err := s.needJob(ctx, in.Job); err != nil {
@@ -121,7 +144,7 @@ func (s *server) ledger(ctx context.Context, who access.Principal, in *ledgerInp
 	if in.Job != "" { // otherwise it counts the runs of all jobs
 		visible.Dropped = all.Dropped
 	}
-	return &ledgerOutput{visible}, nil
+	return limitedLedger(visible, in.Limit), nil
 }
 
 // maxExplained is the maximum number of hours that can be explained at once.
@@ -151,7 +174,7 @@ func (s *server) explain(ctx context.Context, who access.Principal, in *explainI
 		return nil, &admin.NoJobError{Job: in.Job}
 	}
 	hidden := func(e ledger.Entry) bool { return e.Run != nil && !v.Run(e.Run) || e.Skip != nil && !v.Skip(e.Skip) }
-	x, err := s.Kafka.Explain(ctx, in.Job, admin.Span{From: from, To: to, Limit: in.Limit, Hidden: hidden})
+	x, err := s.Kafka.Explain(ctx, in.Job, admin.Span{From: from, To: to, Limit: oneMore(in.Limit), Hidden: hidden})
 	if err != nil {
 		return nil, err
 	}
@@ -175,5 +198,9 @@ func (s *server) explain(ctx context.Context, who access.Principal, in *explainI
 		}
 	}
 	x.Refused = slices.DeleteFunc(x.Refused, func(r ledger.Refusal) bool { return !v.At(in.Job, r.At) })
-	return &explainOutput{x}, nil
+	more := in.Limit > 0 && len(x.Verdicts) > in.Limit
+	if more {
+		x.Verdicts = x.Verdicts[len(x.Verdicts)-in.Limit:]
+	}
+	return &explainOutput{More: more, Body: x}, nil
 }

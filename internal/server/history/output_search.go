@@ -1,6 +1,7 @@
 package history
 
 import (
+	"fmt"
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/core/terminal"
@@ -24,4 +25,10 @@ func (t *Tail) contains(text string) bool {
 
 func searchable(text string) string {
 	return folded(terminal.Plain(strings.ReplaceAll(text, "\r", "\n")))
+}
+
+// TextSearchLimits tells users what a search for RunSearch.Text leaves out.
+func TextSearchLimits() string {
+	return fmt.Sprintf("This search covers only the last %d KiB of each run's output, and leaves out successful runs that are not among the latest %d of their job. "+
+		`To search whole logs, open a run or use "belfry runs --text".`, TailBytes>>10, tailRuns)
 }

@@ -88,6 +88,8 @@ type RunPage struct {
 	Runs  []RunRow  `json:"runs"`
 	Next  string    `json:"next,omitempty"`
 	Until time.Time `json:"until,omitzero"`
+	// Warning is set by the API, if the request has a text.
+	Warning string `json:"warning,omitempty" doc:"Says which output a search for text does not cover."`
 	// Period is set by the API, if the request has one.
 	Period admin.Period `json:"period,omitzero" doc:"The time range, which excludes its end."`
 }

@@ -143,8 +143,15 @@ func outputOf(o *run.Outcome) string {
 			break
 		}
 	}
-	return strings.Trim(strings.Join(lines, "\n")+"\n"+last, "\n")
+	text := strings.Trim(strings.Join(lines, "\n")+"\n"+last, "\n")
+	if text != "" && o.OutputBytes > run.TailBytes {
+		return omitted + text
+	}
+	return text
 }
+
+// omitted is the first line of an excerpt that lacks the beginning of the output.
+const omitted = "[earlier output omitted]\n"
 
 // excerpt returns the one line of output that a message with several notices has room for.
 func excerpt(n *run.Notice) string {
@@ -201,8 +208,9 @@ func tailOf(text string, most int) string {
 	if len(text) <= most {
 		return text
 	}
-	if _, lines, ok := strings.Cut(text[len(text)-most:], "\n"); ok {
-		return lines
+	room := max(most-len(omitted), 0)
+	if _, lines, ok := strings.Cut(text[len(text)-room:], "\n"); ok {
+		return omitted + lines
 	}
 	return run.LastLine(text)
 }

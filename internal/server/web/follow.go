@@ -3,6 +3,8 @@ package web
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io"
 	"net/http"
 	"time"
 
@@ -125,7 +127,7 @@ func (f *follower) send() error {
 // errGone stops reading output after the client has gone.
 var errGone = errors.New("the reader is gone")
 
-// download writes the whole output of a run, byte for byte.
+// download writes the whole output of a run, byte for byte, with a note wherever a part is missing.
 func (s *Site) download(w http.ResponseWriter, r *http.Request) {
 	d, err := s.detail(r.Context(), r.PathValue("id"))
 	if err != nil {
@@ -135,23 +137,50 @@ func (s *Site) download(w http.ResponseWriter, r *http.Request) {
 	// The output must never be rendered as a page, so it is plain text to be saved.
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.Header().Set("Content-Disposition", `attachment; filename="`+string(d.Row.ID)+`.log"`)
-	each := func(o run.Output) error {
-		if _, err := w.Write(o.Data); err != nil {
-			return errGone
-		}
-		return nil
-	}
+	var start admin.LogStart
 	if s.o.Topics != nil {
 		found := admin.RunRef{ID: d.Row.ID, Job: d.Row.Job, Due: d.Row.Due, Cluster: d.Row.Cluster}
-		if err := s.o.Topics.Output(r.Context(), found, 0, each); err != nil && !errors.Is(err, errGone) {
-			s.log.Warn("the output of a run could not be read", "run", d.Row.ID, "error", err)
-			_, _ = w.Write([]byte("\n[belfry: the rest could not be read from Kafka]\n")) // the reader may be gone
-		}
-		return
+		err = s.o.Topics.Output(r.Context(), found, 0, func(o run.Output) error {
+			afterGap := start.Add(&o)
+			if afterGap {
+				writeNote(w, admin.StartExpired)
+			}
+			return writeChunk(w, &o)
+		})
 	}
-	for _, chunk := range d.Tail.Chunks {
-		if each(chunk) != nil {
-			return
-		}
+	switch {
+	case errors.Is(err, errGone):
+	case err != nil:
+		s.log.Warn("the output of a run could not be read", "run", d.Row.ID, "error", err)
+		writeNote(w, "the rest could not be read from Kafka")
+	case !start.Seen:
+		writeTail(w, &d)
 	}
+}
+
+// writeTail writes what the history has of an output that is not in Kafka.
+func writeTail(w io.Writer, d *history.RunDetail) {
+	switch {
+	case d.Tail.Before > 0:
+		writeNote(w, admin.StartExpired)
+	case len(d.Tail.Chunks) == 0 && admin.WroteOutput(&d.Run):
+		writeNote(w, admin.OutputExpired)
+	}
+	for i := range d.Tail.Chunks {
+		_ = writeChunk(w, &d.Tail.Chunks[i]) // the reader may be gone
+	}
+}
+
+func writeChunk(w io.Writer, o *run.Output) error {
+	if o.CutBytes > 0 {
+		writeNote(w, fmt.Sprintf("%d bytes are missing here", o.CutBytes))
+	}
+	if _, err := w.Write(o.Data); err != nil {
+		return errGone
+	}
+	return nil
+}
+
+func writeNote(w io.Writer, text string) {
+	_, _ = fmt.Fprintf(w, "\n[belfry: %s]\n", text) // the reader may be gone
 }

@@ -32,6 +32,7 @@ type logPage struct {
 	matches          int // in the whole log
 	earlier, later   bool
 	missing          int64 // bytes of output that the log lacks
+	start            admin.LogStart
 }
 
 // placedLine is a line with its place in the whole log.
@@ -120,8 +121,15 @@ func (s *Site) logLines(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("Belfry-Matches", strconv.Itoa(page.matches))
 	w.Header().Set("Belfry-Later", strconv.FormatBool(page.later))
+	var missing []string
+	if page.start.Expired {
+		missing = append(missing, "its beginning")
+	}
 	if page.missing > 0 {
-		w.Header().Set("Belfry-Missing", size(page.missing))
+		missing = append(missing, size(page.missing))
+	}
+	if len(missing) > 0 {
+		w.Header().Set("Belfry-Missing", strings.Join(missing, " and another "))
 	}
 	s.write(w, r, http.StatusOK, page.markup())
 }
@@ -135,6 +143,10 @@ func (s *Site) readLog(ctx context.Context, d *history.RunDetail, page *logPage)
 	if s.o.Topics != nil && d.Row.Cluster != "" {
 		last, _ := d.Run.Last()
 		err := s.o.Topics.Output(ctx, admin.RefOf(&d.Run), 0, func(o run.Output) error {
+			afterGap := page.start.Add(&o)
+			if afterGap {
+				page.add([]logLine{said(admin.StartExpired)})
+			}
 			page.missing += o.CutBytes
 			page.add(lines.add(o))
 			if o.Last && o.Attempt == last.Number && o.Fence == last.Fence {

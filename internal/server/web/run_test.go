@@ -236,3 +236,15 @@ func TestDeleteOutputInABrowser(t *testing.T) {
 	p.until(`document.querySelector("#log")?.textContent.includes("deleted the output of this run")`)
 	require.NotContains(t, value[string](p, `document.body.textContent`), "no space left")
 }
+
+func TestDownloadSaysThatTheLogIsCut(t *testing.T) {
+	l := newLive(t)
+	h := as(root(), l.site)
+	require.Equal(t, "first\n\n[belfry: 3145728 bytes are missing here]\nthe very end\n", get(t, h, l.cutLog(t)+"/log").text)
+}
+
+func TestSearchOfRunsSaysWhatItCovers(t *testing.T) {
+	h := as(root(), newTown(t, noon()).site(Options{}))
+	require.Empty(t, get(t, h, "/runs").all("#search-limits"))
+	require.Contains(t, words(get(t, h, "/runs?text=x").one("#search-limits")), "only the last 64 KiB")
+}

@@ -187,6 +187,7 @@ type runsBody struct {
 	Filter runQuery
 	List   listing
 	Period string // the instants of the filter, if it has any
+	Limits string // what a search in the output leaves out
 	Rows   []runRow
 	Until  moment // how far back runs were searched, if the search stopped early
 	States []choice
@@ -207,6 +208,9 @@ func (s *Site) runs(ctx context.Context, r *http.Request, rd reader) (frame, err
 	}
 	if err == nil {
 		err = s.addRunFilters(ctx, &b)
+	}
+	if q.Text != "" {
+		b.Limits = history.TextSearchLimits()
 	}
 	if q.From+q.To != "" {
 		b.Period = admin.NewPeriod(filter.From, filter.To, rd.clock.zone).String()
