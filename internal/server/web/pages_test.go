@@ -83,6 +83,7 @@ func TestOverview(t *testing.T) {
 	require.Contains(t, health, "1 job is late")
 	require.Contains(t, words(p.one("[aria-labelledby=h-fail]")), "etl/partners 4 failures in a row; last success")
 	require.Contains(t, words(p.one("[aria-labelledby=h-fail]")), "connection refused", "the end of what the last run wrote")
+	require.Regexp(t, `exit code \d+ Last output: `, words(p.one("[aria-labelledby=h-fail]")), "how it ended is not only a tooltip")
 	require.Contains(t, words(p.one("[aria-labelledby=h-late]")), "ml/train waiting for a worker of cluster-b to pick it up")
 	require.Contains(t, words(p.one("[aria-labelledby=h-unmet]")), "billing/invoices will not be done by")
 	require.Contains(t, words(get(t, as(root(), w.site(Options{})), "/jobs/billing/invoices").one(".note")), "This job will not be done by")
