@@ -122,7 +122,7 @@ func (p *pipeline) expect(want ...string) {
 const (
 	extractFails = "extract: the last run failed"
 	loadBlocked  = "load: 1 run is blocked by a dependency"
-	loadLost     = "load: 1 due time is lost by a need"
+	loadLost     = "load: 1 run skipped because of a dependency"
 )
 
 func TestStatusAfterAMarkAndARepair(t *testing.T) {
@@ -175,10 +175,10 @@ func TestStatusCountsManyLostDueTimesUntilTheyAreDismissed(t *testing.T) {
 	first, last := p.hours(1), p.hours(39)
 	p.request(run.Request{Type: run.RequestResume, Job: "extract"})
 	p.hours(1)
-	p.expect("load: 40 due times are lost by a need")
+	p.expect("load: 40 runs skipped because of a dependency")
 	for range 2 {
 		p.about(run.RequestMarkSucceeded, "load", first)
-		p.expect("load: 39 due times are lost by a need")
+		p.expect("load: 39 runs skipped because of a dependency")
 	}
 	_, err := p.client.Discard(t.Context(), admin.RunRef{ID: run.NewID("load", last, "")})
 	require.NoError(t, err)
@@ -190,7 +190,7 @@ func TestStatusForgivesWhatAFollowerMissedWithItsNeed(t *testing.T) {
 	p := newPipeline(t, func(extract, _ *job.Job) { extract.CatchUp.Policy = job.CatchUpNone })
 	p.now = p.hours(1).Add(3*time.Hour + 10*time.Minute) // an outage
 	p.step()
-	p.expect("load: 3 due times are lost by a need")
+	p.expect("load: 3 runs skipped because of a dependency")
 	p.hours(1)
 	p.expect()
 }
@@ -227,7 +227,7 @@ func TestChainOfAStandInThatIsBeingRequeued(t *testing.T) {
 	dead.ID = "0123456789"
 	b.events(dead, run.Event{Type: run.EventEnqueued, Trigger: run.TriggerRequeue})
 	c := b.chain(nightly)
-	require.Equal(t, "nightly waits for sync (its run of 5m0s replaces a missed run), which failed at 5m0s: no; it is being run again as 01234567", c.Sentence)
+	require.Equal(t, "nightly waits for sync (its run of 5m0s replaces a missed run), which failed at 5m0s: no. That due time is being run again as 01234567", c.Sentence)
 	require.Empty(t, c.Steps)
 
 	eve := ann()

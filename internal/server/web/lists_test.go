@@ -249,6 +249,7 @@ func TestEverydayPagesUsePlainWords(t *testing.T) {
 	require.Equal(t, []string{"scheduled", "waiting"}, texts(get(t, h, "/runs?state=unstarted").all(".state")))
 	for _, path := range []string{"/", "/jobs", "/jobs/soon", "/jobs/etl/partners", "/runs", "/dead", "/calendar", "/load", "/notices", "/audit"} {
 		text := strings.ReplaceAll(strings.ToLower(words(get(t, h, path).root)), "dead letter", "")
+		text = strings.ReplaceAll(text, "belfry dead list", "") // the name of a command
 		require.NotRegexp(t, `\b(staged|claimed|queued|dead|beat|fence|shards?|tick(ed)?|in force|attempts_used)\b`, text, path)
 	}
 }

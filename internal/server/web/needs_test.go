@@ -241,7 +241,7 @@ func TestRunShowsItsNeeds(t *testing.T) {
 	require.Contains(t, words(chain), "publish waits for load, which waits for extract, which failed at 12:00:20: connection refused")
 	require.Contains(t, words(chain), "not met by 26 Nov 12:00")
 	require.Equal(t, []string{w.runPath("extract", 0)}, hrefs(chain))
-	require.Equal(t, "±0 due 12:00:00 by its schedule ±0 waits for its needs 12:00:00 ±0 needs rates 12:00:00 met: its due time 11:30 succeeded "+
+	require.Equal(t, "±0 due 12:00:00 by its schedule ±0 waits for dependencies 12:00:00 ±0 needs rates 12:00:00 met: its due time 11:30 succeeded "+
 		"+20 s needs extract 12:00:20 not met: its due time 12:00 failed", words(get(t, h, w.runPath("load", 0)).one(".steps")))
 
 	w.event(run.Event{
