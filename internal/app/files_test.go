@@ -72,7 +72,7 @@ func TestReadFilesRefuses(t *testing.T) {
 	require.NoError(t, os.Symlink("/dev/zero", link))
 	for path, want := range map[string]string{
 		pipe: "pipe.yaml is a named pipe; only regular files are read",
-		long: "long.yaml is 700 MiB long, more than the 16 MiB",
+		long: "long.yaml is too large: 700 MiB, and the limit is 16 MiB",
 		link: "link.yaml is a device",
 		dir:  "link.yaml is a device",
 	} {
