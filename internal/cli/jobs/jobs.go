@@ -25,7 +25,7 @@ type ListCmd struct {
 	All     bool     `help:"With --host, also list the other jobs that the host can run."`
 	cmdutil.LabelFlag
 	Text   string   `placeholder:"TEXT" help:"Only jobs with this text in their name, description or command."`
-	Health []string `enum:"failing,late,running,paused,suspended,aside,ok,blocked,not_in_time" placeholder:"WORD" help:"Only jobs that are any of these: ${enum}. Suspended and aside are the same; ok excludes all others but running."`
+	Health []string `enum:"failing,late,running,paused,suspended,aside,ok,blocked,not_in_time" placeholder:"WORD" help:"Only jobs in one of these states: ${enum}. Both suspended and aside mean stopped by an error. A job that is ok may be running."`
 }
 
 func (ListCmd) Help() string {
@@ -82,14 +82,14 @@ func (c *ListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if c.Output == "json" {
 		return s.PrintJSON(jobs)
 	}
-	none := "there are no jobs; \"belfry apply -f FILE\" adds some"
+	none := "there are no jobs. Add some with \"belfry apply -f FILE\""
 	switch {
 	case onHost.unbound > 0:
 		none = "no job is bound to " + c.Host
 	case len(found.Jobs) > 0:
 		none = "no job matches, of " + cmdutil.Counted(len(found.Jobs), "job")
 	case c.Cluster != "":
-		none = "there are no jobs of cluster " + c.Cluster
+		none = "there are no jobs in cluster " + c.Cluster
 	}
 	if err := s.Table(jobsTable(s, jobs, c.Host, time.Now()), none); err != nil {
 		return err

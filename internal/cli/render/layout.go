@@ -130,6 +130,16 @@ func (c *textColumn) hasTimes() bool {
 // filled returns the number of rows whose cell is not blank.
 func (c *textColumn) filled() int { return len(slices.DeleteFunc(slices.Clone(c.cells[1:]), blank)) }
 
+// uniform reports whether at least four in five rows have the same cell, which may be blank.
+func (c *textColumn) uniform() bool {
+	rows, counts, commonest := c.cells[1:], map[string]int{}, 0
+	for _, cell := range rows {
+		counts[cell]++
+		commonest = max(commonest, counts[cell])
+	}
+	return len(rows) > 1 && 5*commonest >= 4*len(rows)
+}
+
 // usualWidth returns the width of the column without the cells that are wider than long, if those
 // are few. They get a line of their own, so that they do not push out the minor columns of all rows.
 func (c *textColumn) usualWidth(long int) int {
@@ -170,10 +180,12 @@ func (t *Table) Piped() Layout {
 func (t *Table) Wide() Layout { return Layout{columns: t.text(forWide)} }
 
 // Fit returns the layout for a terminal. If the table is too wide, it shortens the times without
-// loss, wraps prose, and keeps as many minor columns as have room.
+// loss, wraps prose, and keeps as many minor columns as have room. Those that say little go first.
 func (t *Table) Fit(width int, now time.Time) Layout {
-	minor := func(c *textColumn) bool { return slices.Contains(t.minors, c.head) }
-	all := slices.DeleteFunc(t.text(forTerminal), func(c *textColumn) bool { return c.filled() == 0 && (c.prose || minor(c)) })
+	all := slices.DeleteFunc(t.text(forTerminal), func(c *textColumn) bool {
+		optional := c.prose || slices.Contains(t.minors, c.head)
+		return optional && c.filled() == 0
+	})
 	l := Layout{columns: all, width: width}
 	if l.spare() >= 0 {
 		return l
@@ -186,23 +198,15 @@ func (t *Table) Fit(width int, now time.Time) Layout {
 			c.width = c.usualWidth(width / 2)
 		}
 	}
-	l.columns = slices.DeleteFunc(slices.Clone(all), minor)
-	if last := all[len(all)-1]; last.prose && !minor(last) && len(l.columns) > 1 {
-		last.width = min(last.natural, minLastProse)
-		// A remark about a few rows must not cost all rows their minor columns.
-		rare, whole := 2*last.filled() < len(t.rows), Layout{columns: all, width: width}
-		if l.spare() < 0 || rare && whole.spare() < 0 {
-			l.columns, l.below = l.columns[:len(l.columns)-1], last
-		}
-	}
+	varied, uniform := t.optionalColumns(all)
+	l.columns = slices.DeleteFunc(slices.Clone(all), func(c *textColumn) bool { return slices.Contains(varied, c) || slices.Contains(uniform, c) })
+	l.placeRemark(all, varied)
 	l.shrink()
-	for _, head := range slices.Backward(t.minors) {
-		i := slices.IndexFunc(all, func(c *textColumn) bool { return c.head == head })
-		if i >= 0 && l.spare() >= Gap+all[i].width {
-			l.columns = append(l.columns, all[i])
-		} else if i >= 0 {
-			l.Hidden++
-		}
+	l.addWhereRoom(varied)
+	if l.Hidden == 0 {
+		l.addWhereRoom(uniform)
+	} else {
+		l.Hidden += len(uniform)
 	}
 	slices.SortFunc(l.columns, func(a, b *textColumn) int { return slices.Index(all, a) - slices.Index(all, b) })
 	for _, c := range slices.Backward(l.columns) {
@@ -211,6 +215,62 @@ func (t *Table) Fit(width int, now time.Time) Layout {
 		}
 	}
 	return l
+}
+
+// optionalColumns returns the minor and the empty columns, the most important first.
+func (t *Table) optionalColumns(all []*textColumn) (varied, uniform []*textColumn) {
+	for _, head := range slices.Backward(t.minors) {
+		switch i := slices.IndexFunc(all, func(c *textColumn) bool { return c.head == head }); {
+		case i < 0:
+		case all[i].uniform():
+			uniform = append(uniform, all[i])
+		default:
+			varied = append(varied, all[i])
+		}
+	}
+	for _, c := range all[1:] {
+		if c.filled() == 0 {
+			uniform = append(uniform, c)
+		}
+	}
+	return varied, uniform
+}
+
+// placeRemark moves a last column of prose below the rows if it has no room, or if it would push
+// out columns that say more.
+func (l *Layout) placeRemark(all, varied []*textColumn) {
+	if len(l.columns) < 2 || !l.columns[len(l.columns)-1].prose {
+		return
+	}
+	last := l.columns[len(l.columns)-1]
+	last.width = min(last.natural, minLastProse)
+	needed := 0 // beside l.columns
+	switch rows := len(last.cells) - 1; {
+	case 2*last.filled() < rows:
+		whole := Layout{columns: all, width: l.width}
+		needed = l.spare() - whole.spare()
+	case len(varied) == 0:
+	case last.filled() < rows || last.uniform():
+		needed = Gap + varied[0].width
+	}
+	if l.spare() < needed {
+		l.columns, l.below = l.columns[:len(l.columns)-1], last
+	}
+}
+
+// addWhereRoom adds the columns that fit, and counts the others. Prose is narrowed rather than hidden.
+func (l *Layout) addWhereRoom(columns []*textColumn) {
+	for _, c := range columns {
+		room := l.spare() - Gap
+		if c.prose && room >= minName {
+			c.width = min(c.width, room)
+		}
+		if c.width <= room {
+			l.columns = append(l.columns, c)
+		} else {
+			l.Hidden++
+		}
+	}
 }
 
 // spare returns the width that the columns leave free, which is negative if they are too wide.

@@ -76,6 +76,22 @@ func TestRareRemarkGoesBelowItsRow(t *testing.T) {
 	require.Contains(t, new(table.Wide()).String(), "1a2b3c4d-1")
 }
 
+func TestColumnsThatSayLittleGoFirst(t *testing.T) {
+	table := NewTable("JOB", "SCHEDULE…", "STATE", "WHY…", "NOTIFIES…")
+	table.Minor("SCHEDULE", "NOTIFIES")
+	table.Add("backup", "0 3 * * *", "-", "-", "team")
+	table.Add("report", "0 6 * * mon", "-", "paused", "team")
+	table.Add("sync", "*/5 * * * *", "-", "-", "team")
+	l := table.Fit(24, time.Time{})
+	require.Equal(t, `JOB     SCHEDULE
+backup  0 3 * * *
+report  0 6 * * mon
+  why:  paused
+sync    */5 * * * *
+`, l.String())
+	require.Equal(t, 2, l.Hidden)
+}
+
 func TestRareLongNameGetsALineOfItsOwn(t *testing.T) {
 	table := NewTable("JOB", "CLUSTER", "STATE")
 	table.Minor("CLUSTER")

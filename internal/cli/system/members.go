@@ -17,7 +17,7 @@ import (
 type MembersCmd struct {
 	cmdutil.BackendFlags
 	cmdutil.OutputFlag
-	All bool `short:"a" help:"Include members that are gone."`
+	All bool `short:"a" help:"Include schedulers and workers that are gone."`
 }
 
 func (MembersCmd) Help() string {
@@ -48,33 +48,33 @@ func (c *MembersCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	t.Rename("HOLDS", "RUNS")
 	for _, m := range a.Members {
 		t.Add(m.ID, string(m.Role), string(m.Status), render.OrDash(m.Cluster), render.OrDash(numbers(m.Shards)),
-			render.Wording{Piped: slots(m.Role, m.Runs), Shown: render.OrDash(admin.Load(&m.Heartbeat))}, slots(m.Role, m.Retries), slots(m.Role, m.Heavy), holds(&m), render.Span(time.Since(m.At))+" ago", render.OrDash(m.Host), render.OrDash(m.Version), render.OrDash(m.Zones),
-			slots(m.Role, m.Calls), render.OrDash(m.ExecutorList()), render.OrDash(string(member.NewSelector(m.Labels))))
+			render.Wording{Piped: slots(m.Role, m.Runs), Shown: render.OrDash(admin.Load(&m.Heartbeat))}, otherSlots(&m, m.Retries), otherSlots(&m, m.Heavy), holds(&m), render.Span(time.Since(m.At))+" ago", render.OrDash(m.Host), render.OrDash(m.Version), render.OrDash(m.Zones),
+			otherSlots(&m, m.Calls), render.OrDash(m.ExecutorList()), render.OrDash(string(member.NewSelector(m.Labels))))
 	}
-	if err := s.Table(t, "there are no members; start \"belfry scheduler\" and \"belfry worker\""); err != nil {
+	if err := s.Table(t, "no schedulers or workers are running. Start \"belfry scheduler\" and \"belfry worker\""); err != nil {
 		return err
 	}
 	for i := range a.Members {
 		if m := &a.Members[i]; admin.Full(m) {
 			s.Note("%[1]s is full; \"belfry runs --worker %[1]s --state running\" lists its runs", m.ID)
 		} else if m.Stopping {
-			s.Note("%s is stopping, and waits for %s to end", m.ID, cmdutil.Counted(m.Running(), "run"))
+			s.Note("%s is stopping, and is waiting for %s to finish", m.ID, cmdutil.Counted(m.Running(), "run"))
 		}
 	}
 	for _, d := range a.Drained {
-		s.Note("%s is drained; \"%s\" ends that", d.Worker, member.UndrainCommand(d.Worker))
+		s.Note("%s is drained. To let it start runs again, use \"%s\"", d.Worker, member.UndrainCommand(d.Worker))
 	}
 	for _, c := range a.Closed {
-		s.Note("%s cannot dispatch runs of %s, so they wait: %s", c.By, c.Cluster, c.Why)
+		s.Note("scheduler %s cannot dispatch the runs of cluster %s, so they are waiting: %s", c.By, c.Cluster, c.Why)
 	}
 	if len(a.Unowned) > 0 {
 		if waiting := cmdutil.WaitingSchedulers(ctx, k); len(waiting) > 0 {
-			s.Note("these schedulers wait, because this Kafka is marked passive: %s", strings.Join(waiting, ", "))
+			s.Note("these schedulers are idle because this Kafka is marked passive: %s", strings.Join(waiting, ", "))
 		}
-		s.Note("no scheduler owns shards %s, so their jobs do not run", numbers(a.Unowned))
+		s.Note("the jobs in shards %s have no scheduler, so they do not run. If this lasts, check that a scheduler is running", numbers(a.Unowned))
 	}
 	if len(a.Zones) > 1 {
-		s.Note("members use different time zone data, %s, so a job's due times may depend on the owner of its shard; use the same release or the same --zones everywhere", strings.Join(a.Zones, " and "))
+		s.Note("schedulers and workers use different time zone data (%s), so they may disagree about due times. Use the same release or the same --zones everywhere", strings.Join(a.Zones, " and "))
 	}
 	return nil
 }
@@ -84,6 +84,17 @@ func slots(r member.Role, s member.Slots) string {
 		return "-"
 	}
 	return fmt.Sprintf("%d of %d free", s.Free, s.Total)
+}
+
+// otherSlots returns the cell for a worker's retry, heavy or call slots. A worker that is drained or
+// stopping reports them as taken, although they may be idle.
+func otherSlots(m *member.Listed, s member.Slots) render.Wording {
+	text := slots(m.Role, s)
+	closed := m.Drained || m.Stopping
+	if closed && s.Total > 0 {
+		return render.Wording{Piped: text, Shown: admin.Load(&m.Heartbeat)}
+	}
+	return render.Wording{Piped: text, Shown: text}
 }
 
 func holds(m *member.Listed) any {

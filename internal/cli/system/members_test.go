@@ -4,7 +4,15 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/belfry-cron/belfry/internal/cli/render"
+	"github.com/belfry-cron/belfry/internal/core/member"
 )
+
+func TestDrainedWorkerDoesNotLookFull(t *testing.T) {
+	m := member.Listed{Heartbeat: member.Heartbeat{Role: member.RoleWorker, Drained: true}}
+	require.Equal(t, render.Wording{Piped: "0 of 8 free", Shown: "drained"}, otherSlots(&m, member.Slots{Total: 8}))
+}
 
 func TestNumbers(t *testing.T) {
 	for want, ns := range map[string][]int32{
