@@ -16,8 +16,8 @@ import (
 const shownMatches = 8
 
 type manualCmd struct {
-	Page   string `arg:"" optional:"" help:"A page, or a section as PAGE#ANCHOR (default: the index)."`
-	Search string `placeholder:"WORDS" help:"List the sections that match these words best."`
+	Page   []string `arg:"" optional:"" sep:"none" help:"A page, a section as PAGE#ANCHOR, or words to search for (default: the index)."`
+	Search string   `placeholder:"WORDS" help:"Search for these words, even if they name a page."`
 }
 
 func (manualCmd) Help() string {
@@ -25,21 +25,33 @@ func (manualCmd) Help() string {
 		"Examples:\n\n" +
 		"    belfry manual tutorial | less\n" +
 		"    belfry manual docs/runbooks/NoScheduler.md\n" +
-		"    belfry manual --search \"skip holidays\""
+		"    belfry manual skip holidays"
 }
 
 // Run prints a page as Markdown, or the results of a search.
 func (c *manualCmd) Run(ctx context.Context, s *cmdutil.Session) error {
+	words := strings.Join(c.Page, " ")
 	if c.Search != "" {
-		// Without quotes, the second word of a search arrives as the page.
-		return searchManual(ctx, s.Out, strings.TrimSpace(c.Search+" "+c.Page))
+		// Without quotes, the other words of a search arrive as arguments.
+		return searchManual(ctx, s.Out, strings.TrimSpace(c.Search+" "+words))
 	}
-	text, err := docs.Read(cmp.Or(c.Page, "README.md"))
+	text, err := docs.Read(cmp.Or(words, "README.md"))
+	if err != nil && !isPagePath(words) {
+		return searchManual(ctx, s.Out, words)
+	}
 	if err != nil {
-		return cmdutil.WithExitCode(cmdutil.ExitNotFound, fmt.Errorf(`%w; try "belfry manual --search WORDS"`, err))
+		return cmdutil.WithExitCode(cmdutil.ExitNotFound, fmt.Errorf(`%w. To search, use "belfry manual WORDS"`, err))
 	}
 	_, err = io.WriteString(s.Out, text)
 	return err
+}
+
+// isPagePath reports whether text is meant as the address of a page, not as a search.
+func isPagePath(text string) bool {
+	if strings.Contains(text, " ") {
+		return false
+	}
+	return strings.ContainsAny(text, "/#") || strings.HasSuffix(text, ".md")
 }
 
 func searchManual(ctx context.Context, out io.Writer, words string) error {
