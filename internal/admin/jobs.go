@@ -94,6 +94,8 @@ type JobState struct {
 
 	PendingTimers   int `json:"pending_timers,omitzero"`
 	UnstartedTimers int `json:"unstarted_timers,omitzero" doc:"Timers that have fired, and whose runs wait for an attempt."`
+	QueuedRuns      int `json:"queued_runs,omitzero" doc:"Runs that wait for earlier runs or for dependencies, and are not listed in active."`
+	QueuedRetries   int `json:"queued_retries,omitzero" doc:"Retries of timers that are not listed in active."`
 	// Wait is that of its started runs if all are unknown, or else of its earliest run whose phase is waiting, or of its due timers, or nil.
 	Wait *Wait `json:"wait,omitempty"`
 

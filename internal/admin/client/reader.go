@@ -41,6 +41,7 @@ type jobRow struct {
 	Late       bool              `json:"late"`
 	NotInTime  bool              `json:"not_in_time"`
 	Wait       *admin.Wait       `json:"wait"`
+	Timers     int               `json:"pending_timers"`
 }
 
 func (j *jobRow) status() admin.JobStatus {

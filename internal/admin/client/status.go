@@ -18,6 +18,6 @@ func (c *Client) Status(ctx context.Context) (admin.Status, error) {
 func (c *Client) JobStatus(ctx context.Context, name string) (admin.JobState, error) {
 	var row jobRow
 	err := c.get(ctx, jobPath(name), nil, &row)
-	state := admin.JobState{JobStatus: row.status(), Failed: new(row.Failures > 0), Late: row.Late, NotInTime: row.NotInTime, Wait: row.Wait}
+	state := admin.JobState{JobStatus: row.status(), Failed: new(row.Failures > 0), Late: row.Late, NotInTime: row.NotInTime, Wait: row.Wait, PendingTimers: row.Timers}
 	return state, ifMissing(err, &admin.NoJobError{Job: name})
 }

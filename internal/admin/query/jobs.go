@@ -103,6 +103,7 @@ func (t *Topics) jobStates(ctx context.Context, f admin.JobFilter, waits bool) (
 		}
 		s.ApplyHolds(compiler, st.Holds, now)
 		s.Judge(compiler, &st, now)
+		s.CountUnlisted(&st)
 		all.Jobs = append(all.Jobs, s)
 	}
 	if waits {

@@ -17,6 +17,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
 	"github.com/belfry-cron/belfry/internal/core/plan"
+	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
 	"github.com/belfry-cron/belfry/internal/core/tzdata"
 )
@@ -34,14 +35,18 @@ type NextCmd struct {
 	To       cmdutil.TimeFlag `placeholder:"TIME" help:"List the jobs that are due before this time (in UTC if it names no zone)."`
 	cmdutil.LabelFlag
 	Calendar string `enum:"none,month,year" default:"none" help:"Draw the number of due times per hour of a month or per day of a year: ${enum}."`
+	All      bool   `help:"Include timers, retries, backfills and waiting runs, and apply skips and timed pauses. This is the default for tables on a terminal."`
 
-	from time.Time
+	now  time.Time
+	span plan.Window
+	live liveState
 }
 
 func (NextCmd) Help() string {
 	return "Shows each due time in the job's time zone and in UTC, the time since the previous one, and the effects of clock changes: " +
 		"due times that are skipped, moved or repeated. With a file or a schedule, the command does not need Kafka.\n\n" +
-		"For a period, it shows one line for each job that is due in it, the earliest first. Without any argument, the period is the next hour.\n\n" +
+		"For applied jobs, a terminal also shows timers, retries, backfills and waiting runs. In a pipe, add --all.\n\n" +
+		"For a period, the command shows one line for each job that is due in it, the earliest first. Without any argument, the period is the next hour.\n\n" +
 		"Examples:\n\n    belfry next --between 02:00-03:00\n    belfry next \"0 9 * * mon-fri\" --timezone Europe/Berlin\n    belfry next jobs.yaml\n    belfry next backup -n 3 --timezone Europe/Berlin\n" +
 		"    belfry next jobs.yaml --from 2026-03-29T00:00:00Z\n    belfry next jobs.yaml --job backup --calendar year"
 }
@@ -88,7 +93,13 @@ type upcoming struct {
 	Timezone string    `json:"timezone,omitempty"`
 	Paused   bool      `json:"paused,omitzero"`
 	Due      []dueTime `json:"due"`
-	none     string    // why there is no due time
+	// Pending are the job's first runs that Due does not include. Incomplete says what the whole answer leaves out.
+	Pending    []admin.PendingRun `json:"pending,omitempty"`
+	Incomplete []string           `json:"incomplete,omitempty"`
+
+	none  string // why there is no due time
+	zone  *time.Location
+	holds admin.Holds // nil without --all
 }
 
 // dueTime is a due time of a job. Wall clock times are in the job's time zone.
@@ -102,7 +113,9 @@ type dueTime struct {
 	Repeat    int           `json:"repeat,omitzero"`
 	Skipped   int           `json:"skipped,omitzero"`
 	Why       string        `json:"why,omitempty"`
-	note      string
+	// Held is the reason why a timed pause or a skip keeps this due time from running. --all leaves those out.
+	Held string `json:"held,omitempty"`
+	note string
 }
 
 type clockChange struct {
@@ -113,21 +126,33 @@ type clockChange struct {
 
 // Run shows due times.
 func (c *NextCmd) Run(ctx context.Context, s *cmdutil.Session) error {
-	w, err := c.window(time.Now())
+	c.now = time.Now()
+	if s.OutTTY && c.Output != "json" {
+		c.All = true
+	}
+	w, err := c.window(c.now)
 	if err != nil {
 		return err
 	}
-	c.from = w.From
+	c.span = w
+	if c.Calendar != "none" {
+		c.span = plan.Window{} // the month or year depends on the jobs' time zone
+	}
 	jobs, known, err := c.selected(ctx, s)
 	if err != nil {
 		return err
 	}
 	compiler := job.NewCompiler().Among(job.GraphOf(known).Job)
+	defer c.noteLive(s, jobs, compiler)
 	if c.Calendar != "none" {
-		return c.heat(s, jobs, compiler)
+		return c.heat(s, jobs, compiler, w.From)
 	}
 	if !w.To.IsZero() {
 		return c.period(s, jobs, compiler, w)
+	}
+	var pending map[string][]admin.PendingRun
+	if c.All || c.Output == "json" {
+		pending = c.live.firstPending(c.Count)
 	}
 	all := make([]upcoming, 0, len(jobs))
 	for i := range jobs {
@@ -135,6 +160,7 @@ func (c *NextCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		if err != nil {
 			return err
 		}
+		u.Pending, u.Incomplete = pending[u.Job], c.live.gaps
 		all = append(all, u)
 	}
 	if c.Output == "json" {
@@ -147,26 +173,49 @@ func (c *NextCmd) table(all []upcoming) *render.Table {
 	t := render.NewTable("JOB", "DUE", "OFFSET", "UTC", "IN", "GAP", "SCHEDULE…", "NOTE…")
 	t.Minor("GAP", "SCHEDULE", "UTC", "IN")
 	t.WideOnly("OFFSET")
-	for _, u := range all {
-		paused := ""
-		if u.Paused {
-			paused = "paused"
-		}
-		for _, due := range u.Due {
-			gap := "-"
-			if due.Gap > 0 {
-				gap = roughly(due.Gap)
-			}
-			notes := slices.DeleteFunc([]string{paused, due.note}, func(n string) bool { return n == "" })
-			const layout = "Mon 2006-01-02 15:04:05"
-			t.Add(u.Job, render.Wording{Piped: due.At.Format(layout), Shown: due.At.Format(layout + " MST")}, due.At.Format("-07:00"), due.UTC.Format(utcLayout(due)),
-				roughly(due.At.Sub(c.from)), gap, dueText(u.Schedule, u.Follows), strings.Join(notes, "; "))
-		}
-		if len(u.Due) == 0 {
-			t.Add(u.Job, "-", "-", "-", "-", "-", dueText(u.Schedule, u.Follows), u.none)
-		}
+	for i := range all {
+		c.addRows(t, &all[i])
 	}
 	return t
+}
+
+// addRows adds the due times and the pending runs of a job, in the order of their times.
+func (c *NextCmd) addRows(t *render.Table, u *upcoming) {
+	rows, schedule := slices.Clone(u.Due), dueText(u.Schedule, u.Follows)
+	for i := range rows {
+		pause := pauseNote(u.holds, rows[i].At)
+		if u.Paused && len(u.holds) == 0 {
+			pause = "paused"
+		} else if i == 0 {
+			pause = pauseNote(u.holds, c.span.From)
+		}
+		rows[i].note = joinNotes(pause, rows[i].note)
+	}
+	for _, p := range u.Pending {
+		rows = append(rows, dueTime{At: p.At.In(u.zone), UTC: p.At, note: c.live.pendingNote(&p)})
+	}
+	slices.SortStableFunc(rows, func(a, b dueTime) int { return a.At.Compare(b.At) })
+	for _, due := range rows {
+		if due.At.IsZero() {
+			t.Add(u.Job, soon, "-", "-", "-", "-", schedule, due.note)
+			continue
+		}
+		gap := "-"
+		if due.Gap > 0 {
+			gap = roughly(due.Gap)
+		}
+		const layout = "Mon 2006-01-02 15:04:05"
+		t.Add(u.Job, render.Wording{Piped: due.At.Format(layout), Shown: due.At.Format(layout + " MST")}, due.At.Format("-07:00"), due.UTC.Format(utcLayout(due)),
+			roughly(due.At.Sub(c.span.From)), gap, schedule, due.note)
+	}
+	if len(rows) == 0 {
+		t.Add(u.Job, "-", "-", "-", "-", "-", schedule, u.none)
+	}
+}
+
+// joinNotes joins the notes that are not empty.
+func joinNotes(notes ...string) string {
+	return strings.Join(slices.DeleteFunc(notes, func(n string) bool { return n == "" }), "; ")
 }
 
 // utcLayout omits the weekday if the date is the same in UTC and in the job's
@@ -213,7 +262,7 @@ func (c *NextCmd) jobs(ctx context.Context, s *cmdutil.Session) (jobs, known []j
 		}
 		known, name = append(known, j.Job), j.Job.Follows()
 	}
-	noteHolds(ctx, s, k, c.What)
+	c.readLive(ctx, k, known[:1])
 	return known[:1], known, nil
 }
 
@@ -261,6 +310,16 @@ func (c *NextCmd) named(jobs []job.Job) ([]job.Job, error) {
 func (c *NextCmd) upcoming(j *job.Job, compiler *job.Compiler) (upcoming, error) {
 	origin := originOf(j, compiler)
 	u := upcoming{Job: j.Name, Schedule: j.Schedule, Follows: j.Follows(), Timezone: origin.Timezone, Paused: j.Paused, Due: []dueTime{}}
+	jobZone, _ := admin.ZoneOf(origin) // DueTimes reports an unknown zone
+	zone, err := zoneOr(c.Timezone, cmp.Or(jobZone, time.UTC))
+	if err != nil {
+		return u, err
+	}
+	u.zone = zone
+	holds := admin.HoldsOf(compiler, j, c.live.holds)
+	if c.All {
+		u.holds = holds
+	}
 	times, excluded, err := compiler.DueTimes(j)
 	switch {
 	case err != nil:
@@ -273,16 +332,22 @@ func (c *NextCmd) upcoming(j *job.Job, compiler *job.Compiler) (upcoming, error)
 		return u, nil
 	}
 	u.none = "never due again"
-	zone, err := zoneOr(c.Timezone, times.Location())
+	u.zone, err = zoneOr(c.Timezone, times.Location())
 	if err != nil {
 		return u, err
 	}
-	preview := plan.Preview{Next: times.Next, Reason: excluded.Reason}
+	preview := plan.Preview{Next: times.Next, Reason: skipReason(excluded, u.holds, c.now)}
 	if preview.Wall, err = wallOf(*origin); err != nil {
 		return u, err
 	}
-	for _, found := range preview.List(c.from.Add(-1), c.Count) {
-		u.Due = append(u.Due, dueOf(found, zone))
+	from := c.span.From
+	if !from.Before(c.now.Truncate(time.Second)) {
+		from = u.holds.ResumeAt(from) // a pause can skip more due times than a preview examines
+	}
+	for _, found := range preview.List(from.Add(-1), c.Count) {
+		due := dueOf(found, u.zone)
+		due.Held = holds.Reason(found.At, c.now)
+		u.Due = append(u.Due, due)
 	}
 	return u, nil
 }
@@ -334,7 +399,8 @@ func wallClock(at time.Time) string { return at.UTC().Format("2006-01-02T15:04:0
 // noteOf describes the peculiarities of a due time.
 func noteOf(u plan.Upcoming) string {
 	var notes []string
-	if reasons := strings.Join(u.Reasons, ", "); u.Skipped == 1 {
+	reasons := strings.ReplaceAll(strings.Join(u.Reasons, ", "), run.ReasonSkipRequested, "on request")
+	if u.Skipped == 1 {
 		notes = append(notes, fmt.Sprintf("1 earlier one is skipped (%s)", reasons))
 	} else if u.Skipped > 1 {
 		notes = append(notes, fmt.Sprintf("%d earlier ones are skipped (%s)", u.Skipped, reasons))

@@ -1,12 +1,14 @@
 package jobs
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"os"
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -28,14 +30,14 @@ type heatDay struct {
 }
 
 // heat draws the due times of all jobs in the current month or year. It leaves
-// out those that calendars and blackouts exclude. It includes paused jobs,
-// because nobody knows how long they will be paused.
-func (c *NextCmd) heat(s *cmdutil.Session, jobs []job.Job, compiler *job.Compiler) error {
+// out those that calendars and blackouts exclude. It includes jobs that are paused
+// indefinitely, because they may be resumed at any time.
+func (c *NextCmd) heat(s *cmdutil.Session, jobs []job.Job, compiler *job.Compiler, from time.Time) error {
 	zone, err := c.heatZone(jobs, compiler)
 	if err != nil {
 		return err
 	}
-	from := c.from.In(zone)
+	from = from.In(zone)
 	first := time.Date(from.Year(), 1, 1, 0, 0, 0, 0, time.UTC)
 	end := first.AddDate(1, 0, 0)
 	if c.Calendar == "month" {
@@ -49,12 +51,18 @@ func (c *NextCmd) heat(s *cmdutil.Session, jobs []job.Job, compiler *job.Compile
 		if err != nil {
 			return err
 		}
+		if c.All {
+			one = withHolds(one, admin.HoldsOf(compiler, &j, c.live.holds), c.now)
+		}
 		due = append(due, one)
 		answer.Jobs = append(answer.Jobs, j.Name)
 	}
 	h, err := plan.Count(due, first, end, zone, plan.MaxHeat)
 	if err != nil {
 		return fmt.Errorf("counting due times: %w", err)
+	}
+	if c.All {
+		c.addPending(&h, first)
 	}
 	if c.Output == "json" {
 		for _, d := range h.Days {
@@ -75,6 +83,18 @@ func (c *NextCmd) heat(s *cmdutil.Session, jobs []job.Job, compiler *job.Compile
 	s.Progress.Stop()
 	_, err = io.WriteString(s.RawOut, p.b.String())
 	return err
+}
+
+// addPending counts the pending runs in a calendar that begins on the day first. Those without a time count now.
+func (c *NextCmd) addPending(h *plan.Heat, first time.Time) {
+	for _, p := range c.live.pending {
+		at := cmp.Or(p.At, c.now).In(h.Zone)
+		day := at.YearDay() - first.YearDay()
+		if at.Year() == first.Year() && day >= 0 && day < len(h.Days) {
+			h.Days[day].Total += p.Count
+			h.Days[day].Hours[at.Hour()] += p.Count
+		}
+	}
 }
 
 // heatZone returns the requested time zone, or the one that all jobs share, or

@@ -23,6 +23,9 @@ const maxCounted = 10_000
 type periodAnswer struct {
 	admin.Period
 	Jobs []dueJob `json:"jobs"`
+	// Pending are the runs that Jobs does not include. Incomplete says what the answer leaves out.
+	Pending    []admin.PendingRun `json:"pending,omitempty"`
+	Incomplete []string           `json:"incomplete,omitempty"`
 }
 
 // dueJob is a job that is due in a period. See admin.DueTimes.
@@ -37,6 +40,10 @@ type dueJob struct {
 	Count    int       `json:"count"`
 	Excluded int       `json:"excluded,omitzero"`
 	More     bool      `json:"more,omitzero"`
+	// Held counts the due times that timed pauses and skips keep from running. Count includes them, except with --all.
+	Held int `json:"held,omitzero"`
+
+	note string
 }
 
 // ofSeveral reports whether the argument selects among the jobs of the installation.
@@ -130,6 +137,7 @@ func (c *NextCmd) installed(ctx context.Context, s *cmdutil.Session) (jobs, all 
 	if len(jobs) == 0 && selector.String() != "" {
 		return nil, nil, cmdutil.NotFound("no job matches %s", selector)
 	}
+	c.readLive(ctx, k, jobs)
 	return jobs, all, nil
 }
 
@@ -139,24 +147,23 @@ func (c *NextCmd) period(s *cmdutil.Session, jobs []job.Job, compiler *job.Compi
 	if err != nil {
 		return err
 	}
-	a := periodAnswer{Period: admin.NewPeriod(w.From, w.To, zone), Jobs: []dueJob{}}
+	a := periodAnswer{Period: admin.NewPeriod(w.From, w.To, zone), Jobs: []dueJob{}, Pending: c.live.pending, Incomplete: c.live.gaps}
 	if zone == time.Local {
 		a.Timezone, _ = a.From.Zone()
 	}
 	for i := range jobs {
-		j := &jobs[i]
-		due, err := plan.DueOf(compiler, j)
+		row, err := c.dueJob(&jobs[i], compiler, zone)
 		if err != nil {
 			return err
 		}
-		if in := admin.DueIn(due, w, maxCounted); !in.First.IsZero() {
-			a.Jobs = append(a.Jobs, dueJob{
-				Job: j.Name, Schedule: j.Schedule, Follows: j.Follows(), Timezone: originOf(j, compiler).Timezone, Paused: j.Paused,
-				First: in.First.In(zone), Last: in.Last.In(zone), Count: in.Count, Excluded: in.Excluded, More: in.More,
-			})
+		if !row.First.IsZero() {
+			a.Jobs = append(a.Jobs, row)
 		}
 	}
-	slices.SortFunc(a.Jobs, func(x, y dueJob) int { return cmp.Or(x.First.Compare(y.First), cmp.Compare(x.Job, y.Job)) })
+	if c.All && c.Output != "json" {
+		a.Jobs = append(a.Jobs, c.pendingRows()...)
+	}
+	slices.SortStableFunc(a.Jobs, func(x, y dueJob) int { return cmp.Or(x.First.Compare(y.First), cmp.Compare(x.Job, y.Job)) })
 	if c.Output == "json" {
 		return s.PrintJSON(a)
 	}
@@ -165,7 +172,7 @@ func (c *NextCmd) period(s *cmdutil.Session, jobs []job.Job, compiler *job.Compi
 		return err
 	}
 	if len(a.Jobs) > 0 {
-		s.Note("%s due %s", cmdutil.Counted(len(a.Jobs), "job"), period)
+		s.Note("%s due %s", cmdutil.Counted(a.countJobs(), "job"), period)
 	}
 	if _, offset := a.From.Zone(); offset != 0 && admin.IsClock(c.To.Text) && !strings.Contains(c.To.Text, " ") {
 		s.Note("--from and --to are read in UTC; --between reads times in %s", a.Timezone)
@@ -176,6 +183,58 @@ func (c *NextCmd) period(s *cmdutil.Session, jobs []job.Job, compiler *job.Compi
 	return nil
 }
 
+// dueJob sums up the due times of a job in the period. First is zero if there are none.
+func (c *NextCmd) dueJob(j *job.Job, compiler *job.Compiler, zone *time.Location) (dueJob, error) {
+	due, err := plan.DueOf(compiler, j)
+	if err != nil {
+		return dueJob{}, err
+	}
+	in := admin.DueIn(due, c.span, maxCounted)
+	row := dueJob{Job: j.Name, Schedule: j.Schedule, Follows: j.Follows(), Timezone: originOf(j, compiler).Timezone, Paused: j.Paused, Excluded: in.Excluded}
+	if j.Paused {
+		row.note = "paused"
+	}
+	if holds := admin.HoldsOf(compiler, j, c.live.holds); len(holds) > 0 {
+		left := admin.DueIn(withHolds(due, holds, c.now), c.span, maxCounted)
+		row.Held = in.Count - left.Count
+		if c.All {
+			in, row.note = left, pauseNote(holds, c.span.From)
+		}
+	}
+	if c.All && row.Held > 0 {
+		row.note = joinNotes(row.note, fmt.Sprintf("%d skipped on request", row.Held))
+	}
+	if row.Excluded > 0 {
+		row.note = joinNotes(row.note, fmt.Sprintf("%d skipped by calendars or blackouts", row.Excluded))
+	}
+	row.First, row.Last, row.Count, row.More = in.First.In(zone), in.Last.In(zone), in.Count, in.More
+	return row, nil
+}
+
+// pendingRows returns a row for each job and kind of pending run. First is zero if some start as soon as they can.
+func (c *NextCmd) pendingRows() []dueJob {
+	var rows []dueJob
+	for _, g := range admin.GroupPending(c.live.pending) {
+		row := dueJob{Job: g.Job, Timezone: "-", Count: len(g.Times) + g.Untimed, note: c.live.kindNote(g.Job, g.Kind)}
+		if len(g.Times) > 0 {
+			row.Last = g.Times[len(g.Times)-1]
+		}
+		if g.Untimed == 0 {
+			row.First = g.Times[0]
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+func (a *periodAnswer) countJobs() int {
+	names := map[string]bool{}
+	for _, j := range a.Jobs {
+		names[j.Job] = true
+	}
+	return len(names)
+}
+
 func (a *periodAnswer) table(zone *time.Location) *render.Table {
 	t := render.NewTable("JOB", "FIRST", "RUNS", "LAST", "SCHEDULE…", "ZONE", "NOTE…")
 	t.Minor("ZONE", "LAST", "SCHEDULE")
@@ -184,14 +243,11 @@ func (a *periodAnswer) table(zone *time.Location) *render.Table {
 		if j.More {
 			count += "+"
 		}
-		var notes []string
-		if j.Paused {
-			notes = append(notes, "paused")
+		var first any = render.InZone{At: j.First, Zone: zone}
+		if j.First.IsZero() {
+			first = soon
 		}
-		if j.Excluded > 0 {
-			notes = append(notes, fmt.Sprintf("%d skipped by calendars or blackouts", j.Excluded))
-		}
-		t.Add(j.Job, render.InZone{At: j.First, Zone: zone}, count, render.InZone{At: j.Last, Zone: zone}, dueText(j.Schedule, j.Follows), j.Timezone, strings.Join(notes, "; "))
+		t.Add(j.Job, first, count, render.InZone{At: j.Last, Zone: zone}, dueText(j.Schedule, j.Follows), j.Timezone, j.note)
 	}
 	return t
 }

@@ -3,7 +3,6 @@ package jobs
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
@@ -48,24 +47,4 @@ func unskip(ctx context.Context, k admin.Writer, name string) (cmdutil.JobResult
 		r.Text = fmt.Sprintf("%s will not skip its run at %s", name, render.When(sent.Skip))
 	}
 	return r, err
-}
-
-// holdsWait is how long "belfry next" waits for the state of a job, without which it can answer too.
-const holdsWait = 3 * time.Second
-
-// noteHolds says which due times of a job will not run because of a request.
-func noteHolds(ctx context.Context, s *cmdutil.Session, from admin.Inspector, name string) {
-	ctx, cancel := context.WithTimeout(ctx, holdsWait)
-	defer cancel()
-	j, err := from.JobStatus(ctx, name)
-	if err != nil {
-		s.Note("could not check whether %s is paused or skips a run", name)
-		return
-	}
-	if j.Pause != nil && !j.Pause.InDefinition {
-		s.Note("%s is %s", name, j.Pause.Text(render.When))
-	}
-	if !j.Holds.Skip.IsZero() {
-		s.Note("%s will skip its run at %s", name, render.When(j.Holds.Skip))
-	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
 )
 
@@ -18,14 +19,16 @@ type Catalog struct {
 
 	most    int
 	folded  int64  // see snapshot.foldedJobs
-	stopped string // the IDs of the jobs that are paused or set aside
+	stopped string // the IDs of the jobs that are paused or set aside, and all holds
 }
 
 // CatalogJob is a job in a Catalog.
 type CatalogJob struct {
 	Job     *job.Job
 	Stopped bool // it is paused or set aside
-	digest  string
+	// Hold is its pause and skip. A job that is set aside counts as paused.
+	Hold   admin.Hold
+	digest string
 }
 
 // Catalog returns the first most jobs. known is nil or an earlier result for the same scope. It
@@ -37,7 +40,9 @@ func (d *DB) Catalog(ctx context.Context, known *Catalog, most int) (*Catalog, e
 		if c.folded, err = q.foldedJobs(); err != nil {
 			return err
 		}
-		if _, err := q.first("SELECT coalesce(group_concat(id), '') FROM jobs WHERE paused <> 0 OR aside <> ''", nil, &c.stopped); err != nil {
+		const stopped = `SELECT coalesce(group_concat(id || aside), '') || (SELECT coalesce(group_concat(name || body), '') FROM holds)
+			FROM jobs WHERE paused <> 0 OR aside <> ''`
+		if _, err := q.first(stopped, nil, &c.stopped); err != nil {
 			return err
 		}
 		if last := d.file.catalog.Load(); q.visibility == nil && last != nil && last.most == most {
@@ -62,10 +67,14 @@ func (c *Catalog) read(q *snapshot, known *Catalog, most int) error {
 			decoded[j.digest] = j.Job
 		}
 	}
-	return q.each("SELECT name, digest, paused <> 0 OR aside <> '' FROM jobs WHERE digest IS NOT NULL ORDER BY name", nil, func(scan func(...any) error) error {
+	const query = `SELECT name, digest, paused <> 0, aside <> '', (SELECT body FROM holds WHERE holds.name = jobs.name)
+		FROM jobs WHERE digest IS NOT NULL ORDER BY name`
+	return q.each(query, nil, func(scan func(...any) error) error {
 		var name string
 		var j CatalogJob
-		if err := scan(&name, &j.digest, &j.Stopped); err != nil || !q.visibility.Job(name) {
+		var paused, aside bool
+		var encodedHolds []byte
+		if err := scan(&name, &j.digest, &paused, &aside, &encodedHolds); err != nil || !q.visibility.Job(name) {
 			return err
 		}
 		if c.Cut = len(c.Jobs) == most; c.Cut {
@@ -82,8 +91,11 @@ func (c *Catalog) read(q *snapshot, known *Catalog, most int) error {
 			}
 			j.Job = &def
 		}
+		holds, err := decodeHolds(encodedHolds)
+		j.Stopped, j.Hold = paused || aside, admin.HoldOf(j.Job, paused, holds)
+		j.Hold.Indefinite = j.Hold.Indefinite || aside
 		c.Jobs = append(c.Jobs, j)
-		return nil
+		return err
 	})
 }
 

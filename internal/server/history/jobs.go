@@ -85,6 +85,8 @@ type JobRow struct {
 	Running       int `json:"running,omitzero"` // runs that have started
 	Queued        int `json:"queued,omitzero"`  // unfinished runs that have not started
 
+	PendingTimers int `json:"pending_timers,omitzero"`
+
 	// Blocked is as in admin.JobStatus.
 	Blocked *jobstate.Blocked `json:"blocked,omitzero"`
 	// Late reports whether the job is late; see HealthLate.
@@ -261,7 +263,8 @@ func (q *snapshot) jobs(stands summaries, where *conditions, limit int, now time
 	var rows []JobRow
 	err := q.each(`SELECT j.digest, j.paused, j.aside, j.applied, coalesce((SELECT by FROM definitions WHERE job = j.id ORDER BY offset DESC LIMIT 1), ''),
 		c.body, s.strip, s.failures, s.running, s.queued, coalesce(s.last_success, 0), coalesce(s.last_end, 0), `+isLate+`, `+isNotInTime+`,
-		(SELECT body FROM blocked WHERE name = j.name), (SELECT body FROM holds WHERE name = j.name)
+		(SELECT body FROM blocked WHERE name = j.name), (SELECT body FROM holds WHERE name = j.name),
+		coalesce((SELECT pending FROM timers WHERE timers.job = j.name), 0)
 		FROM jobs j JOIN `+stands.table+` s ON s.job = j.id JOIN contents c ON c.digest = j.digest
 		WHERE `+where.String()+" ORDER BY j.name LIMIT ?", append(args, limit),
 		func(scan func(...any) error) error {
@@ -270,7 +273,7 @@ func (q *snapshot) jobs(stands summaries, where *conditions, limit int, now time
 			var paused int
 			var body, strip, blocked, holds []byte
 			if err := scan(&r.Version, &paused, &r.Aside, &applied, &r.Job.AppliedBy, &body, &strip, &r.FailuresInRow,
-				&r.Running, &r.Queued, &lastSuccess, &lastEnd, &r.Late, &r.NotInTime, &blocked, &holds); err != nil {
+				&r.Running, &r.Queued, &lastSuccess, &lastEnd, &r.Late, &r.NotInTime, &blocked, &holds, &r.PendingTimers); err != nil {
 				return err
 			}
 			def, err := topic.DecodeJob(body)

@@ -2,6 +2,7 @@ package web
 
 import (
 	"cmp"
+	"context"
 	"net/http"
 	"strings"
 	"time"
@@ -11,7 +12,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// agenda lists the jobs that are due in a period by the current schedules, as belfry next does.
+// agenda lists the jobs that are due in a period, as belfry next does.
 type agenda struct {
 	List listing
 	Rows []agendaRow
@@ -22,10 +23,11 @@ type agenda struct {
 // agendaRow is a job in an agenda.
 type agendaRow struct {
 	Job         string
+	Kind        admin.PendingKind
 	First, Last moment
 	Count       int
 	More        bool   // there are more due times than Count
-	Skipped     int    // by calendars and blackouts
+	Skipped     int    // by calendars, blackouts, pauses and skips
 	Why         string // if all are skipped
 	Past        string // the address of its runs, if the first due time has passed
 }
@@ -49,6 +51,17 @@ func dueIn(groups []dueGroup, w plan.Window) (due []dueJobs) {
 	return due
 }
 
+// countJobs returns the number of different jobs. One can have both a schedule and timers.
+func countJobs(due []dueJobs) int {
+	names := map[string]bool{}
+	for _, d := range due {
+		for _, j := range d.jobs {
+			names[j.Name] = true
+		}
+	}
+	return len(names)
+}
+
 // agendaOf returns the page of an agenda that the request asks for.
 func agendaOf(r *http.Request, groups []dueGroup, w plan.Window, c clock) (agenda, error) {
 	type entry struct {
@@ -64,8 +77,10 @@ func agendaOf(r *http.Request, groups []dueGroup, w plan.Window, c clock) (agend
 		}
 		a.Runs += due[i].Count * len(due[i].jobs)
 	}
-	a.Jobs = len(entries)
-	byName := func(x, y entry) int { return strings.Compare(x.name, y.name) }
+	a.Jobs = countJobs(due)
+	byName := func(x, y entry) int {
+		return cmp.Or(strings.Compare(x.name, y.name), cmp.Compare(x.due.kind, y.due.kind))
+	}
 	entries, err := sortPage(&a.List, entries, orders[entry]{
 		"job":  byName,
 		"time": thenBy(func(x, y entry) int { return x.due.First.Compare(y.due.First) }, byName),
@@ -78,7 +93,7 @@ func agendaOf(r *http.Request, groups []dueGroup, w plan.Window, c clock) (agend
 }
 
 func (d *dueJobs) row(name string, w plan.Window, c clock) agendaRow {
-	row := agendaRow{Job: name, First: c.timeOfDay(d.First), Count: d.Count, More: d.More, Skipped: d.Excluded}
+	row := agendaRow{Job: name, Kind: d.kind, First: c.timeOfDay(d.First), Count: d.Count, More: d.More, Skipped: d.Excluded}
 	if d.Count > 1 && !d.More {
 		row.Last = c.timeOfDay(d.Last)
 	}
@@ -106,13 +121,17 @@ type hourBody struct {
 }
 
 // hour shows the jobs that are due in the hour that starts at "hour=2026-11-23T02:00:00+01:00".
-func hour(r *http.Request, rd reader, head *calendarHead, ahead *forecast) (frame, error) {
+func (s *Site) hour(ctx context.Context, r *http.Request, rd reader, head *calendarHead, ahead *forecast) (frame, error) {
 	bound, err := boundOf(r.URL.Query().Get("hour"), rd.clock)
 	if err != nil {
 		return frame{}, err
 	}
 	from := bound.First.In(rd.clock.zone)
-	w, groups := plan.Window{From: from, To: from.Add(time.Hour)}, ahead.of(head.Job, head.Cluster)
+	w := plan.Window{From: from, To: from.Add(time.Hour)}
+	groups, err := s.calendarGroups(ctx, head, ahead, w, rd.clock)
+	if err != nil {
+		return frame{}, err
+	}
 	b := hourBody{calendarHead: *head}
 	b.Title = from.Format("Monday 2 January 2006, 15:04–") + w.To.Format("15:04 ") + zoneName(from)
 	b.Key, b.Value = "hour", from.Format(time.RFC3339)
@@ -123,7 +142,7 @@ func hour(r *http.Request, rd reader, head *calendarHead, ahead *forecast) (fram
 	}
 	var cut bool
 	b.Chart, cut = hourChart(groups, from, rd.clock)
-	b.Cut = cut || ahead.Cut
+	b.Cut = b.Cut || cut
 	b.Agenda, err = agendaOf(r, groups, w, rd.clock)
 	return frame{Page: "hour", Title: "Calendar", Nav: "/calendar", Body: b}, err
 }

@@ -32,6 +32,7 @@ type calendarHead struct {
 	Today        string
 	Month, Day   string // the addresses of the periods that contain this one
 	Cut          bool   // not all due times were counted
+	Pending      pendingList
 }
 
 // calendarBody shows what ran and what will run in a month or on a day.
@@ -41,7 +42,7 @@ type calendarBody struct {
 	Map         heat
 	Quiet       string // the day before which the month has no runs, if those days are left out
 	Changes     []string
-	Excluded    int // due times to come that calendars and blackouts skip
+	Excluded    int // due times to come that will be skipped
 	Ran, Failed int
 	Skipped     int
 	Coming      int
@@ -73,7 +74,7 @@ func (s *Site) calendar(ctx context.Context, r *http.Request, rd reader) (frame,
 	}
 	b.Clusters, b.Today = ahead.clusterPicker(b.Cluster), b.at("day", rd.clock.now.In(rd.clock.zone).Format(time.DateOnly))
 	if v.Get("hour") != "" {
-		return hour(r, rd, &b.calendarHead, ahead)
+		return s.hour(ctx, r, rd, &b.calendarHead, ahead)
 	}
 	span, err := spanOf(v, rd.clock)
 	if err != nil {
@@ -87,14 +88,24 @@ func (s *Site) calendar(ctx context.Context, r *http.Request, rd reader) (frame,
 	if !span.day {
 		rows = b.trimQuiet(rows, rd.clock)
 	}
-	groups := ahead.of(b.Job, b.Cluster)
+	groups, err := s.calendarGroups(ctx, &b.calendarHead, ahead, span.window(), rd.clock)
+	if err != nil {
+		return frame{}, err
+	}
 	coming := countComing(groups, rows, span.cell(), rd.clock.now)
-	b.Cut = coming.cut || ahead.Cut
+	b.Cut = b.Cut || coming.cut
 	b.draw(rows, span, coming, rd.clock)
 	if span.day {
-		b.Agenda, err = agendaOf(r, groups, plan.Window{From: span.from, To: addDays(span.from, 1)}, rd.clock)
+		b.Agenda, err = agendaOf(r, groups, span.window(), rd.clock)
 	}
 	return frame{Page: "calendar", Title: "Calendar", Nav: "/calendar", Body: b}, err
+}
+
+// calendarGroups returns all that will run at a known time in w. It lists the other pending runs in head.
+func (s *Site) calendarGroups(ctx context.Context, head *calendarHead, ahead *forecast, w plan.Window, c clock) ([]dueGroup, error) {
+	pending, err := s.pendingWork(ctx, ahead, &pendingQuery{job: head.Job, cluster: head.Cluster, window: w, allTimers: true}, c)
+	head.Pending, head.Cut = pending.list(pageRows), ahead.Cut || pending.cut
+	return append(pending.groups, ahead.of(head.Job, head.Cluster)...), err
 }
 
 // trimQuiet leaves out the first days of the current month if nothing ran on them, so that a new
@@ -125,6 +136,13 @@ func (s *Site) mayRead(ctx context.Context, name string) error {
 type span struct {
 	from time.Time
 	day  bool
+}
+
+func (s span) window() plan.Window {
+	if s.day {
+		return plan.Window{From: s.from, To: addDays(s.from, 1)}
+	}
+	return plan.Window{From: s.from, To: admin.StartOfDay(s.from.Year(), s.from.Month()+1, 1, s.from.Location())}
 }
 
 // cell returns the time that one cell covers.
@@ -299,7 +317,7 @@ func (b *calendarBody) cell(row, column int, h history.Hour, href string, length
 		title = fmt.Sprintf("%s–%s: %s scheduled", at.Format("Mon 2 Jan 15:04"), at.Add(length).Format("15:04"), grouped(due))
 	}
 	if excluded > 0 {
-		title += fmt.Sprintf(", %d skipped by calendars or blackouts", excluded)
+		title += fmt.Sprintf(", %d will be skipped", excluded)
 	}
 	b.Map.cell(row, column, class, title, href)
 	if excluded > 0 {

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/plan"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
@@ -32,7 +33,8 @@ const (
 type forecast struct {
 	*history.Catalog
 
-	groups   []dueGroup // without stopped jobs
+	groups   []dueGroup // without jobs that are paused indefinitely
+	holds    map[string]admin.Hold
 	clusters []string
 	labels   []labelCount // most frequent first
 
@@ -45,7 +47,9 @@ type forecast struct {
 type dueGroup struct {
 	jobs []*job.Job // by name
 	due  plan.Due
-	// reason returns why a due time is skipped. It is nil without calendars and blackouts.
+	// kind is empty for the due times of a schedule.
+	kind admin.PendingKind
+	// reason returns why a due time is skipped. It is nil if none is.
 	reason func(time.Time) string
 	// next returns the first due time after an instant that is not skipped, or zero.
 	next func(after time.Time) time.Time
@@ -114,18 +118,24 @@ func (s *Site) forecast(ctx context.Context) (*forecast, error) {
 		if err != nil {
 			return nil, err
 		}
-		o.latest = newForecast(catalog, links.Compiler())
+		o.latest = newForecast(catalog, links.Compiler(), s.now)
 	}
 	o.until = began.Add(10 * time.Since(began))
 	return o.latest, nil
 }
 
-func newForecast(catalog *history.Catalog, compiler *job.Compiler) *forecast {
+func newForecast(catalog *history.Catalog, compiler *job.Compiler, now func() time.Time) *forecast {
 	type timing struct {
 		times      schedule.Schedule
 		exclusions string
+		holds      string
 	}
-	f := &forecast{Catalog: catalog}
+	f := &forecast{Catalog: catalog, holds: map[string]admin.Hold{}}
+	for _, one := range catalog.Jobs {
+		if one.Hold != (admin.Hold{}) {
+			f.holds[one.Job.Name] = one.Hold
+		}
+	}
 	place, clusters, labels := map[timing]int{}, map[string]bool{}, map[string]int{}
 	for _, one := range catalog.Jobs {
 		j := one.Job
@@ -134,17 +144,21 @@ func newForecast(catalog *history.Catalog, compiler *job.Compiler) *forecast {
 			labels[key+"="+value]++
 		}
 		times, excluded, err := compiler.DueTimes(j)
-		if one.Stopped || err != nil || times == nil {
+		holds := admin.HoldsOf(compiler, j, f.holds)
+		if holds.Indefinite() || err != nil || times == nil {
 			continue
 		}
 		key := timing{times: *times}
 		if excluded != nil {
 			key.exclusions = fmt.Sprint(j.OnlyOn, j.ExceptOn, j.Blackouts, j.Follows())
 		}
+		if len(holds) > 0 {
+			key.holds = fmt.Sprint(holds)
+		}
 		i, ok := place[key]
 		if !ok {
 			i, place[key] = len(f.groups), len(f.groups)
-			f.groups = append(f.groups, f.newGroup(times, excluded))
+			f.groups = append(f.groups, f.newGroup(times, excluded, holds, now))
 		}
 		f.groups[i].jobs = append(f.groups[i].jobs, j)
 	}
@@ -156,19 +170,25 @@ func newForecast(catalog *history.Catalog, compiler *job.Compiler) *forecast {
 	return f
 }
 
-func (f *forecast) newGroup(times *schedule.Schedule, excluded *job.Exclusions) dueGroup {
+func (f *forecast) newGroup(times *schedule.Schedule, excluded *job.Exclusions, holds admin.Holds, now func() time.Time) dueGroup {
 	g := dueGroup{due: plan.Due{Next: times.Next}}
 	g.next = func(after time.Time) time.Time {
 		f.excluding.Lock()
 		defer f.excluding.Unlock()
-		due, _, _ := excluded.Next(times, after)
+		due, _, _ := excluded.Next(times, holds.ResumeAt(after.Add(1)).Add(-1))
+		for holds.Reason(due, after) != "" {
+			due, _, _ = excluded.Next(times, due)
+		}
 		return due
 	}
-	if excluded != nil {
+	if excluded != nil || len(holds) > 0 {
 		g.reason = func(at time.Time) string {
 			f.excluding.Lock()
 			defer f.excluding.Unlock()
-			return excluded.Reason(at)
+			if reason := excluded.Reason(at); reason != "" || len(holds) == 0 {
+				return reason
+			}
+			return holds.Reason(at, now())
 		}
 		g.due.Skipped = func(at time.Time) bool { return g.reason(at) != "" }
 	}

@@ -57,6 +57,7 @@ type jobBody struct {
 	Runs     []runRow
 	MoreRuns string
 	Upcoming []dueRow
+	Pending  pendingList
 	Versions []versionRow
 	Diff     []diffLine
 	DiffOf   string
@@ -129,6 +130,9 @@ func (s *Site) job(ctx context.Context, r *http.Request, rd reader) (frame, erro
 	if b.Current {
 		b.Upcoming, b.Links = upcoming(links.Compiler(), def, rd.clock), neighboursOf(links.Graph, def, rd)
 		markHeld(b.Upcoming, row.Holds)
+		if err := s.addPending(ctx, def.Name, &b, rd.clock); err != nil {
+			return frame{}, err
+		}
 	}
 	if b.Repairs, err = s.offersRepair(ctx, &b); err != nil {
 		return frame{}, err

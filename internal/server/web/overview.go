@@ -39,6 +39,7 @@ type overviewBody struct {
 	Unmet      []problemJob // jobs that do not succeed in time
 	Running    []runLine
 	Slots      []slotRow
+	Pending    pendingList
 }
 
 // soonRow is a job that is due soon.
@@ -46,19 +47,23 @@ type soonRow struct {
 	Name  string
 	Due   moment // for the first time
 	Times int
+	Kind  admin.PendingKind
 }
 
 // addForecast adds the next hour and the labels. It lists the jobs that are due least often, or a
 // job that runs every few seconds would hide one that runs once a day.
-func (b *overviewBody) addForecast(ahead *forecast, c clock) {
-	b.Hour, b.Cut = hourChart(ahead.groups, c.now, c)
-	b.Cut = b.Cut || ahead.Cut
-	due := dueIn(ahead.groups, plan.Window{From: c.now, To: c.now.Add(time.Hour)})
+func (b *overviewBody) addForecast(ahead *forecast, pending *pendingWork, c clock) {
+	groups := slices.Concat(pending.groups, ahead.groups)
+	b.Pending = pending.list(overviewRows)
+	b.Hour, b.Cut = hourChart(groups, c.now, c)
+	b.Cut = b.Cut || ahead.Cut || pending.cut
+	due := dueIn(groups, plan.Window{From: c.now, To: c.now.Add(time.Hour)})
 	slices.SortStableFunc(due, func(x, y dueJobs) int { return cmp.Or(x.Count-y.Count, x.First.Compare(y.First)) })
+	b.Due = countJobs(due)
 	for _, d := range due {
-		b.Due, b.Total = b.Due+len(d.jobs), b.Total+d.Count*len(d.jobs)
+		b.Total += d.Count * len(d.jobs)
 		for i := 0; d.Count > 0 && i < len(d.jobs) && len(b.Soon) < overviewRows; i++ {
-			b.Soon = append(b.Soon, soonRow{Name: d.jobs[i].Name, Due: c.moment(d.First), Times: d.Count})
+			b.Soon = append(b.Soon, soonRow{Name: d.jobs[i].Name, Due: c.moment(d.First), Times: d.Count, Kind: d.kind})
 		}
 	}
 	slices.SortStableFunc(b.Soon, func(x, y soonRow) int { return x.Due.At.Compare(y.Due.At) })
@@ -104,7 +109,11 @@ func (s *Site) overview(ctx context.Context, _ *http.Request, rd reader) (frame,
 	if err != nil {
 		return frame{}, err
 	}
-	b.addForecast(ahead, rd.clock)
+	pending, err := s.pendingWork(ctx, ahead, &pendingQuery{window: plan.Window{From: now, To: now.Add(time.Hour)}}, rd.clock)
+	if err != nil {
+		return frame{}, err
+	}
+	b.addForecast(ahead, &pending, rd.clock)
 	for _, slots := range o.Slots {
 		if rd.coversCluster(slots.Cluster) {
 			used := slots.Total - slots.Free

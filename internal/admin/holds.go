@@ -1,0 +1,85 @@
+package admin
+
+import (
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// Hold is the pause or the skip of one job. It keeps due times from running.
+type Hold struct {
+	// Upstream names the job that has the pause or skip, or is empty for the job itself.
+	Upstream string
+	// Indefinite means a pause without an end.
+	Indefinite        bool
+	PausedUntil, Skip time.Time
+}
+
+// Holds are all pauses and skips that affect the due times of a job.
+type Holds []Hold
+
+// HoldOf returns the job's own pause and skip.
+func HoldOf(j *job.Job, paused bool, h jobstate.Holds) Hold {
+	untilResumed := paused && h.PausedUntil.IsZero()
+	if untilResumed || j.Paused {
+		return Hold{Indefinite: true}
+	}
+	return Hold{PausedUntil: h.PausedUntil, Skip: h.Skip}
+}
+
+// HoldsOf returns the holds of j and of the jobs that it follows, because j loses the due times
+// that they skip. own has the HoldOf of each job, by name.
+func HoldsOf(c *job.Compiler, j *job.Job, own map[string]Hold) Holds {
+	var all Holds
+	for _, link := range append([]*job.Job{j}, c.Followed(j)...) {
+		if h := own[link.Name]; h != (Hold{}) {
+			if link != j {
+				h.Upstream = link.Name
+			}
+			all = append(all, h)
+		}
+		if link.Follows() != "" && link.Needs[0].On == job.OnAlways { // also runs after a skip
+			break
+		}
+	}
+	return all
+}
+
+// Reason returns why a timed pause or a skip keeps a due time after now from running, or "".
+// It ignores indefinite pauses, which may end at any time.
+func (hs Holds) Reason(due, now time.Time) string {
+	if due.Before(now) {
+		return ""
+	}
+	for _, h := range hs {
+		paused := due.Before(h.PausedUntil)
+		switch {
+		case !paused && !due.Equal(h.Skip):
+		case h.Upstream != "":
+			return run.ReasonUpstreamSkipped + ": " + h.Upstream
+		case paused:
+			return run.ReasonPaused
+		default:
+			return run.ReasonSkipRequested
+		}
+	}
+	return ""
+}
+
+// Indefinite reports whether one of the holds is a pause without an end.
+func (hs Holds) Indefinite() bool {
+	return slices.ContainsFunc(hs, func(h Hold) bool { return h.Indefinite })
+}
+
+// ResumeAt returns the end of the last timed pause, or from if that is later.
+func (hs Holds) ResumeAt(from time.Time) time.Time {
+	for _, h := range hs {
+		if h.PausedUntil.After(from) {
+			from = h.PausedUntil
+		}
+	}
+	return from
+}

@@ -1,0 +1,193 @@
+package jobs
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
+	"github.com/belfry-cron/belfry/internal/cli/render"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/plan"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/timer"
+)
+
+// liveWait is how long next waits for the live state, without which it can still show the schedules.
+const liveWait = 10 * time.Second
+
+// soon stands for the time of runs that start as soon as they can.
+const soon = "when possible"
+
+// liveState is what an installation knows about future runs, apart from the schedules. It is
+// empty for job files.
+type liveState struct {
+	holds   map[string]admin.Hold
+	pending []admin.PendingRun // in the window, by time
+	// notes name the pauses and skips, and gaps say what the answer leaves out.
+	notes, gaps []string
+}
+
+// readLive reads the live state of the selected jobs.
+func (c *NextCmd) readLive(ctx context.Context, from admin.Inspector, jobs []job.Job) {
+	ctx, cancel := context.WithTimeout(ctx, liveWait)
+	defer cancel()
+	selected := map[string]bool{}
+	for i := range jobs {
+		selected[jobs[i].Name] = true
+	}
+	l := &c.live
+	err := l.readStates(ctx, from, selected, c.span, c.now)
+	if err == nil {
+		err = l.readBackfills(ctx, from, selected)
+	}
+	if err != nil {
+		l.gaps = append(l.gaps, "could not read all pauses, skips, timers and waiting runs, so some may be missing: "+err.Error())
+	}
+	l.pending = slices.DeleteFunc(l.pending, func(p admin.PendingRun) bool { return !p.In(c.span, c.now) })
+	slices.SortStableFunc(l.pending, func(a, b admin.PendingRun) int { return a.At.Compare(b.At) })
+}
+
+func (l *liveState) readStates(ctx context.Context, from admin.Inspector, selected map[string]bool, w plan.Window, now time.Time) error {
+	states, err := from.JobStates(ctx, admin.JobFilter{})
+	l.holds = map[string]admin.Hold{}
+	for i := range states.Jobs {
+		j := &states.Jobs[i]
+		name := j.Job.Job.Name
+		l.holds[name] = admin.HoldOf(&j.Job.Job, j.Paused, j.Holds)
+		if !selected[name] {
+			continue
+		}
+		if len(selected) == 1 {
+			l.noteHolds(j)
+		}
+		l.pending = append(l.pending, j.PendingRuns(now)...)
+		if j.PendingTimers > 0 && err == nil {
+			err = l.readTimers(ctx, from, &j.Job.Job, w, now)
+		}
+	}
+	return err
+}
+
+func (l *liveState) noteHolds(j *admin.JobState) {
+	name := j.Job.Job.Name
+	if j.Pause != nil && !j.Pause.InDefinition {
+		l.notes = append(l.notes, fmt.Sprintf("%s is %s", name, j.Pause.Text(render.When)))
+	}
+	if !j.Holds.Skip.IsZero() {
+		l.notes = append(l.notes, fmt.Sprintf("%s will skip its run at %s", name, render.When(j.Holds.Skip)))
+	}
+}
+
+func (l *liveState) readTimers(ctx context.Context, from admin.Inspector, j *job.Job, w plan.Window, now time.Time) error {
+	list, err := from.Timers(ctx, admin.TimerFilter{Job: j.Name, State: timer.StatePending, Limit: admin.MaxTimerList})
+	if err != nil || len(list.Timers) == 0 {
+		return err
+	}
+	l.pending = append(l.pending, admin.PendingTimers(j, l.holds[j.Name], list.Timers, now)...)
+	endsInWindow := w.To.IsZero() || list.Timers[len(list.Timers)-1].At.Before(w.To)
+	if list.Next != "" && endsInWindow {
+		l.gaps = append(l.gaps, fmt.Sprintf("%s has %d pending timers, and only the first %d were read", j.Name, list.Total, len(list.Timers)))
+	}
+	return nil
+}
+
+func (l *liveState) readBackfills(ctx context.Context, from admin.Inspector, selected map[string]bool) error {
+	backfills, err := from.Backfills(ctx, "")
+	for _, b := range backfills {
+		left := b.Total - b.Begun - b.Blocked
+		if selected[b.Job] && b.Phase == run.PhaseRunning && left > 0 {
+			l.pending = append(l.pending, admin.PendingRun{Job: b.Job, Kind: admin.PendingBackfill, Count: left, Backfill: b.ID})
+		}
+	}
+	return err
+}
+
+// firstPending returns the first limit pending runs of each job, and adds a gap for the rest.
+func (l *liveState) firstPending(limit int) map[string][]admin.PendingRun {
+	byJob, omitted := map[string][]admin.PendingRun{}, 0
+	for _, p := range l.pending {
+		if len(byJob[p.Job]) < limit {
+			byJob[p.Job] = append(byJob[p.Job], p)
+		} else {
+			omitted += p.Count
+		}
+	}
+	if omitted > 0 {
+		l.gaps = append(l.gaps, fmt.Sprintf("not shown: %s. Raise -n to see more", cmdutil.Counted(omitted, "more pending run")))
+	}
+	return byJob
+}
+
+// kindNote names the kind of pending runs of a job.
+func (l *liveState) kindNote(name string, kind admin.PendingKind) string {
+	if kind == admin.PendingTimer && l.holds[name].Indefinite {
+		return "paused timer"
+	}
+	return string(kind)
+}
+
+// pendingNote describes p in a table.
+func (l *liveState) pendingNote(p *admin.PendingRun) string {
+	kind := l.kindNote(p.Job, p.Kind)
+	switch {
+	case p.Kind == admin.PendingTimer:
+		return fmt.Sprintf("%s %q", kind, p.TimerKey)
+	case p.Run != "":
+		return fmt.Sprintf("%s (run %s)", kind, render.Short(p.Run))
+	}
+	return fmt.Sprintf("%s (%s)", kind, cmdutil.Counted(p.Count, "run"))
+}
+
+// pauseNote names the pause that affects a job from that time on, or returns "".
+func pauseNote(holds admin.Holds, from time.Time) string {
+	for _, h := range holds {
+		subject := ""
+		if h.Upstream != "" {
+			subject = h.Upstream + " is "
+		}
+		if h.Indefinite {
+			return subject + "paused"
+		}
+		if h.PausedUntil.After(from) {
+			return subject + "paused until " + render.When(h.PausedUntil)
+		}
+	}
+	return ""
+}
+
+// withHolds returns due without the due times that timed pauses and skips keep from running.
+func withHolds(due plan.Due, holds admin.Holds, now time.Time) plan.Due {
+	excluded := due.Skipped
+	due.Skipped = func(at time.Time) bool {
+		if holds.Reason(at, now) != "" {
+			return true
+		}
+		return excluded != nil && excluded(at)
+	}
+	return due
+}
+
+// skipReason is like withHolds for a plan.Preview.
+func skipReason(excluded *job.Exclusions, holds admin.Holds, now time.Time) func(time.Time) string {
+	return func(at time.Time) string { return cmp.Or(excluded.Reason(at), holds.Reason(at, now)) }
+}
+
+// noteLive says on stderr what the rows do not show.
+func (c *NextCmd) noteLive(s *cmdutil.Session, jobs []job.Job, compiler *job.Compiler) {
+	for _, note := range slices.Concat(c.live.notes, c.live.gaps) {
+		s.Note("%s", note)
+	}
+	if c.All {
+		return
+	}
+	held := slices.ContainsFunc(jobs, func(j job.Job) bool {
+		return slices.ContainsFunc(admin.HoldsOf(compiler, &j, c.live.holds), func(h admin.Hold) bool { return !h.Indefinite })
+	})
+	if held || len(c.live.pending) > 0 {
+		s.NoteAll([]string{"these are only the scheduled times. Add --all to include timers, retries, backfills and waiting runs, and to apply skips and timed pauses"})
+	}
+}
