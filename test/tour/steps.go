@@ -25,21 +25,21 @@ type step struct {
 
 func (t *tour) steps() []step {
 	steps := []step{
-		{"Two schedulers and three workers", "Each is a process of its own, and talks only to Kafka. There is no leader.", t.startMembers},
-		{"Five jobs", "Two are due every second, and note each start in the file \"journal\". The others run when asked.", t.applyJobs},
+		{"Two schedulers and three workers", "Each is a separate process that talks only to Kafka. There is no leader.", t.startMembers},
+		{"Five jobs", "Two are due every second, and record each start in the file \"journal\". The others run when asked.", t.applyJobs},
 		{"Two workers share a queue", "Each run of tick-a goes to one of the two workers of cluster-a.", t.shareQueue},
 		{"Jobs go to their clusters", "tick-b names cluster-b, so only worker-b1 runs it.", t.ownCluster},
-		{"A job that always fails", "It goes through the retry queue twice. Then it becomes a dead letter, which waits for you.", t.alwaysFail},
+		{"A job that always fails", "The job is retried twice. Then it becomes a dead letter: a failed run that you can run again.", t.alwaysFail},
 		{"A flaky job", "Its first attempt fails and its second succeeds, so the run succeeds.", t.failOnce},
-		{"A long job delays nobody", "It takes one slot for an hour. The runs behind it on the queue go on.", t.runLong},
-		{"A scheduler is killed", "The jobs are divided into eight shards. scheduler-2 owns some of them, and then takes over the rest.", t.killScheduler},
-		{"A worker is killed", "It is the one with the long job. The other worker starts that job again, and takes the whole queue.", t.killWorker},
+		{"A long job does not delay others", "The job uses one of a worker's slots for an hour. Other runs use the remaining slots.", t.runLong},
+		{"A scheduler is killed", "The jobs are divided into eight groups, called shards. scheduler-2 owns some of them, and will take over the rest.", t.killScheduler},
+		{"A worker is killed", "This worker is running the long job. The other worker restarts that job, and takes over the whole queue.", t.killWorker},
 	}
 	if t.kafka != nil {
-		steps = append(steps, step{"A broker is killed", "Kafka pauses until it has new leaders. Workers got their runs ahead of time, so they go on.", t.killBroker})
+		steps = append(steps, step{"A broker is killed", "Kafka pauses until it has new leaders. Workers got their runs ahead of time, so jobs keep starting.", t.killBroker})
 	}
 	return append(steps,
-		step{"The metrics show it", "The remaining scheduler has counted its runs, and those that it took back from the killed worker.", t.metrics},
+		step{"The metrics record what happened", "The remaining scheduler has counted its runs, and those that it took back from the killed worker.", t.metrics},
 		step{"Was anything lost or doubled?", "The journal must have a line for each second and each tick job. The commands wrote it, not Belfry.", t.verdict},
 	)
 }
@@ -77,7 +77,8 @@ func (t *tour) startMembers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return t.show(ctx, "members", `(?s)( live .*){5}`)
+	// Until the schedulers have loaded their shards, a warning follows the table.
+	return t.show(ctx, "members", `(?s)( live .*){5}`, ` live .*\n*$`)
 }
 
 func (t *tour) applyJobs(ctx context.Context) error {

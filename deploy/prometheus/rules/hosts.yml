@@ -63,7 +63,7 @@ groups:
           notify: ticket
           component: hosts
         annotations:
-          summary: '{{ $labels.instance }} sends {{ $value | humanizePercentage }} of its segments again'
+          summary: '{{ $labels.instance }} sends {{ $value | humanizePercentage }} of its TCP segments twice'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/PacketsLost.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-hosts'
           detect_within: 10m

@@ -105,7 +105,7 @@ groups:
           notify: ticket
           component: kafka
         annotations:
-          summary: 'broker {{ $labels.instance }} has lost {{ $value }} of its folders'
+          summary: 'broker {{ $labels.instance }} has {{ $value }} offline log directories'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/LogDirOffline.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 1m

@@ -15,7 +15,7 @@ groups:
           notify: page
           component: scheduler
         annotations:
-          summary: 'no scheduler answers: nothing becomes due'
+          summary: 'all schedulers are down, so jobs are not being scheduled'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/NoScheduler.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 30s
@@ -36,7 +36,7 @@ groups:
           notify: page
           component: scheduler
         annotations:
-          summary: 'only {{ $value }} shards have an owner: the jobs of the others wait'
+          summary: 'only {{ $value }} shards have a scheduler, so the jobs in the other shards are not running'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/ShardsWithoutOwner.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 30s
@@ -62,7 +62,7 @@ groups:
           notify: page
           component: kafka
         annotations:
-          summary: '{{ $value | humanizePercentage }} of the members have no answer from Kafka'
+          summary: '{{ $value | humanizePercentage }} of the schedulers and workers cannot reach Kafka'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/CutOffFromKafka.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 1m
@@ -90,7 +90,7 @@ groups:
           notify: page
           component: worker
         annotations:
-          summary: 'worker {{ $labels.instance }} holds {{ $value }} runs past their time and does not start them'
+          summary: 'worker {{ $labels.instance }} is not starting {{ $value }} overdue runs'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/WorkerHoldsRuns.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 1m
@@ -103,7 +103,7 @@ groups:
           notify: ticket
           component: worker
         annotations:
-          summary: 'worker {{ $labels.instance }} takes no runs for its executor {{ $labels.executor }}'
+          summary: 'worker {{ $labels.instance }} cannot run {{ $labels.executor }} jobs'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/ExecutorUnhealthy.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 1m30s
@@ -142,7 +142,7 @@ groups:
           notify: ticket
           component: members
         annotations:
-          summary: '{{ $labels.instance }} does not do its work: {{ $labels.code }}'
+          summary: '{{ $labels.instance }} is not ready: {{ $labels.code }}'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/MemberUnready.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 2m
@@ -155,7 +155,7 @@ groups:
           notify: page
           component: kafka
         annotations:
-          summary: 'the embedded broker of {{ $labels.instance }} takes no records: {{ $labels.code }}'
+          summary: 'the embedded broker of {{ $labels.instance }} cannot store records: {{ $labels.code }}'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/EmbeddedBrokerBroken.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
           detect_within: 1m
@@ -181,7 +181,7 @@ groups:
           notify: ticket
           component: kafka
         annotations:
-          summary: 'one of a hundred transactions takes {{ $value | humanizeDuration }} or more'
+          summary: 'Kafka transactions take {{ $value | humanizeDuration }} at the 99th percentile'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/CommitsSlow.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 15m
@@ -194,7 +194,7 @@ groups:
           notify: ticket
           component: scheduler
         annotations:
-          summary: 'shards were given up and taken over again {{ $value | humanize }} times in 10 minutes: {{ $labels.class }}'
+          summary: 'errors made schedulers reload their shards {{ $value | humanize }} times in 10 minutes: {{ $labels.class }}'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/ShardsGivenUp.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 2m
@@ -207,7 +207,7 @@ groups:
           notify: ticket
           component: hosts
         annotations:
-          summary: 'a member''s clock differs by {{ $value | humanizeDuration }} from that of {{ $labels.instance }}'
+          summary: 'the clock of a scheduler or worker differs by {{ $value | humanizeDuration }} from that of {{ $labels.instance }}'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/ClocksDiffer.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-hosts'
           detect_within: 2m
@@ -220,7 +220,7 @@ groups:
           notify: ticket
           component: hosts
         annotations:
-          summary: 'the clock of {{ $labels.instance }} was set'
+          summary: 'the clock of {{ $labels.instance }} jumped'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/ClockJumped.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-hosts'
           detect_within: 1m
@@ -261,7 +261,7 @@ groups:
           notify: ticket
           component: worker
         annotations:
-          summary: 'the keeper of {{ $labels.instance }} died, and its commands with it'
+          summary: 'the process that supervises commands on {{ $labels.instance }} died, which killed them'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/KeeperDied.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 1m
@@ -313,7 +313,7 @@ groups:
           notify: ticket
           component: kafka
         annotations:
-          summary: 'the certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}'
+          summary: 'the certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/CertificateEnds.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 1m
@@ -326,7 +326,7 @@ groups:
           notify: ticket
           component: kafka
         annotations:
-          summary: 'the join file of a host ends in {{ $value | humanizeDuration }}'
+          summary: 'the join file of a host expires in {{ $value | humanizeDuration }}'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/JoinFileEnds.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 1m

@@ -130,7 +130,7 @@ groups:
           notify: ticket
           component: worker
         annotations:
-          summary: 'about {{ $value | humanize }} runs were taken from workers that are gone'
+          summary: 'about {{ $value | humanize }} runs were lost or reassigned because their workers died'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/RunsLost.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 1m
@@ -143,7 +143,7 @@ groups:
           notify: ticket
           component: scheduler
         annotations:
-          summary: 'about {{ $value | humanize }} dead letters came in the last 10 minutes'
+          summary: 'about {{ $value | humanize }} failed runs or unreadable records became dead letters in the last 10 minutes'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/DeadLettersGrow.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
           detect_within: 1m
@@ -156,7 +156,7 @@ groups:
           notify: ticket
           component: worker
         annotations:
-          summary: 'workers of {{ $labels.cluster }} refused about {{ $value | humanize }} runs: somebody forgot to sign a job, or forged runs'
+          summary: 'workers of {{ $labels.cluster }} refused about {{ $value | humanize }} runs: their signatures are not valid, or the worker policy forbids them'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/RunsRefused.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
           detect_within: 1m
@@ -169,7 +169,7 @@ groups:
           notify: ticket
           component: jobs
         annotations:
-          summary: '{{ $value | humanize }} attempts a second are retried, more than runs end'
+          summary: '{{ $value | humanize }} attempts a second are retried, which is more than the rate of finished runs'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/RetryStorm.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-job'
           detect_within: 10m
@@ -208,7 +208,7 @@ groups:
           notify: ticket
           component: jobs
         annotations:
-          summary: '{{ $labels.instance }} cannot use its job files, and keeps the jobs as they were'
+          summary: '{{ $labels.instance }} found errors in its job files, and keeps the previous definitions'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/JobFilesInvalid.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-job'
           detect_within: 2m
@@ -221,7 +221,7 @@ groups:
           notify: page
           component: scheduler
         annotations:
-          summary: 'a job, or all jobs of a cluster, do not run: {{ $labels.reason }}'
+          summary: 'an error has stopped a job, or all jobs of a cluster: {{ $labels.reason }}'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/JobsSetAside.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 1m

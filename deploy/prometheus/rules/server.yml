@@ -13,7 +13,7 @@ groups:
           notify: page
           component: scheduler
         annotations:
-          summary: 'the heartbeat of {{ $labels.cluster }} last came {{ $value | humanizeDuration }} ago'
+          summary: 'the heartbeat job of {{ $labels.cluster }} last succeeded {{ $value | humanizeDuration }} ago'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/HeartbeatLost.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
           detect_within: 1m
@@ -26,7 +26,7 @@ groups:
           notify: ticket
           component: server
         annotations:
-          summary: 'the pages and the API of {{ $labels.instance }} show an old state'
+          summary: 'the pages and the API of {{ $labels.instance }} show stale data'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/HistoryBehind.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
           detect_within: 3m
@@ -52,7 +52,7 @@ groups:
           notify: ticket
           component: server
         annotations:
-          summary: '{{ $value | humanize }} jobs have due times that are blocked or lost by a need'
+          summary: '{{ $value | humanize }} jobs have runs that are blocked or were skipped because of a dependency'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/JobsBlocked.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-job'
           detect_within: 7m
@@ -78,7 +78,7 @@ groups:
           notify: ticket
           component: server
         annotations:
-          summary: 'A run has waited for the lock {{ $labels.lock }} for more than an hour'
+          summary: 'a run has waited for the lock {{ $labels.lock }} for more than an hour'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/LockWaitLong.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-job'
           detect_within: 7m
