@@ -131,6 +131,9 @@ func (p *ProblemError) Error() string {
 	if text == "" {
 		text = p.Title
 	}
+	if p.Status == http.StatusUnprocessableEntity { // the mistake is the user's, and reads as it does without a server
+		return strings.TrimPrefix(text, "the request is not valid\n")
+	}
 	return "server: " + text
 }
 

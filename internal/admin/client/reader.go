@@ -184,6 +184,9 @@ func (c *Client) Tokens(ctx context.Context) ([]admin.Token, error) {
 		Tokens []admin.Token `json:"tokens"`
 	}
 	err := c.get(ctx, "/tokens", nil, &all)
+	for i := range all.Tokens {
+		all.Tokens[i].V = topic.Version // the API leaves out the version of the record
+	}
 	return all.Tokens, err
 }
 
