@@ -325,7 +325,7 @@ func (c *NextCmd) upcoming(j *job.Job, compiler *job.Compiler) (upcoming, error)
 	case err != nil:
 		return u, fmt.Errorf("reading the due times of job %s: %w", j.Name, err)
 	case origin.Follows() != "":
-		u.none = "the job whose due times it has was not found"
+		u.none = "the job that it follows was not found"
 		return u, nil
 	case times == nil:
 		u.none = "runs only on request"
@@ -401,24 +401,24 @@ func noteOf(u plan.Upcoming) string {
 	var notes []string
 	reasons := strings.ReplaceAll(strings.Join(u.Reasons, ", "), run.ReasonSkipRequested, "on request")
 	if u.Skipped == 1 {
-		notes = append(notes, fmt.Sprintf("1 earlier one is skipped (%s)", reasons))
+		notes = append(notes, fmt.Sprintf("1 earlier run is skipped (%s)", reasons))
 	} else if u.Skipped > 1 {
-		notes = append(notes, fmt.Sprintf("%d earlier ones are skipped (%s)", u.Skipped, reasons))
+		notes = append(notes, fmt.Sprintf("%d earlier runs are skipped (%s)", u.Skipped, reasons))
 	}
 	for _, change := range u.Changes {
 		notes = append(notes, changeNote(change, u.At))
 	}
 	if !u.MovedFrom.IsZero() {
-		notes = append(notes, u.MovedFrom.Format("15:04")+" is skipped by the clock: due at the end of the gap")
+		notes = append(notes, u.MovedFrom.Format("15:04")+" does not exist that day, so the job runs right after the change")
 	}
 	if !u.Lost.IsZero() {
-		notes = append(notes, u.Lost.Format("15:04")+" is skipped by the clock")
+		notes = append(notes, u.Lost.Format("15:04")+" does not exist that day")
 	}
 	clock := u.At.Format("15:04")
 	switch {
 	case u.Repeat == 0:
 	case !u.Both:
-		notes = append(notes, clock+" occurs twice: due once")
+		notes = append(notes, clock+" occurs twice, and the job runs once")
 	case u.Repeat == 1:
 		notes = append(notes, clock+" occurs twice: the first")
 	default:
