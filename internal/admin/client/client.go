@@ -126,6 +126,10 @@ type ProblemError struct {
 func (p *ProblemError) Error() string {
 	text := p.Detail
 	for _, e := range p.Errors {
+		if e.Location == "body" { // about no single field
+			text += "\n" + e.Message
+			continue
+		}
 		text += "\n" + strings.TrimPrefix(strings.TrimPrefix(e.Location, "body."), "query.") + ": " + e.Message
 	}
 	if text == "" {
