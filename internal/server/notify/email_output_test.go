@@ -81,7 +81,7 @@ func TestMailHasTheOutputOfAFailureOnce(t *testing.T) {
 	failed := failing("failed")
 	failed.Attempt, failed.Outcome = output.Attempt, output.Outcome
 	body := mailBody(t, nil, output, failed)
-	require.Contains(t, body, "printed output; exit code 2\n")
+	require.Contains(t, body, "printed output (exit code 2)\n")
 	require.Equal(t, 1, strings.Count(body, "no space left"))
 }
 
