@@ -103,6 +103,22 @@ func (r *reserve) withholds(h *held) bool {
 	return r.active
 }
 
+// refusedKeptSlots returns the number of waiting runs if all are bound to this host, and the free slots are kept
+// from them. Those slots then count as free. Otherwise the backlog of one job would hide them, and
+// other jobs would wait on full workers.
+//
+// Any other waiting run makes the result zero. Shards move a run only from a worker without
+// free slots, and keep dispatching timers and backfills to one that has some.
+func (q *queue) refusedKeptSlots() int {
+	for _, s := range q.fair.turns {
+		kept := reserve{q: q}
+		if s.timer || s.backfill || !kept.withholds(s.waiting[0]) {
+			return 0
+		}
+	}
+	return q.fair.waiting
+}
+
 // remove ends the wait of h, or frees its slot. It ignores a run that it does not hold.
 func (f *fairQueue) remove(h *held) {
 	s := h.share

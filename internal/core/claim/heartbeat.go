@@ -134,5 +134,6 @@ func (q *queue) ahead(now Now) time.Duration {
 // freeSoon returns how many slots stay free for the next second.
 func (q *queue) freeSoon(now Now) int {
 	wanted := max(q.dueWithin(StartAhead, now), q.dueWithin(time.Second, now)-q.turnover.lastSecond(now))
+	wanted -= q.refusedKeptSlots()
 	return max(0, q.slots-q.slotted().taken-wanted)
 }

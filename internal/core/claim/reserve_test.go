@@ -14,6 +14,7 @@ func TestOneJobLeavesSlotsOfAHostToOthers(t *testing.T) {
 	for host, want := range map[string][]int{"": {8, 0, 0}, "web1": {6, 1, 1}} {
 		p := &player{t: t, lanes: 1, state: claim.New(claim.Config{Name: "web1", Slots: 8})}
 		p.heartbeat(0)
+		free := 8
 		for i, name := range []string{"hangs", "hangs-too", "backup"} {
 			var polled []claim.Polled
 			for n := range 10 {
@@ -22,6 +23,8 @@ func TestOneJobLeavesSlotsOfAHostToOthers(t *testing.T) {
 			c := p.state.Decide(run.QueueRuns, polled, p.now())
 			p.hear()
 			require.Len(t, p.state.Step(claim.Claimed{Queue: c.Queue, Number: c.Number}, p.now()), want[i], "starts of %s on %q", name, host)
+			free -= want[i]
+			require.Equal(t, free, p.state.Heartbeat(p.now()).Slots.Free, "after %s on %q", name, host)
 		}
 	}
 }
