@@ -38,6 +38,7 @@ type HostsOptions struct {
 // here, so the broker must not forget that they were started.
 func (o *UpOptions) brokerOptions() broker.Options {
 	b := broker.Options{Dir: o.Dir, Listen: o.Listen, Registry: o.Registry, Log: o.Log}
+	b.HeartbeatTopics = []string{o.Names.Members(), o.Names.Control()}
 	if o.Hosts.Listen != "" {
 		b.HostUsers, b.SyncWrites = host.UserPrefix, true
 	}

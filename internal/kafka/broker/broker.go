@@ -46,6 +46,10 @@ type Options struct {
 	// fsyncs per batch.
 	SyncWrites bool
 
+	// HeartbeatTopics are the topics that grow even while nothing happens. Their records
+	// alone are left to the kernel to write, until the next checkpoint.
+	HeartbeatTopics []string
+
 	// HostUsers is the prefix of the users that can only log in through ListenForHosts. If it is set,
 	// ACLs apply to all users but User.
 	HostUsers string

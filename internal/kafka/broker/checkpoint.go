@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -13,6 +14,10 @@ import (
 
 // checkpointEvery is also the age at which Linux writes data to disk by itself.
 const checkpointEvery = 30 * time.Second
+
+// idleCheckpointEvery replaces it while only heartbeats arrive. A checkpoint writes more blocks than
+// the heartbeats of half a minute, but the cleaner only removes records that one covers.
+const idleCheckpointEvery = 10 * time.Minute
 
 // checkpointFile and cleanFile each contain one entry in the format of a state log.
 const checkpointFile, cleanFile = "belfry-checkpoint", "belfry-clean"
@@ -37,14 +42,38 @@ const legacyMark = "1\n"
 func (b *Broker) checkpoints(ctx context.Context) {
 	ticker := time.NewTicker(checkpointEvery)
 	defer ticker.Stop()
+	written := time.Now()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
+		}
+		if time.Since(written) >= idleCheckpointEvery || !b.idleSinceCheckpoint() {
 			b.checkpoint()
+			written = time.Now()
 		}
 	}
+}
+
+// idleSinceCheckpoint reports whether only the HeartbeatTopics have changed since the last checkpoint.
+func (b *Broker) idleSinceCheckpoint() bool {
+	last := b.lastCheckpoint.Load()
+	next, err := b.nextCheckpoint()
+	if last == nil || err != nil || !bytes.Equal(last.Topics, next.Topics) {
+		return false
+	}
+	for _, name := range b.o.HeartbeatTopics {
+		for _, p := range b.cluster.PartitionInfos(name) {
+			delete(next.Ends, partitionName(name, p.Partition))
+		}
+	}
+	for partition, end := range next.Ends {
+		if last.Ends[partition] != end {
+			return false
+		}
+	}
+	return true
 }
 
 // checkpoint writes a checkpoint. If that fails, the last one remains true.
@@ -54,16 +83,15 @@ func (b *Broker) checkpoint() {
 	}
 }
 
-// writeCheckpoint syncs the files that have changed, and then records how far the
-// partitions went before that.
-func (b *Broker) writeCheckpoint() error {
+// nextCheckpoint returns how far the partitions go now.
+func (b *Broker) nextCheckpoint() (checkpoint, error) {
 	raw, err := os.ReadFile(filepath.Join(b.data(), topicsFile))
 	if err != nil {
-		return err
+		return checkpoint{}, err
 	}
 	topics, err := parseTopics(raw)
 	if err != nil {
-		return err
+		return checkpoint{}, err
 	}
 	c := checkpoint{Topics: raw, Ends: map[string]int64{}}
 	for _, t := range topics {
@@ -72,6 +100,16 @@ func (b *Broker) writeCheckpoint() error {
 				c.Ends[partitionName(t.Name, p.Partition)] = p.HighWatermark
 			}
 		}
+	}
+	return c, nil
+}
+
+// writeCheckpoint syncs the files that have changed, and then records how far the
+// partitions went before that.
+func (b *Broker) writeCheckpoint() error {
+	c, err := b.nextCheckpoint()
+	if err != nil {
+		return err
 	}
 	if err := b.synced.update(b.data(), syncPath); err != nil {
 		return err
