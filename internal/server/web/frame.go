@@ -8,11 +8,13 @@ import (
 	"errors"
 	"fmt"
 	"html/template"
+	"io"
 	"io/fs"
 	"net/http"
 	"net/url"
 	"path"
 	"strings"
+	"sync"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/access"
@@ -50,8 +52,17 @@ type framed struct {
 	Writable bool
 }
 
-// pages are the parsed templates by name.
-type pages map[string]*template.Template
+// pages are the templates by name. Each is parsed when it is first shown, because it gets a copy of the
+// shared ones. All together would take half the heap of an idle `belfry up`.
+type pages map[string]func() (*template.Template, error)
+
+func (p pages) render(w io.Writer, v *framed) error {
+	page, err := p[v.Page]()
+	if err != nil {
+		return fmt.Errorf("reading the template: %w", err)
+	}
+	return page.ExecuteTemplate(w, "frame", v)
+}
 
 func newPages(a assets) (pages, error) {
 	shared, err := template.New("").Funcs(helpers(a)).ParseFS(templates, "templates/_*.html")
@@ -64,14 +75,13 @@ func newPages(a assets) (pages, error) {
 	}
 	all := pages{}
 	for _, file := range files {
-		one, err := shared.Clone()
-		if err == nil {
-			_, err = one.ParseFS(templates, file)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("reading the templates: %w", err)
-		}
-		all[strings.TrimSuffix(path.Base(file), ".html")] = one
+		all[strings.TrimSuffix(path.Base(file), ".html")] = sync.OnceValues(func() (*template.Template, error) {
+			page, err := shared.Clone()
+			if err != nil {
+				return nil, err
+			}
+			return page.ParseFS(templates, file)
+		})
 	}
 	return all, nil
 }
@@ -112,7 +122,7 @@ func (s *Site) show(w http.ResponseWriter, r *http.Request, rd reader, status in
 		v.Dead, v.Behind = s.waiting(r.Context(), rd), s.behind()
 	}
 	var b bytes.Buffer
-	if err := s.pages[f.Page].ExecuteTemplate(&b, "frame", &v); err != nil {
+	if err := s.pages.render(&b, &v); err != nil {
 		s.log.Error("a page could not be rendered", "page", f.Page, "error", err)
 		http.Error(w, "This page could not be rendered: "+err.Error(), http.StatusInternalServerError)
 		return
