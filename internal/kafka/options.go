@@ -85,7 +85,7 @@ type Options struct {
 	Credentials *CredentialCache `json:"-"`
 
 	// FetchWait is how long a broker may hold the fetch of a consumer that waits for new records.
-	// The defaults are short, because a broker that hangs is only noticed after that time.
+	// The defaults are short, because other partitions may have to wait for that fetch. See LongFetchWait.
 	FetchWait time.Duration `json:"-"`
 
 	// Dialer replaces the network in tests. TLS is added on top of it.
@@ -250,7 +250,7 @@ func (o Options) base(transactional bool) ([]kgo.Opt, error) {
 		kgo.ProducerBatchCompression(codec),
 		kgo.DisableClientMetrics(),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
-		kgo.FetchMaxWait(cmp.Or(o.FetchWait, 500*time.Millisecond)),
+		kgo.FetchMaxWait(o.fetchWait()),
 	}
 	watch := &metadataWatch{via: o.MetadataClient}
 	opts = append(opts, watch.options()...)

@@ -24,8 +24,12 @@ import (
 // takeOver makes this scheduler the only one that can commit for the shard. It fences the last
 // owner and ends its open transaction.
 func (l *loop) takeOver(ctx context.Context) (*term, error) {
-	producer, err := txn.Open(ctx, l.o.Kafka, TransactionalID(l.o.Names, l.shard),
-		kgo.TransactionTimeout(txn.ShardTimeout), kgo.KeepControlRecords(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	options, err := l.o.Kafka.LongPollsWhenIdle()
+	if err != nil {
+		return nil, err
+	}
+	options = append(options, kgo.TransactionTimeout(txn.ShardTimeout), kgo.KeepControlRecords(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	producer, err := txn.Open(ctx, l.o.Kafka, TransactionalID(l.o.Names, l.shard), options...)
 	if err != nil {
 		return nil, fmt.Errorf("fencing the shard's last owner: %w", err)
 	}

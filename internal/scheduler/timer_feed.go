@@ -26,6 +26,8 @@ import (
 const (
 	// timerPollWait is the longest wait of a fetch. A timer that becomes due by a resume or a command waits that long.
 	timerPollWait = 500 * time.Millisecond
+	// noTimersPollWait replaces it in a shard without timers.
+	noTimersPollWait = 3 * time.Second
 	// timerIdleEvery is how often a shard is told how far the requests of other shards were read.
 	timerIdleEvery = 10 * time.Second
 	// jobsReadEvery is how often the feed looks whether the loop has read the definitions.
@@ -125,11 +127,8 @@ func (f *timerFeed) follow(ctx context.Context) (err error) {
 	}
 	var sent time.Time
 	for {
-		due, wait := *f.due.Load(), timerPollWait
-		if !due.IsZero() {
-			wait = min(wait, time.Until(due).Truncate(time.Millisecond)+time.Millisecond)
-		}
-		records, err := poller.Poll(ctx, wait)
+		due := *f.due.Load()
+		records, err := poller.Poll(ctx, f.pollWait(due))
 		if err != nil {
 			return err
 		}
@@ -150,6 +149,17 @@ func (f *timerFeed) follow(ctx context.Context) (err error) {
 			clock.Sleep(ctx, pollPause) // or each request would cost a fetch of every shard
 		}
 	}
+}
+
+// pollWait returns how long the next poll may wait. due is when the next timer could fire, or zero.
+func (f *timerFeed) pollWait(due time.Time) time.Duration {
+	switch {
+	case !due.IsZero():
+		return min(timerPollWait, time.Until(due).Truncate(time.Millisecond)+time.Millisecond)
+	case f.status.hasTimers.Load() || len(f.next) > 1: // a poll waits for the leaders of all partitions
+		return timerPollWait
+	}
+	return noTimersPollWait
 }
 
 // pass gives the loop the records of a poll, and tells it as of when the topic was read.

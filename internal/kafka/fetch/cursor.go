@@ -45,7 +45,8 @@ func (c *Cursor) Follow(ctx context.Context, o kafka.Options, each func(*kgo.Rec
 		return err
 	}
 	defer cl.Close()
-	r := reader{topic: c.topic, topicID: c.id, from: c.next, isolation: ReadCommitted, follow: true, wait: o.FetchWait, log: o.Log}
+	r := follower(o, c.topic, c.next, ReadCommitted)
+	r.topicID = c.id
 	c.next, err = read(ctx, cl, r, each)
 	return err
 }

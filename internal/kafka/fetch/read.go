@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -104,12 +105,18 @@ func Follow(ctx context.Context, o kafka.Options, topic string, from map[int32]i
 		return err
 	}
 	defer cl.Close()
-	return FollowWith(ctx, cl, o, topic, from, isolation, each, nil)
+	r := follower(o, topic, from, isolation)
+	_, err = read(ctx, cl, r, each)
+	return err
 }
 
-// FollowWith is like Follow, but uses the connections of a client that does not fetch otherwise. Unless
-// reached is nil, it is called after each answer with the offset up to which a partition was read. That
-// offset includes transaction markers and compacted records.
+func follower(o kafka.Options, topic string, from map[int32]int64, isolation Isolation) reader {
+	return reader{topic: topic, from: from, isolation: isolation, follow: true, wait: o.FetchWait, longWait: o.LongFetchWait(), log: o.Log}
+}
+
+// FollowWith is like Follow, but uses the connections of a client that does not fetch otherwise. No fetch
+// waits longer than o.FetchWait. Unless reached is nil, it is called after each answer with the offset up
+// to which a partition was read. That offset includes transaction markers and compacted records.
 func FollowWith(ctx context.Context, cl *kgo.Client, o kafka.Options, topic string, from map[int32]int64, isolation Isolation, each func(*kgo.Record) error, reached func(partition int32, next int64)) error {
 	_, err := read(ctx, cl, reader{topic: topic, from: from, isolation: isolation, follow: true, wait: o.FetchWait, log: o.Log, reached: reached}, each)
 	return err
@@ -126,6 +133,7 @@ type reader struct {
 	isolation Isolation
 	follow    bool
 	wait      time.Duration // replaces fetchWait, unless it is zero
+	longWait  time.Duration // replaces wait while all partitions have the same leader, unless it is zero
 	log       *slog.Logger
 	reached   func(partition int32, next int64) // may be nil
 
@@ -136,6 +144,7 @@ type reader struct {
 	next         map[int32]int64 // the next offset to fetch of each partition
 	until        map[int32]int64 // the end offsets; partitions that have reached theirs are removed, unless follow is set
 	blockedSince time.Time       // since when an open transaction blocks the read
+	behind       bool            // whether the last answers have left records unread
 }
 
 func read(ctx context.Context, cl *kgo.Client, r reader, each func(*kgo.Record) error) (map[int32]int64, error) {
@@ -248,6 +257,7 @@ func (r *reader) fetch(ctx context.Context) ([]partitionFetch, error) {
 		failures []error
 	)
 	for leader, req := range requests {
+		req.MaxWaitMillis = int32(r.maxWait(len(requests)).Milliseconds())
 		wg.Go(func() {
 			got, err := r.fetchFrom(ctx, leader, req)
 			mu.Lock()
@@ -259,12 +269,29 @@ func (r *reader) fetch(ctx context.Context) ([]partitionFetch, error) {
 		})
 	}
 	wg.Wait()
+	r.behind = slices.ContainsFunc(answers, func(a partitionFetch) bool { return a.next < a.stable })
 	return answers, errors.Join(failures...)
+}
+
+// maxWait returns how long each of that many leaders may hold a fetch. With several, the
+// one without records delays those of the others.
+func (r *reader) maxWait(leaders int) time.Duration {
+	wait := cmp.Or(r.wait, fetchWait)
+	switch {
+	case r.behind:
+		return min(wait, fetchWait)
+	case leaders > 1 || r.longWait == 0:
+		return wait
+	case r.mayBeReplaced():
+		untilCheck := leaderCheckEvery - time.Since(r.checked).Truncate(time.Millisecond)
+		return min(r.longWait, max(untilCheck, fetchWait))
+	}
+	return r.longWait
 }
 
 func (r *reader) request() *kmsg.FetchRequest {
 	req := kmsg.NewPtrFetchRequest()
-	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = int32(cmp.Or(r.wait, fetchWait).Milliseconds()), 1, fetchBytes
+	req.MinBytes, req.MaxBytes = 1, fetchBytes
 	if r.isolation == ReadCommitted {
 		req.IsolationLevel = 1
 	}
