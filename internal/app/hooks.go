@@ -34,7 +34,7 @@ type hookMonitor struct {
 func (m *hookMonitor) run(ctx context.Context) error {
 	var logged, reported []string
 	var reportedAt time.Time
-	for clock.Sleep(ctx, hooksInterval) {
+	for clock.Tick(ctx, hooksInterval) {
 		faults := m.faults(ctx)
 		for _, fault := range faults {
 			if !slices.Contains(logged, fault) {
@@ -92,7 +92,7 @@ func (m *hookMonitor) report(ctx context.Context, faults []string) (err error) {
 
 // closeRepeatedHooks closes the dead letters of deliveries that their senders have repeated, until ctx ends.
 func (n *process) closeRepeatedHooks(ctx context.Context, mutator *mutate.Mutator) error {
-	for clock.Sleep(ctx, hooksInterval) {
+	for clock.Tick(ctx, hooksInterval) {
 		err := mutator.CloseRepeatedHooks(ctx)
 		if err != nil && ctx.Err() == nil && !errors.Is(err, ingest.ErrBehind) {
 			n.Log.Warn("closing the dead letters of repeated webhooks failed", "error", err)

@@ -50,6 +50,8 @@ type Ingester struct {
 	positions
 	own       ownWrites
 	lastError string
+	// heartbeatAt is when the last heartbeat was folded, and changedAt when the last other record was.
+	heartbeatAt, changedAt time.Time
 }
 
 // New returns an Ingester. Call Run to start it.
@@ -108,7 +110,7 @@ func (t *Ingester) fail(err error) {
 		words = err.Error()
 	}
 	if words != "" && words != t.lastError {
-		t.o.Log.Warn("the history does not advance", "error", err)
+		t.o.Log.Warn("updating the run history failed; trying again", "error", err)
 	}
 	t.lastError = words
 }
@@ -301,7 +303,13 @@ func (t *Ingester) polled(records int, waited time.Duration) {
 func (t *Ingester) publish(records []history.Record, folded *history.Folded) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	now, members := time.Now(), t.o.Names.Members()
 	for i := range records {
+		if records[i].Topic == members {
+			t.heartbeatAt = now
+		} else {
+			t.changedAt = now
+		}
 		t.passed(&records[i])
 		t.noteDecisions(&records[i])
 	}

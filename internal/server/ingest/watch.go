@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/internal/kafka/metadata"
 	"github.com/belfry-cron/belfry/internal/server/history"
@@ -19,7 +20,8 @@ import (
 
 // refreshEvery is how often the ingester looks for new partitions and for the ends of
 // all partitions.
-const refreshEvery = 2 * time.Second
+// While only heartbeats arrive, it does so every idleRefreshEvery.
+const refreshEvery, idleRefreshEvery = 2 * time.Second, 10 * time.Second
 
 // recentHeartbeats returns where a new history begins to read heartbeats. Members are
 // forgotten after an hour, but their topic keeps a day.
@@ -40,7 +42,12 @@ type watch struct {
 
 // run returns errRecreated when the session must begin again, or nil when ctx ends.
 func (w *watch) run(ctx context.Context) error {
-	for pause(ctx, refreshEvery) == nil {
+	var refreshed time.Time
+	for clock.Tick(ctx, refreshEvery) {
+		if w.onlyHeartbeats() && time.Since(refreshed) < idleRefreshEvery {
+			continue
+		}
+		refreshed = time.Now()
 		err := w.refresh(ctx)
 		if errors.Is(err, errRecreated) {
 			return err
@@ -50,6 +57,17 @@ func (w *watch) run(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// onlyHeartbeats reports whether the history is up to date, and has recently got heartbeats and nothing
+// else. A new cluster's topics matter only after its job or run. Without heartbeats, reading may be stalled.
+func (w *watch) onlyHeartbeats() bool {
+	if p := w.Progress(); !p.Ready || p.Behind > 0 {
+		return false
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return time.Since(w.heartbeatAt) < refreshEvery && time.Since(w.changedAt) > idleRefreshEvery
 }
 
 // errBeyond means that the history was read further than the log goes. It would ignore

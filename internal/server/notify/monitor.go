@@ -27,6 +27,8 @@ const (
 	// reportInterval is how often a Monitor looks at its Service, and hostsInterval how often at the hosts and its rights.
 	reportInterval = time.Second
 	hostsInterval  = 30 * time.Second
+	// rulesDelay is how late a Monitor may learn of an edit. It only needs the jobs for warnings and for notices about hosts.
+	rulesDelay = 3 * time.Second
 )
 
 // Monitor makes known what keeps notices from arriving: in the log, and in the report that status and doctor read.
@@ -51,8 +53,10 @@ func (m *Monitor) Run(ctx context.Context) error {
 		wg.Go(func() { m.checkRights(ctx) })
 		wg.Go(func() { m.writeNotices(ctx) })
 	}
+	options := m.Topics.Kafka
+	options.FetchWait = rulesDelay
 	for again := true; again; again = clock.Sleep(ctx, hostsInterval) {
-		m.warn(ctx, "reading the jobs' notify rules", fetch.Follow(ctx, m.Topics.Kafka, m.Topics.Names.Jobs(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
+		m.warn(ctx, "reading the jobs' notify rules", fetch.Follow(ctx, options, m.Topics.Names.Jobs(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
 			m.rules.fold(r, m.Log)
 			return nil
 		}))
@@ -71,7 +75,7 @@ func (m *Monitor) warn(ctx context.Context, doing string, err error) {
 func (m *Monitor) logProblems(ctx context.Context) {
 	var logged []topicadmin.Finding
 	var checked *run.DeliveryReport
-	for version := int64(0); clock.Sleep(ctx, reportInterval); {
+	for version := int64(0); clock.Tick(ctx, reportInterval); {
 		report := m.Service.report()
 		if version == m.rules.version.Load() && reflect.DeepEqual(report, checked) {
 			continue
@@ -104,7 +108,7 @@ func (m *Monitor) checkRights(ctx context.Context) {
 // publishReports writes the report whenever it changes. It first removes those of servers that have ended.
 func (m *Monitor) publishReports(ctx context.Context) {
 	var published *run.DeliveryReport
-	for clock.Sleep(ctx, reportInterval) {
+	for clock.Tick(ctx, reportInterval) {
 		report := m.Service.report()
 		if report == nil || report.Member == "" || reflect.DeepEqual(report, published) {
 			continue
@@ -141,7 +145,7 @@ func (m *Monitor) produce(ctx context.Context, records ...*kgo.Record) error {
 // writeNotices keeps writing the notices about hosts, and the repeated ones.
 func (m *Monitor) writeNotices(ctx context.Context) {
 	known, hosts, mended := newIncidents(), hostFacts{watchedSince: time.Now(), targets: m.hostTargets}, false
-	for clock.Sleep(ctx, reloadInterval) {
+	for clock.Tick(ctx, reloadInterval) {
 		if m.Service.client.Load() == nil || len(m.Service.Names()) == 0 {
 			continue
 		}

@@ -187,7 +187,7 @@ func (s *Service) Test(ctx context.Context, name string) error {
 // Run delivers notices until ctx ends.
 func (s *Service) Run(ctx context.Context) error {
 	for s.o.Settings.optional && !exists(s.File()) {
-		if !clock.Sleep(ctx, reloadInterval) {
+		if !clock.Tick(ctx, reloadInterval) {
 			return nil
 		}
 	}
@@ -215,12 +215,12 @@ func (s *Service) Run(ctx context.Context) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	d.background.Go(func() {
-		for clock.Sleep(ctx, reloadInterval) {
+		for clock.Tick(ctx, reloadInterval) {
 			s.reload(ctx)
 		}
 	})
 	for s.o.Settings.optional && len(s.Names()) == 0 && ctx.Err() == nil {
-		clock.Sleep(ctx, pollTimeout)
+		clock.Tick(ctx, pollTimeout)
 	}
 	return d.consume(ctx)
 }
