@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/claim"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/kafka"
@@ -61,6 +62,8 @@ type claimer struct {
 
 	// wake ends awaitRecords.
 	wake wakeUp
+	// idle says that awaitRecords has just timed out, so the next poll need not wait.
+	idle bool
 
 	// claimed tells the runs that may have been claimed before this session.
 	claimed claim.ClaimedOffsets
@@ -160,7 +163,8 @@ func (c *claimer) awaitRecords(ctx context.Context, cl *kgo.Client) {
 	select {
 	case <-c.wake:
 	case <-ctx.Done():
-	case <-time.After(idleWait):
+	case <-time.After(clock.UntilTick(idleWait)):
+		c.idle = true
 	}
 }
 
@@ -192,7 +196,7 @@ func (c *claimer) leave(session *txn.Session, forGood bool) {
 		ctx, cancel := context.WithTimeout(context.Background(), leaveWait)
 		defer cancel()
 		if err := txn.LeaveGroup(ctx, c.w.reports.Client(), c.group(), c.w.o.Name, member); err != nil {
-			c.w.o.Log.Warn("other workers get this one's partitions only after its session", "queue", c.queue, "error", err)
+			c.w.o.Log.Warn("leaving the consumer group failed; other workers take over this queue after its session timeout", "queue", c.queue, "error", err)
 		}
 	}()
 	select {
@@ -265,6 +269,10 @@ func (c *claimer) poll(ctx context.Context, session *txn.Session, limit int) ([]
 	}
 	bounded, cancel := context.WithTimeout(ctx, pollWait)
 	defer cancel()
+	if c.idle {
+		bounded = nil // franz-go then returns at once with what it has
+	}
+	c.idle = false
 	fetches := session.Client().PollRecords(bounded, limit)
 	c.pollFails = false
 	for _, e := range fetches.Errors() {

@@ -14,8 +14,13 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
-// followRetry is the pause before control is followed again after an error.
-const followRetry = time.Second
+const (
+	// followRetry is the pause before control is followed again after an error.
+	followRetry = time.Second
+	// controlFetchWait is a little longer than the time between two reports of free slots, so
+	// that no fetch returns empty. It must be well below claim.ControlFresh.
+	controlFetchWait = 1100 * time.Millisecond
+)
 
 // controlProgress holds how far the control topic was read, for checks that do not wait for the
 // loop.
@@ -24,10 +29,23 @@ type controlProgress struct {
 	of   claim.ControlProgress
 	at   atomic.Int64  // see asked; in nanoseconds of mono
 	soon chan struct{} // asks to look up the end at once
+	// paused says that the end is not looked up. Only the loop sets it.
+	paused atomic.Bool
 }
 
-// refresh asks to look up the end of control at once.
+// setNeeded pauses or resumes the regular look-ups.
+func (h *controlProgress) setNeeded(needed bool) {
+	switch {
+	case !needed:
+		h.paused.Store(true)
+	case h.paused.Load():
+		h.refresh()
+	}
+}
+
+// refresh asks to look up the end of control at once, and regularly from then on.
 func (h *controlProgress) refresh() {
+	h.paused.Store(false)
 	select {
 	case h.soon <- struct{}{}:
 	default:
@@ -56,10 +74,15 @@ func (w *worker) followControl(ctx context.Context, from map[int32]int64) {
 	reached := func(_ int32, next int64) {
 		from[partition] = next
 		w.noteProgress(func(h *claim.ControlProgress) (time.Duration, bool) { return h.Read(next) })
+		if w.progress.paused.Load() {
+			w.send(claim.ControlFetched{})
+		}
 	}
+	options := w.o.Kafka
+	options.FetchWait = controlFetchWait
 	reached(partition, from[partition])
 	for {
-		err := fetch.FollowWith(ctx, w.queries, w.o.Kafka, w.o.Names.Control(), from, fetch.ReadCommitted, func(r *kgo.Record) error {
+		err := fetch.FollowWith(ctx, w.queries, options, w.o.Names.Control(), from, fetch.ReadCommitted, func(r *kgo.Record) error {
 			from[r.Partition] = r.Offset + 1
 			w.takeControl(r)
 			return nil
@@ -83,11 +106,9 @@ func (w *worker) followControl(ctx context.Context, from map[int32]int64) {
 	}
 }
 
-// lookUpControl looks up the end of the control topic regularly, and at once after runs
+// lookUpControl looks up the end of the control topic regularly unless the worker is idle, and at once after runs
 // were claimed, until ctx ends. A run starts only once control was read up to there.
 func (w *worker) lookUpControl(ctx context.Context) {
-	tick := time.NewTicker(claim.ControlEvery)
-	defer tick.Stop()
 	// All committed records are below the high watermark, and so are those of open transactions.
 	finder := fetch.NewEndFinder(w.queries, w.o.Names.Control(), w.partitions.ofControl(w.o.Cluster))
 	for {
@@ -104,10 +125,14 @@ func (w *worker) lookUpControl(ctx context.Context) {
 		default:
 			w.noteProgress(func(h *claim.ControlProgress) (time.Duration, bool) { return h.Ended(asked, end) })
 		}
+		var again <-chan time.Time
+		if !w.progress.paused.Load() {
+			again = time.After(asked + claim.ControlEvery - w.mono())
+		}
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-again:
 		case <-w.progress.soon:
 		}
 	}

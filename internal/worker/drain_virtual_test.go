@@ -33,7 +33,7 @@ func TestDrainWithoutKafka(t *testing.T) {
 		heal := w.fault(kmsg.Produce.Int16())
 		cancel()
 		begin := time.Now()
-		require.ErrorContains(t, <-left, "before Kafka has taken its reports about 1 runs")
+		require.ErrorContains(t, <-left, "before Kafka accepted its reports about 1 runs")
 		require.Less(t, time.Since(begin), 2*time.Minute)
 		require.NotZero(t, heal())
 	})

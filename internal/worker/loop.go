@@ -54,10 +54,11 @@ func (w *worker) loop(ctx context.Context) error {
 			b := w.state.Heartbeat(w.now())
 			w.step(claim.Unreported{})
 			w.killAll()
-			return fmt.Errorf("worker %s stops before Kafka has taken its reports about %d runs: they will count as lost",
+			return fmt.Errorf("worker %s stopped before Kafka accepted its reports about %d runs: they will count as lost",
 				w.o.Name, b.Runs)
 		}
 		w.wakeClaimers()
+		w.progress.setNeeded(w.state.NeedsControlEnd(w.now()))
 	}
 	return nil
 }
@@ -144,7 +145,7 @@ func (w *worker) perform(e claim.Effect) {
 			cancel(errors.New(e.Reason))
 		}
 	case claim.Leave:
-		w.o.Log.Info("a command goes on without this worker", "run", e.Key.ID, "fence", e.Key.Fence)
+		w.o.Log.Info("leaving a command running for the next worker process", "run", e.Key.ID, "fence", e.Key.Fence)
 		if cancel := w.running[e.Key]; cancel != nil {
 			cancel(shim.ErrLeft)
 			delete(w.running, e.Key)

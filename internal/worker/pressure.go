@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/claim"
 )
 
@@ -19,15 +20,8 @@ func (w *worker) followPressure(ctx context.Context) {
 	if w.o.MemoryPressure == nil {
 		return
 	}
-	tick := time.NewTicker(pressureEvery)
-	defer tick.Stop()
 	var last float64
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for clock.Tick(ctx, pressureEvery) {
 		if percent := w.o.MemoryPressure(); percent != last {
 			last = percent
 			w.inLoop(func() { w.notePressure(percent) })

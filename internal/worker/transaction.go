@@ -138,10 +138,10 @@ func (c *claimer) decide(runs []claim.Polled) (said claim.Claim, heartbeat int64
 	ok = c.w.inLoop(func() {
 		said = c.w.state.Decide(c.queue, runs, c.w.now())
 		heartbeat = c.w.heartbeatSeq.Load()
+		if said.Claims() > 0 {
+			c.w.progress.refresh() // a run that is due starts once control was read up to now
+		}
 	})
-	if said.Claims() > 0 {
-		c.w.progress.refresh() // a run that is due starts once control was read up to now
-	}
 	return said, heartbeat, ok
 }
 

@@ -98,7 +98,12 @@ func (k *worker) start() {
 func (k *worker) run() {
 	k.claimers = []*claimer{{k: k, queue: run.QueueRuns}, {k: k, queue: run.QueueRetries}}
 	k.tick(member.WorkerEvery, func() bool { k.heartbeat(); return k.alive })
-	k.tick(claim.ControlEvery, func() bool { k.lookUpControl(); return k.alive })
+	k.tick(claim.ControlEvery, func() bool {
+		if k.st.NeedsControlEnd(k.now()) {
+			k.lookUpControl()
+		}
+		return k.alive
+	})
 	k.began = true
 	k.followDrain()
 	for _, c := range k.claimers {
@@ -127,6 +132,7 @@ func (k *worker) catchUp() {
 			k.step(claim.Controlled{Control: m.records[i].value.(run.Control)})
 		}
 		k.handleControl(k.hearing.Read(m.next))
+		k.step(claim.ControlFetched{})
 	}
 	k.missed = nil
 }

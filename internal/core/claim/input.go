@@ -60,6 +60,9 @@ type (
 	// the monotonic clock, was passed on as Controlled.
 	ControlRead struct{ Asked time.Duration }
 
+	// ControlFetched says that a broker has just answered a fetch of the control topic.
+	ControlFetched struct{}
+
 	// Pressure contains the percentage of the last 10 s in which all processes of the
 	// host waited for memory.
 	Pressure struct{ Memory float64 }
@@ -93,6 +96,7 @@ func (Settled) input()        {}
 func (Controlled) input()     {}
 func (HeartbeatAcked) input() {}
 func (ControlRead) input()    {}
+func (ControlFetched) input() {}
 func (Pressure) input()       {}
 func (Drain) input()          {}
 func (DrainExpired) input()   {}

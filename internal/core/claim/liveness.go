@@ -30,6 +30,22 @@ func (s *State) silence(now Now) (time.Duration, bool) {
 // it looked up the latest end to which it has read.
 func (s *State) controlAge(now Now) time.Duration { return now.Mono - s.control.at }
 
+// NeedsControlEnd reports whether the shell must look up the end of control. A worker that holds no
+// run has nothing to recall. But if it could not read control while it held its last one, or since it
+// started, it must first show that it can. Otherwise it would keep claiming runs that it cannot start.
+func (s *State) NeedsControlEnd(now Now) bool {
+	return s.n > 0 || !s.control.set || s.controlAge(now) > ControlFresh
+}
+
+// controlFetched keeps an idle worker ready to claim. A fetch does not prove that control was read to its
+// end, because the broker may have been replaced. So it counts as older than any later poll, and
+// a run still needs a look-up of its own to start (informed).
+func (s *State) controlFetched(now Now) {
+	if !s.NeedsControlEnd(now) {
+		s.control.note(now.Mono - 1)
+	}
+}
+
 // heartbeatAge returns how long ago the latest heartbeat was sent that was acknowledged.
 // Shards know nothing newer of this worker.
 func (s *State) heartbeatAge(now Now) time.Duration { return now.Mono - s.heartbeat.at }

@@ -173,6 +173,8 @@ func (s *State) apply(in Input, now Now, out *effects) {
 		s.heartbeatAcked(in)
 	case ControlRead:
 		s.control.note(in.Asked)
+	case ControlFetched:
+		s.controlFetched(now)
 	case Health:
 		s.noteHealth(in, out)
 	case Unavailable:

@@ -27,7 +27,7 @@ const (
 	// only this worker cannot read control, it starts recalled and cancelled runs
 	// for that long.
 	ControlLost = 30 * time.Second
-	// ControlEvery is how often that end is looked up.
+	// ControlEvery is how often that end is looked up while NeedsControlEnd is true.
 	ControlEvery = 500 * time.Millisecond
 	// ExecSoon is how long after the decision a command may start. A process that
 	// stood still for longer decides again.
