@@ -21,8 +21,8 @@ import (
 
 const (
 	// maxStepInterval is the longest wait between two steps. It allows the loop to
-	// notice soon that the clock was set ahead.
-	maxStepInterval = time.Second
+	// notice soon that the clock was set ahead. Usually, the next snapshot comes before that.
+	maxStepInterval = snapshotEvery * 3 / 2
 	// The wait before taking a shard over again after an error.
 	firstRetry, lastRetry = 100 * time.Millisecond, 2 * time.Second
 )
@@ -35,8 +35,10 @@ type loop struct {
 	cancel    context.CancelFunc
 	done      chan struct{}
 	loaded    atomic.Bool
-	refused   refusals
-	status    loopStatus
+	// idle says that the shard was idle at its last snapshot, and has had no run since.
+	idle    atomic.Bool
+	refused refusals
+	status  loopStatus
 }
 
 // snapshotted is a membership snapshot for a shard, with the end of the shard's events at that
@@ -44,6 +46,8 @@ type loop struct {
 type snapshotted struct {
 	heartbeats shard.Heartbeats
 	end        int64
+	// idle says that the end was not looked up, because all shards were idle.
+	idle bool
 }
 
 func (w *watcher) start(ctx context.Context, p int32) *loop {
@@ -66,6 +70,7 @@ func (l *loop) run(ctx context.Context) {
 		began := time.Now()
 		jobs, err := l.serve(ctx)
 		l.loaded.Store(false)
+		l.idle.Store(false)
 		l.status.unloaded.SetIfZero(time.Now())
 		if ctx.Err() != nil {
 			return
@@ -201,6 +206,9 @@ func (t *term) step(ctx context.Context, inputs []shard.Input) error {
 			return err
 		}
 		effects := t.core.Step(inputs, now)
+		if t.core.Unfinished() > 0 {
+			t.idle.Store(false)
+		}
 		if !t.drainingSince.IsZero() {
 			effects.Enqueue = nil
 		}
@@ -251,6 +259,12 @@ func (t *term) gather(ctx context.Context, batches <-chan batch) ([]shard.Input,
 				t.timers.unapplied, t.timersOrigin = true, *b.timers
 			}
 		case sv := <-snapshots:
+			idle := t.intake.Idle(t.core)
+			t.idle.Store(idle)
+			if sv.idle && !idle {
+				break // the next snapshot comes with the end of the events
+			}
+			due = sv.idle // before any input arrives
 			t.intake.TakeSnapshot(sv.heartbeats, sv.end)
 			t.metrics.lag.WithLabelValues(t.label()).Set(float64(t.intake.Lag()))
 			t.publishUnclaimed(time.Now())
@@ -297,4 +311,4 @@ func (t *term) label() string { return strconv.Itoa(int(t.shard)) }
 var errNotOurs = errors.New("the shard's states do not end with this take-over: another scheduler has taken over, or a transaction hangs in that partition")
 
 // errFrozen ends a term, because only a load reads the pauses and edits of an outage before it catches up.
-var errFrozen = errors.New("this process has stood still, so its jobs may have changed")
+var errFrozen = errors.New("this process was suspended or frozen, and its jobs may have changed meanwhile")

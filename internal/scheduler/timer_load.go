@@ -44,7 +44,7 @@ func (f *timerFeed) awaitTopics(ctx context.Context) error {
 		case <-time.After(time.Until(time.Now().Truncate(timerTopicsEvery).Add(timerTopicsEvery))): // all shards share one request
 		case <-f.wanted:
 			if !f.o.CreateTopics {
-				return fmt.Errorf("%s and %s do not exist or may not be read; `belfry topics create --timers` and `belfry acls` help", names.Timers(), names.TimerState())
+				return fmt.Errorf("%s and %s do not exist or may not be read; create them with `belfry topics create --timers`, and grant the rights with `belfry acls`", names.Timers(), names.TimerState())
 			}
 			_, err := f.queues.admin.EnsureTopics(ctx, nil, f.o.Shards, topicadmin.EnsureOptions{Timers: true, SkipHidden: true})
 			return err

@@ -151,10 +151,10 @@ func (w *watcher) checkStalled() {
 	}
 	w.stalled = deaf
 	if len(deaf) > 0 {
-		w.o.Log.Warn("lanes of members stand still: until they go on, no worker is declared silent or gone", "partitions", deaf)
+		w.o.Log.Warn("heartbeats are delayed, so failed workers cannot be detected; if this continues, check Kafka with belfry doctor", "partitions", deaf)
 		return
 	}
-	w.o.Log.Info("all lanes of members go on")
+	w.o.Log.Info("heartbeats arrive on time again")
 }
 
 // watch reads heartbeats and follows the view until ctx ends or a newer process uses
@@ -206,7 +206,7 @@ func (w *watcher) watch(ctx context.Context, next map[int32]int64) error {
 			w.growQueues(ctx, members)
 			w.queues.recheckOffline()
 			select {
-			case requests <- snapshot{members: members, deaf: len(w.stalled) > 0}:
+			case requests <- snapshot{members: members, deaf: len(w.stalled) > 0, idle: w.idle()}:
 			default: // the last membership snapshot is not complete yet
 			}
 		case sv := <-answers:
@@ -240,7 +240,7 @@ func (w *watcher) rebalance(ctx context.Context) {
 	w.owners = owners
 	for p, l := range w.loops {
 		if owners[p] != w.o.Name {
-			w.o.Log.Info("releasing a shard", "shard", p, "to", owners[p])
+			w.o.Log.Info("handing a shard over to another scheduler", "shard", p, "to", owners[p])
 			delete(w.loops, p)
 			// Do not wait, because the next owner fences this one anyway.
 			l.cancel()
@@ -289,7 +289,7 @@ func (w *watcher) warnOtherZones() {
 	if said := strings.Join(others, ", "); said != w.zones {
 		w.zones = said
 		if len(others) > 0 {
-			w.o.Log.Warn("members read other time zone data", "ours", w.o.Zones, "theirs", said)
+			w.o.Log.Warn("schedulers or workers use different time zone data, so due times may differ", "ours", w.o.Zones, "theirs", said)
 		}
 	}
 }
@@ -308,8 +308,20 @@ func (w *watcher) stopLoops() {
 type snapshot struct {
 	members []member.Member
 	deaf    bool // a lane may hold heartbeats that were not read
+	idle    bool // no shard needs the end of its events
 	ends    map[int32]int64
 	asked   time.Duration // since this scheduler was born
+}
+
+// idle reports whether no shard needs the end of its events. While heartbeats are stalled, Kafka may be
+// down, and shards learn of such an outage by getting no snapshots.
+func (w *watcher) idle() bool {
+	for _, l := range w.loops {
+		if !l.idle.Load() {
+			return false
+		}
+	}
+	return len(w.stalled) == 0
 }
 
 // snapshotter looks up the end of the events after each membership snapshot. It asks the
@@ -325,6 +337,10 @@ func (w *watcher) snapshotter(ctx context.Context, requests <-chan snapshot, ans
 		case sv = <-requests:
 		}
 		sv.asked = time.Since(w.born)
+		if sv.idle {
+			sendOrCancel(ctx, answers, sv)
+			continue
+		}
 		bounded, cancel := context.WithTimeout(ctx, snapshotEvery)
 		ends, err := fetch.EndOffsets(bounded, w.plain, w.o.Names.Events())
 		cancel()
@@ -350,7 +366,7 @@ func (w *watcher) snapshotter(ctx context.Context, requests <-chan snapshot, ans
 func (w *watcher) deliver(sv snapshot) {
 	for p, l := range w.loops {
 		end, ok := sv.ends[p]
-		if !ok {
+		if !ok && !sv.idle {
 			w.metrics.errors.WithLabelValues(whatSnapshot, classIncomplete).Inc()
 			continue
 		}
@@ -359,7 +375,7 @@ func (w *watcher) deliver(sv snapshot) {
 		default:
 		}
 		select {
-		case l.snapshots <- snapshotted{shard.Heartbeats{Workers: sv.members, Deaf: sv.deaf, Asked: sv.asked}, end}:
+		case l.snapshots <- snapshotted{shard.Heartbeats{Workers: sv.members, Deaf: sv.deaf, Asked: sv.asked}, end, sv.idle}:
 		default:
 		}
 	}

@@ -22,7 +22,7 @@ func TestOtherZonesAreWarnedOf(t *testing.T) {
 	warned := func() int {
 		w.warnOtherZones()
 		w.warnOtherZones()
-		return strings.Count(log.String(), "members read other time zone data")
+		return strings.Count(log.String(), "use different time zone data")
 	}
 	hear("w1", "2025c", 1)
 	hear("older", "", 1)

@@ -81,6 +81,10 @@ func (in *Intake) TakeSnapshot(b Heartbeats, end int64) { in.snapshot, in.snapsh
 // busy shard would never get one.
 func (in *Intake) Listens() bool { return in.snapshot == nil }
 
+// Idle reports whether s has no unfinished run, and no input that could make one. No event can then change
+// what a membership snapshot means, so the next Step may take one without knowing where the events end.
+func (in *Intake) Idle(s *Shard) bool { return len(in.inputs) == 0 && s.Unfinished() == 0 }
+
 // Lag returns the maximum number of events that the waiting membership snapshot still waits
 // for.
 func (in *Intake) Lag() int64 {
