@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -20,6 +21,8 @@ type metric struct {
 	limit float64
 	// relative means that the median may be at most tolerance times the baseline's.
 	relative bool
+	// overBaseline is the goal for the median as a multiple of the baseline's, in place of tolerance.
+	overBaseline float64
 	// overSpawn is the goal for the median as a multiple of that of os/exec alone, or zero if there is none.
 	overSpawn float64
 }
@@ -71,13 +74,44 @@ func (b *bench) compare(metrics []metric, measure func(bin string) ([]float64, e
 			b.printVerdict(m.name, after[i], m.limit)
 		}
 		if m.relative && b.baseline != "" {
-			b.printVerdict(m.name+", current / baseline", after[i]/baseline.medians()[i], tolerance)
+			b.printVerdict(m.name+", current / baseline", after[i]/baseline.medians()[i], cmp.Or(m.overBaseline, tolerance))
 		}
 		if m.overSpawn > 0 {
 			b.printVerdict(m.name+", current / os/exec", after[i]/alone.medians()[i], m.overSpawn)
 		}
 	}
 	return after, nil
+}
+
+// compareTogether is like compare, but measures the binaries at the same time. That suits processes that mostly sleep.
+func (b *bench) compareTogether(metrics []metric, measure func(bin string) ([]float64, error)) error {
+	type result struct {
+		values []float64
+		err    error
+	}
+	start := func(bin string) chan result {
+		done := make(chan result, 1)
+		go func() {
+			values, err := measure(bin)
+			done <- result{values, err}
+		}()
+		return done
+	}
+	var other chan result // the round's second binary, once the first was asked for
+	_, err := b.compare(metrics, func(bin string) ([]float64, error) {
+		switch {
+		case other != nil:
+			r := <-other
+			other = nil
+			return r.values, r.err
+		case bin == b.baseline:
+			other = start(b.current)
+		case b.baseline != "":
+			other = start(b.baseline)
+		}
+		return measure(bin)
+	})
+	return err
 }
 
 func (s *subject) medians() []float64 {

@@ -3,7 +3,11 @@ package main
 import (
 	"context"
 	"errors"
+	"io"
+	"net/http"
 	"os"
+	"regexp"
+	"strconv"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -62,23 +66,78 @@ func (b *bench) idleRound(ctx context.Context, in *installation) ([]float64, err
 	return []float64{percent(bareAfter - bareBefore), percent(after - before), float64(once) / 1e6, float64(twice) / 1e6, float64(private) / 1e6}, err
 }
 
-// idleUp measures the process of `belfry up`, with its keeper.
-func (b *bench) idleUp(ctx context.Context) error {
-	_, err := b.compare([]metric{{name: "CPU %", limit: 1}, {name: "MB"}}, func(bin string) ([]float64, error) {
-		in, p, err := b.up(ctx, bin)
+// idleRequests counts the requests that processes without jobs send to Kafka, by their own metrics.
+func (b *bench) idleRequests(ctx context.Context) error {
+	metrics := []metric{{name: "scheduler"}, {name: "worker"}, {name: "server"}, {name: "requests/s", limit: 35}}
+	start := func(ctx context.Context, bin string) (*installation, error) {
+		in, err := b.onKafka(ctx)
+		if err == nil {
+			in.Bin = bin
+		}
+		return in, err
+	}
+	return b.inRounds(ctx, metrics, start, b.idleRequestsRound)
+}
+
+func (b *bench) idleRequestsRound(ctx context.Context, in *installation) ([]float64, error) {
+	var addresses []string
+	for _, args := range [][]string{
+		{"scheduler", "--clusters", "cluster-a"},
+		{"worker", "--cluster", "cluster-a"},
+		{"server", "--http", "127.0.0.1:0", "--data", in.data()},
+	} {
+		_, address, err := in.startReady(ctx, args[0]+"-1", args...)
 		if err != nil {
 			return nil, err
 		}
-		defer in.close()
-		if err := errors.Join(in.apply(ctx, 2, nightly), site.Wait(ctx, lead)); err != nil {
+		addresses = append(addresses, address)
+	}
+	if err := site.Wait(ctx, idleSpan/3); err != nil {
+		return nil, err
+	}
+	span := b.span(idleSpan)
+	before, errBefore := requestsOf(ctx, addresses)
+	errWait := site.Wait(ctx, span)
+	after, errAfter := requestsOf(ctx, addresses)
+	if err := errors.Join(errBefore, errWait, errAfter); err != nil {
+		return nil, err
+	}
+	var rates []float64
+	var total float64
+	for i := range addresses {
+		rate := (after[i] - before[i]) / span.Seconds()
+		rates, total = append(rates, rate), total+rate
+	}
+	return append(rates, total), nil
+}
+
+// requestsOf returns how many requests the processes with these addresses of metrics have sent.
+func requestsOf(ctx context.Context, addresses []string) (counts []float64, err error) {
+	for _, address := range addresses {
+		count, err := scrape(ctx, address, "belfry_kafka_request_duration_e2e_seconds_count")
+		if err != nil {
 			return nil, err
 		}
-		span := b.span(idleSpan)
-		_, before := cpuOf(p.Pid())
-		errWait := site.Wait(ctx, span)
-		_, after := cpuOf(p.Pid())
-		memory, err := resident(p.Pid())
-		return []float64{100 * (after - before).Seconds() / span.Seconds(), float64(memory) / 1e6}, errors.Join(errWait, err)
-	})
-	return err
+		counts = append(counts, count)
+	}
+	return counts, nil
+}
+
+// scrape returns the sum of all series of a metric.
+func scrape(ctx context.Context, address, name string) (sum float64, err error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+"/metrics", nil)
+	if err != nil {
+		return 0, err
+	}
+	answer, err := new(http.Client).Do(req)
+	if err != nil {
+		return 0, err
+	}
+	defer func() { _ = answer.Body.Close() }()
+	body, err := io.ReadAll(answer.Body)
+	for _, series := range regexp.MustCompile(`(?m)^`+name+`\b.* (\S+)$`).FindAllStringSubmatch(string(body), -1) {
+		value, errValue := strconv.ParseFloat(series[1], 64)
+		sum, err = sum+value, errors.Join(err, errValue)
+	}
+	return sum, err
 }

@@ -66,11 +66,14 @@ type installation struct {
 	names  topic.Names
 	client *kgo.Client
 	stamps stamps
+	shards int32
+	// schedulerMetrics is the address of the scheduler that was started last.
+	schedulerMetrics string
 }
 
 // install returns an installation with a folder of its own. The caller must close it.
 func (b *bench) install(o kafka.Options, prefix string) (in *installation, err error) {
-	in = &installation{kafka: o, names: topic.Names{Prefix: prefix}}
+	in = &installation{kafka: o, shards: shards, names: topic.Names{Prefix: prefix}}
 	in.Env = append(os.Environ(), "BELFRY_LOG_LEVEL=warn", "BELFRY_QUIET=true", "BELFRY_PREFIX="+prefix)
 	if in.Dir, err = os.MkdirTemp(b.dir, "belfry-"); err != nil {
 		return nil, err
@@ -93,6 +96,10 @@ func (in *installation) close() {
 
 // onKafka creates new topics on the real Kafka.
 func (b *bench) onKafka(ctx context.Context) (*installation, error) {
+	return b.onKafkaWithShards(ctx, shards)
+}
+
+func (b *bench) onKafkaWithShards(ctx context.Context, shards int32) (*installation, error) {
 	brokers, err := b.kafka.brokers(ctx)
 	if err != nil {
 		return nil, err
@@ -101,6 +108,7 @@ func (b *bench) onKafka(ctx context.Context) (*installation, error) {
 	if err != nil {
 		return nil, err
 	}
+	in.shards = shards
 	in.Env = append(in.Env, "BELFRY_BROKERS="+strings.Join(brokers, ","))
 	if err := in.connect(); err != nil {
 		return nil, err
@@ -115,21 +123,32 @@ func (b *bench) onKafka(ctx context.Context) (*installation, error) {
 }
 
 // startScheduler starts a scheduler and waits until it is ready.
-func (in *installation) startScheduler(ctx context.Context, bin string, args ...string) (*site.Process, error) {
-	metrics, err := freeAddress()
-	if err != nil {
-		return nil, err
-	}
+func (in *installation) startScheduler(ctx context.Context, bin string, args ...string) (p *site.Process, err error) {
 	in.Bin = bin
-	p, err := in.Start("scheduler-1", append([]string{"scheduler", "--clusters", "cluster-a", "--metrics-addr", metrics}, args...)...)
-	if err != nil {
-		return nil, err
-	}
-	return p, awaitReady(ctx, p, metrics)
+	p, in.schedulerMetrics, err = in.startReady(ctx, "scheduler-1", append([]string{"scheduler", "--clusters", "cluster-a"}, args...)...)
+	return p, err
 }
 
-// up starts `belfry up` in an empty folder and waits until it is ready.
+// startReady starts a process and waits until it is ready. It returns the address of its metrics.
+func (in *installation) startReady(ctx context.Context, name string, args ...string) (*site.Process, string, error) {
+	metrics, err := freeAddress()
+	if err != nil {
+		return nil, "", err
+	}
+	p, err := in.Start(name, append(args, "--metrics-addr", metrics)...)
+	if err != nil {
+		return nil, "", err
+	}
+	return p, metrics, awaitReady(ctx, p, metrics)
+}
+
+// up is defaultUp with a single worker.
 func (b *bench) up(ctx context.Context, bin string, args ...string) (*installation, *site.Process, error) {
+	return b.defaultUp(ctx, bin, append([]string{"--clusters", "cluster-a"}, args...)...)
+}
+
+// defaultUp starts `belfry up` in an empty folder and waits until it is ready.
+func (b *bench) defaultUp(ctx context.Context, bin string, args ...string) (*installation, *site.Process, error) {
 	listen, err1 := freeAddress()
 	metrics, err2 := freeAddress()
 	web, err3 := freeAddress()
@@ -139,7 +158,7 @@ func (b *bench) up(ctx context.Context, bin string, args ...string) (*installati
 	}
 	in.Bin = bin
 	in.kafka.SASL = kafka.SASL{Mechanism: broker.Mechanism, User: broker.User, PasswordFile: filepath.Join(in.data(), "secret")}
-	p, err := in.Up(append([]string{"--clusters", "cluster-a", "--dir", in.data(), "--listen", listen, "--metrics-addr", metrics, "--http", web}, args...)...)
+	p, err := in.Up(append([]string{"--dir", in.data(), "--listen", listen, "--metrics-addr", metrics, "--http", web}, args...)...)
 	if err == nil {
 		err = awaitReady(ctx, p, metrics)
 	}
@@ -190,7 +209,7 @@ func (in *installation) apply(ctx context.Context, n int, define func(int) job.J
 			return err
 		}
 		in.client.Produce(ctx, &kgo.Record{
-			Topic: in.names.Jobs(), Partition: topic.Partition(j.Name, shards), Key: []byte(j.Name), Value: value,
+			Topic: in.names.Jobs(), Partition: topic.Partition(j.Name, in.shards), Key: []byte(j.Name), Value: value,
 		}, func(_ *kgo.Record, err error) {
 			if err != nil {
 				failed = err // callbacks do not run concurrently

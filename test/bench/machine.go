@@ -27,14 +27,22 @@ func peakResident(pid int) (int64, error) { return memoryOf(pid, "VmHWM:") }
 func resident(pid int) (int64, error) { return memoryOf(pid, "VmRSS:") }
 
 func memoryOf(pid int, field string) (int64, error) {
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	kib, err := procField(pid, "status", field)
+	return kib << 10, err
+}
+
+// writtenBy returns how many bytes a process has caused the kernel to write to disks.
+func writtenBy(pid int) (int64, error) { return procField(pid, "io", "\nwrite_bytes:") }
+
+// procField returns the number after a field's name in a file of /proc/PID.
+func procField(pid int, file, field string) (n int64, err error) {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, file))
 	if err != nil {
 		return 0, err
 	}
-	_, rest, _ := strings.Cut(string(status), field)
-	var kib int64
-	_, err = fmt.Sscan(rest, &kib)
-	return kib << 10, err
+	_, rest, _ := strings.Cut(string(text), field)
+	_, err = fmt.Sscan(rest, &n)
+	return n, err
 }
 
 // cpuOf returns the processor time of a process itself, and that of its whole tree, including

@@ -32,6 +32,7 @@ type bench struct {
 	rounds, jobs, burst int
 	workers, pending    int
 	short               bool
+	idleFor             time.Duration
 	edges               []int
 	// current and baseline are the paths of the binaries. baseline may be empty.
 	current, baseline string
@@ -65,7 +66,10 @@ func parts() []part {
 		{"each-kafka", "the same on Kafka, with one scheduler", (*bench).eachOnKafka},
 		{"idle", "an idle worker of a `belfry up`, with its keeper", (*bench).idleInUp},
 		{"idle-kafka", "the same on Kafka", (*bench).idleOnKafka},
-		{"idle-up", "an idle `belfry up` with two jobs", (*bench).idleUp},
+		{"idle-up", "`belfry up` with one job that is due after -idle, and a requested run", (*bench).idleUp},
+		{"idle-requests", "requests of an idle scheduler, worker and server, on Kafka", (*bench).idleRequests},
+		{"minutely", "what `belfry up` writes to disk for each run of a job that is due every minute", (*bench).minutely},
+		{"shards", "eight pairs of jobs with needs, due each second, on Kafka with eight shards and with one", (*bench).shardCost},
 		{"timers", "sets, firings and lateness of the timers of one job, in `belfry up`", (*bench).timersInUp},
 		{"timers-kafka", "the same on Kafka, with one scheduler and one worker", (*bench).timersOnKafka},
 		{"timers-api", "sets and reads of single timers by the API, and a requeue of thousands, in `belfry up`", (*bench).timersByAPI},
@@ -116,6 +120,7 @@ func parse(args []string) (*bench, error) {
 		b.edges = append(b.edges, n)
 		return nil
 	})
+	f.DurationVar(&b.idleFor, "idle", 3*time.Minute, "how long idle-up and minutely measure")
 	f.BoolVar(&b.short, "short", false, "a tenth of the jobs and workers, a third of the times and one round, to see that it works")
 	f.StringVar(&b.kafka.version, "kafka", kafkatest.Latest, "version of the Kafka that is started")
 	if err := f.Parse(args); err != nil {
@@ -133,6 +138,9 @@ func parse(args []string) (*bench, error) {
 	}
 	if min(b.rounds, b.jobs, b.burst, b.workers, b.pending) < 1 {
 		return nil, errors.New("-rounds, -jobs, -burst, -workers and -pending must be at least 1")
+	}
+	if b.span(b.idleFor) < time.Minute {
+		return nil, errors.New("-idle must be at least 1m, or 3m with -short")
 	}
 	if b.baseline == "" {
 		return b, nil

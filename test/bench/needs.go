@@ -43,15 +43,8 @@ func (in *installation) startMembers(ctx context.Context, bin string) error {
 	if _, err := in.startScheduler(ctx, bin); err != nil {
 		return err
 	}
-	metrics, err := freeAddress()
-	if err != nil {
-		return err
-	}
-	p, err := in.Start("worker-1", "worker", "--cluster", "cluster-a", "--slots", fmt.Sprint(instantSlots), "--metrics-addr", metrics)
-	if err != nil {
-		return err
-	}
-	return awaitReady(ctx, p, metrics)
+	_, _, err := in.startReady(ctx, "worker-1", "worker", "--cluster", "cluster-a", "--slots", fmt.Sprint(instantSlots))
+	return err
 }
 
 // needs measures the time from the end of a command to the start of the one that needs it.
