@@ -140,7 +140,7 @@ func TestHostLogsInOnlyAsItself(t *testing.T) {
 	h := newHosting(t)
 	other := h.add(t, "db1", "b")
 	for want, change := range map[string]func(*host.File){
-		"mechanism for host web1":  func(f *host.File) { f.User, f.Password = other.User, other.Password },
+		"user for host web1":       func(f *host.File) { f.User, f.Password = other.User, other.Password },
 		"wrong SASL user for host": func(f *host.File) { f.User, f.Password = broker.User, h.Kafka.SASL.Password },
 		"hosts must connect to":    func(f *host.File) { f.TLS, f.Brokers = false, h.Kafka.Brokers },
 		"bad certificate":          func(f *host.File) { f.Certificate, f.Key, _ = host.NewCertificate("web1", "guessed") },
