@@ -113,7 +113,7 @@ func (l *loop) serve(ctx context.Context) (jobs int64, err error) {
 		return t.intake.Read.Jobs, err
 	}
 	l.metrics.takeOvers.Observe(time.Since(began).Seconds())
-	l.o.Log.Info("shard loaded", "shard", l.shard, "jobs", t.core.Jobs(), "took", time.Since(began).Round(time.Millisecond))
+	l.o.Log.Debug("shard loaded", "shard", l.shard, "jobs", t.core.Jobs(), "took", time.Since(began).Round(time.Millisecond))
 	l.loaded.Store(true)
 	l.status.unloaded.Clear()
 	loadedAt := time.Now()
