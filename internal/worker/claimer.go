@@ -84,7 +84,7 @@ func (c *claimer) run(ctx context.Context) {
 			return
 		}
 		class := kafka.Classify(err)
-		c.readiness.failing.SetIfZero(time.Now())
+		c.readiness.fail(err)
 		c.w.metrics.errors.WithLabelValues(whatClaim, string(class)).Inc()
 		c.w.o.Log.Warn("claiming runs failed; trying again", "queue", c.queue, "class", class, "error", err)
 		select {
@@ -287,7 +287,7 @@ func (c *claimer) poll(ctx context.Context, session *txn.Session, limit int) ([]
 			c.partitionFailure, c.partitionFailedAt = e.Err, time.Now()
 		}
 		c.pollFails = true
-		c.readiness.failing.SetIfZero(time.Now())
+		c.readiness.fail(e.Err)
 		c.w.metrics.errors.WithLabelValues(whatPoll, string(class)).Inc()
 		if class != c.pollClass || time.Since(c.pollLoggedAt) > pollLogEvery {
 			c.pollClass, c.pollLoggedAt = class, time.Now()

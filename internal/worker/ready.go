@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/telemetry/readiness"
 )
 
@@ -26,7 +27,26 @@ type overdue struct {
 }
 
 // queueReadiness is the same for a claimer.
-type queueReadiness struct{ outside, failing, claiming readiness.AtomicTime }
+type queueReadiness struct {
+	outside, failing, claiming readiness.AtomicTime
+	denied                     atomic.Bool // the latest failure was for lack of a right
+}
+
+// fail notes a failed poll or claim.
+func (q *queueReadiness) fail(err error) {
+	q.denied.Store(kafka.Denied(err))
+	q.failing.SetIfZero(time.Now())
+}
+
+// claimsDenied reports whether the claims from a queue fail for lack of a right.
+func (w *worker) claimsDenied() bool {
+	for _, c := range w.claimers {
+		if c.readiness.denied.Load() && !c.readiness.failing.Get().IsZero() {
+			return true
+		}
+	}
+	return false
+}
 
 // ready returns the worker's present state.
 func (w *worker) ready() readiness.Worker {

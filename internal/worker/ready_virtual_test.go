@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/belfry-cron/belfry/internal/core/claim"
@@ -165,6 +166,24 @@ func TestNotReadyWhileClaimsFail(t *testing.T) {
 		require.Positive(t, heal())
 		w.awaitEvent(run.EventFinished, r)
 		await()
+		stop()
+	})
+}
+
+func TestHeartbeatsSayThatClaimsAreDenied(t *testing.T) {
+	inWorld(t, func(w *world) {
+		stop := w.start(newScript(), func(*worker.Options) {})
+		awaitDenied := func(want bool) {
+			w.await("a heartbeat about denied claims", func(_ []run.Event, heartbeats []member.Heartbeat) bool {
+				return len(heartbeats) > 0 && heartbeats[len(heartbeats)-1].ClaimsDenied == want
+			})
+		}
+		awaitDenied(false)
+		fault := w.broker.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Topic: w.names.Events(), Err: kerr.TopicAuthorizationFailed, Count: -1})
+		w.stage(newRun("denied", 0))
+		awaitDenied(true)
+		fault.Remove()
+		awaitDenied(false)
 		stop()
 	})
 }

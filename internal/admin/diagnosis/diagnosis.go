@@ -111,7 +111,7 @@ func Check(f *Facts) []topicadmin.Finding {
 		{"schedulers and workers", members && active, f.living()},
 		{"shards", members && active, f.shards()},
 		{"job files", members, f.jobFiles()},
-		{"clusters", members, f.closed()},
+		{"clusters", members, append(f.closed(), f.deniedWorkers()...)},
 		{"timers", members && f.timers() != nil, f.timers()},
 		{partitionsCheck, members, f.partitions()},
 		{executorsCheck, members, f.executors()},
@@ -260,6 +260,21 @@ func (f *Facts) closed() []problem {
 		}
 	}
 	return all
+}
+
+// deniedWorkers finds the workers that send heartbeats, but may not claim runs.
+func (f *Facts) deniedWorkers() []problem {
+	names := map[problem][]string{}
+	for _, w := range f.live(member.RoleWorker) {
+		if w.ClaimsDenied && f.sees(w.Cluster) {
+			p := problem{
+				"Kafka denies access to these workers of cluster " + w.Cluster + ", so they cannot start runs",
+				`grant the rights that "belfry acls worker" prints. The workers' logs have Kafka's error`,
+			}
+			names[p] = append(names[p], w.ID)
+		}
+	}
+	return withNames(names)
 }
 
 func (f *Facts) unserved() []problem {

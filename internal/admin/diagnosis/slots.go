@@ -66,7 +66,7 @@ func (f *Facts) busy() []problem {
 		}
 		able := slices.DeleteFunc(slices.Clone(workers[j.Cluster]), func(w *member.Heartbeat) bool {
 			otherHost := j.Next.Worker != "" && j.Next.Worker != w.ID
-			return otherHost || !w.TakesRuns() || !j.Need.MetBy(w)
+			return otherHost || w.ClaimsDenied || !w.TakesRuns() || !j.Need.MetBy(w)
 		})
 		if len(able) == 0 { // another check has the cause
 			return problem{}

@@ -41,6 +41,7 @@ func TestOverdueRunsHaveTheirRealCause(t *testing.T) {
 		"out of heavy slots (big uses the most: 4)":   func(f *Facts, _ *member.Listed) { f.Jobs[0].Heavy = true },
 		"host w-1 has run out of slots":               func(f *Facts, w *member.Listed) { f.Jobs[0].Next.Worker = w.ID },
 		"report free slots":                           func(_ *Facts, w *member.Listed) { w.Runs.Free = 1 },
+		"so they cannot start runs: w-1":              func(_ *Facts, w *member.Listed) { w.ClaimsDenied = true },
 		"low on memory":                               func(_ *Facts, w *member.Listed) { w.MemoryPressure = true },
 		"writing to Kafka fails":                      kafka(topicadmin.WritesCheck),
 		"queue partitions fails":                      kafka(topicadmin.QueuesCheck),

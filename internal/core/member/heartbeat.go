@@ -116,6 +116,8 @@ type Heartbeat struct {
 	Started []string `json:"started,omitempty"`
 	// MemoryPressure says that the worker holds commands back because its host is short of memory.
 	MemoryPressure bool `json:"memory_pressure,omitzero"`
+	// ClaimsDenied says that the worker cannot claim runs, because Kafka denies it a right.
+	ClaimsDenied bool `json:"claims_denied,omitzero" required:"false"`
 	// Unlisted is the number of runs that the worker holds beside those listed by key. If it is
 	// not 0, no reader may conclude that the worker does not hold a run.
 	Unlisted int `json:"unlisted,omitzero"`
