@@ -3,8 +3,10 @@ package diagnosis
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/phase"
@@ -80,9 +82,8 @@ func (f *Facts) busy() []problem {
 func whyOverdue(j *Job, workers []*member.Heartbeat, running []Job) problem {
 	var free, unused int
 	for _, w := range workers {
-		slots := poolOf(w, j, j.Next)
-		free += max(slots.Free, 0)
-		unused += slots.Unused
+		free += freeFor(w, j)
+		unused += poolOf(w, j, j.Next).Unused
 	}
 	subject := "the workers of cluster " + j.Cluster
 	hasMemory := func(w *member.Heartbeat) bool { return !w.MemoryPressure || w.HasCallSlots(j.Need.Kind) }
@@ -101,6 +102,19 @@ func whyOverdue(j *Job, workers []*member.Heartbeat, running []Job) problem {
 		}
 	}
 	return outOfSlots(j, workers, running)
+}
+
+// freeFor returns how many free slots of w the next attempt of j may use. A host reserves its last
+// slots for jobs that are not running there yet, and reports them as free.
+func freeFor(w *member.Heartbeat, j *Job) int {
+	slots := poolOf(w, j, j.Next)
+	namesHost := !w.Temporary && slices.Contains(strings.Split(string(j.Need.RunsOn), ","), host.Label+"="+w.ID)
+	pinned := j.Next.Worker == w.ID || namesHost
+	runsThere := slices.ContainsFunc(j.Running, func(a Attempt) bool { return a.Worker == w.ID && poolOf(w, j, a).name == slots.name })
+	if pinned && runsThere && slots.Free <= member.KeptSlots(slots.Total) {
+		return 0
+	}
+	return max(slots.Free, 0)
 }
 
 func outOfSlots(j *Job, workers []*member.Heartbeat, running []Job) problem {
