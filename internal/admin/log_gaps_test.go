@@ -35,7 +35,7 @@ func TestViewsSayThatTheStartOfALogHasExpired(t *testing.T) {
 	path := "/runs/" + string(r.ID)
 	require.Equal(t, "its beginning", b.header(path+"/lines?text=x", "Belfry-Missing"))
 	require.Contains(t, b.header("/api/v1"+path+"/logs", "Warning"), admin.StartExpired)
-	_, body := b.send(http.MethodGet, path+"/log", "")
+	_, body := b.send(http.MethodGet, path+"/log?notes=1", "")
 	require.Contains(t, body, admin.StartExpired+"]\nend\n")
 }
 

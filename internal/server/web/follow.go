@@ -127,7 +127,8 @@ func (f *follower) send() error {
 // errGone stops reading output after the client has gone.
 var errGone = errors.New("the reader is gone")
 
-// download writes the whole output of a run, byte for byte, with a note wherever a part is missing.
+// download writes the whole output of a run, byte for byte. With the parameter notes, which the page sets,
+// it adds a note wherever a part is missing.
 func (s *Site) download(w http.ResponseWriter, r *http.Request) {
 	d, err := s.detail(r.Context(), r.PathValue("id"))
 	if err != nil {
@@ -137,15 +138,16 @@ func (s *Site) download(w http.ResponseWriter, r *http.Request) {
 	// The output must never be rendered as a page, so it is plain text to be saved.
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.Header().Set("Content-Disposition", `attachment; filename="`+string(d.Row.ID)+`.log"`)
+	out := logFile{w: w, notes: r.URL.Query().Has("notes")}
 	var start admin.LogStart
 	if s.o.Topics != nil {
 		found := admin.RunRef{ID: d.Row.ID, Job: d.Row.Job, Due: d.Row.Due, Cluster: d.Row.Cluster}
 		err = s.o.Topics.Output(r.Context(), found, 0, func(o run.Output) error {
 			afterGap := start.Add(&o)
 			if afterGap {
-				writeNote(w, admin.StartExpired)
+				out.noteGap(admin.StartExpired)
 			}
-			return writeChunk(w, &o)
+			return out.writeChunk(&o)
 		})
 	}
 	switch {
@@ -153,29 +155,41 @@ func (s *Site) download(w http.ResponseWriter, r *http.Request) {
 	case err != nil:
 		s.log.Warn("the output of a run could not be read", "run", d.Row.ID, "error", err)
 		writeNote(w, "the rest could not be read from Kafka")
-	case !start.Seen:
-		writeTail(w, &d)
+	case s.o.Topics == nil, !start.Seen && out.notes:
+		out.writeTail(&d)
+	}
+}
+
+// logFile is a download. notes says that it marks the missing parts.
+type logFile struct {
+	w     io.Writer
+	notes bool
+}
+
+func (out logFile) noteGap(text string) {
+	if out.notes {
+		writeNote(out.w, text)
 	}
 }
 
 // writeTail writes what the history has of an output that is not in Kafka.
-func writeTail(w io.Writer, d *history.RunDetail) {
+func (out logFile) writeTail(d *history.RunDetail) {
 	switch {
 	case d.Tail.Before > 0:
-		writeNote(w, admin.StartExpired)
+		out.noteGap(admin.StartExpired)
 	case len(d.Tail.Chunks) == 0 && admin.WroteOutput(&d.Run):
-		writeNote(w, admin.OutputExpired)
+		out.noteGap(admin.OutputExpired)
 	}
 	for i := range d.Tail.Chunks {
-		_ = writeChunk(w, &d.Tail.Chunks[i]) // the reader may be gone
+		_ = out.writeChunk(&d.Tail.Chunks[i]) // the reader may be gone
 	}
 }
 
-func writeChunk(w io.Writer, o *run.Output) error {
+func (out logFile) writeChunk(o *run.Output) error {
 	if o.CutBytes > 0 {
-		writeNote(w, fmt.Sprintf("%d bytes are missing here", o.CutBytes))
+		out.noteGap(fmt.Sprintf("%d bytes are missing here", o.CutBytes))
 	}
-	if _, err := w.Write(o.Data); err != nil {
+	if _, err := out.w.Write(o.Data); err != nil {
 		return errGone
 	}
 	return nil

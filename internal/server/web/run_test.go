@@ -240,7 +240,10 @@ func TestDeleteOutputInABrowser(t *testing.T) {
 func TestDownloadSaysThatTheLogIsCut(t *testing.T) {
 	l := newLive(t)
 	h := as(root(), l.site)
-	require.Equal(t, "first\n\n[belfry: 3145728 bytes are missing here]\nthe very end\n", get(t, h, l.cutLog(t)+"/log").text)
+	path := l.cutLog(t)
+	require.Equal(t, "first\nthe very end\n", get(t, h, path+"/log").text, "scripts get only the command's bytes")
+	link := attr(get(t, h, path).one("a[download]"), "href")
+	require.Equal(t, "first\n\n[belfry: 3145728 bytes are missing here]\nthe very end\n", get(t, h, link).text)
 }
 
 func TestSearchOfRunsSaysWhatItCovers(t *testing.T) {
