@@ -130,14 +130,14 @@ func (c *textColumn) hasTimes() bool {
 // filled returns the number of rows whose cell is not blank.
 func (c *textColumn) filled() int { return len(slices.DeleteFunc(slices.Clone(c.cells[1:]), blank)) }
 
-// uniform reports whether at least four in five rows have the same cell, which may be blank.
+// uniform reports whether at least four in five rows have the same cell, which may be blank. Two rows are too few to tell.
 func (c *textColumn) uniform() bool {
 	rows, counts, commonest := c.cells[1:], map[string]int{}, 0
 	for _, cell := range rows {
 		counts[cell]++
 		commonest = max(commonest, counts[cell])
 	}
-	return len(rows) > 1 && 5*commonest >= 4*len(rows)
+	return len(rows) > 2 && 5*commonest >= 4*len(rows)
 }
 
 // usualWidth returns the width of the column without the cells that are wider than long, if those
