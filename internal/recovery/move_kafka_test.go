@@ -68,7 +68,7 @@ func TestMoveBetweenKafkasAndBack(t *testing.T) {
 		return nil, kerr.NetworkException, true
 	})
 	_, err := recovery.MoveKafka(ctx, east, west, time.Minute)
-	require.ErrorContains(t, err, "run this command again")
+	require.ErrorContains(t, err, "Run this command again")
 	require.True(t, isPassive(t, east) && isPassive(t, west))
 	_, third := newKafka(t)
 	_, err = recovery.MoveKafka(t.Context(), east, third, time.Minute)

@@ -103,7 +103,7 @@ func TestInterruptedMoveContinues(t *testing.T) {
 				return nil, kerr.NetworkException, true
 			})
 			_, err := recovery.Move(ctx, dir, to)
-			require.ErrorContains(t, err, "run this command again")
+			require.ErrorContains(t, err, "Run this command again")
 			require.True(t, isPassive(t, to))
 			inFolder(t, dir, func(from *query.Topics) { require.True(t, isPassive(t, from)) })
 
@@ -204,7 +204,7 @@ func TestMoveCopiesALongLedgerOnce(t *testing.T) {
 		return nil, kerr.NetworkException, true
 	})
 	_, err := recovery.Move(ctx, dir, to)
-	require.ErrorContains(t, err, "run this command again")
+	require.ErrorContains(t, err, "Run this command again")
 	_, err = recovery.Move(t.Context(), dir, to)
 	require.NoError(t, err)
 	require.NoError(t, fetch.ReadAll(t.Context(), to.Kafka, to.Names.Events(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
