@@ -44,7 +44,7 @@ func Program(args, env []string, dir string) (string, error) {
 	}
 	for i, arg := range args {
 		if strings.ContainsRune(arg, 0) {
-			return "", fmt.Errorf("argument %d of the command contains a NUL byte", i)
+			return "", fmt.Errorf("argument %d of the command holds a NUL byte", i)
 		}
 	}
 	name := args[0]
@@ -121,7 +121,7 @@ func Explain(file, user string, err error) error {
 	case errors.Is(err, syscall.E2BIG):
 		return fmt.Errorf("command %q: its arguments and environment are longer than this host allows", file)
 	case errors.Is(err, syscall.EAGAIN), errors.Is(err, syscall.ENOMEM):
-		return fmt.Errorf("command %q: the host cannot start another process: %w", file, reason)
+		return fmt.Errorf("command %q: the host cannot take another process: %w", file, reason)
 	default:
 		return fmt.Errorf("starting command %q: %w", file, reason)
 	}

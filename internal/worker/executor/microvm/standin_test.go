@@ -176,7 +176,7 @@ func TestMachinesThatFail(t *testing.T) {
 	for wrong, want := range map[string]run.Outcome{
 		"":                      {State: run.StateFailed, ExitCode: 3, PeakMemoryBytes: 4096},
 		"panics":                {State: run.StateFailed, ExitCode: -1, Reason: run.ReasonUnhealthy, StartFailure: "Kernel panic - not syncing: No working init found"},
-		"lies at once":          {State: run.StateFailed, ExitCode: -1, Reason: run.ReasonUnhealthy, StartFailure: "protocol error: the guest sent a frame of kind 9 after one of kind 0"},
+		"lies at once":          {State: run.StateFailed, ExitCode: -1, Reason: run.ReasonUnhealthy, StartFailure: "the guest sent a frame of kind 9 after one of kind 0"},
 		"lacks modules":         {State: run.StateFailed, ExitCode: -1, Reason: run.ReasonUnhealthy, StartFailure: "did not boot: no vsock; unless they are built into the kernel, these modules"},
 		"dies with the command": lost,
 		"dies later":            lost,

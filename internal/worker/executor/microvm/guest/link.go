@@ -28,7 +28,7 @@ func openLink(link string) (*os.File, error) {
 	case "port":
 		return openPort(name)
 	}
-	return nil, fmt.Errorf("BELFRY_LINK=%q is not a valid connection to the worker", link)
+	return nil, fmt.Errorf("BELFRY_LINK=%q names no way to the worker", link)
 }
 
 // redial calls dial again after a signal or the kernel's timeout of 2 s, which a busy host

@@ -154,7 +154,7 @@ func furnish(scratch int64) error {
 func raiseLoopback() error {
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
-		return fmt.Errorf("bringing up the loopback interface: %w", err)
+		return fmt.Errorf("raising the loopback interface: %w", err)
 	}
 	defer func() { _ = unix.Close(fd) }()
 	lo, err := unix.NewIfreq("lo")
@@ -163,7 +163,7 @@ func raiseLoopback() error {
 	}
 	lo.SetUint16(unix.IFF_UP)
 	if err := unix.IoctlIfreq(fd, unix.SIOCSIFFLAGS, lo); err != nil {
-		return fmt.Errorf("bringing up the loopback interface: %w", err)
+		return fmt.Errorf("raising the loopback interface: %w", err)
 	}
 	return nil
 }

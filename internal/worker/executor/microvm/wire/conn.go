@@ -66,7 +66,7 @@ func (c *Conn) Read() (Frame, error) {
 	}
 	kind, n := Kind(header[0]), binary.BigEndian.Uint32(header[1:])
 	if kind < Hello || kind > Alive {
-		return Frame{}, fmt.Errorf("protocol error: unknown frame kind %d", kind)
+		return Frame{}, fmt.Errorf("a frame is of the unknown kind %d", kind)
 	}
 	if uint64(n) > uint64(c.most) {
 		return Frame{}, fmt.Errorf("a frame of %d bytes is longer than %d", n, c.most)

@@ -18,7 +18,7 @@ func (d *Dialog) Take(kind Kind) error {
 		Started: {Stdout, Stderr, Alive, Ended},
 	}
 	if !slices.Contains(next[d.last], kind) {
-		return fmt.Errorf("protocol error: the guest sent a frame of kind %d after one of kind %d", kind, d.last)
+		return fmt.Errorf("the guest sent a frame of kind %d after one of kind %d", kind, d.last)
 	}
 	if kind != Stdout && kind != Stderr && kind != Alive {
 		d.last = kind
@@ -31,7 +31,7 @@ func (d *Dialog) Take(kind Kind) error {
 func ParseEnd(payload []byte) (End, error) {
 	var end End
 	if err := json.Unmarshal(payload, &end); err != nil {
-		return End{}, fmt.Errorf("cannot decode the command's result from the guest: %w", err)
+		return End{}, fmt.Errorf("the guest says in no known way how the command ended: %w", err)
 	}
 	end.CPU, end.PeakBytes = max(end.CPU, 0), max(end.PeakBytes, 0)
 	return end, nil

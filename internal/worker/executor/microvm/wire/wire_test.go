@@ -43,8 +43,8 @@ func TestHostileFrames(t *testing.T) {
 		want   string
 	}{
 		"too long":        {"\x07\xff\xff\xff\xff", "longer than 65536"},
-		"no kind":         {"\x00\x00\x00\x00\x00", "unknown frame kind 0"},
-		"unknown kind":    {"\x63\x00\x00\x00\x00", "unknown frame kind 99"},
+		"no kind":         {"\x00\x00\x00\x00\x00", "unknown kind 0"},
+		"unknown kind":    {"\x63\x00\x00\x00\x00", "unknown kind 99"},
 		"half a header":   {"\x07\x00", "unexpected EOF"},
 		"half a payload":  {"\x07\x00\x00\x00\x05ab", "unexpected EOF"},
 		"payload missing": {"\x07\x00\x00\x00\x05", "unexpected EOF"},
@@ -88,7 +88,7 @@ func TestEndHasNoNegativeFigures(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, wire.End{Status: 9}, end)
 	_, err = wire.ParseEnd([]byte("bye"))
-	require.ErrorContains(t, err, "cannot decode the command's result")
+	require.ErrorContains(t, err, "in no known way")
 }
 
 // FuzzGuest: whatever a guest sends, reading ends, and nothing longer than
