@@ -68,9 +68,7 @@ type jobBody struct {
 	Rules     []ruleRow
 	Notices   []noticeRow
 	Backfills []backfillRow
-	// AllBackfills also counts those that are not listed.
-	AllBackfills int
-	Older        int // backfills that are not listed
+	Older     int // backfills that are not listed
 }
 
 // dueRow is a due time to come.
@@ -156,7 +154,6 @@ func (s *Site) job(ctx context.Context, r *http.Request, rd reader) (frame, erro
 	if err != nil {
 		return frame{}, fmt.Errorf("reading the backfills of %s: %w", name, err)
 	}
-	b.AllBackfills = len(backfills)
 	for i := range backfills[:min(jobBackfills, len(backfills))] {
 		b.Backfills = append(b.Backfills, backfillRowOf(&backfills[i], rd.clock))
 	}
