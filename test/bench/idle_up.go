@@ -27,6 +27,7 @@ func (b *bench) idleUp(ctx context.Context) error {
 		{name: "MB written/day", limit: 200},
 		{name: "CPU %", relative: true, overBaseline: 0.25},
 		{name: "MB", limit: 70},
+		{name: "private MB"},
 		{name: "first run ms", relative: true, overBaseline: 1.1},
 		{name: "requested ms", relative: true, overBaseline: 1.1},
 	}
@@ -51,8 +52,9 @@ func (b *bench) idleUpRound(ctx context.Context, bin string) ([]float64, error) 
 	}
 	written, cpu, errUsed := usedDuring(ctx, p.Pid(), span)
 	memory, errMemory := resident(p.Pid())
+	private, errPrivate := memoryOf(p.Pid(), "RssAnon:")
 	first, errFirst := in.startAfter(ctx, due)
-	if err := errors.Join(errUsed, errMemory, errFirst); err != nil {
+	if err := errors.Join(errUsed, errMemory, errPrivate, errFirst); err != nil {
 		return nil, err
 	}
 	var requested []float64
@@ -63,7 +65,8 @@ func (b *bench) idleUpRound(ctx context.Context, bin string) ([]float64, error) 
 		}
 		requested = append(requested, late)
 	}
-	return []float64{written / 1e6 * 24 / span.Hours(), 100 * cpu.Seconds() / span.Seconds(), float64(memory) / 1e6, first, site.Median(requested)}, nil
+	perDay, percent := written*24/span.Hours(), 100*cpu.Seconds()/span.Seconds()
+	return []float64{perDay / 1e6, percent, float64(memory) / 1e6, float64(private) / 1e6, first, site.Median(requested)}, nil
 }
 
 // usedDuring lets a process settle, and returns the bytes that it writes and the processor time of its tree in the next span.
