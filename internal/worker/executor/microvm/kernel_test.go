@@ -60,7 +60,7 @@ func TestUnpackKernel(t *testing.T) {
 		"xz":        {bzImage([]byte("\xfd7zXZ")), "use an uncompressed vmlinux"},
 		"text":      {[]byte("#!/bin/sh"), "not an x86 Linux kernel"},
 		"empty":     {nil, "not an x86 Linux kernel"},
-		"cut off":   {good[:len(good)-10], "cut off"},
+		"cut off":   {good[:len(good)-10], "truncated"},
 		"no kernel": {bzImage([]byte("\x1f\x8b garbage")), "kernel"},
 	} {
 		t.Run(name, func(t *testing.T) {
