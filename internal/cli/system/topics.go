@@ -25,7 +25,7 @@ type topicsFlags struct {
 	cmdutil.Connection
 	Clusters    []string `placeholder:"NAME" default:"cluster-a,cluster-b" env:"BELFRY_CLUSTERS" help:"Clusters to create topics for."`
 	Shards      int32    `placeholder:"N" env:"BELFRY_SHARDS" help:"Number of shards; it cannot change later (default 8)."`
-	Partitions  int32    `placeholder:"N" help:"Fixed number of partitions for each queue. By default, a queue starts with 3 and grows with its workers."`
+	Partitions  int32    `placeholder:"N" help:"Partitions of each queue (default 3). If you set this, queues do not grow with their workers."`
 	Replication int16    `placeholder:"N" help:"Number of replicas (default: 3 with three or more brokers, and 2 for the members topic)."`
 	Timers      bool     `help:"Include the two topics for timers."`
 	PlaceLanes  bool     `env:"BELFRY_PLACE_LANES" help:"With --replication: keep two replicas of the heartbeat topic (members), placed by Belfry, so that runs still start when a broker fails."`
