@@ -62,12 +62,12 @@ func (d *DB) fold(ctx context.Context, records []Record) (Folded, error) {
 		return Folded{}, nil
 	}
 	b.selectHeartbeats()
-	if b.canWait() {
-		w.unwritten.add(b)
-	} else if err := b.commit(ctx); err != nil {
+	b.postponeHeartbeats()
+	if err := b.commit(ctx); err != nil {
 		return Folded{}, fmt.Errorf("folding %d records into history: %w", len(records), err)
 	}
 	maps.Copy(w.offsets, b.offsets)
+	maps.Copy(w.offsets, b.postponed)
 	d.members.observe(b.heartbeats)
 	b.folded.Unreadable = len(b.unreadable)
 	return b.folded, nil
@@ -85,8 +85,11 @@ type batch struct {
 	w *writer
 
 	offsets map[topicPartition]int64 // the next offset of each partition
-	jobs    map[string]*jobBatch
-	order   []*jobBatch // in the order of their first record
+	// postponed has those of the heartbeats instead, if heartbeats wait for a later transaction. Otherwise it is nil.
+	postponed map[topicPartition]int64
+
+	jobs  map[string]*jobBatch
+	order []*jobBatch // in the order of their first record
 
 	defined    []logged[topic.Job] // the key contains the name, because a removal has no value
 	states     []logged[stateRecord]
@@ -179,12 +182,19 @@ func (b *batch) checkPartition(r *Record, job string) error {
 	return topic.CheckJobPartition(r.place(), r.Key, job, b.d.o.Shards)
 }
 
-// commit writes the batch in a transaction, with the heartbeats that have waited for one.
+// commit writes the batch in a transaction. Unless they are postponed, that includes all heartbeats that have waited.
 func (b *batch) commit(ctx context.Context) error {
-	if err := b.w.within(ctx, b.write); err != nil {
-		return err
+	allPostponed := b.postponed != nil && len(b.offsets) == 0
+	if !allPostponed {
+		if err := b.w.within(ctx, b.write); err != nil {
+			return err
+		}
 	}
-	b.w.unwritten = newUnwritten()
+	if b.postponed != nil {
+		b.w.unwritten.add(b)
+	} else {
+		b.w.unwritten = newUnwritten()
+	}
 	return nil
 }
 
@@ -203,7 +213,10 @@ func (b *batch) write(ctx context.Context) error {
 }
 
 func (b *batch) writeOffsets(ctx context.Context) error {
-	offsets := maps.Clone(b.w.unwritten.offsets)
+	offsets := map[topicPartition]int64{}
+	if b.postponed == nil {
+		maps.Copy(offsets, b.w.unwritten.offsets)
+	}
 	maps.Copy(offsets, b.offsets)
 	for p, next := range offsets {
 		if err := b.w.exec(ctx, "REPLACE INTO offsets (topic, partition, next) VALUES (?, ?, ?)", p.topic, p.partition, next); err != nil {

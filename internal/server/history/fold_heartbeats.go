@@ -27,7 +27,7 @@ type heartbeatRow struct {
 	slot   int64
 }
 
-// unwritten contains the heartbeats that the view of the members has and the file lacks. The next
+// unwritten contains the heartbeats that the view of the members has and the file lacks. A later
 // transaction writes them with their offsets. After a crash, they are read from Kafka again.
 type unwritten struct {
 	rows    map[heartbeatRow]*Record
@@ -39,12 +39,12 @@ func newUnwritten() unwritten {
 	return unwritten{rows: map[heartbeatRow]*Record{}, offsets: map[topicPartition]int64{}}
 }
 
-// add takes a batch that contains only heartbeats.
+// add takes the postponed heartbeats of a batch.
 func (u *unwritten) add(b *batch) {
 	for row, r := range b.heartbeatRows {
 		u.rows[row] = new(*r) // copy it, so that the batch can be freed
 	}
-	maps.Copy(u.offsets, b.offsets)
+	maps.Copy(u.offsets, b.postponed)
 	u.count += len(b.heartbeats)
 }
 
@@ -88,17 +88,25 @@ func (b *batch) selectHeartbeats() {
 	}
 }
 
-// canWait reports whether the batch contains only heartbeats, which can wait for a later transaction.
-func (b *batch) canWait() bool {
-	for p := range b.offsets {
-		if p.topic != b.d.o.Names.Members() {
-			return false
+// postponeHeartbeats keeps heartbeats out of the batch's transaction, unless too many have waited. Those of
+// one minute fill more pages than a run. An unreadable record is stored at once, so that it is not counted twice.
+func (b *batch) postponeHeartbeats() {
+	if len(b.unreadable) > 0 || b.w.unwritten.count+len(b.heartbeats) >= maxUnwritten {
+		return
+	}
+	b.postponed = map[topicPartition]int64{}
+	for p, next := range b.offsets {
+		if p.topic == b.d.o.Names.Members() {
+			b.postponed[p] = next
+			delete(b.offsets, p)
 		}
 	}
-	return len(b.unreadable) == 0 && b.w.unwritten.count+len(b.heartbeats) < maxUnwritten
 }
 
 func (b *batch) writeHeartbeats(ctx context.Context) error {
+	if b.postponed != nil {
+		return nil
+	}
 	rows := maps.Clone(b.w.unwritten.rows)
 	maps.Copy(rows, b.heartbeatRows)
 	for row, r := range rows {

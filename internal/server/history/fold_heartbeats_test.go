@@ -55,7 +55,7 @@ func TestHeartbeatsWaitForATransaction(t *testing.T) {
 	require.EqualValues(t, maxUnwritten, stored())
 	_, err = d.Fold(ctx, runsThat(t, "a", 1, run.StateSucceeded, 0))
 	require.NoError(t, err)
-	require.Equal(t, sent, stored(), "other records take them along")
+	require.EqualValues(t, maxUnwritten, stored(), "other records do not take them along")
 
 	send(3)
 	require.NoError(t, d.Close())
