@@ -26,7 +26,7 @@ func TestASnapshotWithoutAnEndIsNotDelivered(t *testing.T) {
 	w := newWatcher(newLoop(0).scheduler)
 	w.loops[1], w.loops[2] = newLoop(1), newLoop(2)
 	w.deliver(snapshot{members: survivor("w"), ends: map[int32]int64{1: 7}})
-	require.Equal(t, snapshotted{shard.Heartbeats{Workers: survivor("w")}, 7}, <-w.loops[1].snapshots)
+	require.Equal(t, snapshotted{heartbeats: shard.Heartbeats{Workers: survivor("w")}, end: 7}, <-w.loops[1].snapshots)
 	require.Empty(t, w.loops[2].snapshots)
 }
 

@@ -248,6 +248,9 @@ func (w *watcher) rebalance(ctx context.Context) {
 	}
 	for p, owner := range owners {
 		if p := int32(p); owner == w.o.Name && w.loops[p] == nil {
+			if w.ready {
+				w.o.Log.Info("taking over a shard from another scheduler", "shard", p)
+			}
 			w.loops[p] = w.start(ctx, p)
 		}
 	}
