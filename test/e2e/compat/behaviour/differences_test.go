@@ -15,14 +15,15 @@ const differencesFile = "differences.txt"
 type edit struct {
 	line          int // in differencesFile
 	before, after string
-	prose         bool
+	kind          string // the first word of its entry
 }
 
 // parseDifferences returns the edits by the path of their file. differencesFile describes the format.
 func parseDifferences(text string) (map[string][]*edit, error) {
-	isReason := regexp.MustCompile(`^(corrected|addition|prose): \S`).MatchString
+	isReason := regexp.MustCompile(`^(corrected|addition|prose|race): \S`).MatchString
 	edits := map[string][]*edit{}
-	var hasReason, prose bool
+	var hasReason bool
+	var kind string
 	var current *edit
 	for i, line := range strings.Split(text, "\n") {
 		path, isPath := strings.CutPrefix(line, "@ ")
@@ -32,11 +33,11 @@ func parseDifferences(text string) (map[string][]*edit, error) {
 			hasReason, current = false, nil
 		case isReason(line):
 			hasReason, current = true, nil
-			prose = strings.HasPrefix(line, "prose:")
+			kind, _, _ = strings.Cut(line, ":")
 		case !hasReason:
-			return nil, errorAt(i+1, `start the entry with "corrected:", "addition:" or "prose:" and the reason`)
+			return nil, errorAt(i+1, `start the entry with "corrected:", "addition:", "prose:" or "race:" and the reason`)
 		case isPath:
-			current = &edit{line: i + 1, prose: prose}
+			current = &edit{line: i + 1, kind: kind}
 			edits[path] = append(edits[path], current)
 		case current == nil:
 			return nil, errorAt(i+1, `start the edit with "@" and the path of its file`)
@@ -78,9 +79,11 @@ func groupEdits(edits []*edit) [][]*edit {
 	var groups [][]*edit
 	var prose []*edit
 	for _, e := range edits {
-		if e.prose {
+		switch e.kind {
+		case "race": // the file usually passes without it
+		case "prose":
 			prose = append(prose, e)
-		} else {
+		default:
 			groups = append(groups, []*edit{e})
 		}
 	}
