@@ -76,7 +76,10 @@ func (a *Admin) checkTopics(ctx context.Context, clusters []string) (findings []
 			findings = append(findings, Unchecked("topics of the clusters", err))
 		}
 	}
-	f, err := a.survey(ctx, clusters, 0, EnsureOptions{})
+	f, err := a.survey(ctx, clusters, 0, EnsureOptions{Timers: true})
+	// The topics for timers exist only once a job needs them, and older ACLs do not include them.
+	forTimers := func(s topic.Setting) bool { return s.Name == a.names.Timers() || s.Name == a.names.TimerState() }
+	f.missing, f.hidden = slices.DeleteFunc(f.missing, forTimers), slices.DeleteFunc(f.hidden, forTimers)
 	switch {
 	case err != nil && len(f.existing) > 0:
 		findings = append(findings, Finding{"topics", err.Error(), "see docs/operating/kafka.md#topics"})
