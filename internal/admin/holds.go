@@ -83,3 +83,22 @@ func (hs Holds) ResumeAt(from time.Time) time.Time {
 	}
 	return from
 }
+
+// ApplyUpstreamHolds moves Next past the due times that the job loses to a skip or a timed pause of a job
+// that it follows. It must come after ApplyHolds. holdsOf returns the holds in a job's state.
+func (j *JobStatus) ApplyUpstreamHolds(c *job.Compiler, holdsOf func(name string) jobstate.Holds, now time.Time) {
+	def := &j.Job.Job
+	if def.Follows() == "" || j.Next.IsZero() {
+		return
+	}
+	own := map[string]Hold{def.Name: {Skip: j.Holds.Skip}}
+	for _, upstream := range c.Followed(def) {
+		h := holdsOf(upstream.Name)
+		own[upstream.Name] = Hold{PausedUntil: h.PausedUntil, Skip: h.Skip}
+	}
+	holds := HoldsOf(c, def, own)
+	for holds.Reason(j.Next, now) != "" {
+		from := holds.ResumeAt(j.Next.Add(time.Nanosecond))
+		j.Next, _ = c.Due(def, from.Add(-time.Nanosecond))
+	}
+}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
@@ -102,6 +103,7 @@ func (t *Topics) jobStates(ctx context.Context, f admin.JobFilter, waits bool) (
 			s.Last = &st.Recent[n-1]
 		}
 		s.ApplyHolds(compiler, st.Holds, now)
+		s.ApplyUpstreamHolds(compiler, func(upstream string) jobstate.Holds { return states.Jobs[upstream].Holds }, now)
 		s.Judge(compiler, &st, now)
 		s.CountUnlisted(&st)
 		all.Jobs = append(all.Jobs, s)

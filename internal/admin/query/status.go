@@ -12,9 +12,13 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
 	"github.com/belfry-cron/belfry/internal/admin/status"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
+
+// upstreamWait limits the time for reading the states of the jobs that a job follows.
+const upstreamWait = 5 * time.Second
 
 // JobStatus implements admin.Inspector.
 func (t *Topics) JobStatus(ctx context.Context, name string) (admin.JobState, error) {
@@ -30,6 +34,14 @@ func (t *Topics) JobStatus(ctx context.Context, name string) (admin.JobState, er
 	compiler := job.NewCompiler().Among(admin.ReadSituation(ctx, t, now, &err).Job)
 	one := []admin.JobState{{JobStatus: admin.NewJobStatus(compiler, j, st.Paused, st.Aside, now)}}
 	one[0].ApplyHolds(compiler, st.Holds, now)
+	upstreamDeadline := time.Now().Add(upstreamWait)
+	one[0].ApplyUpstreamHolds(compiler, func(upstream string) jobstate.Holds {
+		// The other job's shard may be offline, which must not keep this one from being shown or changed.
+		ctx, cancel := context.WithDeadline(ctx, upstreamDeadline)
+		defer cancel()
+		theirs, _ := t.States(ctx, upstream)
+		return theirs.Jobs[upstream].Holds
+	}, now)
 	one[0].Judge(compiler, &st, now)
 	one[0].Wait = admin.WaitOfTimers(st.Timers.WhyDueWait()) // those of runs take the states of all jobs
 	err = cmp.Or(err, t.addPauses(ctx, one))
@@ -111,7 +123,7 @@ func (t *Topics) KafkaProblems(log *slog.Logger) func(context.Context) []admin.P
 		problems, err := t.blockers(ctx)
 		if err != nil {
 			log.Warn("asking Kafka for the status failed", "error", err)
-			return []admin.Problem{{Check: "Kafka", Problem: "Kafka does not answer this server", Remedy: "belfry doctor"}}
+			return []admin.Problem{{Check: "Kafka", Problem: "Kafka does not answer this server", Remedy: "check the brokers, for example with belfry doctor on the server's host"}}
 		}
 		return problems
 	})

@@ -310,13 +310,29 @@ func (q *snapshot) addDueTimes(rows []JobRow, now time.Time) (failed error) {
 		}
 		return known[name]
 	})
+	held := map[string]jobstate.Holds{}
+	holdsOf := func(name string) jobstate.Holds {
+		if _, asked := held[name]; !asked && failed == nil {
+			held[name], failed = q.currentHolds(name)
+		}
+		return held[name]
+	}
 	for i := range rows {
 		r := &rows[i]
 		status := admin.NewJobStatus(compiler, r.Job, r.Paused, r.Aside, now)
 		status.ApplyHolds(compiler, r.Holds, now)
+		status.ApplyUpstreamHolds(compiler, holdsOf, now)
 		r.Paused, r.Next, r.Inherited = status.Paused, status.Next, status.Inherited
 	}
 	return failed
+}
+
+func (q *snapshot) currentHolds(name string) (jobstate.Holds, error) {
+	var body []byte
+	if _, err := q.first("SELECT body FROM holds WHERE name = ?", []any{name}, &body); err != nil {
+		return jobstate.Holds{}, err
+	}
+	return decodeHolds(body)
 }
 
 // instantOr0 returns a time, or the zero time for 0.
