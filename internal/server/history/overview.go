@@ -48,6 +48,7 @@ type Slots struct {
 	Free       int    `json:"free"`
 	RetryTotal int    `json:"retry_total"`
 	RetryFree  int    `json:"retry_free"`
+	Closed     int    `json:"closed,omitzero" required:"false" doc:"Slots of drained or stopping workers, which are never free."`
 }
 
 // Overview returns the state at now.
@@ -118,6 +119,9 @@ func slotsOf(members []member.Member, now time.Time) map[string]*Slots {
 		s.Workers++
 		s.Total += m.Runs.Total
 		s.Free += m.Runs.Free
+		if !m.TakesRuns() {
+			s.Closed += m.Runs.Total
+		}
 		s.RetryTotal += m.Retries.Total
 		s.RetryFree += m.Retries.Free
 	}

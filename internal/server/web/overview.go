@@ -116,8 +116,9 @@ func (s *Site) overview(ctx context.Context, _ *http.Request, rd reader) (frame,
 	b.addForecast(ahead, &pending, rd.clock)
 	for _, slots := range o.Slots {
 		if rd.coversCluster(slots.Cluster) {
-			used := slots.Total - slots.Free
-			b.Slots = append(b.Slots, slotRow{slots, meterOf(used, slots.Total, fmt.Sprintf("%d of %s of %s busy", used, counted(slots.Total, "slot"), slots.Cluster))})
+			open := slots.Total - slots.Closed
+			used := max(open-slots.Free, 0)
+			b.Slots = append(b.Slots, slotRow{slots, meterOf(used, open, fmt.Sprintf("%d of %s of %s busy", used, counted(open, "slot"), slots.Cluster))})
 		}
 	}
 	return frame{Page: "overview", Title: "Overview", Nav: "/", Live: "all=1&members=" + members, Body: b}, nil
