@@ -62,6 +62,9 @@ func (p *partitions) learn(ctx context.Context, cl *kgo.Client) error {
 
 func count(details kadm.TopicDetails, name string, n *atomic.Int32) error {
 	d := details[name]
+	if metadata.Missing(d.Err) {
+		return fmt.Errorf("topic %s does not exist; check --cluster, or create the topics of the cluster first: %w", name, d.Err)
+	}
 	if d.Err != nil {
 		return fmt.Errorf("topic %s: %w", name, d.Err)
 	}

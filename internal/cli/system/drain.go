@@ -139,6 +139,6 @@ func (c *UndrainCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if err := k.Undrain(ctx, c.Worker); err != nil {
 		return err
 	}
-	s.Printf("%s is not drained\n", c.Worker)
+	s.Printf("%s can start runs again\n", c.Worker)
 	return nil
 }
