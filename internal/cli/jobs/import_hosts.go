@@ -40,7 +40,7 @@ func (c *ImportCmd) pack(ctx context.Context, s *cmdutil.Session) error {
 	if err := c.write(s, packed.Bytes(), true); err != nil {
 		return err
 	}
-	s.Note("packed %s with %s; importing the archive lists what is left out", cmdutil.Counted(files, "file"), cmdutil.Counted(len(table.Jobs()), "job"))
+	s.Note("packed %s with %s. Import the archive next, which lists any entries that cannot be converted", cmdutil.Counted(files, "file"), cmdutil.Counted(len(table.Jobs()), "job"))
 	return nil
 }
 
