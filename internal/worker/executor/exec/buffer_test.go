@@ -36,4 +36,6 @@ func (b *safeBuffer) Len() int {
 	return b.buf.Len()
 }
 
-func (b *safeBuffer) logger() *slog.Logger { return slog.New(slog.NewTextHandler(b, nil)) }
+func (b *safeBuffer) logger() *slog.Logger {
+	return slog.New(slog.NewTextHandler(b, &slog.HandlerOptions{Level: slog.LevelDebug}))
+}
