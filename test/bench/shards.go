@@ -26,7 +26,11 @@ func (b *bench) shardCost(ctx context.Context) error {
 	for _, bare := range []string{"each", "all"} {
 		metrics = append(metrics, metric{name: bare + ": p50 ms"}, metric{name: bare + ": txn/s"}, metric{name: bare + ": CPU %"})
 	}
-	for _, n := range []int32{shards, 1} {
+	// New brokers compile their code for two minutes, which would count against the first number of shards.
+	if _, err := b.shardsRound(ctx, b.current, shards); err != nil {
+		return fmt.Errorf("warming up: %w", err)
+	}
+	for _, n := range []int32{1, shards} {
 		b.printf("shards: %d\n", n)
 		if _, err := b.compare(metrics, func(bin string) ([]float64, error) { return b.shardsRound(ctx, bin, n) }); err != nil {
 			return err
