@@ -31,7 +31,7 @@ func TestHostileFiles(t *testing.T) {
 		"long default":        {big + numbered("x"), "with its aliases and defaults expanded, the file is longer than 128 MiB"},
 		"measured aliases":    {"x-c: &c " + strings.Repeat("x", job.MaxRecord/2) + "\njobs:\n" + numbered("*c"), "3:5: jobs[0]: with its aliases"},
 		"many arguments":      {"jobs:\n- command: [" + strings.Repeat("0,", many) + "]", "more than 50000 values"},
-		"long alias":          {"jobs:\n  - {name: a, command: &c " + strings.Repeat("x", job.MaxRecord/2) + "}\n" + numbered("*c"), "written out"},
+		"long alias":          {"jobs:\n  - {name: a, command: &c " + strings.Repeat("x", job.MaxRecord/2) + "}\n" + numbered("*c"), "aliases and defaults expanded"},
 		"brackets":            {strings.Repeat("[", many), "nested more than 64 levels deep"},
 		"braces":              {strings.Repeat("{a: ", many), "nested more than 64 levels deep"},
 		"dashes":              {strings.Repeat("- ", many), "nested more than 64 levels deep"},
