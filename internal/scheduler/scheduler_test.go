@@ -332,13 +332,18 @@ func TestWhatKafkaDoesNotTakeSetsItsJobAside(t *testing.T) {
 		}.WithDefaults()})
 		require.NoError(t, err)
 		w.produce(w.names.Jobs(), "big", value)
-		requireRow(t, w.receive("ticking", 15))
+		runs := w.receive("ticking", 15)
 		var reasons []string
-		require.NoError(t, fetch.ReadAll(t.Context(), w.kafka, w.names.Dead(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
-			d, err := topic.DecodeDeadLetter(r.Value)
-			reasons = append(reasons, string(d.Key)+": "+d.Reason)
-			return err
-		}))
+		// Kafka must refuse the run five times, and the shard is loaded again after each.
+		for len(reasons) == 0 && len(runs) < 120 {
+			runs = append(runs, w.receive("ticking", 1)...)
+			require.NoError(t, fetch.ReadAll(t.Context(), w.kafka, w.names.Dead(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
+				d, err := topic.DecodeDeadLetter(r.Value)
+				reasons = append(reasons, string(d.Key)+": "+d.Reason)
+				return err
+			}))
+		}
+		requireRow(t, runs)
 		require.Contains(t, reasons, "big: set aside: oversized")
 	})
 }
