@@ -216,7 +216,7 @@ func (w *world) script(t *testing.T) {
 	require.Empty(t, problems["lanes of members"]+problems["settings of scripted.members"])
 }
 
-// idle logs the requests of members without jobs, for docs/reference/performance.md.
+// idle logs the requests of members without jobs, which some services bill.
 func (w *world) idle(t *testing.T) {
 	const window = 20 * time.Second
 	addresses := map[string]string{}
