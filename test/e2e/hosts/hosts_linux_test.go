@@ -170,7 +170,7 @@ func (w *world) story(restartCentre func()) {
 		w.run(h, w.byPage("belfry import --pack > web1.tgz", h)+" --root "+h)
 		end[h] = w.start(h, w.byPage(worker, h))
 	}
-	w.run(centre, w.byPage("belfry import web1.tgz web2.tgz db1.tgz -o hosts.yaml", "web1"))
+	w.run(centre, w.byPage("belfry import --recommended web1.tgz web2.tgz db1.tgz -o hosts.yaml", "web1"))
 	w.run(centre, w.byPage("belfry apply -f hosts.yaml", ""))
 	w.awaitTicks(names()...)
 	require.Contains(w.t, w.refused("db1", w.byPage(worker, "web1")), "is in use by a worker")
