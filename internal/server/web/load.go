@@ -32,6 +32,7 @@ const (
 // loadBody shows how many runs will be due, and when jobs meet.
 type loadBody struct {
 	Clusters []clusterLoad
+	Pending  pendingList
 	Cut      bool
 }
 
@@ -62,7 +63,7 @@ type suggestion struct {
 	Href     string // the editor with it, or the job
 }
 
-// minutes counts due times by minute, and keeps which groups are due there.
+// minutes counts runs by minute, and keeps which schedules are due there.
 type minutes struct {
 	count  [loadHours * 60]int
 	groups [loadHours * 60][]*dueGroup
@@ -83,14 +84,20 @@ func (s *Site) load(ctx context.Context, _ *http.Request, rd reader) (frame, err
 		slots[one.Cluster] = one.Total
 	}
 	from := rd.clock.now.Truncate(time.Minute).Add(time.Minute)
-	var b loadBody
+	window := plan.Window{From: rd.clock.now, To: from.Add(loadHours * time.Hour)}
+	pending, err := s.pendingWork(ctx, ahead, &pendingQuery{window: window, allTimers: true}, rd.clock)
+	if err != nil {
+		return frame{}, err
+	}
+	b := loadBody{Pending: pending.list(pageRows)}
 	var limit counter
 	for _, name := range ahead.clusters {
-		if groups := ahead.of("", name); len(groups) > 0 {
+		groups := slices.Concat(ahead.of("", name), pending.ofCluster(name))
+		if len(groups) > 0 {
 			b.Clusters = append(b.Clusters, loadOf(name, minutesOf(groups, from, &limit), from, slots[name], rd))
 		}
 	}
-	b.Cut = limit.cut || ahead.Cut
+	b.Cut = limit.cut || ahead.Cut || pending.cut
 	return frame{Page: "load", Title: "Load", Nav: "/load", Body: b}, nil
 }
 
@@ -104,7 +111,9 @@ func minutesOf(groups []dueGroup, from time.Time, limit *counter) *minutes {
 				return
 			}
 			i := int(at.Sub(from) / time.Minute)
-			if m.count[i] += len(g.jobs); i != last {
+			m.count[i] += len(g.jobs)
+			// Timers and retries add to the load, but another schedule would not move them.
+			if g.kind == "" && i != last {
 				m.groups[i], last = append(m.groups[i], g), i
 				often++
 			}

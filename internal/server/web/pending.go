@@ -108,6 +108,11 @@ func (s *Site) pendingTimers(ctx context.Context, ahead *forecast, q *pendingQue
 	return all, unread
 }
 
+// ofCluster returns the groups whose job runs in a cluster.
+func (w *pendingWork) ofCluster(name string) []dueGroup {
+	return slices.DeleteFunc(slices.Clone(w.groups), func(g dueGroup) bool { return g.jobs[0].Cluster != name })
+}
+
 // pendingList is the first rows of a pendingWork.
 type pendingList struct {
 	Rows []pendingRow

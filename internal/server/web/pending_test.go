@@ -44,5 +44,8 @@ func TestCalendarHasAllThatWillRun(t *testing.T) {
 	require.Contains(t, words(get(t, h, "/calendar").one("#pending")), "the rest of the backfill")
 	require.Contains(t, words(get(t, h, "/").one("#pending")), "the rest of the backfill")
 	require.Contains(t, words(get(t, h, "/jobs/flaky").one("[aria-labelledby=h-up]")), "retry")
+	load := get(t, h, "/load")
+	require.Contains(t, words(load.one("#pending")), "2 later timers")
+	require.Contains(t, words(load.root), "cluster-a 70 runs", "3 hourly jobs without 4 paused or skipped due times, a timer and a retry")
 	require.Empty(t, get(t, h, "/calendar?job=paused").all("#pending"))
 }
