@@ -29,6 +29,7 @@ func TestServerParity(t *testing.T) {
 			env.Setenv("BELFRY_LISTEN", broker)
 			env.Setenv("BELFRY_BROKERS", broker)
 			env.Setenv("SERVER", freeAddr(t))
+			env.Setenv("HOSTS", freeAddr(t))
 			env.Setenv("TZ", "UTC")
 			env.Setenv("GOGC", "400")
 			env.Setenv("HOME", filepath.Join(env.WorkDir, "home"))
