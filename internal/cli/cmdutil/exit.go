@@ -165,6 +165,9 @@ func Complain(stderr io.Writer, err error) int {
 	if code == ExitUnreachable {
 		message += unreachableAdvice(err)
 	}
+	if hinted, ok := errors.AsType[*hintedError](err); ok {
+		message += "\n  " + hinted.hint
+	}
 	if errors.As(err, new(*kgo.ErrFirstReadEOF)) {
 		message += "\n  The broker probably requires SASL. For the service belfry-up, use sudo. The password of the broker in \"belfry up\" is in its data folder: " +
 			"--sasl-mechanism SCRAM-SHA-256 --sasl-user belfry --sasl-password-file belfry-data/secret"
@@ -209,6 +212,17 @@ var ErrJoinAddress = errors.New(`The address is from the join file. Check the fi
 
 // WithExitCode returns err with the exit code that it causes.
 func WithExitCode(code int, err error) error { return &exitError{code, err} }
+
+// hintedError is an error with a line that Complain prints after the usual advice.
+type hintedError struct {
+	error
+	hint string
+}
+
+func (e *hintedError) Unwrap() error { return e.error }
+
+// WithHint returns err with advice for a less likely cause.
+func WithHint(err error, hint string) error { return &hintedError{err, hint} }
 
 // IfKafkaIsLost is what status and doctor add when no broker answers.
 const IfKafkaIsLost = `If this Kafka is lost and a standby has a copy, "belfry status --brokers STANDBY" prints the "belfry recover" command to run`

@@ -21,3 +21,10 @@ func TestOnlyAnUnreachableBrokerGetsAdviceAboutItsAddress(t *testing.T) {
 	require.NotContains(t, complaint(kerr.LeaderNotAvailable), "--brokers")
 	require.Contains(t, complaint(kerr.LeaderNotAvailable), "Start the brokers that hold this partition")
 }
+
+func TestHintComesAfterTheCauseAndTheUsualAdvice(t *testing.T) {
+	t.Parallel()
+	var said strings.Builder
+	require.Equal(t, ExitUnreachable, Complain(&said, WithHint(syscall.ECONNREFUSED, "Try the standby.")))
+	require.Regexp(t, `^belfry: connection refused\n  Set the address .*\n  Try the standby\.\n$`, said.String())
+}

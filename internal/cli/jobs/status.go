@@ -46,7 +46,7 @@ func (c *StatusCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	k, err := c.Open(ctx, s)
 	usesUp := slices.Equal(c.Brokers, []string{cmdutil.DefaultListen})
 	if err != nil && cmdutil.ExitCode(err) == cmdutil.ExitUnreachable && !usesUp {
-		s.Note("%s.", cmdutil.IfKafkaIsLost)
+		return cmdutil.WithHint(err, cmdutil.IfKafkaIsLost+".")
 	}
 	if err != nil {
 		return err
