@@ -102,6 +102,10 @@ type JobState struct {
 	Failed    *bool `json:"failing,omitzero" doc:"Its last run failed, not counting skipped and cancelled ones."`
 	Late      bool  `json:"late,omitzero" doc:"A run or a due time is more than a minute overdue."`
 	NotInTime bool  `json:"not_in_time,omitzero" doc:"It has missed expect_success_within or done_by, and not succeeded since."`
+
+	// UnreadUpstream names the jobs that it follows whose skips and pauses could not be read, so that
+	// Next may be too early. A server always knows them.
+	UnreadUpstream []string `json:"-"`
 }
 
 // Phase returns the phase of the job's most advanced unfinished run, or "" if it has none. With each, a job is

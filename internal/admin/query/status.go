@@ -39,7 +39,10 @@ func (t *Topics) JobStatus(ctx context.Context, name string) (admin.JobState, er
 		// The other job's shard may be offline, which must not keep this one from being shown or changed.
 		ctx, cancel := context.WithDeadline(ctx, upstreamDeadline)
 		defer cancel()
-		theirs, _ := t.States(ctx, upstream)
+		theirs, unread := t.States(ctx, upstream)
+		if unread != nil {
+			one[0].UnreadUpstream = append(one[0].UnreadUpstream, upstream)
+		}
 		return theirs.Jobs[upstream].Holds
 	}, now)
 	one[0].Judge(compiler, &st, now)
@@ -107,7 +110,7 @@ func (t *Topics) blockers(ctx context.Context) (problems []admin.Problem, err er
 	brokers := topicadmin.NewAdmin(t.Client, t.Names)
 	findings, err := brokers.Blockers(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("asking whether Kafka takes records: %w", err)
+		return nil, fmt.Errorf("checking whether Kafka accepts writes: %w", err)
 	}
 	for _, f := range slices.Concat(findings, brokers.CheckQueues(ctx, nil), t.CheckHosts(ctx), t.CheckHooks(ctx)) {
 		if f.Problem != "" {

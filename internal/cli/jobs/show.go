@@ -61,6 +61,9 @@ func (c *ShowCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if err != nil {
 		return err
 	}
+	for _, upstream := range j.UnreadUpstream {
+		s.Note("cannot read from Kafka whether %s is paused or skips a run, so the next run of %s may be later than shown", upstream, c.Job)
+	}
 	runs, err := cmdutil.RecentRuns(ctx, k, c.Job, hasResult)
 	if err != nil {
 		return err
