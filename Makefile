@@ -30,6 +30,7 @@ export RAPID_SEED ?= 1
 include mk/build.mk
 include mk/check.mk
 include mk/test.mk
+include mk/coverage.mk
 include mk/sim.mk
 include mk/kafka.mk
 include mk/faults.mk
