@@ -51,7 +51,7 @@ func (c *Chain) Text(clock func(time.Time) string) string {
 	text, last := c.Job+" "+strings.Join(slices.Compact(steps), ", which "), &c.Blockers[len(c.Blockers)-1]
 	switch {
 	case len(c.Cycle) > 0:
-		return text + ": these needs form a cycle, " + strings.Join(c.Cycle, " → ")
+		return text + ": these dependencies form a cycle, " + strings.Join(c.Cycle, " → ")
 	case c.Cut:
 		return text + ", which waits for further jobs"
 	case last.Job == "":

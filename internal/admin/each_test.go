@@ -182,7 +182,7 @@ func TestLocksNameVisibleHolders(t *testing.T) {
 		waits, err := admin.FindWaits(t.Context(), from, []ledger.Run{waiting}, b.now)
 		return waits[r.ID].String(), err
 	}
-	require.Equal(t, "waiting for the lock db, held by dump (run holder) (number 1 of 1 in the queue)", answer(b, wait))
+	require.Equal(t, "waiting for the lock db, held by dump (run holder). This run is number 1 of 1 in the queue", answer(b, wait))
 	b.who.Store(&access.Principal{Name: "bob", Role: access.Viewer, Scope: access.Scope{Clusters: []string{"east"}}})
 	for _, path := range []string{"/", "/runs/" + string(r.ID), "/api/v1/jobs/load/explain?from=yesterday&to=today"} {
 		_, page := b.send(http.MethodGet, path, "")

@@ -79,7 +79,7 @@ func (s *Situation) forLock(r *ledger.Run) *Wait {
 		}
 		w.Text += ", held by " + l.HeldBy()
 		if i := slices.IndexFunc(l.Waiting, own); i >= 0 {
-			w.Text += fmt.Sprintf(" (number %d of %d in the queue)", i+1, len(l.Waiting))
+			w.Text += fmt.Sprintf(". This run is number %d of %d in the queue", i+1, len(l.Waiting))
 		}
 	}
 	return w

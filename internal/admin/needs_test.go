@@ -124,10 +124,10 @@ func TestChainNamesCyclesAndIsBounded(t *testing.T) {
 	b.define(follower("b", "a"))
 	b.waits("b", needOf(b.scheduled("a", 9), run.ResultPending, nil))
 	a := b.waits("a", needOf(b.scheduled("b", 9), run.ResultPending, nil))
-	require.Equal(t, "a waits for b, which waits for a: these needs form a cycle, a → b → a", b.chain(a).Sentence)
+	require.Equal(t, "a waits for b, which waits for a: these dependencies form a cycle, a → b → a", b.chain(a).Sentence)
 	x, err := b.client.Explain(t.Context(), "a", admin.Span{From: b.ago(60), To: b.now})
 	require.NoError(t, err)
-	require.Equal(t, "these needs form a cycle: a → b → a", x.Invalid)
+	require.Equal(t, "these dependencies form a cycle: a → b → a", x.Invalid)
 
 	last := a
 	for i := range admin.MaxBlockers {

@@ -80,7 +80,7 @@ const (
 type JobTrouble struct {
 	Job       string    `json:"job"`
 	Condition Condition `json:"condition" enum:"failing,late,not_in_time,blocked"`
-	Run       run.ID    `json:"run,omitempty" doc:"The last run that failed, or one that is blocked or lost."`
+	Run       run.ID    `json:"run,omitempty" doc:"The last run that failed, or one that a dependency blocks or has caused to be skipped."`
 	Why       string    `json:"why"`
 }
 
@@ -122,9 +122,11 @@ func (c *Counts) sentences() (worse, warn []string) {
 	if c.Dead >= MaxTotal {
 		failures = "At least " + failures
 	}
-	warn = appendCount(warn, c.Partial, "1 job failed on a host or was skipped while waiting.", "%d jobs failed on a host or were skipped while waiting.")
+	warn = appendCount(warn, c.Partial,
+		"1 job failed on some hosts, or was skipped while it waited for a lock or other hosts.",
+		"%d jobs failed on some hosts, or were skipped while they waited for a lock or other hosts.")
 	warn = appendCount(warn, c.Late, "1 job is late.", "%d jobs are late.")
-	warn = appendCount(warn, c.Unmet, "1 job will not succeed in time.", "%d jobs will not succeed in time.")
+	warn = appendCount(warn, c.Unmet, "1 job is missing its deadline for a successful run.", "%d jobs are missing their deadlines for a successful run.")
 	warn = appendCount(warn, len(c.HostsDown), "1 host is down.", "%d hosts are down.")
 	warn = appendCount(warn, c.Dead, "1 failure from the last 24 hours needs attention (belfry dead list).", failures)
 	warn = appendCount(warn, c.Hosts, "The join file of 1 host needs attention.", "The join files of %d hosts need attention.")

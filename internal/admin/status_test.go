@@ -27,7 +27,7 @@ func TestSummary(t *testing.T) {
 		{
 			admin.Counts{Jobs: 7, Late: 1, Unmet: 1, Dead: 2},
 			false, admin.LevelWarning,
-			"No jobs are failing. 1 job is late. 1 job will not succeed in time. 2 failures from the last 24 hours need attention (belfry dead list).",
+			"No jobs are failing. 1 job is late. 1 job is missing its deadline for a successful run. 2 failures from the last 24 hours need attention (belfry dead list).",
 		},
 		{admin.Counts{Jobs: 7, Failing: 1, Aside: 1, Unserved: []string{"b"}}, true, admin.LevelError, "1 of 7 jobs is failing. 1 job is stopped by an error. Cluster b has no worker."},
 		{admin.Counts{Jobs: 7, Late: 1, HostsDown: []string{"web1"}}, false, admin.LevelWarning, "No jobs are failing. 1 job is late. 1 host is down."},

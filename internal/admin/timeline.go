@@ -23,7 +23,7 @@ type Step struct {
 // Timeline returns what has happened to a run, in order, for the terminal and the browser. Both show
 // the needs in their own way. span formats a duration.
 func Timeline(r *ledger.Run, span func(time.Duration) string) []Step {
-	all := []Step{{At: r.Due, Title: "due", Detail: triggerNote(r.Trigger)}}
+	all := []Step{{At: r.Due, Title: "due", Detail: triggerNote(r)}}
 	for i := range r.Attempts {
 		all = append(all, attemptSteps(r, &r.Attempts[i], span)...)
 	}
@@ -58,7 +58,7 @@ func attemptSteps(r *ledger.Run, a *ledger.Attempt, span func(time.Duration) str
 	if wait := a.NotBefore.Sub(r.Due); wait >= time.Millisecond {
 		scheduled.Detail = "to start " + span(wait) + " after the due time"
 	}
-	all := []Step{scheduled, {At: a.ClaimedAt, Event: run.EventClaimed, Title: "assigned", Detail: "to " + a.Worker}, started}
+	all := []Step{scheduled, {At: a.ClaimedAt, Event: run.EventClaimed, Title: "assigned", Detail: "to worker " + a.Worker}, started}
 	if a.Outcome != nil {
 		all = append(all, outcomeStep(a.Outcome, span))
 	}
@@ -106,14 +106,17 @@ func RemedyOf(state run.State, reason string) string {
 	return strings.ReplaceAll(remedy, "`", `"`)
 }
 
-func triggerNote(t run.Trigger) string {
-	switch t {
+func triggerNote(r *ledger.Run) string {
+	switch r.Trigger {
 	case run.TriggerSchedule:
 		return "by its schedule"
 	case run.TriggerCatchUp:
 		return "caught up later, because no scheduler was running"
 	case run.TriggerManual:
-		return "started manually or by a timer"
+		if r.TimerKey != "" {
+			return "started by a timer"
+		}
+		return "started manually"
 	case run.TriggerRequeue:
 		return "requeued by a user"
 	case run.TriggerReplay:
@@ -121,7 +124,7 @@ func triggerNote(t run.Trigger) string {
 	case run.TriggerBackfill:
 		return "requested by a backfill"
 	}
-	return string(t)
+	return string(r.Trigger)
 }
 
 func noteWord(t run.EventType) string {
@@ -141,7 +144,7 @@ func noteWord(t run.EventType) string {
 	case run.EventReturned:
 		return "returned by the worker"
 	case run.EventDropped:
-		return "dropped"
+		return "not started by the worker"
 	case run.EventDiscarded:
 		return "discarded"
 	case run.EventClaimed:
@@ -154,12 +157,25 @@ func noteWord(t run.EventType) string {
 }
 
 func noteText(n ledger.Note) string {
-	text := run.Words(n.Reason)
-	if n.By != "" {
-		if text != "" {
-			text += "; "
-		}
-		text += "reported by " + n.By
+	text, author := run.Words(n.Reason), noteAuthor(n)
+	switch {
+	case author == "":
+		return text
+	case text == "":
+		return author
 	}
-	return text
+	return text + " (" + author + ")"
+}
+
+// noteAuthor says who has caused a note, or returns "" if that is not recorded.
+func noteAuthor(n ledger.Note) string {
+	switch {
+	case n.By == "":
+		return ""
+	case n.Type == run.EventMarked:
+		return "by " + n.By
+	case n.Type.FromWorker():
+		return "reported by worker " + n.By
+	}
+	return "decided by scheduler " + n.By
 }

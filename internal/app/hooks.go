@@ -47,7 +47,7 @@ func (m *hookMonitor) run(ctx context.Context) error {
 			continue
 		}
 		if err := m.report(ctx, faults); err != nil {
-			m.Log.Warn("reporting the state of the hooks failed; trying again", "error", err)
+			m.Log.Warn("reporting the state of the webhooks failed; trying again", "error", err)
 			clock.Sleep(ctx, run.HookReportEvery)
 			continue
 		}

@@ -194,7 +194,9 @@ func (n *process) checkSettings(ctx context.Context, clusters []string) {
 	}
 }
 
-func (n *process) warnSetting(text string) { n.Log.Warn("topic setting", "what", text) }
+func (n *process) warnSetting(text string) {
+	n.Log.Warn("a topic does not have the recommended setting", "what", text)
+}
 
 // watch starts a source for the job files at paths. It calls prepare with the
 // clusters in the files before it writes their jobs.

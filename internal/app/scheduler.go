@@ -37,7 +37,7 @@ func Scheduler(ctx context.Context, o SchedulerOptions) (err error) {
 	if err := n.awaitActive(ctx); err != nil {
 		return unlessEnded(ctx, err)
 	}
-	n.roles.start(ctx, "mark of this Kafka", n.failWhenPassive)
+	n.roles.start(ctx, "watching for the passive mark", n.failWhenPassive)
 	n.startScheduler(ctx, o)
 	if len(o.Jobs) > 0 {
 		n.watch(ctx, o.Jobs, n.ensure)

@@ -99,7 +99,7 @@ type operation struct {
 	Explain  runs.ExplainCmd  `cmd:"" group:"runs" help:"Show what happened to each due time of a job, and why."`
 	Dead     runs.DeadCmd     `cmd:"" group:"runs" help:"List, requeue or discard dead letters (runs that failed for good)."`
 	Backfill runs.BackfillCmd `cmd:"" group:"runs" help:"Run a job for a period in the past."`
-	Repair   runs.RepairCmd   `cmd:"" group:"runs" help:"Rerun the failed or lost runs of a job and its downstream jobs."`
+	Repair   runs.RepairCmd   `cmd:"" group:"runs" help:"Rerun the failed or skipped runs of a job and its downstream jobs."`
 	Chain    runs.ChainCmd    `cmd:"" group:"runs" help:"Show or follow the steps of a chain, a backfill or a repair."`
 	Notices  runs.NoticesCmd  `cmd:"" group:"runs" help:"List notices (notifications about jobs), or send a test."`
 

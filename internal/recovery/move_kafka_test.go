@@ -72,7 +72,7 @@ func TestMoveBetweenKafkasAndBack(t *testing.T) {
 	require.True(t, isPassive(t, east) && isPassive(t, west))
 	_, third := newKafka(t)
 	_, err = recovery.MoveKafka(t.Context(), east, third, time.Minute)
-	require.ErrorContains(t, err, "which is not this Kafka")
+	require.ErrorContains(t, err, "already moved to another Kafka")
 
 	setTimer(t, east, "late", time.Hour)
 	done, err := recovery.MoveKafka(t.Context(), east, west, time.Minute)

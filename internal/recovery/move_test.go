@@ -109,7 +109,7 @@ func TestInterruptedMoveContinues(t *testing.T) {
 
 			_, other := newKafka(t)
 			_, err = recovery.Move(t.Context(), dir, other)
-			require.ErrorContains(t, err, "which is not this Kafka")
+			require.ErrorContains(t, err, "already moved to another Kafka")
 			_, err = recovery.Move(t.Context(), dir, to)
 			require.NoError(t, err)
 			require.False(t, isPassive(t, to))

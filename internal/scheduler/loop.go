@@ -308,7 +308,7 @@ func (t *term) resetGauges() {
 
 func (t *term) label() string { return strconv.Itoa(int(t.shard)) }
 
-var errNotOurs = errors.New("the shard's states do not end with this take-over: another scheduler has taken over, or a transaction hangs in that partition")
+var errNotOurs = errors.New("another scheduler has taken over the shard, or a transaction is stuck in the shard's partition of the state topic")
 
 // errFrozen ends a term, because only a load reads the pauses and edits of an outage before it catches up.
 var errFrozen = errors.New("this process was suspended or frozen, and its jobs may have changed meanwhile")

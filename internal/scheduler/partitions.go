@@ -134,7 +134,7 @@ func (q *queues) find(name, cluster string) {
 	q.fetchCounts(ctx)
 	if n, answered := q.known(name); n == 0 && answered && q.o.CreateTopics {
 		made, err := q.admin.EnsureTopics(ctx, []string{cluster}, q.o.Shards, topicadmin.EnsureOptions{
-			Warn: func(text string) { q.o.Log.Warn("topic setting", "what", text) },
+			Warn: func(text string) { q.o.Log.Warn("a topic does not have the recommended setting", "what", text) },
 		})
 		if err != nil {
 			q.o.Log.Error("creating a cluster's topics failed", "cluster", cluster, "error", err)

@@ -35,7 +35,7 @@ const (
 )
 
 // errTimersChanged means that the timers topic has other partitions or offsets than before.
-var errTimersChanged = errors.New("the topic of timers was resized, cut or created again")
+var errTimersChanged = errors.New("the topic of timers was resized, truncated or recreated")
 
 // timerFeed loads the timers of a term and reads their requests, beside the loop. Whatever fails here
 // delays only timers.
@@ -92,7 +92,7 @@ func (f *timerFeed) feed(ctx context.Context) {
 		f.metrics.errors.WithLabelValues(whatTimers, string(kafka.Classify(err))).Inc()
 		if time.Since(logged) > time.Minute {
 			logged = time.Now()
-			f.o.Log.Warn("timers wait, because they cannot be read", "shard", f.shard, "error", err)
+			f.o.Log.Warn("timers are not firing, because they cannot be read from Kafka", "shard", f.shard, "error", err)
 		}
 		if time.Since(began) > lastRetry {
 			wait = firstRetry

@@ -75,7 +75,7 @@ func (f *timerFeed) load(ctx context.Context) (loaded shard.TimersLoaded, damage
 		return nil
 	})
 	if err == nil && next[f.shard] < end {
-		err = fmt.Errorf("a transaction hangs in %s/%d, so it is not known which timers have fired", name, f.shard)
+		err = fmt.Errorf("a transaction is stuck in %s/%d, so it is not known which timers have fired", name, f.shard)
 	}
 	var progress topic.TimerProgress
 	if err == nil && len(cursor) > 0 {

@@ -41,7 +41,7 @@ const (
 )
 
 // ErrReplaced is returned by Run when another process sends heartbeats under the worker's name.
-var ErrReplaced = errors.New("another worker has started under the same name: give each a name of its own")
+var ErrReplaced = errors.New("another worker has started with the same name. Give each worker a unique name")
 
 // Options are a worker's settings.
 type Options struct {

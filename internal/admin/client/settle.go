@@ -60,7 +60,7 @@ func (c *Client) settleLetters(ctx context.Context, letters []admin.DeadLetter, 
 		case len(asked) > 0:
 			results[i].Receipt, asked = asked[0], asked[1:]
 		default:
-			return nil, fmt.Errorf("%s has answered %d of %d requests%s", c.o.URL, i, len(letters), notBelfry)
+			return nil, fmt.Errorf("%s answered only %d of %d requests%s", c.o.URL, i, len(letters), notBelfry)
 		}
 	}
 	return results, nil

@@ -36,7 +36,7 @@ func (c *Client) ChangeTimers(ctx context.Context, name string, requests []run.T
 	}
 	err := c.do(ctx, http.MethodPost, jobPath(name)+"/timers", nil, map[string]any{"requests": all}, &answer)
 	if err == nil && len(answer.Results) != len(all) {
-		err = fmt.Errorf("%s has answered %d of %d requests%s", c.o.URL, len(answer.Results), len(all), notBelfry)
+		err = fmt.Errorf("%s answered only %d of %d requests%s", c.o.URL, len(answer.Results), len(all), notBelfry)
 	}
 	return answer.Results, ifMissing(err, &admin.NoJobError{Job: name})
 }

@@ -20,10 +20,10 @@ func Hooks(r *run.HookReport, now time.Time) (findings []topicadmin.Finding) {
 		return nil
 	}
 	for _, fault := range r.Faults {
-		findings = append(findings, topicadmin.Finding{Check: HooksCheck, Problem: "the hooks of server " + r.Server + " have a fault: " + fault, Remedy: HooksRemedy})
+		findings = append(findings, topicadmin.Finding{Check: HooksCheck, Problem: "server " + r.Server + " has a webhook error: " + fault, Remedy: HooksRemedy})
 	}
 	if r.More > 0 {
-		findings = append(findings, topicadmin.Finding{Check: HooksCheck, Problem: fmt.Sprintf("the hooks of server %s have %d more faults", r.Server, r.More), Remedy: "see its log"})
+		findings = append(findings, topicadmin.Finding{Check: HooksCheck, Problem: fmt.Sprintf("server %s has %d more webhook errors", r.Server, r.More), Remedy: "see the server's log"})
 	}
 	return findings
 }

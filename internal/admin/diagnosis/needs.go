@@ -22,7 +22,7 @@ func (f *Facts) needs() []problem {
 		if len(cycle) > namedInCycle {
 			cycle = append(cycle[:namedInCycle-2], "…", first)
 		}
-		all = append(all, problem{"these jobs form a dependency cycle and cannot run: " + strings.Join(cycle, " needs "), "remove one of these needs; belfry graph " + first})
+		all = append(all, problem{"these jobs form a dependency cycle and cannot run: " + strings.Join(cycle, " needs "), "remove one of these dependencies; belfry graph " + first})
 	}
 	for _, name := range f.Graph.Linked() {
 		switch dependants := f.Graph.Dependants(name); {

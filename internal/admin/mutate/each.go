@@ -52,7 +52,7 @@ func (s *Mutator) checkHosts(ctx context.Context, r *run.Request, j *job.Job) er
 		return nil
 	}
 	if j.Each == "" {
-		return invalid("", "hosts", j.Name+" runs on any one worker, so it has no hosts", "give it each: worker, or choose its workers with runs_on")
+		return invalid("", "hosts", j.Name+" runs once on any worker, so you cannot choose a host", `add "each: worker" to run it on every host, or use runs_on to choose its workers`)
 	}
 	states, err := s.topics.States(ctx, j.Name)
 	if err != nil {
@@ -117,7 +117,7 @@ func (s *Mutator) limitHosts(ctx context.Context, q *draft) error {
 		return hostsUnknown(r)
 	case !left.FannedOut, was.State == run.StateSucceeded && was.Reason == "":
 	case left.Unfinished:
-		return &admin.RerunError{Run: r.Run, Reason: "its due time is still under way on some hosts; wait for that run, or cancel it"}
+		return &admin.RerunError{Run: r.Run, Reason: "its due time is still running on some hosts; wait for that run, or cancel it"}
 	case len(left.ToRepeat()) == 0:
 		return &admin.RerunError{Run: r.Run, Reason: "its due time has succeeded on all hosts that the job still has; a backfill runs it on all of them again"}
 	default:

@@ -137,8 +137,8 @@ func (e *pipelineEdit) newNeeds(c *admin.Change) (warnings []string) {
 			continue
 		}
 		if due, taken := e.pastInput(&c.Job, need); due != "" {
-			warnings = append(warnings, fmt.Sprintf("its run of %s will wait, because a new or renamed job has no earlier results: "+
-				`after the apply, run "belfry backfill %s --from %[3]s --to %[3]s"`, due, need.Job, taken))
+			warnings = append(warnings, fmt.Sprintf("the run due at %s will wait, because its dependency %s is new or renamed and has no earlier results. "+
+				`After the apply, run "belfry backfill %[2]s --from %[3]s --to %[3]s"`, due, need.Job, taken))
 		}
 	}
 	return warnings

@@ -175,7 +175,7 @@ func (s *Mutator) write(ctx context.Context, records ...*kgo.Record) error {
 // unwritten returns an error that names the record.
 func unwritten(r *kgo.Record, err error) error {
 	if kafka.Classify(err) == kafka.ClassTopicGone {
-		return fmt.Errorf("writing %s: topic %s does not exist; \"belfry topics create\" creates it: %w", r.Key, r.Topic, err)
+		return fmt.Errorf("writing %s: topic %s does not exist. Create it with \"belfry topics create\" (%w)", r.Key, r.Topic, err)
 	}
 	return fmt.Errorf("writing %s to topic %s: %w", r.Key, r.Topic, err)
 }

@@ -31,11 +31,11 @@ func warnOfRenames(planned []admin.JobChange, have map[string]topic.Job, want []
 		case !ok:
 		case !removed[r.from.Name]:
 			p.RenamedFrom = r.from.Name
-			p.Warning = fmt.Sprintf("this looks like a rename of %[1]s, which stays, so both would run; use --prune or delete %[1]s", r.from.Name)
+			p.Warning = fmt.Sprintf("this looks like a rename of %[1]s. That job is not deleted, so both would run. Use --prune, or delete %[1]s", r.from.Name)
 		case r.from.AtOnce() > 0 || r.to.AtOnce() > 0:
 			p.RenamedFrom = r.from.Name
-			p.Warning = fmt.Sprintf("this looks like a rename of %[1]s, whose started runs continue and do not count as an overlap; "+
-				"pause %[1]s and let them end before you apply", r.from.Name)
+			p.Warning = fmt.Sprintf("this looks like a rename of %[1]s, whose started runs continue and could overlap with runs under the new name. "+
+				"Pause %[1]s and let them finish before you apply", r.from.Name)
 		}
 	}
 }

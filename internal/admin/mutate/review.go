@@ -141,7 +141,7 @@ func (s *writer) leftBehind(have map[string]topic.Job, set admin.JobSet, changes
 	}
 	warnings := map[int]string{}
 	for path, names := range left {
-		warnings[earlier[path]] = fmt.Sprintf("other jobs of the earlier path %s are not pruned: %s; if they are obsolete, use \"belfry delete\"", path, someOf(names))
+		warnings[earlier[path]] = fmt.Sprintf("these jobs were applied from the earlier path %s, so they are not pruned: %s. If they are obsolete, use \"belfry delete\"", path, someOf(names))
 	}
 	return warnings
 }

@@ -90,7 +90,7 @@ func (s *Mutator) warnOfSuperseded(ctx context.Context, r *run.Request) []string
 	l := admin.DeadLetter{Job: r.Job, DeadLetter: run.DeadLetter{Run: &run.Run{Due: r.Due, Values: run.Values{TimerKey: r.TimerKey}}}}
 	later, err := s.laterRequests(ctx, []admin.DeadLetter{l}, "")
 	if why := later.whySuperseded(&l); err == nil && why != "" {
-		return []string{"it runs although " + why}
+		return []string{"the run is requeued, although " + why}
 	}
 	return nil
 }

@@ -183,7 +183,7 @@ func (s *Mutator) checkTimersWork(ctx context.Context) error {
 	}
 	roster, err := s.topics.Members(ctx, admin.MemberFilter{})
 	if slices.ContainsFunc(roster.Members, func(m member.Listed) bool { return m.Status == member.StatusLive && m.NoTimerTopics }) {
-		return invalid("", "at", "needs the topics for timers, which the schedulers may not create", "belfry topics create --timers")
+		return invalid("", "at", "the Kafka topics for timers do not exist, and the schedulers are not allowed to create them", `run "belfry topics create --timers"`)
 	}
 	return err
 }
@@ -234,7 +234,7 @@ func (s *Mutator) askShard(ctx context.Context, name string, requests []run.Time
 func (s *writer) triggerAt(ctx context.Context, name string, o *admin.RunOptions) (admin.Receipt, error) {
 	const keyLength = 12
 	if len(o.Env)+len(o.Hosts) > 0 || o.NeedsOptions != (admin.NeedsOptions{}) {
-		return admin.Receipt{}, invalid("", "at", "can only be combined with parameters", "a timer has no variables, hosts or options for needs")
+		return admin.Receipt{}, invalid("", "at", "cannot be combined with variables, hosts or options for dependencies", "a run for a later time can only have parameters")
 	}
 	q := draft{action: audit.JobRun, request: run.Request{Type: run.RequestTimer, ID: rand.Text(), Job: name, At: s.instant(), By: s.who.Name}}
 	j, err := s.prepare(ctx, &q)

@@ -41,7 +41,7 @@ func (t *Topics) entries(ctx context.Context, name string, f *admin.EntryFilter)
 		return err
 	})
 	if kafka.Classify(err) == kafka.ClassTopicGone {
-		return page, fmt.Errorf("topic %s does not exist; \"belfry topics create\" creates it: %w", name, err)
+		return page, fmt.Errorf("topic %s does not exist. Create it with \"belfry topics create\" (%w)", name, err)
 	}
 	if err != nil {
 		return page, fmt.Errorf("reading %s: %w", name, err)

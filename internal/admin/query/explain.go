@@ -57,7 +57,7 @@ func (t *Topics) inherit(ctx context.Context, d *Definition) error {
 	}
 	d.Times, _, d.Invalid = job.NewCompiler().Among(g.Job).DueTimes(&d.Job.Job)
 	if cycles := g.Cycles(); len(cycles) > 0 {
-		d.Invalid = fmt.Errorf("these needs form a cycle: %s", strings.Join(cycles[0], " → "))
+		d.Invalid = fmt.Errorf("these dependencies form a cycle: %s", strings.Join(cycles[0], " → "))
 	}
 	return nil
 }

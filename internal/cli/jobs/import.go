@@ -85,7 +85,11 @@ func (c *ImportCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 			left++
 		}
 	}
-	s.Note("%s from %s; %s about lines that are not jobs", cmdutil.Counted(len(table.Jobs()), "job"), cmdutil.Counted(files, "file"), cmdutil.Counted(left, "comment"))
+	summary := fmt.Sprintf("converted %s from %s", cmdutil.Counted(len(table.Jobs()), "job"), cmdutil.Counted(files, "file"))
+	if left > 0 {
+		summary += fmt.Sprintf(". For settings and lines that did not become jobs, see %s in the output", cmdutil.Counted(left, "comment"))
+	}
+	s.Note("%s", summary)
 	return nil
 }
 

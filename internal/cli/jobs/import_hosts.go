@@ -40,7 +40,7 @@ func (c *ImportCmd) pack(ctx context.Context, s *cmdutil.Session) error {
 	if err := c.write(s, packed.Bytes(), true); err != nil {
 		return err
 	}
-	s.Note("packed %s with %s. Import the archive next, which lists any entries that cannot be converted", cmdutil.Counted(files, "file"), cmdutil.Counted(len(table.Jobs()), "job"))
+	s.Note("packed %s with %s. Next, run \"belfry import\" on the archive. That also lists any entries that cannot be converted", cmdutil.Counted(files, "file"), cmdutil.Counted(len(table.Jobs()), "job"))
 	return nil
 }
 
@@ -62,7 +62,7 @@ func (c *ImportCmd) hosts(ctx context.Context, s *cmdutil.Session) (importer.Tab
 	for _, source := range c.Sources {
 		name, path := hostOf(source)
 		if _, twice := tables[name]; twice {
-			return importer.Table{}, 0, fmt.Errorf("two sources have the same host name %s; name them as in web1=%s", name, path)
+			return importer.Table{}, 0, fmt.Errorf("two sources have the same host name %s; give each its own name, as in NAME=%s", name, path)
 		}
 		c.fileCount, c.byteCount = 0, 0
 		tree, err := c.openHost(ctx, path)

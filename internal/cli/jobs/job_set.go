@@ -169,7 +169,7 @@ func noteEmptyLimits(s *cmdutil.Session, set *jobfile.Set) {
 	for i := range set.Jobs {
 		for _, d := range set.Doubts(&set.Jobs[i]) {
 			if d.Cause == jobfile.EmptyLimit {
-				s.Note(`warning: %s of %s is empty or zero, so it has no effect; "belfry validate" lists all such fields`, d.Field, set.Jobs[i].Name)
+				s.Note(`warning: the field %s of job %s is empty or zero, so it has no effect; "belfry validate" lists all such fields`, d.Field, set.Jobs[i].Name)
 				return
 			}
 		}

@@ -85,9 +85,9 @@ func (c *ListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	none := "there are no jobs. Add some with \"belfry apply -f FILE\""
 	switch {
 	case onHost.unbound > 0:
-		none = "no job is bound to " + c.Host
+		none = "no job is pinned to " + c.Host
 	case len(found.Jobs) > 0:
-		none = "no job matches, of " + cmdutil.Counted(len(found.Jobs), "job")
+		none = "no job matches the filter (checked " + cmdutil.Counted(len(found.Jobs), "job") + ")"
 	case c.Cluster != "":
 		none = "there are no jobs in cluster " + c.Cluster
 	}

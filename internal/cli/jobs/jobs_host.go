@@ -65,6 +65,6 @@ func (f *hostFilter) note(s *cmdutil.Session) {
 		s.Note("no other live worker can run %s", run.JobList(f.only))
 	}
 	if f.all && f.worker == nil {
-		s.Note("%s has not sent a heartbeat recently, so only the jobs that are bound to it are listed", f.name)
+		s.Note("%s has not sent a heartbeat recently, so only the jobs that are pinned to it are listed", f.name)
 	}
 }

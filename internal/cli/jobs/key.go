@@ -72,7 +72,7 @@ type signer struct {
 func newSigner(file, life string, now time.Time) (*signer, error) {
 	lasts, err := cmdutil.Lifetime(life)
 	if err != nil || lasts == 0 {
-		return nil, fmt.Errorf("--sign-for %s: expected a time such as 12h or 90d", life)
+		return nil, fmt.Errorf("--sign-for %s: expected a duration such as 12h or 90d", life)
 	}
 	text, err := textfile.Load(os.Open, file)
 	if err != nil {

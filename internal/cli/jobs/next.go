@@ -325,7 +325,7 @@ func (c *NextCmd) upcoming(j *job.Job, compiler *job.Compiler) (upcoming, error)
 	case err != nil:
 		return u, fmt.Errorf("reading the due times of job %s: %w", j.Name, err)
 	case origin.Follows() != "":
-		u.none = "the job that it follows was not found"
+		u.none = "the schedule is unknown, because its dependency was not found"
 		return u, nil
 	case times == nil:
 		u.none = "runs only on request"

@@ -175,7 +175,7 @@ func (c *NextCmd) period(s *cmdutil.Session, jobs []job.Job, compiler *job.Compi
 		s.Note("%s due %s", cmdutil.Counted(a.countJobs(), "job"), period)
 	}
 	if _, offset := a.From.Zone(); offset != 0 && admin.IsClock(c.To.Text) && !strings.Contains(c.To.Text, " ") {
-		s.Note("--from and --to are read in UTC; --between reads times in %s", a.Timezone)
+		s.Note("--from and --to are interpreted as UTC. To give times in %s, use --between", a.Timezone)
 	}
 	if w.To.Before(time.Now()) {
 		s.Note(`that period is over; "belfry runs --from --to" shows what ran`)

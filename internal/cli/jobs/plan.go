@@ -36,7 +36,7 @@ func (PlanCmd) Help() string {
 	return "Shows the old and new values of changed jobs, except those that may be secret, and whose jobs they would replace. " +
 		"It also shows how the due times would change: + for an added one, - for a removed one, ~ for a moved one, " +
 		"and the number per minute before and after. It warns if a renamed job could overlap with a run under its old name, " +
-		"and about runs that would be left waiting or lost. The command changes nothing. " +
+		"and about runs that would be left waiting or skipped. The command changes nothing. " +
 		"The exit code is 0 if nothing would change, and 6 otherwise.\n\nExamples:\n\n    belfry plan -f jobs.yaml\n" +
 		"    belfry plan -f jobs.d/ --set shop --prune --hours 168 -o json"
 }

@@ -92,7 +92,7 @@ func (c *WorkerCmd) join(s *cmdutil.Session) (*host.File, error) {
 		return nil, err
 	}
 	if c.Cluster != "" && c.Cluster != f.Cluster {
-		return nil, fmt.Errorf("--cluster is %s, but the join file is for %s; remove --cluster", c.Cluster, f.Cluster)
+		return nil, fmt.Errorf("--cluster %s conflicts with the join file, which is for cluster %s. Remove --cluster", c.Cluster, f.Cluster)
 	}
 	if c.Name != "" && c.Name != f.Name {
 		s.Log.Info("--name is ignored, because the join file sets the worker's name", "name", f.Name, "ignored", c.Name)
@@ -109,7 +109,7 @@ func (c *WorkerCmd) join(s *cmdutil.Session) (*host.File, error) {
 		return nil, fmt.Errorf("--label: a worker may have at most %d labels, with those of its join file", job.MaxWorkerLabels)
 	}
 	if labels[host.Label] != f.Name {
-		return nil, fmt.Errorf("--label: %s is the name in the join file, %s; choose another label", host.Label, f.Name)
+		return nil, fmt.Errorf("--label: the label %q is set by the join file, to %s. Choose another label", host.Label, f.Name)
 	}
 	c.Name, c.Cluster, c.CreateTopics, c.labels = f.Name, f.Cluster, false, labels
 	c.Connection.Connection = settings.Connection{

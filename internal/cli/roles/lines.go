@@ -50,6 +50,19 @@ type line struct {
 	why     string // a code or an explanation
 }
 
+// explanation returns the reason in words. Programs read the column with "returned" or "dropped", so
+// the explanation says what those mean.
+func (n *line) explanation() string {
+	why := run.Words(n.why)
+	switch n.what {
+	case "returned":
+		return "not started here, and handed back to the scheduler: " + why
+	case "dropped":
+		return "not started: " + why
+	}
+	return why
+}
+
 // scheduled prints an event of a scheduler, if it interests people. It leaves
 // out runs that are put on a queue, because their start will be printed.
 func (l *lines) scheduled(e run.Event) {
@@ -148,7 +161,7 @@ func (l *lines) write(n line) {
 		text += fmt.Sprintf("  exit %s  took %s", n.exit, render.Span(n.took))
 	}
 	if n.why != "" {
-		text += "  (" + run.Words(n.why) + ")"
+		text += "  (" + n.explanation() + ")"
 	}
 	if l.tracer != nil && n.run != "" {
 		text += "  trace " + l.tracer.TraceID(n.run)

@@ -52,7 +52,7 @@ func followChain(ctx context.Context, from admin.Reader, v *verdict, zone *time.
 func printChain(s *cmdutil.Session, c *admin.ExplainedChain, zone *time.Location) {
 	s.Printf("  %s\n", render.OneLine(c.Sentence))
 	if !c.Until.IsZero() {
-		s.Printf("  it waits until %s, and is then skipped\n", cmdutil.ClockIn(zone)(c.Until))
+		s.Printf("  the run is skipped if it is still waiting at %s\n", cmdutil.ClockIn(zone)(c.Until))
 	}
 	for _, step := range c.Steps {
 		s.Printf("  %s\n", render.OneLine(step))

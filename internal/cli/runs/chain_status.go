@@ -112,7 +112,7 @@ func (w *chainWatcher) show(ctx context.Context, status *chain.Status) error {
 			switch {
 			case w.shown[r.ID]:
 			case r.Started && status.Kind == chain.Run:
-				w.out.s.Note("%s of %s has started", render.Short(r.ID), step.Job)
+				w.out.s.Note("%s has started (run %s)", step.Job, render.Short(r.ID))
 				out := w.out
 				end, err := out.follow(ctx, w.from, admin.RunRef{ID: r.ID, Job: step.Job, Due: r.Due, Cluster: r.Cluster}, 0)
 				if err != nil {

@@ -80,7 +80,7 @@ func onlyShown(text string) render.Wording {
 func recordText(d *admin.DeadLetter) string {
 	text := d.Reason
 	if d.Timer != nil {
-		text += fmt.Sprintf("; %s %q of %s", d.Timer.Type, d.Timer.Key, d.Job)
+		text += fmt.Sprintf(". The request was to %s timer %q of %s", d.Timer.Type, d.Timer.Key, d.Job)
 	}
 	if d.Topic == "" {
 		return fmt.Sprintf("%s (letter %s)", text, d.ID)

@@ -14,7 +14,7 @@ import (
 // deadRuns selects dead runs by their IDs or their jobs.
 type deadRuns struct {
 	cmdutil.BackendFlags
-	Runs     []string `arg:"" optional:"" name:"run-or-job" help:"IDs of runs or their first characters; IDs of other dead letters; or names of jobs or patterns, for all their open dead letters."`
+	Runs     []string `arg:"" optional:"" name:"run-or-job" help:"IDs of runs or their first characters; IDs of other dead letters; or names of jobs or patterns, for all their unresolved dead letters."`
 	All      bool     `help:"With --job: the same as naming the job."`
 	Job      string   `placeholder:"NAME" help:"The job that --all applies to."`
 	TimerKey string   `placeholder:"KEY" help:"Only dead letters of the timer with this key."`
@@ -141,7 +141,7 @@ func (c *deadRuns) withoutUnconfirmed(s *cmdutil.Session, all []admin.DeadReques
 	if c.Yes || c.DryRun || s.CanAsk() || len(all) <= cmdutil.MaxUnconfirmed || len(runs) == 0 || len(runs) > cmdutil.MaxUnconfirmed {
 		return all
 	}
-	s.Note("left out %s without a run; --yes discards them too", cmdutil.Counted(len(all)-len(runs), "dead letter"))
+	s.Note("kept %s about refused timers, notices or unreadable records. Pass --yes to discard them too", cmdutil.Counted(len(all)-len(runs), "dead letter"))
 	return runs
 }
 
@@ -152,7 +152,7 @@ func (c *deadRuns) noneOpen(arg string) error {
 		whose = fmt.Sprintf("the jobs that match %s have", sel)
 	}
 	if c.Reason != "" {
-		return cmdutil.NotFound(`%s no open dead letters with the reason %q, so nothing was done; "belfry dead list -o json" shows the reasons`, whose, c.Reason)
+		return cmdutil.NotFound(`%s no unresolved dead letters with the reason %q, so nothing was done; "belfry dead list -o json" shows the reasons`, whose, c.Reason)
 	}
-	return cmdutil.NotFound("%s no open dead letters, so nothing was done; \"belfry dead list\" shows those of all jobs", whose)
+	return cmdutil.NotFound("%s no dead letters left to requeue or discard, so nothing was done; \"belfry dead list\" shows those of all jobs", whose)
 }

@@ -91,7 +91,7 @@ func requeueResult(r *admin.DeadRequest) (result, text string) {
 	case r.Err != nil:
 		return "refused", "is not requeued: " + r.Why()
 	case r.Timer != nil:
-		return "requeued", "is sent to " + r.Job + " again" + inherited(r)
+		return "requeued", "is set again as a timer of " + r.Job + inherited(r)
 	case r.Decided == nil:
 		return "requested", fmt.Sprintf("is requested as %s%s; %s", r.Run, inherited(r), undecided)
 	case r.Decided.State == run.StateSkipped:
@@ -164,7 +164,7 @@ func inherited(r *admin.DeadRequest) string {
 		text += ", only on " + render.OneLine(ledger.HostList(r.Hosts))
 	}
 	if len(r.EnvNames) > 0 {
-		text += ", with its own " + render.OneLine(strings.Join(r.EnvNames, ", "))
+		text += ", with the custom variables " + render.OneLine(strings.Join(r.EnvNames, ", "))
 	}
 	if len(r.Params) > 0 {
 		text += ", with " + render.OneLine(admin.PairsText(r.Params))
@@ -261,7 +261,7 @@ func withoutDenied(s *cmdutil.Session, all []admin.DeadRequest) []admin.DeadRequ
 		return ok
 	})
 	if why != "" {
-		s.Note("left out %s without a run: %s", cmdutil.Counted(len(all)-len(rest), "dead letter"), why)
+		s.Note("kept %s about refused timers, notices or unreadable records: %s", cmdutil.Counted(len(all)-len(rest), "dead letter"), why)
 	}
 	return rest
 }

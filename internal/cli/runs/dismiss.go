@@ -17,7 +17,7 @@ type DismissCmd struct {
 }
 
 func (DismissCmd) Help() string {
-	return "A run that was skipped because of a dependency is a lost due time. Its job shows as blocked until you repair or dismiss it. " +
+	return "If a run was skipped because of a dependency, its job shows as blocked until you repair or dismiss that run. " +
 		"Dismiss it if you do not want it to run. It stays skipped and does not unblock other jobs, and a repair or a backfill can still run it. " +
 		"Use \"belfry cancel\" for runs that are still waiting.\n\nExamples:\n\n    belfry dismiss report\n    belfry dismiss 'etl/*'"
 }
@@ -42,7 +42,7 @@ func (c *DismissCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return j.Blocked == nil || !admin.Selector{Names: c.Jobs}.Match(&j.Job.Job)
 	})
 	if len(jobs) == 0 {
-		s.Printf("there are no lost due times to dismiss\n")
+		s.Printf("there are no skipped runs to dismiss\n")
 	}
 	for i := range jobs {
 		if err := dismiss(ctx, s, k, jobs[i].Job.Job.Name, jobs[i].Blocked); err != nil {
@@ -72,9 +72,9 @@ func dismiss(ctx context.Context, s *cmdutil.Session, k admin.Backend, name stri
 		return done, err
 	})
 	if done {
-		s.Printf("dismissed %s of %s\n", cmdutil.Counted(b.Lost, "lost due time"), name)
+		s.Printf("dismissed %s of %s\n", cmdutil.Counted(b.Lost, "skipped run"), name)
 	} else {
-		s.Printf("asked to dismiss %s of %s; %s\n", cmdutil.Counted(b.Lost, "lost due time"), name, undecided)
+		s.Printf("asked to dismiss %s of %s; %s\n", cmdutil.Counted(b.Lost, "skipped run"), name, undecided)
 	}
 	return err
 }

@@ -210,7 +210,7 @@ func noteAction(s *cmdutil.Session, x *admin.Explained) {
 		return
 	}
 	if text := admin.ActionText(&x.Definition.Job.Action); text != "" {
-		s.Note("the action of %s: %s", x.Job, render.OneLine(text))
+		s.Note("job %s runs: %s", x.Job, render.OneLine(text))
 	}
 }
 
@@ -222,7 +222,7 @@ func noteEarlierBlocked(ctx context.Context, s *cmdutil.Session, from admin.Read
 	jobs, err := from.Jobs(ctx, admin.JobFilter{Cluster: x.Definition.Job.Cluster})
 	for i := range jobs {
 		if b := jobs[i].Blocked; jobs[i].Job.Job.Name == x.Job && b != nil && b.Since.Before(since) {
-			s.Note(`earlier due times are blocked or lost; "belfry explain %s" says why`, render.Short(b.Run))
+			s.Note(`earlier runs are blocked, or were skipped because of a dependency; "belfry explain %s" says why`, render.Short(b.Run))
 		}
 	}
 	return err

@@ -79,7 +79,7 @@ func noteUndelivered(ctx context.Context, s *cmdutil.Session, from admin.Reader)
 	status, _ := from.Status(ctx) // the list is complete without it
 	for _, p := range status.Problems {
 		if p.Check == diagnosis.NoticesCheck {
-			s.Note("%s; %s", p.Problem, p.Remedy)
+			s.Note("%s. To fix it: %s", p.Problem, p.Remedy)
 		}
 	}
 }

@@ -106,7 +106,7 @@ func (c *RunCmd) runChain(ctx context.Context, s *cmdutil.Session, k admin.Backe
 	}
 	for i := range plan.Parts {
 		if part := &plan.Parts[i]; !slices.Contains(o.Jobs, part.Job) {
-			s.Note("%s follows as %s", part.Job, part.Run)
+			s.Note("%s will run after its dependencies, as run %s", part.Job, part.Run)
 		}
 	}
 	noteChain(s, plan.Chain, plan.Warnings)
@@ -121,7 +121,7 @@ func (c *RunCmd) runChain(ctx context.Context, s *cmdutil.Session, k admin.Backe
 // noteChain prints the warnings of a request, and the ID of its chain if it has one.
 func noteChain(s *cmdutil.Session, id string, warnings []string) {
 	if s.NoteAll(warnings); id != "" {
-		s.NoteAll([]string{fmt.Sprintf(`this is chain %s; "belfry chain %.8[1]s" shows its progress`, id)})
+		s.NoteAll([]string{fmt.Sprintf(`started chain %s. "belfry chain %.8[1]s" shows its progress`, id)})
 	}
 }
 
@@ -164,7 +164,7 @@ func (c *RunCmd) trigger(ctx context.Context, s *cmdutil.Session, k admin.Backen
 		s.Note("%s", timerText(j.Name, began.Timer))
 	}
 	for _, r := range began.Downstream {
-		s.Note("%s follows as %s", r.Job, r.Run)
+		s.Note("%s will run after its dependencies, as run %s", r.Job, r.Run)
 	}
 	noteChain(s, began.Chain, began.Warnings)
 	return began, err

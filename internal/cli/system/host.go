@@ -99,7 +99,7 @@ func (c *hostListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	for _, name := range slices.Sorted(maps.Keys(k.UnlistedHosts(ctx, &r))) {
-		s.Note(`host %[1]s has a join file that works, although its record is gone; "belfry host remove %[1]s" revokes all its access`, name)
+		s.Note(`host %[1]s is no longer registered, but its join file still works; "belfry host remove %[1]s" revokes all its access`, name)
 	}
 	all := listHosts(&r, roster.Members, time.Now())
 	if c.Output == "json" {
@@ -197,7 +197,7 @@ func (c *hostRemoveCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 			s.Note("ask Kafka's administrator to remove the host's Kafka user %s", h.User)
 		case h.Certificate != "" && (l == nil || len(l.Clusters) == 0) && !slices.Contains(hosts.Registry.Clusters(), h.Cluster):
 			s.Note(`%s has no hosts left, so "belfry up" will run its jobs locally after the next restart. To prevent that, add a host or pause them`, h.Cluster)
-			s.Note(`if one of those jobs would run locally because of each, they all wait until the --clusters of "belfry up" includes %s`, h.Cluster)
+			s.Note(`if one of those jobs has "each: worker" and would run here, none of them runs until you add %s to the --clusters of "belfry up"`, h.Cluster)
 		}
 		return nil
 	})

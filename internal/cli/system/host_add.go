@@ -152,7 +152,7 @@ func printJoinFile(s *cmdutil.Session, f *host.File) error {
 }
 
 func noteJoined(s *cmdutil.Session, f *host.File, endsAt time.Time, l *host.Listener) {
-	s.Note("host %s can join %s at %s, %s", f.Name, f.Cluster, strings.Join(f.Brokers, ", "), until(endsAt))
+	s.Note("the join file lets host %s join cluster %s at %s, %s", f.Name, f.Cluster, strings.Join(f.Brokers, ", "), until(endsAt))
 	s.Note("keep the file secret, copy it to the host, and run there: belfry worker --join FILE")
 	switch {
 	case !f.TLS:

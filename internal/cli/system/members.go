@@ -56,7 +56,7 @@ func (c *MembersCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	}
 	for i := range a.Members {
 		if m := &a.Members[i]; admin.Full(m) {
-			s.Note("%[1]s is full; \"belfry runs --worker %[1]s --state running\" lists its runs", m.ID)
+			s.Note("all slots of %[1]s are busy. List its runs with \"belfry runs --worker %[1]s --state running\"", m.ID)
 		} else if m.Stopping {
 			s.Note("%s is stopping, and is waiting for %s to finish", m.ID, cmdutil.Counted(m.Running(), "run"))
 		}

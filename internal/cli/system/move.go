@@ -53,17 +53,17 @@ func (c *MoveCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		if done.Timers > 0 {
 			s.Printf("Pending timers: %d. Applications must now send their requests to the new Kafka.\n", done.Timers)
 		}
-		s.Printf("Past runs, chains, logs, the audit log and the dead letters (%d open) have moved too.\n", done.DeadLetters)
+		s.Printf("Past runs, chains, logs, the audit log and the dead letters (%d unresolved) have moved too.\n", done.DeadLetters)
 		s.Printf("The new Kafka is active. It needs a scheduler, and workers for: %s\n", render.OrDash(strings.Join(done.Clusters, ", ")))
 	}
 	flags := diagnosis.Flags(c.Brokers, c.Prefix)
 	if c.namesKafka() {
-		printList(s, "Left on the old Kafka", leftBehind(&done.LeftBehind, "your own topics; jobs that send to one fail until the new Kafka has it", flags))
-		s.Printf("The old Kafka is passive. Requests for timers forwarded from there: %d; run this command again for those that come later.\n", done.TimerRequests)
+		printList(s, "Left on the old Kafka", leftBehind(&done.LeftBehind, "your own topics. Create them on the new Kafka, or the jobs that send to them fail", flags))
+		s.Printf("The old Kafka is passive. Timer requests forwarded from it: %d. Run this command again to forward any that arrive later.\n", done.TimerRequests)
 		return nil
 	}
-	printList(s, "Left in "+c.Dir, leftBehind(&done.LeftBehind, "the broker's secret, and so the logins of \"belfry open\"", flags))
-	s.Printf("%s is passive: \"belfry up\" shows its history, but runs nothing.\n", c.Dir)
+	printList(s, "Left in "+c.Dir, leftBehind(&done.LeftBehind, "the broker's secret, so the login links of \"belfry open\" do not work on other servers", flags))
+	s.Printf("The folder %s is now marked passive. \"belfry up\" still shows its history, but does not run jobs.\n", c.Dir)
 	return nil
 }
 

@@ -75,9 +75,9 @@ func (c *PassiveCmd) approveOff(ctx context.Context, s *cmdutil.Session, k *cmdu
 	case standby.Copy != nil:
 		mirror := &query.Topics{Kafka: k.Kafka, Client: k.Client, Names: topic.Names{Prefix: standby.Copy.Prefix}}
 		s.Warn(fmt.Sprintf("this would lose what the copy %s* has: %s. Paused jobs would run, and you cannot recover into a Kafka that has jobs. To keep it all, run instead: %s",
-			standby.Copy.Prefix, cmp.Or(describeState(ctx, mirror), "its ledger"), standby.RecoverCommand()))
+			standby.Copy.Prefix, cmp.Or(describeState(ctx, mirror), "its run history"), standby.RecoverCommand()))
 	default:
-		s.Note(`this does not copy pauses or timers from another Kafka; "belfry move" and "belfry recover" do, as long as this Kafka has no jobs`)
+		s.Note(`this does not copy pauses or timers from another Kafka. To bring them here, run "belfry move" or "belfry recover" before you apply any jobs`)
 		return nil
 	}
 	if c.Yes || !s.CanAsk() {
@@ -92,7 +92,7 @@ func (c *PassiveCmd) approveOff(ctx context.Context, s *cmdutil.Session, k *cmdu
 // noteWhatStays warns of the state that applying the job files on another Kafka would lose.
 func noteWhatStays(ctx context.Context, s *cmdutil.Session, k *cmdutil.Connected) {
 	if what := describeState(ctx, &k.Topics); what != "" {
-		s.Note(`%s stay on this Kafka; "belfry move --from-brokers" takes them to another`, what)
+		s.Note(`nothing was copied to another Kafka. This one keeps %s. To transfer them, use "belfry move --from-brokers"`, what)
 	}
 }
 

@@ -48,7 +48,7 @@ func printRecovered(s *cmdutil.Session, done *recovery.Recovered, flags string) 
 	list("Timers that may have fired become dead letters. To run them", requeueCommands(active, flags, wide), screenItems)
 	list("Due timers of paused jobs become dead letters. A requeue ignores the pause, so run them after the resume", requeueCommands(paused, flags, wide), screenItems)
 	list("Other unfinished runs, which are cancelled and may have run; check each before you run it again", otherCancelled(done), screenItems)
-	list("Topics of which there is no copy", done.Missing, screenItems)
+	list("Topics that the mirror has not copied, so their content is not recovered", done.Missing, screenItems)
 	if done.Requests+done.Backfills > 0 {
 		s.Printf("Dropped requests: %d. Cancelled backfills: %d.\n", done.Requests, done.Backfills)
 	}

@@ -43,7 +43,7 @@ func (c *RestoreCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		printList(s, "Topics for which the backup has no offsets of consumer groups; auto.offset.reset decides where those resume", done.Topics)
 	}
 	if done.MaxSize > 0 {
-		s.Printf("Its --max-size is %s.\n", job.Size(done.MaxSize))
+		s.Printf("The size limit of the restored folder (--max-size) is %s.\n", job.Size(done.MaxSize))
 	} else {
 		s.Printf("The backup has no --max-size; if you had set one, pass it to \"belfry up\" again.\n")
 	}

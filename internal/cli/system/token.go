@@ -106,7 +106,7 @@ func (c *tokenCreateCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	}
 	s.Printf("%s\n", text)
 	rights := strings.TrimSpace(string(t.Role) + " " + admin.ScopeText(t.Scope))
-	s.Note("token %s of %s, %s, is valid %s; it is not shown again", t.ID, t.Name, rights, until(t.EndsAt))
+	s.Note("created token %s for %s (role %s), valid %s. Copy it now, because it is not shown again", t.ID, t.Name, rights, until(t.EndsAt))
 	return nil
 }
 

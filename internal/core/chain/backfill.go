@@ -72,5 +72,5 @@ func (p *planner) inPeriod(j *job.Job) ([]time.Time, error) {
 	case j.Follows() != "":
 		return nil, problem("needs", j.Name+" has no due times, because its first dependency has none", hint)
 	}
-	return nil, problem("schedule", "is missing, and so "+j.Name+" has no due times", hint)
+	return nil, problem("schedule", "is missing, so "+j.Name+" has no due times", hint)
 }

@@ -121,7 +121,7 @@ func (p *planner) remedy(name string, s *shortfall, unmet []time.Time) string {
 		return ""
 	}
 	if was.state.in(Failed, Blocked, Lost) {
-		advice := p.advise(repairOf(s.need), s.need, unmet[0], "runs that")
+		advice := p.advise(repairOf(s.need), s.need, unmet[0], "runs the dependency")
 		if advice == "" && was.state == Failed && was.run != nil {
 			return fmt.Sprintf(`; "belfry mark-succeeded %.8s" unblocks it`, was.run.ID)
 		}
@@ -141,7 +141,7 @@ func (p *planner) remedy(name string, s *shortfall, unmet []time.Time) string {
 			}
 		}
 	}
-	return p.advise(backfill, s.need, unmet[0], "runs that")
+	return p.advise(backfill, s.need, unmet[0], "runs the dependency")
 }
 
 // origins returns the jobs upstream of one that need no others, and that only run on request or were named.

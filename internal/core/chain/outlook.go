@@ -179,7 +179,7 @@ type outlook struct {
 
 // Values of outlook.why that a repair does not help.
 const (
-	noDueTimes = "which has no due times"
+	noDueTimes = "which has no schedule and no earlier result"
 	noResult   = "which has no known result"
 	noOutput   = "which lacks an output"
 )

@@ -209,7 +209,7 @@ func IgnoredOutputs(j *job.Job, r *run.Request) []string {
 		return nil
 	}
 	if variable := j.MissingInput(nil); variable != "" {
-		return []string{fmt.Sprintf("%s uses $%s, which is not set in a run that ignores its needs", j.Name, variable)}
+		return []string{fmt.Sprintf("%s uses $%s, which is not set in a run that ignores its dependencies", j.Name, variable)}
 	}
 	return nil
 }
@@ -257,7 +257,7 @@ func (p *planner) link() error {
 			if above := chains[need.Job]; above != nil && !r.IgnoreNeeds {
 				r.Chain.Needs, above.Dependants = append(r.Chain.Needs, need.Job), append(above.Dependants, r.Job)
 				if len(above.Dependants) > job.MaxDependants {
-					return problem("downstream", fmt.Sprintf("%s has more than %d dependants", need.Job, job.MaxDependants), "remove some of these needs")
+					return problem("downstream", fmt.Sprintf("%s has more than %d dependants", need.Job, job.MaxDependants), "remove some of these dependencies")
 				}
 			}
 		}

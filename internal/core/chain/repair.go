@@ -55,7 +55,7 @@ func (p *planner) repair() error {
 			}
 		}
 		if len(others) > 0 {
-			p.warn("%s was skipped for another reason and is left out%s", p.describe(name, others), p.advise(repairOf(name), name, others[0], "runs that"))
+			p.warn("%s was skipped for another reason and is left out%s", p.describe(name, others), p.advise(repairOf(name), name, others[0], "runs the skipped due time"))
 		}
 		r.wantDropped(name)
 		r.excludePaused(name)
@@ -133,7 +133,7 @@ func (r *repairer) warnOfDropped(name string) {
 		backfill.OnlyMissed, backfill.Downstream = true, len(r.Graph.Dependants(name)) > 0
 		wider, last := r.Spec, due[len(due)-1]
 		wider.IncludeMissed, wider.OnlyMissed, wider.Downstream = true, false, false
-		r.warn("%s was skipped and is left out%s%s", r.describe(name, due), r.advise(wider, name, last, "includes it"), r.advise(backfill, name, last, "runs only that"))
+		r.warn("%s was skipped and is left out%s%s", r.describe(name, due), r.advise(wider, name, last, "includes it"), r.advise(backfill, name, last, "runs only the skipped due time"))
 	}
 }
 

@@ -161,7 +161,7 @@ func checkURL(text string) (message, hint string) {
 	case strings.ContainsFunc(text, isControl):
 		return "has a line break or another control character", "write it on one line"
 	case strings.ContainsFunc(text, unicode.IsSpace):
-		return "has a blank", "write %20 for it"
+		return "contains a space", "write %20 for it"
 	case err != nil:
 		return "is not a URL", example
 	case u.Scheme != "http" && u.Scheme != "https":

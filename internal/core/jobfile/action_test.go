@@ -80,7 +80,7 @@ func TestBadActionsAreRefused(t *testing.T) {
 		`http: {}`:                                                      "http.url: is missing",
 		`http: "http://b"`:                                              "http: expected a mapping with the keys method, url",
 		`http: {url: "http://b/\r\nX: hunter2"}`:                        "4:17: http.url: has a line break",
-		`http: {url: "http://b/a b"}`:                                   "http.url: has a blank",
+		`http: {url: "http://b/a b"}`:                                   "http.url: contains a space",
 		`http: {url: "https://me:hunter2@b"}`:                           "http.url: has a user or a password",
 		`http: {url: "b.internal/close"}`:                               "http.url: does not begin with http://",
 		`http: {url: "http:///close"}`:                                  "http.url: has no host",

@@ -85,7 +85,7 @@ func (o *Outcome) causeClause(reason string) string {
 	case cause == "":
 		return ""
 	case BareReason(reason) == ReasonHostsFailed: // the cause begins with its host, and may be no output
-		return "; " + cause
+		return ". Details from " + cause
 	}
 	return ". Last output: " + cause
 }

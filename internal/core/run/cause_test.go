@@ -42,7 +42,7 @@ func TestSentencesEndWithCause(t *testing.T) {
 func TestCauseOfAHostIsNotCalledOutput(t *testing.T) {
 	o := &run.Outcome{State: run.StateFailed, StderrLine: "web1: the worker's heartbeats stopped"}
 	reason := run.Detailed(run.ReasonHostsFailed, "failed on web1")
-	const want = "failed on web1; web1: the worker's heartbeats stopped"
+	const want = "failed on web1. Details from web1: the worker's heartbeats stopped"
 	require.Equal(t, want, run.Why(reason, o))
 	require.Contains(t, run.NoticeWords(&run.Notice{When: job.WhenFailed, Reason: reason, Outcome: o}), want)
 }

@@ -2,6 +2,7 @@ package run
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -67,10 +68,10 @@ func Words(reason string) string {
 		return words
 	}
 	if name, found := strings.CutPrefix(reason, job.ReasonCalendar); found {
-		return "the day is excluded by calendar " + name
+		return "the day is excluded by the calendar " + strconv.Quote(name)
 	}
 	if name, found := strings.CutPrefix(reason, job.ReasonBlackout); found {
-		return "the run was due during blackout " + name
+		return "the run was due during the blackout " + strconv.Quote(name)
 	}
 	return reason
 }

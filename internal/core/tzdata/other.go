@@ -51,7 +51,7 @@ func Use(files fs.FS) error {
 		return err
 	}
 	if len(o.rules) == 0 {
-		return errors.New("no file there is a compiled time zone")
+		return errors.New("it contains no compiled time zone files")
 	}
 	if o.version == "" {
 		o.version = o.digest()

@@ -74,7 +74,7 @@ func TestUse(t *testing.T) {
 	require.NotEqual(t, digest, Version())
 
 	before := Version()
-	require.ErrorContains(t, Use(fstest.MapFS{"a": {Data: []byte("text")}}), "no file there is a compiled time zone")
+	require.ErrorContains(t, Use(fstest.MapFS{"a": {Data: []byte("text")}}), "it contains no compiled time zone files")
 	many := fstest.MapFS{}
 	for i := range othersMost {
 		many[fmt.Sprint(i)] = &fstest.MapFile{Data: []byte(tokyo)}

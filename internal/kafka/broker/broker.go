@@ -186,12 +186,12 @@ func (b *Broker) listen(network, _ string) (net.Listener, error) {
 // login explains how to authenticate. Clients that fail to authenticate get
 // this text.
 func (b *Broker) login(addr net.Addr) string {
-	at := "which is only in its memory"
+	at := "only in the memory of that process"
 	if path := b.SecretFile(); path != "" {
-		at = "which its owner can read in " + path
+		at = "in " + path
 	}
-	return fmt.Sprintf("the broker at %s belongs to \"belfry up\". The password is its secret, %s, the user is %s and the mechanism %s",
-		addr, at, User, Mechanism)
+	return fmt.Sprintf("the broker at %s belongs to \"belfry up\". Log in as user %s with %s. The password is %s",
+		addr, User, Mechanism, at)
 }
 
 // acquire locks the data folder and finishes a rewrite or a salvage that was

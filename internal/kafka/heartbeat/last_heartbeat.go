@@ -44,7 +44,7 @@ func SendLastHeartbeat(encoded []byte, died time.Time) error {
 	}
 	defer b.Close()
 	if !b.Last(heartbeat) {
-		return errors.New("the worker died, and Kafka did not take its last heartbeat: schedulers notice it by its silence")
+		return errors.New("the worker died, and Kafka did not accept its last heartbeat. Schedulers will notice that its heartbeats have stopped")
 	}
 	log.Info("the worker died, and schedulers were told")
 	return nil

@@ -268,7 +268,7 @@ func judgeBrokers(listed int, down []int32) Finding {
 	case len(down) > 0:
 		f.Problem, f.Remedy = "the brokers with these IDs are down or unreachable: "+joinIDs(down), "start them; see docs/runbooks/BrokerDown.md"
 	case listed < 3:
-		f.Problem, f.Remedy = "if one broker fails, Belfry stops or loses data", "run three or more brokers, each on a separate host"
+		f.Problem, f.Remedy = "Kafka has fewer than three brokers. If one fails, Belfry stops or loses data", "run three or more brokers, each on a separate host"
 	}
 	return f
 }

@@ -270,7 +270,7 @@ func (s *server) admit(o *operation, described *huma.Operation, w http.ResponseW
 		}
 	}
 	if o.readsChanges() && !s.Ingester.AwaitOwnWrites(r.Context(), s.Client) {
-		w.Header().Add("Warning", warningHeader("this answer may lack changes that were accepted; belfry status says if a scheduler is missing"))
+		w.Header().Add("Warning", warningHeader("this response may not include recent changes. Run belfry status to check that a scheduler is running"))
 	}
 	handle()
 	return nil

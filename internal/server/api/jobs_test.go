@@ -315,5 +315,5 @@ func TestAnAnswerSaysThatItMayLackAChange(t *testing.T) {
 	w.ask(who, "POST", "/api/v1/jobs/a/pause", "") // no scheduler reads it
 	got = w.ask(who, "GET", "/api/v1/jobs/a", "")
 	require.Equal(t, http.StatusOK, got.status)
-	require.Contains(t, got.header.Get("Warning"), "may lack changes")
+	require.Contains(t, got.header.Get("Warning"), "may not include recent changes")
 }

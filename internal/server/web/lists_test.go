@@ -77,7 +77,7 @@ func TestCalendarListsEveryDueJob(t *testing.T) {
 	require.ElementsMatch(t, names, allRows(t, h, hour))
 	p := get(t, h, hour)
 	require.Contains(t, words(p.one("[aria-labelledby=h-agenda]")), fmt.Sprintf("%d jobs due %d runs", len(names), runs))
-	require.Contains(t, words(p.one("[aria-labelledby=h-agenda]")), "skipped: the run was due during blackout sundays")
+	require.Contains(t, words(p.one("[aria-labelledby=h-agenda]")), `skipped: the run was due during the blackout "sundays"`)
 	require.Equal(t, "Sunday 29 November 2026, 02:00–03:00 UTC", words(p.one("h1")))
 
 	names, _ = due(sunday, 24*time.Hour)

@@ -120,7 +120,7 @@ func TestEmptyPagesSayWhatToDo(t *testing.T) {
 	w := newTown(t, noon())
 	h := as(root(), w.site(Options{}))
 	for path, want := range map[string]string{
-		"/": "belfry apply", "/jobs": "belfry apply", "/runs": "Show all runs", "/dead": "No open dead letters", "/members": "belfry worker",
+		"/": "belfry apply", "/jobs": "belfry apply", "/runs": "Show all runs", "/dead": "No unresolved dead letters", "/members": "belfry worker",
 		"/load": "Nothing is scheduled", "/kafka": "No connection to Kafka", "/audit": "No changes yet", "/notices": "No notices yet",
 	} {
 		p := get(t, h, path)
@@ -171,7 +171,7 @@ func TestRun(t *testing.T) {
 	require.Equal(t, run.ID(id).TraceID("staging").String(), words(p.one("#trace")))
 	require.Contains(t, words(p.one(".note")), "exit code 7, no attempts left")
 	way := words(p.one(".steps"))
-	for _, step := range []string{"due", "scheduled", "assigned", "to worker-a1", "started", "attempt 1", "attempt 2, to start 41 s after the due time", "command ended", "failed"} {
+	for _, step := range []string{"due", "scheduled", "assigned", "to worker worker-a1", "started", "attempt 1", "attempt 2, to start 41 s after the due time", "command ended", "failed"} {
 		require.Contains(t, way, step)
 	}
 	log := p.one("#log")
