@@ -38,24 +38,24 @@ func (s *Shard) describe(j *shardJob, now time.Time) (admission.Job, []admission
 	paced := j.def.Timers.Interval() > 0
 	allMatter := outage || contended || paced || j.st.HasHostsOrLocks()
 
-	rooms, runs := j.backfillRooms(), s.candidates[:0]
+	facts, runs := s.factsOf(j), s.candidates[:0]
 	for i := range j.st.Active {
 		a := &j.st.Active[i]
 		if a.FanOut != nil && j.def.Each != "" {
 			continue // its children stand for it
 		}
 		if allMatter || a.Phase.InShard() {
-			runs = append(runs, s.candidate(j, a, rooms, now))
+			runs = append(runs, s.candidate(j, a, facts, now))
 		}
 	}
 	for i := range j.st.Deferred {
-		runs = append(runs, s.inactive(j, &j.st.Deferred[i], phase.Waiting, rooms, now))
+		runs = append(runs, s.inactive(j, &j.st.Deferred[i], phase.Waiting, facts, now))
 	}
 	for i := range s.arrivals {
-		runs = append(runs, s.inactive(j, &s.arrivals[i], phase.Arrived, rooms, now))
+		runs = append(runs, s.inactive(j, &s.arrivals[i], phase.Arrived, facts, now))
 	}
 	for i := 0; j.st.Links != nil && i < len(j.st.Links.Waiting); i++ {
-		runs = append(runs, s.withNeeds(j, &j.st.Links.Waiting[i], rooms, now))
+		runs = append(runs, s.withNeeds(j, &j.st.Links.Waiting[i], facts, now))
 	}
 	s.candidates = runs
 	return rules, runs
@@ -63,6 +63,22 @@ func (s *Shard) describe(j *shardJob, now time.Time) (admission.Job, []admission
 
 func hitByOutage(a *jobstate.Active) bool {
 	return a.Reason == run.ReasonMissed || a.Reason.LacksWorker()
+}
+
+// jobFacts is what the descriptions of all runs of a job share. A job can have 1,000 unfinished runs. A new owner
+// that searched them again for each run needed seconds for a Step, and never caught up.
+type jobFacts struct {
+	rooms backfillRooms
+	// lackedWorker says that the last owner had no worker for one of the runs. It is only set before the first snapshot.
+	lackedWorker bool
+}
+
+func (s *Shard) factsOf(j *shardJob) jobFacts {
+	facts := jobFacts{rooms: j.backfillRooms()}
+	if !s.snapshotted {
+		facts.lackedWorker = j.count(func(a *jobstate.Active) bool { return a.Reason.LacksWorker() }) > 0
+	}
+	return facts
 }
 
 // backfillRooms has the room of each backfill of a job, by ID.
@@ -84,7 +100,7 @@ func (j *shardJob) backfillRooms() backfillRooms {
 }
 
 // candidate describes a run of Active.
-func (s *Shard) candidate(j *shardJob, a *jobstate.Active, rooms backfillRooms, now time.Time) admission.Run {
+func (s *Shard) candidate(j *shardJob, a *jobstate.Active, facts jobFacts, now time.Time) admission.Run {
 	root := j.st.Root(a)
 	r := admission.Run{
 		ID:       a.ID,
@@ -95,7 +111,7 @@ func (s *Shard) candidate(j *shardJob, a *jobstate.Active, rooms backfillRooms, 
 		Retry:    a.IsRetry(),
 		Takeover: a.Takeovers > 0,
 		NeedsMet: root.Override.MetNeeds(),
-		Backfill: rooms[root.Backfill],
+		Backfill: facts.rooms[root.Backfill],
 		FansOut:  j.fansOut(a),
 		Child:    a.IsChild(),
 		Host:     a.Host,
@@ -121,7 +137,7 @@ func (s *Shard) candidate(j *shardJob, a *jobstate.Active, rooms backfillRooms, 
 		}
 		return r
 	}
-	r.NoWorker, r.Stop = s.whyNoWorker(j, a), j.whyStopped(a)
+	r.NoWorker, r.Stop = s.whyNoWorker(j, a, facts), j.whyStopped(a)
 	r.NoSlot = s.retrySlotsBusy(j, a)
 	if a.Reason == run.ReasonMissed { // the rules treat all outages as one of workers
 		r.Reason = cmp.Or(r.NoWorker, run.ReasonNoWorker)
@@ -146,12 +162,12 @@ func (s *Shard) lostItsWorkers(j *shardJob, a *jobstate.Active, now time.Time) b
 }
 
 // inactive describes a run that is ready, and not in Active.
-func (s *Shard) inactive(j *shardJob, d *jobstate.Deferred, p phase.Phase, rooms backfillRooms, now time.Time) admission.Run {
+func (s *Shard) inactive(j *shardJob, d *jobstate.Deferred, p phase.Phase, facts jobFacts, now time.Time) admission.Run {
 	a := d.AsActive()
 	if p == phase.Arrived {
 		a.Reason = ""
 	}
-	r := s.candidate(j, a, rooms, now)
+	r := s.candidate(j, a, facts, now)
 	r.Phase, r.Active = p, false
 	switch {
 	case r.Origin == admission.Scheduled:
@@ -166,11 +182,11 @@ func (s *Shard) inactive(j *shardJob, d *jobstate.Deferred, p phase.Phase, rooms
 }
 
 // withNeeds describes a run of Links.Waiting.
-func (s *Shard) withNeeds(j *shardJob, w *jobstate.Waiting, rooms backfillRooms, now time.Time) admission.Run {
+func (s *Shard) withNeeds(j *shardJob, w *jobstate.Waiting, facts jobFacts, now time.Time) admission.Run {
 	p := w.Phase()
 	if p.LacksNeeds() {
 		origin := j.st.Origin(w.Trigger, w.Override, w.Backfill)
-		r := admission.Run{ID: w.ID, Origin: origin, Phase: p, Backfill: rooms[w.Backfill], Due: w.Due, Stop: run.Reason(w.Skip)}
+		r := admission.Run{ID: w.ID, Origin: origin, Phase: p, Backfill: facts.rooms[w.Backfill], Due: w.Due, Stop: run.Reason(w.Skip)}
 		placeWanted := len(j.st.Backfills) > 0 || j.def.Timers != nil
 		if placeWanted && p == phase.Asking && !w.Trigger.Manual() {
 			r.NeedsAsked, r.NextDue = w.Since, j.dueTimes().Next(w.Due)
@@ -181,7 +197,7 @@ func (s *Shard) withNeeds(j *shardJob, w *jobstate.Waiting, rooms backfillRooms,
 	if p == phase.Arrived {
 		d.Ready = now.UTC()
 	}
-	r := s.inactive(j, &d, p, rooms, now)
+	r := s.inactive(j, &d, p, facts, now)
 	r.Stop = run.Reason(w.Skip)
 	if !w.NotBefore.IsZero() {
 		r.Reason = run.ReasonBlackout
@@ -195,7 +211,7 @@ func (s *Shard) withNeeds(j *shardJob, w *jobstate.Waiting, rooms backfillRooms,
 }
 
 // whyNoWorker returns why no worker can take a, or "".
-func (s *Shard) whyNoWorker(j *shardJob, a *jobstate.Active) (reason run.Reason) {
+func (s *Shard) whyNoWorker(j *shardJob, a *jobstate.Active, facts jobFacts) (reason run.Reason) {
 	switch {
 	case j.awaitsPermit(a): // it keeps its position in the lock's queue until it is its turn
 		return ""
@@ -208,9 +224,8 @@ func (s *Shard) whyNoWorker(j *shardJob, a *jobstate.Active) (reason run.Reason)
 		return reason
 	}
 	// A new owner knows no better than the last one. No run may overtake those that had no worker.
-	othersLackWorker := j.count(func(b *jobstate.Active) bool { return b.Reason.LacksWorker() }) > 0
 	switch {
-	case reason == "" && !othersLackWorker:
+	case reason == "" && !facts.lackedWorker:
 		return ""
 	case a.Phase == phase.Undecided:
 		return cmp.Or(reason, run.ReasonNoWorker)

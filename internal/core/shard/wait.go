@@ -138,14 +138,15 @@ func (s *Shard) wakeWaiting(first bool) {
 	}
 	for _, name := range slices.Sorted(names) {
 		j := s.job(name)
+		if !s.decides(j) {
+			continue
+		}
+		facts := s.factsOf(j)
 		changed := func(a *jobstate.Active) bool {
 			if a.Reason == run.ReasonNoSlot {
 				return !s.retrySlotsBusy(j, a)
 			}
-			return a.Reason.LacksWorker() && s.whyNoWorker(j, a) != a.Reason
-		}
-		if !s.decides(j) {
-			continue
+			return a.Reason.LacksWorker() && s.whyNoWorker(j, a, facts) != a.Reason
 		}
 		if first || j.count(changed) > 0 {
 			s.touch(j)
