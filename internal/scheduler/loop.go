@@ -10,7 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/belfry-cron/belfry/internal/core/admission"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -224,59 +223,6 @@ func (t *term) step(ctx context.Context, inputs []shard.Input) error {
 		wake, ok := t.core.Wake()
 		if len(inputs) == 0 && (!ok || wake.After(now) || effects.Empty()) {
 			return nil
-		}
-	}
-}
-
-// gather returns the inputs of the next step when it is due, or after
-// maxStepInterval.
-func (t *term) gather(ctx context.Context, batches <-chan batch) ([]shard.Input, error) {
-	for {
-		wait, ok := t.intake.Wait(t.core, time.Now(), t.clock())
-		if !ok {
-			wait = maxStepInterval
-		}
-		var moved <-chan struct{}
-		if t.intake.Urgent(t.core) {
-			var turn time.Duration
-			turn, moved = t.turns.wait(t)
-			wait = max(wait, turn)
-		}
-		snapshots := t.snapshots
-		if !t.intake.Listens() {
-			snapshots = nil
-		}
-		asleepSince, due := time.Now(), false
-		select {
-		case <-ctx.Done():
-			return nil, nil
-		case b := <-batches:
-			if b.err != nil {
-				return nil, b.err
-			}
-			t.intake.Take(b.inputs, b.read)
-			if b.timers != nil {
-				t.timers.unapplied, t.timersOrigin = true, *b.timers
-			}
-		case sv := <-snapshots:
-			idle := t.intake.Idle(t.core)
-			t.idle.Store(idle)
-			if sv.idle && !idle {
-				break // the next snapshot comes with the end of the events
-			}
-			due = sv.idle // before any input arrives
-			t.intake.TakeSnapshot(sv.heartbeats, sv.end)
-			t.metrics.lag.WithLabelValues(t.label()).Set(float64(t.intake.Lag()))
-			t.publishUnclaimed(time.Now())
-		case <-moved:
-		case <-time.After(min(wait, maxStepInterval)):
-			due = true
-		}
-		if time.Since(asleepSince) > admission.Grace {
-			return nil, errFrozen
-		}
-		if due {
-			return t.intake.Next(t.clock()), nil
 		}
 	}
 }
