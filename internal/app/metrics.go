@@ -35,7 +35,7 @@ func (n *process) serveMetrics(ctx context.Context) error {
 	}
 	go func() {
 		if err := server.Serve(listener); err != nil && !errors.Is(err, http.ErrServerClosed) {
-			n.Log.Error("the metrics server has stopped", "error", err)
+			n.Log.Error("the metrics server has stopped, so /metrics and the health checks do not answer until a restart", "error", err)
 		}
 	}()
 	n.stack.push("metrics", server.Shutdown)

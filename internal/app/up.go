@@ -409,7 +409,7 @@ func (w *upWorkers) followJobs(ctx context.Context, after map[int32]int64) error
 		if kafka.Classify(err) != kafka.ClassOther {
 			return err // nil, or worth another try
 		}
-		w.n.Log.Warn("a job has no worker", "job", string(r.Key), "error", err)
+		w.n.Log.Warn("cannot start a worker for a job's cluster, so the job does not run", "job", string(r.Key), "error", err)
 		return nil
 	})
 }

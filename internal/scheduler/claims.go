@@ -61,7 +61,7 @@ func (w *watcher) endClaims(ctx context.Context, silent map[string]member.Heartb
 		c.mu.Unlock()
 		if err != nil && ctx.Err() == nil {
 			w.metrics.errors.WithLabelValues(whatOpenClaims, string(kafka.Classify(err))).Inc()
-			w.o.Log.Warn("cannot abort the open transactions of an unresponsive worker", "worker", id, "error", err)
+			w.o.Log.Warn("cannot abort the open Kafka transactions of an unresponsive worker, so runs may be delayed until they time out", "worker", id, "error", err)
 		}
 	}
 	c.mu.Lock()

@@ -59,6 +59,6 @@ func (w *watcher) checkClockJump(now time.Time) {
 	jump := now.Round(0).Sub(last.Round(0)) - now.Sub(last)
 	if jump.Abs() > clockJump {
 		w.metrics.clockJumps.Inc()
-		w.o.Log.Warn("the clock of this host jumped", "by", jump)
+		w.o.Log.Warn("the clock of this host jumped. If nobody changed it, check time synchronization (NTP)", "by", jump)
 	}
 }

@@ -29,7 +29,7 @@ func (w *watcher) sendControl(c run.Control, what string) {
 	c.At = time.Now().UTC()
 	value, err := topic.EncodeControl(c)
 	if err != nil {
-		w.o.Log.Error("cannot encode a control record", "what", what, "error", err)
+		w.o.Log.Error("internal error: cannot encode an instruction for workers, so it is not sent", "what", what, "error", err)
 		return
 	}
 	p := topic.ControlPartition(c.Cluster, w.controls)
@@ -48,7 +48,7 @@ func (w *watcher) unreadableHeartbeat(r *kgo.Record, why error) {
 	letter := deadLetter(r, why, w.o.Name)
 	value, err := topic.EncodeDeadLetter(letter)
 	if err != nil {
-		w.o.Log.Error("cannot encode a dead letter", "error", err)
+		w.o.Log.Error("internal error: cannot encode a dead letter, so it is lost", "error", err)
 		return
 	}
 	w.send(&kgo.Record{Topic: w.o.Names.Dead(), Partition: 0, Key: []byte(topic.DeadKey(&letter)), Value: value}, whatDeadLetter)

@@ -199,7 +199,7 @@ func (q *queues) fetchCounts(ctx context.Context) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if err != nil {
-		q.o.Log.Warn("listing the topics of the clusters in use failed", "error", err)
+		q.o.Log.Warn("cannot list the Kafka topics of the clusters", "error", err)
 		maps.DeleteFunc(q.counts, func(_ string, n int32) bool { return n == 0 })
 		return
 	}

@@ -91,7 +91,7 @@ func (w *worker) followControl(ctx context.Context, from map[int32]int64) {
 			return
 		}
 		w.metrics.errors.WithLabelValues(whatControl, string(kafka.Classify(err))).Inc()
-		w.o.Log.Warn("reading the control topic failed; trying again", "error", err)
+		w.o.Log.Warn("cannot read the instructions of the schedulers from Kafka; retrying", "error", err)
 		if fetch.OffsetsInvalid(err) {
 			from[partition] = fetch.FromStart
 			w.progress.mu.Lock()

@@ -69,12 +69,12 @@ func (w *worker) takeControl(r *kgo.Record) {
 		return
 	}
 	w.metrics.unreadable.WithLabelValues(ofControl).Inc()
-	w.o.Log.Error("a control record cannot be read; it goes to dead letters",
+	w.o.Log.Error("ignoring an instruction from a scheduler, because it cannot be read. Run belfry dead list to see it",
 		"partition", r.Partition, "offset", r.Offset, "error", err)
 	w.reports.Produce(context.Background(), w.deadLetter(r, err), func(_ *kgo.Record, err error) {
 		if err != nil {
 			w.metrics.errors.WithLabelValues(whatDeadLetter, string(kafka.Classify(err))).Inc()
-			w.o.Log.Error("Kafka did not acknowledge a dead letter", "error", err)
+			w.o.Log.Error("Kafka did not acknowledge a dead letter, so belfry dead list may not show that failure", "error", err)
 		}
 	})
 }

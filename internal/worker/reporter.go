@@ -27,7 +27,7 @@ func (w *worker) record(ev run.Event, shard int32) *kgo.Record {
 	value, err := topic.EncodeEvent(ev)
 	if err != nil {
 		// It cannot happen: our events hold only values that JSON can express.
-		w.o.Log.Error("cannot encode an event", "type", ev.Type, "run", ev.Run, "error", err)
+		w.o.Log.Error("internal error: cannot encode a report about a run", "type", ev.Type, "run", ev.Run, "error", err)
 	}
 	return &kgo.Record{Topic: w.o.Names.Events(), Partition: shard, Key: []byte(ev.Job), Value: value}
 }
@@ -128,7 +128,7 @@ func (w *worker) sendLast(r report) {
 // reportFailed counts and logs an event that will be sent again.
 func (w *worker) reportFailed(what run.EventType, id run.ID, err error) {
 	w.metrics.errors.WithLabelValues(whatReport, string(kafka.Classify(err))).Inc()
-	w.o.Log.Warn("Kafka did not acknowledge an event; retrying", "type", what, "run", id, "error", err)
+	w.o.Log.Warn("Kafka did not acknowledge a report about a run; retrying", "type", what, "run", id, "error", err)
 }
 
 // deadLetter returns the dead letter for r, which could not be read.
@@ -136,7 +136,7 @@ func (w *worker) deadLetter(r *kgo.Record, why error) *kgo.Record {
 	letter := topic.Unreadable(time.Now().UTC(), w.o.Name, why, fetch.PlaceOf(r), r.Key, r.Value)
 	value, err := topic.EncodeDeadLetter(letter)
 	if err != nil {
-		w.o.Log.Error("cannot encode a dead letter", "error", err)
+		w.o.Log.Error("internal error: cannot encode a dead letter, so it is lost", "error", err)
 	}
 	key := topic.DeadKey(&letter)
 	name, partition := w.partitions.ofDead(key)

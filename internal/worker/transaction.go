@@ -101,13 +101,13 @@ func (c *claimer) decode(polled []*kgo.Record) (runs []claim.Polled, unfit []ref
 	for _, r := range polled {
 		decoded, err := c.readRun(r)
 		if err != nil {
-			c.w.o.Log.Error("moving an unreadable queue record to the dead letters",
+			c.w.o.Log.Error("a queued run cannot be read, so it does not start. Run belfry dead list to see it",
 				"topic", r.Topic, "partition", r.Partition, "offset", r.Offset, "error", err)
 			dead = append(dead, c.w.deadLetter(r, err))
 			continue
 		}
 		if why := c.w.o.Commands.Rules.why(&decoded, time.Now(), &c.w.taken); why != "" {
-			c.w.o.Log.Error("refused a run and moved it to the dead letters", "job", decoded.Job, "run", decoded.ID,
+			c.w.o.Log.Error("this worker refused a run, which now counts as failed. Run belfry dead list to see why", "job", decoded.Job, "run", decoded.ID,
 				"topic", r.Topic, "partition", r.Partition, "offset", r.Offset, "why", why)
 			unfit = append(unfit, refused{run: decoded, record: r, why: why})
 			continue

@@ -218,7 +218,7 @@ func Run(ctx context.Context, o Options) error {
 	}
 	defer func() {
 		if err := own.Close(); err != nil {
-			w.o.Log.Warn("cannot close the executor", "error", err)
+			w.o.Log.Warn("cannot release all resources of an executor during shutdown", "error", err)
 		}
 	}()
 	control, err := w.prepare(ctx)

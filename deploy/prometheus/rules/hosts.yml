@@ -63,7 +63,7 @@ groups:
           notify: ticket
           component: hosts
         annotations:
-          summary: '{{ $labels.instance }} sends {{ $value | humanizePercentage }} of its TCP segments twice'
+          summary: '{{ $labels.instance }} is losing packets: it retransmits {{ $value | humanizePercentage }} of its TCP segments'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/PacketsLost.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-hosts'
           detect_within: 10m

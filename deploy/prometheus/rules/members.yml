@@ -155,7 +155,7 @@ groups:
           notify: page
           component: kafka
         annotations:
-          summary: 'the embedded broker of {{ $labels.instance }} cannot store records: {{ $labels.code }}'
+          summary: 'the embedded broker of {{ $labels.instance }} cannot store records, so runs do not start: {{ $labels.code }}'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/EmbeddedBrokerBroken.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
           detect_within: 1m
@@ -233,7 +233,7 @@ groups:
           notify: ticket
           component: scheduler
         annotations:
-          summary: 'shard {{ $labels.shard }} is {{ $value | humanize }} events behind'
+          summary: 'a scheduler is {{ $value | humanize }} worker reports behind in shard {{ $labels.shard }}, so retries and waiting runs start late'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/EventsUnread.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 3m

@@ -13,7 +13,7 @@ groups:
           notify: page
           component: scheduler
         annotations:
-          summary: 'the heartbeat job of {{ $labels.cluster }} last succeeded {{ $value | humanizeDuration }} ago'
+          summary: 'jobs of {{ $labels.cluster }} may not be running: its frequent test job last succeeded {{ $value | humanizeDuration }} ago'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/HeartbeatLost.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
           detect_within: 1m

@@ -37,7 +37,7 @@ func TestStrandedRuns(t *testing.T) {
 	}
 	renamed := edit("extract", "fetch", time.Hour)
 	require.Contains(t, renamed["load"], "(2026-05-04T02:00:00Z) will be blocked or skipped")
-	require.Regexp(t, "run of 2026-05-04T06:00:00Z will wait.*backfill fetch --from 2026-05-04T02:00:00Z", renamed["report"])
+	require.Regexp(t, "run due at 2026-05-04T06:00:00Z will wait.*backfill fetch --from 2026-05-04T02:00:00Z", renamed["report"])
 	require.Empty(t, edit("extract", "fetch", 5*time.Hour)["report"], "fetch runs before the next report")
 	require.Contains(t, edit("name: extract", "outputs: [dir], name: extract", time.Hour)["extract"], "load of 2026-05-04T02:00:00Z, report of 2026-05-04T06:00:00Z")
 	require.Contains(t, edit(", rates]", ", report]", 0)["load"], "wait for report")

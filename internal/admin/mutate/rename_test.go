@@ -12,7 +12,7 @@ import (
 )
 
 func TestPlanWarnsOfRenames(t *testing.T) {
-	const overlaps, stays = "do not count as an overlap", "both would run"
+	const overlaps, stays = "could overlap with runs under the new name", "both would run"
 	ann := newWorld(t).mutator().As(editor("ann"))
 	skip := backup()
 	skip.Source, skip.Overlap = "/jobs/a.yaml", job.OverlapSkip

@@ -84,7 +84,7 @@ func (t *Topics) CachedDelivery(log *slog.Logger) func(context.Context) *diagnos
 	return cached(statusReuse, func(ctx context.Context) *diagnosis.Delivery {
 		d, err := t.Delivery(ctx)
 		if err != nil {
-			log.Warn("cannot check notice delivery for the status", "error", err)
+			log.Warn("cannot check whether notices are delivered, so the status leaves that out", "error", err)
 		}
 		return d
 	})

@@ -125,7 +125,7 @@ func (t *Topics) KafkaProblems(log *slog.Logger) func(context.Context) []admin.P
 	return cached(statusReuse, func(ctx context.Context) []admin.Problem {
 		problems, err := t.blockers(ctx)
 		if err != nil {
-			log.Warn("asking Kafka for the status failed", "error", err)
+			log.Warn("cannot check Kafka for the status page", "error", err)
 			return []admin.Problem{{Check: "Kafka", Problem: "Kafka does not answer this server", Remedy: "check the brokers, for example with belfry doctor on the server's host"}}
 		}
 		return problems

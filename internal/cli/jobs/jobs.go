@@ -21,7 +21,7 @@ type ListCmd struct {
 	cmdutil.OutputFlag
 	Names   []string `arg:"" optional:"" name:"job" help:"Only these jobs: names, or patterns such as 'etl/*'."`
 	Cluster string   `placeholder:"NAME" help:"Only jobs of this cluster."`
-	Host    string   `placeholder:"NAME" help:"Only jobs that are bound to this host, by each or by its label in runs_on."`
+	Host    string   `placeholder:"NAME" help:"Only jobs that are pinned to this host, by \"runs_on: {host: NAME}\" or because they run on every host (\"each: worker\")."`
 	All     bool     `help:"With --host, also list the other jobs that the host can run."`
 	cmdutil.LabelFlag
 	Text   string   `placeholder:"TEXT" help:"Only jobs with this text in their name, description or command."`

@@ -15,7 +15,7 @@ import (
 // commandFlags say what commands get and may use.
 type commandFlags struct {
 	ruleFlags
-	Limits        string   `enum:"required,best_effort" default:"best_effort" env:"BELFRY_LIMITS" help:"What to do on a host that cannot limit commands: required refuses to start, best_effort runs them without limits."`
+	Limits        string   `enum:"required,best_effort" default:"best_effort" env:"BELFRY_LIMITS" help:"What to do if this host cannot limit the memory and CPU of commands: \"required\" refuses to start, \"best_effort\" runs them without limits."`
 	CPUs          float64  `name:"cpus" placeholder:"N" env:"BELFRY_CPUS" help:"Total CPUs that runs can reserve (default: all CPUs of the host)."`
 	Memory        string   `placeholder:"SIZE" env:"BELFRY_MEMORY" help:"Total memory that runs can reserve, such as 12Gi (default: no limit)."`
 	RunCPU        float64  `name:"run-cpu" placeholder:"N" env:"BELFRY_RUN_CPU" help:"Default CPU share of a run, in CPUs."`

@@ -28,7 +28,7 @@ type ServerCmd struct {
 
 	HTTP       string `name:"http" default:"${http}" placeholder:"HOST:PORT" env:"BELFRY_HTTP" help:"Address of the web interface and the API."`
 	Data       string `default:"belfry-server" placeholder:"DIR" env:"BELFRY_DATA" help:"Folder for the server's copy of the data. Each server has its own, and rebuilds it if necessary."`
-	SessionKey string `name:"session-key" placeholder:"FILE" predictor:"file" env:"BELFRY_SESSION_KEY" help:"File with at least 32 random bytes to sign sessions. Servers with the same name must share it (default: each creates its own)."`
+	SessionKey string `name:"session-key" placeholder:"FILE" predictor:"file" env:"BELFRY_SESSION_KEY" help:"File with at least 32 random bytes to sign sessions. Servers behind the same host name must share it (default: each creates its own)."`
 
 	webFlags
 	historyFlag

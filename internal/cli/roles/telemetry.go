@@ -80,7 +80,7 @@ func (t *telemetry) close() {
 		ctx, cancel := context.WithTimeout(context.Background(), flushWait)
 		defer cancel()
 		if err := t.tracer.Close(ctx); err != nil {
-			t.session.Log.Warn("the last spans were not exported", "error", err)
+			t.session.Log.Warn("cannot export the last traces before exiting. Runs are not affected", "error", err)
 		}
 	}
 	if t.outputLog != nil {

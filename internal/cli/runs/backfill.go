@@ -31,7 +31,7 @@ func (BackfillCmd) Help() string {
 		"    --downstream             also run the due times of other jobs that depend on these\n" +
 		"    --ignore-needs           do not wait for other jobs\n" +
 		"    --param NAME=VALUE       set a parameter\n" +
-		"    --parallel N             unfinished runs of each job (4)\n" +
+		"    --parallel N             how many runs of each job at a time (default 4)\n" +
 		"    --dry-run, --follow      only show what would run; wait for the result\n\n" + backfillStartCmd{}.Help()
 }
 

@@ -19,7 +19,7 @@ import (
 type deadRequeueCmd struct {
 	deadRuns
 	Again bool   `help:"Requeue runs that you name by ID even if they were requeued or discarded before, or their timers were set again or cancelled since." xor:"again"`
-	To    string `placeholder:"JOB" help:"Give refused or deleted timers to this job, as after a rename." xor:"again"`
+	To    string `placeholder:"JOB" help:"Set refused or deleted timers for this job instead, for example after a rename." xor:"again"`
 
 	ResendTimers bool `help:"Also set the refused and deleted timers of the named jobs again; --to and --timer-key imply it."`
 	IgnoreNeeds  bool `help:"Do not wait for the job's dependencies. Their outputs are not set."`

@@ -30,7 +30,7 @@ func verdictOf(ctx context.Context, from admin.Inspector, r admin.RunRef) (admin
 
 func noSuchHost(r *ledger.Run, host string) error {
 	if len(r.Hosts) == 0 {
-		return cmdutil.NotFound("run %s of %s has no hosts; --host is for the runs of jobs with each", render.Short(r.ID), r.Job)
+		return cmdutil.NotFound("run %s of %s has no hosts; --host is only for jobs that run on every host (each: worker)", render.Short(r.ID), r.Job)
 	}
 	return cmdutil.NotFound("run %s of %s has no host %q; it has %s", render.Short(r.ID), r.Job, host, ledger.HostList(r.Hosts))
 }

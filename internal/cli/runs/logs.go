@@ -23,7 +23,7 @@ type LogsCmd struct {
 	Failed  bool   `help:"Show the job's last run that failed."`
 	Follow  bool   `short:"f" help:"Follow the output until the run has ended."`
 	Attempt int    `placeholder:"N" help:"Show only this attempt."`
-	Host    string `placeholder:"NAME" help:"For a job with each, show only this host. Otherwise the output of each host follows its name."`
+	Host    string `placeholder:"NAME" help:"For a job that runs on every host (each: worker), show only this host. Otherwise the output of each host follows its name."`
 	Delete  bool   `help:"Delete the output of a run that has ended, with all excerpts of it."`
 	Yes     bool   `short:"y" help:"With --delete, do not ask for confirmation. Required in scripts."`
 	rawFlag

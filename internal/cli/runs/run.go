@@ -19,7 +19,7 @@ import (
 type RunCmd struct {
 	cmdutil.JobTargets
 	Env  map[string]string `placeholder:"NAME=VALUE" mapsep:"none" help:"Set an environment variable for this run; can be repeated."`
-	Host []string          `placeholder:"NAME" help:"For a job with each, run only on this host; can be repeated."`
+	Host []string          `placeholder:"NAME" help:"For a job that runs on every host (each: worker), run only on this one; can be repeated."`
 	At   cmdutil.TimeFlag  `placeholder:"TIME" help:"Run at this time instead of now, and print the key for \"belfry timer cancel\"."`
 	paramFlag
 	needsFlags

@@ -28,7 +28,7 @@ type runFilters struct {
 	cmdutil.LabelFlag
 	Cluster  string           `placeholder:"NAME" help:"Only runs of this cluster."`
 	Worker   string           `placeholder:"NAME" help:"Only runs whose last attempt was on this worker."`
-	Host     string           `placeholder:"NAME" help:"Only the runs on this host of jobs with each. Otherwise such a job has one row for all hosts."`
+	Host     string           `placeholder:"NAME" help:"For jobs that run on every host (each: worker), only the runs on this one. Otherwise such a job has one row for all hosts."`
 	Exit     *int             `placeholder:"CODE" help:"Only runs whose last attempt ended with this exit code."`
 	Trigger  string           `enum:",schedule,catch_up,manual,requeue,replay,backfill" default:"" placeholder:"KIND" help:"Only runs with this trigger: schedule, catch_up, manual, requeue, replay or backfill."`
 	TimerKey string           `placeholder:"KEY" help:"Only runs of the timer with this key."`

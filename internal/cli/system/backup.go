@@ -15,7 +15,7 @@ type BackupCmd struct {
 	cmdutil.OutputFlag
 	File   string `arg:"" predictor:"file" help:"The file to write; it may be an earlier backup."`
 	Dir    string `default:"belfry-data" placeholder:"DIR" env:"BELFRY_DIR" help:"Data folder of \"belfry up\"."`
-	Listen string `default:"${brokers}" env:"BELFRY_LISTEN" help:"Address of its broker, if it is running."`
+	Listen string `default:"${brokers}" env:"BELFRY_LISTEN" help:"Address of the broker of \"belfry up\", if that is running."`
 }
 
 func (BackupCmd) Help() string {

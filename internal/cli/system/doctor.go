@@ -49,7 +49,7 @@ type DoctorCmd struct {
 	cmdutil.MachineFlags
 	Clusters []string `placeholder:"NAME" env:"BELFRY_CLUSTERS" help:"Clusters whose topics to check (default: all that have topics)."`
 	Server   []string `placeholder:"URL" env:"BELFRY_SERVER" help:"Servers to check, such as https://belfry.example.org."`
-	Limits   string   `enum:"required,best_effort" default:"best_effort" env:"BELFRY_LIMITS" help:"required: also check that this host can limit commands."`
+	Limits   string   `enum:"required,best_effort" default:"best_effort" env:"BELFRY_LIMITS" help:"With \"required\", also check that this host can limit the memory and CPU of commands."`
 }
 
 func (DoctorCmd) Help() string {

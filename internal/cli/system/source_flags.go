@@ -12,7 +12,7 @@ import (
 // sourceFlags name the topics from which jobs come to those of a command's connection.
 type sourceFlags struct {
 	FromBrokers []string `placeholder:"HOST:PORT" help:"Brokers of the Kafka that the jobs come from (default: --brokers)."`
-	FromPrefix  string   `placeholder:"TEXT" help:"Prefix of their topics there (default: --prefix)."`
+	FromPrefix  string   `placeholder:"TEXT" help:"Prefix of the topics on the Kafka that the jobs come from (default: --prefix)."`
 	FromConfig  string   `placeholder:"FILE" predictor:"file" help:"Take the whole connection to that Kafka from this settings file, if its TLS or SASL differs."`
 }
 

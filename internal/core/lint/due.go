@@ -74,7 +74,7 @@ func (c *checker) rare(s *subject) {
 		if strings.ContainsAny(w.text, "Ww") {
 			hint = "LW is the last day from Monday to Friday of every month"
 		}
-		c.foundIn(s, Rare, "schedule", w, "not due in "+strings.Join(without, ", ")+", which have no such day", hint)
+		c.foundIn(s, Rare, "schedule", w, "not due in "+strings.Join(without, ", ")+", because there is no such day", hint)
 	}
 }
 

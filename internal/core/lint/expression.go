@@ -150,7 +150,7 @@ func (c *checker) uneven(s *subject, part word, n int, unit, next string, which,
 	case which == dayOfMonth:
 		message += ", on the 1st"
 	case part.text[0] != 'H' && part.text[0] != 'h':
-		message += fmt.Sprintf(", %d after the last", count%n)
+		message += fmt.Sprintf(", which shortens one gap to %d", count%n)
 	}
 	hint := fmt.Sprintf("use @every %d%s for an even interval", n, unit[:1])
 	if slices.ContainsFunc(s.fields[which+1:], func(field string) bool { return field != "*" }) {

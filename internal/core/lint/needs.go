@@ -94,7 +94,7 @@ func (c *checker) voidCatchUp(s *subject) {
 		}
 		if by := c.catchesUpBy(up); by != nil && by.CatchUp.Policy == job.CatchUpAll {
 			c.found(s, Inherited, "catch_up",
-				fmt.Sprintf("after an outage of the workers, %s has no effect: the job runs for all due times that %s catches up on", s.CatchUp.Policy, by.Name),
+				fmt.Sprintf("after an outage of the workers, the policy %q has no effect: the job runs for all due times that %s catches up on", s.CatchUp.Policy, by.Name),
 				"needs_timeout limits how long they wait")
 			return
 		}

@@ -280,7 +280,7 @@ func (b *Broker) prepareLogs() error {
 		return err
 	}
 	if err := eachLog(b.data(), func(_ *topicEntry, p *partition) error { return p.writeSnapshot() }); err != nil {
-		b.o.Log.Warn("loading the topics takes more memory than usual", "error", err)
+		b.o.Log.Warn("cannot index the data folder, so this start takes more memory than usual", "error", err)
 	}
 	return nil
 }
@@ -311,7 +311,7 @@ func (b *Broker) guard() {
 		resp, err := b.journal.end(req, time.Now())
 		if err != nil {
 			b.unjournaled.begin(time.Now())
-			b.o.Log.Error("cannot finish a transaction because the journal in the data folder cannot be written", "error", err)
+			b.o.Log.Error("cannot write to the data folder, so transactions do not finish and runs do not start. Check its disk", "error", err)
 		} else {
 			b.unjournaled.end()
 		}

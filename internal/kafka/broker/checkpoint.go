@@ -79,7 +79,7 @@ func (b *Broker) idleSinceCheckpoint() bool {
 // checkpoint writes a checkpoint. If that fails, the last one remains true.
 func (b *Broker) checkpoint() {
 	if err := b.writeCheckpoint(); err != nil {
-		b.o.Log.Warn("cannot sync the data folder to disk", "error", err)
+		b.o.Log.Warn("cannot sync the data folder to disk, so a power failure may lose recent data. Check the disk", "error", err)
 	}
 }
 

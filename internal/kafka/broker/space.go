@@ -55,7 +55,7 @@ func (s *space) hasRoom(n uint64) bool {
 	if now.Sub(s.checked) > spaceEvery || s.since > spaceBytes {
 		free, err := freeSpace(s.dir)
 		if err != nil {
-			s.log.Error("the free space of the data folder is unknown", "folder", s.dir, "error", err)
+			s.log.Error("cannot check the free space of the data folder", "folder", s.dir, "error", err)
 			return true
 		}
 		s.free, s.since, s.checked = free, 0, now

@@ -361,7 +361,7 @@ func (r *reader) advance(a partitionFetch) {
 		return
 	}
 	if r.log != nil {
-		r.log.Warn("an open transaction blocks the end of a topic", "topic", r.topic, "partition", a.partition,
+		r.log.Warn("waiting for an open Kafka transaction to finish before reading the end of a topic", "topic", r.topic, "partition", a.partition,
 			"offset", a.stable, "end", r.until[a.partition])
 	}
 	delete(r.until, a.partition)

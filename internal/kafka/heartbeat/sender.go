@@ -95,7 +95,7 @@ func (b *Sender) send(ctx context.Context, heartbeat *member.Heartbeat) {
 		}
 		b.o.Errors.WithLabelValues(string(kafka.Classify(err))).Inc()
 		if ctx.Err() == nil {
-			b.o.Log.Warn("Kafka did not acknowledge a heartbeat", "lane", lane, "error", err)
+			b.o.Log.Warn("Kafka did not acknowledge a heartbeat. If this continues, check the connection to Kafka", "lane", lane, "error", err)
 		}
 	})
 	b.o.Late.Add(float64(busy))

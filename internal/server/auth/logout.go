@@ -106,7 +106,7 @@ func (g *Authenticator) logout(w http.ResponseWriter, r *http.Request) {
 	g.sessions.end(w)
 	if s, ok := g.sessions.read(r, g.o.Now()); ok && g.o.Tokens != nil {
 		if err := g.storeLogout(r.Context(), &s); err != nil {
-			g.o.Log.Warn("a logout was not stored", "who", s.Name, "error", err)
+			g.o.Log.Warn("cannot store a logout in Kafka, so the session may still work on other servers", "who", s.Name, "error", err)
 			writeError(w, r, &httpError{
 				http.StatusServiceUnavailable,
 				"you are logged out here, but Kafka did not confirm it; a copy of the cookie may still work on other servers",

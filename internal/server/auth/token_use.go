@@ -52,7 +52,7 @@ func (g *Authenticator) noteUse(ctx context.Context, id string) {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), useWait)
 		defer cancel()
 		if err := g.o.Kafka.ProduceSync(ctx, record); err != nil {
-			g.o.Log.Warn("the last use of a token was not stored", "token", id, "error", err)
+			g.o.Log.Warn("cannot record when a token was last used. The token still works", "token", id, "error", err)
 		}
 	}()
 }

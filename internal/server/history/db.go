@@ -178,7 +178,7 @@ func (d *DB) recreate(ctx context.Context, why string, because error) (*file, er
 			return nil, fmt.Errorf("setting the history file aside: %w", err)
 		}
 	}
-	d.o.Log.Warn("the history file cannot be used; it has been set aside and is being rebuilt from the log",
+	d.o.Log.Warn("the history file cannot be used; it has been renamed and is being rebuilt from Kafka",
 		"file", d.o.Path, "set_aside", aside, "reason", because)
 	f, err := openFile(ctx, d.o)
 	if err != nil {
@@ -202,7 +202,7 @@ func (d *DB) Rebuild(ctx context.Context, because error) error {
 	}
 	d.damaged.Store(true) // if there is no new file now, Offsets tries again
 	if err := d.file.close(); err != nil {
-		d.o.Log.Warn("closing the damaged history file", "error", err)
+		d.o.Log.Warn("cannot close the damaged history file; replacing it anyway", "error", err)
 	}
 	f, err := d.recreate(ctx, "damaged", because)
 	if err != nil {

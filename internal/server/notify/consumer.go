@@ -342,7 +342,7 @@ func (d *consumer) writeResult(ctx context.Context, h heldNotice, at topic.Posit
 		err = d.writer.ProduceSync(ctx, records...)
 	}
 	if err != nil {
-		d.o.Log.Warn("writing the result of a notice failed", "class", kafka.Classify(err), "error", err)
+		d.o.Log.Warn("cannot record in Kafka whether a notice was delivered", "class", kafka.Classify(err), "error", err)
 	}
 }
 
