@@ -2,7 +2,7 @@
 
 COVERAGE := $(CURDIR)/bin/coverage
 # A binary only writes its counters if its main package is covered too.
-COVER := -coverpkg=./internal/...,./cmd/...
+COVER = -coverpkg=./internal/...,./cmd/... -ldflags '-X $(shell $(GO) list ./internal/cli).coverageDir=$(COVERAGE)/processes'
 # The simulator, the model and the last release's scripts take long, and reach little that other tests do not.
 NOT_COVERED := ./test/sim ./test/sim/model ./test/e2e/compat/behaviour
 
@@ -15,8 +15,8 @@ cover = BELFRY_TEST_BINARY=$(COVERAGE)/belfry $(GOTEST) -timeout 1h $(COVER) \
 coverage: ## Run the quick and the slow tests, and list the functions of internal/ that neither they nor their processes ran.
 	rm -rf $(COVERAGE)
 	mkdir -p -m 1777 $(COVERAGE)/tests $(COVERAGE)/processes # some processes run as another user
-	GOGC=400 $(GO) build $(COVER) -tags coverage -ldflags '-X main.coverageDir=$(COVERAGE)/processes' -o $(COVERAGE)/belfry ./cmd/belfry
-	@$(call cover,$(call except,./...,$(NOT_COVERED) $(OWN_TARGET) $(LONG_TIMED) $(LONG_VIRTUAL))) || failed=1; \
+	GOGC=400 $(GO) build $(COVER) -tags coverage -o $(COVERAGE)/belfry ./cmd/belfry
+	@$(call cover,-tags coverage $(call except,./...,$(NOT_COVERED) $(OWN_TARGET) $(LONG_TIMED) $(LONG_VIRTUAL))) || failed=1; \
 	$(call cover,-tags synctests $(VIRTUAL)) || failed=1; \
 	$(call cover,$(LONG_TIMED)) || failed=1; \
 	$(MAKE) --no-print-directory coverage-report; \

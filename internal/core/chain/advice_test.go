@@ -66,7 +66,7 @@ func TestRepairSaysWhatItDoesAboutAPause(t *testing.T) {
 func TestAdviceIsPlanned(t *testing.T) {
 	failed := func(p past) { p.ended("rates", run.StateDead, 4) }
 	checkPlans(t, map[string]planCase{
-		"a failure": {failed, backfill("price", 5, 5), "price 5", `which failed; "belfry repair rates" runs that`},
+		"a failure": {failed, backfill("price", 5, 5), "price 5", `which failed; "belfry repair rates" runs the dependency`},
 		"a failure that no repair runs": {func(p past) {
 			failed(p)
 			p.event("rates", 4, run.Event{Type: run.EventDiscarded})
