@@ -22,10 +22,11 @@ coverage: ## Run the quick and the slow tests, and list the functions of interna
 	$(MAKE) --no-print-directory coverage-report; \
 	exit $${failed:-0}
 
+# Methods named input and effect are empty, and only mark types.
 coverage-report:
 	@$(GO) tool covdata textfmt -i=$(COVERAGE)/tests,$(COVERAGE)/processes -pkg="$$($(GO) list -m)/internal/..." -o $(COVERAGE)/profile.txt
 	@$(GO) tool cover -html=$(COVERAGE)/profile.txt -o $(COVERAGE)/index.html
 	@$(GO) tool cover -func=$(COVERAGE)/profile.txt | awk '\
 	  { sub(/^.*\/belfry\/internal\//, "internal/") } \
 	  $$1 == "total:" { print never + 0, "functions never ran. The tests ran", $$3, "of the statements in internal/; see bin/coverage/index.html." } \
-	  $$1 != "total:" && $$3 == "0.0%" { never++; print $$1, $$2 }'
+	  $$1 != "total:" && $$3 == "0.0%" && $$2 != "input" && $$2 != "effect" { never++; print $$1, $$2 }'

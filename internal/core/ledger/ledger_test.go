@@ -159,6 +159,8 @@ func parseEvent(t *testing.T, line string) run.Event {
 		case "fence":
 			_, err := fmt.Sscan(value, &e.Fence)
 			require.NoError(t, err)
+		case "adopts":
+			e.Adopts = true
 		case "hops":
 			_, err := fmt.Sscan(value, &e.Hops)
 			require.NoError(t, err)

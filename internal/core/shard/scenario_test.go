@@ -53,6 +53,7 @@ import (
 //	tear                                 of the next transaction that enqueues a run, only the
 //	                                     queue's record is committed; takeover must follow
 //	aside JOB [reason=]                  its records can never be committed
+//	refuse RUN reason= [fence=]          the scheduler could not put it on a queue
 //	close|open CLUSTER                   nothing can be written to its queues
 //	asleep TIME | once TIME              nobody decides until then; one step
 //	takeover [compacted] [aside=JOB]     built again from what was committed
@@ -162,6 +163,8 @@ func (p *player) play() {
 		p.step(shard.Unreadable{Job: p.subject(), Letter: run.DeadLetter{At: p.now, Reason: "garbled"}})
 	case "aside":
 		p.step(shard.SetAside{Job: p.subject(), Reason: p.arg("reason", run.ReasonOversized)})
+	case "refuse":
+		p.refuse()
 	case "close":
 		p.step(shard.ClusterClosed{Cluster: p.subject(), Reason: run.ReasonNotAuthorized})
 		p.settle()
@@ -456,6 +459,16 @@ func (p *player) report() {
 		}
 	}
 	p.tell(ev)
+	p.settle()
+}
+
+func (p *player) refuse() {
+	r, ok := p.queue[p.runID(p.subject())]
+	require.True(p.t, ok, "%s was never enqueued", p.subject())
+	if p.d.HasArg("fence") {
+		r.Fence = firstFence() + int64(p.number("fence"))
+	}
+	p.step(shard.Refused{Run: r, Reason: p.arg("reason", "")})
 	p.settle()
 }
 

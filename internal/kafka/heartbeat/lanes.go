@@ -58,9 +58,6 @@ func (l *Lanes) Close() {
 	}
 }
 
-// Len returns how many lanes there are.
-func (l *Lanes) Len() int { return len(l.lanes) }
-
 // Send writes a record to each lane. It returns how many lanes are busy with an
 // earlier record; these write the new one later or not at all. It calls done
 // for each lane that writes the record, once that is acknowledged or has

@@ -1,0 +1,90 @@
+package mutate_test
+
+import (
+	"errors"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+)
+
+// failNextCommit answers the next commit with an error. Before that, it calls meanwhile with a
+// function that carries out the commit after all.
+func (w *world) failNextCommit(answer *kerr.Error, meanwhile func(commit func())) {
+	var failed atomic.Bool
+	w.broker.ControlKey(kmsg.EndTxn.Int16(), func(request kmsg.Request) (kmsg.Response, error, bool) {
+		alreadyFailed := failed.Swap(true)
+		if alreadyFailed {
+			return nil, nil, false
+		}
+		resp := request.ResponseKind().(*kmsg.EndTxnResponse)
+		resp.ErrorCode = answer.Code
+		w.broker.SleepControl(func() {
+			meanwhile(func() {
+				committed, err := request.(*kmsg.EndTxnRequest).RequestWith(w.t.Context(), w.Client)
+				if assert.NoError(w.t, err) {
+					assert.Zero(w.t, committed.ErrorCode)
+				}
+			})
+		})
+		return resp, nil, true
+	})
+}
+
+// A coordinator may log a commit, and only then find that the editor was fenced.
+func TestFencedEditIsMadeOnce(t *testing.T) {
+	for name, meanwhile := range map[string]func(commit func()){
+		"committed":     func(commit func()) { commit() },
+		"not committed": func(func()) {},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newWorld(t)
+			ann := w.mutator().As(editor("ann"))
+
+			w.failNextCommit(kerr.ProducerFenced, meanwhile)
+			made, err := ann.PutJob(t.Context(), backup(), admin.NoVersion)
+			require.NoError(t, err)
+			require.True(t, made.Created)
+			require.Len(t, w.audits(), 1)
+
+			w.failNextCommit(kerr.ProducerFenced, meanwhile)
+			require.NoError(t, ann.DeleteJob(t.Context(), "backup", made.Version))
+			require.Len(t, w.audits(), 2)
+			_, err = w.Job(t.Context(), "backup")
+			require.ErrorAs(t, err, new(*admin.NoJobError))
+		})
+	}
+}
+
+func TestFencedEditDoesNotTakeCreditForAnother(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.failNextCommit(kerr.ProducerFenced, func(func()) {
+		_, err := w.mutator().As(editor("bob")).PutJob(t.Context(), backup(), admin.NoVersion)
+		assert.NoError(t, err)
+	})
+
+	_, err := w.mutator().As(editor("ann")).PutJob(t.Context(), backup(), admin.NoVersion)
+
+	conflict, ok := errors.AsType[*admin.VersionError](err)
+	require.True(t, ok, "%v", err)
+	require.Equal(t, "bob", conflict.By)
+	require.Len(t, w.audits(), 1)
+}
+
+func TestEditSaysThatItsCommitIsUnknown(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.failNextCommit(kerr.UnknownServerError, func(commit func()) { commit() })
+
+	_, err := w.mutator().As(editor("ann")).PutJob(t.Context(), backup(), admin.NoVersion)
+
+	require.ErrorContains(t, err, "job backup may or may not have been changed")
+	require.ErrorIs(t, err, kerr.UnknownServerError)
+}
