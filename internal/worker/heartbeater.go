@@ -59,6 +59,9 @@ func (w *worker) describe(said claim.Heartbeat) member.Heartbeat {
 		Labels: w.o.Labels, Temporary: w.o.Temporary, CallExecutors: w.callKinds, ClaimsDenied: w.claimsDenied(),
 		Heavy: said.HeavySlots, Calls: said.CallSlots, MemoryPressure: said.UnderPressure, Drained: said.Drained, Stopping: said.Stopping,
 	}
+	if w.mono() < member.RepeatPreviousFor {
+		b.Previous = w.previousAnnouncements
+	}
 	w.offer(&b)
 	if c := w.claimers[run.QueueRuns]; c != nil {
 		b.Runs = said.Slots

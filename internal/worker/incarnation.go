@@ -27,6 +27,7 @@ func (w *worker) loadIncarnation(ctx context.Context) error {
 	w.incarnation = lives.Incarnation(w.o.Name, w.startedAt)
 	if former, ok := lives.Find(w.o.Name); ok {
 		w.previous = former.Heartbeat
+		w.previousAnnouncements = former.Announcements()
 	}
 	return err
 }

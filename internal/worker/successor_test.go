@@ -31,6 +31,11 @@ func TestOnlyASuccessorReportsThePreviousDeath(t *testing.T) {
 			stop()
 			require.Equal(t, successor, m.Departed == 1)
 			require.True(t, m.Announces(1, 4), "a run that may have started must not start again")
+
+			var compacted member.View
+			compacted.Observe(0, m.Heartbeat)
+			m, _ = compacted.Find("w1")
+			require.True(t, m.Announces(1, 4), "also if Kafka has kept only the latest heartbeat")
 		})
 	}
 }

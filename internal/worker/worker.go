@@ -158,7 +158,10 @@ type worker struct {
 	incarnation int64            // set by prepare
 	previous    member.Heartbeat // likewise: the latest heartbeat of the incarnation before, if there is one
 	callKinds   []job.Kind       // likewise: the kinds that take call slots
-	metrics     *metrics
+	// previousAnnouncements, likewise, are the starts that only heartbeats of earlier incarnations may have announced.
+	previousAnnouncements []member.Announcement
+
+	metrics *metrics
 
 	// reports, outputs and each lane have clients of their own, so that none waits behind the
 	// records of another. queries does all reading but that of the queues.

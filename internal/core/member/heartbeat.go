@@ -124,6 +124,9 @@ type Heartbeat struct {
 	// Claims lists the runs by the numbers of their claims instead. Unlisted then counts all of
 	// them, for the sake of readers that know only keys.
 	Claims run.Claims `json:"claims,omitzero"`
+	// Previous repeats what earlier incarnations announced in their last heartbeats. Compaction replaces
+	// those with this one, and a scheduler that starts after that would dispatch their runs again.
+	Previous []Announcement `json:"previous,omitempty"`
 
 	Unknown map[string]any `json:",embed"`
 }

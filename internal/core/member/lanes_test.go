@@ -329,6 +329,33 @@ func TestAnnouncementsOfPreviousIncarnation(t *testing.T) {
 	require.True(t, announces(22, 20))
 }
 
+func TestRepeatedAnnouncements(t *testing.T) {
+	repeatedAfter := func(heartbeats ...member.Heartbeat) []member.Announcement {
+		var v member.View
+		for lane, b := range heartbeats {
+			b.ID, b.Role, b.Lanes = "w", member.RoleWorker, len(heartbeats)
+			v.Observe(int32(lane), b)
+		}
+		m, _ := v.Find("w")
+		return m.Announcements()
+	}
+	first := member.Announcement{Incarnation: 1, Seq: 7, Starts: []run.Row{{3, 5}}}
+	second := member.Heartbeat{Incarnation: 2, Seq: 1, Previous: []member.Announcement{first}}
+
+	require.Empty(t, repeatedAfter(member.Heartbeat{Incarnation: 1, Seq: 7}))
+	require.Equal(t, second.Previous, repeatedAfter(second))
+	require.Equal(t, second.Previous, repeatedAfter(second, member.Heartbeat{Incarnation: 1, Seq: 6}), "a lane is behind")
+	require.Empty(t, repeatedAfter(second, member.Heartbeat{Incarnation: 1, Seq: 8}), "events have the starts")
+	require.Equal(t, second.Previous, repeatedAfter(member.Heartbeat{Incarnation: 3, Seq: 1}, second), "the third has missed that lane")
+
+	for number := range int64(10_000) {
+		second.Claims.Announced = append(second.Claims.Announced, run.Row{2*number + 1, 2*number + 1})
+	}
+	full := repeatedAfter(second)
+	require.Len(t, full, 1)
+	require.EqualValues(t, 2, full[0].Incarnation, "the newest comes first")
+}
+
 // inLanes defines the correct result for several lanes. It has an oracle for
 // each lane. A new incarnation begins in all of them when its first heartbeat is
 // read.

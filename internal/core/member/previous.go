@@ -1,21 +1,34 @@
 package member
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// previousMost bounds the earlier incarnations of a name whose announcements are known. The oldest
-// are forgotten first.
-const previousMost = 8
+const (
+	// MaxPrevious bounds the earlier incarnations of a name whose announcements are known. The oldest
+	// are forgotten first.
+	MaxPrevious = 8
+	// maxPreviousRows bounds the rows of all announcements that a heartbeat repeats.
+	maxPreviousRows = 10_000
+	// RepeatPreviousFor is how long a worker repeats them. Kafka keeps heartbeats as long.
+	RepeatPreviousFor = 24 * time.Hour
+)
 
-// announcement holds the starts that an earlier incarnation of a worker announced in its latest
+// Announcement holds the starts that an earlier incarnation of a worker announced in its latest
 // heartbeat. Their shards may ask for them after the next incarnation has begun.
-type announcement struct {
-	incarnation, seq int64
-	starts           []run.Row
+type Announcement struct {
+	Incarnation int64     `json:"incarnation"`
+	Seq         int64     `json:"seq"`
+	Starts      []run.Row `json:"announced"`
+}
+
+// announcement returns the starts that b itself announces.
+func (b *Heartbeat) announcement() Announcement {
+	return Announcement{Incarnation: b.Incarnation, Seq: b.Seq, Starts: b.Claims.Announced}
 }
 
 // beginNext puts a new incarnation in the place of the one before.
@@ -31,13 +44,14 @@ func (v *View) beginNext(k *known, b *Heartbeat, now time.Duration) {
 			k.previousHeard = append(k.previousHeard, k.positions[i].heard)
 		}
 	}
-	k.remember(&k.heartbeat)
+	k.remember(k.heartbeat.announcement())
 	v.begin(k, b, now)
 }
 
 // observePrevious takes note of a heartbeat of an earlier incarnation.
 func (k *known) observePrevious(number int, b *Heartbeat, now time.Duration) {
-	k.remember(b)
+	k.remember(b.Previous...)
+	k.remember(b.announcement())
 	if b.Incarnation == k.departed {
 		return // another lane has brought the last heartbeat already
 	}
@@ -51,17 +65,38 @@ func (k *known) observePrevious(number int, b *Heartbeat, now time.Duration) {
 	k.previousHeard[number] = max(k.previousHeard[number], now)
 }
 
-// remember notes the starts that b announces, a heartbeat of an earlier incarnation.
-func (k *known) remember(b *Heartbeat) {
-	i := slices.IndexFunc(k.announced, func(a announcement) bool { return a.incarnation == b.Incarnation })
-	switch {
-	case i >= 0 && b.Seq > k.announced[i].seq:
-		k.announced = slices.Clone(k.announced) // a Member returned before shares the old one
-		k.announced[i].starts, k.announced[i].seq = b.Claims.Announced, b.Seq
-	case i < 0 && len(b.Claims.Announced) > 0:
-		k.announced = append(slices.Clone(k.announced), announcement{b.Incarnation, b.Seq, b.Claims.Announced})
-		k.announced = k.announced[max(0, len(k.announced)-previousMost):]
+// remember notes what earlier incarnations have announced.
+func (k *known) remember(all ...Announcement) {
+	for _, a := range all {
+		k.announced = withAnnouncement(k.announced, a)
 	}
+}
+
+// withAnnouncement adds a, unless a later heartbeat of its incarnation is known. It does not change
+// the elements of all, which a Member shares with its View.
+func withAnnouncement(all []Announcement, a Announcement) []Announcement {
+	i, known := slices.BinarySearchFunc(all, a, func(x, y Announcement) int { return cmp.Compare(x.Incarnation, y.Incarnation) })
+	switch {
+	case known && a.Seq > all[i].Seq:
+		all = slices.Clone(all)
+		all[i] = a
+	case !known && len(a.Starts) > 0:
+		all = slices.Insert(slices.Clone(all), i, a)
+	}
+	return all[max(0, len(all)-MaxPrevious):]
+}
+
+// Announcements returns what the next incarnation of m must repeat in Heartbeat.Previous, newest first.
+func (m *Member) Announcements() []Announcement {
+	var repeated []Announcement
+	rows := 0
+	for _, a := range slices.Backward(withAnnouncement(m.announced, m.announcement())) {
+		rows += len(a.Starts)
+		if len(a.Starts) > 0 && rows <= maxPreviousRows {
+			repeated = append(repeated, a)
+		}
+	}
+	return repeated
 }
 
 // Announces reports whether the latest heartbeat of that incarnation announces the start of the run
@@ -71,8 +106,8 @@ func (m *Member) Announces(incarnation, number int64) bool {
 		return m.Claims.Announces(number)
 	}
 	for _, a := range m.announced {
-		if a.incarnation == incarnation {
-			c := run.Claims{Announced: a.starts}
+		if a.Incarnation == incarnation {
+			c := run.Claims{Announced: a.Starts}
 			return c.Announces(number)
 		}
 	}

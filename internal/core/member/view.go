@@ -48,7 +48,7 @@ type known struct {
 	// departed is the latest incarnation before this one that has sent its last heartbeat.
 	departed int64
 	// announced holds the starts that earlier incarnations announced.
-	announced []announcement
+	announced []Announcement
 }
 
 // Member is a member with its status.
@@ -69,7 +69,7 @@ type Member struct {
 
 	lanes         []seen
 	previousHeard []time.Duration
-	announced     []announcement
+	announced     []Announcement
 }
 
 // seen is the state of a member in one lane.
@@ -131,6 +131,7 @@ func (v *View) begin(k *known, b *Heartbeat, now time.Duration) {
 // take folds in a heartbeat that its lane has not held before.
 func (v *View) take(k *known, number int, b *Heartbeat, now time.Duration) {
 	l, p := v.lane(number), &k.positions[number]
+	k.remember(b.Previous...)
 	l.at++
 	counts := b.Role == RoleScheduler && l.count(p, b)
 	k.period = v.period()

@@ -408,6 +408,12 @@ func (b *bounds) heartbeat(m *member.Heartbeat) {
 	b.keys("started", m.Started)
 	b.count("unlisted", int64(m.Unlisted))
 	b.claims(&m.Claims)
+	b.length("previous", len(m.Previous), member.MaxPrevious)
+	for _, a := range m.Previous {
+		b.count("previous.incarnation", a.Incarnation)
+		b.number("previous.seq", a.Seq, 0, math.MaxInt64)
+		b.rows("previous.announced", a.Starts)
+	}
 	b.length("closed", len(m.Closed), MaxListed)
 	for _, c := range m.Closed {
 		b.text("closed.cluster", c.Cluster, job.MaxCluster)

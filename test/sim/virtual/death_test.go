@@ -10,7 +10,10 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	membership "github.com/belfry-cron/belfry/internal/core/member"
@@ -65,6 +68,39 @@ func TestRunsOfAKilledWorkerStartElsewhereSoon(t *testing.T) {
 				}
 				t.Logf("at worst %s late", worst)
 				require.LessOrEqual(t, worst, 3*time.Second, "two seconds, and the jitter")
+			})
+		})
+	}
+}
+
+// While events stand still, only heartbeats say that a command has started. Compaction replaces them with
+// those of the worker's next process, and here it does so before any scheduler has read them.
+func TestStartAnnouncedInCompactedHeartbeatsIsNotRepeated(t *testing.T) {
+	for _, restarts := range []int{1, 2} {
+		t.Run(fmt.Sprint("restarts=", restarts), func(t *testing.T) {
+			inCluster(t, 16, 16, func(t *testing.T, w *world) {
+				due := time.Now().Truncate(time.Hour).Add(30 * time.Second)
+				w.stop(w.members["worker-2"])
+				w.apply(job.Job{Name: "quick-0", Schedule: "30 0 * * * *", Seconds: true})
+				w.pass(time.Until(due.Add(-2 * time.Second)))
+				w.kill(w.members["scheduler-1"])
+				w.kill(w.members["scheduler-2"])
+				stall := w.fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Topic: w.names.Events(), Err: kerr.NotEnoughReplicas, Count: -1})
+				w.pass(time.Until(due.Add(2 * time.Second)))
+				require.Len(t, w.startsOf("quick-0"), 1)
+
+				for range restarts {
+					w.kill(w.members["worker-1"])
+					w.start("worker-1")
+					w.pass(5 * time.Second)
+					w.fake.Compact()
+				}
+				stall.Remove()
+				w.start("scheduler-1")
+				w.pass(time.Minute)
+
+				require.Len(t, w.startsOf("quick-0"), 1, w.eventsOf("quick-0", due))
+				require.Contains(t, w.eventsOf("quick-0", due), run.ReasonWorkerLost)
 			})
 		})
 	}
