@@ -28,7 +28,8 @@ type Announcement struct {
 
 // announcement returns the starts that b itself announces.
 func (b *Heartbeat) announcement() Announcement {
-	return Announcement{Incarnation: b.Incarnation, Seq: b.Seq, Starts: b.Claims.Announced}
+	const maxCount = 1 << 62 // a last heartbeat has a higher number than other fields may have
+	return Announcement{Incarnation: b.Incarnation, Seq: min(b.Seq, maxCount), Starts: b.Claims.Announced}
 }
 
 // beginNext puts a new incarnation in the place of the one before.

@@ -411,7 +411,7 @@ func (b *bounds) heartbeat(m *member.Heartbeat) {
 	b.length("previous", len(m.Previous), member.MaxPrevious)
 	for _, a := range m.Previous {
 		b.count("previous.incarnation", a.Incarnation)
-		b.number("previous.seq", a.Seq, 0, math.MaxInt64)
+		b.count("previous.seq", a.Seq)
 		b.rows("previous.announced", a.Starts)
 	}
 	b.length("closed", len(m.Closed), MaxListed)
