@@ -169,7 +169,10 @@ func (b *Blocker) progress(clock func(time.Time) string) string {
 // succeeded. It returns "" for other runs.
 func NeedsText(r *ledger.Run, clock func(time.Time) string) string {
 	unmet := r.Unmet()
+	last, _ := r.Last()
 	switch {
+	case r.Marked != nil && last.Worker != "" && r.Marked.By == last.Worker:
+		return "marked as succeeded, because " + last.Worker + " reported a success after the run was given up"
 	case r.Marked != nil:
 		return strings.TrimSuffix("marked as succeeded by "+r.Marked.By, " by ")
 	case !r.AwaitsNeeds() || len(unmet) == 0:

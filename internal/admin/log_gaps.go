@@ -10,7 +10,7 @@ import (
 // What views say if Kafka has deleted the first records of an output, or has none.
 const (
 	StartExpired  = "the beginning of the output is no longer kept"
-	OutputExpired = "the output is no longer kept, or has not arrived yet"
+	OutputExpired = "the output is no longer kept, has not arrived yet, or was refused by Kafka (see the log of the worker)"
 )
 
 // WroteOutput reports whether a finished attempt of r has written anything.

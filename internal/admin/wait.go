@@ -78,6 +78,10 @@ func (s *Situation) WaitOf(r *ledger.Run) *Wait {
 	if run.BareReason(r.Reason) == run.ReasonLock {
 		return s.forLock(r)
 	}
+	dueWithoutWorker := r.State == run.StateWaiting && r.Reason == run.ReasonNoWorker && !r.NotBefore.After(s.Now)
+	if dueWithoutWorker {
+		return waitForReason(run.Reason(member.WhyNoWorker(s.live(member.RoleWorker, r.Cluster))), "")
+	}
 	if w := inShard(r); w != nil {
 		return w
 	}
@@ -306,6 +310,9 @@ func (s *Situation) onWorker(r *ledger.Run, id string) *Wait {
 	if len(workers) == 0 {
 		return waitingFor(run.WaitWorker, "another worker: "+id+" accepted the run, but is not responding")
 	}
+	if workers[0].ClaimsDenied {
+		return waitingFor(run.WaitWorker, "a report from "+id+": Kafka denies access to that worker, and the run may have started")
+	}
 	if j := s.Job(r.Job); workers[0].MemoryPressure && (j == nil || !workers[0].HasCallSlots(j.Kind())) {
 		return waitingFor(run.WaitResources, id+" to start it: the host is low on memory")
 	}
@@ -317,6 +324,9 @@ func (s *Situation) onWorker(r *ledger.Run, id string) *Wait {
 	}
 	if s.Now.Sub(r.NotBefore) < startGrace {
 		return waitingFor(run.WaitWorker, id+" to start it")
+	}
+	if len(workers[0].Claims.Announced) > 0 {
+		return waitingFor(run.WaitWorker, "a report from "+id+": Kafka is not accepting its reports, and the run may have started")
 	}
 	return waitingFor(run.WaitResources, id+" to start it: the worker has a free slot, but may be low on memory or CPUs")
 }
@@ -355,8 +365,10 @@ func (s *Situation) onQueue(r *ledger.Run, back *ledger.Note) *Wait {
 			return waitingFor(run.WaitHost, "its host "+r.Host+", which is not responding")
 		}
 	}
-	if len(workers) == 0 {
-		return waitForReason(run.ReasonNoWorker, "")
+	why := member.WhyNoWorker(workers)
+	allDenied := why != run.ReasonNoWorker
+	if len(workers) == 0 || allDenied {
+		return waitForReason(run.Reason(why), "")
 	}
 	if j := s.Job(r.Job); j != nil {
 		need := member.NeedOfJob(j)

@@ -89,6 +89,10 @@ func waitsOnWorkers() []waitCase {
 	silent[0].Status = member.StatusSilent
 	noRoom := with(worker("w1", 0))
 	noRoom[0].Runs.Unused = 3
+	denied, unreported := with(worker("w1", 1)), with(worker("w1", 1))
+	denied[0].ClaimsDenied = true
+	unreported[0].Claims.Announced = []run.Row{{1, 1}}
+	const allDenied = "a worker: Kafka denies access to the workers of the job's cluster"
 	justDue := []run.Event{{Type: run.EventEnqueued, Due: waitNoon().Add(3 * time.Minute)}, claimed[1]}
 	return []waitCase{
 		{"a", claimed, with(worker("w1", 0), worker("w2", 8)), run.WaitSlot, "a slot: all 8 on w1 are busy with b, c, d and others"},
@@ -101,6 +105,10 @@ func waitsOnWorkers() []waitCase {
 		{"deleted", back(run.EventReturned, run.ReasonNoSlot), full, run.WaitSlot, "a slot: all 8 on w1 are busy with b, c, d and others"},
 		{"a", justDue, free, run.WaitWorker, "w1 to start it"},
 		{"a", claimed, free, run.WaitResources, "w1 to start it: the worker has a free slot, but may be low on memory or CPUs"},
+		{"a", claimed, denied, run.WaitWorker, "a report from w1: Kafka denies access to that worker, and the run may have started"},
+		{"a", claimed, unreported, run.WaitWorker, "a report from w1: Kafka is not accepting its reports, and the run may have started"},
+		{"a", queued, denied, run.WaitWorker, allDenied},
+		{"a", []run.Event{{Type: run.EventDeferred, Reason: run.ReasonNoWorker}}, denied, run.WaitWorker, allDenied},
 		{"a", claimed, silent, run.WaitWorker, "another worker: w1 accepted the run, but is not responding"},
 		{"a", queued, silent, run.WaitWorker, "a worker: the job's cluster has no live worker"},
 		{"a", queued, free, run.WaitWorker, "a worker of east to pick it up"},

@@ -127,9 +127,17 @@ func (o *output) produce(chunk run.Output) {
 		if err != nil {
 			o.w.metrics.outputCut.Add(float64(len(chunk.Data)))
 			o.w.metrics.errors.WithLabelValues(whatOutput, string(kafka.Classify(err))).Inc()
+			o.w.warnOfLostOutput(name, o.r.ID, err)
 		}
 		if taken != nil {
 			taken()
 		}
+	})
+}
+
+// warnOfLostOutput logs a chunk that Kafka has not taken. An outage loses thousands, so most are only counted.
+func (w *worker) warnOfLostOutput(name string, id run.ID, err error) {
+	w.lostOutput.Do(func() {
+		w.o.Log.Warn("output is missing from the logs of runs, because it could not be written to Kafka", "topic", name, "run", id, "error", err)
 	})
 }

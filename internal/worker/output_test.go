@@ -4,10 +4,13 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"log/slog"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -125,6 +128,33 @@ func TestOutputLimitIsKeptUpToTheMaximum(t *testing.T) {
 		close(f.letGo)
 		const tail = 64 << 10
 		require.EqualValues(t, largeFloodBytes-40<<20-tail, w.awaitEvent(run.EventFinished, r).Outcome.OutputCutBytes)
+	})
+}
+
+// logLines passes on each line of a log.
+type logLines chan string
+
+func (l logLines) Write(line []byte) (int, error) {
+	l <- string(line)
+	return len(line), nil
+}
+
+func TestRefusedOutputIsLogged(t *testing.T) {
+	inWorld(t, func(w *world) {
+		warnings := make(logLines, 100)
+		stop := w.start(newScript(), func(o *worker.Options) {
+			o.Log = slog.New(slog.NewTextHandler(warnings, &slog.HandlerOptions{Level: slog.LevelWarn}))
+		})
+		defer stop()
+		w.broker.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Topic: w.names.Output(cluster), Err: kerr.TopicAuthorizationFailed, Count: -1})
+		w.stage(newRun("a", 0))
+
+		select {
+		case line := <-warnings:
+			require.Regexp(t, `output is missing .* topic=w.output.cluster-b .*TOPIC_AUTHORIZATION_FAILED`, line)
+		case <-time.After(patience):
+			require.Fail(t, "the worker has logged no warning")
+		}
 	})
 }
 

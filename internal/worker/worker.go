@@ -13,6 +13,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/time/rate"
 
 	"github.com/belfry-cron/belfry/internal/core/claim"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -162,6 +163,8 @@ type worker struct {
 	previousAnnouncements []member.Announcement
 
 	metrics *metrics
+	// lostOutput limits the warnings about output that Kafka has not taken.
+	lostOutput rate.Sometimes
 
 	// reports, outputs and each lane have clients of their own, so that none waits behind the
 	// records of another. queries does all reading but that of the queues.
@@ -286,6 +289,7 @@ func newWorker(o Options) (*worker, error) {
 		o:            o,
 		startedAt:    time.Now(),
 		metrics:      newMetrics(o.Registry),
+		lostOutput:   rate.Sometimes{Interval: time.Minute},
 		requests:     make(chan loopRequest, 256),
 		stopped:      make(chan struct{}),
 		running:      map[run.Key]context.CancelCauseFunc{},

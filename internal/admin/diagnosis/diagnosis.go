@@ -89,6 +89,9 @@ const (
 	needsCheck    = "needs"
 )
 
+// ReachableCheck is the check that fails if a server gets no answer from Kafka.
+const ReachableCheck = "Kafka"
+
 // namedJobs is how many jobs a finding names.
 const namedJobs = 3
 

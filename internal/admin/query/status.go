@@ -126,7 +126,11 @@ func (t *Topics) KafkaProblems(log *slog.Logger) func(context.Context) []admin.P
 		problems, err := t.blockers(ctx)
 		if err != nil {
 			log.Warn("cannot check Kafka for the status page", "error", err)
-			return []admin.Problem{{Check: "Kafka", Problem: "Kafka does not answer this server", Remedy: "check the brokers, for example with belfry doctor on the server's host"}}
+			return []admin.Problem{{
+				Check:   diagnosis.ReachableCheck,
+				Problem: "Kafka does not answer this server, so what it shows about runs, schedulers and workers may be out of date",
+				Remedy:  "check the brokers, for example with belfry doctor on the server's host",
+			}}
 		}
 		return problems
 	})

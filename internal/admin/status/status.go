@@ -41,6 +41,12 @@ func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error)
 	s.Locks, s.Counts.HostsDown, s.Counts.Partial = v.Locks, v.Facts.HostsDown(), v.Facts.Partial()
 	s.Drained = v.Facts.Drains()
 	s.Counts.Unserved = slices.DeleteFunc(slices.Clone(s.Counts.Unserved), v.Facts.HasDrained)
+	// Without Kafka no heartbeats arrive, and healthy members would be reported as missing.
+	kafkaUnreachable := slices.ContainsFunc(v.Kafka, func(p admin.Problem) bool { return p.Check == diagnosis.ReachableCheck })
+	if kafkaUnreachable {
+		v.Facts.MembersUnknown = true
+		s.Counts.Unserved = nil
+	}
 	var aboutAccess []admin.Problem
 	for _, p := range v.Kafka {
 		if p.Check == topicadmin.QueuesCheck && v.Facts.Limited { // the topic's name has that of a cluster

@@ -280,7 +280,7 @@ func words(v *admin.Verdict, x *admin.Explained, zone *time.Location) (became, b
 			return became, fmt.Sprintf("the timer %q fired", v.Entry.Run.TimerKey)
 		}
 		return became, map[run.Trigger]string{
-			run.TriggerCatchUp: "caught up later, because no scheduler was running at that time",
+			run.TriggerCatchUp: "caught up later, because no scheduler was running at that time, or Kafka was down",
 			run.TriggerManual:  "started on request",
 			run.TriggerRequeue: "requeued from a dead letter",
 		}[v.Entry.Run.Trigger]

@@ -177,5 +177,5 @@ func (c *LogsCmd) noOutput(r *ledger.Run) error {
 	case last.Outcome.OutputBytes == 0:
 		return nil // it wrote nothing
 	}
-	return errors.New("the output of " + render.Short(r.ID) + " has been deleted, or has not arrived yet")
+	return fmt.Errorf("the output of %s has been deleted, has not arrived yet, or was refused by Kafka (see the log of %s)", render.Short(r.ID), last.Worker)
 }

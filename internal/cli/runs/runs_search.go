@@ -200,7 +200,7 @@ func withOutput(ctx context.Context, s *cmdutil.Session, k admin.Inspector, runs
 		}
 	}
 	if len(expired) > 0 {
-		s.Note("Kafka no longer has all the output of %s, so --text could not search all of it", run.JobList(expired))
+		s.Note("Kafka does not have all the output of %s, so --text could not search all of it", run.JobList(expired))
 	}
 	if len(cut) > 0 {
 		s.Note("the output of %s was truncated, so --text could not search all of it", run.JobList(cut))

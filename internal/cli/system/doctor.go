@@ -311,12 +311,7 @@ func judgeMembers(m member.Roster, from, to time.Time) []topicadmin.Finding {
 	for i := range m.Members {
 		b := &m.Members[i]
 		if apart := max(from.Sub(b.At), 0) + min(to.Sub(b.At), 0); b.Status == member.StatusLive && apart.Abs() > clockApart {
-			side := "behind this host's, or its heartbeats have stopped"
-			if apart < 0 {
-				side = "ahead of this host's"
-			}
-			clocks.Problem = fmt.Sprintf("the clock of %s on %s is %s %s", b.ID, b.Host, apart.Abs().Round(time.Second), side)
-			clocks.Remedy = "synchronize both hosts (chronyc tracking)"
+			clocks.Problem, clocks.Remedy = clockProblem(&b.Heartbeat, apart.Round(time.Second))
 		}
 	}
 	zones := topicadmin.Finding{Check: "time zone data"}
@@ -324,6 +319,16 @@ func judgeMembers(m member.Roster, from, to time.Time) []topicadmin.Finding {
 		zones.Problem, zones.Remedy = "schedulers and workers use different time zone data: "+strings.Join(m.Zones, " and "), "use the same release or the same --zones everywhere"
 	}
 	return []topicadmin.Finding{clocks, zones}
+}
+
+// clockProblem describes a member whose last heartbeat has that age by this host's clock.
+func clockProblem(b *member.Heartbeat, age time.Duration) (problem, remedy string) {
+	const synchronize = "synchronize both hosts (chronyc tracking)"
+	if age < 0 {
+		return fmt.Sprintf("the clock of %s on %s is %s ahead of this host's", b.ID, b.Host, -age), synchronize
+	}
+	problem = fmt.Sprintf("the last heartbeat of %s on %s is %s old: it has stopped, or its clock is behind this host's", b.ID, b.Host, age)
+	return problem, "check that " + b.ID + " is running. If it is, " + synchronize
 }
 
 // tryMachine boots a virtual machine, if there are to be any, and adds what it

@@ -71,7 +71,7 @@ func (c *MembersCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		if waiting := cmdutil.WaitingSchedulers(ctx, k); len(waiting) > 0 {
 			s.Note("these schedulers are idle because this Kafka is marked passive: %s", strings.Join(waiting, ", "))
 		}
-		s.Note("the jobs in shards %s have no scheduler, so they do not run. If this lasts, check that a scheduler is running", numbers(a.Unowned))
+		s.Note("the jobs in shards %s have no scheduler, so they do not run. If this lasts, run \"belfry status\" to find the cause", numbers(a.Unowned))
 	}
 	if len(a.Zones) > 1 {
 		s.Note("schedulers and workers use different time zone data (%s), so they may disagree about due times. Use the same release or the same --zones everywhere", strings.Join(a.Zones, " and "))

@@ -74,6 +74,9 @@ func (s *Shard) closeCluster(in ClusterClosed) {
 	s.closed[in.Cluster] = in.Reason
 }
 
+// justTakenOver is the detail of a wait before the first membership snapshot. A late notice has it after an outage of the schedulers.
+const justTakenOver = "a scheduler has only just taken over the job, and has not heard from the workers yet"
+
 // whyHeld returns the reason why no run can be put on queue q now, or "".
 func (s *Shard) whyHeld(q queueKey) string {
 	if reason := s.closed[q.cluster]; reason != "" {
@@ -81,7 +84,7 @@ func (s *Shard) whyHeld(q queueKey) string {
 	}
 	switch {
 	case !s.snapshotted && (q.RunsOn != "" || q.Version >= job.Version5):
-		return run.Detailed(run.ReasonNoLabel, "the scheduler has not read the labels of the workers yet")
+		return run.Detailed(run.ReasonNoLabel, justTakenOver)
 	case !s.snapshotted || len(s.workersFor(q)) > 0:
 		return ""
 	case q.host != "":
@@ -100,12 +103,7 @@ func (s *Shard) whyUnserved(q queueKey) string {
 	if len(s.byQueue[queueKey{cluster: q.cluster, queue: q.queue}]) == 0 {
 		return run.ReasonNoWorker
 	}
-	var live []*member.Heartbeat
-	for _, w := range s.workers {
-		if w.Status == member.StatusLive && w.TakesRuns() && w.Cluster == q.cluster {
-			live = append(live, &w.Heartbeat)
-		}
-	}
+	live := s.liveWorkers(q.cluster)
 	if q.KindOnly() && !slices.ContainsFunc(live, q.UnhealthyOn) {
 		return run.ReasonNoIsolation // earlier releases run these jobs too, and know no other reason
 	}
@@ -113,4 +111,15 @@ func (s *Shard) whyUnserved(q queueKey) string {
 		return m.String()
 	}
 	return run.Detailed(run.ReasonNoPartition, "the partition of the worker that matches has gone to another") // see noteMisdelivery
+}
+
+// liveWorkers returns the live workers of a cluster that are neither drained nor stopping.
+func (s *Shard) liveWorkers(cluster string) []*member.Heartbeat {
+	var live []*member.Heartbeat
+	for _, w := range s.workers {
+		if w.Status == member.StatusLive && w.TakesRuns() && w.Cluster == cluster {
+			live = append(live, &w.Heartbeat)
+		}
+	}
+	return live
 }

@@ -24,7 +24,7 @@ func (j *shardJob) fansOut(a *jobstate.Active) bool {
 func (s *Shard) whyNoHosts(j *shardJob, a *jobstate.Active) string {
 	switch {
 	case !s.snapshotted:
-		return run.Detailed(run.ReasonNoWorker, "the scheduler has not read the heartbeats of the workers yet")
+		return run.Detailed(run.ReasonNoWorker, justTakenOver)
 	case len(a.RequestedHosts()) > 0 || len(j.st.Roster.Expected()) > 0:
 		return ""
 	case len(j.def.Hosts) == 0:

@@ -9,6 +9,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/phase"
+	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -100,6 +101,9 @@ func (s *Shard) notifyLate(j *shardJob, a *jobstate.Active, failure *run.Failure
 		a.Late = after
 		part := j.st.WatchedPart(a, j.canBeLate)
 		n := noticeOf(a, &run.Event{State: part.State(), Reason: string(part.Reason)})
+		if n.Reason == run.ReasonNoWorker {
+			n.Reason = member.WhyNoWorker(s.liveWorkers(a.Cluster))
+		}
 		n.Host, n.Since, n.Failure = part.Host, part.PlannedStart().UTC(), failure
 		s.notifyLateAfter(j, after, string(a.ID), n, now)
 	}

@@ -59,6 +59,8 @@ func (p *player) heartbeatField(m *member.Member, field string) {
 		m.Temporary = true
 	case "drained":
 		m.Drained = true
+	case "denied":
+		m.ClaimsDenied = true
 	case "stopping":
 		m.Stopping = true
 	case "drains": // of a scheduler

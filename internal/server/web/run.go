@@ -226,7 +226,10 @@ func runBodyOf(d *history.RunDetail, c clock) runBody {
 		if o.PeakMemoryBytes > 0 {
 			b.Memory = size(o.PeakMemoryBytes)
 		}
-		b.Output = size(written)
+		sizeUnknown := o.State == run.StateLost && written == 0
+		if !sizeUnknown {
+			b.Output = size(written)
+		}
 	}
 	if len(d.Run.Attempts) > 1 {
 		b.Tries = tries(&d.Run, c)
