@@ -47,7 +47,7 @@ func (m *hookMonitor) run(ctx context.Context) error {
 			continue
 		}
 		if err := m.report(ctx, faults); err != nil {
-			m.Log.Warn("reporting the state of the webhooks failed; trying again", "error", err)
+			m.Log.Warn("cannot write the state of the webhooks to Kafka, so belfry status may be out of date; retrying", "error", err)
 			clock.Sleep(ctx, run.HookReportEvery)
 			continue
 		}
@@ -95,7 +95,7 @@ func (n *process) closeRepeatedHooks(ctx context.Context, mutator *mutate.Mutato
 	for clock.Tick(ctx, hooksInterval) {
 		err := mutator.CloseRepeatedHooks(ctx)
 		if err != nil && ctx.Err() == nil && !errors.Is(err, ingest.ErrBehind) {
-			n.Log.Warn("closing the dead letters of repeated webhooks failed", "error", err)
+			n.Log.Warn("cannot mark failed webhook deliveries as resolved after they were sent again, so belfry dead list still shows them", "error", err)
 		}
 	}
 	return nil

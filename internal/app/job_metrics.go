@@ -118,7 +118,7 @@ func jobMetricsHandler(db *history.DB, log *slog.Logger) http.Handler {
 		reg := prometheus.NewRegistry()
 		m := newJobMetrics(reg)
 		if err := m.find(r.Context(), db, patterns, r.URL.Query().Get("cluster")); err != nil {
-			log.Warn("collecting the metrics of jobs failed", "error", err)
+			log.Warn("cannot collect the metrics of jobs, so this scrape fails", "error", err)
 			http.Error(w, "cannot read the run history", http.StatusServiceUnavailable)
 			return
 		}

@@ -173,7 +173,7 @@ func (n *process) startServer(ctx context.Context, o serving) (string, error) {
 	n.stack.push("cache of timers", func(context.Context) error { topics.TimerCache.Close(); return nil })
 	installation, err := n.installation(ctx)
 	if err != nil {
-		n.Log.Warn("the pages of runs will not show trace IDs", "error", err)
+		n.Log.Warn("the web interface will not show the trace IDs of runs", "error", err)
 	}
 	pages, err := web.New(web.Options{
 		Installation: installation, Hosts: mutator,

@@ -404,7 +404,7 @@ func (s *source) renew(ctx context.Context) {
 	s.renewAt = s.stood + renewEvery
 	if err != nil && ctx.Err() == nil {
 		s.renewAt = s.stood + untilSaid
-		s.log.Warn("cannot refresh in Kafka which jobs were edited or deleted outside their files; retrying", "error", err)
+		s.log.Warn("cannot save the list of jobs that were edited or deleted outside their files; retrying", "error", err)
 	}
 }
 

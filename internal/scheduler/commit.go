@@ -236,7 +236,7 @@ func (t *term) logDeadLetter(l run.DeadLetter) {
 	if l.Run != nil {
 		attrs = append(attrs, "why", run.Why(l.Reason, l.Outcome.WithoutOutput()), "see", fmt.Sprintf("belfry explain %.8s", l.Run.ID))
 	}
-	t.o.Log.Warn("failure recorded as a dead letter", attrs...)
+	t.o.Log.Warn("a failure was recorded as a dead letter. Run belfry dead list to see it", attrs...)
 }
 
 // describeDeadLetter describes the subject of a dead letter.

@@ -137,7 +137,7 @@ func (q *queues) find(name, cluster string) {
 			Warn: func(text string) { q.o.Log.Warn("a topic does not have the recommended setting", "what", text) },
 		})
 		if err != nil {
-			q.o.Log.Error("creating a cluster's topics failed", "cluster", cluster, "error", err)
+			q.o.Log.Error("cannot create the Kafka topics of a cluster, so its jobs cannot run", "cluster", cluster, "error", err)
 		} else {
 			q.o.Log.Info("created a cluster's topics", "cluster", cluster, "topics", made)
 		}

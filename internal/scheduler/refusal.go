@@ -140,7 +140,7 @@ func (l *loop) recordRefusal(err error, jobs int64) (recorded bool) {
 		}
 		l.refused.aside(job, jobs)
 		l.metrics.setAside.WithLabelValues(run.ReasonOversized).Inc()
-		l.o.Log.Error("stopped a job because Kafka rejects its records. Change the job's definition to run it again",
+		l.o.Log.Error("stopped a job because its records are too large for Kafka. Make its definition smaller, or raise the topic's max.message.bytes and edit the job",
 			"job", job, "topic", refused.record.Topic, "bytes", len(refused.record.Value), "error", refused.err)
 		return true
 	case kafka.ClassAuthorization:

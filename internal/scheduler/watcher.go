@@ -349,7 +349,7 @@ func (w *watcher) snapshotter(ctx context.Context, requests <-chan snapshot, ans
 		cancel()
 		if err != nil && ctx.Err() == nil {
 			w.metrics.errors.WithLabelValues(whatSnapshot, string(kafka.Classify(err))).Inc()
-			w.o.Log.Warn("cannot read from Kafka how far workers have reported, so lost workers are noticed later; retrying", "error", err)
+			w.o.Log.Warn("cannot check Kafka for new reports of workers, so dead workers are noticed later; retrying", "error", err)
 		}
 		if len(ends) == 0 {
 			continue

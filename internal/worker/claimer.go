@@ -86,7 +86,7 @@ func (c *claimer) run(ctx context.Context) {
 		class := kafka.Classify(err)
 		c.readiness.fail(err)
 		c.w.metrics.errors.WithLabelValues(whatClaim, string(class)).Inc()
-		c.w.o.Log.Warn("claiming runs failed; trying again", "queue", c.queue, "class", class, "error", err)
+		c.w.o.Log.Warn("this worker cannot take runs from its queue; retrying. If this repeats, run belfry doctor", "queue", c.queue, "class", class, "error", err)
 		select {
 		case <-ctx.Done():
 			return
@@ -291,7 +291,7 @@ func (c *claimer) poll(ctx context.Context, session *txn.Session, limit int) ([]
 		c.w.metrics.errors.WithLabelValues(whatPoll, string(class)).Inc()
 		if class != c.pollClass || time.Since(c.pollLoggedAt) > pollLogEvery {
 			c.pollClass, c.pollLoggedAt = class, time.Now()
-			c.w.o.Log.Warn("polling runs failed; trying again", "topic", e.Topic, "partition", e.Partition, "error", e.Err)
+			c.w.o.Log.Warn("this worker cannot read its queue in Kafka; retrying. If this repeats, run belfry doctor", "topic", e.Topic, "partition", e.Partition, "error", e.Err)
 		}
 	}
 	return fetches.Records(), nil

@@ -37,7 +37,7 @@ groups:
           notify: ticket
           component: alerting
         annotations:
-          summary: 'rules of {{ $labels.rule_group }} cannot be evaluated'
+          summary: 'Prometheus cannot evaluate the rule group {{ $labels.rule_group }}, so its alerts do not fire'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/RulesFail.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-alerting'
           detect_within: 2m

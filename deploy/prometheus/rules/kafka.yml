@@ -40,7 +40,7 @@ groups:
           notify: page
           component: kafka
         annotations:
-          summary: '{{ $value }} partitions have no leader'
+          summary: '{{ $value }} Kafka partitions have no leader, and cannot be read or written'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/OfflinePartitions.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 30s
@@ -53,7 +53,7 @@ groups:
           notify: page
           component: kafka
         annotations:
-          summary: '{{ $value }} partitions have fewer replicas in sync than writes need'
+          summary: '{{ $value }} Kafka partitions reject writes, because too few of their replicas are in sync'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/UnderMinIsr.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 30s
@@ -118,7 +118,7 @@ groups:
           notify: ticket
           component: kafka
         annotations:
-          summary: 'the request handlers of {{ $labels.instance }} are idle for only {{ $value | humanizePercentage }}'
+          summary: 'Kafka broker {{ $labels.instance }} is overloaded: its request threads are idle only {{ $value | humanizePercentage }} of the time'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/RequestHandlersBusy.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 10m
@@ -131,7 +131,7 @@ groups:
           notify: ticket
           component: kafka
         annotations:
-          summary: '{{ $labels.request }} requests at {{ $labels.instance }} take {{ $value }} ms at the 99th percentile'
+          summary: 'Kafka broker {{ $labels.instance }} is slow: {{ $labels.request }} requests take {{ $value }} ms at the 99th percentile'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/KafkaRequestsSlow.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 10m
@@ -171,7 +171,7 @@ groups:
           notify: page
           component: kafka
         annotations:
-          summary: 'Kafka acknowledges only {{ $value | humanize }} messages a second to the verification producer'
+          summary: 'Kafka is slow or down: it accepts only {{ $value | humanize }} test messages a second from the monitoring producer'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/VerificationSlow.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 25s

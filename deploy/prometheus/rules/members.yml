@@ -49,7 +49,7 @@ groups:
           notify: page
           component: scheduler
         annotations:
-          summary: 'all schedulers have been starting for minutes'
+          summary: 'no scheduler has finished starting after several minutes, so jobs are not being scheduled. See their logs'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/SchedulersDoNotStart.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 5m30s
@@ -116,7 +116,7 @@ groups:
           notify: ticket
           component: worker
         annotations:
-          summary: 'worker {{ $labels.instance }} returns {{ $value | humanize }} runs a second because it has no free slot'
+          summary: 'worker {{ $labels.instance }} is overloaded: it hands {{ $value | humanize }} runs a second back to the scheduler because it has no free slot'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/WorkerOverloaded.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 10m
@@ -168,7 +168,7 @@ groups:
           notify: page
           component: kafka
         annotations:
-          summary: 'a transaction of {{ $labels.instance }} has been open for {{ $value | humanizeDuration }}'
+          summary: 'a Kafka transaction of {{ $labels.instance }} has been open for {{ $value | humanizeDuration }}, which delays runs'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/CommitsStuck.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 45s
@@ -181,7 +181,7 @@ groups:
           notify: ticket
           component: kafka
         annotations:
-          summary: 'Kafka transactions take {{ $value | humanizeDuration }} at the 99th percentile'
+          summary: 'Kafka is slow, so runs may start late: transactions take {{ $value | humanizeDuration }} at the 99th percentile'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/CommitsSlow.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 15m
@@ -194,7 +194,7 @@ groups:
           notify: ticket
           component: scheduler
         annotations:
-          summary: 'errors made schedulers reload their shards {{ $value | humanize }} times in 10 minutes: {{ $labels.class }}'
+          summary: 'errors ({{ $labels.class }}) interrupted the schedulers {{ $value | humanize }} times in 10 minutes, so runs may start late. See their logs'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/ShardsGivenUp.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 2m
@@ -220,7 +220,7 @@ groups:
           notify: ticket
           component: hosts
         annotations:
-          summary: 'the clock of {{ $labels.instance }} jumped'
+          summary: 'the clock of {{ $labels.instance }} jumped. Check its time synchronization (NTP)'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/ClockJumped.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-hosts'
           detect_within: 1m
@@ -248,7 +248,7 @@ groups:
           notify: ticket
           component: members
         annotations:
-          summary: 'workers with the same name replace each other, or a worker crashes repeatedly'
+          summary: 'two workers may have the same --name, or one keeps crashing. Run belfry members to see which one keeps restarting'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/NameTakenTwice.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 1m
@@ -287,7 +287,7 @@ groups:
           notify: ticket
           component: hosts
         annotations:
-          summary: 'the control group of {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory'
+          summary: '{{ $labels.instance }} uses {{ $value | humanizePercentage }} of the memory limit of its container or service, and may be killed'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/MemoryNearLimit.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-hosts'
           detect_within: 10m

@@ -104,7 +104,7 @@ groups:
           notify: page
           component: scheduler
         annotations:
-          summary: 'due times have been missed for minutes, {{ $value | humanize }} in the last one'
+          summary: 'scheduled runs have been missed for several minutes, {{ $value | humanize }} of them in the last minute'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/DueTimesKeepMissing.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
           detect_within: 3m30s
@@ -169,7 +169,7 @@ groups:
           notify: ticket
           component: jobs
         annotations:
-          summary: '{{ $value | humanize }} attempts a second are retried, which is more than the rate of finished runs'
+          summary: 'many runs are failing: there are {{ $value | humanize }} retries a second, more than there are finished runs'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/RetryStorm.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-job'
           detect_within: 10m

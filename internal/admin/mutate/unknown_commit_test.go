@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -27,8 +26,8 @@ func (w *world) failNextCommit(answer *kerr.Error, meanwhile func(commit func())
 		w.broker.SleepControl(func() {
 			meanwhile(func() {
 				committed, err := request.(*kmsg.EndTxnRequest).RequestWith(w.t.Context(), w.Client)
-				if assert.NoError(w.t, err) {
-					assert.Zero(w.t, committed.ErrorCode)
+				if err != nil || committed.ErrorCode != 0 {
+					w.t.Errorf("committing: %v, %+v", err, committed)
 				}
 			})
 		})
@@ -67,7 +66,9 @@ func TestFencedEditDoesNotTakeCreditForAnother(t *testing.T) {
 	w := newWorld(t)
 	w.failNextCommit(kerr.ProducerFenced, func(func()) {
 		_, err := w.mutator().As(editor("bob")).PutJob(t.Context(), backup(), admin.NoVersion)
-		assert.NoError(t, err)
+		if err != nil {
+			t.Error(err)
+		}
 	})
 
 	_, err := w.mutator().As(editor("ann")).PutJob(t.Context(), backup(), admin.NoVersion)

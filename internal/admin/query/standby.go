@@ -88,7 +88,7 @@ func (t *Topics) CachedStandby(log *slog.Logger) func(context.Context) *diagnosi
 	return cached(statusReuse, func(ctx context.Context) *diagnosis.Standby {
 		s, err := t.Standby(ctx)
 		if err != nil {
-			log.Warn("cannot check whether this Kafka is a standby", "error", err)
+			log.Warn("cannot check whether this Kafka is a standby copy, so the status leaves that out", "error", err)
 		}
 		return s
 	})

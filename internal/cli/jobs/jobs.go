@@ -25,7 +25,7 @@ type ListCmd struct {
 	All     bool     `help:"With --host, also list the other jobs that the host can run."`
 	cmdutil.LabelFlag
 	Text   string   `placeholder:"TEXT" help:"Only jobs with this text in their name, description or command."`
-	Health []string `enum:"failing,late,running,paused,suspended,aside,ok,blocked,not_in_time" placeholder:"WORD" help:"Only jobs in one of these states: ${enum}. Both suspended and aside mean stopped by an error. A job that is ok may be running."`
+	Health []string `enum:"failing,late,running,paused,suspended,aside,ok,blocked,not_in_time" placeholder:"WORD" help:"Only jobs in one of these states: failing, late (has not started in time), not_in_time (has not succeeded in time), blocked (by a dependency), suspended or its older name aside (stopped by an error), paused, running, ok (has no problem and is not paused)."`
 }
 
 func (ListCmd) Help() string {

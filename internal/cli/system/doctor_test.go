@@ -26,10 +26,10 @@ func TestJudgeMembers(t *testing.T) {
 		}}
 	}
 	for says, change := range map[string]func(*member.Roster){
-		"":                          func(*member.Roster) {},
-		"w-1 on h is 1m0s old: it has stopped, or its clock is behind":   func(m *member.Roster) { m.Members[2].At = now.Add(-time.Minute) },
-		"w-1 on h is 1m0s ahead of": func(m *member.Roster) { m.Members[2].At = now.Add(time.Minute) },
-		"time zone data: a and b":   func(m *member.Roster) { m.Zones = []string{"a", "b"} },
+		"": func(*member.Roster) {},
+		"w-1 on h is 1m0s old: it has stopped, or its clock is behind": func(m *member.Roster) { m.Members[2].At = now.Add(-time.Minute) },
+		"w-1 on h is 1m0s ahead of":                                    func(m *member.Roster) { m.Members[2].At = now.Add(time.Minute) },
+		"time zone data: a and b":                                      func(m *member.Roster) { m.Zones = []string{"a", "b"} },
 	} {
 		m := well()
 		change(&m)

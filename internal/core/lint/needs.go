@@ -67,7 +67,7 @@ func (c *checker) catchesUpBy(j *job.Job) *job.Job {
 // overruled finds the fields of a follower for which those of another job count.
 func (c *checker) overruled(s *subject, origin *job.Job) {
 	if s.Timezone != origin.Timezone && c.set.Written(s.Job, "timezone") {
-		c.found(s, Inherited, "timezone", fmt.Sprintf("has no effect: without a schedule, the job has the zone of %s, %s", origin.Name, origin.Timezone),
+		c.found(s, Inherited, "timezone", fmt.Sprintf("has no effect: the job has no schedule, and inherits the time zone %[2]s from the job %[1]q that it depends on", origin.Name, origin.Timezone),
 			"remove it, set it in "+origin.Name+", or give this job a schedule")
 	}
 	by := c.catchesUpBy(s.Job)
@@ -75,7 +75,7 @@ func (c *checker) overruled(s *subject, origin *job.Job) {
 		return
 	}
 	if s.Needs[0].On != job.OnAlways || s.CatchUp.Policy != job.CatchUpAll { // that runs for missed due times too
-		c.found(s, Inherited, "catch_up", fmt.Sprintf("the policy has no effect: without a schedule, the job catches up as %s does, with %s", by.Name, by.CatchUp.Policy),
+		c.found(s, Inherited, "catch_up", fmt.Sprintf("has no effect: the job has no schedule, and inherits the policy %[2]q from the job %[1]q that it depends on", by.Name, by.CatchUp.Policy),
 			"remove it, set it in "+by.Name+", or give this job a schedule")
 	}
 }

@@ -193,7 +193,7 @@ func (s *server) followLog(hc huma.Context, in *logsInput, d history.RunDetail, 
 	defer ends.Close()
 	live, err := s.Ingester.Live(ctx, d.Run.ID)
 	if err != nil {
-		s.Log.Warn("the output of a run cannot be followed", "run", d.Run.ID, "error", err)
+		s.Log.Warn("cannot stream the live output of a run to a client", "run", d.Run.ID, "error", err)
 		panic(http.ErrAbortHandler)
 	}
 	defer live.Close()

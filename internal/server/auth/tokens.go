@@ -61,7 +61,7 @@ func (t *Tokens) Follow(ctx context.Context, o kafka.Options, names topic.Names)
 		if fetch.OffsetsInvalid(err) {
 			from = nil
 		}
-		o.Log.Warn("reading the tokens failed; trying again", "error", err)
+		o.Log.Warn("cannot read the API tokens from Kafka, so new and revoked tokens take effect later; retrying", "error", err)
 		if !clock.Sleep(ctx, retryDelay) {
 			return ctx.Err()
 		}

@@ -110,7 +110,7 @@ func (t *Ingester) fail(err error) {
 		words = err.Error()
 	}
 	if words != "" && words != t.lastError {
-		t.o.Log.Warn("updating the run history failed; trying again", "error", err)
+		t.o.Log.Warn("cannot update the run history, so the pages and the API may be out of date; retrying", "error", err)
 	}
 	t.lastError = words
 }
@@ -149,7 +149,7 @@ func (t *Ingester) session(ctx context.Context) error {
 	}
 	// Neither an offline partition nor a full disk may keep the server from reading and pruning.
 	if err := t.removeMissedDeletions(ctx); err != nil && ctx.Err() == nil {
-		t.o.Log.Warn("cannot check for jobs that were deleted while the server was stopped; if it lists any, delete them through this server", "error", err)
+		t.o.Log.Warn("this server may still list jobs that were deleted while it was stopped. If it does, delete them again through this server", "error", err)
 	}
 	if err := t.applyOutputDeletions(ctx); err != nil && ctx.Err() == nil {
 		t.o.Log.Warn("cannot check for deleted output; this server may show it until it has read the audit log", "error", err)

@@ -105,7 +105,7 @@ func (s outputSource) head(ctx context.Context, n *run.Notice) (head []byte) {
 	})
 	// The mail is sent anyway. Waiting for the output would hold up the failures behind it.
 	if err != nil && !errors.Is(err, errHeadRead) {
-		s.log.Warn("reading the output for a mail failed", "job", n.Job, "run", n.Run, "error", err)
+		s.log.Warn("cannot read a run's output, so the mail about it lacks the output", "job", n.Job, "run", n.Run, "error", err)
 	}
 	return head
 }

@@ -173,7 +173,7 @@ func (s *Site) unknownTargets(set *jobfile.Set, j *job.Job) (found []finding) {
 func (s *Site) compilerFor(ctx context.Context, j *job.Job) *job.Compiler {
 	g, err := admin.FollowedGraph(ctx, s.o.Reader, j)
 	if err != nil {
-		s.log.Warn("cannot read a job's dependencies, so the editor's preview lacks the due times that the job takes from them", "job", j.Name, "error", err)
+		s.log.Warn("cannot read a job's dependencies, so the web editor cannot show when it will run", "job", j.Name, "error", err)
 		return job.NewCompiler()
 	}
 	return job.NewCompiler().Among(g.Job)

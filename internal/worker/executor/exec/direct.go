@@ -114,7 +114,7 @@ func (c *directChild) reap() keeper.End {
 	}
 	c.reaped = true
 	if err != nil {
-		c.log.Error("cannot wait for a command to exit", "pid", c.host.Pid, "error", err)
+		c.log.Error("cannot get the exit status of a command", "pid", c.host.Pid, "error", err)
 		return keeper.End{Err: err}
 	}
 	end := keeper.End{Stopped: c.stopping, CPU: state.UserTime() + state.SystemTime(), PeakBytes: peakOf(state)}

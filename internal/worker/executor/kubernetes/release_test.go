@@ -7,7 +7,6 @@ import (
 	"path"
 	"testing"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -31,13 +30,13 @@ func TestReleaseDeletesOnlyItsOwnJob(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var deleted []string
+			var options []byte
 			e := executorFor(t, func(w http.ResponseWriter, r *http.Request) {
 				name := path.Base(r.URL.Path)
 				switch {
 				case r.Method == http.MethodDelete:
 					deleted = append(deleted, name)
-					options, _ := io.ReadAll(r.Body)
-					assert.JSONEq(t, `{"propagationPolicy": "Background", "preconditions": {"uid": "uid-ours"}}`, string(options))
+					options, _ = io.ReadAll(r.Body)
 					w.WriteHeader(max(c.deleteStatus, http.StatusOK))
 					_, _ = io.WriteString(w, "{}")
 				case name == "v1":
@@ -53,6 +52,9 @@ func TestReleaseDeletesOnlyItsOwnJob(t *testing.T) {
 			err := e.Release(t.Context(), attemptOf("suspended"))
 
 			require.Equal(t, c.wantDeleted, deleted)
+			if deleted != nil {
+				require.JSONEq(t, `{"propagationPolicy": "Background", "preconditions": {"uid": "uid-ours"}}`, string(options))
+			}
 			if c.wantErr != "" {
 				require.ErrorContains(t, err, c.wantErr)
 				return
