@@ -13,6 +13,6 @@ func (f *Facts) timers() []problem {
 	}
 	return []problem{{
 		"timers do not fire, because a scheduler cannot read their topics",
-		"belfry topics create --timers, and belfry acls scheduler; the scheduler's log has the cause",
+		`see the scheduler's log. If the topics are missing, run "belfry topics create --timers". If access is denied, grant the rights that "belfry acls scheduler" prints`,
 	}}
 }

@@ -37,7 +37,7 @@ func (f *MachineFlags) Machines() (*executor.MicroVMSettings, error) {
 
 // ImageFlags say where a host keeps the images of virtual machines.
 type ImageFlags struct {
-	ImageDir   string `placeholder:"DIR" env:"BELFRY_IMAGE_DIR" help:"Where images are kept (default: belfry/images in the user's cache folder)."`
+	ImageDir   string `placeholder:"DIR" env:"BELFRY_IMAGE_DIR" help:"Folder for the cached images of virtual machines (default: belfry/images in the user's cache folder)."`
 	ImageCache string `default:"10Gi" placeholder:"SIZE" env:"BELFRY_IMAGE_CACHE" help:"Maximum total size of cached images. The least recently used ones are removed first."`
 }
 

@@ -199,6 +199,9 @@ func (a *showAnswer) facts(s *cmdutil.Session) [][2]string {
 		add("Blocked", "%s", admin.BlockedText(b))
 		add("", "\"belfry explain %s\" says why, and what to do", cmp.Or(fmt.Sprintf("%.8s", b.Run), def.Name))
 	}
+	if a.health.NotInTime {
+		add("Overdue", "no run has succeeded by the deadline of the job's expect_success_within or done_by")
+	}
 	if w := a.Waiting; w != nil {
 		add("Not started", "%s", cmp.Or(w.Wait.String(), "waiting"))
 		add("", "run %s, due %s", render.Short(w.Run.ID), render.When(w.Run.Due))

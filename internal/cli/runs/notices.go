@@ -19,7 +19,7 @@ import (
 // NoticesCmd is "belfry notices".
 type NoticesCmd struct {
 	List noticesListCmd `cmd:"" default:"withargs" help:"List notices and whether they were delivered."`
-	Test noticesTestCmd `cmd:"" help:"Send a test to a target."`
+	Test noticesTestCmd `cmd:"" help:"Send a test notification to one of the configured targets, such as a chat or a mail address."`
 }
 
 type noticesListCmd struct {

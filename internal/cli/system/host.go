@@ -154,7 +154,7 @@ func (c *hostRenewCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 type hostRemoveCmd struct {
 	cmdutil.Connection
 	Name     string `arg:"" name:"host" help:"Name of the host."`
-	KeepUser bool   `help:"On a Kafka, leave the host's user and ACLs to its administrator."`
+	KeepUser bool   `help:"With an external Kafka, leave the host's user and ACLs to its administrator."`
 }
 
 func (hostRemoveCmd) Help() string {

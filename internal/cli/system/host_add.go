@@ -26,14 +26,14 @@ type hostAddCmd struct {
 	Replace bool     `help:"Make a new file for a host that has joined; the earlier one stops working."`
 	Expires string   `placeholder:"TIME" help:"With \"belfry up\": how long the file is valid, such as 90d, or never (default 365d)."`
 
-	Mechanism    string `enum:",SCRAM-SHA-256,SCRAM-SHA-512" default:"" placeholder:"NAME" help:"On a Kafka: SCRAM-SHA-256 or SCRAM-SHA-512 (default: your own, or else the latter)."`
-	User         string `and:"user" placeholder:"NAME" help:"On a Kafka: use this SCRAM user instead of making one."`
+	Mechanism    string `enum:",SCRAM-SHA-256,SCRAM-SHA-512" default:"" placeholder:"NAME" help:"With an external Kafka: SCRAM-SHA-256 or SCRAM-SHA-512 (default: your own, or else the latter)."`
+	User         string `and:"user" placeholder:"NAME" help:"With an external Kafka: use this SCRAM user instead of making one."`
 	PasswordFile string `and:"user" placeholder:"FILE" predictor:"file" help:"File with the password of --user."`
 }
 
 func (hostAddCmd) Help() string {
 	return "The file contains the address, the trusted certificates, and a credential with the rights of a worker of the cluster. It cannot be printed again. " +
-		"\"belfry up\" needs --hosts-listen, and does not run the jobs of a cluster that has hosts. On a Kafka the command creates a SCRAM user with ACLs, or prints what to ask the administrator for.\n\n" +
+		"\"belfry up\" needs --hosts-listen, and does not run the jobs of a cluster that has hosts. With an external Kafka, the command creates a SCRAM user with ACLs, or prints what to ask the administrator for.\n\n" +
 		"Examples:\n\n    belfry host add web1 --cluster cluster-a > web1.join\n    belfry worker --join web1.join --label role=web    # on web1"
 }
 

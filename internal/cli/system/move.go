@@ -21,7 +21,7 @@ type MoveCmd struct {
 	cmdutil.OutputFlag
 	Dir string `default:"belfry-data" placeholder:"DIR" env:"BELFRY_DIR" help:"Data folder of a stopped \"belfry up\"."`
 	sourceFlags
-	Drain time.Duration `default:"5m" help:"From a Kafka: how long to wait for running commands."`
+	Drain time.Duration `default:"5m" help:"When moving from another Kafka: how long to wait for running commands."`
 }
 
 func (MoveCmd) Help() string {

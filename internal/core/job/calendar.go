@@ -59,11 +59,11 @@ type Blackout struct {
 // Fields declares the fields of a blackout.
 func (b *Blackout) Fields(yield func(Field) bool) {
 	Declare(yield, []Field{
-		{Name: "name", Value: &b.Name, Required: true, Max: MaxCalendarName, RecordLimit: 256, Help: "The reason of a skipped due time is `blackout:` and this name."},
-		{Name: "from", Value: &b.From, Help: "The first instant of the window. A job file can give a local time, such as `2026-12-31 02:00`."},
-		{Name: "to", Value: &b.To, Help: "The first instant after it."},
+		{Name: "name", Value: &b.Name, Required: true, Max: MaxCalendarName, RecordLimit: 256, Help: "The window's name, which is shown as the reason for the runs that it skips."},
+		{Name: "from", Value: &b.From, Help: "When the window begins. A job file can give a local time, such as `2026-12-31 02:00`."},
+		{Name: "to", Value: &b.To, Help: "When the window ends. A run that is due at exactly this time is not skipped."},
 		{Name: "weekly", Value: &b.Weekly, NotEmpty: true, RecordLimit: 4096, Help: "Instead of `from` and `to`: " + weeklyForm + "."},
-		{Name: "timezone", Value: &b.Timezone, NotEmpty: true, RecordLimit: 256, Unset: "the job's", Help: "The IANA time zone of `weekly`. In a job file, also that of local times in `from` and `to`."},
+		{Name: "timezone", Value: &b.Timezone, NotEmpty: true, RecordLimit: 256, Unset: "the job's", Help: "The IANA time zone of the window. In a job file, it also applies to local times in the fields `from` and `to`."},
 	})
 }
 

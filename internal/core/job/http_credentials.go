@@ -17,11 +17,11 @@ type OAuth struct {
 // Fields declares the fields of client credentials.
 func (o *OAuth) Fields(yield func(Field) bool) {
 	Declare(yield, []Field{
-		{Name: "token_url", Value: &o.TokenURL, Required: true, Max: MaxURL, Help: "The provider's token endpoint."},
+		{Name: "token_url", Value: &o.TokenURL, Required: true, Max: MaxURL, Help: "The token endpoint of the OAuth provider."},
 		{Name: "client_id", Value: &o.ClientID, Required: true, Help: "The client's ID."},
-		{Name: "client_secret", Value: &o.ClientSecret, Required: true, Secret: true, Help: "The client's secret. In a job file, `{secret: NAME}`."},
-		{Name: "scopes", Value: &o.Scopes, Max: maxScopes, RecordLimit: 100, Help: "The scopes to ask for."},
-		{Name: "audience", Value: &o.Audience, Help: "The audience to ask for, if the provider wants one."},
+		{Name: "client_secret", Value: &o.ClientSecret, Required: true, Secret: true, Help: "The OAuth client secret. In a job file, write `{secret: NAME}`."},
+		{Name: "scopes", Value: &o.Scopes, Max: maxScopes, RecordLimit: 100, Help: "The OAuth scopes to request."},
+		{Name: "audience", Value: &o.Audience, Help: "The OAuth audience to request, if the provider requires one."},
 	})
 }
 

@@ -23,7 +23,7 @@ const DefaultPendingTimeout = 5 * time.Minute
 // Fields declares the fields of a Kubernetes Job.
 func (k *Kubernetes) Fields(yield func(Field) bool) {
 	Declare(yield, []Field{
-		{Name: "namespace", Value: &k.Namespace, Required: true, Max: maxNamespace, Help: "A namespace that the worker's policy lists."},
+		{Name: "namespace", Value: &k.Namespace, Required: true, Max: maxNamespace, Help: "The namespace of the Kubernetes Job. The worker's policy file must allow it."},
 		{Name: "from", Value: &k.From, Required: true, Max: maxCronJob, Help: "The suspended CronJob whose template is copied, as `cronjob/NAME`."},
 		{Name: "pending_timeout", Value: &k.PendingTimeout, Default: DefaultPendingTimeout, Implied: true, Help: "How long the pod may stay pending."},
 	})

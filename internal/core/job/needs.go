@@ -31,11 +31,11 @@ type Need struct {
 // Fields declares the fields of a need.
 func (n *Need) Fields(yield func(Field) bool) {
 	Declare(yield, []Field{
-		{Name: "job", Value: &n.Job, Required: true, Max: MaxName, RecordLimit: MaxName, Help: "The name of the upstream job."},
-		{Name: "on", Value: &n.On, Default: OnSuccess, Implied: true, Help: "The result that it must have."},
+		{Name: "job", Value: &n.Job, Required: true, Max: MaxName, RecordLimit: MaxName, Help: "The name of the job to wait for."},
+		{Name: "on", Value: &n.On, Default: OnSuccess, Implied: true, Help: "The result that the other job must have."},
 		{
 			Name: "match", Value: &n.Match, Default: MatchLatest, Implied: true,
-			Help: "Which of its due times count: the latest at or before this job's, or all since this job's previous one.",
+			Help: "Which scheduled runs of the other job to wait for: the latest one, or all since this job was last due.",
 		},
 	})
 }

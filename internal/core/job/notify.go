@@ -60,14 +60,14 @@ type Notify struct {
 // Fields declares the fields of a rule of notify.
 func (n *Notify) Fields(yield func(Field) bool) {
 	Declare(yield, []Field{
-		{Name: "when", Value: &n.When, Required: true, RecordLimit: 100, Help: "The occasions."},
-		{Name: "to", Value: &n.To, Required: true, Max: MaxTargets, MaxEntry: MaxTarget, RecordLimit: 100, Help: "The names of targets in the servers' settings."},
-		{Name: "every", Value: &n.Every, Help: "The minimum time between two notices for the same occasion. The next notice counts those that were held back."},
-		{Name: "late_after", Value: &n.LateAfter, Default: DefaultLateAfter, Implied: true, Help: "How late a run must be to count as `late`."},
+		{Name: "when", Value: &n.When, Required: true, RecordLimit: 100, Help: "The events that cause a notice."},
+		{Name: "to", Value: &n.To, Required: true, Max: MaxTargets, MaxEntry: MaxTarget, RecordLimit: 100, Help: "Where to send the notices: the names of targets in the servers' `--notices` file."},
+		{Name: "every", Value: &n.Every, Help: "The minimum time between two notices of the same kind. The next notice says how many were left out."},
+		{Name: "late_after", Value: &n.LateAfter, Default: DefaultLateAfter, Implied: true, Help: "How long a run may be overdue before the notice `when: late` is sent."},
 		{
 			Name: "in_a_row", Value: &n.InARow, Default: DefaultInARow, Implied: true, NotEmpty: true, Min: 1, Max: MaxInARow,
 			Unset: "`3` for `skipped`, `1` for `failing`",
-			Help:  "How many due times in a row must be skipped because of earlier runs to count as `skipped`. In a rule without `skipped`, how many runs in a row must fail to count as `failing`.",
+			Help:  "In a rule with `when: skipped`, how many runs in a row must be skipped because an earlier run has not finished. In other rules, how many must fail for `when: failing`.",
 		},
 	})
 }

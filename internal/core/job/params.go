@@ -31,12 +31,12 @@ type Param struct {
 // Fields declares the fields of a parameter.
 func (p *Param) Fields(yield func(Field) bool) {
 	Declare(yield, []Field{
-		{Name: "type", Value: &p.Type, Default: ParamString, Implied: true, Help: "The kind of value."},
-		{Name: "options", Value: &p.Options, Max: maxOptions, RecordLimit: 1000, Help: "The values of a `choice`."},
-		{Name: "default", Value: &p.Default, Help: "The value if a run is given none."},
-		{Name: "required", Value: &p.Required, Help: "A run needs a value."},
-		{Name: "pattern", Value: &p.Pattern, Max: maxPattern, Help: "A regular expression (RE2) that all of a string or an integer must match."},
-		{Name: "help", Value: &p.Help, Max: MaxLabelValue, Help: "Help text for the run form."},
+		{Name: "type", Value: &p.Type, Default: ParamString, Implied: true, Help: "The parameter's type."},
+		{Name: "options", Value: &p.Options, Max: maxOptions, RecordLimit: 1000, Help: "The allowed values, for a parameter with `type: choice`."},
+		{Name: "default", Value: &p.Default, Help: "The parameter's default value."},
+		{Name: "required", Value: &p.Required, Help: "If true, each run must be given a value."},
+		{Name: "pattern", Value: &p.Pattern, Max: maxPattern, Help: "A regular expression (RE2) that the whole value must match, for strings and integers."},
+		{Name: "help", Value: &p.Help, Max: MaxLabelValue, Help: "Help text that is shown when somebody runs the job in the web interface."},
 	})
 }
 

@@ -29,7 +29,7 @@ func (r *Resources) Fields(yield func(Field) bool) {
 		{Name: "pids", Value: &r.Pids, Min: 1, Max: MaxPids, Hint: "leave it out for the worker's default", Help: "The maximum number of processes and threads."},
 		{
 			Name: "disk", Value: &r.Disk, Min: float64(MinSize), Max: float64(MaxSize),
-			Help: "The largest file that a process may write. In a virtual machine, all that the run may write.",
+			Help: "The size of the largest file that the run may write. In a virtual machine, the limit for all its files together.",
 		},
 	})
 }

@@ -30,7 +30,7 @@ func (t *Timers) Fields(yield func(Field) bool) {
 		Help: "How many timers may be pending. Further ones are refused.",
 	}, {
 		Name: "rate", Value: &t.Rate, NotEmpty: true, Unset: "no limit",
-		Help: "How many attempts of timers start at most, such as `50/s` or `100/m`. Further ones wait.",
+		Help: "The maximum rate at which timers start runs, including retries, such as `50/s` or `100/m`. Further ones wait.",
 	}})
 }
 

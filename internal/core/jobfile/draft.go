@@ -31,7 +31,7 @@ type draft struct {
 func (d *draft) Fields(yield func(job.Field) bool) {
 	job.Declare(yield, []job.Field{
 		{Value: &d.job},
-		{Name: "lint_ignore", Value: &d.ignored, Page: "reference/lints.md", Help: "The codes of warnings that `belfry validate` leaves out, each with a reason."},
+		{Name: "lint_ignore", Value: &d.ignored, Page: "reference/lints.md", Help: "The warnings of `belfry validate` to suppress for this job: their codes, each with a reason."},
 	})
 }
 

@@ -35,8 +35,8 @@ func (c *checker) needs(s *subject) {
 			c.handlerOutputs(s, up)
 		} else if need.Match == job.MatchAll && up.Name != s.Follows() {
 			if by := c.catchesUpBy(up); by != nil && by.CatchUp.Policy == job.CatchUpNone {
-				c.found(s, OutageBlocks, needField(i), "match: all needs every due time of "+up.Name+", and an outage skips some",
-					"write catch_up: {policy: all} in "+by.Name)
+				c.found(s, OutageBlocks, needField(i), fmt.Sprintf("with \"match: all\", every scheduled run of the job %q must succeed, but an outage would skip some", up.Name),
+					fmt.Sprintf("write catch_up: {policy: all} in the job %q, whose policy applies", by.Name))
 			}
 		}
 	}
