@@ -141,7 +141,7 @@ func (b *Blocker) cause(clock func(time.Time) string) string {
 	case run.ResultRefused:
 		return "already has the maximum number of dependants"
 	}
-	return "has not reported a result (it may have no scheduler, or be stopped by an error)"
+	return "has not reported a result (if this lasts, \"belfry status\" shows whether a scheduler is missing or the job is stopped by an error)"
 }
 
 // progress says how far an upstream run is whose end the dependant has not learned of.

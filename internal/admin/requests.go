@@ -57,7 +57,7 @@ const MaxDownstream = 1000
 
 // NeedsOptions say how a requested run or a backfill treats the jobs up and down the chain.
 type NeedsOptions struct {
-	Downstream  bool `json:"downstream,omitempty" doc:"Include all jobs that need this one, directly or not, except paused ones. They get the parameters that they declare, and wait for the new results. The scope must cover them all."`
+	Downstream  bool `json:"downstream,omitempty" doc:"Include all jobs that need this one, directly or not, except paused ones. They get the parameters that they declare, and wait for the new results. The token needs access to all of them."`
 	IgnoreNeeds bool `json:"ignore_needs,omitempty" doc:"Do not wait for the jobs that this one needs. Their outputs are not set."`
 }
 

@@ -78,6 +78,6 @@ func (f *machineFile) write(m host.Machine) {
 		err = os.WriteFile(f.path, text, 0o600)
 	}
 	if err != nil {
-		f.log.Warn("a clone of this machine could take over its jobs; set XDG_STATE_HOME to a folder that the worker may write", "error", err)
+		f.log.Warn("cannot save this machine's identity, so a clone of it could take over its jobs. Set XDG_STATE_HOME to a folder that the worker may write", "error", err)
 	}
 }

@@ -100,7 +100,7 @@ type operation struct {
 	Dead     runs.DeadCmd     `cmd:"" group:"runs" help:"List, requeue or discard dead letters (runs that failed for good)."`
 	Backfill runs.BackfillCmd `cmd:"" group:"runs" help:"Run a job for a period in the past."`
 	Repair   runs.RepairCmd   `cmd:"" group:"runs" help:"Rerun the failed or skipped runs of a job and its downstream jobs."`
-	Chain    runs.ChainCmd    `cmd:"" group:"runs" help:"Show or follow the steps of a chain, a backfill or a repair."`
+	Chain    runs.ChainCmd    `cmd:"" group:"runs" help:"Show or follow runs that were started together."`
 	Notices  runs.NoticesCmd  `cmd:"" group:"runs" help:"List notices (notifications about jobs), or send a test."`
 
 	MarkSucceeded runs.MarkSucceededCmd `cmd:"" group:"runs" help:"Treat a run as successful for the jobs that depend on it."`
@@ -209,7 +209,7 @@ func execute(all any, g *general, args []string, stdout, stderr io.Writer) int {
 	s.Secrets = cmdutil.JobSecrets()
 	s.Drivers, s.OpenTracer = g.linked.Drivers, g.linked.OpenTracer
 	if err := cmdutil.HideSecrets(args); err != nil {
-		s.Log.Warn("jobs that run as this user can read the password", "error", err)
+		s.Log.Warn("cannot hide the Kafka password from jobs that run as the same user as Belfry. Run them as another user", "error", err)
 	}
 	parsed.BindTo(ctx, (*context.Context)(nil))
 	err = parsed.Run(s)

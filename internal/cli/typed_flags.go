@@ -37,11 +37,11 @@ func checkTypedFlags(s *cmdutil.Session, parsed *kong.Context) error {
 		case emptyLimit:
 			s.Log.Warn("a flag is empty, so it does not restrict anything", "flag", "--"+f.Name)
 		case f.Name == "brokers" && usesServer(parsed):
-			s.Log.Warn("--brokers is ignored, because a server is set", "do", "add --server= to use these brokers")
+			s.Log.Warn("--brokers is ignored, because --server or BELFRY_SERVER is set", "do", "add --server= to use these brokers")
 		case n > 1 && !f.IsCumulative():
 			s.Log.Warn("a flag that takes one value is repeated, and only the last value is used", "flag", "--"+f.Name)
 		case f.IsMap() && n > f.Target.Len():
-			s.Log.Warn("a name is given twice, and only its last value is used", "flag", "--"+f.Name)
+			s.Log.Warn("the same NAME is given twice in NAME=VALUE, and only its last value is used", "flag", "--"+f.Name)
 		}
 	}
 	return nil

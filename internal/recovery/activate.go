@@ -15,7 +15,7 @@ import (
 // records that time as unknown and raises the fences. It calls warn if that fails, or if the jobs have moved.
 func Activate(ctx context.Context, t *query.Topics, warn func(text string)) error {
 	if left, _ := t.MarkedMove(ctx); left != nil && left.Done { // the right to read it is not required
-		warn("the jobs have moved to " + left.To + `, and stay paused here; "belfry move" would have brought their state back`)
+		warn("the jobs have moved to " + left.To + `, so they stay paused here. To bring them back with their current state, use "belfry move"`)
 	}
 	switch err := noteAbsence(ctx, t); {
 	case errors.Is(err, scheduler.ErrCopy):

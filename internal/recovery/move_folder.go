@@ -171,7 +171,7 @@ func (m *folderMove) resume(ctx context.Context) (written bool, err error) {
 		return false, err
 	}
 	if id != m.record.TopicID {
-		return false, fmt.Errorf("the jobs of %s were already moved to another Kafka, %s. If they do not run there and never will, delete %s and try again",
+		return false, fmt.Errorf("the jobs of %s were already moved to another Kafka, %s. If you are sure that they will never run on that Kafka, delete %s and try again",
 			m.dir, m.record.To, filepath.Join(m.dir, moveFile))
 	}
 	if m.record.Done {

@@ -48,7 +48,7 @@ func (w *watcher) unreadableHeartbeat(r *kgo.Record, why error) {
 	letter := deadLetter(r, why, w.o.Name)
 	value, err := topic.EncodeDeadLetter(letter)
 	if err != nil {
-		w.o.Log.Error("internal error: cannot encode a dead letter, so it is lost", "error", err)
+		w.o.Log.Error("internal error: cannot encode a failure, so it is missing from belfry dead list. Please report this as a bug", "error", err)
 		return
 	}
 	w.send(&kgo.Record{Topic: w.o.Names.Dead(), Partition: 0, Key: []byte(topic.DeadKey(&letter)), Value: value}, whatDeadLetter)

@@ -128,7 +128,7 @@ func (t *term) clampOffsets(ctx context.Context, ends shard.Offsets) error {
 	if len(t.clamped) == 0 && w.Jobs <= ends.Jobs && w.Commands <= ends.Commands && max(w.Events, w.Replay) <= ends.Events {
 		return nil
 	}
-	t.o.Log.Warn("Kafka has lost records that the previous scheduler had already read, possibly after a power failure", "shard", t.shard)
+	t.o.Log.Warn("Kafka has lost records that the previous scheduler had already read, possibly after a power failure. Check recent runs with belfry runs", "shard", t.shard)
 	w.Jobs, w.Commands = min(w.Jobs, ends.Jobs), min(w.Commands, ends.Commands)
 	w.Events, w.Replay = min(w.Events, ends.Events), min(w.Replay, ends.Events)
 	w.Shard, w.Owner, w.Incarnation, w.At = t.shard, t.o.Name, t.incarnation, time.Now().UTC()

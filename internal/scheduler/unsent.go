@@ -37,7 +37,7 @@ func (t *term) loadUnsent(record *kgo.Record) (unsent []signal) {
 		}
 		ev, err := topic.DecodeEvent(h.Value)
 		if err != nil || ev.Signal == nil {
-			t.o.Log.Error("ignoring a saved update of a dependency or lock, because it cannot be read", "shard", t.shard, "error", err)
+			t.o.Log.Error("ignoring a saved update of a dependency or lock, because it cannot be read. Check belfry status for runs that keep waiting", "shard", t.shard, "error", err)
 			continue
 		}
 		unsent = append(unsent, signal{from: ev.Signal.From, to: ev.Job, value: h.Value})

@@ -37,7 +37,7 @@ func (w *worker) checkHealth() {
 		state, was := before[kind]
 		switch {
 		case err != nil && !was:
-			w.o.Log.Error("an executor is unhealthy: its runs go to other workers or wait", "executor", kind, "error", err)
+			w.o.Log.Error("an executor is unhealthy, so this worker cannot run jobs of that type. Their runs go to other workers or wait", "executor", kind, "error", err)
 			state, changed = readiness.Executor{Kind: string(kind), Since: time.Now()}, true
 		case err == nil && was:
 			w.o.Log.Info("an executor is healthy again", "executor", kind)

@@ -115,7 +115,7 @@ func (w *worker) refusal(r *refused) (run.Event, *kgo.Record) {
 	}
 	value, err := topic.EncodeDeadLetter(letter)
 	if err != nil {
-		w.o.Log.Error("internal error: cannot encode a dead letter, so it is lost", "error", err)
+		w.o.Log.Error("internal error: cannot encode a failure, so it is missing from belfry dead list. Please report this as a bug", "error", err)
 	}
 	name, partition := w.partitions.ofDead(string(kept.ID))
 	return ev, &kgo.Record{Topic: name, Partition: partition, Key: []byte(kept.ID), Value: value}

@@ -136,7 +136,7 @@ func (w *worker) deadLetter(r *kgo.Record, why error) *kgo.Record {
 	letter := topic.Unreadable(time.Now().UTC(), w.o.Name, why, fetch.PlaceOf(r), r.Key, r.Value)
 	value, err := topic.EncodeDeadLetter(letter)
 	if err != nil {
-		w.o.Log.Error("internal error: cannot encode a dead letter, so it is lost", "error", err)
+		w.o.Log.Error("internal error: cannot encode a failure, so it is missing from belfry dead list. Please report this as a bug", "error", err)
 	}
 	key := topic.DeadKey(&letter)
 	name, partition := w.partitions.ofDead(key)

@@ -224,7 +224,7 @@ func Run(ctx context.Context, o Options) error {
 	}
 	defer func() {
 		if err := own.Close(); err != nil {
-			w.o.Log.Warn("cannot release all resources of an executor during shutdown", "error", err)
+			w.o.Log.Warn("cannot clean up completely during shutdown, so containers or other resources of jobs may be left behind", "error", err)
 		}
 	}()
 	control, err := w.prepare(ctx)

@@ -42,8 +42,8 @@ func (f *Facts) Notices() (findings []topicadmin.Finding) {
 	if f.Delivery.Servers == 0 && len(jobsOf) > 0 {
 		all = withNames(map[problem][]string{{
 			"no server delivers notices, so " + firstNames(slices.Sorted(maps.Keys(jobsOf))) + " will not be notified about these jobs",
-			"define the targets in " + run.DefaultTargetsFile + " beside the job files of belfry up, or start it or a server with --notices FILE; see docs/jobs/notices.md. " +
-				"If such a server is running, check its log. It may lack a right that belfry acls server prints",
+			"define the targets in " + run.DefaultTargetsFile + " next to your job files, or pass --notices FILE to \"belfry up\" or \"belfry server\"; see docs/jobs/notices.md. " +
+				"If you have done that, check the server's log, and that it has the Kafka rights that \"belfry acls server\" prints",
 		}: slices.Concat(slices.Collect(maps.Values(jobsOf))...)})
 	}
 	for i := range f.Delivery.Reports {
@@ -78,7 +78,7 @@ func (f *Facts) undelivered(r *run.DeliveryReport, jobsOf map[string][]string) (
 		switch why := r.Targets[name]; {
 		case why == "":
 		case !f.Limited:
-			all = append(all, problem{what + ": " + why, "correct " + r.File + reloaded + ". If the fault was at the target, send a test from the Notices page"})
+			all = append(all, problem{what + ": " + why, "correct " + r.File + reloaded + ". If you have fixed the receiving service instead, send a test notice from the Notices page of the web interface"})
 		case jobsOf[name] != nil:
 			all = append(all, problem{what, askAdmin})
 		}

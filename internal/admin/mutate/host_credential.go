@@ -85,7 +85,7 @@ func (s *Hosts) revoke(ctx context.Context, h *host.Host) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("host %s may still have access: %w\nAsk Kafka's administrator to delete these rights, which also affects open connections, and user %s:\n%s\n"+
+	return fmt.Errorf("host %s may still have access: %w\nAsk Kafka's administrator to delete the user %s and the ACLs below. Deleting the ACLs also blocks its open connections:\n%s\n"+
 		"Then run: belfry host remove %[1]s --keep-user", h.Name, err, h.User, strings.ReplaceAll(aclCommands(h.User, rights), " --add ", " --remove "))
 }
 

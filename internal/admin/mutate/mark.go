@@ -39,7 +39,7 @@ func (s *Mutator) checkMark(ctx context.Context, q *draft) error {
 		return err
 	}
 	if missing := completeOutputs(r, &current.Job, was.Outputs()); len(missing) > 0 {
-		q.warnings = append(q.warnings, fmt.Sprintf(`the run has not written %s, so a job that needs its success stays blocked; "belfry mark-succeeded %.8s --output %s=VALUE" unblocks it`,
+		q.warnings = append(q.warnings, fmt.Sprintf(`the run has no value for the output %s, so jobs that depend on it stay blocked; "belfry mark-succeeded %.8s --output %s=VALUE" unblocks it`,
 			strings.Join(missing, ", "), r.Run, strings.Join(missing, "=VALUE --output ")))
 	}
 	problems := outputProblems(&current.Job, r.Outputs)
@@ -50,7 +50,7 @@ func (s *Mutator) checkMark(ctx context.Context, q *draft) error {
 		})
 	case was.State == run.StateSucceeded:
 		problems = append(problems, job.Problem{
-			Message: fmt.Sprintf("run %s has already succeeded", was.ID), Hint: "use belfry explain on the waiting run to see what blocks it",
+			Message: fmt.Sprintf("run %s has already succeeded", was.ID), Hint: "if another run is still waiting for it, \"belfry explain RUN\" says why",
 		})
 	}
 	if len(problems) > 0 {

@@ -234,7 +234,7 @@ func (s *Mutator) askShard(ctx context.Context, name string, requests []run.Time
 func (s *writer) triggerAt(ctx context.Context, name string, o *admin.RunOptions) (admin.Receipt, error) {
 	const keyLength = 12
 	if len(o.Env)+len(o.Hosts) > 0 || o.NeedsOptions != (admin.NeedsOptions{}) {
-		return admin.Receipt{}, invalid("", "at", "cannot be combined with variables, hosts or options for dependencies", "a run for a later time can only have parameters")
+		return admin.Receipt{}, invalid("", "at", "cannot be combined with environment variables (--env), hosts (--host) or options for dependencies", "a run for a later time only accepts parameters (--param)")
 	}
 	q := draft{action: audit.JobRun, request: run.Request{Type: run.RequestTimer, ID: rand.Text(), Job: name, At: s.instant(), By: s.who.Name}}
 	j, err := s.prepare(ctx, &q)

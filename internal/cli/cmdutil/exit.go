@@ -169,7 +169,7 @@ func Complain(stderr io.Writer, err error) int {
 		message += "\n  " + hinted.hint
 	}
 	if errors.As(err, new(*kgo.ErrFirstReadEOF)) {
-		message += "\n  The broker probably requires SASL. For the service belfry-up, use sudo. The password of the broker in \"belfry up\" is in its data folder: " +
+		message += "\n  The broker probably requires SASL. If Belfry runs as the system service belfry-up, repeat the command with sudo. If you started \"belfry up\" yourself, add these flags: " +
 			"--sasl-mechanism SCRAM-SHA-256 --sasl-user belfry --sasl-password-file belfry-data/secret"
 	}
 	if _, list := AsProblems(err); !list {

@@ -52,7 +52,7 @@ func (c *DeleteCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	noteRunning(ctx, s, k, c.Job)
 	if source := j.Job.Source; source != "" {
 		if _, err := os.Stat(source); err == nil {
-			s.Note(`the job came from %s. Remove it there too, or it will come back when its entry changes or on the next "belfry apply"`, source)
+			s.Note(`the job came from %s. Remove it there too, or it will come back when it is changed in that file, or on the next "belfry apply"`, source)
 		}
 	}
 	return nil

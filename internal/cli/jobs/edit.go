@@ -157,7 +157,7 @@ func (c *EditCmd) keep(ctx context.Context, s *cmdutil.Session, path string, err
 
 func (c *EditCmd) report(s *cmdutil.Session, was *job.Job, put admin.Put) error {
 	if len(put.Fields) > 0 && was.Source != "" {
-		s.Note("%s came from %s. Change it there too, or the edit will be lost when its entry changes or on the next \"belfry apply\"", c.Job, was.Source)
+		s.Note("%s came from %s. Change it there too, or the edit will be lost when the job is changed in that file, or on the next \"belfry apply\"", c.Job, was.Source)
 	}
 	if put.Warning != "" {
 		s.Note("warning: %s", put.Warning)

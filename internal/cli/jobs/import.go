@@ -28,11 +28,11 @@ type ImportCmd struct {
 	User           string   `placeholder:"NAME" help:"User of the jobs, for tables without a column for it."`
 	Timezone       string   `placeholder:"ZONE" help:"Time zone of the tables (default: this host's)."`
 	Cluster        string   `placeholder:"NAME" help:"Cluster of all jobs (default: the first one of the job file)."`
-	Recommended    bool     `help:"Use the newer conversions: --script-names, a mail of the output for MAILTO, and one job for a timer with several OnCalendar lines. Use it for every import of a source, or never."`
-	ScriptNames    bool     `help:"Name each job after its script, such as backup, and not after its first program, such as bash. Use it for every import of a table, or never."`
+	Recommended    bool     `help:"Name jobs after their scripts, mail their output to MAILTO, and make one job of each systemd timer. This changes job names, so use the same choice when you import a source again."`
+	ScriptNames    bool     `help:"Name each job after its script, such as backup, and not after its first program, such as bash. Use the same choice when you import a table again, or its jobs get new names."`
 	KubernetesJobs bool     `help:"Let the job of a CronJob run as a Kubernetes Job from the CronJob's template, not as a command on a worker."`
 	Root           string   `default:"/" placeholder:"DIR" predictor:"file" help:"Folder with the files of another host, such as an image or a backup."`
-	Hosts          bool     `help:"Each source is the root folder or the archive of a host, and is named like its worker, or given as NAME=PATH. Each job runs on the hosts that have it. Archives imply this."`
+	Hosts          bool     `help:"Import from several hosts. Pass the root folder or --pack archive of each host, named after its worker or as NAME=PATH. Each job runs on the hosts where it was found. Archives imply this flag."`
 	Pack           bool     `help:"Write an archive of this host's tables and timers instead of a job file, to import it elsewhere."`
 	Out            string   `short:"o" name:"out" placeholder:"FILE" predictor:"file" help:"Write the job file to FILE instead of standard output."`
 
@@ -351,7 +351,7 @@ func (c *ImportCmd) folder(ctx context.Context, path string) ([]importer.File, e
 		files = append(files, c.timers(ctx, path)...)
 	}
 	if len(files) == 0 && kind == importer.Manifest {
-		return nil, errors.New("the folder is not one that cron reads, and contains no manifest (*.yaml, *.yml, *.json) or timer; for the root folder of a host, pass --hosts")
+		return nil, errors.New("found no cron tables, systemd timers or Kubernetes manifests (*.yaml, *.yml, *.json) in the folder. If it is a copy of a host's root folder, pass --hosts")
 	}
 	return files, nil
 }

@@ -22,7 +22,7 @@ import (
 // jobSetFlags say which jobs apply and plan are about.
 type jobSetFlags struct {
 	Files []string `short:"f" name:"file" required:"" placeholder:"FILE|DIR" predictor:"file" help:"Job files, or folders of them; - reads YAML or JSON from the standard input."`
-	Set   *string  `placeholder:"NAME" help:"Name these jobs as a set, so that --prune finds them from any folder. Use it in CI."`
+	Set   *string  `placeholder:"NAME" help:"Group these jobs under this name. --prune then deletes the jobs that are missing from the group, wherever the files are. Use it in CI."`
 	Prune bool     `help:"Delete jobs of the set that are no longer in the files. Without --set, jobs are matched by the absolute paths of the files and folders."`
 
 	// skipped are the entries of the folders that read has left out.
@@ -117,7 +117,7 @@ func (f *jobSetFlags) checkPrune(ctx context.Context, s *cmdutil.Session, from a
 // warnOfPaths says so if the paths decide what is pruned.
 func (f *jobSetFlags) warnOfPaths(s *cmdutil.Session) {
 	if f.Prune && f.Set == nil {
-		s.Note("warning: --prune matches jobs by absolute path. If the path changes or other projects use it too, as in CI, add --set NAME")
+		s.Note("warning: --prune matches jobs by absolute path, so it misses jobs if the path changes, and can delete those of another project with the same path. In CI, add --set NAME")
 	}
 }
 

@@ -33,7 +33,7 @@ type PlanCmd struct {
 }
 
 func (PlanCmd) Help() string {
-	return "Shows the old and new values of changed jobs, except those that may be secret, and whose jobs they would replace. " +
+	return "Shows the old and new values of changed jobs, except those that may be secret, and which jobs from other files or sets would be overwritten. " +
 		"It also shows how the due times would change: + for an added one, - for a removed one, ~ for a moved one, " +
 		"and the number per minute before and after. It warns if a renamed job could overlap with a run under its old name, " +
 		"and about runs that would be left waiting or skipped. The command changes nothing. " +
@@ -256,7 +256,7 @@ func fireLine(f plan.Fire, zone *time.Location) string {
 func (c *PlanCmd) showLoad(s *cmdutil.Session, a admin.Forecast, zone *time.Location) {
 	minutes := columnMinutes(len(a.Before), cmp.Or(s.Width, pipedWidth))
 	const layout = "Mon 2006-01-02 15:04"
-	s.Printf("due times per minute, %s to %s %s\neach column shows the busiest minute of %s\n",
+	s.Printf("due times per minute, %s to %s %s\neach column covers %s, and shows its busiest minute\n",
 		a.From.In(zone).Format(layout), a.To.In(zone).Format(layout), a.To.In(zone).Format("-07:00"), roughly(time.Duration(minutes)*time.Minute))
 	before, after := plan.Load{From: a.From, PerMinute: a.Before}, plan.Load{From: a.From, PerMinute: a.After}
 	_, highest := before.Peak()

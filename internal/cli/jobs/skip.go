@@ -17,7 +17,7 @@ type SkipCmd struct {
 
 func (SkipCmd) Help() string {
 	return "Skips only the next due time, and prints it. Until that time has passed, repeating the command does not skip another. " +
-		"Jobs that depend on this one treat it like a due time during a pause. " + cmdutil.BulkHelp + "\n\n" +
+		"Jobs that depend on this one behave as if it were paused for that run. " + cmdutil.BulkHelp + "\n\n" +
 		"Examples:\n\n    belfry skip backup\n    belfry skip backup --undo\n    belfry skip 'reports/*'"
 }
 

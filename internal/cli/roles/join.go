@@ -101,7 +101,7 @@ func (c *WorkerCmd) join(s *cmdutil.Session) (*host.File, error) {
 		s.Log.Warn("unsafe setting", "what", fmt.Sprintf("join: %[1]s %[2]s: chmod 600 %[1]s", c.Join, why))
 	}
 	if err := cmdutil.LockMemory(); err != nil {
-		s.Log.Warn("jobs that run as this user can read the credential", "error", err)
+		s.Log.Warn("cannot hide the credential of the join file from jobs that run as the same user as Belfry. Run them as another user", "error", err)
 	}
 	labels := map[string]string{host.Label: f.Name}
 	maps.Copy(labels, f.Labels)

@@ -24,7 +24,7 @@ import (
 type role struct {
 	Name         string `placeholder:"NAME" env:"BELFRY_NAME" help:"Name of this process. It must be unique and stay the same after a restart (default: derived from the host's name)."`
 	CreateTopics bool   `negatable:"" default:"true" env:"BELFRY_CREATE_TOPICS" help:"Create missing topics."`
-	Shards       int32  `placeholder:"N" env:"BELFRY_SHARDS" help:"Number of shards for new topics; it cannot change later (default 8)."`
+	Shards       int32  `placeholder:"N" env:"BELFRY_SHARDS" help:"Number of groups (shards) into which jobs are split among schedulers. It is set once, when the topics are created (default 8)."`
 	MetricsAddr  string `placeholder:"HOST:PORT" env:"BELFRY_METRICS_ADDR" help:"Serve /metrics, /healthz and /readyz at this address."`
 	Quiet        bool   `short:"q" env:"BELFRY_QUIET" help:"Do not log each run."`
 }

@@ -46,14 +46,14 @@ type backfillStartCmd struct {
 	DryRun     bool     `name:"dry-run" help:"Only show what would run."`
 	Follow     bool     `short:"f" help:"Show each run as it ends; the exit code is 5 unless all succeed."`
 
-	IncludeUnknown bool `help:"With --only-missed, also run the due times that may have run before a restore or a recovery."`
+	IncludeUnknown bool `help:"With --only-missed, also include runs whose results were lost in a restore or a recovery. They may run a second time."`
 	paramFlag
 	needsFlags
 }
 
 func (backfillStartCmd) Help() string {
 	return "Runs the due times of a past period, except those that calendars and blackouts exclude. " +
-		"New due times have priority. See docs/jobs/backfill.md.\n\n" +
+		"Regular scheduled runs go first. See docs/jobs/backfill.md.\n\n" +
 		"Examples:\n\n    belfry backfill reports/hourly --from 2026-01-01 --to 2026-01-31 --dry-run\n" +
 		"    belfry backfill start reports/hourly --from 2026-01-01 --to 2026-01-31 --only-missed --parallel 8\n" +
 		"    belfry backfill orders customers --from yesterday --to now --downstream --follow"

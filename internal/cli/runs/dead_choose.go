@@ -15,8 +15,8 @@ import (
 type deadRuns struct {
 	cmdutil.BackendFlags
 	Runs     []string `arg:"" optional:"" name:"run-or-job" help:"IDs of runs or their first characters; IDs of other dead letters; or names of jobs or patterns, for all their unresolved dead letters."`
-	All      bool     `help:"With --job: the same as naming the job."`
-	Job      string   `placeholder:"NAME" help:"The job that --all applies to."`
+	All      bool     `help:"Select all failed runs of the job that --job names."`
+	Job      string   `placeholder:"NAME" help:"With --all, the job whose failed runs are selected."`
 	TimerKey string   `placeholder:"KEY" help:"Only dead letters of the timer with this key."`
 	Reason   string   `placeholder:"TEXT" help:"Only dead letters whose reason contains this text."`
 	cmdutil.BulkFlags
@@ -92,7 +92,7 @@ func (c *deadRuns) chooseBy(ctx context.Context, s *cmdutil.Session, from admin.
 		chosen[all[i].Letter.Name()], found = true, true
 	}
 	if n := c.selector.LeftOut(arg, all); n > 0 {
-		s.Note("%s has %s, which --resend-timers sets again", arg, cmdutil.Counted(n, "refused or deleted timer"))
+		s.Note("%s also has %s. Add --resend-timers to recreate such timers", arg, cmdutil.Counted(n, "refused or deleted timer"))
 	}
 	if !found {
 		return false, c.noneOpen(arg)

@@ -19,7 +19,7 @@ import (
 type deadRequeueCmd struct {
 	deadRuns
 	Again bool   `help:"Requeue runs that you name by ID even if they were requeued or discarded before, or their timers were set again or cancelled since." xor:"again"`
-	To    string `placeholder:"JOB" help:"Set refused or deleted timers for this job instead, for example after a rename." xor:"again"`
+	To    string `placeholder:"JOB" help:"Recreate refused or deleted timers on this job instead of their original one, for example after a rename." xor:"again"`
 
 	ResendTimers bool `help:"Also set the refused and deleted timers of the named jobs again; --to and --timer-key imply it."`
 	IgnoreNeeds  bool `help:"Do not wait for the job's dependencies. Their outputs are not set."`
@@ -27,8 +27,8 @@ type deadRequeueCmd struct {
 
 func (deadRequeueCmd) Help() string {
 	return "Requeueing creates a new run with the old due time and a fresh set of attempts. It uses the job's current definition, unless the dead run was a replay. " +
-		"It keeps the run's parameters. It keeps the variables of \"belfry run --env\"; that needs the role editor, and is refused once Kafka has deleted the request, after 7 days. " +
-		"A timer that was refused, or deleted with its job, is set again if you name its dead letter, or its job with --resend-timers; a pattern leaves it out. " +
+		"It keeps the run's parameters. A run that was started with --env gets the same variables again. That requires the role editor, and only works for 7 days. " +
+		"To recreate a timer that was refused or deleted with its job, name its dead letter, or name its job and add --resend-timers. Patterns do not select such timers. " +
 		"Each dead run is requeued once, even if several people ask. " +
 		"If the scheduler skips the new run, for example because the job has its maximum of unfinished runs, " +
 		"the dead letter stays open and the exit code is 1; repeat the command later. " + cmdutil.BulkHelp + "\n\n" +

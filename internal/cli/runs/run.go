@@ -36,7 +36,7 @@ type paramFlag struct {
 func (RunCmd) Help() string {
 	return "The job's overlap policy, retries and cluster apply as for every run. " +
 		"With --follow, the exit code is 0 if the run succeeds and 5 if it does not. " +
-		"A job with dependencies waits for their latest due times. With --downstream, the selected jobs and all that depend on them form one chain (docs/jobs/chains.md): --follow ends with its result, " +
+		"If the job depends on others, it waits for the latest scheduled run of each. With --downstream, the selected jobs and all that depend on them form one chain (docs/jobs/chains.md): --follow ends with its result, " +
 		"--param goes to each job that declares it, and --env and --ignore-needs apply to the selected jobs only. " +
 		"The command prints the ID of each run, followed by its job unless you name just one. " + cmdutil.BulkHelp + "\n\n" +
 		"Examples:\n\n    belfry run backup\n    belfry run backup --follow\n    belfry run export --param region=us\n    belfry run orders customers --downstream --follow\n    belfry run backup --env REGION=us --env DRY_RUN=1\n    belfry run 'reports/*' -o json"

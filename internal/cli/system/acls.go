@@ -17,10 +17,10 @@ type ACLsCmd struct {
 	Role      string `arg:"" enum:"scheduler,worker,server,operator,admin" help:"The role: ${enum}."`
 	Principal string `required:"" placeholder:"User:NAME" help:"The Kafka principal that gets the rights."`
 	Cluster   string `placeholder:"NAME" help:"The worker's cluster."`
-	Policy    string `placeholder:"FILE" predictor:"file" help:"Also let a worker write to the topics that this policy lists."`
-	JobFiles  bool   `help:"Also allow what a scheduler with --jobs needs."`
+	Policy    string `placeholder:"FILE" predictor:"file" help:"Also let a worker write to the Kafka topics in this worker policy file."`
+	JobFiles  bool   `help:"Include the rights that 'belfry scheduler --jobs' needs to apply job files."`
 	Apply     bool   `help:"Grant the rights instead of printing them. It refuses if other users would lose their access."`
-	Force     bool   `help:"With --apply, accept that the first ACL on a resource locks out users without one."`
+	Force     bool   `help:"With --apply, add the ACLs even if other Kafka users would lose their access."`
 }
 
 func (ACLsCmd) Help() string {

@@ -125,7 +125,7 @@ type UndrainCmd struct {
 }
 
 func (UndrainCmd) Help() string {
-	return "Runs that have waited for the worker start as far as their jobs' catch_up allows.\n\n" +
+	return "Runs that were missed while the worker was drained start now, if the catch_up setting of their job allows it.\n\n" +
 		"Examples:\n\n    belfry undrain web1"
 }
 

@@ -18,7 +18,7 @@ import (
 
 // HostCmd is "belfry host".
 type HostCmd struct {
-	Add    hostAddCmd    `cmd:"" help:"Let a host join, and print its join file."`
+	Add    hostAddCmd    `cmd:"" help:"Add a host, and print the file with its credentials for 'belfry worker --join'."`
 	List   hostListCmd   `cmd:"" help:"List the hosts that have joined."`
 	Renew  hostRenewCmd  `cmd:"" help:"Extend the validity of join files for hosts of \"belfry up\"."`
 	Remove hostRemoveCmd `cmd:"" help:"Revoke the access of a host."`
@@ -130,7 +130,7 @@ type hostRenewCmd struct {
 }
 
 func (hostRenewCmd) Help() string {
-	return "The hosts keep their files, even expired ones. A worker whose file had expired must be started again. For a new key, use \"belfry host add --replace\".\n\n" +
+	return "Existing join files stay valid, and expired ones work again, so you need not copy new ones. A worker whose file had expired must be started again. For a new key, use \"belfry host add --replace\".\n\n" +
 		"Examples:\n\n    belfry host renew web1 web2"
 }
 
@@ -188,7 +188,7 @@ func (c *hostRemoveCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 			return err
 		case !joined:
 			s.Printf("host %s is removed from %s\n", c.Name, cmdutil.Counted(len(jobs), "job"))
-			s.Note("the host has no join file to revoke. If its worker is still running, jobs will expect the host again")
+			s.Note("the host has no join file to revoke. Stop its worker, or jobs with \"each: worker\" will run on it again")
 			return nil
 		}
 		s.Printf("host %s is removed\n", h.Name)
@@ -197,7 +197,7 @@ func (c *hostRemoveCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 			s.Note("ask Kafka's administrator to remove the host's Kafka user %s", h.User)
 		case h.Certificate != "" && (l == nil || len(l.Clusters) == 0) && !slices.Contains(hosts.Registry.Clusters(), h.Cluster):
 			s.Note(`%s has no hosts left, so "belfry up" will run its jobs locally after the next restart. To prevent that, add a host or pause them`, h.Cluster)
-			s.Note(`if one of those jobs has "each: worker" and would run here, none of them runs until you add %s to the --clusters of "belfry up"`, h.Cluster)
+			s.Note(`if one of those jobs has "each: worker" and matches this machine, none of them runs here. To run them here, add %s to the --clusters of "belfry up"`, h.Cluster)
 		}
 		return nil
 	})

@@ -22,18 +22,18 @@ type hostAddCmd struct {
 	Cluster string   `required:"" placeholder:"NAME" help:"Cluster whose runs the host executes."`
 	Label   []string `placeholder:"NAME=VALUE" help:"Label of its worker, in addition to host=NAME."`
 	Address []string `placeholder:"HOST:PORT" help:"Where the host connects to (default: what \"belfry up\" advertises, or else --brokers)."`
-	Policy  string   `placeholder:"FILE" predictor:"file" help:"Also let it write to the topics that this policy lists."`
+	Policy  string   `placeholder:"FILE" predictor:"file" help:"Also let the host write to the Kafka topics in this worker policy file."`
 	Replace bool     `help:"Make a new file for a host that has joined; the earlier one stops working."`
 	Expires string   `placeholder:"TIME" help:"With \"belfry up\": how long the file is valid, such as 90d, or never (default 365d)."`
 
-	Mechanism    string `enum:",SCRAM-SHA-256,SCRAM-SHA-512" default:"" placeholder:"NAME" help:"With an external Kafka: SCRAM-SHA-256 or SCRAM-SHA-512 (default: your own, or else the latter)."`
+	Mechanism    string `enum:",SCRAM-SHA-256,SCRAM-SHA-512" default:"" placeholder:"NAME" help:"With an external Kafka: SCRAM-SHA-256 or SCRAM-SHA-512 (default: the one that you log in with, or else SCRAM-SHA-512)."`
 	User         string `and:"user" placeholder:"NAME" help:"With an external Kafka: use this SCRAM user instead of making one."`
 	PasswordFile string `and:"user" placeholder:"FILE" predictor:"file" help:"File with the password of --user."`
 }
 
 func (hostAddCmd) Help() string {
 	return "The file contains the address, the trusted certificates, and a credential with the rights of a worker of the cluster. It cannot be printed again. " +
-		"\"belfry up\" needs --hosts-listen, and does not run the jobs of a cluster that has hosts. With an external Kafka, the command creates a SCRAM user with ACLs, or prints what to ask the administrator for.\n\n" +
+		"Start \"belfry up\" with --hosts-listen, so that hosts can connect. Once a cluster has a host, its jobs run there, and no longer in \"belfry up\". With an external Kafka, the command creates a SCRAM user with ACLs, or prints what to ask the administrator for.\n\n" +
 		"Examples:\n\n    belfry host add web1 --cluster cluster-a > web1.join\n    belfry worker --join web1.join --label role=web    # on web1"
 }
 

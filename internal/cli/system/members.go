@@ -22,7 +22,7 @@ type MembersCmd struct {
 
 func (MembersCmd) Help() string {
 	return "Lists the schedulers and workers, and says which workers are full. " +
-		"With -o json, \"held\" and \"started\" list the runs of each worker as ID:fence.\n\n" +
+		"With -o json, \"held\" and \"started\" list the runs of each worker as ID:fence. The fence is a number that grows each time a run is sent to a worker.\n\n" +
 		"Examples:\n\n    belfry members\n    belfry members --all -o json"
 }
 

@@ -27,8 +27,8 @@ type MoveCmd struct {
 func (MoveCmd) Help() string {
 	return "Moves the jobs, pauses, tokens, runs, chains, dead letters, logs and the audit log to the Kafka of --brokers, which must have no jobs. " +
 		"No due time runs twice, and the jobs continue as after a restart. If it is interrupted, run it again.\n\n" +
-		"Start the new schedulers and workers beforehand, after \"belfry passive on\"; this command removes that mark. " +
-		"It lists what stays in the folder, such as your own topics. \"belfry up\" still serves that, but runs nothing.\n\n" +
+		"Before the move, run \"belfry passive on\" on the new Kafka, and start its schedulers and workers. This command makes that Kafka active. " +
+		"It lists the data that is not moved, such as your own topics. You can still read that with \"belfry up\", which no longer runs jobs.\n\n" +
 		"With --from-…, the jobs come from a Kafka whose schedulers and workers are still running. The command marks that Kafka passive and waits for the running commands; " +
 		"the due times in between run on the new Kafka. The same command moves them back.\n\n" +
 		"Examples:\n\n    belfry move --dir /var/lib/belfry --brokers kafka-1:9092\n    belfry move --from-brokers east-1:9092 --brokers west-1:9092"
@@ -94,7 +94,7 @@ func (c *MoveCmd) fromKafka(ctx context.Context, s *cmdutil.Session) (recovery.M
 
 func leftBehind(left *recovery.LeftBehind, also, flags string) []string {
 	lines := []string{
-		"the server's history of runs and logs that are older than the topics",
+		"older runs and logs that have expired in Kafka, which only the old server still has",
 		fmt.Sprintf("the list of notices (%d not delivered)", left.Notices),
 		also,
 		"the settings of topics, such as the sizes of queues",

@@ -22,7 +22,7 @@ func (OpenCmd) Help() string {
 func (c *OpenCmd) Run(s *cmdutil.Session) error {
 	url, err := app.OpenUp(c.Dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return cmdutil.NotFound("no \"belfry up\" with a web interface runs on the data folder %s; start one, or name its folder with --dir", c.Dir)
+		return cmdutil.NotFound("no web interface is running for the data folder %s. Start \"belfry up\", or choose another folder with --dir", c.Dir)
 	}
 	if err != nil {
 		return cmdutil.WithExitCode(cmdutil.ExitNotFound, err)

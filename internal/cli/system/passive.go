@@ -24,7 +24,7 @@ type PassiveCmd struct {
 
 func (PassiveCmd) Help() string {
 	return "Use this if you have a second Kafka for emergencies. Schedulers on a passive Kafka wait; active ones exit within seconds. " +
-		"Runs that workers already have still start, up to --lead (35 s) later. " +
+		"Runs that were already sent to workers may still start for up to 35 s (the scheduler's --lead). " +
 		"Each Kafka has its own mark, and nothing checks that only one of them is active. " +
 		"The mark does not transfer any state; \"belfry move\" and \"belfry recover\" do.\n\n" +
 		"Examples:\n\n    belfry passive on\n    belfry passive off"

@@ -21,7 +21,7 @@ func (RecoverCmd) Help() string {
 		"The command creates an installation under --prefix, which must have no jobs, and removes its passive mark. The copy is not changed.\n\n" +
 		"As after \"belfry restore\", no run is repeated: the due times since the end of the copy may have run, so they are listed and not caught up. " +
 		"Unfinished runs are cancelled, and timers that may have fired become dead letters. If it is interrupted, run it again. " +
-		"It prints what needs a decision. Running it again with -o wide changes nothing, and lists everything.\n\n" +
+		"It lists the runs, timers and jobs that you need to check. Running it again with -o wide changes nothing, and lists everything.\n\n" +
 		"Examples:\n\n    belfry recover --brokers west-1:9092 --from-prefix east.belfry."
 }
 

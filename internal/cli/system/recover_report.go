@@ -40,13 +40,13 @@ func printRecovered(s *cmdutil.Session, done *recovery.Recovered, flags string) 
 		resumes = append(resumes, "belfry resume "+name+" "+flags)
 	}
 	list("Lost jobs; apply them again", done.LostJobs, screenItems)
-	list("Paused jobs, whose last change or deletion may be lost. After checking them", resumes, screenItems)
+	list("These jobs are paused, because their last change or deletion may be lost. Check them, then resume them", resumes, screenItems)
 	list("Hosts that cannot run jobs until they have a new join file", joins, screenItems)
 	list("Some due times have no result in the copy, and may or may not have run. To run them, use these commands in this order", backfills, screenCommands)
 	list("To run the rest of the cancelled backfills, run these commands once", restOfBackfills(done.CutShort, flags), screenItems)
 	active, paused := timersByPause(done)
-	list("Timers that may have fired become dead letters. To run them", requeueCommands(active, flags, wide), screenItems)
-	list("Some paused jobs had due timers, which become dead letters. These commands fire the timers even if the job is paused, so run them when you have resumed it", requeueCommands(paused, flags, wide), screenItems)
+	list("Some timers may have fired already, so they are in \"belfry dead list\" instead of firing. To run them anyway", requeueCommands(active, flags, wide), screenItems)
+	list("Some timers of paused jobs were due, and are now in \"belfry dead list\". Resume those jobs first, because these commands run the timers even during a pause", requeueCommands(paused, flags, wide), screenItems)
 	list("These unfinished runs are cancelled, but may have run. Check each before you run it again", otherCancelled(done), screenItems)
 	list("Topics that the mirror has not copied, so their content is not recovered", done.Missing, screenItems)
 	if done.Requests+done.Backfills > 0 {
@@ -56,7 +56,7 @@ func printRecovered(s *cmdutil.Session, done *recovery.Recovered, flags string) 
 		listCancelled(s, done.Cancelled)
 		printList(s, "Not recovered", leftBehind(&done.LeftBehind, "your own topics", flags))
 	}
-	s.Printf("Changes that the mirror had not copied are undone: check edits, deletions, pauses, timers, requested runs and revoked tokens.\n")
+	s.Printf("Changes that the mirror had not copied are lost. Check whether you need to repeat recent edits, deletions, pauses, timers, requested runs and token revocations.\n")
 	s.Printf("If the old Kafka comes back, keep its Belfry processes stopped, and run \"belfry passive on --brokers OLD\" with its address.\n")
 }
 

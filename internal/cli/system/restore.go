@@ -34,10 +34,10 @@ func (c *RestoreCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	case c.Output == "json":
 		return s.PrintJSON(done)
 	}
-	s.Printf("%s has the data as of %s. Later changes are undone: check edits, deletions, pauses, removed hosts and revoked tokens.\n", c.Dir, render.When(done.At))
+	s.Printf("The folder %s has the data as of %s. Changes made since then are lost: edit, delete or pause those jobs again, remove those hosts again, and revoke those tokens again.\n", c.Dir, render.When(done.At))
 	listCancelled(s, done.Cancelled)
 	s.Printf("Dropped requests: %d. Cancelled backfills: %d.\n", done.Requests, done.Backfills)
-	s.Printf("The due times from then to %s may have run, so they are not caught up. To run them, use \"belfry backfill\" with --only-missed --include-unknown.\n", render.When(done.ResetAt))
+	s.Printf("Runs that were scheduled between then and %s may have happened already, so they do not start by themselves. To run them, use \"belfry backfill\" with --only-missed --include-unknown.\n", render.When(done.ResetAt))
 	printList(s, "Consumer groups, which resume from their offsets in the backup", done.Groups)
 	if len(done.Groups) == 0 {
 		printList(s, "Topics for which the backup has no offsets of consumer groups; auto.offset.reset decides where those resume", done.Topics)

@@ -24,11 +24,11 @@ type TopicsCmd struct {
 type topicsFlags struct {
 	cmdutil.Connection
 	Clusters    []string `placeholder:"NAME" default:"cluster-a,cluster-b" env:"BELFRY_CLUSTERS" help:"Clusters to create topics for."`
-	Shards      int32    `placeholder:"N" env:"BELFRY_SHARDS" help:"Number of shards; it cannot change later (default 8)."`
+	Shards      int32    `placeholder:"N" env:"BELFRY_SHARDS" help:"Number of groups (shards) into which jobs are split among schedulers. It cannot change later (default 8)."`
 	Partitions  int32    `placeholder:"N" help:"Partitions of each queue (default 3). If you set this, queues do not grow with their workers."`
 	Replication int16    `placeholder:"N" help:"Number of replicas (default: 3 with three or more brokers, and 2 for the members topic)."`
 	Timers      bool     `help:"Include the two topics for timers."`
-	PlaceLanes  bool     `env:"BELFRY_PLACE_LANES" help:"With --replication: keep two replicas of the heartbeat topic (members), placed by Belfry, so that runs still start when a broker fails."`
+	PlaceLanes  bool     `env:"BELFRY_PLACE_LANES" help:"Do not apply --replication to the heartbeat topic (members). It gets two replicas on brokers that Belfry picks, so that runs still start when a broker fails."`
 }
 
 func (c *topicsFlags) ensureOptions(s *cmdutil.Session) topicadmin.EnsureOptions {
@@ -209,10 +209,10 @@ type topicsResizeCmd struct {
 }
 
 func (topicsResizeCmd) Help() string {
-	return "Each worker needs a partition of both queues of its cluster. A queue that you resize no longer grows by itself. " +
-		"Of several topics, those that are large enough stay as they are.\n\n" +
+	return "Each cluster has two queue topics, for runs and for retries, which need a partition for each worker. A queue that you resize no longer grows by itself. " +
+		"Topics that already have enough partitions do not change.\n\n" +
 		"You can do this while runs are in progress. The number of shards cannot change, because a job must keep its shard.\n\n" +
-		"Lanes are the partitions of the topic members. With three lanes, workers can still start runs while one of three " +
+		"Lanes are the partitions of the heartbeat topic, which is named \"members\". With three lanes, workers can still start runs while one of three " +
 		"brokers is down. Older installations have one lane. To add more, upgrade all schedulers and workers, resize, and restart " +
 		"first the schedulers and then the workers.\n\n" +
 		"Examples:\n\n    belfry topics resize runs.cluster-a retries.cluster-a --partitions 6\n    belfry topics resize members --partitions 3"

@@ -66,7 +66,7 @@ func (a *Action) Fields(yield func(Field) bool) {
 		},
 		{Name: "secrets", Value: &a.Secrets, RecordOnly: true, Help: "The names of secrets by the names of variables. The worker looks the values up when it starts the command."},
 		{Name: "working_dir", Value: &a.WorkingDir, Unset: "the home folder if `user` is set, else the worker's folder, or `/` for the user `nobody`", Help: "The folder in which the command runs: an absolute path, or `~` for the user's home."},
-		{Name: "user", Value: &a.User, Unset: "the worker's; `nobody` if that is root, except in `up` or with `--allow-root`", Help: "The user who runs the command."},
+		{Name: "user", Value: &a.User, Unset: "the worker's user. If that is root, the user `nobody`, except in `belfry up` or with `--allow-root`", Help: "The user who runs the command."},
 		{Name: "linger", Value: &a.Linger, Help: "If true, background processes keep running after the command exits. Otherwise they are killed."},
 		{
 			Name: "isolation", Value: &a.Isolation, Default: IsolationExec, Implied: true, Page: "jobs/isolation.md",

@@ -98,7 +98,7 @@ func (j *Job) Fields(yield func(Field) bool) {
 		},
 		{
 			Name: "on_announced", Value: &j.OnAnnounced, Unset: "as `on_lost`",
-			Help: "Overrides `on_lost` if the worker died just before the start, so that the command may never have run. A retry may overlap with the first command.",
+			Help: "Whether to retry if the worker died just as the command was to start, and it is not known whether it did. This overrides `on_lost`. A retry may run two copies at once.",
 		},
 		{
 			Name: "on_worker_exit", Value: &j.OnWorkerExit, Default: ExitEnd, Implied: true, Page: "operating/operations.md#commands-that-outlive-their-worker",

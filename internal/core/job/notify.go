@@ -67,7 +67,7 @@ func (n *Notify) Fields(yield func(Field) bool) {
 		{
 			Name: "in_a_row", Value: &n.InARow, Default: DefaultInARow, Implied: true, NotEmpty: true, Min: 1, Max: MaxInARow,
 			Unset: "`3` for `skipped`, `1` for `failing`",
-			Help:  "In a rule with `when: skipped`, how many runs in a row must be skipped because an earlier run has not finished. In other rules, how many must fail for `when: failing`.",
+			Help:  "Notify only after this many runs in a row were skipped because of overlap (`when: skipped`). In a rule without that, after this many failures in a row (`when: failing`).",
 		},
 	})
 }

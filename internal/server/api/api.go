@@ -202,7 +202,7 @@ type operation struct {
 func (o operation) huma() huma.Operation {
 	about := "Requires the role " + string(o.role) + "."
 	if o.timers {
-		about += " A token for the timers of the job is enough."
+		about += " A token that is limited to this job's timers also works."
 	}
 	if o.about != "" {
 		about = o.about + "\n\n" + about

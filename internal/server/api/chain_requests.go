@@ -50,7 +50,7 @@ func (s *server) chainRequests() {
 	}, s.startChain)
 	route(s, operation{
 		id: "get-chain", method: http.MethodGet, path: "/chains/{chain}", tag: tag, role: access.Viewer, errors: missing,
-		summary: "Get the progress of a chain", about: "Each request reads from Kafka. The scope must cover all jobs of the chain.",
+		summary: "Get the progress of a chain", about: "Each request reads from Kafka. The token needs access to all jobs of the chain.",
 	}, func(ctx context.Context, _ access.Principal, in *ChainNamed) (*chainStatusOutput, error) {
 		return s.visibleChain(ctx, in.Chain)
 	})

@@ -83,7 +83,7 @@ func (s *server) dead() {
 		summary: "Requeue failed runs", errors: conflict,
 		about: "A filter selects at most 1,000 runs that were neither requeued nor discarded yet. If the scheduler skips a new run, " +
 			"the dead letter stays open. POST /runs/{run}/requeue repeats a run that was requeued or discarded before. " + keepsEnv +
-			" Such runs are listed in refused if others were requeued.",
+			" If only some runs can be requeued, the others are listed in the field \"refused\".",
 	}, func(ctx context.Context, who access.Principal, in *bulkInput) (*bulkOutput, error) {
 		return s.bulk(ctx, who, in, admin.SettleOptions{IgnoreNeeds: in.Body.IgnoreNeeds, To: in.Body.To})
 	})

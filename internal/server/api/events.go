@@ -27,7 +27,7 @@ func (s *server) events() {
 		id: "follow-events", method: http.MethodGet, path: "/events", tag: "Events", role: access.Viewer,
 		summary: "Follow changes as server-sent events",
 		about: "The type of an event is the kind of the change, and its data the change. \"anew\" means that changes may have been missed: " +
-			"reload the lists. Slow readers are disconnected after \"behind\", and can continue with Last-Event-ID.",
+			"reload the lists. A client that reads too slowly gets the event \"behind\" and is disconnected. It can reconnect with Last-Event-ID.",
 	}, s.follow)
 }
 

@@ -65,7 +65,7 @@ func (in *replayInput) options() admin.RerunOptions {
 }
 
 // keepsEnv ends the descriptions of the operations that repeat runs.
-const keepsEnv = "A run keeps the variables of its request. It is refused with 403 without the role editor, and with 409 if Kafka has deleted that request. " +
+const keepsEnv = "The new run reuses any environment variables that were set for the original run. That requires the role editor (else 403), and that Kafka still has the original request (else 409). " +
 	"It also keeps its parameters, and is refused with 409 if the job no longer accepts them."
 
 func (s *server) runs() {
@@ -97,7 +97,7 @@ func (s *server) runs() {
 		id: "requeue-run", method: http.MethodPost, path: "/runs/{run}/requeue", tag: tag, role: access.Operator, status: http.StatusAccepted,
 		summary: "Repeat a run with the current definition of its job", errors: []int{http.StatusNotFound, http.StatusConflict},
 		about: "The new run has the same due time, even if the run was requeued or discarded before. A signed definition keeps its signature until the signature expires. " +
-			"A replay keeps its definition. " + keepsEnv,
+			"A run that was itself a replay is repeated with the definition that it had. " + keepsEnv,
 	}, func(ctx context.Context, who access.Principal, in *replayInput) (*receiptOutput, error) {
 		d, err := s.ended(ctx, in.Run)
 		r := admin.RefOf(&d.Run)

@@ -69,7 +69,7 @@ func (s *server) system() {
 	}, s.topics)
 	route(s, operation{
 		id: "get-progress", method: http.MethodGet, path: "/progress", tag: tag, role: access.Viewer, noHistory: true,
-		summary: "Get the progress of the run history",
+		summary: "Get how much of the run history has been loaded from Kafka",
 	}, func(context.Context, access.Principal, *nothing) (*progressOutput, error) {
 		p := s.Ingester.Progress()
 		return &progressOutput{progressBody{

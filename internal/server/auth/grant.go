@@ -71,7 +71,7 @@ func (p *Provider) principal(subject string, claims map[string]any) (access.Prin
 		p.o.Log.Warn("a user may get a lower role than intended", "who", name, "role", grant.Role, "why", overageAdvice)
 	}
 	if grant.Group == wildcard && isPublicIssuer(p.o.Issuer) {
-		p.o.Log.Warn("--oidc-grant * admitted an account of a public provider", "who", name, "role", grant.Role)
+		p.o.Log.Warn("--oidc-grant * admitted an account of a public provider, where anybody can sign up. Grant *@DOMAIN, addresses or groups instead", "who", name, "role", grant.Role)
 	}
 	return access.Principal{Name: name, Role: grant.Role, Scope: grant.Scope}, nil
 }

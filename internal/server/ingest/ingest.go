@@ -152,7 +152,7 @@ func (t *Ingester) session(ctx context.Context) error {
 		t.o.Log.Warn("this server may still list jobs that were deleted while it was stopped. If it does, delete them again through this server", "error", err)
 	}
 	if err := t.applyOutputDeletions(ctx); err != nil && ctx.Err() == nil {
-		t.o.Log.Warn("cannot check for deleted output; this server may show it until it has read the audit log", "error", err)
+		t.o.Log.Warn("cannot check whether users have deleted the output of runs, so this server may show such output until it has read the audit log", "error", err)
 	}
 	watching.Go(func() { stop(w.run(ctx)) })
 	err = t.read(ctx, cl)

@@ -22,7 +22,7 @@ func (s outputSource) hideDeleted(ctx context.Context, notices []run.Notice) {
 	}
 	deleted, err := s.deletions(ctx, slices.MinFunc(due, time.Time.Compare))
 	if err != nil {
-		s.log.Warn("cannot check for deleted output, so notices are sent without output", "error", err)
+		s.log.Warn("cannot check whether a user has deleted a run's output, so notices leave the output out until the check works again", "error", err)
 	}
 	for i := range notices {
 		switch n := &notices[i]; {

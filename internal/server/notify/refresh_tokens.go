@@ -38,7 +38,7 @@ func (r refreshTokens) store(given, successor string) {
 		return
 	}
 	if err := replaceFile(r.path(given), successor); err != nil {
-		r.log.Warn("a renewed refresh token cannot be stored, so mail stops when the old one expires", "error", err)
+		r.log.Warn("cannot save the renewed OAuth token of a mail target, so mail stops when the old token expires. Check that the server can write to its data folder", "error", err)
 	}
 }
 

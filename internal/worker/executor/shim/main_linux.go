@@ -255,7 +255,7 @@ func (s *shim) execute(ctx context.Context, log *slog.Logger) {
 	}
 	stream.Close(&end)
 	if err := e.Close(); err != nil {
-		log.Warn("cannot release all resources of an executor during shutdown", "error", err)
+		log.Warn("cannot clean up completely during shutdown, so containers or other resources of jobs may be left behind", "error", err)
 	}
 	s.change(func() { s.end = &end })
 }
