@@ -147,7 +147,7 @@ func (l *stateLoad) problems() []shard.Input {
 		if topic.IsJobKey(key) && topic.Partition(key, l.o.Shards) == l.shard {
 			inputs = append(inputs, shard.SetAside{Job: key, Reason: run.ReasonUnreadableState})
 			l.metrics.setAside.WithLabelValues(run.ReasonUnreadableState).Inc()
-			l.o.Log.Error("stopped a job because its saved state cannot be read, perhaps because a newer release wrote it. Upgrade Belfry, or delete the job's record in the state topic",
+			l.o.Log.Error("stopped a job because its state cannot be read, perhaps because a newer release wrote it. Upgrade Belfry, or delete the job's record in the state topic",
 				"job", key, "shard", l.shard)
 		}
 	}
