@@ -39,7 +39,7 @@ func (s *Mutator) checkMark(ctx context.Context, q *draft) error {
 		return err
 	}
 	if missing := completeOutputs(r, &current.Job, was.Outputs()); len(missing) > 0 {
-		q.warnings = append(q.warnings, fmt.Sprintf(`the run has no value for the output %s, so jobs that depend on it stay blocked; "belfry mark-succeeded %.8s --output %s=VALUE" unblocks it`,
+		q.warnings = append(q.warnings, fmt.Sprintf(`the run has no value for the output %s, so a job that depends on it stays blocked; "belfry mark-succeeded %.8s --output %s=VALUE" unblocks it`,
 			strings.Join(missing, ", "), r.Run, strings.Join(missing, "=VALUE --output ")))
 	}
 	problems := outputProblems(&current.Job, r.Outputs)
