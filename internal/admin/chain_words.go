@@ -172,7 +172,7 @@ func NeedsText(r *ledger.Run, clock func(time.Time) string) string {
 	last, _ := r.Last()
 	switch {
 	case r.Marked != nil && last.Worker != "" && r.Marked.By == last.Worker:
-		return "marked as succeeded, because " + last.Worker + " reported a success after the run was given up"
+		return "marked as succeeded, because " + last.Worker + " reported a success after the run was declared lost"
 	case r.Marked != nil:
 		return strings.TrimSuffix("marked as succeeded by "+r.Marked.By, " by ")
 	case !r.AwaitsNeeds() || len(unmet) == 0:

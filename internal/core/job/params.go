@@ -36,7 +36,7 @@ func (p *Param) Fields(yield func(Field) bool) {
 		{Name: "default", Value: &p.Default, Help: "The parameter's default value."},
 		{Name: "required", Value: &p.Required, Help: "If true, each run must be given a value."},
 		{Name: "pattern", Value: &p.Pattern, Max: maxPattern, Help: "A regular expression (RE2) that the whole value must match, for strings and integers."},
-		{Name: "help", Value: &p.Help, Max: MaxLabelValue, Help: "Help text that is shown when somebody runs the job in the web interface."},
+		{Name: "help", Value: &p.Help, Max: MaxLabelValue, Help: "Help text for this parameter in the web interface."},
 	})
 }
 
