@@ -61,6 +61,14 @@ func TestBackfillBesideASlowNeedEnds(t *testing.T) {
 	require.Equal(t, check.Pass, r.Report.Verdict, r.Report)
 }
 
+// In this world, a backfill visits two due times in a blackout while the next one waits with match: all.
+func TestBackfillOfExcludedDueTimesKeepsTheWindowOfMatchAll(t *testing.T) {
+	t.Parallel()
+	r, err := sim.Run(sim.WithAdmission(198912945))
+	require.NoError(t, err)
+	require.Equal(t, check.Pass, r.Report.Verdict, r.Report)
+}
+
 // In this world, a backfill adopts a scheduled run of a job with overlap: allow, and is paused before the need is met.
 func TestRunOfAPausedBackfillIsExplained(t *testing.T) {
 	t.Parallel()

@@ -21,6 +21,8 @@ type Entry struct {
 	At time.Time `json:"at"`
 	// Rescheduled marks a skip under an earlier schedule. It is not joined, because Put could not part it again.
 	Rescheduled bool `json:"rescheduled,omitzero"`
+	// WasNotDue marks a pending entry that has replaced one with the result not_due.
+	WasNotDue bool `json:"was_not_due,omitzero"`
 
 	// Reason, Cause and Failure are as in run.NeedStatus. Hold is that of a pending run.
 	Cause   string            `json:"cause,omitempty"`
@@ -40,6 +42,11 @@ func (e *Entry) last() time.Time {
 // Succeeded reports whether the due time succeeded, whether or not its outputs are kept.
 func (e *Entry) Succeeded() bool {
 	return e.Result == run.ResultSucceeded || e.Result == run.ResultExpired
+}
+
+// LastKnownNotDue reports whether the due time did not count when it was last decided.
+func (e *Entry) LastKnownNotDue() bool {
+	return e.Result == run.ResultNotDue || e.WasNotDue
 }
 
 // Results are the results of a job's due times, in their order. An entry holds until the next

@@ -137,7 +137,7 @@ func (j *shardJob) previousDue(before time.Time) time.Time {
 	for {
 		due := j.dueTimes().Previous(before)
 		e := j.st.Links.Results.Find(due)
-		if e == nil || e.Result != run.ResultNotDue || due.IsZero() {
+		if e == nil || !e.LastKnownNotDue() || due.IsZero() {
 			return due
 		}
 		before = earliest(e.Due, due)

@@ -34,6 +34,11 @@ func (j *shardJob) track(d *jobstate.Deferred, now time.Time) {
 	case adopted != nil: // its former chain still waits for it
 		entry.Chain = adopted.Chain
 	}
+	// A backfill of a follower also visits the holidays of the job that it follows. Until that job answers, such a
+	// day must not count as the previous due time of a later run, or match: all would leave out the days before it.
+	if old := l.Results.Find(d.Due); old != nil && j.follows() {
+		entry.WasNotDue = old.LastKnownNotDue()
+	}
 	if chained && !b.Repairs() { // a repair keeps the due times of an earlier schedule, which it may run too
 		l.Results = l.Results.Replace(entry, j.dueTimes(), j.st.Through)
 		return
