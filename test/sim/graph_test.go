@@ -69,6 +69,14 @@ func TestBackfillOfExcludedDueTimesKeepsTheWindowOfMatchAll(t *testing.T) {
 	require.Equal(t, check.Pass, r.Report.Verdict, r.Report)
 }
 
+// In this world, a repair needs a job that has lost its schedule, and so uses that job's last run.
+func TestRepairUsesTheLastRunOfAJobWithoutDueTimes(t *testing.T) {
+	t.Parallel()
+	r, err := sim.Run(sim.WithAdmission(170555169))
+	require.NoError(t, err)
+	require.Equal(t, check.Pass, r.Report.Verdict, r.Report)
+}
+
 // In this world, a backfill adopts a scheduled run of a job with overlap: allow, and is paused before the need is met.
 func TestRunOfAPausedBackfillIsExplained(t *testing.T) {
 	t.Parallel()

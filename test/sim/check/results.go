@@ -215,10 +215,27 @@ func (j *judge) window(w *wait, need job.Need) (win window) {
 		win.sure = win.sure && counts && j.timing(up, d.at) == j.timing(up, due) && !j.inChain(up, d)
 	}
 	win.sure = win.sure && found && j.timing(up, w.until(j)) == j.timing(up, due) && !j.awaitsJitter(up, win.latest[0].at, due)
+	if len(win.latest) == 0 && w.first.Trigger.Manual() {
+		win.latest = j.lastRunOnRequest(up, w)
+	}
 	if need.Result() == job.OnSuccess && need.Match != job.MatchAll && !manual {
 		j.addStandIns(&win, up, due)
 	}
 	return win
+}
+
+// lastRunOnRequest returns the last run of a job without due times, which a requested run uses instead of a due time.
+func (j *judge) lastRunOnRequest(up *jobRecord, w *wait) []*dueTime {
+	root := j.timing(up, w.first.At)
+	if root != nil && root.def.Schedule != "" {
+		return nil
+	}
+	for _, d := range slices.Backward(j.dueTimes(up, true)) {
+		if !d.at.After(w.first.Due) {
+			return []*dueTime{d}
+		}
+	}
+	return nil
 }
 
 // awaitsJitter reports whether a job with jitter has a due time in a period that the ledger lacks. Its run
