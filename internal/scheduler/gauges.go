@@ -52,7 +52,20 @@ func (s *scheduler) registerGaugeFuncs() {
 	k.GaugeFunc(metric.Latency, "belfry_scheduler_timer_overdue_seconds",
 		"Age of the oldest timer of the owned shards that is due and has not started, without those of pauses and blackouts.",
 		func() float64 { return s.timerCounts().age(time.Now()) })
+	k.GaugeFunc(metric.Errors, "belfry_scheduler_late_starts",
+		"Runs of the owned shards that may have run twice: in the last 10 minutes, a worker announced their start after another had received them, and has not given them back.",
+		s.lateStarts)
 	s.registerBusiest()
+}
+
+// lateStartsFor is how long a late start is reported.
+const lateStartsFor = 10 * time.Minute
+
+func (s *scheduler) lateStarts() (sum float64) {
+	for _, l := range s.ownLoops() {
+		sum += float64(l.status.lateStarts.Load())
+	}
+	return sum
 }
 
 // timerCounts returns the number of pending timers, and when the oldest was due.

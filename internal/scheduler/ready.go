@@ -27,6 +27,7 @@ type loopStatus struct {
 	overdue                  atomic.Pointer[map[string]shard.Overdue] // by cluster
 	busiest                  atomic.Pointer[map[string]shard.Busiest] // by cluster
 	timers                   atomic.Pointer[shard.TimerCounts]
+	lateStarts               atomic.Int64
 	hasTimers, noTimerTopics atomic.Bool
 	drains                   atomic.Pointer[[]member.Drain]
 	timersFailing            readiness.AtomicTime
@@ -102,4 +103,5 @@ func (t *term) publishUnclaimed(now time.Time) {
 	waiting := t.core.Waiting()
 	t.status.waiting.Store(&waiting)
 	t.status.timers.Store(new(t.core.Timers(now)))
+	t.status.lateStarts.Store(int64(t.core.LateStarts(now.Add(-lateStartsFor))))
 }

@@ -186,7 +186,7 @@ groups:
           notify: ticket
           component: kafka
         annotations:
-          summary: 'the copy of the topics in {{ $labels.target }} is more than a minute behind'
+          summary: 'MirrorMaker is more than a minute behind in copying the topics to {{ $labels.target }}'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/MirrorLag.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 3m

@@ -36,7 +36,7 @@ groups:
           notify: page
           component: scheduler
         annotations:
-          summary: 'only {{ $value }} shards have a scheduler, so the jobs in the other shards are not running'
+          summary: 'some jobs are not running, because only {{ $value }} of the groups of jobs (shards) have a scheduler. Run belfry doctor'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/ShardsWithoutOwner.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 30s
@@ -90,7 +90,7 @@ groups:
           notify: page
           component: worker
         annotations:
-          summary: 'worker {{ $labels.instance }} is not starting {{ $value }} overdue runs'
+          summary: 'worker {{ $labels.instance }} is not starting {{ $value }} overdue runs. Check its log'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/WorkerHoldsRuns.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 1m
@@ -103,7 +103,7 @@ groups:
           notify: ticket
           component: worker
         annotations:
-          summary: 'worker {{ $labels.instance }} cannot run {{ $labels.executor }} jobs'
+          summary: 'worker {{ $labels.instance }} cannot run {{ $labels.executor }} jobs. Run belfry doctor on its host'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/ExecutorUnhealthy.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 1m30s
@@ -116,7 +116,7 @@ groups:
           notify: ticket
           component: worker
         annotations:
-          summary: 'worker {{ $labels.instance }} is overloaded: it hands {{ $value | humanize }} runs a second back to the scheduler because it has no free slot'
+          summary: 'worker {{ $labels.instance }} is overloaded: it hands {{ $value | humanize }} runs a second back to the scheduler because it has no free slot. Add workers, or raise --slots'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/WorkerOverloaded.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 10m
@@ -142,7 +142,7 @@ groups:
           notify: ticket
           component: members
         annotations:
-          summary: '{{ $labels.instance }} is not ready: {{ $labels.code }}'
+          summary: 'the Belfry process at {{ $labels.instance }} is not ready ({{ $labels.code }}). Check its log'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/MemberUnready.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 2m
@@ -168,7 +168,7 @@ groups:
           notify: page
           component: kafka
         annotations:
-          summary: 'a Kafka transaction of {{ $labels.instance }} has been open for {{ $value | humanizeDuration }}, which delays runs'
+          summary: 'a Kafka transaction of {{ $labels.instance }} has been open for {{ $value | humanizeDuration }}, which delays runs. Check Kafka, and the log of that process'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/CommitsStuck.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 45s
@@ -207,7 +207,7 @@ groups:
           notify: ticket
           component: hosts
         annotations:
-          summary: 'the clock of a scheduler or worker differs by {{ $value | humanizeDuration }} from that of {{ $labels.instance }}'
+          summary: 'the clock of a scheduler or worker differs by {{ $value | humanizeDuration }} from that of {{ $labels.instance }}. Run belfry doctor to find it, and check its NTP'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/ClocksDiffer.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-hosts'
           detect_within: 2m
@@ -233,7 +233,7 @@ groups:
           notify: ticket
           component: scheduler
         annotations:
-          summary: 'a scheduler is {{ $value | humanize }} worker reports behind in shard {{ $labels.shard }}, so retries and waiting runs start late'
+          summary: 'a scheduler has not yet read {{ $value | humanize }} reports from workers (shard {{ $labels.shard }}), so retries and waiting runs start late. Check its load and Kafka'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/EventsUnread.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 3m
@@ -261,7 +261,7 @@ groups:
           notify: ticket
           component: worker
         annotations:
-          summary: 'the process that supervises commands on {{ $labels.instance }} died, which killed them'
+          summary: 'the process that supervises commands on {{ $labels.instance }} died, which killed them. Run belfry runs to see which failed'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/KeeperDied.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 1m
@@ -326,7 +326,7 @@ groups:
           notify: ticket
           component: kafka
         annotations:
-          summary: 'the join file of a host expires in {{ $value | humanizeDuration }}'
+          summary: 'the credentials (join file) of a host expire in {{ $value | humanizeDuration }}. Run belfry host list to find it, then belfry host renew'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/JoinFileEnds.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 1m

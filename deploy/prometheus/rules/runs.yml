@@ -91,7 +91,7 @@ groups:
           notify: ticket
           component: scheduler
         annotations:
-          summary: 'about {{ $value | humanize }} due times were missed in the last 10 minutes'
+          summary: 'about {{ $value | humanize }} scheduled runs were missed in the last 10 minutes. Run belfry status to see why'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/DueTimesMissed.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
           detect_within: 1m
@@ -104,20 +104,20 @@ groups:
           notify: page
           component: scheduler
         annotations:
-          summary: 'scheduled runs have been missed for several minutes, {{ $value | humanize }} of them in the last minute'
+          summary: 'scheduled runs have been missed for several minutes, {{ $value | humanize }} of them in the last minute. Run belfry status to see why'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/DueTimesKeepMissing.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
           detect_within: 3m30s
           caused_by: 'schedulers that do not keep up'
       - alert: RunsMayBeDoubled
-        expr: 'sum(increase(belfry_scheduler_late_reports_total{report="starting"}[10m])) - (sum(increase(belfry_scheduler_late_reports_total{report=~"returned|dropped"}[10m])) or vector(0)) > 0.5'
+        expr: 'sum(belfry_scheduler_late_starts) > 0'
         for: 15s
         labels:
           severity: sev2
           notify: page
           component: scheduler
         annotations:
-          summary: 'a worker started a run that another worker had received: it may have run twice'
+          summary: 'a run may have run twice, because one worker started it after another had received it. Check the logs of the workers'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/RunsMayBeDoubled.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
           detect_within: 1m
@@ -130,7 +130,7 @@ groups:
           notify: ticket
           component: worker
         annotations:
-          summary: 'about {{ $value | humanize }} runs were lost or reassigned because their workers died'
+          summary: 'about {{ $value | humanize }} runs were lost or reassigned because their workers died. Run belfry runs --state lost'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/RunsLost.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 1m
@@ -143,7 +143,7 @@ groups:
           notify: ticket
           component: scheduler
         annotations:
-          summary: 'about {{ $value | humanize }} failed runs or unreadable records became dead letters in the last 10 minutes'
+          summary: 'about {{ $value | humanize }} runs failed with no retries left, or records could not be read, in the last 10 minutes. Run belfry dead list'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/DeadLettersGrow.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
           detect_within: 1m
@@ -169,7 +169,7 @@ groups:
           notify: ticket
           component: jobs
         annotations:
-          summary: 'many runs are failing: there are {{ $value | humanize }} retries a second, more than there are finished runs'
+          summary: 'many runs are failing: retries ({{ $value | humanize }} a second) outnumber finished runs. Run belfry status'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/RetryStorm.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-job'
           detect_within: 10m
@@ -221,7 +221,7 @@ groups:
           notify: page
           component: scheduler
         annotations:
-          summary: 'an error has stopped a job, or all jobs of a cluster: {{ $labels.reason }}'
+          summary: 'an error has stopped a job, or all jobs of a cluster ({{ $labels.reason }}). Run belfry status to see which'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/JobsSetAside.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 1m
@@ -234,7 +234,7 @@ groups:
           notify: page
           component: scheduler
         annotations:
-          summary: 'a timer has been due for more than two minutes and has not started'
+          summary: 'a run that was requested for a set time (a timer) is more than two minutes late. Run belfry status'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/TimersOverdue.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-schedulers'
           detect_within: 4m

@@ -13,7 +13,7 @@ groups:
           notify: page
           component: scheduler
         annotations:
-          summary: 'jobs of {{ $labels.cluster }} may not be running: its frequent test job last succeeded {{ $value | humanizeDuration }} ago'
+          summary: 'jobs of {{ $labels.cluster }} may not be running: the job that monitors the cluster last succeeded {{ $value | humanizeDuration }} ago. Run belfry doctor'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/HeartbeatLost.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
           detect_within: 1m
@@ -26,7 +26,7 @@ groups:
           notify: ticket
           component: server
         annotations:
-          summary: 'the pages and the API of {{ $labels.instance }} show stale data'
+          summary: 'the pages and the API of {{ $labels.instance }} show stale data. Check that it can reach Kafka'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/HistoryBehind.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
           detect_within: 3m
@@ -39,7 +39,7 @@ groups:
           notify: ticket
           component: server
         annotations:
-          summary: 'target {{ $labels.target }} did not accept about {{ $value | humanize }} notices'
+          summary: 'about {{ $value | humanize }} notifications could not be delivered to {{ $labels.target }}. Run belfry notices list'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/NoticesGivenUp.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-overview'
           detect_within: 1m
@@ -52,7 +52,7 @@ groups:
           notify: ticket
           component: server
         annotations:
-          summary: '{{ $value | humanize }} jobs have runs that are blocked or were skipped because of a dependency'
+          summary: '{{ $value | humanize }} jobs have runs that are blocked or were skipped because of a dependency. Run belfry status'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/JobsBlocked.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-job'
           detect_within: 7m
@@ -65,7 +65,7 @@ groups:
           notify: ticket
           component: server
         annotations:
-          summary: '{{ $value | humanize }} hosts are down and miss the jobs that run on each host'
+          summary: '{{ $value | humanize }} hosts are down, so jobs that run on every host are not running there. Run belfry status'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/HostsDown.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-job'
           detect_within: 7m
@@ -78,7 +78,7 @@ groups:
           notify: ticket
           component: server
         annotations:
-          summary: 'a run has waited for the lock {{ $labels.lock }} for more than an hour'
+          summary: 'a run has waited for the lock {{ $labels.lock }} for more than an hour. Run belfry status to see what holds it'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/LockWaitLong.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-job'
           detect_within: 7m

@@ -166,8 +166,7 @@ tests:
   - name: RunsMayBeDoubled fires within 1m
     interval: 5s
     input_series:
-      - {series: 'belfry_scheduler_late_reports_total{report="starting",instance="s-1"}', values: '0+0x35 1+1x13'}
-      - {series: 'belfry_scheduler_late_reports_total{report="finished",instance="s-1"}', values: '0+1x35 36+1x13'}
+      - {series: 'belfry_scheduler_late_starts{instance="s-1"}', values: '0+0x35 1+0x13'}
     promql_expr_test:
       - expr: 'count(count_over_time(ALERTS{alertname="RunsMayBeDoubled",alertstate="firing"}[1h]))'
         eval_time: 175s
@@ -178,9 +177,17 @@ tests:
   - name: RunsMayBeDoubled after runs that were not started
     interval: 5s
     input_series:
-      - {series: 'belfry_scheduler_late_reports_total{report="starting",instance="s-1"}', values: '0+0x35 2+0x35'}
-      - {series: 'belfry_scheduler_late_reports_total{report="returned",instance="s-1"}', values: '0+0x36 1+0x34'}
-      - {series: 'belfry_scheduler_late_reports_total{report="dropped",instance="s-1"}', values: '0+0x36 1+0x34'}
+      - {series: 'belfry_scheduler_late_starts{instance="s-1"}', values: '0+0x35 2 0+0x34'}
+    promql_expr_test:
+      - expr: 'count(count_over_time(ALERTS{alertname="RunsMayBeDoubled",alertstate="firing"}[1h]))'
+        eval_time: 300s
+        exp_samples: []
+  - name: RunsMayBeDoubled after a scheduler died before a run was given back
+    interval: 5s
+    input_series:
+      - {series: 'belfry_scheduler_late_starts{instance="s-1"}', values: '0+0x35 2 stale'}
+      - {series: 'belfry_scheduler_late_reports_total{report="starting",instance="s-1"}', values: '0+0x35 2 stale'}
+      - {series: 'belfry_scheduler_late_starts{instance="s-2"}', values: '0+0x70'}
     promql_expr_test:
       - expr: 'count(count_over_time(ALERTS{alertname="RunsMayBeDoubled",alertstate="firing"}[1h]))'
         eval_time: 300s
@@ -188,8 +195,7 @@ tests:
   - name: RunsMayBeDoubled at a cold start
     interval: 5s
     input_series:
-      - {series: 'belfry_scheduler_late_reports_total{report="starting",instance="s-1"}', values: '_x4 0+0x35'}
-      - {series: 'belfry_scheduler_late_reports_total{report="finished",instance="s-1"}', values: '_x4 0+1x35'}
+      - {series: 'belfry_scheduler_late_starts{instance="s-1"}', values: '_x4 0+0x35'}
     promql_expr_test:
       - expr: 'count(count_over_time(ALERTS{alertname="RunsMayBeDoubled",alertstate="firing"}[1h]))'
         eval_time: 180s

@@ -120,7 +120,8 @@ func (s *Shard) stray(ev run.Event, now time.Time) {
 	case run.EventStarting, run.EventFinished:
 		s.reportStray(ev, now)
 	case run.EventReturned, run.EventDropped:
-		if s.strayStarts[ev.Key()] {
+		_, announced := s.strayStarts[ev.Key()]
+		if announced {
 			s.reportStray(ev, now)
 		}
 	case run.EventEnqueued, run.EventSkipped,
@@ -131,20 +132,33 @@ func (s *Shard) stray(ev run.Event, now time.Time) {
 // reportStray writes a late event about a report that does not count.
 func (s *Shard) reportStray(ev run.Event, now time.Time) {
 	ev.Type, ev.Reason, ev.Unknown = run.EventLate, string(ev.Type)+" by "+ev.By, nil
-	s.noteStray(&ev)
+	s.noteStray(&ev, now)
 	s.event(ev, now)
 }
 
 // noteStray updates strayStarts with a late event.
-func (s *Shard) noteStray(late *run.Event) {
-	if !strings.HasPrefix(late.Reason, string(run.EventStarting)) {
+func (s *Shard) noteStray(late *run.Event, at time.Time) {
+	switch {
+	case strings.HasPrefix(late.Reason, string(run.EventStarting)):
+		if len(s.strayStarts) == maxStrayStarts {
+			clear(s.strayStarts)
+		}
+		s.strayStarts[late.Key()] = at
+	case !strings.HasPrefix(late.Reason, string(run.EventFinished)):
 		delete(s.strayStarts, late.Key())
-		return
 	}
-	if len(s.strayStarts) == maxStrayStarts {
-		clear(s.strayStarts)
+}
+
+// LateStarts counts the starts after since that were announced too late to count, and were not given back.
+// Each may have run twice. The difference of two counters would not do: a scheduler that dies between
+// a start and its return takes the second increment with it.
+func (s *Shard) LateStarts(since time.Time) (n int) {
+	for _, at := range s.strayStarts {
+		if at.After(since) {
+			n++
+		}
 	}
-	s.strayStarts[late.Key()] = true
+	return n
 }
 
 // answerClaim repeats a recall for the worker that claimed the run, because the

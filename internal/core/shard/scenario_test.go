@@ -56,7 +56,7 @@ import (
 //	close|open CLUSTER                   nothing can be written to its queues
 //	asleep TIME | once TIME              nobody decides until then; one step
 //	takeover [compacted] [aside=JOB]     built again from what was committed
-//	state JOB | timers JOB | wake        asked for, printed
+//	state JOB | timers JOB | wake        asked for, printed; also late_starts
 func TestScenarios(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txt")
 	require.NoError(t, err)
@@ -195,6 +195,8 @@ func (p *player) play() {
 	case "timers":
 		st, _ := p.core.State(p.subject())
 		p.say("%d pending, late from %s (%s)", st.Timers.Pending, p.stamp(st.Timers.Next), st.Timers.Waits)
+	case "late_starts":
+		p.say("%d in the last 10 minutes", p.core.LateStarts(p.now.Add(-10*time.Minute)))
 	case "wake":
 		if wake, ok := p.core.Wake(); ok {
 			p.say("wakes at %s", p.stamp(wake))

@@ -71,8 +71,8 @@ type Shard struct {
 	// the incarnation that holds it, by the clock of the sender.
 	heard map[run.Key]time.Time
 	// strayStarts contains the starts that were announced too late to count, until
-	// the member reports again. A new owner learns of those that it replays.
-	strayStarts map[run.Key]bool
+	// the member gives the run back, with the time of each. A new owner learns of those that it replays.
+	strayStarts map[run.Key]time.Time
 	// notHeldSince contains, for each claimed run that its holder does not list, since when its recall is
 	// known to be written.
 	notHeldSince map[run.Key]time.Duration
@@ -120,7 +120,7 @@ func New(cfg Config, states []jobstate.JobState) *Shard {
 		cfg: cfg, jobs: make(map[string]*shardJob, len(states)),
 		compiler: job.NewCompiler(), rules: map[string]*job.Job{}, unsettled: map[string]string{}, rostered: map[string]*shardJob{},
 		workers: map[string]*worker{}, active: activeJobs{index: map[*shardJob]int{}}, backfilling: map[string]*shardJob{}, withdrawals: newWithdrawals(),
-		aside: map[string]string{}, closed: map[string]string{}, strayStarts: map[run.Key]bool{}, callsAnnounced: map[string]time.Time{},
+		aside: map[string]string{}, closed: map[string]string{}, strayStarts: map[run.Key]time.Time{}, callsAnnounced: map[string]time.Time{},
 	}
 	s.secondClaims, s.unrecorded = secondClaims{}, unrecordedDispatches{}
 	s.timers, s.drains = newTimers(), map[string]*shardJob{}
