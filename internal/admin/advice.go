@@ -212,7 +212,7 @@ func (c *Chain) Advice() []string {
 	case len(c.Cycle) > 0:
 		return []string{"remove one of these dependencies from needs. Until then, the runs are skipped after needs_timeout"}
 	case c.Repeat != nil:
-		return []string{c.Repeat.words("there is nothing to do: this due time")}
+		return []string{c.Repeat.words("there is nothing to do: this run")}
 	}
 	advice := c.remedies(&c.Blockers[len(c.Blockers)-1])
 	if c.facts.objection != "" {

@@ -83,5 +83,5 @@ type NoChainError struct{ Prefix string }
 
 // Error implements error.
 func (e *NoChainError) Error() string {
-	return fmt.Sprintf("there is no chain %.60q, or the prefix matches several chains", e.Prefix)
+	return fmt.Sprintf("there is no chain %.60q, or that ID is too short to be unique", e.Prefix)
 }

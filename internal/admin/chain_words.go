@@ -60,7 +60,7 @@ func (c *Chain) Text(clock func(time.Time) string) string {
 	if last.Result == run.ResultExpired && len(c.facts.lacking) > 0 {
 		return text + ", which succeeded but did not write the output named " + run.JobList(c.facts.lacking)
 	}
-	return text + ", which " + last.cause(clock) + last.Repeat.words(". That due time")
+	return text + ", which " + last.cause(clock) + last.Repeat.words(". That run")
 }
 
 // words says what r, which may be nil, has done for the due time that subject names.
@@ -69,9 +69,9 @@ func (r *Repeat) words(subject string) string {
 	case r == nil:
 		return ""
 	case r.Succeeded:
-		return fmt.Sprintf("%s has since succeeded in run %.8s", subject, r.Run)
+		return fmt.Sprintf("%s has since been repeated successfully, as run %.8s", subject, r.Run)
 	}
-	return fmt.Sprintf("%s is being run again as %.8s", subject, r.Run)
+	return fmt.Sprintf("%s is being repeated as run %.8s", subject, r.Run)
 }
 
 // step says how b holds up its dependant.
@@ -141,7 +141,7 @@ func (b *Blocker) cause(clock func(time.Time) string) string {
 	case run.ResultRefused:
 		return "already has the maximum number of dependants"
 	}
-	return "has not reported a result (if this lasts, \"belfry status\" shows whether a scheduler is missing or the job is stopped by an error)"
+	return "has no result yet (if this lasts, run \"belfry status\")"
 }
 
 // progress says how far an upstream run is whose end the dependant has not learned of.

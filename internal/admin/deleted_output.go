@@ -34,10 +34,10 @@ func NewOutputDeleted(r *ledger.Run) OutputDeleted {
 		OutputKeptUntil: r.EndedAt.Add(topic.OutputRetention).UTC(), ExcerptsKeptUntil: r.EndedAt.Add(topic.LedgerRetention).UTC(),
 	}
 	d.Remains = []string{
-		"Belfry cannot remove mail and other notices that were sent, logs of schedulers and workers, backups, or bytes in unused parts of a history file.",
-		fmt.Sprintf("With the default retention, Kafka keeps the output at least until %s, and its last 4 KiB until %s.",
+		"Copies may remain in mail and other notices that were sent, in the logs of schedulers and workers, in backups, and in the free space of a server's database file.",
+		fmt.Sprintf("Belfry hides the output, but cannot erase it from Kafka. With the default retention, it stays there at least until %s (its last 4 KiB until %s).",
 			d.OutputKeptUntil.Format(layout), d.ExcerptsKeptUntil.Format(layout)),
-		"Until then, Kafka clients and Belfry 0.6 or older can read it. If it has a secret, change that secret.",
+		"Kafka clients and Belfry 0.6 or older can read it until it expires. If the output contained a secret, change that secret.",
 	}
 	return d
 }

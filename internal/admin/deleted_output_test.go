@@ -146,7 +146,7 @@ func TestRunPageDeletesOutput(t *testing.T) {
 	_, page := b.send(http.MethodGet, "/runs/"+string(leaked.ID), "")
 	require.Contains(t, page, `href="`+form+`"`)
 	_, page = b.send(http.MethodGet, form, "")
-	require.Contains(t, page, "Kafka keeps the output at least until")
+	require.Contains(t, page, "it stays there at least until")
 	b.send(http.MethodPost, form, "")
 	b.awaitAudit()
 	with, _ := b.placesWith(leaked, "hunter2")

@@ -89,7 +89,7 @@ func (e *VersionError) Error() string {
 	case e.Seen == NoVersion:
 		return fmt.Sprintf("job %s already exists", e.Job)
 	}
-	return fmt.Sprintf("%[2]s has changed job %[1]s in the meantime; load it again", e.Job, e.By)
+	return fmt.Sprintf("%[2]s has changed job %[1]s in the meantime, so your change was not saved; load the job again", e.Job, e.By)
 }
 
 // InvalidError contains all problems of a job or a request.
@@ -122,7 +122,7 @@ func (e *UnsureError) Error() string {
 func (e *UnsureError) Unwrap() error { return e.Cause }
 
 // ErrMoved is the answer to a change that would stay behind on a Kafka whose jobs have left.
-var ErrMoved = errors.New("the jobs have moved to another Kafka, or are moving there, so nothing was done. Send the request to a server of the new Kafka")
+var ErrMoved = errors.New("the jobs have moved to another Kafka, or are moving there, so nothing was done. Repeat the request with the address of the new Kafka or its server")
 
 // NoWorkerError means that no worker of that name is known.
 type NoWorkerError struct{ Worker string }

@@ -227,7 +227,7 @@ func TestChainOfAStandInThatIsBeingRequeued(t *testing.T) {
 	dead.ID = "0123456789"
 	b.events(dead, run.Event{Type: run.EventEnqueued, Trigger: run.TriggerRequeue})
 	c := b.chain(nightly)
-	require.Equal(t, "nightly waits for sync (its run of 5m0s replaces a missed run), which failed at 5m0s: no. That due time is being run again as 01234567", c.Sentence)
+	require.Equal(t, "nightly waits for sync (its run of 5m0s replaces a missed run), which failed at 5m0s: no. That run is being repeated as run 01234567", c.Sentence)
 	require.Empty(t, c.Steps)
 
 	eve := ann()

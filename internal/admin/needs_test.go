@@ -162,7 +162,7 @@ func TestMarkSucceeded(t *testing.T) {
 		require.Empty(t, b.requests("a"))
 		sent, err := as(access.Operator).MarkSucceeded(t.Context(), dead, nil)
 		require.NoError(t, err)
-		require.Contains(t, sent.Warnings[0], "the run has no value for the output rows")
+		require.Contains(t, sent.Warnings[0], `the run has no value for its output "rows"`)
 		require.NoError(t, mark(access.Operator, dead, rows))
 		q := b.lastRequest()
 		require.Equal(t, []any{run.RequestMarkSucceeded, dead.ID, dead.Due, rows}, []any{q.Type, q.Run, q.Due, q.Outputs})

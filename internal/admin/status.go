@@ -116,15 +116,15 @@ func (c *Counts) sentences() (worse, warn []string) {
 	worse = appendCount(worse, c.Blocked, "1 job is blocked by a dependency.", "%d jobs are blocked by dependencies.")
 	worse = appendCount(worse, c.Aside, "1 job is stopped by an error.", "%d jobs are stopped by errors.")
 	for _, cluster := range c.Unserved {
-		worse = append(worse, "Cluster "+cluster+" has no worker.")
+		worse = append(worse, "Cluster "+cluster+" has no worker, so its jobs cannot run.")
 	}
 	failures := "%d failures from the last 24 hours need attention (belfry dead list)."
 	if c.Dead >= MaxTotal {
 		failures = "At least " + failures
 	}
 	warn = appendCount(warn, c.Partial,
-		"1 job failed on some hosts, or was skipped while it waited for a lock or other hosts.",
-		"%d jobs failed on some hosts, or were skipped while they waited for a lock or other hosts.")
+		"The last run of 1 job was incomplete or skipped, because of a host or a lock.",
+		"The last runs of %d jobs were incomplete or skipped, because of hosts or locks.")
 	warn = appendCount(warn, c.Late, "1 job is late.", "%d jobs are late.")
 	warn = appendCount(warn, c.Unmet, "1 job is missing its deadline for a successful run.", "%d jobs are missing their deadlines for a successful run.")
 	warn = appendCount(warn, len(c.HostsDown), "1 host is down.", "%d hosts are down.")
@@ -179,5 +179,5 @@ func FailureText(o *run.Outcome) string {
 	if o.Cause() == "" || run.ShortWhy("", o) != o.Cause() {
 		return cmp.Or(run.Why("", o), "the last run failed")
 	}
-	return o.Cause() + " (" + run.Why("", o.WithoutOutput()) + ")"
+	return o.Cause() + " (last output; " + run.Why("", o.WithoutOutput()) + ")"
 }

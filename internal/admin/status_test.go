@@ -29,7 +29,7 @@ func TestSummary(t *testing.T) {
 			false, admin.LevelWarning,
 			"No jobs are failing. 1 job is late. 1 job is missing its deadline for a successful run. 2 failures from the last 24 hours need attention (belfry dead list).",
 		},
-		{admin.Counts{Jobs: 7, Failing: 1, Aside: 1, Unserved: []string{"b"}}, true, admin.LevelError, "1 of 7 jobs is failing. 1 job is stopped by an error. Cluster b has no worker."},
+		{admin.Counts{Jobs: 7, Failing: 1, Aside: 1, Unserved: []string{"b"}}, true, admin.LevelError, "1 of 7 jobs is failing. 1 job is stopped by an error. Cluster b has no worker, so its jobs cannot run."},
 		{admin.Counts{Jobs: 7, Late: 1, HostsDown: []string{"web1"}}, false, admin.LevelWarning, "No jobs are failing. 1 job is late. 1 host is down."},
 		{admin.Counts{Jobs: 7, Late: 1}, true, admin.LevelError, "A problem prevents jobs from running or being updated."},
 	} {
@@ -85,7 +85,7 @@ func TestSelector(t *testing.T) {
 func TestFailureTextDoesNotBlameOutputForAKill(t *testing.T) {
 	for want, o := range map[string]*run.Outcome{
 		"the last run failed":                  nil,
-		"disk full (exit code 1)":              {State: run.StateFailed, ExitCode: 1, Tail: "disk full"},
+		"disk full (last output; exit code 1)": {State: run.StateFailed, ExitCode: 1, Tail: "disk full"},
 		"timed out. Last output: fine":         {State: run.StateTimedOut, Tail: "fine"},
 		"killed by SIGKILL. Last output: fine": {State: run.StateFailed, Signal: "SIGKILL", Tail: "fine"},
 	} {

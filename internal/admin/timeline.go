@@ -3,6 +3,7 @@ package admin
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -177,5 +178,5 @@ func noteAuthor(n ledger.Note) string {
 	case n.Type.FromWorker():
 		return "reported by worker " + n.By
 	}
-	return "decided by scheduler " + n.By
+	return "decided by scheduler " + strconv.Quote(n.By)
 }

@@ -145,7 +145,7 @@ func FindTimer(ctx context.Context, from Inspector, name, key string) (Timer, er
 
 // LostTimersText says what the deletion of a job with n pending timers costs.
 func LostTimersText(name string, n int) string {
-	return fmt.Sprintf(`%s %s deleted with the job, and kept as dead letters. "belfry dead requeue %s --to JOB" moves them to another job`,
+	return fmt.Sprintf(`%s %s deleted with the job, and will not fire. To move such timers to another job, run "belfry dead requeue %s --to JOB"`,
 		counted(n, "pending timer"), isOrAre(n), name)
 }
 

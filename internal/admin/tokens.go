@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -29,4 +30,19 @@ func ScopeText(s access.Scope) string {
 		parts = append(parts, "with "+name+"="+s.Labels[name])
 	}
 	return strings.Join(parts, " ")
+}
+
+// RightsText describes a role and its scope for use in a sentence.
+func RightsText(role access.Role, s access.Scope) string {
+	text := string(role)
+	if len(s.Timers) > 0 {
+		text += fmt.Sprintf(", only for the timers of %q", strings.Join(s.Timers, ", "))
+	}
+	if len(s.Clusters) > 0 {
+		text += fmt.Sprintf(", only for jobs in cluster %q", strings.Join(s.Clusters, ", "))
+	}
+	if len(s.Labels) > 0 {
+		text += ", only for jobs labelled " + PairsText(s.Labels)
+	}
+	return text
 }

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"slices"
 	"time"
 
@@ -13,11 +14,24 @@ const schedulerQuiet = 5 * time.Second
 // NoSchedulerWarning returns a warning for a request that is to keep runs from starting, or "" if a
 // scheduler lives. Workers hold runs ahead of their time, and only a scheduler takes those back.
 func NoSchedulerWarning(roster *member.Roster, now time.Time) string {
-	lives := slices.ContainsFunc(roster.Members, func(m member.Listed) bool {
-		return m.Role == member.RoleScheduler && m.Status == member.StatusLive && now.Sub(m.At) < schedulerQuiet
-	})
-	if lives {
+	if hasScheduler(roster, now) {
 		return ""
 	}
-	return "no scheduler is running, so this takes effect when one starts. Runs that workers already hold may start before then"
+	return "no scheduler is running, so this takes effect when you start one. Until then, runs that were already sent to workers may still start"
+}
+
+// UnprocessedNote says that a list of future runs lacks recent requests. It returns "" if a scheduler
+// lives, or if the members cannot be read, as with a token for timers.
+func UnprocessedNote(ctx context.Context, from Reader, now time.Time) string {
+	roster, err := from.Members(ctx, MemberFilter{})
+	if err != nil || hasScheduler(&roster, now) {
+		return ""
+	}
+	return "no scheduler is running, so timers and runs that were requested since it stopped are not listed, and do not start"
+}
+
+func hasScheduler(roster *member.Roster, now time.Time) bool {
+	return slices.ContainsFunc(roster.Members, func(m member.Listed) bool {
+		return m.Role == member.RoleScheduler && m.Status == member.StatusLive && now.Sub(m.At) < schedulerQuiet
+	})
 }

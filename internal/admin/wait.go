@@ -279,10 +279,10 @@ func untilStart(r *ledger.Run) *Wait {
 	}
 	switch {
 	case next > 1:
-		w = waitingFor(run.WaitBackoff, fmt.Sprintf("the backoff before attempt %d", next))
+		w = waitingFor(run.WaitBackoff, fmt.Sprintf("the delay before attempt %d", next))
 		for _, a := range r.Attempts {
 			if a.Number == next-1 && a.Outcome != nil {
-				w.Text += ": " + run.Why("", a.Outcome)
+				w.Text += ". The last attempt ended with: " + run.Why("", a.Outcome)
 			}
 		}
 	case r.NotBefore.After(r.Due):

@@ -51,7 +51,7 @@ func waitsInShards() []waitCase {
 		failed := &run.Outcome{State: run.StateFailed, ExitCode: 3}
 		return append([]run.Event{{Type: run.EventEnqueued}, {Type: run.EventFinished, Outcome: failed}, {Type: run.EventRetrying, NotBefore: at}}, more...)
 	}
-	const backoff = "the backoff before attempt 2: exit code 3"
+	const backoff = "the delay before attempt 2. The last attempt ended with: exit code 3"
 	return []waitCase{
 		{"a", []run.Event{{Type: run.EventEnqueued, Due: later}}, nil, run.WaitTime, "its due time"},
 		{"a", []run.Event{{Type: run.EventEnqueued, NotBefore: later}, {Type: run.EventClaimed}}, nil, run.WaitTime, "its start time, which is delayed by jitter"},
@@ -112,7 +112,7 @@ func waitsOnWorkers() []waitCase {
 		{"a", claimed, silent, run.WaitWorker, "another worker: w1 accepted the run, but is not responding"},
 		{"a", queued, silent, run.WaitWorker, "a worker: the job's cluster has no live worker"},
 		{"a", queued, free, run.WaitWorker, "a worker of east to pick it up"},
-		{"ssd", queued, free, run.WaitLabel, "a worker: no worker has the label disk=ssd; start one with --label"},
+		{"ssd", queued, free, run.WaitLabel, `a worker: no worker has the label disk=ssd; start one with "belfry worker --label KEY=VALUE"`},
 		{"a", back(run.EventReturned, run.ReasonNoRoom), free, run.WaitResources, "a worker with enough free memory and CPUs"},
 		{"a", back(run.EventLost, run.ReasonWorkerLost), free, run.WaitWorker, "another worker: the worker's heartbeats stopped"},
 	}
@@ -201,7 +201,7 @@ func TestWaitInEveryBackend(t *testing.T) {
 		status, err := r.Status(t.Context())
 		return status.Problems, err
 	})
-	require.Regexp(t, `out of slots \(hog uses the most: 1\), so these jobs are waiting: late`, problems)
+	require.Regexp(t, `out of slots \(job "hog" uses the most: 1\), so these jobs are waiting: late`, problems)
 
 	scoped := access.Principal{Name: "bob", Role: access.Viewer, Via: access.API, Scope: access.Scope{Labels: map[string]string{"team": "late"}}}
 	period := "?from=" + b.ago(10).Format(time.RFC3339) + "&to=" + b.now.Format(time.RFC3339)

@@ -95,7 +95,7 @@ func (n *process) closeRepeatedHooks(ctx context.Context, mutator *mutate.Mutato
 	for clock.Tick(ctx, hooksInterval) {
 		err := mutator.CloseRepeatedHooks(ctx)
 		if err != nil && ctx.Err() == nil && !errors.Is(err, ingest.ErrBehind) {
-			n.Log.Warn("cannot mark failed webhook deliveries as resolved after they were sent again, so belfry dead list still shows them", "error", err)
+			n.Log.Warn("failed webhook deliveries were sent again, but belfry dead list still shows them. Remove them with belfry dead discard", "error", err)
 		}
 	}
 	return nil

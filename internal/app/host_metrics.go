@@ -46,7 +46,7 @@ func (n *process) exportHosts(ctx context.Context) {
 			if r, err := n.topics.Hosts(ctx); err == nil {
 				m.set(&r)
 			} else if ctx.Err() == nil {
-				n.Log.Warn("cannot update the metric for join file expiry", "error", err)
+				n.Log.Warn("cannot update the metric for the expiry of hosts' credentials. Jobs are not affected", "error", err)
 			}
 		}
 		return ctx.Err()

@@ -68,14 +68,14 @@ func (o *HTTPOptions) Check() error {
 			return fmt.Errorf("--public-url must be a URL such as https://belfry.example.org, not %q", o.PublicURL)
 		}
 		if _, ok := basepath.Of(u); !ok {
-			return fmt.Errorf("--public-url %q: the path must consist of names of letters, digits and . _ ~ -, such as /tools/cron", o.PublicURL)
+			return fmt.Errorf("--public-url %q: the path may only contain letters, digits and / . _ ~ -, as in /tools/cron", o.PublicURL)
 		}
 	}
 	addr, err := netip.ParseAddr(host)
 	local := host == "localhost" || err == nil && addr.IsLoopback()
 	if !local && o.CertFile == "" && len(o.Proxies) == 0 && !o.Plain {
-		return fmt.Errorf("--http %s would accept unencrypted connections from other hosts: set --http-cert and --http-key, "+
-			"or --proxy if a reverse proxy handles TLS; --http-plain allows it", o.Addr)
+		return fmt.Errorf("--http %s would accept unencrypted connections from other hosts. Set --http-cert and --http-key, "+
+			"or --proxy if a reverse proxy handles TLS. To allow plain HTTP anyway, add --http-plain", o.Addr)
 	}
 	return nil
 }

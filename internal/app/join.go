@@ -145,7 +145,7 @@ func (n *process) failWhenRefused(ctx context.Context, f *host.File) error {
 			wait, refusals = accessEvery, 0
 		}
 		if refusals == refusalsToStop {
-			n.Log.Error("the worker is stopping, because it can no longer use its join file", "error", refusal)
+			n.Log.Error("the worker is stopping, because the credentials in its join file no longer work. Run belfry host list to see if they have expired or were removed", "error", refusal)
 			n.lockedOut.Store(true)
 			return refusal
 		}

@@ -22,7 +22,7 @@ const passivePollInterval = 3 * time.Second
 
 // ErrPassive ends a scheduler whose Kafka is marked while it works. Whatever starts it
 // again starts one that waits.
-var ErrPassive = errors.New("this Kafka was marked passive, because another one is in use. Run `belfry status` for details")
+var ErrPassive = errors.New("stopping, because this Kafka was marked passive and another one is in use. Run `belfry status` for details")
 
 // awaitActive returns when this Kafka is not marked passive. A scheduler that waits for
 // that is ready: there is nothing to repair.
@@ -31,7 +31,7 @@ func (n *process) awaitActive(ctx context.Context) error {
 	defer stop()
 	return n.awaitPassive(ctx, false, func() {
 		go n.announceWaiting(waiting)
-		n.Log.Info("waiting, because this Kafka is marked passive", "do", "belfry status")
+		n.Log.Info("waiting, because this Kafka is marked passive (on standby)", "do", "belfry status")
 		n.startup.observe(func(time.Time) []readiness.Reason { return nil })
 	})
 }

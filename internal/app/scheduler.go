@@ -72,6 +72,6 @@ func (n *process) awaitJobFiles(ctx context.Context) {
 	case <-n.filesSettled:
 	case <-ctx.Done():
 	case <-time.After(startWait):
-		n.Log.Warn("the job files are not applied yet; starting with the stored jobs")
+		n.Log.Warn("the job files are not applied yet; using the jobs that are stored in Kafka until they are")
 	}
 }

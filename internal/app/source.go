@@ -249,7 +249,7 @@ func (s *source) logSkipped(files *Files) {
 	}
 	if files.MoreSkipped > 0 {
 		if skipped[s.name()] = true; !s.skipped[s.name()] {
-			s.log.Warn("skipped more files in the jobs folder", "path", s.name(), "entries", files.MoreSkipped)
+			s.log.Warn("skipped more files in the jobs folder than this log lists", "path", s.name(), "entries", files.MoreSkipped)
 		}
 	}
 	s.skipped = skipped
@@ -297,7 +297,7 @@ func (s *source) apply(ctx context.Context, set jobfile.Set, skipped []Skipped, 
 	})
 	changes, refused, missing := wanted, checkNeeds(have, wanted), countKinds(wanted)[admin.Removed]
 	if s.held = missing > 0 && !remove && len(refused) == 0; s.held {
-		s.log.Info("jobs are missing from the job files. They will be deleted unless they reappear or a file has an error", "path", s.name(),
+		s.log.Info("jobs are missing from the job files. They will be deleted soon, unless you restore them. Nothing is deleted while a job file has an error", "path", s.name(),
 			"jobs", missing, "seconds", int(time.Duration(max(untilGone-s.stood, 0))*sourceEvery/time.Second))
 	}
 	if s.held || len(refused) > 0 {
@@ -311,7 +311,7 @@ func (s *source) apply(ctx context.Context, set jobfile.Set, skipped []Skipped, 
 		return nil, err
 	}
 	for name, warning := range timers {
-		s.log.Warn("a job change affects pending timers", "job", name, "what", warning)
+		s.log.Warn("a job change affects pending timers. Check them with belfry timer list", "job", name, "what", warning)
 	}
 	s.applied = origins
 	s.metrics.writes.Add(float64(len(changes)))

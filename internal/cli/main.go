@@ -70,7 +70,7 @@ type grammar struct {
 	Salvage    system.SalvageCmd         `cmd:"" group:"kafka" help:"Recover what is intact in a damaged data folder of \"belfry up\"."`
 	Backup     system.BackupCmd          `cmd:"" group:"kafka" help:"Back up the data of \"belfry up\" to a file, even while it runs."`
 	Restore    system.RestoreCmd         `cmd:"" group:"kafka" help:"Restore the data folder of \"belfry up\" from a backup."`
-	Move       system.MoveCmd            `cmd:"" group:"kafka" help:"Move jobs to Kafka from another Kafka or a stopped \"belfry up\"."`
+	Move       system.MoveCmd            `cmd:"" group:"kafka" help:"Move all jobs to a new Kafka, from an old one or a stopped \"belfry up\"."`
 	Recover    system.RecoverCmd         `cmd:"" group:"kafka" help:"Recover the jobs of a lost Kafka from MirrorMaker's copy."`
 	Manual     manualCmd                 `cmd:"" group:"kafka" help:"Print or search the manual."`
 	Completion kongcompletion.Completion `cmd:"" group:"kafka" help:"Show how to set up completion for a shell."`
@@ -93,7 +93,7 @@ type operation struct {
 
 	Run      runs.RunCmd      `cmd:"" group:"runs" help:"Run jobs now, or at a later time."`
 	Timer    runs.TimerCmd    `cmd:"" group:"runs" help:"Set, cancel or list timers, each of which runs a job once."`
-	Cancel   runs.CancelCmd   `cmd:"" group:"runs" help:"Cancel a run, a chain, or all waiting runs of a job."`
+	Cancel   runs.CancelCmd   `cmd:"" group:"runs" help:"Cancel a run, a group of runs (chain), or all waiting runs of a job."`
 	Runs     runs.ListCmd     `cmd:"" group:"runs" help:"List runs and how they ended."`
 	Logs     runs.LogsCmd     `cmd:"" group:"runs" help:"Print the output of a run, or of a job's last run."`
 	Explain  runs.ExplainCmd  `cmd:"" group:"runs" help:"Show what happened to each due time of a job, and why."`
@@ -118,9 +118,9 @@ type operation struct {
 
 const description = `Belfry is a distributed cron on Apache Kafka.
 
-Flags override BELFRY_* variables, which override belfry.yaml. "belfry up" needs no Kafka, and all other commands use its broker by default.
+Flags override BELFRY_* variables, which override belfry.yaml. "belfry up" has its own Kafka broker built in, and the other commands connect to it by default.
 
-Exit codes: 0 success, 1 failure, 2 invalid command line, settings or job file, 3 Kafka not reachable, 4 not found, 5 the followed run did not succeed, 6 plan found a difference, 7 and 8 status found errors or warnings, 130 interrupted.`
+Exit codes: 0 success, 1 failure, 2 invalid command line, settings or job file, 3 Kafka not reachable, 4 not found, 5 the run watched with --follow did not succeed, 6 "belfry plan" found changes, 7 "belfry status" found errors, 8 it found warnings, 130 interrupted.`
 
 // Linked holds the parts of a worker whose libraries the scheduler's program must not link.
 type Linked struct {

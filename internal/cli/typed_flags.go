@@ -35,7 +35,7 @@ func checkTypedFlags(s *cmdutil.Session, parsed *kong.Context) error {
 		case emptyLimit && widens:
 			return fmt.Errorf("--%s is empty, so it would not restrict anything. Give it a value, or leave it out", f.Name)
 		case emptyLimit:
-			s.Log.Warn("a flag is empty, so it does not restrict anything", "flag", "--"+f.Name)
+			s.Log.Warn("a flag is empty, so it does not restrict anything. Give it a value, or remove it", "flag", "--"+f.Name)
 		case f.Name == "brokers" && usesServer(parsed):
 			s.Log.Warn("--brokers is ignored, because --server or BELFRY_SERVER is set", "do", "add --server= to use these brokers")
 		case n > 1 && !f.IsCumulative():

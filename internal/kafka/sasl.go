@@ -59,7 +59,7 @@ func (s SASL) check() error {
 	case s.Mechanism == "" && s.User != "":
 		return errors.New("a SASL user is given but no mechanism: use PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512")
 	case s.Mechanism == "" && hasPassword:
-		return errors.New("a SASL password is given but no mechanism: use PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512")
+		return errors.New("a SASL password is given but no mechanism: set --sasl-mechanism to PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512")
 	case s.Password != "" && s.PasswordFile != "":
 		return errors.New("both a SASL password and a file with one are set; remove one of them")
 	case s.usesToken() && (s.User != "" || hasPassword):

@@ -64,8 +64,8 @@ func (m *move) survey(ctx context.Context) error {
 // whyUnlisted explains a topic that the source does not list. Kafka leaves out those that the user may not describe.
 func (m *move) whyUnlisted(ctx context.Context, name string) error {
 	if _, err := m.from.Admin().Shards(ctx); kafka.Denied(err) {
-		return fmt.Errorf(`you are not allowed to see topic %s; check --from-prefix, and get Read on all topics %[2]s*, `+
-			`as "belfry acls admin --prefix %[2]s --principal User:NAME --apply --brokers %s" grants it`, name, m.from.Names.Prefix, strings.Join(m.from.Kafka.Brokers, ","))
+		return fmt.Errorf(`you are not allowed to see topic %s. Check --from-prefix. If it is right, you need Read on all topics %[2]s*, `+
+			`which Kafka's administrator can grant with "belfry acls admin --prefix %[2]s --principal User:NAME --apply --brokers %s"`, name, m.from.Names.Prefix, strings.Join(m.from.Kafka.Brokers, ","))
 	}
 	return fmt.Errorf("there is no topic %s; check --from-prefix, which ends with a dot by default", name)
 }

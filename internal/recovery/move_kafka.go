@@ -89,7 +89,7 @@ func (m *kafkaMove) resume(ctx context.Context) error {
 		return err
 	}
 	if record.TopicID != m.toID {
-		return fmt.Errorf(`the jobs were already moved to another Kafka, %s. If you are sure that they will never run on that Kafka, run "%s" and try again`, record.To, m.passiveOff())
+		return fmt.Errorf(`the jobs were already moved to another Kafka, %s. Move them from there instead. Only if they will never run there again, run "%s" and try again`, record.To, m.passiveOff())
 	}
 	m.record, m.mark, m.done.Earlier = record, record.Mark, record.Done
 	if m.to.Shards, err = m.to.Admin().Shards(ctx); err == nil && !record.Done {

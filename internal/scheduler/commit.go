@@ -81,7 +81,7 @@ func (t *term) encode(x *transaction, effects *shard.Effects) error {
 		name, p, key := t.deadLetterTarget(d)
 		if t.refused.isMuted(name) {
 			t.o.Kafka.Refusals.Dropped(name)
-			t.o.Log.Error("a failure is missing from belfry dead list, because its topic is missing or not writable. Run `belfry topics create`, or check the rights with `belfry acls`", "what", describeDeadLetter(d.Letter), "reason", d.Letter.Reason)
+			t.o.Log.Error("cannot add a failure to belfry dead list, because the Kafka topic for that list is missing or not writable. Run `belfry topics create`, or check the rights with `belfry acls`", "what", describeDeadLetter(d.Letter), "reason", d.Letter.Reason)
 			continue
 		}
 		value, err := topic.EncodeDeadLetter(d.Letter)

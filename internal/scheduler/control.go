@@ -29,7 +29,7 @@ func (w *watcher) sendControl(c run.Control, what string) {
 	c.At = time.Now().UTC()
 	value, err := topic.EncodeControl(c)
 	if err != nil {
-		w.o.Log.Error("internal error: cannot encode an instruction for workers, so it is not sent", "what", what, "error", err)
+		w.o.Log.Error("internal error: cannot encode an instruction for workers, so it is not sent. Please report this as a bug", "what", what, "error", err)
 		return
 	}
 	p := topic.ControlPartition(c.Cluster, w.controls)

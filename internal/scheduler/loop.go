@@ -82,7 +82,7 @@ func (l *loop) run(ctx context.Context) {
 			wait = firstRetry
 		}
 		l.metrics.givenUp.WithLabelValues(string(class)).Inc()
-		l.o.Log.Warn("scheduling failed for a group of jobs (shard), which pause until it is reloaded from Kafka. If this repeats, run belfry doctor", "shard", l.shard, "class", class, "error", err)
+		l.o.Log.Warn("scheduling failed for a group of jobs (shard). It resumes automatically once their state is reloaded from Kafka. If this repeats, run belfry doctor", "shard", l.shard, "class", class, "error", err)
 		if time.Since(began) > 10*lastRetry {
 			wait = firstRetry
 		}

@@ -35,7 +35,7 @@ func (t *term) rewindRecreated(written metadata.Origin) {
 	names := []string{t.o.Names.Jobs(), t.o.Names.Commands()}
 	for i, offset := range []*int64{&t.written.Jobs, &t.written.Commands} {
 		if t.origin.Recreated(written, i) {
-			t.o.Log.Warn("a topic was deleted and created again; reading it from its start", "topic", names[i], "shard", t.shard)
+			t.o.Log.Warn("a topic was deleted and created again, so its earlier records are lost. Reading it from its start. If this was not intended, run belfry doctor", "topic", names[i], "shard", t.shard)
 			*offset = 0
 		}
 	}

@@ -182,7 +182,7 @@ func (l *loop) mute(topic string) bool {
 	}
 	l.refused.muted[topic] = time.Now()
 	l.metrics.setAside.WithLabelValues(run.ReasonNotAuthorized).Inc()
-	l.o.Log.Error("dead letters, notices or timers cannot be written to their topic. Retrying every minute", "topic", topic)
+	l.o.Log.Error("cannot write to the topic for dead letters, notices or timers. Retrying every minute. Run belfry doctor to check that it exists and is writable", "topic", topic)
 	return true
 }
 

@@ -162,7 +162,7 @@ func (t *term) barrier(ctx context.Context) error {
 // it is unknown which of them were handled, and handling them twice would be
 // worse than not at all.
 func (t *term) skipBacklog() {
-	t.o.Log.Error("the saved position of a shard (a group of jobs) is lost, so its earlier requests and worker reports are ignored. Repeat any request that had no effect", "shard", t.shard)
+	t.o.Log.Error("the saved Kafka offset of a group of jobs (shard) is lost, so recent commands such as run or cancel, and results from workers, may be ignored. Check belfry runs, and repeat any command that had no effect", "shard", t.shard)
 	t.written.Commands, t.written.Events = t.ended.Commands, t.ended.Events
 }
 

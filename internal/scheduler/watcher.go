@@ -240,7 +240,7 @@ func (w *watcher) rebalance(ctx context.Context) {
 	w.owners = owners
 	for p, l := range w.loops {
 		if owners[p] != w.o.Name {
-			w.o.Log.Info("handing a shard over to another scheduler", "shard", p, "to", owners[p])
+			w.o.Log.Info("handing a group of jobs (shard) over to another scheduler", "shard", p, "to", owners[p])
 			delete(w.loops, p)
 			// Do not wait, because the next owner fences this one anyway.
 			l.cancel()
@@ -249,7 +249,7 @@ func (w *watcher) rebalance(ctx context.Context) {
 	for p, owner := range owners {
 		if p := int32(p); owner == w.o.Name && w.loops[p] == nil {
 			if w.ready {
-				w.o.Log.Info("taking over a shard from another scheduler", "shard", p)
+				w.o.Log.Info("taking over a group of jobs (shard) from another scheduler", "shard", p)
 			}
 			w.loops[p] = w.start(ctx, p)
 		}
@@ -292,7 +292,7 @@ func (w *watcher) warnOtherZones() {
 	if said := strings.Join(others, ", "); said != w.zones {
 		w.zones = said
 		if len(others) > 0 {
-			w.o.Log.Warn("schedulers or workers use different time zone data, so due times may differ", "ours", w.o.Zones, "theirs", said)
+			w.o.Log.Warn("schedulers or workers use different time zone data, so due times may differ. Run the same Belfry version on all hosts", "ours", w.o.Zones, "theirs", said)
 		}
 	}
 }

@@ -139,7 +139,7 @@ func (w *worker) followDetached(ctx context.Context, r run.Run, s *shim.Session)
 	case errors.Is(err, shim.ErrLeft):
 		return
 	case err != nil:
-		w.o.Log.Error("lost contact with a running command", "run", r.ID, "error", err)
+		w.o.Log.Error("lost contact with a running command, which may still be running. Run belfry explain to check the run", "run", r.ID, "error", err)
 		end = run.Outcome{State: run.StateLost, ExitCode: -1, Reason: run.ReasonKeeperLost, EndedAt: time.Now().UTC()}
 	}
 	end.OutputCutBytes += out.cutBytes

@@ -37,10 +37,10 @@ func (w *worker) checkHealth() {
 		state, was := before[kind]
 		switch {
 		case err != nil && !was:
-			w.o.Log.Error("an executor is unhealthy, so this worker cannot run jobs of that type. Their runs go to other workers or wait", "executor", kind, "error", err)
+			w.o.Log.Error("an executor is unhealthy, so this worker cannot run jobs of that type, such as containers. Their runs go to other workers or wait. Run belfry doctor on this host", "executor", kind, "error", err)
 			state, changed = readiness.Executor{Kind: string(kind), Since: time.Now()}, true
 		case err == nil && was:
-			w.o.Log.Info("an executor is healthy again", "executor", kind)
+			w.o.Log.Info("an executor is healthy again, so this worker can run jobs of that type", "executor", kind)
 			changed = true
 		}
 		if err != nil {

@@ -116,7 +116,7 @@ func (o *output) produce(chunk run.Output) {
 	chunk.Run, chunk.Attempt, chunk.Fence, chunk.Seq = o.r.ID, o.r.Attempt, o.r.Fence, o.seq
 	value, err := topic.EncodeOutput(chunk)
 	if err != nil {
-		o.w.o.Log.Error("internal error: cannot encode a part of a run's output, so it is missing from the log", "error", err)
+		o.w.o.Log.Error("internal error: cannot encode a part of a run's output, so it is missing from the log. Please report this as a bug", "error", err)
 		return
 	}
 	o.seq++

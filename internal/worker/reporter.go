@@ -27,7 +27,7 @@ func (w *worker) record(ev run.Event, shard int32) *kgo.Record {
 	value, err := topic.EncodeEvent(ev)
 	if err != nil {
 		// It cannot happen: our events hold only values that JSON can express.
-		w.o.Log.Error("internal error: cannot encode a report about a run", "type", ev.Type, "run", ev.Run, "error", err)
+		w.o.Log.Error("internal error: cannot encode a report about a run. Please report this as a bug", "type", ev.Type, "run", ev.Run, "error", err)
 	}
 	return &kgo.Record{Topic: w.o.Names.Events(), Partition: shard, Key: []byte(ev.Job), Value: value}
 }

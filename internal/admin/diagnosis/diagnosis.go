@@ -181,7 +181,7 @@ func (f *Facts) workers() map[string][]*member.Heartbeat {
 }
 
 func (f *Facts) living() []problem {
-	const start = "belfry scheduler; see docs/runbooks/NoScheduler.md"
+	const start = "start one with \"belfry scheduler\"; see docs/runbooks/NoScheduler.md"
 	schedulers := f.live(member.RoleScheduler)
 	switch {
 	case len(schedulers) == 0:
@@ -200,7 +200,7 @@ func (f *Facts) shards() []problem {
 	if len(f.Members.Unowned) == 0 {
 		return nil
 	}
-	return []problem{{fmt.Sprintf("some jobs are not being scheduled: no scheduler owns %d of the shards (groups of jobs)", len(f.Members.Unowned)), "see docs/runbooks/ShardsWithoutOwner.md"}}
+	return []problem{{fmt.Sprintf("some jobs are not being scheduled: no scheduler owns %d of the shards (groups of jobs)", len(f.Members.Unowned)), "check the schedulers with \"belfry members\"; see docs/runbooks/ShardsWithoutOwner.md"}}
 }
 
 func (f *Facts) jobFiles() []problem {

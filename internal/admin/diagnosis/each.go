@@ -72,7 +72,7 @@ func (j *Job) starvation() problem {
 		return problem{"these jobs were skipped on " + ledger.HostList(names) + " while they waited for other hosts or a lock", remedy}
 	}
 	if j.Starved && j.Lock != "" && !j.Paused {
-		return problem{"these jobs were skipped while they waited for the lock " + j.Lock, "raise start_deadline or the lock's permits, or set a timeout on the job that holds the lock"}
+		return problem{"these jobs were skipped while they waited for the lock " + j.Lock, "let them wait longer (start_deadline), let more runs share the lock (locks), or set a timeout on the job that holds it"}
 	}
 	return problem{}
 }

@@ -12,7 +12,7 @@ import (
 const HooksCheck = "hooks"
 
 // HooksRemedy says what to do about a fault of a hook.
-const HooksRemedy = "correct the hook, its secret or its job; the change applies without a restart"
+const HooksRemedy = "fix what the error names; the change applies without a restart"
 
 // Hooks returns the findings in a server's report.
 func Hooks(r *run.HookReport, now time.Time) (findings []topicadmin.Finding) {
@@ -20,7 +20,7 @@ func Hooks(r *run.HookReport, now time.Time) (findings []topicadmin.Finding) {
 		return nil
 	}
 	for _, fault := range r.Faults {
-		findings = append(findings, topicadmin.Finding{Check: HooksCheck, Problem: "server " + r.Server + " has a webhook error: " + fault, Remedy: HooksRemedy})
+		findings = append(findings, topicadmin.Finding{Check: HooksCheck, Problem: "a webhook on server \"" + r.Server + "\" does not work: " + fault, Remedy: HooksRemedy})
 	}
 	if r.More > 0 {
 		findings = append(findings, topicadmin.Finding{Check: HooksCheck, Problem: fmt.Sprintf("server %s has %d more webhook errors", r.Server, r.More), Remedy: "see the server's log"})

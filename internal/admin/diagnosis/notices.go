@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
@@ -41,7 +42,7 @@ func (f *Facts) Notices() (findings []topicadmin.Finding) {
 	var all []problem
 	if f.Delivery.Servers == 0 && len(jobsOf) > 0 {
 		all = withNames(map[problem][]string{{
-			"no server delivers notices, so " + firstNames(slices.Sorted(maps.Keys(jobsOf))) + " will not be notified about these jobs",
+			"no server is set up to send notices, so nothing is sent to the targets (" + firstNames(slices.Sorted(maps.Keys(jobsOf))) + ") of these jobs",
 			"define the targets in " + run.DefaultTargetsFile + " next to your job files, or pass --notices FILE to \"belfry up\" or \"belfry server\"; see docs/jobs/notices.md. " +
 				"If you have done that, check the server's log, and that it has the Kafka rights that \"belfry acls server\" prints",
 		}: slices.Concat(slices.Collect(maps.Values(jobsOf))...)})
@@ -61,24 +62,25 @@ func (f *Facts) Notices() (findings []topicadmin.Finding) {
 // undelivered returns the problems of one server. A target's answer can quote the notice of any job, so a scope hides it.
 func (f *Facts) undelivered(r *run.DeliveryReport, jobsOf map[string][]string) (all []problem) {
 	const askAdmin, reloaded = "ask an administrator to run belfry doctor", "; the change applies without a restart"
+	server := fmt.Sprintf("server %q", r.Server)
 	if r.FileError != "" && !f.Limited {
 		if len(r.Targets) == 0 { // the file may well have those that the jobs name
-			return []problem{{"server " + r.Server + " has no targets: " + r.FileError, "correct " + r.File + reloaded}}
+			return []problem{{server + " has no notice targets: " + r.FileError, "correct " + r.File + reloaded}}
 		}
-		all = append(all, problem{"server " + r.Server + " keeps its previous targets: " + r.FileError, "correct " + r.File + reloaded})
+		all = append(all, problem{server + " keeps its previous notice targets: " + r.FileError, "correct " + r.File + reloaded})
 	}
 	if r.WriteDenied && !f.Limited {
 		all = append(all, problem{
-			"server " + r.Server + " may not write to the topic of notices, so it cannot record deliveries or report hosts that are down",
-			"grant the rights that belfry acls server prints",
+			server + " may not write to the topic of notices, so it cannot record deliveries or report hosts that are down",
+			`grant the rights that "belfry acls server" prints`,
 		})
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Targets)) {
-		what := "notices from server " + r.Server + " do not reach the target " + name
+		what := fmt.Sprintf("%s cannot send notices to the target %q", server, name)
 		switch why := r.Targets[name]; {
 		case why == "":
 		case !f.Limited:
-			all = append(all, problem{what + ": " + why, "correct " + r.File + reloaded + ". If you have fixed the receiving service instead, send a test notice from the Notices page of the web interface"})
+			all = append(all, problem{what + ": " + why, "correct " + r.File + reloaded + ". If the fault was in the receiving service, clear this problem by sending a test notice from the Notices page"})
 		case jobsOf[name] != nil:
 			all = append(all, problem{what, askAdmin})
 		}
@@ -88,9 +90,9 @@ func (f *Facts) undelivered(r *run.DeliveryReport, jobsOf map[string][]string) (
 		if _, ok := r.Targets[name]; ok {
 			continue
 		}
-		p := problem{"server " + r.Server + " has no target " + name + ", so it cannot deliver the notices of these jobs", askAdmin}
+		p := problem{fmt.Sprintf("the notice target %q is not defined on %s, so no notices are sent for these jobs", name, server), askAdmin}
 		if !f.Limited {
-			p.remedy = "correct the name in the jobs' notify, or add the target to " + r.File + reloaded
+			p.remedy = "correct the name in the jobs' \"notify\" field, or add the target to " + r.File + reloaded
 		}
 		missing[p] = jobs
 	}

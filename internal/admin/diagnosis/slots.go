@@ -126,8 +126,8 @@ func outOfSlots(j *Job, workers []*member.Heartbeat, running []Job) problem {
 		remedy = "raise its " + slots.flag
 	}
 	if name, n := topUser(j, workers, running); n > 0 {
-		what += fmt.Sprintf(" (%s uses the most: %d)", name, n)
-		remedy = fmt.Sprintf("belfry pause %[1]s, belfry cancel --job %[1]s, or %s. Also cancel any run of %[1]s that hangs", name, remedy)
+		what += fmt.Sprintf(" (job %q uses the most: %d)", name, n)
+		remedy = fmt.Sprintf(`%[2]s. To free slots now, run "belfry pause %[1]s" and "belfry cancel --job %[1]s", and cancel any of its runs that hang`, name, remedy)
 	}
 	return problem{what + ", so these jobs are waiting", remedy + "; " + slotsRunbook}
 }

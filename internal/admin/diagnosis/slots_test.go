@@ -36,15 +36,15 @@ func TestOverdueRunsHaveTheirRealCause(t *testing.T) {
 		}
 	}
 	for want, change := range map[string]func(*Facts, *member.Listed){
-		"out of slots (plain uses the most: 3)":       func(*Facts, *member.Listed) {},
-		"out of retry slots (flaky uses the most: 2)": func(f *Facts, _ *member.Listed) { f.Jobs[0].Next.Retry = true },
-		"out of heavy slots (big uses the most: 4)":   func(f *Facts, _ *member.Listed) { f.Jobs[0].Heavy = true },
-		"host w-1 has run out of slots":               func(f *Facts, w *member.Listed) { f.Jobs[0].Next.Worker = w.ID },
-		"report free slots":                           func(_ *Facts, w *member.Listed) { w.Runs.Free = 1 },
-		"so they cannot start runs: w-1":              func(_ *Facts, w *member.Listed) { w.ClaimsDenied = true },
-		"low on memory":                               func(_ *Facts, w *member.Listed) { w.MemoryPressure = true },
-		"writing to Kafka fails":                      kafka(topicadmin.WritesCheck),
-		"queue partitions fails":                      kafka(topicadmin.QueuesCheck),
+		`out of slots (job "plain" uses the most: 3)`:       func(*Facts, *member.Listed) {},
+		`out of retry slots (job "flaky" uses the most: 2)`: func(f *Facts, _ *member.Listed) { f.Jobs[0].Next.Retry = true },
+		`out of heavy slots (job "big" uses the most: 4)`:   func(f *Facts, _ *member.Listed) { f.Jobs[0].Heavy = true },
+		"host w-1 has run out of slots":                     func(f *Facts, w *member.Listed) { f.Jobs[0].Next.Worker = w.ID },
+		"report free slots":                                 func(_ *Facts, w *member.Listed) { w.Runs.Free = 1 },
+		"so they cannot start runs: w-1":                    func(_ *Facts, w *member.Listed) { w.ClaimsDenied = true },
+		"low on memory":                                     func(_ *Facts, w *member.Listed) { w.MemoryPressure = true },
+		"writing to Kafka fails":                            kafka(topicadmin.WritesCheck),
+		"queue partitions fails":                            kafka(topicadmin.QueuesCheck),
 	} {
 		f, w := overloaded()
 		change(f, w)
@@ -73,7 +73,7 @@ func TestReservedSlotsAreNotFreeForTheJobThatFillsItsHost(t *testing.T) {
 	require.Contains(t, problems(t, f)[0], "report free slots", "the run could move")
 
 	j.Need.RunsOn = "host=w-1"
-	require.Contains(t, problems(t, f)[0], "out of slots (a uses the most: 6)")
+	require.Contains(t, problems(t, f)[0], `out of slots (job "a" uses the most: 6)`)
 	j.Need.RunsOn, j.Next.Worker = "", w.ID
 	require.Contains(t, problems(t, f)[0], "host w-1 has run out of slots")
 

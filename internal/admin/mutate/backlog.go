@@ -40,7 +40,7 @@ func (s *writer) CancelBacklog(ctx context.Context, name string) (admin.Receipt,
 	}
 	sent := admin.Receipt{Job: name, Request: uuid.NewString(), Stopped: len(backlog.Runs)}
 	if backlog.DueTimers > 0 {
-		sent.Warnings = []string{fmt.Sprintf(`the due timers of %[2]s (%[1]d) will still fire. To cancel them too, use "belfry cancel --job %[2]s --timers"`, backlog.DueTimers, name)}
+		sent.Warnings = []string{fmt.Sprintf(`%[2]s also has timers that are already due (%[1]d), and will still fire. To cancel them too, use "belfry cancel --job %[2]s --timers"`, backlog.DueTimers, name)}
 	}
 	if len(backlog.Runs) == 0 {
 		return sent, nil

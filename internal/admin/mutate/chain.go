@@ -132,9 +132,9 @@ func (s *writer) checkChain(o *admin.ChainOptions) error {
 	if o.Kind == chain.Backfill {
 		add(o.From.IsZero(), "from", "is missing", "the first instant, as 2026-11-01T00:00:00Z")
 		add(o.To.IsZero(), "to", "is missing", "the last instant, as 2026-11-30T00:00:00Z")
-		add(!o.To.IsZero() && o.To.Before(o.From), "to", "is before from", "swap them")
+		add(!o.To.IsZero() && o.To.Before(o.From), "to", `is earlier than "from"`, "swap the two times")
 	}
-	add(o.Parallel < 0 || o.Parallel > run.MaxParallel, "parallel", fmt.Sprintf("is %d", o.Parallel), fmt.Sprintf("1 to %d", run.MaxParallel))
+	add(o.Parallel < 0 || o.Parallel > run.MaxParallel, "parallel", fmt.Sprintf("must be between 1 and %d, not %d", run.MaxParallel, o.Parallel), "")
 	if len(ps) > 0 {
 		return &admin.InvalidError{Problems: ps}
 	}

@@ -137,8 +137,8 @@ func (e *pipelineEdit) newNeeds(c *admin.Change) (warnings []string) {
 			continue
 		}
 		if due, taken := e.pastInput(&c.Job, need); due != "" {
-			warnings = append(warnings, fmt.Sprintf("the run due at %s will wait, because its dependency %s is new or renamed and has no earlier results. "+
-				`After the apply, run "belfry backfill %[2]s --from %[3]s --to %[3]s"`, due, need.Job, taken))
+			warnings = append(warnings, fmt.Sprintf("the run due at %s will wait, because it needs an earlier run of its dependency %s, which is new or renamed. "+
+				`Once the job is applied, create that run with "belfry backfill %[2]s --from %[3]s --to %[3]s"`, due, need.Job, taken))
 		}
 	}
 	return warnings

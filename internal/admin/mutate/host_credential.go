@@ -86,7 +86,7 @@ func (s *Hosts) revoke(ctx context.Context, h *host.Host) error {
 		return nil
 	}
 	return fmt.Errorf("host %s may still have access: %w\nAsk Kafka's administrator to delete the user %s and the ACLs below. Deleting the ACLs also blocks its open connections:\n%s\n"+
-		"Then run: belfry host remove %[1]s --keep-user", h.Name, err, h.User, strings.ReplaceAll(aclCommands(h.User, rights), " --add ", " --remove "))
+		"Then finish the removal, without touching the Kafka user again: belfry host remove %[1]s --keep-user", h.Name, err, h.User, strings.ReplaceAll(aclCommands(h.User, rights), " --add ", " --remove "))
 }
 
 // tryLogin waits until a Kafka accepts a new file. It leaves out a file for other addresses than

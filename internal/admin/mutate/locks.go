@@ -38,7 +38,7 @@ func (s *writer) lockWarnings(have map[string]topic.Job, changes []admin.Change)
 			parts = append(parts, fmt.Sprintf("%d for %s", permits, someOf(byPermits[permits])))
 		}
 		if len(parts) > 1 {
-			warnings[first[name]] = fmt.Sprintf("jobs disagree about the permits of the lock %s (%s); the lowest number applies, so set the same number in all their files",
+			warnings[first[name]] = fmt.Sprintf("jobs disagree about how many runs may hold the lock %q at once (%s). The lowest number applies, so set the same number in all their files",
 				name, strings.Join(parts, "; "))
 		}
 	}

@@ -39,14 +39,14 @@ func (s *Mutator) checkMark(ctx context.Context, q *draft) error {
 		return err
 	}
 	if missing := completeOutputs(r, &current.Job, was.Outputs()); len(missing) > 0 {
-		q.warnings = append(q.warnings, fmt.Sprintf(`the run has no value for the output %s, so a job that depends on it stays blocked; "belfry mark-succeeded %.8s --output %s=VALUE" unblocks it`,
+		q.warnings = append(q.warnings, fmt.Sprintf(`the run has no value for its output %q, so a job that depends on it stays blocked. To set it, run "belfry mark-succeeded %.8s --output %s=VALUE"`,
 			strings.Join(missing, ", "), r.Run, strings.Join(missing, "=VALUE --output ")))
 	}
 	problems := outputProblems(&current.Job, r.Outputs)
 	switch {
 	case !was.Ended():
 		problems = append(problems, job.Problem{
-			Message: fmt.Sprintf("run %s has not ended but is %s", was.ID, was.State), Hint: "wait for it to finish, or cancel it first",
+			Message: fmt.Sprintf("run %s cannot be marked, because it is still %s", was.ID, was.State), Hint: "wait for it to finish, or cancel it first",
 		})
 	case was.State == run.StateSucceeded:
 		problems = append(problems, job.Problem{

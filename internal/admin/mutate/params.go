@@ -45,7 +45,7 @@ func (s *writer) carryParams(ctx context.Context, r *run.Request, current *job.J
 	}
 	if r.Params, err = carry(earlier); err != nil {
 		why := strings.ReplaceAll(err.Error(), "\n", "; ")
-		return &admin.RerunError{Run: r.Run, Reason: "its parameters do not fit the job: " + why + "; request a new run"}
+		return &admin.RerunError{Run: r.Run, Reason: "the job no longer accepts its parameters (" + why + "). Start a new run with \"belfry run --param\""}
 	}
 	return nil
 }

@@ -34,8 +34,8 @@ func warnOfRenames(planned []admin.JobChange, have map[string]topic.Job, want []
 			p.Warning = fmt.Sprintf("this looks like a rename of %[1]s. That job is not deleted, so both would run. Use --prune, or delete %[1]s", r.from.Name)
 		case r.from.AtOnce() > 0 || r.to.AtOnce() > 0:
 			p.RenamedFrom = r.from.Name
-			p.Warning = fmt.Sprintf("this looks like a rename of %[1]s, whose started runs continue and could overlap with runs under the new name. "+
-				"Pause %[1]s and let them finish before you apply", r.from.Name)
+			p.Warning = fmt.Sprintf("this looks like a rename of the job %[1]q. Its running commands would continue, and could overlap with runs under the new name. "+
+				`Run "belfry pause %[1]s" and let them finish before you apply`, r.from.Name)
 		}
 	}
 }

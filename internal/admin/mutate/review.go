@@ -44,7 +44,7 @@ func (s *writer) review(f *admin.Forecast, have map[string]topic.Job, set admin.
 	f.Warnings = slices.Sorted(maps.Values(s.leftBehind(have, set, changes)))
 	f.Warnings = append(f.Warnings, slices.Sorted(maps.Values(s.lockWarnings(have, changes)))...)
 	if len(taken) > 0 {
-		f.Warnings = append(f.Warnings, "these jobs would be taken over from other job sets: "+someOf(taken))
+		f.Warnings = append(f.Warnings, "these jobs belong to other job sets, and would be overwritten and moved to this one: "+someOf(taken))
 	}
 	if room <= 0 {
 		f.Warnings = append(f.Warnings, "the values exceed 1 MiB, so later jobs only have the names of their changed fields")
@@ -61,7 +61,7 @@ func (s *writer) unchecked(have map[string]topic.Job, set admin.JobSet, changes 
 		}
 	}
 	if len(targets) > 0 {
-		warnings = append(warnings, "use --server to check that these notice targets exist: "+someOf(targets))
+		warnings = append(warnings, "cannot check without --server that these notice targets exist: "+someOf(targets))
 	}
 	if !s.who.Role.Includes(access.Editor) && slices.ContainsFunc(set.Jobs, func(j job.Job) bool {
 		was, ok := have[j.Name]
@@ -141,7 +141,7 @@ func (s *writer) leftBehind(have map[string]topic.Job, set admin.JobSet, changes
 	}
 	warnings := map[int]string{}
 	for path, names := range left {
-		warnings[earlier[path]] = fmt.Sprintf("these jobs were applied from the earlier path %s, so they are not pruned: %s. If they are obsolete, use \"belfry delete\"", path, someOf(names))
+		warnings[earlier[path]] = fmt.Sprintf("--prune does not delete jobs that were applied from another path (%s), so these remain: %s. If they are obsolete, use \"belfry delete\"", path, someOf(names))
 	}
 	return warnings
 }

@@ -140,7 +140,7 @@ func (b *settling) warnOfPause(ctx context.Context, dead *run.Run) []string {
 	if !st.Paused {
 		return nil
 	}
-	return []string{dead.Job + " is paused, but its requeued timers start anyway, within the job's limits"}
+	return []string{dead.Job + " is paused, but its requeued timers run anyway"}
 }
 
 // sameDelivery reports whether a letter is about a repetition of a webhook's request, whose ID is its key.
@@ -170,7 +170,7 @@ func (b *settling) resendTimer(ctx context.Context, l *admin.DeadLetter) (admin.
 	case isInvalid:
 		return refuseLetter(l, strings.ReplaceAll(wrong.Problems.Error(), "\n", "; "))
 	case errors.As(err, new(*admin.NoJobError)):
-		return refuseLetter(l, fmt.Sprintf(`there is no job %q; apply it, or name another with "belfry dead requeue --to JOB"`, r.Job))
+		return refuseLetter(l, fmt.Sprintf(`there is no job %q; create that job, or choose another with "belfry dead requeue --to JOB"`, r.Job))
 	case err != nil:
 		return admin.Receipt{}, err
 	}

@@ -63,9 +63,9 @@ func (later *laterRequests) whySuperseded(l *admin.DeadLetter) string {
 		}
 		switch when := at.UTC().Format(time.RFC3339); {
 		case cancelled:
-			return fmt.Sprintf("its key %q was cancelled at %s", n.Key, when)
+			return fmt.Sprintf("its timer %q was cancelled at %s", n.Key, when)
 		case !at.IsZero():
-			return fmt.Sprintf("its key %q was set again at %s", n.Key, when)
+			return fmt.Sprintf("its timer %q was set again at %s", n.Key, when)
 		}
 	}
 	return ""

@@ -148,7 +148,7 @@ func (s *writer) checkTimers(ctx context.Context, find func(context.Context, str
 	}
 	for i, r := range requests {
 		if r.Job = name; r.Type == run.TimerSet && j.Timers == nil {
-			return nil, invalid("", "", name+" does not accept timers", `give it the field timers: {}, or use "belfry run --at"`)
+			return nil, invalid("", "", name+" does not accept timers", `add "timers: {}" to the job's definition, or use "belfry run --at"`)
 		}
 		if err := r.Check(j.Params, s.now()); err != nil && len(requests) > 1 {
 			return nil, invalid("", fmt.Sprintf("requests[%d]", i), err.Error(), "")
@@ -183,7 +183,7 @@ func (s *Mutator) checkTimersWork(ctx context.Context) error {
 	}
 	roster, err := s.topics.Members(ctx, admin.MemberFilter{})
 	if slices.ContainsFunc(roster.Members, func(m member.Listed) bool { return m.Status == member.StatusLive && m.NoTimerTopics }) {
-		return invalid("", "at", "the Kafka topics for timers do not exist, and the schedulers are not allowed to create them", `run "belfry topics create --timers"`)
+		return invalid("", "at", "a run for a later time needs the Kafka topics for timers, which do not exist, and the schedulers are not allowed to create them", `run "belfry topics create --timers"`)
 	}
 	return err
 }
@@ -234,7 +234,7 @@ func (s *Mutator) askShard(ctx context.Context, name string, requests []run.Time
 func (s *writer) triggerAt(ctx context.Context, name string, o *admin.RunOptions) (admin.Receipt, error) {
 	const keyLength = 12
 	if len(o.Env)+len(o.Hosts) > 0 || o.NeedsOptions != (admin.NeedsOptions{}) {
-		return admin.Receipt{}, invalid("", "at", "cannot be combined with environment variables (--env), hosts (--host) or options for dependencies", "a run for a later time only accepts parameters (--param)")
+		return admin.Receipt{}, invalid("", "at", "a run for a later time cannot have --env, --host or options for dependencies", "pass values with --param instead")
 	}
 	q := draft{action: audit.JobRun, request: run.Request{Type: run.RequestTimer, ID: rand.Text(), Job: name, At: s.instant(), By: s.who.Name}}
 	j, err := s.prepare(ctx, &q)

@@ -46,6 +46,11 @@ func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error)
 	if kafkaUnreachable {
 		v.Facts.MembersUnknown = true
 		s.Counts.Unserved = nil
+		for i := range s.Jobs {
+			if s.Jobs[i].Condition == admin.ConditionLate {
+				s.Jobs[i].Why = "no start is recorded, and Kafka does not answer"
+			}
+		}
 	}
 	var aboutAccess []admin.Problem
 	for _, p := range v.Kafka {

@@ -28,3 +28,15 @@ func TestOutageOfKafkaIsNotBlamedOnMembers(t *testing.T) {
 	require.Equal(t, []admin.Problem{outage}, s.Problems)
 	require.NotContains(t, s.Sentence, "no worker")
 }
+
+func TestLateJobInAnOutageOfKafkaIsNotBlamedOnTheScheduler(t *testing.T) {
+	whyLate := func(problems ...admin.Problem) string {
+		late := admin.JobState{Late: true, Wait: &admin.Wait{Text: "waiting for a scheduler: none is running"}}
+		s, err := status.Of(t.Context(), nil, &status.Survey{Jobs: []admin.JobState{late}, Kafka: problems})
+		require.NoError(t, err)
+		require.Len(t, s.Jobs, 1)
+		return s.Jobs[0].Why
+	}
+	require.Contains(t, whyLate(), "a scheduler")
+	require.Equal(t, "no start is recorded, and Kafka does not answer", whyLate(admin.Problem{Check: diagnosis.ReachableCheck, Problem: "Kafka is down"}))
+}

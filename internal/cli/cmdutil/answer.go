@@ -93,7 +93,7 @@ func (s *Session) CutNote(shown int, rows, advice string) {
 	if s.Output == "json" && !s.ErrTTY {
 		return
 	}
-	s.Note("there are more %s than the latest %d; %s", rows, shown, advice)
+	s.Note("there are more %s than the %d shown here; %s", rows, shown, advice)
 }
 
 // Show answers with images.

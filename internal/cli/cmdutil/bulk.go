@@ -220,7 +220,7 @@ func (c *JobTargets) Each(s *Session, verb string, jobs []admin.JobStatus, act f
 		} else if c.Output != "json" {
 			s.Printf("%s\n", r.Text)
 			if r.Stopped > 0 {
-				s.Note("%s of %s will not start", Counted(r.Stopped, "waiting run"), name)
+				s.Note("%s of %s will be skipped", Counted(r.Stopped, "waiting run"), name)
 			}
 		}
 		results = append(results, r)

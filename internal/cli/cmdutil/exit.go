@@ -109,7 +109,7 @@ func Explain(err error) error {
 	case errors.As(err, &invalid):
 		return UsageError(invalid)
 	case errors.As(err, &job) && !job.Since.IsZero():
-		return NotFound("there is no job %q, and there has been none since %s", job.Job, render.When(job.Since))
+		return NotFound("there is no job %q, and no job had that name at any time since %s", job.Job, render.When(job.Since))
 	case errors.As(err, &job):
 		return NotFound("there is no job %q; \"belfry jobs\" lists them", job.Job)
 	case errors.As(err, &noRun):
@@ -207,8 +207,8 @@ func indented(message string) string {
 }
 
 // ErrJoinAddress replaces the advice about --brokers.
-var ErrJoinAddress = errors.New(`The address is from the join file. Check the firewall, and that "belfry up" has --hosts-listen; ` +
-	`"belfry host add --replace --address HOST:PORT" makes a file with another address`)
+var ErrJoinAddress = errors.New(`The address is from the join file. On the server, check the firewall, and that "belfry up" has --hosts-listen. ` +
+	`If the address is wrong, create a new file there with "belfry host add --replace --address HOST:PORT"`)
 
 // WithExitCode returns err with the exit code that it causes.
 func WithExitCode(code int, err error) error { return &exitError{code, err} }

@@ -134,7 +134,7 @@ func (c *ApplyCmd) report(s *cmdutil.Session, changes []admin.Change, jobs int) 
 			s.Printf("- %s\n", change.Name)
 		}
 		if change.Replaces != nil {
-			s.Note("warning: %s replaces %s. Both have the same name, so rename one if they are different jobs", change.Name, ownerWords(change.Replaces))
+			s.Note("warning: %s overwrites %s. If they are meant to be different jobs, rename one", change.Name, ownerWords(change.Replaces))
 		}
 		if change.Warning != "" {
 			s.Note("warning: %s: %s", change.Name, change.Warning)

@@ -68,7 +68,7 @@ func (c *AuditCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		err = s.Table(auditTable(entries), "no matching changes "+c.Since.Phrase())
 	}
 	if cut {
-		s.CutNote(len(entries), "changes", "use -n, a job or --by to see others")
+		s.CutNote(len(entries), "changes", "-n 0 shows all")
 	}
 	return err
 }
@@ -90,12 +90,32 @@ func auditTable(entries []admin.Entry) *render.Table {
 		if r.Commit != "" {
 			what += " in commit " + r.Commit
 		}
-		if details := auditDetails(&r); details != "" {
-			what += ": " + details
-		}
-		t.Add(e.At, render.OrDash(r.By), render.OrDash(string(r.Via)), render.OrDash(r.Job), what)
+		details := auditDetails(&r)
+		cell := render.Wording{Piped: withDetails(what, details), Shown: withDetails(what, forPeople(details))}
+		t.Add(e.At, render.OrDash(r.By), render.OrDash(string(r.Via)), render.OrDash(r.Job), cell)
 	}
 	return t
+}
+
+func withDetails(what string, details []string) string {
+	if len(details) == 0 {
+		return what
+	}
+	return what + ": " + strings.Join(details, ", ")
+}
+
+// forPeople leaves out the fields of a stored token or host that repeat the row or describe the record's format.
+func forPeople(details []string) (shown []string) {
+	for _, detail := range details {
+		switch name, value, _ := strings.Cut(detail, " "); name {
+		case "v", "made_at", "made_by":
+		case "ends_at":
+			shown = append(shown, "valid until "+value)
+		default:
+			shown = append(shown, detail)
+		}
+	}
+	return shown
 }
 
 // longestDetail is the length of the longest value that the table shows. It only names the fields
@@ -103,12 +123,12 @@ func auditTable(entries []admin.Entry) *render.Table {
 const longestDetail = 80
 
 // auditDetails lists the fields that an edit has changed, or the options of a request.
-func auditDetails(r *audit.Record) string {
+func auditDetails(r *audit.Record) []string {
 	var before, after map[string]jsontext.Value
 	_, _ = topic.Unmarshal(r.Before, &before), topic.Unmarshal(r.After, &after) // a side may be missing
 	edited := r.Action == audit.JobPut
 	if r.Action == audit.JobDelete || edited && before == nil {
-		return ""
+		return nil
 	}
 	all := map[string]jsontext.Value{}
 	maps.Copy(all, before)
@@ -127,5 +147,5 @@ func auditDetails(r *audit.Record) string {
 			details = append(details, name+" "+cmp.Or(was, "unset")+" → "+cmp.Or(is, "unset"))
 		}
 	}
-	return strings.Join(details, ", ")
+	return details
 }

@@ -18,7 +18,7 @@ import (
 type DeleteCmd struct {
 	cmdutil.BackendFlags
 	Job string `arg:"" help:"Name of the job."`
-	Yes bool   `short:"y" help:"Do not ask for confirmation. Scripts are never asked."`
+	Yes bool   `short:"y" help:"Do not ask for confirmation. Without a terminal, the job is deleted without asking anyway."`
 }
 
 func (DeleteCmd) Help() string {
@@ -52,7 +52,7 @@ func (c *DeleteCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	noteRunning(ctx, s, k, c.Job)
 	if source := j.Job.Source; source != "" {
 		if _, err := os.Stat(source); err == nil {
-			s.Note(`the job came from %s. Remove it there too, or it will come back when it is changed in that file, or on the next "belfry apply"`, source)
+			s.Note(`the job came from %s. Remove it there too, or it will come back the next time that it is applied from that file`, source)
 		}
 	}
 	return nil

@@ -145,7 +145,7 @@ func saveDraft(ctx context.Context, to admin.JobWriter, was *job.Job, path strin
 func (c *EditCmd) keep(ctx context.Context, s *cmdutil.Session, path string, err error) error {
 	advice := fmt.Sprintf("your text is kept; continue with: belfry edit %s --from %s", c.Job, path)
 	if errors.As(err, new(*admin.VersionError)) {
-		advice += fmt.Sprintf("\nsaving will overwrite the other change, which \"belfry audit %s\" shows", c.Job)
+		advice += fmt.Sprintf("\nthat overwrites the other change; to see it first, run \"belfry audit %s\"", c.Job)
 	}
 	if ctx.Err() != nil { // the error of an interrupted command is not printed
 		s.Note("%s", advice)
@@ -157,7 +157,7 @@ func (c *EditCmd) keep(ctx context.Context, s *cmdutil.Session, path string, err
 
 func (c *EditCmd) report(s *cmdutil.Session, was *job.Job, put admin.Put) error {
 	if len(put.Fields) > 0 && was.Source != "" {
-		s.Note("%s came from %s. Change it there too, or the edit will be lost when the job is changed in that file, or on the next \"belfry apply\"", c.Job, was.Source)
+		s.Note("%s came from %s. Change it there too, or this edit will be lost the next time that the job is applied from that file", c.Job, was.Source)
 	}
 	if put.Warning != "" {
 		s.Note("warning: %s", put.Warning)
@@ -172,7 +172,7 @@ func (c *EditCmd) report(s *cmdutil.Session, was *job.Job, put admin.Put) error 
 			admin.Put
 		}{c.Job, put})
 	case len(put.Fields) == 0:
-		s.Printf("%s is not changed\n", c.Job)
+		s.Printf("%s is not changed, because your edit made no difference\n", c.Job)
 	default:
 		s.Printf("%s is changed (%s)\n", c.Job, strings.Join(put.Fields, ", "))
 	}

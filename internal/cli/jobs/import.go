@@ -27,12 +27,12 @@ type ImportCmd struct {
 	UserCrontab    bool     `help:"Also read your own crontab (crontab -l)."`
 	User           string   `placeholder:"NAME" help:"User of the jobs, for tables without a column for it."`
 	Timezone       string   `placeholder:"ZONE" help:"Time zone of the tables (default: this host's)."`
-	Cluster        string   `placeholder:"NAME" help:"Cluster of all jobs (default: the first one of the job file)."`
+	Cluster        string   `placeholder:"NAME" help:"The cluster (group of workers) that runs the imported jobs (default: the job file's first cluster)."`
 	Recommended    bool     `help:"Name jobs after their scripts, mail their output to MAILTO, and make one job of each systemd timer. This changes job names, so use the same choice when you import a source again."`
 	ScriptNames    bool     `help:"Name each job after its script, such as backup, and not after its first program, such as bash. Use the same choice when you import a table again, or its jobs get new names."`
-	KubernetesJobs bool     `help:"Let the job of a CronJob run as a Kubernetes Job from the CronJob's template, not as a command on a worker."`
+	KubernetesJobs bool     `help:"Keep running imported CronJobs in Kubernetes, from their templates, instead of as commands on a worker."`
 	Root           string   `default:"/" placeholder:"DIR" predictor:"file" help:"Folder with the files of another host, such as an image or a backup."`
-	Hosts          bool     `help:"Import from several hosts. Pass the root folder or --pack archive of each host, named after its worker or as NAME=PATH. Each job runs on the hosts where it was found. Archives imply this flag."`
+	Hosts          bool     `help:"Import from several hosts. For each, pass a copy of its root folder or its --pack archive, as HOST=PATH or as a path named after the host. Each job then runs on the hosts where it was found. Archives turn this flag on."`
 	Pack           bool     `help:"Write an archive of this host's tables and timers instead of a job file, to import it elsewhere."`
 	Out            string   `short:"o" name:"out" placeholder:"FILE" predictor:"file" help:"Write the job file to FILE instead of standard output."`
 
@@ -77,7 +77,7 @@ func (c *ImportCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		s.Note("%s", note)
 	}
 	if len(c.Sources) == 0 && !c.UserCrontab {
-		s.Note("any worker of the cluster may run these jobs. To tie them to the host that they came from, use: belfry import --hosts NAME=/")
+		s.Note("any worker of the cluster may run these jobs. To run them only on the host that they came from, import them with: belfry import --hosts HOSTNAME=/")
 	}
 	left := 0
 	for _, e := range table.Entries {
@@ -87,7 +87,7 @@ func (c *ImportCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	}
 	summary := fmt.Sprintf("converted %s from %s", cmdutil.Counted(len(table.Jobs()), "job"), cmdutil.Counted(files, "file"))
 	if left > 0 {
-		summary += fmt.Sprintf(". For settings and lines that did not become jobs, see %s in the output", cmdutil.Counted(left, "comment"))
+		summary += fmt.Sprintf(". Some settings or lines did not become jobs; the generated YAML explains them in %s", cmdutil.Counted(left, "comment"))
 	}
 	s.Note("%s", summary)
 	return nil

@@ -62,7 +62,7 @@ func (c *ImportCmd) hosts(ctx context.Context, s *cmdutil.Session) (importer.Tab
 	for _, source := range c.Sources {
 		name, path := hostOf(source)
 		if _, twice := tables[name]; twice {
-			return importer.Table{}, 0, fmt.Errorf("two sources have the same host name %s; give each its own name, as in NAME=%s", name, path)
+			return importer.Table{}, 0, fmt.Errorf("two sources have the same host name %q; put a different name before each path, as in other-host=%s", name, path)
 		}
 		c.fileCount, c.byteCount = 0, 0
 		tree, err := c.openHost(ctx, path)

@@ -35,7 +35,7 @@ type InitCmd struct {
 }
 
 func (InitCmd) Help() string {
-	return "It also writes a JSON Schema, " + schemaFile + ", with which editors complete and check the file, and " + run.DefaultTargetsFile + " for the targets of notices. An existing file is never overwritten.\n\n" +
+	return "It also writes a JSON Schema, " + schemaFile + ", for completion and checks in your editor, and " + run.DefaultTargetsFile + ", which says where notifications go. An existing file is never overwritten.\n\n" +
 		"Examples:\n\n    belfry init\n    belfry up --jobs jobs.yaml"
 }
 

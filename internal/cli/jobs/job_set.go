@@ -22,8 +22,8 @@ import (
 // jobSetFlags say which jobs apply and plan are about.
 type jobSetFlags struct {
 	Files []string `short:"f" name:"file" required:"" placeholder:"FILE|DIR" predictor:"file" help:"Job files, or folders of them; - reads YAML or JSON from the standard input."`
-	Set   *string  `placeholder:"NAME" help:"Group these jobs under this name. --prune then deletes the jobs that are missing from the group, wherever the files are. Use it in CI."`
-	Prune bool     `help:"Delete jobs of the set that are no longer in the files. Without --set, jobs are matched by the absolute paths of the files and folders."`
+	Set   *string  `placeholder:"NAME" help:"A name for this set of jobs, such as your project's. --prune then finds the earlier jobs by that name instead of their file paths. Use it in CI."`
+	Prune bool     `help:"Delete jobs that are no longer in the files. It covers the jobs that were applied from the same paths, or with the same --set."`
 
 	// skipped are the entries of the folders that read has left out.
 	skipped []app.Skipped
@@ -86,7 +86,7 @@ func (f *jobSetFlags) owned() (paths []string, err error) {
 		return []string{folder}, nil
 	}
 	if f.Prune && slices.ContainsFunc(f.Files, isStdin) {
-		return nil, errors.New("--prune cannot tell which jobs came from the standard input before; name them with --set NAME")
+		return nil, errors.New("--prune needs --set NAME if the jobs come from the standard input. Choose a name for this set of jobs, and use it with every apply")
 	}
 	for _, file := range f.Files {
 		path, err := filepath.Abs(file)
@@ -108,7 +108,7 @@ func (f *jobSetFlags) checkPrune(ctx context.Context, s *cmdutil.Session, from a
 		j := &jobs[i].Job.Job
 		at := slices.IndexFunc(f.skipped, func(e app.Skipped) bool { return filepath.Base(e.Name) == filepath.Base(j.Source) })
 		if at >= 0 && mutate.FromPaths(set.Prune...)(*j) && !slices.ContainsFunc(set.Jobs, func(kept job.Job) bool { return kept.Name == j.Name }) {
-			return cmdutil.UsageError(fmt.Errorf("--prune would delete %s, whose file %s is skipped: %s; correct or remove that file", j.Name, f.skipped[at].Name, f.skipped[at].Why))
+			return cmdutil.UsageError(fmt.Errorf("nothing was done, because --prune would delete the job %q. Its file %s is skipped: %s. Correct or remove that file", j.Name, f.skipped[at].Name, f.skipped[at].Why))
 		}
 	}
 	return err
@@ -117,20 +117,20 @@ func (f *jobSetFlags) checkPrune(ctx context.Context, s *cmdutil.Session, from a
 // warnOfPaths says so if the paths decide what is pruned.
 func (f *jobSetFlags) warnOfPaths(s *cmdutil.Session) {
 	if f.Prune && f.Set == nil {
-		s.Note("warning: --prune matches jobs by absolute path, so it misses jobs if the path changes, and can delete those of another project with the same path. In CI, add --set NAME")
+		s.Note("warning: --prune finds earlier jobs by the absolute path of their files. It misses them if that path changes, and can delete those of another project with the same path. In CI, identify your jobs by a name instead, as in --set my-project")
 	}
 }
 
 // ownerWords says whose job a change replaces.
 func ownerWords(o *admin.Owner) string {
-	words := "the job of " + o.Source
+	words := "the job with the same name from " + o.Source
 	if set := job.SetOf(o.Source); set != "" {
-		words = "the job of set " + set + " (" + filepath.Base(o.Source) + ")"
+		words = fmt.Sprintf("the job with the same name from %s in the job set %q", filepath.Base(o.Source), set)
 	} else if o.Source == "" {
-		words = "a job that was not created from a file"
+		words = "a job with the same name that was not created from a file"
 	}
 	if o.AppliedBy != "" {
-		words += ", last written by " + o.AppliedBy
+		words += fmt.Sprintf(" (last changed by %q)", o.AppliedBy)
 	}
 	return words
 }
@@ -158,7 +158,7 @@ func readStdin(ctx context.Context) ([]jobfile.File, error) {
 		}
 	}
 	if len(bytes.TrimSpace(data)) == 0 {
-		return nil, errors.New(`the standard input is empty, so the command before it may have failed; write "jobs: []" for no jobs`)
+		return nil, errors.New(`the standard input is empty; check the command that is piped into belfry. If you mean no jobs, send "jobs: []"`)
 	}
 	files := []jobfile.File{{Name: stdinName, Data: data}}
 	return append(files, app.ReadBeside(ctx, files, jobfile.MaxBytes-int64(len(data)))...), nil
@@ -169,7 +169,7 @@ func noteEmptyLimits(s *cmdutil.Session, set *jobfile.Set) {
 	for i := range set.Jobs {
 		for _, d := range set.Doubts(&set.Jobs[i]) {
 			if d.Cause == jobfile.EmptyLimit {
-				s.Note(`warning: the field %s of job %s is empty or zero, so it has no effect; "belfry validate" lists all such fields`, d.Field, set.Jobs[i].Name)
+				s.Note(`warning: the field %q of job %q is empty or zero, so it does not restrict the job; "belfry validate" lists all such fields`, d.Field, set.Jobs[i].Name)
 				return
 			}
 		}

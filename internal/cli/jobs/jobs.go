@@ -25,7 +25,7 @@ type ListCmd struct {
 	All     bool     `help:"With --host, also list the other jobs that the host can run."`
 	cmdutil.LabelFlag
 	Text   string   `placeholder:"TEXT" help:"Only jobs with this text in their name, description or command."`
-	Health []string `enum:"failing,late,running,paused,suspended,aside,ok,blocked,not_in_time" placeholder:"WORD" help:"Only jobs in one of these states: failing, late (has not started in time), not_in_time (has not succeeded in time), blocked (by a dependency), suspended or its older name aside (stopped by an error), paused, running, ok (has no problem and is not paused)."`
+	Health []string `enum:"failing,late,running,paused,suspended,aside,ok,blocked,not_in_time" placeholder:"WORD" help:"Only jobs in one of these states: failing, late (has not started in time), not_in_time (has not succeeded in time), blocked (by a dependency), suspended (stopped by an error; \"aside\" means the same), paused, running, ok (has no problem and is not paused)."`
 }
 
 func (ListCmd) Help() string {
@@ -85,7 +85,7 @@ func (c *ListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	none := "there are no jobs. Add some with \"belfry apply -f FILE\""
 	switch {
 	case onHost.unbound > 0:
-		none = "no job is pinned to " + c.Host
+		none = "no job is restricted to the host " + c.Host
 	case len(found.Jobs) > 0:
 		none = "no job matches the filter (checked " + cmdutil.Counted(len(found.Jobs), "job") + ")"
 	case c.Cluster != "":

@@ -58,11 +58,11 @@ func (f *hostFilter) selects(j *admin.JobState) bool {
 // note names what the list leaves out. An empty list alone would suggest that the host is free to reboot.
 func (f *hostFilter) note(s *cmdutil.Session) {
 	if f.unbound > 0 && !f.all {
-		s.Note(`%s can run %s of cluster %s; "belfry jobs --host %s --all" lists all`,
-			f.name, cmdutil.Counted(f.unbound, "more job"), f.worker.Cluster, terminal.ShellWords(f.name))
+		s.Note(`%s may also be given %s of cluster %s; "belfry jobs --host %s --all" lists all`,
+			f.name, cmdutil.Counted(f.unbound, "other job"), f.worker.Cluster, terminal.ShellWords(f.name))
 	}
 	if len(f.only) > 0 {
-		s.Note("no other live worker can run %s", run.JobList(f.only))
+		s.Note("if %s stops, no other live worker can run %s", f.name, run.JobList(f.only))
 	}
 	if f.all && f.worker == nil {
 		s.Note("%s has not sent a heartbeat recently, so only the jobs that are pinned to it are listed", f.name)

@@ -18,8 +18,8 @@ type MuteCmd struct {
 }
 
 func (MuteCmd) Help() string {
-	return "A muted job keeps running, but its notices are recorded instead of sent. If it is still failing when the mute ends, its targets are notified. " +
-		"An incident that was open before the mute is still resolved. " + cmdutil.BulkHelp + "\n\n" +
+	return "A muted job keeps running, but its notices are recorded instead of sent. If it is still failing when the mute ends, a notice is sent. " +
+		"If the job recovers meanwhile, an incident that was opened before the mute, as in PagerDuty, is closed as usual. " + cmdutil.BulkHelp + "\n\n" +
 		"Examples:\n\n    belfry mute backup --for 2h\n    belfry mute 'reports/*' --until monday\n    belfry mute backup --undo"
 }
 

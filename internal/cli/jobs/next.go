@@ -35,7 +35,7 @@ type NextCmd struct {
 	To       cmdutil.TimeFlag `placeholder:"TIME" help:"List the jobs that are due before this time (in UTC if it names no zone)."`
 	cmdutil.LabelFlag
 	Calendar string `enum:"none,month,year" default:"none" help:"Draw the number of due times per hour of a month or per day of a year: ${enum}."`
-	All      bool   `help:"Include timers, retries, backfills and waiting runs, and apply skips and timed pauses. This is the default for tables on a terminal."`
+	All      bool   `help:"Also show timers, retries, backfills and waiting runs, and leave out times that are skipped or paused. This is the default for tables on a terminal."`
 
 	now  time.Time
 	span plan.Window
@@ -45,7 +45,7 @@ type NextCmd struct {
 func (NextCmd) Help() string {
 	return "Shows each due time in the job's time zone and in UTC, the time since the previous one, and the effects of clock changes: " +
 		"due times that are skipped, moved or repeated. With a file or a schedule, the command does not need Kafka.\n\n" +
-		"For applied jobs, a terminal also shows timers, retries, backfills and waiting runs. In a pipe, add --all.\n\n" +
+		"With a job name, it also shows timers, retries, backfills and waiting runs. If the output is not a terminal, add --all for that.\n\n" +
 		"For a period, the command shows one line for each job that is due in it, the earliest first. Without any argument, the period is the next hour.\n\n" +
 		"Examples:\n\n    belfry next --between 02:00-03:00\n    belfry next \"0 9 * * mon-fri\" --timezone Europe/Berlin\n    belfry next jobs.yaml\n    belfry next backup -n 3 --timezone Europe/Berlin\n" +
 		"    belfry next jobs.yaml --from 2026-03-29T00:00:00Z\n    belfry next jobs.yaml --job backup --calendar year"
@@ -401,9 +401,9 @@ func noteOf(u plan.Upcoming) string {
 	var notes []string
 	reasons := strings.ReplaceAll(strings.Join(u.Reasons, ", "), run.ReasonSkipRequested, "on request")
 	if u.Skipped == 1 {
-		notes = append(notes, fmt.Sprintf("1 earlier run is skipped (%s)", reasons))
+		notes = append(notes, fmt.Sprintf("the run before this one will be skipped (%s)", reasons))
 	} else if u.Skipped > 1 {
-		notes = append(notes, fmt.Sprintf("%d earlier runs are skipped (%s)", u.Skipped, reasons))
+		notes = append(notes, fmt.Sprintf("the %d runs before this one will be skipped (%s)", u.Skipped, reasons))
 	}
 	for _, change := range u.Changes {
 		notes = append(notes, changeNote(change, u.At))
@@ -420,9 +420,9 @@ func noteOf(u plan.Upcoming) string {
 	case !u.Both:
 		notes = append(notes, clock+" occurs twice, and the job runs once")
 	case u.Repeat == 1:
-		notes = append(notes, clock+" occurs twice: the first")
+		notes = append(notes, clock+" occurs twice, and this is the first of two runs")
 	default:
-		notes = append(notes, clock+" occurs twice: the second")
+		notes = append(notes, clock+" occurs twice, and this is the second of two runs")
 	}
 	return strings.Join(notes, "; ")
 }

@@ -3,6 +3,7 @@ package jobs
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -44,11 +45,24 @@ func (c *NextCmd) readLive(ctx context.Context, from admin.Inspector, jobs []job
 	if err == nil {
 		err = l.readBackfills(ctx, from, selected)
 	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		err = fmt.Errorf(`timed out after %s. Check Kafka with "belfry status"`, liveWait)
+	}
 	if err != nil {
 		l.gaps = append(l.gaps, "could not read all pauses, skips, timers and waiting runs, so some may be missing: "+err.Error())
 	}
+	if c.All {
+		l.noteUnprocessed(ctx, from)
+	}
 	l.pending = slices.DeleteFunc(l.pending, func(p admin.PendingRun) bool { return !p.In(c.span, c.now) })
 	slices.SortStableFunc(l.pending, func(a, b admin.PendingRun) int { return a.At.Compare(b.At) })
+}
+
+func (l *liveState) noteUnprocessed(ctx context.Context, from admin.Reader) {
+	note := admin.UnprocessedNote(ctx, from, time.Now())
+	if note != "" {
+		l.gaps = append(l.gaps, note)
+	}
 }
 
 func (l *liveState) readStates(ctx context.Context, from admin.Inspector, selected map[string]bool, w plan.Window, now time.Time) error {
@@ -188,6 +202,6 @@ func (c *NextCmd) noteLive(s *cmdutil.Session, jobs []job.Job, compiler *job.Com
 		return slices.ContainsFunc(admin.HoldsOf(compiler, &j, c.live.holds), func(h admin.Hold) bool { return !h.Indefinite })
 	})
 	if held || len(c.live.pending) > 0 {
-		s.NoteAll([]string{"these are only the scheduled times. Add --all to include timers, retries, backfills and waiting runs, and to apply skips and timed pauses"})
+		s.NoteAll([]string{"these are only the scheduled times. Add --all to also see timers, retries, backfills and waiting runs, and to hide times that are skipped or paused"})
 	}
 }

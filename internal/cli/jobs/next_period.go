@@ -202,7 +202,7 @@ func (c *NextCmd) dueJob(j *job.Job, compiler *job.Compiler, zone *time.Location
 		}
 	}
 	if c.All && row.Held > 0 {
-		row.note = joinNotes(row.note, fmt.Sprintf("%d skipped by a pause or a skip", row.Held))
+		row.note = joinNotes(row.note, fmt.Sprintf("%d will not run (paused, or skipped on request)", row.Held))
 	}
 	if row.Excluded > 0 {
 		row.note = joinNotes(row.note, fmt.Sprintf("%d skipped by calendars or blackouts", row.Excluded))

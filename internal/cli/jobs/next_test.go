@@ -39,5 +39,5 @@ func TestWindowOfNext(t *testing.T) {
 }
 
 func TestNoteOfOneSkippedDueTime(t *testing.T) {
-	require.Equal(t, "1 earlier run is skipped (blackout)", noteOf(plan.Upcoming{Skipped: 1, Reasons: []string{"blackout"}}))
+	require.Equal(t, "the run before this one will be skipped (blackout)", noteOf(plan.Upcoming{Skipped: 1, Reasons: []string{"blackout"}}))
 }

@@ -34,8 +34,8 @@ type PlanCmd struct {
 
 func (PlanCmd) Help() string {
 	return "Shows the old and new values of changed jobs, except those that may be secret, and which jobs from other files or sets would be overwritten. " +
-		"It also shows how the due times would change: + for an added one, - for a removed one, ~ for a moved one, " +
-		"and the number per minute before and after. It warns if a renamed job could overlap with a run under its old name, " +
+		"It also shows how the scheduled times would change (+ added, - removed, ~ moved), " +
+		"and the runs per minute before and after. It warns if a renamed job could overlap with a run under its old name, " +
 		"and about runs that would be left waiting or skipped. The command changes nothing. " +
 		"The exit code is 0 if nothing would change, and 6 otherwise.\n\nExamples:\n\n    belfry plan -f jobs.yaml\n" +
 		"    belfry plan -f jobs.d/ --set shop --prune --hours 168 -o json"
@@ -115,7 +115,7 @@ func (c *PlanCmd) show(s *cmdutil.Session, a admin.Forecast, zone *time.Location
 	}
 	c.showLoad(s, a, zone)
 	if a.Resourced > 0 {
-		s.Printf("\n%s would move to another file, without other changes\n", cmdutil.Counted(a.Resourced, "job"))
+		s.Printf("\n%s would now come from another file, without other changes\n", cmdutil.Counted(a.Resourced, "job"))
 	}
 	for _, warning := range a.Warnings {
 		s.Printf("\nwarning: %s\n", render.OneLine(warning))
@@ -150,7 +150,7 @@ func (c *PlanCmd) showJob(s *cmdutil.Session, j *admin.JobChange, zone *time.Loc
 		}
 	}
 	if j.Replaces != nil {
-		s.Printf("    warning: it replaces %s\n", render.OneLine(ownerWords(j.Replaces)))
+		s.Printf("    warning: this overwrites %s\n", render.OneLine(ownerWords(j.Replaces)))
 	}
 	if j.Warning != "" {
 		s.Printf("    warning: %s\n", render.OneLine(j.Warning))
@@ -256,7 +256,7 @@ func fireLine(f plan.Fire, zone *time.Location) string {
 func (c *PlanCmd) showLoad(s *cmdutil.Session, a admin.Forecast, zone *time.Location) {
 	minutes := columnMinutes(len(a.Before), cmp.Or(s.Width, pipedWidth))
 	const layout = "Mon 2006-01-02 15:04"
-	s.Printf("due times per minute, %s to %s %s\neach column covers %s, and shows its busiest minute\n",
+	s.Printf("scheduled runs per minute, %s to %s %s\neach column covers %s, and shows its busiest minute\n",
 		a.From.In(zone).Format(layout), a.To.In(zone).Format(layout), a.To.In(zone).Format("-07:00"), roughly(time.Duration(minutes)*time.Minute))
 	before, after := plan.Load{From: a.From, PerMinute: a.Before}, plan.Load{From: a.From, PerMinute: a.After}
 	_, highest := before.Peak()
@@ -270,7 +270,7 @@ func (c *PlanCmd) showLoad(s *cmdutil.Session, a admin.Forecast, zone *time.Loca
 		at, n := side.load.Peak()
 		peak := "none"
 		if n > 0 {
-			peak = fmt.Sprintf("peak %d at %s, %d in total", n, at.In(zone).Format("15:04"), side.load.Total())
+			peak = fmt.Sprintf("busiest minute: %d at %s; %d in total", n, at.In(zone).Format("15:04"), side.load.Total())
 		}
 		s.Printf("%s %s\n       %s\n", side.name, sparkline(side.load.Columns(minutes), highest), peak)
 	}

@@ -200,7 +200,7 @@ func (a *showAnswer) facts(s *cmdutil.Session) [][2]string {
 		add("", "\"belfry explain %s\" says why, and what to do", cmp.Or(fmt.Sprintf("%.8s", b.Run), def.Name))
 	}
 	if a.health.NotInTime {
-		add("Overdue", "no run has succeeded by the deadline of the job's expect_success_within or done_by")
+		add("Overdue", "no run has succeeded by the job's deadline (expect_success_within or done_by); \"belfry explain\" shows why")
 	}
 	if w := a.Waiting; w != nil {
 		add("Not started", "%s", cmp.Or(w.Wait.String(), "waiting"))

@@ -23,7 +23,7 @@ func workersOf(ctx context.Context, from admin.Reader, j *job.Job) ([]string, er
 
 func workersText(names []string, cluster string) string {
 	if len(names) == 0 {
-		return "no worker of cluster " + cluster + " can run this job at present"
+		return "no worker of cluster " + cluster + " can run this job at present; \"belfry doctor\" shows why"
 	}
 	text := strings.Join(names[:min(len(names), shownWorkers)], ", ")
 	if len(names) > shownWorkers {

@@ -17,7 +17,7 @@ type SkipCmd struct {
 
 func (SkipCmd) Help() string {
 	return "Skips only the next due time, and prints it. Until that time has passed, repeating the command does not skip another. " +
-		"Jobs that depend on this one behave as if it were paused for that run. " + cmdutil.BulkHelp + "\n\n" +
+		"Jobs that depend on that run treat it as skipped by a pause. " + cmdutil.BulkHelp + "\n\n" +
 		"Examples:\n\n    belfry skip backup\n    belfry skip backup --undo\n    belfry skip 'reports/*'"
 }
 

@@ -30,9 +30,8 @@ func (ValidateCmd) Help() string {
 	return "Reports every error in every file with its line and column. " +
 		"Lints warn about likely mistakes in valid jobs: pitfalls of cron syntax, daylight saving time changes, " +
 		"and limits that contradict each other. docs/reference/lints.md explains each lint by its code. " +
-		"A job can silence one with lint_ignore and a reason. The exit code is 2 if there is an error, or a lint that --strict or --fail-on covers. " +
-		"The command does not need Kafka, so each dependency must name a job of the files or of --external; " +
-		"plan and apply also know the installation's jobs.\n\nExamples:\n\n    belfry validate jobs.yaml\n    belfry validate jobs.d/ --strict -o json\n" +
+		"A job can silence one with lint_ignore and a reason. The exit code is 2 if there is an error, or a lint that --strict or --fail-on covers.\n\n" +
+		"The command works without Kafka. If a job depends on one that is not in these files, name that one with --external.\n\nExamples:\n\n    belfry validate jobs.yaml\n    belfry validate jobs.d/ --strict -o json\n" +
 		"    belfry validate jobs.d/ --external 'etl/*'\n    belfry validate jobs.yaml -o sarif > belfry.sarif"
 }
 
@@ -69,7 +68,7 @@ func (c *ValidateCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		}
 	}
 	if errs > 0 || fails {
-		return cmdutil.UsageError(fmt.Errorf("%s, %s in the job files", cmdutil.Counted(errs, "error"), cmdutil.Counted(lints, "lint")))
+		return cmdutil.UsageError(fmt.Errorf("%s, %s in the job files", cmdutil.Counted(errs, "error"), cmdutil.Counted(lints, "lint warning")))
 	}
 	if c.Output == "table" || c.Output == "wide" {
 		s.Printf("%s in %s: valid%s\n", cmdutil.Counted(len(set.Jobs), "job"), cmdutil.Counted(jobFiles(files), "file"), lintsSaid(lints))
@@ -115,7 +114,7 @@ func lintsSaid(lints int) string {
 	if lints == 0 {
 		return ""
 	}
-	return "; " + cmdutil.Counted(lints, "lint")
+	return "; " + cmdutil.Counted(lints, "lint warning")
 }
 
 // jobFiles returns the number of files that contain jobs.

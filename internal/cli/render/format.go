@@ -57,7 +57,7 @@ func OrDash(text string) string {
 // Exit code.
 func WhyCell(reason string, o *run.Outcome) string {
 	if cause := o.Cause(); cause != "" && o.State == run.StateFailed && o.Reason == "" {
-		return cause + " (" + run.Why(reason, o.WithoutOutput()) + ")"
+		return cause + " (last output; " + run.Why(reason, o.WithoutOutput()) + ")"
 	}
 	return OrDash(run.Why(reason, o))
 }

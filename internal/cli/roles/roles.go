@@ -115,7 +115,7 @@ func (f *leadFlag) Validate() error {
 
 // slotFlags contains the flags that say how many runs a worker takes, and which.
 type slotFlags struct {
-	Slots      int           `default:"${slots=8}" env:"BELFRY_SLOTS" help:"How many first attempts may run at a time."`
+	Slots      int           `default:"${slots=8}" env:"BELFRY_SLOTS" help:"How many commands may run at a time, not counting retries."`
 	RetrySlots int           `default:"${retry_slots=2}" env:"BELFRY_RETRY_SLOTS" help:"How many retries may run at a time, in addition to --slots."`
 	HeavySlots int           `default:"${heavy_slots=2}" env:"BELFRY_HEAVY_SLOTS" help:"How many runs of jobs with \"class: heavy\" may run at a time, in addition to --slots. With 0, they share the other slots."`
 	CallSlots  int           `default:"${call_slots=2000}" env:"BELFRY_CALL_SLOTS" help:"How many HTTP calls, Kafka messages and Kubernetes Jobs may run at a time, in addition to --slots. With 0, they share the other slots."`
@@ -128,7 +128,7 @@ type slotFlags struct {
 // Validate is called by kong.
 func (f *slotFlags) Validate() error {
 	if f.Slots < 0 || f.RetrySlots < 0 || f.Slots+f.RetrySlots == 0 {
-		return fmt.Errorf("--slots %d and --retry-slots %d: neither may be negative, and they must not both be 0", f.Slots, f.RetrySlots)
+		return fmt.Errorf("--slots and --retry-slots must be 0 or more, and not both 0, but they are %d and %d", f.Slots, f.RetrySlots)
 	}
 	if f.HeavySlots < 0 {
 		return fmt.Errorf("--heavy-slots %d: must not be negative", f.HeavySlots)

@@ -44,7 +44,7 @@ func readTrusted(name string) (k signature.Key, err error) {
 	if at := strings.LastIndexByte(name, '@'); at >= 0 {
 		day, err := time.Parse(time.DateOnly, name[at+1:])
 		if err != nil {
-			return k, fmt.Errorf("%s: expected a day such as 2027-06-30 after the @", name)
+			return k, fmt.Errorf("%s: after the @, expected the date until which the key is trusted, such as 2027-06-30", name)
 		}
 		file, k.Until = name[:at], day.AddDate(0, 0, 1)
 	}

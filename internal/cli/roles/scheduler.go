@@ -15,7 +15,7 @@ const schedulerGCPercent = 75
 
 // growthFlag is shared by the commands that run a scheduler.
 type growthFlag struct {
-	MaxQueuePartitions uint16 `default:"64" env:"BELFRY_MAX_QUEUE_PARTITIONS" help:"Let the queues of a cluster grow with its workers up to this many partitions; 0 turns that off. Queues that you resized manually do not grow."`
+	MaxQueuePartitions uint16 `default:"64" env:"BELFRY_MAX_QUEUE_PARTITIONS" help:"Add partitions to a cluster's Kafka topics as its workers grow in number, up to this many; 0 turns that off. Topics that you resized manually do not grow."`
 }
 
 // SchedulerCmd is "belfry scheduler".

@@ -42,7 +42,7 @@ type webFlags struct {
 	HTTPPlain bool     `name:"http-plain" env:"BELFRY_HTTP_PLAIN" help:"Allow connections from other hosts without encryption."`
 	Proxy     []string `placeholder:"ADDRESS" env:"BELFRY_PROXY" help:"Addresses or networks of reverse proxies that handle TLS. Other hosts then cannot connect."`
 	PublicURL string   `name:"public-url" placeholder:"URL" env:"BELFRY_PUBLIC_URL" help:"URL at which users reach the server, such as https://belfry.example.org or https://example.org/cron."`
-	Host      []string `placeholder:"NAME" env:"BELFRY_HOST" help:"Additional host names of the server."`
+	Host      []string `placeholder:"NAME" env:"BELFRY_HOST" help:"Also accept HTTP requests for these host names."`
 	APIRate   int      `name:"api-rate" placeholder:"N" env:"BELFRY_API_RATE" help:"Requests a second that each token or person may send (default: 50)."`
 	Hooks     string   `placeholder:"FILE" predictor:"file" env:"BELFRY_HOOKS" help:"File that defines incoming webhooks (docs/jobs/webhooks.md)."`
 
@@ -61,7 +61,8 @@ func (ServerCmd) Help() string {
 		"Examples:\n\n    belfry server --brokers kafka-1:9092 --data /var/lib/belfry\n" +
 		"    belfry server --http :8443 --http-cert cert.pem --http-key key.pem\n" +
 		"    belfry server --oidc-issuer https://login.example.org --oidc-client belfry --public-url https://belfry.example.org \\\n" +
-		"      --oidc-grant ops=admin --oidc-grant data=editor@cluster=cluster-a@label=team=data"
+		"      --oidc-grant ops=admin --oidc-grant data=editor@cluster=cluster-a@label=team=data\n\n" +
+		"In the last example, members of the provider's group ops are admins. Those of the group data can edit the jobs in cluster-a that have the label team=data."
 }
 
 // Run runs a server until it is interrupted.

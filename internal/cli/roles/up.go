@@ -24,7 +24,7 @@ const upWait = 30 * time.Second
 type UpCmd struct {
 	Jobs        jobPaths   `sep:"none" placeholder:"FILE|DIR" predictor:"file" env:"BELFRY_JOBS" help:"Apply the jobs of this file or folder, and apply changes within 3 s; can be repeated."`
 	Dir         string     `default:"belfry-data" placeholder:"DIR" env:"BELFRY_DIR" help:"Data folder of the embedded broker."`
-	MaxSize     folderSize `placeholder:"SIZE" env:"BELFRY_MAX_SIZE" help:"Size of the data folder above which the oldest output and events are deleted early. The folder remembers it (initially 4Gi, or twice the folder's size)."`
+	MaxSize     folderSize `placeholder:"SIZE" env:"BELFRY_MAX_SIZE" help:"Size of the data folder above which the oldest output and events are deleted early. The value is saved for later starts (default: 4Gi, or twice the folder's size if that is more)."`
 	Listen      string     `default:"${brokers}" env:"BELFRY_LISTEN" help:"Address of the embedded broker."`
 	Clusters    []string   `placeholder:"NAME" env:"BELFRY_CLUSTERS" help:"Clusters that get a worker (default: the clusters in the job files and those with jobs, or else cluster-a and cluster-b)."`
 	Prefix      string     `default:"belfry." env:"BELFRY_PREFIX" help:"Prefix of all topic names."`

@@ -14,7 +14,7 @@ import (
 type WorkerCmd struct {
 	Cluster            string `placeholder:"NAME" env:"BELFRY_CLUSTER" help:"Cluster whose runs the worker executes; required without --join."`
 	Join               string `placeholder:"FILE" predictor:"file" env:"BELFRY_JOIN" help:"Take the name, the cluster and the connection from this file from \"belfry host add\"; - is the standard input."`
-	Temporary          bool   `env:"BELFRY_TEMPORARY" help:"For an autoscaled machine: jobs do not wait for this worker to come back, and copies of the machine can share its join file."`
+	Temporary          bool   `env:"BELFRY_TEMPORARY" help:"For autoscaled machines: once this worker stops, jobs do not wait for it to come back. Several such workers can share one --join file."`
 	Queue              string `enum:"runs,retries,both" default:"both" env:"BELFRY_QUEUE" help:"Which runs to execute: runs (first attempts), retries or both."`
 	cmdutil.Connection `set:"wait=2m"`
 	role

@@ -26,13 +26,15 @@ type BackfillCmd struct {
 
 func (BackfillCmd) Help() string {
 	return "The word start can be left out. \"belfry help backfill start\" says more about its flags:\n\n" +
-		"    --from TIME, --to TIME   the period; both ends are included\n" +
+		"    --from TIME              the start of the period (included)\n" +
+		"    --to TIME                the end of the period (included)\n" +
 		"    --only-missed            leave out what has succeeded or is in progress\n" +
 		"    --downstream             also run the due times of other jobs that depend on these\n" +
 		"    --ignore-needs           do not wait for other jobs\n" +
 		"    --param NAME=VALUE       set a parameter\n" +
 		"    --parallel N             how many runs of each job at a time (default 4)\n" +
-		"    --dry-run, --follow      only show what would run; wait for the result\n\n" + backfillStartCmd{}.Help()
+		"    --dry-run                only show what would run\n" +
+		"    --follow                 wait for the result\n\n" + backfillStartCmd{}.Help()
 }
 
 type backfillStartCmd struct {
@@ -46,7 +48,7 @@ type backfillStartCmd struct {
 	DryRun     bool     `name:"dry-run" help:"Only show what would run."`
 	Follow     bool     `short:"f" help:"Show each run as it ends; the exit code is 5 unless all succeed."`
 
-	IncludeUnknown bool `help:"With --only-missed, also include runs whose results were lost in a restore or a recovery. They may run a second time."`
+	IncludeUnknown bool `help:"With --only-missed, also include runs whose results are unknown after 'belfry restore' or 'belfry recover'. They may run a second time."`
 	paramFlag
 	needsFlags
 }
@@ -113,20 +115,20 @@ func (c *backfillStartCmd) print(s *cmdutil.Session, asked *admin.BackfillResult
 	case nothing && len(asked.Warnings) > 0:
 		s.Note("there is nothing to run %s", asked.Period)
 	case nothing:
-		s.Note("no due time is missing %s", asked.Period)
+		s.Note("there is nothing to backfill: no scheduled run was missed %s", asked.Period)
 	case c.DryRun:
 		for _, line := range firstDueTimes(asked.First, asked.DueTimes, zone) {
 			s.Printf("%s\n", line)
 		}
-		s.Note("would run %s of %s %s", cmdutil.Counted(asked.DueTimes, "due time"), c.Jobs[0], asked.Period)
+		s.Note("would start %s of %s for the period %s", cmdutil.Counted(asked.DueTimes, "run"), c.Jobs[0], asked.Period)
 		for _, d := range asked.Downstream {
-			s.Note("and %s of %s: %s", cmdutil.Counted(d.DueTimes, "due time"), d.Job, strings.Join(firstDueTimes(d.First, d.DueTimes, zone), ", "))
+			s.Note("would also start %s of %s: %s", cmdutil.Counted(d.DueTimes, "run"), d.Job, strings.Join(firstDueTimes(d.First, d.DueTimes, zone), ", "))
 		}
 	default:
 		s.Printf("%s\n", asked.Backfill)
-		s.Note("running %s of %s %s, %d at a time", cmdutil.Counted(asked.DueTimes, "due time"), c.Jobs[0], asked.Period, c.Parallel)
+		s.Note("starting %s of %s for the period %s, at most %d at a time", cmdutil.Counted(asked.DueTimes, "run"), c.Jobs[0], asked.Period, c.Parallel)
 		for _, d := range asked.Downstream {
-			s.Note("and %s of %s, as backfill %s", cmdutil.Counted(d.DueTimes, "due time"), d.Job, d.Backfill)
+			s.Note("also starting %s of %s, as backfill %s", cmdutil.Counted(d.DueTimes, "run"), d.Job, d.Backfill)
 		}
 		s.Note(`"belfry chain %.8s" shows its progress`, asked.Backfill)
 	}
@@ -179,7 +181,7 @@ func (c *backfillListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		id, done := cmp.Or(b.Chain, &run.Chain{ID: b.ID}).ID, fmt.Sprintf("%d of %d", b.Begun-b.Unfinished(), b.Total)
 		t.Add(b.ID, b.Job, b.From, b.To, b.Parallel, b.Phase, b.Through, b.Begun, b.Succeeded, b.Failed, b.Other, b.By, done, render.Abbreviate(fmt.Sprintf("%.8s", id), id))
 		if b.Blocked > 0 {
-			blocked = append(blocked, fmt.Sprintf(`%s has finished %s, and has %s blocked by %s; "belfry explain %[1]s" says why, and "belfry cancel %.8[5]s" cancels the chain`,
+			blocked = append(blocked, fmt.Sprintf(`the backfill of %s has finished %s runs, and has %s blocked by %s. "belfry explain %[1]s" says why, and "belfry cancel %.8[5]s" cancels it`,
 				b.Job, done, cmdutil.Counted(b.Blocked, "run"), cmp.Or(strings.Join(b.BlockedBy, ", "), "another job"), id))
 		}
 	}
@@ -238,7 +240,7 @@ func (backfillPauseCmd) Help() string {
 
 // Run pauses a backfill.
 func (c *backfillPauseCmd) Run(ctx context.Context, s *cmdutil.Session) error {
-	return c.do(ctx, s, admin.BackfillPause, "is being paused; runs that were dispatched continue")
+	return c.do(ctx, s, admin.BackfillPause, "is being paused; runs that were already sent to workers continue")
 }
 
 type backfillResumeCmd struct{ backfillStep }
@@ -250,7 +252,7 @@ func (backfillResumeCmd) Help() string {
 
 // Run resumes a backfill.
 func (c *backfillResumeCmd) Run(ctx context.Context, s *cmdutil.Session) error {
-	return c.do(ctx, s, admin.BackfillResume, "goes on")
+	return c.do(ctx, s, admin.BackfillResume, "is resumed")
 }
 
 type backfillCancelCmd struct{ backfillStep }
@@ -262,7 +264,7 @@ func (backfillCancelCmd) Help() string {
 
 // Run cancels a backfill.
 func (c *backfillCancelCmd) Run(ctx context.Context, s *cmdutil.Session) error {
-	return c.do(ctx, s, admin.BackfillCancel, "is being cancelled; runs that were dispatched continue")
+	return c.do(ctx, s, admin.BackfillCancel, "is being cancelled; runs that were already sent to workers continue")
 }
 
 // backfillWait is how long to look for a backfill. One that was just requested is not

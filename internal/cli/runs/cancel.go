@@ -21,12 +21,12 @@ type CancelCmd struct {
 	ID  string `arg:"" optional:"" name:"run" help:"ID of the run or of a chain, or its first characters."`
 	Job string `placeholder:"NAME" help:"Instead of one run, cancel all waiting runs of this job."`
 
-	Timers bool `help:"With --job: also cancel the timers that are due and have not fired."`
+	Timers bool `help:"With --job, also cancel the job's timers (see 'belfry timer') that are overdue."`
 }
 
 func (CancelCmd) Help() string {
 	return "If the run has started, its command gets SIGTERM, and SIGKILL after 10 s. If it has not, it will not start. " +
-		"This also works after its job was deleted. The ID of a chain, a backfill or a repair cancels all its steps.\n\n" +
+		"This also works after its job was deleted. To cancel all runs of a \"belfry run --downstream\", a backfill or a repair, pass the ID that it printed.\n\n" +
 		"--job clears a backlog: it cancels the job's runs that are waiting to start, including requested runs and retries. " +
 		"Running commands, backfills and later due times are not affected.\n\n" +
 		"Examples:\n\n    belfry cancel 3f2a9c1e\n    belfry cancel --job import"

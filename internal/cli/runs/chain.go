@@ -15,7 +15,7 @@ import (
 // needsFlags are the flags for admin.NeedsOptions.
 type needsFlags struct {
 	Downstream  bool `help:"Include all jobs that depend on this one, directly or indirectly. They wait for the new results."`
-	IgnoreNeeds bool `help:"Do not wait for the job's dependencies. Their outputs are not set."`
+	IgnoreNeeds bool `help:"Do not wait for the jobs that it depends on. The values that they usually pass to it (outputs) are not set."`
 }
 
 // latestHeld returns the latest verdict whose run is blocked, or is lost and not repaired, or else the latest
@@ -67,7 +67,7 @@ func printNeeds(s *cmdutil.Session, r *ledger.Run, zone *time.Location) {
 		case need.Due.IsZero():
 			s.Printf("  needs %s: %s\n", render.OneLine(need.Job), need.Result)
 		default:
-			s.Printf("  needs %s, due %s: %s\n", render.OneLine(need.Job), cmdutil.ClockIn(zone)(need.Due), need.Result)
+			s.Printf("  depends on %s, due %s: %s\n", render.OneLine(need.Job), cmdutil.ClockIn(zone)(need.Due), need.Result)
 		}
 	}
 	if outputs := r.Outputs(); len(outputs) > 0 {

@@ -122,7 +122,7 @@ func (w *chainWatcher) show(ctx context.Context, status *chain.Status) error {
 				w.out.s.Note("%s", fate(w.out.s, &end))
 			case !r.State.Unfinished():
 				w.shown[r.ID] = true
-				w.out.s.Note("%s of %s, due %s: %s", render.Short(r.ID), step.Job, render.When(r.Due), r.State.Words())
+				w.out.s.Note("run %s of %s, due %s: %s", render.Short(r.ID), step.Job, render.When(r.Due), r.State.Words())
 			}
 		}
 	}
@@ -144,7 +144,7 @@ func chainResult(ctx context.Context, s *cmdutil.Session, k admin.Backend, statu
 		o := admin.ChainOptions{Kind: chain.Repair, Jobs: failed}
 		o.DryRun = true
 		if plan, err := k.StartChain(ctx, o); err == nil && len(plan.Parts) > 0 {
-			text += fmt.Sprintf(`; "belfry repair %s" continues it`, strings.Join(failed, " "))
+			text += fmt.Sprintf(`. Fix the cause, then run "belfry repair %s" to retry and continue`, strings.Join(failed, " "))
 		} else {
 			s.NoteAll(plan.Warnings)
 		}

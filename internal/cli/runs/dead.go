@@ -15,8 +15,8 @@ import (
 // DeadCmd is "belfry dead".
 type DeadCmd struct {
 	List    deadListCmd    `cmd:"" default:"withargs" help:"List dead letters."`
-	Requeue deadRequeueCmd `cmd:"" help:"Run failed runs again, and set refused or deleted timers again."`
-	Discard deadDiscardCmd `cmd:"" help:"Close dead letters without running anything."`
+	Requeue deadRequeueCmd `cmd:"" help:"Run failed runs again, or recreate timers that were dropped."`
+	Discard deadDiscardCmd `cmd:"" help:"Remove failures from the list without running them again."`
 }
 
 type deadListCmd struct {
@@ -24,14 +24,14 @@ type deadListCmd struct {
 	cmdutil.OutputFlag
 	Job      string      `placeholder:"NAME" help:"Only dead letters of this job."`
 	Cluster  string      `placeholder:"NAME" help:"Only dead letters of this cluster."`
-	TimerKey string      `placeholder:"KEY" help:"Only dead letters of the timer with this key."`
+	TimerKey string      `placeholder:"KEY" help:"Only failures of the timer with this key, as given to 'belfry timer set'."`
 	Since    cmdutil.Age `default:"720h" help:"How far back to look: a duration, or a local time such as yesterday."`
 	All      bool        `help:"Include runs that were discarded or marked as succeeded."`
 }
 
 func (deadListCmd) Help() string {
-	return "A dead letter is a run with no attempts left, a timer that was refused or deleted, or a record that could not be read. " +
-		"REQUEUED says whether a scheduler has accepted a requeue of the run.\n\n" +
+	return "A dead letter is a failure that is kept for you to review: a failed run with no retries left, a timer that could not be set or was deleted with its job, or a Kafka record that could not be read. " +
+		"REQUEUED says whether it was run again with \"belfry dead requeue\".\n\n" +
 		"Examples:\n\n    belfry dead list\n    belfry dead list --job backup -o json"
 }
 
@@ -80,7 +80,7 @@ func onlyShown(text string) render.Wording {
 func recordText(d *admin.DeadLetter) string {
 	text := d.Reason
 	if d.Timer != nil {
-		text += fmt.Sprintf(". The request was to %s timer %q of %s", d.Timer.Type, d.Timer.Key, d.Job)
+		text += fmt.Sprintf(". It was a request to %s the timer %q of job %q", d.Timer.Type, d.Timer.Key, d.Job)
 	}
 	if d.Topic == "" {
 		return fmt.Sprintf("%s (letter %s)", text, d.ID)

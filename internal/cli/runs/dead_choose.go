@@ -17,7 +17,7 @@ type deadRuns struct {
 	Runs     []string `arg:"" optional:"" name:"run-or-job" help:"IDs of runs or their first characters; IDs of other dead letters; or names of jobs or patterns, for all their unresolved dead letters."`
 	All      bool     `help:"Select all failed runs of the job that --job names."`
 	Job      string   `placeholder:"NAME" help:"With --all, the job whose failed runs are selected."`
-	TimerKey string   `placeholder:"KEY" help:"Only dead letters of the timer with this key."`
+	TimerKey string   `placeholder:"KEY" help:"Only failures of the timer with this key, as given to 'belfry timer set'."`
 	Reason   string   `placeholder:"TEXT" help:"Only dead letters whose reason contains this text."`
 	cmdutil.BulkFlags
 
@@ -92,7 +92,7 @@ func (c *deadRuns) chooseBy(ctx context.Context, s *cmdutil.Session, from admin.
 		chosen[all[i].Letter.Name()], found = true, true
 	}
 	if n := c.selector.LeftOut(arg, all); n > 0 {
-		s.Note("%s also has %s. Add --resend-timers to recreate such timers", arg, cmdutil.Counted(n, "refused or deleted timer"))
+		s.Note("%s has %s, which are not selected by default. Add --resend-timers to recreate such timers", arg, cmdutil.Counted(n, "refused or deleted timer"))
 	}
 	if !found {
 		return false, c.noneOpen(arg)
@@ -141,7 +141,7 @@ func (c *deadRuns) withoutUnconfirmed(s *cmdutil.Session, all []admin.DeadReques
 	if c.Yes || c.DryRun || s.CanAsk() || len(all) <= cmdutil.MaxUnconfirmed || len(runs) == 0 || len(runs) > cmdutil.MaxUnconfirmed {
 		return all
 	}
-	s.Note("kept %s about refused timers, notices or unreadable records. Pass --yes to discard them too", cmdutil.Counted(len(all)-len(runs), "dead letter"))
+	s.Note("kept %s about refused timers, undelivered notices or unreadable records. Review them with \"belfry dead list\", or pass --yes to discard them too", cmdutil.Counted(len(all)-len(runs), "dead letter"))
 	return runs
 }
 
@@ -154,5 +154,5 @@ func (c *deadRuns) noneOpen(arg string) error {
 	if c.Reason != "" {
 		return cmdutil.NotFound(`%s no unresolved dead letters with the reason %q, so nothing was done; "belfry dead list -o json" shows the reasons`, whose, c.Reason)
 	}
-	return cmdutil.NotFound("%s no dead letters left to requeue or discard, so nothing was done; \"belfry dead list\" shows those of all jobs", whose)
+	return cmdutil.NotFound("%s no failures left to requeue or discard, so nothing was done; \"belfry dead list\" shows the failures of all jobs", whose)
 }

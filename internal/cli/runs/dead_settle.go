@@ -18,17 +18,17 @@ import (
 
 type deadRequeueCmd struct {
 	deadRuns
-	Again bool   `help:"Requeue runs that you name by ID even if they were requeued or discarded before, or their timers were set again or cancelled since." xor:"again"`
+	Again bool   `help:"Requeue the runs with these IDs even if they were already requeued or discarded, or their timers have since been changed." xor:"again"`
 	To    string `placeholder:"JOB" help:"Recreate refused or deleted timers on this job instead of their original one, for example after a rename." xor:"again"`
 
-	ResendTimers bool `help:"Also set the refused and deleted timers of the named jobs again; --to and --timer-key imply it."`
-	IgnoreNeeds  bool `help:"Do not wait for the job's dependencies. Their outputs are not set."`
+	ResendTimers bool `help:"Also recreate the jobs' timers that could not be set or were deleted with the job. --to and --timer-key imply this."`
+	IgnoreNeeds  bool `help:"Do not wait for the jobs that it depends on. The values that they usually pass to it (outputs) are not set."`
 }
 
 func (deadRequeueCmd) Help() string {
-	return "Requeueing creates a new run with the old due time and a fresh set of attempts. It uses the job's current definition, unless the dead run was a replay. " +
-		"It keeps the run's parameters. A run that was started with --env gets the same variables again. That requires the role editor, and only works for 7 days. " +
-		"To recreate a timer that was refused or deleted with its job, name its dead letter, or name its job and add --resend-timers. Patterns do not select such timers. " +
+	return "Starts a new run for the same scheduled time, with the same parameters and all its retries. It uses the job's current definition, unless the failed run was a replay of an older one.\n\n" +
+		"A run that was started with --env gets the same variables again. Such a run can only be requeued by an editor, and only for 7 days.\n\n" +
+		"To recreate a timer that was refused or deleted with its job, pass its ID from \"belfry dead list\", or name its job and add --resend-timers. Patterns do not select such timers.\n\n" +
 		"Each dead run is requeued once, even if several people ask. " +
 		"If the scheduler skips the new run, for example because the job has its maximum of unfinished runs, " +
 		"the dead letter stays open and the exit code is 1; repeat the command later. " + cmdutil.BulkHelp + "\n\n" +
@@ -78,9 +78,9 @@ func (c *deadRequeueCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if err != nil || count["skipped"]+count["refused"] == 0 {
 		return err
 	}
-	advice := ", and you can repeat the command"
+	advice := ". Repeat the command later"
 	if count["skipped"] == 0 {
-		advice = " until they are discarded"
+		advice = ". To remove them, use \"belfry dead discard\""
 	}
 	return fmt.Errorf("%d of %s not requeued; \"belfry dead list\" still shows them%s", count["skipped"]+count["refused"], cmdutil.Counted(len(requests), "dead run"), advice)
 }
@@ -91,7 +91,7 @@ func requeueResult(r *admin.DeadRequest) (result, text string) {
 	case r.Err != nil:
 		return "refused", "is not requeued: " + r.Why()
 	case r.Timer != nil:
-		return "requeued", "is set again as a timer of " + r.Job + inherited(r)
+		return "requeued", "is restored, and will run the job " + r.Job + inherited(r)
 	case r.Decided == nil:
 		return "requested", fmt.Sprintf("is requested as %s%s; %s", r.Run, inherited(r), undecided)
 	case r.Decided.State == run.StateSkipped:
@@ -143,7 +143,7 @@ func (c *deadDiscardCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		case r.Decided == nil && r.Letter.Run != nil:
 			return "requested", "will be discarded; " + undecided
 		}
-		return "discarded", "is discarded"
+		return "discarded", "is discarded from the list of failures"
 	}))
 }
 
@@ -164,7 +164,7 @@ func inherited(r *admin.DeadRequest) string {
 		text += ", only on " + render.OneLine(ledger.HostList(r.Hosts))
 	}
 	if len(r.EnvNames) > 0 {
-		text += ", with the custom variables " + render.OneLine(strings.Join(r.EnvNames, ", "))
+		text += ", with its original --env values for " + render.OneLine(strings.Join(r.EnvNames, ", "))
 	}
 	if len(r.Params) > 0 {
 		text += ", with " + render.OneLine(admin.PairsText(r.Params))

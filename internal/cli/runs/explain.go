@@ -210,7 +210,7 @@ func noteAction(s *cmdutil.Session, x *admin.Explained) {
 		return
 	}
 	if text := admin.ActionText(&x.Definition.Job.Action); text != "" {
-		s.Note("job %s runs: %s", x.Job, render.OneLine(text))
+		s.Note("the action of job %s is: %s", x.Job, render.OneLine(text))
 	}
 }
 

@@ -18,7 +18,7 @@ type MarkSucceededCmd struct {
 func (MarkSucceededCmd) Help() string {
 	return "Use it after you have done the work of a failed or skipped run by hand. Runs that are waiting for it then start. Runs that were already skipped do not. " +
 		"The run keeps its state, and \"belfry explain\" and the audit log show who marked it. Its dead letter is closed. " +
-		"Dependent jobs get the outputs that the run has written; they stay blocked until each other declared output has a value from --output.\n\n" +
+		"Dependent jobs get the outputs that the run has written; if the job declares more outputs, supply them with --output, or those jobs stay blocked.\n\n" +
 		"Examples:\n\n    belfry mark-succeeded 3f2a9c1e\n    belfry mark-succeeded 3f2a9c1e --output rows=0"
 }
 

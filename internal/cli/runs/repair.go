@@ -21,7 +21,7 @@ type RepairCmd struct {
 	Jobs          []string `arg:"" name:"job" help:"The job that failed, or one that is blocked or has lost a due time."`
 	Since         string   `placeholder:"TIME" help:"Leave out earlier due times: 2026-11-01, \"2026-11-01 06:00\" or yesterday in the job's time zone, or \"6h ago\"."`
 	ExcludePaused bool     `help:"Leave out the due times that a pause has skipped."`
-	IncludeMissed bool     `help:"Also run the skipped runs of jobs that have no dependencies, such as those missed during an outage."`
+	IncludeMissed bool     `help:"Also run what the first jobs of the pipeline skipped, for example during an outage."`
 	Parallel      int      `default:"1" help:"How many runs of each job may be unfinished at a time, at most 20. With 1, due times run in order."`
 	DryRun        bool     `help:"Only show what would run."`
 	Yes           bool     `short:"y" help:"Do not ask for confirmation."`
@@ -29,11 +29,11 @@ type RepairCmd struct {
 }
 
 func (RepairCmd) Help() string {
-	return "Shows and then runs the due times of a job, and of all jobs downstream, that failed or were skipped because of a failure. " +
+	return "Repeats the failed runs of a job, and then the runs of dependent jobs that they blocked or caused to be skipped. " +
 		"For jobs with dependencies, it also reruns what was skipped because of a pause, a deadline or a limit. " +
-		"Runs that still wait are released. What has succeeded or is in progress does not run again, so you can repeat the command. " +
-		"If the job is blocked, the repair begins with the failed or skipped due times that it waits for. " +
-		"On a terminal, it asks before more than 20 runs, and before those that a pause has skipped. See docs/jobs/chains.md.\n\n" +
+		"What has succeeded or is in progress does not run again, so you can repeat the command.\n\n" +
+		"If the job is itself blocked, the repair begins with the failed or skipped runs that it waits for. " +
+		"On a terminal, it asks for confirmation if there are more than 20 runs, or any that were skipped during a pause. See docs/jobs/chains.md.\n\n" +
 		"Examples:\n\n    belfry repair extract\n    belfry repair extract --since yesterday --dry-run\n    belfry repair report --follow"
 }
 
@@ -108,9 +108,9 @@ func (c *RepairCmd) print(s *cmdutil.Session, plan *admin.ChainPlan) error {
 	err := s.Table(t, "there is nothing to repair")
 	s.NoteAll(plan.Warnings)
 	if plan.Chain != "" {
-		s.Note(`repairing %s as chain %s; "belfry chain %.8[2]s" shows its progress`, cmdutil.Counted(plan.Total(), "due time"), plan.Chain)
+		s.Note(`repeating %s as chain %s; "belfry chain %.8[2]s" shows its progress`, cmdutil.Counted(plan.Total(), "run"), plan.Chain)
 	} else if len(plan.Parts) > 0 {
-		s.Note("would repair %s", cmdutil.Counted(plan.Total(), "due time"))
+		s.Note("would repeat %s", cmdutil.Counted(plan.Total(), "run"))
 	}
 	return err
 }

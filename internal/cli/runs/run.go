@@ -24,7 +24,7 @@ type RunCmd struct {
 	paramFlag
 	needsFlags
 	Follow      bool `short:"f" help:"Print the output until the run has ended; for one job, or for all steps with --downstream."`
-	FollowFirst bool `help:"Like --follow, but only for the job that you name; with --downstream, the other steps continue."`
+	FollowFirst bool `help:"Like --follow, but with --downstream it exits when the named job ends. The dependent jobs continue in the background."`
 	rawFlag
 }
 
@@ -36,9 +36,10 @@ type paramFlag struct {
 func (RunCmd) Help() string {
 	return "The job's overlap policy, retries and cluster apply as for every run. " +
 		"With --follow, the exit code is 0 if the run succeeds and 5 if it does not. " +
-		"If the job depends on others, it waits for the latest scheduled run of each. With --downstream, the selected jobs and all that depend on them form one chain (docs/jobs/chains.md): --follow ends with its result, " +
-		"--param goes to each job that declares it, and --env and --ignore-needs apply to the selected jobs only. " +
-		"The command prints the ID of each run, followed by its job unless you name just one. " + cmdutil.BulkHelp + "\n\n" +
+		"If the job depends on others, it waits for the latest scheduled run of each.\n\n" +
+		"With --downstream, the jobs that depend on it run afterwards (docs/jobs/chains.md). --follow then waits for all of them, " +
+		"--param goes to each job that declares it, and --env and --ignore-needs apply to the selected jobs only.\n\n" +
+		"The command prints the ID of each run. With several jobs, it also prints their names. " + cmdutil.BulkHelp + "\n\n" +
 		"Examples:\n\n    belfry run backup\n    belfry run backup --follow\n    belfry run export --param region=us\n    belfry run orders customers --downstream --follow\n    belfry run backup --env REGION=us --env DRY_RUN=1\n    belfry run 'reports/*' -o json"
 }
 

@@ -31,11 +31,11 @@ type runFilters struct {
 	Host     string           `placeholder:"NAME" help:"For jobs that run on every host (each: worker), only the runs on this one. Otherwise such a job has one row for all hosts."`
 	Exit     *int             `placeholder:"CODE" help:"Only runs whose last attempt ended with this exit code."`
 	Trigger  string           `enum:",schedule,catch_up,manual,requeue,replay,backfill" default:"" placeholder:"KIND" help:"Only runs with this trigger: schedule, catch_up, manual, requeue, replay or backfill."`
-	TimerKey string           `placeholder:"KEY" help:"Only runs of the timer with this key."`
+	TimerKey string           `placeholder:"KEY" help:"Only runs started by the timer with this key, as given to 'belfry timer set'."`
 	Text     string           `placeholder:"TEXT" help:"Only runs with this text in their output."`
 	Since    cmdutil.Age      `default:"24h" help:"How far back to look: a duration, or a local time such as yesterday. With a job or --state running, runs that are still running are shown however old they are."`
 	From     cmdutil.TimeFlag `placeholder:"TIME" help:"Only runs due at this local time or later, instead of --since."`
-	To       cmdutil.TimeFlag `placeholder:"TIME" help:"Only runs due before this local time, or until the end of this day."`
+	To       cmdutil.TimeFlag `placeholder:"TIME" help:"Only runs due before this local time. A date without a time includes that whole day."`
 }
 
 // runSearch finds the runs that runFilters select. Backends filter by job, state and age, and
@@ -203,7 +203,7 @@ func withOutput(ctx context.Context, s *cmdutil.Session, k admin.Inspector, runs
 		s.Note("Kafka does not have all the output of %s, so --text could not search all of it", run.JobList(expired))
 	}
 	if len(cut) > 0 {
-		s.Note("the output of %s was truncated, so --text could not search all of it", run.JobList(cut))
+		s.Note("there may be more matches: only a part of the output of these runs is stored, so --text could not search all of it: %s", run.JobList(cut))
 	}
 	return found, nil
 }

@@ -67,7 +67,7 @@ func timerText(job string, r *admin.TimerResult) string {
 	case r.State == timer.StateCancelled:
 		return name + " is cancelled"
 	case r.Paused:
-		return name + " is set to " + render.When(r.At) + `, but waits while the job is paused; "belfry resume ` + job + `" resumes it`
+		return name + " is set to " + render.When(r.At) + `, but does not fire while the job is paused. To resume the job, run "belfry resume ` + job + `"`
 	case r.Result == timer.Replaced:
 		return name + " is replaced, and fires at " + render.When(r.At)
 	}
@@ -82,7 +82,7 @@ type timerSetCmd struct {
 }
 
 func (timerSetCmd) Help() string {
-	return "The job needs the field timers (docs/jobs/timers.md). A time in the past fires at once.\n\n" +
+	return "The job's definition must have a \"timers\" field (docs/jobs/timers.md). A time in the past fires at once.\n\n" +
 		"Examples:\n\n    belfry timer set expire order-17 --in 30m --param reason=late\n    belfry timer set expire order-18 --at \"tomorrow 06:00\""
 }
 
@@ -147,6 +147,10 @@ func (c *timerListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	}
 	if c.Output == "json" {
 		return s.PrintJSON(list.Timers)
+	}
+	unprocessed := admin.UnprocessedNote(ctx, k, time.Now())
+	if unprocessed != "" {
+		defer s.Note("%s", unprocessed)
 	}
 	t := render.NewTable("KEY", "STATE", "AT", "RUN")
 	for _, one := range list.Timers {

@@ -17,15 +17,15 @@ type ACLsCmd struct {
 	Role      string `arg:"" enum:"scheduler,worker,server,operator,admin" help:"The role: ${enum}."`
 	Principal string `required:"" placeholder:"User:NAME" help:"The Kafka principal that gets the rights."`
 	Cluster   string `placeholder:"NAME" help:"The worker's cluster."`
-	Policy    string `placeholder:"FILE" predictor:"file" help:"Also let a worker write to the Kafka topics in this worker policy file."`
+	Policy    string `placeholder:"FILE" predictor:"file" help:"Also grant write access to the topics listed in FILE, which is the file of 'belfry worker --policy'."`
 	JobFiles  bool   `help:"Include the rights that 'belfry scheduler --jobs' needs to apply job files."`
-	Apply     bool   `help:"Grant the rights instead of printing them. It refuses if other users would lose their access."`
-	Force     bool   `help:"With --apply, add the ACLs even if other Kafka users would lose their access."`
+	Apply     bool   `help:"Grant the rights instead of printing them. It refuses to add the first ACL to an open topic, which would lock other users out."`
+	Force     bool   `help:"With --apply, also add ACLs to topics that are open to everyone. Other Kafka users then lose their access to them."`
 }
 
 func (ACLsCmd) Help() string {
-	return "Prints the minimum rights of a role. Create the topics first (\"belfry topics create --timers\"), " +
-		"and set create_topics: false for schedulers, workers and servers. The output consists of commands for Kafka's own tool.\n\n" +
+	return "Prints the kafka-acls.sh commands that grant the minimum rights to a scheduler, a worker, a server or another role. Create the topics first (\"belfry topics create --timers\"), " +
+		"and set \"create_topics: false\" in the belfry.yaml of schedulers, workers and servers.\n\n" +
 		"Examples:\n\n    belfry acls scheduler --principal User:belfry-scheduler\n" +
 		"    belfry acls worker --cluster cluster-a --principal User:worker-a --apply"
 }
@@ -88,7 +88,7 @@ func (c *ACLsCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 			return err
 		}
 	} else {
-		defer s.Note("%s; --apply checks that first", acl.FirstACLCaution)
+		defer s.Note("%s. With --apply, this command checks for that before it changes anything", acl.FirstACLCaution)
 	}
 	if c.Output == "json" {
 		return s.PrintJSON(rights)

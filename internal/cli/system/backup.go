@@ -34,7 +34,7 @@ func (c *BackupCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	case c.Output == "json":
 		return s.PrintJSON(done)
 	}
-	s.Printf("%s contains a backup of %s as of %s (%d bytes). Keep it secret.\n", done.File, c.Dir, render.When(done.At), done.Bytes)
+	s.Printf("The file %s contains a backup of the folder %s as of %s (%d bytes). It has secrets, so keep it private.\n", done.File, c.Dir, render.When(done.At), done.Bytes)
 	return nil
 }
 

@@ -53,10 +53,10 @@ type DoctorCmd struct {
 }
 
 func (DoctorCmd) Help() string {
-	return "Checks brokers and their disks, topics and their settings, schedulers and workers, watched job files, jobs without a worker, overdue runs, notices, hooks, a standby, clocks, queues, the certificate and crashes " +
-		"on this host, and says how to fix each problem. With --server it also asks servers whether they are ready. On the host " +
-		"of a worker, pass the worker's --limits and --microvm to test resource limits and boot a virtual machine. " +
-		"Jobs that are failing or late are named on stderr, and do not change the exit code by themselves. " +
+	return "Checks Kafka (brokers, disks, topics, a standby), Belfry (schedulers, workers, job files, overdue runs, notifications, webhooks) and this host " +
+		"(clock, certificate, crashes), and says how to fix each problem.\n\nWith --server it also asks servers whether they are ready. On the host " +
+		"of a worker, pass the worker's --limits and --microvm to test resource limits and boot a virtual machine.\n\n" +
+		"Failing and late jobs are listed on stderr, but do not count as problems. " +
 		"A terminal shows only the problems; -o wide lists every check. The exit code is 1 if it finds any problem or cannot make a check, and 3 if no broker answers.\n\n" +
 		"Examples:\n\n    belfry doctor\n    belfry doctor -o json\n    belfry doctor --server http://127.0.0.1:8080 --limits required\n    belfry doctor --microvm firecracker --microvm-kernel /boot/vmlinuz-6.1.0-58-cloud-amd64"
 }
@@ -139,7 +139,7 @@ func summary(findings []topicadmin.Finding) string {
 	if len(wrong) == 0 {
 		return fmt.Sprintf("summary: all %d checks are ok", len(findings))
 	}
-	return fmt.Sprintf("summary: %d ok, %d wrong; begin with %s: %s", len(findings)-len(wrong), len(wrong), wrong[0].Check, wrong[0].Problem)
+	return fmt.Sprintf("summary: %d ok, %d wrong; begin with the check %q: %s", len(findings)-len(wrong), len(wrong), wrong[0].Check, wrong[0].Problem)
 }
 
 // examine lists the findings about Kafka first, because a problem there explains the others. It

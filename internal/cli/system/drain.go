@@ -46,7 +46,7 @@ func ShadowWait(k *kong.Kong) error {
 
 func (DrainCmd) Help() string {
 	return "The worker does not start new runs, and its running commands finish without a time limit. It stays drained through restarts, until \"belfry undrain\". " +
-		"Runs that no other worker can run are treated as if the worker were down.\n\n" +
+		"Runs that only this worker can run wait for it, or are skipped, as they would be if it were down.\n\n" +
 		"Examples:\n\n    belfry drain web1\n    belfry drain web1 --wait && ssh web1 reboot"
 }
 

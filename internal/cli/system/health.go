@@ -37,7 +37,7 @@ func (HealthCmd) Help() string {
 func (c *HealthCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	host, port, err := net.SplitHostPort(c.MetricsAddr)
 	if err != nil {
-		return cmdutil.UsageError(fmt.Errorf("--metrics-addr %q must have the form HOST:PORT; it is the address at which the process serves its metrics (or use BELFRY_METRICS_ADDR)", c.MetricsAddr))
+		return cmdutil.UsageError(fmt.Errorf("pass the metrics address of the Belfry process to check, as --metrics-addr HOST:PORT or BELFRY_METRICS_ADDR; found %q", c.MetricsAddr))
 	}
 	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
 		host = "localhost" // the address of a role that listens on all interfaces
@@ -75,7 +75,7 @@ func fetchHealth(ctx context.Context, base string, live bool) (readiness.Answer,
 	}
 	response, err := new(http.Client).Do(request)
 	if err != nil {
-		return readiness.Answer{}, fmt.Errorf("asking for health: %w", err)
+		return readiness.Answer{}, fmt.Errorf("cannot reach the process; check that it is running with this --metrics-addr: %w", err)
 	}
 	body, err := io.ReadAll(io.LimitReader(response.Body, 1<<20))
 	if err := errors.Join(err, response.Body.Close()); err != nil {

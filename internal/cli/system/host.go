@@ -20,7 +20,7 @@ import (
 type HostCmd struct {
 	Add    hostAddCmd    `cmd:"" help:"Add a host, and print the file with its credentials for 'belfry worker --join'."`
 	List   hostListCmd   `cmd:"" help:"List the hosts that have joined."`
-	Renew  hostRenewCmd  `cmd:"" help:"Extend the validity of join files for hosts of \"belfry up\"."`
+	Renew  hostRenewCmd  `cmd:"" help:"Extend the credentials (join files) of hosts of \"belfry up\"."`
 	Remove hostRemoveCmd `cmd:"" help:"Revoke the access of a host."`
 }
 
@@ -44,7 +44,7 @@ type hostListCmd struct {
 }
 
 func (hostListCmd) Help() string {
-	return "A host is live while its worker sends heartbeats, and otherwise down or expired. Join files cannot be shown again.\n\n" +
+	return "A host is live while its worker sends heartbeats, down if it does not, and expired if its credentials (join file) have run out. The credentials themselves are not shown.\n\n" +
 		"Examples:\n\n    belfry host list\n    belfry host list -o json"
 }
 
@@ -99,7 +99,7 @@ func (c *hostListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	for _, name := range slices.Sorted(maps.Keys(k.UnlistedHosts(ctx, &r))) {
-		s.Note(`host %[1]s is no longer registered, but its join file still works; "belfry host remove %[1]s" revokes all its access`, name)
+		s.Note(`host %[1]s is no longer registered, but its Kafka user still has access. To revoke that, run "belfry host remove %[1]s" without --keep-user`, name)
 	}
 	all := listHosts(&r, roster.Members, time.Now())
 	if c.Output == "json" {
@@ -188,7 +188,7 @@ func (c *hostRemoveCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 			return err
 		case !joined:
 			s.Printf("host %s is removed from %s\n", c.Name, cmdutil.Counted(len(jobs), "job"))
-			s.Note("the host has no join file to revoke. Stop its worker, or jobs with \"each: worker\" will run on it again")
+			s.Note("Belfry cannot block this host, because it connects without a join file. Stop its worker, or jobs with \"each: worker\" will run on it again")
 			return nil
 		}
 		s.Printf("host %s is removed\n", h.Name)
@@ -196,8 +196,8 @@ func (c *hostRemoveCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		case h.Certificate == "" && (c.KeepUser || h.External):
 			s.Note("ask Kafka's administrator to remove the host's Kafka user %s", h.User)
 		case h.Certificate != "" && (l == nil || len(l.Clusters) == 0) && !slices.Contains(hosts.Registry.Clusters(), h.Cluster):
-			s.Note(`%s has no hosts left, so "belfry up" will run its jobs locally after the next restart. To prevent that, add a host or pause them`, h.Cluster)
-			s.Note(`if one of those jobs has "each: worker" and matches this machine, none of them runs here. To run them here, add %s to the --clusters of "belfry up"`, h.Cluster)
+			s.Note(`cluster %s has no hosts left, so after its next restart, "belfry up" will run that cluster's jobs itself. To prevent that, add a host or pause the jobs`, h.Cluster)
+			s.Note(`there is one exception: if a job with "each: worker" would match this machine, "belfry up" only runs the cluster's jobs after you add %s to --clusters`, h.Cluster)
 		}
 		return nil
 	})
@@ -223,7 +223,7 @@ func (c *hostRemoveCmd) nameJobs(ctx context.Context, s *cmdutil.Session, k *cmd
 		}
 	}
 	if len(naming) > 0 {
-		s.Note("if another host replaces %s, change hosts or runs_on in these jobs: %s", c.Name, strings.Join(naming, ", "))
+		s.Note(`if another host replaces %s, update the field "hosts" or "runs_on" of these jobs: %s`, c.Name, strings.Join(naming, ", "))
 	}
 	return err
 }

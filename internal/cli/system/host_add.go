@@ -20,9 +20,9 @@ type hostAddCmd struct {
 	cmdutil.Connection
 	Name    string   `arg:"" name:"host" help:"Name of the host and its worker."`
 	Cluster string   `required:"" placeholder:"NAME" help:"Cluster whose runs the host executes."`
-	Label   []string `placeholder:"NAME=VALUE" help:"Label of its worker, in addition to host=NAME."`
+	Label   []string `placeholder:"NAME=VALUE" help:"A label by which jobs can choose this host (runs_on). The label \"host\" with the host's name is always set."`
 	Address []string `placeholder:"HOST:PORT" help:"Where the host connects to (default: what \"belfry up\" advertises, or else --brokers)."`
-	Policy  string   `placeholder:"FILE" predictor:"file" help:"Also let the host write to the Kafka topics in this worker policy file."`
+	Policy  string   `placeholder:"FILE" predictor:"file" help:"Also grant write access to the topics listed in FILE, which is the file of 'belfry worker --policy'."`
 	Replace bool     `help:"Make a new file for a host that has joined; the earlier one stops working."`
 	Expires string   `placeholder:"TIME" help:"With \"belfry up\": how long the file is valid, such as 90d, or never (default 365d)."`
 
@@ -152,7 +152,7 @@ func printJoinFile(s *cmdutil.Session, f *host.File) error {
 }
 
 func noteJoined(s *cmdutil.Session, f *host.File, endsAt time.Time, l *host.Listener) {
-	s.Note("the join file lets host %s join cluster %s at %s, %s", f.Name, f.Cluster, strings.Join(f.Brokers, ", "), until(endsAt))
+	s.Note("created a join file for host %s (cluster %s, server %s). It is valid %s", f.Name, f.Cluster, strings.Join(f.Brokers, ", "), until(endsAt))
 	s.Note("keep the file secret, copy it to the host, and run there: belfry worker --join FILE")
 	switch {
 	case !f.TLS:
@@ -161,6 +161,6 @@ func noteJoined(s *cmdutil.Session, f *host.File, endsAt time.Time, l *host.List
 	case slices.Contains(l.Clusters, f.Cluster):
 		s.Note(`"belfry up" also runs jobs of %s itself, because its --clusters includes that cluster`, f.Cluster)
 	default:
-		s.Note(`jobs in %s now run only on its hosts, and wait while those are down. To run them on "belfry up" too, add the cluster to its --clusters`, f.Cluster)
+		s.Note(`the jobs of cluster %s now run only on the hosts that you add, and wait while those are down. To run them on this machine too, list the cluster in "belfry up --clusters"`, f.Cluster)
 	}
 }

@@ -69,9 +69,9 @@ func (c *MembersCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	}
 	if len(a.Unowned) > 0 {
 		if waiting := cmdutil.WaitingSchedulers(ctx, k); len(waiting) > 0 {
-			s.Note("these schedulers are idle because this Kafka is marked passive: %s", strings.Join(waiting, ", "))
+			s.Note("this Kafka is marked passive (see \"belfry status\"), so these schedulers are idle and not listed: %s", strings.Join(waiting, ", "))
 		}
-		s.Note("the jobs in shards %s have no scheduler, so they do not run. If this lasts, run \"belfry status\" to find the cause", numbers(a.Unowned))
+		s.Note("some jobs do not run, because no scheduler is responsible for them (shards: %s). If this lasts, run \"belfry status\" to find the cause", numbers(a.Unowned))
 	}
 	if len(a.Zones) > 1 {
 		s.Note("schedulers and workers use different time zone data (%s), so they may disagree about due times. Use the same release or the same --zones everywhere", strings.Join(a.Zones, " and "))

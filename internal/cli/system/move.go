@@ -27,10 +27,10 @@ type MoveCmd struct {
 func (MoveCmd) Help() string {
 	return "Moves the jobs, pauses, tokens, runs, chains, dead letters, logs and the audit log to the Kafka of --brokers, which must have no jobs. " +
 		"No due time runs twice, and the jobs continue as after a restart. If it is interrupted, run it again.\n\n" +
-		"Before the move, run \"belfry passive on\" on the new Kafka, and start its schedulers and workers. This command makes that Kafka active. " +
-		"It lists the data that is not moved, such as your own topics. You can still read that with \"belfry up\", which no longer runs jobs.\n\n" +
-		"With --from-…, the jobs come from a Kafka whose schedulers and workers are still running. The command marks that Kafka passive and waits for the running commands; " +
-		"the due times in between run on the new Kafka. The same command moves them back.\n\n" +
+		"First put the new Kafka on standby with \"belfry passive on\", and start its schedulers and workers. The move ends the standby. " +
+		"It lists the data that is not moved, such as your own topics. \"belfry up\" can still read that data in the old folder, but no longer runs jobs there.\n\n" +
+		"With --from-…, the jobs come from a Kafka whose schedulers and workers are still running. The command puts the old Kafka on standby, and waits for its running commands. " +
+		"Runs that become due meanwhile start on the new Kafka. To move back, swap the two.\n\n" +
 		"Examples:\n\n    belfry move --dir /var/lib/belfry --brokers kafka-1:9092\n    belfry move --from-brokers east-1:9092 --brokers west-1:9092"
 }
 
@@ -49,21 +49,22 @@ func (c *MoveCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	case done.Earlier:
 		s.Printf("The move is complete; an earlier run of this command had already written the jobs.\n")
 	default:
-		s.Printf("Moved jobs: %d. Tokens: %d. Unfinished runs, including those that are due soon: %d.\n", done.Jobs, done.Tokens, done.Runs)
+		s.Printf("Moved %s, %s and %s (including those that are due soon).\n",
+			cmdutil.Counted(done.Jobs, "job"), cmdutil.Counted(done.Tokens, "token"), cmdutil.Counted(done.Runs, "unfinished run"))
 		if done.Timers > 0 {
-			s.Printf("Pending timers: %d. Applications must now send their requests to the new Kafka.\n", done.Timers)
+			s.Printf("Moved %s. Point the applications that set timers at the new Kafka.\n", cmdutil.Counted(done.Timers, "pending timer"))
 		}
 		s.Printf("Past runs, chains, logs, the audit log and the dead letters (%d unresolved) have moved too.\n", done.DeadLetters)
-		s.Printf("The new Kafka is active. It needs a scheduler, and workers for: %s\n", render.OrDash(strings.Join(done.Clusters, ", ")))
+		s.Printf("The new Kafka is active. To run jobs, it needs a scheduler, and workers for these clusters: %s\n", render.OrDash(strings.Join(done.Clusters, ", ")))
 	}
 	flags := diagnosis.Flags(c.Brokers, c.Prefix)
 	if c.namesKafka() {
 		printList(s, "Left on the old Kafka", leftBehind(&done.LeftBehind, "your own topics. Create them on the new Kafka, or the jobs that send to them fail", flags))
-		s.Printf("The old Kafka is passive. Timer requests forwarded from it: %d. Run this command again to forward any that arrive later.\n", done.TimerRequests)
+		s.Printf("The old Kafka is passive, and does not run jobs. Timer requests forwarded from it: %d. If applications still set timers there, run this command again to forward them.\n", done.TimerRequests)
 		return nil
 	}
-	printList(s, "Left in "+c.Dir, leftBehind(&done.LeftBehind, "the broker's secret, so the login links of \"belfry open\" do not work on other servers", flags))
-	s.Printf("The folder %s is now marked passive. \"belfry up\" still shows its history, but does not run jobs.\n", c.Dir)
+	printList(s, "Left in "+c.Dir, leftBehind(&done.LeftBehind, "the secret behind the login links of \"belfry open\"; to log in to other servers, use \"belfry token create\"", flags))
+	s.Printf("The old folder (%s) is now marked passive: \"belfry up\" still shows its history, but does not run jobs.\n", c.Dir)
 	return nil
 }
 
@@ -94,10 +95,10 @@ func (c *MoveCmd) fromKafka(ctx context.Context, s *cmdutil.Session) (recovery.M
 
 func leftBehind(left *recovery.LeftBehind, also, flags string) []string {
 	lines := []string{
-		"older runs and logs that have expired in Kafka, which only the old server still has",
+		"runs and logs that are older than Kafka's retention; keep the old server's data if you need them",
 		fmt.Sprintf("the list of notices (%d not delivered)", left.Notices),
 		also,
-		"the settings of topics, such as the sizes of queues",
+		"topic settings that you changed, such as numbers of partitions; set them again",
 	}
 	if left.Requests > 0 {
 		lines = append(lines, fmt.Sprintf("requests that came during the move (%d); repeat them", left.Requests))

@@ -23,7 +23,7 @@ type PassiveCmd struct {
 }
 
 func (PassiveCmd) Help() string {
-	return "Use this if you have a second Kafka for emergencies. Schedulers on a passive Kafka wait; active ones exit within seconds. " +
+	return "Use this if you have a second Kafka for emergencies. When you mark a Kafka passive, its running schedulers exit within seconds, and those that start later wait. " +
 		"Runs that were already sent to workers may still start for up to 35 s (the scheduler's --lead). " +
 		"Each Kafka has its own mark, and nothing checks that only one of them is active. " +
 		"The mark does not transfer any state; \"belfry move\" and \"belfry recover\" do.\n\n" +
@@ -77,7 +77,7 @@ func (c *PassiveCmd) approveOff(ctx context.Context, s *cmdutil.Session, k *cmdu
 		s.Warn(fmt.Sprintf("this would lose what the copy %s* has: %s. Paused jobs would run, and you cannot recover into a Kafka that has jobs. To keep it all, run instead: %s",
 			standby.Copy.Prefix, cmp.Or(describeState(ctx, mirror), "its run history"), standby.RecoverCommand()))
 	default:
-		s.Note(`this does not copy pauses or timers from another Kafka. To bring them here, run "belfry move" or "belfry recover" before you apply any jobs`)
+		s.Note(`if your jobs have run on another Kafka, this does not copy their pauses or timers. To bring them here, run "belfry move" or "belfry recover" before you apply any jobs`)
 		return nil
 	}
 	if c.Yes || !s.CanAsk() {
@@ -92,7 +92,7 @@ func (c *PassiveCmd) approveOff(ctx context.Context, s *cmdutil.Session, k *cmdu
 // noteWhatStays warns of the state that applying the job files on another Kafka would lose.
 func noteWhatStays(ctx context.Context, s *cmdutil.Session, k *cmdutil.Connected) {
 	if what := describeState(ctx, &k.Topics); what != "" {
-		s.Note(`nothing was copied to another Kafka. This one keeps %s. To transfer them, use "belfry move --from-brokers"`, what)
+		s.Note(`the state of the jobs stays on this Kafka: %s. To transfer it to another, use "belfry move --from-brokers THIS --brokers OTHER"`, what)
 	}
 }
 
@@ -118,6 +118,6 @@ func describeState(ctx context.Context, t *query.Topics) string {
 		}
 	}
 	return strings.Join([]string{
-		cmdutil.Counted(paused, "pause"), cmdutil.Counted(timers, "pending timer"), cmdutil.Counted(len(states.Locks), "held lock"), cmdutil.Counted(runs, "unfinished run"),
+		cmdutil.Counted(paused, "paused job"), cmdutil.Counted(timers, "pending timer"), cmdutil.Counted(len(states.Locks), "held lock"), cmdutil.Counted(runs, "unfinished run"),
 	}, ", ") + " and the run history"
 }

@@ -19,8 +19,8 @@ type RecoverCmd struct {
 func (RecoverCmd) Help() string {
 	return "Use this if a Kafka is lost, and MirrorMaker has copied Belfry's topics. Stop the old Belfry processes and MirrorMaker first. " +
 		"The command creates an installation under --prefix, which must have no jobs, and removes its passive mark. The copy is not changed.\n\n" +
-		"As after \"belfry restore\", no run is repeated: the due times since the end of the copy may have run, so they are listed and not caught up. " +
-		"Unfinished runs are cancelled, and timers that may have fired become dead letters. If it is interrupted, run it again. " +
+		"As after \"belfry restore\", no run is repeated. Runs that were scheduled after the mirror stopped may have happened already, so they are listed but not started. " +
+		"Unfinished runs are cancelled, and timers that may have fired go to \"belfry dead list\". If the command is interrupted, run it again. " +
 		"It lists the runs, timers and jobs that you need to check. Running it again with -o wide changes nothing, and lists everything.\n\n" +
 		"Examples:\n\n    belfry recover --brokers west-1:9092 --from-prefix east.belfry."
 }

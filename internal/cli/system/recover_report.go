@@ -27,8 +27,8 @@ func printRecovered(s *cmdutil.Session, done *recovery.Recovered, flags string) 
 		}
 		printList(s, title, items)
 	}
-	s.Printf("Recovered jobs: %d. Tokens: %d. Pending timers: %d.\n", done.Jobs, done.Tokens, done.Timers)
-	s.Printf("The new Kafka is active. It needs a scheduler, and workers for: %s\n", render.OrDash(strings.Join(done.Clusters, ", ")))
+	s.Printf("Recovered %s, %s and %s.\n", cmdutil.Counted(done.Jobs, "job"), cmdutil.Counted(done.Tokens, "token"), cmdutil.Counted(done.Timers, "pending timer"))
+	s.Printf("The new Kafka is active. To run jobs, it needs a scheduler, and workers for these clusters: %s\n", render.OrDash(strings.Join(done.Clusters, ", ")))
 	var backfills, resumes, joins []string
 	for _, name := range slices.Sorted(maps.Keys(done.LeftBehind.Hosts)) {
 		joins = append(joins, joinCommand(name, done.LeftBehind.Hosts[name], flags))
@@ -40,18 +40,16 @@ func printRecovered(s *cmdutil.Session, done *recovery.Recovered, flags string) 
 		resumes = append(resumes, "belfry resume "+name+" "+flags)
 	}
 	list("Lost jobs; apply them again", done.LostJobs, screenItems)
-	list("These jobs are paused, because their last change or deletion may be lost. Check them, then resume them", resumes, screenItems)
+	list("These jobs are paused, because their last change or deletion may be lost. Compare them with your job files, then resume them", resumes, screenItems)
 	list("Hosts that cannot run jobs until they have a new join file", joins, screenItems)
-	list("Some due times have no result in the copy, and may or may not have run. To run them, use these commands in this order", backfills, screenCommands)
-	list("To run the rest of the cancelled backfills, run these commands once", restOfBackfills(done.CutShort, flags), screenItems)
+	list("The mirrored data does not show whether some scheduled runs happened. If they are safe to repeat, use these commands in this order", backfills, screenCommands)
+	list("The recovery cancelled unfinished backfills. To finish them, run these commands once", restOfBackfills(done.CutShort, flags), screenItems)
 	active, paused := timersByPause(done)
 	list("Some timers may have fired already, so they are in \"belfry dead list\" instead of firing. To run them anyway", requeueCommands(active, flags, wide), screenItems)
-	list("Some timers of paused jobs were due, and are now in \"belfry dead list\". Resume those jobs first, because these commands run the timers even during a pause", requeueCommands(paused, flags, wide), screenItems)
-	list("These unfinished runs are cancelled, but may have run. Check each before you run it again", otherCancelled(done), screenItems)
-	list("Topics that the mirror has not copied, so their content is not recovered", done.Missing, screenItems)
-	if done.Requests+done.Backfills > 0 {
-		s.Printf("Dropped requests: %d. Cancelled backfills: %d.\n", done.Requests, done.Backfills)
-	}
+	list("Some timers of paused jobs were due, and are now in \"belfry dead list\". These commands run them at once, so wait until those jobs may run again", requeueCommands(paused, flags, wide), screenItems)
+	list("The recovery cancelled these runs, but they may have run before. Check whether their work was done before you run them again", otherCancelled(done), screenItems)
+	list("The mirror did not copy these topics, so what they stored (such as timers) is lost", done.Missing, screenItems)
+	printDropped(s, done.Requests, done.Backfills)
 	if wide {
 		listCancelled(s, done.Cancelled)
 		printList(s, "Not recovered", leftBehind(&done.LeftBehind, "your own topics", flags))

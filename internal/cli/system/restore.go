@@ -19,8 +19,8 @@ type RestoreCmd struct {
 
 func (RestoreCmd) Help() string {
 	return "Stop the \"belfry up\" that the backup comes from first. A backup that is truncated or damaged is refused, and no data is changed.\n\n" +
-		"No run is repeated. Due times since the backup may have run, so they are not caught up; " +
-		"waiting requests are dropped, and unfinished runs and backfills are cancelled.\n\n" +
+		"No run is repeated. Runs that were scheduled since the backup may have happened already, so they are not started. " +
+		"Requests that no scheduler had processed are dropped, and unfinished runs and backfills are cancelled.\n\n" +
 		"Examples:\n\n    belfry restore --dir /var/lib/belfry /backups/belfry.tar.zst"
 }
 
@@ -34,10 +34,10 @@ func (c *RestoreCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	case c.Output == "json":
 		return s.PrintJSON(done)
 	}
-	s.Printf("The folder %s has the data as of %s. Changes made since then are lost: edit, delete or pause those jobs again, remove those hosts again, and revoke those tokens again.\n", c.Dir, render.When(done.At))
+	s.Printf("The folder %s is restored, with the data as of %s. Later changes are lost. If you have since changed, paused or deleted jobs, removed hosts or revoked tokens, do that again.\n", c.Dir, render.When(done.At))
 	listCancelled(s, done.Cancelled)
 	s.Printf("Dropped requests: %d. Cancelled backfills: %d.\n", done.Requests, done.Backfills)
-	s.Printf("Runs that were scheduled between then and %s may have happened already, so they do not start by themselves. To run them, use \"belfry backfill\" with --only-missed --include-unknown.\n", render.When(done.ResetAt))
+	s.Printf("Runs that were scheduled between the backup and %s may have happened already, so they do not start by themselves. To run them, use \"belfry backfill\" with --only-missed --include-unknown.\n", render.When(done.ResetAt))
 	printList(s, "Consumer groups, which resume from their offsets in the backup", done.Groups)
 	if len(done.Groups) == 0 {
 		printList(s, "Topics for which the backup has no offsets of consumer groups; auto.offset.reset decides where those resume", done.Topics)

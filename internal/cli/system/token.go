@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/alecthomas/kong"
@@ -95,8 +94,8 @@ func (c *tokenCreateCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		s.Warn("--cluster has an empty name, which matches no job")
 	}
 	if role.Includes(access.Editor) && !t.Scope.Whole() {
-		defer s.Note(`a scope does not limit secrets: this token's jobs can use all secrets of their workers, unless "secrets" in the workers' policy ` +
-			"ties them to labels or clusters (docs/jobs/secrets.md)")
+		defer s.Note(`this token is limited to some jobs, but those jobs can use all secrets of their workers. To restrict that, ` +
+			`set "secrets" in the workers' policy (docs/jobs/secrets.md)`)
 	}
 	if c.Output == "json" {
 		return s.PrintJSON(struct {
@@ -105,8 +104,7 @@ func (c *tokenCreateCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		}{t, text})
 	}
 	s.Printf("%s\n", text)
-	rights := strings.TrimSpace(string(t.Role) + " " + admin.ScopeText(t.Scope))
-	s.Note("created token %s for %s (role %s), valid %s. Copy it now, because it is not shown again", t.ID, t.Name, rights, until(t.EndsAt))
+	s.Note("created token %s for %s (role %s), valid %s. Copy it now, because it is not shown again", t.ID, t.Name, admin.RightsText(t.Role, t.Scope), until(t.EndsAt))
 	return nil
 }
 

@@ -27,8 +27,8 @@ type topicsFlags struct {
 	Shards      int32    `placeholder:"N" env:"BELFRY_SHARDS" help:"Number of groups (shards) into which jobs are split among schedulers. It cannot change later (default 8)."`
 	Partitions  int32    `placeholder:"N" help:"Partitions of each queue (default 3). If you set this, queues do not grow with their workers."`
 	Replication int16    `placeholder:"N" help:"Number of replicas (default: 3 with three or more brokers, and 2 for the members topic)."`
-	Timers      bool     `help:"Include the two topics for timers."`
-	PlaceLanes  bool     `env:"BELFRY_PLACE_LANES" help:"Do not apply --replication to the heartbeat topic (members). It gets two replicas on brokers that Belfry picks, so that runs still start when a broker fails."`
+	Timers      bool     `help:"Include the two topics that 'belfry timer' and 'belfry run --at' need."`
+	PlaceLanes  bool     `env:"BELFRY_PLACE_LANES" help:"Let Belfry pick two brokers for each partition (lane) of its heartbeat topic, whatever --replication says, so that runs still start when a broker fails."`
 }
 
 func (c *topicsFlags) ensureOptions(s *cmdutil.Session) topicadmin.EnsureOptions {
@@ -37,8 +37,8 @@ func (c *topicsFlags) ensureOptions(s *cmdutil.Session) topicadmin.EnsureOptions
 
 type topicsCreateCmd struct {
 	topicsFlags
-	Topic           string `placeholder:"NAME" help:"Instead of Belfry's topics, create this one for the messages of jobs. It keeps them for 7 days."`
-	TimersIfAllowed bool   `env:"BELFRY_TIMERS_IF_ALLOWED" help:"Like --timers, but only warn if this user may not create topics."`
+	Topic           string `placeholder:"NAME" help:"Instead of Belfry's topics, create this one, for jobs that send Kafka messages. Its retention is 7 days."`
+	TimersIfAllowed bool   `env:"BELFRY_TIMERS_IF_ALLOWED" help:"Include the topics for timers, like --timers, but only warn if this Kafka user may not create them."`
 }
 
 func (topicsCreateCmd) Help() string {
@@ -102,7 +102,7 @@ func (c *topicsCreateCmd) createForMessages(ctx context.Context, s *cmdutil.Sess
 type topicsPlanCmd struct {
 	topicsFlags
 	cmdutil.OutputFlag
-	Minimal bool `help:"Leave out all settings but the cleanup policy and the retention, for a service that refuses others."`
+	Minimal bool `help:"Set only the cleanup policy and the retention, for hosted Kafka services that reject other topic settings."`
 }
 
 func (topicsPlanCmd) Help() string {
@@ -142,7 +142,7 @@ type topicsListCmd struct {
 }
 
 func (topicsListCmd) Help() string {
-	return "WAITING is the number of runs that no worker has claimed yet, or that are due and wait on a worker.\n\nExamples:\n\n    belfry topics list"
+	return "WAITING counts the runs that no worker has taken yet, and those that a worker has taken but is late to start.\n\nExamples:\n\n    belfry topics list"
 }
 
 // topicAnswer is the answer of topics list about one topic.
@@ -211,7 +211,7 @@ type topicsResizeCmd struct {
 func (topicsResizeCmd) Help() string {
 	return "Each cluster has two queue topics, for runs and for retries, which need a partition for each worker. A queue that you resize no longer grows by itself. " +
 		"Topics that already have enough partitions do not change.\n\n" +
-		"You can do this while runs are in progress. The number of shards cannot change, because a job must keep its shard.\n\n" +
+		"You can do this while runs are in progress. The topics that divide jobs among schedulers (shards) cannot be resized, because a job must keep its partition.\n\n" +
 		"Lanes are the partitions of the heartbeat topic, which is named \"members\". With three lanes, workers can still start runs while one of three " +
 		"brokers is down. Older installations have one lane. To add more, upgrade all schedulers and workers, resize, and restart " +
 		"first the schedulers and then the workers.\n\n" +

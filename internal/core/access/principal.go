@@ -42,7 +42,7 @@ type DeniedError struct {
 // Error implements error.
 func (e *DeniedError) Error() string {
 	if e.Job != "" {
-		return fmt.Sprintf("%s may not do this with job %s, which is outside of its scope", e.Principal.Name, e.Job)
+		return fmt.Sprintf("%s may not do this with job %s, which is outside of its scope; use a token or login that covers this job", e.Principal.Name, e.Job)
 	}
 	if e.Limited {
 		return fmt.Sprintf("%s has the role %s for some jobs only, but this action needs it for all jobs", e.Principal.Name, e.Principal.Role)

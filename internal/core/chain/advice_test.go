@@ -58,8 +58,8 @@ func TestRepairSaysWhatItDoesAboutAPause(t *testing.T) {
 	excluding := repair("extract")
 	excluding.ExcludePaused = true
 	checkPlans(t, map[string]planCase{
-		"by default": {pausedThenFailed, repair("extract"), "load 1 2 4", "was skipped during a pause and is part of the repair"},
-		"excluded":   {pausedThenFailed, excluding, "load 4", "was skipped during a pause and is left out"},
+		"by default": {pausedThenFailed, repair("extract"), "load 1 2 4", "was skipped during a pause, and will run as part of the repair"},
+		"excluded":   {pausedThenFailed, excluding, "load 4", "was skipped during a pause, and will not be run"},
 	})
 }
 
@@ -70,7 +70,7 @@ func TestAdviceIsPlanned(t *testing.T) {
 		"a failure that no repair runs": {func(p past) {
 			failed(p)
 			p.event("rates", 4, run.Event{Type: run.EventDiscarded})
-		}, backfill("price", 5, 5), "price 5", `which failed; "belfry mark-succeeded `},
+		}, backfill("price", 5, 5), "price 5", `which failed. If that work is done, "belfry mark-succeeded `},
 		"a pause without needs": {
 			func(p past) { p.skipped("sync", run.ReasonPaused, 1, 2) }, repair("sync"), "",
 			`"belfry backfill sync --from 2026-11-01T01:00:00Z --to 2026-11-01T02:00:00Z --only-missed --downstream"`,

@@ -61,16 +61,16 @@ func (p *planner) inPeriod(j *job.Job) ([]time.Time, error) {
 	if _, _, problems := p.compiler.Compile(j); len(problems) > 0 {
 		return nil, job.Problems(problems)
 	}
-	const hint = "run it, or give it a schedule"
+	const hint = `start it with "belfry run", or give it a schedule`
 	due := p.between(j.Name, p.From, p.To)
 	switch {
 	case len(due) > 0:
 		return due, nil
 	case p.dueTimes(j.Name).Schedule != nil:
-		return nil, problem("from", "there is no due time to run",
-			fmt.Sprintf("the schedule of %s has none from %s to %s that has passed, or calendars exclude them", j.Name, p.clock(j.Name, p.From), p.clock(j.Name, p.To)))
+		return nil, problem("from", "there is nothing to backfill in this period",
+			fmt.Sprintf("%s has no past scheduled run from %s to %s, or its calendars exclude them", j.Name, p.clock(j.Name, p.From), p.clock(j.Name, p.To)))
 	case j.Follows() != "":
 		return nil, problem("needs", j.Name+" has no due times, because its first dependency has none", hint)
 	}
-	return nil, problem("schedule", "is missing, so "+j.Name+" has no due times", hint)
+	return nil, problem("schedule", "the job "+j.Name+" has no schedule, so there is nothing to backfill", hint)
 }

@@ -64,11 +64,11 @@ func (p *planner) withoutUnknown(name string, due []time.Time) (kept []time.Time
 	if len(left) > 0 {
 		backfill := backfillOf(name, left)
 		backfill.OnlyMissed, backfill.IncludeUnknown = true, true
-		p.warn("%s is left out: it is not known what has run, because %s%s",
+		p.warn("%s is left out, and may have run already: its results are unknown, because %s%s",
 			p.describe(name, left), why, p.advise(backfill, name, left[0], "runs it anyway"))
 	}
 	if len(earlier) > 0 {
-		p.warn("%s had not succeeded before %s. There is no record of whether it has run since", p.describe(name, earlier), whyEarlier)
+		p.warn("%s is included, because it had not succeeded before %s. If it has run since then, it will run twice", p.describe(name, earlier), whyEarlier)
 	}
 	return kept
 }

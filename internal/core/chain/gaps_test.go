@@ -17,7 +17,7 @@ func TestUnknownIsNotMissed(t *testing.T) {
 	cancel := func(p past) {
 		p.event("extract", 2, run.Event{Type: run.EventEnded, State: run.StateCancelled, Reason: run.ReasonRestored})
 	}
-	const unknown = "it is not known what has run"
+	const unknown = "its results are unknown"
 	checkPlans(t, map[string]planCase{
 		"in a gap":                 {func(p past) { gap(p, run.ReasonRestored, false) }, missed, "extract 1 4", unknown},
 		"no event is lost":         {func(p past) { gap(p, run.ReasonSalvaged, true) }, missed, "extract 1 2 3 4", ""},

@@ -123,7 +123,7 @@ func (p *planner) remedy(name string, s *shortfall, unmet []time.Time) string {
 	if was.state.in(Failed, Blocked, Lost) {
 		advice := p.advise(repairOf(s.need), s.need, unmet[0], "runs the dependency")
 		if advice == "" && was.state == Failed && was.run != nil {
-			return fmt.Sprintf(`; "belfry mark-succeeded %.8s" unblocks it`, was.run.ID)
+			return fmt.Sprintf(`. If that work is done, "belfry mark-succeeded %.8s" unblocks it`, was.run.ID)
 		}
 		return advice
 	}
@@ -156,7 +156,7 @@ func (f *Facts) describe(name string, due []time.Time) string {
 	if len(due) == 1 {
 		return fmt.Sprintf("%s (due %s)", name, f.clock(name, due[0]))
 	}
-	return fmt.Sprintf("%s (%d due times from %s to %s)", name, len(due), f.clock(name, due[0]), f.clock(name, due[len(due)-1]))
+	return fmt.Sprintf("%s (%d runs due from %s to %s)", name, len(due), f.clock(name, due[0]), f.clock(name, due[len(due)-1]))
 }
 
 func (f *Facts) clock(name string, at time.Time) string {

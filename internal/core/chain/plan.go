@@ -209,7 +209,7 @@ func IgnoredOutputs(j *job.Job, r *run.Request) []string {
 		return nil
 	}
 	if variable := j.MissingInput(nil); variable != "" {
-		return []string{fmt.Sprintf("%s uses $%s, which is not set in a run that ignores its dependencies", j.Name, variable)}
+		return []string{fmt.Sprintf("%s uses $%s, the output of a dependency. It is not set in a run that ignores its dependencies", j.Name, variable)}
 	}
 	return nil
 }

@@ -27,14 +27,14 @@ func (r *repairer) excludePaused(name string) {
 		delete(r.wanted[name], due)
 	}
 	if len(skipped) > 0 {
-		r.warn("%s was skipped during a pause and is left out", r.describe(name, skipped))
+		r.warn("%s was skipped during a pause, and will not be run", r.describe(name, skipped))
 	}
 }
 
 // warnOfPaused names the planned due times of a job that its pause has skipped.
 func (r *repairer) warnOfPaused(name string) {
 	if skipped := r.skippedByPause(name, r.planned[name]); len(skipped) > 0 {
-		r.warn("%s was skipped during a pause and is part of the repair", r.describe(name, skipped))
+		r.warn("%s was skipped during a pause, and will run as part of the repair", r.describe(name, skipped))
 		narrower := Spec{Kind: Repair, Jobs: r.Jobs, From: r.From, IncludeMissed: r.IncludeMissed, ExcludePaused: true}
 		r.WithoutPaused = narrower.Command()
 	}

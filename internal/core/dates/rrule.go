@@ -206,7 +206,7 @@ func (p piece) numbers(into *[]int, high int, signed bool) *RuleError {
 			if signed {
 				expected += fmt.Sprintf(", or -1 to -%d counted from the end", high)
 			}
-			return item.fail(expected, "%q is not allowed here", text)
+			return item.fail("expected "+expected, "%q is not a number in the allowed range", text)
 		}
 		*into = append(*into, n)
 	}
@@ -274,11 +274,11 @@ func (p *ruleParser) fit(whole piece, given bool) *RuleError {
 	}{
 		{furthest > 0 && o.Freq > rrule.MONTHLY, "BYDAY", "1MO and the like need FREQ=MONTHLY or FREQ=YEARLY", ""},
 		{furthest > 0 && plain, "BYDAY", "days with and without a number cannot be combined", "write a rule for each"},
-		{furthest > 5 && (o.Freq == rrule.MONTHLY || len(o.Bymonth) > 0), "BYDAY", "a month has at most five of each day of the week", ""},
+		{furthest > 5 && (o.Freq == rrule.MONTHLY || len(o.Bymonth) > 0), "BYDAY", "the number in BYDAY is too high, because a month has at most five of each weekday", "use 1 to 5, or -1 to -5"},
 		{len(o.Bymonthday) > 0 && o.Freq == rrule.WEEKLY, "BYMONTHDAY", "cannot be combined with FREQ=WEEKLY", "use FREQ=MONTHLY"},
 		{len(o.Byyearday) > 0 && o.Freq != rrule.YEARLY, "BYYEARDAY", "needs FREQ=YEARLY", ""},
 		{len(o.Byeaster) > 0 && o.Freq != rrule.YEARLY, "BYEASTER", "needs FREQ=YEARLY", ""},
-		{len(o.Bysetpos) > 0 && len(o.Bymonth)+len(o.Bymonthday)+len(o.Byweekday)+len(o.Byyearday)+len(o.Byeaster) == 0, "BYSETPOS", "needs another BY… part to select days from", "for example BYDAY=MO,TU,WE,TH,FR;BYSETPOS=-1"},
+		{len(o.Bysetpos) > 0 && len(o.Bymonth)+len(o.Bymonthday)+len(o.Byweekday)+len(o.Byyearday)+len(o.Byeaster) == 0, "BYSETPOS", "BYSETPOS picks from the days that another part selects, but the rule has no such part", "for example BYDAY=MO,TU,WE,TH,FR;BYSETPOS=-1"},
 		{p.Count > 0 && p.seen["UNTIL"].text != "", "UNTIL", "cannot be combined with COUNT", "keep one of them"},
 	} {
 		if c.wrong {
@@ -287,7 +287,7 @@ func (p *ruleParser) fit(whole piece, given bool) *RuleError {
 		}
 	}
 	if p.Until < p.from {
-		return p.seen["UNTIL"].fail("", "the rule ends before it begins, on %s", p.from)
+		return p.seen["UNTIL"].fail("set a later UNTIL", "UNTIL is before the rule's first day, %s", p.from)
 	}
 	if given {
 		return nil

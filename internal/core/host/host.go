@@ -128,7 +128,7 @@ func (r *Registry) Problem(h *Host, now time.Time) (what, remedy string) {
 	case onUp && r.Listener == nil:
 		return "host " + h.Name + " cannot connect, because nothing listens for hosts", `start "belfry up" with --hosts-listen, or: belfry host remove ` + h.Name
 	case onUp && h.Trusts != Fingerprint(r.Listener.Certificate):
-		return "host " + h.Name + ` does not trust "belfry up" since the secret of the data folder has changed`, replace
+		return "host " + h.Name + ` cannot connect with its old join file, because the secret in the data folder of "belfry up" has changed`, replace
 	case !h.Expired(now.Add(WarnBefore)):
 		return "", ""
 	}

@@ -252,7 +252,7 @@ func (r *reader) append(e Entry) {
 
 func (r *reader) file(f File) error {
 	if f.Kind == UserTable && isUnit(f.Data) {
-		f.LeftOut = "it is a systemd unit. A service is imported with its timer, whose file must be named NAME.timer."
+		f.LeftOut = "it is a systemd unit. To import a service, import its timer, whose file must be named NAME.timer."
 	}
 	if f.LeftOut != "" {
 		r.leaveOut(f.Name, f.LeftOut)

@@ -65,8 +65,8 @@ func (a *Action) Fields(yield func(Field) bool) {
 			Help: "Files of `NAME=value` lines on the worker, read at each start. The field `env` overrides their variables.",
 		},
 		{Name: "secrets", Value: &a.Secrets, RecordOnly: true, Help: "The names of secrets by the names of variables. The worker looks the values up when it starts the command."},
-		{Name: "working_dir", Value: &a.WorkingDir, Unset: "the home folder if `user` is set, else the worker's folder, or `/` for the user `nobody`", Help: "The folder in which the command runs: an absolute path, or `~` for the user's home."},
-		{Name: "user", Value: &a.User, Unset: "the worker's user. If that is root, the user `nobody`, except in `belfry up` or with `--allow-root`", Help: "The user who runs the command."},
+		{Name: "working_dir", Value: &a.WorkingDir, Unset: "the worker's working directory. If `user` is set, that user's home folder (`/` for `nobody`)", Help: "The folder in which the command runs: an absolute path, or `~` for the user's home."},
+		{Name: "user", Value: &a.User, Unset: "the worker's user. A worker that runs as root uses `nobody` instead, unless it is `belfry up` or has `--allow-root`", Help: "The user who runs the command."},
 		{Name: "linger", Value: &a.Linger, Help: "If true, background processes keep running after the command exits. Otherwise they are killed."},
 		{
 			Name: "isolation", Value: &a.Isolation, Default: IsolationExec, Implied: true, Page: "jobs/isolation.md",
@@ -84,7 +84,7 @@ func (a *Action) Fields(yield func(Field) bool) {
 		{Name: "exit_codes", Value: &a.ExitCodes, Page: "jobs/jobs.md#exit-codes", Help: "What exit codes other than 0 mean."},
 		{
 			Name: "output_limit", Value: &a.OutputLimit, Default: DefaultOutputLimit, Implied: true, Min: float64(DefaultOutputLimit), Max: float64(GiB),
-			Page: "jobs/output.md#how-much-is-kept", Help: "How much output is kept from the start of each attempt. The worker's `--max-output` is the upper limit.",
+			Page: "jobs/output.md#how-much-is-kept", Help: "The most output that is stored for each attempt. The first part is kept. The worker's `--max-output` is the upper limit.",
 		},
 	})
 }

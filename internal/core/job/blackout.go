@@ -73,7 +73,7 @@ func parseWeekly(text string) (week []weekSpan, message, hint string) {
 	if len(words) == 5 {
 		last, message := weekdays(words[3])
 		if message != "" || len(first) != 1 || len(last) != 1 {
-			return nil, fmt.Sprintf("%q is not a valid weekly window", text), "one day on each side: " + weeklyForm
+			return nil, fmt.Sprintf("%q is not a valid weekly window", text), "a window over several days needs one first and one last day; valid forms are " + weeklyForm
 		}
 		begin, end := first[0]*dates.SecondsPerDay+from, last[0]*dates.SecondsPerDay+to
 		if begin == end {
@@ -85,7 +85,7 @@ func parseWeekly(text string) (week []weekSpan, message, hint string) {
 		return wrap(nil, begin, end), "", ""
 	}
 	if from == to {
-		return nil, "the window is empty", "00:00..24:00 is the whole day"
+		return nil, "the window starts and ends at the same time", "for the whole day, write 00:00..24:00"
 	}
 	if to < from {
 		to += dates.SecondsPerDay
@@ -172,9 +172,9 @@ func (c *Checker) blackouts(field string, all []Blackout) {
 		case b.From.IsZero():
 			c.fail(at, "has no from", "a window needs both from and to")
 		case b.To.IsZero():
-			c.fail(at, "has no to", "a window needs both from and to; to stop a job for good, pause it")
+			c.fail(at, `the field "to" is missing`, `a blackout needs both "from" and "to"; to stop a job indefinitely, pause it`)
 		case !b.To.After(b.From):
-			c.fail(at+".to", "is not after from", "")
+			c.fail(at+".to", `must be later than "from"`, "")
 		case b.Timezone != "":
 			c.fail(at+".timezone", "is not allowed when from and to have their own UTC offset", "remove it")
 		}

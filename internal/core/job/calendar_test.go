@@ -257,7 +257,7 @@ func TestRulesAgreeWithADayByDayReading(t *testing.T) {
 		from := dates.DayOf(2020, 1, 1) + dates.Day(rapid.IntRange(0, 3000).Draw(t, "from"))
 		length := rapid.IntRange(1, 40).Draw(t, "length")
 		made, err := Rule{RRule: text, From: from.String(), Length: length}.compile()
-		if err != nil && strings.Contains(err.Error(), "ends before it begins") {
+		if err != nil && strings.Contains(err.Error(), "UNTIL is before the rule's first day") {
 			t.Skip("an empty rule")
 		}
 		require.NoError(t, err, text)

@@ -295,6 +295,8 @@ func CheckEnv(env map[string]string) []Problem {
 // CheckVariable returns what is wrong with an environment variable.
 func CheckVariable(name, value string) (message, hint string) {
 	switch {
+	case name == "":
+		return "an environment variable has an empty name", "give it a name, or remove it"
 	case !OnlyAlphanumeric(name, "_") || name[0] >= '0' && name[0] <= '9':
 		return "is not a valid environment variable name", "letters, digits and _, not beginning with a digit"
 	case strings.HasPrefix(name, "BELFRY_"):
@@ -380,7 +382,7 @@ func (c *Checker) combinations(j *Job) {
 		c.fail("max_parallel", "with overlap: replace, only one run is in progress at a time", "remove max_parallel, or choose another overlap")
 	}
 	if b := j.RetryBackoff; b.Max < b.Initial {
-		c.fail("retry_backoff.max", fmt.Sprintf("%s is less than initial, %s", FormatDuration(b.Max), FormatDuration(b.Initial)), "set both")
+		c.fail("retry_backoff.max", fmt.Sprintf("%s is shorter than retry_backoff.initial, which is %s", FormatDuration(b.Max), FormatDuration(b.Initial)), "raise max, or lower initial")
 	}
 	c.timers(j.Timers)
 	if j.CatchUp.Policy != CatchUpNone && j.CatchUp.Window == 0 {

@@ -38,10 +38,10 @@ func (j *hostFields) Fields(yield func(Field) bool) {
 func (c *Checker) each(j *Job) {
 	if j.Each == "" {
 		if len(j.Hosts) > 0 {
-			c.fail("hosts", "has no effect without each", "add each: worker to run on all of them, or use runs_on to run on one")
+			c.fail("hosts", `has no effect without "each: worker"`, "add that to run the job on all these hosts, or use runs_on to run it on one")
 		}
 		if j.StopOnFailure {
-			c.fail("stop_on_failure", "has no effect without each", "add each: worker and max_parallel, or remove it")
+			c.fail("stop_on_failure", `has no effect without "each: worker"`, "add that and max_parallel, or remove this field")
 		}
 		return
 	}
@@ -54,13 +54,13 @@ func (c *Checker) each(j *Job) {
 	}
 	kind := j.Kind().Properties()
 	if kind.Location != nil {
-		c.fail("each", "has no effect with "+string(j.Kind())+", which does not run on the worker's host", "remove it")
+		c.fail("each", "has no effect on "+string(j.Kind())+" jobs, which do not run on the worker's host", `remove "each: worker"`)
 	}
 	if len(j.Outputs) > 0 {
-		c.fail("outputs", "with each, every host would write its own outputs", "let a job without each write them")
+		c.fail("outputs", `cannot be combined with "each: worker", because every host would write its own outputs`, "let another job write them")
 	}
 	if j.MaxParallel > 0 && j.Timeout == 0 && !kind.Call {
-		c.fail("max_parallel", "with each, a host that hangs would hold up the others for ever", "give the job a timeout")
+		c.fail("max_parallel", `with "each: worker", a host that hangs would keep the others waiting forever`, "give the job a timeout")
 	}
 	if j.StopOnFailure && j.MaxParallel == 0 && j.Lock == "" {
 		c.fail("stop_on_failure", "all hosts start at once, so a failure cannot stop later ones", "add max_parallel")

@@ -41,7 +41,7 @@ type HTTP struct {
 // Fields declares the fields of a request.
 func (h *HTTP) Fields(yield func(Field) bool) {
 	Declare(yield, []Field{
-		{Name: "method", Value: &h.Method, Unset: "`POST` with a body or timers, else `GET`", Help: "The request's method."},
+		{Name: "method", Value: &h.Method, Unset: "`POST` if the job has `http.body` or `timers`, otherwise `GET`", Help: "The request's method."},
 		{Name: "url", Value: &h.URL, Sensitive: SensitiveQuery, Required: true, Max: MaxURL, Help: "The address, with `http://` or `https://`."},
 		{Name: "headers", Value: &h.Headers, Sensitive: SensitiveValue, Max: MaxHeaders, Help: "The request's headers. To use a secret as a value, write `{secret: NAME}` in a job file."},
 		{Name: "secret_headers", Value: &h.SecretHeaders, Max: MaxHeaders, RecordOnly: true, Help: "The names of secrets by the names of headers."},

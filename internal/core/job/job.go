@@ -57,12 +57,12 @@ func (j *Job) Fields(yield func(Field) bool) {
 	Declare(yield, []Field{
 		{Name: "name", Value: &j.Name, Required: true, PerJob: true, Max: MaxName, RecordLimit: MaxName, Help: "A unique name of letters, digits and `. _ - /`."},
 		{Name: "description", Value: &j.Description, Help: "A description of the job."},
-		{Name: "schedule", Value: &j.Schedule, PerJob: true, Unset: "only on request", Page: "jobs/schedules.md", Help: "A cron expression that says when the job runs. A job file may list several. In JSON, separate them with a semicolon and a space."},
-		{Name: "seconds", Value: &j.Seconds, Help: "If true, the cron expression has six fields, and the first is the second."},
+		{Name: "schedule", Value: &j.Schedule, PerJob: true, Unset: "only on request", Page: "jobs/schedules.md", Help: "A cron expression that says when the job runs. In YAML, you can give a list of several. In JSON, join them with `; `."},
+		{Name: "seconds", Value: &j.Seconds, Help: "If true, the cron expression has six fields, and the first is for seconds."},
 		{Name: "timezone", Value: &j.Timezone, Default: DefaultZone, NotEmpty: true, Help: "The IANA time zone of the schedule."},
 		{
 			Name: "needs", Value: &j.Needs, PerJob: true, Max: MaxNeeds, RecordLimit: 100, Page: "jobs/needs.md",
-			Help: "The jobs that each run waits for. A job without a schedule runs after each scheduled run of the first of them.",
+			Help: "The jobs that this job depends on. Each run waits for them. If this job has no schedule, it uses that of the first job listed.",
 		},
 		{
 			Name: "needs_timeout", Value: &j.NeedsTimeout, Default: DefaultNeedsTimeout, Implied: true, Page: "jobs/needs.md#which-due-time-counts",
@@ -83,7 +83,7 @@ func (j *Job) Fields(yield func(Field) bool) {
 		},
 		{Name: "catch_up", Value: &j.CatchUp, Help: "What to do with runs that were missed because no scheduler or worker was available."},
 		{
-			Name: "max_parallel", Value: &j.MaxParallel, Min: 1, Max: MaxUnfinished, Hint: "leave the field out for no limit", Unset: "no limit with `overlap: allow`, else `1`",
+			Name: "max_parallel", Value: &j.MaxParallel, Min: 1, Max: MaxUnfinished, Hint: "leave the field out for no limit", Unset: "no limit if `overlap` is `allow`, otherwise `1`",
 			Help: "How many runs may be in progress at once. Further runs wait, unless the job has `overlap: skip` or `overlap: replace`. For a job with `each: worker`, this counts hosts.",
 		},
 		{
@@ -94,11 +94,11 @@ func (j *Job) Fields(yield func(Field) bool) {
 		{Name: "jitter", Value: &j.Jitter, Help: "The maximum delay that is added before each run, to spread the load."},
 		{
 			Name: "on_lost", Value: &j.OnLost, Default: j.defaultOnLost(), Unset: "`retry` if the job has retries, else `fail`",
-			Help: "What to do with a run whose worker dies. `on_lost: retry` allows up to three attempts, even if the job has fewer retries.",
+			Help: "What to do if the worker dies during a run. The value `retry` allows up to three attempts, even if the job has fewer retries.",
 		},
 		{
 			Name: "on_announced", Value: &j.OnAnnounced, Unset: "as `on_lost`",
-			Help: "Whether to retry if the worker died just as the command was to start, and it is not known whether it did. This overrides `on_lost`. A retry may run two copies at once.",
+			Help: "What to do if the worker died just before the start, so that the command may or may not have started. This overrides `on_lost`. A retry may run two copies at once.",
 		},
 		{
 			Name: "on_worker_exit", Value: &j.OnWorkerExit, Default: ExitEnd, Implied: true, Page: "operating/operations.md#commands-that-outlive-their-worker",
@@ -106,10 +106,10 @@ func (j *Job) Fields(yield func(Field) bool) {
 		},
 		{Name: "notify", Value: &j.Notify, Max: MaxNotify, RecordLimit: 100, Page: "jobs/notices.md", Help: "Rules that say who is notified of what."},
 		{Name: "expect_success_within", Value: &j.ExpectSuccessWithin, Help: "If the job has not succeeded for this long, a `no_success` notice is sent."},
-		{Name: "expected_duration", Value: &j.ExpectedDuration, Unset: "from earlier runs", Help: "If an attempt takes longer than this, the notice `when: long` is sent."},
+		{Name: "expected_duration", Value: &j.ExpectedDuration, Unset: "from earlier runs", Help: "How long an attempt may take before the job's `notify` rules for `long` send a notice."},
 		{
 			Name: "done_by", Value: &j.DoneBy, NotEmpty: true, Max: float64(len(DoneByForm)), RecordLimit: 64,
-			Help: "A daily deadline in the job's time zone, such as `06:00`, by which its latest scheduled run must have succeeded.",
+			Help: "A daily deadline in the job's time zone, such as `06:00`. If the latest scheduled run has not succeeded by then, the job is reported as overdue.",
 		},
 		{
 			Name: "pause_after_failures", Value: &j.PauseAfterFailures, NotEmpty: true, Min: 1, Max: MaxInARow, Unset: "never", Page: "operating/pausing.md#pause-after-failures",
@@ -241,7 +241,7 @@ func (c *CatchUp) Fields(yield func(Field) bool) {
 	Declare(yield, []Field{
 		{
 			Name: "policy", Value: &c.Policy, Required: true, Default: CatchUpLast,
-			Help: "Which missed runs start late. With `policy: last`, a nightly job still runs once after a short outage.",
+			Help: "Which missed runs are made up for after an outage. With `policy: last`, a nightly job still runs once after a short outage.",
 		},
 		{Name: "window", Value: &c.Window, Default: window, Help: "How late a missed run may still start."},
 	})

@@ -36,9 +36,9 @@ func (c *Checker) lock(j *Job) {
 		c.fail("lock", fmt.Sprintf("there is no lock %q", j.Lock), hint)
 	}
 	if j.Linger {
-		c.fail("linger", "the background processes would keep running without the lock", "remove linger or lock")
+		c.fail("linger", "cannot be combined with lock, because the background processes would continue after the lock is released", "remove one of them")
 	}
 	if j.OnWorkerExit == ExitKeep {
-		c.fail("on_worker_exit", "with keep, the command would keep running without the lock", "remove on_worker_exit or lock")
+		c.fail("on_worker_exit", `"keep" cannot be combined with lock, because the command would continue after the lock is released`, "remove one of them")
 	}
 }

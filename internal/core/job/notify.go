@@ -63,11 +63,11 @@ func (n *Notify) Fields(yield func(Field) bool) {
 		{Name: "when", Value: &n.When, Required: true, RecordLimit: 100, Help: "The events that cause a notice."},
 		{Name: "to", Value: &n.To, Required: true, Max: MaxTargets, MaxEntry: MaxTarget, RecordLimit: 100, Help: "Where to send the notices: the names of targets in the servers' `--notices` file."},
 		{Name: "every", Value: &n.Every, Help: "The minimum time between two notices of the same kind. The next notice says how many were left out."},
-		{Name: "late_after", Value: &n.LateAfter, Default: DefaultLateAfter, Implied: true, Help: "How long a run may be overdue before the notice `when: late` is sent."},
+		{Name: "late_after", Value: &n.LateAfter, Default: DefaultLateAfter, Implied: true, Help: "How late a run must be before a notice is sent. It applies to rules with `when: late`."},
 		{
 			Name: "in_a_row", Value: &n.InARow, Default: DefaultInARow, Implied: true, NotEmpty: true, Min: 1, Max: MaxInARow,
 			Unset: "`3` for `skipped`, `1` for `failing`",
-			Help:  "Notify only after this many runs in a row were skipped because of overlap (`when: skipped`). In a rule without that, after this many failures in a row (`when: failing`).",
+			Help:  "Notify only after this many failures in a row (`when: failing`). If the rule has `when: skipped`, it counts runs that were skipped because of overlap instead.",
 		},
 	})
 }

@@ -35,7 +35,7 @@ func (c *Checker) notifyRule(field string, rule *Notify) {
 func (c *Checker) targets(field string, to []string) {
 	switch {
 	case len(to) == 0:
-		c.fail(field, "is missing", "the names of targets in the settings of the servers")
+		c.fail(field, "is missing", "name who is notified, as in to: [chat]; the server's --notices file defines these names")
 	case len(to) > MaxTargets:
 		c.fail(field, fmt.Sprintf("has %d targets, more than %d", len(to), MaxTargets), "")
 	}
@@ -44,7 +44,7 @@ func (c *Checker) targets(field string, to []string) {
 		switch {
 		case !OnlyAlphanumeric(name, "._-") || len(name) > MaxTarget:
 			c.fail(at, "is not a valid target name",
-				fmt.Sprintf("letters, digits and . _ -, at most %d; addresses are in the settings of the servers", MaxTarget))
+				fmt.Sprintf("letters, digits and . _ -, at most %d; define the name and its address in the server's --notices file", MaxTarget))
 		case slices.Contains(to[:i], name):
 			c.fail(at, fmt.Sprintf("names %q twice", name), "")
 		}

@@ -111,7 +111,7 @@ func (c *Checker) isolation(j *Job) {
 	case j.Isolation != IsolationMicroVM && j.Isolation != IsolationContainer:
 		c.fail("image", "is only for a container or a virtual machine", "add isolation: container or isolation: microvm")
 	case !OnlyAlphanumeric(j.Image, "._-:/@") || len(j.Image) > MaxImage:
-		c.fail("image", "does not name an image", "as in registry.example.com/tools@sha256:…")
+		c.fail("image", "is not a valid image name", "for example registry.example.com/tools:7, or with @sha256:…")
 	}
 	const byName = "the worker's policy gives it a name of letters, digits and . _ -"
 	for i, name := range j.Volumes {
@@ -125,9 +125,9 @@ func (c *Checker) isolation(j *Job) {
 		c.fail("network", "is not a valid network name", byName)
 	}
 	if j.Isolation == IsolationMicroVM && j.Linger {
-		c.fail("linger", "background processes cannot outlive a virtual machine", "remove linger, or isolation: microvm")
+		c.fail("linger", "background processes cannot outlive a virtual machine", `remove either linger or "isolation: microvm"`)
 	}
 	if j.Isolation == IsolationMicroVM && j.OnWorkerExit == ExitKeep {
-		c.fail("on_worker_exit", "a virtual machine ends with its worker", "remove on_worker_exit, or isolation: microvm")
+		c.fail("on_worker_exit", "a virtual machine ends with its worker", `remove either on_worker_exit or "isolation: microvm"`)
 	}
 }

@@ -5,7 +5,7 @@ import "fmt"
 // CheckWorkerLabel returns what is wrong with a label of a worker or an entry of runs_on, or nil.
 func CheckWorkerLabel(key, value string) error {
 	if !OnlyAlphanumeric(key, "._-/") || len(key) > MaxLabel || !OnlyAlphanumeric(value, "._-/:") || len(value) > MaxLabel {
-		return fmt.Errorf("a worker's label has a key and a value, each of 1 to %d letters, digits and . _ - /", MaxLabel)
+		return fmt.Errorf("the key and the value of a worker's label must each be 1 to %d letters, digits or . _ - /, without spaces", MaxLabel)
 	}
 	return nil
 }

@@ -112,7 +112,7 @@ func TestBadActionsAreRefused(t *testing.T) {
 		"isolation: container\nimage: a\nlinger: true":                  "linger: a container is removed when",
 		"isolation: container\nimage: a\nvolumes: ['/:/h']":             "volumes[0]: is not a valid volume name",
 		"command: x\nnetwork: back":                                     "network: is only for a container",
-		"command: x\nruns_on: {disk: 'a,b'}":                            "runs_on.disk: a worker's label has",
+		"command: x\nruns_on: {disk: 'a,b'}":                            "runs_on.disk: the key and the value of a worker's label must",
 		"command: x\nparams: {1a: {}}":                                  "params.1a: is not a valid parameter name",
 		"command: x\nparams: {a-b: {}, A_b: {}}":                        "would be the variable BELFRY_PARAM_A_B",
 		"command: x\nparams: {a: {type: float}}":                        "params.a.type: expected one of string",

@@ -69,7 +69,7 @@ func TestProblemsOfLocalTimes(t *testing.T) {
 		inBerlin("from: 1969-12-31 02:00" + end):                              "expected a date and time",
 		inBerlin("from: 2026-12-31 02:00 Mars" + end):                         "expected a date and time",
 		inBerlin("from: 2026-12-31 02:00, timezone: Europe/Berln" + end):      "did you mean Europe/Berlin?",
-		inBerlin("from: 2026-12-31 05:00" + end):                              "is not after from",
+		inBerlin("from: 2026-12-31 05:00" + end):                              `must be later than "from"`,
 		inBerlin("from: 2027-03-28 02:00, to: 2027-03-28 03:00"):              "clocks in Europe/Berlin skip this period (runs of that period are due at 03:00",
 		"blackouts: [{name: b, from: 2026-12-31 02:00" + end + "}]":           "add one to the blackout, as in timezone: Europe/Berlin",
 		"defaults: {blackouts: [{name: b, from: soon" + end + "}]}\njobs: []": "expected a date and time",

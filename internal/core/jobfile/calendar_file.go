@@ -125,7 +125,7 @@ func (p *parse) openCalendars(y *yamlFile) {
 		case taken:
 			fail(fmt.Sprintf("a second calendar is named %q", kv.Key.Text), fmt.Sprintf("the first is at %s:%s", first.source.name, first.at))
 		case kv.Value.Kind != list:
-			fail("expected a list of days, found "+found(kv.Value), "dates, ranges of dates, rrule: or ical: entries")
+			fail("expected a list of days, found "+found(kv.Value), "list dates, ranges of dates, or entries with rrule: or ical:")
 			p.calendars[kv.Key.Text] = &definition{broken: true, source: y.source, at: y.source.at(kv.Key)}
 		default:
 			p.calendars[kv.Key.Text] = &definition{source: y.source, at: y.source.at(kv.Key), items: kv.Value, calendar: job.Calendar{Name: kv.Key.Text}}
@@ -448,7 +448,7 @@ func (r *reader) calendars(d *draft, field string, n *node, into *[]job.Calendar
 // windows reads the blackouts of a job.
 func (r *reader) windows(d *draft, field string, n *node) {
 	if n.Kind != list {
-		r.fail(d, r.source.at(n), field, "expected a list of windows, found "+found(n), `each with a name and weekly, or from and to`)
+		r.fail(d, r.source.at(n), field, "expected a list of windows, found "+found(n), `each entry needs "name", and either "weekly" or "from" and "to"`)
 		return
 	}
 	d.job.Blackouts, d.localTimes = nil, nil

@@ -137,7 +137,7 @@ func (r *crontabReader) comment(at span, text string) {
 		key, value = "lint_ignore "+code, reason
 	}
 	if first, twice := r.remarks[key]; twice {
-		r.fail(at, strings.Fields(key)[0], "a second "+key+" for one job", "the first is at "+first.at.String()+"; end a job that is commented out with a blank line")
+		r.fail(at, strings.Fields(key)[0], "the job already has a comment for "+key+", at "+first.at.String(), "remove one. If the first belongs to a commented-out job, add a blank line after that job")
 		return
 	}
 	if r.remarks == nil {

@@ -208,7 +208,7 @@ func (r *reader) notify(d *draft, field string, n *node) {
 		items = n.Items
 	case mapping:
 	case scalar, nothing:
-		r.fail(d, r.source.at(n), field, "expected a list of rules, found "+found(n), "each with when and to")
+		r.fail(d, r.source.at(n), field, "expected a list of rules, found "+found(n), "write it as in [{when: failed, to: chat}]")
 		return
 	}
 	d.job.Notify = nil

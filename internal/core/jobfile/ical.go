@@ -209,7 +209,7 @@ func (c *ical) date(number int, value string) (dates.Day, bool) {
 	case err == nil:
 		c.fail(number, fmt.Sprintf("%q is out of range", value), fmt.Sprintf("years %d to %d", dates.FirstYear, dates.LastYear))
 	case len(value) > 8 && value[8] == 'T':
-		c.fail(number, fmt.Sprintf("%q is a time, but a calendar contains whole days", value), "write VALUE=DATE:20261225; use a blackout for times")
+		c.fail(number, fmt.Sprintf("%q is a time, but a calendar contains whole days", value), "write VALUE=DATE:20261225; to exclude a part of a day, use blackouts in the job file")
 	default:
 		c.fail(number, fmt.Sprintf("%q is not a valid date", value), "for example VALUE=DATE:20261225")
 	}

@@ -82,7 +82,7 @@ func checkIgnored(code, reason string) (message, hint string) {
 	case len(code) != len("BF000") || !strings.HasPrefix(code, "BF") || strings.Trim(code[2:], "0123456789") != "":
 		return fmt.Sprintf("%q is not the code of a lint", code), "as belfry validate shows it, for example BF004"
 	case strings.TrimSpace(reason) == "":
-		return "has no reason", "give the reason, for people who read it later"
+		return "has no reason", "after the code, write why the warning can be ignored"
 	}
 	return "", ""
 }

@@ -424,7 +424,7 @@ func (r *reader) textsAndSecrets(d *draft, field string, n *node, texts, secrets
 // secret reads the mapping {secret: NAME} and returns the name.
 func (r *reader) secret(d *draft, path string, n *node) (name string) {
 	if len(n.Pairs) != 1 || n.Pairs[0].Key.Text != "secret" {
-		r.fail(d, r.source.at(n), path, "expected a string or a secret, found another mapping", "as in {secret: database/password}; a value that begins with { needs quotes")
+		r.fail(d, r.source.at(n), path, "expected a string or a secret, found a mapping that is not a secret", "write a secret as {secret: database/password}. Text that begins with { needs quotes")
 		return ""
 	}
 	for _, part := range r.parts(d, path, n, []string{"secret"}) {

@@ -80,9 +80,9 @@ func (s *source) explain(m yamlfile.Mistake) (message, hint string) {
 	case yamlfile.RuleUniqueKeys:
 		return keyName(m.Node.Text) + " is written twice", "first at " + s.at(m.Other).String()
 	case yamlfile.RuleScalarKeys:
-		return "a key must be a word, not " + found(m.Other), ""
+		return "expected a key before the colon, found " + found(m.Other), "write a name there, or remove the entry"
 	case yamlfile.RuleMergeMapping:
-		return "a merge key takes a mapping or a list of mappings, not " + found(m.Node), ""
+		return `expected the fields to merge after "<<", found ` + found(m.Node), "write <<: *name, or <<: [*first, *second], where each name refers to a mapping"
 	case yamlfile.RuleKnownSyntax:
 	}
 	return "unexpected " + m.Name, ""

@@ -167,12 +167,12 @@ func (y *yamlFile) expect(kv pair, k yamlfile.Kind, hint string, fail func(at sp
 }
 
 func (y *yamlFile) openClusters(kv pair, fail func(at span, field, message, hint string)) {
-	names := y.expect(kv, list, "leave the key out for "+strings.Join(job.DefaultClusters(), " and "), fail)
+	names := y.expect(kv, list, "remove the key to use the default clusters, "+strings.Join(job.DefaultClusters(), " and "), fail)
 	if names == nil {
 		return
 	}
 	if len(names.Items) == 0 {
-		fail(y.source.at(names), "clusters", "no cluster is named", "leave the key out for "+strings.Join(job.DefaultClusters(), " and "))
+		fail(y.source.at(names), "clusters", "no cluster is named", "remove the key to use the default clusters, "+strings.Join(job.DefaultClusters(), " and "))
 	}
 	for i, n := range names.Items {
 		field := fmt.Sprintf("clusters[%d]", i)

@@ -28,7 +28,7 @@ func (c *checker) suggestAction(s *subject, words []string, text string) {
 			return
 		case program == "kubectl" && subcommand(rest, "create", "job"):
 			c.found(s, LikeAction, "command", "the run ends when the Kubernetes Job is created, even if that Job later fails",
-				"kubernetes: {namespace: NAME, from: cronjob/NAME} waits for the Job's result")
+				"to wait for the Job's result, replace command with kubernetes: {namespace: NAME, from: cronjob/NAME}")
 			return
 		}
 	}

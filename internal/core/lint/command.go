@@ -35,7 +35,7 @@ func (c *checker) command(s *subject) {
 	c.suggestAction(s, sh.words, text)
 	if jobfile.IsCrontab(s.Source) {
 		if user := jobfile.UserColumn(text); user != "" {
-			c.found(s, UserColumn, "command", user+" looks like a user, but is run as the program",
+			c.found(s, UserColumn, "command", fmt.Sprintf("%q looks like a user name, but is run as the program", user),
 				`only /etc/crontab and /etc/cron.d have that column; "belfry import --as system" converts such a file`)
 		}
 	}
@@ -53,7 +53,7 @@ func (c *checker) doubts(s *subject, text string, sh script) (explained bool) {
 			if inQuotes || isText && d.Cause == jobfile.CutAtHash {
 				explained = explained || inQuotes
 				c.found(s, CutAtHash, d.Field, `YAML ends the value at " #", and takes the rest of the line for a comment`,
-					"put the whole value in quotes, or below | on a line of its own; begin a comment with # and a space")
+					"if that is part of the value, put the value in quotes. If it is a comment, add a space after the #")
 			}
 		case jobfile.CutAtPercent:
 			if inQuotes || s.Stdin == "" || !readsInput(text) {
@@ -61,7 +61,7 @@ func (c *checker) doubts(s *subject, text string, sh script) (explained bool) {
 				c.found(s, BarePercent, d.Field, "the command ends at the first %, and the rest of the line is its input", `write \% for a percent sign`)
 			}
 		case jobfile.EmptyLimit:
-			c.found(s, EmptyLimit, d.Field, "this is empty or zero, so the job runs as it would without "+d.Field, "fill it in, or remove it; paused: true keeps a job from running")
+			c.found(s, EmptyLimit, d.Field, "is empty or zero, so it is ignored and does not restrict the job", `give it a value, or remove it. To keep the job from running, set "paused: true"`)
 		case jobfile.LostTab:
 			c.found(s, LostTab, d.Field, "the tab in this value is dropped", `write a space, or \t in double quotes`)
 		}
@@ -96,12 +96,12 @@ func (c *checker) typography(s *subject, words []string, isShell bool) {
 			case strings.ContainsRune("“”„‘’", r) && isShell && (previous == 0 || previous == '='):
 				what = fmt.Sprintf("the typographic quote %c is not treated as a quote", r)
 			case strings.ContainsRune("‐‑–—−", r) && (previous == 0 || previous == '-') && (unicode.IsLetter(next) || next == '-'):
-				what = fmt.Sprintf("the dash %c (U+%04X) does not begin an option", r, r)
+				what = fmt.Sprintf("the typographic dash %c (U+%04X) is not the hyphen that begins an option", r, r)
 			case isShell && (unicode.IsSpace(r) || r == '\u200B'):
 				what = fmt.Sprintf("the no-break or invisible space U+%04X does not separate words", r)
 			}
 			if previous = r; what != "" {
-				c.found(s, Typography, "command", what, "it was probably pasted; type the character again")
+				c.found(s, Typography, "command", what, "it was probably pasted from a document; replace it with the plain ASCII character")
 				return
 			}
 		}
@@ -116,7 +116,7 @@ func (c *checker) docker(s *subject, words []string) {
 		}
 		for k, next := range words[i+1:] {
 			if next == "run" || next == "exec" {
-				c.found(s, DockerRun, "command", "a timeout or a cancellation kills only Docker's client: the container keeps running, and resources do not limit it",
+				c.found(s, DockerRun, "command", `a timeout or a cancellation stops only the docker command, not its container. The limits in "resources" do not apply to the container either`,
 					"use isolation: container with an image, or limit the time inside the container")
 				return
 			}
@@ -132,7 +132,7 @@ func (c *checker) docker(s *subject, words []string) {
 // it with the command.
 func (c *checker) background(s *subject) {
 	if word := job.Background(s.Command); word != "" && !s.Linger {
-		c.found(s, Backgrounds, "command", fmt.Sprintf("%s leaves a process in the background, which is killed when the command exits", word),
+		c.found(s, Backgrounds, "command", fmt.Sprintf("%q leaves a process in the background, which is killed when the command exits", word),
 			"let the command wait for it, or let it survive with linger: true")
 	}
 }

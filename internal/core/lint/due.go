@@ -36,7 +36,7 @@ func (c *checker) never(s *subject) {
 		return
 	}
 	if reason == "" {
-		c.found(s, Never, "schedule", "never due again: its time has passed", "remove the job, or give it another time")
+		c.found(s, Never, "schedule", "the job never runs again, because its time has passed", "remove the job, or give it another time")
 		return
 	}
 	field := "except_on"
@@ -46,7 +46,11 @@ func (c *checker) never(s *subject) {
 	case len(s.OnlyOn) > 0:
 		field = "only_on"
 	}
-	c.found(s, Never, field, "the job never runs: every due time is skipped by "+strings.Replace(reason, ":", " ", 1), "")
+	kind, name, _ := strings.Cut(reason, ":")
+	if kind == job.ReasonUpstreamNotDue {
+		kind, name = "job", strings.TrimSpace(name)
+	}
+	c.found(s, Never, field, fmt.Sprintf("the job never runs, because the %s %q excludes all its scheduled times", kind, name), "change the schedule or the "+kind)
 }
 
 // often is the longest gap between due times that does not count as rare: a
@@ -62,7 +66,7 @@ func (c *checker) rare(s *subject) {
 	first, ok := s.plain.Next(c.now)
 	second, more := s.plain.Next(first)
 	if ok && more && (first.Sub(c.now) > often || second.Sub(first) > often) {
-		c.found(s, Rare, "schedule", fmt.Sprintf("due rarely: on %s, then on %s", first.Format(time.DateOnly), second.Format(time.DateOnly)), "")
+		c.found(s, Rare, "schedule", fmt.Sprintf("the job runs rarely: on %s, then on %s", first.Format(time.DateOnly), second.Format(time.DateOnly)), "")
 		return
 	}
 	if s.fields[dayOfWeek] != "*" {
@@ -70,11 +74,11 @@ func (c *checker) rare(s *subject) {
 	}
 	if without := s.monthsWithout(c.now.Year() + 1); len(without) > 0 {
 		w, _ := s.column(dayOfMonth)
-		hint := "L is the last day of every month"
+		hint := "to run on the last day of each month, write L as the day"
 		if strings.ContainsAny(w.text, "Ww") {
-			hint = "LW is the last day from Monday to Friday of every month"
+			hint = "to run on the last weekday of each month, write LW as the day"
 		}
-		c.foundIn(s, Rare, "schedule", w, "not due in "+strings.Join(without, ", ")+", because there is no such day", hint)
+		c.foundIn(s, Rare, "schedule", w, "the job does not run in months that are too short for its day: "+strings.Join(without, ", "), hint)
 	}
 }
 
@@ -102,17 +106,17 @@ func (c *checker) limits(s *subject) {
 	}
 	kind, unbounded := s.Kind().Properties(), s.Overlap == job.OverlapAllow && s.MaxParallel == 0
 	if unbounded && s.Timeout == 0 && kind.DefaultTimeout > s.gap {
-		c.found(s, NoTimeout, "schedule", fmt.Sprintf("due every %s, and without a timeout a request waits %s for its answer", plain(s.gap), plain(kind.DefaultTimeout)),
-			"set a shorter timeout, or overlap: skip")
+		c.found(s, NoTimeout, "schedule", fmt.Sprintf("the job runs every %s, but its HTTP request may take %s (the default timeout), so runs can pile up", plain(s.gap), plain(kind.DefaultTimeout)),
+			`set a shorter timeout, or "overlap: skip"`)
 	}
 	if unbounded && !kind.Transactional && s.Timeout > s.gap {
 		at := int((s.Timeout + s.gap - 1) / s.gap)
 		// Report it at the schedule, because the timeout is often a default.
-		c.found(s, Overlapping, "schedule", fmt.Sprintf("due every %s, and a run may take %s: up to %d of them at once", plain(s.gap), plain(s.Timeout), at),
+		c.found(s, Overlapping, "schedule", fmt.Sprintf("the job runs every %s, but a run may take %s, so up to %d can run at once", plain(s.gap), plain(s.Timeout), at),
 			"use overlap: skip, queue or replace to prevent that, or set a shorter timeout")
 	}
 	if s.Jitter > s.gap {
-		c.found(s, WideJitter, "schedule", fmt.Sprintf("jitter is wider than the %s between due times: runs may start in a different order than they are due", plain(s.gap)), "")
+		c.found(s, WideJitter, "schedule", fmt.Sprintf("jitter is longer than the %s between runs, so they may start out of order", plain(s.gap)), "shorten jitter")
 	}
 }
 
@@ -146,7 +150,7 @@ func (c *checker) catchUp(s *subject) {
 		from = due
 	}
 	n := int(s.CatchUp.Window / (from.Sub(c.now) / many))
-	c.found(s, LongCatchUp, "catch_up", fmt.Sprintf("the window of %s holds about %d due times, and after an outage all of them would run", plain(s.CatchUp.Window), n),
+	c.found(s, LongCatchUp, "catch_up", fmt.Sprintf("after an outage as long as the window of %s, about %d missed runs would start", plain(s.CatchUp.Window), n),
 		"use policy: last to run only one, or shorten the window")
 }
 
@@ -170,7 +174,7 @@ func (c *checker) calendarEnds(s *subject) {
 			}
 			if end.ends && end.last.Before(c.now.Add(ahead)) {
 				c.found(s, CalendarsLast, fmt.Sprintf("%s[%d]", list.field, i),
-					fmt.Sprintf("the last day of calendar %s is %s: %s", cal.Name, end.last.Format(time.DateOnly), list.then), "add days, or a rule without end")
+					fmt.Sprintf("the calendar %q ends on %s: %s", cal.Name, end.last.Format(time.DateOnly), list.then), "add days to it, or a rule without an end date")
 			}
 		}
 	}

@@ -28,14 +28,14 @@ func (c *checker) seconds(s *subject) {
 		return
 	}
 	if len(s.words) == 5 {
-		c.found(s, Seconds, "schedule", "seconds: true, but the expression has five fields: the first is the minute",
-			"leave seconds out, or put the second in front: 0 "+strings.TrimSpace(s.Schedule))
+		c.found(s, Seconds, "schedule", `the job has "seconds: true", but the expression has only five fields, so the first is read as minutes`,
+			`remove "seconds: true", or add a field for seconds: 0 `+strings.TrimSpace(s.Schedule))
 		return
 	}
 	n := bits.OnesCount64(expand(s.fields[second], 0, 59))
 	if w, ok := s.column(second); ok && n > 1 && s.fields[minute] != "*" {
-		c.foundIn(s, Seconds, "schedule", w, fmt.Sprintf("due %d times within each minute that matches", n),
-			"the first field is the second; write 0 for once a minute")
+		c.foundIn(s, Seconds, "schedule", w, fmt.Sprintf("the job runs %d times within each minute that matches", n),
+			"the first field is for seconds; set it to 0 to run once")
 	}
 }
 
@@ -47,7 +47,7 @@ func (c *checker) everyMinute(s *subject) {
 		return
 	}
 	at := bits.TrailingZeros64(hours)
-	c.foundIn(s, EveryMinute, "schedule", w, fmt.Sprintf("due 60 times, every minute from %02d:00 to %02d:59", at, at),
+	c.foundIn(s, EveryMinute, "schedule", w, fmt.Sprintf("the job runs 60 times, every minute from %02d:00 to %02d:59", at, at),
 		"write 0 as the minute to run once, or */5 to run every five minutes")
 }
 
@@ -59,15 +59,15 @@ func (c *checker) eitherDay(s *subject) {
 	if !ok || !both || starred(s.fields[dayOfMonth]) || starred(s.fields[dayOfWeek]) {
 		return
 	}
-	hint := "write 5#2 for the second Friday of the month. If both fields must match, check one in the command"
+	hint := "to require both, set one of them to *, and let the job's command test it. For a day such as the second Friday of the month, write 5#2 as the weekday"
 	words := strings.TrimPrefix(s.plain.Describe(), "at ")
 	if _, days, found := strings.Cut(words, " on "); found {
 		words = "on " + days
 	} else {
-		words = "on every day"
+		words = "every day"
 	}
 	part := word{s.Schedule[dom.offset : dow.offset+len(dow.text)], dom.offset}
-	c.foundIn(s, EitherDay, "schedule", part, fmt.Sprintf("with both day fields set, one match is enough: due %s", words), hint)
+	c.foundIn(s, EitherDay, "schedule", part, fmt.Sprintf("the job runs if either the day of the month or the weekday matches, so it runs %s", words), hint)
 }
 
 // quartzDay finds a number for the weekday next to a question mark. In Quartz,
@@ -83,8 +83,8 @@ func (c *checker) quartzDay(s *subject) {
 		return
 	}
 	here := time.Weekday((w.text[digit] - '0') % 7)
-	c.foundIn(s, QuartzDay, "schedule", w, fmt.Sprintf("%c is %s here; in Quartz, where ? comes from, it is %s", w.text[digit], here, (here+6)%7),
-		"write names: "+named(w.text))
+	c.foundIn(s, QuartzDay, "schedule", w, fmt.Sprintf(`weekday %[1]c means %[2]s in Belfry. The "?" suggests a schedule from the Quartz scheduler, where %[1]c means %[3]s`, w.text[digit], here, (here+6)%7),
+		"write the days by name; this schedule means "+named(w.text))
 }
 
 // named replaces the numbers in a field of weekdays by names. Ranges keep their
@@ -145,16 +145,19 @@ func (c *checker) steps(s *subject) {
 }
 
 func (c *checker) uneven(s *subject, part word, n int, unit, next string, which, count int) {
-	message := fmt.Sprintf("not every %d %ss: the count restarts each %s", n, unit, next)
+	message := fmt.Sprintf("the job does not run exactly every %d %ss, because the step restarts each %s", n, unit, next)
 	switch {
 	case which == dayOfMonth:
 		message += ", on the 1st"
 	case part.text[0] != 'H' && part.text[0] != 'h':
-		message += fmt.Sprintf(", which shortens one gap to %d", count%n)
+		message += fmt.Sprintf(", which shortens one gap to %d %s", count%n, unit)
+		if count%n > 1 {
+			message += "s"
+		}
 	}
 	hint := fmt.Sprintf("use @every %d%s for an even interval", n, unit[:1])
 	if slices.ContainsFunc(s.fields[which+1:], func(field string) bool { return field != "*" }) {
-		hint = "list the values explicitly" // @every has no fixed hours and days
+		hint = "if that is intended, list the values instead of a step" // @every has no fixed hours and days
 	}
 	switch which {
 	case dayOfMonth:
@@ -162,7 +165,7 @@ func (c *checker) uneven(s *subject, part word, n int, unit, next string, which,
 	case month:
 		hint = fmt.Sprintf("use only_on with the calendar rule FREQ=MONTHLY;INTERVAL=%d for an even interval", n)
 	case dayOfWeek:
-		hint = "name the days"
+		hint = "if that is intended, list the days by name instead of a step"
 	}
 	c.foundIn(s, UnevenStep, "schedule", part, message, hint)
 }

@@ -139,7 +139,7 @@ func TestNamesKeepTheDays(t *testing.T) {
 		set, problems := jobfile.ParseAll([]jobfile.File{{Name: "jobs.yaml", Data: fmt.Appendf(nil, "jobs: [{name: a, command: x, schedule: '0 0 ? * %s'}]\n", field)}})
 		require.Empty(t, problems)
 		for _, f := range lint.Check(set, noon()) {
-			if names, found := strings.CutPrefix(f.Hint, "write names: "); found && f.Code == lint.QuartzDay {
+			if names, found := strings.CutPrefix(f.Hint, "write the days by name; this schedule means "); found && f.Code == lint.QuartzDay {
 				told++
 				require.Equal(t, days(field), days(names), "%s: %s", field, names)
 			}

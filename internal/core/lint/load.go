@@ -102,7 +102,7 @@ func (c *checker) crowded(crowds []*crowdOf, worst time.Time, most int, quiet []
 	}
 	s := biggest.first
 	c.found(s, SameSecond, "schedule", fmt.Sprintf("%d jobs of %s are due in the same second, at %s", most, s.Cluster, worst.In(s.zone).Format("2006-01-02 15:04:05 MST")),
-		fmt.Sprintf("spread them out: the minutes %s are the quietest. Use H to pick a minute for each job, or add jitter", strings.Join(quiet, ", ")))
+		fmt.Sprintf("spread them out: the minutes %s are the quietest. Write H as the minute to let Belfry pick one for each job, or add jitter", strings.Join(quiet, ", ")))
 }
 
 // quietest returns three minutes of the hour that have few due times and are

@@ -36,7 +36,7 @@ func (c *checker) needs(s *subject) {
 		} else if need.Match == job.MatchAll && up.Name != s.Follows() {
 			if by := c.catchesUpBy(up); by != nil && by.CatchUp.Policy == job.CatchUpNone {
 				c.found(s, OutageBlocks, needField(i), fmt.Sprintf("with \"match: all\", every scheduled run of the job %q must succeed, but an outage would skip some", up.Name),
-					fmt.Sprintf("write catch_up: {policy: all} in the job %q, whose policy applies", by.Name))
+					fmt.Sprintf("missed runs follow the policy of the job %q, so set catch_up: {policy: all} there", by.Name))
 			}
 		}
 	}
@@ -68,7 +68,7 @@ func (c *checker) catchesUpBy(j *job.Job) *job.Job {
 func (c *checker) overruled(s *subject, origin *job.Job) {
 	if s.Timezone != origin.Timezone && c.set.Written(s.Job, "timezone") {
 		c.found(s, Inherited, "timezone", fmt.Sprintf("has no effect: the job has no schedule, and inherits the time zone %[2]s from the job %[1]q that it depends on", origin.Name, origin.Timezone),
-			"remove it, set it in "+origin.Name+", or give this job a schedule")
+			fmt.Sprintf("remove it, set it in the job %q, or give this job a schedule", origin.Name))
 	}
 	by := c.catchesUpBy(s.Job)
 	if by == nil || by.CatchUp.Policy == s.CatchUp.Policy || !c.set.Written(s.Job, "catch_up") {
@@ -76,7 +76,7 @@ func (c *checker) overruled(s *subject, origin *job.Job) {
 	}
 	if s.Needs[0].On != job.OnAlways || s.CatchUp.Policy != job.CatchUpAll { // that runs for missed due times too
 		c.found(s, Inherited, "catch_up", fmt.Sprintf("has no effect: the job has no schedule, and inherits the policy %[2]q from the job %[1]q that it depends on", by.Name, by.CatchUp.Policy),
-			"remove it, set it in "+by.Name+", or give this job a schedule")
+			fmt.Sprintf("remove it, set it in the job %q, or give this job a schedule", by.Name))
 	}
 }
 
@@ -94,8 +94,8 @@ func (c *checker) voidCatchUp(s *subject) {
 		}
 		if by := c.catchesUpBy(up); by != nil && by.CatchUp.Policy == job.CatchUpAll {
 			c.found(s, Inherited, "catch_up",
-				fmt.Sprintf("after an outage of the workers, the policy %q has no effect: the job runs for all due times that %s catches up on", s.CatchUp.Policy, by.Name),
-				"needs_timeout limits how long they wait")
+				fmt.Sprintf("the policy %q has no effect after an outage of the workers: its dependency %q then makes up all missed runs, and this job runs after each of them", s.CatchUp.Policy, by.Name),
+				"to skip old runs, set needs_timeout")
 			return
 		}
 	}
@@ -107,9 +107,11 @@ func (c *checker) past(s *subject, origin *job.Job) {
 		return
 	}
 	if origin.Schedule == "" {
-		c.found(s, NoPast, "depends_on_past", "has no effect: the job only runs on request", "give "+origin.Name+" a schedule, or write overlap: queue")
+		c.found(s, NoPast, "depends_on_past", "has no effect: the job only runs on request",
+			fmt.Sprintf(`give the job %q a schedule, or set "overlap: queue" to run one at a time`, origin.Name))
 	} else if by := c.catchesUpBy(s.Job); by.CatchUp.Policy != job.CatchUpAll {
-		c.found(s, OutageBlocks, "depends_on_past", "after an outage, one skipped run blocks all later runs", "write catch_up: {policy: all} in "+by.Name)
+		c.found(s, OutageBlocks, "depends_on_past", "after an outage, one skipped run blocks all later runs",
+			fmt.Sprintf("set catch_up: {policy: all} in the job %q", by.Name))
 	}
 }
 
@@ -118,8 +120,9 @@ func (c *checker) handler(s *subject, i int, up *job.Job) {
 	earlier := c.earlierSteps(up.Name)
 	for _, other := range s.Needs {
 		if other.On == job.OnFailure && slices.Contains(earlier, other.Job) {
-			c.found(s, AllMustFail, needField(i), fmt.Sprintf("both %[1]s and %[2]s must fail, but %[2]s does not run when %[1]s has failed", other.Job, up.Name),
-				"write on: any_failure for both")
+			c.found(s, AllMustFail, needField(i),
+				fmt.Sprintf("this job only runs if both %[1]q and %[2]q fail. That cannot happen, because %[2]q depends on %[1]q and does not start after its failure", other.Job, up.Name),
+				`set "on: any_failure" for both`)
 			return
 		}
 	}
@@ -128,8 +131,9 @@ func (c *checker) handler(s *subject, i int, up *job.Job) {
 		return
 	}
 	if k := slices.IndexFunc(earlier, func(name string) bool { return !c.neededOn(name, job.OnFailure, job.OnAnyFailure) }); k >= 0 {
-		c.found(s, LastStepOnly, needField(i), fmt.Sprintf("this job does not run when %s fails, because %s then waits and does not fail", earlier[k], up.Name),
-			"write on: any_failure")
+		c.found(s, LastStepOnly, needField(i),
+			fmt.Sprintf("this job only runs if %[2]q fails. If the earlier job %[1]q fails, %[2]q never starts, so this job does not run either", earlier[k], up.Name),
+			`to cover that too, set "on: any_failure"`)
 	}
 }
 
@@ -157,7 +161,7 @@ func (c *checker) neededOn(name string, results ...job.On) bool {
 // handlerOutputs finds outputs that a job requires although up need not have succeeded.
 func (c *checker) handlerOutputs(s *subject, up *job.Job) {
 	for _, name := range s.RequiredOutputs(up) {
-		c.found(s, HandlerOutput, "command", fmt.Sprintf("the run is skipped if %s fails before it has written %s", up.Name, name),
-			fmt.Sprintf("write ${%s:-}, and let the command test for an empty value", job.InputVariable(up.Name, name)))
+		c.found(s, HandlerOutput, "command", fmt.Sprintf("the command uses the output %q of the job %q. If that job fails before it writes the output, this job is skipped", name, up.Name),
+			fmt.Sprintf("to run anyway, write ${%s:-}, and let the command test for an empty value", job.InputVariable(up.Name, name)))
 	}
 }

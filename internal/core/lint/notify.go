@@ -17,9 +17,10 @@ func (c *checker) inARow(s *subject) {
 		skipped := slices.Contains(rule.When, job.WhenSkipped)
 		switch {
 		case failing && skipped:
-			c.found(s, NoEffect, field, "counts only skipped runs in this rule, so the first failure already sends a notice", "to count failures, give failing a rule of its own")
+			c.found(s, NoEffect, field, `in a rule with both "failing" and "skipped", only skipped runs are counted, so the first failure already sends a notice`,
+				`to count failures, put "when: failing" in a separate rule`)
 		case !failing && !skipped:
-			c.found(s, NoEffect, field, "applies only to failing and skipped", "when: failing waits for that many failures")
+			c.found(s, NoEffect, field, `has no effect without "when: failing" or "when: skipped"`, `to be notified after that many failures, use "when: failing"`)
 		}
 	}
 }

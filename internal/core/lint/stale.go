@@ -45,15 +45,15 @@ func (c *checker) staleInputs(s *subject) {
 		if at.due.IsZero() {
 			continue
 		}
-		hint := fmt.Sprintf("schedule this job at or after %s, with timezone: %s", clockOf(at.missed.In(up.zone)), up.zone)
+		hint := fmt.Sprintf("schedule this job at or after %s in the time zone %s", clockOf(at.missed.In(up.zone)), up.zone)
 		if s.Follows() != "" && c.firstStale(up, s).due.IsZero() {
-			hint = "put " + up.Name + " first in needs, or " + hint
+			hint = fmt.Sprintf("list %q first in needs, so that this job follows its schedule, or %s", up.Name, hint)
 		} else if s.Follows() != "" {
 			hint = "the order of the dependencies changes during the year, as with daylight saving time. " +
 				"Schedule this job after all of them, or use one time zone for them"
 		}
 		stamp := func(t time.Time) string { return t.In(s.zone).Format("2006-01-02 ") + clockOf(t.In(s.zone)) }
-		c.found(s, StaleInput, needField(i), fmt.Sprintf("the run at %s would use the stale result of %s from %s, because the next one is due %s later",
+		c.found(s, StaleInput, needField(i), fmt.Sprintf("the run at %s would use an old result of the job %q, from %s, because that job only runs again %s later",
 			stamp(at.due), up.Name, stamp(at.taken), plain(at.missed.Sub(at.due))), hint)
 	}
 }

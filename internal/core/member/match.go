@@ -157,7 +157,7 @@ func (s Selector) remedy(live []*Heartbeat) string {
 			return "start that host's worker"
 		}
 	}
-	return "start one with --label"
+	return "start one with \"belfry worker --label KEY=VALUE\""
 }
 
 // lacking names the labels of s that none of the workers has. If each is on some worker, it names all.

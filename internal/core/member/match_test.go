@@ -25,7 +25,7 @@ func TestFindMismatch(t *testing.T) {
 		want   string
 	}{
 		{job.KindMicroVM, "", "no_executor: no worker has the executor microvm; start one with --microvm"},
-		{job.KindExec, "disk=hdd,zone=a", "no_label: no worker has the label disk=hdd; start one with --label"},
+		{job.KindExec, "disk=hdd,zone=a", `no_label: no worker has the label disk=hdd; start one with "belfry worker --label KEY=VALUE"`},
 		{job.KindExec, "a=1,b=2,disk=ssd", "no worker has the labels a=1, b=2;"},
 		{job.KindExec, "disk=ssd,zone=a", "no worker has the labels disk=ssd, zone=a together;"},
 		{job.KindHTTP, "disk=ssd", "no worker with the executor http has the label disk=ssd;"},

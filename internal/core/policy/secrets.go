@@ -74,7 +74,7 @@ func (p *Policy) refusesSecrets(j *job.Job) string {
 	}
 	for _, name := range slices.Sorted(maps.Values(j.SecretNames())) {
 		if !matchesName(own, name) {
-			return fmt.Sprintf("secrets: %q is not listed for this job", name)
+			return fmt.Sprintf("secrets: the policy does not list %q for this job", name)
 		}
 		for _, other := range others {
 			if twin := twinOf(name, other); twin != "" && !matchesName(own, twin) && !moreSpecific(own, name, other) {

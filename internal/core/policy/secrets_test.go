@@ -19,7 +19,7 @@ func TestSecretsAreTiedToJobs(t *testing.T) {
 - {names: [shared/*], jobs: ["**"]}
 - {names: ["**"], labels: {team: root}}`))
 	require.NoError(t, err)
-	const unlisted, twin = "is not listed for this job", "the same variable"
+	const unlisted, twin = "the policy does not list", "the same variable"
 	for _, c := range []struct{ job, team, secret, want string }{
 		{"a", "red", "red/db/password", "^$"},
 		{"a", "blue", "red/token", unlisted},
@@ -48,7 +48,7 @@ func TestUnsignedLabelsOnlyCountForSecrets(t *testing.T) {
 
 	p := policy.Policy{Secrets: []policy.SecretRule{{Names: []string{"token"}, Labels: labels}}}
 	signed := run.Run{Action: job.Action{Secrets: map[string]string{"A": "token"}}, Signature: "any", UnsignedLabels: labels}
-	require.Contains(t, p.RefusesRun(&signed), "is not listed")
+	require.Contains(t, p.RefusesRun(&signed), "the policy does not list")
 	signed.Labels = labels
 	require.Empty(t, p.RefusesRun(&signed))
 }

@@ -134,7 +134,7 @@ func holdWords(n *Notice, clock func(time.Time) string) string {
 	case n.When == WhenPaused:
 		return fmt.Sprintf(`paused after %s. It will not run on its schedule until you run "belfry resume %s"`, FailedRuns(n.Count), n.Job)
 	case n.AfterMute:
-		return fmt.Sprintf("no longer muted, and still failing after %s. The latest was due at %s", FailedRuns(n.Count), clock(n.Due))
+		return fmt.Sprintf("no longer muted, and still failing after %s. The latest failed run was due at %s", FailedRuns(n.Count), clock(n.Due))
 	}
 	return ""
 }

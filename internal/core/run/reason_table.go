@@ -81,7 +81,7 @@ func ReasonTable() []ReasonGroup {
 				Sentence: "delayed by the rate limit (timers.rate)",
 				Remedy:   "Nothing. If the backlog keeps growing, raise `timers.rate`.",
 				Wait:     WaitRate,
-				WaitsFor: "its turn, because of timers.rate",
+				WaitsFor: "its turn, because of the job's rate limit (timers.rate)",
 				Lateness: NeverLate,
 			},
 			{
@@ -481,7 +481,7 @@ func ReasonTable() []ReasonGroup {
 		{"The stored data", []ReasonInfo{
 			{
 				Word:     ReasonMayHaveFired,
-				Sentence: "the timer was due before a restore or salvage, so it may have fired. Requeue it if it has not",
+				Sentence: "the timer was due before the data was recovered, so it may have fired. If its work was not done, use \"belfry dead requeue\"",
 				Remedy:   "Check whether the work was done, and requeue the run if it was not.",
 			},
 			{

@@ -89,7 +89,7 @@ func (r *TimerRequest) Check(declared job.Params, now time.Time) error {
 		return err
 	}
 	if r.At.Sub(now) > MaxTimerDelay {
-		return fmt.Errorf("at: is more than %d days away", MaxTimerDelay/(24*time.Hour))
+		return fmt.Errorf("at: the time is more than %d days away, which is the limit", MaxTimerDelay/(24*time.Hour))
 	}
 	_, err := declared.Resolve(r.Params)
 	return err

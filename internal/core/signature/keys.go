@@ -86,7 +86,7 @@ var errAlgorithm = errors.New("the key is not an Ed25519 key; \"belfry key creat
 func decode(text []byte, kind string, parse func([]byte) (any, error)) (any, error) {
 	block, _ := pem.Decode(text)
 	if block == nil || block.Type != kind {
-		return nil, fmt.Errorf("wrong kind of key: there is no line \"-----BEGIN %s-----\". \"belfry key create\" writes a private key, and its public key with the extension .pub", kind)
+		return nil, fmt.Errorf("wrong kind of key: there is no line \"-----BEGIN %s-----\". Sign with the private key that \"belfry key create\" writes, and let workers trust its .pub file", kind)
 	}
 	key, err := parse(block.Bytes)
 	if err != nil {

@@ -103,7 +103,7 @@ func fromUTF16(data []byte, order binary.ByteOrder) []byte {
 }
 
 // NULHint is the hint for a decoded text that contains a NUL.
-const NULHint = "UTF-32, and UTF-16 without a byte order mark, are not read: save the file as UTF-8"
+const NULHint = "the file is probably UTF-16 or UTF-32: save it as UTF-8"
 
 // PastedHint returns a hint about a character of typography in a line with an error,
 // since people cannot see how it differs from the one they meant. It returns "" if

@@ -164,7 +164,7 @@ func (b *Builder) anchor(name string, value *Node) *Node {
 
 // NoAnchor is the message about an alias without an anchor. It does not name the
 // alias, which may be a password that begins with a star.
-const NoAnchor = "the alias has no anchor above it; a value that begins with * needs quotes"
+const NoAnchor = "YAML reads *NAME as a reference, but no &NAME is defined above; if you mean plain text, put it in quotes"
 
 // alias returns the node that an alias refers to. An anchor can only be used
 // after its node is complete, so a node cannot contain itself.

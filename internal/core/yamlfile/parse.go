@@ -89,7 +89,7 @@ func (p Part) parse() (body ast.Node, wrong *Error) {
 	file, err := parser.Parse(tokens, 0, parser.AllowDuplicateMapKey())
 	if err != nil {
 		wrong = p.concealed(err)
-		wrong.Message, wrong.Hint = "not YAML: "+wrong.Message, p.hint(wrong)
+		wrong.Message, wrong.Hint = "not YAML: "+withoutJargon(wrong.Message), p.hint(wrong)
 		return nil, wrong
 	}
 	for _, doc := range file.Docs {
@@ -101,6 +101,15 @@ func (p Part) parse() (body ast.Node, wrong *Error) {
 		}
 	}
 	return body, nil
+}
+
+// withoutJargon rewords the parser's messages that describe its own state instead of the file.
+func withoutJargon(message string) string {
+	return strings.NewReplacer(
+		"value is not allowed in this context. map key-value is pre-defined", "unexpected text after a value",
+		"found an invalid key for this map", "cannot read a key here; check the colons and braces",
+		"sequence end token ']' not found", "a list has no closing ]",
+	).Replace(message)
 }
 
 // hint returns the usual cause of a syntax error, or "".

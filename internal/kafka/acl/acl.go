@@ -233,7 +233,7 @@ func MessageRights(n topic.Names, patterns []string) ([]ACL, error) {
 		}
 		covers := func(own string) bool { return prefixed && strings.HasPrefix(own, name) }
 		if kafka.Reserved(n, name) || covers(n.Prefix) || covers(topic.DefaultPrefix) {
-			return nil, fmt.Errorf("topics: the right to write to %q would include Belfry's own topics; list names, or a longer prefix", pattern)
+			return nil, fmt.Errorf("topics: %q is not allowed, because it includes Belfry's own topics; name each topic, or use a longer prefix", pattern)
 		}
 		rights = append(rights, ACL{resourceTopic, name, prefixed, []string{"write"}, "the messages of jobs"})
 	}

@@ -19,6 +19,6 @@ func TestMessageRights(t *testing.T) {
 
 	for _, pattern := range []string{"*", "*.ticks", "ops.*", "b*", "ops.cron.jobs", "ops.cron.runs.*"} {
 		_, err := acl.MessageRights(names, []string{pattern})
-		require.ErrorContains(t, err, "would include Belfry's own topics", pattern)
+		require.ErrorContains(t, err, "it includes Belfry's own topics", pattern)
 	}
 }

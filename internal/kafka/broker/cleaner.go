@@ -64,7 +64,7 @@ func (b *Broker) RunCleaner(ctx context.Context, o CleanerOptions) error {
 	defer ticker.Stop()
 	for {
 		if err := c.clean(ctx, time.Now()); err != nil && ctx.Err() == nil {
-			b.o.Log.Warn("cannot clean up the data folder", "error", err)
+			b.o.Log.Warn("cannot clean up the data folder, so it may grow. Retrying later", "error", err)
 		}
 		select {
 		case <-ctx.Done():

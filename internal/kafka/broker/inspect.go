@@ -40,7 +40,7 @@ func (d Damage) String() string {
 	if d.Lost == 0 {
 		return d.File + " " + d.Problem
 	}
-	return fmt.Sprintf("%s %s (lost: offsets %d to %d of %s, partition %d)", d.File, d.Problem, d.From, d.From+d.Lost-1, d.Topic, d.Partition)
+	return fmt.Sprintf("%s %s (lost: the records at offsets %d to %d of topic %s, partition %d)", d.File, d.Problem, d.From, d.From+d.Lost-1, d.Topic, d.Partition)
 }
 
 // maxListed is how many damaged places the error of a start names.

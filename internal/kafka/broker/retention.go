@@ -17,7 +17,7 @@ func (b *Broker) retain(ctx context.Context) {
 	defer ticker.Stop()
 	for {
 		if err := b.expire(ctx, time.Now()); err != nil && ctx.Err() == nil {
-			b.o.Log.Warn("cannot delete expired records", "error", err)
+			b.o.Log.Warn("cannot delete expired records, so the data folder may grow. Retrying later", "error", err)
 		}
 		select {
 		case <-ctx.Done():

@@ -361,7 +361,7 @@ func (r *reader) advance(a partitionFetch) {
 		return
 	}
 	if r.log != nil {
-		r.log.Warn("waiting for an open Kafka transaction to finish before reading the end of a topic", "topic", r.topic, "partition", a.partition,
+		r.log.Warn("reading a topic is delayed by an open Kafka transaction. It continues when the transaction finishes or times out", "topic", r.topic, "partition", a.partition,
 			"offset", a.stable, "end", r.until[a.partition])
 	}
 	delete(r.until, a.partition)

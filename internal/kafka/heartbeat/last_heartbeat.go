@@ -46,6 +46,6 @@ func SendLastHeartbeat(encoded []byte, died time.Time) error {
 	if !b.Last(heartbeat) {
 		return errors.New("the worker died, and Kafka did not accept its last heartbeat. Schedulers will notice that its heartbeats have stopped")
 	}
-	log.Info("the worker process died. The schedulers were notified, and take over its runs")
+	log.Info("the worker process died. The schedulers were notified, and reassign its runs or mark them as lost")
 	return nil
 }

@@ -115,9 +115,9 @@ const PassiveCheck = "passive mark"
 func PassiveFinding(flags string) Finding {
 	return Finding{
 		Check:   PassiveCheck,
-		Problem: "this Kafka is marked passive, so its schedulers do not start jobs",
-		Remedy: `if a move or a recovery was interrupted, run it again. "belfry move" brings the jobs from a Kafka that works, ` +
-			`and "belfry recover" from the copy of a lost one. ` +
-			`Only if no other Kafka has them, use "belfry passive off ` + flags + `"; see docs/operating/recovery.md`,
+		Problem: "this Kafka is marked passive (on standby), so its schedulers do not start jobs",
+		Remedy: `if "belfry move" or "belfry recover" was interrupted, run it again. To bring the jobs here from another Kafka, use "belfry move", ` +
+			`or "belfry recover" if that Kafka is lost. ` +
+			`Only if no other Kafka has the jobs, use "belfry passive off ` + flags + `"; see docs/operating/recovery.md`,
 	}
 }

@@ -46,7 +46,7 @@ func (s *server) chainRequests() {
 	route(s, operation{
 		id: "start-chain", method: http.MethodPost, path: "/chains", tag: tag, role: access.Operator, status: http.StatusAccepted,
 		summary: "Run, backfill or repair jobs as one chain", errors: []int{http.StatusNotFound, http.StatusConflict},
-		about: "The status is 200 for a dry run, and if there is nothing to run.",
+		about: "A chain is a group of runs that start in the order of their dependencies. If nothing is started, as in a dry run, the status is 200.",
 	}, s.startChain)
 	route(s, operation{
 		id: "get-chain", method: http.MethodGet, path: "/chains/{chain}", tag: tag, role: access.Viewer, errors: missing,
@@ -56,7 +56,7 @@ func (s *server) chainRequests() {
 	})
 	route(s, operation{
 		id: "change-chain", method: http.MethodPost, path: "/chains/{chain}/{step}", tag: tag, role: access.Operator, status: http.StatusAccepted,
-		summary: "Pause, resume or cancel all steps of a chain", errors: missing, about: "The response shows the chain as it was before.",
+		summary: "Pause, resume or cancel all steps of a chain", errors: missing, about: "A chain is a group of runs that were started together. The response shows its state before this request.",
 	}, func(ctx context.Context, who access.Principal, in *chainStepInput) (*chainStatusOutput, error) {
 		before, err := s.visibleChain(ctx, in.Chain)
 		if err == nil {

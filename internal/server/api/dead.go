@@ -75,7 +75,7 @@ func (s *server) dead() {
 	const tag = "Dead letters"
 	route(s, operation{
 		id: "list-dead", method: http.MethodGet, path: "/dead", tag: tag, role: access.Viewer,
-		summary: "List dead runs and unreadable records, newest first",
+		summary: "List runs that failed with no retries left, and unreadable Kafka records, newest first",
 	}, s.listDead)
 	conflict := []int{http.StatusConflict, http.StatusNotFound}
 	route(s, operation{
@@ -89,7 +89,7 @@ func (s *server) dead() {
 	})
 	route(s, operation{
 		id: "discard-dead", method: http.MethodPost, path: "/dead/discard", tag: tag, role: access.Operator, status: http.StatusAccepted,
-		summary: "Discard dead runs", errors: conflict,
+		summary: "Remove failed runs from the list of dead letters", errors: conflict,
 		about: "A filter selects at most 1,000 runs that were neither requeued nor discarded yet.",
 	}, func(ctx context.Context, who access.Principal, in *bulkInput) (*bulkOutput, error) {
 		if in.Body.To != "" {

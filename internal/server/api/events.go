@@ -26,8 +26,8 @@ func (s *server) events() {
 	route(s, operation{
 		id: "follow-events", method: http.MethodGet, path: "/events", tag: "Events", role: access.Viewer,
 		summary: "Follow changes as server-sent events",
-		about: "The type of an event is the kind of the change, and its data the change. \"anew\" means that changes may have been missed: " +
-			"reload the lists. A client that reads too slowly gets the event \"behind\" and is disconnected. It can reconnect with Last-Event-ID.",
+		about: "The event's name says what has changed, and its data has the details. After the event \"anew\", changes may have been missed, so " +
+			"reload your lists. A client that reads too slowly gets the event \"behind\" and is disconnected. It can reconnect with Last-Event-ID.",
 	}, s.follow)
 }
 

@@ -123,8 +123,8 @@ func (s *server) jobs() {
 	put := operation{
 		id: "put-job", method: http.MethodPut, path: "/jobs/{job}", tag: tag, role: access.Editor, raw: true, noHistory: true,
 		summary: "Create or replace a job", errors: []int{http.StatusBadRequest, http.StatusPreconditionFailed, http.StatusPreconditionRequired, http.StatusRequestEntityTooLarge},
-		about: "The body is a definition, as in definition.job of GET; missing fields have their defaults, and the name is that of the path. " +
-			"If-Match replaces the given version, and If-None-Match: * creates a new job. " +
+		about: "Send the job's definition, in the form that GET on this path returns under definition.job. Missing fields get their defaults. " +
+			"To replace a job, set If-Match to the ETag from that GET. To create one, set If-None-Match: *. " +
 			"A change removes the signature of a signed job, unless the body has a new one.",
 	}
 	route(s, put, s.putJob)

@@ -94,7 +94,7 @@ func (s *server) plans() {
 	}, s.plan)
 	route(s, operation{
 		id: "apply-jobs", method: http.MethodPost, path: "/apply", tag: tag, role: access.Editor, set: true, noHistory: true, errors: bad,
-		summary: "Apply a set of jobs", about: "Only changed jobs are written. Versions are not checked, because the job files are authoritative.",
+		summary: "Apply a set of jobs", about: "Only changed jobs are written. This overwrites changes that others have made to those jobs, without a conflict check.",
 	}, s.apply)
 	route(s, operation{
 		id: "next-due", method: http.MethodGet, path: "/jobs/{job}/next", tag: tag, role: access.Viewer, errors: []int{http.StatusNotFound},

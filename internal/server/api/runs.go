@@ -65,8 +65,8 @@ func (in *replayInput) options() admin.RerunOptions {
 }
 
 // keepsEnv ends the descriptions of the operations that repeat runs.
-const keepsEnv = "The new run reuses any environment variables that were set for the original run. That requires the role editor (else 403), and that Kafka still has the original request (else 409). " +
-	"It also keeps its parameters, and is refused with 409 if the job no longer accepts them."
+const keepsEnv = "The new run reuses any environment variables that were set for the original run. If it had any, the caller must be an editor (else 403), and Kafka must still have the original request (else 409). " +
+	"The new run also has the same parameters. If the job no longer accepts them, the status is 409."
 
 func (s *server) runs() {
 	const tag = "Runs"
@@ -119,8 +119,8 @@ func (s *server) runs() {
 	}, s.replay)
 	route(s, operation{
 		id: "discard-run", method: http.MethodPost, path: "/runs/{run}/discard", tag: tag, role: access.Operator, status: http.StatusAccepted,
-		summary: "Discard a dead run", errors: []int{http.StatusNotFound, http.StatusConflict},
-		about: "If the run was skipped because of a dependency, this dismisses it and all earlier such runs.",
+		summary: "Remove a failed run from the list of dead letters", errors: []int{http.StatusNotFound, http.StatusConflict},
+		about: "The run stays in the history. For a run that was skipped because of a dependency, this clears the job's warning about that run and earlier ones.",
 	}, s.discardRun)
 }
 

@@ -65,7 +65,7 @@ func (s *server) states() {
 	const tag = "From Kafka"
 	route(s, operation{
 		id: "list-states", method: http.MethodGet, path: "/states", tag: tag, role: access.Viewer,
-		summary: "List jobs with their state in the schedulers",
+		summary: "List jobs with their current scheduling state",
 		about:   "Each request reads from Kafka; GET /jobs uses the run history and is faster.",
 	}, s.listStates)
 	route(s, operation{

@@ -78,7 +78,7 @@ func (s *server) system() {
 	})
 	route(s, operation{
 		id: "list-unreadable", method: http.MethodGet, path: "/unreadable", tag: tag, role: access.Viewer,
-		summary: "List unreadable records",
+		summary: "List Kafka records that Belfry could not read",
 	}, func(ctx context.Context, who access.Principal, _ *nothing) (*unreadableOutput, error) {
 		all, err := s.History.Unreadable(ctx)
 		if !who.Scope.Whole() { // errors can quote records of any job

@@ -19,7 +19,7 @@ func (s *server) workers() {
 		id: "drain-worker", method: http.MethodPost, path: "/workers/{worker}/drain", tag: tag, role: access.Operator, status: http.StatusAccepted, noHistory: true,
 		summary: "Drain a worker, so that it does not start new runs", errors: missing,
 		about: "Its running commands continue. The worker stays drained through restarts. The token's scope must cover the worker's whole cluster. " +
-			"To wait until it is idle, poll /members until its entry has \"drained\": true and no \"unlisted\", which is the number of runs that it still holds.",
+			"To wait until it is idle, poll /members until its entry has \"drained\": true, and the field \"unlisted\" (the number of its remaining runs) is absent.",
 	}, func(ctx context.Context, who access.Principal, in *workerInput) (*nothing, error) {
 		return nil, s.Writer(who).Drain(ctx, in.Worker)
 	})

@@ -265,7 +265,7 @@ func (g *Authenticator) principal(r *http.Request, from remote) (access.Principa
 	}
 	one, ok := g.sessions.read(r, g.o.Now())
 	if !ok {
-		return access.Principal{}, &httpError{http.StatusUnauthorized, "you are not logged in; programs send a token from \"belfry token create\" as Authorization: Bearer TOKEN"}
+		return access.Principal{}, &httpError{http.StatusUnauthorized, "you are not logged in. Create a token with \"belfry token create\", and pass it with --token-file or in the header Authorization: Bearer TOKEN"}
 	}
 	g.noteUse(r.Context(), one.Token)
 	return one.principal(r), nil

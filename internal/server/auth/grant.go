@@ -68,7 +68,7 @@ func (p *Provider) principal(subject string, claims map[string]any) (access.Prin
 	}
 	grant := p.o.Grants[first]
 	if overage && first > 0 {
-		p.o.Log.Warn("a user may get a lower role than intended", "who", name, "role", grant.Role, "why", overageAdvice)
+		p.o.Log.Warn("cannot see all groups of a user, who may get a lower role than intended", "who", name, "role", grant.Role, "why", overageAdvice)
 	}
 	if grant.Group == wildcard && isPublicIssuer(p.o.Issuer) {
 		p.o.Log.Warn("--oidc-grant * admitted an account of a public provider, where anybody can sign up. Grant *@DOMAIN, addresses or groups instead", "who", name, "role", grant.Role)

@@ -177,7 +177,7 @@ func (g *Authenticator) callback(w http.ResponseWriter, r *http.Request) {
 	}
 	p, next, err := g.verifyCallback(r)
 	if errors.Is(err, errGroupsRefused) {
-		g.o.Log.Warn("the OIDC provider refuses the scope groups, so the login is repeated without it; allow it for this client, or set --oidc-scopes")
+		g.o.Log.Warn("the OIDC provider rejects the `groups` scope, so the login is repeated without it; allow it for this client, or set --oidc-scopes")
 		g.redirectToProvider(w, r, next, false)
 		return
 	}

@@ -28,7 +28,7 @@ func (h *Handler) Faults(find func(name string) (topic.Job, error)) []string {
 			why = d.mismatch(&stored.Job)
 		}
 		if why != "" {
-			faults = append(faults, d.place+": "+why+", so its deliveries become dead letters")
+			faults = append(faults, d.place+": "+why+", so its requests start nothing, and are kept in \"belfry dead list\"")
 		}
 	}
 	return faults

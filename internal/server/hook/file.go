@@ -88,7 +88,7 @@ func load(path string, previous map[string]*definition) (hooks map[string]*defin
 			hooks[name] = previous[name].withCurrentSecrets()
 			faults = append(faults, fmt.Sprintf("%s: %v; the hook stays as it was until the server restarts", e.hook.place, e.err))
 		default:
-			faults = append(faults, fmt.Sprintf("%s: %v; its deliveries are refused", e.hook.place, e.err))
+			faults = append(faults, fmt.Sprintf("%s: %v; the webhook rejects all requests", e.hook.place, e.err))
 		}
 		if e.err == nil && e.hook.Scheme != standardWebhooks && isComment(e.hook.secrets[0]) {
 			faults = append(faults, fmt.Sprintf("%s: the only line of %s looks like a comment, but counts as the secret; add a real one", e.hook.place, e.hook.SecretFile))

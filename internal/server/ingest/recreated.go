@@ -53,7 +53,7 @@ func (w *watch) adoptTopics(ctx context.Context) error {
 		// The new topic has no tombstones for the old jobs.
 		return w.o.History.Rebuild(ctx, fmt.Errorf("%w: %s", errRecreated, names.Jobs()))
 	default:
-		w.o.Log.Warn("topics were deleted and created again; reading them from their start", "topics", changed)
+		w.o.Log.Warn("topics were deleted and created again, so their earlier records are lost. Reading them from their start. If this was not intended, run belfry doctor", "topics", changed)
 	}
 	maps.Copy(w.ids, ids)
 	return w.o.History.SetTopicIDs(ctx, ids, changed)

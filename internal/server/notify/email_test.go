@@ -308,7 +308,7 @@ func TestRefusedEmailNamesSetting(t *testing.T) {
 func TestEmailObeysAllow(t *testing.T) {
 	m := new(mailServer).start(t)
 	err := New(Options{Settings: mailSettings(t, m.addr, m.ca, starttls+addresses, "")}).Test(t.Context(), "mail")
-	require.ErrorContains(t, err, `127.0.0.1 is not a public address; add it to "allow"`)
+	require.ErrorContains(t, err, `Belfry blocks 127.0.0.1, because it is not a public address; to permit it, add it to "allow"`)
 	require.Empty(t, m.all())
 }
 

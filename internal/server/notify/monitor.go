@@ -215,7 +215,7 @@ func (m *Monitor) catchUp(ctx context.Context, known *incidents, hosts *hostFact
 	notices := hosts.notices(known)
 	if repeat {
 		if known.cut {
-			m.Log.Warn("cannot resend all undelivered notices because too many incidents are open", "limit", maxIncidents)
+			m.Log.Warn("cannot resend all undelivered notices, because too many problems are open at once. Run belfry notices list to see them", "limit", maxIncidents)
 		}
 		notices = append(notices, known.repeats(func(n *run.Notice, target string) bool {
 			_, defined := m.Service.current().Targets[target]

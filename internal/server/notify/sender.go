@@ -99,7 +99,7 @@ func (s sender) check(host, resolved string) error {
 type notPublicError struct{ refused *egress.RefusedError }
 
 func (e notPublicError) Error() string {
-	return fmt.Sprintf(`%s is not a public address; add it to "allow" in the settings of the targets`, e.refused.Address)
+	return fmt.Sprintf(`Belfry blocks %s, because it is not a public address; to permit it, add it to "allow" in the targets file`, e.refused.Address)
 }
 
 func explainRefusal(err error) error {

@@ -42,7 +42,7 @@ func TestSenderRefusesPrivateAddress(t *testing.T) {
 	guarded := newSender(Settings{}, time.Second)
 	target := inner.target(t, "hook", KindWebhook)
 	err := guarded.send(t.Context(), &target, nil, []byte("{}"))
-	require.ErrorContains(t, err, "127.0.0.1 is not a public address")
+	require.ErrorContains(t, err, "127.0.0.1, because it is not a public address")
 	require.EqualError(t, err, guarded.precheck(&target).Error())
 	require.NotContains(t, err.Error(), "http://", "an address may be secret")
 	target.URL.Host = "localhost:" + target.URL.Port()

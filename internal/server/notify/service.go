@@ -230,4 +230,4 @@ func exists(path string) bool {
 	return err == nil
 }
 
-var errNoTarget error = &sendError{message: "no server has a target with this name; add it to their settings"}
+var errNoTarget error = &sendError{message: "no server has a target with this name; add it to the targets file"}

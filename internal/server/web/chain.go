@@ -192,7 +192,7 @@ func (s *Site) repair(w http.ResponseWriter, r *http.Request) {
 	case plan.Chain == "":
 		s.show(w, r, rd, http.StatusOK, f.frame())
 	default:
-		setFlash(w, flash{good, "Repairing " + counted(plan.Total(), "due time") + "."})
+		setFlash(w, flash{good, "Repeating " + counted(plan.Total(), "run") + "."})
 		goTo(w, r, chainPath(plan.Chain))
 	}
 }

@@ -76,7 +76,7 @@ func (s *Site) members(ctx context.Context, _ *http.Request, rd reader) (frame, 
 			row.Heavy = fmt.Sprintf("and %d of %d heavy", taken, m.Heavy.Total)
 		}
 		if m.Calls.Total > 0 {
-			row.Calls = fmt.Sprintf("and %d of %d for HTTP, Kafka and Kubernetes jobs", m.Calls.Total-m.Calls.Free, m.Calls.Total)
+			row.Calls = fmt.Sprintf("and %d of %d slots for HTTP, Kafka and Kubernetes jobs", m.Calls.Total-m.Calls.Free, m.Calls.Total)
 		}
 		row.Executors = strings.ReplaceAll(m.ExecutorList(), ",", ", ")
 		row.Labels = strings.ReplaceAll(string(member.NewSelector(m.Labels)), ",", ", ")

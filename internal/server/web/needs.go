@@ -171,7 +171,7 @@ func needNews(s *run.NeedStatus, c clock) string {
 	}
 	subject := "it"
 	if !s.Due.IsZero() {
-		subject = "its due time " + c.short(s.Due)
+		subject = "its run for " + c.short(s.Due)
 	}
 	result := map[run.Result]string{
 		run.ResultPending: "has no result", run.ResultSkipped: "was skipped", run.ResultNotDue: "is excluded",

@@ -32,7 +32,7 @@ func rerunFrom(job string, id run.ID, skipped bool) *rerun {
 // rerunOfFailed returns the button for a dead run whose job has those dependants.
 func (s *Site) rerunOfFailed(ctx context.Context, r *ledger.Run, dependants []string) (*rerun, error) {
 	if len(dependants) == 0 {
-		return &rerun{r.ID, "requeue", "Run again", "Runs the same due time again."}, nil
+		return &rerun{r.ID, "requeue", "Run again", "Runs the job again for the same scheduled time."}, nil
 	}
 	for _, name := range dependants {
 		after, err := s.runIfKept(ctx, run.NewID(name, r.Due, ""))

@@ -112,7 +112,7 @@ func (s *Site) createToken(w http.ResponseWriter, r *http.Request) {
 		s.answer(w, r, rd, cmp.Or(errPage, err), page)
 		return
 	}
-	rights := strings.TrimSpace(string(t.Role) + " " + admin.ScopeText(t.Scope))
+	rights := admin.RightsText(t.Role, t.Scope)
 	b := secretBody{Secret: secret, Back: "/tokens", Notes: []string{"Role: " + rights + ". " + expiryText(t.EndsAt, rd.clock)}}
 	if t.Role.Includes(access.Editor) && !t.Scope.Whole() {
 		b.Notes = append(b.Notes, "A scope does not limit secrets. This token's jobs can use all secrets of their workers, unless the workers' policy limits them. See docs/jobs/secrets.md.")

@@ -121,7 +121,7 @@ func TestBrokenTargetInABrowser(t *testing.T) {
 	says := func(text string) {
 		p.until(`document.querySelector("#problems")?.innerText.includes(` + strconv.Quote(text) + `)`)
 	}
-	says("no server delivers notices")
+	says("no server is set up to send notices")
 	p.base = value[string](p, "location.origin")
 	p.to("/jobs")
 	require.Contains(t, p.text("#job-backup"), "notifies chat")
@@ -136,8 +136,8 @@ func TestBrokenTargetInABrowser(t *testing.T) {
 		require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, "targets: {%s: {kind: slack, url: %q}}\nallow: [%s]", name, chat.URL+path, allow), 0o600))
 	}
 	write("chta", "/wrong", "")
-	says("has no target chat")
-	says(`127.0.0.1 is not a public address; add it to "allow"`)
+	says(`target "chat" is not defined`)
+	says(`Belfry blocks 127.0.0.1, because it is not a public address; to permit it, add it to "allow"`)
 	write("chat", "/wrong", "127.0.0.1")
 	says("chat: answered 404 Not Found")
 	says("correct " + file)

@@ -110,7 +110,7 @@ func TestMoveRunsEachDueTimeOnce(t *testing.T) {
 		w.await("two runs", func() bool { return w.count("start", "tick-0") >= 2 })
 		up.leave()
 
-		require.Contains(w.t, w.belfry("move", "--dir", data), "Moved jobs: 2. Tokens: 1.")
+		require.Contains(w.t, w.belfry("move", "--dir", data), "Moved 2 jobs, 1 token and")
 		up = old.up("up-again")
 		require.Contains(w.t, onOld("passive"), "passive:")
 		require.Regexp(w.t, `(?m)^resting .*paused`, w.belfry("jobs"))

@@ -109,7 +109,7 @@ func (e *Executor) startFailure(a *executor.Attempt, err error) error {
 
 // lost returns the outcome of an attempt whose end the engine did not report.
 func (e *Executor) lost(o run.Outcome, a *executor.Attempt, err error) run.Outcome {
-	e.host.Log.Error("lost the connection to the container engine during a run", "run", a.Identity.RunID, "error", err)
+	e.host.Log.Error("lost the connection to the container engine during a run. Check that the engine is running", "run", a.Identity.RunID, "error", err)
 	e.setHealth(e.engine.explain("following a container", err))
 	o.ExitCode, o.EndedAt = run.NoExitCode, time.Now().UTC()
 	if o.State != run.StateCancelled { // such a run must not be retried

@@ -126,7 +126,7 @@ func (p *process) settle(end keeper.End, why ending) run.Outcome {
 	}
 	if held := p.pipes.drain(p.options.WaitDelay); held && p.linger {
 		if err := p.pipes.discardRest(); err != nil {
-			p.options.Log.Warn("a background process (linger) will get SIGPIPE if it writes output. Redirect its output", "pid", p.pid, "error", err)
+			p.options.Log.Warn("a job with linger left a background process that will get SIGPIPE if it writes output. Redirect its output to a file", "pid", p.pid, "error", err)
 		}
 	} else if held {
 		p.options.Log.Warn("a detached child process kept the command's output open. The rest of the output is lost",

@@ -70,7 +70,7 @@ func (e *Executor) send(q *queue, batch []*message) {
 			e.failAll(batch, err)
 		}
 	case txn.Unknown:
-		e.log.Warn("Kafka did not confirm a commit of job messages. They are sent again unless the commit succeeded",
+		e.log.Warn("Kafka did not confirm the messages that jobs sent. Belfry checks whether they arrived, and sends them again if not",
 			"topic", q.topic, "messages", len(batch), "error", err)
 		finish(batch, result{status: statusUnknown, err: err})
 	}
@@ -90,7 +90,7 @@ func (e *Executor) address(name string, batch []*message) []*message {
 	leaders, err := fetch.Leaders(ctx, e.metadata, name)
 	switch {
 	case metadata.Missing(err):
-		err = fmt.Errorf("topic %s does not exist; create it, for example with \"belfry topics create --topic %[1]s\"", name)
+		err = fmt.Errorf("topic %s does not exist (create it, for example with \"belfry topics create --topic %[1]s\")", name)
 		finish(batch, result{status: statusRefused, err: err})
 		return nil
 	case err != nil:
