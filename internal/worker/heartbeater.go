@@ -56,7 +56,7 @@ func (w *worker) describe(said claim.Heartbeat) member.Heartbeat {
 		ID: w.o.Name, Role: member.RoleWorker, Incarnation: w.incarnation, Seq: said.Number,
 		At: time.Now().UTC(), Host: w.o.Host, Version: w.o.Version, Zones: w.o.Zones, StartedAt: w.startedAt.UTC().Round(0),
 		Lanes: w.heartbeater.Lanes(), Cluster: w.o.Cluster, Claims: said.Claims, Unlisted: said.Runs, Reads: job.NewestVersion,
-		Labels: w.o.Labels, Temporary: w.o.Temporary, CallExecutors: w.callKinds, ClaimsDenied: w.claimsDenied(),
+		Labels: w.o.Labels, Temporary: w.o.Temporary, CallExecutors: w.callKinds, ClaimsDenied: w.claimsDenied(), OutputDenied: w.outputDenied.Load(),
 		Heavy: said.HeavySlots, Calls: said.CallSlots, MemoryPressure: said.UnderPressure, Drained: said.Drained, Stopping: said.Stopping,
 	}
 	if w.mono() < member.RepeatPreviousFor {

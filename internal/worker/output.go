@@ -124,6 +124,7 @@ func (o *output) produce(chunk run.Output) {
 	taken := o.taken
 	record := &kgo.Record{Topic: name, Partition: partition, Key: []byte(o.r.ID), Value: value}
 	o.w.outputs.TryProduce(context.Background(), record, func(_ *kgo.Record, err error) {
+		o.w.outputDenied.Store(kafka.Denied(err))
 		if err != nil {
 			o.w.metrics.outputCut.Add(float64(len(chunk.Data)))
 			o.w.metrics.errors.WithLabelValues(whatOutput, string(kafka.Classify(err))).Inc()

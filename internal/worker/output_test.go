@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/worker"
@@ -139,7 +140,7 @@ func (l logLines) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-func TestRefusedOutputIsLogged(t *testing.T) {
+func TestRefusedOutputIsReported(t *testing.T) {
 	inWorld(t, func(w *world) {
 		warnings := make(logLines, 100)
 		stop := w.start(newScript(), func(o *worker.Options) {
@@ -155,6 +156,9 @@ func TestRefusedOutputIsLogged(t *testing.T) {
 		case <-time.After(patience):
 			require.Fail(t, "the worker has logged no warning")
 		}
+		w.await("a heartbeat that reports it", func(_ []run.Event, heartbeats []member.Heartbeat) bool {
+			return len(heartbeats) > 0 && heartbeats[len(heartbeats)-1].OutputDenied
+		})
 	})
 }
 

@@ -165,6 +165,8 @@ type worker struct {
 	metrics *metrics
 	// lostOutput limits the warnings about output that Kafka has not taken.
 	lostOutput rate.Sometimes
+	// outputDenied says that Kafka has denied the latest write of output.
+	outputDenied atomic.Bool
 
 	// reports, outputs and each lane have clients of their own, so that none waits behind the
 	// records of another. queries does all reading but that of the queues.

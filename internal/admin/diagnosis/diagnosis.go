@@ -87,6 +87,7 @@ const (
 	slotsCheck    = "free slots"
 	asideCheck    = "jobs set aside"
 	needsCheck    = "needs"
+	outputCheck   = "output of runs"
 )
 
 // ReachableCheck is the check that fails if a server gets no answer from Kafka.
@@ -104,6 +105,7 @@ func Check(f *Facts) []topicadmin.Finding {
 	}
 	active := f.Standby == nil
 	members, jobs := !f.MembersUnknown, !f.JobsUnknown
+	withoutOutput := f.deniedOutput()
 	onHosts := slices.Concat(f.hosts(), f.unknown(), f.byProblem((*Job).failedHosts), f.byProblem((*Job).starvation))
 	for _, c := range []struct {
 		name     string
@@ -118,6 +120,7 @@ func Check(f *Facts) []topicadmin.Finding {
 		{"timers", members && f.timers() != nil, f.timers()},
 		{partitionsCheck, members, f.partitions()},
 		{executorsCheck, members, f.executors()},
+		{outputCheck, members && len(withoutOutput) > 0, withoutOutput},
 		{unservedCheck, members && jobs && active, f.unserved()},
 		{expectedCheck, jobs && len(onHosts) > 0, onHosts},
 		{slotsCheck, members && jobs && !f.kafkaDelaysRuns(), f.busy()},
@@ -273,6 +276,21 @@ func (f *Facts) deniedWorkers() []problem {
 			p := problem{
 				"Kafka denies access to these workers of cluster " + w.Cluster + ", so they cannot start runs",
 				`grant the rights that "belfry acls worker" prints. The workers' logs have Kafka's error`,
+			}
+			names[p] = append(names[p], w.ID)
+		}
+	}
+	return withNames(names)
+}
+
+// deniedOutput finds the workers that run jobs, but may not store their output.
+func (f *Facts) deniedOutput() []problem {
+	names := map[problem][]string{}
+	for _, w := range f.live(member.RoleWorker) {
+		if w.OutputDenied && f.sees(w.Cluster) {
+			p := problem{
+				"the logs of runs are incomplete, because Kafka does not let these workers of cluster " + w.Cluster + " write output",
+				`grant the rights that "belfry acls worker" prints. This clears when the worker next writes output`,
 			}
 			names[p] = append(names[p], w.ID)
 		}

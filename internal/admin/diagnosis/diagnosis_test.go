@@ -38,6 +38,13 @@ func problems(t *testing.T, f *Facts) []string {
 	return all
 }
 
+func TestDeniedOutputIsAProblemThatStopsNoJob(t *testing.T) {
+	f := healthy()
+	f.Members.Members[2].OutputDenied = true
+	require.Equal(t, []string{"the logs of runs are incomplete, because Kafka does not let these workers of cluster prod write output: w-1"}, problems(t, f))
+	require.False(t, slices.ContainsFunc(Check(f), Blocks))
+}
+
 func TestCheckFindsEachProblem(t *testing.T) {
 	require.Empty(t, problems(t, healthy()))
 	broken := func(partial bool) *member.JobFiles {

@@ -118,6 +118,8 @@ type Heartbeat struct {
 	MemoryPressure bool `json:"memory_pressure,omitzero"`
 	// ClaimsDenied says that the worker cannot claim runs, because Kafka denies it a right.
 	ClaimsDenied bool `json:"claims_denied,omitzero" required:"false"`
+	// OutputDenied says that Kafka has denied the worker's latest write of a run's output.
+	OutputDenied bool `json:"output_denied,omitzero" required:"false"`
 	// Unlisted is the number of runs that the worker holds beside those listed by key. If it is
 	// not 0, no reader may conclude that the worker does not hold a run.
 	Unlisted int `json:"unlisted,omitzero"`
