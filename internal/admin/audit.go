@@ -47,7 +47,7 @@ func AuditWords(r *audit.Record) string {
 	case audit.RunMarkSucceeded:
 		return "marked as succeeded"
 	case audit.RunDeleteOutput:
-		return "deleted the output"
+		return "deleted the output of run"
 	case audit.JobRemoveHost:
 		return "removed a host"
 	case audit.TokenMake:

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -58,7 +59,7 @@ func (c *Chain) Text(clock func(time.Time) string) string {
 		return text
 	}
 	if last.Result == run.ResultExpired && len(c.facts.lacking) > 0 {
-		return text + ", which succeeded but did not write the output named " + run.JobList(c.facts.lacking)
+		return text + ", which succeeded but did not write its output " + strconv.Quote(run.JobList(c.facts.lacking))
 	}
 	return text + ", which " + last.cause(clock) + last.Repeat.words(". That run")
 }

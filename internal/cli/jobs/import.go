@@ -32,7 +32,7 @@ type ImportCmd struct {
 	ScriptNames    bool     `help:"Name each job after its script, such as backup, and not after its first program, such as bash. Use the same choice when you import a table again, or its jobs get new names."`
 	KubernetesJobs bool     `help:"Keep running imported CronJobs in Kubernetes, from their templates, instead of as commands on a worker."`
 	Root           string   `default:"/" placeholder:"DIR" predictor:"file" help:"Folder with the files of another host, such as an image or a backup."`
-	Hosts          bool     `help:"Import from several hosts. For each, pass a copy of its root folder or its --pack archive, as HOST=PATH or as a path named after the host. Each job then runs on the hosts where it was found. Archives turn this flag on."`
+	Hosts          bool     `help:"Import from several hosts, so that each job runs on the hosts where it was found. Pass HOST=PATH for each, where PATH is a copy of its root folder or a --pack archive. HOST defaults to the name of PATH. Archives need no --hosts."`
 	Pack           bool     `help:"Write an archive of this host's tables and timers instead of a job file, to import it elsewhere."`
 	Out            string   `short:"o" name:"out" placeholder:"FILE" predictor:"file" help:"Write the job file to FILE instead of standard output."`
 

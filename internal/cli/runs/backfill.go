@@ -29,7 +29,7 @@ func (BackfillCmd) Help() string {
 		"    --from TIME              the start of the period (included)\n" +
 		"    --to TIME                the end of the period (included)\n" +
 		"    --only-missed            leave out what has succeeded or is in progress\n" +
-		"    --downstream             also run the due times of other jobs that depend on these\n" +
+		"    --downstream             also backfill the jobs that depend on the named ones\n" +
 		"    --ignore-needs           do not wait for other jobs\n" +
 		"    --param NAME=VALUE       set a parameter\n" +
 		"    --parallel N             how many runs of each job at a time (default 4)\n" +

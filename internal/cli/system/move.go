@@ -96,7 +96,7 @@ func (c *MoveCmd) fromKafka(ctx context.Context, s *cmdutil.Session) (recovery.M
 func leftBehind(left *recovery.LeftBehind, also, flags string) []string {
 	lines := []string{
 		"runs and logs that are older than Kafka's retention; keep the old server's data if you need them",
-		fmt.Sprintf("the list of notices (%d not delivered)", left.Notices),
+		fmt.Sprintf("the history of notifications (still unsent: %d)", left.Notices),
 		also,
 		"topic settings that you changed, such as numbers of partitions; set them again",
 	}

@@ -481,7 +481,7 @@ func ReasonTable() []ReasonGroup {
 		{"The stored data", []ReasonInfo{
 			{
 				Word:     ReasonMayHaveFired,
-				Sentence: "the timer was due before the data was recovered, so it may have fired. If its work was not done, use \"belfry dead requeue\"",
+				Sentence: "the result is unknown, because Belfry's data was restored after this timer was due. If its work was not done, use \"belfry dead requeue\"",
 				Remedy:   "Check whether the work was done, and requeue the run if it was not.",
 			},
 			{

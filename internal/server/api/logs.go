@@ -143,7 +143,7 @@ func (s *server) wholeLog(hc huma.Context, in *logsInput, d history.RunDetail) {
 		return err
 	})
 	if err != nil {
-		s.Log.Warn("the output of a run was not sent completely", "run", d.Run.ID, "error", err)
+		s.Log.Warn("the download of a run's output was interrupted. The stored output is not affected, so the client can try again", "run", d.Run.ID, "error", err)
 		panic(http.ErrAbortHandler) // so that the reader notices
 	}
 	if !start.Seen && in.Attempt == 0 && in.Format != "chunks" && admin.WroteOutput(&d.Run) {

@@ -59,7 +59,7 @@ func (r *jobRules) fold(record *kgo.Record, log *slog.Logger) {
 	}
 	if len(r.jobs) >= maxRules {
 		r.warnFull.Do(func() {
-			log.Warn("too many jobs send notices to check that all their targets exist. Delivery is not affected", "limit", maxRules)
+			log.Warn("cannot check that the notice targets of all jobs exist, because there are too many jobs. Delivery is not affected", "limit", maxRules)
 		})
 	} else if j, err := topic.DecodeJob(record.Value); err == nil {
 		r.jobs[string(record.Key)] = ruleOf(&j.Job)

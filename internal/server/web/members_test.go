@@ -27,7 +27,7 @@ func TestPagesShowWhatWorkersHaveAndLack(t *testing.T) {
 	h := as(root(), w.site(Options{}))
 
 	workers := words(get(t, h, "/members").one("[aria-labelledby=h-w]"))
-	require.Regexp(t, `8 of 8 busy \d+ of \d+ for retries .*and 1 of 2000 for HTTP, Kafka and Kubernetes jobs`, workers)
+	require.Regexp(t, `8 of 8 busy \d+ of \d+ for retries .*and 1 of 2000 slots for HTTP, Kafka and Kubernetes jobs`, workers)
 	require.Contains(t, workers, " 9 3 exec, http disk=hdd, zone=a", "running, not started, executors and labels")
 	require.Regexp(t, "^Workers .* Version worker-c1 live full cluster-c 8 of 8 busy ", workers, "a full worker comes first")
 	require.Len(t, get(t, h, "/members").all("[data-full]"), 1)

@@ -241,8 +241,8 @@ func TestRunShowsItsNeeds(t *testing.T) {
 	require.Contains(t, words(chain), "publish waits for load, which waits for extract, which failed at 12:00:20: connection refused")
 	require.Contains(t, words(chain), "not met by 26 Nov 12:00")
 	require.Equal(t, []string{w.runPath("extract", 0)}, hrefs(chain))
-	require.Equal(t, "±0 due 12:00:00 by its schedule ±0 waits for dependencies 12:00:00 ±0 needs rates 12:00:00 met: its due time 11:30 succeeded "+
-		"+20 s needs extract 12:00:20 not met: its due time 12:00 failed", words(get(t, h, w.runPath("load", 0)).one(".steps")))
+	require.Equal(t, "±0 due 12:00:00 by its schedule ±0 waits for dependencies 12:00:00 ±0 needs rates 12:00:00 met: its run for 11:30 succeeded "+
+		"+20 s needs extract 12:00:20 not met: its run for 12:00 failed", words(get(t, h, w.runPath("load", 0)).one(".steps")))
 
 	w.event(run.Event{
 		Type: run.EventMarked, Job: "extract", Run: run.NewID("extract", w.last, ""), Due: w.last, At: w.now, AskedBy: "bob", State: run.StateSucceeded,
@@ -304,7 +304,7 @@ func TestNeedsForms(t *testing.T) {
 	form["from"], form["to"], form["parallel"], form["missed"] = []string{day}, []string{day}, []string{"1"}, []string{"1"}
 	p, form = post(t, h, "/ask/backfill/load", form), url.Values{}
 	require.Equal(t, "cleanup: 24 due times publish: 24 due times", words(p.one("#downstream")))
-	require.Regexp(t, `report \(2 due times .*\) is left out, because it needs load \(24 due times`, words(p.one("#confirm")))
+	require.Regexp(t, `report \(2 runs due .*\) is left out, because it needs load \(24 runs due`, words(p.one("#confirm")))
 	for _, n := range p.all("input") {
 		form.Add(attr(n, "name"), attr(n, "value"))
 	}
