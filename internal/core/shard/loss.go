@@ -49,6 +49,7 @@ func (s *Shard) observe(in Heartbeats, now time.Time) {
 func (s *Shard) takeFromLost(in Heartbeats, now time.Time) {
 	unseen, heard, notHeldSince := s.unseen, s.heard, s.notHeldSince
 	s.unseen, s.heard, s.notHeldSince = map[run.Key]int{}, map[run.Key]time.Time{}, map[run.Key]time.Duration{}
+	unwritten := s.unwrittenRecalls()
 	for _, j := range s.held() {
 		for _, id := range unfinished(j.st, s.snapshotConcerns) {
 			a := j.st.Find(id)
@@ -74,7 +75,7 @@ func (s *Shard) takeFromLost(in Heartbeats, now time.Time) {
 			case s.hasSecondClaim(a):
 				s.passToSecondClaim(j, a, 0)
 			case reason == run.ReasonNotHeld && a.Phase == phase.Claimed:
-				s.recallNotHeld(j, a, notHeldSince, in, now)
+				s.recallNotHeld(j, a, notHeldSince, unwritten, in, now)
 			case s.staysUnknown(j, a, now):
 				s.markUnknown(j, a, now)
 			default:
@@ -87,12 +88,13 @@ func (s *Shard) takeFromLost(in Heartbeats, now time.Time) {
 // recallNotHeld recalls a, which its holder does not list, and gives it up once no worker can have missed
 // the recall. The holder took its claim for failed, so it or another worker may be claiming the same
 // record again. before is notHeldSince as of the last membership snapshot.
-func (s *Shard) recallNotHeld(j *shardJob, a *jobstate.Active, before map[run.Key]time.Duration, in Heartbeats, now time.Time) {
+func (s *Shard) recallNotHeld(j *shardJob, a *jobstate.Active, before map[run.Key]time.Duration, unwritten map[run.Key]bool, in Heartbeats, now time.Time) {
 	since, known := before[a.Key()]
 	switch {
 	case !a.Recalled():
 		s.touch(j)
 		s.recall(j, a, run.ReasonUnclaimed, now) // with this reason, every release dispatches the run again
+	case !known && unwritten[a.Key()]:
 	case !known:
 		s.notHeldSince[a.Key()] = in.Now
 	case in.Asked < since+recallTakes:

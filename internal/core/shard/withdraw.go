@@ -101,6 +101,7 @@ func (s *Shard) noteLate(j *shardJob, now time.Time) {
 // recalled runs that no worker can start any more.
 func (s *Shard) withdraw(in Heartbeats, now time.Time) {
 	s.recallLate(now)
+	unwritten := s.unwrittenRecalls()
 	asked := s.asked
 	s.asked = make(map[run.Key]time.Duration, len(asked))
 	for _, name := range slices.Sorted(maps.Keys(s.recalled)) {
@@ -114,6 +115,7 @@ func (s *Shard) withdraw(in Heartbeats, now time.Time) {
 			}
 			since, known := asked[a.Key()]
 			switch {
+			case !known && unwritten[a.Key()]:
 			case !known:
 				s.asked[a.Key()] = in.Now
 			case in.Asked < since+recallTakes:
@@ -123,6 +125,17 @@ func (s *Shard) withdraw(in Heartbeats, now time.Time) {
 			}
 		}
 	}
+}
+
+// unwrittenRecalls returns the runs that this Step has asked back. No worker can read that before the Step is
+// committed, which takes many seconds on a slow Kafka. If recallTakes counted from now, a worker could start
+// the run after it had passed, and the shard would dispatch the run a second time.
+func (s *Shard) unwrittenRecalls() map[run.Key]bool {
+	keys := make(map[run.Key]bool, len(s.out.Control))
+	for _, c := range s.out.Control {
+		keys[run.Key{ID: c.Run, Fence: c.Fence}] = true
+	}
+	return keys
 }
 
 // withdrawn takes a, which no worker can start any more, off its queue.
