@@ -46,11 +46,7 @@ func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error)
 	if kafkaUnreachable {
 		v.Facts.MembersUnknown = true
 		s.Counts.Unserved = nil
-		for i := range s.Jobs {
-			if s.Jobs[i].Condition == admin.ConditionLate {
-				s.Jobs[i].Why = "no start is recorded, and Kafka does not answer"
-			}
-		}
+		blameKafkaIfLate(s.Jobs)
 	}
 	var aboutAccess []admin.Problem
 	for _, p := range v.Kafka {
@@ -129,4 +125,13 @@ func WhyLate(j *admin.JobState) string {
 		return "a run or a timer is due, but no scheduler has handled it"
 	}
 	return "a run is due, but no scheduler has created it"
+}
+
+// blameKafkaIfLate replaces the causes of late jobs. Without heartbeats, they would name a missing scheduler or worker.
+func blameKafkaIfLate(jobs []admin.JobTrouble) {
+	for i := range jobs {
+		if jobs[i].Condition == admin.ConditionLate {
+			jobs[i].Why = "no start is recorded, and Kafka does not answer"
+		}
+	}
 }
