@@ -157,7 +157,7 @@ groups:
           notify: ticket
           component: kafka
         annotations:
-          summary: 'ZooKeeper {{ $labels.instance }} answers in {{ $value }} ms on average'
+          summary: 'ZooKeeper {{ $labels.instance }} is slow, which can delay Kafka: it answers in {{ $value }} ms on average. Check its disk and load'
           runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/ZooKeeperSlow.md'
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 7m

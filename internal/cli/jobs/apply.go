@@ -22,7 +22,7 @@ type ApplyCmd struct {
 	Commit       string `placeholder:"ID" help:"Record this revision of the files in the audit log."`
 	DryRun       bool   `help:"Only show what would change."`
 	Sign         string `placeholder:"KEY" predictor:"file" help:"Sign the jobs with this private key, for workers that only run signed jobs."`
-	SignFor      string `default:"90d" placeholder:"TIME" help:"How long the signatures are valid, such as 12h or 90d."`
+	SignFor      string `default:"90d" placeholder:"TIME" help:"With --sign, how long workers accept the jobs' signatures, such as 12h or 90d."`
 	CreateTopics bool   `negatable:"" default:"true" env:"BELFRY_CREATE_TOPICS" help:"Create missing topics."`
 }
 

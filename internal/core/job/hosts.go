@@ -26,7 +26,7 @@ func (j *hostFields) Fields(yield func(Field) bool) {
 		{Name: "each", Value: &j.Each, Unset: "one run on any worker", Page: each, Help: "Set `each: worker` to run the job on every matching worker, instead of on one."},
 		{
 			Name: "hosts", Value: &j.Hosts, Max: MaxHosts, MaxEntry: MaxName, RecordLimit: 1000, Unset: "all that match", Page: each,
-			Help: "For a job with `each: worker`, the names of the workers that run it.",
+			Help: "The names of the workers that run the job, if it has `each: worker`.",
 		},
 		{Name: "stop_on_failure", Value: &j.StopOnFailure, Unset: "`false`", Page: each, Help: "For a job with `each: worker`: if true, the remaining hosts are skipped after one fails."},
 		{Name: "lock", Value: &j.Lock, Max: MaxLockName, RecordLimit: MaxName, Page: locks, Help: "A lock that each attempt must hold, so that jobs take turns. Define it under `locks` in the job file."},

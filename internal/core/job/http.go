@@ -49,7 +49,7 @@ func (h *HTTP) Fields(yield func(Field) bool) {
 		{Name: "sign", Value: &h.Sign, Secret: true, Help: "The secret with which the request is signed (Standard Webhooks). In a job file, write `{secret: NAME}`."},
 		{Name: "placeholders", Value: &h.Placeholders, Help: "If true, placeholders such as `{params.NAME}` are replaced in the path, query, headers and body."},
 		{Name: "client_cert", Value: &h.ClientCert, Secret: true, Help: "The secret that holds a TLS client certificate and its chain, as PEM. In a job file, write `{secret: NAME}`."},
-		{Name: "client_key", Value: &h.ClientKey, Secret: true, Unset: "none; `client_cert` must then contain the private key too", Help: "The secret that holds the private key of the client certificate."},
+		{Name: "client_key", Value: &h.ClientKey, Secret: true, Unset: "by default, the private key is read from `client_cert`", Help: "The secret that holds the private key of the client certificate."},
 		{Name: "oauth", Value: &h.OAuth, Help: "OAuth 2 client credentials. Belfry gets a token with them, and sends it in the `Authorization` header."},
 		{
 			Name: "require_body", Value: &h.RequireBody, NotEmpty: true, Max: maxBodyPattern, Page: "jobs/http.md#check-the-response",

@@ -90,7 +90,7 @@ func (j *Job) Fields(yield func(Field) bool) {
 			Name: "max_unfinished", Value: &j.MaxUnfinished, Min: 1, Max: MaxUnfinished, Hint: "leave the field out for the maximum", Unset: "the maximum",
 			Help: "How many runs may be waiting or in progress. Further runs are skipped with the reason `queue_full`.",
 		},
-		{Name: "start_deadline", Value: &j.StartDeadline, Unset: "no limit", Help: "How late a run may start, not counting jitter. A later one is skipped. This also applies after an outage, unless the job sets `catch_up`.", Page: "jobs/admission.md#how-late"},
+		{Name: "start_deadline", Value: &j.StartDeadline, Unset: "no limit", Help: "How late a run may start, not counting jitter. A run that is later than this is skipped. This also applies after an outage, unless the job sets `catch_up`.", Page: "jobs/admission.md#how-late"},
 		{Name: "jitter", Value: &j.Jitter, Help: "The maximum delay that is added before each run, to spread the load."},
 		{
 			Name: "on_lost", Value: &j.OnLost, Default: j.defaultOnLost(), Unset: "`retry` if the job has retries, else `fail`",

@@ -61,7 +61,7 @@ func (s *server) system() {
 	s.workers()
 	route(s, operation{
 		id: "list-shards", method: http.MethodGet, path: "/shards", tag: tag, role: access.Viewer, noHistory: true,
-		summary: "List the shards and their owners",
+		summary: "List the groups of jobs (shards), and the scheduler that is responsible for each",
 	}, s.shards)
 	route(s, operation{
 		id: "list-topics", method: http.MethodGet, path: "/topics", tag: tag, role: access.Viewer, noHistory: true,
