@@ -138,6 +138,6 @@ func TestNoticesThatCannotBeWritten(t *testing.T) {
 		doctor := exec.CommandContext(t.Context(), w.bin, "doctor", "--output", "json")
 		doctor.Env = w.env()
 		out, err := doctor.Output()
-		return err != nil && strings.Contains(string(out), "server s1 may not write to the topic of notices")
+		return err != nil && strings.Contains(string(out), `server \"s1\" may not write to the topic of notices`)
 	})
 }
