@@ -69,7 +69,9 @@ func (e *Executor) unlimited(err error) error {
 	if err == nil || e.options.RequireLimits {
 		return err
 	}
-	e.lax.Do(func() { e.options.Log.Warn("some resource limits cannot be enforced, so commands run without them. Run belfry doctor --limits required on this host for details", "error", err) })
+	e.lax.Do(func() {
+		e.options.Log.Warn("some resource limits cannot be enforced, so commands run without them. Run belfry doctor --limits required on this host for details", "error", err)
+	})
 	return nil
 }
 
