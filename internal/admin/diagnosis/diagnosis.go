@@ -270,28 +270,24 @@ func (f *Facts) closed() []problem {
 
 // deniedWorkers finds the workers that send heartbeats, but may not claim runs.
 func (f *Facts) deniedWorkers() []problem {
-	names := map[problem][]string{}
-	for _, w := range f.live(member.RoleWorker) {
-		if w.ClaimsDenied && f.sees(w.Cluster) {
-			p := problem{
-				"Kafka denies access to these workers of cluster " + w.Cluster + ", so they cannot start runs",
-				`grant the rights that "belfry acls worker" prints. The workers' logs have Kafka's error`,
-			}
-			names[p] = append(names[p], w.ID)
-		}
-	}
-	return withNames(names)
+	return f.ofWorkers(func(w *member.Listed) bool { return w.ClaimsDenied },
+		"Kafka denies access to these workers of cluster %s, so they cannot start runs",
+		`grant the rights that "belfry acls worker" prints. The workers' logs have Kafka's error`)
 }
 
 // deniedOutput finds the workers that run jobs, but may not store their output.
 func (f *Facts) deniedOutput() []problem {
+	return f.ofWorkers(func(w *member.Listed) bool { return w.OutputDenied },
+		"the logs of runs are incomplete, because Kafka does not let these workers of cluster %s write output",
+		`grant the rights that "belfry acls worker" prints. This clears when the worker next writes output`)
+}
+
+// ofWorkers returns a problem for each cluster that has affected live workers. what is a format for the cluster's name.
+func (f *Facts) ofWorkers(affected func(*member.Listed) bool, what, remedy string) []problem {
 	names := map[problem][]string{}
 	for _, w := range f.live(member.RoleWorker) {
-		if w.OutputDenied && f.sees(w.Cluster) {
-			p := problem{
-				"the logs of runs are incomplete, because Kafka does not let these workers of cluster " + w.Cluster + " write output",
-				`grant the rights that "belfry acls worker" prints. This clears when the worker next writes output`,
-			}
+		if affected(&w) && f.sees(w.Cluster) {
+			p := problem{fmt.Sprintf(what, w.Cluster), remedy}
 			names[p] = append(names[p], w.ID)
 		}
 	}

@@ -51,7 +51,7 @@ func (c *NextCmd) readLive(ctx context.Context, from admin.Inspector, jobs []job
 	if err != nil {
 		l.gaps = append(l.gaps, "could not read all pauses, skips, timers and waiting runs, so some may be missing: "+err.Error())
 	}
-	if c.All {
+	if c.All && err == nil { // while Kafka is down, a server hears no scheduler either
 		l.noteUnprocessed(ctx, from)
 	}
 	l.pending = slices.DeleteFunc(l.pending, func(p admin.PendingRun) bool { return !p.In(c.span, c.now) })

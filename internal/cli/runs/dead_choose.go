@@ -92,7 +92,7 @@ func (c *deadRuns) chooseBy(ctx context.Context, s *cmdutil.Session, from admin.
 		chosen[all[i].Letter.Name()], found = true, true
 	}
 	if n := c.selector.LeftOut(arg, all); n > 0 {
-		s.Note("%s has %s, which are not selected by default. Add --resend-timers to recreate such timers", arg, cmdutil.Counted(n, "refused or deleted timer"))
+		s.Note("%s has %s. Add --resend-timers to recreate such timers", arg, cmdutil.Counted(n, "refused or deleted timer"))
 	}
 	if !found {
 		return false, c.noneOpen(arg)

@@ -47,9 +47,6 @@ func (c *checker) never(s *subject) {
 		field = "only_on"
 	}
 	kind, name, _ := strings.Cut(reason, ":")
-	if kind == job.ReasonUpstreamNotDue {
-		kind, name = "job", strings.TrimSpace(name)
-	}
 	c.found(s, Never, field, fmt.Sprintf("the job never runs, because the %s %q excludes all its scheduled times", kind, name), "change the schedule or the "+kind)
 }
 
