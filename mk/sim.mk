@@ -10,7 +10,7 @@ sim: ## Run SEEDS (1000) simulations with faults; stop at the first broken promi
 # The packages with property tests.
 WITH_RAPID = $(shell $(GO) list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... | grep -F pgregory.net/rapid | cut -d' ' -f1)
 # The flags for the simulator's kinds of world, besides the plain one.
-WORLDS := -messages -graph -hosts -timers -admission -holds -overload
+WORLDS := -messages -graph -hosts -timers -admission -holds -slow-commits -overload
 
 .PHONY: test-seeds seeds-properties seeds-sim seeds-model
 test-seeds: ## Run the property tests, the simulator and the model with new seeds; SEED=7 repeats a run.

@@ -29,6 +29,11 @@
 // In the worlds of WithRepeatedClaims, Kafka commits some claims and reports them as failed. The
 // simulated worker believes that, which the real one must not do. These worlds test the cores alone.
 //
+// # Slow commits
+//
+// In the worlds of WithSlowCommits, claims and recalls take up to ten seconds to reach the log, while
+// heartbeats arrive in time (slow_commits.go).
+//
 // # Graphs
 //
 // In the worlds of WithGraph, jobs need each other, and users repair runs and request chains

@@ -48,6 +48,9 @@ type Mutant struct {
 	HeavyAnywhere, IgnoreParallel                                       bool
 	NoBackoff, NoDeadline, StartEarly, LoseDue, DoubleEnqueue           bool
 
+	// WaitBeforeCommit needs a world with slow commits.
+	WaitBeforeCommit bool
+
 	// Faults that need a world with a graph.
 	Graph                                             bool
 	LoseResult, LoseSignals, CountTwice, ReleaseTwice bool
@@ -103,6 +106,7 @@ func Mutants() []Mutant {
 		{Name: "control-unread", What: "a worker counts control as read up to now though it is not", ControlUnread: true, FirstSeed: 164},
 		{Name: "old-is-new", What: "old runs start without their shard's word", OldIsNew: true},
 		{Name: "withdraw-at-once", What: "a run is withdrawn while a worker may still start it", WithdrawAtOnce: true, Trap: claimAfterRecall},
+		{Name: "wait-before-commit", What: "the wait for workers begins before the recall is committed", WaitBeforeCommit: true, FirstSeed: 37},
 		{Name: "no-replay", What: "a new owner goes by the written states alone", NoReplay: true},
 		{Name: "no-checkpoint", What: "a checkpoint says it wrote the states, and does not", NoCheckpoint: true},
 		{Name: "forget-through", What: "a take-over decides the last two minutes again", ForgetThrough: true},
@@ -151,6 +155,9 @@ func (m Mutant) World(seed uint64) Config {
 	}
 	if m.Holds.Breaks != "" {
 		c = WithHolds(seed)
+	}
+	if m.WaitBeforeCommit {
+		c = WithSlowCommits(seed)
 	}
 	if m.Trap != nil {
 		c = withTrap(seed)
@@ -308,6 +315,9 @@ func (m *Mutant) job(j job.Job) job.Job {
 // inputs returns the inputs that the core gets.
 func (m *Mutant) inputs(t *term, inputs []shard.Input) []shard.Input {
 	inputs = m.Admission.inputs(inputs)
+	if m.WaitBeforeCommit {
+		return t.repeatSnapshot(inputs)
+	}
 	if !m.IgnoreFence && !m.TakeReturnedTwice && !m.IgnoreHolder && !m.ForgetRequests {
 		return inputs
 	}

@@ -276,9 +276,8 @@ func (s *scheduler) deliver(said shard.Heartbeats, ends map[int32]int64) {
 		if s.w.mutant.IgnoreBarrier {
 			end = 0
 		}
-		if t := s.loops[p].term; t != nil && t.intake.Listens() && known {
-			t.intake.TakeSnapshot(said, end)
-			t.scheduleStep()
+		if t := s.loops[p].term; t != nil && known {
+			t.offerSnapshot(said, end)
 		}
 	}
 	if s.loops[0] != nil {

@@ -90,6 +90,8 @@ type term struct {
 	readers  []*reader
 	// unhandled contains the reports that the last owner had not handled.
 	unhandled []shard.Input
+	// afterCommit, if set, passes on the snapshot that came while the shard was busy.
+	afterCommit func()
 
 	busy   bool
 	closed bool
@@ -97,6 +99,8 @@ type term struct {
 	// askedAt is when the shard asked for its turn, or zero.
 	askedAt time.Duration
 	fences  map[run.ID]int64 // the latest fence of each run; only mutants use it
+	// lastSnapshot has the membership snapshot of the previous step, if it had one; only mutants use it.
+	lastSnapshot []shard.Input
 }
 
 // shardRecord contains how far the topics were read, and from where a new owner
@@ -280,6 +284,22 @@ func (t *term) endTurn() {
 	}
 }
 
+// offerSnapshot passes on a membership snapshot that was made when the events ended at end.
+//
+// After a slow commit, a real shard gets the newest snapshot, unless an older one was waiting for its events
+// before the commit. Worlds with slow commits have both cases. The others always keep the older snapshot.
+func (t *term) offerSnapshot(said shard.Heartbeats, end int64) {
+	if !t.intake.Listens() {
+		return
+	}
+	if t.busy && t.w.cfg.SlowCommits {
+		t.afterCommit = func() { t.intake.TakeSnapshot(said, end) }
+		return
+	}
+	t.intake.TakeSnapshot(said, end)
+	t.scheduleStep()
+}
+
 // scheduleStep makes sure that the loop steps when the intake wants it.
 func (t *term) scheduleStep() {
 	if t.busy || t.closed {
@@ -317,6 +337,10 @@ func (t *term) step(inputs []shard.Input, then func()) {
 			return
 		}
 		t.busy = false
+		if t.afterCommit != nil {
+			t.afterCommit()
+			t.afterCommit = nil
+		}
 		then()
 		t.scheduleStep()
 	}

@@ -92,12 +92,16 @@ func (t *transactional) whenIdle(do func()) {
 // write appends a batch to each partition within the transaction of the epoch.
 // It answers when all batches are replicated.
 func (t *transactional) write(n *node, epoch int, batches []batchOf, answer func(error)) {
+	t.mayStall("write", t.stallShare(batches), func() { t.append(n, epoch, batches, answer) })
+}
+
+func (t *transactional) append(n *node, epoch int, batches []batchOf, answer func(error)) {
 	if epoch != t.epoch {
 		answer(errFenced)
 		return
 	}
 	if t.cur != nil && t.cur.state != txnOpen {
-		t.whenIdle(func() { t.write(n, epoch, batches, answer) })
+		t.whenIdle(func() { t.append(n, epoch, batches, answer) })
 		return
 	}
 	if t.cur == nil {
@@ -148,7 +152,7 @@ func (t *transactional) end(epoch int, commit bool, answer func(error)) {
 		t.w.after(o.Commit, decide)
 		return
 	}
-	decide()
+	t.mayStall("commit", rarely, decide)
 }
 
 // dropOffsets takes the offsets out of the open transaction, as if a late commit had come before them.

@@ -53,6 +53,8 @@ type Config struct {
 	// it commits only their events, and the worker's session ends.
 	RepeatedClaims float64
 	TornClaims     bool
+	// SlowCommits lets transactions stall for seconds.
+	SlowCommits bool
 	// Overload, if set, replaces random jobs and faults by its own.
 	Overload *Overload
 	Mutant   Mutant
@@ -109,6 +111,8 @@ type Result struct {
 	Adopted int
 	// RepeatedClaims is how many claims were about a dispatch that had been claimed before.
 	RepeatedClaims int
+	// Withdrawn is how many runs shards took off a queue.
+	Withdrawn int
 	// Hash is a hash of everything that happened. It is the same for each run
 	// of a seed.
 	Hash uint64
@@ -133,6 +137,11 @@ func Run(cfg Config) (Result, error) {
 	r := Result{Config: cfg, Report: report, Steps: w.steps, Faults: len(w.faults) - 1, Adopted: w.adopted, Hash: hashOf(evidence, w.steps)}
 	if cfg.RepeatedClaims > 0 {
 		r.RepeatedClaims = repeatedClaims(evidence.Events)
+	}
+	for i := range evidence.Events {
+		if evidence.Events[i].Type == run.EventWithdrawn {
+			r.Withdrawn++
+		}
 	}
 	if cfg.Trace {
 		r.Trace = w.explain(report)
@@ -221,6 +230,9 @@ func (w *world) begin() {
 		return
 	}
 	w.recordFault("start", 0)
+	if w.cfg.SlowCommits {
+		w.beginSlowCommits()
+	}
 	if w.cfg.FaultEvery > 0 {
 		w.after(5*time.Second+w.upTo(w.cfg.FaultEvery), w.nextFault)
 	}

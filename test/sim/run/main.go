@@ -37,6 +37,7 @@ func run() int {
 		timers  = flag.Bool("timers", false, "with an application that uses timers")
 		mixed   = flag.Bool("admission", false, "with needs, each, locks, timers, blackouts, limits and repairs together")
 		holds   = flag.Bool("holds", false, "with drains, timed pauses, skips and mutes")
+		slow    = flag.Bool("slow-commits", false, "with transactions that stall for seconds")
 		load    = flag.Bool("overload", false, "with too few slots, slow commits and an outage")
 	)
 	flag.Parse()
@@ -56,6 +57,8 @@ func run() int {
 			c = sim.WithAdmission(s)
 		case *holds || planted.Holds.Breaks != "":
 			c = sim.WithHolds(s)
+		case *slow || planted.WaitBeforeCommit:
+			c = sim.WithSlowCommits(s)
 		case *repeat:
 			c = sim.WithRepeatedClaims(s)
 		case *day:
@@ -92,7 +95,7 @@ func run() int {
 // worldFlags returns the given flags that choose the kind of world.
 func worldFlags() (s string) {
 	flag.Visit(func(f *flag.Flag) {
-		if slices.Contains([]string{"day", "messages", "repeats", "graph", "hosts", "timers", "admission", "holds", "overload", "mutant"}, f.Name) {
+		if slices.Contains([]string{"day", "messages", "repeats", "graph", "hosts", "timers", "admission", "holds", "slow-commits", "overload", "mutant"}, f.Name) {
 			s += fmt.Sprintf(" -%s=%s", f.Name, f.Value)
 		}
 	})
