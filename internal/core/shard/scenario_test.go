@@ -120,6 +120,8 @@ type player struct {
 	monoAhead time.Duration
 	// tearing means that the next transaction with a run is committed in part, and torn that one was.
 	tearing, torn bool
+	// batched has the inputs of commands with the argument batched. They join the step of the next command.
+	batched []shard.Input
 }
 
 func midnight() time.Time { return time.Date(2026, 11, 21, 0, 0, 0, 0, time.UTC) }
@@ -238,6 +240,11 @@ func (p *player) step(inputs ...shard.Input) {
 	if p.torn {
 		return // the shard has no owner
 	}
+	p.batched = append(p.batched, inputs...)
+	if p.d.HasArg("batched") {
+		return
+	}
+	inputs, p.batched = p.batched, nil
 	read := int64(len(p.log))
 	effects := p.core.Step(append(inputs, shard.EventsRead{Next: read}), p.now)
 	if p.tearing && len(effects.Enqueue) > 0 {
