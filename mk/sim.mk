@@ -9,6 +9,10 @@ sim: ## Run SEEDS (1000) simulations with faults; stop at the first broken promi
 
 # The packages with property tests.
 WITH_RAPID = $(shell $(GO) list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... | grep -F pgregory.net/rapid | cut -d' ' -f1)
+# The tests in the files that draw inputs, as a pattern. A new seed changes nothing for the other tests
+# of those packages, such as the scripts of the command line, which take minutes.
+SEEDED_FILES = $(shell git grep --untracked -lwE 'pgregory.net/rapid|seeded' -- '*_test.go')
+SEEDED_TESTS = $(shell grep -hoE '^func Test[[:alnum:]_]*' $(SEEDED_FILES) | cut -d' ' -f2 | paste -sd'|' -)
 # The flags for the simulator's kinds of world, besides the plain one.
 WORLDS := -messages -graph -hosts -timers -admission -holds -slow-commits -overload
 
@@ -22,7 +26,7 @@ test-seeds: ## Run the property tests, the simulator and the model with new seed
 	test -z "$$failed" || { echo "=== failed; to repeat: make -k$$failed SEED=$$seed" >&2; exit 1; }
 # rapid must not save a failed input, because `test` would replay it.
 seeds-properties: build
-	@$(WITH_BINARY) BELFRY_SEED=$(SEED) RAPID_SEED=$(SEED) RAPID_NOFAILFILE=true $(GOTEST) $(WITH_RAPID)
+	@$(WITH_BINARY) BELFRY_SEED=$(SEED) RAPID_SEED=$(SEED) RAPID_NOFAILFILE=true $(GOTEST) -run '^($(SEEDED_TESTS))$$' $(WITH_RAPID)
 seeds-sim:
 	for world in '' $(WORLDS); do $(GO) run ./test/sim/run -first $(SEED) -seeds 100 $$world; done
 seeds-model:
