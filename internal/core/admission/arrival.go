@@ -29,7 +29,7 @@ func (p *pass) arrive(r *Run) {
 		}
 		p.Active, r.Active = p.Active+1, true
 	}
-	r.Phase = phase.Waiting
+	r.Phase, r.justArrived = phase.Waiting, true
 }
 
 // rivals yields the runs that were on the host of r before it, and count against it.
@@ -83,8 +83,11 @@ func (p *pass) leftByOutage(o, r *Run) bool {
 	duringMove := !r.Stranded.IsZero()
 	noWorker := o.Reason.LacksWorker() || o.QueueLacksWorker
 	lacksWorker := o.expires() && noWorker
+	// The due times of an outage's last ten seconds are not missed, so each has its due time as Ready.
+	lackedScheduler := o.justArrived && o.expires() && r.expires()
+	heldUp := lacksWorker || lackedScheduler
 	mayStillRun := o.dispatched() || p.Def.CatchUp.Policy == job.CatchUpAll
-	catchesUp := lacksWorker && mayStillRun
+	catchesUp := heldUp && mayStillRun
 	return duringMove || catchesUp
 }
 

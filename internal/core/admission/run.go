@@ -57,6 +57,8 @@ type Run struct {
 	rights   Rights
 	host     *host
 	decided  bool
+	// justArrived means that it has become ready in this call of Decide.
+	justArrived bool
 	decision Decision
 }
 
