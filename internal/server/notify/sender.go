@@ -154,13 +154,15 @@ func (s sender) send(ctx context.Context, t *Target, header http.Header, body []
 		Timeout: s.timeout, Transport: transport,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
+	secrets := t.secrets(s.proxy)
 	response, err := client.Do(req)
 	if err != nil {
-		return &sendError{message: redactURL(err)}
+		return &sendError{message: secrets.Mask(redactURL(err))} // the error about a malformed response quotes it
 	}
 	defer func() { _ = response.Body.Close() }()
 	text, _ := io.ReadAll(io.LimitReader(response.Body, maxResponse))
-	return checkResponse(response, []byte(t.secrets(s.proxy).Mask(string(text))))
+	response.Status = secrets.Mask(response.Status)
+	return checkResponse(response, []byte(secrets.Mask(string(text))))
 }
 
 // secrets returns what a target's answer must not pass on. The addresses of chats hold tokens, and

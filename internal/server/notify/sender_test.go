@@ -90,6 +90,32 @@ func TestRefusedIncidentDoesNotKeepOthersOpen(t *testing.T) {
 	require.EqualValues(t, 2, requests.Load())
 }
 
+func TestTheLoginOfTheProxyIsMaskedOutsideTheBody(t *testing.T) {
+	for name, response := range map[string]string{
+		"status line":        "HTTP/1.1 407 denied:hunter2\r\n\r\n",
+		"malformed response": "denied:hunter2\r\n\r\n",
+		"malformed header":   "HTTP/1.1 407 No\r\n denied:hunter2\r\n\r\n",
+	} {
+		t.Run(name, func(t *testing.T) {
+			quoting := newReceiver(t, func(w http.ResponseWriter, _ *http.Request) {
+				conn, _, err := http.NewResponseController(w).Hijack()
+				if err != nil {
+					t.Error(err)
+					return
+				}
+				_, _ = conn.Write([]byte(response))
+				_ = conn.Close()
+			})
+			proxy, err := egress.ParseProxy(strings.Replace(quoting.URL, "//", "//server:hunter2@", 1), nil)
+			require.NoError(t, err)
+			settings, target := localSettings(), quoting.target(t, "hook", KindWebhook)
+			settings.Proxy = proxy
+			err = newSender(settings, time.Minute).send(t.Context(), &target, nil, []byte("{}"))
+			require.ErrorContains(t, err, "denied:***")
+		})
+	}
+}
+
 func TestTheLoginOfTheProxyIsMasked(t *testing.T) {
 	quoting := newReceiver(t, func(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, r.Header.Get("Proxy-Authorization"), http.StatusServiceUnavailable)
