@@ -124,3 +124,9 @@ func throughProxy(direct *http.Transport, proxy *url.URL) *http.Transport {
 	}
 	return t
 }
+
+// proxyWantsLogin reports whether the proxy has answered instead of the service. An http:// request
+// has no CONNECT that the proxy could refuse.
+func (e *Executor) proxyWantsLogin(req *http.Request, answer *http.Response) bool {
+	return answer.StatusCode == http.StatusProxyAuthRequired && e.proxy.For(req.URL.Hostname()) != nil
+}

@@ -68,6 +68,15 @@ func TestRefusalOfAProxyIsNoUnknownOutcome(t *testing.T) {
 	}
 }
 
+func TestRefusalOfAProxyIsNotBlamedOnTheProvider(t *testing.T) {
+	p, target := kafkaauth.NewProvider(t, "jobs", time.Hour), serve(t, answers(200, ""))
+	proxy, err := egress.ParseProxy(serve(t, answers(407, "")).URL, nil)
+	require.NoError(t, err)
+	e := open(t, executor.Host{Up: true, Settings: executor.Settings{CallProxy: proxy}})
+	r := do(t.Context(), e, withOAuth(target.URL, p, kafkaauth.ClientSecret))
+	require.Contains(t, r.StartFailure, "token_url: the proxy answered with "+statusOf(407))
+}
+
 func TestClientCertificateServesOnlyItsJob(t *testing.T) {
 	trusted, roots := site.ClientCertificate(t)
 	unknown, _ := site.ClientCertificate(t)

@@ -172,7 +172,7 @@ func (e *Executor) send(ctx context.Context, transport *http.Transport, req *htt
 		return run.Outcome{State: run.StateLost, Reason: run.ReasonUnknownOutcome, Status: "no answer"}, resultUnknown
 	}
 	defer func() { _ = answer.Body.Close() }()
-	if answer.StatusCode == http.StatusProxyAuthRequired && e.proxy.For(req.URL.Hostname()) != nil {
+	if e.proxyWantsLogin(req, answer) {
 		return notSent(ctx, egress.ProxyRefusal(answer.StatusCode), out)
 	}
 	return receive(ctx, answer, call, out)

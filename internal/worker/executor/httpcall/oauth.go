@@ -122,7 +122,12 @@ func (e *Executor) fetchToken(ctx context.Context, transport *http.Transport, a 
 				return nil, err
 			}
 			context.AfterFunc(ctx, func() { _ = conn.Close() })
-			return conn.RoundTrip(req)
+			answer, err := conn.RoundTrip(req)
+			if err == nil && e.proxyWantsLogin(req, answer) {
+				_ = answer.Body.Close()
+				return nil, egress.ProxyRefusal(answer.StatusCode)
+			}
+			return answer, err
 		}),
 		// A redirect would take the secret to another place.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
