@@ -66,6 +66,7 @@ func TestAnAcceptedRepetitionClosesTheLetterOfAWebhook(t *testing.T) {
 	_, err = s.SendTimer(t.Context(), delivery("h:1", now))
 	require.NoError(t, err)
 	refuse(delivery("h:1", now), "refused after it was accepted")
+	refuse(delivery("h:1", now.Add(time.Second)), "a duplicate of the accepted one")
 	require.NoError(t, s.CloseRepeatedHooks(t.Context()))
 
 	page, err := w.DeadLetters(t.Context(), admin.DeadFilter{Waiting: true})

@@ -23,6 +23,8 @@ const (
 	acceptedFor = 30 * time.Second
 	// maxAccepted bounds the deliveries that are remembered for that.
 	maxAccepted = 100_000
+	// byServer is the author of the dead letters that a server writes or closes by itself.
+	byServer = "server"
 )
 
 // acceptedHooks has the times of the latest deliveries that Kafka has taken.
@@ -51,7 +53,7 @@ func (a *acceptedHooks) recent(now time.Time) map[timer.Name]time.Time {
 	return all
 }
 
-// CloseRepeatedHooks closes the dead letters of webhooks that SendTimer has accepted since. A server
+// CloseRepeatedHooks closes the dead letters of webhooks that SendTimer has also accepted. A server
 // calls it every few seconds. It needs Options.Letters.
 func (s *Mutator) CloseRepeatedHooks(ctx context.Context) error {
 	accepted, jobs := s.accepted.recent(s.now()), map[string]bool{}
@@ -70,11 +72,11 @@ func (s *Mutator) CloseRepeatedHooks(ctx context.Context) error {
 			if l.Timer == nil || l.Timer.ID != l.Timer.Key {
 				continue
 			}
-			// The shard may still refuse an accepted delivery. That letter has the same time, and stays open.
-			if !l.Timer.At.Before(accepted[timer.Name{Job: name, Key: l.Timer.Key}]) {
+			acceptedAt, ok := accepted[timer.Name{Job: name, Key: l.Timer.Key}]
+			if !ok || !replacedByDelivery(l, acceptedAt) {
 				continue
 			}
-			closing, _, err := s.closingOf(l, "server", audit.LetterRequeue)
+			closing, _, err := s.closingOf(l, byServer, audit.LetterRequeue)
 			if err != nil {
 				return err
 			}
@@ -85,4 +87,15 @@ func (s *Mutator) CloseRepeatedHooks(ctx context.Context) error {
 		return nil
 	}
 	return s.write(ctx, closings...)
+}
+
+// replacedByDelivery reports whether a letter is not needed, because Kafka took the same delivery at acceptedAt.
+//
+// The shard may still refuse an accepted delivery. That letter has the same time, and stays open. So do the
+// shard's later letters, or two servers could each close the one about the other's delivery.
+func replacedByDelivery(l *admin.DeadLetter, acceptedAt time.Time) bool {
+	repeatedSince := l.Timer.At.Before(acceptedAt)
+	refusedByServer := l.By == byServer && l.Topic == ""
+	isDuplicate := refusedByServer && l.Timer.At.Truncate(time.Millisecond).After(acceptedAt)
+	return repeatedSince || isDuplicate
 }

@@ -87,7 +87,7 @@ func (s *Mutator) RefuseTimer(ctx context.Context, name string, request *run.Tim
 		}
 	}
 	reason := fmt.Errorf("%s: %s", run.ReasonTimerRefused, strings.ToValidUTF8(strings.ReplaceAll(why, "\n", "; "), "?"))
-	letter := topic.Unreadable(s.instant(), "server", reason, topic.Position{}, []byte(name), content)
+	letter := topic.Unreadable(s.instant(), byServer, reason, topic.Position{}, []byte(name), content)
 	value, err := topic.EncodeDeadLetter(letter)
 	if err != nil {
 		return fmt.Errorf("encoding the dead letter: %w", err)
