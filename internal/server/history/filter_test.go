@@ -11,7 +11,9 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/server/history"
 )
 
@@ -126,7 +128,7 @@ func naiveJobs(t *rapid.T, d *history.DB, all []history.JobRow) {
 		for {
 			page, err := d.SearchJobs(context.Background(), f, noon())
 			require.NoError(t, err)
-			require.Equal(t, len(want), page.Total)
+			require.Equal(t, len(want), page.Total, "%+v should find %+v", f, want)
 			got = append(got, page.Jobs...)
 			if page.Next == "" {
 				break
@@ -135,6 +137,33 @@ func naiveJobs(t *rapid.T, d *history.DB, all []history.JobRow) {
 		}
 		same(t, want, got)
 	}
+}
+
+func TestRunningFilterLeavesOutOnlyParentsWithoutAWorker(t *testing.T) {
+	l := &log{where: map[string]int{}}
+	add := func(j job.Job, events ...run.Event) {
+		shard := topic.Partition(j.Name, shards)
+		j.Cluster, j.Command = "c1", []string{"true"}
+		value, err := topic.EncodeJob(topic.Job{AppliedAt: noon(), Job: j.WithDefaults()})
+		require.NoError(t, err)
+		l.add(names().Jobs(), shard, j.Name, value, noon(), 0)
+		for _, e := range events {
+			e.Job, e.Run, e.Due, e.At, e.Fence, e.By = j.Name, run.NewID(j.Name, noon(), ""), noon(), noon(), 1, "w1"
+			value, err = topic.EncodeEvent(e)
+			require.NoError(t, err)
+			l.add(names().Events(), shard, j.Name, value, noon(), 0)
+		}
+	}
+	add(job.Job{Name: "parent", Each: job.EachWorker}, run.Event{Type: run.EventEnqueued, Attempt: 1, Hosts: []string{"w1"}})
+	add(job.Job{Name: "plain"}, run.Event{Type: run.EventEnqueued, Attempt: 2}, run.Event{Type: run.EventStarting, Attempt: 1})
+	d := open(t, fresh(t, t.TempDir()))
+	fold(t, d, l.partitions)
+
+	page, err := d.SearchJobs(t.Context(), history.JobSearch{Health: history.HealthRunning}, noon())
+	require.NoError(t, err)
+	require.Len(t, page.Jobs, 1)
+	require.Equal(t, "plain", page.Jobs[0].Job.Job.Name)
+	require.Equal(t, 1, page.Jobs[0].Running)
 }
 
 // TestCursorsWalkOnceUnderInserts reads a list page by page while more records

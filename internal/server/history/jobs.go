@@ -240,7 +240,7 @@ func (f *JobSearch) where(now time.Time) *conditions {
 	case HealthNotInTime:
 		where.and(isNotInTime)
 	case HealthRunning:
-		where.and("s.running > 0 AND j.id IN (SELECT job FROM runs WHERE state = ? AND state <> 5 AND worker <> '')", stateColumn(run.StateStarted)) // a parent has no worker
+		where.and(isRunning, stateColumn(run.StateStarted))
 	case HealthPaused:
 		where.and("j.paused <> 0")
 	case HealthAside:
@@ -250,6 +250,12 @@ func (f *JobSearch) where(now time.Time) *conditions {
 	}
 	return where
 }
+
+// isRunning is the condition that a job has a run in progress. Its argument is the state started.
+// With each, a parent has started even while all its hosts wait, so a run must have a worker. As in addWaits,
+// that only applies to such jobs: a run of another lacks a worker if a start was reported for an earlier attempt.
+const isRunning = `s.running > 0 AND (j.id IN (SELECT job FROM runs WHERE state = ? AND state <> 5 AND worker <> '')
+	OR (SELECT CAST(body AS TEXT) ->> '$.job.each' FROM contents WHERE digest = j.digest) IS NULL)`
 
 // isLate is the condition that a job is late, for jobs j and stands s. Both
 // arguments are LateAfter before now.
