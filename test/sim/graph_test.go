@@ -77,6 +77,14 @@ func TestRepairUsesTheLastRunOfAJobWithoutDueTimes(t *testing.T) {
 	require.Equal(t, check.Pass, r.Report.Verdict, r.Report)
 }
 
+// In this world, one step learns that a due time does not count, and then asks about the next with match: all.
+func TestWindowOfMatchAllUsesNewsOfTheSameStep(t *testing.T) {
+	t.Parallel()
+	r, err := sim.Run(sim.WithAdmission(69346723))
+	require.NoError(t, err)
+	require.Equal(t, check.Pass, r.Report.Verdict, r.Report)
+}
+
 // In this world, a backfill adopts a scheduled run of a job with overlap: allow, and is paused before the need is met.
 func TestRunOfAPausedBackfillIsExplained(t *testing.T) {
 	t.Parallel()

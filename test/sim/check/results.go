@@ -288,7 +288,20 @@ func (j *judge) wasNotDue(w *wait, due time.Time) bool {
 	if h == nil || h.final == nil {
 		return false
 	}
-	return run.BareReason(h.final.Reason) == run.ReasonUpstreamNotDue && h.final.At.Before(w.first.At)
+	return run.BareReason(h.final.Reason) == run.ReasonUpstreamNotDue && j.decidedBefore(h.final, w.first)
+}
+
+// decidedBefore reports whether a shard decided a before b. All events of one step have the same time.
+func (j *judge) decidedBefore(a, b *run.Event) bool {
+	if !a.At.Equal(b.At) {
+		return a.At.Before(b.At)
+	}
+	for i := range j.e.Events {
+		if ev := &j.e.Events[i]; ev == a || ev == b {
+			return ev == a
+		}
+	}
+	return false
 }
 
 // recorded reports whether an upstream job certainly kept the result of a due time. One without
