@@ -155,7 +155,11 @@ func TestRunningFilterLeavesOutOnlyParentsWithoutAWorker(t *testing.T) {
 		}
 	}
 	add(job.Job{Name: "parent", Each: job.EachWorker}, run.Event{Type: run.EventEnqueued, Attempt: 1, Hosts: []string{"w1"}})
-	add(job.Job{Name: "plain"}, run.Event{Type: run.EventEnqueued, Attempt: 2}, run.Event{Type: run.EventStarting, Attempt: 1})
+	add(job.Job{Name: "plain"},
+		run.Event{Type: run.EventEnqueued, Attempt: 1},
+		run.Event{Type: run.EventEnqueued, Attempt: 2},
+		run.Event{Type: run.EventStarting, Attempt: 1},
+	)
 	d := open(t, fresh(t, t.TempDir()))
 	fold(t, d, l.partitions)
 
