@@ -85,6 +85,14 @@ func TestWindowOfMatchAllUsesNewsOfTheSameStep(t *testing.T) {
 	require.Equal(t, check.Pass, r.Report.Verdict, r.Report)
 }
 
+// In this world, a paused job skips a due time just before it learns of a follower that has that due time too.
+func TestSkipBeforeTheFirstDependantIsNotRecorded(t *testing.T) {
+	t.Parallel()
+	r, err := sim.Run(sim.WithGraph(690355623))
+	require.NoError(t, err)
+	require.Equal(t, check.Pass, r.Report.Verdict, r.Report)
+}
+
 // In this world, a backfill adopts a scheduled run of a job with overlap: allow, and is paused before the need is met.
 func TestRunOfAPausedBackfillIsExplained(t *testing.T) {
 	t.Parallel()

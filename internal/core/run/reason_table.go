@@ -408,7 +408,7 @@ func ReasonTable() []ReasonGroup {
 			},
 			{
 				Word:     ReasonUpstreamNotDue,
-				Sentence: "the job follows the schedule of a dependency that was not due",
+				Sentence: "the job follows the schedule of a dependency that was not due, or has no record of this due time",
 				Remedy:   "Nothing.",
 			},
 			{

@@ -275,8 +275,7 @@ func (j *judge) whyNotSkipped(w *wait, needs []job.Need, all bool) string {
 	case run.ReasonUpstreamSucceeded:
 		return unless(needs[i].On == job.OnFailure && was(run.StateSucceeded), "no success was in the way"+win.text())
 	case run.ReasonUpstreamNotDue:
-		return unless(len(win.latest) == 0 || win.latest[0].doubtful || !win.latest[0].at.Equal(ev.Due) ||
-			j.replaced(j.jobs[upstream], win.latest[0]), "it was due")
+		return unless(j.mayLackDueTime(j.jobs[upstream], &win, ev), "it was due")
 	}
 	if ev.State == run.StateDead { // the dead letter of a timer names only the job
 		return unless(was(run.StateDead) && timedOut, "it could have waited for a repair"+win.text())
@@ -288,6 +287,21 @@ func (j *judge) whyNotSkipped(w *wait, needs []job.Need, all bool) string {
 		return "the due time that it needs did not fail" + win.text()
 	}
 	return unless(timedOut || was(run.StateSkipped), "it could have waited for a repair")
+}
+
+// mayLackDueTime reports whether up may have had no due time, or no record of one, where ev skips its follower.
+func (j *judge) mayLackDueTime(up *jobRecord, win *window, ev *run.Event) bool {
+	if len(win.latest) == 0 {
+		return true
+	}
+	d := win.latest[0]
+	if d.doubtful || !d.at.Equal(ev.Due) || j.replaced(up, d) {
+		return true
+	}
+	// Until a job learns of its first dependant, it remembers its last runs, but not the due times that it has skipped.
+	skipped := d.has(func(r *result) bool { return r.state == run.StateSkipped })
+	saysNoRecord := ev.Need != nil && ev.Need.Result == run.ResultNone
+	return skipped && saysNoRecord && !j.recorded(j.jobs[ev.Job], up, d.at)
 }
 
 func (j *judge) died(f *run.Failure) bool {
