@@ -99,6 +99,18 @@ func (w *world) holdsBackfills(j *modelJob) bool {
 	return w.crowded(j)
 }
 
+// awaitsItsBackfill reports whether the backfill of r may have yet to reach it. A backfill passes over due
+// times that do not count only when a host has room, so a run that it has adopted may wait while none has.
+func (w *world) awaitsItsBackfill(r *modelRun) bool {
+	if r.backfill == "" {
+		return false
+	}
+	def := &r.job.def
+	hasRoom := func(host string) bool { return w.obstacle(&part{of: r, host: host, attempt: 1}) == "" }
+	queuesForHosts := def.Overlap == job.OverlapQueue && def.Each != "" && !slices.ContainsFunc(allHosts(), hasRoom)
+	return len(r.job.owed) > 0 || queuesForHosts
+}
+
 // crowded reports whether a further run of a job would have to wait for others.
 func (w *world) crowded(j *modelJob) bool {
 	limited := j.def.Overlap != job.OverlapAllow || j.def.MaxParallel > 0

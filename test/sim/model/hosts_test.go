@@ -242,7 +242,8 @@ func (w *world) judgeChildEnd(p *part, ev *run.Event) {
 }
 
 func (w *world) waitedAWeek(r *modelRun) bool {
-	return w.now.Sub(r.since) >= 7*24*time.Hour || r.trigger == run.TriggerCatchUp && w.today-r.due >= 7
+	dueAWeekAgo := r.caughtUp && w.today-r.due >= 7
+	return dueAWeekAgo || w.now.Sub(r.since) >= 7*24*time.Hour
 }
 
 // judgeParentEnd requires that a run on each host has the result of its parts.

@@ -205,7 +205,7 @@ func (w *world) judgeRest() {
 			w.must(w.waiting(j) >= w.limit || r.backfill != "" && w.holdsBackfills(j) || r.timer && w.holdsTimer(r), r, "it is owed and has no run")
 		}
 		for _, r := range j.runs {
-			w.must(r.running || len(r.needs()) > 0 || w.full(r, "") || w.held(r) != "" || w.behind(r) || r.backfill != "" && len(j.owed) > 0, r, "it could start")
+			w.must(r.running || len(r.needs()) > 0 || w.full(r, "") || w.held(r) != "" || w.behind(r) || w.awaitsItsBackfill(r), r, "it could start")
 			w.must(len(r.needs()) == 0 || min(w.now.Sub(r.since), w.now.Sub(w.resumed)) < j.def.NeedsTimeout+time.Hour, r, "it waits beyond its timeout")
 			w.must(r.running || !w.tooLate(r), r, "it waits beyond its deadline")
 			for _, n := range r.needs() {

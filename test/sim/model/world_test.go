@@ -68,12 +68,14 @@ func TestRareHistoriesAgreeWithTheModel(t *testing.T) {
 		"a backfill leaves out a holiday further up":         700292,
 		"the older of two backfills fails on a host":         920460,
 		"a need reads the first query after an outage alone": 920682,
+		"a repair waits for a host before a holiday":         645964070,
 	} {
 		t.Run(name, func(t *testing.T) { newWorld(t, seed, withAdmission(seed)).play() })
 	}
 	for name, seed := range map[string]uint64{
 		"a backfill overtakes a run that a chain has released": 1225,
 		"the newest due time of a follower does not count":     1443,
+		"a postponed due time is a week old when it is ready":  645964005,
 	} {
 		t.Run(name, func(t *testing.T) { newWorld(t, seed, features{hosts: true}).play() })
 	}
