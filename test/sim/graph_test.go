@@ -93,6 +93,14 @@ func TestSkipBeforeTheFirstDependantIsNotRecorded(t *testing.T) {
 	require.Equal(t, check.Pass, r.Report.Verdict, r.Report)
 }
 
+// In this world, a run is late on its queue when its job gets its first needs.
+func TestNewNeedsDoNotRepeatALateNotice(t *testing.T) {
+	t.Parallel()
+	r, err := sim.Run(sim.WithAdmission(572032278))
+	require.NoError(t, err)
+	require.Equal(t, check.Pass, r.Report.Verdict, r.Report)
+}
+
 // In this world, a backfill adopts a scheduled run of a job with overlap: allow, and is paused before the need is met.
 func TestRunOfAPausedBackfillIsExplained(t *testing.T) {
 	t.Parallel()

@@ -93,11 +93,8 @@ func (s *Shard) reconsider(j *shardJob, a *jobstate.Active, reason string, now t
 		return
 	}
 	s.write(j)
-	if due := a.Due; !a.IsChild() && j.awaitsNeeds(a.Override) { // it was staged before the job had needs
-		s.endUnstarted(j, a, run.ReasonEdited, now)
-		if !due.After(j.st.Through) {
-			s.decide(j, due, run.TriggerSchedule, now)
-		}
+	if !a.IsChild() && j.awaitsNeeds(a.Override) {
+		s.decideWithNeeds(j, a, now)
 		return
 	}
 	if !a.Phase.InShard() {
@@ -108,6 +105,20 @@ func (s *Shard) reconsider(j *shardJob, a *jobstate.Active, reason string, now t
 	}
 	if reason == run.ReasonOverlap && a.Reason != run.ReasonMissed {
 		a.Displace()
+	}
+}
+
+// decideWithNeeds ends a, which was staged before its job had needs, and decides its due time again.
+func (s *Shard) decideWithNeeds(j *shardJob, a *jobstate.Active, now time.Time) {
+	staged := *a
+	s.endUnstarted(j, a, run.ReasonEdited, now)
+	if staged.Due.After(j.st.Through) {
+		return
+	}
+	s.decide(j, staged.Due, run.TriggerSchedule, now)
+	// If the run was late on its queue, its targets have had that notice, and must not get it again.
+	if w := j.st.Links.FindWaiting(staged.ID); w != nil {
+		w.Late = staged.Late
 	}
 }
 
