@@ -146,7 +146,7 @@ func (p *planner) entry(name string, due time.Time, planned dueSet) needs.Entry 
 	case Lost, Skipped, Cancelled:
 		e.Result, e.Reason, e.Failure = run.ResultSkipped, r.reason, need.Failure
 		if r.reason == run.ReasonUpstreamSkipped {
-			e.Cause = cmp.Or(need.Cause, need.Reason)
+			e.Cause = causeOfSkip(r.run)
 		}
 		if r.state == Lost && r.run == nil { // the ledger has no cause for a series
 			e.Cause = run.ReasonMissed

@@ -45,6 +45,21 @@ func obstacle(r *ledger.Run) (need run.NeedStatus) {
 	return need
 }
 
+// causeOfSkip returns why the need was skipped whose skip has ended r, which may be nil. That need is
+// not always unmet: with on: always, a run is skipped if it and its need have both missed the due time.
+func causeOfSkip(r *ledger.Run) string {
+	if r == nil {
+		return ""
+	}
+	need := obstacle(r)
+	for _, n := range r.Needs {
+		if r.Reason == run.Detailed(run.ReasonUpstreamSkipped, n.Job) {
+			need = n
+		}
+	}
+	return cmp.Or(need.Cause, need.Reason)
+}
+
 func stateOf(r *ledger.Run) State {
 	need, reason := obstacle(r), run.BareReason(r.Reason)
 	switch {

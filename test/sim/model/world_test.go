@@ -68,6 +68,7 @@ func TestRareHistoriesAgreeWithTheModel(t *testing.T) {
 		"a backfill leaves out a holiday further up":         700292,
 		"the older of two backfills fails on a host":         920460,
 		"a need reads the first query after an outage alone": 920682,
+		"a missed teardown has a stand-in in a repair":       358083511,
 		"a repair waits for a host before a holiday":         645964070,
 	} {
 		t.Run(name, func(t *testing.T) { newWorld(t, seed, withAdmission(seed)).play() })
