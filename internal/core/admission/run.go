@@ -54,12 +54,12 @@ type Run struct {
 	NoSlot bool
 
 	// Decide keeps its work here.
-	rights   Rights
-	host     *host
-	decided  bool
+	rights  Rights
+	host    *host
+	decided bool
 	// justArrived means that it has become ready in this call of Decide.
 	justArrived bool
-	decision Decision
+	decision    Decision
 }
 
 // BackfillRoom says which runs of a backfill may begin.
