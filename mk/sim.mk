@@ -11,7 +11,7 @@ sim: ## Run SEEDS (1000) simulations with faults; stop at the first broken promi
 WITH_RAPID = $(shell $(GO) list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... | grep -F pgregory.net/rapid | cut -d' ' -f1)
 # The tests in the files that draw inputs, as a pattern. A new seed changes nothing for the other tests
 # of those packages, such as the scripts of the command line, which take minutes.
-SEEDED_FILES = $(shell git grep --untracked -lwE 'pgregory.net/rapid|seeded' -- '*_test.go')
+SEEDED_FILES = $(shell grep -rlwE --include='*_test.go' 'pgregory.net/rapid|seeded' .)
 SEEDED_TESTS = $(shell grep -hoE '^func Test[[:alnum:]_]*' $(SEEDED_FILES) | cut -d' ' -f2 | paste -sd'|' -)
 # The flags for the simulator's kinds of world, besides the plain one.
 WORLDS := -messages -graph -hosts -timers -admission -holds -slow-commits -overload
