@@ -3,6 +3,7 @@ package mutate_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"sync"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/mutate"
@@ -67,6 +69,7 @@ func TestAnAcceptedRepetitionClosesTheLetterOfAWebhook(t *testing.T) {
 	require.NoError(t, err)
 	refuse(delivery("h:1", now), "refused after it was accepted")
 	refuse(delivery("h:1", now.Add(time.Second)), "a duplicate of the accepted one")
+	refuseAsShard(t, w, delivery("h:1", now.Add(time.Second)), "the shard refused another server's delivery")
 	require.NoError(t, s.CloseRepeatedHooks(t.Context()))
 
 	page, err := w.DeadLetters(t.Context(), admin.DeadFilter{Waiting: true})
@@ -75,5 +78,22 @@ func TestAnAcceptedRepetitionClosesTheLetterOfAWebhook(t *testing.T) {
 	for _, l := range page.Letters {
 		open = append(open, l.Reason)
 	}
-	require.ElementsMatch(t, []string{"timer refused: not repeated", "timer refused: refused after it was accepted"}, open)
+	require.ElementsMatch(t, []string{
+		"timer refused: not repeated",
+		"timer refused: refused after it was accepted",
+		"timer refused: the shard refused another server's delivery",
+	}, open)
+}
+
+// refuseAsShard writes the dead letter that a shard writes for a request from the topic of timers.
+func refuseAsShard(t *testing.T, w *world, r run.TimerRequest, why string) {
+	t.Helper()
+	request, err := topic.EncodeTimerRequest(r)
+	require.NoError(t, err)
+	reason := fmt.Errorf("%s: %s", run.ReasonTimerRefused, why)
+	letter := topic.Unreadable(time.Now(), "scheduler-1", reason, topic.Position{Topic: w.Names.Timers()}, []byte(r.Job), request)
+	value, err := topic.EncodeDeadLetter(letter)
+	require.NoError(t, err)
+	record := &kgo.Record{Topic: w.Names.Dead(), Key: []byte(r.Job), Value: value}
+	require.NoError(t, w.Client.ProduceSync(t.Context(), record).FirstErr())
 }
