@@ -83,9 +83,10 @@ func (p *pass) leftByOutage(o, r *Run) bool {
 	duringMove := !r.Stranded.IsZero()
 	noWorker := o.Reason.LacksWorker() || o.QueueLacksWorker
 	lacksWorker := o.expires() && noWorker
-	// The due times of an outage's last ten seconds are not missed, so each has its due time as Ready.
-	lackedScheduler := o.justArrived && o.expires() && r.expires()
-	heldUp := lacksWorker || lackedScheduler
+	// A new owner decides the due times of an outage's last ten seconds in one step. They are not missed,
+	// so each has its due time as Ready, and the first would seem to have been in the way of the others.
+	arrivedTogether := o.justArrived && o.expires() && r.expires()
+	heldUp := lacksWorker || arrivedTogether
 	mayStillRun := o.dispatched() || p.Def.CatchUp.Policy == job.CatchUpAll
 	catchesUp := heldUp && mayStillRun
 	return duringMove || catchesUp

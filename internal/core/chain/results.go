@@ -45,8 +45,11 @@ func obstacle(r *ledger.Run) (need run.NeedStatus) {
 	return need
 }
 
-// causeOfSkip returns why the need was skipped whose skip has ended r, which may be nil. That need is
-// not always unmet: with on: always, a run is skipped if it and its need have both missed the due time.
+// causeOfSkip is for a run that was skipped because a dependency was. It returns why that dependency was
+// skipped, or "" if r is nil.
+//
+// Looking at the unmet dependencies is not enough. With on: always, a skipped dependency counts as met,
+// and the run is still skipped if both have missed the due time. So the name in the run's reason decides.
 func causeOfSkip(r *ledger.Run) string {
 	if r == nil {
 		return ""

@@ -408,7 +408,7 @@ func ReasonTable() []ReasonGroup {
 			},
 			{
 				Word:     ReasonUpstreamNotDue,
-				Sentence: "the job follows the schedule of a dependency that was not due, or has no record of this due time",
+				Sentence: "the job follows the schedule of a dependency, and that dependency was not due or did not record this due time",
 				Remedy:   "Nothing.",
 			},
 			{
