@@ -51,12 +51,13 @@ func (p *pass) rivals(r *Run) iter.Seq[*Run] {
 // release together do not skip each other: only one that was ready before r was due counts.
 func (p *pass) whyRefused(r *Run) run.Reason {
 	var overlapping, unfinished, queued int
+	noWorker := slices.ContainsFunc(r.host.runs, (*Run).lacksWorker)
 	for o := range p.rivals(r) {
 		if p.superseded(o) {
 			continue
 		}
 		inWay := !r.rights.Expires || o.Ready.Before(r.Due)
-		if inWay && !p.leftByOutage(o, r) {
+		if inWay && !p.leftByOutage(o, r, noWorker) {
 			overlapping++
 		}
 		if inWay || !p.releasedLate(r) {
@@ -76,19 +77,20 @@ func (p *pass) whyRefused(r *Run) run.Reason {
 }
 
 // leftByOutage reports whether o may be unfinished only because of an outage, so that r waits for it.
-func (p *pass) leftByOutage(o, r *Run) bool {
+// noWorker says that a due time on their host has no worker. The due times that wait behind that one have none either.
+func (p *pass) leftByOutage(o, r *Run, noWorker bool) bool {
 	if o.Phase == phase.Running {
-		return o.Doubtful && r.Origin == CaughtUp
+		mayHaveEnded := o.Doubtful && r.Origin == CaughtUp
+		// When Kafka comes back, a worker may start the run from before the outage before the shard has caught up.
+		startedAfterOutage := r.DueInOutage && o.expires() && o.Started.After(r.Due)
+		return mayHaveEnded || startedAfterOutage
 	}
 	duringMove := !r.Stranded.IsZero()
-	noWorker := o.Reason.LacksWorker() || o.QueueLacksWorker
-	lacksWorker := o.expires() && noWorker
-	// A new owner decides the due times of an outage's last ten seconds in one step. They are not missed,
-	// so each has its due time as Ready, and the first would seem to have been in the way of the others.
-	arrivedTogether := o.justArrived && o.expires() && r.expires()
-	heldUp := lacksWorker || arrivedTogether
+	// A stall of a few seconds is no outage to the shard, but it decides the due times of that span in one step.
+	arrivedTogether := o.justArrived && r.expires()
+	heldUp := noWorker || r.DueInOutage || arrivedTogether
 	mayStillRun := o.dispatched() || p.Def.CatchUp.Policy == job.CatchUpAll
-	catchesUp := heldUp && mayStillRun
+	catchesUp := o.expires() && heldUp && mayStillRun
 	return duringMove || catchesUp
 }
 

@@ -25,8 +25,11 @@ type Run struct {
 	NeedsAsked, NextDue time.Time
 	// Doubtful means that it has started, and its worker is not known to be alive.
 	Doubtful bool
-	// QueueLacksWorker means that it is due, and lies on a queue without a worker. It keeps its places.
+	// QueueLacksWorker means that it is due, and lies on a queue without a worker, or is being taken off
+	// such a queue. It keeps its places.
 	QueueLacksWorker bool
+	// DueInOutage means that it is a due time of the schedule that came while no scheduler decided.
+	DueInOutage bool
 	// Permit means that it has a permit of the job's lock. LockAsked is when it asked for one, or zero.
 	Permit    bool
 	LockAsked time.Time
@@ -44,6 +47,8 @@ type Run struct {
 	// Ready is when the run arrived. Planned is when its attempt should start, after needs, jitter and
 	// backoff. All limits of waiting count from Planned.
 	Due, Ready, Planned time.Time
+	// Started is when its running attempt started, or zero.
+	Started time.Time
 	// Stranded is when the run lost its last worker after it had waited for something else. For a due
 	// time during a planned move to another Kafka, it is the end of that. Otherwise it is zero.
 	Stranded time.Time
@@ -84,6 +89,12 @@ func (r *Run) expires() bool { return r.rights.Expires && !r.Retry }
 
 // inOutage reports whether r is a due time that has had no worker since it came, so that catch_up decides.
 func (r *Run) inOutage() bool { return r.expires() && r.Stranded.IsZero() && r.Reason.LacksWorker() }
+
+// lacksWorker reports whether r is the first attempt for a due time, and has no worker.
+func (r *Run) lacksWorker() bool {
+	noWorker := r.Reason.LacksWorker() || r.QueueLacksWorker
+	return r.expires() && noWorker
+}
 
 // dispatched reports whether r is on a queue or with a worker, and has not started.
 func (r *Run) dispatched() bool { return r.Phase == phase.Dispatched || r.Phase == phase.Claimed }

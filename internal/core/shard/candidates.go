@@ -120,6 +120,7 @@ func (s *Shard) candidate(j *shardJob, a *jobstate.Active, facts jobFacts, now t
 		Planned:  a.NotBefore,
 		Stranded: latest(a.Stranded, s.gaps.EndOfMove(a.Due)),
 	}
+	r.DueInOutage = r.Origin.Rights().Expires && a.Due.Before(s.outage.resumedAt)
 	if !r.Retry {
 		r.Planned = a.NotBefore.Add(-a.Waited)
 	}
@@ -128,6 +129,7 @@ func (s *Shard) candidate(j *shardJob, a *jobstate.Active, facts jobFacts, now t
 	}
 	if a.Phase == phase.Running {
 		r.Doubtful = !s.lives(a.Holder, a.Incarnation)
+		r.Started = a.Started
 		return r
 	}
 	if !a.Phase.InShard() {
@@ -155,10 +157,17 @@ func (s *Shard) candidate(j *shardJob, a *jobstate.Active, facts jobFacts, now t
 }
 
 // lostItsWorkers reports whether a is due and lies on a queue that has no worker. The shard takes such a
-// run back only after some 13 s, and the job's next due time may come before that.
+// run back only after some 13 s, and the job's next due time may come before that. Once the recall is
+// written, a worker that comes back does not start the run either.
 func (s *Shard) lostItsWorkers(j *shardJob, a *jobstate.Active, now time.Time) bool {
 	due := a.Phase == phase.Dispatched && !now.Before(a.NotBefore)
-	return due && s.snapshotted && len(s.workersFor(s.queueOf(j, a))) == 0
+	if !due {
+		return false
+	}
+	if a.Recall == run.ReasonNoWorker {
+		return true
+	}
+	return s.snapshotted && len(s.workersFor(s.queueOf(j, a))) == 0
 }
 
 // inactive describes a run that is ready, and not in Active.
