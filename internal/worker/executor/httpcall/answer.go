@@ -96,6 +96,14 @@ func (o *output) addSecrets(values ...string) {
 	}
 }
 
+// text masks the secrets in a text that is no part of the output.
+func (o *output) text(text string) string {
+	if text == "" {
+		return ""
+	}
+	return secret.NewMask(o.secrets, o.out).Text(text)
+}
+
 // note writes a line to stderr. The last one is the cause that lists and notices show.
 func (o *output) note(text string) {
 	mask := secret.NewMask(o.secrets, o.out)

@@ -161,6 +161,23 @@ func TestTheErrorIsThatOfTheLoginWhichTheProviderTakes(t *testing.T) {
 	}
 }
 
+func TestTheLoginOfTheProxyIsMaskedInStartFailures(t *testing.T) {
+	malformed := serve(t, func(w http.ResponseWriter, _ *http.Request) {
+		conn, _, err := http.NewResponseController(w).Hijack()
+		if err != nil {
+			t.Error(err)
+			return
+		}
+		_, _ = conn.Write([]byte("HTTP/1.1 407 No\r\nbad login hunter2\r\n\r\n"))
+		_ = conn.Close()
+	})
+	proxy, err := egress.ParseProxy(strings.Replace(malformed.URL, "//", "//worker:hunter2@", 1), nil)
+	require.NoError(t, err)
+	e := open(t, executor.Host{Up: true, Settings: executor.Settings{CallProxy: proxy}})
+	r := do(t.Context(), e, get(strings.Replace(malformed.URL, "http:", "https:", 1)))
+	require.Contains(t, r.StartFailure, "bad login ***")
+}
+
 func TestTheLoginOfTheProxyIsMasked(t *testing.T) {
 	quoting := serve(t, func(w http.ResponseWriter, r *http.Request) {
 		answers(503, r.Header.Get("Proxy-Authorization")+" for worker:hunter@2")(w, r)

@@ -97,6 +97,7 @@ func (e *Executor) Run(ctx context.Context, a executor.Attempt, out executor.Out
 	masked := newOutput(a.SecretValues, out)
 	masked.addSecrets(e.proxy.Secrets()...)
 	o, result := e.call(ctx, &a, masked)
+	o.StartFailure = masked.text(o.StartFailure) // the error about a proxy's malformed response quotes it
 	o.ExitCode, o.EndedAt = run.NoExitCode, time.Now().UTC()
 	if o.StartFailure == "" {
 		o.StartedAt = started.UTC()
