@@ -160,6 +160,10 @@ func (s sender) send(ctx context.Context, t *Target, header http.Header, body []
 		return &sendError{message: secrets.Mask(redactURL(err))} // the error about a malformed response quotes it
 	}
 	defer func() { _ = response.Body.Close() }()
+	// An http:// request has no CONNECT that the proxy could refuse.
+	if response.StatusCode == http.StatusProxyAuthRequired && transport.Proxy != nil {
+		return &sendError{message: egress.ProxyRefusal(response.StatusCode).Error()}
+	}
 	text, _ := io.ReadAll(io.LimitReader(response.Body, maxResponse))
 	response.Status = secrets.Mask(response.Status)
 	return checkResponse(response, []byte(secrets.Mask(string(text))))

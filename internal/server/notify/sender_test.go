@@ -92,7 +92,7 @@ func TestRefusedIncidentDoesNotKeepOthersOpen(t *testing.T) {
 
 func TestTheLoginOfTheProxyIsMaskedOutsideTheBody(t *testing.T) {
 	for name, response := range map[string]string{
-		"status line":        "HTTP/1.1 407 denied:hunter2\r\n\r\n",
+		"status line":        "HTTP/1.1 403 denied:hunter2\r\n\r\n",
 		"malformed response": "denied:hunter2\r\n\r\n",
 		"malformed header":   "HTTP/1.1 407 No\r\n denied:hunter2\r\n\r\n",
 	} {
@@ -114,6 +114,16 @@ func TestTheLoginOfTheProxyIsMaskedOutsideTheBody(t *testing.T) {
 			require.ErrorContains(t, err, "denied:***")
 		})
 	}
+}
+
+func TestRefusedLoginIsBlamedOnTheProxy(t *testing.T) {
+	refusing := newReceiver(t, status(http.StatusProxyAuthRequired))
+	proxy, err := egress.ParseProxy(refusing.URL, nil)
+	require.NoError(t, err)
+	settings, target := localSettings(), refusing.target(t, "hook", KindWebhook)
+	settings.Proxy = proxy
+	err = newSender(settings, time.Minute).send(t.Context(), &target, nil, []byte("{}"))
+	require.EqualError(t, err, "the proxy answered with HTTP 407; check the user and the password in its URL")
 }
 
 func TestTheLoginOfTheProxyIsMasked(t *testing.T) {
