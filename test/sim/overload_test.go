@@ -30,6 +30,14 @@ func TestKeptSlotsAreNotIdle(t *testing.T) {
 	require.Equal(t, check.Pass, r.Report.Verdict, r.Report)
 }
 
+// In this world, a job's oldest run has just moved to a worker, and cannot start yet when a slot comes free there.
+func TestJobWaitsForItsOldestRun(t *testing.T) {
+	t.Parallel()
+	r, err := sim.Run(sim.WithOverload(644914132))
+	require.NoError(t, err)
+	require.Equal(t, check.Pass, r.Report.Verdict, r.Report)
+}
+
 // withoutKeptSlots returns a world in which long runs can take every slot of a worker.
 func withoutKeptSlots(seed uint64) sim.Config {
 	c := sim.WithOverload(seed)

@@ -190,6 +190,12 @@ func (j *judge) waitedFor(a, winner *attempt) bool {
 		winner.start.Sub(a.claimed) > j.e.Load.Claim && j.faultFree(winner.start.Add(-j.e.Load.Claim), winner.start)
 }
 
+// wasArriving reports whether the worker had claimed a when it gave a slot to winner, but too recently to start it.
+func (j *judge) wasArriving(a, winner *attempt) bool {
+	sinceClaim := winner.start.Sub(a.claimed)
+	return a.start.Sub(winner.start) > sameStep && sinceClaim > 0 && sinceClaim <= j.e.Load.Claim
+}
+
 // judgeOrder requires that a job's runs start in order on each worker. A worker that has only
 // later runs starts those, but must not keep doing so while much earlier ones wait elsewhere.
 func (j *judge) judgeOrder(all []*attempt) {
@@ -253,7 +259,15 @@ func (j *judge) judgeShares(own []*attempt, slots int) {
 		won := standingOf(winner, own, winner.start, -sameStep)
 		var rivals []*attempt
 		for _, a := range own[i+1:] {
-			if !j.waitedFor(a, winner) || a.sameShare(winner) || a.backfill && !winner.backfill || slices.ContainsFunc(rivals, a.sameShare) {
+			ranksLower := a.backfill && !winner.backfill
+			if ranksLower || a.sameShare(winner) || slices.ContainsFunc(rivals, a.sameShare) {
+				continue
+			}
+			if j.wasArriving(a, winner) {
+				rivals = append(rivals, a) // a job starts its runs in order, so its later ones could not take the slot either
+				continue
+			}
+			if !j.waitedFor(a, winner) {
 				continue
 			}
 			rivals = append(rivals, a)
