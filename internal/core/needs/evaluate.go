@@ -142,7 +142,10 @@ func (r Results) window(match job.Match, q *run.Query, times DueTimes) Results {
 // the first such due time of the current schedule.
 func (r Results) reaches(i int, after, first time.Time) bool {
 	if r[i].Result == run.ResultUnknown {
-		return !first.IsZero() && first.Before(r[i+1].Due)
+		// After a change from hourly to daily, the current schedule may have no due time among those that were forgotten.
+		forgotOne := r[i].Through.After(after)
+		schedulesOne := !first.IsZero() && first.Before(r[i+1].Due)
+		return forgotOne || schedulesOne
 	}
 	return r[i].last().After(after)
 }

@@ -10,7 +10,7 @@ import (
 // Entry is the result of a due time, or of consecutive ones with the same result.
 type Entry struct {
 	Due time.Time `json:"due"`
-	// Through is the last of several due times.
+	// Through is the last of several due times. In an unknown entry, it is the last one that was forgotten, or zero.
 	Through time.Time  `json:"through,omitzero"`
 	Result  run.Result `json:"result"`
 	// Run is the run of the last due time whose end counts, if it is known.
@@ -169,7 +169,10 @@ func (r Results) join(now time.Time) Results {
 			joined = append(joined, e)
 			continue
 		}
-		if first := &joined[len(joined)-1]; e.Result != run.ResultUnknown {
+		first := &joined[len(joined)-1]
+		if e.Result == run.ResultUnknown {
+			first.Through = latest(first.Through, e.Through)
+		} else {
 			first.Through, first.Run, first.At = e.last(), e.Run, latest(first.At, e.At)
 		}
 	}

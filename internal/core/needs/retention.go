@@ -178,7 +178,14 @@ func (e *Entry) outputBytes() (n int) {
 	return n
 }
 
-func (e *Entry) forget() { *e = Entry{Due: e.Due, Result: run.ResultUnknown, At: e.At} }
+// forget makes the result unknown. It keeps the last due time, which a new schedule could not tell.
+func (e *Entry) forget() {
+	forgotten := Entry{Due: e.Due, Result: run.ResultUnknown, At: e.At}
+	if e.Result != run.ResultNotDue {
+		forgotten.Through = e.last()
+	}
+	*e = forgotten
+}
 
 func (e *Entry) forgetOutputs() {
 	if len(e.Outputs) > 0 && e.Result == run.ResultSucceeded {
