@@ -123,8 +123,8 @@ func (p *planner) entry(name string, due time.Time, planned dueSet) needs.Entry 
 		return e
 	}
 	r := p.resultOf(name, due)
-	if r.skippedAgain != nil {
-		r = *r.skippedAgain
+	if r.told != nil {
+		r = *r.told
 	}
 	need := obstacle(r.run)
 	switch r.state {

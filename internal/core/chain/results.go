@@ -94,9 +94,13 @@ type result struct {
 	outputs map[string]string
 	reason  string // why it was skipped or cancelled, without the detail
 	chained bool   // others wait for the backfill of its run: in a chain, or with depends_on_past
-	// skippedAgain is a chained repetition of a skip that was skipped or cancelled. The dependants are told its reason.
-	skippedAgain *result
+	// told is the skip whose reason the dependants get, if the due time was skipped twice and that is the other one.
+	// A repetition changes the reason only if it is chained.
+	told *result
 }
+
+// skipped reports whether r has ended without a success or a failure.
+func (r result) skipped() bool { return r.state.in(Lost, Skipped, Cancelled, NotNeeded) }
 
 // changesNothing reports whether r is a repetition outside of a chain that was skipped or cancelled.
 func (r result) changesNothing() bool {
@@ -177,14 +181,23 @@ func (f *Facts) resultsOf(name string) *results {
 		}
 		chained := p != nil && (p.Chain != nil || ordered || f.adoptedFromChain(e.Run))
 		next := result{stateOf(e.Run), e.Run, e.Run.Outputs(), run.BareReason(e.Run.Reason), chained, nil}
-		if old := rs.byDue[e.Due.UTC()]; overrules(next, old) {
-			rs.byDue[e.Due.UTC()] = next
-		} else if next.chained && old.state.in(Lost, Skipped, Cancelled, NotNeeded) {
-			old.skippedAgain = new(next)
-			rs.byDue[e.Due.UTC()] = old
-		}
+		rs.byDue[e.Due.UTC()] = afterRepetition(rs.byDue[e.Due.UTC()], next)
 	}
 	return rs
+}
+
+// afterRepetition returns the result of a due time after a further run of it.
+func afterRepetition(old, next result) result {
+	if !overrules(next, old) {
+		if next.chained && old.skipped() {
+			old.told = &next
+		}
+		return old
+	}
+	if old.skipped() && next.changesNothing() {
+		next.told = cmp.Or(old.told, &old)
+	}
+	return next
 }
 
 // adoptedFromChain reports whether the backfill of a chain has made r, and another one has taken it over.
