@@ -61,7 +61,9 @@ func (w *world) judgePlanned(r *modelRun) {
 			if verdict == run.VerdictMet {
 				r.brought[n.Job] = res.output
 			}
-			repeats := func(o *modelRun) bool { return o.job.results[o.due] == res }
+			// res may only stand in for the needed due time. If that is being repeated, its success will count instead.
+			needed := w.window(r, n)
+			repeats := func(o *modelRun) bool { return o.job.results[o.due] == res || slices.Index(needed, o.due) == 0 }
 			underWay := res.state == run.ResultPending || slices.ContainsFunc(w.jobs[n.Job].runs, repeats)
 			notNeeded := verdict == run.VerdictNever && res.cause == run.ReasonUpstreamSucceeded
 			w.must(verdict == run.VerdictMet || notNeeded || underWay, r, "the repair lets it wait in vain for %v, which is %+v", n, res)

@@ -70,6 +70,9 @@ func TestRareHistoriesAgreeWithTheModel(t *testing.T) {
 		"a need reads the first query after an outage alone": 920682,
 		"a missed teardown has a stand-in in a repair":       358083511,
 		"a repair waits for a host before a holiday":         645964070,
+		"a need is repeated after its stand-in was skipped":  644914177,
+		"a forgotten failure is not in the new schedule":     11000283,
+		"a plain backfill of a lost handler is not needed":   11000591,
 	} {
 		t.Run(name, func(t *testing.T) { newWorld(t, seed, withAdmission(seed)).play() })
 	}
