@@ -94,8 +94,8 @@ type result struct {
 	outputs map[string]string
 	reason  string // why it was skipped or cancelled, without the detail
 	chained bool   // others wait for the backfill of its run: in a chain, or with depends_on_past
-	// told is the skip whose reason the dependants get, if the due time was skipped twice and that is the other one.
-	// A repetition changes the reason only if it is chained.
+	// told is another run of the due time, which was skipped or cancelled, if the dependants are told that one's result.
+	// The skip of a repetition changes what they are told only if the repetition is chained.
 	told *result
 }
 
@@ -188,8 +188,14 @@ func (f *Facts) resultsOf(name string) *results {
 
 // afterRepetition returns the result of a due time after a further run of it.
 func afterRepetition(old, next result) result {
+	// The runs come in the order in which they were made. A chained one may have been cancelled after this success.
+	plainSuccess := next.state == Succeeded && !next.chained
+	if plainSuccess && old.told != nil && old.told.takesBack(next) {
+		return *old.told
+	}
 	if !overrules(next, old) {
-		if next.chained && old.skipped() {
+		withoutSuccess := old.skipped() || old.state == Failed
+		if next.chained && next.skipped() && withoutSuccess {
 			old.told = &next
 		}
 		return old

@@ -150,9 +150,7 @@ func (l *Ledger) run(e *run.Event) *Run {
 	r.Parent, r.Host = cmp.Or(e.Parent, r.Parent), cmp.Or(e.Host, r.Host)
 	r.Cluster = cmp.Or(e.Cluster, r.Cluster)
 	r.Trigger = cmp.Or(e.Trigger, r.Trigger)
-	if !r.NeedsUntil.IsZero() { // a backfill may have adopted it
-		r.Backfill = cmp.Or(e.Backfill, r.Backfill)
-	}
+	r.Backfill = cmp.Or(e.Backfill, r.Backfill) // a run may wait and end without ever being enqueued
 	r.Original = cmp.Or(e.Original, r.Original)
 	r.TimerKey = cmp.Or(e.TimerKey, r.TimerKey)
 	if len(e.Params) > 0 || e.Type == run.EventEnqueued {

@@ -73,6 +73,7 @@ func TestRareHistoriesAgreeWithTheModel(t *testing.T) {
 		"a need is repeated after its stand-in was skipped":  644914177,
 		"a forgotten failure is not in the new schedule":     11000283,
 		"a plain backfill of a lost handler is not needed":   11000591,
+		"a chain is cancelled after a plain backfill":        853674483,
 	} {
 		t.Run(name, func(t *testing.T) { newWorld(t, seed, withAdmission(seed)).play() })
 	}
