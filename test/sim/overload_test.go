@@ -30,12 +30,19 @@ func TestKeptSlotsAreNotIdle(t *testing.T) {
 	require.Equal(t, check.Pass, r.Report.Verdict, r.Report)
 }
 
-// In this world, a job's oldest run has just moved to a worker, and cannot start yet when a slot comes free there.
-func TestJobWaitsForItsOldestRun(t *testing.T) {
+func TestRareOverloads(t *testing.T) {
 	t.Parallel()
-	r, err := sim.Run(sim.WithOverload(644914132))
-	require.NoError(t, err)
-	require.Equal(t, check.Pass, r.Report.Verdict, r.Report)
+	for name, seed := range map[string]uint64{
+		"a slot comes free while a job's oldest run has just arrived": 644914132,
+		"a backfill gets a slot that is kept from two busy jobs":      385628740,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r, err := sim.Run(sim.WithOverload(seed))
+			require.NoError(t, err)
+			require.Equal(t, check.Pass, r.Report.Verdict, r.Report)
+		})
+	}
 }
 
 // withoutKeptSlots returns a world in which long runs can take every slot of a worker.

@@ -272,11 +272,12 @@ func (j *judge) judgeShares(own []*attempt, slots int) {
 			}
 			rivals = append(rivals, a)
 			lost := standingOf(a, own, winner.start, sameStep)
-			barred := a.action.RunsOn[host.Label] != "" && lost.running > 0
-			if barred && won.running == 0 && tookKeptSlot(winner, own, slots) {
+			cameFirst := a.backfill != winner.backfill || cmp.Or(cmp.Compare(lost.running, won.running), lost.since.Compare(won.since)) < 0
+			if !cameFirst {
 				continue
 			}
-			if a.backfill != winner.backfill || cmp.Or(cmp.Compare(lost.running, won.running), lost.since.Compare(won.since)) < 0 {
+			barred := lost.running > 0 && won.running == 0 && j.boundJobWaits(a, winner, own) && tookKeptSlot(winner, own, slots)
+			if !barred {
 				j.addViolation(RuleFairShare, a.h, winner.start, "its job had %d runs on %s, but the slot went to %s with %d",
 					lost.running, a.worker, winner.h.job, won.running)
 			}
@@ -284,8 +285,18 @@ func (j *judge) judgeShares(own []*attempt, slots int) {
 	}
 }
 
-// tookKeptSlot reports whether winner got one of the last quarter of the slots. A job that names the worker
-// as its host has no claim to those while it runs there, so even a backfill without a slot comes first.
+// boundJobWaits reports whether a, or another run that waited when winner started, names the worker as its host
+// and had runs in progress there. A worker keeps its last slots from such a job, and from the busy jobs behind it.
+func (j *judge) boundJobWaits(a, winner *attempt, own []*attempt) bool {
+	return slices.ContainsFunc(own, func(o *attempt) bool {
+		bound := o.action.RunsOn[host.Label] != ""
+		waits := o == a || j.waitedFor(o, winner)
+		return bound && waits && standingOf(o, own, winner.start, sameStep).running > 0
+	})
+}
+
+// tookKeptSlot reports whether winner got one of the last quarter of the slots. If those are kept from
+// the other jobs, even a backfill without a slot comes first.
 func tookKeptSlot(winner *attempt, own []*attempt, slots int) bool {
 	free := slots
 	for _, a := range own {
