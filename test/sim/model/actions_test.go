@@ -99,6 +99,9 @@ func (w *world) edit(j *modelJob) {
 		n := w.randomNeed(j, j.def.Needs[last].Job)
 		for _, r := range j.runs {
 			if n != j.def.Needs[last] && !r.queued && !r.running {
+				if len(r.needs()) == 0 && w.now.Sub(r.since) > j.def.NeedsTimeout {
+					r.timeoutRenewed = w.now
+				}
 				r.askAgain(n.Job)
 				if !slices.Contains(r.chainNeeds, n.Job) && r.due > 0 { // only its present backfill says in which chain it has a new need
 					delete(r.inChain, n.Job)

@@ -206,7 +206,8 @@ func (w *world) judgeRest() {
 		}
 		for _, r := range j.runs {
 			w.must(r.running || len(r.needs()) > 0 || w.full(r, "") || w.held(r) != "" || w.behind(r) || w.awaitsItsBackfill(r), r, "it could start")
-			w.must(len(r.needs()) == 0 || min(w.now.Sub(r.since), w.now.Sub(w.resumed)) < j.def.NeedsTimeout+time.Hour, r, "it waits beyond its timeout")
+			waited := min(w.now.Sub(r.since), w.now.Sub(w.resumed), w.now.Sub(r.timeoutRenewed))
+			w.must(len(r.needs()) == 0 || waited < j.def.NeedsTimeout+time.Hour, r, "it waits beyond its timeout")
 			w.must(r.running || !w.tooLate(r), r, "it waits beyond its deadline")
 			for _, n := range r.needs() {
 				w.judgeWait(r, n)

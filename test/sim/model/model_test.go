@@ -75,6 +75,8 @@ type modelRun struct {
 	since           time.Time
 	running, queued bool
 	needsThen       []job.Need
+	// timeoutRenewed is when an edit gave it a need after it had waited for its turn beyond needs_timeout.
+	timeoutRenewed time.Time
 	// ends counts how its parts have ended.
 	ends map[run.State]int
 }
