@@ -93,6 +93,14 @@ func TestSkipBeforeTheFirstDependantIsNotRecorded(t *testing.T) {
 	require.Equal(t, check.Pass, r.Report.Verdict, r.Report)
 }
 
+// In this world, a follower learns after an outage that its paused dependency has skipped a series of due times.
+func TestFollowerSkipsASeriesWithItsDependency(t *testing.T) {
+	t.Parallel()
+	r, err := sim.Run(sim.WithGraph(155169721))
+	require.NoError(t, err)
+	require.Equal(t, check.Pass, r.Report.Verdict, r.Report)
+}
+
 // In this world, a run is late on its queue when its job gets its first needs.
 func TestNewNeedsDoNotRepeatALateNotice(t *testing.T) {
 	t.Parallel()

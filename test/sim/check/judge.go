@@ -39,6 +39,8 @@ type judge struct {
 	backfills map[string]run.Phase
 	// waits contains those of all runs of jobs with needs.
 	waits []*wait
+	// followedSpans has the series of due times that were skipped because the job that they follow skipped them.
+	followedSpans []*history
 }
 
 // jobRecord contains everything about a job.

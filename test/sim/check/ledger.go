@@ -453,7 +453,9 @@ func (j *judge) span(b *jobRecord, ev *run.Event) {
 	b.spans = append(b.spans, *ev)
 	j.counts.Skipped += ev.Count
 	h := &history{job: ev.Job, due: ev.Due, events: []*run.Event{ev}}
-	if why := j.whyImpossible(b, h, ev, ev.Through); why != "" {
+	if run.BareReason(ev.Reason) == run.ReasonUpstreamSkipped {
+		j.followedSpans = append(j.followedSpans, h)
+	} else if why := j.whyImpossible(b, h, ev, ev.Through); why != "" {
 		j.addViolation(RuleExplanation, h, ev.At, "%q through %s, but %s", ev.Reason, stamp(ev.Through), why)
 	}
 	most, only := 0, 0

@@ -102,6 +102,32 @@ func (j *judge) judgeNeeds() {
 			}
 		}
 	}
+	for _, h := range j.followedSpans {
+		ev := h.events[0]
+		if why := j.whyNotFollowed(ev); why != "" {
+			j.addViolation(RuleExplanation, h, ev.At, "%q through %s, but %s", ev.Reason, stamp(ev.Through), why)
+		}
+	}
+}
+
+// whyNotFollowed returns why a series of due times cannot have been skipped with those of the job that they follow, or "".
+func (j *judge) whyNotFollowed(ev *run.Event) string {
+	_, upstream, _ := strings.Cut(ev.Reason, ": ")
+	follows := func(t *definitionSpan) bool { return t.def != nil && t.def.Follows() == upstream }
+	if !slices.ContainsFunc(j.jobs[ev.Job].defs, follows) {
+		return "it does not follow that job"
+	}
+	skipped := 0
+	for _, d := range j.dueTimes(j.jobs[upstream], false) {
+		switch {
+		case d.at.Before(ev.Due), d.at.After(ev.Through):
+		case d.has(func(r *result) bool { return r.state == run.StateSkipped }):
+			skipped++
+		case !d.doubtful:
+			return "that job did not skip " + stamp(d.at)
+		}
+	}
+	return unless(skipped > 0, "that job skipped none of them")
 }
 
 // byNeeds reports whether a reason says that the needs of a run were not met.
