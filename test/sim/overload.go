@@ -100,8 +100,14 @@ func (w *world) joinTime(k *worker) time.Duration {
 
 // load returns what the judge must know of an overload.
 func (w *world) load(o *Overload) *check.Load {
-	// A recall, a dispatch and a claim may each wait for the transaction before them.
-	l := &check.Load{Claim: time.Second + o.Commit, Dispatch: 10*time.Second + 6*o.Commit, Overtake: 30*time.Second + 6*o.Commit, Ended: w.real(overloadEnds)}
+	l := &check.Load{
+		// After its own commit, a worker reads control to its end, which a shard's open transaction may hold back.
+		Claim: time.Second + 2*o.Commit,
+		// A recall, a dispatch and a claim may each wait for the transaction before them.
+		Dispatch: 10*time.Second + 6*o.Commit,
+		Overtake: 30*time.Second + 6*o.Commit,
+		Ended:    w.real(overloadEnds),
+	}
 	for _, k := range w.workers {
 		l.Workers = append(l.Workers, check.Worker{
 			Name: k.name, Labels: k.labels, Slots: k.slots, RetrySlots: k.retrySlots, HeavySlots: k.heavySlots, Joined: w.real(w.joinTime(k) + 5*time.Second),

@@ -35,6 +35,9 @@ func TestRareOverloads(t *testing.T) {
 	for name, seed := range map[string]uint64{
 		"a slot comes free while a job's oldest run has just arrived": 644914132,
 		"a backfill gets a slot that is kept from two busy jobs":      385628740,
+		"a backfill waits elsewhere while only kept slots are free":   157231891,
+		"a new worker gets the earlier runs of a job one at a time":   855203115,
+		"a run moves twice while later ones start":                    385628734,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -13,8 +13,9 @@ import (
 // Load describes one cluster with too few slots, whose workers do not die.
 type Load struct {
 	Workers []Worker
-	// Claim is the longest time that a claim takes. Dispatch is the longest from a free slot to
-	// the start of a run that another worker held: a heartbeat, a recall, a dispatch and a claim.
+	// Claim is the longest time from the beginning of a claim until its run may start.
+	// Dispatch is the longest from a free slot to the start of a run that another worker held:
+	// a heartbeat, a recall, a dispatch and a claim.
 	Claim, Dispatch time.Duration
 	// Overtake is how long other workers may pass over a run that waits on a full one.
 	Overtake time.Duration
@@ -52,6 +53,14 @@ type attempt struct {
 }
 
 func (a *attempt) fits(w *Worker) bool { return len(a.action.MissingLabels(w.Labels)) == 0 }
+
+// bound reports whether the job of a names its host.
+func (a *attempt) bound() bool { return a.action.RunsOn[host.Label] != "" }
+
+// waitsBoundAt reports whether a, which has not started by then, is bound, due and on its host.
+func (a *attempt) waitsBoundAt(at time.Time) bool {
+	return a.bound() && !a.notBefore.After(at) && !a.claimed.After(at)
+}
 
 func (a *attempt) sameShare(b *attempt) bool { return a.h.job == b.h.job && a.backfill == b.backfill }
 
@@ -128,7 +137,7 @@ func (j *judge) judgeIdle(w *Worker, slots int, own, all []*attempt) {
 			since := later(from, a.ready)
 			waitEnd := since.Add(min(until.Sub(since), a.start.Sub(since)))
 			idle := j.calmFor(since, waitEnd)
-			if idle > j.e.Load.Dispatch && a.action.RunsOn[host.Label] != "" {
+			if idle > j.e.Load.Dispatch {
 				idle = j.idleBeyondKept(a, own, slots, since, waitEnd)
 			}
 			if idle > j.e.Load.Dispatch && a.fits(w) {
@@ -149,8 +158,8 @@ func (j *judge) judgeIdle(w *Worker, slots int, own, all []*attempt) {
 	judgeGap(freeFrom, j.e.Collected)
 }
 
-// idleBeyondKept returns the longest time without a fault between from and until in which a, whose job names its
-// host, could have had a free slot. The host keeps its last quarter from a job that runs there already.
+// idleBeyondKept returns the longest time without a fault between from and until in which a could have had a
+// free slot. While a job that names the worker as its host waits, the last quarter is kept from the jobs that run there.
 func (j *judge) idleBeyondKept(a *attempt, own []*attempt, slots int, from, until time.Time) (longest time.Duration) {
 	changes := []time.Time{from}
 	for _, o := range own {
@@ -170,16 +179,19 @@ func (j *judge) idleBeyondKept(a *attempt, own []*attempt, slots int, from, unti
 	return longest
 }
 
-// keptFrom reports whether the job of a runs on the host at that time, and only kept slots are free.
+// keptFrom reports whether only kept slots are free at that time, and they are kept from the job of a.
 func keptFrom(a *attempt, own []*attempt, slots int, at time.Time) bool {
-	free, jobRuns := slots, false
+	free, jobRuns, boundWaits := slots, false, a.bound()
 	for _, o := range own {
-		if !o.start.After(at) && o.end.After(at) {
+		switch {
+		case o.start.After(at):
+			boundWaits = boundWaits || o.waitsBoundAt(at)
+		case o.end.After(at):
 			free--
-			jobRuns = jobRuns || a.sameShare(o)
+			jobRuns = jobRuns || a.h.job == o.h.job
 		}
 	}
-	return jobRuns && free <= keptSlots(slots)
+	return boundWaits && jobRuns && free <= keptSlots(slots)
 }
 
 func keptSlots(slots int) int { return max(slots/4, 1) }
@@ -197,7 +209,8 @@ func (j *judge) wasArriving(a, winner *attempt) bool {
 }
 
 // judgeOrder requires that a job's runs start in order on each worker. A worker that has only
-// later runs starts those, but must not keep doing so while much earlier ones wait elsewhere.
+// later runs starts those, but must not keep doing so while much earlier ones wait elsewhere and none of them moves.
+// How long all moves take has no bound: a run may move again, and waits twice as long before each move.
 func (j *judge) judgeOrder(all []*attempt) {
 	limit := j.e.Load.Overtake
 	for i, a := range all {
@@ -216,12 +229,34 @@ func (j *judge) judgeOrder(all []*attempt) {
 				}
 				from = b.start
 			}
-			if j.waitedFor(a, b) || j.calmFor(from, until) > limit {
+			overtaken := j.calmFor(from, until) > limit && j.longestWithoutMove(a, all, from, until) > limit
+			if j.waitedFor(a, b) || overtaken {
 				j.addViolation(RuleOrder, a.h, b.start, "started %s after the run that was due %s later", a.start.Sub(b.start), ahead)
 				break
 			}
 		}
 	}
+}
+
+// longestWithoutMove returns the longest time without a fault between from and until in which the shard
+// recalled neither a nor an earlier run of its job.
+func (j *judge) longestWithoutMove(a *attempt, all []*attempt, from, until time.Time) (longest time.Duration) {
+	moves := []time.Time{until}
+	for _, o := range all {
+		if !a.sameShare(o) || o.notBefore.After(a.notBefore) {
+			continue
+		}
+		for _, ev := range o.h.events {
+			if ev.Type == run.EventRecalling && ev.At.After(from) && ev.At.Before(until) {
+				moves = append(moves, ev.At)
+			}
+		}
+	}
+	slices.SortFunc(moves, time.Time.Compare)
+	for _, at := range moves {
+		longest, from = max(longest, j.calmFor(from, at)), at
+	}
+	return longest
 }
 
 // standing is a job's claim to a slot. The lowest is the best.
@@ -289,9 +324,8 @@ func (j *judge) judgeShares(own []*attempt, slots int) {
 // and had runs in progress there. A worker keeps its last slots from such a job, and from the busy jobs behind it.
 func (j *judge) boundJobWaits(a, winner *attempt, own []*attempt) bool {
 	return slices.ContainsFunc(own, func(o *attempt) bool {
-		bound := o.action.RunsOn[host.Label] != ""
 		waits := o == a || j.waitedFor(o, winner)
-		return bound && waits && standingOf(o, own, winner.start, sameStep).running > 0
+		return o.bound() && waits && standingOf(o, own, winner.start, sameStep).running > 0
 	})
 }
 
