@@ -38,6 +38,7 @@ func TestRareAdmissionSeeds(t *testing.T) {
 		"a requested run falls on a later schedule":           810475,
 		"match: all reaches across a blackout further up":     810681,
 		"a job begins to follow another in its blackout":      810997,
+		"a repair requeues a failure of an earlier schedule":  229373282,
 	} {
 		r, err := sim.Run(sim.WithAdmission(seed))
 		require.NoError(t, err)

@@ -230,6 +230,10 @@ func (p *planner) judge(q *query, window needs.Results) (o outlook) {
 			o.known = true
 		case !p.planned[name][e.Due]:
 			settled = false
+		case !p.isDue(name, e.Due):
+			// A due time of an earlier schedule is requeued, and stays failed until that succeeds. If the request
+			// said that the need is met, the upstream job would take the failure for a repetition of a success.
+			settled = false
 		}
 	}
 	o.known, o.partial = o.known && settled && o.why == "", unknowns > 0 && unknowns < len(window)
