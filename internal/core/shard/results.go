@@ -29,10 +29,10 @@ func (j *shardJob) track(d *jobstate.Deferred, now time.Time) {
 	switch adopted := l.Pending(d.ID, d.Due); {
 	case chained:
 		entry.Chain = b.Progress.Chain.ID
+	case adopted != nil && adopted.Chain != "": // its former chain still waits for it
+		entry.Chain = adopted.Chain
 	case j.def.DependsOnPast:
 		entry.Chain = d.Backfill
-	case adopted != nil: // its former chain still waits for it
-		entry.Chain = adopted.Chain
 	}
 	// A backfill of a follower also visits the holidays of the job that it follows. Until that job answers, such a
 	// day must not count as the previous due time of a later run, or match: all would leave out the days before it.
