@@ -223,6 +223,24 @@ func TestRepairAfterAnEditOfTheSchedule(t *testing.T) {
 	require.Empty(t, plan.Parts[1].Request.Known, "the success of 00:00 is not what they need")
 }
 
+// The report of 03:00 needs a load of an earlier schedule, which the repair can only requeue.
+func TestANeedIsNotKnownToBeMetWhileADueTimeIsRequeued(t *testing.T) {
+	p, due := newPast(t), hour(1).Add(30*time.Minute)
+	p.States = map[string]jobstate.JobState{"extract": {Rescheduled: hour(4)}, "load": {Rescheduled: hour(4)}}
+	for name, state := range map[string]run.State{"extract": run.StateSucceeded, "load": run.StateDead} {
+		p.ended(name, run.StateSucceeded, 1, 2, 3)
+		outcome := &run.Outcome{State: state, Outputs: map[string]string{"rows": "1"}}
+		p.Fold(run.Event{Type: run.EventEnded, Job: name, Run: run.NewID(name, due, ""), Due: due, At: due, State: state, Attempt: 1, Outcome: outcome})
+	}
+	p.blocked("report", 3, "load", run.ResultFailed)
+	plan, err := chain.Make(p.Facts, repair("load"))
+	require.NoError(t, err)
+	require.Len(t, plan.Parts, 2)
+	require.Equal(t, run.RequestRequeue, plan.Parts[0].Request.Type)
+	require.Equal(t, "report", plan.Parts[1].Request.Job)
+	require.Empty(t, plan.Parts[1].Request.Known)
+}
+
 func TestRepairNamesATeardownThatHasRun(t *testing.T) {
 	p := newPast(t)
 	p.Graph.Job("alarm").Needs[0].On = job.OnAlways
