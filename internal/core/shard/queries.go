@@ -31,7 +31,7 @@ func (j *shardJob) about(need job.Need, kind run.SignalKind, asking *jobstate.Wa
 	if w := l.FirstWaiting(func(w *jobstate.Waiting) bool {
 		return w != asking && w.IndexOfUnmet(need.Job) >= 0 && (!l.RetryAt.IsZero() || !w.MadeByBackfill() && !w.Blocked())
 	}); w != nil {
-		next = w.Due
+		next = sooner(next, w.Due) // a requested run is later than the due times that still wait for room
 	}
 	wants := run.Range{From: next, To: next}
 	if need.Match == job.MatchAll && !next.IsZero() {

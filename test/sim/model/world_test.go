@@ -76,6 +76,7 @@ func TestRareHistoriesAgreeWithTheModel(t *testing.T) {
 		"a chain is cancelled after a plain backfill":        853674483,
 		"an edit changes a need that was met long ago":       312483777,
 		"with depends_on_past, a backfill adopts a repair":   354788350,
+		"a timer waits while earlier due times have no room": 847919058,
 	} {
 		t.Run(name, func(t *testing.T) { newWorld(t, seed, withAdmission(seed)).play() })
 	}
