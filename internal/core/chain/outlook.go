@@ -148,9 +148,6 @@ func (p *planner) entry(name string, due time.Time, planned dueSet) needs.Entry 
 		if r.reason == run.ReasonUpstreamSkipped {
 			e.Cause = causeOfSkip(r.run)
 		}
-		if r.state == Lost && r.run == nil { // the ledger has no cause for a series
-			e.Cause = run.ReasonMissed
-		}
 	case Waiting, Running, Paused:
 	}
 	return e

@@ -155,6 +155,7 @@ func (f *Facts) resultsOf(name string) *results {
 	rs := &results{byDue: map[time.Time]result{}, first: f.Now, coming: f.coming(name)}
 	f.results[name] = rs
 	ordered := cmp.Or(f.Graph.Job(name), &job.Job{}).DependsOnPast
+	unfinished := map[time.Time]result{}
 	for _, e := range f.Ledger.Entries(name, time.Time{}, f.Now) { // those of one due time are in the order of the log
 		if e.Skip != nil && f.HiddenSkip != nil && f.HiddenSkip(e.Skip) {
 			continue
@@ -182,6 +183,15 @@ func (f *Facts) resultsOf(name string) *results {
 		chained := p != nil && (p.Chain != nil || ordered || f.adoptedFromChain(e.Run))
 		next := result{stateOf(e.Run), e.Run, e.Run.Outputs(), run.BareReason(e.Run.Reason), chained, nil}
 		rs.byDue[e.Due.UTC()] = afterRepetition(rs.byDue[e.Due.UTC()], next)
+		if !e.Run.Ended() {
+			unfinished[e.Due.UTC()] = next
+		}
+	}
+	// A slow run can outlast a success and the chained run that takes that back. The shard repairs no due time that is in progress.
+	for due, r := range unfinished {
+		if decided := rs.byDue[due]; decided.run.Ended() && decided.state != Succeeded {
+			rs.byDue[due] = r
+		}
 	}
 	return rs
 }

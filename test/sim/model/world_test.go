@@ -77,6 +77,8 @@ func TestRareHistoriesAgreeWithTheModel(t *testing.T) {
 		"an edit changes a need that was met long ago":       312483777,
 		"with depends_on_past, a backfill adopts a repair":   354788350,
 		"a timer waits while earlier due times have no room": 847919058,
+		"a slow run outlasts two backfills of its due time":  520419361,
+		"a series that a follower skipped has no stand-in":   500692700,
 	} {
 		t.Run(name, func(t *testing.T) { newWorld(t, seed, withAdmission(seed)).play() })
 	}
