@@ -9,7 +9,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
-	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
 // repair sends what the real planner makes of the shards' records. The plan must have all that was
@@ -105,10 +104,8 @@ func (w *world) facts() *chain.Facts {
 	f := chain.NewFacts(job.GraphOf(jobs), w.now)
 	f.States = map[string]jobstate.JobState{}
 	for _, o := range w.owners {
-		for name, value := range o.states {
-			st, err := topic.DecodeState(value)
-			require.NoError(w.t, err)
-			f.States[name] = st
+		for name, st := range o.states {
+			f.States[name] = w.stored(st)
 		}
 		for _, r := range o.log {
 			f.Fold(r.Event)

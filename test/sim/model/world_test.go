@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
@@ -148,7 +149,7 @@ type world struct {
 type owner struct {
 	cfg    shard.Config
 	core   *shard.Shard
-	states map[string][]byte
+	states map[string]jobstate.JobState
 	timers map[string][]byte
 	log    []run.Logged
 	read   int
@@ -176,7 +177,7 @@ func newWorld(t *testing.T, seed uint64, f features) *world {
 	w.limit = pick(w, n, 100)
 	limits := needs.Limits{Waiting: w.limit, Queries: pick(w, n, 1000), Chains: n, Results: n, Outputs: n, EndedChains: n}
 	for i := range w.owners {
-		w.owners[i] = &owner{cfg: shard.Config{Shard: int32(i), By: "s1", Limits: limits}, states: map[string][]byte{}, timers: map[string][]byte{}}
+		w.owners[i] = &owner{cfg: shard.Config{Shard: int32(i), By: "s1", Limits: limits}, states: map[string]jobstate.JobState{}, timers: map[string][]byte{}}
 		w.takeOver(w.owners[i])
 	}
 	for i := range 2 + w.IntN(4) {
@@ -221,6 +222,15 @@ func (o *owner) append(ev run.Event) {
 	o.log = append(o.log, run.Logged{Event: ev, Offset: int64(len(o.log))})
 }
 
+// stored returns st as it is read from its record. To encode each state that a shard writes would double the test's time.
+func (w *world) stored(st jobstate.JobState) jobstate.JobState {
+	value, err := topic.EncodeState(st)
+	require.NoError(w.t, err)
+	decoded, err := topic.DecodeState(value)
+	require.NoError(w.t, err)
+	return decoded
+}
+
 // takeOver builds a shard again from its records.
 func (w *world) takeOver(o *owner) {
 	from := int64(0)
@@ -229,8 +239,7 @@ func (w *world) takeOver(o *owner) {
 	}
 	o.core = shard.New(o.cfg, nil)
 	for _, name := range slices.Sorted(maps.Keys(o.states)) {
-		st, err := topic.DecodeState(o.states[name])
-		require.NoError(w.t, err)
+		st := w.stored(o.states[name])
 		o.core.Restore(&st)
 		if j := w.jobs[name]; j != nil {
 			o.inbox = append(o.inbox, shard.JobChanged{Name: name, Job: new(j.def), Replayed: true})
@@ -253,9 +262,7 @@ func (w *world) step(o *owner) {
 	}
 	f := o.core.Step(append(inputs, shard.EventsRead{Next: int64(o.read)}), w.now)
 	for _, st := range f.States {
-		value, err := topic.EncodeState(st)
-		require.NoError(w.t, err)
-		o.states[st.Job] = value
+		o.states[st.Job] = st
 	}
 	topic.EncodeTimers(&f, func(key string, value []byte, _ error) { o.timers[key] = value })
 	given := map[run.ID]map[string]string{}
