@@ -39,6 +39,7 @@ func TestRareAdmissionSeeds(t *testing.T) {
 		"match: all reaches across a blackout further up":     810681,
 		"a job begins to follow another in its blackout":      810997,
 		"a repair requeues a failure of an earlier schedule":  229373282,
+		"a worker learns late that it was fenced":             164465150,
 	} {
 		r, err := sim.Run(sim.WithAdmission(seed))
 		require.NoError(t, err)

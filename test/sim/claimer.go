@@ -2,6 +2,7 @@ package sim
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -246,6 +247,9 @@ func (c *claimer) claim() {
 			c.rewind()
 		}
 		k.step(in)
+		if errors.Is(err, errFenced) {
+			k.w.recordFence()
+		}
 		if err != nil {
 			c.restart()
 			return

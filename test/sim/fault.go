@@ -19,6 +19,13 @@ func (w *world) recordFault(name string, lasts time.Duration) {
 	})
 }
 
+// recordFence records that a worker has learned that it was fenced, and joins its group again. It learns
+// that only with its next claim, which on a quiet queue can be minutes after the fault that caused it.
+func (w *world) recordFence() {
+	const rejoinTakes = time.Second
+	w.faults = append(w.faults, check.Fault{Name: "fenced", From: w.real(w.now), Until: w.real(w.now + rejoinTakes), Landed: true})
+}
+
 // nextFault causes a fault and schedules the next one.
 func (w *world) nextFault() {
 	if w.now >= w.cfg.Span-10*time.Second {
