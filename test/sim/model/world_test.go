@@ -80,6 +80,7 @@ func TestRareHistoriesAgreeWithTheModel(t *testing.T) {
 		"a timer waits while earlier due times have no room": 847919058,
 		"a slow run outlasts two backfills of its due time":  520419361,
 		"a series that a follower skipped has no stand-in":   500692700,
+		"a need gets an output after a backfill is sent":     660036678,
 	} {
 		t.Run(name, func(t *testing.T) { newWorld(t, seed, withAdmission(seed)).play() })
 	}
