@@ -40,6 +40,7 @@ func TestRareAdmissionSeeds(t *testing.T) {
 		"a job begins to follow another in its blackout":      810997,
 		"a repair requeues a failure of an earlier schedule":  229373282,
 		"a worker learns late that it was fenced":             164465150,
+		"a teardown's need has only a skipped backfill":       308794805,
 	} {
 		r, err := sim.Run(sim.WithAdmission(seed))
 		require.NoError(t, err)

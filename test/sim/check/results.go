@@ -109,7 +109,11 @@ func (j *judge) dueTimes(b *jobRecord, manual bool) []*dueTime {
 		}
 		d := at(end.ev.Due)
 		d.doubtful = d.doubtful || slices.Contains([]string{run.ReasonEdited, run.ReasonUpstreamNotDue}, run.BareReason(end.ev.Reason))
-		if r, counts := j.resultOf(end.h, end.ev); counts {
+		r, counts := j.resultOf(end.h, end.ev)
+		// A backfill may reach back before the job existed. Its skip is then all that the ledger has, and a repair takes that.
+		_, scheduled := b.named[d.at.UnixNano()]
+		onlyResult := r.state == run.StateSkipped && !scheduled && len(d.results) == 0
+		if counts || onlyResult {
 			d.results = append(d.results, r)
 		}
 	}
