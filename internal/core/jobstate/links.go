@@ -85,6 +85,10 @@ func (l *Links) Unconfirmed(w *Waiting) bool {
 	return i >= 0 && w.Unmet[i].Status == ""
 }
 
+// GivesWay reports whether a further due time may take the room of w. A follower first learns whether w counts.
+// Otherwise it would record a holiday of the job that it follows as lost, and its own dependants would lose runs to that.
+func (l *Links) GivesWay(w *Waiting) bool { return w.Blocked() && !l.Unconfirmed(w) }
+
 // deepCopy copies the parts that later Steps change in place.
 func (l *Links) deepCopy() *Links {
 	if l == nil {

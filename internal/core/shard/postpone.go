@@ -14,7 +14,8 @@ func (s *Shard) waitingRoom(j *shardJob) int {
 	if !j.awaitsNeeds(nil) {
 		return maxBurst
 	}
-	return s.cfg.Limits.Waiting - j.st.Links.CountWaiting(func(w *jobstate.Waiting) bool { return !w.MadeByBackfill() && !w.Blocked() })
+	l := j.st.Links
+	return s.cfg.Limits.Waiting - l.CountWaiting(func(w *jobstate.Waiting) bool { return !w.MadeByBackfill() && !l.GivesWay(w) })
 }
 
 // nextPostponed returns the first due time of j that is neither decided nor looked at.

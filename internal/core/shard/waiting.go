@@ -53,7 +53,7 @@ func (s *Shard) await(j *shardJob, d jobstate.Deferred, known []run.Known, now t
 			s.skipRun(j, d, run.ReasonNeedsFull, now)
 			return
 		}
-		oldest := cmp.Or(l.FirstWaiting(func(w *jobstate.Waiting) bool { return counts(w) && w.Blocked() }), l.FirstWaiting(counts))
+		oldest := cmp.Or(l.FirstWaiting(func(w *jobstate.Waiting) bool { return counts(w) && l.GivesWay(w) }), l.FirstWaiting(counts))
 		s.skipWaiting(j, oldest.ID, cmp.Or(oldest.Skip, run.ReasonNeedsFull), oldest.FailedNeed(), now)
 	}
 	at := l.CountWaiting(func(w *jobstate.Waiting) bool { return !w.Due.After(d.Due) })
