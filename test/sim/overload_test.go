@@ -38,6 +38,7 @@ func TestRareOverloads(t *testing.T) {
 		"a backfill waits elsewhere while only kept slots are free":   157231891,
 		"a new worker gets the earlier runs of a job one at a time":   855203115,
 		"a run moves twice while later ones start":                    385628734,
+		"a backfill's run waits after the backlog has ended":          135470762,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -380,7 +380,9 @@ func (j *judge) judgeRecovery(all []*attempt) {
 	}
 	j.counts.Backlog = needed
 	for _, a := range slices.Backward(all) {
-		if a.start.Sub(a.notBefore) <= load.Dispatch {
+		// A backfill goes on making runs after the backlog has ended. Those go last, so they may wait under the usual load too.
+		laterBackfill := a.backfill && a.notBefore.Sub(load.Ended) > needed
+		if laterBackfill || a.start.Sub(a.notBefore) <= load.Dispatch {
 			continue
 		}
 		if j.counts.Recovery = a.start.Sub(load.Ended); j.counts.Recovery > needed*3/2 {
