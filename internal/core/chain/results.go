@@ -252,7 +252,8 @@ func overrules(next, old result) bool {
 	case next.state == Succeeded:
 		return next.chained || !old.takesBack(next)
 	case old.state == Succeeded:
-		return next.takesBack(old)
+		endedInSameStep := next.chained && next.decidedAt().Equal(old.decidedAt())
+		return endedInSameStep || next.takesBack(old)
 	case old.state.in(Failed, Skipped) && next.state == NotNeeded:
 		return next.chained
 	}
