@@ -237,6 +237,9 @@ func (w *world) judgeWait(r *modelRun, n job.Need) {
 // forgotten reports whether a status comes from a result that the shards have forgotten, and may have.
 // Of a forgotten success, they may only know that a repetition failed.
 func (w *world) forgotten(r *modelRun, s *run.NeedStatus) bool {
+	if s.Job == "" { // the need has not answered
+		return false
+	}
 	// A success that a request has brought no longer counts once its job declares an output that it lacks.
 	fromLedger := r.trigger.Manual() && r.inChain[s.Job] == ""
 	lacksOutput := fromLedger && r.brought[s.Job] == "" && len(w.jobs[s.Job].def.Outputs) > 0
