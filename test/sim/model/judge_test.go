@@ -94,7 +94,9 @@ func (w *world) noteAnswer(ev *run.Event) {
 				verdict = run.VerdictMet // by the failure that is left
 			}
 			final, from := finalAnswer{verdict, *res}, ev.Signal.From
-			if forgotten := a.Status.Due.IsZero() && len(a.Outputs) == 0; forgotten && r.inChain[from] == "" && ev.Signal.Need.Result() == job.OnSuccess {
+			forgotten := a.Status.Due.IsZero() && len(a.Outputs) == 0
+			mayUseLedger := r.inChain[from] == "" || r.repair // a repair does not repeat what has succeeded
+			if forgotten && mayUseLedger && ev.Signal.Need.Result() == job.OnSuccess {
 				final.output = cmp.Or(r.brought[from], final.output) // even if the due time was repeated since the request
 			}
 			r.final[from] = final

@@ -55,6 +55,9 @@ func (w *world) judgePlanned(r *modelRun) {
 		if n.On == job.OnFailure || n.On == job.OnAnyFailure || unfinished {
 			r.mayForget[n.Job] = true // a request brings neither a failure nor a later result
 		}
+		if days := w.window(r, n); r.inChain[n.Job] != "" && len(days) > 0 && up.results[days[0]].state == run.ResultSucceeded {
+			r.brought[n.Job] = up.results[days[0]].output
+		}
 		if n.Result() == job.OnSuccess && r.inChain[n.Job] == "" && n.Job != r.job.def.Name {
 			verdict, res := w.verdict(r, n)
 			if verdict == run.VerdictMet {

@@ -82,6 +82,7 @@ func TestRareHistoriesAgreeWithTheModel(t *testing.T) {
 		"a series that a follower skipped has no stand-in":   500692700,
 		"a need gets an output after a backfill is sent":     660036678,
 		"a follower runs out of room on a holiday":           404271054,
+		"a success that a repair has brought is repeated":    1069663550,
 		"a chain takes back a success in the same instant":   547837351,
 	} {
 		t.Run(name, func(t *testing.T) { newWorld(t, seed, withAdmission(seed)).play() })
