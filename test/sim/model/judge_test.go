@@ -90,8 +90,9 @@ func (w *world) noteAnswer(ev *run.Event) {
 	for _, r := range w.jobs[ev.Job].runs {
 		if a := ev.Signal.Answer; a != nil && a.Run == r.id && a.Status.Verdict != run.VerdictWait {
 			verdict, res := w.verdict(r, ev.Signal.Need)
-			if w.forgotten(r, &a.Status) && ev.Signal.Need.Result() != job.OnSuccess {
-				verdict = run.VerdictMet // by the failure that is left
+			onlyFailureIsLeft := a.Status.Result == run.ResultFailed && w.forgotten(r, &a.Status)
+			if onlyFailureIsLeft && ev.Signal.Need.Result() != job.OnSuccess {
+				verdict = run.VerdictMet
 			}
 			final, from := finalAnswer{verdict, *res}, ev.Signal.From
 			forgotten := a.Status.Due.IsZero() && len(a.Outputs) == 0

@@ -91,6 +91,7 @@ func TestRareHistoriesAgreeWithTheModel(t *testing.T) {
 		"a backfill overtakes a run that a chain has released": 1225,
 		"the newest due time of a follower does not count":     1443,
 		"a postponed due time is a week old when it is ready":  645964005,
+		"a handler's need has forgotten only its output":       670016416,
 	} {
 		t.Run(name, func(t *testing.T) { newWorld(t, seed, features{hosts: true}).play() })
 	}
