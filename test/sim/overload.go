@@ -105,6 +105,8 @@ func (w *world) load(o *Overload) *check.Load {
 		Claim: time.Second + 2*o.Commit,
 		// A recall, a dispatch and a claim may each wait for the transaction before them.
 		Dispatch: 10*time.Second + 6*o.Commit,
+		// The dispatch, the claim and the shard's next step take a commit each, and the claim may wait for another.
+		Arrival:  4 * o.Commit,
 		Overtake: 30*time.Second + 6*o.Commit,
 		Ended:    w.real(overloadEnds),
 	}

@@ -17,6 +17,8 @@ type Load struct {
 	// Dispatch is the longest from a free slot to the start of a run that another worker held:
 	// a heartbeat, a recall, a dispatch and a claim.
 	Claim, Dispatch time.Duration
+	// Arrival is the longest from a dispatch until its shard knows the claim. The wait for a move begins then.
+	Arrival time.Duration
 	// Overtake is how long other workers may pass over a run that waits on a full one.
 	Overtake time.Duration
 	// Ended is when the cause of the overload ended.
@@ -50,6 +52,8 @@ type attempt struct {
 	worker                                string
 	backfill                              bool
 	notBefore, ready, claimed, start, end time.Time
+	// dispatched is when it was first put on a queue.
+	dispatched time.Time
 }
 
 func (a *attempt) fits(w *Worker) bool { return len(a.action.MissingLabels(w.Labels)) == 0 }
@@ -108,6 +112,7 @@ func (j *judge) attempts() (pools [3][]*attempt) {
 			pools[p] = append(pools[p], &attempt{
 				h: h, action: &j.jobs[h.job].defs[0].def.Action, worker: start.By, backfill: ev.Backfill != "",
 				notBefore: first.NotBefore, ready: later(first.NotBefore, first.At), claimed: claimed.At, start: start.At, end: end.At,
+				dispatched: first.At,
 			})
 		}
 	}
@@ -134,7 +139,8 @@ func (j *judge) judgeIdle(w *Worker, slots int, own, all []*attempt) {
 			return
 		}
 		for _, a := range all {
-			since := later(from, a.ready)
+			movable := later(a.ready, a.dispatched.Add(j.e.Load.Arrival))
+			since := later(from, movable)
 			waitEnd := since.Add(min(until.Sub(since), a.start.Sub(since)))
 			idle := j.calmFor(since, waitEnd)
 			if idle > j.e.Load.Dispatch {
