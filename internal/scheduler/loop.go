@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/belfry-cron/belfry/internal/core/admission"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -158,6 +159,8 @@ type term struct {
 	// moreCommands says that there are too many requests for it.
 	moreCommands bool
 	gauges       struct{ jobs, unfinished int }
+	// lastStep is when the core was last called, by the monotonic clock.
+	lastStep time.Duration
 }
 
 // clock returns the monotonic time for the intake.
@@ -204,6 +207,10 @@ func (t *term) step(ctx context.Context, inputs []shard.Input) error {
 		if err != nil {
 			return err
 		}
+		if t.fellBehind() {
+			return errFellBehind
+		}
+		t.lastStep = t.clock()
 		effects := t.core.Step(inputs, now)
 		if t.core.Unfinished() > 0 {
 			t.idle.Store(false)
@@ -225,6 +232,13 @@ func (t *term) step(ctx context.Context, inputs []shard.Input) error {
 			return nil
 		}
 	}
+}
+
+// fellBehind reports whether the shard has missed due times since its last step. A process that is frozen or
+// cut off during a commit can still finish it, and would then catch up before it has read the edits of that time.
+// A shorter wait for a failed broker is no reason to reload, because the runs of that time are staged.
+func (t *term) fellBehind() bool {
+	return t.loaded.Load() && t.clock()-t.lastStep > max(admission.Grace, t.o.Lead)
 }
 
 // refusals returns an input for each run that could not be enqueued.
@@ -256,5 +270,8 @@ func (t *term) label() string { return strconv.Itoa(int(t.shard)) }
 
 var errNotOurs = errors.New("another scheduler has taken over the shard, or a transaction is stuck in the shard's partition of the state topic")
 
-// errFrozen ends a term, because only a load reads the pauses and edits of an outage before it catches up.
-var errFrozen = errors.New("this process was suspended or frozen, and its jobs may have changed meanwhile")
+// These end a term, because only a load reads the pauses and edits of an outage before it catches up.
+var (
+	errFrozen     = errors.New("this process was suspended or frozen, and its jobs may have changed meanwhile")
+	errFellBehind = errors.New("this process was frozen or has waited long for Kafka, and its jobs may have changed meanwhile")
+)

@@ -47,7 +47,7 @@ func (w *world) start(name string) *member {
 	return w.launch(name, w.network.DialContext, func(ctx context.Context, m *member, k kafka.Options) error {
 		if strings.HasPrefix(name, "scheduler") {
 			return scheduler.Run(ctx, scheduler.Options{
-				Name: name, Kafka: k, Names: w.names, Shards: w.shards, Lead: scheduler.DefaultLead,
+				Name: name, Kafka: k, Names: w.names, Shards: w.shards, Lead: w.lead,
 			})
 		}
 		return worker.Run(ctx, worker.Options{

@@ -21,6 +21,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
+	"github.com/belfry-cron/belfry/internal/scheduler"
 	"github.com/belfry-cron/belfry/test/harness/site"
 	"github.com/belfry-cron/belfry/test/sim/check"
 )
@@ -45,6 +46,8 @@ type world struct {
 
 	// slots and retrySlots are those of the workers that start next.
 	slots, retrySlots int
+	// lead is that of the schedulers that start next.
+	lead time.Duration
 
 	members map[string]*member
 	corpses []*member
@@ -72,6 +75,7 @@ func newSizedWorld(t *testing.T, seed uint64, brokers int, shards int32, options
 	t.Helper()
 	w := &world{
 		t: t, dice: rand.New(rand.NewPCG(seed, 0)), names: topic.Names{Prefix: "v."}, shards: shards, slots: 16, retrySlots: 4,
+		lead:    scheduler.DefaultLead,
 		members: map[string]*member{}, jobs: map[string]job.Job{}, kept: map[string][]*kgo.Record{},
 	}
 	w.startKafka(brokers, options...)
