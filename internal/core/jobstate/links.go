@@ -76,13 +76,19 @@ func (l *Links) NotePassed(a *run.Answer, reason string) {
 	}
 }
 
-// Unconfirmed reports whether w is a due time of a follower that may yet turn out not to count.
-func (l *Links) Unconfirmed(w *Waiting) bool {
-	if !l.Follows || w.Confirmed || w.Trigger.Manual() || w.Backfill != "" {
+// AwaitsFollowed reports whether w is a run of a follower, and the job that it follows has yet to say whether
+// its due time counts.
+func (l *Links) AwaitsFollowed(w *Waiting) bool {
+	if !l.Follows || w.Confirmed || w.Trigger == run.TriggerManual {
 		return false
 	}
 	i := w.IndexOfUnmet(l.Needs[0].Job)
 	return i >= 0 && w.Unmet[i].Status == ""
+}
+
+// Unconfirmed is like AwaitsFollowed, but only for the runs that the schedule has made and no backfill has adopted.
+func (l *Links) Unconfirmed(w *Waiting) bool {
+	return !w.Trigger.Manual() && w.Backfill == "" && l.AwaitsFollowed(w)
 }
 
 // GivesWay reports whether a further due time may take the room of w. A follower first learns whether w counts.

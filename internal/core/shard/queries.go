@@ -87,12 +87,14 @@ func (s *Shard) answered(j *shardJob, sig *run.Signal, now time.Time) {
 		s.chainStopped(j, w, sig.From, now)
 		return
 	}
-	inherited := j.def.Follows() == sig.From && !w.Trigger.Manual() && !w.Confirmed
+	fromFollowed := j.def.Follows() == sig.From
+	inherited := fromFollowed && !w.Trigger.Manual() && !w.Confirmed
+	confirms := inherited || fromFollowed && w.Backfill != ""
 	switch reason := j.whySkip(w, sig, inherited); {
 	case inherited && l.Unconfirmed(w) && a.Undecided(), j.preemptsFollowed(w, sig): // it does not say whether the due time counts
 		l.RetryAt = cmp.Or(l.RetryAt, now.Add(retryEvery).UTC())
-	case inherited && w.Skip != "" && !jobstate.Excluded(reason):
-		if reason != "" {
+	case confirms && w.Skip != "" && !jobstate.Excluded(reason):
+		if inherited && reason != "" {
 			l.NotePassed(a, reason)
 		}
 		s.skipWaiting(j, w.ID, w.Skip, w.SkipNeed, now)
@@ -100,6 +102,8 @@ func (s *Shard) answered(j *shardJob, sig *run.Signal, now time.Time) {
 		s.takeAnswer(j, w, sig, now)
 	case inherited:
 		l.NotePassed(a, reason)
+		s.skipWaiting(j, w.ID, reason, &a.Status, now)
+	case fromFollowed:
 		s.skipWaiting(j, w.ID, reason, &a.Status, now)
 	default:
 		s.skipConfirmed(j, w, reason, &a.Status, now)
@@ -110,14 +114,12 @@ func (s *Shard) answered(j *shardJob, sig *run.Signal, now time.Time) {
 // job has said whether the due time of w counts.
 func (j *shardJob) preemptsFollowed(w *jobstate.Waiting, sig *run.Signal) bool {
 	l := j.st.Links
-	if !l.Follows || w.Confirmed || w.Trigger == run.TriggerManual {
+	if !l.AwaitsFollowed(w) {
 		return false
 	}
 	followed := l.Needs[0]
-	i := w.IndexOfUnmet(followed.Job)
-	unanswered := i >= 0 && w.Unmet[i].Status == "" && followed != sig.Need
 	metTogether := followed.On == job.OnAnyFailure && sig.Need.On == job.OnAnyFailure
-	return unanswered && metTogether && sig.Answer.Status.Verdict == run.VerdictMet
+	return followed != sig.Need && metTogether && sig.Answer.Status.Verdict == run.VerdictMet
 }
 
 // whySkip returns why w can never start after an answer, or "". inherited says that the schedule of the

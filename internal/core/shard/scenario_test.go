@@ -181,6 +181,9 @@ func (p *player) play() {
 		p.heartbeats()
 	case "hold", "release":
 		p.holding = p.d.Cmd == "hold"
+		if p.d.HasArg("reversed") {
+			slices.Reverse(p.inFlight)
+		}
 		p.settle()
 	case "timer", "commit", "abort", "load", "poll":
 		p.playTimers()

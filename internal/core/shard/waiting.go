@@ -131,9 +131,12 @@ func (s *Shard) skipFailed(j *shardJob, w *jobstate.Waiting, now time.Time) {
 	s.skipWaiting(j, w.ID, run.Detailed(run.ReasonUpstreamFailed, jobstate.NearestNeed(w.Failure)), w.FailedNeed(), now)
 }
 
-// skipConfirmed is like skipWaiting, but waits until it is known whether the due time counts.
+// skipConfirmed is like skipWaiting, but waits until it is known whether the due time counts. Otherwise
+// a holiday would be recorded as lost, also by a backfill, and the dependants of j would be skipped for it.
 func (s *Shard) skipConfirmed(j *shardJob, w *jobstate.Waiting, reason string, status *run.NeedStatus, now time.Time) {
-	if !j.st.Links.Unconfirmed(w) {
+	l := j.st.Links
+	mayNotCount := l.Unconfirmed(w) || w.Backfill != "" && l.AwaitsFollowed(w)
+	if !mayNotCount {
 		s.skipWaiting(j, w.ID, reason, status, now)
 	} else if w.Skip == "" {
 		w.Skip, w.SkipNeed = reason, status
