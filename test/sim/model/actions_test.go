@@ -98,7 +98,7 @@ func (w *world) edit(j *modelJob) {
 	case w.IntN(2) == 0 && last >= 0 && len(j.owed) == 0:
 		n := w.randomNeed(j, j.def.Needs[last].Job)
 		for _, r := range j.runs {
-			if n != j.def.Needs[last] && !r.queued && !r.running {
+			if n != j.def.Needs[last] && !r.queued && !r.running && !r.pastNeeds {
 				if len(r.needs()) == 0 && w.now.Sub(r.since) > j.def.NeedsTimeout {
 					r.timeoutRenewed = w.now
 				}

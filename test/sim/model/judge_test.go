@@ -37,6 +37,7 @@ func (w *world) judge(ev *run.Event, inputs map[string]string) {
 		w.judgeStatus(r, *ev.Need)
 	case ev.Type == run.EventDeferred:
 		r.queued = !j.def.Waits()
+		r.pastNeeds = r.pastNeeds || ev.Reason == run.ReasonPaused
 	case ev.State == run.StateDead:
 		r.end(result{state: run.ResultFailed, output: cmp.Or(ev.Outcome, &run.Outcome{}).Outputs[output]})
 	default:

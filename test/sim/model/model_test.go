@@ -75,6 +75,8 @@ type modelRun struct {
 	since           time.Time
 	running, queued bool
 	needsThen       []job.Need
+	// pastNeeds says that it waits for the end of a pause with its needs met, so that no edit gives it new ones.
+	pastNeeds bool
 	// timeoutRenewed is when an edit gave it a need after it had waited for its turn beyond needs_timeout.
 	timeoutRenewed time.Time
 	// ends counts how its parts have ended.

@@ -84,6 +84,8 @@ func TestRareHistoriesAgreeWithTheModel(t *testing.T) {
 		"a follower runs out of room on a holiday":           404271054,
 		"a success that a repair has brought is repeated":    1069663550,
 		"a chain takes back a success in the same instant":   547837351,
+		"a need is edited while a pause holds a timer's run": 88942745,
+		"a backfill hears of a skip before the holiday":      773110800,
 	} {
 		t.Run(name, func(t *testing.T) { newWorld(t, seed, withAdmission(seed)).play() })
 	}
