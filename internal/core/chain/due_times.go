@@ -121,6 +121,20 @@ func (f *Facts) timesForRanges(r *run.Request, due []time.Time) needs.DueTimes {
 	return f.dueTimes(r.Job)
 }
 
+// notDueAfter returns the past due times right after each part that the shard of a job takes for due, although
+// a job that it follows excludes them.
+func (f *Facts) notDueAfter(name string, parts []run.Range) (all []run.Range) {
+	actual, inherited := f.dueTimes(name), f.inheritedTimes(name)
+	for _, part := range parts {
+		first := inherited.Next(part.To)
+		end := earliest(cmp.Or(actual.Next(part.To), f.Now), f.Now)
+		if !first.IsZero() && first.Before(end) {
+			all = append(all, run.Range{From: first, To: inherited.Previous(end)})
+		}
+	}
+	return all
+}
+
 // ranges returns the periods that contain exactly these due times.
 func ranges(times needs.DueTimes, due []time.Time) (all []run.Range) {
 	for _, at := range due {

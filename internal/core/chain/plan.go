@@ -223,6 +223,7 @@ func (p *planner) add(r run.Request, due []time.Time) error {
 			r.From, r.To, r.Parallel = earliest(p.From, first).UTC(), latest(p.To, last).UTC(), p.Parallel
 		}
 		r.Ranges = ranges(times, due)
+		r.NotDue = p.notDueAfter(r.Job, r.Ranges)
 		if len(r.Ranges) == 1 && !r.OnlyMissed && times.Next(r.From.Add(-1)).Equal(first) && times.Next(last).After(earliest(r.To, p.Now)) {
 			r.Ranges = nil
 		}

@@ -279,5 +279,6 @@ func TestBackfillLeavesOutWhatAJobFurtherUpExcludes(t *testing.T) {
 		plan, err := chain.Make(chain.NewFacts(job.GraphOf(set.Jobs), hour(23)), backfill("report", 1, to))
 		require.NoError(t, err)
 		require.Equal(t, want, plan.Parts[0].Request.Ranges)
+		require.Equal(t, []run.Range{{From: hour(3), To: hour(3)}}, plan.Parts[0].Request.NotDue)
 	}
 }

@@ -11,8 +11,9 @@ import (
 type Backfill struct {
 	Progress run.Progress `json:"progress"`
 	Ranges   []run.Range  `json:"ranges"`
-	// Known is that of the request. Adopted contains the due times that had a run when it came.
+	// Known and NotDue are those of the request. Adopted contains the due times that had a run when it came.
 	Known   []run.Known `json:"known,omitempty"`
+	NotDue  []run.Range `json:"not_due,omitempty"`
 	Adopted []run.Range `json:"adopted,omitempty"`
 }
 

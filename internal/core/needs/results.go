@@ -116,6 +116,26 @@ func (r Results) Replace(e Entry, times DueTimes, decided time.Time) Results {
 	return r.resume(r.index(e.Due), Entry{Result: run.ResultUnknown, At: e.At}, times, decided)
 }
 
+// Fill is like Put, but only records e up to the first due time that has a result or is not decided.
+func (r Results) Fill(e Entry, times DueTimes, decided time.Time) Results {
+	i := r.index(e.Due)
+	known := i >= 0 && r[i].Result != run.ResultUnknown
+	if known || e.Due.After(decided) {
+		return r
+	}
+	end := decided.Add(1)
+	if i+1 < len(r) && r[i+1].Due.Before(end) {
+		end = r[i+1].Due
+	}
+	if !e.Through.Before(end) {
+		e.Through = times.Previous(end)
+	}
+	if !e.Through.After(e.Due) {
+		e.Through = time.Time{}
+	}
+	return r.Put(e, times, decided)
+}
+
 // resume lets rest begin at the due time after entry i, if that is decided and has no entry.
 func (r Results) resume(i int, rest Entry, times DueTimes, decided time.Time) Results {
 	rest.Due = times.Next(r[i].last())

@@ -28,7 +28,7 @@ func (s *Shard) requestBackfill(j *shardJob, r run.Request, now time.Time) {
 			OnlyMissed: r.OnlyMissed, Parallel: cmp.Or(r.Parallel, run.DefaultParallel), Phase: run.PhaseRunning,
 			Chain: r.Chain, IgnoreNeeds: r.IgnoreNeeds,
 		},
-		Ranges: r.Ranges, Known: r.Known,
+		Ranges: r.Ranges, Known: r.Known, NotDue: r.NotDue,
 	}
 	reason := ""
 	params, err := j.def.Params.Resolve(r.Params)
@@ -181,6 +181,7 @@ func (s *Shard) backfillDue(j *shardJob, b *jobstate.Backfill, due, now time.Tim
 		return
 	}
 	b.Progress.Through = due.UTC()
+	j.recordNotDueAfter(due, b, now)
 	if w := j.st.Links.FirstWaiting(func(w *jobstate.Waiting) bool {
 		return w.Due.Equal(due) && (w.Backfill == b.Progress.ID || j.adopts(b, w))
 	}); w != nil {

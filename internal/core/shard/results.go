@@ -46,6 +46,25 @@ func (j *shardJob) track(d *jobstate.Deferred, now time.Time) {
 	j.putResult(entry)
 }
 
+// recordNotDueAfter records the holidays that follow a due time of b, if its request names them. Otherwise their
+// result would stay unknown, and a dependant that is due on a holiday would be blocked instead of using the day before.
+func (j *shardJob) recordNotDueAfter(due time.Time, b *jobstate.Backfill, now time.Time) {
+	ofEarlierSchedule := b.Repairs() && !due.After(j.st.Rescheduled) // that one may have had due times in between
+	if len(b.NotDue) == 0 || j.st.Links == nil || !j.counts(b) || ofEarlierSchedule {
+		return
+	}
+	next := j.dueTimes().Next(due)
+	i := slices.IndexFunc(b.NotDue, func(r run.Range) bool { return r.Contains(next) })
+	if i < 0 {
+		return
+	}
+	entry := needs.Entry{Due: next, Through: b.NotDue[i].To.UTC(), Result: run.ResultNotDue, At: now.UTC()}
+	if chain := b.Progress.Chain; chain != nil {
+		entry.Chain = chain.ID // so that it is kept for a dependant that is far behind
+	}
+	j.st.Links.Results = j.st.Links.Results.Fill(entry, j.dueTimes(), j.st.Through)
+}
+
 // counts reports whether the runs of b, which may be nil, give the results of their due times.
 func (j *shardJob) counts(b *jobstate.Backfill) bool {
 	return b == nil || b.Progress.Chain != nil || j.def == nil || j.def.Params.AreDefaults(b.Progress.Params)

@@ -219,6 +219,7 @@ func (b *bounds) request(r *run.Request) {
 	b.instant("from", r.From)
 	b.instant("to", r.To)
 	b.ranges("ranges", r.Ranges)
+	b.ranges("not_due", r.NotDue)
 	b.chain(r.Chain)
 	b.known(r.Known)
 	b.timerRequest(r.Timer)

@@ -84,6 +84,7 @@ func (b *bounds) state(st *jobstate.JobState) {
 	for i := range st.Backfills {
 		b.progress(&st.Backfills[i].Progress)
 		b.ranges("backfills.ranges", st.Backfills[i].Ranges)
+		b.ranges("backfills.not_due", st.Backfills[i].NotDue)
 		b.known(st.Backfills[i].Known)
 		b.adopted(st.Backfills[i].Adopted)
 	}
