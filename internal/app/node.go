@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -103,8 +102,8 @@ type process struct {
 	lockedOut atomic.Bool
 	// jobFiles is what the source reports and the scheduler's heartbeats carry.
 	jobFiles atomic.Pointer[member.JobFiles]
-	// filesSettled is closed when the source has first applied the job files, or has failed to.
-	filesSettled chan struct{}
+	// filesSettled is when the source last read job files that it has applied, or has failed to. It is nil at first.
+	filesSettled atomic.Pointer[time.Time]
 	// folderMoved says that the jobs have left the data folder of this Up.
 	folderMoved bool
 }
@@ -115,7 +114,7 @@ type process struct {
 func (o Node) open(ctx context.Context, st *stack, clusters []string) (*process, error) {
 	o.Kafka.Metrics, o.Kafka.DialLimiter = kafka.NewMetrics(o.Registry), new(kafka.DialLimiter)
 	o.Kafka.Refusals = new(kafka.Refusals)
-	n := &process{Node: o, stack: st, roles: newRoles(st), health: &health{}, filesSettled: make(chan struct{})}
+	n := &process{Node: o, stack: st, roles: newRoles(st), health: &health{}}
 	n.registerMetrics()
 	n.startup = n.health.begin(o.Name)
 	n.health.begin(o.Name).observe(func(now time.Time) []readiness.Reason {
@@ -203,8 +202,7 @@ func (n *process) warnSetting(text string) {
 func (n *process) watch(ctx context.Context, paths []string, prepare func(context.Context, []string) error) {
 	s := &source{
 		paths: paths, by: n.Name, topics: n.topics, prepare: prepare,
-		log: n.Log, metrics: newSourceMetrics(n.Registry), status: &n.jobFiles,
-		onSettled: sync.OnceFunc(func() { close(n.filesSettled) }),
+		log: n.Log, metrics: newSourceMetrics(n.Registry), status: &n.jobFiles, settled: &n.filesSettled,
 	}
 	n.roles.start(ctx, "job files", s.run)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/clock"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/scheduler"
 	"github.com/belfry-cron/belfry/internal/telemetry/readiness"
@@ -57,21 +58,29 @@ func (n *process) startScheduler(ctx context.Context, o SchedulerOptions) {
 			health.observe(func(now time.Time) []readiness.Reason { return state().Reasons(now) })
 		},
 	}
+	if len(o.Jobs) > 0 {
+		so.AfterFreeze = func(ctx context.Context) { n.awaitJobFiles(ctx, time.Now()) }
+	}
 	n.roles.start(ctx, "scheduler", func(ctx context.Context) error {
 		if len(o.Jobs) > 0 {
-			n.awaitJobFiles(ctx)
+			n.awaitJobFiles(ctx, time.Time{})
 		}
 		return scheduler.Run(ctx, so)
 	})
 }
 
-// awaitJobFiles waits until the job files are applied. Otherwise a job that was paused, edited or
-// removed during an outage would catch up with its old definition.
-func (n *process) awaitJobFiles(ctx context.Context) {
-	select {
-	case <-n.filesSettled:
-	case <-ctx.Done():
-	case <-time.After(startWait):
-		n.Log.Warn("the job files are not applied yet; using the jobs that are stored in Kafka until they are")
+// awaitJobFiles waits until the job files are applied as they were at since, or later. Otherwise a job
+// that was paused, edited or removed during an outage would catch up with its old definition.
+func (n *process) awaitJobFiles(ctx context.Context, since time.Time) {
+	deadline := time.Now().Add(startWait)
+	for time.Now().Before(deadline) {
+		settled := n.filesSettled.Load()
+		if settled != nil && !settled.Before(since) {
+			return
+		}
+		if !clock.Sleep(ctx, settledEvery) {
+			return
+		}
 	}
+	n.Log.Warn("the job files are not applied yet; using the jobs that are stored in Kafka until they are")
 }

@@ -39,8 +39,9 @@ const (
 	// ends within a line must also look the same that often. This is longer
 	// than a slow write, or than moving a file away and back, usually takes.
 	untilGone = 10
-	// startWait is how long a starting scheduler waits for its job files at the most.
-	startWait = (untilGone + 5) * sourceEvery
+	// startWait is how long a scheduler waits for its job files at the most, at its start and after a freeze.
+	// It checks every settledEvery.
+	startWait, settledEvery = (untilGone + 5) * sourceEvery, 20 * time.Millisecond
 	// untilSaid is after how many consecutive changes the source logs that
 	// nothing takes effect.
 	untilSaid = 30
@@ -68,8 +69,8 @@ type source struct {
 	metrics *sourceMetrics
 	// status is nil while all files are applied.
 	status *atomic.Pointer[member.JobFiles]
-	// onSettled is called after each look that leaves nothing to apply, or has reported why it cannot.
-	onSettled func()
+	// settled is the beginning of the last look that has left nothing to apply, or has reported why it cannot.
+	settled *atomic.Pointer[time.Time]
 
 	seen    [sha256.Size]byte  // the fingerprint at the last look
 	stood   int                // how many looks in a row found it
@@ -126,9 +127,11 @@ func (s *source) run(ctx context.Context) error {
 	tick := time.NewTicker(sourceEvery)
 	defer tick.Stop()
 	for {
+		began := time.Now()
 		s.poll(ctx)
-		if s.restful && !s.held || s.status.Load() != nil {
-			s.onSettled()
+		applied := s.restful && !s.held
+		if applied || s.status.Load() != nil {
+			s.settled.Store(&began)
 		}
 		select {
 		case <-ctx.Done():

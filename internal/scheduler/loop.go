@@ -93,6 +93,10 @@ func (l *loop) run(ctx context.Context) {
 		case <-time.After(wait):
 		}
 		wait = min(2*wait, lastRetry)
+		frozen := errors.Is(err, errFrozen) || errors.Is(err, errFellBehind)
+		if frozen && l.o.AfterFreeze != nil {
+			l.o.AfterFreeze(ctx)
+		}
 	}
 }
 

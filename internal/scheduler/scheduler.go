@@ -64,6 +64,9 @@ type Options struct {
 	Observe func(func() readiness.Scheduler)
 	// JobFiles, if set, returns the field of that name for each heartbeat.
 	JobFiles func() *member.JobFiles
+	// AfterFreeze, if set, is called before a shard that was frozen or has fallen behind is loaded again.
+	// It may wait for changes of jobs that this process has yet to write.
+	AfterFreeze func(context.Context)
 }
 
 // scheduler is a running scheduler.
