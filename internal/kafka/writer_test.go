@@ -1,8 +1,8 @@
 package kafka_test
 
 import (
+	"fmt"
 	"slices"
-	"strconv"
 	"testing"
 	"time"
 
@@ -33,19 +33,24 @@ func TestWriterWritesToARecreatedTopic(t *testing.T) {
 	for _, versions := range []*kversion.Versions{kversion.V3_9_0(), kversion.Stable()} {
 		c, o := kafkatest.Fake(t, 1, 2, kfake.MaxVersions(versions))
 		w := newWriter(t, o)
-		for range 2 {
+		var inFlight string
+		for round := range 2 {
 			require.NoError(t, w.ProduceSync(t.Context(), kafkatest.Record("t", 1, "old")))
 			kafkatest.Recreate(t, c, "t")
 
 			before := w.Client()
 			var written []string
 			for len(written) < 2 || w.Client() == before {
-				written = append(written, strconv.Itoa(len(written)))
+				written = append(written, fmt.Sprint(round, "-", len(written)))
 				require.NoError(t, w.ProduceSync(kafkatest.Limited(t), kafkatest.Record("t", 0, written[len(written)-1])))
 				before.ForceMetadataRefresh()
 			}
-			// A record that was in flight when the client noticed is written again.
-			require.Equal(t, written, slices.Compact(kafkatest.ReadAll(t, o, "t", fetch.ReadCommitted)))
+			// A record that was in flight when the client noticed is written again. Its first copy
+			// may be so late that it reaches the topic of the next round.
+			stored := kafkatest.ReadAll(t, o, "t", fetch.ReadCommitted)
+			stored = slices.DeleteFunc(stored, func(value string) bool { return value == inFlight })
+			require.Equal(t, written, slices.Compact(stored))
+			inFlight = written[len(written)-1]
 		}
 	}
 }
