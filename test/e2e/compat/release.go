@@ -39,6 +39,8 @@ type Release struct {
 	Hooks bool
 	// EnvFiles says that it has env_file, and with it placeholders, lists of schedules and parked retries.
 	EnvFiles bool
+	// Holds says that it has timed pauses, skips and mutes, and with them drains, the deletion of output and the last use of tokens.
+	Holds bool
 }
 
 // Releases returns all releases, oldest first. Add each new one here.
@@ -50,6 +52,7 @@ func Releases() []Release {
 		{Commit: "1ed7b45", Server: true, Rollback: true, Needs: true, Hosts: true},
 		{Commit: "18a2ff0", Server: true, Rollback: true, Needs: true, Hosts: true, Hooks: true},
 		{Commit: "207085a3", Server: true, Rollback: true, Needs: true, Hosts: true, Hooks: true, EnvFiles: true},
+		{Commit: "011813e8", Server: true, Rollback: true, Needs: true, Hosts: true, Hooks: true, EnvFiles: true, Holds: true},
 	}
 }
 
