@@ -160,6 +160,12 @@ linters:
             - github.com/belfry-cron/belfry/internal/server
             - github.com/belfry-cron/belfry/docs
           deny: *belfry
+        # Only the routes of package web know the groups of pages.
+        web:
+          files: ["**/internal/server/web/*/*.go", "**/internal/server/web/pages/**"]
+          deny:
+            - pkg: github.com/belfry-cron/belfry/internal/server/web/pages
+              desc: "move what two groups of pages share to a package beside pages: see ARCHITECTURE.md"
         recovery:
           list-mode: lax
           files: ["**/internal/recovery/**", "!$test"]
@@ -468,15 +474,15 @@ linters:
       # html/template has escaped the pages.
       - linters: [gosec]
         text: G705
-        path: internal/app/metrics\.go|internal/server/web/frame\.go
+        path: internal/app/metrics\.go|internal/server/web/site/frame\.go
       # Package terminal escapes logs, goldmark the manual, and package chart what it draws. The cookies
       # for flash messages and requested runs contain nothing secret.
       - linters: [gosec]
         text: G203
-        path: internal/server/web/(log|manual)\.go|test/harness/chart/chart\.go
+        path: internal/server/web/(pages/runs/log|pages/manual/manual|view/words)\.go|test/harness/chart/chart\.go
       - linters: [gosec]
         text: G124
-        path: internal/server/web/(flash|requested)\.go
+        path: internal/server/web/(site/flash|forms/requested)\.go
       # UUIDv5 is defined with SHA-1. IDs protect nothing.
       - linters: [gosec]
         text: G401|G505

@@ -15,6 +15,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/server/web/forms"
+	"github.com/belfry-cron/belfry/internal/server/web/pages/actions"
+	"github.com/belfry-cron/belfry/internal/server/web/view"
 )
 
 // deadRun is a run of the town that was given up.
@@ -36,23 +39,23 @@ func TestWhichRoleMayDoWhat(t *testing.T) {
 	for _, role := range access.Roles() {
 		h := as(access.Principal{Name: "x", Role: role}, l.site)
 		page := get(t, h, "/jobs/etl/partners")
-		for _, a := range actions() {
-			may := role.Includes(a.role)
+		for _, a := range actions.All() {
+			may := role.Includes(a.Role)
 			// The job is not paused, skipped or muted, has no notices, and has lost no due time.
-			applies := !slices.Contains([]string{"resume", "unskip", "mute", "unmute", "dismiss"}, a.name)
-			if a.noun == "job" && applies {
-				require.Equal(t, may, len(page.all("button[name=action][value="+a.name+"]")) == 1, "%s has a button for %s", role, a.name)
+			applies := !slices.Contains([]string{"resume", "unskip", "mute", "unmute", "dismiss"}, a.Name)
+			if a.Noun == "job" && applies {
+				require.Equal(t, may, len(page.all("button[name=action][value="+a.Name+"]")) == 1, "%s has a button for %s", role, a.Name)
 			}
-			values := url.Values{"action": {a.name}, "job": {"etl/partners"}, "run": {dead}, "worker": {"w"}, "next": {"/jobs"}}
+			values := url.Values{"action": {a.Name}, "job": {"etl/partners"}, "run": {dead}, "worker": {"w"}, "next": {"/jobs"}}
 			answer := post(t, h, "/act", values)
 			switch {
 			case !may:
-				require.Equal(t, http.StatusForbidden, answer.status, "%s: %s", role, a.name)
-			case a.asks:
+				require.Equal(t, http.StatusForbidden, answer.status, "%s: %s", role, a.Name)
+			case a.Asks:
 				require.Equal(t, http.StatusOK, answer.status)
 				require.Len(t, answer.all("#confirm"), 1)
 			default:
-				require.Equal(t, http.StatusSeeOther, answer.status, "%s: %s: %s", role, a.name, answer.text)
+				require.Equal(t, http.StatusSeeOther, answer.status, "%s: %s: %s", role, a.Name, answer.text)
 			}
 		}
 		require.Equal(t, role.Includes(access.Editor), get(t, h, "/edit/etl/partners").status == http.StatusOK)
@@ -162,10 +165,10 @@ func TestWhatCannotBeSavedIsNot(t *testing.T) {
 func TestAllDeadLettersOfAFilter(t *testing.T) {
 	l := newLive(t)
 	h := as(access.Principal{Name: "x", Role: access.Operator}, l.site)
-	page, err := l.site.o.Reader.DeadLetters(t.Context(), admin.DeadFilter{Job: "etl/partners", Waiting: true})
+	page, err := l.site.env.Reader.DeadLetters(t.Context(), admin.DeadFilter{Job: "etl/partners", Waiting: true})
 	require.NoError(t, err)
 	require.Greater(t, page.Total, 1)
-	asked := post(t, h, "/act", url.Values{"action": {requeueDead}, "letters": {"1"}, "job": {"etl/partners"}, "next": {"/dead"}})
+	asked := post(t, h, "/act", url.Values{"action": {forms.RequeueDead}, "letters": {"1"}, "job": {"etl/partners"}, "next": {"/dead"}})
 	require.Equal(t, http.StatusOK, asked.status)
 	require.Len(t, asked.all("input[name=run]"), page.Total)
 }
@@ -178,16 +181,15 @@ func TestALetterOutlivesItsRun(t *testing.T) {
 	id := run.NewID("a", w.now, "")
 	w.letter(&run.Event{Run: id, Job: "a", Cluster: a.Cluster, Due: w.now, Attempt: 1, At: w.now}, nil)
 	w.fold()
-	s := w.site(Options{})
+	s := w.site(Options{Writer: func(access.Principal) admin.Writer { return nil }})
 	for cluster, sees := range map[string]bool{"cluster-a": true, "cluster-b": false} {
 		who := access.Principal{Role: access.Operator, Scope: access.Scope{Clusters: []string{cluster}}}
-		targets, err := s.runTargets(access.With(t.Context(), who), []string{string(id)}, maxTargets)
+		asked := post(t, as(who, s), "/act", url.Values{"action": {"discard"}, "run": {string(id)}})
 		if !sees {
-			require.ErrorAs(t, err, new(*admin.NoRunError))
+			require.Equal(t, http.StatusNotFound, asked.status)
 			continue
 		}
-		require.NoError(t, err)
-		require.Equal(t, id, targets[0].letter.Run.ID)
-		require.Equal(t, []target{{job: "a", find: admin.RunRef{ID: id, Job: "a", Due: w.now, Cluster: "cluster-a"}, letter: targets[0].letter}}, targets)
+		require.Equal(t, "Discard a "+view.ShortID(id)+"?", words(asked.one("h1")))
+		require.Equal(t, string(id), attr(asked.one("input[name=run]"), "value"))
 	}
 }

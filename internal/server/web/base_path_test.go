@@ -24,6 +24,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/server/api"
 	"github.com/belfry-cron/belfry/internal/server/auth"
 	"github.com/belfry-cron/belfry/internal/server/basepath"
+	"github.com/belfry-cron/belfry/internal/server/web/site"
 )
 
 const mountedAt = "/tools/cron"
@@ -39,7 +40,7 @@ func proxied(t *testing.T, pages *Site, encrypted, strip bool) (*httptest.Server
 	require.NoError(t, err)
 	programs, err := api.New(api.Options{BasePath: mountedAt, Log: log})
 	require.NoError(t, err)
-	pages.o.Auth = gate
+	pages.env.Auth = gate
 	mux := http.NewServeMux()
 	mux.Handle(api.Prefix+"/", programs)
 	mux.Handle("/", pages)
@@ -164,7 +165,7 @@ func TestPagesStayUnderPath(t *testing.T) {
 			c := &crawler{t: t, client: proxy.Client(), origin: proxy.URL, seen: map[string]bool{}, routes: map[string]bool{}, pages: pages}
 			c.client.Jar, _ = cookiejar.New(nil)
 			c.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-			htmx := http.Header{htmxRequest: {"true"}}
+			htmx := http.Header{site.HtmxRequest: {"true"}}
 			redirects := func(to, method, address string, form url.Values, header http.Header) {
 				answer, _ := c.visit(method, mountedAt+address, form, header)
 				require.Equal(t, mountedAt+to, answer.Header.Get("Location")+answer.Header.Get("Hx-Redirect"), address)

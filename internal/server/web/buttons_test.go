@@ -16,15 +16,19 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/server/web/forms"
+	"github.com/belfry-cron/belfry/internal/server/web/pages/actions"
+	"github.com/belfry-cron/belfry/internal/server/web/site"
+	"github.com/belfry-cron/belfry/internal/server/web/view"
 )
 
 func TestAdviceGetsButtons(t *testing.T) {
 	s := newTown(t, noon()).site(Options{Writer: func(access.Principal) admin.Writer { return nil }})
 	buttons := func(who access.Principal, text string) (all []string) {
-		for _, b := range s.adviceOf(text, reader{Who: who}, "/").Buttons {
+		for _, b := range forms.AdviceOf(s.env, text, site.Reader{Who: who}, "/").Buttons {
 			b.Form.Del("ask")
 			b.Form.Del("next")
-			all = append(all, address(b.Path, b.Form))
+			all = append(all, view.Address(b.Path, b.Form))
 		}
 		return all
 	}
@@ -51,7 +55,7 @@ func TestAdviceGetsButtons(t *testing.T) {
 
 func TestChainButtonKeepsTheCommand(t *testing.T) {
 	spec := chain.Spec{Kind: chain.Backfill, Jobs: []string{"a", "b/c"}, From: noon(), To: noon().Add(time.Hour), OnlyMissed: true, IncludeUnknown: true, Downstream: true}
-	o, err := chainOptionsOf(chainButton(strings.Fields(spec.Command())[1:]).Form, clock{now: noon(), zone: time.UTC})
+	o, err := actions.ChainOptionsOf(forms.ChainButton(strings.Fields(spec.Command())[1:]).Form, view.Clock{Now: noon(), Zone: time.UTC})
 	require.NoError(t, err)
 	got := chain.Spec{Kind: o.Kind, Jobs: o.Jobs, From: o.From, To: o.To, OnlyMissed: o.OnlyMissed, IncludeUnknown: o.IncludeUnknown, Downstream: o.Downstream}
 	require.Equal(t, spec.Command(), got.Command())

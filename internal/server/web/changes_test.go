@@ -27,9 +27,9 @@ func TestChangesBeforeAPageListens(t *testing.T) {
 		}
 	}
 	require.NotEmpty(t, turn)
-	before := live.site.o.Ingester.Sequence()
+	before := live.site.env.Ingester.Sequence()
 	live.succeeds(t, "etl/partners")
-	require.Eventually(t, func() bool { return live.site.o.Ingester.Sequence() > before }, time.Minute, 10*time.Millisecond)
+	require.Eventually(t, func() bool { return live.site.env.Ingester.Sequence() > before }, time.Minute, 10*time.Millisecond)
 
 	for stream := ask("/changes?all=1&turn=" + turn); ; {
 		require.True(t, stream.Scan(), "nothing was told")

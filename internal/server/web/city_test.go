@@ -15,6 +15,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/server/web/forecast"
 )
 
 // cityTeams is the number of teams in a city. Each has a folder and a label.
@@ -66,6 +67,7 @@ func BenchmarkPages(b *testing.B) {
 	}
 	w.fold()
 	site := w.site(Options{Writer: func(access.Principal) admin.Writer { return nil }})
+	site.env.Forecasts.Reuse = 0 // so that each page checks for changed jobs
 	measure := func(name, path string, prepare func()) {
 		b.Run(strings.ReplaceAll(name, "/", "_"), func(b *testing.B) {
 			r := httptest.NewRequest(http.MethodGet, path, nil)
@@ -75,7 +77,6 @@ func BenchmarkPages(b *testing.B) {
 			for b.Loop() {
 				b.StopTimer()
 				prepare()
-				site.forecasts.whole.until = time.Time{} // so that each page checks for changed jobs
 				b.StartTimer()
 				rec = httptest.NewRecorder()
 				before := cpuTime(b)
@@ -87,7 +88,7 @@ func BenchmarkPages(b *testing.B) {
 			b.ReportMetric(float64(rec.Body.Len()), "gzip-bytes")
 		})
 	}
-	measure("first", "/", func() { site.forecasts.whole.latest = nil })
+	measure("first", "/", func() { site.env.Forecasts = &forecast.Source{History: w.db, Now: site.env.Now} })
 	measure("edited", "/", func() {
 		jobs[0].Description += "x"
 		w.job(jobs[0], w.now, "ci")

@@ -15,6 +15,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
+	"github.com/belfry-cron/belfry/internal/server/web/site"
 )
 
 // newEditor returns pages that save to a broker. The history only gets what a test folds into
@@ -247,6 +248,6 @@ func TestPreviewOfATextWithProblems(t *testing.T) {
 func TestNewJobHasTheZoneOfTheBrowser(t *testing.T) {
 	h := as(root(), newTown(t, noon()).site(Options{Writer: func(access.Principal) admin.Writer { return nil }}))
 	r := httptest.NewRequest(http.MethodGet, "/edit", nil)
-	r.AddCookie(&http.Cookie{Name: zoneCookie, Value: "America/New_York"})
+	r.AddCookie(&http.Cookie{Name: site.ZoneCookie, Value: "America/New_York"})
 	require.Contains(t, words(ask(t, h, r).one("#text")), "timezone: America/New_York")
 }

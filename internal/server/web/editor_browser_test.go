@@ -1,8 +1,6 @@
 package web
 
 import (
-	"crypto/sha256"
-	"fmt"
 	"strconv"
 	"strings"
 	"testing"
@@ -37,12 +35,6 @@ func (p *tab) accept(keys, first string) {
 	p.do(chromedp.Evaluate(`window.offered = performance.now()`, nil))
 	p.until(`performance.now() - offered > 100`) // CodeMirror ignores keys for 75 ms after the list opens
 	p.do(chromedp.KeyEvent(kb.Tab))
-}
-
-func TestCodeMirrorIsUnchanged(t *testing.T) {
-	data, err := static.ReadFile("static/codemirror.min.js")
-	require.NoError(t, err)
-	require.Equal(t, "74ef679b9e3bebc00e5b5e23832f41243316c1dcce2ff2f563a77ba1a26a9424", fmt.Sprintf("%x", sha256.Sum256(data)))
 }
 
 // TestEditorInABrowser makes a job by keyboard, with completion, and with an error on the way.

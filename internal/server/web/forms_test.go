@@ -82,15 +82,3 @@ func TestWhoMayAsk(t *testing.T) {
 	require.Equal(t, http.StatusNotFound, post(t, as(root(), l.site), "/notices/test", url.Values{"target": {"chat"}}).status)
 	require.Empty(t, l.requests(t))
 }
-
-// TestCalendarDayWithoutMidnight: in Santiago, 7 September 2025 begins at 01:00.
-func TestCalendarDayWithoutMidnight(t *testing.T) {
-	santiago, err := time.LoadLocation("America/Santiago")
-	require.NoError(t, err)
-	day, err := spanOf(url.Values{"day": {"2025-09-06"}}, clock{zone: santiago})
-	require.NoError(t, err)
-	var b calendarBody
-	b.neighbours(day)
-	require.Equal(t, "/calendar?day=2025-09-07", b.Next)
-	require.Equal(t, 24*time.Hour, addDays(day.from, 1).Sub(day.from))
-}

@@ -19,6 +19,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/plan"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/server/web/forecast"
+	"github.com/belfry-cron/belfry/internal/server/web/listing"
 )
 
 // texts returns the words of each element.
@@ -70,7 +72,7 @@ func TestCalendarListsEveryDueJob(t *testing.T) {
 	}
 
 	names, runs := due(sunday.Add(2*time.Hour), time.Hour)
-	require.Greater(t, len(names), 2*pageRows)
+	require.Greater(t, len(names), 2*listing.PageRows)
 	hour := "/calendar?hour=" + url.QueryEscape("2026-11-29T02:00:00Z")
 	month := get(t, h, "/calendar")
 	require.Contains(t, month.one("rect[data-href="+hour+"]").FirstChild.FirstChild.Data, fmt.Sprintf("Sun 29 Nov 02:00–03:00: %d scheduled", runs))
@@ -107,15 +109,20 @@ func TestForecastFollowsChanges(t *testing.T) {
 	jobs := w.city(3)
 	w.fold()
 	site := w.site(Options{})
+	site.env.Forecasts.Reuse = 0
+	current := func() *forecast.Forecast {
+		ahead, err := site.env.Forecasts.Current(access.With(t.Context(), root()))
+		require.NoError(t, err)
+		return ahead
+	}
 	listed := func() []string {
 		w.fold()
-		site.forecasts.whole.until = time.Time{}
 		return allRows(t, as(root(), site), "/calendar?day=2026-11-26&sort=job")
 	}
 	require.Len(t, listed(), 3)
-	before := site.forecasts.whole.latest
+	before := current()
 	listed()
-	require.Same(t, before, site.forecasts.whole.latest)
+	require.Same(t, before, current())
 
 	state, err := topic.EncodeState(jobstate.JobState{Job: jobs[0].Name, Paused: true})
 	w.add(w.names.State(), w.shard(jobs[0].Name), jobs[0].Name, state, err, w.now)
@@ -123,7 +130,7 @@ func TestForecastFollowsChanges(t *testing.T) {
 	jobs[1].Schedule = "0 0 1 1 *"
 	w.job(jobs[1], w.now, "ci")
 	require.Equal(t, []string{jobs[2].Name}, listed())
-	require.Same(t, before.Jobs[2].Job, site.forecasts.whole.latest.Jobs[2].Job, "it is not decoded again")
+	require.Same(t, before.Jobs[2].Job, current().Jobs[2].Job, "it is not decoded again")
 
 	two, err := w.db.Catalog(t.Context(), nil, 2)
 	require.NoError(t, err)

@@ -3,19 +3,16 @@ package web
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"hash/crc32"
 	"net/http"
 	"net/url"
 	"strconv"
 	"time"
 
-	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/auth"
 	"github.com/belfry-cron/belfry/internal/server/history"
 	"github.com/belfry-cron/belfry/internal/server/ingest"
+	"github.com/belfry-cron/belfry/internal/server/web/site"
 )
 
 const (
@@ -28,27 +25,27 @@ const (
 // changes tells a page that it is out of date. The page then requests itself
 // again, so there is only one way to render a change.
 func (s *Site) changes(w http.ResponseWriter, r *http.Request) {
-	if s.o.Ingester == nil {
+	if s.env.Ingester == nil {
 		w.WriteHeader(http.StatusNoContent) // which ends an EventSource
 		return
 	}
 	filter := changesFilter(r.URL.Query())
 	if err := cmp.Or(s.mayFollow(r.Context(), &filter), auth.BeginStream(r.Context())); err != nil {
-		s.refuse(w, r, err)
+		s.env.Refuse(w, r, err)
 		return
 	}
 	turn, err := strconv.ParseInt(cmp.Or(r.Header.Get("Last-Event-ID"), r.URL.Query().Get("turn")), 10, 64)
 	if err != nil {
-		turn = s.o.Ingester.Sequence()
+		turn = s.env.Ingester.Sequence()
 	}
-	l := s.o.Ingester.ListenFrom(filter, turn)
+	l := s.env.Ingester.ListenFrom(filter, turn)
 	defer l.Close()
-	st := newStream(w)
+	st := site.NewStream(w)
 	first := "open"
 	if l.Resync() {
 		first = "changed"
 	}
-	if st.send(first, "", "1") != nil {
+	if st.Send(first, "", "1") != nil {
 		return
 	}
 	s.sendChanges(r, st, l)
@@ -59,21 +56,21 @@ func (s *Site) changes(w http.ResponseWriter, r *http.Request) {
 func (s *Site) mayFollow(ctx context.Context, f *ingest.Filter) error {
 	switch {
 	case f.Run != "":
-		_, err := s.detail(ctx, string(f.Run))
+		_, err := s.env.RunDetail(ctx, string(f.Run))
 		return err
 	case f.Job != "":
-		return s.mayRead(ctx, f.Job)
+		return s.env.MayRead(ctx, f.Job)
 	}
 	return nil
 }
 
 // sendChanges reports changes until the client is gone. The ID of a message is the sequence number up
 // to which the page is new once it has been requested again.
-func (s *Site) sendChanges(r *http.Request, st *stream, l *ingest.Listener) {
+func (s *Site) sendChanges(r *http.Request, st *site.Stream, l *ingest.Listener) {
 	var due <-chan time.Time // when to notify the page, if anything has changed
 	last := time.Now().Add(-refreshEvery)
-	screen := l.Screen(s.client())
-	pause := time.NewTicker(streamPause)
+	screen := l.Screen(s.env.Client())
+	pause := time.NewTicker(site.StreamPause)
 	defer pause.Stop()
 	var look <-chan time.Time
 	members := r.URL.Query().Get("members")
@@ -93,16 +90,16 @@ func (s *Site) sendChanges(r *http.Request, st *stream, l *ingest.Listener) {
 				due = time.After(max(settle, refreshEvery-time.Since(last)))
 			}
 		case <-look:
-			if now := s.membersDigest(r.Context()); now != members && due == nil {
+			if now := s.env.MembersDigest(r.Context()); now != members && due == nil {
 				members, due = now, time.After(settle)
 			}
 		case <-due:
 			due, last = nil, time.Now()
-			if st.send("changed", strconv.FormatInt(s.o.Ingester.Sequence(), 10), "1") != nil {
+			if st.Send("changed", strconv.FormatInt(s.env.Ingester.Sequence(), 10), "1") != nil {
 				return
 			}
 		case <-pause.C:
-			if st.heartbeat() != nil {
+			if st.Heartbeat() != nil {
 				return
 			}
 		}
@@ -118,17 +115,4 @@ func changesFilter(v url.Values) ingest.Filter {
 	case history.KindRun, history.KindJob, history.KindOutput:
 	}
 	return f
-}
-
-// membersDigest changes when a member comes, goes or has other shards or problems. The overview passes it
-// to its stream: it cannot follow heartbeats, which are too many, and a member that dies sends none.
-func (s *Site) membersDigest(ctx context.Context) string {
-	roster, _ := s.o.Reader.Members(ctx, admin.MemberFilter{}) // after an error, the digest differs too
-	text := fmt.Append(nil, roster.Unowned, len(roster.Closed), s.o.History.Delivery(ctx))
-	for i := range roster.Members {
-		m := &roster.Members[i]
-		text = fmt.Appendln(text, m.ID, m.Status, m.Runs.Total)
-	}
-	text = fmt.Append(text, diagnosis.Check(&diagnosis.Facts{Now: s.now(), Members: roster, JobsUnknown: true, Limited: true}))
-	return strconv.FormatUint(uint64(crc32.ChecksumIEEE(text)), 16)
 }

@@ -114,7 +114,7 @@ func (l *liveTown) heartbeat(t testing.TB) {
 	l.alive()
 	l.produce(t)
 	require.Eventually(t, func() bool {
-		roster, err := l.site.o.Reader.Members(t.Context(), admin.MemberFilter{})
+		roster, err := l.site.env.Reader.Members(t.Context(), admin.MemberFilter{})
 		return err == nil && len(roster.Members) > 0 && !slices.ContainsFunc(roster.Members, func(m member.Listed) bool { return m.Seq < l.heartbeats })
 	}, time.Minute, 20*time.Millisecond)
 }

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/belfry-cron/belfry/internal/server/web/pages/manual"
 )
 
 // TestManualHasNoBrokenLink follows all links from the index.
@@ -16,7 +18,7 @@ func TestManualHasNoBrokenLink(t *testing.T) {
 	var visit func(address string)
 	visit = func(address string) {
 		path, anchor, _ := strings.Cut(address, "#")
-		if !strings.HasPrefix(path, manualPath) {
+		if !strings.HasPrefix(path, manual.Path) {
 			require.True(t, path == "" || strings.Contains(path, "://"), address)
 			return
 		}
@@ -33,14 +35,10 @@ func TestManualHasNoBrokenLink(t *testing.T) {
 		}
 		require.True(t, anchor == "" || strings.Contains(p.text, ` id="`+anchor+`"`), address)
 	}
-	visit(manualPath)
+	visit(manual.Path)
 	require.Contains(t, pages["/docs/runbooks/NoScheduler.md"].text, "<title>NoScheduler")
-	require.Contains(t, pages[manualPath].text, "Architecture (ARCHITECTURE.md)")
+	require.Contains(t, pages[manual.Path].text, "Architecture (ARCHITECTURE.md)")
 	require.Equal(t, http.StatusNotFound, get(t, h, "/docs/doc.go").status)
-}
-
-func TestRemediesLinkToTheManual(t *testing.T) {
-	require.EqualValues(t, `&lt;b&gt;; see <a href="/docs/kafka.md#topics">docs/kafka.md#topics</a>.`, linkManual("<b>; see docs/kafka.md#topics."))
 }
 
 func TestOldAddressesOfTheManualRedirect(t *testing.T) {
@@ -51,22 +49,16 @@ func TestOldAddressesOfTheManualRedirect(t *testing.T) {
 		"reference-limits.md": "reference/limits.md",
 	} {
 		answer := httptest.NewRecorder()
-		h.ServeHTTP(answer, httptest.NewRequest(http.MethodGet, manualPath+old, nil))
+		h.ServeHTTP(answer, httptest.NewRequest(http.MethodGet, manual.Path+old, nil))
 		require.Equal(t, http.StatusMovedPermanently, answer.Code, old)
-		require.Equal(t, manualPath+current, answer.Header().Get("Location"))
+		require.Equal(t, manual.Path+current, answer.Header().Get("Location"))
 	}
 }
 
 func TestManualIsSearched(t *testing.T) {
 	h := as(root(), village(t, noon()).site(Options{}))
-	require.Contains(t, get(t, h, manualPath+"?q=weekly+blackout").text, `href="/docs/jobs/calendars.md#blackouts"`)
-	nothing := get(t, h, manualPath+"?q=%3Cxyzzy%3E%22").text
+	require.Contains(t, get(t, h, manual.Path+"?q=weekly+blackout").text, `href="/docs/jobs/calendars.md#blackouts"`)
+	nothing := get(t, h, manual.Path+"?q=%3Cxyzzy%3E%22").text
 	require.Contains(t, nothing, "Nothing matches")
 	require.NotContains(t, nothing, "<xyzzy>")
-}
-
-func TestManualShowsDiagramsAsPictures(t *testing.T) {
-	page, err := renderManual("jobs/a.md", []byte("```mermaid\nflowchart TD\n  a --> b\n```\n"))
-	require.NoError(t, err)
-	require.Regexp(t, `^<img src="/docs/web/diagram-\w+\.png" alt="flowchart TD\s+a --&gt; b`, page)
 }

@@ -15,6 +15,8 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/server/web/pages/graph"
+	"github.com/belfry-cron/belfry/internal/server/web/site"
 )
 
 // pipeline is a chain whose latest hourly extract has failed. The job rates is in cluster-b.
@@ -152,7 +154,7 @@ func TestGridLinksEachDueTime(t *testing.T) {
 	w := newPipeline(newTown(t, noon()))
 	again := run.Event{Type: run.EventEnqueued, Job: "extract", Run: run.NewID("extract", w.last, "again"), Due: w.last, At: w.now, Attempt: 1, Trigger: run.TriggerRequeue}
 	p := get(t, w.handler(root()), "/graph/load")
-	require.Len(t, p.all("th[scope=col]"), gridTimes+1)
+	require.Len(t, p.all("th[scope=col]"), graph.GridTimes+1)
 	require.Equal(t, "extract ✓ ✓ ✓ ✓ ✓ ✓ ✓ ✕", words(p.one("#times-extract")))
 	require.Equal(t, "cleanup – – – –", words(p.one("#times-cleanup")), "a range of skips has no cells at the due times of rates")
 	require.Equal(t, w.runPath("extract", 0), hrefs(p.one("#times-extract"))[8])
@@ -192,14 +194,14 @@ func TestGraphSaysWhatItLeavesOut(t *testing.T) {
 	}
 	h := w.handler(root())
 	p := get(t, h, "/graph/hub")
-	require.Len(t, p.all(".node"), graphJobs)
+	require.Len(t, p.all(".node"), graph.MaxJobs)
 	require.Contains(t, words(p.one("#left")), "Only the 40 nearest jobs are shown, not the other 64.")
 	places := map[string]bool{}
 	for _, n := range p.all(".node") {
 		require.NotContains(t, attr(n, "transform"), "-")
 		places[attr(n, "transform")] = true
 	}
-	require.Len(t, places, graphJobs)
+	require.Len(t, places, graph.MaxJobs)
 	require.Contains(t, words(get(t, h, "/jobs/hub").one("[aria-labelledby=h-dependants]")), "and 3 more jobs")
 }
 
@@ -343,7 +345,7 @@ func TestEditorKnowsNeeds(t *testing.T) {
 
 	refused := post(t, as(root(), l.site), "/act", url.Values{"action": {"delete"}, "job": {"extract"}, "confirm": {"1"}})
 	require.Equal(t, "extract", l.current(t, "extract").Name)
-	require.Contains(t, refused.header.Get("Set-Cookie"), flashCookie)
+	require.Contains(t, refused.header.Get("Set-Cookie"), site.FlashCookie)
 }
 
 // TestNeedsInABrowser is like TestEveryScreenInABrowser, and also sees the graph change.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/server/web/site"
 )
 
 // noon is the present of the tests.
@@ -237,13 +238,13 @@ func TestTheCalendarMarksClockChanges(t *testing.T) {
 	w := village(t, noon())
 	h := as(root(), w.site(Options{}))
 	r := httptest.NewRequest(http.MethodGet, "/calendar?month=2026-10", nil)
-	r.AddCookie(&http.Cookie{Name: zoneCookie, Value: "Europe/Berlin"})
+	r.AddCookie(&http.Cookie{Name: site.ZoneCookie, Value: "Europe/Berlin"})
 	p := ask(t, h, r)
 	require.Contains(t, p.text, "On Sunday 25 October the clock of Europe/Berlin goes back, from 03:00 to 02:00.")
 	require.NotEmpty(t, p.all("rect.cut"))
 	require.Empty(t, get(t, h, "/calendar?day=2026-10-25").all("rect.now"))
 	r = httptest.NewRequest(http.MethodGet, "/calendar?day=2026-10-25", nil)
-	r.AddCookie(&http.Cookie{Name: zoneCookie, Value: "Europe/Berlin"})
+	r.AddCookie(&http.Cookie{Name: site.ZoneCookie, Value: "Europe/Berlin"})
 	require.Equal(t, 2, strings.Count(ask(t, h, r).text, ">02:00</text>"), "the hour that comes twice has two rows")
 }
 
@@ -312,7 +313,7 @@ func TestTheFirstPageIsSmall(t *testing.T) {
 // TestFilesMayBeKeptForEver since their addresses hold their hash.
 func TestFilesMayBeKeptForEver(t *testing.T) {
 	s := newTown(t, noon()).site(Options{})
-	p := get(t, as(access.Principal{}, s), s.assets.path("belfry.css"))
+	p := get(t, as(access.Principal{}, s), s.env.Assets.Path("belfry.css"))
 	require.Equal(t, http.StatusOK, p.status)
 	require.Contains(t, p.header.Get("Cache-Control"), "immutable")
 	require.Contains(t, p.header.Get("Content-Type"), "text/css")

@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/server/web/view"
 )
 
 // exportJob declares a parameter of each type.
@@ -148,5 +149,5 @@ func TestPagesShowAnHTTPJob(t *testing.T) {
 		require.NotContains(t, p.text, "header-value", path)
 		require.NotContains(t, p.text, "body-value", path)
 	}
-	require.Equal(t, "/ask/run/a%20b/c?param.region=us", runFormPath("a b/c", params))
+	require.Equal(t, "/ask/run/a%20b/c?param.region=us", view.RunFormPath("a b/c", params))
 }

@@ -18,6 +18,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/server/web/forms"
+	"github.com/belfry-cron/belfry/internal/server/web/pages/runs"
+	"github.com/belfry-cron/belfry/internal/server/web/view"
 )
 
 func TestRunPageSaysWhatItWaitsFor(t *testing.T) {
@@ -103,8 +106,8 @@ func TestRunAgainFromTheFailedJob(t *testing.T) {
 		Type: run.EventSkipped, Job: "load", Run: run.NewID("load", w.last, ""), Due: w.last, At: l.now, Reason: run.Detailed(run.ReasonUpstreamFailed, "extract"),
 	})
 	l.produce(t)
-	press(w.runPath("load", 0), rerunDownstream)
-	press(w.runPath("extract", 0), rerunDownstream)
+	press(w.runPath("load", 0), forms.RerunDownstream)
+	press(w.runPath("extract", 0), forms.RerunDownstream)
 	require.Subset(t, sent(), []string{"backfill extract", "backfill load", "backfill publish"})
 }
 
@@ -152,7 +155,7 @@ func TestLogPagesCoverTheWholeLog(t *testing.T) {
 	require.Empty(t, found, "markup is no text")
 
 	p, found = lines("")
-	require.Len(t, found, logPageLines)
+	require.Len(t, found, runs.LogPageLines)
 	require.Equal(t, []string{"28002: 28002", "false"}, []string{found[0], p.header.Get("Belfry-Later")})
 	p, found = lines("before=" + attr(p.one("button"), "data-before"))
 	require.Equal(t, []string{"28001: 28001", "true"}, []string{found[len(found)-1], p.header.Get("Belfry-Later")})
@@ -166,7 +169,7 @@ func TestSearchSaysThatTheLogIsCut(t *testing.T) {
 	l := newLive(t)
 	h, whole := as(root(), l.site), l.failsLoudly(t)
 	require.Empty(t, get(t, h, whole+"/lines?text=x").header.Get("Belfry-Missing"))
-	require.Equal(t, size(3<<20), get(t, h, l.cutLog(t)+"/lines?text=x").header.Get("Belfry-Missing"))
+	require.Equal(t, view.Size(3<<20), get(t, h, l.cutLog(t)+"/lines?text=x").header.Get("Belfry-Missing"))
 }
 
 // cutLog returns the path of a run that has lost 3 MiB of its output.
@@ -188,8 +191,8 @@ func TestLogPageWithoutKafka(t *testing.T) {
 	w.fold()
 	h, path := as(root(), w.site(Options{})), "/runs/"+string(id)+"/lines"
 	shown := slices.Collect(get(t, h, "/runs/"+string(id)).one("#log").ChildNodes())
-	require.Len(t, shown, 1+logPageLines)
-	require.Equal(t, []string{"Load earlier lines", "no space left"}, []string{words(shown[0]), words(shown[logPageLines])})
+	require.Len(t, shown, 1+runs.LogPageLines)
+	require.Equal(t, []string{"Load earlier lines", "no space left"}, []string{words(shown[0]), words(shown[runs.LogPageLines])})
 	require.Contains(t, get(t, h, path).text, "no space left")
 	require.Contains(t, get(t, h, path+"?before=2").text, "are no longer kept")
 	require.NotEmpty(t, get(t, h, path+"?text=disk").header.Get("Belfry-Missing"))

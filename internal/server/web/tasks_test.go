@@ -21,8 +21,8 @@ func liveCity(t *testing.T) (*liveTown, pipeline, []job.Job) {
 	jobs := l.city(3000)
 	l.produce(t)
 	require.Eventually(t, func() bool {
-		ahead, err := l.site.forecast(t.Context())
-		return err == nil && len(ahead.commonLabels(overviewLabels)) > cityTeams && len(ahead.Jobs) > 3020 && l.site.o.Ingester.Progress().Behind == 0
+		ahead, err := l.site.env.Forecasts.Current(t.Context())
+		return err == nil && len(ahead.CommonLabels(cityTeams+1)) > cityTeams && len(ahead.Jobs) > 3020 && l.site.env.Ingester.Progress().Behind == 0
 	}, time.Minute, 100*time.Millisecond)
 	return l, p, jobs
 }

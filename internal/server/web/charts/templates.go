@@ -1,0 +1,8 @@
+package charts
+
+import "embed"
+
+// Templates has the HTML of the parts.
+//
+//go:embed templates/*.html
+var Templates embed.FS

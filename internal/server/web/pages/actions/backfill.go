@@ -1,0 +1,155 @@
+package actions
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/server/web/forms"
+	"github.com/belfry-cron/belfry/internal/server/web/site"
+	"github.com/belfry-cron/belfry/internal/server/web/view"
+)
+
+// backfillForm asks for due times of the past.
+type backfillForm struct {
+	Job      string
+	Zone     string // the job's, in which the period is read
+	From, To string // days
+	// FromTime and ToTime are times on these days. Without them, the whole days count.
+	FromTime, ToTime string
+	Missed           bool
+	Parallel         string
+	Problem          string
+	Most             int // the highest value of Parallel
+	Params           paramFields
+	Needs            needsFields
+
+	// Count is the number of due times that the backfill would run, and First
+	// lists some of them. The second step asks for confirmation of Total, which
+	// includes those of Downstream.
+	Count, Total int
+	Downstream   []admin.DownstreamBackfill
+	Warnings     []string
+	Period       string
+	First        []view.Moment
+}
+
+// AskBackfill shows the form for a backfill.
+func (s Pages) AskBackfill(ctx context.Context, r *http.Request, rd site.Reader) (site.Frame, error) {
+	name := r.PathValue("name")
+	asked, zone, err := s.backfillJob(ctx, rd, name, nil)
+	if err != nil {
+		return site.Frame{}, err
+	}
+	today := rd.Clock.Now.In(zone)
+	return askPage("ask-backfill", "Backfill "+name, backfillForm{
+		Job: name, Zone: zone.String(), From: view.AddDays(today, -1).Format(time.DateOnly), To: today.Format(time.DateOnly),
+		Parallel: strconv.Itoa(run.DefaultParallel), Most: run.MaxParallel, Params: asked.Params, Needs: asked.Needs,
+		Missed: r.URL.Query().Has("missed"),
+	}), nil
+}
+
+// backfillJob returns the fields that a backfill shares with a run, and the job's time zone, or an
+// error unless the reader may backfill it.
+func (s Pages) backfillJob(ctx context.Context, rd site.Reader, name string, values url.Values) (runForm, *time.Location, error) {
+	f, err := s.runForm(ctx, rd, name, values)
+	if err != nil {
+		return f, nil, err
+	}
+	zone, err := admin.JobZone(ctx, s.Reader, &f.job)
+	return f, zone, err
+}
+
+// Backfill shows how many due times a backfill would run, and starts it once the
+// reader has confirmed that number.
+func (s Pages) Backfill(w http.ResponseWriter, r *http.Request) {
+	rd, name := s.ReaderOf(r), r.PathValue("name")
+	asked, zone, err := s.backfillJob(r.Context(), rd, name, r.PostForm)
+	if err != nil {
+		s.Refuse(w, r, err)
+		return
+	}
+	f := backfillForm{
+		Zone: zone.String(), FromTime: r.PostFormValue("from_time"), ToTime: r.PostFormValue("to_time"),
+		Job: name, From: r.PostFormValue("from"), To: r.PostFormValue("to"), Missed: r.PostFormValue("missed") != "",
+		Parallel: r.PostFormValue("parallel"), Most: run.MaxParallel, Params: asked.Params, Needs: asked.Needs,
+	}
+	b, err := f.read(zone, rd.Clock.Now)
+	b.Params = f.Params.given(r.PostForm)
+	var due admin.BackfillResult
+	if err == nil {
+		due, err = s.WriterOf(rd).Backfill(r.Context(), name, b)
+	}
+	if f.Warnings = due.Warnings; err == nil && due.DueTimes+len(due.Downstream) == 0 {
+		if f.Problem = fmt.Sprintf("All due times %s have run.", due.Period); len(f.Warnings) > 0 {
+			f.Problem = "There is nothing to run."
+		}
+		s.Show(w, r, rd, http.StatusOK, askPage("ask-backfill", "Backfill "+name, f))
+		return
+	}
+	f.Total = due.DueTimes
+	for _, d := range due.Downstream {
+		f.Total += d.DueTimes
+	}
+	agreed := r.PostFormValue("confirm") == strconv.Itoa(f.Total)
+	if err == nil && agreed {
+		b.DryRun = false
+		due, err = s.WriterOf(rd).Backfill(r.Context(), name, b)
+	}
+	if err != nil {
+		f.Problem = f.Params.explain(err)
+		forms.ShowAgain(s.Env, w, r, rd, err, askPage("ask-backfill", "Backfill "+name, f))
+		return
+	}
+	if !agreed {
+		f.Count, f.Period, f.Downstream = due.DueTimes, due.Period.String(), due.Downstream
+		for _, at := range due.First[:min(forms.AskedFirst, len(due.First))] {
+			f.First = append(f.First, rd.Clock.Moment(at))
+		}
+		s.Show(w, r, rd, http.StatusOK, askPage("ask-backfill", "Backfill "+name, f))
+		return
+	}
+	site.SetFlash(w, site.Flash{Tone: view.Good, Text: fmt.Sprintf("Requested %s of %s %s%s.", view.Counted(due.DueTimes, "run"), name, due.Period, andDownstream(len(due.Downstream)))})
+	if len(due.Downstream) > 0 {
+		site.GoTo(w, r, view.ChainPath(due.Backfill))
+		return
+	}
+	site.GoTo(w, r, view.JobPath(name))
+}
+
+// read returns a dry run of the backfill that the form asks for.
+func (f *backfillForm) read(zone *time.Location, now time.Time) (admin.BackfillOptions, error) {
+	from, fromErr := admin.ParseBound(strings.TrimSpace(f.From+" "+f.FromTime), zone, now)
+	to, toErr := admin.ParseBound(strings.TrimSpace(f.To+" "+f.ToTime), zone, now)
+	b := admin.BackfillOptions{From: from.First, To: to.Last, OnlyMissed: f.Missed, DryRun: true, NeedsOptions: f.Needs.NeedsOptions}
+	err := cmp.Or(fromErr, toErr)
+	if err != nil {
+		return b, site.BadRequest(err.Error() + ".")
+	}
+	if b.Parallel, err = strconv.Atoi(f.Parallel); err != nil {
+		return b, site.BadRequest(fmt.Sprintf("The number of parallel runs must be a number, not %q.", f.Parallel))
+	}
+	return b, nil
+}
+
+// ChangeBackfill pauses, resumes or cancels a backfill.
+func (s Pages) ChangeBackfill(w http.ResponseWriter, r *http.Request) {
+	rd, name := s.ReaderOf(r), r.PathValue("name")
+	err := s.mayAsk(r.Context(), rd, name)
+	if err == nil {
+		_, err = s.WriterOf(rd).ChangeBackfill(r.Context(), name, r.PostFormValue("backfill"), admin.BackfillStep(r.PathValue("step")))
+	}
+	if err != nil {
+		s.Refuse(w, r, err)
+		return
+	}
+	site.SetFlash(w, site.Flash{Tone: view.Good, Text: "Sent the request to " + r.PathValue("step") + " the backfill."})
+	site.GoTo(w, r, view.JobPath(name))
+}

@@ -1,0 +1,77 @@
+package actions
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/chain"
+	"github.com/belfry-cron/belfry/internal/server/web/forms"
+	"github.com/belfry-cron/belfry/internal/server/web/site"
+	"github.com/belfry-cron/belfry/internal/server/web/view"
+)
+
+// ChainOptionsOf reads the form of a ChainButton as a dry run.
+func ChainOptionsOf(form url.Values, c view.Clock) (admin.ChainOptions, error) {
+	o := admin.ChainOptions{Kind: chain.Kind(form.Get("kind")), Jobs: form["job"]}
+	from, errFrom := site.ParseBound(cmp.Or(form.Get("from"), form.Get("since")), c)
+	to, errTo := site.ParseBound(form.Get("to"), c)
+	o.From, o.To, o.DryRun = from.First, to.Last, true
+	o.OnlyMissed, o.IncludeUnknown, o.Downstream = form.Has("only-missed"), form.Has("include-unknown"), form.Has("downstream")
+	o.IncludeMissed, o.ExcludePaused = form.Has("include-missed"), form.Has("exclude-paused")
+	return o, cmp.Or(errFrom, errTo)
+}
+
+// StartChain shows what an advised run, backfill or repair would run, and starts it once the reader has
+// confirmed the number of runs.
+func (s Pages) StartChain(w http.ResponseWriter, r *http.Request) {
+	ctx, rd := r.Context(), s.ReaderOf(r)
+	o, err := ChainOptionsOf(r.PostForm, rd.Clock)
+	if s.Writer == nil {
+		err = site.NotFound("This server is read-only.")
+	}
+	var plan admin.ChainPlan
+	if err == nil {
+		plan, err = s.WriterOf(rd).StartChain(ctx, o)
+	}
+	if err != nil {
+		forms.Finish(w, r, "/jobs", "", err)
+		return
+	}
+	if q := chainQuestion(&o, &plan, rd.Clock); !q.Confirmed(r) {
+		forms.Ask(s.Env, w, r, q)
+		return
+	}
+	o.DryRun = false
+	plan, err = s.WriterOf(rd).StartChain(ctx, o)
+	next := "/jobs"
+	if plan.Chain != "" {
+		next = view.ChainPath(plan.Chain)
+	}
+	forms.Finish(w, r, next, "Requested "+view.Counted(plan.Total(), "run")+".", err)
+}
+
+func chainQuestion(o *admin.ChainOptions, plan *admin.ChainPlan, c view.Clock) *forms.Question {
+	q := &forms.Question{Title: view.Capital(string(o.Kind)) + " " + strings.Join(o.Jobs, ", ") + "?", Back: "/jobs"}
+	for i := range plan.Parts {
+		part := &plan.Parts[i]
+		item := part.Job + ": " + view.Counted(part.DueTimes, "run")
+		if len(part.First) > 0 {
+			item += fmt.Sprintf(", from the due time %s", c.Short(part.First[0]))
+		}
+		q.Items = append(q.Items, item)
+	}
+	if total := plan.Total(); total > 0 {
+		q.Confirm, q.Verb = strconv.Itoa(total), "Start "+view.Counted(total, "run")
+	} else {
+		q.Notes = []string{"There is nothing to run."}
+	}
+	for _, warning := range plan.Warnings {
+		q.Notes = append(q.Notes, "Note that "+warning+".")
+	}
+	return q
+}

@@ -1,0 +1,72 @@
+package actions
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/server/web/site"
+	"github.com/belfry-cron/belfry/internal/server/web/view"
+)
+
+// holdActions skip and mute jobs, drain workers, and undo that.
+func holdActions() []Action {
+	return []Action{
+		{
+			Name: "skip", verb: "Skip the next run of", done: "Skipping the next run of", Noun: "job", Role: access.Operator,
+			note: "Only the next due time is skipped. You can undo this until then.",
+			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
+				return w.Skip(ctx, t.job)
+			},
+		},
+		{
+			Name: "unskip", verb: "Undo the skip of", done: "Undid the skip of", Noun: "job", Role: access.Operator,
+			note: "The next due time runs as scheduled.",
+			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
+				return w.Unskip(ctx, t.job)
+			},
+		},
+		{
+			Name: "mute", verb: "Mute", done: "Muted", Noun: "job", Role: access.Operator, Asks: true,
+			note: "A muted job keeps running, but its notices are not sent. If it is still failing when the mute ends, a notice is sent.",
+			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
+				return w.Mute(ctx, t.job, t.until)
+			},
+		},
+		{
+			Name: "unmute", verb: "Unmute", done: "Unmuted", Noun: "job", Role: access.Operator,
+			note: "If the job is still failing, a notice is sent.",
+			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
+				return w.Unmute(ctx, t.job)
+			},
+		},
+		{
+			Name: "drain", verb: "Drain", done: "Draining", Noun: "worker", Role: access.Operator, Asks: true,
+			note: "The worker stops starting new runs, and lets running commands finish. It stays drained through restarts, until you undrain it.",
+			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
+				return admin.Receipt{}, w.Drain(ctx, t.worker)
+			},
+		},
+		{
+			Name: "undrain", verb: "Undrain", done: "Undrained", Noun: "worker", Role: access.Operator,
+			note: "The worker starts runs again.",
+			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
+				return admin.Receipt{}, w.Undrain(ctx, t.worker)
+			},
+		},
+	}
+}
+
+// readUntil reads the end of a pause or a mute. It is zero if the field is empty.
+func readUntil(text string, c view.Clock) (time.Time, error) {
+	if strings.TrimSpace(text) == "" {
+		return time.Time{}, nil
+	}
+	until, err := admin.ParseNext(text, c.Zone, c.Now)
+	if err != nil {
+		return time.Time{}, site.BadRequest(err.Error() + ".")
+	}
+	return until, nil
+}

@@ -1,0 +1,127 @@
+package actions
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/timer"
+	"github.com/belfry-cron/belfry/internal/server/web/forms"
+	"github.com/belfry-cron/belfry/internal/server/web/site"
+	"github.com/belfry-cron/belfry/internal/server/web/view"
+)
+
+// timerForm asks for a run at a later time. With Keyed, it sets the timer of a key instead.
+type timerForm struct {
+	Job, Zone string
+	Keyed     bool
+	Key, At   string
+	Params    paramFields
+	Problem   string
+}
+
+func (f *timerForm) frame() site.Frame {
+	if f.Keyed {
+		return askPage("ask-timer", "Set a timer of "+f.Job, f)
+	}
+	return askPage("ask-timer", "Run "+f.Job+" later", f)
+}
+
+// timerForm returns the form with the values, or an error unless the reader may run the job.
+func (s Pages) timerForm(r *http.Request, rd site.Reader, values url.Values) (*timerForm, error) {
+	asked, err := s.runForm(r.Context(), rd, r.PathValue("name"), values)
+	return &timerForm{
+		Job: asked.Job, Zone: rd.Clock.Zone.String(), Params: asked.Params,
+		Keyed: values.Has("key"), Key: values.Get("key"), At: strings.TrimSpace(values.Get("at")),
+	}, err
+}
+
+// AskTimer shows the form for a timer, or for a run at a later time.
+func (s Pages) AskTimer(_ context.Context, r *http.Request, rd site.Reader) (site.Frame, error) {
+	f, err := s.timerForm(r, rd, r.URL.Query())
+	return f.frame(), err
+}
+
+// SetTimer answers the form, and leads to the list of timers.
+func (s Pages) SetTimer(w http.ResponseWriter, r *http.Request) {
+	rd := s.ReaderOf(r)
+	f, err := s.timerForm(r, rd, r.PostForm)
+	if err != nil {
+		s.Refuse(w, r, err)
+		return
+	}
+	done, err := s.sendTimer(r.Context(), rd, f, f.Params.given(r.PostForm))
+	if err != nil {
+		f.Problem = f.Params.explain(err)
+		forms.ShowAgain(s.Env, w, r, rd, err, f.frame())
+		return
+	}
+	site.SetFlash(w, done)
+	site.GoTo(w, r, view.TimersPath(f.Job))
+}
+
+func (s Pages) sendTimer(ctx context.Context, rd site.Reader, f *timerForm, params map[string]string) (site.Flash, error) {
+	at, err := admin.ParseNext(f.At, rd.Clock.Zone, rd.Clock.Now)
+	if err != nil {
+		return site.Flash{}, site.BadRequest(err.Error() + ".")
+	}
+	if !f.Keyed {
+		sent, err := s.WriterOf(rd).Trigger(ctx, f.Job, admin.RunOptions{At: at, Params: params})
+		if err != nil {
+			return site.Flash{}, err
+		}
+		return site.WithWarnings(site.Flash{Tone: view.Good, Text: timerText(sent.Timer, rd.Clock)}, sent.Warnings), nil
+	}
+	result, err := s.changeTimer(ctx, rd, f.Job, run.TimerRequest{Type: run.TimerSet, Key: f.Key, At: at.UTC(), Params: params})
+	return site.Flash{Tone: view.Good, Text: timerText(&result, rd.Clock)}, err
+}
+
+// changeTimer sends one request. The shard's refusal becomes an error for the form.
+func (s Pages) changeTimer(ctx context.Context, rd site.Reader, name string, request run.TimerRequest) (admin.TimerResult, error) {
+	results, err := s.WriterOf(rd).ChangeTimers(ctx, name, []run.TimerRequest{request})
+	if err != nil {
+		return admin.TimerResult{}, err
+	}
+	if err := results[0].Err(name); err != nil {
+		return results[0], site.BadRequest(err.Error())
+	}
+	return results[0], nil
+}
+
+// timerText describes the result of a request that was not refused.
+func timerText(r *admin.TimerResult, c view.Clock) string {
+	switch {
+	case r.Result == admin.TimerAccepted:
+		return fmt.Sprintf("The request for timer %s is stored. No scheduler has answered yet.", r.Key)
+	case r.State == timer.StateCancelled:
+		return fmt.Sprintf("Cancelled timer %s.", r.Key)
+	case r.State == timer.StateFired:
+		return fmt.Sprintf("Timer %s has fired.", r.Key)
+	case r.Paused:
+		return fmt.Sprintf("Timer %s is set to %s. The job is paused, so the timer waits until the job is resumed.", r.Key, c.Moment(r.At).Full)
+	}
+	return fmt.Sprintf("Timer %s fires on %s.", r.Key, c.Moment(r.At).Full)
+}
+
+// CancelTimer cancels a pending timer once the reader has confirmed that.
+func (s Pages) CancelTimer(w http.ResponseWriter, r *http.Request) {
+	rd, name, key := s.ReaderOf(r), r.PathValue("name"), r.PostFormValue("cancel")
+	if err := s.mayAsk(r.Context(), rd, name); err != nil {
+		s.Refuse(w, r, err)
+		return
+	}
+	q := forms.Question{
+		Title: "Cancel timer " + key + "?", Verb: "Cancel the timer", Danger: true, Confirm: "1", Back: view.TimersPath(name),
+		Notes: []string{name + " will not run for this timer."},
+	}
+	if !q.Confirmed(r) {
+		forms.Ask(s.Env, w, r, &q)
+		return
+	}
+	result, err := s.changeTimer(r.Context(), rd, name, run.TimerRequest{Type: run.TimerCancel, Key: key})
+	forms.Finish(w, r, view.TimersPath(name), timerText(&result, rd.Clock), err)
+}

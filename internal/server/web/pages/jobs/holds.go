@@ -1,0 +1,34 @@
+package jobs
+
+import (
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/server/web/forms"
+	"github.com/belfry-cron/belfry/internal/server/web/site"
+	"github.com/belfry-cron/belfry/internal/server/web/summary"
+	"github.com/belfry-cron/belfry/internal/server/web/view"
+)
+
+// holdNotes says that a job skips a due time or is muted.
+func (s Pages) holdNotes(name string, h jobstate.Holds, rd site.Reader) (notes []forms.Advice) {
+	if !h.Skip.IsZero() {
+		text := "The run due on " + rd.Clock.Moment(h.Skip).Full + " is skipped on request."
+		notes = append(notes, forms.Advice{Text: text, Buttons: forms.ActionButton(s.Env, rd, "Undo the skip", "unskip", "job", name, view.JobPath(name))})
+	}
+	if h.Muted() {
+		text := "This job is muted until " + rd.Clock.Moment(h.MutedUntil).Full + ". Its notices are not sent."
+		notes = append(notes, forms.Advice{Text: text, Buttons: forms.ActionButton(s.Env, rd, "Unmute", "unmute", "job", name, view.JobPath(name))})
+	}
+	return notes
+}
+
+// markHeld marks the coming due times that a timed pause or a skip keeps from running.
+func markHeld(rows []summary.DueTime, h jobstate.Holds) {
+	for i := range rows {
+		switch row := &rows[i]; {
+		case row.Due.At.Before(h.PausedUntil):
+			row.Note = "skipped, because the job is paused"
+		case row.Due.At.Equal(h.Skip):
+			row.Note = "skipped on request"
+		}
+	}
+}

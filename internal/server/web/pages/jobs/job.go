@@ -1,0 +1,266 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobfile"
+	"github.com/belfry-cron/belfry/internal/core/plan"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/server/history"
+	"github.com/belfry-cron/belfry/internal/server/web/charts"
+	"github.com/belfry-cron/belfry/internal/server/web/forecast"
+	"github.com/belfry-cron/belfry/internal/server/web/forms"
+	"github.com/belfry-cron/belfry/internal/server/web/listing"
+	"github.com/belfry-cron/belfry/internal/server/web/site"
+	"github.com/belfry-cron/belfry/internal/server/web/summary"
+	"github.com/belfry-cron/belfry/internal/server/web/view"
+)
+
+const (
+	// chartRuns is the number of runs in the chart of durations.
+	chartRuns = 60
+	// gridDays is the number of days in the grid of past runs.
+	gridDays = 7
+	// jobRuns is the number of runs that a job's page lists.
+	jobRuns = 15
+	// jobNotices and jobBackfills are the numbers of notices and backfills that it
+	// lists.
+	jobNotices, jobBackfills = 3, 5
+)
+
+// jobBody is the page of a job.
+type jobBody struct {
+	Line     summary.Job
+	Command  string
+	Row      history.JobRow
+	Current  bool // false for a removed job, of which only the past is known
+	Operates bool
+	Edits    bool
+	Repairs  bool   // its first button is Repair
+	Pause    string // who paused it, when and why
+	Holds    []forms.Advice
+	Aside    string
+	Unmet    string // why it does not succeed in time
+	Success  string // the rate over the chart
+	Rate     string
+	Chart    charts.Columns
+	Periods  []listing.Choice
+	ByPeriod bool // Chart has a column for each part of a period, not for each run
+	Grid     charts.Heat
+	Hosts    hostGrid
+	Workers  []string // the live ones that can run it
+	Timers   int      // pending
+	Runs     []summary.Run
+	MoreRuns string
+	Upcoming []summary.DueTime
+	Pending  forecast.PendingList
+	Versions []versionRow
+	Diff     []view.DiffLine
+	DiffOf   string
+	Text     string // the definition as a job file
+	Edited   *fileEdit
+
+	Links     neighbours
+	Rules     []ruleRow
+	Notices   []summary.Notice
+	Backfills []backfillRow
+	Older     int // backfills that are not listed
+}
+
+// Job shows a job, which may have been deleted.
+func (s Pages) Job(ctx context.Context, r *http.Request, rd site.Reader) (site.Frame, error) {
+	name := r.PathValue("name")
+	definitions, err := s.History.Definitions(ctx, name)
+	if err != nil {
+		return site.Frame{}, fmt.Errorf("reading the definitions of %s: %w", name, err)
+	}
+	row, err := s.History.JobRow(ctx, name, rd.Clock.Now)
+	b := jobBody{Current: err == nil}
+	var missing *admin.NoJobError
+	if errors.As(err, &missing) && len(definitions) > 0 {
+		row.Job = lastDefinition(definitions).Job
+		row.Job.Job.Name = name
+	} else if err != nil {
+		return site.Frame{}, err
+	}
+	def := &row.Job.Job
+	*def, definitions = rd.Shown(*def), rd.Seen(definitions)
+	b.Row, b.Line, b.Command = row, summary.JobOf(&row, rd.Clock), commandLine(def.Command)
+	b.Operates = b.Current && s.Writer != nil && rd.Operates()
+	b.Edits = s.Writer != nil && rd.Edits()
+	if row.Pause != nil {
+		b.Pause = row.Pause.Text(rd.Clock.Short)
+	}
+	b.Holds = s.holdNotes(name, row.Holds, rd)
+	if row.Aside != "" {
+		b.Aside = run.Words(row.Aside)
+	}
+	if err := s.past(ctx, rd, name, &b); err != nil {
+		return site.Frame{}, err
+	}
+	if err := s.choosePeriod(ctx, r, rd, &b); err != nil {
+		return site.Frame{}, err
+	}
+	links, err := s.Links(ctx)
+	if err != nil {
+		return site.Frame{}, err
+	}
+	if b.Current {
+		b.Upcoming, b.Links = summary.Upcoming(links.Compiler(), def, rd.Clock), neighboursOf(links.Graph, def, rd)
+		markHeld(b.Upcoming, row.Holds)
+		if err := s.addPending(ctx, def.Name, &b, rd.Clock); err != nil {
+			return site.Frame{}, err
+		}
+	}
+	if b.Repairs, err = s.offersRepair(ctx, &b); err != nil {
+		return site.Frame{}, err
+	}
+	roster, err := s.Reader.Members(ctx, admin.MemberFilter{})
+	if err != nil {
+		return site.Frame{}, fmt.Errorf("reading the workers: %w", err)
+	}
+	b.Workers = admin.WorkersOf(def, roster.Members)
+	b.Rules = ruleRows(def.Notify)
+	if b.Notices, _, err = summary.Notices(ctx, s.Env, rd, name, 3*jobNotices); err != nil {
+		return site.Frame{}, err
+	}
+	b.Notices = b.Notices[:min(jobNotices, len(b.Notices))]
+	if row.NotInTime && b.Current {
+		if b.Unmet, err = summary.WhyNotInTime(ctx, s.Env, rd, name); err != nil {
+			return site.Frame{}, err
+		}
+	}
+	backfills, err := s.History.Backfills(ctx, name)
+	if err != nil {
+		return site.Frame{}, fmt.Errorf("reading the backfills of %s: %w", name, err)
+	}
+	for i := range backfills[:min(jobBackfills, len(backfills))] {
+		b.Backfills = append(b.Backfills, backfillRowOf(&backfills[i], rd.Clock))
+	}
+	if b.Edited, err = s.fileEditOf(ctx, rd, &row.Job); err != nil {
+		return site.Frame{}, err
+	}
+	b.Older, b.Versions = len(backfills)-len(b.Backfills), versionRows(definitions, rd.Clock)
+	b.Text, b.Diff, b.DiffOf = jobfile.YAML(*def), nil, r.URL.Query().Get("version")
+	if b.DiffOf != "" {
+		b.Diff = diffOf(definitions, b.DiffOf)
+	}
+	f := site.Frame{Page: "job", Title: name, Nav: "/jobs", Live: "job=" + name, Body: &b} // the template calls methods of *job.Job
+	if !b.Current && !rd.Who.Scope.Whole() {
+		f.Live = "" // limited readers hear nothing of deleted jobs
+	}
+	return f, nil
+}
+
+// past reads the runs and skipped due times of a job.
+func (s Pages) past(ctx context.Context, rd site.Reader, name string, b *jobBody) error {
+	listed, err := s.History.SearchRuns(ctx, history.RunSearch{Job: name, WithSkips: true, Limit: jobRuns})
+	if err != nil {
+		return fmt.Errorf("reading the runs of %s: %w", name, err)
+	}
+	b.Runs = summary.Runs(s.Env, listed.Runs, rd)
+	if listed.Next != "" {
+		b.MoreRuns = view.RunQuery{Job: name}.Address()
+	}
+	ran, err := s.History.SearchRuns(ctx, history.RunSearch{Job: name, Limit: chartRuns})
+	if err != nil {
+		return fmt.Errorf("reading the runs of %s: %w", name, err)
+	}
+	if b.Hosts, err = s.hostGridOf(ctx, rd, name, ran.Runs); err != nil {
+		return err
+	}
+	if b.Timers, err = s.History.PendingTimers(ctx, name); err != nil {
+		return fmt.Errorf("counting the timers of %s: %w", name, err)
+	}
+	charted := slices.DeleteFunc(ran.Runs, func(r history.RunRow) bool { return r.State == run.StateSkipped })
+	slices.Reverse(charted)
+	if len(charted) > 0 {
+		b.Chart = charts.Durations(charted, rd.Clock)
+	}
+	b.Rate, b.Success = successRate(charted)
+	days, err := s.History.Calendar(ctx, name, "", rd.Clock.Now.AddDate(0, 0, 1-gridDays), rd.Clock.Now, rd.Clock.Zone)
+	if err != nil {
+		return fmt.Errorf("reading the days of %s: %w", name, err)
+	}
+	b.Grid = charts.PastGrid(days, rd.Clock)
+	return nil
+}
+
+// successRate returns the percentage of ended runs that succeeded, and both
+// numbers in words.
+func successRate(runs []history.RunRow) (rate, of string) {
+	var well, ended int
+	for i := range runs {
+		switch view.ToneOf(runs[i].State) {
+		case view.Good:
+			well++
+			ended++
+		case view.Bad:
+			ended++
+		case view.Late, view.Busy, view.Wait, view.Neutral:
+		}
+	}
+	if ended == 0 {
+		return "–", "no run has ended"
+	}
+	return fmt.Sprintf("%d %%", 100*well/ended), fmt.Sprintf("%d of %s", well, view.Counted(ended, "run"))
+}
+
+// commandLine returns a command as one would type it.
+func commandLine(command []string) string {
+	if len(command) == 3 && command[0] == "/bin/sh" && command[1] == "-c" {
+		return command[2]
+	}
+	words := make([]string, 0, len(command))
+	for _, w := range command {
+		if w == "" || strings.ContainsAny(w, " \t\n'\"\\$&|;<>()*?[]#~`") {
+			w = "'" + strings.ReplaceAll(w, "'", `'\''`) + "'"
+		}
+		words = append(words, w)
+	}
+	return strings.Join(words, " ")
+}
+
+// ruleRow is a rule of a job's notify.
+type ruleRow struct {
+	When, To string
+}
+
+func ruleRows(rules []job.Notify) []ruleRow {
+	var rows []ruleRow
+	for i := range rules {
+		var when []string
+		for _, w := range rules[i].When {
+			when = append(when, summary.WhenMark(w).Word)
+		}
+		rows = append(rows, ruleRow{When: strings.Join(when, ", "), To: strings.Join(rules[i].To, ", ")})
+	}
+	return rows
+}
+
+// addPending adds a job's timers, retries and waiting runs to the upcoming runs on its page.
+func (s Pages) addPending(ctx context.Context, name string, b *jobBody, c view.Clock) error {
+	ahead, err := s.Forecasts.Current(ctx)
+	if err != nil {
+		return err
+	}
+	q := forecast.PendingQuery{Job: name, Window: plan.Window{From: c.Now, To: c.Now.AddDate(100, 0, 0)}}
+	w, err := s.Forecasts.Pending(ctx, ahead, &q, c)
+	for _, d := range forecast.DueIn(w.Groups, q.Window) {
+		row := summary.DueTime{Due: c.Moment(d.First), Note: string(d.Kind)}
+		if d.Count > 1 {
+			row.Note += fmt.Sprintf(", the first of %d", d.Count)
+		}
+		b.Upcoming = append(b.Upcoming, row)
+	}
+	slices.SortStableFunc(b.Upcoming, func(x, y summary.DueTime) int { return x.Due.At.Compare(y.Due.At) })
+	b.Pending = w.List(summary.ListedDue)
+	return err
+}

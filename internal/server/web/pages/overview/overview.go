@@ -1,0 +1,223 @@
+package overview
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/plan"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/server/history"
+	"github.com/belfry-cron/belfry/internal/server/web/charts"
+	"github.com/belfry-cron/belfry/internal/server/web/forecast"
+	"github.com/belfry-cron/belfry/internal/server/web/forms"
+	"github.com/belfry-cron/belfry/internal/server/web/listing"
+	"github.com/belfry-cron/belfry/internal/server/web/site"
+	"github.com/belfry-cron/belfry/internal/server/web/summary"
+	"github.com/belfry-cron/belfry/internal/server/web/view"
+)
+
+// overviewBody is what the first page shows.
+type overviewBody struct {
+	Tone       view.Tone
+	Sentence   string
+	Overview   history.Overview
+	Problems   []forms.ProblemRow // what keeps jobs from running or changing
+	Drained    []forms.Advice
+	Locks      []admin.Lock
+	Fires      charts.Columns
+	Hour       charts.Columns
+	Total      int  // due in the next hour
+	Cut        bool // there are more
+	Soon       []soonRow
+	Due        int // the number of jobs that are due in the next hour
+	Labels     []listing.Choice
+	MoreLabels int
+	Failing    []problemJob
+	Blocked    []problemJob
+	Late       []problemJob
+	Unmet      []problemJob // jobs that do not succeed in time
+	Running    []runLine
+	Slots      []slotRow
+	Pending    forecast.PendingList
+}
+
+// soonRow is a job that is due soon.
+type soonRow struct {
+	Name  string
+	Due   view.Moment // for the first time
+	Times int
+	Kind  admin.PendingKind
+}
+
+// addForecast adds the next hour and the labels. It lists the jobs that are due least often, or a
+// job that runs every few seconds would hide one that runs once a day.
+func (b *overviewBody) addForecast(ahead *forecast.Forecast, pending *forecast.Pending, c view.Clock) {
+	groups := slices.Concat(pending.Groups, ahead.Groups)
+	b.Pending = pending.List(overviewRows)
+	b.Hour, b.Cut = charts.Hour(groups, c.Now, c)
+	b.Cut = b.Cut || ahead.Cut || pending.Cut
+	due := forecast.DueIn(groups, plan.Window{From: c.Now, To: c.Now.Add(time.Hour)})
+	slices.SortStableFunc(due, func(x, y forecast.Due) int { return cmp.Or(x.Count-y.Count, x.First.Compare(y.First)) })
+	b.Due = forecast.CountJobs(due)
+	for _, d := range due {
+		b.Total += d.Count * len(d.Jobs)
+		for i := 0; d.Count > 0 && i < len(d.Jobs) && len(b.Soon) < overviewRows; i++ {
+			b.Soon = append(b.Soon, soonRow{Name: d.Jobs[i].Name, Due: c.Moment(d.First), Times: d.Count, Kind: d.Kind})
+		}
+	}
+	slices.SortStableFunc(b.Soon, func(x, y soonRow) int { return x.Due.At.Compare(y.Due.At) })
+	for _, l := range ahead.CommonLabels(overviewLabels) {
+		b.Labels = append(b.Labels, listing.Choice{Word: l.Label, Href: view.Address("/jobs", url.Values{"label": {l.Label}})})
+	}
+	b.MoreLabels = len(ahead.Labels) - len(b.Labels)
+}
+
+// problemJob is a job that needs attention.
+type problemJob struct {
+	Name  string
+	Since view.Moment
+	Why   string
+	Runs  string              // the address of the runs in question
+	Last  *summary.DeadLetter // the last run of a failing job that was given up
+	Strip charts.Strip
+}
+
+// slotRow shows the slots of a cluster.
+type slotRow struct {
+	history.Slots
+	Meter charts.Meter
+}
+
+// overviewRows is the number of rows in each list of the overview, and overviewLabels that of its labels.
+const overviewRows, overviewLabels = 8, 40
+
+// Overview shows the first page.
+func (s Pages) Overview(ctx context.Context, _ *http.Request, rd site.Reader) (site.Frame, error) {
+	now, members := rd.Clock.Now, s.MembersDigest(ctx)
+	o, err := s.History.Overview(ctx, now)
+	if err != nil {
+		return site.Frame{}, fmt.Errorf("reading the overview: %w", err)
+	}
+	b := overviewBody{Overview: o, Fires: charts.LastHour(o.Fires, rd.Clock)}
+	if err := s.addStatus(ctx, rd, &b); err != nil {
+		return site.Frame{}, err
+	}
+	if b.Running, err = s.running(ctx, rd); err != nil {
+		return site.Frame{}, err
+	}
+	ahead, err := s.Forecasts.Current(ctx)
+	if err != nil {
+		return site.Frame{}, err
+	}
+	pending, err := s.Forecasts.Pending(ctx, ahead, &forecast.PendingQuery{Window: plan.Window{From: now, To: now.Add(time.Hour)}}, rd.Clock)
+	if err != nil {
+		return site.Frame{}, err
+	}
+	b.addForecast(ahead, &pending, rd.Clock)
+	for _, slots := range o.Slots {
+		if rd.CoversCluster(slots.Cluster) {
+			open := slots.Total - slots.Closed
+			used := max(open-slots.Free, 0)
+			b.Slots = append(b.Slots, slotRow{slots, charts.MeterOf(used, open, fmt.Sprintf("%d of %s of %s busy", used, view.Counted(open, "slot"), slots.Cluster))})
+		}
+	}
+	return site.Frame{Page: "overview", Title: "Overview", Nav: "/", Live: "all=1&members=" + members, Body: b}, nil
+}
+
+// addStatus adds what `belfry status` says.
+func (s Pages) addStatus(ctx context.Context, rd site.Reader, b *overviewBody) error {
+	status, err := s.History.StatusOf(ctx, &b.Overview, rd.Clock.Now)
+	if err != nil {
+		return err
+	}
+	b.Tone = map[admin.Level]view.Tone{admin.LevelEmpty: view.Neutral, admin.LevelOK: view.Good, admin.LevelWarning: view.Late, admin.LevelError: view.Bad}[status.Level]
+	b.Sentence, b.Problems, b.Locks = status.Sentence, forms.ProblemRows(s.Env, status.Problems, rd, "/"), status.Locks
+	b.Drained = forms.DrainNotes(s.Env, status.Drained, rd, "/")
+	var errs [4]error
+	b.Failing, errs[0] = s.problemJobs(ctx, rd, status.Jobs, admin.ConditionFailing)
+	b.Blocked, errs[1] = s.problemJobs(ctx, rd, status.Jobs, admin.ConditionBlocked)
+	b.Late, errs[2] = s.problemJobs(ctx, rd, status.Jobs, admin.ConditionLate)
+	b.Unmet, errs[3] = s.unmet(ctx, rd, status.Jobs)
+	return cmp.Or(errs[:]...)
+}
+
+// problemJobs returns the rows for the jobs of a status that are in a condition.
+func (s Pages) problemJobs(ctx context.Context, rd site.Reader, troubles []admin.JobTrouble, c admin.Condition) (rows []problemJob, err error) {
+	for _, trouble := range troubles {
+		if trouble.Condition != c {
+			continue
+		}
+		j, err := s.History.JobRow(ctx, trouble.Job, rd.Clock.Now)
+		if err != nil && !errors.As(err, new(*admin.NoJobError)) {
+			return nil, fmt.Errorf("reading job %s: %w", trouble.Job, err)
+		}
+		t := problemJob{Name: trouble.Job, Why: trouble.Why, Strip: charts.StripOf(j.Strip, rd.Clock), Runs: view.RunQuery{Job: trouble.Job, State: "unstarted"}.Address()}
+		if trouble.Run != "" {
+			t.Runs = "/runs/" + string(trouble.Run)
+		}
+		if c == admin.ConditionFailing {
+			t.Since, t.Why = rd.Clock.Moment(j.LastSuccess), failingWhy(&j)
+			letters, err := s.Reader.DeadLetters(ctx, admin.DeadFilter{Job: t.Name, OnlyRuns: true, Page: admin.Page{Limit: 1}})
+			if err != nil {
+				return nil, fmt.Errorf("reading why %s fails: %w", t.Name, err)
+			}
+			if len(letters.Letters) > 0 {
+				t.Last = new(summary.DeadLetterOf(&letters.Letters[0], rd.Clock))
+			}
+		}
+		rows = append(rows, t)
+	}
+	return rows, nil
+}
+
+func failingWhy(j *history.JobRow) string {
+	n := j.FailuresInRow
+	switch {
+	case n >= charts.StripRuns:
+		return fmt.Sprintf("the last %d runs failed", n)
+	case n > 1:
+		return fmt.Sprintf("%d failures in a row", n)
+	}
+	return "the last run failed"
+}
+
+// runLine is a run in a short list.
+type runLine struct {
+	ID      run.ID
+	Job     string
+	Worker  string
+	Started view.Moment
+}
+
+// running returns the latest runs that have started and not ended.
+func (s Pages) running(ctx context.Context, rd site.Reader) ([]runLine, error) {
+	page, err := s.SearchRuns(ctx, history.RunSearch{States: []run.State{run.StateStarted}, Limit: overviewRows})
+	if err != nil {
+		return nil, err
+	}
+	var lines []runLine
+	for i := range page.Runs {
+		r := &page.Runs[i]
+		if r.Wait != nil { // for its hosts, or unknown
+			continue
+		}
+		lines = append(lines, runLine{ID: r.ID, Job: r.Job, Worker: cmp.Or(r.Worker, admin.HostsText(r.Hosts)), Started: rd.Clock.Moment(r.StartedAt)})
+	}
+	return lines, nil
+}
+
+// unmet returns the jobs of a status that do not succeed in time, with their notices in the reader's zone.
+func (s Pages) unmet(ctx context.Context, rd site.Reader, troubles []admin.JobTrouble) ([]problemJob, error) {
+	jobs, err := s.problemJobs(ctx, rd, troubles, admin.ConditionUnmet)
+	for i := 0; err == nil && i < len(jobs); i++ {
+		jobs[i].Why, err = summary.WhyNotInTime(ctx, s.Env, rd, jobs[i].Name)
+	}
+	return jobs, err
+}

@@ -1,0 +1,166 @@
+package runs
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/server/history"
+	"github.com/belfry-cron/belfry/internal/server/web/listing"
+	"github.com/belfry-cron/belfry/internal/server/web/site"
+	"github.com/belfry-cron/belfry/internal/server/web/summary"
+	"github.com/belfry-cron/belfry/internal/server/web/view"
+)
+
+func runQueryOf(v url.Values) view.RunQuery {
+	return view.RunQuery{
+		Job: v.Get("job"), Cluster: v.Get("cluster"), Worker: v.Get("worker"), Host: v.Get("host"), TimerKey: v.Get("timer_key"), Label: v.Get("label"), State: v.Get("state"),
+		Exit: v.Get("exit"), Trigger: v.Get("trigger"), Text: v.Get("text"), From: v.Get("from"), To: v.Get("to"), After: v.Get("after"),
+	}
+}
+
+// searchOf converts the query for history. Days are in the reader's zone.
+func searchOf(q view.RunQuery, c view.Clock) (history.RunSearch, error) {
+	f := history.RunSearch{
+		Job: q.Job, Cluster: q.Cluster, Worker: q.Worker, Host: q.Host, TimerKey: q.TimerKey, Trigger: run.Trigger(q.Trigger), Text: q.Text, After: q.After, Limit: listing.PageRows,
+		WithSkips: q.State == "" || q.State == "skipped",
+	}
+	var err error
+	if f.States, err = admin.ParseStates(strings.Fields(q.State)...); err != nil {
+		return f, site.BadRequest("The filter is not valid: " + err.Error() + ".")
+	}
+	if f.Labels, err = site.ParseLabels(q.Label); err != nil {
+		return f, err
+	}
+	if q.Exit != "" {
+		code, err := strconv.Atoi(q.Exit)
+		if err != nil {
+			return f, site.BadRequest(fmt.Sprintf("The exit code must be a number, not %q.", q.Exit))
+		}
+		f.ExitCode = &code
+	}
+	from, err := site.ParseBound(q.From, c)
+	if err != nil {
+		return f, err
+	}
+	to, err := site.ParseBound(q.To, c)
+	f.From, f.To = from.First, to.Before
+	return f, err
+}
+
+// runsBody is the list of runs.
+type runsBody struct {
+	Filter view.RunQuery
+	List   listing.List
+	Period string // the instants of the filter, if it has any
+	Limits string // what a search in the output leaves out
+	Rows   []summary.Run
+	Until  view.Moment // how far back runs were searched, if the search stopped early
+	States []listing.Choice
+	Wide   bool // one of the filters under "More filters" is in use
+
+	Clusters, Workers, Hosts, Labels listing.Picker
+}
+
+// List shows the runs that match a filter.
+func (s Pages) List(ctx context.Context, r *http.Request, rd site.Reader) (site.Frame, error) {
+	q := runQueryOf(r.URL.Query())
+	b := runsBody{Filter: q, List: listing.Of(r, "-due"), Wide: q.Worker+q.Host+q.TimerKey+q.Label+q.Exit+q.Trigger+q.From+q.To+q.Cluster != ""}
+	filter, err := searchOf(q, rd.Clock)
+	if err == nil {
+		err = s.matchJob(ctx, &filter)
+	}
+	if err == nil {
+		err = s.listRuns(ctx, rd, &b, filter)
+	}
+	if err == nil {
+		err = s.addRunFilters(ctx, &b)
+	}
+	if q.Text != "" {
+		b.Limits = history.TextSearchLimits()
+	}
+	if q.From+q.To != "" {
+		b.Period = admin.NewPeriod(filter.From, filter.To, rd.Clock.Zone).String()
+	}
+	f := site.Frame{Page: "runs", Title: "Runs", Nav: "/runs", Body: b}
+	if q.After == "" && !b.List.Reordered() {
+		f.Live = "all=1"
+	}
+	return f, err
+}
+
+// matchJob makes the filter's job a part of a name, unless the reader knows a job with that name.
+func (s Pages) matchJob(ctx context.Context, f *history.RunSearch) error {
+	if f.Job == "" {
+		return nil
+	}
+	known, err := s.History.Definitions(ctx, f.Job)
+	if err != nil {
+		return fmt.Errorf("reading the definitions of %.60s: %w", f.Job, err)
+	}
+	if len(known) == 0 {
+		f.Job, f.JobPart = "", strings.TrimSpace(f.Job)
+	}
+	return nil
+}
+
+func (s Pages) listRuns(ctx context.Context, rd site.Reader, b *runsBody, f history.RunSearch) error {
+	if b.List.Reordered() {
+		f.Limit = listing.SortedRows
+	}
+	page, err := s.SearchRuns(ctx, f)
+	if err != nil {
+		return err
+	}
+	b.Rows = summary.Runs(s.Env, page.Runs, rd)
+	if !b.List.Reordered() {
+		b.Until = rd.Clock.Moment(page.Until)
+		b.List.Continues(page.Next)
+		return nil
+	}
+	b.List.OnlyLatest(len(b.Rows), "run", page.Next)
+	b.Rows, err = listing.SortPage(&b.List, b.Rows, listing.Orders[summary.Run]{
+		"job":    func(x, y summary.Run) int { return strings.Compare(x.Job, y.Job) },
+		"due":    func(x, y summary.Run) int { return x.Due.At.Compare(y.Due.At) },
+		"state":  func(x, y summary.Run) int { return strings.Compare(x.Mark.Word, y.Mark.Word) },
+		"took":   func(x, y summary.Run) int { return cmp.Compare(x.Duration, y.Duration) },
+		"late":   func(x, y summary.Run) int { return cmp.Compare(x.Lateness, y.Lateness) },
+		"worker": func(x, y summary.Run) int { return strings.Compare(x.Worker, y.Worker) },
+	})
+	return err
+}
+
+// addRunFilters adds the values that the filters offer.
+func (s Pages) addRunFilters(ctx context.Context, b *runsBody) error {
+	ahead, err := s.Forecasts.Current(ctx)
+	if err != nil {
+		return err
+	}
+	roster, err := s.Reader.Members(ctx, admin.MemberFilter{All: true})
+	if err != nil {
+		return fmt.Errorf("reading the members: %w", err)
+	}
+	var workers []string
+	for i := range roster.Members {
+		if m := &roster.Members[i]; m.Role == member.RoleWorker {
+			workers = append(workers, m.ID)
+		}
+	}
+	for i := range b.Rows {
+		workers = append(workers, b.Rows[i].Worker)
+	}
+	b.Clusters, b.Labels = listing.ClusterPicker(ahead, b.Filter.Cluster), listing.LabelPicker(ahead, b.Filter.Label)
+	b.Hosts = listing.PickerOf("Host (for jobs that run on every worker)", "host", b.Filter.Host, slices.Clone(workers))
+	b.Workers = listing.PickerOf("Worker", "worker", b.Filter.Worker, workers)
+	b.States = b.List.Choices("state", listing.Option{Value: "", Word: "all"}, listing.Option{Value: "unstarted", Word: "not started"}, listing.Option{Value: "running"},
+		listing.Option{Value: "failed"}, listing.Option{Value: "succeeded"}, listing.Option{Value: "skipped"}, listing.Option{Value: "cancelled"})
+	return nil
+}

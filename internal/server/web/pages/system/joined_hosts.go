@@ -1,0 +1,226 @@
+package system
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/mutate"
+	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/host"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/server/web/forms"
+	"github.com/belfry-cron/belfry/internal/server/web/site"
+	"github.com/belfry-cron/belfry/internal/server/web/view"
+)
+
+// joinFileLasts is how long a join file is valid unless the form says otherwise, as with "belfry host add".
+const joinFileLasts = "365d"
+
+// joinedBody lists the hosts that have joined, with the form for a new one.
+type joinedBody struct {
+	Rows []joinedRow
+	// Adds says that "belfry up" listens for hosts. On a Kafka, a host needs a Kafka user and
+	// connection settings, which only the command line has.
+	Adds     bool
+	Clusters []string
+	Lasts    string
+	Form     url.Values
+	Problem  string
+}
+
+type joinedRow struct {
+	Name, Cluster, By    string
+	Mark                 view.Mark
+	Added, Expires, Seen view.Moment
+	Problem              string
+	OfUp                 bool
+}
+
+// JoinedHosts lists the hosts that have a join file.
+func (s Pages) JoinedHosts(ctx context.Context, _ *http.Request, rd site.Reader) (site.Frame, error) {
+	return s.joinedPage(ctx, rd, url.Values{"expires": {joinFileLasts}}, "")
+}
+
+func (s Pages) joinedPage(ctx context.Context, rd site.Reader, form url.Values, problem string) (site.Frame, error) {
+	b := joinedBody{Lasts: joinFileLasts, Form: form, Problem: problem}
+	page := site.Frame{Page: "hosts", Title: "Hosts", Nav: "/hosts", Body: &b}
+	if err := rd.Who.MayAll(access.Admin); err != nil || s.Topics == nil {
+		return page, err
+	}
+	registry, errHosts := s.Topics.Hosts(ctx)
+	roster, errMembers := s.Reader.Members(ctx, admin.MemberFilter{All: true})
+	clusters, errClusters := forms.ClustersInUse(ctx, s.Env, rd, nil)
+	if err := errors.Join(errHosts, errMembers, errClusters); err != nil {
+		return page, err
+	}
+	b.Adds, b.Clusters = registry.Listener != nil && s.Hosts != nil, clusters.Offered(rd)
+	for _, h := range registry.Sorted() {
+		row := joinedRowOf(&h, admin.FindWorker(h.Name, roster.Members), rd.Clock)
+		row.Problem, _ = registry.Problem(&h, rd.Clock.Now)
+		b.Rows = append(b.Rows, row)
+	}
+	return page, nil
+}
+
+func joinedRowOf(h *host.Host, worker *member.Listed, c view.Clock) joinedRow {
+	row := joinedRow{
+		Name: h.Name, Cluster: h.Cluster, By: h.MadeBy, Mark: view.Mark{Tone: view.Bad, Word: "down"},
+		Added: c.Moment(h.MadeAt), Expires: c.Moment(h.EndsAt), OfUp: h.Certificate != "",
+	}
+	if worker != nil {
+		row.Seen = c.Moment(worker.At)
+	}
+	if h.Expired(c.Now) {
+		row.Mark = view.Mark{Tone: view.Bad, Word: "expired"}
+	} else if worker != nil && worker.Status == member.StatusLive {
+		row.Mark = view.Mark{Tone: view.Good, Word: "live"}
+	}
+	return row
+}
+
+// newHostOf reads the form for a new host.
+func newHostOf(form url.Values, c view.Clock) (o mutate.NewHost, err error) {
+	f := &o.File
+	f.Name, f.Cluster = strings.TrimSpace(form.Get("host")), strings.TrimSpace(form.Get("cluster"))
+	if f.Labels, err = site.ParseLabels(form.Get("labels")); err != nil {
+		return o, err
+	}
+	if len(f.Labels) > job.MaxWorkerLabels {
+		return o, site.BadRequest(fmt.Sprintf("A host can have at most %d labels.", job.MaxWorkerLabels))
+	}
+	for name, value := range f.Labels {
+		if name == host.Label && value != f.Name {
+			return o, site.BadRequest("The label host is the name of the host. Choose another label.")
+		}
+		if err := job.CheckWorkerLabel(name, value); err != nil {
+			return o, site.BadRequest(fmt.Sprintf("Label %.60q: %v.", name, err))
+		}
+	}
+	o.EndsAt, err = expiryOf(form.Get("expires"), c.Now)
+	return o, err
+}
+
+// AddHost lets a host join "belfry up", and shows its join file. If the name is taken, it first
+// asks whether to replace that host's file.
+func (s Pages) AddHost(w http.ResponseWriter, r *http.Request) {
+	ctx, rd := r.Context(), s.ReaderOf(r)
+	hosts, err := s.Hosts.Hosts(ctx, rd.Author())
+	if err != nil {
+		s.Refuse(w, r, err)
+		return
+	}
+	o, err := newHostOf(r.PostForm, rd.Clock)
+	if hosts.Registry.Listener == nil {
+		err = site.BadRequest("Hosts can only be added here if belfry up was started with --hosts-listen.")
+	}
+	if earlier, taken := hosts.Registry.Hosts[o.File.Name]; taken && err == nil {
+		if q := replaceQuestion(&o.File); !q.Confirmed(r) {
+			forms.Ask(s.Env, w, r, q)
+			return
+		}
+		o.Replace, o.Topics = true, earlier.Topics
+	}
+	var file host.File
+	if err == nil {
+		file, err = hosts.Add(ctx, o)
+	}
+	var text []byte
+	if err == nil {
+		text, err = file.Encode()
+	}
+	if err != nil {
+		page, errPage := s.joinedPage(ctx, rd, r.PostForm, forms.ProblemOf(err))
+		forms.ShowAgain(s.Env, w, r, rd, cmp.Or(errPage, err), page)
+		return
+	}
+	b := secretBody{Secret: string(text), File: file.Name + ".join", Back: "/hosts"}
+	b.Command = "chmod 600 " + b.File + " && belfry worker --join " + b.File
+	b.Notes = []string{fmt.Sprintf("%s can join cluster %s at %s. %s", file.Name, file.Cluster, strings.Join(file.Brokers, ", "), expiryText(o.EndsAt, rd.Clock))}
+	if !slices.Contains(hosts.Registry.Listener.Clusters, file.Cluster) {
+		b.Notes = append(b.Notes, "Jobs of "+file.Cluster+" now run only on its hosts.")
+	}
+	s.Show(w, r, rd, http.StatusOK, site.Frame{Page: "secret", Title: "Join file for " + file.Name, Nav: "/hosts", Body: b})
+}
+
+func replaceQuestion(f *host.File) *forms.Question {
+	labels := cmp.Or(admin.PairsText(f.Labels), "none")
+	return &forms.Question{
+		Title: "Replace the join file of " + f.Name + "?", Verb: "Replace", Danger: true, Confirm: "1", Back: "/hosts",
+		Notes: []string{
+			f.Name + " has already joined. Its current file stops working at once.",
+			"The new file is for cluster " + f.Cluster + ". Labels in the new file: " + labels + ".",
+		},
+	}
+}
+
+// ChangeHost renews or removes a host.
+func (s Pages) ChangeHost(w http.ResponseWriter, r *http.Request) {
+	ctx, rd, name := r.Context(), s.ReaderOf(r), r.PostFormValue("host")
+	hosts, err := s.Hosts.Hosts(ctx, rd.Author())
+	if err != nil {
+		s.Refuse(w, r, err)
+		return
+	}
+	switch r.PathValue("step") {
+	case "renew":
+		endsAt, _ := expiryOf(joinFileLasts, rd.Clock.Now) // the constant is valid
+		err = hosts.Renew(ctx, name, endsAt)
+		forms.Finish(w, r, "/hosts", "Renewed the join file of "+name+". "+expiryText(endsAt, rd.Clock), err)
+	case "remove":
+		if q := removeQuestion(name, &hosts.Registry); !q.Confirmed(r) {
+			forms.Ask(s.Env, w, r, q)
+			return
+		}
+		done, err := s.removeHost(ctx, rd, hosts, name)
+		forms.Finish(w, r, "/hosts", done, err)
+	default:
+		s.Refuse(w, r, site.NotFound("There is no such page."))
+	}
+}
+
+func removeQuestion(name string, r *host.Registry) *forms.Question {
+	q := &forms.Question{Title: "Remove host " + name + "?", Verb: "Remove", Danger: true, Confirm: "1", Back: "/hosts"}
+	h, joined := r.Hosts[name]
+	if !joined {
+		q.Notes = []string{"Jobs no longer expect " + name + ". If its worker connects again, they expect it again."}
+		return q
+	}
+	q.Notes = []string{"The join file stops working at once. Runs that the host has started count as lost, so stop its worker first if you can."}
+	last := !slices.ContainsFunc(r.Sorted(), func(other host.Host) bool { return other.Cluster == h.Cluster && other.Name != name })
+	upChooses := r.Listener == nil || len(r.Listener.Clusters) == 0
+	if last && upChooses && h.Certificate != "" {
+		q.Notes = append(q.Notes, "This is the last host of "+h.Cluster+". From its next start, belfry up runs the jobs of that cluster on its own machine. To prevent that, add a host or pause the jobs.")
+	}
+	return q
+}
+
+// removeHost revokes the access of a host, if it has any, and tells the jobs not to expect it.
+func (s Pages) removeHost(ctx context.Context, rd site.Reader, hosts *mutate.Hosts, name string) (done string, err error) {
+	unlisted, err := hosts.RevokeUnlisted(ctx, name)
+	if err != nil {
+		return "", err
+	}
+	_, errRemove := hosts.Remove(ctx, name, false)
+	if errRemove != nil && !errors.Is(errRemove, mutate.ErrNoHost) {
+		return "", errRemove
+	}
+	jobs, err := s.Hosts.RemoveHost(ctx, rd.Author(), name)
+	switch {
+	case err != nil:
+		return "", fmt.Errorf("jobs may still expect host %s: %w", name, err)
+	case len(jobs) > 0:
+		return "Removed host " + name + ". These jobs no longer run on it: " + run.JobList(jobs) + ".", nil
+	case len(unlisted) > 0:
+		errRemove = nil // it had access, although it had no record
+	}
+	return "Removed host " + name + ".", errRemove
+}

@@ -1,0 +1,155 @@
+package system
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/schedule"
+	"github.com/belfry-cron/belfry/internal/server/web/forms"
+	"github.com/belfry-cron/belfry/internal/server/web/listing"
+	"github.com/belfry-cron/belfry/internal/server/web/site"
+	"github.com/belfry-cron/belfry/internal/server/web/view"
+)
+
+// tokensBody lists the tokens, with the form for a new one.
+type tokensBody struct {
+	Rows    []tokenRow
+	List    listing.List
+	Roles   []access.Role
+	Form    url.Values
+	Problem string
+}
+
+type tokenRow struct {
+	ID, Name, Role, Scope, By string
+	Created, Expires, Used    view.Moment
+	Expired                   bool
+}
+
+// secretBody shows a new token or join file. The secret is in the answer to the form, and nowhere else.
+type secretBody struct {
+	Secret  string
+	File    string // the name under which it can be downloaded, or empty
+	Notes   []string
+	Command string
+	Back    string
+}
+
+// Tokens lists the tokens.
+func (s Pages) Tokens(ctx context.Context, r *http.Request, rd site.Reader) (site.Frame, error) {
+	return s.tokensPage(ctx, r, rd, url.Values{"role": {string(access.Viewer)}, "expires": {"90d"}}, "")
+}
+
+func (s Pages) tokensPage(ctx context.Context, r *http.Request, rd site.Reader, form url.Values, problem string) (site.Frame, error) {
+	b := tokensBody{List: listing.Of(r, "name"), Roles: append(access.Roles(), access.Timers), Form: form, Problem: problem}
+	page := site.Frame{Page: "tokens", Title: "Tokens", Nav: "/tokens", Body: &b}
+	if err := rd.Who.MayAll(access.Admin); err != nil || s.Topics == nil {
+		return page, err
+	}
+	all, err := s.Topics.Tokens(ctx)
+	if err != nil {
+		return page, err
+	}
+	c := rd.Clock
+	for i := range all {
+		t := &all[i]
+		b.Rows = append(b.Rows, tokenRow{
+			ID: t.ID, Name: t.Name, Role: string(t.Role), Scope: admin.ScopeText(t.Scope), By: t.MadeBy,
+			Created: c.Moment(t.MadeAt), Expires: c.Moment(t.EndsAt), Used: c.Moment(t.LastUsedAt),
+			Expired: !t.EndsAt.IsZero() && !c.Now.Before(t.EndsAt),
+		})
+	}
+	b.Rows, err = listing.SortPage(&b.List, b.Rows, listing.Orders[tokenRow]{
+		"name":    func(x, y tokenRow) int { return strings.Compare(x.Name, y.Name) },
+		"used":    func(x, y tokenRow) int { return x.Used.At.Compare(y.Used.At) },
+		"created": func(x, y tokenRow) int { return x.Created.At.Compare(y.Created.At) },
+	})
+	return page, err
+}
+
+// expiryOf reads how long a token or join file is valid. It returns zero for "never".
+func expiryOf(text string, now time.Time) (time.Time, error) {
+	text = strings.TrimSpace(text)
+	if text == "never" {
+		return time.Time{}, nil
+	}
+	lasts, ok := schedule.SpeltDuration(text)
+	if !ok || lasts <= 0 {
+		return time.Time{}, site.BadRequest(fmt.Sprintf("%.40q is not a duration. Write 12h, 90d or never.", text))
+	}
+	return now.Add(lasts).UTC().Truncate(time.Second), nil
+}
+
+// namesOf reads a list such as "web, db".
+func namesOf(text string) []string { return strings.Fields(strings.ReplaceAll(text, ",", " ")) }
+
+func tokenOf(form url.Values, now time.Time) (t access.Token, err error) {
+	t.Name, t.Role = strings.TrimSpace(form.Get("name")), access.Role(form.Get("role"))
+	t.Scope = access.Scope{Clusters: namesOf(form.Get("clusters")), Timers: namesOf(form.Get("timers"))}
+	if len(t.Scope.Clusters) == 0 && strings.TrimSpace(form.Get("clusters")) != "" {
+		// A lone comma would otherwise give a token for all clusters.
+		return t, site.BadRequest("Enter cluster names separated by commas, or leave the field empty.")
+	}
+	if t.Scope.Labels, err = site.ParseLabels(form.Get("labels")); err != nil {
+		return t, err
+	}
+	t.EndsAt, err = expiryOf(form.Get("expires"), now)
+	return t, err
+}
+
+// CreateToken creates a token, and shows its secret once.
+func (s Pages) CreateToken(w http.ResponseWriter, r *http.Request) {
+	rd := s.ReaderOf(r)
+	t, err := tokenOf(r.PostForm, rd.Clock.Now)
+	var secret string
+	if err == nil {
+		t, secret, err = s.WriterOf(rd).CreateToken(r.Context(), t)
+	}
+	if err != nil {
+		page, errPage := s.tokensPage(r.Context(), r, rd, r.PostForm, forms.ProblemOf(err))
+		forms.ShowAgain(s.Env, w, r, rd, cmp.Or(errPage, err), page)
+		return
+	}
+	rights := admin.RightsText(t.Role, t.Scope)
+	b := secretBody{Secret: secret, Back: "/tokens", Notes: []string{"Role: " + rights + ". " + expiryText(t.EndsAt, rd.Clock)}}
+	if t.Role.Includes(access.Editor) && !t.Scope.Whole() {
+		b.Notes = append(b.Notes, "A scope does not limit secrets. This token's jobs can use all secrets of their workers, unless the workers' policy limits them. See docs/jobs/secrets.md.")
+	}
+	s.Show(w, r, rd, http.StatusOK, site.Frame{Page: "secret", Title: "Token for " + t.Name, Nav: "/tokens", Body: b})
+}
+
+func expiryText(at time.Time, c view.Clock) string {
+	if at.IsZero() {
+		return "Never expires."
+	}
+	return "Expires on " + c.Moment(at).Full + "."
+}
+
+// RevokeToken revokes a token once the reader has confirmed that.
+func (s Pages) RevokeToken(w http.ResponseWriter, r *http.Request) {
+	id := r.PostFormValue("token")
+	all, err := s.Topics.Tokens(r.Context())
+	i := slices.IndexFunc(all, func(t admin.Token) bool { return t.ID == id })
+	if i < 0 {
+		forms.Finish(w, r, "/tokens", "", cmp.Or[error](err, &access.NoTokenError{ID: id}))
+		return
+	}
+	q := forms.Question{
+		Title: "Revoke the token of " + all[i].Name + "?", Verb: "Revoke", Danger: true, Confirm: "1", Back: "/tokens",
+		Notes: []string{"Token " + id + " stops working, and its sessions end. This cannot be undone."},
+	}
+	if !q.Confirmed(r) {
+		forms.Ask(s.Env, w, r, &q)
+		return
+	}
+	err = s.WriterOf(s.ReaderOf(r)).RevokeToken(r.Context(), id)
+	forms.Finish(w, r, "/tokens", "Revoked the token of "+all[i].Name+".", err)
+}

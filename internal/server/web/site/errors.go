@@ -1,0 +1,108 @@
+package site
+
+import (
+	"errors"
+	"net/http"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/server/auth"
+	"github.com/belfry-cron/belfry/internal/server/ingest"
+	"github.com/belfry-cron/belfry/internal/server/web/view"
+)
+
+// missingError says that there is nothing at the address.
+type missingError struct{ what string }
+
+// Error implements error.
+func (e *missingError) Error() string { return e.what }
+
+// BadRequestError describes an error in a form or an address.
+type BadRequestError struct{ what string }
+
+// Error implements error.
+func (e *BadRequestError) Error() string { return e.what }
+
+// StatusOf returns the HTTP status for an error.
+func StatusOf(err error) int {
+	switch {
+	case errors.As(err, new(*missingError)), errors.As(err, new(*admin.NoJobError)), errors.As(err, new(*admin.NoRunError)), errors.As(err, new(*admin.AmbiguousError)),
+		errors.As(err, new(*admin.NoChainError)):
+		return http.StatusNotFound
+	case errors.As(err, new(*BadRequestError)), errors.As(err, new(*admin.CursorError)):
+		return http.StatusBadRequest
+	case errors.As(err, new(*admin.InvalidError)):
+		return http.StatusUnprocessableEntity
+	case errors.As(err, new(*access.DeniedError)):
+		return http.StatusForbidden
+	case errors.As(err, new(*admin.VersionError)), errors.As(err, new(*admin.RerunError)):
+		return http.StatusConflict
+	case errors.As(err, new(*auth.TooManyStreamsError)):
+		return http.StatusTooManyRequests
+	case errors.Is(err, ingest.ErrBehind), errors.Is(err, admin.ErrMoved):
+		return http.StatusServiceUnavailable
+	}
+	return http.StatusInternalServerError
+}
+
+// NotFound returns an error with the status 404. The reader sees the text.
+func NotFound(text string) error { return &missingError{text} }
+
+// BadRequest returns an error with the status 400. The reader sees the text.
+func BadRequest(text string) error { return &BadRequestError{text} }
+
+// ErrorPage is the body of the page of an error.
+type ErrorPage struct {
+	Title, Text, Hint string
+	Runs              []admin.RunRef
+	Again             bool // the page reloads, since the run may appear in a moment
+}
+
+// Refuse answers with an error page.
+func (s *Env) Refuse(w http.ResponseWriter, r *http.Request, err error) {
+	status := StatusOf(err)
+	t := ErrorPage{Title: http.StatusText(status), Text: err.Error()}
+	var ambiguous *admin.AmbiguousError
+	var noRun *admin.NoRunError
+	switch {
+	case errors.As(err, &ambiguous):
+		t.Title, t.Runs = "Which run?", ambiguous.Runs
+	case errors.As(err, &noRun):
+		t.Title, t.Again = "No such run yet", true
+		t.Hint = "A new run appears here within a moment. Old runs are removed from the history."
+	case status == http.StatusNotFound:
+		t.Hint = "It may have been deleted. The audit log shows who changed what."
+	case status == http.StatusForbidden:
+		t.Title = "Not allowed"
+		t.Hint = "Ask an admin for a token with a wider role or scope."
+		if access.Of(r.Context()).Role == "" {
+			t.Hint = "Log in first."
+		}
+	case status == http.StatusInternalServerError:
+		if r.Context().Err() != nil {
+			return // the client is gone
+		}
+		s.Log.Error("a page failed", "path", r.URL.Path, "error", err)
+		t.Title = "Something went wrong"
+		t.Hint = "The server's log has details. Jobs are not affected."
+	}
+	s.Show(w, r, s.ReaderOf(r), status, Frame{Page: "trouble", Title: t.Title, Body: t})
+}
+
+// ParseLabels reads "team=web, tier=1".
+func ParseLabels(text string) (map[string]string, error) {
+	labels, err := admin.ParseLabels(text)
+	if err != nil {
+		return nil, BadRequest(view.Capital(err.Error()) + ".")
+	}
+	return labels, nil
+}
+
+// ParseBound reads a bound of a period in the reader's zone. It is zero for an empty text.
+func ParseBound(text string, c view.Clock) (admin.Bound, error) {
+	b, err := admin.ParseBound(text, c.Zone, c.Now)
+	if err != nil && text != "" {
+		return b, BadRequest(err.Error() + ".")
+	}
+	return b, nil
+}

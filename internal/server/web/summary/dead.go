@@ -1,0 +1,63 @@
+package summary
+
+import (
+	"fmt"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/server/web/view"
+)
+
+// DeadLetter is a dead letter.
+type DeadLetter struct {
+	Run      run.ID // empty of a record that could not be read
+	Name     string // for forms
+	TimerKey string
+	Job      string
+	Cluster  string
+	At       view.Moment
+	Due      view.Moment
+	Why      string
+	Action   string // empty for a plain command
+	Params   string
+	Cause    string // the line of output that says why
+	Place    string // of a record
+	Waits    bool
+	Fate     string // such as "requeued" or "discarded"
+}
+
+// RecordPosition says where a record is in Kafka.
+func RecordPosition(topic string, partition int32, offset int64) string {
+	return fmt.Sprintf("%s, partition %d, offset %d", topic, partition, offset)
+}
+
+// DeadLetterOf summarises a dead letter.
+func DeadLetterOf(l *admin.DeadLetter, c view.Clock) DeadLetter {
+	row := DeadLetter{Name: l.Name(), TimerKey: l.TimerKey(), Job: l.Job, Cluster: l.Cluster, At: c.Moment(l.At), Why: deadWhy(l), Cause: l.Outcome.Cause(), Waits: l.Open()}
+	switch {
+	case l.Run != nil:
+		row.Run, row.Due = l.Run.ID, c.Moment(l.Run.Due)
+		row.Action, row.Params = admin.ActionText(&l.Run.Action), admin.PairsText(l.Run.ParamValues)
+	case l.Timer != nil:
+		row.Action, row.Due, row.Params = string(l.Timer.Type), c.Moment(l.Timer.At), admin.PairsText(l.Timer.Params)
+	default:
+		row.Place = RecordPosition(l.Topic, l.Partition, l.Offset)
+	}
+	switch {
+	case l.Requeued:
+		row.Fate = "requeued"
+	case l.Discarded:
+		row.Fate = "discarded"
+	case l.Marked:
+		row.Fate = "marked as succeeded"
+	}
+	return row
+}
+
+// deadWhy explains a dead letter briefly. The cause has a column of its own.
+func deadWhy(l *admin.DeadLetter) string {
+	if l.Run == nil || l.Reason != run.ReasonAttemptsUsed {
+		return run.Why(l.Reason, l.Outcome.WithoutOutput())
+	}
+	return run.Why("", l.Outcome.WithoutOutput())
+}

@@ -1,0 +1,21 @@
+package summary
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/server/web/view"
+)
+
+func TestDeadRowShowsCause(t *testing.T) {
+	var l admin.DeadLetter
+	l.Run, l.Reason = &run.Run{ID: "a"}, run.ReasonAttemptsUsed
+	l.Outcome = &run.Outcome{State: run.StateFailed, ExitCode: 1, StderrLine: "disk full", Tail: "disk full\nstep 1 done\n"}
+	row := DeadLetterOf(&l, view.Clock{Zone: time.UTC})
+	require.Equal(t, "exit code 1", row.Why)
+	require.Equal(t, "disk full", row.Cause)
+}

@@ -1,0 +1,93 @@
+package summary
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/schedule"
+	"github.com/belfry-cron/belfry/internal/server/history"
+	"github.com/belfry-cron/belfry/internal/server/web/charts"
+	"github.com/belfry-cron/belfry/internal/server/web/view"
+)
+
+// Job is a job in the list.
+type Job struct {
+	Name, Description string
+	Action            string // empty for a plain command
+	RunsOn            string // only for a command, which the list does not show
+	Cluster           string
+	Labels            []string
+	Schedule, Words   string
+	Zone              string
+	Needs             string // empty for a follower with one need, which Words names
+	Notifies          string // the targets of its notices
+	Mark              view.Mark
+	Note              string // more about the mark
+	Wait              string // what an overdue run waits for
+	Strip             charts.Strip
+	Next, LastSuccess view.Moment
+	Paused            bool
+	InFile            bool   // only an edit resumes it
+	Asks              bool   // a run needs a form for its parameters
+	Blocked           string // what its needs keep from running
+}
+
+// JobOf summarises a job.
+func JobOf(j *history.JobRow, c view.Clock) Job {
+	def := &j.Job.Job
+	l := Job{
+		Name: def.Name, Description: def.Description, Cluster: def.Cluster, Schedule: def.Schedule, Zone: def.Timezone,
+		Mark: view.HealthOf(j), Strip: charts.StripOf(j.Strip, c), Next: c.Moment(j.Next), LastSuccess: c.Moment(j.LastSuccess), Paused: j.Paused,
+		InFile: def.Paused, Asks: len(def.Params) > 0, Wait: j.Wait.String(), Blocked: admin.BlockedText(j.Blocked), Notifies: run.JobList(def.Targets()),
+	}
+	for _, key := range slices.Sorted(maps.Keys(def.Labels)) {
+		l.Labels = append(l.Labels, key+"="+def.Labels[key])
+	}
+	l.Words, l.Action = inWords(j), admin.ActionText(&def.Action)
+	if def.Detail() == "" {
+		l.RunsOn = admin.PairsText(def.RunsOn)
+	}
+	if j.Inherited != nil {
+		l.Schedule, l.Zone = j.Inherited.Schedule, j.Inherited.Timezone
+	}
+	var needs []string
+	for _, need := range def.Needs {
+		needs = append(needs, need.Job)
+	}
+	if len(needs) > 1 || def.Follows() == "" {
+		l.Needs = run.JobList(needs)
+	}
+	if j.FailuresInRow > 1 {
+		l.Note = fmt.Sprintf("%d in a row", j.FailuresInRow)
+	}
+	return l
+}
+
+// inWords describes a job's schedule in words.
+func inWords(j *history.JobRow) string {
+	compiled, err := j.Job.Job.Compile()
+	if j.Inherited != nil {
+		compiled, _, err = job.NewCompiler().Inherit(&j.Job.Job, *j.Inherited)
+	}
+	if err != nil {
+		return "invalid schedule"
+	}
+	return ScheduleWords(&j.Job.Job, compiled)
+}
+
+// ScheduleWords describes the schedule that a job has or inherits, which may be nil.
+func ScheduleWords(j *job.Job, compiled *schedule.Schedule) string {
+	switch {
+	case j.Follows() != "" && compiled != nil:
+		return admin.ScheduleText(j) + ", " + compiled.Describe()
+	case j.Follows() != "":
+		return admin.ScheduleText(j)
+	case compiled == nil:
+		return "manual only"
+	}
+	return compiled.Describe()
+}

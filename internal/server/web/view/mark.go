@@ -1,0 +1,114 @@
+package view
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/server/history"
+)
+
+// Tone is the class that gives a state its colour and shape.
+type Tone string
+
+// The tones, as the style sheet names them.
+const (
+	Good    Tone = "good"
+	Bad     Tone = "bad"
+	Late    Tone = "late"
+	Busy    Tone = "busy"
+	Wait    Tone = "wait"
+	Neutral Tone = "none"
+)
+
+// Mark is a word with its tone.
+type Mark struct {
+	Tone Tone
+	Word string
+}
+
+// ToneOf returns the tone of a run's state.
+func ToneOf(s run.State) Tone {
+	switch s {
+	case run.StateSucceeded:
+		return Good
+	case run.StateFailed, run.StateTimedOut, run.StateLost, run.StateDead:
+		return Bad
+	case run.StateStarted:
+		return Busy
+	case run.StateQueued, run.StateClaimed, run.StateWaiting:
+		return Wait
+	case run.StateCancelled, run.StateSkipped:
+		return Neutral
+	}
+	return Neutral
+}
+
+// MarkOf returns the mark of a state. A run that has not started is waiting.
+func MarkOf(s run.State) Mark { return Mark{ToneOf(s), admin.StateWord(s)} }
+
+// MarkAt is like MarkOf, but a run is scheduled until its start time, and a parent may wait for its hosts.
+func MarkAt(r *history.RunRow, now time.Time) Mark {
+	phase := admin.PhaseOf(r.State, r.NotBefore, now).Given(r.Wait)
+	if phase == admin.PhaseWaiting {
+		return Mark{Wait, string(phase)}
+	}
+	if phase == admin.PhaseUnknown {
+		return Mark{Late, string(phase)}
+	}
+	return Mark{ToneOf(r.State), string(phase)}
+}
+
+// HealthOf returns the most urgent condition of a job.
+func HealthOf(j *history.JobRow) Mark {
+	word := j.Health().Words()[0]
+	if word == "running" && j.Wait.Unknown() {
+		return Mark{Late, string(admin.PhaseUnknown)}
+	}
+	if word == "ok" && j.LastSuccess.IsZero() && j.LastEnd.IsZero() {
+		return Mark{Neutral, "no runs yet"}
+	}
+	return Mark{cmp.Or(map[string]Tone{"late": Late, "not in time": Late, "paused": Neutral, "running": Busy, "ok": Good}[word], Bad), admin.HealthLabel(word)}
+}
+
+// WorkerMark returns the state of a worker.
+func WorkerMark(w *member.Listed) Mark {
+	switch {
+	case w.Status == member.StatusLive && w.Stopping:
+		return Mark{Wait, "stopping"}
+	case w.Status == member.StatusLive && w.Drained:
+		return Mark{Neutral, "drained"}
+	case w.Drained:
+		return Mark{Neutral, "drained and down"}
+	}
+	return MemberMark(w.Status)
+}
+
+// MemberMark returns the mark of a scheduler's or worker's status.
+func MemberMark(s member.Status) Mark {
+	switch s {
+	case member.StatusLive:
+		return Mark{Good, "live"}
+	case member.StatusSilent:
+		return Mark{Late, "silent"}
+	case member.StatusGone:
+		return Mark{Bad, "gone"}
+	case member.StatusLeft:
+		return Mark{Neutral, "left"}
+	}
+	return Mark{Neutral, string(s)}
+}
+
+// VerdictTone returns the tone of a dependency's verdict.
+func VerdictTone(v run.Verdict) Tone {
+	switch v {
+	case run.VerdictMet:
+		return Good
+	case run.VerdictWait:
+		return Wait
+	case run.VerdictNever:
+	}
+	return Neutral
+}
