@@ -4,11 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/advice"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -31,7 +30,7 @@ type adviceFacts struct {
 	// paused says that its job is paused.
 	paused bool
 	// objection says why the planner would run nothing for the first remedy.
-	objection string
+	objection advice.Advice
 	// origins are the jobs with which a run of its pipeline must begin.
 	origins []string
 	// hostsGone says that the hosts on which it has failed were removed, so that nothing can run it again.
@@ -205,94 +204,95 @@ func (c *Chain) skipped() bool {
 
 // Advice returns what a user can do about the chain, as sentences with commands. They are
 // alternatives, unless they begin with "then".
-func (c *Chain) Advice() []string {
+func (c *Chain) Advice() []advice.Advice {
 	switch {
 	case len(c.Blockers) == 0:
 		return nil
 	case len(c.Cycle) > 0:
-		return []string{"remove one of these dependencies from needs. Until then, the runs are skipped after needs_timeout"}
+		return only("remove one of these dependencies from needs. Until then, the runs are skipped after needs_timeout")
 	case c.Repeat != nil:
-		return []string{c.Repeat.words("there is nothing to do: this run")}
+		return only("%s", c.Repeat.words("there is nothing to do: this run"))
 	}
-	advice := c.remedies(&c.Blockers[len(c.Blockers)-1])
-	if c.facts.objection != "" {
-		advice[0] = c.facts.objection
+	all := c.remedies(&c.Blockers[len(c.Blockers)-1])
+	if c.facts.objection.Text != "" {
+		all[0] = c.facts.objection
 	}
 	if c.facts.lost {
-		advice = append(advice, fmt.Sprintf(`"belfry dismiss %s" dismisses the skipped runs without running them`, c.Job))
+		all = append(all, advice.Format(`"%s" dismisses the skipped runs without running them`, advice.Dismiss{Job: c.Job}))
 	} else if first := &c.Blockers[0]; first.Skip == "" && first.Blocked {
-		advice = append(advice, fmt.Sprintf(`"belfry cancel %.8s" cancels the waiting run`, c.Run))
+		all = append(all, advice.Format(`"%s" cancels the waiting run`, advice.Cancel{Run: string(c.Run)}))
 	}
-	return advice
+	return all
+}
+
+// only returns advice without an alternative.
+func only(format string, args ...any) []advice.Advice {
+	return []advice.Advice{advice.Format(format, args...)}
 }
 
 // remedies returns the ways to make the held run start. b is the cause.
-func (c *Chain) remedies(b *Blocker) []string {
+func (c *Chain) remedies(b *Blocker) []advice.Advice {
 	f := &c.facts
 	switch {
 	case c.Cut:
-		return []string{fmt.Sprintf(`"belfry explain %.8s" follows the chain further`, b.Run)}
+		return only(`"%s" follows the chain further`, advice.Explain{Run: string(b.Run)})
 	case b.Job == "", b.Result == run.ResultNotDue, b.Skip == run.ReasonUpstreamSucceeded, c.Blockers[0].Skip != "" && !f.lost && !f.requested:
 		return nil
 	case b.Skip == run.ReasonMissingOutput:
-		return []string{"make " + b.Job + " write its outputs before it can fail, or write ${NAME:-} where the command can do without the value"}
+		return only("make %s write its outputs before it can fail, or write ${NAME:-} where the command can do without the value", b.Job)
 	case b.Result == run.ResultNoJob:
-		return []string{"create " + b.Job + ", or remove it from needs"}
+		return only("create %s, or remove it from needs", b.Job)
 	case b.Result == run.ResultRefused:
-		return []string{"make some dependants of " + b.Job + " depend on an intermediate job"}
+		return only("make some dependants of %s depend on an intermediate job", b.Job)
 	case !c.skipped() && (b.Result == run.ResultPending || b.Result == "" || b.Repeat != nil && !b.Repeat.Succeeded):
 		return nil // it is under way
 	case f.hostsGone && b.Repeat == nil && c.skipped():
-		return []string{c.mark(b), "then " + c.repair(b)[0]}
+		return []advice.Advice{c.mark(b), c.thenRepair(b)}
 	case f.hostsGone && b.Repeat == nil:
-		return []string{c.mark(b)}
+		return []advice.Advice{c.mark(b)}
 	case !c.skipped() && b.Result == run.ResultFailed && b.Run != "":
 		return c.releases(b)
 	case f.period.To.IsZero() || f.manual || f.requested && c.skipped():
-		return []string{advise(c.runSpec(b), "runs it together with the jobs that need it")}
+		return []advice.Advice{advise(c.runSpec(b), "runs it together with the jobs that need it")}
 	}
 	return c.reruns(b)
 }
 
 // releases returns the remedies for a failed run for which all others still wait.
-func (c *Chain) releases(b *Blocker) (advice []string) {
-	f, again := &c.facts, ""
+func (c *Chain) releases(b *Blocker) (all []advice.Advice) {
+	f := &c.facts
 	if !f.manual && !f.period.To.IsZero() {
-		advice = c.repair(b)
+		all = append(all, c.repair(b))
 	}
-	if f.settled {
-		again = " --again"
-	}
-	requeue := fmt.Sprintf(`"belfry dead requeue %.8s%s" runs %s again, and the chain continues after its success`, b.Run, again, b.Job)
-	return append(advice, requeue, c.mark(b))
+	requeue := advice.Requeue{Run: string(b.Run), Again: f.settled}
+	return append(all, advice.Format(`"%s" runs %s again, and the chain continues after its success`, requeue, b.Job), c.mark(b))
 }
 
-func (c *Chain) mark(b *Blocker) string {
-	outputs := ""
-	if len(c.facts.outputs) > 0 {
-		outputs = " --output " + strings.Join(c.facts.outputs, "=VALUE --output ") + "=VALUE"
-	}
-	return fmt.Sprintf(`"belfry mark-succeeded %.8s%s" lets the chain continue without it`, b.Run, outputs)
+func (c *Chain) mark(b *Blocker) advice.Advice {
+	return advice.Format(`"%s" lets the chain continue without it`, advice.MarkSucceeded{Run: string(b.Run), Outputs: c.facts.outputs})
 }
 
 // reruns returns the remedies that run due times. A repair leaves out those that have succeeded or
 // are not known.
-func (c *Chain) reruns(b *Blocker) []string {
+func (c *Chain) reruns(b *Blocker) []advice.Advice {
 	backfill, does := c.backfillSpec(b)
 	leavesCauseOut := c.facts.paused && !slices.Contains(c.repairSpec(b).Jobs, b.Job) && b.Repeat == nil
 	if does == "" && leavesCauseOut {
-		return []string{fmt.Sprintf(`"belfry resume %s" resumes the job, because a repair leaves out paused jobs`, b.Job), "then " + c.repair(b)[0]}
+		resume := advice.Format(`"%s" resumes the job, because a repair leaves out paused jobs`, advice.Resume{Job: b.Job})
+		return []advice.Advice{resume, c.thenRepair(b)}
 	}
 	if does == "" {
-		return c.repair(b)
+		return []advice.Advice{c.repair(b)}
 	}
-	advice := []string{advise(backfill, does)}
+	all := []advice.Advice{advise(backfill, does)}
 	if c.skipped() {
-		advice = append(advice, "then "+c.repair(b)[0])
+		all = append(all, c.thenRepair(b))
 	}
-	return advice
+	return all
 }
 
-func (c *Chain) repair(b *Blocker) []string {
-	return []string{advise(c.repairSpec(b), "reruns what failed or was skipped, in dependency order")}
+func (c *Chain) repair(b *Blocker) advice.Advice {
+	return advise(c.repairSpec(b), "reruns what failed or was skipped, in dependency order")
 }
+
+func (c *Chain) thenRepair(b *Blocker) advice.Advice { return advice.Format("then %s", c.repair(b)) }

@@ -3,11 +3,11 @@ package admin
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/advice"
 	"github.com/belfry-cron/belfry/internal/core/chain"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -38,7 +38,7 @@ func (b boundedPlanner) StartChain(ctx context.Context, o ChainOptions) (ChainPl
 }
 
 // advise returns a sentence with the command for s.
-func advise(s chain.Spec, does string) string { return `"` + s.Command() + `" ` + does }
+func advise(s chain.Spec, does string) advice.Advice { return advice.Format(`"%s" %s`, s, does) }
 
 func (c *Chain) runSpec(b *Blocker) chain.Spec {
 	s := chain.Spec{Kind: chain.Run, Jobs: c.facts.origins, Downstream: true}
@@ -85,19 +85,28 @@ func (c *Chain) askPlanner(ctx context.Context, planner Planner) {
 	if c.Repeat != nil || len(remedies) == 0 {
 		return
 	}
-	backfill, _ := c.backfillSpec(cause)
-	for _, s := range []chain.Spec{c.runSpec(cause), backfill, c.repairSpec(cause)} {
-		if !strings.HasPrefix(remedies[0], advise(s, "")) {
-			continue
-		}
-		o := ChainOptions{Kind: s.Kind, Jobs: s.Jobs}
-		o.BackfillOptions = BackfillOptions{From: s.From, To: s.To, OnlyMissed: s.OnlyMissed, IncludeUnknown: s.IncludeUnknown, DryRun: true}
-		o.Downstream = s.Downstream
-		switch plan, err := planner.StartChain(ctx, o); {
-		case errors.As(err, new(*InvalidError)):
-			c.facts.objection = fmt.Sprintf("a %s of %s would be refused: %v", s.Kind, strings.Join(s.Jobs, ", "), err)
-		case err == nil && len(plan.Parts) == 0 && len(plan.Warnings) > 0:
-			c.facts.objection = strings.Join(plan.Warnings, "; ")
+	s, isChain := firstAction(remedies[0]).(chain.Spec)
+	if !isChain {
+		return
+	}
+	o := ChainOptions{Kind: s.Kind, Jobs: s.Jobs}
+	o.BackfillOptions = BackfillOptions{From: s.From, To: s.To, OnlyMissed: s.OnlyMissed, IncludeUnknown: s.IncludeUnknown, DryRun: true}
+	o.Downstream = s.Downstream
+	switch plan, err := planner.StartChain(ctx, o); {
+	case errors.As(err, new(*InvalidError)):
+		c.facts.objection = advice.Format("a %s of %s would be refused: %v", s.Kind, strings.Join(s.Jobs, ", "), err)
+	case err == nil && len(plan.Parts) == 0 && len(plan.Warnings) > 0:
+		c.facts.objection = advice.Advice{Text: strings.Join(plan.Warnings, "; ")}
+		for _, warning := range plan.Warnings {
+			c.facts.objection.Actions = append(c.facts.objection.Actions, plan.Actions[warning]...)
 		}
 	}
+}
+
+// firstAction returns nil if a has no action.
+func firstAction(a advice.Advice) advice.Action {
+	if len(a.Actions) == 0 {
+		return nil
+	}
+	return a.Actions[0]
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/advice"
 	"github.com/belfry-cron/belfry/internal/core/chain"
 )
 
@@ -29,6 +30,9 @@ type ChainPlan struct {
 	Period   Period      `json:"period,omitzero" doc:"The time range of a backfill, which includes its end."`
 
 	IncludesPaused bool `json:"includes_paused,omitzero" doc:"True if a repair has due times that a pause has skipped."`
+
+	// Actions are those that the warnings advise.
+	Actions advice.Index `json:"-"`
 }
 
 // ChainPart is what one job runs in a chain.

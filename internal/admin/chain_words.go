@@ -35,7 +35,11 @@ type ExplainedChain struct {
 
 // Explained returns c with its Text and its Advice.
 func (c *Chain) Explained(clock func(time.Time) string) *ExplainedChain {
-	return &ExplainedChain{*c, c.Text(clock), c.Advice()}
+	explained := &ExplainedChain{Chain: *c, Sentence: c.Text(clock)}
+	for _, a := range c.Advice() {
+		explained.Steps = append(explained.Steps, a.Text)
+	}
+	return explained
 }
 
 // Text returns the chain as a sentence, such as "report waits for load, which waits for extract,

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/belfry-cron/belfry/internal/core/advice"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -34,6 +35,9 @@ type Status struct {
 	Locks    []Lock       `json:"locks,omitempty" doc:"The locks that are held."`
 	// Drained workers do not change the level.
 	Drained []member.Drain `json:"drained,omitempty" doc:"Workers that do not start runs until they are undrained."`
+
+	// Actions are those that the remedies of Problems advise.
+	Actions advice.Index `json:"-"`
 }
 
 // MaxTroubled is how many jobs of each condition a Status lists.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/advice"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
@@ -37,6 +38,9 @@ type Facts struct {
 	// MembersUnknown and JobsUnknown say that those could not be read. Check leaves out the
 	// checks that need them, instead of calling them passed.
 	MembersUnknown, JobsUnknown bool
+
+	// Actions is filled in by Check, with the actions that its remedies advise.
+	Actions advice.Index
 }
 
 // Job contains the facts about a job.
@@ -106,7 +110,7 @@ func Check(f *Facts) []topicadmin.Finding {
 	active := f.Standby == nil
 	members, jobs := !f.MembersUnknown, !f.JobsUnknown
 	withoutOutput := f.deniedOutput()
-	onHosts := slices.Concat(f.hosts(), f.unknown(), f.byProblem((*Job).failedHosts), f.byProblem((*Job).starvation))
+	onHosts := slices.Concat(f.hosts(), f.unknown(), f.byProblem(f.failedHosts), f.byProblem((*Job).starvation))
 	for _, c := range []struct {
 		name     string
 		known    bool
@@ -166,6 +170,13 @@ func Title(check string) string {
 }
 
 type problem struct{ what, remedy string }
+
+// advise formats a remedy like advice.Format, and keeps its actions.
+func (f *Facts) advise(format string, args ...any) string {
+	remedy := advice.Format(format, args...)
+	f.Actions.Add(remedy)
+	return remedy.Text
+}
 
 // live returns the live members with a role.
 func (f *Facts) live(role member.Role) []member.Listed {

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
+	"github.com/belfry-cron/belfry/internal/core/advice"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -31,11 +31,11 @@ func (f *Facts) hosts() []problem {
 		case j.Paused || len(down) == 0:
 			return problem{}
 		case len(down) == 1:
-			return problem{"host " + down[0] + " is down, so these jobs do not run there", "start its worker, or if it is gone for good: " + removeCommand(down[0])}
+			return problem{"host " + down[0] + " is down, so these jobs do not run there", f.advise("start its worker, or if it is gone for good: %s", advice.RemoveHost{Host: down[0]})}
 		}
 		return problem{
 			"the hosts " + ledger.HostList(f.hostsDown(j)) + " are down, so these jobs do not run there",
-			"start their workers, or for each that is gone for good: belfry host remove NAME",
+			f.advise("start their workers, or for each that is gone for good: %s", advice.RemoveHost{}),
 		}
 	})
 }
@@ -43,7 +43,7 @@ func (f *Facts) hosts() []problem {
 // Partial returns the number of jobs that fail on a host, or whose turn does not come.
 func (f *Facts) Partial() (n int) {
 	for i := range f.Jobs {
-		if f.Jobs[i].failedHosts().what+f.Jobs[i].starvation().what != "" {
+		if f.failedHosts(&f.Jobs[i]).what+f.Jobs[i].starvation().what != "" {
 			n++
 		}
 	}
@@ -59,9 +59,9 @@ func (j *Job) hostsWhere(is func(*jobstate.Host) bool) (names []string) {
 	return names
 }
 
-func (j *Job) failedHosts() problem {
+func (f *Facts) failedHosts(j *Job) problem {
 	if names := j.hostsWhere(func(h *jobstate.Host) bool { return h.Failed }); len(names) > 0 {
-		return problem{"the last run of these jobs failed on " + ledger.HostList(names), "belfry logs JOB --host " + terminal.ShellWords(names[0]) + ", and then belfry dead requeue JOB"}
+		return problem{"the last run of these jobs failed on " + ledger.HostList(names), f.advise("belfry logs JOB --host %s, and then %s", terminal.ShellWords(names[0]), advice.Requeue{})}
 	}
 	return problem{}
 }
@@ -77,21 +77,13 @@ func (j *Job) starvation() problem {
 	return problem{}
 }
 
-// removeCommand returns the command that removes a host. A worker may have any name.
-func removeCommand(name string) string {
-	if strings.HasPrefix(name, "-") {
-		return "belfry host remove -- " + terminal.ShellWords(name)
-	}
-	return "belfry host remove " + terminal.ShellWords(name)
-}
-
 // startHosts takes the place of "belfry worker", which would run the jobs of hosts wherever it is typed.
-const startHosts = "start the worker on each host that is down, or add a host; see belfry host list"
+const startHosts = "start the worker on each host that is down, or add a host; see %s"
 
 // startWorker says how to get a live worker for a cluster, or for any if cluster is "".
 func (f *Facts) startWorker(cluster string) string {
 	if of := f.Members.HostClusters; slices.Contains(of, cluster) || cluster == "" && len(of) > 0 {
-		return startHosts
+		return f.advise(startHosts, advice.ListHosts{})
 	}
 	return "belfry worker --cluster " + cmp.Or(cluster, "NAME")
 }
@@ -127,7 +119,7 @@ func (f *Facts) unknown() []problem {
 	runs := map[problem][]string{}
 	for i := range f.Jobs {
 		for _, r := range f.Jobs[i].Unknown {
-			p := problem{"host " + r.Host + " is not responding, so the state of these runs is unknown", "bring the host back, or if you are sure that the command has ended: belfry cancel RUN"}
+			p := problem{"host " + r.Host + " is not responding, so the state of these runs is unknown", f.advise("bring the host back, or if you are sure that the command has ended: %s", advice.Cancel{})}
 			if r.Lock != "" {
 				p.what += ", and they still hold the lock " + r.Lock
 			}

@@ -28,7 +28,7 @@ func TestAdviceAboutHosts(t *testing.T) {
 		"so they cannot run: a": func(f *Facts, j *Job) {
 			j.OnlyHosts, j.Hosts = []string{"web1"}, []jobstate.Host{{Name: "web1", Removed: f.Now}}
 		},
-		startHosts: func(f *Facts, _ *Job) {
+		"start the worker on each host that is down, or add a host; see belfry host list": func(f *Facts, _ *Job) {
 			f.Members.Members, f.Members.HostClusters = f.Members.Members[:2], []string{"prod"}
 		},
 	} {

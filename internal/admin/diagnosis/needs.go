@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/belfry-cron/belfry/internal/core/advice"
 	"github.com/belfry-cron/belfry/internal/core/job"
 )
 
@@ -22,7 +23,7 @@ func (f *Facts) needs() []problem {
 		if len(cycle) > namedInCycle {
 			cycle = append(cycle[:namedInCycle-2], "…", first)
 		}
-		all = append(all, problem{"these jobs form a dependency cycle and cannot run: " + strings.Join(cycle, " needs "), "remove one of these dependencies; belfry graph " + first})
+		all = append(all, problem{"these jobs form a dependency cycle and cannot run: " + strings.Join(cycle, " needs "), f.advise("remove one of these dependencies; %s", advice.Graph{Job: first})})
 	}
 	for _, name := range f.Graph.Linked() {
 		switch dependants := f.Graph.Dependants(name); {
@@ -33,7 +34,7 @@ func (f *Facts) needs() []problem {
 		case len(dependants) > job.MaxDependants:
 			all = append(all, problem{
 				fmt.Sprintf("%d jobs depend on %s, but only the first %d can run", len(dependants), name, job.MaxDependants),
-				"make some of them depend on an intermediate job that needs " + name + "; belfry graph " + name,
+				f.advise("make some of them depend on an intermediate job that needs %s; %s", name, advice.Graph{Job: name}),
 			})
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/advice"
 	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
@@ -73,13 +74,13 @@ func (f *Facts) busy() []problem {
 		if len(able) == 0 { // another check has the cause
 			return problem{}
 		}
-		return whyOverdue(j, able, running)
+		return f.whyOverdue(j, able, running)
 	})
 }
 
 // whyOverdue explains why none of the workers starts the next attempt of j. A heartbeat may show a free
 // slot although runs queue for them, so that is reported too.
-func whyOverdue(j *Job, workers []*member.Heartbeat, running []Job) problem {
+func (f *Facts) whyOverdue(j *Job, workers []*member.Heartbeat, running []Job) problem {
 	var free, unused int
 	for _, w := range workers {
 		free += freeFor(w, j)
@@ -101,7 +102,7 @@ func whyOverdue(j *Job, workers []*member.Heartbeat, running []Job) problem {
 			"check the workers' logs, and run belfry explain JOB; if the workers are busy, " + slotsRunbook,
 		}
 	}
-	return outOfSlots(j, workers, running)
+	return f.outOfSlots(j, workers, running)
 }
 
 // freeFor returns how many free slots of w the next attempt of j may use. A host reserves its last
@@ -117,19 +118,19 @@ func freeFor(w *member.Heartbeat, j *Job) int {
 	return max(slots.Free, 0)
 }
 
-func outOfSlots(j *Job, workers []*member.Heartbeat, running []Job) problem {
+func (f *Facts) outOfSlots(j *Job, workers []*member.Heartbeat, running []Job) problem {
 	slots := poolOf(workers[0], j, j.Next)
 	what := "the workers of cluster " + j.Cluster + " have run out of " + slots.name
-	remedy := "add workers or raise " + slots.flag
+	remedy := advice.Format("add workers or raise %s", slots.flag)
 	if j.Next.Worker != "" {
 		what = "host " + j.Next.Worker + " has run out of " + slots.name
-		remedy = "raise its " + slots.flag
+		remedy = advice.Format("raise its %s", slots.flag)
 	}
 	if name, n := topUser(j, workers, running); n > 0 {
 		what += fmt.Sprintf(" (job %q uses the most: %d)", name, n)
-		remedy = fmt.Sprintf(`%[2]s. To free slots now, run "belfry pause %[1]s" and "belfry cancel --job %[1]s", and cancel any of its runs that hang`, name, remedy)
+		remedy = advice.Format(`%s. To free slots now, run "%s" and "%s", and cancel any of its runs that hang`, remedy, advice.Pause{Job: name}, advice.CancelWaiting{Job: name})
 	}
-	return problem{what + ", so these jobs are waiting", remedy + "; " + slotsRunbook}
+	return problem{what + ", so these jobs are waiting", f.advise("%s; %s", remedy, slotsRunbook)}
 }
 
 // topUser returns the job with the most attempts in the slots for which j waits, and their number.

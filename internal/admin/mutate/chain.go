@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/query"
 	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/advice"
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/chain"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -41,14 +42,16 @@ func (s *writer) StartChain(ctx context.Context, o admin.ChainOptions) (admin.Ch
 	if err != nil {
 		return admin.ChainPlan{}, err
 	}
-	result := admin.ChainPlan{Warnings: plan.Warnings}
+	result := admin.ChainPlan{Warnings: plan.Warnings, Actions: plan.Actions}
 	if o.Kind == chain.Backfill {
 		result.Period = admin.NewPeriod(o.From, o.To, f.Zone(o.Jobs[0]))
 	}
 	id := s.chainID(&o, &plan)
-	if plan.WithoutPaused != "" {
+	if plan.WithoutPaused != nil {
 		result.IncludesPaused = true
-		result.Warnings = append(result.Warnings, pausedAdvice(&plan, id, o.DryRun))
+		without := pausedAdvice(&plan, id, o.DryRun)
+		result.Warnings = append(result.Warnings, without.Text)
+		result.Actions.Add(without)
 	}
 	drafts, err := s.draftChain(ctx, f, &o, &plan, id)
 	if err != nil {
@@ -90,11 +93,11 @@ func (s *writer) StartChain(ctx context.Context, o admin.ChainOptions) (admin.Ch
 }
 
 // pausedAdvice says how to do without the due times that a pause has skipped. Once a repair has started, it is too late for a flag.
-func pausedAdvice(plan *chain.Plan, id string, dryRun bool) string {
+func pausedAdvice(plan *chain.Plan, id string, dryRun bool) advice.Advice {
 	if dryRun {
-		return fmt.Sprintf(`"%s" leaves out the runs that were skipped during a pause`, plan.WithoutPaused)
+		return advice.Format(`"%s" leaves out the runs that were skipped during a pause`, *plan.WithoutPaused)
 	}
-	return fmt.Sprintf(`if the runs that were skipped during the pause should not run, "belfry cancel %.8s" cancels this repair`, id)
+	return advice.Format(`if the runs that were skipped during the pause should not run, "belfry cancel %.8s" cancels this repair`, id)
 }
 
 // checkChain returns what is wrong with the options, whatever the jobs are.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/diagnosis"
+	"github.com/belfry-cron/belfry/internal/core/advice"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/kafka/topicadmin"
 )
@@ -70,6 +71,12 @@ func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error)
 			if f.Check == diagnosis.NoticesCheck {
 				s.Counts.Undelivered++
 			}
+		}
+	}
+	s.Actions = v.Facts.Actions
+	for _, p := range aboutAccess {
+		if p.Check == diagnosis.HostsCheck { // the list of hosts can renew, replace and remove them
+			s.Actions.Add(advice.Advice{Text: p.Remedy, Actions: []advice.Action{advice.ListHosts{}}})
 		}
 	}
 	afterKafka := min(len(v.Facts.Kafka), len(s.Problems))

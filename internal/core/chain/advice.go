@@ -1,10 +1,11 @@
 package chain
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/advice"
 )
 
 func repairOf(name string) Spec { return Spec{Kind: Repair, Jobs: []string{name}} }
@@ -15,7 +16,7 @@ func backfillOf(name string, due []time.Time) Spec {
 }
 
 // Command returns what a user types to ask for s.
-func (s *Spec) Command() string {
+func (s Spec) Command() string {
 	words := append([]string{"belfry", string(s.Kind)}, s.Jobs...)
 	if s.Kind == Backfill {
 		words = append(words, "--from", s.From.Format(time.RFC3339Nano), "--to", s.To.Format(time.RFC3339Nano))
@@ -42,19 +43,19 @@ func (s *Spec) Command() string {
 }
 
 // advise returns the end of a warning, with the command for s and what it does. It plans s first, and
-// returns "" unless that runs the due time of the job.
-func (p *planner) advise(s Spec, name string, due time.Time, does string) string {
+// returns no text unless that runs the due time of the job.
+func (p *planner) advise(s Spec, name string, due time.Time, does string) advice.Advice {
 	if p.read != nil { // nobody reads the warnings of a trial
-		return ""
+		return advice.Advice{}
 	}
 	command := s.Command()
 	if _, tried := p.trials[command]; !tried {
 		p.trials[command] = p.try(s)
 	}
 	if !p.trials[command][name][due] {
-		return ""
+		return advice.Advice{}
 	}
-	return fmt.Sprintf(`; "%s" %s`, command, does)
+	return advice.Format(`; "%s" %s`, s, does)
 }
 
 // try returns the due times that s would run, by job, or nil if it would be refused.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/advice"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -114,18 +115,18 @@ func (p *planner) warnOf(name string, s *shortfall) {
 	}
 }
 
-// remedy returns the advice for the unmet due times of a shortfall, or "".
-func (p *planner) remedy(name string, s *shortfall, unmet []time.Time) string {
+// remedy returns the advice for the unmet due times of a shortfall, if there is any.
+func (p *planner) remedy(name string, s *shortfall, unmet []time.Time) advice.Advice {
 	was := p.resultOf(s.need, unmet[0])
 	if was.state == NotNeeded { // it would be skipped again
-		return ""
+		return advice.Advice{}
 	}
 	if was.state.in(Failed, Blocked, Lost) {
-		advice := p.advise(repairOf(s.need), s.need, unmet[0], "runs the dependency")
-		if advice == "" && was.state == Failed && was.run != nil {
-			return fmt.Sprintf(`. If that work is done, "belfry mark-succeeded %.8s" unblocks it`, was.run.ID)
+		repair := p.advise(repairOf(s.need), s.need, unmet[0], "runs the dependency")
+		if repair.Text == "" && was.state == Failed && was.run != nil {
+			return advice.Format(`. If that work is done, "%s" unblocks it`, advice.MarkSucceeded{Run: string(was.run.ID)})
 		}
-		return advice
+		return repair
 	}
 	backfill := backfillOf(s.need, unmet)
 	backfill.OnlyMissed, backfill.Downstream = s.why != noOutput && p.mayHaveRun(s.need, unmet[0]) == "", s.leftOut

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/advice"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -62,10 +63,12 @@ type Plan struct {
 	Parts []Part
 	// Warnings say what is left out, and what would wait in vain.
 	Warnings []string
+	// Actions are those that the warnings advise.
+	Actions advice.Index
 	// Basis is the same for two repairs that have found the same things to do.
 	Basis string
-	// WithoutPaused is the command for the same repair without the due times that a pause has skipped, or "" if it has none.
-	WithoutPaused string
+	// WithoutPaused is the same repair without the due times that a pause has skipped, or nil if it has none.
+	WithoutPaused *Spec
 }
 
 // Part is a request, and the due times that it runs. The sender adds the IDs, the time and its name. The
@@ -125,7 +128,9 @@ func problem(field, message, hint string) error {
 func (p *planner) first(name string) bool { return slices.Contains(p.Jobs, name) }
 
 func (p *planner) warn(format string, args ...any) {
-	p.Warnings = append(p.Warnings, fmt.Sprintf(format, args...))
+	warning := advice.Format(format, args...)
+	p.Warnings = append(p.Warnings, warning.Text)
+	p.Actions.Add(warning)
 }
 
 func (p *planner) runOrBackfill() error {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/advice"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/needs"
@@ -283,7 +284,7 @@ func (r *repairer) warnOfRequested() {
 		byDue := r.resultsOf(name).byDue
 		due := slices.MaxFunc(append(slices.Collect(maps.Keys(byDue)), time.Time{}), time.Time.Compare)
 		if was := byDue[due]; was.state == Failed && was.run.DiscardedAt.IsZero() && r.standsAlone(name, due) {
-			r.warn(`the failed run %.8[1]s of %[2]s was started manually, so the repair leaves it out. "belfry dead requeue %.8[1]s" runs it again`, was.run.ID, name)
+			r.warn(`the failed run %.8s of %s was started manually, so the repair leaves it out. "%s" runs it again`, was.run.ID, name, advice.Requeue{Run: string(was.run.ID)})
 		}
 	}
 }
@@ -293,7 +294,7 @@ func (r *repairer) warnOfRequested() {
 func (r *repairer) warnOfTheRest() {
 	for _, name := range slices.DeleteFunc(slices.Clone(r.members), r.hidden) {
 		if b := r.States[name].Links.Blocked(); b != nil && b.Since.Before(r.From) {
-			r.warn(`%s has earlier due times that stay blocked or skipped. "belfry repair %[1]s" includes them`, name)
+			r.warn(`%s has earlier due times that stay blocked or skipped. "%s" includes them`, name, repairOf(name))
 		}
 		r.warnOfMissedHosts(name)
 		r.warnOfDropped(name)
@@ -349,11 +350,11 @@ func Stranded(f *Facts, name string, period run.Range, waiting bool) (warnings [
 		}
 		if len(due[Blocked]) > 0 && waiting {
 			warnings = append(warnings, fmt.Sprintf("%s still waits for a failed run of %s%s", f.describe(below, due[Blocked]), name,
-				p.advise(repairOf(name), below, due[Blocked][0], "repeats the failed run and unblocks it")))
+				p.advise(repairOf(name), below, due[Blocked][0], "repeats the failed run and unblocks it").Text))
 		}
 		if len(due[Lost]) > 0 {
 			warnings = append(warnings, fmt.Sprintf("%s was skipped after a failure of %s and does not run%s", f.describe(below, due[Lost]), name,
-				p.advise(repairOf(below), below, due[Lost][0], "runs it")))
+				p.advise(repairOf(below), below, due[Lost][0], "runs it").Text))
 		}
 	}
 	return warnings

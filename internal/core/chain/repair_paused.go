@@ -36,6 +36,6 @@ func (r *repairer) warnOfPaused(name string) {
 	if skipped := r.skippedByPause(name, r.planned[name]); len(skipped) > 0 {
 		r.warn("%s was skipped during a pause, and will run as part of the repair", r.describe(name, skipped))
 		narrower := Spec{Kind: Repair, Jobs: r.Jobs, From: r.From, IncludeMissed: r.IncludeMissed, ExcludePaused: true}
-		r.WithoutPaused = narrower.Command()
+		r.WithoutPaused = &narrower
 	}
 }

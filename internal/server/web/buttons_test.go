@@ -3,7 +3,6 @@ package web
 import (
 	"net/http"
 	"net/url"
-	"strings"
 	"testing"
 	"time"
 
@@ -11,54 +10,68 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/advice"
 	"github.com/belfry-cron/belfry/internal/core/chain"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
-	"github.com/belfry-cron/belfry/internal/server/web/pages/actions"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
 	"github.com/belfry-cron/belfry/internal/server/web/view"
 )
 
-func TestAdviceGetsButtons(t *testing.T) {
+// buttonsOf returns the buttons that a principal gets for actions.
+func buttonsOf(t *testing.T, who access.Principal, actions ...advice.Action) []forms.Button {
 	s := newTown(t, noon()).site(Options{Writer: func(access.Principal) admin.Writer { return nil }})
-	buttons := func(who access.Principal, text string) (all []string) {
-		for _, b := range forms.AdviceOf(s.env, text, site.Reader{Who: who}, "/").Buttons {
+	return forms.AdviceOf(s.env, advice.Advice{Actions: actions}, site.Reader{Who: who}, "/").Buttons
+}
+
+func TestAdviceGetsButtons(t *testing.T) {
+	addresses := func(who access.Principal, actions ...advice.Action) (all []string) {
+		for _, b := range buttonsOf(t, who, actions...) {
 			b.Form.Del("ask")
 			b.Form.Del("next")
 			all = append(all, view.Address(b.Path, b.Form))
 		}
 		return all
 	}
-	for text, want := range map[string][]string{
-		`"belfry dead requeue 0123abcd" runs a again`:                               {"/act?action=requeue-dead&run=0123abcd"},
-		`"belfry dead requeue 0123abcd --again" runs a again`:                       {"/act?action=requeue&run=0123abcd"},
-		`"belfry mark-succeeded 0123abcd --output rows=VALUE" `:                     {"/ask/mark/0123abcd"},
-		`"belfry cancel 0123abcd" cancels the waiting run`:                          {"/act?action=cancel&run=0123abcd"},
-		`"belfry dismiss etl/load" dismisses the skipped runs without running them`: {"/act?action=dismiss&job=etl%2Fload"},
-		"belfry pause a, belfry cancel --job a, or add a worker":                    {"/act?action=pause&job=a", "/runs?job=a&state=unfinished"},
-		"if it is gone for good: belfry host remove web1":                           {"/hosts/remove?host=web1"},
-		"belfry host remove 'a;b'":                                                  {"/hosts"},
-		"belfry host remove NAME":                                                   {"/hosts"},
-		"belfry worker --cluster web":                                               nil,
-		"belfry run a --host web1":                                                  nil,
+	for want, action := range map[string]advice.Action{
+		"/act?action=requeue-dead&run=0123abcd": advice.Requeue{Run: "0123abcd"},
+		"/act?action=requeue&run=0123abcd":      advice.Requeue{Run: "0123abcd", Again: true},
+		"/dead":                                 advice.Requeue{},
+		"/ask/mark/0123abcd":                    advice.MarkSucceeded{Run: "0123abcd", Outputs: []string{"rows"}},
+		"/act?action=cancel&run=0123abcd":       advice.Cancel{Run: "0123abcd"},
+		"/runs?state=unfinished":                advice.Cancel{},
+		"/runs/0123abcd":                        advice.Explain{Run: "0123abcd"},
+		"/act?action=dismiss&job=etl%2Fload":    advice.Dismiss{Job: "etl/load"},
+		"/act?action=pause&job=a":               advice.Pause{Job: "a"},
+		"/runs?job=a&state=unfinished":          advice.CancelWaiting{Job: "a"},
+		"/hosts/remove?host=a%3Bb":              advice.RemoveHost{Host: "a;b"},
+		"/hosts":                                advice.RemoveHost{},
 	} {
-		require.Equal(t, want, buttons(root(), text), text)
+		require.Equal(t, []string{want}, addresses(root(), action), action.Command())
 	}
-	const mixed = "belfry graph a; belfry resume a; belfry host renew web1"
-	require.Len(t, buttons(root(), mixed), 3)
-	require.Len(t, buttons(access.Principal{Role: access.Admin, Scope: access.Scope{Clusters: []string{"a"}}}, mixed), 2)
-	require.Equal(t, []string{"/graph/a"}, buttons(access.Principal{Role: access.Viewer}, mixed))
+
+	mixed := []advice.Action{advice.Graph{Job: "a"}, advice.Resume{Job: "a"}, advice.ListHosts{}}
+	require.Len(t, addresses(root(), mixed...), 3)
+	require.Len(t, addresses(access.Principal{Role: access.Admin, Scope: access.Scope{Clusters: []string{"a"}}}, mixed...), 2)
+	require.Equal(t, []string{"/graph/a"}, addresses(access.Principal{Role: access.Viewer}, mixed...))
 }
 
 func TestChainButtonKeepsTheCommand(t *testing.T) {
-	spec := chain.Spec{Kind: chain.Backfill, Jobs: []string{"a", "b/c"}, From: noon(), To: noon().Add(time.Hour), OnlyMissed: true, IncludeUnknown: true, Downstream: true}
-	o, err := actions.ChainOptionsOf(forms.ChainButton(strings.Fields(spec.Command())[1:]).Form, view.Clock{Now: noon(), Zone: time.UTC})
-	require.NoError(t, err)
-	got := chain.Spec{Kind: o.Kind, Jobs: o.Jobs, From: o.From, To: o.To, OnlyMissed: o.OnlyMissed, IncludeUnknown: o.IncludeUnknown, Downstream: o.Downstream}
-	require.Equal(t, spec.Command(), got.Command())
+	for _, spec := range []chain.Spec{
+		{Kind: chain.Backfill, Jobs: []string{"a", "b/c"}, From: noon(), To: noon().Add(time.Hour), OnlyMissed: true, IncludeUnknown: true, Downstream: true},
+		{Kind: chain.Repair, Jobs: []string{"a"}, From: noon(), IncludeMissed: true, ExcludePaused: true},
+	} {
+		o, err := forms.ChainOptionsOf(buttonsOf(t, root(), spec)[0].Form, view.Clock{Now: noon(), Zone: time.UTC})
+		require.NoError(t, err)
+		got := chain.Spec{
+			Kind: o.Kind, Jobs: o.Jobs, From: o.From, To: o.To, OnlyMissed: o.OnlyMissed, IncludeUnknown: o.IncludeUnknown,
+			IncludeMissed: o.IncludeMissed, ExcludePaused: o.ExcludePaused, Downstream: o.Downstream,
+		}
+		require.Equal(t, spec.Command(), got.Command())
+	}
 }
 
 // TestButtonsOfABlockedRun presses the buttons beside real advice.

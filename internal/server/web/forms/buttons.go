@@ -1,13 +1,13 @@
 package forms
 
 import (
+	"cmp"
 	"net/url"
-	"regexp"
-	"slices"
-	"strings"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/core/advice"
 	"github.com/belfry-cron/belfry/internal/core/chain"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
@@ -35,112 +35,110 @@ type ProblemRow struct {
 	Remedy  Advice
 }
 
-// ProblemRows returns the problems with their buttons, which lead back to next.
-func ProblemRows(s *site.Env, problems []admin.Problem, rd site.Reader, next string) (rows []ProblemRow) {
-	for _, p := range problems {
-		rows = append(rows, ProblemRow{p.Problem, AdviceOf(s, p.Remedy, rd, next)})
+// ProblemRows returns the problems of a status with their buttons, which lead back to next.
+func ProblemRows(s *site.Env, status *admin.Status, rd site.Reader, next string) (rows []ProblemRow) {
+	for _, p := range status.Problems {
+		rows = append(rows, ProblemRow{p.Problem, AdviceOf(s, status.Actions.Of(p.Remedy), rd, next)})
 	}
 	return rows
 }
 
-// AdviceOf finds the commands in a text, and adds the buttons that the reader may use. The text is the
-// one that the command line prints, so the two cannot give different advice. After an action, the
-// reader returns to next.
-func AdviceOf(s *site.Env, text string, rd site.Reader, next string) Advice {
-	a := Advice{Text: text}
-	for _, found := range regexp.MustCompile(`belfry ([^",;>]+)`).FindAllStringSubmatch(text, -1) {
-		b := buttonFor(strings.Fields(found[1]), next)
+// AdviceOf adds a button for each action that the reader may use. After an action, the reader returns to next.
+func AdviceOf(s *site.Env, given advice.Advice, rd site.Reader, next string) Advice {
+	a := Advice{Text: given.Text}
+	for _, action := range given.Actions {
+		b := buttonFor(action, next)
 		allowed := rd.Who.May(b.role) == nil
 		if b.role == access.Admin {
 			allowed = rd.Administers()
 		}
 		possible := s.Writer != nil || b.role == access.Viewer
-		if allowed && possible {
+		if b.Label != "" && allowed && possible {
 			a.Buttons = append(a.Buttons, b)
 		}
 	}
 	return a
 }
 
-// buttonFor returns the button for the words of a command. The button has no role if the pages cannot do that.
-// JOB, RUN and NAME stand for names that the reader must choose, so their buttons lead to a list.
-func buttonFor(words []string, next string) Button {
-	if len(words) < 2 {
-		return Button{}
-	}
-	act := func(label, action, field, value string) Button {
-		form := url.Values{"action": {action}, field: {value}, "ask": {"1"}, "next": {next}}
+// buttonFor returns the button for an action, or the zero value if the pages cannot do it. If the
+// reader must choose a run or a host, the button leads to a list.
+func buttonFor(action advice.Action, next string) Button {
+	act := func(label, name, field, value string) Button {
+		form := url.Values{"action": {name}, field: {value}, "ask": {"1"}, "next": {next}}
 		return Button{Label: label, Path: "/act", Form: form, role: access.Operator}
 	}
 	link := func(label, path string) Button { return Button{Label: label, Path: path, role: access.Viewer} }
-	switch verb, name, last := words[0], words[1], words[len(words)-1]; {
-	case verb == "host":
-		return hostButton(words[1:])
-	case slices.Contains([]chain.Kind{chain.Run, chain.Backfill, chain.Repair}, chain.Kind(verb)):
-		return ChainButton(words)
-	case verb == "dead" && last == "JOB":
-		return link("Show dead letters", "/dead")
-	case verb == "dead" && last == "--again":
-		return act("Requeue…", "requeue", "run", words[len(words)-2])
-	case verb == "dead" && name == "requeue":
-		return act("Requeue…", RequeueDead, "run", last)
-	case verb == "cancel" && name == "RUN":
-		return link("Show unfinished runs", view.RunQuery{State: "unfinished"}.Address())
-	case verb == "cancel" && name == "--job":
-		return link("Show unfinished runs", view.RunQuery{Job: last, State: "unfinished"}.Address())
-	case verb == "cancel":
-		return act("Cancel the run…", "cancel", "run", name)
-	case verb == "pause", verb == "resume":
-		return act(view.Capital(verb)+" "+name+"…", verb, "job", name)
-	case verb == "undrain" && name != "--" && !strings.ContainsAny(name, `'\`):
-		return act("Undrain "+name+"…", verb, "worker", name)
-	case verb == "dismiss":
-		return act("Dismiss…", verb, "job", name)
-	case verb == "mark-succeeded":
-		return Button{Label: "Mark succeeded…", Path: "/ask/mark/" + url.PathEscape(name), Dialog: true, role: access.Operator}
-	case verb == "graph":
-		return link("Show the graph", (&url.URL{Path: "/graph/" + name}).EscapedPath())
-	case verb == "explain" && name != "JOB":
-		return link("Open that run", "/runs/"+url.PathEscape(name))
+	hosts := Button{Label: "Manage hosts", Path: "/hosts", role: access.Admin}
+	switch a := action.(type) {
+	case chain.Spec:
+		return chainButton(&a)
+	case advice.Pause:
+		return act("Pause "+a.Job+"…", "pause", "job", a.Job)
+	case advice.Resume:
+		return act("Resume "+a.Job+"…", "resume", "job", a.Job)
+	case advice.Dismiss:
+		return act("Dismiss…", "dismiss", "job", a.Job)
+	case advice.Graph:
+		return link("Show the graph", view.GraphPath(a.Job, time.Time{}))
+	case advice.Explain:
+		return link("Open that run", "/runs/"+url.PathEscape(a.Run))
+	case advice.Cancel:
+		if a.Run == "" {
+			return link("Show unfinished runs", view.RunQuery{State: "unfinished"}.Address())
+		}
+		return act("Cancel the run…", "cancel", "run", a.Run)
+	case advice.CancelWaiting:
+		return link("Show unfinished runs", view.RunQuery{Job: a.Job, State: "unfinished"}.Address())
+	case advice.Requeue:
+		if a.Run == "" {
+			return link("Show dead letters", "/dead")
+		}
+		if a.Again {
+			return act("Requeue…", "requeue", "run", a.Run)
+		}
+		return act("Requeue…", RequeueDead, "run", a.Run)
+	case advice.MarkSucceeded:
+		return Button{Label: "Mark succeeded…", Path: "/ask/mark/" + url.PathEscape(a.Run), Dialog: true, role: access.Operator}
+	case advice.ListHosts:
+		return hosts
+	case advice.RemoveHost:
+		if a.Host == "" {
+			return hosts
+		}
+		return Button{Label: "Remove " + a.Host + "…", Path: "/hosts/remove", Form: url.Values{"host": {a.Host}}, role: access.Admin}
 	}
 	return Button{}
 }
 
-// hostButton returns the button for the words after "host". The list of hosts has the other actions, and
-// is for names that the shell must quote.
-func hostButton(words []string) Button {
-	named := len(words) == 2 && words[1] != "NAME" && !strings.ContainsAny(words[1], `'\`)
-	if named && slices.Contains([]string{"renew", "remove"}, words[0]) {
-		label := view.Capital(words[0]) + " " + words[1]
-		if words[0] == "remove" {
-			label += "…"
+// chainButton returns the button for a run, backfill or repair. ChainOptionsOf reads its form.
+func chainButton(s *chain.Spec) Button {
+	form := url.Values{"kind": {string(s.Kind)}, "job": s.Jobs}
+	for field, at := range map[string]time.Time{"from": s.From, "to": s.To} {
+		if !at.IsZero() {
+			form.Set(field, at.UTC().Format(time.RFC3339Nano))
 		}
-		return Button{Label: label, Path: "/hosts/" + words[0], Form: url.Values{"host": {words[1]}}, role: access.Admin}
 	}
-	return Button{Label: "Manage hosts", Path: "/hosts", role: access.Admin}
+	flags := map[string]bool{
+		"only-missed": s.OnlyMissed, "include-unknown": s.IncludeUnknown, "include-missed": s.IncludeMissed,
+		"exclude-paused": s.ExcludePaused, "downstream": s.Downstream,
+	}
+	for field, set := range flags {
+		if set {
+			form.Set(field, "1")
+		}
+	}
+	return Button{Label: view.Capital(string(s.Kind)) + "…", Path: "/ask/chain", Form: form, role: access.Operator}
 }
 
-// ChainButton returns the button for the result of chain.Spec.Command.
-func ChainButton(words []string) Button {
-	b := Button{Label: view.Capital(words[0]) + "…", Path: "/ask/chain", Form: url.Values{"kind": {words[0]}}, role: access.Operator}
-	field := "job"
-	for _, word := range words[1:] {
-		flag, isFlag := strings.CutPrefix(word, "--")
-		switch {
-		case !isFlag:
-			b.Form.Add(field, word)
-		case slices.Contains([]string{"from", "to", "since"}, flag):
-			field = flag
-		case slices.Contains([]string{"only-missed", "include-unknown", "include-missed", "exclude-paused", "downstream"}, flag):
-			b.Form.Set(flag, "1")
-		default:
-			return Button{} // the button would do something other than the command
-		}
-	}
-	if !b.Form.Has("job") {
-		return Button{}
-	}
-	return b
+// ChainOptionsOf reads the form of a chainButton as a dry run.
+func ChainOptionsOf(form url.Values, c view.Clock) (admin.ChainOptions, error) {
+	o := admin.ChainOptions{Kind: chain.Kind(form.Get("kind")), Jobs: form["job"]}
+	from, errFrom := site.ParseBound(cmp.Or(form.Get("from"), form.Get("since")), c)
+	to, errTo := site.ParseBound(form.Get("to"), c)
+	o.From, o.To, o.DryRun = from.First, to.Last, true
+	o.OnlyMissed, o.IncludeUnknown, o.Downstream = form.Has("only-missed"), form.Has("include-unknown"), form.Has("downstream")
+	o.IncludeMissed, o.ExcludePaused = form.Has("include-missed"), form.Has("exclude-paused")
+	return o, cmp.Or(errFrom, errTo)
 }
 
 // ActionButton returns the button of an operator's action, or none if the reader may not use it.

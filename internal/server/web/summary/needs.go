@@ -60,8 +60,8 @@ func ChainOf(ctx context.Context, s *site.Env, r *ledger.Run, rd site.Reader) (C
 	}
 	c := rd.Clock
 	note := ChainNote{Text: chain.Text(c.Short), Until: c.Moment(chain.Until), Cause: chain.Blockers[len(chain.Blockers)-1], Rerun: rerunOfChain(&chain)}
-	for _, text := range chain.Advice() {
-		note.Advice = append(note.Advice, forms.AdviceOf(s, text, rd, "/runs/"+string(r.ID)))
+	for _, remedy := range chain.Advice() {
+		note.Advice = append(note.Advice, forms.AdviceOf(s, remedy, rd, "/runs/"+string(r.ID)))
 	}
 	return note, nil
 }

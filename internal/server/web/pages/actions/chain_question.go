@@ -1,36 +1,22 @@
 package actions
 
 import (
-	"cmp"
 	"fmt"
 	"net/http"
-	"net/url"
 	"strconv"
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/admin"
-	"github.com/belfry-cron/belfry/internal/core/chain"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
 	"github.com/belfry-cron/belfry/internal/server/web/view"
 )
 
-// ChainOptionsOf reads the form of a ChainButton as a dry run.
-func ChainOptionsOf(form url.Values, c view.Clock) (admin.ChainOptions, error) {
-	o := admin.ChainOptions{Kind: chain.Kind(form.Get("kind")), Jobs: form["job"]}
-	from, errFrom := site.ParseBound(cmp.Or(form.Get("from"), form.Get("since")), c)
-	to, errTo := site.ParseBound(form.Get("to"), c)
-	o.From, o.To, o.DryRun = from.First, to.Last, true
-	o.OnlyMissed, o.IncludeUnknown, o.Downstream = form.Has("only-missed"), form.Has("include-unknown"), form.Has("downstream")
-	o.IncludeMissed, o.ExcludePaused = form.Has("include-missed"), form.Has("exclude-paused")
-	return o, cmp.Or(errFrom, errTo)
-}
-
 // StartChain shows what an advised run, backfill or repair would run, and starts it once the reader has
 // confirmed the number of runs.
 func (s Pages) StartChain(w http.ResponseWriter, r *http.Request) {
 	ctx, rd := r.Context(), s.ReaderOf(r)
-	o, err := ChainOptionsOf(r.PostForm, rd.Clock)
+	o, err := forms.ChainOptionsOf(r.PostForm, rd.Clock)
 	if s.Writer == nil {
 		err = site.NotFound("This server is read-only.")
 	}

@@ -48,7 +48,7 @@ func (s Pages) planRepair(ctx context.Context, r *http.Request, rd site.Reader) 
 	}
 	f.Total = plan.Total()
 	for _, warning := range plan.Warnings {
-		f.Warnings = append(f.Warnings, forms.AdviceOf(s.Env, warning, rd, view.JobPath(f.Job)))
+		f.Warnings = append(f.Warnings, forms.AdviceOf(s.Env, plan.Actions.Of(warning), rd, view.JobPath(f.Job)))
 	}
 	for i := range plan.Parts {
 		part := &plan.Parts[i]

@@ -138,7 +138,7 @@ func (s Pages) addStatus(ctx context.Context, rd site.Reader, b *overviewBody) e
 		return err
 	}
 	b.Tone = map[admin.Level]view.Tone{admin.LevelEmpty: view.Neutral, admin.LevelOK: view.Good, admin.LevelWarning: view.Late, admin.LevelError: view.Bad}[status.Level]
-	b.Sentence, b.Problems, b.Locks = status.Sentence, forms.ProblemRows(s.Env, status.Problems, rd, "/"), status.Locks
+	b.Sentence, b.Problems, b.Locks = status.Sentence, forms.ProblemRows(s.Env, &status, rd, "/"), status.Locks
 	b.Drained = forms.DrainNotes(s.Env, status.Drained, rd, "/")
 	var errs [4]error
 	b.Failing, errs[0] = s.problemJobs(ctx, rd, status.Jobs, admin.ConditionFailing)

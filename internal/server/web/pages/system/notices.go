@@ -60,8 +60,8 @@ func (s Pages) NoticeLog(ctx context.Context, r *http.Request, rd site.Reader) (
 	if err != nil {
 		return site.Frame{}, err
 	}
-	problems := slices.DeleteFunc(status.Problems, func(p admin.Problem) bool { return p.Check != diagnosis.NoticesCheck })
-	b.Problems = forms.ProblemRows(s.Env, problems, rd, "/notices")
+	status.Problems = slices.DeleteFunc(status.Problems, func(p admin.Problem) bool { return p.Check != diagnosis.NoticesCheck })
+	b.Problems = forms.ProblemRows(s.Env, &status, rd, "/notices")
 	return site.Frame{Page: "notices", Title: "Notices", Nav: "/notices", Live: "kind=notice&members=" + members, Body: b}, nil
 }
 
