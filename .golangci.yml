@@ -135,6 +135,7 @@ linters:
             - github.com/belfry-cron/belfry/internal/core
             - github.com/belfry-cron/belfry/internal/telemetry
             - github.com/belfry-cron/belfry/internal/clock
+            - github.com/belfry-cron/belfry/internal/tokencache
             - github.com/belfry-cron/belfry/internal/kafka
             - github.com/belfry-cron/belfry/internal/worker
           deny: *belfry
@@ -155,6 +156,7 @@ linters:
             - github.com/belfry-cron/belfry/internal/core
             - github.com/belfry-cron/belfry/internal/telemetry
             - github.com/belfry-cron/belfry/internal/clock
+            - github.com/belfry-cron/belfry/internal/tokencache
             - github.com/belfry-cron/belfry/internal/kafka
             - github.com/belfry-cron/belfry/internal/admin
             - github.com/belfry-cron/belfry/internal/server

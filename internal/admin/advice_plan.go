@@ -3,12 +3,12 @@ package admin
 import (
 	"context"
 	"errors"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/advice"
 	"github.com/belfry-cron/belfry/internal/core/chain"
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -73,7 +73,7 @@ func (c *Chain) repairSpec(b *Blocker) chain.Spec {
 	if b.Result != run.ResultFailed || c.facts.settled {
 		name, _ = c.dependant(len(c.Blockers) - 1)
 	}
-	since := slices.MinFunc([]time.Time{c.facts.period.From, c.Due}, time.Time.Compare) // a stand-in is due later
+	since := instant.Earliest(c.facts.period.From, c.Due) // a stand-in is due later
 	return chain.Spec{Kind: chain.Repair, Jobs: []string{name}, From: since}
 }
 

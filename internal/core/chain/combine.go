@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -55,9 +56,9 @@ func Combine(f *Facts, periods map[string][]run.Range) (specs []Spec) {
 func (c *combined) join(other *combined) *combined {
 	both := *c
 	both.Jobs = slices.Concat(c.Jobs, other.Jobs)
-	both.From, both.To = earliest(c.From, other.From), latest(c.To, other.To)
-	both.before = latest(c.before, other.before)
-	both.after = earliest(cmp.Or(c.after, other.after), cmp.Or(other.after, c.after))
+	both.From, both.To = instant.Earliest(c.From, other.From), instant.Latest(c.To, other.To)
+	both.before = instant.Latest(c.before, other.before)
+	both.after = instant.Earliest(cmp.Or(c.after, other.after), cmp.Or(other.after, c.after))
 	return &both
 }
 

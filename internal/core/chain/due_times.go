@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -79,7 +80,7 @@ func (f *Facts) between(name string, from, to time.Time) (due []time.Time) {
 	if times.Schedule == nil {
 		return nil
 	}
-	to = earliest(to, f.Now)
+	to = instant.Earliest(to, f.Now)
 	for at, ok := times.Schedule.Next(from.Add(-1)); ok && !at.After(to); at, ok = times.Schedule.Next(at) {
 		if f.examined++; f.examined > maxExamined || len(due) > MaxDueTimes {
 			f.examined = maxExamined + 1
@@ -94,7 +95,7 @@ func (f *Facts) between(name string, from, to time.Time) (due []time.Time) {
 
 // lastToNeed returns an instant after which no due time of a job needs one of upstream up to at.
 func (f *Facts) lastToNeed(name, upstream string, at time.Time) time.Time {
-	return latest(cmp.Or(f.dueTimes(upstream).Next(at), f.Now), f.dueTimes(name).Next(at))
+	return instant.Latest(cmp.Or(f.dueTimes(upstream).Next(at), f.Now), f.dueTimes(name).Next(at))
 }
 
 // needsOf returns the needs of a job. With depends_on_past, it is its own last need.
@@ -127,7 +128,7 @@ func (f *Facts) notDueAfter(name string, parts []run.Range) (all []run.Range) {
 	actual, inherited := f.dueTimes(name), f.inheritedTimes(name)
 	for _, part := range parts {
 		first := inherited.Next(part.To)
-		end := earliest(cmp.Or(actual.Next(part.To), f.Now), f.Now)
+		end := instant.Earliest(cmp.Or(actual.Next(part.To), f.Now), f.Now)
 		if !first.IsZero() && first.Before(end) {
 			all = append(all, run.Range{From: first, To: inherited.Previous(end)})
 		}
@@ -146,7 +147,3 @@ func ranges(times needs.DueTimes, due []time.Time) (all []run.Range) {
 	}
 	return all
 }
-
-func earliest(a, b time.Time) time.Time { return slices.MinFunc([]time.Time{a, b}, time.Time.Compare) }
-
-func latest(a, b time.Time) time.Time { return slices.MaxFunc([]time.Time{a, b}, time.Time.Compare) }

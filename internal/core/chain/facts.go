@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -98,7 +99,7 @@ type Reads map[string]run.Range
 // Add extends the period of a job.
 func (r Reads) Add(name string, from, to time.Time) {
 	if old, ok := r[name]; ok {
-		from, to = earliest(from, old.From), latest(to, old.To)
+		from, to = instant.Earliest(from, old.From), instant.Latest(to, old.To)
 	}
 	r[name] = run.Range{From: from, To: to}
 }
@@ -139,7 +140,7 @@ func (s *Spec) Reads(f *Facts) Reads {
 			if need.Match == job.MatchAll || need.Job == name {
 				from = cmp.Or(f.dueAtOrBefore(name, from.Add(-1)), from)
 			}
-			all.Add(need.Job, cmp.Or(f.dueAtOrBefore(need.Job, from), from), latest(period.To, f.dueTimes(name).Next(period.To)))
+			all.Add(need.Job, cmp.Or(f.dueAtOrBefore(need.Job, from), from), instant.Latest(period.To, f.dueTimes(name).Next(period.To)))
 		}
 	}
 	return all

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/advice"
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -138,7 +139,7 @@ func (p *planner) remedy(name string, s *shortfall, unmet []time.Time) advice.Ad
 	if gap := p.Gaps[name].At(unmet[0]); s.need == name && gap != nil { // each due time in it needs the one before
 		for _, at := range p.between(name, gap.From, unmet[0]) {
 			if p.resultOf(name, at).state != Succeeded {
-				backfill.From = earliest(backfill.From, at)
+				backfill.From = instant.Earliest(backfill.From, at)
 			}
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/needs"
@@ -89,7 +90,7 @@ func (p *planner) history(q *query, planned dueSet) (all needs.Results) {
 		add(p.allDue(name, q.After.Add(1), q.Due, planned)...)
 	}
 	for at := q.Due; len(all) > 0 && all[len(all)-1].Result == run.ResultSkipped && p.examined <= maxExamined; p.examined++ {
-		if at = p.dueTimes(name).Next(at); at.IsZero() || at.After(earliest(q.StandIn, p.Now)) {
+		if at = p.dueTimes(name).Next(at); at.IsZero() || at.After(instant.Earliest(q.StandIn, p.Now)) {
 			break
 		}
 		all = append(all, p.standInEntry(name, at, planned))

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/advice"
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -225,11 +226,11 @@ func (p *planner) add(r run.Request, due []time.Time) error {
 		first, last, times := due[0], due[len(due)-1], p.timesForRanges(&r, due)
 		r.From, r.To, r.Parallel, r.OnlyMissed = first, last, cmp.Or(p.Parallel, 1), p.OnlyMissed || p.Kind == Repair
 		if p.Kind == Backfill {
-			r.From, r.To, r.Parallel = earliest(p.From, first).UTC(), latest(p.To, last).UTC(), p.Parallel
+			r.From, r.To, r.Parallel = instant.Earliest(p.From, first).UTC(), instant.Latest(p.To, last).UTC(), p.Parallel
 		}
 		r.Ranges = ranges(times, due)
 		r.NotDue = p.notDueAfter(r.Job, r.Ranges)
-		if len(r.Ranges) == 1 && !r.OnlyMissed && times.Next(r.From.Add(-1)).Equal(first) && times.Next(last).After(earliest(r.To, p.Now)) {
+		if len(r.Ranges) == 1 && !r.OnlyMissed && times.Next(r.From.Add(-1)).Equal(first) && times.Next(last).After(instant.Earliest(r.To, p.Now)) {
 			r.Ranges = nil
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/advice"
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/needs"
@@ -82,7 +83,7 @@ func (f *Facts) dueWith(name string, since time.Time, fits func(result) bool) []
 	all := setOf(slices.Collect(maps.Keys(rs.byDue)))
 	for _, span := range rs.spans {
 		if fits(resultOfSpan(span)) {
-			maps.Copy(all, setOf(f.between(name, latest(span.Due, since), span.Through)))
+			maps.Copy(all, setOf(f.between(name, instant.Latest(span.Due, since), span.Through)))
 		}
 	}
 	maps.DeleteFunc(all, func(due time.Time, _ bool) bool {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -161,7 +162,7 @@ func (f *Facts) resultsOf(name string) *results {
 			continue
 		}
 		if e.Run == nil || e.Run.Trigger != run.TriggerManual {
-			rs.first = earliest(rs.first, e.Due)
+			rs.first = instant.Earliest(rs.first, e.Due)
 		}
 		if e.Skip != nil {
 			if n := len(rs.spans); n == 0 || e.Skip.Through.After(rs.spans[n-1].Through) {
@@ -287,7 +288,7 @@ func (f *Facts) coming(name string) (all []run.Range) {
 
 func remaining(b *jobstate.Backfill) (all []run.Range) {
 	for _, r := range b.Ranges {
-		all = append(all, run.Range{From: latest(r.From, b.Progress.Through.Add(1)), To: earliest(r.To, b.Progress.To)})
+		all = append(all, run.Range{From: instant.Latest(r.From, b.Progress.Through.Add(1)), To: instant.Earliest(r.To, b.Progress.To)})
 	}
 	return all
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -237,7 +238,7 @@ func (f *Facts) addBackfill(step *Step, q *run.Request, runs map[time.Time]*ledg
 	case run.PhaseRunning:
 	}
 	for _, r := range ranges {
-		step.add(rest, len(slices.DeleteFunc(f.between(q.Job, r.From, earliest(r.To, q.At)), func(at time.Time) bool { return runs[at] != nil })))
+		step.add(rest, len(slices.DeleteFunc(f.between(q.Job, r.From, instant.Earliest(r.To, q.At)), func(at time.Time) bool { return runs[at] != nil })))
 	}
 	return phase
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -111,7 +112,7 @@ func (d *Dependant) Reach(chain string, due time.Time) {
 	if d == nil {
 		return
 	}
-	due = latest(due, d.reached(chain)).UTC()
+	due = instant.Latest(due, d.reached(chain)).UTC()
 	d.Chains = slices.DeleteFunc(d.Chains, func(c ChainProgress) bool { return c.Chain == chain })
 	d.Chains = append(d.Chains[max(0, len(d.Chains)-2*run.MaxBackfills+1):], ChainProgress{chain, due})
 }

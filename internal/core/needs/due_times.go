@@ -3,6 +3,7 @@ package needs
 import (
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
 )
@@ -53,5 +54,5 @@ func (d DueTimes) LatestStandIn(due, since, until time.Time) time.Time {
 	if next := d.Next(due); !next.IsZero() {
 		until = due.Add(next.Sub(due) / 2)
 	}
-	return latest(until, since)
+	return instant.Latest(until, since)
 }

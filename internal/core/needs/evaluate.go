@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -104,7 +105,7 @@ func Superseded(reason string) bool {
 // standIn returns the entry of the due time that does the work of a superseded one. It returns
 // skipped itself if there is none up to q.StandIn.
 func (r Results) standIn(skipped Entry, q *run.Query, times DueTimes) Entry {
-	next := Entry{Due: times.Next(latest(r[len(r)-1].last(), q.Due)), Result: run.ResultPending}
+	next := Entry{Due: times.Next(instant.Latest(r[len(r)-1].last(), q.Due)), Result: run.ResultPending}
 	if i := r.firstStandIn(r.index(q.Due) + 1); i < len(r) {
 		next = r[i]
 	}

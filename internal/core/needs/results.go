@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -93,7 +94,7 @@ func (r Results) Put(e Entry, times DueTimes, decided time.Time) Results {
 		r[i] = e
 	} else {
 		if i >= 0 && !old.Through.Before(e.Due) {
-			r[i].Through, r[i].Run = latest(old.Due, times.Previous(e.Due)), ""
+			r[i].Through, r[i].Run = instant.Latest(old.Due, times.Previous(e.Due)), ""
 		}
 		i++
 		r = slices.Insert(r, i, e)
@@ -164,7 +165,7 @@ func (r Results) Reschedule(old DueTimes, most int) Results {
 		for r[i].Rescheduled = true; len(r) < most && r[i].Through.After(r[i].Due); {
 			last := r[i]
 			last.Due, last.Through = last.Through, time.Time{}
-			r[i].Through, r[i].Run = latest(r[i].Due, old.Previous(last.Due)), ""
+			r[i].Through, r[i].Run = instant.Latest(r[i].Due, old.Previous(last.Due)), ""
 			r = slices.Insert(r, i+1, last)
 		}
 	}
@@ -191,9 +192,9 @@ func (r Results) join(now time.Time) Results {
 		}
 		first := &joined[len(joined)-1]
 		if e.Result == run.ResultUnknown {
-			first.Through = latest(first.Through, e.Through)
+			first.Through = instant.Latest(first.Through, e.Through)
 		} else {
-			first.Through, first.Run, first.At = e.last(), e.Run, latest(first.At, e.At)
+			first.Through, first.Run, first.At = e.last(), e.Run, instant.Latest(first.At, e.At)
 		}
 	}
 	clear(r[len(joined):])
@@ -205,11 +206,4 @@ func joinable(a, b *Entry) bool {
 		return e.Result != run.ResultPending && e.Failure == nil && len(e.Outputs) == 0 && !e.Rescheduled
 	}
 	return plain(a) && plain(b) && a.Result == b.Result && a.Reason == b.Reason && a.Cause == b.Cause && a.Chain == b.Chain
-}
-
-func latest(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
 }

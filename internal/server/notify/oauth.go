@@ -6,21 +6,17 @@ import (
 	"net"
 	"net/url"
 	"strings"
-	"sync/atomic"
-	"time"
+
+	"golang.org/x/oauth2"
 
 	"github.com/belfry-cron/belfry/internal/kafka"
+	"github.com/belfry-cron/belfry/internal/tokencache"
 )
 
 // tokenSource gets the tokens for XOAUTH2. Its settings are those of a login to Kafka.
 type tokenSource struct {
 	settings kafka.OAuth
-	cached   atomic.Pointer[cachedToken]
-}
-
-type cachedToken struct {
-	text    string
-	renewAt time.Time
+	cache    tokencache.Cache
 }
 
 func (f *fileTarget) oauth() kafka.OAuth {
@@ -64,24 +60,24 @@ func parseOAuth(f *fileTarget, folder string) (*tokenSource, error) {
 
 // token returns a token that has at least half of its lifetime left. If that is not known, it gets a new one.
 func (t *tokenSource) token(ctx context.Context, s sender) (string, error) {
-	now := time.Now().Round(0) // the monotonic clock stands still while the host is suspended
-	if c := t.cached.Load(); c != nil && now.Before(c.renewAt) {
-		return c.text, nil
-	}
+	return t.cache.Get(ctx, "", func(ctx context.Context) (*oauth2.Token, error) { return t.fetch(ctx, s) })
+}
+
+// forget drops the token, because the mail server has refused it.
+func (t *tokenSource) forget() { t.cache.LimitAge("", 0) }
+
+func (t *tokenSource) fetch(ctx context.Context, s sender) (*oauth2.Token, error) {
 	given, err := t.settings.RefreshToken()
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	refresh := s.refreshTokens.latest(given)
 	token, err := t.settings.Token(ctx, s.dial, refresh)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	if given != "" && token.RefreshToken != "" && token.RefreshToken != refresh {
 		s.refreshTokens.store(given, token.RefreshToken)
 	}
-	if !token.Expiry.IsZero() {
-		t.cached.Store(&cachedToken{token.AccessToken, now.Add(token.Expiry.Sub(now) / 2)})
-	}
-	return token.AccessToken, nil
+	return &token, nil
 }

@@ -157,7 +157,7 @@ func (t *Target) login(c *smtp.Client, secret string) error {
 	case !isRejection(err):
 		advice = "the server asks to try again later"
 	case t.email.tokens != nil:
-		t.email.tokens.cached.Store(nil)
+		t.email.tokens.forget()
 	case slices.Contains(mechanisms, "XOAUTH2"):
 		advice += ", or use oauth_token_url if it does not accept passwords"
 	}

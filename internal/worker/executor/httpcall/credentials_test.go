@@ -128,8 +128,7 @@ func TestAForbiddenTokenIsReplacedSoon(t *testing.T) {
 	e, p := local(t), kafkaauth.NewProvider(t, "jobs", time.Hour)
 	a := withOAuth(serve(t, answers(403, "")).URL, p, kafkaauth.ClientSecret)
 	require.True(t, do(t.Context(), e, a).Permanent)
-	cached := e.tokens.load(tokenKey(&a))
-	require.Equal(t, 5*time.Second, cached.renewAt.Sub(cached.fetchedAt))
+	require.Equal(t, 5*time.Second, e.tokens.KeptFor(tokenKey(&a)))
 }
 
 func TestTheErrorIsThatOfTheLoginWhichTheProviderTakes(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/policy"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/tokencache"
 	"github.com/belfry-cron/belfry/internal/worker/executor"
 )
 
@@ -35,7 +36,7 @@ type Executor struct {
 	rule      egress.Rule
 	transport *http.Transport
 	proxy     egress.Proxy
-	tokens    tokenCache
+	tokens    tokencache.Cache
 	metrics   *metrics
 }
 
@@ -128,7 +129,7 @@ func (e *Executor) call(ctx context.Context, a *executor.Attempt, out *output) (
 	}
 
 	key := tokenKey(a)
-	token, err := e.tokens.get(ctx, key, func(ctx context.Context) (*oauth2.Token, error) { return e.fetchToken(ctx, transport, a) })
+	token, err := e.tokens.Get(ctx, key, func(ctx context.Context) (*oauth2.Token, error) { return e.fetchToken(ctx, transport, a) })
 	if err != nil {
 		o, result := notSent(ctx, fmt.Errorf("getting a token from oauth.token_url: %w", err), out)
 		if refused, ok := errors.AsType[*providerError](err); ok {
@@ -141,11 +142,11 @@ func (e *Executor) call(ctx context.Context, a *executor.Attempt, out *output) (
 	o, result := e.send(ctx, transport, req, &call, out)
 	switch o.Status {
 	case statusOf(http.StatusUnauthorized): // the token may have been revoked, so a new one can help
-		e.tokens.limitAge(key, 0)
+		e.tokens.LimitAge(key, 0)
 		o.Permanent = false
 		return o, resultRetryable
 	case statusOf(http.StatusForbidden): // a role that is granted now will only be in a new token
-		e.tokens.limitAge(key, forbiddenAge)
+		e.tokens.LimitAge(key, forbiddenAge)
 	}
 	return o, result
 }

@@ -7,13 +7,11 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"sync"
 	"time"
 
 	"golang.org/x/net/http/httpguts"
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/clientcredentials"
-	"golang.org/x/sync/singleflight"
 
 	"github.com/belfry-cron/belfry/internal/core/egress"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -23,11 +21,8 @@ import (
 )
 
 const (
-	// maxTokens bounds the cached tokens, and maxTokenBytes each of them.
-	maxTokens     = 1000
+	// maxTokenBytes bounds a token.
 	maxTokenBytes = 32 << 10
-	// tokenTimeout bounds the wait for a provider.
-	tokenTimeout = 30 * time.Second
 	// unknownLifetime is assumed for a token without expires_in.
 	unknownLifetime = 2 * time.Minute
 	// forbiddenAge is how long a token is used that gets 403. Thousands of timers may get that
@@ -39,73 +34,6 @@ const (
 func tokenKey(a *executor.Attempt) string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q", *a.HTTP.OAuth, a.SecretValues[job.OAuthSecret], a.SecretValues[job.ClientCertSecret]))
 	return string(sum[:])
-}
-
-// tokenCache keeps each token for half of its lifetime.
-type tokenCache struct {
-	fetches singleflight.Group
-
-	mu     sync.Mutex
-	tokens map[string]cachedToken
-}
-
-type cachedToken struct {
-	text               string
-	fetchedAt, renewAt time.Time
-}
-
-// get returns a token. Calls that start together share one fetch, which outlasts the cancellation of any.
-func (c *tokenCache) get(ctx context.Context, key string, fetch func(context.Context) (*oauth2.Token, error)) (string, error) {
-	done := c.fetches.DoChan(key, func() (any, error) {
-		if cached := c.load(key); time.Now().Before(cached.renewAt) {
-			return cached.text, nil
-		}
-		shared, cancel := context.WithTimeout(context.WithoutCancel(ctx), tokenTimeout)
-		defer cancel()
-		token, err := fetch(shared)
-		if err != nil {
-			return "", err
-		}
-		c.store(key, token)
-		return token.AccessToken, nil
-	})
-	select {
-	case result := <-done:
-		return result.Val.(string), result.Err
-	case <-ctx.Done():
-		return "", context.Cause(ctx)
-	}
-}
-
-func (c *tokenCache) load(key string) cachedToken {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.tokens[key]
-}
-
-func (c *tokenCache) store(key string, token *oauth2.Token) {
-	now := time.Now().Round(0) // the monotonic clock stands still while the host is suspended
-	lifetime := unknownLifetime
-	if !token.Expiry.IsZero() {
-		lifetime = token.Expiry.Sub(now)
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.tokens == nil || len(c.tokens) >= maxTokens {
-		c.tokens = map[string]cachedToken{}
-	}
-	c.tokens[key] = cachedToken{text: token.AccessToken, fetchedAt: now, renewAt: now.Add(lifetime / 2)}
-}
-
-// limitAge makes get replace the present token once it has that age.
-func (c *tokenCache) limitAge(key string, age time.Duration) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	cached := c.tokens[key]
-	if limit := cached.fetchedAt.Add(age); limit.Before(cached.renewAt) {
-		cached.renewAt = limit
-		c.tokens[key] = cached
-	}
 }
 
 type roundTripFunc func(*http.Request) (*http.Response, error)
@@ -143,6 +71,9 @@ func (e *Executor) fetchToken(ctx context.Context, transport *http.Transport, a 
 	}
 	if len(token.AccessToken) > maxTokenBytes || !httpguts.ValidHeaderFieldValue(token.AccessToken) {
 		return nil, errors.New("the token does not fit into a header")
+	}
+	if token.Expiry.IsZero() {
+		token.Expiry = time.Now().Add(unknownLifetime)
 	}
 	return token, nil
 }

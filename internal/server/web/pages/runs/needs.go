@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/web/view"
@@ -35,10 +35,10 @@ func (s Pages) needSteps(ctx context.Context, r *ledger.Run, c view.Clock) ([]st
 				one.Href = "/runs/" + string(upstream.ID)
 			}
 			if need.Result != run.ResultPending {
-				at = slices.MinFunc([]time.Time{upstream.EndedAt, ended}, time.Time.Compare)
+				at = instant.Earliest(upstream.EndedAt, ended)
 			}
 		}
-		one.At = c.Moment(slices.MaxFunc([]time.Time{at, began}, time.Time.Compare))
+		one.At = c.Moment(instant.Latest(at, began))
 		all = append(all, one)
 	}
 	return all, nil
