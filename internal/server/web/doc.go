@@ -5,7 +5,7 @@
 // templates, and no group imports another. What groups share is in the packages beside pages.
 //
 // The pages work without JavaScript: filters are forms, and a change that needs confirmation leads
-// to a page that asks for it. The script adds keys, dialogs, the palette, countdowns and live updates.
+// to a page that asks for it. The script adds keys, the palette, countdowns and live updates.
 //
 // A live page keeps one stream open (live.go). When something has changed, the server says so at
 // most once per refreshEvery. htmx then requests the page again and updates the parts that differ.

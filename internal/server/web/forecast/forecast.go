@@ -37,7 +37,7 @@ type Forecast struct {
 	Groups   []Group // without jobs that are paused indefinitely
 	holds    map[string]admin.Hold
 	Clusters []string
-	Labels   []labelCount // most frequent first
+	Labels   []LabelCount // most frequent first
 
 	// excluding is held while calendars are asked, since these keep results.
 	excluding sync.Mutex
@@ -56,8 +56,8 @@ type Group struct {
 	next func(after time.Time) time.Time
 }
 
-// labelCount is a label, as key=value, and the number of jobs that have it.
-type labelCount struct {
+// LabelCount is a label, as key=value, and the number of jobs that have it.
+type LabelCount struct {
 	Label string
 	Jobs  int
 }
@@ -170,9 +170,9 @@ func newForecast(catalog *history.Catalog, compiler *job.Compiler, now func() ti
 	}
 	f.Clusters = slices.Sorted(maps.Keys(clusters))
 	for label, jobs := range labels {
-		f.Labels = append(f.Labels, labelCount{label, jobs})
+		f.Labels = append(f.Labels, LabelCount{label, jobs})
 	}
-	slices.SortFunc(f.Labels, func(a, b labelCount) int { return cmp.Or(b.Jobs-a.Jobs, strings.Compare(a.Label, b.Label)) })
+	slices.SortFunc(f.Labels, func(a, b LabelCount) int { return cmp.Or(b.Jobs-a.Jobs, strings.Compare(a.Label, b.Label)) })
 	return f
 }
 
@@ -223,8 +223,8 @@ func (f *Forecast) Of(name, cluster string) []Group {
 }
 
 // CommonLabels returns the most frequent labels, in alphabetical order.
-func (f *Forecast) CommonLabels(most int) []labelCount {
+func (f *Forecast) CommonLabels(most int) []LabelCount {
 	labels := slices.Clone(f.Labels[:min(most, len(f.Labels))])
-	slices.SortFunc(labels, func(a, b labelCount) int { return strings.Compare(a.Label, b.Label) })
+	slices.SortFunc(labels, func(a, b LabelCount) int { return strings.Compare(a.Label, b.Label) })
 	return labels
 }

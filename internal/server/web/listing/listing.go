@@ -58,15 +58,15 @@ func (l List) With(pairs ...string) string {
 	return view.Address(l.path, v)
 }
 
-// columnHead is the heading of a column by which a list can be sorted.
-type columnHead struct {
+// ColumnHead is the heading of a column by which a list can be sorted.
+type ColumnHead struct {
 	Word, Href string
 	Sorted     string // for aria-sort; empty if the list is sorted by another column
 }
 
 // Head returns the heading of a column. Its link sorts in that order, or reverses the list.
-func (l List) Head(word, order string) columnHead {
-	h := columnHead{Word: word}
+func (l List) Head(word, order string) ColumnHead {
+	h := ColumnHead{Word: word}
 	column, descending := strings.CutPrefix(l.Sort, "-")
 	if column == strings.TrimPrefix(order, "-") {
 		h.Sorted, order = "ascending", "-"+column

@@ -36,7 +36,7 @@ func (s Pages) Manual(w http.ResponseWriter, r *http.Request) {
 	name := cmp.Or(r.PathValue("name"), "README.md")
 	source, err := docs.Files.ReadFile(name)
 	if moved := docs.Moved(name); err != nil && moved != "" {
-		http.Redirect(w, r, Path+moved, http.StatusMovedPermanently)
+		http.Redirect(w, r, Path+moved, http.StatusMovedPermanently) //nolint:gosec // Moved only returns pages of the manual
 		return
 	}
 	if err != nil {
