@@ -82,7 +82,7 @@ func skipWithoutHistory(t *testing.T, err error) {
 }
 
 // Binary returns the path of the release's binary. The first call builds it
-// from the git history into the module's bin folder.
+// from the git history into the user's cache, which all clones share.
 func (r Release) Binary(ctx context.Context) (string, error) {
 	name := "belfry-" + r.Commit
 	if dir := os.Getenv(ReleasesVariable); dir != "" {
@@ -92,7 +92,11 @@ func (r Release) Binary(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	path := filepath.Join(root, "bin", name)
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return "", err
+	}
+	path := filepath.Join(cache, "belfry", name)
 	if _, err := os.Stat(path); err == nil {
 		return path, nil
 	}
@@ -102,7 +106,9 @@ func (r Release) Binary(ctx context.Context) (string, error) {
 // build builds the release into path. The file appears at once and complete, so
 // the tests of several packages may build at the same time.
 func (r Release) build(ctx context.Context, root, path string) error {
-	// The go command ignores folders whose names begin with a dot.
+	if err := os.MkdirAll(filepath.Dir(path), 0o750); err != nil {
+		return err
+	}
 	dir, err := os.MkdirTemp(filepath.Dir(path), ".build-")
 	if err != nil {
 		return err
