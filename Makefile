@@ -11,6 +11,9 @@ GO ?= go
 # each package is compiled once, whichever clone it is in.
 export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS 2>/dev/null)) -trimpath
 
+# Tools that take long to build are kept here, for all clones. .ci/run and test/e2e/compat use this folder too.
+TOOLS := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/belfry
+
 # The Kafka versions for test-kafka: the latest, and the last with ZooKeeper.
 # Each needs a POM in test/harness/kafka/.
 KAFKAS ?= 4.3.1 3.9.2

@@ -40,6 +40,6 @@ guest: ## Build the init of virtual machines anew; commit the result.
 	rm $(GUEST).bin
 
 .PHONY: clean
-clean: ## Remove binaries and data, but keep the downloaded jars.
-	find bin -mindepth 1 ! -name '*.sh' -delete
+clean: ## Remove binaries and data, but keep the downloaded jars and the tools in ~/.cache/belfry.
+	find bin -mindepth 1 -maxdepth 1 ! -name '*.sh' ! -name deploy-microservice -exec rm -rf {} +
 	rm -rf belfry-data test/harness/kafka/target

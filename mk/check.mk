@@ -3,23 +3,39 @@
 GOLANGCI   := v2.15.0
 ACTIONLINT := v1.7.12
 
+# The linter cannot read code for a later Go than the one that has built it.
+LINTER := $(TOOLS)/golangci-lint-$(GOLANGCI)-$(firstword $(shell $(GO) env GOVERSION))/golangci-lint
+
 # The Go modules that lint and tidy-check cover.
 MODULES := . client test/bench/river
 
 .PHONY: lint
-lint: bin/golangci-lint-$(GOLANGCI) ## Run golangci-lint, and check the GitHub workflows.
-	for module in $(MODULES); do (cd $$module && "$(CURDIR)/$<" run ./...); done
+lint: $(LINTER) ## Run golangci-lint, and check the GitHub workflows.
+	for module in $(MODULES); do (cd $$module && $(LINTER) run --allow-serial-runners ./...); done
 	$(GO) run github.com/rhysd/actionlint/cmd/actionlint@$(ACTIONLINT)
 
 # Built from source, so that the checksums of the module proxy protect it. This
 # takes a few minutes.
-bin/golangci-lint-$(GOLANGCI):
-	GOGC=400 GOBIN="$(CURDIR)/bin" $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI)
-	mv bin/golangci-lint $@
+$(LINTER):
+	GOGC=400 GOBIN=$(@D) $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI)
 
 .PHONY: fmt
-fmt: bin/golangci-lint-$(GOLANGCI) ## Format all Go files (gofumpt, goimports).
-	$< fmt ./...
+fmt: $(LINTER) ## Format all Go files (gofumpt, goimports).
+	$(LINTER) fmt ./...
+
+# The Python code with type annotations. Its requirements include ruff and mypy.
+TYPED_PYTHON := test/e2e/acceptance/testdata
+PYTHON_TOOLS := $(TOOLS)/python-$(firstword $(shell cksum $(TYPED_PYTHON)/requirements.txt))
+
+.PHONY: lint-python
+lint-python: $(PYTHON_TOOLS)/installed ## Run ruff and mypy (apt: python3-venv).
+	$(PYTHON_TOOLS)/bin/ruff check --no-cache $(TYPED_PYTHON)
+	$(PYTHON_TOOLS)/bin/mypy --strict --cache-dir $(PYTHON_TOOLS)/mypy $(TYPED_PYTHON)
+
+$(PYTHON_TOOLS)/installed:
+	python3 -m venv --clear $(@D)
+	$(@D)/bin/pip install -q --no-compile -r $(TYPED_PYTHON)/requirements.txt
+	touch $@
 
 .PHONY: typecheck-darwin
 typecheck-darwin: ## Check that all code and all tests compile for macOS.

@@ -1,11 +1,11 @@
 ##@ Help
 
-EVERYDAY := demo tour build test lint fmt test-long test-kafka test-web test-all bench clean help-all
+EVERYDAY := demo tour build test lint fmt test-long test-kafka test-web test-changed test-all bench clean help-all
 
 .PHONY: help help-all
 help:
 	@for target in $(EVERYDAY); do \
-	  printf '  make %-11s %s\n' $$target "$$(sed -n "s/^$$target:.*## //p" $(MAKEFILE_LIST))"; \
+	  printf '  make %-12s %s\n' $$target "$$(sed -n "s/^$$target:.*## //p" $(MAKEFILE_LIST))"; \
 	done
 help-all: ## List all targets.
 	@awk 'BEGIN { FS = ":.*## " } \

@@ -21,8 +21,6 @@ test-integrations: build ## Use a proxy, an OIDC provider and an OTLP receiver, 
 	$(GO) -C test/harness/otlp/receiver build -o "$(INTEGRATIONS)/receiver" .
 	python3 -m venv "$(INTEGRATIONS)/venv"
 	"$(INTEGRATIONS)/venv/bin/pip" install -q -r test/e2e/acceptance/testdata/requirements.txt
-	"$(INTEGRATIONS)/venv/bin/ruff" check --no-cache test/e2e/acceptance/testdata
-	"$(INTEGRATIONS)/venv/bin/mypy" --strict --cache-dir "$(INTEGRATIONS)/mypy" test/e2e/acceptance/testdata
 	$(WITH_BINARY) BELFRY_TEST_INTEGRATIONS="$(INTEGRATIONS)" $(GOTEST) -v -run Integrations ./test/e2e/acceptance/
 
 .PHONY: test-acceptance

@@ -20,15 +20,23 @@ diagrams: ## Draw the manual's Mermaid blocks for the web interface (apt: chromi
 	rm -f docs/web/diagram-*.png
 	PUPPETEER_SKIP_DOWNLOAD=1 PUPPETEER_EXECUTABLE_PATH="$$(command -v chromium)" BELFRY_MERMAID='$(MERMAID)' $(GOTEST) -run Diagrams ./docs
 
-# The folder that contains openapi-python-client and schemathesis.
+# The folder with the Python programs of test-api and test-pipeline. They are installed into the default.
 PYTHON_BIN ?= venv/bin
 
+venv/bin/schemathesis:
+	python3 -m venv venv
+	venv/bin/pip install -q openapi-python-client==0.29.1 schemathesis==4.32.5 ruff
+
+venv/bin/pyspark:
+	python3 -m venv venv
+	venv/bin/pip install -q -r examples/pipeline/requirements.txt
+
 .PHONY: test-api
-test-api: ## Test the API with a generated client and schemathesis; PYTHON_BIN=venv/bin.
+test-api: $(filter venv/%,$(PYTHON_BIN)/schemathesis) ## Test the API with a generated client and schemathesis; PYTHON_BIN=venv/bin.
 	BELFRY_TEST_PYTHON=$(abspath $(PYTHON_BIN)) $(GO) test -count=1 -timeout 20m -v ./test/e2e/api/
 
 .PHONY: test-pipeline
-test-pipeline: examples/pipeline/jars ## A day of examples/pipeline on real Kafka, Spark and PostgreSQL, with a worker killed, PostgreSQL restarted and a slow processor (apt: postgresql); PYTHON_BIN=venv/bin.
+test-pipeline: examples/pipeline/jars $(filter venv/%,$(PYTHON_BIN)/pyspark) ## A day of examples/pipeline on real Kafka, Spark and PostgreSQL, with a worker killed, PostgreSQL restarted and a slow processor (apt: postgresql); PYTHON_BIN=venv/bin.
 	BELFRY_TEST_PIPELINE=$(abspath $(PYTHON_BIN)) $(GO) test -count=1 -timeout 2h -v ./test/e2e/pipeline/
 
 examples/pipeline/jars:

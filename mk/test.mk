@@ -51,32 +51,34 @@ test-long: build ## Run the slow tests: floods, simulations, whole processes, up
 long-waiting:
 	@$(WITH_BINARY) $(GOTEST) -p 6 $(call except,./test/e2e/...,$(LONG_TIMED) $(OWN_TARGET)) ./internal/worker || failed=1; \
 	$(WITH_BINARY) $(GOTEST) $(call except,$(SAMPLED) $(LONG),./test/e2e/... $(LONG_COMPUTING) $(VIRTUAL)) || failed=1; \
-	$(WITH_BINARY) $(GOTEST) $(LONG_TIMED); \
+	[ -n "$${BELFRY_TEST_SAMPLE:-}" ] || $(WITH_BINARY) $(GOTEST) $(LONG_TIMED); \
 	exit $${failed:-0}
 long-computing:
 	nice $(GOTEST) -timeout 1h -p 2 $(LONG_COMPUTING)
 long-virtual:
 	nice $(GOTEST) -timeout 1h -tags synctests $(LONG_VIRTUAL)
 
-# The suites of test-all, in groups that need the same programs. `make help-all` names those.
-ALL_go         := lint tidy-check typecheck-darwin test test-long cross fuzz race-short sim test-seeds
-ALL_kafka      := test-kafka test-acceptance test-integrations test-tutorial test-worker test-pingpong test-actions test-clients test-acls test-hosts test-oauth test-services test-exporters
-ALL_faults     := test-clusters test-chaos chaos-short hostile test-mirror
-ALL_monitoring := test-alerts test-hour test-dashboards
-ALL_programs   := test-web test-api test-pipeline test-cron test-beside-cron test-mail test-release
-ALL_machines   := test-microvm test-systemd
-ALL_containers := test-ship test-containers images test-compose
-ALL_kubernetes := images-test kubernetes test-kubernetes test-kubernetes-jobs kubernetes-down
-PARTS ?= go kafka faults monitoring programs machines containers kubernetes
+# The gate's part of test-long. With BELFRY_TEST_SAMPLE, test/e2e/compat opens the stored data of all
+# releases, but runs its other tests only with the last. `test` has a sample of the other packages of core.
+.PHONY: test-long-sample sample-computing sample-virtual
+test-long-sample: build ## Run test-long with fewer inputs, worlds and old releases, and without planted faults and floods.
+	@BELFRY_TEST_SAMPLE=1 $(MAKE) --no-print-directory -k -j3 long-waiting sample-computing sample-virtual
+sample-computing:
+	@nice $(GOTEST) -timeout 1h -p 2 -skip MutantsAreFound ./test/sim ./test/sim/model ./internal/core/shard ./internal/core/claim
+# Of the worlds of TestEveryAnswer, this runs rows-1 and scenes-1 for each version of Kafka.
+sample-virtual:
+	@nice $(GOTEST) -timeout 1h -tags synctests -skip 'TestEveryAnswer///-[2-9]$$' $(LONG_VIRTUAL)
 
-.PHONY: test-all
-test-all: ## Run every suite (hours, as root); PARTS="go kafka faults monitoring programs machines containers kubernetes".
-	@failed=; \
-	for suite in $(foreach part,$(PARTS),$(or $(ALL_$(part)),$(error PARTS: there is no part "$(part)"))); do \
-	  echo "=== make $$suite"; \
-	  $(MAKE) --no-print-directory $$suite || failed="$$failed $$suite"; \
-	done; \
-	test -z "$$failed" || { echo "=== failed:$$failed" >&2; exit 1; }
+# The parts of .ci/suites for test-all; all if empty.
+PARTS ?=
+
+.PHONY: test-all test-changed
+test-all: ## Run every suite of .ci/suites (hours, as root); PARTS="gate go kafka faults monitoring programs machines containers kubernetes".
+	@suites=$$(.ci/select $(PARTS)); .ci/run $$suites
+test-changed: ## Print and run the suites that your changes concern; BASE=main.
+	@suites=$$(.ci/select --changed "$(or $(BASE),main)"); \
+	echo "Suites for the changes since $(or $(BASE),main):" $${suites:-none}; \
+	[ -z "$$suites" ] || .ci/run $$suites
 
 .PHONY: race
 race: build ## Run the quick and the slow tests with the race detector (slow; needs cgo).
@@ -85,7 +87,7 @@ race: build ## Run the quick and the slow tests with the race detector (slow; ne
 
 # The packages that start goroutines. The tests of server/ingest also cover concurrent use of the history.
 # Only `race` tests cli, server/api and the executors exec and microvm, which take minutes each.
-RACED := $(addprefix ./internal/,app recovery kafka/broker kafka kafka/metadata kafka/fetch kafka/txn kafka/heartbeat kafka/topicadmin scheduler worker worker/keeper worker/image worker/executor) \
+RACED := $(addprefix ./internal/,app recovery tokencache kafka/broker kafka kafka/metadata kafka/fetch kafka/txn kafka/heartbeat kafka/topicadmin scheduler worker worker/keeper worker/image worker/executor) \
   $(addprefix ./internal/worker/executor/,container kubernetes message shim) \
   $(addprefix ./internal/server/,auth hook ingest notify) \
   $(addprefix ./internal/admin/,mutate query)

@@ -34,7 +34,7 @@ END:VCALENDAR
 func TestJobFiles(t *testing.T) {
 	repo.Slow(t, "it applies more than a hundred files")
 	t.Parallel()
-	for _, r := range Releases() {
+	for _, r := range sampledReleases() {
 		t.Run(r.Commit, func(t *testing.T) {
 			t.Parallel()
 			old, source := released(t, r), r.Source(t)

@@ -14,7 +14,7 @@ import (
 // stopped first, as docs/operating/upgrade.md demands.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
-	for _, r := range Releases() {
+	for _, r := range sampledReleases() {
 		t.Run(r.Commit, func(t *testing.T) {
 			t.Parallel()
 			old, c := released(t, r), newTopics(t)

@@ -66,6 +66,15 @@ func current() version {
 	return version{r, os.Getenv(site.BinaryVariable)}
 }
 
+// sampledReleases returns the releases for the tests of rollbacks, mixed versions and job files: all of them,
+// or only the last one in `make test-long-sample`.
+func sampledReleases() []Release {
+	if os.Getenv("BELFRY_TEST_SAMPLE") != "" {
+		return []Release{Latest()}
+	}
+	return Releases()
+}
+
 // released returns the binary of a release. Without the git history it skips
 // the test, except in CI.
 func released(t *testing.T, r Release) version {

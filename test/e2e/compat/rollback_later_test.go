@@ -34,7 +34,7 @@ func eachReader(t *testing.T, test func(t *testing.T, reader version)) {
 		t.Parallel()
 		test(t, current())
 	})
-	for _, r := range Releases() {
+	for _, r := range sampledReleases() {
 		if r.Rollback {
 			t.Run(r.Commit, func(t *testing.T) {
 				t.Parallel()

@@ -6,7 +6,7 @@ import "testing"
 // release, and forward again.
 func TestRollback(t *testing.T) {
 	t.Parallel()
-	for _, r := range Releases() {
+	for _, r := range sampledReleases() {
 		if !r.Rollback {
 			continue
 		}
