@@ -58,13 +58,13 @@ long-computing:
 long-virtual:
 	nice $(GOTEST) -timeout 1h -tags synctests $(LONG_VIRTUAL)
 
-# The gate's part of test-long. With BELFRY_TEST_SAMPLE, test/e2e/compat opens the stored data of all
-# releases, but runs its other tests only with the last. `test` has a sample of the other packages of core.
+# The gate's part of test-long. Tests that call repo.InSample use fewer seeds or releases. Floods of malformed
+# records and planted faults are left out. `test` has a sample of the other packages of core.
 .PHONY: test-long-sample sample-computing sample-virtual
 test-long-sample: build ## Run test-long with fewer inputs, worlds and old releases, and without planted faults and floods.
 	@BELFRY_TEST_SAMPLE=1 $(MAKE) --no-print-directory -k -j3 long-waiting sample-computing sample-virtual
 sample-computing:
-	@nice $(GOTEST) -timeout 1h -p 2 -skip MutantsAreFound ./test/sim ./test/sim/model ./internal/core/shard ./internal/core/claim
+	@nice $(GOTEST) -timeout 1h -p 2 -skip 'MutantsAreFound|OverloadWithoutKeptSlots' ./test/sim ./test/sim/model ./internal/core/shard ./internal/core/claim
 # Of the worlds of TestEveryAnswer, this runs rows-1 and scenes-1 for each version of Kafka.
 sample-virtual:
 	@nice $(GOTEST) -timeout 1h -tags synctests -skip 'TestEveryAnswer///-[2-9]$$' $(LONG_VIRTUAL)

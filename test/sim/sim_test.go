@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/belfry-cron/belfry/test/harness/repo"
 	"github.com/belfry-cron/belfry/test/sim"
 	"github.com/belfry-cron/belfry/test/sim/check"
 )
@@ -17,7 +18,10 @@ import (
 // TestSeeds runs as many seeds as an ordinary test run has time for. `make sim
 // SEEDS=10000` runs more.
 func TestSeeds(t *testing.T) {
-	const seeds = 300
+	seeds := uint64(300)
+	if repo.InSample() {
+		seeds = 60
+	}
 	var next atomic.Uint64
 	var starts, dues, faults, adopted, invalid atomic.Int64
 	var group sync.WaitGroup

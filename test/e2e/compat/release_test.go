@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/belfry-cron/belfry/test/harness/repo"
 	"github.com/belfry-cron/belfry/test/harness/site"
 )
 
@@ -69,7 +70,7 @@ func current() version {
 // sampledReleases returns the releases for the tests of rollbacks, mixed versions and job files: all of them,
 // or only the last one in `make test-long-sample`.
 func sampledReleases() []Release {
-	if os.Getenv("BELFRY_TEST_SAMPLE") != "" {
+	if repo.InSample() {
 		return []Release{Latest()}
 	}
 	return Releases()

@@ -1,6 +1,12 @@
 package repo
 
-import "testing"
+import (
+	"os"
+	"testing"
+)
+
+// InSample reports whether `make test-long-sample` runs the test, which should then use fewer inputs.
+func InSample() bool { return os.Getenv("BELFRY_TEST_SAMPLE") != "" }
 
 // Slow marks a test as slow, and skips it under -short. The reason says what
 // takes the time, as in "it reads 250,000 jobs".
