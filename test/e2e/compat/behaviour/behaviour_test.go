@@ -80,7 +80,9 @@ func releasedFiles(t *testing.T) map[string]string {
 		isScenario := strings.Contains(content, "\n----\n")
 		return !isScript && !isScenario
 	})
-	delete(files, leftOut)
+	for _, file := range leftOut() {
+		delete(files, file)
+	}
 	require.NotEmpty(t, files)
 	return files
 }

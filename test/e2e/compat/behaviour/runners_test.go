@@ -33,8 +33,13 @@ func folders() []folder {
 	}
 }
 
-// leftOut is the only scenario file that is not run. It has the arguments of VMMs, which users do not see.
-const leftOut = "internal/worker/executor/microvm/testdata/commands"
+// leftOut returns the scenario files and scripts that are not run.
+func leftOut() []string {
+	return []string{
+		"internal/worker/executor/microvm/testdata/commands", // the arguments of VMMs, which users do not see
+		"internal/cli/testdata/parity.txtar",                 // it compares a binary's answers with each other, not with a release's
+	}
+}
 
 // runner gives files to the test of a folder.
 type runner struct {
