@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/placement"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -151,7 +152,7 @@ func (t *term) encodeRuns(x *transaction, runs []shard.Enqueue) (err error) {
 			continue
 		}
 		p := q.Partition
-		if p == shard.AnyPartition || p >= partitions {
+		if p == placement.AnyPartition || p >= partitions {
 			p = topic.Partition(string(q.Run.ID), partitions)
 		}
 		x.add(name, nextOnline(p, partitions, offline), q.Run.Job, string(q.Run.ID), value)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/placement"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -374,7 +375,7 @@ func (t *term) batches(f shard.Effects) []batchOf {
 	for _, q := range f.Enqueue {
 		g := t.w.group(q.Run.Cluster, q.Queue)
 		p := q.Partition
-		if p == shard.AnyPartition || int(p) >= len(g.parts) {
+		if p == placement.AnyPartition || int(p) >= len(g.parts) {
 			p = topic.Partition(string(q.Run.ID), int32(len(g.parts)))
 		}
 		add(g.parts[p].p, record{key: string(q.Run.ID), value: q.Run})

@@ -68,6 +68,8 @@ type Active struct {
 	PinnedTo string
 	// Silent is since when the result of a started run is unknown, because its host is silent.
 	Silent time.Time
+	// CancelledUnknown says that the holder of a lock was cancelled while its result was unknown.
+	CancelledUnknown bool
 	// Location is where the attempt goes on without its worker, or "" if it does not. Takeovers
 	// and Stop are as in run.Run. See shard/hand_over.go.
 	Location  string

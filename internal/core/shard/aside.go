@@ -7,7 +7,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
-	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/placement"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -78,48 +78,13 @@ func (s *Shard) closeCluster(in ClusterClosed) {
 const justTakenOver = "a scheduler has only just taken over the job, and has not heard from the workers yet"
 
 // whyHeld returns the reason why no run can be put on queue q now, or "".
-func (s *Shard) whyHeld(q queueKey) string {
-	if reason := s.closed[q.cluster]; reason != "" {
+func (s *Shard) whyHeld(q placement.Target) string {
+	if reason := s.closed[q.Cluster]; reason != "" {
 		return reason
 	}
-	switch {
-	case !s.snapshotted && (q.RunsOn != "" || q.Version >= job.Version5):
+	needsCertainWorkers := q.RunsOn != "" || q.Version >= job.Version5
+	if !s.snapshotted && needsCertainWorkers {
 		return run.Detailed(run.ReasonNoLabel, justTakenOver)
-	case !s.snapshotted || len(s.workersFor(q)) > 0:
-		return ""
-	case q.host != "":
-		return s.whyHostHeld(q)
-	case s.unserved[q] == "":
-		s.unserved[q] = s.whyUnserved(q)
 	}
-	return s.unserved[q]
-}
-
-// whyUnserved returns the reason why no worker can take the runs of q.
-func (s *Shard) whyUnserved(q queueKey) string {
-	if reason := s.whyDrained(q); reason != "" {
-		return reason
-	}
-	if len(s.byQueue[queueKey{cluster: q.cluster, queue: q.queue}]) == 0 {
-		return run.ReasonNoWorker
-	}
-	live := s.liveWorkers(q.cluster)
-	if q.KindOnly() && !slices.ContainsFunc(live, q.UnhealthyOn) {
-		return run.ReasonNoIsolation // earlier releases run these jobs too, and know no other reason
-	}
-	if m := member.FindMismatch(live, q.queue, q.Need); m != nil {
-		return m.String()
-	}
-	return run.Detailed(run.ReasonNoPartition, "the partition of the worker that matches has gone to another") // see noteMisdelivery
-}
-
-// liveWorkers returns the live workers of a cluster that are neither drained nor stopping.
-func (s *Shard) liveWorkers(cluster string) []*member.Heartbeat {
-	var live []*member.Heartbeat
-	for _, w := range s.workers {
-		if w.Status == member.StatusLive && w.TakesRuns() && w.Cluster == cluster {
-			live = append(live, &w.Heartbeat)
-		}
-	}
-	return live
+	return s.placer.WhyUnserved(q)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/admission"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/placement"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -264,7 +265,7 @@ func (s *Shard) mayDispatch(j *shardJob, b *jobstate.Backfill, now time.Time) bo
 	if b.Progress.Phase != run.PhaseRunning || b.Progress.Unfinished() >= b.Progress.Parallel || s.heldByNeeds(j, b) {
 		return false
 	}
-	hasSlot := slices.ContainsFunc(s.workersFor(queueFor(j.def)), func(p *placeable) bool { return p.left > 0 })
+	hasSlot := s.placer.Capacity(placement.TargetOf(j.def)).Left > 0
 	return hasSlot && s.offer(j, admission.Backfill, now).Do == admission.Start // a repair waits for a blackout as a run, which explains it
 }
 

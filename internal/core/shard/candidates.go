@@ -8,6 +8,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/admission"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/phase"
+	"github.com/belfry-cron/belfry/internal/core/placement"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -128,7 +129,7 @@ func (s *Shard) candidate(j *shardJob, a *jobstate.Active, facts jobFacts, now t
 		r.Host = a.Holder
 	}
 	if a.Phase == phase.Running {
-		r.Doubtful = !s.lives(a.Holder, a.Incarnation)
+		r.Doubtful = !s.workers.Lives(a.Holder, a.Incarnation)
 		r.Started = a.Started
 		return r
 	}
@@ -167,7 +168,7 @@ func (s *Shard) lostItsWorkers(j *shardJob, a *jobstate.Active, now time.Time) b
 	if a.Recall == run.ReasonNoWorker {
 		return true
 	}
-	return s.snapshotted && len(s.workersFor(s.queueOf(j, a))) == 0
+	return s.snapshotted && s.placer.Workers(s.queueOf(j, a)) == 0
 }
 
 // inactive describes a run that is ready, and not in Active.
@@ -248,9 +249,8 @@ func (s *Shard) retrySlotsBusy(j *shardJob, a *jobstate.Active) bool {
 		return false
 	}
 	q := s.nextQueue(j, a)
-	workers := s.workersFor(q)
-	mayHaveSlot := func(p *placeable) bool { return p.Free > 0 || p.Total == 0 }
-	return q.queue == run.QueueRetries && len(workers) > 0 && !slices.ContainsFunc(workers, mayHaveSlot)
+	slots := s.placer.Capacity(q)
+	return q.Queue == run.QueueRetries && slots.Workers > 0 && slots.Free == 0 && slots.Unreported == 0
 }
 
 // lastRan returns the newest due time among the last results that has run.
@@ -267,12 +267,12 @@ func (j *shardJob) lastRan() (due time.Time) {
 // offer asks whether a backfill or a timer may make its next run. With each, one host must have room for it.
 func (s *Shard) offer(j *shardJob, origin admission.Origin, now time.Time) admission.Decision {
 	rules, runs := s.describe(j, now)
-	hosts, q := []string{""}, queueFor(j.def)
+	hosts, q := []string{""}, placement.TargetOf(j.def)
 	if j.def.Each != "" {
 		hosts = j.st.Roster.Expected()
 	}
-	for _, q.host = range hosts {
-		runs = append(runs, admission.Run{Origin: origin, Phase: phase.Offered, Child: q.host != "", Host: q.host, NoWorker: run.Reason(s.whyHeld(q))})
+	for _, q.Host = range hosts {
+		runs = append(runs, admission.Run{Origin: origin, Phase: phase.Offered, Child: q.Host != "", Host: q.Host, NoWorker: run.Reason(s.whyHeld(q))})
 	}
 	s.candidates = runs
 	answer := admission.Decision{Do: admission.Wait, Reason: run.ReasonNoWorker}

@@ -78,19 +78,3 @@ func (s *Shard) Drains() (drains []member.Drain) {
 	}
 	return drains
 }
-
-// whyDrained returns the reason of runs that only drained workers can take, or "". These may be down for their maintenance.
-func (s *Shard) whyDrained(q queueKey) string {
-	drained := ""
-	for _, id := range slices.Sorted(maps.Keys(s.workers)) {
-		w := s.workers[id]
-		switch {
-		case w.Cluster != q.cluster || !q.MetBy(&w.Heartbeat):
-		case w.Available() && w.TakesRuns():
-			return ""
-		case w.Drained && drained == "":
-			drained = member.DrainedMismatch(id).String()
-		}
-	}
-	return drained
-}

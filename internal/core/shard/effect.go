@@ -40,7 +40,7 @@ type Effects struct {
 }
 
 // Enqueue puts a run on a queue of its cluster. Partition is the partition that
-// place has chosen, or AnyPartition.
+// package placement has chosen, or placement.AnyPartition.
 type Enqueue struct {
 	Run       run.Run
 	Queue     run.Queue
@@ -49,9 +49,6 @@ type Enqueue struct {
 	// and then tells the shard that the run was dropped.
 	Refused string
 }
-
-// AnyPartition means that the hash of the run ID determines the partition.
-const AnyPartition int32 = -1
 
 // Dead is a dead letter. It has a cluster if it is about a run.
 type Dead struct {

@@ -1,7 +1,6 @@
 package shard
 
 import (
-	"hash/fnv"
 	"strconv"
 	"time"
 
@@ -35,9 +34,9 @@ func (s *Shard) dispatch(j *shardJob, a *jobstate.Active, d *admission.Decision,
 	s.takeTicket(j, a, now)
 	r.Deadline = s.admissionJob(j).Deadline(d.Run).UTC()
 	r.Fence, r.NotBefore = j.st.Fence+1, a.NotBefore.UTC()
-	existing := s.unrecorded.take(j.name, a)
+	existing := s.tracker.TakeUnrecorded(j.name, a.Key(), a.Attempt)
 	if existing != nil {
-		r.Fence = existing.claimed.Fence
+		r.Fence = existing.Claimed.Fence
 	}
 	j.st.Fence = max(j.st.Fence, r.Fence)
 	if a.Permit != nil {
@@ -46,7 +45,7 @@ func (s *Shard) dispatch(j *shardJob, a *jobstate.Active, d *admission.Decision,
 	a.Fence, a.Cluster = r.Fence, r.Cluster
 	place := s.nextQueue(j, a)
 	var partition int32
-	a.Placed, partition = s.place(place, r.Key(), a.Holder)
+	a.Placed, partition = s.placer.Place(place, r.Key(), a.Holder, s.step)
 	s.pin(j, a, &r, place)
 	a.Dispatch(now)
 	s.event(s.enqueuedEvent(j, a, &r, envNames), now)
@@ -54,8 +53,11 @@ func (s *Shard) dispatch(j *shardJob, a *jobstate.Active, d *admission.Decision,
 		s.applyReports(j, a, existing, now)
 		return
 	}
-	s.out.Enqueue = append(s.out.Enqueue, Enqueue{Run: r, Queue: place.queue, Partition: partition})
-	s.announceCalls(place, now)
+	s.out.Enqueue = append(s.out.Enqueue, Enqueue{Run: r, Queue: place.Queue, Partition: partition})
+	announce := s.placer.AnnouncesCalls(place, now)
+	if announce {
+		s.out.Control = append(s.out.Control, run.Control{Type: run.ControlCalls, At: now.UTC(), Cluster: place.Cluster})
+	}
 }
 
 // recordFor returns the record for the attempt of a, without its fences, and the variables that its
@@ -172,9 +174,7 @@ func (s *Shard) end(j *shardJob, a *jobstate.Active, fin run.Event, now time.Tim
 		ev.HostResults = &a.FanOut.Results
 	}
 	s.event(ev, now)
-	s.settled(a)
-	delete(s.unfit, a.ID)
-	delete(s.cancelledUnknown, a.ID)
+	s.placer.Forget(a.ID)
 	if fin.State == run.StateSucceeded {
 		s.recoverByBackfill(j, a, now)
 	}
@@ -208,17 +208,10 @@ func (j *shardJob) jitterOf(id run.ID) time.Duration {
 // jitter returns the run's share of the job's jitter. It is the same wherever
 // it is computed.
 func jitter(width time.Duration, id run.ID) time.Duration {
-	return time.Duration(float64(width) * fraction(string(id))).Truncate(time.Millisecond)
-}
-
-// fraction returns a hash of s in [0, 1).
-func fraction[T string | []byte](s T) float64 {
-	h := fnv.New64a()
-	_, _ = h.Write([]byte(s))
-	return float64(h.Sum64()>>11) / (1 << 53)
+	return time.Duration(float64(width) * run.Fraction(string(id))).Truncate(time.Millisecond)
 }
 
 // spread returns the attempt's share of the jitter of its backoff.
 func spread(id run.ID, attempt int) float64 {
-	return fraction(string(id) + "/" + strconv.Itoa(attempt))
+	return run.Fraction(string(id) + "/" + strconv.Itoa(attempt))
 }

@@ -24,6 +24,6 @@ func (s *Shard) State(name string) (jobstate.JobState, bool) {
 // Remembered returns the number of things that the shard remembers about jobs
 // and runs, apart from the jobs themselves.
 func (s *Shard) Remembered() int {
-	return len(s.wakes) + len(s.active.list) + len(s.active.index) + len(s.unseen) + len(s.heard) + len(s.late) + len(s.asked) + len(s.moves) +
+	return len(s.wakes) + len(s.active.list) + len(s.active.index) + len(s.late) + s.tracker.Remembered() + s.placer.Remembered() +
 		len(s.nextAdmission) + len(s.recalled) + len(s.backfilling) + len(s.waiting) + len(s.unsettled) + len(s.point.dirty) + len(s.point.round)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/placement"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -28,7 +29,7 @@ func (s *Shard) whyNoHosts(j *shardJob, a *jobstate.Active) string {
 	case len(a.RequestedHosts()) > 0 || len(j.st.Roster.Expected()) > 0:
 		return ""
 	case len(j.def.Hosts) == 0:
-		if reason := s.whyHeld(queueKey{cluster: j.def.Cluster, queue: run.QueueRuns, Need: member.NeedOfJob(j.def)}); reason != "" {
+		if reason := s.whyHeld(placement.Target{Cluster: j.def.Cluster, Queue: run.QueueRuns, Need: member.NeedOfJob(j.def)}); reason != "" {
 			return reason
 		}
 	}

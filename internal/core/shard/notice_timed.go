@@ -102,7 +102,7 @@ func (s *Shard) notifyLate(j *shardJob, a *jobstate.Active, failure *run.Failure
 		part := j.st.WatchedPart(a, j.canBeLate)
 		n := noticeOf(a, &run.Event{State: part.State(), Reason: string(part.Reason)})
 		if n.Reason == run.ReasonNoWorker {
-			n.Reason = member.WhyNoWorker(s.liveWorkers(a.Cluster))
+			n.Reason = member.WhyNoWorker(s.workers.TakingRuns(a.Cluster))
 		}
 		n.Host, n.Since, n.Failure = part.Host, part.PlannedStart().UTC(), failure
 		s.notifyLateAfter(j, after, string(a.ID), n, now)

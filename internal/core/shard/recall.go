@@ -45,6 +45,11 @@ func (s *Shard) recall(j *shardJob, a *jobstate.Active, reason string, now time.
 	s.event(ev, now)
 }
 
+// dispatchesAgain reports whether a run that was recalled for that reason is dispatched again.
+func dispatchesAgain(reason string) bool {
+	return reason == run.ReasonUnclaimed || reason == run.ReasonNoWorker
+}
+
 // reopen moves Through after a change of j.
 func (s *Shard) reopen(j *shardJob, since, now time.Time) {
 	j.st.Through = s.stillDecided(j, since, now)

@@ -33,7 +33,7 @@ func (s *Shard) Replay(r run.Logged) {
 	s.read = max(s.read, r.Event.Read)
 	s.playReports(r.Event.Read)
 	if r.Event.Type == run.EventLate {
-		s.noteStray(&r.Event, r.Event.At)
+		s.tracker.NoteLate(&r.Event, r.Event.At)
 	}
 	if j := s.job(r.Event.Job); j == nil {
 		s.point.noteStateless(r.Event.Job)

@@ -2,8 +2,6 @@ package shard
 
 import (
 	"cmp"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -19,9 +17,6 @@ const minLostAttempts = 3
 // maxResends is the number of attempts of a transactional action that is lost each time. Such an
 // attempt has had no effect, so on_lost does not apply.
 const maxResends = 1000
-
-// maxStrayStarts limits Shard.strayStarts. At the limit, all are forgotten.
-const maxStrayStarts = 1000
 
 // report handles a worker's report. A report about an old dispatch changes
 // nothing.
@@ -53,9 +48,7 @@ func (s *Shard) report(in Reported, now time.Time) {
 		return
 	}
 	if a.Phase == phase.Dispatched {
-		s.claimed[ev.By] = lastClaim{now, a.Staged}
-		s.noteMisdelivery(j, a, &ev)
-		s.settled(a)
+		s.notePolled(j, a, &ev, now)
 	}
 	s.touch(j)
 	if ev.Type == run.EventStarting {
@@ -64,7 +57,7 @@ func (s *Shard) report(in Reported, now time.Time) {
 	a.Note(&ev)
 	switch ev.Type {
 	case run.EventClaimed:
-		delete(s.stuck, ev.By)
+		s.placer.NoteClaimed(ev.By)
 		s.answerClaim(j, a, &ev, now)
 	case run.EventStarting:
 		s.noteStart(j, a)
@@ -81,12 +74,6 @@ func (s *Shard) report(in Reported, now time.Time) {
 	case run.EventEnqueued, run.EventSkipped, run.EventRecalling, run.EventRetrying,
 		run.EventLost, run.EventEnded, run.EventLate, run.EventWithdrawn, run.EventDiscarded, run.EventMarked, run.EventSignal, run.EventBackfill, run.EventDeferred:
 	}
-}
-
-// noteRefused keeps a report that does not count now, but may count later.
-func (s *Shard) noteRefused(j *shardJob, ev *run.Event) {
-	s.secondClaims.note(j.st, ev)
-	s.unrecorded.note(j.st, *ev)
 }
 
 // refused handles a run that the shell could not enqueue.
@@ -107,58 +94,22 @@ func (s *Shard) refused(in Refused, now time.Time) {
 // gets a late event, and another one if the member gives the run back after all
 // and so has not started it. A command that a worker adopts in vain must end.
 func (s *Shard) stray(ev run.Event, now time.Time) {
-	switch ev.Type {
-	case run.EventClaimed:
-		c := run.Control{
-			Type: run.ControlRecall, At: now.UTC(), Cluster: ev.Cluster, Member: ev.By,
-			Run: ev.Run, Fence: ev.Fence, Reason: run.ReasonNotHeld,
-		}
-		if ev.Adopts {
-			c.Type, c.Reason = run.ControlCancel, run.ReasonWorkerLost
-		}
-		s.out.Control = append(s.out.Control, c)
-	case run.EventStarting, run.EventFinished:
-		s.reportStray(ev, now)
-	case run.EventReturned, run.EventDropped:
-		_, announced := s.strayStarts[ev.Key()]
-		if announced {
-			s.reportStray(ev, now)
-		}
-	case run.EventEnqueued, run.EventSkipped,
-		run.EventRecalling, run.EventRetrying, run.EventLost, run.EventEnded, run.EventLate, run.EventWithdrawn, run.EventDiscarded, run.EventMarked, run.EventSignal, run.EventBackfill, run.EventDeferred:
+	if s.tracker.IsLate(&ev) {
+		ev.Type, ev.Reason, ev.Unknown = run.EventLate, string(ev.Type)+" by "+ev.By, nil
+		s.tracker.NoteLate(&ev, now)
+		s.event(ev, now)
 	}
-}
-
-// reportStray writes a late event about a report that does not count.
-func (s *Shard) reportStray(ev run.Event, now time.Time) {
-	ev.Type, ev.Reason, ev.Unknown = run.EventLate, string(ev.Type)+" by "+ev.By, nil
-	s.noteStray(&ev, now)
-	s.event(ev, now)
-}
-
-// noteStray updates strayStarts with a late event.
-func (s *Shard) noteStray(late *run.Event, at time.Time) {
-	switch {
-	case strings.HasPrefix(late.Reason, string(run.EventStarting)):
-		if len(s.strayStarts) == maxStrayStarts {
-			clear(s.strayStarts)
-		}
-		s.strayStarts[late.Key()] = at
-	case !strings.HasPrefix(late.Reason, string(run.EventFinished)):
-		delete(s.strayStarts, late.Key())
+	if ev.Type != run.EventClaimed {
+		return
 	}
-}
-
-// LateStarts counts the starts after since that were announced too late to count, and were not given back.
-// Each may have run twice. The difference of two counters would not do: a scheduler that dies between
-// a start and its return takes the second increment with it.
-func (s *Shard) LateStarts(since time.Time) (n int) {
-	for _, at := range s.strayStarts {
-		if at.After(since) {
-			n++
-		}
+	c := run.Control{
+		Type: run.ControlRecall, At: now.UTC(), Cluster: ev.Cluster, Member: ev.By,
+		Run: ev.Run, Fence: ev.Fence, Reason: run.ReasonNotHeld,
 	}
-	return n
+	if ev.Adopts {
+		c.Type, c.Reason = run.ControlCancel, run.ReasonWorkerLost
+	}
+	s.out.Control = append(s.out.Control, c)
 }
 
 // answerClaim repeats a recall for the worker that claimed the run, because the
@@ -195,8 +146,7 @@ func (s *Shard) finished(j *shardJob, a *jobstate.Active, ev run.Event, now time
 		s.out.Succeeded = append(s.out.Succeeded, ev)
 		ev.Due, ev.Trigger, ev.Backfill, ev.Parent = a.Due, a.Trigger, a.Backfill, a.Parent // workers need not repeat them
 		s.record(&ev, now)
-		s.settled(a)
-		delete(s.unfit, a.ID)
+		s.placer.Forget(a.ID)
 		was, succeeded := j.st.Watch.Clone(), *a
 		s.recoverByBackfill(j, a, ev.At)
 		j.st.Succeed(a, &ev)
@@ -321,17 +271,14 @@ func (s *Shard) returned(j *shardJob, a *jobstate.Active, ev run.Event, now time
 	}
 	// A worker that had claimed the run was only short of room at that time.
 	if ev.Reason == run.ReasonNoRoom && a.Phase == phase.Dispatched {
-		if s.unfit[a.ID] == nil {
-			s.unfit[a.ID] = map[string]bool{}
-		}
-		s.unfit[a.ID][ev.By] = true
+		s.placer.NoteTooLarge(a.ID, ev.By)
 	}
 	if ev.Reason == run.ReasonNoSlot || ev.Reason == run.ReasonNoRoom {
 		a.Hops++
 		a.Holder = ev.By // may be new, if the worker claimed and returned the run in one transaction
 	}
 	// The run is too large only if it is so for every worker.
-	if unfit := s.unfit[a.ID]; unfit != nil && slices.ContainsFunc(s.workersFor(s.queueOf(j, a)), func(p *placeable) bool { return !unfit[p.worker] }) {
+	if s.placer.MayFitElsewhere(a.ID, s.queueOf(j, a)) {
 		a.Hops = min(a.Hops, run.MaxHops-1)
 	}
 	s.takeBack(j, a, heldUntil(&ev), now)
@@ -340,7 +287,7 @@ func (s *Shard) returned(j *shardJob, a *jobstate.Active, ev run.Event, now time
 // unproven reports whether no heartbeat shows the member that claimed and returned a
 // in one transaction. The record of the run may then still be on its queue.
 func (s *Shard) unproven(a *jobstate.Active, ev *run.Event) bool {
-	return a.Phase == phase.Dispatched && !a.Recalled() && !s.lives(ev.By, ev.Incarnation)
+	return a.Phase == phase.Dispatched && !a.Recalled() && s.tracker.MayBeQueued(ev)
 }
 
 // dropped decides about a, which its worker will not start.

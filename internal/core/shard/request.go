@@ -75,7 +75,7 @@ func (s *Shard) refuseRequest(r run.Request, reason string, now time.Time) {
 // cancel ends a run in any state.
 func (s *Shard) cancel(j *shardJob, id run.ID, now time.Time) {
 	s.unparkForCancel(j, id, now)
-	s.noteCancelOfUnknown(j, id)
+	j.noteCancelOfUnknown(id)
 	if a := j.st.Find(id); a != nil {
 		s.cancelActive(j, a, run.ReasonCancelled, now)
 		return

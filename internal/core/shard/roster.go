@@ -21,8 +21,8 @@ const (
 
 // updateRosters updates the hosts of all jobs if a worker has come or gone since the snapshot before.
 // Otherwise it only updates the jobs of which a host has outlived its removal.
-func (s *Shard) updateRosters(before map[string]*worker, first bool, now time.Time) {
-	same := func(a, b *worker) bool {
+func (s *Shard) updateRosters(before member.Workers, first bool, now time.Time) {
+	same := func(a, b *member.Member) bool {
 		return a.Status == b.Status && a.Unheard == b.Unheard && a.Incarnation == b.Incarnation
 	}
 	if len(s.rostered) == 0 {
@@ -130,23 +130,4 @@ func (s *Shard) forgetIfGone(j *shardJob, name string, now time.Time) string {
 	}
 	s.removeHosts(j, []string{name}, now)
 	return run.Detailed(run.ReasonHostDown, "its host has been down since "+h.Down.Format(time.DateOnly)+", and is not expected again until it is back")
-}
-
-// whyHostHeld returns why the host of q cannot take a run now.
-func (s *Shard) whyHostHeld(q queueKey) string {
-	switch w := s.workers[q.host]; {
-	case w != nil && w.Drained:
-		return member.DrainedMismatch(w.ID).String()
-	case w == nil || !w.Available() || w.Stopping:
-		return run.ReasonHostDown
-	case w.Cluster != q.cluster:
-		return run.Detailed(run.ReasonNoWorker, "its host is in another cluster than the job")
-	case !w.CanRead(q.Version):
-		return run.Detailed(run.ReasonOldWorker, "the worker of its host is too old; upgrade it")
-	case !q.RunsOn.Matches(w.Labels):
-		return run.Detailed(run.ReasonNoLabel, "its host lacks a label of runs_on")
-	case !q.MetBy(&w.Heartbeat):
-		return run.Detailed(run.ReasonNoExecutor, "its host has no healthy executor "+string(q.Kind))
-	}
-	return run.Detailed(run.ReasonNoPartition, "its host owns no partition of the queue "+string(q.queue)+"; see belfry status")
 }

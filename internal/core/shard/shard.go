@@ -5,10 +5,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/dispatch"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/needs"
+	"github.com/belfry-cron/belfry/internal/core/phase"
+	"github.com/belfry-cron/belfry/internal/core/placement"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -41,7 +44,7 @@ const MaxLead = 45 * time.Second
 // maxEffects is the approximate maximum number of records of a Step. The next
 // Step decides the rest, so the size of transactions is limited. Kafka takes about
 // twice as long for the same records in transactions of 3,000.
-const maxEffects = 9000
+const maxEffects = dispatch.MaxUnrecorded
 
 // Shard is the state of one shard. It is not safe for concurrent use.
 type Shard struct {
@@ -54,41 +57,26 @@ type Shard struct {
 	lastRules *job.Job
 	nextRules job.Job
 	wakes     wakeHeap
-	workers   map[string]*worker
+	workers   member.Workers
 	// snapshotted reports whether there was a membership snapshot.
 	snapshotted bool
 	// aside contains the reason for each job that is set aside, by name. closed
 	// contains the reason for each closed cluster.
 	aside, closed map[string]string
 	admissions
-	outage outage
-	withdrawals
-	rebalancing
-	// unseen contains, for each held run, the number of consecutive membership snapshots
-	// that were older than its claim or did not contain its holder.
-	unseen map[run.Key]int
-	// heard contains, for each started run, the time of the latest heartbeat from
-	// the incarnation that holds it, by the clock of the sender.
-	heard map[run.Key]time.Time
-	// strayStarts contains the starts that were announced too late to count, until
-	// the member gives the run back, with the time of each. A new owner learns of those that it replays.
-	strayStarts map[run.Key]time.Time
-	// notHeldSince contains, for each claimed run that its holder does not list, since when its recall is
-	// known to be written.
-	notHeldSince map[run.Key]time.Duration
-	secondClaims secondClaims
-	unrecorded   unrecordedDispatches
-	active       activeJobs
+	outage  outage
+	tracker *dispatch.Tracker
+	placer  *placement.Placer
+	// late contains the runs that should have left their queue.
+	late map[run.Key]*shardJob
+	// recalled contains the jobs with runs that were recalled from a queue, and waiting those with runs that wait for a reason.
+	recalled, waiting map[string]*shardJob
+	active            activeJobs
 	// backfilling contains the jobs with backfills, by name, and rostered those with hosts.
 	backfilling, rostered map[string]*shardJob
-	// cancelledUnknown is filled by noteCancelOfUnknown.
-	cancelledUnknown map[run.ID]bool
 	// drains contains the states of drained workers, by their keys.
 	drains map[string]*shardJob
-	placement
 	timers timers
-	// callsAnnounced contains when the workers of each cluster were last told of calls.
-	callsAnnounced map[string]time.Time
 	// touched contains the jobs whose state this Step writes, and opened those
 	// whose state it has unpacked.
 	touched, opened []*shardJob
@@ -119,12 +107,13 @@ func New(cfg Config, states []jobstate.JobState) *Shard {
 	s := &Shard{
 		cfg: cfg, jobs: make(map[string]*shardJob, len(states)),
 		compiler: job.NewCompiler(), rules: map[string]*job.Job{}, unsettled: map[string]string{}, rostered: map[string]*shardJob{},
-		workers: map[string]*worker{}, active: activeJobs{index: map[*shardJob]int{}}, backfilling: map[string]*shardJob{}, withdrawals: newWithdrawals(),
-		aside: map[string]string{}, closed: map[string]string{}, strayStarts: map[run.Key]time.Time{}, callsAnnounced: map[string]time.Time{},
+		active: activeJobs{index: map[*shardJob]int{}}, backfilling: map[string]*shardJob{},
+		aside: map[string]string{}, closed: map[string]string{},
+		tracker: dispatch.NewTracker(), placer: placement.New(),
+		late: map[run.Key]*shardJob{}, recalled: map[string]*shardJob{}, waiting: map[string]*shardJob{},
 	}
-	s.secondClaims, s.unrecorded = secondClaims{}, unrecordedDispatches{}
 	s.timers, s.drains = newTimers(), map[string]*shardJob{}
-	s.nextAdmission, s.cancelledUnknown = map[string]time.Time{}, map[run.ID]bool{}
+	s.nextAdmission = map[string]time.Time{}
 	for _, st := range states {
 		s.Restore(&st)
 	}
@@ -359,7 +348,16 @@ func (s *Shard) writeStates(now time.Time) {
 }
 
 func (s *Shard) indexActive(j *shardJob) {
-	s.follow(j)
+	delete(s.recalled, j.name)
+	delete(s.waiting, j.name)
+	for i := range j.st.Active {
+		switch a := &j.st.Active[i]; {
+		case a.Phase == phase.Dispatched && a.Recalled():
+			s.recalled[j.name] = j
+		case a.Phase.InShard() && a.Reason != "":
+			s.waiting[j.name] = j
+		}
+	}
 	delete(s.backfilling, j.name)
 	if len(j.st.Backfills) > 0 {
 		s.backfilling[j.name] = j
@@ -376,32 +374,4 @@ func (s *Shard) indexActive(j *shardJob) {
 		s.timers.jobs[j.name] = j
 	}
 	s.active.note(j)
-}
-
-// worker is the state of a worker according to its latest heartbeats.
-type worker struct {
-	member.Member
-	held map[string]bool
-}
-
-// lacks reports whether the latest heartbeat of the worker does not list a, although
-// this incarnation should hold it. Heartbeats list runs by claim number, or by key
-// if the claim has no number.
-func (w *worker) lacks(a *jobstate.Active) bool {
-	if a.Claim > 0 {
-		return w.Claims.Lacks(a.Claim)
-	}
-	if w.held == nil {
-		w.held = make(map[string]bool, len(w.Held)+len(w.Started))
-		for _, key := range slices.Concat(w.Held, w.Started) {
-			w.held[key] = true
-		}
-	}
-	return w.Unlisted == 0 && !w.held[a.Key().String()]
-}
-
-// announces reports whether the heartbeats of the incarnation that holds a announce
-// its start.
-func (w *worker) announces(a *jobstate.Active) bool {
-	return a.Claim > 0 && w.Announces(a.Incarnation, a.Claim)
 }

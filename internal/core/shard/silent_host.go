@@ -4,26 +4,26 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/dispatch"
 	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
-	"github.com/belfry-cron/belfry/internal/core/member"
-	"github.com/belfry-cron/belfry/internal/core/phase"
+	"github.com/belfry-cron/belfry/internal/core/placement"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// A child cannot move to another worker, and neither can a run whose runs_on names a host. So while its host is
-// silent, it is unknown and not lost: it keeps its place and its permit, and its worker's report settles it.
+// A child cannot move to another worker, and neither can a run whose runs_on names a host. Such a run is
+// pinned: while its host is silent, package dispatch calls it unknown and not lost.
 
 // killTakes is how long after its timeout a command is surely gone.
 const killTakes = time.Minute
 
 // pin notes whether a single host can take the dispatch r of a, and tells r. The note outlasts an edit
 // of the job, as the command does.
-func (s *Shard) pin(j *shardJob, a *jobstate.Active, r *run.Run, q queueKey) {
+func (s *Shard) pin(j *shardJob, a *jobstate.Active, r *run.Run, q placement.Target) {
 	to := ""
 	if w := s.workers[r.RunsOn[host.Label]]; w != nil && !a.IsChild() {
-		onlyOne := w.ID == a.Placed && len(s.workersFor(q)) == 1
+		onlyOne := w.ID == a.Placed && s.placer.Workers(q) == 1
 		if onlyOne && !w.Temporary && w.CanRead(r.RunVersion(job.RunFeatures{Host: true})) {
 			to = w.ID
 		}
@@ -59,47 +59,29 @@ func (j *shardJob) pinDropped(old *jobstate.Roster) {
 	}
 }
 
-// silent reports whether nothing is known of the process that holds a. One that has said goodbye has
-// ended its commands, unless they are to outlive it.
-func (s *Shard) silent(j *shardJob, a *jobstate.Active) bool {
-	switch w := s.workers[a.Holder]; {
-	case w == nil:
-		return true
-	case w.Incarnation > a.Incarnation, w.Available():
-		return false
-	case w.Status == member.StatusLeft || w.Died:
-		return j.def != nil && j.rulesFor(a).OnWorkerExit == job.ExitKeep
+// pinOf describes how long the shard waits for the host of a, or returns nil if a is not pinned. A person's
+// cancel ends the wait, but not overlap: replace, whose new run would start beside it. A lock must not pass on
+// while the command may go on, so for its holder only a cancel counts that was sent while a was unknown.
+func (j *shardJob) pinOf(a *jobstate.Active, now time.Time) *dispatch.Pin {
+	if !j.pinned(a) {
+		return nil
 	}
-	return true
+	cancelCounts := a.Permit == nil || a.CancelledUnknown
+	pin := &dispatch.Pin{Cancelled: a.Cancel == run.ReasonCancelled && cancelCounts}
+	if j.def != nil && j.rulesFor(a).Timeout > 0 {
+		pin.Until = cmp.Or(a.Started, a.Silent, now).Add(j.rulesFor(a).Timeout + killTakes)
+	}
+	return pin
 }
 
-// staysUnknown reports whether the started run a outlasts the silence of its worker. A person's cancel
-// ends it, but not overlap: replace, whose new run would start beside it.
-func (s *Shard) staysUnknown(j *shardJob, a *jobstate.Active, now time.Time) bool {
-	if a.Phase != phase.Running || !j.pinned(a) || !s.silent(j, a) || s.cancelEnds(a) {
-		return false
-	}
-	if j.def == nil {
-		return true
-	}
-	timeout, started := j.rulesFor(a).Timeout, cmp.Or(a.Started, a.Silent, now)
-	return timeout == 0 || now.Before(started.Add(timeout+killTakes))
-}
-
-// cancelEnds reports whether a cancel ends a although its host does not confirm that. A lock must not pass
-// on while the command may go on, so for its holder only a cancel counts that was sent while a was unknown.
-func (s *Shard) cancelEnds(a *jobstate.Active) bool {
-	return a.Cancel == run.ReasonCancelled && (a.Permit == nil || s.cancelledUnknown[a.ID])
-}
-
-// noteCancelOfUnknown remembers which holders of locks were unknown when somebody cancelled the run id. The
-// next membership snapshot ends them, so the state need not have this.
-func (s *Shard) noteCancelOfUnknown(j *shardJob, id run.ID) {
+// noteCancelOfUnknown marks the holders of locks that are unknown when the run id is cancelled. The next
+// membership snapshot ends them.
+func (j *shardJob) noteCancelOfUnknown(id run.ID) {
 	for i := range j.st.Active {
 		a := &j.st.Active[i]
 		meant := a.ID == id || a.Parent == id
 		if meant && a.Permit != nil && !a.Silent.IsZero() {
-			s.cancelledUnknown[a.ID] = true
+			a.CancelledUnknown = true
 		}
 	}
 }
@@ -117,17 +99,6 @@ func (s *Shard) markUnknown(j *shardJob, a *jobstate.Active, now time.Time) {
 		n.Reason = run.Detailed(run.ReasonLock, a.Permit.Lock)
 	}
 	s.raise(j, n.When, n, string(a.ID)+" "+keyOf(now), now)
-}
-
-// followUnknown applies a membership snapshot to a run that is unknown.
-func (s *Shard) followUnknown(j *shardJob, a *jobstate.Active, now time.Time) {
-	switch {
-	case !s.silent(j, a):
-		a.Silent = time.Time{}
-		s.write(j)
-	case !s.staysUnknown(j, a, now):
-		s.lose(j, a, run.ReasonWorkerLost, now)
-	}
 }
 
 // takeLateSuccess handles the success of an attempt that was given up as lost, so that nobody does its work again.

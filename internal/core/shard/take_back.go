@@ -8,6 +8,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/admission"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/phase"
+	"github.com/belfry-cron/belfry/internal/core/placement"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -29,12 +30,12 @@ func (s *Shard) takeBack(j *shardJob, a *jobstate.Active, heldUntil, now time.Ti
 func (s *Shard) whyUnstarted(a *jobstate.Active, heldUntil, now time.Time) run.Reason {
 	claimed := a.Phase == phase.Claimed
 	switch {
-	case claimed && heldUntil.After(a.NotBefore), s.moved[a.ID].to != "":
+	case claimed && heldUntil.After(a.NotBefore), s.placer.IsMoving(a.ID):
 		return run.ReasonNoSlot
 	case s.outage.covers(a, now):
 		return run.ReasonMissed
 	// A worker that stops may get back what it has returned, before the shard knows that it has gone.
-	case claimed && heldUntil.IsZero() && now.After(a.NotBefore), a.Staged.Sub(a.NotBefore) > moveAfter:
+	case claimed && heldUntil.IsZero() && now.After(a.NotBefore), a.Staged.Sub(a.NotBefore) > placement.MoveAfter:
 		return run.ReasonNoSlot
 	}
 	return ""

@@ -6,6 +6,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/admission"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/placement"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/timer"
 )
@@ -103,10 +104,7 @@ func (s *Shard) fireDoubtful(j *shardJob, now time.Time) bool {
 
 // timerRoom returns how many more runs of j may be on their way to its workers.
 func (s *Shard) timerRoom(j *shardJob) int {
-	slots := 0
-	for _, p := range s.workersFor(queueFor(j.def)) {
-		slots += max(p.Total, 1)
-	}
+	slots := s.placer.Capacity(placement.TargetOf(j.def)).Slots
 	if last := len(j.st.Recent) - 1; j.def.Lock != "" {
 		slots = j.def.LockPermits // a lock serves in order, so more would keep other jobs waiting
 	} else if last >= 0 && j.st.Recent[last].Took < quickRun {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/belfry-cron/belfry/internal/core/placement"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 )
@@ -133,7 +134,7 @@ func (p *player) printEnqueue(q shard.Enqueue) {
 		p.names[r.ID] = r.Job + "@" + p.stamp(r.Due)
 	}
 	to := "any"
-	if q.Partition != shard.AnyPartition {
+	if q.Partition != placement.AnyPartition {
 		to = fmt.Sprint(q.Partition)
 	}
 	var more []string

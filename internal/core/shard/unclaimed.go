@@ -1,10 +1,10 @@
 package shard
 
 import (
-	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/phase"
+	"github.com/belfry-cron/belfry/internal/core/placement"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -12,11 +12,11 @@ import (
 // given time and are still on their queue, although a worker has free slots for
 // them according to its latest heartbeat. oldest is the planned start of the first.
 func (s *Shard) Unclaimed(before time.Time) (n int, oldest time.Time) {
-	room := map[queueKey]bool{}
-	hasRoom := func(k queueKey) bool {
+	room := map[placement.Target]bool{}
+	hasRoom := func(k placement.Target) bool {
 		free, known := room[k]
 		if !known {
-			free = slices.ContainsFunc(s.workersFor(k), func(p *placeable) bool { return p.Free > 0 })
+			free = s.placer.Capacity(k).Free > 0
 			room[k] = free
 		}
 		return free
@@ -26,7 +26,7 @@ func (s *Shard) Unclaimed(before time.Time) (n int, oldest time.Time) {
 			continue
 		}
 		// A run of a backlog is overdue before any worker could claim it.
-		justDispatched := s.moves[a.ID] == 0 && a.Staged.After(before)
+		justDispatched := !s.placer.WasMoved(a.ID) && a.Staged.After(before)
 		if justDispatched {
 			continue
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/admission"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/phase"
+	"github.com/belfry-cron/belfry/internal/core/placement"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -99,10 +100,10 @@ func (s *Shard) wasBacklog(j *shardJob, a *jobstate.Active, waited run.Reason) b
 }
 
 // lastHeardFor returns the time of the newest heartbeat of any worker that fits q, live or not, or zero.
-func (s *Shard) lastHeardFor(q queueKey) (at time.Time) {
+func (s *Shard) lastHeardFor(q placement.Target) (at time.Time) {
 	for id, w := range s.workers {
-		rightHost := q.host == "" || q.host == id
-		if rightHost && w.Cluster == q.cluster && q.MetBy(&w.Heartbeat) {
+		rightHost := q.Host == "" || q.Host == id
+		if rightHost && w.Cluster == q.Cluster && q.MetBy(&w.Heartbeat) {
 			at = latest(at, w.At)
 		}
 	}
