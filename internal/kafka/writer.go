@@ -107,7 +107,7 @@ func (w *Writer) send(ctx context.Context, how produce, r *kgo.Record, done prom
 		next := w.Client()
 		staleClient := recreated || errors.Is(err, kgo.ErrClientClosed)
 		if staleClient && next != cl {
-			how(next, ctx, r, finish)
+			next.TryProduce(ctx, r, finish) // a promise must not wait for room: it would hold up all later ones
 			return
 		}
 		finish(r, err)

@@ -1,8 +1,11 @@
 package metadata_test
 
 import (
+	"errors"
 	"io"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -99,6 +102,23 @@ func TestLeaderDoesNotConfirmItself(t *testing.T) {
 	})
 
 	at, err := metadata.Locate(t.Context(), cl, "t", 0)
+	require.NoError(t, err)
+	require.ErrorContains(t, at.Leaders[0].Err, "no follower confirms the partition's leader")
+}
+
+// Two of five replicas can elect a leader and acknowledge a record, so a majority of the others proves nothing.
+func TestTwoSilentReplicasMayHaveANewLeader(t *testing.T) {
+	c, o := kafkatest.Fake(t, 5, 1)
+	cl := kafkatest.Client(t, o)
+	created, err := kadm.NewClient(cl).CreateTopic(t.Context(), 1, 5, nil, "wide")
+	require.NoError(t, errors.Join(err, created.Err))
+	leader := c.LeaderFor("wide", 0)
+	c.ControlKey(kmsg.Metadata.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+		c.KeepControl()
+		return nil, io.EOF, c.CurrentNode() == (leader+1)%5 || c.CurrentNode() == (leader+2)%5
+	})
+
+	at, err := metadata.Locate(t.Context(), cl, "wide", 0)
 	require.NoError(t, err)
 	require.ErrorContains(t, at.Leaders[0].Err, "no follower confirms the partition's leader")
 }

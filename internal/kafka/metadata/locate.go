@@ -35,9 +35,8 @@ type Location struct {
 // none, or does not exist, has an error of its own.
 //
 // If a leader accepts a request with its Epoch, before or after this call, then no other broker
-// had acknowledged a record when the call began. Locate has asked enough followers to make a
-// majority of the replicas together with the leader. With two in-sync replicas of three, one of
-// those would have known of a later election.
+// had acknowledged a record when the call began. Two replicas acknowledge a record, however many
+// there are. Locate has asked all followers but one, so one of them would have known of a later election.
 func Locate(ctx context.Context, cl *kgo.Client, name string, partitions ...int32) (Location, error) {
 	s := newSurvey(cl, []string{name})
 	defer s.close()
@@ -111,7 +110,8 @@ func quorum(p kadm.PartitionDetail, live []int32) (followers []int32, needed int
 	followers = slices.DeleteFunc(slices.Clone(p.Replicas), func(broker int32) bool {
 		return broker == p.Leader || !slices.Contains(live, broker)
 	})
-	return followers, min(majority(len(p.Replicas))-1, len(followers))
+	allButOne := max(len(p.Replicas)-2, majority(len(p.Replicas))-1) // a lane has only one follower
+	return followers, min(allButOne, len(followers))
 }
 
 func (s *survey) leader(topic kadm.TopicDetail, number int32, live []int32) Leader {

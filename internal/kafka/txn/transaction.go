@@ -61,20 +61,34 @@ func NewClient(o kafka.Options, id string, extra ...kgo.Opt) (*kgo.Client, error
 	return cl, nil
 }
 
+// abortRetry is the pause before AbortOpenTransaction asks again.
+const abortRetry = 50 * time.Millisecond
+
 // AbortOpenTransaction has Kafka abort the transaction that a dead client has left open under a
 // transactional ID. If the client is alive, its next transaction fails.
 func AbortOpenTransaction(ctx context.Context, cl *kgo.Client, id string) error {
 	req := kmsg.NewPtrInitProducerIDRequest()
 	req.TransactionalID = &id
 	req.TransactionTimeoutMillis = int32(transactionTimeout.Milliseconds())
-	resp, err := req.RequestWith(ctx, cl)
-	if err == nil {
-		err = kerr.ErrorForCode(resp.ErrorCode)
+	for {
+		resp, err := req.RequestWith(ctx, cl)
+		if err == nil {
+			err = kerr.ErrorForCode(resp.ErrorCode)
+		}
+		if err == nil {
+			return nil
+		}
+		// Kafka gives this answer when it has begun the abort, but also when it is busy with another change
+		// of the transaction and has done nothing.
+		if !errors.Is(err, kerr.ConcurrentTransactions) {
+			return fmt.Errorf("aborting the open transaction of %s: %w", id, err)
+		}
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("aborting the open transaction of %s: %w", id, err)
+		case <-time.After(abortRetry):
+		}
 	}
-	if err != nil && !errors.Is(err, kerr.ConcurrentTransactions) { // it is being aborted
-		return fmt.Errorf("aborting the open transaction of %s: %w", id, err)
-	}
-	return nil
 }
 
 func options(id string) []kgo.Opt {

@@ -6,6 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -43,6 +46,23 @@ func TestTransactionalIDFencesItsPredecessor(t *testing.T) {
 		require.NoError(t, second.EndTransaction(ctx, kgo.TryCommit))
 		require.Equal(t, []string{"second"}, kafkatest.ReadAll(t, o, names.State(), fetch.ReadCommitted))
 	})
+}
+
+// Kafka answers CONCURRENT_TRANSACTIONS without aborting anything while it is busy with the transaction.
+func TestAbortAsksAgainWhileKafkaIsBusy(t *testing.T) {
+	c, o := kafkatest.Fake(t, 1, 1)
+	ctx := kafkatest.Limited(t)
+	dead, err := txn.NewClient(o, "dead")
+	require.NoError(t, err)
+	defer dead.Close()
+	require.NoError(t, dead.BeginTransaction())
+	require.NoError(t, dead.ProduceSync(ctx, kafkatest.Record("t", 0, "open")).FirstErr())
+	c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.InitProducerID}, Err: kerr.ConcurrentTransactions, Count: 3})
+
+	require.NoError(t, txn.AbortOpenTransaction(ctx, kafkatest.Client(t, o), "dead"))
+
+	err = dead.ProduceSync(ctx, kafkatest.Record("t", 0, "zombie")).FirstErr()
+	require.Equal(t, kafka.ClassFenced, kafka.Classify(err), "%v", err)
 }
 
 func TestGroupSessionCommitsOffsetsAndRecordsTogether(t *testing.T) {
