@@ -36,6 +36,7 @@ class Held:
         staged, self.deadline = records.seconds(r.get("staged_at")), records.seconds(r.get("deadline"))
         self.hold = float("inf") if staged is None else max(0.0, self.not_before - staged)
         self.announced, self.retry_at = False, None
+        self.announced_at: float = 0.0  # when `starting` was acknowledged
         self.command, self.killed = None, None  # killed contains the state and reason of its end
 
     def due(self):
@@ -112,6 +113,8 @@ class Runs:
             for h in [h for h in self.held.values() if h.run["run"] == run_id and h.run["fence"] <= fence]:
                 if h.stage == WAITING:
                     self.settle(h, "dropped", reason)
+                elif kind == "recall" and h.stage in (STARTING, READY):
+                    self.settle(h, "returned", reason)
                 elif kind == "cancel" and h.stage in (STARTING, READY):
                     self.finish(h, {"state": "cancelled", "exit_code": -1, "reason": reason})
                 elif kind == "cancel":
@@ -245,7 +248,7 @@ class Runs:
             self.settle(h, "returned", "unconfirmed")
         elif not self.in_touch():
             pass
-        elif h.stage == READY and h.due() <= 0:
+        elif h.stage == READY and h.due() <= 0 and self.control_at >= h.announced_at:
             h.stage = RUNNING
             self.do("execute", h, now)
         elif h.stage == WAITING and free > 0 and not h.unconfirmed and self.control_at >= h.polled_at and h.due() <= START_AHEAD:
@@ -296,6 +299,8 @@ class Runs:
             self.finish(h, {"state": "cancelled", "exit_code": -1, "reason": h.killed[1]})
         elif h.killed or h.stale or self.draining:
             self.settle(h, "returned", h.killed[1] if h.killed else "out_of_touch" if h.stale else self.draining)
+        elif self.word_about(h.run) is not None:
+            self.settle(h, "returned", self.word_about(h.run))
 
     def exited(self, h, outcome):
         if h.killed and outcome["state"] == "cancelled":

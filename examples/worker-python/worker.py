@@ -166,7 +166,8 @@ class Worker:
             if error:
                 h.retry_at = time.monotonic() + runs.STARTING_RETRY
             else:
-                h.stage = runs.READY
+                h.stage, h.announced_at = runs.READY, time.monotonic()
+                self.hurry.set()
 
     def report(self, kind, h, fields, told):
         value = records.event(kind, h.run, self.s.name, self.incarnation, **fields)
@@ -244,7 +245,8 @@ class Worker:
             self.beat_seq += 1
             fields = {"id": self.s.name, "role": "worker", "incarnation": self.incarnation, "seq": self.beat_seq,
                       "at": records.instant(), "host": socket.gethostname(), "version": "python-example",
-                      "started_at": records.instant(self.started_at), "cluster": self.s.cluster, **self.runs.beat()}
+                      "started_at": records.instant(self.started_at), "cluster": self.s.cluster,
+                      "checks_starts": True, **self.runs.beat()}
         if leaving:
             fields["leaving"] = True
         sent = time.monotonic()
@@ -353,10 +355,11 @@ class Worker:
             self.changed.notify_all()
 
     def look_up_control(self):
-        """Looks up the end of control twice a second, and soon after a claim. A run starts only
-        after the worker has read up to this end."""
+        """Looks up the end of control twice a second, and soon after a claim or an announcement. A run
+        starts only after the worker has read up to this end."""
         tp = TopicPartition(self.topic("control"), self.control_partition())
         while not self.over.is_set():
+            self.hurry.clear()
             asked = time.monotonic()
             try:
                 found = self.admin.list_offsets({tp: OffsetSpec.latest()}, isolation_level=IsolationLevel.READ_UNCOMMITTED, request_timeout=2.5)
@@ -366,7 +369,6 @@ class Worker:
             except KafkaException as why:
                 log.debug("the end of control is not known: %s", why)
             self.hurry.wait(CONTROL_EVERY)
-            self.hurry.clear()
 
     def control_read(self, offset):
         with self.changed:

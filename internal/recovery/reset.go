@@ -399,6 +399,7 @@ func (r *shardReset) reconcile() (repeat []*kgo.Record) {
 func (r *shardReset) clearStates() {
 	for name, st := range r.states {
 		st.Active, st.Deferred, st.Backfills, st.Lock = nil, nil, nil, nil
+		st.LostCommands = nil
 		st.Links.Reset(r.Now)
 		if r.Cause == CauseMoved {
 			st.Timers = st.Timers.Deleted(r.Now) // they fire on the other Kafka

@@ -43,7 +43,7 @@ func (t *term) commit(ctx context.Context, effects shard.Effects) error {
 	if err := t.transact(ctx, &x); err != nil {
 		return err
 	}
-	t.intake.Committed()
+	t.intake.Committed(&effects, t.clock())
 	if writesRecord {
 		t.written = *record
 	}

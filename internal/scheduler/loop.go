@@ -36,7 +36,9 @@ type loop struct {
 	done      chan struct{}
 	loaded    atomic.Bool
 	// idle says that the shard was idle at its last snapshot, and has had no run since.
-	idle    atomic.Bool
+	idle atomic.Bool
+	// unheard has the workers whose heartbeats the shard needs, and the snapshots lack.
+	unheard atomic.Pointer[[]string]
 	refused refusals
 	status  loopStatus
 }
@@ -71,6 +73,7 @@ func (l *loop) run(ctx context.Context) {
 		jobs, err := l.serve(ctx)
 		l.loaded.Store(false)
 		l.idle.Store(false)
+		l.unheard.Store(nil)
 		l.status.unloaded.SetIfZero(time.Now())
 		if ctx.Err() != nil {
 			return
@@ -229,6 +232,7 @@ func (t *term) step(ctx context.Context, inputs []shard.Input) error {
 			return err
 		}
 		t.updateGauges()
+		t.unheard.Store(new(t.core.Unheard()))
 		t.status.drains.Store(new(t.core.Drains()))
 		inputs = t.refusals(effects)
 		wake, ok := t.core.Wake()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/belfry-cron/belfry/internal/core/dispatch"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -40,6 +41,7 @@ type watcher struct {
 	// process uses their name, and the incarnation of that process.
 	notified map[string]int64
 	claims   openClaims
+	search   search
 	ready    bool
 	// selfHeard means that the log contains a heartbeat of this process. lastEcho
 	// contains, for each lane, when the latest of them that was read was sent.
@@ -205,8 +207,12 @@ func (w *watcher) watch(ctx context.Context, next map[int32]int64) error {
 			w.endOpenClaims(ctx, members)
 			w.growQueues(ctx, members)
 			w.queues.recheckOffline()
+			next := snapshot{
+				members: members, deaf: len(w.stalled) > 0, idle: w.idle(),
+				lanesRead: w.reader().ReadUpTo(), search: w.searchUnheard(snapshots),
+			}
 			select {
-			case requests <- snapshot{members: members, deaf: len(w.stalled) > 0, idle: w.idle()}:
+			case requests <- next:
 			default: // the last membership snapshot is not complete yet
 			}
 		case sv := <-answers:
@@ -313,7 +319,9 @@ type snapshot struct {
 	deaf    bool // a lane may hold heartbeats that were not read
 	idle    bool // no shard needs the end of its events
 	ends    map[int32]int64
-	asked   time.Duration // since this scheduler was born
+	search  *dispatch.Search
+	// asked and lanesRead count from the birth of this scheduler.
+	asked, lanesRead time.Duration
 }
 
 // idle reports whether no shard needs the end of its events. While heartbeats are stalled, Kafka may be
@@ -367,6 +375,7 @@ func (w *watcher) snapshotter(ctx context.Context, requests <-chan snapshot, ans
 // shard has not taken yet. A shard gets none if the end of its events is
 // unknown, because the shard must read these first.
 func (w *watcher) deliver(sv snapshot) {
+	heartbeats := shard.Heartbeats{Workers: sv.members, Deaf: sv.deaf, Search: sv.search, Asked: sv.asked, LanesRead: sv.lanesRead}
 	for p, l := range w.loops {
 		end, ok := sv.ends[p]
 		if !ok && !sv.idle {
@@ -378,7 +387,7 @@ func (w *watcher) deliver(sv snapshot) {
 		default:
 		}
 		select {
-		case l.snapshots <- snapshotted{shard.Heartbeats{Workers: sv.members, Deaf: sv.deaf, Asked: sv.asked}, end, sv.idle}:
+		case l.snapshots <- snapshotted{heartbeats, end, sv.idle}:
 		default:
 		}
 	}

@@ -23,10 +23,8 @@ func (w *worker) commit(ctx context.Context, r run.Run, a executor.Attempt) {
 			record := w.record(finished(o), r.Shard)
 			return executor.Record{Topic: record.Topic, Partition: record.Partition, Key: record.Key, Value: record.Value}
 		},
-		MayCommit: func() (may bool) {
-			w.inLoop(func() { may = w.state.MayCommit(r.Key(), w.now()) })
-			return may
-		},
+		Written:   func() { w.send(claim.Written{Key: r.Key()}) },
+		MayCommit: func() bool { return w.mayCommit(r.Key()) },
 	}, alsoTo(logged, stream.Output))
 	logged.Flush()
 	stream.Close(&outcome)
@@ -42,4 +40,25 @@ func (w *worker) commit(ctx context.Context, r run.Run, a executor.Attempt) {
 	}
 	w.exportSpan(&r, &outcome)
 	w.send(claim.Committed{Key: r.Key()})
+}
+
+// mayCommit waits until the state knows whether the transaction of a run may be committed.
+func (w *worker) mayCommit(k run.Key) bool {
+	for {
+		answer, stepped := claim.Abort, make(chan struct{})
+		w.inLoop(func() {
+			answer = w.state.MayCommit(k, w.now())
+			if answer == claim.AskAgain {
+				w.awaitingStep = append(w.awaitingStep, stepped)
+			}
+		})
+		if answer != claim.AskAgain {
+			return answer == claim.Commit
+		}
+		select {
+		case <-stepped:
+		case <-w.stopped:
+			return false
+		}
+	}
 }

@@ -97,6 +97,7 @@ func (w *worker) followControl(ctx context.Context, from map[int32]int64) {
 			w.progress.mu.Lock()
 			w.progress.of = claim.ControlProgress{}
 			w.progress.mu.Unlock()
+			w.send(claim.ControlMissed{})
 		}
 		select {
 		case <-ctx.Done():
@@ -107,7 +108,7 @@ func (w *worker) followControl(ctx context.Context, from map[int32]int64) {
 }
 
 // lookUpControl looks up the end of the control topic regularly unless the worker is idle, and at once after runs
-// were claimed, until ctx ends. A run starts only once control was read up to there.
+// were claimed or announced, until ctx ends. A run starts only once control was read up to there.
 func (w *worker) lookUpControl(ctx context.Context) {
 	// All committed records are below the high watermark, and so are those of open transactions.
 	finder := fetch.NewEndFinder(w.queries, w.o.Names.Control(), w.partitions.ofControl(w.o.Cluster))

@@ -1,9 +1,14 @@
 package worker
 
 import (
+	"context"
 	"strconv"
 	"sync"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/belfry-cron/belfry/internal/kafka"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -19,15 +24,30 @@ func (w *worker) newHeartbeater(lanes int) (*heartbeat.Sender, error) {
 	return heartbeat.New(heartbeat.Options{
 		Kafka: w.o.Kafka, Topic: w.o.Names.Members(), Lanes: lanes, Every: member.WorkerEvery, Log: w.o.Log,
 		Next: w.nextHeartbeat,
-		Acked: func(lane int, seq int64, at time.Time) {
-			sent := at.Sub(w.startedAt)
+		Acked: func(ack heartbeat.Ack) {
+			sent := ack.Sent.Sub(w.startedAt)
 			w.noteSilence()
-			w.acks.acked(lane, seq, sent)
-			w.send(claim.HeartbeatAcked{Lane: lane, Number: seq, Sent: sent})
+			w.acks.acked(ack.Lane, ack.Seq, sent)
+			w.send(claim.HeartbeatAcked{Lane: ack.Lane, Number: ack.Seq, Offset: ack.Offset, Sent: sent})
 		},
 		Heartbeats: w.metrics.heartbeats, Late: w.metrics.heartbeatsLate,
 		Errors: w.metrics.errors.MustCurryWith(prometheus.Labels{"what": whatHeartbeat}),
 	})
+}
+
+// readLane reads the heartbeats for which the state has asked, and tells the loop.
+func (w *worker) readLane(asked claim.ReadLane) {
+	ctx, cancel := context.WithTimeout(context.Background(), claim.HeartbeatFresh)
+	defer cancel()
+	read := claim.LaneRead{ReadLane: asked}
+	err := w.heartbeater.Read(ctx, asked.Lane, asked.From, asked.To, func(r *kgo.Record) {
+		read.Records = append(read.Records, claim.LaneRecord{Offset: r.Offset, Member: string(r.Key), At: r.Timestamp})
+	})
+	if err != nil {
+		w.metrics.errors.WithLabelValues(whatHeartbeat, string(kafka.Classify(err))).Inc()
+		w.o.Log.Debug("reading recent heartbeats failed", "lane", asked.Lane, "error", err)
+	}
+	w.send(read)
 }
 
 // nextHeartbeat returns the next heartbeat, and false if the loop has ended.
@@ -58,6 +78,7 @@ func (w *worker) describe(said claim.Heartbeat) member.Heartbeat {
 		Lanes: w.heartbeater.Lanes(), Cluster: w.o.Cluster, Claims: said.Claims, Unlisted: said.Runs, Reads: job.NewestVersion,
 		Labels: w.o.Labels, Temporary: w.o.Temporary, CallExecutors: w.callKinds, ClaimsDenied: w.claimsDenied(), OutputDenied: w.outputDenied.Load(),
 		Heavy: said.HeavySlots, Calls: said.CallSlots, MemoryPressure: said.UnderPressure, Drained: said.Drained, Stopping: said.Stopping,
+		ChecksStarts: true,
 	}
 	if w.mono() < member.RepeatPreviousFor {
 		b.Previous = w.previousAnnouncements

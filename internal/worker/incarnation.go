@@ -16,16 +16,23 @@ import (
 )
 
 // The window of heartbeats in which a worker looks for earlier incarnations under its name: the
-// last minute, with up to 800 workers. It matters only if the host's clock was set
-// back. If the earlier incarnation is older than the window, schedulers tell the worker which
-// number to exceed; it then ends and must be started once more.
+// last minute, with up to 800 workers. If the earlier incarnation is older than the window and the host's
+// clock was set back, schedulers tell the worker which number to exceed. It then ends and must be started once more.
 const incarnationsSince, incarnationsLeast, incarnationsMost = time.Minute, 1_000, 50_000
 
-// loadIncarnation sets the incarnation to a number above those of earlier incarnations.
+// loadIncarnation sets the incarnation to a number above those of earlier incarnations, and learns what they have announced.
 func (w *worker) loadIncarnation(ctx context.Context) error {
-	lives, err := w.readIncarnations(ctx)
+	lives, err := w.readIncarnations(ctx, incarnationsLeast)
+	former, found := lives.Find(w.o.Name)
+	// Compaction will replace the last heartbeat of a process that died long ago. Its runs count as
+	// started unless this one repeats what it has announced.
+	complete := found && former.Heard(former.Incarnation)
+	if err == nil && !complete {
+		lives, err = w.readIncarnations(ctx, incarnationsMost)
+		former, found = lives.Find(w.o.Name)
+	}
 	w.incarnation = lives.Incarnation(w.o.Name, w.startedAt)
-	if former, ok := lives.Find(w.o.Name); ok {
+	if found {
 		w.previous = former.Heartbeat
 		w.previousAnnouncements = former.Announcements()
 	}
@@ -34,9 +41,9 @@ func (w *worker) loadIncarnation(ctx context.Context) error {
 
 // readIncarnations returns the heartbeats in the log under our name. It passes over unreadable records,
 // for which schedulers write dead letters.
-func (w *worker) readIncarnations(ctx context.Context) (*member.View, error) {
+func (w *worker) readIncarnations(ctx context.Context, least int64) (*member.View, error) {
 	v := &member.View{}
-	window := fetch.Window{Since: time.Now().Add(-incarnationsSince), MinRecords: incarnationsLeast, MaxRecords: incarnationsMost}
+	window := fetch.Window{Since: time.Now().Add(-incarnationsSince), MinRecords: least, MaxRecords: incarnationsMost}
 	_, err := heartbeat.ReadLanes(ctx, w.queries, w.o.Kafka, w.o.Names.Members(), w.heartbeater.Lanes(), window, func(r *kgo.Record) error {
 		if string(r.Key) != w.o.Name {
 			return nil
@@ -71,6 +78,6 @@ func (w *worker) replaced(ctx context.Context, err error) bool {
 	if !errors.Is(err, kerr.ProducerFenced) && !errors.Is(err, kerr.InvalidProducerEpoch) && !errors.Is(err, kerr.FencedInstanceID) {
 		return false
 	}
-	lives, err := w.readIncarnations(ctx)
+	lives, err := w.readIncarnations(ctx, incarnationsLeast)
 	return err == nil && lives.Replaced(w.o.Name, w.incarnation)
 }

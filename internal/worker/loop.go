@@ -121,6 +121,10 @@ func (w *worker) step(inputs ...claim.Input) {
 	for _, e := range w.state.Steps(inputs, w.stepped) {
 		w.perform(e)
 	}
+	for _, waiting := range w.awaitingStep {
+		close(waiting)
+	}
+	w.awaitingStep = nil
 	w.followDrain()
 	if w.batch.urgent {
 		w.flushEvents()
@@ -139,6 +143,10 @@ func (w *worker) perform(e claim.Effect) {
 		w.runners.Go(func() { w.execute(ctx, e, decided) })
 	case claim.SendHeartbeat:
 		w.heartbeater.Soon()
+	case claim.LookUpControl:
+		w.progress.refresh()
+	case claim.ReadLane:
+		go w.readLane(e)
 	case claim.Kill:
 		w.o.Log.Info("killing a command", "run", e.Key.ID, "fence", e.Key.Fence, "reason", e.Reason)
 		if cancel := w.running[e.Key]; cancel != nil {

@@ -187,6 +187,8 @@ type worker struct {
 	running      map[run.Key]context.CancelCauseFunc
 	idleClaimers map[run.Queue]chan struct{}
 	batch        eventBatch
+	// awaitingStep belongs to the loop too. Its channels are closed after the next step.
+	awaitingStep []chan struct{}
 
 	claimers      map[run.Queue]*claimer
 	retire        context.CancelCauseFunc // ends this worker

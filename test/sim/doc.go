@@ -34,6 +34,11 @@
 // In the worlds of WithSlowCommits, claims and recalls take up to ten seconds to reach the log, while
 // heartbeats arrive in time (slow_commits.go).
 //
+// # Pauses
+//
+// In the worlds of WithPauses, a worker's clocks stop with its machine or run at another rate, Kafka deletes
+// heartbeats that announced starts, and workers are replaced while they are cut off (pauses.go).
+//
 // # Graphs
 //
 // In the worlds of WithGraph, jobs need each other, and users repair runs and request chains

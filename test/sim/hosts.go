@@ -131,7 +131,7 @@ func HostMutants() []Mutant {
 	return []Mutant{
 		{Name: "any-host", What: "a worker claims the run of another host", Hosts: HostFault{Breaks: check.RuleHost, AnyHost: true}},
 		{Name: "forget-hosts", What: "a take-over forgets the hosts that are down", Hosts: HostFault{Breaks: check.RuleEveryHost, ForgetHosts: true}},
-		{Name: "forget-failures", What: "a take-over forgets on which hosts a run has failed", FirstSeed: 46, Hosts: HostFault{Breaks: check.RuleOneResult, ForgetFailures: true}},
+		{Name: "forget-failures", What: "a take-over forgets on which hosts a run has failed", Hosts: HostFault{Breaks: check.RuleOneResult, ForgetFailures: true}},
 		{Name: "all-at-once", What: "max_parallel does not count hosts", Hosts: HostFault{Breaks: check.RuleOverlap, AllAtOnce: true}},
 		{Name: "never-stop", What: "stop_on_failure is not kept", Hosts: HostFault{Breaks: check.RuleHost, NeverStop: true}},
 		{Name: "extra-permit", What: "a lock has one permit too many", Hosts: HostFault{Breaks: check.RulePermits, ExtraPermit: true}},

@@ -13,6 +13,8 @@ type record struct {
 	value  any // nil for a tombstone
 	txn    *transaction
 	marker bool
+	// at is the timestamp of a heartbeat.
+	at time.Time
 }
 
 // partition is the log of a partition.

@@ -55,9 +55,13 @@ type delivery struct {
 func (k *worker) sendMessage(p *process) {
 	d := &delivery{k: k, p: p, id: slices.Index(k.sending, false)}
 	k.w.trace(k.name, p.r.Job, p.r.ID, "SENDS attempt %d fence %d", p.r.Attempt, p.r.Fence)
-	if d.id < 0 || k.w.mutant.AskFirst && !d.mayCommit() {
+	if d.id < 0 || k.w.mutant.AskFirst && d.mayCommit() == claim.Abort {
 		d.report()
 		return
+	}
+	if long := k.w.pauseSender; long > 0 {
+		k.w.pauseSender = 0
+		k.pause(long)
 	}
 	k.sending[d.id], d.txn = true, k.w.messages(k.name, d.id)
 	d.step(func(answer func(error)) {
@@ -130,17 +134,29 @@ func (d *delivery) writeFinished() {
 		return
 	}
 	ev, _, _ := d.k.author().Report(claim.SendFinished{Run: d.p.r, Outcome: run.Outcome{State: run.StateSucceeded}}, d.k.wall())
-	d.write(d.k.w.partition("events", d.p.r.Shard), ev, d.commit)
+	d.write(d.k.w.partition("events", d.p.r.Shard), ev, func() {
+		d.k.step(claim.Written{Key: d.p.r.Key()})
+		d.commit()
+	})
 }
 
-func (d *delivery) mayCommit() bool { return d.k.st.MayCommit(d.p.r.Key(), d.k.now()) }
+func (d *delivery) mayCommit() claim.Permission { return d.k.st.MayCommit(d.p.r.Key(), d.k.now()) }
 
 func (d *delivery) commit() {
 	k, r, m := d.k, &d.p.r, &d.k.w.mutant
-	if !m.CommitUnasked && !m.AskFirst && !d.mayCommit() {
+	permission := d.mayCommit()
+	if m.CommitUnasked || m.AskFirst {
+		permission = claim.Commit
+	}
+	switch permission {
+	case claim.Abort:
 		d.abort()
 		d.report()
 		return
+	case claim.AskAgain:
+		k.awaitingStep = append(k.awaitingStep, d.commit)
+		return
+	case claim.Commit:
 	}
 	d.step(func(answer func(error)) { d.txn.end(d.epoch, true, answer) }, func(err error) {
 		k.w.trace(k.name, r.Job, r.ID, "has sent the commit of fence %d: %v", r.Fence, err)

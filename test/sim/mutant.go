@@ -31,9 +31,9 @@ type Mutant struct {
 	AbortedIsOurs, HeartbeatUnacked, HideHeld bool
 	OffsetsAhead, ForgetState                 bool
 	CountHeartbeatsTimes                      int
-	IgnoreHolder                              bool
+	WaitBeforeCommit                          bool
 	ControlUnread, OldIsNew                   bool
-	WithdrawAtOnce, NoReplay, NoCheckpoint    bool
+	StaleSnapshot, NoReplay, NoCheckpoint     bool
 	ForgetRow, OtherIncarnation, ReuseNumbers bool
 	JudgeOneLane, JudgeStale, IgnoreAnnounced bool
 	BuryAlive, BuryAnnounced                  bool
@@ -48,8 +48,8 @@ type Mutant struct {
 	HeavyAnywhere, IgnoreParallel                                       bool
 	NoBackoff, NoDeadline, StartEarly, LoseDue, DoubleEnqueue           bool
 
-	// WaitBeforeCommit needs a world with slow commits.
-	WaitBeforeCommit bool
+	// Faults that need a world with pauses.
+	NoCheck, NoGaps, MissingIsUnstarted, ReplacedIsGone bool
 
 	// Faults that need a world with a graph.
 	Graph                                             bool
@@ -66,9 +66,8 @@ type Mutant struct {
 	// incarnations contains the latest claims of each worker's current and previous
 	// incarnation.
 	incarnations map[string]*[2]incarnationClaims
-	// rests is until when the trap rests, and paused whether it keeps a worker from claiming.
-	rests  time.Duration
-	paused bool
+	// rests is until when the trap rests.
+	rests time.Duration
 }
 
 // incarnationClaims contains the claims in the latest heartbeat of an incarnation.
@@ -89,24 +88,27 @@ func Mutants() []Mutant {
 		{Name: "claim-without-offsets", What: "the offsets are not part of the claim", ClaimWithoutOffsets: true},
 		{Name: "claim-uncommitted", What: "workers claim runs of aborted decisions", ClaimUncommitted: true},
 		{Name: "aborted-is-ours", What: "a claim that was not committed counts as ours", AbortedIsOurs: true},
-		{Name: "beat-unacked", What: "a worker counts its beats though nobody acknowledges them", HeartbeatUnacked: true},
+		{Name: "beat-unacked", What: "a worker counts its beats though nobody acknowledges them", HeartbeatUnacked: true, Trap: cutOffWorker},
 		{Name: "hide-held", What: "beats do not list the runs held", HideHeld: true},
 		{Name: "forget-row", What: "a worker's beats leave out the last row of what it holds", ForgetRow: true},
 		{Name: "other-life", What: "a shard reads the rows of a worker's earlier incarnation", OtherIncarnation: true},
 		{Name: "reuse-numbers", What: "the number of a claim comes back after eight others", ReuseNumbers: true, FirstSeed: 198},
-		{Name: "judge-one-lane", What: "a worker is silent that is so in the first lane", JudgeOneLane: true, FirstSeed: 23},
+		{Name: "judge-one-lane", What: "a worker is silent that is so in the first lane", JudgeOneLane: true, Trap: leaveOneLane},
 		{Name: "judge-stale", What: "what was read of a lane is taken for all there is", JudgeStale: true, Trap: hideWorker},
-		{Name: "ignore-announced", What: "a shard does not heed what beats announce", IgnoreAnnounced: true, FirstSeed: 32},
+		{Name: "ignore-announced", What: "a shard does not heed what beats announce", IgnoreAnnounced: true, Trap: dieAfterAnnouncing},
 		{Name: "bury-alive", What: "a dead worker's keeper says goodbye while commands go on", BuryAlive: true, Trap: killBusyWorker},
-		{Name: "bury-announced", What: "a dead worker's last beat lacks the starts that only beats have announced", BuryAnnounced: true, FirstSeed: 148},
+		{Name: "bury-announced", What: "a dead worker's last beat lacks the starts that only beats have announced", BuryAnnounced: true, Trap: dieAfterAnnouncing},
 		{Name: "offsets-ahead", What: "events count as read before they were acted on", OffsetsAhead: true},
 		{Name: "forget-state", What: "now and then the state is not in the decision's transaction", ForgetState: true},
-		{Name: "count-beats-five-times", What: "each beat of a scheduler counts five times", CountHeartbeatsTimes: 4, FirstSeed: 66},
-		{Name: "ignore-holder", What: "a claim does not say after which beat it was made", IgnoreHolder: true, Trap: claimAfterSilence},
-		{Name: "control-unread", What: "a worker counts control as read up to now though it is not", ControlUnread: true, FirstSeed: 164},
+		{Name: "count-beats-five-times", What: "each beat of a scheduler counts five times", CountHeartbeatsTimes: 4},
+		{Name: "control-unread", What: "a worker counts control as read up to now though it is not", ControlUnread: true},
 		{Name: "old-is-new", What: "old runs start without their shard's word", OldIsNew: true},
-		{Name: "withdraw-at-once", What: "a run is withdrawn while a worker may still start it", WithdrawAtOnce: true, Trap: claimAfterRecall},
-		{Name: "wait-before-commit", What: "the wait for workers begins before the recall is committed", WaitBeforeCommit: true, FirstSeed: 37},
+		{Name: "stale-snapshot", What: "a snapshot from before a recall counts as one from after it", StaleSnapshot: true, Trap: wakeDuringRecall},
+		{Name: "wait-before-commit", What: "a recall counts as committed when its transaction begins", WaitBeforeCommit: true, Trap: wakeDuringRecall},
+		{Name: "no-check", What: "a worker does not read control after its announcement", NoCheck: true},
+		{Name: "no-gaps", What: "a worker that cannot read control does not see its pause in the lanes", NoGaps: true},
+		{Name: "missing-is-unstarted", What: "a run whose worker's heartbeats have expired counts as not started", MissingIsUnstarted: true},
+		{Name: "replaced-is-gone", What: "a lock passes on soon after its holder's worker was replaced", ReplacedIsGone: true},
 		{Name: "no-replay", What: "a new owner goes by the written states alone", NoReplay: true},
 		{Name: "no-checkpoint", What: "a checkpoint says it wrote the states, and does not", NoCheckpoint: true},
 		{Name: "forget-through", What: "a take-over decides the last two minutes again", ForgetThrough: true},
@@ -124,15 +126,15 @@ func Mutants() []Mutant {
 		{Name: "ignore-fence", What: "reports count whatever their fence", IgnoreFence: true},
 		{Name: "ignore-overlap", What: "the overlap policy is not kept", IgnoreOverlap: true},
 		{Name: "ignore-parallel", What: "max_parallel is not kept", IgnoreParallel: true, FirstSeed: 90},
-		{Name: "heavy-anywhere", What: "heavy runs take the slots of other runs", HeavyAnywhere: true, FirstSeed: 136},
+		{Name: "heavy-anywhere", What: "heavy runs take the slots of other runs", HeavyAnywhere: true},
 		{Name: "more-retries", What: "one attempt more than the job grants", MoreRetries: true},
 		{Name: "no-backoff", What: "retries do not wait", NoBackoff: true},
 		{Name: "no-deadline", What: "start deadlines are not kept", NoDeadline: true},
 		{Name: "start-early", What: "runs start two seconds before their time", StartEarly: true},
 		{Name: "lose-due", What: "one decision in two hundred is lost", LoseDue: true},
 		{Name: "double-enqueue", What: "one run in two hundred is enqueued twice", DoubleEnqueue: true},
-		{Name: "commit-unasked", What: "a message is committed although its worker was out of touch", CommitUnasked: true, Messages: true},
-		{Name: "ask-first", What: "a worker asks whether it may commit before it writes a message", AskFirst: true, Messages: true},
+		{Name: "commit-unasked", What: "a message is committed although its worker was out of touch", CommitUnasked: true, Trap: pauseBeforeCommit},
+		{Name: "ask-first", What: "a worker asks whether it may commit before it writes a message", AskFirst: true, Trap: pauseBeforeCommit},
 		{Name: "finished-apart", What: "finished is not in the transaction of its message", FinishedApart: true, Messages: true},
 		{Name: "give-up-message", What: "a message that was not sent counts as failed, not as lost", GiveUpMessage: true, Messages: true},
 	}
@@ -156,14 +158,40 @@ func (m Mutant) World(seed uint64) Config {
 	if m.Holds.Breaks != "" {
 		c = WithHolds(seed)
 	}
-	if m.WaitBeforeCommit {
-		c = WithSlowCommits(seed)
+	if m.NeedsPauses() {
+		c = WithPauses(seed)
 	}
 	if m.Trap != nil {
 		c = withTrap(seed)
 	}
 	c.Mutant = m
 	return c
+}
+
+// NeedsPauses reports whether only the worlds of WithPauses reveal the fault.
+func (m *Mutant) NeedsPauses() bool {
+	return m.ControlUnread || m.NoCheck || m.NoGaps || m.MissingIsUnstarted || m.ReplacedIsGone
+}
+
+// found returns the result of a search that the core sees.
+func (m *Mutant) found(workers member.Workers) member.Workers {
+	if !m.MissingIsUnstarted {
+		return workers
+	}
+	for _, k := range m.w.workers {
+		if _, searched := workers[k.name]; searched {
+			workers[k.name] = &member.Member{Heartbeat: member.Heartbeat{Previous: k.incarnations}}
+		}
+	}
+	return workers
+}
+
+// timestamp returns the time of a heartbeat that a worker sees in a lane.
+func (m *Mutant) timestamp(at time.Time) time.Time {
+	if m.NoGaps {
+		return time.Time{}
+	}
+	return at
 }
 
 // heartbeat returns the heartbeats that a reader of the log sees instead of b.
@@ -202,6 +230,9 @@ func (m *Mutant) reader(r member.Reader) member.Reader {
 
 // heartbeats returns the members that the core sees.
 func (m *Mutant) heartbeats(members []member.Member) []member.Member {
+	for i := range members {
+		members[i].PreviousGone = members[i].PreviousGone || m.ReplacedIsGone
+	}
 	if !m.OtherIncarnation {
 		return members
 	}
@@ -315,10 +346,7 @@ func (m *Mutant) job(j job.Job) job.Job {
 // inputs returns the inputs that the core gets.
 func (m *Mutant) inputs(t *term, inputs []shard.Input) []shard.Input {
 	inputs = m.Admission.inputs(inputs)
-	if m.WaitBeforeCommit {
-		return t.repeatSnapshot(inputs)
-	}
-	if !m.IgnoreFence && !m.TakeReturnedTwice && !m.IgnoreHolder && !m.ForgetRequests {
+	if !m.IgnoreFence && !m.TakeReturnedTwice && !m.ForgetRequests {
 		return inputs
 	}
 	inputs = slices.Clone(inputs)
@@ -328,9 +356,6 @@ func (m *Mutant) inputs(t *term, inputs []shard.Input) []shard.Input {
 			latest, ok := t.fences[in.Event.Run]
 			if ok && (m.IgnoreFence || m.TakeReturnedTwice && in.Event.Type == run.EventReturned) {
 				in.Event.Fence = latest
-			}
-			if m.IgnoreHolder {
-				in.Event.Heartbeat = -10
 			}
 			inputs[i] = in
 		case shard.Requested:
@@ -346,8 +371,16 @@ func (m *Mutant) inputs(t *term, inputs []shard.Input) []shard.Input {
 
 // snapshotTime returns the time of a membership snapshot that the core gets.
 func (m *Mutant) snapshotTime(at time.Duration) time.Duration {
-	if m.WithdrawAtOnce {
+	if m.StaleSnapshot {
 		return at + time.Minute
+	}
+	return at
+}
+
+// commitTime returns when the core believes that a transaction was committed.
+func (m *Mutant) commitTime(t *term, at time.Duration) time.Duration {
+	if m.WaitBeforeCommit {
+		return t.begun
 	}
 	return at
 }

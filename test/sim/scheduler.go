@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/dispatch"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
@@ -33,6 +34,7 @@ type scheduler struct {
 	silent       map[string]int64 // incarnations of the workers that were silent in the last membership snapshot
 	snapshotting bool
 	stopping     bool
+	search       *dispatch.Search
 
 	lastSchedulers []member.Member
 	lastOwners     []string
@@ -44,7 +46,7 @@ func (s *scheduler) start() {
 	s.incarnation = s.w.real(s.w.now).UnixNano()
 	s.view, s.loops = member.View{}, map[int32]*loop{}
 	s.inFlight, s.own, s.sent = make([]bool, s.w.cfg.Lanes), make([]time.Duration, s.w.cfg.Lanes), map[int64]time.Duration{}
-	s.snapshotting, s.stopping, s.seq = false, false, 0
+	s.snapshotting, s.stopping, s.seq, s.search = false, false, 0, nil
 	s.w.trace(s.name, "", "", "starts, boot %d", s.bootID)
 	// The scheduler reads the existing heartbeats before it sends its first one.
 	s.after(s.w.upTo(300*time.Millisecond), func() {
@@ -215,6 +217,7 @@ func (s *scheduler) snapshot() bool {
 	s.endOpenClaims(members)
 	said := shard.Heartbeats{
 		Workers: s.w.mutant.heartbeats(members), Deaf: len(s.reader().StaleLanes(s.w.cfg.Lanes)) > 0, Asked: s.w.mutant.snapshotTime(s.w.now),
+		LanesRead: s.w.mutant.snapshotTime(s.born + s.reader().ReadUpTo()), Search: s.searchUnheard(),
 	}
 	ends, left, over := map[int32]int64{}, s.w.cfg.Shards, false
 	done := func() {
@@ -245,6 +248,37 @@ func (s *scheduler) snapshot() bool {
 		}
 	})
 	return true
+}
+
+// searchUnheard returns the result of the last search, and reads all lanes if a shard waits for a worker's heartbeats.
+func (s *scheduler) searchUnheard() *dispatch.Search {
+	var names []string
+	for _, p := range s.owned() {
+		if t := s.loops[p].term; t != nil && t.core != nil {
+			names = append(names, t.core.Unheard()...)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	found, asked, left := member.NewFinder(names), s.w.now, s.w.cfg.Lanes
+	for i := range s.w.cfg.Lanes {
+		lane := s.w.partition("members", int32(i))
+		s.request(lane, func(answer func(func())) {
+			lane.between(0, lane.high, false, func(r *record) {
+				for _, b := range s.w.mutant.heartbeat(r.value.(member.Heartbeat)) {
+					found.Observe(lane.id, b)
+				}
+			})
+			answer(func() {
+				left--
+				if left == 0 {
+					s.search = &dispatch.Search{Asked: asked, Found: s.w.mutant.found(found.Workers())}
+				}
+			})
+		})
+	}
+	return s.search
 }
 
 // endOpenClaims ends what silent workers have left open. Here, all schedulers do.
@@ -290,7 +324,7 @@ func (s *scheduler) publishFreeSlots(members []member.Member) {
 	for _, cluster := range s.w.clusters() {
 		room := rooms[cluster]
 		s.w.produce(s.node, s.w.control(cluster), record{key: cluster, value: run.Control{
-			Type: run.ControlFree, Cluster: cluster, FreeSlots: room.Runs, FreeRetrySlots: room.Retries, FreeHeavySlots: room.Heavy,
+			Type: run.ControlFree, At: s.wall(), Cluster: cluster, FreeSlots: room.Runs, FreeRetrySlots: room.Retries, FreeHeavySlots: room.Heavy,
 			FreeCallSlots: room.Calls,
 		}}, func(error) {})
 	}

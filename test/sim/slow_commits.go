@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/shard"
 )
 
 // longestStall is below commitWait and claimTimeout, so a transaction that stalls once is still committed.
@@ -45,6 +44,10 @@ func (w *world) beginSlowCommits() {
 // mayStall calls do at once. In a world with slow commits, it delays that share of the calls.
 func (t *transactional) mayStall(request string, share float64, do func()) {
 	w := t.w
+	if w.recallStall > 0 && share == often && t.timeout != claimTimeout {
+		w.after(w.recallStall, do)
+		return
+	}
 	slow := w.cfg.SlowCommits && w.now < w.cfg.Span
 	if !slow || !w.chance(share) {
 		do()
@@ -63,15 +66,4 @@ func (t *transactional) stallShare(batches []batchOf) float64 {
 		return often
 	}
 	return rarely
-}
-
-// repeatSnapshot puts the snapshot of the previous step before the inputs. The shard then
-// counts its wait for that step's recalls from the time before their commit.
-func (t *term) repeatSnapshot(inputs []shard.Input) []shard.Input {
-	previous := t.lastSnapshot
-	t.lastSnapshot = slices.DeleteFunc(slices.Clone(inputs), func(in shard.Input) bool {
-		_, isSnapshot := in.(shard.Heartbeats)
-		return !isSnapshot
-	})
-	return slices.Concat(previous, inputs)
 }

@@ -100,8 +100,7 @@ type term struct {
 	// askedAt is when the shard asked for its turn, or zero.
 	askedAt time.Duration
 	fences  map[run.ID]int64 // the latest fence of each run; only mutants use it
-	// lastSnapshot has the membership snapshot of the previous step, if it had one; only mutants use it.
-	lastSnapshot []shard.Input
+	begun   time.Duration    // when the latest transaction began; only mutants use it
 }
 
 // shardRecord contains how far the topics were read, and from where a new owner
@@ -355,7 +354,7 @@ func (t *term) step(inputs []shard.Input, then func()) {
 			t.retry(err)
 			return
 		}
-		t.intake.Committed()
+		t.intake.Committed(&effects, t.w.mutant.commitTime(t, t.w.now))
 		finish()
 	})
 }
@@ -414,6 +413,7 @@ func (t *term) batches(f shard.Effects) []batchOf {
 // transact commits the batches in one transaction. If there is no answer in
 // time, the outcome is unknown.
 func (t *term) transact(batches []batchOf, done func(error)) {
+	t.begun = t.w.now
 	t.intake.Begin(t.w.now)
 	answered := false
 	once := func(err error) {

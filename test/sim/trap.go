@@ -3,7 +3,6 @@ package sim
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -16,7 +15,7 @@ type Trap func(m *Mutant, f *shard.Effects) time.Duration
 
 // withTrap returns a busy world without faults of its own.
 func withTrap(seed uint64) Config {
-	c := Small(seed)
+	c := WithMessages(seed)
 	c.Workers, c.Clusters, c.Partitions, c.Lanes, c.Jobs, c.Slots, c.Survivors = 2, 1, 4, 3, 24, 16, 1
 	c.FaultEvery, c.ChangeEvery, c.Clocks, c.Lead = 0, 0, 0, []time.Duration{5 * time.Second, 30 * time.Second}[seed%2]
 	return c
@@ -37,8 +36,8 @@ func hideWorker(m *Mutant, _ *shard.Effects) time.Duration {
 		k.mute = w.now + 2*time.Second
 	}
 	w.recordFault("mute", 2*time.Second)
-	w.after(2*time.Second, func() { w.crossCut(5 * time.Second) })
-	return 10 * time.Second
+	w.after(2*time.Second, func() { w.crossCut(10 * time.Second) })
+	return 15 * time.Second
 }
 
 // ErrLostAlive is the result of a world in which killBusyWorker finds a violation. The judge cannot
@@ -60,72 +59,48 @@ func killBusyWorker(m *Mutant, f *shard.Effects) time.Duration {
 	return 0
 }
 
-// claimAfterSilence silences a worker while runs gather on the queues. The shards stall when it
-// comes back, and then read its new claims with a membership snapshot in which it is still silent.
-func claimAfterSilence(m *Mutant, _ *shard.Effects) time.Duration {
-	const silence, stall = 8 * time.Second, 7 * time.Second
-	w, k, other := m.w, m.w.workers[0], m.w.workers[1]
-	if !other.pauseClaims() {
-		return 0
-	}
-	other.after(silence+stall, other.resumeClaims)
-	k.mute = w.now + silence
-	w.recordFault("mute", silence+stall)
-	k.after(silence, func() {
-		if c := k.claimers[0]; !c.busy {
-			c.restart() // a scheduler has fenced its session
-		}
-	})
-	for _, s := range w.schedulers {
-		s.after(silence-time.Second, func() { s.stallShards(stall) })
-	}
-	return 20 * time.Second
-}
-
-// stallShards keeps the scheduler's idle shards from their next steps, as a slow commit would.
-func (s *scheduler) stallShards(long time.Duration) {
-	for _, p := range s.owned() {
-		if t := s.loops[p].term; t != nil && !t.busy {
-			t.busy = true
-			s.after(long, func() {
-				t.busy, t.wakeAt = false, 0
-				t.scheduleStep()
-			})
-		}
-	}
-}
-
-// claimAfterRecall lets runs lie on a worker's queue until one is recalled. The worker polls it
-// just before, and is cut off. Its claim arrives in the last moments in which it may start the run.
-func claimAfterRecall(m *Mutant, f *shard.Effects) time.Duration {
+// dieAfterAnnouncing lets a worker announce its starts only in heartbeats, and then kills it.
+func dieAfterAnnouncing(m *Mutant, _ *shard.Effects) time.Duration {
+	const announces = 6 * time.Second
 	w, k := m.w, m.w.workers[0]
-	if !m.paused {
-		if m.paused = w.now < w.cfg.Span-time.Minute && k.pauseClaims(); m.paused {
-			w.recordFault("no claims", time.Minute)
-		}
-		return 0
-	}
-	if !slices.ContainsFunc(f.Control, func(c run.Control) bool { return c.Type == run.ControlRecall }) {
-		return 0
-	}
-	m.paused, k.deaf, k.cut = false, w.now+5*time.Second, w.now+2*time.Second+w.upTo(100*time.Millisecond)
-	w.recordFault("cut", 5*time.Second)
-	k.resumeClaims()
-	k.claimers[0].claim()
-	k.handleControl(k.mono(), true) // the recall is decided, but not yet written
-	return 10 * time.Second
+	w.cfg.Survivors = 0 // so that its keeper sends a last heartbeat
+	k.eventsLost = w.now + announces
+	w.after(announces, func() { w.stopNode(k.node, "crash", 10*time.Second) })
+	return 30 * time.Second
 }
 
-// pauseClaims keeps the worker from claiming first attempts. It returns false if it is claiming now.
-func (k *worker) pauseClaims() bool {
-	if !k.alive || k.claimers == nil || k.claimers[0].busy {
-		return false
+// leaveOneLane cuts a worker off from events, control and the first lane. It goes on in another lane.
+func leaveOneLane(m *Mutant, _ *shard.Effects) time.Duration {
+	const long = 15 * time.Second
+	w, k := m.w, m.w.workers[0]
+	for _, broker := range w.partition("members", 0).replicas {
+		k.cuts[broker] = w.now + long
 	}
-	k.claimers[0].busy = true
-	return true
+	k.deaf, k.eventsLost = w.now+long, w.now+long
+	w.recordFault("cut from a lane", long)
+	return 2 * long
 }
 
-func (k *worker) resumeClaims() {
-	k.claimers[0].busy = false
-	k.claimers[0].wake()
+// wakeDuringRecall pauses a worker until its shard is committing the recalls. The worker then announces its
+// overdue runs in a heartbeat, finds no recall, and starts them.
+func wakeDuringRecall(m *Mutant, _ *shard.Effects) time.Duration {
+	const paused = 8 * time.Second
+	w, k := m.w, m.w.workers[0]
+	k.pause(paused)
+	k.eventsLost, w.recallStall = w.now+2*paused, 5*time.Second
+	return 4 * paused
+}
+
+// pauseBeforeCommit pauses a worker that has begun to send a message, until the attempt is lost and sent again.
+func pauseBeforeCommit(m *Mutant, _ *shard.Effects) time.Duration {
+	m.w.pauseSender = 40 * time.Second
+	return time.Minute
+}
+
+// cutOffWorker cuts a worker off from Kafka for longer than its shard waits.
+func cutOffWorker(m *Mutant, _ *shard.Effects) time.Duration {
+	const long = 12 * time.Second
+	m.w.workers[0].cut = m.w.now + long
+	m.w.recordFault("cut", long)
+	return 2 * long
 }

@@ -28,7 +28,10 @@ type worker struct {
 	heavySlots     int
 	st             *claim.State
 	incarnation    int64
-	born           time.Duration
+	born           time.Duration // when its monotonic clock was zero
+	rate           float64       // of that clock; zero means 1
+	wallLag        time.Duration // how long its wall clock has stood still
+	eventsLost     time.Duration // until then, its events are lost
 	inTouch        time.Duration // when it started, or its last silence ended
 	seq            int64
 	contact        claim.HeartbeatAcks
@@ -46,7 +49,10 @@ type worker struct {
 	draining       bool
 	began, drained bool       // it has begun to send heartbeats; its claimers have left because of a drain
 	said           run.Claims // in its latest heartbeat
-	sending        []bool     // which transactional IDs for messages are in use
+	awaitingStep   []func()
+	incarnations   []member.Announcement // all that it has had; only mutants use them
+	previous       []member.Announcement
+	sending        []bool // which transactional IDs for messages are in use
 }
 
 // missed contains control messages that a deaf worker has not read yet.
@@ -69,6 +75,7 @@ func (k *worker) start() {
 	k.bootID++
 	k.alive, k.frozen = true, 0
 	k.incarnation = k.w.real(k.w.now).UnixNano()
+	k.incarnations = append(k.incarnations, member.Announcement{Incarnation: k.incarnation})
 	k.born, k.inTouch, k.seq, k.draining, k.wakeAt = k.w.now, k.w.now, 0, false, 0
 	k.contact, k.inFlight = claim.NewHeartbeatAcks(k.w.cfg.Lanes), make([]bool, k.w.cfg.Lanes)
 	k.hearing, k.heard, k.deaf, k.missed, k.mute = claim.ControlProgress{}, 0, 0, nil, 0
@@ -77,7 +84,7 @@ func (k *worker) start() {
 		Executors: k.executors(), CallSlots: k.callSlots(), Labels: k.labels,
 	})
 	k.sending = make([]bool, k.callSlots())
-	k.began, k.drained = false, false
+	k.began, k.drained, k.awaitingStep = false, false, nil
 	k.running = map[run.Key]*process{}
 	k.w.trace(k.name, "", "", "starts, boot %d", k.bootID)
 	control := k.w.control(k.cluster)
@@ -88,18 +95,33 @@ func (k *worker) start() {
 				k.step(claim.Controlled{Control: c})
 			}
 		})
+		k.previous = k.readPrevious()
 		k.handleControl(k.hearing.Read(at))
 		k.control = control.follow(&reader{n: k.node, next: at, committed: true, deliver: k.takeControl})
 		k.adopt(k.run)
 	})
 }
 
+// readPrevious returns what the earlier incarnations have announced, as far as the lanes can be read.
+func (k *worker) readPrevious() []member.Announcement {
+	found := member.NewFinder([]string{k.name})
+	for i := range k.w.cfg.Lanes {
+		if lane := k.w.partition("members", int32(i)); k.reaches(lane) {
+			lane.between(0, lane.high, false, func(r *record) { found.Observe(lane.id, r.value.(member.Heartbeat)) })
+		}
+	}
+	if former := found.Workers()[k.name]; former != nil {
+		return former.Announcements()
+	}
+	return nil
+}
+
 // run begins to send heartbeats and to claim.
 func (k *worker) run() {
 	k.claimers = []*claimer{{k: k, queue: run.QueueRuns}, {k: k, queue: run.QueueRetries}}
-	k.tick(member.WorkerEvery, func() bool { k.heartbeat(); return k.alive })
+	k.tick(k.takes(member.WorkerEvery), func() bool { k.heartbeat(); return k.alive })
 	k.tick(claim.ControlEvery, func() bool {
-		if k.alwaysLooksUp() || k.st.NeedsControlEnd(k.now()) {
+		if k.st.NeedsControlEnd(k.now()) {
 			k.lookUpControl()
 		}
 		return k.alive
@@ -132,16 +154,10 @@ func (k *worker) catchUp() {
 			k.step(claim.Controlled{Control: m.records[i].value.(run.Control)})
 		}
 		k.handleControl(k.hearing.Read(m.next))
-		if !k.alwaysLooksUp() {
-			k.step(claim.ControlFetched{})
-		}
+		k.step(claim.ControlFetched{})
 	}
 	k.missed = nil
 }
-
-// alwaysLooksUp reports whether the worker looks up the end of control while it is idle too, as those of 0.6 do. Each
-// request draws a random latency, and the few seeds that reveal some planted faults depend on those draws.
-func (k *worker) alwaysLooksUp() bool { return k.w.mutant.Name != "" }
 
 // lookUpControl looks up the end of the control topic.
 func (k *worker) lookUpControl() {
@@ -156,6 +172,23 @@ func (k *worker) lookUpControl() {
 	})
 }
 
+// skipCheck ends the checks of the announced runs, although control was not read.
+func (k *worker) skipCheck() {
+	asked := k.mono()
+	k.after(0, func() { k.step(claim.ControlRead{Asked: asked}) })
+}
+
+func (k *worker) readLane(e claim.ReadLane) {
+	lane := k.w.partition("members", int32(e.Lane))
+	k.request(lane, func(answer func(func())) {
+		read := claim.LaneRead{ReadLane: e}
+		lane.between(e.From, e.To+1, false, func(r *record) {
+			read.Records = append(read.Records, claim.LaneRecord{Offset: r.offset, Member: r.key, At: k.w.mutant.timestamp(r.at)})
+		})
+		answer(func() { k.step(read) })
+	})
+}
+
 func (k *worker) handleControl(asked time.Duration, news bool) {
 	if news {
 		k.heard = max(k.heard, asked)
@@ -167,9 +200,22 @@ func (k *worker) author() claim.Author {
 	return claim.Author{Name: k.name, Incarnation: k.incarnation}
 }
 
-func (k *worker) now() claim.Now { return claim.Now{Wall: k.wall(), Mono: k.mono()} }
+func (k *worker) now() claim.Now { return claim.Now{Wall: k.wall().Add(-k.wallLag), Mono: k.mono()} }
 
-func (k *worker) mono() time.Duration { return k.w.now - k.born }
+func (k *worker) mono() time.Duration {
+	if k.rate == 0 {
+		return k.w.now - k.born
+	}
+	return time.Duration(float64(k.w.now-k.born) * k.rate)
+}
+
+// takes returns how long it takes until the monotonic clock has moved by d.
+func (k *worker) takes(d time.Duration) time.Duration {
+	if k.rate == 0 {
+		return d
+	}
+	return time.Duration(float64(d)/k.rate) + time.Microsecond
+}
 
 // crash kills the process. Its commands may continue.
 func (k *worker) crash() {
@@ -188,7 +234,8 @@ func (k *worker) crash() {
 			p.over = true
 		}
 	}
-	if k.w.cfg.Survivors == 0 && len(k.left) == 0 || k.w.mutant.BuryAlive {
+	allEnded := k.w.cfg.Survivors == 0 && len(k.left) == 0 && k.mute <= k.w.now
+	if allEnded || k.w.mutant.BuryAlive {
 		k.sendLastHeartbeatByKeeper()
 	}
 }
@@ -242,28 +289,28 @@ func (k *worker) heartbeat() {
 	}
 	b, sent := k.describe(), k.mono()
 	if k.w.mutant.HeartbeatUnacked {
-		k.acked(0, b.Seq, sent)
+		k.acked(0, b.Seq, b.Seq, sent)
 	}
 	for i := range k.inFlight {
 		if k.inFlight[i] {
 			continue
 		}
 		k.inFlight[i] = true
-		k.w.produce(k.node, k.w.partition("members", int32(i)), record{key: b.ID, value: b}, func(err error) {
+		k.w.produceAt(k.node, k.w.partition("members", int32(i)), record{key: b.ID, value: b}, func(offset int64, err error) {
 			k.inFlight[i] = false
-			if err == nil {
-				k.acked(i, b.Seq, sent)
+			if err == nil && !k.w.mutant.HeartbeatUnacked {
+				k.acked(i, b.Seq, offset, sent)
 			}
 		})
 	}
 }
 
-func (k *worker) acked(lane int, number int64, sent time.Duration) {
+func (k *worker) acked(lane int, number, offset int64, sent time.Duration) {
 	if last, _ := k.contact.Since(); k.mono()-last > claim.HeartbeatStale {
 		k.inTouch = k.w.now
 	}
 	k.contact.Acked(lane, number, sent)
-	k.step(claim.HeartbeatAcked{Lane: lane, Number: number, Sent: sent})
+	k.step(claim.HeartbeatAcked{Lane: lane, Number: number, Offset: offset, Sent: sent})
 }
 
 func (k *worker) describe() member.Heartbeat {
@@ -276,7 +323,7 @@ func (k *worker) describe() member.Heartbeat {
 		Lanes: k.w.cfg.Lanes, ID: k.name, Role: member.RoleWorker, Incarnation: k.incarnation, Seq: k.seq, Cluster: k.cluster,
 		Claims: k.w.mutant.claims(said.Claims), Unlisted: said.Runs, Reads: job.NewestVersion,
 		Runs: said.Slots, Retries: said.RetrySlots, Heavy: said.HeavySlots, Labels: k.labels,
-		Drained: said.Drained, Stopping: said.Stopping,
+		Drained: said.Drained, Stopping: said.Stopping, Previous: k.previous,
 	}
 	if k.callSlots() > 0 {
 		b.Offer([]job.Kind{job.KindExec, job.KindKafka})
@@ -305,6 +352,11 @@ func (k *worker) step(in claim.Input) {
 		k.sendLastHeartbeat()
 		return
 	}
+	waiting := k.awaitingStep
+	k.awaitingStep = nil
+	for _, do := range waiting {
+		k.after(0, do)
+	}
 	k.followDrain()
 	for _, c := range k.claimers {
 		c.wake()
@@ -315,6 +367,7 @@ func (k *worker) step(in claim.Input) {
 // arm wakes the state when it asks for it.
 func (k *worker) arm() {
 	in, ok := k.st.Wake(k.now())
+	in = k.takes(in)
 	at := k.w.now + in
 	if !ok || k.wakeAt > k.w.now && k.wakeAt <= at {
 		return
@@ -350,6 +403,14 @@ func (k *worker) perform(e claim.Effect) {
 		k.after(k.w.upTo(time.Millisecond), func() { k.execute(p, decided, e.Cleared) })
 	case claim.SendHeartbeat:
 		k.after(0, k.heartbeat)
+	case claim.LookUpControl:
+		if k.w.mutant.NoCheck {
+			k.skipCheck()
+			break
+		}
+		k.lookUpControl()
+	case claim.ReadLane:
+		k.readLane(e)
 	case claim.Kill:
 		if p := k.running[e.Key]; p != nil {
 			p.killed = true
@@ -374,6 +435,10 @@ func (k *worker) perform(e claim.Effect) {
 // written.
 func (k *worker) report(ev run.Event, shard int32, done func(error)) {
 	k.w.trace(k.name, ev.Job, ev.Run, "sends %s attempt %d fence %d %s", ev.Type, ev.Attempt, ev.Fence, ev.Reason)
+	if k.eventsLost > k.w.now {
+		k.after(produceWait, func() { done(errUnknown) })
+		return
+	}
 	k.w.produce(k.node, k.w.partition("events", shard), record{key: ev.Job, value: ev}, done)
 }
 

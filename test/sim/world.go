@@ -55,6 +55,8 @@ type Config struct {
 	TornClaims     bool
 	// SlowCommits lets transactions stall for seconds.
 	SlowCommits bool
+	// Pauses adds paused machines, clocks with other rates, expiring heartbeats and replaced workers.
+	Pauses bool
 	// Overload, if set, replaces random jobs and faults by its own.
 	Overload *Overload
 	Mutant   Mutant
@@ -84,6 +86,8 @@ type world struct {
 	// away, slow and lossy are the times until which Kafka is away, its disks
 	// are slow, and answers are lost.
 	away, slow, lossy time.Duration
+	recallStall       time.Duration // how long each transaction with a recall stalls
+	pauseSender       time.Duration // how long the next worker that sends a message is paused
 	freezeNext        time.Duration // how long the next node that starts a run is frozen
 
 	users     *users
@@ -233,6 +237,9 @@ func (w *world) begin() {
 	if w.cfg.SlowCommits {
 		w.beginSlowCommits()
 	}
+	if w.cfg.Pauses {
+		w.beginPauses()
+	}
 	if w.cfg.FaultEvery > 0 {
 		w.after(5*time.Second+w.upTo(w.cfg.FaultEvery), w.nextFault)
 	}
@@ -331,17 +338,24 @@ func (w *world) loses(*node) bool { return w.lossy > w.now && w.chance(0.25) }
 // produce writes a record outside of transactions. After an error, the record
 // may still have been written.
 func (w *world) produce(n *node, p *partition, r record, done func(error)) {
+	w.produceAt(n, p, r, func(_ int64, err error) { done(err) })
+}
+
+// produceAt is produce for a caller that needs the record's offset.
+func (w *world) produceAt(n *node, p *partition, r record, done func(offset int64, err error)) {
+	r.at = n.wall()
 	lost := w.loses(n)
 	if lost {
-		n.after(produceWait, func() { done(errUnknown) })
+		n.after(produceWait, func() { done(0, errUnknown) })
 		if w.coin() {
 			return
 		}
 	}
 	n.send(p, func(answer func(func())) {
+		offset := p.end
 		p.append(nil, false, func() {
 			if !lost {
-				answer(func() { done(nil) })
+				answer(func() { done(offset, nil) })
 			}
 		}, r)
 	})
@@ -370,6 +384,9 @@ func (w *world) evidence() check.Evidence {
 	}
 	if w.cfg.Lead >= 4*time.Second {
 		e.Limits.Recall = 2500 * time.Millisecond
+	}
+	if w.cfg.Pauses {
+		e.Limits.Drift = time.Minute
 	}
 	if o := w.cfg.Overload; o != nil {
 		e.Load, e.Limits.Late = w.load(o), 0

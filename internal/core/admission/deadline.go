@@ -3,6 +3,7 @@ package admission
 import (
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -24,7 +25,7 @@ func (j *Job) Deadline(r *Run) time.Time {
 	}
 	deadline := r.Planned.Add(j.Def.StartDeadline)
 	if r.Origin == CaughtUp {
-		return latest(deadline, r.Due.Add(j.Window()))
+		return instant.Latest(deadline, r.Due.Add(j.Window()))
 	}
 	return deadline
 }
@@ -58,9 +59,9 @@ func (p *pass) expiry(r *Run, reason run.Reason) time.Time {
 	case !deadline.IsZero():
 		return deadline
 	case reason.LacksWorker():
-		return latest(r.Planned, r.Stranded).Add(p.workerWait(r))
+		return instant.Latest(r.Planned, r.Stranded).Add(p.workerWait(r))
 	case reason.AwaitsTurn():
-		return latest(r.Planned, r.LockAsked).Add(longestWait)
+		return instant.Latest(r.Planned, r.LockAsked).Add(longestWait)
 	}
 	return time.Time{}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/phase"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -115,7 +116,7 @@ func (p *pass) line(runs []Run) []*Run {
 			r.host.unmet = append(r.host.unmet, r)
 		}
 		if r.rights.Expires && r.present() && !r.Due.After(p.now) {
-			r.host.newest = latest(r.host.newest, r.Due)
+			r.host.newest = instant.Latest(r.host.newest, r.Due)
 		}
 	}
 	slices.SortStableFunc(turns, p.compare)
@@ -175,11 +176,4 @@ func (p *pass) rank(r *Run) int {
 		return rankUrgent
 	}
 	return rankNormal
-}
-
-func latest(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
 }

@@ -13,5 +13,5 @@
 // A place is the right to be in progress: overlap and max_parallel say how many a host has. A job
 // without each has one host, whose name is empty.
 //
-// The package is pure. Of Belfry it imports only job, run and phase.
+// The package is pure. Of Belfry it imports only job, run, phase and instant.
 package admission

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/phase"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -60,7 +61,7 @@ func (r *Run) answerOverdue() time.Time {
 	if !r.NextDue.IsZero() {
 		patience = min(patience, r.NextDue.Sub(r.Due)/2)
 	}
-	return latest(r.NeedsAsked, r.Due).Add(patience)
+	return instant.Latest(r.NeedsAsked, r.Due).Add(patience)
 }
 
 // turn decides about a waiting run. It asks for a place, a worker and a permit in this order. A run

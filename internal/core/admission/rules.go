@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/phase"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -44,7 +45,7 @@ func (p *pass) hold(r *Run) Decision {
 	if r.Retry || r.FansOut {
 		return Decision{}
 	}
-	return p.Hold(r.Origin, latest(p.now, r.Planned))
+	return p.Hold(r.Origin, instant.Latest(p.now, r.Planned))
 }
 
 // Hold returns the Wait of a first attempt that would start during a blackout or a pause, or else a Start.

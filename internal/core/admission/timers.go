@@ -3,6 +3,7 @@ package admission
 import (
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -22,7 +23,7 @@ func (p *pass) pace(r *Run) Decision {
 	if from := p.NextTimer.Add(-paceAhead); p.now.Before(from) {
 		return waitUntil(run.ReasonRate, from)
 	}
-	start := latest(p.now, p.NextTimer)
+	start := instant.Latest(p.now, p.NextTimer)
 	if !r.Retry && p.Hold(r.Origin, start).Do == Wait { // a blackout begins until then
 		return waitUntil(run.ReasonRate, start)
 	}

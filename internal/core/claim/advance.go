@@ -18,6 +18,7 @@ func (s *State) advance(q *queue, now Now, out *effects) {
 		s.giveUpUnconfirmed(pending, now, out)
 	}
 	for _, h := range q.taken {
+		s.check(q, h, now)
 		if h.retry && now.Mono >= h.retryAt && h.mayResend() && (h.stage == ended || s.heartbeatFresh(now)) {
 			h.retry, h.sentAt = false, now.Mono
 			out.add(SendStarting{Run: h.run})
@@ -54,7 +55,7 @@ func (s *State) execute(q *queue, free int, now Now, out *effects) {
 		if free <= 0 {
 			return
 		}
-		if h.stage == ready && h.due(now) <= 0 && s.informed(h, now) && !h.awaitsStarting() {
+		if h.stage == ready && !h.unchecked && h.due(now) <= 0 && s.informed(h, now) && !h.awaitsStarting() {
 			free--
 			h.stage = running
 			q.executed.note(now.Mono)
@@ -254,6 +255,9 @@ func (s *State) wakeFor(q *queue, h *held, now Now, w *wake) {
 	}
 	if h.retry && h.mayResend() {
 		w.after(h.retryAt - now.Mono)
+	}
+	if h.awaitsCheck() {
+		s.wakeToFallBack(q, h, now, w)
 	}
 	if !h.unexecuted() {
 		return

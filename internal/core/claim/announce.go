@@ -86,18 +86,26 @@ func (s *State) wantsHeartbeat(h *held) bool { return s.stalled && h.announced &
 
 // requestHeartbeat asks for a heartbeat if the start of a run waits to be announced by one.
 func (s *State) requestHeartbeat(now Now, out *effects) {
-	if !s.stalled || s.heartbeatRequested.set && now.Mono-s.heartbeatRequested.at < heartbeatApart {
+	if !s.stalled {
 		return
 	}
 	for _, q := range s.queues() {
 		for _, h := range q.taken {
 			if h.stage == starting && h.listed == 0 && !h.crowded {
-				s.heartbeatRequested.note(now.Mono)
-				out.add(SendHeartbeat{})
+				s.sendHeartbeatSoon(now, out)
 				return
 			}
 		}
 	}
+}
+
+// sendHeartbeatSoon asks for a heartbeat, unless it has just done so.
+func (s *State) sendHeartbeatSoon(now Now, out *effects) {
+	if s.heartbeatRequested.set && now.Mono-s.heartbeatRequested.at < heartbeatApart {
+		return
+	}
+	s.heartbeatRequested.note(now.Mono)
+	out.add(SendHeartbeat{})
 }
 
 // wakeForHeartbeat adds the instant at which a heartbeat may have to announce h.
@@ -123,12 +131,14 @@ func (s *State) startingAcked(h *held, now Now, out *effects) {
 		return // a heartbeat has announced it already
 	}
 	h.stage = ready
+	s.beginCheck(h, s.heartbeats+1, now)
 }
 
 // heartbeatAcked notes that a lane has acknowledged a heartbeat. The runs that the heartbeat
-// announces may start: a scheduler reads every lane before it judges this
+// announces count as announced: a scheduler reads every lane before it judges this
 // worker.
-func (s *State) heartbeatAcked(in HeartbeatAcked) {
+func (s *State) heartbeatAcked(in HeartbeatAcked, now Now) {
+	s.gaps.acked(in, now)
 	s.acks.Acked(in.Lane, in.Number, in.Sent)
 	if since, ok := s.acks.Since(); ok {
 		s.heartbeat.note(since)
@@ -138,6 +148,7 @@ func (s *State) heartbeatAcked(in HeartbeatAcked) {
 		for _, h := range q.taken {
 			if h.stage == starting && h.listed > 0 && h.listed <= number {
 				h.stage = ready
+				s.beginCheck(h, h.listed, now)
 			}
 		}
 	}

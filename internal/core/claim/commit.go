@@ -10,12 +10,39 @@ type Committed struct{ Key run.Key }
 
 func (Committed) input() {}
 
-// MayCommit reports whether that transaction may be committed. The shell must ask after Kafka
-// has acknowledged `finished`. The answer is yes if the worker has been in touch without a gap
-// since it claimed the run, so that no shard can have begun to take it away.
-func (s *State) MayCommit(k run.Key, now Now) bool {
+// Written says that Kafka has acknowledged the `finished` event in such a transaction. MayCommit follows.
+type Written struct{ Key run.Key }
+
+func (Written) input() {}
+
+// Permission is the answer of MayCommit.
+type Permission uint8
+
+// The answers. After AskAgain, the shell asks again after the next step.
+const (
+	Abort Permission = iota
+	AskAgain
+	Commit
+)
+
+// MayCommit says whether the transaction may be committed. It may if the worker has been in touch since it claimed
+// the run, and has found no recall after Written. A shard that recalls the run later waits for the transaction.
+func (s *State) MayCommit(k run.Key, now Now) Permission {
 	h := s.find(k)
-	return h != nil && h.stage == running && h.killState == "" && !h.stale && s.heartbeatAge(now) <= HeartbeatStale
+	if h == nil || h.stage != running || h.killState != "" {
+		return Abort
+	}
+	_, recalled := s.recalls.reasonFor(k)
+	outOfTouch := h.stale || s.heartbeatAge(now) > HeartbeatStale
+	switch {
+	case recalled, outOfTouch:
+		return Abort
+	case !h.unchecked:
+		return Commit
+	case now.Mono-h.writtenAt > HeartbeatStale:
+		return Abort
+	}
+	return AskAgain
 }
 
 // awaitsStarting reports whether h must not start before events have its `starting`, whatever

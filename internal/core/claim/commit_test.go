@@ -33,6 +33,10 @@ func TestMayCommit(t *testing.T) {
 		"frozen":           {func(p *player, _ run.Run) { p.mono = gap }, false},
 		"in touch again":   {func(p *player, _ run.Run) { p.mono = gap; p.heartbeat(gap) }, false},
 		"its name is lost": {func(p *player, _ run.Run) { p.step(claim.Replaced{}) }, false},
+		"recalled during a pause": {func(p *player, r run.Run) {
+			p.step(claim.Controlled{Control: run.Control{Type: run.ControlRecall, At: start(), Run: r.ID, Fence: r.Fence}})
+		}, false},
+		"control cannot be read yet": {func(p *player, _ run.Run) { p.deaf, p.mono = true, time.Millisecond }, false},
 		"cancelled": {func(p *player, r run.Run) {
 			p.step(claim.Controlled{Control: run.Control{Type: run.ControlCancel, At: start(), Run: r.ID, Fence: r.Fence}})
 		}, false},
@@ -41,7 +45,8 @@ func TestMayCommit(t *testing.T) {
 			p, r := announcedMessage(t)
 			p.step(claim.StartingAcked{Key: r.Key()})
 			c.happens(p, r)
-			require.Equal(t, c.may, p.state.MayCommit(r.Key(), p.now()))
+			p.step(claim.Written{Key: r.Key()})
+			require.Equal(t, c.may, p.state.MayCommit(r.Key(), p.now()) == claim.Commit)
 		})
 	}
 }
@@ -51,7 +56,8 @@ func TestMessageWaitsForItsStartingAndEndsWithoutReport(t *testing.T) {
 	p.mono = time.Second
 	b := p.state.Heartbeat(p.now())
 	require.NotEmpty(t, b.Claims.Announced)
-	require.Empty(t, p.state.Step(claim.HeartbeatAcked{Number: b.Number, Sent: p.mono}, p.now()), "a command would start now")
+	p.state.Step(claim.HeartbeatAcked{Number: b.Number, Sent: p.mono}, p.now())
+	require.Empty(t, p.state.Step(claim.ControlRead{Asked: p.mono}, p.now()), "a command would start now")
 
 	started := p.state.Step(claim.StartingAcked{Key: r.Key()}, p.now())
 	require.Len(t, started, 1)

@@ -72,6 +72,7 @@ func (s *State) controlled(c run.Control, now Now, out *effects) {
 	switch c.Type {
 	case run.ControlFree:
 		if c.Cluster == s.cfg.Cluster {
+			s.noticeDeleted(c.At, now, out)
 			s.runs.setClusterFree(c.FreeSlots, now)
 			s.retries.setClusterFree(c.FreeRetrySlots, now)
 			s.heavy.setClusterFree(c.FreeHeavySlots, now)
@@ -82,11 +83,7 @@ func (s *State) controlled(c run.Control, now Now, out *effects) {
 		s.confirmed(c)
 	case run.ControlRecall:
 		s.recalls.add(c, c.Reason, now)
-		s.each(c, func(h *held) {
-			if h.stage == waiting {
-				s.drop(h, c.Reason, out)
-			}
-		})
+		s.each(c, func(h *held) { s.recall(h, c.Reason, out) })
 	case run.ControlCancel:
 		reason := c.Reason
 		if reason == "" {
@@ -102,6 +99,18 @@ func (s *State) controlled(c run.Control, now Now, out *effects) {
 	case run.ControlUndrain:
 		s.drained = false
 	case run.ControlReplaced: // the shell handles it
+	}
+}
+
+// recall gives up h, unless its command has started. An announced run is returned and not dropped, because a
+// shard of an earlier release forgets the recall when it reads the announcement, and would end a dropped run.
+func (s *State) recall(h *held, reason string, out *effects) {
+	switch h.stage {
+	case waiting:
+		s.drop(h, reason, out)
+	case starting, ready:
+		s.returnRun(h, reason, out)
+	case claiming, running, ended, settling:
 	}
 }
 

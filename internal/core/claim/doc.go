@@ -3,8 +3,8 @@
 // time it is, and does what it answers:
 //
 //	Limit → poll → Decide → claim transaction → Step(Claimed) → SendStarting →
-//	Step(StartingAcked) → Exec on the due time → Step(Exited) → SendFinished →
-//	Step(Settled)
+//	Step(StartingAcked) → LookUpControl → Step(ControlRead) → Exec on the due time →
+//	Step(Exited) → SendFinished → Step(Settled)
 //
 // # The stages of a run that a worker holds
 //
@@ -29,7 +29,7 @@
 //	StartingFailed  -          -           again     again      again    again
 //	Refused         -          -           -         -          ready    -
 //	Exited          -          -           -         -          end ⁴    -
-//	recall          drop ¹     drop        -         -          -        -
+//	recall          drop ¹     drop        back      back       -        -
 //	cancel          drop ¹     drop        end       end        kill     -
 //	out of touch    back ¹     back        back      back       kill ²   -
 //	Drain           back ¹     back        back      back       leave ⁵  -
@@ -50,8 +50,7 @@
 // # Announcing a start
 //
 // A start is announced before the command starts, so that no shard dispatches a run that
-// may be running. Usually the `starting` event does it, and the command starts once
-// events have acknowledged it. When a broker dies, events stand still for some ten
+// may be running. Usually the `starting` event does it. When a broker dies, events stand still for some ten
 // seconds. As soon as one `starting` is overdue, heartbeats announce the starts instead: one
 // lane of the heartbeats goes on, and acknowledges them within milliseconds. Each heartbeat repeats
 // them until events have the `starting`. A shard that judges this worker has read events
@@ -63,10 +62,11 @@
 //     SendFinished, SendReturned and SendDropped, or in Committed, or is left to the next process.
 //   - A dispatch that is polled again does not start again. If its first claim seemed to fail, and the
 //     shard may have dispatched the run again without a recall, it needs a confirmation (repeat.go).
-//   - A command starts only after its start was announced.
+//   - A command starts only after its start was announced, and the worker has then checked that the run
+//     is still its own (check.go). Package dispatch says why that is enough.
 //   - It starts only while the worker has a fresh heartbeat: some lane has acknowledged a heartbeat that
 //     is younger than HeartbeatFresh. Package member proves that one lane is enough.
-//   - It starts only if no recall can have been missed. One of two things must hold.
+//   - It is announced only if no recall can have been missed. One of two things must hold.
 //     Either the worker has read control up to an end that it looked up within
 //     ControlFresh and after it had polled the run. Or it has read control up to an end
 //     that it looked up within ControlLost and after it had claimed the run: a recall

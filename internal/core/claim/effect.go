@@ -22,6 +22,15 @@ type (
 	// SendHeartbeat sends a heartbeat soon: a start waits for it to be announced.
 	SendHeartbeat struct{}
 
+	// LookUpControl looks up the end of the control topic at once: a start waits for it. ControlRead follows.
+	LookUpControl struct{}
+
+	// ReadLane reads the records of a lane from one offset to another, both included. LaneRead follows.
+	ReadLane struct {
+		Lane     int
+		From, To int64
+	}
+
 	// Kill ends the running command.
 	Kill struct {
 		Key    run.Key
@@ -54,6 +63,8 @@ type (
 func (SendStarting) effect()  {}
 func (Exec) effect()          {}
 func (SendHeartbeat) effect() {}
+func (LookUpControl) effect() {}
+func (ReadLane) effect()      {}
 func (Kill) effect()          {}
 func (Leave) effect()         {}
 func (SendFinished) effect()  {}

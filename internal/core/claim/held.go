@@ -46,8 +46,8 @@ type held struct {
 	wallAt              time.Time
 	hold                time.Duration
 
-	// announced says that `starting` was sent at least once, so that a recall comes
-	// too late. sentAt is when it was sent last, retryAt when to send it again if
+	// announced says that `starting` was sent at least once, so that the shard may count
+	// the run as started. sentAt is when it was sent last, retryAt when to send it again if
 	// retry is set.
 	announced       bool
 	sentAt, retryAt time.Duration
@@ -58,6 +58,13 @@ type held struct {
 	outcome        run.Outcome
 	inLog, crowded bool
 	listed         int64
+
+	// unchecked says that the worker has written something about the run, and has yet to see that the run is
+	// still its own (check.go). writtenAt is when that record was acknowledged, and provedBy is the number
+	// of the first heartbeat that does not precede it in the log.
+	unchecked bool
+	writtenAt time.Duration
+	provedBy  int64
 
 	// noRoom says that the run was due and had a slot, but there was too little room or
 	// too much pressure.

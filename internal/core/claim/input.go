@@ -49,16 +49,25 @@ type (
 	Controlled struct{ Control run.Control }
 
 	// HeartbeatAcked says that a lane has the heartbeat of that Number, which was sent at Sent
-	// by the monotonic clock.
+	// by the monotonic clock. Offset is its place in the lane.
 	HeartbeatAcked struct {
-		Lane   int
-		Number int64
-		Sent   time.Duration
+		Lane           int
+		Number, Offset int64
+		Sent           time.Duration
 	}
 
 	// ControlRead says that every record which the control topic held at Asked, by
 	// the monotonic clock, was passed on as Controlled.
 	ControlRead struct{ Asked time.Duration }
+
+	// ControlMissed says that Kafka has deleted records of the control topic before they were read.
+	ControlMissed struct{}
+
+	// LaneRead answers a ReadLane with the records that could be read.
+	LaneRead struct {
+		ReadLane
+		Records []LaneRecord
+	}
 
 	// ControlFetched says that a broker has just answered a fetch of the control topic.
 	ControlFetched struct{}
@@ -97,6 +106,8 @@ func (Controlled) input()     {}
 func (HeartbeatAcked) input() {}
 func (ControlRead) input()    {}
 func (ControlFetched) input() {}
+func (ControlMissed) input()  {}
+func (LaneRead) input()       {}
 func (Pressure) input()       {}
 func (Drain) input()          {}
 func (DrainExpired) input()   {}

@@ -43,6 +43,7 @@ func (s *State) NeedsControlEnd(now Now) bool {
 func (s *State) controlFetched(now Now) {
 	if !s.NeedsControlEnd(now) {
 		s.control.note(now.Mono - 1)
+		s.gaps.controlRead(s.control.at)
 	}
 }
 

@@ -38,6 +38,7 @@ func TestOverdue(t *testing.T) {
 	require.Equal(t, 2, overdue(), "the first was announced and is not acknowledged")
 	s.Step(claim.HeartbeatAcked{Sent: mono}, now())
 	s.Step(claim.StartingAcked{Key: keys[0]}, now())
+	s.Step(claim.ControlRead{Asked: mono}, now())
 	require.Zero(t, overdue(), "the slot is taken by what runs")
 	s.Step(claim.Exited{Key: keys[0], Outcome: run.Outcome{State: run.StateSucceeded}}, now())
 	s.Step(claim.Settled{Key: keys[0]}, now())

@@ -427,7 +427,7 @@ func (w *witness) control(t *rapid.T) {
 	}
 	if c.Fence >= x.run.Fence {
 		x.cancelled = x.cancelled || c.Type == run.ControlCancel
-		x.recalled = x.recalled || !x.sent
+		x.recalled = x.recalled || !x.executing
 	}
 	w.words[x.run.ID] = max(w.words[x.run.ID], c.Fence)
 	executing, killed := x.executing, x.killed

@@ -12,6 +12,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/claim"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -20,6 +21,7 @@ import (
 // acknowledged at once until the command `silence`. With each heartbeat and each
 // claim control is read to its end until `deaf`. With `prompt`, events are
 // acknowledged at once, too. `frozen` lets time pass without telling the state.
+// `paused` lets it pass for everybody else, while both clocks of the worker stand still.
 // -rewrite writes the traces again.
 func TestScenarios(t *testing.T) {
 	datadriven.Walk(t, "testdata/scenarios", func(t *testing.T, path string) {
@@ -50,7 +52,11 @@ type player struct {
 	served        int
 	lanes         int
 	said          int64 // the number of the latest heartbeat that was printed
-	trace         strings.Builder
+	// logs has the records of each lane, with those of so many schedulers. paused is how long the machine was paused.
+	schedulers int
+	paused     time.Duration
+	logs       [member.LanesMost][]claim.LaneRecord
+	trace      strings.Builder
 }
 
 func start() time.Time { return time.Date(2026, 11, 21, 10, 0, 0, 0, time.UTC) }
@@ -81,13 +87,15 @@ func (p *player) play(d *datadriven.TestData) {
 		}
 		d.MaybeScanArgs(p.t, "ahead", &c.Ahead)
 		d.MaybeScanArgs(p.t, "lanes", &c.Lanes)
+		p.schedulers = 1
+		d.MaybeScanArgs(p.t, "schedulers", &p.schedulers)
 		if d.HasArg("memory") {
 			var text string
 			d.ScanArgs(p.t, "memory", &text)
 			c.Room.Memory = size(p.t, text)
 		}
 		p.state, p.prompt, p.open = claim.New(c), d.HasArg("prompt"), map[run.Queue]claim.Claim{}
-		p.numbers = map[int64]run.Key{}
+		p.numbers, p.logs = map[int64]run.Key{}, [member.LanesMost][]claim.LaneRecord{}
 		p.heartbeating, p.deaf, p.lastHeartbeat = true, false, p.mono
 		p.lanes = max(c.Lanes, 1)
 		p.heartbeat(p.mono)
@@ -100,6 +108,8 @@ func (p *player) play(d *datadriven.TestData) {
 		p.heartbeating = false
 	case "frozen":
 		p.mono = duration(p.t, d.CmdArgs[0].Key)
+	case "paused":
+		p.paused += duration(p.t, d.CmdArgs[0].Key)
 	case "beat":
 		sent := p.mono
 		if d.HasArg("sent") {
@@ -108,7 +118,7 @@ func (p *player) play(d *datadriven.TestData) {
 		if d.HasArg("lane") {
 			lane := 0
 			d.ScanArgs(p.t, "lane", &lane)
-			p.step(claim.HeartbeatAcked{Lane: lane, Number: p.said, Sent: sent})
+			p.step(p.ack(lane, p.said, sent))
 			break
 		}
 		p.heartbeating, p.lastHeartbeat = !d.HasArg("once"), sent
@@ -186,6 +196,9 @@ func (p *player) playInput(d *datadriven.TestData) {
 		p.step(claim.Controlled{Control: c})
 	case "free":
 		c := run.Control{Type: run.ControlType(d.Cmd), Cluster: "cluster-a"}
+		if d.HasArg("dated") {
+			c.At = start().Add(p.mono + p.paused)
+		}
 		d.MaybeScanArgs(p.t, "cluster", &c.Cluster)
 		d.MaybeScanArgs(p.t, "slots", &c.FreeSlots)
 		d.MaybeScanArgs(p.t, "retry-slots", &c.FreeRetrySlots)
@@ -299,10 +312,11 @@ func (p *player) acknowledge(d *datadriven.TestData) {
 		p.mono += took
 		p.lastHeartbeat = p.mono
 		for lane := range p.lanes {
-			quiet(claim.HeartbeatAcked{Lane: lane, Sent: p.mono})
+			quiet(p.ack(lane, 0, p.mono))
 		}
 		for _, r := range polled {
 			quiet(claim.StartingAcked{Key: r.Run.Key()})
+			quiet(claim.ControlRead{Asked: p.mono})
 			quiet(claim.Exited{Key: r.Run.Key(), Outcome: run.Outcome{State: run.StateSucceeded}})
 			quiet(claim.Settled{Key: r.Run.Key()})
 		}
@@ -330,12 +344,36 @@ func (p *player) hear() {
 // heartbeat reports that a heartbeat was acknowledged, and that control was read to its
 // end.
 func (p *player) heartbeat(sent time.Duration) {
+	var number int64
+	if p.deaf { // a start may wait for it
+		number = p.said
+	}
 	for lane := range p.lanes {
-		p.step(claim.HeartbeatAcked{Lane: lane, Sent: sent})
+		p.step(p.ack(lane, number, sent))
 	}
 	if !p.deaf {
 		p.step(claim.ControlRead{Asked: sent})
 	}
+}
+
+// ack appends a heartbeat to a lane, after those that the schedulers have sent since the last one.
+func (p *player) ack(lane int, number int64, sent time.Duration) claim.HeartbeatAcked {
+	log, now := p.logs[lane], start().Add(p.mono+p.paused)
+	if len(log) > 0 {
+		for at := log[len(log)-1].At.Add(member.SchedulerEvery); at.Before(now); at = at.Add(member.SchedulerEvery) {
+			for i := range p.schedulers {
+				log = append(log, claim.LaneRecord{Offset: int64(len(log)), Member: fmt.Sprint("s", i), At: at})
+			}
+		}
+	}
+	offset := int64(len(log))
+	p.logs[lane] = append(log, claim.LaneRecord{Offset: offset, Member: "w1", At: now})
+	return claim.HeartbeatAcked{Lane: lane, Number: number, Offset: offset, Sent: sent}
+}
+
+func (p *player) readLane(e claim.ReadLane) {
+	p.say("read lane %d", e.Lane)
+	p.step(claim.LaneRead{ReadLane: e, Records: p.logs[e.Lane][e.From : e.To+1]})
 }
 
 // parsePolled reads a run and what the shell knows of its record: "written=3s"
@@ -448,6 +486,10 @@ func (p *player) print(e claim.Effect) {
 	case claim.SendHeartbeat:
 		p.said = p.state.Heartbeat(p.now()).Number
 		p.say("beat %d", p.said)
+	case claim.LookUpControl:
+		p.hear()
+	case claim.ReadLane:
+		p.readLane(e)
 	case claim.Kill:
 		p.say("kill     %s (%s)", e.Key, e.Reason)
 	case claim.Leave:

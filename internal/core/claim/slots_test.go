@@ -108,7 +108,14 @@ func (d *driven) now() claim.Now { return claim.Now{Wall: start().Add(d.mono), M
 // after lets time pass, and then takes a step.
 func (d *driven) after(wait time.Duration, inputs ...claim.Input) []claim.Effect {
 	d.mono += wait
-	return d.Steps(append([]claim.Input{claim.HeartbeatAcked{Sent: d.mono}, claim.ControlRead{Asked: d.mono}}, inputs...), d.now())
+	effects := d.Steps(append([]claim.Input{claim.HeartbeatAcked{Sent: d.mono}, claim.ControlRead{Asked: d.mono}}, inputs...), d.now())
+	return slices.DeleteFunc(effects, func(e claim.Effect) bool { return isLookUp(e) })
+}
+
+// isLookUp reports whether e asks for control, which after has read already.
+func isLookUp(e claim.Effect) bool {
+	_, is := e.(claim.LookUpControl)
+	return is
 }
 
 // claim claims runs that are due after these times.

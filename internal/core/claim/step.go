@@ -63,6 +63,8 @@ type State struct {
 	// control is when the latest end of control was looked up that was reached.
 	acks               HeartbeatAcks
 	heartbeat, control mark
+	checks             checks
+	gaps               gaps
 	// took is when a run was claimed last.
 	took     mark
 	draining bool
@@ -106,6 +108,7 @@ func New(cfg Config) *State {
 		started: startedLog{keys: map[run.Key]bool{}},
 		failed:  failedClaims{polledAt: map[run.Key]time.Duration{}},
 		acks:    NewHeartbeatAcks(cfg.Lanes),
+		gaps:    make(gaps, max(cfg.Lanes, 1)),
 	}
 }
 
@@ -116,6 +119,7 @@ func (s *State) Step(in Input, now Now) []Effect { return s.Steps([]Input{in}, n
 // looks for what has become due only once, which is cheaper than a Step for each.
 func (s *State) Steps(inputs []Input, now Now) []Effect {
 	var out effects
+	s.noticeJump(now)
 	for _, in := range inputs {
 		s.noticeSilence(now, &out)
 		s.apply(in, now, &out)
@@ -126,6 +130,7 @@ func (s *State) Steps(inputs []Input, now Now) []Effect {
 		s.advance(q, now, &out)
 	}
 	s.requestHeartbeat(now, &out)
+	s.requestChecks(now, &out)
 	return out
 }
 
@@ -161,6 +166,10 @@ func (s *State) apply(in Input, now Now, out *effects) {
 		if h := s.find(in.Key); h != nil && h.stage == running {
 			s.exited(h, in.Outcome, now, out)
 		}
+	case Written:
+		if h := s.find(in.Key); h != nil && h.stage == running {
+			s.beginCheck(h, s.heartbeats+1, now)
+		}
 	case Committed:
 		s.handOver(in.Key, now)
 	case Settled:
@@ -170,9 +179,14 @@ func (s *State) apply(in Input, now Now, out *effects) {
 	case Controlled:
 		s.controlled(in.Control, now, out)
 	case HeartbeatAcked:
-		s.heartbeatAcked(in)
+		s.heartbeatAcked(in, now)
 	case ControlRead:
 		s.control.note(in.Asked)
+		s.gaps.controlRead(s.control.at)
+	case ControlMissed:
+		s.missedControl(out)
+	case LaneRead:
+		s.gaps.read(in)
 	case ControlFetched:
 		s.controlFetched(now)
 	case Health:
@@ -226,6 +240,7 @@ func (s *State) killAll(reason string, out *effects) {
 // does to it what was decided meanwhile.
 func (s *State) refused(h *held, out *effects) {
 	h.stage = ready
+	reason, recalled := s.recalls.reasonFor(h.run.Key())
 	switch {
 	case h.killState == run.StateCancelled:
 		s.cancelUnexecuted(h, h.killReason, out)
@@ -233,6 +248,8 @@ func (s *State) refused(h *held, out *effects) {
 		s.returnRun(h, h.killReason, out)
 	case h.stale:
 		s.returnRun(h, run.ReasonOutOfTouch, out)
+	case recalled:
+		s.returnRun(h, reason, out)
 	case !s.takesRuns():
 		s.returnRun(h, run.ReasonDraining, out)
 	}

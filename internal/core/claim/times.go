@@ -24,8 +24,8 @@ const (
 	// ControlLost replaces ControlFresh for a run that was already claimed when the
 	// end was looked up: a shard that withdraws runs knows of the claim by then.
 	// While the leader of control is away, no scheduler can recall a run either. If
-	// only this worker cannot read control, it starts recalled and cancelled runs
-	// for that long.
+	// only this worker cannot read control, it starts runs that were recalled or cancelled
+	// on request for that long.
 	ControlLost = 30 * time.Second
 	// ControlEvery is how often that end is looked up while NeedsControlEnd is true.
 	ControlEvery = 500 * time.Millisecond

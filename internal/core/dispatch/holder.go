@@ -15,14 +15,17 @@ import (
 // run. The next heartbeat may already be on its way, and one more is a margin.
 const listedAfter = 3
 
+// goneSnapshots is the number of snapshots in the time after which a silent worker is gone.
+const goneSnapshots = member.WorkerGone / 2
+
 // whyGone returns why the holder of r does not seem to hold it any more, or "". It counts in w the
 // snapshots that do not show the holder.
 func (t *Tracker) whyGone(r *Run, w *watch) (reason string) {
 	patience := t.patience(r)
 	if patience == 0 {
+		w.unseen = 0
 		return t.whyLost(r)
 	}
-	w.unseen = t.watchesBefore[r.Key].unseen
 	switch {
 	case t.replacedButActive(r):
 		w.unseen = 0
@@ -45,10 +48,13 @@ func (t *Tracker) patience(r *Run) int {
 		return member.WorkerSilent
 	case r.Incarnation == w.Departed:
 		return 1
-	case w.Incarnation > r.Incarnation:
-		return member.ReplacedSnapshots
+	case w.Incarnation == r.Incarnation:
+		return 0
+	// The old process may be cut off on another host, where it takes its time to end its commands.
+	case r.Phase == phase.Running && !w.PreviousGone:
+		return goneSnapshots
 	}
-	return 0
+	return member.ReplacedSnapshots
 }
 
 // precedes reports whether the snapshot is older than the claim of r. The first claims of a worker can be
@@ -69,6 +75,18 @@ func (t *Tracker) replacedButActive(r *Run) bool {
 	return w != nil && w.Incarnation > r.Incarnation && w.PreviousActive
 }
 
+// saidGoodbye reports whether the last heartbeat of a process was read.
+func (t *Tracker) saidGoodbye(h Holder) bool {
+	w := t.snapshot.Workers[h.Worker]
+	if w == nil {
+		return false
+	}
+	if w.Incarnation == h.Incarnation {
+		return w.Leaving || w.Died
+	}
+	return w.Departed == h.Incarnation
+}
+
 // whyLost is whyGone for a holder that the snapshot shows.
 func (t *Tracker) whyLost(r *Run) string {
 	w := t.snapshot.Workers[r.Worker]
@@ -77,19 +95,19 @@ func (t *Tracker) whyLost(r *Run) string {
 		return run.ReasonWorkerLost
 	case w.Status == member.StatusSilent && r.Phase == phase.Claimed:
 		return run.ReasonWorkerLost
-	case w.Status == member.StatusLive && w.Seq >= r.Heartbeat+listedAfter && t.lacks(w, r):
+	case w.Status == member.StatusLive && w.Seq >= r.Heartbeat+listedAfter && t.lacks(w, r.Key, r.Claim):
 		return run.ReasonNotHeld
 	}
 	return ""
 }
 
-// lacks reports whether the latest heartbeat of w does not list r. Heartbeats list runs by claim number,
+// lacks reports whether the latest heartbeat of w does not list a run. Heartbeats list runs by claim number,
 // or by key if the claim has no number.
-func (t *Tracker) lacks(w *member.Member, r *Run) bool {
-	if r.Claim > 0 {
-		return w.Claims.Lacks(r.Claim)
+func (t *Tracker) lacks(w *member.Member, key run.Key, claim int64) bool {
+	if claim > 0 {
+		return w.Claims.Lacks(claim)
 	}
-	return w.Unlisted == 0 && !t.keysOf(w)[r.Key.String()]
+	return w.Unlisted == 0 && !t.keysOf(w)[key.String()]
 }
 
 func (t *Tracker) keysOf(w *member.Member) map[string]bool {

@@ -11,14 +11,14 @@ import (
 // not lost: it keeps its place and its permit, and its worker's report settles it.
 
 // judgeUnknown judges a run that is unknown.
-func (t *Tracker) judgeUnknown(r *Run, now time.Time) Verdict {
+func (t *Tracker) judgeUnknown(r *Run, w *watch, now time.Time) Verdict {
 	switch {
 	case !t.silent(r):
 		return Verdict{Do: MarkKnown}
 	case t.staysUnknown(r, now):
 		return Verdict{}
 	}
-	return Verdict{Do: Lose, Reason: run.ReasonWorkerLost}
+	return t.loseStarted(r, w, run.ReasonWorkerLost, now)
 }
 
 // staysUnknown reports whether the started run r outlasts the silence of its worker.

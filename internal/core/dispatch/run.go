@@ -61,6 +61,8 @@ type Verdict struct {
 	Reason string
 	// LastHeard is set for Lose. It is the time of the holder's last heartbeat by the holder's clock, or zero.
 	LastHeard time.Time
+	// MayContinue is set for Lose. It says that the command may still be running: see JudgeLost.
+	MayContinue bool
 	// Claim is set for PassOn.
 	Claim *run.Event
 }

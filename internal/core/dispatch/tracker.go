@@ -3,6 +3,7 @@ package dispatch
 import (
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/phase"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -17,10 +18,12 @@ type Snapshot struct {
 	Workers member.Workers
 	// Deaf says that a lane may contain heartbeats that were not read yet.
 	Deaf bool
-	// Asked is when the snapshot was made.
-	Asked time.Duration
+	// Asked is when the snapshot was made. It has all heartbeats that were written before LanesRead.
+	Asked, LanesRead time.Duration
 	// Committed is a time by which every recall with the state RecallCommitted was in the log.
 	Committed time.Duration
+	// Search is the result of the latest search for the workers of Unheard, or nil.
+	Search *Search
 }
 
 // Tracker follows the dispatches of one shard. It is not stored: a new owner waits from the beginning, and
@@ -32,9 +35,11 @@ type Tracker struct {
 	// watches has the runs that were judged by this snapshot, and watchesBefore those of the last one.
 	// A run that misses a snapshot is forgotten.
 	watches, watchesBefore map[run.Key]watch
-	secondClaims           map[run.Key][]run.Event
-	unrecorded             map[attempt]*Unrecorded
-	lateStarts             map[run.Key]time.Time
+	// unheard has the workers whose heartbeats this snapshot lacks for a verdict.
+	unheard      map[string]bool
+	secondClaims map[run.Key][]run.Event
+	unrecorded   map[attempt]*Unrecorded
+	lateStarts   map[run.Key]time.Time
 }
 
 // watch is what earlier snapshots have shown of a run.
@@ -59,7 +64,7 @@ func NewTracker() *Tracker {
 
 // Observe takes the next snapshot. Call Judge once for each run that it Concerns.
 func (t *Tracker) Observe(s Snapshot) {
-	t.snapshot, t.listed = s, nil
+	t.snapshot, t.listed, t.unheard = s, nil, nil
 	t.watchesBefore, t.watches = t.watches, map[run.Key]watch{}
 }
 
@@ -71,79 +76,122 @@ func (t *Tracker) Concerns(r *Run) bool {
 
 // Judge returns the verdict of the snapshot on a run.
 func (t *Tracker) Judge(r Run, now time.Time) Verdict {
-	switch {
-	case r.Phase == phase.Dispatched:
-		return t.judgeQueued(&r)
-	case r.Unknown:
-		return t.judgeUnknown(&r, now)
+	w := t.watchesBefore[r.Key]
+	if r.Recall == RecallCommitted && !w.recalled {
+		w.recalled, w.recalledAt = true, t.snapshot.Committed
 	}
 	started := r.Phase == phase.Claimed && t.announced(&r)
 	if started {
 		r.Phase = phase.Running
 	}
-	v := t.judgeHeld(&r, now)
-	v.Started = started
+
+	var v Verdict
+	switch {
+	case r.Phase == phase.Dispatched:
+		v = t.judgeQueued(&w)
+	case r.Phase == phase.Claimed:
+		v = t.judgeClaimed(&r, &w, now)
+	case r.Unknown:
+		v = t.judgeUnknown(&r, &w, now)
+	default:
+		v = t.judgeStarted(&r, &w, now)
+	}
+	v.Started = v.Started || started
+	t.watches[r.Key] = w
 	return v
 }
 
 // judgeQueued judges a run that nobody holds, so that nobody answers its recall.
-func (t *Tracker) judgeQueued(r *Run) Verdict {
-	var w watch
-	expired := t.recallExpired(r, &w)
-	t.watches[r.Key] = w
-	if expired {
+func (t *Tracker) judgeQueued(w *watch) Verdict {
+	if t.recallExpired(w) {
 		return Verdict{Do: Withdraw}
 	}
 	return Verdict{}
 }
 
-func (t *Tracker) judgeHeld(r *Run, now time.Time) Verdict {
-	var w watch
-	defer func() { t.watches[r.Key] = w }()
-	if r.Phase == phase.Running {
-		w.heard = latest(t.watchesBefore[r.Key].heard, t.lastHeard(r))
-	}
-	reason := t.whyGone(r, &w)
+func (t *Tracker) judgeClaimed(r *Run, w *watch, now time.Time) Verdict {
+	reason := t.whyGone(r, w)
 	switch {
 	case reason == "":
 		return Verdict{}
-	case r.Phase == phase.Running:
-		return t.loseStarted(r, reason, w.heard, now)
 	case len(t.secondClaims[r.Key]) > 0:
 		return Verdict{Do: PassOn, Claim: t.takeSecondClaim(r.Key, 0)}
-	case reason != run.ReasonNotHeld:
+	case !t.readSinceRecall(r, w):
+		return awaitRecall(r)
 	// The holder took its claim for failed, so it or another worker may be claiming the same record again.
-	case r.Recall == NotRecalled:
-		return Verdict{Do: Recall, Reason: run.ReasonUnclaimed} // with this reason, every release dispatches the run again
-	case !t.recallExpired(r, &w):
+	case reason == run.ReasonNotHeld && !t.recallExpired(w):
 		return Verdict{}
 	}
-	return Verdict{Do: Lose, Reason: reason, LastHeard: t.lastHeard(r)}
+
+	switch t.evidence(r, w, now) {
+	case notStarted:
+		return Verdict{Do: Lose, Reason: reason, LastHeard: t.lastHeard(r)}
+	case mayHaveStarted:
+		return t.judgeUnheard(r, w, now)
+	case searching:
+	}
+	return Verdict{}
 }
 
-// recallExpired reports whether every worker that may still claim r must read its recall before a start.
-func (t *Tracker) recallExpired(r *Run, w *watch) bool {
-	before := t.watchesBefore[r.Key]
-	if before.recalled {
-		w.recalled, w.recalledAt = true, before.recalledAt
-		return t.snapshot.Asked >= w.recalledAt+recallTakes
+// judgeUnheard judges a claimed run that may have started, although the snapshot does not announce that.
+func (t *Tracker) judgeUnheard(r *Run, w *watch, now time.Time) Verdict {
+	v := Verdict{}
+	forgotten := t.snapshot.Workers[r.Worker] == nil // so it has been silent for minutes
+	if forgotten {
+		v = t.loseStarted(r, w, run.ReasonAnnounced, now)
 	}
-	if r.Recall == RecallCommitted {
-		w.recalled, w.recalledAt = true, t.snapshot.Committed
-	}
-	return false
+	v.Started = true
+	return v
 }
 
-// loseStarted judges a started run whose holder is gone. heard is the time of the holder's last heartbeat.
-func (t *Tracker) loseStarted(r *Run, reason string, heard, now time.Time) Verdict {
-	if t.staysUnknown(r, now) {
-		return Verdict{Do: MarkUnknown}
+func (t *Tracker) judgeStarted(r *Run, w *watch, now time.Time) Verdict {
+	w.heard = instant.Latest(w.heard, t.lastHeard(r))
+	reason := t.whyGone(r, w)
+	if reason == "" {
+		return Verdict{}
 	}
 	// The worker was not heard since the run was due, so the command may never have started.
-	if !heard.IsZero() && heard.Before(r.NotBefore) {
+	if !w.heard.IsZero() && w.heard.Before(r.NotBefore) {
 		reason = run.ReasonAnnounced
 	}
-	return Verdict{Do: Lose, Reason: reason}
+	return t.loseStarted(r, w, reason, now)
+}
+
+// loseStarted judges a started run whose holder is gone. It needs a recall too: the holder may have been
+// paused between the announcement and the start, or before it committed a message.
+func (t *Tracker) loseStarted(r *Run, w *watch, reason string, now time.Time) Verdict {
+	switch {
+	case t.staysUnknown(r, now):
+		return Verdict{Do: MarkUnknown}
+	case !t.readSinceRecall(r, w):
+		return awaitRecall(r)
+	}
+	return Verdict{Do: Lose, Reason: reason, MayContinue: t.JudgeLost(r.Key, r.Holder) == CommandUnknown}
+}
+
+// awaitRecall returns the verdict on a run that cannot be taken from its holder yet.
+func awaitRecall(r *Run) Verdict {
+	if r.Recall != NotRecalled {
+		return Verdict{}
+	}
+	return Verdict{Do: Recall, Reason: run.ReasonUnclaimed} // with this reason, every release dispatches the run again
+}
+
+// readSinceRecall reports whether the snapshot shows everything that the holder of r had written when the
+// recall was committed. A holder that writes later reads the recall before it starts anything.
+func (t *Tracker) readSinceRecall(r *Run, w *watch) bool {
+	if !w.recalled || t.snapshot.Asked <= w.recalledAt {
+		return false
+	}
+	// The last heartbeat of a process repeats its announcements, and a started run has been announced already.
+	needsLanes := r.Phase == phase.Claimed && !t.saidGoodbye(r.Holder)
+	return !needsLanes || t.snapshot.LanesRead > w.recalledAt
+}
+
+// recallExpired reports whether a worker of an earlier release, which does not read control after its
+// announcement, must have read the recall too.
+func (t *Tracker) recallExpired(w *watch) bool {
+	return w.recalled && t.snapshot.Asked >= w.recalledAt+recallTakes
 }
 
 // MayBeQueued reports whether the record of a run may still be on its queue, although a worker has
@@ -154,10 +202,3 @@ func (t *Tracker) MayBeQueued(returned *run.Event) bool {
 
 // Remembered returns the number of entries that the Tracker has about runs.
 func (t *Tracker) Remembered() int { return len(t.watches) + len(t.secondClaims) }
-
-func latest(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
-}

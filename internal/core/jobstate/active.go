@@ -3,6 +3,7 @@ package jobstate
 import (
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/phase"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -138,9 +139,9 @@ func (a *Active) Running() bool { return a.Phase == phase.Running && !a.Started.
 // this is not the due time, which has long passed.
 func (a *Active) PlannedStart() time.Time {
 	if a.Trigger.Manual() {
-		return latest(latest(a.NotBefore, a.Staged), a.HeldUntil)
+		return instant.Latest(instant.Latest(a.NotBefore, a.Staged), a.HeldUntil)
 	}
-	return latest(a.NotBefore, a.HeldUntil)
+	return instant.Latest(a.NotBefore, a.HeldUntil)
 }
 
 // Key returns the key of the latest dispatch of a.

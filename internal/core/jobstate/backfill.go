@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -48,7 +49,7 @@ func (st *JobState) DropBackfill(id string) {
 func (st *JobState) dispatched(ev *run.Event) {
 	if b := st.FindBackfill(ev.Backfill); b != nil {
 		b.Progress.Begun++
-		b.Progress.Through = latest(b.Progress.Through, ev.Due)
+		b.Progress.Through = instant.Latest(b.Progress.Through, ev.Due)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -38,7 +39,7 @@ func (st *JobState) WatchedPart(a *Active, fits func(*Active) bool) (part *Activ
 		return a
 	}
 	for i := range st.Active {
-		if c := &st.Active[i]; c.Parent == a.ID && fits(c) && (part == nil || latest(c.NotBefore, c.Started).Before(latest(part.NotBefore, part.Started))) {
+		if c := &st.Active[i]; c.Parent == a.ID && fits(c) && (part == nil || instant.Latest(c.NotBefore, c.Started).Before(instant.Latest(part.NotBefore, part.Started))) {
 			part = c
 		}
 	}
@@ -82,10 +83,10 @@ func (st *JobState) countChild(a *Active, sum Summary, reason string) {
 	switch {
 	case sum.State == run.StateSucceeded:
 		f.Results.Succeeded++
-		f.EndedAt = latest(f.EndedAt, sum.EndedAt)
+		f.EndedAt = instant.Latest(f.EndedAt, sum.EndedAt)
 	case sum.State == run.StateDead:
 		f.Results.Failed.Add(a.Host)
-		f.EndedAt, f.FailedAt = latest(f.EndedAt, sum.EndedAt), cmp.Or(f.FailedAt, sum.EndedAt)
+		f.EndedAt, f.FailedAt = instant.Latest(f.EndedAt, sum.EndedAt), cmp.Or(f.FailedAt, sum.EndedAt)
 	case bare == run.ReasonHostRemoved && st.Roster.Find(a.Host) != nil: // one that an edit has dropped is missed
 		f.Reason = cmp.Or(f.Reason, reason)
 	case st.awaitsHost(a), skippedByAccident:

@@ -45,6 +45,9 @@ type JobState struct {
 	Active   []Active   `json:"active,omitempty"`
 	Deferred []Deferred `json:"deferred,omitempty"`
 
+	// LostCommands contains the commands that may have outlived their lost runs, oldest first.
+	LostCommands []LostCommand `json:"lost_commands,omitempty"`
+
 	// Recent contains the results of the last runs, newest last: maxRecent, and up
 	// to maxReopened more. The decisive ones stay, however old they are.
 	Recent []Summary `json:"recent,omitempty"`
@@ -136,6 +139,7 @@ func Snapshot(st JobState) JobState {
 	}
 	st.Deferred = slices.Clone(st.Deferred)
 	st.Recent = slices.Clone(st.Recent)
+	st.LostCommands = slices.Clone(st.LostCommands)
 	st.Backfills = slices.Clone(st.Backfills)
 	st.Watch, st.Links = st.Watch.Clone(), st.Links.deepCopy()
 	st.Requests, st.Seen = slices.Clone(st.Requests), slices.Clone(st.Seen)
@@ -261,13 +265,6 @@ func (st *JobState) Succeed(a *Active, ev *run.Event) {
 		ID: a.ID, Due: a.Due, State: run.StateSucceeded, Attempts: a.Attempt, EndedAt: ev.At.UTC(), Took: Took(ev.Outcome),
 	}, "")
 	st.Remove(a.ID)
-}
-
-func latest(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
 }
 
 // Defers reports whether the run is among the deferred ones.

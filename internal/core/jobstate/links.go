@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -151,7 +152,7 @@ func (st *JobState) HeldUp(yield func(*Waiting, *Active) bool) {
 			continue
 		}
 		a := (&Deferred{ID: w.ID, Due: w.Due, Trigger: w.Trigger, Late: w.Late}).AsActive()
-		a.NotBefore = latest(w.Due, w.Met)
+		a.NotBefore = instant.Latest(w.Due, w.Met)
 		switch {
 		case w.Blocked():
 			a.Reason = run.ReasonNeeds

@@ -1,6 +1,7 @@
 package jobstate
 
 import (
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -66,7 +67,7 @@ func (st *JobState) advanceThrough(ev *run.Event) {
 	switch ev.Trigger {
 	case run.TriggerManual, run.TriggerRequeue, run.TriggerReplay, run.TriggerBackfill:
 	case run.TriggerSchedule, run.TriggerCatchUp, "":
-		st.Through = latest(st.Through, latest(ev.Due, ev.Through))
+		st.Through = instant.Latest(st.Through, instant.Latest(ev.Due, ev.Through))
 	}
 }
 

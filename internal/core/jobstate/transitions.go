@@ -70,6 +70,7 @@ func (a *Active) AwaitRetry(attempt int, at time.Time) {
 	a.Attempt, a.NotBefore = attempt, at.UTC()
 	a.Hops, a.Takeovers = 0, 0
 	a.Permit, a.Silent = nil, time.Time{}
+	a.Recall = ""
 }
 
 // Note handles a worker's report that it has claimed a, or is starting it. It reports whether
@@ -105,12 +106,12 @@ func (a *Active) HoldBy(claimed *run.Event) {
 }
 
 // start counts also if another worker than the holder announces it: the command may be running,
-// and must not be started again.
+// and must not be started again. A recall stays, because the worker still obeys it until the command starts.
 func (a *Active) start(ev *run.Event) {
 	if a.Phase == phase.Dispatched {
 		a.Holder, a.Incarnation = ev.By, ev.Incarnation
 	}
-	a.Phase, a.Recall = phase.Running, ""
+	a.Phase = phase.Running
 	if a.Started.IsZero() {
 		a.Started = ev.At.UTC()
 	}

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -175,7 +176,7 @@ func (w *Watch) ended(sum Summary) {
 
 // NoteSuccess handles a success that ends the job's failures and incidents.
 func (w *Watch) NoteSuccess(due, endedAt time.Time) {
-	w.Success, w.SuccessDue = latest(w.Success, endedAt), latest(w.SuccessDue, due)
+	w.Success, w.SuccessDue = instant.Latest(w.Success, endedAt), instant.Latest(w.SuccessDue, due)
 	w.Failures, w.Skips, w.SkipsFrom, w.Open = 0, 0, time.Time{}, nil
 	w.FailuresBeforeResume = 0
 }

@@ -29,6 +29,14 @@ func (r Reader) own(lane int) time.Duration {
 	return 0
 }
 
+// ReadUpTo returns the latest moment at which the reader knows the contents of all lanes.
+func (r Reader) ReadUpTo() time.Duration {
+	if len(r.LastEcho) == 0 {
+		return 0
+	}
+	return slices.Min(r.LastEcho)
+}
+
 // StaleLanes returns the lanes in which the reader has not read its own heartbeats lately. While there
 // are any, it must not conclude from a heartbeat's absence that there is none.
 func (r Reader) StaleLanes(lanes int) []int {
@@ -52,6 +60,7 @@ func (r Reader) StaleLanes(lanes int) []int {
 // compute other owners than all the others.
 func (m Member) Confirmed(r Reader) Member {
 	m.PreviousActive = len(m.previousHeard) > 0 && !r.silentFor(m.previousHeard, atLeast(WorkerSilent))
+	m.PreviousGone = len(m.previousHeard) > 0 && r.silentFor(m.previousHeard, atLeast(WorkerGone))
 	if m.Died || m.Status != StatusGone && m.Status != StatusSilent {
 		return m
 	}

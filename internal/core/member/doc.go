@@ -37,11 +37,12 @@
 // A majority will do for schedulers, since Kafka itself lets only one owner of a shard
 // commit. Nothing stops a command that has been started: workers need a proof.
 //
-// # Why no run is started by two workers
+// # When a worker is silent
 //
-// A worker starts runs as long as some lane has acknowledged a heartbeat that is less than
+// Package dispatch says why no attempt starts twice. For workers up to release 0.7, it relies on the
+// following. A worker starts runs as long as some lane has acknowledged a heartbeat that is less than
 // 2.5 s old. After 4 s without one it gives back all runs that it has not started
-// (package claim). A scheduler that takes the worker for silent has other workers start
+// (package claim). A scheduler that takes the worker for silent recalls them, and has other workers start
 // them. These are the reasons why it never does so too early:
 //
 //  1. A scheduler reads back its own heartbeats. When it has read one, it has read all that

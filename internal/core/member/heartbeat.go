@@ -92,6 +92,9 @@ type Heartbeat struct {
 	Cluster string `json:"cluster,omitempty"`
 	// Temporary says that jobs with each do not wait for this worker once it is gone.
 	Temporary bool `json:"temporary,omitzero" required:"false"`
+	// ChecksStarts says that the worker reads control after it has announced a start. Without that, it
+	// can start an attempt twice if its machine is paused.
+	ChecksStarts bool `json:"checks_starts,omitzero" required:"false"`
 	// Drained says that the worker knows that it is drained, and Stopping that it was told to stop. In both
 	// cases it starts no further run, and its commands go on.
 	Drained  bool `json:"drained,omitzero" required:"false"`

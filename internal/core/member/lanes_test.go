@@ -341,12 +341,13 @@ func TestRepeatedAnnouncements(t *testing.T) {
 	}
 	first := member.Announcement{Incarnation: 1, Seq: 7, Starts: []run.Row{{3, 5}}}
 	second := member.Heartbeat{Incarnation: 2, Seq: 1, Previous: []member.Announcement{first}}
+	both := []member.Announcement{{Incarnation: 2, Seq: 1}, first}
 
-	require.Empty(t, repeatedAfter(member.Heartbeat{Incarnation: 1, Seq: 7}))
-	require.Equal(t, second.Previous, repeatedAfter(second))
-	require.Equal(t, second.Previous, repeatedAfter(second, member.Heartbeat{Incarnation: 1, Seq: 6}), "a lane is behind")
-	require.Empty(t, repeatedAfter(second, member.Heartbeat{Incarnation: 1, Seq: 8}), "events have the starts")
-	require.Equal(t, second.Previous, repeatedAfter(member.Heartbeat{Incarnation: 3, Seq: 1}, second), "the third has missed that lane")
+	require.Equal(t, []member.Announcement{{Incarnation: 1, Seq: 7}}, repeatedAfter(member.Heartbeat{Incarnation: 1, Seq: 7}), "it has announced nothing")
+	require.Equal(t, both, repeatedAfter(second))
+	require.Equal(t, both, repeatedAfter(second, member.Heartbeat{Incarnation: 1, Seq: 6}), "a lane is behind")
+	require.Empty(t, repeatedAfter(second, member.Heartbeat{Incarnation: 1, Seq: 8})[1].Starts, "events have the starts")
+	require.Equal(t, both, repeatedAfter(member.Heartbeat{Incarnation: 3, Seq: 1}, second)[1:], "the third has missed that lane")
 
 	for number := range int64(10_000) {
 		second.Claims.Announced = append(second.Claims.Announced, run.Row{2*number + 1, 2*number + 1})

@@ -19,7 +19,8 @@ const (
 )
 
 // Announcement holds the starts that an earlier incarnation of a worker announced in its latest
-// heartbeat. Their shards may ask for them after the next incarnation has begun.
+// heartbeat. Their shards may ask for them after the next incarnation has begun. One without starts
+// matters too: a shard that knows nothing of an incarnation must assume that it has started its runs.
 type Announcement struct {
 	Incarnation int64     `json:"incarnation"`
 	Seq         int64     `json:"seq"`
@@ -81,7 +82,7 @@ func withAnnouncement(all []Announcement, a Announcement) []Announcement {
 	case known && a.Seq > all[i].Seq:
 		all = slices.Clone(all)
 		all[i] = a
-	case !known && len(a.Starts) > 0:
+	case !known:
 		all = slices.Insert(slices.Clone(all), i, a)
 	}
 	return all[max(0, len(all)-MaxPrevious):]
@@ -93,7 +94,7 @@ func (m *Member) Announcements() []Announcement {
 	rows := 0
 	for _, a := range slices.Backward(withAnnouncement(m.announced, m.announcement())) {
 		rows += len(a.Starts)
-		if len(a.Starts) > 0 && rows <= maxPreviousRows {
+		if rows <= maxPreviousRows {
 			repeated = append(repeated, a)
 		}
 	}
@@ -113,4 +114,14 @@ func (m *Member) Announces(incarnation, number int64) bool {
 		}
 	}
 	return false
+}
+
+// Heard reports whether the reader knows the last word of that incarnation, so that a start which m does
+// not announce was not announced. A start may have been announced in only one lane.
+func (m *Member) Heard(incarnation int64) bool {
+	if incarnation == m.Incarnation {
+		return m.Leaving || !slices.ContainsFunc(m.lanes, func(l seen) bool { return l.seq == 0 })
+	}
+	is := func(a Announcement) bool { return a.Incarnation == incarnation }
+	return incarnation == m.Departed || slices.ContainsFunc(m.announced, is) || slices.ContainsFunc(m.Previous, is)
 }

@@ -57,6 +57,8 @@ type Member struct {
 	Status Status
 	// PreviousActive says that an earlier incarnation was heard so lately that it may still hold runs.
 	PreviousActive bool
+	// PreviousGone says that it has been silent for so long that it must have ended the commands that may start elsewhere.
+	PreviousGone bool
 	// Departed is the latest earlier incarnation that has sent its last heartbeat. It holds no run any more.
 	Departed int64
 	// Behind is the number of the worker's heartbeats that were not read in every lane when

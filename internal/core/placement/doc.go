@@ -9,5 +9,5 @@
 // These answers only affect how soon a run starts. Whether a run may be dispatched again is for package
 // dispatch to say. A Placer is not stored, so the next owner of a shard begins with an empty one.
 //
-// The package is pure. Of Belfry it imports only job, run and member.
+// The package is pure. Of Belfry it imports only job, run, member and instant.
 package placement

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -37,13 +38,8 @@ type Run struct {
 }
 
 // LateAt returns when a run that is still on its queue counts as late.
-func LateAt(notBefore, staged time.Time) time.Time { return latest(notBefore, staged).Add(lateAfter) }
-
-func latest(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
+func LateAt(notBefore, staged time.Time) time.Time {
+	return instant.Latest(notBefore, staged).Add(lateAfter)
 }
 
 // lateRuns is what a Placer knows about runs that stay on their queues.

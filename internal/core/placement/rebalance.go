@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -143,7 +144,7 @@ func (p *Placer) betterWorker(r *Run, b *backlog, oldest bool, now time.Time) *r
 	// With a slow Kafka, a slot here comes free sooner than the run gets elsewhere.
 	last := p.claimed[r.Holder]
 	transfer := min(last.at.Sub(last.staged), maxMoveAfter)
-	waited := now.Sub(latest(r.NotBefore, r.Staged.Add(transfer)))
+	waited := now.Sub(instant.Latest(r.NotBefore, r.Staged.Add(transfer)))
 	moves := min(p.moved[r.ID].count, maxMoves)
 	if holder.Free > 0 || waited < max(transfer, min(MoveAfter<<moves, maxMoveAfter)) {
 		return nil

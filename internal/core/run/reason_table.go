@@ -254,7 +254,7 @@ func ReasonTable() []ReasonGroup {
 			},
 			{
 				Word:     ReasonUnclaimed,
-				Sentence: "the worker did not pick up the run in time",
+				Sentence: "the worker did not start the run in time, or stopped responding",
 				Remedy:   "Nothing. The run is dispatched again.",
 			},
 			{

@@ -23,7 +23,7 @@ type activeJob struct {
 	*shardJob
 	runs int
 	// first is the earliest planned start of a run that has not started, or zero.
-	first instant
+	first unixNano
 	// held means that a worker holds one of the runs.
 	held bool
 	// mayHold means that the job is paused or has calendars or blackouts, or that its definition is not loaded.
@@ -45,7 +45,7 @@ func (b *activeJobs) note(j *shardJob) {
 	for k := range j.st.Active {
 		a := &j.st.Active[k]
 		sum.held = sum.held || a.Held()
-		if at := max(instantOf(a.NotBefore), 1); awaitsWorker(a) && (sum.first == 0 || at < sum.first) {
+		if at := max(unixNanoOf(a.NotBefore), 1); awaitsWorker(a) && (sum.first == 0 || at < sum.first) {
 			sum.first = at
 		}
 	}

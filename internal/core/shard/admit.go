@@ -75,6 +75,12 @@ func (s *Shard) decisions(j *shardJob, now time.Time) []admission.Decision {
 
 // apply carries out a decision, and reports whether that may change the other answers.
 func (s *Shard) apply(j *shardJob, d *admission.Decision, now time.Time) bool {
+	if c := j.st.FindLostCommand(d.Run.ID); c != nil && d.Run.Phase == phase.Running {
+		if d.Do == admission.Cancel && !c.Cancelled {
+			s.cancelLost(j, c, string(d.Reason), now)
+		}
+		return false
+	}
 	a := j.st.Find(d.Run.ID)
 	if a != nil && !d.Run.Active { // a damaged state lists the run twice, and admit would never finish
 		s.takeOut(j, d.Run.ID)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/admission"
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/placement"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -25,7 +26,7 @@ const maxPassed = 1000
 func (s *Shard) requestBackfill(j *shardJob, r run.Request, now time.Time) {
 	b := jobstate.Backfill{
 		Progress: run.Progress{
-			ID: r.ID, By: r.By, At: now.UTC(), From: r.From.UTC(), To: earliest(r.To, earliest(j.st.Through, now)).UTC(),
+			ID: r.ID, By: r.By, At: now.UTC(), From: r.From.UTC(), To: instant.Earliest(r.To, instant.Earliest(j.st.Through, now)).UTC(),
 			OnlyMissed: r.OnlyMissed, Parallel: cmp.Or(r.Parallel, run.DefaultParallel), Phase: run.PhaseRunning,
 			Chain: r.Chain, IgnoreNeeds: r.IgnoreNeeds,
 		},
@@ -232,8 +233,8 @@ func (j *shardJob) nextOf(b *jobstate.Backfill) (time.Time, bool) {
 		if !part.To.After(b.Progress.Through) {
 			continue
 		}
-		due, ok := j.sched.Next(latest(part.From.Add(-1), b.Progress.Through))
-		for walked := 0; ok && !due.After(earliest(part.To, b.Progress.To)); walked++ {
+		due, ok := j.sched.Next(instant.Latest(part.From.Add(-1), b.Progress.Through))
+		for walked := 0; ok && !due.After(instant.Earliest(part.To, b.Progress.To)); walked++ {
 			if j.except.Reason(due) == "" || walked == maxPassed {
 				return due, true
 			}

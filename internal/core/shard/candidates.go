@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/admission"
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/phase"
 	"github.com/belfry-cron/belfry/internal/core/placement"
@@ -35,11 +36,12 @@ func (s *Shard) describe(j *shardJob, now time.Time) (admission.Job, []admission
 	}
 
 	// Runs in progress are left out if they can be in nobody's way.
-	contended := !rules.Uncontended(j.st.Unfinished() + max(len(s.arrivals), 1))
+	lost := j.runningLost()
+	contended := !rules.Uncontended(j.st.Unfinished() + len(lost) + max(len(s.arrivals), 1))
 	paced := j.def.Timers.Interval() > 0
 	allMatter := outage || contended || paced || j.st.HasHostsOrLocks()
 
-	facts, runs := s.factsOf(j), s.candidates[:0]
+	facts, runs := s.factsOf(j), append(s.candidates[:0], lost...)
 	for i := range j.st.Active {
 		a := &j.st.Active[i]
 		if a.FanOut != nil && j.def.Each != "" {
@@ -119,7 +121,7 @@ func (s *Shard) candidate(j *shardJob, a *jobstate.Active, facts jobFacts, now t
 		Due:      a.Due,
 		Ready:    cmp.Or(root.Ready, a.Due),
 		Planned:  a.NotBefore,
-		Stranded: latest(a.Stranded, s.gaps.EndOfMove(a.Due)),
+		Stranded: instant.Latest(a.Stranded, s.gaps.EndOfMove(a.Due)),
 	}
 	r.DueInOutage = r.Origin.Rights().Expires && a.Due.Before(s.outage.resumedAt)
 	if !r.Retry {
@@ -184,7 +186,7 @@ func (s *Shard) inactive(j *shardJob, d *jobstate.Deferred, p phase.Phase, facts
 		r.Planned = r.Ready.Add(j.jitterOf(d.ID))
 	case r.Origin == admission.CaughtUp:
 	case r.Origin == admission.Requested && !r.NeedsMet:
-		r.Planned = earliest(d.Due, now) // the clock of the requesting host may be ahead
+		r.Planned = instant.Earliest(d.Due, now) // the clock of the requesting host may be ahead
 	default:
 		r.Planned = now // it is not late for a due time that is long past
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/needs"
@@ -97,7 +98,7 @@ func (s *Shard) adoptAll(j *shardJob, b *jobstate.Backfill, now time.Time) {
 	if c := b.Progress.Chain; c != nil && (len(c.Needs) == 1 || b.Repairs()) { // the request came even later than the result
 		for i := range l.Results {
 			if e := &l.Results[i]; e.Chain == c.ID && l.FindWaiting(e.Run) == nil && len(b.Adopted) < jobstate.MaxAdopted {
-				b.Adopted = append(b.Adopted, run.Range{From: e.Due, To: latest(e.Due, e.Through)})
+				b.Adopted = append(b.Adopted, run.Range{From: e.Due, To: instant.Latest(e.Due, e.Through)})
 			}
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -68,7 +69,7 @@ func (s *Shard) applyJob(in JobChanged, d definition, now time.Time) {
 		s.revise(j, now)
 		s.recallOverdue(j, now)
 		if next, paced := s.timers.next[j.name]; paced { // its rate may be higher now
-			s.timers.next[j.name] = earliest(next, now.Add(j.def.Timers.Interval()))
+			s.timers.next[j.name] = instant.Earliest(next, now.Add(j.def.Timers.Interval()))
 		}
 		s.admit(j, now)
 	}
@@ -161,7 +162,7 @@ func (s *Shard) finishLoading(now time.Time) {
 			// An earlier owner knew the job, but its state is lost. Past due
 			// times may have run, so none of them runs now.
 			s.write(j)
-			j.st.Through = latest(j.st.Through, now)
+			j.st.Through = instant.Latest(j.st.Through, now)
 			j.st.Version = s.unsettled[name]
 		}
 		if j.watched() != (j.st.Watch != nil) {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/needs"
@@ -82,9 +83,9 @@ func (j *shardJob) repairs(period run.Range) bool {
 // expectedEnd returns when a run of j will probably end, in whole minutes, or zero.
 func (j *shardJob) expectedEnd(id run.ID) (end run.Estimate) {
 	if a := j.st.Find(id); a != nil {
-		end.At = latest(a.NotBefore, a.Started)
+		end.At = instant.Latest(a.NotBefore, a.Started)
 	} else if w := j.st.Links.FindWaiting(id); w != nil {
-		end = run.Estimate{At: latest(w.Due, w.Expected.At), Jobs: w.Expected.Jobs}
+		end = run.Estimate{At: instant.Latest(w.Due, w.Expected.At), Jobs: w.Expected.Jobs}
 	}
 	if end.At.IsZero() || j.def == nil {
 		return run.Estimate{}

@@ -26,8 +26,8 @@
 //	finished     -            by its outcome ¹ the same    the same
 //	returned     -            again ²           again        again
 //	dropped      -            ended, or again ³ the same    the same
-//	holder lost  -            -                again        retried, or dead ⁴
-//	not listed   -            -                asked back  retried, or dead ⁴
+//	holder lost ⁶ -           -                again       retried, or dead ⁴
+//	not listed ⁶ -            -                again       retried, or dead ⁴
 //	cancelled    cancelled    asked back       asked back  asked to end
 //	edited ⁵     reconsidered asked back       asked back  -
 //	deleted      cancelled    asked back       asked back  -
@@ -39,6 +39,7 @@
 //	³ depending on why it was asked back
 //	⁴ by the job's on_lost, or on_announced
 //	⁵ if it is not due yet, or is overdue
+//	⁶ it is asked back first
 //
 // A run of a job with needs comes to this table only when they are met (links.go). One with a lock waits
 // for a permit before each attempt (locks.go). With each, the table is that of its children (fan_out.go).
@@ -46,10 +47,8 @@
 // # What holds at all times
 //
 //   - A run ID and a fence name one dispatch.
-//   - A run gets a new fence only when no worker can start it under the old one:
-//     its holder gave it back or is gone, or every worker must have read its recall (withdraw.go, recallNotHeld).
-//   - A second claim of a dispatch does not start the attempt again (second_claim.go). Neither does a
-//     transaction that Kafka committed in part, if its worker's claim is read in time (unrecorded.go).
+//   - A run gets a new fence only when no worker can start it under the old one. Package dispatch
+//     says when that is, and track.go applies its verdicts.
 //   - A run has one end. The exception is a due time skipped because of an edit:
 //     a later edit may bring it back.
 //   - No attempt is dispatched unless package admission has said so in the same Step (admit.go).
@@ -74,7 +73,7 @@
 //
 // The package is pure: it must never import a clock, a context, the network, a lock
 // or a random source; of Belfry only job, schedule, signature, run, member, needs, lock, timer,
-// phase, jobstate and admission.
+// phase, jobstate, admission, dispatch and placement.
 //
 // # What you might not expect
 //

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
@@ -25,7 +26,7 @@ func (s *Shard) requestDrain(r *run.Request, now time.Time) {
 		return
 	}
 	w := s.jobOrNew(r.Job, now)
-	w.st.Through = latest(w.st.Through, now).UTC() // the state is deleted like that of a deleted job
+	w.st.Through = instant.Latest(w.st.Through, now).UTC() // the state is deleted like that of a deleted job
 	s.write(w)
 	if r.Undo {
 		w.st.Drain = nil

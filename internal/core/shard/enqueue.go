@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/admission"
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -105,7 +106,7 @@ func (j *shardJob) ignoresNeeds(a *jobstate.Active) bool {
 func lateFrom(a *jobstate.Active, r *admission.Run, now time.Time) time.Time {
 	from := a.NotBefore
 	if r.NeedsMet {
-		from = latest(from, r.Ready)
+		from = instant.Latest(from, r.Ready)
 	}
 	dueTime := r.Origin.Rights().Expires && !r.Retry
 	switch {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
@@ -83,7 +84,7 @@ func (s *Shard) endParent(j *shardJob, a *jobstate.Active, now time.Time) {
 	r, missed := &f.Results, run.Detailed(run.ReasonHostsMissed, f.Results.String())
 	outcome := &run.Outcome{
 		State: run.StateCancelled, ExitCode: run.NoExitCode, Status: f.Status(),
-		StartedAt: a.Started, EndedAt: latest(a.Started, f.EndedAt), StderrLine: f.Cause,
+		StartedAt: a.Started, EndedAt: instant.Latest(a.Started, f.EndedAt), StderrLine: f.Cause,
 	}
 	switch {
 	case a.Cancel != "":

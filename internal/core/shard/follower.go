@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/needs"
@@ -58,9 +59,9 @@ func (s *Shard) retime(j *shardJob, sig *run.Signal, now time.Time) {
 	if l.Timing != nil && l.Timing.Timing == timing.Timing && slices.Equal(l.Timing.Via, timing.Via) {
 		return
 	}
-	since := earliest(latest(sig.Since, j.st.Through), now)
+	since := instant.Earliest(instant.Latest(sig.Since, j.st.Through), now)
 	// Up to Floor, j may have had other schedules than the old one, so it does not know what it has decided.
-	changedAt := latest(sig.Since, j.st.Floor)
+	changedAt := instant.Latest(sig.Since, j.st.Floor)
 	s.leaveOld(j, since, now)
 	old := j.sched
 	l.Timing = timing
@@ -140,6 +141,6 @@ func (j *shardJob) previousDue(before time.Time) time.Time {
 		if e == nil || !e.LastKnownNotDue() || due.IsZero() {
 			return due
 		}
-		before = earliest(e.Due, due)
+		before = instant.Earliest(e.Due, due)
 	}
 }

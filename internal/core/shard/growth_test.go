@@ -44,7 +44,7 @@ func TestOfJobsThatComeAndGoNothingStays(t *testing.T) {
 	for range 600 {
 		now = now.Add(time.Second)
 		since := now.Sub(midnight())
-		step(now, shard.Heartbeats{Asked: since, Now: since})
+		step(now, shard.Heartbeats{Asked: since, Committed: since})
 	}
 	require.Zero(t, core.Jobs())
 	require.Zero(t, core.Unfinished())

@@ -5,13 +5,15 @@ import (
 	"container/heap"
 	"math"
 	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/instant"
 )
 
-// instant is a time in nanoseconds since 1970, or zero for none. Each job has
+// unixNano is a time in nanoseconds since 1970, or zero for none. Each job has
 // one, and a time.Time would take three times the memory.
-type instant int64
+type unixNano int64
 
-func instantOf(t time.Time) instant {
+func unixNanoOf(t time.Time) unixNano {
 	switch {
 	case t.IsZero():
 		return 0
@@ -20,13 +22,13 @@ func instantOf(t time.Time) instant {
 	case t.Year() > 2200: // does not fit; the shard looks again before then
 		return math.MaxInt64
 	}
-	return instant(t.UnixNano())
+	return unixNano(t.UnixNano())
 }
 
-func (i instant) time() time.Time { return time.Unix(0, int64(i)).UTC() }
+func (i unixNano) time() time.Time { return time.Unix(0, int64(i)).UTC() }
 
 // reached reports whether the time has come at now. A zero instant never comes.
-func (i instant) reached(now time.Time) bool { return i != 0 && i <= instant(now.UnixNano()) }
+func (i unixNano) reached(now time.Time) bool { return i != 0 && i <= unixNano(now.UnixNano()) }
 
 // wakeHeap orders jobs by the time of their next decision.
 type wakeHeap []*shardJob
@@ -58,7 +60,7 @@ func (h *wakeHeap) Pop() any {
 
 // set moves j to its place for wake. A zero wake removes it.
 func (h *wakeHeap) set(j *shardJob, wake time.Time) {
-	j.wake = instantOf(wake)
+	j.wake = unixNanoOf(wake)
 	switch {
 	case wake.IsZero():
 		h.remove(j)
@@ -75,22 +77,8 @@ func (h *wakeHeap) remove(j *shardJob) {
 	}
 }
 
-func earliest(a, b time.Time) time.Time {
-	if a.Before(b) {
-		return a
-	}
-	return b
-}
-
 // sooner is like earliest for times of which zero means never.
-func sooner(a, b time.Time) time.Time { return earliest(cmp.Or(a, b), cmp.Or(b, a)) }
-
-func latest(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
-}
+func sooner(a, b time.Time) time.Time { return instant.Earliest(cmp.Or(a, b), cmp.Or(b, a)) }
 
 // countDue counts the jobs at and below index i whose time has come, up to limit.
 func (h wakeHeap) countDue(i, limit int, now time.Time) int {

@@ -3,6 +3,7 @@ package shard
 import (
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -28,7 +29,7 @@ func (j *shardJob) pausedUntil() time.Time {
 // requestHold carries out a request to pause, resume, skip or mute.
 func (s *Shard) requestHold(j *shardJob, r *run.Request, now time.Time) {
 	// The request may have waited for a scheduler. An earlier pause may have ended before it was sent.
-	sent := earliest(r.At, now)
+	sent := instant.Earliest(r.At, now)
 	s.endTimedPause(j, sent, now)
 	switch {
 	case r.Type == run.RequestResume:

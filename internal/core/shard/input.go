@@ -3,6 +3,7 @@ package shard
 import (
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/dispatch"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -61,13 +62,13 @@ type ClusterClosed struct{ Cluster, Reason string }
 // moment. So when a membership snapshot says that a worker is gone, no report of this worker
 // is missing.
 //
-// Asked and Now are readings of the shell's monotonic clock: when the membership snapshot
-// was made, and when the shard gets it.
+// The fields are those of dispatch.Snapshot. Intake sets Committed.
 type Heartbeats struct {
 	Workers []member.Member
-	// Deaf means that a lane may contain heartbeats that were not read yet.
-	Deaf       bool
-	Asked, Now time.Duration
+	Deaf    bool
+	Search  *dispatch.Search
+
+	Asked, LanesRead, Committed time.Duration
 }
 
 // Unreadable is a record that could not be decoded. If it is from the jobs

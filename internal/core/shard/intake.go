@@ -46,6 +46,9 @@ type Intake struct {
 	ahead       Offsets // positions after the collected inputs
 	snapshot    *Heartbeats
 	snapshotEnd int64
+	// recalled is a time by which all recalls so far were committed. stepped says that Next was called.
+	recalled time.Duration
+	stepped  bool
 	// plain is how many of the first inputs are known not to be urgent.
 	plain int
 	// carried contains the effects that wait for the next transaction, at most until carriedUntil.
@@ -131,11 +134,14 @@ func (in *Intake) Urgent(s *Shard) bool {
 
 // Next returns the collected inputs for one Step.
 func (in *Intake) Next(now time.Duration) []Input {
+	if !in.stepped { // the last owner may have committed recalls just before
+		in.stepped, in.recalled = true, now
+	}
 	in.Read = in.Read.beyond(in.ahead)
 	inputs := append(in.inputs, EventsRead{Next: in.Read.Events})
 	in.inputs, in.plain = nil, 0
 	if in.snapshot != nil && in.Lag() == 0 {
-		in.snapshot.Now = now
+		in.snapshot.Committed = in.recalled
 		inputs = append(inputs, *in.snapshot)
 		in.snapshot = nil
 	}
@@ -156,5 +162,10 @@ func (in *Intake) readChanges() bool {
 // Begin records the beginning of a transaction.
 func (in *Intake) Begin(now time.Duration) { in.begun = now }
 
-// Committed records that the transaction was committed.
-func (in *Intake) Committed() { in.committed = in.Read }
+// Committed records that the transaction with the effects f was committed.
+func (in *Intake) Committed(f *Effects, now time.Duration) {
+	in.committed = in.Read
+	if len(f.Control) > 0 {
+		in.recalled = now
+	}
+}

@@ -62,7 +62,7 @@ func TestOffsetsAreSavedWithTheStepThatHadThem(t *testing.T) {
 	in.Take(nil, shard.Offsets{Jobs: 7})
 	require.EqualValues(t, 6, in.Read.Jobs)
 	require.True(t, in.Positions(decided))
-	in.Committed()
+	in.Committed(&shard.Effects{}, 0)
 	require.False(t, in.Positions(decided))
 	in.Next(0)
 	require.EqualValues(t, 7, in.Read.Jobs)

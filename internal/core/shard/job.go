@@ -26,7 +26,7 @@ type shardJob struct {
 	packed packedState
 	// wake is when the job has something to decide, zero if never. index is its
 	// place in the heap of wakes, -1 if it is not there.
-	wake  instant
+	wake  unixNano
 	index int32
 	// touched says that this Step changes the state, whole that it must write
 	// the state, since the log alone does not tell what has changed. dirty says
@@ -82,7 +82,7 @@ func (s *Shard) open(j *shardJob) {
 // release, which the packed form cannot hold.
 func (j *shardJob) idle() bool {
 	return !j.touched && j.st.Links == nil && j.st.Roster == nil && j.st.Lock == nil && j.st.Timers == nil && !j.st.Starved && j.st.Holds.IsZero() && j.st.Drain == nil &&
-		len(j.st.Active)+len(j.st.Backfills)+len(j.st.Deferred)+len(j.st.Unknown) == 0
+		len(j.st.Active)+len(j.st.Backfills)+len(j.st.Deferred)+len(j.st.LostCommands)+len(j.st.Unknown) == 0
 }
 
 // close packs the state of j if it rests.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/lock"
 	"github.com/belfry-cron/belfry/internal/core/member"
@@ -119,7 +120,7 @@ func (s *Shard) receiveWants(key string, sig *run.Signal, now time.Time) {
 	l := s.jobOrNew(key, now)
 	state := *cmp.Or(l.st.Lock, &jobstate.LockState{RepeatAt: now.Add(retryEvery).UTC()})
 	state.Queue = state.Queue.Replace(sig.From, sig.Tickets)
-	l.st.Lock, l.st.Through = &state, latest(l.st.Through, now).UTC() // it keeps its fence as long as a deleted job
+	l.st.Lock, l.st.Through = &state, instant.Latest(l.st.Through, now).UTC() // it keeps its fence as long as a deleted job
 	s.write(l)
 }
 
@@ -154,7 +155,7 @@ func (s *Shard) publishGrants(l *shardJob, now time.Time) {
 func (s *Shard) grantsFrom() (from time.Time) {
 	for _, g := range s.gaps {
 		if g.Reason == run.ReasonRestored || g.Reason == run.ReasonSalvaged {
-			from = latest(from, g.To.Add(member.WorkerGone*member.SchedulerEvery))
+			from = instant.Latest(from, g.To.Add(member.WorkerGone*member.SchedulerEvery))
 		}
 	}
 	return from

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/admission"
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
@@ -182,7 +183,7 @@ func (j *shardJob) noSuccess() (n run.Notice) {
 		return n
 	}
 	consider := func(host string, success time.Time) {
-		at := latest(success, w.Since).Add(j.def.ExpectSuccessWithin).UTC()
+		at := instant.Latest(success, w.Since).Add(j.def.ExpectSuccessWithin).UTC()
 		if at.After(w.NoSuccess) && (n.Until.IsZero() || at.Before(n.Until)) {
 			n.Host, n.Since, n.Until = host, success, at
 		}
@@ -204,7 +205,7 @@ func (j *shardJob) notDoneAt() (at, by, due time.Time, ok bool) {
 		return at, by, due, false
 	}
 	w := j.st.Watch
-	by, due, ok = j.deadline(latest(latest(w.NotDone, w.Since), w.SuccessDue))
+	by, due, ok = j.deadline(instant.Latest(instant.Latest(w.NotDone, w.Since), w.SuccessDue))
 	if !ok {
 		return at, by, due, false
 	}
@@ -217,9 +218,9 @@ func (j *shardJob) notDoneAt() (at, by, due time.Time, ok bool) {
 	case a != nil && a.Phase == phase.Running && !a.Started.After(last):
 		at = by
 	case a != nil && a.Phase == phase.Running:
-		at = latest(a.Started, due)
+		at = instant.Latest(a.Started, due)
 	default:
-		at = latest(last, due)
+		at = instant.Latest(last, due)
 	}
 	return at, by, due, true
 }
@@ -231,18 +232,18 @@ func (j *shardJob) notDone(by, due, now time.Time) run.Notice {
 	if w := j.waitingFor(due); a == nil && w != nil {
 		n.Run, n.Trigger, n.State, n.Reason, n.Failure = w.ID, w.Trigger, run.StateWaiting, run.ReasonNeeds, w.Failure
 		if w.Failure == nil {
-			n.Expected = latest(w.Expected.At, now).Add(j.st.MedianDuration()).UTC()
+			n.Expected = instant.Latest(w.Expected.At, now).Add(j.st.MedianDuration()).UTC()
 		}
 	}
 	if a == nil {
 		return n
 	}
-	begins := latest(a.NotBefore, now)
+	begins := instant.Latest(a.NotBefore, now)
 	if a.Phase == phase.Running {
 		begins = a.Started
 	}
 	n.Run, n.Trigger, n.Attempt, n.State = a.ID, a.Trigger, a.Attempt, a.State()
-	n.Expected = latest(begins.Add(j.st.MedianDuration()), now).UTC()
+	n.Expected = instant.Latest(begins.Add(j.st.MedianDuration()), now).UTC()
 	return n
 }
 

@@ -3,6 +3,7 @@ package shard
 import (
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -27,7 +28,7 @@ func (o *outage) noteSnapshot(now time.Time) {
 		o.from, o.to = o.aliveAt, now
 	}
 	o.aliveAt = now
-	if now.Sub(latest(o.to, o.resumedAt)) > settleTakes {
+	if now.Sub(instant.Latest(o.to, o.resumedAt)) > settleTakes {
 		o.reported = nil
 	}
 }

@@ -70,7 +70,7 @@ type world struct {
 	env      map[run.ID]string // what runs were asked for with
 	told     map[string]bool
 	deleted  bool // job a, since told was cleared
-	handed   []*dispatch
+	handed   []*dispatched
 	numbers  int64            // of w1's claims
 	lives    map[string]int64 // of the workers; negative while dead
 	gone     map[string]bool  // dead workers whose started runs were given up
@@ -79,8 +79,8 @@ type world struct {
 	ledger   *auditor
 }
 
-// dispatch is a dispatch of a run from the view of its worker.
-type dispatch struct {
+// dispatched is a dispatch of a run from the view of its worker.
+type dispatched struct {
 	run    run.Run
 	worker string
 	life   int64
@@ -175,7 +175,7 @@ func (w *world) request(t *rapid.T) {
 		w.env[run.NewID(r.Job, r.At, r.ID)] = r.ID
 	}
 	if r.Type == run.RequestCancel {
-		h := w.pick(t, func(h *dispatch) bool { return h.stage != run.StateSucceeded })
+		h := w.pick(t, func(h *dispatched) bool { return h.stage != run.StateSucceeded })
 		if h == nil {
 			return
 		}
@@ -316,7 +316,7 @@ func (w *world) commit(changes []shard.JobChanged, effects shard.Effects) {
 	for _, q := range effects.Enqueue {
 		w.ledger.fence(q.Run)
 		require.Equal(w.t, w.env[q.Run.ID], q.Run.Env["REQUEST"], "the environment of %s", q.Run.ID)
-		w.handed = append(w.handed, &dispatch{run: q.Run, stage: run.StateQueued})
+		w.handed = append(w.handed, &dispatched{run: q.Run, stage: run.StateQueued})
 	}
 	for _, name := range effects.Forget {
 		w.ledger.forgotten(name)

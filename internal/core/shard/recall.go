@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/admission"
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
@@ -62,16 +63,16 @@ func (s *Shard) reopen(j *shardJob, since, now time.Time) {
 // definition applies from since on, so what the old one decided ahead is open again: the
 // new one may name due times in between. A run that the shard knows does not run twice.
 func (s *Shard) stillDecided(j *shardJob, since, now time.Time) time.Time {
-	decided := latest(j.st.Through, since)
+	decided := instant.Latest(j.st.Through, since)
 	switch {
 	case !decided.After(now):
 		return decided
 	case decided.Sub(now) > s.cfg.Lead+s.cfg.BatchWindow:
 		return decided // the clock was set back, so future due times have already been decided
 	case j.sched == nil:
-		return latest(now.UTC(), j.st.Floor) // earlier due times are not known any more
+		return instant.Latest(now.UTC(), j.st.Floor) // earlier due times are not known any more
 	}
-	through := latest(since, j.st.Floor)
+	through := instant.Latest(since, j.st.Floor)
 	for due, ok := j.sched.Next(through); ok && !due.After(decided); due, ok = j.sched.Next(due) {
 		if !due.After(now) || !j.st.Remembers(run.NewID(j.st.Job, due, "")) { // cancelled, or decided before the clock was set back
 			through = due

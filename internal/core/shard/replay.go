@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -29,7 +30,7 @@ func (s *Shard) Replay(r run.Logged) {
 	if r.Event.Read > r.Offset || r.Event.Step > s.step+maxStepGap {
 		return // no owner can have written it
 	}
-	s.step, s.outage.aliveAt = max(s.step, r.Event.Step), latest(s.outage.aliveAt, r.Event.At)
+	s.step, s.outage.aliveAt = max(s.step, r.Event.Step), instant.Latest(s.outage.aliveAt, r.Event.At)
 	s.read = max(s.read, r.Event.Read)
 	s.playReports(r.Event.Read)
 	if r.Event.Type == run.EventLate {

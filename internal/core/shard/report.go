@@ -44,6 +44,7 @@ func (s *Shard) report(in Reported, now time.Time) {
 	if a == nil {
 		s.noteRefused(j, &ev)
 		s.stray(ev, now)
+		s.noteEndOfLost(j, &ev)
 		s.takeLateSuccess(j, &ev, now)
 		return
 	}

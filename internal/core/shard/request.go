@@ -80,6 +80,9 @@ func (s *Shard) cancel(j *shardJob, id run.ID, now time.Time) {
 		s.cancelActive(j, a, run.ReasonCancelled, now)
 		return
 	}
+	if c := j.st.FindLostCommand(id); c != nil {
+		s.cancelLost(j, c, run.ReasonCancelled, now)
+	}
 	s.cancelRequeue(j, id, now)
 	s.skipAllWaiting(j, run.ReasonCancelled, func(w *jobstate.Waiting) bool { return w.ID == id }, now)
 	if d, deferred := j.st.Undefer(id); deferred {

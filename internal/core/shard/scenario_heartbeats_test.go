@@ -2,12 +2,16 @@ package shard_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/belfry-cron/belfry/internal/core/dispatch"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
+	"github.com/belfry-cron/belfry/internal/core/phase"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
 )
@@ -25,6 +29,10 @@ func (p *player) heartbeats() {
 		for _, f := range fields[2:] {
 			p.heartbeatField(&m, f)
 		}
+		if slices.Contains(fields, "archived") {
+			p.archived[m.ID] = &m
+			continue
+		}
 		members = append(members, m)
 	}
 	times := 1
@@ -38,9 +46,41 @@ func (p *player) heartbeats() {
 	}
 }
 
+// snapshot passes on a membership snapshot. If that recalls a run from a holder that is gone, the next one follows at once.
 func (p *player) snapshot(members []member.Member) {
-	mono := p.now.Sub(midnight()) + p.monoAhead
-	p.step(shard.Heartbeats{Workers: members, Asked: mono, Now: mono})
+	in := snapshotAt(p.now.Sub(midnight())+p.monoAhead, members)
+	if p.d.HasArg("stale") {
+		in.LanesRead = 0
+	}
+	before := len(p.log)
+	p.step(in)
+	fromAbsent := func(r run.Logged) bool { return p.recallsFromAbsent(&r.Event, member.WorkersOf(members)) }
+	if slices.ContainsFunc(p.log[before:], fromAbsent) && !p.d.HasArg("once") {
+		p.step(in)
+	}
+	if unheard := p.core.Unheard(); len(unheard) > 0 && !p.d.HasArg("once") {
+		in.Search = &dispatch.Search{Asked: in.Asked, Found: member.Workers{}}
+		for _, name := range unheard {
+			in.Search.Found[name] = p.archived[name]
+		}
+		p.step(in)
+	}
+}
+
+// recallsFromAbsent reports whether ev recalls a run that has started, or whose holder is not live.
+func (p *player) recallsFromAbsent(ev *run.Event, workers member.Workers) bool {
+	st, _ := p.core.State(ev.Job)
+	i := slices.IndexFunc(st.Active, func(a jobstate.Active) bool { return a.ID == ev.Run && a.Held() })
+	if ev.Type != run.EventRecalling || i < 0 {
+		return false
+	}
+	a := &st.Active[i]
+	return a.Phase == phase.Running || !workers.Lives(a.Holder, a.Incarnation)
+}
+
+// snapshotAt returns a snapshot that was made just after the last commit, and has all heartbeats.
+func snapshotAt(mono time.Duration, members []member.Member) shard.Heartbeats {
+	return shard.Heartbeats{Workers: members, Asked: mono, LanesRead: mono, Committed: mono - 1}
 }
 
 func (p *player) heartbeatField(m *member.Member, field string) {
@@ -65,6 +105,7 @@ func (p *player) heartbeatField(m *member.Member, field string) {
 		m.Stopping = true
 	case "drains": // of a scheduler
 		m.Role, m.Drains = member.RoleScheduler, []member.Drain{{Worker: value, Cluster: m.Cluster}}
+	case "archived": // only a search finds it
 	case "unheard":
 		m.Unheard = true
 	case "reads":
@@ -83,6 +124,11 @@ func (p *player) heartbeatField(m *member.Member, field string) {
 		m.At = p.clock(value)
 	case "life":
 		p.scan(value, &m.Incarnation)
+		m.Previous, m.PreviousGone = []member.Announcement{{Incarnation: m.Incarnation - 1}}, true
+	case "forgot": // after life: it does not repeat what its predecessor has announced
+		m.Previous = nil
+	case "cut-off": // after life: its predecessor was heard less than 30 s ago
+		m.PreviousGone = false
 	case "free":
 		p.scan(value, &m.Runs.Free)
 	case "partitions":

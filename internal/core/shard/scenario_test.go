@@ -15,6 +15,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/shard"
@@ -48,7 +49,8 @@ import (
 //	claim|start|finish|return|drop RUN   reports [by= fence= beat= number= state= reason= took=];
 //	                                     claimed first, unless `unclaimed`
 //	beats [times=] [for=]                what the heartbeats say, a worker each line; with for=,
-//	                                     again each second of the monotonic clock
+//	                                     again each second of the monotonic clock; unless `once`, again
+//	                                     after a recall or for a search; `stale` if a lane is behind
 //	tear                                 of the next transaction that enqueues a run, only the
 //	                                     queue's record is committed; takeover must follow
 //	aside JOB [reason=]                  its records can never be committed
@@ -120,6 +122,8 @@ type player struct {
 	monoAhead time.Duration
 	// tearing means that the next transaction with a run is committed in part, and torn that one was.
 	tearing, torn bool
+	// archived has the workers whose heartbeats are too old for a snapshot.
+	archived member.Workers
 	// batched has the inputs of commands with the argument batched. They join the step of the next command.
 	batched []shard.Input
 }
@@ -130,6 +134,7 @@ func newPlayer(t *testing.T, d *datadriven.TestData) *player {
 	p := &player{
 		t: t, d: d, now: midnight(), cfg: shard.Config{Shard: 3, By: "s1", Lead: 5 * time.Second},
 		names: map[run.ID]string{}, queue: map[run.ID]run.Run{}, states: map[string]jobstate.JobState{}, told: map[string]bool{},
+		archived: member.Workers{},
 	}
 	if d.HasArg("lead") {
 		p.cfg.Lead = duration(t, p.arg("lead", ""))

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/dispatch"
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
@@ -74,6 +75,8 @@ type Shard struct {
 	active            activeJobs
 	// backfilling contains the jobs with backfills, by name, and rostered those with hosts.
 	backfilling, rostered map[string]*shardJob
+	// withLostCommands contains the jobs that have some, by name.
+	withLostCommands map[string]*shardJob
 	// drains contains the states of drained workers, by their keys.
 	drains map[string]*shardJob
 	timers timers
@@ -113,7 +116,7 @@ func New(cfg Config, states []jobstate.JobState) *Shard {
 		late: map[run.Key]*shardJob{}, recalled: map[string]*shardJob{}, waiting: map[string]*shardJob{},
 	}
 	s.timers, s.drains = newTimers(), map[string]*shardJob{}
-	s.nextAdmission = map[string]time.Time{}
+	s.nextAdmission, s.withLostCommands = map[string]time.Time{}, map[string]*shardJob{}
 	for _, st := range states {
 		s.Restore(&st)
 	}
@@ -131,7 +134,7 @@ func (s *Shard) Restore(st *jobstate.JobState) {
 		s.unsettled[st.Job] = ""
 	}
 	for i := range st.Active {
-		s.outage.aliveAt = latest(s.outage.aliveAt, st.Active[i].Staged)
+		s.outage.aliveAt = instant.Latest(s.outage.aliveAt, st.Active[i].Staged)
 	}
 	s.indexActive(s.add(st))
 	s.closeOpened()
@@ -144,6 +147,7 @@ func (s *Shard) Discard(name string) {
 	delete(s.backfilling, name)
 	delete(s.rostered, name)
 	delete(s.drains, name)
+	delete(s.withLostCommands, name)
 	delete(s.timers.jobs, name)
 	delete(s.recalled, name)
 	delete(s.waiting, name)
@@ -193,7 +197,7 @@ func (s *Shard) Step(inputs []Input, now time.Time) Effects {
 func (s *Shard) Wake() (time.Time, bool) {
 	wake := s.point.dueAt()
 	if !s.timers.wake.IsZero() {
-		wake = earliest(cmp.Or(wake, s.timers.wake), s.timers.wake)
+		wake = instant.Earliest(cmp.Or(wake, s.timers.wake), s.timers.wake)
 	}
 	if s.loaded && len(s.wakes) > 0 {
 		if next := s.wakes[0].wake.time(); wake.IsZero() || next.Before(wake) {
@@ -333,6 +337,7 @@ func (s *Shard) writeStates(now time.Time) {
 		if j.over() && !now.Before(j.forgetAt()) {
 			s.out.Forget = append(s.out.Forget, j.name)
 			delete(s.jobs, j.name)
+			delete(s.withLostCommands, j.name)
 			s.wakes.remove(j)
 			continue
 		}
@@ -365,6 +370,10 @@ func (s *Shard) indexActive(j *shardJob) {
 	delete(s.rostered, j.name)
 	if j.st.Roster != nil {
 		s.rostered[j.name] = j
+	}
+	delete(s.withLostCommands, j.name)
+	if len(j.st.LostCommands) > 0 {
+		s.withLostCommands[j.name] = j
 	}
 	delete(s.drains, j.name)
 	if j.st.Drain != nil {

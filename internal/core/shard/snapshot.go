@@ -17,12 +17,16 @@ func (s *Shard) observe(in Heartbeats, now time.Time) {
 	s.workers = member.WorkersOf(in.Workers)
 	s.followDrains(in.Workers, now)
 	s.placer.Observe(s.workers)
-	s.tracker.Observe(dispatch.Snapshot{Workers: s.workers, Deaf: in.Deaf, Asked: in.Asked, Committed: in.Now})
+	s.tracker.Observe(dispatch.Snapshot{
+		Workers: s.workers, Deaf: in.Deaf, Search: in.Search,
+		Asked: in.Asked, LanesRead: in.LanesRead, Committed: in.Committed,
+	})
 
 	s.updateRosters(before, first, now)
 	s.wakeWaiting(first)
 	s.wakeBackfills(now)
 	s.recallLate(now)
+	s.followLostCommands(now)
 	s.judgeDispatches(now)
 	s.recallOnHold(last, now)
 	s.rebalance(now)

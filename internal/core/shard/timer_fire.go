@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/admission"
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/placement"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -49,7 +50,7 @@ func (s *Shard) fireDue(j *shardJob, now time.Time) (next time.Time) {
 		t.waits[j.name] = d.Reason
 		return d.Until
 	}
-	asOf, room, bytes := earliest(t.asOf, now), s.timerRoom(j), j.st.OwnBytes()
+	asOf, room, bytes := instant.Earliest(t.asOf, now), s.timerRoom(j), j.st.OwnBytes()
 	soon := asOf.Add(backlogEvery)
 	for {
 		key, from, ok := table.Next()
@@ -64,18 +65,18 @@ func (s *Shard) fireDue(j *shardJob, now time.Time) (next time.Time) {
 		case d.Do == admission.Wait:
 			t.queued[j.name] = d.Until.IsZero()
 			s.holdTimers(j, d.Reason, d.Until, now)
-			return latest(soon, d.Until)
+			return instant.Latest(soon, d.Until)
 		case room <= 0:
 			s.holdTimers(j, j.whyFiredWait(), time.Time{}, now)
-			return latest(soon, d.Until)
+			return instant.Latest(soon, d.Until)
 		case bytes >= run.MaxOverrideBytes/2, due.Last().Requeues() && !j.st.RoomForRequeue(j.def, now):
 			s.holdTimers(j, run.ReasonQueueFull, time.Time{}, now)
-			return latest(soon, d.Until)
+			return instant.Latest(soon, d.Until)
 		case s.out.Records() >= maxEffects:
 			return soon
 		}
 		since, open := t.inbox.OpenSince(timer.Name{Job: j.name, Key: key})
-		if until := latest(since, due.Due()).Add(TransactionWait); open && until.After(asOf) {
+		if until := instant.Latest(since, due.Due()).Add(TransactionWait); open && until.After(asOf) {
 			table.Reschedule(key, until)
 			continue
 		}

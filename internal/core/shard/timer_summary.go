@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/admission"
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -103,7 +104,7 @@ func (s *Shard) timerSummary(j *shardJob, now time.Time) jobstate.TimerState {
 	}
 	if st.Pending > 0 {
 		_, endOfBlackout := j.except.Blackout(now)
-		st.Next = latest(st.Next, latest(endOfBlackout, t.excused[j.name])).UTC()
+		st.Next = instant.Latest(st.Next, instant.Latest(endOfBlackout, t.excused[j.name])).UTC()
 	}
 	return st
 }

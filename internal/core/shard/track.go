@@ -135,18 +135,25 @@ func (s *Shard) lose(j *shardJob, a *jobstate.Active, v *dispatch.Verdict, now t
 	s.event(ev, now)
 	switch {
 	case a.Phase == phase.Running:
-		s.loseStarted(j, a, v.Reason, now)
-	case a.Recalled():
-		s.dropped(j, a, a.Recall, now)
-	default:
+		s.loseStarted(j, a, v, now)
+	case a.Cancel == "" && dispatchesAgain(a.Recall):
 		s.takeBack(j, a, v.LastHeard, now)
+	default:
+		s.dropped(j, a, a.Recall, now)
 	}
 }
 
-func (s *Shard) loseStarted(j *shardJob, a *jobstate.Active, reason string, now time.Time) {
+func (s *Shard) loseStarted(j *shardJob, a *jobstate.Active, v *dispatch.Verdict, now time.Time) {
 	handedOver := s.handOver(j, a, now)
-	if !handedOver {
-		s.retryLost(j, a, &run.Outcome{State: run.StateLost, ExitCode: -1, Reason: reason}, now)
+	if handedOver {
+		return
+	}
+	lost := *a
+	s.retryLost(j, a, &run.Outcome{State: run.StateLost, ExitCode: -1, Reason: v.Reason}, now)
+	// A worker that is cut off kills the commands whose runs are retried.
+	if v.MayContinue && j.st.Find(lost.ID) == nil {
+		s.write(j)
+		j.st.AddLostCommand(&lost, now)
 	}
 }
 
@@ -212,3 +219,6 @@ func (s *Shard) applyReports(j *shardJob, a *jobstate.Active, u *dispatch.Unreco
 // Each may have run twice. The difference of two counters would not do: a scheduler that dies between
 // a start and its return takes the second increment with it.
 func (s *Shard) LateStarts(since time.Time) int { return s.tracker.LateStarts(since) }
+
+// Unheard returns the workers for which the next membership snapshots need a Search.
+func (s *Shard) Unheard() []string { return s.tracker.Unheard() }

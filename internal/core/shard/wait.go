@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/admission"
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/phase"
 	"github.com/belfry-cron/belfry/internal/core/placement"
@@ -104,7 +105,7 @@ func (s *Shard) lastHeardFor(q placement.Target) (at time.Time) {
 	for id, w := range s.workers {
 		rightHost := q.Host == "" || q.Host == id
 		if rightHost && w.Cluster == q.Cluster && q.MetBy(&w.Heartbeat) {
-			at = latest(at, w.At)
+			at = instant.Latest(at, w.At)
 		}
 	}
 	return at
@@ -125,7 +126,7 @@ func (s *Shard) recordWait(j *shardJob, a *jobstate.Active, reason run.Reason, u
 func (s *Shard) deferredEvent(j *shardJob, a *jobstate.Active, reason run.Reason) run.Event {
 	ev := s.eventOn(j, a, run.EventDeferred)
 	ev.Trigger, ev.Hops = a.Trigger, a.Hops
-	ev.NotBefore = latest(a.NotBefore, a.HeldUntil).UTC()
+	ev.NotBefore = instant.Latest(a.NotBefore, a.HeldUntil).UTC()
 	ev.Reason = string(reason)
 	return ev
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -114,7 +115,7 @@ func (s *Shard) expire(j *shardJob, w *jobstate.Waiting, now time.Time) {
 	case now.Sub(w.Until) > grace, w.Until.Before(s.loadedAt): // nobody was deciding, so the needs may be met without an answer
 		s.write(j)
 		if w.Until = j.st.Links.Until(now, retryEvery); !w.Blocked() { // and its needs are catching up
-			w.Until = latest(w.Until, j.st.Links.Until(now, j.needsTimeout()))
+			w.Until = instant.Latest(w.Until, j.st.Links.Until(now, j.needsTimeout()))
 		}
 		s.query(j, w, now)
 	case w.Skip != "":

@@ -14,8 +14,8 @@ import (
 // The simulated workers keep the rules: they start the runs that they hold when
 // these are due, unless they were recalled.
 
-func (w *world) pick(t *rapid.T, fits func(*dispatch) bool) *dispatch {
-	var fit []*dispatch
+func (w *world) pick(t *rapid.T, fits func(*dispatched) bool) *dispatched {
+	var fit []*dispatched
 	for _, h := range w.handed {
 		if fits(h) {
 			fit = append(fit, h)
@@ -28,13 +28,13 @@ func (w *world) pick(t *rapid.T, fits func(*dispatch) bool) *dispatch {
 }
 
 // alive reports whether the process that holds h is still running.
-func (w *world) alive(h *dispatch) bool { return h.worker == "" || w.lives[h.worker] == h.life }
+func (w *world) alive(h *dispatched) bool { return h.worker == "" || w.lives[h.worker] == h.life }
 
-func (w *world) asked(h *dispatch) bool {
+func (w *world) asked(h *dispatched) bool {
 	return max(w.recalled[h.run.ID], w.cancels[h.run.ID]) >= h.run.Fence
 }
 
-func (w *world) say(t *rapid.T, h *dispatch, kind run.EventType, reason string, o *run.Outcome) {
+func (w *world) say(t *rapid.T, h *dispatched, kind run.EventType, reason string, o *run.Outcome) {
 	r := run.Logged{Offset: int64(len(w.log)), Event: run.Event{
 		Type: kind, Job: h.run.Job, Run: h.run.ID, Cluster: h.run.Cluster, Due: h.run.Due, Attempt: h.run.Attempt,
 		Fence: h.run.Fence, At: w.now, By: h.worker, Incarnation: h.life, Reason: reason, Outcome: o,
@@ -49,7 +49,7 @@ func (w *world) say(t *rapid.T, h *dispatch, kind run.EventType, reason string, 
 
 func (w *world) claim(t *rapid.T) {
 	worker := rapid.SampledFrom([]string{"w1", "w2"}).Draw(t, "worker")
-	h := w.pick(t, func(h *dispatch) bool { return h.stage == run.StateQueued })
+	h := w.pick(t, func(h *dispatched) bool { return h.stage == run.StateQueued })
 	if h == nil || w.lives[worker] < 0 {
 		return
 	}
@@ -62,7 +62,7 @@ func (w *world) claim(t *rapid.T) {
 }
 
 func (w *world) start(t *rapid.T) {
-	h := w.pick(t, func(h *dispatch) bool {
+	h := w.pick(t, func(h *dispatched) bool {
 		late := !h.run.Deadline.IsZero() && w.now.After(h.run.Deadline)
 		return h.stage == run.StateClaimed && w.alive(h) && !w.asked(h) && !late && !w.now.Before(h.run.NotBefore)
 	})
@@ -81,7 +81,7 @@ func (w *world) start(t *rapid.T) {
 }
 
 func (w *world) finish(t *rapid.T) {
-	h := w.pick(t, func(h *dispatch) bool { return h.stage == run.StateStarted && w.alive(h) })
+	h := w.pick(t, func(h *dispatched) bool { return h.stage == run.StateStarted && w.alive(h) })
 	if h == nil {
 		return
 	}
@@ -91,7 +91,7 @@ func (w *world) finish(t *rapid.T) {
 }
 
 func (w *world) giveBack(t *rapid.T) {
-	h := w.pick(t, func(h *dispatch) bool { return h.stage == run.StateClaimed && w.alive(h) })
+	h := w.pick(t, func(h *dispatched) bool { return h.stage == run.StateClaimed && w.alive(h) })
 	if h == nil {
 		return
 	}
@@ -101,7 +101,7 @@ func (w *world) giveBack(t *rapid.T) {
 }
 
 func (w *world) drop(t *rapid.T) {
-	h := w.pick(t, func(h *dispatch) bool {
+	h := w.pick(t, func(h *dispatched) bool {
 		late := !h.run.Deadline.IsZero() && w.now.After(h.run.Deadline)
 		return h.stage == run.StateClaimed && w.alive(h) && (late || w.asked(h))
 	})
@@ -151,7 +151,7 @@ func (w *world) heartbeat(t *rapid.T) {
 		}
 		members = append(members, m)
 	}
-	w.inbox = append(w.inbox, shard.Heartbeats{Workers: members, Asked: w.now.Sub(midnight()), Now: w.now.Sub(midnight())})
+	w.inbox = append(w.inbox, snapshotAt(w.now.Sub(midnight()), members))
 	w.step()
 }
 

@@ -50,6 +50,10 @@ func (b *bounds) state(st *jobstate.JobState) {
 	for i := range st.Active {
 		b.active(&st.Active[i])
 	}
+	b.length("lost_commands", len(st.LostCommands), jobstate.MaxLostCommands)
+	for i := range st.LostCommands {
+		b.lostCommand(&st.LostCommands[i])
+	}
 	b.length("deferred", len(st.Deferred), maxActive)
 	for i := range st.Deferred {
 		d := &st.Deferred[i]
@@ -100,6 +104,18 @@ func (b *bounds) state(st *jobstate.JobState) {
 	b.count("step", st.Step)
 	b.count("read", st.Read)
 	b.unknown(st.Unknown)
+}
+
+func (b *bounds) lostCommand(c *jobstate.LostCommand) {
+	b.id("lost_commands.run", string(c.ID))
+	b.count("lost_commands.fence", c.Fence)
+	b.instant("lost_commands.due", c.Due)
+	b.text("lost_commands.cluster", c.Cluster, job.MaxCluster)
+	b.text("lost_commands.host", c.Host, maxWho)
+	b.text("lost_commands.holder", c.Holder, maxWho)
+	b.count("lost_commands.incarnation", c.Incarnation)
+	b.count("lost_commands.claim", c.Claim)
+	b.instant("lost_commands.lost_at", c.LostAt)
 }
 
 func (b *bounds) active(a *jobstate.Active) {

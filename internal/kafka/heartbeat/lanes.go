@@ -62,11 +62,12 @@ func (l *Lanes) Close() {
 // earlier record; these write the new one later or not at all. It calls done
 // for each lane that writes the record, once that is acknowledged or has
 // failed.
-func (l *Lanes) Send(ctx context.Context, key, value []byte, done func(lane int, err error)) (busy int) {
+func (l *Lanes) Send(ctx context.Context, key, value []byte, done func(*kgo.Record, error)) (busy int) {
 	write := func(lane int) {
 		r := &kgo.Record{Topic: l.topic, Partition: int32(lane), Key: key, Value: value}
-		l.writers[lane].Produce(ctx, r, func(_ *kgo.Record, err error) {
-			done(lane, err)
+		// The next record is written from a promise, which must not block.
+		l.writers[lane].TryProduce(ctx, r, func(r *kgo.Record, err error) {
+			done(r, err)
 			if next := l.takeNext(lane); next != nil {
 				next(lane)
 			}
@@ -119,7 +120,7 @@ const lastRecordGrace = 300 * time.Millisecond
 // shortly after the first one has it, or when ctx ends. It reports whether any has it.
 func (l *Lanes) SendLast(ctx context.Context, key, value []byte) (sent bool) {
 	acknowledged := make(chan struct{}, len(l.lanes))
-	l.Send(ctx, key, value, func(_ int, err error) {
+	l.Send(ctx, key, value, func(_ *kgo.Record, err error) {
 		if err == nil {
 			acknowledged <- struct{}{}
 		}

@@ -5,6 +5,8 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/belfry-cron/belfry/internal/core/member"
@@ -25,12 +27,19 @@ type Options struct {
 
 	// Next returns the next heartbeat, or false if none is to be sent now.
 	Next func() (member.Heartbeat, bool)
-	// Acked is called once for each lane that has acknowledged a heartbeat. sent is
-	// when the heartbeat was sent. Calls come from several goroutines.
-	Acked func(lane int, seq int64, sent time.Time)
+	// Acked is called once for each lane that has acknowledged a heartbeat. Calls come from several goroutines.
+	Acked func(Ack)
 
 	Heartbeats, Late prometheus.Counter     // heartbeats acknowledged, and those that found a lane busy
 	Errors           *prometheus.CounterVec // by class
+}
+
+// Ack says that a lane has a heartbeat.
+type Ack struct {
+	Lane int
+	// Seq is the heartbeat's number, and Offset its place in the lane.
+	Seq, Offset int64
+	Sent        time.Time
 }
 
 // Sender sends the heartbeats of one member.
@@ -87,10 +96,11 @@ func (b *Sender) send(ctx context.Context, heartbeat *member.Heartbeat) {
 		return
 	}
 	seq, sent := heartbeat.Seq, time.Now()
-	busy := b.lanes.Send(ctx, []byte(heartbeat.ID), value, func(lane int, err error) {
+	busy := b.lanes.Send(ctx, []byte(heartbeat.ID), value, func(r *kgo.Record, err error) {
+		lane := int(r.Partition)
 		if err == nil {
 			b.o.Heartbeats.Inc()
-			b.o.Acked(lane, seq, sent)
+			b.o.Acked(Ack{Lane: lane, Seq: seq, Offset: r.Offset, Sent: sent})
 			return
 		}
 		b.o.Errors.WithLabelValues(string(kafka.Classify(err))).Inc()

@@ -34,7 +34,7 @@ func TestEachLaneGetsTheHeartbeats(t *testing.T) {
 	b, err := heartbeat.New(heartbeat.Options{
 		Kafka: o, Topic: "members", Lanes: lanes, Every: time.Hour, Log: slog.New(slog.DiscardHandler),
 		Next:       func() (member.Heartbeat, bool) { return numbered(seq.Add(1)), true },
-		Acked:      func(int, int64, time.Time) { acked.Add(1) },
+		Acked:      func(heartbeat.Ack) { acked.Add(1) },
 		Heartbeats: prometheus.NewCounter(prometheus.CounterOpts{}), Late: prometheus.NewCounter(prometheus.CounterOpts{}),
 		Errors: prometheus.NewCounterVec(prometheus.CounterOpts{}, []string{"class"}),
 	})

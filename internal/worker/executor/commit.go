@@ -19,6 +19,8 @@ type Committer interface {
 type Transaction struct {
 	// Finished returns the record of the attempt's `finished` event.
 	Finished func(run.Outcome) Record
+	// Written tells the worker that Kafka has acknowledged the record of Finished. It does not wait.
+	Written func()
 	// MayCommit reports whether the run still belongs to this worker. The executor must ask
 	// after Kafka has acknowledged that record.
 	MayCommit func() bool

@@ -321,6 +321,33 @@ func TestARecalledRunIsDropped(t *testing.T) {
 // TestAnOldRunIsStartedOnlyOnceItIsConfirmed puts a run on the queue that was
 // staged more than a minute ago. Such a run may have ended long ago, so the
 // worker must ask its shard. In this test, the shard does not know the run.
+// The worker is frozen too briefly to notice, and finds its runs due. It may announce them before it reads their
+// recalls, but must not start them.
+func TestARecallCountsUntilTheStart(t *testing.T) {
+	takesLong(t)
+	w := newWorld(t, 20*time.Second)
+	p := w.worker("w")
+	require.True(t, w.latest("w").ChecksStarts, "its heartbeats say checks_starts")
+	due := time.Now().Add(15 * time.Second).Truncate(time.Second)
+	w.apply(fmt.Sprintf("  - {name: recalled, schedule: \"%s\", seconds: true, command: '%snote start'}\n", at(due), site.Note))
+	w.await("the claim", func() bool { return len(w.eventsOf("recalled", run.EventClaimed)) == 1 })
+	claim := w.eventsOf("recalled", run.EventClaimed)[0]
+
+	w.until(due.Add(-500 * time.Millisecond))
+	require.NoError(t, p.Freeze())
+	recall := run.Control{Type: run.ControlRecall, At: time.Now(), Cluster: claim.Cluster, Run: claim.Run, Fence: claim.Fence, Reason: run.ReasonEdited}
+	value, err := topic.EncodeControl(recall)
+	require.NoError(t, err)
+	w.produce(w.names.Control(), topic.ControlPartition(claim.Cluster, topic.ControlPartitions), string(claim.Run), string(value))
+	w.until(due.Add(100 * time.Millisecond))
+	require.NoError(t, p.Thaw())
+
+	w.await("the answer", func() bool { return len(w.eventsOf("recalled", run.EventDropped, run.EventReturned)) > 0 })
+	for _, line := range w.journal() {
+		require.NotEqual(t, claim.Fence, line.Fence, "the recalled dispatch has started")
+	}
+}
+
 func TestAnOldRunIsStartedOnlyOnceItIsConfirmed(t *testing.T) {
 	w := newWorld(t, 5*time.Second)
 	w.worker("w")

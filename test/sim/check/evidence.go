@@ -95,6 +95,9 @@ type Limits struct {
 	MinNeeds int
 	// Skew is the maximum difference between any two clocks.
 	Skew time.Duration
+	// Drift is how far a monotonic clock can stray while a worker holds a run. Workers do not trust their
+	// wall clocks alone, so a run can start that much before its time or after its deadline.
+	Drift time.Duration
 	// Late is how late a first attempt may start without a fault. Zero disables
 	// this check.
 	Late time.Duration

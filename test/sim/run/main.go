@@ -38,6 +38,7 @@ func run() int {
 		mixed   = flag.Bool("admission", false, "with needs, each, locks, timers, blackouts, limits and repairs together")
 		holds   = flag.Bool("holds", false, "with drains, timed pauses, skips and mutes")
 		slow    = flag.Bool("slow-commits", false, "with transactions that stall for seconds")
+		pauses  = flag.Bool("pauses", false, "with paused machines, expiring heartbeats and replaced workers")
 		load    = flag.Bool("overload", false, "with too few slots, slow commits and an outage")
 	)
 	flag.Parse()
@@ -49,6 +50,8 @@ func run() int {
 	config := func(s uint64) sim.Config {
 		c := sim.Small(s)
 		switch {
+		case planted.Trap != nil:
+			c = planted.World(s)
 		case *load || planted.Load.Breaks != "":
 			c = sim.WithOverload(s)
 		case *timers || planted.Timers.Breaks != "":
@@ -57,8 +60,10 @@ func run() int {
 			c = sim.WithAdmission(s)
 		case *holds || planted.Holds.Breaks != "":
 			c = sim.WithHolds(s)
-		case *slow || planted.WaitBeforeCommit:
+		case *slow:
 			c = sim.WithSlowCommits(s)
+		case *pauses || planted.NeedsPauses():
+			c = sim.WithPauses(s)
 		case *repeat:
 			c = sim.WithRepeatedClaims(s)
 		case *day:
@@ -95,7 +100,7 @@ func run() int {
 // worldFlags returns the given flags that choose the kind of world.
 func worldFlags() (s string) {
 	flag.Visit(func(f *flag.Flag) {
-		if slices.Contains([]string{"day", "messages", "repeats", "graph", "hosts", "timers", "admission", "holds", "slow-commits", "overload", "mutant"}, f.Name) {
+		if slices.Contains([]string{"day", "messages", "repeats", "graph", "hosts", "timers", "admission", "holds", "slow-commits", "pauses", "overload", "mutant"}, f.Name) {
 			s += fmt.Sprintf(" -%s=%s", f.Name, f.Value)
 		}
 	})

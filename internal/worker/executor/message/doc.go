@@ -33,12 +33,11 @@
 //   - The worker has died or left. Then it asks nothing after the snapshot.
 //   - Its heartbeats do not list the run. They do until the attempt has ended.
 //   - No heartbeat of its incarnation came for 30 s, or for 4.25 s if another process has taken
-//     its name (package member). MayCommit, which is asked after the acknowledgement, refuses
-//     if there has been a gap of 4 s at any time since the claim.
+//     its name (package member). The shard commits a recall before that snapshot. MayCommit looks
+//     for a recall after the acknowledgement, as a worker does before a start (package dispatch).
 //
-// The only clock in this argument is the worker's monotonic one, which must go on while the
-// process is frozen. The transaction's timeout has no part in it: brokers enforce that up to 10 s
-// late, or later after a change of the coordinator, and accept a commit until they do.
+// The transaction's timeout has no part in this argument: brokers enforce that up to 10 s late, or
+// later after a change of the coordinator, and accept a commit until they do.
 //
 // A shard therefore dispatches a lost attempt again whatever on_lost and retries say
 // (job.Kind.Transactional).

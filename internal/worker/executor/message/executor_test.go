@@ -84,6 +84,7 @@ func (w *world) begin(ctx context.Context, a executor.Attempt, mayCommit func() 
 		var e ended
 		e.Outcome, e.submitted = w.e.Commit(ctx, a, executor.Transaction{
 			Finished:  func(run.Outcome) executor.Record { return executor.Record{Topic: events, Value: []byte(a.Kafka.Value)} },
+			Written:   func() {},
 			MayCommit: mayCommit,
 		}, func(_ string, p []byte) { e.output += string(p) })
 		done <- e

@@ -153,6 +153,9 @@ func (e *Executor) failure(name string, err error, messages int) result {
 // confirm reports whether all messages may be committed. From then on their attempts cannot give
 // up. If it returns false, all messages have their results.
 func confirm(batch []*message) bool {
+	for _, m := range batch { // all first, so that they share the worker's check
+		m.worker.Written()
+	}
 	var held, others []*message
 	for _, m := range batch {
 		if m.worker.MayCommit() && m.decided.CompareAndSwap(false, true) {
