@@ -48,3 +48,11 @@ virtual-answers: ## Give real processes every answer that Kafka allows, in virtu
 .PHONY: virtual-day
 virtual-day: ## Run real schedulers and workers with faults for a day of virtual time (9 minutes); SEED=7.
 	SPAN=24h $(GO) test -count=1 -tags synctests -timeout 1h -v -run Hours ./test/sim/virtual/ | grep -E 'seed|^(---|ok|FAIL|panic)'
+
+.PHONY: test-spec spec-short
+test-spec: ## Check that an attempt starts at most once, with Spin and in all orders of events (apt: spin gcc).
+	test/spec/check
+	$(GOTEST) -v -run AllOrders ./test/spec -depth 14
+# test-long checks the orders up to a smaller depth.
+spec-short:
+	test/spec/check -short

@@ -21,7 +21,7 @@ LONG := ./test/... ./tools/... ./deploy ./examples/... ./cmd/... \
   $(addprefix ./internal/,app server/web worker worker/executor/exec worker/executor/microvm)
 # Of those, these judge lateness, so they run after the others.
 LONG_TIMED     := ./test/e2e/hostile
-LONG_COMPUTING := ./test/sim ./test/sim/model $(filter ./internal/core/%,$(SAMPLED))
+LONG_COMPUTING := ./test/sim ./test/sim/model ./test/spec $(filter ./internal/core/%,$(SAMPLED))
 # These skip all tests unless their own target runs them, so nothing else links them.
 OWN_TARGET := $(addprefix ./test/e2e/,acls alerts clients compose containers cron hosts kubernetes/... oauth release services systemd)
 
