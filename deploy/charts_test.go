@@ -258,7 +258,7 @@ func TestScripts(t *testing.T) {
 	require.NoError(t, err, string(out))
 	require.Contains(t, string(out), `kafka=a:1\\\,b:2`)
 	scripts := append([]string{"-x", "-P", "SCRIPTDIR"}, files...)
-	scripts = append(scripts, "docker/kafka/start", "docker/kafka/command", "docker/kafka/healthy", "docker/postgres", "compose/start-alertmanager", "package/postinstall", "package/preremove", "package/postremove", repo.Path(t, ".ci/run"), repo.Path(t, ".ci/select"), repo.Path(t, "tools/test-kafka"), repo.Path(t, "tools/mutation-test"), repo.Path(t, "tools/images-local"), repo.Path(t, "tools/script-functions"),
+	scripts = append(scripts, "docker/kafka/start", "docker/kafka/command", "docker/kafka/healthy", "docker/postgres", "compose/start-alertmanager", "package/postinstall", "package/preremove", "package/postremove", repo.Path(t, ".ci/run"), repo.Path(t, ".ci/select"), repo.Path(t, "tools/test-kafka"), repo.Path(t, "tools/mutation-test"), repo.Path(t, "tools/images-local"), repo.Path(t, "tools/script-functions"), repo.Path(t, "test/spec/check"),
 		repo.Path(t, "test/e2e/kubernetes/node/node"), repo.Path(t, "test/e2e/kubernetes/node/start"), repo.Path(t, "test/e2e/kubernetes/node/programs"), repo.Path(t, "examples/pipeline/spark-executor"))
 	out, err = exec.CommandContext(t.Context(), tool(t, "shellcheck", "apt-get install shellcheck"), scripts...).CombinedOutput()
 	require.NoError(t, err, string(out))

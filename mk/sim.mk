@@ -53,6 +53,5 @@ virtual-day: ## Run real schedulers and workers with faults for a day of virtual
 test-spec: ## Check that an attempt starts at most once, with Spin and in all orders of events (apt: spin gcc).
 	test/spec/check
 	$(GOTEST) -v -run AllOrders ./test/spec -depth 14
-# test-long checks the orders up to a smaller depth.
-spec-short:
+spec-short: ## Check a smaller Spin model. test-long checks the orders of events up to a smaller depth.
 	test/spec/check -short

@@ -66,6 +66,12 @@ func TestASnapshotCoversTheClaimsBeforeIt(t *testing.T) {
 	claimed := run.Event{Type: run.EventClaimed, Job: r.Job, Run: r.ID, Fence: r.Fence, Attempt: 1, By: "worker-1", Incarnation: 1}
 	events := s.Step([]shard.Input{shard.Reported{Event: claimed}, gone}, now).Events
 	require.NotEmpty(t, events)
+	require.Equal(t, run.EventRecalling, events[0].Type)
+
+	// The lanes are read again after the recall has been committed.
+	gone.Committed, gone.LanesRead, gone.Asked = time.Second, 2*time.Second, 2*time.Second
+	events = s.Step([]shard.Input{gone}, now).Events
+	require.NotEmpty(t, events)
 	require.Equal(t, run.EventLost, events[0].Type)
 }
 
