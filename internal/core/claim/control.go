@@ -109,6 +109,7 @@ func (s *State) recall(h *held, reason string, out *effects) {
 	case waiting:
 		s.drop(h, reason, out)
 	case starting, ready:
+		s.queue(h.queue).fair.restoreTurn(h)
 		s.returnRun(h, reason, out)
 	case claiming, running, ended, settling:
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -146,6 +147,7 @@ func (f *fairQueue) grant(free int, now Now, mayStart func(*held) bool) (granted
 			continue
 		}
 		granted = append(granted, s.waiting[0])
+		s.waiting[0].servedBefore = s.servedAt
 		s.waiting, s.servedAt = slices.Delete(s.waiting, 0, 1), now.Wall
 		f.count(s, 1)
 		f.waiting--
@@ -155,6 +157,14 @@ func (f *fairQueue) grant(free int, now Now, mayStart func(*held) bool) (granted
 		heap.Push(&f.turns, s)
 	}
 	return granted
+}
+
+// restoreTurn is for a run that got a slot and will not start. Its job must not go to the back for that.
+func (f *fairQueue) restoreTurn(h *held) {
+	if s := h.share; s != nil {
+		s.servedAt = instant.Earliest(s.servedAt, h.servedBefore)
+		f.update(s)
+	}
 }
 
 // update moves s to its place after a change.

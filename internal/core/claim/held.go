@@ -33,6 +33,8 @@ type held struct {
 	next *held
 	// share is set while the run waits in the fair queue or has a slot.
 	share *share
+	// servedBefore is when its job had last got a slot before this run did.
+	servedBefore time.Time
 
 	// at is when the run is due by the monotonic clock if the wall clock is right.
 	// heapIndex is its index in far, or -1.

@@ -113,7 +113,21 @@ func (j *judge) sharesHost(b *jobRecord, h *history, at time.Time) bool {
 			return false
 		}
 		endsNow := o.final != nil && o.final.At.Equal(at) // the decisions of one step come in any order
-		return b.open[o.id] || b.waits[o.id] || endsNow
+		return b.open[o.id] || b.waits[o.id] || endsNow || j.outlivesLoss(o, at)
+	})
+}
+
+// outlivesLoss reports whether an attempt of h was called lost, and its worker still held it shortly before at.
+func (j *judge) outlivesLoss(h *history, at time.Time) bool {
+	const heartbeatAge = 2 * time.Second
+	return slices.ContainsFunc(h.events, func(lost *run.Event) bool {
+		if lost.Type != run.EventLost {
+			return false
+		}
+		return !slices.ContainsFunc(h.events, func(ev *run.Event) bool {
+			lastReport := ev.Type == run.EventFinished || ev.Type == run.EventReturned
+			return lastReport && ev.Fence == lost.Fence && ev.At.Before(at.Add(-heartbeatAge-j.e.Limits.Skew))
+		})
 	})
 }
 
