@@ -43,14 +43,14 @@ func (c *TimerCopy) CopyTimers(ctx context.Context) error {
 		}
 	}
 	// Delete the timers that an earlier or interrupted move left on the target: the source may have fired them since.
-	_, err := fetch.ReadWith(ctx, c.Target, nil, c.To.TimerState(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
+	_, err := fetch.ReadRange(ctx, c.Target, c.To.TimerState(), fetch.Range{}, func(r *kgo.Record) error {
 		if r.Value != nil {
 			write(r.Key, nil)
 		}
 		return nil
 	})
 	if err == nil {
-		_, err = fetch.ReadWith(ctx, c.Source, nil, c.From.TimerState(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
+		_, err = fetch.ReadRange(ctx, c.Source, c.From.TimerState(), fetch.Range{}, func(r *kgo.Record) error {
 			write(r.Key, r.Value)
 			return nil
 		})
@@ -69,7 +69,7 @@ func (c *TimerCopy) ForwardRequests(ctx context.Context) (forwarded int, err err
 		return 0, err
 	}
 	cursors, began := make([]timer.Cursor, c.FromShards), time.Now()
-	_, err = fetch.ReadWith(ctx, c.Source, nil, c.From.TimerState(), nil, fetch.ReadCommitted, func(r *kgo.Record) error {
+	_, err = fetch.ReadRange(ctx, c.Source, c.From.TimerState(), fetch.Range{}, func(r *kgo.Record) error {
 		if string(r.Key) != timer.CursorKey || origin.Recreated(metadata.OriginOf(r), 0) {
 			return nil
 		}

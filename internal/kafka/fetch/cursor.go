@@ -30,7 +30,7 @@ func Load(ctx context.Context, o kafka.Options, topic string, each func(*kgo.Rec
 	if err != nil {
 		return nil, fmt.Errorf("reading topic %s: %w", topic, err)
 	}
-	next, err := read(ctx, cl, reader{topic: topic, topicID: about.ID, isolation: ReadCommitted, log: o.Log}, each)
+	next, err := read(ctx, cl, reader{topic: topic, topicID: about.ID, isolation: ReadCommitted}, each)
 	if err != nil {
 		return nil, err
 	}

@@ -49,6 +49,9 @@ func (r *reader) findBounds(ctx context.Context) error {
 	}
 	r.at, r.checked = at, time.Now()
 	for p, from := range r.from {
+		if limit, limited := r.limits[p]; limited {
+			ends[p] = min(ends[p], limit)
+		}
 		r.next[p] = max(from, starts[p])
 		if r.follow || r.next[p] < ends[p] {
 			r.until[p] = ends[p]

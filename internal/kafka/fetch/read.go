@@ -25,6 +25,9 @@ const (
 	fetchWait      = 200 * time.Millisecond
 	fetchBytes     = 16 << 20  // per answer
 	partitionBytes = 256 << 10 // per partition in an answer; unpacked it may be ten times that
+	// scanBytes replaces fetchBytes in a read that ends. Every answer of such a read is full, and a
+	// command or a server holds two of each leader.
+	scanBytes = 1 << 20
 
 	// openTransactionWait is how long a read-committed read waits for
 	// transactions that were open when it began. Most end within tens of
@@ -58,7 +61,7 @@ func (i Isolation) level() kgo.IsolationLevel {
 // ReadAll calls each for every record of the partitions (nil: all), from the
 // beginning to the current end of the topic, in the order of each partition. A
 // read-committed read waits up to three seconds for transactions that are open
-// when it begins, and stops before the first one that remains open. ReadAll
+// when it begins, and then reads past those that remain open. ReadAll
 // joins no group. If each returns an error, ReadAll returns it.
 func ReadAll(ctx context.Context, o kafka.Options, topic string, partitions []int32, isolation Isolation, each func(*kgo.Record) error) error {
 	_, err := ReadFrom(ctx, o, topic, fromStart(partitions), isolation, each)
@@ -81,20 +84,36 @@ func fromStart(partitions []int32) map[int32]int64 {
 
 // ReadFrom is like ReadAll, but starts at the given offsets (nil: the start of
 // all partitions). It returns the offsets at which to continue, even if there
-// is an error.
+// is an error. After an open transaction they point to its first record, so the
+// records behind it are then read again.
 func ReadFrom(ctx context.Context, o kafka.Options, topic string, from map[int32]int64, isolation Isolation, each func(*kgo.Record) error) (map[int32]int64, error) {
 	cl, err := o.Client()
 	if err != nil {
 		return from, err
 	}
 	defer cl.Close()
-	return ReadWith(ctx, cl, o.Log, topic, from, isolation, each)
+	return read(ctx, cl, reader{topic: topic, from: from, isolation: isolation}, each)
 }
 
-// ReadWith is like ReadFrom, but uses the connections of a client that does not fetch otherwise
-// meanwhile. log may be nil.
+// Range is a part of a topic.
+type Range struct {
+	// From has the first offset of each partition. Nil is the start of all partitions.
+	From map[int32]int64
+	// Until has the offset after the last one. A partition without one is read to its current end.
+	Until map[int32]int64
+}
+
+// ReadRange is like a read-committed ReadFrom, but uses the connections of a client that does not fetch
+// otherwise meanwhile.
+func ReadRange(ctx context.Context, cl *kgo.Client, topic string, part Range, each func(*kgo.Record) error) (map[int32]int64, error) {
+	return read(ctx, cl, reader{topic: topic, from: part.From, limits: part.Until, isolation: ReadCommitted}, each)
+}
+
+// ReadWith is for a caller that goes on to follow the topic from the returned offsets, and must get
+// each record once. Unlike ReadRange, a read-committed read stops before a transaction that remains
+// open, so only the offsets say whether it has reached the end. log may be nil.
 func ReadWith(ctx context.Context, cl *kgo.Client, log *slog.Logger, topic string, from map[int32]int64, isolation Isolation, each func(*kgo.Record) error) (map[int32]int64, error) {
-	return read(ctx, cl, reader{topic: topic, from: from, isolation: isolation, log: log}, each)
+	return read(ctx, cl, reader{topic: topic, from: from, isolation: isolation, stopsAtOpen: true, log: log}, each)
 }
 
 // Follow is like ReadFrom, but continues with new records until ctx ends. It
@@ -129,13 +148,16 @@ func FollowWith(ctx context.Context, cl *kgo.Client, o kafka.Options, topic stri
 type reader struct {
 	topic     string
 	from      map[int32]int64
-	topicID   kadm.TopicID // the topic to which from belongs, or zero if that is not known
+	limits    map[int32]int64 // where partitions end at the latest; may be nil
+	topicID   kadm.TopicID    // the topic to which from belongs, or zero if that is not known
 	isolation Isolation
 	follow    bool
 	wait      time.Duration // replaces fetchWait, unless it is zero
 	longWait  time.Duration // replaces wait while all partitions have the same leader, unless it is zero
 	log       *slog.Logger
 	reached   func(partition int32, next int64) // may be nil
+	// stopsAtOpen leaves the records behind an open transaction to the caller.
+	stopsAtOpen bool
 
 	cl           *kgo.Client
 	decompressor kgo.Decompressor // keeps its decoders from one answer to the next
@@ -144,11 +166,12 @@ type reader struct {
 	next         map[int32]int64 // the next offset to fetch of each partition
 	until        map[int32]int64 // the end offsets; partitions that have reached theirs are removed, unless follow is set
 	blockedSince time.Time       // since when an open transaction blocks the read
+	blocked      map[int32]int64 // the end offsets of the partitions that were given up for that reason
 	behind       bool            // whether the last answers have left records unread
 }
 
 func read(ctx context.Context, cl *kgo.Client, r reader, each func(*kgo.Record) error) (map[int32]int64, error) {
-	r.cl, r.decompressor = cl, kgo.DefaultDecompressor()
+	r.cl, r.decompressor, r.blocked = cl, kgo.DefaultDecompressor(), map[int32]int64{}
 	r.from = maps.Clone(r.from) // callers may change theirs in each
 	if err := r.begin(ctx); err != nil {
 		return r.from, fmt.Errorf("reading topic %s: %w", r.topic, err)
@@ -167,6 +190,9 @@ func read(ctx context.Context, cl *kgo.Client, r reader, each func(*kgo.Record) 
 	stop()
 	if failed := <-ended; err == nil {
 		err = failed
+	}
+	if err == nil && !r.stopsAtOpen {
+		err = r.readPastOpen(ctx, each)
 	}
 	return next, err
 }
@@ -291,7 +317,10 @@ func (r *reader) maxWait(leaders int) time.Duration {
 
 func (r *reader) request() *kmsg.FetchRequest {
 	req := kmsg.NewPtrFetchRequest()
-	req.MinBytes, req.MaxBytes = 1, fetchBytes
+	req.MinBytes, req.MaxBytes = 1, scanBytes
+	if r.follow {
+		req.MaxBytes = fetchBytes
+	}
 	if r.isolation == ReadCommitted {
 		req.IsolationLevel = 1
 	}
@@ -336,6 +365,10 @@ func (r *reader) decode(p *kmsg.FetchResponseTopicPartition) (partitionFetch, er
 	if fetched.Err != nil {
 		return partitionFetch{}, leaderError(p.Partition, fetched.Err)
 	}
+	if limit, limited := r.limits[p.Partition]; limited {
+		fetched.Records = slices.DeleteFunc(fetched.Records, func(record *kgo.Record) bool { return record.Offset >= limit })
+		next = min(next, limit)
+	}
 	return partitionFetch{p.Partition, fetched.Records, next, fetched.LastStableOffset, fetched.HighWatermark}, nil
 }
 
@@ -360,11 +393,41 @@ func (r *reader) advance(a partitionFetch) {
 	if time.Since(r.blockedSince) < openTransactionWait {
 		return
 	}
-	if r.log != nil {
-		r.log.Warn("reading a topic is delayed by an open Kafka transaction. It continues when the transaction finishes or times out", "topic", r.topic, "partition", a.partition,
+	if r.stopsAtOpen && r.log != nil {
+		r.log.Warn("reading a topic is delayed by an open Kafka transaction. The records behind it cannot be read until it finishes or times out", "topic", r.topic, "partition", a.partition,
 			"offset", a.stable, "end", r.until[a.partition])
 	}
+	r.blocked[a.partition] = r.until[a.partition]
 	delete(r.until, a.partition)
+}
+
+// readPastOpen calls each for the committed records that open transactions hide. A scheduler that is killed
+// during a commit hides the reports of workers for a minute, just when people want to see them.
+// A resolved read finds those records, and a second read returns them in the order of the log.
+func (r *reader) readPastOpen(ctx context.Context, each func(*kgo.Record) error) error {
+	for partition, end := range r.blocked {
+		from := map[int32]int64{partition: r.next[partition]}
+		var committed []int64
+		_, err := read(ctx, r.cl, reader{topic: r.topic, topicID: r.at.ID, from: from, isolation: ReadResolved}, func(record *kgo.Record) error {
+			committed = append(committed, record.Offset)
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		slices.Sort(committed)
+		inOrder := reader{topic: r.topic, topicID: r.at.ID, from: from, limits: map[int32]int64{partition: end}, isolation: ReadUncommitted}
+		_, err = read(ctx, r.cl, inOrder, func(record *kgo.Record) error {
+			if _, found := slices.BinarySearch(committed, record.Offset); !found {
+				return nil
+			}
+			return each(record)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // PlaceOf returns the place of a record.

@@ -54,13 +54,28 @@ func TestReadAllWaitsForAnOpenTransaction(t *testing.T) {
 		require.NoError(t, cl.ProduceSync(kafkatest.Limited(t), kafkatest.Record(names.Events(), 0, "open")).FirstErr())
 		require.NoError(t, plain.ProduceSync(kafkatest.Limited(t), kafkatest.Record(names.Events(), 0, "hidden")).FirstErr())
 
+		other, err := txn.NewClient(o, names.Prefix+"other")
+		require.NoError(t, err)
+		defer other.Close()
+		kafkatest.Transact(t, other, kgo.TryAbort, kafkatest.Record(names.Events(), 0, "never"))
+		require.NoError(t, other.BeginTransaction())
+		require.NoError(t, other.ProduceSync(kafkatest.Limited(t), kafkatest.Record(names.Events(), 0, "slow")).FirstErr())
+		require.NoError(t, plain.ProduceSync(kafkatest.Limited(t), kafkatest.Record(names.Events(), 0, "last")).FirstErr())
+		require.NoError(t, other.EndTransaction(kafkatest.Limited(t), kgo.TryCommit))
+
 		begin := time.Now()
-		require.Empty(t, kafkatest.ReadAll(t, o, names.Events(), fetch.ReadCommitted), "ends before it")
+		require.Equal(t, []string{"hidden", "slow", "last"}, kafkatest.ReadAll(t, o, names.Events(), fetch.ReadCommitted), "reads past it, in order")
 		require.Greater(t, time.Since(begin), 2*time.Second, "but not at once")
+
+		next, err := fetch.ReadWith(kafkatest.Limited(t), plain, nil, names.Events(), map[int32]int64{0: 0}, fetch.ReadCommitted, func(r *kgo.Record) error {
+			return fmt.Errorf("a follower would get %s twice", r.Value)
+		})
+		require.NoError(t, err)
+		require.Equal(t, map[int32]int64{0: 0}, next)
 
 		ended := make(chan error)
 		go func() { ended <- cl.EndTransaction(kafkatest.Limited(t), kgo.TryCommit) }()
-		require.Equal(t, []string{"open", "hidden"}, kafkatest.ReadAll(t, o, names.Events(), fetch.ReadCommitted))
+		require.Equal(t, []string{"open", "hidden", "slow", "last"}, kafkatest.ReadAll(t, o, names.Events(), fetch.ReadCommitted))
 		require.NoError(t, <-ended)
 	})
 }
@@ -113,6 +128,16 @@ func TestReadManyFromSomePartitions(t *testing.T) {
 		})
 		require.ErrorIs(t, err, stop)
 		require.Equal(t, map[int32]int64{1: 12}, after)
+
+		var offsets []int64
+		part := fetch.Range{From: map[int32]int64{1: 10}, Until: map[int32]int64{1: 13}}
+		after, err = fetch.ReadRange(kafkatest.Limited(t), cl, names.Events(), part, func(r *kgo.Record) error {
+			offsets = append(offsets, r.Offset)
+			return nil
+		})
+		require.NoError(t, err)
+		require.Equal(t, []int64{10, 11, 12}, offsets)
+		require.Equal(t, part.Until, after)
 
 		_, err = fetch.ReadFrom(kafkatest.Limited(t), o, names.Events(), map[int32]int64{7: 0}, fetch.ReadCommitted, nil)
 		require.ErrorContains(t, err, "no partition 7")
