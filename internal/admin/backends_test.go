@@ -43,6 +43,7 @@ type backends struct {
 	served  *mutate.Mutator // of the server, which has a history
 	client  *client.Client
 	url     string
+	keepFor time.Duration                    // of the history
 	who     atomic.Pointer[access.Principal] // of HTTP requests
 	ends    map[string]map[int32]int64       // what the test has written, by topic and partition
 }
@@ -81,7 +82,7 @@ func (b *backends) serve() {
 	b.t.Helper()
 	t, k, now, log := b.t, b.kafka, b.kafka.Now, slog.New(slog.DiscardHandler)
 	var err error
-	b.history, err = history.Open(t.Context(), history.Options{Path: filepath.Join(t.TempDir(), "history.db"), Shards: k.Shards, Now: now})
+	b.history, err = history.Open(t.Context(), history.Options{Path: filepath.Join(t.TempDir(), "history.db"), Shards: k.Shards, Now: now, KeepFor: b.keepFor})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, b.history.Close()) })
 	b.who.Store(new(ann()))

@@ -129,7 +129,9 @@ func (l DeadLetter) cursor() Cursor { return Cursor{l.At.UnixMicro(), l.ID} }
 func (l DeadLetter) Open() bool { return !l.Requeued && !l.Discarded && !l.Marked && !l.Expired }
 
 // Ref returns the run of a letter that has one.
-func (l DeadLetter) Ref() RunRef { return RunRef{l.Run.ID, l.Run.Job, l.Run.Due, l.Run.Cluster} }
+func (l DeadLetter) Ref() RunRef {
+	return RunRef{ID: l.Run.ID, Job: l.Run.Job, Due: l.Run.Due, Cluster: l.Run.Cluster}
+}
 
 // LetterOf returns the letter of a dead run. If the reader does not have it yet, the
 // result is an open one that only names the run.
@@ -153,6 +155,8 @@ type DeadFilter struct {
 	Reason   string    // a substring; ignores the case of ASCII letters
 	Since    time.Time // written at this time or later
 	Waiting  bool      // only open letters
+	// WithoutMarks allows a backend to leave out the marks, for which it would read the events.
+	WithoutMarks bool
 	Page
 }
 

@@ -66,7 +66,7 @@ func RequeueAgain(ctx context.Context, to Writer, requests []DeadRequest, o Reru
 // ReadDecisions sets Decided of the requests whose runs fit, and returns how many still wait for their
 // shards. The requests were sent after began.
 func ReadDecisions(ctx context.Context, from Reader, requests []DeadRequest, began time.Time, decided func(*ledger.Run) bool) (left int, err error) {
-	filter := RunFilter{Job: onlyJob(requests), Since: began.Add(-ClockMargin)}
+	filter := RunFilter{Job: onlyJob(requests), Since: began.Add(-ClockMargin), Brief: true}
 	open := map[run.ID][]*DeadRequest{} // the letters of a parent and of its children get the same run
 	for i := range requests {
 		r := &requests[i]

@@ -15,6 +15,7 @@
 //
 // # One answer for all views
 //
+//   - RunSelection decides which runs are in a list. Backends only find the candidates.
 //   - Situation.WaitOf says what a run waits for, from its events, the heartbeats and the running runs.
 //     None of that is stored.
 //   - Health says whether a job is fine, and StartBy from when a run is late. status.Of builds the

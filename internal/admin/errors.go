@@ -128,3 +128,6 @@ var ErrMoved = errors.New("the jobs have moved to another Kafka, or are moving t
 type NoWorkerError struct{ Worker string }
 
 func (e *NoWorkerError) Error() string { return fmt.Sprintf("there is no worker %q", e.Worker) }
+
+// ErrBusy is the answer of a server to a read for which it had no room in time.
+var ErrBusy = errors.New("this server is busy with other reads from Kafka. Try again, or ask for one job or a shorter period")

@@ -64,7 +64,7 @@ func ReadSituation(ctx context.Context, from Reader, now time.Time, failed *erro
 			return status.Locks
 		}),
 		Running: sync.OnceValue(func() []ledger.Run {
-			list, err := from.Runs(ctx, RunFilter{States: []run.State{run.StateStarted}, Since: now, Host: AllHosts})
+			list, err := from.Runs(ctx, RunFilter{States: []run.State{run.StateStarted}, Since: now, Host: AllHosts, Brief: true})
 			*failed = cmp.Or(*failed, err)
 			return slices.SortedFunc(slices.Values(list.Runs), OldestFirst)
 		}),

@@ -50,7 +50,8 @@ func (c Cursor) encode() string {
 	return base64.RawURLEncoding.EncodeToString(append(b, c.ID...))
 }
 
-func (c Cursor) compare(other Cursor) int {
+// Compare is positive if c is newer.
+func (c Cursor) Compare(other Cursor) int {
 	return cmp.Or(cmp.Compare(c.Micros, other.Micros), cmp.Compare(c.ID, other.ID))
 }
 
@@ -61,8 +62,8 @@ func Cut[T interface{ cursor() Cursor }](rows []T, p Page) ([]T, string, error) 
 	if err != nil {
 		return nil, "", err
 	}
-	rows = slices.DeleteFunc(rows, func(r T) bool { return r.cursor().compare(start) >= 0 })
-	slices.SortFunc(rows, func(a, b T) int { return b.cursor().compare(a.cursor()) })
+	rows = slices.DeleteFunc(rows, func(r T) bool { return r.cursor().Compare(start) >= 0 })
+	slices.SortFunc(rows, func(a, b T) int { return b.cursor().Compare(a.cursor()) })
 	if n := p.Rows(); len(rows) > n {
 		return rows[:n], rows[n-1].cursor().encode(), nil
 	}

@@ -32,7 +32,7 @@ type Receipt struct {
 }
 
 // Ref returns the run that the request creates, for Follow of the same backend.
-func (r *Receipt) Ref() RunRef { return RunRef{r.Run, r.Job, r.Due, r.Cluster} }
+func (r *Receipt) Ref() RunRef { return RunRef{ID: r.Run, Job: r.Job, Due: r.Due, Cluster: r.Cluster} }
 
 // RunOptions are the options of a requested run.
 type RunOptions struct {

@@ -17,10 +17,39 @@ type RunRef struct {
 	Job     string    `json:"job"`
 	Due     time.Time `json:"due"`
 	Cluster string    `json:"cluster,omitempty"`
+	// Output is only set by OutputRefOf.
+	Output OutputSpan `json:"-"`
+}
+
+// OutputSpan says where the output of a run begins and ends, so that a read need not go from its due
+// time to the end of the topic. Zero fields are not known.
+type OutputSpan struct {
+	EnqueuedAt time.Time
+	// EndedAt is set if the run has ended and all attempts have reported their output. Attempts
+	// then counts those that have some.
+	EndedAt  time.Time
+	Attempts int
 }
 
 // RefOf returns the reference to a run.
-func RefOf(r *ledger.Run) RunRef { return RunRef{r.ID, r.Job, r.Due, r.Cluster} }
+func RefOf(r *ledger.Run) RunRef {
+	return RunRef{ID: r.ID, Job: r.Job, Due: r.Due, Cluster: r.Cluster}
+}
+
+// OutputRefOf is like RefOf, for reading the output of the run.
+func OutputRefOf(r *ledger.Run) RunRef {
+	ref := RefOf(r)
+	ref.Output = OutputSpan{EnqueuedAt: r.EnqueuedAt, EndedAt: r.EndedAt}
+	for _, a := range r.Attempts {
+		switch o := a.Outcome; {
+		case o == nil, o.State == run.StateLost: // its worker may still write
+			ref.Output.EndedAt = time.Time{}
+		case o.OutputBytes > 0:
+			ref.Output.Attempts++
+		}
+	}
+	return ref
+}
 
 // OnlyRun returns the run whose ID begins with prefix, among candidates of which the
 // first of each run counts. It returns a *NoRunError or an *AmbiguousError unless there is exactly one.
@@ -54,46 +83,4 @@ type RerunError struct {
 // Error implements error.
 func (e *RerunError) Error() string {
 	return fmt.Sprintf("run %s cannot be repeated: %s", e.Run, e.Reason)
-}
-
-// RunFilter selects runs. Zero fields match everything.
-type RunFilter struct {
-	Job    string
-	States []run.State // see ParseStates
-	Since  time.Time   // with an event at this time or later; see AllRunning
-	Limit  int         // maximum number, the newest ones
-	// Host selects the children on that host, or is AllHosts. Without it, children are left out.
-	Host string
-}
-
-// AllRunning reports whether the filter selects started runs whatever Since says. It does
-// if it names a job or that state, so that a command which has run for days is found.
-func (f *RunFilter) AllRunning() bool {
-	return f.Job != "" || slices.Contains(f.States, run.StateStarted)
-}
-
-// RunList contains runs, newest due time first. Known says that there are runs in any
-// state. Dropped counts the oldest ones, which exceeded the limit of a backend.
-type RunList struct {
-	Runs    []ledger.Run `json:"runs"`
-	Known   bool         `json:"known"`
-	Dropped int          `json:"dropped"`
-}
-
-// Select returns the matching runs among those of f.Job. It reorders all.
-func (f *RunFilter) Select(all []ledger.Run) RunList {
-	all = slices.DeleteFunc(all, func(r ledger.Run) bool {
-		return r.UpdatedAt().Before(f.Since) && (r.State != run.StateStarted || !f.AllRunning())
-	})
-	list := RunList{Runs: []ledger.Run{}, Known: len(all) > 0}
-	slices.SortFunc(all, ledger.NewestFirst)
-	for _, r := range all {
-		if r.Host != f.Host && f.Host != AllHosts {
-			continue
-		}
-		if (len(f.States) == 0 || slices.Contains(f.States, r.State)) && (f.Limit <= 0 || len(list.Runs) < f.Limit) {
-			list.Runs = append(list.Runs, r)
-		}
-	}
-	return list
 }

@@ -24,7 +24,12 @@ func (s Selector) Match(j *job.Job) bool {
 			return false
 		}
 	}
-	return len(s.Names) == 0 || slices.ContainsFunc(s.Names, func(pattern string) bool { return MatchName(pattern, j.Name) })
+	return s.MatchesName(j.Name)
+}
+
+// MatchesName is like Match, but ignores the labels.
+func (s Selector) MatchesName(name string) bool {
+	return len(s.Names) == 0 || slices.ContainsFunc(s.Names, func(pattern string) bool { return MatchName(pattern, name) })
 }
 
 // String describes s for a message, such as `"etl/*" with the label team=data`.

@@ -168,7 +168,7 @@ func (n *process) startServer(ctx context.Context, o serving) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	topics := *n.topics
+	topics := n.topics.WithServerBudget()
 	topics.Claimed, topics.TimerCache = db.ClaimedRuns, &query.TimerCache{}
 	n.stack.push("cache of timers", func(context.Context) error { topics.TimerCache.Close(); return nil })
 	installation, err := n.installation(ctx)
@@ -177,13 +177,13 @@ func (n *process) startServer(ctx context.Context, o serving) (string, error) {
 	}
 	pages, err := web.New(web.Options{
 		Installation: installation, Hosts: mutator,
-		Reader: db, History: db, Ingester: ingester, Topics: &topics, Writer: mutator.As, TimerWarning: mutator.TimerWarningOf, Notices: notices, Auth: authn, Log: n.Log,
+		Reader: db, History: db, Ingester: ingester, Topics: topics, Writer: mutator.As, TimerWarning: mutator.TimerWarningOf, Notices: notices, Auth: authn, Log: n.Log,
 	})
 	if err != nil {
 		return "", err
 	}
 	programs, err := api.New(api.Options{
-		Reader: db, Kafka: &topics, Client: n.topics.Client, Writer: mutator.As, History: db, Ingester: ingester,
+		Reader: db, Kafka: topics, Client: n.topics.Client, Writer: mutator.As, History: db, Ingester: ingester,
 		Shards: n.topics.Shards, Notices: notices, Version: n.Version, Log: n.Log, BasePath: o.basePath(),
 	})
 	if err != nil {

@@ -41,7 +41,7 @@ const (
 	// length of each list in it.
 	maxProblem = 1 << 20
 	maxDetails = 10_000
-	// maxTries is how often a request is sent that the rate limit refuses, and maxRetryAfter the
+	// maxTries is how often a request is sent that the server asks to repeat, and maxRetryAfter the
 	// longest wait between two tries.
 	maxTries      = 5
 	maxRetryAfter = 2 * time.Second
@@ -184,8 +184,15 @@ func (c *Client) do(ctx context.Context, method, path string, header http.Header
 	return nil
 }
 
-// sendPatiently sends a request, and repeats it while the server's rate limit asks for a short wait.
-// Commands about many jobs reach that limit. The server has not acted on such a request.
+// asksToRepeat reports whether the server has not acted on a request, and asks for a short wait. Commands about
+// many jobs reach its rate limit, and many commands at once its budget for reads.
+func (p *ProblemError) asksToRepeat(method string) bool {
+	busy := p.Status == http.StatusServiceUnavailable && method == http.MethodGet
+	refused := busy || p.Status == http.StatusTooManyRequests
+	return refused && p.retryAfter > 0 && p.retryAfter <= maxRetryAfter
+}
+
+// sendPatiently sends a request, and repeats it while the server asks for that.
 func (c *Client) sendPatiently(ctx context.Context, method, path string, header http.Header, body any) (*http.Response, error) {
 	for try := 1; ; try++ {
 		r, err := c.request(ctx, method, path, body)
@@ -195,7 +202,7 @@ func (c *Client) sendPatiently(ctx context.Context, method, path string, header 
 		maps.Copy(r.Header, header)
 		answer, err := c.send(r)
 		p, ok := errors.AsType[*ProblemError](err)
-		if !ok || p.Status != http.StatusTooManyRequests || p.retryAfter <= 0 || p.retryAfter > maxRetryAfter || try == maxTries {
+		if !ok || !p.asksToRepeat(method) || try == maxTries {
 			return answer, err
 		}
 		select {

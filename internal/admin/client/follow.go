@@ -31,11 +31,7 @@ const (
 // Output implements admin.Inspector.
 func (c *Client) Output(ctx context.Context, ref admin.RunRef, attempt int, each func(run.Output) error) error {
 	q := given("format", "chunks", "attempt", strconv.Itoa(attempt))
-	r, err := c.request(ctx, http.MethodGet, runPath(ref.ID)+"/logs?"+q.Encode(), nil)
-	if err != nil {
-		return err
-	}
-	answer, err := c.send(r)
+	answer, err := c.sendPatiently(ctx, http.MethodGet, runPath(ref.ID)+"/logs?"+q.Encode(), nil, nil)
 	if err != nil {
 		return err
 	}

@@ -89,21 +89,6 @@ func (c *Client) Run(ctx context.Context, prefix string) (ledger.Run, error) {
 	return detail.Ledger, ifMissing(err, &admin.NoRunError{Prefix: prefix})
 }
 
-// Runs implements admin.Reader.
-func (c *Client) Runs(ctx context.Context, f admin.RunFilter) (admin.RunList, error) {
-	q := given("job", f.Job, "host", f.Host, "since", instant(f.Since), "limit", strconv.Itoa(f.Limit))
-	for _, s := range f.States {
-		q.Add("state", string(s))
-	}
-	var all admin.RunList
-	err := c.get(ctx, "/ledger", q, &all)
-	if p, ok := errors.AsType[*ProblemError](err); ok && p.Status == http.StatusUnprocessableEntity && f.Host == admin.AllHosts {
-		f.Host = "" // a server of an earlier release knows no hosts
-		return c.Runs(ctx, f)
-	}
-	return all, err
-}
-
 // DeadLetters implements admin.Reader.
 func (c *Client) DeadLetters(ctx context.Context, f admin.DeadFilter) (all admin.DeadPage, err error) {
 	all.Letters = []admin.DeadLetter{}

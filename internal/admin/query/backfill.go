@@ -11,6 +11,11 @@ import (
 
 // Backfills implements admin.Inspector.
 func (t *Topics) Backfills(ctx context.Context, jobName string) ([]admin.Backfill, error) {
+	ctx, release, err := t.Searches.Take(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
 	states, err := t.States(ctx, jobName)
 	if err != nil {
 		return nil, err

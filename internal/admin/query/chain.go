@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -40,24 +41,16 @@ func (t *Topics) ReadFacts(ctx context.Context, f *chain.Facts, reads chain.Read
 	if err := t.readResults(ctx, f, reads, since); err != nil {
 		return err
 	}
-	return t.eachRequest(ctx, t.shardsOf(reads), since.Add(-beforeDue), func(r *kgo.Record) bool {
+	return t.eachRequest(ctx, t.shardsOfJobs(maps.Keys(reads)), since.Add(-beforeDue), func(r *kgo.Record) bool {
 		_, wanted := reads[string(r.Key)]
 		return wanted
 	}, func(q *run.Request) { f.Requests[q.Job] = append(f.Requests[q.Job], *q) })
 }
 
-func (t *Topics) shardsOf(reads chain.Reads) (shards []int32) {
-	for name := range reads {
-		shards = append(shards, topic.Partition(name, t.Shards))
-	}
-	slices.Sort(shards)
-	return slices.Compact(shards)
-}
-
 // readResults adds the states of some jobs to f, and their events since an instant.
 func (t *Topics) readResults(ctx context.Context, f *chain.Facts, reads chain.Reads, since time.Time) error {
 	wanted := func(name string) bool { _, ok := reads[name]; return ok }
-	states, err := t.statesOf(ctx, t.shardsOf(reads), wanted)
+	states, err := t.statesOf(ctx, t.shardsOfJobs(maps.Keys(reads)), wanted)
 	if err != nil {
 		return err
 	}
@@ -66,8 +59,9 @@ func (t *Topics) readResults(ctx context.Context, f *chain.Facts, reads chain.Re
 		f.Gaps[name] = states.Gaps[topic.Partition(name, t.Shards)]
 	}
 	runs := map[run.ID]bool{}
-	err = t.readSince(ctx, t.Names.Events(), t.shardsOf(reads), since.Add(-beforeDue), func(r *kgo.Record) error {
-		if e, err := topic.DecodeEvent(r.Value); err == nil && wanted(e.Job) && (e.Run == "" || runs[e.Run] || reads[e.Job].Contains(e.Due)) {
+	ofWantedJob := func(e topic.EventHead) bool { return wanted(string(e.Job)) }
+	return t.eachEvent(ctx, t.shardsOfJobs(maps.Keys(reads)), since, ofWantedJob, func(e run.Event) error {
+		if e.Run == "" || runs[e.Run] || reads[e.Job].Contains(e.Due) {
 			runs[e.Run] = true
 			f.Fold(e)
 		}
@@ -76,10 +70,6 @@ func (t *Topics) readResults(ctx context.Context, f *chain.Facts, reads chain.Re
 		}
 		return nil
 	})
-	if err != nil {
-		return fmt.Errorf("reading the ledger: %w", err)
-	}
-	return nil
 }
 
 // eachRequest calls each with the requests in the records that fit, once for each ID of a job.
@@ -106,6 +96,11 @@ const minChainPrefix = 4
 
 // Chain implements admin.Inspector.
 func (t *Topics) Chain(ctx context.Context, prefix string) (chain.Status, error) {
+	ctx, release, err := t.Searches.Take(ctx)
+	if err != nil {
+		return chain.Status{}, err
+	}
+	defer release()
 	id, requests, err := t.ChainRequests(ctx, prefix)
 	if err != nil {
 		return chain.Status{}, err

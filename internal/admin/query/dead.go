@@ -14,22 +14,60 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
-// DeadLetters implements admin.Reader. It reads the events of the letters' shards back to
-// the oldest letter that matches.
+// letterRef is what it takes to sort, count and mark a dead letter. A letter has the definition and the
+// output of its run, and an outage leaves one for every run, so only those of the page are kept whole.
+type letterRef struct {
+	id      string
+	at      time.Time
+	place   topic.Position
+	matches bool
+
+	subject run.ID
+	job     string // empty unless the letter is about a run
+	due     time.Time
+	marks   ledger.Marks
+	expired bool
+}
+
+func (l *letterRef) cursor() admin.Cursor { return admin.Cursor{Micros: l.at.UnixMicro(), ID: l.id} }
+
+func (l *letterRef) closed() bool {
+	return !admin.DeadLetter{Marks: l.marks, Expired: l.expired}.Open()
+}
+
+// DeadLetters implements admin.Reader. It reads the events of the letters' shards back to the oldest letter
+// of the page. For open letters, that is the oldest one of all pages.
 func (t *Topics) DeadLetters(ctx context.Context, f admin.DeadFilter) (admin.DeadPage, error) {
-	letters, err := t.letters(ctx, f.Cluster)
+	start, err := f.Start()
+	if err != nil {
+		return admin.DeadPage{}, err
+	}
+	refs, err := t.findLetters(ctx, &f)
 	if err != nil {
 		return admin.DeadPage{}, fmt.Errorf("reading the dead letters: %w", err)
 	}
-	other := func(l admin.DeadLetter) bool { return !f.Match(&l) }
-	letters = slices.DeleteFunc(letters, other)
-	if err := t.mark(ctx, letters); err != nil {
-		return admin.DeadPage{}, fmt.Errorf("reading what became of the dead runs: %w", err)
+	if f.Waiting {
+		if err := t.mark(ctx, refs); err != nil {
+			return admin.DeadPage{}, err
+		}
+		refs = slices.DeleteFunc(refs, (*letterRef).closed)
 	}
-	letters = slices.DeleteFunc(letters, other) // Waiting depends on the marks
-	page := admin.DeadPage{Total: min(len(letters), admin.MaxTotal)}
+	page := admin.DeadPage{Total: min(len(refs), admin.MaxTotal)}
+	refs = slices.DeleteFunc(refs, func(l *letterRef) bool { return l.cursor().Compare(start) >= 0 })
+	slices.SortFunc(refs, func(a, b *letterRef) int { return b.cursor().Compare(a.cursor()) })
+	refs = refs[:min(len(refs), f.Rows()+1)] // one more says that there is a next page
+	if !f.Waiting && !f.WithoutMarks {
+		if err := t.mark(ctx, refs[:min(len(refs), f.Rows())]); err != nil {
+			return admin.DeadPage{}, err
+		}
+	}
+	letters, err := t.loadLetters(ctx, refs)
+	if err != nil {
+		return admin.DeadPage{}, fmt.Errorf("reading the dead letters: %w", err)
+	}
 	page.Letters, page.Next, err = admin.Cut(letters, f.Page)
 	if err == nil {
 		err = t.hideInLetters(ctx, page.Letters)
@@ -40,99 +78,97 @@ func (t *Topics) DeadLetters(ctx context.Context, f admin.DeadFilter) (admin.Dea
 	return page, nil
 }
 
-// letters returns the dead letters of a cluster, or all of them (""). Those about runs have no marks yet.
-func (t *Topics) letters(ctx context.Context, cluster string) ([]admin.DeadLetter, error) {
+// findLetters returns the letters that match a filter if they are open. Those about runs have no marks yet.
+func (t *Topics) findLetters(ctx context.Context, f *admin.DeadFilter) ([]*letterRef, error) {
 	clusters, err := t.clusters(ctx)
 	if err != nil {
 		return nil, err
 	}
 	topics := []string{t.Names.Dead()} // it also closes the letters of clusters
 	for _, c := range clusters {
-		if cluster == "" || c == cluster {
+		if f.Cluster == "" || c == f.Cluster {
 			topics = append(topics, t.Names.DeadOf(c))
 		}
 	}
-	byID, closed := map[string]admin.DeadLetter{}, map[run.ID][]ledger.Settlement{}
-	keep := func(r *kgo.Record) error {
-		if d, err := topic.DecodeDeadLetter(r.Value); err == nil {
-			l := admin.NewDeadLetter(t.Names, placeOf(r), d)
-			if l.Closes != nil {
-				s := l.Settlement()
-				closed[s.Dead] = append(closed[s.Dead], s)
-			} else if first, known := byID[l.ID]; !known || l.At.Before(first.At) {
-				byID[l.ID] = l
-			}
-		}
-		return nil
-	}
+	found := letterIndex{names: t.Names, f: f, byID: map[string]*letterRef{}, closed: map[run.ID][]ledger.Settlement{}}
 	for _, name := range topics {
-		if err := t.readAll(ctx, name, nil, keep); err != nil {
+		if err := t.readAll(ctx, name, nil, found.take); err != nil {
 			return nil, err
 		}
 	}
-	all := slices.Collect(maps.Values(byID))
-	for i := range all {
-		all[i].Marks = ledger.MarksOf(nil, closed[all[i].Subject()])
+	refs := slices.DeleteFunc(slices.Collect(maps.Values(found.byID)), func(l *letterRef) bool { return !l.matches })
+	for _, l := range refs {
+		l.marks = ledger.MarksOf(nil, found.closed[l.subject])
 	}
-	return all, nil
+	return refs, nil
 }
 
-// mark sets the marks of the letters about runs.
-func (t *Topics) mark(ctx context.Context, letters []admin.DeadLetter) error {
-	var shards []int32
-	since := t.now()
-	for i := range letters {
-		if l := &letters[i]; l.Run != nil {
-			shards = append(shards, topic.Partition(l.Job, t.Shards))
-			since = slices.MinFunc([]time.Time{since, l.At}, time.Time.Compare)
-		}
-	}
-	if len(shards) == 0 {
+// letterIndex collects the letters for a filter.
+type letterIndex struct {
+	names  topic.Names
+	f      *admin.DeadFilter
+	byID   map[string]*letterRef
+	closed map[run.ID][]ledger.Settlement
+}
+
+func (x *letterIndex) take(r *kgo.Record) error {
+	mayMatch := topic.MayContain(r.Value, x.f.Job) && topic.MayContain(r.Value, string(x.f.Run))
+	if !mayMatch && bytes.Contains(r.Value, []byte(`"run_record":{`)) { // others have their job in base64
 		return nil
 	}
-	since = since.Add(-beforeDue)
-	s := settlements{ledger.New(ledger.Options{}), map[run.ID][]ledger.Settlement{}, map[int32]time.Time{}}
-	if err := t.readSince(ctx, t.Names.Events(), shards, since, s.take); err != nil {
-		return err
-	}
-	cut, err := t.truncated(ctx, shards, since)
-	for i := range letters {
-		if l := &letters[i]; l.Run != nil {
-			p := topic.Partition(l.Job, t.Shards)
-			first, found := s.first[p]
-			l.Marks = ledger.MarksOf(l.Run, s.byRun[l.Run.ID])
-			l.Expired = l.Open() && slices.Contains(cut, p) && (!found || l.At.Before(first))
-		}
-	}
-	return err
-}
-
-// settlements collects what events decide about dead runs.
-type settlements struct {
-	ledger *ledger.Ledger // of the dead runs and their repetitions
-	byRun  map[run.ID][]ledger.Settlement
-	first  map[int32]time.Time // the time of the first event of each partition
-}
-
-func (s *settlements) take(r *kgo.Record) error {
-	_, begun := s.first[r.Partition]
-	mentions := func(word string) bool { return bytes.Contains(r.Value, []byte(word)) }
-	// Decoding all events of a month would take several times as long. A discarded event
-	// has the state dead.
-	words := []string{string(run.StateDead), string(run.TriggerRequeue), string(run.TriggerReplay), string(run.EventMarked), `"repairs"`}
-	if begun && !slices.ContainsFunc(words, mentions) {
-		return nil
-	}
-	if e, err := topic.DecodeEvent(r.Value); err == nil {
-		if !begun {
-			s.first[r.Partition] = e.At
-		}
-		if e.State == run.StateDead || ledger.Settles(&e) {
-			s.ledger.Fold(e)
-		}
-		for _, one := range s.ledger.Settlements(&e) {
-			s.byRun[one.Dead] = append(s.byRun[one.Dead], one)
-		}
+	if d, unreadable := topic.DecodeDeadLetter(r.Value); unreadable == nil {
+		x.add(placeOf(r), new(admin.NewDeadLetter(x.names, placeOf(r), d)))
 	}
 	return nil
+}
+
+func (x *letterIndex) add(place topic.Position, l *admin.DeadLetter) {
+	if l.Closes != nil {
+		s := l.Settlement()
+		x.closed[s.Dead] = append(x.closed[s.Dead], s)
+		return
+	}
+	ref := &letterRef{id: l.ID, at: l.At, place: place, matches: x.f.Match(l), subject: l.Subject()}
+	if l.Run != nil {
+		ref.job, ref.due = l.Run.Job, l.Run.Due
+	}
+	first := x.byID[l.ID]
+	isEarliest := first == nil || l.At.Before(first.at)
+	mayHideOthers := l.Topic != "" // of the letters about one record, the earliest counts even if it does not match
+	needed := ref.matches || mayHideOthers
+	if isEarliest && needed {
+		x.byID[l.ID] = ref
+	}
+}
+
+// loadLetters reads the letters again, in no order.
+func (t *Topics) loadLetters(ctx context.Context, refs []*letterRef) ([]admin.DeadLetter, error) {
+	byPlace, from := map[topic.Position]*letterRef{}, map[string]map[int32]int64{}
+	for _, l := range refs {
+		byPlace[l.place] = l
+		if from[l.place.Topic] == nil {
+			from[l.place.Topic] = map[int32]int64{}
+		}
+		if first, begun := from[l.place.Topic][l.place.Partition]; !begun || l.place.Offset < first {
+			from[l.place.Topic][l.place.Partition] = l.place.Offset
+		}
+	}
+	letters := make([]admin.DeadLetter, 0, len(refs))
+	for name, offsets := range from {
+		_, err := fetch.ReadFrom(ctx, t.Kafka, name, offsets, fetch.ReadCommitted, t.counted(name, func(r *kgo.Record) error {
+			ref := byPlace[placeOf(r)]
+			if ref == nil {
+				return nil
+			}
+			d, err := topic.DecodeDeadLetter(r.Value)
+			l := admin.NewDeadLetter(t.Names, ref.place, d)
+			l.Marks, l.Expired = ref.marks, ref.expired
+			letters = append(letters, l)
+			return err
+		}))
+		if err != nil {
+			return nil, err
+		}
+	}
+	return letters, nil
 }

@@ -47,6 +47,21 @@ func (t *Topics) hideInLedger(ctx context.Context, l *ledger.Ledger) error {
 	return err
 }
 
+// hideInRuns removes the excerpts of deleted output from runs.
+func (t *Topics) hideInRuns(ctx context.Context, runs []ledger.Run) error {
+	var due []time.Time
+	for i := range runs {
+		if runs[i].HasExcerpt() {
+			due = append(due, runs[i].Due)
+		}
+	}
+	deleted, err := t.deletionsFor(ctx, due)
+	for i := range runs {
+		runs[i] = deleted.Run(runs[i])
+	}
+	return err
+}
+
 // hideInLetters removes the excerpts of deleted output from dead letters.
 func (t *Topics) hideInLetters(ctx context.Context, letters []admin.DeadLetter) error {
 	var due []time.Time

@@ -1,7 +1,8 @@
 // Package query implements admin.Inspector by reading Belfry's topics.
 //
 // It reads from offset 0, or from the offset of an instant, up to the end that the
-// topic has when the read begins. It joins no consumer group and writes nothing.
+// topic has when the read begins. Lists of runs begin at that end, and go back only as far as
+// they must (run_scan.go). It joins no consumer group and writes nothing.
 // Errors other than those of package admin wrap Kafka's error, so kafka.Classify
 // recognises them.
 //
@@ -14,8 +15,10 @@
 //   - Records. A call about one job reads the partitions of its shard; others
 //     read all partitions. Events, output and requests are available for as
 //     long as their topics keep them.
-//   - Results. A ledger keeps 10,000 runs, and as many skips, per job. An
+//   - Results. A list or an explanation has admin.MaxRunsPerJob runs of a job. An
 //     explanation covers MaxDueTimes due times.
+//   - Memory. A read decodes and keeps only what can be part of its answer. A
+//     server also limits how many run at a time (Budget).
 //
 // The package must never import the packages of schedulers and workers, app or
 // the command line, and it never prints or logs.

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka"
 )
 
@@ -32,11 +33,15 @@ func (t *Topics) Audit(ctx context.Context, f admin.EntryFilter) (admin.EntryPag
 func (t *Topics) entries(ctx context.Context, name string, f *admin.EntryFilter) (page admin.EntryPage, err error) {
 	var all []admin.Entry
 	err = t.readSince(ctx, name, nil, f.Since, func(r *kgo.Record) (err error) {
+		if !topic.MayContain(r.Value, f.Job) || !topic.MayContain(r.Value, f.By) {
+			return nil
+		}
 		if e, unreadable := admin.NewEntry(placeOf(r), r.Timestamp, r.Value); unreadable == nil && f.Match(&e) {
+			e.Record = e.Record.Clone() // the original would keep its whole batch in memory
 			all = append(all, e)
 		}
-		if len(all) > 2*admin.MaxRows {
-			all, page.Next, err = admin.Cut(all, admin.Page{After: f.After})
+		if len(all) > 2*f.Rows() {
+			all, page.Next, err = admin.Cut(all, f.Page)
 		}
 		return err
 	})

@@ -77,6 +77,11 @@ type explanation struct {
 
 // Explain implements admin.Inspector.
 func (t *Topics) Explain(ctx context.Context, name string, s admin.Span) (admin.Explained, error) {
+	ctx, release, err := t.Searches.Take(ctx)
+	if err != nil {
+		return admin.Explained{}, err
+	}
+	defer release()
 	def, err := t.Definition(ctx, name)
 	if err != nil {
 		return admin.Explained{}, err
@@ -85,14 +90,14 @@ func (t *Topics) Explain(ctx context.Context, name string, s admin.Span) (admin.
 	if err != nil {
 		return admin.Explained{}, err
 	}
-	l, err := t.ledger(ctx, name, s.From)
+	l, hasEvents, err := t.ledgerOfSpan(ctx, name, s)
 	if err != nil {
 		return admin.Explained{}, err
 	}
 	x := admin.Explained{Job: name, Definition: def.Job, Zone: def.Zone.String(), Aside: states.Jobs[name].Aside, Refused: l.Refusals(name)}
 	x.Postponed = states.Jobs[name].Links != nil && len(states.Jobs[name].Links.Postponed.Ranges) > 0
 	x.Period = admin.NewPeriod(s.From, s.To, def.Zone)
-	if def.Job == nil && len(l.Runs())+len(l.Skips())+len(x.Refused) == 0 {
+	if def.Job == nil && !hasEvents {
 		return admin.Explained{}, &admin.NoJobError{Job: name, Since: s.From}
 	}
 	if def.Invalid != nil {
@@ -112,6 +117,21 @@ func (t *Topics) Explain(ctx context.Context, name string, s admin.Span) (admin.
 	return x, t.addVerdictWaits(ctx, x.Verdicts)
 }
 
+// ledgerOfSpan returns a ledger with the runs of a job that are due in a span, and with its skips and refusals since then.
+// hasEvents says whether the job has any of these, or later runs.
+func (t *Topics) ledgerOfSpan(ctx context.Context, name string, s admin.Span) (l *ledger.Ledger, hasEvents bool, err error) {
+	l = ledger.New(ledger.Options{PerJob: admin.MaxRunsPerJob})
+	err = t.fold(ctx, l, name, s.From, func(e topic.EventHead) bool {
+		if string(e.Job) != name {
+			return false
+		}
+		hasEvents = hasEvents || len(e.Run) > 0
+		inSpan := !e.Due.Before(s.From) && !e.Due.After(s.To)
+		return inSpan || len(e.Run) == 0 || e.Due.IsZero()
+	})
+	return l, hasEvents || len(l.Skips())+len(l.Refusals(name)) > 0, err
+}
+
 func eventless(v *admin.Verdict) bool { return v.Run == nil && v.Skip == nil }
 
 // MaxDueTimes limits how many due times are examined.
@@ -125,44 +145,43 @@ func (e *explanation) verdicts(from, to time.Time, limit int) []admin.Verdict {
 	if e.hidden != nil {
 		entries = slices.DeleteFunc(entries, e.hidden)
 	}
-	verdicts := make([]admin.Verdict, 0, len(entries))
 	known := map[int64]bool{}
 	var ranges []*ledger.Skip
 	for _, entry := range entries {
-		verdicts = append(verdicts, recorded(entry))
 		known[entry.Due.UnixNano()] = true
 		if entry.Skip != nil {
 			ranges = append(ranges, entry.Skip)
 		}
 	}
+	var verdicts []admin.Verdict
 	for _, due := range e.due(from, to) {
+		for len(entries) > 0 && !entries[0].Due.After(due) {
+			verdicts, entries = append(verdicts, recorded(entries[0])), entries[1:]
+		}
 		covered := slices.ContainsFunc(ranges, func(s *ledger.Skip) bool {
 			return !due.Before(s.Due) && !due.After(s.Through)
 		})
 		if !covered && !known[due.UnixNano()] {
-			verdicts = append(verdicts, admin.Verdict{Entry: ledger.Entry{Due: due}, Fate: e.unrecorded(due), Gap: e.gaps.At(due)})
+			verdicts = appendVerdict(verdicts, admin.Verdict{Entry: ledger.Entry{Due: due}, Fate: e.unrecorded(due), Gap: e.gaps.At(due)})
 		}
 	}
-	slices.SortStableFunc(verdicts, func(a, b admin.Verdict) int { return a.Due.Compare(b.Due) })
-	verdicts = joined(verdicts)
+	for _, entry := range entries {
+		verdicts = append(verdicts, recorded(entry))
+	}
 	if limit > 0 {
 		verdicts = verdicts[max(0, len(verdicts)-limit):]
 	}
 	return verdicts
 }
 
-// joined combines consecutive verdicts that have no events and the same fate. A
-// new job can have a whole day of them.
-func joined(verdicts []admin.Verdict) []admin.Verdict {
-	var all []admin.Verdict
-	for _, v := range verdicts {
-		last := len(all) - 1
-		if last >= 0 && eventless(&v) && eventless(&all[last]) && all[last].Fate == v.Fate && all[last].Gap == v.Gap {
-			all[last].Through, all[last].Count = v.Due, max(all[last].Count, 1)+1
-			continue
-		}
-		all = append(all, v)
+// appendVerdict appends a verdict, or joins it to the last one if both have no events and the same fate.
+// A new job can have a whole day of them.
+func appendVerdict(all []admin.Verdict, v admin.Verdict) []admin.Verdict {
+	last := len(all) - 1
+	if last < 0 || !eventless(&v) || !eventless(&all[last]) || all[last].Fate != v.Fate || all[last].Gap != v.Gap {
+		return append(all, v)
 	}
+	all[last].Through, all[last].Count = v.Due, max(all[last].Count, 1)+1
 	return all
 }
 

@@ -63,11 +63,14 @@ func TestVerdicts(t *testing.T) {
 // their state.
 func TestARunIsNoneOfItsNeighbours(t *testing.T) {
 	alike := ledger.Run{State: run.State(admin.Undecided)}
-	all := joined([]admin.Verdict{
+	var all []admin.Verdict
+	for _, v := range []admin.Verdict{
 		{Entry: ledger.Entry{Run: &alike}, Fate: admin.Undecided},
 		{Fate: admin.Undecided},
 		{Fate: admin.Undecided},
-	})
+	} {
+		all = appendVerdict(all, v)
+	}
 	require.Len(t, all, 2)
 	require.Equal(t, 2, all[1].Count)
 }

@@ -6,8 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -15,7 +13,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 )
 
-// errEnded stops following a log.
+// errEnded stops a read that has all it needs.
 var errEnded = errors.New("ended")
 
 // Follow implements admin.Inspector. It calls each from a single goroutine, and never
@@ -74,15 +72,14 @@ func patienceFor(r *ledger.Run, now time.Time) time.Duration {
 // followEvents folds the events of a run until it has ended.
 func (t *Topics) followEvents(ctx context.Context, id run.ID, from map[int32]int64) (ledger.Run, error) {
 	l := ledger.New(ledger.Options{})
-	err := fetch.Follow(ctx, t.Kafka, t.Names.Events(), from, fetch.ReadCommitted, func(r *kgo.Record) error {
-		if e, err := topic.DecodeEvent(r.Value); err == nil && e.Run == id {
-			l.Fold(e)
-		}
+	ofRun := func(e topic.EventHead) bool { return string(e.Run) == string(id) }
+	err := fetch.Follow(ctx, t.Kafka, t.Names.Events(), from, fetch.ReadCommitted, decodeWanted(ofRun, func(e run.Event) error {
+		l.Fold(e)
 		if r, ok := l.Run(id); ok && r.Ended() {
 			return errEnded
 		}
 		return nil
-	})
+	}))
 	if err != nil && !errors.Is(err, errEnded) {
 		return ledger.Run{}, err
 	}

@@ -72,6 +72,11 @@ func (t *Topics) Jobs(ctx context.Context, f admin.JobFilter) ([]admin.JobStatus
 
 // JobStates implements admin.Inspector.
 func (t *Topics) JobStates(ctx context.Context, f admin.JobFilter) (admin.JobStates, error) {
+	ctx, release, err := t.Searches.Take(ctx)
+	if err != nil {
+		return admin.JobStates{}, err
+	}
+	defer release()
 	return t.jobStates(ctx, f, true)
 }
 

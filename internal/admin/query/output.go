@@ -1,7 +1,9 @@
 package query
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -31,6 +33,11 @@ const (
 // run's ID, and then the others, because the topic may have had fewer
 // partitions when the run wrote. For deleted output it passes on one placeholder.
 func (t *Topics) Output(ctx context.Context, f admin.RunRef, attempt int, each func(run.Output) error) error {
+	ctx, release, err := t.Downloads.Take(ctx)
+	if err != nil {
+		return err
+	}
+	defer release()
 	deleted, err := t.Deletions(ctx, f.Due)
 	if err != nil {
 		return err
@@ -43,10 +50,17 @@ func (t *Topics) Output(ctx context.Context, f admin.RunRef, attempt int, each f
 
 func (t *Topics) readOutput(ctx context.Context, f admin.RunRef, o *output) error {
 	name := t.Names.Output(f.Cluster)
-	all, err := t.offsetsAt(ctx, name, nil, f.Due.Add(-beforeDue))
+	all, err := t.offsetsAt(ctx, name, nil, cmp.Or(f.Output.EnqueuedAt, f.Due).Add(-beforeDue))
 	if err != nil {
 		return err
 	}
+	take := t.counted(name, func(r *kgo.Record) error {
+		err := o.take(r)
+		if err == nil && o.endsWith(r, f.Output) {
+			return errEnded
+		}
+		return err
+	})
 	home := topic.Partition(string(f.ID), int32(max(len(all), 1)))
 	for _, first := range []bool{true, false} {
 		from := map[int32]int64{}
@@ -55,7 +69,8 @@ func (t *Topics) readOutput(ctx context.Context, f admin.RunRef, o *output) erro
 				from[partition] = at
 			}
 		}
-		if _, err := fetch.ReadFrom(ctx, t.Kafka, name, from, fetch.ReadCommitted, t.counted(name, o.take)); err != nil {
+		_, err := fetch.ReadFrom(ctx, t.Kafka, name, from, fetch.ReadCommitted, take)
+		if err != nil && !errors.Is(err, errEnded) {
 			return fmt.Errorf("reading the output: %w", err)
 		}
 		if o.chunks > 0 {
@@ -81,6 +96,7 @@ type output struct {
 	attempt int // only this attempt; 0 for all
 	each    func(run.Output) error
 	chunks  int
+	ends    int             // the chunks that are the last of their attempt
 	next    map[int32]int64 // by partition, the offset behind the last chunk
 
 	mu     sync.Mutex
@@ -109,9 +125,23 @@ func (o *output) take(r *kgo.Record) error {
 		return err
 	}
 	if chunk.Last {
+		o.ends++
 		o.close(chunk.Attempt)
 	}
 	return nil
+}
+
+// endsWith reports whether no output of the run comes after r.
+func (o *output) endsWith(r *kgo.Record, span admin.OutputSpan) bool {
+	switch {
+	case span.EndedAt.IsZero():
+		return false
+	case span.Attempts == 0: // a worker of another make may write output without counting it
+		return o.chunks == 0 && r.Timestamp.After(span.EndedAt.Add(beforeDue))
+	case o.attempt != 0:
+		return o.ends > 0
+	}
+	return o.ends >= span.Attempts
 }
 
 func (o *output) close(attempt int) {

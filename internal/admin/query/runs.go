@@ -2,7 +2,6 @@ package query
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -14,73 +13,69 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
-	"github.com/belfry-cron/belfry/internal/core/phase"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
-// maxRunsPerJob limits the runs, and the skips, that a ledger keeps per job.
-const maxRunsPerJob = 10_000
-
-// ledger folds the events of a job, or of all jobs (""), that were written since the
-// given time or up to beforeDue earlier.
-func (t *Topics) ledger(ctx context.Context, jobName string, since time.Time) (*ledger.Ledger, error) {
-	l := ledger.New(ledger.Options{PerJob: maxRunsPerJob})
-	err := t.readSince(ctx, t.Names.Events(), t.shardOf(jobName), since.Add(-beforeDue), func(r *kgo.Record) error {
-		if e, err := topic.DecodeEvent(r.Value); err == nil && (jobName == "" || e.Job == jobName) {
-			l.Fold(e)
-		}
-		return nil
-	})
-	if err != nil {
-		return nil, fmt.Errorf("reading the ledger: %w", err)
-	}
-	return l, t.hideInLedger(ctx, l)
-}
-
-// Runs implements admin.Reader. A run lacks the events from more than beforeDue before
-// f.Since.
+// Runs implements admin.Reader.
 func (t *Topics) Runs(ctx context.Context, f admin.RunFilter) (admin.RunList, error) {
-	since := f.Since
-	if f.AllRunning() {
-		states, err := t.States(ctx, f.Job)
-		if err != nil {
-			return admin.RunList{}, err
-		}
-		for _, st := range states.Jobs {
-			for _, a := range st.Active {
-				if started := cmp.Or(a.Started, a.NotBefore); a.Phase == phase.Running && started.Before(since) {
-					since = started
-				}
-			}
-		}
-	}
-	l, err := t.ledger(ctx, f.Job, since)
+	ctx, release, err := t.Searches.Take(ctx)
 	if err != nil {
 		return admin.RunList{}, err
 	}
-	list := f.Select(l.Runs())
-	list.Dropped = l.Dropped()
+	defer release()
+	scan, err := t.newRunScan(ctx, &f)
+	if err != nil {
+		return admin.RunList{}, fmt.Errorf("reading the ledger: %w", err)
+	}
+	list, err := scan.run(ctx)
+	if err != nil {
+		return admin.RunList{}, fmt.Errorf("reading the ledger: %w", err)
+	}
+	if err := t.hideInRuns(ctx, list.Runs); err != nil {
+		return admin.RunList{}, err
+	}
 	return list, nil
+}
+
+// eachEvent calls each for the events of some shards (nil: all) that runs due since the given time can have.
+// It decodes only those whose head is wanted.
+func (t *Topics) eachEvent(ctx context.Context, shards []int32, since time.Time, wanted func(topic.EventHead) bool, each func(run.Event) error) error {
+	if err := t.readSince(ctx, t.Names.Events(), shards, since.Add(-beforeDue), decodeWanted(wanted, each)); err != nil {
+		return fmt.Errorf("reading the ledger: %w", err)
+	}
+	return nil
+}
+
+// decodeWanted returns a function that calls each for a record if it is a readable event whose head is wanted.
+func decodeWanted(wanted func(topic.EventHead) bool, each func(run.Event) error) func(*kgo.Record) error {
+	return func(r *kgo.Record) error {
+		if head, unreadable := topic.PeekEvent(r.Value); unreadable == nil && wanted(head) {
+			if e, unreadable := topic.DecodeEvent(r.Value); unreadable == nil {
+				return each(e)
+			}
+		}
+		return nil
+	}
+}
+
+// fold adds to l the wanted events in the shard of a job, or in all shards (""), as eachEvent finds them.
+func (t *Topics) fold(ctx context.Context, l *ledger.Ledger, jobName string, since time.Time, wanted func(topic.EventHead) bool) error {
+	err := t.eachEvent(ctx, t.shardOf(jobName), since, wanted, func(e run.Event) error {
+		l.Fold(e)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return t.hideInLedger(ctx, l)
 }
 
 // RunOf returns a run whose job and due time are known, or a *admin.NoRunError. It reads
 // less than Run.
 func (t *Topics) RunOf(ctx context.Context, ref admin.RunRef) (ledger.Run, error) {
-	l, id := ledger.New(ledger.Options{}), []byte(ref.ID)
-	err := t.readSince(ctx, t.Names.Events(), t.shardOf(ref.Job), ref.Due.Add(-beforeDue), func(r *kgo.Record) error {
-		if !bytes.Contains(r.Value, id) { // much faster than decoding
-			return nil
-		}
-		if e, err := topic.DecodeEvent(r.Value); err == nil && e.Run == ref.ID {
-			l.Fold(e)
-		}
-		return nil
-	})
-	if err != nil {
-		return ledger.Run{}, fmt.Errorf("reading the ledger: %w", err)
-	}
-	if err := t.hideInLedger(ctx, l); err != nil {
+	l := ledger.New(ledger.Options{})
+	if err := t.fold(ctx, l, ref.Job, ref.Due, func(e topic.EventHead) bool { return string(e.Run) == string(ref.ID) }); err != nil {
 		return ledger.Run{}, err
 	}
 	if r, ok := l.Run(ref.ID); ok {
@@ -91,25 +86,16 @@ func (t *Topics) RunOf(ctx context.Context, ref admin.RunRef) (ledger.Run, error
 
 // LedgerOf returns a ledger with all runs of some due times of a job. due must be sorted, and not empty.
 func (t *Topics) LedgerOf(ctx context.Context, jobName string, due []time.Time) (*ledger.Ledger, error) {
-	l, wanted := ledger.New(ledger.Options{}), map[run.ID]bool{}
-	err := t.readSince(ctx, t.Names.Events(), t.shardOf(jobName), due[0].Add(-beforeDue), func(r *kgo.Record) error {
-		if string(r.Key) != jobName {
-			return nil
+	l, wanted := ledger.New(ledger.Options{}), map[string]bool{}
+	return l, t.fold(ctx, l, jobName, due[0], func(e topic.EventHead) bool {
+		if string(e.Job) != jobName || len(e.Run) == 0 {
+			return false
 		}
-		e, err := topic.DecodeEvent(r.Value)
-		if aboutRun := err == nil && e.Run != ""; !aboutRun {
-			return nil
+		if _, isDue := slices.BinarySearchFunc(due, e.Due, time.Time.Compare); isDue {
+			wanted[string(e.Run)] = true
 		}
-		if _, isDue := slices.BinarySearchFunc(due, e.Due, time.Time.Compare); isDue || wanted[e.Run] {
-			wanted[e.Run] = true
-			l.Fold(e)
-		}
-		return nil
+		return wanted[string(e.Run)]
 	})
-	if err != nil {
-		return nil, fmt.Errorf("reading the ledger: %w", err)
-	}
-	return l, t.hideInLedger(ctx, l)
 }
 
 // uniquePrefix is the length from which a prefix is taken to name one run, as in lists.
@@ -118,20 +104,43 @@ const uniquePrefix = 8
 // Run implements admin.Reader. Job states contain the unfinished and the recent runs. For
 // others, and for short prefixes, it reads the events of all jobs.
 func (t *Topics) Run(ctx context.Context, prefix string) (ledger.Run, error) {
+	ctx, release, err := t.Searches.Take(ctx)
+	if err != nil {
+		return ledger.Run{}, err
+	}
+	defer release()
 	states, err := t.States(ctx, "")
 	if err != nil {
 		return ledger.Run{}, err
 	}
-	runs := remembered(states.Jobs, strings.ToLower(prefix))
+	lower := strings.ToLower(prefix)
+	runs := remembered(states.Jobs, lower)
 	var within ledger.Run // the job and the due time that limit the search
 	if len(runs) == 1 && len(prefix) >= uniquePrefix {
 		within = runs[0]
 	}
-	l, err := t.ledger(ctx, within.Job, within.Due)
-	if err != nil {
+	l := ledger.New(ledger.Options{})
+	if err := t.fold(ctx, l, within.Job, within.Due, firstWithPrefix([]byte(lower))); err != nil {
 		return ledger.Run{}, err
 	}
-	return admin.OnlyRun(prefix, append(l.Find(strings.ToLower(prefix)), runs...))
+	return admin.OnlyRun(prefix, append(l.Runs(), runs...))
+}
+
+// firstWithPrefix returns a function that selects the events of the runs whose ID begins with prefix. It leaves
+// out most of those that an admin.AmbiguousError would not list: a sixteenth of all runs begins with "a".
+func firstWithPrefix(prefix []byte) func(topic.EventHead) bool {
+	var first []string // sorted
+	return func(e topic.EventHead) bool {
+		if len(e.Run) == 0 || !bytes.HasPrefix(e.Run, prefix) {
+			return false
+		}
+		i, listed := slices.BinarySearch(first, string(e.Run))
+		if !listed {
+			first = slices.Insert(first, i, string(e.Run))
+			first = first[:min(len(first), admin.MaxMatches)]
+		}
+		return i < admin.MaxMatches
+	}
 }
 
 // remembered returns what the job states say about the runs whose ID begins with prefix.

@@ -27,6 +27,8 @@ type States struct {
 	Locks []admin.Lock
 	// Gaps are those of the ledger, by shard.
 	Gaps map[int32]run.Gaps
+	// complete has the shards of which Jobs has every unfinished run: they have had a scheduler, and no job is set aside.
+	complete map[int32]bool
 }
 
 // States returns the state of a job, or of all jobs (""). It starts from the
@@ -36,28 +38,21 @@ func (t *Topics) States(ctx context.Context, jobName string) (States, error) {
 }
 
 func (t *Topics) statesOf(ctx context.Context, partitions []int32, wanted func(string) bool) (States, error) {
-	shards, from := map[int32]*shard.Shard{}, map[int32]int64{}
-	states := States{Jobs: map[string]jobstate.JobState{}, Gaps: map[int32]run.Gaps{}}
-	aside, unlisted := map[int32][]topic.Aside{}, map[int32]int{}
-	err := t.readAll(ctx, t.Names.State(), partitions, func(r *kgo.Record) error {
-		core := shards[r.Partition]
-		if core == nil {
-			core = shard.New(shard.Config{Shard: r.Partition}, nil)
-			shards[r.Partition] = core
-		}
-		switch key := string(r.Key); {
-		case key == topic.ShardKey:
-			if rec, err := topic.DecodeShard(r.Value); err == nil {
-				from[r.Partition], aside[r.Partition] = rec.Replay, rec.Aside
-				unlisted[r.Partition], states.Gaps[r.Partition] = rec.AsideMore, rec.Gaps
-			}
-		case topic.IsJobKey(key) && wanted(key):
-			restore(core, key, r.Value)
-		}
-		return nil
-	})
+	records, err := t.latestStates(ctx, partitions, wanted)
 	if err != nil {
 		return States{}, fmt.Errorf("reading the schedulers' state: %w", err)
+	}
+	shards, from := map[int32]*shard.Shard{}, map[int32]int64{}
+	states := States{Jobs: map[string]jobstate.JobState{}, Gaps: map[int32]run.Gaps{}, complete: map[int32]bool{}}
+	aside, unlisted := map[int32][]topic.Aside{}, map[int32]int{}
+	for p, byKey := range records {
+		if rec, unreadable := topic.DecodeShard(byKey[topic.ShardKey]); unreadable == nil {
+			from[p], aside[p], unlisted[p] = rec.Replay, rec.Aside, rec.AsideMore
+			states.Gaps[p], states.complete[p] = rec.Gaps, rec.AsideMore == 0
+		}
+		delete(byKey, topic.ShardKey)
+		shards[p] = restore(p, byKey)
+		delete(records, p)
 	}
 	if err := t.replay(ctx, shards, from, wanted); err != nil {
 		return States{}, err
@@ -77,6 +72,9 @@ func (t *Topics) statesOf(ctx context.Context, partitions []int32, wanted func(s
 	}
 	queues := map[string]lock.Queue{}
 	for key, st := range states.Jobs {
+		if st.Aside != "" {
+			delete(states.complete, topic.Partition(key, t.Shards))
+		}
 		if name, isLock := run.LockOf(key); isLock {
 			queues[name] = cmp.Or(st.Lock, &jobstate.LockState{}).Queue
 			delete(states.Jobs, key)
@@ -89,17 +87,39 @@ func (t *Topics) statesOf(ctx context.Context, partitions []int32, wanted func(s
 	return states, nil
 }
 
-// restore replaces the state of a job.
-func restore(core *shard.Shard, jobName string, value []byte) {
-	core.Discard(jobName)
-	if len(value) == 0 {
-		return
+// latestStates returns the last record of the shards and of their wanted jobs, by partition and key. Until
+// Kafka compacts the topic, most of its records are out of date, and not worth decoding.
+func (t *Topics) latestStates(ctx context.Context, partitions []int32, wanted func(string) bool) (map[int32]map[string][]byte, error) {
+	records := map[int32]map[string][]byte{}
+	return records, t.readAll(ctx, t.Names.State(), partitions, func(r *kgo.Record) error {
+		key := string(r.Key)
+		ofWantedJob := topic.IsJobKey(key) && wanted(key)
+		if key != topic.ShardKey && !ofWantedJob {
+			return nil
+		}
+		if records[r.Partition] == nil {
+			records[r.Partition] = map[string][]byte{}
+		}
+		byKey := records[r.Partition]
+		byKey[key] = append(byKey[key][:0], r.Value...)
+		return nil
+	})
+}
+
+// restore returns a shard with the states of its jobs.
+func restore(partition int32, byJob map[string][]byte) *shard.Shard {
+	core := shard.New(shard.Config{Shard: partition}, nil)
+	for name, value := range byJob {
+		if len(value) == 0 {
+			continue
+		}
+		if st, err := topic.DecodeState(value); err == nil {
+			core.Restore(&st)
+		} else {
+			core.Step([]shard.Input{shard.SetAside{Job: name, Reason: run.ReasonUnreadableState}}, time.Now())
+		}
 	}
-	if st, err := topic.DecodeState(value); err == nil {
-		core.Restore(&st)
-	} else {
-		core.Step([]shard.Input{shard.SetAside{Job: jobName, Reason: run.ReasonUnreadableState}}, time.Now())
-	}
+	return core
 }
 
 // replay applies the events that came after the written states. This includes
@@ -108,11 +128,12 @@ func (t *Topics) replay(ctx context.Context, shards map[int32]*shard.Shard, from
 	if len(from) == 0 {
 		return nil // there was never a scheduler
 	}
+	ofWantedJob := func(e topic.EventHead) bool { return wanted(string(e.Job)) }
 	_, err := fetch.ReadFrom(ctx, t.Kafka, t.Names.Events(), from, fetch.ReadResolved, func(r *kgo.Record) error {
-		if ev, err := topic.DecodeEvent(r.Value); err == nil && wanted(ev.Job) {
-			shards[r.Partition].Replay(run.Logged{Event: ev, Offset: r.Offset})
-		}
-		return nil
+		return decodeWanted(ofWantedJob, func(e run.Event) error {
+			shards[r.Partition].Replay(run.Logged{Event: e, Offset: r.Offset})
+			return nil
+		})(r)
 	})
 	if err != nil {
 		return fmt.Errorf("reading the schedulers' state: %w", err)

@@ -59,11 +59,11 @@ func (t *Topics) Status(ctx context.Context) (admin.Status, error) {
 	}
 	v := status.Survey{Jobs: states.Jobs}
 	v.Facts.Now, v.Locks = t.now(), states.Locks
-	letters, err := t.DeadLetters(ctx, admin.DeadFilter{Since: v.Facts.Now.Add(-24 * time.Hour), Waiting: true})
+	letters, err := t.DeadLetters(ctx, admin.DeadFilter{Since: v.Facts.Now.Add(-24 * time.Hour), Waiting: true, Page: admin.Page{Limit: 1}})
 	if err != nil {
 		return admin.Status{}, err
 	}
-	v.Counts = admin.Counts{Jobs: len(states.Jobs), Aside: states.Unlisted, Dead: min(len(letters.Letters), admin.MaxTotal)}
+	v.Counts = admin.Counts{Jobs: len(states.Jobs), Aside: states.Unlisted, Dead: letters.Total}
 	if v.Facts.Members, err = t.Members(ctx, admin.MemberFilter{}); err != nil {
 		return admin.Status{}, err
 	}

@@ -112,7 +112,7 @@ func (s *cachedShard) catchUp(ctx context.Context, t *Topics, shard int32) error
 	if s.idle.Reset(cacheIdle); end == s.next {
 		return nil
 	}
-	next, err := fetch.ReadWith(ctx, s.client, nil, t.Names.TimerState(), map[int32]int64{shard: s.next}, fetch.ReadCommitted, s.keep)
+	next, err := fetch.ReadRange(ctx, s.client, t.Names.TimerState(), fetch.Range{From: map[int32]int64{shard: s.next}}, s.keep)
 	if s.next = max(s.next, next[shard]); errors.Is(err, errCacheFull) {
 		s.fullAt = time.Now()
 		s.clear()

@@ -50,6 +50,11 @@ func (t *Topics) Timers(ctx context.Context, f admin.TimerFilter) (admin.TimerLi
 			return list, err
 		}
 	}
+	ctx, release, err := t.Searches.Take(ctx)
+	if err != nil {
+		return list, err
+	}
+	defer release()
 	page, err := t.timerPositions(ctx, &f)
 	list.Total = len(page)
 	page = slices.DeleteFunc(page, func(p timerPosition) bool { return f.After != "" && p.compare(after) <= 0 })

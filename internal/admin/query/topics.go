@@ -3,6 +3,7 @@ package query
 import (
 	"context"
 	"fmt"
+	"iter"
 	"slices"
 	"time"
 
@@ -36,6 +37,8 @@ type Topics struct {
 	Claimed func(context.Context) ([]admin.ClaimedRun, error)
 	// TimerCache, if set, makes it quick to read the timer of one key.
 	TimerCache *TimerCache
+	// Searches, if set, limits the reads of runs, states and timers, and Downloads those of output.
+	Searches, Downloads *Budget
 
 	// OnTopic is called when Belfry starts to read a topic, and OnRecord for
 	// each record. Both may be nil. They are not called while following.
@@ -50,6 +53,15 @@ func (t *Topics) shardOf(jobName string) []int32 {
 		return nil
 	}
 	return []int32{topic.Partition(jobName, t.Shards)}
+}
+
+// shardsOfJobs returns the partitions with the records about some jobs.
+func (t *Topics) shardsOfJobs(names iter.Seq[string]) (shards []int32) {
+	for name := range names {
+		shards = append(shards, topic.Partition(name, t.Shards))
+	}
+	slices.Sort(shards)
+	return slices.Compact(shards)
 }
 
 // readAll reads partitions of a topic from beginning to end.

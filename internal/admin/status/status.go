@@ -98,7 +98,7 @@ func troubleOf(ctx context.Context, from admin.Reader, j *admin.JobState, c admi
 	case admin.ConditionLate:
 		t.Why = WhyLate(j)
 	case admin.ConditionFailing:
-		page, err := from.DeadLetters(ctx, admin.DeadFilter{Job: t.Job, OnlyRuns: true, Page: admin.Page{Limit: 1}})
+		page, err := from.DeadLetters(ctx, admin.DeadFilter{Job: t.Job, OnlyRuns: true, WithoutMarks: true, Page: admin.Page{Limit: 1}})
 		if err != nil {
 			return t, fmt.Errorf("reading why %s fails: %w", t.Job, err)
 		}

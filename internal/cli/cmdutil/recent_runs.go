@@ -10,12 +10,14 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 )
 
-// RecentRuns returns the runs of a job, newest due time first: those of the last day if one of them is
-// wanted, and otherwise all that the ledger has.
-func RecentRuns(ctx context.Context, from admin.Reader, name string, wanted func(*ledger.Run) bool) ([]ledger.Run, error) {
-	list, err := from.Runs(ctx, admin.RunFilter{Job: name, Since: time.Now().Add(-24 * time.Hour)})
+// RecentRuns returns the runs of f.Job, newest due time first: those of the last day if one of them is
+// wanted, and otherwise all that the ledger has. It sets f.Since and f.Limit.
+func RecentRuns(ctx context.Context, from admin.Reader, f admin.RunFilter, wanted func(*ledger.Run) bool) ([]ledger.Run, error) {
+	f.Since, f.Limit = time.Now().Add(-24*time.Hour), admin.MaxRunsPerJob
+	list, err := from.Runs(ctx, f)
 	if err == nil && !slices.ContainsFunc(list.Runs, func(r ledger.Run) bool { return wanted(&r) }) {
-		list, err = from.Runs(ctx, admin.RunFilter{Job: name})
+		f.Since = time.Time{}
+		list, err = from.Runs(ctx, f)
 	}
 	return list.Runs, err
 }

@@ -64,7 +64,7 @@ func (c *ShowCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	for _, upstream := range j.UnreadUpstream {
 		s.Note("cannot read from Kafka whether %s is paused or skips a run, so the next run of %s may be later than shown", upstream, c.Job)
 	}
-	runs, err := cmdutil.RecentRuns(ctx, k, c.Job, hasResult)
+	runs, err := cmdutil.RecentRuns(ctx, k, admin.RunFilter{Job: c.Job, Brief: c.Output != "json"}, hasResult)
 	if err != nil {
 		return err
 	}

@@ -48,7 +48,7 @@ func childOn(ctx context.Context, from admin.Reader, r *ledger.Run, host string)
 
 // runsOnHost returns the children on a host of the job whose latest run is given.
 func runsOnHost(ctx context.Context, from admin.Reader, latest *ledger.Run, host string) ([]ledger.Run, error) {
-	list, err := from.Runs(ctx, admin.RunFilter{Job: latest.Job, Host: host})
+	list, err := from.Runs(ctx, admin.RunFilter{Job: latest.Job, Host: host, Limit: admin.MaxRunsPerJob, Brief: true})
 	if err == nil && len(list.Runs) == 0 {
 		err = noSuchHost(latest, host)
 	}
@@ -87,7 +87,7 @@ func (p *outputPrinter) showHost(ctx context.Context, from admin.Inspector, c *a
 		c.Wait = nil
 		c.Run, err = from.Follow(ctx, admin.RefOf(&c.Run), attempt, p.show)
 	case c.LastToWrite() > 0:
-		err = from.Output(ctx, admin.RefOf(&c.Run), attempt, p.show)
+		err = from.Output(ctx, admin.OutputRefOf(&c.Run), attempt, p.show)
 	}
 	if p.midLine {
 		p.midLine = false

@@ -62,7 +62,7 @@ func (c *LogsCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if err != nil {
 		return err
 	}
-	f := admin.RefOf(&r)
+	f := admin.OutputRefOf(&r)
 	if f.Cluster == "" {
 		return fmt.Errorf("%s of %s never started, so it has no output", render.Short(f.ID), render.OneLine(f.Job))
 	}
@@ -135,7 +135,7 @@ func (c *LogsCmd) lastOfJob(ctx context.Context, s *cmdutil.Session, from admin.
 	if gone != nil && !errors.As(gone, new(*admin.NoJobError)) {
 		return ledger.Run{}, gone
 	}
-	runs, err := cmdutil.RecentRuns(ctx, from, c.ID, wanted)
+	runs, err := cmdutil.RecentRuns(ctx, from, admin.RunFilter{Job: c.ID, Brief: true}, wanted)
 	if c.Host != "" && err == nil && len(runs) > 0 {
 		runs, err = runsOnHost(ctx, from, &runs[0], c.Host)
 	}

@@ -35,6 +35,7 @@ func (c *ListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if err != nil {
 		return err
 	}
+	search.filter.Brief = c.Output != "json"
 	k, err := c.Open(ctx, s)
 	if err != nil {
 		return err

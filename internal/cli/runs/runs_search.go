@@ -17,8 +17,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
-// maxOutputsSearched is the number of runs whose output --text searches. Each takes a request.
-const maxOutputsSearched = 100
+// maxOutputsSearched is the number of runs whose output --text searches. Each takes a request. They are
+// chosen among the latest maxTextCandidates, of which some have not started.
+const maxOutputsSearched, maxTextCandidates = 100, 2000
 
 // runFilters are the filters of the page Runs, as flags.
 type runFilters struct {
@@ -38,46 +39,46 @@ type runFilters struct {
 	To       cmdutil.TimeFlag `placeholder:"TIME" help:"Only runs due before this local time. A date without a time includes that whole day."`
 }
 
-// runSearch finds the runs that runFilters select. Backends filter by job, state and age, and
-// it does the rest, so that it also works with the servers of earlier releases.
+// runSearch finds the runs that runFilters select. Backends apply all of them but --text.
 type runSearch struct {
-	*runFilters
 	filter admin.RunFilter
-	jobs   admin.Selector
-	due    plan.Window // either end may be zero
-	period string      // the end of a sentence
+	text   string
+	period string // the end of a sentence
 }
 
 // search checks the flags, and returns their search at now.
 func (f *runFilters) search(now time.Time) (*runSearch, error) {
-	q := &runSearch{runFilters: f, period: f.Since.Phrase()}
+	q := &runSearch{text: f.Text, period: f.Since.Phrase()}
+	q.filter = admin.RunFilter{Cluster: f.Cluster, Worker: f.Worker, ExitCode: f.Exit, Trigger: run.Trigger(f.Trigger), TimerKey: f.TimerKey}
 	names := f.Names
 	if f.Job != "" {
 		names = append(slices.Clone(names), f.Job)
 	}
 	var err error
-	if q.jobs, err = f.Selector(names...); err != nil {
+	if q.filter.Jobs, err = f.Selector(names...); err != nil {
 		return nil, err
 	}
 	if len(names) == 1 && !admin.IsPattern(names[0]) {
-		q.filter.Job, q.jobs.Names = names[0], nil
+		q.filter.Job, q.filter.Jobs.Names = names[0], nil
 	}
 	if q.filter.States, err = admin.ParseStates(f.State...); err != nil {
 		return nil, cmdutil.UsageError(fmt.Errorf("--state: %w", err))
 	}
-	if q.due, err = cmdutil.WindowOf(f.From, f.To, time.Local, now); err != nil {
+	due, err := cmdutil.WindowOf(f.From, f.To, time.Local, now)
+	if err != nil {
 		return nil, err
 	}
+	q.filter.DueFrom, q.filter.DueBefore = due.From, due.To
 	if q.filter.Host = f.Host; f.Host == "" && (f.Worker+f.Text != "" || f.Exit != nil) { // a parent has none of these
 		q.filter.Host = admin.AllHosts
 	}
 	q.filter.Since = f.Since.Before(now)
-	if q.due == (plan.Window{}) {
+	if due == (plan.Window{}) {
 		return q, nil
 	}
-	from := cmp.Or(q.due.From, f.Since.Before(earlier(q.due.To, now)))
+	from := cmp.Or(due.From, f.Since.Before(earlier(due.To, now)))
 	q.filter.Since = earlier(from, now).Add(-admin.ClockMargin) // runs are dispatched before they are due
-	q.period = fmt.Sprintf("due from %s to %s", render.When(from), render.When(cmp.Or(q.due.To, now)))
+	q.period = fmt.Sprintf("due from %s to %s", render.When(from), render.When(cmp.Or(due.To, now)))
 	return q, nil
 }
 
@@ -90,28 +91,17 @@ func earlier(a, b time.Time) time.Time {
 
 // find returns the latest matching runs: at most limit, or all if that is 0.
 func (q *runSearch) find(ctx context.Context, s *cmdutil.Session, k admin.Backend, limit int) ([]ledger.Run, error) {
-	tests, err := q.tests(ctx, k)
-	if err != nil {
-		return nil, err
-	}
 	filter := q.filter
-	if len(tests) == 0 && q.Text == "" {
+	if q.text == "" {
 		filter.Limit = limit
+		return readRuns(ctx, s, k, filter)
 	}
+	filter.Limit = maxTextCandidates
 	runs, err := readRuns(ctx, s, k, filter)
 	if err != nil {
 		return nil, err
 	}
-	for _, test := range tests {
-		runs = slices.DeleteFunc(runs, func(r ledger.Run) bool { return !test(&r) })
-	}
-	if q.Text != "" {
-		return withOutput(ctx, s, k, runs, q.Text, limit)
-	}
-	if limit > 0 {
-		runs = runs[:min(len(runs), limit)]
-	}
-	return runs, nil
+	return withOutput(ctx, s, k, runs, q.text, limit)
 }
 
 // readRuns asks a backend for runs, and says what it could not return.
@@ -137,55 +127,19 @@ func readRuns(ctx context.Context, s *cmdutil.Session, from admin.Reader, f admi
 	return found.Runs, nil
 }
 
-// tests returns a test for each filter in use that a backend does not have, except --text.
-func (q *runSearch) tests(ctx context.Context, from admin.Reader) ([]func(*ledger.Run) bool, error) {
-	var tests []func(*ledger.Run) bool
-	add := func(used bool, test func(*ledger.Run) bool) {
-		if used {
-			tests = append(tests, test)
-		}
-	}
-	add(q.Cluster != "", func(r *ledger.Run) bool { return r.Cluster == q.Cluster })
-	add(q.TimerKey != "", func(r *ledger.Run) bool { return r.TimerKey == q.TimerKey })
-	add(q.Trigger != "", func(r *ledger.Run) bool { return string(r.Trigger) == q.Trigger })
-	add(!q.due.From.IsZero(), func(r *ledger.Run) bool { return !r.Due.Before(q.due.From) })
-	add(!q.due.To.IsZero(), func(r *ledger.Run) bool { return r.Due.Before(q.due.To) })
-	add(q.Worker != "", func(r *ledger.Run) bool {
-		a, _ := r.Last()
-		return a.Worker == q.Worker
-	})
-	add(q.Exit != nil, func(r *ledger.Run) bool {
-		a, _ := r.Last()
-		return a.Outcome != nil && a.Outcome.Status == "" && a.Outcome.ExitCode == *q.Exit
-	})
-	add(len(q.jobs.Names) > 0, func(r *ledger.Run) bool { // also of deleted jobs
-		return slices.ContainsFunc(q.jobs.Names, func(pattern string) bool { return admin.MatchName(pattern, r.Job) })
-	})
-	if len(q.jobs.Labels) == 0 {
-		return tests, nil
-	}
-	jobs, err := from.Jobs(ctx, admin.JobFilter{})
-	labelled := map[string]bool{}
-	for i := range jobs {
-		labelled[jobs[i].Job.Job.Name] = q.jobs.Match(&jobs[i].Job.Job)
-	}
-	return append(tests, func(r *ledger.Run) bool { return labelled[r.Job] }), err
-}
-
 // withOutput returns the first runs whose output contains text: at most limit, or all if that is 0.
 func withOutput(ctx context.Context, s *cmdutil.Session, k admin.Inspector, runs []ledger.Run, text string, limit int) ([]ledger.Run, error) {
+	hasOlder := len(runs) == maxTextCandidates
 	runs = slices.DeleteFunc(runs, func(r ledger.Run) bool {
 		return r.IsParent() || !slices.ContainsFunc(r.Attempts, func(a ledger.Attempt) bool { return !a.StartedAt.IsZero() })
 	})
 	s.Progress.Say("searching the output")
 	found := []ledger.Run{}
 	var cut, expired []string
-	for i := 0; i < len(runs) && (limit <= 0 || len(found) < limit); i++ {
-		if i == maxOutputsSearched {
-			s.Note("--text searched the latest %d of %d runs; add filters to search others", i, len(runs))
-			break
-		}
-		result, err := searchOutput(ctx, k, admin.RefOf(&runs[i]), text)
+	searched := min(len(runs), maxOutputsSearched)
+	wantsMore := func() bool { return limit <= 0 || len(found) < limit }
+	for i := 0; i < searched && wantsMore(); i++ {
+		result, err := searchOutput(ctx, k, admin.OutputRefOf(&runs[i]), text)
 		if err != nil {
 			return nil, err
 		}
@@ -198,6 +152,13 @@ func withOutput(ctx context.Context, s *cmdutil.Session, k admin.Inspector, runs
 		case result.cut:
 			cut = append(cut, render.Short(runs[i].ID))
 		}
+	}
+	switch {
+	case !wantsMore():
+	case hasOlder:
+		s.Note("--text searched the latest %d runs; add filters to search others", searched)
+	case searched < len(runs):
+		s.Note("--text searched the latest %d of %d runs; add filters to search others", searched, len(runs))
 	}
 	if len(expired) > 0 {
 		s.Note("Kafka does not have all the output of %s, so --text could not search all of it", run.JobList(expired))

@@ -80,7 +80,7 @@ func (l *Ledger) Runs() []Run { return l.Find("") }
 // DueWithExcerpts returns the due times of the runs that quote output, in no order.
 func (l *Ledger) DueWithExcerpts() (due []time.Time) {
 	for _, r := range l.runs {
-		if slices.ContainsFunc(r.Attempts, func(a Attempt) bool { return a.Outcome.HasExcerpt() }) {
+		if r.HasExcerpt() {
 			due = append(due, r.Due)
 		}
 	}

@@ -132,6 +132,11 @@ const MaxNotes = 100
 // Ended reports whether the shard has decided that the run is over.
 func (r *Run) Ended() bool { return !r.EndedAt.IsZero() }
 
+// HasExcerpt reports whether the run quotes output.
+func (r *Run) HasExcerpt() bool {
+	return slices.ContainsFunc(r.Attempts, func(a Attempt) bool { return a.Outcome.HasExcerpt() })
+}
+
 // times returns when the known events of the run happened.
 func (r *Run) times() []time.Time {
 	all := []time.Time{r.EnqueuedAt, r.EndedAt}

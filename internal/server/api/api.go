@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/query"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/server/history"
@@ -35,7 +36,7 @@ type Options struct {
 	// Reader answers the common questions quickly; in a server it is the history.
 	Reader admin.Reader
 	// Kafka answers what must be up to date, or what only Kafka knows.
-	Kafka admin.Inspector
+	Kafka *query.Topics
 	// Client asks Kafka how far the history must have read to check a scope.
 	Client *kgo.Client
 	// Writer returns the writer of a principal.
@@ -60,8 +61,6 @@ type server struct {
 	huma huma.API
 	mux  *http.ServeMux
 	sets [setSlots]chan struct{} // each contains a token while a large set is handled
-
-	timerReads chan struct{}
 }
 
 // Handler serves the API and its OpenAPI document.
@@ -79,7 +78,7 @@ func New(o Options) (*Handler, error) {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	s := &server{Options: o, mux: http.NewServeMux(), timerReads: make(chan struct{}, maxTimerReads)}
+	s := &server{Options: o, mux: http.NewServeMux()}
 	for i := range s.sets {
 		s.sets[i] = make(chan struct{}, 1)
 	}
@@ -113,6 +112,9 @@ func New(o Options) (*Handler, error) {
 func config(version string) huma.Config {
 	format := huma.Format{
 		Marshal: func(w io.Writer, v any) error {
+			if body, streams := v.(ledgerBody); streams {
+				return body.writeTo(w)
+			}
 			value, err := topic.Marshal(v)
 			if err == nil {
 				_, err = w.Write(append(value, '\n'))

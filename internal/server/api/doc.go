@@ -3,7 +3,8 @@
 // examples.go. An embedded Swagger UI shows it (page.go).
 //
 // Lists and details come from the run history, which is slightly behind Kafka; see
-// /progress. The operations in states.go read from Kafka. Both answer through the
+// /progress. /ledger waits until it has caught up (ledger.go). The operations in states.go
+// read from Kafka, within the budget of query.Topics. Both answer through the
 // interfaces of package admin, and changes go through its Writer.
 //
 // Each operation requires a role (route). What is outside the scope of the principal

@@ -57,7 +57,7 @@ func (s *server) deleteLog(ctx context.Context, who access.Principal, in *RunNam
 	if err != nil {
 		return nil, err
 	}
-	deleted, err := s.Writer(who).DeleteOutput(ctx, admin.RefOf(&r))
+	deleted, err := s.Writer(who).DeleteOutput(ctx, admin.OutputRefOf(&r))
 	return &deleteLogOutput{deleted}, err
 }
 
@@ -81,7 +81,12 @@ func (s *server) log(ctx context.Context, _ access.Principal, in *logsInput) (*h
 	if in.Follow {
 		return &huma.StreamResponse{Body: func(hc huma.Context) { s.followLog(hc, in, d, after) }}, nil
 	}
-	return &huma.StreamResponse{Body: func(hc huma.Context) { s.wholeLog(hc, in, d) }}, nil
+	ctx, release, err := s.Kafka.Downloads.Take(ctx) // now, because a stream cannot be refused
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(ctx, release)
+	return &huma.StreamResponse{Body: func(hc huma.Context) { s.wholeLog(ctx, hc, in, d) }}, nil
 }
 
 // appeared returns a run. It waits for one that was just requested if the
@@ -107,8 +112,8 @@ func (s *server) appeared(ctx context.Context, in *logsInput) (history.RunDetail
 }
 
 // wholeLog sends everything that a run has written so far.
-func (s *server) wholeLog(hc huma.Context, in *logsInput, d history.RunDetail) {
-	r, w := humago.Unwrap(hc)
+func (s *server) wholeLog(ctx context.Context, hc huma.Context, in *logsInput, d history.RunDetail) {
+	_, w := humago.Unwrap(hc)
 	rc := http.NewResponseController(w)
 	kind := "text/plain; charset=utf-8"
 	if in.Format == "chunks" {
@@ -121,7 +126,7 @@ func (s *server) wholeLog(hc huma.Context, in *logsInput, d history.RunDetail) {
 		return // it was never enqueued and wrote nothing
 	}
 	var start admin.LogStart
-	err := s.Kafka.Output(r.Context(), admin.RefOf(&d.Run), in.Attempt, func(o run.Output) error {
+	err := s.Kafka.Output(ctx, admin.OutputRefOf(&d.Run), in.Attempt, func(o run.Output) error {
 		afterGap := start.Add(&o)
 		if afterGap && in.Format != "chunks" { // chunks have their numbers
 			w.Header().Add("Warning", warningHeader(admin.StartExpired))

@@ -17,6 +17,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/server/ingest"
 )
 
+// busyRetrySeconds is the Retry-After of admin.ErrBusy. It is short, because the next request waits for its turn too.
+const busyRetrySeconds = "2"
+
 // problem converts an error to a problem document.
 func (s *server) problem(err error) error {
 	var known huma.StatusError
@@ -54,6 +57,8 @@ func (s *server) problem(err error) error {
 		return huma.Error409Conflict(err.Error() + "; POST /runs/{run}/requeue repeats it anyway")
 	case errors.As(err, new(*auth.TooManyStreamsError)):
 		return huma.ErrorWithHeaders(huma.Error429TooManyRequests(err.Error()), http.Header{"Connection": {"close"}})
+	case errors.Is(err, admin.ErrBusy):
+		return huma.ErrorWithHeaders(huma.Error503ServiceUnavailable(admin.ErrBusy.Error()), http.Header{"Retry-After": {busyRetrySeconds}})
 	case errors.Is(err, ingest.ErrBehind), errors.Is(err, admin.ErrMoved):
 		return huma.Error503ServiceUnavailable(err.Error())
 	case errors.As(err, new(*admin.CursorError)):

@@ -85,7 +85,9 @@ func variants(now time.Time) map[string][]string {
 		"GET /timeline":        {"", "from=7d+ago", "cluster=cluster-b"},
 		"GET /jobs/{name...}":  {"", "period=24h"},
 		"GET /graph/{name...}": {"", "due=" + now.Add(-3*time.Hour).Format(time.RFC3339)},
-		"GET /api/v1/ledger":   {since, since + "&job={job}"}, "GET /api/v1/jobs/{job}/explain": {period},
+		"GET /api/v1/ledger":   {since, since + "&job={job}", since + "&jobs={job}", since + "&label=team=" + secret, since + "&cluster=cluster-b"},
+
+		"GET /api/v1/jobs/{job}/explain": {period},
 
 		"PUT /api/v1/jobs/{job}":              {definition},
 		"POST /api/v1/jobs/{job}/backfills":   {bodies()["backfill-job"]},

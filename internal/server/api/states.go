@@ -18,28 +18,6 @@ type statesInput struct {
 
 type statesOutput struct{ Body admin.JobStates }
 
-type ledgerInput struct {
-	InStates
-	Job   string `query:"job" maxLength:"200" doc:"Only runs of this job."`
-	Host  string `query:"host" maxLength:"256" doc:"Only the runs on this host, for jobs that run on every worker (each: worker). * adds those on all hosts to the other runs."`
-	Since string `query:"since" format:"date-time" doc:"Only events at this time or later." required:"true"`
-	Limit int    `query:"limit" minimum:"0" maximum:"100000" default:"20" doc:"Maximum number, newest first; 0 means no limit."`
-}
-
-type ledgerOutput struct {
-	More bool `header:"Belfry-More" doc:"True if the limit leaves out older entries."`
-	Body admin.RunList
-}
-
-// limitedLedger returns at most limit runs of a list that was read with oneMore.
-func limitedLedger(list admin.RunList, limit int) *ledgerOutput {
-	more := limit > 0 && len(list.Runs) > limit
-	if more {
-		list.Runs = list.Runs[:limit]
-	}
-	return &ledgerOutput{More: more, Body: list}
-}
-
 // oneMore returns the limit with which to read a list in order to learn whether it is longer. 0 is no limit.
 func oneMore(limit int) int {
 	if limit == 0 {
@@ -71,7 +49,7 @@ func (s *server) states() {
 	route(s, operation{
 		id: "list-ledger", method: http.MethodGet, path: "/ledger", tag: tag, role: access.Viewer,
 		summary: "List runs with their attempts, newest due time first",
-		about:   "Each request reads from Kafka; GET /runs uses the run history and is faster.",
+		about:   "The answer has everything that was in Kafka when the request began, and at most 10,000 runs of each job. GET /runs has pages, and does not wait for the history.",
 	}, s.ledger)
 	route(s, operation{
 		id: "explain-job", method: http.MethodGet, path: "/jobs/{job}/explain", tag: "Jobs", role: access.Viewer, errors: []int{http.StatusNotFound},
@@ -109,42 +87,6 @@ func (s *server) listStates(ctx context.Context, who access.Principal, in *state
 		}
 	}
 	return &statesOutput{all}, nil
-}
-
-func (s *server) ledger(ctx context.Context, who access.Principal, in *ledgerInput) (*ledgerOutput, error) {
-	since, err := parseTime(in.Since, "query.since")
-	if err != nil {
-		return nil, err
-	}
-	f := admin.RunFilter{Job: in.Job, Host: in.Host, Since: since, Limit: oneMore(in.Limit)}
-	if f.States, err = in.states(); err != nil {
-		return nil, err
-	}
-	if who.Scope.Whole() {
-		all, err := s.Kafka.Runs(ctx, f)
-		return limitedLedger(all, in.Limit), err
-	}
-	if in.Job != "" {
-		if err := s.needJob(ctx, in.Job); err != nil {
-			return nil, err
-		}
-	}
-	all, err := s.Kafka.Runs(ctx, admin.RunFilter{Job: f.Job, Host: f.Host, Since: f.Since})
-	if err != nil {
-		return nil, err
-	}
-	v, err := s.visibility(ctx)
-	if err != nil {
-		return nil, err
-	}
-	visible := f.Select(slices.DeleteFunc(all.Runs, func(r ledger.Run) bool { return !v.Run(&r) }))
-	for i := range visible.Runs {
-		v.Conceal(&visible.Runs[i])
-	}
-	if in.Job != "" { // otherwise it counts the runs of all jobs
-		visible.Dropped = all.Dropped
-	}
-	return limitedLedger(visible, in.Limit), nil
 }
 
 // maxExplained is the maximum number of hours that can be explained at once.

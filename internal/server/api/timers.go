@@ -17,9 +17,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/timer"
 )
 
-// maxTimerReads is how many requests read the timers of a shard at a time.
-const maxTimerReads = 4
-
 // TimerNamed is the path of a timer.
 type TimerNamed struct {
 	Named
@@ -206,7 +203,7 @@ func ignoredByCancel(requests []run.TimerRequest) string {
 	return ""
 }
 
-// readTimers waits for its turn, and lists the timers that the principal may see.
+// readTimers lists the timers that the principal may see.
 func (s *server) readTimers(ctx context.Context, who access.Principal, f admin.TimerFilter) (admin.TimerList, error) {
 	if !who.Scope.Whole() {
 		v, err := s.visibility(ctx)
@@ -215,11 +212,5 @@ func (s *server) readTimers(ctx context.Context, who access.Principal, f admin.T
 		}
 		f.Visible = v.At
 	}
-	select {
-	case s.timerReads <- struct{}{}:
-		defer func() { <-s.timerReads }()
-		return s.Kafka.Timers(ctx, f)
-	case <-ctx.Done():
-		return admin.TimerList{}, ctx.Err()
-	}
+	return s.Kafka.Timers(ctx, f)
 }

@@ -38,6 +38,7 @@
 //	beats         the latest heartbeats of each member, to restore their view; they
 //	              wait for the transaction of other records (fold_heartbeats.go)
 //	entries       audit log and notices, as written
+//	pruned        how recent the removed runs were, so that a list knows when it may lack some
 //	backfills, unreadable, sums
 //
 // Only package ledger folds runs: for the runs in a batch, a ledger is created

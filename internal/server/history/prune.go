@@ -214,6 +214,9 @@ func (d *DB) removeRow(ctx context.Context, w *writer, r *removed) error {
 			return err
 		}
 	}
+	if err := w.notePruned(ctx, r.job, &l); err != nil {
+		return err
+	}
 	c := columnsOf(&l)
 	s.count(&c, -1)
 	s.drop(c.key)
@@ -367,7 +370,8 @@ func (d *DB) pruneJobs(ctx context.Context, w *writer, now time.Time) (bool, err
 	for _, id := range gone {
 		for _, query := range []string{
 			"DELETE FROM stands WHERE job = ?", "DELETE FROM definitions WHERE job = ?", "DELETE FROM labels WHERE job = ?",
-			"DELETE FROM backfills WHERE job = ?", "DELETE FROM quarters WHERE job = ?", "DELETE FROM jobs WHERE id = ?",
+			"DELETE FROM backfills WHERE job = ?", "DELETE FROM quarters WHERE job = ?", "DELETE FROM pruned WHERE job = ?",
+			"DELETE FROM jobs WHERE id = ?",
 		} {
 			if err := w.exec(ctx, query, id); err != nil {
 				return false, err

@@ -19,23 +19,6 @@ func (d *DB) Run(ctx context.Context, prefix string) (ledger.Run, error) {
 	return detail.Run, err
 }
 
-// Runs implements admin.Reader, like Run. It looks at the newest admin.MaxRows runs.
-func (d *DB) Runs(ctx context.Context, f admin.RunFilter) (admin.RunList, error) {
-	where := &conditions{}
-	where.equal("j.name", f.Job)
-	if f.Host == "" {
-		where.and(notChild)
-	}
-	// A dead run can be discarded long after its end.
-	where.and("r.count IS NULL AND (r.ended IS NULL OR r.ended >= ? OR r.state = ?)", micros(f.Since), stateColumn(run.StateDead))
-	var runs []ledger.Run
-	err := d.view(ctx, func(q *snapshot) (err error) {
-		runs, err = q.runs(where, "r.due DESC", admin.MaxRows)
-		return err
-	})
-	return f.Select(runs), err
-}
-
 // runs returns the first visible runs r of jobs j that match the conditions, in an order.
 func (q *snapshot) runs(where *conditions, order string, most int) ([]ledger.Run, error) {
 	var runs []ledger.Run
@@ -52,7 +35,12 @@ func (q *snapshot) runs(where *conditions, order string, most int) ([]ledger.Run
 
 // eachRun calls f for the runs r of jobs j that match a condition, including hidden ones.
 func (q *snapshot) eachRun(where string, args []any, f func(*ledger.Run) error) error {
-	return q.each("SELECT r.run, j.name, r.cluster, r.body FROM runs r JOIN jobs j ON j.id = r.job WHERE "+where, args, func(scan func(...any) error) error {
+	return q.eachRunFrom("runs r", where, args, f)
+}
+
+// eachRunFrom is like eachRun, with the text that names the table r.
+func (q *snapshot) eachRunFrom(table, where string, args []any, f func(*ledger.Run) error) error {
+	return q.each("SELECT r.run, j.name, r.cluster, r.body FROM "+table+" JOIN jobs j ON j.id = r.job WHERE "+where, args, func(scan func(...any) error) error {
 		var r ledger.Run
 		var k any
 		var body []byte

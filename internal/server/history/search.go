@@ -107,14 +107,14 @@ func (l *listing) scans() ([]indexScan, error) {
 		way := indexScan{index: "runs_job"}
 		way.where.and("r.job = ?", id)
 		if len(l.f.States) > 0 {
-			l.anyState(&way.where)
+			inStates(&way.where, l.f.States)
 		}
 		return []indexScan{way}, nil
 	}
 	if len(l.f.States) == 0 || slices.Contains(l.f.States, run.StateSucceeded) {
 		way := indexScan{index: "runs_due"}
 		if len(l.f.States) > 0 {
-			l.anyState(&way.rest)
+			inStates(&way.rest, l.f.States)
 		}
 		return []indexScan{way}, nil
 	}
@@ -127,9 +127,10 @@ func (l *listing) scans() ([]indexScan, error) {
 	return ways, nil
 }
 
-func (l *listing) anyState(where *conditions) {
+// inStates requires one of the states, of which there must be some.
+func inStates(where *conditions, states []run.State) {
 	var args []any
-	for _, s := range l.f.States {
+	for _, s := range states {
 		args = append(args, stateColumn(s))
 	}
 	where.and("r.state IN (?"+strings.Repeat(", ?", len(args)-1)+")", args...)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/topic"
 	"github.com/belfry-cron/belfry/internal/kafka/fetch"
 	"github.com/belfry-cron/belfry/internal/server/history"
 )
@@ -19,6 +20,8 @@ const (
 	// catchUpWait is how long CatchUp waits, and catchUpPoll how often it looks meanwhile.
 	catchUpWait = 5 * time.Second
 	catchUpPoll = 5 * time.Millisecond
+	// runsWait is how long AwaitRuns waits.
+	runsWait = 2 * time.Second
 )
 
 // ErrBehind means that the history may lack changes of jobs, so that no scope can be checked.
@@ -31,24 +34,41 @@ func (t *Ingester) CatchUp(ctx context.Context, cl *kgo.Client) error {
 	if access.Of(ctx).Scope.Whole() {
 		return nil
 	}
-	limited, cancel := context.WithTimeout(ctx, catchUpWait)
+	if err := t.awaitEnds(ctx, cl, catchUpWait, map[string][]int32{t.o.Names.Jobs(): nil, t.o.Names.Audit(): nil}); err != nil {
+		t.o.Log.Debug("waiting for the latest definitions", "error", err)
+		return cmp.Or(ctx.Err(), ErrBehind)
+	}
+	return nil
+}
+
+// AwaitRuns waits until the history has all that Kafka has now about the runs of a job, or of all
+// jobs (""), and reports whether it has. It gives up soon, because the caller can read Kafka instead.
+func (t *Ingester) AwaitRuns(ctx context.Context, cl *kgo.Client, jobName string, shards int32) (caughtUp bool) {
+	var partitions []int32
+	if jobName != "" {
+		partitions = []int32{topic.Partition(jobName, shards)}
+	}
+	n := t.o.Names
+	topics := map[string][]int32{n.Events(): partitions, n.Jobs(): partitions, n.Audit(): nil} // for labels and deleted output
+	return t.Progress().Ready && t.awaitEnds(ctx, cl, runsWait, topics) == nil
+}
+
+// awaitEnds waits until the history has read some partitions (nil: all) of each topic to their present ends.
+func (t *Ingester) awaitEnds(ctx context.Context, cl *kgo.Client, wait time.Duration, topics map[string][]int32) error {
+	limited, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	// The last stable offset can still lack an edit whose commit was acknowledged.
 	ends := offsets{}
 	var err error
-	for _, name := range []string{t.o.Names.Jobs(), t.o.Names.Audit()} {
+	for name, partitions := range topics {
 		if err == nil {
-			ends[name], err = fetch.AwaitOffsets(limited, cl, name, fetch.End())
+			ends[name], err = fetch.AwaitOffsets(limited, cl, name, fetch.End(), partitions...)
 		}
 	}
 	for err == nil && !t.reached(ends) {
 		err = pause(limited, catchUpPoll)
 	}
-	if err != nil {
-		t.o.Log.Debug("waiting for the latest definitions", "error", err)
-		return cmp.Or(ctx.Err(), ErrBehind)
-	}
-	return nil
+	return err
 }
 
 // reached reports whether the history has all records before the offsets.
