@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -149,6 +150,11 @@ func (b *bench) up(ctx context.Context, bin string, args ...string) (*installati
 
 // defaultUp starts `belfry up` in an empty folder and waits until it is ready.
 func (b *bench) defaultUp(ctx context.Context, bin string, args ...string) (*installation, *site.Process, error) {
+	return b.upIn(ctx, bin, "", args...)
+}
+
+// upIn is defaultUp with a data folder, unless that is empty.
+func (b *bench) upIn(ctx context.Context, bin, data string, args ...string) (*installation, *site.Process, error) {
 	listen, err1 := freeAddress()
 	metrics, err2 := freeAddress()
 	web, err3 := freeAddress()
@@ -156,9 +162,9 @@ func (b *bench) defaultUp(ctx context.Context, bin string, args ...string) (*ins
 	if err := errors.Join(err1, err2, err3, err4); err != nil {
 		return nil, nil, err
 	}
-	in.Bin = bin
-	in.kafka.SASL = kafka.SASL{Mechanism: broker.Mechanism, User: broker.User, PasswordFile: filepath.Join(in.data(), "secret")}
-	p, err := in.Up(append([]string{"--dir", in.data(), "--listen", listen, "--metrics-addr", metrics, "--http", web}, args...)...)
+	in.Bin, data = bin, cmp.Or(data, in.data())
+	in.kafka.SASL = kafka.SASL{Mechanism: broker.Mechanism, User: broker.User, PasswordFile: filepath.Join(data, "secret")}
+	p, err := in.Up(append([]string{"--dir", data, "--listen", listen, "--metrics-addr", metrics, "--http", web}, args...)...)
 	if err == nil {
 		err = awaitReady(ctx, p, metrics)
 	}

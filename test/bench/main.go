@@ -34,6 +34,9 @@ type bench struct {
 	short               bool
 	idleFor             time.Duration
 	edges               []int
+	// runs, past and pasts are for the parts on reads: the sizes, the only kind of past, and where to keep them.
+	runs        []int
+	past, pasts string
 	// current and baseline are the paths of the binaries. baseline may be empty.
 	current, baseline string
 	// dir is a temporary folder for everything that the run writes.
@@ -76,6 +79,8 @@ func parts() []part {
 		{"timers-pending", "take-over of a shard with -pending timers, on Kafka", (*bench).pendingTimers},
 		{"bulk", "pausing, resuming and running 300 of 5,000 jobs, in `belfry up`", (*bench).bulk},
 		{"requeues", "a requeue of 250 timers of a plain job, of one with each and of one with needs, in `belfry up`", (*bench).requeues},
+		{"reads", "every command, route and page that reads, after a busy day and a quiet month, in `belfry up`", (*bench).readsInUp},
+		{"reads-kafka", "the same on Kafka, with one scheduler, worker and server", (*bench).readsOnKafka},
 		{"hooks", "100 deliveries of 1 MB to a webhook at once, in `belfry up`", (*bench).hooks},
 		{"connections", "open connections of a scheduler and of each of two workers, on Kafka", (*bench).connections},
 		{"quota", "first run of a scheduler and two workers on brokers that accept four connections a second", (*bench).quota},
@@ -120,6 +125,9 @@ func parse(args []string) (*bench, error) {
 		b.edges = append(b.edges, n)
 		return nil
 	})
+	runs := f.Int("runs", 0, "runs of reads and reads-kafka, instead of 100,000 and then a million")
+	f.StringVar(&b.past, "past", "", "only the `day` or the month of reads and reads-kafka")
+	f.StringVar(&b.pasts, "pasts", "", "a `folder` in which reads keeps its installations for the next time")
 	f.DurationVar(&b.idleFor, "idle", 3*time.Minute, "how long idle-up and minutely measure")
 	f.BoolVar(&b.short, "short", false, "a tenth of the jobs and workers, a third of the times and one round, to see that it works")
 	f.StringVar(&b.kafka.version, "kafka", kafkatest.Latest, "version of the Kafka that is started")
@@ -132,6 +140,16 @@ func parse(args []string) (*bench, error) {
 			return nil, fmt.Errorf("-only: unknown part %q: there are %s", name, strings.Join(names, ", "))
 		}
 		b.parts = append(b.parts, parts()[i])
+	}
+	switch {
+	case *runs < 0 || !slices.Contains([]string{"", "day", "month"}, b.past):
+		return nil, errors.New("-runs must be at least 1, and -past day or month")
+	case *runs > 0:
+		b.runs = []int{*runs}
+	case b.short:
+		b.runs = []int{10_000}
+	default:
+		b.runs = []int{100_000, 1_000_000}
 	}
 	if b.short {
 		b.rounds, b.jobs, b.burst, b.workers, b.pending = 1, b.jobs/10, b.burst/10, (b.workers+9)/10, b.pending/10
