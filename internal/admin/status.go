@@ -109,6 +109,23 @@ func (c *Counts) Summary(stopped bool) (Level, string) {
 	return LevelOK, fmt.Sprintf("All %s are fine: none is failing or late.", counted(c.Jobs, "job"))
 }
 
+// Headline is like Summary, but returns only the most urgent sentence. It leaves out dead letters,
+// because their jobs may have recovered.
+func (s *Status) Headline() (Level, string) {
+	c := s.Counts
+	c.Dead = 0
+	worse, warn := c.sentences()
+	switch {
+	case s.Level == LevelError && c.Jobs > 0 && len(worse) > 0:
+		return LevelError, worse[0]
+	case s.Level != LevelWarning:
+		return s.Level, s.Sentence
+	case len(warn) > 0:
+		return LevelWarning, warn[0]
+	}
+	return c.Summary(false)
+}
+
 // sentences returns what makes the level an error, and what a warning.
 func (c *Counts) sentences() (worse, warn []string) {
 	switch {

@@ -182,7 +182,7 @@ func TestPagesStayUnderPath(t *testing.T) {
 			redirects("/jobs", http.MethodPost, "/act", pause, htmx)
 			pause.Add("job", "dwh/vacuum")
 			c.visit(http.MethodPost, mountedAt+"/act", pause, nil) // the question
-			for _, path := range append(screens(l.town), "/find?q=crm", "/favicon.ico", "/runs/"+string(running), repair) {
+			for _, path := range append(screens(l.town), "/find?q=crm", "/labels", "/favicon.ico", "/runs/"+string(running), repair) {
 				c.visit(http.MethodGet, mountedAt+path, nil, nil)
 			}
 			for ; len(c.queue) > 0; c.queue = c.queue[1:] {

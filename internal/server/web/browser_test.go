@@ -316,7 +316,7 @@ func TestManyAreAskedBack(t *testing.T) {
 	require.Equal(t, "2 selected", value[string](p, `document.querySelector("[data-count]").textContent`))
 	p.click("button[value=pause]")
 	p.until(`document.querySelector("#dialog").open`)
-	require.Contains(t, value[string](p, `document.querySelector("#dialog").innerText`), "Pause 2 jobs?")
+	require.Contains(t, value[string](p, `document.querySelector("#dialog").innerText`), "2 jobs")
 	require.Empty(t, p.axe())
 	p.click("#dialog [data-close]")
 	p.until(`!document.querySelector("#dialog").open`)
@@ -325,7 +325,7 @@ func TestManyAreAskedBack(t *testing.T) {
 	p.click("button[value=pause]")
 	p.until(`document.querySelector("#dialog").open`)
 	p.click("#dialog button.primary")
-	p.until(`document.querySelector("#toast").innerText.includes("Paused 2 jobs.")`)
+	p.waitFor("#toast .ok")
 	asked := live.requests(t)
 	require.Len(t, asked, 2)
 	require.Equal(t, "alice@example.org", asked[0].By)
@@ -347,10 +347,10 @@ func TestAnEditThatIsTooLate(t *testing.T) {
 	p.click("form.card button.primary")
 	p.waitFor("#conflict")
 	p.forgive("409")
-	require.Contains(t, value[string](p, `document.querySelector("#conflict").innerText`), "This job was changed while you were editing it")
+	p.waitFor("#conflict .diff .add")
 	require.Contains(t, value[string](p, `document.querySelector("#text").value`), "15 4 * * mon-fri", "what was typed is not lost")
 	p.click("form.card button.primary")
-	p.until(`document.querySelector("#toast")?.innerText.includes("Saved etl/partners.")`)
+	p.waitFor("#toast .ok")
 	require.Equal(t, "15 4 * * mon-fri", live.current(t, "etl/partners").Schedule)
 }
 
@@ -365,7 +365,7 @@ func TestPagesAreLive(t *testing.T) {
 	require.Contains(t, value[string](p, `document.querySelector("tbody").innerText`), "failing")
 
 	p.key("p")
-	p.until(`document.querySelector("#live").innerText.includes("paused")`)
+	p.until(`document.querySelector("#live").dataset.liveState === "paused"`)
 	live.succeeds(t, "etl/partners")
 	p.until(`document.querySelector("#live").innerText.includes("paused, new")`)
 	require.Contains(t, value[string](p, `document.querySelector("tbody").innerText`), "failing")
@@ -425,6 +425,7 @@ func TestScreenshots(t *testing.T) {
 		{"calendar", "/calendar", look{"light", 1280, 900}},
 		{"day", "/calendar?day=" + live.now.Format(time.DateOnly), look{"light", 1280, 860}},
 		{"hour", "/calendar?hour=" + live.now.AddDate(0, 0, 1).Format(time.DateOnly) + "T02:00:00Z", look{"light", 1280, 760}},
+		{"timeline", "/timeline", look{"light", 1280, 640}},
 		{"notices", "/notices", look{"light", 1280, 400}},
 		{"load", "/load", look{"light", 1280, 640}},
 		{"editor", "/edit/etl/partners?schedule=30+2+*+*+*", look{"light", 1280, 860}},

@@ -60,7 +60,7 @@ func TestEditorInABrowser(t *testing.T) {
 
 			p.write(head)
 			p.do(chromedp.KeyEvent("overl"))
-			p.until(inEditor + `.querySelector(".cm-completionInfo")?.textContent.includes("while an earlier run has not ended")`)
+			p.until(inEditor + `.querySelector(".cm-completionInfo")?.textContent.includes(document.querySelector("#fields [data-path=overlap]").dataset.help)`)
 			require.Empty(t, p.axe())
 			p.accept("", "overlap")
 			p.accept("sk", "skip")

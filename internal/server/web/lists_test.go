@@ -195,14 +195,14 @@ func TestFiltersOfferValues(t *testing.T) {
 	site := w.site(Options{})
 	h := as(root(), site)
 	require.Equal(t, "all cluster-a cluster-b gone", words(get(t, h, "/jobs?cluster=gone").one("select[name=cluster]")))
-	require.Equal(t, "6 jobs", attr(get(t, h, "/jobs").one("option[value=team=web]"), "label"))
+	require.Equal(t, "team=web 6 jobs", words(get(t, h, "/labels").one("button[value=team=web]")))
 	require.Contains(t, words(get(t, h, "/runs").one("select[name=worker]")), "worker-a1 worker-a2 worker-b1")
 	require.Equal(t, "no attempts left", words(get(t, h, "/dead").one("option[value=attempts_used]")))
 	require.Len(t, get(t, h, "/audit").all("option[value=bob@example.org]"), 1)
 	require.Equal(t, "All 21 matching jobs page", texts(get(t, h, "/find").all("li"))[12])
 
 	web := as(access.Principal{Role: access.Viewer, Scope: access.Scope{Labels: map[string]string{"team": "web"}}}, site)
-	for _, path := range []string{"/", "/jobs", "/runs"} {
+	for _, path := range []string{"/", "/jobs", "/labels"} {
 		require.Contains(t, get(t, web, path).text, "team=web")
 		require.NotContains(t, get(t, web, path).text, "team=data")
 	}

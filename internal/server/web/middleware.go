@@ -17,6 +17,10 @@ type page func(ctx context.Context, r *http.Request, rd site.Reader) (site.Frame
 // read returns a handler that serves a page.
 func (s *Site) read(p page) http.HandlerFunc {
 	return s.reading(func(w http.ResponseWriter, r *http.Request) {
+		if to := site.KeepLabel(w, r); to != "" {
+			http.Redirect(w, r, to, http.StatusFound)
+			return
+		}
 		rd := s.env.ReaderOf(r)
 		f, err := p(r.Context(), r, rd)
 		if err != nil {
@@ -25,6 +29,17 @@ func (s *Site) read(p page) http.HandlerFunc {
 		}
 		s.env.Show(w, r, rd, http.StatusOK, f)
 	})
+}
+
+// byLabel lets a page read only the jobs with the label in its address.
+func byLabel(p page) page {
+	return func(ctx context.Context, r *http.Request, rd site.Reader) (site.Frame, error) {
+		ctx, err := site.WithLabel(ctx, r.URL.Query())
+		if err != nil {
+			return site.Frame{}, err
+		}
+		return p(ctx, r, rd)
+	}
 }
 
 // reading refuses requests of principals that are not even viewers. It waits until the history has

@@ -53,9 +53,9 @@ func (s *Site) actionsRoutes(p actions.Pages) {
 }
 
 func (s *Site) calendarRoutes(p calendar.Pages) {
-	s.handle("GET /timeline", s.read(p.Timeline))
-	s.handle("GET /calendar", s.read(p.Calendar))
-	s.handle("GET /load", s.read(p.Load))
+	s.handle("GET /timeline", s.read(byLabel(p.Timeline)))
+	s.handle("GET /calendar", s.read(byLabel(p.Calendar)))
+	s.handle("GET /load", s.read(byLabel(p.Load)))
 }
 
 func (s *Site) editorRoutes(p editor.Pages) {
@@ -74,6 +74,7 @@ func (s *Site) jobsRoutes(p jobs.Pages) {
 	s.handle("GET /jobs/{name...}", s.read(p.Job))
 	s.handle("GET /timers/{name...}", s.read(p.Timers))
 	s.handle("GET /find", s.reading(p.Find))
+	s.handle("GET /labels", s.read(p.Labels))
 }
 
 func (s *Site) manualRoutes(p manual.Pages) {
@@ -81,14 +82,14 @@ func (s *Site) manualRoutes(p manual.Pages) {
 }
 
 func (s *Site) overviewRoutes(p overview.Pages) {
-	s.handle("GET /{$}", s.read(p.Overview))
+	s.handle("GET /{$}", s.read(byLabel(p.Overview)))
 }
 
 func (s *Site) runsRoutes(p runs.Pages) {
 	s.handle("GET /runs", s.read(p.List))
 	s.handle("GET /runs/{id}", s.read(p.Run))
 	s.handle("GET /chains/{chain}", s.read(p.Chain))
-	s.handle("GET /dead", s.read(p.DeadLetters))
+	s.handle("GET /dead", s.read(byLabel(p.DeadLetters)))
 	s.handle("GET /ask/delete-output/{id}", s.read(p.AskDeleteOutput))
 	s.handle("GET /runs/{id}/log", s.reading(p.Download))
 	s.handle("GET /runs/{id}/lines", s.reading(p.LogLines))

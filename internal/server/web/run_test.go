@@ -231,6 +231,7 @@ func TestDeleteOutputInABrowser(t *testing.T) {
 	path := l.failsLoudly(t)
 	p := b.open(t, l.url, looks()[2])
 	p.to(path)
+	p.click("#more summary")
 	p.click("#delete-output")
 	p.until(`document.querySelector("#dialog").open`)
 	require.Empty(t, p.axe())

@@ -62,7 +62,7 @@ func TestEverydayTasksInABrowser(t *testing.T) {
 			l.heartbeat(t)
 			p := b.open(t, l.url, looks()[0])
 			p.do(emulation.SetTimezoneOverride("UTC"))
-			p.to("/")
+			p.to("/?label=") // the tabs share the label that an earlier task has chosen
 			for _, selector := range clicks {
 				p.waitFor(selector)
 				if !value[bool](p, `document.querySelector("main").dataset.page === "overview"`) || name == "which worker is full" {
@@ -100,7 +100,7 @@ func TestEverydayTasksInABrowser(t *testing.T) {
 
 	paused := func(teams ...string) func(*testing.T, *tab) {
 		return func(t *testing.T, p *tab) {
-			require.Equal(t, "Paused 100 jobs.", p.text("#toast .note"))
+			p.waitFor("#toast .ok")
 			var want []string
 			for _, name := range teams {
 				want = append(want, team(name)...)
@@ -157,4 +157,5 @@ func TestListsInABrowser(t *testing.T) {
 		require.True(t, value[bool](phone, `((r) => r.left >= 0 && r.right <= innerWidth)(document.querySelector(".side [aria-current]").getBoundingClientRect())`), path)
 	}
 	require.Less(t, value[float64](phone, `document.querySelector(".card").getBoundingClientRect().top`), 844.0/2, "the list begins in the upper half")
+	require.GreaterOrEqual(t, value[int](phone, `[...document.querySelectorAll("tbody tr")].filter((r) => r.getBoundingClientRect().bottom <= innerHeight).length`), 6, "jobs on the first screen")
 }

@@ -28,20 +28,20 @@ func TestTimelineShowsOverlaps(t *testing.T) {
 	w.fold()
 	h := as(root(), w.site(Options{}))
 	bars := func(page fetched) (all []string) {
-		for _, bar := range page.all("svg[data-href]") {
-			all = append(all, words(bar)+" "+attr(bar, "class")+" "+attr(bar, "x")+"+"+attr(bar, "width")+" at "+attr(bar, "y"))
+		for _, bar := range page.all("rect[data-href]") {
+			all = append(all, attr(bar.Parent, "data-job")+" "+attr(bar, "class")+" "+attr(bar, "x")+"+"+attr(bar, "width"))
 		}
 		return all
 	}
 
 	page := get(t, h, "/timeline?from=4h+ago")
 	require.Equal(t, []string{
-		"long good 0.00%+25.00% at 0", "inside bad 12.50%+0.42% at 22", "inside bad 12.99%+0.42% at 22", "running busy 75.00%+25.00% at 0",
-		"backfilled good 50.00%+25.00% at 0",
+		"inside bad 12.50%+0.42%", "inside bad 12.99%+0.42%", "long good 0.00%+25.00%", "running busy 75.00%+25.00%",
+		"backfilled good 50.00%+25.00%",
 	}, bars(page))
 	require.Contains(t, words(page.one("[data-worker=a]")), "up to 2 at once")
 	require.Contains(t, words(page.one("[data-worker=b]")), "no overlap")
-	require.Equal(t, []string{"before good 50.00%+50.00% at 0"}, bars(get(t, h, "/timeline?from=7h+ago&to=5h+ago&cluster=cluster-b")))
+	require.Equal(t, []string{"before good 50.00%+50.00%"}, bars(get(t, h, "/timeline?from=7h+ago&to=5h+ago&cluster=cluster-b")))
 	for _, query := range []string{"from=someday", "from=1h+ago&to=2h+ago"} {
 		require.Equal(t, http.StatusBadRequest, get(t, h, "/timeline?"+query).status, query)
 	}

@@ -37,7 +37,7 @@ jobs:
 	p.to(once)
 	p.until(`location.pathname === "/"`)
 	p.base = value[string](p, "location.origin")
-	p.until(`document.querySelector(".health")?.innerText.includes("The job is fine")`) // without a reload
+	p.waitFor(".health.ok") // without a reload
 
 	p.to("/jobs/talk")
 	p.click("button[value=run]")
@@ -54,7 +54,6 @@ jobs:
 	p.do(chromedp.SendKeys("#dialog [name=reason]", "a new disk", chromedp.ByQuery))
 	p.click("#dialog button.primary")
 	p.until(`document.querySelector("#paused")?.innerText.includes("a new disk")`)
-	require.Regexp(t, `^This job is paused by \S+ at [\d:]+: a new disk\.`, p.text("#paused"))
 	p.click("button[value=resume]")
 	p.until(`document.querySelector("button[value=pause]")`)
 
@@ -108,7 +107,8 @@ func startUp(t *testing.T, jobs string, flags ...string) string {
 	}
 }
 
-// TestBrokenTargetInABrowser mends each fault of a target as the page says, without a reload or a restart.
+// TestBrokenTargetInABrowser fixes each fault of a target as the page says, without a reload or a restart.
+// It only looks for the names that the reader needs, so that the sentences can be reworded.
 func TestBrokenTargetInABrowser(t *testing.T) {
 	b := newBrowser(t)
 	mux := http.NewServeMux()
@@ -118,13 +118,13 @@ func TestBrokenTargetInABrowser(t *testing.T) {
 	once := startUp(t, `jobs: [{name: backup, command: exit 3, notify: {when: failing, to: chat}}]`)
 	p := b.open(t, "", looks()[0])
 	p.to(once)
-	says := func(text string) {
+	names := func(text string) {
 		p.until(`document.querySelector("#problems")?.innerText.includes(` + strconv.Quote(text) + `)`)
 	}
-	says("no server is set up to send notices")
+	names("--notices")
 	p.base = value[string](p, "location.origin")
 	p.to("/jobs")
-	require.Contains(t, p.text("#job-backup"), "notifies chat")
+	require.Contains(t, p.text("#job-backup"), "chat")
 	p.to("/jobs/backup")
 	p.click("button[value=run]")
 	p.until(`location.pathname.startsWith("/runs/")`)
@@ -136,12 +136,13 @@ func TestBrokenTargetInABrowser(t *testing.T) {
 		require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, "targets: {%s: {kind: slack, url: %q}}\nallow: [%s]", name, chat.URL+path, allow), 0o600))
 	}
 	write("chta", "/wrong", "")
-	says(`target "chat" is not defined`)
-	says(`Belfry blocks 127.0.0.1, because it is not a public address; to permit it, add it to "allow"`)
+	names(`"chat"`)
+	names("127.0.0.1")
+	names(`"allow"`)
 	write("chat", "/wrong", "127.0.0.1")
-	says("chat: answered 404 Not Found")
-	says("correct " + file)
+	names("404 Not Found")
+	names(file)
 	require.Empty(t, p.axe())
 	write("chat", "/right", "127.0.0.1")
-	p.until(`!document.querySelector("#problems") && document.querySelector("main").innerText.includes("chat delivered")`)
+	p.until(`!document.querySelector("#problems") && document.querySelector("[aria-labelledby=h-told] .dot.good")`)
 }

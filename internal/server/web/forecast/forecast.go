@@ -222,6 +222,11 @@ func (f *Forecast) Of(name, cluster string) []Group {
 	return groups
 }
 
+// HasJobsIn reports whether a cluster has a job, or may have one among those that were not read.
+func (f *Forecast) HasJobsIn(cluster string) bool {
+	return f.Cut || slices.Contains(f.Clusters, cluster)
+}
+
 // CommonLabels returns the most frequent labels, in alphabetical order.
 func (f *Forecast) CommonLabels(most int) []LabelCount {
 	labels := slices.Clone(f.Labels[:min(most, len(f.Labels))])

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"slices"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
@@ -59,11 +60,36 @@ func ProblemOf(err error) string {
 	return ""
 }
 
-// ShowAgain shows a form again with its problem, or the error page for other errors.
-func ShowAgain(s *site.Env, w http.ResponseWriter, r *http.Request, rd site.Reader, err error, f site.Frame) {
+// MistakesOf returns what err says about the inputs with these names. It returns nil if err also has
+// another cause, which the form then shows at its top.
+func MistakesOf(err error, fields ...string) map[string]string {
+	wrong, ok := errors.AsType[*site.BadRequestError](err)
+	if ok && slices.Contains(fields, wrong.Field) {
+		return map[string]string{wrong.Field: wrong.Error()}
+	}
+	invalid, ok := errors.AsType[*admin.InvalidError](err)
+	if !ok {
+		return nil
+	}
+	mistakes := map[string]string{}
+	for _, p := range invalid.Problems {
+		if !slices.Contains(fields, p.Field) {
+			return nil
+		}
+		field := p.Field
+		p.Field = ""
+		mistakes[field] = p.String()
+	}
+	return mistakes
+}
+
+// ShowAgain shows a form again with its problem, or the error page for other errors. A problem of
+// one of the fields is shown at that input.
+func ShowAgain(s *site.Env, w http.ResponseWriter, r *http.Request, rd site.Reader, err error, f site.Frame, fields ...string) {
 	if ProblemOf(err) == "" {
 		s.Refuse(w, r, err)
 		return
 	}
+	f.Mistakes = MistakesOf(err, fields...)
 	s.Show(w, r, rd, http.StatusUnprocessableEntity, f)
 }

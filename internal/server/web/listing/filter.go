@@ -5,11 +5,7 @@ import (
 	"slices"
 
 	"github.com/belfry-cron/belfry/internal/server/web/forecast"
-	"github.com/belfry-cron/belfry/internal/server/web/view"
 )
-
-// offeredLabels is the number of labels that a filter suggests.
-const offeredLabels = 200
 
 // Choice is a link in a row of filters.
 type Choice struct {
@@ -48,13 +44,4 @@ func PickerOf(label, name, value string, values []string) Picker {
 // ClusterPicker offers the clusters that have jobs.
 func ClusterPicker(f *forecast.Forecast, value string) Picker {
 	return PickerOf("Cluster", "cluster", value, f.Clusters)
-}
-
-// LabelPicker offers the most frequent labels.
-func LabelPicker(f *forecast.Forecast, value string) Picker {
-	p := Picker{Label: "Labels", Name: "label", Value: value}
-	for _, l := range f.CommonLabels(offeredLabels) {
-		p.Options = append(p.Options, Option{l.Label, view.Counted(l.Jobs, "job")})
-	}
-	return p
 }

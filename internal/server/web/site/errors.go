@@ -18,7 +18,11 @@ type missingError struct{ what string }
 func (e *missingError) Error() string { return e.what }
 
 // BadRequestError describes an error in a form or an address.
-type BadRequestError struct{ what string }
+type BadRequestError struct {
+	what string
+	// Field is the name of the input that has the error, if it is known.
+	Field string
+}
 
 // Error implements error.
 func (e *BadRequestError) Error() string { return e.what }
@@ -49,7 +53,10 @@ func StatusOf(err error) int {
 func NotFound(text string) error { return &missingError{text} }
 
 // BadRequest returns an error with the status 400. The reader sees the text.
-func BadRequest(text string) error { return &BadRequestError{text} }
+func BadRequest(text string) error { return &BadRequestError{what: text} }
+
+// BadField is like BadRequest for a mistake in one input of a form.
+func BadField(name, text string) error { return &BadRequestError{what: text, Field: name} }
 
 // ErrorPage is the body of the page of an error.
 type ErrorPage struct {

@@ -18,11 +18,13 @@ import (
 type Frame struct {
 	Page  string // the template, without ".html"
 	Title string
-	Nav   string // the path of the current entry in the navigation
+	Nav   string // the path of the page in the menu, or of the one above it
 	// Live is the query of /changes that tells when the page is out of date;
 	// empty for a page that is not live.
 	Live string
-	Body any
+	// Mistakes says what is wrong with the fields of a form, by their names.
+	Mistakes map[string]string
+	Body     any
 }
 
 // framed is the data that templates receive.
@@ -39,6 +41,9 @@ type framed struct {
 	Dead     int // dead letters that wait, for the navigation
 	Behind   string
 	Writable bool
+
+	Menu, Tabs []menuLink
+	LabelForm  labelForm
 }
 
 // Show writes a page.
@@ -49,6 +54,8 @@ func (s *Env) Show(w http.ResponseWriter, r *http.Request, rd Reader, status int
 	}
 	if rd.Who.Role != "" {
 		v.Dead, v.Behind = s.waiting(r.Context(), rd), s.behind()
+		v.Menu, v.LabelForm = menuOf(rd, f.Nav), labelFormOf(r)
+		v.Tabs = tabsOf(v.Menu, r.URL.Path)
 	}
 	var b bytes.Buffer
 	if err := s.templates.render(&b, &v); err != nil {
@@ -75,7 +82,7 @@ func (s *Env) Write(w http.ResponseWriter, r *http.Request, status int, data []b
 
 // waiting returns the number of waiting dead letters for the navigation.
 func (s *Env) waiting(ctx context.Context, rd Reader) int {
-	if !rd.Who.Scope.Whole() {
+	if !rd.Who.Scope.Whole() || rd.Label != "" {
 		return 0 // letters have no labels, and reading every job is slow
 	}
 	page, err := s.Reader.DeadLetters(ctx, admin.DeadFilter{Waiting: true, Page: admin.Page{Limit: 1}})
@@ -104,6 +111,12 @@ func (s *Env) behind() string {
 	}
 	return ""
 }
+
+// field is an input of a form. Mistake is empty if its value is right.
+type field struct{ Name, Mistake string }
+
+// Field returns the input with that name.
+func (v *framed) Field(name string) field { return field{name, v.Mistakes[name]} }
 
 // rowForm is the form that the buttons of an action in all rows submit. Forms cannot be nested, and
 // the rows may be in the form for selected ones.

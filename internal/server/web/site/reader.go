@@ -26,12 +26,13 @@ type Reader struct {
 	Who   access.Principal
 	theme string // light, dark or auto
 	Clock view.Clock
-	Turn  int64 // the latest change when the page began to be made
+	Label string // filters the pages about many jobs; empty for all jobs
+	Turn  int64  // the latest change when the page began to be made
 }
 
 // ReaderOf reads a request. Without a cookie times are those of UTC.
 func (s *Env) ReaderOf(r *http.Request) Reader {
-	rd := Reader{Who: access.Of(r.Context()), theme: "auto", Clock: view.Clock{Now: s.Now(), Zone: time.UTC}}
+	rd := Reader{Who: access.Of(r.Context()), theme: "auto", Label: labelOf(r), Clock: view.Clock{Now: s.Now(), Zone: time.UTC}}
 	if s.Ingester != nil {
 		rd.Turn = s.Ingester.Sequence()
 	}

@@ -95,6 +95,7 @@ func helpers(a static.Files) template.FuncMap {
 		"jobPath":   view.JobPath,
 		"segment":   url.PathEscape,
 		"manual":    view.LinkManual,
+		"linked":    view.LinkURLs,
 		"join":      strings.Join,
 		"add":       func(a, b int) int { return a + b },
 		"minus":     func(n int) int { return -n },

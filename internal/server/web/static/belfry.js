@@ -175,21 +175,70 @@
     if (!field.matches?.('[list="values-job"]')) return;
     try {
       const answer = await fetch(base + "/find?q=" + encodeURIComponent(text), { headers: { Accept: "text/html" } });
-      const found = new DOMParser().parseFromString(await answer.text(), "text/html");
+      const found = parse(await answer.text());
       if (field.value === text) field.list.replaceChildren(...$$("[data-job]", found).map((li) => new Option(li.dataset.job)));
     } catch { /* the filter works without suggestions */ }
   }
   addEventListener("focusin", suggestJobs);
   addEventListener("input", suggestJobs);
 
+  // The label menu loads its labels when it opens, so that other pages do not pay for counting them.
+  $("#label")?.addEventListener("toggle", async (e) => {
+    if (!e.target.open) return;
+    try {
+      const answer = await fetch(base + "/labels", { headers: { "HX-Request": "true" } });
+      if (answer.ok) $("#labels").innerHTML = await answer.text();
+    } catch { /* a label can still be typed */ }
+  });
+  // The filters of a list change its address without a new page, and choosing a label keeps them.
+  $("#label")?.addEventListener("submit", (e) => {
+    if (e.target.getAttribute("action") !== location.pathname) return;
+    e.preventDefault();
+    const query = new URLSearchParams(location.search);
+    query.delete("after");
+    query.delete("page");
+    query.set("label", new FormData(e.target, e.submitter).get("label"));
+    location.search = query;
+  });
+
   // What is asked back appears in a dialog. What needs no question is done, and
   // the answer says where to go (HX-Redirect).
-  document.addEventListener("htmx:after:swap", () => {
+  const parse = (html) => new DOMParser().parseFromString(html, "text/html");
+  function focusQuestion() {
     const question = $("#asked #confirm");
-    if (question && !$("#dialog").open) {
-      $("#dialog").showModal();
-      ($("input:not([type=hidden]), select, textarea", question) || $("button", question)).focus();
+    ($("[aria-invalid]", question) || $("input:not([type=hidden]), select, textarea", question) || $("button, a", question)).focus();
+  }
+  document.addEventListener("htmx:after:swap", () => {
+    if (!$("#asked #confirm") || $("#dialog").open) return;
+    $("#dialog").showModal();
+    focusQuestion();
+  });
+  // A form with data-stays is answered in its dialog, so a mistake or an outage does not lose the input.
+  $("#dialog").addEventListener("submit", async (e) => {
+    const form = e.target;
+    if (!form.matches("[data-stays]")) return;
+    e.preventDefault();
+    const body = new URLSearchParams(new FormData(form, e.submitter));
+    form.inert = true;
+    let page = null;
+    try {
+      const answer = await fetch(form.getAttribute("action"), { method: "POST", body, headers: { "HX-Request": "true" } });
+      if (answer.headers.has("HX-Redirect")) return location.assign(answer.headers.get("HX-Redirect"));
+      page = parse(await answer.text());
+    } catch { /* reported below */ }
+    form.inert = false;
+    if (!form.isConnected) return; // the dialog was closed meanwhile
+    const again = page && $("#confirm", page);
+    if (again) {
+      $("#asked").replaceChildren(again);
+      htmx.process(again);
+    } else {
+      const alert = Object.assign(document.createElement("p"), { className: "note bad", role: "alert" });
+      alert.textContent = (page && $("#error", page)?.textContent) || "The server did not answer. Check whether the change was made before you try again.";
+      $("#asked .note[role=alert]")?.remove();
+      $("#asked h1").after(alert);
     }
+    focusQuestion();
   });
   $("#dialog").addEventListener("close", () => $("#asked").replaceChildren());
   let pressed = null; // where a click began: selecting text can end outside a dialog
@@ -237,12 +286,8 @@
   }
 
   // The palette.
-  const places = [["Overview", "/"], ["Jobs", "/jobs"], ["Failing jobs", "/jobs?health=failing"], ["Late jobs", "/jobs?health=late"], ["Paused jobs", "/jobs?health=paused"], ["Runs", "/runs"], ["Running now", "/runs?state=running"], ["Failed runs", "/runs?state=failed"], ["Dead letters", "/dead"], ["Notices", "/notices"], ["Calendar", "/calendar"], ["Load", "/load"], ["Workers and schedulers", "/members"], ["Kafka", "/kafka"], ["Audit log", "/audit"]];
-  // The navigation has further pages, some of which depend on the reader's role.
-  for (const link of $$(".side a")) {
-    const path = link.pathname.slice(base.length);
-    if (!places.some(([, href]) => href === path)) places.push([link.textContent, path]);
-  }
+  const places = $$("#places option").map((page) => [page.label, page.value]);
+  places.push(["Failing jobs", "/jobs?health=failing"], ["Late jobs", "/jobs?health=late"], ["Paused jobs", "/jobs?health=paused"], ["Running now", "/runs?state=running"], ["Failed runs", "/runs?state=failed"]);
   let asked = 0;
   function openPalette() {
     if ($("dialog[open]")) return;
@@ -253,7 +298,7 @@
   async function match() {
     const text = $("#palette-text").value.trim(), turn = ++asked;
     const list = $("#palette-list");
-    const found = places.filter(([word]) => word.toLowerCase().includes(text.toLowerCase())).slice(0, text ? 4 : 14);
+    const found = places.filter(([word]) => word.toLowerCase().includes(text.toLowerCase())).slice(0, text ? 4 : places.length);
     const local = found.map(([word, href]) => {
       const li = document.createElement("li");
       li.setAttribute("role", "option");
@@ -506,12 +551,7 @@
     row.scrollLeft += at.left + at.width / 2 - row.clientWidth / 2;
   }
 
-  // The navigation is not part of what live updates replace.
-  function countDead() {
-    if ($("#dead-count")) $("#dead-count").textContent = main().dataset.dead ?? "";
-  }
-
-  function settle() { countDead(); countSelected(); tick(); listen(); openLog(); again(); showLive(); }
+  function settle() { countSelected(); tick(); listen(); openLog(); again(); showLive(); }
   document.addEventListener("htmx:after:swap", () => {
     here = rows().findIndex((r) => r.contains(document.activeElement));
     rows()[here]?.classList.add("here");

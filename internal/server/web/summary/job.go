@@ -76,6 +76,9 @@ func inWords(j *history.JobRow) string {
 	if err != nil {
 		return "invalid schedule"
 	}
+	if compiled == nil && j.PendingTimers > 0 {
+		return view.Counted(j.PendingTimers, "pending timer")
+	}
 	return ScheduleWords(&j.Job.Job, compiled)
 }
 
@@ -86,6 +89,8 @@ func ScheduleWords(j *job.Job, compiled *schedule.Schedule) string {
 		return admin.ScheduleText(j) + ", " + compiled.Describe()
 	case j.Follows() != "":
 		return admin.ScheduleText(j)
+	case compiled == nil && j.Timers != nil:
+		return "started by timers"
 	case compiled == nil:
 		return "manual only"
 	}

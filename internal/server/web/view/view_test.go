@@ -95,3 +95,13 @@ func TestEveryStateHasATone(t *testing.T) {
 		require.Equal(t, want, MemberMark(s).Tone)
 	}
 }
+
+func TestAddressesInADescriptionAreLinks(t *testing.T) {
+	for text, want := range map[string]string{
+		"See https://wiki.example/a?b=1&c.": `See <a href="https://wiki.example/a?b=1&amp;c" rel="noreferrer">https://wiki.example/a?b=1&amp;c</a>.`,
+		`(http://a.example)"><b>`:           `(<a href="http://a.example" rel="noreferrer">http://a.example</a>)&#34;&gt;&lt;b&gt;`,
+		"javascript:alert(1)":               "javascript:alert(1)",
+	} {
+		require.EqualValues(t, want, LinkURLs(text))
+	}
+}

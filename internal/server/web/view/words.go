@@ -90,3 +90,16 @@ func TriggerWords(t run.Trigger) string {
 // ShortID returns the part of a run's ID that pages show. Its 12 hexadecimal digits
 // are enough to tell millions of runs apart.
 func ShortID(id run.ID) string { return string(id[:min(len(id), 13)]) }
+
+// LinkURLs escapes a text, and links the http and https addresses in it, such as that of a runbook.
+// An address does not include the punctuation that ends its sentence.
+func LinkURLs(text string) template.HTML {
+	var b strings.Builder
+	done := 0
+	for _, found := range regexp.MustCompile(`\bhttps?://[^\s<>"]*[^\s<>".,;:!?')\]]`).FindAllStringIndex(text, -1) {
+		before, address := text[done:found[0]], text[found[0]:found[1]]
+		fmt.Fprintf(&b, `%s<a href="%[2]s" rel="noreferrer">%[2]s</a>`, template.HTMLEscapeString(before), template.HTMLEscapeString(address))
+		done = found[1]
+	}
+	return template.HTML(b.String() + template.HTMLEscapeString(text[done:]))
+}

@@ -76,20 +76,36 @@ func (s Pages) Act(w http.ResponseWriter, r *http.Request) {
 		s.Refuse(w, r, err)
 		return
 	}
-	if f.confirm != len(f.targets) && (f.confirm >= 0 || f.action.Asks || len(f.targets) > 1 || r.PostForm.Has("ask")) {
-		f.action.note += s.lostTimers(r.Context(), &f)
-		b := confirmOf(&f)
-		b.Until, b.Zone = r.PostFormValue("until"), rd.Clock.Zone.String()
-		s.Show(w, r, rd, http.StatusOK, site.Frame{Page: "confirm", Title: f.action.label(), Body: b})
+	err = f.readUntil(r.PostFormValue("until"), rd.Clock)
+	if err != nil {
+		forms.ShowAgain(s.Env, w, r, rd, err, s.confirmPage(r, rd, &f), "until")
+		return
+	}
+	asks := f.confirm >= 0 || f.action.Asks || len(f.targets) > 1 || r.PostForm.Has("ask")
+	if asks && f.confirm != len(f.targets) {
+		s.Show(w, r, rd, http.StatusOK, s.confirmPage(r, rd, &f))
 		return
 	}
 	at, failures := s.do(r.Context(), rd, &f)
+	nothingDone := len(failures) == len(f.targets)
+	if nothingDone && forms.MistakesOf(failures[0], "until", "reason") != nil {
+		forms.ShowAgain(s.Env, w, r, rd, failures[0], s.confirmPage(r, rd, &f), "until", "reason")
+		return
+	}
 	site.SetFlash(w, site.WithWarnings(outcomeOf(&f, failures), f.warnings))
 	if slices.Contains([]string{"run", "replay", "requeue", forms.RequeueDead}, f.action.Name) && len(f.targets) == 1 && at != "" {
 		forms.GoToRun(w, r, at, f.targets[0].job)
 		return
 	}
 	site.GoTo(w, r, f.next)
+}
+
+// confirmPage returns the page that asks whether to apply a form, with the reader's input.
+func (s Pages) confirmPage(r *http.Request, rd site.Reader, f *form) site.Frame {
+	b := confirmOf(f)
+	b.Note += s.lostTimers(r.Context(), f)
+	b.Until, b.Zone = r.PostFormValue("until"), rd.Clock.Zone.String()
+	return site.Frame{Page: "confirm", Title: f.action.label(), Body: b}
 }
 
 // lostTimers returns a sentence for each job whose pending timers a form deletes.
@@ -130,13 +146,6 @@ func (s Pages) form(r *http.Request, rd site.Reader) (form, error) {
 		most = maxLetters
 	}
 	var err error
-	f.until, err = readUntil(v.Get("until"), rd.Clock)
-	if err != nil {
-		return f, err
-	}
-	if !f.until.IsZero() {
-		f.untilText = rd.Clock.Moment(f.until).Full
-	}
 	f.targets, err = s.targets(r.Context(), rd, f.action.Noun, v, most)
 	if err == nil && f.action.Name == "dismiss" {
 		err = s.findLost(r.Context(), rd, f.targets[:min(most, len(f.targets))])
@@ -267,6 +276,10 @@ func targetOf(l *admin.DeadLetter) target {
 
 // deadTargets returns the latest maxLetters open dead letters that match the filter.
 func (s Pages) deadTargets(ctx context.Context, v url.Values) ([]target, error) {
+	ctx, err := site.WithLabel(ctx, v)
+	if err != nil {
+		return nil, err
+	}
 	filter := listing.DeadFilterOf(v)
 	filter.Waiting, filter.After, filter.Limit = true, "", maxLetters
 	page, err := s.Reader.DeadLetters(ctx, filter)
@@ -284,7 +297,7 @@ func confirmOf(f *form) confirmBody {
 	n := len(f.targets)
 	b := confirmBody{
 		Title: fmt.Sprintf("%s %s?", f.action.verb, view.Counted(n, f.action.Noun)), Verb: fmt.Sprintf("%s %s", f.action.verb, view.Counted(n, f.action.Noun)),
-		Note: f.action.note, Danger: f.action.danger, Count: n, Changed: f.confirm >= 0, Action: f.action.Name,
+		Note: f.action.note, Danger: f.action.danger, Count: n, Changed: f.confirm >= 0 && f.confirm != n, Action: f.action.Name,
 		Field: f.action.Noun, Seen: f.seen, Reason: f.reason, Next: f.next, More: max(0, n-namedTargets),
 	}
 	if n == 1 {

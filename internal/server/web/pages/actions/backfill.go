@@ -1,7 +1,6 @@
 package actions
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -81,6 +80,10 @@ func (s Pages) Backfill(w http.ResponseWriter, r *http.Request) {
 		Job: name, From: r.PostFormValue("from"), To: r.PostFormValue("to"), Missed: r.PostFormValue("missed") != "",
 		Parallel: r.PostFormValue("parallel"), Most: run.MaxParallel, Params: asked.Params, Needs: asked.Needs,
 	}
+	if r.PostForm.Has("back") {
+		s.Show(w, r, rd, http.StatusOK, askPage("ask-backfill", "Backfill "+name, f))
+		return
+	}
 	b, err := f.read(zone, rd.Clock.Now)
 	b.Params = f.Params.given(r.PostForm)
 	var due admin.BackfillResult
@@ -105,7 +108,7 @@ func (s Pages) Backfill(w http.ResponseWriter, r *http.Request) {
 	}
 	if err != nil {
 		f.Problem = f.Params.explain(err)
-		forms.ShowAgain(s.Env, w, r, rd, err, askPage("ask-backfill", "Backfill "+name, f))
+		forms.ShowAgain(s.Env, w, r, rd, err, askPage("ask-backfill", "Backfill "+name, f), "from", "to", "parallel")
 		return
 	}
 	if !agreed {
@@ -129,12 +132,15 @@ func (f *backfillForm) read(zone *time.Location, now time.Time) (admin.BackfillO
 	from, fromErr := admin.ParseBound(strings.TrimSpace(f.From+" "+f.FromTime), zone, now)
 	to, toErr := admin.ParseBound(strings.TrimSpace(f.To+" "+f.ToTime), zone, now)
 	b := admin.BackfillOptions{From: from.First, To: to.Last, OnlyMissed: f.Missed, DryRun: true, NeedsOptions: f.Needs.NeedsOptions}
-	err := cmp.Or(fromErr, toErr)
-	if err != nil {
-		return b, site.BadRequest(err.Error() + ".")
+	if fromErr != nil {
+		return b, site.BadField("from", fromErr.Error()+".")
 	}
+	if toErr != nil {
+		return b, site.BadField("to", toErr.Error()+".")
+	}
+	var err error
 	if b.Parallel, err = strconv.Atoi(f.Parallel); err != nil {
-		return b, site.BadRequest(fmt.Sprintf("The number of parallel runs must be a number, not %q.", f.Parallel))
+		return b, site.BadField("parallel", fmt.Sprintf("The number of parallel runs must be a number, not %q.", f.Parallel))
 	}
 	return b, nil
 }

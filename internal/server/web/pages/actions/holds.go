@@ -3,7 +3,6 @@ package actions
 import (
 	"context"
 	"strings"
-	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/access"
@@ -59,14 +58,15 @@ func holdActions() []Action {
 	}
 }
 
-// readUntil reads the end of a pause or a mute. It is zero if the field is empty.
-func readUntil(text string, c view.Clock) (time.Time, error) {
+// readUntil reads the end of a pause or a mute, which may be empty.
+func (f *form) readUntil(text string, c view.Clock) error {
 	if strings.TrimSpace(text) == "" {
-		return time.Time{}, nil
+		return nil
 	}
 	until, err := admin.ParseNext(text, c.Zone, c.Now)
 	if err != nil {
-		return time.Time{}, site.BadRequest(err.Error() + ".")
+		return site.BadField("until", err.Error()+".")
 	}
-	return until, nil
+	f.until, f.untilText = until, c.Moment(until).Full
+	return nil
 }

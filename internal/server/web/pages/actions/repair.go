@@ -18,6 +18,8 @@ type repairForm struct {
 	Parts               []repairPart
 	Total               int
 	Warnings            []forms.Advice
+
+	mistakes map[string]string
 }
 
 type repairPart struct {
@@ -26,7 +28,11 @@ type repairPart struct {
 	More        int
 }
 
-func (f *repairForm) frame() site.Frame { return askPage("ask-repair", "Repair "+f.Job, f) }
+func (f *repairForm) frame() site.Frame {
+	page := askPage("ask-repair", "Repair "+f.Job, f)
+	page.Mistakes = f.mistakes
+	return page
+}
 
 // planRepair returns the form for a request, and the options of its dry run. What is wrong with the input is in the form.
 func (s Pages) planRepair(ctx context.Context, r *http.Request, rd site.Reader) (*repairForm, admin.ChainOptions, error) {
@@ -39,6 +45,7 @@ func (s Pages) planRepair(ctx context.Context, r *http.Request, rd site.Reader) 
 	since, wrong := admin.ParseBound(f.Since, zone, rd.Clock.Now)
 	if wrong != nil && f.Since != "" {
 		f.Problem = wrong.Error() + "."
+		f.mistakes = map[string]string{"since": f.Problem}
 		return f, o, nil
 	}
 	o.From, o.DryRun = since.First, true

@@ -92,7 +92,7 @@ func (s Pages) RunWith(w http.ResponseWriter, r *http.Request) {
 	}
 	if err != nil {
 		f.Problem = f.Params.explain(err)
-		forms.ShowAgain(s.Env, w, r, rd, err, askPage("ask-run", "Run "+name, f))
+		forms.ShowAgain(s.Env, w, r, rd, err, askPage("ask-run", "Run "+name, f), "env")
 		return
 	}
 	site.SetFlash(w, site.WithWarnings(site.Flash{Tone: view.Good, Text: "Requested a run of " + name + andDownstream(len(asked.Downstream)) + "."}, asked.Warnings))
@@ -119,7 +119,7 @@ func variables(text string) (map[string]string, error) {
 		}
 		name, value, ok := strings.Cut(line, "=")
 		if !ok {
-			return nil, site.BadRequest(fmt.Sprintf("Line %d: a variable is written NAME=value.", i+1))
+			return nil, site.BadField("env", fmt.Sprintf("Line %d: a variable is written NAME=value.", i+1))
 		}
 		env[strings.TrimSpace(name)] = value
 	}

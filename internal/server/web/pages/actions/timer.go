@@ -57,7 +57,7 @@ func (s Pages) SetTimer(w http.ResponseWriter, r *http.Request) {
 	done, err := s.sendTimer(r.Context(), rd, f, f.Params.given(r.PostForm))
 	if err != nil {
 		f.Problem = f.Params.explain(err)
-		forms.ShowAgain(s.Env, w, r, rd, err, f.frame())
+		forms.ShowAgain(s.Env, w, r, rd, err, f.frame(), "at", "key")
 		return
 	}
 	site.SetFlash(w, done)
@@ -67,7 +67,7 @@ func (s Pages) SetTimer(w http.ResponseWriter, r *http.Request) {
 func (s Pages) sendTimer(ctx context.Context, rd site.Reader, f *timerForm, params map[string]string) (site.Flash, error) {
 	at, err := admin.ParseNext(f.At, rd.Clock.Zone, rd.Clock.Now)
 	if err != nil {
-		return site.Flash{}, site.BadRequest(err.Error() + ".")
+		return site.Flash{}, site.BadField("at", err.Error()+".")
 	}
 	if !f.Keyed {
 		sent, err := s.WriterOf(rd).Trigger(ctx, f.Job, admin.RunOptions{At: at, Params: params})
@@ -75,6 +75,9 @@ func (s Pages) sendTimer(ctx context.Context, rd site.Reader, f *timerForm, para
 			return site.Flash{}, err
 		}
 		return site.WithWarnings(site.Flash{Tone: view.Good, Text: timerText(sent.Timer, rd.Clock)}, sent.Warnings), nil
+	}
+	if err := run.CheckTimerKey(f.Key); err != nil {
+		return site.Flash{}, site.BadField("key", view.Capital(err.Error())+".")
 	}
 	result, err := s.changeTimer(ctx, rd, f.Job, run.TimerRequest{Type: run.TimerSet, Key: f.Key, At: at.UTC(), Params: params})
 	return site.Flash{Tone: view.Good, Text: timerText(&result, rd.Clock)}, err

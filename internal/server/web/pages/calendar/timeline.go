@@ -19,7 +19,10 @@ const (
 	// timelineRuns is the number of runs that the timeline reads.
 	timelineRuns = 2000
 	// laneHeight is the height of a row of bars, in pixels.
-	laneHeight = 22
+	laneHeight = 20
+	// namedJobs is the number of jobs of a worker that get a row of their own, and maxTicks that of the
+	// times on the axis.
+	namedJobs, maxTicks = 20, 8
 	// narrowestBar keeps a short run visible, in percent of the period.
 	narrowestBar = 0.3
 	// timelineStart is the start of the period unless the reader chooses one.
@@ -33,25 +36,36 @@ type timelineBody struct {
 	Clusters listing.Picker
 	Start    view.Moment
 	End      view.Moment
-	Ticks    []string
-	Workers  []workerLanes
+	Ticks    []tick
+	Workers  []workerRows
 	Cut      string
 }
 
-// workerLanes has the attempts of a worker. Attempts that overlap are in different lanes, and there are
-// only as many lanes as that needs.
-type workerLanes struct {
-	Name          string
-	Lanes, Height int
-	Bars          []attemptBar
+// tick is a time on the axis. X is in percent of the period.
+type tick struct{ X, Text string }
+
+// workerRows has the attempts of a worker.
+type workerRows struct {
+	Name   string
+	AtOnce int // the highest number of attempts that ran at the same time
+	Rows   []jobRow
+}
+
+// jobRow has the attempts of a job on a worker, or those of the Others jobs that have no row of their own.
+// Attempts that overlap are in different lanes.
+type jobRow struct {
+	Job    string
+	Others int
+	Height int
+	Bars   []attemptBar
 }
 
 // attemptBar is the bar of an attempt. X and Width are in percent of the period.
 type attemptBar struct {
-	X, Width         string
-	Y                int
-	Tone             view.Tone
-	Job, Title, Href string
+	X, Width    string
+	Y           int
+	Tone        view.Tone
+	Title, Href string
 }
 
 // Timeline shows when runs were running on each worker.
@@ -79,7 +93,7 @@ func (s Pages) Timeline(ctx context.Context, r *http.Request, rd site.Reader) (s
 		b.Cut = "Only the latest " + view.Counted(timelineRuns, "run") + " are shown. Choose a shorter period or a cluster."
 	}
 	b.Clusters, b.Start, b.End = listing.ClusterPicker(ahead, f.Cluster), c.Moment(f.From), c.Moment(f.To)
-	b.Workers, b.Ticks = workerLanesOf(attempts, &f, c), ticksOf(f.From, f.To, c)
+	b.Workers, b.Ticks = workerRowsOf(attempts, &f, c), ticksOf(f.From, f.To, c)
 	l := listing.Of(r, "")
 	for _, p := range []listing.Option{{Value: "1h ago", Word: "last hour"}, {Value: timelineStart, Word: "6 hours"}, {Value: "24h ago", Word: "24 hours"}, {Value: "7d ago", Word: "7 days"}} {
 		b.Periods = append(b.Periods, listing.Choice{Word: p.Word, Href: l.With("from", p.Value, "to", ""), On: b.From == p.Value && b.To == ""})
@@ -87,41 +101,95 @@ func (s Pages) Timeline(ctx context.Context, r *http.Request, rd site.Reader) (s
 	return site.Frame{Page: "timeline", Title: "Timeline", Nav: "/timeline", Body: b}, nil
 }
 
-// ticksOf returns five evenly spaced labels for a period.
-func ticksOf(from, to time.Time, c view.Clock) (ticks []string) {
-	length, layout := to.Sub(from), "15:04"
-	if length > 24*time.Hour {
-		layout = "2 Jan 15:04"
-	} else if length < 20*time.Minute {
-		layout = "15:04:05"
+// ticksOf returns round times within a period, such as full hours.
+func ticksOf(from, to time.Time, c view.Clock) (ticks []tick) {
+	const day = 24 * time.Hour
+	length := to.Sub(from)
+	step := (length/maxTicks + day).Truncate(day)
+	for _, round := range []time.Duration{
+		time.Second, 10 * time.Second, time.Minute, 5 * time.Minute, 10 * time.Minute, 30 * time.Minute,
+		time.Hour, 2 * time.Hour, 3 * time.Hour, 6 * time.Hour, 12 * time.Hour,
+	} {
+		if round*maxTicks >= length {
+			step = round
+			break
+		}
 	}
-	for i := range 5 {
-		ticks = append(ticks, from.Add(length/4*time.Duration(i)).In(c.Zone).Format(layout))
+	// The steps are on the wall clock, so that they stay round after a clock change.
+	year, month, date := from.In(c.Zone).Date()
+	for seconds := 0; ; seconds += int(step.Seconds()) {
+		at := time.Date(year, month, date, 0, 0, seconds, 0, c.Zone)
+		if !at.Before(to) {
+			return ticks
+		}
+		if at.After(from) {
+			ticks = append(ticks, tick{fmt.Sprintf("%.2f%%", 100*at.Sub(from).Seconds()/length.Seconds()), tickText(at, step)})
+		}
 	}
-	return ticks
 }
 
-func workerLanesOf(attempts []history.Attempt, f *history.AttemptSearch, c view.Clock) (all []workerLanes) {
+func tickText(at time.Time, step time.Duration) string {
+	switch {
+	case at.Format(time.TimeOnly) == "00:00:00":
+		return at.Format("2 Jan")
+	case step < time.Minute:
+		return at.Format(time.TimeOnly)
+	}
+	return at.Format("15:04")
+}
+
+func workerRowsOf(attempts []history.Attempt, f *history.AttemptSearch, c view.Clock) (all []workerRows) {
 	slices.SortFunc(attempts, func(a, b history.Attempt) int { return cmp.Or(a.From.Compare(b.From), cmp.Compare(a.Run, b.Run)) })
 	byWorker := map[string][]history.Attempt{}
 	for _, a := range attempts {
 		byWorker[a.Worker] = append(byWorker[a.Worker], a)
 	}
 	for _, name := range slices.Sorted(maps.Keys(byWorker)) {
-		w := workerLanes{Name: name}
-		var ends []time.Time // of the last attempt in each lane
-		for _, a := range byWorker[name] {
-			lane := slices.IndexFunc(ends, func(end time.Time) bool { return !end.After(a.From) })
-			if lane < 0 {
-				lane, ends = len(ends), append(ends, a.To)
-			}
-			ends[lane] = a.To
-			w.Bars = append(w.Bars, attemptBarOf(&a, lane, f, c))
-		}
-		w.Lanes, w.Height = len(ends), len(ends)*laneHeight
-		all = append(all, w)
+		_, atOnce := lanesOf(byWorker[name])
+		all = append(all, workerRows{Name: name, AtOnce: atOnce, Rows: jobRowsOf(byWorker[name], f, c)})
 	}
 	return all
+}
+
+// jobRowsOf gives a row to each of the jobs that ran the longest, by name, and a last one to the others.
+func jobRowsOf(attempts []history.Attempt, f *history.AttemptSearch, c view.Clock) (rows []jobRow) {
+	took := map[string]time.Duration{}
+	for _, a := range attempts {
+		took[a.Job] += a.To.Sub(a.From)
+	}
+	jobs := slices.SortedFunc(maps.Keys(took), func(a, b string) int { return cmp.Or(cmp.Compare(took[b], took[a]), cmp.Compare(a, b)) })
+	named := jobs[:min(namedJobs, len(jobs))]
+	slices.Sort(named)
+	add := func(row jobRow, belongs func(job string) bool) {
+		own := slices.DeleteFunc(slices.Clone(attempts), func(a history.Attempt) bool { return !belongs(a.Job) })
+		lanes, count := lanesOf(own)
+		for i := range own {
+			row.Bars = append(row.Bars, attemptBarOf(&own[i], lanes[i], f, c))
+		}
+		row.Height = count * laneHeight
+		rows = append(rows, row)
+	}
+	for _, name := range named {
+		add(jobRow{Job: name}, func(job string) bool { return job == name })
+	}
+	if len(jobs) > len(named) {
+		add(jobRow{Others: len(jobs) - len(named)}, func(job string) bool { return !slices.Contains(named, job) })
+	}
+	return rows
+}
+
+// lanesOf puts attempts, which are sorted by their start, into as few lanes as their overlaps allow.
+func lanesOf(attempts []history.Attempt) (lanes []int, count int) {
+	var ends []time.Time // of the last attempt in each lane
+	for _, a := range attempts {
+		lane := slices.IndexFunc(ends, func(end time.Time) bool { return !end.After(a.From) })
+		if lane < 0 {
+			lane, ends = len(ends), append(ends, a.To)
+		}
+		ends[lane] = a.To
+		lanes = append(lanes, lane)
+	}
+	return lanes, len(ends)
 }
 
 func attemptBarOf(a *history.Attempt, lane int, f *history.AttemptSearch, c view.Clock) attemptBar {
@@ -136,6 +204,6 @@ func attemptBarOf(a *history.Attempt, lane int, f *history.AttemptSearch, c view
 	}
 	return attemptBar{
 		X: fmt.Sprintf("%.2f%%", x), Width: fmt.Sprintf("%.2f%%", max(narrowestBar, percent(a.To)-x)), Y: lane * laneHeight,
-		Tone: m.Tone, Job: a.Job, Title: title, Href: "/runs/" + string(a.Run),
+		Tone: m.Tone, Title: title, Href: "/runs/" + string(a.Run),
 	}
 }

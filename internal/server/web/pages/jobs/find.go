@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"context"
 	"net/http"
 	"net/url"
 	"strings"
@@ -47,4 +48,16 @@ func (s Pages) Find(w http.ResponseWriter, r *http.Request) {
 // isID reports whether the text can be the beginning of a run's ID.
 func isID(text string) bool {
 	return len(text) >= 6 && len(text) <= 36 && strings.Trim(strings.ToLower(text), "0123456789abcdef-") == ""
+}
+
+// offeredLabels is the number of labels that the reader can choose without typing.
+const offeredLabels = 200
+
+// Labels answers the label menu with the most frequent labels.
+func (s Pages) Labels(ctx context.Context, _ *http.Request, _ site.Reader) (site.Frame, error) {
+	ahead, err := s.Forecasts.Current(ctx)
+	if err != nil {
+		return site.Frame{}, err
+	}
+	return site.Frame{Page: "labels", Body: ahead.CommonLabels(offeredLabels)}, nil
 }

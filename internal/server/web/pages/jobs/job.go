@@ -48,7 +48,7 @@ type jobBody struct {
 	Holds    []forms.Advice
 	Aside    string
 	Unmet    string // why it does not succeed in time
-	Success  string // the rate over the chart
+	Success  string // the runs that Rate covers
 	Rate     string
 	Chart    charts.Columns
 	Periods  []listing.Choice
@@ -193,9 +193,9 @@ func (s Pages) past(ctx context.Context, rd site.Reader, name string, b *jobBody
 	return nil
 }
 
-// successRate returns the percentage of ended runs that succeeded, and both
-// numbers in words.
-func successRate(runs []history.RunRow) (rate, of string) {
+// successRate returns the percentage of ended runs that succeeded, and which runs
+// it covers.
+func successRate(runs []history.RunRow) (rate, period string) {
 	var well, ended int
 	for i := range runs {
 		switch view.ToneOf(runs[i].State) {
@@ -208,9 +208,13 @@ func successRate(runs []history.RunRow) (rate, of string) {
 		}
 	}
 	if ended == 0 {
-		return "–", "no run has ended"
+		return "–", ""
 	}
-	return fmt.Sprintf("%d %%", 100*well/ended), fmt.Sprintf("%d of %s", well, view.Counted(ended, "run"))
+	period = "of the last " + view.Counted(ended, "run")
+	if ended == 1 {
+		period = "of the last run"
+	}
+	return fmt.Sprintf("%d %%", 100*well/ended), period
 }
 
 // commandLine returns a command as one would type it.

@@ -16,18 +16,18 @@ import (
 
 // jobsBody is the list of jobs.
 type jobsBody struct {
-	Filter           listing.JobQuery
-	List             listing.List
-	Total            int
-	Folders          []folderLine
-	Rows             []summary.Job
-	Folded           bool
-	Crumbs           []listing.Choice // the folders above the current one
-	Healths, Views   []listing.Choice
-	Clusters, Labels listing.Picker
-	Hidden           map[string]string // the filter without its folder, for a change of all that match
-	Group            bool              // the filter names a folder or labels, whose jobs one form can change
-	Any              bool              // there are jobs, even if none matches the filter
+	Filter         listing.JobQuery
+	List           listing.List
+	Total          int
+	Folders        []folderLine
+	Rows           []summary.Job
+	Folded         bool
+	Crumbs         []listing.Choice // the folders above the current one
+	Healths, Views []listing.Choice
+	Clusters       listing.Picker
+	Hidden         map[string]string // the filter without its folder, for a change of all that match
+	Group          bool              // the filter names a folder or labels, whose jobs one form can change
+	Any            bool              // there are jobs, even if none matches the filter
 }
 
 // List shows the jobs that match a filter.
@@ -75,9 +75,9 @@ func jobsBodyOf(r *http.Request, q *listing.JobQuery, total int, ahead *forecast
 	}
 	return jobsBody{
 		Filter: *q, List: l, Total: total, Folded: folded, Crumbs: folderCrumbs(&l, q.Folder), Any: *q != listing.JobQuery{},
-		Clusters: listing.ClusterPicker(ahead, q.Cluster), Labels: listing.LabelPicker(ahead, q.Label),
-		Hidden: map[string]string{"text": q.Text, "cluster": q.Cluster, "label": q.Label, "health": q.Health},
-		Group:  q.Folder+q.Label != "" && total > 1 && total <= forms.MaxTargets,
+		Clusters: listing.ClusterPicker(ahead, q.Cluster),
+		Hidden:   map[string]string{"text": q.Text, "cluster": q.Cluster, "label": q.Label, "health": q.Health},
+		Group:    q.Folder+q.Label != "" && total > 1 && total <= forms.MaxTargets,
 		Healths: l.Choices("health", listing.Option{Value: "", Word: "all"}, listing.Option{Value: "failing"}, listing.Option{Value: "blocked"}, listing.Option{Value: "late", Word: admin.HealthLabel("late")}, listing.Option{Value: "not_in_time", Word: admin.HealthLabel("not in time")}, listing.Option{Value: "running"},
 			listing.Option{Value: "paused"}, listing.Option{Value: "aside", Word: admin.HealthLabel("suspended")}, listing.Option{Value: "ok"}),
 		Views: []listing.Choice{{Word: "folders", Href: l.With("view", "folders", "sort", ""), On: folded}, {Word: "list", Href: l.With("view", "list"), On: !folded}},

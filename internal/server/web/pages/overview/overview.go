@@ -25,27 +25,31 @@ import (
 
 // overviewBody is what the first page shows.
 type overviewBody struct {
-	Tone       view.Tone
-	Sentence   string
-	Overview   history.Overview
-	Problems   []forms.ProblemRow // what keeps jobs from running or changing
-	Drained    []forms.Advice
-	Locks      []admin.Lock
-	Fires      charts.Columns
-	Hour       charts.Columns
-	Total      int  // due in the next hour
-	Cut        bool // there are more
-	Soon       []soonRow
-	Due        int // the number of jobs that are due in the next hour
-	Labels     []listing.Choice
-	MoreLabels int
-	Failing    []problemJob
-	Blocked    []problemJob
-	Late       []problemJob
-	Unmet      []problemJob // jobs that do not succeed in time
-	Running    []runLine
-	Slots      []slotRow
-	Pending    forecast.PendingList
+	Tone          view.Tone
+	Sentence      string
+	Overview      history.Overview
+	Problems      []forms.ProblemRow // what keeps jobs from running or changing
+	Drained       []forms.Advice
+	Locks         []admin.Lock
+	Fires         charts.Columns
+	Hour          charts.Columns
+	Total         int  // due in the next hour
+	Cut           bool // there are more
+	Soon          []soonRow
+	Due           int // the number of jobs that are due in the next hour
+	Labels        []listing.Choice
+	MoreLabels    int
+	Failing       []problemJob
+	Blocked       []problemJob
+	Late          []problemJob
+	Unmet         []problemJob // jobs that do not succeed in time
+	Running       []runLine
+	Slots         []slotRow
+	IdleSlots     []slotRow // of the clusters without jobs
+	Recovered     []recoveredJob
+	MoreRecovered int
+	Unresolved    bool // there are dead letters whose jobs have not recovered
+	Pending       forecast.PendingList
 }
 
 // soonRow is a job that is due soon.
@@ -109,6 +113,9 @@ func (s Pages) Overview(ctx context.Context, _ *http.Request, rd site.Reader) (s
 	if err := s.addStatus(ctx, rd, &b); err != nil {
 		return site.Frame{}, err
 	}
+	if err := s.addDeadLetters(ctx, rd, &b); err != nil {
+		return site.Frame{}, err
+	}
 	if b.Running, err = s.running(ctx, rd); err != nil {
 		return site.Frame{}, err
 	}
@@ -121,14 +128,24 @@ func (s Pages) Overview(ctx context.Context, _ *http.Request, rd site.Reader) (s
 		return site.Frame{}, err
 	}
 	b.addForecast(ahead, &pending, rd.Clock)
-	for _, slots := range o.Slots {
-		if rd.CoversCluster(slots.Cluster) {
-			open := slots.Total - slots.Closed
-			used := max(open-slots.Free, 0)
-			b.Slots = append(b.Slots, slotRow{slots, charts.MeterOf(used, open, fmt.Sprintf("%d of %s of %s busy", used, view.Counted(open, "slot"), slots.Cluster))})
+	b.addSlots(ahead, rd)
+	return site.Frame{Page: "overview", Title: "Overview", Nav: "/", Live: "all=1&members=" + members, Body: b}, nil
+}
+
+func (b *overviewBody) addSlots(ahead *forecast.Forecast, rd site.Reader) {
+	for _, slots := range b.Overview.Slots {
+		if !rd.CoversCluster(slots.Cluster) {
+			continue
+		}
+		open := slots.Total - slots.Closed
+		used := max(open-slots.Free, 0)
+		row := slotRow{slots, charts.MeterOf(used, open, fmt.Sprintf("%d of %s of %s busy", used, view.Counted(open, "slot"), slots.Cluster))}
+		if ahead.HasJobsIn(slots.Cluster) {
+			b.Slots = append(b.Slots, row)
+		} else {
+			b.IdleSlots = append(b.IdleSlots, row)
 		}
 	}
-	return site.Frame{Page: "overview", Title: "Overview", Nav: "/", Live: "all=1&members=" + members, Body: b}, nil
 }
 
 // addStatus adds what `belfry status` says.
@@ -137,8 +154,9 @@ func (s Pages) addStatus(ctx context.Context, rd site.Reader, b *overviewBody) e
 	if err != nil {
 		return err
 	}
-	b.Tone = map[admin.Level]view.Tone{admin.LevelEmpty: view.Neutral, admin.LevelOK: view.Good, admin.LevelWarning: view.Late, admin.LevelError: view.Bad}[status.Level]
-	b.Sentence, b.Problems, b.Locks = status.Sentence, forms.ProblemRows(s.Env, &status, rd, "/"), status.Locks
+	level, sentence := status.Headline()
+	b.Tone = map[admin.Level]view.Tone{admin.LevelEmpty: view.Neutral, admin.LevelOK: view.Good, admin.LevelWarning: view.Late, admin.LevelError: view.Bad}[level]
+	b.Sentence, b.Problems, b.Locks = sentence, forms.ProblemRows(s.Env, &status, rd, "/"), status.Locks
 	b.Drained = forms.DrainNotes(s.Env, status.Drained, rd, "/")
 	var errs [4]error
 	b.Failing, errs[0] = s.problemJobs(ctx, rd, status.Jobs, admin.ConditionFailing)

@@ -19,6 +19,7 @@ import (
 // deadBody is the list of dead letters.
 type deadBody struct {
 	Job, Cluster, Reason, TimerKey string
+	Label                          string
 	All                            bool // also those that were requeued or discarded
 	List                           listing.List
 	Rows                           []summary.DeadLetter
@@ -39,7 +40,7 @@ type unreadableRow struct {
 // DeadLetters lists the dead letters that match a filter.
 func (s Pages) DeadLetters(ctx context.Context, r *http.Request, rd site.Reader) (site.Frame, error) {
 	f := listing.DeadFilterOf(r.URL.Query())
-	b := deadBody{Job: f.Job, Cluster: f.Cluster, Reason: f.Reason, TimerKey: f.TimerKey, All: !f.Waiting, List: listing.Of(r, "-failed")}
+	b := deadBody{Job: f.Job, Cluster: f.Cluster, Reason: f.Reason, TimerKey: f.TimerKey, Label: r.URL.Query().Get("label"), All: !f.Waiting, List: listing.Of(r, "-failed")}
 	b.Choices = b.List.Choices("all", listing.Option{Value: "", Word: "open"}, listing.Option{Value: "1", Word: "all"})
 	err := s.listDead(ctx, rd, &b, f)
 	if err == nil {
@@ -48,7 +49,7 @@ func (s Pages) DeadLetters(ctx context.Context, r *http.Request, rd site.Reader)
 	if err != nil {
 		return site.Frame{}, err
 	}
-	if rd.Who.Scope.Whole() {
+	if rd.Who.Scope.Whole() && b.Label == "" {
 		if b.Unreadable, err = s.History.Unreadable(ctx); err != nil {
 			return site.Frame{}, fmt.Errorf("reading what could not be read: %w", err)
 		}

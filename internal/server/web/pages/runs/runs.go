@@ -67,13 +67,13 @@ type runsBody struct {
 	States []listing.Choice
 	Wide   bool // one of the filters under "More filters" is in use
 
-	Clusters, Workers, Hosts, Labels listing.Picker
+	Clusters, Workers, Hosts listing.Picker
 }
 
 // List shows the runs that match a filter.
 func (s Pages) List(ctx context.Context, r *http.Request, rd site.Reader) (site.Frame, error) {
 	q := runQueryOf(r.URL.Query())
-	b := runsBody{Filter: q, List: listing.Of(r, "-due"), Wide: q.Worker+q.Host+q.TimerKey+q.Label+q.Exit+q.Trigger+q.From+q.To+q.Cluster != ""}
+	b := runsBody{Filter: q, List: listing.Of(r, "-due"), Wide: q.Worker+q.Host+q.TimerKey+q.Exit+q.Trigger+q.From+q.To+q.Cluster != ""}
 	filter, err := searchOf(q, rd.Clock)
 	if err == nil {
 		err = s.matchJob(ctx, &filter)
@@ -157,7 +157,7 @@ func (s Pages) addRunFilters(ctx context.Context, b *runsBody) error {
 	for i := range b.Rows {
 		workers = append(workers, b.Rows[i].Worker)
 	}
-	b.Clusters, b.Labels = listing.ClusterPicker(ahead, b.Filter.Cluster), listing.LabelPicker(ahead, b.Filter.Label)
+	b.Clusters = listing.ClusterPicker(ahead, b.Filter.Cluster)
 	b.Hosts = listing.PickerOf("Host (for jobs that run on every worker)", "host", b.Filter.Host, slices.Clone(workers))
 	b.Workers = listing.PickerOf("Worker", "worker", b.Filter.Worker, workers)
 	b.States = b.List.Choices("state", listing.Option{Value: "", Word: "all"}, listing.Option{Value: "unstarted", Word: "not started"}, listing.Option{Value: "running"},

@@ -21,6 +21,7 @@ import (
 type membersBody struct {
 	Schedulers []memberRow
 	Workers    []memberRow
+	Idle       []memberRow // the healthy workers of clusters without jobs
 	Warnings   []string
 	Drained    []forms.Advice
 }
@@ -88,6 +89,9 @@ func (s Pages) Members(ctx context.Context, _ *http.Request, rd site.Reader) (si
 		b.Workers = append(b.Workers, row)
 	}
 	slices.SortStableFunc(b.Workers, func(x, y memberRow) int { return cmp.Compare(y.rank(), x.rank()) })
+	if err := s.foldIdle(ctx, &b); err != nil {
+		return site.Frame{}, err
+	}
 	if len(all.Unowned) > 0 {
 		b.Warnings = append(b.Warnings, fmt.Sprintf("Some jobs do not run, because no live scheduler owns their shards (%s). Start a scheduler.", ranges(all.Unowned)))
 	}
@@ -98,6 +102,26 @@ func (s Pages) Members(ctx context.Context, _ *http.Request, rd site.Reader) (si
 		b.Warnings = append(b.Warnings, "Schedulers and workers use different time zone data ("+strings.Join(all.Zones, ", ")+"). Jobs may run at different times after a failover. Upgrade all of them to the same release.")
 	}
 	return site.Frame{Page: "members", Title: "Workers and schedulers", Nav: "/members", Live: "kind=member", Body: b}, nil
+}
+
+// foldIdle moves the workers that have nothing to do out of the way, unless that would leave none.
+func (s Pages) foldIdle(ctx context.Context, b *membersBody) error {
+	ahead, err := s.Forecasts.Current(ctx)
+	if err != nil {
+		return err
+	}
+	var used, idle []memberRow
+	for _, w := range b.Workers {
+		if w.Mark.Tone == view.Good && w.Started == 0 && !ahead.HasJobsIn(w.Cluster) {
+			idle = append(idle, w)
+		} else {
+			used = append(used, w)
+		}
+	}
+	if len(used) > 0 {
+		b.Workers, b.Idle = used, idle
+	}
+	return nil
 }
 
 // ranges writes numbers as "0–3, 5".

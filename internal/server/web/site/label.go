@@ -1,0 +1,90 @@
+package site
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/belfry-cron/belfry/internal/core/access"
+	"github.com/belfry-cron/belfry/internal/server/web/view"
+)
+
+// The reader's label, such as team=shop, is part of the address of each page that it filters. A
+// cookie carries it across the other pages, until the browser is closed.
+const (
+	labelKey    = "label"
+	labelCookie = "belfry_label"
+)
+
+// labelOf returns the label in the address, or else the one in the cookie. It ignores what is not a label.
+func labelOf(r *http.Request) string {
+	text := r.URL.Query().Get(labelKey)
+	c, err := r.Cookie(labelCookie)
+	if err == nil && !r.URL.Query().Has(labelKey) {
+		text, _ = url.QueryUnescape(c.Value) // "" if it is damaged
+	}
+	if _, err := ParseLabels(text); err != nil {
+		return ""
+	}
+	return strings.TrimSpace(text)
+}
+
+// KeepLabel stores the label of an address in the cookie. If the address lacks the stored label, it
+// returns the one to redirect to, and otherwise "".
+func KeepLabel(w http.ResponseWriter, r *http.Request) (redirect string) {
+	if r.Header.Get(HtmxRequest) != "" {
+		return "" // a live page keeps its filter when the reader chooses another in a second tab
+	}
+	query, label := r.URL.Query(), labelOf(r)
+	switch {
+	case query.Has(labelKey):
+		c := &http.Cookie{Name: labelCookie, Value: url.QueryEscape(label), Path: "/", HttpOnly: true, SameSite: http.SameSiteLaxMode}
+		if label == "" {
+			c.MaxAge = -1
+		}
+		http.SetCookie(w, c)
+	case query.Get("job") != "": // a link from the page of a job, which may lack the label
+	case label != "" && isLabelled(r.URL.Path):
+		query.Set(labelKey, label)
+		return r.URL.Path + "?" + query.Encode()
+	}
+	return ""
+}
+
+// WithLabel returns a context in which the history has only the jobs with the label in values. It
+// narrows the principal's scope, and so never shows more than the scope does.
+func WithLabel(ctx context.Context, values url.Values) (context.Context, error) {
+	labels, err := ParseLabels(values.Get(labelKey))
+	if err != nil || len(labels) == 0 {
+		return ctx, err
+	}
+	who := access.Of(ctx)
+	for key, allowed := range who.Scope.Labels {
+		if chosen, ok := labels[key]; ok && chosen != allowed {
+			return ctx, BadRequest(fmt.Sprintf("You can only see jobs with the label %s=%s. Choose another label at the top of the page.", key, allowed))
+		}
+	}
+	maps.Copy(labels, who.Scope.Labels)
+	who.Scope.Labels = labels
+	return access.With(ctx, who), nil
+}
+
+// labelForm leads to the same page with another label.
+type labelForm struct {
+	Action string
+	Kept   url.Values // the page's other filters
+}
+
+func labelFormOf(r *http.Request) labelForm {
+	if r.Method != http.MethodGet {
+		return labelForm{Action: "/"}
+	}
+	kept := r.URL.Query()
+	for _, key := range []string{labelKey, "after", "page"} {
+		kept.Del(key)
+	}
+	return labelForm{Action: view.LocalPath(r.URL.EscapedPath()), Kept: kept}
+}
