@@ -44,6 +44,7 @@ func TestManualHasNoBrokenLink(t *testing.T) {
 func TestOldAddressesOfTheManualRedirect(t *testing.T) {
 	h := as(root(), village(t, noon()).site(Options{}))
 	for old, current := range map[string]string{
+		"reference/chains.md": "reference/needs.md",
 		"kafka.md":            "operating/kafka.md",
 		"limits.md":           "jobs/resources.md",
 		"reference-limits.md": "reference/limits.md",
