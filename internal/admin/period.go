@@ -30,6 +30,14 @@ type Bound struct {
 // ErrUnknownZone is the cause of the error about a time that ends with an unknown zone.
 var ErrUnknownZone = errors.New("write UTC, an offset such as +01:00, or a name such as Europe/Berlin")
 
+// notATimeError quotes a text that is no time, with examples of what may be meant.
+type notATimeError struct{ text, examples string }
+
+// Error implements error.
+func (e *notATimeError) Error() string {
+	return fmt.Sprintf("%.60q is not a time: write %s", e.text, e.examples)
+}
+
 // maxBound is the maximum length of a bound, in bytes.
 const maxBound = 100
 
@@ -43,7 +51,7 @@ const maxBound = 100
 // Days and times are in zone, unless they end with their own: 03:00 UTC, 03:00 +01:00,
 // 03:00 Europe/Berlin. So it reads the times that tables print.
 func ParseBound(text string, zone *time.Location, now time.Time) (Bound, error) {
-	wrong := fmt.Errorf("%.60q is not a time: write 2026-03-29, \"2026-03-29 03:00\", 2026-03-29T03:00:00Z, 03:00, now, yesterday or \"2h ago\"", text)
+	wrong := &notATimeError{text, `2026-03-29, "2026-03-29 03:00", 2026-03-29T03:00:00Z, 03:00, now, yesterday or "2h ago"`}
 	if len(text) > maxBound {
 		return Bound{}, wrong
 	}
@@ -73,6 +81,15 @@ func ParseBound(text string, zone *time.Location, now time.Time) (Bound, error) 
 // passed is that of tomorrow, and a day without a year is today or the next such day. It also
 // takes a day of the week, as in "monday 08:00".
 func ParseNext(text string, zone *time.Location, now time.Time) (time.Time, error) {
+	at, err := parseNext(text, zone, now)
+	if errors.As(err, new(*notATimeError)) {
+		nextWeek := now.In(zone).AddDate(0, 0, 7).Format(time.DateOnly)
+		err = &notATimeError{text, `06:00, "in 2h", "tomorrow 06:00", "monday 08:00" or "` + nextWeek + ` 03:00"`}
+	}
+	return at, err
+}
+
+func parseNext(text string, zone *time.Location, now time.Time) (time.Time, error) {
 	first, clock, _ := strings.Cut(strings.TrimSpace(text), " ")
 	if day, ok := parseWeekday(first); ok {
 		return nextOnWeekday(day, clock, zone, now)

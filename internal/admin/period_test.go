@@ -2,6 +2,7 @@ package admin_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -107,5 +108,18 @@ func TestParseNext(t *testing.T) {
 		at, err := admin.ParseNext(text, time.UTC, now)
 		require.NoError(t, err, text)
 		require.Equal(t, want, at.UTC().Format(time.DateTime), text)
+	}
+}
+
+func TestExamplesForAComingTimeAreInTheFuture(t *testing.T) {
+	now := time.Date(2026, 11, 25, 12, 0, 0, 0, time.UTC)
+	_, err := admin.ParseNext("next week", time.UTC, now)
+	require.Error(t, err)
+	_, examples, found := strings.Cut(err.Error(), `"next week" is not a time: write `)
+	require.True(t, found)
+	for example := range strings.SplitSeq(strings.ReplaceAll(examples, " or ", ", "), ", ") {
+		at, err := admin.ParseNext(strings.Trim(example, `"`), time.UTC, now)
+		require.NoError(t, err)
+		require.True(t, at.After(now), example)
 	}
 }

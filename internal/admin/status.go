@@ -195,9 +195,9 @@ func WhyNotInTime(ctx context.Context, from Reader, name string, words func(*run
 }
 
 // FailureText says why an attempt failed. The last line of output comes first only if the command
-// ended by itself, because it is not the cause of a timeout or a kill. o may be nil.
+// ended by itself, because it is not the cause of a timeout, a kill or an HTTP status. o may be nil.
 func FailureText(o *run.Outcome) string {
-	if o.Cause() == "" || run.ShortWhy("", o) != o.Cause() {
+	if o.Cause() == "" || o.Status != "" || run.ShortWhy("", o) != o.Cause() {
 		return cmp.Or(run.Why("", o), "the last run failed")
 	}
 	return o.Cause() + " (last output; " + run.Why("", o.WithoutOutput()) + ")"

@@ -86,6 +86,7 @@ func TestFailureTextDoesNotBlameOutputForAKill(t *testing.T) {
 	for want, o := range map[string]*run.Outcome{
 		"the last run failed":                  nil,
 		"disk full (last output; exit code 1)": {State: run.StateFailed, ExitCode: 1, Tail: "disk full"},
+		"HTTP 503. Last output: maintenance":   {State: run.StateFailed, Status: "HTTP 503", Tail: "maintenance"},
 		"timed out. Last output: fine":         {State: run.StateTimedOut, Tail: "fine"},
 		"killed by SIGKILL. Last output: fine": {State: run.StateFailed, Signal: "SIGKILL", Tail: "fine"},
 	} {

@@ -17,6 +17,9 @@ import (
 func CheckNeeds(have map[string]topic.Job, changes []admin.Change, scope access.Scope) []job.EditProblem {
 	e := editOf(changes)
 	e.Hidden = func(j *job.Job) bool { return !scope.Covers(j.Cluster, j.Labels) }
+	if !scope.Whole() {
+		e.UnknownHint = "if it is outside of your scope, ask an administrator to add this dependency"
+	}
 	linked := slices.ContainsFunc(e.Put, (*job.Job).HasInputs)
 	for name := range have {
 		linked = linked || len(have[name].Job.Needs) > 0

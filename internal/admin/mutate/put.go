@@ -81,7 +81,7 @@ func (s *Mutator) ensureTopics(ctx context.Context, who access.Principal, cluste
 	}
 	for _, c := range clusters {
 		if len(who.Scope.Clusters) > 0 && !slices.Contains(who.Scope.Clusters, c) {
-			return &access.DeniedError{Principal: who, Needed: access.Editor, Limited: true}
+			return fmt.Errorf("cluster %q is outside of the scope: %w", c, &access.DeniedError{Principal: who, Needed: access.Editor, Limited: true})
 		}
 	}
 	if s.ensure == nil {

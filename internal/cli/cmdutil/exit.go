@@ -144,11 +144,16 @@ func WithUsageHint(err error, args []string) error {
 	if !ok || wrong.Context == nil || !strings.HasPrefix(err.Error(), "unexpected argument") {
 		return err
 	}
+	command := wrong.Context.Selected()
+	wantsCommand := command == nil || len(command.Children) > 0 && command.DefaultCmd == nil
+	if wantsCommand {
+		err = errors.New(strings.Replace(err.Error(), "unexpected argument", "unknown command", 1))
+	}
 	synonyms := map[string]string{"list": "jobs", "ls": "jobs", "start": "up", "add": "apply", "rm": "delete", "remove": "delete"}
 	if meant := synonyms[args[0]]; meant != "" {
-		return fmt.Errorf("unexpected argument %s, did you mean %q?", args[0], meant)
+		return fmt.Errorf("unknown command %s, did you mean %q?", args[0], meant)
 	}
-	if command := wrong.Context.Selected(); command != nil && !strings.HasSuffix(err.Error(), "?") {
+	if command != nil && !strings.HasSuffix(err.Error(), "?") {
 		return fmt.Errorf("%w; \"%s --help\" has examples", err, command.FullPath())
 	}
 	return err

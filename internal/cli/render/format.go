@@ -54,9 +54,9 @@ func OrDash(text string) string {
 }
 
 // WhyCell explains a run in a table. The cause comes first if the rest only repeats the
-// Exit code.
+// exit code.
 func WhyCell(reason string, o *run.Outcome) string {
-	if cause := o.Cause(); cause != "" && o.State == run.StateFailed && o.Reason == "" {
+	if cause := o.Cause(); cause != "" && o.State == run.StateFailed && o.Reason == "" && o.Status == "" {
 		return cause + " (last output; " + run.Why(reason, o.WithoutOutput()) + ")"
 	}
 	return OrDash(run.Why(reason, o))

@@ -3,7 +3,9 @@ package access
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 )
 
 // Via is how a principal reached Belfry.
@@ -42,12 +44,31 @@ type DeniedError struct {
 // Error implements error.
 func (e *DeniedError) Error() string {
 	if e.Job != "" {
-		return fmt.Sprintf("%s may not do this with job %s, which is outside of its scope; use a token or login that covers this job", e.Principal.Name, e.Job)
+		return fmt.Sprintf("%s cannot use job %s, which is outside of its scope. %s", e.Principal.Name, e.Job, e.remedy())
 	}
 	if e.Limited {
-		return fmt.Sprintf("%s has the role %s for some jobs only, but this action needs it for all jobs", e.Principal.Name, e.Principal.Role)
+		return fmt.Sprintf("%s has the role %s for some jobs only, but this action needs the role %s for all jobs", e.Principal.Name, e.Principal.Role, e.Needed)
 	}
 	return fmt.Sprintf("%s has the role %s; this needs the role %s", e.Principal.Name, e.Principal.Role, e.Needed)
+}
+
+// remedy says what the scope asks of a job. It says nothing about the job, which may be hidden.
+func (e *DeniedError) remedy() string {
+	scope := e.Principal.Scope
+	var needs []string
+	for _, key := range slices.Sorted(maps.Keys(scope.Labels)) {
+		needs = append(needs, "the label "+key+"="+scope.Labels[key])
+	}
+	if len(scope.Clusters) > 0 {
+		needs = append(needs, "the cluster "+strings.Join(scope.Clusters, " or "))
+	}
+	switch {
+	case len(needs) == 0:
+		return "Use a token or login that covers this job"
+	case e.Needed == Editor:
+		return "If the job is yours, give it " + strings.Join(needs, " and ")
+	}
+	return "The scope covers only jobs with " + strings.Join(needs, " and ")
 }
 
 // May returns nil if the principal has the role, or else a *DeniedError.

@@ -185,7 +185,7 @@ func (c *Checker) cluster(name string) {
 		if suggest.Nearest(name, c.clusters) == "" {
 			hint += "; declare other clusters at the top level of the file, as in clusters: [web, db]"
 		}
-		c.fail("cluster", fmt.Sprintf("there is no cluster %q", name), hint)
+		c.fail("cluster", fmt.Sprintf("cluster %q is not declared", name), hint)
 		return
 	}
 	if message, hint := CheckClusterName(name, nil); message != "" {

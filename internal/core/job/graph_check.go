@@ -16,6 +16,8 @@ type Edit struct {
 	// Hidden reports whether the author may not see a job. A need of it reads like a need of an
 	// unknown job, unless the job had that need before, and no problem names it. It may be nil.
 	Hidden func(*Job) bool
+	// UnknownHint is the hint for a needed job that is missing or hidden, unless another name is similar.
+	UnknownHint string
 	// External reports whether a job that is not in the graph exists elsewhere. It may be nil.
 	External func(name string) bool
 }
@@ -188,7 +190,7 @@ func (c *graphChecker) flaws(j *Job) (all []flaw) {
 		case c.removed[need.Job]:
 			f.message, f.hint = fmt.Sprintf("%s would be deleted, but %s needs it", need.Job, j.Name), "first remove this dependency, or delete "+j.Name
 		default:
-			f.message, f.word = fmt.Sprintf("there is no job %q", need.Job), need.Job
+			f.message, f.word, f.hint = fmt.Sprintf("there is no job %q", need.Job), need.Job, c.edit.UnknownHint
 		}
 		all = append(all, f)
 	}

@@ -392,7 +392,7 @@ func (p *parse) openBlackouts(y *yamlFile) {
 			if !slices.Contains(p.set.Clusters, name) {
 				findings = append(findings, job.Finding{
 					Field:   fmt.Sprintf("blackouts[%d].clusters[%d]", i, k),
-					Message: fmt.Sprintf("there is no cluster %q", name),
+					Message: fmt.Sprintf("cluster %q is not declared", name),
 					Hint:    suggest.DidYouMean(name, p.set.Clusters),
 				})
 			}

@@ -65,7 +65,7 @@ func (r *reader) readPair(d *draft, kv pair, inDefaults bool) {
 	f, known := lookup(d, kv.Key.Text)
 	if !known {
 		if !isExtension(kv.Key.Text) && len(r.problems) <= job.MaxProblems {
-			r.fail(d, r.source.at(kv.Key), pathOf(kv, ""), "unknown field", suggest.DidYouMean(kv.Key.Text, keysOf(d, inDefaults)))
+			r.fail(d, r.source.at(kv.Key), pathOf(kv, ""), "unknown field", suggest.DidYouMeanOr(kv.Key.Text, keysOf(d, inDefaults), "docs/reference/jobs.md lists the fields of a job"))
 		}
 		return
 	}

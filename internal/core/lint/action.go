@@ -66,7 +66,7 @@ func (c *checker) request(s *subject) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.HTTP.Headers)) {
 		if strings.EqualFold(name, "host") && !job.IsHostHeader(strings.TrimSpace(s.HTTP.Headers[name])) {
-			c.found(s, NotSent, "http.headers."+name, "is not a host, so each run fails", "as in shop.example.org or shop.example.org:8080")
+			c.found(s, NotSent, "http.headers."+name, "the header "+name+" is not a host name, so each run fails", "as in shop.example.org or shop.example.org:8080")
 		}
 		isFilled := s.HTTP.Placeholders && placeholder.Count(s.HTTP.Headers[name]) > 0
 		if isCredential(name) && s.HTTP.Headers[name] != "" && !isFilled {

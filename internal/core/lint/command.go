@@ -61,7 +61,7 @@ func (c *checker) doubts(s *subject, text string, sh script) (explained bool) {
 				c.found(s, BarePercent, d.Field, "the command ends at the first %, and the rest of the line is its input", `write \% for a percent sign`)
 			}
 		case jobfile.EmptyLimit:
-			c.found(s, EmptyLimit, d.Field, "is empty or zero, so it is ignored and does not restrict the job", `give it a value, or remove it. To keep the job from running, set "paused: true"`)
+			c.found(s, EmptyLimit, d.Field, d.Field+" is empty or zero, so it is ignored and does not restrict the job", `give it a value, or remove it. To keep the job from running, set "paused: true"`)
 		case jobfile.LostTab:
 			c.found(s, LostTab, d.Field, "the tab in this value is dropped", `write a space, or \t in double quotes`)
 		}

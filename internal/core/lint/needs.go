@@ -67,7 +67,7 @@ func (c *checker) catchesUpBy(j *job.Job) *job.Job {
 // overruled finds the fields of a follower for which those of another job count.
 func (c *checker) overruled(s *subject, origin *job.Job) {
 	if s.Timezone != origin.Timezone && c.set.Written(s.Job, "timezone") {
-		c.found(s, Inherited, "timezone", fmt.Sprintf("has no effect: the job has no schedule, and inherits the time zone %[2]s from the job %[1]q that it depends on", origin.Name, origin.Timezone),
+		c.found(s, Inherited, "timezone", fmt.Sprintf("timezone has no effect: the job has no schedule, and inherits the time zone %[2]s from the job %[1]q that it depends on", origin.Name, origin.Timezone),
 			fmt.Sprintf("remove it, set it in the job %q, or give this job a schedule", origin.Name))
 	}
 	by := c.catchesUpBy(s.Job)
@@ -75,7 +75,7 @@ func (c *checker) overruled(s *subject, origin *job.Job) {
 		return
 	}
 	if s.Needs[0].On != job.OnAlways || s.CatchUp.Policy != job.CatchUpAll { // that runs for missed due times too
-		c.found(s, Inherited, "catch_up", fmt.Sprintf("has no effect: the job has no schedule, and inherits the policy %[2]q from the job %[1]q that it depends on", by.Name, by.CatchUp.Policy),
+		c.found(s, Inherited, "catch_up", fmt.Sprintf("catch_up has no effect: the job has no schedule, and inherits the policy %[2]q from the job %[1]q that it depends on", by.Name, by.CatchUp.Policy),
 			fmt.Sprintf("remove it, set it in the job %q, or give this job a schedule", by.Name))
 	}
 }
@@ -107,7 +107,7 @@ func (c *checker) past(s *subject, origin *job.Job) {
 		return
 	}
 	if origin.Schedule == "" {
-		c.found(s, NoPast, "depends_on_past", "has no effect: the job only runs on request",
+		c.found(s, NoPast, "depends_on_past", "depends_on_past has no effect: the job only runs on request",
 			fmt.Sprintf(`give the job %q a schedule, or set "overlap: queue" to run one at a time`, origin.Name))
 	} else if by := c.catchesUpBy(s.Job); by.CatchUp.Policy != job.CatchUpAll {
 		c.found(s, OutageBlocks, "depends_on_past", "after an outage, one skipped run blocks all later runs",

@@ -20,7 +20,7 @@ func (c *checker) inARow(s *subject) {
 			c.found(s, NoEffect, field, `in a rule with both "failing" and "skipped", only skipped runs are counted, so the first failure already sends a notice`,
 				`to count failures, put "when: failing" in a separate rule`)
 		case !failing && !skipped:
-			c.found(s, NoEffect, field, `has no effect without "when: failing" or "when: skipped"`, `to be notified after that many failures, use "when: failing"`)
+			c.found(s, NoEffect, field, `in_a_row has no effect without "when: failing" or "when: skipped"`, `to be notified after that many failures, use "when: failing"`)
 		}
 	}
 }

@@ -51,6 +51,11 @@ const minStem = 4
 // DidYouMean returns a hint for an unknown word: the most similar of words, or
 // those with its stem, or else all of them.
 func DidYouMean(word string, words []string) string {
+	return DidYouMeanOr(word, words, "expected one of "+strings.Join(words, ", "))
+}
+
+// DidYouMeanOr is like DidYouMean for words that are too many to list. If none is similar, it returns otherwise.
+func DidYouMeanOr(word string, words []string, otherwise string) string {
 	if w := Nearest(word, words); w != "" {
 		return "did you mean " + w + "?"
 	}
@@ -60,5 +65,5 @@ func DidYouMean(word string, words []string) string {
 			return "did you mean " + strings.Join(like, " or ") + "?"
 		}
 	}
-	return "expected one of " + strings.Join(words, ", ")
+	return otherwise
 }
