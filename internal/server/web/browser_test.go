@@ -425,7 +425,6 @@ func TestScreenshots(t *testing.T) {
 		{"calendar", "/calendar", look{"light", 1280, 900}},
 		{"day", "/calendar?day=" + live.now.Format(time.DateOnly), look{"light", 1280, 860}},
 		{"hour", "/calendar?hour=" + live.now.AddDate(0, 0, 1).Format(time.DateOnly) + "T02:00:00Z", look{"light", 1280, 760}},
-		{"timeline", "/timeline", look{"light", 1280, 640}},
 		{"notices", "/notices", look{"light", 1280, 400}},
 		{"load", "/load", look{"light", 1280, 640}},
 		{"editor", "/edit/etl/partners?schedule=30+2+*+*+*", look{"light", 1280, 860}},
