@@ -478,13 +478,13 @@ linters:
         text: G705
         path: internal/app/metrics\.go|internal/server/web/site/frame\.go
       # Package terminal escapes logs, goldmark the manual, and package chart what it draws. The cookies
-      # for flash messages and requested runs contain nothing secret.
+      # for flash messages, labels and requested runs contain nothing secret.
       - linters: [gosec]
         text: G203
         path: internal/server/web/(pages/runs/log|pages/manual/manual|view/words)\.go|test/harness/chart/chart\.go
       - linters: [gosec]
         text: G124
-        path: internal/server/web/(site/flash|forms/requested)\.go
+        path: internal/server/web/(site/flash|site/label|forms/requested)\.go
       # UUIDv5 is defined with SHA-1. IDs protect nothing.
       - linters: [gosec]
         text: G401|G505
