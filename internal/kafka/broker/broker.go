@@ -27,6 +27,7 @@ const (
 	never = "9000000000"
 
 	retentionEvery = time.Hour
+	expireLaterBy  = 10 * time.Minute
 	defaultReserve = 32 << 20
 )
 
@@ -46,6 +47,16 @@ type Options struct {
 	// fsyncs per batch.
 	SyncWrites bool
 
+	// Durable, if set, selects the writes that must survive a power cut even without SyncWrites. Before the broker
+	// acknowledges such a write, or the commit of its transaction, it syncs everything that it has written so far.
+	// That leaves out the topics for which Bulk is true. Bulk may be nil.
+	Durable func(Write) bool
+	Bulk    func(topic string) bool
+
+	// ExpireLater are the topics whose expired records stay for some minutes after a start, so that
+	// clients can still read what happened before a long stop.
+	ExpireLater []string
+
 	// HeartbeatTopics are the topics that grow even while nothing happens. Their records
 	// alone are left to the kernel to write, until the next checkpoint.
 	HeartbeatTopics []string
@@ -64,7 +75,8 @@ type Options struct {
 	// Log may be nil.
 	Log *slog.Logger
 
-	limits limits // smaller in tests
+	limits   limits                  // smaller in tests
+	syncFile func(path string) error // replaces fsync in tests
 }
 
 // Broker is a running embedded broker.
@@ -146,6 +158,9 @@ func (b *Broker) start(ctx context.Context) error {
 	}
 	b.cluster, b.addrs = cluster, cluster.ListenAddrs()
 	b.guard()
+	if b.o.Dir != "" && b.o.Durable != nil && !b.o.SyncWrites {
+		b.front.durability = newDurability(b)
+	}
 	if err := b.front.serve(); err != nil {
 		cluster.Close()
 		return fmt.Errorf("starting the embedded broker on %s: %w", b.o.Listen, err)

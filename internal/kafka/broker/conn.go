@@ -2,6 +2,7 @@ package broker
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -41,6 +42,11 @@ type conn struct {
 	left  int       // bytes of the checked frame that the broker has not read yet
 	host  *hostConn // nil unless it came through the listener for hosts
 
+	// examined is the frame that the broker is reading, if readWrite has taken it from r.
+	examined *bytes.Reader
+	// awaited has an *awaitedSync for each durable request without an answer, by correlation ID.
+	awaited sync.Map
+
 	authenticated atomic.Bool
 	once          sync.Once
 
@@ -69,8 +75,14 @@ func (c *conn) Read(p []byte) (int, error) {
 	if c.host != nil && c.host.frame.Len() > 0 {
 		read = c.host.frame.Read
 	}
+	if c.examined != nil {
+		read = c.examined.Read
+	}
 	n, err := read(p[:min(len(p), c.left)])
 	c.left -= n
+	if c.left == 0 {
+		c.examined = nil
+	}
 	if err != nil {
 		err = c.noteTimeout(err, refusedSlow)
 	}
@@ -115,10 +127,13 @@ func (c *conn) next() error {
 	case err != nil:
 		return c.front.refuse(refusedFrame, c, err)
 	}
-	if !authenticated {
+	switch bodyAt := len(frame) - len(body.Src); {
+	case !authenticated:
 		err = c.checkLogin(h, body.Src)
-	} else if c.host != nil {
-		err = c.readHostRequest(h, len(frame)-len(body.Src), 4+size)
+	case c.host != nil:
+		err = c.readHostRequest(h, bodyAt, 4+size)
+	case c.mayBeDurable(h):
+		err = c.readWrite(h, bodyAt, 4+size)
 	}
 	if err == nil {
 		c.left = int(4 + size)
@@ -163,6 +178,9 @@ func (c *conn) Write(p []byte) (int, error) {
 		}
 	} else if c.host != nil {
 		answer = c.host.advertise(p)
+	}
+	if err := c.awaitSync(p); err != nil {
+		return 0, err
 	}
 	if err := c.SetWriteDeadline(time.Now().Add(c.front.limits.frame)); err != nil {
 		return 0, err

@@ -65,6 +65,8 @@ type front struct {
 	hostUsers string       // see Options
 	ofHosts   atomic.Int64 // connections of hosts, which have limits of their own
 
+	durability *durability // nil unless single writes are synced
+
 	requests  requests      // set before the first connection is accepted
 	accepted  chan net.Conn // connections for the broker
 	accepting atomic.Bool   // false while accepting fails

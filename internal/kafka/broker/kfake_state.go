@@ -33,6 +33,19 @@ func (b *Broker) exclusive(do func(cluster reflect.Value)) {
 	<-done
 }
 
+// unlessStopped is like exclusive, but does nothing once the broker has stopped.
+func (b *Broker) unlessStopped(do func(cluster reflect.Value)) {
+	cluster, done := reflect.ValueOf(b.cluster), make(chan struct{})
+	select {
+	case field(cluster, "adminCh").Interface().(chan func()) <- func() {
+		defer close(done)
+		do(cluster)
+	}:
+		<-done
+	case <-b.front.done:
+	}
+}
+
 // eachPartition calls see with every partData.
 func (b *Broker) eachPartition(see func(partData reflect.Value)) {
 	b.exclusive(func(cluster reflect.Value) {
@@ -204,19 +217,32 @@ func (b *Broker) forgetRequests() {
 	})
 }
 
-// transactionOf returns the transactional ID of a producer, or "" if it has none. Unlike exclusive, it may be
+// transactionOf returns the transactional ID of a producer, or "" if it has none. It may be
 // called while the broker stops, and then knows no producer.
 func (b *Broker) transactionOf(pid int64) (id string, known bool) {
-	cluster, done := reflect.ValueOf(b.cluster), make(chan struct{})
-	select {
-	case field(cluster, "adminCh").Interface().(chan func()) <- func() {
-		defer close(done)
+	b.unlessStopped(func(cluster reflect.Value) {
 		if producer := field(cluster, "pids", "ids").MapIndex(reflect.ValueOf(pid)); producer.IsValid() {
 			id, known = field(producer, "txid").String(), true
 		}
-	}:
-		<-done
-	case <-b.front.done:
-	}
+	})
 	return id, known
+}
+
+// logEnds returns how far the partitions go. It may be called while the broker stops, and then returns nil.
+func (b *Broker) logEnds() (ends logEnds) {
+	b.unlessStopped(func(cluster reflect.Value) {
+		ends = logEnds{}
+		for name, partitions := range field(cluster, "data", "tps").Seq2() {
+			for number, data := range partitions.Seq2() {
+				end := logEnd{topic: name.String(), number: int32(number.Int()), next: field(data, "highWatermark").Int()}
+				for _, segment := range field(data, "segments").Seq2() {
+					end.bases = append(end.bases, field(segment, "base").Int())
+				}
+				if len(end.bases) > 0 {
+					ends[data.Interface()] = end
+				}
+			}
+		}
+	})
+	return ends
 }

@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -11,25 +12,26 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
-// retain deletes expired records at start-up and then hourly.
+// retain deletes expired records at start-up, except those of ExpireLater. It deletes all of them
+// after expireLaterBy, and then hourly.
 func (b *Broker) retain(ctx context.Context) {
-	ticker := time.NewTicker(retentionEvery)
-	defer ticker.Stop()
+	spared, wait := b.o.ExpireLater, expireLaterBy
 	for {
-		if err := b.expire(ctx, time.Now()); err != nil && ctx.Err() == nil {
+		if err := b.expire(ctx, time.Now(), spared...); err != nil && ctx.Err() == nil {
 			b.o.Log.Warn("cannot delete expired records, so the data folder may grow. Retrying later", "error", err)
 		}
 		select {
 		case <-ctx.Done():
 			return
-		case <-ticker.C:
+		case <-time.After(wait):
 		}
+		spared, wait = nil, retentionEvery
 	}
 }
 
 // expire deletes the records of every topic that are older than its
-// retention.ms. It keeps the last batch of each partition.
-func (b *Broker) expire(ctx context.Context, now time.Time) error {
+// retention.ms. It keeps the last batch of each partition, and the spared topics.
+func (b *Broker) expire(ctx context.Context, now time.Time, spared ...string) error {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(b.addrs...), kgo.RequestRetries(2),
 		kgo.SASL(scram.Auth{User: User, Pass: b.secret}.AsSha256Mechanism()))
 	if err != nil {
@@ -43,7 +45,7 @@ func (b *Broker) expire(ctx context.Context, now time.Time) error {
 	}
 	for _, t := range topics {
 		before, ok := t.expiresBefore(now)
-		if !ok {
+		if !ok || slices.Contains(spared, t.Name) {
 			continue
 		}
 		if _, err := b.step(func() (bool, error) { return false, expireTopic(ctx, adm, t.Name, before) }); err != nil {
