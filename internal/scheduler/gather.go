@@ -24,6 +24,7 @@ func (t *term) gather(ctx context.Context, batches <-chan batch) ([]shard.Input,
 		}
 		asleepSince := time.Now()
 		var due, timedOut bool
+		var snapshot *snapshotted
 		select {
 		case <-ctx.Done():
 			return nil, nil
@@ -32,14 +33,22 @@ func (t *term) gather(ctx context.Context, batches <-chan batch) ([]shard.Input,
 				return nil, err
 			}
 		case sv := <-t.wantedSnapshots():
-			taken := t.takeSnapshot(sv)
-			due = taken && sv.idle // before any input arrives
+			snapshot = &sv
 		case <-moved:
 		case <-time.After(min(wait, maxStepInterval)):
 			timedOut = true
 		}
 		if time.Since(asleepSince) > admission.Grace {
 			return nil, errFrozen
+		}
+		if t.delayed() {
+			if err := t.readChanges(ctx, batches); err != nil {
+				return nil, err
+			}
+		}
+		if snapshot != nil {
+			taken := t.takeSnapshot(*snapshot)
+			due = taken && snapshot.idle // before any input arrives
 		}
 		if timedOut {
 			if err := t.takeWaiting(batches); err != nil {
@@ -76,6 +85,7 @@ func (t *term) takeBatch(b batch) error {
 		return b.err
 	}
 	t.intake.Take(b.inputs, b.read)
+	t.taken.Jobs, t.taken.Commands = max(t.taken.Jobs, b.read.Jobs), max(t.taken.Commands, b.read.Commands)
 	if b.timers != nil {
 		t.timers.unapplied, t.timersOrigin = true, *b.timers
 	}

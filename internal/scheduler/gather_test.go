@@ -18,6 +18,7 @@ func TestOverdueShardTakesWaitingInputs(t *testing.T) {
 		te := &term{
 			loop: &loop{scheduler: s, snapshots: make(chan snapshotted, 1)},
 			core: shard.New(shard.Config{}, nil), intake: shard.NewIntake(0),
+			changesRead: time.Hour, // there is no Kafka to ask, however long the test takes
 		}
 		te.intake.Take([]shard.Input{shard.JobsLoaded{}}, shard.Offsets{})
 		batches := make(chan batch, 1)

@@ -166,8 +166,10 @@ type term struct {
 	// moreCommands says that there are too many requests for it.
 	moreCommands bool
 	gauges       struct{ jobs, unfinished int }
-	// lastStep is when the core was last called, by the monotonic clock.
-	lastStep time.Duration
+	// lastStep is when the core was last called, and changesRead when readChanges last returned, by the monotonic clock.
+	lastStep, changesRead time.Duration
+	// taken is how far the intake has got jobs and commands from the consumer.
+	taken shard.Offsets
 }
 
 // clock returns the monotonic time for the intake.
@@ -236,7 +238,9 @@ func (t *term) step(ctx context.Context, inputs []shard.Input) error {
 		t.status.drains.Store(new(t.core.Drains()))
 		inputs = t.refusals(effects)
 		wake, ok := t.core.Wake()
-		if len(inputs) == 0 && (!ok || wake.After(now) || effects.Empty()) {
+		decidedAll := !ok || wake.After(now) || effects.Empty()
+		mustReadChanges := t.loaded.Load() && t.delayed()
+		if len(inputs) == 0 && (decidedAll || mustReadChanges) {
 			return nil
 		}
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/jsonlimit"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
 	"github.com/belfry-cron/belfry/internal/core/textfile"
@@ -230,6 +231,9 @@ func (c *Client) request(ctx context.Context, method, path string, body any) (*h
 		r.Header.Set("Content-Type", "application/json")
 	}
 	r.Header.Set("User-Agent", c.o.Agent)
+	if admin.CollectedRecalls(ctx) != nil {
+		r.Header.Set("Prefer", "respond-async")
+	}
 	if c.o.Token != "" {
 		r.Header.Set("Authorization", "Bearer "+c.o.Token)
 	}

@@ -26,7 +26,9 @@ func (c *Client) PauseUntil(ctx context.Context, name, reason string, until time
 	if reason != "" || !until.IsZero() { // the first releases take no body
 		body = holdBody{Reason: reason, Until: until.UTC()}
 	}
-	return c.postJob(ctx, name, "/pause", "", body)
+	sent, err := c.postJob(ctx, name, "/pause", "", body)
+	c.collect(ctx, admin.Recall{Job: name, Cause: admin.ByPause, At: until}, err)
+	return sent, err
 }
 
 // Resume implements admin.Writer.
@@ -36,7 +38,9 @@ func (c *Client) Resume(ctx context.Context, name string) (admin.Receipt, error)
 
 // Skip implements admin.Writer.
 func (c *Client) Skip(ctx context.Context, name string) (admin.Receipt, error) {
-	return c.postJob(ctx, name, "/skip", "", nil)
+	sent, err := c.postJob(ctx, name, "/skip", "", nil)
+	c.collect(ctx, admin.Recall{Job: name, Cause: admin.BySkip, At: sent.Skip}, err)
+	return sent, err
 }
 
 // Unskip implements admin.Writer.

@@ -26,6 +26,7 @@ func (c *Client) PutJob(ctx context.Context, j job.Job, seen string) (admin.Put,
 // DeleteJob implements admin.Writer.
 func (c *Client) DeleteJob(ctx context.Context, name, seen string) error {
 	err := c.do(ctx, http.MethodDelete, jobPath(name), precondition(seen), nil, nil)
+	c.collect(ctx, admin.Recall{Job: name, Cause: admin.ByDeletion}, err)
 	return ifMissing(ifStale(err, name, seen), &admin.NoJobError{Job: name})
 }
 

@@ -46,7 +46,9 @@ func (s *writer) CancelBacklog(ctx context.Context, name string) (admin.Receipt,
 		return sent, nil
 	}
 	requests := make([]draft, len(backlog.Runs))
+	recall := admin.Recall{Job: name, Cause: admin.ByCancel}
 	for i, r := range backlog.Runs {
+		recall.Runs = append(recall.Runs, r.ID)
 		requests[i] = draft{action: audit.RunCancel, request: run.Request{
 			Type: run.RequestCancel, ID: fmt.Sprintf("%s-%d", sent.Request, i), Job: name, Run: r.ID, At: s.instant(), By: s.who.Name,
 		}}
@@ -54,5 +56,6 @@ func (s *writer) CancelBacklog(ctx context.Context, name string) (admin.Receipt,
 	if err := s.writeRequests(ctx, requests...); err != nil {
 		return admin.Receipt{}, err
 	}
+	sent.Warnings = append(sent.Warnings, s.recalls(ctx, recall).Warnings(ctx)...)
 	return sent, nil
 }

@@ -90,7 +90,17 @@ func (s *writer) Apply(ctx context.Context, set admin.JobSet, dryRun bool) ([]ad
 	if len(changes) > 0 && s.resultWarnsOfPassive(ctx) {
 		changes[0].Warning = joinWarnings(changes[0].Warning, nothingRunsHere)
 	}
-	return changes, s.Write(ctx, s.who, changes)
+	if err := s.Write(ctx, s.who, changes); err != nil {
+		return changes, err
+	}
+	unconfirmed := map[string]string{}
+	for _, w := range s.recalls(ctx, recallsOfChanges(s.now(), changes...)...).Wait(ctx) {
+		unconfirmed[w.Job] = w.Text
+	}
+	for i := range changes {
+		changes[i].Warning = joinWarnings(changes[i].Warning, unconfirmed[changes[i].Name])
+	}
+	return changes, nil
 }
 
 // inScope returns the changes whose results the principal can see.

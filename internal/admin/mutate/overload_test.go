@@ -29,7 +29,8 @@ func TestPruneDoesNotWaitForASlowState(t *testing.T) {
 
 	changes, err := ann.Apply(t.Context(), admin.JobSet{Prune: []string{"/jobs"}}, false)
 	require.NoError(t, err)
-	require.Equal(t, "its pending timers were not checked: reading them takes more than 10s", changes[0].Warning)
+	require.Equal(t, "its pending timers were not checked: reading them takes more than 10s; "+
+		"runs that workers already hold may still start as before, because the schedulers' state could not be read in time", changes[0].Warning)
 	_, err = w.Job(t.Context(), j.Name)
 	require.ErrorAs(t, err, new(*admin.NoJobError))
 }

@@ -43,6 +43,7 @@ func (s *writer) PutJob(ctx context.Context, j job.Job, seen string) (admin.Put,
 		return admin.Put{}, err
 	}
 	var put admin.Put
+	var made admin.Change
 	err := s.edit(ctx, s.who, j.Name, seen, func(have *topic.Job) *admin.Change {
 		c := &admin.Change{Kind: admin.Added, Name: j.Name, Job: j}
 		if have != nil {
@@ -51,12 +52,19 @@ func (s *writer) PutJob(ctx context.Context, j job.Job, seen string) (admin.Put,
 		}
 		put = admin.Put{Version: c.Job.Digest(), Created: have == nil, Fields: c.Fields, Warning: TimingWarning(c, s.now())}
 		put.Warning = joinWarnings(put.Warning, s.TimerWarnings(ctx, *c)[j.Name])
+		made = *c
 		return c
 	})
-	if err == nil && s.resultWarnsOfPassive(ctx) {
+	if err != nil {
+		return put, err
+	}
+	if s.resultWarnsOfPassive(ctx) {
 		put.Warning = joinWarnings(put.Warning, nothingRunsHere)
 	}
-	return put, err
+	for _, warning := range s.recalls(ctx, recallsOfChanges(s.now(), made)...).Warnings(ctx) {
+		put.Warning = joinWarnings(put.Warning, warning)
+	}
+	return put, nil
 }
 
 // DeleteJob implements admin.Writer.
@@ -64,12 +72,16 @@ func (s *writer) DeleteJob(ctx context.Context, name, seen string) error {
 	if err := s.who.May(access.Editor); err != nil {
 		return err
 	}
-	return s.edit(ctx, s.who, name, seen, func(have *topic.Job) *admin.Change {
+	err := s.edit(ctx, s.who, name, seen, func(have *topic.Job) *admin.Change {
 		if have == nil {
 			return nil
 		}
 		return &admin.Change{Kind: admin.Removed, Name: name, Job: have.Job, Before: &have.Job}
 	})
+	if collected := admin.CollectedRecalls(ctx); err == nil && collected != nil {
+		collected.Add(s.recalledRuns, admin.Recall{Job: name, Cause: admin.ByDeletion})
+	}
+	return err
 }
 
 // ensureTopics creates missing topics of clusters, if allowed, before their jobs are

@@ -116,6 +116,7 @@ func (s *writer) send(ctx context.Context, q draft) (admin.Receipt, error) {
 		sent.Warnings = append(sent.Warnings, nothingRunsHere)
 	}
 	sent.Warnings = slices.Concat(sent.Warnings, s.holdWarnings(ctx, r, &j), s.stranded(ctx, r), s.warnOfSuperseded(ctx, r))
+	sent.Warnings = append(sent.Warnings, s.recalls(ctx, recallsOfRequest(r)...).Warnings(ctx)...)
 	return sent, nil
 }
 

@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"iter"
+	"maps"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -35,6 +38,15 @@ type States struct {
 // states that schedulers wrote and applies the events since then.
 func (t *Topics) States(ctx context.Context, jobName string) (States, error) {
 	return t.statesOf(ctx, t.shardOf(jobName), func(name string) bool { return jobName == "" || name == jobName })
+}
+
+// StatesOf is like States for several jobs. It reads each of their shards once.
+func (t *Topics) StatesOf(ctx context.Context, jobNames iter.Seq[string]) (States, error) {
+	wanted, shards := map[string]bool{}, map[int32]bool{}
+	for name := range jobNames {
+		wanted[name], shards[topic.Partition(name, t.Shards)] = true, true
+	}
+	return t.statesOf(ctx, slices.Sorted(maps.Keys(shards)), func(name string) bool { return wanted[name] })
 }
 
 func (t *Topics) statesOf(ctx context.Context, partitions []int32, wanted func(string) bool) (States, error) {

@@ -196,7 +196,7 @@ func (c *JobTargets) Choose(ctx context.Context, s *Session, from admin.Inspecto
 
 // Each calls act for the jobs and prints the results. An error that only concerns one job does not
 // stop the others.
-func (c *JobTargets) Each(s *Session, verb string, jobs []admin.JobStatus, act func(*admin.JobStatus) (JobResult, error)) error {
+func (c *JobTargets) Each(ctx context.Context, s *Session, verb string, jobs []admin.JobStatus, act func(*admin.JobStatus) (JobResult, error)) error {
 	results, failures := []JobResult{}, 0
 	var stopped error
 	for i := range jobs {
@@ -225,6 +225,7 @@ func (c *JobTargets) Each(s *Session, verb string, jobs []admin.JobStatus, act f
 		}
 		results = append(results, r)
 	}
+	warnOfRecalls(ctx, s, results)
 	if c.Output == "json" && len(results) > 0 {
 		stopped = cmp.Or(stopped, s.PrintJSON(results))
 	}
@@ -239,6 +240,20 @@ func (c *JobTargets) Each(s *Session, verb string, jobs []admin.JobStatus, act f
 	return stopped
 }
 
+// warnOfRecalls waits once for the runs that all the requests recall, if ctx collects them.
+func warnOfRecalls(ctx context.Context, s *Session, results []JobResult) {
+	recalls := admin.CollectedRecalls(ctx)
+	if recalls == nil {
+		return
+	}
+	for _, w := range recalls.Wait(ctx) {
+		s.NoteAll([]string{"warning: " + w.Text})
+		if i := slices.IndexFunc(results, func(r JobResult) bool { return r.Job == w.Job }); i >= 0 {
+			results[i].Warnings = append(results[i].Warnings, w.Text)
+		}
+	}
+}
+
 // Act opens the backend, and calls do for each selected job.
 func (c *JobTargets) Act(ctx context.Context, s *Session, verb string, do func(admin.Backend, *admin.JobStatus) (JobResult, error)) error {
 	k, err := c.Open(ctx, s)
@@ -250,7 +265,7 @@ func (c *JobTargets) Act(ctx context.Context, s *Session, verb string, do func(a
 	if err != nil {
 		return err
 	}
-	return c.Each(s, verb, jobs, func(j *admin.JobStatus) (JobResult, error) { return do(k, j) })
+	return c.Each(ctx, s, verb, jobs, func(j *admin.JobStatus) (JobResult, error) { return do(k, j) })
 }
 
 // LabelFlag is shared by the lists that can be filtered by the labels of jobs.

@@ -45,10 +45,14 @@ func (c *DeleteCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 			return cmp.Or(err, errors.New("nothing was deleted"))
 		}
 	}
-	if err := k.DeleteJob(ctx, c.Job, admin.AnyVersion); err != nil {
+	collecting, recalls := admin.CollectRecalls(ctx)
+	if err := k.DeleteJob(collecting, c.Job, admin.AnyVersion); err != nil {
 		return err
 	}
 	s.Printf("%s is deleted\n", c.Job)
+	for _, warning := range recalls.Warnings(ctx) {
+		s.Note("warning: %s", warning)
+	}
 	noteRunning(ctx, s, k, c.Job)
 	if source := j.Job.Source; source != "" {
 		if _, err := os.Stat(source); err == nil {

@@ -30,6 +30,7 @@ func (c *PauseCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if err != nil {
 		return err
 	}
+	ctx, _ = admin.CollectRecalls(ctx) // Act waits for them
 	return c.Act(ctx, s, "pause", func(k admin.Backend, j *admin.JobStatus) (cmdutil.JobResult, error) {
 		// The request is sent whatever the state says, because a resume may be on its way.
 		name, reason := j.Job.Job.Name, c.Reason

@@ -74,10 +74,14 @@ func (c *CancelCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		s.Printf("%s of %s has already ended: %s\n", render.Short(f.ID), f.Job, cmdutil.StateWord(f.State, s.OutTTY))
 		return nil
 	}
-	if _, err := k.Cancel(ctx, admin.RefOf(&f)); err != nil {
+	sent, err := k.Cancel(ctx, admin.RefOf(&f))
+	if err != nil {
 		return err
 	}
 	s.Printf("%s of %s is being cancelled\n", render.Short(f.ID), f.Job)
+	for _, warning := range sent.Warnings {
+		s.Note("warning: %s", warning)
+	}
 	if j, err := k.Job(ctx, f.Job); err == nil { // the job may have been deleted
 		if note := cancelNote(&f, &j.Job.Action); note != "" {
 			s.Note("%s", note)

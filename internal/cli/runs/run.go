@@ -73,7 +73,7 @@ func (c *RunCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	case c.Follow && !c.DryRun:
 		return c.follow(ctx, s, k, &jobs[0].Job.Job)
 	}
-	return c.Each(s, "run", jobs, func(j *admin.JobStatus) (cmdutil.JobResult, error) {
+	return c.Each(ctx, s, "run", jobs, func(j *admin.JobStatus) (cmdutil.JobResult, error) {
 		began, err := c.trigger(ctx, s, k, &j.Job.Job)
 		return c.result(&began), err
 	})
@@ -114,7 +114,7 @@ func (c *RunCmd) runChain(ctx context.Context, s *cmdutil.Session, k admin.Backe
 	if c.Follow {
 		return watchChain(ctx, k, plan.Chain, outputPrinter{s: s, json: c.Output == "json", raw: c.Raw})
 	}
-	return c.Each(s, "run", jobs, func(j *admin.JobStatus) (cmdutil.JobResult, error) {
+	return c.Each(ctx, s, "run", jobs, func(j *admin.JobStatus) (cmdutil.JobResult, error) {
 		return c.result(new(plan.ReceiptOf(j.Job.Job.Name))), nil
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
@@ -17,9 +18,31 @@ type resumeInput struct {
 	Keyed
 }
 
+// Hurried is part of the requests that wait for workers to give runs back.
+type Hurried struct {
+	Prefer string `header:"Prefer" maxLength:"1000" doc:"The response waits up to 5 seconds for workers to give back the affected runs, and warns if they do not. With respond-async, it does neither."`
+}
+
+func (h *Hurried) async() bool { return strings.Contains(h.Prefer, "respond-async") }
+
+// context returns the context for the request's change.
+func (h *Hurried) context(ctx context.Context) context.Context {
+	if h.async() {
+		ctx, _ = admin.CollectRecalls(ctx) // nobody waits for them
+	}
+	return ctx
+}
+
+type skipInput struct {
+	Named
+	Keyed
+	Hurried
+}
+
 type pauseInput struct {
 	Named
 	Keyed
+	Hurried
 	Body *pauseBody
 }
 
@@ -79,12 +102,15 @@ func (s *server) holds() {
 		if err != nil {
 			return nil, err
 		}
-		return receiptResponse(s.Writer(who).PauseUntil(admin.WithKey(ctx, in.Key), in.Job, body.Reason, until))
+		return receiptResponse(s.Writer(who).PauseUntil(admin.WithKey(in.context(ctx), in.Key), in.Job, body.Reason, until))
 	})
 	withoutBody(holdOperation("resume", "Resume a paused job", ""), admin.Writer.Resume)
 
-	withoutBody(holdOperation("skip", "Skip the next due time of a job",
-		"The response has that time. Until it has passed, repeating the request does not skip another run."), admin.Writer.Skip)
+	skip := holdOperation("skip", "Skip the next due time of a job",
+		"The response has that time. Until it has passed, repeating the request does not skip another run.")
+	route(s, skip, func(ctx context.Context, who access.Principal, in *skipInput) (*receiptOutput, error) {
+		return receiptResponse(s.Writer(who).Skip(admin.WithKey(in.context(ctx), in.Key), in.Job))
+	})
 	withoutBody(holdOperation("unskip", "Undo the skip of a job's next run", ""), admin.Writer.Unskip)
 
 	mute := holdOperation("mute", "Mute the notices of a job",

@@ -101,6 +101,7 @@ type putBody struct {
 }
 
 type deleteInput struct {
+	Hurried
 	Named
 	IfMatch string `header:"If-Match" maxLength:"100" doc:"The ETag of the job to change, or * for any version."`
 }
@@ -197,7 +198,7 @@ func (s *server) putJob(ctx context.Context, who access.Principal, in *putInput)
 }
 
 type deleteOutput struct {
-	Warning string `header:"Warning" doc:"Says how many pending timers become dead letters."`
+	Warning string `header:"Warning" doc:"Says how many pending timers become dead letters, and whether a run may still start."`
 }
 
 func (s *server) deleteJob(ctx context.Context, who access.Principal, in *deleteInput) (*deleteOutput, error) {
@@ -205,11 +206,22 @@ func (s *server) deleteJob(ctx context.Context, who access.Principal, in *delete
 	if err != nil {
 		return nil, err
 	}
-	out := &deleteOutput{}
+	var warnings []string
 	if n, err := s.History.TimersLostWith(ctx, in.Job); err == nil && n > 0 {
-		out.Warning = warningHeader(admin.LostTimersText(in.Job, n))
+		warnings = append(warnings, admin.LostTimersText(in.Job, n))
 	}
-	return out, s.Writer(who).DeleteJob(ctx, in.Job, seen)
+	collecting, recalls := admin.CollectRecalls(ctx)
+	if err := s.Writer(who).DeleteJob(collecting, in.Job, seen); err != nil {
+		return nil, err
+	}
+	if !in.async() {
+		warnings = append(warnings, recalls.Warnings(ctx)...)
+	}
+	out := &deleteOutput{}
+	if len(warnings) > 0 {
+		out.Warning = warningHeader(strings.Join(warnings, "; "))
+	}
+	return out, nil
 }
 
 // chooseTag returns the ETag of a list that the job has now, or else the first. The edit checks it again.

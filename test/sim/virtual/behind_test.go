@@ -67,3 +67,41 @@ func TestAShardReadsChangesBeforeItCatchesUpAfterALongCommit(t *testing.T) {
 		})
 	}
 }
+
+// A commit that is shorter than admission.Grace does not end the term, and without a lead no run is staged.
+func TestAShardReadsChangesBeforeItDecidesAfterAShortFreeze(t *testing.T) {
+	const name = "quick-changed"
+	changes := map[string]func(*world){
+		"pause": func(w *world) { w.ask(run.Request{Type: run.RequestPause, Job: name}) },
+		"edit":  func(w *world) { w.apply(job.Job{Name: name, Schedule: "@yearly"}) },
+	}
+	for what, change := range changes {
+		t.Run(what, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newSizedWorld(t, 1, 1, 1)
+				w.lead = 0
+				defer w.stopAll()
+				w.start("scheduler-1")
+				w.start("worker-1")
+				w.apply(job.Job{Name: name, Schedule: "* * * * * *", Seconds: true, Overlap: job.OverlapAllow})
+				w.pass(10 * time.Second)
+
+				held := w.holdCommits(0)
+				// The consumer waits with this record, and so has not read the change when the commit ends.
+				w.apply(job.Job{Name: "quick-other"})
+				w.pass(200 * time.Millisecond)
+				changed := time.Now()
+				change(w)
+				w.pass(3 * time.Second)
+				held.Remove()
+				w.pass(20 * time.Second)
+
+				starts := w.startsOf(name)
+				require.NotEmpty(t, starts)
+				for _, s := range starts {
+					require.Less(t, s.due, changed)
+				}
+			})
+		})
+	}
+}

@@ -316,7 +316,9 @@ func confirmOf(f *form) confirmBody {
 // do applies the action to each target and continues after errors. It returns the
 // ID of the last run that the action created.
 func (s Pages) do(ctx context.Context, rd site.Reader, f *form) (run.ID, []error) {
-	results, err := s.send(ctx, s.WriterOf(rd), f)
+	collecting, recalls := admin.CollectRecalls(ctx)
+	results, err := s.send(collecting, s.WriterOf(rd), f)
+	f.warnings = append(f.warnings, recalls.Warnings(ctx)...)
 	if err != nil {
 		results = slices.Repeat([]admin.Settled{{Err: err}}, len(f.targets))
 	}

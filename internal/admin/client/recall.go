@@ -1,0 +1,31 @@
+package client
+
+import (
+	"context"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// collect adds the recall of a change to those that the caller collects, if it does. The server
+// was then asked not to wait for it.
+func (c *Client) collect(ctx context.Context, recall admin.Recall, err error) {
+	if collected := admin.CollectedRecalls(ctx); err == nil && collected != nil {
+		collected.Add(c.dispatchedRuns, recall)
+	}
+}
+
+// dispatchedRuns is an admin.RecallReader for all changes but edits.
+func (c *Client) dispatchedRuns(ctx context.Context, recalls []admin.Recall) ([]ledger.Run, error) {
+	f := admin.RunFilter{States: []run.State{run.StateQueued, run.StateClaimed}, Since: time.Now().Add(-dispatchedWithin)}
+	if len(recalls) == 1 {
+		f.Job = recalls[0].Job
+	}
+	list, err := c.Runs(ctx, f)
+	return list.Runs, err
+}
+
+// dispatchedWithin is how long ago the last event of such a run may be.
+const dispatchedWithin = 24 * time.Hour

@@ -1,0 +1,91 @@
+package mutate_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/phase"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/topic"
+)
+
+// stage writes the state of a scheduler that has read j, has dispatched its next run, and has then stopped.
+func (w *world) stage(j job.Job) admin.RunRef {
+	w.t.Helper()
+	due, ok := job.NewCompiler().Due(&j, time.Now())
+	require.True(w.t, ok)
+	a := jobstate.Active{
+		ID: run.NewID(j.Name, due, ""), Due: due, NotBefore: due, Trigger: run.TriggerSchedule,
+		Attempt: 1, Fence: 1, Phase: phase.Dispatched, Cluster: j.Cluster, Staged: time.Now(),
+	}
+	value, err := topic.EncodeState(jobstate.JobState{Job: j.Name, Version: j.Version(), Fence: 1, Active: []jobstate.Active{a}})
+	require.NoError(w.t, err)
+	record := &kgo.Record{Topic: w.Names.State(), Partition: topic.Partition(j.Name, w.Shards), Key: []byte(j.Name), Value: value}
+	require.NoError(w.t, w.Client.ProduceSync(w.t.Context(), record).FirstErr())
+	return admin.RunRef{ID: a.ID, Job: j.Name, Due: due}
+}
+
+func TestChangeThatNoSchedulerReadsWarnsOfTheStagedRun(t *testing.T) {
+	t.Parallel()
+	old := backup()
+	old.Schedule = "@yearly"
+	old = old.WithDefaults()
+	edited, described := old, old
+	edited.Command, described.Description = []string{"false"}, "the same command"
+	ofReceipt := func(sent admin.Receipt, err error) (any, error) { return sent.Warnings, err }
+	put := func(j job.Job) func(*world, admin.Writer, admin.RunRef) (any, error) {
+		return func(w *world, ann admin.Writer, _ admin.RunRef) (any, error) {
+			return ann.PutJob(w.t.Context(), j, admin.AnyVersion)
+		}
+	}
+	for name, c := range map[string]struct {
+		change func(*world, admin.Writer, admin.RunRef) (any, error)
+		warns  bool
+	}{
+		"pause": {func(w *world, ann admin.Writer, r admin.RunRef) (any, error) {
+			return ofReceipt(ann.Pause(w.t.Context(), r.Job, ""))
+		}, true},
+		"skip": {func(w *world, ann admin.Writer, r admin.RunRef) (any, error) {
+			return ofReceipt(ann.Skip(w.t.Context(), r.Job))
+		}, true},
+		"cancel": {func(w *world, ann admin.Writer, r admin.RunRef) (any, error) {
+			return ofReceipt(ann.Cancel(w.t.Context(), r))
+		}, true},
+		"apply": {func(w *world, ann admin.Writer, _ admin.RunRef) (any, error) {
+			return ann.Apply(w.t.Context(), admin.JobSet{Jobs: []job.Job{edited}}, false)
+		}, true},
+		"delete": {func(w *world, ann admin.Writer, r admin.RunRef) (any, error) {
+			ctx, recalls := admin.CollectRecalls(w.t.Context())
+			err := ann.DeleteJob(ctx, r.Job, admin.AnyVersion)
+			return recalls.Warnings(ctx), err
+		}, true},
+		"edit":            {put(edited), true},
+		"new description": {put(described), false},
+		"edit that was read": {func(w *world, ann admin.Writer, r admin.RunRef) (any, error) {
+			w.stage(edited)
+			return put(edited)(w, ann, r)
+		}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newWorld(t)
+			ann := w.mutator().As(editor("ann"))
+			_, err := ann.PutJob(t.Context(), old, admin.NoVersion)
+			require.NoError(t, err)
+			staged := w.stage(old)
+
+			result, err := c.change(w, ann, staged)
+			require.NoError(t, err)
+			warning := "run " + string(staged.ID[:8]) + " of backup may still start"
+			require.Equal(t, c.warns, strings.Contains(fmt.Sprint(result), warning), result)
+		})
+	}
+}

@@ -1,0 +1,171 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// Workers get their runs ahead of time. A pause or an edit only stops such a run when a scheduler has read
+// the change and the worker has given the run back. A worker that does not hear of it starts the run.
+
+const (
+	// recallWait is how long a change waits for that. It usually takes half a second.
+	recallWait = 5 * time.Second
+	// The pause between two looks doubles up to the maximum.
+	firstRecallPause, maxRecallPause = 100 * time.Millisecond, 800 * time.Millisecond
+)
+
+// RecallCause is the kind of change that takes runs back from their queues and workers.
+type RecallCause string
+
+// The causes. Warnings use these words.
+const (
+	ByPause    RecallCause = "pause"
+	BySkip     RecallCause = "skip"
+	ByCancel   RecallCause = "cancellation"
+	ByEdit     RecallCause = "edit"
+	ByDeletion RecallCause = "deletion"
+)
+
+// Recall describes the runs of a job that a change should stop or alter.
+type Recall struct {
+	Job   string
+	Cause RecallCause
+	// At is the end of a pause, which may be zero, the due time of a skip, or the time of an edit.
+	At time.Time
+	// Runs are the cancelled runs, and Version is the job's version after an edit.
+	Runs    []run.ID
+	Version string
+}
+
+// concerns reports whether r, a run of the job, is on its way to a start that the change should prevent.
+func (c *Recall) concerns(r *ledger.Run) bool {
+	if r.State != run.StateQueued && r.State != run.StateClaimed {
+		return false
+	}
+	last, _ := r.Last()
+	bySchedule := r.Trigger == run.TriggerSchedule || r.Trigger == run.TriggerCatchUp
+	firstOfSchedule := bySchedule && last.Number == 1
+	switch c.Cause {
+	case ByPause:
+		duringPause := c.At.IsZero() || r.Due.Before(c.At)
+		return firstOfSchedule && duringPause
+	case BySkip:
+		return firstOfSchedule && r.Due.Equal(c.At)
+	case ByEdit:
+		return firstOfSchedule && r.Due.After(c.At)
+	case ByCancel:
+		return slices.Contains(c.Runs, r.ID)
+	case ByDeletion:
+	}
+	return true
+}
+
+// warning says that the runs, of which there is at least one, are not back.
+func (c *Recall) warning(runs []ledger.Run) string {
+	start := "may still start"
+	if c.Cause == ByEdit {
+		start += " with the old settings"
+	}
+	const check = `Check the schedulers and workers with "belfry members"`
+	if len(runs) > 1 {
+		return fmt.Sprintf("%d runs of %s %s, because the %s is not confirmed for them yet. %s", len(runs), c.Job, start, c.Cause, check)
+	}
+	return fmt.Sprintf("run %.8s of %s %s, because the %s is not confirmed for it yet. %s", runs[0].ID, c.Job, start, c.Cause, check)
+}
+
+// RecallReader returns the unfinished runs of the recalls' jobs, and may return others too. For an edit,
+// it leaves out the runs that have the new settings.
+type RecallReader func(context.Context, []Recall) ([]ledger.Run, error)
+
+// Recalls collects the recalls of several changes, so that they share one wait. It is not safe for concurrent use.
+type Recalls struct {
+	all  []Recall
+	read RecallReader
+}
+
+type recallsInContext struct{}
+
+// CollectRecalls returns a context with which changes do not wait for their recalls, and do not warn of them.
+// The caller gets those warnings from Wait. DeleteJob has no other way to return one.
+func CollectRecalls(ctx context.Context) (context.Context, *Recalls) {
+	collected := &Recalls{}
+	return context.WithValue(ctx, recallsInContext{}, collected), collected
+}
+
+// CollectedRecalls returns the Recalls of CollectRecalls, or nil.
+func CollectedRecalls(ctx context.Context) *Recalls {
+	collected, _ := ctx.Value(recallsInContext{}).(*Recalls)
+	return collected
+}
+
+// Add adds the recalls of a change that Kafka has acknowledged.
+func (r *Recalls) Add(read RecallReader, recalls ...Recall) {
+	r.all, r.read = append(r.all, recalls...), read
+}
+
+// RecallWarning is the warning about a job whose runs are not back.
+type RecallWarning struct{ Job, Text string }
+
+// Wait returns when the runs are back, or after recallWait with warnings about the others. The changes are made
+// anyway, so a caller that may not read the runs only loses the warnings.
+func (r *Recalls) Wait(ctx context.Context) []RecallWarning {
+	if len(r.all) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, recallWait)
+	defer cancel()
+	runs, err := r.read(ctx, r.all)
+	if err != nil && ctx.Err() != nil {
+		return []RecallWarning{{r.all[0].Job, uncheckedRecalls}}
+	}
+	open, warnings := openRecalls(r.all, runs)
+	for pause := firstRecallPause; len(open) > 0; pause = min(2*pause, maxRecallPause) {
+		select {
+		case <-ctx.Done():
+			return warnings
+		case <-time.After(pause):
+		}
+		if runs, err = r.read(ctx, open); err != nil {
+			return warnings
+		}
+		// Once the due time of a skip has passed, a run that is gone may have started and ended.
+		for i := range open {
+			if open[i].Cause == BySkip && time.Now().After(open[i].At) {
+				return warnings
+			}
+		}
+		open, warnings = openRecalls(open, runs)
+	}
+	return nil
+}
+
+const uncheckedRecalls = "runs that workers already hold may still start as before, because the schedulers' state could not be read in time"
+
+// openRecalls returns the recalls that concern some of the runs, and a warning for each.
+func openRecalls(recalls []Recall, runs []ledger.Run) (open []Recall, warnings []RecallWarning) {
+	byJob := map[string][]ledger.Run{}
+	for i := range runs {
+		byJob[runs[i].Job] = append(byJob[runs[i].Job], runs[i])
+	}
+	for _, c := range recalls {
+		concerned := slices.DeleteFunc(slices.Clone(byJob[c.Job]), func(r ledger.Run) bool { return !c.concerns(&r) })
+		if len(concerned) > 0 {
+			open, warnings = append(open, c), append(warnings, RecallWarning{c.Job, c.warning(concerned)})
+		}
+	}
+	return open, warnings
+}
+
+// Warnings is like Wait, but only returns the texts.
+func (r *Recalls) Warnings(ctx context.Context) (texts []string) {
+	for _, w := range r.Wait(ctx) {
+		texts = append(texts, w.Text)
+	}
+	return texts
+}
