@@ -154,7 +154,7 @@ func (j *JobState) Judge(c *job.Compiler, st *jobstate.JobState, now time.Time) 
 		}
 	}
 	j.Failed, j.Blocked = new(FailuresInRow(results, lastSucceeded) > 0), st.Links.Blocked()
-	j.Starved = st.Starved
+	j.Starved, j.LostCommands = st.Starved, LostCommandsOf(st)
 	if st.Roster != nil {
 		j.Hosts = st.Roster.Hosts
 	}

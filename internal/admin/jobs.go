@@ -34,6 +34,8 @@ type JobStatus struct {
 	Inherited *job.Timing `json:"inherited,omitzero"`
 	// Blocked is nil unless needs block a run of the job or have lost it a due time.
 	Blocked *jobstate.Blocked `json:"blocked,omitzero"`
+
+	LostCommands LostCommands `json:"lost_commands,omitempty" doc:"Commands that may still be running, although their runs have ended as lost."`
 }
 
 // NewJobStatus returns the status at now of a job. paused says that a pause was

@@ -42,10 +42,15 @@ type jobRow struct {
 	NotInTime  bool              `json:"not_in_time"`
 	Wait       *admin.Wait       `json:"wait"`
 	Timers     int               `json:"pending_timers"`
+
+	LostCommands admin.LostCommands `json:"lost_commands"`
 }
 
 func (j *jobRow) status() admin.JobStatus {
-	return admin.JobStatus{Job: j.Definition, Next: j.Next, Paused: j.Paused, Pause: j.Pause, Holds: j.Holds, Aside: j.Aside, Inherited: j.Inherited, Blocked: j.Blocked}
+	return admin.JobStatus{
+		Job: j.Definition, Next: j.Next, Paused: j.Paused, Pause: j.Pause, Holds: j.Holds, Aside: j.Aside,
+		Inherited: j.Inherited, Blocked: j.Blocked, LostCommands: j.LostCommands,
+	}
 }
 
 // Jobs implements admin.Reader.

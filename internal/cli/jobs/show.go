@@ -195,6 +195,9 @@ func (a *showAnswer) facts(s *cmdutil.Session) [][2]string {
 		add("", "run %s, ended %s", render.Short(r.ID), render.When(r.EndedAt))
 		add("", "\"belfry logs %s\" shows its output", render.Short(r.ID))
 	}
+	for _, note := range a.LostCommandNotes() {
+		add("Lost run", "%s", note)
+	}
 	if b := a.Blocked; b != nil {
 		add("Blocked", "%s", admin.BlockedText(b))
 		add("", "\"belfry explain %s\" says why, and what to do", cmp.Or(fmt.Sprintf("%.8s", b.Run), def.Name))

@@ -26,7 +26,7 @@ type CancelCmd struct {
 
 func (CancelCmd) Help() string {
 	return "If the run has started, its command gets SIGTERM, and SIGKILL after 10 s. If it has not, it will not start. " +
-		"This also works after its job was deleted. To cancel all runs of a \"belfry run --downstream\", a backfill or a repair, pass the ID that it printed.\n\n" +
+		"This also works after its job was deleted, and for a lost run whose command may still be running. To cancel all runs of a \"belfry run --downstream\", a backfill or a repair, pass the ID that it printed.\n\n" +
 		"--job clears a backlog: it cancels the job's runs that are waiting to start, including requested runs and retries. " +
 		"Running commands, backfills and later due times are not affected.\n\n" +
 		"Examples:\n\n    belfry cancel 3f2a9c1e\n    belfry cancel --job import"
@@ -70,13 +70,17 @@ func (c *CancelCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if err != nil {
 		return err
 	}
-	if f.Ended() {
+	if f.Ended() && !commandMayContinue(ctx, k, &f) {
 		s.Printf("%s of %s has already ended: %s\n", render.Short(f.ID), f.Job, cmdutil.StateWord(f.State, s.OutTTY))
 		return nil
 	}
 	sent, err := k.Cancel(ctx, admin.RefOf(&f))
 	if err != nil {
 		return err
+	}
+	if f.Ended() {
+		s.Printf("%s of %s was lost. Its command is stopped as soon as its worker gets the request\n", render.Short(f.ID), f.Job)
+		return nil
 	}
 	s.Printf("%s of %s is being cancelled\n", render.Short(f.ID), f.Job)
 	for _, warning := range sent.Warnings {
@@ -88,6 +92,12 @@ func (c *CancelCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		}
 	}
 	return nil
+}
+
+// commandMayContinue reports whether r has ended as lost, and its worker has not said that the command has ended.
+func commandMayContinue(ctx context.Context, from admin.Inspector, r *ledger.Run) bool {
+	j, err := from.JobStatus(ctx, r.Job)
+	return err == nil && j.LostCommands.Has(r.ID)
 }
 
 // cancelNote says what a cancel does if the attempt of r may go on without its worker, and otherwise returns "".

@@ -116,6 +116,7 @@ func (c *ExplainCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		s.Note("%s", cmdutil.SetAside(c.Job, x.Aside))
 	}
 	noteAction(s, &x)
+	noteLostCommands(ctx, s, k, &x)
 	if err := notePause(ctx, s, k, &x, s.ShownZone(zone)); err != nil {
 		return err
 	}
@@ -201,6 +202,7 @@ func (c *ExplainCmd) explainRun(ctx context.Context, s *cmdutil.Session, k admin
 		return err
 	}
 	noteAction(s, &x)
+	noteLostCommands(ctx, s, k, &x)
 	return c.explainOne(ctx, s, k, &x, f.Due.In(s.ShownZone(zone)))
 }
 

@@ -83,12 +83,14 @@ func (s *server) runs() {
 	route(s, operation{
 		id: "cancel-run", method: http.MethodPost, path: "/runs/{run}/cancel", tag: tag, role: access.Operator, status: http.StatusAccepted,
 		summary: "Cancel a run, even if its job was deleted", errors: []int{http.StatusNotFound, http.StatusConflict},
+		about: "A run that has ended as lost can be cancelled while it is in the lost_commands of its job.",
 	}, func(ctx context.Context, who access.Principal, in *RunNamed) (*receiptOutput, error) {
 		d, err := s.History.RunDetail(ctx, in.Run)
 		if err != nil {
 			return nil, err
 		}
-		if d.Run.Ended() {
+		row, _ := s.History.JobRow(ctx, d.Run.Job, s.Now()) // zero if the job was deleted
+		if d.Run.Ended() && !row.LostCommands.Has(d.Run.ID) {
 			return nil, huma.Error409Conflict("run " + string(d.Run.ID) + " has already ended and is " + string(d.Run.State))
 		}
 		return receiptResponse(s.Writer(who).Cancel(ctx, admin.RefOf(&d.Run)))

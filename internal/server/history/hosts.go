@@ -29,22 +29,33 @@ const (
 	notChild   = "begun <> 2"
 )
 
-// rosterRow has the fields of a job's state about its hosts and its lock.
+// rosterRow has the fields of a job's state about its hosts, its lock and its lost commands.
 type rosterRow struct {
 	Hosts   []jobstate.Host        `json:"hosts,omitempty"`
 	Starved bool                   `json:"starved,omitzero"`
 	Unknown []diagnosis.UnknownRun `json:"unknown,omitempty"`
+	Lost    admin.LostCommands     `json:"lost,omitempty"`
 }
 
 func rosterRowOf(st *jobstate.JobState) rosterRow {
-	return rosterRow{cmp.Or(st.Roster, &jobstate.Roster{}).Hosts, st.Starved, diagnosis.UnknownRuns(st.Active)}
+	return rosterRow{cmp.Or(st.Roster, &jobstate.Roster{}).Hosts, st.Starved, diagnosis.UnknownRuns(st.Active), admin.LostCommandsOf(st)}
 }
 
 func (b *batch) storeRoster(ctx context.Context, roster rosterRow, at *Record) error {
-	if len(roster.Hosts)+len(roster.Unknown) == 0 && !roster.Starved {
+	if len(roster.Hosts)+len(roster.Unknown)+len(roster.Lost) == 0 && !roster.Starved {
 		return b.w.exec(ctx, "DELETE FROM rosters WHERE name = ?", string(at.Key))
 	}
 	return b.w.exec(ctx, "REPLACE INTO rosters VALUES (?, ?)", string(at.Key), jsonText(roster))
+}
+
+// decodeLostCommands returns those in the body of a rosterRow, which may be missing.
+func decodeLostCommands(body []byte) (admin.LostCommands, error) {
+	if body == nil {
+		return nil, nil
+	}
+	var roster rosterRow
+	err := topic.Unmarshal(body, &roster)
+	return roster.Lost, err
 }
 
 func (b *batch) storeLock(ctx context.Context, name string, state *jobstate.LockState) error {

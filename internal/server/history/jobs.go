@@ -74,6 +74,9 @@ type JobRow struct {
 	// Holds is as in admin.JobStatus.
 	Holds jobstate.Holds `json:"holds,omitzero"`
 
+	LostCommands admin.LostCommands `json:"lost_commands,omitempty" doc:"Commands that may still be running, although their runs have ended as lost. They can be cancelled."`
+
+
 	// Strip contains the last 30 runs by due time, oldest first.
 	Strip []StripRun `json:"strip"`
 
@@ -103,7 +106,10 @@ type JobRow struct {
 // state returns the row without its runs.
 func (r *JobRow) state() admin.JobState {
 	return admin.JobState{
-		JobStatus: admin.JobStatus{Job: r.Job, Next: r.Next, Paused: r.Paused, Pause: r.Pause, Holds: r.Holds, Aside: r.Aside, Inherited: r.Inherited, Blocked: r.Blocked},
+		JobStatus: admin.JobStatus{
+			Job: r.Job, Next: r.Next, Paused: r.Paused, Pause: r.Pause, Holds: r.Holds, Aside: r.Aside,
+			Inherited: r.Inherited, Blocked: r.Blocked, LostCommands: r.LostCommands,
+		},
 		Wait:      r.Wait, Failed: new(r.FailuresInRow > 0), Late: r.Late, NotInTime: r.NotInTime,
 	}
 }
@@ -269,7 +275,7 @@ func (q *snapshot) jobs(stands summaries, where *conditions, limit int, now time
 	var rows []JobRow
 	err := q.each(`SELECT j.digest, j.paused, j.aside, j.applied, coalesce((SELECT by FROM definitions WHERE job = j.id ORDER BY offset DESC LIMIT 1), ''),
 		c.body, s.strip, s.failures, s.running, s.queued, coalesce(s.last_success, 0), coalesce(s.last_end, 0), `+isLate+`, `+isNotInTime+`,
-		(SELECT body FROM blocked WHERE name = j.name), (SELECT body FROM holds WHERE name = j.name),
+		(SELECT body FROM blocked WHERE name = j.name), (SELECT body FROM holds WHERE name = j.name), (SELECT body FROM rosters WHERE name = j.name),
 		coalesce((SELECT pending FROM timers WHERE timers.job = j.name), 0)
 		FROM jobs j JOIN `+stands.table+` s ON s.job = j.id JOIN contents c ON c.digest = j.digest
 		WHERE `+where.String()+" ORDER BY j.name LIMIT ?", append(args, limit),
@@ -277,9 +283,9 @@ func (q *snapshot) jobs(stands summaries, where *conditions, limit int, now time
 			var r JobRow
 			var applied, lastSuccess, lastEnd int64
 			var paused int
-			var body, strip, blocked, holds []byte
+			var body, strip, blocked, holds, roster []byte
 			if err := scan(&r.Version, &paused, &r.Aside, &applied, &r.Job.AppliedBy, &body, &strip, &r.FailuresInRow,
-				&r.Running, &r.Queued, &lastSuccess, &lastEnd, &r.Late, &r.NotInTime, &blocked, &holds, &r.PendingTimers); err != nil {
+				&r.Running, &r.Queued, &lastSuccess, &lastEnd, &r.Late, &r.NotInTime, &blocked, &holds, &roster, &r.PendingTimers); err != nil {
 				return err
 			}
 			def, err := topic.DecodeJob(body)
@@ -290,6 +296,9 @@ func (q *snapshot) jobs(stands summaries, where *conditions, limit int, now time
 				return err
 			}
 			if r.Holds, err = decodeHolds(holds); err != nil {
+				return err
+			}
+			if r.LostCommands, err = decodeLostCommands(roster); err != nil {
 				return err
 			}
 			slices.Reverse(r.Strip)

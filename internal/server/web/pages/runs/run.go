@@ -134,6 +134,7 @@ func (s Pages) Run(ctx context.Context, r *http.Request, rd site.Reader) (site.F
 	s.addHosts(&d, rd, &b)
 	if operates {
 		row, _ := s.History.JobRow(ctx, d.Row.Job, rd.Clock.Now) // zero if the job was deleted
+		b.Cancels = b.Cancels || row.LostCommands.Has(d.Row.ID)
 		b.Unsigned = b.Replay && d.Definition.Job.Job.Signature == "" && row.Job.Job.Signature != ""
 		if len(row.Job.Job.Params) > 0 {
 			b.RunForm = view.RunFormPath(d.Row.Job, d.Run.Params)
