@@ -271,6 +271,7 @@ func (t *term) count(ev *run.Event) {
 		t.metrics.recalls.Inc()
 	case run.EventLate:
 		t.metrics.countLate(ev)
+		t.late.note(ev, time.Now())
 	case run.EventEnqueued, run.EventDeferred, run.EventWithdrawn, run.EventDiscarded, run.EventMarked, run.EventSignal, run.EventBackfill, run.EventClaimed, run.EventStarting,
 		run.EventFinished, run.EventReturned, run.EventDropped:
 	}

@@ -71,6 +71,8 @@ type Options struct {
 
 // scheduler is a running scheduler.
 type scheduler struct {
+	late lateStarts
+
 	o           Options
 	born        time.Time
 	incarnation int64 // set after the members topic was read
@@ -200,7 +202,7 @@ func (s *scheduler) self(seq int64) member.Heartbeat {
 		ID: s.o.Name, Role: member.RoleScheduler, Incarnation: s.incarnation, Seq: seq,
 		At: time.Now().UTC(), Host: s.o.Host, Version: s.o.Version, Zones: s.o.Zones, Reads: job.NewestVersion,
 		StartedAt: s.born.UTC().Round(0), Lanes: s.heartbeater.Lanes(), Shards: *s.owned.Load(),
-		Closed: closed, ClosedMore: more, JobFiles: files, Drains: s.drains(),
+		Closed: closed, ClosedMore: more, JobFiles: files, Drains: s.drains(), LateStarts: s.late.listed(time.Now()),
 		NoTimerTopics: s.anyShard(func(l *loop) bool { return l.status.noTimerTopics.Load() }),
 		TimersWait:    s.anyShard((*loop).timersWait),
 	}

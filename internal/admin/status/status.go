@@ -82,6 +82,7 @@ func Of(ctx context.Context, from admin.Reader, v *Survey) (admin.Status, error)
 	afterKafka := min(len(v.Facts.Kafka), len(s.Problems))
 	s.Problems = slices.Insert(s.Problems, afterKafka, aboutAccess...)
 	s.Level, s.Sentence = s.Counts.Summary(stopped)
+	addDoubleStarts(ctx, from, v.Facts.Members.LateStarts, &s)
 	if ready := v.Facts.StandbyReady(); ready != "" && !stopped {
 		s.Level, s.Sentence = admin.LevelOK, ready
 		s.Jobs, s.Counts = s.Jobs[:0], admin.Counts{} // what a move has left here is out of date

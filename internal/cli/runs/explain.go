@@ -51,6 +51,8 @@ type verdict struct {
 	// no events, because they were deleted or another definition was current).
 	Verdict string `json:"verdict"`
 	Why     string `json:"why,omitempty"`
+	// DoubleStart is set if an attempt of the run may have started twice.
+	DoubleStart string `json:"double_start,omitempty"`
 	// Wait is set if the run has not started.
 	Wait *admin.Wait `json:"wait,omitempty"`
 
@@ -160,6 +162,11 @@ func (c *ExplainCmd) explainAll(ctx context.Context, s *cmdutil.Session, from ad
 	if err := s.Table(t, fmt.Sprintf("%s had no due time %s", c.Job, c.Since.Phrase())); err != nil {
 		return err
 	}
+	for _, v := range verdicts {
+		if v.DoubleStart != "" {
+			s.Note("warning: run %s: %s", render.Short(v.Entry.Run.ID), v.DoubleStart)
+		}
+	}
 	for _, v := range slices.Backward(verdicts) {
 		if r := v.Entry.Run; r != nil && r.IsParent() {
 			latest, err := verdictOf(ctx, from, admin.RefOf(r))
@@ -253,6 +260,9 @@ func worded(x *admin.Explained, zone *time.Location) []verdict {
 		v := &x.Verdicts[i]
 		w := verdict{Entry: v.Entry, Wait: v.Wait, Hosts: v.Hosts, Through: v.Through, Count: v.Count}
 		w.Verdict, w.Why = words(v, x, zone)
+		if v.Entry.Run != nil {
+			w.DoubleStart = admin.DoubleStart(v.Entry.Run)
+		}
 		verdicts = append(verdicts, w)
 	}
 	return verdicts
@@ -368,6 +378,9 @@ func (c *ExplainCmd) explainOne(ctx context.Context, s *cmdutil.Session, from ad
 			printChain(s, v.Chain, local.Location())
 		} else if v.Why != "" {
 			s.Printf("  %s\n", v.Why)
+		}
+		if v.DoubleStart != "" {
+			s.Printf("  warning: %s\n", v.DoubleStart)
 		}
 		if remedy := v.remedy(); remedy != "" {
 			s.Printf("  do: %s\n", remedy)

@@ -209,6 +209,9 @@ func (c *DoctorCmd) examineWork(ctx context.Context, s *cmdutil.Session, k *cmdu
 	for _, note := range jobNotes(states.Jobs) {
 		s.Note("%s", note)
 	}
+	if note := facts.UncheckedStarts(); note != "" {
+		s.Note("%s", note)
+	}
 	if ready := facts.StandbyReady(); ready != "" {
 		s.Note("%s", ready)
 	}

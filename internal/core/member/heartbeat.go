@@ -80,6 +80,8 @@ type Heartbeat struct {
 	ClosedMore int      `json:"closed_more,omitzero"`
 	// Drains lists the drained workers that the shards of this scheduler remember.
 	Drains []Drain `json:"drains,omitempty"`
+	// LateStarts lists the latest late starts that this scheduler has seen.
+	LateStarts []LateStart `json:"late_starts,omitempty"`
 	// JobFiles is nil unless this scheduler watches job files that it does not apply.
 	JobFiles *JobFiles `json:"job_files,omitempty"`
 	// NoTimerTopics says that this scheduler finds no topics for timers, and may not create them.

@@ -21,6 +21,8 @@ type Roster struct {
 	Zones []string `json:"zones,omitempty"`
 	// Drained are the drained workers. Those that are down stay among Members while their last heartbeat is known.
 	Drained []Drain `json:"drained,omitempty"`
+	// LateStarts are those of all listed schedulers. Members lack them, because they may name hidden jobs.
+	LateStarts []LateStart `json:"-"`
 	// HostClusters are the clusters that a joined host has served, even if it is not listed.
 	HostClusters []string `json:"-"`
 }
@@ -75,13 +77,13 @@ func (v *View) Roster(shards int32, all bool, now time.Time) Roster {
 // add lists a member if it lives or is drained, or if all are wanted.
 func (r *Roster) add(m *Member, all bool) {
 	listed := Listed{m.Heartbeat, m.Status}
-	listed.Drains = nil
+	listed.Drains, listed.LateStarts = nil, nil
 	if m.Role == RoleWorker && m.Status != StatusLive { // it may have been drained or undrained since its last heartbeat
 		listed.Drained, listed.Stopping = FindDrain(r.Drained, m.ID) != nil, false
 	}
 	alive := m.Status == StatusLive || m.Status == StatusSilent
 	if alive || all || listed.Drained {
-		r.Members = append(r.Members, listed)
+		r.Members, r.LateStarts = append(r.Members, listed), append(r.LateStarts, m.LateStarts...)
 	}
 	if m.Joined() && !slices.Contains(r.HostClusters, m.Cluster) {
 		r.HostClusters = append(r.HostClusters, m.Cluster)

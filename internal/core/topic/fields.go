@@ -392,6 +392,12 @@ func (b *bounds) heartbeat(m *member.Heartbeat) {
 		b.text("drains.cluster", d.Cluster, job.MaxCluster)
 		b.instant("drains.since", d.Since)
 	}
+	b.length("late_starts", len(m.LateStarts), member.MaxLateStarts)
+	for _, s := range m.LateStarts {
+		b.text("late_starts.job", s.Job, maxWho)
+		b.text("late_starts.run", string(s.Run), maxWho)
+		b.instant("late_starts.due", s.Due)
+	}
 	b.text("cluster", m.Cluster, job.MaxCluster)
 	b.kinds("executors", m.Executors)
 	b.pairs("unhealthy", m.Unhealthy, maxExecutors, maxExecutors*member.MaxHealthText)

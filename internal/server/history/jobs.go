@@ -76,7 +76,6 @@ type JobRow struct {
 
 	LostCommands admin.LostCommands `json:"lost_commands,omitempty" doc:"Commands that may still be running, although their runs have ended as lost. They can be cancelled."`
 
-
 	// Strip contains the last 30 runs by due time, oldest first.
 	Strip []StripRun `json:"strip"`
 
@@ -110,7 +109,7 @@ func (r *JobRow) state() admin.JobState {
 			Job: r.Job, Next: r.Next, Paused: r.Paused, Pause: r.Pause, Holds: r.Holds, Aside: r.Aside,
 			Inherited: r.Inherited, Blocked: r.Blocked, LostCommands: r.LostCommands,
 		},
-		Wait:      r.Wait, Failed: new(r.FailuresInRow > 0), Late: r.Late, NotInTime: r.NotInTime,
+		Wait: r.Wait, Failed: new(r.FailuresInRow > 0), Late: r.Late, NotInTime: r.NotInTime,
 	}
 }
 

@@ -49,6 +49,8 @@ type runBody struct {
 	Busy      bool        // the members page says more about the wait
 	Running   bool
 
+	DoubleStart string // empty unless an attempt may have started twice
+
 	Action    string // empty for a plain command
 	HasStatus bool   // Exit is a status, such as HTTP 503
 	Params    string
@@ -116,6 +118,7 @@ func (s Pages) Run(ctx context.Context, r *http.Request, rd site.Reader) (site.F
 		return s.requestedRun(ctx, r, err)
 	}
 	b := runBodyOf(&d, rd.Clock)
+	b.DoubleStart = admin.DoubleStart(&d.Run)
 	if d.Definition != nil {
 		b.Text = jobfile.YAML(rd.Shown(d.Definition.Job.Job))
 		b.Action = admin.ActionText(&d.Definition.Job.Job.Action)
