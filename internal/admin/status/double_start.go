@@ -36,7 +36,7 @@ func addDoubleStarts(ctx context.Context, from admin.Reader, late []member.LateS
 // readRun uses the job and the due time if the reader can. Without them, it reads all events from Kafka.
 func readRun(ctx context.Context, from admin.Reader, start member.LateStart) (ledger.Run, error) {
 	direct, ok := from.(interface {
-		RunOf(context.Context, admin.RunRef) (ledger.Run, error)
+		RunOf(ctx context.Context, ref admin.RunRef) (ledger.Run, error)
 	})
 	if ok {
 		return direct.RunOf(ctx, admin.RunRef{ID: start.Run, Job: start.Job, Due: start.Due})
