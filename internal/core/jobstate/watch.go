@@ -1,9 +1,7 @@
 package jobstate
 
 import (
-	"cmp"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/instant"
@@ -35,7 +33,7 @@ type Watch struct {
 	FailuresBeforeResume int `json:"failures_before_resume,omitzero"`
 
 	// Open contains the incidents that have had a notice and are not over. Held
-	// contains the notices that were held back recently, at most maxThrottles.
+	// contains the notices that were held back recently.
 	// NotDone is the latest done_by with a notice. NoSuccess is the latest time
 	// of a notice about a missing success.
 	Open    []Incident `json:"open,omitempty"`
@@ -61,81 +59,6 @@ type Throttle struct {
 	When  job.When  `json:"when"`
 	At    time.Time `json:"at"`
 	Count int       `json:"count,omitzero"`
-}
-
-// maxThrottles limits their number. There is one for each occasion of each rule.
-const maxThrottles = job.MaxNotify * 10
-
-// HoldBack reports whether a rule may send a notice for an occasion now. If so,
-// it also returns the number of notices held back since the last one.
-func (w *Watch) HoldBack(rule int, when job.When, every time.Duration, now time.Time) (held int, ok bool) {
-	if every == 0 {
-		return 0, true
-	}
-	i := slices.IndexFunc(w.Held, func(h Throttle) bool { return h.Rule == rule && h.When == when })
-	if i < 0 {
-		w.Held = append(w.Held, Throttle{Rule: rule, When: when, At: now.UTC()})
-		if over := len(w.Held) - maxThrottles; over > 0 {
-			w.Held = slices.Delete(w.Held, 0, over)
-		}
-		return 0, true
-	}
-	h := &w.Held[i]
-	if now.Sub(h.At) < every && !now.Before(h.At) {
-		h.Count++
-		return 0, false
-	}
-	held = h.Count
-	h.At, h.Count = now.UTC(), 0
-	return held, true
-}
-
-// Owes reports whether a rule held back its latest notice for an occasion. If the
-// occasion lasts, the notice must follow as soon as the rule may send again.
-func (w *Watch) Owes(rule int, when job.When) bool {
-	return slices.ContainsFunc(w.Held, func(h Throttle) bool { return h.Rule == rule && h.When == when && h.Count > 0 })
-}
-
-// SendsFailing reports whether a rule sends job.WhenFailing for a run that is the last of so many
-// failures in a row. newHost says that the run has failed on a host that was fine before.
-func (w *Watch) SendsFailing(rules []job.Notify, rule, failures int, newHost bool) bool {
-	wanted := rules[rule].FailuresInARow()
-	if failures < wanted {
-		return false
-	}
-	return failures == wanted || newHost || w.Owes(rule, job.WhenFailing)
-}
-
-// OpenIncident returns the ID of the open incident for the occasion, and opens one if
-// there is none. Failed runs and failing jobs belong to the same incident.
-func (w *Watch) OpenIncident(jobName string, when job.When, to []string, now time.Time) string {
-	if when == job.WhenFailed {
-		when = job.WhenFailing
-	}
-	if o := w.FindIncident(when); o != nil {
-		o.To = Union(slices.Clone(o.To), to)
-		o.To = o.To[max(0, len(o.To)-job.MaxNotify*job.MaxTargets):] // edits can add more than a record holds
-		return o.ID
-	}
-	id := run.NoticeID("incident", jobName, string(when), strconv.FormatInt(now.UnixNano(), 10))
-	w.Open = append(w.Open, Incident{ID: id, When: when, Since: now.UTC(), To: slices.Clone(to)})
-	return id
-}
-
-// Untold returns the targets that should have had a notice of a lasting condition and have not.
-// It leaves out the rules that hold one back, or that wait for more skips or failures.
-func (w *Watch) Untold(rules []job.Notify, when job.When) (targets []string) {
-	for i, rule := range rules {
-		fewSkips := when == job.WhenSkipped && w.Skips < cmp.Or(rule.InARow, job.DefaultInARow)
-		// A run on several hosts may be notified before it is counted.
-		fewFailures := when == job.WhenFailing && max(w.Failures, 1) < rule.FailuresInARow()
-		early := fewSkips || fewFailures
-		if slices.Contains(rule.When, when) && !w.Owes(i, when) && !early {
-			targets = Union(targets, rule.To)
-		}
-	}
-	o := w.FindIncident(when)
-	return slices.DeleteFunc(targets, func(name string) bool { return o != nil && slices.Contains(o.To, name) })
 }
 
 // NotInTime reports whether the job has missed expect_success_within or done_by, and not succeeded since. w may be nil.

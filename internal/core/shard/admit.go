@@ -232,5 +232,5 @@ func (s *Shard) skipRun(j *shardJob, d jobstate.Deferred, reason string, now tim
 		ev.Cluster = j.def.Cluster
 	}
 	s.event(ev, now)
-	s.notifyPassedOver(j, &ev, now)
+	s.notifySkipped(j, &ev, now)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/notice"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -49,14 +50,14 @@ func (s *Shard) applyJob(in JobChanged, d definition, now time.Time) {
 		}
 		j.st.Version = version
 	}
-	wasPaused, old := j.def != nil && j.paused(), j.sched
+	oldDef, old, oldPause := j.def, j.sched, s.notices(j).Pause()
 	j.define(d)
 	s.inherit(j)
 	if changed {
 		s.noteRescheduled(j, old, since)
 	}
 	s.link(j, now)
-	s.watch(j, wasPaused, now)
+	s.notify(j, s.notices(j).Changed(oldDef, oldPause, now))
 	if j.def.Timers != nil {
 		s.openTimers(j)
 	}
@@ -106,7 +107,7 @@ func (s *Shard) replayJob(in JobChanged, d definition, now time.Time) {
 	switch {
 	case j.st.Version == "":
 		s.unsettled[in.Name] = in.Job.Version()
-	case j.watched() != (j.st.Watch != nil):
+	case j.watchIsOutdated():
 		s.unsettled[in.Name] = "" // an earlier release has no Watch
 	}
 	s.scheduleWake(j, now)
@@ -165,8 +166,8 @@ func (s *Shard) finishLoading(now time.Time) {
 			j.st.Through = instant.Latest(j.st.Through, now)
 			j.st.Version = s.unsettled[name]
 		}
-		if j.watched() != (j.st.Watch != nil) {
-			s.watch(j, false, now)
+		if j.watchIsOutdated() {
+			s.notify(j, s.notices(j).Changed(j.def, notice.NotPaused, now))
 		}
 		if j.def != nil {
 			s.link(j, now)
@@ -333,7 +334,7 @@ func (s *Shard) deleteJob(j *shardJob, now time.Time) {
 		// If the job is created again, its new schedule may have earlier due times.
 		s.reopen(j, now, now)
 	}
-	s.closeIncidents(j, now)
+	s.notify(j, s.notices(j).Deleted(now))
 	old := j.sched
 	j.undefine()
 	s.noteRescheduled(j, old, now)
@@ -341,7 +342,7 @@ func (s *Shard) deleteJob(j *shardJob, now time.Time) {
 	if l := j.st.Links; l != nil {
 		l.ForgetFuture(now)
 	}
-	j.st.Version, j.st.Paused, j.st.Starved, j.st.Watch, j.st.Roster = "", false, false, nil, nil
+	j.st.Version, j.st.Paused, j.st.Starved, j.st.Roster = "", false, false, nil
 	j.st.Holds = jobstate.Holds{}
 	j.st.Timers = j.st.Timers.Deleted(now)
 	if j.st.Timers != nil {

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/instant"
-	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -91,15 +90,4 @@ func (j *shardJob) expectedEnd(id run.ID) (end run.Estimate) {
 		return run.Estimate{}
 	}
 	return run.Estimate{At: end.At.Add(cmp.Or(j.st.MedianDuration(), j.def.ExpectedDuration)).Truncate(time.Minute).UTC(), Jobs: end.Jobs + 1}
-}
-
-// heldUpByFailure returns the dependants that wait if a run of j fails.
-func (j *shardJob) heldUpByFailure() (names []string) {
-	for i := 0; j.st.Links != nil && i < len(j.st.Links.Dependants); i++ {
-		if d := &j.st.Links.Dependants[i]; d.Need.Result() == job.OnSuccess && d.Job != j.name {
-			names = append(names, d.Job)
-		}
-	}
-	slices.Sort(names)
-	return names
 }

@@ -73,7 +73,7 @@ func (s *Shard) scheduleWake(j *shardJob, now time.Time) {
 	if j.st.Drain != nil {
 		earlier(j.st.Drain.RepeatAt)
 	}
-	earlier(j.nextNoticeAt())
+	earlier(s.notices(j).NextAt())
 	earlier(j.nextHoldEnd())
 	next, admitted := s.nextAdmission[j.name]
 	earlier(next)
@@ -119,7 +119,7 @@ func (s *Shard) advance(j *shardJob, now time.Time) (more bool) {
 	}
 	s.postpone(j, now)
 	s.advanceBackfills(j, now)
-	s.notifyTimed(j, now)
+	s.notify(j, s.notices(j).Advance(now))
 	return more
 }
 
@@ -211,7 +211,7 @@ func (s *Shard) skip(j *shardJob, sp span, reason string, now time.Time) {
 		ev.Through, ev.Count = sp.last, sp.count
 	}
 	s.event(ev, now)
-	s.notifyPassedOver(j, &ev, now)
+	s.notifySkipped(j, &ev, now)
 	if run.Reason(reason).Is(run.ReasonPaused) {
 		s.subscribe(j, now)
 	}

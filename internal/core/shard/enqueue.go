@@ -176,17 +176,36 @@ func (s *Shard) end(j *shardJob, a *jobstate.Active, fin run.Event, now time.Tim
 	}
 	s.event(ev, now)
 	s.placer.Forget(a.ID)
+	var before *jobstate.Watch
 	if fin.State == run.StateSucceeded {
+		before = j.st.Watch.Clone()
 		s.recoverByBackfill(j, a, now)
 	}
 	j.st.Remember(jobstate.Summary{
 		ID: a.ID, Due: a.Due, State: fin.State, Attempts: a.Attempt, EndedAt: now.UTC(), Took: jobstate.Took(fin.Outcome),
 	}, ev.Reason)
-	s.notifyEnded(j, a, &ev, now)
-	failed := fin.State == run.StateDead && a.Trigger != run.TriggerBackfill && !a.IsChild()
+	standsForJob := a.Trigger != run.TriggerBackfill && !a.IsChild()
+	failed := standsForJob && fin.State == run.StateDead
+	switch {
+	case fin.State == run.StateSucceeded:
+		s.notify(j, s.notices(j).Succeeded(a, &ev, before, now))
+	case failed:
+		s.notify(j, s.notices(j).Failed(a, &ev, now))
+	case standsForJob && fin.State == run.StateSkipped:
+		s.notifySkipped(j, &ev, now)
+	}
 	j.st.Remove(a.ID)
 	if failed {
 		s.pauseAfterFailures(j, now)
+	}
+}
+
+// recoverByBackfill ends the failures of j if a, which has just succeeded, is a backfill that makes up for one. A dry
+// run with other parameters does not. A new owner replays without the job's defaults, so the state is written.
+func (s *Shard) recoverByBackfill(j *shardJob, a *jobstate.Active, endedAt time.Time) {
+	if !a.IsChild() && j.makesUpForDueTime(a) && j.st.FailsBy(a.Due) {
+		j.st.Watch.NoteSuccess(a.Due, endedAt.UTC())
+		s.write(j)
 	}
 }
 

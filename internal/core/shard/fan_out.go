@@ -2,7 +2,6 @@ package shard
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/instant"
@@ -107,56 +106,8 @@ func (s *Shard) endParent(j *shardJob, a *jobstate.Active, now time.Time) {
 		if outcome.State = run.StateSucceeded; r.Missed.Count == 0 {
 			missed = ""
 		}
-		fin := run.Event{State: run.StateSucceeded, Reason: missed, Outcome: outcome}
-		was, ended := j.st.Watch.Clone(), *a
-		s.end(j, a, fin, now)
-		s.notifyHosts(j, &ended, was, &fin, now)
+		s.end(j, a, run.Event{State: run.StateSucceeded, Reason: missed, Outcome: outcome}, now)
 	}
-}
-
-// failureWait is how long the notice of a failure waits for the other hosts, which may hang or be down for days.
-const failureWait = 5 * time.Minute
-
-// failureNoticeAt returns when that time is over for a.
-func failureNoticeAt(a *jobstate.Active) (time.Time, bool) {
-	if f := a.FanOut; f != nil && !f.FailedAt.IsZero() && !f.Notified && f.Left > 0 && a.Cancel == "" && a.Trigger != run.TriggerBackfill {
-		return f.FailedAt.Add(failureWait), true
-	}
-	return time.Time{}, false
-}
-
-// notifyFailedEarly writes the notice that the parent a would get at its end.
-func (s *Shard) notifyFailedEarly(j *shardJob, a *jobstate.Active, now time.Time) {
-	f := *a.FanOut
-	s.notifyDead(j, a, &run.Event{
-		State: run.StateDead, Reason: run.Detailed(run.ReasonHostsFailed, fmt.Sprintf("%s; not yet ended on %d more", &f.Results, f.Left)),
-		Outcome: &run.Outcome{State: run.StateFailed, ExitCode: run.NoExitCode, Status: f.Status(), StderrLine: f.Cause},
-	}, j.st.Watch.Failures+1, now)
-	f.Notified, a.FanOut = true, &f
-	s.write(j)
-}
-
-// notifyHosts writes the notices about a parent that has succeeded. While hosts are missed, the
-// incidents stay open that a host causes when it is down or hangs.
-func (s *Shard) notifyHosts(j *shardJob, a *jobstate.Active, was *jobstate.Watch, fin *run.Event, now time.Time) {
-	missed := fin.Reason != "" && was != nil && j.watched() && a.Trigger != run.TriggerBackfill
-	if missed {
-		lasts := func(o jobstate.Incident) bool { return j.outlastsSuccess(o.When) }
-		j.st.Watch.Open = slices.DeleteFunc(slices.Clone(was.Open), func(o jobstate.Incident) bool { return !lasts(o) })
-		was.Open = slices.DeleteFunc(was.Open, lasts)
-	}
-	s.notifySucceeded(j, a, was, fin, now)
-	if missed && !a.Trigger.Manual() {
-		s.notify(j, job.WhenMissed, keyOf(a.Due), noticeOf(a, fin), now)
-	}
-}
-
-// outlastsSuccess reports whether an incident stays open after a success that has missed hosts.
-func (j *shardJob) outlastsSuccess(when job.When) bool {
-	if when == job.WhenFailing {
-		return j.st.Roster.Any(func(h jobstate.Host) bool { return h.Failed })
-	}
-	return when != job.WhenSkipped && when != job.WhenNotDone
 }
 
 // cancelParent cancels the children of a, which ends with the last of them.

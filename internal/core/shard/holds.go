@@ -52,15 +52,15 @@ func (s *Shard) requestHold(j *shardJob, r *run.Request, now time.Time) {
 // resume ends the pause of j. It still skips the due times up to lastPaused.
 func (s *Shard) resume(j *shardJob, lastPaused, now time.Time) {
 	s.write(j)
-	wasPaused := j.paused()
-	if wasPaused && lastPaused.Before(now) {
+	was := s.notices(j).Pause()
+	if j.paused() && lastPaused.Before(now) {
 		s.decidePast(j, lastPaused, now)
 	}
 	j.st.SetPaused(false)
 	if j.st.Through.Sub(now) > wrongClock {
 		j.st.Through, j.st.Floor = now.UTC(), time.Time{}
 	}
-	s.watch(j, wasPaused, now)
+	s.notify(j, s.notices(j).Changed(j.def, was, now))
 }
 
 // endTimedPause resumes j if its pause has ended by at. A due time at the very end of the pause runs.
@@ -71,9 +71,17 @@ func (s *Shard) endTimedPause(j *shardJob, at, now time.Time) {
 	}
 }
 
+func (s *Shard) endMute(j *shardJob, now time.Time) {
+	if j.st.Holds.Muted() {
+		j.st.Holds.MutedUntil = time.Time{}
+		s.write(j)
+		s.notify(j, s.notices(j).MuteEnded(now))
+	}
+}
+
 // pauseAfterFailures pauses j if its latest failure is one too many.
 func (s *Shard) pauseAfterFailures(j *shardJob, now time.Time) {
-	if !j.watched() || j.st.Watch == nil {
+	if j.def == nil || j.st.Watch == nil {
 		return
 	}
 	limit, failures := j.def.PauseAfterFailures, j.st.Watch.Failures-j.st.Watch.FailuresBeforeResume
@@ -82,10 +90,11 @@ func (s *Shard) pauseAfterFailures(j *shardJob, now time.Time) {
 		return
 	}
 	s.write(j)
+	was := s.notices(j).Pause()
 	j.st.SetPaused(true)
 	j.st.Holds.PausedAfterFailures, j.st.Holds.PausedAt = failures, now.UTC()
 	s.recallAll(j, run.ReasonPaused, now)
-	s.notifyPaused(j, keyOf(now), now)
+	s.notify(j, s.notices(j).PausedByFailures(was, now))
 }
 
 // skipEarlierRequest skips the due time of an earlier request if that had passed when another one was
@@ -146,7 +155,7 @@ func (s *Shard) endHolds(j *shardJob, now time.Time) {
 	if at := j.skipEndsAt(); !at.IsZero() && !now.Before(at) {
 		j.st.Holds.Skip = time.Time{}
 		s.write(j)
-		s.restartDeadlines(j, now)
+		s.notify(j, s.notices(j).SkipEnded(now))
 	}
 	if j.st.Holds.Muted() && !now.Before(j.st.Holds.MutedUntil) {
 		s.endMute(j, now)

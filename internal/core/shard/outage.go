@@ -4,9 +4,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/instant"
-	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
-	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 // outage is the last period in which the shard had no owner, or its owner no membership snapshots.
@@ -47,23 +45,9 @@ func (o *outage) covers(a *jobstate.Active, now time.Time) bool {
 	return a.Staged.Before(a.NotBefore) && a.NotBefore.After(current.from) && a.NotBefore.Before(current.to)
 }
 
-// notifyMissed writes the notice about missed due times. A run that was staged before an outage is found
-// missed only when its worker is found gone, and the job may have caught up by then. Such a notice must
-// not leave an incident open. It is left out if the outage has had one, and else resolved at once.
-func (s *Shard) notifyMissed(j *shardJob, n run.Notice, now time.Time) {
-	w, reason := j.st.Watch, run.Reason(n.Reason)
-	byOutage := reason.Is(run.ReasonMissed, run.ReasonStartDeadline) || reason.LacksWorker()
-	caughtUp := byOutage && n.Count == 1 && w.SuccessDue.After(n.Due) && len(w.Open) == 0
-	if caughtUp && s.outage.reported[j.name].After(n.Due) {
-		return
+func (o *outage) noteReported(job string, at time.Time) {
+	if o.reported == nil {
+		o.reported = map[string]time.Time{}
 	}
-	s.notify(j, job.WhenMissed, keyOf(n.Due), n, now)
-	if caughtUp {
-		s.notifyRecovered(j, w, run.Notice{Due: w.SuccessDue, State: run.StateSucceeded}, "after "+keyOf(n.Due), now)
-		w.Open = nil
-	}
-	if s.outage.reported == nil {
-		s.outage.reported = map[string]time.Time{}
-	}
-	s.outage.reported[j.name] = now
+	o.reported[job] = at
 }

@@ -140,7 +140,7 @@ func (s *Shard) finished(j *shardJob, a *jobstate.Active, ev run.Event, now time
 	if outcome == nil {
 		outcome = &run.Outcome{State: run.StateFailed, Reason: "reported without an outcome"}
 	}
-	s.notifyOutput(j, a, outcome, now)
+	s.notify(j, s.notices(j).Printed(a, outcome, now))
 	switch {
 	case s.handOverUnfinished(j, a, outcome, now):
 	case outcome.State == run.StateSucceeded:
@@ -148,10 +148,10 @@ func (s *Shard) finished(j *shardJob, a *jobstate.Active, ev run.Event, now time
 		ev.Due, ev.Trigger, ev.Backfill, ev.Parent = a.Due, a.Trigger, a.Backfill, a.Parent // workers need not repeat them
 		s.record(&ev, now)
 		s.placer.Forget(a.ID)
-		was, succeeded := j.st.Watch.Clone(), *a
+		before, succeeded := j.st.Watch.Clone(), *a
 		s.recoverByBackfill(j, a, ev.At)
 		j.st.Succeed(a, &ev)
-		s.notifySucceeded(j, &succeeded, was, &ev, now)
+		s.notify(j, s.notices(j).Succeeded(&succeeded, &ev, before, now))
 	case a.Cancel != "":
 		s.end(j, a, run.Event{State: run.StateCancelled, Reason: a.Cancel, Outcome: outcome}, now)
 	case outcome.State == run.StateCancelled:

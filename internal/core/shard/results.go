@@ -8,6 +8,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/needs"
+	"github.com/belfry-cron/belfry/internal/core/notice"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
 )
@@ -121,7 +122,7 @@ func (j *shardJob) entryFor(ev *run.Event, state run.State) needs.Entry {
 	case run.StateSucceeded:
 		e.Result = run.ResultSucceeded
 	case run.StateDead, run.StateFailed, run.StateTimedOut, run.StateLost:
-		told := j.toldOfFailure(ev.Trigger)
+		told := notice.Job{Def: j.def, State: j.st}.TargetsOfNextFailure(ev.Trigger)
 		e.Result, e.Failure = run.ResultFailed, &run.Failure{Job: j.name, Run: ev.Run, Due: e.Due, At: e.At, Notified: len(told) > 0, Told: told}
 	case run.StateSkipped, run.StateCancelled:
 		if e.Result, e.Reason = run.ResultSkipped, run.BareReason(ev.Reason); jobstate.Excluded(ev.Reason) {

@@ -86,19 +86,11 @@ func (j *shardJob) noteCancelOfUnknown(id run.ID) {
 	}
 }
 
-// markUnknown records the silence. Those who would hear of a failure hear of it once for the job, and for each permit.
+// markUnknown records that the result of a is unknown, because its host is silent.
 func (s *Shard) markUnknown(j *shardJob, a *jobstate.Active, now time.Time) {
 	a.Silent = now.UTC()
 	s.write(j)
-	if !j.watched() || j.st.Watch == nil || a.Permit == nil && j.st.Watch.FindIncident(run.WhenUnknown) != nil {
-		return
-	}
-	n := noticeOf(a, &run.Event{State: a.State()})
-	n.When, n.Host, n.To = run.WhenUnknown, a.Holder, j.targetsOfNextFailure(a.Trigger)
-	if a.Permit != nil {
-		n.Reason = run.Detailed(run.ReasonLock, a.Permit.Lock)
-	}
-	s.raise(j, n.When, n, string(a.ID)+" "+keyOf(now), now)
+	s.notify(j, s.notices(j).Unknown(a, now))
 }
 
 // takeLateSuccess handles the success of an attempt that was given up as lost, so that nobody does its work again.

@@ -109,23 +109,12 @@ func (s *Shard) timerSummary(j *shardJob, now time.Time) jobstate.TimerState {
 	return st
 }
 
-// notifyLateTimers sends the notice "late" for timers that cannot even fire. It sends one for each
-// late_after, until no timer is due any more.
+// notifyLateTimers writes the notices about timers of j that cannot fire.
 func (s *Shard) notifyLateTimers(j *shardJob, now time.Time) {
-	st, reason := j.st.Timers, s.timers.waits[j.name]
-	noRunIsLate := reason.LacksWorker() || reason == run.ReasonQueueFull // otherwise the timer before them tells
-	if st == nil || !j.watched() || j.st.Watch == nil || !noRunIsLate {
-		return
+	if reason := s.timers.waits[j.name]; reason != "" && j.st.Watch != nil {
+		first, _, _ := s.tableOf(j).Next()
+		s.notify(j, s.notices(j).TimersWait(reason, first, now))
 	}
-	after, ok := j.lateAfter(st.Late)
-	if !ok || st.Next.IsZero() || now.Before(st.Next.Add(after)) {
-		return
-	}
-	j.st.Timers = new(*st)
-	j.st.Timers.Late = after
-	key, _, _ := s.tableOf(j).Next()
-	n := run.Notice{Due: st.Next, TimerKey: key, State: run.StateWaiting, Reason: string(reason), Since: st.Next}
-	s.notifyLateAfter(j, after, "timers "+keyOf(st.Next), n, now)
 }
 
 // TimerCounts sums up the timers of a shard.

@@ -210,9 +210,7 @@ func (s *Shard) applyReports(j *shardJob, a *jobstate.Active, u *dispatch.Unreco
 		return
 	}
 	// The ledger has the report as late, so this success needs an event of the shard.
-	was, ended := j.st.Watch.Clone(), *a
 	s.end(j, a, run.Event{State: run.StateSucceeded, Outcome: u.Finished.Outcome}, now)
-	s.notifySucceeded(j, &ended, was, u.Finished, now)
 }
 
 // LateStarts counts the starts after since that were announced too late to count, and were not given back.

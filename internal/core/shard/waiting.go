@@ -160,7 +160,7 @@ func (s *Shard) skipWaiting(j *shardJob, id run.ID, reason string, status *run.N
 		b.Progress.Ended(run.StateSkipped)
 	}
 	s.event(ev, now)
-	s.notifyPassedOver(j, &ev, now)
+	s.notifySkipped(j, &ev, now)
 }
 
 // skipAllWaiting skips the waiting runs of j that fit.

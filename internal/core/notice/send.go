@@ -1,0 +1,192 @@
+package notice
+
+import (
+	"slices"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/run"
+)
+
+// A sender turns the occasions of one moment into notices.
+type sender struct {
+	Job
+	Result
+	now time.Time
+}
+
+func (j Job) sender(now time.Time) sender { return sender{Job: j, now: now} }
+
+// send sends an occasion that has just arisen to the rules that ask for it.
+func (s *sender) send(o occasion) {
+	s.sendIf(o, func(int) bool { return true })
+}
+
+// sendIf is like send, for only some rules, by their index.
+func (s *sender) sendIf(o occasion, isNews func(rule int) bool) {
+	for i := range s.Def.Notify {
+		rule := &s.Def.Notify[i]
+		if !o.wantedBy(rule) || !isNews(i) {
+			continue
+		}
+		held, allowed := s.throttle(i, o.When)
+		if allowed {
+			o.To, o.Held = jobstate.Union(o.To, rule.To), max(o.Held, held)
+		}
+	}
+	s.raise(o)
+}
+
+// sendToUntold sends o to the targets that have had no notice of its incident, as when an edit has added
+// them. It leaves out the rules whose every holds such a notice back.
+func (s *sender) sendToUntold(o occasion) {
+	if s.State.Holds.Muted() {
+		return
+	}
+	for i := range s.Def.Notify {
+		rule := &s.Def.Notify[i]
+		if o.wantedBy(rule) && !s.owes(i, o.When) {
+			o.To = jobstate.Union(o.To, rule.To)
+		}
+	}
+	o.To = without(o.To, s.told(o.When))
+	if len(o.To) > 0 {
+		o.key += " to " + o.To[0]
+		s.raise(o)
+	}
+}
+
+// sendConditionsToNewTargets follows an edit. Failures and skips are left to their next occasion, which has
+// the cause of a run.
+func (s *sender) sendConditionsToNewTargets() {
+	for _, c := range s.conditions(s.now) {
+		comesAgain := c.When == job.WhenFailing || c.When == job.WhenSkipped
+		// The success of another run may have resolved the incident. An edit is no reason to open it again.
+		unresolved := c.When == run.WhenPaused || s.State.Watch.FindIncident(c.When) != nil
+		if unresolved && !comesAgain {
+			s.sendToUntold(c.occasion)
+		}
+	}
+}
+
+// sendConditionsAfterMute sends each target at most one notice of each kind, whatever every says.
+func (s *sender) sendConditionsAfterMute() {
+	sent := map[job.When][]string{}
+	for _, c := range s.conditions(s.now) {
+		c.To = without(s.targetsOf(&c.occasion), sent[c.When])
+		c.To = without(c.To, s.toldOf(&c))
+		c.To = without(c.To, toldOfCause(&c.Notice))
+		if len(c.To) == 0 {
+			continue
+		}
+		sent[c.When] = append(sent[c.When], c.To...)
+		c.AfterMute = c.When == job.WhenFailing
+		c.key = s.keyAfterMute(&c)
+		s.raise(c.occasion)
+	}
+}
+
+// keyAfterMute returns a key that the muted notice about c did not have, nor that of an earlier mute.
+func (s *sender) keyAfterMute(c *condition) string {
+	unmuted := "unmuted " + keyOf(s.now)
+	switch {
+	case c.alwaysRepeated:
+		return unmuted
+	case slices.Contains(s.told(c.When), c.To[0]):
+		return c.key + " " + unmuted
+	}
+	return c.key + " to " + c.To[0]
+}
+
+// targetsOf returns the targets of all rules that ask for o.
+func (j Job) targetsOf(o *occasion) (targets []string) {
+	for i := range j.Def.Notify {
+		if rule := &j.Def.Notify[i]; o.wantedBy(rule) {
+			targets = jobstate.Union(targets, rule.To)
+		}
+	}
+	return targets
+}
+
+// toldOfCause returns the targets that know of the failed dependency that has caused n. One notice is
+// enough for them, unless a deadline is at stake.
+func toldOfCause(n *run.Notice) []string {
+	if n.Failure == nil || n.When == job.WhenNotDone {
+		return nil
+	}
+	return n.Failure.Told
+}
+
+// raise writes the notice about o if it has targets. The incident of a muted job is opened too, but
+// without targets, so that they hear nothing of its end.
+func (s *sender) raise(o occasion) {
+	o.To = without(o.To, toldOfCause(&o.Notice))
+	if len(o.To) == 0 {
+		return
+	}
+	if s.State.Holds.Muted() {
+		o.To, o.Muted = nil, o.To
+	}
+	if o.When.Lasts() {
+		o.Incident = s.openIncident(o.When, o.To)
+	}
+	s.write(o)
+}
+
+func (s *sender) write(o occasion) {
+	n := o.Notice
+	n.Type, n.Job, n.Cluster, n.At = run.NoticeTold, s.State.Job, s.Def.Cluster, s.now.UTC()
+	n.ID = run.NoticeID(n.Job, string(n.When), o.key)
+	s.Notices = append(s.Notices, n)
+	s.StateChanged = true
+}
+
+// maxThrottles limits their number. There is one for each occasion of each rule.
+const maxThrottles = job.MaxNotify * 10
+
+// throttle reports whether the every of a rule allows a notice now, and how many it has held back since the
+// last one. A muted notice does not count, or it would hold back the first one that somebody gets.
+func (s *sender) throttle(rule int, when job.When) (held int, allowed bool) {
+	w, every := s.State.Watch, s.Def.Notify[rule].Every
+	if every == 0 || s.State.Holds.Muted() {
+		return 0, true
+	}
+	s.StateChanged = true
+	last := s.findThrottle(rule, when)
+	if last == nil {
+		w.Held = append(w.Held, jobstate.Throttle{Rule: rule, When: when, At: s.now.UTC()})
+		w.Held = slices.Delete(w.Held, 0, max(0, len(w.Held)-maxThrottles))
+		return 0, true
+	}
+	tooSoon := s.now.Sub(last.At) < every && !s.now.Before(last.At)
+	if tooSoon {
+		last.Count++
+		return 0, false
+	}
+	held = last.Count
+	last.At, last.Count = s.now.UTC(), 0
+	return held, true
+}
+
+// owes reports whether a rule has held back its latest notice for an occasion. If the
+// occasion lasts, the notice must follow when the rule may send again.
+func (j Job) owes(rule int, when job.When) bool {
+	last := j.findThrottle(rule, when)
+	return last != nil && last.Count > 0 && j.Def.Notify[rule].Every > 0
+}
+
+func (j Job) findThrottle(rule int, when job.When) *jobstate.Throttle {
+	held := j.State.Watch.Held
+	for i := range held {
+		if held[i].Rule == rule && held[i].When == when {
+			return &held[i]
+		}
+	}
+	return nil
+}
+
+// without removes some from targets, in place.
+func without(targets, some []string) []string {
+	return slices.DeleteFunc(targets, func(target string) bool { return slices.Contains(some, target) })
+}
