@@ -7,6 +7,10 @@ import (
 	"net/http"
 	"regexp"
 
+	"golang.org/x/net/html/charset"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+
 	"github.com/belfry-cron/belfry/internal/core/job"
 )
 
@@ -32,28 +36,44 @@ func (b *searchedBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
+// incomplete reports whether the body has ended before all that is searched was read.
+func (b *searchedBody) incomplete() bool { return !b.truncated && !errors.Is(b.err, io.EOF) }
+
 // failure returns why the body fails the patterns of call, or "" if it passes. Call it after the body was read.
 func (b *searchedBody) failure(call *job.HTTP, answer *http.Response) string {
 	if !isPlain(answer) {
 		return "the response body cannot be checked, because it is compressed"
 	}
 	// The part that never came may have had the error that forbid_body is for.
-	if !b.truncated && !errors.Is(b.err, io.EOF) {
+	if b.incomplete() {
 		return "the response body cannot be checked, because it is incomplete"
+	}
+	text, err := decoded(b.data, answer.Header.Get("Content-Type"))
+	if err != nil {
+		return "the response body cannot be checked: " + err.Error()
 	}
 	searched := "the response body"
 	if b.truncated {
 		searched = fmt.Sprintf("the first %d MiB of the response body", maxSearched>>20)
 	}
+	// The bytes are searched too, because many services declare ISO-8859-1 and send UTF-8.
 	forbidden, forbidErr := regexp.Compile(call.ForbidBody)
 	required, requireErr := regexp.Compile(call.RequireBody)
 	switch err := errors.Join(forbidErr, requireErr); {
 	case err != nil: // another program wrote the job's record
 		return "the response body cannot be checked: " + err.Error()
-	case call.ForbidBody != "" && forbidden.Match(b.data):
+	case call.ForbidBody != "" && (forbidden.Match(text) || forbidden.Match(b.data)):
 		return fmt.Sprintf("%s matches forbid_body %#q", searched, call.ForbidBody)
-	case !required.Match(b.data):
+	case !required.Match(text) && !required.Match(b.data):
 		return fmt.Sprintf("%s does not match require_body %#q", searched, call.RequireBody)
 	}
 	return ""
+}
+
+// decoded returns a body in UTF-8. Its charset is that of a byte order mark, or else the one that its Content-Type
+// or its HTML declares. Without any, it is UTF-8 or Windows-1252, as in a browser.
+func decoded(body []byte, contentType string) ([]byte, error) {
+	encoding, _, _ := charset.DetermineEncoding(body, contentType)
+	text, _, err := transform.Bytes(unicode.BOMOverride(encoding.NewDecoder()), body)
+	return text, err
 }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -39,6 +40,39 @@ func TestBodyPatterns(t *testing.T) {
 			require.True(t, strings.HasSuffix(r.stderr, c.note), r.stderr)
 		})
 	}
+}
+
+func TestPatternsUseTheCharset(t *testing.T) {
+	for name, c := range map[string]struct{ contentType, body, pattern string }{
+		"ISO-8859-1":            {"text/plain; charset=iso-8859-1", "\xe9chec", "^échec$"},
+		"UTF-16 with a mark":    {"text/plain; charset=utf-16", "\xfe\xff\x00o\x00k", "^ok$"},
+		"UTF-16 without a mark": {"text/plain; charset=utf-16le", "o\x00k\x00", "^ok$"},
+		"GBK":                   {"application/json; charset=GBK", "\xb4\xed\xce\xf3", "错误"},
+		"declared in HTML":      {"text/html", `<meta charset="koi8-r">` + "\xd3\xc2\xcf\xca", "сбой"},
+		"UTF-8 after ASCII":     {"application/json", strings.Repeat(" ", 2000) + "échec", "échec"},
+		"falsely declared":      {"text/plain; charset=iso-8859-1", "échec", "échec"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a := get(serve(t, answers(200, c.body, "Content-Type", c.contentType)).URL)
+			a.HTTP.RequireBody = c.pattern
+			require.Equal(t, run.StateSucceeded, do(t.Context(), local(t), a).State)
+			a.HTTP.RequireBody, a.HTTP.ForbidBody = "", c.pattern
+			require.Contains(t, do(t.Context(), local(t), a).Reason, "matches forbid_body")
+		})
+	}
+}
+
+func TestTimeoutDuringACheckedBodyIsAnUnknownOutcome(t *testing.T) {
+	a := get(serve(t, func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.WriteString(w, "accepts "+r.Header.Get("Accept-Encoding"))
+		_ = http.NewResponseController(w).Flush()
+		<-r.Context().Done()
+	}).URL)
+	a.HTTP.RequireBody, a.Timeout = "done", time.Second
+	r := do(t.Context(), local(t), a)
+	require.Equal(t, run.StateLost, r.State)
+	require.Equal(t, run.ReasonUnknownOutcome, r.Reason)
+	require.Contains(t, r.stdout, "accepts identity")
 }
 
 func TestStatusDecidesBeforeTheBody(t *testing.T) {

@@ -84,7 +84,7 @@ func ruleOf(p *policy.Policy, up bool) (egress.Rule, error) {
 func (*Executor) Capabilities() run.Capabilities { return run.Capabilities{Call: true} }
 
 // Run implements executor.Executor. An attempt is lost if its request may have reached the
-// service and no status came back, also after its timeout.
+// service and no status came back, also after its timeout, or if a body that is checked times out.
 func (e *Executor) Run(ctx context.Context, a executor.Attempt, out executor.Output) run.Outcome {
 	if ctx.Err() != nil {
 		return executor.Cancelled(ctx)
@@ -196,6 +196,10 @@ func receive(ctx context.Context, answer *http.Response, call *job.HTTP, out *ou
 		switch failure := body.failure(call, answer); {
 		case failure != "" && cancelled(ctx):
 			return executor.Cancelled(ctx), resultCancelled
+		case body.incomplete() && ctx.Err() != nil:
+			out.note("the response did not end within the timeout, so the service may still be processing the request")
+			o.State, o.Reason = run.StateLost, run.ReasonUnknownOutcome
+			return o, resultUnknown
 		case failure != "":
 			o.State, o.Reason, result = run.StateFailed, failure, resultRetryable
 		case body.truncated:

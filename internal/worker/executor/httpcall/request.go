@@ -57,6 +57,9 @@ func newRequest(ctx context.Context, a *executor.Attempt, call job.HTTP, now tim
 	// net/url sends a query as it is. It encodes a path with such characters anew, which turns %2F into /.
 	req.URL.RawPath, req.URL.RawQuery = escape(req.URL.RawPath), escape(req.URL.RawQuery)
 	req.Header.Set("User-Agent", "belfry")
+	if call.ChecksBody() { // without this header, the service may compress the body
+		req.Header.Set("Accept-Encoding", "identity")
+	}
 	if call.Body != "" {
 		req.Header.Set("Content-Type", contentType(cmp.Or(a.HTTP.Body, call.Body))) // no value chooses the type
 	}
