@@ -97,7 +97,8 @@ type Broker struct {
 	unjournaled failureTime
 
 	lastCheckpoint atomic.Pointer[checkpoint]
-	cleaning       sync.Mutex // held during a step
+	cleaning       sync.Mutex       // held during a step
+	erased         map[string]int64 // bounds.erased by the partition's folder; guarded by cleaning
 	idle           idleProducers
 }
 

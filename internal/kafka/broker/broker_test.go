@@ -170,7 +170,7 @@ func TestFullDiskRefusesButLosesNothing(t *testing.T) {
 	require.Zero(t, full)
 }
 
-func TestRetentionKeepsTheLastRecordAndItsOffset(t *testing.T) {
+func TestOffsetsContinueAfterAllRecordsHaveExpired(t *testing.T) {
 	dir := t.TempDir()
 	b, err := Start(t.Context(), Options{Dir: dir})
 	require.NoError(t, err)
@@ -182,13 +182,13 @@ func TestRetentionKeepsTheLastRecordAndItsOffset(t *testing.T) {
 	require.NoError(t, b.expire(limited(t), time.Now().Add(23*time.Hour)))
 	require.Len(t, contents(t, b, "x"), 3)
 	require.NoError(t, b.expire(limited(t), time.Now().Add(25*time.Hour)))
-	require.Equal(t, []string{"2:c=3"}, contents(t, b, "x"))
+	require.Empty(t, contents(t, b, "x"))
 	require.Len(t, contents(t, b, "y"), 1)
 	require.NoError(t, b.Close())
 
 	b = start(t, Options{Dir: dir})
 	produce(t, client(t, b), "x", "d=4")
-	require.Contains(t, contents(t, b, "x"), "3:d=4")
+	require.Equal(t, []string{"4:d=4"}, contents(t, b, "x"), "a marker has the offset 3")
 }
 
 func TestStartCompacts(t *testing.T) {

@@ -100,7 +100,7 @@ func (b *Broker) rewriteNext(t *topicEntry, p *partition, now time.Time, positio
 	if p.segments, err = segments(p.dir, ".dat"); err != nil {
 		return false, err
 	}
-	within := bounds{start: info.LogStartOffset, pinned: math.MaxInt64, durable: b.durable(p), written: now.Add(-rewriteAfter)}
+	within := bounds{start: info.LogStartOffset, erased: b.erased[p.dir], pinned: math.MaxInt64, durable: b.durable(p), written: now.Add(-rewriteAfter)}
 	r, err := nextRewrite(t, p, within)
 	if r == nil {
 		return false, err
@@ -121,7 +121,16 @@ func (b *Broker) rewriteNext(t *topicEntry, p *partition, now time.Time, positio
 	if errors.Is(err, errOpen) || errors.Is(err, errChanged) {
 		return false, nil
 	}
-	return err == nil, err
+	if err != nil {
+		return false, err
+	}
+	if fromStart := r.bases[0] == p.segments[0] && !r.extends; fromStart {
+		if b.erased == nil {
+			b.erased = map[string]int64{}
+		}
+		b.erased[p.dir] = r.start
+	}
+	return true, nil
 }
 
 // install replaces the old segments of r by the new one.

@@ -333,6 +333,49 @@ func TestExpiredRecordsLeaveCompactedTopics(t *testing.T) {
 	require.Less(t, folderSize(filepath.Join(b.data(), "partitions")), int64(1000))
 }
 
+func TestExpiredRecordsLeaveTheFolderOfAQuietTopic(t *testing.T) {
+	t.Parallel()
+	b, cl := startIdle(t)
+	write := func(name, value string, age time.Duration) {
+		r := &kgo.Record{Topic: name, Key: []byte("k"), Value: []byte(value), Timestamp: time.Now().Add(-age)}
+		require.NoError(t, cl.ProduceSync(limited(t), r).FirstErr())
+	}
+	// It decodes the segments, because packed ones are compressed.
+	onDisk := func(name string) (values []string) {
+		for file, content := range filesOf(t, b.data()) {
+			if !strings.HasPrefix(file, partitionName(name, 0)) || filepath.Ext(file) != ".dat" {
+				continue
+			}
+			raw := &kmsg.FetchResponseTopicPartition{RecordBatches: []byte(content)}
+			fetched, _ := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{}, raw, kgo.DefaultDecompressor(), nil)
+			require.NoError(t, fetched.Err)
+			for _, record := range fetched.Records {
+				values = append(values, string(record.Value))
+			}
+		}
+		return values
+	}
+	for _, name := range []string{"silent", "quiet"} {
+		create(t, cl, name, 1, map[string]string{"retention.ms": "3600000"})
+		write(name, "password", 2*time.Hour)
+	}
+	write("quiet", "second", 30*time.Minute)
+	write("quiet", "third", 0)
+	require.Equal(t, []string{"password"}, onDisk("silent"))
+
+	require.NoError(t, b.expire(limited(t), time.Now()))
+	cleanNow(t, b, Positions{})
+	require.Empty(t, onDisk("silent"))
+	require.Equal(t, []string{"second", "third"}, onDisk("quiet"))
+
+	require.NoError(t, b.expire(limited(t), time.Now().Add(45*time.Minute)))
+	cleanNow(t, b, Positions{})
+	require.Equal(t, []string{"third"}, onDisk("quiet"), "its segment was packed already")
+	write("silent", "later", 0)
+	require.Equal(t, []string{"2:k=later"}, contents(t, b, "silent"))
+	require.Equal(t, []string{"2:k=third"}, contents(t, b, "quiet"))
+}
+
 // TestSearchFindsTheStartOfARewrittenLog lets a log start with a marker. Commands conclude from
 // this search that older events were deleted.
 func TestSearchFindsTheStartOfARewrittenLog(t *testing.T) {

@@ -63,13 +63,15 @@ const fullSize = math.MaxInt64
 // roll ends the active segments that have at least size bytes, whatever segment.bytes says.
 // Each stays active until its partition gets another batch.
 func (b *Broker) roll(size int64) {
-	b.eachPartition(func(data reflect.Value) {
-		if all := field(data, "segments"); all.Len() > 0 {
-			if active := field(all.Index(all.Len()-1), "size"); active.Int() >= size {
-				active.SetInt(fullSize)
-			}
+	b.eachPartition(func(data reflect.Value) { rollPartition(data, size) })
+}
+
+func rollPartition(data reflect.Value, size int64) {
+	if all := field(data, "segments"); all.Len() > 0 {
+		if active := field(all.Index(all.Len()-1), "size"); active.Int() >= size {
+			active.SetInt(fullSize)
 		}
-	})
+	}
 }
 
 // restoreSizes undoes what roll did to the sizes, which kfake saves when it stops.

@@ -2,7 +2,9 @@ package broker
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"time"
@@ -30,7 +32,8 @@ func (b *Broker) retain(ctx context.Context) {
 }
 
 // expire deletes the records of every topic that are older than its
-// retention.ms. It keeps the last batch of each partition, and the spared topics.
+// retention.ms, except for the spared topics. It keeps the last batch of each partition, which is a marker
+// if all records have expired.
 func (b *Broker) expire(ctx context.Context, now time.Time, spared ...string) error {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(b.addrs...), kgo.RequestRetries(2),
 		kgo.SASL(scram.Auth{User: User, Pass: b.secret}.AsSha256Mechanism()))
@@ -48,7 +51,10 @@ func (b *Broker) expire(ctx context.Context, now time.Time, spared ...string) er
 		if !ok || slices.Contains(spared, t.Name) {
 			continue
 		}
-		if _, err := b.step(func() (bool, error) { return false, expireTopic(ctx, adm, t.Name, before) }); err != nil {
+		_, err := b.step(func() (bool, error) {
+			return false, errors.Join(b.endExpiredSegments(ctx, cl, &t, before), expireTopic(ctx, adm, t.Name, before))
+		})
+		if err != nil {
 			return fmt.Errorf("topic %s: %w", t.Name, err)
 		}
 	}
@@ -60,6 +66,21 @@ func (b *Broker) expire(ctx context.Context, now time.Time, spared ...string) er
 func (t *topicEntry) expiresBefore(now time.Time) (int64, bool) {
 	ms, err := strconv.ParseInt(t.Configs["retention.ms"], 10, 64)
 	return now.UnixMilli() - ms, err == nil && ms >= 0
+}
+
+// endExpiredSegments ends the active segments that have records from before that time (erase.go).
+func (b *Broker) endExpiredSegments(ctx context.Context, cl *kgo.Client, t *topicEntry, before int64) error {
+	if t.compacted() {
+		return nil
+	}
+	kept, err := kadm.NewClient(cl).ListOffsetsAfterMilli(ctx, before, t.Name)
+	kept.Each(func(first kadm.ListedOffset) {
+		bases, _ := segments(filepath.Join(b.data(), partitionName(t.Name, first.Partition)), ".dat") // an empty partition has no folder
+		if first.Err == nil && len(bases) > 0 && bases[len(bases)-1] < first.Offset {
+			err = errors.Join(err, b.endSegment(ctx, cl, t.Name, first.Partition))
+		}
+	})
+	return err
 }
 
 // expireTopic deletes records older than before, in milliseconds since 1970.

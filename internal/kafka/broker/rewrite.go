@@ -20,6 +20,7 @@ const packedSegmentBytes = 4 << 20
 // bounds says which part of a partition may be rewritten.
 type bounds struct {
 	start   int64     // records before this offset have been deleted
+	erased  int64     // records before this offset are known to be in no segment
 	pinned  int64     // batches from this offset on must stay as they are
 	durable int64     // batches from this offset on may be lost in a power cut
 	written time.Time // segments that were written after this must stay as they are
@@ -47,6 +48,9 @@ type rewrite struct {
 // nextRewrite returns the rewrite that is due, without its content, or nil. It never
 // includes the active segment.
 func nextRewrite(t *topicEntry, p *partition, within bounds) (*rewrite, error) {
+	if r := nextErasure(t, p, within); r != nil {
+		return r, nil
+	}
 	var sizes []int64
 	dirty := -1 // the first segment that is not packed
 	for i := 1; i < len(p.segments) && p.segments[i] <= within.pinned && p.segments[i] < within.durable; i++ {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -44,6 +45,9 @@ func (b *batch) writeDeletions(ctx context.Context) error {
 		}
 	}
 	b.folded.DeletesOutput = len(b.deletions) > 0
+	if len(fresh) > 0 {
+		b.w.emptyLogAt = time.Now()
+	}
 	for id := range fresh {
 		if err := b.scrubRun(ctx, fresh, id); err != nil {
 			return fmt.Errorf("deleting the output of run %s: %w", id, err)
@@ -58,6 +62,20 @@ func (b *batch) writeDeletions(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// emptyLog removes the old pages with deleted output from the file and its WAL. A long read prevents that, and
+// each try waits for it, so it is not repeated at once.
+func (w *writer) emptyLog(ctx context.Context) {
+	if w.emptyLogAt.IsZero() || time.Now().Before(w.emptyLogAt) {
+		return
+	}
+	var busy bool
+	err := w.conn.QueryRowContext(ctx, "PRAGMA wal_checkpoint(TRUNCATE)").Scan(&busy, new(int), new(int))
+	w.emptyLogAt = time.Time{}
+	if err != nil || busy {
+		w.emptyLogAt = time.Now().Add(time.Minute)
+	}
 }
 
 func (b *batch) scrubRun(ctx context.Context, deleted admin.Deletions, id run.ID) error {

@@ -40,7 +40,7 @@ func openFile(ctx context.Context, o Options) (*file, error) {
 	}
 	var err error
 	if f.write, err = connect(o.Path, 1,
-		"journal_mode(WAL)", "synchronous(NORMAL)", "cache_size(-32768)", "wal_autocheckpoint(4000)",
+		"journal_mode(WAL)", "synchronous(NORMAL)", "cache_size(-32768)", "wal_autocheckpoint(4000)", "secure_delete(ON)",
 		"journal_size_limit(67108864)", fmt.Sprintf("max_page_count(%d)", pages(o.maxPages))); err != nil {
 		return nil, err
 	}

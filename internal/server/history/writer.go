@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 )
@@ -19,6 +20,8 @@ type writer struct {
 
 	path    string
 	limited bool // whether fitDisk has limited the size of the file
+	// emptyLogAt is from when the WAL must be emptied because it has deleted output, or zero.
+	emptyLogAt time.Time
 
 	offsets   map[topicPartition]int64 // including those of unwritten
 	unwritten unwritten
@@ -88,6 +91,7 @@ func (w *writer) within(ctx context.Context, do func(context.Context) error) err
 	err := do(ctx)
 	if err == nil {
 		if err = w.exec(ctx, "COMMIT"); err == nil {
+			w.emptyLog(ctx)
 			return nil
 		}
 		err = fmt.Errorf("committing: %w", err)
