@@ -267,6 +267,7 @@ func (t *table) flags(j *job.Job, rest string) string {
 				j.Overlap = job.OverlapSkip
 				t.remarks = append(t.remarks, "-s allows one run at a time, like overlap: skip.")
 			case 'n':
+				j.Notify = withoutOutput(j.Notify)
 				t.remarks = append(t.remarks, "-n prevents mail about successful runs; Belfry sends none.")
 			case 'q':
 				t.remarks = append(t.remarks, "The option -q (no syslog entry for the start) is ignored.")

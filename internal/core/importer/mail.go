@@ -42,6 +42,14 @@ func (t *table) mailTo(value string) {
 	t.r.remark(t.at(), remarks...)
 }
 
+// withoutOutput returns a copy of the rules of mailTo that only reports failed runs.
+func withoutOutput(rules []job.Notify) []job.Notify {
+	if len(rules) == 0 {
+		return nil
+	}
+	return []job.Notify{{When: []job.When{job.WhenFailed}, To: rules[0].To}}
+}
+
 // mailTarget returns the name of the target for a list of recipients. It is derived from
 // them, so that the imports of several hosts agree on it.
 func mailTarget(recipients string) string {

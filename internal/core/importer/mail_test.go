@@ -33,3 +33,12 @@ func TestMailToBecomesNotify(t *testing.T) {
 	}
 	require.Len(t, names, len(jobs[4:]), "other recipients have another target")
 }
+
+func TestFlagNMailsOnlyFailures(t *testing.T) {
+	file := importer.File{Name: "t", Kind: importer.UserTable, Data: []byte("MAILTO=ops@example.org\n@daily -n quiet\n@daily loud\n")}
+	table, err := importer.Read([]importer.File{file}, importer.Options{MailOutput: true})
+	require.NoError(t, err)
+	jobs := requireSameJobs(t, table)
+	require.Equal(t, []job.When{job.WhenFailed}, jobs[0].Notify[0].When)
+	require.Equal(t, []job.When{job.WhenFailed, job.WhenOutput}, jobs[1].Notify[0].When)
+}
