@@ -81,6 +81,12 @@ func (n *Notify) FailuresInARow() int {
 	return max(n.InARow, 1)
 }
 
+// Equal reports whether two rules are the same.
+func (n *Notify) Equal(o *Notify) bool {
+	sameOptions := n.Every == o.Every && n.LateAfter == o.LateAfter && n.InARow == o.InARow
+	return sameOptions && slices.Equal(n.When, o.When) && slices.Equal(n.To, o.To)
+}
+
 // NotifiesOn reports whether the job has a rule for the occasion.
 func (j *Job) NotifiesOn(when When) bool {
 	return slices.ContainsFunc(j.Notify, func(rule Notify) bool { return slices.Contains(rule.When, when) })

@@ -82,7 +82,8 @@ func (st *JobState) FailsBy(due time.Time) bool {
 	if !failing || due.Before(st.Watch.SuccessDue) {
 		return false
 	}
-	return slices.ContainsFunc(st.Recent, func(r Summary) bool { return r.State == run.StateDead && r.Due.Equal(due) })
+	scheduled := run.NewID(st.Job, due, "") // an earlier backfill that has failed does not count
+	return slices.ContainsFunc(st.Recent, func(r Summary) bool { return r.State == run.StateDead && r.ID == scheduled })
 }
 
 // ended handles the end of a run that belongs to no backfill.

@@ -23,6 +23,7 @@ type condition struct {
 // seen pass yet.
 func (j Job) conditions(now time.Time) []condition {
 	all := slices.Concat(j.noSuccessConditions(), j.notDoneConditions(now), j.lateConditions(), j.runConditions(), j.skipConditions())
+	all = slices.DeleteFunc(all, func(c condition) bool { return c.began.After(now) }) // an edit has moved its limit
 	slices.SortStableFunc(all, func(a, b condition) int { return b.began.Compare(a.began) })
 	return append(all, j.failureConditions()...)
 }
@@ -50,12 +51,24 @@ func (j Job) failureConditions() []condition {
 func (j Job) lastFailure() occasion {
 	n := run.Notice{When: job.WhenFailing, Count: j.State.Watch.Failures, State: run.StateDead}
 	for _, r := range slices.Backward(j.State.Recent) {
-		if r.State == run.StateDead {
-			n.Run, n.Due, n.Attempt = r.ID, r.Due.UTC(), r.Attempts
+		if r.State != run.StateDead {
+			continue
+		}
+		n.Run, n.Due, n.Attempt = r.ID, r.Due.UTC(), r.Attempts
+		if !j.mayBeBackfill(r) {
 			break
 		}
 	}
 	return occasion{Notice: n}
+}
+
+// mayBeBackfill reports whether r is for a due time of the schedule, and is not its scheduled run.
+func (j Job) mayBeBackfill(r jobstate.Summary) bool {
+	if j.Schedule == nil || r.ID == run.NewID(j.State.Job, r.Due, "") {
+		return false
+	}
+	due, ok := j.Schedule.Next(r.Due.Add(-1))
+	return ok && due.Equal(r.Due)
 }
 
 // paused returns the occasion of a pause after failures. It also goes to the rules that wait for more

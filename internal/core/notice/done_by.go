@@ -40,8 +40,12 @@ func (j Job) notDoneConditions(now time.Time) []condition {
 	if last.IsZero() {
 		return nil
 	}
-	d, ok := j.unmetAfter(last.Add(-1))
-	if !ok || !d.by.Equal(last) || j.skips(d) {
+	// An edit may have changed done_by since, so this takes the last deadline up to that one.
+	var d doneBy
+	for next, ok := j.unmetAfter(last.Add(-24 * time.Hour)); ok && !next.by.After(last); next, ok = j.unmetAfter(next.by) {
+		d = next
+	}
+	if d.by.IsZero() || j.skips(d) {
 		return nil
 	}
 	return []condition{{occasion: j.notDone(d, now), began: d.due}}

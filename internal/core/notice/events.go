@@ -55,25 +55,39 @@ func (j Job) outlastsMissedHosts(kind job.When) bool {
 // Failed follows a run that was given up, and that the state has counted as a failure of the job.
 func (j Job) Failed(a *jobstate.Active, ev *run.Event, now time.Time) Result {
 	s := j.sender(now)
-	sentEarly := a.FanOut != nil && a.FanOut.Notified
-	if j.watched() && !sentEarly {
-		s.sendFailure(a, ev, j.State.Watch.Failures)
+	if !j.watched() {
+		return s.Result
+	}
+	failures := j.State.Watch.Failures
+	if sentEarly := a.FanOut != nil && a.FanOut.Notified; !sentEarly {
+		s.sendFailure(a, ev, failures)
+		return s.Result
+	}
+	// Another run may have resolved the incident since, or raised the count.
+	for _, when := range []job.When{job.WhenFailed, job.WhenFailing} {
+		o := j.failure(when, a, ev, failures)
+		o.key += " ended"
+		s.sendIf(o, func(rule int) bool { return s.isFirstFor(when, j.Def.Notify[rule].To) })
 	}
 	return s.Result
 }
 
 // sendFailure sends the notices about a run that is the last of so many failures in a row.
 func (s *sender) sendFailure(a *jobstate.Active, ev *run.Event, failures int) {
-	o := aboutEnd(job.WhenFailed, a, ev)
-	o.Count, o.HoldsUp = failures, s.heldUpByFailure()
-	s.send(o)
+	s.send(s.failure(job.WhenFailed, a, ev, failures))
 
-	o.When = job.WhenFailing
+	o := s.failure(job.WhenFailing, a, ev, failures)
 	failedOnNewHost := a.FanOut != nil && a.FanOut.NewFailure
 	s.sendIf(o, func(rule int) bool {
 		return failures == s.Def.Notify[rule].FailuresInARow() || failedOnNewHost || s.owes(rule, o.When)
 	})
-	s.sendToUntold(o)
+	s.sendToUntold(o, anyRule)
+}
+
+func (j Job) failure(when job.When, a *jobstate.Active, ev *run.Event, failures int) occasion {
+	o := aboutEnd(when, a, ev)
+	o.Count, o.HoldsUp = failures, j.heldUpByFailure()
+	return o
 }
 
 // heldUpByFailure returns the dependants that wait if a run of j fails.
@@ -93,19 +107,21 @@ func (j Job) heldUpByFailure() (names []string) {
 
 // TargetsOfNextFailure returns the targets that will be told if a run of j fails. Its dependants send their own
 // notices to all others.
-func (j Job) TargetsOfNextFailure(trigger run.Trigger) []string {
-	if !j.watched() || trigger == run.TriggerBackfill || j.State.Holds.Muted() {
+func (j Job) TargetsOfNextFailure(trigger run.Trigger, now time.Time) []string {
+	if !j.watched() || trigger == run.TriggerBackfill || j.mutedAt(now) {
 		return nil
 	}
 	targets := j.targetsOf(&occasion{likeFailures: j.State.Watch.Failures + 1})
 	return targets[:min(len(targets), jobstate.MaxTold)]
 }
 
-// PausedByFailures follows the pause of pause_after_failures. was is the pause that it has replaced.
-func (j Job) PausedByFailures(was Pause, now time.Time) Result {
+// PausedByFailures follows the pause of pause_after_failures. outcome is that of the last failure,
+// and was the pause that it replaces.
+func (j Job) PausedByFailures(outcome *run.Outcome, was Pause, now time.Time) Result {
 	s := j.sender(now)
 	s.adjustCounts(j.Def, was)
 	o := j.paused()
+	o.Outcome = outcome // it may be the only notice that a target gets
 	o.To = j.targetsOf(&o)
 	s.raise(o)
 	return s.Result
@@ -130,7 +146,7 @@ func (j Job) Unknown(a *jobstate.Active, now time.Time) Result {
 	}
 	o := j.unknown(a)
 	o.To = j.targetsOf(&o)
-	if a.Permit != nil || j.isFirstFor(o.When, o.To) {
+	if a.Permit != nil || s.isFirstFor(o.When, o.To) {
 		s.raise(o)
 	}
 	return s.Result
@@ -153,7 +169,7 @@ func (j Job) Skipped(ev *run.Event, now time.Time) Result {
 		// One pause or outage of a dependency loses many due times. The first one is enough.
 		o.When = job.WhenMissed
 		if run.LostToNeeds(ev.Reason, ev.Need) {
-			s.sendIf(o, func(rule int) bool { return j.isFirstFor(o.When, j.Def.Notify[rule].To) })
+			s.sendIf(o, func(rule int) bool { return s.isFirstFor(o.When, j.Def.Notify[rule].To) })
 		}
 	case o.When == job.WhenMissed:
 		s.sendMissed(o)
@@ -172,7 +188,7 @@ func (s *sender) sendSkips(o occasion) {
 	s.sendIf(o, func(rule int) bool { return before < skipsInARow(&s.Def.Notify[rule]) || s.owes(rule, o.When) })
 
 	o.key = keyOf(w.SkipsFrom)
-	s.sendToUntold(o)
+	s.sendToUntold(o, anyRule)
 }
 
 // sendMissed sends the notice about missed due times. A run that was staged before an outage is found

@@ -51,13 +51,13 @@ func (j Job) toldOf(c *condition) []string {
 
 // isFirstFor reports whether a notice would be the first of its incident for some of these targets. While the
 // job is muted, it is enough that one is listed.
-func (j Job) isFirstFor(when job.When, targets []string) bool {
-	open := j.State.Watch.FindIncident(when)
+func (s *sender) isFirstFor(when job.When, targets []string) bool {
+	open := s.State.Watch.FindIncident(incidentKind(when))
 	if open == nil {
 		return true
 	}
 	untold := func(target string) bool { return !slices.Contains(open.To, target) }
-	return !j.State.Holds.Muted() && slices.ContainsFunc(targets, untold)
+	return !s.mutedAt(s.now) && slices.ContainsFunc(targets, untold)
 }
 
 // resolve writes the notice that ends incidents. success describes the run that has ended them.

@@ -84,7 +84,7 @@ func (j Job) Changed(old *job.Job, was Pause, now time.Time) Result {
 		s.StateChanged = true
 	default:
 		s.adjustCounts(old, was)
-		s.sendConditionsToNewTargets()
+		s.applyNewRules(old)
 	}
 	return s.Result
 }

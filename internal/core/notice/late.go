@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/core/admission"
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/member"
@@ -56,6 +57,17 @@ func (j Job) canBeLate(a *jobstate.Active) bool {
 	return awaitsFirstStart && !askedFor
 }
 
+// lateFrom returns when a should have started. If it has waited for its needs and then for an earlier run,
+// its planned start is the end of both waits, but the second one counts.
+func (j Job) lateFrom(a *jobstate.Active) time.Time {
+	waitedForNeeds := len(j.Def.Needs) > 0 && !a.Ready.IsZero() && !a.IsChild() && !a.Trigger.Manual()
+	if !waitedForNeeds {
+		return a.PlannedStart()
+	}
+	ready := instant.Latest(a.Ready, a.Due).Add(j.Def.Jitter)
+	return instant.Earliest(a.PlannedStart(), instant.Latest(ready, a.HeldUntil))
+}
+
 // dueTimeIsStart reports whether d should have started at its due time: the schedule or a timer has made it.
 func dueTimeIsStart(d *jobstate.Deferred) bool {
 	return !d.Trigger.Manual() || admission.OriginOf(d.Trigger, d.Override.Timer(), nil) == admission.Timer
@@ -80,7 +92,7 @@ func (j Job) nextLateAt(w waiter) time.Time {
 	if after == 0 {
 		return time.Time{}
 	}
-	return w.part.PlannedStart().Add(after)
+	return j.lateFrom(w.part).Add(after)
 }
 
 // sendLate sends a notice for each late_after that w has newly exceeded.
@@ -99,7 +111,7 @@ func (j Job) late(w waiter, after time.Duration) occasion {
 		o.Reason = member.WhyNoWorker(j.Workers.TakingRuns(w.run.Cluster))
 	}
 	o.Host, o.Failure = w.part.Host, w.failure
-	o.Since = w.part.PlannedStart().UTC()
+	o.Since = j.lateFrom(w.part).UTC()
 	o.Until = o.Since.Add(after)
 	o.key += " " + after.String()
 	return o

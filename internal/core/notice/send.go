@@ -20,8 +20,10 @@ func (j Job) sender(now time.Time) sender { return sender{Job: j, now: now} }
 
 // send sends an occasion that has just arisen to the rules that ask for it.
 func (s *sender) send(o occasion) {
-	s.sendIf(o, func(int) bool { return true })
+	s.sendIf(o, anyRule)
 }
+
+func anyRule(int) bool { return true }
 
 // sendIf is like send, for only some rules, by their index.
 func (s *sender) sendIf(o occasion, isNews func(rule int) bool) {
@@ -29,6 +31,9 @@ func (s *sender) sendIf(o occasion, isNews func(rule int) bool) {
 		rule := &s.Def.Notify[i]
 		if !o.wantedBy(rule) || !isNews(i) {
 			continue
+		}
+		if nobodyLeft := len(without(slices.Clone(rule.To), toldOfCause(&o.Notice))) == 0; nobodyLeft {
+			continue // so that it does not count for every
 		}
 		held, allowed := s.throttle(i, o.When)
 		if allowed {
@@ -38,15 +43,15 @@ func (s *sender) sendIf(o occasion, isNews func(rule int) bool) {
 	s.raise(o)
 }
 
-// sendToUntold sends o to the targets that have had no notice of its incident, as when an edit has added
-// them. It leaves out the rules whose every holds such a notice back.
-func (s *sender) sendToUntold(o occasion) {
-	if s.State.Holds.Muted() {
+// sendToUntold sends o to the targets of some rules that have had no notice of its incident, as when an edit
+// has added them. It leaves out the rules whose every holds such a notice back.
+func (s *sender) sendToUntold(o occasion, rules func(rule int) bool) {
+	if s.mutedAt(s.now) {
 		return
 	}
 	for i := range s.Def.Notify {
 		rule := &s.Def.Notify[i]
-		if o.wantedBy(rule) && !s.owes(i, o.When) {
+		if rules(i) && o.wantedBy(rule) && !s.owes(i, o.When) {
 			o.To = jobstate.Union(o.To, rule.To)
 		}
 	}
@@ -57,15 +62,21 @@ func (s *sender) sendToUntold(o occasion) {
 	}
 }
 
-// sendConditionsToNewTargets follows an edit. Failures and skips are left to their next occasion, which has
-// the cause of a run.
-func (s *sender) sendConditionsToNewTargets() {
+// applyNewRules follows an edit. The rules that it has changed may have other targets, who know of nothing yet.
+func (s *sender) applyNewRules(old *job.Job) {
+	isNew := func(rule int) bool {
+		existed := old != nil && rule < len(old.Notify) && rule < len(s.Def.Notify)
+		return !existed || !old.Notify[rule].Equal(&s.Def.Notify[rule])
+	}
+	w := s.State.Watch
+	if outdated := func(t jobstate.Throttle) bool { return isNew(t.Rule) }; slices.ContainsFunc(w.Held, outdated) {
+		w.Held, s.StateChanged = slices.DeleteFunc(w.Held, outdated), true
+	}
 	for _, c := range s.conditions(s.now) {
-		comesAgain := c.When == job.WhenFailing || c.When == job.WhenSkipped
-		// The success of another run may have resolved the incident. An edit is no reason to open it again.
-		unresolved := c.When == run.WhenPaused || s.State.Watch.FindIncident(c.When) != nil
-		if unresolved && !comesAgain {
-			s.sendToUntold(c.occasion)
+		// The next failure or skip tells them, with its cause.
+		if c.When != job.WhenFailing && c.When != job.WhenSkipped {
+			c.key = s.keyOfRepeat(&c, "edited")
+			s.sendToUntold(c.occasion, isNew)
 		}
 	}
 }
@@ -82,22 +93,28 @@ func (s *sender) sendConditionsAfterMute() {
 		}
 		sent[c.When] = append(sent[c.When], c.To...)
 		c.AfterMute = c.When == job.WhenFailing
-		c.key = s.keyAfterMute(&c)
+		c.key = s.keyOfRepeat(&c, "unmuted")
+		if !c.alwaysRepeated {
+			c.key += " to " + c.To[0]
+		}
 		s.raise(c.occasion)
 	}
 }
 
-// keyAfterMute returns a key that the muted notice about c did not have, nor that of an earlier mute.
-func (s *sender) keyAfterMute(c *condition) string {
-	unmuted := "unmuted " + keyOf(s.now)
-	switch {
-	case c.alwaysRepeated:
-		return unmuted
-	case slices.Contains(s.told(c.When), c.To[0]):
-		return c.key + " " + unmuted
+// keyOfRepeat returns a key that no earlier notice about c has had.
+func (s *sender) keyOfRepeat(c *condition, cause string) string {
+	if c.alwaysRepeated {
+		return cause + " " + keyOf(s.now)
 	}
-	return c.key + " to " + c.To[0]
+	// Only a success resolves this incident, and that ends the condition too. So the target completes the key.
+	if open := s.State.Watch.FindIncident(c.When); c.When == job.WhenNoSuccess && open != nil && !open.Since.Before(c.began) {
+		return c.key
+	}
+	return c.key + " " + cause + " " + keyOf(s.now)
 }
+
+// mutedAt goes by the time, because after an outage the shard reads reports before it ends the mute.
+func (j Job) mutedAt(now time.Time) bool { return now.Before(j.State.Holds.MutedUntil) }
 
 // targetsOf returns the targets of all rules that ask for o.
 func (j Job) targetsOf(o *occasion) (targets []string) {
@@ -125,7 +142,7 @@ func (s *sender) raise(o occasion) {
 	if len(o.To) == 0 {
 		return
 	}
-	if s.State.Holds.Muted() {
+	if s.mutedAt(s.now) {
 		o.To, o.Muted = nil, o.To
 	}
 	if o.When.Lasts() {
@@ -149,7 +166,7 @@ const maxThrottles = job.MaxNotify * 10
 // last one. A muted notice does not count, or it would hold back the first one that somebody gets.
 func (s *sender) throttle(rule int, when job.When) (held int, allowed bool) {
 	w, every := s.State.Watch, s.Def.Notify[rule].Every
-	if every == 0 || s.State.Holds.Muted() {
+	if every == 0 || s.mutedAt(s.now) {
 		return 0, true
 	}
 	s.StateChanged = true
@@ -173,7 +190,7 @@ func (s *sender) throttle(rule int, when job.When) (held int, allowed bool) {
 // occasion lasts, the notice must follow when the rule may send again.
 func (j Job) owes(rule int, when job.When) bool {
 	last := j.findThrottle(rule, when)
-	return last != nil && last.Count > 0 && j.Def.Notify[rule].Every > 0
+	return last != nil && last.Count > 0
 }
 
 func (j Job) findThrottle(rule int, when job.When) *jobstate.Throttle {

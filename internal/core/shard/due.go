@@ -94,7 +94,7 @@ func (s *Shard) scheduleWake(j *shardJob, now time.Time) {
 // stage the runs of a second batch window, because other jobs may have earlier runs. Workers claim in
 // the order of the queue, and after an outage a late run must not stand behind a lead of others.
 func (s *Shard) advance(j *shardJob, now time.Time) (more bool) {
-	s.endHolds(j, now)
+	s.endTimedPause(j, now, now)
 	s.repeatDrain(j, now)
 	s.noteLate(j, now)
 	s.advanceLinks(j, now)
@@ -119,6 +119,7 @@ func (s *Shard) advance(j *shardJob, now time.Time) (more bool) {
 	}
 	s.postpone(j, now)
 	s.advanceBackfills(j, now)
+	s.endSkipAndMute(j, now)
 	s.notify(j, s.notices(j).Advance(now))
 	return more
 }

@@ -196,7 +196,7 @@ func (s *Shard) end(j *shardJob, a *jobstate.Active, fin run.Event, now time.Tim
 	}
 	j.st.Remove(a.ID)
 	if failed {
-		s.pauseAfterFailures(j, now)
+		s.pauseAfterFailures(j, ev.Outcome, now)
 	}
 }
 

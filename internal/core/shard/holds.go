@@ -42,6 +42,7 @@ func (s *Shard) requestHold(j *shardJob, r *run.Request, now time.Time) {
 		s.skipEarlierRequest(j, sent, now)
 		j.st.ApplyHold(r)
 		s.recallSkipped(j, now)
+		s.endSkipped(j, now)
 	case r.Until.IsZero():
 		s.endMute(j, now)
 	default:
@@ -66,8 +67,17 @@ func (s *Shard) resume(j *shardJob, lastPaused, now time.Time) {
 // endTimedPause resumes j if its pause has ended by at. A due time at the very end of the pause runs.
 func (s *Shard) endTimedPause(j *shardJob, at, now time.Time) {
 	until := j.st.Holds.PausedUntil
-	if !until.IsZero() && !at.Before(until) {
+	if j.def != nil && !until.IsZero() && !at.Before(until) {
 		s.resume(j, until.Add(-time.Nanosecond), now)
+	}
+}
+
+// endSkipAndMute must follow the other decisions. After an outage, those skip the due time, and end runs that
+// would be reported as late.
+func (s *Shard) endSkipAndMute(j *shardJob, now time.Time) {
+	s.endSkip(j, now)
+	if !now.Before(j.st.Holds.MutedUntil) {
+		s.endMute(j, now)
 	}
 }
 
@@ -80,7 +90,7 @@ func (s *Shard) endMute(j *shardJob, now time.Time) {
 }
 
 // pauseAfterFailures pauses j if its latest failure is one too many.
-func (s *Shard) pauseAfterFailures(j *shardJob, now time.Time) {
+func (s *Shard) pauseAfterFailures(j *shardJob, outcome *run.Outcome, now time.Time) {
 	if j.def == nil || j.st.Watch == nil {
 		return
 	}
@@ -94,7 +104,7 @@ func (s *Shard) pauseAfterFailures(j *shardJob, now time.Time) {
 	j.st.SetPaused(true)
 	j.st.Holds.PausedAfterFailures, j.st.Holds.PausedAt = failures, now.UTC()
 	s.recallAll(j, run.ReasonPaused, now)
-	s.notify(j, s.notices(j).PausedByFailures(was, now))
+	s.notify(j, s.notices(j).PausedByFailures(outcome, was, now))
 }
 
 // skipEarlierRequest skips the due time of an earlier request if that had passed when another one was
@@ -107,6 +117,14 @@ func (s *Shard) skipEarlierRequest(j *shardJob, sent, now time.Time) {
 	}
 	s.decidePast(j, skip, now)
 	s.admit(j, now)
+	s.endSkipped(j, now)
+}
+
+// endSkipped ends the run of the due time to skip if that has passed. Its jitter may put it off for hours.
+func (s *Shard) endSkipped(j *shardJob, now time.Time) {
+	if j.st.Holds.Skip.After(now) {
+		return
+	}
 	for _, id := range unfinished(j.st, func(a *jobstate.Active) bool { return j.skipsRun(a, now) && a.Phase.InShard() }) {
 		s.endUnstarted(j, j.st.Find(id), run.ReasonSkipRequested, now)
 	}
@@ -146,18 +164,14 @@ func (j *shardJob) nextHoldEnd() time.Time {
 	return sooner(sooner(h.PausedUntil, h.MutedUntil), j.skipEndsAt())
 }
 
-// endHolds ends the holds of j whose time has passed.
-func (s *Shard) endHolds(j *shardJob, now time.Time) {
-	if j.def == nil || j.st.Holds.IsZero() {
+// endSkip forgets the due time to skip once it is skipped.
+func (s *Shard) endSkip(j *shardJob, now time.Time) {
+	if j.st.Holds.Skip.IsZero() {
 		return
 	}
-	s.endTimedPause(j, now, now)
 	if at := j.skipEndsAt(); !at.IsZero() && !now.Before(at) {
 		j.st.Holds.Skip = time.Time{}
 		s.write(j)
 		s.notify(j, s.notices(j).SkipEnded(now))
-	}
-	if j.st.Holds.Muted() && !now.Before(j.st.Holds.MutedUntil) {
-		s.endMute(j, now)
 	}
 }

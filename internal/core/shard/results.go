@@ -122,7 +122,7 @@ func (j *shardJob) entryFor(ev *run.Event, state run.State) needs.Entry {
 	case run.StateSucceeded:
 		e.Result = run.ResultSucceeded
 	case run.StateDead, run.StateFailed, run.StateTimedOut, run.StateLost:
-		told := notice.Job{Def: j.def, State: j.st}.TargetsOfNextFailure(ev.Trigger)
+		told := notice.Job{Def: j.def, State: j.st}.TargetsOfNextFailure(ev.Trigger, ev.At)
 		e.Result, e.Failure = run.ResultFailed, &run.Failure{Job: j.name, Run: ev.Run, Due: e.Due, At: e.At, Notified: len(told) > 0, Told: told}
 	case run.StateSkipped, run.StateCancelled:
 		if e.Result, e.Reason = run.ResultSkipped, run.BareReason(ev.Reason); jobstate.Excluded(ev.Reason) {
