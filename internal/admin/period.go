@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -107,6 +108,21 @@ func parseNext(text string, zone *time.Location, now time.Time) (time.Time, erro
 		b, err = ParseBound(text, zone, b.First.AddDate(years, 0, 0))
 	}
 	return b.First, err
+}
+
+// ParseSpan reads a duration above zero, such as 90m, 2d or "1 hour". Commands, the API and the pages all use it.
+func ParseSpan(text string) (time.Duration, bool) {
+	d, ok := schedule.SpeltDuration(text)
+	if ok {
+		return d, d > 0
+	}
+	if days, inDays := strings.CutSuffix(text, "d"); inDays { // it may be too long for a schedule
+		const mostDays = 3660
+		n, err := strconv.Atoi(days)
+		return time.Duration(n) * 24 * time.Hour, err == nil && n > 0 && n <= mostDays
+	}
+	d, err := time.ParseDuration(text)
+	return d, err == nil && d > 0
 }
 
 // parseWeekday reads "monday" or "mon".

@@ -473,12 +473,14 @@ func Full(m *member.Listed) bool {
 	return m.Status == member.StatusLive && m.TakesRuns() && m.Runs.Total > 0 && m.Runs.Free <= 0
 }
 
-// Load says how busy the slots of a worker are: "full", "3 of 8 busy", "idle", "stopping" or "drained". It returns ""
+// Load says how busy the slots of a worker are: "full", "3 of 8 busy", "idle", "stopping", "draining" or "drained". It returns ""
 // for a member without slots.
 func Load(w *member.Heartbeat) string {
 	switch slots := w.Runs; {
 	case w.Stopping:
 		return "stopping"
+	case w.Drained && w.Running() > 0:
+		return "draining"
 	case w.Drained:
 		return "drained"
 	case slots.Total == 0:

@@ -1,6 +1,7 @@
 package mutate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -33,7 +34,25 @@ func (s *writer) PauseUntil(ctx context.Context, name, reason string, until time
 	if err := s.checkUntil(until); err != nil && !until.IsZero() {
 		return admin.Receipt{}, err
 	}
-	return s.send(ctx, q)
+	replaced := s.replacedPause(ctx, name, until)
+	sent, err := s.send(ctx, q)
+	if err == nil && replaced != "" && !sent.Again {
+		sent.Warnings = append(sent.Warnings, replaced)
+	}
+	return sent, err
+}
+
+// replacedPause says which other pause a request replaces, or returns "".
+func (s *writer) replacedPause(ctx context.Context, name string, until time.Time) string {
+	j, err := admin.AdvisoryRead(ctx, s.statusForHold, name)
+	if err != nil || j.Pause == nil || j.Pause.InDefinition || j.Holds.PausedUntil.Equal(until) {
+		return ""
+	}
+	earlier := j.Pause.Text(func(at time.Time) string { return at.UTC().Format(time.RFC3339) })
+	if j.Holds.PausedUntil.IsZero() {
+		return fmt.Sprintf("this replaces a pause of %s that had no end (%s)", name, earlier)
+	}
+	return fmt.Sprintf("this replaces the end of an earlier pause of %s (%s)", name, earlier)
 }
 
 // Resume implements admin.Writer.
@@ -49,7 +68,8 @@ func (s *writer) Skip(ctx context.Context, name string) (admin.Receipt, error) {
 	}
 	now := s.now()
 	compiler := job.NewCompiler().Among(admin.ReadSituation(ctx, s.topics, now, &err).Job)
-	due := j.NextIgnoringSkip(compiler, now)
+	jittered := j.JitteredDue(now)
+	due := cmp.Or(jittered, j.NextIgnoringSkip(compiler, now))
 	switch {
 	case err != nil:
 		return admin.Receipt{}, err
@@ -60,7 +80,12 @@ func (s *writer) Skip(ctx context.Context, name string) (admin.Receipt, error) {
 	}
 	q := draft{action: audit.JobSkip, request: run.Request{Type: run.RequestSkip, Job: name, Due: due.UTC()}}
 	q.fields = map[string]any{"due": due.UTC()}
-	return s.send(ctx, q)
+	sent, err := s.send(ctx, q)
+	if earlierRunWaits := jittered.IsZero() && j.Wait != nil && !j.Wait.Unknown(); earlierRunWaits && err == nil {
+		sent.Warnings = append(sent.Warnings, fmt.Sprintf("an earlier run of %[1]s is still waiting, and is not skipped (%[2]s). "+
+			`To stop it, find its ID with "belfry runs %[1]s", and run "belfry cancel ID"`, name, j.Wait))
+	}
+	return sent, err
 }
 
 // Unskip implements admin.Writer.

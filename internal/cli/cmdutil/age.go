@@ -3,7 +3,6 @@ package cmdutil
 import (
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
@@ -22,7 +21,7 @@ type Age struct {
 // UnmarshalText implements encoding.TextUnmarshaler. A time without a day is its latest occurrence.
 func (a *Age) UnmarshalText(text []byte) error {
 	*a = Age{text: string(text)}
-	if d, ok := parseSpan(a.text); ok {
+	if d, ok := admin.ParseSpan(a.text); ok {
 		a.span = d
 		return nil
 	}
@@ -62,23 +61,12 @@ type Retention time.Duration
 
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (r *Retention) UnmarshalText(text []byte) error {
-	d, ok := parseSpan(string(text))
+	d, ok := admin.ParseSpan(string(text))
 	if !ok {
 		return errors.New("must be a duration such as 90m, 12h or 7d")
 	}
 	*r = Retention(d)
 	return nil
-}
-
-// parseSpan parses a positive duration, which may be in days.
-func parseSpan(text string) (time.Duration, bool) {
-	const most = 3660 // days
-	if days, ok := strings.CutSuffix(text, "d"); ok {
-		n, err := strconv.Atoi(days)
-		return time.Duration(n) * 24 * time.Hour, err == nil && n > 0 && n <= most
-	}
-	d, err := time.ParseDuration(text)
-	return d, err == nil && d > 0
 }
 
 // TimeFlag is a flag whose value is a time. It keeps the text, because its zone may depend on other flags.
@@ -154,7 +142,7 @@ func Lifetime(text string) (time.Duration, error) {
 	if text == "never" {
 		return 0, nil
 	}
-	if d, ok := parseSpan(text); ok {
+	if d, ok := admin.ParseSpan(text); ok {
 		return d, nil
 	}
 	return 0, errors.New("--expires must be a duration such as 12h or 90d, or never")

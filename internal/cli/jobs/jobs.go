@@ -99,10 +99,24 @@ func (c *ListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 			s.Note("%s", cmdutil.SetAside(j.Job.Job.Name, j.Aside))
 		}
 	}
+	noteMuted(s, jobs)
 	if found.Unlisted > 0 {
 		s.Note("%d more jobs are stopped by an error, but their names are not known", found.Unlisted)
 	}
 	return nil
+}
+
+// noteMuted names the muted jobs, because a pipe or a narrow terminal has no column for that.
+func noteMuted(s *cmdutil.Session, jobs []jobAnswer) {
+	var muted []string
+	for i := range jobs {
+		if jobs[i].Holds.Muted() {
+			muted = append(muted, jobs[i].Job.Job.Name)
+		}
+	}
+	if len(muted) > 0 {
+		s.Note("notices are muted for %s", run.JobList(muted))
+	}
 }
 
 // matches applies the filters that a selector does not have.
@@ -154,12 +168,20 @@ func jobsTable(s *cmdutil.Session, jobs []jobAnswer, host string, now time.Time)
 		}
 		t.Add(def.Name, def.Cluster, render.OrDash(admin.ScheduleText(def)), zone, next, doing(j, now), last, ended,
 			render.OrDash(action), render.OrDash(admin.PairsText(def.Labels)), render.OrDash(cmp.Or(j.Pause.Text(cmdutil.ClockIn(zones[zone])), admin.BlockedText(j.Blocked), j.Wait.String())),
-			render.OrDash(strings.Join(def.Targets(), ",")))
+			notifies(j))
 	}
 	if !s.OutTTY { // scripts rely on WHY being the last column
 		t.Remove("NOTIFIES")
 	}
 	return t
+}
+
+func notifies(j *admin.JobState) any {
+	targets := strings.Join(j.Job.Job.Targets(), ",")
+	if j.Holds.Muted() {
+		return strings.TrimSpace("(muted) " + targets)
+	}
+	return render.OrDash(targets)
 }
 
 // doing says what the job is doing now.

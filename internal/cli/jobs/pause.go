@@ -1,8 +1,10 @@
 package jobs
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
@@ -20,7 +22,7 @@ type PauseCmd struct {
 func (PauseCmd) Help() string {
 	return "The due times of a paused job are skipped, including those that are waiting to start. " +
 		"Started runs, their retries, requested runs and backfills continue. " +
-		"With --until or --for, the job resumes by itself. " + cmdutil.BulkHelp + "\n\n" +
+		"With --until or --for, the job resumes by itself. A pattern or a label does not shorten a pause. " + cmdutil.BulkHelp + "\n\n" +
 		"Examples:\n\n    belfry pause backup --reason 'disk swap'\n    belfry pause backup --until monday\n    belfry pause 'reports/*' --dry-run\n    belfry pause --label team=data"
 }
 
@@ -32,6 +34,11 @@ func (c *PauseCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	}
 	ctx, _ = admin.CollectRecalls(ctx) // Act waits for them
 	return c.Act(ctx, s, "pause", func(k admin.Backend, j *admin.JobStatus) (cmdutil.JobResult, error) {
+		if !until.IsZero() && !slices.Contains(c.Jobs, j.Job.Job.Name) {
+			if kept, err := c.longerPause(ctx, k, j, until); kept != nil || err != nil {
+				return keptPause(j.Job.Job.Name, kept), err
+			}
+		}
 		// The request is sent whatever the state says, because a resume may be on its way.
 		name, reason := j.Job.Job.Name, c.Reason
 		if reason == "" && j.Pause != nil {
@@ -50,4 +57,28 @@ func (c *PauseCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		}
 		return r, err
 	})
+}
+
+// longerPause returns the pause of j if it lasts beyond until, or else nil. Somebody may have stopped that job
+// for a reason that a maintenance window does not end.
+func (c *PauseCmd) longerPause(ctx context.Context, from admin.Inspector, j *admin.JobStatus, until time.Time) (*admin.Pause, error) {
+	if !c.KnowsState() {
+		state, err := from.JobStatus(ctx, j.Job.Job.Name)
+		if err != nil {
+			return nil, err
+		}
+		j = &state.JobStatus
+	}
+	if !j.PausedBeyond(until) {
+		return nil, nil
+	}
+	return cmp.Or(j.Pause, &admin.Pause{Until: j.Holds.PausedUntil}), nil
+}
+
+func keptPause(name string, p *admin.Pause) cmdutil.JobResult {
+	r := cmdutil.JobResult{Result: "unchanged", Text: fmt.Sprintf("%s keeps its longer pause (%s)", name, p.Text(render.When))}
+	if p != nil {
+		r.Until = p.Until
+	}
+	return r
 }

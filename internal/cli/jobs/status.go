@@ -139,7 +139,7 @@ func printStatus(s *cmdutil.Session, status *admin.Status) error {
 		s.Printf("Lock %s is held by %s, with %s waiting.\n", l.Name, l.HeldBy(), cmdutil.Counted(len(l.Waiting), "run"))
 	}
 	for _, d := range status.Drained {
-		s.Printf("Worker %s is drained. Run \"%s\" to put it back in service.\n", d.Worker, member.UndrainCommand(d.Worker))
+		s.Printf("Worker %s. Run \"%s\" to put it back in service.\n", d.Text(), member.UndrainCommand(d.Worker))
 	}
 	for _, p := range status.Problems {
 		s.Printf("\nProblem: %s\n     do: %s\n", p.Problem, p.Remedy)

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
-	"github.com/belfry-cron/belfry/internal/core/schedule"
 )
 
 // untilFlags say when a pause or a mute ends.
@@ -23,8 +23,8 @@ func (f *untilFlags) end(now time.Time) (time.Time, error) {
 	if f.Until.Text != "" {
 		return time.Time{}, cmdutil.UsageError(errors.New("use --until or --for, not both"))
 	}
-	d, ok := schedule.SpeltDuration(*f.For)
-	if !ok || d <= 0 {
+	d, ok := admin.ParseSpan(*f.For)
+	if !ok {
 		return time.Time{}, cmdutil.UsageError(fmt.Errorf("--for %.60q is not a duration above zero; write one such as 90m or 2d", *f.For))
 	}
 	return now.Add(d).Round(time.Second), nil // as it is printed

@@ -60,13 +60,24 @@ func (c *DrainCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if err := k.Drain(ctx, c.Worker); err != nil {
 		return err
 	}
-	s.Printf("%s is drained and will not start new runs. Undo this with \"%s\"\n", c.Worker, member.UndrainCommand(c.Worker))
+	// The request is stored whether or not the members can be read.
+	roster, err := admin.AdvisoryRead(ctx, k.Members, admin.MemberFilter{})
+	drain := member.Drain{Worker: c.Worker}
+	if w := roster.Worker(c.Worker); w != nil && w.Status == member.StatusLive {
+		drain.Running = w.Running()
+	}
+	joiner := " and will"
+	if drain.Running > 0 {
+		joiner = ". It will"
+	}
+	s.Printf("%s%s not start new runs. Undo this with \"%s\"\n", drain.Text(), joiner, member.UndrainCommand(c.Worker))
 	if c.WaitIdle {
 		return c.awaitIdle(ctx, s, k)
 	}
-	roster, err := k.Members(ctx, admin.MemberFilter{})
-	warning := admin.NoSchedulerWarning(&roster, time.Now())
-	if err == nil && warning != "" { // the request is stored whether or not the members can be read
+	if drain.Running > 0 {
+		s.Note("list what it runs with \"belfry runs --worker %[1]s --state running\", or wait for that with \"belfry drain %[1]s --wait\"", c.Worker)
+	}
+	if warning := admin.NoSchedulerWarning(&roster, time.Now()); err == nil && warning != "" {
 		s.Note("%s", warning)
 	}
 	return nil

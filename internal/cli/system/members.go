@@ -62,7 +62,7 @@ func (c *MembersCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		}
 	}
 	for _, d := range a.Drained {
-		s.Note("%s is drained. To let it start runs again, use \"%s\"", d.Worker, member.UndrainCommand(d.Worker))
+		s.Note("%s. To let it start runs again, use \"%s\"", d.Text(), member.UndrainCommand(d.Worker))
 	}
 	for _, c := range a.Closed {
 		s.Note("scheduler %s cannot dispatch the runs of cluster %s, so they are waiting: %s", c.By, c.Cluster, c.Why)

@@ -1,6 +1,7 @@
 package member
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -22,6 +23,19 @@ type Drain struct {
 	Worker  string    `json:"worker"`
 	Cluster string    `json:"cluster"`
 	Since   time.Time `json:"since,omitzero" required:"false"`
+	// Running is set by DrainsOf, and not in heartbeats.
+	Running int `json:"running,omitzero" required:"false" doc:"The number of runs that are still running on it."`
+}
+
+// Text says whether the worker still runs something. "Is drained" alone reads as "safe to reboot".
+func (d Drain) Text() string {
+	switch d.Running {
+	case 0:
+		return d.Worker + " is drained"
+	case 1:
+		return d.Worker + " is draining: 1 run is still running"
+	}
+	return fmt.Sprintf("%s is draining: %d runs are still running", d.Worker, d.Running)
 }
 
 // SortDrains orders drains by worker, and keeps the first of each worker.
@@ -57,7 +71,13 @@ func DrainsOf(members []Member, allShardsOwned bool) []Drain {
 			own = append(own, Drain{Worker: m.ID, Cluster: m.Cluster})
 		}
 	}
-	return SortDrains(append(listed, own...))
+	drains := SortDrains(append(listed, own...))
+	for i := range members {
+		if d := FindDrain(drains, members[i].ID); d != nil && members[i].Status == StatusLive {
+			d.Running = members[i].Running()
+		}
+	}
+	return drains
 }
 
 // FindDrain returns the drain of a worker, or nil.

@@ -10,7 +10,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/schedule"
 )
 
 type resumeInput struct {
@@ -62,11 +61,11 @@ func (e *HoldEnd) at(now time.Time) (time.Time, error) {
 	if e.For == "" {
 		return e.Until, nil
 	}
-	d, ok := schedule.SpeltDuration(e.For)
+	d, ok := admin.ParseSpan(e.For)
 	switch {
 	case !e.Until.IsZero():
 		return time.Time{}, &admin.InvalidError{Problems: job.Problems{{Field: "for", Message: "cannot be combined with until"}}}
-	case !ok || d <= 0:
+	case !ok:
 		return time.Time{}, &admin.InvalidError{Problems: job.Problems{{Field: "for", Message: "is not a duration above zero", Hint: "such as 90m or 2d"}}}
 	}
 	return now.Add(d).Round(time.Second), nil
@@ -114,7 +113,7 @@ func (s *server) holds() {
 	withoutBody(holdOperation("unskip", "Undo the skip of a job's next run", ""), admin.Writer.Unskip)
 
 	mute := holdOperation("mute", "Mute the notices of a job",
-		"The notices are recorded as muted. If the job is still failing when the mute ends, a notice is sent.")
+		"The notices are recorded as muted. What is still wrong when the mute ends is sent then.")
 	route(s, mute, func(ctx context.Context, who access.Principal, in *muteInput) (*receiptOutput, error) {
 		until, err := in.Body.at(s.Now())
 		if err != nil {

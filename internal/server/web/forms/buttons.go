@@ -152,7 +152,7 @@ func ActionButton(s *site.Env, rd site.Reader, label, action, field, name, next 
 // DrainNotes says that workers are drained.
 func DrainNotes(s *site.Env, drains []member.Drain, rd site.Reader, next string) (notes []Advice) {
 	for _, d := range drains {
-		text := "Worker " + d.Worker + " is drained, and does not start new runs."
+		text := "Worker " + d.Text() + ". It does not start new runs."
 		notes = append(notes, Advice{text, ActionButton(s, rd, "Undrain", "undrain", "worker", d.Worker, next)})
 	}
 	return notes

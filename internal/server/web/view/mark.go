@@ -78,6 +78,8 @@ func WorkerMark(w *member.Listed) Mark {
 	switch {
 	case w.Status == member.StatusLive && w.Stopping:
 		return Mark{Wait, "stopping"}
+	case w.Status == member.StatusLive && w.Drained && w.Running() > 0:
+		return Mark{Wait, "draining"}
 	case w.Status == member.StatusLive && w.Drained:
 		return Mark{Neutral, "drained"}
 	case w.Drained:

@@ -12,7 +12,6 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/access"
-	"github.com/belfry-cron/belfry/internal/core/schedule"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
 	"github.com/belfry-cron/belfry/internal/server/web/listing"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
@@ -81,8 +80,8 @@ func expiryOf(text string, now time.Time) (time.Time, error) {
 	if text == "never" {
 		return time.Time{}, nil
 	}
-	lasts, ok := schedule.SpeltDuration(text)
-	if !ok || lasts <= 0 {
+	lasts, ok := admin.ParseSpan(text)
+	if !ok {
 		return time.Time{}, site.BadRequest(fmt.Sprintf("%.40q is not a duration. Write 12h, 90d or never.", text))
 	}
 	return now.Add(lasts).UTC().Truncate(time.Second), nil
