@@ -92,33 +92,6 @@ func (j *JobStatus) PausedBeyond(until time.Time) bool {
 	return j.Holds.PausedUntil.IsZero() || j.Holds.PausedUntil.After(until)
 }
 
-// JitteredDue returns the earliest due time that has passed, and whose run only waits for its jitter. It is zero if there is none.
-func (j *JobState) JitteredDue(now time.Time) (due time.Time) {
-	for i := range j.Active {
-		a := &j.Active[i]
-		passed := !a.Trigger.Manual() && !a.IsChild() && !a.Due.After(now)
-		if passed && j.waitsForJitter(a, now) && (due.IsZero() || a.Due.Before(due)) {
-			due = a.Due
-		}
-	}
-	return due
-}
-
-// waitsForJitter reports whether a, or each of its parts, is planned for later, and waits for nothing else.
-func (j *JobState) waitsForJitter(a *jobstate.Active, now time.Time) bool {
-	if a.FanOut == nil {
-		onlyJitter := a.Reason == "" || a.Reason.Is(run.ReasonJitter)
-		return a.Attempt == 1 && !a.HasStarted() && !a.Recalled() && a.NotBefore.After(now) && onlyJitter
-	}
-	waiting := 0
-	for i := range j.Active {
-		if part := &j.Active[i]; part.Parent == a.ID && j.waitsForJitter(part, now) {
-			waiting++
-		}
-	}
-	return waiting > 0 && waiting == a.FanOut.Left && a.FanOut.Results.Total() == 0
-}
-
 // ApplyUpstreamHolds moves Next past the due times that the job loses to a skip or a timed pause of a job
 // that it follows. It must come after ApplyHolds. holdsOf returns the holds in a job's state.
 func (j *JobStatus) ApplyUpstreamHolds(c *job.Compiler, holdsOf func(name string) jobstate.Holds, now time.Time) {

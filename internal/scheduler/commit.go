@@ -234,10 +234,12 @@ func (t *term) recordEffects(effects shard.Effects) {
 // logDeadLetter leaves out what the command wrote, because other people may read the log.
 func (t *term) logDeadLetter(l run.DeadLetter) {
 	attrs := []any{"what", describeDeadLetter(l), "reason", l.Reason}
-	if l.Run != nil {
-		attrs = append(attrs, "why", run.Why(l.Reason, l.Outcome.WithoutOutput()), "see", fmt.Sprintf("belfry explain %.8s", l.Run.ID))
+	if l.Run == nil {
+		t.o.Log.Warn("a failure was recorded as a dead letter. Run belfry dead list to see it", attrs...)
+		return
 	}
-	t.o.Log.Warn("a failure was recorded as a dead letter. Run belfry dead list to see it", attrs...)
+	attrs = append(attrs, "why", run.Why(l.Reason, l.Outcome.WithoutOutput()), "see", fmt.Sprintf("belfry explain %.8s", l.Run.ID))
+	t.o.Log.Warn("a run failed, and will not be retried. Run belfry dead list to see it", append([]any{"job", l.Run.Job}, attrs...)...)
 }
 
 // describeDeadLetter describes the subject of a dead letter.

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -66,10 +68,13 @@ func (s *writer) Skip(ctx context.Context, name string) (admin.Receipt, error) {
 	if err != nil {
 		return admin.Receipt{}, err
 	}
+	st, err := s.state(ctx, name)
+	if err != nil {
+		return admin.Receipt{}, err
+	}
 	now := s.now()
 	compiler := job.NewCompiler().Among(admin.ReadSituation(ctx, s.topics, now, &err).Job)
-	jittered := j.JitteredDue(now)
-	due := cmp.Or(jittered, j.NextIgnoringSkip(compiler, now))
+	due := cmp.Or(st.JitteredDue(now), j.NextIgnoringSkip(compiler, now))
 	switch {
 	case err != nil:
 		return admin.Receipt{}, err
@@ -81,9 +86,9 @@ func (s *writer) Skip(ctx context.Context, name string) (admin.Receipt, error) {
 	q := draft{action: audit.JobSkip, request: run.Request{Type: run.RequestSkip, Job: name, Due: due.UTC()}}
 	q.fields = map[string]any{"due": due.UTC()}
 	sent, err := s.send(ctx, q)
-	if earlierRunWaits := jittered.IsZero() && j.Wait != nil && !j.Wait.Unknown(); earlierRunWaits && err == nil {
-		sent.Warnings = append(sent.Warnings, fmt.Sprintf("an earlier run of %[1]s is still waiting, and is not skipped (%[2]s). "+
-			`To stop it, find its ID with "belfry runs %[1]s", and run "belfry cancel ID"`, name, j.Wait))
+	backlog := st.Backlog(now)
+	if i := slices.IndexFunc(backlog, func(r jobstate.Unstarted) bool { return r.Pausable }); i >= 0 && err == nil && due.After(now) {
+		sent.Warnings = append(sent.Warnings, fmt.Sprintf(`an earlier run of %s is still waiting, and is not skipped. "belfry cancel %.8s" stops it`, name, backlog[i].ID))
 	}
 	return sent, err
 }

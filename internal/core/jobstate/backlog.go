@@ -41,6 +41,34 @@ func (st *JobState) Backlog(now time.Time) []Unstarted {
 	return all
 }
 
+// JitteredDue returns the earliest due time that has passed, and whose run only waits for its jitter. It is zero if there is none.
+func (st *JobState) JitteredDue(now time.Time) (due time.Time) {
+	for i := range st.Active {
+		a := &st.Active[i]
+		passed := !a.Trigger.Manual() && !a.IsChild() && !a.Due.After(now)
+		earliest := due.IsZero() || a.Due.Before(due)
+		if passed && earliest && st.waitsForJitter(a, now) {
+			due = a.Due
+		}
+	}
+	return due
+}
+
+// waitsForJitter reports whether a, or each of its parts, is planned for later, and waits for nothing else.
+func (st *JobState) waitsForJitter(a *Active, now time.Time) bool {
+	if a.FanOut == nil {
+		onlyJitter := a.Reason == "" || a.Reason.Is(run.ReasonJitter)
+		return a.Attempt == 1 && !a.HasStarted() && !a.Recalled() && a.NotBefore.After(now) && onlyJitter
+	}
+	waiting := 0
+	for i := range st.Active {
+		if part := &st.Active[i]; part.Parent == a.ID && st.waitsForJitter(part, now) {
+			waiting++
+		}
+	}
+	return waiting > 0 && waiting == a.FanOut.Left && a.FanOut.Results.Total() == 0
+}
+
 // UnstartedTimers returns the number of timers that have fired, and whose runs wait for an attempt.
 func (st *JobState) UnstartedTimers() int {
 	if st.Timers == nil {

@@ -116,8 +116,7 @@ func (a *Admin) lag(ctx context.Context, group, name string, starts, ends map[in
 		return distance, nil
 	}
 	var n int64
-	_, err = fetch.ReadWith(ctx, a.cl, nil, name, from, fetch.ReadCommitted,
-		func(*kgo.Record) error { n++; return nil })
+	_, err = fetch.ReadRange(ctx, a.cl, name, fetch.Range{From: from}, func(*kgo.Record) error { n++; return nil })
 	return n, err
 }
 

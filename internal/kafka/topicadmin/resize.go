@@ -89,7 +89,7 @@ func (a *Admin) queueSize(ctx context.Context, queue string) (topic.QueueSize, e
 		return topic.QueueSize{}, err
 	}
 	var latest []byte
-	_, err := fetch.ReadWith(ctx, a.cl, nil, name, map[int32]int64{0: fetch.FromStart}, fetch.ReadCommitted, func(r *kgo.Record) error {
+	_, err := fetch.ReadRange(ctx, a.cl, name, fetch.Range{From: map[int32]int64{0: fetch.FromStart}}, func(r *kgo.Record) error {
 		if string(r.Key) == queue {
 			latest = r.Value
 		}

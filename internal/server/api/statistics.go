@@ -118,7 +118,10 @@ func (s *server) period(ctx context.Context, who access.Principal, p *Period, lo
 	if p.Job != "" {
 		return period, s.needJob(ctx, p.Job)
 	}
-	if len(who.Scope.Labels) > 0 || !who.Scope.Covers(p.Cluster, nil) {
+	if len(who.Scope.Labels) > 0 {
+		return period, huma.Error403Forbidden(who.Name + " is limited by labels, so it can only read the statistics of one job at a time. Set the parameter job")
+	}
+	if !who.Scope.Covers(p.Cluster, nil) {
 		return period, huma.Error403Forbidden(who.Name + " has a limited scope: name a job in it, or one of its clusters")
 	}
 	return period, nil
