@@ -30,6 +30,9 @@ func HoldOf(j *job.Job, paused bool, h jobstate.Holds) Hold {
 	return Hold{PausedUntil: h.PausedUntil, Skip: h.Skip}
 }
 
+// Outlasts reports whether h has a pause that lasts beyond until.
+func (h Hold) Outlasts(until time.Time) bool { return h.Indefinite || h.PausedUntil.After(until) }
+
 // HoldsOf returns the holds of j and of the jobs that it follows, because j loses the due times
 // that they skip. own has the HoldOf of each job, by name.
 func HoldsOf(c *job.Compiler, j *job.Job, own map[string]Hold) Holds {
@@ -82,14 +85,6 @@ func (hs Holds) ResumeAt(from time.Time) time.Time {
 		}
 	}
 	return from
-}
-
-// PausedBeyond reports whether j has a pause that outlasts one that ends at until.
-func (j *JobStatus) PausedBeyond(until time.Time) bool {
-	if !j.Paused || until.IsZero() {
-		return false
-	}
-	return j.Holds.PausedUntil.IsZero() || j.Holds.PausedUntil.After(until)
 }
 
 // ApplyUpstreamHolds moves Next past the due times that the job loses to a skip or a timed pause of a job

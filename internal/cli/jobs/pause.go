@@ -35,8 +35,13 @@ func (c *PauseCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	ctx, _ = admin.CollectRecalls(ctx) // Act waits for them
 	return c.Act(ctx, s, "pause", func(k admin.Backend, j *admin.JobStatus) (cmdutil.JobResult, error) {
 		if !until.IsZero() && !slices.Contains(c.Jobs, j.Job.Job.Name) {
-			if kept, err := c.longerPause(ctx, k, j, until); kept != nil || err != nil {
-				return keptPause(j.Job.Job.Name, kept), err
+			longer, err := c.longerPause(ctx, k, j, until)
+			if err != nil {
+				return cmdutil.JobResult{}, err
+			}
+			if longer != nil {
+				text := fmt.Sprintf("%s keeps its longer pause (%s)", j.Job.Job.Name, longer.Text(render.When))
+				return cmdutil.JobResult{Result: "unchanged", Until: longer.Until, Text: text}, nil
 			}
 		}
 		// The request is sent whatever the state says, because a resume may be on its way.
@@ -69,16 +74,8 @@ func (c *PauseCmd) longerPause(ctx context.Context, from admin.Inspector, j *adm
 		}
 		j = &state.JobStatus
 	}
-	if !j.PausedBeyond(until) {
+	if !admin.HoldOf(&j.Job.Job, j.Paused, j.Holds).Outlasts(until) {
 		return nil, nil
 	}
 	return cmp.Or(j.Pause, &admin.Pause{Until: j.Holds.PausedUntil}), nil
-}
-
-func keptPause(name string, p *admin.Pause) cmdutil.JobResult {
-	r := cmdutil.JobResult{Result: "unchanged", Text: fmt.Sprintf("%s keeps its longer pause (%s)", name, p.Text(render.When))}
-	if p != nil {
-		r.Until = p.Until
-	}
-	return r
 }

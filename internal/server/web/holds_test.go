@@ -2,6 +2,7 @@ package web
 
 import (
 	"net/url"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -32,9 +33,23 @@ func TestHoldForms(t *testing.T) {
 	require.Contains(t, act("mute", "2020-01-01"), "in the past")
 	require.Contains(t, act("mute", "in 2h"), "Muted yearly until ")
 	u.await(page, "This job is muted until")
+	u.await("/jobs", "muted")
 
 	require.Contains(t, act("pause", "monday"), "Paused yearly")
 	u.await(page, "Its runs are skipped until then")
+}
+
+func TestTimedPauseOfSeveralJobsKeepsALongerOne(t *testing.T) {
+	t.Parallel()
+	u := newUpPages(t, `jobs: [{name: stopped, schedule: "@daily", command: "true"}, {name: other, schedule: "@daily", command: "true"}]`)
+	u.await("/jobs/stopped", "Skip the next run")
+	u.post("/act", url.Values{"action": {"pause"}, "job": {"stopped"}, "confirm": {"1"}, "next": {"/jobs"}})
+	u.await("/jobs/stopped", "Resume")
+
+	form := url.Values{"action": {"pause"}, "job": {"stopped", "other"}, "until": {"in 2h"}, "confirm": {"2"}, "next": {"/jobs"}}
+	said := words(u.post("/act", form).root)
+	require.Contains(t, said, "Paused other until ")
+	require.Contains(t, strings.ToLower(said), "stopped keeps its longer pause")
 }
 
 func TestDrainForms(t *testing.T) {

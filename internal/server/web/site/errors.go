@@ -43,7 +43,7 @@ func StatusOf(err error) int {
 		return http.StatusConflict
 	case errors.As(err, new(*auth.TooManyStreamsError)):
 		return http.StatusTooManyRequests
-	case errors.Is(err, ingest.ErrBehind), errors.Is(err, admin.ErrMoved):
+	case errors.Is(err, ingest.ErrBehind), errors.Is(err, admin.ErrMoved), errors.Is(err, admin.ErrBusy):
 		return http.StatusServiceUnavailable
 	}
 	return http.StatusInternalServerError
@@ -68,6 +68,9 @@ type ErrorPage struct {
 // Refuse answers with an error page.
 func (s *Env) Refuse(w http.ResponseWriter, r *http.Request, err error) {
 	status := StatusOf(err)
+	if errors.Is(err, admin.ErrBusy) {
+		w.Header().Set("Retry-After", "2")
+	}
 	t := ErrorPage{Title: http.StatusText(status), Text: err.Error()}
 	var ambiguous *admin.AmbiguousError
 	var noRun *admin.NoRunError

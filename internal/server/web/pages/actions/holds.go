@@ -2,6 +2,7 @@ package actions
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/belfry-cron/belfry/internal/admin"
@@ -29,14 +30,14 @@ func holdActions() []Action {
 		},
 		{
 			Name: "mute", verb: "Mute", done: "Muted", Noun: "job", Role: access.Operator, Asks: true,
-			note: "A muted job keeps running, but its notices are not sent. If it is still failing when the mute ends, a notice is sent.",
+			note: "A muted job keeps running, but its notices are not sent. What is still wrong when the mute ends is sent then.",
 			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
 				return w.Mute(ctx, t.job, t.until)
 			},
 		},
 		{
 			Name: "unmute", verb: "Unmute", done: "Unmuted", Noun: "job", Role: access.Operator,
-			note: "If the job is still failing, a notice is sent.",
+			note: "What is still wrong with the job is sent now.",
 			do: func(ctx context.Context, w admin.Writer, t target, _ string) (admin.Receipt, error) {
 				return w.Unmute(ctx, t.job)
 			},
@@ -69,4 +70,20 @@ func (f *form) readUntil(text string, c view.Clock) error {
 	}
 	f.until, f.untilText = until, c.Moment(until).Full
 	return nil
+}
+
+// keepLongerPauses takes the jobs out of a timed pause of several whose own pause lasts longer. Somebody may have
+// stopped them for a reason that a maintenance window does not end.
+func (s Pages) keepLongerPauses(ctx context.Context, rd site.Reader, f *form) {
+	if f.action.Name != "pause" || f.until.IsZero() || len(f.targets) < 2 {
+		return
+	}
+	f.targets = slices.DeleteFunc(f.targets, func(t target) bool {
+		row, err := s.History.JobRow(ctx, t.job, rd.Clock.Now)
+		keeps := err == nil && admin.HoldOf(&row.Job.Job, row.Paused, row.Holds).Outlasts(f.until) // the pause itself reports a missing job
+		if keeps {
+			f.warnings = append(f.warnings, t.job+" keeps its longer pause")
+		}
+		return keeps
+	})
 }

@@ -148,7 +148,7 @@ func (s Pages) readLog(ctx context.Context, d *history.RunDetail, page *logPage)
 	lines := newLogRenderer()
 	if s.Topics != nil && d.Row.Cluster != "" {
 		last, _ := d.Run.Last()
-		err := s.Topics.Output(ctx, admin.RefOf(&d.Run), 0, func(o run.Output) error {
+		err := s.Topics.Output(ctx, admin.OutputRefOf(&d.Run), 0, func(o run.Output) error {
 			afterGap := page.start.Add(&o)
 			if afterGap {
 				page.add([]logLine{said(admin.StartExpired)})
