@@ -109,7 +109,7 @@ func (d *driven) now() claim.Now { return claim.Now{Wall: start().Add(d.mono), M
 func (d *driven) after(wait time.Duration, inputs ...claim.Input) []claim.Effect {
 	d.mono += wait
 	effects := d.Steps(append([]claim.Input{claim.HeartbeatAcked{Sent: d.mono}, claim.ControlRead{Asked: d.mono}}, inputs...), d.now())
-	return slices.DeleteFunc(effects, func(e claim.Effect) bool { return isLookUp(e) })
+	return slices.DeleteFunc(effects, isLookUp)
 }
 
 // isLookUp reports whether e asks for control, which after has read already.

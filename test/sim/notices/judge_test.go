@@ -20,8 +20,8 @@ func skipsInARow(rule *job.Notify) int { return cmp.Or(rule.InARow, 3) }
 
 func lateAfter(rule *job.Notify) time.Duration { return cmp.Or(rule.LateAfter, 5*time.Minute) }
 
-func wants(rule *job.Notify, any ...job.When) bool {
-	return slices.ContainsFunc(any, func(when job.When) bool { return slices.Contains(rule.When, when) })
+func wants(rule *job.Notify, kinds ...job.When) bool {
+	return slices.ContainsFunc(kinds, func(when job.When) bool { return slices.Contains(rule.When, when) })
 }
 
 // judgeNotice requires that a notice is true and wanted, and remembers who got it.

@@ -118,7 +118,7 @@ func (j *modelJob) define(d job.Job, now time.Time) {
 }
 
 func (j *modelJob) requested(r *run.Request, now time.Time) {
-	switch r.Type { //nolint:exhaustive // The generator sends no others that change the job.
+	switch r.Type {
 	case run.RequestMute:
 		j.features["mute"] = true
 		if j.muted() || !r.Until.IsZero() {
@@ -154,7 +154,7 @@ func (j *modelJob) reported(ev *run.Event, now time.Time) {
 	if r == nil || ev.Incarnation == 0 {
 		return
 	}
-	switch ev.Type { //nolint:exhaustive // The others change nothing for notices.
+	switch ev.Type {
 	case run.EventStarting:
 		r.everStarted, r.running = true, ev.At
 	case run.EventFinished:
@@ -170,7 +170,7 @@ func (j *modelJob) reported(ev *run.Event, now time.Time) {
 
 // decided follows an event of the shard.
 func (j *modelJob) decided(ev *run.Event, now time.Time) {
-	switch ev.Type { //nolint:exhaustive // The others change nothing for notices.
+	switch ev.Type {
 	case run.EventEnqueued, run.EventDeferred:
 		r := j.runs[ev.Run]
 		if r == nil {
