@@ -27,7 +27,7 @@ const (
 	never = "9000000000"
 
 	retentionEvery = time.Hour
-	expireLaterBy  = 10 * time.Minute
+	expireLaterBy  = 45 * time.Second
 	defaultReserve = 32 << 20
 )
 
@@ -53,7 +53,7 @@ type Options struct {
 	Durable func(Write) bool
 	Bulk    func(topic string) bool
 
-	// ExpireLater are the topics whose expired records stay for some minutes after a start, so that
+	// ExpireLater are the topics whose expired records stay for expireLaterBy after a start, so that
 	// clients can still read what happened before a long stop.
 	ExpireLater []string
 

@@ -40,9 +40,9 @@
 //   - If the folder is larger than its limit, the cleaner deletes the oldest
 //     records that the caller does not need (max_size.go).
 //   - Producers without a transactional ID expire after an hour (producers.go).
-//   - Expired records are deleted at start-up and hourly, except the last one
-//     of each partition. Without it, kfake would restart the offsets at 0
-//     (retention.go).
+//   - Expired records are deleted at start-up and hourly (retention.go), and then
+//     removed from their segments (erase.go). Each partition keeps a last batch, which
+//     may be a marker. Without it, kfake would restart the offsets at 0.
 //   - Durable writes are only acknowledged when they are on disk, together with
 //     everything before them (durable.go, sync.go).
 //   - If the disk is nearly full, the broker accepts no more records, but
