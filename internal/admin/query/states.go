@@ -69,8 +69,13 @@ func (t *Topics) statesOf(ctx context.Context, partitions []int32, wanted func(s
 	if err := t.replay(ctx, shards, from, wanted); err != nil {
 		return States{}, err
 	}
-	for _, core := range shards {
-		core.States(func(st jobstate.JobState) { states.Jobs[st.Job] = st })
+	for p, core := range shards {
+		core.States(func(st jobstate.JobState) {
+			states.Jobs[st.Job] = st
+			if st.Aside != "" {
+				delete(states.complete, p)
+			}
+		})
 	}
 	for p, listed := range aside {
 		states.Unlisted += unlisted[p]
@@ -79,14 +84,12 @@ func (t *Topics) statesOf(ctx context.Context, partitions []int32, wanted func(s
 				st := states.Jobs[a.Job]
 				st.Job, st.Aside = a.Job, a.Reason
 				states.Jobs[a.Job] = st
+				delete(states.complete, p)
 			}
 		}
 	}
 	queues := map[string]lock.Queue{}
 	for key, st := range states.Jobs {
-		if st.Aside != "" {
-			delete(states.complete, topic.Partition(key, t.Shards))
-		}
 		if name, isLock := run.LockOf(key); isLock {
 			queues[name] = cmp.Or(st.Lock, &jobstate.LockState{}).Queue
 			delete(states.Jobs, key)

@@ -391,6 +391,7 @@ func (b *bounds) heartbeat(m *member.Heartbeat) {
 		b.text("drains.worker", d.Worker, maxWho)
 		b.text("drains.cluster", d.Cluster, job.MaxCluster)
 		b.instant("drains.since", d.Since)
+		b.count("drains.running", int64(d.Running))
 	}
 	b.length("late_starts", len(m.LateStarts), member.MaxLateStarts)
 	for _, s := range m.LateStarts {

@@ -142,7 +142,7 @@ func TestStartSparesTopicsThatExpireLater(t *testing.T) {
 	}
 
 	after := start(t, Options{Dir: image(t, b.o.Dir), ExpireLater: []string{"members"}})
-	eventually(t, "other topics expire at the start", func() bool { return after.cluster.PartitionInfo("x", 0).LogStartOffset == 1 })
+	eventually(t, "other topics expire at the start", func() bool { return after.cluster.PartitionInfo("x", 0).LogStartOffset == 2 })
 	after.stop()
 	after.done.Wait()
 	require.Equal(t, []string{"0:worker=1", "1:scheduler=1"}, contents(t, after, "members"))
