@@ -144,7 +144,8 @@ func failed(s run.State) bool { return StateWord(s) == string(PhaseFailed) }
 // of NewJobStatus.
 func (j *JobState) Judge(c *job.Compiler, st *jobstate.JobState, now time.Time) {
 	results, lastSucceeded := make([]RunResult, 0, len(st.Recent)), false
-	j.NotInTime = !j.Paused && st.Watch.NotInTime()
+	meantToRun := !j.Paused || st.Holds.PausedAfterFailures > 0
+	j.NotInTime = meantToRun && st.Watch.NotInTime()
 	for _, r := range st.Recent {
 		results = append(results, RunResult{r.Due, r.State})
 		if r.State == run.StateSucceeded {

@@ -63,7 +63,11 @@ type Throttle struct {
 
 // NotInTime reports whether the job has missed expect_success_within or done_by, and not succeeded since. w may be nil.
 func (w *Watch) NotInTime() bool {
-	return w != nil && (w.FindIncident(job.WhenNoSuccess) != nil || w.FindIncident(job.WhenNotDone) != nil)
+	if w == nil {
+		return false
+	}
+	missedSuccess := w.NoSuccess.After(w.Success) // even if every has held its notice back
+	return missedSuccess || w.FindIncident(job.WhenNoSuccess) != nil || w.FindIncident(job.WhenNotDone) != nil
 }
 
 // Union returns a, followed by the elements of b that a does not contain.

@@ -62,6 +62,10 @@ func (j Job) lastFailure() occasion {
 	return occasion{Notice: n}
 }
 
+func (j Job) failedSince(at time.Time) bool {
+	return slices.ContainsFunc(j.State.Recent, func(r jobstate.Summary) bool { return r.State == run.StateDead && !r.EndedAt.Before(at) })
+}
+
 // mayBeBackfill reports whether r is for a due time of the schedule, and is not its scheduled run.
 func (j Job) mayBeBackfill(r jobstate.Summary) bool {
 	if j.Schedule == nil || r.ID == run.NewID(j.State.Job, r.Due, "") {

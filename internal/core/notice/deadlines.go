@@ -12,7 +12,7 @@ import (
 )
 
 // NextAt returns when Advance next has something to send, or zero.
-func (j Job) NextAt() (next time.Time) {
+func (j Job) NextAt(now time.Time) (next time.Time) {
 	if !j.watched() {
 		return next
 	}
@@ -31,6 +31,9 @@ func (j Job) NextAt() (next time.Time) {
 	}
 	consider(j.nextNoSuccess().Until)
 	consider(j.nextNotDone().certainAt)
+	for i := range j.State.Watch.Held {
+		consider(j.heldUntil(&j.State.Watch.Held[i], now))
+	}
 	return next
 }
 
@@ -65,6 +68,7 @@ func (j Job) Advance(now time.Time) Result {
 			s.send(j.notDone(d, now))
 		}
 	}
+	s.sendHeld()
 	return s.Result
 }
 

@@ -10,7 +10,8 @@
 //
 // What must be sent? That follows from the job's rules, its mute, and what each target has been told.
 //
-//	send.go        rules, every and the mute
+//	send.go        rules and the mute
+//	throttle.go    every
 //	incident.go    who has been told, and the end of incidents
 //
 // An occasion is sent when it arises. A target may have missed it, because the job was muted or had other

@@ -105,11 +105,11 @@ func (j Job) SkipEnded(now time.Time) Result {
 	return s.Result
 }
 
-// MuteEnded sends the conditions that still hold.
-func (j Job) MuteEnded(now time.Time) Result {
+// MuteEnded sends the conditions that still hold. until is when the mute was to end.
+func (j Job) MuteEnded(until, now time.Time) Result {
 	s := j.sender(now)
 	if j.watched() {
-		s.sendConditionsAfterMute()
+		s.sendConditionsAfterMute(until)
 	}
 	return s.Result
 }

@@ -82,9 +82,12 @@ func (s *sender) applyNewRules(old *job.Job) {
 }
 
 // sendConditionsAfterMute sends each target at most one notice of each kind, whatever every says.
-func (s *sender) sendConditionsAfterMute() {
+func (s *sender) sendConditionsAfterMute(until time.Time) {
 	sent := map[job.When][]string{}
 	for _, c := range s.conditions(s.now) {
+		if failedAfterMute := c.alwaysRepeated && s.failedSince(until); failedAfterMute {
+			c.alwaysRepeated = false // an outage has delayed this, and that failure was not muted
+		}
 		c.To = without(s.targetsOf(&c.occasion), sent[c.When])
 		c.To = without(c.To, s.toldOf(&c))
 		c.To = without(c.To, toldOfCause(&c.Notice))
@@ -157,50 +160,6 @@ func (s *sender) write(o occasion) {
 	n.ID = run.NoticeID(n.Job, string(n.When), o.key)
 	s.Notices = append(s.Notices, n)
 	s.StateChanged = true
-}
-
-// maxThrottles limits their number. There is one for each occasion of each rule.
-const maxThrottles = job.MaxNotify * 10
-
-// throttle reports whether the every of a rule allows a notice now, and how many it has held back since the
-// last one. A muted notice does not count, or it would hold back the first one that somebody gets.
-func (s *sender) throttle(rule int, when job.When) (held int, allowed bool) {
-	w, every := s.State.Watch, s.Def.Notify[rule].Every
-	if every == 0 || s.mutedAt(s.now) {
-		return 0, true
-	}
-	s.StateChanged = true
-	last := s.findThrottle(rule, when)
-	if last == nil {
-		w.Held = append(w.Held, jobstate.Throttle{Rule: rule, When: when, At: s.now.UTC()})
-		w.Held = slices.Delete(w.Held, 0, max(0, len(w.Held)-maxThrottles))
-		return 0, true
-	}
-	tooSoon := s.now.Sub(last.At) < every && !s.now.Before(last.At)
-	if tooSoon {
-		last.Count++
-		return 0, false
-	}
-	held = last.Count
-	last.At, last.Count = s.now.UTC(), 0
-	return held, true
-}
-
-// owes reports whether a rule has held back its latest notice for an occasion. If the
-// occasion lasts, the notice must follow when the rule may send again.
-func (j Job) owes(rule int, when job.When) bool {
-	last := j.findThrottle(rule, when)
-	return last != nil && last.Count > 0
-}
-
-func (j Job) findThrottle(rule int, when job.When) *jobstate.Throttle {
-	held := j.State.Watch.Held
-	for i := range held {
-		if held[i].Rule == rule && held[i].When == when {
-			return &held[i]
-		}
-	}
-	return nil
 }
 
 // without removes some from targets, in place.

@@ -55,7 +55,7 @@ func occasion(n *Notice, clock func(time.Time) string) string {
 	due := clock(n.Due)
 	switch n.When {
 	case job.WhenFailed, job.WhenFailing:
-		text := "the run due at " + due + " failed: " + Why(n.Reason, n.Outcome.WithoutOutput())
+		text := strings.TrimSuffix("the run due at "+due+" failed: "+Why(n.Reason, n.Outcome.WithoutOutput()), ": ")
 		if n.Count > 1 {
 			text += fmt.Sprintf(" (%d in a row)", n.Count)
 		}

@@ -73,7 +73,7 @@ func (s *Shard) scheduleWake(j *shardJob, now time.Time) {
 	if j.st.Drain != nil {
 		earlier(j.st.Drain.RepeatAt)
 	}
-	earlier(s.notices(j).NextAt())
+	earlier(s.notices(j).NextAt(now))
 	earlier(j.nextHoldEnd())
 	next, admitted := s.nextAdmission[j.name]
 	earlier(next)

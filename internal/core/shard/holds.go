@@ -83,9 +83,10 @@ func (s *Shard) endSkipAndMute(j *shardJob, now time.Time) {
 
 func (s *Shard) endMute(j *shardJob, now time.Time) {
 	if j.st.Holds.Muted() {
+		until := j.st.Holds.MutedUntil
 		j.st.Holds.MutedUntil = time.Time{}
 		s.write(j)
-		s.notify(j, s.notices(j).MuteEnded(now))
+		s.notify(j, s.notices(j).MuteEnded(until, now))
 	}
 }
 

@@ -105,7 +105,7 @@ func (j *modelJob) isTrueFor(rule *job.Notify, n *run.Notice, now time.Time) boo
 	}
 	switch n.When {
 	case job.WhenFailed:
-		return happened || j.lastFailure.Equal(now)
+		return happened || j.lastFailure.Equal(now) || rule.Every > 0 && failures > 0
 	case job.WhenSucceeded, job.WhenOutput:
 		return happened
 	case job.WhenFailing:
@@ -207,7 +207,10 @@ func (w *world) mustKnow(j *modelJob, rule *job.Notify, began time.Time, kinds .
 	target := rule.To[0]
 	// An edit only tells the targets that have no such incident open.
 	byEdit := !j.edited.Before(began) && j.hasIncident(target, kinds[0])
-	w.must(j.got(target, began.Add(-rule.Every), kinds...) || byEdit, j, "%s does not know of %s since %s", target, kinds[0], stamp(began))
+	// every may delay a notice. After that time, it only spares the targets that have such an incident open.
+	stillOpen := slices.ContainsFunc(kinds, func(kind job.When) bool { return j.hasIncident(target, kind) })
+	heldBack := j.got(target, began.Add(-rule.Every), kinds...) && (stillOpen || j.got(target, w.now.Add(-rule.Every), kinds...))
+	w.must(j.got(target, began, kinds...) || heldBack || byEdit, j, "%s does not know of %s since %s", target, kinds[0], stamp(began))
 }
 
 func (w *world) judgeFailures(j *modelJob, rule *job.Notify) {
