@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -141,7 +142,7 @@ func (s *runScan) run(ctx context.Context) (admin.RunList, error) {
 	var step []peeked
 	collect := s.t.counted(s.t.Names.Events(), func(r *kgo.Record) error {
 		shard := s.shards[r.Partition]
-		shard.reached = later(shard.reached, r.Timestamp)
+		shard.reached = instant.Latest(shard.reached, r.Timestamp)
 		head, err := topic.PeekEvent(r.Value)
 		if err == nil && len(head.Run) > 0 && s.wantsJob(head.Job) {
 			step = append(step, peeked{head, r.Value, r.Offset, shard})
@@ -170,13 +171,6 @@ func (s *runScan) run(ctx context.Context) (admin.RunList, error) {
 	list := s.found.List()
 	list.Known = s.known
 	return list, nil
-}
-
-func later(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
-	}
-	return a
 }
 
 // nextStep moves the shards that are furthest ahead in time, and returns what they must read. If each shard were read
@@ -211,7 +205,7 @@ func (s *runScan) nextStep(ctx context.Context) (fetch.Range, error) {
 func (s *runScan) floorOf(ctx context.Context, shard *shardScan) (int64, error) {
 	since := s.f.Since.Add(-reportMargin)
 	if s.known {
-		since = later(since, eventsBegin(later(s.found.EarliestDue(), s.expected.EarliestDue())))
+		since = instant.Latest(since, eventsBegin(instant.Latest(s.found.EarliestDue(), s.expected.EarliestDue())))
 	}
 	offset, err := s.offsetAt(ctx, shard, since)
 	if s.known && shard.seeded {

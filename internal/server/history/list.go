@@ -98,7 +98,8 @@ func (l *runLister) list() (admin.RunList, error) {
 		return list, err
 	}
 	err = l.scan(&admin.RunFilter{Since: l.f.Since, Host: admin.AllHosts}, func(r *ledger.Run) error {
-		if list.Known = list.Known || l.selection.Covers(r); list.Known {
+		list.Known = list.Known || l.selection.Covers(r)
+		if list.Known {
 			return errEnough
 		}
 		return nil

@@ -89,6 +89,7 @@ func (r *runner) run(t *testing.T, name, content string) (passed bool, output st
 	require.NoError(t, err, "building the tests of %s:\n%s", r.today, out)
 
 	// The prefix shows that a verdict is about this file, and not about the tree's own.
+	content = strings.ReplaceAll(content, "testdata/"+name+":", "testdata/old-"+name+":") // a request's default ID is its place
 	name = "old-" + name
 	dir := t.TempDir()
 	require.NoError(t, os.MkdirAll(filepath.Join(dir, r.testdata), 0o700))
