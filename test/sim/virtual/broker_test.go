@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -56,6 +57,7 @@ func (w *world) assignHeartbeatLeaders() {
 // on it. Only a partition of heartbeats has none.
 func (w *world) freezeBroker(id int32, d time.Duration) {
 	w.t.Helper()
+	w.stopCompactingHeartbeats()
 	members, replicas := w.fake.TopicInfo(w.names.Members()), w.heartbeatReplicas()
 	stalled := w.fake.Fault(kfake.Fault{
 		Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.NotEnoughReplicas, Count: -1,
@@ -70,6 +72,16 @@ func (w *world) freezeBroker(id int32, d time.Duration) {
 	w.brokers[id].mend()
 	stalled.Remove()
 	require.Positive(w.t, stalled.Hits(), "no record was held up")
+}
+
+// stopCompactingHeartbeats keeps the latest heartbeats, as Kafka does. It never compacts the active segment, which
+// lasts an hour. The fake broker compacts those of the last second too.
+func (w *world) stopCompactingHeartbeats() {
+	w.t.Helper()
+	policy := []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("delete")}}
+	altered, err := kadm.NewClient(w.cl).AlterTopicConfigs(w.t.Context(), policy, w.names.Members())
+	require.NoError(w.t, err)
+	require.NoError(w.t, altered[0].Err)
 }
 
 // slowCommits makes the end of every transaction take d.
