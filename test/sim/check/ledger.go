@@ -472,7 +472,7 @@ func (j *judge) span(b *jobRecord, ev *run.Event) {
 	}
 	for _, due := range b.defs[0].dues {
 		if id, ok := b.named[due.UnixNano()]; ok && !due.Before(ev.Due) && !due.After(ev.Through) {
-			j.addViolation(RuleDoubled, j.runs[id], ev.At, "skipped in a row through %s though it is decided", stamp(ev.Through))
+			j.addViolation(RuleDoubled, j.runs[id], ev.At, "%s skipped %d in a row from %s through %s, though it is decided", ev.By, ev.Count, stamp(ev.Due), stamp(ev.Through))
 		}
 	}
 }
