@@ -64,13 +64,11 @@ func (v *View) markGone(number int) {
 		}
 		l.living = l.living[1:]
 	}
-	for id, p := range l.ticks {
-		k := v.members[id]
+	l.ticks = slices.DeleteFunc(l.ticks, func(p *tickHistory) bool {
+		k := v.members[p.scheduler]
 		alive := k != nil && !k.heartbeat.Leaving && number < len(k.positions) && !k.positions[number].gone
-		if !alive && (len(l.living) == 0 || p.latest(1) < l.living[0].at) {
-			delete(l.ticks, id)
-		}
-	}
+		return !alive && (len(l.living) == 0 || p.latest(1) < l.living[0].at)
+	})
 }
 
 // forget drops the members that have been dead for long, and those beyond deadMost.

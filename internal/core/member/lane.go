@@ -31,7 +31,9 @@ func (b *Heartbeat) lanes() int { return min(max(b.Lanes, 1), LanesMost) }
 
 // lane is what a reader knows of one partition of the members topic.
 type lane struct {
-	ticks map[string]*tickHistory // by scheduler
+	// ticks has one entry for each scheduler. Each status of each member reads all of them, and a slice is
+	// several times as fast for that as a map.
+	ticks []*tickHistory
 	// at is the place of the latest heartbeat in the lane, counted from 1.
 	at int64
 	// period is the lane's clock. A new period begins when a scheduler heartbeats for the
@@ -62,7 +64,7 @@ type position struct {
 // lane returns the lane of that number, and makes it if nothing was heard there yet.
 func (v *View) lane(number int) *lane {
 	for len(v.lanes) <= number {
-		v.lanes = append(v.lanes, &lane{ticks: map[string]*tickHistory{}})
+		v.lanes = append(v.lanes, &lane{})
 	}
 	return v.lanes[number]
 }
@@ -79,8 +81,8 @@ func (v *View) period() int64 {
 // missed reports whether the lane holds n heartbeats of one scheduler, other than id, behind
 // the place at.
 func (l *lane) missed(id string, at, n int64) bool {
-	for other, p := range l.ticks {
-		if other != id && p.latest(n) > at {
+	for _, p := range l.ticks {
+		if p.latest(n) > at && p.scheduler != id {
 			return true
 		}
 	}

@@ -12,6 +12,7 @@ const (
 
 // tickHistory holds the places of a scheduler's latest heartbeats in a lane, of those that count.
 type tickHistory struct {
+	scheduler string
 	positions [WorkerGone]int64 // a ring
 	n         int64             // heartbeats counted so far
 	period    int64             // of the lane, at the latest of them
@@ -25,11 +26,21 @@ func (p *tickHistory) latest(n int64) int64 {
 	return p.positions[(p.n-n)%WorkerGone]
 }
 
+// ticksOf returns those of a scheduler, or nil.
+func (l *lane) ticksOf(scheduler string) *tickHistory {
+	for _, p := range l.ticks {
+		if p.scheduler == scheduler {
+			return p
+		}
+	}
+	return nil
+}
+
 // count reports whether b, the next heartbeat of a scheduler in the lane, counts as time passed,
 // and notes it if so. was is the scheduler's place before. If its clock was set back, one
 // heartbeat does not count.
 func (l *lane) count(was *position, b *Heartbeat) bool {
-	p := l.ticks[b.ID]
+	p := l.ticksOf(b.ID)
 	switch {
 	case p == nil && len(l.ticks) >= schedulersMost:
 		return false
@@ -41,8 +52,8 @@ func (l *lane) count(was *position, b *Heartbeat) bool {
 		return false
 	}
 	if p == nil {
-		p = &tickHistory{period: l.period - 1}
-		l.ticks[b.ID] = p
+		p = &tickHistory{scheduler: b.ID, period: l.period - 1}
+		l.ticks = append(l.ticks, p)
 	}
 	was.counted, was.timed = b.At, true
 	p.positions[p.n%WorkerGone] = l.at

@@ -189,14 +189,17 @@ func (v *View) Members() []Member {
 
 // Schedulers returns the schedulers that have sent a heartbeat lately, by ID.
 func (v *View) Schedulers() []Member {
-	lastHeartbeat := map[string]bool{}
+	var ids []string
 	for _, l := range v.lanes {
-		for id := range l.ticks {
-			lastHeartbeat[id] = true
+		for _, p := range l.ticks {
+			if !slices.Contains(ids, p.scheduler) {
+				ids = append(ids, p.scheduler)
+			}
 		}
 	}
-	all := make([]Member, 0, len(lastHeartbeat))
-	for _, id := range slices.Sorted(maps.Keys(lastHeartbeat)) {
+	slices.Sort(ids)
+	all := make([]Member, 0, len(ids))
+	for _, id := range ids {
 		if k := v.members[id]; k != nil && k.heartbeat.Role == RoleScheduler {
 			all = append(all, v.member(k))
 		}
