@@ -106,7 +106,7 @@ func (c *Chain) includeOwnPast(ctx context.Context, from Reader, jobs []JobStatu
 	}
 	list, err := from.Runs(ctx, RunFilter{Job: last.Job, States: []run.State{run.StateSucceeded}, Limit: 1})
 	if len(list.Runs) > 0 {
-		if next := jobs[i].dueTimes().Next(list.Runs[0].Due); !next.IsZero() && !next.After(f.period.To) {
+		if next := jobs[i].dueTimesAmong(GraphOf(jobs)).Next(list.Runs[0].Due); !next.IsZero() && !next.After(f.period.To) {
 			f.period.From = next
 		}
 	}
@@ -128,7 +128,8 @@ func (c *Chain) gatherDefinitions(jobs []JobStatus) {
 		f.sources = slices.Insert(f.sources, 0, j.Name)
 	}
 	f.origins = originsOf(c.Job, last.Job, find)
-	times := cause.dueTimes()
+	graph := GraphOf(jobs)
+	times := cause.dueTimesAmong(graph)
 	if times.Schedule == nil {
 		return
 	}
@@ -140,7 +141,7 @@ func (c *Chain) gatherDefinitions(jobs []JobStatus) {
 	for i := range c.Blockers {
 		name, due := c.dependant(i)
 		all := slices.ContainsFunc(find(name).Job.Job.Needs, func(n job.Need) bool { return n.Job == c.Blockers[i].Job && n.Match == job.MatchAll })
-		if previous := find(name).dueTimes().Previous(due); all && !previous.IsZero() {
+		if previous := find(name).dueTimesAmong(graph).Previous(due); all && !previous.IsZero() {
 			if first := times.Next(previous); !first.IsZero() && first.Before(f.period.From) {
 				f.period.From = first
 			}
@@ -154,7 +155,9 @@ func originsOf(held, cause string, find func(string) *JobStatus) (origins []stri
 	for i := 0; i < len(found); i++ {
 		first := found[i] != held || held == cause
 		for _, need := range find(found[i]).Job.Job.Needs {
-			if above := find(need.Job); above.Job.Job.Name == "" || above.dueTimes().Schedule != nil {
+			above := find(need.Job)
+			hasDueTimes := above.Job.Job.Schedule != "" || above.Inherited != nil
+			if above.Job.Job.Name == "" || hasDueTimes {
 				continue
 			}
 			if first = false; !slices.Contains(found, need.Job) {
@@ -168,12 +171,13 @@ func originsOf(held, cause string, find func(string) *JobStatus) (origins []stri
 	return origins
 }
 
-// dueTimes returns those of the job. An invalid job has none.
-func (j *JobStatus) dueTimes() (times needs.DueTimes) {
-	if j.Inherited != nil {
-		times.Schedule, times.Except, _ = job.NewCompiler().Inherit(&j.Job.Job, *j.Inherited)
-	} else if j.Job.Job.Schedule != "" {
-		times.Schedule, times.Except, _ = job.NewCompiler().DueTimes(&j.Job.Job)
+// dueTimesAmong returns the due times of j. It has none if it is invalid. If a job that it follows is hidden
+// from the reader, they lack the calendars from there on.
+func (j *JobStatus) dueTimesAmong(jobs *job.Graph) (times needs.DueTimes) {
+	c := job.NewCompiler().Among(jobs.Job)
+	times.Schedule, times.Except, _ = c.DueTimes(&j.Job.Job)
+	if times.Schedule == nil && j.Inherited != nil {
+		times.Schedule, times.Except, _ = c.Inherit(&j.Job.Job, *j.Inherited, nil)
 	}
 	return times
 }

@@ -194,3 +194,15 @@ func FindRun(ctx context.Context, from Reader, ref RunRef) (ledger.Run, error) {
 	}
 	return from.Run(ctx, string(ref.ID))
 }
+
+// NeedWasRemoved reports whether a run no longer waits for a need because an edit has removed it. def is the
+// present definition of its job, or nil.
+func NeedWasRemoved(def *job.Job, need *run.NeedStatus) bool {
+	if def == nil || need.Job == "" || need.Verdict != run.VerdictWait {
+		return false
+	}
+	if need.Job == def.Name {
+		return !def.DependsOnPast
+	}
+	return !slices.ContainsFunc(def.Needs, func(n job.Need) bool { return n.Job == need.Job })
+}

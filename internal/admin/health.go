@@ -147,6 +147,9 @@ func (j *JobState) Judge(c *job.Compiler, st *jobstate.JobState, now time.Time) 
 	meantToRun := !j.Paused || st.Holds.PausedAfterFailures > 0
 	j.NotInTime = meantToRun && st.Watch.NotInTime()
 	for _, r := range st.Recent {
+		if r.State == run.StateSucceeded && r.OtherParams {
+			continue
+		}
 		results = append(results, RunResult{r.Due, r.State})
 		if r.State == run.StateSucceeded {
 			lastSucceeded = true

@@ -6,6 +6,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -87,21 +88,11 @@ func (hs Holds) ResumeAt(from time.Time) time.Time {
 	return from
 }
 
-// ApplyUpstreamHolds moves Next past the due times that the job loses to a skip or a timed pause of a job
-// that it follows. It must come after ApplyHolds. holdsOf returns the holds in a job's state.
-func (j *JobStatus) ApplyUpstreamHolds(c *job.Compiler, holdsOf func(name string) jobstate.Holds, now time.Time) {
-	def := &j.Job.Job
-	if def.Follows() == "" || j.Next.IsZero() {
-		return
+// Next returns when a job with these due times runs next, or zero. It ignores indefinite pauses.
+func (hs Holds) Next(times needs.DueTimes, after time.Time) time.Time {
+	due := times.Next(hs.ResumeAt(after.Add(1)).Add(-1))
+	for hs.Reason(due, after) != "" {
+		due = times.Next(due)
 	}
-	own := map[string]Hold{def.Name: {Skip: j.Holds.Skip}}
-	for _, upstream := range c.Followed(def) {
-		h := holdsOf(upstream.Name)
-		own[upstream.Name] = Hold{PausedUntil: h.PausedUntil, Skip: h.Skip}
-	}
-	holds := HoldsOf(c, def, own)
-	for holds.Reason(j.Next, now) != "" {
-		from := holds.ResumeAt(j.Next.Add(time.Nanosecond))
-		j.Next, _ = c.Due(def, from.Add(-time.Nanosecond))
-	}
+	return due
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/phase"
 	"github.com/belfry-cron/belfry/internal/core/plan"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -28,6 +29,8 @@ type JobStatus struct {
 	Pause *Pause `json:"pause,omitempty"`
 	// Holds are the end of its pause, the due time to skip and the end of a mute.
 	Holds jobstate.Holds `json:"holds,omitzero"`
+	// Held has the timed pauses and the skips that cost the job due times, also those of the jobs that it follows.
+	Held Holds `json:"-"`
 	// Aside is the reason why the job is set aside, or empty.
 	Aside string `json:"set_aside,omitempty"`
 	// Inherited is the schedule and zone of a job that has the due times of another, or nil.
@@ -38,7 +41,7 @@ type JobStatus struct {
 	LostCommands LostCommands `json:"lost_commands,omitempty" doc:"Commands that may still be running, although their runs have ended as lost."`
 }
 
-// NewJobStatus returns the status at now of a job. paused says that a pause was
+// NewJobStatus returns the status of a job without its holds. paused says that a pause was
 // requested. For a job that follows another, c must come from Among.
 func NewJobStatus(c *job.Compiler, j topic.Job, paused bool, aside string, now time.Time) JobStatus {
 	s := JobStatus{Job: j, Paused: paused || j.Job.Paused, Aside: aside}
@@ -47,43 +50,44 @@ func NewJobStatus(c *job.Compiler, j topic.Job, paused bool, aside string, now t
 			s.Inherited = new(job.TimingOf(times))
 		}
 	}
-	if !s.Paused && aside == "" {
-		s.Next, _ = c.Due(&j.Job, now)
-	}
+	s.Next = s.nextWith(c, nil, now)
 	return s
 }
 
-// ApplyHolds adds the holds of the job's state to a result of NewJobStatus.
-func (j *JobStatus) ApplyHolds(c *job.Compiler, h jobstate.Holds, now time.Time) {
+// ApplyHolds adds the holds of the job's state to a result of NewJobStatus. holdsOf returns those of a job that it follows.
+func (j *JobStatus) ApplyHolds(c *job.Compiler, h jobstate.Holds, holdsOf func(name string) jobstate.Holds, now time.Time) {
+	def := &j.Job.Job
+	if !h.Skip.IsZero() {
+		due, _ := c.Due(def, h.Skip.Add(-time.Nanosecond))
+		if !due.Equal(h.Skip) { // the schedule was edited since, so nothing will be skipped
+			h.Skip = time.Time{}
+		}
+	}
 	j.Holds = h
-	if h.IsZero() {
+	if h.IsZero() && def.Follows() == "" {
 		return
 	}
-	j.Next = j.NextIgnoringSkip(c, now)
-	if h.Skip.IsZero() {
-		return
+	byJob := map[string]Hold{def.Name: {PausedUntil: h.PausedUntil, Skip: h.Skip}}
+	for _, upstream := range c.Followed(def) {
+		theirs := holdsOf(upstream.Name)
+		byJob[upstream.Name] = Hold{PausedUntil: theirs.PausedUntil, Skip: theirs.Skip}
 	}
-	due, _ := c.Due(&j.Job.Job, h.Skip.Add(-time.Nanosecond))
-	switch {
-	case !due.Equal(h.Skip): // the schedule was edited since, so nothing will be skipped
-		j.Holds.Skip = time.Time{}
-	case j.Next.Equal(h.Skip):
-		j.Next, _ = c.Due(&j.Job.Job, h.Skip)
-	}
+	j.Held = HoldsOf(c, def, byJob)
+	j.Next = j.nextWith(c, j.Held, now)
 }
 
 // NextIgnoringSkip returns the next due time that would run if none were skipped on request, or zero.
 func (j *JobStatus) NextIgnoringSkip(c *job.Compiler, now time.Time) time.Time {
-	until := j.Holds.PausedUntil
-	pausedForGood := j.Paused && until.IsZero()
-	if pausedForGood || j.Job.Job.Paused || j.Aside != "" {
+	return j.nextWith(c, Holds{{PausedUntil: j.Holds.PausedUntil}}, now)
+}
+
+// nextWith returns the next due time that runs despite these holds, or zero.
+func (j *JobStatus) nextWith(c *job.Compiler, holds Holds, now time.Time) time.Time {
+	if HoldOf(&j.Job.Job, j.Paused, j.Holds).Indefinite || j.Aside != "" {
 		return time.Time{}
 	}
-	if until.After(now) {
-		now = until.Add(-time.Nanosecond)
-	}
-	next, _ := c.Due(&j.Job.Job, now)
-	return next
+	times, excluded, _ := c.DueTimes(&j.Job.Job) // an invalid job has no due times
+	return holds.Next(needs.DueTimes{Schedule: times, Except: excluded}, now)
 }
 
 // JobState is a job with the runs that its scheduler remembers.

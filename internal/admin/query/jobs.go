@@ -107,8 +107,7 @@ func (t *Topics) jobStates(ctx context.Context, f admin.JobFilter, waits bool) (
 		if n := len(st.Recent); n > 0 {
 			s.Last = &st.Recent[n-1]
 		}
-		s.ApplyHolds(compiler, st.Holds, now)
-		s.ApplyUpstreamHolds(compiler, func(upstream string) jobstate.Holds { return states.Jobs[upstream].Holds }, now)
+		s.ApplyHolds(compiler, st.Holds, func(upstream string) jobstate.Holds { return states.Jobs[upstream].Holds }, now)
 		s.Judge(compiler, &st, now)
 		s.CountUnlisted(&st)
 		all.Jobs = append(all.Jobs, s)

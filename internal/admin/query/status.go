@@ -33,9 +33,8 @@ func (t *Topics) JobStatus(ctx context.Context, name string) (admin.JobState, er
 	st, now := states.Jobs[name], t.now()
 	compiler := job.NewCompiler().Among(admin.ReadSituation(ctx, t, now, &err).Job)
 	one := []admin.JobState{{JobStatus: admin.NewJobStatus(compiler, j, st.Paused, st.Aside, now)}}
-	one[0].ApplyHolds(compiler, st.Holds, now)
 	upstreamDeadline := time.Now().Add(upstreamWait)
-	one[0].ApplyUpstreamHolds(compiler, func(upstream string) jobstate.Holds {
+	one[0].ApplyHolds(compiler, st.Holds, func(upstream string) jobstate.Holds {
 		// The other job's shard may be offline, which must not keep this one from being shown or changed.
 		ctx, cancel := context.WithDeadline(ctx, upstreamDeadline)
 		defer cancel()

@@ -238,7 +238,7 @@ func (a *showAnswer) schedule() (string, *time.Location) {
 		prefix = admin.ScheduleText(def) + ", "
 	}
 	if a.Inherited != nil {
-		times, _, err = c.Inherit(def, *a.Inherited)
+		times, _, err = c.Inherit(def, *a.Inherited, nil)
 	}
 	switch {
 	case err != nil:

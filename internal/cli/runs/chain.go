@@ -2,12 +2,14 @@ package runs
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -59,11 +61,13 @@ func printChain(s *cmdutil.Session, c *admin.ExplainedChain, zone *time.Location
 	}
 }
 
-// printNeeds prints the needs and the outputs of a run.
-func printNeeds(s *cmdutil.Session, r *ledger.Run, zone *time.Location) {
+// printNeeds prints the needs and the outputs of a run. def is the definition of its job, or nil.
+func printNeeds(s *cmdutil.Session, r *ledger.Run, def *job.Job, zone *time.Location) {
 	for _, need := range r.Needs {
 		switch {
 		case need.Job == "":
+		case admin.NeedWasRemoved(def, &need):
+			s.Printf("  needs %s: removed\n", render.OneLine(need.Job))
 		case need.Due.IsZero():
 			s.Printf("  needs %s: %s\n", render.OneLine(need.Job), need.Result)
 		default:
@@ -73,4 +77,16 @@ func printNeeds(s *cmdutil.Session, r *ledger.Run, zone *time.Location) {
 	if outputs := r.Outputs(); len(outputs) > 0 {
 		s.Printf("  outputs %s\n", render.OneLine(admin.PairsText(outputs)))
 	}
+}
+
+// definitionOf returns the present definition of the job of r if r has needs, or nil.
+func definitionOf(ctx context.Context, from admin.Reader, r *ledger.Run) (*job.Job, error) {
+	if len(r.Needs) == 0 {
+		return nil, nil
+	}
+	found, err := from.Job(ctx, r.Job)
+	if errors.As(err, new(*admin.NoJobError)) {
+		return nil, nil
+	}
+	return &found.Job, err
 }

@@ -399,7 +399,11 @@ func (c *ExplainCmd) explainOne(ctx context.Context, s *cmdutil.Session, from ad
 				s.Printf("  the part of run %s on host %s\n", render.Short(r.Parent), r.Host)
 			}
 			printHosts(s, v.Hosts)
-			printNeeds(s, v.Entry.Run, local.Location())
+			def, err := definitionOf(ctx, from, v.Entry.Run)
+			if err != nil {
+				return err
+			}
+			printNeeds(s, v.Entry.Run, def, local.Location())
 			printTimeline(s, v.Entry.Run, local.Location())
 		}
 	}

@@ -86,6 +86,10 @@ func (p *pass) leftByOutage(o, r *Run, noWorker bool) bool {
 		return mayHaveEnded || startedAfterOutage
 	}
 	duringMove := !r.Stranded.IsZero()
+	if o.Retry {
+		couldHaveEnded := o.Planned.Before(r.Due) && (r.DueInOutage || o.retryLacksWorker())
+		return duringMove || r.expires() && couldHaveEnded
+	}
 	// A stall of a few seconds is no outage to the shard, but it decides the due times of that span in one step.
 	arrivedTogether := o.justArrived && r.expires()
 	heldUp := noWorker || r.DueInOutage || arrivedTogether

@@ -221,7 +221,10 @@ func (p *pass) takePlace(r *Run) {
 // awaitPlace returns the Wait of a run without a place. If only staged runs are in its way, they are recalled.
 func (p *pass) awaitPlace(r *Run) Decision {
 	h := r.host
+	dueWithoutWorker := r.expires() && r.NoWorker != "" && !r.ahead(p.now)
 	switch {
+	case dueWithoutWorker && slices.ContainsFunc(h.runs, (*Run).retryLacksWorker):
+		return wait(r.NoWorker) // the retry keeps its place, but catch_up must decide about r as in any outage
 	case r.Child:
 		return wait(run.ReasonHostBusy)
 	case r.ahead(p.now):

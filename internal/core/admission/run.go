@@ -96,6 +96,12 @@ func (r *Run) lacksWorker() bool {
 	return r.expires() && noWorker
 }
 
+// retryLacksWorker reports whether r is a retry that only waits for a worker.
+func (r *Run) retryLacksWorker() bool {
+	noWorker := r.Reason.LacksWorker() || r.QueueLacksWorker
+	return r.Retry && r.present() && noWorker
+}
+
 // dispatched reports whether r is on a queue or with a worker, and has not started.
 func (r *Run) dispatched() bool { return r.Phase == phase.Dispatched || r.Phase == phase.Claimed }
 

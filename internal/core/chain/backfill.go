@@ -42,7 +42,7 @@ func (p *planner) backfillDue(r *run.Request) ([]time.Time, error) {
 	}
 	ranAlike := dueSet{}
 	for _, other := range p.resultsOf(name).others {
-		if stateOf(other).in(Succeeded, Running, Waiting, Blocked) && maps.Equal(p.Backfills[other.Backfill].Progress.Params, r.Params) {
+		if stateOf(other).in(Succeeded, Running, Waiting, Blocked) && maps.Equal(p.ownParams(other), r.Params) {
 			ranAlike[other.Due.UTC()] = true
 		}
 	}

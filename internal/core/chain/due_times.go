@@ -41,16 +41,6 @@ func (f *Facts) dueTimes(name string) needs.DueTimes {
 	return times
 }
 
-// inheritedTimes returns the due times of a job as its shard knows them, which is without the calendars
-// of the job that it follows.
-func (f *Facts) inheritedTimes(name string) needs.DueTimes {
-	times := f.dueTimes(name)
-	if j := f.Graph.Job(name); j.Follows() != "" && times.Except != nil {
-		times.Schedule, times.Except, _ = f.compiler.Inherit(j, job.TimingOf(times.Schedule))
-	}
-	return times
-}
-
 // Zone returns the time zone of a job's due times.
 func (f *Facts) Zone(name string) *time.Location {
 	if s := f.dueTimes(name).Schedule; s != nil {
@@ -104,36 +94,6 @@ func (f *Facts) needsOf(name string) []job.Need {
 		return append(slices.Clone(j.Needs), job.Need{Job: name})
 	}
 	return f.Graph.Needs(name)
-}
-
-// timesForRanges returns the schedule by which the periods of a backfill are cut. A job asks the one that it
-// follows whether a due time counts. If that has it from a third and has forgotten, an excluded one
-// could run, or release a teardown. So the periods then leave those out.
-func (f *Facts) timesForRanges(r *run.Request, due []time.Time) needs.DueTimes {
-	followed := f.Graph.Job(f.Graph.Job(r.Job).Follows())
-	if followed == nil || followed.Follows() == "" {
-		return f.dueTimes(r.Job)
-	}
-	inherited := f.inheritedTimes(r.Job)
-	wouldRun := slices.ContainsFunc(r.Known, func(k run.Known) bool { return k.Job == followed.Name })
-	if wouldRun || len(ranges(inherited, due)) <= run.MaxRanges {
-		return inherited
-	}
-	return f.dueTimes(r.Job)
-}
-
-// notDueAfter returns the past due times right after each part that the shard of a job takes for due, although
-// a job that it follows excludes them.
-func (f *Facts) notDueAfter(name string, parts []run.Range) (all []run.Range) {
-	actual, inherited := f.dueTimes(name), f.inheritedTimes(name)
-	for _, part := range parts {
-		first := inherited.Next(part.To)
-		end := instant.Earliest(cmp.Or(actual.Next(part.To), f.Now), f.Now)
-		if !first.IsZero() && first.Before(end) {
-			all = append(all, run.Range{From: first, To: inherited.Previous(end)})
-		}
-	}
-	return all
 }
 
 // ranges returns the periods that contain exactly these due times.

@@ -34,14 +34,16 @@ type Facts struct {
 	compiler *job.Compiler
 	times    map[string]needs.DueTimes
 	results  map[string]*results
-	examined int
+	courses  map[run.ID]course
+	// folded counts the events about runs, and examined the due times that were looked at.
+	folded, examined int
 }
 
 // NewFacts returns facts that only have the definitions.
 func NewFacts(g *job.Graph, now time.Time) *Facts {
 	return &Facts{
 		Now: now, Graph: g, Ledger: ledger.New(ledger.Options{}), Backfills: map[string]run.Event{}, Requests: map[string][]run.Request{},
-		compiler: job.NewCompiler().Among(g.Job), times: map[string]needs.DueTimes{}, results: map[string]*results{},
+		compiler: job.NewCompiler().Among(g.Job), times: map[string]needs.DueTimes{}, results: map[string]*results{}, courses: map[run.ID]course{},
 	}
 }
 
@@ -51,7 +53,11 @@ func (f *Facts) Fold(e run.Event) {
 		e.Reason = cmp.Or(e.Reason, f.Backfills[e.Backfill].Reason)
 		f.Backfills[e.Backfill] = e
 	}
+	if e.Run != "" && e.Parent == "" {
+		f.noteCourse(&e)
+	}
 	f.Ledger.Fold(e)
+	delete(f.results, e.Job)
 }
 
 func (f *Facts) hidden(name string) bool {

@@ -31,7 +31,7 @@ func (p *planner) query(name string, due time.Time, need job.Need) *query {
 	if need.Match == job.MatchAll {
 		q.After = p.dueTimes(name).Previous(due)
 	} else if !q.Exact && !q.Previous {
-		q.StandIn = p.inheritedTimes(name).LatestStandIn(due, p.waitsSince(name, due), p.Now.Add(cmp.Or(j.NeedsTimeout, job.DefaultNeedsTimeout)))
+		q.StandIn = p.dueTimes(name).LatestStandIn(due, p.waitsSince(name, due), p.Now.Add(cmp.Or(j.NeedsTimeout, job.DefaultNeedsTimeout)))
 	}
 	return q
 }
@@ -109,24 +109,26 @@ func (f *Facts) onlyRequestedAt(name string, at time.Time) bool {
 // standInEntry is like entry. A skipped due time that is being run outside of a chain stays skipped
 // until that ends, so no dependant waits for it as a stand-in.
 func (p *planner) standInEntry(name string, due time.Time, planned dueSet) needs.Entry {
-	r, span := p.resultOf(name, due), p.resultsOf(name).spanAt(due)
-	repeatedAlone := r.run != nil && !r.run.Ended() && !r.chained
-	if span != nil && repeatedAlone && !planned[due] {
-		return needs.Entry{Due: due, Result: run.ResultSkipped, Reason: run.BareReason(span.Reason)}
+	if r := p.resultsOf(name).byDue[due]; r.told != nil && p.Result(name, due) == run.ResultSkipped && !planned[due] {
+		return p.entryOf(name, due, *r.told)
 	}
 	return p.entry(name, due, planned)
 }
 
 // entry returns the result of a due time as its job will have it once the plan is sent.
 func (p *planner) entry(name string, due time.Time, planned dueSet) needs.Entry {
-	e := needs.Entry{Due: due, Result: run.ResultPending}
 	if planned[due] {
-		return e
+		return needs.Entry{Due: due, Result: run.ResultPending}
 	}
 	r := p.resultOf(name, due)
-	if r.told != nil {
+	if r.told != nil && r.run.Ended() {
 		r = *r.told
 	}
+	return p.entryOf(name, due, r)
+}
+
+func (p *planner) entryOf(name string, due time.Time, r result) needs.Entry {
+	e := needs.Entry{Due: due, Result: run.ResultPending}
 	need := obstacle(r.run)
 	switch r.state {
 	case unknown:

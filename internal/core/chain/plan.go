@@ -223,13 +223,12 @@ func IgnoredOutputs(j *job.Job, r *run.Request) []string {
 // add adds a part. It gives a backfill its period.
 func (p *planner) add(r run.Request, due []time.Time) error {
 	if r.Type == run.RequestBackfill {
-		first, last, times := due[0], due[len(due)-1], p.timesForRanges(&r, due)
+		first, last, times := due[0], due[len(due)-1], p.dueTimes(r.Job)
 		r.From, r.To, r.Parallel, r.OnlyMissed = first, last, cmp.Or(p.Parallel, 1), p.OnlyMissed || p.Kind == Repair
 		if p.Kind == Backfill {
 			r.From, r.To, r.Parallel = instant.Earliest(p.From, first).UTC(), instant.Latest(p.To, last).UTC(), p.Parallel
 		}
 		r.Ranges = ranges(times, due)
-		r.NotDue = p.notDueAfter(r.Job, r.Ranges)
 		if len(r.Ranges) == 1 && !r.OnlyMissed && times.Next(r.From.Add(-1)).Equal(first) && times.Next(last).After(instant.Earliest(r.To, p.Now)) {
 			r.Ranges = nil
 		}

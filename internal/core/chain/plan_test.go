@@ -272,13 +272,10 @@ func TestBackfillLeavesOutWhatAJobFurtherUpExcludes(t *testing.T) {
 	require.NoError(t, err)
 	set.Jobs[0].Blackouts = []job.Blackout{{Name: "works", From: hour(3), To: hour(4)}}
 
-	for to, want := range map[int][]run.Range{
-		3: {{From: hour(1), To: hour(2)}},
-		4: {{From: hour(1), To: hour(2)}, {From: hour(4), To: hour(4)}},
-	} {
+	for to, want := range map[int][]time.Time{3: {hour(1), hour(2)}, 4: {hour(1), hour(2), hour(4)}} {
 		plan, err := chain.Make(chain.NewFacts(job.GraphOf(set.Jobs), hour(23)), backfill("report", 1, to))
 		require.NoError(t, err)
-		require.Equal(t, want, plan.Parts[0].Request.Ranges)
-		require.Equal(t, []run.Range{{From: hour(3), To: hour(3)}}, plan.Parts[0].Request.NotDue)
+		require.Equal(t, want, plan.Parts[0].Due)
+		require.Empty(t, plan.Parts[0].Request.Ranges, "the shard knows the blackout")
 	}
 }

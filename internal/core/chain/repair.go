@@ -211,13 +211,17 @@ func (p *planner) worthRepair(name string, due time.Time) bool {
 }
 
 // addParts adds a backfill for the wanted due times of a job, and a requeue for each that its schedule
-// does not have. A backfill has one set of parameters: those that its first due time had.
+// does not have. A backfill has one set of parameters: those of its first due time that can run.
 func (r *repairer) addParts(name string) error {
 	if len(r.wanted[name]) > 0 && r.paused(name) && !r.first(name) {
 		r.warnPaused(name)
 		return nil
 	}
 	backfill := run.Request{Type: run.RequestBackfill, Job: name}
+	canRun := func(at time.Time) bool {
+		unmet := func(need job.Need) bool { return r.outlookOf(name, at, need).why != "" }
+		return !slices.ContainsFunc(r.needsOf(name), unmet) && r.worthRepair(name, at)
+	}
 	var due, later []time.Time
 	for _, at := range r.withoutUnknown(name, r.wanted[name].sorted()) {
 		was := r.resultOf(name, at)
@@ -227,7 +231,7 @@ func (r *repairer) addParts(name string) error {
 			r.addRequeue(was)
 		case err != nil:
 			return problem("params", r.describe(name, []time.Time{at})+" had parameters that no longer fit the job", "backfill or discard it")
-		case len(due) == 0 || maps.Equal(params, backfill.Params):
+		case maps.Equal(params, backfill.Params) || !slices.ContainsFunc(due, canRun):
 			due, backfill.Params = append(due, at), params
 		default:
 			later = append(later, at)

@@ -8,8 +8,8 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
-	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
@@ -88,15 +88,14 @@ func stateOf(r *ledger.Run) State {
 	return Skipped
 }
 
-// result is what has become of a due time. run is the run that decides it, if there is one.
+// result is what has become of a due time. run is the run that says what is left to do, if there is one.
 type result struct {
 	state   State
 	run     *ledger.Run
 	outputs map[string]string
 	reason  string // why it was skipped or cancelled, without the detail
 	chained bool   // others wait for the backfill of its run: in a chain, or with depends_on_past
-	// told is another run of the due time, which was skipped or cancelled, if the dependants are told that one's result.
-	// The skip of a repetition changes what they are told only if the repetition is chained.
+	// told is the result that the dependants are told, if another run or a series of skips gives that.
 	told *result
 }
 
@@ -155,8 +154,7 @@ func (f *Facts) resultsOf(name string) *results {
 	}
 	rs := &results{byDue: map[time.Time]result{}, first: f.Now, coming: f.coming(name)}
 	f.results[name] = rs
-	ordered := cmp.Or(f.Graph.Job(name), &job.Job{}).DependsOnPast
-	unfinished := map[time.Time]result{}
+	runs := map[time.Time][]result{}
 	for _, e := range f.Ledger.Entries(name, time.Time{}, f.Now) { // those of one due time are in the order of the log
 		if e.Skip != nil && f.HiddenSkip != nil && f.HiddenSkip(e.Skip) {
 			continue
@@ -176,89 +174,43 @@ func (f *Facts) resultsOf(name string) *results {
 		if f.HiddenRun != nil && !stateOf(e.Run).in(Succeeded, Running, Waiting, NotNeeded) && f.HiddenRun(e.Run.ID) {
 			continue
 		}
-		p := f.Backfills[e.Run.Backfill].Progress
-		if p != nil && !f.counts(name, p.Chain, p.Params) {
+		if f.originOf(name, e.Run.Trigger, e.Run.Backfill, e.Run.OtherParams).OtherParams {
 			rs.others = append(rs.others, e.Run)
 			continue
 		}
-		chained := p != nil && (p.Chain != nil || ordered || f.adoptedFromChain(e.Run))
-		next := result{stateOf(e.Run), e.Run, e.Run.Outputs(), run.BareReason(e.Run.Reason), chained, nil}
-		rs.byDue[e.Due.UTC()] = afterRepetition(rs.byDue[e.Due.UTC()], next)
-		if !e.Run.Ended() {
-			unfinished[e.Due.UTC()] = next
-		}
+		chained := f.courses[e.Run.ID].role == needs.Replaces
+		runs[e.Due.UTC()] = append(runs[e.Due.UTC()], result{stateOf(e.Run), e.Run, e.Run.Outputs(), run.BareReason(e.Run.Reason), chained, nil})
 	}
-	// A slow run can outlast a success and the chained run that takes that back. The shard repairs no due time that is in progress.
-	for due, r := range unfinished {
-		if decided := rs.byDue[due]; decided.run.Ended() && decided.state != Succeeded {
-			rs.byDue[due] = r
+	for due, all := range runs {
+		told := f.deciding(all)
+		if span := rs.spanAt(due); told == nil && span != nil {
+			told = new(resultOfSpan(span))
 		}
+		rs.byDue[due] = leftToDo(all, told)
 	}
 	return rs
 }
 
-// afterRepetition returns the result of a due time after a further run of it.
-func afterRepetition(old, next result) result {
-	// The runs come in the order in which they were made. A chained one may have been cancelled after this success.
-	plainSuccess := next.state == Succeeded && !next.chained
-	if plainSuccess && old.told != nil && old.told.takesBack(next) {
-		return *old.told
+// leftToDo returns the run that a repair goes by. That is the deciding one if it has succeeded or is unfinished.
+// Otherwise a repetition may be under way, or have been cancelled, which leaves the failure before it to repair.
+func leftToDo(runs []result, told *result) (r result) {
+	if told != nil && told.run != nil && (told.state == Succeeded || !told.run.Ended()) {
+		return *told
 	}
-	if !overrules(next, old) {
-		withoutSuccess := old.skipped() || old.state == Failed
-		if next.chained && next.skipped() && withoutSuccess {
-			old.told = &next
-		}
-		return old
-	}
-	if old.skipped() && next.changesNothing() {
-		next.told = cmp.Or(old.told, &old)
-	}
-	return next
-}
-
-// adoptedFromChain reports whether the backfill of a chain has made r, and another one has taken it over.
-func (f *Facts) adoptedFromChain(r *ledger.Run) bool {
-	if r.Trigger != run.TriggerBackfill || r.ID == run.NewID(r.Job, r.Due, r.Backfill) {
-		return false
-	}
-	for id, b := range f.Backfills {
-		if b.Job == r.Job && b.Progress != nil && b.Progress.Chain != nil && r.ID == run.NewID(r.Job, r.Due, id) {
-			return true
+	for _, next := range runs {
+		saysNothing := next.state.in(Skipped, Cancelled) || next.state == NotNeeded && !next.chained && r.state.in(Failed, Skipped)
+		if r.state.in(unknown, Succeeded) || r.run.Ended() && !saysNothing {
+			r = next
 		}
 	}
-	return false
-}
-
-// decidedAt returns when the run of r has ended, or was marked as succeeded.
-func (r result) decidedAt() time.Time {
-	if r.run.Marked != nil {
-		return r.run.Marked.At
-	}
-	return r.run.EndedAt
-}
-
-// takesBack reports whether r undoes a success. As in the shard, only a chained run does, if it ends later.
-func (r result) takesBack(success result) bool {
-	return r.chained && (!r.run.Ended() || r.decidedAt().After(success.decidedAt()))
-}
-
-// overrules reports whether a run that was made later decides its due time.
-func overrules(next, old result) bool {
 	switch {
-	case old.state == unknown:
-		return true
-	case next.state == Succeeded && old.state == Succeeded:
-		return !next.decidedAt().Before(old.decidedAt())
-	case next.state == Succeeded:
-		return next.chained || !old.takesBack(next)
-	case old.state == Succeeded:
-		endedInSameStep := next.chained && next.decidedAt().Equal(old.decidedAt())
-		return endedInSameStep || next.takesBack(old)
-	case old.state.in(Failed, Skipped) && next.state == NotNeeded:
-		return next.chained
+	case told == nil, told.run == r.run:
+		return r
+	case r.state == Succeeded: // a chain has taken it back
+		return *told
 	}
-	return old.run.Ended() && !next.state.in(Skipped, Cancelled)
+	r.told = told
+	return r
 }
 
 // counts reports whether the runs of a backfill give the results of their due times.
@@ -272,7 +224,7 @@ func (f *Facts) coming(name string) (all []run.Range) {
 		p := &b.Progress
 		repairPaused := p.Phase == run.PhasePaused && p.OnlyMissed && p.Chain != nil
 		if (p.Phase == run.PhaseRunning || repairPaused) && f.counts(name, p.Chain, p.Params) {
-			all = append(all, remaining(&b)...)
+			all = append(all, b.Remaining()...)
 		}
 	}
 	for _, r := range f.pending(name) {
@@ -282,13 +234,6 @@ func (f *Facts) coming(name string) (all []run.Range) {
 		case r.Type == run.RequestBackfill && f.counts(name, r.Chain, r.Params):
 			all = append(all, rangesOf(&r)...)
 		}
-	}
-	return all
-}
-
-func remaining(b *jobstate.Backfill) (all []run.Range) {
-	for _, r := range b.Ranges {
-		all = append(all, run.Range{From: instant.Latest(r.From, b.Progress.Through.Add(1)), To: instant.Earliest(r.To, b.Progress.To)})
 	}
 	return all
 }

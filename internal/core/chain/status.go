@@ -41,9 +41,11 @@ type Step struct {
 	State    State  `json:"state"`
 	Reason   string `json:"reason,omitempty" doc:"Why its scheduler has cancelled the backfill."`
 	Counts
-	BlockedBy   []string  `json:"blocked_by,omitempty" doc:"The jobs that its blocked runs wait for."`
-	MissedHosts []string  `json:"missed_hosts,omitempty" doc:"Hosts that its successful runs have missed."`
-	Latest      []StepRun `json:"runs" doc:"At most 200 runs: the unfinished ones, and those that ended last."`
+	BlockedBy []string `json:"blocked_by,omitempty" doc:"The jobs that its blocked runs wait for."`
+	// BehindOthers is true of a job that always has a run waiting, such as one that takes longer than its period.
+	BehindOthers bool      `json:"behind_others,omitzero" doc:"Its backfill has no run in progress, because the job's other runs go first."`
+	MissedHosts  []string  `json:"missed_hosts,omitempty" doc:"Hosts that its successful runs have missed."`
+	Latest       []StepRun `json:"runs" doc:"At most 200 runs: the unfinished ones, and those that ended last."`
 }
 
 // StepRun is a run of a chain.
@@ -79,6 +81,9 @@ func (s *Step) Text() string {
 	text := s.Progress()
 	if len(s.BlockedBy) > 0 {
 		text += "; waits for " + strings.Join(s.BlockedBy, ", ")
+	}
+	if s.BehindOthers {
+		text += "; waits for the job's other runs, which go before a backfill"
 	}
 	if len(s.MissedHosts) > 0 {
 		text += "; some missed " + ledger.HostList(s.MissedHosts) + `, which "belfry backfill --only-missed" makes up for`
@@ -223,7 +228,8 @@ func (f *Facts) addBackfill(step *Step, q *run.Request, runs map[time.Time]*ledg
 	rest, phase := Waiting, unknown
 	for _, b := range f.States[q.Job].Backfills {
 		if b.Progress.ID == q.ID {
-			if ranges = remaining(&b); f.States[q.Job].Links.Stalls(&b) {
+			ranges, step.BehindOthers = b.Remaining(), f.behindOthers(q.Job, &b)
+			if f.States[q.Job].Links.Stalls(&b) {
 				rest = Blocked
 			}
 		}
@@ -243,6 +249,13 @@ func (f *Facts) addBackfill(step *Step, q *run.Request, runs map[time.Time]*ledg
 	return phase
 }
 
+// behindOthers reports whether b cannot begin its next run, because the other runs of its job take all places.
+func (f *Facts) behindOthers(name string, b *jobstate.Backfill) bool {
+	st, j := f.States[name], f.Graph.Job(name)
+	idle := b.Progress.Phase == run.PhaseRunning && b.Progress.Unfinished() == 0
+	return idle && j != nil && j.AtOnce() > 0 && st.Others() >= j.AtOnce()
+}
+
 // releasedBy reports whether the chain of q has released a scheduled run before q arrived to adopt it.
 func releasedBy(q *run.Request, r *ledger.Run) bool {
 	return q.Chain != nil && len(q.Chain.Needs) > 0 && !r.Trigger.Manual() && within(rangesOf(q), r.Due) &&
@@ -253,7 +266,7 @@ func releasedBy(q *run.Request, r *ledger.Run) bool {
 // by which jobs. f only has to have the states.
 func (f *Facts) Outstanding(name string, b *jobstate.Backfill) (total, blocked int, by []string) {
 	total, f.examined = b.Progress.Begun, 0
-	for _, r := range remaining(b) {
+	for _, r := range b.Remaining() {
 		total += len(slices.DeleteFunc(f.between(name, r.From, r.To), func(at time.Time) bool { return within(b.Adopted, at) }))
 	}
 	for _, w := range cmp.Or(f.States[name].Links, &jobstate.Links{}).Waiting {

@@ -19,8 +19,10 @@ type Exclusions struct {
 	onlyReason   string
 	windows      []*window
 	reasons      []string // of the windows
-	// above are the exclusions of the job that this one follows, for which aboveReason is given.
-	above       *Exclusions
+	// source is what the fields so far are compiled from.
+	source Excluded
+	// above are the exclusions of the jobs that this one follows, for which aboveReason is given.
+	above       []*Exclusions
 	aboveReason string
 }
 
@@ -53,10 +55,28 @@ func (x *Exclusions) Reason(due time.Time) string {
 			return x.reasons[i]
 		}
 	}
-	if x.above.Reason(due) != "" {
+	if x.Inherited(due) != "" {
 		return x.aboveReason
 	}
 	return ""
+}
+
+// Inherited returns the calendar or blackout by which a followed job excludes a due time, or "".
+func (x *Exclusions) Inherited(due time.Time) string {
+	for i := 0; x != nil && i < len(x.above); i++ {
+		if reason := x.above[i].Reason(due); reason != "" {
+			return reason
+		}
+	}
+	return ""
+}
+
+// Own returns the job's own calendars and blackouts.
+func (x *Exclusions) Own() Excluded {
+	if x == nil {
+		return Excluded{}
+	}
+	return x.source
 }
 
 // Blackout returns the reason of a blackout that contains an instant, or "". It lasts at least until end.
@@ -122,8 +142,10 @@ func (x *Exclusions) end(due time.Time) time.Time {
 			left, zone = l, w.zone
 		}
 	}
-	if left == 0 && x.above != nil {
-		return x.above.end(due)
+	for i := 0; left == 0 && i < len(x.above); i++ {
+		if x.above[i].Reason(due) != "" {
+			return x.above[i].end(due)
+		}
 	}
 	end := time.Unix(due.Unix()+int64(left), 0)
 	// A change of the clock makes a day or a weekly window longer or shorter. (On 31
@@ -165,6 +187,7 @@ func (cs *Calendars) Exclusions(j *Job, zone *time.Location) (*Exclusions, error
 	if j.ExceptOn, x.except, err = cs.ready(j.ExceptOn); err != nil {
 		return nil, err
 	}
+	x.source = j.excluded()
 	names := make([]string, len(j.OnlyOn))
 	for i, c := range j.OnlyOn {
 		names[i] = c.Name

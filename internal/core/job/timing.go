@@ -1,7 +1,9 @@
 package job
 
 import (
+	"cmp"
 	"errors"
+	"reflect"
 	"slices"
 	"time"
 
@@ -24,26 +26,59 @@ func TimingOf(s *schedule.Schedule) Timing {
 	return Timing{Schedule: s.String(), Timezone: s.Location().String()}
 }
 
-// Inherit returns the schedule of a timing, and the exclusions that the calendars and blackouts
-// of j give in its zone. If the timing has no schedule, only the blackouts remain, which timers obey.
-func (c *Compiler) Inherit(j *Job, t Timing) (*schedule.Schedule, *Exclusions, error) {
+// Excluded has the calendars and blackouts of one job, as it passes them on to the jobs that follow it.
+type Excluded struct {
+	OnlyOn    []Calendar `json:"only_on,omitempty"`
+	ExceptOn  []Calendar `json:"except_on,omitempty"`
+	Blackouts []Blackout `json:"blackouts,omitempty"`
+}
+
+// Job returns a job that has only these fields.
+func (e Excluded) Job() *Job {
+	return &Job{OnlyOn: e.OnlyOn, ExceptOn: e.ExceptOn, Blackouts: e.Blackouts}
+}
+
+func (e Excluded) isEmpty() bool { return len(e.OnlyOn)+len(e.ExceptOn)+len(e.Blackouts) == 0 }
+
+func (j *Job) excluded() Excluded { return Excluded{j.OnlyOn, j.ExceptOn, j.Blackouts} }
+
+// MaxInherited limits the bytes of the calendars and blackouts that a job inherits, because its state
+// is one record. Those of any one job fit.
+const MaxInherited = MaxRecord
+
+// PassOn returns what the followers of a job inherit: what that has inherited, and its own calendars
+// and blackouts. It leaves those out if they are a repetition, or if they exceed MaxInherited.
+func PassOn(inherited []Excluded, own Excluded) []Excluded {
+	repeated := slices.ContainsFunc(inherited, func(e Excluded) bool { return reflect.DeepEqual(e, own) })
+	if own.isEmpty() || repeated {
+		return inherited
+	}
+	all, size := slices.Concat(inherited, []Excluded{own}), 0
+	for _, e := range all {
+		encodedSizes(e.Job(), "", func(_ string, n int) { size += n })
+	}
+	if size > MaxInherited {
+		return inherited
+	}
+	return all
+}
+
+// Inherit returns the due times of a follower: the schedule of a timing, and the exclusions of j and of the
+// jobs that it follows. If the timing has no schedule, only the blackouts of j remain, which timers obey.
+func (c *Compiler) Inherit(j *Job, t Timing, followed []Excluded) (*schedule.Schedule, *Exclusions, error) {
 	zone := c.checker.Zone(t.Timezone)
 	if zone.Message != "" {
 		return nil, nil, errors.New(zone.Message)
 	}
 	if t.Schedule == "" {
-		x, err := c.exclusions(&Job{Blackouts: j.Blackouts}, zone.location)
+		x, err := c.exclusions(Excluded{Blackouts: j.Blackouts}, zone.location)
 		return nil, x, err
 	}
 	s, err := c.checker.compile(&Job{Schedule: t.Schedule, Seconds: true}, zone.location)
 	if err != nil {
 		return nil, nil, err
 	}
-	x, err := c.exclusions(j, zone.location)
-	if err != nil {
-		return nil, nil, err
-	}
-	return s, x, nil
+	return c.exclude(s, j, followed)
 }
 
 // MaxFollowers is how many jobs without a schedule may follow each other in a row.
@@ -88,26 +123,36 @@ func followed(j *Job, find func(name string) *Job) (chain []*Job) {
 // job that follows another has the schedule and zone of the origin, and the exclusions of all jobs
 // from there to itself.
 func (c *Compiler) DueTimes(j *Job) (*schedule.Schedule, *Exclusions, error) {
-	chain := append([]*Job{j}, c.Followed(j)...)
-	s, err := c.Schedule(chain[len(chain)-1])
+	origin := j
+	var followed []Excluded
+	for _, origin = range c.Followed(j) {
+		followed = append(followed, origin.excluded())
+	}
+	s, err := c.Schedule(origin)
 	if err != nil || s == nil {
 		return nil, nil, err
 	}
-	var above *Exclusions
-	for _, link := range slices.Backward(chain) {
-		x, err := c.exclusions(link, s.Location())
+	return c.exclude(s, j, followed)
+}
+
+// exclude returns s with the exclusions of j and of the jobs that it follows.
+func (c *Compiler) exclude(s *schedule.Schedule, j *Job, followed []Excluded) (*schedule.Schedule, *Exclusions, error) {
+	x, err := c.exclusions(j.excluded(), s.Location())
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, e := range followed {
+		if e.isEmpty() {
+			continue
+		}
+		above, err := c.exclusions(e, s.Location())
 		if err != nil {
 			return nil, nil, err
 		}
-		if above != nil {
-			if x == nil {
-				x = &Exclusions{zone: s.Location()}
-			}
-			x.above, x.aboveReason = above, ReasonUpstreamNotDue+": "+link.Follows()
-		}
-		above = x
+		x = cmp.Or(x, &Exclusions{zone: s.Location()})
+		x.above, x.aboveReason = append(x.above, above), ReasonUpstreamNotDue+": "+j.Follows()
 	}
-	return s, above, nil
+	return s, x, nil
 }
 
 // Blackouts returns those of a valid job in its own zone. It is for jobs without due times, whose timers obey them.
@@ -117,11 +162,11 @@ func (c *Compiler) Blackouts(j *Job) *Exclusions {
 	if j.Follows() != "" {
 		blackouts = slices.DeleteFunc(slices.Clone(blackouts), func(b Blackout) bool { return b.From.IsZero() })
 	}
-	x, _ := c.exclusions(&Job{Blackouts: blackouts}, c.checker.Zone(j.Timezone).location) // only an invalid job has an error
+	x, _ := c.exclusions(Excluded{Blackouts: blackouts}, c.checker.Zone(j.Timezone).location) // only an invalid job has an error
 	return x
 }
 
-// exclusions returns the job's own exclusions in a zone. It does not change j.
-func (c *Compiler) exclusions(j *Job, zone *time.Location) (*Exclusions, error) {
-	return c.checker.calendars.Exclusions(&Job{OnlyOn: j.OnlyOn, ExceptOn: j.ExceptOn, Blackouts: j.Blackouts}, zone)
+// exclusions compiles e in a zone.
+func (c *Compiler) exclusions(e Excluded, zone *time.Location) (*Exclusions, error) {
+	return c.checker.calendars.Exclusions(e.Job(), zone)
 }

@@ -60,17 +60,6 @@ func (st *JobState) ranOne(backfill string, state run.State) {
 	}
 }
 
-// Ran reports whether the due time has an unfinished run, or one that recently
-// succeeded, and not before since.
-func (st *JobState) Ran(due, since time.Time) bool {
-	return slices.ContainsFunc(st.Active, func(a Active) bool { return a.Due.Equal(due) }) ||
-		slices.ContainsFunc(st.Recent, func(r Summary) bool {
-			return r.Due.Equal(due) && r.State == run.StateSucceeded && !r.EndedAt.Before(since)
-		}) ||
-		slices.ContainsFunc(st.Deferred, func(d Deferred) bool { return d.Due.Equal(due) }) ||
-		st.Links.FirstWaiting(func(w *Waiting) bool { return w.Due.Equal(due) }) != nil
-}
-
 // Others returns the number of unfinished runs that belong to no backfill, without children.
 func (st *JobState) Others() int {
 	n := len(st.Active)
@@ -99,6 +88,14 @@ func (b *Backfill) ChainWith(upstream string) string {
 		return ""
 	}
 	return b.Progress.Chain.ID
+}
+
+// Remaining returns the periods that b has yet to begin.
+func (b *Backfill) Remaining() (all []run.Range) {
+	for _, r := range b.Ranges {
+		all = append(all, run.Range{From: instant.Latest(r.From, b.Progress.Through.Add(1)), To: instant.Earliest(r.To, b.Progress.To)})
+	}
+	return all
 }
 
 // HasAdopted reports whether a due time had its run before b came.

@@ -113,6 +113,8 @@ type Summary struct {
 	EndedAt  time.Time `json:"ended_at"`
 	// Took is the duration of the last attempt, or zero if it is unknown.
 	Took time.Duration `json:"took_ms,omitzero"`
+	// OtherParams is as in run.Event.
+	OtherParams bool `json:"other_params,omitzero"`
 }
 
 // MaxRecent is how many results of a job are kept.
@@ -231,7 +233,7 @@ func (st *JobState) Remembers(id run.ID) bool {
 func (st *JobState) Remember(sum Summary, reason string) {
 	a := st.Find(sum.ID)
 	if a != nil {
-		st.noteHealth(a, sum.State, reason)
+		st.noteHealth(a, sum, reason)
 	}
 	if a != nil && a.IsChild() {
 		st.countChild(a, sum, reason)
@@ -240,7 +242,7 @@ func (st *JobState) Remember(sum Summary, reason string) {
 	if a != nil {
 		st.ranOne(a.Backfill, sum.State)
 	}
-	watched := a == nil || a.Trigger != run.TriggerBackfill
+	watched := a == nil || st.Watches(a)
 	if st.Watch != nil && watched {
 		st.Watch.ended(sum)
 	}
@@ -262,7 +264,7 @@ func (st *JobState) Remember(sum Summary, reason string) {
 // Succeed ends a according to the worker's report of its success.
 func (st *JobState) Succeed(a *Active, ev *run.Event) {
 	st.Remember(Summary{
-		ID: a.ID, Due: a.Due, State: run.StateSucceeded, Attempts: a.Attempt, EndedAt: ev.At.UTC(), Took: Took(ev.Outcome),
+		ID: a.ID, Due: a.Due, State: run.StateSucceeded, Attempts: a.Attempt, EndedAt: ev.At.UTC(), Took: Took(ev.Outcome), OtherParams: ev.OtherParams,
 	}, "")
 	st.Remove(a.ID)
 }

@@ -74,7 +74,7 @@ func (st *JobState) decisive() (newest, last run.ID) {
 	var due time.Time
 	for i := range st.Recent {
 		r := &st.Recent[i]
-		if r.State != run.StateSucceeded && r.State != run.StateDead {
+		if !r.Succeeded() && r.State != run.StateDead {
 			continue
 		}
 		if last = r.ID; r.Due.After(due) || r.Due.Equal(due) && r.State == run.StateSucceeded {
@@ -83,3 +83,6 @@ func (st *JobState) decisive() (newest, last run.ID) {
 	}
 	return newest, last
 }
+
+// Succeeded reports whether r is a success that ends the job's failures.
+func (r *Summary) Succeeded() bool { return r.State == run.StateSucceeded && !r.OtherParams }

@@ -14,7 +14,9 @@ type Override struct {
 	Env map[string]string `json:"env,omitempty"`
 	// Params are the values of the definition's parameters.
 	Params map[string]string `json:"params,omitempty"`
-	// Definition is the definition of a replay, without the fields that only
+	// OtherParams says that the run repeats a backfill whose parameters were not the defaults.
+	OtherParams bool `json:"other_params,omitzero"`
+	// Definition is the definition of a replay, or that from before an edit that added a need, without the fields that only
 	// determine when the job runs. Version is the version of the complete
 	// definition.
 	Definition *job.Job `json:"definition,omitempty"`
@@ -23,6 +25,8 @@ type Override struct {
 	// outputs that it has got from them.
 	NeedsMet bool              `json:"needs_met,omitzero"`
 	Inputs   map[string]string `json:"inputs,omitempty"`
+	// Met has the needs that the run had met when an edit added another one.
+	Met []job.Need `json:"met,omitempty"`
 	// IgnoresNeeds says that its request has asked for that, so it also starts without their outputs.
 	IgnoresNeeds bool `json:"ignores_needs,omitzero"`
 	// TimerKey is the key of the timer that has made the run, or its original.
@@ -36,12 +40,15 @@ func (o *Override) Size() int {
 	if o == nil {
 		return 0
 	}
-	const rest, restOfTimer = 512, 64
+	const rest, restOfTimer, restOfNeed = 512, 64, 48
 	n := rest
 	if o.TimerKey != "" && o.Definition == nil { // JSON may double the length of its texts
 		n = restOfTimer + 2*len(o.TimerKey) + sizeOf(o.Params)
 	}
 	n += sizeOf(o.Env) + sizeOf(o.Params) + sizeOf(o.Inputs)
+	for _, need := range o.Met {
+		n += restOfNeed + len(need.Job)
+	}
 	for _, host := range o.Hosts {
 		n += len(host)
 	}
@@ -151,3 +158,14 @@ func (st *JobState) RequestedParams(a *Active) map[string]string {
 
 // MetNeeds returns NeedsMet. o may be nil.
 func (o *Override) MetNeeds() bool { return o != nil && o.NeedsMet }
+
+// MetBefore returns Met. o may be nil.
+func (o *Override) MetBefore() []job.Need {
+	if o == nil {
+		return nil
+	}
+	return o.Met
+}
+
+// HasOtherParams returns OtherParams. o may be nil.
+func (o *Override) HasOtherParams() bool { return o != nil && o.OtherParams }

@@ -46,7 +46,7 @@ func (st *JobState) Replay(ev *run.Event) {
 			st.Watch.NoteSkipped(ev)
 		}
 		st.Remember(Summary{
-			ID: ev.Run, Due: ev.Due, State: ev.State, Attempts: ev.Attempt, EndedAt: ev.At, Took: Took(ev.Outcome),
+			ID: ev.Run, Due: ev.Due, State: ev.State, Attempts: ev.Attempt, EndedAt: ev.At, Took: Took(ev.Outcome), OtherParams: ev.OtherParams,
 		}, ev.Reason)
 		st.Remove(ev.Run)
 	case run.EventBackfill:

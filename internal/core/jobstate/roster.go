@@ -79,8 +79,9 @@ func (st *JobState) ChangeHost(name string, change func(*Host)) {
 }
 
 // noteHealth keeps what the end of a says about its host or its lock, which the job's one result may hide.
-func (st *JobState) noteHealth(a *Active, state run.State, reason string) {
-	ran := state == run.StateSucceeded || state == run.StateDead
+func (st *JobState) noteHealth(a *Active, sum Summary, reason string) {
+	state := sum.State
+	ran := sum.Succeeded() || state == run.StateDead
 	starved := a.Reason.Is(run.ReasonMaxParallel, run.ReasonLock) && OccasionOfSkip(reason) != "" &&
 		reason != run.ReasonStopped && reason != run.ReasonHostRemoved
 	if !a.IsChild() {
@@ -88,13 +89,13 @@ func (st *JobState) noteHealth(a *Active, state run.State, reason string) {
 		return
 	}
 	st.ChangeHost(a.Host, func(h *Host) {
-		if state == run.StateSucceeded {
+		if sum.Succeeded() {
 			h.LastSuccess = time.Time{}
-		} else if w := st.Watch; w != nil && a.Trigger != run.TriggerBackfill {
+		} else if w := st.Watch; w != nil && st.Watches(a) {
 			h.LastSuccess = cmp.Or(h.LastSuccess, w.Success, w.Since)
 		}
 		if ran {
-			h.Failed, h.Starved = state == run.StateDead && (h.Failed || a.Trigger != run.TriggerBackfill), time.Time{}
+			h.Failed, h.Starved = state == run.StateDead && (h.Failed || st.Watches(a)), time.Time{}
 		} else if starved {
 			h.Starved = cmp.Or(h.Starved, a.Due)
 		}

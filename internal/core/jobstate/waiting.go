@@ -139,7 +139,7 @@ func (l *Links) CountWaiting(fits func(*Waiting) bool) (n int) {
 // Released returns the run of w, whose needs are met.
 func (w *Waiting) Released() Deferred {
 	own := *cmp.Or(w.Override, &Override{})
-	own.NeedsMet = true
+	own.NeedsMet, own.Met = true, nil
 	return Deferred{ID: w.ID, Due: w.Due, Ready: w.Met, Trigger: w.Trigger, Backfill: w.Backfill, Override: &own, Late: w.Late}
 }
 

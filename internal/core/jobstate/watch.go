@@ -22,6 +22,9 @@ type Watch struct {
 	Success    time.Time `json:"success,omitzero"`
 	SuccessDue time.Time `json:"success_due,omitzero"`
 
+	// NothingOwed is up to when the job owed no run for done_by when its due times last changed.
+	NothingOwed time.Time `json:"nothing_owed,omitzero"`
+
 	// Failures is the number of runs that were given up since the last success.
 	// Skips is the number of due times that were skipped because of earlier
 	// runs since the last run began, and SkipsFrom the first of them.
@@ -78,6 +81,11 @@ func Union(a, b []string) []string {
 		}
 	}
 	return a
+}
+
+// Watches reports whether a counts for notices. The runs of backfills do not, nor their requeues with other parameters.
+func (st *JobState) Watches(a *Active) bool {
+	return a.Trigger != run.TriggerBackfill && !st.Root(a).Override.HasOtherParams()
 }
 
 // FailsBy reports whether the job is failing, and the run of this due time is one of the failures.

@@ -153,6 +153,7 @@ func (l *Ledger) run(e *run.Event) *Run {
 	r.Backfill = cmp.Or(e.Backfill, r.Backfill) // a run may wait and end without ever being enqueued
 	r.Original = cmp.Or(e.Original, r.Original)
 	r.TimerKey = cmp.Or(e.TimerKey, r.TimerKey)
+	r.OtherParams = r.OtherParams || e.OtherParams
 	if len(e.Params) > 0 || e.Type == run.EventEnqueued {
 		r.Params = e.Params
 	}

@@ -36,6 +36,8 @@ type Run struct {
 
 	// Params are the values of the job's parameters, including defaults.
 	Params map[string]string `json:"params,omitempty"`
+	// OtherParams says that the run repeats a due time with other parameters, so that its end is not the result of that.
+	OtherParams bool `json:"other_params,omitzero"`
 	// TimerKey is the key of the timer that has made the run, or its original.
 	TimerKey string `json:"timer_key,omitempty"`
 

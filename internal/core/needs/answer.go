@@ -10,6 +10,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
+	"github.com/belfry-cron/belfry/internal/core/instant"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
@@ -27,6 +28,9 @@ type Job struct {
 	Next map[string]time.Time
 	// Repairs reports whether a due time of the period is being run again.
 	Repairs func(run.Range) bool
+	// Repetition returns the pending entry of a run that repeats a due time of the period, or that a backfill
+	// has yet to begin. It returns nil if there is none.
+	Repetition func(run.Range) *Entry
 	// ExpectedEnd returns when a run will probably end, or zero.
 	ExpectedEnd func(run.ID) run.Estimate
 }
@@ -94,11 +98,30 @@ func (u *Upstream) evaluate(j *Job, need job.Need, q *OpenQuery) (entry Entry, v
 		return Entry{Result: run.ResultPending}, run.VerdictWait, false
 	}
 	entry, verdict = u.Results.Evaluate(need, &q.Query, j.Times)
-	lostEarlier := entry.Result == run.ResultSkipped && entry.Failure != nil && (q.Chain == "" || entry.Chain != q.Chain)
-	if q.Repeat && lostEarlier && need.Result() == job.OnSuccess {
+	if !q.Repeat || entry.Result != run.ResultSkipped {
+		return entry, verdict, true
+	}
+	on := need.Result()
+	wantsItToRun := on == job.OnSuccess || on == job.OnAlways
+	if wantsItToRun && verdict != run.VerdictWait {
+		if again := j.Repetition(j.neededOf(&entry, &q.Query)); again != nil {
+			return *again, run.VerdictWait, true
+		}
+	}
+	lostEarlier := entry.Failure != nil && (q.Chain == "" || entry.Chain != q.Chain)
+	if lostEarlier && on == job.OnSuccess {
 		verdict = run.VerdictWait // the request that repeats it may arrive later
 	}
 	return entry, verdict, true
+}
+
+// neededOf returns the due time that q needs, up to its stand-in if e is that of one.
+func (j *Job) neededOf(e *Entry, q *run.Query) run.Range {
+	needed := e.last()
+	if needed.After(q.Due) {
+		needed = j.Times.Previous(q.Due.Add(1))
+	}
+	return run.Range{From: needed, To: instant.Latest(needed, e.Due)}
 }
 
 // evaluateChain answers a query that names a chain, unless the results of due times do.

@@ -22,8 +22,6 @@ type Entry struct {
 	At time.Time `json:"at"`
 	// Rescheduled marks a skip under an earlier schedule. It is not joined, because Put could not part it again.
 	Rescheduled bool `json:"rescheduled,omitzero"`
-	// WasNotDue marks a pending entry that has replaced one with the result not_due.
-	WasNotDue bool `json:"was_not_due,omitzero"`
 
 	// Reason, Cause and Failure are as in run.NeedStatus. Hold is that of a pending run.
 	Cause   string            `json:"cause,omitempty"`
@@ -42,12 +40,7 @@ func (e *Entry) last() time.Time {
 
 // Succeeded reports whether the due time succeeded, whether or not its outputs are kept.
 func (e *Entry) Succeeded() bool {
-	return e.Result == run.ResultSucceeded || e.Result == run.ResultExpired
-}
-
-// LastKnownNotDue reports whether the due time did not count when it was last decided.
-func (e *Entry) LastKnownNotDue() bool {
-	return e.Result == run.ResultNotDue || e.WasNotDue
+	return succeeded(e.Result)
 }
 
 // Results are the results of a job's due times, in their order. An entry holds until the next
@@ -115,26 +108,6 @@ func (r Results) Replace(e Entry, times DueTimes, decided time.Time) Results {
 	}
 	r = slices.DeleteFunc(r, func(old Entry) bool { return old.Due.After(e.Due) && old.Due.Before(next) })
 	return r.resume(r.index(e.Due), Entry{Result: run.ResultUnknown, At: e.At}, times, decided)
-}
-
-// Fill is like Put, but only records e up to the first due time that has a result or is not decided.
-func (r Results) Fill(e Entry, times DueTimes, decided time.Time) Results {
-	i := r.index(e.Due)
-	known := i >= 0 && r[i].Result != run.ResultUnknown
-	if known || e.Due.After(decided) {
-		return r
-	}
-	end := decided.Add(1)
-	if i+1 < len(r) && r[i+1].Due.Before(end) {
-		end = r[i+1].Due
-	}
-	if !e.Through.Before(end) {
-		e.Through = times.Previous(end)
-	}
-	if !e.Through.After(e.Due) {
-		e.Through = time.Time{}
-	}
-	return r.Put(e, times, decided)
 }
 
 // resume lets rest begin at the due time after entry i, if that is decided and has no entry.

@@ -155,23 +155,3 @@ func TestARepairAfterRescheduleLeavesTheNeighboursSkipped(t *testing.T) {
 	require.Len(t, long, 3)
 	require.Equal(t, hour(18), long[0].Through)
 }
-
-func TestFillKeepsKnownResultsAndUndecidedDueTimes(t *testing.T) {
-	unknown := needs.Entry{Due: hour(1), Result: run.ResultUnknown}
-	failed := func(h int) needs.Entry { return needs.Entry{Due: hour(h), Result: run.ResultFailed} }
-	notDue := func(through time.Time) needs.Entry {
-		return needs.Entry{Due: hour(2), Through: through, Result: run.ResultNotDue}
-	}
-	for name, c := range map[string]struct {
-		before, after needs.Results
-		decided       int
-	}{
-		"all unknown":   {needs.Results{unknown}, needs.Results{unknown, notDue(hour(4)), {Due: hour(5), Result: run.ResultUnknown}}, 9},
-		"last known":    {needs.Results{unknown, failed(4)}, needs.Results{unknown, notDue(hour(3)), failed(4)}, 9},
-		"first known":   {needs.Results{failed(2)}, needs.Results{failed(2)}, 9},
-		"first decided": {nil, needs.Results{notDue(time.Time{})}, 2},
-		"none decided":  {nil, nil, 1},
-	} {
-		require.Equal(t, c.after, c.before.Fill(notDue(hour(4)), dueTimes(t, "0 * * * *"), hour(c.decided)), name)
-	}
-}

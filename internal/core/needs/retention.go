@@ -84,7 +84,7 @@ func (u *Upstream) demands(now time.Time) []demand {
 	r := u.Results
 	all := make([]demand, len(r))
 	need := func(d demand, from, to time.Time, chain string) {
-		end := min(max(r.index(to), r.firstStandIn(r.counting(to)))+1, len(r))
+		end := min(max(r.index(to), r.lastStandIn(r.counting(to)))+1, len(r))
 		for i := r.surelyDue(from); i < end; i++ {
 			if chain == "" || r[i].Chain == chain {
 				all[i] = max(all[i], d)
@@ -110,8 +110,16 @@ func (u *Upstream) demands(now time.Time) []demand {
 	return all
 }
 
-// surelyDue is like counting, but also passes over pending entries. The due time of a follower may turn
-// out not to count, and then the one before it does.
+// lastStandIn is like firstStandIn, but also passes over pending entries, which may yet be superseded.
+func (r Results) lastStandIn(i int) int {
+	for i = r.firstStandIn(i); i < len(r) && r[i].Result == run.ResultPending; {
+		i = r.firstStandIn(i + 1)
+	}
+	return i
+}
+
+// surelyDue is like counting, but also passes over pending entries. After an edit of a calendar, the due time of
+// a follower may turn out not to count, and then the one before it does.
 func (r Results) surelyDue(t time.Time) int {
 	i := r.counting(t)
 	for i > 0 && r[i].Result == run.ResultPending {

@@ -1,6 +1,7 @@
 package needs
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -100,28 +101,26 @@ func (u *Upstream) Pending(id run.ID, due time.Time) *Entry {
 	return nil
 }
 
-// Repair records the end of a run that repeats a due time. A success counts, unless a chain is
-// running the due time again, with a run for which inBackfill is true. A failure counts if there was no success.
-// decided is as for Put.
-func (u *Upstream) Repair(e Entry, times DueTimes, decided time.Time, inBackfill func(run.ID) bool) {
-	c := u.ChainedAt(e.Due)
-	overrules := func(old *Entry) bool {
-		if e.Chain = old.Chain; old.Result == run.ResultPending {
-			// A scheduled run also has the chain of the result that has released it.
-			repeating := old.Chain != "" && (c != nil || inBackfill(old.Run))
-			return e.Succeeded() && !repeating
-		}
-		return e.Succeeded() || !old.Succeeded()
-	}
-	if c != nil {
-		if overrules(&c.Entry) {
+// Repair records the end of a run that is not the pending one of its due time, if that end overrules the result.
+// inBackfill reports whether an unfinished run belongs to a backfill. decided is as for Put.
+func (u *Upstream) Repair(e Entry, role Role, times DueTimes, decided time.Time, inBackfill func(run.ID) bool) {
+	end := Standing{Run: e.Run, Role: role, Result: e.Result}
+	if c := u.ChainedAt(e.Due); c != nil {
+		if end.Overrules(Standing{Run: c.Entry.Run, Role: Replaces, Result: c.Entry.Result}) {
+			e.Chain = c.Entry.Chain
 			c.Entry = e
 		}
 		return
 	}
-	old := u.Results.Find(e.Due)
-	wasDue := old != nil && old.Due.Equal(e.Due) && old.Result != run.ResultNotDue
-	if (wasDue || times.Next(e.Due.Add(-1)).Equal(e.Due) && !e.Due.After(decided)) && (old == nil || overrules(old)) {
+	old := cmp.Or(u.Results.Find(e.Due), &Entry{})
+	standing := Standing{Run: old.Run, Role: Decides, Result: old.Result}
+	if old.Chain != "" && inBackfill(old.Run) { // a scheduled run also has the chain of the result that has released it
+		standing.Role = Replaces
+	}
+	wasDue := old.Due.Equal(e.Due) && old.Result != run.ResultNotDue
+	isDue := times.Next(e.Due.Add(-1)).Equal(e.Due) && !e.Due.After(decided)
+	if (wasDue || isDue) && end.Overrules(standing) {
+		e.Chain = old.Chain
 		u.Results = u.Results.Put(e, times, decided)
 	}
 }

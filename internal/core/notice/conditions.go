@@ -91,7 +91,7 @@ func (j Job) runConditions() (all []condition) {
 		if long, ok := j.long(a); ok && a.Long {
 			all = append(all, condition{occasion: long, began: long.Until})
 		}
-		if !a.Silent.IsZero() && a.Trigger != run.TriggerBackfill {
+		if !a.Silent.IsZero() && j.State.Watches(a) {
 			all = append(all, condition{occasion: j.unknown(a), began: a.Silent})
 		}
 	}

@@ -26,7 +26,7 @@ func (j Job) NextAt(now time.Time) (next time.Time) {
 	}
 	for i := range j.State.Active {
 		a := &j.State.Active[i]
-		consider(earlyFailureAt(a))
+		consider(j.earlyFailureAt(a))
 		consider(j.nextLongAt(a))
 	}
 	consider(j.nextNoSuccess().Until)
@@ -48,7 +48,7 @@ func (j Job) Advance(now time.Time) Result {
 	}
 	for i := range j.State.Active {
 		a := &j.State.Active[i]
-		if s.reached(earlyFailureAt(a)) {
+		if s.reached(j.earlyFailureAt(a)) {
 			s.sendEarlyFailure(a)
 		}
 		if s.reached(j.nextLongAt(a)) {
@@ -78,10 +78,10 @@ func (s *sender) reached(at time.Time) bool { return !at.IsZero() && !s.now.Befo
 const failureWait = 5 * time.Minute
 
 // earlyFailureAt returns when that time is over for a, or zero.
-func earlyFailureAt(a *jobstate.Active) time.Time {
+func (j Job) earlyFailureAt(a *jobstate.Active) time.Time {
 	f := a.FanOut
 	waitsForHosts := f != nil && !f.FailedAt.IsZero() && !f.Notified && f.Left > 0
-	if !waitsForHosts || a.Cancel != "" || a.Trigger == run.TriggerBackfill {
+	if !waitsForHosts || a.Cancel != "" || !j.State.Watches(a) {
 		return time.Time{}
 	}
 	return f.FailedAt.Add(failureWait)
@@ -111,7 +111,7 @@ func (j Job) nextLongAt(a *jobstate.Active) time.Time {
 
 // longLimit returns the running part of a and when it counts as long. The time is zero if it cannot.
 func (j Job) longLimit(a *jobstate.Active) (part *jobstate.Active, limit time.Time) {
-	if a.Trigger == run.TriggerBackfill || !j.Def.NotifiesOn(job.WhenLong) {
+	if !j.State.Watches(a) || !j.Def.NotifiesOn(job.WhenLong) {
 		return nil, limit
 	}
 	part = j.State.WatchedPart(a, (*jobstate.Active).Running)

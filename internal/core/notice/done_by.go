@@ -51,6 +51,20 @@ func (j Job) notDoneConditions(now time.Time) []condition {
 	return []condition{{occasion: j.notDone(d, now), began: d.due}}
 }
 
+// DueTimesChanged follows an edit that applies from since on. j has the schedule and the exclusions from
+// before the edit. Removing last year's holidays from a calendar must not send not_done for the last of them.
+func (j Job) DueTimesChanged(since time.Time) Result {
+	if !j.watched() || j.Def.DoneBy == "" || j.Schedule == nil {
+		return Result{}
+	}
+	if d, unmet := j.unmetAfter(time.Time{}); unmet {
+		since = instant.Earliest(since, d.due.Add(-time.Second))
+	}
+	w := j.State.Watch
+	w.NothingOwed = instant.Latest(w.NothingOwed, since).UTC()
+	return Result{StateChanged: true}
+}
+
 // skips reports whether somebody has asked to skip the run of d.
 func (j Job) skips(d doneBy) bool { return d.due.Equal(j.State.Holds.Skip) }
 
@@ -64,7 +78,8 @@ func (j Job) unmetAfter(after time.Time) (d doneBy, ok bool) {
 	if err != nil {
 		return d, false
 	}
-	settled := instant.Latest(j.State.Watch.Since, j.State.Watch.SuccessDue)
+	w := j.State.Watch
+	settled := instant.Latest(instant.Latest(w.Since, w.SuccessDue), w.NothingOwed)
 	after = instant.Latest(after, settled)
 	day := after.In(j.Schedule.Location())
 	for range maxDays {
@@ -145,7 +160,7 @@ func (j Job) notDone(d doneBy, now time.Time) occasion {
 // runFor returns the unfinished run whose success would count for the due time.
 func (j Job) runFor(due time.Time) *jobstate.Active {
 	for i := range j.State.Active {
-		if a := &j.State.Active[i]; a.Trigger != run.TriggerBackfill && !a.IsChild() && !a.Due.Before(due) {
+		if a := &j.State.Active[i]; j.State.Watches(a) && !a.IsChild() && !a.Due.Before(due) {
 			return a
 		}
 	}

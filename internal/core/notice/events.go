@@ -19,7 +19,7 @@ func (j Job) Succeeded(a *jobstate.Active, ev *run.Event, before *jobstate.Watch
 	success := aboutEnd(job.WhenSucceeded, a, ev)
 	success.State = run.StateSucceeded
 	ended := before.Open
-	if a.Trigger == run.TriggerBackfill {
+	if !j.State.Watches(a) {
 		if madeUpForFailure := len(j.State.Watch.Open) == 0; !madeUpForFailure {
 			return s.Result
 		}
@@ -27,7 +27,7 @@ func (j Job) Succeeded(a *jobstate.Active, ev *run.Event, before *jobstate.Watch
 		s.send(success)
 	}
 
-	missedHosts := a.FanOut != nil && ev.Reason != "" && a.Trigger != run.TriggerBackfill
+	missedHosts := a.FanOut != nil && ev.Reason != "" && j.State.Watches(a)
 	if missedHosts {
 		lasts := func(open jobstate.Incident) bool { return j.outlastsMissedHosts(open.When) }
 		j.State.Watch.Open = slices.DeleteFunc(slices.Clone(ended), func(open jobstate.Incident) bool { return !lasts(open) })
@@ -130,7 +130,7 @@ func (j Job) PausedByFailures(outcome *run.Outcome, was Pause, now time.Time) Re
 // Printed follows the end of an attempt, and sends its output if it has any.
 func (j Job) Printed(a *jobstate.Active, outcome *run.Outcome, now time.Time) Result {
 	s := j.sender(now)
-	if j.watched() && outcome.OutputBytes > 0 && a.Trigger != run.TriggerBackfill {
+	if j.watched() && outcome.OutputBytes > 0 && j.State.Watches(a) {
 		o := aboutRun(job.WhenOutput, a, outcome.State)
 		o.Outcome, o.Host, o.key = outcome, a.Host, a.Key().String()
 		s.send(o)
@@ -141,7 +141,7 @@ func (j Job) Printed(a *jobstate.Active, outcome *run.Outcome, now time.Time) Re
 // Unknown follows when the host of a has become silent. It is sent once for the job, and for each permit of a lock.
 func (j Job) Unknown(a *jobstate.Active, now time.Time) Result {
 	s := j.sender(now)
-	if !j.watched() || a.Trigger == run.TriggerBackfill {
+	if !j.watched() || !j.State.Watches(a) {
 		return s.Result
 	}
 	o := j.unknown(a)

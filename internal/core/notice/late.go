@@ -53,7 +53,7 @@ func (j Job) waiters(yield func(waiter) bool) {
 func (j Job) canBeLate(a *jobstate.Active) bool {
 	awaitsFirstStart := a.Attempt <= 1 && !a.HasStarted()
 	paused := j.Pause() != NotPaused && j.State.OriginOf(a).Rights().Pause != admission.Start
-	askedFor := paused || a.Trigger == run.TriggerBackfill || a.Reason.Info().Lateness == run.NeverLate
+	askedFor := paused || !j.State.Watches(a) || a.Reason.Info().Lateness == run.NeverLate
 	return awaitsFirstStart && !askedFor
 }
 

@@ -156,6 +156,9 @@ type Event struct {
 
 	// Repairs, on enqueued and ended, says that the run of a backfill repeats the dead runs of its due time.
 	Repairs bool `json:"repairs,omitzero"`
+	// OtherParams, on the shard's events, says that the run repeats a due time with other parameters than
+	// the job's defaults. Its end is not the result of that due time.
+	OtherParams bool `json:"other_params,omitzero"`
 
 	// Until, on a deferred event with ReasonNeeds, is the end of needs_timeout. Need, on such an event
 	// after the first, is the news about one need. On a skipped event, it is the need that is the reason.

@@ -158,6 +158,10 @@ type Signal struct {
 type Inherited struct {
 	job.Timing
 	Via []string `json:"via,omitempty"`
+	// Excluded has the calendars and blackouts of these jobs, beginning with the one that has the schedule.
+	// Complete is false if one of them is with a scheduler of release 0.7 or older, which does not send them.
+	Excluded []job.Excluded `json:"excluded,omitempty"`
+	Complete bool           `json:"complete,omitzero"`
 }
 
 // Query asks an upstream job about one need of a waiting run. The job answers at once, and again
@@ -185,7 +189,7 @@ type Query struct {
 	From  time.Time `json:"from,omitzero"`
 	At    time.Time `json:"at,omitzero"`
 	Ahead bool      `json:"ahead,omitzero"`
-	// Repeat says that the sender is a requeue or a repair, so it waits for a lost run to be repeated too.
+	// Repeat says that the sender is a requeue or a repair, so it waits for a lost or skipped run to be repeated too.
 	Repeat bool `json:"repeat,omitzero"`
 }
 

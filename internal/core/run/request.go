@@ -129,7 +129,7 @@ type Request struct {
 	OnlyMissed bool      `json:"only_missed,omitzero"`
 	Parallel   int       `json:"parallel,omitzero"`
 	// NotDue has the due times right after a part of the backfill that a followed job excludes.
-	// The shard of a follower does not know the calendars of those jobs.
+	// Only release 0.7 sends it.
 	NotDue []Range `json:"not_due,omitempty"`
 
 	// Backfill is the ID of the backfill to pause, resume or cancel.

@@ -219,14 +219,14 @@ func (s *Shard) deferRun(j *shardJob, d jobstate.Deferred, reason string, now ti
 	j.st.Deferred = append(j.st.Deferred, d)
 	s.event(run.Event{
 		Type: run.EventDeferred, Job: j.st.Job, Run: d.ID, Cluster: j.def.Cluster,
-		Due: d.Due, Trigger: d.Trigger, Reason: reason,
+		Due: d.Due, Trigger: d.Trigger, Reason: reason, OtherParams: j.hasOtherParams(d.Backfill, d.Override),
 	}, now)
 }
 
 func (s *Shard) skipRun(j *shardJob, d jobstate.Deferred, reason string, now time.Time) {
 	ev := run.Event{
 		Type: run.EventSkipped, Job: j.st.Job, Run: d.ID,
-		Due: d.Due, Trigger: d.Trigger, Reason: reason, State: run.StateSkipped,
+		Due: d.Due, Trigger: d.Trigger, Reason: reason, State: run.StateSkipped, OtherParams: j.hasOtherParams(d.Backfill, d.Override),
 	}
 	if j.def != nil {
 		ev.Cluster = j.def.Cluster

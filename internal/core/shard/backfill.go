@@ -55,6 +55,9 @@ func (s *Shard) requestBackfill(j *shardJob, r run.Request, now time.Time) {
 		b.Ranges = []run.Range{{From: b.Progress.From, To: b.Progress.To}}
 	}
 	j.st.Backfills = append(j.st.Backfills, b)
+	if j.lacksCalendars() {
+		s.inherit(j)
+	}
 	s.chainBackfill(j, &b, time.Time{}, now)
 	s.reportBackfill(j, &b, r.By, "", now)
 	s.adoptAll(j, j.st.FindBackfill(r.ID), now)
@@ -183,7 +186,6 @@ func (s *Shard) backfillDue(j *shardJob, b *jobstate.Backfill, due, now time.Tim
 		return
 	}
 	b.Progress.Through = due.UTC()
-	j.recordNotDueAfter(due, b, now)
 	if w := j.st.Links.FirstWaiting(func(w *jobstate.Waiting) bool {
 		return w.Due.Equal(due) && (w.Backfill == b.Progress.ID || j.adopts(b, w))
 	}); w != nil {
@@ -196,10 +198,11 @@ func (s *Shard) backfillDue(j *shardJob, b *jobstate.Backfill, due, now time.Tim
 	}
 	limited := slices.IndexFunc(b.Known, func(k run.Known) bool { return len(k.Hosts) > 0 && k.Contains(due) })
 	var since time.Time
-	if limited >= 0 || b.Repairs() && !j.hasSucceeded(due) { // an earlier success may have missed these hosts, or a chain may have undone it
+	undone := b.Progress.OnlyMissed && j.counts(b) && !j.hasSucceeded(due)
+	if limited >= 0 || undone { // an earlier success may have missed these hosts, or a chain may have undone it
 		since = b.Progress.At
 	}
-	if j.except.Reason(due) != "" || b.HasAdopted(due) || b.Progress.OnlyMissed && j.st.Ran(due, since) {
+	if j.except.Reason(due) != "" || b.HasAdopted(due) || b.Progress.OnlyMissed && j.ran(due, since, !j.counts(b)) {
 		s.write(j) // no event says that it was passed over
 		return
 	}
@@ -214,10 +217,23 @@ func (s *Shard) backfillDue(j *shardJob, b *jobstate.Backfill, due, now time.Tim
 	s.submit(j, d, b.Known, now)
 }
 
+// ran reports whether a due time has an unfinished run, or one that recently succeeded, and not before since.
+// It only looks at the runs with other parameters, or only at those without.
+func (j *shardJob) ran(due, since time.Time, otherParams bool) bool {
+	for r := range j.unfinishedRuns {
+		if r.Due.Equal(due) && j.hasOtherParams(r.Backfill, r.Override) == otherParams {
+			return true
+		}
+	}
+	return slices.ContainsFunc(j.st.Recent, func(r jobstate.Summary) bool {
+		return r.Due.Equal(due) && r.OtherParams == otherParams && r.State == run.StateSucceeded && !r.EndedAt.Before(since)
+	})
+}
+
 // hasSucceeded reports whether the dependants of j see a success for a due time.
 func (j *shardJob) hasSucceeded(due time.Time) bool {
 	if j.st.Links == nil {
-		return j.st.Ran(due, time.Time{})
+		return j.ran(due, time.Time{}, false)
 	}
 	e := j.st.Links.Results.Find(due)
 	return e != nil && e.Succeeded()

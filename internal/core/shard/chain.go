@@ -107,7 +107,7 @@ func (s *Shard) adoptAll(j *shardJob, b *jobstate.Backfill, now time.Time) {
 // adopts reports whether w does what a run of b for its due time would.
 func (j *shardJob) adopts(b *jobstate.Backfill, w *jobstate.Waiting) bool {
 	return w.Trigger != run.TriggerManual && w.Trigger != run.TriggerReplay && w.Skip == "" && w.Backfill != b.Progress.ID &&
-		j.counts(b) && j.counts(j.st.FindBackfill(w.Backfill))
+		j.counts(b) && !j.hasOtherParams(w.Backfill, w.Override)
 }
 
 // adopt makes w a run of b. It keeps its ID and its trigger, and waits again for the needs that
@@ -125,7 +125,7 @@ func (s *Shard) adopt(j *shardJob, b *jobstate.Backfill, w *jobstate.Waiting, no
 		w.Unmet[i].Chain = cmp.Or(former.ChainWith(w.Unmet[i].Job), w.Unmet[i].Chain)
 	}
 	w.Backfill, w.Until = b.Progress.ID, l.Until(now, j.needsTimeout())
-	j.track(&jobstate.Deferred{ID: w.ID, Due: w.Due, Trigger: w.Trigger, Backfill: w.Backfill}, now)
+	j.track(&jobstate.Deferred{ID: w.ID, Due: w.Due, Trigger: w.Trigger, Backfill: w.Backfill, Override: w.Override}, now)
 	j.revise(w, slices.DeleteFunc(slices.Clone(l.Needs), func(n job.Need) bool { return b.ChainWith(n.Job) != "" }))
 	j.forgetInputs(w, b)
 	j.takeKnown(w, b.Known)

@@ -42,6 +42,7 @@ func (s *Shard) changeJob(in JobChanged, now time.Time) {
 func (s *Shard) applyJob(in JobChanged, d definition, now time.Time) {
 	j, version := s.jobOrNew(in.Name, now), in.Job.Version()
 	changed, since := j.st.Version != version, s.since(in.AppliedAt, now)
+	before := j.beforeEdit()
 	if changed {
 		s.write(j)
 		since = s.includeAt(j, d, since, now)
@@ -50,19 +51,21 @@ func (s *Shard) applyJob(in JobChanged, d definition, now time.Time) {
 		}
 		j.st.Version = version
 	}
-	oldDef, old, oldPause := j.def, j.sched, s.notices(j).Pause()
+	oldPause := s.notices(j).Pause()
 	j.define(d)
 	s.inherit(j)
 	if changed {
-		s.noteRescheduled(j, old, since)
+		s.noteRescheduled(j, before.sched, since)
+		s.notifyNewDueTimes(j, before.definition, since)
 	}
 	s.link(j, now)
-	s.notify(j, s.notices(j).Changed(oldDef, oldPause, now))
+	s.notify(j, s.notices(j).Changed(before.def, oldPause, now))
 	if j.def.Timers != nil {
 		s.openTimers(j)
 	}
 	s.resumeHostsAndLocks(j, now)
 	if changed {
+		j.applyNewNeeds(before)
 		s.publishTiming(j, since, now)
 		if j.def.Paused {
 			s.recallAll(j, run.ReasonPaused, now)
@@ -171,6 +174,9 @@ func (s *Shard) finishLoading(now time.Time) {
 		}
 		if j.def != nil {
 			s.link(j, now)
+		}
+		if j.lacksCalendars() {
+			s.resend(j, now)
 		}
 		s.resumeHostsAndLocks(j, now)
 		if j.st.Links != nil {

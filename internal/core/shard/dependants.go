@@ -42,7 +42,7 @@ func (s *Shard) answerQueries(j *shardJob, now time.Time) {
 
 // asUpstream returns what the answers of j depend on besides its results.
 func (j *shardJob) asUpstream() *needs.Job {
-	u := &needs.Job{Name: j.name, Times: j.dueTimes(), Repairs: j.repairs, ExpectedEnd: j.expectedEnd}
+	u := &needs.Job{Name: j.name, Times: j.dueTimes(), Repairs: j.repairs, Repetition: j.repetition, ExpectedEnd: j.expectedEnd}
 	if j.def == nil {
 		u.Unable = run.ResultNoJob
 		return u
@@ -71,12 +71,55 @@ func (j *shardJob) asUpstream() *needs.Job {
 
 // repairs reports whether a due time of the period has a run that is under way.
 func (j *shardJob) repairs(period run.Range) bool {
-	within := func(trigger run.Trigger, due time.Time) bool {
-		return trigger != run.TriggerManual && period.Contains(due)
+	for r := range j.unfinishedRuns {
+		if period.Contains(r.Due) && len(r.Unmet) == 0 && j.counting(&r) {
+			return true
+		}
 	}
-	return j.count(func(a *jobstate.Active) bool { return within(a.Trigger, a.Due) }) > 0 ||
-		slices.ContainsFunc(j.st.Deferred, func(d jobstate.Deferred) bool { return within(d.Trigger, d.Due) }) ||
-		j.st.Links.FirstWaiting(func(w *jobstate.Waiting) bool { return within(w.Trigger, w.Due) && len(w.Unmet) == 0 }) != nil
+	return false
+}
+
+// repetition implements needs.Job.Repetition.
+func (j *shardJob) repetition(period run.Range) *needs.Entry {
+	for r := range j.unfinishedRuns {
+		if period.Contains(r.Due) && j.counting(&r) {
+			return &needs.Entry{Due: r.Due, Result: run.ResultPending, Run: r.ID, Hold: r.Hold(), Failure: passedOn(r.Failure, j.name)}
+		}
+	}
+	for i := range j.st.Backfills {
+		b := &j.st.Backfills[i]
+		reaches := slices.ContainsFunc(b.Remaining(), func(r run.Range) bool { return r.Contains(period.From) })
+		if reaches && b.Progress.Phase == run.PhaseRunning && j.counts(b) {
+			return &needs.Entry{Due: period.From, Result: run.ResultPending}
+		}
+	}
+	return nil
+}
+
+// counting reports whether the success of r would be that of its due time.
+func (j *shardJob) counting(r *jobstate.Waiting) bool {
+	return j.roleOf(r.Trigger, r.Backfill, r.Override) != needs.Unrelated
+}
+
+// unfinishedRuns yields the runs of j without children, whichever list they are in. Those that have left
+// Links.Waiting have no unmet needs.
+func (j *shardJob) unfinishedRuns(yield func(jobstate.Waiting) bool) {
+	for i := range j.st.Active {
+		a := &j.st.Active[i]
+		if !a.IsChild() && !yield(jobstate.Waiting{ID: a.ID, Due: a.Due, Trigger: a.Trigger, Backfill: a.Backfill, Override: a.Override}) {
+			return
+		}
+	}
+	for _, d := range j.st.Deferred {
+		if !yield(jobstate.Waiting{ID: d.ID, Due: d.Due, Trigger: d.Trigger, Override: d.Override}) {
+			return
+		}
+	}
+	for i := 0; j.st.Links != nil && i < len(j.st.Links.Waiting); i++ {
+		if !yield(j.st.Links.Waiting[i]) {
+			return
+		}
+	}
 }
 
 // expectedEnd returns when a run of j will probably end, in whole minutes, or zero.

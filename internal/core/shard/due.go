@@ -211,6 +211,9 @@ func (s *Shard) skip(j *shardJob, sp span, reason string, now time.Time) {
 	} else {
 		ev.Through, ev.Count = sp.last, sp.count
 	}
+	if sp.count == 1 && j.except.Inherited(sp.first) != "" && run.Reason(reason).Is(run.ReasonUpstreamNotDue) {
+		ev.Need = j.inheritedExclusion(sp.first)
+	}
 	s.event(ev, now)
 	s.notifySkipped(j, &ev, now)
 	if run.Reason(reason).Is(run.ReasonPaused) {

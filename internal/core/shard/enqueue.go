@@ -160,9 +160,11 @@ func (s *Shard) dueOffset(j *shardJob, a *jobstate.Active) time.Duration {
 
 // eventOn returns an event of type t on a.
 func (s *Shard) eventOn(j *shardJob, a *jobstate.Active, t run.EventType) run.Event {
+	root := j.st.Root(a)
 	return run.Event{
 		Type: t, Job: j.st.Job, Run: a.ID, Cluster: a.Cluster,
 		Due: a.Due.UTC(), Attempt: a.Attempt, Fence: a.Fence, Backfill: a.Backfill, Parent: a.Parent, Host: a.Host,
+		OtherParams: j.hasOtherParams(root.Backfill, root.Override),
 	}
 }
 
@@ -182,9 +184,9 @@ func (s *Shard) end(j *shardJob, a *jobstate.Active, fin run.Event, now time.Tim
 		s.recoverByBackfill(j, a, now)
 	}
 	j.st.Remember(jobstate.Summary{
-		ID: a.ID, Due: a.Due, State: fin.State, Attempts: a.Attempt, EndedAt: now.UTC(), Took: jobstate.Took(fin.Outcome),
+		ID: a.ID, Due: a.Due, State: fin.State, Attempts: a.Attempt, EndedAt: now.UTC(), Took: jobstate.Took(fin.Outcome), OtherParams: ev.OtherParams,
 	}, ev.Reason)
-	standsForJob := a.Trigger != run.TriggerBackfill && !a.IsChild()
+	standsForJob := j.st.Watches(a) && !a.IsChild()
 	failed := standsForJob && fin.State == run.StateDead
 	switch {
 	case fin.State == run.StateSucceeded:

@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"reflect"
 	"slices"
 	"time"
 
@@ -12,8 +13,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/schedule"
 )
 
-// A follower is a job without a schedule, which has the due times of its first need. It inherits only
-// the schedule. For the calendars and the catch-up policy of that job, it asks about each due time.
+// A follower is a job without a schedule, which has the due times of its first need. It inherits the
+// schedule, the calendars and the blackouts. It still asks whether each due time counts, because an edit may be
+// on its way, and because the catch-up policy of that job decides.
 
 // follows reports whether j has the due times of its first need.
 func (j *shardJob) follows() bool { return j.def != nil && j.def.Follows() != "" }
@@ -42,7 +44,8 @@ func (j *shardJob) zone() string {
 // read that schedule.
 func (s *Shard) inherit(j *shardJob) {
 	if j.inherits() {
-		j.sched, j.except, _ = s.compiler.Inherit(j.def, j.st.Links.Timing.Timing)
+		timing := j.st.Links.Timing
+		j.sched, j.except, _ = s.compiler.Inherit(j.def, timing.Timing, slices.Concat(timing.Excluded, j.holidaysOfOldBackfills()))
 	}
 }
 
@@ -54,26 +57,41 @@ func (s *Shard) retime(j *shardJob, sig *run.Signal, now time.Time) {
 	}
 	timing := sig.Timing
 	if slices.Contains(timing.Via, j.name) || len(timing.Via) >= jobstate.MaxVia {
-		timing = &run.Inherited{} // a cycle of jobs without a schedule
+		timing = &run.Inherited{Complete: true} // a cycle of jobs without a schedule
 	}
 	if l.Timing != nil && l.Timing.Timing == timing.Timing && slices.Equal(l.Timing.Via, timing.Via) {
+		s.takeExclusions(j, timing, now)
 		return
 	}
 	since := instant.Earliest(instant.Latest(sig.Since, j.st.Through), now)
 	// Up to Floor, j may have had other schedules than the old one, so it does not know what it has decided.
 	changedAt := instant.Latest(sig.Since, j.st.Floor)
 	s.leaveOld(j, since, now)
-	old := j.sched
+	old := j.definition
 	l.Timing = timing
 	s.inherit(j)
-	s.noteRescheduled(j, old, since)
+	s.noteRescheduled(j, old.sched, since)
+	s.notifyNewDueTimes(j, old, since)
 	if !sig.Since.IsZero() && changedAt.Before(since) {
-		s.skipUnheard(j, old, changedAt, since, now)
+		s.skipUnheard(j, old.sched, changedAt, since, now)
 		since = changedAt
 	}
 	s.revise(j, now)
 	s.publishTiming(j, since, now)
 	s.subscribe(j, now)
+}
+
+// takeExclusions handles a timing with the schedule that j has already.
+func (s *Shard) takeExclusions(j *shardJob, timing *run.Inherited, now time.Time) {
+	if reflect.DeepEqual(j.st.Links.Timing, timing) {
+		return
+	}
+	old := j.definition
+	j.st.Links.Timing = timing
+	s.inherit(j)
+	s.notifyNewDueTimes(j, old, now)
+	s.publishTiming(j, time.Time{}, now)
+	s.resend(j, now) // with match: all, the waiting runs may cover other due times now
 }
 
 // skipUnheard records as missed the due times after from and up to until that only the new schedule of j has.
@@ -100,7 +118,7 @@ func (s *Shard) skipUnheard(j *shardJob, old *schedule.Schedule, from, until, no
 	s.skipAll(j, unheard, run.ReasonMissed, now)
 }
 
-// publishTiming tells the jobs that follow j which schedule it has since an instant.
+// publishTiming tells the jobs that follow j which due times it has. since is when its schedule has changed, or zero.
 func (s *Shard) publishTiming(j *shardJob, since, now time.Time) {
 	if j.st.Links == nil {
 		return
@@ -110,18 +128,22 @@ func (s *Shard) publishTiming(j *shardJob, since, now time.Time) {
 	}
 }
 
-// sendTiming sends the schedule of j to a dependant that follows it. The followers of a deleted job
+// sendTiming sends the due times of j to a dependant that follows it. The followers of a deleted job
 // keep their due times, so that the ledger says why they do not run.
 func (s *Shard) sendTiming(j *shardJob, to *needs.Dependant, since, now time.Time) {
 	if !to.Follows || j.def == nil || j.awaitsTiming() {
 		return
 	}
-	timing := &run.Inherited{Timing: job.TimingOf(j.sched)}
+	timing := &run.Inherited{Timing: job.TimingOf(j.sched), Complete: true}
 	if zone := j.zone(); zone != time.UTC.String() {
 		timing.Timezone = zone // also without a schedule
 	}
 	if j.follows() && timing.Timing != (job.Timing{}) {
-		timing.Via = append(slices.Clone(j.st.Links.Timing.Via), j.name)
+		above := j.st.Links.Timing
+		timing.Via, timing.Excluded, timing.Complete = append(slices.Clone(above.Via), j.name), above.Excluded, above.Complete
+	}
+	if j.sched != nil {
+		timing.Excluded = job.PassOn(timing.Excluded, j.except.Own())
 	}
 	s.signal(j, to.Job, run.Signal{Kind: run.SignalTiming, Timing: timing, Since: since.UTC()}, now)
 }
@@ -132,15 +154,9 @@ func (j *shardJob) asksFirst(reason string) bool {
 	return j.inherits() && len(j.st.Links.Dependants) > 0 && !jobstate.Excluded(reason)
 }
 
-// previousDue returns the last due time of j before an instant, or zero. It leaves out those that the job
-// that j follows is known to have excluded.
-func (j *shardJob) previousDue(before time.Time) time.Time {
-	for {
-		due := j.dueTimes().Previous(before)
-		e := j.st.Links.Results.Find(due)
-		if e == nil || !e.LastKnownNotDue() || due.IsZero() {
-			return due
-		}
-		before = instant.Earliest(e.Due, due)
+// inheritedExclusion returns what the job that j follows would answer about a due time that it excludes.
+func (j *shardJob) inheritedExclusion(due time.Time) *run.NeedStatus {
+	return &run.NeedStatus{
+		Job: j.def.Follows(), Due: due.UTC(), Result: run.ResultNotDue, Verdict: run.VerdictNever, Reason: j.except.Inherited(due),
 	}
 }

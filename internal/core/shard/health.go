@@ -40,7 +40,7 @@ func (j *shardJob) recordLost(ev *run.Event) {
 // lacks reports whether the run of ev counts for its due time, and that has not succeeded before.
 func (j *shardJob) lacks(ev *run.Event) bool {
 	e := j.st.Links.Results.Find(ev.Due)
-	return (e == nil || !e.Succeeded()) && j.counts(j.st.FindBackfill(ev.Backfill))
+	return (e == nil || !e.Succeeded()) && !ev.OtherParams
 }
 
 func (j *shardJob) lose(ev *run.Event) {

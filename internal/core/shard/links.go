@@ -15,7 +15,7 @@ import (
 //
 //	dependant                          upstream job
 //	is defined    ── subscribe ──▶     lists it, and records its own results from now on
-//	              ◀── timing ─────     if it has no schedule: now, and after each edit
+//	              ◀── timing ─────     its due times, if the dependant has no schedule: now, and after each edit
 //	is due        ── query ──────▶     evaluates the need (package needs)
 //	waits         ◀── answer ─────     now, and whenever the answer changes
 //	runs, or is skipped
@@ -152,7 +152,10 @@ func (s *Shard) link(j *shardJob, now time.Time) {
 	old := l.Needs
 	l.Needs, l.Follows = wanted, j.follows()
 	for i := range l.Waiting {
-		j.revise(&l.Waiting[i], old)
+		w := &l.Waiting[i]
+		if b := j.st.FindBackfill(w.Backfill); b == nil || !b.Progress.IgnoreNeeds {
+			j.revise(w, old)
+		}
 	}
 	s.resend(j, now)
 }
@@ -165,7 +168,8 @@ func (s *Shard) resend(j *shardJob, now time.Time) {
 	for i := range l.Waiting {
 		s.query(j, &l.Waiting[i], now)
 	}
-	if l.RetryAt = (time.Time{}); l.Follows && l.Timing == nil {
+	l.RetryAt = time.Time{}
+	if l.Follows && l.Timing == nil || j.lacksCalendars() {
 		l.RetryAt = now.Add(retryEvery).UTC()
 	}
 }

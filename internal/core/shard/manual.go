@@ -27,7 +27,9 @@ func (s *Shard) repeat(j *shardJob, r run.Request, now time.Time) {
 	var d jobstate.Deferred
 	d.ID, d.Due, d.Trigger = r.NewRun()
 	before := len(s.out.Events)
-	same := func(w *jobstate.Waiting) bool { return w.Due.Equal(d.Due) && w.Override.Timer() == r.TimerKey }
+	same := func(w *jobstate.Waiting) bool {
+		return w.Due.Equal(d.Due) && w.Override.Timer() == r.TimerKey && !j.hasOtherParams(w.Backfill, w.Override)
+	}
 	switch {
 	case r.Once && j.st.HasSeen(discardOf(r.Run)):
 		s.skipRun(j, d, run.ReasonDiscarded, now)
@@ -40,12 +42,7 @@ func (s *Shard) repeat(j *shardJob, r run.Request, now time.Time) {
 		s.skipRun(j, d, run.ReasonInvalidRequest, now)
 	default:
 		then := r.Definition.WithDefaults()
-		own := new(rules(&then))
-		own.Command, own.Needs, own.OnlyOn, own.ExceptOn, own.Blackouts = then.Command, nil, nil, nil, nil
-		own.DependsOnPast, own.Timezone, own.Each, own.Hosts, own.Lock = false, "", "", nil, ""
-		if own.Signature == "" {
-			own.Labels = nil // those that the job has now decide about secrets
-		}
+		own := ownDefinition(rules(&then), then.Command)
 		if then.Follows() == "" && j.def != nil && then.Timezone != j.zone() {
 			own.Timezone = then.Timezone
 		}
@@ -76,7 +73,8 @@ func (s *Shard) admitOverride(j *shardJob, d jobstate.Deferred, r *run.Request, 
 		s.skipRun(j, d, run.ReasonInvalidRequest, now)
 		return
 	}
-	params, err := j.rulesFor(&jobstate.Active{Override: d.Override}).Params.Resolve(r.Params)
+	declared := j.rulesFor(&jobstate.Active{Override: d.Override}).Params
+	params, err := declared.Resolve(r.Params)
 	if err != nil {
 		s.skipRun(j, d, invalidParams(err), now)
 		return
@@ -85,6 +83,7 @@ func (s *Shard) admitOverride(j *shardJob, d jobstate.Deferred, r *run.Request, 
 		d.Override = cmp.Or(d.Override, &jobstate.Override{})
 		d.Override.Env, d.Override.Params, d.Override.NeedsMet, d.Override.Hosts = r.Env, params, ignores, sortedSet(r.Hosts)
 		d.Override.TimerKey, d.Override.IgnoresNeeds = r.TimerKey, ignores
+		d.Override.OtherParams = !declared.AreDefaults(params) && j.repeatsPlainBackfill(r)
 	}
 	before := len(s.out.Events)
 	if d.Override != nil && !j.st.OverrideFits(d.Override) {
@@ -96,6 +95,19 @@ func (s *Shard) admitOverride(j *shardJob, d jobstate.Deferred, r *run.Request, 
 	if first := s.firstEvent(d.ID, before); first != nil {
 		first.Params, first.TimerKey = params, r.TimerKey // also if the run waits or is skipped
 	}
+}
+
+// repeatsPlainBackfill reports whether r repeats a run for a time of the schedule that has not given its result.
+// The backfill of a chain gives results even with other parameters, and so does its requeue.
+func (j *shardJob) repeatsPlainBackfill(r *run.Request) bool {
+	if r.Type == run.RequestRun || r.Chain != nil || r.TimerKey != "" || !j.schedules(r.Due) {
+		return false
+	}
+	if j.st.Links == nil {
+		return true
+	}
+	result := j.st.Links.Results.Find(r.Due)
+	return result == nil || result.Run != r.Run
 }
 
 // firstEvent returns the first event about a run among those of this Step from index from on, or nil.

@@ -70,6 +70,9 @@ func (p *player) requestNeeds(req *run.Request) {
 // deliver sends the signals of a Step through their codec and the log, back to the shard.
 func (p *player) deliver(signals []run.Event) {
 	for _, sig := range signals {
+		if timing := sig.Signal.Timing; timing != nil && p.oldTiming {
+			sig.Signal.Timing = &run.Inherited{Timing: timing.Timing, Via: timing.Via}
+		}
 		value, err := topic.EncodeEvent(sig)
 		require.NoError(p.t, err)
 		sig, err = topic.DecodeEvent(value)

@@ -31,6 +31,13 @@ func (s *Shard) notify(j *shardJob, r notice.Result) {
 	}
 }
 
+// notifyNewDueTimes follows a change of the schedule or the calendars of j, which were those of old until since.
+func (s *Shard) notifyNewDueTimes(j *shardJob, old definition, since time.Time) {
+	before := s.notices(j)
+	before.Schedule, before.Exclusions = old.sched, old.except
+	s.notify(j, before.DueTimesChanged(since))
+}
+
 // notifySkipped counts due times that did not run, and writes their notices.
 func (s *Shard) notifySkipped(j *shardJob, ev *run.Event, now time.Time) {
 	j.st.Watch.NoteSkipped(ev)

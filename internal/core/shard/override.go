@@ -18,14 +18,31 @@ func (j *shardJob) rulesFor(a *jobstate.Active) *job.Job {
 	return j.def
 }
 
+// ownDefinition returns the definition that a run keeps in place of that of its job. rules is a result of the
+// function of that name. The job's present needs, calendars, hosts and lock apply to the run.
+func ownDefinition(rules job.Job, command []string) *job.Job {
+	own := &rules
+	own.Command, own.Needs, own.OnlyOn, own.ExceptOn, own.Blackouts = command, nil, nil, nil, nil
+	own.DependsOnPast, own.Timezone, own.Each, own.Hosts, own.Lock = false, "", "", nil, ""
+	if own.Signature == "" {
+		own.Labels = nil // those that the job has now decide about secrets
+	}
+	return own
+}
+
 func (j *shardJob) commandFor(a *jobstate.Active) []string {
 	if a.Override != nil && a.Override.Definition != nil {
 		return a.Override.Definition.Command
 	}
-	if j.command == "" {
+	return j.arguments()
+}
+
+// arguments returns the command of d.
+func (d definition) arguments() []string {
+	if d.command == "" {
 		return nil
 	}
-	return strings.Split(j.command, separator)
+	return strings.Split(d.command, separator)
 }
 
 func (j *shardJob) versionFor(a *jobstate.Active) string {

@@ -40,6 +40,7 @@ func pack(st *jobstate.JobState) packedState {
 		p.time(r.Due)
 		p.state(r.State)
 		p.int(int64(r.Attempts))
+		p.bool(r.OtherParams)
 		p.time(r.EndedAt)
 		p.int(r.Took.Milliseconds())
 	}
@@ -70,7 +71,7 @@ func (packed packedState) unpack(name string) *jobstate.JobState {
 	if n := u.int(); n > 0 {
 		st.Recent = make([]jobstate.Summary, n, max(n+1, 4))
 		for i := range st.Recent {
-			st.Recent[i] = jobstate.Summary{ID: u.id(), Due: u.time(), State: u.state(), Attempts: int(u.int()), EndedAt: u.time(), Took: time.Duration(u.int()) * time.Millisecond}
+			st.Recent[i] = jobstate.Summary{ID: u.id(), Due: u.time(), State: u.state(), Attempts: int(u.int()), OtherParams: u.bool(), EndedAt: u.time(), Took: time.Duration(u.int()) * time.Millisecond}
 		}
 	}
 	st.Watch = u.watch()
@@ -223,6 +224,7 @@ func (p *packer) watch(w *jobstate.Watch) {
 	p.time(w.SkipsFrom)
 	p.time(w.NotDone)
 	p.time(w.NoSuccess)
+	p.time(w.NothingOwed)
 	p.int(int64(len(w.Open)))
 	for _, o := range w.Open {
 		p.text(o.ID)
@@ -248,7 +250,7 @@ func (u *unpacker) watch() *jobstate.Watch {
 	}
 	w := &jobstate.Watch{
 		Since: u.time(), Success: u.time(), SuccessDue: u.time(), Failures: int(u.int()), FailuresBeforeResume: int(u.int()),
-		Skips: int(u.int()), SkipsFrom: u.time(), NotDone: u.time(), NoSuccess: u.time(),
+		Skips: int(u.int()), SkipsFrom: u.time(), NotDone: u.time(), NoSuccess: u.time(), NothingOwed: u.time(),
 	}
 	if n := u.int(); n > 0 {
 		w.Open = make([]jobstate.Incident, n)

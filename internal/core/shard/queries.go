@@ -35,7 +35,7 @@ func (j *shardJob) about(need job.Need, kind run.SignalKind, asking *jobstate.Wa
 	}
 	wants := run.Range{From: next, To: next}
 	if need.Match == job.MatchAll && !next.IsZero() {
-		wants.From = cmp.Or(j.previousDue(next), next)
+		wants.From = cmp.Or(j.coversAfter(next), next)
 	}
 	return run.Signal{Kind: kind, Need: need, Follows: l.Follows && need == l.Needs[0], Wants: wants}
 }
@@ -51,7 +51,7 @@ func (s *Shard) query(j *shardJob, w *jobstate.Waiting, now time.Time) {
 		q := &run.Query{Run: w.ID, Due: w.Due, Until: w.Until, Previous: need.Job == j.name, Known: w.Unmet[i].Known}
 		q.Exact = sig.Follows && !w.Confirmed && w.Trigger != run.TriggerManual && j.schedules(w.Due)
 		if need.Match == job.MatchAll {
-			q.After = j.previousDue(w.Due)
+			q.After = j.coversAfter(w.Due)
 		} else if !q.Exact {
 			q.StandIn = j.latestStandIn(w)
 		}

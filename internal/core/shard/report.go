@@ -146,6 +146,11 @@ func (s *Shard) finished(j *shardJob, a *jobstate.Active, ev run.Event, now time
 	case outcome.State == run.StateSucceeded:
 		s.out.Succeeded = append(s.out.Succeeded, ev)
 		ev.Due, ev.Trigger, ev.Backfill, ev.Parent = a.Due, a.Trigger, a.Backfill, a.Parent // workers need not repeat them
+		root := j.st.Root(a)
+		ev.OtherParams = j.hasOtherParams(root.Backfill, root.Override)
+		if ev.OtherParams {
+			s.write(j) // a new owner could not tell that from the worker's report
+		}
 		s.record(&ev, now)
 		s.placer.Forget(a.ID)
 		before, succeeded := j.st.Watch.Clone(), *a

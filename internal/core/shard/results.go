@@ -13,20 +13,15 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/schedule"
 )
 
-// The result of a due time is that of its scheduled run, or of the run of a chain that has taken its
-// place. Other runs for the due time (a requeue, a replay, a backfill) and mark-succeeded can only
-// repair it: their success counts, and their failure if it had no success. A backfill of one job with
-// other parameters than the defaults does something else than the due time, and does not count.
-
 // track records that the result of a due time is pending, if d is the run that decides it.
 func (j *shardJob) track(d *jobstate.Deferred, now time.Time) {
 	l, entry := j.st.Links, needs.Entry{Due: d.Due.UTC(), Result: run.ResultPending, Run: d.ID, At: now.UTC()}
-	b := j.st.FindBackfill(d.Backfill)
-	chained := b != nil && b.Progress.Chain != nil
-	nextWaitsForIt := b != nil && j.def.DependsOnPast && j.counts(b)
-	if d.Trigger.Manual() && !chained && !nextWaitsForIt {
+	begun := needs.Standing{Role: j.roleOf(d.Trigger, d.Backfill, d.Override), Result: run.ResultPending}
+	if !begun.Overrules(needs.Standing{}) {
 		return
 	}
+	b := j.st.FindBackfill(d.Backfill)
+	chained := b != nil && b.Progress.Chain != nil
 	switch adopted := l.Pending(d.ID, d.Due); {
 	case chained:
 		entry.Chain = b.Progress.Chain.ID
@@ -35,11 +30,6 @@ func (j *shardJob) track(d *jobstate.Deferred, now time.Time) {
 	case j.def.DependsOnPast:
 		entry.Chain = d.Backfill
 	}
-	// A backfill of a follower also visits the holidays of the job that it follows. Until that job answers, such a
-	// day must not count as the previous due time of a later run, or match: all would leave out the days before it.
-	if old := l.Results.Find(d.Due); old != nil && j.follows() {
-		entry.WasNotDue = old.LastKnownNotDue()
-	}
 	if chained && !b.Repairs() { // a repair keeps the due times of an earlier schedule, which it may run too
 		l.Results = l.Results.Replace(entry, j.dueTimes(), j.st.Through)
 		return
@@ -47,28 +37,23 @@ func (j *shardJob) track(d *jobstate.Deferred, now time.Time) {
 	j.putResult(entry)
 }
 
-// recordNotDueAfter records the holidays that follow a due time of b, if its request names them. Otherwise their
-// result would stay unknown, and a dependant that is due on a holiday would be blocked instead of using the day before.
-func (j *shardJob) recordNotDueAfter(due time.Time, b *jobstate.Backfill, now time.Time) {
-	ofEarlierSchedule := b.Repairs() && !due.After(j.st.Rescheduled) // that one may have had due times in between
-	if len(b.NotDue) == 0 || j.st.Links == nil || !j.counts(b) || ofEarlierSchedule {
-		return
-	}
-	next := j.dueTimes().Next(due)
-	i := slices.IndexFunc(b.NotDue, func(r run.Range) bool { return r.Contains(next) })
-	if i < 0 {
-		return
-	}
-	entry := needs.Entry{Due: next, Through: b.NotDue[i].To.UTC(), Result: run.ResultNotDue, At: now.UTC()}
-	if chain := b.Progress.Chain; chain != nil {
-		entry.Chain = chain.ID // so that it is kept for a dependant that is far behind
-	}
-	j.st.Links.Results = j.st.Links.Results.Fill(entry, j.dueTimes(), j.st.Through)
-}
-
 // counts reports whether the runs of b, which may be nil, give the results of their due times.
 func (j *shardJob) counts(b *jobstate.Backfill) bool {
 	return b == nil || b.Progress.Chain != nil || j.def == nil || j.def.Params.AreDefaults(b.Progress.Params)
+}
+
+// hasOtherParams reports whether a run repeats a due time with other parameters, and so does something else than that.
+func (j *shardJob) hasOtherParams(backfill string, o *jobstate.Override) bool {
+	return o.HasOtherParams() || !j.counts(j.st.FindBackfill(backfill))
+}
+
+// roleOf returns what a run means for the result of its due time.
+func (j *shardJob) roleOf(trigger run.Trigger, backfill string, o *jobstate.Override) needs.Role {
+	origin := needs.Origin{Trigger: trigger, OtherParams: j.hasOtherParams(backfill, o), DependsOnPast: j.def != nil && j.def.DependsOnPast}
+	if b := j.st.FindBackfill(backfill); b != nil {
+		origin.Backfill = &b.Progress
+	}
+	return origin.Role()
 }
 
 func (j *shardJob) putResult(e needs.Entry) {
@@ -102,7 +87,9 @@ func (j *shardJob) seedResults(now time.Time) {
 		add(j.st.Active[i].ID, j.st.Active[i].Due, run.StateWaiting, now)
 	}
 	for _, r := range j.st.Recent {
-		add(r.ID, r.Due, r.State, r.EndedAt)
+		if !r.OtherParams {
+			add(r.ID, r.Due, r.State, r.EndedAt)
+		}
 	}
 	slices.SortStableFunc(entries, func(a, b needs.Entry) int { return a.Due.Compare(b.Due) })
 	for _, e := range entries {
@@ -177,9 +164,9 @@ func (s *Shard) record(ev *run.Event, now time.Time) {
 		j.putResult(needs.Entry{Due: entry.Due, Result: run.ResultUnknown, At: entry.At})
 	case ev.Type == run.EventSkipped && ev.Trigger == "":
 		j.putResult(entry) // due times that never became a run
-	case ev.Trigger == run.TriggerManual || !j.counts(j.st.FindBackfill(ev.Backfill)):
-	case entry.Result == run.ResultSucceeded, entry.Result == run.ResultFailed:
-		l.Repair(entry, j.dueTimes(), j.st.Through, j.st.InBackfill)
+	default:
+		role := needs.Origin{Trigger: ev.Trigger, OtherParams: ev.OtherParams}.Role()
+		l.Repair(entry, role, j.dueTimes(), j.st.Through, j.st.InBackfill)
 	}
 }
 
@@ -195,7 +182,7 @@ func (s *Shard) markSucceeded(j *shardJob, r run.Request, now time.Time) {
 	}
 	for i := range j.st.Recent {
 		if j.st.Recent[i].ID == r.Run {
-			j.st.Recent[i].State, j.st.Recent[i].Took = run.StateSucceeded, 0
+			j.st.Recent[i].State, j.st.Recent[i].Took, j.st.Recent[i].OtherParams = run.StateSucceeded, 0, false
 		}
 	}
 	ev := run.Event{

@@ -44,7 +44,7 @@ import (
 //	pause|mute JOB until=TIME            a mute without until= ends; job … pause-after=N
 //	skip JOB due=TIME                    without due=, it is undone
 //	drain WORKER [undo]                  [cluster=]
-//	backfill JOB id=ID from= to=         [parallel= only-missed ranges=FROM..TO,…]
+//	backfill JOB id=ID from= to=         [parallel= only-missed ranges=FROM..TO,… not-due=FROM..TO]
 //	backfill_pause JOB id=ID of=ID       also _resume and _cancel
 //	claim|start|finish|return|drop RUN   reports [by= fence= beat= number= state= reason= took=];
 //	                                     claimed first, unless `unclaimed`
@@ -55,6 +55,7 @@ import (
 //	                                     queue's record is committed; takeover must follow
 //	aside JOB [reason=]                  its records can never be committed
 //	refuse RUN reason= [fence=]          the scheduler could not put it on a queue
+//	timings old|new                      old ones have no calendars, as those of release 0.7
 //	close|open CLUSTER                   nothing can be written to its queues
 //	asleep TIME | once TIME              nobody decides until then; one step
 //	takeover [compacted] [aside=JOB]     built again from what was committed
@@ -116,8 +117,10 @@ type player struct {
 	inFlight []run.Event
 	holding  bool
 	rounds   int
-	timers   timerTopics
-	trace    strings.Builder
+	// oldTiming means that timings lose their calendars, as if release 0.7 had sent them.
+	oldTiming bool
+	timers    timerTopics
+	trace     strings.Builder
 	// monoAhead is how far the monotonic clock has moved while the wall clock has not.
 	monoAhead time.Duration
 	// tearing means that the next transaction with a run is committed in part, and torn that one was.
@@ -192,6 +195,8 @@ func (p *player) play() {
 		p.settle()
 	case "timer", "commit", "abort", "load", "poll":
 		p.playTimers()
+	case "timings":
+		p.oldTiming = p.subject() == "old"
 	case "lose":
 		p.inFlight, p.holding = nil, false
 	case "restored":
@@ -421,6 +426,9 @@ func (p *player) replay(req *run.Request) {
 func (p *player) backfill(req *run.Request) {
 	req.From, req.To, req.By = p.clock(p.arg("from", "00:00")), p.clock(p.arg("to", "00:00")), "ops"
 	req.Parallel, req.OnlyMissed = p.number("parallel"), p.d.HasArg("only-missed")
+	if from, to, ok := strings.Cut(p.arg("not-due", ""), ".."); ok {
+		req.NotDue = []run.Range{{From: p.clock(from), To: p.clock(to)}}
+	}
 	for part := range strings.SplitSeq(p.arg("ranges", ""), ",") {
 		if from, to, ok := strings.Cut(part, ".."); ok {
 			req.Ranges = append(req.Ranges, run.Range{From: p.clock(from), To: p.clock(to)})

@@ -279,7 +279,8 @@ func duration(t *testing.T, s string) time.Duration {
 // requeue completes a requeue and names its run. once=N asks for it once, after N
 // requeues that were skipped.
 func (p *player) requeue(req *run.Request) {
-	_, due, _ := strings.Cut(p.subject(), "@")
+	var due string
+	req.Job, due, _ = strings.Cut(strings.Replace(p.subject(), "~", "@", 1), "@")
 	req.Run, req.Due = p.runID(p.subject()), p.clock(due)
 	req.TimerKey = p.arg("key", "")
 	name := req.Job + "!" + req.ID

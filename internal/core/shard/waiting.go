@@ -28,9 +28,9 @@ func (s *Shard) submit(j *shardJob, d jobstate.Deferred, known []run.Known, now 
 	}
 }
 
-// awaitNewNeeds lets a, which was ready before its job had needs, wait for them.
+// awaitNewNeeds lets a, which was ready before its job got a need, wait for that.
 func (s *Shard) awaitNewNeeds(j *shardJob, a *jobstate.Active, now time.Time) {
-	d := jobstate.Deferred{ID: a.ID, Due: a.Due, Trigger: a.Trigger, Backfill: a.Backfill, Override: a.Override, Late: a.Late}
+	d := jobstate.Deferred{ID: a.ID, Due: a.Due, Trigger: a.Trigger, Backfill: a.Backfill, Override: withoutKeptDefinition(a), Late: a.Late}
 	if b := j.st.FindBackfill(a.Backfill); b != nil {
 		b.Progress.Begun--
 	}
@@ -63,7 +63,7 @@ func (s *Shard) await(j *shardJob, d jobstate.Deferred, known []run.Known, now t
 		Since: now.UTC(), Until: l.Until(now, j.needsTimeout()),
 	})
 	w := &l.Waiting[at]
-	j.revise(w, nil)
+	j.revise(w, d.Override.MetBefore())
 	j.takeKnown(w, known)
 	s.event(j.eventOnWaiting(w, nil), now)
 	s.query(j, w, now)
@@ -101,7 +101,7 @@ func (j *shardJob) passOnHold(w *jobstate.Waiting) {
 func (j *shardJob) eventOnWaiting(w *jobstate.Waiting, news *run.NeedStatus) run.Event {
 	ev := run.Event{
 		Type: run.EventDeferred, Job: j.name, Run: w.ID, Due: w.Due, Trigger: w.Trigger, Backfill: w.Backfill,
-		Reason: run.ReasonNeeds, Until: w.Until, Need: news,
+		Reason: run.ReasonNeeds, Until: w.Until, Need: news, OtherParams: j.hasOtherParams(w.Backfill, w.Override),
 	}
 	if j.def != nil {
 		ev.Cluster = j.def.Cluster

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
 )
@@ -215,4 +216,35 @@ func TestADurationUnderAnEscapedName(t *testing.T) {
 	j, err := topic.DecodeJob([]byte(`{"v":1,"job":{"name":"a","command":["true"],"timeout_m\u0073":2000}}`))
 	require.NoError(t, err)
 	require.Equal(t, 2*time.Second, j.Job.Timeout)
+}
+
+// Release 0.7 has marked the pending result of a backfilled holiday.
+func TestStateWithWasNotDueOpens(t *testing.T) {
+	st, err := topic.DecodeState([]byte(`{"v":4,"job":"load","links":{"results":[
+		{"due":"2026-12-25T03:00:00Z","result":"pending","run":"r","at":"2026-12-28T09:00:00Z","was_not_due":true}]}}`))
+	require.NoError(t, err)
+	require.Equal(t, run.ResultPending, st.Links.Results[0].Result)
+}
+
+// A follower's state and its timing have the calendars of the job that it follows.
+func TestLargestCalendarCanBeInherited(t *testing.T) {
+	def := job.Job{Name: "extract", Schedule: "0 3 * * *", Cluster: topic.DefaultCluster, Action: job.Action{Command: []string{"true"}}}.WithDefaults()
+	days := make([]string, (job.MaxRecord-1400)/len("2026-12-25 "))
+	for i := range days {
+		days[i] = time.Date(2000, 1, 2*i, 0, 0, 0, 0, time.UTC).Format(time.DateOnly)
+	}
+	def.ExceptOn = []job.Calendar{{Name: "holidays", Days: strings.Join(days, " ")}}
+	_, excluded, problems := job.NewCompiler().Compile(&def)
+	require.Empty(t, problems)
+
+	passed := job.PassOn(nil, excluded.Own())
+	require.Len(t, passed, 1)
+	require.Len(t, job.PassOn(passed, excluded.Own()), 1, "a follower that repeats the calendar")
+	require.Len(t, job.PassOn(passed, job.Excluded{OnlyOn: def.ExceptOn}), 1, "a second one does not fit")
+
+	value, err := topic.EncodeState(jobstate.JobState{Job: "load", Links: &jobstate.Links{Timing: &run.Inherited{Excluded: passed}}})
+	require.NoError(t, err)
+	st, err := topic.DecodeState(value)
+	require.NoError(t, err)
+	require.Equal(t, passed, st.Links.Timing.Excluded)
 }

@@ -137,6 +137,10 @@ func (b *bounds) inherited(t *run.Inherited) {
 	b.text("timing.schedule", t.Schedule, maxReason)
 	b.text("timing.timezone", t.Timezone, maxWho)
 	b.jobNames("timing.via", t.Via, 2*jobstate.MaxVia)
+	b.length("timing.excluded", len(t.Excluded), 2*jobstate.MaxVia)
+	for _, e := range t.Excluded {
+		b.declared("timing.excluded.", e.Job())
+	}
 }
 
 func (b *bounds) query(q *run.Query) {

@@ -167,6 +167,7 @@ func (b *bounds) watch(w *jobstate.Watch) {
 	b.instant("watch.skips_from", w.SkipsFrom)
 	b.instant("watch.not_done", w.NotDone)
 	b.instant("watch.no_success", w.NoSuccess)
+	b.instant("watch.nothing_owed", w.NothingOwed)
 	b.length("watch.open", len(w.Open), maxNotify)
 	for i := range w.Open {
 		b.id("watch.open.id", w.Open[i].ID)
@@ -193,6 +194,10 @@ func (b *bounds) own(field string, o *jobstate.Override) {
 		b.definition(o.Definition)
 	}
 	b.inputs(field+".inputs", o.Inputs)
+	b.length(field+".met", len(o.Met), job.MaxNeeds+1)
+	for i := range o.Met {
+		b.declared(field+".met.", &o.Met[i])
+	}
 	b.hosts(field+".hosts", o.Hosts)
 	b.text(field+".timer_key", o.TimerKey, run.MaxTimerKey)
 	b.word(field+".version", o.Version)

@@ -100,6 +100,8 @@ type JobRow struct {
 	Next time.Time `json:"next,omitzero"`
 	// Inherited is the schedule and zone of a job that has the due times of another, or nil.
 	Inherited *job.Timing `json:"inherited,omitzero"`
+	// Held is as in admin.JobStatus.
+	Held admin.Holds `json:"-"`
 }
 
 // state returns the row without its runs.
@@ -334,9 +336,8 @@ func (q *snapshot) addDueTimes(rows []JobRow, now time.Time) (failed error) {
 	for i := range rows {
 		r := &rows[i]
 		status := admin.NewJobStatus(compiler, r.Job, r.Paused, r.Aside, now)
-		status.ApplyHolds(compiler, r.Holds, now)
-		status.ApplyUpstreamHolds(compiler, holdsOf, now)
-		r.Paused, r.Next, r.Inherited = status.Paused, status.Next, status.Inherited
+		status.ApplyHolds(compiler, r.Holds, holdsOf, now)
+		r.Paused, r.Next, r.Inherited, r.Held = status.Paused, status.Next, status.Inherited, status.Held
 	}
 	return failed
 }

@@ -98,6 +98,19 @@ func (j *judge) judgeInherited(name string, t *definitionSpan) {
 	}
 }
 
+// followsIntoBlackout reports whether a job that b has ever followed, directly or not, excludes a due time.
+func (j *judge) followsIntoBlackout(b *jobRecord, due time.Time) bool {
+	above := []*jobRecord{b}
+	for i := 0; i < len(above); i++ {
+		for _, t := range above[i].defs {
+			if up := j.jobs[t.follows()]; up != nil && !slices.Contains(above, up) {
+				above = append(above, up)
+			}
+		}
+	}
+	return slices.ContainsFunc(above[1:], func(up *jobRecord) bool { return up.blackedOut(due, due) })
+}
+
 // calmBetween reports whether there was time without a fault in which all signals had to arrive.
 func (j *judge) calmBetween(from, until time.Time) bool {
 	if j.e.Limits.Late == 0 {

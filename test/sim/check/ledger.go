@@ -318,8 +318,12 @@ func (j *judge) explain(b *jobRecord, h *history, ev *run.Event) {
 }
 
 func (j *judge) whyImpossible(b *jobRecord, h *history, ev *run.Event, due time.Time) string {
-	if byNeeds(ev.Reason) && h.wait != nil {
+	inherited := run.BareReason(ev.Reason) == run.ReasonUpstreamNotDue && (h.wait == nil || h.wait.first == ev)
+	if byNeeds(ev.Reason) && h.wait != nil && !inherited {
 		return "" // judgeNeeds knows, when it has the whole ledger
+	}
+	if inherited {
+		return unless(j.followsIntoBlackout(b, due), "no job that it follows had a blackout")
 	}
 	if byBlackout(ev.Reason) && ev.HostResults == nil {
 		if ev.Type == run.EventDeferred {

@@ -40,13 +40,14 @@ func (j *judge) trackWait(b *jobRecord, h *history, ev *run.Event) {
 	if !decision || !slices.ContainsFunc(b.defs, func(t *definitionSpan) bool { return t.def != nil && len(t.def.Needs) > 0 }) {
 		return
 	}
-	// A run that has not started when its job gets a first need waits for that.
-	firstNeed := h.wait != nil && h.wait.first.Reason != run.ReasonNeeds && ev.Reason == run.ReasonNeeds && (h.attempt == 0 || h.attempt == 1 && h.freed)
-	if firstNeed {
+	// A run that has not started when its job gets a need waits for that.
+	unstarted := h.attempt == 0 || h.attempt == 1 && h.freed
+	newNeed := h.wait != nil && ev.Reason == run.ReasonNeeds && unstarted && j.gotNeed(h.wait, ev)
+	if newNeed {
 		h.attempt, h.deferred = 0, false
 		delete(b.open, h.id)
 	}
-	if h.wait == nil || firstNeed {
+	if h.wait == nil || newNeed {
 		h.wait = &wait{h: h, first: ev}
 		j.waits = append(j.waits, h.wait)
 	}
@@ -56,6 +57,18 @@ func (j *judge) trackWait(b *jobRecord, h *history, ev *run.Event) {
 	if ev.Type == run.EventEnqueued {
 		h.wait.enqueued = cmp.Or(h.wait.enqueued, ev)
 	}
+}
+
+// gotNeed reports whether ev begins another wait for a need that an edit may have added since w began.
+func (j *judge) gotNeed(w *wait, ev *run.Event) bool {
+	if w.first.Reason != run.ReasonNeeds {
+		return true
+	}
+	if ev.Need != nil || w.end == nil {
+		return false
+	}
+	during := j.definitionsDuring(&wait{h: w.h, first: w.first, end: ev})
+	return slices.ContainsFunc(during, func(d *job.Job) bool { return !slices.Equal(d.Needs, during[0].Needs) })
 }
 
 // awaiting handles an event that says that a run waits for its needs. It is repeated with each news.

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -61,6 +62,10 @@ func (w *world) addJob(name string) {
 	if w.admission {
 		w.drawLimits(d)
 	}
+	if w.flags {
+		d.Params = job.Params{dryRun: {Default: "no"}}
+		d.DoneBy, d.Notify = doneBy, []job.Notify{{When: []job.When{job.WhenNotDone}, To: []string{"pager"}}}
+	}
 	w.jobs[name], w.names = j, append(w.names, name)
 	w.apply(j)
 	w.pass(0)
@@ -68,7 +73,7 @@ func (w *world) addJob(name string) {
 
 func (w *world) randomNeed(j *modelJob, upstream string) job.Need {
 	n := job.Need{Job: upstream, On: pick(w, "", "", "", "", "", job.OnAlways, job.OnFailure, job.OnAnyFailure)}
-	if j.every > 0 && w.IntN(3) == 0 {
+	if (j.every > 0 || w.flags) && w.IntN(3) == 0 {
 		n.Match = job.MatchAll
 	}
 	return n
@@ -78,7 +83,7 @@ func (w *world) apply(j *modelJob) {
 	if j.every > 0 {
 		j.def.Schedule = fmt.Sprintf("0 0 */%d * *", j.every)
 	}
-	j.def = j.def.WithDefaults()
+	j.def, w.ledger = j.def.WithDefaults(), nil
 	def, o := j.def, w.ownerOf(j.def.Name)
 	w.say("APPLY %s every %d except %v needs %v past %t %s %s outputs %v", def.Name, j.every, j.holidays, def.Needs, def.DependsOnPast, def.Overlap, def.CatchUp.Policy, def.Outputs)
 	w.say("  each %q, max_parallel %d, stop %t, lock %q of %d", def.Each, def.MaxParallel, def.StopOnFailure, def.Lock, w.permits)
@@ -98,7 +103,7 @@ func (w *world) edit(j *modelJob) {
 	case w.IntN(2) == 0 && last >= 0 && len(j.owed) == 0:
 		n := w.randomNeed(j, j.def.Needs[last].Job)
 		for _, r := range j.runs {
-			if n != j.def.Needs[last] && !r.queued && !r.running && !r.pastNeeds {
+			if n != j.def.Needs[last] && !r.queued && !r.ignoresNeeds && w.takeBack(r) {
 				if len(r.needs()) == 0 && w.now.Sub(r.since) > j.def.NeedsTimeout {
 					r.timeoutRenewed = w.now
 				}
@@ -113,6 +118,16 @@ func (w *world) edit(j *modelJob) {
 		j.def.Outputs = []string{output}
 	}
 	w.apply(j)
+}
+
+// takeBack lets a run that waits for the lock wait for its needs again. It reports whether r has not started.
+func (w *world) takeBack(r *modelRun) (unstarted bool) {
+	i := slices.IndexFunc(w.parts, func(p *part) bool { return p.of == r && p.host == "" && p.attempt == 1 && !p.running })
+	if i >= 0 {
+		w.parts = slices.Delete(w.parts, i, i+1)
+		r.running, r.since, r.today = false, w.now, w.today
+	}
+	return !r.running
 }
 
 func (r *modelRun) askAgain(upstream string) {
@@ -198,14 +213,14 @@ func (w *world) request(j *modelJob, r run.Request) {
 }
 
 func (w *world) pause(j *modelJob) {
-	j.paused = true
+	j.paused, j.wasPaused = true, lastDay
 	w.request(j, run.Request{Type: run.RequestPause})
 }
 
 func (w *world) resume(*modelJob) {
 	for _, name := range w.names {
 		if j := w.jobs[name]; j.paused && !w.lags(j) {
-			j.paused = false
+			j.paused, j.wasPaused = false, w.today
 			w.request(j, run.Request{Type: run.RequestResume})
 		}
 	}
@@ -237,6 +252,9 @@ func (w *world) known(r *modelRun) (all []run.Known) {
 
 // requeue runs a failed due time again, or marks it as succeeded.
 func (w *world) requeue(j *modelJob) {
+	if w.requeueDryRun(j) {
+		return
+	}
 	for _, day := range slices.Sorted(maps.Keys(j.results)) {
 		busy := j.owed[day] != nil || slices.ContainsFunc(j.runs, func(r *modelRun) bool { return r.due == day })
 		if j.results[day].state != run.ResultFailed || day <= w.rescheduled || busy {
@@ -286,17 +304,20 @@ func (w *world) runChain(first *modelJob) {
 
 // backfill repeats some days of a job, or of a chain. A run that waits for one of them is its run.
 func (w *world) backfill(first *modelJob) {
+	if w.flags && w.IntN(2) == 0 {
+		w.backfillWithFlags(first)
+		return
+	}
 	from := max(w.rescheduled+1, w.today-w.IntN(8))
 	to, parts := min(w.today, from+w.IntN(6)), pick(w, w.chainOf(first.def.Name, pick(w, w.names...)), map[string]*run.Chain{first.def.Name: nil})
 	for name := range parts {
-		if j := w.jobs[name]; len(w.periods(j, from, to)) == 0 || len(j.owed) > 0 || w.lags(j) || j.tooBusyForBackfill() {
+		if j := w.jobs[name]; from > to || len(j.owed) > 0 || w.lags(j) || j.tooBusyForBackfill() {
 			return
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(parts)) {
 		j := w.jobs[name]
 		req := run.Request{Type: run.RequestBackfill, ID: w.newID(), From: dayAt(from), To: dayAt(to), Parallel: run.MaxParallel, Chain: parts[name]}
-		req.Ranges = w.periods(j, from, to)
 		for day := from; day <= to; day++ {
 			if j.results[day] != nil {
 				req.Known = append(req.Known, w.known(w.repeat(j, day, &req))...)
@@ -304,28 +325,6 @@ func (w *world) backfill(first *modelJob) {
 		}
 		w.request(j, req)
 	}
-}
-
-// periods returns the periods of a backfill. Like the planner, it leaves out the days that a calendar two or more jobs
-// further up excludes: the job in between may have forgotten that they do not count. The shards leave out the others.
-func (w *world) periods(j *modelJob, from, to int) (all []run.Range) {
-	followed := w.jobs[j.def.Follows()]
-	excludedFurtherUp := func(day int) bool {
-		if followed == nil || followed.every > 0 {
-			return false
-		}
-		return w.scheduled(j, day) && w.scheduled(followed, day) && !w.counts(followed, day)
-	}
-	for day := from; day <= to; day++ {
-		switch last := len(all) - 1; {
-		case excludedFurtherUp(day):
-		case last >= 0 && all[last].To.Equal(dayAt(day-1)):
-			all[last].To = dayAt(day)
-		default:
-			all = append(all, run.Range{From: dayAt(day), To: dayAt(day)})
-		}
-	}
-	return all
 }
 
 // tooBusyForBackfill reports whether a further backfill would meet limits that the model does not have.
@@ -340,18 +339,26 @@ func (j *modelJob) tooBusyForBackfill() bool {
 
 // repeat returns the run with which a backfill repeats a day.
 func (w *world) repeat(j *modelJob, day int, req *run.Request) (r *modelRun) {
-	if i := slices.IndexFunc(j.runs, func(r *modelRun) bool { return r.due == day && !r.running && !r.queued }); i >= 0 {
+	dry := req.Chain == nil && req.Params[dryRun] == "yes"
+	adopted := func(r *modelRun) bool {
+		return r.due == day && !r.running && !r.queued && !r.ignoresNeeds && !r.dryRun && !dry
+	}
+	if i := slices.IndexFunc(j.runs, adopted); i >= 0 {
 		r = j.runs[i]
 		defer r.takeResult()
 	} else {
 		r = w.owe(j, day, run.TriggerBackfill)
 	}
-	if r.backfill, r.repair, r.since, r.chainNeeds = req.ID, req.OnlyMissed, w.now, nil; req.Chain != nil {
+	r.params = req.Params[dryRun]
+	r.dryRun, r.ignoresNeeds, r.parallel = dry, req.IgnoreNeeds && j.def.Waits(), cmp.Or(req.Parallel, run.DefaultParallel)
+	r.backfill, r.repair, r.since, r.chainNeeds = req.ID, req.OnlyMissed && req.Chain != nil, w.now, nil
+	if req.Chain != nil {
 		r.chain, r.chainNeeds = req.Chain.ID, req.Chain.Needs
 		for _, upstream := range req.Chain.Needs {
 			r.askAgain(upstream)
 			r.inChain[upstream] = r.chain
-			r.mayForget[upstream] = upstream != j.def.Follows() // others may need days before the period
+			sameDay := upstream == j.def.Follows() && j.def.Needs[0].Match != job.MatchAll
+			r.mayForget[upstream] = !sameDay // it may need days before the period
 		}
 	}
 	return r

@@ -99,16 +99,15 @@ func (w *world) holdsBackfills(j *modelJob) bool {
 	return w.crowded(j)
 }
 
-// awaitsItsBackfill reports whether the backfill of r may have yet to reach it. A backfill passes over due
-// times that do not count only when a host has room, so a run that it has adopted may wait while none has.
+// awaitsItsBackfill reports whether the backfill of r has yet to reach it, or has no room for it.
 func (w *world) awaitsItsBackfill(r *modelRun) bool {
-	if r.backfill == "" {
-		return false
-	}
-	def := &r.job.def
-	hasRoom := func(host string) bool { return w.obstacle(&part{of: r, host: host, attempt: 1}) == "" }
-	queuesForHosts := def.Overlap == job.OverlapQueue && def.Each != "" && !slices.ContainsFunc(allHosts(), hasRoom)
-	return len(r.job.owed) > 0 || queuesForHosts
+	return r.backfill != "" && (len(r.job.owed) > 0 || r.backfillIsFull())
+}
+
+// backfillIsFull reports whether the backfill of r has as many other runs as it may have at once.
+func (r *modelRun) backfillIsFull() bool {
+	others := slices.DeleteFunc(slices.Clone(r.job.runs), func(o *modelRun) bool { return o == r || o.backfill != r.backfill })
+	return len(others) >= r.parallel
 }
 
 // crowded reports whether a further run of a job would have to wait for others.

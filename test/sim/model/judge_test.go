@@ -25,7 +25,7 @@ func (w *world) judge(ev *run.Event, inputs map[string]string) {
 		return
 	}
 	if j.results[w.dueOf(ev.Due)] == nil {
-		w.judgeUncounted(j, ev)
+		w.must(ev.Type == run.EventSkipped, nil, "a due time that does not count gets a run")
 		return
 	}
 	switch r := w.runOf(j, ev); {
@@ -37,31 +37,10 @@ func (w *world) judge(ev *run.Event, inputs map[string]string) {
 		w.judgeStatus(r, *ev.Need)
 	case ev.Type == run.EventDeferred:
 		r.queued = !j.def.Waits()
-		r.pastNeeds = r.pastNeeds || ev.Reason == run.ReasonPaused
 	case ev.State == run.StateDead:
 		r.end(result{state: run.ResultFailed, output: cmp.Or(ev.Outcome, &run.Outcome{}).Outputs[output]})
 	default:
 		w.judgeSkip(r, ev)
-	}
-}
-
-// judgeUncounted follows the run of a due time that does not count. It never starts, but others may wait behind it.
-func (w *world) judgeUncounted(j *modelJob, ev *run.Event) {
-	w.must(ev.Type != run.EventEnqueued, nil, "a due time that does not count runs")
-	if ev.Type == run.EventSkipped {
-		delete(w.uncounted, ev.Run)
-		return
-	}
-	r := w.uncounted[ev.Run]
-	if r == nil {
-		r = &modelRun{id: ev.Run, job: j, due: w.dueOf(ev.Due), told: map[string]run.NeedStatus{}, inputs: map[string]string{}}
-		w.uncounted[ev.Run] = r
-	}
-	if need := ev.Need; need != nil {
-		r.told[need.Job] = *need
-		if need.Verdict != run.VerdictWait {
-			r.inputs[need.Job] = ""
-		}
 	}
 }
 
@@ -142,6 +121,9 @@ func (w *world) judgeStart(r *modelRun, ev *run.Event, inputs map[string]string)
 
 func (w *world) judgeInputs(r *modelRun, inputs map[string]string) {
 	for _, n := range r.needsThen {
+		if r.ignoresNeeds {
+			break
+		}
 		got, want := inputs[job.InputVariable(n.Job, output)], r.inputs[n.Job]
 		// A handler may start without an output that its command does not use.
 		w.must(got == want || n.Result() != job.OnSuccess && (r.mayForget[n.Job] || n.Match == job.MatchAll), r, "it gets %q of %s instead of %q", got, n.Job, want)
@@ -187,11 +169,6 @@ func (w *world) waiting(j *modelJob) (n int) {
 			n++
 		}
 	}
-	for _, r := range w.uncounted {
-		if r.job == j {
-			n++
-		}
-	}
 	return n
 }
 
@@ -206,7 +183,7 @@ func (w *world) judgeRest() {
 		j := w.jobs[name]
 		for _, r := range j.owed {
 			r.postponed = true
-			w.must(w.waiting(j) >= w.limit || r.backfill != "" && w.holdsBackfills(j) || r.timer && w.holdsTimer(r), r, "it is owed and has no run")
+			w.must(w.waiting(j) >= w.limit || r.backfill != "" && (w.holdsBackfills(j) || r.backfillIsFull()) || r.timer && w.holdsTimer(r), r, "it is owed and has no run")
 		}
 		for _, r := range j.runs {
 			w.must(r.running || len(r.needs()) > 0 || w.full(r, "") || w.held(r) != "" || w.behind(r) || w.awaitsItsBackfill(r), r, "it could start")
@@ -223,9 +200,7 @@ func (w *world) judgeRest() {
 // judgeWait requires that a need is still open, and is called blocked if and only if it is.
 func (w *world) judgeWait(r *modelRun, n job.Need) {
 	up, told := w.jobs[n.Job], r.told[n.Job]
-	// A backfill passes over due times that do not count only when its job has room.
-	unreached := r.inChain[n.Job] != "" && w.holdsBackfills(up) && told.Result == run.ResultPending && told.Due.IsZero()
-	if unreached || w.forgotten(r, &told) || w.lags(up) || r.job.every == 0 && w.lags(w.jobs[r.job.def.Follows()]) {
+	if w.forgotten(r, &told) || w.lags(up) || r.job.every == 0 && w.lags(w.jobs[r.job.def.Follows()]) {
 		return
 	}
 	verdict, res := w.verdict(r, n)
@@ -234,7 +209,9 @@ func (w *world) judgeWait(r *modelRun, n job.Need) {
 		return // any of its due times may be the one that is named
 	}
 	blocked := res.state != run.ResultPending || res.by != nil && res.by.blocked()
-	repairs := func(o *modelRun) bool { return len(o.needs()) == 0 && up.results[o.due] == res && res.by == nil }
+	repairs := func(o *modelRun) bool {
+		return len(o.needs()) == 0 && up.results[o.due] == res && res.by == nil && !o.dryRun
+	}
 	w.must(told.Blocked == (blocked && !slices.ContainsFunc(up.runs, repairs)), r, "%v is told as %+v, but is %+v", n, told, res)
 }
 

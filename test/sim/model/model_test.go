@@ -22,13 +22,21 @@ type modelJob struct {
 	// owed has the due times that are to get a run and have none yet.
 	owed map[int]*modelRun
 	runs []*modelRun // unfinished
+	// failedDryRuns wait for a requeue.
+	failedDryRuns []*modelRun
+	// notDone has the days of its notices about done_by. wasPaused is the last day on which it was paused.
+	notDone   []int
+	wasPaused int
+	// succeeded is the latest day of a run that has succeeded and was no dry run.
+	succeeded int
 }
 
 type result struct {
 	state  run.Result // pending, succeeded, failed or skipped
 	output string
 	by     *modelRun
-	chain  string // of the run that has ended
+	// chain and params are those of the run that has ended.
+	chain, params string
 	// cause is the first reason of a skip up the chain, and afterFailure says that it was a failure.
 	cause        string
 	afterFailure bool
@@ -75,8 +83,11 @@ type modelRun struct {
 	since           time.Time
 	running, queued bool
 	needsThen       []job.Need
-	// pastNeeds says that it waits for the end of a pause with its needs met, so that no edit gives it new ones.
-	pastNeeds bool
+	// ignoresNeeds and dryRun are the flags of its backfill. parallel is how many runs that may have at once.
+	ignoresNeeds, dryRun bool
+	parallel             int
+	// params is the value of the parameter in its backfill.
+	params string
 	// timeoutRenewed is when an edit gave it a need after it had waited for its turn beyond needs_timeout.
 	timeoutRenewed time.Time
 	// ends counts how its parts have ended.
@@ -91,27 +102,22 @@ type finalAnswer struct {
 type model struct {
 	jobs  map[string]*modelJob
 	today int
-	// uncounted has the runs with which followers ask about due times that do not count.
-	uncounted map[run.ID]*modelRun
-}
-
-// scheduled reports whether a job's own or inherited schedule has a day that its own calendar leaves.
-func (m *model) scheduled(j *modelJob, day int) bool {
-	origin := j
-	for origin.every == 0 {
-		origin = m.jobs[origin.def.Follows()]
-	}
-	return (day-1)%origin.every == 0 && !slices.Contains(j.holidays, day)
 }
 
 // counts reports whether a day is a due time of a job.
 func (m *model) counts(j *modelJob, day int) bool {
-	return m.scheduled(j, day) && (j.every > 0 || m.counts(m.jobs[j.def.Follows()], day))
+	if slices.Contains(j.holidays, day) {
+		return false
+	}
+	if j.every == 0 {
+		return m.counts(m.jobs[j.def.Follows()], day)
+	}
+	return (day-1)%j.every == 0
 }
 
-// nextDay returns the scheduled day after or, with step -1, before a day.
+// nextDay returns the due time after or, with step -1, before a day.
 func (m *model) nextDay(j *modelJob, day, step int) int {
-	for day += step; day > 0 && !m.scheduled(j, day); day += step {
+	for day += step; day > 0 && !m.counts(j, day); day += step {
 		continue
 	}
 	return day
@@ -123,7 +129,10 @@ func (r *modelRun) needs() []job.Need {
 	if r.job.def.DependsOnPast && r.due > 0 {
 		all = append(all, job.Need{Job: r.job.def.Name})
 	}
-	return slices.DeleteFunc(all, func(n job.Need) bool { _, decided := r.inputs[n.Job]; return decided || r.running || r.queued })
+	return slices.DeleteFunc(all, func(n job.Need) bool {
+		_, decided := r.inputs[n.Job]
+		return decided || r.running || r.queued || r.ignoresNeeds
+	})
 }
 
 // window returns the due times that a need is about, the newest first.
@@ -172,9 +181,12 @@ func (m *model) verdict(r *modelRun, n job.Need) (run.Verdict, *result) {
 			open = res
 		}
 	}
+	again := m.repetition(r, up, days[0], up.results[days[0]])
 	switch {
 	case open != nil:
 		return run.VerdictWait, open
+	case n.On == job.OnAlways && again != nil:
+		return run.VerdictWait, again
 	case n.On == job.OnAlways:
 		return run.VerdictMet, up.results[days[0]]
 	}
@@ -192,9 +204,11 @@ func (m *model) onSuccess(r *modelRun, n job.Need, days []int) (run.Verdict, *re
 			return run.VerdictWait, up.results[day]
 		}
 	}
-	repeats := r.trigger == run.TriggerRequeue || r.repair
+	if again := m.repetition(r, up, days[0], newest); again != nil && single {
+		return run.VerdictWait, again
+	}
 	skippedInOwnChain := newest.chain != "" && newest.chain == r.inChain[n.Job]
-	awaitsRepair := newest.afterFailure && repeats && !skippedInOwnChain
+	awaitsRepair := newest.afterFailure && r.repeats() && !skippedInOwnChain
 	switch {
 	case newest.state == run.ResultSkipped && single && !awaitsRepair:
 		return run.VerdictNever, newest
@@ -202,6 +216,32 @@ func (m *model) onSuccess(r *modelRun, n job.Need, days []int) (run.Verdict, *re
 		return run.VerdictWait, newest
 	}
 	return run.VerdictMet, newest
+}
+
+// repeats reports whether r is a requeue or part of a repair.
+func (r *modelRun) repeats() bool { return r.trigger == run.TriggerRequeue || r.repair }
+
+// repetition returns what a requeue or a repair waits for if the result that it needs is a skip, and that due time
+// or one up to its stand-in is being run again.
+func (m *model) repetition(r *modelRun, up *modelJob, needed int, res *result) *result {
+	if !r.repeats() || res.state != run.ResultSkipped || needed < 0 {
+		return nil
+	}
+	last := needed
+	for day, other := range up.results {
+		if other == res {
+			last = day
+		}
+	}
+	for _, o := range up.runs {
+		if needed <= o.due && o.due <= last && !o.dryRun {
+			return &result{state: run.ResultPending, by: o}
+		}
+	}
+	if owed := up.owed[needed]; owed != nil && !owed.dryRun {
+		return &result{state: run.ResultPending}
+	}
+	return nil
 }
 
 func superseded(res *result) bool {
@@ -224,7 +264,7 @@ func (m *model) standIn(r *modelRun, up *modelJob, skipped int) *result {
 	for day := skipped + 1; day <= latest; day++ {
 		if res := up.results[day]; res != nil && !superseded(res) {
 			return res
-		} else if day > m.today && m.scheduled(up, day) {
+		} else if day > m.today && m.counts(up, day) {
 			return &result{state: run.ResultPending}
 		}
 	}
@@ -252,9 +292,6 @@ func (m *model) busy(r *modelRun) bool {
 				return true
 			}
 		}
-		if between := m.uncounted[status.Run]; between != nil && m.busy(between) {
-			return true
-		}
 		return !status.Blocked || slices.ContainsFunc(m.jobs[n.Job].runs, func(o *modelRun) bool { return o.id == status.Run && m.busy(o) })
 	})
 }
@@ -271,15 +308,24 @@ func (w *world) behind(r *modelRun) bool {
 // decides reports whether a repetition replaces the result of its due time, whatever its end: if it is
 // part of a chain, or if the next due time waits for it.
 func (r *modelRun) decides() bool {
-	return r.chain != "" || r.backfill != "" && r.job.def.DependsOnPast
+	return r.chain != "" || r.backfill != "" && r.job.def.DependsOnPast && !r.dryRun
 }
 
 // end records the end of a run. One that only repeats a due time cannot undo a success.
 func (r *modelRun) end(res result) {
 	r.job.runs = slices.DeleteFunc(r.job.runs, func(o *modelRun) bool { return o == r })
-	res.chain = r.chain
+	res.chain, res.params = r.chain, r.params
+	if res.state == run.ResultSucceeded && !r.dryRun {
+		day := r.due
+		if day < 0 {
+			day = r.requested
+		}
+		r.job.succeeded = max(r.job.succeeded, day)
+	}
 	switch old := r.job.results[r.due]; {
-	case old == nil:
+	case r.dryRun && res.state == run.ResultFailed:
+		r.job.failedDryRuns = append(r.job.failedDryRuns, r)
+	case old == nil, r.dryRun:
 	case old.by == r,
 		res.state == run.ResultSucceeded && (old.by == nil || !old.by.decides()),
 		res.state == run.ResultFailed && (old.state == run.ResultSkipped || old.state == run.ResultFailed):

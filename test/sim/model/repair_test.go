@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/stretchr/testify/require"
@@ -8,16 +9,15 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/chain"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
+	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
 )
 
 // repair sends what the real planner makes of the shards' records. The plan must have all that was
 // lost and can run, nothing that has succeeded, and nothing that waits in vain.
 func (w *world) repair(first *modelJob) {
-	for _, j := range w.jobs {
-		if len(j.owed) > 0 || w.lags(j) || j.tooBusyForBackfill() {
-			return
-		}
+	if w.tooBusyForPlan() {
+		return
 	}
 	spec := chain.Spec{Kind: chain.Repair, Jobs: []string{first.def.Name}, From: dayAt(w.rescheduled + 1), Parallel: run.MaxParallel}
 	plan, err := chain.Make(w.facts(), spec)
@@ -40,11 +40,20 @@ func (w *world) repair(first *modelJob) {
 			lost = slices.DeleteFunc(lost, func(o *modelRun) bool { return o.job == j && o.due == r.due })
 			w.repaired++
 		}
+		// A repair runs each job with one set of parameters, and asks to be repeated for the others.
+		lost = slices.DeleteFunc(lost, func(o *modelRun) bool { return o.job == j && (o.params == "yes") != (req.Params[dryRun] == "yes") })
 		w.request(j, req)
 	}
 	for _, r := range lost {
 		w.must(false, r, "the repair leaves it out")
 	}
+}
+
+func (w *world) tooBusyForPlan() bool {
+	return slices.ContainsFunc(w.names, func(name string) bool {
+		j := w.jobs[name]
+		return len(j.owed) > 0 || w.lags(j) || j.tooBusyForBackfill()
+	})
 }
 
 // judgePlanned requires that no success which the plan does not repeat is missing for good.
@@ -63,9 +72,7 @@ func (w *world) judgePlanned(r *modelRun) {
 			if verdict == run.VerdictMet {
 				r.brought[n.Job] = res.output
 			}
-			// res may only stand in for the needed due time. If that is being repeated, its success will count instead.
-			needed := w.window(r, n)
-			repeats := func(o *modelRun) bool { return o.job.results[o.due] == res || slices.Index(needed, o.due) == 0 }
+			repeats := func(o *modelRun) bool { return o.job.results[o.due] == res && !o.dryRun }
 			underWay := res.state == run.ResultPending || slices.ContainsFunc(w.jobs[n.Job].runs, repeats)
 			notNeeded := verdict == run.VerdictNever && res.cause == run.ReasonUpstreamSucceeded
 			w.must(verdict == run.VerdictMet || notNeeded || underWay, r, "the repair lets it wait in vain for %v, which is %+v", n, res)
@@ -91,6 +98,7 @@ func (w *world) lost(first *modelJob) (all []*modelRun) {
 				return verdict != run.VerdictMet || n.Result() != job.OnSuccess
 			}
 			if (res.state == run.ResultFailed || skipped) && !slices.ContainsFunc(r.needs(), unmet) {
+				r.params = res.params
 				all = append(all, r)
 			}
 		}
@@ -100,19 +108,56 @@ func (w *world) lost(first *modelJob) (all []*modelRun) {
 
 // facts leaves out the requests, so that chains of requested runs are not repaired.
 func (w *world) facts() *chain.Facts {
-	var jobs []job.Job
-	for _, name := range w.names {
-		jobs = append(jobs, w.jobs[name].def)
-	}
-	f := chain.NewFacts(job.GraphOf(jobs), w.now)
+	w.ledger = nil
+	f := w.foldLogs()
 	f.States = map[string]jobstate.JobState{}
 	for _, o := range w.owners {
 		for name, st := range o.states {
 			f.States[name] = w.stored(st)
 		}
-		for _, r := range o.log {
-			f.Fold(r.Event)
+	}
+	w.ledger = nil
+	return f
+}
+
+// foldLogs returns the facts without states.
+func (w *world) foldLogs() *chain.Facts {
+	if w.ledger == nil {
+		var jobs []job.Job
+		for _, name := range w.names {
+			jobs = append(jobs, w.jobs[name].def)
+		}
+		w.ledger = chain.NewFacts(job.GraphOf(jobs), w.now)
+		w.owners[0].folded, w.owners[1].folded = 0, 0
+	}
+	w.ledger.Now = w.now
+	for _, o := range w.owners {
+		for ; o.folded < len(o.log); o.folded++ {
+			w.ledger.Fold(o.log[o.folded].Event)
 		}
 	}
-	return f
+	return w.ledger
+}
+
+// judgeResults requires that the planner, the shards and the model have the same result for each due time.
+func (w *world) judgeResults() {
+	f := w.foldLogs()
+	for _, name := range w.names {
+		j, links := w.jobs[name], w.ownerOf(name).states[name].Links
+		for day := w.rescheduled + 1; day <= w.today; day++ {
+			res := j.results[day]
+			if res == nil || res.by != nil && res.by.id == "" { // it has no run yet
+				continue
+			}
+			planned := f.Result(name, dayAt(day))
+			w.must(planned == res.state, nil, "%s@%d is %s for the planner, and %s in the model", name, day, planned, res.state)
+			if links == nil {
+				continue
+			}
+			kept := cmp.Or(links.Results.Find(dayAt(day)), &needs.Entry{Result: run.ResultUnknown})
+			forgotten := kept.Result == run.ResultUnknown || kept.Result == run.ResultFailed && res.failedAgain
+			agree := kept.Result == planned || kept.Succeeded() && planned == run.ResultSucceeded
+			w.must(agree || forgotten, nil, "%s@%d is %s for the planner, and %s for its shard", name, day, planned, kept.Result)
+		}
+	}
 }

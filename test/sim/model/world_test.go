@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/belfry-cron/belfry/internal/core/chain"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -108,6 +109,8 @@ func withAdmission(seed uint64) features {
 type features struct {
 	hosts, admission bool
 	rate             string // of timers
+	// flags adds followers with match: all, done_by, and backfills with all their flags.
+	flags bool
 }
 
 func compare(t *testing.T, of func(seed uint64) features) {
@@ -116,7 +119,9 @@ func compare(t *testing.T, of func(seed uint64) features) {
 	var checked, repaired uint64
 	for seed := number("first"); seed < number("first")+number("seeds"); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			w := newWorld(t, seed, of(seed))
+			f := of(seed)
+			f.flags = true
+			w := newWorld(t, seed, f)
 			w.play()
 			checked, repaired = checked+w.checked, repaired+w.repaired
 		})
@@ -150,6 +155,8 @@ type world struct {
 	cancelled         map[string]bool
 	checked, repaired uint64
 	trace             []string
+	// ledger is what the planner knows, or nil if an edit has outdated that. It has the logs up to owner.folded.
+	ledger *chain.Facts
 }
 
 // owner is a shard with its topics. log holds the events, of which it has taken those before read.
@@ -160,6 +167,7 @@ type owner struct {
 	timers map[string][]byte
 	log    []run.Logged
 	read   int
+	folded int
 	inbox  []shard.Input
 }
 
@@ -174,7 +182,7 @@ func (w *world) dueOf(at time.Time) int {
 
 func newWorld(t *testing.T, seed uint64, f features) *world {
 	w := &world{
-		model: model{jobs: map[string]*modelJob{}, uncounted: map[run.ID]*modelRun{}}, Rand: rand.New(rand.NewPCG(seed, 1)), t: t, now: dayAt(0).Add(time.Hour),
+		model: model{jobs: map[string]*modelJob{}}, Rand: rand.New(rand.NewPCG(seed, 1)), t: t, now: dayAt(0).Add(time.Hour),
 		edited: map[*modelJob]int{}, cancelled: map[string]bool{},
 	}
 	if w.features = f; f.hosts {
@@ -204,6 +212,8 @@ func (w *world) play() {
 		}
 		w.judgeRest()
 		w.judgeParts()
+		w.judgeResults()
+		w.judgeDeadlines()
 	}
 }
 
@@ -282,6 +292,9 @@ func (w *world) step(o *owner) {
 		if !w.judgePart(&ev, given[ev.Run]) {
 			w.judge(&ev, given[ev.Run])
 		}
+	}
+	for i := range f.Notices {
+		w.judgeNotice(&f.Notices[i])
 	}
 	for _, sig := range f.Signals {
 		if sig.Signal.Answer != nil {

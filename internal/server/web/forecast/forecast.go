@@ -13,6 +13,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/admin/query"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/needs"
 	"github.com/belfry-cron/belfry/internal/core/plan"
 	"github.com/belfry-cron/belfry/internal/core/schedule"
 	"github.com/belfry-cron/belfry/internal/server/history"
@@ -181,11 +182,7 @@ func (f *Forecast) newGroup(times *schedule.Schedule, excluded *job.Exclusions, 
 	g.next = func(after time.Time) time.Time {
 		f.excluding.Lock()
 		defer f.excluding.Unlock()
-		due, _, _ := excluded.Next(times, holds.ResumeAt(after.Add(1)).Add(-1))
-		for holds.Reason(due, after) != "" {
-			due, _, _ = excluded.Next(times, due)
-		}
-		return due
+		return holds.Next(needs.DueTimes{Schedule: times, Except: excluded}, after)
 	}
 	if excluded != nil || len(holds) > 0 {
 		g.Reason = func(at time.Time) string {

@@ -73,7 +73,7 @@ func JobOf(j *history.JobRow, c view.Clock) Job {
 func inWords(j *history.JobRow) string {
 	compiled, err := j.Job.Job.Compile()
 	if j.Inherited != nil {
-		compiled, _, err = job.NewCompiler().Inherit(&j.Job.Job, *j.Inherited)
+		compiled, _, err = job.NewCompiler().Inherit(&j.Job.Job, *j.Inherited, nil)
 	}
 	if err != nil {
 		return "invalid schedule"

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/plan"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -22,8 +23,8 @@ type DueTime struct {
 	Note  string
 }
 
-// Upcoming lists the next due times of a job.
-func Upcoming(compiler *job.Compiler, j *job.Job, c view.Clock) []DueTime {
+// Upcoming lists the next due times of a job, and marks those that holds keep from running.
+func Upcoming(compiler *job.Compiler, j *job.Job, holds admin.Holds, c view.Clock) []DueTime {
 	compiled, excluded, err := compiler.DueTimes(j)
 	if err != nil || compiled == nil {
 		return nil
@@ -38,6 +39,9 @@ func Upcoming(compiler *job.Compiler, j *job.Job, c view.Clock) []DueTime {
 	var rows []DueTime
 	for _, u := range preview.List(c.Now, ListedDue) {
 		row := DueTime{Due: c.Moment(u.At), Note: dueNote(u)}
+		if reason := holds.Reason(u.At, c.Now); reason != "" {
+			row.Note = heldNote(run.Reason(reason))
+		}
 		there := u.At.In(compiled.Location())
 		if here := u.At.In(c.Zone); offsetOf(there) != offsetOf(here) {
 			layout := "15:04 "
@@ -49,6 +53,17 @@ func Upcoming(compiler *job.Compiler, j *job.Job, c view.Clock) []DueTime {
 		rows = append(rows, row)
 	}
 	return rows
+}
+
+// heldNote describes a result of admin.Holds.Reason. It does not name the dependency, which the reader may not see.
+func heldNote(reason run.Reason) string {
+	switch {
+	case reason.Is(run.ReasonPaused):
+		return "skipped, because the job is paused"
+	case reason.Is(run.ReasonUpstreamSkipped):
+		return "skipped, because a dependency is paused or skips it"
+	}
+	return "skipped on request"
 }
 
 func offsetOf(at time.Time) int {

@@ -103,7 +103,7 @@ func (s Pages) previewOf(ctx context.Context, text string, clusters forms.Cluste
 			p.Zone = compiled.Location().String()
 		}
 	}
-	p.Upcoming = summary.Upcoming(compiler, &j, rd.Clock)
+	p.Upcoming = summary.Upcoming(compiler, &j, nil, rd.Clock)
 	if have != nil && !p.Broken {
 		p.Diff = changedOnly(view.Diff(jobfile.YAML(have.Job.Job), jobfile.YAML(j)))
 		p.Plan = planOf(have, s.compilerFor(ctx, &have.Job.Job), j, compiler, rd.Clock)

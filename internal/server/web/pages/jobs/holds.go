@@ -4,7 +4,6 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
-	"github.com/belfry-cron/belfry/internal/server/web/summary"
 	"github.com/belfry-cron/belfry/internal/server/web/view"
 )
 
@@ -19,16 +18,4 @@ func (s Pages) holdNotes(name string, h jobstate.Holds, rd site.Reader) (notes [
 		notes = append(notes, forms.Advice{Text: text, Buttons: forms.ActionButton(s.Env, rd, "Unmute", "unmute", "job", name, view.JobPath(name))})
 	}
 	return notes
-}
-
-// markHeld marks the coming due times that a timed pause or a skip keeps from running.
-func markHeld(rows []summary.DueTime, h jobstate.Holds) {
-	for i := range rows {
-		switch row := &rows[i]; {
-		case row.Due.At.Before(h.PausedUntil):
-			row.Note = "skipped, because the job is paused"
-		case row.Due.At.Equal(h.Skip):
-			row.Note = "skipped on request"
-		}
-	}
 }

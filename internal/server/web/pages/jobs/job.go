@@ -113,8 +113,7 @@ func (s Pages) Job(ctx context.Context, r *http.Request, rd site.Reader) (site.F
 		return site.Frame{}, err
 	}
 	if b.Current {
-		b.Upcoming, b.Links = summary.Upcoming(links.Compiler(), def, rd.Clock), neighboursOf(links.Graph, def, rd)
-		markHeld(b.Upcoming, row.Holds)
+		b.Upcoming, b.Links = summary.Upcoming(links.Compiler(), def, row.Held, rd.Clock), neighboursOf(links.Graph, def, rd)
 		if err := s.addPending(ctx, def.Name, &b, rd.Clock); err != nil {
 			return site.Frame{}, err
 		}

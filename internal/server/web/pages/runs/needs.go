@@ -5,7 +5,9 @@ import (
 	"context"
 	"slices"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/instant"
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/server/web/view"
@@ -14,7 +16,7 @@ import (
 // needSteps returns the steps of a run that waited for its needs: the start of the wait, and the
 // last news of each need. The ledger has no time for news, so it is placed at the end of the
 // upstream run, within the wait.
-func (s Pages) needSteps(ctx context.Context, r *ledger.Run, c view.Clock) ([]step, error) {
+func (s Pages) needSteps(ctx context.Context, r *ledger.Run, def *job.Job, c view.Clock) ([]step, error) {
 	var all []step
 	began, ended := cmp.Or(r.EndedAt, r.Due), cmp.Or(r.EnqueuedAt, r.EndedAt, c.Now)
 	if i := slices.IndexFunc(r.Notes, beginsWait); i >= 0 {
@@ -23,6 +25,9 @@ func (s Pages) needSteps(ctx context.Context, r *ledger.Run, c view.Clock) ([]st
 	}
 	for _, need := range r.Needs {
 		one, at := step{Tone: view.VerdictTone(need.Verdict), Word: "needs " + cmp.Or(need.Job, "a job that is missing or hidden"), Note: needNews(&need, c)}, began
+		if admin.NeedWasRemoved(def, &need) {
+			one.Note = "was removed from the job"
+		}
 		if need.Run != "" {
 			upstream, err := s.RunIfKept(ctx, need.Run)
 			if err != nil {

@@ -184,7 +184,7 @@ func (s Pages) addNeeds(ctx context.Context, rd site.Reader, r *ledger.Run, b *r
 	} else if b.Again {
 		b.Rerun = b.Chain.Rerun
 	}
-	needs, err := s.needSteps(ctx, r, rd.Clock)
+	needs, err := s.needSteps(ctx, r, links.Graph.Job(r.Job), rd.Clock)
 	b.Steps, b.StepsCut = steps(r, needs, rd.Clock), r.NotesCut
 	return err
 }
