@@ -313,6 +313,7 @@ func (b *Broker) guard() {
 	}
 	observe(kmsg.CreateTopics, boundTopics)
 	observe(kmsg.CreatePartitions, boundPartitions)
+	observe(kmsg.Fetch, keepAbortedTransactions)
 	if b.o.Dir == "" {
 		return
 	}

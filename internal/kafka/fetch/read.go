@@ -25,9 +25,10 @@ const (
 	fetchWait      = 200 * time.Millisecond
 	fetchBytes     = 16 << 20  // per answer
 	partitionBytes = 256 << 10 // per partition in an answer; unpacked it may be ten times that
-	// scanBytes replaces fetchBytes in a read that ends. Every answer of such a read is full, and a
-	// command or a server holds two of each leader.
-	scanBytes = 1 << 20
+	// scanBytes is what the partitions of a read that ends share in an answer, but each gets leastScanBytes.
+	// Every answer of such a read is full, and a command or a server holds two of each leader.
+	scanBytes      = 1 << 20
+	leastScanBytes = 16 << 10
 
 	// openTransactionWait is how long a read-committed read waits for
 	// transactions that were open when it began. Most end within tens of
@@ -271,7 +272,7 @@ func (r *reader) fetch(ctx context.Context) ([]partitionFetch, error) {
 			requests[leader] = r.request()
 		}
 		partition := kmsg.NewFetchRequestTopicPartition()
-		partition.Partition, partition.FetchOffset, partition.PartitionMaxBytes = p, r.next[p], partitionBytes
+		partition.Partition, partition.FetchOffset, partition.PartitionMaxBytes = p, r.next[p], r.bytesPerPartition()
 		partition.CurrentLeaderEpoch = r.at.Leaders[p].Epoch
 		t := &requests[leader].Topics[0]
 		t.Partitions = append(t.Partitions, partition)
@@ -299,6 +300,15 @@ func (r *reader) fetch(ctx context.Context) ([]partitionFetch, error) {
 	return answers, errors.Join(failures...)
 }
 
+// bytesPerPartition limits the size of an answer. The limit of the whole answer must not do that, because the
+// embedded broker of release 0.7 leaves out the aborted transactions of the partition at which it is reached.
+func (r *reader) bytesPerPartition() int32 {
+	if r.follow {
+		return partitionBytes
+	}
+	return int32(min(max(scanBytes/len(r.until), leastScanBytes), partitionBytes))
+}
+
 // maxWait returns how long each of that many leaders may hold a fetch. With several, the
 // one without records delays those of the others.
 func (r *reader) maxWait(leaders int) time.Duration {
@@ -317,10 +327,7 @@ func (r *reader) maxWait(leaders int) time.Duration {
 
 func (r *reader) request() *kmsg.FetchRequest {
 	req := kmsg.NewPtrFetchRequest()
-	req.MinBytes, req.MaxBytes = 1, scanBytes
-	if r.follow {
-		req.MaxBytes = fetchBytes
-	}
+	req.MinBytes, req.MaxBytes = 1, fetchBytes
 	if r.isolation == ReadCommitted {
 		req.IsolationLevel = 1
 	}
