@@ -170,8 +170,8 @@ func (b *Blocker) progress(clock func(time.Time) string) string {
 	return "is " + string(b.State)
 }
 
-// NeedsText says in a few words, for lists, what a waiting run waits for or who marked it as
-// succeeded. It returns "" for other runs.
+// NeedsText says in a few words, for lists, what a waiting run waits for, who marked it as
+// succeeded, or why the job that it follows was not due. It returns "" for other runs.
 func NeedsText(r *ledger.Run, clock func(time.Time) string) string {
 	unmet := r.Unmet()
 	last, _ := r.Last()
@@ -180,6 +180,8 @@ func NeedsText(r *ledger.Run, clock func(time.Time) string) string {
 		return "marked as succeeded, because " + last.Worker + " reported a success after the run was declared lost"
 	case r.Marked != nil:
 		return strings.TrimSuffix("marked as succeeded by "+r.Marked.By, " by ")
+	case len(unmet) > 0 && unmet[0].Result == run.ResultNotDue && unmet[0].Reason != "":
+		return needName(r.Job, unmet[0].Job) + " was not due: " + run.Words(unmet[0].Reason)
 	case !r.AwaitsNeeds() || len(unmet) == 0:
 		return ""
 	case unmet[0].Failure != nil && unmet[0].Job != r.Job:

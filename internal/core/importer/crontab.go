@@ -23,6 +23,9 @@ func (r *reader) crontab(f File) {
 			return
 		}
 	}
+	if _, hasMailTo := t.own["MAILTO"]; !hasMailTo && r.options.MailOutput {
+		r.remark(f.Name, "The table has no MAILTO, so cron mails the output of its jobs to their user. Belfry sends nothing until you add notify.")
+	}
 	if t.malformed && !f.cronie {
 		r.notes = append(r.notes, f.Name+": Debian's cron ignores a whole table that has a malformed line, so its other jobs may not have run")
 	}

@@ -44,6 +44,16 @@ type Watch struct {
 	NotDone time.Time  `json:"not_done,omitzero"`
 
 	NoSuccess time.Time `json:"no_success,omitzero"`
+
+	// MutedFailure is nil unless the job is muted, and has failed since. It is never changed in place.
+	MutedFailure *MutedFailure `json:"muted_failure,omitzero"`
+}
+
+// MutedFailure is the cause for the notice at the end of a mute. It quotes no output, which could not be deleted here.
+type MutedFailure struct {
+	Run     run.ID       `json:"run"`
+	Reason  string       `json:"reason,omitempty"`
+	Outcome *run.Outcome `json:"outcome,omitzero"`
 }
 
 // Incident is the time from the first notice until the job succeeds.

@@ -61,6 +61,8 @@ func (c *checker) request(s *subject) {
 	if s.HTTP == nil {
 		return
 	}
+	c.pattern(s, "http.require_body", s.HTTP.RequireBody)
+	c.pattern(s, "http.forbid_body", s.HTTP.ForbidBody)
 	if strings.Contains(s.HTTP.URL, "#") {
 		c.found(s, NotSent, "http.url", "the # and all that follows it are not sent", "write %23 for it, or remove that part")
 	}
@@ -80,6 +82,19 @@ func (c *checker) request(s *subject) {
 	sendsSecrets := len(s.HTTP.SecretHeaders) > 0 || s.HTTP.OAuth != nil
 	if sendsSecrets && isUnencrypted(s.HTTP.URL) {
 		c.found(s, PlainSecret, "http.url", "the secrets in the headers cross the network unencrypted", "use https://")
+	}
+}
+
+// pattern examines a pattern for the body of a response.
+func (c *checker) pattern(s *subject, field, pattern string) {
+	rest, opens := strings.CutPrefix(pattern, "/")
+	end := strings.LastIndexByte(rest, '/')
+	inSlashes := opens && end > 0 && strings.Trim(rest[end+1:], "gims") == ""
+	switch {
+	case strings.Contains(pattern, "\b"):
+		c.found(s, OddPattern, field, `in double quotes, \b is a backspace and not the edge of a word`, "use single quotes")
+	case inSlashes:
+		c.found(s, OddPattern, field, "the slashes and flags are part of the pattern, so the body must contain them", "write (?i)error instead of /error/i")
 	}
 }
 

@@ -48,6 +48,7 @@ const (
 	LateCatchUp       Code = "BF039"
 	EmptyLimit        Code = "BF040"
 	ImpliedWindow     Code = "BF041"
+	OddPattern        Code = "BF042"
 )
 
 // FailsStrict reports whether validate --strict fails on the lint. The list is closed, so that a file
@@ -119,6 +120,7 @@ func Lints() []Lint {
 		{LateCatchUp, Note, "catch_up overrides start_deadline"},
 		{EmptyLimit, Warning, "an empty value has no effect"},
 		{ImpliedWindow, Note, "start_deadline also limits catching up"},
+		{OddPattern, Warning, "a body pattern does not mean what it seems to"},
 	}
 }
 

@@ -117,3 +117,9 @@ func whyIdle(workers []*Heartbeat, need Need) *Mismatch {
 	}
 	return &Mismatch{run.ReasonNoWorker, "can run the job while " + matching[0].ID + " is shutting down", "start that worker again when it has stopped"}
 }
+
+// Drained reports whether the latest heartbeat of a worker says so.
+func (all Workers) Drained(id string) bool {
+	w, known := all[id]
+	return known && w.Drained
+}

@@ -59,6 +59,9 @@ func (j Job) lastFailure() occasion {
 			break
 		}
 	}
+	if muted := j.State.Watch.MutedFailure; muted != nil && muted.Run == n.Run {
+		n.Reason, n.Outcome = muted.Reason, muted.Outcome
+	}
 	return occasion{Notice: n}
 }
 

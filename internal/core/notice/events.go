@@ -34,13 +34,27 @@ func (j Job) Succeeded(a *jobstate.Active, ev *run.Event, before *jobstate.Watch
 		ended = slices.DeleteFunc(ended, lasts)
 	}
 	success.Count = before.Failures
+	if j.Pause() == PausedByFailures { // a run by hand does not end that, and its targets must not think so
+		success.Reason = run.ReasonPaused
+	}
 	s.resolve(ended, success)
 	if missedHosts && !a.Trigger.Manual() {
-		missed := aboutEnd(job.WhenMissed, a, ev)
-		missed.key = keyOf(a.Due)
-		s.send(missed)
+		s.sendMissedHosts(a, ev)
 	}
 	return s.Result
+}
+
+// sendMissedHosts follows a success on only some hosts. A drain is on purpose, so its first due time is enough.
+func (s *sender) sendMissedHosts(a *jobstate.Active, ev *run.Event) {
+	o, missed := aboutEnd(job.WhenMissed, a, ev), &a.FanOut.Results.Missed
+	o.key = keyOf(a.Due)
+	notDrained := func(host string) bool { return !s.Workers.Drained(host) }
+	if missed.Count == 0 || missed.Count > len(missed.Names) || slices.ContainsFunc(missed.Names, notDrained) {
+		s.send(o)
+		return
+	}
+	o.Reason += " (drained)"
+	s.sendIf(o, func(rule int) bool { return s.isFirstFor(o.When, s.Def.Notify[rule].To) })
 }
 
 // outlastsMissedHosts reports whether an incident stays open after a success that has missed hosts. Those do
@@ -74,6 +88,10 @@ func (j Job) Failed(a *jobstate.Active, ev *run.Event, now time.Time) Result {
 
 // sendFailure sends the notices about a run that is the last of so many failures in a row.
 func (s *sender) sendFailure(a *jobstate.Active, ev *run.Event, failures int) {
+	if s.mutedAt(s.now) {
+		s.State.Watch.MutedFailure = &jobstate.MutedFailure{Run: a.ID, Reason: ev.Reason, Outcome: ev.Outcome.WithoutOutput()}
+		s.StateChanged = true
+	}
 	s.send(s.failure(job.WhenFailed, a, ev, failures))
 
 	o := s.failure(job.WhenFailing, a, ev, failures)

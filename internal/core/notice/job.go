@@ -110,6 +110,7 @@ func (j Job) MuteEnded(until, now time.Time) Result {
 	s := j.sender(now)
 	if j.watched() {
 		s.sendConditionsAfterMute(until)
+		j.State.Watch.MutedFailure = nil
 	}
 	return s.Result
 }

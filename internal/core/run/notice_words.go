@@ -68,6 +68,9 @@ func occasion(n *Notice, clock func(time.Time) string) string {
 		if n.Count > 0 {
 			text += fmt.Sprintf(", after %s since %s", failures(n.Count), clock(n.Since))
 		}
+		if n.Reason == ReasonPaused {
+			text += fmt.Sprintf(`. The job is still paused, and does not run on its schedule until you run "belfry resume %s"`, n.Job)
+		}
 		return text
 	case job.WhenSucceeded:
 		return "the run due at " + due + " succeeded"
@@ -109,7 +112,7 @@ func occasion(n *Notice, clock func(time.Time) string) string {
 	case job.WhenNoSuccess:
 		return noSuccess(n, clock)
 	case job.WhenNotDone:
-		return "will not be done by " + clock(n.Until) + whyNotDone(n, clock)
+		return notDone(n, clock)
 	}
 	if n.When == WhenUnknown {
 		return unknown(n, due)
@@ -130,11 +133,15 @@ func FailedRuns(n int) string {
 
 // holdWords returns the text of a notice about an automatic pause or the end of a mute, or "" for others.
 func holdWords(n *Notice, clock func(time.Time) string) string {
+	failed := FailedRuns(n.Count)
+	if n.Outcome != nil {
+		failed += " (" + Why(n.Reason, n.Outcome.WithoutOutput()) + ")"
+	}
 	switch {
 	case n.When == WhenPaused:
-		return fmt.Sprintf(`paused after %s. It will not run on its schedule until you run "belfry resume %s"`, FailedRuns(n.Count), n.Job)
+		return fmt.Sprintf(`paused after %s. It will not run on its schedule until you run "belfry resume %s"`, failed, n.Job)
 	case n.AfterMute:
-		return fmt.Sprintf("no longer muted, and still failing after %s. The latest failed run was due at %s", FailedRuns(n.Count), clock(n.Due))
+		return fmt.Sprintf("no longer muted, and still failing after %s. The latest failed run was due at %s", failed, clock(n.Due))
 	}
 	return ""
 }
@@ -152,6 +159,17 @@ func printed(n *Notice, due string) string {
 		text += " (" + Ending(n.Outcome) + ")"
 	}
 	return text
+}
+
+func notDone(n *Notice, clock func(time.Time) string) string {
+	if n.At.Before(n.Until) {
+		return "will not be done by " + clock(n.Until) + whyNotDone(n, clock)
+	}
+	text := "was not done by " + clock(n.Until)
+	if noRunLeft := n.Run == ""; noRunLeft {
+		return text
+	}
+	return text + whyNotDone(n, clock)
 }
 
 func whyNotDone(n *Notice, clock func(time.Time) string) (text string) {

@@ -194,6 +194,9 @@ func (s *Shard) end(j *shardJob, a *jobstate.Active, fin run.Event, now time.Tim
 	case failed:
 		s.notify(j, s.notices(j).Failed(a, &ev, now))
 	case standsForJob && fin.State == run.StateSkipped:
+		if ev.Reason == run.ReasonMissed && a.Reason.Is(run.ReasonDrained) {
+			ev.Reason = run.Detailed(run.ReasonMissed, "its worker was drained")
+		}
 		s.notifySkipped(j, &ev, now)
 	}
 	j.st.Remove(a.ID)

@@ -168,6 +168,11 @@ func (b *bounds) watch(w *jobstate.Watch) {
 	b.instant("watch.not_done", w.NotDone)
 	b.instant("watch.no_success", w.NoSuccess)
 	b.instant("watch.nothing_owed", w.NothingOwed)
+	if muted := w.MutedFailure; muted != nil {
+		b.id("watch.muted_failure.run", string(muted.Run))
+		b.text("watch.muted_failure.reason", muted.Reason, maxReason)
+		b.outcome(muted.Outcome)
+	}
 	b.length("watch.open", len(w.Open), maxNotify)
 	for i := range w.Open {
 		b.id("watch.open.id", w.Open[i].ID)

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -65,11 +66,12 @@ func (s outputSource) forMail(ctx context.Context, notices []run.Notice) mailOut
 // text returns the whole output of a notice's attempt, or its beginning and end with a line that says so.
 func (s outputSource) text(ctx context.Context, n *run.Notice) string {
 	o := n.Outcome
-	if o.OutputBytes < run.TailBytes && int64(len(o.Tail)) == o.OutputBytes {
+	tailIsAll := o.OutputBytes < run.TailBytes && int64(len(o.Tail)) == o.OutputBytes
+	if tailIsAll && !strings.ContainsRune(o.Tail, utf8.RuneError) {
 		return indented(terminal.Plain(o.Tail))
 	}
 	head := s.head(ctx, n)
-	text := indented(terminal.Plain(string(head)))
+	text := indented(terminal.Plain(terminal.Text(head)))
 	switch {
 	case int64(len(head)) >= o.OutputBytes:
 		return text

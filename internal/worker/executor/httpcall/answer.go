@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/belfry-cron/belfry/internal/core/egress"
 	"github.com/belfry-cron/belfry/internal/core/run"
@@ -142,7 +143,7 @@ func statusLine(answer *http.Response) string {
 
 // cause writes the last line for an answer that has failed the attempt.
 func (o *output) cause(answer *http.Response) {
-	quoted := strings.Join(strings.Fields(strings.ToValidUTF8(string(o.quoted), "")), " ")
+	quoted := strings.Join(strings.Fields(o.quotedText(answer)), " ")
 	location := answer.Header.Get("Location")
 	if i := strings.IndexAny(location, "?#"); i >= 0 { // the rest may hold tokens, also the service's own
 		location = location[:i+1] + "…"
@@ -155,6 +156,23 @@ func (o *output) cause(answer *http.Response) {
 	case quoted != "": // the last line of JSON or HTML says nothing
 		o.note(quoted)
 	}
+}
+
+// quotedText returns the beginning of the body in UTF-8. In another charset, the mask may have missed a secret.
+func (o *output) quotedText(answer *http.Response) string {
+	validAsItIs := strings.ToValidUTF8(string(o.quoted), "")
+	isUTF8 := len(o.quoted)-len(validAsItIs) < utf8.UTFMax && len(o.quoted) == maxQuoted || utf8.Valid(o.quoted) // it may be cut in a character
+	text, err := decoded(o.quoted, answer.Header.Get("Content-Type"))
+	if err != nil || isUTF8 && !strings.Contains(validAsItIs, "\x00") {
+		return validAsItIs
+	}
+	var masked []byte
+	mask := secret.NewMask(o.secrets, func(_ string, p []byte) { masked = append(masked, p...) })
+	mask.Output(executor.Stdout, text)
+	if len(o.quoted) < maxQuoted {
+		mask.Close()
+	}
+	return string(masked)
 }
 
 // body writes the first maxKept bytes of a body. It returns io.EOF if that was all.

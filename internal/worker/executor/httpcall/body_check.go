@@ -1,14 +1,18 @@
 package httpcall
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
+	"mime"
 	"net/http"
 	"regexp"
+	"strings"
 
 	"golang.org/x/net/html/charset"
 	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/encoding/unicode/utf32"
 	"golang.org/x/text/transform"
 
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -57,14 +61,19 @@ func (b *searchedBody) failure(call *job.HTTP, answer *http.Response) string {
 		searched = fmt.Sprintf("the first %d MiB of the response body", maxSearched>>20)
 	}
 	// The bytes are searched too, because many services declare ISO-8859-1 and send UTF-8.
+	// In RE2, $ does not match before a final newline, as it does in grep and PCRE.
+	matches := func(pattern *regexp.Regexp) bool {
+		line := bytes.TrimRight(text, "\r\n")
+		return pattern.Match(text) || len(line) < len(text) && pattern.Match(line) || pattern.Match(b.data)
+	}
 	forbidden, forbidErr := regexp.Compile(call.ForbidBody)
 	required, requireErr := regexp.Compile(call.RequireBody)
 	switch err := errors.Join(forbidErr, requireErr); {
 	case err != nil: // another program wrote the job's record
 		return "the response body cannot be checked: " + err.Error()
-	case call.ForbidBody != "" && (forbidden.Match(text) || forbidden.Match(b.data)):
+	case call.ForbidBody != "" && matches(forbidden):
 		return fmt.Sprintf("%s matches forbid_body %#q", searched, call.ForbidBody)
-	case !required.Match(text) && !required.Match(b.data):
+	case !matches(required):
 		return fmt.Sprintf("%s does not match require_body %#q", searched, call.RequireBody)
 	}
 	return ""
@@ -73,7 +82,20 @@ func (b *searchedBody) failure(call *job.HTTP, answer *http.Response) string {
 // decoded returns a body in UTF-8. Its charset is that of a byte order mark, or else the one that its Content-Type
 // or its HTML declares. Without any, it is UTF-8 or Windows-1252, as in a browser.
 func decoded(body []byte, contentType string) ([]byte, error) {
-	encoding, _, _ := charset.DetermineEncoding(body, contentType)
-	text, _, err := transform.Bytes(unicode.BOMOverride(encoding.NewDecoder()), body)
+	text, _, err := transform.Bytes(decoderFor(body, contentType), body)
 	return text, err
+}
+
+// decoderFor adds UTF-32 to the charsets that browsers know.
+func decoderFor(body []byte, contentType string) transform.Transformer {
+	_, params, _ := mime.ParseMediaType(contentType) // a malformed type declares no charset
+	declared := strings.ToLower(params["charset"])
+	switch {
+	case declared == "utf-32le", bytes.HasPrefix(body, []byte("\xff\xfe\x00\x00")):
+		return utf32.UTF32(utf32.LittleEndian, utf32.UseBOM).NewDecoder()
+	case declared == "utf-32", declared == "utf-32be", bytes.HasPrefix(body, []byte("\x00\x00\xfe\xff")):
+		return utf32.UTF32(utf32.BigEndian, utf32.UseBOM).NewDecoder()
+	}
+	encoding, _, _ := charset.DetermineEncoding(body, contentType)
+	return unicode.BOMOverride(encoding.NewDecoder())
 }

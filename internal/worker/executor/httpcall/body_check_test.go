@@ -47,6 +47,9 @@ func TestPatternsUseTheCharset(t *testing.T) {
 		"ISO-8859-1":            {"text/plain; charset=iso-8859-1", "\xe9chec", "^échec$"},
 		"UTF-16 with a mark":    {"text/plain; charset=utf-16", "\xfe\xff\x00o\x00k", "^ok$"},
 		"UTF-16 without a mark": {"text/plain; charset=utf-16le", "o\x00k\x00", "^ok$"},
+		"UTF-32 with a mark":    {"text/plain", "\xff\xfe\x00\x00o\x00\x00\x00k\x00\x00\x00", "^ok$"},
+		"UTF-32 without a mark": {"text/plain; charset=UTF-32", "\x00\x00\x00o\x00\x00\x00k", "^ok$"},
+		"a final newline":       {"text/plain", "OK\r\n", "^OK$"},
 		"GBK":                   {"application/json; charset=GBK", "\xb4\xed\xce\xf3", "错误"},
 		"declared in HTML":      {"text/html", `<meta charset="koi8-r">` + "\xd3\xc2\xcf\xca", "сбой"},
 		"UTF-8 after ASCII":     {"application/json", strings.Repeat(" ", 2000) + "échec", "échec"},
@@ -94,4 +97,18 @@ func TestCancelDuringACheckedBody(t *testing.T) {
 	defer cancel()
 	o := local(t).Run(ctx, a, func(string, []byte) { cancel() })
 	require.Equal(t, run.StateCancelled, o.State)
+}
+
+func TestFailureQuotesTheBodyInItsCharset(t *testing.T) {
+	r := do(t.Context(), local(t), get(serve(t, answers(500, "\xb4\xed\xce\xf3", "Content-Type", "text/plain; charset=GBK")).URL))
+	require.True(t, strings.HasSuffix(r.stderr, "错误\n"), r.stderr)
+}
+
+func TestDecodedBodyIsMaskedAgain(t *testing.T) {
+	var said string
+	o := output{secrets: map[string]string{"KEY": "hunter22"}, out: func(_ string, p []byte) { said += string(p) }}
+	o.quoted = []byte("h\x00u\x00n\x00t\x00e\x00r\x002\x002\x00")
+	o.cause(&http.Response{StatusCode: 500, Header: http.Header{"Content-Type": {"text/plain; charset=utf-16le"}}})
+	require.NotEmpty(t, said)
+	require.NotContains(t, said, "hunter22")
 }
