@@ -370,7 +370,7 @@ linters:
         path: test/harness/kafka/cluster/ # an interactive command
       - linters: [forbidigo]
         text: only cli|return an error
-        path: (cmd/|internal/cli/|test/|tools/|_test\.go$|examples/pingpong/main\.go)
+        path: (cmd/|internal/cli/|test/|tools/|_test\.go$|examples/(pingpong|events)/main\.go)
       - linters: [forbidigo]
         text: only cli handles signals
         path: internal/worker/(keeper|executor/shim)/ # separate processes; a keeper uses SIGCHLD
@@ -390,9 +390,12 @@ linters:
       # The client needs only the standard library, and its examples are programs of their own.
       - linters: [depguard]
         text: import '(encoding/json|log)'
-        path: ^client/
+        path: ^(client|examples/events)/
       - linters: [forbidigo]
         path: ^client/examples/
+      - linters: [depguard]
+        text: import 'testing'
+        path: ^client/belfrytest/ # a package for the tests of applications
 
       # The init process of a virtual machine uses the console and the kernel's
       # command line, and has to poll for devices.

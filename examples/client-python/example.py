@@ -12,7 +12,8 @@ from belfry_client import AuthenticatedClient
 from belfry_client.api.jobs import get_job, run_job
 from belfry_client.api.runs import get_run
 
-FINAL = {"succeeded", "failed", "timed_out", "cancelled", "lost", "skipped", "dead"}
+# A run also has the state of an attempt that has failed, until its retry is planned.
+FINAL = {"succeeded", "dead", "cancelled", "skipped"}
 
 
 def main(name: str) -> int:
@@ -33,7 +34,10 @@ def main(name: str) -> int:
 def follow(client: AuthenticatedClient, run: str) -> int:
     while True:
         got = get_run.sync_detailed(run, client=client)
-        # The server learns about the new run with a short delay.
+        # The server learns about the new run with a short delay, and may be busy.
+        if got.status_code in (401, 403):
+            print(got.content.decode(), file=sys.stderr)
+            return 1
         if got.status_code == 200 and got.parsed.row.state in FINAL:
             print(run, got.parsed.row.state)
             return 0 if got.parsed.row.state == "succeeded" else 5

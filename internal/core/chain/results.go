@@ -99,9 +99,6 @@ type result struct {
 	told *result
 }
 
-// skipped reports whether r has ended without a success or a failure.
-func (r result) skipped() bool { return r.state.in(Lost, Skipped, Cancelled, NotNeeded) }
-
 // changesNothing reports whether r is a repetition outside of a chain that was skipped or cancelled.
 func (r result) changesNothing() bool {
 	return r.state.in(Skipped, NotNeeded, Cancelled) && r.run.Trigger.Manual() && !r.chained

@@ -47,12 +47,7 @@ func TestShopExpiresOrders(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, story, "of expire: cancelled")
 
-	token, err = w.Run(t.Context(), "token", "create", "tester", "--role", "operator")
-	require.NoError(t, err)
-	test := exec.CommandContext(t.Context(), "go", "test", "-C", repo.Path(t, "client"), "-vet=off", "-count=1", "-v", "-run", "OnServer")
-	test.Env = append(os.Environ(), "BELFRY_TEST_SERVER=http://"+server, "BELFRY_TEST_TOKEN="+strings.Fields(token)[0])
-	out, err = test.CombinedOutput()
-	require.Contains(t, string(out), "--- PASS", err)
+	w.testClient(server, ".")
 }
 
 // awaitAnswer repeats a request until its answer contains a text.

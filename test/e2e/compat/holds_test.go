@@ -178,7 +178,7 @@ func TestUpgradeBeforeInheritedHolidays(t *testing.T) {
 // TestBackfillOfFollowersBesideARelease is like TestUpgradeBeforeInheritedHolidays, but a scheduler of the release keeps
 // half of the shards. It sends no calendars. The pipelines differ in which of their jobs it has.
 func TestBackfillOfFollowersBesideARelease(t *testing.T) {
-	eachReleaseWithHolds(t, func(t *testing.T, c *cluster) {
+	eachReleaseWithHolds(t, func(_ *testing.T, c *cluster) {
 		pipeline, calendars, _ := strings.Cut(holidayJobs, "calendars:")
 		names := regexp.MustCompile(`\b(extract|clean|load|report)\b`)
 		suffixes := []string{"-a", "-b", "-c", "-d"}

@@ -371,12 +371,7 @@ func (j *judge) whyImpossible(b *jobRecord, h *history, ev *run.Event, due time.
 			return "nobody deleted the job"
 		}
 	case run.ReasonCancelled:
-		for _, r := range j.e.Requests {
-			if r.Type == run.RequestCancel && r.Run == h.id || r.Type == run.RequestBackfillCancel && r.Backfill == ev.Backfill {
-				return ""
-			}
-		}
-		return unless(j.lostAJob(ev), "nobody cancelled it")
+		return unless(j.cancelRequested(h, ev) || j.lostAJob(ev), "nobody cancelled it")
 	case run.ReasonRate:
 		return unless(has(func(d *job.Job) bool { return d.Timers.Interval() > 0 }), "the job has no rate")
 	case run.ReasonNoSlot:
@@ -387,6 +382,18 @@ func (j *judge) whyImpossible(b *jobRecord, h *history, ev *run.Event, due time.
 		return "that is no reason"
 	}
 	return ""
+}
+
+// cancelRequested reports whether somebody has cancelled the run or its backfill.
+func (j *judge) cancelRequested(h *history, ev *run.Event) bool {
+	for _, r := range j.e.Requests {
+		ofRun := r.Type == run.RequestCancel && r.Run == h.id
+		ofBackfill := r.Type == run.RequestBackfillCancel && r.Backfill == ev.Backfill
+		if ofRun || ofBackfill {
+			return true
+		}
+	}
+	return false
 }
 
 // wasPaused reports whether the job can have been paused when the run was skipped, or when it was

@@ -108,7 +108,7 @@ func TestDecodedBodyIsMaskedAgain(t *testing.T) {
 	var said string
 	o := output{secrets: map[string]string{"KEY": "hunter22"}, out: func(_ string, p []byte) { said += string(p) }}
 	o.quoted = []byte("h\x00u\x00n\x00t\x00e\x00r\x002\x002\x00")
-	o.cause(&http.Response{StatusCode: 500, Header: http.Header{"Content-Type": {"text/plain; charset=utf-16le"}}})
+	o.cause(&http.Response{StatusCode: http.StatusInternalServerError, Header: http.Header{"Content-Type": {"text/plain; charset=utf-16le"}}})
 	require.NotEmpty(t, said)
 	require.NotContains(t, said, "hunter22")
 }
