@@ -15,6 +15,7 @@ type columns struct {
 	state   run.State
 	begun   bool // part of the strip
 	child   bool // its parent counts for it
+	aside   bool // it has succeeded with other parameters, which says nothing about its job
 	waits   int64
 	waiting bool
 	ended   int64 // 0 if it has not ended
@@ -26,6 +27,9 @@ type columns struct {
 	trigger         run.Trigger
 	exit            *int
 }
+
+// begunAside is in the column begun of a run that has started but is in no strip.
+const begunAside = 3
 
 func micros(t time.Time) int64 { return t.UnixMicro() }
 
@@ -49,6 +53,9 @@ func columnsOf(r *ledger.Run) columns {
 		c.begun = c.begun || !a.StartedAt.IsZero() || a.Outcome != nil
 	}
 	c.begun = c.begun || r.Ended() && classOf(r.State) != classSkipped
+	if r.OtherParams && r.State == run.StateSucceeded {
+		c.begun, c.aside = false, true
+	}
 	a, _ := r.Last()
 	c.worker = a.Worker
 	if c.child = r.IsChild(); c.child {

@@ -157,10 +157,13 @@ func (f *jobFold) storeRow(ctx context.Context, t *touched, c *columns, body []b
 		exit = *c.exit
 	}
 	begun := 0
-	if c.begun {
+	switch {
+	case c.begun:
 		begun = 1
-	} else if c.child {
+	case c.child:
 		begun = begunChild
+	case c.aside:
+		begun = begunAside
 	}
 	duration, lateness := or0(c.duration.Microseconds(), c.hasDuration), or0(c.lateness.Microseconds(), c.hasLateness)
 	ended, waits := or0(c.ended, c.ended != 0), or0(c.waits, c.waiting)

@@ -306,7 +306,7 @@ func (p *packer) unpack(body []byte, r *ledger.Run) error {
 		r.Notes = append(r.Notes, d.note())
 	}
 	r.NotesCut, r.Original, r.Params = int(d.number()), "", nil
-	r.Needs, r.NeedsUntil, r.Marked = nil, time.Time{}, nil
+	r.Needs, r.NeedsUntil, r.Marked, r.OtherParams = nil, time.Time{}, nil, false
 	if len(d.b) > 0 {
 		d.extras(r)
 	}

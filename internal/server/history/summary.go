@@ -148,14 +148,14 @@ func newestFirst(a, b StripRun) int {
 }
 
 func end(c *columns) int64 {
-	if c == nil || c.child || classOf(c.state) == classSkipped || c.state == run.StateCancelled {
+	if c == nil || !c.begun || classOf(c.state) == classSkipped || c.state == run.StateCancelled {
 		return 0
 	}
 	return c.ended
 }
 
 func success(c *columns) int64 {
-	if c == nil || c.child || c.state != run.StateSucceeded {
+	if c == nil || !c.begun || c.state != run.StateSucceeded {
 		return 0
 	}
 	return c.ended
@@ -285,7 +285,7 @@ func (w *writer) stripOf(ctx context.Context, jobID int64, s *summary) error {
 // latestEnd reads the latest end of the runs whose state compares to each of
 // states.
 func (w *writer) latestEnd(ctx context.Context, jobID int64, into *int64, compares string, states ...run.State) error {
-	query, args := "SELECT max(ended) FROM runs WHERE job = ? AND count IS NULL AND "+notChild, []any{jobID}
+	query, args := "SELECT max(ended) FROM runs WHERE job = ? AND count IS NULL AND begun = 1", []any{jobID}
 	for _, state := range states {
 		query, args = query+" AND state "+compares+" ?", append(args, stateColumn(state))
 	}

@@ -58,6 +58,25 @@ func TestAJobWhoseRequeuedRunSucceededDoesNotFail(t *testing.T) {
 	}
 }
 
+func TestASuccessWithOtherParametersLeavesAJobFailing(t *testing.T) {
+	d := opened(t, Options{Path: filepath.Join(t.TempDir(), "h.db")})
+	appliedJob(t, d, job.Job{Name: "load", Cluster: "c1", Action: job.Action{Command: []string{"x"}}}, day())
+	fold := func(e run.Event) {
+		e.Job, e.Due, e.Cluster, e.Attempt, e.Fence = "load", day(), "c1", 1, 1
+		value, err := topic.EncodeEvent(e)
+		foldIn(t, d, "belfry.events", "load", value, err)
+	}
+	fold(run.Event{Run: run.NewID("load", day(), ""), Type: run.EventEnded, State: run.StateDead, At: day().Add(time.Minute)})
+	dryRun, at := run.NewID("load", day(), "request"), day().Add(time.Hour)
+	fold(run.Event{Run: dryRun, Type: run.EventEnqueued, Trigger: run.TriggerBackfill, OtherParams: true, At: at})
+	fold(run.Event{Run: dryRun, Type: run.EventFinished, At: at, Outcome: &run.Outcome{State: run.StateSucceeded, StartedAt: at, EndedAt: at}})
+
+	row, err := d.JobRow(t.Context(), "load", day())
+	require.NoError(t, err)
+	require.Equal(t, 1, row.FailuresInRow)
+	require.Zero(t, row.LastSuccess)
+}
+
 // TestAQuarterlyJobIsNotLate checks a new history: the event of the last due time is
 // no longer in the log, but the job's state is.
 func TestAQuarterlyJobIsNotLate(t *testing.T) {
