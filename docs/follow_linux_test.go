@@ -88,6 +88,7 @@ func TestTaskPages(t *testing.T) {
 		"jobs/notices.md", "jobs/import.md", "jobs/secrets.md", "jobs/http.md", "jobs/kafka-messages.md", "jobs/timers.md",
 		"jobs/dead-letters.md", "jobs/troubleshooting.md", "jobs/backfill.md", "jobs/webhooks.md", "operating/backup.md",
 		"operating/access.md", "operating/hosts.md", "operating/monitoring.md", "operating/operations.md", "operating/signing.md",
+		"operating/report.md",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -239,7 +240,7 @@ func (r *reader) follow(console string) {
 // outputOf runs a command. A test types faster than a person, so it repeats a command that
 // only looks until the output is that of the page.
 func (r *reader) outputOf(e exchange, limit time.Duration) string {
-	onlyLooks := regexp.MustCompile(`^belfry (jobs|runs|status|show|logs|explain|members|notices|doctor|host list|dead list)\b`).MatchString(e.command)
+	onlyLooks := regexp.MustCompile(`^belfry (jobs|runs|status|show|logs|explain|report|members|notices|doctor|host list|dead list)\b`).MatchString(e.command)
 	deadline := time.Now().Add(limit)
 	for {
 		ctx, cancel := context.WithTimeout(r.t.Context(), patience)

@@ -39,6 +39,7 @@ RUNS ?= 1000000
 .PHONY: bench-history
 bench-history: ## Measure the run history with RUNS (1000000) runs.
 	$(GO) test -run '^$$' -bench Fold -benchtime 1000000x -timeout 1h ./internal/server/history/
+	$(GO) test -run '^$$' -bench Report -benchtime 5x -timeout 1h ./internal/server/history/
 	BELFRY_BENCH_RUNS=$(RUNS) $(GO) test -run '^$$' -bench Questions -benchtime 100x -timeout 3h ./internal/server/history/
 
 .PHONY: bench-longrun

@@ -101,6 +101,7 @@ type operation struct {
 	Backfill runs.BackfillCmd `cmd:"" group:"runs" help:"Run a job for a period in the past."`
 	Repair   runs.RepairCmd   `cmd:"" group:"runs" help:"Rerun the failed or skipped runs of a job and its downstream jobs."`
 	Chain    runs.ChainCmd    `cmd:"" group:"runs" help:"Show or follow runs that were started together."`
+	Report   runs.ReportCmd   `cmd:"" group:"runs" help:"Report how reliable jobs were, by job, cluster or label."`
 	Notices  runs.NoticesCmd  `cmd:"" group:"runs" help:"List notices (notifications about jobs), or send a test."`
 
 	MarkSucceeded runs.MarkSucceededCmd `cmd:"" group:"runs" help:"Treat a run as successful for the jobs that depend on it."`

@@ -276,7 +276,7 @@ func ifMissing(err, missing error) error {
 // limitsOf returns the limits of the response of a route.
 func limitsOf(path string) jsonlimit.Limits {
 	n := 1
-	if route, _, _ := strings.Cut(path, "?"); route == "/states" || route == "/plan" || route == "/apply" {
+	if route, _, _ := strings.Cut(path, "?"); route == "/states" || route == "/report" || route == "/plan" || route == "/apply" {
 		n = allJobsFactor
 	}
 	return jsonlimit.Limits{Bytes: n * maxAnswer, ItemBytes: maxRow, Items: n * maxRows, Values: n * maxValues}

@@ -96,6 +96,7 @@ func New(o Options) (*Handler, error) {
 	s.dead()
 	s.system()
 	s.statistics()
+	s.report()
 	s.entries()
 	s.targets()
 	s.tokens()

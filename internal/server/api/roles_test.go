@@ -20,7 +20,7 @@ func needs() map[string]access.Role {
 		"list-runs": access.Viewer, "get-run": access.Viewer, "get-logs": access.Viewer,
 		"list-dead": access.Viewer, "list-members": access.Viewer, "list-shards": access.Viewer, "list-topics": access.Viewer,
 		"get-progress": access.Viewer, "list-unreadable": access.Viewer, "get-me": access.Viewer,
-		"overview": access.Viewer, "get-status": access.Viewer, "stats": access.Viewer, "calendar": access.Viewer,
+		"overview": access.Viewer, "get-status": access.Viewer, "stats": access.Viewer, "get-report": access.Viewer, "calendar": access.Viewer,
 		"list-audit": access.Viewer, "list-notices": access.Viewer, "list-targets": access.Viewer, "follow-events": access.Viewer,
 		"list-states": access.Viewer, "list-ledger": access.Viewer, "list-backfills": access.Viewer,
 

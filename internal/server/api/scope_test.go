@@ -89,6 +89,8 @@ func variants(now time.Time) map[string][]string {
 
 		"GET /api/v1/jobs/{job}/explain": {period},
 
+		"GET /api/v1/report": {"", "by=team", "by=cluster", "jobs={job}", "label=team=" + secret}, "GET /report": {"", "by=team", "by=cluster"},
+
 		"PUT /api/v1/jobs/{job}":              {definition},
 		"POST /api/v1/jobs/{job}/backfills":   {bodies()["backfill-job"]},
 		"PUT /api/v1/jobs/{job}/timers/{key}": {`{"in":"1h"}`},

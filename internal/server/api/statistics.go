@@ -28,8 +28,9 @@ type statsInput struct {
 
 type statsOutput struct {
 	Body struct {
-		Buckets []history.Bucket `json:"buckets"`
-		Period  admin.Period     `json:"period" doc:"The time range, which excludes its end."`
+		Buckets    []history.Bucket `json:"buckets"`
+		Period     admin.Period     `json:"period" doc:"The time range, which excludes its end."`
+		Incomplete []admin.DataGap  `json:"incomplete,omitempty" doc:"Parts of the time range for which counts may be too low. /report keeps its totals for longer."`
 	}
 }
 
@@ -73,6 +74,13 @@ func (s *server) statistics() {
 		out := &statsOutput{}
 		out.Body.Period = p
 		out.Body.Buckets, err = s.History.Stats(ctx, in.Job, in.Cluster, p.From, p.To, in.Buckets)
+		if err != nil {
+			return nil, err
+		}
+		out.Body.Incomplete, err = s.History.StatsGaps(ctx, in.Job, in.Cluster, p.From, p.To)
+		if !s.Ingester.Progress().Ready {
+			out.Body.Incomplete = append(out.Body.Incomplete, admin.CatchingUp(p))
+		}
 		return out, err
 	})
 	route(s, operation{

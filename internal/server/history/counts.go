@@ -7,11 +7,12 @@ import (
 )
 
 // counts contains the changes of a batch to the counts per minute, quarter of an
-// hour, and hour. For a run that changed, its old values are subtracted and its
+// hour, hour and day. For a run that changed, its old values are subtracted and its
 // new ones added.
 type counts struct {
 	minutes, quarters map[unit]*tally
 	hours             map[unit]*spread
+	days              dailyTotals
 }
 
 // unit is a minute, quarter of an hour, or hour of a cluster, counted from 1970,
@@ -31,7 +32,9 @@ type tally [classSkipped + 1]int64
 // spread contains histograms of the duration and lateness of ended runs.
 type spread struct{ durations, latenesses histogram }
 
-func newCounts() *counts { return &counts{map[unit]*tally{}, map[unit]*tally{}, map[unit]*spread{}} }
+func newCounts() *counts {
+	return &counts{map[unit]*tally{}, map[unit]*tally{}, map[unit]*spread{}, dailyTotals{}}
+}
 
 func (c *counts) run(job int64, r *columns, by int64) {
 	if r.child {
@@ -100,7 +103,7 @@ func (b *batch) writeCounts(ctx context.Context) error {
 			return fmt.Errorf("counting: %w", err)
 		}
 	}
-	return nil
+	return b.w.addTotals(ctx, b.counts.days)
 }
 
 // spread adds to the histograms of an hour.

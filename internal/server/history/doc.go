@@ -32,6 +32,9 @@
 //	minutes, quarters, hours
 //	              counts per cluster and minute, and per job and quarter of an hour;
 //	              histograms per cluster and hour
+//	totals        counts and histograms per job and day, for Report; recount.go computes them after an upgrade
+//	deadlines     what done_by and expect_success_within have reported, from the notices
+//	gaps          the time ranges for which counts may be too low
 //	tails, chunks the end of the output of runs
 //	deletions     the runs whose output is deleted, and is in no other table
 //	dead, settled dead letters, and what shards decided about their runs
@@ -79,6 +82,7 @@
 //	                       job; up to twice as much until it is trimmed
 //	definitions of a job   200; backfills 100
 //	notes and attempts     the limits of package ledger
+//	totals, deleted jobs   admin.ReportDays
 //	everything else        Options.KeepFor; heartbeats as in the view of members
 //	a page                 500 rows; a query searches at most 20,000 rows, or the output
 //	                       of 500 runs, and its cursor continues from there

@@ -179,7 +179,10 @@ func migrate(ctx context.Context, conn *sql.Conn) error {
 			return errors.Join(fmt.Errorf("applying the migration %s: %w", name, err), undone)
 		}
 	}
-	tables := []string{blockedTable, notInTimeTable, hostTables, timersTable, holdsTable, deletionsTable, lateIndex, prunedTable}
+	tables := []string{
+		blockedTable, notInTimeTable, hostTables, timersTable, holdsTable, deletionsTable, lateIndex, prunedTable,
+		totalsTable, deadlinesTable, gapsTable,
+	}
 	if _, err := conn.ExecContext(ctx, strings.Join(tables, ";")); err != nil {
 		return fmt.Errorf("creating the tables that no migration has: %w", err)
 	}

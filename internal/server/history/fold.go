@@ -218,10 +218,18 @@ func (b *batch) writeOffsets(ctx context.Context) error {
 		maps.Copy(offsets, b.w.unwritten.offsets)
 	}
 	maps.Copy(offsets, b.offsets)
+	events, readEvents := b.d.o.Names.Events(), false
 	for p, next := range offsets {
 		if err := b.w.exec(ctx, "REPLACE INTO offsets (topic, partition, next) VALUES (?, ?, ?)", p.topic, p.partition, next); err != nil {
 			return fmt.Errorf("writing the offsets: %w", err)
 		}
+		readEvents = readEvents || p.topic == events
+	}
+	if !readEvents {
+		return nil
+	}
+	if err := b.w.noteCounted(ctx, events); err != nil {
+		return fmt.Errorf("writing the offsets: %w", err)
 	}
 	if b.horizon == 0 {
 		return nil

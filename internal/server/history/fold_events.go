@@ -121,6 +121,7 @@ func (f *jobFold) load(ctx context.Context, id run.ID) (*touched, error) {
 	}
 	c := columnsOf(&r)
 	t.before = &c
+	f.counts.days.addRun(&r, &c, -1)
 	f.ledger.Put(r)
 	return t, nil
 }
@@ -146,6 +147,7 @@ func (f *jobFold) store(ctx context.Context, t *touched) error {
 		f.counts.run(f.job, t.before, -1)
 	}
 	f.counts.run(f.job, &c, 1)
+	f.counts.days.addRun(&r, &c, 1)
 	row := rowOf(&r)
 	f.publish(Change{Kind: KindRun, Job: f.name, Cluster: r.Cluster, Run: r.ID, Row: &row}, t.last)
 	return nil
@@ -228,6 +230,12 @@ func (f *jobFold) skip(ctx context.Context, e *logged[run.Event]) error {
 	f.summary.skips++
 	f.summary.newest = max(f.summary.newest, micros(s.Through))
 	f.counts.skip(f.job, e.value.Cluster, micros(s.Due), int64(max(s.Count, 1)))
+	f.counts.days.addSkip(&s, e.value.Cluster)
+	if s.Count == 0 {
+		if err := f.w.noteGap(ctx, f.name, s.Due, s.Through, gapUnknownSkip); err != nil {
+			return err
+		}
+	}
 	row := skipRow(&s)
 	f.publish(Change{Kind: KindRun, Job: f.name, Cluster: e.value.Cluster, Row: &row}, e.at)
 	return nil

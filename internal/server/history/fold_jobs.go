@@ -266,6 +266,11 @@ func (b *batch) writeStates(ctx context.Context) error {
 		if err := b.setAside(ctx, partition, &s); err != nil {
 			return fmt.Errorf("storing the jobs set aside: %w", err)
 		}
+		for _, g := range s.value.Gaps {
+			if err := b.w.noteGap(ctx, "", g.From, g.To, g.Reason); err != nil {
+				return fmt.Errorf("storing a gap in the events: %w", err)
+			}
+		}
 	}
 	return nil
 }

@@ -74,6 +74,9 @@ func (b *batch) writeEntries(ctx context.Context) error {
 		kind := KindAudit
 		if strings.HasSuffix(e.at.Topic, "notices") {
 			kind = KindNotice
+			if err := b.w.noteDeadline(ctx, e.value.Record); err != nil {
+				return fmt.Errorf("storing a missed deadline: %w", err)
+			}
 		}
 		if err := b.w.exec(ctx, "REPLACE INTO entries (kind, at, id, job, by, body) VALUES (?, ?, ?, ?, ?, ?)",
 			string(kind), micros(e.value.At), e.value.ID, e.value.Job, e.value.By, []byte(e.value.Record)); err != nil {

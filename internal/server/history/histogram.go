@@ -32,6 +32,18 @@ func (h histogram) add(d time.Duration, n int64) {
 	}
 }
 
+// with returns h, which may be nil, with n more in a bucket.
+func (h histogram) with(bucket, n int64) histogram {
+	if h == nil {
+		h = histogram{}
+	}
+	h[bucket] += n
+	if h[bucket] == 0 {
+		delete(h, bucket)
+	}
+	return h
+}
+
 func (h histogram) merge(other histogram) {
 	for b, n := range other {
 		if h[b] += n; h[b] == 0 {

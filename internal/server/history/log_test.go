@@ -310,6 +310,7 @@ type answers struct {
 	Details     []history.RunDetail
 	Stats       [][]history.Bucket
 	Calendar    [][]history.Day
+	Report      admin.Report
 	Dead        []admin.DeadLetter
 	Members     member.Roster
 	Audit       []admin.Entry
@@ -349,6 +350,8 @@ func ask(t T, d *history.DB, l *log) answers {
 		require.NoError(t, err)
 		a.Calendar = append(a.Calendar, days)
 	}
+	a.Report, err = d.Report(ctx, admin.ReportRequest{Since: "1d", By: "team"}, now)
+	require.NoError(t, err)
 	dead, err := d.DeadLetters(ctx, admin.DeadFilter{Page: admin.Page{Limit: 500}})
 	require.NoError(t, err)
 	a.Dead = dead.Letters

@@ -6,6 +6,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -203,7 +204,7 @@ func (d *DB) removeRow(ctx context.Context, w *writer, r *removed) error {
 	}
 	if r.skip {
 		s.skips--
-		return nil
+		return w.notePruned(ctx, r.job, &ledger.Run{Due: instant(r.due)})
 	}
 	l, err := d.ledgerOf(r)
 	if err != nil {
@@ -218,6 +219,11 @@ func (d *DB) removeRow(ctx context.Context, w *writer, r *removed) error {
 		return err
 	}
 	c := columnsOf(&l)
+	if success(&c) != 0 {
+		if err := w.forgetMetDeadlines(ctx, r); err != nil {
+			return err
+		}
+	}
 	s.count(&c, -1)
 	s.drop(c.key)
 	return w.removeTail(ctx, "run = ?", r.key.column())
@@ -298,7 +304,7 @@ func (d *DB) pruneCounts(ctx context.Context, w *writer, now time.Time) (bool, e
 
 // pruneRest removes old rows from the smaller tables.
 func (d *DB) pruneRest(ctx context.Context, w *writer, now time.Time) (bool, error) {
-	before := now.Add(-d.o.KeepFor)
+	before, oldestTotals := now.Add(-d.o.KeepFor), admin.OldestReportDay(now)
 	more := false
 	for _, r := range []struct {
 		query  string
@@ -306,6 +312,9 @@ func (d *DB) pruneRest(ctx context.Context, w *writer, now time.Time) (bool, err
 	}{
 		{"DELETE FROM minutes WHERE (minute, cluster) IN (SELECT minute, cluster FROM minutes WHERE minute < ? LIMIT ?)", floor(micros(before), time.Minute)},
 		{"DELETE FROM hours WHERE (hour, cluster) IN (SELECT hour, cluster FROM hours WHERE hour < ? LIMIT ?)", floor(micros(before), time.Hour)},
+		{"DELETE FROM totals WHERE (day, job, cluster) IN (SELECT day, job, cluster FROM totals WHERE day < ? LIMIT ?)", dayOf(oldestTotals)},
+		{"DELETE FROM deadlines WHERE (job, due, until) IN (SELECT job, due, until FROM deadlines WHERE until < ? LIMIT ?)", micros(oldestTotals)},
+		{"DELETE FROM gaps WHERE (job, first, last, reason) IN (SELECT job, first, last, reason FROM gaps WHERE last < ? LIMIT ?)", micros(oldestTotals)},
 		{"DELETE FROM dead WHERE id IN (SELECT id FROM dead WHERE at < ? ORDER BY at LIMIT ?)", micros(before)},
 		{"DELETE FROM settled WHERE (run, how) IN (SELECT run, how FROM settled WHERE at < ? LIMIT ?)", micros(before)},
 		{"DELETE FROM entries WHERE kind = 'audit' AND (at, id) IN (SELECT at, id FROM entries WHERE kind = 'audit' AND at < ? LIMIT ?)", micros(before)},
@@ -353,11 +362,12 @@ func (d *DB) pruneMembers(ctx context.Context, w *writer, _ time.Time) (bool, er
 }
 
 // pruneJobs removes the names of deleted jobs that have no rows and did not
-// change for as long as runs are kept.
+// change for as long as runs and totals are kept. Reports need their labels.
 func (d *DB) pruneJobs(ctx context.Context, w *writer, now time.Time) (bool, error) {
 	var gone []int64
+	before := min(micros(now.Add(-d.o.KeepFor)), micros(admin.OldestReportDay(now)))
 	err := w.each(ctx, `SELECT id FROM jobs j WHERE digest IS NULL AND applied < ? AND aside = ''
-		AND NOT EXISTS (SELECT 1 FROM runs WHERE job = j.id) LIMIT ?`, []any{micros(now.Add(-d.o.KeepFor)), pruneRows},
+		AND NOT EXISTS (SELECT 1 FROM runs WHERE job = j.id) LIMIT ?`, []any{before, pruneRows},
 		func(scan func(...any) error) error {
 			var id int64
 			err := scan(&id)

@@ -168,7 +168,11 @@ func (w *watch) begin(ctx context.Context, partitions offsets) (offsets, error) 
 			if begin[name] == nil {
 				begin[name] = map[int32]int64{}
 			}
-			begin[name][p] = max(start, w.from[name][p])
+			read := w.from[name][p]
+			begin[name][p] = max(start, read)
+			if expiredUnread := read > 0 && start > read; expiredUnread && name == w.o.Names.Events() {
+				failed = cmp.Or(failed, w.o.History.NoteUnreadEvents(ctx))
+			}
 		}
 	}
 	return begin, failed

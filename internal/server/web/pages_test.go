@@ -28,7 +28,7 @@ func screens(w *town) []string {
 	return []string{
 		"/", "/jobs", "/jobs?health=failing", "/jobs?text=nothing+like+that", "/jobs/etl/partners", "/jobs/crm/sync", "/jobs/old/export", "/jobs/%3Cscript%3Ealert(1)%3C/script%3E",
 		"/runs", "/runs?state=failed", "/runs?state=skipped", "/runs/" + string(late), "/runs/" + string(dead), "/runs/" + string(evil), "/dead", "/dead?all=1", "/members", "/hosts/worker-b1",
-		"/jobs?view=folders", "/runs?sort=-took&page=2", "/calendar?hour=2026-11-25T12:00:00Z", "/calendar", "/calendar?month=2026-10", "/calendar?day=2026-11-23&job=crm/sync", "/load", "/timeline", "/jobs/crm/sync?period=7d", "/tokens", "/hosts", "/kafka", "/audit", "/notices", "/ask/run/crm/sync", "/ask/backfill/crm/sync", "/graph/crm/sync", "/timers/crm/sync", "/ask/timer/crm/sync?key=", "/ask/mark/" + string(dead), "/ask/delete-output/" + string(dead), "/nowhere", "/jobs/nowhere", "/runs/ffffffff", "/login",
+		"/jobs?view=folders", "/runs?sort=-took&page=2", "/calendar?hour=2026-11-25T12:00:00Z", "/calendar", "/calendar?month=2026-10", "/calendar?day=2026-11-23&job=crm/sync", "/load", "/report", "/report?by=team&month=2026-11", "/timeline", "/jobs/crm/sync?period=7d", "/tokens", "/hosts", "/kafka", "/audit", "/notices", "/ask/run/crm/sync", "/ask/backfill/crm/sync", "/graph/crm/sync", "/timers/crm/sync", "/ask/timer/crm/sync?key=", "/ask/mark/" + string(dead), "/ask/delete-output/" + string(dead), "/nowhere", "/jobs/nowhere", "/runs/ffffffff", "/login",
 	}
 }
 

@@ -41,14 +41,15 @@ func TestCompose(t *testing.T) {
 	t.Cleanup(func() { docker("rm", "-f", hook) })
 
 	token := compose("exec", "-T", "server", "/usr/bin/belfry", "token", "create", "ann", "--role", "admin")
-	user := newSite(t, "BELFRY_SERVER=http://localhost:"+os.Getenv("PORT_SERVER"), "BELFRY_TOKEN="+token)
+	server := "http://localhost:" + os.Getenv("PORT_SERVER")
+	user := newSite(t, "BELFRY_SERVER="+server, "BELFRY_TOKEN="+token)
 	outside := newSite(t, "BELFRY_BROKERS=localhost:"+os.Getenv("PORT_KAFKA_1"))
 	for n := 1; n < hosts; n++ {
 		name := fmt.Sprint("host-", n)
 		start(t, outside, name, "worker", "--cluster", "cluster-a")
 		awaitMember(t, user, name)
 	}
-	installation{user, func() string { return docker("logs", hook) }}.accept(t)
+	installation{user, func() string { return docker("logs", hook) }, server}.accept(t)
 }
 
 // TestHelm installs both charts with the scripts of docs/operating/kubernetes.md.
@@ -81,7 +82,7 @@ func TestHelm(t *testing.T) {
 	t.Cleanup(func() { _ = forward.Wait() })
 	token := kubectl("exec", "deploy/belfry-server", "--", "/usr/bin/belfry", "token", "create", "ann", "--role", "admin")
 	user := newSite(t, "BELFRY_SERVER=http://localhost:"+port, "BELFRY_TOKEN="+token)
-	i := installation{user, func() string { return kubectl("logs", "hook") }}
+	i := installation{user, func() string { return kubectl("logs", "hook") }, "http://localhost:" + port}
 	i.accept(t)
 	t.Run("from a pod", func(t *testing.T) { i.fromAPod(t, token, secret) })
 	t.Run("dropped values", droppedValues)

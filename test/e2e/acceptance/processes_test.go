@@ -18,15 +18,15 @@ import (
 )
 
 func TestUp(t *testing.T) {
-	broker := freeAddress(t)
+	broker, web := freeAddress(t), freeAddress(t)
 	s := newSite(t, "BELFRY_BROKERS="+broker)
 	targets, received := serveHook(t)
-	up, err := s.Up("--dir", filepath.Join(s.Dir, "data"), "--listen", broker, "--http", freeAddress(t), "--hosts-listen", freeAddress(t), "--notices", targets)
+	up, err := s.Up("--dir", filepath.Join(s.Dir, "data"), "--listen", broker, "--http", web, "--hosts-listen", freeAddress(t), "--notices", targets)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, up.Leave(patience)) })
 	awaitMember(t, s, "up-cluster-a")
 	joinHosts(t, s)
-	installation{s, received}.accept(t)
+	installation{s, received, "http://" + web}.accept(t)
 }
 
 // TestLeastRights follows "Permissions" in docs/operating/kafka.md, on a Kafka that refuses what was not granted.
@@ -43,9 +43,10 @@ func TestLeastRights(t *testing.T) {
 	}
 	targets, received := serveHook(t)
 	start(t, as("scheduler"), "scheduler", "scheduler")
-	start(t, as("server"), "server", "server", "--http", freeAddress(t), "--data", t.TempDir(), "--notices", targets)
+	web := freeAddress(t)
+	start(t, as("server"), "server", "server", "--http", web, "--data", t.TempDir(), "--notices", targets)
 	joinHosts(t, admin)
-	installation{as("operator"), received}.accept(t)
+	installation{as("operator"), received, "http://" + web}.accept(t)
 }
 
 // joinHosts starts workers that have nothing but their join files.

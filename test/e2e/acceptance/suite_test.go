@@ -22,6 +22,8 @@ type installation struct {
 	user *site.Site
 	// received returns all that the target has got.
 	received func() string
+	// server is the URL of a server.
+	server string
 }
 
 // accept runs the suite.
@@ -49,6 +51,7 @@ func (i installation) accept(t *testing.T) {
 		{"notice of output", i.noticeOfOutput},
 		{"output_limit and logs --delete", i.largeOutput},
 		{"local blackout", i.localBlackout},
+		{"report", i.report},
 	} {
 		t.Run(feature.name, feature.test)
 	}

@@ -30,6 +30,7 @@ func menu() []entry {
 		{"runs", []menuPage{
 			{word: "Runs", path: "/runs", labelled: true},
 			{word: "Dead letters", path: "/dead", labelled: true},
+			{word: "Report", path: "/report", labelled: true},
 		}},
 		{"calendar", []menuPage{
 			{word: "Calendar", path: "/calendar", labelled: true},

@@ -51,5 +51,6 @@ func (s Pages) choosePeriod(ctx context.Context, r *http.Request, rd site.Reader
 		return fmt.Errorf("reading the durations: %w", err)
 	}
 	b.Chart, b.ByPeriod = charts.Period(b.Row.Job.Job.Name, buckets, rd.Clock), true
-	return nil
+	b.Gaps, err = s.History.StatsGaps(ctx, b.Row.Job.Job.Name, "", from, rd.Clock.Now)
+	return err
 }

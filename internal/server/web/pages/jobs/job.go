@@ -52,7 +52,8 @@ type jobBody struct {
 	Rate     string
 	Chart    charts.Columns
 	Periods  []listing.Choice
-	ByPeriod bool // Chart has a column for each part of a period, not for each run
+	ByPeriod bool            // Chart has a column for each part of a period, not for each run
+	Gaps     []admin.DataGap // of that period
 	Grid     charts.Heat
 	Hosts    hostGrid
 	Workers  []string // the live ones that can run it

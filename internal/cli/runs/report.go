@@ -1,0 +1,182 @@
+package runs
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/admin/client"
+	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
+	"github.com/belfry-cron/belfry/internal/cli/render"
+	"github.com/belfry-cron/belfry/internal/kafka/broker"
+	"github.com/belfry-cron/belfry/internal/kafka/fetch"
+	"github.com/belfry-cron/belfry/internal/server/history"
+)
+
+// historyWait is how long a report waits for the history of a local "belfry up" to catch up.
+const historyWait = 2 * time.Second
+
+// ReportCmd is "belfry report".
+type ReportCmd struct {
+	cmdutil.BackendFlags
+	Names []string `arg:"" optional:"" name:"jobs" help:"Only these jobs: names, or patterns such as 'etl/*'."`
+	cmdutil.LabelFlag
+	Since  string `xor:"period" placeholder:"AGE" help:"How far back to look: a duration or a date (default: 30d)."`
+	Month  string `xor:"period" placeholder:"YYYY-MM" help:"Report on this month."`
+	By     string `default:"job" placeholder:"KEY" help:"Group by job (the default), cluster, or the key of a label such as team."`
+	Output string `short:"o" enum:"table,wide,json,csv" default:"table" env:"BELFRY_OUTPUT" help:"Output format: ${enum}; wide shows all columns."`
+}
+
+func (ReportCmd) Help() string {
+	return "A report covers whole days in UTC, up to 400 days back. It needs a history: that of --server, or of a \"belfry up\" on this machine. " +
+		"\"belfry manual report\" explains the columns.\n\n" +
+		"Examples:\n\n    belfry report --since 30d --by team\n    belfry report --month 2026-12 --label team=data -o csv > december.csv"
+}
+
+// Run prints the report.
+func (c *ReportCmd) Run(ctx context.Context, s *cmdutil.Session) error {
+	jobs, err := c.Selector(c.Names...)
+	if err != nil {
+		return err
+	}
+	request := admin.ReportRequest{Since: c.Since, Month: c.Month, By: c.By, Jobs: jobs}
+	if _, _, err := request.Periods(time.Now()); err != nil {
+		return cmdutil.UsageError(err)
+	}
+	read := c.fromServer
+	if c.Server == "" {
+		read = c.fromUp
+	}
+	report, err := read(ctx, s, request)
+	if err != nil {
+		return err
+	}
+
+	switch c.Output {
+	case "json":
+		err = s.PrintJSON(report)
+	case "csv":
+		s.Progress.Stop()
+		err = writeReportCSV(s.Out, &report)
+	default:
+		err = printReport(s, &report)
+	}
+	if noValues := len(report.Groups) == 1 && report.Groups[0].Name == ""; noValues && request.Label() != "" {
+		s.Note("None of these jobs has the label %q. --by takes job, cluster or the key of a label.", request.Label())
+	}
+	for _, gap := range report.Incomplete {
+		s.Warn(gap.String())
+	}
+	return err
+}
+
+func (c *ReportCmd) fromServer(ctx context.Context, s *cmdutil.Session, request admin.ReportRequest) (admin.Report, error) {
+	backend, err := c.Open(ctx, s)
+	if err != nil {
+		return admin.Report{}, err
+	}
+	defer backend.Close()
+	server, _ := backend.(*client.Client) // --server is set
+	return server.Report(ctx, request)
+}
+
+// fromUp reads the history file of the "belfry up" whose broker the flags name.
+func (c *ReportCmd) fromUp(ctx context.Context, s *cmdutil.Session, request admin.ReportRequest) (admin.Report, error) {
+	k, err := c.Connect(ctx, s)
+	if err != nil {
+		return admin.Report{}, err
+	}
+	defer k.Close()
+	// The broker's secret is in the data folder.
+	secret := c.FindLogin().PasswordFile
+	path := filepath.Join(filepath.Dir(secret), broker.HistoryFile)
+	if _, err := os.Stat(path); secret == "" || errors.Is(err, fs.ErrNotExist) {
+		return admin.Report{}, cmdutil.UsageError(errors.New("a report needs the history of a server, and there is no \"belfry up\" with one on this machine. " +
+			"Use --server URL, with a token in BELFRY_TOKEN"))
+	}
+	caughtUp, err := awaitHistory(ctx, k, path)
+	if err != nil {
+		return admin.Report{}, err
+	}
+	report, err := history.ReportIn(ctx, path, request, time.Now())
+	if errors.Is(err, history.ErrNoTotals) {
+		return report, errors.New("the running \"belfry up\" is too old for reports; restart it with this release")
+	}
+	if !caughtUp {
+		report.Incomplete = append(report.Incomplete, admin.CatchingUp(report.Period))
+	}
+	return report, err
+}
+
+// awaitHistory waits until the history file has the events that Kafka has now, and reports whether it has.
+func awaitHistory(ctx context.Context, k *cmdutil.Connected, path string) (caughtUp bool, err error) {
+	events := k.Names.Events()
+	starts, err := fetch.AwaitOffsets(ctx, k.Client, events, fetch.Start())
+	if err != nil {
+		return false, err
+	}
+	ends, err := fetch.AwaitOffsets(ctx, k.Client, events, fetch.Stable())
+	if err != nil {
+		return false, err
+	}
+	err = cmdutil.Poll(ctx, historyWait, func() (bool, error) {
+		read, err := history.OffsetsIn(ctx, path)
+		caughtUp = true
+		for partition, end := range ends {
+			caughtUp = caughtUp && max(starts[partition], read[events][partition]) >= end
+		}
+		return caughtUp, err
+	})
+	return caughtUp, err
+}
+
+func printReport(s *cmdutil.Session, r *admin.Report) error {
+	days := admin.DaysText(r.Period.From, r.Period.To)
+	if len(r.Groups) == 0 {
+		return s.Table(render.NewTable(), fmt.Sprintf("no matching job was due or ran %s (UTC)", days))
+	}
+	s.Printf("Due times %s (UTC). CHANGE compares with those %s.\n\n", days, admin.DaysText(r.Previous.From, r.Previous.To))
+	if err := s.Table(groupsTable(r), ""); err != nil || len(r.WorstJobs) == 0 {
+		return err
+	}
+	s.Printf("\nWorst jobs:\n\n")
+	t := render.NewTable("JOB", "DUE", "FAILED", "MISSED", "MISSED_DEADLINES", "SUCCESS")
+	for i := range r.WorstJobs {
+		j := &r.WorstJobs[i]
+		t.Add(j.Job, j.Due, j.Failed, j.Missed, j.MissedDeadlines, j.RateText())
+	}
+	return s.Table(t, "")
+}
+
+func groupsTable(r *admin.Report) *render.Table {
+	// A label's key could equal another heading, so the column only gets it as its title.
+	t := render.NewTable("NAME", "DUE", "SUCCEEDED", "FAILED", "MISSED", "SKIPPED", "CANCELLED", "UNFINISHED", "SUCCESS", "CHANGE",
+		"RETRIES", "MISSED_DEADLINES", "LATE_P95", "TOOK_P95", "MANUAL", "TIMERS")
+	t.Rename("NAME", render.OneLine(strings.ToUpper(r.By)))
+	t.Minor("TOOK_P95", "LATE_P95", "MISSED_DEADLINES", "RETRIES", "TIMERS", "MANUAL", "CANCELLED", "UNFINISHED")
+	add := func(name string, g *admin.ReportGroup) {
+		t.Add(name, g.Due, g.Succeeded, g.Failed, g.Missed, g.Skipped, g.Cancelled, g.Unfinished, g.RateText(), g.ChangeText(),
+			g.Retries, g.MissedDeadlines, quantileCell(g.LatenessP95), quantileCell(g.DurationP95), g.Manual.Runs, g.Timers.Runs)
+	}
+	for i := range r.Groups {
+		add(render.OneLine(cmp.Or(r.Groups[i].Name, "(none)")), &r.Groups[i])
+	}
+	if len(r.Groups) > 1 {
+		add("(total)", &r.Total)
+	}
+	return t
+}
+
+func quantileCell(d time.Duration) string {
+	if d == 0 {
+		return "-"
+	}
+	return render.Span(d)
+}
