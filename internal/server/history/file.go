@@ -18,8 +18,9 @@ import (
 	"modernc.org/sqlite"
 )
 
-// readers is the maximum number of concurrent queries; others wait.
-const readers = 4
+// The number of concurrent queries is that of the processors, within these bounds; others wait. Each has
+// a cache of 8 MiB, and a container without a CPU limit sees all processors of its host.
+const minReaders, maxReaders = 4, 8
 
 // file is an open SQLite file with one connection for writing and several for
 // reading.
@@ -57,7 +58,7 @@ func openFile(ctx context.Context, o Options) (*file, error) {
 	if f.w, err = newWriter(ctx, conn, o.Path); err != nil {
 		return nil, errors.Join(err, conn.Close(), f.close())
 	}
-	if f.read, err = connect(o.Path, max(readers, runtime.GOMAXPROCS(0)), "query_only(1)", "cache_size(-8192)"); err != nil {
+	if f.read, err = connect(o.Path, min(max(minReaders, runtime.GOMAXPROCS(0)), maxReaders), "query_only(1)", "cache_size(-8192)"); err != nil {
 		return nil, errors.Join(err, f.close())
 	}
 	return f, nil

@@ -29,8 +29,10 @@ const (
 	// retryAfter is how long to wait after an error of Kafka or the disk.
 	retryAfter = time.Second
 
-	fetchBytes     = 4 << 20 // per response; each broker has one on its way
-	partitionBytes = 1 << 20 // per partition in a response
+	// Events are compressed to a fifteenth, and the client unpacks a whole response at once, while the
+	// records of the one before are still in use. With 4 MiB, a rebuild held 80 MB of them.
+	fetchBytes     = 1 << 20   // per response; each broker has one on its way
+	partitionBytes = 256 << 10 // per partition in a response
 )
 
 // Options are the options of an Ingester.
