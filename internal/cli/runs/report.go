@@ -105,7 +105,7 @@ func (c *ReportCmd) fromUp(ctx context.Context, s *cmdutil.Session, request admi
 	if err != nil {
 		return admin.Report{}, err
 	}
-	report, err := history.ReportIn(ctx, path, request, time.Now())
+	report, err := history.ReportIn(ctx, path, k.Names, request, time.Now())
 	if errors.Is(err, history.ErrNoTotals) {
 		return report, errors.New("the running \"belfry up\" is too old for reports; restart it with this release")
 	}

@@ -143,15 +143,7 @@ func (d *DB) open(ctx context.Context) error {
 		return fmt.Errorf("opening the history file %s: %w", d.o.Path, err)
 	}
 	d.file = f
-	if err := d.members.load(ctx, f); err != nil {
-		return err
-	}
-	err = d.recountIfStale(ctx)
-	if isDamage(err) {
-		d.damaged.Store(true) // Offsets rebuilds the file
-		return nil
-	}
-	return err
+	return d.members.load(ctx, f)
 }
 
 // setAsideFor returns why a file that cannot be opened must be set aside, or ""

@@ -53,6 +53,9 @@ func (d *DB) fold(ctx context.Context, records []Record) (Folded, error) {
 	if d.file == nil {
 		return Folded{}, ErrClosed
 	}
+	if err := d.recountIfStale(ctx); err != nil {
+		return Folded{}, err
+	}
 	w := d.file.w
 	b := d.newBatch()
 	for i := range records {

@@ -23,6 +23,7 @@ const (
 	gapUnknownSkip = "unknown_skip"
 	gapPruned      = "pruned"
 	gapTooOld      = "too_old"
+	gapRecounting  = "recounting"
 )
 
 func gapWords(reason string) string {
@@ -35,6 +36,8 @@ func gapWords(reason string) string {
 		return "an unknown number of due times was skipped"
 	case gapPruned:
 		return "the history has removed runs because of their number or their age"
+	case gapRecounting:
+		return "the history is still computing its daily totals after an upgrade"
 	case gapTooOld:
 		return fmt.Sprintf("daily totals are kept for %d days", admin.ReportDays)
 	}

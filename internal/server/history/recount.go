@@ -14,6 +14,9 @@ import (
 // has its value when the daily totals were last written. They differ if a release without totals has used the file.
 const eventsRead = "(SELECT coalesce(sum(next), 0) FROM offsets WHERE topic = ?1)"
 
+// totalsAreStale is the query for whether they differ.
+const totalsAreStale = "SELECT coalesce((SELECT n FROM sums WHERE name = 'counted'), 0) <> " + eventsRead
+
 // recountRows is how many rows of totals recount holds in memory.
 const recountRows = 20_000
 
@@ -22,12 +25,17 @@ func (w *writer) noteCounted(ctx context.Context, events string) error {
 }
 
 // recountIfStale computes the daily totals from the runs if an earlier release has folded events without
-// them. That happens at the first upgrade, and again after each rollback.
+// them. That happens at the first upgrade, and again after each rollback. It takes seconds for a million runs,
+// so the first Fold does it and not Open: a server that does not listen yet would fail its liveness probe.
 func (d *DB) recountIfStale(ctx context.Context) error {
 	w, events := d.file.w, d.o.Names.Events()
+	if w.totalsChecked {
+		return nil
+	}
 	var stale bool
-	_, err := w.first(ctx, "SELECT coalesce((SELECT n FROM sums WHERE name = 'counted'), 0) <> "+eventsRead, []any{events}, &stale)
+	_, err := w.first(ctx, totalsAreStale, []any{events}, &stale)
 	if err != nil || !stale {
+		w.totalsChecked = err == nil
 		return err
 	}
 	d.o.Log.Info("computing daily totals from the run history, which is only needed after an upgrade", "file", d.o.Path)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/topic"
 )
 
 // Report adds up the daily totals. Callers check the request with its Periods first.
@@ -33,7 +34,7 @@ func (d *DB) Report(ctx context.Context, request admin.ReportRequest, now time.T
 var ErrNoTotals = errors.New("the history has no daily totals")
 
 // ReportIn is like DB.Report, for the file at path, which a server has open.
-func ReportIn(ctx context.Context, path string, request admin.ReportRequest, now time.Time) (_ admin.Report, err error) {
+func ReportIn(ctx context.Context, path string, names topic.Names, request admin.ReportRequest, now time.Time) (_ admin.Report, err error) {
 	read, err := connect(path, 1, "query_only(1)")
 	if err != nil {
 		return admin.Report{}, err
@@ -46,17 +47,17 @@ func ReportIn(ctx context.Context, path string, request admin.ReportRequest, now
 	if !hasTotals {
 		return admin.Report{}, ErrNoTotals
 	}
-	return (&DB{file: &file{read: read}, packer: newPacker()}).Report(ctx, request, now)
+	return (&DB{o: Options{Names: names}, file: &file{read: read}, packer: newPacker()}).Report(ctx, request, now)
 }
 
 // reporter computes a report.
 type reporter struct {
 	*snapshot
-	request *admin.ReportRequest
-	report  *admin.Report
-	now     time.Time
-	label   string // to group by, or ""
-	first   int64  // the first day of the period
+	request  *admin.ReportRequest
+	report   *admin.Report
+	now      time.Time
+	label    string // to group by, or ""
+	firstDay int64  // of the period
 
 	jobs   map[string]*reportedJob
 	groups map[string]*reportedGroup
@@ -87,7 +88,7 @@ type reportedGroup struct {
 func newReporter(q *snapshot, request *admin.ReportRequest, report *admin.Report, now time.Time) *reporter {
 	first := dayOf(report.Period.From)
 	return &reporter{
-		snapshot: q, request: request, report: report, now: now, label: request.Label(), first: first,
+		snapshot: q, request: request, report: report, now: now, label: request.Label(), firstDay: first,
 		jobs: map[string]*reportedJob{}, groups: map[string]*reportedGroup{},
 		days: make([]figures, min(dayOf(report.Period.To), dayOf(now)+1)-first),
 		gaps: gapList{from: report.Previous.From, to: report.Period.To},
@@ -98,9 +99,16 @@ func (r *reporter) run() error {
 	if err := r.readLabels(); err != nil {
 		return err
 	}
+	var stale bool
+	if _, err := r.first(totalsAreStale, []any{r.d.o.Names.Events()}, &stale); err != nil {
+		return err
+	}
+	if stale {
+		r.gaps.add("", r.gaps.from, r.now, gapRecounting)
+	}
 	oldest := admin.OldestReportDay(r.now)
 	r.gaps.add("", r.gaps.from, oldest.Add(-time.Millisecond), gapTooOld)
-	from, to := max(dayOf(r.gaps.from), dayOf(oldest)), r.first+int64(len(r.days))
+	from, to := max(dayOf(r.gaps.from), dayOf(oldest)), r.firstDay+int64(len(r.days))
 	for day := from; day < to; day++ {
 		if err := r.addDay(day); err != nil {
 			return err
@@ -236,13 +244,13 @@ func (r *reporter) addBody(j *reportedJob, day int64, cluster, body []byte) erro
 		return err
 	}
 	g := r.groupOf(j, day, cluster)
-	if day < r.first {
+	if day < r.firstDay {
 		g.previous.add(&f)
 		return nil
 	}
 	g.figures.add(&f)
 	j.figures.add(&f)
-	r.days[day-r.first].add(&f)
+	r.days[day-r.firstDay].add(&f)
 	return g.addHistograms(histograms)
 }
 
@@ -335,7 +343,7 @@ func (r *reporter) finish() {
 	r.report.WorstJobs = admin.WorstJobs(jobs)
 
 	for i := range r.days {
-		r.report.Days = append(r.report.Days, admin.ReportDay{Date: dateOf(startOfDay(r.first + int64(i))), DueCounts: r.days[i].dueCounts()})
+		r.report.Days = append(r.report.Days, admin.ReportDay{Date: dateOf(startOfDay(r.firstDay + int64(i))), DueCounts: r.days[i].dueCounts()})
 	}
 }
 

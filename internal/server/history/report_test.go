@@ -89,6 +89,8 @@ func TestTotalsAreComputedAfterAnUpgrade(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, d.Close())
 		d = opened(t, o)
+		require.Contains(t, fmt.Sprint(january(t, d, "", now).Incomplete), "still computing")
+		foldRecords(t, d, nil)
 	}
 	foldRecords(t, d, runsThat(t, "a", 4500, run.StateSucceeded, 0))
 	foldRecords(t, d, runsThat(t, "b", 70, run.StateFailed, 0))

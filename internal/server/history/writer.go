@@ -20,6 +20,8 @@ type writer struct {
 
 	path    string
 	limited bool // whether fitDisk has limited the size of the file
+	// totalsChecked says that recountIfStale has found the daily totals up to date.
+	totalsChecked bool
 	// emptyLogAt is from when the WAL must be emptied because it has deleted output, or zero.
 	emptyLogAt time.Time
 
