@@ -42,6 +42,10 @@ func (s *Mutator) checkMark(ctx context.Context, q *draft) error {
 		q.warnings = append(q.warnings, fmt.Sprintf(`the run has no value for its output %q, so a job that depends on it stays blocked. To set it, run "belfry mark-succeeded %.8s --output %s=VALUE"`,
 			strings.Join(missing, ", "), r.Run, strings.Join(missing, "=VALUE --output ")))
 	}
+	if was.OtherParams {
+		q.warnings = append(q.warnings, "the run had other parameters than its due time, but the mark counts for that due time and releases its dependants. "+
+			`To close only the dead letter of such a run, use "belfry dead discard"`)
+	}
 	problems := outputProblems(&current.Job, r.Outputs)
 	switch {
 	case !was.Ended():

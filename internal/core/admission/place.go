@@ -225,6 +225,8 @@ func (p *pass) awaitPlace(r *Run) Decision {
 	switch {
 	case dueWithoutWorker && slices.ContainsFunc(h.runs, (*Run).retryLacksWorker):
 		return wait(r.NoWorker) // the retry keeps its place, but catch_up must decide about r as in any outage
+	case dueWithoutWorker && r.Reason.LacksWorker():
+		return wait(r.NoWorker) // a worker for retries is back first, so the outage of r goes on
 	case r.Child:
 		return wait(run.ReasonHostBusy)
 	case r.ahead(p.now):

@@ -80,13 +80,14 @@ func (h HostsLeft) Among(expected []string) HostsLeft {
 func (l *Ledger) HostsLeft(job string, due time.Time) HostsLeft { return l.HostsLeftOf("", job, due) }
 
 // HostsLeftOf is like HostsLeft for one run. If that is a timer's, only the runs of its key count.
+// Runs with other parameters count only for each other.
 func (l *Ledger) HostsLeftOf(id run.ID, job string, due time.Time) (left HostsLeft) {
 	own, _ := l.Run(id)
 	if own.IsChild() {
 		own, _ = l.Run(own.Parent)
 	}
 	states := map[string]run.State{}
-	for _, parent := range l.parentsByEnd(job, due, own.TimerKey) {
+	for _, parent := range l.parentsByEnd(job, due, &own) {
 		children := l.Children(parent)
 		left.FannedOut, left.Unfinished = true, left.Unfinished || !parent.Ended()
 		left.Unknown = left.Unknown || len(children) < max(len(parent.Hosts), 1)
@@ -111,14 +112,14 @@ func (l *Ledger) HostsLeftOf(id run.ID, job string, due time.Time) (left HostsLe
 	return left
 }
 
-// parentsByEnd returns the parents of a due time and a timer key in the order of their ends, and then the
+// parentsByEnd returns the parents of a due time that do the same work as own, in the order of their ends, and then the
 // unfinished ones. Two backfills can run a due time at once. If the one that began first fails after the
 // other has succeeded, the due time may count as failed, and a repair needs the hosts of that failure.
-func (l *Ledger) parentsByEnd(job string, due time.Time, timerKey string) []*Run {
+func (l *Ledger) parentsByEnd(job string, due time.Time, own *Run) []*Run {
 	var ended, unfinished []*Run
 	for _, e := range l.Entries(job, due, due) {
 		switch {
-		case e.Run == nil, !e.Run.IsParent(), e.Run.TimerKey != timerKey:
+		case e.Run == nil, !e.Run.IsParent(), e.Run.TimerKey != own.TimerKey, e.Run.OtherParams != own.OtherParams:
 		case e.Run.Ended():
 			ended = append(ended, e.Run)
 		default:

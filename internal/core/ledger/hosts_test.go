@@ -38,3 +38,13 @@ func TestTheRunThatEndsLastSaysWhichHostsAreLeft(t *testing.T) {
 	require.Empty(t, failedHosts(time.Minute, time.Hour))
 	require.Equal(t, []string{"h"}, failedHosts(time.Hour, time.Minute))
 }
+
+func TestASuccessWithOtherParametersLeavesTheFailedHosts(t *testing.T) {
+	l, due := ledger.New(ledger.Options{}), time.Unix(1e9, 0).UTC()
+	for i, state := range []run.State{run.StateDead, run.StateSucceeded} {
+		id, other := run.NewID("j", due, string(state)), state == run.StateSucceeded
+		l.Put(ledger.Run{ID: id, Job: "j", Due: due, State: state, EndedAt: due.Add(time.Duration(i+1) * time.Hour), OtherParams: other, Hosts: []string{"h"}})
+		l.Put(ledger.Run{ID: run.ChildID(id, "h"), Job: "j", Due: due, State: state, Parent: id, Host: "h"})
+	}
+	require.Equal(t, []string{"h"}, l.HostsLeft("j", due).Failed)
+}

@@ -98,17 +98,19 @@ func (u *Upstream) evaluate(j *Job, need job.Need, q *OpenQuery) (entry Entry, v
 		return Entry{Result: run.ResultPending}, run.VerdictWait, false
 	}
 	entry, verdict = u.Results.Evaluate(need, &q.Query, j.Times)
-	if !q.Repeat || entry.Result != run.ResultSkipped {
+	if !q.Repeat {
 		return entry, verdict, true
 	}
-	on := need.Result()
+	on, skipped := need.Result(), entry.Result == run.ResultSkipped
 	wantsItToRun := on == job.OnSuccess || on == job.OnAlways
-	if wantsItToRun && verdict != run.VerdictWait {
+	endsBySkip := skipped && wantsItToRun && verdict != run.VerdictWait
+	blockedByFailure := entry.Result == run.ResultFailed && on == job.OnSuccess && !q.Previous
+	if endsBySkip || blockedByFailure {
 		if again := j.Repetition(j.neededOf(&entry, &q.Query)); again != nil {
 			return *again, run.VerdictWait, true
 		}
 	}
-	lostEarlier := entry.Failure != nil && (q.Chain == "" || entry.Chain != q.Chain)
+	lostEarlier := skipped && entry.Failure != nil && (q.Chain == "" || entry.Chain != q.Chain)
 	if lostEarlier && on == job.OnSuccess {
 		verdict = run.VerdictWait // the request that repeats it may arrive later
 	}

@@ -185,7 +185,7 @@ func (m *model) verdict(r *modelRun, n job.Need) (run.Verdict, *result) {
 	switch {
 	case open != nil:
 		return run.VerdictWait, open
-	case n.On == job.OnAlways && again != nil:
+	case n.On == job.OnAlways && again != nil && up.results[days[0]].state == run.ResultSkipped:
 		return run.VerdictWait, again
 	case n.On == job.OnAlways:
 		return run.VerdictMet, up.results[days[0]]
@@ -221,10 +221,11 @@ func (m *model) onSuccess(r *modelRun, n job.Need, days []int) (run.Verdict, *re
 // repeats reports whether r is a requeue or part of a repair.
 func (r *modelRun) repeats() bool { return r.trigger == run.TriggerRequeue || r.repair }
 
-// repetition returns what a requeue or a repair waits for if the result that it needs is a skip, and that due time
-// or one up to its stand-in is being run again.
+// repetition returns what a requeue or a repair waits for if the result that it needs is a skip or a failure, and
+// that due time or one up to its stand-in is being run again.
 func (m *model) repetition(r *modelRun, up *modelJob, needed int, res *result) *result {
-	if !r.repeats() || res.state != run.ResultSkipped || needed < 0 {
+	unmet := res.state == run.ResultSkipped || res.state == run.ResultFailed
+	if !r.repeats() || !unmet || needed < 0 {
 		return nil
 	}
 	last := needed
