@@ -46,6 +46,10 @@ func (s *sender) sendIf(o occasion, isNews func(rule int) bool) {
 // sendToUntold sends o to the targets of some rules that have had no notice of its incident, as when an edit
 // has added them. It leaves out the rules whose every holds such a notice back.
 func (s *sender) sendToUntold(o occasion, rules func(rule int) bool) {
+	s.sendToAllBut(s.told(o.When), o, rules)
+}
+
+func (s *sender) sendToAllBut(told []string, o occasion, rules func(rule int) bool) {
 	if s.mutedAt(s.now) {
 		return
 	}
@@ -55,7 +59,7 @@ func (s *sender) sendToUntold(o occasion, rules func(rule int) bool) {
 			o.To = jobstate.Union(o.To, rule.To)
 		}
 	}
-	o.To = without(o.To, s.told(o.When))
+	o.To = without(o.To, told)
 	if len(o.To) > 0 {
 		o.key += " to " + o.To[0]
 		s.raise(o)
@@ -68,15 +72,17 @@ func (s *sender) applyNewRules(old *job.Job) {
 		existed := old != nil && rule < len(old.Notify) && rule < len(s.Def.Notify)
 		return !existed || !old.Notify[rule].Equal(&s.Def.Notify[rule])
 	}
-	w := s.State.Watch
-	if outdated := func(t jobstate.Throttle) bool { return isNew(t.Rule) }; slices.ContainsFunc(w.Held, outdated) {
-		w.Held, s.StateChanged = slices.DeleteFunc(w.Held, outdated), true
-	}
+	owed := s.dropThrottles(old, isNew)
 	for _, c := range s.conditions(s.now) {
-		// The next failure or skip tells them, with its cause.
-		if c.When != job.WhenFailing && c.When != job.WhenSkipped {
-			c.key = s.keyOfRepeat(&c, "edited")
-			s.sendToUntold(c.occasion, isNew)
+		if c.When == job.WhenFailing || c.When == job.WhenSkipped {
+			continue // the next failure or skip tells them, with its cause
+		}
+		c.key = s.keyOfRepeat(&c, "edited")
+		told := without(slices.Clone(s.told(c.When)), owed[c.When])
+		sent := len(s.Notices)
+		s.sendToAllBut(told, c.occasion, isNew)
+		for _, n := range s.Notices[sent:] {
+			owed[c.When] = without(owed[c.When], n.To)
 		}
 	}
 }

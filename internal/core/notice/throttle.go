@@ -52,6 +52,23 @@ func (j Job) findThrottle(rule int, when job.When) *jobstate.Throttle {
 	return nil
 }
 
+// dropThrottles forgets what the changed rules of old have sent. It returns the targets from which they have held
+// back a late or long run. Those know only of an earlier run, whose success may resolve their incident.
+func (s *sender) dropThrottles(old *job.Job, changed func(rule int) bool) (owed map[job.When][]string) {
+	w := s.State.Watch
+	owed = map[job.When][]string{}
+	for _, t := range w.Held {
+		aboutRun := t.When == job.WhenLate || t.When == job.WhenLong
+		hadRule := old != nil && t.Rule < len(old.Notify)
+		if changed(t.Rule) && hadRule && aboutRun && t.Count > 0 {
+			owed[t.When] = jobstate.Union(owed[t.When], old.Notify[t.Rule].To)
+		}
+		s.StateChanged = s.StateChanged || changed(t.Rule)
+	}
+	w.Held = slices.DeleteFunc(w.Held, func(t jobstate.Throttle) bool { return changed(t.Rule) })
+	return owed
+}
+
 // heldCondition returns a condition that the every of a rule has kept from some of its targets. That happens if the
 // job recovers and goes wrong again. They take it for resolved, and the next occasion may never come.
 func (j Job) heldCondition(t *jobstate.Throttle, now time.Time) (o occasion, held bool) {

@@ -31,6 +31,7 @@ type modelJob struct {
 	runs                    map[run.ID]*modelRun
 	success, successDue     time.Time
 	failedDues              []time.Time // since the last success
+	lastEnded               []run.ID    // the ten whose due times a backfill can make up for
 	firstFailure            time.Time
 	lastFailure             time.Time
 	failuresSinceResume     int
@@ -57,6 +58,9 @@ type modelRun struct {
 	hostFailed   time.Time // when it first failed on a host
 	hostRetried  bool      // long is sent once for all hosts
 	failureSent  bool
+	// failedAt is when its worker last reported a failure, and overtaken says that a success followed in that step.
+	failedAt  time.Time
+	overtaken bool
 }
 
 // event is something that each of its rules must send once.
@@ -164,6 +168,8 @@ func (j *modelJob) reported(ev *run.Event, now time.Time) {
 		}
 		if ev.Outcome.State == run.StateSucceeded {
 			j.ended(ev.Run, &run.Event{State: run.StateSucceeded}, now)
+		} else {
+			r.failedAt, r.overtaken = now, false
 		}
 	}
 }
@@ -229,6 +235,9 @@ func (j *modelJob) ended(id run.ID, ev *run.Event, now time.Time) {
 		r = &modelRun{due: ev.Due, trigger: ev.Trigger, parent: ev.Parent}
 	}
 	delete(j.runs, id)
+	if r.parent == "" {
+		defer func() { j.lastEnded = append(j.lastEnded[max(0, len(j.lastEnded)-9):], id) }()
+	}
 	switch {
 	case r.parent != "":
 		if parent := j.runs[r.parent]; parent != nil {
@@ -238,7 +247,8 @@ func (j *modelJob) ended(id run.ID, ev *run.Event, now time.Time) {
 			}
 		}
 	case r.trigger == run.TriggerBackfill:
-		madeUpForFailure := slices.ContainsFunc(j.failedDues, r.due.Equal) && !r.due.Before(j.successDue)
+		recent := slices.Contains(j.lastEnded, run.NewID(j.def.Name, r.due, ""))
+		madeUpForFailure := recent && slices.ContainsFunc(j.failedDues, r.due.Equal) && !r.due.Before(j.successDue)
 		if ev.State == run.StateSucceeded && madeUpForFailure {
 			j.succeeded(r, ev, now)
 		}
@@ -247,6 +257,9 @@ func (j *modelJob) ended(id run.ID, ev *run.Event, now time.Time) {
 		j.happened(event{when: job.WhenSucceeded, run: id})
 	case ev.State == run.StateDead:
 		j.failed(r, now)
+		if r.overtaken && j.success.Equal(now) {
+			j.failedDues, j.failuresSinceResume = nil, 0
+		}
 		if !r.failureSent {
 			j.happened(event{when: job.WhenFailed, run: id})
 		}
@@ -258,6 +271,9 @@ func (j *modelJob) ended(id run.ID, ev *run.Event, now time.Time) {
 func (j *modelJob) succeeded(r *modelRun, ev *run.Event, now time.Time) {
 	j.success, j.successDue, j.succeededNow = now, latest(j.successDue, r.due), now
 	j.failedDues, j.failuresSinceResume, j.skips = nil, 0, 0
+	for _, other := range j.runs {
+		other.overtaken = other.failedAt.Equal(now)
+	}
 	j.incomplete = ev.Reason != "" && r.trigger != run.TriggerBackfill
 	if j.incomplete {
 		j.missedNow = now
