@@ -85,7 +85,7 @@ func printHelp(options kong.HelpOptions, ctx *kong.Context) error {
 
 // printOverview prints the help of the program, with the commands that a newcomer needs.
 func printOverview(options kong.HelpOptions, ctx *kong.Context) error {
-	everyday := strings.Fields("up scheduler worker server init apply validate import status jobs show pause resume run runs logs explain open doctor manual")
+	everyday := strings.Fields("up scheduler worker server init apply validate try import status jobs show pause resume run runs logs explain open doctor manual")
 	for _, command := range ctx.Model.Children {
 		command.Hidden = !slices.Contains(everyday, command.Name)
 	}
@@ -103,6 +103,7 @@ func printOverview(options kong.HelpOptions, ctx *kong.Context) error {
 func hideRareFlags(command *kong.Node) {
 	everyday, long := map[string]string{
 		"up":     "jobs dir listen http verbose hosts-listen notices lead slots",
+		"try":    "file due param input dry-run secrets-dir policy container-socket",
 		"worker": "cluster join name queue slots label drain allow-root secrets-dir metrics-addr",
 	}[command.Path()]
 	if !long {

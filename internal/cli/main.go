@@ -52,6 +52,7 @@ type grammar struct {
 	Init     jobs.InitCmd     `cmd:"" group:"jobs" help:"Write a small job file to start from."`
 	Apply    jobs.ApplyCmd    `cmd:"" group:"jobs" help:"Add, change and delete jobs to match job files."`
 	Validate jobs.ValidateCmd `cmd:"" group:"jobs" help:"Check job files."`
+	Try      roles.TryCmd     `cmd:"" group:"jobs" help:"Run one job from a file on this machine, without an installation."`
 	Next     jobs.NextCmd     `cmd:"" group:"jobs" help:"Show the next due times of jobs."`
 	Plan     jobs.PlanCmd     `cmd:"" group:"jobs" help:"Show which due times a file would add, move or remove."`
 	Graph    jobs.GraphCmd    `cmd:"" group:"jobs" help:"Show job dependencies, as text or Mermaid."`

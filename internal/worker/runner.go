@@ -18,14 +18,9 @@ import (
 func (w *worker) execute(ctx context.Context, e claim.Exec, decided claim.Now) {
 	r := e.Run
 	secrets, missing := w.lookUp(ctx, &r)
-	a := executor.Attempt{Action: r.Action, SecretValues: secrets, Values: r.Values, Identity: executor.Identity{
-		Job: r.Job, RunID: string(r.ID), Attempt: r.Attempt, Due: r.Due, DueOffset: r.DueOffset, Fence: r.Fence, Cluster: r.Cluster, Worker: w.o.Name,
-	}}
+	a := w.o.Commands.attempt(&r, w.o.Name, secrets)
 	a.TraceParent = w.traceParent(&r)
 	a.OutputLimit = w.outputLimit(&r)
-	if p := w.o.Commands.Rules.Policy; p != nil {
-		a.AllowedEnvFiles = p.EnvFiles
-	}
 	if w.mayOutliveKeeper(&r) {
 		w.lastHeartbeat.withhold(r.Key())
 	}
@@ -70,6 +65,17 @@ func (w *worker) execute(ctx context.Context, e claim.Exec, decided claim.Now) {
 	}
 }
 
+// attempt returns what the executor of a worker gets for r.
+func (c *Commands) attempt(r *run.Run, worker string, secrets map[string]string) executor.Attempt {
+	a := executor.Attempt{Action: r.Action, SecretValues: secrets, Values: r.Values, Identity: executor.Identity{
+		Job: r.Job, RunID: string(r.ID), Attempt: r.Attempt, Due: r.Due, DueOffset: r.DueOffset, Fence: r.Fence, Cluster: r.Cluster, Worker: worker,
+	}}
+	if p := c.Rules.Policy; p != nil {
+		a.AllowedEnvFiles = p.EnvFiles
+	}
+	return a
+}
+
 // timeLeft returns the TimeLeft of an attempt that starts now. A pinned one loses its lock after its timeout.
 func (w *worker) timeLeft(r *run.Run) func() time.Duration {
 	switch end := w.mono() + r.Timeout; {
@@ -111,12 +117,15 @@ func (w *worker) ended(r run.Run, outcome run.Outcome) {
 	w.send(claim.Exited{Key: r.Key(), Outcome: outcome})
 }
 
-// run gives a to its executor, and masks its secrets in the output and in errors. Package
-// claim has returned the runs for which this worker has no executor.
-func (w *worker) run(ctx context.Context, r *run.Run, a executor.Attempt, out executor.Output) (o run.Outcome) {
+// run gives a to its executor. Package claim has returned the runs for which this worker has none.
+func (w *worker) run(ctx context.Context, r *run.Run, a executor.Attempt, out executor.Output) run.Outcome {
 	logged := w.outputLog(r)
 	defer logged.Flush()
-	out = alsoTo(logged, out)
+	return runMasked(ctx, w.o.Executors[a.Kind()], a, alsoTo(logged, out))
+}
+
+// runMasked runs a, and masks its secrets in the output and in errors.
+func runMasked(ctx context.Context, e executor.Executor, a executor.Attempt, out executor.Output) (o run.Outcome) {
 	if len(a.SecretValues) > 0 {
 		mask := secret.NewMask(a.SecretValues, out)
 		defer func() {
@@ -125,5 +134,5 @@ func (w *worker) run(ctx context.Context, r *run.Run, a executor.Attempt, out ex
 		}()
 		out = mask.Output
 	}
-	return w.o.Executors[a.Kind()].Run(ctx, a, out)
+	return e.Run(ctx, a, out)
 }

@@ -129,6 +129,10 @@ type Commands struct {
 	Tracer    *Tracer
 }
 
+func (c *Commands) execSettings() executor.ExecSettings {
+	return executor.ExecSettings{Resources: c.Room.Run, RequireLimits: c.RequireLimits, DropRoot: !c.Privileged, Sealed: !c.Setuid}
+}
+
 func (o Options) withDefaults() Options {
 	if o.Registry == nil {
 		o.Registry = prometheus.NewRegistry()
@@ -243,8 +247,8 @@ func Run(ctx context.Context, o Options) error {
 
 // openExecutors adds and returns the executors that the worker does not share.
 func (w *worker) openExecutors(ctx context.Context) (executor.Table, error) {
-	c, host := &w.o.Commands, executor.Host{Name: w.o.Name, Keeper: w.o.Keeper, Registry: w.o.Registry, Log: w.o.Log}
-	host.Settings.Exec = executor.ExecSettings{Resources: c.Room.Run, RequireLimits: c.RequireLimits, DropRoot: !c.Privileged, Sealed: !c.Setuid}
+	host := executor.Host{Name: w.o.Name, Keeper: w.o.Keeper, Registry: w.o.Registry, Log: w.o.Log}
+	host.Settings.Exec = w.o.Commands.execSettings()
 	own, err := w.o.Drivers.Open(ctx, true, host)
 	for kind, e := range own {
 		w.o.Executors[kind] = e

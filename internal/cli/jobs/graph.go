@@ -81,7 +81,7 @@ func (c *GraphCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 
 func (c *GraphCmd) graph(ctx context.Context, s *cmdutil.Session) (*job.Graph, error) {
 	if len(c.Files) > 0 {
-		set, err := readSet(ctx, s, c.Files)
+		set, err := ReadSet(ctx, s, c.Files)
 		return job.GraphOf(set.Jobs), err
 	}
 	k, err := c.Open(ctx, s)

@@ -231,7 +231,7 @@ func utcLayout(d dueTime) string {
 // that name or a job with that schedule. known also has the jobs that they follow.
 func (c *NextCmd) jobs(ctx context.Context, s *cmdutil.Session) (jobs, known []job.Job, err error) {
 	if _, err := os.Stat(c.What); err == nil {
-		set, err := readSet(ctx, s, []string{c.What})
+		set, err := ReadSet(ctx, s, []string{c.What})
 		if err != nil || len(c.Job) == 0 {
 			return set.Jobs, set.Jobs, err
 		}

@@ -36,7 +36,7 @@ func (c *policyCheckCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if err != nil {
 		return cmdutil.UsageError(err)
 	}
-	set, err := readSet(ctx, s, c.Files)
+	set, err := ReadSet(ctx, s, c.Files)
 	if err != nil {
 		return err
 	}

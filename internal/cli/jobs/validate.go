@@ -161,8 +161,8 @@ func readFiles(ctx context.Context, s *cmdutil.Session, paths []string) (app.Fil
 	return files, err
 }
 
-// readSet reads files and folders into one set of jobs.
-func readSet(ctx context.Context, s *cmdutil.Session, paths []string) (jobfile.Set, error) {
+// ReadSet reads files and folders into one set of jobs.
+func ReadSet(ctx context.Context, s *cmdutil.Session, paths []string) (jobfile.Set, error) {
 	files, err := readFiles(ctx, s, paths)
 	if err != nil {
 		return jobfile.Set{}, err

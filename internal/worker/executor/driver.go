@@ -24,6 +24,8 @@ type Driver struct {
 	Flag string
 	// Cleanup is for the keeper. It is nil unless the executor is External.
 	Cleanup Cleanup
+	// Describe returns for people what an attempt would send. It is nil if Attempt.DescribeCommand says that.
+	Describe func(*Attempt) (string, error)
 }
 
 // Drivers holds the drivers of a program.

@@ -42,6 +42,9 @@ type Source struct {
 // Prefix is how the names of the variables begin that contain secrets.
 const Prefix = job.SecretPrefix
 
+// ErrNotFound says that a Source without a helper does not have a secret.
+var ErrNotFound = errors.New("not found on this worker")
+
 // Resolve returns the values for variables of a command, given as names of secrets
 // by names of variables. The error names the first secret that is missing.
 func (s *Source) Resolve(ctx context.Context, names map[string]string) (map[string]string, error) {
@@ -70,7 +73,7 @@ func (s *Source) find(ctx context.Context, name string) (string, error) {
 	if len(s.Helper) > 0 {
 		return s.runHelper(ctx, name)
 	}
-	return "", errors.New("not found on this worker")
+	return "", ErrNotFound
 }
 
 // read reads a file below the folder, and none outside of it.

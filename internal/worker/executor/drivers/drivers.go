@@ -17,8 +17,8 @@ func All() executor.Drivers {
 		job.KindExec:       {Open: exec.Open, PerWorker: true}, // its keeper stands for one worker
 		job.KindMicroVM:    {Open: microvm.Open, Metrics: microvm.Metrics, Flag: "--microvm"},
 		job.KindContainer:  {Open: container.Open, Metrics: container.Metrics, Flag: "--container-socket", Cleanup: container.Cleanup},
-		job.KindHTTP:       {Open: httpcall.Open, Metrics: httpcall.Metrics},
+		job.KindHTTP:       {Open: httpcall.Open, Metrics: httpcall.Metrics, Describe: httpcall.Describe},
 		job.KindKubernetes: {Open: kubernetes.Open, Metrics: kubernetes.Metrics, Flag: "--kubeconfig"},
-		job.KindKafka:      {Open: message.Open, Metrics: message.Metrics},
+		job.KindKafka:      {Open: message.Open, Metrics: message.Metrics, Describe: message.Describe},
 	}
 }

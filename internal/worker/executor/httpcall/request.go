@@ -8,6 +8,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"strconv"
 	"strings"
@@ -85,6 +86,34 @@ func newRequest(ctx context.Context, a *executor.Attempt, call job.HTTP, now tim
 		err = sign(req.Header, a.SecretValues[job.SignSecret], a.Identity.RunID, now, call.Body)
 	}
 	return req, err
+}
+
+// Describe returns the request of a as text. It fetches no token and makes no signature.
+func Describe(a *executor.Attempt) (string, error) {
+	call, err := filled(a)
+	if err != nil {
+		return "", err
+	}
+	call.Sign = ""
+	req, err := newRequest(context.Background(), a, call, time.Time{})
+	if err != nil {
+		return "", err
+	}
+	if a.HTTP.Sign != "" {
+		req.Header.Set("Webhook-Signature", "***")
+	}
+	if call.OAuth != nil {
+		req.Header.Set("Authorization", "Bearer ***")
+	}
+	text := req.Method + " " + req.URL.Redacted() + "\n"
+	for _, name := range job.SortedKeys(req.Header) {
+		text += name + ": " + req.Header.Get(name) + "\n"
+	}
+	body, err := io.ReadAll(req.Body)
+	if len(body) > 0 {
+		text += "\n" + string(body) + "\n"
+	}
+	return text, err
 }
 
 // escape percent-encodes the bytes that no URL may contain (RFC 3986). Existing escapes stay.

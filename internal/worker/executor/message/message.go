@@ -116,6 +116,22 @@ func newRecord(a *executor.Attempt, partitions int) *kgo.Record {
 	return r
 }
 
+// Describe returns the message of a as text.
+func Describe(a *executor.Attempt) (string, error) {
+	content, err := contentOf(a)
+	if err != nil {
+		return "", err
+	}
+	filled := *a
+	filled.Kafka = content
+	r := newRecord(&filled, 1)
+	text := fmt.Appendf(nil, "topic: %s\nkey: %s\nheaders:\n", r.Topic, r.Key)
+	for _, h := range r.Headers {
+		text = fmt.Appendf(text, "  %s: %s\n", h.Key, h.Value)
+	}
+	return fmt.Sprintf("%svalue: %s\n", text, r.Value), nil
+}
+
 // finished returns the `finished` event of a message that Kafka has acknowledged.
 func (m *message) finished() *kgo.Record {
 	m.outcome = run.Outcome{

@@ -1,0 +1,217 @@
+package roles
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
+	"github.com/belfry-cron/belfry/internal/cli/jobs"
+	"github.com/belfry-cron/belfry/internal/cli/render"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/core/suggest"
+	"github.com/belfry-cron/belfry/internal/worker"
+	"github.com/belfry-cron/belfry/internal/worker/executor"
+	"github.com/belfry-cron/belfry/internal/worker/secret"
+)
+
+// TryCmd is "belfry try". It is in this package because it takes the flags of a worker.
+type TryCmd struct {
+	Job    string            `arg:"" help:"Name of the job."`
+	Files  []string          `short:"f" name:"file" required:"" placeholder:"FILE|DIR" predictor:"file" help:"Job files, or folders of them; - reads the standard input."`
+	Due    cmdutil.TimeFlag  `placeholder:"TIME" help:"Due time that the job sees, in the job's time zone (default: now)."`
+	Param  map[string]string `placeholder:"NAME=VALUE" mapsep:"none" help:"Set a parameter that the job declares; can be repeated."`
+	Input  map[string]string `placeholder:"JOB.OUTPUT=VALUE" mapsep:"none" help:"Give the job an output of one of its dependencies; can be repeated."`
+	DryRun bool              `help:"Only print the command, the request or the message, with secrets hidden."`
+	Raw    bool              `help:"Print the output unchanged, including control characters."`
+	commandFlags
+	callFlags
+	containerFlags
+	kubernetesFlags
+	cmdutil.MachineFlags
+}
+
+func (TryCmd) Help() string {
+	return "Runs one attempt in the foreground, with the shell, the environment and the timeout that it has on a worker. " +
+		"It needs no installation, and starts no other job. The exit code is 0 if the attempt succeeds, and 5 if it does not. See docs/jobs/try.md.\n\n" +
+		"Examples:\n\n    belfry try report -f jobs.yaml\n    belfry try report -f jobs.d/ --due '2026-03-29 03:00' --param region=eu\n" +
+		"    belfry try load -f jobs.yaml --input extract.rows=42 --dry-run"
+}
+
+// Run runs or describes one attempt.
+func (c *TryCmd) Run(ctx context.Context, s *cmdutil.Session) error {
+	set, err := jobs.ReadSet(ctx, s, c.Files)
+	if err != nil {
+		return err
+	}
+	all := map[string]*job.Job{}
+	for i := range set.Jobs {
+		all[set.Jobs[i].Name] = &set.Jobs[i]
+	}
+	j := all[c.Job]
+	if j == nil {
+		return c.noJob(slices.Sorted(maps.Keys(all)))
+	}
+	r, err := c.firstAttempt(j, all)
+	if err != nil {
+		return cmdutil.UsageError(err)
+	}
+	trial, err := c.trial(s)
+	if err != nil {
+		return err
+	}
+	if c.DryRun {
+		return describe(s, trial, &r)
+	}
+	return c.try(ctx, s, trial, j, &r)
+}
+
+func (c *TryCmd) noJob(names []string) error {
+	if len(names) == 0 {
+		return cmdutil.NotFound("there is no job %q, because the files contain no jobs", c.Job)
+	}
+	return cmdutil.NotFound("there is no job %q in the files (%s)", c.Job, suggest.DidYouMean(c.Job, names))
+}
+
+// firstAttempt returns what a scheduler would send to a worker for a manual run of j.
+func (c *TryCmd) firstAttempt(j *job.Job, all map[string]*job.Job) (run.Run, error) {
+	zone := zoneOf(j, all)
+	due, err := c.Due.OrNow(zone)
+	if err != nil {
+		return run.Run{}, err
+	}
+	due = due.Truncate(time.Second)
+	_, offset := due.In(zone).Zone()
+	// A service that ignores repeated run IDs must not take a later try, or the real run, for a repetition.
+	id := run.NewID(j.Name, due, "try "+time.Now().String())
+	r := run.Run{
+		ID: id, Job: j.Name, Cluster: j.Cluster, Due: due.UTC(), DueOffset: time.Duration(offset) * time.Second,
+		Attempt: 1, Fence: 1, Trigger: run.TriggerManual, Action: j.Action, UnsignedLabels: j.Labels,
+	}
+	if r.ParamValues, err = j.Params.Resolve(c.Param); err != nil {
+		return r, err
+	}
+	r.Inputs, err = c.inputs(j, all)
+	return r, err
+}
+
+// zoneOf returns the time zone of j. A job that follows another has the zone of that one.
+func zoneOf(j *job.Job, all map[string]*job.Job) *time.Location {
+	for range len(all) { // the files may contain a cycle
+		if followed := all[j.Follows()]; followed != nil {
+			j = followed
+		}
+	}
+	return job.NewCompiler().Location(j.Timezone)
+}
+
+// inputs returns the values of --input by their variables.
+func (c *TryCmd) inputs(j *job.Job, all map[string]*job.Job) (map[string]string, error) {
+	inputs := map[string]string{}
+	for _, name := range job.SortedKeys(c.Input) {
+		output := strings.TrimPrefix(path.Ext(name), ".") // the name of a job may contain dots
+		upstream := strings.TrimSuffix(name, "."+output)
+		isNeeded := slices.ContainsFunc(j.Needs, func(n job.Need) bool { return n.Job == upstream })
+		switch {
+		case output == "":
+			return nil, fmt.Errorf("--input %s: expected JOB.OUTPUT=VALUE, such as extract.rows=42", name)
+		case !isNeeded:
+			return nil, fmt.Errorf("--input %s: %s does not depend on a job %q", name, j.Name, upstream)
+		case all[upstream] != nil && !slices.Contains(all[upstream].Outputs, output):
+			return nil, fmt.Errorf("--input %s: %s does not declare the output %q", name, upstream, output)
+		}
+		inputs[job.InputVariable(upstream, output)] = c.Input[name]
+	}
+	missing := j.MissingInput(inputs)
+	for _, need := range j.Needs {
+		if output, ok := strings.CutPrefix(missing, job.InputVariable(need.Job, "")); ok {
+			return nil, fmt.Errorf("%s uses an output of %s, which is not run. Add --input %[2]s.%s=VALUE", j.Name, need.Job, strings.ToLower(output))
+		}
+	}
+	return inputs, nil
+}
+
+// trial returns what the flags of a worker say.
+func (c *TryCmd) trial(s *cmdutil.Session) (*worker.Trial, error) {
+	commands, err := c.commands(s)
+	if err != nil {
+		return nil, cmdutil.UsageError(err)
+	}
+	commands.Privileged, commands.Setuid = true, true // as in up
+	settings := executor.Settings{Kubernetes: c.kubernetes()}
+	if err := c.configureCalls(&settings); err != nil {
+		return nil, err
+	}
+	if settings.MicroVM, err = c.Machines(); err != nil {
+		return nil, err
+	}
+	if settings.Container, err = c.containers(&commands); err != nil {
+		return nil, err
+	}
+	host := executor.Host{Keeper: []string{"belfry", cmdutil.KeeperWord}, Settings: settings, Log: s.Log}
+	return &worker.Trial{Drivers: s.Drivers, Host: host, Commands: commands}, nil
+}
+
+func describe(s *cmdutil.Session, trial *worker.Trial, r *run.Run) error {
+	text, err := trial.Describe(r)
+	if err != nil {
+		return fmt.Errorf("%s could not start: %w", r.Job, err)
+	}
+	_, err = io.WriteString(s.Out, text)
+	return err
+}
+
+// try runs the attempt, and prints its output and how it has ended.
+func (c *TryCmd) try(ctx context.Context, s *cmdutil.Session, trial *worker.Trial, j *job.Job, r *run.Run) error {
+	r.Linger = false // its processes would stay behind
+	if !canRunAs(r.User) && r.Kind() == job.KindExec {
+		r.User = ""
+	}
+	noteDifferences(s, j, r)
+	stdout, stderr := s.Verbatim(c.Raw)
+	streams := map[string]io.Writer{executor.Stdout: stdout, executor.Stderr: stderr}
+	o, err := trial.Run(ctx, r, func(stream string, p []byte) {
+		_, _ = streams[stream].Write(p) // the command goes on if nobody reads, as on a worker
+	})
+	switch {
+	case ctx.Err() != nil:
+		s.Note("%s was cancelled", j.Name)
+		return ctx.Err()
+	case err != nil: // without the cause's type, which would bring advice about brokers
+		return fmt.Errorf("cannot try %s: %s", j.Name, err.Error())
+	}
+	if j.Linger {
+		o.Killed = "" // the advice would be to set linger
+	}
+	for _, name := range job.SortedKeys(o.Outputs) {
+		s.Note("output %s=%s", name, o.Outputs[name])
+	}
+	if o.State == run.StateSucceeded {
+		s.Note("%s", verdict(j.Name, &o))
+		return nil
+	}
+	if strings.Contains(o.StartFailure, secret.ErrNotFound.Error()) {
+		s.Note("give secrets with --secrets-dir, or in variables such as BELFRY_SECRET_DB_PASSWORD for db/password")
+	}
+	return cmdutil.WithExitCode(cmdutil.ExitRunFailed, errors.New(verdict(j.Name, &o)))
+}
+
+// verdict says how an attempt has ended.
+func verdict(name string, o *run.Outcome) string {
+	text := name + " " + admin.StateWord(o.State)
+	if !o.StartedAt.IsZero() {
+		text += " after " + render.Span(o.EndedAt.Sub(o.StartedAt))
+	}
+	if why := run.Why("", o); why != "" && why != admin.StateWord(o.State) {
+		text += ": " + why
+	}
+	return render.OneLine(text)
+}

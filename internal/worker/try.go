@@ -1,0 +1,99 @@
+package worker
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/belfry-cron/belfry/internal/core/run"
+	"github.com/belfry-cron/belfry/internal/worker/executor"
+)
+
+// tryWorker is the name of the worker that a tried attempt sees.
+const tryWorker = "try"
+
+// hiddenSecret stands for the value of each secret in a description.
+const hiddenSecret = "***"
+
+// Trial runs one attempt as a worker would, without Kafka.
+type Trial struct {
+	Drivers executor.Drivers
+	// Host needs only Keeper, Settings and Log.
+	Host     executor.Host
+	Commands Commands
+}
+
+// Run runs the attempt of r to its end. It returns an error if this machine has no executor for
+// r, or if the rules refuse it. Otherwise the outcome says how the attempt has ended.
+func (t *Trial) Run(ctx context.Context, r *run.Run, out executor.Output) (o run.Outcome, err error) {
+	if err := t.refusal(r); err != nil {
+		return o, err
+	}
+	e, err := t.open(ctx, r)
+	if err != nil {
+		return o, err
+	}
+	defer func() { err = errors.Join(err, executor.Table{r.Kind(): e}.Close()) }()
+	secrets, missing := t.Commands.Secrets.Resolve(ctx, r.SecretNames())
+	if missing != nil {
+		return executor.NotStarted(missing), nil
+	}
+	a := t.Commands.attempt(r, tryWorker, secrets)
+	o = runMasked(ctx, e, a, out)
+	if releaser, ok := e.(executor.Releaser); ok {
+		err = releaser.Release(context.WithoutCancel(ctx), a)
+	}
+	return o, err
+}
+
+// Describe returns the command, the request or the message of r. It looks up no secret.
+func (t *Trial) Describe(r *run.Run) (string, error) {
+	if err := t.refusal(r); err != nil {
+		return "", err
+	}
+	secrets := map[string]string{}
+	for key := range r.SecretNames() {
+		secrets[key] = hiddenSecret
+	}
+	a := t.Commands.attempt(r, tryWorker, secrets)
+	if describe := t.Drivers[r.Kind()].Describe; describe != nil {
+		return describe(&a)
+	}
+	return a.DescribeCommand()
+}
+
+// refusal returns why the policy refuses r, or nil. Trusted keys do not apply, because only apply signs a job.
+func (t *Trial) refusal(r *run.Run) error {
+	rules := Rules{Policy: t.Commands.Rules.Policy}
+	if why := rules.why(r, time.Now(), nil); why != "" {
+		return errors.New(why)
+	}
+	return nil
+}
+
+// open returns the executor of r.
+func (t *Trial) open(ctx context.Context, r *run.Run) (executor.Executor, error) {
+	if r.Kind().Transactional() {
+		return nil, errors.New("a Kafka message can only be sent by an installation. Add --dry-run to print the message")
+	}
+	// An executor ends what an earlier one of its name has left, which must not be another trial's command.
+	var id [4]byte
+	_, _ = rand.Read(id[:]) // never fails
+	host := t.Host
+	host.Installation = hex.EncodeToString(id[:])
+	host.Name = tryWorker + "-" + host.Installation
+	host.Up = true // the services of a developer listen on the loopback address
+	host.Policy = t.Commands.Rules.Policy
+	host.Registry = prometheus.NewRegistry()
+	host.Settings.Exec = t.Commands.execSettings()
+	e, err := t.Drivers[r.Kind()].Open(ctx, host)
+	if e == nil && err == nil {
+		return nil, fmt.Errorf("a job of the kind %s needs %s, as on a worker. With --dry-run, it needs nothing", r.Kind(), r.Kind().Properties().WorkerNeeds)
+	}
+	return e, err
+}
