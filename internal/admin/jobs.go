@@ -244,6 +244,31 @@ type Forecast struct {
 	After     []int       `json:"load_after"`
 	// Warnings are about no single one of Jobs.
 	Warnings []string `json:"warnings,omitempty"`
+	// Unchecked repeats those of Warnings that only say what a plan with these rights cannot check.
+	Unchecked []string `json:"unchecked,omitempty"`
+}
+
+// Findings returns the number of warnings that are about the changes themselves.
+func (f *Forecast) Findings() int {
+	n := len(f.Warnings) - len(f.Unchecked)
+	for i := range f.Jobs {
+		if f.Jobs[i].Warning != "" {
+			n++
+		}
+		if f.Jobs[i].Replaces != nil {
+			n++
+		}
+	}
+	return n
+}
+
+// Placement says where a job would run.
+type Placement struct {
+	Cluster string `json:"cluster"`
+	// Workers are the live workers that can run the job.
+	Workers []string `json:"workers"`
+	// AwaitsUp says that the cluster is new, and that belfry up starts a worker for it unless its flags forbid that.
+	AwaitsUp bool `json:"awaits_up,omitzero"`
 }
 
 // JobChange is the change of a job with its effect on due times.
@@ -265,5 +290,9 @@ type JobChange struct {
 	// Replaces is as in Change. Values are those of the changed fields.
 	Replaces *Owner             `json:"replaces,omitempty"`
 	Values   []plan.ValueChange `json:"values,omitempty"`
+	// Action says what an added job does, without the parts that may be secret.
+	Action string `json:"action,omitempty"`
+	// Placement is set if the job is added, or if other workers may run it than before.
+	Placement *Placement `json:"placement,omitzero"`
 	plan.Diff
 }

@@ -51,7 +51,10 @@ type UpOptions struct {
 
 	// Clusters are the clusters that get a worker. If it is empty, these are
 	// the clusters in the job files and those with jobs.
-	Clusters                                 []string
+	Clusters []string
+	// NoWorkers denies every cluster its worker.
+	NoWorkers bool
+
 	Slots, RetrySlots, HeavySlots, CallSlots int
 	Labels                                   map[string]string
 	MaxQueuePartitions                       int
@@ -326,13 +329,16 @@ type upWorkers struct {
 
 // excluded reports whether the options deny a cluster its worker.
 func (w *upWorkers) excluded(cluster string) bool {
-	return len(w.o.Clusters) > 0 && !slices.Contains(w.o.Clusters, cluster)
+	if len(w.o.Clusters) > 0 {
+		return !slices.Contains(w.o.Clusters, cluster)
+	}
+	return w.o.NoWorkers
 }
 
-// warnExcluded warns once of each cluster that has jobs and gets no worker.
+// warnExcluded warns once of each cluster that has jobs and is missing from the list of clusters.
 func (w *upWorkers) warnExcluded(clusters ...string) {
 	for _, c := range clusters {
-		if w.excluded(c) && !w.warned[c] {
+		if w.excluded(c) && !w.warned[c] && !w.o.NoWorkers {
 			w.warned[c] = true
 			w.n.Log.Warn("not starting a worker for this cluster because it is not in --clusters. Its jobs wait for another worker", "cluster", c)
 		}

@@ -130,7 +130,7 @@ func (o *UpOptions) serveHosts(ctx context.Context, n *process, b *broker.Broker
 // stillReserved returns the clusters that have lost their last host, and have a job that would take up's worker for one.
 func (o *UpOptions) stillReserved(ctx context.Context, t *query.Topics, r *host.Registry, used []string) (reserved []string, err error) {
 	for _, c := range r.Reserved.Clusters {
-		if !slices.Contains(used, c) || slices.Contains(o.Clusters, c) || slices.Contains(r.Clusters(), c) {
+		if o.NoWorkers || !slices.Contains(used, c) || slices.Contains(o.Clusters, c) || slices.Contains(r.Clusters(), c) {
 			continue
 		}
 		jobs, err := t.Definitions(ctx)
@@ -171,7 +171,7 @@ func (u *upHosts) listen(ctx context.Context, o *UpOptions, b *broker.Broker) ([
 		return nil, err
 	}
 	o.Log.Info("listening for hosts", "addr", u.listener.Addr().String(), "advertised", addresses)
-	return topic.EncodeListener(host.Listener{Addresses: addresses, Certificate: certificate, Clusters: o.Clusters})
+	return topic.EncodeListener(host.Listener{Addresses: addresses, Certificate: certificate, Clusters: o.Clusters, NoWorkers: o.NoWorkers})
 }
 
 // follow applies each change of the records after an offset. It also applies them once a second, for
@@ -318,6 +318,9 @@ func (w *upWorkers) leaveToHosts(clusters []string) {
 			continue
 		}
 		w.ofHosts[c] = true
+		if w.o.NoWorkers {
+			continue
+		}
 		w.n.Log.Info("jobs in this cluster run only on its hosts. To run them here too, list the cluster in --clusters", "cluster", c)
 		if stop := w.running[c]; stop != nil {
 			stopped := make(chan error, 1)

@@ -102,7 +102,7 @@ func printOverview(options kong.HelpOptions, ctx *kong.Context) error {
 // hideRareFlags leaves most flags of the commands that have dozens to --help-all.
 func hideRareFlags(command *kong.Node) {
 	everyday, long := map[string]string{
-		"up":     "jobs dir listen http verbose hosts-listen notices lead slots",
+		"up":     "jobs dir listen http verbose hosts-listen clusters no-workers notices lead slots",
 		"try":    "file due param input dry-run secrets-dir policy container-socket",
 		"worker": "cluster join name queue slots label drain allow-root secrets-dir metrics-addr",
 	}[command.Path()]

@@ -69,18 +69,23 @@ func (s *writer) Apply(ctx context.Context, set admin.JobSet, dryRun bool) ([]ad
 		changes[i].Warning = joinWarnings(changes[i].Warning, warning)
 	}
 	timers := s.TimerWarnings(ctx, changes...)
+	machines := s.readMachines(ctx, changes, false)
 	for i := range changes {
 		c := &changes[i]
 		c.Warning = joinWarnings(c.Warning, timers[c.Name])
+		c.Warning = joinWarnings(c.Warning, machines.upWarning(c))
 		c.Commit, c.Replaces, c.Warning = set.Commit, replaced(have, c), joinWarnings(c.Warning, s.missingTargets(c))
 	}
 	if dryRun {
+		refused := s.refusals(ctx, changes)
+		for i := range changes {
+			changes[i].Warning = joinWarnings(refused[changes[i].Name], changes[i].Warning)
+		}
 		return changes, s.refuseUnreadable(ctx, s.inScope(changes))
 	}
 	// Clusters outside the scope are ignored, because job files can name clusters or use
 	// default ones regardless of who applies them.
-	within := access.Scope{Clusters: s.who.Scope.Clusters}
-	clusters := slices.DeleteFunc(slices.Clone(set.Clusters), func(c string) bool { return !within.Covers(c, nil) })
+	clusters := slices.DeleteFunc(slices.Clone(set.Clusters), func(c string) bool { return !s.who.Scope.CoversCluster(c) })
 	for i := range set.Jobs {
 		clusters = append(clusters, set.Jobs[i].Cluster)
 	}
@@ -165,11 +170,7 @@ func (s *Mutator) Write(ctx context.Context, who access.Principal, changes []adm
 	records := make([]*kgo.Record, 0, 2*len(changes))
 	at := s.instant()
 	for i := range changes {
-		c := &changes[i]
-		if err := mayMake(who, c); err != nil {
-			return err
-		}
-		both, err := s.records(who, at, c, Origin{})
+		both, err := s.checkedRecords(who, at, &changes[i])
 		if err != nil {
 			return err
 		}
@@ -179,6 +180,14 @@ func (s *Mutator) Write(ctx context.Context, who access.Principal, changes []adm
 		return err
 	}
 	return s.write(ctx, records...)
+}
+
+// checkedRecords returns the records of a change that the principal may make.
+func (s *Mutator) checkedRecords(who access.Principal, at time.Time, c *admin.Change) ([]*kgo.Record, error) {
+	if err := mayMake(who, c); err != nil {
+		return nil, err
+	}
+	return s.records(who, at, c, Origin{})
 }
 
 func mayMake(who access.Principal, c *admin.Change) error {

@@ -32,7 +32,7 @@ func (s *writer) Plan(ctx context.Context, set admin.JobSet, w plan.Window) (adm
 		return f, err
 	}
 	warnOfRenames(f.Jobs, have, set.Jobs, changes)
-	s.review(&f, have, set, changes)
+	s.review(ctx, &f, have, set, changes)
 	if errStates != nil {
 		f.Warnings = append(f.Warnings, "pauses and waiting runs were not checked: "+errStates.Error())
 	}

@@ -39,6 +39,9 @@ func (s *writer) PutJob(ctx context.Context, j job.Job, seen string) (admin.Put,
 	if problems := j.Validate(); len(problems) > 0 {
 		return admin.Put{}, &admin.InvalidError{Job: j.Name, Problems: problems}
 	}
+	if !s.who.Scope.CoversCluster(j.Cluster) { // before its topics are created
+		return admin.Put{}, &access.DeniedError{Principal: s.who, Needed: access.Editor, Job: j.Name}
+	}
 	if err := s.ensureTopics(ctx, s.who, []string{j.Cluster}); err != nil {
 		return admin.Put{}, err
 	}
@@ -58,6 +61,8 @@ func (s *writer) PutJob(ctx context.Context, j job.Job, seen string) (admin.Put,
 	if err != nil {
 		return put, err
 	}
+	machines := s.readMachines(ctx, []admin.Change{made}, false)
+	put.Warning = joinWarnings(put.Warning, machines.upWarning(&made))
 	if s.resultWarnsOfPassive(ctx) {
 		put.Warning = joinWarnings(put.Warning, nothingRunsHere)
 	}
@@ -92,7 +97,7 @@ func (s *Mutator) ensureTopics(ctx context.Context, who access.Principal, cluste
 		return err
 	}
 	for _, c := range clusters {
-		if len(who.Scope.Clusters) > 0 && !slices.Contains(who.Scope.Clusters, c) {
+		if !who.Scope.CoversCluster(c) {
 			return fmt.Errorf("cluster %q is outside of the scope: %w", c, &access.DeniedError{Principal: who, Needed: access.Editor, Limited: true})
 		}
 	}

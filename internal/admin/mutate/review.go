@@ -1,6 +1,8 @@
 package mutate
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"path/filepath"
@@ -18,11 +20,13 @@ import (
 const maxValueBytes = 1 << 20
 
 // review adds to a forecast what its reader needs besides due times.
-func (s *writer) review(f *admin.Forecast, have map[string]topic.Job, set admin.JobSet, changes []admin.Change) {
+func (s *writer) review(ctx context.Context, f *admin.Forecast, have map[string]topic.Job, set admin.JobSet, changes []admin.Change) {
 	listed := map[string]*admin.JobChange{}
 	for i := range f.Jobs {
 		listed[f.Jobs[i].Job] = &f.Jobs[i]
 	}
+	refused := s.refusals(ctx, changes)
+	machines := s.readMachines(ctx, changes, true)
 	room, taken := maxValueBytes, []string(nil)
 	for i := range changes {
 		c := &changes[i]
@@ -34,6 +38,14 @@ func (s *writer) review(f *admin.Forecast, have map[string]topic.Job, set admin.
 			continue
 		}
 		p.Replaces, p.Warning = owner, joinWarnings(joinWarnings(p.Warning, TimingWarning(c, s.now())), s.missingTargets(c))
+		var waits string
+		p.Placement, waits = machines.place(c)
+		p.Warning = joinWarnings(refused[c.Name], p.Warning, waits, machines.upWarning(c))
+		if c.Kind == admin.Added && room > 0 {
+			outline := c.Job.Outline()
+			p.Action = cmp.Or(outline.Detail(), outline.Summary())
+			room -= len(p.Action)
+		}
 		if c.Kind == admin.Changed && room > 0 {
 			p.Values = plan.Values(c.Before, &c.Job)
 			for _, v := range p.Values {
@@ -49,7 +61,11 @@ func (s *writer) review(f *admin.Forecast, have map[string]topic.Job, set admin.
 	if room <= 0 {
 		f.Warnings = append(f.Warnings, "the values exceed 1 MiB, so later jobs only have the names of their changed fields")
 	}
-	f.Warnings = append(f.Warnings, s.unchecked(have, set, changes)...)
+	if len(changes) > 0 && s.passive(ctx) {
+		f.Warnings = append(f.Warnings, nothingRunsHere)
+	}
+	f.Unchecked = s.unchecked(have, set, changes)
+	f.Warnings = append(f.Warnings, f.Unchecked...)
 }
 
 // unchecked says what a plan could not examine.
@@ -155,9 +171,6 @@ func someOf(names []string) string {
 	return strings.Join(names, ", ")
 }
 
-func joinWarnings(a, b string) string {
-	if a == "" || b == "" {
-		return a + b
-	}
-	return a + "; " + b
+func joinWarnings(all ...string) string {
+	return strings.Join(slices.DeleteFunc(all, func(w string) bool { return w == "" }), "; ")
 }

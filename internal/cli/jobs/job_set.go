@@ -29,6 +29,8 @@ type jobSetFlags struct {
 	skipped []app.Skipped
 	// parsed shares its jobs with the set that read has returned.
 	parsed jobfile.Set
+	// warnings counts the warnings about the files and flags that were printed.
+	warnings int
 }
 
 // read returns the jobs with their sources, and the files that they are from.
@@ -44,7 +46,7 @@ func (f *jobSetFlags) read(ctx context.Context, s *cmdutil.Session) (admin.JobSe
 	f.skipped = found.Skipped
 	parsed, err := parseSet(found.Read)
 	f.parsed = parsed
-	noteEmptyLimits(s, &parsed)
+	f.noteEmptyLimits(s, &parsed)
 	set := admin.JobSet{Jobs: parsed.Jobs, Clusters: parsed.Clusters}
 	if f.Prune {
 		set.Prune = owned
@@ -117,6 +119,7 @@ func (f *jobSetFlags) checkPrune(ctx context.Context, s *cmdutil.Session, from a
 // warnOfPaths says so if the paths decide what is pruned.
 func (f *jobSetFlags) warnOfPaths(s *cmdutil.Session) {
 	if f.Prune && f.Set == nil {
+		f.warnings++
 		s.Note("warning: --prune finds earlier jobs by the absolute path of their files. It misses them if that path changes, and can delete those of another project with the same path. In CI, identify your jobs by a name instead, as in --set my-project")
 	}
 }
@@ -165,10 +168,11 @@ func readStdin(ctx context.Context) ([]jobfile.File, error) {
 }
 
 // noteEmptyLimits names the first field that lets a job run more widely than it seems to say.
-func noteEmptyLimits(s *cmdutil.Session, set *jobfile.Set) {
+func (f *jobSetFlags) noteEmptyLimits(s *cmdutil.Session, set *jobfile.Set) {
 	for i := range set.Jobs {
 		for _, d := range set.Doubts(&set.Jobs[i]) {
 			if d.Cause == jobfile.EmptyLimit {
+				f.warnings++
 				s.Note(`warning: the field %q of job %q is empty or zero, so it does not restrict the job; "belfry validate" lists all such fields`, d.Field, set.Jobs[i].Name)
 				return
 			}

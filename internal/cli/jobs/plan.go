@@ -30,14 +30,16 @@ type PlanCmd struct {
 	Count    int              `short:"n" default:"10" help:"Number of due times to show per job; 0 shows all."`
 	From     cmdutil.TimeFlag `placeholder:"TIME" help:"Begin at this time instead of now, such as tomorrow; in --timezone or the local zone."`
 	Timezone string           `placeholder:"ZONE" help:"Show times in this time zone instead of the local one."`
+	Strict   bool             `help:"Exit with 2 if there is a warning, such as a job that apply would refuse or that no worker can run."`
 }
 
 func (PlanCmd) Help() string {
 	return "Shows the old and new values of changed jobs, except those that may be secret, and which jobs from other files or sets would be overwritten. " +
+		"For a new job it shows the action, the cluster and the workers that can run it. " +
 		"It also shows how the scheduled times would change (+ added, - removed, ~ moved), " +
 		"and the runs per minute before and after. It warns if a renamed job could overlap with a run under its old name, " +
 		"and about runs that would be left waiting or skipped. The command changes nothing. " +
-		"The exit code is 0 if nothing would change, and 6 otherwise.\n\nExamples:\n\n    belfry plan -f jobs.yaml\n" +
+		"The exit code is 0 if nothing would change, and 6 otherwise. With --strict, it is 2 if there is a warning.\n\nExamples:\n\n    belfry plan -f jobs.yaml\n" +
 		"    belfry plan -f jobs.d/ --set shop --prune --hours 168 -o json"
 }
 
@@ -93,6 +95,9 @@ func (c *PlanCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	} else {
 		c.show(s, a, zone)
 	}
+	if warnings := a.Findings() + c.warnings; err == nil && c.Strict && warnings > 0 {
+		return cmdutil.UsageError(fmt.Errorf("the plan has %s, and --strict allows none", cmdutil.Counted(warnings, "warning")))
+	}
 	if err == nil && a.Differs {
 		return cmdutil.WithExitCode(cmdutil.ExitDiffers, errors.New(""))
 	}
@@ -118,7 +123,11 @@ func (c *PlanCmd) show(s *cmdutil.Session, a admin.Forecast, zone *time.Location
 		s.Printf("\n%s would now come from another file, without other changes\n", cmdutil.Counted(a.Resourced, "job"))
 	}
 	for _, warning := range a.Warnings {
-		s.Printf("\nwarning: %s\n", render.OneLine(warning))
+		label := "warning"
+		if slices.Contains(a.Unchecked, warning) {
+			label = "note"
+		}
+		s.Printf("\n%s: %s\n", label, render.OneLine(warning))
 	}
 	s.Printf("\ninstallation: %s\n", c.Installation())
 	if !a.Differs {
@@ -149,6 +158,12 @@ func (c *PlanCmd) showJob(s *cmdutil.Session, j *admin.JobChange, zone *time.Loc
 			showValue(s, v)
 		}
 	}
+	if j.Action != "" {
+		s.Printf("    action: %s\n", escapeUnseen(j.Action))
+	}
+	if j.Placement != nil {
+		s.Printf("    cluster: %s\n    workers: %s\n", j.Placement.Cluster, plannedWorkers(j.Placement))
+	}
 	if j.Replaces != nil {
 		s.Printf("    warning: this overwrites %s\n", render.OneLine(ownerWords(j.Replaces)))
 	}
@@ -172,6 +187,16 @@ func (c *PlanCmd) showJob(s *cmdutil.Session, j *admin.JobChange, zone *time.Loc
 	if more := len(j.Fires) - len(shown); more > 0 {
 		s.Printf("      … and %d more (-n 0 shows all)\n", more)
 	}
+}
+
+func plannedWorkers(p *admin.Placement) string {
+	switch {
+	case p.AwaitsUp:
+		return `none yet; "belfry up" starts one on its own machine, unless it has --clusters`
+	case len(p.Workers) == 0:
+		return "none"
+	}
+	return workersText(p.Workers, p.Cluster)
 }
 
 // showValue prints an old and a new value, below each other if they do not fit on a line.

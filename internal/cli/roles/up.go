@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/cli/cmdutil"
 	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/cli/settings"
+	"github.com/belfry-cron/belfry/internal/core/host"
 	"github.com/belfry-cron/belfry/internal/server/auth"
 )
 
@@ -26,7 +27,8 @@ type UpCmd struct {
 	Dir         string     `default:"belfry-data" placeholder:"DIR" env:"BELFRY_DIR" help:"Data folder of the embedded broker."`
 	MaxSize     folderSize `placeholder:"SIZE" env:"BELFRY_MAX_SIZE" help:"Size of the data folder above which the oldest output and events are deleted early. The value is saved for later starts (default: 4Gi, or twice the folder's size if that is more)."`
 	Listen      string     `default:"${brokers}" env:"BELFRY_LISTEN" help:"Address of the embedded broker."`
-	Clusters    []string   `placeholder:"NAME" env:"BELFRY_CLUSTERS" help:"Clusters that get a worker (default: the clusters in the job files and those with jobs, or else cluster-a and cluster-b)."`
+	Clusters    []string   `placeholder:"NAME" env:"BELFRY_CLUSTERS" help:"Clusters whose jobs run on this machine (default: every cluster without hosts)."`
+	NoWorkers   bool       `env:"BELFRY_NO_WORKERS" help:"Run no jobs on this machine, only on hosts that have joined."`
 	Prefix      string     `default:"belfry." env:"BELFRY_PREFIX" help:"Prefix of all topic names."`
 	MetricsAddr string     `placeholder:"HOST:PORT" env:"BELFRY_METRICS_ADDR" help:"Serve /metrics, /healthz and /readyz at this address."`
 	HTTP        string     `name:"http" default:"${http}" placeholder:"HOST:PORT" env:"BELFRY_HTTP" help:"Address of the web interface and the API; \"\" turns them off. If the default port is in use, Belfry chooses another one."`
@@ -50,6 +52,9 @@ type UpCmd struct {
 // Validate is called by kong, which does not call it for embedded structs if
 // there are two.
 func (c *UpCmd) Validate() error {
+	if c.NoWorkers && len(c.Clusters) > 0 {
+		return errors.New("use --clusters or --no-workers, not both: --clusters names the clusters that get a worker on this machine")
+	}
 	return errors.Join(c.leadFlag.Validate(), c.slotFlags.Validate(), c.checkHosts())
 }
 
@@ -74,7 +79,7 @@ func (c *UpCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		s.Log = render.NewLogger(s.Err, max(s.Level, slog.LevelWarn), false)
 		defer c.noteStop(ctx, s)()
 	}
-	r := role{Name: "up", CreateTopics: true, MetricsAddr: c.MetricsAddr}
+	r := role{Name: host.UpName, CreateTopics: true, MetricsAddr: c.MetricsAddr}
 	node, err := r.node(s, &cmdutil.Connection{Connection: settings.Connection{Brokers: []string{c.Listen}, Prefix: c.Prefix, Wait: upWait}}, "up-"+c.Listen)
 	if err != nil {
 		return err
@@ -109,7 +114,7 @@ func (c *UpCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	var brokers, pages string
 	err = app.Up(ctx, app.UpOptions{
 		Node: node, Hosts: c.hosts(),
-		Dir: c.Dir, MaxSize: int64(c.MaxSize), Listen: c.Listen, Jobs: c.Jobs, Clusters: c.Clusters, SecretFolders: cmdutil.SecretFolders(),
+		Dir: c.Dir, MaxSize: int64(c.MaxSize), Listen: c.Listen, Jobs: c.Jobs, Clusters: c.Clusters, NoWorkers: c.NoWorkers, SecretFolders: cmdutil.SecretFolders(),
 		Slots: c.Slots, RetrySlots: c.RetrySlots, HeavySlots: c.HeavySlots, CallSlots: c.CallSlots,
 		Labels: c.labels, Lead: c.Lead, Drain: c.Drain, Commands: commands, MaxQueuePartitions: int(c.MaxQueuePartitions),
 		OnListen: func(addrs []string) {

@@ -195,7 +195,7 @@ func (c *hostRemoveCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		switch l := hosts.Registry.Listener; {
 		case h.Certificate == "" && (c.KeepUser || h.External):
 			s.Note("ask Kafka's administrator to remove the host's Kafka user %s", h.User)
-		case h.Certificate != "" && (l == nil || len(l.Clusters) == 0) && !slices.Contains(hosts.Registry.Clusters(), h.Cluster):
+		case h.Certificate != "" && l.UpChooses() && !slices.Contains(hosts.Registry.Clusters(), h.Cluster):
 			s.Note(`cluster %s has no hosts left, so after its next restart, "belfry up" will run that cluster's jobs itself. To prevent that, add a host or pause the jobs`, h.Cluster)
 			s.Note(`there is one exception: if a job with "each: worker" would match this machine, "belfry up" only runs the cluster's jobs after you add %s to --clusters`, h.Cluster)
 		}

@@ -87,7 +87,7 @@ func (c *hostAddCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 
 func (c *hostAddCmd) forUp(o *mutate.NewHost, l *host.Listener) (err error) {
 	switch {
-	case l == nil:
+	case l == nil, l.NoWorkers:
 		return errors.New(`"belfry up" does not listen for hosts; start it with --hosts-listen, such as --hosts-listen :9397`)
 	case c.User != "" || c.Mechanism != "":
 		return errors.New(`--user and --mechanism are for a Kafka; hosts of "belfry up" get a certificate`)

@@ -15,6 +15,9 @@ type Scope struct {
 // Whole reports whether s is no limit.
 func (s Scope) Whole() bool { return len(s.Clusters) == 0 && len(s.Labels) == 0 }
 
+// CoversCluster reports whether the scope can include jobs of the cluster.
+func (s Scope) CoversCluster(cluster string) bool { return s.Covers(cluster, s.Labels) }
+
 // Covers reports whether the scope includes a job with the cluster and the
 // labels.
 func (s Scope) Covers(cluster string, labels map[string]string) bool {

@@ -78,7 +78,15 @@ type Listener struct {
 	Certificate string `json:"certificate"`
 	// Clusters are those that up's own workers serve in spite of hosts.
 	Clusters []string `json:"clusters,omitempty"`
+	// NoWorkers says that up has no workers of its own.
+	NoWorkers bool `json:"no_workers,omitzero"`
 }
+
+// UpName is the name of the scheduler in `belfry up`. Its workers add a hyphen and their cluster.
+const UpName = "up"
+
+// UpChooses reports whether the flags of up leave it to up which clusters it serves. l may be nil.
+func (l *Listener) UpChooses() bool { return l == nil || len(l.Clusters) == 0 && !l.NoWorkers }
 
 // Reserved is the record of the clusters that `belfry up` leaves to hosts. It outlasts their last host.
 type Reserved struct {
@@ -108,6 +116,12 @@ func (r *Registry) Clusters() (all []string) {
 	}
 	slices.Sort(all)
 	return slices.Compact(all)
+}
+
+// UpAdopts reports whether an up that listens for hosts would run the jobs of a cluster without being told to.
+func (r *Registry) UpAdopts(cluster string) bool {
+	ofHosts := slices.Contains(r.Clusters(), cluster) || slices.Contains(r.Reserved.Clusters, cluster)
+	return r.Listener != nil && r.Listener.UpChooses() && !ofHosts
 }
 
 // CheckRoom returns an error if no further host may join.

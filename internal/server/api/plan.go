@@ -181,6 +181,10 @@ func (s *server) plan(ctx context.Context, who access.Principal, in *setInput) (
 	w.From = w.From.Truncate(time.Second)
 	w.To = w.From.Add(time.Duration(b.Hours) * time.Hour)
 	f, err := s.Writer(who).Plan(ctx, admin.JobSet{Jobs: b.Jobs, Prune: b.Prune}, w)
+	for i := range f.Jobs {
+		c := &f.Jobs[i]
+		c.Warning = warnOfEmptyLimits(c.Warning, b.emptyLimits[c.Job])
+	}
 	return &forecastOutput{f}, err
 }
 

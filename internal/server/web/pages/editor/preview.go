@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobfile"
 	"github.com/belfry-cron/belfry/internal/core/lint"
@@ -97,6 +98,9 @@ func (s Pages) previewOf(ctx context.Context, text string, clusters forms.Cluste
 	j := set.Jobs[0]
 	p.Name, p.NameAt, p.Zone = j.Name, set.Position(&j, "name", 0, 0), j.Timezone
 	p.Findings = append(p.Findings, s.unknownTargets(&set, &j)...)
+	if err := rd.Who.MayWith(access.Editor, j.Name, j.Cluster, j.Labels); err != nil && rd.Edits() {
+		p.Findings = append(p.Findings, finding{Position: p.NameAt, Tone: view.Late, Message: "saving would fail: " + err.Error()})
+	}
 	compiler := s.compilerFor(ctx, &j)
 	if compiled, _, err := compiler.DueTimes(&j); err == nil {
 		if p.Words = summary.ScheduleWords(&j, compiled); compiled != nil && j.Follows() != "" {

@@ -196,8 +196,7 @@ func removeQuestion(name string, r *host.Registry) *forms.Question {
 	}
 	q.Notes = []string{"The join file stops working at once. Runs that the host has started count as lost, so stop its worker first if you can."}
 	last := !slices.ContainsFunc(r.Sorted(), func(other host.Host) bool { return other.Cluster == h.Cluster && other.Name != name })
-	upChooses := r.Listener == nil || len(r.Listener.Clusters) == 0
-	if last && upChooses && h.Certificate != "" {
+	if last && r.Listener.UpChooses() && h.Certificate != "" {
 		q.Notes = append(q.Notes, "This is the last host of "+h.Cluster+". From its next start, belfry up runs the jobs of that cluster on its own machine. To prevent that, add a host or pause the jobs.")
 	}
 	return q

@@ -1,0 +1,103 @@
+package mutate
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/host"
+	"github.com/belfry-cron/belfry/internal/core/job"
+	"github.com/belfry-cron/belfry/internal/core/member"
+)
+
+// machines is what decides where jobs run. It only serves for warnings, so a part that cannot be read stays empty.
+type machines struct {
+	hosts  host.Registry
+	roster *member.Roster // nil if it is not known
+}
+
+// movesJob reports whether a change adds a job, or changes which workers can run it.
+func movesJob(c admin.Change) bool {
+	decides := func(field string) bool {
+		return slices.Contains([]string{"cluster", "runs_on", "hosts", "isolation", "http", "kafka", "kubernetes"}, field)
+	}
+	return c.Kind == admin.Added || slices.ContainsFunc(c.Fields, decides)
+}
+
+// readMachines reads the hosts, and the workers if wanted or if a job could land on the machine of up.
+func (s *Mutator) readMachines(ctx context.Context, changes []admin.Change, wantWorkers bool) (m machines) {
+	if !slices.ContainsFunc(changes, movesJob) {
+		return m
+	}
+	m.hosts, _ = admin.AdvisoryRead(ctx, func(ctx context.Context, _ struct{}) (host.Registry, error) { return s.topics.Hosts(ctx) }, struct{}{})
+	if wantWorkers || len(m.hosts.Hosts) > 0 {
+		if roster, err := admin.AdvisoryRead(ctx, s.topics.Members, admin.MemberFilter{}); err == nil {
+			m.roster = &roster
+		}
+	}
+	return m
+}
+
+// upWarning warns of a job that up would run on its own machine although hosts have joined. That is
+// what a forgotten or mistyped cluster leads to, and up often runs as root.
+func (m *machines) upWarning(c *admin.Change) string {
+	j := &c.Job
+	if !movesJob(*c) || len(m.hosts.Hosts) == 0 || !m.hosts.UpAdopts(j.Cluster) {
+		return ""
+	}
+	matches := len(j.RunsOn)+len(j.Hosts) == 0 // up has yet to start the worker of a new cluster
+	if own := m.upWorker(j.Cluster); own != nil {
+		matches = admin.CanRun(&own.Heartbeat, j)
+	}
+	if !matches {
+		return ""
+	}
+	return fmt.Sprintf(`the job will run on the machine of "belfry up", because its cluster %s has no hosts. Clusters with hosts: %s. `+
+		`To choose what runs on that machine, start "belfry up" with --clusters or --no-workers`, j.Cluster, someOf(m.hosts.Clusters()))
+}
+
+func (m *machines) upWorker(cluster string) *member.Listed {
+	if m.roster == nil {
+		return nil
+	}
+	return m.roster.Worker(host.UpName + "-" + cluster)
+}
+
+// place says where the job of a change would run, and warns if it would wait.
+func (m *machines) place(c *admin.Change) (p *admin.Placement, warning string) {
+	if !movesJob(*c) || m.roster == nil {
+		return nil, ""
+	}
+	j := &c.Job
+	p = &admin.Placement{Cluster: j.Cluster, Workers: admin.WorkersOf(j, m.roster.Members)}
+	p.AwaitsUp = m.awaitsUp(j)
+	if len(p.Workers) > 0 || p.AwaitsUp {
+		return p, ""
+	}
+	needs := []string{"a worker in cluster " + j.Cluster}
+	if len(j.RunsOn) > 0 {
+		needs = append(needs, "with the labels "+admin.PairsText(j.RunsOn))
+	}
+	if len(j.Hosts) > 0 {
+		needs = append(needs, "on "+someOf(j.Hosts))
+	}
+	if flag := j.Kind().Properties().WorkerNeeds; flag != "" {
+		needs = append(needs, "that has "+flag)
+	}
+	return p, "no live worker can run the job, so its runs would wait. It needs " + strings.Join(needs, " ")
+}
+
+// awaitsUp reports whether up may start a worker for the cluster of j once j is applied. Only with
+// a listener for hosts does up record its flags.
+func (m *machines) awaitsUp(j *job.Job) bool {
+	isUp := slices.ContainsFunc(m.roster.Members, func(l member.Listed) bool { return l.Role == member.RoleScheduler && l.ID == host.UpName })
+	isNew := !slices.ContainsFunc(m.roster.Members, func(l member.Listed) bool { return l.Cluster == j.Cluster })
+	if m.hosts.Listener != nil {
+		return isNew && m.hosts.UpAdopts(j.Cluster)
+	}
+	// With --no-workers, up has none in any cluster.
+	hasWorkers := slices.ContainsFunc(m.roster.Members, func(l member.Listed) bool { return strings.HasPrefix(l.ID, host.UpName+"-") })
+	return isNew && isUp && hasWorkers
+}
