@@ -79,6 +79,9 @@ type Writer interface {
 	// CreateToken creates a token with the name, role, scope and end of t. It also
 	// returns the token's text, which is not stored.
 	CreateToken(ctx context.Context, t access.Token) (access.Token, string, error)
+	// RotateToken creates a token with the name, role and scope of another, which then expires. It may
+	// return an *access.NoTokenError.
+	RotateToken(ctx context.Context, id string, r Rotation) (Rotated, error)
 	// RevokeToken revokes a token, or returns an *access.NoTokenError.
 	RevokeToken(ctx context.Context, id string) error
 }

@@ -51,6 +51,9 @@ func AuditWords(r *audit.Record) string {
 	case audit.JobRemoveHost:
 		return "removed a host"
 	case audit.TokenMake:
+		if len(r.Before) > 0 {
+			return "rotated a token"
+		}
 		return "created a token"
 	case audit.TokenRevoke:
 		return "revoked a token"

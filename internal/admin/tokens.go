@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,6 +16,86 @@ type Token struct {
 	access.Token
 	// LastUsedAt is up to access.UseEvery before the last use. It is zero if no use is recorded.
 	LastUsedAt time.Time `json:"last_used_at,omitzero"`
+}
+
+// TokenExpiresHeader is in the responses to a token that expires soon, or that was rotated. It has that time in RFC 3339.
+const TokenExpiresHeader = "Belfry-Token-Expires"
+
+// DefaultGrace is the default of Rotation.Grace.
+const DefaultGrace = 24 * time.Hour
+
+// ParseGrace reads a grace period, such as 0, 1h or 7d.
+func ParseGrace(text string) (time.Duration, error) {
+	if d, err := time.ParseDuration(text); err == nil && d >= 0 {
+		return d, nil
+	}
+	if d, ok := ParseSpan(text); ok {
+		return d, nil
+	}
+	return 0, fmt.Errorf("%.40q is not a duration such as 0, 1h or 7d", text)
+}
+
+// Rotation says how a token is replaced.
+type Rotation struct {
+	// Grace is how long the old token keeps working. It never works longer than it would have.
+	Grace time.Duration
+	// EndsAt is when the new token expires. If it is zero, the new token is valid for as long as the old one was.
+	EndsAt time.Time
+}
+
+// Rotated is the result of a rotation.
+type Rotated struct {
+	access.Token
+	// Text is the new token, which is not stored.
+	Text string `json:"token"`
+	// Replaces is the ID of the old token, and ReplacedEndsAt is when that expires.
+	Replaces       string    `json:"replaces"`
+	ReplacedEndsAt time.Time `json:"replaced_ends_at"`
+}
+
+// TokensNamed returns the token with that ID, or else those with that name. It leaves out expired
+// namesakes of a valid token, which each rotation leaves behind.
+func TokensNamed(all []Token, nameOrID string, now time.Time) []Token {
+	if i := slices.IndexFunc(all, func(t Token) bool { return t.ID == nameOrID }); i >= 0 {
+		return all[i : i+1]
+	}
+	named := slices.DeleteFunc(slices.Clone(all), func(t Token) bool { return t.Name != nameOrID })
+	valid := slices.DeleteFunc(slices.Clone(named), func(t Token) bool { return t.Expired(now) })
+	if len(valid) > 0 {
+		return valid
+	}
+	return named
+}
+
+// inUseFor is how long a token counts as in use after its last use. It covers a program that runs once a month.
+const inUseFor = 35 * 24 * time.Hour
+
+// ExpiringTokens returns the tokens in use that are near their expiry and have no successor, the first to expire first.
+func ExpiringTokens(all []Token, now time.Time) (expiring []Token) {
+	for _, t := range all {
+		inUse := now.Sub(t.LastUsedAt) < inUseFor
+		if inUse && t.NearExpiry(now) && t.ReplacedBy == "" {
+			expiring = append(expiring, t)
+		}
+	}
+	slices.SortFunc(expiring, func(a, b Token) int { return cmp.Or(a.EndsAt.Compare(b.EndsAt), cmp.Compare(a.ID, b.ID)) })
+	return expiring
+}
+
+// ExpiryWarnings returns a sentence with advice for each of the first tokens that ExpiringTokens has returned.
+func ExpiryWarnings(expiring []Token, now time.Time, when func(time.Time) string) (warnings []string) {
+	const most = 5
+	for _, t := range expiring[:min(len(expiring), most)] {
+		verb := "expires"
+		if t.Expired(now) {
+			verb = "expired"
+		}
+		warnings = append(warnings, fmt.Sprintf(`The token %q is in use and %s at %s. Replace it with "belfry token rotate %s", or revoke it.`, t.Name, verb, when(t.EndsAt), t.ID))
+	}
+	if len(expiring) > most {
+		warnings = append(warnings, fmt.Sprintf(`In all, %d tokens in use are near their expiry. "belfry token list" shows them.`, len(expiring)))
+	}
+	return warnings
 }
 
 // ScopeText describes a scope, as in "of web with team=data". It is empty if there is no limit.

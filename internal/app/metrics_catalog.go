@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/kafka"
 	"github.com/belfry-cron/belfry/internal/kafka/broker"
 	"github.com/belfry-cron/belfry/internal/scheduler"
+	"github.com/belfry-cron/belfry/internal/server/auth"
 	"github.com/belfry-cron/belfry/internal/server/ingest"
 	"github.com/belfry-cron/belfry/internal/server/notify"
 	"github.com/belfry-cron/belfry/internal/telemetry/metric"
@@ -43,6 +44,7 @@ func Metrics(drivers executor.Drivers) ([]Part, error) {
 		{"embedded broker", path, []string{"up"}, broker.Metrics()},
 		{"server", path, []string{"server", "up"}, append(newServerMetrics(reg, func() ingest.Progress { return ingest.Progress{} }).maker.Descs(), notify.Metrics()...)},
 		{"joined hosts", path, []string{"server", "up"}, newHostMetrics(reg).maker.Descs()},
+		{"tokens", path, []string{"server", "up"}, newTokenMetrics(reg, auth.NewTokens()).Descs()},
 		{"jobs", jobMetricsPath, []string{"server", "up"}, newJobMetrics(reg).maker.Descs()},
 		{"Kafka clients", path, []string{"scheduler", "worker", "server", "up"}, clients},
 		{"process", path, []string{"scheduler", "worker", "server", "up"}, (&process{Node: Node{Registry: reg}, health: &health{}}).registerMetrics()},

@@ -161,6 +161,7 @@ func (n *process) startServer(ctx context.Context, o serving) (string, error) {
 	n.stack.push("address", func(context.Context) error { _ = listener.Close(); return nil }) // the HTTP server closes it first
 	notices := n.deliver(ctx, o.notices, withHostName(url), o.data, db)
 	tokens := auth.NewTokens()
+	newTokenMetrics(n.Registry, tokens)
 	mutator := mutate.New(mutate.Options{
 		Topics: n.topics, Ensure: o.ensure, Job: jobFrom(db, n.topics, ingester), History: db.RanBy, HiddenSkip: db.HiddenSkip, Letters: lettersFrom(db, ingester),
 		MaxPlanned: maxPlanned, Targets: notices.Names, OnWritten: n.readOwnWrites(ingester, tokens), Moved: n.hasMoved(),

@@ -63,7 +63,7 @@ type grammar struct {
 	Key        jobs.KeyCmd               `cmd:"" group:"jobs" help:"Create keys to sign jobs with."`
 	Policy     jobs.PolicyCmd            `cmd:"" group:"jobs" help:"Check jobs against the policy of a worker."`
 	Open       system.OpenCmd            `cmd:"" group:"kafka" help:"Print a one-time URL of the web interface of a running \"belfry up\"."`
-	Token      system.TokenCmd           `cmd:"" group:"kafka" help:"Create, list or revoke tokens for servers."`
+	Token      system.TokenCmd           `cmd:"" group:"kafka" help:"Create, list, rotate or revoke tokens for servers."`
 	Host       system.HostCmd            `cmd:"" group:"kafka" help:"Add, list, renew or remove the hosts that run jobs."`
 	ACLs       system.ACLsCmd            `cmd:"" name:"acls" group:"kafka" help:"Print or grant the minimum Kafka rights of a role."`
 	Image      system.ImageCmd           `cmd:"" group:"kafka" help:"Pull, list or remove the images for virtual machines on this host."`

@@ -331,3 +331,16 @@ groups:
           dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
           detect_within: 1m
           caused_by: 'a join file of some days'
+      - alert: TokenExpires
+        expr: 'max(belfry_tokens_expiring) > 0'
+        for: 0s
+        labels:
+          severity: sev3
+          notify: ticket
+          component: kafka
+        annotations:
+          summary: 'tokens that are in use expire soon or have just expired: {{ $value }}. Run belfry doctor to find them, then belfry token rotate'
+          runbook_url: '{{ or $externalLabels.manual "https://github.com/belfry-cron/belfry/blob/main/docs" }}/runbooks/TokenExpires.md'
+          dashboard_url: '{{ $externalLabels.grafana }}/d/belfry-kafka'
+          detect_within: 1m
+          caused_by: 'a token of some minutes'

@@ -567,6 +567,26 @@ tests:
       - expr: 'count(count_over_time(ALERTS{alertname="JoinFileEnds",alertstate="firing"}[1h]))'
         eval_time: 180s
         exp_samples: []
+  - name: TokenExpires fires within 1m
+    interval: 5s
+    input_series:
+      - {series: 'belfry_tokens_expiring{instance="s-1"}', values: '0+0x35 1+0x13'}
+      - {series: 'belfry_tokens_expiring{instance="s-2"}', values: '0+0x35 0+0x13'}
+    promql_expr_test:
+      - expr: 'count(count_over_time(ALERTS{alertname="TokenExpires",alertstate="firing"}[1h]))'
+        eval_time: 175s
+        exp_samples: []
+      - expr: 'count(ALERTS{alertname="TokenExpires",alertstate="firing"})'
+        eval_time: 240s
+        exp_samples: [{labels: '{}', value: 1}]
+  - name: TokenExpires at a cold start
+    interval: 5s
+    input_series:
+      - {series: 'belfry_tokens_expiring{instance="s-1"}', values: '_x4 0+0x35'}
+    promql_expr_test:
+      - expr: 'count(count_over_time(ALERTS{alertname="TokenExpires",alertstate="firing"}[1h]))'
+        eval_time: 180s
+        exp_samples: []
   - name: MemberCrashed fires within 1m
     interval: 5s
     input_series:

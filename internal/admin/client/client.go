@@ -13,6 +13,7 @@ import (
 	"net/url"
 	"os"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -61,6 +62,8 @@ type Options struct {
 	Wait time.Duration
 	// Agent is the name of the program, for the User-Agent header.
 	Agent string
+	// OnTokenExpiry, if set, is called once if the server says that the token expires soon.
+	OnTokenExpiry func(at time.Time)
 }
 
 // Client sends requests to a server. It implements admin.Backend.
@@ -68,6 +71,8 @@ type Client struct {
 	base string
 	o    Options
 	http *http.Client
+
+	expiryNoted sync.Once
 }
 
 // New returns a client, or an error if the options are invalid.
@@ -248,6 +253,9 @@ func (c *Client) send(r *http.Request) (*http.Response, error) {
 			return nil, r.Context().Err()
 		}
 		return nil, &UnreachableError{err}
+	}
+	if at, err := time.Parse(time.RFC3339, answer.Header.Get(admin.TokenExpiresHeader)); err == nil && c.o.OnTokenExpiry != nil {
+		c.expiryNoted.Do(func() { c.o.OnTokenExpiry(at) })
 	}
 	if answer.StatusCode >= 200 && answer.StatusCode < 300 {
 		return answer, nil

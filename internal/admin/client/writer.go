@@ -161,6 +161,20 @@ func (c *Client) CreateToken(ctx context.Context, t access.Token) (access.Token,
 	return made.Token, made.Text, err
 }
 
+// RotateToken implements admin.Writer.
+func (c *Client) RotateToken(ctx context.Context, id string, r admin.Rotation) (admin.Rotated, error) {
+	var rotated admin.Rotated
+	err := c.do(ctx, http.MethodPost, "/tokens/"+url.PathEscape(id)+"/rotate", nil, struct {
+		Grace  string    `json:"grace"`
+		EndsAt time.Time `json:"ends_at,omitzero"`
+	}{r.Grace.String(), r.EndsAt}, &rotated)
+	missing := &access.NoTokenError{ID: id}
+	if err != nil && strings.HasSuffix(err.Error(), missing.Error()) { // a server of an earlier release answers 404 too
+		return rotated, missing
+	}
+	return rotated, err
+}
+
 // RevokeToken implements admin.Writer.
 func (c *Client) RevokeToken(ctx context.Context, id string) error {
 	return ifMissing(c.do(ctx, http.MethodDelete, "/tokens/"+url.PathEscape(id), nil, nil, nil), &access.NoTokenError{ID: id})

@@ -1,10 +1,14 @@
 package mutate
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
+	"slices"
+	"time"
 
+	"github.com/go-json-experiment/json/jsontext"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/belfry-cron/belfry/internal/admin"
@@ -16,9 +20,94 @@ import (
 
 // CreateToken implements admin.Writer. It needs an admin without a scope.
 func (s *writer) CreateToken(ctx context.Context, t access.Token) (access.Token, string, error) {
-	if err := s.who.MayAll(access.Admin); err != nil {
+	have, err := s.tokens(ctx)
+	if err != nil {
 		return access.Token{}, "", err
 	}
+	t, text, err := s.newToken(t, len(have))
+	if err != nil {
+		return access.Token{}, "", err
+	}
+	record, err := s.tokenRecord(&t)
+	if err != nil {
+		return access.Token{}, "", err
+	}
+	return t, text, s.writeTokens(ctx, audit.TokenMake, nil, &t, record)
+}
+
+// RotateToken implements admin.Writer.
+//
+// It writes the old token's record again, because servers of earlier releases only know that expiry. So it
+// can undo a revocation that is made at the same moment, until the grace period is over.
+func (s *writer) RotateToken(ctx context.Context, id string, r admin.Rotation) (admin.Rotated, error) {
+	have, err := s.tokens(ctx)
+	if err != nil {
+		return admin.Rotated{}, err
+	}
+	old, err := tokenWithID(have, id)
+	switch {
+	case err != nil:
+		return admin.Rotated{}, err
+	case r.Grace < 0:
+		return admin.Rotated{}, invalid("", "grace", "is negative", "")
+	case old.ReplacedBy != "":
+		return admin.Rotated{}, invalid("", "token", "was already replaced by "+old.ReplacedBy, "rotate that one, or create a new token")
+	}
+	now := s.instant()
+	next := access.Token{Name: old.Name, Role: old.Role, Scope: old.Scope, EndsAt: r.EndsAt}
+	if next.EndsAt.IsZero() && !old.EndsAt.IsZero() {
+		next.EndsAt = now.Add(old.EndsAt.Sub(old.MadeAt)).Round(time.Second)
+	}
+	next, text, err := s.newToken(next, len(have))
+	if err != nil {
+		return admin.Rotated{}, err
+	}
+	old.ReplacedBy = next.ID
+	if end := now.Add(r.Grace).Truncate(time.Second); !old.Expired(end) {
+		old.EndsAt = end
+	}
+	created, errNext := s.tokenRecord(&next)
+	shortened, errOld := s.tokenRecord(&old)
+	if err := cmp.Or(errNext, errOld); err != nil {
+		return admin.Rotated{}, err
+	}
+	rotated := admin.Rotated{Token: next, Text: text, Replaces: old.ID, ReplacedEndsAt: old.EndsAt}
+	rotated.Hash = ""
+	return rotated, s.writeTokens(ctx, audit.TokenMake, &old, &next, created, shortened)
+}
+
+// RevokeToken implements admin.Writer.
+func (s *writer) RevokeToken(ctx context.Context, id string) error {
+	have, err := s.tokens(ctx)
+	if err != nil {
+		return err
+	}
+	t, err := tokenWithID(have, id)
+	if err != nil {
+		return err
+	}
+	tombstone := func(key string) *kgo.Record { return &kgo.Record{Topic: s.topics.Names.Access(), Key: []byte(key)} }
+	return s.writeTokens(ctx, audit.TokenRevoke, &t, nil, tombstone(id), tombstone(access.UseKeyPrefix+id))
+}
+
+// tokens returns all tokens, if the principal may manage them.
+func (s *writer) tokens(ctx context.Context) ([]admin.Token, error) {
+	if err := s.who.MayAll(access.Admin); err != nil {
+		return nil, err
+	}
+	return s.topics.Tokens(ctx)
+}
+
+func tokenWithID(all []admin.Token, id string) (access.Token, error) {
+	i := slices.IndexFunc(all, func(t admin.Token) bool { return t.ID == id })
+	if i < 0 {
+		return access.Token{}, &access.NoTokenError{ID: id}
+	}
+	return all[i].Token, nil
+}
+
+// newToken completes t, and returns it with its text. existing is the number of tokens.
+func (s *writer) newToken(t access.Token, existing int) (access.Token, string, error) {
 	var chance [access.TokenBytes]byte
 	_, _ = rand.Read(chance[:]) // never fails
 	t.MadeAt, t.MadeBy = s.instant(), s.who.Name
@@ -26,57 +115,42 @@ func (s *writer) CreateToken(ctx context.Context, t access.Token) (access.Token,
 	if err != nil {
 		return access.Token{}, "", &admin.InvalidError{Problems: job.Problems{{Message: err.Error()}}}
 	}
-	have, err := s.topics.Tokens(ctx)
-	if err != nil {
-		return access.Token{}, "", err
-	}
-	if len(have) >= access.MaxTokens {
+	if existing >= access.MaxTokens {
 		return access.Token{}, "", &admin.InvalidError{Problems: job.Problems{{
-			Message: fmt.Sprintf("there are already %d tokens", len(have)), Hint: "revoke some",
+			Message: fmt.Sprintf("there are already %d tokens", existing), Hint: "revoke some",
 		}}}
 	}
-	value, err := topic.EncodeToken(t)
-	if err != nil {
-		return access.Token{}, "", fmt.Errorf("encoding the token: %w", err)
-	}
-	return t, text, s.writeToken(ctx, s.who, audit.TokenMake, t, value)
+	return t, text, nil
 }
 
-// RevokeToken implements admin.Writer.
-func (s *writer) RevokeToken(ctx context.Context, id string) error {
-	if err := s.who.MayAll(access.Admin); err != nil {
-		return err
-	}
-	have, err := s.topics.Tokens(ctx)
+func (s *writer) tokenRecord(t *access.Token) (*kgo.Record, error) {
+	value, err := topic.EncodeToken(*t)
 	if err != nil {
-		return err
+		return nil, fmt.Errorf("encoding the token: %w", err)
 	}
-	for _, t := range have {
-		if t.ID == id {
-			return s.writeToken(ctx, s.who, audit.TokenRevoke, t.Token, nil)
-		}
-	}
-	return &access.NoTokenError{ID: id}
+	return &kgo.Record{Topic: s.topics.Names.Access(), Key: []byte(t.ID), Value: value}, nil
 }
 
-// writeToken writes a token or its tombstone, with an audit record.
-func (s *Mutator) writeToken(ctx context.Context, who access.Principal, action audit.Action, t access.Token, value []byte) error {
-	t.Hash = ""
-	shown, err := topic.Marshal(t)
-	if err != nil {
+// writeTokens writes records with an audit record, either side of which may be nil.
+func (s *writer) writeTokens(ctx context.Context, action audit.Action, before, after *access.Token, records ...*kgo.Record) error {
+	was, errBefore := auditToken(before)
+	is, errAfter := auditToken(after)
+	if err := cmp.Or(errBefore, errAfter); err != nil {
 		return fmt.Errorf("encoding the token for the audit: %w", err)
 	}
-	note := audit.Record{Action: action, After: shown}
-	if value == nil {
-		note.Before, note.After = shown, nil
-	}
-	noted, err := s.auditRecord(who, s.instant(), note)
+	noted, err := s.auditRecord(s.who, s.instant(), audit.Record{Action: action, Before: was, After: is})
 	if err != nil {
 		return err
 	}
-	records := []*kgo.Record{noted, {Topic: s.topics.Names.Access(), Key: []byte(t.ID), Value: value}}
-	if value == nil {
-		records = append(records, &kgo.Record{Topic: s.topics.Names.Access(), Key: []byte(access.UseKeyPrefix + t.ID)})
+	return s.write(ctx, append(records, noted)...)
+}
+
+// auditToken returns a token without its hash.
+func auditToken(t *access.Token) (jsontext.Value, error) {
+	if t == nil {
+		return nil, nil
 	}
-	return s.write(ctx, records...)
+	shown := *t
+	shown.Hash = ""
+	return topic.Marshal(shown)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/admin/client"
 	"github.com/belfry-cron/belfry/internal/admin/mutate"
 	"github.com/belfry-cron/belfry/internal/admin/query"
+	"github.com/belfry-cron/belfry/internal/cli/render"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
 	"github.com/belfry-cron/belfry/internal/core/textfile"
 	"github.com/belfry-cron/belfry/internal/core/topic"
@@ -51,6 +52,9 @@ func (c *BackendFlags) OpenWith(ctx context.Context, s *Session, connect func(co
 		return b, nil
 	}
 	o := client.Options{URL: c.Server, Token: c.Token, CAFile: c.ServerCA, Wait: c.Wait, Agent: "belfry/" + CurrentVersion().Belfry}
+	o.OnTokenExpiry = func(at time.Time) {
+		s.NoteAll([]string{"warning: your token expires at " + render.When(at) + ". Ask an administrator for its replacement"})
+	}
 	if c.TokenFile != "" {
 		text, err := textfile.Load(os.Open, c.TokenFile)
 		if err != nil {

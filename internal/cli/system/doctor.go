@@ -56,7 +56,7 @@ func (DoctorCmd) Help() string {
 	return "Checks Kafka (brokers, disks, topics, a standby), Belfry (schedulers, workers, job files, overdue runs, notifications, webhooks) and this host " +
 		"(clock, certificate, crashes), and says how to fix each problem.\n\nWith --server it also asks servers whether they are ready. On the host " +
 		"of a worker, pass the worker's --limits and --microvm to test resource limits and boot a virtual machine.\n\n" +
-		"Failing and late jobs are listed on stderr, but do not count as problems. " +
+		"Failing and late jobs, and tokens that expire soon, are listed on stderr, but do not count as problems. " +
 		"A terminal shows only the problems; -o wide lists every check. The exit code is 1 if it finds any problem or cannot make a check, and 3 if no broker answers.\n\n" +
 		"Examples:\n\n    belfry doctor\n    belfry doctor -o json\n    belfry doctor --server http://127.0.0.1:8080 --limits required\n    belfry doctor --microvm firecracker --microvm-kernel /boot/vmlinuz-6.1.0-58-cloud-amd64"
 }
@@ -178,6 +178,8 @@ func (c *DoctorCmd) examineWork(ctx context.Context, s *cmdutil.Session, k *cmdu
 	var hosts, hooks, offline []topicadmin.Finding
 	wg.Go(func() { offline = k.Admin.CheckQueues(ctx, c.Clusters) })
 	wg.Go(func() { hosts = k.CheckHosts(ctx) })
+	var tokens []admin.Token
+	wg.Go(func() { tokens, _ = k.Tokens(ctx) }) // CheckHosts reports it if their topic cannot be read
 	wg.Go(func() { hooks = k.CheckHooks(ctx) })
 	wg.Go(func() { facts.Standby, _ = k.Standby(ctx) }) // without it, the passive mark is still reported
 	wg.Go(func() { states, jobsErr = k.JobStates(ctx, admin.JobFilter{}) })
@@ -208,6 +210,9 @@ func (c *DoctorCmd) examineWork(ctx context.Context, s *cmdutil.Session, k *cmdu
 	}
 	for _, note := range jobNotes(states.Jobs) {
 		s.Note("%s", note)
+	}
+	for _, warning := range admin.ExpiryWarnings(admin.ExpiringTokens(tokens, facts.Now), facts.Now, render.When) {
+		s.Note("warning: %s", warning)
 	}
 	if note := facts.UncheckedStarts(); note != "" {
 		s.Note("%s", note)

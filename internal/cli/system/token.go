@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/alecthomas/kong"
@@ -19,6 +20,7 @@ import (
 type TokenCmd struct {
 	Create tokenCreateCmd `cmd:"" help:"Create a token and print it."`
 	List   tokenListCmd   `cmd:"" help:"List the tokens."`
+	Rotate tokenRotateCmd `cmd:"" help:"Replace a token, and print the new one."`
 	Revoke tokenRevokeCmd `cmd:"" help:"Revoke a token."`
 }
 
@@ -162,14 +164,97 @@ func (c *tokenListCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	return s.Table(t, "there are no tokens; \"belfry token create NAME --role ROLE\" creates one")
 }
 
+type tokenRotateCmd struct {
+	cmdutil.BackendFlags
+	cmdutil.OutputFlag
+	Name    string `arg:"" name:"token" help:"Name or ID of the token."`
+	Grace   string `default:"24h" placeholder:"TIME" help:"How long the old token keeps working, such as 0, 1h or 7d (default: 24h)."`
+	Expires string `placeholder:"TIME" help:"How long the new token is valid, such as 90d (default: as long as the old one was)."`
+}
+
+func (tokenRotateCmd) Help() string {
+	return "The new token has the same name, role and scope, and works at once. It cannot be printed again. " +
+		"The old one expires after the grace period, or when it would have expired anyway.\n\n" +
+		"Examples:\n\n    belfry token rotate deploy > deploy.token\n    belfry token rotate deploy --grace 0    # it has leaked"
+}
+
+// Run rotates a token.
+func (c *tokenRotateCmd) Run(ctx context.Context, s *cmdutil.Session) error {
+	rotation, err := c.rotation(time.Now())
+	if err != nil {
+		return cmdutil.UsageError(err)
+	}
+	k, err := c.Open(ctx, s)
+	if err != nil {
+		return err
+	}
+	defer k.Close()
+	all, err := k.Tokens(ctx)
+	if err != nil {
+		return err
+	}
+	// During a grace period, the name means the new token.
+	current := slices.DeleteFunc(all, func(t admin.Token) bool { return t.ReplacedBy != "" && t.ID != c.Name })
+	old, err := findToken(current, c.Name)
+	if err != nil {
+		return err
+	}
+	t, err := k.RotateToken(ctx, old.ID, rotation)
+	if err != nil {
+		return err
+	}
+	if c.Output == "json" {
+		return s.PrintJSON(t)
+	}
+	s.Printf("%s\n", t.Text)
+	s.Note("created token %s for %s (role %s), valid %s. Copy it now, because it is not shown again", t.ID, t.Name, admin.RightsText(t.Role, t.Scope), until(t.EndsAt))
+	if t.ReplacedEndsAt.After(time.Now()) {
+		s.Note("the old token %s works %s", t.Replaces, until(t.ReplacedEndsAt))
+	} else {
+		s.Note("the old token %s no longer works", t.Replaces)
+	}
+	return nil
+}
+
+func (c *tokenRotateCmd) rotation(now time.Time) (r admin.Rotation, err error) {
+	if r.Grace, err = admin.ParseGrace(c.Grace); err != nil {
+		return r, fmt.Errorf("--grace: %w", err)
+	}
+	if c.Expires == "" {
+		return r, nil
+	}
+	lasts, ok := admin.ParseSpan(c.Expires)
+	if !ok {
+		return r, errors.New("--expires must be a duration such as 12h or 90d")
+	}
+	r.EndsAt = now.Add(lasts).UTC().Truncate(time.Second)
+	return r, nil
+}
+
+// findToken returns the only token with a name or an ID.
+func findToken(all []admin.Token, nameOrID string) (admin.Token, error) {
+	found := admin.TokensNamed(all, nameOrID, time.Now())
+	switch len(found) {
+	case 0:
+		return admin.Token{}, &access.NoTokenError{ID: nameOrID}
+	case 1:
+		return found[0], nil
+	}
+	var lines strings.Builder
+	for _, t := range found {
+		fmt.Fprintf(&lines, "\n%s  role %s, valid %s", t.ID, admin.RightsText(t.Role, t.Scope), until(t.EndsAt))
+	}
+	return admin.Token{}, cmdutil.NotFound("%d tokens have the name %q. Use the ID of one of them:%s", len(found), nameOrID, lines.String())
+}
+
 type tokenRevokeCmd struct {
 	cmdutil.BackendFlags
-	ID string `arg:"" name:"token" help:"ID of the token, as \"belfry token list\" shows it."`
+	Name string `arg:"" name:"token" help:"Name or ID of the token."`
 }
 
 func (tokenRevokeCmd) Help() string {
-	return "Servers refuse the token within seconds.\n\n" +
-		"Examples:\n\n    belfry token revoke ID    # as `belfry token list` shows it"
+	return "Servers refuse the token within seconds. If several valid tokens have the name, use the ID that \"belfry token list\" shows.\n\n" +
+		"Examples:\n\n    belfry token revoke deploy\n    belfry token revoke 9f86d081884c7d65"
 }
 
 // Run revokes a token.
@@ -179,9 +264,17 @@ func (c *tokenRevokeCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return err
 	}
 	defer k.Close()
-	if err := k.RevokeToken(ctx, c.ID); err != nil {
+	all, err := k.Tokens(ctx)
+	if err != nil {
 		return err
 	}
-	s.Printf("token %s is revoked\n", c.ID)
+	t, err := findToken(all, c.Name)
+	if err != nil {
+		return err
+	}
+	if err := k.RevokeToken(ctx, t.ID); err != nil {
+		return err
+	}
+	s.Printf("token %s is revoked\n", t.ID)
 	return nil
 }

@@ -47,6 +47,8 @@ type Token struct {
 	MadeBy string    `json:"made_by,omitempty"`
 	// EndsAt is when the token expires, or zero if it never does.
 	EndsAt time.Time `json:"ends_at,omitzero"`
+	// ReplacedBy is the ID of the token that a rotation has made in its place.
+	ReplacedBy string `json:"replaced_by,omitempty"`
 
 	Unknown map[string]any `json:",embed"`
 }
@@ -112,7 +114,20 @@ func IDOf(text string) (string, bool) {
 // expired at now. The comparison takes the same time for every text.
 func (t *Token) Valid(text string, now time.Time) bool {
 	same := subtle.ConstantTimeCompare([]byte(t.Hash), []byte(hashOf(text))) == 1
-	return same && (t.EndsAt.IsZero() || now.Before(t.EndsAt))
+	return same && !t.Expired(now)
+}
+
+// Expired reports whether the token has expired at now.
+func (t *Token) Expired(now time.Time) bool { return !t.EndsAt.IsZero() && !now.Before(t.EndsAt) }
+
+// maxWarning is how long before its expiry a long-lived token is warned of.
+const maxWarning = 14 * 24 * time.Hour
+
+// NearExpiry reports whether now is within 14 days of the token's expiry, before or after it. For a
+// short-lived token that span is a third of its life, or it would be warned of from the start.
+func (t *Token) NearExpiry(now time.Time) bool {
+	span := min(maxWarning, t.EndsAt.Sub(t.MadeAt)/3)
+	return !t.EndsAt.IsZero() && t.EndsAt.Sub(now).Abs() <= span
 }
 
 // Principal returns the principal for requests with this token.

@@ -90,5 +90,6 @@ func (b *bounds) token(t *access.Token) {
 	b.instant("made_at", t.MadeAt)
 	b.text("made_by", t.MadeBy, maxWho)
 	b.instant("ends_at", t.EndsAt)
+	b.plain("replaced_by", t.ReplacedBy, maxID)
 	b.unknown(t.Unknown)
 }

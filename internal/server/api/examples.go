@@ -88,6 +88,7 @@ func exampleBodies() map[string]object {
 		"start-chain":   {"kind": "repair", "jobs": []string{"reports/nightly"}, "dry_run": true},
 		"requeue-dead":  {"job": "reports/nightly", "dry_run": true},
 		"discard-dead":  {"job": "reports/nightly", "dry_run": true},
+		"rotate-token":  {"grace": "1h"},
 		"create-token":  {"name": "dashboard", "role": "viewer", "scope": object{"labels": object{"team": "data"}}},
 	}
 }

@@ -40,7 +40,7 @@ func needs() map[string]access.Role {
 
 		"put-job": access.Editor, "delete-job": access.Editor, "apply-jobs": access.Editor,
 
-		"list-tokens": access.Admin, "create-token": access.Admin, "revoke-token": access.Admin,
+		"list-tokens": access.Admin, "create-token": access.Admin, "rotate-token": access.Admin, "revoke-token": access.Admin,
 	}
 }
 

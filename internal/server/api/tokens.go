@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/access"
 )
 
@@ -25,11 +26,12 @@ type TokenBody struct {
 	MadeBy string       `json:"made_by,omitempty"`
 	EndsAt time.Time    `json:"ends_at,omitzero"`
 
+	ReplacedBy string    `json:"replaced_by,omitempty" doc:"ID of the token that a rotation has created in its place."`
 	LastUsedAt time.Time `json:"last_used_at,omitzero" doc:"When a server last accepted the token. It is updated at most once an hour."`
 }
 
 func shown(t access.Token) TokenBody {
-	return TokenBody{ID: t.ID, Name: t.Name, Role: t.Role, Scope: t.Scope, MadeAt: t.MadeAt, MadeBy: t.MadeBy, EndsAt: t.EndsAt}
+	return TokenBody{ID: t.ID, Name: t.Name, Role: t.Role, Scope: t.Scope, MadeAt: t.MadeAt, MadeBy: t.MadeBy, EndsAt: t.EndsAt, ReplacedBy: t.ReplacedBy}
 }
 
 type makeInput struct {
@@ -51,6 +53,42 @@ type madeOutput struct {
 
 type tokenInput struct {
 	ID string `path:"token" minLength:"1" maxLength:"64" doc:"ID of the token."`
+}
+
+type rotateInput struct {
+	ID   string `path:"token" minLength:"1" maxLength:"64" doc:"ID of the token."`
+	Body *struct {
+		Grace  string    `json:"grace,omitempty" maxLength:"40" doc:"How long the old token keeps working, such as 0, 1h or 7d. Default: 24h."`
+		EndsAt time.Time `json:"ends_at,omitzero" doc:"Expiry time of the new token. Default: it is valid for as long as the old one was."`
+	}
+}
+
+type rotatedOutput struct {
+	Body struct {
+		TokenBody
+		Token          string    `json:"token" doc:"The new token, which is only shown once."`
+		Replaces       string    `json:"replaces" doc:"ID of the old token."`
+		ReplacedEndsAt time.Time `json:"replaced_ends_at" doc:"When the old token expires."`
+	}
+}
+
+func (s *server) rotateToken(ctx context.Context, who access.Principal, in *rotateInput) (*rotatedOutput, error) {
+	r := admin.Rotation{Grace: admin.DefaultGrace}
+	if in.Body != nil {
+		grace, err := admin.ParseGrace(cmp.Or(in.Body.Grace, r.Grace.String()))
+		if err != nil {
+			return nil, field("body.grace", err.Error(), in.Body.Grace)
+		}
+		r = admin.Rotation{Grace: grace, EndsAt: in.Body.EndsAt}
+	}
+	rotated, err := s.Writer(who).RotateToken(ctx, in.ID, r)
+	if err != nil {
+		return nil, err
+	}
+	out := &rotatedOutput{}
+	out.Body.TokenBody, out.Body.Token = shown(rotated.Token), rotated.Text
+	out.Body.Replaces, out.Body.ReplacedEndsAt = rotated.Replaces, rotated.ReplacedEndsAt
+	return out, nil
 }
 
 func (s *server) tokens() {
@@ -97,6 +135,10 @@ func (s *server) tokens() {
 		}
 		return out, nil
 	})
+	route(s, operation{
+		id: "rotate-token", method: http.MethodPost, path: "/tokens/{token}/rotate", tag: tag, role: access.Admin, status: http.StatusCreated,
+		summary: "Replace a token", errors: []int{http.StatusNotFound}, about: "The new token has the same name, role and scope. The old one expires after a grace period.",
+	}, s.rotateToken)
 	route(s, operation{
 		id: "revoke-token", method: http.MethodDelete, path: "/tokens/{token}", tag: tag, role: access.Admin, status: http.StatusNoContent,
 		summary: "Revoke a token", errors: []int{http.StatusNotFound}, about: "This also ends sessions that were started with it.",

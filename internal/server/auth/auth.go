@@ -202,6 +202,7 @@ func (g *Authenticator) authenticate(w http.ResponseWriter, r *http.Request, fro
 		return
 	}
 	p.From = from.address
+	g.announceExpiry(w, r)
 	if wait, ok := g.requests.allow(string(p.Via)+" "+p.Name, g.o.Now()); !ok {
 		writeError(w, r, &httpError{http.StatusTooManyRequests, "too many requests from " + p.Name + "; try again in " + setRetryAfter(w, wait)})
 		return

@@ -159,5 +159,5 @@ func (t *Tokens) Has(id string, now time.Time) bool {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	one, ok := t.byID[id]
-	return ok && (one.EndsAt.IsZero() || now.Before(one.EndsAt))
+	return ok && !one.Expired(now)
 }

@@ -45,6 +45,7 @@ func TestLeastRights(t *testing.T) {
 	start(t, as("scheduler"), "scheduler", "scheduler")
 	web := freeAddress(t)
 	start(t, as("server"), "server", "server", "--http", web, "--data", t.TempDir(), "--notices", targets)
+	t.Run("token rotation", func(t *testing.T) { rotation(t, admin, web) })
 	joinHosts(t, admin)
 	installation{as("operator"), received, "http://" + web}.accept(t)
 }

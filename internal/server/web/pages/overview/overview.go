@@ -30,6 +30,7 @@ type overviewBody struct {
 	Overview      history.Overview
 	Problems      []forms.ProblemRow // what keeps jobs from running or changing
 	Drained       []forms.Advice
+	Tokens        []string // warnings of their expiry, for admins
 	Locks         []admin.Lock
 	Fires         charts.Columns
 	Hour          charts.Columns
@@ -112,6 +113,9 @@ func (s Pages) Overview(ctx context.Context, _ *http.Request, rd site.Reader) (s
 	b := overviewBody{Overview: o, Fires: charts.LastHour(o.Fires, rd.Clock)}
 	if err := s.addStatus(ctx, rd, &b); err != nil {
 		return site.Frame{}, err
+	}
+	if rd.Administers() {
+		b.Tokens = admin.ExpiryWarnings(s.Auth.ExpiringTokens(), now, rd.Clock.Short)
 	}
 	if err := s.addDeadLetters(ctx, rd, &b); err != nil {
 		return site.Frame{}, err

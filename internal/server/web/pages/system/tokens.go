@@ -63,7 +63,7 @@ func (s Pages) tokensPage(ctx context.Context, r *http.Request, rd site.Reader, 
 		b.Rows = append(b.Rows, tokenRow{
 			ID: t.ID, Name: t.Name, Role: string(t.Role), Scope: admin.ScopeText(t.Scope), By: t.MadeBy,
 			Created: c.Moment(t.MadeAt), Expires: c.Moment(t.EndsAt), Used: c.Moment(t.LastUsedAt),
-			Expired: !t.EndsAt.IsZero() && !c.Now.Before(t.EndsAt),
+			Expired: t.Expired(c.Now),
 		})
 	}
 	b.Rows, err = listing.SortPage(&b.List, b.Rows, listing.Orders[tokenRow]{

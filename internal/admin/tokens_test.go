@@ -1,0 +1,40 @@
+package admin_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/access"
+)
+
+func TestWhichTokensAreWarnedOf(t *testing.T) {
+	const day = 24 * time.Hour
+	now := time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
+	for name, c := range map[string]struct {
+		life, left, unused time.Duration
+		replacedBy         string
+		warned             bool
+	}{
+		"15 days left":         {life: 90 * day, left: 15 * day},
+		"14 days left":         {life: 90 * day, left: 14 * day, warned: true},
+		"expired last week":    {life: 90 * day, left: -7 * day, unused: 7 * day, warned: true},
+		"expired long ago":     {life: 90 * day, left: -15 * day, unused: 15 * day},
+		"used monthly":         {life: 90 * day, left: day, unused: 31 * day, warned: true},
+		"no longer used":       {life: 90 * day, left: day, unused: 40 * day},
+		"rotated":              {life: 90 * day, left: day, replacedBy: "next"},
+		"short-lived, and new": {life: day, left: 23 * time.Hour},
+		"short-lived, and old": {life: day, left: 7 * time.Hour, warned: true},
+	} {
+		token := access.Token{MadeAt: now.Add(c.left - c.life), EndsAt: now.Add(c.left), ReplacedBy: c.replacedBy}
+		all := []admin.Token{
+			{Token: token, LastUsedAt: now.Add(-c.unused)},
+			{Token: token}, // never used
+			{Token: access.Token{MadeAt: now}, LastUsedAt: now}, // never expires
+		}
+		require.Equal(t, c.warned, len(admin.ExpiringTokens(all, now)) > 0, name)
+		require.Empty(t, admin.ExpiringTokens(all[1:], now), name)
+	}
+}

@@ -1,0 +1,41 @@
+package auth
+
+import (
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/belfry-cron/belfry/internal/admin"
+)
+
+// Expiring returns the tokens in use that are near their expiry, as admin.ExpiringTokens does.
+func (t *Tokens) Expiring(now time.Time) []admin.Token {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	all := make([]admin.Token, 0, len(t.byID))
+	for id, one := range t.byID {
+		all = append(all, admin.Token{Token: one, LastUsedAt: t.used[id]})
+	}
+	return admin.ExpiringTokens(all, now)
+}
+
+// ExpiringTokens is Tokens.Expiring for the pages. g may be nil.
+func (g *Authenticator) ExpiringTokens() []admin.Token {
+	if g == nil || g.o.Tokens == nil {
+		return nil
+	}
+	return g.o.Tokens.Expiring(g.o.Now())
+}
+
+// announceExpiry tells the holder of a bearer token that it will stop working soon.
+func (g *Authenticator) announceExpiry(w http.ResponseWriter, r *http.Request) {
+	text, isBearer := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
+	if !isBearer {
+		return
+	}
+	now := g.o.Now()
+	t, _ := g.o.Tokens.Find(strings.TrimSpace(text), now) // it has just been accepted
+	if t.NearExpiry(now) || t.ReplacedBy != "" {
+		w.Header().Set(admin.TokenExpiresHeader, t.EndsAt.UTC().Format(time.RFC3339))
+	}
+}
