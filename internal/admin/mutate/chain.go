@@ -28,6 +28,7 @@ const partsArrive = time.Second
 
 // StartChain implements admin.Writer.
 func (s *writer) StartChain(ctx context.Context, o admin.ChainOptions) (admin.ChainPlan, error) {
+	s = s.as(roleToRun(o.Env))
 	if err := s.checkChain(&o); err != nil {
 		return admin.ChainPlan{}, err
 	}
@@ -100,13 +101,17 @@ func pausedAdvice(plan *chain.Plan, id string, dryRun bool) advice.Advice {
 	return advice.Format(`if the runs that were skipped during the pause should not run, "belfry cancel %.8s" cancels this repair`, id)
 }
 
+// roleToRun returns the role that a run with variables of its own needs.
+func roleToRun(env map[string]string) access.Role {
+	if len(env) > 0 { // PATH and the like can run any command
+		return access.Editor
+	}
+	return access.Operator
+}
+
 // checkChain returns what is wrong with the options, whatever the jobs are.
 func (s *writer) checkChain(o *admin.ChainOptions) error {
-	role := access.Operator
-	if len(o.Env) > 0 { // PATH and the like can run any command
-		role = access.Editor
-	}
-	if err := s.who.May(role); err != nil {
+	if err := s.who.May(roleToRun(o.Env)); err != nil {
 		return err
 	}
 	if len(o.Jobs) == 0 {

@@ -137,8 +137,23 @@ func (s *writer) find(ctx context.Context, read func(context.Context, string) (t
 // As returns the writer of a principal.
 func (s *Mutator) As(who access.Principal) admin.Writer { return &writer{Mutator: s, who: who} }
 
-// allowed returns the job with the name if the principal may operate it. A job outside
-// its scope counts as missing.
+// as returns the writer for a part of a request that needs a higher role than the request itself.
+func (s *writer) as(role access.Role) *writer {
+	narrowed := *s
+	narrowed.who = s.who.For(role)
+	return &narrowed
+}
+
+// outOfScope returns the error about a job that a principal's scope does not cover. Unless another
+// grant lets it see the job, the job counts as missing.
+func outOfScope(who access.Principal, needed access.Role, j *job.Job) error {
+	if who.For(access.Viewer).Scope.Covers(j.Cluster, j.Labels) {
+		return &access.DeniedError{Principal: who, Needed: needed, Job: j.Name}
+	}
+	return &admin.NoJobError{Job: j.Name}
+}
+
+// allowed returns the job with the name if the principal may operate it.
 func (s *writer) allowed(ctx context.Context, name string) (job.Job, error) {
 	if err := s.who.May(access.Operator); err != nil {
 		return job.Job{}, err
@@ -148,7 +163,7 @@ func (s *writer) allowed(ctx context.Context, name string) (job.Job, error) {
 		return job.Job{}, err
 	}
 	if !s.who.Scope.Covers(j.Job.Cluster, j.Job.Labels) {
-		return job.Job{}, &admin.NoJobError{Job: name}
+		return job.Job{}, outOfScope(s.who, access.Operator, &j.Job)
 	}
 	return j.Job, nil
 }

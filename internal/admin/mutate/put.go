@@ -74,6 +74,7 @@ func (s *writer) PutJob(ctx context.Context, j job.Job, seen string) (admin.Put,
 
 // DeleteJob implements admin.Writer.
 func (s *writer) DeleteJob(ctx context.Context, name, seen string) error {
+	s = s.as(access.Editor)
 	if err := s.who.May(access.Editor); err != nil {
 		return err
 	}
@@ -183,12 +184,13 @@ func (e *edit) try(ctx context.Context) error {
 	e.unsure = false
 	// A hidden job counts as missing, except that its name is taken.
 	hidden := have != nil && !e.who.Scope.Covers(have.Job.Cluster, have.Job.Labels)
+	var missing error = &admin.NoJobError{Job: e.name}
 	if hidden {
-		have = nil
+		have, missing = nil, outOfScope(e.who, access.Editor, &have.Job)
 	}
 	c := e.change(have)
 	if c == nil {
-		return &admin.NoJobError{Job: e.name}
+		return missing
 	}
 	if err := mayMake(e.who, c); err != nil {
 		return err

@@ -11,8 +11,8 @@ import (
 // exit codes of previews, so these are warnings.
 func (s *writer) refusals(ctx context.Context, changes []admin.Change) map[string]string {
 	// CI plans with a viewer's token, and applies with an editor's token of the same scope.
-	editor := s.who
-	editor.Role = access.Editor
+	editor := s.who.For(access.Editor)
+	editor.Role, editor.Grants = access.Editor, nil
 	moved := len(changes) > 0 && s.moved != nil && s.moved(ctx)
 	why := map[string]string{}
 	for i := range changes {

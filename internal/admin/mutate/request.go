@@ -25,6 +25,7 @@ import (
 
 // Trigger implements admin.Writer. Variables need the role editor; parameters do not.
 func (s *writer) Trigger(ctx context.Context, name string, o admin.RunOptions) (admin.Receipt, error) {
+	s = s.as(roleToRun(o.Env))
 	if !o.At.IsZero() {
 		return s.triggerAt(ctx, name, &o)
 	}

@@ -72,7 +72,7 @@ func (s *writer) prepareRerun(ctx context.Context, q *draft, current *job.Job) e
 	}
 	r.TimerKey, r.Chain, r.IgnoreNeeds = original.TimerKey, original.Chain, r.IgnoreNeeds || original.IgnoreNeeds
 	if r.Env = original.Env; len(r.Env) > 0 {
-		if err := s.who.May(access.Editor); err != nil { // as in Trigger
+		if err := s.who.On(current.Cluster, current.Labels).May(access.Editor); err != nil { // as in Trigger
 			return &admin.RerunError{Run: r.Run, Denied: true, Reason: fmt.Sprintf("it had %s, and %v", ownVariables(envNames(r.Env)), err)}
 		}
 	}

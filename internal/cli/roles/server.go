@@ -53,6 +53,7 @@ type webFlags struct {
 	OIDCGroups     string   `name:"oidc-groups" default:"groups" placeholder:"CLAIM" env:"BELFRY_OIDC_GROUPS" help:"Claim with a person's groups."`
 	OIDCScopes     []string `name:"oidc-scopes" placeholder:"SCOPE" env:"BELFRY_OIDC_SCOPES" help:"Scopes to request besides openid (default: profile, email, and groups if the provider offers it)."`
 	OIDCGrant      []string `name:"oidc-grant" sep:"none" placeholder:"GROUP=ROLE" env:"BELFRY_OIDC_GRANT" help:"Role of a group's members: GROUP=ROLE. Append @cluster=NAME or @label=NAME=VALUE to limit it. GROUP may be a person's address, *@DOMAIN, or * for everybody. Can be repeated; the first match applies."`
+	OIDCAllGrants  bool     `name:"oidc-all-grants" env:"BELFRY_OIDC_ALL_GRANTS" help:"Apply all grants that match a person, not only the first. Each role is limited to the scope of its own grant."`
 }
 
 func (ServerCmd) Help() string {
@@ -148,7 +149,7 @@ func (c *webFlags) oidc(http *app.HTTPOptions) (*auth.OIDC, error) {
 		return nil, fmt.Errorf("--oidc-issuer needs --oidc-grant, because otherwise nobody may do anything; --oidc-grant '*=viewer' lets everybody read")
 	}
 	o := &auth.OIDC{
-		Issuer: c.OIDCIssuer, ClientID: c.OIDCClient, NameClaim: c.OIDCName, GroupsClaim: c.OIDCGroups,
+		Issuer: c.OIDCIssuer, ClientID: c.OIDCClient, NameClaim: c.OIDCName, GroupsClaim: c.OIDCGroups, AllGrants: c.OIDCAllGrants,
 		Scopes:   strings.Fields(strings.Join(c.OIDCScopes, " ")), // providers' manuals separate them by blanks
 		Redirect: strings.TrimSuffix(http.PublicURL, "/") + auth.CallbackPath,
 	}

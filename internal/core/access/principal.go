@@ -3,9 +3,7 @@ package access
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
-	"strings"
 )
 
 // Via is how a principal reached Belfry.
@@ -26,6 +24,8 @@ type Principal struct {
 	Name  string `json:"name"`
 	Role  Role   `json:"role"`
 	Scope Scope  `json:"scope,omitzero"`
+	// Grants is set if several apply. Role and Scope are then what For has made of them.
+	Grants []Grant `json:"grants,omitempty"`
 	// Via and From, which is a network address or empty, are for the audit log.
 	Via  Via    `json:"via"`
 	From string `json:"from,omitempty"`
@@ -43,6 +43,9 @@ type DeniedError struct {
 
 // Error implements error.
 func (e *DeniedError) Error() string {
+	if e.Job != "" && len(e.Principal.Grants) > 0 {
+		return fmt.Sprintf("%s does not have the role %s for job %s. %s", e.Principal.Name, e.Needed, e.Job, e.remedy())
+	}
 	if e.Job != "" {
 		return fmt.Sprintf("%s cannot use job %s, which is outside of its scope. %s", e.Principal.Name, e.Job, e.remedy())
 	}
@@ -54,21 +57,14 @@ func (e *DeniedError) Error() string {
 
 // remedy says what the scope asks of a job. It says nothing about the job, which may be hidden.
 func (e *DeniedError) remedy() string {
-	scope := e.Principal.Scope
-	var needs []string
-	for _, key := range slices.Sorted(maps.Keys(scope.Labels)) {
-		needs = append(needs, "the label "+key+"="+scope.Labels[key])
-	}
-	if len(scope.Clusters) > 0 {
-		needs = append(needs, "the cluster "+strings.Join(scope.Clusters, " or "))
-	}
-	switch {
-	case len(needs) == 0:
+	switch needs := e.Principal.Scope.requirement(); {
+	case needs == "":
 		return "Use a token or login that covers this job"
 	case e.Needed == Editor:
-		return "If the job is yours, give it " + strings.Join(needs, " and ")
+		return "If the job is yours, give it " + needs
+	default:
+		return "The scope covers only jobs with " + needs
 	}
-	return "The scope covers only jobs with " + strings.Join(needs, " and ")
 }
 
 // May returns nil if the principal has the role, or else a *DeniedError.
@@ -93,6 +89,7 @@ func (p Principal) MayTimers(needed Role, job string) error {
 // MayWith returns nil if the principal has the role and its scope covers the
 // job, or else a *DeniedError.
 func (p Principal) MayWith(needed Role, job, cluster string, labels map[string]string) error {
+	p = p.For(needed)
 	if err := p.May(needed); err != nil {
 		return err
 	}
@@ -105,6 +102,7 @@ func (p Principal) MayWith(needed Role, job, cluster string, labels map[string]s
 // MayAll returns nil if the principal has the role without a scope, or else a
 // *DeniedError.
 func (p Principal) MayAll(needed Role) error {
+	p = p.For(needed)
 	if err := p.May(needed); err != nil {
 		return err
 	}

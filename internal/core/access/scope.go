@@ -1,6 +1,10 @@
 package access
 
-import "slices"
+import (
+	"maps"
+	"slices"
+	"strings"
+)
 
 // Scope limits a role to some jobs. The zero Scope is no limit.
 type Scope struct {
@@ -10,13 +14,20 @@ type Scope struct {
 	Labels map[string]string `json:"labels,omitempty"`
 	// Timers are the names of the jobs for the role Timers.
 	Timers []string `json:"timers,omitempty"`
+	// AnyOf, unless it is empty, are further scopes of which one must cover a job. Only Principal.For sets it.
+	AnyOf []Scope `json:"-"`
 }
 
 // Whole reports whether s is no limit.
-func (s Scope) Whole() bool { return len(s.Clusters) == 0 && len(s.Labels) == 0 }
+func (s Scope) Whole() bool { return len(s.Clusters)+len(s.Labels)+len(s.AnyOf) == 0 }
 
 // CoversCluster reports whether the scope can include jobs of the cluster.
-func (s Scope) CoversCluster(cluster string) bool { return s.Covers(cluster, s.Labels) }
+func (s Scope) CoversCluster(cluster string) bool {
+	if len(s.Clusters) > 0 && !slices.Contains(s.Clusters, cluster) {
+		return false
+	}
+	return len(s.AnyOf) == 0 || slices.ContainsFunc(s.AnyOf, func(one Scope) bool { return one.CoversCluster(cluster) })
+}
 
 // Covers reports whether the scope includes a job with the cluster and the
 // labels.
@@ -29,5 +40,23 @@ func (s Scope) Covers(cluster string, labels map[string]string) bool {
 			return false
 		}
 	}
-	return true
+	return len(s.AnyOf) == 0 || slices.ContainsFunc(s.AnyOf, func(one Scope) bool { return one.Covers(cluster, labels) })
+}
+
+// requirement says what the scope asks of a job, as in "the label team=data and the cluster web".
+func (s Scope) requirement() string {
+	var all, alternatives []string
+	for _, key := range slices.Sorted(maps.Keys(s.Labels)) {
+		all = append(all, "the label "+key+"="+s.Labels[key])
+	}
+	if len(s.Clusters) > 0 {
+		all = append(all, "the cluster "+strings.Join(s.Clusters, " or "))
+	}
+	for _, one := range s.AnyOf {
+		alternatives = append(alternatives, one.requirement())
+	}
+	if len(alternatives) > 0 {
+		all = append(all, strings.Join(alternatives, ", or "))
+	}
+	return strings.Join(all, " and ")
 }

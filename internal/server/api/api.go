@@ -230,7 +230,8 @@ func route[I, O any](s *server, o operation, handle func(context.Context, access
 		}
 	}}
 	huma.Register(s.huma, op, func(ctx context.Context, in *I) (*O, error) {
-		out, err := handle(ctx, access.Of(ctx), in)
+		who := access.Of(ctx).For(o.role)
+		out, err := handle(access.With(ctx, who), who, in)
 		if err != nil {
 			return nil, s.problem(err)
 		}
@@ -241,7 +242,7 @@ func route[I, O any](s *server, o operation, handle func(context.Context, access
 // admit calls handle if the principal has the role, the body is within its limits, and the
 // history can check the principal's scope. It checks the role before it reads the body.
 func (s *server) admit(o *operation, described *huma.Operation, w http.ResponseWriter, r *http.Request, handle func()) error {
-	who := access.Of(r.Context())
+	who := access.Of(r.Context()).For(o.role)
 	err := who.May(o.role)
 	if o.timers {
 		err = who.MayTimers(o.role, r.PathValue("job"))
@@ -268,7 +269,7 @@ func (s *server) admit(o *operation, described *huma.Operation, w http.ResponseW
 		}
 	}
 	if !o.noHistory {
-		if err := s.Ingester.CatchUp(r.Context(), s.Client); err != nil {
+		if err := s.Ingester.CatchUp(access.With(r.Context(), who), s.Client); err != nil {
 			return err
 		}
 	}

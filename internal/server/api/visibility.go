@@ -34,9 +34,9 @@ func (s *server) needJob(ctx context.Context, name string) error {
 }
 
 // hideValues removes the values of environment variables and the input from a definition,
-// unless the principal can edit jobs.
+// unless the principal can edit it.
 func hideValues(who access.Principal, j *job.Job) {
-	if !who.Role.Includes(access.Editor) {
+	if !who.On(j.Cluster, j.Labels).Role.Includes(access.Editor) {
 		_, shown := audit.Hide(nil, j)
 		*j = *shown
 	}

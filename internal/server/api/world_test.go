@@ -90,7 +90,7 @@ func newWorldAt(t *testing.T, now func() time.Time) *world {
 	w.server = httptest.NewServer(http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
 		var who access.Principal
 		if err := json.Unmarshal([]byte(r.Header.Get(whoHeader)), &who); err == nil {
-			r = r.WithContext(access.With(r.Context(), who))
+			r = r.WithContext(access.With(r.Context(), who.For(access.Viewer)))
 		}
 		mux.ServeHTTP(rw, r)
 	}))

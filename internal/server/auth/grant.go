@@ -56,7 +56,7 @@ func (p *Provider) principal(subject string, claims map[string]any) (access.Prin
 	first := slices.IndexFunc(p.o.Grants, func(g Grant) bool { return g.matches(groups, email) })
 	overage := hasOverage(claims, p.o.GroupsClaim)
 	switch {
-	case overage && (first < 0 || slices.ContainsFunc(p.o.Grants[:first], func(g Grant) bool { return g.restricts(p.o.Grants[first]) })):
+	case overage && (first < 0 || p.mayRestrict(first)):
 		return access.Principal{}, &httpError{http.StatusForbidden, "the role of " + name + " is unknown: " + overageAdvice}
 	case first < 0 && claims[p.o.GroupsClaim] == nil:
 		return access.Principal{}, &httpError{
@@ -67,13 +67,28 @@ func (p *Provider) principal(subject string, claims map[string]any) (access.Prin
 		return access.Principal{}, &httpError{http.StatusForbidden, name + " is not in a group that has access"}
 	}
 	grant := p.o.Grants[first]
-	if overage && first > 0 {
+	mayLackGrants := first > 0 || p.o.AllGrants
+	if overage && mayLackGrants {
 		p.o.Log.Warn("cannot see all groups of a user, who may get a lower role than intended", "who", name, "role", grant.Role, "why", overageAdvice)
 	}
 	if grant.Group == wildcard && isPublicIssuer(p.o.Issuer) {
 		p.o.Log.Warn("--oidc-grant * admitted an account of a public provider, where anybody can sign up. Grant *@DOMAIN, addresses or groups instead", "who", name, "role", grant.Role)
 	}
-	return access.Principal{Name: name, Role: grant.Role, Scope: grant.Scope}, nil
+	who := access.Principal{Name: name, Role: grant.Role, Scope: grant.Scope}
+	for _, g := range p.o.Grants {
+		if p.o.AllGrants && g.matches(groups, email) {
+			who.Grants = append(who.Grants, access.Grant{Role: g.Role, Scope: g.Scope})
+		}
+	}
+	if len(who.Grants) == 1 {
+		who.Grants = nil
+	}
+	return who, nil
+}
+
+// mayRestrict reports whether a grant before the one with that index would give its members less. Grants that add up never do.
+func (p *Provider) mayRestrict(index int) bool {
+	return !p.o.AllGrants && slices.ContainsFunc(p.o.Grants[:index], func(g Grant) bool { return g.restricts(p.o.Grants[index]) })
 }
 
 // groupsOf returns the names in a claim, which is one name or a list.

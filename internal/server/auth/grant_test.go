@@ -103,6 +103,14 @@ func (i *issuer) login(t *testing.T, o OIDC) string {
 	return body
 }
 
+func TestAllGrantsApplyOnlyWithTheirOption(t *testing.T) {
+	groups := []string{"groups"}
+	grants := []Grant{{Group: "*", Role: access.Viewer}, {Group: "other", Role: access.Admin}, {Group: "ops", Role: access.Operator}}
+	i := issuer{listed: groups, allowed: groups, claims: map[string]any{"groups": []string{"ops"}}}
+	require.Equal(t, "viewer at /jobs", i.login(t, OIDC{Grants: grants}))
+	require.Equal(t, "operator at /jobs", i.login(t, OIDC{Grants: grants, AllGrants: true}))
+}
+
 func TestOIDCScopes(t *testing.T) {
 	const standard = "openid profile email"
 	groups := []string{"groups"}

@@ -42,8 +42,10 @@ type OIDC struct {
 	// Grants are checked in order. The first one that matches a person applies.
 	// People without a match cannot log in.
 	Grants []Grant
-	Now    func() time.Time // default: time.Now
-	Log    *slog.Logger     // nil discards
+	// AllGrants makes all matching grants apply, not only the first.
+	AllGrants bool
+	Now       func() time.Time // default: time.Now
+	Log       *slog.Logger     // nil discards
 }
 
 // Provider is an OIDC provider whose configuration has been read.
@@ -191,7 +193,7 @@ func (g *Authenticator) callback(w http.ResponseWriter, r *http.Request) {
 		writeError(w, r, err)
 		return
 	}
-	g.startSession(w, r, session{Name: p.Name, Role: p.Role, Scope: p.Scope, Ends: g.o.Now().Add(sessionTTL)}, next)
+	g.startSession(w, r, session{Name: p.Name, Role: p.Role, Scope: p.Scope, Grants: p.Grants, Ends: g.o.Now().Add(sessionTTL)}, next)
 }
 
 // errGroupsRefused means that the provider lists groupsScope but does not allow it for

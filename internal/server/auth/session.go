@@ -32,6 +32,8 @@ type session struct {
 	Name  string       `json:"n"`
 	Role  access.Role  `json:"r"`
 	Scope access.Scope `json:"s,omitzero"`
+	// Grants replaces Role and Scope, which are what a server of an earlier release applies.
+	Grants []access.Grant `json:"g,omitempty"`
 	// Token is the ID of the token that was used to log in. The session ends
 	// with it.
 	Token string    `json:"t,omitempty"`
@@ -118,7 +120,7 @@ func (s *sessions) read(r *http.Request, now time.Time) (session, bool) {
 
 // principal returns the principal of a request in this session.
 func (s *session) principal(r *http.Request) access.Principal {
-	p := access.Principal{Name: s.Name, Role: s.Role, Scope: s.Scope, Via: access.Web}
+	p := access.Principal{Name: s.Name, Role: s.Role, Scope: s.Scope, Grants: s.Grants, Via: access.Web}.For(access.Viewer)
 	if strings.HasPrefix(r.URL.Path, APIPrefix) {
 		p.Via = access.API
 	}

@@ -153,7 +153,7 @@ func (v *Visibility) Skip(s *ledger.Skip) bool { return v.At(s.Job, s.At) }
 
 // cluster reports whether the scope allows a cluster. Runs that were never dispatched have none.
 func (v *Visibility) cluster(name string) bool {
-	return name == "" || v.scope.Covers(name, v.scope.Labels)
+	return name == "" || v.scope.CoversCluster(name)
 }
 
 // revision returns the revision at an offset of the jobs topic as the principal sees it. A

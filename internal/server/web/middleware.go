@@ -61,7 +61,7 @@ func (s *Site) reading(h http.HandlerFunc) http.HandlerFunc {
 
 // posting checks the role, and then reads the form into r.PostForm.
 func (s *Site) posting(role access.Role, h http.HandlerFunc) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
+	return actingAs(role, func(w http.ResponseWriter, r *http.Request) {
 		err := access.Of(r.Context()).May(role)
 		if err == nil {
 			err = readForm(w, r)
@@ -71,6 +71,14 @@ func (s *Site) posting(role access.Role, h http.HandlerFunc) http.HandlerFunc {
 			return
 		}
 		s.reading(h)(w, r)
+	})
+}
+
+// actingAs limits a principal with several grants to those that include a role.
+func actingAs(role access.Role, h http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		who := access.Of(r.Context()).For(role)
+		h(w, r.WithContext(access.With(r.Context(), who)))
 	}
 }
 

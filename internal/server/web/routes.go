@@ -36,11 +36,11 @@ func (s *Site) routes() {
 }
 
 func (s *Site) actionsRoutes(p actions.Pages) {
-	s.handle("GET /ask/run/{name...}", s.read(p.AskRun))
-	s.handle("GET /ask/backfill/{name...}", s.read(p.AskBackfill))
-	s.handle("GET /ask/repair/{name...}", s.read(p.AskRepair))
-	s.handle("GET /ask/timer/{name...}", s.read(p.AskTimer))
-	s.handle("GET /ask/mark/{id}", s.read(p.AskMark))
+	s.handle("GET /ask/run/{name...}", actingAs(access.Operator, s.read(p.AskRun)))
+	s.handle("GET /ask/backfill/{name...}", actingAs(access.Operator, s.read(p.AskBackfill)))
+	s.handle("GET /ask/repair/{name...}", actingAs(access.Operator, s.read(p.AskRepair)))
+	s.handle("GET /ask/timer/{name...}", actingAs(access.Operator, s.read(p.AskTimer)))
+	s.handle("GET /ask/mark/{id}", actingAs(access.Operator, s.read(p.AskMark)))
 	s.handle("POST /act", s.posting(access.Operator, p.Act))
 	s.handle("POST /ask/run/{name...}", s.posting(access.Operator, p.RunWith))
 	s.handle("POST /ask/backfill/{name...}", s.posting(access.Operator, p.Backfill))
@@ -59,8 +59,8 @@ func (s *Site) calendarRoutes(p calendar.Pages) {
 }
 
 func (s *Site) editorRoutes(p editor.Pages) {
-	s.handle("GET /edit", s.read(p.Edit))
-	s.handle("GET /edit/{name...}", s.read(p.Edit))
+	s.handle("GET /edit", actingAs(access.Editor, s.read(p.Edit)))
+	s.handle("GET /edit/{name...}", actingAs(access.Editor, s.read(p.Edit)))
 	s.handle("POST /edit/preview", s.posting(access.Editor, p.Preview))
 	s.handle("POST /edit/{name...}", s.posting(access.Editor, p.Save))
 }
@@ -91,7 +91,7 @@ func (s *Site) runsRoutes(p runs.Pages) {
 	s.handle("GET /chains/{chain}", s.read(p.Chain))
 	s.handle("GET /dead", s.read(byLabel(p.DeadLetters)))
 	s.handle("GET /report", s.read(byLabel(p.Report)))
-	s.handle("GET /ask/delete-output/{id}", s.read(p.AskDeleteOutput))
+	s.handle("GET /ask/delete-output/{id}", actingAs(access.Operator, s.read(p.AskDeleteOutput)))
 	s.handle("GET /runs/{id}/log", s.reading(p.Download))
 	s.handle("GET /runs/{id}/lines", s.reading(p.LogLines))
 	s.handle("GET /runs/{id}/follow", s.reading(p.Follow))

@@ -48,7 +48,7 @@ func AdviceOf(s *site.Env, given advice.Advice, rd site.Reader, next string) Adv
 	a := Advice{Text: given.Text}
 	for _, action := range given.Actions {
 		b := buttonFor(action, next)
-		allowed := rd.Who.May(b.role) == nil
+		allowed := rd.Who.For(b.role).May(b.role) == nil
 		if b.role == access.Admin {
 			allowed = rd.Administers()
 		}

@@ -1,10 +1,13 @@
 package site
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/audit"
 	"github.com/belfry-cron/belfry/internal/core/job"
@@ -64,14 +67,30 @@ func (s *Env) zone(name string) *time.Location {
 }
 
 // CoversCluster reports whether the reader's scope allows jobs of a cluster.
-func (rd Reader) CoversCluster(name string) bool {
-	return rd.Who.Scope.Covers(name, rd.Who.Scope.Labels)
+func (rd Reader) CoversCluster(name string) bool { return rd.Who.Scope.CoversCluster(name) }
+
+// On returns the reader of a page about one job, with only the role that it has for that job.
+func (rd Reader) On(j *job.Job) Reader {
+	rd.Who = rd.Who.On(j.Cluster, j.Labels)
+	return rd
+}
+
+// Rights describes the reader's roles.
+func (rd Reader) Rights() string {
+	if len(rd.Who.Grants) == 0 && !rd.Who.Scope.Whole() {
+		return string(rd.Who.Role) + " of some jobs"
+	}
+	var all []string
+	for _, g := range rd.Who.Grants {
+		all = append(all, strings.TrimSpace(string(g.Role)+" "+admin.ScopeText(g.Scope)))
+	}
+	return cmp.Or(strings.Join(all, "; "), string(rd.Who.Role))
 }
 
 // Shown returns a job as the reader may see it: only editors see the values of
 // variables and the standard input.
 func (rd Reader) Shown(j job.Job) job.Job {
-	if rd.Edits() {
+	if rd.On(&j).Edits() {
 		return j
 	}
 	_, hidden := audit.Hide(nil, &j)
@@ -86,14 +105,14 @@ func (rd Reader) Seen(all []history.Definition) []history.Definition {
 	return all
 }
 
-// Operates reports whether the reader's role includes operator.
-func (rd Reader) Operates() bool { return rd.Who.Role.Includes(access.Operator) }
+// Operates reports whether the reader is an operator of any job.
+func (rd Reader) Operates() bool { return rd.Who.For(access.Operator).May(access.Operator) == nil }
 
 // Administers reports whether the reader may manage tokens and hosts.
 func (rd Reader) Administers() bool { return rd.Who.MayAll(access.Admin) == nil }
 
-// Edits reports whether the reader's role includes editor.
-func (rd Reader) Edits() bool { return rd.Who.Role.Includes(access.Editor) }
+// Edits reports whether the reader is an editor of any job.
+func (rd Reader) Edits() bool { return rd.Who.For(access.Editor).May(access.Editor) == nil }
 
 // Author returns the reader as the audit log names them.
 func (rd Reader) Author() access.Principal {

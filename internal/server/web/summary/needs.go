@@ -49,7 +49,7 @@ type ChainNote struct {
 func ChainOf(ctx context.Context, s *site.Env, r *ledger.Run, rd site.Reader) (ChainNote, error) {
 	var planner admin.Planner
 	if s.Writer != nil {
-		planner = admin.BoundedPlanner(s.WriterOf(rd))
+		planner = admin.BoundedPlanner(s.Writer(rd.Author().For(access.Operator)))
 	}
 	chain, err := admin.FollowChain(ctx, s.Reader, planner, r)
 	if err != nil {

@@ -132,7 +132,7 @@ func (s Pages) form(r *http.Request, rd site.Reader) (form, error) {
 		return f, site.BadRequest(fmt.Sprintf("There is no action %q.", v.Get("action")))
 	}
 	f.action = All()[i]
-	if err := rd.Who.May(f.action.Role); err != nil {
+	if err := rd.Who.For(f.action.Role).May(f.action.Role); err != nil {
 		return f, err
 	}
 	if text := v.Get("confirm"); text != "" {

@@ -39,7 +39,7 @@ func (s Pages) mayAsk(ctx context.Context, rd site.Reader, name string) error {
 // runForm returns the form for a run of the job with the parameters in values, or an error
 // unless the reader may run the job.
 func (s Pages) runForm(ctx context.Context, rd site.Reader, name string, values url.Values) (runForm, error) {
-	f := runForm{Job: name, Edits: rd.Edits()}
+	f := runForm{Job: name}
 	if s.Writer == nil {
 		return f, site.NotFound("This server is read-only.")
 	}
@@ -54,6 +54,7 @@ func (s Pages) runForm(ctx context.Context, rd site.Reader, name string, values 
 	if f.Hosts, err = s.hostChoices(ctx, name, values["host"]); err != nil {
 		return f, err
 	}
+	f.Edits = rd.On(&j.Job).Edits()
 	f.job, f.Needs = j.Job, needsFieldsOf(links.Graph, &j.Job, values)
 	f.Signed, f.Params = j.Job.Signature != "", paramFieldsOf(j.Job.Params, values)
 	return f, rd.Who.May(access.Operator)
@@ -64,7 +65,7 @@ func (s Pages) AskRun(ctx context.Context, r *http.Request, rd site.Reader) (sit
 	name := r.PathValue("name")
 	f, err := s.runForm(ctx, rd, name, r.URL.Query())
 	if err == nil && len(f.Params) == 0 && f.job.Each == "" && !f.Needs.Any() {
-		err = rd.Who.May(access.Editor) // the form only has variables
+		err = rd.On(&f.job).Who.May(access.Editor) // the form only has variables
 	}
 	return askPage("ask-run", "Run "+name, f), err
 }
@@ -78,7 +79,7 @@ func (s Pages) RunWith(w http.ResponseWriter, r *http.Request) {
 	rd, name := s.ReaderOf(r), r.PathValue("name")
 	f, err := s.runForm(r.Context(), rd, name, r.PostForm)
 	if err == nil && len(f.Params) == 0 && f.job.Each == "" && !f.Needs.Any() {
-		err = rd.Who.May(access.Editor) // as in AskRun
+		err = rd.On(&f.job).Who.May(access.Editor) // as in AskRun
 	}
 	if err != nil {
 		s.Refuse(w, r, err)

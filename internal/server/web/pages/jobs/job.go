@@ -93,6 +93,7 @@ func (s Pages) Job(ctx context.Context, r *http.Request, rd site.Reader) (site.F
 	}
 	def := &row.Job.Job
 	*def, definitions = rd.Shown(*def), rd.Seen(definitions)
+	rd = rd.On(def)
 	b.Row, b.Line, b.Command = row, summary.JobOf(&row, rd.Clock), commandLine(def.Command)
 	b.Operates = b.Current && s.Writer != nil && rd.Operates()
 	b.Edits = s.Writer != nil && rd.Edits()

@@ -122,6 +122,7 @@ func (s Pages) Run(ctx context.Context, r *http.Request, rd site.Reader) (site.F
 	if d.Definition != nil {
 		b.Text = jobfile.YAML(rd.Shown(d.Definition.Job.Job))
 		b.Action = admin.ActionText(&d.Definition.Job.Job.Action)
+		rd = rd.On(&d.Definition.Job.Job)
 	}
 	if s.Installation != "" {
 		b.TraceID = d.Row.ID.TraceID(s.Installation).String()
