@@ -40,6 +40,8 @@ type Span struct {
 	// Hidden selects the runs and skips that are left out as if they did not exist. It may be
 	// nil, and is not sent to a server.
 	Hidden func(ledger.Entry) bool
+	// AsDeleted leaves out the definition and the state of a job that has left the scope of the caller.
+	AsDeleted bool
 }
 
 // Fate is what happened to a due time: the state of its run, or one of the

@@ -90,6 +90,9 @@ func (t *Topics) Explain(ctx context.Context, name string, s admin.Span) (admin.
 	if err != nil {
 		return admin.Explained{}, err
 	}
+	if s.AsDeleted {
+		def, states.Jobs = Definition{Name: name, Zone: time.UTC}, nil
+	}
 	l, hasEvents, err := t.ledgerOfSpan(ctx, name, s)
 	if err != nil {
 		return admin.Explained{}, err

@@ -178,6 +178,13 @@ func TestHiddenLooksLikeMissingOnEveryRoute(t *testing.T) {
 					t.Errorf("%v:\n%s", p, cmp.Diff(strings.Split(want, ","), strings.Split(got, ",")))
 				}
 			}
+			period := "from=" + now.Add(-6*time.Hour).Format(time.RFC3339) + "&to=" + now.Format(time.RFC3339)
+			for _, path := range []string{"/api/v1/ledger?since=2000-01-01T00:00:00Z&job=left", "/api/v1/jobs/left/explain?" + period} {
+				require.Contains(t, bare.ask(eve, "GET", path, "").body, "before leaving", "a deleted job keeps its runs: %s", path)
+			}
+			for _, path := range []string{"/api/v1/stats?job=left", "/api/v1/calendar?job=left", "/calendar?job=left"} {
+				require.Equal(t, http.StatusOK, bare.ask(eve, "GET", path, "").status, path)
+			}
 			for _, path := range []string{"/api/v1/dead", "/dead", "/api/v1/runs", "/api/v1/notices", "/api/v1/audit", "/api/v1/ledger?since=2000-01-01T00:00:00Z"} {
 				require.Contains(t, full.ask(as(access.Editor), "GET", path, "").body, secret, path)
 				seen := full.ask(eve, "GET", path, "").body

@@ -112,13 +112,16 @@ func (s *server) explain(ctx context.Context, who access.Principal, in *explainI
 	if err != nil {
 		return nil, err
 	}
-	if !v.Job(in.Job) {
+	if !v.Past(in.Job) {
 		return nil, &admin.NoJobError{Job: in.Job}
 	}
 	hidden := func(e ledger.Entry) bool { return e.Run != nil && !v.Run(e.Run) || e.Skip != nil && !v.Skip(e.Skip) }
-	x, err := s.Kafka.Explain(ctx, in.Job, admin.Span{From: from, To: to, Limit: oneMore(in.Limit), Hidden: hidden})
+	x, err := s.Kafka.Explain(ctx, in.Job, admin.Span{From: from, To: to, Limit: oneMore(in.Limit), Hidden: hidden, AsDeleted: !v.Job(in.Job)})
 	if err != nil {
 		return nil, err
+	}
+	if !v.Job(in.Job) && len(x.Verdicts) == 0 { // otherwise the answer would depend on hidden runs
+		return nil, &admin.NoJobError{Job: in.Job, Since: from}
 	}
 	if d := x.Definition; d != nil {
 		if !who.Scope.Covers(d.Job.Cluster, d.Job.Labels) { // it has just changed

@@ -23,11 +23,10 @@ func (s *server) visibility(ctx context.Context) (*history.Visibility, error) {
 	return s.History.Visibility(ctx)
 }
 
-// needJob returns an *admin.NoJobError if the principal has a scope and the job is hidden or
-// does not exist.
+// needJob returns an *admin.NoJobError if the principal has a scope that has never covered the job.
 func (s *server) needJob(ctx context.Context, name string) error {
 	v, err := s.History.Visibility(ctx)
-	if err == nil && !v.Job(name) {
+	if err == nil && !v.Past(name) {
 		return &admin.NoJobError{Job: name}
 	}
 	return err

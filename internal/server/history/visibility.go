@@ -112,6 +112,9 @@ func (v *Visibility) Job(name string) bool {
 	return t != nil && t.latest().covered && !t.latest().removed
 }
 
+// Past reports whether the scope has ever covered a job of that name. Its runs of that time stay visible after a deletion.
+func (v *Visibility) Past(name string) bool { return v == nil || v.jobs[name] != nil }
+
 // At reports whether what happened to a job at a time is visible.
 func (v *Visibility) At(name string, at time.Time) bool {
 	return v == nil || v.jobs[name] != nil && v.jobs[name].coveredAt(at)

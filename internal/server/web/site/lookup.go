@@ -14,9 +14,9 @@ import (
 	"github.com/belfry-cron/belfry/internal/server/history"
 )
 
-// MayRead returns an error if the reader has a scope and the job is hidden or does not exist.
+// MayRead returns an error if the reader has a scope that has never covered the job.
 func (s *Env) MayRead(ctx context.Context, name string) error {
-	if v, err := s.History.Visibility(ctx); err != nil || v.Job(name) {
+	if v, err := s.History.Visibility(ctx); err != nil || v.Past(name) {
 		return err
 	}
 	return NotFound(fmt.Sprintf("There is no job %q that you may see.", name))
