@@ -41,6 +41,19 @@ func TestTutorial(t *testing.T) {
 		"0 3 * * *", scheduleNotDueSoon(),
 		"8099", fmt.Sprint(site.FreePort(t)),
 	)
+	r.followAll()
+}
+
+// TestTwoTeams does what the page on teams says.
+func TestTwoTeams(t *testing.T) {
+	t.Parallel()
+	r := newReader(t, "operating/teams.md")
+	r.local = strings.NewReplacer("9397", fmt.Sprint(site.FreePort(t)), "8080", fmt.Sprint(site.FreePort(t)))
+	r.followAll()
+}
+
+// followAll saves the files of a page, starts its sh blocks and checks its console blocks.
+func (r *reader) followAll() {
 	saveAs := regexp.MustCompile("(?:Save this as|Replace) `([^`]+)`")
 	for _, b := range r.blocks {
 		if strings.Contains(b.intro, "Press Ctrl-C") {

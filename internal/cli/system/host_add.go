@@ -87,7 +87,7 @@ func (c *hostAddCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 
 func (c *hostAddCmd) forUp(o *mutate.NewHost, l *host.Listener) (err error) {
 	switch {
-	case l == nil, l.NoWorkers:
+	case l == nil:
 		return errors.New(`"belfry up" does not listen for hosts; start it with --hosts-listen, such as --hosts-listen :9397`)
 	case c.User != "" || c.Mechanism != "":
 		return errors.New(`--user and --mechanism are for a Kafka; hosts of "belfry up" get a certificate`)
@@ -157,7 +157,7 @@ func noteJoined(s *cmdutil.Session, f *host.File, endsAt time.Time, l *host.List
 	switch {
 	case !f.TLS:
 		s.Note("without --tls, the host's runs and their output cross the network unencrypted")
-	case l == nil:
+	case l == nil, l.NoWorkers:
 	case slices.Contains(l.Clusters, f.Cluster):
 		s.Note(`"belfry up" also runs jobs of %s itself, because its --clusters includes that cluster`, f.Cluster)
 	default:
