@@ -35,6 +35,10 @@ func TestExampleBodiesAreAccepted(t *testing.T) {
 	w.ask(as(access.Admin), "PUT", "/api/v1/jobs/reports%2Fnightly", `{"cluster":"cluster-a","command":["true"],"schedule":"0 3 * * *","timers":{}}`, "If-None-Match: *")
 	_, err := topicadmin.NewAdmin(w.topics.Client, w.topics.Names).EnsureTopics(t.Context(), nil, 0, topicadmin.EnsureOptions{Timers: true})
 	require.NoError(t, err)
+	var token struct {
+		ID string `json:"id"`
+	}
+	require.NoError(t, json.Unmarshal([]byte(w.ask(as(access.Admin), "POST", "/api/v1/tokens", bodies()["create-token"]).body), &token))
 	var doc struct {
 		Paths map[string]map[string]struct {
 			RequestBody struct {
@@ -61,7 +65,7 @@ func TestExampleBodiesAreAccepted(t *testing.T) {
 			if path == "/jobs/{job}" {
 				headers = []string{"If-Match: *"}
 			}
-			got := w.ask(as(access.Admin), strings.ToUpper(method), "/api/v1"+strings.NewReplacer("{job}", "reports%2Fnightly", "{key}", "k").Replace(path), string(body), headers...)
+			got := w.ask(as(access.Admin), strings.ToUpper(method), "/api/v1"+strings.NewReplacer("{job}", "reports%2Fnightly", "{key}", "k", "{token}", token.ID).Replace(path), string(body), headers...)
 			require.Less(t, got.status, http.StatusMultipleChoices, "%s %s: %s", method, path, got.body)
 			sent++
 		}

@@ -64,6 +64,7 @@ func (p *past) audit(r audit.Record, minutes int) {
 // edited writes the audit record of a change. Either side may be nil.
 func (p *past) edited(before, after *job.Job, minutes int) {
 	r := audit.Record{Action: audit.JobDelete}
+	before, after = audit.Hide(before, after)
 	var err error
 	if before != nil {
 		r.Job = before.Name
