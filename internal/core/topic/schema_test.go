@@ -92,7 +92,7 @@ func compare(t *testing.T, where string, typ reflect.Type, s map[string]any) {
 	fields := map[string]reflect.Type{}
 	for field := range slices.Values(reflect.VisibleFields(typ)) {
 		name, options, _ := strings.Cut(field.Tag.Get("json"), ",")
-		if options != "embed" && !field.Anonymous {
+		if name != "-" && options != "embed" && !field.Anonymous {
 			fields[name] = field.Type
 		}
 	}
