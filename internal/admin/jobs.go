@@ -255,6 +255,9 @@ func (f *Forecast) Findings() int {
 		if f.Jobs[i].Warning != "" {
 			n++
 		}
+		if p := f.Jobs[i].Placement; p != nil && p.Warning != "" {
+			n++
+		}
 		if f.Jobs[i].Replaces != nil {
 			n++
 		}
@@ -269,6 +272,8 @@ type Placement struct {
 	Workers []string `json:"workers"`
 	// AwaitsUp says that the cluster is new, and that belfry up starts a worker for it unless its flags forbid that.
 	AwaitsUp bool `json:"awaits_up,omitzero"`
+	// Warning says what the job needs, if no worker can run it.
+	Warning string `json:"warning,omitempty"`
 }
 
 // JobChange is the change of a job with its effect on due times.

@@ -66,15 +66,15 @@ func (m *machines) upWorker(cluster string) *member.Listed {
 }
 
 // place says where the job of a change would run, and warns if it would wait.
-func (m *machines) place(c *admin.Change) (p *admin.Placement, warning string) {
+func (m *machines) place(c *admin.Change) *admin.Placement {
 	if !movesJob(*c) || m.roster == nil {
-		return nil, ""
+		return nil
 	}
 	j := &c.Job
-	p = &admin.Placement{Cluster: j.Cluster, Workers: admin.WorkersOf(j, m.roster.Members)}
+	p := &admin.Placement{Cluster: j.Cluster, Workers: admin.WorkersOf(j, m.roster.Members)}
 	p.AwaitsUp = m.awaitsUp(j)
 	if len(p.Workers) > 0 || p.AwaitsUp {
-		return p, ""
+		return p
 	}
 	needs := []string{"a worker in cluster " + j.Cluster}
 	if len(j.RunsOn) > 0 {
@@ -86,7 +86,8 @@ func (m *machines) place(c *admin.Change) (p *admin.Placement, warning string) {
 	if flag := j.Kind().Properties().WorkerNeeds; flag != "" {
 		needs = append(needs, "that has "+flag)
 	}
-	return p, "no live worker can run the job, so its runs would wait. It needs " + strings.Join(needs, " ")
+	p.Warning = "no live worker can run the job, so its runs would wait. It needs " + strings.Join(needs, " ")
+	return p
 }
 
 // awaitsUp reports whether up may start a worker for the cluster of j once j is applied. Only with

@@ -38,9 +38,8 @@ func (s *writer) review(ctx context.Context, f *admin.Forecast, have map[string]
 			continue
 		}
 		p.Replaces, p.Warning = owner, joinWarnings(joinWarnings(p.Warning, TimingWarning(c, s.now())), s.missingTargets(c))
-		var waits string
-		p.Placement, waits = machines.place(c)
-		p.Warning = joinWarnings(refused[c.Name], p.Warning, waits, machines.upWarning(c))
+		p.Placement = machines.place(c)
+		p.Warning = joinWarnings(refused[c.Name], p.Warning, machines.upWarning(c))
 		if c.Kind == admin.Added && room > 0 {
 			outline := c.Job.Outline()
 			p.Action = cmp.Or(outline.Detail(), outline.Summary())

@@ -161,8 +161,11 @@ func (c *PlanCmd) showJob(s *cmdutil.Session, j *admin.JobChange, zone *time.Loc
 	if j.Action != "" {
 		s.Printf("    action: %s\n", escapeUnseen(j.Action))
 	}
-	if j.Placement != nil {
-		s.Printf("    cluster: %s\n    workers: %s\n", j.Placement.Cluster, plannedWorkers(j.Placement))
+	if p := j.Placement; p != nil {
+		s.Printf("    cluster: %s\n    workers: %s\n", p.Cluster, plannedWorkers(p))
+		if p.Warning != "" {
+			s.Printf("    warning: %s\n", p.Warning)
+		}
 	}
 	if j.Replaces != nil {
 		s.Printf("    warning: this overwrites %s\n", render.OneLine(ownerWords(j.Replaces)))
