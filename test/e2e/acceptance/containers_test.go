@@ -49,7 +49,7 @@ func TestCompose(t *testing.T) {
 		start(t, outside, name, "worker", "--cluster", "cluster-a")
 		awaitMember(t, user, name)
 	}
-	installation{user, func() string { return docker("logs", hook) }, server}.accept(t)
+	installation{user, func() string { return docker("logs", hook) }, server, user}.accept(t)
 }
 
 // TestHelm installs both charts with the scripts of docs/operating/kubernetes.md.
@@ -82,7 +82,7 @@ func TestHelm(t *testing.T) {
 	t.Cleanup(func() { _ = forward.Wait() })
 	token := kubectl("exec", "deploy/belfry-server", "--", "/usr/bin/belfry", "token", "create", "ann", "--role", "admin")
 	user := newSite(t, "BELFRY_SERVER=http://localhost:"+port, "BELFRY_TOKEN="+token)
-	i := installation{user, func() string { return kubectl("logs", "hook") }, "http://localhost:" + port}
+	i := installation{user, func() string { return kubectl("logs", "hook") }, "http://localhost:" + port, user}
 	i.accept(t)
 	t.Run("from a pod", func(t *testing.T) { i.fromAPod(t, token, secret) })
 	t.Run("dropped values", droppedValues)

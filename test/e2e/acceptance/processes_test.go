@@ -26,7 +26,7 @@ func TestUp(t *testing.T) {
 	t.Cleanup(func() { require.NoError(t, up.Leave(patience)) })
 	awaitMember(t, s, "up-cluster-a")
 	joinHosts(t, s)
-	installation{s, received, "http://" + web}.accept(t)
+	installation{s, received, "http://" + web, s}.accept(t)
 }
 
 // TestLeastRights follows "Permissions" in docs/operating/kafka.md, on a Kafka that refuses what was not granted.
@@ -47,7 +47,7 @@ func TestLeastRights(t *testing.T) {
 	start(t, as("server"), "server", "server", "--http", web, "--data", t.TempDir(), "--notices", targets)
 	t.Run("token rotation", func(t *testing.T) { rotation(t, admin, web) })
 	joinHosts(t, admin)
-	installation{as("operator"), received, "http://" + web}.accept(t)
+	installation{as("operator"), received, "http://" + web, admin}.accept(t)
 }
 
 // joinHosts starts workers that have nothing but their join files.

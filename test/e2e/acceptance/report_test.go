@@ -18,7 +18,7 @@ func (i installation) report(t *testing.T) {
 	belfry(t, i.user, "delete", "reported")
 
 	token := filepath.Join(t.TempDir(), "token")
-	secret := belfry(t, i.user, "token", "create", "reports", "--role", "viewer", "--label", "team=reports")
+	secret := belfry(t, i.admin, "token", "create", "reports", "--role", "viewer", "--label", "team=reports")
 	require.NoError(t, os.WriteFile(token, []byte(secret), 0o600))
 	await(t, func() error {
 		var got struct {
@@ -46,27 +46,25 @@ type reportGroup struct {
 
 // explainedGroup counts the verdicts of explain.
 func (i installation) explainedGroup(t *testing.T) reportGroup {
-	var explained struct {
-		Verdicts []struct {
-			Fate string `json:"fate"`
-			Run  struct {
-				Trigger string `json:"trigger"`
-			} `json:"run"`
-			Skip struct {
-				Count int `json:"count"`
-			} `json:"skip"`
-		} `json:"verdicts"`
+	var verdicts []struct {
+		Verdict string `json:"verdict"`
+		Run     struct {
+			Trigger string `json:"trigger"`
+		} `json:"run"`
+		Skip struct {
+			Count int `json:"count"`
+		} `json:"skip"`
 	}
-	text := belfry(t, i.user, "explain", "reported", "--from", "1h ago", "--to", "in 1h", "-n", "0", "-o", "json")
-	require.NoError(t, json.Unmarshal([]byte(text), &explained))
+	text := belfry(t, i.user, "explain", "reported", "-n", "0", "-o", "json")
+	require.NoError(t, json.Unmarshal([]byte(text), &verdicts))
 	g := reportGroup{Name: "reports"}
-	for _, v := range explained.Verdicts {
+	for _, v := range verdicts {
 		if v.Run.Trigger == "manual" {
 			g.Manual.Runs++
 			continue
 		}
 		g.Due += max(v.Skip.Count, 1)
-		if v.Fate == "succeeded" {
+		if v.Verdict == "succeeded" {
 			g.Succeeded++
 		}
 	}

@@ -24,6 +24,8 @@ type installation struct {
 	received func() string
 	// server is the URL of a server.
 	server string
+	// admin may create tokens, which an operator on Kafka may not.
+	admin *site.Site
 }
 
 // accept runs the suite.
