@@ -36,11 +36,14 @@ const (
 type Recall struct {
 	Job   string
 	Cause RecallCause
-	// At is the end of a pause, which may be zero, the due time of a skip, or the time of an edit.
+	// At is the end of a pause, which may be zero, or the due time of a skip.
 	At time.Time
 	// Runs are the cancelled runs, and Version is the job's version after an edit.
 	Runs    []run.ID
 	Version string
+
+	// awaited has the fence of each run that was found on its way after the change.
+	awaited map[run.ID]int64
 }
 
 // concerns reports whether r, a run of the job, is on its way to a start that the change should prevent.
@@ -50,15 +53,16 @@ func (c *Recall) concerns(r *ledger.Run) bool {
 	}
 	last, _ := r.Last()
 	bySchedule := r.Trigger == run.TriggerSchedule || r.Trigger == run.TriggerCatchUp
-	firstOfSchedule := bySchedule && last.Number == 1
+	byTimer := r.Trigger == run.TriggerManual && r.TimerKey != ""
+	first := last.Number == 1
 	switch c.Cause {
 	case ByPause:
 		duringPause := c.At.IsZero() || r.Due.Before(c.At)
-		return firstOfSchedule && duringPause
+		return first && duringPause && (bySchedule || byTimer)
 	case BySkip:
-		return firstOfSchedule && r.Due.Equal(c.At)
+		return first && bySchedule && r.Due.Equal(c.At)
 	case ByEdit:
-		return firstOfSchedule && r.Due.After(c.At)
+		return first
 	case ByCancel:
 		return slices.Contains(c.Runs, r.ID)
 	case ByDeletion:
@@ -79,8 +83,29 @@ func (c *Recall) warning(runs []ledger.Run) string {
 	return fmt.Sprintf("run %.8s of %s %s, because the %s is not confirmed for it yet. %s", runs[0].ID, c.Job, start, c.Cause, check)
 }
 
-// RecallReader returns the unfinished runs of the recalls' jobs, and may return others too. For an edit,
-// it leaves out the runs that have the new settings.
+// escaped reports whether r has started although the change was waiting for it. After an edit, it may have been
+// dispatched again with the new settings, and then has another fence.
+func (c *Recall) escaped(r *ledger.Run) bool {
+	fence, awaited := c.awaited[r.ID]
+	switch {
+	case !awaited:
+		return false
+	case r.Ended():
+		return r.State == run.StateSucceeded || r.State == run.StateDead
+	}
+	return r.State == run.StateStarted && r.Fence == fence
+}
+
+// escapeWarning says that r has started.
+func (c *Recall) escapeWarning(r *ledger.Run) string {
+	if c.Cause == ByEdit {
+		return fmt.Sprintf("run %.8s of %s has started with the old settings, before the edit reached its worker", r.ID, c.Job)
+	}
+	return fmt.Sprintf("run %.8s of %s has started before the %s reached its worker", r.ID, c.Job, c.Cause)
+}
+
+// RecallReader returns the unfinished and the latest runs of the recalls' jobs, and may return others too.
+// For an edit, it leaves out the runs that wait or have ended with the new settings.
 type RecallReader func(context.Context, []Recall) ([]ledger.Run, error)
 
 // Recalls collects the recalls of several changes, so that they share one wait. It is not safe for concurrent use.
@@ -112,8 +137,8 @@ func (r *Recalls) Add(read RecallReader, recalls ...Recall) {
 // RecallWarning is the warning about a job whose runs are not back.
 type RecallWarning struct{ Job, Text string }
 
-// Wait returns when the runs are back, or after recallWait with warnings about the others. The changes are made
-// anyway, so a caller that may not read the runs only loses the warnings.
+// Wait returns when the runs are back, or after recallWait. It warns of those that have started meanwhile or are
+// not back. The changes are made anyway, so a caller that may not read the runs only loses the warnings.
 func (r *Recalls) Wait(ctx context.Context) []RecallWarning {
 	if len(r.all) == 0 {
 		return nil
@@ -124,37 +149,55 @@ func (r *Recalls) Wait(ctx context.Context) []RecallWarning {
 	if err != nil && ctx.Err() != nil {
 		return []RecallWarning{{r.all[0].Job, uncheckedRecalls}}
 	}
+	var started []RecallWarning
 	open, warnings := openRecalls(r.all, runs)
 	for pause := firstRecallPause; len(open) > 0; pause = min(2*pause, maxRecallPause) {
 		select {
 		case <-ctx.Done():
-			return warnings
+			return append(started, warnings...)
 		case <-time.After(pause):
 		}
 		if runs, err = r.read(ctx, open); err != nil {
-			return warnings
+			return append(started, warnings...)
 		}
-		// Once the due time of a skip has passed, a run that is gone may have started and ended.
-		for i := range open {
-			if open[i].Cause == BySkip && time.Now().After(open[i].At) {
-				return warnings
-			}
-		}
+		started = append(started, escapes(open, runs)...)
 		open, warnings = openRecalls(open, runs)
 	}
-	return nil
+	return started
+}
+
+// escapes returns a warning for each recall with a run that has started since the last look.
+func escapes(recalls []Recall, runs []ledger.Run) (warnings []RecallWarning) {
+	byJob := runsByJob(runs)
+	for i := range recalls {
+		c := &recalls[i]
+		own := byJob[c.Job]
+		if at := slices.IndexFunc(own, func(r ledger.Run) bool { return c.escaped(&r) }); at >= 0 {
+			warnings = append(warnings, RecallWarning{c.Job, c.escapeWarning(&own[at])})
+		}
+	}
+	return warnings
+}
+
+func runsByJob(runs []ledger.Run) map[string][]ledger.Run {
+	byJob := map[string][]ledger.Run{}
+	for i := range runs {
+		byJob[runs[i].Job] = append(byJob[runs[i].Job], runs[i])
+	}
+	return byJob
 }
 
 const uncheckedRecalls = "runs that workers already hold may still start as before, because the schedulers' state could not be read in time"
 
 // openRecalls returns the recalls that concern some of the runs, and a warning for each.
 func openRecalls(recalls []Recall, runs []ledger.Run) (open []Recall, warnings []RecallWarning) {
-	byJob := map[string][]ledger.Run{}
-	for i := range runs {
-		byJob[runs[i].Job] = append(byJob[runs[i].Job], runs[i])
-	}
+	byJob := runsByJob(runs)
 	for _, c := range recalls {
 		concerned := slices.DeleteFunc(slices.Clone(byJob[c.Job]), func(r ledger.Run) bool { return !c.concerns(&r) })
+		c.awaited = map[run.ID]int64{}
+		for i := range concerned {
+			c.awaited[concerned[i].ID] = concerned[i].Fence
+		}
 		if len(concerned) > 0 {
 			open, warnings = append(open, c), append(warnings, RecallWarning{c.Job, c.warning(concerned)})
 		}

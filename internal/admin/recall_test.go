@@ -3,6 +3,7 @@ package admin_test
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -40,7 +41,8 @@ func TestChangeWaitsOnlyForRunsThatItStops(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		due := time.Now().Add(time.Hour)
 		staged := claimedRun("a", due)
-		requested, started, retry := staged, staged, staged
+		requested, started, retry, timer := staged, staged, staged, staged
+		timer.Trigger, timer.TimerKey = run.TriggerManual, "k"
 		requested.Trigger, started.State, retry.Attempts = run.TriggerManual, run.StateStarted, []ledger.Attempt{{Number: 2}}
 		for name, c := range map[string]struct {
 			recall admin.Recall
@@ -53,8 +55,10 @@ func TestChangeWaitsOnlyForRunsThatItStops(t *testing.T) {
 			"pause and retry":         {admin.Recall{Cause: admin.ByPause}, retry, false},
 			"skip":                    {admin.Recall{Cause: admin.BySkip, At: due}, staged, true},
 			"skip of another time":    {admin.Recall{Cause: admin.BySkip, At: due.Add(time.Second)}, staged, false},
-			"edit":                    {admin.Recall{Cause: admin.ByEdit, At: due.Add(-time.Second)}, staged, true},
-			"edit after the due time": {admin.Recall{Cause: admin.ByEdit, At: due}, staged, false},
+			"pause and timer":         {admin.Recall{Cause: admin.ByPause}, timer, true},
+			"edit":                    {admin.Recall{Cause: admin.ByEdit}, staged, true},
+			"edit and requested run":  {admin.Recall{Cause: admin.ByEdit}, requested, true},
+			"edit after a start":      {admin.Recall{Cause: admin.ByEdit}, started, false},
 			"cancel":                  {admin.Recall{Cause: admin.ByCancel, Runs: []run.ID{staged.ID}}, requested, true},
 			"cancel of another run":   {admin.Recall{Cause: admin.ByCancel, Runs: []run.ID{"other"}}, staged, false},
 			"deletion and retry":      {admin.Recall{Cause: admin.ByDeletion}, retry, true},
@@ -72,7 +76,7 @@ func TestChangesShareOneWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		due := time.Now().Add(time.Minute)
 		runs := []ledger.Run{claimedRun("a", due), claimedRun("b", due), claimedRun("b", due.Add(time.Second))}
-		recalls := []admin.Recall{{Job: "a", Cause: admin.ByEdit, At: time.Now()}, {Job: "b", Cause: admin.ByPause}}
+		recalls := []admin.Recall{{Job: "a", Cause: admin.ByEdit}, {Job: "b", Cause: admin.ByPause}}
 
 		warnings, took := waitForRecalls(t, runs, 250*time.Millisecond, recalls...)
 		require.Empty(t, warnings)
@@ -86,11 +90,37 @@ func TestChangesShareOneWait(t *testing.T) {
 	})
 }
 
-func TestSkipWarnsIfItsRunIsOnlyGoneAfterTheDueTime(t *testing.T) {
+func TestChangeWarnsOfARunThatStartsDuringTheWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		due := time.Now().Add(time.Second)
-		warnings, _ := waitForRecalls(t, []ledger.Run{claimedRun("a", due)}, time.Second, admin.Recall{Job: "a", Cause: admin.BySkip, At: due})
-		require.Len(t, warnings, 1)
+		staged := claimedRun("a", time.Now().Add(time.Second))
+		started, dispatchedAgain, succeeded, skipped := staged, staged, staged, staged
+		started.State = run.StateStarted
+		dispatchedAgain.State, dispatchedAgain.Fence = run.StateStarted, 2
+		succeeded.State, succeeded.EndedAt = run.StateSucceeded, staged.Due
+		skipped.State, skipped.EndedAt = run.StateSkipped, staged.Due
+		for name, c := range map[string]struct {
+			cause admin.RecallCause
+			later ledger.Run
+			warns bool
+		}{
+			"pause":          {admin.ByPause, started, true},
+			"skip":           {admin.BySkip, succeeded, true},
+			"edit":           {admin.ByEdit, started, true},
+			"edit in time":   {admin.ByEdit, dispatchedAgain, false},
+			"pause in time":  {admin.ByPause, skipped, false},
+			"deletion after": {admin.ByDeletion, succeeded, true},
+		} {
+			recall, looks := admin.Recall{Job: "a", Cause: c.cause}, []ledger.Run{staged, c.later}
+			if c.cause == admin.BySkip {
+				recall.At = staged.Due
+			}
+			var recalls admin.Recalls
+			recalls.Add(func(context.Context, []admin.Recall) (runs []ledger.Run, _ error) {
+				runs, looks = looks[:1], looks[1:]
+				return runs, nil
+			}, recall)
+			require.Equal(t, c.warns, strings.Contains(strings.Join(recalls.Warnings(t.Context()), ""), "has started"), name)
+		}
 	})
 }
 

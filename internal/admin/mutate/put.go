@@ -66,7 +66,7 @@ func (s *writer) PutJob(ctx context.Context, j job.Job, seen string) (admin.Put,
 	if s.resultWarnsOfPassive(ctx) {
 		put.Warning = joinWarnings(put.Warning, nothingRunsHere)
 	}
-	for _, warning := range s.recalls(ctx, recallsOfChanges(s.now(), made)...).Warnings(ctx) {
+	for _, warning := range s.recalls(ctx, recallsOfChanges(made)...).Warnings(ctx) {
 		put.Warning = joinWarnings(put.Warning, warning)
 	}
 	return put, nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
@@ -26,13 +25,13 @@ func recallsOfRequest(r *run.Request) []admin.Recall {
 }
 
 // recallsOfChanges returns which dispatched runs the changes should stop or alter.
-func recallsOfChanges(at time.Time, changes ...admin.Change) (recalls []admin.Recall) {
+func recallsOfChanges(changes ...admin.Change) (recalls []admin.Recall) {
 	for i := range changes {
 		switch c := &changes[i]; {
 		case c.Kind == admin.Removed:
 			recalls = append(recalls, admin.Recall{Job: c.Name, Cause: admin.ByDeletion})
 		case c.Before != nil && c.Before.Version() != c.Job.Version():
-			recalls = append(recalls, admin.Recall{Job: c.Name, Cause: admin.ByEdit, At: at, Version: c.Job.Version()})
+			recalls = append(recalls, admin.Recall{Job: c.Name, Cause: admin.ByEdit, Version: c.Job.Version()})
 		}
 	}
 	return recalls
@@ -61,9 +60,20 @@ func (s *Mutator) recalledRuns(ctx context.Context, recalls []admin.Recall) (run
 		editWasRead := byJob[name].Cause == admin.ByEdit && st.Version == byJob[name].Version
 		st.Active = slices.DeleteFunc(st.Active, func(a jobstate.Active) bool {
 			hasNewSettings := editWasRead && !a.Recalled()
-			return hasNewSettings || a.HasStarted()
+			awaitsTakeover := a.Takeovers > 0
+			return awaitsTakeover || hasNewSettings && !a.HasStarted()
 		})
-		runs = append(runs, admin.Unfinished(&st)...)
+		unfinished := admin.Unfinished(&st)
+		for i := range st.Active {
+			unfinished[i].Fence = st.Active[i].Fence
+		}
+		runs = append(runs, unfinished...)
+		if editWasRead { // a result does not say which settings its run had
+			continue
+		}
+		for _, r := range st.Recent {
+			runs = append(runs, ledger.Run{ID: r.ID, Job: name, Due: r.Due, State: r.State, EndedAt: r.EndedAt})
+		}
 	}
 	return runs, err
 }
