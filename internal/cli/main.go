@@ -215,6 +215,9 @@ func execute(all any, g *general, args []string, stdout, stderr io.Writer) int {
 	}
 	parsed.BindTo(ctx, (*context.Context)(nil))
 	err = parsed.Run(s)
+	if err == nil {
+		err = s.OutputError()
+	}
 	s.Progress.Stop()
 	if exited >= 0 { // after completion
 		return exited

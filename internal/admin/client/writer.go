@@ -182,9 +182,21 @@ func (c *Client) RevokeToken(ctx context.Context, id string) error {
 
 // postJob sends a request about a job.
 func (c *Client) postJob(ctx context.Context, name, action, key string, body any) (admin.Receipt, error) {
+	if admin.IsDryRun(ctx) {
+		return admin.Receipt{}, c.checkPost(ctx, name, action, body)
+	}
 	var sent admin.Receipt
 	err := c.do(ctx, http.MethodPost, jobPath(name)+action, keyed(key), body, &sent)
 	return sent, ifMissing(err, &admin.NoJobError{Job: name})
+}
+
+// checkPost is postJob for a dry run. Servers up to 0.7 refuse the unknown parameter, so they send nothing either.
+func (c *Client) checkPost(ctx context.Context, name, action string, body any) error {
+	err := c.do(ctx, http.MethodPost, jobPath(name)+action+"?dry_run=true", nil, body, nil)
+	if err == nil || strings.Contains(err.Error(), "dry_run") {
+		return admin.ErrWouldSend
+	}
+	return ifMissing(err, &admin.NoJobError{Job: name})
 }
 
 // postRun sends a request about a run.

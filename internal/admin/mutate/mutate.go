@@ -175,6 +175,9 @@ func (s *Mutator) write(ctx context.Context, records ...*kgo.Record) error {
 	if err := s.refuseIfMoved(ctx, records); err != nil { // before the audit log says that it was done
 		return err
 	}
+	if admin.IsDryRun(ctx) {
+		return admin.ErrWouldSend
+	}
 	ofAudit := func(r *kgo.Record) bool { return r.Topic == s.topics.Names.Audit() }
 	notes := slices.DeleteFunc(slices.Clone(records), func(r *kgo.Record) bool { return !ofAudit(r) })
 	changes := slices.DeleteFunc(records, ofAudit)

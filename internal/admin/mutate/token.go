@@ -63,17 +63,39 @@ func (s *writer) RotateToken(ctx context.Context, id string, r admin.Rotation) (
 		return admin.Rotated{}, err
 	}
 	old.ReplacedBy = next.ID
-	if end := now.Add(r.Grace).Truncate(time.Second); !old.Expired(end) {
+	end := now.Add(r.Grace).Truncate(time.Second)
+	if !old.Expired(end) {
 		old.EndsAt = end
 	}
-	created, errNext := s.tokenRecord(&next)
-	shortened, errOld := s.tokenRecord(&old)
-	if err := cmp.Or(errNext, errOld); err != nil {
-		return admin.Rotated{}, err
+	var records []*kgo.Record
+	for _, t := range append([]access.Token{next, old}, predecessorsEndedAt(end, have, old.ID)...) {
+		record, err := s.tokenRecord(&t)
+		if err != nil {
+			return admin.Rotated{}, err
+		}
+		records = append(records, record)
 	}
 	rotated := admin.Rotated{Token: next, Text: text, Replaces: old.ID, ReplacedEndsAt: old.EndsAt}
 	rotated.Hash = ""
-	return rotated, s.writeTokens(ctx, audit.TokenMake, &old, &next, created, shortened)
+	return rotated, s.writeTokens(ctx, audit.TokenMake, &old, &next, records...)
+}
+
+// predecessorsEndedAt returns the earlier tokens that would outlive end, with that expiry. After a leak,
+// the first token of two rotations must not keep its grace period.
+func predecessorsEndedAt(end time.Time, all []admin.Token, id string) (shortened []access.Token) {
+	for range all { // records that were written by hand can form a cycle
+		i := slices.IndexFunc(all, func(t admin.Token) bool { return t.ReplacedBy == id })
+		if i < 0 {
+			break
+		}
+		t := all[i].Token
+		if !t.Expired(end) {
+			t.EndsAt = end
+			shortened = append(shortened, t)
+		}
+		id = t.ID
+	}
+	return shortened
 }
 
 // RevokeToken implements admin.Writer.

@@ -199,16 +199,18 @@ func (c *JobTargets) Choose(ctx context.Context, s *Session, from admin.Inspecto
 func (c *JobTargets) Each(ctx context.Context, s *Session, verb string, jobs []admin.JobStatus, act func(*admin.JobStatus) (JobResult, error)) error {
 	results, failures := []JobResult{}, 0
 	var stopped error
+	checks := admin.IsDryRun(ctx)
 	for i := range jobs {
 		name := jobs[i].Job.Job.Name
 		r, err := JobResult{Result: "selected", Text: name}, error(nil)
 		if !c.DryRun {
 			s.Progress.Step("sending requests", i, len(jobs))
 			r, err = act(&jobs[i])
+		} else if checks {
+			_, refusal := act(&jobs[i])
+			r.Warnings, checks = warnOfRefusal(s, verb, name, refusal)
 		}
-		code := ExitCode(Explain(err))
-		aboutThisJob := code == ExitUsage || code == ExitNotFound
-		goesOn := aboutThisJob && len(jobs) > 1
+		goesOn := concernsOneJob(err) && len(jobs) > 1
 		if err != nil && !goesOn {
 			stopped = err
 			break
@@ -238,6 +240,30 @@ func (c *JobTargets) Each(ctx context.Context, s *Session, verb string, jobs []a
 		return fmt.Errorf("could not %s %d of %s", verb, failures, Counted(len(jobs), "job"))
 	}
 	return stopped
+}
+
+func concernsOneJob(err error) bool {
+	code := ExitCode(Explain(err))
+	return code == ExitUsage || code == ExitNotFound
+}
+
+// warnOfRefusal handles the result of a dry run. Programs rely on its exit code, so a refusal is a warning.
+// One such as a missing role would be the same for all further jobs.
+func warnOfRefusal(s *Session, verb, name string, err error) (warnings []string, checkFurther bool) {
+	if err == nil || errors.Is(err, admin.ErrWouldSend) {
+		return nil, true
+	}
+	warning := fmt.Sprintf("could not %s %s: %v", verb, name, Explain(err))
+	s.Note("warning: %s", warning)
+	return []string{warning}, concernsOneJob(err)
+}
+
+// Context returns the context for the requests of Each and Act. With --dry-run, they then only make their checks.
+func (c *JobTargets) Context(ctx context.Context) context.Context {
+	if c.DryRun {
+		return admin.WithDryRun(ctx)
+	}
+	return ctx
 }
 
 // warnOfRecalls waits once for the runs that all the requests recall, if ctx collects them.

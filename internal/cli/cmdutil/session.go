@@ -1,10 +1,13 @@
 package cmdutil
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"os"
+	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
@@ -31,6 +34,8 @@ type Session struct {
 	Secrets        map[string]string // variables with secrets of jobs, which HideSecrets removes
 	Drivers        executor.Drivers
 	OpenTracer     worker.TracerOpener
+
+	unwritten atomic.Pointer[error] // the first error of Printf
 }
 
 // NewSession returns the session of a command that writes to stdout and stderr.
@@ -59,7 +64,19 @@ func (s *Session) QuietLog() *slog.Logger {
 // Printf prints a part of the answer.
 func (s *Session) Printf(format string, args ...any) {
 	s.Progress.Stop()
-	_, _ = fmt.Fprintf(s.Out, format, render.Flat(args)...)
+	_, err := fmt.Fprintf(s.Out, format, render.Flat(args)...)
+	if err != nil && !errors.Is(err, syscall.EPIPE) {
+		s.unwritten.CompareAndSwap(nil, &err)
+	}
+}
+
+// OutputError returns an error if a part of the answer was lost. After "token rotate > FILE" on a full
+// disk, nobody has the new token.
+func (s *Session) OutputError() error {
+	if err := s.unwritten.Load(); err != nil {
+		return fmt.Errorf("the command has done its work, but could not write its output: %w", *err)
+	}
+	return nil
 }
 
 // Verbatim returns the writers for a run's output. Files and pipes get it

@@ -25,6 +25,7 @@ func (MuteCmd) Help() string {
 
 // Run sends the requests.
 func (c *MuteCmd) Run(ctx context.Context, s *cmdutil.Session) error {
+	ctx = c.Context(ctx)
 	until, err := c.end(time.Now())
 	switch {
 	case err != nil:

@@ -32,7 +32,7 @@ func (c *PauseCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if err != nil {
 		return err
 	}
-	ctx, _ = admin.CollectRecalls(ctx) // Act waits for them
+	ctx, _ = admin.CollectRecalls(c.Context(ctx)) // Act waits for them
 	return c.Act(ctx, s, "pause", func(k admin.Backend, j *admin.JobStatus) (cmdutil.JobResult, error) {
 		if !until.IsZero() && !slices.Contains(c.Jobs, j.Job.Job.Name) {
 			longer, err := c.longerPause(ctx, k, j, until)

@@ -20,6 +20,7 @@ func (ResumeCmd) Help() string {
 
 // Run sends the requests.
 func (c *ResumeCmd) Run(ctx context.Context, s *cmdutil.Session) error {
+	ctx = c.Context(ctx)
 	return c.Act(ctx, s, "resume", func(k admin.Backend, j *admin.JobStatus) (_ cmdutil.JobResult, err error) {
 		withState := c.KnowsState()
 		if c.Single() {

@@ -27,7 +27,7 @@ func (c *SkipCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 	if c.Undo {
 		verb, act = "unskip", unskip
 	}
-	ctx, _ = admin.CollectRecalls(ctx) // Act waits for them
+	ctx, _ = admin.CollectRecalls(c.Context(ctx)) // Act waits for them
 	return c.Act(ctx, s, verb, func(k admin.Backend, j *admin.JobStatus) (cmdutil.JobResult, error) {
 		r, err := act(ctx, k, j.Job.Job.Name)
 		s.NoteAll(r.Warnings)

@@ -72,23 +72,12 @@ func (c *RunCmd) Run(ctx context.Context, s *cmdutil.Session) error {
 		return cmdutil.UsageError(fmt.Errorf("--follow is for one job, but %d are selected", len(jobs)))
 	case c.Follow && !c.DryRun:
 		return c.follow(ctx, s, k, &jobs[0].Job.Job)
-	case c.DryRun:
-		c.warnOfParams(s, jobs)
 	}
+	ctx = c.Context(ctx)
 	return c.Each(ctx, s, "run", jobs, func(j *admin.JobStatus) (cmdutil.JobResult, error) {
 		began, err := c.trigger(ctx, s, k, &j.Job.Job)
 		return c.result(&began), err
 	})
-}
-
-// warnOfParams names the jobs that would refuse the values of --param.
-func (c *RunCmd) warnOfParams(s *cmdutil.Session, jobs []admin.JobStatus) {
-	for i := range jobs {
-		j := &jobs[i].Job.Job
-		if _, err := j.Params.Resolve(c.Param); err != nil {
-			s.Note("warning: running %s would fail: %v", j.Name, err)
-		}
-	}
 }
 
 func (c *RunCmd) result(began *admin.Receipt) cmdutil.JobResult {

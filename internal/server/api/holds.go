@@ -15,6 +15,7 @@ import (
 type resumeInput struct {
 	Named
 	Keyed
+	Checked
 }
 
 // Hurried is part of the requests that wait for workers to give runs back.
@@ -35,12 +36,14 @@ func (h *Hurried) context(ctx context.Context) context.Context {
 type skipInput struct {
 	Named
 	Keyed
+	Checked
 	Hurried
 }
 
 type pauseInput struct {
 	Named
 	Keyed
+	Checked
 	Hurried
 	Body *pauseBody
 }
@@ -74,6 +77,7 @@ func (e *HoldEnd) at(now time.Time) (time.Time, error) {
 type muteInput struct {
 	Named
 	Keyed
+	Checked
 	Body HoldEnd
 }
 
@@ -89,7 +93,7 @@ func holdOperation(verb, summary, about string) operation {
 func (s *server) holds() {
 	withoutBody := func(op operation, send func(admin.Writer, context.Context, string) (admin.Receipt, error)) {
 		route(s, op, func(ctx context.Context, who access.Principal, in *resumeInput) (*receiptOutput, error) {
-			return receiptResponse(send(s.Writer(who), admin.WithKey(ctx, in.Key), in.Job))
+			return receiptResponse(send(s.Writer(who), admin.WithKey(in.checking(ctx), in.Key), in.Job))
 		})
 	}
 
@@ -101,14 +105,14 @@ func (s *server) holds() {
 		if err != nil {
 			return nil, err
 		}
-		return receiptResponse(s.Writer(who).PauseUntil(admin.WithKey(in.context(ctx), in.Key), in.Job, body.Reason, until))
+		return receiptResponse(s.Writer(who).PauseUntil(admin.WithKey(in.context(in.checking(ctx)), in.Key), in.Job, body.Reason, until))
 	})
 	withoutBody(holdOperation("resume", "Resume a paused job", ""), admin.Writer.Resume)
 
 	skip := holdOperation("skip", "Skip the next due time of a job",
 		"The response has that time. Until it has passed, repeating the request does not skip another run.")
 	route(s, skip, func(ctx context.Context, who access.Principal, in *skipInput) (*receiptOutput, error) {
-		return receiptResponse(s.Writer(who).Skip(admin.WithKey(in.context(ctx), in.Key), in.Job))
+		return receiptResponse(s.Writer(who).Skip(admin.WithKey(in.context(in.checking(ctx)), in.Key), in.Job))
 	})
 	withoutBody(holdOperation("unskip", "Undo the skip of a job's next run", ""), admin.Writer.Unskip)
 
@@ -119,7 +123,7 @@ func (s *server) holds() {
 		if err != nil {
 			return nil, err
 		}
-		return receiptResponse(s.Writer(who).Mute(admin.WithKey(ctx, in.Key), in.Job, until))
+		return receiptResponse(s.Writer(who).Mute(admin.WithKey(in.checking(ctx), in.Key), in.Job, until))
 	})
 	withoutBody(holdOperation("unmute", "Unmute a job", ""), admin.Writer.Unmute)
 }

@@ -20,12 +20,28 @@ type Keyed struct {
 type receiptOutput struct{ Body admin.Receipt }
 
 func receiptResponse(a admin.Receipt, err error) (*receiptOutput, error) {
+	if errors.Is(err, admin.ErrWouldSend) {
+		return &receiptOutput{}, nil
+	}
 	return &receiptOutput{a}, err
+}
+
+// Checked is part of the requests about a job that have a dry run.
+type Checked struct {
+	DryRun bool `query:"dry_run" doc:"Only make the checks. If they pass, the receipt is empty."`
+}
+
+func (c *Checked) checking(ctx context.Context) context.Context {
+	if c.DryRun {
+		return admin.WithDryRun(ctx)
+	}
+	return ctx
 }
 
 type runInput struct {
 	Named
 	Keyed
+	Checked
 	Body *struct {
 		Env map[string]string `json:"env,omitempty" doc:"Environment variables that are added to those of the job or replace them; at most 100 with 16 KiB. They break the signature of a signed job, so workers that only run signed jobs refuse the run."`
 
@@ -60,7 +76,7 @@ func (s *server) requests() {
 		if err := s.checkEmptyHosts(ctx, who, in.Job, o.Hosts); err != nil {
 			return nil, err
 		}
-		sent, err := s.Writer(who).Trigger(ctx, in.Job, o)
+		sent, err := s.Writer(who).Trigger(in.checking(ctx), in.Job, o)
 		if sent.Timer != nil {
 			set := run.TimerRequest{Type: run.TimerSet, Key: sent.Timer.Key, ID: sent.Request, At: o.At, Params: o.Params}
 			s.warnOfReusedID(ctx, in.Job, &set, time.Time{}, sent.Timer)

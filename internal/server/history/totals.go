@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -106,16 +107,29 @@ func resultOf(r *ledger.Run) figure {
 		return dueFailed
 	case class == classOther:
 		return dueCancelled
-	case r.LostToNeeds():
+	case r.LostToNeeds() && !dependencyWasSkippedOnPurpose(r):
 		return dueMissed
 	}
 	return resultOfSkip(r.Reason)
 }
 
+// dependencyWasSkippedOnPurpose reports whether r did not run because of a pause, an overlap or the like further up.
+func dependencyWasSkippedOnPurpose(r *ledger.Run) bool {
+	unmet := r.Unmet()
+	if len(unmet) == 0 || !run.Reason(r.Reason).Is(run.ReasonUpstreamSkipped) {
+		return false
+	}
+	need := &unmet[0]
+	return need.Failure == nil && resultOfSkip(cmp.Or(need.Cause, need.Reason)) != dueMissed
+}
+
 // resultOfSkip returns dueMissed for the reasons that cause a notice "missed".
 func resultOfSkip(reason string) figure {
-	if jobstate.OccasionOfSkip(reason) == job.WhenMissed {
+	switch {
+	case jobstate.OccasionOfSkip(reason) == job.WhenMissed:
 		return dueMissed
+	case run.Reason(reason).Is(run.ReasonCancelled, run.ReasonReplaced):
+		return dueCancelled
 	}
 	return dueSkipped
 }
