@@ -16,10 +16,12 @@ type Scope struct {
 	Timers []string `json:"timers,omitempty"`
 	// AnyOf, unless it is empty, are further scopes of which one must cover a job. Only Principal.For sets it.
 	AnyOf []Scope `json:"-"`
+	// Chosen are further labels by which a person filters a page. Unlike Labels, they do not hide what a job did before it had them.
+	Chosen map[string]string `json:"-"`
 }
 
 // Whole reports whether s is no limit.
-func (s Scope) Whole() bool { return len(s.Clusters)+len(s.Labels)+len(s.AnyOf) == 0 }
+func (s Scope) Whole() bool { return len(s.Clusters)+len(s.Labels)+len(s.AnyOf)+len(s.Chosen) == 0 }
 
 // CoversCluster reports whether the scope can include jobs of the cluster.
 func (s Scope) CoversCluster(cluster string) bool {
@@ -39,6 +41,9 @@ func (s Scope) Covers(cluster string, labels map[string]string) bool {
 		if got, ok := labels[key]; !ok || got != value {
 			return false
 		}
+	}
+	if len(s.Chosen) > 0 && !(Scope{Labels: s.Chosen}).Covers(cluster, labels) {
+		return false
 	}
 	return len(s.AnyOf) == 0 || slices.ContainsFunc(s.AnyOf, func(one Scope) bool { return one.Covers(cluster, labels) })
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/access"
 	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
@@ -75,6 +76,23 @@ func TestASuccessWithOtherParametersLeavesAJobFailing(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, 1, row.FailuresInRow)
 	require.Zero(t, row.LastSuccess)
+}
+
+func TestAChosenLabelShowsAFailureFromBeforeIt(t *testing.T) {
+	d := opened(t, Options{Path: filepath.Join(t.TempDir(), "h.db")})
+	j := job.Job{Name: "load", Cluster: "c1", Action: job.Action{Command: []string{"x"}}}
+	appliedJob(t, d, j, day())
+	failure := run.Event{Job: "load", Run: run.NewID("load", day(), ""), Due: day(), Cluster: "c1", Attempt: 1, Fence: 1, Type: run.EventEnded, State: run.StateDead, At: day().Add(time.Minute)}
+	value, err := topic.EncodeEvent(failure)
+	foldIn(t, d, "belfry.events", "load", value, err)
+	j.Labels = map[string]string{"team": "ops"}
+	appliedJob(t, d, j, day().Add(time.Hour))
+
+	for failures, scope := range []access.Scope{{Labels: j.Labels}, {Chosen: j.Labels}} {
+		row, err := d.JobRow(access.With(t.Context(), access.Principal{Role: access.Viewer, Scope: scope}), "load", day().Add(time.Hour))
+		require.NoError(t, err)
+		require.Equal(t, failures, row.FailuresInRow)
+	}
 }
 
 // TestAQuarterlyJobIsNotLate checks a new history: the event of the last due time is

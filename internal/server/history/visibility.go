@@ -223,13 +223,14 @@ func (c *visibilityCache) get(q *snapshot, scope access.Scope) (*Visibility, err
 		return nil, err
 	}
 	v := &Visibility{scope: scope, folded: folded, jobs: map[string]*timeline{}}
+	v.scope.Chosen = nil
 	key := fmt.Sprintf("%q", scope)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if cached := c.byScope[key]; cached != nil && cached.folded == v.folded {
 		return cached, nil
 	}
-	if err := v.load(q); err != nil {
+	if err := v.load(q, access.Scope{Labels: scope.Chosen}); err != nil {
 		return nil, err
 	}
 	if c.byScope == nil || len(c.byScope) >= maxScopes {
@@ -239,9 +240,9 @@ func (c *visibilityCache) get(q *snapshot, scope access.Scope) (*Visibility, err
 	return v, nil
 }
 
-// load reads the timelines.
-func (v *Visibility) load(q *snapshot) error {
-	all := map[string][]revision{}
+// load reads the timelines of the jobs whose last definition is in chosen.
+func (v *Visibility) load(q *snapshot, chosen access.Scope) error {
+	all, isChosen := map[string][]revision{}, map[string]bool{}
 	err := q.each(`SELECT j.name, d.offset, d.applied, d.version, c.body FROM definitions d JOIN jobs j ON j.id = d.job
 		LEFT JOIN contents c ON c.digest = d.digest ORDER BY d.job, d.offset`, nil, func(scan func(...any) error) error {
 		var name string
@@ -256,7 +257,7 @@ func (v *Visibility) load(q *snapshot) error {
 			if err != nil {
 				return err
 			}
-			r.covered = v.scope.Covers(j.Cluster, j.Labels)
+			r.covered, isChosen[name] = v.scope.Covers(j.Cluster, j.Labels), chosen.Covers(j.Cluster, j.Labels)
 		}
 		all[name] = append(all[name], r)
 		return nil
@@ -266,7 +267,8 @@ func (v *Visibility) load(q *snapshot) error {
 	}
 	ever, current := map[string]int64{}, map[string]int64{}
 	for name, revisions := range all {
-		if !slices.ContainsFunc(revisions, func(r revision) bool { return r.covered }) {
+		everCovered := slices.ContainsFunc(revisions, func(r revision) bool { return r.covered })
+		if !everCovered || !isChosen[name] {
 			continue
 		}
 		earlier, err := v.audited(q, name, revisions[0].at)

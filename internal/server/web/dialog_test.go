@@ -19,6 +19,7 @@ func TestMistakeIsExplainedAtItsField(t *testing.T) {
 		{"/act", "action=mute&job=etl/partners&confirm=1&until=2020-01-01", "until", "in the past"},
 		{"/act", "action=pause&job=crm/sync&job=dwh/vacuum&confirm=2&reason=disk&until=soon", "until", "is not a time"},
 		{"/ask/timer/crm/sync", "at=soon", "at", "is not a time"},
+		{"/ask/timer/crm/sync", "at=2099-01-01", "at", "at most 366 days"},
 		{"/ask/backfill/crm/sync", "from=yesterday&to=soon&parallel=1", "to", "is not a time"},
 		{"/ask/backfill/crm/sync", "from=yesterday&to=today&parallel=many", "parallel", "must be a number"},
 		{"/ask/repair/crm/sync", "since=soon", "since", "is not a time"},

@@ -72,6 +72,8 @@ func TestLabelIsChosenOnce(t *testing.T) {
 		return ask(t, h, r)
 	}
 	require.Equal(t, "/runs?label=team%3Dshop&state=failed", later("/runs?state=failed", http.Header{}).header.Get("Location"))
+	otherTab := http.Header{"Referer": {"http://example.com/?label=team%3Ddata"}}
+	require.Equal(t, "/runs?label=team%3Ddata", later("/runs", otherTab).header.Get("Location"))
 	require.Equal(t, http.StatusOK, later("/runs?job=a", http.Header{}).status)
 	require.Len(t, later("/audit", http.Header{}).all("a[href=/calendar?label=team%3Dshop]"), 1)
 	require.Equal(t, http.StatusOK, later("/runs", http.Header{"Hx-Request": {"true"}}).status, "a live page in another tab keeps its filter")

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 
 	"github.com/belfry-cron/belfry/internal/admin"
 	"github.com/belfry-cron/belfry/internal/server/web/site"
@@ -73,11 +74,11 @@ func MistakesOf(err error, fields ...string) map[string]string {
 	}
 	mistakes := map[string]string{}
 	for _, p := range invalid.Problems {
-		if !slices.Contains(fields, p.Field) {
+		field, part, _ := strings.Cut(p.Field, ".") // as in env.NAME
+		if !slices.Contains(fields, field) {
 			return nil
 		}
-		field := p.Field
-		p.Field = ""
+		p.Field = part
 		mistakes[field] = p.String()
 	}
 	return mistakes

@@ -3,7 +3,6 @@ package site
 import (
 	"context"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -19,12 +18,18 @@ const (
 	labelCookie = "belfry_label"
 )
 
-// labelOf returns the label in the address, or else the one in the cookie. It ignores what is not a label.
+// labelOf returns the label in the address, or in that of the page before, or else the one in the cookie.
+// All tabs share the cookie, so it may be another tab's. It ignores what is not a label.
 func labelOf(r *http.Request) string {
-	text := r.URL.Query().Get(labelKey)
-	c, err := r.Cookie(labelCookie)
-	if err == nil && !r.URL.Query().Has(labelKey) {
+	var text string
+	if c, err := r.Cookie(labelCookie); err == nil {
 		text, _ = url.QueryUnescape(c.Value) // "" if it is damaged
+	}
+	if before, err := url.Parse(r.Referer()); err == nil && before.Host == r.Host && before.Query().Has(labelKey) {
+		text = before.Query().Get(labelKey)
+	}
+	if query := r.URL.Query(); query.Has(labelKey) {
+		text = query.Get(labelKey)
 	}
 	if _, err := ParseLabels(text); err != nil {
 		return ""
@@ -67,8 +72,7 @@ func WithLabel(ctx context.Context, values url.Values) (context.Context, error) 
 			return ctx, BadRequest(fmt.Sprintf("You can only see jobs with the label %s=%s. Choose another label at the top of the page.", key, allowed))
 		}
 	}
-	maps.Copy(labels, who.Scope.Labels)
-	who.Scope.Labels = labels
+	who.Scope.Chosen = labels
 	return access.With(ctx, who), nil
 }
 

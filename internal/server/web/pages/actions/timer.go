@@ -2,12 +2,15 @@ package actions
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
+	"time"
 
 	"github.com/belfry-cron/belfry/internal/admin"
+	"github.com/belfry-cron/belfry/internal/core/job"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/timer"
 	"github.com/belfry-cron/belfry/internal/server/web/forms"
@@ -22,6 +25,8 @@ type timerForm struct {
 	Key, At   string
 	Params    paramFields
 	Problem   string
+
+	declared job.Params
 }
 
 func (f *timerForm) frame() site.Frame {
@@ -35,7 +40,7 @@ func (f *timerForm) frame() site.Frame {
 func (s Pages) timerForm(r *http.Request, rd site.Reader, values url.Values) (*timerForm, error) {
 	asked, err := s.runForm(r.Context(), rd, r.PathValue("name"), values)
 	return &timerForm{
-		Job: asked.Job, Zone: rd.Clock.Zone.String(), Params: asked.Params,
+		Job: asked.Job, Zone: rd.Clock.Zone.String(), Params: asked.Params, declared: asked.job.Params,
 		Keyed: values.Has("key"), Key: values.Get("key"), At: strings.TrimSpace(values.Get("at")),
 	}, err
 }
@@ -68,6 +73,13 @@ func (s Pages) sendTimer(ctx context.Context, rd site.Reader, f *timerForm, para
 	at, err := admin.ParseNext(f.At, rd.Clock.Zone, rd.Clock.Now)
 	if err != nil {
 		return site.Flash{}, site.BadField("at", err.Error()+".")
+	}
+	if at.Sub(rd.Clock.Now) > run.MaxTimerDelay {
+		return site.Flash{}, site.BadField("at", fmt.Sprintf("The time must be at most %d days away.", run.MaxTimerDelay/(24*time.Hour)))
+	}
+	_, err = f.declared.Resolve(params)
+	if wrong, ok := errors.AsType[job.Problems](err); ok {
+		return site.Flash{}, &admin.InvalidError{Problems: wrong}
 	}
 	if !f.Keyed {
 		sent, err := s.WriterOf(rd).Trigger(ctx, f.Job, admin.RunOptions{At: at, Params: params})

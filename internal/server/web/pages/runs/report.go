@@ -33,7 +33,12 @@ func (s Pages) Report(ctx context.Context, r *http.Request, rd site.Reader) (sit
 	if b.Request.Month != "" { // the form sends both
 		b.Request.Since = ""
 	}
-	_, _, err := b.Request.Periods(now)
+	labels, err := site.ParseLabels(v.Get("label"))
+	if err != nil {
+		return site.Frame{}, err
+	}
+	b.Request.Jobs.Labels = labels // as in the command, each day counts for the labels that a job had then
+	_, _, err = b.Request.Periods(now)
 	if err != nil {
 		return site.Frame{}, site.BadRequest(view.Capital(err.Error()) + ".")
 	}

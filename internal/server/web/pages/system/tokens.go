@@ -82,7 +82,7 @@ func expiryOf(text string, now time.Time) (time.Time, error) {
 	}
 	lasts, ok := admin.ParseSpan(text)
 	if !ok {
-		return time.Time{}, site.BadRequest(fmt.Sprintf("%.40q is not a duration. Write 12h, 90d or never.", text))
+		return time.Time{}, site.BadField("expires", fmt.Sprintf("%.40q is not a duration. Write 12h, 90d or never.", text))
 	}
 	return now.Add(lasts).UTC().Truncate(time.Second), nil
 }
@@ -95,10 +95,16 @@ func tokenOf(form url.Values, now time.Time) (t access.Token, err error) {
 	t.Scope = access.Scope{Clusters: namesOf(form.Get("clusters")), Timers: namesOf(form.Get("timers"))}
 	if len(t.Scope.Clusters) == 0 && strings.TrimSpace(form.Get("clusters")) != "" {
 		// A lone comma would otherwise give a token for all clusters.
-		return t, site.BadRequest("Enter cluster names separated by commas, or leave the field empty.")
+		return t, site.BadField("clusters", "Enter cluster names separated by commas, or leave the field empty.")
 	}
 	if t.Scope.Labels, err = site.ParseLabels(form.Get("labels")); err != nil {
-		return t, err
+		return t, site.BadField("labels", err.Error())
+	}
+	if t.Name == "" {
+		return t, site.BadField("name", "Enter a name.")
+	}
+	if (t.Role == access.Timers) != (len(t.Scope.Timers) > 0) {
+		return t, site.BadField("timers", "The role timers needs the names of jobs, and other roles do not accept any.")
 	}
 	t.EndsAt, err = expiryOf(form.Get("expires"), now)
 	return t, err
@@ -114,7 +120,7 @@ func (s Pages) CreateToken(w http.ResponseWriter, r *http.Request) {
 	}
 	if err != nil {
 		page, errPage := s.tokensPage(r.Context(), r, rd, r.PostForm, forms.ProblemOf(err))
-		forms.ShowAgain(s.Env, w, r, rd, cmp.Or(errPage, err), page)
+		forms.ShowAgain(s.Env, w, r, rd, cmp.Or(errPage, err), page, "name", "expires", "clusters", "labels", "timers")
 		return
 	}
 	rights := admin.RightsText(t.Role, t.Scope)
