@@ -19,7 +19,8 @@ const (
 	MaxWorstJobs = 10
 
 	// ByJob and ByCluster are the values of Report.By that are not the key of a label.
-	ByJob, ByCluster = "job", "cluster"
+	ByJob     = "job"
+	ByCluster = "cluster"
 
 	reportDay = 24 * time.Hour
 )

@@ -19,7 +19,7 @@ type Token struct {
 }
 
 // TokenExpiresHeader is in the responses to a token that expires soon, or that was rotated. It has that time in RFC 3339.
-const TokenExpiresHeader = "Belfry-Token-Expires"
+const TokenExpiresHeader = "Belfry-Token-Expires" //nolint:gosec // the name of a header
 
 // DefaultGrace is the default of Rotation.Grace.
 const DefaultGrace = 24 * time.Hour

@@ -6,7 +6,6 @@ import (
 	"io"
 	"log/slog"
 	"os"
-	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -35,7 +34,7 @@ type Session struct {
 	Drivers        executor.Drivers
 	OpenTracer     worker.TracerOpener
 
-	unwritten atomic.Pointer[error] // the first error of Printf
+	unwritten error // the last error of Printf
 }
 
 // NewSession returns the session of a command that writes to stdout and stderr.
@@ -66,15 +65,15 @@ func (s *Session) Printf(format string, args ...any) {
 	s.Progress.Stop()
 	_, err := fmt.Fprintf(s.Out, format, render.Flat(args)...)
 	if err != nil && !errors.Is(err, syscall.EPIPE) {
-		s.unwritten.CompareAndSwap(nil, &err)
+		s.unwritten = err
 	}
 }
 
 // OutputError returns an error if a part of the answer was lost. After "token rotate > FILE" on a full
 // disk, nobody has the new token.
 func (s *Session) OutputError() error {
-	if err := s.unwritten.Load(); err != nil {
-		return fmt.Errorf("the command has done its work, but could not write its output: %w", *err)
+	if s.unwritten != nil {
+		return fmt.Errorf("the command has done its work, but could not write its output: %w", s.unwritten)
 	}
 	return nil
 }

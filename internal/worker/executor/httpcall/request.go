@@ -105,15 +105,15 @@ func Describe(a *executor.Attempt) (string, error) {
 	if call.OAuth != nil {
 		req.Header.Set("Authorization", "Bearer ***")
 	}
-	text := req.Method + " " + req.URL.Redacted() + "\n"
+	lines := []string{req.Method + " " + req.URL.Redacted()}
 	for _, name := range job.SortedKeys(req.Header) {
-		text += name + ": " + req.Header.Get(name) + "\n"
+		lines = append(lines, name+": "+req.Header.Get(name))
 	}
 	body, err := io.ReadAll(req.Body)
 	if len(body) > 0 {
-		text += "\n" + string(body) + "\n"
+		lines = append(lines, "", string(body))
 	}
-	return text, err
+	return strings.Join(lines, "\n") + "\n", err
 }
 
 // escape percent-encodes the bytes that no URL may contain (RFC 3986). Existing escapes stay.
