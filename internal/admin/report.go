@@ -18,11 +18,13 @@ const (
 	// MaxWorstJobs is the length of Report.WorstJobs.
 	MaxWorstJobs = 10
 
-	// ByJob and ByCluster are the values of Report.By that are not the key of a label.
+	reportDay = 24 * time.Hour
+)
+
+// The values of Report.By that are not the key of a label.
+const (
 	ByJob     = "job"
 	ByCluster = "cluster"
-
-	reportDay = 24 * time.Hour
 )
 
 // ReportRequest is what a user asks of a report. The command, the route and the page all take these.
