@@ -58,7 +58,8 @@ func (c *Recall) concerns(r *ledger.Run) bool {
 	switch c.Cause {
 	case ByPause:
 		duringPause := c.At.IsZero() || r.Due.Before(c.At)
-		return first && duringPause && (bySchedule || byTimer)
+		obeysPause := bySchedule || byTimer
+		return first && duringPause && obeysPause
 	case BySkip:
 		return first && bySchedule && r.Due.Equal(c.At)
 	case ByEdit:

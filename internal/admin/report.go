@@ -62,7 +62,8 @@ func (r *ReportRequest) Periods(now time.Time) (period, previous Period, err err
 	if from.After(today) {
 		return period, previous, fmt.Errorf("%q is in the future", asked)
 	}
-	if tooOld := !to.After(oldest) || r.Month == "" && from.Before(oldest); tooOld {
+	beginsTooEarly := r.Month == "" && from.Before(oldest) // a month may be kept in part
+	if beginsTooEarly || !to.After(oldest) {
 		return period, previous, fmt.Errorf("%q is too long ago: daily totals are kept for %d days", asked, ReportDays)
 	}
 	return NewPeriod(from, to, time.UTC), NewPeriod(before, from, time.UTC), nil

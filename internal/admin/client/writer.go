@@ -193,7 +193,7 @@ func (c *Client) postJob(ctx context.Context, name, action, key string, body any
 // checkPost is postJob for a dry run. Servers up to 0.7 refuse the unknown parameter, so they send nothing either.
 func (c *Client) checkPost(ctx context.Context, name, action string, body any) error {
 	err := c.do(ctx, http.MethodPost, jobPath(name)+action+"?dry_run=true", nil, body, nil)
-	if err == nil || strings.Contains(err.Error(), "dry_run") {
+	if err == nil || strings.Contains(err.Error(), "unknown query parameter") {
 		return admin.ErrWouldSend
 	}
 	return ifMissing(err, &admin.NoJobError{Job: name})

@@ -61,7 +61,8 @@ func (s *Mutator) recalledRuns(ctx context.Context, recalls []admin.Recall) (run
 		st.Active = slices.DeleteFunc(st.Active, func(a jobstate.Active) bool {
 			hasNewSettings := editWasRead && !a.Recalled()
 			awaitsTakeover := a.Takeovers > 0
-			return awaitsTakeover || hasNewSettings && !a.HasStarted()
+			waitsWithNewSettings := hasNewSettings && !a.HasStarted()
+			return awaitsTakeover || waitsWithNewSettings
 		})
 		unfinished := admin.Unfinished(&st)
 		for i := range st.Active {

@@ -248,7 +248,7 @@ func concernsOneJob(err error) bool {
 }
 
 // warnOfRefusal handles the result of a dry run. Programs rely on its exit code, so a refusal is a warning.
-// One such as a missing role would be the same for all further jobs.
+// The checks stop at a refusal that all further jobs would share, such as a missing role.
 func warnOfRefusal(s *Session, verb, name string, err error) (warnings []string, checkFurther bool) {
 	if err == nil || errors.Is(err, admin.ErrWouldSend) {
 		return nil, true

@@ -88,7 +88,8 @@ func (p *pass) leftByOutage(o, r *Run, noWorker bool) bool {
 	duringMove := !r.Stranded.IsZero()
 	if o.Retry {
 		couldHaveEnded := o.Planned.Before(r.Due) && (r.DueInOutage || o.retryLacksWorker())
-		return duringMove || r.expires() && couldHaveEnded
+		delayedByOutage := r.expires() && couldHaveEnded
+		return duringMove || delayedByOutage
 	}
 	// A stall of a few seconds is no outage to the shard, but it decides the due times of that span in one step.
 	arrivedTogether := o.justArrived && r.expires()

@@ -44,8 +44,9 @@ func (f *Facts) noteCourse(e *run.Event) {
 // originOf returns the origin of a run. Releases up to 0.7 have not recorded otherParams.
 func (f *Facts) originOf(name string, trigger run.Trigger, backfill string, otherParams bool) needs.Origin {
 	p := f.Backfills[backfill].Progress
+	backfillHasOthers := p != nil && !f.counts(name, p.Chain, p.Params)
 	return needs.Origin{
-		Trigger: trigger, Backfill: p, OtherParams: otherParams || p != nil && !f.counts(name, p.Chain, p.Params),
+		Trigger: trigger, Backfill: p, OtherParams: otherParams || backfillHasOthers,
 		DependsOnPast: cmp.Or(f.Graph.Job(name), &job.Job{}).DependsOnPast,
 	}
 }

@@ -191,11 +191,13 @@ func (f *Facts) resultsOf(name string) *results {
 // leftToDo returns the run that a repair goes by. That is the deciding one if it has succeeded or is unfinished.
 // Otherwise a repetition may be under way, or have been cancelled, which leaves the failure before it to repair.
 func leftToDo(runs []result, told *result) (r result) {
-	if told != nil && told.run != nil && (told.state == Succeeded || !told.run.Ended()) {
+	hasDecidingRun := told != nil && told.run != nil
+	if hasDecidingRun && (told.state == Succeeded || !told.run.Ended()) {
 		return *told
 	}
 	for _, next := range runs {
-		saysNothing := next.state.in(Skipped, Cancelled) || next.state == NotNeeded && !next.chained && r.state.in(Failed, Skipped)
+		notNeededAfterAll := next.state == NotNeeded && !next.chained && r.state.in(Failed, Skipped)
+		saysNothing := next.state.in(Skipped, Cancelled) || notNeededAfterAll
 		if r.state.in(unknown, Succeeded) || r.run.Ended() && !saysNothing {
 			r = next
 		}

@@ -384,7 +384,7 @@ func (j *judge) whyImpossible(b *jobRecord, h *history, ev *run.Event, due time.
 	return ""
 }
 
-// cancelRequested reports whether somebody has cancelled the run or its backfill.
+// cancelRequested reports whether a request cancels the run or its backfill.
 func (j *judge) cancelRequested(h *history, ev *run.Event) bool {
 	for _, r := range j.e.Requests {
 		ofRun := r.Type == run.RequestCancel && r.Run == h.id
