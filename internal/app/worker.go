@@ -34,7 +34,7 @@ type WorkerOptions struct {
 	Labels map[string]string
 	// Temporary says that no job waits for the worker once it is gone.
 	Temporary bool
-	// StateDir is where a host notes the machine of its join file. If it is empty, the file works on any.
+	// StateDir is where the worker records its restarts, and the machine of its join file. If it is empty, that file works on any machine.
 	StateDir string
 
 	// Drain is how long running commands may continue after ctx has ended.
@@ -84,7 +84,7 @@ func (n *process) runWorker(ctx context.Context, o WorkerOptions) (stop func(con
 	health := n.health.begin(o.Name)
 	wo := worker.Options{
 		Name: o.Name, Host: n.Host, Version: n.Version, Zones: n.Zones, Cluster: o.Cluster, Labels: o.Labels,
-		Joined: o.Join != nil, Temporary: o.Temporary,
+		Joined: o.Join != nil, Temporary: o.Temporary, StateDir: o.StateDir,
 		Queues: o.Queues, Slots: o.Slots, RetrySlots: o.RetrySlots, HeavySlots: o.HeavySlots, CallSlots: o.CallSlots, Drain: o.Drain,
 		Kafka: n.Kafka, Names: n.Names, Shards: n.topics.Shards, Keeper: n.Keeper, Shim: n.Shim,
 		ReportDeath: n.ReportDeath, Successor: n.successor, LockedOut: n.lockedOut.Load, Executors: n.executors, Drivers: n.Drivers, Commands: o.Commands,

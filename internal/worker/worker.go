@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -84,6 +85,9 @@ type Options struct {
 	// Successor says that the last process under this name ran on this host and is dead. The
 	// worker sends its last heartbeat if that is missing. The scheduler has died with it, so it must confirm the runs that are still queued.
 	Successor bool
+	// StateDir is a folder of this machine that outlasts a reboot. If it is empty, a restart after a crash
+	// looks like a replacement.
+	StateDir string
 	// LockedOut, if set, reports whether Kafka refuses this worker for good. A drain then only waits for its commands.
 	LockedOut func() bool
 	Commands  Commands
@@ -165,6 +169,9 @@ type worker struct {
 	callKinds   []job.Kind       // likewise: the kinds that take call slots
 	// previousAnnouncements, likewise, are the starts that only heartbeats of earlier incarnations may have announced.
 	previousAnnouncements []member.Announcement
+	// endedFrom and restartsFile are set by recordRestart.
+	endedFrom    int64
+	restartsFile *os.File
 
 	metrics *metrics
 	// lostOutput limits the warnings about output that Kafka has not taken.
@@ -377,6 +384,7 @@ func (w *worker) serve(ctx context.Context, control map[int32]int64) error {
 	ctx, w.retire = context.WithCancelCause(ctx)
 	defer w.retire(nil)
 	var roles, claimers sync.WaitGroup
+	w.recordRestart()
 	w.adopt(ctx)
 	w.reportPreviousDeath()
 	w.prepareLastHeartbeat()
@@ -421,6 +429,9 @@ func (w *worker) close() {
 	}
 	if w.heartbeater != nil {
 		w.heartbeater.Close()
+	}
+	if w.restartsFile != nil {
+		_ = w.restartsFile.Close() // it was synced
 	}
 }
 

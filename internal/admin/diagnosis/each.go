@@ -8,6 +8,7 @@ import (
 	"github.com/belfry-cron/belfry/internal/core/advice"
 	"github.com/belfry-cron/belfry/internal/core/jobstate"
 	"github.com/belfry-cron/belfry/internal/core/ledger"
+	"github.com/belfry-cron/belfry/internal/core/member"
 	"github.com/belfry-cron/belfry/internal/core/run"
 	"github.com/belfry-cron/belfry/internal/core/terminal"
 )
@@ -98,13 +99,15 @@ type UnknownRun struct {
 	ID   run.ID `json:"run"`
 	Host string `json:"host"`
 	Lock string `json:"lock,omitempty"`
+	// Incarnation is that of the worker that holds the run.
+	Incarnation int64 `json:"incarnation,omitzero"`
 }
 
 // UnknownRuns returns those among the unfinished runs of a job.
 func UnknownRuns(active []jobstate.Active) (all []UnknownRun) {
 	for i := range active {
 		if a := &active[i]; !a.Silent.IsZero() {
-			r := UnknownRun{ID: a.ID, Host: cmp.Or(a.Host, a.PinnedTo)}
+			r := UnknownRun{ID: a.ID, Host: cmp.Or(a.Host, a.PinnedTo), Incarnation: a.Incarnation}
 			if a.Permit != nil {
 				r.Lock = a.Permit.Lock
 			}
@@ -120,6 +123,9 @@ func (f *Facts) unknown() []problem {
 	for i := range f.Jobs {
 		for _, r := range f.Jobs[i].Unknown {
 			p := problem{"host " + r.Host + " is not responding, so the state of these runs is unknown", f.advise("bring the host back, or if you are sure that the command has ended: %s", advice.Cancel{})}
+			if f.replaced(r) {
+				p = problem{"another worker has replaced host " + r.Host + ", so the state of these runs is unknown", f.advise("stop the old worker, or if you are sure that the command has ended: %s", advice.Cancel{})}
+			}
 			if r.Lock != "" {
 				p.what += ", and they still hold the lock " + r.Lock
 			}
@@ -127,4 +133,11 @@ func (f *Facts) unknown() []problem {
 		}
 	}
 	return withNames(runs)
+}
+
+// replaced reports whether the live worker of a run's host is another process than its holder. Only the holder of a lock stays unknown then.
+func (f *Facts) replaced(r UnknownRun) bool {
+	return r.Lock != "" && slices.ContainsFunc(f.live(member.RoleWorker), func(w member.Listed) bool {
+		return w.ID == r.Host && w.Incarnation > r.Incarnation
+	})
 }

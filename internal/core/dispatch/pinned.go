@@ -35,7 +35,10 @@ func (t *Tracker) silent(r *Run) bool {
 	switch w := t.snapshot.Workers[r.Worker]; {
 	case w == nil:
 		return true
-	case w.Incarnation > r.Incarnation, w.Available():
+	case w.Incarnation > r.Incarnation:
+		// A worker that is cut off lets its pinned commands continue, and does not learn that another has taken its name.
+		return r.Pin != nil && r.Pin.Exclusive && w.MayStillRun(r.Incarnation)
+	case w.Available():
 		return false
 	case w.Status == member.StatusLeft || w.Died:
 		return r.Outlives

@@ -50,6 +50,8 @@ type Pin struct {
 	Until time.Time
 	// Cancelled says that a person has given the run up.
 	Cancelled bool
+	// Exclusive says that the run holds a lock.
+	Exclusive bool
 }
 
 // Verdict says what the shard must do with a run.

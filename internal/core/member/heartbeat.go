@@ -134,6 +134,8 @@ type Heartbeat struct {
 	// Previous repeats what earlier incarnations announced in their last heartbeats. Compaction replaces
 	// those with this one, and a scheduler that starts after that would dispatch their runs again.
 	Previous []Announcement `json:"previous,omitempty"`
+	// EndedFrom is the First of the worker's Restarts. An incarnation before it may still be running commands.
+	EndedFrom int64 `json:"ended_from,omitzero" required:"false"`
 
 	Unknown map[string]any `json:",embed"`
 }

@@ -147,6 +147,8 @@ func (p *player) heartbeatField(m *member.Member, field string) {
 		p.scan(value, &m.Behind)
 	case "former":
 		m.PreviousActive = true
+	case "ended-from":
+		p.scan(value, &m.EndedFrom)
 	case "departed":
 		p.scan(value, &m.Departed)
 	default:

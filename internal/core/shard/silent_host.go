@@ -67,7 +67,7 @@ func (j *shardJob) pinOf(a *jobstate.Active, now time.Time) *dispatch.Pin {
 		return nil
 	}
 	cancelCounts := a.Permit == nil || a.CancelledUnknown
-	pin := &dispatch.Pin{Cancelled: a.Cancel == run.ReasonCancelled && cancelCounts}
+	pin := &dispatch.Pin{Cancelled: a.Cancel == run.ReasonCancelled && cancelCounts, Exclusive: a.Permit != nil}
 	if j.def != nil && j.rulesFor(a).Timeout > 0 {
 		pin.Until = cmp.Or(a.Started, a.Silent, now).Add(j.rulesFor(a).Timeout + killTakes)
 	}

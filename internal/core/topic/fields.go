@@ -416,6 +416,7 @@ func (b *bounds) heartbeat(m *member.Heartbeat) {
 	b.keys("started", m.Started)
 	b.count("unlisted", int64(m.Unlisted))
 	b.claims(&m.Claims)
+	b.count("ended_from", m.EndedFrom)
 	b.length("previous", len(m.Previous), member.MaxPrevious)
 	for _, a := range m.Previous {
 		b.count("previous.incarnation", a.Incarnation)

@@ -124,7 +124,7 @@ func newWorld(t *testing.T, brokers []string) *world {
 func (w *world) env() []string {
 	return append(os.Environ(), "BELFRY_BROKERS="+strings.Join(w.brokers, ","),
 		"BELFRY_PREFIX="+w.names.Prefix, "BELFRY_WAIT=30s", "BELFRY_LEAD="+lead.String(), "JOURNAL="+w.journalPath(),
-		"BELFRY_ALLOW_ROOT=true") // commands write into folders of the current user
+		"XDG_STATE_HOME="+w.dir, "BELFRY_ALLOW_ROOT=true") // commands write into folders of the current user
 }
 
 // belfry runs a command and returns its output.

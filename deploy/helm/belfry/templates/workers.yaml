@@ -8,6 +8,10 @@
 {{- if $.Values.logOutput }}
 {{- $env = append $env (dict "name" "BELFRY_LOG_OUTPUT" "value" "true") }}
 {{- end }}
+{{- /* The home folder is read-only, and /tmp outlasts a restart of the container. */}}
+{{- if not (hasKey ($pool.env | default dict) "XDG_STATE_HOME") }}
+{{- $env = append $env (dict "name" "XDG_STATE_HOME" "value" "/tmp/state") }}
+{{- end }}
 {{- range $setting, $value := $pool.env }}
 {{- $env = append $env (dict "name" $setting "value" $value) }}
 {{- end }}
